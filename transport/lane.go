@@ -195,8 +195,11 @@ func (l *lane) pause(began time.Time, attempt int, refused bool) {
 	if refused {
 		d = refusedPause
 	}
-	d = d/2 + rand.N(d/2)
-	timer := time.NewTimer(time.Until(began.Add(d)))
+	left := d/2 + rand.N(d/2) - time.Since(began)
+	if left <= 0 {
+		return
+	}
+	timer := time.NewTimer(left)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
@@ -292,31 +295,39 @@ func (l *lane) connect(ctx context.Context, addr string, dial dialFunc) (net.Con
 	}
 	first := make(chan result)
 	var latest time.Time
-	next := time.NewTimer(0)
+	next := time.NewTimer(dialAgain)
 	defer next.Stop()
+	start := func() {
+		latest = time.Now()
+		next.Reset(dialAgain)
+		l.sent.dials.Add(1)
+		l.t.tasks.Go(func() {
+			brief, cancel := context.WithTimeout(ctx, l.t.limits.HandshakeTimeout/2)
+			defer cancel()
+			conn, err := dial(brief, addr)
+			if err != nil && brief.Err() != nil {
+				return // other dials are in progress, or ctx has ended
+			}
+			select {
+			case first <- result{conn, err}:
+			case <-ctx.Done():
+				if err == nil {
+					conn.Close()
+				}
+			}
+		})
+	}
+	start()
 	for {
 		select {
 		case <-next.C:
-			latest = time.Now()
-			next.Reset(dialAgain)
-			l.sent.dials.Add(1)
-			l.t.tasks.Go(func() {
-				brief, cancel := context.WithTimeout(ctx, l.t.limits.HandshakeTimeout/2)
-				defer cancel()
-				conn, err := dial(brief, addr)
-				if err != nil && brief.Err() != nil {
-					return // other dials are in progress, or ctx has ended
-				}
-				select {
-				case first <- result{conn, err}:
-				case <-ctx.Done():
-					if err == nil {
-						conn.Close()
-					}
-				}
-			})
+			start()
 		case <-l.dialSignal:
-			next.Reset(time.Until(latest.Add(dialSoon)))
+			if left := dialSoon - time.Since(latest); left > 0 {
+				next.Reset(left)
+			} else {
+				start()
+			}
 		case r := <-first:
 			return r.conn, r.err
 		case <-ctx.Done():
