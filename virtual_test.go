@@ -244,7 +244,9 @@ type slowList struct {
 }
 
 func (l *slowList) Apply(e Entry) (any, error) {
-	<-time.After(time.Duration(l.pause.Load()))
+	if pause := time.Duration(l.pause.Load()); pause > 0 {
+		<-time.After(pause)
+	}
 	return l.list.Apply(e)
 }
 

@@ -246,10 +246,13 @@ func (l *link) receive() {
 	for {
 		select {
 		case d := <-l.arriving:
-			select {
-			case <-time.After(time.Until(d.due)):
-			case <-l.closed:
-				return
+			// In a bubble, timers that are due at once crash the race detector: go.dev/issue/78156.
+			if left := time.Until(d.due); left > 0 {
+				select {
+				case <-time.After(left):
+				case <-l.closed:
+					return
+				}
 			}
 			l.member.Clock() // waits while the process is frozen
 			switch {
