@@ -15,9 +15,12 @@ import (
 // Keep-alive probes are left to the accepting side: with this option, a single lost probe
 // would end an idle connection.
 //
-// The packet that opens a connection has segment as its maximum segment size, unless that is 0.
+// If segment is not 0, the connection is a life lane, and the packet that opens it has that maximum
+// segment size. It does send probes: nothing is written on it, so nothing else would show that a
+// firewall has forgotten it, or the acceptor during a partition. A lost probe costs a dial.
 func newDialer(silence time.Duration, segment uint16) *net.Dialer {
-	return &net.Dialer{KeepAlive: -1, Control: func(_, _ string, c syscall.RawConn) error {
+	probes := net.KeepAliveConfig{Enable: segment > 0, Idle: silence, Interval: silence}
+	return &net.Dialer{KeepAlive: -1, KeepAliveConfig: probes, Control: func(_, _ string, c syscall.RawConn) error {
 		var err error
 		if e := c.Control(func(fd uintptr) {
 			err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(silence.Milliseconds()))

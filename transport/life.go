@@ -33,8 +33,8 @@ import (
 //     packets into the network, Config.NoLifeLanes must be set on all nodes.
 //
 // What else ends the connection makes a reset or an error, and proves nothing: a firewall, the
-// keep-alive probes that the acceptor sends every 15 s, ss -K, Close. A child process that has
-// inherited the socket delays its end.
+// keep-alive probes of either side, ss -K, Close. A child process that has inherited the socket
+// delays its end.
 //
 // If a process sends something after its life lane has ended, it was alive. So only the first
 // end of the life lane of a process counts; and if PeerDied was called for it, no end of that

@@ -136,6 +136,43 @@ func TestLife_OtherEnds(t *testing.T) {
 	}
 }
 
+// Goal: life lanes that the network has forgotten are dialed again, although nothing is written on
+// them, and that is no death. Method: the acceptor's sockets drop all packets, as a firewall does
+// that has lost its state; later the dialer is killed.
+func TestLife_ForgottenLanesReturn(t *testing.T) {
+	a := startNode(t, 1, "", nil)
+	child := startChild(t, a)
+	var forgotten []*link
+	awaitLanes := func(what string) (lanes []*link) {
+		eventually(t, what, func() bool {
+			a.Transport.mu.Lock()
+			defer a.Transport.mu.Unlock()
+			lanes = slices.DeleteFunc(slices.Clone(a.heard[2]), func(k *link) bool { return !k.direct || slices.Contains(forgotten, k) })
+			return len(lanes) == 2
+		})
+		return lanes
+	}
+	forgotten = awaitLanes("two life lanes")
+	dropAll := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET}}
+	for _, k := range forgotten {
+		raw, err := k.conn.(*net.TCPConn).SyscallConn()
+		if err != nil {
+			t.Fatal(err)
+		}
+		raw.Control(func(fd uintptr) {
+			if err := unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &dropAll); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	awaitLanes("two new life lanes")
+	if told := a.told(); slices.Contains(told, "died 2.1") || slices.Contains(told, "down 2.1") {
+		t.Fatal("the process lives, but:", told)
+	}
+	child.Process.Kill()
+	a.await("its death", func() bool { return slices.Contains(a.events, "died 2.1") })
+}
+
 // Goal: a node works without life lanes where the kernel is too old for them. Its end is noticed,
 // and proves nothing. Method: a child process for which close_range is unknown.
 func TestLife_OlderKernels(t *testing.T) {
