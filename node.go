@@ -272,6 +272,7 @@ func (n *Node) start(c raft.Config, peers map[string]string) error {
 	var err error
 	if t := n.cfg.Test; t != nil {
 		cfg.Clock = t.Clock
+		cfg.Raft.NoFastDetection = n.cfg.NoLifeLanes // this network reports every death
 		cfg.Network = func(r host.Receiver) (host.Network, error) { return t.Connect(c.Self, n.log.Boot(), r), nil }
 		n.host, err = host.Start(cfg)
 		return err

@@ -305,10 +305,12 @@ func TestLead_NextJobSoonAfterADeath(t *testing.T) {
 	for _, tc := range []struct {
 		name        string
 		end         func(*vechetest.Member)
+		noLifeLanes bool
 		least, most time.Duration
 	}{
-		{"dead", (*vechetest.Member).Kill, 0, 30 * time.Millisecond},
-		{"cut off", (*vechetest.Member).Cut, 100 * time.Millisecond, time.Second},
+		{"dead", (*vechetest.Member).Kill, false, 0, 30 * time.Millisecond},
+		{"dead without life lanes", (*vechetest.Member).Kill, true, 100 * time.Millisecond, time.Second},
+		{"cut off", (*vechetest.Member).Cut, false, 100 * time.Millisecond, time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := vechetest.New("a", "b", "c")
@@ -316,7 +318,7 @@ func TestLead_NextJobSoonAfterADeath(t *testing.T) {
 			leads := make(chan string)
 			var nodes []*Node
 			for name := range w.Peers() {
-				n, err := Open("data", name, w.Peers(), nil, Config{Logger: quiet().Logger, Test: w.Member(name)})
+				n, err := Open("data", name, w.Peers(), nil, Config{NoLifeLanes: tc.noLifeLanes, Logger: quiet().Logger, Test: w.Member(name)})
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -108,8 +108,11 @@ func (m *Member) SetClockRate(rate float64) {
 	})
 }
 
-// Kill ends the member's process, as SIGKILL does: the others notice that its connections
-// close. Its Node stops with ErrCrashed; close it, and open the member again.
+// Kill ends the member's process, as SIGKILL does: the others notice at once that it has died.
+// Its Node stops with ErrCrashed; close it, and open the member again.
+//
+// Unlike SIGKILL, it cannot end the goroutine of a job. The job's context ends, but what the job
+// does after that may overlap the next job: a real process would not have done it.
 func (m *Member) Kill() {
 	m.end(func(l *link) {
 		l.eachPeer(func(peer *link, due time.Time) { peer.add(delivery{due: due, ended: l}) })
