@@ -30,7 +30,8 @@ import (
 type Config struct {
 	// ElectionTimeout is how long the members wait for a silent leader before they elect
 	// another one, which can take up to twice as long; default 150 ms. It must be the same
-	// on all members. Machines that often pause for longer need more.
+	// on all members. Machines that often pause for longer need more. Before a member is opened
+	// with a shorter one, it must have been down for the old one, or two terms may be valid.
 	ElectionTimeout time.Duration
 	// Heartbeat is the interval between the leader's heartbeats; default a third of
 	// ElectionTimeout.

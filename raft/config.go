@@ -60,8 +60,7 @@ type Config struct {
 	// million; 0 means 5,000.
 	//
 	// A member's promises are not on its disk. Before it is started again without
-	// LeaseReads, or with an ElectionMin that is smaller than both the old one and
-	// DefaultElectionMin, it must have been down for the old ElectionMin.
+	// LeaseReads, or with a smaller ElectionMin, it must have been down for the old ElectionMin.
 	LeaseReads bool
 	MaxDrift   int
 	// AutoTiming derives heartbeat and election timeout from measured round trips,

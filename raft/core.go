@@ -110,9 +110,8 @@ func New(cfg Config, disk Restored, now Time) (*Core, error) {
 	c.nextGreetAt = now
 	if c.promises() && c.hard.Term > 0 {
 		// The process before this one may have answered a leader just before it ended,
-		// and that leader relies on the answer for the minimum election timeout. That may
-		// have been the default one, if this process found reason for a smaller one.
-		c.heard = leaderContact{ever: true, at: now + Time(max(c.cfg.ElectionMin, DefaultElectionMin)-c.cfg.ElectionMin)}
+		// and that leader relies on the answer for the minimum election timeout.
+		c.heard = leaderContact{ever: true, at: now}
 	}
 	return c, nil
 }

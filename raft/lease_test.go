@@ -92,6 +92,44 @@ func TestLease_PromiseOutlivesItsTerm(t *testing.T) {
 	}
 }
 
+// Goal: the rule of Config.LeaseReads for restarts is sufficient, and necessary. Method: a lease
+// rests on one voter, which starts again with another timeout when the leader is cut off.
+func TestLease_RestartWithAnotherTimeout(t *testing.T) {
+	const old = 400
+	configure := func(n *node, ms Duration) {
+		n.cfg.LeaseReads, n.cfg.ElectionMin, n.cfg.ElectionMax, n.cfg.Heartbeat = true, ms*Millisecond, 2*ms*Millisecond, 10*Millisecond
+	}
+	for _, tc := range []struct {
+		timeout Duration // ms
+		down    int      // ms
+		two     bool
+	}{{old, 0, false}, {2 * old, 0, false}, {50, old, false}, {150, 0, true}} {
+		c := newCluster(t, 3)
+		for _, n := range c.nodes {
+			configure(n, old)
+		}
+		c.startAll()
+		c.pass(5 * old)
+		leader := c.elect()
+		voter := c.node(leader.id%3 + 1)
+		other := voter.id%3 + 1
+		c.cut[[2]NodeID{leader.id, other}] = true
+		c.pass(3 * old)
+		c.isolate(leader.id)
+		c.crash(voter.id)
+		c.pass(tc.down)
+		configure(voter, tc.timeout)
+		c.start(voter.id)
+		next := func() bool { return max(voter.core.LeaseEnd(), c.node(other).core.LeaseEnd()) > c.now }
+		for ms := 0; ms < 20*old && !next(); ms++ {
+			c.tick()
+		}
+		if two := leader.core.LeaseEnd() > c.now; !next() || two != tc.two {
+			t.Errorf("%+v: a new leader has a lease: %v; the old one has: %v", tc, next(), two)
+		}
+	}
+}
+
 // Goal: a server that would not keep a promise makes none: without lease reads, or with a
 // damaged disk.
 func TestLease_PromisesAreMadeByWhoKeepsThem(t *testing.T) {
