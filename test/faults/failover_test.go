@@ -19,7 +19,7 @@ func TestFailover_WithMuchMemory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), program, "bench", "failover", "--kills", "5", "--ballast", "1GiB", "--compare", "plain", "-o", "json")
+	cmd := exec.CommandContext(t.Context(), program, "bench", "failover", "--kills", "11", "--ballast", "1GiB", "--compare", "plain", "-o", "json")
 	cmd.Stderr = t.Output()
 	out, err := cmd.Output()
 	if err != nil {
@@ -36,7 +36,7 @@ func TestFailover_WithMuchMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Logf("median %v ms, without life lanes %v ms", with.Median, without.Median)
-	if with.Median > without.Median/2 {
-		t.Error("life lanes make too little difference")
+	if with.Median > 0.15*without.Median {
+		t.Error("want at most 0.15 of the time without life lanes")
 	}
 }
