@@ -258,7 +258,7 @@ const VERSION = 3;
 
 const PARTS = /** @type {const} */ (["in", "unused", "lost", "gone"]);
 const ROLES = /** @type {const} */ (["follower", "pre-candidate", "candidate", "leader"]);
-const STANDINGS = /** @type {const} */ (["fresh", "admitted", "damaged"]);
+const STANDINGS = /** @type {const} */ (["fresh", "admitted", "damaged", "pledged", "removed"]);
 const KINDS = /** @type {const} */ (["other", "command", "noop", "config"]);
 const VERDICTS = /** @type {const} */ (["unknown", "granted", "refused"]);
 const OUTCOMES = /** @type {const} */ (["waiting", "done", "refused", "unknown"]);

@@ -14,7 +14,7 @@
  * @property {boolean} paused
  * @property {"follower"|"pre-candidate"|"candidate"|"leader"} role
  * @property {boolean} learner
- * @property {"admitted"|"fresh"|"damaged"} standing
+ * @property {"admitted"|"fresh"|"damaged"|"pledged"|"removed"} standing
  * @property {number} term
  * @property {number} vote      id, 0 nobody
  * @property {number} leader    id of whom it believes to lead, 0 nobody
