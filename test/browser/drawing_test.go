@@ -139,6 +139,7 @@ const tangles = `(async (id, lang) => {
 			}
 			if (role.getBBox().width > r * 1.8) bad.add(at + role.textContent + " is wider than its server");
 		}
+		for (const e of seen("text")) if (/undefined|NaN|^[a-z]+\.[a-z]+$/.test(e.textContent)) bad.add(at + e.textContent + " is no word");
 		const flying = seen(".v-sheet .v-flight .v-shape").map(box);
 		for (const crown of seen(".v-crown").map(box)) for (const f of flying) if (meet(crown, f, 4)) bad.add(at + "a message is on a crown");
 		for (const d of discs) for (const f of flying) if (far(f, d) < d.r * 1.03) bad.add(at + "a message is on S" + d.id);
@@ -197,6 +198,29 @@ func TestDrawing_NothingIsInTheWay(t *testing.T) {
 		})
 	}
 	t.Logf("sizes of the words of roles, in hundredths of a radius: %v", sizes)
+}
+
+// Goal: the sides of a partition do not overlap, and each counts a majority of the members that it
+// knows. Method: scenes with partitions in a small ring; each outline is followed.
+func TestDrawing_SidesOfAPartition(t *testing.T) {
+	b, origin := openModel(t, "#s=cluster-start")
+	b.rest()
+	b.size(1366, 768)
+	for id, want := range map[string]string{"disruptive-return": "1 of 5, 4 of 5", "membership-by-hand": "2 of 3, 3 of 5"} {
+		got := later[string](b, fmt.Sprintf(`(async () => {
+			await veche.open(%q, {lang: "en"});
+			veche.run.seek(210);
+			veche.frame();
+			const lands = [...document.querySelectorAll("#cluster .v-land")].filter((e) => e.getClientRects().length);
+			for (const a of lands) for (let s = 0; s < a.getTotalLength(); s += 4)
+				if (lands.some((b) => b !== a && b.isPointInFill(a.getPointAtLength(s)))) return "they overlap";
+			return lands.map((e) => e.nextSibling.textContent).sort().join(", ");
+		})()`, id))
+		if got != want {
+			t.Errorf("%s: %s; want %s", id, got, want)
+		}
+	}
+	b.quietModel(origin)
 }
 
 // Goal: nothing covers the button that plays on a phone. Method: the page says something,

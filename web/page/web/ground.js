@@ -47,8 +47,32 @@ export function groups(ids, links) {
   return all;
 }
 
-/** The outline of circles: their hull. @param {{x: number, y: number, r: number}[]} circles */
-function outline(circles) {
+/** @typedef {(p: {x: number, y: number}) => number} Border how far a point is beyond a line */
+
+/**
+ * The border of a group, just before the middle of the widest straight gap to another; none if
+ * there is no such gap.
+ * @param {Place[]} own @param {Place[]} other @returns {Border[]}
+ */
+function border(own, other) {
+  /** @type {Border[]} */
+  let best = [],
+    widest = own[0].r * 2;
+  for (let i = 0; i < 72; i++) {
+    /** @type {Border} */
+    const along = (p) => p.x * Math.cos((i * Math.PI) / 36) + p.y * Math.sin((i * Math.PI) / 36),
+      end = Math.max(...own.map(along)),
+      gap = Math.min(...other.map(along)) - end;
+    if (gap > widest) [widest, best] = [gap, [(p) => along(p) - end - gap / 2 + 3]];
+  }
+  return best;
+}
+
+/**
+ * The outline of circles: their hull, cut at borders.
+ * @param {{x: number, y: number, r: number}[]} circles @param {Border[]} borders
+ */
+function outline(circles, borders) {
   /** @type {{x: number, y: number}[]} */
   const ring = [];
   for (const { x, y, r } of circles)
@@ -74,11 +98,16 @@ function outline(circles) {
     }
     return hull.slice(0, -1);
   };
-  return (
-    "M" +
-    [...half(ring), ...half(ring.reverse())].map((p) => r1(p.x) + "," + r1(p.y)).join("L") +
-    "Z"
-  );
+  let corners = [...half(ring), ...half(ring.reverse())];
+  for (const beyond of borders)
+    corners = corners.flatMap((p, i, all) => {
+      const q = all[(i + 1) % all.length],
+        k = beyond(p) / (beyond(p) - beyond(q)),
+        kept = beyond(p) > 0 ? [] : [p];
+      if (k > 0 && k < 1) kept.push({ x: p.x + (q.x - p.x) * k, y: p.y + (q.y - p.y) * k });
+      return kept;
+    });
+  return "M" + corners.map((p) => r1(p.x) + "," + r1(p.y)).join("L") + "Z";
 }
 
 /** Circles about the ends of what is written beside a server. @param {Place} p */
@@ -97,6 +126,12 @@ function named({ x, y, r: R, f, side, lift, room }) {
     { x: left + f, y: middle, r },
     { x: left + long - f, y: middle, r },
   ];
+}
+
+/** The voters by which some servers count a majority. @param {State["servers"]} servers */
+function votersOf(servers) {
+  return (servers.find((v) => v.role === "leader" && v.up) ?? servers.find((v) => v.voters.length))
+    ?.voters;
 }
 
 /** The ground on a sheet. */
@@ -150,26 +185,30 @@ export class Ground {
   /** @param {State} s @param {number[][]} all @param {Places} places @param {T} t */
   drawLands(s, all, places, t) {
     this.lands.begin();
-    const voters =
-      (s.servers.find((v) => v.role === "leader" && v.up) ?? s.servers.find((v) => v.voters.length))
-        ?.voters ?? [];
+    const placed = all.map((group) => group.flatMap((id) => places.get(id) ?? []));
     if (all.length > 1)
       all.forEach((group, i) => {
         const land = this.lands.get(group.join()),
-          at = group.flatMap((id) => places.get(id) ?? []);
+          at = placed[i],
+          borders = placed.flatMap((other) => border(at, other)),
+          voters =
+            votersOf(s.servers.filter((v) => group.includes(v.id))) ?? votersOf(s.servers) ?? [];
         const R = at[0].r,
           f = at[0].f;
         const n = group.filter((id) => voters.includes(id)).length,
           most = n * 2 > voters.length;
         const word = voters.length ? t(most ? "cluster.most" : "cluster.few") : "",
           half = wide(word, f * 0.82, 600) / 2,
-          { x: wx, y: wy } = this.free(at, [...places.values()], half, f),
+          { x: wx, y: wy } = this.free(at, [...places.values()], half, f, borders),
           ends = [f - half, half - f].map((x) => ({ x: wx + x, y: wy, r: f * 1.8 }));
         set(land.area, {
-          d: outline([
-            ...at.flatMap((p) => [{ x: p.x, y: p.y, r: R * 1.62 }, ...(p.room ? named(p) : [])]),
-            ...ends,
-          ]),
+          d: outline(
+            [
+              ...at.flatMap((p) => [{ x: p.x, y: p.y, r: R * 1.62 }, ...(p.room ? named(p) : [])]),
+              ...ends,
+            ],
+            borders,
+          ),
           class: "v-land v-land" + (i % 3) + (most ? " v-most" : ""),
         });
         write(land.count, voters.length ? t("cluster.of", { n, all: voters.length }) : "");
@@ -185,8 +224,9 @@ export class Ground {
    * The place for the words of a group: near its middle, on no server and no words, and
    * if possible not where its messages pass.
    * @param {Place[]} group @param {Place[]} all @param {number} half their width @param {number} f
+   * @param {Border[]} borders
    */
-  free(group, all, half, f) {
+  free(group, all, half, f, borders) {
     const x0 = group.reduce((m, p) => m + p.x / group.length, 0),
       y0 = group.reduce((m, p) => m + p.y / group.length, 0),
       names = all.flatMap((p) => (p.room ? named(p) : [])),
@@ -208,6 +248,8 @@ export class Ground {
         for (const c of names) if (to(c) < c.r * 0.8) cost += 1e4;
         for (const b of this.words) if (meet(b, box)) cost += 1e5;
         for (const l of lanes) if (through(l, box)) cost += f * 5;
+        for (const beyond of borders)
+          if (Math.max(beyond({ x: box.x0, y }), beyond({ x: box.x1, y })) > -f) cost += f * 12;
         const near = all.reduce((a, p) => (to(p) < to(a) ? p : a));
         if (!group.includes(near)) cost += f * 12;
         if (cost < least) [least, best] = [cost, { x, y }];
