@@ -172,7 +172,7 @@ export class Logs extends Drawing {
     this.column = 0;
     this.left = 0;
     this.seen = new Map(/** @type {[string, Entry][]} */ ([]));
-    /** @type {{key: number, of: string, e: Entry, x: number, y: number, at: number, p: number}[]} */ this.falling =
+    /** @type {{key: number, of: string, e: Entry, line: number, at: number, p: number}[]} */ this.falling =
       [];
     this.fell = 0;
     this.past = { now: 0, wall: 0 };
@@ -283,9 +283,9 @@ export class Logs extends Drawing {
     this.cells.end();
     this.folds.end();
     this.rows.end();
-    if (!jumped) this.drop(seen, list, head, row);
+    if (!jumped) this.drop(seen, list);
     this.seen = seen;
-    this.drawFalls(jumped, step, h, row);
+    this.drawFalls(jumped, step, head, h, row);
     set(/** @type {import("./look.js").Mark} */ (/** @type {unknown} */ (this.sheet.svg)), {
       "aria-label": this.t("logs.aria", { commit: s.commit, last: last - 1 }),
     });
@@ -413,8 +413,8 @@ export class Logs extends Drawing {
     write(it.title, this.t(title, { to }));
   }
 
-  /** Entries that were there a moment ago and are not, or have another term now, fall. @param {Map<string, Entry>} seen @param {Server[]} list @param {number} head @param {number} row */
-  drop(seen, list, head, row) {
+  /** Entries that were there a moment ago and are not, or have another term now, fall. @param {Map<string, Entry>} seen @param {Server[]} list */
+  drop(seen, list) {
     for (const [key, e] of this.seen) {
       if (seen.get(key)?.term === e.term) continue;
       const i = list.findIndex((v) => key.startsWith(v.id + ":")),
@@ -429,16 +429,15 @@ export class Logs extends Drawing {
           key: ++this.fell,
           of: key,
           e,
-          x: this.x(e.index),
-          y: head + row * i,
+          line: i,
           at: this.past.now,
           p: 0,
         });
     }
   }
 
-  /** @param {boolean} jumped @param {number} step @param {number} h @param {number} row */
-  drawFalls(jumped, step, h, row) {
+  /** @param {boolean} jumped @param {number} step @param {number} head @param {number} h @param {number} row */
+  drawFalls(jumped, step, head, h, row) {
     if (jumped) this.falling.length = 0;
     this.falls.begin();
     for (const f of this.falling) {
@@ -452,7 +451,7 @@ export class Logs extends Drawing {
         y = replaced ? h + f.p * gap : h * (1 - k) + f.p * gap * 0.7;
       cell.draw(f.e, this.column, h, { safe: false, applied: false, synced: true }, this);
       set(cell.g, {
-        transform: `translate(${r1(f.x)},${r1(f.y + y)}) scale(1,${r1(k * 10) / 10})`,
+        transform: `translate(${r1(this.x(f.e.index))},${r1(head + row * f.line + y)}) scale(1,${r1(k * 10) / 10})`,
         opacity: 1 - f.p,
         class: replaced ? "v-cell v-open v-strip" : "v-cell v-open",
       });
