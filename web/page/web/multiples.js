@@ -250,7 +250,9 @@ class Multiples {
       lane.name = sizes
         ? t("side.servers", { n: lane.nodes })
         : compared.length
-          ? compared.map((r) => (lane.info.without.includes(r) ? "✗ " : "✓ ") + rules[r]).join("  ")
+          ? compared
+              .map((r) => (lane.info.without.includes(r) ? "✗\u00a0" : "✓\u00a0") + rules[r])
+              .join("  ")
           : title.slice(title.indexOf(":") + 1).trim();
       lane.head.textContent = lane.name;
       lane.head.title = t("side.open", { title });
