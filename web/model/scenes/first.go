@@ -8,9 +8,9 @@ var first = []plot{
 		settings: "election 500ms 900ms; heartbeat 100ms; wire 40ms 50ms; fast off",
 		script: elected + `
 			beat leader: cluster
-			wait 180ms; draw S3 520ms; draw S2 S4 S5 880ms; crash S1
+			wait 180ms; draw S3 520ms; draw S2 S4 S5 880ms; wait 50ms; crash S1
 			beat crashed: cluster
-			until role S3 candidate
+			until role S3 candidate; wait 10ms
 			beat asks: cluster
 			until leader S3; wait 60ms
 			beat elected: cluster

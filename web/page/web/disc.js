@@ -230,7 +230,7 @@ export class Disc {
       "font-size": fit(text, R * 0.8, R * 1.1, 700),
     });
     const asks = as === "pre-candidate",
-      word = asks && !c.termless ? "PreVote" : c.t("role." + (asks ? "candidate" : as));
+      word = asks && !c.termless ? "PreVote" : c.t("role." + (asks ? "follower" : as));
     write(this.k.role, word);
     set(this.k.role, {
       class: dim ? "v-role v-dim" : "v-role",
