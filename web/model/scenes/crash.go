@@ -99,7 +99,7 @@ var crash = []plot{
 		id:       "crash-mid-write",
 		settings: eyes,
 		script: elected + `
-			drop append S1>*; put x 1 @S1; until log S1 1 1 1
+			drop append S1>*; put x 1 @S1; until log S1 1 1 1; wait 2ms
 			beat alone: logs clients
 			draw S2 160ms; draw S3 S4 S5 280ms; crash S1; pass
 			beat unknown: clients logs

@@ -25,14 +25,14 @@ var election = []plot{
 		id: "split-vote-narrow", of: "split-vote",
 		settings: "election 150ms 151ms; heartbeat 50ms; wire 10ms 15ms; fast off; seed 2",
 		script: `
-			start; until role S1 candidate
+			start; until role S1 candidate; until role S5 candidate
 			beat all-stand: cluster
 			until not term S1 1
 			beat again: figure5
 			until leader; until same logs
 			beat decided: figure5
 		`,
-		ends: "leaders 1",
+		ends: "leaders 1; term S1 11",
 	},
 	// A server was away for long, and is welcome.
 	{
@@ -71,7 +71,7 @@ var election = []plot{
 	// Without PreVote and without CheckQuorum, as in the paper.
 	{
 		id: "disruptive-return-neither", of: "disruptive-return",
-		settings: eyes,
+		settings: eyes + "; seed 1",
 		without:  "prevote checkquorum",
 		script: elected + `
 			at 200ms; draw S5 160ms; split {S1 S2 S3 S4}|{S5}; put x 1 @S1; until answered
@@ -79,12 +79,12 @@ var election = []plot{
 			beat stands: cluster figure4
 			at 2500ms
 			beat climbed: figure5
-			heal; until not leader S1
+			heal; until term S1 12
 			beat deposed: cluster figure5
 			until leader; until same logs; until x = 1 @S5
 			beat again: figure5
 		`,
-		ends: "leaders 1; not leader S5; not term S1 1",
+		ends: "leaders 1; leader S3; term S1 14",
 	},
 	// The three of them at one time.
 	{
@@ -112,7 +112,7 @@ var election = []plot{
 		script: elected + `
 			at 200ms; draw S3 160ms; draw S2 S4 S5 280ms; cut *>S1; put x 1 @S1
 			beat deaf: cluster
-			until log S5 1 1 1
+			until log S5 1 1 1; at 220ms
 			beat unheard: logs cluster
 			until role S1 follower
 			beat steps-down: cluster figure4
@@ -171,7 +171,7 @@ var election = []plot{
 		id: "deaf-leader-beside", of: "deaf-leader",
 		settings: eyes,
 		script: elected + `
-			at 200ms; draw S3 160ms; draw S2 S4 S5 280ms; cut *>S1; put x 1 @S1
+			at 200ms; draw S3 160ms; draw S2 S4 S5 280ms; cut *>S1; put x 1 @S1; at 220ms
 			beat deaf: cluster
 			at 700ms
 			beat steps-down: cluster

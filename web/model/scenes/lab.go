@@ -16,7 +16,7 @@ var lab = []plot{
 			drop vote S1>S4 S1>S5; draw S1 160ms; draw S2 S3 S4 S5 290ms; start; until leader S1
 			pass; drop heartbeat S1>*; until applied S1 2; until log S2 1 1; until log S4 1 1; until log S5 1 1
 			beat leads: cluster
-			drop append S1>*; put x 1 @S1; until log S1 1 1 1
+			drop append S1>*; put x 1 @S1; until log S1 1 1 1; wait 2ms
 			pass; draw S2 30ms; draw S3 S4 S5 290ms; crash S1; until role S2 candidate
 			beat stands: cluster
 			until leader S2; until commit 3
@@ -39,7 +39,7 @@ var lab = []plot{
 			beat asks: cluster
 			until leader S2
 			beat leads: cluster
-			crash S3; split {S2}|{S1 S3}; draw S1 200ms; draw S3 290ms; start S1 S3
+			crash S3; split {S2}|{S1 S3}; draw S1 200ms; draw S3 290ms; start S1 S3; until term S3 1
 			beat forgotten: cluster
 			until role S1 candidate
 			beat again: cluster

@@ -170,7 +170,7 @@ var partial = []plot{
 		script: hubbed + `
 			at 400ms
 			beat cut: cluster clients
-			at 1s
+			at 1200ms
 			beat hub-leads: cluster clients
 			at 2900ms
 			beat later: cluster clients

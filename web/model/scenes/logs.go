@@ -5,14 +5,15 @@ import "veche/sim"
 // figure8 is (a) to (c) of the figure. The first entry of each term is the no-op of
 // its leader. S1 has one more, x=1, so that in (c) it finds out what S2 has: a
 // message whose entries are all of term 4 would not come through. The last wait is
-// until S1 knows that S2 and S3 have it.
+// until S1 knows that S2 and S3 have it; the short ones let an entry reach the disk,
+// which is all that a crashed server shows.
 const figure8 = `
 	drop append S1>S3 S1>S4 S1>S5; draw S1 160ms; draw S2 S3 S4 S5 290ms; start; until leader S1
 	until log S2 1 2
-	drop append S1>S2; put x 1 @S1; until log S1 1 2 2
+	drop append S1>S2; put x 1 @S1; until log S1 1 2 2; wait 2ms
 	beat a: logs
 	pass; drop append S5>*; draw S5 160ms; crash S1; until leader S5; until log S5 1 3
-	until term S4 3
+	until term S4 3; wait 2ms
 	beat b: logs
 	crash S5; pass; drop append S1>S4; draw S2 S3 S4 290ms; draw S1 160ms; start S1
 	until leader S1; until log S3 1 2
@@ -48,7 +49,7 @@ var logs = []plot{
 			beat votes: cluster logs
 			until leader S1
 			beat leader: logs
-			until log S5 1 1 1 4 4 5 5 6 6 6 8
+			until log S5 1 1 1 4 4 5 5 6 6 6 8; until log S4 1 1 1 4 4 5 5 6 6 6 8
 			beat falls-out: logs
 			until commit 11
 			beat committed: logs

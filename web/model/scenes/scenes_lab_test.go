@@ -13,3 +13,14 @@ func TestScene_WithoutARuleBreaksWhatItSays(t *testing.T) {
 		}
 	}
 }
+
+// Goal: S1 leads in three of the four clusters when partial-hub-beside says so.
+// Method: each of them has a beat that waits for it, which must not come later.
+func TestBeside_TheHubLeadsWhenItIsTold(t *testing.T) {
+	told := took(t, "partial-hub-beside", "", "hub-leads")
+	for _, id := range []string{"partial-hub", "partial-hub-checkquorum", "partial-hub-neither"} {
+		if ms := took(t, id, "", "hub-leads"); ms > told {
+			t.Errorf("%s: S1 leads at %.0f ms, but it is told at %.0f ms", id, ms, told)
+		}
+	}
+}

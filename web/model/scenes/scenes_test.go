@@ -263,10 +263,10 @@ func TestScene_TellsTheTimesThatItTakes(t *testing.T) {
 	}{
 		{"master-crash", "crashed", "asks", "master-crash", "asks", "170", 170},
 		{"master-crash", "crashed", "leader", "master-crash", "leader", "221", 221},
-		{"master-crash", "crashed", "answered", "master-crash-fast", "answered", "286", 286},
+		{"master-crash", "crashed", "answered", "master-crash-fast", "answered", "290", 290},
 		{"master-crash-fast", "crashed", "leader", "master-crash-fast", "leader", "61", 61},
 		{"master-crash-fast", "crashed", "answered", "master-crash-fast", "answered", "90", 90},
-		{"deaf-leader", "deaf", "healed", "deaf-leader", "healed", "1040", 1040},
+		{"deaf-leader", "deaf", "healed", "deaf-leader", "healed", "1065", 1065},
 		{"transfer", "told", "leads", "transfer", "leads", "40", 39},
 		{"rolling-restart-plain", "followers", "leads", "rolling-restart-plain", "leads", "200", 200},
 	} {
@@ -282,7 +282,7 @@ func TestScene_TellsTheTimesThatItTakes(t *testing.T) {
 	}
 }
 
-// took gives the time between two beats, in ms.
+// took gives the time between two beats, in ms; without from, since the beginning.
 func took(t *testing.T, id, from, to string) float64 {
 	t.Helper()
 	run, err := model.Begin(All(), "scene "+id)
