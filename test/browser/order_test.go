@@ -62,10 +62,11 @@ func TestOrder_WhatDoesNotLoadIsTold(t *testing.T) {
 	t.Run("the lab, and a module", func(t *testing.T) {
 		b := openBroken(t, "#s=figure-8&l=en", "lab.wasm.gz", "find.js")
 		b.at("Why a majority is not enough (Figure 8)", "a")
+		before := js[float64](b, `veche.run.state.now`)
 		js[bool](b, `location.hash = "#s=two-masters-one-term&l=en", true`)
 		told(b, "beat-text")
-		if now := js[float64](b, `document.getElementById("play").getAttribute("aria-pressed") === "true" ? -1 : veche.run.state.now`); now != 220.5 {
-			t.Errorf("the scene before goes on, or is at %v ms", now)
+		if now := js[float64](b, `document.getElementById("play").getAttribute("aria-pressed") === "true" ? -1 : veche.run.state.now`); now != before {
+			t.Errorf("the scene before goes on, or is at %v ms instead of %v", now, before)
 		}
 		b.key("q")
 		told(b, "toast")
