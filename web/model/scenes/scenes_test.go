@@ -282,7 +282,7 @@ func TestScene_TellsTheTimesThatItTakes(t *testing.T) {
 	}
 }
 
-// took gives the time between two beats, in ms; without from, since the beginning.
+// took returns the time between two beats, in ms; without from, since the beginning.
 func took(t *testing.T, id, from, to string) float64 {
 	t.Helper()
 	run, err := model.Begin(All(), "scene "+id)
