@@ -61,6 +61,8 @@ type Config struct {
 	ConfigFile string
 
 	Found bool // veche found: a cluster of one, founded by this very command
+	// AsEtcd is set if the program was called as etcd: etcd's defaults apply. It is set before Flags.
+	AsEtcd bool
 	// Embedded is for Embed: client and HTTP ports are opened only if they are set, errors name
 	// --peers, and Found is ignored once the data directory has a member.
 	Embedded bool
@@ -195,7 +197,7 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	_ = fs.MarkHidden("level")
 	fs.Var(&c.Ballast, "ballast", "use that much memory, for benchmarks")
 	_ = fs.MarkHidden("ballast")
-	fs.SetNormalizeFunc(settingOf)
+	acceptEtcdNames(fs)
 }
 
 // Load fills in what the command line left out: from VECHE_… and ETCD_… variables, then
@@ -276,7 +278,7 @@ func WarnOfVariables(fs *pflag.FlagSet, log *slog.Logger) {
 		log.Warn("a variable that is no setting is ignored",
 			"variable", name, "nearest", nearest(name, settingVariables(fs)))
 	}
-	names, instead := etcdVariables(os.Environ())
+	names, instead := etcdVariables(fs, os.Environ())
 	for i, name := range names {
 		log.Warn("a variable of etcd is ignored", "variable", name, "instead", instead[i])
 	}

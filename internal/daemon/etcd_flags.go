@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -54,15 +55,17 @@ var etcdFlags = []struct{ names, ours, instead string }{
 		"distributed-tracing-sampling-rate", instead: "leave it out, since this server has nothing like it"},
 }
 
-// settingOf returns the name of the setting that a flag of etcd is another name for, or
-// the name itself.
-func settingOf(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+// acceptEtcdNames makes the names of etcd that fs does not declare stand for their settings.
+func acceptEtcdNames(fs *pflag.FlagSet) {
+	ours := map[string]string{}
 	for _, f := range etcdFlags {
-		if f.names == name && f.ours != "" {
-			return pflag.NormalizedName(f.ours)
+		if f.ours != "" && fs.Lookup(f.names) == nil {
+			ours[f.names] = f.ours
 		}
 	}
-	return pflag.NormalizedName(name)
+	fs.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		return pflag.NormalizedName(cmp.Or(ours[name], name))
+	})
 }
 
 // InsteadOf returns what to do instead of giving a flag of etcd that does not exist here;
@@ -92,11 +95,12 @@ func variablesOf(setting string) []string {
 
 // etcdVariables returns the names in environ (os.Environ's) that are settings of etcd and
 // have no effect, each with what to do instead.
-func etcdVariables(environ []string) (names, instead []string) {
+func etcdVariables(fs *pflag.FlagSet, environ []string) (names, instead []string) {
 	for _, e := range environ {
 		name, _, _ := strings.Cut(e, "=")
 		flag, found := strings.CutPrefix(name, etcdPrefix)
-		if text := InsteadOf(strings.ToLower(strings.ReplaceAll(flag, "_", "-"))); found && text != "" {
+		flag = strings.ToLower(strings.ReplaceAll(flag, "_", "-"))
+		if text := InsteadOf(flag); found && text != "" && fs.Lookup(flag) == nil {
 			names, instead = append(names, name), append(instead, text)
 		}
 	}

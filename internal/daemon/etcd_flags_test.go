@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"veche/internal/cli"
 )
 
@@ -63,7 +65,7 @@ func TestEtcdFlags_SayWhatToDoInstead(t *testing.T) {
 	if _, err := configure(t, nil, nil, "name: n1\nwal-dir: /w\n"); err == nil || !strings.Contains(err.Error(), `"wal-dir", a flag of etcd: use --data-dir`) {
 		t.Errorf("in the file: %v", err)
 	}
-	names, instead := etcdVariables([]string{"ETCD_WAL_DIR=/w", "ETCD_NAME=n1", "ETCD_SERVICE_HOST=10.0.0.1", "VECHE_WAL_DIR=/w"})
+	names, instead := etcdVariables(pflag.NewFlagSet("", pflag.ContinueOnError), []string{"ETCD_WAL_DIR=/w", "ETCD_NAME=n1", "ETCD_SERVICE_HOST=10.0.0.1", "VECHE_WAL_DIR=/w"})
 	if !slices.Equal(names, []string{"ETCD_WAL_DIR"}) || len(instead) != 1 || !strings.Contains(instead[0], "--data-dir") {
 		t.Errorf("got %q and %q", names, instead)
 	}

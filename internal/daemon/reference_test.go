@@ -46,11 +46,6 @@ func TestReference_EtcdFlags(t *testing.T) {
 		if f.ours != "" && fs.Lookup(f.ours) == nil {
 			t.Errorf("there is no --%s", f.ours)
 		}
-		for name := range strings.FieldsSeq(f.names) {
-			if f.instead != "" && fs.Lookup(name) != nil {
-				t.Errorf("--%s exists here", name)
-			}
-		}
 	}
 	r.Check(t, "etcd-flags.md")
 }
