@@ -1,0 +1,29 @@
+package memory
+
+// Shares are the parts of the memory of a server, in bytes.
+type Shares struct {
+	// Clients is for connections, requests, answers and watches together.
+	Clients int64
+	// Log is the highest limit of the Raft log. A slow follower's log takes half as much again.
+	Log int64
+	// Quota is the highest quota of the store, which takes up to storeFactor times its size.
+	Quota int64
+}
+
+const (
+	// fixedBytes is what an idle server needs, with the buffers of its disk and its peers.
+	fixedBytes = 16 << 20
+	// clientsExtra is what clients get beyond a quarter, so that a small server has room for
+	// a large answer.
+	clientsExtra = 32 << 20
+	// storeFactor is the memory of a store for each byte of its size. Large values need little
+	// more than 1. Small keys that were deleted or belong to leases need about 2.
+	storeFactor = 2
+)
+
+// Divide divides the memory that the Go runtime may use. Garbage takes what is not in use.
+func Divide(all int64) Shares {
+	s := Shares{Clients: min(all/4+clientsExtra, all/5*2), Log: all / 10}
+	s.Quota = max((all-fixedBytes-s.Clients-s.Log/2*3)/storeFactor, all/16)
+	return s
+}
