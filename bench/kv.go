@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -17,12 +18,21 @@ import (
 
 // kvOptions are the settings of veche bench kv.
 type kvOptions struct {
-	etcd     string // a program's file, or empty
+	shapes   []string // all if empty
+	etcd     string   // a program's file, or empty
 	keys     int
 	watchers int
 	turns    int
 	each     int    // operations of one caller in a turn
 	program  string // the veche that runs
+}
+
+// kvShapeNames returns the values of --shapes.
+func kvShapeNames() []string { return []string{"put", "read", "watchers", "data"} }
+
+// wants reports whether one of the shapes is to be measured.
+func (o *kvOptions) wants(shapes ...string) bool {
+	return len(o.shapes) == 0 || slices.ContainsFunc(shapes, func(name string) bool { return slices.Contains(o.shapes, name) })
 }
 
 func kvCommand() *cobra.Command {
@@ -47,6 +57,11 @@ the servers'; TMPDIR may name a directory on a disk of its own.`,
 			case o.watchers < kvStreams || o.watchers > kvWatchersMax:
 				return cli.Usagef("--watchers is %d; it must be from %d to %d", o.watchers, kvStreams, kvWatchersMax)
 			}
+			for _, name := range o.shapes {
+				if !slices.Contains(kvShapeNames(), name) {
+					return cli.Usagef("--shapes has %q; the shapes are %s", name, strings.Join(kvShapeNames(), ", "))
+				}
+			}
 			if o.etcd != "" {
 				if o.etcd, err = exec.LookPath(o.etcd); err != nil {
 					return cli.Usagef("--etcd is no program: %v", err)
@@ -61,6 +76,7 @@ the servers'; TMPDIR may name a directory on a disk of its own.`,
 		},
 	}
 	cmd.Flags().StringVar(&o.etcd, "etcd", "", "file of an etcd to compare with")
+	cmd.Flags().StringSliceVar(&o.shapes, "shapes", nil, "measure only these: "+strings.Join(kvShapeNames(), ", "))
 	cmd.Flags().IntVar(&o.keys, "keys", 20_000, "keys of 1 KiB for disk, memory and restart")
 	cmd.Flags().IntVar(&o.watchers, "watchers", 10_000, "watchers of one key")
 	return cmd
@@ -145,6 +161,8 @@ func (f *kvFigures) verdicts() (text string) {
 	}{
 		{"a put costs %.2f times echo and embedded together", f[putCPU][ours], f[putCPU][echo] + f[putCPU][embedded], 1.2, whyPut},
 		{"a read costs %.2f times echo", f[readCPU][ours], f[readCPU][echo], 1.3, whyRead},
+		{"a put costs %.2f times etcd's", f[putCPU][ours], f[putCPU][etcd], 0.45, whyPut},
+		{"a read costs %.2f times etcd's", f[readCPU][ours], f[readCPU][etcd], 0.65, whyRead},
 		{"watchers are told after %.2f times etcd's time", f[tellTime][ours], f[tellTime][etcd], 1, whyTell},
 		{"the disk gets %.2f times etcd's bytes", f[diskBytes][ours], f[diskBytes][etcd], 1, whyDisk},
 		{"a restart takes %.2f times etcd's time", f[restartTime][ours], f[restartTime][etcd], 1, whyRestart},

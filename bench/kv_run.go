@@ -35,8 +35,13 @@ type kvSubject struct {
 // measureKV measures all columns.
 func measureKV(ctx context.Context, o kvOptions, progress io.Writer) (*kvFigures, error) {
 	var f kvFigures
-	if err := f.measureRequests(ctx, o, progress); err != nil {
-		return nil, err
+	if o.wants("put", "read", "watchers") {
+		if err := f.measureRequests(ctx, o, progress); err != nil {
+			return nil, err
+		}
+	}
+	if !o.wants("data") {
+		return &f, nil
 	}
 	return &f, f.measureData(ctx, o, progress)
 }
@@ -80,8 +85,15 @@ func (f *kvFigures) measureRequests(ctx context.Context, o kvOptions, progress i
 		return err
 	}
 	for _, row := range []int{putCPU, readCPU} {
+		turns := o.turns
+		switch {
+		case row == putCPU && !o.wants("put") && o.wants("read"):
+			turns = 1 // for the keys that are read
+		case !o.wants([]string{putCPU: "put", readCPU: "read"}[row]):
+			continue
+		}
 		times, rates := map[int][]float64{}, map[int][]float64{}
-		for turn := range o.turns {
+		for turn := range turns {
 			for _, s := range subjects {
 				if row == readCPU && s.read == nil {
 					continue
@@ -97,6 +109,9 @@ func (f *kvFigures) measureRequests(ctx context.Context, o kvOptions, progress i
 		for column, t := range times {
 			f[row][column], f[row+putRate-putCPU][column] = median(t), median(rates[column])
 		}
+	}
+	if !o.wants("watchers") {
+		return nil
 	}
 	return f.measureWatchers(ctx, o, watched, progress)
 }
@@ -233,6 +248,18 @@ func dialKV(ctx context.Context, addr string) (kvClients, error) {
 	return c, nil
 }
 
+// kv returns the client of a caller.
+func (c kvClients) kv(caller int) pb.KVClient { return pb.NewKVClient(timedConn{c[caller%kvConns]}) }
+
+// A timedConn gives each request a deadline, as applications do. That costs a server time.
+type timedConn struct{ *grpc.ClientConn }
+
+func (c timedConn) Invoke(ctx context.Context, method string, request, reply any, options ...grpc.CallOption) error {
+	ctx, cancel := context.WithTimeout(ctx, kvDeadline)
+	defer cancel()
+	return c.ClientConn.Invoke(ctx, method, request, reply, options...)
+}
+
 func (c kvClients) close() {
 	for _, conn := range c {
 		conn.Close()
@@ -250,7 +277,7 @@ func (c kvClients) subject(column int, pids func() []int) *kvSubject {
 			return nil
 		},
 		read: func(ctx context.Context, caller, count int) error {
-			kv := pb.NewKVClient(c[caller%kvConns])
+			kv := c.kv(caller)
 			for k := range count {
 				r, err := kv.Range(ctx, &pb.RangeRequest{Key: kvKey(k)}, grpc.WaitForReady(true))
 				if err != nil {
@@ -265,7 +292,7 @@ func (c kvClients) subject(column int, pids func() []int) *kvSubject {
 }
 
 func (c kvClients) put(ctx context.Context, caller int, key, value []byte) error {
-	_, err := pb.NewKVClient(c[caller%kvConns]).Put(ctx, &pb.PutRequest{Key: key, Value: value}, grpc.WaitForReady(true))
+	_, err := c.kv(caller).Put(ctx, &pb.PutRequest{Key: key, Value: value}, grpc.WaitForReady(true))
 	return err
 }
 

@@ -15,10 +15,11 @@ const (
 	snapshotLookEvery   = 50 * time.Millisecond
 	snapshotSampleEvery = time.Second // a collection of a full heap takes half a second of two processors
 	snapshotWriteEvery  = 20 * time.Millisecond
-	kvCallers           = 64   // enough that commands travel in batches, as under real load
-	kvConns             = 8    // among the callers
-	kvTurns             = 5    // of which the median counts
-	kvTurnOps           = 6400 // half a second of processor time or more, of which a tick is 10 ms
+	kvCallers           = 64              // enough that commands travel in batches, as under real load
+	kvConns             = 8               // among the callers
+	kvTurns             = 5               // of which the median counts
+	kvTurnOps           = 6400            // half a second of processor time or more, of which a tick is 10 ms
+	kvDeadline          = 2 * time.Minute // of each request
 	kvIdle              = 4 * time.Second
 	kvKeys              = 10000 // that are overwritten
 	kvStreams           = 100   // of the watchers

@@ -13,7 +13,7 @@ import (
 
 // usage is what processes have used, all together.
 type usage struct {
-	cpu    time.Duration // in steps of 10 ms
+	cpu    time.Duration // in steps of 10 ms, unless the clock of the process can be read
 	memory uint64        // bytes, without pages of files, which the kernel can take back
 }
 
@@ -31,6 +31,10 @@ func usageOf(pids []int) (sum usage, err error) {
 		one, err := parseUsage(stat, status)
 		if err != nil {
 			return sum, fmt.Errorf("read what process %d uses: %w", pid, err)
+		}
+		var exact unix.Timespec
+		if unix.ClockGettime(int32(^pid<<3|2), &exact) == nil { // the id that clock_getcpuclockid(3) returns
+			one.cpu = time.Duration(exact.Nano())
 		}
 		sum.cpu, sum.memory = sum.cpu+one.cpu, sum.memory+one.memory
 	}
