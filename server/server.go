@@ -65,6 +65,9 @@ type Config struct {
 
 	// RequestBytes limits the size of a request for keys; 0 selects DefaultRequestBytes.
 	RequestBytes int
+	// TxnOps limits each list of a transaction, as etcd's --max-txn-ops; 0 selects 128. A
+	// transaction that writes and exceeds 128 needs feature level 4 on all members.
+	TxnOps int
 	// RequestTimeout limits the duration of a request; 0 selects DefaultRequestTimeout.
 	RequestTimeout time.Duration
 	// LeaderWait is how long requests wait for a new leader, counted from the loss of
@@ -107,6 +110,8 @@ func (c *Config) check() error {
 		return errors.New("server: the memory is negative")
 	case c.RequestBytes < 0 || c.RequestBytes > RequestBytesMax:
 		return errors.New("server: the limit for the size of a request is out of range")
+	case c.TxnOps < 0:
+		return errors.New("server: the limit for the operations of a transaction is negative")
 	case c.RequestTimeout < 0:
 		return errors.New("server: the request timeout is negative")
 	case c.Quota < 0 || c.Compaction.Period < 0 || c.Compaction.Revisions < 0:
@@ -205,7 +210,7 @@ func (s *Server) connect() (err error) {
 	})
 	s.etcd, err = etcdapi.New(etcdapi.Config{
 		Service: s.service, Gate: s.gate, Panics: panics, Memory: s.memory, Load: &s.load, Running: s.running,
-		Self: cfg.Self, Name: cfg.Name, Version: cfg.Version, RequestBytes: cfg.RequestBytes, TLS: cfg.Keys != nil,
+		Self: cfg.Self, Name: cfg.Name, Version: cfg.Version, RequestBytes: cfg.RequestBytes, TxnOps: cfg.TxnOps, TLS: cfg.Keys != nil,
 	})
 	if err != nil {
 		return err

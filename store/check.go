@@ -45,7 +45,11 @@ func (d *DeleteRange) Check() error {
 // transaction deletes, ErrDuplicateKey, ErrTxnCost, or an error of its parts. Apply and
 // ReadTxn check again.
 func (t *Txn) Check() error {
-	if err := t.checkShape(TxnOpsMax); err != nil {
+	opsMax := TxnOpsMax
+	if t.Large {
+		opsMax = LargeTxnOpsMax
+	}
+	if err := t.checkShape(opsMax, TxnDepthMax); err != nil {
 		return err
 	}
 	cost := &txnCost{left: TxnCostMax}
@@ -60,10 +64,10 @@ func (t *Txn) Check() error {
 }
 
 // checkShape checks a Txn each of whose lists may have opsMax items. Its inner ones may
-// have as many as it leaves, which limits the depth as well.
-func (t *Txn) checkShape(opsMax int) error {
+// have as many as it leaves.
+func (t *Txn) checkShape(opsMax, depthMax int) error {
 	ops := max(len(t.Compares), len(t.Then), len(t.Else))
-	if ops > opsMax {
+	if ops > opsMax || depthMax == 0 {
 		return ErrTooManyOps
 	}
 	for i := range t.Compares {
@@ -73,7 +77,7 @@ func (t *Txn) checkShape(opsMax int) error {
 	}
 	for _, list := range [2][]Op{t.Then, t.Else} {
 		for i := range list {
-			if err := list[i].checkShape(opsMax - ops); err != nil {
+			if err := list[i].checkShape(opsMax-ops, depthMax-1); err != nil {
 				return err
 			}
 		}
@@ -81,7 +85,7 @@ func (t *Txn) checkShape(opsMax int) error {
 	return nil
 }
 
-func (o *Op) checkShape(opsMax int) error {
+func (o *Op) checkShape(opsMax, depthMax int) error {
 	switch o.Kind() {
 	case KindRange:
 		return o.Range.Check()
@@ -90,7 +94,7 @@ func (o *Op) checkShape(opsMax int) error {
 	case KindDeleteRange:
 		return o.DeleteRange.Check()
 	case KindTxn:
-		return o.Txn.checkShape(opsMax)
+		return o.Txn.checkShape(opsMax, depthMax)
 	default:
 		return ErrKeyNotFound // etcd's answer to an empty operation
 	}

@@ -42,7 +42,7 @@ func MakesRoom(command []byte) bool {
 	switch Kind(command[1]) {
 	case KindDeleteRange, KindCompact, KindLeaseRevoke, KindLeaseRenew, KindTick, KindQuota:
 		return true
-	case KindTxn: // Kubernetes deletes in no other way
+	case KindTxn, KindLargeTxn: // Kubernetes deletes in no other way
 		c, err := Decode(command)
 		return err == nil && c.Growth() == 0 && !c.Txn.ReadOnly()
 	}
@@ -65,9 +65,13 @@ func EncodeDeleteRange(dst []byte, d *DeleteRange) []byte {
 }
 
 // EncodeTxn appends the command of a Txn to dst. The Txn must have passed Check: one
-// beyond TxnOpsMax or TxnDepthMax cannot be decoded.
+// with too many operations or levels cannot be decoded.
 func EncodeTxn(dst []byte, t *Txn) []byte {
-	return appendTxn(append(dst, commandVersion, byte(KindTxn)), t)
+	kind := KindTxn
+	if t.Large {
+		kind = KindLargeTxn
+	}
+	return appendTxn(append(dst, commandVersion, byte(kind)), t)
 }
 
 // EncodeCompact appends the command of a Compact to dst.
@@ -133,7 +137,10 @@ func (d *decoder) command() (Command, error) {
 	case KindDeleteRange:
 		c.DeleteRange = d.deleteRange()
 	case KindTxn:
-		c.Txn = d.txn(TxnDepthMax)
+		c.Txn = d.txn(TxnDepthMax, TxnOpsMax)
+	case KindLargeTxn:
+		c.Txn = d.txn(TxnDepthMax, LargeTxnOpsMax)
+		c.Txn.Large = true
 	case KindCompact:
 		c.Compact = &Compact{Revision: Revision(d.int())}
 	case KindRaise:
@@ -246,13 +253,13 @@ func appendTxn(dst []byte, t *Txn) []byte {
 	return appendOps(appendOps(dst, t.Then), t.Else)
 }
 
-func (d *decoder) txn(depthMax int) *Txn {
+func (d *decoder) txn(depthMax, opsMax int) *Txn {
 	if depthMax == 0 {
 		d.failInvalid()
 		return nil
 	}
 	t := &Txn{}
-	if n := d.count(compareSizeMin, TxnOpsMax); n > 0 {
+	if n := d.count(compareSizeMin, opsMax); n > 0 {
 		t.Compares = make([]Compare, n)
 	}
 	for i := range t.Compares {
@@ -261,8 +268,8 @@ func (d *decoder) txn(depthMax int) *Txn {
 		c.Target, c.Result = CompareTarget(d.enum()), CompareResult(d.enum())
 		c.Number, c.Value = d.int(), d.bytes()
 	}
-	t.Then = d.ops(depthMax)
-	t.Else = d.ops(depthMax)
+	t.Then = d.ops(depthMax, opsMax)
+	t.Else = d.ops(depthMax, opsMax)
 	return t
 }
 
@@ -285,8 +292,8 @@ func appendOps(dst []byte, ops []Op) []byte {
 	return dst
 }
 
-func (d *decoder) ops(depthMax int) []Op {
-	n := d.count(opSizeMin, TxnOpsMax)
+func (d *decoder) ops(depthMax, opsMax int) []Op {
+	n := d.count(opSizeMin, opsMax)
 	if n == 0 {
 		return nil
 	}
@@ -301,7 +308,7 @@ func (d *decoder) ops(depthMax int) []Op {
 		case KindDeleteRange:
 			ops[i].DeleteRange = d.deleteRange()
 		case KindTxn:
-			ops[i].Txn = d.txn(depthMax - 1)
+			ops[i].Txn = d.txn(depthMax-1, opsMax)
 		default:
 			d.fail()
 		}

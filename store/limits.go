@@ -6,6 +6,9 @@ const (
 	// --max-txn-ops.
 	TxnOpsMax = 128
 
+	// LargeTxnOpsMax is TxnOpsMax for a Large one. A request of 10 MiB has room for fewer puts.
+	LargeTxnOpsMax = 1 << 20
+
 	// TxnDepthMax is the depth that TxnOpsMax allows: a Txn without an inner one has
 	// depth 1, and each level but the last has at least one operation.
 	TxnDepthMax = TxnOpsMax + 1

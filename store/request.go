@@ -19,7 +19,8 @@ const (
 	KindTick
 	KindQuota
 	KindLeaseGrantMillis
-	kinds // the number of kinds
+	KindLargeTxn // only in the command format: it decodes to a Txn with Large set
+	kinds        // the number of kinds
 )
 
 // onlyKind returns the kind that is set, or KindNone unless it is exactly one.
@@ -145,6 +146,11 @@ func (o *Op) Kind() Kind {
 type Txn struct {
 	Compares   []Compare
 	Then, Else []Op
+
+	// Large allows lists of LargeTxnOpsMax items, and charges only what the transaction
+	// touches; see TxnCostMax. As a command it needs feature level 4. It is ignored in an
+	// inner transaction.
+	Large bool
 }
 
 // ReadOnly reports whether no branch, at any depth, can write.

@@ -24,7 +24,7 @@ func callerOf(ctx context.Context) *auth.Caller {
 func isChange(request any) bool {
 	switch r := request.(type) {
 	case *pb.TxnRequest:
-		return !toTxn(r, store.TxnOpsMax).ReadOnly()
+		return !toTxn(r, store.LargeTxnOpsMax).ReadOnly()
 	case *pb.AlarmRequest:
 		return r.GetAction() != pb.AlarmRequest_GET
 	}

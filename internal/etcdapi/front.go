@@ -35,6 +35,7 @@ type Config struct {
 	Self          raft.NodeID
 	Name, Version string
 	RequestBytes  int
+	TxnOps        int
 	// TLS is set if the server has keys.
 	TLS bool
 }

@@ -65,8 +65,8 @@ func (k *kvService) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (
 // Txn executes one of two lists of operations as one revision. A transaction that
 // cannot write is served as a read.
 func (k *kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
-	t := toTxn(r, store.TxnOpsMax)
-	if err := t.Check(); err != nil {
+	t, err := k.s.checkedTxn(r)
+	if err != nil {
 		return nil, clientError(err)
 	}
 	if t.ReadOnly() {

@@ -1,6 +1,8 @@
 package etcdapi
 
 import (
+	"cmp"
+
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
@@ -34,8 +36,26 @@ func toDelete(r *pb.DeleteRangeRequest) *store.DeleteRange {
 	return &store.DeleteRange{Key: r.GetKey(), End: r.GetRangeEnd(), PrevKV: r.GetPrevKv()}
 }
 
-// tooLong is a transaction that Check refuses for its length.
-var tooLong = &store.Txn{Then: make([]store.Op, store.TxnOpsMax+1)}
+// tooLong is a transaction that Check refuses with ErrTooManyOps, whether it is Large or not. It
+// is not ReadOnly, since what it replaces may write.
+var tooLong = func() *store.Txn {
+	t := &store.Txn{Then: []store.Op{{Put: &store.Put{}}}}
+	for range store.TxnDepthMax {
+		t = &store.Txn{Then: []store.Op{{Txn: t}}}
+	}
+	return t
+}()
+
+// checkedTxn converts and checks a transaction. It is Large only if it must be.
+func (s *Front) checkedTxn(r *pb.TxnRequest) (*store.Txn, error) {
+	t := toTxn(r, cmp.Or(s.cfg.TxnOps, store.TxnOpsMax))
+	err := t.Check()
+	if t != tooLong && (err == store.ErrTooManyOps || err == store.ErrTxnCost) {
+		t.Large = true
+		err = t.Check()
+	}
+	return t, err
+}
 
 // toTxn converts a transaction each of whose lists may have opsMax items, and its inner ones
 // as many as it leaves. One that is longer becomes tooLong: so Check finds the same error
