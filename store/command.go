@@ -6,7 +6,7 @@ import "encoding/binary"
 // old ones must stay readable as long as a log may contain them.
 const commandVersion = 1
 
-// A Command is a decoded replicated command. Exactly one of its fields is set.
+// A Command is a decoded replicated command. Exactly one of its pointers is set.
 type Command struct {
 	Put         *Put
 	DeleteRange *DeleteRange
@@ -20,6 +20,9 @@ type Command struct {
 	Quota       *Quota
 
 	LeaseGrantMillis *LeaseGrantMillis
+	AuthChange       *AuthChange
+
+	Actor Actor // see EncodeAs
 }
 
 // Kind returns which field is set, or KindNone unless it is exactly one.
@@ -30,17 +33,19 @@ func (c *Command) Kind() Kind {
 		KindLeaseGrant: c.LeaseGrant != nil, KindLeaseRevoke: c.LeaseRevoke != nil,
 		KindLeaseRenew: c.LeaseRenew != nil, KindTick: c.Tick != nil,
 		KindQuota: c.Quota != nil, KindLeaseGrantMillis: c.LeaseGrantMillis != nil,
+		KindAuthChange: c.AuthChange != nil,
 	})
 }
 
 // MakesRoom reports whether a command makes the store smaller, or lets a Compact do so.
-// Renewals of leases count as well: otherwise a full log would end leases that are in use.
+// Renewals of leases count as well: otherwise a full log would end leases that are in use. So do
+// changes of users, who must be able to log in to make room.
 func MakesRoom(command []byte) bool {
-	if len(command) < 2 {
+	if command = withoutActor(command); len(command) < 2 {
 		return false
 	}
 	switch Kind(command[1]) {
-	case KindDeleteRange, KindCompact, KindLeaseRevoke, KindLeaseRenew, KindTick, KindQuota:
+	case KindDeleteRange, KindCompact, KindLeaseRevoke, KindLeaseRenew, KindTick, KindQuota, KindAuthChange:
 		return true
 	case KindTxn, KindLargeTxn: // Kubernetes deletes in no other way
 		c, err := Decode(command)
@@ -51,6 +56,7 @@ func MakesRoom(command []byte) bool {
 
 // DiscardsHistory reports whether a command may discard versions and changes.
 func DiscardsHistory(command []byte) bool {
+	command = withoutActor(command)
 	return len(command) > 1 && (Kind(command[1]) == KindCompact || Kind(command[1]) == KindRaise)
 }
 
@@ -127,10 +133,10 @@ func Decode(b []byte) (Command, error) {
 }
 
 func (d *decoder) command() (Command, error) {
+	c := Command{Actor: d.actor()}
 	if d.byte() != commandVersion {
 		return Command{}, ErrMalformed
 	}
-	var c Command
 	switch Kind(d.byte()) {
 	case KindPut:
 		c.Put = d.put()
@@ -157,6 +163,8 @@ func (d *decoder) command() (Command, error) {
 		c.Tick = &Tick{From: Time(d.int()), At: Time(d.int()), Renewals: d.int()}
 	case KindQuota:
 		c.Quota = &Quota{Bytes: d.int()}
+	case KindAuthChange:
+		c.AuthChange = d.authChange()
 	default:
 		d.fail()
 	}

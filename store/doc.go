@@ -30,6 +30,8 @@
 //
 // Leases end by the store's own clock, which replicated Ticks advance; see Ticker.
 //
+// Users and roles decide which commands are executed; see Auth and Store.Permit.
+//
 // Start reading with store.go, range.go and txn.go. command.go and snapshot.go have the
 // two byte formats.
 package store

@@ -19,8 +19,27 @@ var (
 	ErrNoSpace           = errors.New("the store has reached its quota: delete keys, and compact the history")
 )
 
+// The errors of etcd's Auth service, and of requests without the right.
+var (
+	ErrUserEmpty            = errors.New("there is no user name")
+	ErrUserExists           = errors.New("the user exists already")
+	ErrUserNotFound         = errors.New("the user does not exist")
+	ErrRoleEmpty            = errors.New("there is no role name")
+	ErrRoleExists           = errors.New("the role exists already")
+	ErrRoleNotFound         = errors.New("the role does not exist")
+	ErrRoleNotGranted       = errors.New("the user does not have the role")
+	ErrPermissionNotGranted = errors.New("the role has no permission with that range")
+	ErrRootUserMissing      = errors.New("authentication needs the user root")
+	ErrRootRoleMissing      = errors.New("authentication needs the user root to have the role root")
+	ErrAuthManagement       = errors.New("the range of the permission is empty, or the change would lock out the user root")
+	ErrPermissionDenied     = errors.New("the user lacks the permission")
+	ErrInvalidToken         = errors.New("the token is invalid or has ended")
+)
+
 // Errors that etcd does not have.
 var (
+	// ErrAuthFull is returned for an AuthChange that would exceed AuthSizeMax.
+	ErrAuthFull = errors.New("users and roles would take more than 16 MiB; delete some")
 	// ErrMalformed is returned for bytes that are not a command.
 	ErrMalformed = errors.New("the command is malformed")
 	// ErrRaise is returned for a Raise that is out of range.

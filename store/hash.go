@@ -36,6 +36,9 @@ func (s *Store) Digest() uint64 {
 	if s.quota != 0 {
 		h = hashWord(h, uint64(s.quota))
 	}
+	if s.auth.Used() {
+		h = hashWord(h, s.auth.digest())
+	}
 	if s.sessions.renewals == 0 && s.sessions.clock == 0 { // there was never a lease
 		return h
 	}

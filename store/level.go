@@ -8,7 +8,7 @@ package store
 var levels = [kinds]uint8{
 	KindPut: 1, KindDeleteRange: 1, KindTxn: 1, KindCompact: 1,
 	KindRaise: 3, KindLeaseGrant: 3, KindLeaseRevoke: 3, KindLeaseRenew: 3, KindTick: 3, KindQuota: 3,
-	KindLeaseGrantMillis: 4, KindLargeTxn: 4,
+	KindLeaseGrantMillis: 4, KindAuthChange: 4, kindAs: 4, KindLargeTxn: 4,
 }
 
 // Level returns the feature level that a program needs to apply a command, and whether this
@@ -18,6 +18,12 @@ func Level(command []byte) (level uint8, known bool) {
 		return 0, false
 	}
 	level = levels[command[1]]
+	if inner := withoutActor(command); len(inner) > 1 && len(inner) < len(command) {
+		if inner[0] != commandVersion || Kind(inner[1]) >= kinds {
+			return 0, false
+		}
+		level = max(level, levels[inner[1]])
+	}
 	return level, level != 0
 }
 

@@ -33,6 +33,13 @@ const (
 	// able to try several members within it.
 	LeaseMillisMin Time = 500
 
+	// AuthSizeMax limits users and roles, which the quota does not count: about 70,000 users.
+	AuthSizeMax = 16 << 20
+
+	// SignersMax is the number of public keys for tokens that are kept. A member adds one at the
+	// first login after each start, so a token in use outlasts many restarts of all members.
+	SignersMax = 256
+
 	// LeaseRenewMax limits the leases that one command renews: about 20 ms of work.
 	LeaseRenewMax = 10_000
 

@@ -20,7 +20,10 @@ const (
 	KindQuota
 	KindLeaseGrantMillis
 	KindLargeTxn // only in the command format: it decodes to a Txn with Large set
-	kinds        // the number of kinds
+	KindAuthChange
+	kindAs // only in the command format: an Actor, and then another command
+
+	kinds // the number of kinds
 )
 
 // onlyKind returns the kind that is set, or KindNone unless it is exactly one.

@@ -28,7 +28,7 @@ type TxnResult struct {
 	Responses []Result // one for each Op of the executed branch
 }
 
-// A CompactResult is the result of a Compact, a Raise or a Quota.
+// A CompactResult is the result of a Compact, a Raise, a Quota or an AuthChange.
 type CompactResult struct {
 	Revision Revision
 }

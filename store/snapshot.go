@@ -23,6 +23,7 @@ import (
 //	  each: key, in order
 //	orders of changes           until a revision 0
 //	  each: revision, then the place of each change in the order of keys
+//	users and roles             only after authSnapshotMagic; see Auth.encode
 //	checksum of all before      4 bytes, CRC-32C, little endian
 //
 // and a version is key, value, create, mod, version, lease.
@@ -30,6 +31,7 @@ const (
 	snapshotMagic   = "VSTR\x03" // the last byte is the format version
 	snapshotSumSize = 4
 
+	authSnapshotMagic  = "VSTR\x04" // of a store whose Auth is used
 	firstSnapshotMagic = "VSTR\x01" // of release 0ad6395, which has only revisions and versions
 )
 
@@ -70,7 +72,11 @@ func (s *Store) Snapshot() []byte {
 // empty it, so that memory stays bounded, and stops the encoding if it returns false.
 func (s *Store) encode(dst []byte, flush func([]byte) ([]byte, bool)) []byte {
 	more := true
-	dst = append(dst, snapshotMagic...)
+	if s.auth.Used() {
+		dst = append(dst, authSnapshotMagic...)
+	} else {
+		dst = append(dst, snapshotMagic...)
+	}
 	dst = appendInt(dst, s.revision)
 	dst = appendInt(dst, s.compacted+1)
 	dst = appendInt(dst, s.quota)
@@ -102,6 +108,9 @@ func (s *Store) encode(dst []byte, flush func([]byte) ([]byte, bool)) []byte {
 	if more {
 		dst = s.encodeChanges(dst, flush)
 	}
+	if more && s.auth.Used() {
+		dst = s.auth.encode(dst, flush)
+	}
 	return dst
 }
 
@@ -122,8 +131,9 @@ func Restore(r io.Reader) (*Store, error) {
 	sr := newSnapshotReader(r)
 	s := New()
 	sr.first = bytes.HasPrefix(sr.fill(len(snapshotMagic)), []byte(firstSnapshotMagic))
-	if b := sr.fill(len(snapshotMagic)); !sr.first && !bytes.HasPrefix(b, []byte(snapshotMagic)) {
-		if v := len(snapshotMagic) - 1; len(b) > v && string(b[:v]) == snapshotMagic[:v] && b[v] > snapshotMagic[v] {
+	hasAuth := bytes.HasPrefix(sr.fill(len(snapshotMagic)), []byte(authSnapshotMagic))
+	if b := sr.fill(len(snapshotMagic)); !sr.first && !hasAuth && !bytes.HasPrefix(b, []byte(snapshotMagic)) {
+		if v := len(snapshotMagic) - 1; len(b) > v && string(b[:v]) == snapshotMagic[:v] && b[v] > authSnapshotMagic[v] {
 			return nil, sr.finish(newerSnapshotError{})
 		}
 		return nil, sr.finish(ErrSnapshotMalformed)
@@ -137,6 +147,9 @@ func Restore(r io.Reader) (*Store, error) {
 	changes := s.restorePresent(sr)
 	changes = s.restorePast(sr, changes)
 	s.restoreChanges(sr, changes)
+	if hasAuth {
+		s.auth = restoreAuth(sr)
+	}
 	if sr.bad || !sr.atEnd() {
 		return nil, sr.finish(ErrSnapshotMalformed)
 	}

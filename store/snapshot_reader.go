@@ -74,6 +74,16 @@ func (sr *snapshotReader) uvarint() uint64 {
 
 func (sr *snapshotReader) int() int64 { return int64(sr.uvarint()) }
 
+// atMost decodes a number that must not exceed most.
+func (sr *snapshotReader) atMost(most uint64) uint64 {
+	v := sr.uvarint()
+	if v > most {
+		sr.bad = true
+		return 0
+	}
+	return v
+}
+
 // added decodes an integer that the first format lacks, and returns 0 for that format.
 func (sr *snapshotReader) added() int64 {
 	if sr.first {

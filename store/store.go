@@ -12,6 +12,8 @@ type Store struct {
 	sessions sessions
 	attached *btree.BTreeG[present] // the keys of each lease
 
+	auth *Auth
+
 	revision  Revision
 	compacted Revision // -1 before the first Compact, since etcd allows a first one at 0
 	gone      total    // of the versions that Compacts have made invisible
@@ -22,7 +24,7 @@ type Store struct {
 
 // New returns an empty store at revision 1.
 func New() *Store {
-	return &Store{present: newPresent(), past: newPast(), sessions: newSessions(), attached: newPresent(), revision: 1, compacted: -1}
+	return &Store{present: newPresent(), past: newPast(), sessions: newSessions(), attached: newPresent(), auth: noAuth, revision: 1, compacted: -1}
 }
 
 // Apply decodes and executes one replicated command. The store may keep its bytes, which
@@ -50,6 +52,9 @@ func (s *Store) Execute(c *Command) Result { return s.execute(c, true, 0) }
 // memory, or 0 if the store must not keep that.
 func (s *Store) execute(c *Command, reads bool, size int) Result {
 	res := Result{Kind: c.Kind()}
+	if res.Err = s.Permit(c); res.Err != nil {
+		return res
+	}
 	if !s.fits(c) {
 		res.Err = ErrNoSpace
 		return res
@@ -77,6 +82,8 @@ func (s *Store) execute(c *Command, reads bool, size int) Result {
 		res.Lease, res.Err = s.applyTick(c.Tick)
 	case KindQuota:
 		res.Compact = s.applyQuota(c.Quota)
+	case KindAuthChange:
+		res.Compact, res.Err = s.applyAuth(c.AuthChange)
 	default:
 		res.Err = ErrMalformed
 	}
