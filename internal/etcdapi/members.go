@@ -11,16 +11,12 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc/status"
 
 	"veche/internal/api"
 	"veche/internal/service"
 	"veche/raft"
 	"veche/store"
 )
-
-// notLeader is etcd's text for a member that is not the leader.
-var notLeader = status.Convert(rpctypes.ErrGRPCNotLeader).Message()
 
 type clusterService struct {
 	pb.UnimplementedClusterServer

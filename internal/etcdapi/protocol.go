@@ -2,11 +2,12 @@ package etcdapi
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"net"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/status"
 
 	"veche/internal/service"
 	"veche/secure"
@@ -27,19 +28,26 @@ func (Protocol) EncodeHeader(h service.Header) []byte { return encodeHeader(h) }
 // RequiresLeader reports whether the caller wants an error at once if there is no
 // leader.
 func (Protocol) RequiresLeader(ctx context.Context) bool {
-	md, ok := metadata.FromIncomingContext(ctx)
-	if !ok {
-		return false
-	}
-	v := md.Get(rpctypes.MetadataRequireLeaderKey)
+	v := metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataRequireLeaderKey)
 	return len(v) > 0 && v[0] == rpctypes.MetadataHasLeader
 }
 
 // Forward sends a request to the leader.
 func (p Protocol) Forward(ctx context.Context, addr, path string, request, into any) error {
 	err := post(secure.NewContext(ctx, p.Keys), addr, path, request, into)
-	if status.Code(err) == codes.FailedPrecondition && status.Convert(err).Message() == notLeader {
+	return forwardError(err)
+}
+
+// forwardError translates the errors of a forwarded request after which it may be sent again.
+func forwardError(err error) error {
+	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
+		return service.ErrFollower // nothing was sent
+	}
+	switch {
+	case errors.Is(err, rpctypes.ErrGRPCNotLeader), errors.Is(err, rpctypes.ErrGRPCNoLeader), errors.Is(err, rpctypes.ErrGRPCStopped):
 		return service.ErrFollower
+	case errors.Is(err, rpctypes.ErrGRPCTimeoutDueToLeaderFail), errors.Is(err, rpctypes.ErrGRPCTimeout):
+		return fmt.Errorf("%w in time", service.ErrNoReply)
 	}
 	return err
 }

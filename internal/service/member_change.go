@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"veche/host"
@@ -18,18 +19,20 @@ import (
 //
 // A change can be repeated without harm: an id is drawn before the first attempt, and a
 // change that is already in effect is recognized. So an attempt with an unknown outcome
-// is repeated until the outcome is known, or the request times out.
+// is repeated until it succeeds. If the request ends otherwise, its outcome is unknown,
+// whatever refused a later attempt: the earlier one may yet be committed.
 
 // Errors after which the request is repeated; clients do not see them.
 var (
 	errNotLeader  = errors.New("another member leads")
+	errDeposed    = fmt.Errorf("%w since the request was forwarded", errNotLeader)
 	errLeaderBusy = errors.New("the leader is busy with another change")
 )
 
 // Change changes the configuration, through any member, and returns the new one.
 func (s *Service) Change(caller context.Context, q *api.ChangeRequest) (*api.ChangeReport, error) {
 	var r *api.ChangeReport
-	request := *q
+	request, unknown := *q, false
 	err := s.runRequest(caller, false, func(ctx context.Context) error {
 		return s.retry(ctx, func() (err error) {
 			st := s.State()
@@ -46,14 +49,19 @@ func (s *Service) Change(caller context.Context, q *api.ChangeRequest) (*api.Cha
 				forwarded.Forwarded = true
 				err = s.forward(ctx, &st, api.ChangePath, &forwarded, r)
 			}
-			request.Again = request.Again || outcomeUnknown(err)
+			unknown = unknown || outcomeUnknown(err)
+			// A deposed leader of release a1b0932 answers as a follower even if it has made the change.
+			request.Again = request.Again || unknown || errors.Is(err, errDeposed)
 			return err
 		})
 	})
-	if err != nil {
-		return nil, err
+	switch {
+	case err == nil:
+		return r, nil
+	case unknown && err != ErrCanceled && err != ErrTimeout:
+		return nil, host.ErrUnknown
 	}
-	return r, nil
+	return nil, err
 }
 
 // retry calls try until it succeeds or fails with an error that is not retryable, or
@@ -85,7 +93,7 @@ func (s *Service) forward(ctx context.Context, st *State, path string, request, 
 	}
 	err := s.cfg.Protocol.Forward(ctx, leader.ClientAddr, path, request, into)
 	if err == ErrFollower {
-		return errNotLeader
+		return errDeposed
 	}
 	return err
 }
@@ -128,11 +136,8 @@ func (s *Service) changeAsLeader(ctx context.Context, q *api.ChangeRequest) (*ap
 		return nil, s.refusalError(err, changes, q)
 	}
 	before := st
-	st, err = s.statusAt(ctx, index)
-	if err != nil {
-		return nil, err
-	}
-	if st.ConfigIndex < index { // this member has removed itself, and its status is no longer updated
+	st = s.statusAt(ctx, index)
+	if st.ConfigIndex < index { // time is up, or this member has removed itself and its status is no longer updated
 		if next, err := before.Config.With(changes); err == nil {
 			st.Config = next
 		}
@@ -179,19 +184,19 @@ var errRenamed = RefusedError("a member that has started keeps the name in its c
 var errOtherCluster = RefusedError("this server belongs to another cluster; veche status shows which servers belong together")
 
 // statusAt waits until the status, which is updated about once in a millisecond, shows
-// the committed configuration at index.
-func (s *Service) statusAt(ctx context.Context, index raft.Index) (State, error) {
+// the committed configuration at index, or ctx ends.
+func (s *Service) statusAt(ctx context.Context, index raft.Index) State {
 	t := time.NewTicker(time.Millisecond)
 	defer t.Stop()
 	for {
 		st := s.State()
 		if st.ConfigIndex >= index && st.Commit >= index || st.HaltReason() != "" {
-			return st, nil
+			return st
 		}
 		select {
 		case <-t.C:
 		case <-ctx.Done():
-			return st, ctx.Err()
+			return st
 		}
 	}
 }
@@ -239,6 +244,9 @@ func (s *Service) transferAsLeader(ctx context.Context, q *api.TransferRequest) 
 		if err := s.cfg.Node.Transfer(ctx, to); err != nil {
 			if ctx.Err() != nil {
 				return nil, ErrTimeout
+			}
+			if errors.Is(err, host.ErrStopped) { // the target may have been told to take over
+				return nil, ErrConnectionLost
 			}
 			return nil, RefusedError(err.Error())
 		}
