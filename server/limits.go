@@ -2,8 +2,6 @@ package server
 
 import (
 	"time"
-
-	"veche/internal/service"
 )
 
 // Defaults and limits of Config.
@@ -16,8 +14,9 @@ const (
 	// DefaultRequestTimeout is the default limit for the duration of a request: 5 s of
 	// work and one election, as in etcd.
 	DefaultRequestTimeout = 7 * time.Second
-	// DefaultLeaderWait is how long requests wait for a new leader by default.
-	DefaultLeaderWait = service.DefaultLeaderWait
+	requestWork           = 5 * time.Second
+	// Deprecated: DefaultLeaderWait is shorter than the default of Config.LeaderWait.
+	DefaultLeaderWait = time.Second
 	// DefaultWatchProgress is how often idle watches learn the progress, as in etcd.
 	DefaultWatchProgress = 10 * time.Minute
 	// DefaultQuota is the quota of the store, as in etcd.

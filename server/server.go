@@ -54,7 +54,7 @@ type Config struct {
 	Collectors []prometheus.Collector
 
 	// ElectionMin, ElectionMax, Heartbeat and the following are the settings of the
-	// host, for display only.
+	// host, for display and for the defaults of timeouts.
 	ElectionMin, ElectionMax, Heartbeat raft.Duration
 	FastDetection, LeaseReads           bool
 	AutoTiming, Realtime                bool
@@ -68,11 +68,12 @@ type Config struct {
 	// TxnOps limits each list of a transaction, as etcd's --max-txn-ops; 0 selects 128. A
 	// transaction that writes and exceeds 128 needs feature level 4 on all members.
 	TxnOps int
-	// RequestTimeout limits the duration of a request; 0 selects DefaultRequestTimeout.
+	// RequestTimeout limits the duration of a request; 0 selects DefaultRequestTimeout, or
+	// 5 s and an election timeout if that is longer.
 	RequestTimeout time.Duration
-	// LeaderWait is how long requests wait for a new leader, counted from the loss of
-	// the last one; 0 selects DefaultLeaderWait, or three election timeouts if that is
-	// longer. A negative value disables waiting.
+	// LeaderWait is how long writes, and streams that require a leader, wait for a new one,
+	// counted from the loss of the last; 0 selects 4 s, or three election timeouts if that
+	// is longer. With a negative value requests do not wait.
 	LeaderWait time.Duration
 
 	// WatchProgress is how often idle watches learn the progress if they want it; 0
@@ -160,7 +161,7 @@ func New(cfg Config) (*Server, error) {
 		cfg.RequestBytes = DefaultRequestBytes
 	}
 	if cfg.RequestTimeout == 0 {
-		cfg.RequestTimeout = DefaultRequestTimeout
+		cfg.RequestTimeout = max(DefaultRequestTimeout, requestWork+time.Duration(cfg.ElectionMax))
 	}
 	if cfg.WatchProgress == 0 {
 		cfg.WatchProgress = DefaultWatchProgress

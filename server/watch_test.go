@@ -332,12 +332,14 @@ func TestWatch_TellsProgress(t *testing.T) {
 // Goal: a client that requires a leader learns that there is none for long; an election
 // does not disturb it. Method: take the leader away, for a moment and for good.
 func TestWatch_RequiresALeader(t *testing.T) {
-	r := newRig(t, func(c *Config) { c.ElectionMax = 200 * raft.Millisecond })
+	r := newRig(t, func(c *Config) { c.ElectionMax, c.LeaderWait = 200*raft.Millisecond, time.Millisecond })
 	ctx := metadata.AppendToOutgoingContext(r.context(), rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
-	r.node.change(leaderless)
-	w, any := r.watch(ctx), r.watch(r.context())
+	w := r.watch(ctx)
 	w.create(&pb.WatchCreateRequest{Key: []byte("a")})
-	w.expect("0@1 created", rpctypes.ErrGRPCNoLeader.Error())
+	w.expect("0@1 created")
+	r.node.change(leaderless)
+	w.expect(rpctypes.ErrGRPCNoLeader.Error())
+	any := r.watch(r.context())
 	any.create(&pb.WatchCreateRequest{Key: []byte("a")})
 	any.expect("0@1 created")
 	r.node.change(func(n *fakeNode) { n.status.Leader = 0xa2 })

@@ -79,7 +79,7 @@ func (s *Front) measure(ctx context.Context, req any, info *grpc.UnaryServerInfo
 // requests. Health checks and operators are always served.
 func (s *Front) limitRequests(ctx context.Context, req any, method string, handle grpc.UnaryHandler) (any, error) {
 	u := usageOf(ctx)
-	if err := s.countRequest(method, req); err != nil {
+	if err := s.countRequest(ctx, method, req); err != nil {
 		u.handlerDone()
 		return nil, err
 	}
@@ -99,7 +99,10 @@ func (s *Front) limitRequests(ctx context.Context, req any, method string, handl
 }
 
 // countRequest adds a request to those in progress, unless it returns an error.
-func (s *Front) countRequest(method string, req any) error {
+func (s *Front) countRequest(ctx context.Context, method string, req any) error {
+	if err := s.cfg.Service.RequireLeader(ctx); err != nil {
+		return clientError(err)
+	}
 	if s.cfg.Service.Learner() && !supportedByLearner(method, req) {
 		return rpctypes.ErrGRPCNotSupportedForLearner
 	}
@@ -145,7 +148,9 @@ func (s *Front) measureStream(srv any, stream grpc.ServerStream, info *grpc.Stre
 	defer cancel()
 	defer context.AfterFunc(s.cfg.Running, cancel)()
 	defer s.cfg.Gate.WhileAllowed(ctx, u.from, cancel)()
-	return handle(srv, &endingStream{ServerStream: stream, ctx: ctx, s: s, many: info.IsClientStream})
+	return s.whileLeader(ctx, info.FullMethod, cancel, func() error {
+		return handle(srv, &endingStream{ServerStream: stream, ctx: ctx, s: s, many: info.IsClientStream})
+	})
 }
 
 // endingStream is a stream whose context ends when the server stops.

@@ -88,6 +88,7 @@ func (l *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) erro
 		*service.Renewal
 	}
 	ctx := stream.Context()
+	hasty := requiresLeader(ctx)
 	queue := make(chan asked, keepAlivesMax)
 	var end error // of what the client sends; set when queue is closed
 	go func() {
@@ -121,8 +122,15 @@ func (l *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) erro
 			if !more {
 				return end
 			}
+			var elsewhere <-chan struct{} // another member may have a leader before the lease ends
+			if hasty {
+				brief, _ := l.s.cfg.Service.LeaderLost()
+				elsewhere = brief.Done()
+			}
 			select {
 			case <-a.Done():
+			case <-elsewhere:
+				return rpctypes.ErrGRPCLeaderChanged
 			case <-ctx.Done():
 				return l.s.streamEnded()
 			}

@@ -7,7 +7,6 @@ import (
 	"net"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc/metadata"
 
 	"veche/internal/service"
 	"veche/secure"
@@ -25,12 +24,8 @@ func (Protocol) EncodeEvent(c store.Change, prev *store.KeyValue) []byte { retur
 // EncodeHeader returns a header as the field of a WatchResponse.
 func (Protocol) EncodeHeader(h service.Header) []byte { return encodeHeader(h) }
 
-// RequiresLeader reports whether the caller wants an error at once if there is no
-// leader.
-func (Protocol) RequiresLeader(ctx context.Context) bool {
-	v := metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataRequireLeaderKey)
-	return len(v) > 0 && v[0] == rpctypes.MetadataHasLeader
-}
+// RequiresLeader reports whether the caller wants an error if there is no leader.
+func (Protocol) RequiresLeader(ctx context.Context) bool { return requiresLeader(ctx) }
 
 // Forward sends a request to the leader.
 func (p Protocol) Forward(ctx context.Context, addr, path string, request, into any) error {

@@ -8,9 +8,6 @@ const (
 	// client gets the server's error and not its own timeout. If less than ten times
 	// that is left, it is a tenth of what is left.
 	answerMargin = 100 * time.Millisecond
-	// DefaultLeaderWait is how long requests wait for a new leader by default: a few
-	// elections. etcd's clients repeat reads by themselves, but not writes.
-	DefaultLeaderWait = time.Second
 	// changeRetryPause is the pause between two attempts to change the members while
 	// the leader is busy with another change: a few round trips and syncs.
 	changeRetryPause = 20 * time.Millisecond
@@ -25,6 +22,20 @@ const (
 	// 64 members of 4 KiB.
 	backupPiece   = 256 << 10
 	backupHeadMax = 1 << 20
+)
+
+// Limits of the time without a leader; see outage.go.
+const (
+	// electionGrace is long enough for an election after a split vote.
+	electionGrace = 250 * time.Millisecond
+	// briefOutage leaves a client with a lease of 5 s the time to renew it elsewhere.
+	briefOutage = time.Second
+	// leastPatience lets clients outlast the network breaks that they outlast with etcd, whose
+	// defaults end streams after 3 to 5 s. It is below the 5 s after which etcdctl times out.
+	leastPatience = 4 * time.Second
+	// leaderLossElections is the number of election timeouts to which briefOutage and
+	// leastPatience are extended.
+	leaderLossElections = 3
 )
 
 // Limits of leases, locks and elections.
@@ -72,9 +83,6 @@ const (
 	watcherBytes   = 1 << 10
 	// watchBatchKept limits the memory that is kept for the next changes.
 	watchBatchKept = 1 << 10
-	// leaderLossElections is after how many election timeouts without a leader the
-	// streams that require one are ended, as in etcd.
-	leaderLossElections = 3
 )
 
 // Limits of space.

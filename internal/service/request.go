@@ -1,10 +1,8 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"veche/host"
@@ -19,17 +17,17 @@ import (
 // only a moment and etcd's clients do not repeat writes by themselves. LeaderWait
 // counts from the loss of the leader and not from the request, so that in a long outage
 // writes fail at once. A read waits until its deadline: etcd's clients would repeat it
-// a hundred times, and log each attempt. A caller that requires a leader does not wait
-// at all.
+// a hundred times, and log each attempt.
 func (s *Service) runRequest(caller context.Context, reads bool, try func(context.Context) error) error {
 	ctx, cancel := RequestContext(caller, s.cfg.RequestTimeout)
 	defer cancel()
 	if s.leaderless() {
-		left := cmp.Or(s.cfg.LeaderWait, max(DefaultLeaderWait, s.electionsTake())) - s.outage.duration()
+		lasted, _ := s.outage.note()
+		left := s.patience() - lasted
 		if reads && s.cfg.LeaderWait >= 0 {
 			left = s.cfg.RequestTimeout
 		}
-		if left <= 0 || s.cfg.Protocol.RequiresLeader(caller) {
+		if left <= 0 {
 			return host.ErrNoLeader
 		}
 		giveUp := time.AfterFunc(left, func() {
@@ -102,14 +100,6 @@ func (s *Service) View(f func(*store.Store)) {
 	s.cfg.Node.View(func(sm host.StateMachine) { f(StoreOf(sm)) })
 }
 
-// electionsTake returns how long it may take to elect a leader with the timing in force.
-func (s *Service) electionsTake() time.Duration {
-	return leaderLossElections * time.Duration(max(s.cfg.ElectionMax, s.cfg.Node.Brief().ElectionMax))
-}
-
-// leaderless reports whether no leader is known.
-func (s *Service) leaderless() bool { return s.cfg.Node.Brief().Leader == 0 }
-
 // requestError returns the client's error for a failed request. If ctx ended, err may
 // still show that the command was not executed.
 func (s *Service) requestError(caller context.Context, err error) error {
@@ -121,26 +111,4 @@ func (s *Service) requestError(caller context.Context, err error) error {
 		return ErrTimeout
 	}
 	return err
-}
-
-// outage is a time in which requests find no leader.
-type outage struct {
-	mu    sync.Mutex // guards: since
-	since time.Time  // zero if there is no outage
-}
-
-func (o *outage) end() {
-	o.mu.Lock()
-	o.since = time.Time{}
-	o.mu.Unlock()
-}
-
-// duration returns how long the outage has lasted. It begins one if there is none.
-func (o *outage) duration() time.Duration {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.since.IsZero() {
-		o.since = time.Now()
-	}
-	return time.Since(o.since)
 }

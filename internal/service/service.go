@@ -65,8 +65,7 @@ type Service struct {
 
 	room       *room       // how much the store may grow
 	operations *operations // of the state machine
-	outage     outage
-	leaderLoss *leaderLoss
+	outage     *outage
 	renewals   renewals
 	watches    *watchHub
 
@@ -76,7 +75,7 @@ type Service struct {
 
 // New returns a service, which needs Run and CheckLeader.
 func New(cfg Config) *Service {
-	s := &Service{cfg: cfg, leaderLoss: newLeaderLoss(), renewals: newRenewals()}
+	s := &Service{cfg: cfg, outage: newOutage(), renewals: newRenewals()}
 	cfg.Node.View(func(sm host.StateMachine) { s.room, s.operations = &sm.(*Machine).room, &sm.(*Machine).operations })
 	s.watches = newWatchHub(s)
 	return s
@@ -89,17 +88,6 @@ func (s *Service) Run() {
 	all.Go(func() { s.renewals.run(s.cfg.Running, s.carryOut) })
 	all.Go(s.watches.run)
 	all.Wait()
-}
-
-// CheckLeader reports whether a leader is known. It must be called several times in an election
-// timeout, so that requests and watches learn how long there has been none.
-func (s *Service) CheckLeader() bool {
-	leader := !s.leaderless()
-	s.leaderLoss.update(leader, s.electionsTake())
-	if leader {
-		s.outage.end()
-	}
-	return leader
 }
 
 // State returns the newest status of this member, without waiting.

@@ -91,6 +91,7 @@ func TestKV_WaitsForAnElection(t *testing.T) {
 		t.Errorf("during an election a put ends in %v", err)
 	}
 	n.leader.Store(0)
+	s.outage.note()
 	s.outage.since = time.Now().Add(-2 * time.Hour)
 	if _, _, err := s.Put(t.Context(), put); err != host.ErrNoLeader {
 		t.Errorf("two hours into an outage a put ends in %v", err)

@@ -3,8 +3,6 @@ package service
 import (
 	"context"
 	"io"
-	"sync"
-	"time"
 
 	"veche/store"
 )
@@ -76,10 +74,6 @@ func (s *Service) Watch(ctx context.Context, client WatchClient) error {
 		}
 	}
 	st := s.watches.newStream(client)
-	var lost <-chan struct{}
-	if s.cfg.Protocol.RequiresLeader(ctx) {
-		lost = s.leaderLoss.lost()
-	}
 	st.hub.streams.Add(1)
 	defer st.hub.streams.Add(-1)
 	defer st.end()
@@ -95,7 +89,7 @@ func (s *Service) Watch(ctx context.Context, client WatchClient) error {
 			cancel(err)
 		}
 	}()
-	return st.send(ctx, lost)
+	return st.send(ctx)
 }
 
 // end removes the watchers and releases the queue.
@@ -159,40 +153,4 @@ func (st *watchStream) create(r WatchRequest) {
 	st.hub.mu.Lock()
 	st.hub.refuse(st, reason)
 	st.hub.mu.Unlock()
-}
-
-// A leaderLoss tells the streams that require a leader when there has been none for
-// long. etcd also refuses to begin such a stream while there is none, and so ends the
-// watches of clients that reconnect in the middle of an election.
-type leaderLoss struct {
-	mu    sync.Mutex // guards all below
-	since time.Time  // zero while there is a leader
-	long  chan struct{}
-	told  bool // long is closed
-}
-
-func newLeaderLoss() *leaderLoss { return &leaderLoss{long: make(chan struct{})} }
-
-// lost returns a channel that is closed when there has been no leader for long.
-func (l *leaderLoss) lost() <-chan struct{} {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.long
-}
-
-// update is called now and then with whether there is a leader.
-func (l *leaderLoss) update(leader bool, limit time.Duration) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	switch {
-	case leader:
-		if l.since = (time.Time{}); l.told {
-			l.long, l.told = make(chan struct{}), false
-		}
-	case l.since.IsZero():
-		l.since = time.Now()
-	case !l.told && time.Since(l.since) >= limit:
-		close(l.long)
-		l.told = true
-	}
 }

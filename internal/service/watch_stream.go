@@ -115,9 +115,8 @@ func (st *watchStream) release(size int64) {
 	st.hub.held.Add(-size)
 }
 
-// send sends the queue until the stream ends, and returns why it did. lost is closed if
-// the cluster has had no leader for long.
-func (st *watchStream) send(ctx context.Context, lost <-chan struct{}) error {
+// send sends the queue until the stream ends, and returns why it did.
+func (st *watchStream) send(ctx context.Context) error {
 	interval := st.hub.s.cfg.WatchProgress
 	progress := time.NewTicker(interval + rand.N(interval/10+1)) // not all streams at once
 	defer progress.Stop()
@@ -129,8 +128,6 @@ func (st *watchStream) send(ctx context.Context, lost <-chan struct{}) error {
 			}
 		case <-progress.C:
 			st.hub.tellIdle(st)
-		case <-lost:
-			return host.ErrNoLeader
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

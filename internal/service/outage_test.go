@@ -1,0 +1,103 @@
+package service
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"veche/host"
+	"veche/raft"
+	"veche/store"
+)
+
+type hastyProtocol struct{ textProtocol }
+
+func (hastyProtocol) RequiresLeader(context.Context) bool { return true }
+
+// waitingNode holds commands while there is no leader, as a host does.
+type waitingNode struct {
+	*fakeNode
+	elected chan struct{}
+}
+
+func (n waitingNode) Propose(ctx context.Context, command []byte) (host.Result, error) {
+	select {
+	case <-n.elected:
+		return n.fakeNode.Propose(ctx, command)
+	case <-ctx.Done():
+		return host.Result{}, host.ErrNoLeader
+	}
+}
+
+// loseLeader returns a service with the default patience that has no leader for the given time.
+func loseLeader(t *testing.T, electionMax, outage time.Duration) *Service {
+	s, n := newService(t)
+	node := waitingNode{n, make(chan struct{})}
+	s.cfg.Node, s.cfg.Protocol, s.cfg.LeaderWait, s.cfg.ElectionMax = node, hastyProtocol{}, 0, raft.Duration(electionMax)
+	n.leader.Store(0)
+	s.CheckLeader()
+	go func() {
+		checks, over := time.Tick(100*time.Millisecond), time.After(outage)
+		for {
+			select {
+			case <-checks:
+			case <-over:
+				n.leader.Store(2)
+				close(node.elected)
+			case <-t.Context().Done():
+				return
+			}
+			s.CheckLeader()
+		}
+	}()
+	return s
+}
+
+func TestOutage_WritesAndStreamsOutlastABreak(t *testing.T) {
+	for _, x := range []struct {
+		electionMax, outage time.Duration
+		brief, long         bool
+	}{
+		{300 * time.Millisecond, 900 * time.Millisecond, false, false},
+		{300 * time.Millisecond, 1500 * time.Millisecond, true, false},
+		{300 * time.Millisecond, 3900 * time.Millisecond, true, false},
+		{300 * time.Millisecond, 4200 * time.Millisecond, true, true},
+		{2 * time.Second, 5900 * time.Millisecond, false, false},
+		{2 * time.Second, 6200 * time.Millisecond, true, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := loseLeader(t, x.electionMax, x.outage)
+			brief, long := s.LeaderLost()
+			over := time.After(x.outage + time.Second)
+			_, _, err := s.Put(t.Context(), &store.Put{Key: []byte("a")})
+			<-over
+			if (brief.Err() != nil) != x.brief || (long.Err() != nil) != x.long || (err != nil) != x.long {
+				t.Errorf("%+v: the alarms are %v and %v, and a put ends in %v", x, brief.Err(), long.Err(), err)
+			}
+			if brief, long = s.LeaderLost(); brief.Err() != nil || long.Err() != nil {
+				t.Errorf("%+v: an alarm outlasts the outage", x)
+			}
+		})
+	}
+}
+
+func TestOutage_OnlyAFailOverIsHiddenFromWhoRequiresALeader(t *testing.T) {
+	for _, x := range []struct {
+		outage, asked, answered time.Duration
+		want                    error
+	}{
+		{10 * time.Millisecond, 0, 10 * time.Millisecond, nil},
+		{time.Minute, 0, electionGrace, host.ErrNoLeader},
+		{time.Minute, electionGrace, electionGrace, host.ErrNoLeader},
+		{time.Second, 2 * time.Second, 2 * time.Second, nil},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, begin := loseLeader(t, 300*time.Millisecond, x.outage), time.Now()
+			<-time.After(x.asked)
+			if err := s.RequireLeader(t.Context()); err != x.want || time.Since(begin) != x.answered {
+				t.Errorf("%+v: %v after %v", x, err, time.Since(begin))
+			}
+		})
+	}
+}
