@@ -202,7 +202,7 @@ func (e *electCall) checkEndpoints(fs *pflag.FlagSet) (err error) {
 	if at := slices.IndexFunc(voterFlags, fs.Changed); at >= 0 {
 		return cli.Usagef("--%s is a setting of a voter, and needs --peers", voterFlags[at])
 	}
-	if e.keys == "" && strings.Contains(e.endpoints, "https://") {
+	if e.keys == "" && strings.Contains(strings.ToLower(e.endpoints), "https://") {
 		return cli.Usagef("--endpoints asks for TLS; name the directory of this client's keys with --tls")
 	}
 	if e.Endpoints, err = cli.ParseEndpoints(e.endpoints); err != nil {

@@ -19,7 +19,11 @@ func main() {
 	if len(os.Args) > 1 && os.Args[1] == process.GateArg {
 		os.Exit(process.PassGate(os.Args[2:]))
 	}
-	os.Exit(run(context.Background(), os.Args[1:], os.Stdout, os.Stderr))
+	args := os.Args[1:]
+	if calledAsEtcd(os.Args[0]) {
+		args = append([]string{"etcd"}, args...)
+	}
+	os.Exit(run(context.Background(), args, os.Stdout, os.Stderr))
 }
 
 // run carries out one command line and returns the exit code.
@@ -53,7 +57,7 @@ func rootCommand() *cobra.Command {
 		Version:       versionLine(),
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
-	root.AddCommand(electCommand(), electionsCommand(), foundCommand(), serveCommand(), statusCommand(), putCommand(), getCommand(), memberCommand(), transferCommand(), skipCommand(), recoverCommand(), backupCommand(), restoreCommand(), certsCommand(), demo.Command(), bench.Command(),
+	root.AddCommand(electCommand(), electionsCommand(), foundCommand(), serveCommand(), etcdCommand(), statusCommand(), putCommand(), getCommand(), memberCommand(), transferCommand(), skipCommand(), recoverCommand(), backupCommand(), restoreCommand(), certsCommand(), demo.Command(), bench.Command(),
 		bench.BurnCommand(), simCommand(), modelCommand(), versionCommand())
 	return root
 }

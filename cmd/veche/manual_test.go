@@ -42,7 +42,7 @@ func TestReference_Commands(t *testing.T) {
 	}
 	for _, cmd := range all {
 		r.Printf("\n## %s\n\n```text\n%s\n\n%s\n```\n", cmd.CommandPath(), cmd.UseLine(), strings.TrimSpace(helpOf(cmd)))
-		if cmd.Name() == "serve" || cmd.Name() == "found" {
+		if cmd.Name() == "serve" || cmd.Name() == "found" || cmd.Name() == "etcd" {
 			r.Printf("\nIts flags are the [settings](settings.md).\n")
 			continue
 		}

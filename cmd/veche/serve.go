@@ -1,22 +1,20 @@
 package main
 
 import (
-	"errors"
 	"os"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
-	"veche/internal/cli"
 	"veche/internal/daemon"
 	"veche/internal/relay"
-
-	"github.com/spf13/pflag"
 )
 
 const serveLong = `Run one server of a cluster. Every setting is a flag, an environment variable
 (VECHE_DATA_DIR for --data-dir), or a line in the YAML file of --config. A flag
-overrides a variable, and a variable overrides the file. Flags and variables of etcd
-(--listen-client-urls, ETCD_DATA_DIR) work where they have the same meaning.
+overrides a variable, and a variable overrides the file. etcd's flags, variables and
+--config-file work too; veche etcd also has its defaults.
 
 SIGTERM or Ctrl-C hands leadership over, lets requests finish and exits with 0; a
 second one exits at once. Exit code 1: the server had to stop, 2: a setting is
@@ -37,7 +35,7 @@ member's clock drifts by more than --clock-drift.`
 
 const foundLong = `Found a cluster of this server alone, and run the server. Use this command once. Later,
 start the server with veche serve and the same data directory; a directory that already
-has data is refused. The other servers join with veche serve --join.
+belongs to a cluster is refused. The other servers join with veche serve --join.
 
 All settings of veche serve apply.`
 
@@ -51,18 +49,22 @@ func foundCommand() *cobra.Command {
 
 // serving makes cmd run a server by its settings.
 func serving(cmd *cobra.Command, cfg daemon.Config) *cobra.Command {
-	cmd.Args = cobra.NoArgs
-	cmd.SetFlagErrorFunc(explainFlag)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := cfg.Load(cmd.Flags(), os.LookupEnv); err != nil {
+	cmd.DisableFlagParsing = true // Config.Read takes single dashes too, and reports all problems at once
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if asksFor(args, "help", "h") {
+			return cmd.Help()
+		}
+		if err := cfg.Read(cmd.Flags(), args, os.LookupEnv); err != nil {
 			return err
 		}
-		if err := cfg.Check(); err != nil {
+		cfg.NoteVariables(cmd.Flags(), os.Environ())
+		out, err := cfg.OpenLog(cmd.OutOrStdout(), cmd.ErrOrStderr())
+		if err != nil {
 			return err
 		}
-		log := relay.Logger(daemon.NewLogger(&cfg, cmd.ErrOrStderr())) // standard error may be a full pipe
+		defer out.Close()
+		log := relay.Logger(daemon.NewLogger(&cfg, out)) // standard error may be a full pipe
 		defer relay.Flush(log, relay.FlushMax)
-		daemon.WarnOfVariables(cmd.Flags(), log)
 		cfg.Version = versionLine()
 		return daemon.Serve(cmd.Context(), &cfg, log, cmd.ErrOrStderr())
 	}
@@ -70,12 +72,9 @@ func serving(cmd *cobra.Command, cfg daemon.Config) *cobra.Command {
 	return cmd
 }
 
-// explainFlag returns the error for a command line that cannot be read.
-func explainFlag(_ *cobra.Command, err error) error {
-	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
-		if instead := daemon.InsteadOf(unknown.GetSpecifiedName()); instead != "" {
-			return cli.Usagef("--%s is a flag of etcd: %s", unknown.GetSpecifiedName(), instead)
-		}
-	}
-	return err
+// asksFor reports whether args has one of the switches, with one dash or two.
+func asksFor(args []string, names ...string) bool {
+	return slices.ContainsFunc(args, func(arg string) bool {
+		return strings.HasPrefix(arg, "-") && slices.Contains(names, strings.TrimSuffix(strings.TrimLeft(arg, "-"), "=true"))
+	})
 }

@@ -231,7 +231,7 @@ func TestServe_SaysWhatToDoInsteadOfEtcdFlags(t *testing.T) {
 			t.Errorf("%v ends with %d and %q", args, code, out.String())
 		}
 	}
-	call("--snapshot-count is a flag of etcd: use --snapshot-bytes", "--snapshot-count", "10000")
+	call("--discovery is refused: without a discovery service", "--discovery", "https://example.com/1")
 	call(`n1=https://10.0.0.1:2380 asks for TLS, and this server has no keys`, "--initial-cluster", "n1=https://10.0.0.1:2380")
 	call("it must be a single address", "--listen-client-urls", "http://10.0.0.1:1,http://10.0.0.2:1")
 	call("unknown flag: --snapshot-counts", "--snapshot-counts", "10000")

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 // MaxMembers limits the size of a cluster: more voters only make every write slower.
@@ -43,9 +44,30 @@ func EveryAddress(host string) bool {
 	return ip != nil && ip.IsUnspecified()
 }
 
-// WithoutScheme returns what follows http:// or https://.
+// WithoutScheme returns what follows http:// or https://, in either case, without a slash at the end.
 func WithoutScheme(s string) string {
-	return strings.TrimPrefix(strings.TrimPrefix(s, "http://"), "https://")
+	if scheme, rest, ok := strings.Cut(s, "://"); ok && (strings.EqualFold(scheme, "http") || strings.EqualFold(scheme, "https")) {
+		s = rest
+	}
+	return strings.TrimSuffix(s, "/")
+}
+
+// SplitList returns the items of a list with commas, without the space around them and without
+// empty ones.
+func SplitList(s string) []string {
+	var items []string
+	for item := range strings.SplitSeq(s, ",") {
+		if item = strings.TrimSpace(item); item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+// betweenEndpoints reports whether r separates addresses, as they are pasted from a table, a file
+// or a list in quotes.
+func betweenEndpoints(r rune) bool {
+	return unicode.IsSpace(r) || strings.ContainsRune(",;\"'\ufeff", r)
 }
 
 // ParseEndpoints returns the addresses in a list; an empty list stands for nearby.
@@ -54,8 +76,8 @@ func ParseEndpoints(s string) ([]string, error) {
 		return Nearby(), nil
 	}
 	var out []string
-	for part := range strings.SplitSeq(s, ",") {
-		e := WithoutScheme(strings.TrimSpace(part))
+	for _, part := range strings.FieldsFunc(s, betweenEndpoints) {
+		e := WithoutScheme(part)
 		host, port, err := SplitAddr(e)
 		switch {
 		case err != nil:
@@ -66,6 +88,9 @@ func ParseEndpoints(s string) ([]string, error) {
 		if !slices.Contains(out, e) {
 			out = append(out, e)
 		}
+	}
+	if len(out) == 0 {
+		return nil, fmt.Errorf("%q names no endpoint", s)
 	}
 	if len(out) > MaxMembers {
 		return nil, fmt.Errorf("%d endpoints are more than the %d members that a cluster can have", len(out), MaxMembers)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -25,6 +26,22 @@ func TestByteSize_RoundTrips(t *testing.T) {
 		var got ByteSize
 		if err := got.Set(n.String()); err != nil || got != n {
 			t.Errorf("%d became %q and then %d, %v", int64(n), n.String(), int64(got), err)
+		}
+	}
+}
+
+// Goal: a list of endpoints works as it is pasted.
+func TestParseEndpoints_AsPasted(t *testing.T) {
+	for _, list := range []string{
+		"a:1,[::1]:2", "http://a:1/,HTTPS://[::1]:2/", " a:1 , [::1]:2, ", "a:1 [::1]:2", "\ufeffa:1\r\n[::1]:2\r\n", `"a:1"; '[::1]:2'`, "a:1,,a:1,[::1]:2",
+	} {
+		if got, err := ParseEndpoints(list); err != nil || !slices.Equal(got, []string{"a:1", "[::1]:2"}) {
+			t.Errorf("%q gives %q, %v", list, got, err)
+		}
+	}
+	for _, list := range []string{",", "a", "http://a:1/v3"} {
+		if got, err := ParseEndpoints(list); err == nil {
+			t.Errorf("%q gives %q", list, got)
 		}
 	}
 }

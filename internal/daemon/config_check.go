@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -15,12 +16,22 @@ import (
 	"veche/server"
 )
 
-// Check refuses, in one sentence, what could not work or would not be safe, and
+// Check refuses what could not work or would not be safe, with a sentence for each problem, and
 // fills in what follows from the rest.
-func (c *Config) Check() error {
-	for _, step := range []func() error{
-		c.checkTLS, c.checkNames, c.checkEmbedded, c.checkListen, c.checkJoin, c.checkCluster, c.checkAdvertise, c.checkTimes, c.checkReads, c.CheckLogs, c.space.check,
-	} {
+func (c *Config) Check() error { return allProblems(c.check()) }
+
+func (c *Config) check() error {
+	keys := c.checkTLS() // first, since a certificate may name the server
+	names := c.checkNames()
+	if keys == nil {
+		keys = c.checkAddresses()
+	}
+	return errors.Join(names, keys, c.checkTimes(), c.checkSizes(), c.checkReads(), c.CheckLogs(), c.space.check())
+}
+
+// checkAddresses stops at the first problem, since each address is the default of the next.
+func (c *Config) checkAddresses() error {
+	for _, step := range []func() error{c.checkEmbedded, c.checkListen, c.checkJoin, c.checkCluster, c.checkAdvertise} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -89,24 +100,32 @@ func (c *Config) checkURLs() error {
 }
 
 func (c *Config) checkNames() error {
+	if c.Name == "" && c.AsEtcd {
+		c.Name, c.defaultName = etcdName, true
+	}
 	if c.Name == "" && (c.DataDir == "" || c.Found || c.Embedded) {
 		host, _ := os.Hostname()
 		c.Name, _, _ = strings.Cut(host, ".")
 	}
+	var problems []error
 	switch {
 	case c.Name == "" && c.DataDir == "":
-		return cli.Usagef("this machine has no name for the server; give it one with --name, or name the data directory of one that has with --data-dir")
+		problems = append(problems, cli.Usagef("this machine has no name for the server; give it one with --name, or name the data directory of one that has with --data-dir"))
 	case c.Name != "" && !GoodName(c.Name):
-		return cli.Usagef("the name %q cannot be used; a name has 1 to %d letters, digits, dots, dashes or underscores", c.Name, MaxNameBytes)
-	case !slices.Contains([]string{"", "new", "existing"}, c.ClusterState):
-		return cli.Usagef("--initial-cluster-state is %q; it must be new or existing", c.ClusterState)
-	case len(c.ClusterToken) > maxTokenBytes:
-		return cli.Usagef("the cluster token has %d bytes; at most %d are allowed", len(c.ClusterToken), maxTokenBytes)
-	}
-	if c.DataDir == "" {
+		problems = append(problems, cli.Usagef("the name %q cannot be used; a name has 1 to %d letters, digits, dots, dashes or underscores", c.Name, MaxNameBytes))
+	case c.DataDir != "":
+	case c.AsEtcd:
+		c.DataDir = c.Name + ".etcd"
+	default:
 		c.DataDir = c.Name + ".veche"
 	}
-	return nil
+	if !slices.Contains([]string{"", "new", "existing"}, c.ClusterState) {
+		problems = append(problems, cli.Usagef("--initial-cluster-state is %q; it must be new or existing", c.ClusterState))
+	}
+	if len(c.ClusterToken) > maxTokenBytes {
+		problems = append(problems, cli.Usagef("the cluster token has %d bytes; at most %d are allowed", len(c.ClusterToken), maxTokenBytes))
+	}
+	return errors.Join(problems...)
 }
 
 // GoodName: what can stand in a list, a file name, a log line and a metric.
@@ -158,6 +177,8 @@ func (c *Config) checkJoin() error {
 		return cli.Usagef("--learner says how to join a cluster; name one of its members with --join")
 	case c.Join == "":
 		return nil
+	case c.srv.domain != "":
+		return cli.Usagef("--join and --discovery-srv exclude each other; to enter the cluster of the SRV records, use --initial-cluster-state=existing")
 	case c.InitialCluster != "":
 		return cli.Usagef("--join and %s exclude each other: the first enters a cluster that runs, the second founds one", c.peersFlag())
 	}
@@ -182,12 +203,20 @@ func (c *Config) checkCluster() (err error) {
 	switch {
 	case c.Join != "":
 		return nil
-	case c.InitialCluster == "" && c.Name == "":
-		return nil // the data directory knows
+	case c.srv.domain != "" && c.InitialCluster != "":
+		return cli.Usagef("--discovery-srv and --initial-cluster exclude each other: both name the founders")
+	case c.srv.domain != "":
+		return nil // asked only if the data directory does not know
+	case c.InitialCluster == "" && !GoodName(c.Name):
+		return nil // the data directory knows, or checkNames has refused it
 	case c.InitialCluster == "":
 		c.InitialCluster = c.Name + "=" + cmp.Or(c.AdvertisePeer, c.ListenPeer)
 	}
-	if c.peers, err = ParsePeers(c.InitialCluster); err != nil {
+	list := c.InitialCluster
+	if c.ClusterState == "existing" { // etcdctl member add prints no name for a member that has not started
+		list = strings.Join(slices.DeleteFunc(cli.SplitList(list), func(p string) bool { return p[0] == '=' }), ",")
+	}
+	if c.peers, err = ParsePeers(list); err != nil {
 		return cli.Usagef("%s: %v", c.peersFlag(), err)
 	}
 	if c.Found && len(c.peers) > 1 {
@@ -254,19 +283,28 @@ func (c *Config) checkAdvertise() error {
 }
 
 func (c *Config) checkTimes() error {
+	c.WatchProgress = max(c.WatchProgress, 100*time.Millisecond) // as in etcd
+	if least := heartbeatsPerTimeout * c.Heartbeat; !c.given["election-timeout"] && c.ElectionTimeout.Min < least {
+		c.ElectionTimeout = cli.TimeRange{Min: least, Max: 2 * least}
+	}
 	t := c.ElectionTimeout
 	if err := raft.CheckTiming(raft.Duration(c.Heartbeat), raft.Duration(t.Min), raft.Duration(t.Max)); err != nil {
 		return cli.Usagef("--heartbeat is %v and --election-timeout %v: %v", c.Heartbeat, t.String(), err)
 	}
-	switch {
-	case c.ElectionTimeout.Max > maxElectionTimeout:
-		return cli.Usagef("the election timeout %v is longer than %v; a cluster without a leader would wait that long", c.ElectionTimeout.String(), maxElectionTimeout)
-	case c.RequestBytes > server.RequestBytesMax:
-		return cli.Usagef("--max-request-bytes is %v, and more than 32MiB delay the other requests; store large values elsewhere, and their addresses here", c.RequestBytes.String())
-	case c.MaxLogBytes < c.SnapshotBytes:
+	if t.Min > maxElectionTimeout || t.Max > 2*maxElectionTimeout {
+		return cli.Usagef("the election timeout %v is longer than %v; a cluster without a leader would wait that long", t.String(), maxElectionTimeout)
+	}
+	return nil
+}
+
+func (c *Config) checkSizes() error {
+	if c.RequestBytes > server.RequestBytesMax { // etcd takes any size
+		c.warn("--max-request-bytes is lowered to 32MiB, since larger requests delay all others", "given", c.RequestBytes.String())
+		c.RequestBytes = server.RequestBytesMax
+	}
+	if c.MaxLogBytes < c.SnapshotBytes {
 		return cli.Usagef("--max-log-bytes %v is less than --snapshot-bytes %v: writes would be refused before a snapshot could help", c.MaxLogBytes.String(), c.SnapshotBytes.String())
 	}
-	c.WatchProgress = max(c.WatchProgress, 100*time.Millisecond) // as in etcd
 	return nil
 }
 
@@ -295,15 +333,4 @@ func (c *Config) timeoutLimit() raft.Duration {
 		return 0
 	}
 	return min(raft.DefaultTimeoutLimit, cmp.Or(raft.Duration(c.TimeoutLimit), raft.DefaultTimeoutLimit))
-}
-
-// CheckLogs checks the settings of NewLogger.
-func (c *Config) CheckLogs() error {
-	if !slices.Contains([]string{"debug", "info", "warn", "error"}, c.LogLevel) {
-		return cli.Usagef("--log-level is %q; it must be debug, info, warn or error", c.LogLevel)
-	}
-	if c.LogFormat != "text" && c.LogFormat != "json" {
-		return cli.Usagef("--log-format is %q; it must be text or json", c.LogFormat)
-	}
-	return nil
 }

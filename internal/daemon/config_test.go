@@ -3,9 +3,9 @@ package daemon
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,21 +27,26 @@ func configure(t *testing.T, args []string, vars map[string]string, file string)
 		}
 		args = append(args, "--config", name)
 	}
-	var c Config
+	c, err := read(&Config{}, args, vars)
+	if err != nil {
+		return c, err
+	}
+	_, err = c.whoAmI(t.Context(), func(context.Context) (*origin, error) { return &origin{}, nil }) // as a new server
+	return c, err
+}
+
+// read reads settings into c.
+func read(c *Config, args []string, vars map[string]string) (*Config, error) {
 	fs := pflag.NewFlagSet("serve", pflag.ContinueOnError)
 	c.Flags(fs)
-	if err := fs.Parse(args); err != nil {
-		return nil, err
-	}
-	lookup := func(k string) (string, bool) { v, ok := vars[k]; return v, ok }
-	if err := c.Load(fs, lookup); err != nil {
-		return nil, err
-	}
-	if err := c.Check(); err != nil {
-		return &c, err
-	}
-	_, err := c.whoAmI(t.Context(), func(context.Context) (*origin, error) { return &origin{}, nil }) // as a new server
-	return &c, err
+	return c, c.Read(fs, args, func(k string) (string, bool) { v, ok := vars[k]; return v, ok })
+}
+
+// noted returns the warnings about the settings.
+func noted(c *Config) string {
+	var out strings.Builder
+	c.logNotes(slog.New(slog.NewTextHandler(&out, nil)))
+	return out.String()
 }
 
 func TestConfig_FlagBeforeVariableBeforeFileBeforeDefault(t *testing.T) {
@@ -116,7 +121,7 @@ func TestConfig_RefusesInOneSentence(t *testing.T) {
 		{"other advertised address", "--name n1 --initial-cluster n1=127.0.0.1:1 --advertise-peer 127.0.0.1:2", "", "make them equal"},
 		{"undialable for clients", "--name n1 --insecure-i-understand --listen-client :2379", "", "--advertise-client"},
 		{"hasty heartbeat", "--name n1 --heartbeat 1ns --election-timeout 2ns-3ns", "", "must be at least 1 ms"},
-		{"slow heartbeat", "--name n1 --heartbeat 100ms", "", "at most half of the smallest election timeout"},
+		{"slow heartbeat", "--name n1 --heartbeat 100ms --election-timeout 150-300ms", "", "at most half of the smallest election timeout"},
 		{"long timeout", "--name n1 --election-timeout 2m-3m", "", "longer than 1m0s"},
 		{"no range", "--name n1 --election-timeout 150ms", "", "two times with a dash"},
 		{"reversed range", "--name n1 --election-timeout 3s-1s", "", "the smaller first"},
@@ -146,12 +151,10 @@ func TestConfig_RefusesInOneSentence(t *testing.T) {
 		{"no yaml", "--name n1", "a: b: c\n", "not YAML"},
 		{"nested yaml", "--name n1", "initial-cluster: [[1]]\n", "neither a value nor a list"},
 		{"bad value in file", "--name n1", "fast-detection: perhaps\n", "it must be true or false"},
-		{"two of etcd's addresses", "--name n1 --listen-client-urls http://127.0.0.1:1,http://127.0.0.1:2", "", "a single address"},
 		{"TLS", "--name n1 --advertise-client-urls https://n1:1", "", "with --tls"},
 		{"TLS in the cluster", "--name n1 --initial-cluster n1=https://127.0.0.1:1", "", "with --tls"},
 		{"existing without a member to ask", "--name n1 --initial-cluster-state existing --initial-cluster n1=http://127.0.0.1:1", "", "--join instead of --initial-cluster"},
 		{"state of neither kind", "--name n1 --initial-cluster-state old", "", "new or existing"},
-		{"huge requests", "--name n1 --max-request-bytes 33MiB", "", "more than 32MiB"},
 		{"long name", "--name " + strings.Repeat("x", MaxNameBytes+1), "", "1 to 249 letters"},
 		{"no file", "--name n1 --config " + filepath.Join(t.TempDir(), "none"), "", "cannot be read"},
 	} {
@@ -164,8 +167,7 @@ func TestConfig_RefusesInOneSentence(t *testing.T) {
 				t.Errorf("more than one line: %q", err)
 			}
 			var e *cli.Error
-			fromFlags := strings.HasPrefix(err.Error(), "invalid argument") // cobra: exit code 2 in run
-			if !fromFlags && (!errors.As(err, &e) || e.Code != cli.Usage) {
+			if !errors.As(err, &e) || e.Code != cli.Usage {
 				t.Errorf("not a usage error: %v", err)
 			}
 		})
@@ -215,16 +217,22 @@ func TestConfig_RefusesBadVariable(t *testing.T) {
 
 func TestUnknownVariables_AreNoticed(t *testing.T) {
 	// A mistyped variable is told, with what was perhaps meant; others are left alone.
-	fs := pflag.NewFlagSet("serve", pflag.ContinueOnError)
-	new(Config).Flags(fs)
-	environ := []string{"PATH=x", "VECHE_DATADIR=/x", "VECHE_DATA_DIR=/x", "VECHE_CONFIG=y", "VECHE="}
+	environ := []string{"PATH=x", "VECHE_DATADIR=/x", "VECHE_DATA_DIR=/x", "VECHE_CONFIG=y", "VECHE=", "ETCD_DATADIR=/x", "ETCD_MAX_WALS=1", "ETCD_VERSION=3.5.0"}
 	environ = append(environ, "VECHE_PROGRAM=veche", "VECHE_ELECTION=job", "VECHE_TOKEN=2")
-	if got := unknownVariables(fs, environ); !slices.Equal(got, []string{"VECHE_DATADIR"}) {
-		t.Fatalf("got %q", got)
+	environ = append(environ, "ETCD_SERVICE_HOST=10.0.0.1", "ETCD_SERVICE_PORT_CLIENT=2379", "ETCD_PORT=tcp://10.0.0.1:2379", "ETCD_METRICS_PORT_2381_TCP_ADDR=10.0.0.1", "VECHE_PORT=x")
+	got := unknownVariables(environ)
+	if strings.Count(got, "\n") != 2 || !strings.Contains(got, "variable=VECHE_DATADIR nearest=VECHE_DATA_DIR") || !strings.Contains(got, "variable=ETCD_DATADIR nearest=ETCD_DATA_DIR") {
+		t.Errorf("got %s", got)
 	}
-	if got := nearest("VECHE_DATADIR", settingVariables(fs)); got != "VECHE_DATA_DIR" {
-		t.Errorf("nearest is %q", got)
-	}
+}
+
+// unknownVariables returns the warnings about environ.
+func unknownVariables(environ []string) string {
+	var c Config
+	fs := pflag.NewFlagSet("serve", pflag.ContinueOnError)
+	c.Flags(fs)
+	c.NoteVariables(fs, environ)
+	return noted(&c)
 }
 
 // Goal: real-time priority turns automatic timing on, unless the user has chosen a timing in any

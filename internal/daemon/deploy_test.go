@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/spf13/pflag"
 )
 
 // Goal: the settings in deploy/ are those of this program. Method: read them as servers do: the
@@ -59,9 +57,7 @@ func TestDeploy_SettingsAreRight(t *testing.T) {
 	if len(vars) < 5 || c.Name != "veche-1" || c.peerAddr("") != "veche-1.veche-peers:2380" || c.ListenClient != ":2379" || c.ListenHTTP != ":2381" {
 		t.Errorf("in Kubernetes veche-1 is %s at %s, and listens on %s and %s", c.Name, c.peerAddr(""), c.ListenClient, c.ListenHTTP)
 	}
-	fs := pflag.NewFlagSet("serve", pflag.ContinueOnError)
-	new(Config).Flags(fs)
-	if unknown := unknownVariables(fs, environ); len(unknown) > 0 {
+	if unknown := unknownVariables(environ); unknown != "" {
 		t.Errorf("the StatefulSet sets %q, which are no settings", unknown)
 	}
 }

@@ -60,7 +60,7 @@ func closeToOthers(dir string, log *slog.Logger) {
 
 // ownFile reports whether a file of a data directory is part of its log.
 func ownFile(name string) bool {
-	return name == "identity" || name == "unfinished" || name == "applying" || name == "origin" || slices.Contains([]string{".wal", ".snap", ".part", ".tmp"}, filepath.Ext(name))
+	return name == "identity" || name == "unfinished" || name == "applying" || name == "origin" || name == forcedName || name == claimedName || slices.Contains([]string{".wal", ".snap", ".part", ".tmp"}, filepath.Ext(name))
 }
 
 // checkDataDir refuses what is no directory, and one that a recovery has left half way. A

@@ -30,6 +30,7 @@ type Embedded struct {
 // leader. cfg must have Embedded set and be checked. ctx limits only the start: the server runs
 // until Leave is called or it fails.
 func Embed(ctx context.Context, cfg *Config, log *slog.Logger) (*Embedded, error) {
+	cfg.logNotes(log)
 	m, err := startMember(ctx, cfg, log)
 	if err != nil {
 		return nil, err

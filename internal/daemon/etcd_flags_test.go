@@ -1,12 +1,13 @@
 package daemon
 
 import (
+	"cmp"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/spf13/pflag"
 
 	"veche/internal/cli"
 )
@@ -59,14 +60,171 @@ func TestEtcdFlags_OverriddenInTheFile(t *testing.T) {
 	}
 }
 
-// Goal: a flag of etcd that does not exist here says what to do instead. Method: one in the
-// file, one as a variable.
-func TestEtcdFlags_SayWhatToDoInstead(t *testing.T) {
-	if _, err := configure(t, nil, nil, "name: n1\nwal-dir: /w\n"); err == nil || !strings.Contains(err.Error(), `"wal-dir", a flag of etcd: use --data-dir`) {
-		t.Errorf("in the file: %v", err)
+// saved returns the name of a new file with that text.
+func saved(t *testing.T, text string) string {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "etcd.yml")
+	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
 	}
-	names, instead := etcdVariables(pflag.NewFlagSet("", pflag.ContinueOnError), []string{"ETCD_WAL_DIR=/w", "ETCD_NAME=n1", "ETCD_SERVICE_HOST=10.0.0.1", "VECHE_WAL_DIR=/w"})
-	if !slices.Equal(names, []string{"ETCD_WAL_DIR"}) || len(instead) != 1 || !strings.Contains(instead[0], "--data-dir") {
-		t.Errorf("got %q and %q", names, instead)
+	return name
+}
+
+// Goal: a setting that is not honored has the same fate in every form: it is named in one line of
+// the log, or refused. Method: each of the table as flag, variable and key, also as experimental.
+func TestEtcdSettings_HaveOneFate(t *testing.T) {
+	for _, s := range etcdSettings {
+		if s.ignored == "" && s.refused == "" {
+			continue
+		}
+		for _, name := range s.all() {
+			value := cmp.Or(map[string]string{"feature-gates": "InitialCorruptCheck=true,"}[name], "on")
+			flag := []string{"--" + name, value}
+			if s.isSwitch(name) {
+				flag = flag[:1]
+			}
+			for form, source := range map[string]struct {
+				args []string
+				vars map[string]string
+			}{
+				"flag":         {args: flag},
+				"one dash":     {args: []string{"-" + name + "=" + value}},
+				"experimental": {args: []string{"--experimental-" + name + "=" + value}},
+				"variable":     {vars: map[string]string{variableOf(etcdPrefix, name): value}},
+				"key":          {args: []string{"--config-file", saved(t, name+": "+value)}},
+			} {
+				c, err := read(&Config{Name: "n1"}, source.args, source.vars)
+				log := noted(c)
+				if s.refused != "" && (err == nil || !strings.Contains(err.Error(), s.refused)) ||
+					s.ignored != "" && (err != nil || !strings.HasSuffix(log, " settings="+name+"\n")) {
+					t.Errorf("%s as %s: %v; the log has %q", name, form, err, log)
+				}
+			}
+		}
+	}
+}
+
+// Goal: one attempt shows all that is wrong. Method: mistakes of every kind and source.
+func TestRead_ReportsAllProblemsAtOnce(t *testing.T) {
+	file := saved(t, "max-wals: 5\nproxy: on\nquota-backend-bytes: many\nnmae: x\n")
+	_, err := read(&Config{}, []string{"--snapshot-cuont", "5", "--log-level=loud", "--initial-cluster-state=old", "--feature-gates=Fast=true", "--config", file, "stray", "--name"},
+		map[string]string{"ETCD_DISCOVERY": "https://example.com/1", "ETCD_MAX_TXN_OPS": "-1"})
+	for _, want := range []string{
+		"11 problems", "--snapshot-cuont; the nearest is --snapshot-count", `"loud"`, `"old"`, `no gate "Fast"`, `"stray" is not a flag`, "--name needs a value",
+		"ETCD_DISCOVERY is refused", `ETCD_MAX_TXN_OPS is "-1"`, "proxy in line 2", "quota-backend-bytes in line 3", `the nearest is "name"`,
+	} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q is missing in: %v", want, err)
+		}
+	}
+}
+
+// Goal: --config-file replaces etcd's flags and variables and says so, but drops no restriction.
+func TestRead_EtcdFileReplacesFlagsAndVariables(t *testing.T) {
+	file := saved(t, "name: file\ndata-dir: /file\nhost-whitelist: a.example\nfavourite: blue\n")
+	c, err := read(&Config{AsEtcd: true}, []string{"--name=flag", "--lease-reads", "--host-whitelist=b.example", "--client-cert-auth=false"},
+		map[string]string{"ETCD_CONFIG_FILE": file, "ETCD_LOG_LEVEL": "debug", "VECHE_DATA_DIR": "/image", "VECHE_PRIORITY": "3"})
+	if err != nil || c.Name != "file" || c.DataDir != "/file" || c.LogLevel != "info" || !c.LeaseReads || c.Priority.value != 3 {
+		t.Fatalf("got %+v, %v", c, err)
+	}
+	if log := noted(c); !strings.Contains(log, "--host-whitelist, --name, ETCD_LOG_LEVEL") || !strings.Contains(log, "favourite in line 4") {
+		t.Errorf("the log has %s", log)
+	}
+	for text, want := range map[string]string{
+		"name: n1\n": "ETCD_CLIENT_CERT_AUTH restricts access",
+		"client-transport-security:\n  client-cert-auth: false\n": "ETCD_CLIENT_CERT_AUTH restricts access",
+		"client-transport-security:\n  ca-file: ca.pem\n":         "client-transport-security.ca-file in line 2",
+		"client-transport-securty:\n  cert-file: a.pem\n":         `the nearest is "client-transport-security"`,
+		"peer-transport-security: true\n":                         "must be a section",
+		"trusted_ca_file: ca.pem\n":                               `the nearest is "trusted-ca-file"`,
+	} {
+		_, err := read(&Config{AsEtcd: true}, []string{"--config-file", saved(t, text)}, map[string]string{"ETCD_CLIENT_CERT_AUTH": "true"})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+// Goal: a file as people save it gives the result of the clean one, or names the cause.
+func TestRead_FilesAsSaved(t *testing.T) {
+	const clean = "name: n1\nlease-reads: true\nlog-level: warn\nquota-backend-bytes: 8589934592\nwatch-progress-notify-interval: 5s\n"
+	utf16 := "\xff\xfe" + strings.Join(strings.Split(clean, ""), "\x00") + "\x00"
+	changed := func(from, to string) string { return strings.ReplaceAll(clean, from, to) }
+	for _, flag := range []string{"--config", "--config-file"} {
+		for _, text := range []string{
+			clean, byteOrderMark + clean, utf16, changed("\n", "\r\n"), changed("\n", " \t\n"), changed("n1", `" n1\u00a0"`), changed("true", "Yes"), changed("true", "'on'"),
+			changed("warn", "WARN"), changed("name", "Name"), changed("8589934592", "8.589934592e+09"), changed("5s", "5000000000"),
+			"---\n" + clean + "---\n# the end\n", "---\n---\n" + clean, clean + "log-format:\ncluster-token: ''\nheartbeat: ~\nproxy: 'off'\nclient-transport-security:\n", clean + "name: n1\n",
+			changed("n1", "&n n1") + "initial-cluster-token: *n\n",
+			"{\n\t\"name\": \"n1\", \"lease-reads\": true, \"log-level\": \"warn\",\n\t\"quota-backend-bytes\": 8589934592, \"watch-progress-notify-interval\": 5000000000,\n}",
+		} {
+			c, err := read(&Config{}, []string{flag, saved(t, text)}, nil)
+			if err != nil || c.Name != "n1" || !c.LeaseReads || c.LogLevel != "warn" || c.space.Quota != 8<<30 || c.WatchProgress != 5*time.Second {
+				t.Errorf("%s with %q: %v, %+v", flag, text, err, c)
+			}
+		}
+	}
+	for text, want := range map[string]string{
+		clean + "---\nlog-format: json\n": "second document, from line 7 on",
+		clean + "name: n2\n":              "contradicts name in line 1",
+		"ETCD_NAME=n1\n":                  "not YAML of the form name: value",
+	} {
+		if _, err := read(&Config{}, []string{"--config", saved(t, text)}, nil); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+// Goal: variables work as docker's --env-file passes them on from a file of Windows.
+func TestRead_VariablesAsSaved(t *testing.T) {
+	c, err := read(&Config{}, nil, map[string]string{
+		byteOrderMark + "ETCD_NAME": "\"n1\"\r", "ETCD_INITIAL_CLUSTER_STATE": "NEW ", "VECHE_LEASE_READS": "yes\r", "ETCD_DATA_DIR": "\r", "ETCD_DISCOVERY": `""`,
+	})
+	if err != nil || c.Name != "n1" || c.ClusterState != "new" || !c.LeaseReads || c.DataDir != "n1.veche" {
+		t.Errorf("got %+v, %v", c, err)
+	}
+}
+
+// Goal: called as etcd, the server has etcd's defaults, and takes every value that etcd takes.
+func TestRead_AsEtcd(t *testing.T) {
+	c, err := read(&Config{AsEtcd: true}, nil, map[string]string{"ETCD_TLS": "true"})
+	if err != nil || c.Name != "default" || c.DataDir != "default.etcd" || c.ClusterToken != "etcd-cluster" || c.LogFormat != "json" || len(c.peers) != 1 {
+		t.Errorf("got %+v, %v", c, err)
+	}
+	c, err = read(&Config{AsEtcd: true}, strings.Fields("-heartbeat-interval 100 -max-request-bytes 104857600 -watch-progress-notify-interval 0 -log-level fatal -max-txn-ops 1 -max-txn-ops 500"),
+		map[string]string{"VECHE_DATA_DIR": "/image", "ETCD_DATA_DIR": "/volume"})
+	if err != nil || c.DataDir != "/volume" || c.ElectionTimeout.Min != 300*time.Millisecond || c.RequestBytes != 32<<20 || c.WatchProgress != 10*time.Minute || c.TxnOps != 500 {
+		t.Errorf("got %+v, %v", c, err)
+	}
+	if log := noted(c); !strings.Contains(log, "lowered to 32MiB") {
+		t.Errorf("the log has %q", log)
+	}
+	if _, err := read(&Config{AsEtcd: true}, []string{"--election-timeout=50000"}, nil); err != nil {
+		t.Errorf("etcd's longest election timeout: %v", err)
+	}
+}
+
+// Goal: the log reaches all outputs, with etcd's keys, and files are rotated.
+func TestOpenLog_WritesToAllOutputs(t *testing.T) {
+	dir := t.TempDir()
+	name := filepath.Join(dir, "etcd.log")
+	if err := os.WriteFile(name, make([]byte, 1<<20-10), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c, err := read(&Config{AsEtcd: true}, []string{"--debug", "--log-outputs=stdout, default,stderr," + name, "--enable-log-rotation", `--log-rotation-config-json={"maxsize": 1}`}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var stdout, stderr strings.Builder
+	out, err := c.OpenLog(&stdout, &stderr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer out.Close()
+	NewLogger(c, out).Debug("hello")
+	file, _ := os.ReadFile(name)
+	files, _ := os.ReadDir(dir)
+	if line := stdout.String(); !strings.HasPrefix(line, `{"ts":`) || !strings.Contains(line, `"level":"debug"`) || stderr.String() != line || string(file) != line || len(files) != 2 {
+		t.Errorf("%q and %q, and %d bytes in the latest of %d files", line, stderr.String(), len(file), len(files))
 	}
 }

@@ -28,10 +28,13 @@ func (c *Config) foundingHint(standing raft.Standing, awaited string) string {
 func (m *member) refused(why error) error {
 	dir := m.cfg.DataDir
 	s := m.host.Status()
-	if m.made {
+	if m.made || m.cfg.AsEtcd && m.cfg.Found {
 		if err := emptyDir(dir); err != nil {
 			m.log.Warn("the new data directory is of no use, and cannot be removed", "dir", dir, "err", err)
 		}
+	}
+	if m.cfg.AsEtcd {
+		return m.refusedAsEtcd(why)
 	}
 	var clients []string
 	for _, x := range s.Config.Members {

@@ -28,6 +28,7 @@ func (c *Config) raft(o *origin, disk *raft.Restored) raft.Config {
 		Initial:         initial,
 		Cluster:         o.cluster,
 		Found:           c.Found,
+		FoundingRest:    raft.Duration(c.foundingRest()),
 		Token:           server.TokenID(o.id.Token),
 		PeerAddr:        c.peerAddr(recorded.PeerAddr),
 		ClientAddr:      c.AdvertiseClient,
@@ -71,6 +72,7 @@ func (c *Config) network(o *origin, disk *raft.Restored, advertise string, l *wa
 			Cluster: cluster, Self: o.id.Member, Boot: l.Boot(), Incarnation: l.Incarnation(),
 			Listener: peers, Keys: c.keys, Advertise: advertise, Peers: addrs, Hints: hints,
 			Receive: r.Receive, PeerDown: r.PeerDown, PeerDied: r.PeerDied, NoLifeLanes: !c.LifeLanes, Limits: limits, Logger: log, Name: nameIn(r),
+			Sought: c.sought(r),
 			Refused: func(_ raft.NodeID, why transport.Refusal, sentence string) {
 				if why == transport.RefusedCopy {
 					r.Refused(errors.New(sentence))

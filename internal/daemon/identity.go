@@ -50,16 +50,16 @@ func (c *Config) whoAmI(ctx context.Context, join func(context.Context) (*origin
 	switch {
 	case err != nil:
 		return nil, cli.Failf("%v", err)
-	case known && c.Found && !c.Embedded:
-		return nil, cli.Usagef("the data directory %s belongs to %s already; found is given once, so start it with: %s", c.DataDir, id.Name, c.againCommand())
-	case known && c.Name != "" && c.Name != id.Name:
+	case known && !c.mayOwn(id):
 		return nil, cli.Usagef("the data directory %s belongs to %s, and this is %s; name the right directory with --data-dir", c.DataDir, id.Name, c.Name)
+	case known && c.Found && !c.Embedded && isFormat2(id):
+		return nil, c.foundedError(id.Name)
 	case isFormat2(id):
 		return c.format2Origin(id)
-	case known && c.given["cluster-token"] && c.ClusterToken != id.Token && id.Token != unknownToken:
+	case known && !c.AsEtcd && c.given["cluster-token"] && c.ClusterToken != id.Token && id.Token != unknownToken:
 		return nil, cli.Usagef("the data directory %s belongs to a cluster with the token %q, and --cluster-token is %q; name the right directory with --data-dir", c.DataDir, id.Token, c.ClusterToken)
 	case known:
-		c.Name, c.Found = id.Name, false
+		c.Name = id.Name
 		return &origin{id: id, known: true, initial: founders(c.peers)}, nil
 	case c.Name == "":
 		return nil, cli.Usagef("this server has no name, and the data directory %s is empty; give it a name with --name", c.DataDir)
@@ -74,6 +74,11 @@ func (c *Config) whoAmI(ctx context.Context, join func(context.Context) (*origin
 		return nil, cli.Usagef("--advertise-peer is %s, but %s tells the others to dial %s elsewhere; make them equal", own, c.peersFlag(), c.Name)
 	}
 	return &origin{id: wal.Identity{Member: server.FounderID(c.Name), Name: c.Name, Token: c.ClusterToken}, initial: founders(c.peers)}, nil
+}
+
+// mayOwn reports whether a data directory with that identity may be this server's.
+func (c *Config) mayOwn(id wal.Identity) bool {
+	return c.Name == "" || c.defaultName || c.Name == id.Name
 }
 
 // peerNames lists the names with commas between.

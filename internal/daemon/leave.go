@@ -44,7 +44,7 @@ func (m *member) leave() error {
 		m.log.Info("left")
 	case errors.Is(err, host.ErrRemoved) && !m.made:
 		return removedError(m.cfg.Name, m.cfg.DataDir)
-	case errors.Is(err, host.ErrRemoved), errors.Is(err, host.ErrOtherDisk), errors.Is(err, host.ErrNotMember):
+	case errors.Is(err, host.ErrRemoved), errors.Is(err, host.ErrOtherDisk), errors.Is(err, host.ErrNotMember), errors.Is(err, errSought):
 		return m.refused(err)
 	case cli.IsFull(err):
 		return m.cfg.fullError()

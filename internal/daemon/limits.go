@@ -16,6 +16,18 @@ const (
 	defaultDrift       = 5_000       // ten times what a crystal drifts
 )
 
+const (
+	heartbeatsPerTimeout = 3 // as in the defaults; it applies if only the heartbeat is set
+	maxTypos             = 3 // a key that is so few edits from a setting is taken for a misspelling of it
+)
+
+// How long a server that founds a cluster without being told listens for an earlier one, besides an
+// election timeout. Members redial twice a second; beyond this machine a packet may be lost, too.
+const (
+	restNearby = time.Second
+	restFar    = 3 * time.Second
+)
+
 // Times of a server that joins.
 const (
 	joinMax     = 30 * time.Second       // dozens of elections; then the cluster is not there

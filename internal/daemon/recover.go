@@ -33,10 +33,12 @@ type Recovery struct {
 
 	Rename func(from, to string) error // os.Rename, but in tests
 
+	force  bool // learners are reason enough
 	id     wal.Identity
 	disk   raft.Restored
 	config raft.Configuration // the latest of the log
 	self   raft.Member
+	whole  bool // there is nothing to recover
 }
 
 // Run recovers the directory, or finishes a recovery that was interrupted.
@@ -128,7 +130,8 @@ func (r *Recovery) examine(log *wal.Log) error {
 		r.self = raft.Member{ID: r.id.Member, Name: r.id.Name}
 	}
 	alone := member && len(r.config.Voters) == 1 && r.config.Voters[0] == r.self.ID && len(r.config.Outgoing) == 0
-	if alone && log.Salvaged() == nil && r.disk.Hard.Standing == raft.Admitted {
+	r.whole = alone && log.Salvaged() == nil && r.disk.Hard.Standing == raft.Admitted && (!r.force || len(r.config.Members) == 1)
+	if r.whole {
 		return cli.Usagef("%s is the only voter of its cluster, and its data is whole, so there is nothing to recover; start it with veche serve", r.self.Name)
 	}
 	return nil
@@ -358,6 +361,10 @@ func (r *Recovery) move(from, to, first, last string) error {
 
 // done says what to do next.
 func (r *Recovery) done(dir, kept string) error {
+	if r.force {
+		_, err := fmt.Fprintf(r.Out, "the old files are kept in %s\n", kept)
+		return err
+	}
 	fmt.Fprintf(r.Out, `%s is a cluster of one now
   the new data   %s
   the old, kept  %s

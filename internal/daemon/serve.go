@@ -20,6 +20,7 @@ func Serve(ctx context.Context, cfg *Config, log *slog.Logger, logs io.Writer) e
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, os.Interrupt)
 	defer signal.Stop(signals)
+	cfg.logNotes(log)
 	cfg.realtime = realtime()
 	cfg.chooseTiming()
 	for {
@@ -58,7 +59,7 @@ func serveOnce(ctx context.Context, cfg *Config, log *slog.Logger, logs io.Write
 		return cli.Failf("interrupted before this server had started")
 	case err != nil:
 		return err
-	case cfg.Found && cli.IsTerminal(logs):
+	case cfg.Found && !cfg.AsEtcd && cli.IsTerminal(logs):
 		relay.Flush(log, relay.FlushMax)
 		_, _ = io.WriteString(logs, cfg.welcome())
 	}
@@ -87,14 +88,4 @@ func serveOnce(ctx context.Context, cfg *Config, log *slog.Logger, logs io.Write
 		return cli.Failf("%v", err)
 	}
 	return err
-}
-
-func NewLogger(cfg *Config, w io.Writer) *slog.Logger {
-	var level slog.Level
-	_ = level.UnmarshalText([]byte(cfg.LogLevel)) // checked
-	options := &slog.HandlerOptions{Level: level}
-	if cfg.LogFormat == "json" {
-		return slog.New(slog.NewJSONHandler(w, options))
-	}
-	return slog.New(slog.NewTextHandler(w, options))
 }

@@ -1,10 +1,12 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"net"
 	"slices"
 	"strings"
@@ -71,7 +73,10 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		open.add(local)
 		clients, m.dial = local, cfg.keys.Dialer(local.dial, "h2")
 	}
-	if err := checkDataDir(cfg.DataDir); err != nil {
+	if err := cfg.forceNewCluster(log); err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(checkDataDir(cfg.DataDir), cfg.checkClaimed()); err != nil {
 		return nil, err
 	}
 	closeToOthers(cfg.DataDir, log)
@@ -111,10 +116,10 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 	disk := m.wal.Restored(theGroup)
 	auditRecovery(disk.Entries, log)
 	m.made = !o.known
-	raftConfig := cfg.raft(o, &disk)
-	if disk.Hard.Standing.Blank() && len(raftConfig.Initial.Members) == 1 && raftConfig.Cluster == (raft.ClusterID{}) && !cfg.Found {
-		log.Warn(cfg.emptyAlone())
+	if err := cmp.Or(cfg.decideFounding(o, &disk, log), cfg.recordForce()); err != nil {
+		return nil, err
 	}
+	raftConfig := cfg.raft(o, &disk)
 	journal := server.NewJournal()
 	machine, last := server.NewMachine(), disk.Cut.Index+raft.Index(len(disk.Entries))
 	machine.CountAfter(last)
@@ -139,6 +144,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		return nil, cli.Failf("%v", err)
 	}
 	m.wal.Release() // what it held at start lives in the core now
+	m.awaitFounding(ctx)
 	ready := m.awaitReplay(ctx, last)
 	hostNames := strings.FieldsFunc(cfg.HTTPHosts, func(r rune) bool { return r == ',' || r == ' ' })
 	if clientHost, _, err := net.SplitHostPort(cfg.AdvertiseClient); err == nil {
@@ -152,8 +158,8 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		Journal:     journal,
 		ElectionMin: raftConfig.ElectionMin, ElectionMax: raftConfig.ElectionMax, Heartbeat: raftConfig.Heartbeat,
 		FastDetection: cfg.FastDetection, LeaseReads: cfg.LeaseReads, AutoTiming: cfg.AutoTiming, Realtime: cfg.realtime,
-		WatchProgress: cfg.WatchProgress,
-		Quota:         int64(cfg.space.Quota), Compaction: cfg.space.compaction,
+		WatchProgress: cfg.WatchProgress, TxnOps: int(min(cfg.TxnOps, math.MaxInt32)),
+		Quota: int64(cfg.space.Quota), Compaction: cfg.space.compaction,
 		Version:    cfg.Version,
 		Log:        log,
 		Collectors: []prometheus.Collector{&peers, diskMetrics{m.wal}},

@@ -1,0 +1,40 @@
+package daemon
+
+import (
+	"os"
+	"slices"
+	"strings"
+
+	"veche/internal/cli"
+)
+
+// againCommand is the command line that this server has, but to start a cluster that was founded.
+func (c *Config) againCommand() string {
+	parts := append([]string{"veche", "serve"}, c.said...)
+	if !c.given["data-dir"] {
+		parts = append(parts, cli.FlagText("data-dir", c.DataDir))
+	}
+	return strings.Join(parts, " ")
+}
+
+// joinCommand is the command line that this server has, but to join a cluster.
+func (c *Config) joinCommand(endpoints string) string {
+	if c.Embedded {
+		return "the same command, with " + cli.FlagText("listen-peer", c.ListenPeer) + " " + cli.FlagText("advertise-peer", c.peerAddr("")) + " " +
+			cli.FlagText("join", endpoints) + " instead of --peers; all members need --listen-client for that"
+	}
+	parts := []string{"veche", "serve"}
+	for _, flag := range c.said {
+		if !strings.HasPrefix(flag, "--initial-cluster") && !strings.HasPrefix(flag, "--join=") {
+			parts = append(parts, flag)
+		}
+	}
+	if own := c.peerAddr(""); !c.given["advertise-peer"] && own != c.ListenPeer {
+		parts = append(parts, cli.FlagText("advertise-peer", own))
+	}
+	variable := func(name string) bool { return os.Getenv(name) != "" }
+	if c.ConfigFile != "" || slices.ContainsFunc([]string{"VECHE_INITIAL_CLUSTER", "ETCD_INITIAL_CLUSTER"}, variable) {
+		parts = append(parts, cli.FlagText("initial-cluster", "")) // which goes before the file and the variable
+	}
+	return strings.Join(append(parts, cli.FlagText("join", endpoints)), " ")
+}

@@ -1,0 +1,6 @@
+package daemon
+
+// srvDiscovery is where DNS names the founders.
+type srvDiscovery struct {
+	domain, suffix string
+}

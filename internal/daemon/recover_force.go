@@ -1,0 +1,58 @@
+package daemon
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"veche/internal/cli"
+	"veche/wal"
+)
+
+// forcedName is the file that says that the last start had --force-new-cluster. The flag is easily
+// left in a unit or manifest, and would split the cluster at a restart after it has grown again.
+const forcedName = "forced"
+
+// forceNewCluster does what veche recover does, if --force-new-cluster is new on the command line.
+// It leaves a directory that is empty, unreadable or another server's to the start.
+func (c *Config) forceNewCluster(log *slog.Logger) error {
+	if !c.forceNew {
+		return nil
+	}
+	if id, known, _ := wal.ReadIdentity(wal.OS(), c.DataDir); (!known || !c.mayOwn(id)) && !halfRecovered(c.DataDir) {
+		return nil
+	}
+	mark := filepath.Join(c.DataDir, forcedName)
+	if _, err := os.Lstat(mark); err == nil {
+		log.Warn("--force-new-cluster is ignored, since the last start had it too; leave it out, or remove the file to force a new cluster once more", "file", mark)
+		return nil
+	}
+	var report strings.Builder
+	r := Recovery{Dir: c.DataDir, Yes: true, Out: &report, Rename: os.Rename, force: true}
+	log.Warn("--force-new-cluster: making this server the only member of a new cluster", "dir", c.DataDir)
+	if err := r.Run(); err != nil && !r.whole {
+		return err
+	}
+	for line := range strings.Lines(report.String()) {
+		if line = strings.Join(strings.Fields(line), " "); line != "" {
+			log.Warn("--force-new-cluster", "result", line)
+		}
+	}
+	return nil
+}
+
+// recordForce records in the data directory, which is locked, whether this start has the flag.
+func (c *Config) recordForce() error {
+	var err error
+	if c.forceNew {
+		err = markDir(c.DataDir, forcedName)
+	} else if err = os.Remove(filepath.Join(c.DataDir, forcedName)); errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return cli.DiskError(err, c.DataDir, "the use of --force-new-cluster cannot be recorded")
+	}
+	return nil
+}
