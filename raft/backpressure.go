@@ -15,6 +15,9 @@ package raft
 //   - A follower whose snapshots are about as recent as the leader's is never full. If no member
 //     can save a snapshot, or all wait before an entry, the remedy still reaches all of them.
 //
+// The leader may have more memory, and a far longer log. So beyond one and a half times
+// MaxLogBytes, all committed entries are arrears, provided that a snapshot can make room.
+//
 // A full log takes entries that are not commands. To let a new leader commit its first entry, it
 // also takes the commands of earlier terms before that, until its arrears are three times as large.
 //
@@ -43,9 +46,12 @@ func (c *Core) fitting(m *Message, entries []Entry) []Entry {
 	if c.cutAt(c.snap.Index); c.log.bytes <= limit {
 		return entries
 	}
-	arrears := c.log.bytesUpTo(min(m.Append.Cut, entries[0].Index-1))
 	b := &c.backpressure
-	stuck := b.unsaved || c.Held() != 0
+	stuck, end := b.unsaved || c.Held() != 0, m.Append.Cut
+	if !stuck && c.log.bytes > limit+limit/2 {
+		end = m.Append.Commit
+	}
+	arrears := c.log.bytesUpTo(min(end, entries[0].Index-1))
 	for k := range entries {
 		e, allowed := &entries[k], limit/2
 		if e.Term < m.Term || stuck {

@@ -74,6 +74,22 @@ func TestBackpressure_BoundsTheLogOfASlowFollower(t *testing.T) {
 	c.until("it catches up", 200, func() bool { return slices.Equal(c.slow.commands(), c.first.commands()) })
 }
 
+// Goal: a follower with a lower limit than its leader's keeps to its own, and still catches up.
+func TestBackpressure_BoundsTheLogBehindALargerLeader(t *testing.T) {
+	c := newSluggish(t)
+	c.first.core.cfg.MaxLogBytes, c.fast.core.cfg.MaxLogBytes = 100*smallLog, 100*smallLog
+	for range 5 * smallLog / 100 {
+		c.write()
+	}
+	if has := c.slow.core.log.bytes; has > smallLog+smallLog/2+100 || c.first.core.log.bytes < 5*smallLog {
+		t.Errorf("the log has %d bytes, and the leader's %d", has, c.first.core.log.bytes)
+	}
+	c.until("it catches up", 2000, func() bool {
+		c.snapshot(c.slow)
+		return slices.Equal(c.slow.commands(), c.first.commands())
+	})
+}
+
 // Goal: a full follower that falls behind the leader's log gets the snapshot.
 func TestBackpressure_EndsWithASnapshot(t *testing.T) {
 	c := newSluggish(t)
