@@ -24,7 +24,7 @@ import (
 // So one pass checks them all, and one copy takes all the data. Each layout is
 // described once, by a method of coder that both writes and reads it.
 const (
-	messageVersion       = 3 // and 4 for a heartbeat with Heir
+	messageVersion       = 3 // and 4 for a heartbeat with Heir, or a digest with Capacity
 	writeVersion         = 2
 	baseVersion          = 1
 	configurationVersion = 3 // and 4 with Skipped
@@ -147,11 +147,11 @@ func DecodeConfiguration(b []byte, x *Configuration) error {
 }
 
 func (c *coder) message(m *Message) {
-	heir := c.versions(messageVersion, m.Kind == KindHeartbeat && m.Heartbeat.Heir != 0)
+	more := c.versions(messageVersion, m.Kind == KindHeartbeat && m.Heartbeat.Heir != 0 || m.Kind == KindDigest && m.Digest != nil && m.Digest.Capacity != 0)
 	if small(c, &m.Kind, 255, "the kind"); m.Kind >= messageKindsBound {
 		c.fail("the kind", faultUnknown)
 	}
-	if heir && m.Kind != KindHeartbeat {
+	if more && m.Kind != KindHeartbeat && m.Kind != KindDigest {
 		c.fail("the kind", faultUnknown)
 	}
 	number(c, &m.Group, "the group")
@@ -167,7 +167,7 @@ func (c *coder) message(m *Message) {
 		c.appendReply(&m.AppendReply)
 	case KindHeartbeat:
 		c.heartbeat(&m.Heartbeat)
-		if heir {
+		if more {
 			if number(c, &m.Heartbeat.Heir, "the heir"); m.Heartbeat.Heir == 0 {
 				c.fail("the heir", faultRange)
 			}
@@ -209,7 +209,7 @@ func (c *coder) message(m *Message) {
 		if c.reading || m.Digest == nil {
 			m.Digest = new(Digest)
 		}
-		c.digest(m.Digest)
+		c.digest(m.Digest, more)
 	default:
 		c.fail("the kind", faultUnknown)
 	}
@@ -303,7 +303,7 @@ func (c *coder) snapshotChunk(v *SnapshotChunk) {
 	c.bytes(&v.Data, chunkMax, "the data")
 }
 
-func (c *coder) digest(v *Digest) {
+func (c *coder) digest(v *Digest, capacity bool) {
 	number(c, &v.Index, "the index")
 	number(c, &v.Log, "the digest of the log")
 	number(c, &v.State, "the digest of the state")
@@ -318,6 +318,15 @@ func (c *coder) digest(v *Digest) {
 		number(c, &d.From, "a difference's other member")
 		number(c, &d.Index, "a difference's index")
 		c.bool(&d.Log, "a difference's log flag")
+	}
+	if capacity {
+		bytes := uint64(v.Capacity)
+		if number(c, &bytes, "the capacity"); int64(bytes) <= 0 {
+			c.fail("the capacity", faultRange)
+		}
+		if c.reading {
+			v.Capacity = int64(bytes)
+		}
 	}
 }
 

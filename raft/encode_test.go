@@ -96,6 +96,9 @@ func samples() []sample {
 	add("digest", KindDigest, func(m *Message) {
 		m.Digest = &Digest{Index: 1003, Log: 128, State: 77, Differences: []Difference{{Member: 3, Boot: 4, From: 1, Index: 1002, Log: true}}}
 	}, "03110102ac02078101c10000000000000000000000000000c2eb0780014d01030401ea0701")
+	add("digest with a capacity", KindDigest, func(m *Message) {
+		m.Digest = &Digest{Index: 1003, Log: 128, State: 77, Capacity: 130}
+	}, "04110102ac02078101c10000000000000000000000000000c2eb0780014d008201")
 	return list
 }
 
@@ -597,7 +600,7 @@ func genMessage(t *rapid.T, kind MessageKind) Message {
 			m.Chunk.Data = data
 		}
 	case KindDigest:
-		m.Digest = &Digest{Index: Index(u()), Log: u(), State: u()}
+		m.Digest = &Digest{Index: Index(u()), Log: u(), State: u(), Capacity: int64(u() >> 1)}
 		for range rapid.IntRange(0, 3).Draw(t, "differences") {
 			m.Digest.Differences = append(m.Digest.Differences, Difference{NodeID(u()), Boot(u()), NodeID(u()), Index(u()), yes()})
 		}

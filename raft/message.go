@@ -191,6 +191,9 @@ type Digest struct {
 	// Differences are all known differences that still exist. Only the leader sends
 	// them.
 	Differences []Difference
+	// Capacity is the size of the largest state that the sender has room for; 0 if it does
+	// not say. Programs below LevelFloor do not know it.
+	Capacity int64
 }
 
 // Difference means that two members have applied the same entries and hold different

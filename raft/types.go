@@ -105,7 +105,8 @@ const (
 	LevelJoint Level = 2
 	// LevelHeir reads heartbeats that name an heir.
 	LevelHeir Level = 3
-	// LevelFloor reads configurations with a Floor, and commands that name their level.
+	// LevelFloor reads configurations with a Floor, commands that name their level, and digests
+	// with a Capacity.
 	LevelFloor Level = 4
 	// LevelNow is the level of this program.
 	LevelNow = LevelFloor

@@ -124,6 +124,7 @@ func (g *Group) compareDigests(now raft.Time, out *Effects) {
 	c := &g.compare
 	if g.role != raft.Leader {
 		c.rounds, c.applied = nil, nil
+		g.forgetCapacities()
 		return
 	}
 	if now < c.askAt || g.handed == 0 || len(g.config.Members) < 2 || g.cfg.NoDigests {
@@ -142,6 +143,7 @@ func (g *Group) digestFound(d *raft.Digest, out *Effects) {
 	g.compare.lastSent = d.Index
 	if g.role != raft.Leader {
 		if g.leader != 0 {
+			d.Capacity = g.reportedCapacity()
 			g.send(g.leader, raft.Message{Kind: raft.KindDigest, Digest: d}, out)
 		}
 		return
@@ -178,6 +180,7 @@ func (g *Group) receiveDigest(m *raft.Message, now raft.Time, out *Effects) {
 	case g.cfg.NoDigests:
 	case g.role == raft.Leader && g.member(m.From):
 		c.noteApplied(m.From, d.Index)
+		g.noteCapacity(m.From, d.Capacity)
 		k := slices.IndexFunc(c.rounds, func(r digestRound) bool { return r.index == d.Index })
 		if k < 0 {
 			return // m.From is far behind; a later round will have it

@@ -16,6 +16,8 @@ type GroupConfig struct {
 	SnapshotBytes int
 	// SnapshotBytesMin is that of host.Config.
 	SnapshotBytesMin int
+	// Capacity is that of host.Config.
+	Capacity int64
 	// ChunkBytes is the size of the chunks in which a snapshot is fetched; 0, or more than
 	// that, means 256 KiB. Simulations set it, since their snapshots are small.
 	ChunkBytes int
@@ -83,10 +85,11 @@ type Group struct {
 	yieldAt raft.Time   // when handOverIfFull may hand over again
 	yieldTo raft.NodeID // the last member it handed over to, initially this one
 
-	compare comparison
-	fetch   fetching
-	serving []serving
-	serves  int // chunks that the Keeper is reading for peers
+	compare    comparison
+	capacities map[raft.NodeID]int64 // see Capacities; replaced, but never changed in place
+	fetch      fetching
+	serving    []serving
+	serves     int // chunks that the Keeper is reading for peers
 }
 
 func newGroup(cfg GroupConfig, disk raft.Restored, snapshot io.Reader, sm StateMachine, now raft.Time) (*Group, error) {
