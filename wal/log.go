@@ -29,6 +29,9 @@ type Options struct {
 	Salvage bool
 	// Conversion matters only for a directory of format 2.
 	Conversion Conversion
+	// Loaded, if not nil, receives the size of each write that Open reads into memory. An error
+	// ends Open, and is returned by it.
+	Loaded func(bytes int) error
 }
 
 // Record is one write of one group.
@@ -73,8 +76,9 @@ type Log struct {
 	boot        raft.Boot
 	lastBoot    raft.Boot
 	lock        interface{ Close() error }
-	clock       func() int64 // to measure syncs with, or nil
-	attempt     File         // the file of NoteAttempt; nil before the first call
+	clock       func() int64    // to measure syncs with, or nil
+	loaded      func(int) error // Options.Loaded
+	attempt     File            // the file of NoteAttempt; nil before the first call
 
 	// Used by the writer only.
 	groups    map[raft.GroupID]*group
@@ -144,7 +148,7 @@ func Open(fs FS, dir string, id Identity, opt Options) (*Log, error) {
 		return nil, wrap("lock data directory "+dir, err)
 	}
 	l := &Log{
-		fs: fs, dir: dir, id: id, size: size, lock: lock, clock: opt.Clock,
+		fs: fs, dir: dir, id: id, size: size, lock: lock, clock: opt.Clock, loaded: opt.Loaded,
 		groups: map[raft.GroupID]*group{}, restored: map[raft.GroupID]raft.Restored{},
 		recorded: map[raft.GroupID]raft.Index{},
 	}

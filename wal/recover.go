@@ -304,6 +304,11 @@ func (l *Log) replay(n, first, last uint64, before *walk) (*walk, error) {
 			}
 			return fail(l.damage(n, w.at, f.group, what))
 		}
+		if l.loaded != nil {
+			if err := l.loaded(len(payload)); err != nil {
+				return fail(err)
+			}
+		}
 	}
 	if n != last && !w.sealed {
 		return fail(l.damage(n, w.off, w.groupAt(), "a frame is bad, and a later segment shows that all of this one was durable"))
