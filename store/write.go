@@ -95,7 +95,7 @@ func (w *writer) put(p *Put) PutResult {
 	switch {
 	case p.IgnoreValue:
 		kv.Value = prev.Value
-	case 2*len(p.Value) >= w.size && w.size > 0: // most of the memory that is kept with it
+	case 4*len(p.Value) >= 3*w.size && w.size > 0: // most of the memory that is kept with it
 		kv.Value = p.Value
 	case len(p.Value) > 0:
 		kv.Value = bytes.Clone(p.Value)
