@@ -87,7 +87,7 @@ race: bin/test/veche bin/test/veche-race
 # Draws a seed, unless SEED is given on the command line.
 test-long:
 	env -u RAPID_SEED -u VECHE_TEST_SEED -u VECHE_FAULTS_SEED $(MAKE) -k search SEED=$(if $(filter file,$(origin SEED)),$(shell date +%s),$(SEED))
-search: seeds terms changes properties explore fuzz compare-etcd elect-faults soak
+search: seeds terms changes properties explore fuzz compare-etcd elect-faults memory-limits soak
 seeds: ; $(LAZY_GC) $(VECHE) sim run --seeds $(SEEDS) --first $(SEED)0001 --full --keep sim/check/testdata/seeds
 terms: ; $(TEST) -v -run NeverTwo ./sim/terms -args -terms $(TERMS)
 changes: ; $(TEST) -v -run TimingMoves . -args -changes $(CHANGES)
@@ -127,6 +127,8 @@ test-faults: bin/test/veche bin/test/veche-race bin/test/etcdctl
 .PHONY: elect-faults elect-scale
 elect-faults: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run Elect_NeverTwo ./test/faults -args -elect-faults $(FAULTS)
 elect-scale: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run Elect_Scale ./test/faults -args -elect-scale $(or $(TTL),2s)
+.PHONY: memory-limits
+memory-limits: bin/test/veche ; $(PREBUILT) $(TEST) -v -run '^TestMemory_' ./cmd/veche -args -memory-matrix
 soak: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run LongRun ./test/faults -args -for $(FOR)
 test-browser: bin/test/veche ; $(PREBUILT) $(TEST) -p 1 -parallel 2 -tags browser -v ./test/browser ./web/figures
 ETCD_TEST = cd test/etcd && $(PREBUILT) $(TEST) -v . -diffseed $(SEED)

@@ -81,6 +81,7 @@ type Config struct {
 	WatchProgress time.Duration
 
 	// Quota limits the size of the store in bytes while this member leads; 0 means no limit.
+	// The least host.Config.Capacity of the members applies if that is lower.
 	Quota int64
 	// Compaction is the history that is kept while this member leads.
 	Compaction Compaction
@@ -128,6 +129,7 @@ type Server struct {
 	cfg Config
 
 	service *service.Service
+	space   *service.Space
 	etcd    *etcdapi.Front
 	monitor *monitor.Monitor
 
@@ -209,6 +211,7 @@ func (s *Server) connect() (err error) {
 		WatchProgress: cfg.WatchProgress, ElectionMax: cfg.ElectionMax, FixedNames: cfg.Keys != nil,
 		Watchers: &s.memory.Watchers, EventBytes: s.memory.Events, Protocol: etcdapi.Protocol{Keys: cfg.Keys},
 	})
+	s.space = service.NewSpace(s.service, cfg.Quota, cfg.Compaction)
 	s.etcd, err = etcdapi.New(etcdapi.Config{
 		Service: s.service, Gate: s.gate, Panics: panics, Memory: s.memory, Load: &s.load, Running: s.running,
 		Self: cfg.Self, Name: cfg.Name, Version: cfg.Version, RequestBytes: cfg.RequestBytes, TxnOps: cfg.TxnOps, TLS: cfg.Keys != nil,
@@ -271,7 +274,7 @@ func (s *Server) Serve() error {
 	s.background.Go(s.updateHealth)
 	s.background.Go(s.monitor.Run)
 	s.background.Go(s.service.Run)
-	s.background.Go(service.NewSpace(s.service, s.cfg.Quota, s.cfg.Compaction).Run)
+	s.background.Go(s.space.Run)
 	s.background.Go(func() { s.gate.RunAudit(s.running) })
 
 	var first error

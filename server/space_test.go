@@ -12,6 +12,7 @@ import (
 
 	"veche/internal/service"
 	"veche/raft"
+	"veche/store"
 )
 
 // space returns a Space like that of the server, which a test drives by itself.
@@ -85,11 +86,11 @@ func TestSpace_ShortSpaceCostsHistory(t *testing.T) {
 
 // Goal: only the leader compacts and sets the quota. Method: a follower with a due compaction.
 func TestSpace_FollowersDecideNothing(t *testing.T) {
-	r := newRig(t, func(c *Config) { c.Quota, c.Compaction = 100_000, Compaction{Revisions: 1} })
+	r := newRig(t, func(c *Config) {
+		c.Quota, c.Compaction = 100_000, Compaction{Revisions: 1}
+		c.Node.(*fakeNode).status.Role = raft.Follower
+	})
 	ctx := r.context()
-	r.node.mu.Lock()
-	r.node.status.Role = raft.Follower
-	r.node.mu.Unlock()
 	for range 10 {
 		if _, err := r.kv.Put(ctx, &pb.PutRequest{Key: []byte("a")}); err != nil {
 			t.Fatal(err)
@@ -100,5 +101,33 @@ func TestSpace_FollowersDecideNothing(t *testing.T) {
 		t.Errorf("compacted at %d", st.CompactRevision())
 	} else if _, quota := st.Room(); quota != 0 {
 		t.Errorf("the quota is %d", quota)
+	}
+}
+
+// A quota that differs from the stored one applies to the first write after the start.
+func TestSpace_QuotaAppliesFromTheFirstWrite(t *testing.T) {
+	for _, c := range []struct {
+		name         string
+		stored, want int64
+		refused      bool
+	}{
+		{"new", 0, 1000, true},
+		{"lowered", 100_000, 1000, true},
+		{"raised", 1000, 100_000, false},
+		{"removed", 1000, 0, false},
+	} {
+		r := newRig(t, func(cfg *Config) {
+			cfg.Quota = c.want
+			if _, err := cfg.Node.Propose(t.Context(), store.EncodeQuota(nil, &store.Quota{Bytes: c.stored})); err != nil {
+				t.Fatal(err)
+			}
+		})
+		_, err := r.kv.Put(r.context(), &pb.PutRequest{Key: []byte("a"), Value: make([]byte, 5000)})
+		if (err != nil) != c.refused || err != nil && err.Error() != rpctypes.ErrGRPCNoSpace.Error() {
+			t.Errorf("%s: %v", c.name, err)
+		}
+		if got := r.s.service.Quota(); got != c.want {
+			t.Errorf("%s: the quota is %d", c.name, got)
+		}
 	}
 }

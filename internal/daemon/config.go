@@ -187,7 +187,7 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	fs.Var(&c.ClockDrift, "clock-drift", "with --lease-reads: how far any member's clock may drift")
 	fs.Var(&c.Priority, "priority", "0 to 255: a server with a higher one is preferred as the leader; it decides no election")
 	fs.Var(&c.SnapshotBytes, "snapshot-bytes", "size of the log after which a snapshot is written, if the last one was not larger")
-	fs.Var(&c.MaxLogBytes, "max-log-bytes", "size of the log at which writes are refused until a snapshot can shorten it")
+	fs.Var(&c.MaxLogBytes, "max-log-bytes", "size of the log at which writes are refused until a snapshot can shorten it; at most a tenth of the memory")
 	c.space.flags(fs)
 	fs.Var((*duration)(&c.WatchProgress), "watch-progress-notify-interval", "how often watches without events learn the current revision, if they ask for that; at least 100ms")
 	fs.Var(&c.RequestBytes, "max-request-bytes", "largest request of a client; at most 32MiB")

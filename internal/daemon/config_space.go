@@ -22,7 +22,7 @@ type space struct {
 
 func (s *space) flags(fs *pflag.FlagSet) {
 	s.Quota = server.DefaultQuota
-	fs.Var(&s.Quota, "quota-backend-bytes", "size of the store in memory, history included, beyond which puts are refused; -1 is no limit. That of the leader counts")
+	fs.Var(&s.Quota, "quota-backend-bytes", "size of the store in memory, history included, beyond which puts are refused; -1 is no limit. That of the leader counts, and at most what the memory of every member allows")
 	fs.StringVar(&s.Mode, "auto-compaction-mode", "periodic", "periodic or revision: whether --auto-compaction-retention is a time or a number of revisions")
 	fs.StringVar(&s.Retention, "auto-compaction-retention", "1h", "how much history is kept: a time like 30m, or a number of hours or revisions; 0 keeps all")
 }

@@ -79,9 +79,8 @@ const (
 // then collected a third as often, and takes that much more memory at most.
 const ballastBytes = 16 << 20
 
-// leastLogBytes is what the log may have on a machine with little memory: some snapshots'
-// worth of writes, and what arrives while one is saved.
-const leastLogBytes = 512 << 20
+// leastLogBytes is what the log may have however little memory there is: two large requests.
+const leastLogBytes = 4 << 20
 
 // trailBytes is how much of the log is kept after a snapshot for members that lag.
 const trailBytes = 128 << 20

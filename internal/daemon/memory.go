@@ -4,28 +4,43 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
-	"path"
-	"runtime/debug"
-	"strconv"
-	"strings"
+	"path/filepath"
 
+	"github.com/prometheus/client_golang/prometheus"
+
+	"veche/host"
 	"veche/internal/cli"
+	"veche/internal/memory"
+	"veche/internal/service"
+	"veche/raft"
+	"veche/server"
 )
 
-// limitMemory has the garbage collector work harder before the container's
-// bound is reached, unless GOMEMLIMIT says otherwise. What clients may use is a
-// part of that limit, which it returns.
-func limitMemory(log *slog.Logger) int64 { return limitMemoryBy(os.DirFS("/"), log) }
+// limitMemory finds the memory of the process, and lowers the settings that need more. The
+// leader does that for the quota, since all members count.
+func (c *Config) limitMemory(log *slog.Logger) memory.Limit {
+	limit := memory.Enforce()
+	shares := memory.Divide(limit.Bytes)
+	if asked := c.MaxLogBytes; c.limitLog(shares.Log) && c.given["max-log-bytes"] {
+		log.Warn("--max-log-bytes is more than the memory allows", "asked", int64(asked), "allowed", int64(c.MaxLogBytes))
+	}
+	if q := int64(c.space.Quota); c.given["quota-backend-bytes"] && (q == 0 || q > shares.Quota) {
+		log.Warn("--quota-backend-bytes is more than the memory allows", "asked", c.space.Quota.String(), "allowed", shares.Quota)
+	}
+	log.Info("memory is limited", "bytes", limit.Bytes, "origin", limit.Origin,
+		"store", shares.Quota, "log", int64(c.MaxLogBytes), "clients", shares.Clients)
+	return limit
+}
 
-func limitMemoryBy(root fs.FS, log *slog.Logger) int64 {
-	if os.Getenv("GOMEMLIMIT") != "" {
-		return debug.SetMemoryLimit(-1)
+// limitLog lowers the limits of the log to its share of the memory, and reports whether they
+// were higher.
+func (c *Config) limitLog(share int64) bool {
+	most := cli.ByteSize(max(share, leastLogBytes))
+	if c.MaxLogBytes <= most {
+		return false
 	}
-	if limit := memoryLimit(root); limit > 0 {
-		debug.SetMemoryLimit(limit / 10 * 9) // the rest is for what Go does not count
-		log.Info("memory is bounded by the container", "bytes", limit)
-	}
-	return debug.SetMemoryLimit(-1)
+	c.MaxLogBytes, c.SnapshotBytes = most, min(c.SnapshotBytes, most/8*3)
+	return true
 }
 
 // newBallast allocates the ballast. It is never used, so it takes no memory of the machine. But
@@ -42,39 +57,68 @@ func newBallast(memory int64, used cli.ByteSize) []byte {
 	return ballast
 }
 
-// limitLog bounds the log to a quarter of the process's memory, unless its size was set.
-func (c *Config) limitLog(memory int64) {
-	if !c.given["max-log-bytes"] {
-		c.MaxLogBytes = min(c.MaxLogBytes, max(cli.ByteSize(memory/4), leastLogBytes, c.SnapshotBytes))
+// loadLog returns the wal.Options.Loaded that keeps the log in dir within the memory.
+func loadLog(limit memory.Limit, dir string) func(int) error {
+	load, done := limit.Begin(), int64(0)
+	return func(bytes int) error {
+		if done += int64(bytes); load.Add(bytes) {
+			return nil
+		}
+		return load.Err(max(sizeOf(dir)-done, 0))
 	}
 }
 
-// memoryLimit returns the smallest bound of the process's control group and those around
-// it, of version 2 or 1; 0 if there is none. root is the file system.
-func memoryLimit(root fs.FS) (least int64) {
-	groups, _ := fs.ReadFile(root, "proc/self/cgroup") // without the file there are no groups
-	for line := range strings.Lines(string(groups)) {
-		fields := strings.SplitN(strings.TrimSpace(line), ":", 3) // number:controllers:path
-		if len(fields) < 3 {
-			continue
+// sizeOf returns the size of the files in dir, as far as they can be listed.
+func sizeOf(dir string) (sum int64) {
+	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
 		}
-		dir, file := "sys/fs/cgroup", "memory.max"
-		if fields[1] == "memory" {
-			dir, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes"
-		} else if fields[1] != "" {
-			continue
+		if info, err := d.Info(); err == nil {
+			sum += info.Size()
 		}
-		// In a container the path can be the host's, of which only the top is there.
-		for at := path.Join("/", fields[2]); ; at = path.Dir(at) {
-			text, err := fs.ReadFile(root, path.Join(dir, at, file))
-			n, bad := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64) // "max" is none
-			if err == nil && bad == nil && n > 0 && n <= cli.MaxByteSize && (least == 0 || n < least) {
-				least = n
-			}
-			if at == "/" {
-				break
-			}
+		return nil
+	})
+	return sum
+}
+
+// newMachine returns the state machine for what the disk holds.
+func newMachine(limit memory.Limit, disk *raft.Restored) *server.Machine {
+	replay := 0
+	for _, e := range disk.Entries {
+		if e.Index > disk.Snapshot.Index {
+			replay += len(e.Data)
 		}
 	}
-	return least
+	return service.NewLimitedMachine(limit, int64(replay))
+}
+
+// memoryMetrics shows on /metrics the limit of the memory, and the quotas that follow from it.
+type memoryMetrics struct {
+	limit memory.Limit
+	host  *host.Host
+}
+
+var (
+	memoryLimitBytes = prometheus.NewDesc("veche_memory_limit_bytes",
+		"Memory that the server uses at most. The origin is GOMEMLIMIT, cgroup, machine or none.", []string{"origin"}, nil)
+	capacityBytes = prometheus.NewDesc("veche_member_capacity_bytes",
+		"The highest quota that a member's memory allows. Only the leader has those of others.", []string{"member"}, nil)
+)
+
+// Describe describes the two series.
+func (memoryMetrics) Describe(out chan<- *prometheus.Desc) {
+	out <- memoryLimitBytes
+	out <- capacityBytes
+}
+
+// Collect reads the host's status once.
+func (m memoryMetrics) Collect(out chan<- prometheus.Metric) {
+	out <- prometheus.MustNewConstMetric(memoryLimitBytes, prometheus.GaugeValue, float64(m.limit.Bytes), m.limit.Origin)
+	s := m.host.Status()
+	for id, bytes := range s.Capacities {
+		if _, member := s.Config.Member(id); member {
+			out <- prometheus.MustNewConstMetric(capacityBytes, prometheus.GaugeValue, float64(bytes), server.ID(id).String())
+		}
+	}
 }

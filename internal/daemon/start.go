@@ -16,6 +16,7 @@ import (
 
 	"veche/host"
 	"veche/internal/cli"
+	"veche/internal/memory"
 	"veche/raft"
 	"veche/secure"
 	"veche/server"
@@ -92,11 +93,10 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 	if err != nil {
 		return nil, err
 	}
-	memory := limitMemory(log)
-	m.ballast = newBallast(memory, cfg.Ballast)
-	cfg.limitLog(memory)
+	limit := cfg.limitMemory(log)
+	m.ballast = newBallast(limit.Bytes, cfg.Ballast)
 	err = before.await(func() (err error) {
-		m.wal, err = cfg.openLog(o, wal.Options{Random: Random64, Boot: bootNow(), Salvage: true, Clock: sinceNow()}, log)
+		m.wal, err = cfg.openLog(o, wal.Options{Random: Random64, Boot: bootNow(), Salvage: true, Clock: sinceNow(), Loaded: loadLog(limit, cfg.DataDir)}, log)
 		return err
 	})
 	switch {
@@ -121,13 +121,14 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 	}
 	raftConfig := cfg.raft(o, &disk)
 	journal := server.NewJournal()
-	machine, last := server.NewMachine(), disk.Cut.Index+raft.Index(len(disk.Entries))
+	machine, last := newMachine(limit, &disk), disk.Cut.Index+raft.Index(len(disk.Entries))
 	machine.CountAfter(last)
 	var peers peerMetrics
 	m.host, err = host.Start(host.Config{
 		Raft:             raftConfig,
 		SnapshotBytesMin: int(cfg.SnapshotBytes),
 		SnapshotBytes:    int(max(cfg.SnapshotBytes, cfg.MaxLogBytes/8*3)), // below half, up to which a fetching member finds its entries
+		Capacity:         memory.Divide(limit.Bytes).Quota,
 		Log:              m.wal,
 		Network:          cfg.network(o, &disk, raftConfig.PeerAddr, m.wal, listeners.peer, transport.Limits{Accepted: shares.peers}, log, &peers),
 		StateMachine:     machine,
@@ -162,7 +163,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		Quota: int64(cfg.space.Quota), Compaction: cfg.space.compaction,
 		Version:    cfg.Version,
 		Log:        log,
-		Collectors: []prometheus.Collector{&peers, diskMetrics{m.wal}},
+		Collectors: []prometheus.Collector{&peers, diskMetrics{m.wal}, memoryMetrics{limit, m.host}},
 	})
 	if err != nil {
 		_ = m.host.Stop(context.Background())

@@ -54,7 +54,7 @@ func (s *Service) Backup(ctx context.Context, name, version string, send func([]
 		Index: uint64(c.Base.Index), Term: uint64(c.Base.Term), Members: MemberReports(&st.Config), Floor: c.Base.Config.Floor,
 	}
 	out := bufio.NewWriterSize(pieces(send), backupPiece)
-	if err := writeBackup(out, &head, c.Write); err != nil {
+	if err := writeBackup(out, &head, func(w io.Writer) error { return s.writeReleasing(w, c) }); err != nil {
 		return err
 	}
 	return out.Flush()

@@ -90,9 +90,21 @@ const (
 	// tidyChanges is how many changes are removed at a time after a compaction: some 200
 	// microseconds, for which readers wait.
 	tidyChanges = 100
-	// spaceEvery is how often the space is looked after, unless automatic compaction needs
-	// more.
-	spaceEvery = time.Second
+	// spaceEvery is how often the space is looked after: fast clients fill a quarter of a small
+	// quota in that time. hurryRest is the pause after a compaction for lack of space has failed.
+	spaceEvery = 100 * time.Millisecond
+	hurryRest  = time.Second
+	// settleMax is how long after a start the leader may take to set the quota that this member
+	// expects: two rounds of reports. After unheardAfter, a missing report is logged.
+	settleMax    = 500 * time.Millisecond
+	unheardAfter = 10 * time.Second
+	// logWaitMax is how long writes wait for room in a full log: a slow disk saves a gigabyte in
+	// that time. They try again after pauses from logPauseMin to logPauseMax.
+	logWaitMax  = 10 * time.Second
+	logPauseMin = 10 * time.Millisecond
+	logPauseMax = 160 * time.Millisecond
+	// backupCheckEvery is how often the memory is checked while a backup is sent.
+	backupCheckEvery = 20 * time.Millisecond
 	// revisionsEvery is how often the history is compacted to a number of revisions, as in
 	// etcd.
 	revisionsEvery = 5 * time.Minute

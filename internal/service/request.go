@@ -57,7 +57,7 @@ func (s *Service) Read(ctx context.Context, local bool, f func(*store.Store) err
 
 func (s *Service) readMachine(ctx context.Context, local bool, f func(*Machine) error) error {
 	var inner error
-	use := func(sm host.StateMachine) { inner = f(sm.(*Machine)) }
+	use := func(sm host.StateMachine) { inner = sm.(*Machine).read(f) }
 	if local && !s.cfg.Node.Brief().Replaying {
 		if s.cfg.Node.View(use); !errors.Is(inner, store.ErrFutureRevision) {
 			return inner
@@ -81,7 +81,7 @@ func (s *Service) propose(ctx context.Context, command []byte) (*store.Result, r
 	defer s.pending.Add(-1)
 	var res host.Result
 	err := s.runRequest(ctx, false, func(ctx context.Context) (err error) {
-		res, err = s.cfg.Node.Propose(ctx, command)
+		res, err = s.proposeWhenRoom(ctx, command)
 		return err
 	})
 	if err != nil {

@@ -66,6 +66,9 @@ type Service struct {
 	room       *room       // how much the store may grow
 	operations *operations // of the state machine
 	outage     *outage
+	memory     *machineMemory
+	settling   settling
+	logFull    atomic.Pointer[time.Time] // since when writes find the log full; nil if they do not
 	renewals   renewals
 	watches    *watchHub
 
@@ -77,6 +80,7 @@ type Service struct {
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, outage: newOutage(), renewals: newRenewals()}
 	cfg.Node.View(func(sm host.StateMachine) { s.room, s.operations = &sm.(*Machine).room, &sm.(*Machine).operations })
+	cfg.Node.View(func(sm host.StateMachine) { s.memory = &sm.(*Machine).memory })
 	s.watches = newWatchHub(s)
 	return s
 }

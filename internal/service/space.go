@@ -1,12 +1,8 @@
 package service
 
 import (
-	"fmt"
-	"math"
-	"sync/atomic"
 	"time"
 
-	"veche/host"
 	"veche/raft"
 	"veche/store"
 )
@@ -89,25 +85,36 @@ type Space struct {
 	s         *Service
 	quota     int64
 	compactor compactor
+	led       time.Duration // since when a leader is known
+	unheard   string        // the member that was last logged as holding back the quota
+	rest      time.Duration // until when no compaction is hurried, after one has failed
 }
 
-// NewSpace returns a Space, which does nothing until Run or Keep. A quota of 0 means no limit.
+// NewSpace returns a Space, which does nothing until Run or Keep. A quota of 0 means no limit
+// but the memory. It must be called before the first request.
 func NewSpace(s *Service, quota int64, c Compaction) *Space {
+	if st := s.State(); s.settling.done == nil {
+		s.settling.begin(quota)
+		if s.quotaInForce() == chooseQuota(quota, &st).bytes && !st.Replaying {
+			s.settling.end()
+		}
+	}
 	return &Space{s: s, quota: quota, compactor: compactor{Compaction: c}}
 }
 
 // Run looks after the space until Config.Running ends.
 func (sp *Space) Run() {
 	started := time.Now()
-	t := time.NewTicker(min(spaceEvery, sp.compactor.interval()))
+	t := time.NewTicker(spaceEvery)
 	defer t.Stop()
 	for {
 		select {
 		case <-t.C:
-			sp.Keep(time.Since(started))
+		case <-sp.s.settling.wake:
 		case <-sp.s.cfg.Running.Done():
 			return
 		}
+		sp.Keep(time.Since(started))
 	}
 }
 
@@ -115,84 +122,44 @@ func (sp *Space) Run() {
 // history if that is due. now is the time since the start. It must not be called during Run.
 func (sp *Space) Keep(now time.Duration) {
 	s, c := sp.s, &sp.compactor
-	var due, hurry store.Revision
-	var room, quota, history int64
-	s.cfg.Node.View(func(sm host.StateMachine) {
-		st := StoreOf(sm)
-		due, hurry = c.next(now, st.Revision(), st.CompactRevision()), c.short(st)
-		room, quota = st.Room()
-		history = st.HistorySize()
-	})
-	c.warned = s.warnOfSpace(c.warned, room, quota, history)
-	if st := s.State(); st.Role != raft.Leader || st.HaltReason() != "" {
+	st := s.State()
+	want, leads := chooseQuota(sp.quota, &st), st.Role == raft.Leader && st.HaltReason() == ""
+	if !leads && want.bytes == 0 && c.Compaction == (Compaction{}) && s.room.unlimited() && !s.settling.open.Load() {
 		return
 	}
-	if quota != sp.quota {
-		if _, _, err := s.propose(s.cfg.Running, store.EncodeQuota(nil, &store.Quota{Bytes: sp.quota})); err == nil {
-			s.cfg.Log.Info("this leader has set the quota of the store", "bytes", sp.quota, "before", quota)
-		}
+	var due, hurry store.Revision
+	var quota int64
+	var u usage
+	s.View(func(st *store.Store) {
+		due, hurry = c.next(now, st.Revision(), st.CompactRevision()), c.short(st)
+		_, quota = st.Room()
+		u = usage{size: st.Size(), history: st.HistorySize(), limit: s.room.limit(st)}
+	})
+	c.warned = s.warnOfSpace(c.warned, u, want)
+	if st.KnownLeader() == 0 {
+		sp.led = now
 	}
-	if hurry > due {
+	if leads {
+		quota = sp.setQuota(want, quota, now)
+	}
+	if quota == want.bytes && !st.Replaying || now-sp.led > settleMax {
+		s.settling.end()
+	}
+	if !leads {
+		return
+	}
+	if hurry > due && now >= sp.rest {
 		due = hurry
-		s.cfg.Log.Warn("space is short, so older history goes earlier than --auto-compaction-retention says", "revision", due, "free", room, "quota", quota)
+		s.cfg.Log.Warn("space is short, so older history goes earlier than --auto-compaction-retention says", "revision", due, "bytes", u.size, "quota", u.limit)
 	}
 	if due > 0 {
 		_, _, err := s.propose(s.cfg.Running, store.EncodeCompact(nil, &store.Compact{Revision: due}))
 		if err != nil && err != store.ErrCompacted { // else a client was quicker
 			s.cfg.Log.Warn("the history was not compacted; trying again", "revision", due, "err", err)
 			c.failed()
+			sp.rest = now + hurryRest
 			return
 		}
 		s.cfg.Log.Info("the history was compacted automatically", "revision", due)
 	}
-}
-
-// warnOfSpace logs when the store passes the next of spaceWarnings, and returns how many it
-// has passed. warned is the result of the last call.
-func (s *Service) warnOfSpace(warned int, room, quota, history int64) int {
-	passed := 0
-	for _, percent := range spaceWarnings {
-		if quota > 0 && quota-room >= quota/100*percent {
-			passed++
-		}
-	}
-	switch {
-	case passed > warned:
-		s.cfg.Log.Warn(fmt.Sprintf("the store has reached %d %% of its quota, beyond which puts are refused: delete keys, compact the history, or raise --quota-backend-bytes on all members", spaceWarnings[passed-1]),
-			"bytes", quota-room, "quota", quota, "history", history)
-	case passed == 0 && warned > 0:
-		s.cfg.Log.Info("the store has room again", "bytes", quota-room, "quota", quota)
-	case passed > 0:
-		return warned // the size may rise and fall around a mark
-	}
-	return passed
-}
-
-// room is how much the store may grow, for requests that do not wait for the state machine.
-type room struct {
-	left  atomic.Int64
-	short atomic.Bool // etcd's alarm for space is on
-}
-
-// note updates the room after a change of the store. The alarm is on while the quota has no
-// room for the largest request, or is small and nearly used up.
-func (r *room) note(s *store.Store) {
-	left, quota := s.Room()
-	if quota == 0 {
-		left, quota = math.MaxInt64, math.MaxInt64
-	}
-	r.left.Store(left)
-	r.short.Store(left < min(quota/16, alarmBelow))
-}
-
-// SpaceShort reports whether the quota is nearly used up.
-func (s *Service) SpaceShort() bool { return s.room.short.Load() }
-
-// fits returns an error if the quota will refuse a command. So clients that keep writing
-// into a full store do not fill the log.
-func (s *Service) fits(c store.Command) error {
-	if growth := c.Growth(); growth > 0 && growth > s.room.left.Load() {
-		return store.ErrNoSpace
-	}
-	return nil
 }

@@ -21,6 +21,8 @@ type Machine struct {
 	feed   *watchFeed // tells watches of changes
 	room   room       // how much the store may grow
 	halted error      // see Halted
+	memory machineMemory
+	lost   bool // the store was dropped for a snapshot that could not be restored
 }
 
 // NewMachine returns a Machine with an empty store.
@@ -38,9 +40,10 @@ func (m *Machine) CountAfter(last raft.Index) { m.uncounted = last }
 func (m *Machine) Apply(e host.Entry) any {
 	if store.DiscardsHistory(e.Data) {
 		m.feed.keep(m.store)
+		m.memory.discards.Add(1)
 	}
 	defer m.feed.notify()
-	leases := m.store.LeaseCount()
+	leases, size := m.store.LeaseCount(), m.store.Size()
 	apply := m.store.Replay
 	if e.Asked {
 		apply = m.store.Apply
@@ -50,6 +53,7 @@ func (m *Machine) Apply(e host.Entry) any {
 		m.halted = errNewerCommand
 	}
 	m.room.note(m.store)
+	m.checkMemory(e, size)
 	if res.Kind == store.KindTick {
 		m.ticked = time.Now()
 	}
@@ -97,15 +101,22 @@ func (m *Machine) Snapshot() func(io.Writer) error {
 // Restore replaces the store with that of a snapshot, or leaves it unchanged if there
 // is an error.
 func (m *Machine) Restore(snapshot io.Reader) error {
+	if m.room.capacity != 0 {
+		return m.restoreLimited(snapshot)
+	}
 	s, err := store.Restore(snapshot)
 	if err != nil {
 		return err
 	}
 	m.feed.keep(m.store)
+	m.replace(s)
+	return nil
+}
+
+func (m *Machine) replace(s *store.Store) {
 	m.store = s
 	m.room.note(m.store)
 	m.feed.notify()
-	return nil
 }
 
 // StoreOf returns the store of a host's state machine, which must be a Machine.

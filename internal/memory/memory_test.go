@@ -1,0 +1,113 @@
+package memory
+
+import (
+	"io"
+	"math"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+// Goal: the container's bound is found, whichever way it is told. Method: the files of both
+// versions of control groups, as hosts and containers show them.
+func TestGroupLimit_OfAnyContainer(t *testing.T) {
+	const v1, v2 = "sys/fs/cgroup/memory/", "sys/fs/cgroup/"
+	for _, c := range []struct {
+		name, groups string
+		files        map[string]string
+		want         int64
+	}{
+		{"no groups", "", nil, 0},
+		{"2, in a container", "0::/\n", map[string]string{v2 + "memory.max": "1000\n"}, 1000},
+		{"2, without a bound", "0::/\n", map[string]string{v2 + "memory.max": "max\n"}, 0},
+		{"2, throttled", "0::/\n", map[string]string{v2 + "memory.max": "max\n", v2 + "memory.high": "800\n"}, 800},
+		{"2, bounded further up", "0::/a/b\n", map[string]string{v2 + "a/b/memory.max": "max\n", v2 + "a/memory.max": "900\n"}, 900},
+		{"1, by the host's path", "4:memory:/docker/1\n3:cpu:/\n", map[string]string{v1 + "memory.limit_in_bytes": "1000\n"}, 1000},
+		{"1, without a bound", "4:memory:/\n0::/\n", map[string]string{v1 + "memory.limit_in_bytes": "9223372036854771712\n"}, 0},
+		{"1, the smallest counts", "4:memory:/a\n", map[string]string{v1 + "memory.limit_in_bytes": "2000\n", v1 + "a/memory.limit_in_bytes": "3000\n"}, 2000},
+		{"nonsense", "memory\n4:memory:/../..\n", map[string]string{v1 + "memory.limit_in_bytes": "-5\n"}, 0},
+	} {
+		root := fstest.MapFS{"proc/self/cgroup": {Data: []byte(c.groups)}}
+		for name, text := range c.files {
+			root[name] = &fstest.MapFile{Data: []byte(text)}
+		}
+		if got := groupLimit(root); got != c.want {
+			t.Errorf("%s: %d, want %d", c.name, got, c.want)
+		}
+	}
+}
+
+func TestLeast_OfAllOrigins(t *testing.T) {
+	for _, c := range []struct {
+		variable, group, machine int64
+		want                     Limit
+	}{
+		{0, 0, 0, Limit{math.MaxInt64, FromNothing, 0}},
+		{0, 0, 4000, Limit{3000, FromMachine, 4000}},
+		{0, 1000, 4000, Limit{900, FromGroup, 1000}},
+		{0, 8000, 4000, Limit{3000, FromMachine, 4000}},
+		{500, 1000, 4000, Limit{500, FromVariable, 1000}},
+		{1000, 1000, 4000, Limit{900, FromGroup, 1000}},
+		{math.MaxInt64, 0, 4000, Limit{3000, FromMachine, 4000}}, // GOMEMLIMIT=off
+	} {
+		if got := least(c.variable, c.group, c.machine); got != c.want {
+			t.Errorf("%+v: %+v", c, got)
+		}
+	}
+}
+
+func TestEnforce_TellsTheGarbageCollector(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
+	t.Setenv("GOMEMLIMIT", "")
+	if l := Enforce(); l.Bytes != debug.SetMemoryLimit(-1) || l.Origin == FromVariable || runtime.GOOS == "linux" && l.Fatal == 0 {
+		t.Errorf("%+v, and Go's limit is %d", l, debug.SetMemoryLimit(-1))
+	}
+	debug.SetMemoryLimit(64 << 20) // as Go does with the variable
+	t.Setenv("GOMEMLIMIT", "64MiB")
+	if l := Enforce(); l.Bytes != 64<<20 || l.Origin != FromVariable {
+		t.Errorf("with GOMEMLIMIT: %+v", l)
+	}
+}
+
+// The shares fit at their worst, and a container of 8 GiB has room for etcd's default quota.
+func TestDivide_FitsAndWastesNothing(t *testing.T) {
+	for all := int64(64 << 20); all < 1<<40; all += all / 7 {
+		s := Divide(all)
+		if sum := fixedBytes + s.Clients + s.Log/2*3 + storeFactor*s.Quota; sum > all || sum < all-storeFactor {
+			t.Errorf("%d: %+v make %d", all, s, sum)
+		}
+	}
+	for _, all := range []int64{least(0, 8<<30, 0).Bytes, math.MaxInt64} {
+		if s := Divide(all); s.Quota < 2<<30 {
+			t.Errorf("%d: %+v", all, s)
+		}
+	}
+}
+
+// A Load ends before the fatal size, but not for garbage.
+func TestLoad_EndsBeforeMemoryDoes(t *testing.T) {
+	const data = 128 << 20
+	for _, keep := range []bool{false, true} {
+		debug.FreeOSMemory()
+		limit := Limit{Fatal: inUse() + data/4}
+		r := limit.Begin().Reader(io.LimitReader(zeros{}, data))
+		var kept [][]byte
+		var err error
+		for err == nil {
+			piece := make([]byte, 32<<10)
+			if _, err = io.ReadFull(r, piece); keep {
+				kept = append(kept, piece)
+			}
+		}
+		if used := inUse(); used > limit.Fatal || keep != strings.Contains(err.Error(), "give it about") {
+			t.Errorf("%d pieces are kept in %d of %d bytes: %v", len(kept), used, limit.Fatal, err)
+		}
+		runtime.KeepAlive(kept)
+	}
+}
+
+type zeros struct{}
+
+func (zeros) Read(p []byte) (int, error) { return len(p), nil }

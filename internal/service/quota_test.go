@@ -1,0 +1,155 @@
+package service
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"math"
+	"runtime"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"veche/host"
+	"veche/internal/memory"
+	"veche/raft"
+	"veche/store"
+)
+
+func TestChooseQuota_IsTheLeastOfSettingAndMembers(t *testing.T) {
+	type known = map[raft.NodeID]int64
+	for _, c := range []struct {
+		name       string
+		setting    int64
+		capacities known
+		want       quotaChoice
+	}{
+		{"no capacities", 0, nil, quotaChoice{0, "--quota-backend-bytes", ""}},
+		{"the setting", 50, known{1: 100, 2: 100}, quotaChoice{50, "--quota-backend-bytes", ""}},
+		{"no setting", 0, known{1: 100, 2: 200}, quotaChoice{100, "the memory of a", ""}},
+		{"another member", 500, known{1: 100, 2: 70}, quotaChoice{70, "the memory of b", ""}},
+		{"a removed member", 500, known{1: 100, 2: 200, 9: 10}, quotaChoice{100, "the memory of a", ""}},
+		{"a report is missing", 500, known{1: 100}, quotaChoice{100, "the memory of a", "b"}},
+	} {
+		var st State
+		st.Self, st.Role, st.Capacities = 1, raft.Leader, c.capacities
+		st.Config.Members = []raft.Member{
+			{ID: 1, Name: "a", Level: raft.LevelNow}, {ID: 2, Name: "b", Level: raft.LevelNow},
+			{ID: 3, Name: "older", Level: raft.LevelHeir}, {ID: 4, Name: "never started"},
+		}
+		if got := chooseQuota(c.setting, &st); got != c.want {
+			t.Errorf("%s: %+v", c.name, got)
+		}
+	}
+}
+
+// limitedService returns a service whose machine has a limit of memory.
+func limitedService(limit memory.Limit, node func(*fakeNode) Node) (*Service, *fakeNode) {
+	n := &fakeNode{machine: NewLimitedMachine(limit, 0), wait: func() {}}
+	n.leader.Store(1)
+	return New(Config{Node: node(n), Running: context.Background(), Log: slog.New(slog.DiscardHandler),
+		RequestBytes: 1 << 20, RequestTimeout: time.Minute, Protocol: textProtocol{}}), n
+}
+
+func itself(n *fakeNode) Node { return n }
+
+// Under a leader that knows nothing of its memory, a member refuses the puts of its own clients.
+func TestRoom_EndsAtTheOwnCapacity(t *testing.T) {
+	s, n := limitedService(memory.Limit{Bytes: 1 << 20}, itself)
+	n.apply(store.EncodeQuota(nil, &store.Quota{Bytes: 2 << 30}))
+	put := &store.Put{Key: []byte("a"), Value: make([]byte, s.room.capacity/2)}
+	for _, want := range []error{nil, store.ErrNoSpace} {
+		if _, _, err := s.Put(t.Context(), put); !errors.Is(err, want) {
+			t.Errorf("%v, want %v", err, want)
+		}
+	}
+}
+
+// fullLog is a Node whose log is full until a time.
+type fullLog struct {
+	*fakeNode
+	until *time.Time
+}
+
+func (n fullLog) Propose(ctx context.Context, command []byte) (host.Result, error) {
+	if time.Now().Before(*n.until) {
+		return host.Result{}, host.ErrLogFull
+	}
+	return n.fakeNode.Propose(ctx, command)
+}
+
+// A write waits for the snapshot that makes room in the log, but not for one that never comes.
+func TestPropose_WaitsForRoomInTheLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var until time.Time
+		s, _ := limitedService(memory.Limit{Bytes: 1 << 30}, func(n *fakeNode) Node { return fullLog{n, &until} })
+		for _, c := range []struct {
+			name       string
+			full, most time.Duration
+			want       error
+		}{
+			{"a snapshot", time.Second, 2 * time.Second, nil},
+			{"a full disk", time.Hour, logWaitMax + time.Second, host.ErrLogFull},
+			{"still full", time.Hour, 0, host.ErrLogFull},
+			{"room again", 0, 0, nil},
+			{"the next snapshot", time.Second, 2 * time.Second, nil},
+		} {
+			began := time.Now()
+			until = began.Add(c.full)
+			if _, _, err := s.Put(t.Context(), &store.Put{Key: []byte("a")}); !errors.Is(err, c.want) || time.Since(began) > c.most {
+				t.Errorf("%s: %v after %v", c.name, err, time.Since(began))
+			}
+		}
+	})
+}
+
+// A machine that has dropped its store for a snapshot that does not fit answers no read.
+func TestMachine_StopsWhenMemoryRunsOut(t *testing.T) {
+	put := store.EncodePut(nil, &store.Put{Key: []byte("a"), Value: make([]byte, 1<<20)})
+	s, n := limitedService(memory.Limit{Bytes: 1 << 20, Fatal: 1 << 20}, itself) // less than this process has
+	if n.apply(put); n.machine.Halted() == nil {
+		t.Error("the machine continues")
+	}
+	if err := n.machine.Restore(bytes.NewReader(n.machine.store.Snapshot())); err == nil || !strings.Contains(err.Error(), "give it about") {
+		t.Errorf("restore: %v", err)
+	}
+	if _, err := s.Range(t.Context(), &store.Range{Key: []byte("a")}, true); !errors.Is(err, host.ErrStopped) {
+		t.Errorf("a read: %v", err)
+	}
+}
+
+// A client may read a backup however slowly, unless that keeps compacted data while memory is short.
+func TestBackup_GivesWayToMemory(t *testing.T) {
+	runtime.GC() // so that the heap has been measured
+	for _, c := range []struct {
+		name    string
+		memory  int64
+		compact bool
+		want    error
+	}{
+		{"short, and compacted", 1 << 10, true, errBackupMemory},
+		{"short", 1 << 10, false, nil},
+		{"compacted", math.MaxInt64, true, nil},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, n := limitedService(memory.Limit{Bytes: c.memory}, itself)
+			n.apply(store.EncodePut(nil, &store.Put{Key: []byte("a"), Value: make([]byte, 1<<20)}))
+			capture := &host.Capture{Write: n.machine.Snapshot()}
+			client, w := io.Pipe()
+			go func() { w.CloseWithError(s.writeReleasing(w, capture)) }()
+			if synctest.Wait(); c.compact {
+				n.apply(store.EncodeCompact(nil, &store.Compact{Revision: 2}))
+			}
+			<-time.After(time.Minute)
+			if synctest.Wait(); (capture.Write == nil) != (c.want != nil) {
+				t.Errorf("%s: the state was dropped: %v", c.name, capture.Write == nil)
+			}
+			if _, err := io.Copy(io.Discard, client); !errors.Is(err, c.want) {
+				t.Errorf("%s: %v", c.name, err)
+			}
+		})
+	}
+}

@@ -1,0 +1,66 @@
+package service
+
+import (
+	"io"
+	"runtime/debug"
+	"sync/atomic"
+
+	"veche/host"
+	"veche/internal/memory"
+	"veche/store"
+)
+
+// machineMemory keeps a Machine within the memory of the process where the quota does not: while
+// it replays a log or restores a snapshot, and if the leader has allowed more than fits.
+type machineMemory struct {
+	limit    memory.Limit  // zero if there is none
+	replay   int64         // bytes of the log that are still to be replayed
+	load     *memory.Load  // of the commands; nil before the first
+	discards atomic.Uint64 // how often the store has dropped versions that its clones keep
+}
+
+// NewLimitedMachine returns a Machine that halts before it exceeds the memory of the process.
+// replay is the size of the commands that it will replay.
+func NewLimitedMachine(limit memory.Limit, replay int64) *Machine {
+	m := NewMachine()
+	m.memory.limit, m.memory.replay = limit, replay
+	m.room.capacity = memory.Divide(limit.Bytes).Quota
+	m.room.note(m.store)
+	return m
+}
+
+// checkMemory halts the machine if memory has run out. size is that of the store before e.
+func (m *Machine) checkMemory(e host.Entry, size int64) {
+	u := &m.memory
+	if m.room.capacity == 0 || e.Index > m.uncounted && m.store.Size() <= max(size, m.room.capacity) {
+		return
+	}
+	if u.load == nil {
+		u.load = u.limit.Begin()
+	}
+	if u.replay = max(u.replay-int64(len(e.Data)), 0); !u.load.Add(len(e.Data)) {
+		m.halted = u.load.Err(u.replay)
+	}
+}
+
+// restoreLimited is Restore without memory for two stores. After an error the store is lost, which
+// the host allows, since it stops.
+func (m *Machine) restoreLimited(snapshot io.Reader) error {
+	m.memory.discards.Add(1)
+	m.store, m.memory.load = store.New(), nil
+	debug.FreeOSMemory()
+	s, err := store.Restore(m.memory.limit.Begin().Reader(snapshot))
+	if m.lost = err != nil; m.lost {
+		return err
+	}
+	m.replace(s)
+	return nil
+}
+
+// read calls f, unless the store is lost.
+func (m *Machine) read(f func(*Machine) error) error {
+	if m.lost {
+		return host.ErrStopped
+	}
+	return f(m)
+}
