@@ -2,7 +2,6 @@ package secure
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -13,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"veche/internal/endpoint"
 )
 
 // Conn is a TLS connection to a member or a client. Its handshake begins with the first Read or
@@ -23,8 +24,10 @@ type Conn struct {
 	raw       *frugal
 	usage     x509.ExtKeyUsage // of the other side's certificate
 	least     Role             // that the other side must have
+	host      string           // that a dialer with Files expects in the certificate; empty for a socket
 	handshake func() error     // done once
 	identity  Identity         // set by the handshake
+	http1     bool             // set by the handshake: the client has offered HTTP/1.1
 	done      atomic.Bool      // the handshake has succeeded
 
 	// Set by the handshake, and then used by Keys.reread only.
@@ -37,8 +40,13 @@ type Conn struct {
 // conn prepares a connection. least is the role that the other side must have; with Nobody it
 // may have no certificate.
 func (k *Keys) conn(raw net.Conn, usage x509.ExtKeyUsage, least Role, protocols []string) *Conn {
+	return k.connTo("", raw, usage, least, protocols)
+}
+
+// connTo is conn for a dialer that may have to compare a host with the certificate.
+func (k *Keys) connTo(host string, raw net.Conn, usage x509.ExtKeyUsage, least Role, protocols []string) *Conn {
 	set := k.current.Load()
-	c := &Conn{keys: k, raw: &frugal{Conn: raw, left: handshakeBytesMax}, usage: usage, least: least}
+	c := &Conn{keys: k, raw: &frugal{Conn: raw, left: handshakeBytesMax}, usage: usage, least: least, host: host}
 	config := &tls.Config{
 		Certificates: []tls.Certificate{set.cert},
 		MinVersion:   tls.VersionTLS13,
@@ -50,25 +58,36 @@ func (k *Keys) conn(raw net.Conn, usage x509.ExtKeyUsage, least Role, protocols 
 			return err
 		},
 	}
-	if usage == x509.ExtKeyUsageServerAuth {
+	open := tls.Server
+	if !c.accepted() {
 		config.InsecureSkipVerify = true // VerifyConnection does it, by the owner's identity instead of the host's name
 		// By default a certificate of an authority that the server does not know is left out,
 		// and the server could not say what is wrong.
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &set.cert, nil }
-		c.Conn = tls.Client(c.raw, config)
+		open = tls.Client
 	} else {
 		config.ClientAuth = tls.RequestClientCert
 		if least == Nobody {
 			config.ClientCAs = set.roots // browsers offer only matching certificates
-			if k.tls12 {
-				config.MinVersion, config.CipherSuites = tls.VersionTLS12, suites12
+			if k.tls12 != nil {
+				config.MinVersion, config.CipherSuites = tls.VersionTLS12, k.tls12
+			}
+			config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+				c.http1 = slices.Contains(hello.SupportedProtos, "http/1.1")
+				return nil, nil
 			}
 		}
-		c.Conn = tls.Server(c.raw, config)
 	}
+	if k.files != nil {
+		k.files.configure(config, c, set)
+	}
+	c.Conn = open(c.raw, config)
 	c.handshake = sync.OnceValue(c.shake)
 	return c
 }
+
+// accepted reports whether the other side has dialed.
+func (c *Conn) accepted() bool { return c.usage == x509.ExtKeyUsageClientAuth }
 
 // suites12 are those of TLS 1.2 with authenticated encryption and forward secrecy.
 var suites12 = []uint16{
@@ -80,6 +99,12 @@ var suites12 = []uint16{
 // verify returns who has shown a chain of certificates to this connection.
 func (c *Conn) verify(set *keySet, chain []*x509.Certificate) (i Identity, err error) {
 	var until time.Time
+	if f := c.keys.files; f != nil {
+		if until, err = f.verify(c, set, chain); err == nil {
+			c.set, c.until = set, until
+		}
+		return Identity{}, err
+	}
 	if len(chain) > 0 || c.least > Nobody {
 		i, until, err = set.verify(chain, c.usage, time.Now())
 	}
@@ -99,9 +124,13 @@ func (c *Conn) shake() error {
 		if header, ok := errors.AsType[tls.RecordHeaderError](err); ok && header.Conn != nil && c.least == Nobody && isHTTP(header.RecordHeader) {
 			io.WriteString(c.raw, noTLS) // the connection has failed in any case
 		}
-		err = explainHandshake(err)
+		otherwise := errOldTLS
+		if c.keys.files != nil {
+			otherwise = errNothingInCommon
+		}
+		err = explainHandshake(err, otherwise)
 		if !silent(err) {
-			if c.usage == x509.ExtKeyUsageClientAuth { // the dialer has the error
+			if c.accepted() { // the dialer has the error
 				c.keys.say("no TLS connection", err, c.RemoteAddr().String(), "at", c.LocalAddr().String())
 			}
 			c.raw.linger()
@@ -144,6 +173,19 @@ func (c *Conn) Identity() Identity {
 	}
 	return c.identity
 }
+
+// CommonName returns the common name in the certificate of a client, if Files.ClientAuth is set and
+// the handshake has verified it. Otherwise it returns "".
+func (c *Conn) CommonName() string {
+	if f := c.keys.files; f == nil || !f.ClientAuth || !c.accepted() || !c.done.Load() {
+		return ""
+	}
+	return c.ConnectionState().PeerCertificates[0].Subject.CommonName
+}
+
+// OfferedHTTP1 reports whether the client has offered HTTP/1.1 in a completed handshake, which
+// clients of gRPC do not.
+func (c *Conn) OfferedHTTP1() bool { return c.done.Load() && c.http1 }
 
 // Read reads from the connection.
 func (c *Conn) Read(p []byte) (int, error) {
@@ -212,16 +254,21 @@ func (f *frugal) linger() {
 	}
 }
 
-// listener accepts TLS connections.
+// listener accepts TLS connections, and those of the plain ports of an endpoint.Listener.
 type listener struct {
 	net.Listener
 	wrap func(net.Conn) *Conn
 }
 
-func (l *listener) Accept() (net.Conn, error) {
-	raw, err := l.Listener.Accept()
-	if err != nil {
-		return nil, err
+func (l *listener) Accept() (raw net.Conn, err error) {
+	plain := false
+	if ports, ok := l.Listener.(*endpoint.Listener); ok {
+		raw, plain, err = ports.Next()
+	} else {
+		raw, err = l.Listener.Accept()
+	}
+	if err != nil || plain {
+		return raw, err
 	}
 	return l.wrap(raw), nil
 }
@@ -235,35 +282,25 @@ func (k *Keys) ListenMembers(l net.Listener) net.Listener {
 }
 
 // ListenClients returns a listener for clients and members, with or without a certificate.
+// It chooses HTTP/2 only for clients that offer nothing else, as those of gRPC do.
 func (k *Keys) ListenClients(l net.Listener) net.Listener {
+	return k.listenClients(l, "http/1.1", "h2")
+}
+
+// ListenHTTP2 is ListenClients for a server that answers all requests over HTTP/2, which it prefers.
+func (k *Keys) ListenHTTP2(l net.Listener) net.Listener { return k.listenClients(l, "h2", "http/1.1") }
+
+func (k *Keys) listenClients(l net.Listener, protocols ...string) net.Listener {
 	if k == nil {
 		return l
 	}
-	return &listener{l, func(raw net.Conn) *Conn {
-		// HTTP/2 is for gRPC, whose clients offer nothing else.
-		return k.conn(raw, x509.ExtKeyUsageClientAuth, Nobody, []string{"http/1.1", "h2"})
-	}}
-}
-
-// Dialer returns a function that connects to members of this cluster by dial. protocols are
-// those of the connection, for a port of clients: h2 or http/1.1.
-func (k *Keys) Dialer(dial func(ctx context.Context, network, addr string) (net.Conn, error), protocols ...string) func(ctx context.Context, network, addr string) (net.Conn, error) {
-	if k == nil {
-		return dial
-	}
-	return func(ctx context.Context, network, addr string) (net.Conn, error) {
-		raw, err := dial(ctx, network, addr)
-		if err != nil {
-			return nil, err
-		}
-		return k.conn(raw, x509.ExtKeyUsageServerAuth, Member, protocols), nil
-	}
+	return &listener{l, func(raw net.Conn) *Conn { return k.conn(raw, x509.ExtKeyUsageClientAuth, Nobody, protocols) }}
 }
 
 // VerifyMember returns an error if a connection is not to the member with a name. If the name is
-// empty, since it is not known yet, any member will do.
+// empty, since it is not known yet, any member will do. Keys without roles cannot tell members apart.
 func (k *Keys) VerifyMember(conn net.Conn, name string) error {
-	if k == nil {
+	if !k.HasRoles() {
 		return nil
 	}
 	c, ok := conn.(*Conn)

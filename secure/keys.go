@@ -30,19 +30,24 @@ const (
 	authoritiesFile
 	revokedFile // may be missing
 	tokensFile  // may be missing
+	// Only Files have these two.
+	clientCertFile
+	clientKeyFile
 	fileCount
 )
 
-var fileNames = [fileCount]string{"tls.crt", "tls.key", "ca.crt", "ca.crl", "tokens"}
+var fileNames = [...]string{"tls.crt", "tls.key", "ca.crt", "ca.crl", "tokens"}
 
 // Keys are the certificate, the key and the authorities of one server or client. They are safe
 // for concurrent use. With nil Keys the listeners and dialers below use no TLS.
 type Keys struct {
 	dir     string
+	paths   [fileCount]string // empty for a file that is not read
+	files   *Files            // nil for a directory of Veche's own certificates
 	log     *slog.Logger
 	current atomic.Pointer[keySet]
 	latest  [fileCount][]byte // as read last; used by Open and then by Watch only
-	tls12   bool
+	tls12   []uint16          // the suites for clients with TLS 1.2; nil if they are refused
 
 	mu    sync.Mutex // guards all below
 	conns map[*Conn]struct{}
@@ -55,6 +60,7 @@ type keySet struct {
 	self        Identity
 	until       time.Time // when cert or its authority expires
 	cert        tls.Certificate
+	dialing     tls.Certificate // shown instead of cert by dialers with Files
 	authorities []*x509.Certificate
 	roots       *x509.CertPool
 	revoked     map[serial]bool
@@ -62,21 +68,22 @@ type keySet struct {
 	tokens      map[[sha256.Size]byte]Identity
 }
 
-// serial identifies a certificate.
+// serial identifies a certificate. The lists of Files name no issuer.
 type serial struct{ issuer, number string }
 
 // Open reads the files in dir. The log receives refusals and what is wrong with newer files; nil
 // disables it.
 func Open(dir string, log *slog.Logger) (*Keys, error) {
-	if log == nil {
-		log = slog.New(slog.DiscardHandler)
+	k := newKeys(log)
+	k.dir = dir
+	for n, name := range fileNames {
+		k.paths[n] = filepath.Join(dir, name)
 	}
-	k := &Keys{dir: dir, log: log, conns: map[*Conn]struct{}{}, quiet: map[string]time.Time{}}
 	err := k.readFiles()
 	if err != nil {
 		return nil, fmt.Errorf("read the keys: %w; the command veche certs makes them", err)
 	}
-	set, err := parse(k.latest)
+	set, err := k.parse()
 	if err != nil {
 		return nil, fmt.Errorf("the keys in %s cannot be used: %w", k.dir, err)
 	}
@@ -85,9 +92,22 @@ func Open(dir string, log *slog.Logger) (*Keys, error) {
 	return k, nil
 }
 
+func newKeys(log *slog.Logger) *Keys {
+	if log == nil {
+		log = slog.New(slog.DiscardHandler)
+	}
+	return &Keys{log: log, conns: map[*Conn]struct{}{}, quiet: map[string]time.Time{}}
+}
+
 // AllowTLS12 accepts clients that do not speak TLS 1.3. Members always do. It must be called
 // before the first connection.
-func (k *Keys) AllowTLS12() { k.tls12 = true }
+func (k *Keys) AllowTLS12() { k.tls12 = suites12 }
+
+// AllowSuites is AllowTLS12 with other cipher suites.
+func (k *Keys) AllowSuites(suites []uint16) { k.tls12 = suites }
+
+// HasRoles reports whether k are Veche's own certificates, which name their owners and roles.
+func (k *Keys) HasRoles() bool { return k != nil && k.files == nil }
 
 // Self returns whose keys they are.
 func (k *Keys) Self() Identity { return k.current.Load().self }
@@ -96,7 +116,12 @@ func (k *Keys) Self() Identity { return k.current.Load().self }
 func (k *Keys) Expires() time.Time { return k.current.Load().until }
 
 // Hosts returns the names and addresses in the certificate, as the function Hosts does.
-func (k *Keys) Hosts() []string { return Hosts(k.current.Load().cert.Leaf) }
+func (k *Keys) Hosts() []string {
+	if k == nil || k.paths[certFile] == "" {
+		return nil
+	}
+	return Hosts(k.current.Load().cert.Leaf)
+}
 
 // Watch reads the files again and again until ctx ends. Newer ones are used from then on, also
 // for the connections that are open.
@@ -159,7 +184,7 @@ func (k *Keys) newer() (*keySet, error) {
 	if err != nil {
 		return nil, err
 	}
-	set, err := parse(k.latest)
+	set, err := k.parse()
 	if err == nil && set.self != before.self {
 		err = fmt.Errorf("tls.crt is that of %s in the cluster %s, and this is %s in %s: put the right one there, or start again",
 			set.self, set.self.Cluster, before.self, before.self.Cluster)
@@ -176,10 +201,12 @@ func (k *Keys) newer() (*keySet, error) {
 // readFiles sets k.latest, with an error instead of the file that has caused it.
 func (k *Keys) readFiles() error {
 	k.latest = [fileCount][]byte{}
-	for n, name := range fileNames {
-		name = filepath.Join(k.dir, name)
+	for n, name := range k.paths {
+		if name == "" {
+			continue
+		}
 		b, err := readFile(name)
-		if err != nil && (n < revokedFile || !keyfile.Absent(name, err)) {
+		if err != nil && (n < revokedFile || k.files != nil || !keyfile.Absent(name, err)) {
 			k.latest[n] = []byte(err.Error())
 			return err
 		}
@@ -210,13 +237,21 @@ func sameFiles(a, b *[fileCount][]byte) bool {
 	return true
 }
 
-// parse returns the set that files hold.
-func parse(files [fileCount][]byte) (*keySet, error) {
-	s := &keySet{files: files}
-	chain, err := s.parsePair()
+// parse returns the set that was read last.
+func (k *Keys) parse() (*keySet, error) {
+	if k.files != nil {
+		return parseFiles(k.latest, &k.paths)
+	}
+	return parseDirectory(k.latest)
+}
+
+// parseDirectory returns the set that the files of a directory hold.
+func parseDirectory(files [fileCount][]byte) (*keySet, error) {
+	pair, chain, err := parsePair(files[certFile], files[keyFile], fileNames[certFile], fileNames[keyFile])
 	if err != nil {
 		return nil, err
 	}
+	s := &keySet{files: files, cert: pair}
 	if s.self, err = IdentityOf(s.cert.Leaf); err != nil {
 		return nil, fmt.Errorf("tls.crt: %w", err)
 	}
@@ -246,34 +281,33 @@ func parse(files [fileCount][]byte) (*keySet, error) {
 	return s, nil
 }
 
-// parsePair reads tls.crt and tls.key, and returns the chain of certificates. Each file may repeat
-// what the other has, as when both are copies of a combined file.
-func (s *keySet) parsePair() ([]*x509.Certificate, error) {
-	inCert, err := keyfile.Blocks(s.files[certFile], keyfile.Certificate, keyfile.Key)
+// parsePair reads the files of a certificate and its key, and also returns the chain of certificates.
+// Each file may repeat what the other has, as when both are copies of a combined file.
+func parsePair(certText, keyText []byte, certName, keyName string) (pair tls.Certificate, chain []*x509.Certificate, err error) {
+	inCert, err := keyfile.Blocks(certText, keyfile.Certificate, keyfile.Key)
 	if err != nil {
-		return nil, fmt.Errorf("tls.crt: %w", err)
+		return pair, nil, fmt.Errorf("%s: %w", certName, err)
 	}
-	inKey, err := keyfile.Blocks(s.files[keyFile], keyfile.Key, keyfile.Certificate)
+	inKey, err := keyfile.Blocks(keyText, keyfile.Key, keyfile.Certificate)
 	if err != nil {
-		return nil, fmt.Errorf("tls.key: %w", err)
+		return pair, nil, fmt.Errorf("%s: %w", keyName, err)
 	}
 	certs, key := keyfile.Encode(inCert, keyfile.Certificate), keyfile.Encode(inKey, keyfile.Key)
 	if !bytes.Contains(key, keyfile.Encode(inCert, keyfile.Key)) || !bytes.Contains(certs, keyfile.Encode(inKey, keyfile.Certificate)) {
-		return nil, errors.New("tls.crt has a key that tls.key lacks, or tls.key a certificate that tls.crt lacks: put each into its own file")
+		return pair, nil, fmt.Errorf("%[1]s has a key that %[2]s lacks, or %[2]s a certificate that %[1]s lacks: put each into its own file", certName, keyName)
 	}
-	if s.cert, err = tls.X509KeyPair(certs, key); err != nil {
-		return nil, fmt.Errorf("tls.crt and tls.key: %w", err)
+	if pair, err = tls.X509KeyPair(certs, key); err != nil {
+		return pair, nil, fmt.Errorf("%s and %s: %w", certName, keyName, err)
 	}
-	chain, err := keyfile.Certificates(certs)
-	if err != nil {
-		return nil, fmt.Errorf("tls.crt: %w", err)
+	if chain, err = keyfile.Certificates(certs); err != nil {
+		return pair, nil, fmt.Errorf("%s: %w", certName, err)
 	}
 	for n, c := range chain {
 		if owner, err := IdentityOf(c); err == nil && !c.IsCA && !c.Equal(chain[0]) {
-			return nil, fmt.Errorf("tls.crt: certificate %d is another one, for %s, and only the first would be used: keep one", n+1, owner)
+			return pair, nil, fmt.Errorf("%s: certificate %d is another one, for %s, and only the first would be used: keep one", certName, n+1, owner)
 		}
 	}
-	return chain, nil
+	return pair, chain, nil
 }
 
 // ParseCertificates returns the certificates of a PEM file, which must have at least one. It may
@@ -310,14 +344,14 @@ func (s *keySet) parseRevoked() error {
 
 // warn logs once a day what will soon go wrong with a set.
 func (k *Keys) warn(s *keySet) {
-	file := filepath.Join(k.dir, fileNames[certFile])
-	if time.Until(s.until) < expiresSoon && k.due("expires", "", warnEvery) {
+	file := k.paths[certFile]
+	if file != "" && time.Until(s.until) < expiresSoon && k.due("expires", "", warnEvery) {
 		k.log.Warn("the certificate expires, or its authority; put a newer one in its place", "file", file, "expires", s.until)
 	}
 	if s.emptyCRL && k.due("empty", "", warnEvery) {
-		k.log.Warn("the file of revocations is empty, so no certificate is revoked; copy it again, or remove it", "file", filepath.Join(k.dir, fileNames[revokedFile]))
+		k.log.Warn("the file of revocations is empty, so no certificate is revoked; copy it again, or remove it", "file", k.paths[revokedFile])
 	}
-	file = filepath.Join(k.dir, fileNames[keyFile])
+	file = k.paths[keyFile]
 	if f, err := os.Stat(file); err == nil && runtime.GOOS != "windows" && f.Mode().Perm()&0o007 != 0 && k.due("readable", "", warnEvery) {
 		k.log.Warn("every user of this machine can read the key; use chmod o= on it", "file", file)
 	}

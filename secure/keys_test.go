@@ -267,7 +267,7 @@ func TestSay_IsBounded(t *testing.T) {
 		w := newWorld(t)
 		k := w.keys(Member, "n1")
 		for n := range 10_000 {
-			k.say("no TLS connection", explainHandshake(fmt.Errorf("tls: version %d", n)), fmt.Sprintf("10.0.%d.%d:9", n/250, n%250))
+			k.say("no TLS connection", explainHandshake(fmt.Errorf("tls: version %d", n), errOldTLS), fmt.Sprintf("10.0.%d.%d:9", n/250, n%250))
 		}
 		if lines := strings.Count(w.log.take(), "\n"); lines != quietMax+1 {
 			t.Errorf("%d lines", lines)

@@ -26,6 +26,9 @@ const (
 	handshakeBytesMax = 32 << 10
 	// lingerMax is how long a refused connection may wait for the other side to read why.
 	lingerMax = time.Second
+	// lookupMax limits the questions to DNS about the address that a member connects from. Its
+	// dialer waits little longer.
+	lookupMax = 4 * time.Second
 	// tokenBytes is the length of a token: it cannot be guessed, so its hash needs no salt.
 	tokenBytes = 32
 )

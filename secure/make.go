@@ -143,6 +143,12 @@ func (a *Authority) Issue(i Identity, hosts []string, valid time.Duration) (Pair
 	if i.Role == Member {
 		t.ExtKeyUsage = append(t.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
 	}
+	addHosts(t, hosts)
+	p, _, _, err := sign(t, a)
+	return p, err
+}
+
+func addHosts(t *x509.Certificate, hosts []string) {
 	for _, h := range hosts {
 		if ip := net.ParseIP(h); ip != nil {
 			t.IPAddresses = append(t.IPAddresses, ip)
@@ -150,8 +156,6 @@ func (a *Authority) Issue(i Identity, hosts []string, valid time.Duration) (Pair
 			t.DNSNames = append(t.DNSNames, h)
 		}
 	}
-	p, _, _, err := sign(t, a)
-	return p, err
 }
 
 // LocalHosts are the names and addresses of each machine for itself.

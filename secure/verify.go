@@ -53,15 +53,9 @@ func (s *keySet) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage, now t
 	if len(chain) == 0 {
 		return i, until, errNoCertificate
 	}
-	between := x509.NewCertPool()
-	for _, c := range chain[1:] {
-		between.AddCert(c)
-	}
-	chains, err := chain[0].Verify(x509.VerifyOptions{
-		Roots: s.roots, Intermediates: between, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage},
-	})
+	chains, err := s.chains(chain, usage, now)
 	if err != nil {
-		return i, until, explain(err, chain[0], now)
+		return i, until, err
 	}
 	chains = slices.DeleteFunc(chains, s.isRevoked)
 	if len(chains) == 0 {
@@ -73,12 +67,32 @@ func (s *keySet) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage, now t
 	if s.self.Cluster != i.Cluster {
 		return Identity{}, until, fmt.Errorf("%w (it is for %s, and this is %s)", errOtherCluster, i.Cluster, s.self.Cluster)
 	}
+	return i, lastExpiry(chains), nil
+}
+
+// chains returns the ways from the first certificate that was shown to the authorities.
+func (s *keySet) chains(shown []*x509.Certificate, usage x509.ExtKeyUsage, now time.Time) ([][]*x509.Certificate, error) {
+	between := x509.NewCertPool()
+	for _, c := range shown[1:] {
+		between.AddCert(c)
+	}
+	chains, err := shown[0].Verify(x509.VerifyOptions{
+		Roots: s.roots, Intermediates: between, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage},
+	})
+	if err != nil {
+		return nil, explain(err, shown[0], now)
+	}
+	return chains, nil
+}
+
+// lastExpiry returns when the last of some chains expires.
+func lastExpiry(chains [][]*x509.Certificate) (until time.Time) {
 	for _, c := range chains {
 		if end := expiry(c); end.After(until) {
 			until = end
 		}
 	}
-	return i, until, nil
+	return until
 }
 
 // expiry returns when the first certificate of a chain expires.
@@ -113,8 +127,8 @@ func explain(err error, cert *x509.Certificate, now time.Time) error {
 	return fmt.Errorf("%w (%w)", errInvalid, err)
 }
 
-// explainHandshake adds what to do to an error of a handshake.
-func explainHandshake(err error) error {
+// explainHandshake adds what to do to an error of a handshake: otherwise, if the cause is unknown.
+func explainHandshake(err error, otherwise reason) error {
 	var header tls.RecordHeaderError
 	var network *net.OpError
 	err = explainAlert(err)
@@ -124,7 +138,7 @@ func explainHandshake(err error) error {
 	case errors.As(err, &header):
 		return errNotTLS
 	}
-	return fmt.Errorf("%w (%w)", errOldTLS, err)
+	return fmt.Errorf("%w (%w)", otherwise, err)
 }
 
 // explainAlert adds what to do if the other side has refused this one.
