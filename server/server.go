@@ -38,14 +38,22 @@ type Config struct {
 	HTTP net.Listener
 	// Keys are those of this member: both listeners speak TLS, and a client may do what its
 	// certificate or token allows. If nil, there is no TLS, and everybody may do all.
+	// Keys from secure.OpenFiles have no roles.
 	Keys *secure.Keys
+	// Peer is the listener for requests of other members, and DialPeer connects to theirs. Whoever
+	// connects to Peer has a member's rights. Without them, members are asked at their client ports.
+	// The server closes Peer.
+	Peer     net.Listener
+	DialPeer func(ctx context.Context, address string) (net.Conn, error)
 	// ClientConns and HTTPConns limit the open connections of the two listeners; 0
 	// selects the default of this package.
 	ClientConns, HTTPConns int
 	// HostNames are the host names that HTTP requests may address, in addition to
 	// localhost and all IP addresses: names without a port, or *.example.com for all
-	// names below example.com.
+	// names below example.com, or * for all. Those in the certificate are allowed too.
 	HostNames []string
+	// Origins are the web sites whose pages may use this server; * means all.
+	Origins []string
 
 	// Journal is the journal in which the host records its events; if nil, an empty one
 	// is used.
@@ -104,7 +112,7 @@ func (c *Config) check() error {
 		return errors.New("server: Config.Client is missing")
 	case c.Self == 0:
 		return errors.New("server: Config.Self is missing")
-	case c.Keys != nil && c.Keys.Self().Role != secure.Member:
+	case c.Keys.HasRoles() && c.Keys.Self().Role != secure.Member:
 		return fmt.Errorf("server: the keys are those of %s, and a server needs those of a member", c.Keys.Self())
 	case c.ClientConns < 0 || c.HTTPConns < 0:
 		return errors.New("server: a connection limit is negative")
@@ -141,6 +149,7 @@ type Server struct {
 	mux         *listen.Mux
 	clientHTTP  *http.Server // on the client port
 	monitorHTTP *http.Server // on Config.HTTP; nil without it
+	peerHTTP    *http.Server // on Config.Peer; nil without it
 	monitorMux  *listen.Mux  // of Config.HTTP; nil without it
 
 	stopOnce   sync.Once
@@ -185,15 +194,20 @@ func New(cfg Config) (*Server, error) {
 	s := &Server{cfg: cfg, stopped: make(chan struct{}), mux: listen.NewMux(cfg.Client, cfg.ClientConns, listen.HandshakeMax)}
 	if cfg.HTTP != nil {
 		s.monitorMux = listen.NewMux(cfg.HTTP, cfg.HTTPConns, listen.HandshakeMax)
+		s.monitorMux.Roles = cfg.Keys.HasRoles()
 		_ = s.monitorMux.GRPC().Close() // this port has no gRPC
 	}
+	s.mux.Roles = cfg.Keys.HasRoles()
 	s.running, s.endRunning = context.WithCancel(context.Background())
 	if err := s.connect(); err != nil {
 		return nil, fmt.Errorf("server: %w", err)
 	}
 	s.clientHTTP = s.guard.NewHTTP(s.gate.NewMux(s.clientRoutes()))
 	if cfg.HTTP != nil {
-		s.monitorHTTP = s.guard.NewHTTP(s.gate.NewMux(s.monitor.Routes()))
+		s.monitorHTTP = s.guard.NewHTTP(s.monitorHandler())
+	}
+	if cfg.Peer != nil {
+		s.peerHTTP = s.guard.NewPeerHTTP(s.gate.NewMux(s.peerRoutes()))
 	}
 	return s, nil
 }
@@ -204,23 +218,23 @@ func (s *Server) connect() (err error) {
 	panics := service.NewPanics(cfg.Log)
 	s.memory = listen.NewMemory(cfg.Memory)
 	s.gate = auth.NewGate(cfg.Keys, cfg.Name, cfg.Log)
-	s.guard = &listen.Guard{HostNames: cfg.HostNames, Gate: s.gate, Log: cfg.Log, Panicked: panics.Log}
+	s.guard = &listen.Guard{HostNames: cfg.HostNames, Origins: cfg.Origins, Keys: cfg.Keys, Gate: s.gate, Log: cfg.Log, Panicked: panics.Log}
 	s.service = service.New(service.Config{
 		Node: cfg.Node, Self: cfg.Self, Running: s.running, Log: cfg.Log, Panics: panics,
 		RequestBytes: cfg.RequestBytes, RequestTimeout: cfg.RequestTimeout, LeaderWait: cfg.LeaderWait,
-		WatchProgress: cfg.WatchProgress, ElectionMax: cfg.ElectionMax, FixedNames: cfg.Keys != nil,
-		Watchers: &s.memory.Watchers, EventBytes: s.memory.Events, Protocol: etcdapi.Protocol{Keys: cfg.Keys},
+		WatchProgress: cfg.WatchProgress, ElectionMax: cfg.ElectionMax, FixedNames: cfg.Keys.HasRoles(),
+		Watchers: &s.memory.Watchers, EventBytes: s.memory.Events, Protocol: etcdapi.Protocol{Keys: cfg.Keys, Peers: cfg.DialPeer},
 	})
 	s.space = service.NewSpace(s.service, cfg.Quota, cfg.Compaction)
 	s.etcd, err = etcdapi.New(etcdapi.Config{
 		Service: s.service, Gate: s.gate, Panics: panics, Memory: s.memory, Load: &s.load, Running: s.running,
-		Self: cfg.Self, Name: cfg.Name, Version: cfg.Version, RequestBytes: cfg.RequestBytes, TxnOps: cfg.TxnOps, TLS: cfg.Keys != nil,
+		Self: cfg.Self, Name: cfg.Name, Version: cfg.Version, RequestBytes: cfg.RequestBytes, TxnOps: cfg.TxnOps, TLS: cfg.Keys.HasRoles(),
 	})
 	if err != nil {
 		return err
 	}
 	s.monitor = monitor.New(monitor.Config{
-		Service: s.service, Journal: cfg.Journal, Running: s.running, Keys: cfg.Keys, ErrorText: etcdapi.ErrorText,
+		Service: s.service, Journal: cfg.Journal, Running: s.running, Keys: cfg.Keys, DialPeer: cfg.DialPeer, ErrorText: etcdapi.ErrorText,
 		Member: monitor.Member{
 			Self: cfg.Self, Name: cfg.Name, Version: cfg.Version,
 			ElectionMin: cfg.ElectionMin, ElectionMax: cfg.ElectionMax, Heartbeat: cfg.Heartbeat,
@@ -248,7 +262,7 @@ func (s *Server) Change(caller context.Context, q *ChangeRequest) (*ChangeReport
 // Serve serves until Stop is called, and then returns nil. If a listener fails, Serve
 // stops the server and returns that error.
 func (s *Server) Serve() error {
-	ends := make(chan error, 6) // one for each of the goroutines below
+	ends := make(chan error, 7) // one for each of the goroutines below
 	run := func(what string, serve func() error) {
 		go func() {
 			err := serve()
@@ -270,6 +284,10 @@ func (s *Server) Serve() error {
 		n += 2
 		run("accept people", s.monitorMux.Serve)
 		run("serve http", func() error { return s.monitorHTTP.Serve(s.monitorMux.HTTP()) })
+	}
+	if s.peerHTTP != nil {
+		n++
+		run("serve members", func() error { return s.peerHTTP.Serve(s.cfg.Peer) })
 	}
 	s.background.Go(s.updateHealth)
 	s.background.Go(s.monitor.Run)
@@ -309,7 +327,7 @@ func (s *Server) stop(ctx context.Context) {
 
 	var all sync.WaitGroup
 	all.Go(func() { s.etcd.Drain(ctx) })
-	for _, h := range []*http.Server{s.clientHTTP, s.monitorHTTP} {
+	for _, h := range []*http.Server{s.clientHTTP, s.monitorHTTP, s.peerHTTP} {
 		if h == nil {
 			continue
 		}

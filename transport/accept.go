@@ -131,6 +131,10 @@ func (t *Transport) serve(k *link) {
 		t.refuseBytes(conn, err)
 		return
 	}
+	if h.Lane == laneRequests && t.cfg.Requests != nil {
+		t.serveRequests(k, &h)
+		return
+	}
 	mine := t.hello(h.From, h.Lane)
 	if refusal, sentence := checkHello(&mine, &h, t.peerName); refusal != 0 {
 		t.refuse(conn, &h, refusal, sentence)

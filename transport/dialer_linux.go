@@ -20,7 +20,10 @@ import (
 // firewall has forgotten it, or the acceptor during a partition. A lost probe costs a dial.
 func newDialer(silence time.Duration, segment uint16) *net.Dialer {
 	probes := net.KeepAliveConfig{Enable: segment > 0, Idle: silence, Interval: silence}
-	return &net.Dialer{KeepAlive: -1, KeepAliveConfig: probes, Control: func(_, _ string, c syscall.RawConn) error {
+	return &net.Dialer{KeepAlive: -1, KeepAliveConfig: probes, Control: func(network, _ string, c syscall.RawConn) error {
+		if network == "unix" {
+			return nil
+		}
 		var err error
 		if e := c.Control(func(fd uintptr) {
 			err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(silence.Milliseconds()))

@@ -151,6 +151,9 @@ func (l *lane) dialFailed(addr string, err error) (refused bool) {
 	if errors.Is(err, errDialCanceled) {
 		return false
 	}
+	if errors.Is(err, errNotTCP) {
+		return true
+	}
 	l.t.mu.Lock()
 	given := l.peer.addrs.configured(addr)
 	l.t.mu.Unlock()
@@ -226,7 +229,7 @@ func (l *lane) dial(ctx context.Context, addr string) (*link, error) {
 	dial, segment := l.t.cfg.Dial, uint16(0)
 	if l.id.isLife() {
 		segment = drawSegment()
-		dial = overTLS(l.t.cfg.Keys, newDialer(l.t.limits.HandshakeTimeout, segment).DialContext)
+		dial = overTLS(l.t.cfg.Keys, onlyTCP(newDialer(l.t.limits.HandshakeTimeout, segment)))
 	}
 	began := time.Now()
 	conn, err := l.connect(ctx, addr, dial)

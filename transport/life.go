@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -74,6 +75,18 @@ func (c *heldConn) Read([]byte) (int, error) {
 
 // Close resets the connection.
 func (c *heldConn) Close() error { return c.holder.reset(c) }
+
+var errNotTCP = errors.New("a life lane needs TCP")
+
+// onlyTCP returns a function that dials life lanes. A unix socket has none, since it cannot be reset.
+func onlyTCP(d *net.Dialer) func(ctx context.Context, network, addr string) (net.Conn, error) {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if network != "tcp" {
+			return nil, errNotTCP
+		}
+		return d.DialContext(ctx, network, addr)
+	}
+}
 
 // below returns the connection that carries TLS, or conn itself if it has none.
 func below(conn net.Conn) net.Conn {

@@ -79,6 +79,8 @@ const (
 	retainMax = 256 << 10
 	// helloBytesMax limits the body of a hello or a refusal.
 	helloBytesMax = 512
+	// requestsHelloMax limits the exchange of hellos in DialRequests, whose context may have no deadline.
+	requestsHelloMax = 10 * time.Second
 	// addrMax is the length of the longest DNS name with a port.
 	addrMax = 259
 	// hintsMax limits the hints for a member: its old, its current and its next address.

@@ -41,7 +41,7 @@ type Config struct {
 	// networks where others can write packets, since TCP does not sign the end of a connection.
 	NoLifeLanes bool
 	// Keys, if not nil, add TLS to the connections of Listener and Dial. The certificate of a
-	// member must have the name that Name returns for its id.
+	// member must have the name that Name returns for its id, if the keys have roles.
 	Keys *secure.Keys
 	// Peers are the addresses of the others at the start. Self is ignored.
 	Peers map[raft.NodeID]string
@@ -76,6 +76,9 @@ type Config struct {
 	// while this node belongs to no cluster. The connection is refused. Like Refused, it may be nil,
 	// is called from several goroutines, must not block, and must not call Close.
 	Sought func(Hello)
+	// Requests serves a connection of DialRequests, and returns when it has ended or ctx ends. from
+	// is the name of the dialer, or "". If it is nil, such connections are refused.
+	Requests func(ctx context.Context, conn net.Conn, from string)
 	// Logger logs peers that connect, disconnect and are refused; nil disables it.
 	Logger *slog.Logger
 	// Name returns the name of a peer, or "" if it has none or is unknown. It may be nil, and
@@ -156,9 +159,10 @@ type link struct {
 
 type dialFunc = func(ctx context.Context, addr string) (net.Conn, error)
 
-// overTLS returns a function that connects by dial, with TLS if there are keys.
+// overTLS returns a function that connects by dial to host:port, with TLS if there are keys, or to a
+// list of URLs.
 func overTLS(keys *secure.Keys, dial func(ctx context.Context, network, addr string) (net.Conn, error)) dialFunc {
-	dial = keys.Dialer(dial)
+	dial = keys.URLDialer(dial)
 	return func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) }
 }
 
@@ -187,11 +191,12 @@ func New(cfg Config) (*Transport, error) {
 		}
 	}
 	ownDial := cfg.Dial == nil
-	dial := newDialer(limits.HandshakeTimeout, 0).DialContext
-	if given := cfg.Dial; given != nil {
-		dial = func(ctx context.Context, _, addr string) (net.Conn, error) { return given(ctx, addr) }
+	if given := cfg.Dial; given != nil { // its addresses may have any form
+		dial := cfg.Keys.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) { return given(ctx, addr) })
+		cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) }
+	} else {
+		cfg.Dial = overTLS(cfg.Keys, newDialer(limits.HandshakeTimeout, 0).DialContext)
 	}
-	cfg.Dial = overTLS(cfg.Keys, dial)
 	cfg.Listener = cfg.Keys.ListenMembers(cfg.Listener)
 	for cfg.Process == 0 {
 		cfg.Process = rand.Uint64()

@@ -53,8 +53,9 @@ type electCall struct {
 	command steward.Command
 	wait    time.Duration
 
-	name, endpoints, peers, keys string
-	stdio, killOverdue           bool
+	name, endpoints, peers string
+	keys                   cli.Keys
+	stdio, killOverdue     bool
 
 	voter    daemon.Config
 	settings *pflag.FlagSet // of the voter
@@ -139,10 +140,10 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 	e.Log = relay.Logger(daemon.NewLogger(&e.voter, cmd.ErrOrStderr()).With("candidate", e.name))
 	defer relay.Flush(e.Log, relay.FlushMax)
 	ctx := cmd.Context()
-	if e.Voter == nil && e.keys != "" {
-		keys, err := secure.Open(e.keys, e.Log)
+	if e.Voter == nil {
+		keys, err := e.keys.Open(e.Log)
 		if err != nil {
-			return cli.Usagef("--tls: %v", err)
+			return err
 		}
 		ctx = secure.NewContext(ctx, keys)
 	}
@@ -181,7 +182,9 @@ func (e *electCall) checkJob(cmd *cobra.Command, args []string) (err error) {
 
 // checkService checks where the election is held, and names the candidate.
 func (e *electCall) checkService(fs *pflag.FlagSet) (err error) {
-	e.keys = cmp.Or(e.keys, os.Getenv("VECHE_TLS"))
+	if !e.keys.HasFiles() {
+		e.keys.Dir = cmp.Or(e.keys.Dir, os.Getenv("VECHE_TLS"))
+	}
 	switch votes := fs.Changed("peers") || fs.Changed("join"); {
 	case votes && fs.Changed("endpoints"):
 		return cli.Usagef("--endpoints uses a running cluster, and --peers or --join make this candidate a part of one; choose one")
@@ -202,8 +205,8 @@ func (e *electCall) checkEndpoints(fs *pflag.FlagSet) (err error) {
 	if at := slices.IndexFunc(voterFlags, fs.Changed); at >= 0 {
 		return cli.Usagef("--%s is a setting of a voter, and needs --peers", voterFlags[at])
 	}
-	if e.keys == "" && strings.Contains(strings.ToLower(e.endpoints), "https://") {
-		return cli.Usagef("--endpoints asks for TLS; name the directory of this client's keys with --tls")
+	if e.keys.Text() == "" && strings.Contains(strings.ToLower(e.endpoints), "https://") {
+		return cli.Usagef("--endpoints asks for TLS; name the directory of this client's keys with --tls, or their files with --cacert, --cert and --key")
 	}
 	if e.Endpoints, err = cli.ParseEndpoints(e.endpoints); err != nil {
 		return cli.Usagef("--endpoints: %v", err)
@@ -217,8 +220,11 @@ func (e *electCall) checkEndpoints(fs *pflag.FlagSet) (err error) {
 }
 
 func (e *electCall) checkVoter(fs *pflag.FlagSet) (err error) {
+	if e.keys.HasFiles() {
+		return cli.Usagef("--cacert, --cert and --key are for --endpoints; a voter takes its keys from --tls")
+	}
 	given := map[string]string{}
-	for name, value := range map[string]string{"name": e.name, "tls": e.keys, "initial-cluster": e.peers} {
+	for name, value := range map[string]string{"name": e.name, "tls": e.keys.Dir, "initial-cluster": e.peers} {
 		if value != "" {
 			given[name] = value
 		}

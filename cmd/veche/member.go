@@ -20,6 +20,7 @@ import (
 
 	"veche/internal/cli"
 	"veche/internal/daemon"
+	"veche/internal/endpoint"
 	"veche/internal/view"
 	"veche/secure"
 	"veche/server"
@@ -32,7 +33,7 @@ carries it out, and a majority has to agree.`
 // memberCall is what every subcommand of veche member is told.
 type memberCall struct {
 	endpoints string
-	keys      string // directory, or empty
+	keys      cli.Keys
 	timeout   time.Duration
 	asked     []string // endpoints, parsed
 	answered  string   // the one that look found
@@ -161,7 +162,7 @@ func (m *memberCall) removeCommand() *cobra.Command {
 		Use: "remove MEMBER", Short: "Remove a member; its server stops, and its data directory can no longer be used", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			done := "%[1]s is no member any more; delete its data directory before a server joins from there again"
-			if secure.FromContext(cmd.Context()) != nil {
+			if secure.FromContext(cmd.Context()).HasRoles() {
 				done += "\nIts certificate still lets it change everything; end that: veche certs --revoke %[1]s"
 			}
 			return m.simple(cmd.Context(), "remove", args[0], force, done)
@@ -202,10 +203,10 @@ func (m *memberCall) updateCommand() *cobra.Command {
 				return cli.Usagef("the name %q cannot be used; a name has 1 to %d letters, digits, dots, dashes or underscores", name, daemon.MaxNameBytes)
 			}
 			var err error
-			if q.Peer, err = memberAddr("--peer", peer); err != nil {
+			if q.Peer, err = memberAddr(cmd.Context(), "--peer", peer); err != nil {
 				return err
 			}
-			if q.Client, err = memberAddr("--client", client); err != nil {
+			if q.Client, err = memberAddr(cmd.Context(), "--client", client); err != nil {
 				return err
 			}
 			r, err := m.look(cmd.Context())
@@ -231,14 +232,12 @@ func (m *memberCall) updateCommand() *cobra.Command {
 	return cmd
 }
 
-// memberAddr reads an address that others can dial; http:// may stand before
-// it. An empty one stays empty.
-func memberAddr(what, s string) (string, error) {
-	addr := cli.WithoutScheme(strings.TrimSpace(s))
-	if addr == "" {
+// memberAddr reads an address that others can dial: host:port or URLs. An empty one stays empty.
+func memberAddr(ctx context.Context, what, s string) (string, error) {
+	if strings.TrimSpace(s) == "" {
 		return "", nil
 	}
-	peers, err := daemon.ParsePeers("x=" + addr)
+	peers, err := daemon.ParsePeers("x="+s, secure.FromContext(ctx).HasRoles())
 	if err != nil {
 		return "", cli.Usagef("%s %q is no address that others can dial; it must have the form host:port", what, s)
 	}
@@ -351,9 +350,8 @@ func (e *changeError) Unwrap() error { return e.err }
 
 // findMember finds a member by name, id or address.
 func findMember(r *server.StatusReport, who string) (*server.MemberReport, error) {
-	addr := cli.WithoutScheme(who)
 	is := func(m server.MemberReport) bool {
-		return who != "" && (m.Name == who || m.ID.String() == strings.ToLower(strings.TrimPrefix(who, "0x")) || m.Peer == addr || m.Client == addr)
+		return who != "" && (m.Name == who || m.ID.String() == strings.ToLower(strings.TrimPrefix(who, "0x")) || endpoint.Overlap(m.Peer, who) || endpoint.Overlap(m.Client, who))
 	}
 	// A name goes before an id that is spelled alike.
 	at := slices.IndexFunc(r.Members, func(m server.MemberReport) bool { return m.Name != "" && m.Name == who })

@@ -50,7 +50,7 @@ func (m *memberCall) addCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add PEER", Short: "Add a member, wait until it has caught up, and let it vote", Long: memberAddLong, Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.check(args[0]); err != nil {
+			if err := a.check(cmd.Context(), args[0]); err != nil {
 				return err
 			}
 			a.again = "veche member add " + a.peer + m.endpointsText()
@@ -78,7 +78,7 @@ func (m *memberCall) replaceCommand() *cobra.Command {
 				return err
 			}
 			args = append(args, a.old.Peer)
-			if err := a.check(args[1]); err != nil {
+			if err := a.check(cmd.Context(), args[1]); err != nil {
 				return err
 			}
 			a.same = a.old.Peer == a.peer
@@ -127,15 +127,12 @@ func (m *memberCall) runs(ctx context.Context, x *server.MemberReport) bool {
 	return err == nil && r.ID == x.ID
 }
 
-// endpointsText repeats --endpoints and --tls in a command to copy.
+// endpointsText repeats --endpoints and the keys in a command to copy.
 func (m *memberCall) endpointsText() (text string) {
 	if m.endpoints != "" {
 		text = " --endpoints " + m.endpoints
 	}
-	if m.keys != "" {
-		text += " --tls " + m.keys
-	}
-	return text
+	return text + m.keys.Text()
 }
 
 // oldName is what the member that is replaced is called; the new one may have its name.
@@ -146,8 +143,8 @@ func (a *addition) oldName() string {
 	return view.NameOrID(a.old.Name, a.old.ID)
 }
 
-func (a *addition) check(peer string) (err error) {
-	if a.peer, err = memberAddr("the peer address", peer); err != nil {
+func (a *addition) check(ctx context.Context, peer string) (err error) {
+	if a.peer, err = memberAddr(ctx, "the peer address", peer); err != nil {
 		return err
 	}
 	if a.peer == "" {
@@ -226,7 +223,7 @@ func (m *memberCall) begin(ctx context.Context, a *addition) (*server.MemberRepo
 		name = "NAME"
 	}
 	keys := ""
-	if secure.FromContext(ctx) != nil {
+	if secure.FromContext(ctx).HasRoles() {
 		keys = " --tls " + name // as veche certs calls their directory
 	}
 	fmt.Fprintf(m.out, "added %s as a learner with the id %x; if its server does not run yet, start it there:\n  veche serve --name %s%s --listen-peer %s --join %s\n",

@@ -40,7 +40,8 @@ Exit codes, for scripts:
   3  no member answered, or the command line was wrong`
 
 func statusCommand() *cobra.Command {
-	var endpoints, keys, output string
+	var endpoints, output string
+	var keys cli.Keys
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "status",

@@ -2,10 +2,7 @@ package api
 
 import (
 	"encoding/json"
-	"net"
 	"net/http"
-
-	"veche/secure"
 )
 
 // WriteJSON writes an answer that must not be cached.
@@ -27,13 +24,6 @@ type ErrorBody struct {
 
 // NewErrorBody returns the answer for a code of gRPC and its text.
 func NewErrorBody(code uint32, text string) ErrorBody { return ErrorBody{text, code, text} }
-
-// MemberTransport returns a transport for requests to the client ports of members: over TLS if
-// there are keys, which find out by its certificate whether a member answers. It uses no proxy
-// from the environment: the addresses are in the cluster.
-func MemberTransport(keys *secure.Keys) *http.Transport {
-	return &http.Transport{DialContext: keys.Dialer((&net.Dialer{}).DialContext, "http/1.1")}
-}
 
 // The versions of etcd's API. Clients compare them before they use a feature.
 const (

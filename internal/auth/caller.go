@@ -13,6 +13,7 @@ import (
 // A Caller is the client, member or program that sends requests.
 type Caller struct {
 	secure.Identity                      // the zero Identity without a certificate or token, and if the server has no keys
+	CommonName      string               // in its verified certificate, if the server has --client-cert-auth
 	Addr            net.Addr             // nil for this server itself
 	Conn            interface{ Known() } // learns that its client has a role; nil for this server itself
 	token           string               // the one that it has shown

@@ -23,8 +23,11 @@ type Gate struct {
 	refused  atomic.Uint64
 }
 
-// NewGate returns the gate of a member. If keys is nil, it refuses nothing.
+// NewGate returns the gate of a member. If keys have no roles, it refuses nothing by role.
 func NewGate(keys *secure.Keys, name string, log *slog.Logger) *Gate {
+	if !keys.HasRoles() {
+		keys = nil
+	}
 	return &Gate{keys: keys, name: name, log: log}
 }
 

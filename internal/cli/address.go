@@ -1,30 +1,20 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
+
+	"veche/internal/endpoint"
 )
 
 // MaxMembers limits the size of a cluster: more voters only make every write slower.
 const MaxMembers = 15
 
 // SplitAddr takes host:port apart, with errors for a person.
-func SplitAddr(addr string) (host string, port int, err error) {
-	host, digits, err := net.SplitHostPort(addr)
-	if err != nil {
-		return "", 0, errors.New("it must have the form host:port")
-	}
-	port, err = strconv.Atoi(digits)
-	if err != nil || port < 0 || port > 65535 {
-		return "", 0, fmt.Errorf("%q is not a port; it must be a number from 0 to 65535", digits)
-	}
-	return host, port, nil
-}
+func SplitAddr(addr string) (host string, port int, err error) { return endpoint.SplitAddr(addr) }
 
 // Loopback: only this machine reaches it.
 func Loopback(host string) bool {
@@ -42,14 +32,6 @@ func EveryAddress(host string) bool {
 	}
 	ip := net.ParseIP(host)
 	return ip != nil && ip.IsUnspecified()
-}
-
-// WithoutScheme returns what follows http:// or https://, in either case, without a slash at the end.
-func WithoutScheme(s string) string {
-	if scheme, rest, ok := strings.Cut(s, "://"); ok && (strings.EqualFold(scheme, "http") || strings.EqualFold(scheme, "https")) {
-		s = rest
-	}
-	return strings.TrimSuffix(s, "/")
 }
 
 // SplitList returns the items of a list with commas, without the space around them and without
@@ -70,22 +52,22 @@ func betweenEndpoints(r rune) bool {
 	return unicode.IsSpace(r) || strings.ContainsRune(",;\"'\ufeff", r)
 }
 
-// ParseEndpoints returns the addresses in a list; an empty list stands for nearby.
+// ParseEndpoints returns the addresses in a list; an empty list stands for nearby. http:// is
+// left out: then the client's keys decide about TLS.
 func ParseEndpoints(s string) ([]string, error) {
 	if s == "" {
 		return Nearby(), nil
 	}
 	var out []string
 	for _, part := range strings.FieldsFunc(s, betweenEndpoints) {
-		e := WithoutScheme(part)
-		host, port, err := SplitAddr(e)
-		switch {
-		case err != nil:
+		urls, err := endpoint.Parse(part)
+		if err != nil {
 			return nil, fmt.Errorf("the endpoint %q: %v", part, err)
-		case host == "" || port == 0:
+		}
+		if host, port := urls[0].HostPort(); !urls[0].IsSocket() && (host == "" || port == 0) {
 			return nil, fmt.Errorf("the endpoint %q: it must have the form host:port", part)
 		}
-		if !slices.Contains(out, e) {
+		if e := endpoint.Record(urls, false); !slices.Contains(out, e) {
 			out = append(out, e)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"veche/internal/endpoint"
 	"veche/secure"
 )
 
@@ -21,15 +22,15 @@ const (
 
 // Dial prepares a connection to a member's client address, with the keys of ctx; none is made
 // before it is needed.
-func Dial(ctx context.Context, endpoint string) (*grpc.ClientConn, error) {
-	return DialBy(endpoint, secure.FromContext(ctx).Dialer((&net.Dialer{}).DialContext, "h2"))
+func Dial(ctx context.Context, address string) (*grpc.ClientConn, error) {
+	return DialBy(address, secure.FromContext(ctx).URLDialer((&net.Dialer{}).DialContext, "h2"))
 }
 
 // DialBy is Dial with a function that makes the connections, with TLS if there is any. Options
 // replace the usual ones.
-func DialBy(endpoint string, dial func(ctx context.Context, network, addr string) (net.Conn, error), options ...grpc.DialOption) (*grpc.ClientConn, error) {
-	conn, err := grpc.NewClient("passthrough:///"+endpoint, append([]grpc.DialOption{
-		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) }),
+func DialBy(address string, dial func(ctx context.Context, network, addr string) (net.Conn, error), options ...grpc.DialOption) (*grpc.ClientConn, error) {
+	conn, err := grpc.NewClient("passthrough:///"+authority(address), append([]grpc.DialOption{
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return dial(ctx, "tcp", address) }),
 		grpc.WithTransportCredentials(insecure.NewCredentials()), // dial does it
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: redialMin, Multiplier: 1.5, Jitter: 0.2, MaxDelay: redialMax},
@@ -38,7 +39,15 @@ func DialBy(endpoint string, dial func(ctx context.Context, network, addr string
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxReadBytes)),
 	}, options...)...)
 	if err != nil {
-		return nil, fmt.Errorf("prepare a connection to %s: %w", endpoint, err)
+		return nil, fmt.Errorf("prepare a connection to %s: %w", address, err)
 	}
 	return conn, nil
+}
+
+// authority returns the host and port that requests to an address name.
+func authority(address string) string {
+	if urls, err := endpoint.Parse(address); err == nil && !urls[0].IsSocket() {
+		return urls[0].Addr
+	}
+	return "localhost"
 }

@@ -33,11 +33,14 @@ func TestByteSize_RoundTrips(t *testing.T) {
 // Goal: a list of endpoints works as it is pasted.
 func TestParseEndpoints_AsPasted(t *testing.T) {
 	for _, list := range []string{
-		"a:1,[::1]:2", "http://a:1/,HTTPS://[::1]:2/", " a:1 , [::1]:2, ", "a:1 [::1]:2", "\ufeffa:1\r\n[::1]:2\r\n", `"a:1"; '[::1]:2'`, "a:1,,a:1,[::1]:2",
+		"a:1,[::1]:2", "http://a:1/,HTTP://[::1]:2/", " a:1 , [::1]:2, ", "a:1 [::1]:2", "\ufeffa:1\r\n[::1]:2\r\n", `"a:1"; '[::1]:2'`, "a:1,,a:1,[::1]:2",
 	} {
 		if got, err := ParseEndpoints(list); err != nil || !slices.Equal(got, []string{"a:1", "[::1]:2"}) {
 			t.Errorf("%q gives %q, %v", list, got, err)
 		}
+	}
+	if got, err := ParseEndpoints("HTTPS://a:1/, unix:///run/a,unixs://a:1"); err != nil || !slices.Equal(got, []string{"https://a:1", "unix:///run/a", "unixs://a:1"}) {
+		t.Errorf("the schemes that matter are not kept: %q, %v", got, err)
 	}
 	for _, list := range []string{",", "a", "http://a:1/v3"} {
 		if got, err := ParseEndpoints(list); err == nil {

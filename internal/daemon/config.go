@@ -10,11 +10,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"veche/internal/cli"
-	"veche/secure"
 	"veche/server"
 )
 
-// Config is everything `veche serve` can be told. Addresses are host:port.
+// Config is everything `veche serve` can be told. Addresses are those of package endpoint.
 type Config struct {
 	Name    string
 	DataDir string
@@ -56,6 +55,7 @@ type Config struct {
 	TLSMin    string
 	Insecure  bool
 	HTTPHosts string
+	network
 
 	ConfigFile string // --config
 	etcdFile   string // --config-file
@@ -78,7 +78,6 @@ type Config struct {
 	notes []note          // for the log, once there is one
 	peers []peer          // InitialCluster, parsed by check
 	seeds []string        // Join, parsed by check
-	keys  *secure.Keys    // those in TLS, once the server starts; nil without TLS
 }
 
 // duration is a positive time.
@@ -155,7 +154,6 @@ func (p *Priority) Set(s string) error {
 
 // Flags declares the settings, with their defaults.
 func (c *Config) Flags(fs *pflag.FlagSet) {
-	c.ListenClient, c.ListenPeer, c.ListenHTTP = "127.0.0.1:2379", "127.0.0.1:2380", "127.0.0.1:2381"
 	c.ElectionTimeout = cli.TimeRange{Min: 150 * time.Millisecond, Max: 300 * time.Millisecond}
 	c.Heartbeat = 50 * time.Millisecond
 	c.SnapshotBytes = 64 << 20
@@ -165,11 +163,7 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	c.WatchProgress = server.DefaultWatchProgress
 	fs.StringVar(&c.Name, "name", "", "name of this server, as in --initial-cluster")
 	fs.StringVar(&c.DataDir, "data-dir", "", "directory for the log and the snapshots (default NAME.veche)")
-	fs.Var((*address)(&c.ListenClient), "listen-client", "address for clients: gRPC and HTTP")
-	fs.Var((*address)(&c.ListenPeer), "listen-peer", "address for the other servers")
-	fs.Var((*address)(&c.ListenHTTP), "listen-http", "address for dashboard, metrics and /leader")
-	fs.Var((*address)(&c.AdvertiseClient), "advertise-client", "address that clients are given (default: --listen-client)")
-	fs.Var((*address)(&c.AdvertisePeer), "advertise-peer", "address that the other servers use (default: the one in --initial-cluster, or the one that the cluster knows)")
+	c.networkFlags(fs)
 	fs.StringVar(&c.InitialCluster, "initial-cluster", "", "the servers that found the cluster, as name=host:port,…; later, addresses to try")
 	fs.StringVar(&c.ClusterState, "initial-cluster-state", "new", "new, or existing for a server that etcdctl member add has added: it asks the servers of --initial-cluster who it is")
 	fs.StringVar(&c.srv.domain, "discovery-srv", "", "domain whose SRV records _etcd-server._tcp and _etcd-server-ssl._tcp take the place of --initial-cluster")
@@ -193,10 +187,6 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	fs.Var(&c.RequestBytes, "max-request-bytes", "largest request of a client; at most 32MiB")
 	fs.UintVar(&c.TxnOps, "max-txn-ops", 128, "most comparisons, or operations of one branch, in a transaction")
 	c.logFlags(fs)
-	fs.StringVar(&c.TLS, "tls", "", "directory with tls.crt, tls.key and ca.crt: all ports speak TLS, and clients need a certificate or a token; see veche certs")
-	fs.StringVar(&c.TLSMin, "tls-min-version", "TLS1.3", "TLS1.3, or TLS1.2 for old clients")
-	fs.BoolVar(&c.Insecure, "insecure-i-understand", false, "listen beyond this machine without TLS: everybody who can reach a port can read and write everything")
-	fs.StringVar(&c.HTTPHosts, "http-hosts", "", "host names under which HTTP is served besides addresses, comma-separated; *.example.com is every name below example.com")
 	fs.StringVar(&c.ConfigFile, "config", "", "YAML file with these settings under the same names")
 	fs.StringVar(&c.etcdFile, "config-file", "", "etcd's YAML file; as in etcd, its flags and ETCD_ variables are then ignored")
 	fs.Uint8Var(&c.Level, "level", 0, "act as a program of that feature level, for tests; 0 is this program's own")

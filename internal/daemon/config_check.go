@@ -3,8 +3,6 @@ package daemon
 import (
 	"cmp"
 	"errors"
-	"fmt"
-	"net"
 	"os"
 	"slices"
 	"strings"
@@ -12,7 +10,6 @@ import (
 
 	"veche/internal/cli"
 	"veche/raft"
-	"veche/secure"
 	"veche/server"
 )
 
@@ -35,66 +32,6 @@ func (c *Config) checkAddresses() error {
 		if err := step(); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// checkTLS opens the keys. Their certificate names the server, unless --name does.
-func (c *Config) checkTLS() error {
-	switch {
-	case !slices.Contains([]string{"", "TLS1.2", "TLS1.3"}, c.TLSMin):
-		return cli.Usagef("--tls-min-version is %q; it must be TLS1.2 or TLS1.3", c.TLSMin)
-	case c.TLS == "":
-		return c.checkURLs()
-	case c.Insecure:
-		return cli.Usagef("--tls and --insecure-i-understand exclude each other; leave out the second one")
-	}
-	keys, err := secure.Open(c.TLS, nil) // startMember opens them with a log
-	if err != nil {
-		return cli.Usagef("--tls: %v", err)
-	}
-	self := keys.Self()
-	if self.Role != secure.Member {
-		return cli.Usagef("--tls %s has the certificate of %s, and not of a server; name the directory of this server's keys (VECHE_TLS sets this too)", c.TLS, self)
-	}
-	if c.Name == "" {
-		c.Name = self.Name
-	}
-	if self.Name != c.Name {
-		return cli.Usagef("--tls %s has the certificate of %s, and this server is %s; name the right directory, or make one: veche certs %s", c.TLS, self, c.Name, c.Name)
-	}
-	c.takeAddress(keys.Hosts())
-	return c.checkURLs()
-}
-
-// takeAddress fills in the addresses that were not set: with keys, a server listens on all of
-// its machine's, and the others find it at the first one in its certificate.
-func (c *Config) takeAddress(hosts []string) {
-	if len(hosts) == 0 || cli.Loopback(hosts[0]) || strings.HasPrefix(hosts[0], "*") {
-		return
-	}
-	if !c.given["listen-client"] {
-		c.ListenClient = ":2379"
-		c.AdvertiseClient = cmp.Or(c.AdvertiseClient, net.JoinHostPort(hosts[0], "2379"))
-	}
-	if !c.given["listen-peer"] {
-		c.ListenPeer = ":2380"
-		if c.InitialCluster == "" {
-			c.AdvertisePeer = cmp.Or(c.AdvertisePeer, net.JoinHostPort(hosts[0], "2380"))
-		}
-	}
-	if !c.given["listen-http"] {
-		c.ListenHTTP = ":2381"
-	}
-}
-
-// checkURLs refuses https:// without keys, and removes it.
-func (c *Config) checkURLs() error {
-	for _, list := range []*string{&c.ListenClient, &c.ListenPeer, &c.ListenHTTP, &c.AdvertiseClient, &c.AdvertisePeer, &c.InitialCluster, &c.Join} {
-		if c.TLS == "" && strings.Contains(*list, "https://") {
-			return cli.Usagef("%s asks for TLS, and this server has no keys: name their directory with --tls; veche certs makes one", *list)
-		}
-		*list = strings.ReplaceAll(*list, "https://", "")
 	}
 	return nil
 }
@@ -142,34 +79,6 @@ func GoodName(s string) bool {
 	})
 }
 
-func (c *Config) checkListen() error {
-	listens := []struct{ flag, addr string }{
-		{"listen-client", c.ListenClient}, {"listen-peer", c.ListenPeer}, {"listen-http", c.ListenHTTP},
-	}
-	listens = slices.DeleteFunc(listens, func(a struct{ flag, addr string }) bool { return c.closed(a.flag) })
-	for i, a := range listens {
-		host, port, err := cli.SplitAddr(a.addr)
-		if err != nil {
-			return cli.Usagef("--%s is %q: %v", a.flag, a.addr, err)
-		}
-		if !c.Insecure && c.TLS == "" && !cli.Loopback(host) {
-			return cli.Usagef("--%s %s can be reached from beyond this machine and has no TLS: give it keys with --tls (veche certs makes them), listen on 127.0.0.1, or say --insecure-i-understand if the network is yours alone", a.flag, a.addr)
-		}
-		for _, b := range listens[:i] {
-			otherHost, otherPort, _ := cli.SplitAddr(b.addr)
-			if port == otherPort && port != 0 && sameListener(host, otherHost) {
-				return cli.Usagef("--%s %s and --%s %s are the same port; each needs its own", b.flag, b.addr, a.flag, a.addr)
-			}
-		}
-	}
-	return nil
-}
-
-// sameListener reports whether listening on both hosts at one port collides.
-func sameListener(a, b string) bool {
-	return a == b || cli.EveryAddress(a) || cli.EveryAddress(b) || (cli.Loopback(a) && cli.Loopback(b))
-}
-
 // checkJoin: a server that joins is told of the others by the cluster.
 func (c *Config) checkJoin() error {
 	switch {
@@ -190,7 +99,7 @@ func (c *Config) checkJoin() error {
 	if c.AdvertisePeer == "" {
 		c.AdvertisePeer = c.ListenPeer
 	}
-	_, err = ParsePeers(cmp.Or(c.Name, "this") + "=" + c.AdvertisePeer)
+	_, err = c.parsePeers(cmp.Or(c.Name, "this") + "=" + c.AdvertisePeer)
 	if err != nil {
 		return cli.Usagef("the others must be able to dial this server; say with --advertise-peer where: %v", err)
 	}
@@ -216,68 +125,11 @@ func (c *Config) checkCluster() (err error) {
 	if c.ClusterState == "existing" { // etcdctl member add prints no name for a member that has not started
 		list = strings.Join(slices.DeleteFunc(cli.SplitList(list), func(p string) bool { return p[0] == '=' }), ",")
 	}
-	if c.peers, err = ParsePeers(list); err != nil {
+	if c.peers, err = c.parsePeers(list); err != nil {
 		return cli.Usagef("%s: %v", c.peersFlag(), err)
 	}
 	if c.Found && len(c.peers) > 1 {
 		return cli.Usagef("found makes a cluster of this server alone, and %s names %d; leave it out, and let the others join: veche serve --join", c.peersFlag(), len(c.peers))
-	}
-	return nil
-}
-
-// ParsePeers reads name=host:port,…
-func ParsePeers(s string) ([]peer, error) {
-	var peers []peer
-	for part := range strings.SplitSeq(s, ",") {
-		name, addr, ok := strings.Cut(strings.TrimSpace(part), "=")
-		addr, err := plainAddress(addr)
-		switch {
-		case !ok:
-			return nil, fmt.Errorf("%q must have the form name=host:port", part)
-		case !GoodName(name):
-			return nil, fmt.Errorf("the name %q cannot be used; a name has 1 to %d letters, digits, dots, dashes or underscores", name, MaxNameBytes)
-		}
-		host, port := "", 0
-		if err == nil {
-			host, port, err = cli.SplitAddr(addr)
-		}
-		switch {
-		case err != nil:
-			return nil, fmt.Errorf("the address %q of %s: %v", addr, name, err)
-		case port == 0:
-			return nil, fmt.Errorf("the address %q of %s has port 0, which nobody can dial", addr, name)
-		case cli.EveryAddress(host):
-			return nil, fmt.Errorf("the address %q of %s is every address of a machine; name one that the others can dial", addr, name)
-		}
-		for _, p := range peers {
-			if p.Name == name {
-				return nil, fmt.Errorf("the name %q stands there twice", name)
-			}
-			if p.Addr == addr {
-				return nil, fmt.Errorf("%s and %s have the same address %s", p.Name, name, addr)
-			}
-		}
-		peers = append(peers, peer{name, addr})
-	}
-	if len(peers) > cli.MaxMembers {
-		return nil, fmt.Errorf("it has %d servers; more than %d only make every write slower", len(peers), cli.MaxMembers)
-	}
-	return peers, nil
-}
-
-func (c *Config) checkAdvertise() error {
-	if c.closed("listen-client") {
-		return nil
-	}
-	if c.AdvertiseClient == "" {
-		c.AdvertiseClient = c.ListenClient
-	}
-	host, _, err := cli.SplitAddr(c.AdvertiseClient)
-	switch {
-	case err != nil:
-		return cli.Usagef("--advertise-client is %q: %v", c.AdvertiseClient, err)
-	case cli.EveryAddress(host):
-		return cli.Usagef("clients cannot dial %s; say with --advertise-client which address of this machine they should use", c.AdvertiseClient)
 	}
 	return nil
 }

@@ -114,7 +114,7 @@ func TestConfig_RefusesInOneSentence(t *testing.T) {
 		{"twice in the cluster", "--name n1 --initial-cluster n1=127.0.0.1:1,n1=127.0.0.1:2", "", `"n1" stands there twice`},
 		{"one address twice", "--name n1 --initial-cluster n1=127.0.0.1:1,n2=127.0.0.1:1", "", "n1 and n2 have the same address"},
 		{"malformed cluster", "--name n1 --initial-cluster n1", "", "name=host:port"},
-		{"empty part", "--name n1 --initial-cluster n1=127.0.0.1:1,", "", "name=host:port"},
+		{"empty parts", "--name n1 --initial-cluster ,,", "", "name=host:port"},
 		{"port 0 in the cluster", "--name n1 --initial-cluster n1=127.0.0.1:0", "", "port 0"},
 		{"every address in the cluster", "--name n1 --initial-cluster n1=0.0.0.0:1", "", "every address"},
 		{"too many servers", "--name n1 --initial-cluster " + many, "", "more than 15"},

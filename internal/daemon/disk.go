@@ -45,7 +45,7 @@ func closeToOthers(dir string, log *slog.Logger) {
 	}
 	files, err := os.ReadDir(dir)
 	foreign := slices.IndexFunc(files, func(f os.DirEntry) bool {
-		return !ownFile(f.Name()) && f.Name() != "LOCK" && f.Name() != "lost+found" && !strings.HasPrefix(f.Name(), keptName)
+		return !ownFile(f.Name()) && f.Name() != "LOCK" && f.Name() != fixturesName && f.Name() != "lost+found" && !strings.HasPrefix(f.Name(), keptName)
 	})
 	if err == nil && foreign >= 0 {
 		err = fmt.Errorf("%s in it is not a server's", files[foreign].Name())

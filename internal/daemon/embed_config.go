@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"veche/internal/cli"
+	"veche/internal/endpoint"
 	"veche/wal"
 )
 
@@ -46,7 +47,7 @@ func (c *Config) checkEmbedded() error {
 	if c.given["listen-peer"] || c.InitialCluster == "" {
 		return nil
 	}
-	peers, err := ParsePeers(c.InitialCluster)
+	peers, err := c.parsePeers(c.InitialCluster)
 	if err != nil {
 		return cli.Usagef("--peers: %v", err)
 	}
@@ -54,9 +55,10 @@ func (c *Config) checkEmbedded() error {
 		if p.Name != c.Name {
 			continue
 		}
-		host, port, _ := cli.SplitAddr(p.Addr) // parsed
+		urls, _ := endpoint.Parse(p.Addr) // parsed
+		host, port := urls[0].HostPort()
 		switch {
-		case cli.Loopback(host):
+		case cli.Loopback(host), urls[0].IsSocket():
 			c.ListenPeer = p.Addr
 		case c.TLS == "" && !c.Insecure:
 			return cli.Usagef("--peers has %s at %s, which can be reached from beyond this machine and has no TLS: give it keys with --tls (veche certs makes them), or say --insecure-i-understand if the network is yours alone", p.Name, p.Addr)

@@ -168,31 +168,6 @@ func acceptEtcdNames(fs *pflag.FlagSet) {
 	})
 }
 
-// An address is host:port, and may be given as a URL, as for etcd.
-type address string
-
-func (a *address) String() string { return string(*a) }
-
-// Type names the kind of value in --help.
-func (a *address) Type() string { return "string" }
-
-// Set reads an address.
-func (a *address) Set(s string) (err error) {
-	s, err = plainAddress(s)
-	*a = address(s)
-	return err
-}
-
-// plainAddress returns the host:port of an HTTP URL, and everything else as it is, so that
-// checkTLS finds what begins with https://. It returns
-// an error for a list.
-func plainAddress(s string) (string, error) {
-	if strings.Contains(s, ",") {
-		return s, errors.New("it must be a single address; 0.0.0.0 listens on all of a machine")
-	}
-	return strings.TrimSuffix(strings.TrimPrefix(s, "http://"), "/"), nil
-}
-
 // An interval is a duration in which a number without a unit counts milliseconds, as for
 // etcd.
 type interval struct{ *duration }

@@ -57,7 +57,7 @@ func (c *Config) foundingRest() time.Duration {
 	if !c.Found || !c.AsEtcd {
 		return 0
 	}
-	if host, _, _ := cli.SplitAddr(c.ListenPeer); cli.Loopback(host) {
+	if isLocal(c.ListenPeer) {
 		return restNearby + c.ElectionTimeout.Max
 	}
 	return restFar + c.ElectionTimeout.Max

@@ -3,10 +3,10 @@ package daemon
 import (
 	"errors"
 	"log/slog"
-	"net"
 	"slices"
 
 	"veche/host"
+	"veche/internal/endpoint"
 	"veche/internal/refound"
 	"veche/raft"
 	"veche/server"
@@ -23,6 +23,10 @@ func (c *Config) raft(o *origin, disk *raft.Restored) raft.Config {
 	if _, listed := initial.Member(o.id.Member); member && !listed && disk.Hard.Cluster == (raft.ClusterID{}) {
 		initial = known // founders of format 2 have other ids
 	}
+	members := known.Members
+	if members == nil {
+		members = initial.Members
+	}
 	return raft.Config{
 		Self:            o.id.Member,
 		Initial:         initial,
@@ -30,8 +34,8 @@ func (c *Config) raft(o *origin, disk *raft.Restored) raft.Config {
 		Found:           c.Found,
 		FoundingRest:    raft.Duration(c.foundingRest()),
 		Token:           server.TokenID(o.id.Token),
-		PeerAddr:        c.peerAddr(recorded.PeerAddr),
-		ClientAddr:      c.AdvertiseClient,
+		PeerAddr:        c.readableBy(members, o.id.Member, c.peerAddr(recorded.PeerAddr)),
+		ClientAddr:      c.readableBy(members, o.id.Member, c.AdvertiseClient),
 		MaxCommandBytes: server.RequestBytesMax + 4<<10, // with a stamp; members may have different settings
 		ElectionMin:     raft.Duration(c.ElectionTimeout.Min),
 		ElectionMax:     raft.Duration(c.ElectionTimeout.Max),
@@ -48,8 +52,8 @@ func (c *Config) raft(o *origin, disk *raft.Restored) raft.Config {
 	}
 }
 
-// network gives what makes the host's connection to its peers.
-func (c *Config) network(o *origin, disk *raft.Restored, advertise string, l *wal.Log, peers net.Listener, limits transport.Limits, log *slog.Logger, metrics *peerMetrics) func(host.Receiver) (host.Network, error) {
+// connectPeers gives what makes the host's connection to its peers.
+func (c *Config) connectPeers(o *origin, disk *raft.Restored, advertise string, l *wal.Log, ports *listeners, limits transport.Limits, log *slog.Logger, metrics *peerMetrics) func(host.Receiver) (host.Network, error) {
 	cluster, members := disk.Hard.Cluster, o.initial.Members
 	if known, found := refound.Configuration(disk); found {
 		members = known.Members
@@ -70,7 +74,7 @@ func (c *Config) network(o *origin, disk *raft.Restored, advertise string, l *wa
 		}
 		t, err := transport.New(transport.Config{
 			Cluster: cluster, Self: o.id.Member, Boot: l.Boot(), Incarnation: l.Incarnation(),
-			Listener: peers, Keys: c.keys, Advertise: advertise, Peers: addrs, Hints: hints,
+			Listener: ports.peer, Requests: ports.requests.Serve, Keys: c.members.keys, Advertise: endpoint.First(advertise), Peers: addrs, Hints: hints,
 			Receive: r.Receive, PeerDown: r.PeerDown, PeerDied: r.PeerDied, NoLifeLanes: !c.LifeLanes, Limits: limits, Logger: log, Name: nameIn(r),
 			Sought: c.sought(r),
 			Refused: func(_ raft.NodeID, why transport.Refusal, sentence string) {

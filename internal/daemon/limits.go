@@ -7,6 +7,10 @@ import (
 )
 
 const (
+	// selfSignedYearsMax keeps the life of a self-signed certificate within a time.Duration.
+	selfSignedYearsMax = 200
+	// selfSignedLeft is how long a self-signed certificate must remain valid to be kept at a start.
+	selfSignedLeft     = 30 * 24 * time.Hour
 	MaxNameBytes       = 249         // so that NAME.veche can be a directory; full host names fit
 	maxTokenBytes      = 256         // only told apart, never shown
 	maxConfigBytes     = 1 << 20     // a configuration is a page, not a database

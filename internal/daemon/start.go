@@ -9,16 +9,15 @@ import (
 	"math"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"veche/host"
 	"veche/internal/cli"
+	"veche/internal/endpoint"
 	"veche/internal/memory"
 	"veche/raft"
-	"veche/secure"
 	"veche/server"
 	"veche/transport"
 	"veche/wal"
@@ -47,15 +46,6 @@ type member struct {
 // startMember opens the ports and the data directory and starts all rooms. The
 // error is a sentence about what to change; then nothing is left open.
 func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member, err error) {
-	if cfg.TLS != "" {
-		if cfg.keys, err = secure.Open(cfg.TLS, log); err != nil {
-			return nil, cli.Usagef("--tls: %v", err)
-		}
-		if cfg.TLSMin == "TLS1.2" {
-			cfg.keys.AllowTLS12()
-		}
-	}
-	ctx = secure.NewContext(ctx, cfg.keys)
 	var open closers
 	defer func() {
 		if err != nil {
@@ -68,12 +58,6 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		return nil, err
 	}
 	m = &member{log: log, served: make(chan error, 1), announced: io.NopCloser(nil)}
-	clients := listeners.client
-	if cfg.Embedded {
-		local := newLocalListener(clients)
-		open.add(local)
-		clients, m.dial = local, cfg.keys.Dialer(local.dial, "h2")
-	}
 	if err := cfg.forceNewCluster(log); err != nil {
 		return nil, err
 	}
@@ -83,6 +67,12 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 	closeToOthers(cfg.DataDir, log)
 	if unfinished(cfg.DataDir) {
 		return nil, cli.Usagef("the data directory %s is not complete, since the command that makes it was interrupted; run that once more, or remove the directory", cfg.DataDir)
+	}
+	if ctx, err = cfg.openKeys(ctx, log); err != nil {
+		return nil, err
+	}
+	if m.dial = listeners.dialInside; cfg.ownKeys() {
+		m.dial = cfg.clients.keys.Dialer(m.dial, "h2")
 	}
 	o, err := cfg.whoAmI(ctx, func(ctx context.Context) (*origin, error) { return cfg.join(ctx, log) })
 	if err != nil {
@@ -130,7 +120,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		SnapshotBytes:    int(max(cfg.SnapshotBytes, cfg.MaxLogBytes/8*3)), // below half, up to which a fetching member finds its entries
 		Capacity:         memory.Divide(limit.Bytes).Quota,
 		Log:              m.wal,
-		Network:          cfg.network(o, &disk, raftConfig.PeerAddr, m.wal, listeners.peer, transport.Limits{Accepted: shares.peers}, log, &peers),
+		Network:          cfg.connectPeers(o, &disk, raftConfig.PeerAddr, m.wal, &listeners, transport.Limits{Accepted: shares.peers}, log, &peers),
 		StateMachine:     machine,
 		Logger:           log,
 		FoundingHint:     cfg.foundingHint,
@@ -147,15 +137,12 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 	m.wal.Release() // what it held at start lives in the core now
 	m.awaitFounding(ctx)
 	ready := m.awaitReplay(ctx, last)
-	hostNames := strings.FieldsFunc(cfg.HTTPHosts, func(r rune) bool { return r == ',' || r == ' ' })
-	if clientHost, _, err := net.SplitHostPort(cfg.AdvertiseClient); err == nil {
-		hostNames = append(hostNames, clientHost)
-	}
 	m.server, err = server.New(server.Config{
 		Node: server.FromHost(m.host),
-		Self: m.self, Name: cfg.Name, Client: clients, HTTP: listeners.http, Keys: cfg.keys,
+		Self: m.self, Name: cfg.Name, Client: listeners.client, HTTP: listeners.http, Keys: cfg.clients.keys,
+		Peer: listeners.requests, DialPeer: m.dialPeer,
 		ClientConns: shares.clients, HTTPConns: shares.http, RequestBytes: int(cfg.RequestBytes),
-		HostNames:   hostNames,
+		HostNames: cfg.hostNames(), Origins: splitNames(cfg.origins),
 		Journal:     journal,
 		ElectionMin: raftConfig.ElectionMin, ElectionMax: raftConfig.ElectionMax, Heartbeat: raftConfig.Heartbeat,
 		FastDetection: cfg.FastDetection, LeaseReads: cfg.LeaseReads, AutoTiming: cfg.AutoTiming, Realtime: cfg.realtime,
@@ -173,18 +160,16 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 	var settling context.Context
 	settling, m.unsettle = context.WithCancel(context.Background())
 	m.settled.Go(func() { m.settle(settling, cfg, o) })
-	if cfg.keys != nil {
-		m.settled.Go(func() { cfg.keys.Watch(settling) })
-	}
-	if listeners.client != nil {
-		m.announced = cli.Announce(cfg.AdvertiseClient)
+	cfg.watchKeys(settling, &m.settled)
+	if cfg.AdvertiseClient != "" {
+		m.announced = cli.Announce(endpoint.First(cfg.AdvertiseClient))
 	}
 	if !ready {
 		return m, nil // the caller finds the signal or the stopped host, and leaves
 	}
 	log.Info("serving", "node", cfg.Name, "id", fmt.Sprintf("%x", uint64(m.self)),
-		"client", addrOf(listeners.client), "peer", addrOf(listeners.peer),
-		"http", addrOf(listeners.http), "data", cfg.DataDir, "boot", uint64(m.wal.Boot()),
+		"client", listeners.addrOf("listen-client"), "peer", listeners.addrOf("listen-peer"),
+		"http", listeners.addrOf("listen-http"), "data", cfg.DataDir, "boot", uint64(m.wal.Boot()),
 		"realtime", cfg.realtime)
 	if cfg.Embedded {
 		return m, nil // systemd waits for the program around it

@@ -36,7 +36,7 @@ type Config struct {
 	Name, Version string
 	RequestBytes  int
 	TxnOps        int
-	// TLS is set if the server has keys.
+	// TLS is set if the server has Veche's own certificates.
 	TLS bool
 }
 

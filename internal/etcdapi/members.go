@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"veche/internal/api"
+	"veche/internal/endpoint"
 	"veche/internal/service"
 	"veche/raft"
 	"veche/store"
@@ -105,44 +105,30 @@ func (s *Front) fromMembers(list []api.MemberReport) []*pb.Member {
 
 // urls returns an address as etcd's clients expect it: a list, empty if the address is
 // unknown.
-func (s *Front) urls(addr string) []string {
-	if addr == "" {
-		return nil
-	}
-	return []string{s.scheme() + "://" + addr}
-}
+func (s *Front) urls(addr string) []string { return endpoint.Recorded(addr, s.cfg.TLS) }
 
-// scheme returns that of all URLs of members.
-func (s *Front) scheme() string {
-	if s.cfg.TLS {
-		return "https"
-	}
-	return "http"
-}
-
-// peerAddr returns the address in etcd's list of URLs. A member has exactly one.
+// peerAddr returns the address for etcd's list of URLs.
 func (s *Front) peerAddr(list []string) (string, error) {
-	if len(list) != 1 {
+	var all []endpoint.URL
+	for _, text := range list {
+		urls, err := endpoint.Parse(text)
+		if err != nil || len(urls) != 1 || !dialable(urls[0]) || strings.HasSuffix(text, "/") || s.cfg.TLS && !urls[0].IsTLS() {
+			return "", rpctypes.ErrGRPCMemberBadURLs
+		}
+		all = append(all, urls[0])
+	}
+	addr, st := endpoint.Record(all, s.cfg.TLS), s.cfg.Service.State()
+	older := func(m raft.Member) bool { return m.Level != 0 && m.Level < raft.LevelFloor } // it reads only host:port
+	if len(all) == 0 || addr != all[0].Addr && slices.ContainsFunc(st.Config.Members, older) {
 		return "", rpctypes.ErrGRPCMemberBadURLs
 	}
-	u, err := url.Parse(strings.TrimSpace(list[0]))
-	if err != nil || u.Scheme != s.scheme() || u.Path != "" || u.RawQuery != "" || u.User != nil || u.Fragment != "" || !dialable(u.Host) {
-		return "", rpctypes.ErrGRPCMemberBadURLs
-	}
-	return u.Host, nil
+	return addr, nil
 }
 
-// dialable reports whether an address is host:port, and names one host and one port.
-func dialable(addr string) bool {
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil || host == "" {
-		return false
-	}
-	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
-		return false
-	}
-	n, err := strconv.ParseUint(port, 10, 16)
-	return err == nil && n > 0
+// dialable reports whether a URL has a scheme, and names a socket or one host and one port.
+func dialable(u endpoint.URL) bool {
+	host, port := u.HostPort()
+	return u.IsSocket() || u.Scheme != "" && host != "" && !net.ParseIP(host).IsUnspecified() && port > 0
 }
 
 // supportedByLearner reports whether a learner serves a request: as in etcd, only

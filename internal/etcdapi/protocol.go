@@ -8,14 +8,17 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"veche/internal/api"
 	"veche/internal/service"
+	"veche/raft"
 	"veche/secure"
 	"veche/store"
 )
 
 // Protocol is etcd's protocol as service.Protocol.
 type Protocol struct {
-	Keys *secure.Keys // of this member; nil without TLS
+	Keys  *secure.Keys   // of this member; nil without TLS
+	Peers api.PeerDialer // nil if members are asked at their client ports
 }
 
 // EncodeEvent returns a change as the field of a WatchResponse.
@@ -27,9 +30,12 @@ func (Protocol) EncodeHeader(h service.Header) []byte { return encodeHeader(h) }
 // RequiresLeader reports whether the caller wants an error if there is no leader.
 func (Protocol) RequiresLeader(ctx context.Context) bool { return requiresLeader(ctx) }
 
+// AddressOf returns where Forward reaches a member, or "".
+func (p Protocol) AddressOf(m *raft.Member) string { return api.AddressOf(m, p.Peers) }
+
 // Forward sends a request to the leader.
 func (p Protocol) Forward(ctx context.Context, addr, path string, request, into any) error {
-	err := post(secure.NewContext(ctx, p.Keys), addr, path, request, into)
+	err := post(api.WithPeerDialer(secure.NewContext(ctx, p.Keys), p.Peers), addr, path, request, into)
 	return forwardError(err)
 }
 

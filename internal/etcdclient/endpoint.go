@@ -29,7 +29,7 @@ type endpoint struct {
 func dialEndpoint(ctx context.Context, addr string) (*endpoint, error) {
 	keys := secure.FromContext(ctx)
 	e := &endpoint{name: addr, keys: keys != nil}
-	dial := keys.Dialer((&net.Dialer{}).DialContext, "h2")
+	dial := keys.URLDialer((&net.Dialer{}).DialContext, "h2")
 	var err error
 	e.conn, err = cli.DialBy(addr, func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := dial(ctx, network, addr)

@@ -13,11 +13,14 @@ import (
 
 	"veche/internal/api"
 	"veche/internal/auth"
+	"veche/secure"
 )
 
 // A Guard makes the HTTP servers of a member.
 type Guard struct {
-	HostNames []string // that requests may address; see hostAllowed
+	HostNames []string     // that requests may address; see hostAllowed
+	Origins   []string     // of the pages that may use this server; see allowOrigin
+	Keys      *secure.Keys // of the ports for clients; nil without TLS
 	Gate      *auth.Gate
 	Log       *slog.Logger
 	Panicked  func(key, value string, p any) // receives the panic of a request, and its path
@@ -40,7 +43,7 @@ func (g *Guard) NewHTTP(h http.Handler) *http.Server {
 		ErrorLog:          debugLog(g.Log),
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			if m, ok := c.(*Conn); ok {
-				return auth.NewContext(ctx, &m.From)
+				return auth.NewContext(context.WithValue(ctx, connKey{}, m), &m.From)
 			}
 			return ctx
 		},
@@ -66,9 +69,12 @@ func (g *Guard) guard(next http.Handler) http.Handler {
 			panic(http.ErrAbortHandler)
 		}()
 		setSecurityHeaders(w.Header())
-		if !hostAllowed(r, g.HostNames) {
+		if !g.goodHost(r) {
 			g.refused.Add(1)
 			refuseHost(w, r, "; use its address, or allow that name with --http-hosts")
+			return
+		}
+		if g.allowOrigin(w, r) {
 			return
 		}
 		next.ServeHTTP(w, g.Gate.IdentifyHTTP(r))
@@ -104,14 +110,18 @@ func refuseHost(w http.ResponseWriter, r *http.Request, advice string) {
 // below them. Their answers hold nothing worth an attack.
 var probes = []string{"/health", "/livez", "/readyz", "/version", "/metrics", "/leader"}
 
+// IsProbe reports whether a path is one that monitors and load balancers request.
+func IsProbe(path string) bool {
+	return slices.ContainsFunc(probes, func(p string) bool { return path == p || strings.HasPrefix(path, p+"/") })
+}
+
 // hostAllowed reports whether a request may be answered: it is a probe, or its host is
 // an address, a name of loopback, or one of names, in which *.example.com means all
 // names below example.com. An address is safe, since no DNS record leads a browser to
 // send it. A request without Host (an HTTP/1.0 check of a load balancer) comes from no
 // browser.
 func hostAllowed(r *http.Request, names []string) bool {
-	probed := func(path string) bool { return r.URL.Path == path || strings.HasPrefix(r.URL.Path, path+"/") }
-	if r.Host == "" || r.Method == http.MethodGet && slices.ContainsFunc(probes, probed) {
+	if r.Host == "" || r.Method == http.MethodGet && IsProbe(r.URL.Path) {
 		return true
 	}
 	host := r.Host

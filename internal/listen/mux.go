@@ -74,6 +74,8 @@ type muxCounts struct {
 // Mux accepts the connections of one listener and passes each, according to its
 // first bytes, to one of two others: grpc or http.
 type Mux struct {
+	Roles bool // clients need a role, by a certificate or token; set before Serve
+
 	listener     net.Listener
 	grpc         *muxListener
 	http         *muxListener
@@ -177,7 +179,7 @@ func (m *Mux) route(c *Conn) {
 	c.From.Conn, c.From.Addr = c, c.Conn.RemoteAddr()
 	secured, isSecure := c.Conn.(*secure.Conn)
 	if isSecure {
-		c.From.Identity = secured.Identity()
+		c.From.Identity, c.From.CommonName = secured.Identity(), secured.CommonName()
 	}
 	m.mu.Lock()
 	m.unlist(c)
@@ -185,7 +187,7 @@ func (m *Mux) route(c *Conn) {
 		c.evicted = false
 		m.open++
 	}
-	if isSecure && c.From.Role == secure.Nobody && (kind == protocolGRPC || kind == protocolHTTP) {
+	if m.Roles && c.From.Role == secure.Nobody && (kind == protocolGRPC || kind == protocolHTTP) {
 		c.list(m.strangers)
 		c.stranger.Store(true)
 	}

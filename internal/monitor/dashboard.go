@@ -26,6 +26,8 @@ type DashboardConfig struct {
 	Local func(after string) *api.LookReport
 	// Keys are those with which members are asked over TLS; nil if they speak none.
 	Keys *secure.Keys
+	// DialPeer connects to the peer ports of members; nil if they are asked at their client ports.
+	DialPeer api.PeerDialer
 	// Faults is the URL of the fault-injection endpoint; empty disables it.
 	Faults string
 	// Stopping ends all readers when it is closed.
@@ -38,6 +40,8 @@ type DashboardMember struct {
 	Name    string
 	Client  string // host:port for clients; empty if not known
 	Cluster string // 128 bits in hex; empty if not known
+
+	asked string // where it is polled; empty means Client
 }
 
 // Dashboard polls all members a few times a second while it has readers, once for all
@@ -101,11 +105,11 @@ func NewDashboard(cfg DashboardConfig) *Dashboard {
 // newDashboard returns a dashboard of the members in the configuration.
 func (s *Monitor) newDashboard() *Dashboard {
 	return NewDashboard(DashboardConfig{
-		Viewer: s.cfg.Member.Name, Self: api.ID(s.cfg.Member.Self), Local: s.look, Keys: s.cfg.Keys, Stopping: s.cfg.Running.Done(),
+		Viewer: s.cfg.Member.Name, Self: api.ID(s.cfg.Member.Self), Local: s.look, Keys: s.cfg.Keys, DialPeer: s.cfg.DialPeer, Stopping: s.cfg.Running.Done(),
 		Members: func() (all []DashboardMember) {
 			st := s.cfg.Service.State()
 			for _, m := range st.Config.Members {
-				all = append(all, DashboardMember{ID: api.ID(m.ID), Name: m.Name, Client: m.ClientAddr, Cluster: st.ClusterHex()})
+				all = append(all, DashboardMember{ID: api.ID(m.ID), Name: m.Name, Client: m.ClientAddr, Cluster: st.ClusterHex(), asked: api.AddressOf(&m, s.cfg.DialPeer)})
 			}
 			return all
 		},
@@ -229,7 +233,7 @@ func (d *Dashboard) poll(ctx context.Context, q pollRequest) {
 	if q.member.ID == d.cfg.Self && d.cfg.Local != nil {
 		r = d.cfg.Local(q.after)
 	} else {
-		r, err = fetchLook(ctx, d.transport, &q.member, q.after)
+		r, err = fetchLook(api.WithPeerDialer(ctx, d.cfg.DialPeer), d.transport, &q.member, q.after)
 	}
 	ended := d.now()
 	d.mu.Lock()

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -152,15 +153,16 @@ var (
 	errOtherMember   = errors.New("someone_else")   // another member, or one of another cluster
 )
 
-// fetchLook requests the look of a member at its client address. The error is one of
+// fetchLook requests the look of a member at its peer port or client address. The error is one of
 // the above.
 func fetchLook(ctx context.Context, tr http.RoundTripper, at *DashboardMember, after string) (*api.LookReport, error) {
-	if at.Client == "" {
+	address := cmp.Or(at.asked, at.Client)
+	if address == "" {
 		return nil, errNoAddress
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+at.Client+api.LookPath, nil)
+	req, err := api.NewRequest(ctx, http.MethodGet, address, api.LookPath, nil)
 	if err != nil {
 		return nil, errNoAddress
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"veche/internal/api"
 	"veche/internal/auth"
 	"veche/internal/listen"
 	"veche/internal/service"
@@ -23,14 +24,15 @@ type Service interface {
 	Read(ctx context.Context, local bool, f func(*store.Store) error) error
 }
 
-// Config configures a Monitor. Only Keys and HTTP may be nil.
+// Config configures a Monitor. Only Keys, DialPeer and HTTP may be nil.
 type Config struct {
 	Service Service
 	Journal *Journal
 	// Running ends when the server begins to stop.
 	Running context.Context
-	// Keys are those with which other members are asked.
-	Keys *secure.Keys
+	// Keys and DialPeer are those with which other members are asked.
+	Keys     *secure.Keys
+	DialPeer api.PeerDialer
 	// ErrorText returns the text that clients get for an error, which health checks repeat.
 	ErrorText func(error) string
 	Member    Member

@@ -12,10 +12,9 @@ import (
 )
 
 // The leader decides on changes of the configuration, since it alone knows how far the
-// others are. Any member accepts them and forwards them to the leader's client address
-// as JSON: that port is open to all clients that may change members, the members know
-// each other's address there, and `veche member` and etcd's Cluster service take the
-// same path. The connections between peers carry only raft's messages.
+// others are. Any member accepts them and forwards them as JSON to the leader's peer port,
+// where it needs no client certificate and no password. A leader before level 4 is asked
+// at its client address.
 //
 // A change can be repeated without harm: an id is drawn before the first attempt, and a
 // change that is already in effect is recognized. So an attempt with an unknown outcome
@@ -88,10 +87,11 @@ func (s *Service) retry(ctx context.Context, try func() error) error {
 // forward sends a request to the leader.
 func (s *Service) forward(ctx context.Context, st *State, path string, request, into any) error {
 	leader, _ := st.Config.Member(st.KnownLeader())
-	if leader.ClientAddr == "" {
+	addr := s.cfg.Protocol.AddressOf(&leader)
+	if addr == "" {
 		return errNotLeader // no leader, or its address is not known yet
 	}
-	err := s.cfg.Protocol.Forward(ctx, leader.ClientAddr, path, request, into)
+	err := s.cfg.Protocol.Forward(ctx, addr, path, request, into)
 	if err == ErrFollower {
 		return errDeposed
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"veche/internal/api"
+	"veche/internal/endpoint"
 	"veche/raft"
 )
 
@@ -54,7 +55,7 @@ func checkUnique(c *raft.Configuration, m *raft.Member, replaced raft.NodeID) er
 		o := &c.Members[k]
 		switch {
 		case o.ID == m.ID, o.ID == replaced:
-		case m.PeerAddr != "" && o.PeerAddr == m.PeerAddr:
+		case endpoint.Overlap(o.PeerAddr, m.PeerAddr):
 			return ErrPeerExists
 		case m.Name != "" && o.Name == m.Name:
 			return RefusedError("another member is named " + api.CleanName(m.Name) + "; choose another name, or remove that member first")

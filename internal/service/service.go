@@ -53,7 +53,9 @@ type Protocol interface {
 	// RequiresLeader reports whether the client of a request wants an error at once if there is no
 	// leader.
 	RequiresLeader(context.Context) bool
-	// Forward sends a request to a path at the client address of the leader, and decodes the answer.
+	// AddressOf returns where Forward reaches a member, or "" if that is not known.
+	AddressOf(*raft.Member) string
+	// Forward sends a request to a path at the address of the leader, and decodes the answer.
 	// Its error wraps ErrNoReply, is ErrFollower, or is for the client as it is.
 	Forward(ctx context.Context, addr, path string, request, into any) error
 }

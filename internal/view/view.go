@@ -128,13 +128,12 @@ func FetchAll(ctx context.Context, endpoints []string, timeout time.Duration) []
 }
 
 func FetchReport(ctx context.Context, endpoint string) (*api.StatusReport, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+endpoint+"/veche/v1/status", nil)
+	req, err := api.NewRequest(ctx, http.MethodGet, endpoint, "/veche/v1/status", nil)
 	if err != nil {
 		return nil, err
 	}
-	req.Host = "localhost" // a member refuses names that it does not know itself by, because of browsers
-	// No proxy of the environment: these are addresses of a cluster.
-	tr := &http.Transport{DisableKeepAlives: true, DialContext: secure.DialHTTP}
+	tr := api.MemberTransport(secure.FromContext(ctx))
+	tr.DisableKeepAlives = true
 	defer tr.CloseIdleConnections()
 	resp, err := tr.RoundTrip(req)
 	if err != nil {
