@@ -39,6 +39,7 @@ type Config struct {
 	Priority        Priority
 	Level           uint8        // for tests: an older program's
 	Ballast         cli.ByteSize // for benchmarks: memory to use
+	cpuProfiles     string       // for benchmarks: a directory
 
 	RequestBytes  cli.ByteSize
 	TxnOps        uint
@@ -193,6 +194,8 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	_ = fs.MarkHidden("level")
 	fs.Var(&c.Ballast, "ballast", "use that much memory, for benchmarks")
 	_ = fs.MarkHidden("ballast")
+	fs.StringVar(&c.cpuProfiles, "cpu-profiles", "", "write CPU profiles into this directory, for benchmarks")
+	_ = fs.MarkHidden("cpu-profiles")
 	acceptEtcdNames(fs)
 	if c.AsEtcd {
 		etcdDefaults(fs)

@@ -23,6 +23,11 @@ func Serve(ctx context.Context, cfg *Config, log *slog.Logger, logs io.Writer) e
 	cfg.logNotes(log)
 	cfg.realtime = realtime()
 	cfg.chooseTiming()
+	if cfg.cpuProfiles != "" {
+		profiling, stop := context.WithCancel(ctx)
+		defer stop()
+		go profileCPU(profiling, cfg.cpuProfiles, log)
+	}
 	for {
 		if err := serveOnce(ctx, cfg, log, logs, signals); !errors.Is(err, host.ErrSpoiled) {
 			return err
