@@ -233,6 +233,9 @@ type frugal struct {
 
 const unlimited = -1
 
+// NetConn returns the connection below, as that of tls.Conn does.
+func (f *frugal) NetConn() net.Conn { return f.Conn }
+
 func (f *frugal) Read(p []byte) (int, error) {
 	switch f.left {
 	case unlimited:

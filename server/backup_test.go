@@ -12,7 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"veche/internal/etcdapi"
+	"veche/internal/listen"
 )
 
 func load(b []byte) (*Backup, BackupContents, error) {
@@ -78,13 +78,14 @@ func TestBackup_Refused(t *testing.T) {
 	if err := ask(); err != io.EOF {
 		t.Fatal(err)
 	}
-	r.s.load.Backups.Store(etcdapi.BackupsMax)
+	r.await("the backup has ended", func() bool { return r.s.memory.Backups.Reserve(listen.BackupsMax) })
 	if err := ask(); err == nil || !strings.Contains(err.Error(), "other backups") {
 		t.Errorf("one too many: %v", err)
 	}
-	if n := r.s.load.Backups.Swap(0); n != etcdapi.BackupsMax {
-		t.Errorf("%d backups are counted, want %d", n, etcdapi.BackupsMax)
+	if n := r.s.memory.Backups.Bytes(); n != listen.BackupsMax {
+		t.Errorf("%d backups are counted, want %d", n, listen.BackupsMax)
 	}
+	r.s.memory.Backups.Free(listen.BackupsMax)
 	r.node.change(func(n *fakeNode) { leaderless(n); n.fail = context.DeadlineExceeded })
 	if err := ask(); rpctypes.ErrorDesc(err) != "etcdserver: no leader" {
 		t.Errorf("without a leader: %v", err)

@@ -145,7 +145,7 @@ func TestFlood_StrangersKeepOutNobody(t *testing.T) {
 	if used > 128<<20 {
 		t.Error("that is too much")
 	}
-	for m, most := range map[*listen.Mux]int{r.s.mux: listen.ConnsMax, r.s.monitorMux: listen.HTTPConnsMax} {
+	for m, most := range map[*listen.Mux]int{r.s.mux: r.s.cfg.ClientConns, r.s.monitorMux: listen.HTTPConnsMax} {
 		if n := m.Stats().Open; n > most+1 {
 			t.Errorf("%d connections are open, bound %d", n, most)
 		}

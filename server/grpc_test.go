@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"veche/internal/etcdapi"
+	"veche/internal/listen"
 	"veche/raft"
 )
 
@@ -32,21 +33,30 @@ func TestGRPC_PanicEndsOneRequest(t *testing.T) {
 	}
 }
 
+// useUp takes all that is left of an account, until free is called.
+func (r *rig) useUp(a *listen.Account) (free func()) {
+	r.t.Helper()
+	rest := a.Max - a.Bytes()
+	if !a.Reserve(rest) {
+		r.t.Fatal("others have left no room for the account")
+	}
+	return func() { a.Free(rest) }
+}
+
 // Goal: requests and streams beyond their limits are refused until there is room.
-// Method: set the counters to the limits, and back.
+// Method: use up each limit, and free it.
 func TestGRPC_TooManyAtOnce(t *testing.T) {
 	r := newRig(t, nil)
-	r.s.load.Requests.Store(etcdapi.RequestsMax)
+	r.s.load.Requests.Store(r.s.memory.RequestsMax)
 	if _, err := r.kv.Put(r.context(), &pb.PutRequest{Key: []byte("a")}); rpctypes.ErrorDesc(err) != "etcdserver: too many requests" {
-		t.Errorf("request %d in flight ends in %v", etcdapi.RequestsMax+1, err)
+		t.Errorf("request %d in flight ends in %v", r.s.memory.RequestsMax+1, err)
 	}
 	r.s.load.Requests.Store(0)
 	r.put("a", "1")
-	r.s.load.Streams.Store(etcdapi.OpenStreamsMax)
-	r.watch(r.context()).expect(rpctypes.ErrGRPCRequestTooManyRequests.Error())
-	r.s.load.Streams.Store(0)
-	r.s.load.Waiters.Store(etcdapi.WaitersMax) // they keep out no streams
-	defer r.s.load.Waiters.Store(0)
+	free := r.useUp(&r.s.memory.Streams)
+	r.watch(r.context()).expect(status.Error(codes.ResourceExhausted, etcdapi.LimitError(listen.LimitStreams)).Error())
+	free()
+	defer r.useUp(&r.s.memory.Waiters)() // they keep out no streams
 	w := r.watch(r.context())
 	w.create(&pb.WatchCreateRequest{Key: []byte("a")})
 	w.expect("0@2 created")

@@ -23,6 +23,7 @@ import (
 
 	"veche/host"
 	"veche/internal/etcdapi"
+	"veche/internal/listen"
 	"veche/internal/service"
 	"veche/store"
 )
@@ -86,7 +87,7 @@ func (r *rig) idle() {
 	r.t.Helper()
 	r.await("all is released", func() bool {
 		watchers := r.s.service.Stats().Watchers
-		return watchers == 0 && r.s.load.Streams.Load()+r.s.load.Waiters.Load() == 0 && r.s.load.Requests.Load() == 0 && r.s.memory.Watchers.Bytes() == 0
+		return watchers == 0 && r.s.load.Streams.Load()+r.s.load.Waiters.Load() == 0 && r.s.load.Requests.Load() == 0 && r.s.memory.Watchers.Bytes()+r.s.memory.Waiters.Bytes()+r.s.memory.Streams.Bytes() == 0
 	})
 }
 
@@ -208,24 +209,16 @@ func TestLock_TooManyWait(t *testing.T) {
 	r := newRig(t, nil)
 	r.grant(1, 2)
 	<-r.lock(r.context(), 1, 0)
-	refused := func(what string) {
-		t.Helper()
-		if a := <-r.lock(r.context(), 2, 0); a.err == nil || rpctypes.ErrorDesc(a.err) != rpctypes.ErrorDesc(rpctypes.ErrGRPCRequestTooManyRequests) {
-			t.Errorf("%s: %v, %v", what, a.LockResponse, a.err)
+	for limit, account := range map[listen.Limit]*listen.Account{listen.LimitWaiters: &r.s.memory.Waiters, listen.LimitWatchers: &r.s.memory.Watchers} {
+		free := r.useUp(account)
+		if a := <-r.lock(r.context(), 2, 0); rpctypes.ErrorDesc(a.err) != etcdapi.LimitError(limit) || r.s.memory.Refusals.Count(limit) != 1 {
+			t.Errorf("%s: %v, %v, counted %d times", limit, a.LockResponse, a.err, r.s.memory.Refusals.Count(limit))
 		}
 		if keys := r.keys(); keys != "l/1" {
-			t.Errorf("%s: the queue is %q", what, keys)
+			t.Errorf("%s: the queue is %q", limit, keys)
 		}
+		free()
 	}
-	r.s.load.Waiters.Store(etcdapi.WaitersMax)
-	refused("too many wait")
-	r.s.load.Waiters.Store(0)
-	all := r.s.memory.Watchers.Max
-	if !r.s.memory.Watchers.Reserve(all) {
-		t.Fatal("the memory of watches is in use")
-	}
-	refused("no memory is free")
-	r.s.memory.Watchers.Free(all)
 	r.idle()
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -56,6 +57,7 @@ func sendIncomplete(r *rig, client *http.Client, method string, size uint32, rel
 // checks.
 func TestMemory_IncompleteRequests(t *testing.T) {
 	r := newRig(t, func(c *Config) { c.Memory = 128 << 20 })
+	r.s.memory.Requests.Sweep = 200 * time.Millisecond // so that a stall is seen sooner
 	release := make(chan struct{})
 	var ends []<-chan string
 	for range 4 {
@@ -112,6 +114,7 @@ func TestMemory_IncompleteRequests(t *testing.T) {
 // and one that does.
 func TestMemory_UnreadAnswers(t *testing.T) {
 	r := newRig(t, func(c *Config) { c.Memory = 64 << 20 })
+	r.s.memory.Answers.Sweep = 20 * time.Millisecond // so that a stall is seen soon
 	r.put("k", strings.Repeat("v", 200<<10))
 	query, err := proto.Marshal(&pb.RangeRequest{Key: []byte("k")})
 	if err != nil {
@@ -175,12 +178,13 @@ func TestMemory_LargeAnswersInTurn(t *testing.T) {
 		})
 	}
 	readers.Wait()
-	r.put("k8", value)
-	r.put("k9", value)
+	for k := range r.s.memory.Large.Max>>20 - 7 {
+		r.put(fmt.Sprint("k", 8+k), value)
+	}
 	if res, text := r.ask("POST", r.clientURL("/v3/kv/range"), `{"key":"aw==","range_end":"bA=="}`); res.StatusCode == 200 || !strings.Contains(text, "in parts") {
 		t.Errorf("an answer that can never fit: %d %.200s", res.StatusCode, text)
 	}
-	if err := r.s.memory.Large.Acquire(r.context(), r.s.memory.LargeMax); err != nil {
-		t.Errorf("not all room came back: %v", err)
+	if _, ok := r.s.memory.Large.Wait(r.context(), r.s.memory.Large.Max); !ok {
+		t.Error("not all room came back")
 	}
 }

@@ -84,9 +84,10 @@ func TestMux_OtherProtocolsAreClosedAndCounted(t *testing.T) {
 // Goal: a flood of silent connections does not keep out a client, since the oldest is
 // closed. Method: open more than may be undecided, then send a request.
 func TestMux_OldestSilentConnectionMakesRoom(t *testing.T) {
-	r := newRig(t, nil)
+	const undecidedMax = 1024
+	r := newRig(t, func(c *Config) { c.ClientConns = 2 * undecidedMax })
 	first := r.dial()
-	for range listen.UndecidedMax + 8 {
+	for range undecidedMax + 8 {
 		r.dial()
 	}
 	r.put("a", "1") // gRPC is served
@@ -94,8 +95,8 @@ func TestMux_OldestSilentConnectionMakesRoom(t *testing.T) {
 		t.Errorf("HTTP answers %d", res.StatusCode)
 	}
 	closedByServer(t, first)
-	if undecided := r.s.mux.Stats().Undecided; undecided > listen.UndecidedMax {
-		t.Errorf("%d undecided connections, bound %d", undecided, listen.UndecidedMax)
+	if undecided := r.s.mux.Stats().Undecided; undecided > undecidedMax {
+		t.Errorf("%d undecided connections, bound %d", undecided, undecidedMax)
 	}
 }
 

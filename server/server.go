@@ -46,8 +46,15 @@ type Config struct {
 	Peer     net.Listener
 	DialPeer func(ctx context.Context, address string) (net.Conn, error)
 	// ClientConns and HTTPConns limit the open connections of the two listeners; 0
-	// selects the default of this package.
+	// selects half of the files that the process may open, and 512. Memory may allow fewer.
 	ClientConns, HTTPConns int
+	// ConnStreams limits the requests in progress on one gRPC connection; more wait at the
+	// client. 0 lets one connection use all that the server has.
+	ConnStreams uint32
+	// PingMin is how often a gRPC client may ping. The server pings a connection that has been silent
+	// for PingEvery, and closes it without an answer in PingWait. 0 selects etcd's default; a
+	// negative PingEvery or PingWait means never.
+	PingMin, PingEvery, PingWait time.Duration
 	// HostNames are the host names that HTTP requests may address, in addition to
 	// localhost and all IP addresses: names without a port, or *.example.com for all
 	// names below example.com, or * for all. Those in the certificate are allowed too.
@@ -178,7 +185,7 @@ func New(cfg Config) (*Server, error) {
 		cfg.WatchProgress = DefaultWatchProgress
 	}
 	if cfg.ClientConns == 0 {
-		cfg.ClientConns = listen.ConnsMax
+		cfg.ClientConns = listen.OpenFilesMax() / 2
 	}
 	if cfg.HTTPConns == 0 {
 		cfg.HTTPConns = listen.HTTPConnsMax
@@ -191,9 +198,11 @@ func New(cfg Config) (*Server, error) {
 	if cfg.HTTP != nil {
 		cfg.HTTP = cfg.Keys.ListenClients(cfg.HTTP)
 	}
-	s := &Server{cfg: cfg, stopped: make(chan struct{}), mux: listen.NewMux(cfg.Client, cfg.ClientConns, listen.HandshakeMax)}
+	s := &Server{cfg: cfg, stopped: make(chan struct{}), memory: listen.NewMemory(cfg.Memory)}
+	s.memory.Refusals.Log = cfg.Log
+	s.mux = listen.NewMux(cfg.Client, listen.NewSlots(cfg.ClientConns, s.memory), listen.HandshakeMax)
 	if cfg.HTTP != nil {
-		s.monitorMux = listen.NewMux(cfg.HTTP, cfg.HTTPConns, listen.HandshakeMax)
+		s.monitorMux = listen.NewMux(cfg.HTTP, listen.NewSlots(cfg.HTTPConns, s.memory), listen.HandshakeMax)
 		s.monitorMux.Roles = cfg.Keys.HasRoles()
 		_ = s.monitorMux.GRPC().Close() // this port has no gRPC
 	}
@@ -216,7 +225,6 @@ func New(cfg Config) (*Server, error) {
 func (s *Server) connect() (err error) {
 	cfg := &s.cfg
 	panics := service.NewPanics(cfg.Log)
-	s.memory = listen.NewMemory(cfg.Memory)
 	s.gate = auth.NewGate(cfg.Keys, cfg.Name, cfg.Log)
 	s.guard = &listen.Guard{HostNames: cfg.HostNames, Origins: cfg.Origins, Keys: cfg.Keys, Gate: s.gate, Log: cfg.Log, Panicked: panics.Log}
 	s.service = service.New(service.Config{
@@ -228,6 +236,7 @@ func (s *Server) connect() (err error) {
 	s.space = service.NewSpace(s.service, cfg.Quota, cfg.Compaction)
 	s.etcd, err = etcdapi.New(etcdapi.Config{
 		Service: s.service, Gate: s.gate, Panics: panics, Memory: s.memory, Load: &s.load, Running: s.running,
+		ConnStreams: cfg.ConnStreams, PingMin: cfg.PingMin, PingEvery: cfg.PingEvery, PingWait: cfg.PingWait,
 		Self: cfg.Self, Name: cfg.Name, Version: cfg.Version, RequestBytes: cfg.RequestBytes, TxnOps: cfg.TxnOps, TLS: cfg.Keys.HasRoles(),
 	})
 	if err != nil {

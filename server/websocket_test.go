@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/coder/websocket"
+
+	"veche/internal/listen"
 )
 
 // Goal: a watch works over WebSocket, ends with its client, and is refused to pages of other
@@ -73,14 +75,14 @@ func TestWebSocket_SilentClient(t *testing.T) {
 		}
 		r.await(test.path+" has begun", func() bool { return budget.Bytes() > 0 })
 		if !test.leaves {
-			all, ok := budget.Acquire(budget.Max, func() {})
+			all, ok := budget.Acquire(budget.Max, &listen.Conn{})
 			if !ok {
 				t.Fatal("there is no room for another request")
 			}
 			if _, text, err := c.Read(r.context()); !strings.Contains(string(text), "memory for requests") {
 				t.Errorf("%s ends with %s, %v", test.path, text, err)
 			}
-			budget.Release(all)
+			all.Release()
 		}
 		_ = c.CloseNow()
 		r.await(test.path+" has ended", func() bool { return budget.Bytes() == 0 })

@@ -68,9 +68,11 @@ const (
 // How a process that may open only few files parts them: the log must always get
 // one more, or the server has to stop.
 const (
-	ownFiles  = 160  // log, snapshots, listeners, outgoing connections to 15 members
-	fewFiles  = 5600 // from here on every room has its own bound
-	leastOpen = 320  // below it nobody could be served
+	ownFiles   = 160  // log, snapshots, listeners, outgoing connections to 15 members
+	peerFiles  = 512  // accepted connections of the peer port
+	spareFiles = 256  // connections that are being closed, forwarded requests
+	fewFiles   = 5600 // below it the log warns
+	leastOpen  = 320  // below it nobody could be served
 )
 
 // Limits of --auto-compaction-retention: a hundred years, in hours, and ten samples a second.

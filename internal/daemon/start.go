@@ -79,7 +79,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		return nil, err
 	}
 	m.cfg, m.self = cfg, o.id.Member
-	shares, err := filesForAll(log)
+	shares, err := filesForAll(log, cfg.Embedded)
 	if err != nil {
 		return nil, err
 	}

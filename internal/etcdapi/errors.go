@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"veche/host"
+	"veche/internal/listen"
 	"veche/internal/service"
 	"veche/store"
 )
@@ -30,6 +31,7 @@ var clientErrors = []struct{ from, to error }{
 	{store.ErrFutureRevision, rpctypes.ErrGRPCFutureRev},
 	{store.ErrNoSpace, rpctypes.ErrGRPCNoSpace},
 	{host.ErrNoLeader, rpctypes.ErrGRPCNoLeader},
+	{service.ErrWatchers, tooMany(listen.LimitWatchers)},
 	{host.ErrOverloaded, rpctypes.ErrGRPCRequestTooManyRequests},
 	{host.ErrTooLarge, rpctypes.ErrGRPCRequestTooLarge},
 	{host.ErrStopped, rpctypes.ErrGRPCStopped},
@@ -65,11 +67,13 @@ var clientErrors = []struct{ from, to error }{
 
 // Errors of requests that need more memory than there is for them; see usage.
 var (
-	errMemoryFull     = status.Error(codes.ResourceExhausted, "veche: the memory for requests and answers is full; try again in a moment, or ask another member")
-	errAnswerTooLarge = status.Error(codes.ResourceExhausted, "veche: the answer needs more memory than this server has; read it in parts, with a limit")
-	errAnswerDropped  = status.Error(codes.Unavailable, "veche: the write succeeded, but there is no memory for its answer")
-	errWatchMemory    = status.Error(codes.Unavailable, "veche: the memory for requests and answers is full; watch again from the revision after the last event")
-	errSlowRequest    = status.Error(codes.DeadlineExceeded, "veche: the request took too long to arrive")
+	errMemoryFull      = status.Error(codes.ResourceExhausted, "veche: the memory for requests is full; try again in a moment, or ask another member (limit request_memory)")
+	errRequestTooLarge = status.Error(codes.ResourceExhausted, "veche: the request needs more memory than this server has for requests (limit request_memory)")
+	errAnswerMemory    = status.Error(codes.ResourceExhausted, "veche: the memory for responses is in use by other clients; try again, or ask another member (limit response_memory)")
+	errAnswerTooLarge  = status.Error(codes.ResourceExhausted, "veche: the answer needs more memory than this server has; read it in parts, with a limit (limit response_size)")
+	errAnswerDropped   = status.Error(codes.Unavailable, "veche: the write succeeded, but there is no memory for its answer (limit response_memory)")
+	errWatchMemory     = status.Error(codes.Unavailable, "veche: the memory for responses is full; watch again from the revision after the last event (limit response_memory)")
+	errSlowRequest     = status.Error(codes.DeadlineExceeded, "veche: the request has stopped arriving (limit stalled_request)")
 )
 
 // The errors of etcd's locks and elections, which rpctypes does not have. Their code is Unknown,

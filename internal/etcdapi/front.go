@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health"
@@ -32,10 +33,12 @@ type Config struct {
 	Running context.Context
 
 	// These mean what they do in the configuration of a server.
-	Self          raft.NodeID
-	Name, Version string
-	RequestBytes  int
-	TxnOps        int
+	Self                         raft.NodeID
+	Name, Version                string
+	RequestBytes                 int
+	TxnOps                       int
+	ConnStreams                  uint32
+	PingMin, PingEvery, PingWait time.Duration
 	// TLS is set if the server has Veche's own certificates.
 	TLS bool
 }

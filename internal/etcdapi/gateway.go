@@ -38,62 +38,79 @@ func (s *Front) dialInside() (*grpc.ClientConn, error) {
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return s.inside.DialContext(ctx) }),
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
+		grpc.WithStaticStreamWindowSize(windowBytes), // what a client that does not read makes the gateway hold
+		grpc.WithStaticConnWindowSize(connWindow),
 	)
 }
 
-// unaryJSON serves requests of one message. While one arrives, it may be ended to make
-// room for others, and its time is limited; afterwards neither.
+// unaryJSON serves requests of one message. While one arrives, it is ended if it stalls.
 func unaryJSON(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r.Body = &unaryBody{ReadCloser: r.Body, ctx: r.Context(), out: http.NewResponseController(w)}
+		b := &unaryBody{ReadCloser: r.Body, ctx: r.Context(), length: r.ContentLength, room: jsonStart}
+		r.Body = b
+		usageOf(b.ctx).json.setReadDeadline(time.Time{}) // the budget follows its progress
 		next.ServeHTTP(w, r)
+		if !b.all {
+			usageOf(b.ctx).json.setReadDeadline(time.Now().Add(listen.BodyMax)) // net/http reads the rest
+		}
 	})
 }
 
 // A unaryBody is the body of a request of one message.
 type unaryBody struct {
 	io.ReadCloser
-	ctx  context.Context
-	out  *http.ResponseController
-	size int64 // bytes that have arrived
-	all  bool  // reports whether these are all
+	ctx    context.Context
+	length int64 // that the client has declared, or -1
+	room   int64 // bytes for which there is memory
+	size   int64 // bytes that have arrived
+	all    bool  // reports whether these are all
 }
 
 func (b *unaryBody) Read(p []byte) (int, error) {
-	n, err := b.ReadCloser.Read(p)
+	u := usageOf(b.ctx)
+	if b.size > b.room {
+		if b.room = b.length; b.length < 0 {
+			b.room = u.s.guessLength(b.size)
+		}
+		if err := u.expect(b.ctx, b.room, gatewayCopies); err != nil {
+			u.json.abort(err)
+			return 0, err
+		}
+	}
+	n, err := b.ReadCloser.Read(p[:min(len(p), listen.ProgressMin)]) // a read of chunks returns only when p is full
 	b.size += int64(n)
+	u.json.received.Add(uint64(n))
 	if err == io.EOF && !b.all {
 		b.all = true
-		u := usageOf(b.ctx)
-		if !u.s.cfg.Memory.Requests.Resize(u.request, requestOverhead+gatewayCopies*b.size, false) {
-			return 0, errMemoryFull
+		if err := u.arrived(b.ctx, gatewayCopies*b.size); err != nil {
+			u.json.abort(err)
+			return 0, err
 		}
-		_ = b.out.SetReadDeadline(time.Time{}) // else net/http cancels the context when it passes
 	}
 	return n, err
 }
 
-// waitJSON serves requests of one message whose answer may come late.
-func waitJSON(next http.Handler) http.Handler {
-	return unaryJSON(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		out := http.NewResponseController(w)
-		_ = out.SetWriteDeadline(time.Time{})
-		next.ServeHTTP(&streamWriter{w, out}, r)
-	}))
+// guessLength returns the length to prepare for when so much has arrived of a body of unknown
+// length: the most that needs no wait, and then the most that is possible. A request that waited
+// again would hold much memory meanwhile.
+func (s *Front) guessLength(arrived int64) int64 {
+	if small := int64(bulkRequest-requestOverhead) / gatewayCopies; arrived <= small {
+		return small
+	}
+	return max(arrived, min(s.gatewayBytesMax(), s.cfg.Memory.Requests.Max/2))
 }
 
 // streamJSON serves requests whose answers are streams: a line of JSON for each message.
 // The client may send further requests meanwhile.
 func streamJSON(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		out := http.NewResponseController(w)
-		_ = out.SetReadDeadline(time.Time{}) // a stream has no end; each write has its own deadline
-		_ = out.EnableFullDuplex()           // needed only for further requests
+		usageOf(r.Context()).json.setReadDeadline(time.Time{}) // a stream has no end
+		_ = http.NewResponseController(w).EnableFullDuplex()   // needed only for further requests
 		ctx, cancel := context.WithCancelCause(r.Context())
 		defer cancel(nil)
 		r = r.WithContext(ctx)
 		r.Body = &streamBody{ReadCloser: r.Body, cancel: cancel}
-		next.ServeHTTP(&streamWriter{w, out}, r)
+		next.ServeHTTP(w, r)
 	})
 }
 
@@ -126,6 +143,9 @@ func (m *marshaler) Marshal(message any) ([]byte, error) {
 	}); ok {
 		return json.Marshal(api.NewErrorBody(uint32(st.GetCode()), st.GetMessage()))
 	}
+	if _, ok := message.(written); ok {
+		return nil, nil
+	}
 	return m.JSONPb.Marshal(message)
 }
 
@@ -137,7 +157,7 @@ func (m *marshaler) NewDecoder(r io.Reader) runtime.Decoder {
 		return runtime.DecoderFunc(func(message any) error { return withoutValues(d.Decode(message)) })
 	}
 	return runtime.DecoderFunc(func(message any) error {
-		b.left = 2 * smallRequest // JSON is longer than what gRPC limits
+		b.left = 2 * SmallRequest // JSON is longer than what gRPC limits
 		err := d.Decode(message)
 		switch err {
 		case nil, io.EOF:
@@ -172,20 +192,6 @@ func endError(ctx context.Context, err error) error {
 	return cause
 }
 
-// A streamWriter limits the time of each write, and not that of the whole answer.
-type streamWriter struct {
-	http.ResponseWriter
-	out *http.ResponseController
-}
-
-func (w *streamWriter) Write(b []byte) (int, error) {
-	_ = w.out.SetWriteDeadline(time.Now().Add(listen.StreamWriteMax + time.Duration(len(b)/sendRate)*time.Second))
-	return w.ResponseWriter.Write(b)
-}
-
-// Unwrap is for http.ResponseController.
-func (w *streamWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
-
 // newGateway returns the handler of /v3/, which translates JSON to gRPC and back as
 // etcd does: names as in the .proto files, empty fields omitted, 64-bit numbers as
 // strings, unknown fields ignored, POST only.
@@ -193,7 +199,7 @@ func (s *Front) newGateway() (http.Handler, error) {
 	mux := runtime.NewServeMux(
 		runtime.WithMarshalerOption(runtime.MIMEWildcard, &runtime.HTTPBodyMarshaler{
 			Marshaler: &marshaler{runtime.JSONPb{
-				MarshalOptions:   protojson.MarshalOptions{UseProtoNames: true, EmitUnpopulated: false},
+				MarshalOptions:   jsonOptions,
 				UnmarshalOptions: protojson.UnmarshalOptions{DiscardUnknown: true},
 			}},
 		}),
@@ -205,6 +211,7 @@ func (s *Front) newGateway() (http.Handler, error) {
 		}),
 		runtime.WithDisablePathLengthFallback(), // forms are not accepted as requests
 		runtime.WithMetadata(usageMetadata),
+		runtime.WithForwardResponseRewriter(writeBulkAnswer),
 	)
 	for _, register := range []func(context.Context, *runtime.ServeMux, *grpc.ClientConn) error{
 		gw.RegisterKVHandler, gw.RegisterWatchHandler, gw.RegisterLeaseHandler,

@@ -1,6 +1,7 @@
 package etcdapi
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"path"
@@ -32,15 +33,16 @@ func (s *Front) newGRPC() *grpc.Server {
 		grpc.ForceServerCodecV2(codec{encoding.GetCodecV2(protocodec.Name)}),
 		grpc.StaticStreamWindowSize(windowBytes), // the least: it is held before a request can be refused
 		grpc.StaticConnWindowSize(connWindow),
-		grpc.MaxRecvMsgSize(smallRequest),  // of streams; see receive for the others
+		grpc.MaxRecvMsgSize(SmallRequest),  // of streams; see receive for the others
 		grpc.MaxSendMsgSize(math.MaxInt32), // as in etcd: an answer may have any length
-		grpc.MaxConcurrentStreams(streamsMax),
+		grpc.MaxConcurrentStreams(cmp.Or(s.cfg.ConnStreams, ConnStreams(s.cfg.Memory))),
+		grpc.ReadBufferSize(readBuffer),
 		grpc.NumStreamWorkers(requestWorkers),
 		grpc.MaxHeaderListSize(listen.HeaderBytesMax),
 		grpc.ConnectionTimeout(listen.HandshakeMax),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: grpcPingMin}),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: cmp.Or(s.cfg.PingMin, PingMin)}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{
-			MaxConnectionIdle: grpcIdleMax, Time: grpcPingEvery, Timeout: grpcPingWait,
+			MaxConnectionIdle: listen.IdleMax, Time: pingTime(s.cfg.PingEvery, PingEvery), Timeout: pingTime(s.cfg.PingWait, PingWait),
 		}),
 		grpc.UnaryInterceptor(s.measure),
 		grpc.StreamInterceptor(s.measureStream),
@@ -75,7 +77,7 @@ func (s *Front) measure(ctx context.Context, req any, info *grpc.UnaryServerInfo
 	return s.limitRequests(ctx, req, info.FullMethod, handle)
 }
 
-// limitRequests refuses requests for keys beyond RequestsMax, and on a learner most
+// limitRequests refuses requests for keys beyond their limit, and on a learner most
 // requests. Health checks and operators are always served.
 func (s *Front) limitRequests(ctx context.Context, req any, method string, handle grpc.UnaryHandler) (any, error) {
 	u := usageOf(ctx)
@@ -106,7 +108,7 @@ func (s *Front) countRequest(ctx context.Context, method string, req any) error 
 	if s.cfg.Service.Learner() && !supportedByLearner(method, req) {
 		return rpctypes.ErrGRPCNotSupportedForLearner
 	}
-	if s.cfg.Load.Requests.Add(1) > RequestsMax && isKV(method) {
+	if s.cfg.Load.Requests.Add(1) > s.cfg.Memory.RequestsMax && isKV(method) && !isReserved(method, req) {
 		s.cfg.Load.Requests.Add(-1)
 		return rpctypes.ErrGRPCRequestTooManyRequests
 	}
@@ -124,7 +126,6 @@ func (s *Front) measureStream(srv any, stream grpc.ServerStream, info *grpc.Stre
 	shape := shapeServerStream
 	if info.IsClientStream {
 		shape = shapeBidiStream
-		u.settle()
 	}
 	answered := s.metrics.request(shape, info.FullMethod)
 	defer func() {
@@ -135,15 +136,6 @@ func (s *Front) measureStream(srv any, stream grpc.ServerStream, info *grpc.Stre
 		answered(status.Code(err))
 	}()
 	defer u.handlerDone()
-	most := int64(OpenStreamsMax)
-	if u.isUnproven() {
-		most /= 2 // strangers keep out no client
-	}
-	if s.cfg.Load.Streams.Add(1) > most {
-		s.cfg.Load.Streams.Add(-1)
-		return rpctypes.ErrGRPCRequestTooManyRequests
-	}
-	defer s.cfg.Load.Streams.Add(-1)
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
 	defer context.AfterFunc(s.cfg.Running, cancel)()
@@ -167,6 +159,8 @@ func (e *endingStream) RecvMsg(m any) error {
 	}
 	return e.s.receive(e.ServerStream.Context(), m)
 }
+
+func (e *endingStream) SendMsg(m any) error { return usageOf(e.ctx).send(e.ctx, e.ServerStream, m) }
 
 func (e *endingStream) Context() context.Context { return e.ctx }
 

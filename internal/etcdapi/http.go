@@ -18,11 +18,11 @@ func (s *Front) newRoutes() (map[string]http.Handler, error) {
 	}
 	gatewayBytesMax := s.gatewayBytesMax()
 	routes := map[string]http.Handler{}
-	routes["POST "+api.ChangePath] = limitBody(smallRequest, sameOrigin(http.HandlerFunc(s.serveChange)))
-	routes["POST "+api.TransferPath] = limitBody(smallRequest, sameOrigin(http.HandlerFunc(s.serveTransfer)))
+	routes["POST "+api.ChangePath] = limitBody(SmallRequest, sameOrigin(http.HandlerFunc(s.serveChange)))
+	routes["POST "+api.TransferPath] = limitBody(SmallRequest, sameOrigin(http.HandlerFunc(s.serveTransfer)))
 	routes["/v3/"] = s.webSocket(limitBody(gatewayBytesMax, sameOrigin(s.chargeJSON(unaryJSON(gateway)))))
 	for _, path := range []string{"/v3/lock/lock", "/v3/election/campaign"} {
-		routes[path] = s.webSocket(limitBody(gatewayBytesMax, sameOrigin(s.chargeJSON(waitJSON(gateway)))))
+		routes[path] = s.webSocket(limitBody(gatewayBytesMax, sameOrigin(s.chargeJSON(unaryJSON(gateway)))))
 	}
 	for _, path := range []string{"/v3/watch", "/v3/lease/keepalive", "/v3/election/observe"} {
 		routes[path] = s.webSocket(sameOrigin(s.chargeJSON(streamJSON(gateway))))

@@ -1,31 +1,25 @@
 package etcdapi
 
-import "time"
+import (
+	"time"
+
+	"veche/internal/listen"
+)
 
 // Limits of gRPC.
 const (
-	// streamsMax limits the requests in progress on one gRPC connection; more wait at
-	// the client. One client may use all that the server has.
-	streamsMax = RequestsMax + OpenStreamsMax + WaitersMax
-	// RequestsMax limits the requests in progress on the server; more are refused with
-	// "too many requests".
-	RequestsMax = 4096
 	// requestWorkers serve one request after the other, so that the stack of a goroutine
 	// does not grow for each. If all are busy, a request gets a goroutine of its own.
 	requestWorkers = 256
-	// OpenStreamsMax limits the open streams of the server, which may stay open
-	// forever: one for every connection, at two goroutines each.
-	OpenStreamsMax = 4096
-	// WaitersMax limits the requests that wait for a lock or an election.
-	WaitersMax = 4096
-	// grpcIdleMax is when a gRPC connection without requests is closed; clients
-	// reconnect by themselves.
-	grpcIdleMax = 30 * time.Minute
-	// grpcPingEvery and grpcPingWait detect connections whose other end has vanished.
-	grpcPingEvery = 60 * time.Second
-	grpcPingWait  = 20 * time.Second
-	// grpcPingMin is how often a client may ping, as in etcd.
-	grpcPingMin = 5 * time.Second
+	// readBuffer is what each connection keeps for reading, also while it is idle: dozens of small
+	// requests. Larger frames are read without it.
+	readBuffer = 4 << 10
+	// PingEvery and PingWait are the defaults for the server's pings, and PingMin for how often a
+	// client may ping, as in etcd. A ping waits behind all that a slow client has not read, so
+	// frequent ones would cut it off; TCP's keepalive detects a client that has vanished.
+	PingEvery = 2 * time.Hour
+	PingWait  = 20 * time.Second
+	PingMin   = 5 * time.Second
 )
 
 // Limits of one request.
@@ -36,9 +30,6 @@ const (
 	// forwardBytesMax limits the leader's answer to a forwarded request: 64 members of
 	// 4 KiB.
 	forwardBytesMax = 1 << 20
-	// BackupsMax limits the backups that are sent at a time. Each may hold a second
-	// copy of the state, if all of it is overwritten meanwhile.
-	BackupsMax = 2
 	// keepAlivesMax limits the renewals that one stream has under way.
 	keepAlivesMax = 256
 )
@@ -59,9 +50,15 @@ const (
 	// JSON.
 	requestCopies = 3
 	gatewayCopies = 5
-	// smallRequest limits the requests that are not about keys.
-	smallRequest = 64 << 10
-	// smallAnswer is the size up to which an answer need not wait for memory.
+	// SmallRequest limits the requests that hold no values.
+	SmallRequest = 64 << 10
+	// bulkRequest and bulkAnswer are the sizes beyond which the memory of a request or an answer is
+	// a bulk charge; see listen.Budget.
+	bulkRequest = 256 << 10
+	bulkAnswer  = 2 * listen.Piece
+	// jsonStart is the size that a request in JSON is assumed to have until more has arrived.
+	jsonStart = 4 << 10
+	// smallAnswer is the size up to which an answer may be made before there is memory to send it.
 	// recordBytes is the memory of a record in an answer, besides its key and value.
 	smallAnswer = 256 << 10
 	recordBytes = 256
@@ -69,11 +66,7 @@ const (
 	rangePiece = 192 << 10
 	// leastTracked is the smallest buffer for which gRPC reports when it was sent.
 	leastTracked = 1<<10 + 1
-	// roomWait limits the time that a large answer waits for memory while others use
-	// some gigabytes.
-	roomWait = time.Minute
-	// sendMax limits the time in which a client reads a large answer, plus a second for
-	// each sendRate bytes.
-	sendMax  = 10 * time.Second
-	sendRate = 1 << 20
+	// RoomWait limits the time that a request without a deadline waits for memory. Those that
+	// hold it make progress, so it is long.
+	RoomWait = time.Hour
 )

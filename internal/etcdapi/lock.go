@@ -4,12 +4,12 @@ import (
 	"context"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"veche/internal/auth"
+	"veche/internal/listen"
 	"veche/internal/service"
 	"veche/store"
 )
@@ -56,26 +56,22 @@ func claimError(err error) error {
 }
 
 // waiting counts a request that waits for other clients by itself, and its memory as that of a
-// watch, until done is called. So clients that wait keep out no other requests, nor the streams
+// waiter, until done is called. So clients that wait keep out no other requests, nor the streams
 // that keep leases alive. It ends the request if the client's token is removed meanwhile.
 func (s *Front) waiting(ctx context.Context, stop func(error)) (done func(), err error) {
-	if s.cfg.Load.Waiters.Add(1) > WaitersMax {
-		s.cfg.Load.Waiters.Add(-1)
-		return nil, rpctypes.ErrGRPCRequestTooManyRequests
-	}
 	u := usageOf(ctx)
-	held := u.request.Bytes()
-	if !s.cfg.Memory.Watchers.Reserve(held) {
-		s.cfg.Load.Waiters.Add(-1)
-		return nil, rpctypes.ErrGRPCRequestTooManyRequests
+	held := u.request.Bytes() + u.streamBytes()
+	if !s.cfg.Memory.Waiters.Reserve(held) {
+		return nil, u.refuse(listen.LimitWaiters, tooMany(listen.LimitWaiters))
 	}
-	s.cfg.Memory.Requests.Release(u.request)
+	s.cfg.Load.Waiters.Add(1)
+	u.request.Release()
 	s.cfg.Load.Requests.Add(-1)
 	stopChecks := s.cfg.Gate.WhileAllowed(ctx, u.from, func() { stop(auth.ErrWrongToken) })
 	return func() {
 		stopChecks()
 		s.cfg.Load.Requests.Add(1)
-		s.cfg.Memory.Watchers.Free(held)
+		s.cfg.Memory.Waiters.Free(held)
 		s.cfg.Load.Waiters.Add(-1)
 	}, nil
 }

@@ -152,10 +152,6 @@ func (m *maintenanceService) HashKV(ctx context.Context, r *pb.HashKVRequest) (*
 // Snapshot sends a backup with all that any member has acknowledged before the call.
 func (m *maintenanceService) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
 	s := m.s
-	defer s.cfg.Load.Backups.Add(-1)
-	if s.cfg.Load.Backups.Add(1) > BackupsMax {
-		return status.Error(codes.ResourceExhausted, "veche: this member is already sending other backups; ask another member, or try again later")
-	}
 	return clientError(s.cfg.Service.Backup(stream.Context(), s.cfg.Name, api.ShownVersion(s.cfg.Version), func(p []byte) error {
 		return stream.Send(&pb.SnapshotResponse{Blob: p, Version: "veche " + api.ShownVersion(s.cfg.Version)})
 	}))

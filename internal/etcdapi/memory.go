@@ -3,18 +3,10 @@ package etcdapi
 import (
 	"context"
 	"math"
-	"net/http"
-	"strconv"
 	"strings"
 	"sync"
-	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/encoding"
-	"google.golang.org/grpc/mem"
-	"google.golang.org/grpc/metadata"
 	grpcpeer "google.golang.org/grpc/peer"
-	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
 	"google.golang.org/protobuf/proto"
 
@@ -29,14 +21,16 @@ import (
 type usage struct {
 	s       *Front
 	conn    *listen.Conn // nil for a request in JSON
+	json    *jsonUsage   // nil for a request over gRPC
 	from    *auth.Caller
 	cancel  context.CancelCauseFunc // of the gRPC stream
 	request *listen.Charge
-	number  string // of a request in JSON
+	backup  *listen.Charge // of a backup that has sent nothing yet
 
-	mu    sync.Mutex // guards: large, ended
-	large int64      // its part of memory.Large
-	ended bool
+	mu       sync.Mutex     // guards: room, reserved, ended, json.answer
+	room     *listen.Charge // for a bulk answer; may be nil
+	reserved int64          // the size of that answer
+	ended    bool
 }
 
 type usageKey struct{}
@@ -57,7 +51,7 @@ func (s *Front) attachUsage(ctx context.Context, info *tap.Info) (context.Contex
 	} else if outer, ok := s.usages.Load(strings.Join(info.Header[usageHeader], " ")); ok {
 		u = outer.(*usage)
 	} else {
-		u.from = &auth.Caller{} // its client has sent this header too
+		u.from, u.ended = &auth.Caller{}, true // its client has gone, or has sent this header too
 	}
 	u.cancel = cancel
 	return context.WithValue(ctx, usageKey{}, u), nil
@@ -75,72 +69,115 @@ func (u *usage) returned() {
 	}
 }
 
-// reserveLarge waits for room for a large answer. It first releases what the request
-// has reserved before, so the caller must have dropped that answer.
-func (u *usage) reserveLarge(ctx context.Context, bytes int64) error {
-	all := u.s.cfg.Memory
-	if u.conn == nil {
-		bytes *= gatewayCopies
+// socket returns the client's connection, or nil if it is of no listen.Mux.
+func (u *usage) socket() *listen.Conn {
+	if u.json != nil {
+		return u.json.conn
 	}
-	u.mu.Lock()
-	enough := bytes <= max(u.large, smallAnswer)
-	u.mu.Unlock()
-	if enough {
-		return nil
-	}
-	u.releaseLarge()
-	if bytes > all.LargeMax {
-		return errAnswerTooLarge
-	}
-	ctx, cancel := service.RequestContext(ctx, roomWait)
-	defer cancel()
-	if all.Large.Acquire(ctx, bytes) != nil {
-		return errMemoryFull
-	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if u.ended { // the gateway's client has gone
-		all.Large.Release(bytes)
-		return errMemoryFull
-	}
-	u.large = bytes
-	return nil
+	return u.conn
 }
 
-func (u *usage) releaseLarge() {
+// reserveLarge is reserve for an answer that may not be made without room.
+func (u *usage) reserveLarge(ctx context.Context, bytes int64) error {
+	if bytes <= smallAnswer {
+		return nil
+	}
+	return u.reserve(ctx, bytes)
+}
+
+// reserve waits for room for a bulk answer. It first releases what the request
+// has reserved before, so the caller must have dropped that answer.
+func (u *usage) reserve(ctx context.Context, bytes int64) error {
+	if u.hasRoom(bytes) {
+		return nil
+	}
+	if bytes > u.s.cfg.Memory.Large.Max {
+		return u.refuse(listen.LimitAnswerSize, errAnswerTooLarge)
+	}
+	wait, cancel := service.RequestContext(ctx, RoomWait)
+	defer cancel()
+	switch {
+	case u.waitForRoom(wait, bytes):
+		return nil
+	case ctx.Err() == context.Canceled: // the client has gone, or the server stops
+		return errAnswerMemory
+	}
+	return u.refuse(listen.LimitAnswerMemory, errAnswerMemory)
+}
+
+func (u *usage) hasRoom(bytes int64) bool {
+	if bytes <= bulkAnswer {
+		return true
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.s.cfg.Memory.Large.Release(u.large)
-	u.large = 0
+	return bytes <= u.reserved
+}
+
+// waitForRoom replaces the request's room by one for an answer of that size.
+func (u *usage) waitForRoom(ctx context.Context, bytes int64) bool {
+	u.takeRoom().Release()
+	budget, held := &u.s.cfg.Memory.Large, u.held(bytes)
+	if small := &u.s.cfg.Memory.Answers; held <= min(smallAnswer, small.Max) {
+		budget = small
+	}
+	room, ok := budget.Wait(ctx, min(held, max(bytes, budget.Max)))
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if !ok || u.ended { // the gateway's client has gone
+		room.Release()
+		return false
+	}
+	u.room, u.reserved = room, bytes
+	return true
+}
+
+// held returns the memory that an answer of that size takes until the client has read it.
+func (u *usage) held(bytes int64) int64 {
+	switch {
+	case u.json == nil:
+		return bytes
+	case u.json.stream:
+		return gatewayCopies * bytes
+	}
+	return bytes + min(bytes, int64(u.s.cfg.RequestBytes)) // see writeJSON
+}
+
+// takeRoom returns the request's room, which may be nil, and leaves it without one.
+func (u *usage) takeRoom() *listen.Charge {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	room := u.room
+	u.room, u.reserved = nil, 0
+	return room
 }
 
 // releaseAll releases all memory of the request.
 func (u *usage) releaseAll() {
-	u.s.cfg.Memory.Requests.Release(u.request)
+	u.request.Release()
 	u.mu.Lock()
 	u.ended = true
 	u.mu.Unlock()
-	u.releaseLarge()
-}
-
-// settle keeps the charge of a request in JSON, which is still arriving, from being ended
-// as the oldest: its stream may stay open forever.
-func (u *usage) settle() {
-	if u.conn == nil && u.request != nil {
-		u.s.cfg.Memory.Requests.Resize(u.request, requestOverhead, false)
-	}
+	u.takeRoom().Release()
 }
 
 // handlerDone releases the memory when the handler returns. That of a request in JSON
 // is released by chargeJSON.
 func (u *usage) handlerDone() {
-	if u.conn != nil && u.request != nil {
+	if u.json == nil {
 		u.releaseAll()
 	}
 }
 
+// noWait is a context with which a budget gives only the room that it has at once.
+func noWait() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}
+
 // answerInTurn calls once, which makes an answer from ranges, when there is room for
-// that answer. If the answer turns out larger than the reserved room, it is dropped and
+// that answer. If the answer turns out larger than the room that is free, it is dropped and
 // made again later, so that no large answer is held while it waits.
 func answerInTurn[M proto.Message](ctx context.Context, s *Front, ranges []*store.Range, once func() (M, error)) (M, error) {
 	u, records := usageOf(ctx), s.recordsSize(ranges)
@@ -153,10 +190,10 @@ func answerInTurn[M proto.Message](ctx context.Context, s *Front, ranges []*stor
 			return m, clientError(err)
 		}
 		size := records + int64(proto.Size(m))
-		if size <= max(need, smallAnswer) {
+		if size <= max(need, smallAnswer) || u.waitForRoom(noWait(), size) {
 			return m, nil
 		}
-		need = size + size/8 // the data may grow meanwhile
+		need = max(size, min(size+size/8, s.cfg.Memory.Large.Max)) // the data may grow meanwhile
 	}
 }
 
@@ -182,125 +219,4 @@ func (s *Front) recordsSize(ranges []*store.Range) (n int64) {
 		})
 	}
 	return n
-}
-
-// encode encodes an answer and charges it to the client until it is sent or the
-// connection is closed.
-func (u *usage) encode(ctx context.Context, answer any) (any, error) {
-	m, ok := answer.(proto.Message)
-	if !ok || u.conn == nil { // the usage of a request in JSON lasts until its client has the answer
-		return answer, nil
-	}
-	size := proto.Size(m)
-	if u.reserveLarge(ctx, int64(size)) != nil { // cannot fail for a read, which has reserved it already
-		return nil, errAnswerDropped
-	}
-	buf := newAnswer(size)
-	var err error
-	if *buf, err = (proto.MarshalOptions{UseCachedSize: true}).MarshalAppend(*buf, m); err != nil {
-		u.releaseLarge()
-		return nil, status.Errorf(codes.Internal, "veche: the answer cannot be encoded: %v", err)
-	}
-	tracked, ok := u.track(buf)
-	if !ok {
-		return nil, errAnswerDropped
-	}
-	return tracked, nil
-}
-
-// track charges an encoded answer to the client until it is sent or the connection is
-// closed. It returns false if there is no memory for it. buf must be from newAnswer.
-func (u *usage) track(buf *[]byte) (mem.BufferSlice, bool) {
-	u.mu.Lock()
-	large := u.large
-	u.large = 0
-	u.mu.Unlock()
-	var sent func()
-	if large > 0 {
-		release := sync.OnceFunc(func() { u.s.cfg.Memory.Large.Release(large) })
-		slow := time.AfterFunc(sendMax+time.Duration(len(*buf)/sendRate)*time.Second, func() { _ = u.conn.Close() })
-		stop := context.AfterFunc(u.conn.Open, func() { slow.Stop(); release() })
-		sent = func() { slow.Stop(); stop(); release() }
-	} else {
-		// gRPC does not report whether a closed connection had unsent data. Then the
-		// charge remains until it is the oldest, and is ended without harm.
-		c, ok := u.s.cfg.Memory.Answers.Acquire(int64(cap(*buf))+requestOverhead, func() { _ = u.conn.Close() })
-		if !ok {
-			return nil, false
-		}
-		sent = func() { u.s.cfg.Memory.Answers.Release(c) }
-	}
-	return mem.BufferSlice{mem.NewBuffer(buf, whenSent(sent))}, true
-}
-
-// sentAnswers are the buffers of small answers that gRPC has sent.
-var sentAnswers = sync.Pool{New: func() any { b := make([]byte, 0, leastTracked); return &b }}
-
-// newAnswer returns an empty buffer with room for an answer of that size.
-func newAnswer(size int) *[]byte {
-	if size <= leastTracked {
-		return sentAnswers.Get().(*[]byte)
-	}
-	b := make([]byte, 0, size)
-	return &b
-}
-
-// whenSent is a buffer pool that gRPC calls when it has sent a buffer from newAnswer.
-type whenSent func()
-
-// Get implements mem.BufferPool; it is never called.
-func (whenSent) Get(n int) *[]byte { b := make([]byte, n); return &b }
-
-func (f whenSent) Put(b *[]byte) {
-	f()
-	if cap(*b) == leastTracked {
-		*b = (*b)[:0]
-		sentAnswers.Put(b)
-	}
-}
-
-// codec is gRPC's codec, except that it passes on answers that usage.encode has
-// encoded.
-type codec struct{ encoding.CodecV2 }
-
-func (c codec) Marshal(m any) (mem.BufferSlice, error) {
-	if b, ok := m.(mem.BufferSlice); ok {
-		return b, nil
-	}
-	return c.CodecV2.Marshal(m)
-}
-
-// usageHeader is the header in which the gateway passes the number of a usage to the
-// gRPC server.
-const usageHeader = "veche-usage"
-
-// chargeJSON adds a usage to requests in JSON. A request that is ended to make room for
-// others has errMemoryFull as the cause of its context.
-func (s *Front) chargeJSON(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		size := r.ContentLength
-		if size < 0 || size > s.gatewayBytesMax() { // it is unknown, or that of many messages
-			size = s.gatewayBytesMax()
-		}
-		out := http.NewResponseController(w)
-		ctx, cancel := context.WithCancelCause(r.Context())
-		defer cancel(nil)
-		c, ok := s.cfg.Memory.Requests.Acquire(requestOverhead+gatewayCopies*size, func() {
-			cancel(errMemoryFull)
-			_ = out.SetReadDeadline(time.Unix(1, 0))
-		})
-		if !ok {
-			writeError(w, http.StatusTooManyRequests, errMemoryFull)
-			return
-		}
-		u := &usage{s: s, from: callerOf(ctx), request: c, number: strconv.FormatUint(s.numbers.Add(1), 10)}
-		defer u.releaseAll()
-		s.usages.Store(u.number, u)
-		defer s.usages.Delete(u.number)
-		next.ServeHTTP(w, r.WithContext(context.WithValue(ctx, usageKey{}, u)))
-	})
-}
-
-func usageMetadata(ctx context.Context, _ *http.Request) metadata.MD {
-	return metadata.Pairs(usageHeader, usageOf(ctx).number)
 }

@@ -48,7 +48,7 @@ func TestMemory_JSONRequestHasArrived(t *testing.T) {
 			}
 			fmt.Fprintf(client, "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 4\r\n\r\n%s", test.body)
 			synctest.Wait()
-			if _, ok := s.cfg.Memory.Requests.Acquire(s.cfg.Memory.Requests.Max, func() {}); ok != (test.want != http.StatusOK) {
+			if _, ok := s.cfg.Memory.Requests.Acquire(s.cfg.Memory.Requests.Max, &listen.Conn{}); ok != (test.want != http.StatusOK) {
 				t.Errorf("room for another request: %v", ok)
 			}
 			res, err := http.ReadResponse(bufio.NewReader(client), nil)

@@ -4,9 +4,9 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
-	"path"
 	"slices"
-	"time"
+	"strings"
+	"sync/atomic"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"veche/internal/listen"
+	"veche/internal/service"
 )
 
 // registrar registers services that check the rights of their clients, and whose messages
@@ -37,15 +38,20 @@ func (r registrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 			if err := r.s.cfg.Gate.Authorize(u.from, name, nil); err != nil {
 				return nil, err
 			}
-			return m.Handler(impl, ctx, func(message any) error {
+			res, err := m.Handler(impl, ctx, func(message any) error {
 				err := r.s.receive(ctx, message)
 				if err == nil {
-					if err = r.s.cfg.Gate.Authorize(u.from, name, func() bool { return isChange(message) }); err != nil {
-						u.handlerDone()
-					}
+					err = r.s.cfg.Gate.Authorize(u.from, name, func() bool { return isChange(message) })
+				}
+				if err == nil {
+					err = u.admit(name, message)
+				}
+				if err != nil {
+					u.handlerDone()
 				}
 				return err
 			}, in)
+			return res, u.noteLimit(err)
 		}
 	}
 	own.Streams = slices.Clone(d.Streams)
@@ -55,7 +61,13 @@ func (r registrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 			if err := r.s.cfg.Gate.Authorize(usageOf(stream.Context()).from, name, nil); err != nil {
 				return err
 			}
-			return m.Handler(impl, stream)
+			u := usageOf(stream.Context())
+			done, err := u.openStream(name)
+			if err != nil {
+				return err
+			}
+			defer done()
+			return u.noteLimit(m.Handler(impl, stream))
 		}
 	}
 	r.Server.RegisterService(&own, impl)
@@ -70,15 +82,9 @@ type messages interface {
 // receive reads the only message of a request. gRPC itself would read all of it before
 // the server could refuse it; this does the same, but checks the length first.
 func (s *Front) receive(ctx context.Context, message any) error {
-	u := usageOf(ctx)
-	late := time.AfterFunc(listen.BodyMax, func() { u.cancel(errSlowRequest) })
-	err := u.receive(ctx, message)
-	late.Stop()
+	err := usageOf(ctx).receive(ctx, message)
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
-	}
-	if err != nil && u.request != nil {
-		s.cfg.Memory.Requests.Release(u.request)
 	}
 	if _, ok := status.FromError(err); !ok {
 		err = status.FromContextError(err).Err()
@@ -92,13 +98,13 @@ func (u *usage) receive(ctx context.Context, message any) error {
 	if !ok {
 		return status.Error(codes.Internal, "veche: this server was built with an unsupported version of gRPC")
 	}
-	budget, most := &u.s.cfg.Memory.Requests, u.s.receiveBytesMax()
-	if !isKV(transport.Method()) {
-		most = smallRequest
+	most := u.s.receiveBytesMax()
+	if !hasValues(transport.Method()) {
+		most = SmallRequest
 	}
-	if u.request == nil {
-		if u.request, ok = budget.Acquire(streamBytes, func() { u.cancel(errMemoryFull) }); !ok {
-			return errMemoryFull
+	if u.json == nil {
+		if u.request, ok = u.s.cfg.Memory.ForRequest(isReserved(transport.Method(), nil)).Acquire(streamBytes, u); !ok {
+			return u.refuse(listen.LimitRequestMemory, errMemoryFull)
 		}
 	}
 	var head [5]byte // a flag for compression, and the length
@@ -111,8 +117,10 @@ func (u *usage) receive(ctx context.Context, message any) error {
 		return status.Error(codes.Unimplemented, "veche: compressed requests are not supported")
 	case size > int64(most):
 		return rpctypes.ErrGRPCRequestTooLarge
-	case u.conn != nil && !budget.Resize(u.request, max(streamBytes, requestCopies*size), true):
-		return errMemoryFull
+	case u.json == nil && requestCopies*size > streamBytes:
+		if err := u.expect(ctx, size, requestCopies); err != nil {
+			return err
+		}
 	}
 	data, err := stream.Read(int(size))
 	if err != nil {
@@ -126,13 +134,73 @@ func (u *usage) receive(ctx context.Context, message any) error {
 	if err := stream.ReadMessageHeader(head[:]); err != io.EOF {
 		return status.Error(codes.Internal, "veche: the request has more than one message")
 	}
-	if u.conn != nil && !budget.Resize(u.request, requestOverhead+requestCopies*size, false) {
-		return errMemoryFull
+	if u.json == nil {
+		return u.arrived(ctx, requestCopies*size)
 	}
 	return nil
 }
 
-func isKV(method string) bool { return path.Dir(method) == "/etcdserverpb.KV" }
+// expect makes room for a message that has begun to arrive, and of which there will be some copies.
+// A large one waits for its turn, while flow control holds its client back.
+func (u *usage) expect(ctx context.Context, size, copies int64) error {
+	bytes, all := requestOverhead+copies*size, u.s.cfg.Memory.Requests.Max
+	switch {
+	case bytes <= bulkRequest:
+		return u.unlessFull(ctx, u.request.Resize(bytes, true))
+	case size > all/2:
+		return u.refuse(listen.LimitRequestMemory, errRequestTooLarge)
+	}
+	wait, cancel := service.RequestContext(ctx, RoomWait)
+	defer cancel()
+	return u.unlessFull(ctx, u.request.Grow(wait, min(bytes, all/4*3))) // the copies of a huge one do not all live at once
+}
+
+// arrived keeps the memory of a request from being taken for others, since it is complete.
+func (u *usage) arrived(ctx context.Context, bytes int64) error {
+	return u.unlessFull(ctx, u.request.Resize(requestOverhead+bytes, false))
+}
+
+// unlessFull returns the error of a request unless it has got its memory.
+func (u *usage) unlessFull(ctx context.Context, ok bool) error {
+	switch {
+	case ok:
+		return nil
+	case ctx.Err() != nil: // Abort has counted it, or the client has gone
+		return errMemoryFull
+	}
+	return u.refuse(listen.LimitRequestMemory, errMemoryFull)
+}
+
+// Moved implements listen.Transfer for a request that arrives, like Abort. gRPC shows a message
+// only when it is complete, so the bytes of its connection count.
+func (u *usage) Moved() *atomic.Uint64 {
+	switch {
+	case u.json != nil:
+		return &u.json.received
+	case u.conn != nil:
+		return &u.conn.Received
+	}
+	return new(atomic.Uint64)
+}
+
+func (u *usage) Abort(expired bool) {
+	limit, err := listen.LimitRequestMemory, errMemoryFull
+	if expired {
+		limit, err = listen.LimitStalledRequest, errSlowRequest
+	}
+	if err = u.refuse(limit, err); u.json != nil {
+		u.json.abort(err)
+	} else {
+		u.cancel(err)
+	}
+}
+
+func isKV(method string) bool { return strings.HasPrefix(method, "/etcdserverpb.KV/") }
+
+// hasValues reports whether the requests of a method may hold keys and values of any size.
+func hasValues(method string) bool {
+	return isKV(method) || strings.HasPrefix(method, "/v3electionpb.") || strings.HasPrefix(method, "/v3lockpb.")
+}
 
 // messageError returns the error for a message that did not arrive completely.
 func messageError(err error) error {

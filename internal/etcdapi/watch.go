@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"veche/host"
+	"veche/internal/listen"
 	"veche/internal/service"
 	"veche/store"
 )
@@ -72,12 +72,15 @@ func (c *watchClient) Receive() (service.WatchRequest, error) {
 // watchRefusals are the reasons for which etcd refuses a watch.
 var watchRefusals = map[error]string{
 	store.ErrCompacted:    rpctypes.ErrCompacted.Error(),
-	host.ErrOverloaded:    rpctypes.ErrorDesc(rpctypes.ErrGRPCRequestTooManyRequests),
+	service.ErrWatchers:   rpctypes.ErrorDesc(tooMany(listen.LimitWatchers)),
 	service.ErrWatchRange: "mvcc: watcher range is empty",
 	service.ErrWatchID:    "mvcc: duplicate watch ID provided on the WatchStream",
 }
 
 func (c *watchClient) SendNotice(n *service.WatchNotice) error {
+	if n.Refusal == service.ErrWatchers {
+		_ = c.usage.refuse(listen.LimitWatchers, nil)
+	}
 	return c.stream.Send(&pb.WatchResponse{
 		Header: fromHeader(n.Header), WatchId: n.ID, Created: n.Created, Canceled: n.Canceled,
 		CancelReason: watchRefusals[n.Refusal], CompactRevision: int64(n.Compacted),
@@ -102,7 +105,10 @@ func (c *watchClient) SendEvents(e service.WatchEvents) error {
 			}
 		}
 		m := encodeEvents(e.Header, e.ID, n < len(events), events[:n])
-		if e.Reserved && c.usage.conn != nil { // the gateway has read the last response before it asks for this
+		if e.Reserved && c.usage.conn != nil { // other events are shared, and those in JSON are charged by SendMsg
+			if err := c.Reserve(c.stream.Context(), int64(m.Len())); err != nil { // waits only for a further fragment
+				return err
+			}
 			buf := newAnswer(m.Len())
 			*buf = (*buf)[:m.Len()]
 			m.CopyTo(*buf)
@@ -122,15 +128,10 @@ func (c *watchClient) SendEvents(e service.WatchEvents) error {
 // Reserve waits for memory. A single revision that is larger than all of that memory waits for
 // the whole.
 func (c *watchClient) Reserve(ctx context.Context, bytes int64) error {
-	most := c.usage.s.cfg.Memory.LargeMax
-	if c.usage.conn == nil {
-		most /= gatewayCopies
-	}
-	err := c.usage.reserveLarge(ctx, min(bytes, most))
-	if err == errMemoryFull {
+	if c.usage.reserve(ctx, min(bytes, c.usage.s.cfg.Memory.Large.Max)) != nil {
 		return errWatchMemory
 	}
-	return err
+	return nil
 }
 
-func (c *watchClient) Release() { c.usage.releaseLarge() }
+func (c *watchClient) Release() { c.usage.takeRoom().Release() }

@@ -26,7 +26,8 @@ func (s *Front) webSocket(next http.Handler) http.Handler {
 		if err != nil {
 			return // the client has the answer
 		}
-		conn.SetReadLimit(2 * smallRequest)
+		conn.SetReadLimit(s.gatewayBytesMax())
+		many := strings.HasSuffix(r.URL.Path, "/watch") || strings.HasSuffix(r.URL.Path, "/keepalive")
 		ctx, cancel := context.WithCancel(context.WithoutCancel(r.Context())) // net/http no longer knows whether the client is there
 		body, requests := io.Pipe()
 		done := make(chan struct{})
@@ -35,11 +36,16 @@ func (s *Front) webSocket(next http.Handler) http.Handler {
 			defer requests.Close() // after cancel, so that an empty request is not executed
 			defer cancel()
 			for {
-				_, message, err := conn.Read(context.Background())
+				_, message, err := conn.Reader(context.Background())
 				if err == nil {
-					_, err = requests.Write(message)
+					_, err = io.CopyBuffer(requests, message, make([]byte, listen.ProgressMin))
 				}
 				if err != nil {
+					return
+				}
+				if !many {
+					_ = requests.Close()                        // the gateway reads to the end before it executes a request
+					_, _, _ = conn.Reader(context.Background()) // returns when the client leaves, or sends more
 					return
 				}
 			}
@@ -63,8 +69,9 @@ func (s *Front) webSocket(next http.Handler) http.Handler {
 type socketWriter struct {
 	conn   *websocket.Conn
 	header http.Header
-	line   bytes.Buffer
-	late   *time.Timer // ends the request's body
+	line   []byte         // not sent yet
+	long   io.WriteCloser // of a message that is sent in frames; nil if none is
+	late   *time.Timer    // ends the request's body
 }
 
 func (w *socketWriter) Header() http.Header { return w.header }
@@ -72,7 +79,27 @@ func (w *socketWriter) Header() http.Header { return w.header }
 // WriteHeader does nothing: the client has got the header of the connection.
 func (w *socketWriter) WriteHeader(int) {}
 
-func (w *socketWriter) Write(b []byte) (int, error) { return w.line.Write(b) }
+// Write keeps a short message until the flush, and sends a long one at once. It drops the line
+// break after a message.
+func (w *socketWriter) Write(b []byte) (n int, err error) {
+	switch {
+	case string(b) == "\n":
+		return len(b), nil
+	case w.long == nil && len(w.line)+len(b) < listen.Piece:
+		w.line = append(w.line, b...)
+		return len(b), nil
+	case w.long == nil:
+		if w.long, err = w.conn.Writer(context.Background(), websocket.MessageText); err != nil {
+			return 0, err
+		}
+		if len(w.line) > 0 {
+			if _, err := w.long.Write(w.line); err != nil {
+				return 0, err
+			}
+		}
+	}
+	return w.long.Write(b)
+}
 
 // SetReadDeadline is for http.ResponseController, like FlushError.
 func (w *socketWriter) SetReadDeadline(t time.Time) error {
@@ -82,14 +109,15 @@ func (w *socketWriter) SetReadDeadline(t time.Time) error {
 	return nil
 }
 
-// FlushError sends what was written.
+// FlushError sends what was written. The connection limits the time of a write.
 func (w *socketWriter) FlushError() error {
-	message := bytes.TrimSpace(w.line.Bytes())
-	defer w.line.Reset()
-	if len(message) == 0 {
+	message, long := bytes.TrimSpace(w.line), w.long
+	w.line, w.long = nil, nil
+	switch {
+	case long != nil:
+		return long.Close()
+	case len(message) == 0:
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), listen.StreamWriteMax+time.Duration(len(message)/sendRate)*time.Second)
-	defer cancel()
-	return w.conn.Write(ctx, websocket.MessageText, message)
+	return w.conn.Write(context.Background(), websocket.MessageText, message)
 }

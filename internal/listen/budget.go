@@ -1,43 +1,83 @@
 package listen
 
 import (
+	"cmp"
 	"container/list"
+	"context"
+	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 // A Budget limits the bytes that clients make the server hold, over all connections. A
 // charge is open while the client determines how long it lasts: a request is still
-// arriving, or an answer still being read. If there is no room for a new charge, the
-// oldest open ones are ended, and never the newest: a client that behaves is done
-// within a round trip. Small charges are ended only if there is no larger one.
+// arriving, or an answer still being read.
+//
+// Small charges never wait. If there is no room for one, the oldest open small ones are
+// ended: a client that behaves is done with such a charge within a round trip. Bulk charges
+// wait for their turn, and are ended only if their transfer has stalled while others wait.
 type Budget struct {
 	Max int64
+	// Minor is the size up to which a bulk charge may pass larger ones that wait.
+	Minor int64
+	// Expires is set if a transfer that has stalled for BodyMax is ended although none waits.
+	Expires bool
+	// Sweep is the interval at which progress is checked; 0 selects sweepEvery.
+	Sweep time.Duration
 
-	mu    sync.Mutex // guards: all below, and the charges
-	held  int64      // by all charges
-	fixed int64      // by those that are not open
-	open  list.List  // of *charge, the oldest first
+	mu       sync.Mutex // guards: all below, and the charges
+	held     int64      // by all charges
+	small    int64      // by those in open
+	major    int64      // by bulk charges that are larger than Minor
+	waiting  int64      // by those in queue
+	open     list.List  // open small charges, the oldest first
+	moving   list.List  // open bulk charges
+	queue    list.List  // charges that wait, the oldest first
+	sweeping bool       // a sweep is scheduled
+}
+
+// A Transfer is the request or answer of an open charge.
+type Transfer interface {
+	// Moved returns the counter of its bytes, which the transfers of a connection may share.
+	Moved() *atomic.Uint64
+	// Abort ends it: because it has expired, or else because others need its memory.
+	Abort(expired bool)
 }
 
 // A Charge is the part of a budget that one request or answer holds.
 type Charge struct {
-	bytes   int64
-	end     func()        // aborts the request or answer
-	element *list.Element // in budget.open; nil if it is not open
-	ended   bool
+	budget   *Budget
+	bytes    int64
+	transfer Transfer // nil if it has not begun
+	bulk     bool
+	ended    bool
+
+	list    *list.List // of the budget; nil if it is in none
+	element *list.Element
+	want    int64         // the size for which it waits
+	turn    chan struct{} // closed when it waits no longer
+	seen    uint64        // bytes of the transfer at its last progress
+	quiet   int           // sweeps since then
 }
 
-// Bytes returns the size of a charge. Only its owner may call it.
-func (c *Charge) Bytes() int64 { return c.bytes }
-
-// Acquire returns a new open charge, or false if there is no room.
-func (b *Budget) Acquire(bytes int64, end func()) (*Charge, bool) {
-	c := &Charge{end: end}
+// Acquire returns a new open small charge, or false if there is no room.
+func (b *Budget) Acquire(bytes int64, t Transfer) (*Charge, bool) {
+	c := &Charge{budget: b}
 	b.mu.Lock()
-	c.element = b.open.PushBack(c)
-	b.mu.Unlock()
-	if !b.Resize(c, bytes, true) {
-		b.Release(c)
+	b.begin(c, t)
+	if !b.resizeAndUnlock(c, bytes, true) {
+		c.Release()
+		return nil, false
+	}
+	return c, true
+}
+
+// Wait returns a new bulk charge, which is not open until Begin. It returns false if the charge
+// exceeds the budget, or if there is no room before ctx ends.
+func (b *Budget) Wait(ctx context.Context, bytes int64) (*Charge, bool) {
+	c := &Charge{budget: b}
+	if !c.Grow(ctx, bytes) {
 		return nil, false
 	}
 	return c, true
@@ -45,14 +85,16 @@ func (b *Budget) Acquire(bytes int64, end func()) (*Charge, bool) {
 
 // Reserve holds bytes that are never ended for others, until Free. It returns false if there
 // is no room.
-func (b *Budget) Reserve(bytes int64) bool {
+func (b *Budget) Reserve(bytes int64) bool { return b.reserveBelow(bytes, b.Max) }
+
+// reserveBelow is Reserve for a budget that is no larger than ceiling.
+func (b *Budget) reserveBelow(bytes, ceiling int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.held+bytes > b.Max {
+	if b.held+bytes > ceiling {
 		return false
 	}
 	b.held += bytes
-	b.fixed += bytes
 	return true
 }
 
@@ -61,60 +103,7 @@ func (b *Budget) Free(bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.held -= bytes
-	b.fixed -= bytes
-}
-
-// Resize changes the size of an open charge, and whether it stays open. It returns
-// false if there is no room, or if the charge is not open.
-func (b *Budget) Resize(c *Charge, bytes int64, open bool) bool {
-	b.mu.Lock()
-	if c.ended || c.element == nil || b.fixed+bytes > b.Max {
-		b.mu.Unlock()
-		return false
-	}
-	b.held += bytes - c.bytes
-	c.bytes = bytes
-	if !open {
-		b.fixed += bytes
-		b.open.Remove(c.element)
-		c.element = nil
-	}
-	var ended []*Charge
-	for _, least := range []int64{bytes, 0} { // smaller ones only if no larger one is left
-		for e := b.open.Front(); e != nil && b.held > b.Max; {
-			o := e.Value.(*Charge)
-			e = e.Next()
-			if o != c && o.bytes >= least {
-				b.remove(o)
-				ended = append(ended, o)
-			}
-		}
-	}
-	b.mu.Unlock()
-	for _, o := range ended {
-		o.end()
-	}
-	return true
-}
-
-// Release removes a charge, unless it was ended.
-func (b *Budget) Release(c *Charge) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if !c.ended {
-		b.remove(c)
-	}
-}
-
-// remove removes a charge. The caller holds mu.
-func (b *Budget) remove(c *Charge) {
-	c.ended = true
-	b.held -= c.bytes
-	if c.element == nil {
-		b.fixed -= c.bytes
-		return
-	}
-	b.open.Remove(c.element)
+	b.grant(false)
 }
 
 // Bytes returns the size of all charges.
@@ -122,4 +111,267 @@ func (b *Budget) Bytes() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.held
+}
+
+// Waiting returns the number of charges that wait for their turn.
+func (b *Budget) Waiting() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.queue.Len()
+}
+
+// Bytes returns the size of a charge. Only its owner may call it.
+func (c *Charge) Bytes() int64 { return c.bytes }
+
+// Grow makes a charge a bulk charge of that size, when it is its turn. If it returns false, as
+// Wait does or because the charge was ended, the charge is released.
+func (c *Charge) Grow(ctx context.Context, bytes int64) bool {
+	b := c.budget
+	b.mu.Lock()
+	if c.ended || bytes > b.Max {
+		b.mu.Unlock()
+		c.Release()
+		return false
+	}
+	turn := make(chan struct{})
+	b.set(c, &b.queue, c.bytes, false)
+	c.want, c.turn = bytes, turn
+	b.grant(false)
+	ended := b.relieve()
+	for b.waiting > b.Max/waitingPart && b.queue.Len() > 1 {
+		ended = b.end(b.queue.Front().Value.(*Charge), ended)
+	}
+	b.schedule()
+	b.mu.Unlock()
+	abort(ended, false)
+	select {
+	case <-turn:
+	case <-ctx.Done():
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if c.list == &b.queue {
+		b.end(c, nil)
+		b.grant(false)
+	}
+	return !c.ended
+}
+
+// Begin opens a charge of Wait, and releases what it holds beyond bytes.
+func (c *Charge) Begin(bytes int64, t Transfer) {
+	b := c.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !c.ended {
+		b.begin(c, t)
+		b.set(c, c.list, min(bytes, c.bytes), true)
+		b.grant(false)
+	}
+}
+
+// Resize changes the size of an open charge, and whether it stays open; a bulk charge can only
+// shrink. It returns false if there is no room, or if the charge is not open.
+func (c *Charge) Resize(bytes int64, open bool) bool {
+	c.budget.mu.Lock()
+	return c.budget.resizeAndUnlock(c, bytes, open)
+}
+
+// Release removes a charge, unless it is nil or was ended.
+func (c *Charge) Release() {
+	if c == nil {
+		return
+	}
+	b := c.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !c.ended {
+		b.end(c, nil)
+		b.grant(false)
+	}
+}
+
+// The caller of the following methods holds mu.
+
+func (b *Budget) resizeAndUnlock(c *Charge, bytes int64, open bool) bool {
+	to := c.list
+	if c.bulk {
+		bytes = min(bytes, c.bytes)
+	}
+	if to != &b.moving && (to != &b.open || b.held-b.small+bytes > b.Max) {
+		b.mu.Unlock()
+		return false
+	}
+	if !open {
+		to = nil
+	}
+	b.set(c, to, bytes, c.bulk)
+	var ended []Transfer
+	for _, least := range []int64{bytes, 0} { // smaller ones only if no larger one is left
+		for e := b.open.Front(); e != nil && b.held > b.Max; {
+			o := e.Value.(*Charge)
+			e = e.Next()
+			if o != c && o.bytes >= least {
+				ended = b.end(o, ended)
+			}
+		}
+	}
+	b.grant(false)
+	b.mu.Unlock()
+	abort(ended, false)
+	return true
+}
+
+// set moves a charge to a list, or to none, and changes its size and kind.
+func (b *Budget) set(c *Charge, to *list.List, bytes int64, bulk bool) {
+	b.count(c, -1)
+	if c.list != to {
+		if c.list != nil {
+			c.list.Remove(c.element)
+		}
+		if c.list, c.element = to, nil; to != nil {
+			c.element = to.PushBack(c)
+		}
+	}
+	c.bytes, c.bulk = bytes, bulk
+	b.count(c, +1)
+}
+
+// count adds a charge to the sums, or subtracts it.
+func (b *Budget) count(c *Charge, sign int64) {
+	n := sign * c.bytes
+	b.held += n
+	switch {
+	case c.list == &b.open:
+		b.small += n
+	case c.list == &b.queue:
+		b.waiting += n
+	case c.bulk && c.bytes > b.Minor:
+		b.major += n
+	}
+}
+
+// begin opens a charge, and starts to follow the progress of its transfer.
+func (b *Budget) begin(c *Charge, t Transfer) {
+	to := &b.open
+	if c.bulk {
+		to = &b.moving
+	}
+	b.set(c, to, c.bytes, c.bulk)
+	c.transfer, c.seen, c.quiet = t, t.Moved().Load(), 0
+	b.schedule()
+}
+
+// end removes a charge, and appends its transfer, if it has one, to ended.
+func (b *Budget) end(c *Charge, ended []Transfer) []Transfer {
+	if c.list == &b.queue {
+		close(c.turn)
+	}
+	b.set(c, nil, 0, false)
+	c.ended = true
+	if c.transfer == nil {
+		return ended
+	}
+	return append(ended, c.transfer)
+}
+
+// grant gives room to the charges that wait, in their order or in the reverse one.
+func (b *Budget) grant(newestFirst bool) {
+	e, next := b.queue.Front(), (*list.Element).Next
+	if newestFirst {
+		e, next = b.queue.Back(), (*list.Element).Prev
+	}
+	for blocked := false; e != nil && (!blocked || b.Minor > 0); {
+		c := e.Value.(*Charge)
+		e = next(e)
+		fits := b.held-c.bytes+c.want <= b.Max
+		if c.want > b.Minor {
+			fits = fits && !blocked && (b.major == 0 || b.major+c.want <= b.Max-b.Max/minorPart)
+			blocked = !fits
+		}
+		if fits {
+			b.set(c, nil, c.want, true)
+			if c.transfer != nil {
+				b.begin(c, c.transfer)
+			}
+			close(c.turn)
+		}
+	}
+}
+
+// relieve ends stalled transfers while charges wait, those that have been quiet longest first,
+// and returns them. Their room goes to the newest charges: the older ones may be of clients
+// that have stalled as well, and each of those would hold it for StallMax.
+func (b *Budget) relieve() (ended []Transfer) {
+	if b.queue.Len() == 0 {
+		return nil
+	}
+	stalled := b.charges(func(c *Charge) bool { return c.quiet > stallSweeps && !c.progressed() }, &b.moving, &b.open)
+	slices.SortStableFunc(stalled, func(x, y *Charge) int { return cmp.Compare(y.quiet, x.quiet) })
+	for _, c := range stalled {
+		if c.ended || b.queue.Len() == 0 {
+			continue
+		}
+		ended = b.end(c, ended)
+		sameClient := func(o *Charge) bool { return o.transfer != nil && o.transfer.Moved() == c.transfer.Moved() }
+		for _, o := range b.charges(sameClient, &b.moving, &b.queue) {
+			ended = b.end(o, ended)
+		}
+		b.grant(true)
+	}
+	return ended
+}
+
+// charges returns those charges of some lists for which chosen is true.
+func (b *Budget) charges(chosen func(*Charge) bool, lists ...*list.List) (all []*Charge) {
+	for _, l := range lists {
+		for e := l.Front(); e != nil; e = e.Next() {
+			if c := e.Value.(*Charge); chosen(c) {
+				all = append(all, c)
+			}
+		}
+	}
+	return all
+}
+
+// progressed reports whether the transfer has moved enough since its last progress, and notes that.
+func (c *Charge) progressed() bool {
+	moved := c.transfer.Moved().Load()
+	if moved-c.seen < ProgressMin {
+		return false
+	}
+	c.seen, c.quiet = moved, 0
+	return true
+}
+
+// schedule schedules a sweep if there is a transfer that may have to be ended.
+func (b *Budget) schedule() {
+	if !b.sweeping && (b.moving.Len() > 0 || b.queue.Len() > 0 || b.Expires && b.open.Len() > 0) {
+		b.sweeping = true
+		time.AfterFunc(cmp.Or(b.Sweep, sweepEvery), b.sweep)
+	}
+}
+
+// sweep checks the progress of all transfers; it locks mu by itself. Since it counts its calls and
+// not the time, a pause of the server is not held against clients.
+func (b *Budget) sweep() {
+	b.mu.Lock()
+	var expired []Transfer
+	for _, c := range b.charges(func(c *Charge) bool { return !c.progressed() }, &b.moving, &b.open) {
+		if c.quiet++; b.Expires && c.quiet > expirySweeps {
+			expired = b.end(c, expired)
+		}
+	}
+	b.grant(len(expired) > 0)
+	ended := b.relieve()
+	b.sweeping = false
+	b.schedule()
+	b.mu.Unlock()
+	abort(expired, true)
+	abort(ended, false)
+}
+
+func abort(all []Transfer, expired bool) {
+	for _, t := range all {
+		t.Abort(expired)
+	}
 }

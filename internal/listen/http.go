@@ -35,10 +35,9 @@ func (g *Guard) Refused() uint64 { return g.refused.Load() }
 func (g *Guard) NewHTTP(h http.Handler) *http.Server {
 	return &http.Server{
 		Handler:           g.guard(h),
-		ReadHeaderTimeout: httpHeaderMax,
-		ReadTimeout:       BodyMax,
-		WriteTimeout:      httpWriteMax,
-		IdleTimeout:       HTTPIdleMax,
+		ReadHeaderTimeout: HTTPHeaderMax,
+		ReadTimeout:       HTTPHeaderMax + BodyMax, // handlers of large bodies remove it; for writes see Conn.Write
+		IdleTimeout:       IdleMax,
 		MaxHeaderBytes:    HeaderBytesMax,
 		ErrorLog:          debugLog(g.Log),
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
@@ -49,6 +48,9 @@ func (g *Guard) NewHTTP(h http.Handler) *http.Server {
 		},
 	}
 }
+
+// ConnOfRequest returns the connection of a request over HTTP, or nil if it is of no Mux.
+func ConnOfRequest(r *http.Request) *Conn { return connOf(r.Context()) }
 
 // guard refuses requests for foreign host names, sets the security headers, and limits
 // a panic to its request.
@@ -76,6 +78,9 @@ func (g *Guard) guard(next http.Handler) http.Handler {
 		}
 		if g.allowOrigin(w, r) {
 			return
+		}
+		if c := connOf(r.Context()); c != nil && !strings.HasPrefix(r.URL.Path, "/v3") {
+			c.Admit(true) // all is for probes and operators, except etcd's API, which decides by itself
 		}
 		next.ServeHTTP(w, g.Gate.IdentifyHTTP(r))
 	})

@@ -5,18 +5,16 @@ import "time"
 // Limits of a port. An unknown client costs at most one slot for the duration
 // of a handshake.
 const (
-	// ConnsMax limits the open connections of the client port: with about 40 KiB of
-	// buffers each, 4,096 take less than 256 MiB.
-	ConnsMax     = 4096
-	HTTPConnsMax = 512 // open connections of the port for people and monitors
-	// UndecidedMax limits the connections whose first bytes have not arrived. Beyond it
-	// the oldest is closed, so that a flood of silent connections keeps out no client,
-	// which sends within a round trip. A thousand clients may connect at the same moment.
-	UndecidedMax = 1024
-	lastLook     = 5 * time.Millisecond // for bytes that an evicted connection has received already
+	// HTTPConnsMax limits the open connections of the port for people and monitors.
+	HTTPConnsMax = 512
+	// ReservePart is the part of a port's connections that ordinary requests may not use.
+	ReservePart = 16
+	lastLook    = 5 * time.Millisecond // for bytes that an evicted connection has received already
 	// HandshakeMax limits the time until a connection has sent its first bytes, and
-	// until a gRPC connection has finished its handshake.
-	HandshakeMax = 10 * time.Second
+	// until a gRPC connection has finished its handshake. gRPC's clients wait 20 s.
+	HandshakeMax = 20 * time.Second
+	// IdleMax is when a connection without requests is closed; clients reconnect by themselves.
+	IdleMax = 30 * time.Minute
 	// muxQueueMax is how many connections may wait for gRPC or net/http to accept them.
 	// Both do so at once, so the queue stays short.
 	muxQueueMax = 64
@@ -33,13 +31,63 @@ const (
 // Limits of HTTP.
 const (
 	HeaderBytesMax = 16 << 10
-	httpHeaderMax  = 10 * time.Second // to receive all headers
-	HTTPIdleMax    = 60 * time.Second
-	httpWriteMax   = 30 * time.Second // to write an answer that is not a stream
-	StreamWriteMax = 10 * time.Second // for one write to an event stream
-	// BodyMax limits the time in which a request arrives: 2 MiB over a slow line.
-	BodyMax = 10 * time.Second
+	HTTPHeaderMax  = 10 * time.Second // to receive all headers
+	// HTTPWriteMax limits the time in which a client takes the next piece of an answer. Memory
+	// is reclaimed sooner if others need it; this frees the connection.
+	HTTPWriteMax = 5 * time.Minute
+	// peerWriteMax limits a whole answer to another member, and PeerIdleMax its unused connection.
+	peerWriteMax = 30 * time.Second
+	PeerIdleMax  = time.Minute
 )
 
-// memoryGuess is assumed for the memory of the process if it has no limit.
-const memoryGuess = 4 << 30
+// The progress of transfers.
+const (
+	// A transfer has stalled if it has moved less than ProgressMin bytes in StallMax. A request
+	// that has stalled for BodyMax is ended even if no other one needs its memory.
+	ProgressMin = 4 << 10
+	StallMax    = 5 * time.Second
+	BodyMax     = 10 * time.Second
+
+	sweepEvery   = 500 * time.Millisecond
+	stallSweeps  = int(StallMax / sweepEvery)
+	expirySweeps = int(BodyMax / sweepEvery)
+
+	// Piece is the size of the pieces in which the progress of an answer is seen: a frame of
+	// HTTP/2, and a record of TLS.
+	Piece = 16 << 10
+	// unsentMax limits what the kernel holds for a connection beyond the bytes in flight. By
+	// default that is megabytes, which hide a slow client's progress for minutes, delay the
+	// answers to its pings and renewals, and count as the container's memory.
+	unsentMax = 64 << 10
+
+	// minorPart is the part of a budget that several large bulk charges leave to the others.
+	// waitingPart is the part that charges may hold while they wait; then the oldest is ended.
+	minorPart   = 4
+	waitingPart = 8
+)
+
+// The memory of what clients keep open, with the stacks of its goroutines. A test measures it.
+const (
+	// ConnBytes is that of a connection with TLS and of its first stream of renewals, so that
+	// each connection can have one.
+	ConnBytes = 32<<10 + StreamBytes
+	// StreamBytes is that of a stream over gRPC, JSONStreamBytes of one over HTTP or WebSocket.
+	StreamBytes     = 20 << 10
+	JSONStreamBytes = 40 << 10
+	// RequestBytes is that of a request which waits, besides its message.
+	RequestBytes = 8 << 10
+)
+
+// BackupsMax limits the backups that are sent at a time. Each may hold a second copy of the
+// state, if all of it is overwritten meanwhile.
+const BackupsMax = 2
+
+// refusalsEvery is how often the log reports the refusals of one limit, at most.
+const refusalsEvery = 10 * time.Second
+
+// memoryGuess is assumed for the memory of the process if it has no limit, and filesGuess for
+// the files that it may open if the system does not tell.
+const (
+	memoryGuess = 4 << 30
+	filesGuess  = 1 << 16
+)

@@ -1,36 +1,97 @@
 package listen
 
 import (
+	"math"
 	"runtime/debug"
 	"sync/atomic"
 
-	"golang.org/x/sync/semaphore"
+	"veche/internal/memory"
 )
 
 // Memory limits the memory that clients make the server use.
 type Memory struct {
-	Requests Budget // held from the first byte of a request to the end of its answer
-	Answers  Budget // held by small answers until the client has read them
-	// Large limits the memory of large answers, from before they are made until the
-	// client has read them. An answer without room waits for its turn.
-	Large    *semaphore.Weighted
-	LargeMax int64
-	Watchers Budget // held by watches
-	Events   int64  // limits the events in the queues of all watches
+	// Requests is held from the first byte of a request to the end of its handler. Reserved replaces
+	// it for probes and operators when it is nearly full.
+	Requests, Reserved Budget
+	RequestsMax        int64 // limits the ordinary requests in progress
+	// Answers and Large are held from before an answer is made until the client has read it.
+	Answers, Large Budget
+	Backups        Budget // counts backups, not bytes
+	Events         int64  // limits the events in the queues of all watches
+
+	// Open is held by what clients keep open, through the four accounts.
+	Open                              Budget
+	Conns, Streams, Watchers, Waiters Account
+	// Renewals replaces Streams for streams that are no watches when that is full.
+	Renewals Budget
+	// SpareConns limits the connections of a port that are not admitted; see Slots.
+	SpareConns int
+
+	Refusals Refusals
 }
 
-// NewMemory divides the memory of the process. Clients get less than half of it: the
-// rest is for the store, the log, and garbage that is not collected yet.
+// NewMemory divides the clients' share of the memory of the process.
 func NewMemory(all int64) *Memory {
-	m := &Memory{}
 	if all == 0 {
-		all = min(debug.SetMemoryLimit(-1), memoryGuess)
+		if all = debug.SetMemoryLimit(-1); all == math.MaxInt64 {
+			all = memoryGuess
+		}
 	}
-	m.Requests.Max, m.Answers.Max, m.LargeMax = all/8, all/16, all/4
-	m.Watchers.Max, m.Events = all/32, all/32
-	m.Large = semaphore.NewWeighted(m.LargeMax)
+	part := memory.Divide(all).Clients / 64
+	m := &Memory{
+		Open:       Budget{Max: 24 * part},
+		Large:      Budget{Max: 20 * part, Minor: part},
+		Requests:   Budget{Max: 8 * part, Expires: true},
+		Answers:    Budget{Max: 4 * part},
+		SpareConns: int(4 * part / ConnBytes),
+		Events:     2 * part,
+		Reserved:   Budget{Max: part, Expires: true},
+		Renewals:   Budget{Max: part},
+		Backups:    Budget{Max: BackupsMax},
+	}
+	m.RequestsMax = m.Requests.Max / RequestBytes
+	// No kind keeps out all others, and some room is always left for connections.
+	open := m.Open.Max
+	m.Conns = Account{budget: &m.Open, Max: open, ceiling: open}
+	m.Streams = Account{budget: &m.Open, Max: open / 4 * 3, ceiling: open / 8 * 7}
+	m.Watchers = Account{budget: &m.Open, Max: open / 2, ceiling: open / 16 * 15}
+	m.Waiters = Account{budget: &m.Open, Max: open / 2, ceiling: open / 8 * 7}
 	return m
 }
+
+// ForRequest returns the budget for a new request; reserved is set if it may use the reserve.
+func (m *Memory) ForRequest(reserved bool) *Budget {
+	if reserved && m.Requests.Bytes() > m.Requests.Max/8*7 {
+		return &m.Reserved
+	}
+	return &m.Requests
+}
+
+// An Account is what one kind of things holds of a budget that it shares with others.
+type Account struct {
+	Max     int64
+	budget  *Budget
+	ceiling int64 // up to which it may fill the budget
+	held    atomic.Int64
+}
+
+// Reserve holds bytes until Free. It returns false if there is no room.
+func (a *Account) Reserve(bytes int64) bool {
+	if a.held.Add(bytes) <= a.Max && a.budget.reserveBelow(bytes, a.ceiling) {
+		return true
+	}
+	a.held.Add(-bytes)
+	return false
+}
+
+// Free releases bytes of Reserve.
+func (a *Account) Free(bytes int64) {
+	a.budget.Free(bytes)
+	a.held.Add(-bytes)
+}
+
+// Bytes returns how much is held.
+func (a *Account) Bytes() int64 { return a.held.Load() }
 
 // Load counts what clients have under way, for the limits of front ends and for metrics.
 type Load struct {
@@ -38,5 +99,4 @@ type Load struct {
 	Streams     atomic.Int64
 	Waiters     atomic.Int64 // requests that wait for a lock or an election
 	Subscribers atomic.Int64 // readers of events
-	Backups     atomic.Int64 // being sent
 }

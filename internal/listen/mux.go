@@ -2,7 +2,6 @@ package listen
 
 import (
 	"bytes"
-	"container/list"
 	"context"
 	"errors"
 	"net"
@@ -76,29 +75,22 @@ type muxCounts struct {
 type Mux struct {
 	Roles bool // clients need a role, by a certificate or token; set before Serve
 
-	listener     net.Listener
-	grpc         *muxListener
-	http         *muxListener
-	max          int           // maximum number of open connections
-	undecidedMax int           // maximum number of those whose protocol is not known yet
-	timeout      time.Duration // for the first bytes of a connection
-	counts       muxCounts
-	traffic      struct{ sent, received atomic.Uint64 } // bytes over gRPC
+	listener net.Listener
+	grpc     *muxListener
+	http     *muxListener
+	slots    *Slots
+	timeout  time.Duration // for the first bytes of a connection
+	counts   muxCounts
+	traffic  struct{ sent, received atomic.Uint64 } // bytes over gRPC
 
-	mu        sync.Mutex // guards all below
-	open      int
-	undecided *list.List // of *Conn, the oldest first
-	strangers *list.List // of decided ones that have shown no certificate or token yet, if there are keys
-	closed    bool
-	routing   sync.WaitGroup
+	mu      sync.Mutex // guards: closed, additions to routing; locked before that of slots
+	closed  bool
+	routing sync.WaitGroup
 }
 
-// NewMux returns a Mux for at most conns connections, which must send their first bytes within wait.
-func NewMux(l net.Listener, conns int, wait time.Duration) *Mux {
-	m := &Mux{listener: l, max: conns, undecidedMax: min(UndecidedMax, (conns+1)/2), timeout: wait, undecided: list.New(), strangers: list.New()}
-	m.grpc = newMuxListener(l.Addr())
-	m.http = newMuxListener(l.Addr())
-	return m
+// NewMux returns a Mux whose connections take slots, and must send their first bytes within wait.
+func NewMux(l net.Listener, slots *Slots, wait time.Duration) *Mux {
+	return &Mux{listener: l, slots: slots, timeout: wait, grpc: newMuxListener(l.Addr()), http: newMuxListener(l.Addr())}
 }
 
 // Serve accepts connections until the listener is closed.
@@ -120,43 +112,31 @@ func (m *Mux) Serve() error {
 	}
 }
 
-// add counts the connection and starts to read its first bytes. If too many are
-// undecided, it closes the oldest of those; if too many are open, the oldest stranger.
+// add finds a slot for the connection, and starts to read its first bytes.
 func (m *Mux) add(c net.Conn) {
 	conn := &Conn{Conn: c, owner: m}
 	conn.Open, conn.cancel = context.WithCancel(context.Background())
 	_ = c.SetReadDeadline(time.Now().Add(m.timeout))
+	limitUnsent(c)
+	var displaced []*Conn
 	m.mu.Lock()
-	if e := m.strangers.Front(); e != nil && m.open >= m.max && !m.closed {
-		stranger := e.Value.(*Conn)
-		m.unlist(stranger)
-		m.mu.Unlock()
-		m.counts.full.Add(1)
-		_ = stranger.Close()
-		m.mu.Lock()
+	ok := !m.closed
+	if ok {
+		displaced, ok = m.slots.take(conn)
 	}
-	if m.closed || m.open >= m.max {
-		full := !m.closed
-		m.mu.Unlock()
-		if full {
-			m.counts.full.Add(1)
-		}
-		conn.cancel()
-		_ = c.Close() // not conn.Close: the connection was not counted
-		return
+	if ok {
+		m.routing.Add(1)
+		go m.route(conn)
 	}
-	m.open++
-	if m.undecided.Len() >= m.undecidedMax {
-		oldest := m.undecided.Front().Value.(*Conn)
-		m.unlist(oldest)
-		oldest.evicted = true
-		m.open--
-		_ = oldest.Conn.SetReadDeadline(time.Unix(1, 0)) // wakes its route, which closes it
-	}
-	conn.list(m.undecided)
-	m.routing.Add(1)
 	m.mu.Unlock()
-	go m.route(conn)
+	for _, other := range displaced {
+		m.counts.full.Add(1)
+		m.slots.memory.Refusals.Add(LimitConnections, other.Conn.RemoteAddr())
+		_ = other.Close()
+	}
+	if !ok {
+		_ = conn.Close()
+	}
 }
 
 // route reads the first bytes of a connection and passes it on, or closes it.
@@ -181,17 +161,7 @@ func (m *Mux) route(c *Conn) {
 	if isSecure {
 		c.From.Identity, c.From.CommonName = secured.Identity(), secured.CommonName()
 	}
-	m.mu.Lock()
-	m.unlist(c)
-	if c.evicted { // it counts again until it is closed
-		c.evicted = false
-		m.open++
-	}
-	if m.Roles && c.From.Role == secure.Nobody && (kind == protocolGRPC || kind == protocolHTTP) {
-		c.list(m.strangers)
-		c.stranger.Store(true)
-	}
-	m.mu.Unlock()
+	m.slots.decided(c, kind == protocolGRPC || kind == protocolHTTP, m.Roles && c.From.Role == secure.Nobody)
 
 	var to *muxListener
 	switch kind {
@@ -209,6 +179,7 @@ func (m *Mux) route(c *Conn) {
 		switch {
 		case isTimeout(err):
 			m.counts.silent.Add(1)
+			m.slots.memory.Refusals.Add(LimitHandshakes, c.From.Addr)
 		case isSecure && !secured.ConnectionState().HandshakeComplete:
 			m.counts.tls.Add(1)
 		default:
@@ -226,14 +197,6 @@ func (m *Mux) route(c *Conn) {
 	}
 }
 
-// unlist removes a connection from the list that it is in, if any. The caller holds mu.
-func (m *Mux) unlist(c *Conn) {
-	if c.queued != nil {
-		c.queue.Remove(c.queued)
-		c.queued = nil
-	}
-}
-
 func isTimeout(err error) bool {
 	var e net.Error
 	return errors.As(err, &e) && e.Timeout()
@@ -247,9 +210,7 @@ func (m *Mux) HTTP() net.Listener { return m.http }
 
 // Stats are the numbers of a Mux.
 type Stats struct {
-	// The connections that are open; those of them whose protocol is not known yet; and those
-	// that have shown no certificate or token, if there are keys.
-	Open, Undecided, Strangers int
+	SlotStats
 	// All connections, by outcome. Those of GRPC and HTTP were served, the others closed.
 	GRPC, HTTP, TLS, Unknown, Silent, Full, Disconnected uint64
 	// The bytes over gRPC.
@@ -258,12 +219,10 @@ type Stats struct {
 
 // Stats returns the present numbers.
 func (m *Mux) Stats() Stats {
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	n := &m.counts
 	return Stats{
-		Open: m.open, Undecided: m.undecided.Len(), Strangers: m.strangers.Len(),
-		GRPC: n.grpc.Load(), HTTP: n.http.Load(), TLS: n.tls.Load(), Unknown: n.unknown.Load(),
+		SlotStats: m.slots.Stats(),
+		GRPC:      n.grpc.Load(), HTTP: n.http.Load(), TLS: n.tls.Load(), Unknown: n.unknown.Load(),
 		Silent: n.silent.Load(), Full: n.full.Load(), Disconnected: n.disconnected.Load(),
 		Sent: m.traffic.sent.Load(), Received: m.traffic.received.Load(),
 	}
@@ -275,10 +234,8 @@ func (m *Mux) Close() error {
 	err := m.listener.Close()
 	m.mu.Lock()
 	m.closed = true
-	for e := m.undecided.Front(); e != nil; e = e.Next() {
-		_ = e.Value.(*Conn).SetReadDeadline(time.Unix(1, 0))
-	}
 	m.mu.Unlock()
+	m.slots.wake(m)
 	m.grpc.shut()
 	m.http.shut()
 	m.routing.Wait()
@@ -295,31 +252,16 @@ type Conn struct {
 	owner  *Mux
 	Open   context.Context // ends when the connection is closed
 	cancel context.CancelFunc
-	queue  *list.List    // owner.undecided or owner.strangers; guarded by owner.mu
-	queued *list.Element // in queue; nil if it is in none; guarded by owner.mu
-	first  []byte        // already received, to be returned by Read
+	first  []byte // already received, to be returned by Read
 	closed atomic.Bool
 
-	evicted  bool         // its slot was given to another one; guarded by owner.mu
-	stranger atomic.Bool  // it is in owner.strangers
+	slot
+	progress
 	Unproven atomic.Int64 // requests over gRPC in progress without a certificate or token
 
 	// Set before the connection is delivered.
 	counted bool        // in owner.traffic
 	From    auth.Caller // by its certificate
-}
-
-// list appends the connection to a list. The caller holds owner.mu.
-func (c *Conn) list(l *list.List) { c.queue, c.queued = l, l.PushBack(c) }
-
-// Known keeps the connection from being closed for another one: its client has shown a token.
-func (c *Conn) Known() {
-	if !c.stranger.Load() || !c.stranger.CompareAndSwap(true, false) {
-		return
-	}
-	c.owner.mu.Lock()
-	defer c.owner.mu.Unlock()
-	c.owner.unlist(c)
 }
 
 // Read replays the first bytes, then reads from the connection. It waits while a stranger has
@@ -336,6 +278,7 @@ func (c *Conn) Read(p []byte) (n int, err error) {
 	} else {
 		n, err = c.Conn.Read(p)
 	}
+	c.Received.Add(uint64(n))
 	if c.counted {
 		c.owner.traffic.received.Add(uint64(n))
 	}
@@ -343,10 +286,11 @@ func (c *Conn) Read(p []byte) (n int, err error) {
 }
 
 func (c *Conn) Write(p []byte) (int, error) {
-	n, err := c.Conn.Write(p)
-	if c.counted {
-		c.owner.traffic.sent.Add(uint64(n))
+	if !c.counted {
+		return c.writePieces(p)
 	}
+	n, err := c.Conn.Write(p)
+	c.owner.traffic.sent.Add(uint64(n))
 	return n, err
 }
 
@@ -356,10 +300,7 @@ func (c *Conn) Close() error {
 		return net.ErrClosed
 	}
 	c.cancel()
-	c.owner.mu.Lock()
-	c.owner.open--
-	c.owner.unlist(c)
-	c.owner.mu.Unlock()
+	c.owner.slots.release(c)
 	return c.Conn.Close()
 }
 

@@ -98,7 +98,7 @@ func FuzzDetectProtocol(f *testing.F) {
 // shortest timeout.
 func TestMux_SilentConnectionEnds(t *testing.T) {
 	l := listen(t)
-	m := NewMux(l, ConnsMax, time.Nanosecond)
+	m := NewMux(l, NewSlots(100, NewMemory(0)), time.Nanosecond)
 	served := make(chan error, 1)
 	go func() { served <- m.Serve() }()
 	c, err := net.Dial("tcp", l.Addr().String())
@@ -139,7 +139,7 @@ func (c *evictedConn) SetReadDeadline(t time.Time) error {
 // passed on. Method: send them just before the deadline of the eviction is set, and let
 // the mux pass the connection on first if it can.
 func TestMux_EvictionCutsNoDecidedConnection(t *testing.T) {
-	m := NewMux(listen(t), 2, time.Minute) // one may be undecided
+	m := NewMux(listen(t), NewSlots(2, NewMemory(0)), time.Minute) // one may be undecided
 	defer func() { _ = m.Close() }()
 	client, first := net.Pipe()
 	defer client.Close()
@@ -147,9 +147,9 @@ func TestMux_EvictionCutsNoDecidedConnection(t *testing.T) {
 		if _, err := io.WriteString(client, "GET "); err != nil {
 			t.Error(err)
 		}
-		for m.mu.TryLock() { // not held by the eviction, so the route continues
+		for m.slots.mu.TryLock() { // not held by the eviction, so the route continues
 			passed := len(m.http.conns) > 0
-			m.mu.Unlock()
+			m.slots.mu.Unlock()
 			if passed {
 				return
 			}
@@ -199,7 +199,7 @@ func TestMux_EvictionReadsWhatHasArrived(t *testing.T) {
 	if _, err := io.WriteString(client, "GET /"); err != nil {
 		t.Fatal(err)
 	}
-	m := NewMux(l, 2, time.Minute)
+	m := NewMux(l, NewSlots(2, NewMemory(0)), time.Minute)
 	defer func() { _ = m.Close() }()
 	m.add(&tardyConn{Conn: first})
 	c, err := m.http.Accept()

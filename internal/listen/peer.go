@@ -14,6 +14,7 @@ import (
 // endpoint.Handover. Whoever may connect there can take part in Raft, so it has a member's rights.
 func (g *Guard) NewPeerHTTP(h http.Handler) *http.Server {
 	s := g.NewHTTP(h)
+	s.WriteTimeout, s.IdleTimeout = peerWriteMax, PeerIdleMax // these connections are of no Mux
 	s.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
 		from := &auth.Caller{Identity: secure.Identity{Role: secure.Member}, Addr: c.RemoteAddr()}
 		if lent, ok := c.(*endpoint.Lent); ok {

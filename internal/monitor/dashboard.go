@@ -98,7 +98,7 @@ type gap struct {
 // after use.
 func NewDashboard(cfg DashboardConfig) *Dashboard {
 	tr := api.MemberTransport(cfg.Keys)
-	tr.MaxConnsPerHost, tr.IdleConnTimeout = 1, listen.HTTPIdleMax
+	tr.MaxConnsPerHost, tr.IdleConnTimeout = 1, listen.PeerIdleMax
 	return &Dashboard{cfg: cfg, started: time.Now(), views: map[api.ID]*memberView{}, next: make(chan struct{}), transport: tr}
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"encoding/json"
-	"errors"
 	"io"
 	"net/http"
 	"strconv"
@@ -54,8 +53,9 @@ func eventReport(e Entry, names map[raft.NodeID]string) api.EventReport {
 func (s *Monitor) serveEvents(w http.ResponseWriter, r *http.Request) {
 	if s.cfg.Load.Subscribers.Add(1) > SubscribersMax {
 		s.cfg.Load.Subscribers.Add(-1)
+		s.cfg.Memory.Refusals.Add(listen.LimitEventReaders, nil)
 		w.Header().Set("Retry-After", "5")
-		http.Error(w, "too many readers follow the events of this member; close one or ask another member", http.StatusServiceUnavailable)
+		http.Error(w, "too many readers follow the events of this member; close one or ask another member (limit event_readers)", http.StatusServiceUnavailable)
 		return
 	}
 	defer s.cfg.Load.Subscribers.Add(-1)
@@ -115,7 +115,7 @@ type eventStream struct {
 // dashboard's frames, which are similar.
 func newEventStream(w http.ResponseWriter, compress bool) *eventStream {
 	s := &eventStream{w: w, out: http.NewResponseController(w)}
-	_ = s.out.SetReadDeadline(time.Time{}) // a stream has no end; each write has its own deadline
+	_ = s.out.SetReadDeadline(time.Time{}) // a stream has no end
 	w.Header().Set("Content-Type", "text/event-stream; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
 	if compress {
@@ -145,9 +145,6 @@ func (s *eventStream) add(event, id string, data []byte) {
 func (s *eventStream) flush() error {
 	if s.text.Len() == 0 {
 		return nil
-	}
-	if err := s.out.SetWriteDeadline(time.Now().Add(listen.StreamWriteMax)); err != nil && !errors.Is(err, http.ErrNotSupported) {
-		return err
 	}
 	if _, err := s.text.WriteTo(s.w); err != nil {
 		return err

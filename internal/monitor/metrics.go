@@ -49,6 +49,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	g.leader(&st)
 	g.journal(c.s.cfg.Journal)
 	g.ports(c.s)
+	g.limits(c.s)
 	g.host(&st)
 	n := c.s.cfg.Service.Stats()
 	g.gauge("etcd_server_proposals_pending", "Writes of this member's clients that are not committed yet.", float64(n.Pending))

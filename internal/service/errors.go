@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"veche/host"
@@ -21,9 +22,10 @@ var (
 	ErrClaimLost = errors.New("the key in the queue was deleted")
 )
 
-// The reasons for which a watch is refused, beside store.ErrCompacted and host.ErrOverloaded.
+// The reasons for which a watch is refused, beside store.ErrCompacted.
 var (
 	ErrWatchRange = errors.New("no key can be in the range of the watch")
+	ErrWatchers   = fmt.Errorf("the memory for watchers is used up: %w", host.ErrOverloaded)
 	ErrWatchID    = errors.New("the stream has a watch with that id")
 )
 

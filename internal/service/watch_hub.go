@@ -206,7 +206,7 @@ func (h *watchHub) add(w *watcher, start store.Revision) {
 		return
 	}
 	if !h.s.cfg.Watchers.Reserve(w.size()) {
-		h.refuse(st, host.ErrOverloaded)
+		h.refuse(st, ErrWatchers)
 		return
 	}
 	h.feed.active.Store(true) // before the state is read, so that no change is missed

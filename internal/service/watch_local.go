@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 
-	"veche/host"
 	"veche/store"
 )
 
@@ -39,7 +38,7 @@ func (st *watchStream) next(ctx context.Context) (changes []store.Change, err er
 			st.release(it.size)
 			switch {
 			case it.control != nil && it.control.Canceled:
-				err = host.ErrOverloaded
+				err = ErrWatchers
 			case it.read != nil:
 				missed = true
 			case it.change != nil:

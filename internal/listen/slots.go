@@ -1,0 +1,209 @@
+package listen
+
+import (
+	"container/list"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Slots limit the open connections of one or more listeners.
+//
+// A connection is admitted while descriptors and memory allow, and is then never closed for
+// another one. The others share a reserve: they serve only renewals, probes and operators, are
+// admitted as soon as there is room, and give way to new connections. So a new connection always
+// gets an answer, if only the name of the limit.
+type Slots struct {
+	memory       *Memory
+	max          int // of open connections
+	admittedMax  int
+	spareMax     int // of those that are not admitted
+	undecidedMax int
+
+	mu             sync.Mutex // guards: all below, and the slot of each connection
+	open, admitted int
+	// The connections that are not admitted, the first to be closed in front.
+	undecided list.List // whose first bytes have not arrived
+	strangers list.List // that have shown no certificate or token, if there are keys
+	unused    list.List // that have not used the reserve
+	used      list.List // the others
+}
+
+// A slot is the state of a connection in Slots.
+type slot struct {
+	placed   bool       // counted in Slots.open; not after it has given way
+	list     *list.List // nil if it is in none
+	element  *list.Element
+	admitted atomic.Bool
+	stranger atomic.Bool
+	// Renewing is set while the stream that ConnBytes includes is in use.
+	Renewing atomic.Bool
+}
+
+// NewSlots returns slots for at most conns connections, or as many as memory allows.
+func NewSlots(conns int, memory *Memory) *Slots {
+	return &Slots{
+		memory: memory, max: conns, admittedMax: conns - conns/ReservePart,
+		spareMax: memory.SpareConns, undecidedMax: min((conns+1)/2, memory.SpareConns),
+	}
+}
+
+// SlotStats are the numbers of Slots.
+type SlotStats struct {
+	// The connections that are open, and those of them that are admitted; whose protocol is not
+	// known yet; and that have shown no certificate or token, if there are keys.
+	Open, Admitted, Undecided, Strangers int
+	// The limits of Open, Admitted and Undecided. Memory may admit fewer.
+	Max, AdmittedMax, UndecidedMax int
+}
+
+// Stats returns the present numbers.
+func (s *Slots) Stats() SlotStats {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return SlotStats{
+		Open: s.open, Admitted: s.admitted, Undecided: s.undecided.Len(), Strangers: s.strangers.Len(),
+		Max: s.max, AdmittedMax: min(s.admittedMax, int(s.memory.Conns.Max/ConnBytes)), UndecidedMax: s.undecidedMax,
+	}
+}
+
+// take gives a new connection a slot. The caller closes the connections that were displaced, which
+// include c if there is no slot.
+func (s *Slots) take(c *Conn) (displaced []*Conn, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for s.undecided.Len() >= s.undecidedMax || s.open >= s.max || s.open-s.admitted >= s.spareMax {
+		from := &s.undecided
+		if from.Len() < s.undecidedMax {
+			from = longest(&s.strangers, &s.unused, &s.used, &s.undecided) // so that no kind displaces all others
+		}
+		if from.Len() == 0 {
+			return append(displaced, c), false
+		}
+		oldest := from.Front().Value.(*Conn)
+		s.remove(oldest)
+		if from == &s.undecided {
+			_ = oldest.Conn.SetReadDeadline(time.Unix(1, 0)) // wakes its route, which closes it
+		} else {
+			displaced = append(displaced, oldest)
+		}
+	}
+	s.open++
+	c.placed = true
+	c.moveTo(&s.undecided)
+	return displaced, true
+}
+
+// longest returns the first of the longest lists.
+func longest(first *list.List, others ...*list.List) *list.List {
+	for _, l := range others {
+		if l.Len() > first.Len() {
+			first = l
+		}
+	}
+	return first
+}
+
+// decided is called when the first bytes of a connection were read, or will not arrive.
+func (s *Slots) decided(c *Conn, served, stranger bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c.moveTo(nil)
+	if !served {
+		return
+	}
+	if !c.placed { // its bytes have arrived while it gave way
+		c.placed = true
+		s.open++
+	}
+	if stranger {
+		c.stranger.Store(true)
+		c.moveTo(&s.strangers)
+	} else if !s.admit(c) {
+		c.moveTo(&s.unused)
+	}
+}
+
+// release frees the slot of a closed connection.
+func (s *Slots) release(c *Conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.remove(c)
+}
+
+// wake ends the wait for the first bytes of all connections of m.
+func (s *Slots) wake(m *Mux) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for e := s.undecided.Front(); e != nil; e = e.Next() {
+		if c := e.Value.(*Conn); c.owner == m {
+			_ = c.SetReadDeadline(time.Unix(1, 0))
+		}
+	}
+}
+
+// admit admits a connection if there is room. The caller holds mu.
+func (s *Slots) admit(c *Conn) bool {
+	if s.admitted >= s.admittedMax || !s.memory.Conns.Reserve(ConnBytes) {
+		return false
+	}
+	s.admitted++
+	c.admitted.Store(true)
+	c.moveTo(nil)
+	return true
+}
+
+// remove frees the slot of a connection, if it has one. The caller holds mu.
+func (s *Slots) remove(c *Conn) {
+	if !c.placed {
+		return
+	}
+	c.placed = false
+	c.moveTo(nil)
+	s.open--
+	if c.admitted.Load() {
+		s.admitted--
+		s.memory.Conns.Free(ConnBytes)
+	}
+}
+
+// moveTo moves the connection to the end of a list, or to none. The caller holds the mu of Slots.
+func (c *Conn) moveTo(l *list.List) {
+	if c.list != nil {
+		c.list.Remove(c.element)
+	}
+	if c.list, c.element = l, nil; l != nil {
+		c.element = l.PushBack(c)
+	}
+}
+
+// Admit reports whether the connection may serve a request. reserved is set if the request may use
+// the reserve; any other must be one to which the client has the right.
+func (c *Conn) Admit(reserved bool) bool {
+	if c.admitted.Load() || reserved && c.stranger.Load() {
+		return true
+	}
+	s := c.owner.slots
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c.stranger.Store(false)
+	switch {
+	case c.admitted.Load() || !c.placed || s.admit(c): // without a slot it is being closed
+		return true
+	case reserved:
+		c.moveTo(&s.used)
+	case c.list == &s.strangers:
+		c.moveTo(&s.unused)
+	}
+	return reserved
+}
+
+// Known is called when the client has shown a token, so that it is no stranger.
+func (c *Conn) Known() {
+	if c.stranger.Load() {
+		c.Admit(false)
+	}
+}
+
+// Admitted reports whether the connection may serve all requests.
+func (c *Conn) Admitted() bool { return c.admitted.Load() }
