@@ -268,9 +268,9 @@ func (s *Store) PermitLeases(r Rights) error {
 func (s *Store) firstLeaseKey(id Lease, from []byte) (key []byte) {
 	pivot := attachedKey(id, from)
 	prefix := pivot[:len(pivot)-len(from)]
-	s.attached.Ascend(present{key: pivot}, func(e present) bool {
-		if bytes.HasPrefix(e.key, prefix) {
-			key = e.key[len(prefix):]
+	s.attached.Ascend(pivot, func(e []byte) bool {
+		if bytes.HasPrefix(e, prefix) {
+			key = e[len(prefix):]
 		}
 		return false
 	})

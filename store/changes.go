@@ -44,6 +44,7 @@ func (s *Store) Previous(c Change) *KeyValue {
 type changePiece struct {
 	changes []Change
 	before  total // of the versions that the changes before this piece have ended
+	sorted  bool  // its last revision has pieceChanges or more, in order of keys; no other can have so many
 }
 
 // upTo reports whether no change of the piece is after a revision.
@@ -82,6 +83,7 @@ func (l *changeLog) add(changes []Change, ended total) {
 		l.last = changePiece{changes: make([]Change, 0, pieceChanges), before: l.ended}
 	}
 	l.last.changes = append(l.last.changes, changes...)
+	l.last.sorted = len(changes) >= pieceChanges && slices.IsSortedFunc(changes, byKey)
 	l.ended.size += ended.size
 	l.ended.sum += ended.sum
 }

@@ -52,7 +52,7 @@ func (t *Txn) Check() error {
 	if err := t.checkShape(opsMax, TxnDepthMax); err != nil {
 		return err
 	}
-	cost := &txnCost{left: TxnCostMax}
+	cost := &txnCost{left: TxnCostMax, large: t.Large}
 	if _, err := writesOf(t.Then, cost); err != nil {
 		return err
 	}
@@ -104,6 +104,7 @@ func (o *Op) checkShape(opsMax, depthMax int) error {
 type writes struct {
 	puts [][]byte // sorted
 	dels []span   // sorted, without overlaps, single keys and open ones
+	more [][]span // like dels, and not merged into them yet; each at most half as long as the one before
 }
 
 // writesOf returns what a list of operations may write, or ErrDuplicateKey if a key
@@ -116,6 +117,9 @@ type writes struct {
 func writesOf(ops []Op, cost *txnCost) (writes, error) {
 	var all writes
 	var puts [][]byte
+	if cost.large { // the first sorting is no more than the request
+		cost.add(-int64(len(ops)) * recordOverhead)
+	}
 	for i := range ops {
 		switch o := &ops[i]; {
 		case o.DeleteRange != nil:
@@ -139,12 +143,12 @@ func writesOf(ops []Op, cost *txnCost) (writes, error) {
 			return writes{}, ErrDuplicateKey
 		}
 		all.puts = append(all.puts, inner.puts...)
-		if len(inner.dels) > 0 {
-			if all.dels = append(all.dels, inner.dels...); !cost.add(int64(len(all.dels)) * recordOverhead) {
-				return writes{}, ErrTxnCost
-			}
-			all.dels = normalize(all.dels)
+		if len(inner.dels) > 0 && !all.addDeletes(inner.dels, cost) {
+			return writes{}, ErrTxnCost
 		}
+	}
+	if len(all.more) > 0 {
+		all.dels, all.more = normalize(append(all.dels, slices.Concat(all.more...)...)), nil
 	}
 	if slices.ContainsFunc(puts, all.deletes) {
 		return writes{}, ErrDuplicateKey
@@ -182,11 +186,32 @@ func (t *Txn) writes(cost *txnCost) (writes, error) {
 	return both, nil
 }
 
+// addDeletes adds the deletes of an inner transaction, and reports whether the cost is within
+// its limit. A Large transaction merges lists of similar length, so that thousands of inner ones
+// do not sort the same spans each.
+func (w *writes) addDeletes(spans []span, cost *txnCost) bool {
+	if !cost.large {
+		w.dels = append(w.dels, spans...)
+		within := cost.add(int64(len(w.dels)) * recordOverhead)
+		w.dels = normalize(w.dels)
+		return within
+	}
+	for n := len(w.more); n > 0 && len(w.more[n-1]) < 2*len(spans); n-- {
+		spans, w.more = append(w.more[n-1], spans...), w.more[:n-1]
+	}
+	within := cost.add(int64(len(spans)) * recordOverhead)
+	w.more = append(w.more, normalize(spans))
+	return within
+}
+
 // deletes reports whether key is deleted.
 func (w *writes) deletes(key []byte) bool {
-	// Only the last span that starts at or before key can contain it.
-	i := sort.Search(len(w.dels), func(i int) bool { return bytes.Compare(w.dels[i].start, key) > 0 })
-	return i > 0 && !w.dels[i-1].endsBefore(key)
+	contain := func(spans []span) bool {
+		// Only the last span that starts at or before key can contain it.
+		i := sort.Search(len(spans), func(i int) bool { return bytes.Compare(spans[i].start, key) > 0 })
+		return i > 0 && !spans[i-1].endsBefore(key)
+	}
+	return contain(w.dels) || slices.ContainsFunc(w.more, contain)
 }
 
 // checkKept returns ErrKeyNotFound if a put would keep the value or the lease of a key

@@ -1,11 +1,6 @@
 package store
 
-import (
-	"bytes"
-	"math"
-
-	"github.com/tidwall/btree"
-)
+import "math"
 
 // A Compact makes versions invisible, and leaves their removal to Sweep. How far that is
 // changes no result, no Digest, no Size and no snapshot. The versions to remove are found
@@ -20,7 +15,7 @@ type total struct {
 	sum  uint64
 }
 
-func (t *total) add(p *past) {
+func (t *total) add(p *record) {
 	t.size += p.kv.size()
 	t.sum += p.kv.digest() + p.kv.digestPast(p.until)
 }
@@ -62,21 +57,11 @@ func (s *Store) endedUpTo(at Revision) total {
 		t = s.gone
 	}
 	for _, c := range p.changes[first:position(p.changes, at+1)] {
-		if old, found := s.endedBy(&c, nil); found {
+		if old := s.past.get(c.KV.Key, c.Revision); old.kv != nil {
 			t.add(&old)
 		}
 	}
 	return t
-}
-
-// endedBy returns the version that a change has ended, unless it was swept. hint, if not nil,
-// receives its place in the tree.
-func (s *Store) endedBy(c *Change, hint *btree.PathHint) (old past, found bool) {
-	s.past.DescendHint(past{key: c.KV.Key, mod: c.Revision - 1}, func(p past) bool {
-		old, found = p, p.until == c.Revision && bytes.Equal(p.key, c.KV.Key)
-		return false
-	}, hint)
-	return old, found
 }
 
 // Sweep removes versions that the last Compact has made invisible. It looks at up to n
@@ -86,7 +71,6 @@ func (s *Store) Sweep(n int) bool {
 	if s.swept() {
 		return false
 	}
-	var hint btree.PathHint
 	for l := &s.changes; !s.swept(); {
 		p := l.get(l.piece)
 		switch {
@@ -95,9 +79,7 @@ func (s *Store) Sweep(n int) bool {
 		case n == 0:
 			return true
 		default:
-			if old, found := s.endedBy(&p.changes[l.at], &hint); found {
-				s.past.DeleteHint(old, &hint)
-			}
+			s.past.delete(p.changes[l.at].KV.Key, p.changes[l.at].Revision)
 			l.at++
 			n--
 		}
@@ -138,7 +120,7 @@ func (s *Store) pastLen() (n int) {
 	if s.swept() {
 		return s.past.Len()
 	}
-	s.past.Scan(func(p past) bool {
+	s.past.Scan(func(p record) bool {
 		if p.until > s.compacted {
 			n++
 		}
@@ -151,7 +133,7 @@ func (s *Store) pastLen() (n int) {
 func (s *Store) restoreEnded() {
 	l := &s.changes
 	ended := make([]total, len(l.full)+1)
-	s.past.Scan(func(p past) bool {
+	s.past.Scan(func(p record) bool {
 		ended[l.find(p.until-1)].add(&p)
 		return true
 	})

@@ -16,7 +16,8 @@
 // version that was overwritten or deleted, with the revisions between which it existed.
 // A read at revision r returns the versions with mod <= r < until from both trees. So a
 // deletion needs no tombstone, and Compact only removes the versions whose until has
-// been reached.
+// been reached. Each node of a tree summarizes the revisions below it, so that reads skip
+// what they do not need; see summary.go.
 //
 // This package must never use a clock, a disk, a network, randomness, a lock or a
 // goroutine, and no result may depend on the order of a map. The same commands in the
@@ -24,7 +25,7 @@
 // replica. The package imports nothing else of this module.
 //
 // Range, ReadTxn, Hash, WriteSnapshot and the plain getters may run in parallel with
-// each other. Apply and Clone must not run in parallel with anything on the same Store.
+// each other. So may one Clone. Apply must not run in parallel with anything on the same Store.
 //
 // A log of changes since the last compaction serves watches; see changes.go.
 //

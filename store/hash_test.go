@@ -22,8 +22,8 @@ func TestDigest_TellsEveryPart(t *testing.T) {
 		c := s.Clone()
 		kv := *c.newest([]byte("b"))
 		change(&kv)
-		c.present.Delete(present{key: []byte("b")})
-		c.present.Set(present{key: kv.Key, kv: &kv})
+		c.present.delete([]byte("b"), forever)
+		c.present.set(record{kv: &kv, until: forever})
 		restored, err := restore(c.Snapshot())
 		if err != nil {
 			t.Errorf("%s: %v", name, err)

@@ -5,11 +5,15 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
+
+	"github.com/tidwall/btree"
 )
 
-// The tree of attached keys is like that of the present, but before each key is the lease that it
-// belongs to, in 8 bytes. With a type of element of its own it would add 30 kB to the model's
-// WebAssembly.
+// newAttached returns a tree of attached keys. Before each is the lease that it belongs to, in 8 bytes.
+func newAttached() *btree.BTreeG[[]byte] {
+	return btree.NewBTreeGOptions(func(a, b []byte) bool { return bytes.Compare(a, b) < 0 }, btree.Options{NoLocks: true})
+}
+
 func attachedKey(lease Lease, key []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(key)), uint64(lease)), key...)
 }
@@ -27,21 +31,21 @@ func (s *Store) attach(kv, prev *KeyValue) {
 		return
 	}
 	if before != 0 {
-		s.attached.Delete(present{key: attachedKey(before, prev.Key)})
+		s.attached.Delete(attachedKey(before, prev.Key))
 	}
 	if lease != 0 {
-		s.attached.Set(present{key: attachedKey(lease, kv.Key)})
+		s.attached.Set(attachedKey(lease, kv.Key))
 	}
 }
 
 // leaseKeys returns the keys of a lease, in order. They share memory with the store.
 func (s *Store) leaseKeys(id Lease) (keys [][]byte) {
 	first := attachedKey(id, nil)
-	s.attached.Ascend(present{key: first}, func(e present) bool {
-		if !bytes.HasPrefix(e.key, first) {
+	s.attached.Ascend(first, func(e []byte) bool {
+		if !bytes.HasPrefix(e, first) {
 			return false
 		}
-		keys = append(keys, e.key[len(first):])
+		keys = append(keys, e[len(first):])
 		return true
 	})
 	return keys
@@ -102,8 +106,10 @@ func (s *Store) applyRenew(r *LeaseRenew) (LeaseResult, error) {
 // endLease deletes a lease and its keys, and returns the number of these.
 func (w *writer) endLease(e session) int {
 	keys := w.s.leaseKeys(e.id)
+	w.changes = slices.Grow(w.changes, len(keys))
 	for _, key := range keys {
 		w.remove(w.s.newest(key))
+		w.s.present.delete(key, forever)
 	}
 	w.s.dropSession(e)
 	return len(keys)
@@ -128,16 +134,22 @@ func (s *Store) statusOf(e session) LeaseStatus {
 // Lease returns the status of a lease and its keys in order, or false if it does not
 // exist. The keys share memory with the store.
 func (s *Store) Lease(id Lease) (LeaseStatus, [][]byte, bool) {
+	status, found := s.LeaseStatus(id)
+	return status, s.leaseKeys(id), found
+}
+
+// LeaseStatus is Lease without the keys.
+func (s *Store) LeaseStatus(id Lease) (LeaseStatus, bool) {
 	e, found := s.sessions.byID.Get(session{id: id})
 	if !found {
-		return LeaseStatus{}, nil, false
+		return LeaseStatus{}, false
 	}
-	return s.statusOf(e), s.leaseKeys(id), true
+	return s.statusOf(e), true
 }
 
 // LeaseKeys yields the keys that belong to leases, in order of the leases.
 func (s *Store) LeaseKeys(yield func(*KeyValue) bool) {
-	s.attached.Scan(func(e present) bool { return yield(s.newest(e.key[8:])) })
+	s.attached.Scan(func(e []byte) bool { return yield(s.newest(e[8:])) })
 }
 
 // Leases returns the status of all leases, in the order in which they end.

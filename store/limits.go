@@ -18,7 +18,11 @@ const (
 	// at: 400,000 small keys, or 43 values of the largest size. It limits the search for
 	// duplicate keys as well, in which each key counts with recordOverhead. It is part of
 	// the meaning of commands, so all members must have the same limit.
+	//
+	// A Large one may cost the Size of the store more, and a version that it does not return
+	// counts with lookCost: about the time of a look, against that of returning a byte.
 	TxnCostMax = 64 << 20
+	lookCost   = 16
 
 	// RaiseMax limits one Raise: 300 years at 100,000 writes a second. A Revision has
 	// room for thousands of them.
@@ -82,14 +86,19 @@ const (
 	// itself, its place in a tree node, and rounding by the allocator.
 	recordOverhead = 144
 
-	// rangeGuess is the first capacity of a range result, enough for most. If a range
-	// of the present outgrows it, its keys are counted and the result gets the exact
-	// size.
-	rangeGuess = 16
+	// nodeMax is the length at which a node of a tree is split: its records fill 1.5 KiB. Two
+	// neighbours are merged if they have no more than nodeMerged together.
+	nodeMax    = 63
+	nodeMerged = nodeMax * 3 / 4
 
-	// rangeReserveMax limits the capacity that is reserved for a client's limit, so
-	// that a huge limit on a small store costs nothing.
-	rangeReserveMax = 1024
+	// scanStep is how many keys a read of the past finds for each search in that tree.
+	scanStep = 64
+
+	// ChangesIn reads the log as long as one in changesEach belongs to its range, with a
+	// tolerance of changesCredit. Otherwise it finds changesFound revisions at a time in the trees.
+	changesEach   = 64
+	changesCredit = 256
+	changesFound  = 512
 
 	// snapshotPiece is how much of a snapshot is in memory while it is written or read,
 	// besides the current version. For this size a write or read costs little more than

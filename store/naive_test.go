@@ -270,10 +270,16 @@ func (n *naiveStore) read(r *Range) (res RangeResult, err error) {
 	if rev < n.compacted {
 		return res, ErrCompacted
 	}
-	kvs := n.list(r.Key, r.End, rev)
-	res = RangeResult{Revision: n.revision, Count: int64(len(kvs))}
+	res = naiveAnswer(r, n.list(r.Key, r.End, rev))
+	res.Revision = n.revision
+	return res, nil
+}
+
+// naiveAnswer returns the result of a Range whose range has these versions, without its revision.
+func naiveAnswer(r *Range, kvs []KeyValue) RangeResult {
+	res := RangeResult{Count: int64(len(kvs))}
 	if r.CountOnly {
-		return res, nil
+		return res
 	}
 	filters := r.MinMod != 0 || r.MaxMod != 0 || r.MinCreate != 0 || r.MaxCreate != 0
 	if r.SortOrder == SortNone && !filters && r.Limit > 0 && len(kvs) > int(r.Limit)+1 {
@@ -304,7 +310,7 @@ func (n *naiveStore) read(r *Range) (res RangeResult, err error) {
 			res.KVs[i].Value = nil
 		}
 	}
-	return res, nil
+	return res
 }
 
 func (n *naiveStore) refusesPut(p *Put) error {

@@ -132,7 +132,9 @@ func drawCommand(t *rapid.T, s *Store) Command {
 	case pick < 6:
 		return Command{DeleteRange: drawDelete(t)}
 	case pick < 9:
-		return Command{Txn: drawTxn(t, now, 1)}
+		x := drawTxn(t, now, 1)
+		x.Large = rapid.Bool().Draw(t, "large")
+		return Command{Txn: x}
 	case seldom.Draw(t, "quota"):
 		return Command{Quota: &Quota{Bytes: rapid.SampledFrom([]int64{-1, 0, 1 << 40}).Draw(t, "bytes")}} // never reached
 	case seldom.Draw(t, "raise"):
@@ -288,7 +290,7 @@ func TestStore_AgreesWithNaiveStoreWhenFilled(t *testing.T) {
 				limited++
 			}
 			ops := []Op{drawOp(t, s.Revision(), 5), {Txn: drawTxn(t, s.Revision(), 5)}}
-			if got := apply(Command{Txn: &Txn{Then: ops}}); got.Err == nil && len(got.Txn.Responses[1].Txn.Responses) > 0 {
+			if got := apply(Command{Txn: &Txn{Then: ops, Large: rapid.Bool().Draw(t, "large")}}); got.Err == nil && len(got.Txn.Responses[1].Txn.Responses) > 0 {
 				nested++
 			}
 		}

@@ -92,13 +92,13 @@ func (s *Store) encode(dst []byte, flush func([]byte) ([]byte, bool)) []byte {
 		return dst
 	}
 	dst = binary.AppendUvarint(dst, uint64(s.present.Len()))
-	s.present.Scan(func(e present) bool {
+	s.present.Scan(func(e record) bool {
 		dst, more = flush(appendVersion(dst, e.kv))
 		return more
 	})
 	dst = binary.AppendUvarint(dst, uint64(s.pastLen()))
 	if more {
-		s.past.Scan(func(p past) bool {
+		s.past.Scan(func(p record) bool {
 			if p.until > s.compacted {
 				dst, more = flush(appendInt(appendVersion(dst, p.kv), p.until))
 			}
@@ -140,7 +140,7 @@ func Restore(r io.Reader) (*Store, error) {
 	}
 	sr.at += len(snapshotMagic)
 	s.revision, s.compacted, s.quota = Revision(sr.int()), Revision(sr.int())-1, sr.added()
-	if s.quota < 0 || s.revision < 1 || s.compacted < -1 || s.compacted > s.revision {
+	if s.quota < 0 || s.revision < 1 || s.revision >= forever-1 || s.compacted < -1 || s.compacted > s.revision {
 		sr.bad = true
 	}
 	s.restoreLeases(sr)
@@ -196,7 +196,7 @@ func (s *Store) restorePresent(sr *snapshotReader) (changes []Change) {
 			return nil
 		}
 		last = kv.Key
-		s.present.Load(present{key: kv.Key, kv: kv})
+		s.present.set(record{kv: kv, until: forever})
 		s.attach(kv, nil)
 		s.size += kv.size()
 		s.sum += kv.digest()
@@ -210,23 +210,30 @@ func (s *Store) restorePresent(sr *snapshotReader) (changes []Change) {
 // restorePast also checks that the versions of one key do not overlap. It adds the
 // changes that the versions tell.
 func (s *Store) restorePast(sr *snapshotReader, changes []Change) []Change {
-	var last past
-	addDelete := func(next *KeyValue) { // next is the version after last, of any key
-		overwritten := func(by *KeyValue) bool {
-			return by != nil && by.ModRevision == last.until && bytes.Equal(by.Key, last.key)
+	var last record
+	var lastKey []byte
+	addLast := func(next *KeyValue) { // next is the version after last, of any key
+		if last.kv == nil {
+			return
 		}
-		if last.kv != nil && !overwritten(next) && !overwritten(s.newest(last.key)) {
-			changes = append(changes, deletion(last.until, last.key))
+		if next == nil || !bytes.Equal(next.Key, lastKey) {
+			next = s.newest(lastKey)
 		}
+		replaced := next != nil && next.ModRevision == last.until
+		if !replaced {
+			changes = append(changes, deletion(last.until, lastKey))
+		}
+		last.deleted = !replaced || next.CreateRevision == last.until // one transaction may delete and put
+		s.past.set(last)
 	}
 	for n := sr.uvarint(); n > 0 && !sr.bad; n-- {
-		kv := s.restoreVersion(sr, last.key)
+		kv := s.restoreVersion(sr, lastKey)
 		until := Revision(sr.int())
 		if sr.bad || until <= kv.ModRevision || until > s.revision || until <= s.compacted {
 			sr.bad = true
 			return nil
 		}
-		order := bytes.Compare(last.key, kv.Key)
+		order := bytes.Compare(lastKey, kv.Key)
 		now := s.newest(kv.Key)
 		if order > 0 || order == 0 && kv.ModRevision < last.until || now != nil && now.ModRevision < until {
 			sr.bad = true
@@ -235,16 +242,15 @@ func (s *Store) restorePast(sr *snapshotReader, changes []Change) []Change {
 		if now != nil {
 			kv.Key = now.Key // all versions of a key share its memory
 		}
-		addDelete(kv)
-		last = past{key: kv.Key, mod: kv.ModRevision, until: until, kv: kv}
-		s.past.Load(last)
+		addLast(kv)
+		last, lastKey = record{kv: kv, until: until}, kv.Key
 		s.size += kv.size()
 		s.sum += kv.digest() + kv.digestPast(until)
 		if kv.ModRevision >= s.compacted {
 			changes = append(changes, Change{kv.ModRevision, kv})
 		}
 	}
-	addDelete(nil)
+	addLast(nil)
 	return changes
 }
 

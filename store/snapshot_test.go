@@ -190,10 +190,10 @@ func TestRestore_RefusesImpossibleStates(t *testing.T) {
 		name                string
 		revision, compacted Revision
 		present             []*KeyValue
-		past                []past
+		past                []record
 		want                error
 	}{
-		{"possible", 9, 3, []*KeyValue{version("a", 2, 8, 2)}, []past{{until: 8, kv: version("a", 2, 4, 1)}}, nil},
+		{"possible", 9, 3, []*KeyValue{version("a", 2, 8, 2)}, []record{{until: 8, kv: version("a", 2, 4, 1)}}, nil},
 		{"revision zero", 0, -1, nil, nil, ErrSnapshotMalformed},
 		{"compacted in the future", 9, 10, nil, nil, ErrSnapshotMalformed},
 		{"compacted before the beginning", 9, -2, nil, nil, ErrSnapshotMalformed},
@@ -203,11 +203,11 @@ func TestRestore_RefusesImpossibleStates(t *testing.T) {
 		{"changed before it was made", 9, 3, []*KeyValue{version("a", 3, 2, 1)}, nil, ErrSnapshotMalformed},
 		{"changed in the future", 9, 3, []*KeyValue{version("a", 3, 10, 1)}, nil, ErrSnapshotMalformed},
 		{"never put", 9, 3, []*KeyValue{version("a", 3, 3, 0)}, nil, ErrSnapshotMalformed},
-		{"past beyond the present", 9, 3, []*KeyValue{version("a", 2, 5, 2)}, []past{{until: 6, kv: version("a", 2, 4, 1)}}, ErrSnapshotMalformed},
-		{"past versions overlap", 9, 3, nil, []past{{until: 6, kv: version("a", 2, 4, 1)}, {until: 7, kv: version("a", 2, 5, 1)}}, ErrSnapshotMalformed},
-		{"past ends before it begins", 9, 3, nil, []past{{until: 4, kv: version("a", 2, 4, 1)}}, ErrSnapshotMalformed},
-		{"past ends in the future", 9, 3, nil, []past{{until: 10, kv: version("a", 2, 4, 1)}}, ErrSnapshotMalformed},
-		{"past that compaction forgets", 9, 5, nil, []past{{until: 5, kv: version("a", 2, 4, 1)}}, ErrSnapshotMalformed},
+		{"past beyond the present", 9, 3, []*KeyValue{version("a", 2, 5, 2)}, []record{{until: 6, kv: version("a", 2, 4, 1)}}, ErrSnapshotMalformed},
+		{"past versions overlap", 9, 3, nil, []record{{until: 6, kv: version("a", 2, 4, 1)}, {until: 7, kv: version("a", 2, 5, 1)}}, ErrSnapshotMalformed},
+		{"past ends before it begins", 9, 3, nil, []record{{until: 4, kv: version("a", 2, 4, 1)}}, ErrSnapshotMalformed},
+		{"past ends in the future", 9, 3, nil, []record{{until: 10, kv: version("a", 2, 4, 1)}}, ErrSnapshotMalformed},
+		{"past that compaction forgets", 9, 5, nil, []record{{until: 5, kv: version("a", 2, 4, 1)}}, ErrSnapshotMalformed},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := appendInt(appendInt([]byte(snapshotMagic), c.revision), c.compacted+1)
@@ -258,7 +258,7 @@ func TestRestore_RefusesImpossibleLeases(t *testing.T) {
 		})
 	}
 	s := New()
-	s.present.Set(present{key: []byte("a"), kv: &KeyValue{Key: []byte("a"), CreateRevision: 1, ModRevision: 1, Version: 1, Lease: 5}})
+	s.present.set(record{until: forever, kv: &KeyValue{Key: []byte("a"), CreateRevision: 1, ModRevision: 1, Version: 1, Lease: 5}})
 	_, err := restore(s.Snapshot())
 	expectErr(t, err, ErrSnapshotMalformed) // a key of a lease that does not exist
 }

@@ -33,6 +33,18 @@ func (s *span) contains(key []byte) bool {
 	return bytes.Compare(key, s.start) >= 0 && !s.endsBefore(key)
 }
 
+// cutAt removes the keys before key from the span, or those from key on if backward is set,
+// and returns them.
+func (s *span) cutAt(key []byte, backward bool) span {
+	low, high := span{start: s.start, end: key}, span{start: key, end: s.end, open: s.open}
+	if backward {
+		*s = low
+		return high
+	}
+	*s = high
+	return low
+}
+
 // empty reports whether the span contains no key, for example because its end is before
 // its start.
 func (s *span) empty() bool {

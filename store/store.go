@@ -5,12 +5,12 @@ import "github.com/tidwall/btree"
 // A Store holds keys, their revisions and their history. Create one with New or
 // Restore; the package comment says which calls may run in parallel.
 type Store struct {
-	present *btree.BTreeG[present]
-	past    *btree.BTreeG[past]
+	present tree
+	past    tree
 	changes changeLog
 
 	sessions sessions
-	attached *btree.BTreeG[present] // the keys of each lease
+	attached *btree.BTreeG[[]byte] // the keys of each lease
 
 	auth *Auth
 
@@ -24,7 +24,7 @@ type Store struct {
 
 // New returns an empty store at revision 1.
 func New() *Store {
-	return &Store{present: newPresent(), past: newPast(), sessions: newSessions(), attached: newPresent(), auth: noAuth, revision: 1, compacted: -1}
+	return &Store{present: newTree(true), past: newTree(false), sessions: newSessions(), attached: newAttached(), auth: noAuth, revision: 1, compacted: -1}
 }
 
 // Apply decodes and executes one replicated command. The store may keep its bytes, which
@@ -105,11 +105,11 @@ func (s *Store) Size() int64 { return s.size }
 func (s *Store) Keys() int { return s.present.Len() }
 
 // Clone returns a copy in constant time: the two share their trees until one of them is
-// written. It counts as a write to s.
+// written. It may run in parallel with reads of s, but not with another Clone.
 func (s *Store) Clone() *Store {
 	c := *s
-	c.present = s.present.IsoCopy()
-	c.past = s.past.IsoCopy()
+	c.present = s.present.clone()
+	c.past = s.past.clone()
 	c.sessions = s.sessions.clone()
 	c.attached = s.attached.IsoCopy()
 	c.changes = s.changes.clone()

@@ -2,129 +2,320 @@ package store
 
 import (
 	"bytes"
-	"sort"
-
-	"github.com/tidwall/btree"
+	"slices"
 )
 
-// An element of the tree of the present: the newest version of a key that exists. The
-// key is beside the pointer so that a search compares without following it.
-type present struct {
-	key []byte
-	kv  *KeyValue
+// A tree is a B+ tree of records, in order of key and until, with a summary in each node. The
+// summaries are why it is no library's tree: they let a read cost what it returns, instead of
+// what its range holds.
+//
+// Clones share their nodes; a tree copies each one before its first change. The shape of a
+// tree differs between replicas, so no result may depend on it.
+type tree struct {
+	root  *node
+	owner *byte // marks the nodes that no clone has
+
+	// exact keeps the intervals of create and mod as narrow as possible when records are
+	// removed. The past does without, since it only loses what no read can ask for.
+	exact bool
+
+	visits *int // if not nil, counts the nodes and records that walks look at; for tests
 }
 
-func presentLess(a, b present) bool { return bytes.Compare(a.key, b.key) < 0 }
-
-func newPresent() *btree.BTreeG[present] {
-	return btree.NewBTreeGOptions(presentLess, btree.Options{NoLocks: true})
+// A node is a leaf with records, or has children. Only the root may be empty.
+type node struct {
+	summary
+	owner    *byte
+	records  []record
+	children []child
 }
 
-// An element of the tree of the past: kv was the newest version of key at the revisions
-// mod <= r < until. The versions of one key never overlap.
-type past struct {
-	key        []byte
-	mod, until Revision
-	kv         *KeyValue
+// A child has the records from a place up to that of the next child. The place of a first
+// child has no meaning.
+type child struct {
+	from place
+	*node
 }
 
-func pastLess(a, b past) bool {
-	if c := bytes.Compare(a.key, b.key); c != 0 {
-		return c < 0
+// A place is a position in the order of records.
+type place struct {
+	key   []byte
+	until Revision
+}
+
+// before reports whether a record with a key and an until is before p.
+func (p *place) before(key []byte, until Revision) bool {
+	c := bytes.Compare(key, p.key)
+	return c < 0 || c == 0 && until < p.until
+}
+
+func newTree(exact bool) tree {
+	owner := new(byte)
+	return tree{root: &node{owner: owner}, owner: owner, exact: exact}
+}
+
+// Len returns the number of records.
+func (t *tree) Len() int { return int(t.root.count) }
+
+// clone returns a copy in constant time. It writes nothing that reads look at.
+func (t *tree) clone() tree {
+	t.owner = new(byte)
+	c := *t
+	c.owner = new(byte)
+	return c
+}
+
+// get returns the record of a key that ends at until; its kv is nil if there is none.
+func (t *tree) get(key []byte, until Revision) record {
+	n, p := t.root, place{key, until}
+	for n.children != nil {
+		n = n.children[n.childFor(&p)].node
 	}
-	return a.mod < b.mod
-}
-
-func newPast() *btree.BTreeG[past] {
-	return btree.NewBTreeGOptions(pastLess, btree.Options{NoLocks: true})
-}
-
-func (p *past) visible(at Revision) bool { return p.mod <= at && at < p.until }
-
-// newest returns the version of key that exists now, or nil.
-func (s *Store) newest(key []byte) *KeyValue {
-	e, _ := s.present.Get(present{key: key})
-	return e.kv
-}
-
-// versionAt returns the version of key that existed at a revision, or nil.
-func (s *Store) versionAt(key []byte, at Revision) *KeyValue {
-	if kv := s.newest(key); kv != nil && kv.ModRevision <= at {
-		return kv
+	if i := n.position(&p); n.hasAt(i, &p) {
+		return n.records[i]
 	}
-	var found *KeyValue
-	s.past.Descend(past{key: key, mod: at}, func(p past) bool {
-		if bytes.Equal(p.key, key) && p.visible(at) {
-			found = p.kv
+	return record{}
+}
+
+// set adds a record, or replaces that with the same key and until. A replacement has the
+// same CreateRevision, and no earlier ModRevision.
+func (t *tree) set(r record) {
+	var one summary
+	one.include(r)
+	t.root = t.own(t.root)
+	_, last := t.insert(t.root, r, &one)
+	if t.root.len() == nodeMax {
+		t.root = &node{summary: t.root.summary, owner: t.owner, children: []child{{node: t.root}}}
+		t.root.split(0, last)
+	}
+}
+
+// insert is set below a node, which may be full afterwards. one is the summary of r. It returns
+// the record that was replaced, and whether r is at the end of the node.
+func (t *tree) insert(n *node, r record, one *summary) (old record, last bool) {
+	p := place{r.kv.Key, r.until}
+	if n.children == nil {
+		i := n.position(&p)
+		if n.hasAt(i, &p) {
+			old, n.records[i] = n.records[i], r
+		} else {
+			n.records = slices.Insert(n.records, i, r)
 		}
-		return false // only the last version with mod <= at can be visible
-	})
-	return found
+		last = i == len(n.records)-1
+	} else {
+		i := n.childFor(&p)
+		c := t.ownChild(n, i)
+		var lastBelow bool
+		old, lastBelow = t.insert(c, r, one)
+		last = lastBelow && i == len(n.children)-1
+		if c.len() == nodeMax {
+			n.split(i, lastBelow)
+		}
+	}
+	if n.add(one); old.kv != nil {
+		var gone summary
+		gone.include(old)
+		if n.subtract(&gone); t.exact && gone.mod.low == n.mod.low {
+			n.mod.low = n.oldest()
+		}
+	}
+	return old, last
 }
 
-// scanNewest yields the versions that exist now in a span of several keys, in order.
-func (s *Store) scanNewest(in span, yield func(*KeyValue) bool) {
-	s.present.Ascend(present{key: in.start}, func(e present) bool {
-		return !in.endsBefore(e.key) && yield(e.kv)
-	})
+// remove removes the records from one place up to another, which is excluded; nil is no limit.
+func (t *tree) remove(from, to *place) {
+	t.root = t.own(t.root)
+	var gone summary
+	t.cut(t.root, from, to, &gone)
+	for len(t.root.children) == 1 {
+		t.root = t.root.children[0].node
+	}
+	if t.root.count == 0 {
+		t.root = &node{owner: t.owner}
+	}
 }
 
-// scanAt yields the versions that existed at a revision in a span of several keys, in
-// order of keys. It merges the present with the past and walks the whole history of the
-// span. At most one version of a key is visible, so past versions of a key may precede
-// its present one.
-func (s *Store) scanAt(in span, at Revision, yield func(*KeyValue) bool) {
-	old := s.past.Iter()
-	defer old.Release()
-	more := old.Seek(past{key: in.start})
-	going := true
-	upTo := func(key []byte) { // key nil is the end of the span
-		for ; going && more; more = old.Next() {
-			p := old.Item()
-			if key != nil && bytes.Compare(p.key, key) > 0 || in.endsBefore(p.key) {
-				return
+// delete removes the record of a key that ends at until, if there is one.
+func (t *tree) delete(key []byte, until Revision) {
+	t.remove(&place{key, until}, &place{key, until + 1})
+}
+
+// cut is remove below a node. It adds what it removes to all.
+func (t *tree) cut(n *node, from, to *place, all *summary) {
+	var gone summary
+	first, end := n.between(from, to)
+	if n.children == nil {
+		for _, r := range n.records[first:end] {
+			gone.include(r)
+		}
+		n.records = slices.Delete(n.records, first, end)
+	} else {
+		kept := first
+		for i := first; i < end; i++ {
+			if from, to := limitsOf(i, first, end, from, to); from == nil && to == nil {
+				gone.add(&n.children[i].summary)
+			} else if t.cut(t.ownChild(n, i), from, to, &gone); n.children[i].count > 0 {
+				n.children[kept] = n.children[i]
+				kept++
 			}
-			if p.visible(at) {
-				going = yield(p.kv)
-			}
+		}
+		n.children = slices.Delete(n.children, kept, end)
+		for i := min(kept, len(n.children)-1); i >= max(first, 1); i-- {
+			t.mergeIfSmall(n, i)
 		}
 	}
-	s.present.Ascend(present{key: in.start}, func(e present) bool {
-		if in.endsBefore(e.key) {
-			return false
-		}
-		upTo(e.key)
-		if going && e.kv.ModRevision <= at {
-			going = yield(e.kv)
-		}
-		return going
-	})
-	upTo(nil)
-}
-
-// countNewest returns the number of keys that exist now in a span of several keys. It
-// asks the tree for positions instead of walking, so that a limited read of a large
-// range is cheap, although its result has the number of all keys.
-func (s *Store) countNewest(in span) int64 {
-	if in.empty() {
-		return 0
+	if t.exact && gone.count > 0 && (!gone.create.inside(n.create) || !gone.mod.inside(n.mod)) {
+		n.summarize()
+	} else {
+		n.subtract(&gone)
 	}
-	to := s.present.Len()
-	if !in.open {
-		to = s.position(in.end)
+	all.add(&gone)
+}
+
+// mergeIfSmall merges a child into the one before it, if that leaves room.
+func (t *tree) mergeIfSmall(n *node, i int) {
+	right := n.children[i]
+	if n.children[i-1].len()+right.len() > nodeMerged {
+		return
 	}
-	return int64(to - s.position(in.start))
+	left := t.ownChild(n, i-1)
+	left.records = append(left.records, right.records...)
+	if right.children != nil {
+		left.children = append(append(left.children, child{right.from, right.children[0].node}), right.children[1:]...)
+	}
+	left.add(&right.summary)
+	n.children = slices.Delete(n.children, i, i+1)
 }
 
-func (s *Store) position(key []byte) int {
-	return sort.Search(s.present.Len(), func(i int) bool {
-		e, _ := s.present.GetAt(i)
-		return bytes.Compare(e.key, key) >= 0
-	})
+// own returns a node that t may change: n, or a copy.
+func (t *tree) own(n *node) *node {
+	if n.owner == t.owner {
+		return n
+	}
+	c := &node{summary: n.summary, owner: t.owner}
+	if n.children == nil {
+		c.records = append(make([]record, 0, min(cap(n.records), nodeMax)), n.records...)
+	} else {
+		c.children = append(make([]child, 0, min(cap(n.children), nodeMax)), n.children...)
+	}
+	return c
 }
 
-// sortKeys sorts keys. This package sorts with package sort, since each type that is sorted with
-// package slices adds 5 kB to the model's WebAssembly.
-func sortKeys(keys [][]byte) {
-	sort.Slice(keys, func(i, j int) bool { return bytes.Compare(keys[i], keys[j]) < 0 })
+func (t *tree) ownChild(n *node, i int) *node {
+	c := &n.children[i]
+	if c.owner != t.owner {
+		c.node = t.own(c.node)
+	}
+	return c.node
+}
+
+// split splits a child that n owns. If it has grown at its end, it probably goes on so, and
+// the left part keeps more.
+func (n *node) split(i int, last bool) {
+	left, at := n.children[i].node, nodeMax/2
+	if last {
+		at = nodeMerged
+	}
+	right := child{node: &node{owner: n.owner}}
+	if left.children == nil {
+		right.records = append(make([]record, 0, nodeMax), left.records[at:]...)
+		left.records = slices.Delete(left.records, at, nodeMax)
+		right.from = place{right.records[0].kv.Key, right.records[0].until}
+	} else {
+		right.children = append(make([]child, 0, nodeMax), left.children[at:]...)
+		left.children = slices.Delete(left.children, at, nodeMax)
+		right.from = right.children[0].from
+	}
+	left.summarize()
+	right.summarize()
+	n.children = slices.Insert(n.children, i+1, right)
+}
+
+func (n *node) len() int { return len(n.records) + len(n.children) }
+
+// summarize computes the summary from the records or children.
+func (n *node) summarize() {
+	n.summary = summary{}
+	for _, r := range n.records {
+		n.include(r)
+	}
+	for i := range n.children {
+		n.add(&n.children[i].summary)
+	}
+}
+
+// oldest returns the least ModRevision, from the records or children.
+func (n *node) oldest() Revision {
+	least := forever
+	for i := range n.records {
+		least = min(least, n.records[i].kv.ModRevision)
+	}
+	for i := range n.children {
+		least = min(least, n.children[i].mod.low)
+	}
+	return least
+}
+
+// position returns the number of the records of a leaf that are before p.
+func (n *node) position(p *place) int {
+	low, high := 0, len(n.records)
+	for low < high {
+		i := int(uint(low+high) / 2)
+		if r := &n.records[i]; p.before(r.kv.Key, r.until) {
+			low = i + 1
+		} else {
+			high = i
+		}
+	}
+	return low
+}
+
+// hasAt reports whether a leaf has a record with the index i, and at p.
+func (n *node) hasAt(i int, p *place) bool {
+	return i < len(n.records) && n.records[i].until == p.until && bytes.Equal(n.records[i].kv.Key, p.key)
+}
+
+// childFor returns the index of the child to which p belongs.
+func (n *node) childFor(p *place) int {
+	low, high := 1, len(n.children)
+	for low < high {
+		if i := int(uint(low+high) / 2); n.children[i].from.before(p.key, p.until) {
+			high = i
+		} else {
+			low = i + 1
+		}
+	}
+	return low - 1
+}
+
+// between returns the indexes first <= i < end of the records, or of the children that may
+// have records, from one place up to a later one; nil is no limit.
+func (n *node) between(from, to *place) (first, end int) {
+	end = n.len()
+	switch {
+	case to == nil:
+	case n.children == nil:
+		end = n.position(to)
+	default:
+		end = n.childFor(to) + 1
+	}
+	switch {
+	case from == nil:
+	case n.children == nil:
+		first = n.position(from)
+	default:
+		first = n.childFor(from)
+	}
+	return first, end
+}
+
+// limitsOf returns the limits that matter in child i of those that between has returned.
+func limitsOf(i, first, end int, from, to *place) (_, _ *place) {
+	if i > first {
+		from = nil
+	}
+	if i < end-1 {
+		to = nil
+	}
+	return from, to
 }

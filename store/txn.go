@@ -15,7 +15,7 @@ func (s *Store) ReadTxn(t *Txn) (TxnResult, error) {
 	if !t.ReadOnly() {
 		return TxnResult{}, ErrNotReadOnly
 	}
-	return s.runTxn(t, &txnCost{left: TxnCostMax}, true, 0)
+	return s.runTxn(t, s.newTxnCost(t), true, 0)
 }
 
 // applyTxn executes a replicated transaction.
@@ -23,7 +23,7 @@ func (s *Store) applyTxn(t *Txn, reads bool, size int) (TxnResult, error) {
 	if err := t.Check(); err != nil {
 		return TxnResult{}, err
 	}
-	return s.runTxn(t, &txnCost{left: TxnCostMax, replicated: true}, reads, size)
+	return s.runTxn(t, s.newTxnCost(t), reads, size)
 }
 
 // runTxn chooses all branches and checks all operations, both against the state before
@@ -48,7 +48,8 @@ func (s *Store) runTxn(t *Txn, cost *txnCost, reads bool, size int) (TxnResult, 
 type choice struct {
 	succeeded bool
 	ops       []Op
-	inner     []choice // one for each Op that is a Txn, in order
+	inner     []choice       // one for each Op that is a Txn, in order
+	read      []*RangeResult // for each Op, the result that counting its cost has left; or nil
 }
 
 // choose chooses the branches of a transaction, as long as cost is within its limit.
@@ -77,11 +78,21 @@ func (s *Store) compareAll(compares []Compare, cost *txnCost) bool {
 func (s *Store) compare(c *Compare, cost *txnCost) bool {
 	found, holds := false, true
 	check := func(kv *KeyValue) bool {
-		found, holds = true, cost.addVersion(kv) && c.matches(kv)
+		found, holds = true, cost.addCompared(c, kv.size()) && c.matches(kv)
 		return holds
 	}
 	if in := spanOf(c.Key, c.End); !in.one {
-		s.scanNewest(in, check)
+		s.present.walk(in, &walk{
+			enter: func(sum *summary, whole bool) bool {
+				if !whole || !c.matchesAll(sum) {
+					return true
+				}
+				found = true
+				cost.addCompared(c, sum.size) // checkOps notices if that is too much
+				return false
+			},
+			yield: func(r record) bool { return check(r.kv) },
+		})
 	} else if kv := s.newest(c.Key); kv != nil {
 		check(kv)
 	}
@@ -93,6 +104,18 @@ func (s *Store) compare(c *Compare, cost *txnCost) bool {
 	default:
 		return c.matches(&KeyValue{})
 	}
+}
+
+// summarized reports whether the condition is true for all versions between two for which it is.
+func (c *Compare) summarized() bool {
+	return (c.Target == CompareCreate || c.Target == CompareMod) && c.Result != CompareNotEqual
+}
+
+// matchesAll reports whether a summary shows that the condition is true for all its versions.
+func (c *Compare) matchesAll(sum *summary) bool {
+	return c.summarized() &&
+		c.matches(&KeyValue{CreateRevision: sum.create.low, ModRevision: sum.mod.low}) &&
+		c.matches(&KeyValue{CreateRevision: sum.create.high, ModRevision: sum.mod.high})
 }
 
 // matches reports whether the condition is true for a version.
@@ -134,12 +157,14 @@ func (s *Store) checkOps(c *choice, cost *txnCost) error {
 		var err error
 		switch o := &c.ops[i]; o.Kind() {
 		case KindRange:
-			if err = s.checkRange(o.Range); err == nil && !cost.addRange(s, o.Range) {
+			if err = s.checkRange(o.Range); err == nil && !s.chargeRange(c, i, cost) {
 				err = ErrTxnCost
 			}
 		case KindPut:
 			err = s.checkPut(o.Put)
-			cost.puts = append(cost.puts, o.Put)
+			cost.puts, cost.wrote = append(cost.puts, o.Put), true
+		case KindDeleteRange:
+			cost.wrote = true
 		case KindTxn:
 			err = s.checkOps(&inner[0], cost)
 			inner = inner[1:]
@@ -149,6 +174,22 @@ func (s *Store) checkOps(c *choice, cost *txnCost) error {
 		}
 	}
 	return nil
+}
+
+// chargeRange adds the cost of the range that is operation i, and reports whether that is
+// within the limit.
+func (s *Store) chargeRange(c *choice, i int, cost *txnCost) bool {
+	if !cost.large {
+		return cost.addRange(s, c.ops[i].Range)
+	}
+	res, within := cost.addTouched(s, c.ops[i].Range)
+	if res != nil {
+		if c.read == nil {
+			c.read = make([]*RangeResult, len(c.ops))
+		}
+		c.read[i] = res
+	}
+	return within
 }
 
 // checkRange checks the revision of a read inside a transaction. Unlike in a Range
@@ -181,8 +222,12 @@ func (w *writer) execute(c *choice) TxnResult {
 			if !w.reads {
 				continue // it changes nothing
 			}
+			if c.read != nil && c.read[i] != nil {
+				r.Range = *c.read[i]
+				continue
+			}
 			var err error
-			r.Range, err = w.s.rangeAt(o.Range, w.head())
+			r.Range, err = w.s.rangeAt(o.Range, w.head(), -1)
 			must(err == nil, "a read inside a transaction failed after it was checked")
 		case KindPut:
 			r.Put = w.put(o.Put)

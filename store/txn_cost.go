@@ -1,19 +1,30 @@
 package store
 
-import "math"
-
 // A txnCost limits what the compares and reads of one transaction cost, in bytes of the
 // versions that they look at. A few bytes of request can ask for the whole store
 // thousands of times, and every member executes each committed command. The cost is
 // counted before the first write, and equally on all members: a transaction that is too
 // costly is refused by all of them and changes nothing.
 //
+// There are two rules, and both are part of the meaning of commands. A transaction pays for all
+// that its ranges hold, unless it is Large. Then it pays for what it returns, and lookCost for
+// each other version that it may have to look at; and it may spend the size of the store
+// besides, so that only reading the same keys again and again is refused.
+//
 // Deletes cost nothing, since a transaction deletes a version only once.
 type txnCost struct {
-	left int64
-	puts []*Put // the puts of the transaction so far
+	left  int64
+	large bool
+	wrote bool   // there was a put or a delete
+	puts  []*Put // the puts of the transaction so far, except for those in put
+	put   *tree  // nil until a Large transaction reads after a write
+}
 
-	replicated bool // the transaction is a command, and may change the store
+func (s *Store) newTxnCost(t *Txn) *txnCost {
+	if t.Large {
+		return &txnCost{left: TxnCostMax + s.size, large: true}
+	}
+	return &txnCost{left: TxnCostMax}
 }
 
 // add adds to the cost, and reports whether it is still within the limit.
@@ -22,9 +33,21 @@ func (cost *txnCost) add(bytes int64) bool {
 	return cost.left >= 0
 }
 
-func (cost *txnCost) addVersion(kv *KeyValue) bool { return cost.add(kv.size()) }
+// addCompared adds the cost of comparing a version of some size, or all of a summary.
+func (cost *txnCost) addCompared(c *Compare, size int64) bool {
+	switch {
+	case !cost.large:
+		return cost.add(size)
+	case c.summarized():
+		return cost.left >= 0
+	case c.Target == CompareValue:
+		return cost.add(lookCost + min(size-recordOverhead, int64(len(c.Value))))
+	}
+	return cost.add(lookCost)
+}
 
-// addRange adds the most that a range can cost after the puts before it.
+// addRange adds the most that a range can cost after the puts before it, unless the
+// transaction is Large.
 func (cost *txnCost) addRange(s *Store, r *Range) bool {
 	in := spanOf(r.Key, r.End)
 	for _, p := range cost.puts {
@@ -32,22 +55,111 @@ func (cost *txnCost) addRange(s *Store, r *Range) bool {
 			return false
 		}
 	}
-	at, take := r.Revision, r.needed()
-	if at <= 0 {
-		at = s.revision
-	}
-	if in.one {
-		kv := s.versionAt(r.Key, at)
-		return cost.add(recordOverhead) && (kv == nil || cost.addVersion(kv))
-	}
-	if r.Revision > 0 { // walks the whole history
-		take = math.MaxInt64
-		for cost.replicated && s.Sweep(sweepEachMax) { // so that all members count the same
+	switch {
+	case in.one:
+		at := r.Revision
+		if at <= 0 {
+			at = s.revision
 		}
-		s.past.Ascend(past{key: in.start}, func(p past) bool { return !in.endsBefore(p.key) && cost.addVersion(p.kv) })
-	} else if r.CountOnly {
-		take = 0
+		if kv := s.versionAt(r.Key, at); kv != nil {
+			cost.add(kv.size())
+		}
+	case r.Revision > 0:
+		cost.add(s.held(&s.past, in).size + s.held(&s.present, in).size)
+	case r.CountOnly:
+	case r.searches() || r.SortOrder == SortDescend || !r.limited():
+		cost.add(s.held(&s.present, in).size)
+	default:
+		take := r.take()
+		s.present.walk(in, &walk{yield: func(e record) bool { take--; return take >= 0 && cost.add(e.kv.size()) }})
 	}
-	s.scanNewest(in, func(kv *KeyValue) bool { take--; return take >= 0 && cost.addVersion(kv) })
 	return cost.add(recordOverhead)
+}
+
+// addTouched adds the cost of a range in a Large transaction. If it has to read the range for
+// that, and the transaction has not written before, it returns the result.
+func (cost *txnCost) addTouched(s *Store, r *Range) (_ *RangeResult, within bool) {
+	in := spanOf(r.Key, r.End)
+	if r.Revision <= 0 && cost.wrote {
+		cost.add(r.returned(s.held(cost.written(), in)))
+	}
+	if !cost.add(recordOverhead) {
+		return nil, false
+	}
+	var looked summary
+	switch {
+	case in.one:
+	case r.Revision > 0:
+		past := s.held(&s.past, in)
+		looked = s.held(&s.present, in)
+		looked.count, looked.size = looked.count+past.count, looked.size+past.size
+	case r.CountOnly:
+		return nil, true
+	case !r.limited() && !r.filtered() && r.SortTarget != SortByValue:
+		return nil, cost.add(r.returned(s.held(&s.present, in)))
+	case r.searches() || r.SortTarget == SortByValue && !r.limited():
+		looked = s.held(&s.present, in)
+	}
+	each := int64(lookCost)
+	if r.SortTarget == SortByValue && looked.count > 0 {
+		each = looked.size / looked.count
+	}
+	if !cost.add(looked.count * each) {
+		return nil, false
+	}
+	res, err := s.rangeAt(r, s.revision, -1)
+	must(err == nil, "a read inside a transaction failed after it was checked")
+	cost.add(-min(looked.count, int64(len(res.KVs))) * lookCost) // no look counts twice
+	for i := range res.KVs {
+		cost.add(res.KVs[i].size())
+	}
+	if cost.wrote {
+		return nil, cost.left >= 0
+	}
+	return &res, cost.left >= 0
+}
+
+// returned returns the most that a range of a Large transaction pays for returning some versions.
+func (r *Range) returned(all summary) int64 {
+	switch {
+	case r.CountOnly:
+		return 0
+	case r.KeysOnly:
+		return all.count * recordOverhead
+	}
+	return all.size
+}
+
+// written returns the puts so far as a tree, so that a range need not try each of them.
+func (cost *txnCost) written() *tree {
+	if cost.put == nil {
+		cost.put = new(newTree(false))
+	}
+	for _, p := range cost.puts {
+		cost.put.set(record{kv: &KeyValue{Key: p.Key, Value: p.Value}, until: forever})
+	}
+	cost.puts = cost.puts[:0]
+	return cost.put
+}
+
+// held returns the count and size of the records of a span, without those that are left for
+// Sweep. So it is equal on all replicas.
+func (s *Store) held(t *tree, in span) (all summary) {
+	swept := s.swept()
+	t.walk(in, &walk{
+		enter: func(sum *summary, whole bool) bool {
+			if whole && (swept || sum.until.low > s.compacted) {
+				all.count, all.size = all.count+sum.count, all.size+sum.size
+				return false
+			}
+			return sum.until.high > s.compacted
+		},
+		yield: func(r record) bool {
+			if r.until > s.compacted {
+				all.count, all.size = all.count+1, all.size+r.kv.size()
+			}
+			return true
+		},
+	})
+	return all
 }

@@ -1,6 +1,9 @@
 package store
 
-import "bytes"
+import (
+	"bytes"
+	"slices"
+)
 
 // A writer makes the changes of one command. They all belong to the revision after that
 // of the store. commit advances the store to it, if anything changed.
@@ -86,7 +89,7 @@ func (w *writer) put(p *Put) PutResult {
 	kv := &KeyValue{CreateRevision: w.at, ModRevision: w.at, Version: 1, Lease: p.Lease}
 	if prev != nil {
 		kv.Key, kv.CreateRevision, kv.Version = prev.Key, prev.CreateRevision, prev.Version+1
-		w.retire(prev)
+		w.retire(prev, false)
 	} else {
 		kv.Key = bytes.Clone(p.Key)
 		w.repeats = w.repeats || w.deletes
@@ -103,7 +106,7 @@ func (w *writer) put(p *Put) PutResult {
 	if p.IgnoreLease {
 		kv.Lease = prev.Lease
 	}
-	w.s.present.Set(present{key: kv.Key, kv: kv})
+	w.s.present.set(record{kv: kv, until: forever})
 	w.s.attach(kv, prev)
 	w.s.size += kv.size()
 	w.s.sum += kv.digest()
@@ -116,43 +119,49 @@ func (w *writer) put(p *Put) PutResult {
 }
 
 func (w *writer) deleteRange(d *DeleteRange) DeleteResult {
-	var found []*KeyValue
-	if in := spanOf(d.Key, d.End); !in.one {
-		w.s.scanNewest(in, func(kv *KeyValue) bool { found = append(found, kv); return true })
-	} else if kv := w.s.newest(d.Key); kv != nil {
-		found = append(found, kv)
-	}
-	var res DeleteResult
-	for _, kv := range found {
-		w.remove(kv)
+	in := spanOf(d.Key, d.End)
+	res := DeleteResult{Deleted: w.s.present.count(in)}
+	if res.Deleted > 0 {
+		w.changes = slices.Grow(w.changes, int(res.Deleted))
 		if d.PrevKV {
-			res.Prevs = append(res.Prevs, *kv)
+			res.Prevs = make([]KeyValue, 0, res.Deleted)
 		}
+		var last []byte
+		w.s.present.walk(in, &walk{yield: func(r record) bool {
+			if last = r.kv.Key; d.PrevKV {
+				res.Prevs = append(res.Prevs, *r.kv)
+			}
+			w.remove(r.kv)
+			return true
+		}})
+		w.s.present.remove(&place{key: in.start}, &place{last, forever + 1})
 	}
-	res.Deleted, res.Revision = int64(len(found)), w.head()
+	res.Revision = w.head()
 	return res
 }
 
-// remove deletes the newest version of a key.
+// remove deletes the newest version of a key, except that it leaves it in the tree of the present.
 func (w *writer) remove(kv *KeyValue) {
-	w.s.present.Delete(present{key: kv.Key})
 	w.s.attach(nil, kv)
-	w.retire(kv)
+	w.retire(kv, true)
 	w.changed, w.deletes = true, true
 	w.changes = append(w.changes, deletion(w.at, kv.Key))
 }
 
 // retire moves a version to the past, which it belongs to from revision w.at on. A
 // version of the same command never existed at any revision, and is dropped.
-func (w *writer) retire(kv *KeyValue) {
+func (w *writer) retire(kv *KeyValue, deleted bool) {
 	if kv.ModRevision == w.at {
 		w.repeats = true
 		w.s.size -= kv.size()
 		w.s.sum -= kv.digest()
+		if deleted && kv.CreateRevision < w.at { // so the version before it ends by a delete after all
+			w.s.past.set(record{kv: w.s.past.get(kv.Key, w.at).kv, until: w.at, deleted: true})
+		}
 		return
 	}
-	p := past{key: kv.Key, mod: kv.ModRevision, until: w.at, kv: kv}
+	r := record{kv: kv, until: w.at, deleted: deleted}
 	w.s.sum += kv.digestPast(w.at)
-	w.ended.add(&p)
-	w.s.past.Set(p)
+	w.ended.add(&r)
+	w.s.past.set(r)
 }

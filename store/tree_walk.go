@@ -1,0 +1,92 @@
+package store
+
+import "sort"
+
+// A walk visits records of a tree, by default in their order.
+type walk struct {
+	backward bool
+	// sooner, if not nil, orders the children of each node instead.
+	sooner func(a, b *summary) bool
+	// enter, if not nil, decides whether the records below a node are visited. whole is set if
+	// all of them are certainly in the span.
+	enter func(sum *summary, whole bool) bool
+	// yield returns false to end the walk.
+	yield func(record) bool
+}
+
+// Scan yields all records in order.
+func (t *tree) Scan(yield func(record) bool) { t.visit(t.root, nil, nil, &walk{yield: yield}) }
+
+// walk visits the records of a span, and returns false if yield has.
+func (t *tree) walk(in span, w *walk) bool {
+	from, to := &place{key: in.start}, &place{key: in.end}
+	switch {
+	case t.root.count == 0 || in.empty():
+		return true
+	case in.one:
+		to.key, to.until = in.start, forever+1
+	case in.open:
+		to = nil
+	}
+	return t.visit(t.root, from, to, w)
+}
+
+func (t *tree) visit(n *node, from, to *place, w *walk) bool {
+	if t.visits != nil {
+		*t.visits++
+	}
+	if w.enter != nil && !w.enter(&n.summary, from == nil && to == nil) {
+		return true
+	}
+	first, end := n.between(from, to)
+	var order []int
+	if w.sooner != nil && n.children != nil {
+		order = n.sorted(first, end, w.sooner)
+	}
+	for k := first; k < end; k++ {
+		i := k
+		switch {
+		case order != nil:
+			i = order[k-first]
+		case w.backward:
+			i = first + end - 1 - k
+		}
+		if n.children != nil {
+			if from, to := limitsOf(i, first, end, from, to); !t.visit(n.children[i].node, from, to, w) {
+				return false
+			}
+			continue
+		}
+		if t.visits != nil {
+			*t.visits++
+		}
+		if !w.yield(n.records[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// sorted returns the indexes of some children, in the order of their summaries.
+func (n *node) sorted(first, end int, less func(a, b *summary) bool) []int {
+	order := make([]int, end-first)
+	for i := range order {
+		order[i] = first + i
+	}
+	sort.Slice(order, func(i, j int) bool { return less(&n.children[order[i]].summary, &n.children[order[j]].summary) })
+	return order
+}
+
+// count returns the number of records in a span.
+func (t *tree) count(in span) (n int64) {
+	t.walk(in, &walk{
+		enter: func(sum *summary, whole bool) bool {
+			if whole {
+				n += sum.count
+			}
+			return !whole
+		},
+		yield: func(record) bool { n++; return true },
+	})
+	return n
+}
