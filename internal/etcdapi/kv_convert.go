@@ -152,20 +152,23 @@ func fromKV(kv *store.KeyValue) *mvccpb.KeyValue {
 	if kv == nil {
 		return nil
 	}
-	return &mvccpb.KeyValue{
-		Key: kv.Key, Value: kv.Value,
-		CreateRevision: int64(kv.CreateRevision), ModRevision: int64(kv.ModRevision),
-		Version: kv.Version, Lease: int64(kv.Lease),
-	}
+	return setKV(&mvccpb.KeyValue{}, kv)
+}
+
+func setKV(to *mvccpb.KeyValue, kv *store.KeyValue) *mvccpb.KeyValue {
+	to.Key, to.Value = kv.Key, kv.Value
+	to.CreateRevision, to.ModRevision = int64(kv.CreateRevision), int64(kv.ModRevision)
+	to.Version, to.Lease = kv.Version, int64(kv.Lease)
+	return to
 }
 
 func fromKVs(kvs []store.KeyValue) []*mvccpb.KeyValue {
 	if len(kvs) == 0 {
 		return nil
 	}
-	out := make([]*mvccpb.KeyValue, len(kvs))
+	out, all := make([]*mvccpb.KeyValue, len(kvs)), make([]mvccpb.KeyValue, len(kvs))
 	for i := range kvs {
-		out[i] = fromKV(&kvs[i])
+		out[i] = setKV(&all[i], &kvs[i])
 	}
 	return out
 }

@@ -34,11 +34,8 @@ func (k *kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServ
 	case st.IsLearner(k.s.cfg.Self):
 		return rpctypes.ErrGRPCNotSupportedForLearner
 	}
-	var all store.RangeResult
-	err := k.s.cfg.Service.Read(stream.Context(), r.GetSerializable(), func(st *store.Store) (err error) {
-		all, err = st.Range(&store.Range{Key: q.Key, End: q.End, Revision: q.Revision, CountOnly: true})
-		return err
-	})
+	count := &store.Range{Key: q.Key, End: q.End, Revision: q.Revision, CountOnly: true}
+	all, err := k.s.cfg.Service.Range(stream.Context(), count, r.GetSerializable())
 	if err != nil {
 		return clientError(err)
 	}
@@ -75,20 +72,18 @@ func (k *kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServ
 // more keys.
 func (k *kvService) readPart(ctx context.Context, q *store.Range) (*pb.RangeResponse, error) {
 	part, size := &pb.RangeResponse{}, 0
-	err := k.s.cfg.Service.Read(ctx, true, func(st *store.Store) error {
-		return st.Scan(q.Key, q.End, q.Revision, func(kv *store.KeyValue) bool {
-			if part.More = q.Limit == 0 || size >= rangePiece; part.More {
-				return false
-			}
-			out := fromKV(kv)
-			if q.KeysOnly {
-				out.Value = nil
-			}
-			part.Kvs = append(part.Kvs, out)
-			size += len(out.Key) + len(out.Value) + recordBytes
-			q.Limit--
-			return true
-		})
+	err := k.s.cfg.Service.Scan(ctx, q, func(kv *store.KeyValue) bool {
+		if part.More = q.Limit == 0 || size >= rangePiece; part.More {
+			return false
+		}
+		out := fromKV(kv)
+		if q.KeysOnly {
+			out.Value = nil
+		}
+		part.Kvs = append(part.Kvs, out)
+		size += len(out.Key) + len(out.Value) + recordBytes
+		q.Limit--
+		return true
 	})
 	if n := len(part.Kvs); n > 0 {
 		q.Key = append(bytes.Clone(part.Kvs[n-1].Key), 0)

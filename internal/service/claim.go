@@ -35,20 +35,21 @@ func queueOf(name []byte) queue {
 	return queue{start: fmt.Appendf(nil, "%s/", name), end: fmt.Appendf(nil, "%s%c", name, '/'+1)}
 }
 
-// scan yields the keys of the queue as they are now.
-func (q queue) scan(s *store.Store, yield func(*store.KeyValue) bool) {
-	_ = s.Scan(q.start, q.end, s.Revision(), yield) // it fails only for other revisions
+// oldest returns the oldest key of the queue, or nil if it is empty.
+func (q queue) oldest(s *store.Store) *store.KeyValue { return q.byAge(s, store.SortAscend, 0) }
+
+// byAge returns the first key of the queue in an order of creation, or nil. Unless upTo is 0, only
+// the keys count that were created up to that revision.
+func (q queue) byAge(s *store.Store, order store.SortOrder, upTo store.Revision) *store.KeyValue {
+	return firstOf(s, &store.Range{Key: q.start, End: q.end, Limit: 1, SortOrder: order, SortTarget: store.SortByCreate, MaxCreate: upTo})
 }
 
-// oldest returns the oldest key of the queue, or nil if it is empty.
-func (q queue) oldest(s *store.Store) (first *store.KeyValue) {
-	q.scan(s, func(kv *store.KeyValue) bool {
-		if first == nil || kv.CreateRevision < first.CreateRevision {
-			first = kv
-		}
-		return true
-	})
-	return first
+// firstOf returns the first version of a valid read of the present, or nil.
+func firstOf(s *store.Store, r *store.Range) *store.KeyValue {
+	if res, _ := s.Range(r); len(res.KVs) > 0 {
+		return new(res.KVs[0])
+	}
+	return nil
 }
 
 // A Holder is a claim whose key is the oldest of its queue.
@@ -180,16 +181,8 @@ func (c *claim) settled(since store.Revision) (settled bool) {
 // look returns the key before that of the claim in the queue, and that of the claim. They
 // are nil if they do not exist.
 func (c *claim) look(s *store.Store) (ahead, own *store.KeyValue) {
-	c.queue.scan(s, func(kv *store.KeyValue) bool {
-		switch {
-		case kv.CreateRevision < c.created && (ahead == nil || kv.CreateRevision > ahead.CreateRevision):
-			ahead = kv
-		case kv.CreateRevision == c.created && bytes.Equal(kv.Key, c.key):
-			own = kv
-		}
-		return true
-	})
-	return ahead, own
+	own = firstOf(s, &store.Range{Key: c.key, MinCreate: c.created, MaxCreate: c.created})
+	return c.queue.byAge(s, store.SortDescend, c.created-1), own
 }
 
 // wait waits until the key is the oldest of the queue. Each key waits only for the one

@@ -1,8 +1,11 @@
 package service
 
 import (
+	"cmp"
 	"context"
+	"errors"
 
+	"veche/host"
 	"veche/store"
 )
 
@@ -11,22 +14,39 @@ import (
 
 // Range reads keys: linearizably, unless local is set.
 func (s *Service) Range(ctx context.Context, q *store.Range, local bool) (res store.RangeResult, err error) {
-	err = s.readMachine(ctx, local, func(m *Machine) (err error) {
-		m.operations.ranges.Add(1)
-		res, err = m.store.Range(q)
+	err = s.readStore(ctx, local, rangeReach(q), func(st *store.Store) (err error) {
+		s.operations.ranges.Add(1)
+		res, err = s.pages.read(st, q)
 		return err
 	})
 	return res, err
 }
 
-// ReadTxn executes a transaction that cannot write, as Range reads.
+// Scan yields the versions of a range at its revision, in order of keys, from this member if it has
+// that revision. It ignores the other fields of the range.
+func (s *Service) Scan(ctx context.Context, q *store.Range, yield func(*store.KeyValue) bool) error {
+	return s.readStore(ctx, true, rangeReach(q), func(st *store.Store) error { return st.Scan(q.Key, q.End, q.Revision, yield) })
+}
+
+func rangeReach(q *store.Range) func(*store.Store) int64 {
+	return func(st *store.Store) int64 { return st.Reach(q) }
+}
+
+// ReadTxn executes a transaction that cannot write, as Range reads. It is always Large, since
+// no other member executes it.
 func (s *Service) ReadTxn(ctx context.Context, t *store.Txn, local bool) (res store.TxnResult, err error) {
-	err = s.readMachine(ctx, local, func(m *Machine) (err error) {
-		res, err = m.store.ReadTxn(t)
-		m.operations.count(&store.Result{Kind: store.KindTxn, Txn: res, Err: err}, 0)
+	reach := func(st *store.Store) int64 { return txnReach(st, t) }
+	err = s.readStore(ctx, local, reach, func(st *store.Store) (err error) {
+		res, err = st.ReadTxn(withLarge(*t, true))
+		s.operations.count(&store.Result{Kind: store.KindTxn, Txn: res, Err: err}, 0)
 		return err
 	})
 	return res, err
+}
+
+func withLarge(t store.Txn, large bool) *store.Txn {
+	t.Large = large
+	return &t
 }
 
 // Put sets a key.
@@ -59,8 +79,18 @@ func (s *Service) Txn(ctx context.Context, t *store.Txn) (*store.TxnResult, Head
 }
 
 // txn proposes a valid transaction, and returns its result and the header of the answer.
+//
+// A Large transaction raises the floor of the cluster for good. So one that need not be Large for
+// Check becomes so only after it was refused for its cost, which has changed nothing. While a member
+// is too old, that refusal stands.
 func (s *Service) txn(ctx context.Context, t *store.Txn) (*store.TxnResult, Header, error) {
 	res, term, err := s.propose(ctx, store.EncodeTxn(nil, t))
+	if err == store.ErrTxnCost && !t.Large {
+		res, term, err = s.propose(ctx, store.EncodeTxn(nil, withLarge(*t, true)))
+	}
+	if errors.Is(err, host.ErrLevel) {
+		err = cmp.Or(withLarge(*t, false).Check(), store.ErrTxnCost)
+	}
 	if err != nil {
 		return nil, Header{}, err
 	}

@@ -15,6 +15,13 @@ const (
 	// cluster: each is sent the whole log, and a leader serves a few at once.
 	changesMax  = 64
 	LearnersMax = 15
+	// lockedReadMax limits the versions that a read may look at while nothing is applied: about a
+	// tenth of a millisecond. A longer read uses a clone, which costs the next write a few microseconds.
+	lockedReadMax = 2000
+	// pagedListsMax limits the lists whose counts are remembered, and pagedKeysMax the key and
+	// end of each: 1 MiB in all.
+	pagedListsMax = 512
+	pagedKeysMax  = 2 << 10
 	// hashPiece is how many bytes HashKV reads at a time: a few milliseconds, in which
 	// nothing is applied.
 	hashPiece = 4 << 20
@@ -72,8 +79,8 @@ const (
 	// each may add an answer.
 	watchAnswersMax = 1000
 	// watchPiece and watchScanMax limit what a watcher reads from the store at a time,
-	// in bytes found and in changes seen: less than a millisecond, in which nothing is
-	// applied. Only a single revision may have more. The hub, too, reads no more than
+	// in bytes found and in changes of its range: less than a millisecond.
+	// Only a single revision may have more. The hub, too, reads no more than
 	// watchScanMax changes at a time.
 	watchPiece   = 128 << 10
 	watchScanMax = 10_000

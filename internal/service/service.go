@@ -73,6 +73,7 @@ type Service struct {
 	logFull    atomic.Pointer[time.Time] // since when writes find the log full; nil if they do not
 	renewals   renewals
 	watches    *watchHub
+	pages      pageCounts
 
 	pending                      atomic.Int64 // proposals
 	proposalsFailed, readsFailed atomic.Uint64

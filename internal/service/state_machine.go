@@ -3,6 +3,7 @@ package service
 import (
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"veche/host"
@@ -23,6 +24,8 @@ type Machine struct {
 	halted error      // see Halted
 	memory machineMemory
 	lost   bool // the store was dropped for a snapshot that could not be restored
+
+	cloning sync.Mutex // held by a reader that clones the store
 }
 
 // NewMachine returns a Machine with an empty store.

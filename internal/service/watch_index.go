@@ -6,42 +6,36 @@ import (
 	"slices"
 )
 
-// A watchIndex finds the watchers of a key. Nearly all watch one key or all keys with a
-// prefix, which are found by hashing; the others are tried one by one.
+// A watchIndex finds the watchers of a key: those of single keys by hashing, and those of
+// ranges in an interval tree.
 type watchIndex struct {
-	keys     map[string]watchers
-	prefixes map[string]watchers
-	lengths  map[int]int // of prefixes, with the number of prefixes of each
-	others   watchers
+	keys   map[string]watchers
+	ranges *rangeNode
 }
 
 type watchers map[*watcher]struct{}
 
-func newWatchIndex() watchIndex {
-	return watchIndex{keys: map[string]watchers{}, prefixes: map[string]watchers{}, lengths: map[int]int{}, others: watchers{}}
-}
+func newWatchIndex() watchIndex { return watchIndex{keys: map[string]watchers{}} }
 
 func (x *watchIndex) add(w *watcher) {
-	switch prefix, ok := prefixOf(w.key, w.end); {
-	case len(w.end) == 0:
-		insert(x.keys, string(w.key), w)
-	case !ok:
-		x.others[w] = struct{}{}
-	case insert(x.prefixes, string(prefix), w):
-		x.lengths[len(prefix)]++
+	switch all := x.keys[string(w.key)]; {
+	case len(w.end) > 0:
+		x.ranges = x.ranges.add(w)
+	case all == nil:
+		x.keys[string(w.key)] = watchers{w: {}}
+	default:
+		all[w] = struct{}{}
 	}
 }
 
 func (x *watchIndex) remove(w *watcher) {
-	switch prefix, ok := prefixOf(w.key, w.end); {
-	case len(w.end) == 0:
-		remove(x.keys, string(w.key), w)
-	case !ok:
-		delete(x.others, w)
-	case remove(x.prefixes, string(prefix), w):
-		if x.lengths[len(prefix)]--; x.lengths[len(prefix)] == 0 {
-			delete(x.lengths, len(prefix))
-		}
+	if len(w.end) > 0 {
+		x.ranges = x.ranges.remove(w)
+		return
+	}
+	all := x.keys[string(w.key)]
+	if delete(all, w); len(all) == 0 {
+		delete(x.keys, string(w.key))
 	}
 }
 
@@ -50,59 +44,16 @@ func (x *watchIndex) find(key []byte, f func(*watcher)) {
 	for w := range x.keys[string(key)] {
 		f(w)
 	}
-	for n := range x.lengths {
-		if n <= len(key) {
-			for w := range x.prefixes[string(key[:n])] {
-				f(w)
-			}
-		}
-	}
-	for w := range x.others {
-		if inRange(key, w.key, w.end) {
-			f(w)
-		}
-	}
-}
-
-// insert adds a watcher, and reports whether it is the first of its key.
-func insert(m map[string]watchers, key string, w *watcher) bool {
-	all := m[key]
-	if all == nil {
-		all = watchers{}
-		m[key] = all
-	}
-	all[w] = struct{}{}
-	return len(all) == 1
-}
-
-// remove removes a watcher, and reports whether it was the last of its key.
-func remove(m map[string]watchers, key string, w *watcher) bool {
-	delete(m[key], w)
-	if len(m[key]) > 0 {
-		return false
-	}
-	delete(m, key)
-	return true
+	x.ranges.find(key, f)
 }
 
 // all returns all watchers.
 func (x *watchIndex) all() (list []*watcher) {
-	for _, m := range []map[string]watchers{x.keys, x.prefixes} {
-		for _, ws := range m {
-			list = slices.AppendSeq(list, maps.Keys(ws))
-		}
+	for _, ws := range x.keys {
+		list = slices.AppendSeq(list, maps.Keys(ws))
 	}
-	return slices.AppendSeq(list, maps.Keys(x.others))
-}
-
-// prefixOf returns the prefix that all keys of a range have, and only they; false if
-// there is none.
-func prefixOf(key, end []byte) ([]byte, bool) {
-	if bytes.Equal(key, zeroKey) && bytes.Equal(end, zeroKey) {
-		return nil, true // no key is smaller
-	}
-	n := len(end)
-	return key, n > 0 && n == len(key) && bytes.Equal(key[:n-1], end[:n-1]) && key[n-1] < 0xff && key[n-1]+1 == end[n-1]
+	x.ranges.each(func(w *watcher) { list = append(list, w) })
+	return list
 }
 
 // zeroKey is the smallest key. As the end of a range it means that there is no end.

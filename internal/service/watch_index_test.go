@@ -1,6 +1,7 @@
 package service
 
 import (
+	"fmt"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -13,7 +14,7 @@ func TestWatchIndex_FindsWhatWatchesAKey(t *testing.T) {
 	end := rapid.SampledFrom([]string{"", "", "\x00", "b", "ab", "ac", "ad", "c", "b\x00", "\xff\xff"})
 	rapid.Check(t, func(t *rapid.T) {
 		x, all := newWatchIndex(), watchers{}
-		for range rapid.IntRange(1, 12).Draw(t, "watchers") {
+		for range rapid.IntRange(1, 40).Draw(t, "watchers") {
 			w := &watcher{key: []byte(key.Draw(t, "key")), end: []byte(end.Draw(t, "end"))}
 			x.add(w)
 			all[w] = struct{}{}
@@ -44,8 +45,29 @@ func TestWatchIndex_FindsWhatWatchesAKey(t *testing.T) {
 		for w := range all {
 			x.remove(w)
 		}
-		if len(x.keys)+len(x.prefixes)+len(x.lengths)+len(x.others) != 0 {
+		if len(x.keys) != 0 || x.ranges != nil {
 			t.Fatal("the empty index holds something")
 		}
 	})
+}
+
+// Goal: a change costs little beside watchers of other ranges. Method: add 20,000 in order, remove
+// half of them, and count the nodes that are visited for keys in a range and between two.
+func TestWatchIndex_SkipsOtherRanges(t *testing.T) {
+	const n = 20_000
+	x, all := newWatchIndex(), make([]*watcher, n)
+	for i := range all {
+		all[i] = &watcher{key: fmt.Appendf(nil, "%05d/a", i), end: fmt.Appendf(nil, "%05d/m", i)}
+		x.add(all[i])
+	}
+	for i := 1; i < n; i += 2 {
+		x.remove(all[i])
+	}
+	visited, found := 0, 0
+	for i := range n {
+		visited += x.ranges.find(fmt.Appendf(nil, "%05d/b", i), func(*watcher) { found++ })
+	}
+	if found != n/2 || visited/n > 100 { // about 15 are expected
+		t.Errorf("%d changes found %d watchers, in %d nodes each", n, found, visited/n)
+	}
 }

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"veche/host"
 	"veche/store"
 )
 
@@ -177,16 +176,16 @@ func (st *watchStream) catchUp(ctx context.Context, w *watcher) error {
 	}
 	var found []watchChange
 	var compacted, last store.Revision // last is the newest revision that was read
-	h.s.cfg.Node.View(func(sm host.StateMachine) {
-		s := StoreOf(sm)
+	reach := func(s *store.Store) int64 { return s.Reach(&store.Range{Key: w.key, End: w.end, Revision: 1}) }
+	h.s.viewStore(reach, func(s *store.Store) {
 		seen, size := 0, 0
 		last = s.Revision()
-		err := s.Changes(next, func(c store.Change) bool {
+		err := s.ChangesIn(w.key, w.end, next, func(c store.Change) bool {
 			if (seen >= watchScanMax || size >= watchPiece) && c.Revision > next {
 				last = c.Revision - 1
 				return false
 			}
-			if seen++; inRange(c.KV.Key, w.key, w.end) && w.wants(&c) {
+			if seen++; w.wants(&c) {
 				f := watchChange{Change: c}
 				if w.prev {
 					f.prev = s.Previous(c)
