@@ -102,7 +102,7 @@ func (s *Store) changedAt(in span, from Revision) (revisions []Revision, upTo Re
 	w := walk{
 		enter: func(sum *summary, _ bool) bool { return wanted.meets(sum.mod) || wanted.meets(sum.until) },
 		yield: func(r record) bool {
-			for _, at := range [...]Revision{r.kv.ModRevision, r.until} {
+			for _, at := range [...]Revision{r.mod, r.until} {
 				if n := len(revisions); wanted.has(at) && (n == 0 || revisions[n-1] != at) {
 					revisions = append(revisions, at)
 				}

@@ -86,7 +86,7 @@ const (
 	// itself, its place in a tree node, and rounding by the allocator.
 	recordOverhead = 144
 
-	// nodeMax is the length at which a node of a tree is split: its records fill 1.5 KiB. Two
+	// nodeMax is the length at which a node of a tree is split: its records fill 2 KiB. Two
 	// neighbours are merged if they have no more than nodeMerged together.
 	nodeMax    = 63
 	nodeMerged = nodeMax * 3 / 4

@@ -74,7 +74,7 @@ func (s *Store) rangeAt(r *Range, head Revision, count int64) (RangeResult, erro
 	res := RangeResult{Revision: head}
 	if in.one {
 		if kv := s.versionAt(r.Key, at); kv != nil {
-			if res.Count = 1; !r.CountOnly && q.has(record{kv: kv, until: forever}) {
+			if res.Count = 1; !r.CountOnly && q.has(record{kv: kv, mod: kv.ModRevision, until: forever}) {
 				res.add(r, kv)
 			}
 		}

@@ -15,7 +15,7 @@ func (s *Store) versionAt(key []byte, at Revision) (found *KeyValue) {
 		return kv
 	}
 	s.past.visit(s.past.root, &place{key, at + 1}, &place{key, forever}, &walk{yield: func(r record) bool {
-		if r.kv.ModRevision <= at {
+		if r.mod <= at {
 			found = r.kv
 		}
 		return false // only the first version that ends later can be visible
@@ -43,7 +43,7 @@ func (q *selection) filter(r *Range) {
 }
 
 func (q *selection) has(r record) bool {
-	return r.until > q.at && q.mod.has(r.kv.ModRevision) && q.create.has(r.kv.CreateRevision)
+	return r.until > q.at && q.mod.has(r.mod) && q.create.has(r.kv.CreateRevision)
 }
 
 // meets reports whether some records of a summary may be selected.

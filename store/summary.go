@@ -8,6 +8,10 @@ type record struct {
 	kv      *KeyValue
 	until   Revision
 	deleted bool // a delete has ended it, and not a put
+
+	// The tree sets these, so that it need not follow kv.
+	head uint32 // see headOf
+	mod  Revision
 }
 
 // forever is the until of a version that exists now.

@@ -24,10 +24,11 @@ type tree struct {
 
 // A node is a leaf with records, or has children. Only the root may be empty.
 type node struct {
-	summary
-	owner    *byte
-	records  []record
 	children []child
+	records  []record
+	prefix   []byte // of the keys of all records
+	owner    *byte
+	summary
 }
 
 // A child has the records from a place up to that of the next child. The place of a first
@@ -71,7 +72,7 @@ func (t *tree) get(key []byte, until Revision) record {
 	for n.children != nil {
 		n = n.children[n.childFor(&p)].node
 	}
-	if i := n.position(&p); n.hasAt(i, &p) {
+	if i, found := n.position(&p); found {
 		return n.records[i]
 	}
 	return record{}
@@ -81,6 +82,7 @@ func (t *tree) get(key []byte, until Revision) record {
 // same CreateRevision, and no earlier ModRevision.
 func (t *tree) set(r record) {
 	var one summary
+	r.mod = r.kv.ModRevision
 	one.include(r)
 	t.root = t.own(t.root)
 	_, last := t.insert(t.root, r, &one)
@@ -95,12 +97,13 @@ func (t *tree) set(r record) {
 func (t *tree) insert(n *node, r record, one *summary) (old record, last bool) {
 	p := place{r.kv.Key, r.until}
 	if n.children == nil {
-		i := n.position(&p)
-		if n.hasAt(i, &p) {
+		i, found := n.position(&p)
+		if found {
 			old, n.records[i] = n.records[i], r
 		} else {
 			n.records = slices.Insert(n.records, i, r)
 		}
+		n.abbreviateAt(i)
 		last = i == len(n.records)-1
 	} else {
 		i := n.childFor(&p)
@@ -179,8 +182,10 @@ func (t *tree) mergeIfSmall(n *node, i int) {
 		return
 	}
 	left := t.ownChild(n, i-1)
-	left.records = append(left.records, right.records...)
-	if right.children != nil {
+	if right.children == nil {
+		left.records = append(left.records, right.records...)
+		left.abbreviate()
+	} else {
 		left.children = append(append(left.children, child{right.from, right.children[0].node}), right.children[1:]...)
 	}
 	left.add(&right.summary)
@@ -192,7 +197,7 @@ func (t *tree) own(n *node) *node {
 	if n.owner == t.owner {
 		return n
 	}
-	c := &node{summary: n.summary, owner: t.owner}
+	c := &node{summary: n.summary, prefix: n.prefix, owner: t.owner}
 	if n.children == nil {
 		c.records = append(make([]record, 0, min(cap(n.records), nodeMax)), n.records...)
 	} else {
@@ -221,6 +226,8 @@ func (n *node) split(i int, last bool) {
 		right.records = append(make([]record, 0, nodeMax), left.records[at:]...)
 		left.records = slices.Delete(left.records, at, nodeMax)
 		right.from = place{right.records[0].kv.Key, right.records[0].until}
+		left.abbreviate()
+		right.abbreviate()
 	} else {
 		right.children = append(make([]child, 0, nodeMax), left.children[at:]...)
 		left.children = slices.Delete(left.children, at, nodeMax)
@@ -248,74 +255,10 @@ func (n *node) summarize() {
 func (n *node) oldest() Revision {
 	least := forever
 	for i := range n.records {
-		least = min(least, n.records[i].kv.ModRevision)
+		least = min(least, n.records[i].mod)
 	}
 	for i := range n.children {
 		least = min(least, n.children[i].mod.low)
 	}
 	return least
-}
-
-// position returns the number of the records of a leaf that are before p.
-func (n *node) position(p *place) int {
-	low, high := 0, len(n.records)
-	for low < high {
-		i := int(uint(low+high) / 2)
-		if r := &n.records[i]; p.before(r.kv.Key, r.until) {
-			low = i + 1
-		} else {
-			high = i
-		}
-	}
-	return low
-}
-
-// hasAt reports whether a leaf has a record with the index i, and at p.
-func (n *node) hasAt(i int, p *place) bool {
-	return i < len(n.records) && n.records[i].until == p.until && bytes.Equal(n.records[i].kv.Key, p.key)
-}
-
-// childFor returns the index of the child to which p belongs.
-func (n *node) childFor(p *place) int {
-	low, high := 1, len(n.children)
-	for low < high {
-		if i := int(uint(low+high) / 2); n.children[i].from.before(p.key, p.until) {
-			high = i
-		} else {
-			low = i + 1
-		}
-	}
-	return low - 1
-}
-
-// between returns the indexes first <= i < end of the records, or of the children that may
-// have records, from one place up to a later one; nil is no limit.
-func (n *node) between(from, to *place) (first, end int) {
-	end = n.len()
-	switch {
-	case to == nil:
-	case n.children == nil:
-		end = n.position(to)
-	default:
-		end = n.childFor(to) + 1
-	}
-	switch {
-	case from == nil:
-	case n.children == nil:
-		first = n.position(from)
-	default:
-		first = n.childFor(from)
-	}
-	return first, end
-}
-
-// limitsOf returns the limits that matter in child i of those that between has returned.
-func limitsOf(i, first, end int, from, to *place) (_, _ *place) {
-	if i > first {
-		from = nil
-	}
-	if i < end-1 {
-		to = nil
-	}
-	return from, to
 }
