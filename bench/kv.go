@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -22,13 +23,21 @@ type kvOptions struct {
 	etcd     string   // a program's file, or empty
 	keys     int
 	watchers int
+	size     int           // keys in the list of the shapes at 1×
+	growth   int           // the factor of their second size
+	window   time.Duration // for which a short request is repeated
 	turns    int
 	each     int    // operations of one caller in a turn
 	program  string // the veche that runs
 }
 
 // kvShapeNames returns the values of --shapes.
-func kvShapeNames() []string { return []string{"put", "read", "watchers", "data"} }
+func kvShapeNames() []string {
+	return append([]string{"put", "read", "watchers", "data"}, shapeNames()...)
+}
+
+// factors returns the sizes at which shapes are measured.
+func (o *kvOptions) factors() []int { return slices.Compact([]int{1, o.growth}) }
 
 // wants reports whether one of the shapes is to be measured.
 func (o *kvOptions) wants(shapes ...string) bool {
@@ -36,7 +45,7 @@ func (o *kvOptions) wants(shapes ...string) bool {
 }
 
 func kvCommand() *cobra.Command {
-	o := kvOptions{turns: kvTurns, each: kvTurnOps / kvCallers}
+	o := kvOptions{window: shapeWindow, turns: kvTurns, each: kvTurnOps / kvCallers}
 	cmd := &cobra.Command{
 		Use:   "kv",
 		Short: "Measure what keys cost: processor time, disk, memory and restart, beside etcd",
@@ -48,7 +57,11 @@ func kvCommand() *cobra.Command {
 Puts and reads go to the leader. Their cost is the processor time of all servers for each of
 them, above that of idle servers, so other load on the machine matters little. The time until
 watchers are told and that of a restart depend on it, and what others write to the disk counts as
-the servers'; TMPDIR may name a directory on a disk of its own.`,
+the servers'; TMPDIR may name a directory on a disk of its own.
+
+A second table has shapes of requests whose cost might grow faster than their answer. Each runs on one
+server at 1× (a list of --size keys) and again at --growth times that. GROWTH is the cost of a unit
+of the answer against that at 1×. The shapes named list also time the puts of another client.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			switch {
@@ -56,6 +69,8 @@ the servers'; TMPDIR may name a directory on a disk of its own.`,
 				return cli.Usagef("--keys is %d; it must be from 1 to %d", o.keys, kvKeysMax)
 			case o.watchers < kvStreams || o.watchers > kvWatchersMax:
 				return cli.Usagef("--watchers is %d; it must be from %d to %d", o.watchers, kvStreams, kvWatchersMax)
+			case o.size < shapeSizeMin || o.growth < 1 || o.size > kvKeysMax/o.growth:
+				return cli.Usagef("--size is %d and --growth %d; they must be at least %d and 1, and their product at most %d", o.size, o.growth, shapeSizeMin, kvKeysMax)
 			}
 			for _, name := range o.shapes {
 				if !slices.Contains(kvShapeNames(), name) {
@@ -77,6 +92,8 @@ the servers'; TMPDIR may name a directory on a disk of its own.`,
 	}
 	cmd.Flags().StringVar(&o.etcd, "etcd", "", "file of an etcd to compare with")
 	cmd.Flags().StringSliceVar(&o.shapes, "shapes", nil, "measure only these: "+strings.Join(kvShapeNames(), ", "))
+	cmd.Flags().IntVar(&o.size, "size", shapeSize, "keys in the list of the shapes at 1×")
+	cmd.Flags().IntVar(&o.growth, "growth", shapeGrowth, "factor of the second size of the shapes; 1 for none")
 	cmd.Flags().IntVar(&o.keys, "keys", 20_000, "keys of 1 KiB for disk, memory and restart")
 	cmd.Flags().IntVar(&o.watchers, "watchers", 10_000, "watchers of one key")
 	return cmd
@@ -87,7 +104,18 @@ func benchKV(ctx context.Context, o kvOptions, out, progress io.Writer) error {
 	if err != nil {
 		return cli.Failf("%v", err)
 	}
-	_, err = io.WriteString(out, f.table(o, cli.WantsColour(out))+"\n"+f.verdicts())
+	if *f != (kvFigures{}) {
+		if _, err = io.WriteString(out, f.table(o, cli.WantsColour(out))+"\n"+f.verdicts()+"\n"); err != nil {
+			return err
+		}
+	}
+	shapes, err := measureShapes(ctx, o, progress)
+	if err != nil {
+		return cli.Failf("%v", err)
+	}
+	if len(shapes) > 0 {
+		_, err = io.WriteString(out, shapes.table(o, cli.WantsColour(out))+"\n"+shapes.verdicts(o))
+	}
 	return err
 }
 
@@ -115,6 +143,8 @@ const (
 	etcd
 	kvColumns
 )
+
+var kvColumnNames = [kvColumns]string{"echo", "embedded", "veche", "with TLS", "etcd"}
 
 // kvFigures are what was measured; 0 is nothing. Times are in µs for puts and reads, and in ms
 // otherwise.

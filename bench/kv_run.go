@@ -267,7 +267,7 @@ func (c kvClients) close() {
 }
 
 func (c kvClients) subject(column int, pids func() []int) *kvSubject {
-	return &kvSubject{column: column, name: [kvColumns]string{"echo", "embedded", "veche", "with TLS", "etcd"}[column], pids: pids,
+	return &kvSubject{column: column, name: kvColumnNames[column], pids: pids,
 		put: func(ctx context.Context, caller, from, count int) error {
 			for k := from; k < from+count; k++ {
 				if err := c.put(ctx, caller, kvKey(k), kvValue); err != nil {

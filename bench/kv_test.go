@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bytes"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -60,6 +61,29 @@ memory with them, MiB                    -         -   12.3         -     -
 	}
 }
 
+// Goal: the table of shapes has ratios and growth, and each verdict names the worst shape. Method:
+// figures of two shapes, one of them without etcd.
+func TestShapeFigures_TableAndVerdicts(t *testing.T) {
+	f, o := shapeFigures{
+		{"pinned-page", 1, ours}: {cpu: 200, wall: 300}, {"pinned-page", 1, etcd}: {cpu: 5000, wall: 6000},
+		{"pinned-page", 10, ours}: {cpu: 300, wall: 400}, {"pinned-page", 10, etcd}: {cpu: 60000, wall: 70000},
+		{"list-whole", 1, ours}: {0.5, 1, 3 * time.Millisecond}, {"list-whole", 10, ours}: {1.5, 2, 70 * time.Millisecond},
+	}, kvOptions{growth: 10}
+	want := `ONE SERVER   PER   SIZE  CPU µs   ETCD   RATIO  GROWTH  ETCD  TIME µs   ETCD  LONGEST PUT ms  ETCD
+pinned-page  page    1×     200   5000  0.0400       -     -      300   6000               -     -
+pinned-page  page   10×     300  60000  0.0050    1.50    12      400  70000               -     -
+list-whole   key     1×    0.50      -       -       -     -     1.00      -            3.00     -
+list-whole   key    10×    1.50      -       -    3.00     -     2.00      -              70     -
+the dearest shape, pinned-page at 1×, costs 0.0400 times etcd's; the goal is at most 1: reached
+pinned-page at 1× costs 0.0400 times etcd's; the goal is at most 0.05: reached
+the steepest shape, list-whole at 10×, costs 3.00 times as much as at 1×; the goal is at most 2: not reached
+the longest put, during list-whole at 10×, takes 70 ms; the goal is at most 50: not reached
+`
+	if got := f.table(o, false) + f.verdicts(o); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
 func TestMedian(t *testing.T) {
 	for _, c := range []struct {
 		all  []float64
@@ -76,7 +100,7 @@ func TestMedian(t *testing.T) {
 func TestBenchKV_MeasuresRealServers(t *testing.T) {
 	program := testenv.Veche(t)
 	var out bytes.Buffer
-	if err := benchKV(t.Context(), kvOptions{program: program, keys: 500, watchers: kvStreams, turns: 1, each: 20}, &out, t.Output()); err != nil {
+	if err := benchKV(t.Context(), kvOptions{program: program, keys: 500, watchers: kvStreams, size: shapeSizeMin, growth: 1, window: 15 * time.Millisecond, turns: 1, each: 20}, &out, t.Output()); err != nil {
 		t.Fatal(err)
 	}
 	for _, row := range []string{"put of", "linearizable read", "100 watchers", "restart", "memory"} {
@@ -84,6 +108,11 @@ func TestBenchKV_MeasuresRealServers(t *testing.T) {
 		line, _, _ = strings.Cut(line, "\n")
 		if cells := strings.Fields(line); !found || len(cells) < 5 || cells[len(cells)-3] == "-" {
 			t.Errorf("%q has no figure of veche in\n%s", row, out.String())
+		}
+	}
+	for _, shape := range kvShapes {
+		if !regexp.MustCompile("\n" + shape.name + " +" + shape.unit + ` +1× +\d`).Match(out.Bytes()) {
+			t.Errorf("%s has no figure in\n%s", shape.name, out.String())
 		}
 	}
 }
