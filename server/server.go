@@ -194,7 +194,7 @@ func New(cfg Config) (*Server, error) {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
-	cfg.Client = cfg.Keys.ListenClients(cfg.Client)
+	cfg.Client = cfg.Keys.ListenHTTP2(cfg.Client)
 	if cfg.HTTP != nil {
 		cfg.HTTP = cfg.Keys.ListenClients(cfg.HTTP)
 	}
@@ -212,6 +212,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("server: %w", err)
 	}
 	s.clientHTTP = s.guard.NewHTTP(s.gate.NewMux(s.clientRoutes()))
+	s.mux.ServeHTTP2(s.clientHTTP)
 	if cfg.HTTP != nil {
 		s.monitorHTTP = s.guard.NewHTTP(s.monitorHandler())
 	}

@@ -1,6 +1,7 @@
 package keyfile
 
 import (
+	"bytes"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
@@ -80,7 +81,7 @@ func splitLists(file []byte) (lists [][]byte, err error) {
 		}
 	}
 	for _, rest := range runs {
-		for len(rest) > 0 {
+		for len(bytes.TrimSpace(rest)) > 0 {
 			var list asn1.RawValue
 			if rest, err = asn1.Unmarshal(rest, &list); err != nil {
 				return nil, fmt.Errorf("list %d is damaged: copy it again", len(lists)+1)

@@ -160,6 +160,9 @@ func (m *Mux) route(c *Conn) {
 	secured, isSecure := c.Conn.(*secure.Conn)
 	if isSecure {
 		c.From.Identity, c.From.CommonName = secured.Identity(), secured.CommonName()
+		if kind == protocolGRPC && secured.OfferedHTTP1() {
+			kind = protocolHTTP // its requests may be of either kind; see http2.go
+		}
 	}
 	m.slots.decided(c, kind == protocolGRPC || kind == protocolHTTP, m.Roles && c.From.Role == secure.Nobody)
 
