@@ -46,7 +46,7 @@ func TestGateway_SpeaksEtcdsJSON(t *testing.T) {
 		{"leases", "/v3/kv/lease/leases", `{}`, 200, head + `4","raft_term":"7"},"leases":[{"ID":"5"}]}`},
 		{"revoke", "/v3/kv/lease/revoke", `{"ID":"5"}`, 200, head + `4","raft_term":"7"}}`},
 		{"no lease", "/v3/lease/revoke", `{"ID":"5"}`, 404, fault(5, "etcdserver: requested lease not found")},
-		{"not implemented", "/v3/auth/status", `{}`, 501, fault(12, "veche: etcdserverpb.Auth/AuthStatus is not implemented yet; KV, Watch, Lease, Lock, Election, Cluster, Maintenance (without Downgrade) and grpc.health.v1.Health are")},
+		{"not implemented", "/v3/maintenance/downgrade", `{}`, 501, fault(12, "veche: etcdserverpb.Maintenance/Downgrade is not implemented yet; KV, Watch, Lease, Lock, Election, Auth, Cluster, Maintenance (without Downgrade) and grpc.health.v1.Health are")},
 		{"unknown", "/v3/nothing", `{}`, 404, fault(5, "Not Found")},
 	} {
 		t.Run(c.name, func(t *testing.T) {

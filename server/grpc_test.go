@@ -62,13 +62,11 @@ func TestGRPC_TooManyAtOnce(t *testing.T) {
 	w.expect("0@2 created")
 }
 
-// Goal: a method that is not implemented returns an error with its name. Method: call one
-// of two services.
+// Goal: a method that is not implemented returns an error with its name. Method: call it.
 func TestGRPC_UnbuiltIsNamed(t *testing.T) {
 	r := newRig(t, nil)
 	ctx := r.context()
 	for name, call := range map[string]func() error{
-		"Auth/AuthEnable": func() error { _, err := pb.NewAuthClient(r.conn).AuthEnable(ctx, &pb.AuthEnableRequest{}); return err },
 		"Maintenance/Downgrade": func() error {
 			_, err := pb.NewMaintenanceClient(r.conn).Downgrade(ctx, &pb.DowngradeRequest{})
 			return err

@@ -62,6 +62,9 @@ type Config struct {
 	// Origins are the web sites whose pages may use this server; * means all.
 	Origins []string
 
+	// Logins configures how etcd's users log in.
+	Logins Logins
+
 	// Journal is the journal in which the host records its events; if nil, an empty one
 	// is used.
 	Journal *Journal
@@ -235,6 +238,9 @@ func (s *Server) connect() (err error) {
 		Watchers: &s.memory.Watchers, EventBytes: s.memory.Events, Protocol: etcdapi.Protocol{Keys: cfg.Keys, Peers: cfg.DialPeer},
 	})
 	s.space = service.NewSpace(s.service, cfg.Quota, cfg.Compaction)
+	if err := s.serveUsers(); err != nil {
+		return err
+	}
 	s.etcd, err = etcdapi.New(etcdapi.Config{
 		Service: s.service, Gate: s.gate, Panics: panics, Memory: s.memory, Load: &s.load, Running: s.running,
 		ConnStreams: cfg.ConnStreams, PingMin: cfg.PingMin, PingEvery: cfg.PingEvery, PingWait: cfg.PingWait,

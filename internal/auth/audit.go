@@ -3,7 +3,6 @@ package auth
 import (
 	"cmp"
 	"context"
-	"net"
 	"strings"
 	"sync"
 	"time"
@@ -25,6 +24,9 @@ func (g *Gate) Audit(c *Caller, what string, err error, more ...any) {
 
 func (g *Gate) auditFields(c *Caller, what, outcome string) []any {
 	who, role, from := cmp.Or(c.Name, secure.Nobody.String()), c.Role, ""
+	if user := c.userName(); user != "" && role == secure.Nobody {
+		who = user
+	}
 	if c.Addr != nil {
 		from = c.Addr.String()
 	} else { // this server itself
@@ -41,8 +43,8 @@ type refusals struct {
 }
 
 type refusalKey struct {
-	who  secure.Identity
-	host string
+	who        secure.Identity
+	user, host string
 }
 
 type refusal struct {
@@ -55,10 +57,7 @@ type refusal struct {
 // add counts a refusal, and logs it unless its client had one a moment ago.
 func (r *refusals) add(g *Gate, c *Caller, method string, err error) {
 	g.refused.Add(1)
-	key := refusalKey{who: c.Identity}
-	if c.Addr != nil {
-		key.host, _, _ = net.SplitHostPort(c.Addr.String())
-	}
+	key := refusalKey{who: c.Identity, user: c.userName(), host: c.host()}
 	r.mu.Lock()
 	if r.seen == nil {
 		r.seen = map[refusalKey]*refusal{}
@@ -80,7 +79,7 @@ func (r *refusals) add(g *Gate, c *Caller, method string, err error) {
 }
 
 func (g *Gate) auditRefusal(c *Caller, method string, err error, times int) {
-	why, _, _ := strings.Cut(strings.TrimPrefix(status.Convert(err).Message(), "veche: "), ":") // without the advice
+	why, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(status.Convert(err).Message(), "veche: "), "etcdserver: "), ":") // without the advice
 	fields := g.auditFields(c, method, "refused: "+why)
 	g.log.Warn("audit", append(fields, "times", times)...)
 }

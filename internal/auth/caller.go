@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"veche/secure"
+	"veche/store"
 )
 
 // A Caller is the client, member or program that sends requests.
@@ -16,8 +17,21 @@ type Caller struct {
 	CommonName      string               // in its verified certificate, if the server has --client-cert-auth
 	Addr            net.Addr             // nil for this server itself
 	Conn            interface{ Known() } // learns that its client has a role; nil for this server itself
+	sent            *credentials         // nil unless the request has a token or a password
 	token           string               // the one that it has shown
 	wrong           bool                 // it has shown one that is unknown, or several
+}
+
+// credentials are the token, or the name and password, of one request.
+type credentials struct {
+	user, secret string       // user is empty for a token
+	proven       *store.Actor // &actor, once they were verified
+	actor        store.Actor
+}
+
+// mayBeUser reports whether credentials that veche certs has not made may be those of a user.
+func (s *credentials) mayBeUser(enabled bool) bool {
+	return s != nil && (isUserToken(s.secret) && s.user == "" || s.user != "" && enabled)
 }
 
 type callerKey struct{}
@@ -46,17 +60,17 @@ func httpTokens(h http.Header) []string {
 	return list
 }
 
-// secretOf returns the secret in what a client has sent: "Bearer SECRET", "Basic" with the
-// base64 form of NAME:SECRET, or the secret alone.
-func secretOf(sent string) string {
+// credentialsOf parses what a client has sent: "Bearer SECRET", "Basic" with the base64 form of
+// NAME:SECRET, or the secret alone.
+func credentialsOf(sent string) *credentials {
 	scheme, rest, ok := strings.Cut(strings.TrimSpace(sent), " ")
 	switch {
 	case ok && strings.EqualFold(scheme, "bearer"):
-		return strings.TrimSpace(rest)
+		return &credentials{secret: strings.TrimSpace(rest)}
 	case ok && strings.EqualFold(scheme, "basic"):
 		b, _ := base64.StdEncoding.DecodeString(strings.TrimSpace(rest)) // a part of it is no secret
-		_, secret, _ := strings.Cut(string(b), ":")
-		return secret
+		user, secret, _ := strings.Cut(string(b), ":")
+		return &credentials{user: user, secret: secret}
 	}
-	return sent
+	return &credentials{secret: sent}
 }

@@ -19,6 +19,7 @@ type Gate struct {
 	keys     *secure.Keys // nil if everybody may do all
 	name     string       // of this member
 	log      *slog.Logger
+	users    *users // nil until ServeUsers
 	refusals refusals
 	refused  atomic.Uint64
 }
@@ -37,12 +38,12 @@ func (g *Gate) Refused() uint64 { return g.refused.Load() }
 // Identify returns who sends a request over the connection of c with some tokens. A token
 // counts more than the certificate.
 func (g *Gate) Identify(c *Caller, tokens []string) *Caller {
-	if len(tokens) == 0 || g.keys == nil {
+	if len(tokens) == 0 {
 		return c
 	}
-	shown := &Caller{Addr: c.Addr, Conn: c.Conn, wrong: true}
-	if len(tokens) == 1 {
-		shown.token = secretOf(tokens[0])
+	shown := &Caller{Addr: c.Addr, Conn: c.Conn, sent: credentialsOf(tokens[0]), wrong: true}
+	if g.keys != nil && len(tokens) == 1 && !shown.sent.mayBeUser(false) {
+		shown.token = shown.sent.secret
 		shown.Identity = g.keys.Token(shown.token)
 		shown.wrong = shown.Role == secure.Nobody
 	}
@@ -63,7 +64,7 @@ func (g *Gate) Authorize(c *Caller, row string, changes func() bool) error {
 	var err error
 	switch {
 	case !known:
-		err = status.Errorf(codes.PermissionDenied, "veche: no right is known for %s; this is a bug, please report it", row)
+		err = errNoRow(row)
 	case c.wrong && least > secure.Nobody: // a probe does not fail when its token is removed
 		err = ErrWrongToken
 	case c.Role >= least:
@@ -83,7 +84,7 @@ func (g *Gate) Authorize(c *Caller, row string, changes func() bool) error {
 // WhileAllowed calls cancel soon after the token of c was removed, unless it is stopped before
 // or ctx ends. Connections with a certificate are closed by package secure.
 func (g *Gate) WhileAllowed(ctx context.Context, c *Caller, cancel func()) (stop func() bool) {
-	if c.token == "" {
+	if c.token == "" || c.wrong {
 		return func() bool { return true }
 	}
 	var check func()
@@ -97,6 +98,10 @@ func (g *Gate) WhileAllowed(ctx context.Context, c *Caller, cancel func()) (stop
 		}
 	}
 	return time.AfterFunc(revokedEvery, check).Stop
+}
+
+func errNoRow(row string) error {
+	return status.Errorf(codes.PermissionDenied, "veche: no right is known for %s; this is a bug, please report it", row)
 }
 
 var (
@@ -119,17 +124,13 @@ func (g *Gate) NewMux(routes map[string]http.Handler) *http.ServeMux {
 	for pattern, h := range routes {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			c := CallerOf(r.Context())
-			if err := g.Authorize(c, pattern, nil); err != nil {
-				refuse(w, err)
-				return
-			}
 			if c.token != "" {
 				ctx, cancel := context.WithCancel(r.Context())
 				defer cancel()
 				defer g.WhileAllowed(ctx, c, cancel)()
 				r = r.WithContext(ctx)
 			}
-			h.ServeHTTP(w, r)
+			g.serveAdmitted(w, r, pattern, h)
 		})
 	}
 	return mux
@@ -138,9 +139,13 @@ func (g *Gate) NewMux(routes map[string]http.Handler) *http.ServeMux {
 // refuse answers a request for which its client lacks the right.
 func refuse(w http.ResponseWriter, err error) {
 	code := http.StatusForbidden
-	if status.Code(err) == codes.Unauthenticated {
+	switch status.Code(err) {
+	case codes.PermissionDenied, codes.FailedPrecondition:
+	case codes.Unauthenticated, codes.InvalidArgument: // etcd's code if there is no user, or the password is wrong
 		code = http.StatusUnauthorized
-		w.Header().Set("WWW-Authenticate", `Basic realm="veche: any name, and a token as the password", charset="UTF-8"`)
+		w.Header().Set("WWW-Authenticate", `Basic realm="veche: a user and its password, or any name and a token", charset="UTF-8"`)
+	default:
+		code = http.StatusServiceUnavailable
 	}
 	st := status.Convert(err)
 	api.WriteJSON(w, code, api.NewErrorBody(uint32(st.Code()), st.Message()))

@@ -13,3 +13,28 @@ const (
 	// revokedEvery is how often the token of an open stream is checked.
 	revokedEvery = 10 * time.Second
 )
+
+// The defaults of logins, which are etcd's.
+const (
+	DefaultTokenTTL   = 5 * time.Minute
+	DefaultBcryptCost = 10
+)
+
+// Limits of logins.
+const (
+	// passwordBytesMax is the most that bcrypt hashes.
+	passwordBytesMax = 72
+	// loginsMax limits the logins that wait for a hash: half of the requests of a server. Once half as
+	// many wait, only lines shorter than shortLine grow.
+	loginsMax = 2048
+	shortLine = 8
+	// guessPause is what a wrong guess at a known password costs each of guessGroups groups of
+	// addresses. Beyond guessPauseMax of them, every login of that group waits for a hash.
+	guessPause    = 10 * time.Millisecond
+	guessPauseMax = 5 * time.Second
+	guessGroups   = 16
+	// knownPasswordsMax and twice loginsKept limit what is remembered of passwords and tokens: about
+	// 5 MiB each.
+	knownPasswordsMax = 10_000
+	loginsKept        = 16_384
+)

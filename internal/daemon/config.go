@@ -48,6 +48,7 @@ type Config struct {
 	SnapshotBytes cli.ByteSize
 	MaxLogBytes   cli.ByteSize
 	space         space
+	users         userSettings
 
 	LogLevel  string
 	LogFormat string
@@ -196,6 +197,7 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	_ = fs.MarkHidden("ballast")
 	fs.StringVar(&c.cpuProfiles, "cpu-profiles", "", "write CPU profiles into this directory, for benchmarks")
 	_ = fs.MarkHidden("cpu-profiles")
+	c.users.flags(fs)
 	acceptEtcdNames(fs)
 	if c.AsEtcd {
 		etcdDefaults(fs)

@@ -23,7 +23,7 @@ func (c *Config) check() error {
 	if keys == nil {
 		keys = c.checkAddresses()
 	}
-	return errors.Join(names, keys, c.checkTimes(), c.checkSizes(), c.checkReads(), c.CheckLogs(), c.space.check())
+	return errors.Join(names, keys, c.checkTimes(), c.checkSizes(), c.checkReads(), c.CheckLogs(), c.space.check(), c.users.check())
 }
 
 // checkAddresses stops at the first problem, since each address is the default of the next.

@@ -73,7 +73,7 @@ func (e *electionService) ifLeads(ctx context.Context, l *v3electionpb.LeaderKey
 func (e *electionService) Leader(ctx context.Context, r *v3electionpb.LeaderRequest) (*v3electionpb.LeaderResponse, error) {
 	l, err := e.s.cfg.Service.Leader(ctx, r.GetName())
 	if err != nil {
-		return nil, clientError(err)
+		return nil, claimError(err)
 	}
 	if l.KV == nil {
 		return nil, errNoneElected

@@ -5,10 +5,12 @@ import (
 	"errors"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"veche/host"
+	"veche/internal/auth"
 	"veche/internal/listen"
 	"veche/internal/service"
 	"veche/store"
@@ -30,6 +32,29 @@ var clientErrors = []struct{ from, to error }{
 	{store.ErrCompacted, rpctypes.ErrGRPCCompacted},
 	{store.ErrFutureRevision, rpctypes.ErrGRPCFutureRev},
 	{store.ErrNoSpace, rpctypes.ErrGRPCNoSpace},
+	{store.ErrUserEmpty, rpctypes.ErrGRPCUserEmpty},
+	{store.ErrUserExists, rpctypes.ErrGRPCUserAlreadyExist},
+	{store.ErrUserNotFound, rpctypes.ErrGRPCUserNotFound},
+	{store.ErrRoleEmpty, rpctypes.ErrGRPCRoleEmpty},
+	{store.ErrRoleExists, rpctypes.ErrGRPCRoleAlreadyExist},
+	{store.ErrRoleNotFound, rpctypes.ErrGRPCRoleNotFound},
+	{store.ErrRoleNotGranted, rpctypes.ErrGRPCRoleNotGranted},
+	{store.ErrPermissionNotGranted, rpctypes.ErrGRPCPermissionNotGranted},
+	{store.ErrRootUserMissing, rpctypes.ErrGRPCRootUserNotExist},
+	{store.ErrRootRoleMissing, rpctypes.ErrGRPCRootRoleNotExist},
+	{store.ErrAuthManagement, rpctypes.ErrGRPCInvalidAuthMgmt},
+	{store.ErrPermissionDenied, rpctypes.ErrGRPCPermissionDenied},
+	{store.ErrInvalidToken, rpctypes.ErrGRPCInvalidAuthToken},
+	{auth.ErrNotEnabled, rpctypes.ErrGRPCAuthNotEnabled},
+	{auth.ErrLoginFailed, rpctypes.ErrGRPCAuthFailed},
+	// etcd passes these three on without a code.
+	{auth.ErrNoPassword, status.Error(codes.Unknown, "auth: authentication failed, password was given for no password user")},
+	{auth.ErrVerifyOnly, status.Error(codes.Unknown, "auth: token signing attempted with verify-only key")},
+	{bcrypt.ErrPasswordTooLong, status.Error(codes.Unknown, bcrypt.ErrPasswordTooLong.Error())},
+	// With this code etcd's clients log in again and resume their watches.
+	{service.ErrLoginEnded, status.Error(codes.Unavailable, rpctypes.ErrorDesc(rpctypes.ErrGRPCInvalidAuthToken))},
+	{auth.ErrTooManyLogins, status.Error(codes.ResourceExhausted, "veche: "+auth.ErrTooManyLogins.Error())},
+	{store.ErrAuthFull, status.Error(codes.ResourceExhausted, "veche: "+store.ErrAuthFull.Error())},
 	{host.ErrNoLeader, rpctypes.ErrGRPCNoLeader},
 	{service.ErrWatchers, tooMany(listen.LimitWatchers)},
 	{host.ErrOverloaded, rpctypes.ErrGRPCRequestTooManyRequests},
@@ -118,6 +143,9 @@ func clientError(err error) error {
 	}
 	return status.Error(codes.Unknown, "veche: "+err.Error())
 }
+
+// ClientError is clientError for the gate.
+func ClientError(err error) error { return clientError(err) }
 
 // ErrorText returns the text that a client gets for an error of service, host or store.
 func ErrorText(err error) string { return status.Convert(clientError(err)).Message() }

@@ -56,7 +56,7 @@ func (s *Front) newGRPC() *grpc.Server {
 	pb.RegisterLeaseServer(r, &leaseService{s: s})
 	v3lockpb.RegisterLockServer(r, &lockService{s: s})
 	v3electionpb.RegisterElectionServer(r, &electionService{s: s})
-	pb.RegisterAuthServer(r, pb.UnimplementedAuthServer{})
+	pb.RegisterAuthServer(r, &authService{s: s})
 	s.health = health.NewServer()
 	s.health.SetServingStatus("", healthpb.HealthCheckResponse_NOT_SERVING)
 	healthpb.RegisterHealthServer(r, s.health)
@@ -172,5 +172,5 @@ func notImplemented(method string, err error) error {
 	}
 	service := path.Base(path.Dir(method))
 	return status.Error(codes.Unimplemented, "veche: "+service+"/"+path.Base(method)+
-		" is not implemented yet; KV, Watch, Lease, Lock, Election, Cluster, Maintenance (without Downgrade) and grpc.health.v1.Health are")
+		" is not implemented yet; KV, Watch, Lease, Lock, Election, Auth, Cluster, Maintenance (without Downgrade) and grpc.health.v1.Health are")
 }

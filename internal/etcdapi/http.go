@@ -18,10 +18,10 @@ func (s *Front) newRoutes() (map[string]http.Handler, error) {
 	}
 	gatewayBytesMax := s.gatewayBytesMax()
 	routes := map[string]http.Handler{}
-	routes["POST "+api.ChangePath] = limitBody(SmallRequest, sameOrigin(http.HandlerFunc(s.serveChange)))
-	routes["POST "+api.TransferPath] = limitBody(SmallRequest, sameOrigin(http.HandlerFunc(s.serveTransfer)))
+	routes["POST "+api.ChangePath] = limitBody(SmallRequest, sameOrigin(s.withActor(s.serveChange)))
+	routes["POST "+api.TransferPath] = limitBody(SmallRequest, sameOrigin(s.withActor(s.serveTransfer)))
 	routes["/v3/"] = s.webSocket(limitBody(gatewayBytesMax, sameOrigin(s.chargeJSON(unaryJSON(gateway)))))
-	for _, path := range []string{"/v3/lock/lock", "/v3/election/campaign"} {
+	for _, path := range []string{"/v3/lock/lock", "/v3/election/campaign", "/v3/auth/authenticate"} {
 		routes[path] = s.webSocket(limitBody(gatewayBytesMax, sameOrigin(s.chargeJSON(unaryJSON(gateway)))))
 	}
 	for _, path := range []string{"/v3/watch", "/v3/lease/keepalive", "/v3/election/observe"} {

@@ -51,7 +51,7 @@ func (k *kvService) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (
 		return nil, clientError(err)
 	}
 	if d.PrevKV {
-		if err := usageOf(ctx).reserveLarge(ctx, k.s.recordsSize([]*store.Range{{Key: d.Key, End: d.End}})); err != nil {
+		if err := usageOf(ctx).reserveLarge(ctx, k.s.recordsSize(ctx, []*store.Range{{Key: d.Key, End: d.End}})); err != nil {
 			return nil, err
 		}
 	}
@@ -78,7 +78,7 @@ func (k *kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse,
 			return fromTxn(&res, k.s.header(res.Revision, 0)), nil
 		})
 	}
-	if err := usageOf(ctx).reserveLarge(ctx, k.s.recordsSize(ranges(t))); err != nil {
+	if err := usageOf(ctx).reserveLarge(ctx, k.s.recordsSize(ctx, ranges(t))); err != nil {
 		return nil, err
 	}
 	res, h, err := k.s.cfg.Service.Txn(ctx, t)

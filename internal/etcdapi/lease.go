@@ -101,6 +101,7 @@ func (l *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) erro
 			a := asked{id: store.Lease(r.GetID())}
 			if err == nil {
 				a.Renewal, err = l.s.cfg.Service.Renew(ctx, a.id)
+				err = clientError(err)
 			}
 			if err != nil {
 				end = err
@@ -160,16 +161,13 @@ func (s *Front) streamEnded() error {
 // and its keys if requested. One that does not exist has the TTL -1.
 func (l *leaseService) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
 	return answerInTurn(ctx, l.s, nil, func() (*pb.LeaseTimeToLiveResponse, error) {
-		lease, err := l.s.cfg.Service.Lease(ctx, store.Lease(r.GetID()))
+		lease, err := l.s.cfg.Service.Lease(ctx, store.Lease(r.GetID()), r.GetKeys())
 		if err != nil {
 			return nil, err
 		}
-		res := &pb.LeaseTimeToLiveResponse{Header: l.s.header(lease.Revision, 0), ID: r.GetID(), TTL: -1, GrantedTTL: lease.TTL}
+		res := &pb.LeaseTimeToLiveResponse{Header: l.s.header(lease.Revision, 0), ID: r.GetID(), TTL: -1, GrantedTTL: lease.TTL, Keys: lease.Keys}
 		if lease.ID != 0 {
 			res.TTL = int64(max(0, lease.Left-1) / 1000) // a second that has begun does not count
-		}
-		if r.GetKeys() {
-			res.Keys = lease.Keys
 		}
 		return res, nil
 	})
@@ -182,6 +180,9 @@ func (l *leaseService) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest
 		var all []store.LeaseStatus
 		var rev store.Revision
 		err := l.s.cfg.Service.Read(ctx, false, func(st *store.Store) error {
+			if err := st.PermitLeases(service.RightsIn(ctx, st)); err != nil {
+				return err
+			}
 			all, rev = st.Leases(), st.Revision()
 			return nil
 		})

@@ -52,6 +52,8 @@ const (
 	gatewayCopies = 5
 	// SmallRequest limits the requests that hold no values.
 	SmallRequest = 64 << 10
+	// loginBytesMax limits an Authenticate, which may wait long with its memory.
+	loginBytesMax = 4 << 10
 	// bulkRequest and bulkAnswer are the sizes beyond which the memory of a request or an answer is
 	// a bulk charge; see listen.Budget.
 	bulkRequest = 256 << 10

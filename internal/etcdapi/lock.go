@@ -4,6 +4,7 @@ import (
 	"context"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -49,7 +50,8 @@ func claimError(err error) error {
 		return status.FromContextError(err).Err()
 	}
 	err = clientError(err)
-	if st := status.Convert(err); st.Code() == codes.InvalidArgument || st.Code() == codes.NotFound {
+	if st := status.Convert(err); st.Code() == codes.InvalidArgument || st.Code() == codes.NotFound ||
+		err == rpctypes.ErrGRPCPermissionDenied || err == rpctypes.ErrGRPCInvalidAuthToken {
 		return status.Error(codes.Unknown, st.Message())
 	}
 	return err

@@ -23,6 +23,7 @@ type usage struct {
 	conn    *listen.Conn // nil for a request in JSON
 	json    *jsonUsage   // nil for a request over gRPC
 	from    *auth.Caller
+	actor   store.Actor             // anonymous until the request is admitted
 	cancel  context.CancelCauseFunc // of the gRPC stream
 	request *listen.Charge
 	backup  *listen.Charge // of a backup that has sent nothing yet
@@ -54,12 +55,12 @@ func (s *Front) attachUsage(ctx context.Context, info *tap.Info) (context.Contex
 		u.from, u.ended = &auth.Caller{}, true // its client has gone, or has sent this header too
 	}
 	u.cancel = cancel
-	return context.WithValue(ctx, usageKey{}, u), nil
+	return &requestContext{ctx, u}, nil
 }
 
 // isUnproven reports whether the client has shown nothing although the server has keys.
 func (u *usage) isUnproven() bool {
-	return u.s.cfg.TLS && u.conn != nil && u.from.Role == secure.Nobody
+	return u.s.cfg.TLS && u.conn != nil && u.from.Role == secure.Nobody && u.actor.User == ""
 }
 
 // returned is called when the handler of a request has returned.
@@ -180,7 +181,7 @@ func noWait() context.Context {
 // that answer. If the answer turns out larger than the room that is free, it is dropped and
 // made again later, so that no large answer is held while it waits.
 func answerInTurn[M proto.Message](ctx context.Context, s *Front, ranges []*store.Range, once func() (M, error)) (M, error) {
-	u, records := usageOf(ctx), s.recordsSize(ranges)
+	u, records := usageOf(ctx), s.recordsSize(ctx, ranges)
 	for need := records; ; {
 		if err := u.reserveLarge(ctx, need); err != nil {
 			return *new(M), err
@@ -199,10 +200,13 @@ func answerInTurn[M proto.Message](ctx context.Context, s *Front, ranges []*stor
 
 // recordsSize returns the most memory that the records of ranges may take, besides keys
 // and values, which belong to the store.
-func (s *Front) recordsSize(ranges []*store.Range) (n int64) {
+func (s *Front) recordsSize(ctx context.Context, ranges []*store.Range) (n int64) {
 	for _, q := range ranges {
 		if len(q.End) == 0 || q.CountOnly {
 			continue
+		}
+		if s.cfg.Service.Auth().Rights(usageOf(ctx).actor).Read(q.Key, q.End) != nil {
+			continue // a refusal for lack of memory would tell the size of the range
 		}
 		limit := int64(math.MaxInt64)
 		inOrder := q.SortOrder == store.SortNone || q.SortOrder == store.SortAscend && q.SortTarget == store.SortByKey

@@ -35,13 +35,13 @@ func (r registrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 		own.Methods[i].Handler = func(impl any, ctx context.Context, _ func(any) error, in grpc.UnaryServerInterceptor) (any, error) {
 			u := usageOf(ctx)
 			defer u.returned()
-			if err := r.s.cfg.Gate.Authorize(u.from, name, nil); err != nil {
+			if err := u.authorize(ctx, name, nil); err != nil {
 				return nil, err
 			}
 			res, err := m.Handler(impl, ctx, func(message any) error {
 				err := r.s.receive(ctx, message)
 				if err == nil {
-					err = r.s.cfg.Gate.Authorize(u.from, name, func() bool { return isChange(message) })
+					err = u.authorize(ctx, name, func() bool { return isChange(message) })
 				}
 				if err == nil {
 					err = u.admit(name, message)
@@ -51,23 +51,23 @@ func (r registrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 				}
 				return err
 			}, in)
-			return res, u.noteLimit(err)
+			return res, u.noteLimit(u.noteDenial(name, err))
 		}
 	}
 	own.Streams = slices.Clone(d.Streams)
 	for i, m := range d.Streams {
 		name := "/" + d.ServiceName + "/" + m.StreamName
 		own.Streams[i].Handler = func(impl any, stream grpc.ServerStream) error {
-			if err := r.s.cfg.Gate.Authorize(usageOf(stream.Context()).from, name, nil); err != nil {
+			u := usageOf(stream.Context())
+			if err := u.authorize(stream.Context(), name, nil); err != nil {
 				return err
 			}
-			u := usageOf(stream.Context())
 			done, err := u.openStream(name)
 			if err != nil {
 				return err
 			}
 			defer done()
-			return u.noteLimit(m.Handler(impl, stream))
+			return u.noteLimit(u.noteDenial(name, m.Handler(impl, stream)))
 		}
 	}
 	r.Server.RegisterService(&own, impl)

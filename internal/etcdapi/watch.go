@@ -75,15 +75,23 @@ var watchRefusals = map[error]string{
 	service.ErrWatchers:   rpctypes.ErrorDesc(tooMany(listen.LimitWatchers)),
 	service.ErrWatchRange: "mvcc: watcher range is empty",
 	service.ErrWatchID:    "mvcc: duplicate watch ID provided on the WatchStream",
+
+	store.ErrPermissionDenied: rpctypes.ErrGRPCPermissionDenied.Error(),
+	store.ErrUserEmpty:        rpctypes.ErrGRPCUserEmpty.Error(),
+	store.ErrInvalidToken:     rpctypes.ErrGRPCInvalidAuthToken.Error(),
 }
 
 func (c *watchClient) SendNotice(n *service.WatchNotice) error {
 	if n.Refusal == service.ErrWatchers {
 		_ = c.usage.refuse(listen.LimitWatchers, nil)
 	}
+	reason, known := watchRefusals[n.Refusal]
+	if !known && n.Refusal != nil {
+		reason = ErrorText(n.Refusal)
+	}
 	return c.stream.Send(&pb.WatchResponse{
 		Header: fromHeader(n.Header), WatchId: n.ID, Created: n.Created, Canceled: n.Canceled,
-		CancelReason: watchRefusals[n.Refusal], CompactRevision: int64(n.Compacted),
+		CancelReason: reason, CompactRevision: int64(n.Compacted),
 	})
 }
 

@@ -127,6 +127,8 @@ func commandKey(data []byte) string {
 		return "tick"
 	case c.Quota != nil:
 		return "set the quota"
+	case c.AuthChange != nil:
+		return "change users or roles"
 	}
 	return ""
 }

@@ -45,6 +45,9 @@ func (s *Service) Backup(ctx context.Context, name, version string, send func([]
 		c, err = s.cfg.Node.Backup(ctx)
 		return err
 	})
+	if err == nil { // after the capture, with which this member has caught up
+		err = s.Auth().Rights(actorOf(ctx)).Administer()
+	}
 	if err != nil {
 		return err
 	}

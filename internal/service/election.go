@@ -45,7 +45,7 @@ func (s *Service) leader(ctx context.Context, q queue, local bool) (Leader, erro
 	var rev store.Revision
 	err := s.Read(ctx, local, func(st *store.Store) error {
 		first, rev = q.oldest(st), st.Revision()
-		return nil
+		return RightsIn(ctx, st).Read(q.start, q.end)
 	})
 	if err != nil {
 		return Leader{}, err
@@ -103,8 +103,8 @@ func (s *Service) follow(ctx context.Context, send func(Leader) error, w *watche
 			if c.Revision <= now.Header.Revision {
 				continue
 			}
-			if c.Deleted() {
-				return last, nil
+			if c.Deleted() || s.Auth().Rights(actorOf(ctx)).Read(c.KV.Key, nil) != nil {
+				return last, nil // the next read tells who leads, or refuses
 			}
 			if err := send(Leader{Header: s.Header(c.Revision, 0), KV: c.KV}); err != nil {
 				return last, err

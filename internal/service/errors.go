@@ -18,6 +18,9 @@ var (
 	ErrNoLeaderInTime = errors.New("there was no leader before the deadline")
 	ErrBusy           = errors.New("the deadline passed while the state machine was busy; a write may still succeed")
 	ErrPanic          = errors.New("the request hit a bug; the server's log has the details")
+	// ErrLoginEnded ends a stream of watches whose token has ended, or that has none although
+	// authentication was enabled.
+	ErrLoginEnded = errors.New("the stream needs a new login")
 	// ErrClaimLost is returned if the key of a claim was deleted.
 	ErrClaimLost = errors.New("the key in the queue was deleted")
 )

@@ -15,6 +15,9 @@ import (
 // Range reads keys: linearizably, unless local is set.
 func (s *Service) Range(ctx context.Context, q *store.Range, local bool) (res store.RangeResult, err error) {
 	err = s.readStore(ctx, local, rangeReach(q), func(st *store.Store) (err error) {
+		if err := RightsIn(ctx, st).Read(q.Key, q.End); err != nil {
+			return err
+		}
 		s.operations.ranges.Add(1)
 		res, err = s.pages.read(st, q)
 		return err
@@ -25,7 +28,12 @@ func (s *Service) Range(ctx context.Context, q *store.Range, local bool) (res st
 // Scan yields the versions of a range at its revision, in order of keys, from this member if it has
 // that revision. It ignores the other fields of the range.
 func (s *Service) Scan(ctx context.Context, q *store.Range, yield func(*store.KeyValue) bool) error {
-	return s.readStore(ctx, true, rangeReach(q), func(st *store.Store) error { return st.Scan(q.Key, q.End, q.Revision, yield) })
+	return s.readStore(ctx, true, rangeReach(q), func(st *store.Store) error {
+		if err := RightsIn(ctx, st).Read(q.Key, q.End); err != nil {
+			return err
+		}
+		return st.Scan(q.Key, q.End, q.Revision, yield)
+	})
 }
 
 func rangeReach(q *store.Range) func(*store.Store) int64 {
@@ -37,6 +45,9 @@ func rangeReach(q *store.Range) func(*store.Store) int64 {
 func (s *Service) ReadTxn(ctx context.Context, t *store.Txn, local bool) (res store.TxnResult, err error) {
 	reach := func(st *store.Store) int64 { return txnReach(st, t) }
 	err = s.readStore(ctx, local, reach, func(st *store.Store) (err error) {
+		if err := st.Permit(&store.Command{Txn: t, Actor: actorOf(ctx)}); err != nil {
+			return err
+		}
 		res, err = st.ReadTxn(withLarge(*t, true))
 		s.operations.count(&store.Result{Kind: store.KindTxn, Txn: res, Err: err}, 0)
 		return err

@@ -58,6 +58,9 @@ func (s *Service) Revoke(ctx context.Context, id store.Lease) (Header, error) {
 
 // Renew begins to renew a lease. It waits only while too many others are about to be renewed.
 func (s *Service) Renew(ctx context.Context, id store.Lease) (*Renewal, error) {
+	if err := s.permitRenewal(ctx, id); err != nil {
+		return nil, err
+	}
 	return s.renewals.add(ctx, id)
 }
 
@@ -71,13 +74,24 @@ type LeaseReport struct {
 	Revision          store.Revision
 }
 
-// Lease returns how long a lease lasts unless it is renewed, and its keys.
-func (s *Service) Lease(ctx context.Context, id store.Lease) (r LeaseReport, err error) {
+// Lease returns how long a lease lasts unless it is renewed, and its keys if they are wanted.
+func (s *Service) Lease(ctx context.Context, id store.Lease, keys bool) (r LeaseReport, err error) {
 	err = s.readMachine(ctx, false, func(m *Machine) error {
+		rights := RightsIn(ctx, m.store)
+		err := rights.Identified()
+		if keys {
+			err = m.store.PermitLease(rights, store.AccessRead, id)
+		}
+		if err != nil {
+			return err
+		}
 		var found bool
 		r.Revision = m.store.Revision()
 		if r.LeaseStatus, r.Keys, found = m.store.Lease(id); found && !r.Unset {
 			r.Left -= m.sinceTick()
+		}
+		if !keys {
+			r.Keys = nil
 		}
 		return nil
 	})

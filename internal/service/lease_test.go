@@ -31,7 +31,7 @@ func TestLease_IsWholeAfterALongRest(t *testing.T) {
 	if _, err := s.Grant(t.Context(), 10, 100, 0); err != nil {
 		t.Fatal(err)
 	}
-	if r, err := s.Lease(t.Context(), 10); err != nil || r.TTL != 100 || r.Left != 100_000 {
+	if r, err := s.Lease(t.Context(), 10, false); err != nil || r.TTL != 100 || r.Left != 100_000 {
 		t.Errorf("%+v, %v", r, err)
 	}
 }

@@ -33,6 +33,9 @@ func (s *Service) Change(caller context.Context, q *api.ChangeRequest) (*api.Cha
 	var r *api.ChangeReport
 	request, unknown := *q, false
 	err := s.runRequest(caller, false, func(ctx context.Context) error {
+		if err := s.permitOperation(ctx); err != nil {
+			return err
+		}
 		return s.retry(ctx, func() (err error) {
 			st := s.State()
 			switch {
@@ -206,6 +209,9 @@ func (s *Service) statusAt(ctx context.Context, index raft.Index) State {
 func (s *Service) Transfer(caller context.Context, q *api.TransferRequest) (*api.TransferReport, error) {
 	var r *api.TransferReport
 	err := s.runRequest(caller, false, func(ctx context.Context) error {
+		if err := s.permitOperation(ctx); err != nil {
+			return err
+		}
 		return s.retry(ctx, func() (err error) {
 			st := s.State()
 			switch {

@@ -71,12 +71,8 @@ func (s *Service) readMachine(ctx context.Context, local bool, f func(*Machine) 
 	return inner
 }
 
-// propose replicates a command and returns the store's result and the term in which it
-// was committed.
-func (s *Service) propose(ctx context.Context, command []byte) (*store.Result, raft.Term, error) {
-	if len(command) > s.cfg.RequestBytes {
-		return nil, 0, host.ErrTooLarge
-	}
+// replicate is propose for a command that names its actor, if it needs one.
+func (s *Service) replicate(ctx context.Context, command []byte) (*store.Result, raft.Term, error) {
 	s.pending.Add(1)
 	defer s.pending.Add(-1)
 	var res host.Result

@@ -65,7 +65,8 @@ type Service struct {
 	cfg       Config
 	clusterID atomic.Uint64 // cached by clusterNumber; 0 if not known yet
 
-	room       *room       // how much the store may grow
+	room       *room // how much the store may grow
+	auth       *authFeed
 	operations *operations // of the state machine
 	outage     *outage
 	memory     *machineMemory
@@ -84,6 +85,7 @@ func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, outage: newOutage(), renewals: newRenewals()}
 	cfg.Node.View(func(sm host.StateMachine) { s.room, s.operations = &sm.(*Machine).room, &sm.(*Machine).operations })
 	cfg.Node.View(func(sm host.StateMachine) { s.memory = &sm.(*Machine).memory })
+	cfg.Node.View(func(sm host.StateMachine) { s.auth = &sm.(*Machine).auth })
 	s.watches = newWatchHub(s)
 	return s
 }

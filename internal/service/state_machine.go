@@ -21,6 +21,7 @@ type Machine struct {
 	ticked time.Time  // when this member applied the last Tick; no part of the state
 	feed   *watchFeed // tells watches of changes
 	room   room       // how much the store may grow
+	auth   authFeed   // has the users and roles
 	halted error      // see Halted
 	memory machineMemory
 	lost   bool // the store was dropped for a snapshot that could not be restored
@@ -32,6 +33,7 @@ type Machine struct {
 func NewMachine() *Machine {
 	m := &Machine{store: store.New(), feed: newWatchFeed()}
 	m.room.note(m.store)
+	m.auth.note(m.store)
 	return m
 }
 
@@ -57,6 +59,7 @@ func (m *Machine) Apply(e host.Entry) any {
 	}
 	m.room.note(m.store)
 	m.checkMemory(e, size)
+	m.auth.note(m.store)
 	if res.Kind == store.KindTick {
 		m.ticked = time.Now()
 	}
@@ -119,6 +122,7 @@ func (m *Machine) Restore(snapshot io.Reader) error {
 func (m *Machine) replace(s *store.Store) {
 	m.store = s
 	m.room.note(m.store)
+	m.auth.note(m.store)
 	m.feed.notify()
 }
 

@@ -74,6 +74,7 @@ func (s *Service) Watch(ctx context.Context, client WatchClient) error {
 		}
 	}
 	st := s.watches.newStream(client)
+	st.actor = actorOf(ctx)
 	st.hub.streams.Add(1)
 	defer st.hub.streams.Add(-1)
 	defer st.end()
@@ -140,10 +141,11 @@ func (st *watchStream) create(r WatchRequest) {
 	if len(w.key) == 0 {
 		w.key = zeroKey
 	}
-	var reason error
+	reason := st.hub.s.permit(st.hub.s.cfg.Running, st.actor, func(r store.Rights) error { return r.Read(w.key, w.end) })
 	switch {
 	case r.Start < 0:
 		reason = store.ErrCompacted
+	case reason != nil:
 	case emptyRange(w.key, w.end):
 		reason = ErrWatchRange
 	default:

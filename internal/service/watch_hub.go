@@ -47,6 +47,8 @@ type watcher struct {
 	fragment bool // split large responses
 	progress bool // tell the progress now and then
 
+	denied bool // it has lost its right; only for the goroutine that sends
+
 	// Guarded by the hub's mu.
 	next   store.Revision // the first that may concern it
 	behind bool           // reads from the store by itself; see watchStream.catchUp

@@ -15,6 +15,7 @@ import (
 type watchStream struct {
 	hub    *watchHub
 	client WatchClient   // nil for a watch of this server itself
+	actor  store.Actor   // of the client
 	wake   chan struct{} // has a value after a push
 	taken  chan struct{} // has a value after a take
 
@@ -119,8 +120,12 @@ func (st *watchStream) send(ctx context.Context) error {
 	interval := st.hub.s.cfg.WatchProgress
 	progress := time.NewTicker(interval + rand.N(interval/10+1)) // not all streams at once
 	defer progress.Stop()
-	for {
+	auth, lasts := st.hub.s.FollowAuth()
+	for st.recheck(auth); ; {
 		select {
+		case <-lasts.Done():
+			auth, lasts = st.hub.s.FollowAuth()
+			st.recheck(auth)
 		case <-st.wake:
 			if err := st.sendItems(ctx, st.take()); err != nil {
 				return err
@@ -160,6 +165,9 @@ func (st *watchStream) sendItem(ctx context.Context, it *watchItem) error {
 }
 
 func (st *watchStream) sendEvents(w *watcher, header []byte, events [][]byte, reserved bool) error {
+	if ok, err := st.mayReceive(w); !ok || len(events) == 0 {
+		return err
+	}
 	st.hub.events.Add(uint64(len(events)))
 	return st.client.SendEvents(WatchEvents{ID: w.id, Header: header, Events: events, Fragment: w.fragment, Reserved: reserved})
 }

@@ -23,7 +23,7 @@ const routesIntro = `# Routes
 A server has three ports. The client port (2379) serves gRPC and HTTP, the HTTP port (2381) the
 dashboard and monitoring, and the peer port (2380) only Raft's messages between members.
 
-Rights apply with ` + "`--tls`" + `; without it every client may do everything. The roles are reader, writer,
+These rights apply with ` + "`--tls`" + `; [users](../users.md) have others. The roles are reader, writer,
 operator and member, and each has the rights of those before it. "None" needs neither a certificate
 nor a token. See [TLS](../tls.md).
 `

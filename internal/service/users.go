@@ -1,0 +1,179 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"veche/host"
+	"veche/raft"
+	"veche/store"
+)
+
+// ActorKey is the key of the *store.Actor in the context of a request. A request without one is of
+// this server itself.
+type ActorKey struct{}
+
+// WithActor returns a context for the requests of an actor.
+func WithActor(ctx context.Context, who store.Actor) context.Context {
+	return context.WithValue(ctx, ActorKey{}, &who)
+}
+
+func actorOf(ctx context.Context) store.Actor {
+	if who, ok := ctx.Value(ActorKey{}).(*store.Actor); ok {
+		return *who
+	}
+	return store.Actor{Trusted: true}
+}
+
+// RightsIn returns the rights that the actor of ctx has in a store. A read checks them while it
+// has the store, so that it sees no state in which they were revoked.
+func RightsIn(ctx context.Context, st *store.Store) store.Rights {
+	return st.Auth().Rights(actorOf(ctx))
+}
+
+// An authFeed has the users and roles of the store, for requests that do not wait for the state
+// machine.
+type authFeed struct{ atomic.Pointer[authEpoch] }
+
+// An authEpoch is the time in which one Auth is in force on this member.
+type authEpoch struct {
+	auth  *store.Auth
+	lasts context.Context
+	end   context.CancelFunc
+}
+
+// note is called after each change of the store, before the next one.
+func (f *authFeed) note(st *store.Store) {
+	old := f.Load()
+	if old != nil && old.auth == st.Auth() {
+		return
+	}
+	next := &authEpoch{auth: st.Auth()}
+	next.lasts, next.end = context.WithCancel(context.Background())
+	if f.Store(next); old != nil {
+		old.end()
+	}
+}
+
+// Auth returns the users and roles as they are on this member.
+func (s *Service) Auth() *store.Auth { return s.auth.Load().auth }
+
+// FollowAuth is Auth, and also returns a context that ends when they change.
+func (s *Service) FollowAuth() (*store.Auth, context.Context) {
+	e := s.auth.Load()
+	return e.auth, e.lasts
+}
+
+// CurrentAuth returns the users and roles with all changes that were acknowledged before the call.
+// While authentication is enabled and there is no leader, it returns those of this member, so that
+// an operator can still log in and see what is wrong.
+func (s *Service) CurrentAuth(ctx context.Context) (a *store.Auth, err error) {
+	if a = s.Auth(); a.Enabled && s.leaderless() {
+		return a, nil
+	}
+	err = s.Read(ctx, false, func(st *store.Store) error {
+		a = st.Auth()
+		return nil
+	})
+	return a, err
+}
+
+// permit checks the rights of an actor as they are on this member. It checks again before it
+// refuses, since this member may not have applied a grant yet.
+func (s *Service) permit(ctx context.Context, who store.Actor, check func(store.Rights) error) error {
+	if check(s.Auth().Rights(who)) == nil {
+		return nil
+	}
+	a, err := s.CurrentAuth(ctx)
+	if err != nil {
+		return err
+	}
+	return check(a.Rights(who))
+}
+
+// ReadAuth returns the users and roles, linearizably, if the actor of ctx passes a check.
+func (s *Service) ReadAuth(ctx context.Context, check func(store.Rights) error) (*store.Auth, Header, error) {
+	var a *store.Auth
+	var rev store.Revision
+	err := s.Read(ctx, false, func(st *store.Store) error {
+		a, rev = st.Auth(), st.Revision()
+		return check(RightsIn(ctx, st))
+	})
+	if err != nil {
+		return nil, Header{}, err
+	}
+	return a, s.Header(rev, 0), nil
+}
+
+// ChangeAuth changes users and roles.
+func (s *Service) ChangeAuth(ctx context.Context, c *store.AuthChange) (Header, error) {
+	res, term, err := s.propose(ctx, store.EncodeAuthChange(nil, c))
+	if err != nil {
+		return Header{}, err
+	}
+	return s.Header(res.Compact.Revision, term), nil
+}
+
+// AddSigner publishes a key with which this member signs tokens, whoever the actor of ctx is.
+func (s *Service) AddSigner(ctx context.Context, key []byte) error {
+	_, err := s.ChangeAuth(WithActor(ctx, store.Actor{Trusted: true}), &store.AuthChange{Verb: store.AuthAddSigner, Signer: key})
+	return err
+}
+
+// IsMember reports whether the configuration has a member.
+func (s *Service) IsMember(id uint64) bool {
+	st := s.State()
+	_, found := st.Config.Member(raft.NodeID(id))
+	return found
+}
+
+// propose replicates a command of the actor of ctx, and returns the store's result and the term in
+// which it was committed. The store checks the rights.
+//
+// While authentication is disabled the command names no actor, so that older members can apply it.
+// If it is enabled meanwhile, the store refuses the command as anonymous, and it is sent again.
+func (s *Service) propose(ctx context.Context, command []byte) (*store.Result, raft.Term, error) {
+	if len(command) > s.cfg.RequestBytes {
+		return nil, 0, host.ErrTooLarge
+	}
+	who := actorOf(ctx)
+	if !s.Auth().Enabled && !who.Guest {
+		res, term, err := s.replicate(ctx, command)
+		if err != store.ErrUserEmpty {
+			return res, term, err
+		}
+	}
+	if err := s.permit(ctx, who, store.Rights.Identified); err != nil { // strangers write nothing to the log
+		return nil, 0, err
+	}
+	return s.replicate(ctx, store.EncodeAs(who, command))
+}
+
+// permitRenewal checks the right to write all keys of a lease. Renewals of many actors share one
+// command, so this member checks them, as permit does.
+func (s *Service) permitRenewal(ctx context.Context, id store.Lease) error {
+	if s.Auth().Rights(actorOf(ctx)).Administer() == nil {
+		return nil
+	}
+	check := func(st *store.Store) error { return st.PermitLease(RightsIn(ctx, st), store.AccessWrite, id) }
+	if s.Read(ctx, true, check) == nil {
+		return nil
+	}
+	return s.Read(ctx, false, check)
+}
+
+// permitOperation checks the right to change members or the leader, which the store does not see.
+// It waits for the current rights, since a member that is behind may not know that authentication is
+// enabled, unless the state machine waits for an operator to skip an entry.
+func (s *Service) permitOperation(ctx context.Context) error {
+	who := actorOf(ctx)
+	if who.Trusted {
+		return nil
+	}
+	err := s.cfg.Node.Read(ctx, func(host.StateMachine) {})
+	if _, held := errors.AsType[*host.HeldError](err); err != nil && !held {
+		return err
+	}
+	return s.Auth().Rights(who).Administer()
+}

@@ -1,0 +1,47 @@
+package service
+
+import "veche/store"
+
+// recheck queues a response without events for each watcher that the rights in a no longer
+// allow, so that mayReceive ends it even if no key changes.
+func (st *watchStream) recheck(a *store.Auth) {
+	rights := a.Rights(st.actor)
+	if rights.Administer() == nil {
+		return
+	}
+	st.hub.mu.Lock()
+	defer st.hub.mu.Unlock()
+	for _, w := range st.watchers {
+		if rights.Read(w.key, w.end) != nil {
+			st.push(watchItem{watcher: w})
+		}
+	}
+}
+
+// mayReceive reports whether events may be sent to a watcher now, and cancels it if not. If the
+// actor is no longer identified, the error is ErrLoginEnded: only a new stream has a new token.
+func (st *watchStream) mayReceive(w *watcher) (bool, error) {
+	if w.denied {
+		return false, nil
+	}
+	h := st.hub
+	rights := h.s.Auth().Rights(st.actor)
+	refusal := rights.Read(w.key, w.end)
+	switch {
+	case refusal == nil:
+		return true, nil
+	case rights.Identified() != nil:
+		return false, ErrLoginEnded
+	}
+	w.denied = true
+	h.mu.Lock()
+	gone, at := w.gone, h.at
+	h.remove(w)
+	h.tellAsked(st)
+	h.mu.Unlock()
+	if gone {
+		return false, nil
+	}
+	// It is not queued, since progress in the queue would cover the events that are dropped.
+	return false, st.client.SendNotice(&WatchNotice{Header: h.s.Header(at, 0), ID: w.id, Canceled: true, Refusal: refusal})
+}
