@@ -152,10 +152,17 @@ func (s *Store) LeaseKeys(yield func(*KeyValue) bool) {
 	s.attached.Scan(func(e []byte) bool { return yield(s.newest(e[8:])) })
 }
 
-// Leases returns the status of all leases, in the order in which they end.
+// Leases returns the status of all leases, in the order in which they end. Those that end at the
+// same Tick are in the order of their renewals, unless these precede the store's Restore.
 func (s *Store) Leases() []LeaseStatus {
-	all := make([]LeaseStatus, 0, s.sessions.byID.Len())
-	s.sessions.byID.Scan(func(e session) bool { all = append(all, s.statusOf(e)); return true })
-	slices.SortStableFunc(all, func(a, b LeaseStatus) int { return cmp.Compare(a.Left, b.Left) })
-	return all
+	all := make([]session, 0, s.sessions.byID.Len())
+	s.sessions.byID.Scan(func(e session) bool { all = append(all, e); return true })
+	slices.SortFunc(all, func(a, b session) int {
+		return cmp.Or(cmp.Compare(s.statusOf(a).Left, s.statusOf(b).Left), cmp.Compare(a.renewed, b.renewed), cmp.Compare(a.id, b.id))
+	})
+	list := make([]LeaseStatus, len(all))
+	for i, e := range all {
+		list[i] = s.statusOf(e)
+	}
+	return list
 }

@@ -29,6 +29,9 @@ type session struct {
 	ttl      Time
 	renewal  int64 // number of the last renewal, until a Tick has set the deadline; then 0
 	deadline Time
+
+	// renewed is renewal, and stays. It only orders the list of leases, and is no part of the state.
+	renewed int64
 }
 
 // seconds returns the time to live, rounded up, so that it is never 0.
@@ -115,6 +118,7 @@ func (e *session) digest() uint64 {
 
 // setSession adds a session, or replaces its earlier state.
 func (s *Store) setSession(e session) {
+	e.renewed = max(e.renewed, e.renewal)
 	if old, found := s.sessions.byID.Set(e); found {
 		s.sessions.byEnd.Delete(old)
 		s.sum -= old.digest()

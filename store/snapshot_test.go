@@ -230,21 +230,22 @@ func TestRestore_RefusesImpossibleStates(t *testing.T) {
 // Goal: invalid leases are refused even if the checksum is right. Method: snapshots
 // written by hand, with the clock at 5000 and the last renewal 9.
 func TestRestore_RefusesImpossibleLeases(t *testing.T) {
+	type stored struct{ id, ttl, renewal, deadline Time }
 	for _, c := range []struct {
 		name   string
-		leases []session
+		leases []stored
 		want   error
 	}{
-		{"possible", []session{{-1, 2, 0, 1}, {1, 2, 0, 6000}, {2, 3, 9, never}}, nil},
-		{"no id", []session{{0, 2, 0, 6000}}, ErrSnapshotMalformed},
-		{"out of order", []session{{2, 2, 0, 6000}, {1, 2, 0, 6000}}, ErrSnapshotMalformed},
-		{"twice", []session{{1, 2, 0, 6000}, {1, 2, 0, 6000}}, ErrSnapshotMalformed},
-		{"too short", []session{{1, 1, 0, 6000}}, ErrSnapshotMalformed},
-		{"too long", []session{{1, LeaseTTLMax + 1, 0, 6000}}, ErrSnapshotMalformed},
-		{"renewed in the future", []session{{1, 2, 10, never}}, ErrSnapshotMalformed},
-		{"renewed, and with a deadline", []session{{1, 2, 9, 6000}}, ErrSnapshotMalformed},
-		{"neither", []session{{1, 2, 0, never}}, ErrSnapshotMalformed},
-		{"a deadline before the beginning", []session{{1, 2, 0, -1}}, ErrSnapshotMalformed},
+		{"possible", []stored{{-1, 2, 0, 1}, {1, 2, 0, 6000}, {2, 3, 9, never}}, nil},
+		{"no id", []stored{{0, 2, 0, 6000}}, ErrSnapshotMalformed},
+		{"out of order", []stored{{2, 2, 0, 6000}, {1, 2, 0, 6000}}, ErrSnapshotMalformed},
+		{"twice", []stored{{1, 2, 0, 6000}, {1, 2, 0, 6000}}, ErrSnapshotMalformed},
+		{"too short", []stored{{1, 1, 0, 6000}}, ErrSnapshotMalformed},
+		{"too long", []stored{{1, LeaseTTLMax + 1, 0, 6000}}, ErrSnapshotMalformed},
+		{"renewed in the future", []stored{{1, 2, 10, never}}, ErrSnapshotMalformed},
+		{"renewed, and with a deadline", []stored{{1, 2, 9, 6000}}, ErrSnapshotMalformed},
+		{"neither", []stored{{1, 2, 0, never}}, ErrSnapshotMalformed},
+		{"a deadline before the beginning", []stored{{1, 2, 0, -1}}, ErrSnapshotMalformed},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := append([]byte(snapshotMagic), 9, 0, 0)
