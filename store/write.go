@@ -106,16 +106,21 @@ func (w *writer) put(p *Put) PutResult {
 	if p.IgnoreLease {
 		kv.Lease = prev.Lease
 	}
+	w.insert(kv, prev)
+	if !p.PrevKV {
+		prev = nil
+	}
+	return PutResult{Revision: w.at, Prev: prev}
+}
+
+// insert makes kv the newest version of its key, in place of prev, which is nil or retired.
+func (w *writer) insert(kv, prev *KeyValue) {
 	w.s.present.set(record{kv: kv, until: forever})
 	w.s.attach(kv, prev)
 	w.s.size += kv.size()
 	w.s.sum += kv.digest()
 	w.changed = true
 	w.changes = append(w.changes, Change{w.at, kv})
-	if !p.PrevKV {
-		prev = nil
-	}
-	return PutResult{Revision: w.at, Prev: prev}
 }
 
 func (w *writer) deleteRange(d *DeleteRange) DeleteResult {
