@@ -218,6 +218,14 @@ func TestTidy_SimulatorLinksNothingHeavy(t *testing.T) {
 	}
 }
 
+// Goal: only the program reads etcd's files. Method: ask the go command for all that a server links.
+func TestTidy_ServerLinksNoBbolt(t *testing.T) {
+	out, err := exec.Command("go", "list", "-deps", ".", "./server", "./internal/daemon").Output()
+	if err != nil || strings.Contains(string(out), "go.etcd.io/bbolt") {
+		t.Errorf("a server links bbolt, or go list fails: %v", err)
+	}
+}
+
 // Goal: the service's core knows no protocol. Method: ask the go command for all that it links.
 func TestTidy_ServiceLinksNoProtocol(t *testing.T) {
 	out, err := exec.Command("go", "list", "-deps", "./internal/service").Output()
