@@ -86,6 +86,8 @@ type Config struct {
 	// TxnOps limits each list of a transaction, as etcd's --max-txn-ops; 0 selects 128. A
 	// transaction that writes and exceeds 128 needs feature level 4 on all members.
 	TxnOps int
+	// EtcdSnapshots sends backups in etcd's format to etcd's Go client, and so to etcdctl.
+	EtcdSnapshots bool
 	// RequestTimeout limits the duration of a request; 0 selects DefaultRequestTimeout, or
 	// 5 s and an election timeout if that is longer.
 	RequestTimeout time.Duration
@@ -214,7 +216,7 @@ func New(cfg Config) (*Server, error) {
 	if err := s.connect(); err != nil {
 		return nil, fmt.Errorf("server: %w", err)
 	}
-	s.clientHTTP = s.guard.NewHTTP(s.gate.NewMux(s.clientRoutes()))
+	s.clientHTTP = s.guard.NewHTTP(etcdapi.WithBetaPaths(s.gate.NewMux(s.clientRoutes())))
 	s.mux.ServeHTTP2(s.clientHTTP)
 	if cfg.HTTP != nil {
 		s.monitorHTTP = s.guard.NewHTTP(s.monitorHandler())
@@ -243,7 +245,8 @@ func (s *Server) connect() (err error) {
 	}
 	s.etcd, err = etcdapi.New(etcdapi.Config{
 		Service: s.service, Gate: s.gate, Panics: panics, Memory: s.memory, Load: &s.load, Running: s.running,
-		ConnStreams: cfg.ConnStreams, PingMin: cfg.PingMin, PingEvery: cfg.PingEvery, PingWait: cfg.PingWait,
+		EtcdSnapshots: cfg.EtcdSnapshots,
+		ConnStreams:   cfg.ConnStreams, PingMin: cfg.PingMin, PingEvery: cfg.PingEvery, PingWait: cfg.PingWait,
 		Self: cfg.Self, Name: cfg.Name, Version: cfg.Version, RequestBytes: cfg.RequestBytes, TxnOps: cfg.TxnOps, TLS: cfg.Keys.HasRoles(),
 	})
 	if err != nil {

@@ -37,6 +37,7 @@ type Config struct {
 	Name, Version                string
 	RequestBytes                 int
 	TxnOps                       int
+	EtcdSnapshots                bool
 	ConnStreams                  uint32
 	PingMin, PingEvery, PingWait time.Duration
 	// TLS is set if the server has Veche's own certificates.

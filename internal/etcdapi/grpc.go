@@ -29,7 +29,7 @@ import (
 // method that is not implemented returns an explanation and not "unknown service".
 func (s *Front) newGRPC() *grpc.Server {
 	g := grpc.NewServer(
-		grpc.InTapHandle(s.attachUsage),
+		grpc.InTapHandle(s.metrics.clients.counting(s.attachUsage)),
 		grpc.ForceServerCodecV2(codec{encoding.GetCodecV2(protocodec.Name)}),
 		grpc.StaticStreamWindowSize(windowBytes), // the least: it is held before a request can be refused
 		grpc.StaticConnWindowSize(connWindow),
@@ -60,6 +60,7 @@ func (s *Front) newGRPC() *grpc.Server {
 	s.health = health.NewServer()
 	s.health.SetServingStatus("", healthpb.HealthCheckResponse_NOT_SERVING)
 	healthpb.RegisterHealthServer(r, s.health)
+	s.metrics.declare(g)
 	return g
 }
 

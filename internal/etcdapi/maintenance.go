@@ -4,13 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"veche/internal/api"
+	"veche/internal/etcdfile"
 	"veche/internal/service"
 	"veche/raft"
 	"veche/store"
@@ -34,9 +37,10 @@ func (m *maintenanceService) Status(context.Context, *pb.StatusRequest) (*pb.Sta
 	return &pb.StatusResponse{
 		Header:           s.header(rev, st.Term),
 		Version:          api.EtcdVersion,
-		StorageVersion:   "veche " + api.ShownVersion(s.cfg.Version),
+		StorageVersion:   api.EtcdClusterVersion,
 		DbSize:           size,
 		DbSizeInUse:      size,
+		DbSizeQuota:      s.cfg.Service.Quota(),
 		Leader:           uint64(st.KnownLeader()),
 		RaftIndex:        uint64(st.Commit),
 		RaftTerm:         uint64(st.Term),
@@ -149,10 +153,25 @@ func (m *maintenanceService) HashKV(ctx context.Context, r *pb.HashKVRequest) (*
 	return &pb.HashKVResponse{Header: m.s.header(h.Now, 0), Hash: h.Sum, CompactRevision: int64(h.Compacted), HashRevision: int64(h.At)}, nil
 }
 
-// Snapshot sends a backup with all that any member has acknowledged before the call.
+// Snapshot sends a backup with all that any member has acknowledged before the call. With
+// EtcdSnapshots, etcd's own client gets etcd's format, which its tools check. veche backup of
+// every release names no version of the API, and needs Veche's.
 func (m *maintenanceService) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
-	s := m.s
-	return clientError(s.cfg.Service.Backup(stream.Context(), s.cfg.Name, api.ShownVersion(s.cfg.Version), func(p []byte) error {
-		return stream.Send(&pb.SnapshotResponse{Blob: p, Version: "veche " + api.ShownVersion(s.cfg.Version)})
-	}))
+	s, ctx := m.s, stream.Context()
+	sendAs := func(version string) func([]byte) error {
+		return func(p []byte) error { return stream.Send(&pb.SnapshotResponse{Blob: p, Version: version}) }
+	}
+	if s.cfg.EtcdSnapshots && len(metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataClientAPIVersionKey)) > 0 {
+		return clientError(s.cfg.Service.Export(ctx, writeEtcdSnapshot, sendAs(api.EtcdClusterVersion)))
+	}
+	version := api.ShownVersion(s.cfg.Version)
+	return clientError(s.cfg.Service.Backup(ctx, s.cfg.Name, version, sendAs("veche "+version)))
+}
+
+func writeEtcdSnapshot(st *store.Store, w io.Writer) error {
+	snapshot, err := etcdfile.New(st)
+	if err != nil {
+		return err
+	}
+	return snapshot.Write(w)
 }

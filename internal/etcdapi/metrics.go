@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 )
 
@@ -14,6 +15,7 @@ type requestMetrics struct {
 	started *prometheus.CounterVec
 	handled *prometheus.CounterVec
 	seconds *prometheus.HistogramVec
+	clients *clientRequests
 	methods sync.Map // *methodMetrics by the full name of the method
 }
 
@@ -22,6 +24,7 @@ var requestBuckets = []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .02
 
 func newRequestMetrics() *requestMetrics {
 	return &requestMetrics{
+		clients: newClientRequests(),
 		started: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "grpc_server_started_total",
 			Help: "Requests that were received, by method."}, []string{"grpc_type", "grpc_service", "grpc_method"}),
 		handled: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "grpc_server_handled_total",
@@ -33,7 +36,26 @@ func newRequestMetrics() *requestMetrics {
 
 // Collectors returns the metrics of requests.
 func (s *Front) Collectors() []prometheus.Collector {
-	return []prometheus.Collector{s.metrics.started, s.metrics.handled, s.metrics.seconds}
+	return []prometheus.Collector{s.metrics.started, s.metrics.handled, s.metrics.seconds, s.metrics.clients}
+}
+
+// declare starts the counters of a server's methods at 0. etcd's dashboard subtracts the streams
+// that have ended from those that have started, and shows nothing while either is missing.
+func (m *requestMetrics) declare(g *grpc.Server) {
+	for service, info := range g.GetServiceInfo() {
+		for _, method := range info.Methods {
+			shape := shapeUnary
+			switch {
+			case method.IsClientStream:
+				shape = shapeBidiStream
+			case method.IsServerStream:
+				shape = shapeServerStream
+			}
+			m.clients.streams["/"+service+"/"+method.Name] = shape != shapeUnary
+			m.started.WithLabelValues(shape, service, method.Name)
+			m.handled.WithLabelValues(shape, service, method.Name, codes.OK.String())
+		}
+	}
 }
 
 // The types of a method, by the names that etcd's dashboards select.

@@ -148,7 +148,7 @@ func (s *Monitor) serveVersion(w http.ResponseWriter, _ *http.Request) {
 		Cluster string `json:"etcdcluster"`
 		Storage string `json:"storage"`
 		Veche   string `json:"veche"`
-	}{api.EtcdVersion, api.EtcdClusterVersion, "veche " + api.ShownVersion(s.cfg.Member.Version), s.cfg.Member.Version})
+	}{api.EtcdVersion, api.EtcdClusterVersion, api.EtcdClusterVersion, s.cfg.Member.Version})
 }
 
 // serveLeader answers 200 on the leader and 503 elsewhere, so that a load balancer can

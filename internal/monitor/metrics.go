@@ -58,12 +58,11 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	g.counter("veche_server_panics_total", "Requests that panicked.", float64(c.s.cfg.Panics.Count()))
 	g.gauge("etcd_debugging_mvcc_watcher_total", "Watches of clients, also those for a lock.", float64(n.Watchers))
 	g.gauge("etcd_debugging_mvcc_slow_watcher_total", "Watches that read past changes, since they began there or their client is slow.", float64(n.SlowWatchers))
+	g.gauge("etcd_server_quota_backend_bytes", "The quota for etcd_mvcc_db_total_size_in_bytes, beyond which puts are refused; 0 if there is none.", float64(c.s.cfg.Service.Quota()))
 	c.s.cfg.Service.View(func(st *store.Store) {
 		g.gauge("etcd_mvcc_db_total_size_in_bytes", "Memory of all versions of all keys.", float64(st.Size()))
 		g.gauge("etcd_debugging_mvcc_current_revision", "Revision of the newest change.", float64(st.Revision()))
 		g.gauge("etcd_debugging_mvcc_compact_revision", "Oldest revision that can be read.", float64(st.CompactRevision()))
-		_, quota := st.Room()
-		g.gauge("etcd_server_quota_backend_bytes", "The quota for etcd_mvcc_db_total_size_in_bytes, beyond which puts are refused; 0 if there is none.", float64(quota))
 		g.gauge("veche_store_history_bytes", "The part of etcd_mvcc_db_total_size_in_bytes that a compaction would free.", float64(st.HistorySize()))
 		g.gauge("veche_store_keys", "Keys that exist.", float64(st.Keys()))
 		g.gauge("veche_store_leases", "Leases that exist.", float64(st.LeaseCount()))

@@ -20,6 +20,7 @@ type Service interface {
 	State() service.State
 	Stats() service.Stats
 	SpaceShort() bool
+	Quota() int64
 	View(func(*store.Store))
 	Read(ctx context.Context, local bool, f func(*store.Store) error) error
 }

@@ -263,7 +263,6 @@ var masks = []struct {
 	{regexp.MustCompile(`"hash":\d+`), `"hash":N`},
 	{regexp.MustCompile(`(?m)^ADDR, \d+, (\d+)$`), "ADDR, HASH, $1"},
 	{regexp.MustCompile(`"dbSizeQuota":\d+,\n`), ""},
-	{regexp.MustCompile(`"storageVersion":"[^"]*"`), `"storageVersion":"OWN"`},
 	{regexp.MustCompile(`"(lease|id)":\d{15,}`), `"$1":N`},
 	{regexp.MustCompile(`remaining\(9\d\ds\)`), "remaining(9XXs)"},
 	{regexp.MustCompile(`"(ClusterID|MemberID|RaftTerm)" : \d+`), `"$1" : N`},

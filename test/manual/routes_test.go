@@ -48,6 +48,7 @@ var purposes = map[string]string{
 	"/readyz/serializable_read": "The store can be read locally.",
 	"/replay.html":              "Plays a recording of the dashboard.",
 	"/status":                   "The same as `/veche/v1/status`.",
+	"/v3beta/":                  "The same as `/v3/`: each path below has the right of its method.",
 	"/veche/v1/change":          "Changes the members, for `veche member` and `veche skip`.",
 	"/veche/v1/look":            "This member's part of `/cluster`, for the other members.",
 	"/veche/v1/status":          "The state of this member as JSON, for `veche status`.",

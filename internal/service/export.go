@@ -1,0 +1,29 @@
+package service
+
+import (
+	"bufio"
+	"context"
+	"io"
+
+	"veche/host"
+	"veche/store"
+)
+
+// Export is Backup in the format of another system: it passes to send, in pieces, what write
+// makes of a store with all that any member has acknowledged before the call.
+func (s *Service) Export(ctx context.Context, write func(*store.Store, io.Writer) error, send func([]byte) error) error {
+	var c host.Capture
+	err := s.readMachine(ctx, false, func(m *Machine) error {
+		clone := m.clone()
+		c.Write = func(w io.Writer) error { return write(clone, w) }
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	out := bufio.NewWriterSize(pieces(send), backupPiece)
+	if err := s.writeReleasing(out, &c); err != nil {
+		return err
+	}
+	return out.Flush()
+}
