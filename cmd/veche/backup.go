@@ -16,6 +16,7 @@ import (
 
 	"veche/internal/cli"
 	"veche/internal/daemon"
+	"veche/internal/etcdimport"
 	"veche/internal/view"
 	"veche/server"
 )
@@ -28,7 +29,12 @@ text, so protect it as you protect the keys.
 With --check no cluster is asked: FILE is read as a server would read it, and its contents
 are summed up.
 
-veche restore starts a new cluster from FILE. etcdctl snapshot save writes the same format.`
+veche restore starts a new cluster from FILE. With --format etcd, FILE is a snapshot for
+etcdutl snapshot restore, with the same revisions, history, leases, users and roles; that
+needs as much memory as a server. --from converts a backup instead of asking a cluster.
+
+etcdctl snapshot save receives etcd's format from a server that was called as etcd, and
+otherwise Veche's.`
 
 // backupCall is what veche backup is told.
 type backupCall struct {
@@ -37,6 +43,8 @@ type backupCall struct {
 	overwrite bool
 	check     bool
 	output    string
+	format    string
+	source    string // a backup to convert; empty if a cluster is asked
 }
 
 func backupCommand() *cobra.Command {
@@ -48,11 +56,17 @@ func backupCommand() *cobra.Command {
 			if b.output != "text" && b.output != "json" {
 				return cli.Usagef("-o is %q; it must be text or json", b.output)
 			}
-			if b.check {
-				return b.show()
+			switch {
+			case b.format != "veche" && b.format != "etcd":
+				return cli.Usagef("--format is %q; it must be veche or etcd", b.format)
+			case b.source != "" && (b.format != "etcd" || b.check):
+				return cli.Usagef("--from converts a backup to etcd's format; use it with --format etcd, and without --check")
 			}
 			ctx, stop := interruptible(cmd)
 			defer stop()
+			if b.check {
+				return b.show(ctx)
+			}
 			err := b.save(ctx)
 			if ctx.Err() != nil && cmd.Context().Err() == nil {
 				return cli.Failf("interrupted; %s was not written", b.file)
@@ -63,6 +77,8 @@ func backupCommand() *cobra.Command {
 	b.flags(cmd)
 	cmd.Flags().BoolVar(&b.overwrite, "overwrite", false, "replace FILE if it exists")
 	cmd.Flags().BoolVar(&b.check, "check", false, "read FILE, and show what it contains")
+	cmd.Flags().StringVar(&b.format, "format", "veche", "of FILE: veche, or etcd for etcdutl snapshot restore")
+	cmd.Flags().StringVar(&b.source, "from", "", "with --format etcd: a backup to convert")
 	cmd.Flags().StringVarP(&b.output, "output", "o", "text", "with --check: text or json")
 	return cmd
 }
@@ -79,7 +95,7 @@ func (b *backupCall) save(ctx context.Context) error {
 	}
 	defer os.Remove(part) // unless it has another name by then
 	defer f.Close()
-	k, size, err := b.receive(ctx, f)
+	text, err := b.fill(ctx, f)
 	if err != nil {
 		return err
 	}
@@ -92,8 +108,24 @@ func (b *backupCall) save(ctx context.Context) error {
 	if err != nil {
 		return cli.DiskError(err, filepath.Dir(b.file), b.file+" cannot be written")
 	}
-	fmt.Fprintf(b.out, "%s: %s, all keys of cluster %s up to entry %d, from %s\n", b.file, cli.SizeText(uint64(size)), k.Cluster, k.Index, view.NameOrID(k.From.Name, k.From.ID))
+	fmt.Fprintf(b.out, "%s: %s\n", b.file, text)
 	return nil
+}
+
+// fill writes the backup to f, and describes it.
+func (b *backupCall) fill(ctx context.Context, f *os.File) (string, error) {
+	if b.source != "" {
+		size, err := b.convert(ctx, b.source, f)
+		return fmt.Sprintf("%s, all keys of %s", cli.SizeText(uint64(size)), b.source), err
+	}
+	k, size, err := b.receive(ctx, f)
+	if err == nil && b.format == "etcd" {
+		size, err = b.convert(ctx, f.Name(), f)
+	}
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%s, all keys of cluster %s up to entry %d, from %s", cli.SizeText(uint64(size)), k.Cluster, k.Index, view.NameOrID(k.From.Name, k.From.ID)), nil
 }
 
 // vacant refuses a file that exists.
@@ -213,19 +245,26 @@ func (a *arriving) Read(p []byte) (int, error) {
 }
 
 // show checks a backup and prints what it holds.
-func (b *backupCall) show() error {
+func (b *backupCall) show(ctx context.Context) error {
+	if etcdimport.Is(b.file) {
+		return b.showEtcd(ctx)
+	}
 	head, c, err := daemon.CheckBackup(b.file)
 	if err != nil {
 		return err
 	}
 	if b.output == "json" {
-		enc := json.NewEncoder(b.out)
-		enc.SetIndent("", "  ")
-		return enc.Encode(struct {
+		return b.showJSON(struct {
 			server.BackupHead
 			server.BackupContents
 		}{head, c})
 	}
 	fmt.Fprintf(b.out, "%s is whole\n%s", b.file, daemon.BackupText(&head, &c))
 	return nil
+}
+
+func (b *backupCall) showJSON(v any) error {
+	enc := json.NewEncoder(b.out)
+	enc.SetIndent("", "  ")
+	return enc.Encode(v)
 }

@@ -2,40 +2,112 @@ package main
 
 import (
 	"cmp"
+	"context"
+	"fmt"
+	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"veche/internal/cli"
 	"veche/internal/daemon"
+	"veche/internal/etcdimport"
+	"veche/server"
 )
 
-const restoreLong = `Make a data directory from a backup: a new cluster of one server, with all keys of
-the backup. Run this command once, on one machine, and let the other servers join with
-empty data directories (veche serve --join). Do not restore on every machine, as with
-etcd: that would make several clusters, which refuse each other.
+const restoreLong = `Make a data directory from a backup: a new cluster, with its own id. FILE is from
+veche backup or etcdctl snapshot save, or is member/snap/db of a stopped etcd 3.4 to 3.7.
 
-The new cluster has its own id. Its revisions start above all that the old cluster may
-have used: clients that watch are told to read again.`
+For several servers, run the same command on each machine, with its own --name and with
+--keep-members or --initial-cluster. Then start them with the command lines that they
+had. The one whose name sorts first gets the data; the others receive them from it, and
+then vote. Without these flags it is a cluster of one: run the command on one machine
+only, and let the other servers join with empty data directories (veche serve --join).
+
+After a backup in Veche's format, revisions start above all that the old cluster may have
+used: clients that watch are told to read again. A snapshot in etcd's format keeps its
+revisions, history, leases, users and roles, so that watches resume, and the result is
+compared with FILE. If clients have seen later revisions, use --bump-revision.`
+
+// restoreCall is what veche restore is told.
+type restoreCall struct {
+	daemon.Restoration
+	skipHash, markCompacted bool
+}
 
 func restoreCommand() *cobra.Command {
-	var r daemon.Restoration
+	var r restoreCall
 	cmd := &cobra.Command{
-		Use: "restore FILE", Short: "Start a new cluster of one server from a backup", Long: restoreLong, Args: cobra.ExactArgs(1),
+		Use: "restore FILE", Short: "Start a new cluster from a backup, or from a snapshot of etcd", Long: restoreLong, Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r.File, r.Out = args[0], cmd.OutOrStdout()
-			if !daemon.GoodName(r.Name) {
+			switch {
+			case !daemon.GoodName(r.Name):
 				return cli.Usagef("say with --name what the server is called; a name has 1 to %d letters, digits, dots, dashes or underscores", daemon.MaxNameBytes)
+			case cmd.Flags().Changed("mark-compacted") && r.markCompacted != (r.Bump != 0):
+				return cli.Usagef("--mark-compacted goes with --bump-revision, which always compacts the history")
+			}
+			if info, err := os.Stat(r.File); err == nil && info.IsDir() {
+				return cli.Usagef("%s is a directory; name a backup, or the file member/snap/db in a data directory of etcd", r.File)
 			}
 			r.Dir = filepath.Clean(cmp.Or(r.Dir, r.Name+".veche"))
 			ctx, stop := interruptible(cmd)
 			defer stop()
+			if etcdimport.Is(r.File) {
+				return r.fromEtcd(ctx, &memberCall{progress: cmd.ErrOrStderr(), tty: cli.IsTerminal(cmd.ErrOrStderr())})
+			}
 			return r.Run(ctx)
 		},
 	}
-	cmd.Flags().StringVar(&r.Dir, "data-dir", "", "the new data directory (default NAME.veche)")
-	cmd.Flags().StringVar(&r.Name, "name", "", "name of the server")
-	cmd.Flags().StringVar(&r.Token, "cluster-token", "veche", "the server's --cluster-token, if it has one")
-	r.Bump.AddFlag(cmd.Flags())
+	fs := cmd.Flags()
+	fs.StringVar(&r.Dir, "data-dir", "", "the new data directory (default NAME.veche)")
+	fs.StringVar(&r.Name, "name", "", "name of the server")
+	fs.StringVar(&r.Token, "cluster-token", "", "the server's --cluster-token (default: any)")
+	fs.StringVar(&r.Token, "initial-cluster-token", "", "the same as --cluster-token")
+	fs.StringVar(&r.Cluster, "initial-cluster", "", "the members of the new cluster: name=address,…")
+	fs.BoolVar(&r.KeepMembers, "keep-members", false, "take the members' names and peer addresses from FILE")
+	fs.StringVar(&r.PeerURLs, "initial-advertise-peer-urls", "", "where the other members dial this one")
+	fs.BoolVar(&r.skipHash, "skip-hash-check", false, "take a snapshot of etcd although its hash is wrong")
+	fs.BoolVar(&r.markCompacted, "mark-compacted", false, "as in etcdutl; --bump-revision implies it")
+	r.Bump.AddFlag(fs)
+	fs.Lookup("bump-revision").Usage += "; for a snapshot of etcd, by exactly this much (default 0)"
 	return cmd
+}
+
+// fromEtcd restores a snapshot of etcd.
+func (r *restoreCall) fromEtcd(ctx context.Context, screen *memberCall) error {
+	steps := newStepLine(screen, r.File)
+	defer steps.end()
+	f, err := etcdimport.Open(ctx, r.File, etcdimport.Options{SkipHash: r.skipHash, Progress: steps.step})
+	if err != nil {
+		return daemon.Unusable(r.File, err)
+	}
+	defer f.Close()
+	r.Out = steps.above(r.Out)
+	fmt.Fprint(r.Out, etcdWarnings(r.File, &f.Facts))
+	var members []server.MemberReport
+	for _, m := range f.Members {
+		if len(m.PeerURLs) == 0 || m.Name == "" {
+			fmt.Fprintf(r.Out, "note: the member at %q had never started, and is left out\n", m.PeerURLs)
+			continue
+		}
+		members = append(members, server.MemberReport{Name: m.Name, Peer: strings.Join(m.PeerURLs, ","), Learner: m.IsLearner})
+	}
+	if !r.KeepMembers {
+		members = nil // a cluster of one takes the address that it is started with
+	}
+	return r.Import(ctx, f, members, func(n int64) { steps.step("writing", n, 0) })
+}
+
+// etcdWarnings says what a file of etcd may lack.
+func etcdWarnings(file string, f *etcdimport.Facts) (text string) {
+	if !f.Hashed {
+		text += fmt.Sprintf("warning: no hash of %s was checked, so a changed value would go unnoticed. A copy of member/snap/db lacks\n"+
+			"the writes that its member had not applied, or had only in its log when it crashed. etcdctl snapshot save has neither risk.\n", file)
+	}
+	if f.Corrupt {
+		text += fmt.Sprintf("warning: etcd had raised the alarm CORRUPT, so %s may differ from what the other members have\n", file)
+	}
+	return text
 }

@@ -51,13 +51,18 @@ func SizeText(n uint64) string {
 
 // FlagText is a flag as a shell takes it.
 func FlagText(name, value string) string {
-	switch {
-	case value == "true":
+	if value == "true" {
 		return "--" + name
-	case strings.Trim(value, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.,:;=/_-%") != "" || value == "":
-		value = "'" + strings.ReplaceAll(value, "'", `'\''`) + "'"
 	}
-	return "--" + name + "=" + value
+	return "--" + name + "=" + Word(value)
+}
+
+// Word returns a text as one word for a shell.
+func Word(text string) string {
+	if strings.Trim(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.,:=/_-%") != "" || text == "" {
+		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	}
+	return text
 }
 
 // Grouped spells a number in groups of three digits: 1 234 567.

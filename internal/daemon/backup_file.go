@@ -1,13 +1,18 @@
 package daemon
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"time"
 
 	"veche/internal/cli"
+	"veche/internal/service"
 	"veche/internal/view"
 	"veche/server"
+	"veche/store"
 )
 
 // openBackup opens a backup file and reads its head.
@@ -19,7 +24,7 @@ func openBackup(file string) (*os.File, *server.Backup, error) {
 	k, err := server.OpenBackup(f)
 	if err != nil {
 		f.Close()
-		return nil, nil, cli.Failf("%s cannot be used: %v", file, cli.PlainPathError(err))
+		return nil, nil, Unusable(file, err)
 	}
 	return f, k, nil
 }
@@ -32,12 +37,52 @@ func CheckBackup(file string) (head server.BackupHead, c server.BackupContents, 
 	}
 	defer f.Close()
 	if c, err = k.Load(); err != nil {
-		return head, c, cli.Failf("%s cannot be used: %v", file, cli.PlainPathError(err))
+		return head, c, Unusable(file, err)
 	}
 	return k.BackupHead, c, nil
+}
+
+// LoadBackup returns the store in a backup file.
+func LoadBackup(file string) (*store.Store, error) {
+	f, k, err := openBackup(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	st, err := service.ReadState(k.Base(), k)
+	if err != nil {
+		return nil, Unusable(file, err)
+	}
+	return st, nil
 }
 
 func BackupText(h *server.BackupHead, c *server.BackupContents) string {
 	return fmt.Sprintf("  made      %s, by %s (%s)\n  cluster   %s, up to entry %d of term %d\n  holds     %s keys at revision %d, %s in memory\n",
 		h.Made.Format(time.RFC3339), view.NameOrID(h.From.Name, h.From.ID), cli.Printable(h.Version), cli.Printable(h.Cluster), h.Index, h.Term, cli.Grouped(uint64(c.Keys)), c.Revision, cli.SizeText(uint64(c.Size)))
+}
+
+// Unusable returns the error for a backup file that could not be read.
+func Unusable(file string, err error) error {
+	if errors.Is(err, context.Canceled) {
+		return cli.Failf("interrupted; nothing was written")
+	}
+	return cli.Failf("%s cannot be used: %v", file, cli.PlainPathError(err))
+}
+
+// Counted writes until a context ends, and reports how many bytes it has written.
+type Counted struct {
+	Context  context.Context
+	To       io.Writer
+	Progress func(int64)
+	n        int64
+}
+
+func (c *Counted) Write(p []byte) (int, error) {
+	if err := c.Context.Err(); err != nil {
+		return 0, err
+	}
+	n, err := c.To.Write(p)
+	c.n += int64(n)
+	c.Progress(c.n)
+	return n, err
 }

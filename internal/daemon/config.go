@@ -40,6 +40,7 @@ type Config struct {
 	Level           uint8        // for tests: an older program's
 	Ballast         cli.ByteSize // for benchmarks: memory to use
 	cpuProfiles     string       // for benchmarks: a directory
+	etcdWALDir      string       // of --wal-dir, which is only looked at
 
 	RequestBytes  cli.ByteSize
 	TxnOps        uint

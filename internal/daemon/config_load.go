@@ -111,6 +111,9 @@ func (l *loader) apply(all []assignment) {
 			if err := a.etcd.refusal(a.name, a.value); err != nil {
 				l.problem("%s is refused: %v", a.source, err)
 			}
+			if a.name == "wal-dir" {
+				c.etcdWALDir = a.value
+			}
 			ignored = append(ignored, a.name)
 			continue
 		}

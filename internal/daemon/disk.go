@@ -23,12 +23,6 @@ func unfinished(dir string) bool {
 	return mark == nil && identity != nil
 }
 
-// ofEtcd reports whether a data directory is one of etcd.
-func ofEtcd(dir string) bool {
-	_, err := os.Lstat(filepath.Join(dir, "member", "snap", "db"))
-	return err == nil
-}
-
 // fullError is what a server says that has no room, at its end or at its start.
 func (c *Config) fullError() error {
 	return cli.Failf("the disk is full: free space on %s, and start %s again; nothing that was confirmed is lost", c.DataDir, c.Name)
@@ -45,7 +39,7 @@ func closeToOthers(dir string, log *slog.Logger) {
 	}
 	files, err := os.ReadDir(dir)
 	foreign := slices.IndexFunc(files, func(f os.DirEntry) bool {
-		return !ownFile(f.Name()) && f.Name() != "LOCK" && f.Name() != fixturesName && f.Name() != "lost+found" && !strings.HasPrefix(f.Name(), keptName)
+		return !ownFile(f.Name()) && f.Name() != "LOCK" && f.Name() != fixturesName && f.Name() != "lost+found" && !strings.HasPrefix(f.Name(), keptName) && !keptOfEtcd(f.Name())
 	})
 	if err == nil && foreign >= 0 {
 		err = fmt.Errorf("%s in it is not a server's", files[foreign].Name())
@@ -74,8 +68,8 @@ func checkDataDir(dir string) error {
 		return cli.Usagef("the data directory %s cannot be looked at: %v", dir, cli.PlainPathError(err))
 	case !info.IsDir():
 		return cli.Usagef("the data directory %s is a file; name a directory with --data-dir", dir)
-	case ofEtcd(dir):
-		return cli.Usagef("the data directory %s is one of etcd, which this server cannot read; name another one with --data-dir, and copy the keys with etcdctl make-mirror", dir)
+	case findEtcd(dir) != nil:
+		return findEtcd(dir).inTheWay()
 	case halfRecovered(dir):
 		return cli.Usagef("a recovery of the data directory %s was interrupted; finish it first: veche recover --data-dir %s", dir, dir)
 	}

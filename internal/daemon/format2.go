@@ -14,7 +14,7 @@ import (
 )
 
 // unknownToken is the token of a directory that was recovered from one of format 2, which
-// stores none. It matches every --cluster-token.
+// stores none, or was restored without one. It matches every --cluster-token.
 const unknownToken = "(recovered from format 2)"
 
 // isFormat2 reports whether id was read from a directory of release 0ad6395.

@@ -61,7 +61,9 @@ func emptyDir(dir string) error {
 	if err != nil {
 		return err
 	}
-	names = slices.DeleteFunc(names, func(e os.DirEntry) bool { return e.Name() == "lost+found" || e.Name() == fixturesName }) // they may stay
+	names = slices.DeleteFunc(names, func(e os.DirEntry) bool {
+		return e.Name() == "lost+found" || e.Name() == fixturesName || keptOfEtcd(e.Name())
+	}) // they may stay
 	for _, e := range names {
 		if name := e.Name(); name != "LOCK" && !ownFile(name) {
 			return fmt.Errorf("%s is not this server's", name)

@@ -7,21 +7,38 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"slices"
 
 	"veche/internal/cli"
 	"veche/raft"
-	"veche/server"
 	"veche/wal"
 )
 
 // Restoration is a backup and what is to become of it.
 type Restoration struct {
-	File, Dir, Name, Token string
-	Bump                   RevisionBump
-	Out                    io.Writer
+	File, Dir, Name string
+	Token           string // empty if the server may have any
+	// Cluster lists the members of the new cluster, as --initial-cluster does. KeepMembers takes
+	// those of the backup instead. With neither, it is a cluster of one.
+	Cluster     string
+	KeepMembers bool
+	PeerURLs    string // where the others dial this server; may be empty
+	Bump        RevisionBump
+	Out         io.Writer
 }
 
-// Run makes the data directory from the backup.
+// A source is data that a cluster begins with.
+type source struct {
+	base   raft.Base // with the floor
+	term   raft.Term // that the cluster begins in
+	raise  int64     // of the revision; 0 keeps it
+	write  func(state io.Writer) error
+	verify func(*wal.Log) error // nil if write does
+	text   string               // describes the data
+}
+
+// Run makes the data directory from a backup of Veche.
 func (r *Restoration) Run(ctx context.Context) error {
 	if err := r.vacant(); err != nil {
 		return err
@@ -38,52 +55,94 @@ func (r *Restoration) Run(ctx context.Context) error {
 		return err
 	}
 	defer f.Close()
-	_, err = os.Stat(r.Dir)
-	made := errors.Is(err, os.ErrNotExist)
 	terms, revisions := ahead(head.Made)
-	self := raft.Member{ID: server.FounderID(r.Name), Name: r.Name}
-	for _, m := range head.Members {
-		if m.Name == r.Name { // until it tells others
-			self.PeerAddr, self.ClientAddr = m.Peer, m.Client
+	from := &source{base: backup.Base(), term: backup.Base().Term + terms, raise: max(revisions, int64(r.Bump)), text: BackupText(&head, &holds)}
+	from.base.Config.Floor = head.Floor
+	from.write = func(state io.Writer) error {
+		_, err := io.Copy(state, untilDone{ctx, backup})
+		return err
+	}
+	p, err := r.plan(head.Members)
+	if err != nil {
+		return err
+	}
+	return r.make(p, from)
+}
+
+// make writes the data directory, and says what to do next. If it fails, it leaves nothing.
+func (r *Restoration) make(p *restorePlan, from *source) error {
+	made := firstMissing(r.Dir)
+	id := wal.Identity{Member: p.self.ID, Name: r.Name, Token: cmp.Or(r.Token, unknownToken)}
+	fill := func(l *wal.Log) error { return from.fill(l, p) }
+	if p.waits() {
+		// With this token it founds no cluster with servers whose directories are empty.
+		id.Token = unknownToken
+		fill = func(l *wal.Log) error {
+			return l.Append([]wal.Record{{Group: theGroup, Write: raft.Write{Cut: &raft.Base{Config: p.config}}}})
 		}
 	}
-	id := wal.Identity{Member: self.ID, Name: r.Name, Token: r.Token}
-	err = wal.Make(wal.OS(), r.Dir, id, wal.Options{Random: Random64, Boot: bootNow()}, func(l *wal.Log) error {
-		base := backup.Base()
-		self.Incarnation = l.Incarnation()
-		hard, alone := raft.FoundAlone(self, base.Term+terms, nil)
-		alone.Floor = head.Floor
-		base.Config = alone
-		state, err := l.CreateSnapshot(theGroup, base)
-		if err != nil {
-			return err
-		}
-		if _, err := io.Copy(state, untilDone{ctx, backup}); err != nil {
-			state.Abort()
-			return err
-		}
-		if err := state.Commit(); err != nil {
-			return err
-		}
-		return l.Append([]wal.Record{
-			{Group: theGroup, Write: raft.Write{HardChanged: true, Hard: hard, Snapshot: &base, Cut: &base}},
-			{Group: theGroup, Write: raft.Write{Entries: []raft.Entry{{Index: base.Index + 1, Term: hard.Term, Kind: raft.EntryCommand,
-				Data: raising(self.ID, l.Boot(), max(revisions, int64(r.Bump)))}}}}})
-	})
-	if err != nil && made {
-		_ = os.RemoveAll(r.Dir) // what is left is refused at every start
-	}
+	_, unlocked := os.Lstat(filepath.Join(r.Dir, "LOCK"))
+	err := wal.Make(besideEtcd{wal.OS()}, r.Dir, id, wal.Options{Random: Random64, Boot: bootNow()}, fill)
 	switch {
-	case errors.Is(err, context.Canceled):
-		return cli.Failf("interrupted; nothing was restored")
-	case err != nil:
-		return cli.DiskError(err, r.Dir, "nothing was restored")
+	case err == nil:
+		fmt.Fprint(r.Out, p.advice(r.Dir, from))
+		return nil
+	case errors.Is(err, wal.ErrLocked):
+	case made != "":
+		_ = os.RemoveAll(r.Dir) // what is left is refused at every start
+		for dir := r.Dir; dir != made; {
+			dir = filepath.Dir(dir)
+			_ = os.Remove(dir) // unless something else was put there meanwhile
+		}
+	case unlocked != nil:
+		_ = os.Remove(filepath.Join(r.Dir, "LOCK"))
 	}
-	fmt.Fprintf(r.Out, `%s is a cluster of one now, with the backup in %s
-%sStart the server: veche serve --name %s --data-dir %s, with the addresses and keys that it had.
-%sDo not restore the backup on them: each would be a cluster of its own.
-`, r.Name, r.Dir, BackupText(&head, &holds), r.Name, r.Dir, othersJoin(cmp.Or(self.ClientAddr, "ITS-CLIENT-ADDRESS")))
-	return nil
+	if errors.Is(err, context.Canceled) {
+		return cli.Failf("interrupted; nothing was restored")
+	}
+	return cli.DiskError(err, r.Dir, "nothing was restored")
+}
+
+// firstMissing returns the outermost directory of a path that does not exist, or "".
+func firstMissing(dir string) (missing string) {
+	for ; dir != missing; dir = filepath.Dir(dir) {
+		if _, err := os.Lstat(dir); !errors.Is(err, os.ErrNotExist) {
+			break
+		}
+		missing = dir
+	}
+	return missing
+}
+
+// fill writes the data into the log of the only voter of a new cluster.
+func (s *source) fill(l *wal.Log, p *restorePlan) error {
+	self := p.self
+	self.Incarnation = l.Incarnation()
+	hard, _ := raft.FoundAlone(self, s.term, nil)
+	base := s.base
+	base.Config = p.config.Clone()
+	base.Config.Floor = s.base.Config.Floor
+	base.Config.Members[slices.Index(p.config.Members, p.self)] = self
+	state, err := l.CreateSnapshot(theGroup, base)
+	if err != nil {
+		return err
+	}
+	if err := s.write(state); err != nil {
+		state.Abort()
+		return err
+	}
+	if err := state.Commit(); err != nil {
+		return err
+	}
+	records := []wal.Record{{Group: theGroup, Write: raft.Write{HardChanged: true, Hard: hard, Snapshot: &base, Cut: &base}}}
+	if s.raise > 0 {
+		records = append(records, wal.Record{Group: theGroup, Write: raft.Write{Entries: []raft.Entry{
+			{Index: base.Index + 1, Term: hard.Term, Kind: raft.EntryCommand, Data: raising(self.ID, l.Boot(), s.raise)}}}})
+	}
+	if err := l.Append(records); err != nil || s.verify == nil {
+		return err
+	}
+	return s.verify(l)
 }
 
 // vacant refuses a directory that has data. One that a server has made and waits with is
@@ -107,7 +166,8 @@ func (r *Restoration) vacant() error {
 			return emptyDir(r.Dir)
 		}
 	}
-	return cli.Usagef("%s holds the data of %s; a backup is restored into an empty directory, so name another one, or move this away first: mv %s %s.old", r.Dir, name, r.Dir, r.Dir)
+	return cli.Usagef("%s holds the data of %s; a backup is restored into an empty directory, so name another one, or move this away first: mv %s %s",
+		r.Dir, name, cli.Word(r.Dir), cli.Word(r.Dir+".old"))
 }
 
 // untilDone reads until a context ends.

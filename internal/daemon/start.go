@@ -46,6 +46,9 @@ type member struct {
 // startMember opens the ports and the data directory and starts all rooms. The
 // error is a sentence about what to change; then nothing is left open.
 func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member, err error) {
+	if err := cfg.refuseEtcdData(); err != nil {
+		return nil, err
+	}
 	var open closers
 	defer func() {
 		if err != nil {
@@ -104,6 +107,9 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 	}
 
 	disk := m.wal.Restored(theGroup)
+	if err := cfg.checkImported(&disk); err != nil {
+		return nil, err
+	}
 	auditRecovery(disk.Entries, log)
 	m.made = !o.known
 	if err := cmp.Or(cfg.decideFounding(o, &disk, log), cfg.recordForce()); err != nil {
@@ -123,7 +129,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		Network:          cfg.connectPeers(o, &disk, raftConfig.PeerAddr, m.wal, &listeners, transport.Limits{Accepted: shares.peers}, log, &peers),
 		StateMachine:     machine,
 		Logger:           log,
-		FoundingHint:     cfg.foundingHint,
+		FoundingHint:     cfg.waitingHint(&disk),
 		TimeoutSetting:   "--election-timeout",
 		Events: func(events []raft.Event) {
 			for _, e := range events {
@@ -147,7 +153,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		ElectionMin: raftConfig.ElectionMin, ElectionMax: raftConfig.ElectionMax, Heartbeat: raftConfig.Heartbeat,
 		FastDetection: cfg.FastDetection, LeaseReads: cfg.LeaseReads, AutoTiming: cfg.AutoTiming, Realtime: cfg.realtime,
 		WatchProgress: cfg.WatchProgress, TxnOps: int(min(cfg.TxnOps, math.MaxInt32)),
-		Quota: int64(cfg.space.Quota), Compaction: cfg.space.compaction,
+		Quota: int64(cfg.space.Quota), Compaction: cfg.space.compaction, EtcdSnapshots: cfg.AsEtcd,
 		Logins:     cfg.users.config(),
 		Version:    cfg.Version,
 		Log:        log,

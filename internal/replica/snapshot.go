@@ -53,6 +53,13 @@ func Restore(sm StateMachine, base raft.Base, in io.Reader) error {
 	return a.restore(&base, in)
 }
 
+// Head returns what precedes the state machine's bytes in a snapshot at base, for a state that
+// comes from no log.
+func Head(base raft.Base) []byte {
+	a := Applier{index: base.Index, term: base.Term}
+	return a.head()
+}
+
 func (a *Applier) head() []byte {
 	b := []byte{snapshotVersion}
 	b = binary.AppendUvarint(b, uint64(a.index))

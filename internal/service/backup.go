@@ -16,6 +16,7 @@ import (
 	"veche/host"
 	"veche/internal/api"
 	"veche/raft"
+	"veche/store"
 )
 
 // A backup is the state of a cluster as one stream, which Maintenance.Snapshot sends;
@@ -128,7 +129,7 @@ func (s *summed) Write(p []byte) (int, error) {
 // The reasons why a file cannot be used as a backup.
 var (
 	errNoBackup   = errors.New("it is not a backup made by veche backup or etcdctl snapshot save")
-	errEtcdBackup = errors.New("it is a backup of etcd, which has another format: start etcd with it, and copy the keys to a running veche")
+	errEtcdBackup = errors.New("it is a backup of etcd, which has another format; veche restore takes it as a regular file")
 	errBackup     = errors.New("it is damaged or incomplete: its checksum is wrong")
 )
 
@@ -230,9 +231,21 @@ func (b *Backup) Base() raft.Base {
 // Load reads the whole state, like a server that starts from it. It needs as much
 // memory as the server.
 func (b *Backup) Load() (c api.BackupContents, err error) {
-	m := NewMachine()
-	if err := host.Restore(m, b.Base(), b); err != nil {
+	st, err := ReadState(b.Base(), b)
+	if err != nil {
 		return c, err
 	}
-	return api.BackupContents{Revision: int64(m.store.Revision()), Compact: int64(m.store.CompactRevision()), Keys: m.store.Keys(), Size: m.store.Size()}, nil
+	return Contents(st), nil
+}
+
+// ReadState returns the store in the state of a backup or snapshot.
+func ReadState(base raft.Base, state io.Reader) (*store.Store, error) {
+	m := NewMachine()
+	err := host.Restore(m, base, state)
+	return m.store, err
+}
+
+// Contents summarizes a store.
+func Contents(st *store.Store) api.BackupContents {
+	return api.BackupContents{Revision: int64(st.Revision()), Compact: int64(st.CompactRevision()), Keys: st.Keys(), Size: st.Size()}
 }

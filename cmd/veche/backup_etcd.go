@@ -1,0 +1,75 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"veche/internal/cli"
+	"veche/internal/daemon"
+	"veche/internal/etcdfile"
+	"veche/internal/etcdimport"
+	"veche/internal/service"
+)
+
+// convert replaces the contents of a file by a backup in etcd's format, compares the two, and
+// returns the size. The backup may be in the same file.
+func (b *backupCall) convert(ctx context.Context, backup string, to *os.File) (int64, error) {
+	if etcdimport.Is(backup) {
+		return 0, cli.Usagef("%s has etcd's format already", backup)
+	}
+	steps := newStepLine(&b.memberCall, b.file)
+	defer steps.end()
+	steps.step("loading the backup", 0, 0)
+	st, err := daemon.LoadBackup(backup)
+	if err != nil {
+		return 0, err
+	}
+	snapshot, err := etcdfile.New(st)
+	if err != nil {
+		return 0, cli.Failf("%s was not written: %v", b.file, err)
+	}
+	out := bufio.NewWriterSize(&daemon.Counted{Context: ctx, To: to, Progress: func(n int64) { steps.step("writing", n, snapshot.Size()) }}, convertPiece)
+	if err = errors.Join(to.Truncate(0), seekStart(to)); err == nil {
+		err = snapshot.Write(out)
+	}
+	if err == nil {
+		err = out.Flush()
+	}
+	if err != nil {
+		return 0, cli.DiskError(err, filepath.Dir(b.file), b.file+" was not written")
+	}
+	written, err := etcdimport.Open(ctx, to.Name(), etcdimport.Options{Progress: steps.step})
+	if err == nil {
+		defer written.Close()
+		err = written.Verify(ctx, st)
+	}
+	if err != nil {
+		return 0, cli.Failf("%s was not written, since it does not read back as the backup: %v", b.file, err)
+	}
+	return snapshot.Size(), nil
+}
+
+// showEtcd checks a snapshot of etcd and prints what it holds.
+func (b *backupCall) showEtcd(ctx context.Context) error {
+	steps := newStepLine(&b.memberCall, b.file)
+	defer steps.end()
+	f, err := etcdimport.Open(ctx, b.file, etcdimport.Options{Progress: steps.step})
+	if err != nil {
+		return daemon.Unusable(b.file, err)
+	}
+	defer f.Close()
+	st, err := f.Load(ctx)
+	if err != nil {
+		return daemon.Unusable(b.file, err)
+	}
+	fmt.Fprint(steps.above(b.progress), etcdWarnings(b.file, &f.Facts))
+	if b.output == "json" {
+		return b.showJSON(service.Contents(st))
+	}
+	fmt.Fprintf(b.out, "%s is a snapshot in etcd's format that can be restored\n%s", b.file, daemon.StoreText(st))
+	return nil
+}

@@ -1,0 +1,221 @@
+package main
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"veche/cluster"
+	"veche/internal/cli"
+	"veche/internal/etcdfile"
+	"veche/internal/testenv"
+	"veche/internal/view"
+	"veche/store"
+)
+
+// etcdSnapshot returns a snapshot in etcd's format with the key a at revision 3, and its file.
+func etcdSnapshot(t *testing.T) (file string, data []byte) {
+	t.Helper()
+	st := store.New()
+	for range 2 {
+		st.Execute(&store.Command{Put: &store.Put{Key: []byte("a")}})
+	}
+	s, err := etcdfile.New(st)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var b bytes.Buffer
+	if err := s.Write(&b); err != nil {
+		t.Fatal(err)
+	}
+	return writeFile(t, filepath.Join(t.TempDir(), "etcd.db"), b.Bytes()), b.Bytes()
+}
+
+func writeFile(t *testing.T, path string, data []byte) string {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, data, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// says runs a command that must end with a code and say something, and returns all that it said.
+func says(t *testing.T, code int, want string, args ...string) string {
+	t.Helper()
+	var out bytes.Buffer
+	if got := run(t.Context(), args, &out, &out); got != code || !strings.Contains(out.String(), want) {
+		t.Fatalf("veche %q ended with %d, want %d and %q:\n%s", args, got, code, want, out.String())
+	}
+	return out.String()
+}
+
+// tree returns the mode, time and contents of everything in a directory.
+func tree(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	all := map[string]string{}
+	err := filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+		if err == nil {
+			data, _ := os.ReadFile(path) // none for a directory
+			all[path] = fmt.Sprint(info.Mode(), info.ModTime(), sha256.Sum256(data))
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+// lostTown returns a town of three whose servers are down and have no data, and its list of members.
+func lostTown(t *testing.T) (*town, string) {
+	w := newTown(t, 3, 3)
+	var list []string
+	for i, n := range w.Nodes {
+		w.Kill(i)
+		if err := os.RemoveAll(n.Dir); err != nil {
+			t.Fatal(err)
+		}
+		list = append(list, n.Name+"=http://"+n.Peer)
+	}
+	slices.Reverse(list)
+	return w, strings.Join(list, ",")
+}
+
+// Goal: the same restore on each machine, and the old command lines, give one cluster of three
+// voters; a restore that is missing or names no members gives none. Method: real servers, which
+// are first started after each mistake. At the end the one that had the data is killed.
+func TestRestore_OnEachMachine(t *testing.T) {
+	w, list := lostTown(t)
+	file, _ := etcdSnapshot(t)
+	restore := func(i int, want string, more ...string) {
+		t.Helper()
+		says(t, cli.OK, want, append([]string{"restore", file, "--name", w.Nodes[i].Name, "--data-dir", w.Nodes[i].Dir}, more...)...)
+	}
+	restore(0, "cluster of one")
+	w.launch(0)
+	if code, last := w.ended(0); code != cli.Usage || !strings.Contains(last, "restored as a cluster of one") {
+		t.Fatalf("a server that was restored alone ended with %d and %q", code, last)
+	}
+	if err := os.RemoveAll(w.Nodes[0].Dir); err != nil {
+		t.Fatal(err)
+	}
+
+	for i := 1; i < 3; i++ {
+		restore(i, "will receive the data from n1", "--initial-cluster", list)
+	}
+	for i := range 3 {
+		w.launch(i)
+	}
+	w.until("the others wait for the server that has an empty directory", func([]view.Member) bool {
+		return strings.Contains(w.Log(1), "waits for the restored data of n1") && strings.Contains(w.Log(2), "waits for the restored data of n1")
+	})
+	w.Kill(0)
+
+	restore(0, "verified", "--initial-cluster", list, "--initial-cluster-token", cluster.Token, "--bump-revision", "1000", "--mark-compacted")
+	w.launch(0)
+	w.until("all vote", func(v []view.Member) bool {
+		return view.AllFollow(v) && !slices.ContainsFunc(v, func(m view.Member) bool { return m.Voters != 3 })
+	})
+	w.Kill(0)
+	if !w.has(2, "a") {
+		t.Fatal("the key is lost")
+	}
+	got, err := w.clients.KV[2].Range(w.ctx, &pb.RangeRequest{Key: []byte("a"), Serializable: true})
+	if err != nil || got.Header.Revision != 1003 || got.Kvs[0].ModRevision != 3 || got.Kvs[0].Version != 2 {
+		t.Errorf("%v, %v", got, err)
+	}
+}
+
+// Goal: a restore that fails says why and leaves nothing. Method: wrong files and flags, with a
+// data directory that is missing together with its parent, and one that is empty.
+func TestRestore_FailureLeavesNothing(t *testing.T) {
+	file, data := etcdSnapshot(t)
+	files, dir := t.TempDir(), t.TempDir()
+	changed := slices.Clone(data)
+	changed[len(data)/2]++
+	for _, c := range []struct {
+		want string
+		code int
+		args []string
+	}{
+		{"its hash is wrong", cli.Failed, []string{writeFile(t, files+"/changed", changed)}},
+		{"it is incomplete", cli.Failed, []string{writeFile(t, files+"/cut", data[:5*4096])}},
+		{"is a directory", cli.Usage, []string{files}},
+		{"none of the members n2", cli.Usage, []string{file, "--initial-cluster", "n2=127.0.0.1:1"}},
+		{"names no members", cli.Usage, []string{file, "--keep-members"}},
+		{"make them equal", cli.Usage, []string{file, "--initial-cluster", "n1=127.0.0.1:1", "--initial-advertise-peer-urls", "http://127.0.0.1:2"}},
+		{"goes with --bump-revision", cli.Usage, []string{file, "--mark-compacted"}},
+		{"it must be from 0", cli.Usage, []string{file, "--bump-revision", "-1"}},
+	} {
+		for _, to := range []string{dir, dir + "/new/n1"} {
+			says(t, c.code, c.want, append([]string{"restore", "--name", "n1", "--data-dir", to}, c.args...)...)
+			if left := tree(t, dir); len(left) != 1 {
+				t.Fatalf("%q leaves %v", c.args, left)
+			}
+		}
+	}
+}
+
+// Goal: on etcd's data a server changes nothing, and prints commands that move them. Method: start
+// it on each part of a directory whose name a shell would take apart, and run the commands in a shell.
+func TestServe_PrintsTheMoveFromEtcd(t *testing.T) {
+	data, err := os.ReadFile("../../internal/etcdimport/testdata/etcd-3.4.db")
+	if err != nil {
+		t.Fatal(err)
+	}
+	top := t.TempDir()
+	dir := filepath.Join(top, `it's $HOME; "etcd"`)
+	writeFile(t, dir+"/member/snap/db", data[:len(data)-sha256.Size])
+	writeFile(t, dir+"/member/wal/0000000000000000-0000000000000000.wal", nil)
+	writeFile(t, dir+"/fixtures/client/cert.pem", nil)
+	writeFile(t, top+"/log/0000000000000001-00000000000000ff.wal", nil)
+	t.Setenv("PATH", filepath.Dir(testenv.Veche(t))+string(os.PathListSeparator)+os.Getenv("PATH"))
+	before := tree(t, top)
+	serve := func(want, dir string, more ...string) string {
+		t.Helper()
+		return says(t, cli.Usage, want, append([]string{"etcd", "--name", "old", "--data-dir", dir, "--auto-tls",
+			"--listen-client-urls", "https://127.0.0.1:0", "--advertise-client-urls", "https://127.0.0.1:1",
+			"--listen-peer-urls", "http://127.0.0.1:0", "--initial-advertise-peer-urls", "http://127.0.0.1:2"}, more...)...)
+	}
+	serve("SNAPSHOT is its member/snap/db", top+"/log")
+	serve("has the log of etcd", top+"/unmounted", "--wal-dir", top+"/log")
+	for _, part := range []string{"/member", "/member/snap", "/member/wal"} {
+		serve("start the servers with "+cli.FlagText("data-dir", dir), dir+part)
+	}
+	says(t, cli.Usage, "is one of etcd", "restore", dir+"/member/snap/db", "--name", "old", "--data-dir", dir, "--keep-members")
+	commands := regexp.MustCompile(`(?m)^  (mv|veche) .*`).FindAllString(serve("start the servers as before", dir, "--wal-dir", top+"/log"), -1)
+	if after := tree(t, top); !maps.Equal(before, after) {
+		t.Fatalf("before: %v\nafter:  %v", before, after)
+	}
+
+	shell := func(script string) string {
+		t.Helper()
+		out, err := exec.Command("sh", "-c", script).CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", script, err, out)
+		}
+		return string(out)
+	}
+	shell(commands[0] + " true")
+	serve("not restored yet", dir)
+	if out := shell(commands[1]); !strings.Contains(out, "3 keys at revision 7") || !strings.Contains(out, "A copy of member/snap/db lacks") {
+		t.Error(out)
+	}
+	if kept, err := os.ReadFile(dir + "/before-veche/snap/db"); err != nil || !bytes.HasPrefix(data, kept) {
+		t.Errorf("etcd's database has changed: %v", err)
+	}
+}

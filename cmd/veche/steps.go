@@ -1,0 +1,48 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"veche/internal/cli"
+)
+
+// A stepLine shows the steps of work on a file, and how far each is.
+type stepLine struct {
+	progressLine
+	current string
+	next    time.Time // when the current step is shown again
+}
+
+func newStepLine(to *memberCall, file string) *stepLine {
+	return &stepLine{progressLine: progressLine{to: to, name: file}}
+}
+
+// step shows how much of a step is done: a part of total, or bytes if that is 0. It may be called very often.
+func (s *stepLine) step(name string, done, total int64) {
+	switch {
+	case name != s.current:
+		s.show(name)
+	case time.Now().Before(s.next):
+		return
+	case total > 0:
+		s.show(fmt.Sprintf("%s, %.0f %%", name, 100*float64(done)/float64(total)))
+	default:
+		s.show(name + ", " + cli.SizeText(uint64(done)))
+	}
+	s.current, s.next = name, time.Now().Add(stepEvery)
+}
+
+// above returns a writer that clears the line before it writes to w.
+func (s *stepLine) above(w io.Writer) io.Writer { return aboveLine{w, s} }
+
+type aboveLine struct {
+	io.Writer
+	line *stepLine
+}
+
+func (a aboveLine) Write(p []byte) (int, error) {
+	a.line.end()
+	return a.Writer.Write(p)
+}

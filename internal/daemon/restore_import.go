@@ -1,0 +1,118 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"runtime"
+	"time"
+
+	"veche/internal/cli"
+	"veche/internal/replica"
+	"veche/internal/service"
+	"veche/raft"
+	"veche/server"
+	"veche/store"
+	"veche/wal"
+)
+
+// importBase is where the log of a cluster begins whose data come from etcd.
+var importBase = raft.Base{Index: 1, Term: 1}
+
+// An Import is the data of etcd.
+type Import interface {
+	Load(context.Context) (*store.Store, error)
+	// Verify returns an error unless a store has the same data.
+	Verify(context.Context, *store.Store) error
+}
+
+// Import makes the data directory from data of etcd, whose cluster had some members. It keeps
+// the revision, unless Bump is set. progress is told how many bytes are written.
+func (r *Restoration) Import(ctx context.Context, data Import, members []server.MemberReport, progress func(int64)) error {
+	if err := r.Bump.check(r.Out, time.Time{}); err != nil {
+		return err
+	}
+	p, err := r.plan(members)
+	if err != nil {
+		return err
+	}
+	if err := r.vacant(); err != nil {
+		return err
+	}
+	from := &source{base: importBase, term: importBase.Term, raise: int64(r.Bump)}
+	if p.listed {
+		from.term++ // checkImported has nothing to warn of
+	}
+	if p.waits() {
+		return r.make(p, from)
+	}
+	st, err := data.Load(ctx)
+	if err != nil {
+		return Unusable(r.File, err)
+	}
+	if st.Auth().Used() {
+		from.base.Config.Floor = raft.LevelFloor
+	}
+	from.text = StoreText(st) + "  verified  all versions, changes, leases, users and roles, as read back from the disk\n" + bumpText(st.Revision(), r.Bump)
+	from.write = func(state io.Writer) error {
+		if _, err := state.Write(replica.Head(importBase)); err != nil {
+			return err
+		}
+		defer func() { st = nil }()
+		return st.WriteSnapshot(&Counted{Context: ctx, To: state, Progress: progress})
+	}
+	from.verify = func(l *wal.Log) error {
+		runtime.GC() // so that only one store is in memory
+		return verifyImport(ctx, l, data)
+	}
+	return r.make(p, from)
+}
+
+// verifyImport reads the snapshot of a log as a server would, and compares it with its source.
+func verifyImport(ctx context.Context, l *wal.Log, data Import) error {
+	state, err := l.OpenSnapshot(theGroup, importBase.Index)
+	if err != nil {
+		return err
+	}
+	defer state.Close()
+	st, err := service.ReadState(importBase, untilDone{ctx, state})
+	if err == nil {
+		err = data.Verify(ctx, st)
+	}
+	if err != nil {
+		return fmt.Errorf("the result is not the same as the source: %w", err)
+	}
+	return nil
+}
+
+// StoreText describes the data in a store.
+func StoreText(st *store.Store) string {
+	a, enabled := st.Auth(), "disabled"
+	if a.Enabled {
+		enabled = "enabled"
+	}
+	return fmt.Sprintf("  holds     %s keys at revision %d, with the history since revision %d, %s in memory\n  leases    %s\n  users     %d, with %d roles; authentication is %s\n",
+		cli.Grouped(uint64(st.Keys())), st.Revision(), max(st.CompactRevision(), 1), cli.SizeText(uint64(st.Size())), cli.Grouped(uint64(st.LeaseCount())), len(a.Users), len(a.Roles), enabled)
+}
+
+func bumpText(at store.Revision, by RevisionBump) string {
+	if by == 0 {
+		return "  revision  is kept; if clients have seen later ones, restore with --bump-revision instead\n"
+	}
+	return fmt.Sprintf("  revision  rises to %d, and is compacted there\n", at+store.Revision(by))
+}
+
+// checkImported refuses the first start of data from etcd if the command line names other
+// servers, and the restore named none. Each may have been restored alone, and would take writes alone.
+func (c *Config) checkImported(disk *raft.Restored) error {
+	if disk.Snapshot.Index != importBase.Index || disk.Hard.Term != importBase.Term { // the first start holds an election
+		return nil
+	}
+	for _, p := range c.peers {
+		if p.Name != c.Name {
+			return cli.Usagef("the data directory %s was restored as a cluster of one, but %s also names %s. On each machine, run veche restore again, into an empty directory, "+
+				"with --keep-members or with that list as --initial-cluster. Or start this server without the others in the list, and let them join", c.DataDir, c.peersFlag(), p.Name)
+		}
+	}
+	return nil
+}
