@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"veche/internal/auth"
+	"veche/internal/lazy"
 	"veche/internal/listen"
 	"veche/internal/service"
 	"veche/raft"
@@ -46,6 +47,7 @@ type Config struct {
 
 // A Front serves etcd's API. Create one with New.
 type Front struct {
+	timers  lazy.Queue // of requests
 	cfg     Config
 	metrics *requestMetrics
 	grpc    *grpc.Server

@@ -86,19 +86,24 @@ func (s *Front) limitRequests(ctx context.Context, req any, method string, handl
 		u.handlerDone()
 		return nil, err
 	}
-	res, err := service.ReturnInTime(ctx, s.cfg.Panics, method, func() (any, error) {
-		defer s.cfg.Load.Requests.Add(-1)
-		defer u.handlerDone()
-		res, err := handle(ctx, req)
-		if err != nil {
-			return nil, err
-		}
-		return u.encode(ctx, res)
-	})
-	if err == service.ErrBusy || err == service.ErrPanic { // the handlers have translated all others
-		err = clientError(err)
+	defer s.cfg.Load.Requests.Add(-1)
+	defer u.handlerDone()
+	if deadline, ok := ctx.Deadline(); ok {
+		s.timers.At(&u.timer, service.BusyAt(deadline), func() { answerBusy(ctx) })
+		defer s.timers.End(&u.timer)
 	}
-	return res, err
+	res, err := handle(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	return u.encode(ctx, res)
+}
+
+// answerBusy answers a request whose handler is blocked. gRPC drops what the handler returns later.
+func answerBusy(ctx context.Context) {
+	if stream, ok := grpc.ServerTransportStreamFromContext(ctx).(interface{ WriteStatus(*status.Status) error }); ok {
+		_ = stream.WriteStatus(status.Convert(clientError(service.ErrBusy))) // fails if the client has gone
+	}
 }
 
 // countRequest adds a request to those in progress, unless it returns an error.

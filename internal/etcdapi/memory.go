@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"veche/internal/auth"
+	"veche/internal/lazy"
 	"veche/internal/listen"
 	"veche/internal/service"
 	"veche/secure"
@@ -27,6 +28,7 @@ type usage struct {
 	cancel  context.CancelCauseFunc // of the gRPC stream
 	request *listen.Charge
 	backup  *listen.Charge // of a backup that has sent nothing yet
+	timer   lazy.Task
 
 	mu       sync.Mutex     // guards: room, reserved, ended, json.answer
 	room     *listen.Charge // for a bulk answer; may be nil

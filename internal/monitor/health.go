@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"veche/host"
 	"veche/internal/api"
@@ -29,17 +30,32 @@ func (s *Monitor) failure(ctx context.Context, local bool) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
-	probe := func() (any, error) {
-		if local { // also before the end of the replay: a restart would only begin it again
-			s.cfg.Service.View(func(*store.Store) {})
-			return nil, nil
-		}
-		return nil, s.cfg.Service.Read(ctx, false, func(*store.Store) error { return nil })
+	probed := make(chan error, 1)
+	go func() { probed <- s.probe(ctx, local) }() // a busy state machine may block it
+	deadline, _ := ctx.Deadline()
+	err := service.ErrBusy
+	select {
+	case err = <-probed:
+	case <-time.After(time.Until(service.BusyAt(deadline))):
 	}
-	if _, err := service.ReturnInTime(ctx, s.cfg.Panics, "health", probe); err != nil {
+	if err != nil {
 		return s.cfg.ErrorText(err)
 	}
 	return ""
+}
+
+// probe reads from the store.
+func (s *Monitor) probe(ctx context.Context, local bool) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = s.cfg.Panics.Recovered("health", p)
+		}
+	}()
+	if local { // also before the end of the replay: a restart would only begin it again
+		s.cfg.Service.View(func(*store.Store) {})
+		return nil
+	}
+	return s.cfg.Service.Read(ctx, false, func(*store.Store) error { return nil })
 }
 
 // serveHealth is etcd's /health: 200 if a linearizable read works and there is no alarm,

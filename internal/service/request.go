@@ -19,7 +19,7 @@ import (
 // writes fail at once. A read waits until its deadline: etcd's clients would repeat it
 // a hundred times, and log each attempt.
 func (s *Service) runRequest(caller context.Context, reads bool, try func(context.Context) error) error {
-	ctx, cancel := RequestContext(caller, s.cfg.RequestTimeout)
+	ctx, cancel := s.timers.WithTimeout(caller, requestTime(caller, s.cfg.RequestTimeout))
 	defer cancel()
 	if s.leaderless() {
 		lasted, _ := s.outage.note()

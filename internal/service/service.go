@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"veche/host"
+	"veche/internal/lazy"
 	"veche/raft"
 	"veche/store"
 )
@@ -72,6 +73,7 @@ type Service struct {
 	memory     *machineMemory
 	settling   settling
 	logFull    atomic.Pointer[time.Time] // since when writes find the log full; nil if they do not
+	timers     lazy.Queue
 	renewals   renewals
 	watches    *watchHub
 	pages      pageCounts
