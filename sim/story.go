@@ -43,11 +43,21 @@ func (e *StoryError) Error() string { return "line " + num(uint64(e.Line)) + ": 
 
 const dashes = "---"
 
+// asWritten returns a text without what editors add: a byte order mark, carriage returns, and spaces
+// at the ends of lines. Its last line ends like the others.
+func asWritten(text string) string {
+	var b strings.Builder
+	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
+		b.WriteString(strings.TrimRight(line, " \t\r\n") + "\n")
+	}
+	return b.String()
+}
+
 // ParseStory parses a story. It fails if there is no title, no command or no line of
 // dashes.
 func ParseStory(text string) (*Story, error) {
 	s := &Story{}
-	head, told, found := strings.Cut(text, "\n"+dashes+"\n")
+	head, told, found := strings.Cut(asWritten(text), "\n"+dashes+"\n")
 	if !found {
 		return nil, errors.New("the story has no line of three dashes, with what happened behind it")
 	}

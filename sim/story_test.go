@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 )
@@ -44,5 +45,19 @@ func TestStories_TellWhatTheyTold(t *testing.T) {
 				t.Errorf("%s has %d lines; a story is at most %d long", name, n, storyLinesMax)
 			}
 		})
+	}
+}
+
+// Goal: a story is read the same however an editor has saved it.
+func TestParseStory_AsSaved(t *testing.T) {
+	const clean = "# One write\n\nIt is answered.\n\n    elect S1\n\n---\n"
+	want, err := ParseStory(clean)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range []string{"\ufeff" + clean, strings.ReplaceAll(clean, "\n", "\r\n"), strings.ReplaceAll(clean, "\n", " \n"), strings.TrimSpace(clean)} {
+		if got, err := ParseStory(text); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%q gives %+v, %v", text, got, err)
+		}
 	}
 }
