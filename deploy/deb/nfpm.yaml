@@ -15,6 +15,10 @@ contents:
   - src: bin/package/veche
     dst: /usr/bin/veche
     file_info: {mode: 0755}
+  # Outside the PATH, so that an installed etcd stays in place.
+  - src: ../../bin/veche
+    dst: /usr/lib/veche/etcd
+    type: symlink
   - src: bin/veche.service
     dst: /usr/lib/systemd/system/veche.service
     file_info: {mode: 0644}

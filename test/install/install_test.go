@@ -81,6 +81,9 @@ func TestInstall(t *testing.T) {
 			t.Errorf("the package has the checkout's %s", keys)
 		}
 		data.serve(t, filepath.Join(root, "usr/bin/veche"), version)
+		if got := dist.run(t, filepath.Join(root, "usr/lib/veche/etcd"), "--version"); !strings.HasPrefix(got, "etcd Version: ") {
+			t.Errorf("the link named etcd prints %q", got)
+		}
 		dist.run(t, "tar", "-C", root, "-xzf", name+".tar.gz")
 		checkLinks(t, filepath.Join(root, name, "doc"))
 		data.serve(t, filepath.Join(root, name, "veche"), version)
