@@ -33,6 +33,9 @@ type Config struct {
 	// QuickStart starts the first election right after the founding, without waiting
 	// for an election timeout.
 	QuickStart bool
+	// QuickAlone starts the first election after a heartbeat if this server is the only
+	// voter, since it has no leader to wait for.
+	QuickAlone bool
 	// FoundingRest is the time after its start in which a server founds no
 	// cluster. If its disk was lost, the members of its earlier cluster can reach it
 	// meanwhile.

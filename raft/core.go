@@ -111,6 +111,9 @@ func New(cfg Config, disk Restored, now Time) (*Core, error) {
 		c.foundAfter = now + Time(c.cfg.FoundingRest)
 	}
 	c.resetTimer()
+	if k := c.config(); c.cfg.QuickAlone && len(k.Voters) == 1 && len(k.Outgoing) == 0 && k.votes(c.cfg.Self) {
+		c.timer.deadline = now + Time(c.cfg.Heartbeat)
+	}
 	c.nextGreetAt = now
 	c.restorePromises(disk.Promise)
 	return c, nil

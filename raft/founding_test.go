@@ -283,3 +283,22 @@ func TestFounding_RestsUntilOlderMembersHaveSpoken(t *testing.T) {
 		}
 	}
 }
+
+// Goal: with QuickAlone the only voter leads soon after a restart, and one of several still waits for
+// its leader. Method: restart both kinds, and let less than an election timeout pass.
+func TestStart_OnlyVoterDoesNotWait(t *testing.T) {
+	for n, want := range map[int]Role{1: Leader, 3: Follower} {
+		c := newCluster(t, n)
+		c.node(1).cfg.Found = n == 1
+		c.startAll().elect()
+		for _, x := range c.nodes {
+			c.crash(x.id)
+		}
+		c.node(1).cfg.QuickAlone = true
+		c.start(1)
+		c.pass(100)
+		if got := c.node(1).core.role; got != want {
+			t.Errorf("one of %d has the role %v", n, got)
+		}
+	}
+}
