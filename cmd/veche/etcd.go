@@ -21,7 +21,8 @@ accepts TLS 1.2, and only warns of listeners without TLS. With an empty data dir
 and no other server in --initial-cluster it founds a cluster, unless an earlier one
 dials it within the first seconds. So one command line serves every start.
 
---version prints the release of etcd whose API is served, in etcd's format.`
+Exit codes are those of veche serve, but a server that is removed while it runs exits
+with 0. --version prints the release of etcd whose API is served.`
 
 // calledAsEtcd reports whether the program has etcd's name, perhaps with a version: etcd-3.6.4.
 func calledAsEtcd(program string) bool {

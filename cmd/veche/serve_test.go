@@ -233,7 +233,6 @@ func TestServe_SaysWhatToDoInsteadOfEtcdFlags(t *testing.T) {
 	}
 	call("--discovery is refused: without a discovery service", "--discovery", "https://example.com/1")
 	call(`n1=https://10.0.0.1:2380 asks for TLS, and this server has no keys`, "--initial-cluster", "n1=https://10.0.0.1:2380")
-	call("it must be a single address", "--listen-client-urls", "http://10.0.0.1:1,http://10.0.0.2:1")
 	call("unknown flag: --snapshot-counts", "--snapshot-counts", "10000")
 	dir := t.TempDir()
 	if err := os.MkdirAll(filepath.Join(dir, "member", "snap", "db"), 0o700); err != nil {

@@ -45,6 +45,7 @@ type Config struct {
 	RequestBytes  cli.ByteSize
 	TxnOps        uint
 	WatchProgress time.Duration
+	streams       streams
 
 	SnapshotBytes cli.ByteSize
 	MaxLogBytes   cli.ByteSize
@@ -172,7 +173,7 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.srv.domain, "discovery-srv", "", "domain whose SRV records _etcd-server._tcp and _etcd-server-ssl._tcp take the place of --initial-cluster")
 	fs.StringVar(&c.srv.suffix, "discovery-srv-name", "", "with --discovery-srv: ask for _etcd-server-NAME._tcp instead")
 	fs.BoolVar(&c.forceNew, "force-new-cluster", false, "drop all other members, as veche recover does; it acts once, until the server has started without it")
-	fs.StringVar(&c.Join, "join", "", "join the running cluster with these client addresses of members, comma-separated")
+	fs.StringVar(&c.Join, "join", "", "join the running cluster with these client or peer addresses of members, comma-separated")
 	fs.BoolVar(&c.Learner, "learner", false, "with --join: remain a learner instead of becoming a voter")
 	fs.StringVar(&c.ClusterToken, "cluster-token", "veche", "a name for the cluster, which its founders must share")
 	fs.Var(timeoutRange{&c.ElectionTimeout}, "election-timeout", "range from which a follower draws how long it waits for its leader; unless it is set, it grows while the network or a server is slow")
@@ -189,6 +190,7 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	fs.Var((*duration)(&c.WatchProgress), "watch-progress-notify-interval", "how often watches without events learn the current revision, if they ask for that; at least 100ms")
 	fs.Var(&c.RequestBytes, "max-request-bytes", "largest request of a client; at most 32MiB")
 	fs.UintVar(&c.TxnOps, "max-txn-ops", 128, "most comparisons, or operations of one branch, in a transaction")
+	c.streams.flags(fs)
 	c.logFlags(fs)
 	fs.StringVar(&c.ConfigFile, "config", "", "YAML file with these settings under the same names")
 	fs.StringVar(&c.etcdFile, "config-file", "", "etcd's YAML file; as in etcd, its flags and ETCD_ variables are then ignored")

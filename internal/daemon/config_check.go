@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"veche/internal/cli"
+	"veche/internal/endpoint"
 	"veche/raft"
 	"veche/server"
 )
@@ -18,22 +19,20 @@ import (
 func (c *Config) Check() error { return allProblems(c.check()) }
 
 func (c *Config) check() error {
+	c.checkStreams()
 	keys := c.checkTLS() // first, since a certificate may name the server
-	names := c.checkNames()
-	if keys == nil {
-		keys = c.checkAddresses()
-	}
-	return errors.Join(names, keys, c.checkTimes(), c.checkSizes(), c.checkReads(), c.CheckLogs(), c.space.check(), c.users.check())
+	return errors.Join(keys, c.checkNames(), c.checkAddresses(), c.checkTimes(), c.checkSizes(), c.checkReads(), c.CheckLogs(), c.space.check(), c.users.check())
 }
 
-// checkAddresses stops at the first problem, since each address is the default of the next.
 func (c *Config) checkAddresses() error {
-	for _, step := range []func() error{c.checkEmbedded, c.checkListen, c.checkJoin, c.checkCluster, c.checkAdvertise} {
-		if err := step(); err != nil {
-			return err
-		}
+	if err := c.checkEmbedded(); err != nil {
+		return err // the addresses follow from --peers
 	}
-	return nil
+	listen := c.checkListen()
+	if _, err := endpoint.Parse(c.ListenPeer); err != nil && c.InitialCluster == "" {
+		return errors.Join(listen, c.checkAdvertise()) // the list would follow from it
+	}
+	return errors.Join(listen, c.checkJoin(), c.checkCluster(), c.checkAdvertise())
 }
 
 func (c *Config) checkNames() error {
@@ -106,20 +105,27 @@ func (c *Config) checkJoin() error {
 	return nil
 }
 
+// alonePeerAddr returns the peer address of a server that was given none. If it cannot be dialed where
+// it listens, which does not matter while it is alone, it has etcd's default.
+func (c *Config) alonePeerAddr() string {
+	if _, err := parsePeers(etcdName+"="+c.ListenPeer, c.ownKeys(), false); err != nil && c.AsEtcd {
+		return "localhost:2380"
+	}
+	return c.ListenPeer
+}
+
 // checkCluster reads the list of founders, which names this server alone if there is
 // none.
 func (c *Config) checkCluster() (err error) {
 	switch {
 	case c.Join != "":
 		return nil
-	case c.srv.domain != "" && c.InitialCluster != "":
-		return cli.Usagef("--discovery-srv and --initial-cluster exclude each other: both name the founders")
 	case c.srv.domain != "":
-		return nil // asked only if the data directory does not know
+		return c.checkDiscovery()
 	case c.InitialCluster == "" && !GoodName(c.Name):
 		return nil // the data directory knows, or checkNames has refused it
-	case c.InitialCluster == "":
-		c.InitialCluster = c.Name + "=" + cmp.Or(c.AdvertisePeer, c.ListenPeer)
+	case c.InitialCluster == "", c.AsEtcd && c.InitialCluster == etcdName+"=http://localhost:2380": // etcd's default, which it renames
+		c.InitialCluster = c.Name + "=" + cmp.Or(c.AdvertisePeer, c.alonePeerAddr())
 	}
 	list := c.InitialCluster
 	if c.ClusterState == "existing" { // etcdctl member add prints no name for a member that has not started

@@ -135,6 +135,14 @@ func (l *loader) apply(all []assignment) {
 // keywordSettings take one of a few words, in either case.
 var keywordSettings = []string{"initial-cluster-state", "auto-compaction-mode", "log-level", "log-format"}
 
+// isSwitch reports whether the flag needs no value.
+func (a *assignment) isSwitch() bool {
+	if a.flag != nil {
+		return a.flag.NoOptDefVal != ""
+	}
+	return a.etcd.isSwitch(a.name)
+}
+
 // set sets the flag.
 func (a *assignment) set() error {
 	value := a.value
@@ -208,7 +216,7 @@ func (l *loader) flags(args []string) (found []assignment) {
 			}
 			continue
 		case hasValue:
-		case a.flag != nil && a.flag.NoOptDefVal != "", a.flag == nil && a.etcd.isSwitch(a.name):
+		case a.isSwitch():
 			value = "true"
 		case len(args) == 0:
 			l.problem("%s needs a value", written)

@@ -134,10 +134,10 @@ func (s *etcdSetting) refusal(name, value string) error {
 	switch {
 	case name == "feature-gates":
 		return checkGates(value)
-	case s.refused == "" && !s.guards, isOff(value), slices.Contains(strings.Fields(s.harmless), strings.ToLower(value)):
+	case s.refused == "", isOff(value), slices.Contains(strings.Fields(s.harmless), strings.ToLower(value)):
 		return nil
 	}
-	return errors.New(cmp.Or(s.refused, "use --tls"))
+	return errors.New(s.refused)
 }
 
 // checkGates checks a list like InitialCorruptCheck=true.

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"veche/internal/cli"
 )
 
@@ -226,5 +228,28 @@ func TestOpenLog_WritesToAllOutputs(t *testing.T) {
 	files, _ := os.ReadDir(dir)
 	if line := stdout.String(); !strings.HasPrefix(line, `{"ts":`) || !strings.Contains(line, `"level":"debug"`) || stderr.String() != line || string(file) != line || len(files) != 2 {
 		t.Errorf("%q and %q, and %d bytes in the latest of %d files", line, stderr.String(), len(file), len(files))
+	}
+}
+
+// Goal: every flag of etcd's older releases has a fate, and what the table calls honored is a flag here.
+// test/etcd checks the present release.
+func TestEtcdSettings_AreComplete(t *testing.T) {
+	l := &loader{c: &Config{}, fs: pflag.NewFlagSet("serve", pflag.ContinueOnError)}
+	l.c.Flags(l.fs)
+	for name, s := range etcdRows {
+		if honored := s.ignored == "" && s.refused == ""; honored != (l.fs.Lookup(name) != nil) {
+			t.Errorf("the table and the flags disagree on whether --%s is honored", name)
+		}
+	}
+	text, err := os.ReadFile("testdata/etcd-flags.txt")
+	_, list, _ := strings.Cut(string(text), "\n")
+	if err != nil || len(strings.Fields(list)) < 150 {
+		t.Fatalf("too few flags: %v", err)
+	}
+	for word := range strings.FieldsSeq(list) {
+		name, isSwitch := strings.CutSuffix(word, "?")
+		if a, known := l.resolve(name); !known || isSwitch && !a.isSwitch() {
+			t.Errorf("--%s is unknown, or no switch", name)
+		}
 	}
 }

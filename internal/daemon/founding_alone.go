@@ -11,9 +11,9 @@ import (
 
 	"veche/host"
 	"veche/internal/cli"
+	"veche/internal/endpoint"
 	"veche/internal/refound"
 	"veche/raft"
-	"veche/transport"
 )
 
 // A server that is alone in its list cannot tell a first start from a lost disk. veche serve leaves
@@ -39,6 +39,7 @@ func (c *Config) decideFounding(o *origin, disk *raft.Restored, log *slog.Logger
 		return c.foundedError(o.id.Name)
 	case !alone:
 		c.Found = false
+		_ = os.Remove(filepath.Join(c.DataDir, claimedName)) // there is rarely one; if it stays, checkClaimed names it
 	case c.AsEtcd && c.ClusterState != "existing":
 		c.Found = true
 	case !c.Found:
@@ -51,38 +52,41 @@ func (c *Config) foundedError(name string) error {
 	return cli.Usagef("the data directory %s belongs to %s already; found is given once, so start it with: %s", c.DataDir, name, c.againCommand())
 }
 
-// foundingRest returns how long this server listens for an earlier cluster before it founds one.
-// Members without a leader send nothing for up to an election timeout.
+// foundingRest returns how long this server listens for an earlier cluster before it founds one. A
+// long election timeout stands for a slow network.
 func (c *Config) foundingRest() time.Duration {
 	if !c.Found || !c.AsEtcd {
 		return 0
 	}
-	if isLocal(c.ListenPeer) {
-		return restNearby + c.ElectionTimeout.Max
+	var rest time.Duration
+	urls, _ := endpoint.Parse(c.ListenPeer) // checked
+	for _, u := range urls {
+		switch host, port := u.HostPort(); {
+		case port == 0 && !u.IsSocket(): // no member can have dialed it
+		case u.IsSocket() || cli.Loopback(host):
+			rest = max(rest, restNearby, c.ElectionTimeout.Min)
+		default:
+			rest = max(rest, restFar, c.ElectionTimeout.Min)
+		}
 	}
-	return restFar + c.ElectionTimeout.Max
+	return rest
 }
 
-// sought returns what stops this server during that time if a cluster asks for another member at
-// its address. That member was its earlier self, if it was replaced once.
-func (c *Config) sought(r host.Receiver) func(transport.Hello) {
-	if c.foundingRest() == 0 {
-		return nil
-	}
-	return func(transport.Hello) {
-		if r.(*host.Host).Status().Standing.Blank() {
-			r.Refused(errSought)
-		}
+// dialed is called when another server has dialed this one, under whatever id. It stops this server
+// if it is about to found a cluster.
+func (c *Config) dialed(r host.Receiver) {
+	if c.Found && c.AsEtcd && r.(*host.Host).Status().Standing.Blank() {
+		r.Refused(errSought)
 	}
 }
 
 // awaitFounding waits for the end of that time. Clients wait in the queue of the listener meanwhile,
 // as they do while etcd starts.
 func (m *member) awaitFounding(ctx context.Context) {
-	rest := m.cfg.foundingRest()
-	if rest == 0 {
+	if !m.cfg.Found || !m.cfg.AsEtcd {
 		return
 	}
+	rest := m.cfg.foundingRest()
 	m.log.Info("the data directory is empty; founding a cluster, unless an earlier one dials this server first", "wait", rest.String())
 	ctx, cancel := context.WithTimeout(ctx, rest+tailWaitMax)
 	defer cancel()
@@ -122,17 +126,13 @@ func (c *Config) etcdRejoin() string {
 		"add it (etcdctl member add %s --peer-urls URL), and start it with an empty directory and the settings that this prints", c.Name, c.Name)
 }
 
-// checkClaimed keeps a server that a cluster has dialed from founding another one, and forgets
-// that once it is told to join or to found one with others.
+// checkClaimed keeps a server that a cluster has dialed from founding another one by itself.
 func (c *Config) checkClaimed() error {
 	name := filepath.Join(c.DataDir, claimedName)
-	if _, err := os.Lstat(name); err != nil {
+	if _, err := os.Lstat(name); err != nil || !c.AsEtcd || c.ClusterState == "existing" || c.Join != "" || len(c.peers) > 1 {
 		return nil
 	}
-	if c.AsEtcd && c.ClusterState != "existing" && c.Join == "" && len(c.peers) < 2 {
-		return cli.Failf("%v, so it founds no other. %s. If that cluster is gone for good, remove %s", errSought, c.etcdRejoin(), name)
-	}
-	return os.Remove(name)
+	return cli.Failf("%v, so it founds no other. %s. If that cluster is gone for good, remove %s", errSought, c.etcdRejoin(), name)
 }
 
 // markDir makes an empty file in dir, durably.

@@ -32,6 +32,7 @@ func (c *Config) raft(o *origin, disk *raft.Restored) raft.Config {
 		Initial:         initial,
 		Cluster:         o.cluster,
 		Found:           c.Found,
+		QuickAlone:      !c.Embedded,
 		FoundingRest:    raft.Duration(c.foundingRest()),
 		Token:           server.TokenID(o.id.Token),
 		PeerAddr:        c.readableBy(members, o.id.Member, c.peerAddr(recorded.PeerAddr)),
@@ -68,7 +69,7 @@ func (c *Config) connectPeers(o *origin, disk *raft.Restored, advertise string, 
 		addrs, hints := map[raft.NodeID]string{}, map[raft.NodeID][]string{}
 		for _, m := range members {
 			addrs[m.ID] = m.PeerAddr
-			if k := slices.IndexFunc(c.peers, func(p peer) bool { return p.Name == m.Name }); k >= 0 {
+			if k := slices.IndexFunc(c.peers, func(p peer) bool { return p.Name == m.Name && p.Name != "" }); k >= 0 {
 				hints[m.ID] = []string{c.peers[k].Addr}
 			}
 		}
@@ -76,7 +77,8 @@ func (c *Config) connectPeers(o *origin, disk *raft.Restored, advertise string, 
 			Cluster: cluster, Self: o.id.Member, Boot: l.Boot(), Incarnation: l.Incarnation(),
 			Listener: ports.peer, Requests: ports.requests.Serve, Keys: c.members.keys, Advertise: endpoint.First(advertise), Peers: addrs, Hints: hints,
 			Receive: r.Receive, PeerDown: r.PeerDown, PeerDied: r.PeerDied, NoLifeLanes: !c.LifeLanes, Limits: limits, Logger: log, Name: nameIn(r),
-			Sought: c.sought(r),
+			Sought: func(transport.Hello) { c.dialed(r) },
+			PeerUp: func(raft.NodeID, raft.Boot) { c.dialed(r) },
 			Refused: func(_ raft.NodeID, why transport.Refusal, sentence string) {
 				if why == transport.RefusedCopy {
 					r.Refused(errors.New(sentence))

@@ -10,6 +10,7 @@ import (
 
 	"veche/internal/cli"
 	"veche/internal/format2/service"
+	"veche/internal/refound"
 	"veche/raft"
 	"veche/server"
 	"veche/wal"
@@ -20,6 +21,9 @@ type peer struct {
 	Name string
 	Addr string // host:port that the others dial
 }
+
+// founderID returns the id that p has as a founder. One from DNS has no name.
+func (p peer) founderID() raft.NodeID { return server.FounderID(cmp.Or(p.Name, p.Addr)) }
 
 // origin is who a server is, and how it comes to its cluster if its data directory
 // is empty. What the directory holds goes before everything else.
@@ -34,7 +38,7 @@ type origin struct {
 // founders is the configuration that the servers of --initial-cluster found.
 func founders(peers []peer) (c raft.Configuration) {
 	for _, p := range peers {
-		m := raft.Member{ID: server.FounderID(p.Name), Name: p.Name, PeerAddr: p.Addr}
+		m := raft.Member{ID: p.founderID(), Name: p.Name, PeerAddr: p.Addr}
 		c.Members = append(c.Members, m)
 		c.Voters = append(c.Voters, m.ID)
 	}
@@ -63,17 +67,25 @@ func (c *Config) whoAmI(ctx context.Context, join func(context.Context) (*origin
 		return &origin{id: id, known: true, initial: founders(c.peers)}, nil
 	case c.Name == "":
 		return nil, cli.Usagef("this server has no name, and the data directory %s is empty; give it a name with --name", c.DataDir)
-	case c.Join != "":
+	case c.Join != "" || c.wasAdded():
 		return join(ctx)
-	case c.ClusterState == "existing":
-		return nil, cli.Usagef("the data directory %s is empty; to enter a cluster that exists, name the client address of a member with --join instead of %s", c.DataDir, c.peersFlag())
-	case !slices.ContainsFunc(c.peers, func(p peer) bool { return p.Name == c.Name }):
+	}
+	return c.founderOrigin(ctx)
+}
+
+// founderOrigin is whoAmI for a founder with an empty data directory.
+func (c *Config) founderOrigin(ctx context.Context) (*origin, error) {
+	if err := c.discover(ctx); err != nil {
+		return nil, err
+	}
+	k := slices.IndexFunc(c.peers, func(p peer) bool { return p.Name == c.Name || p == peer{Addr: c.AdvertisePeer} })
+	switch {
+	case k < 0:
 		return nil, cli.Usagef("the name %q is not in the initial cluster, which has %s", c.Name, peerNames(c.peers))
+	case c.AdvertisePeer != "" && !samePlace(ctx, c.AdvertisePeer, c.peers[k].Addr):
+		return nil, cli.Usagef("--advertise-peer is %s, but %s tells the others to dial %s elsewhere; make them equal", c.AdvertisePeer, c.peersFlag(), c.Name)
 	}
-	if own := c.peerAddr(""); c.AdvertisePeer != "" && !slices.Contains(c.peers, peer{c.Name, own}) {
-		return nil, cli.Usagef("--advertise-peer is %s, but %s tells the others to dial %s elsewhere; make them equal", own, c.peersFlag(), c.Name)
-	}
-	return &origin{id: wal.Identity{Member: server.FounderID(c.Name), Name: c.Name, Token: c.ClusterToken}, initial: founders(c.peers)}, nil
+	return &origin{id: wal.Identity{Member: c.peers[k].founderID(), Name: c.Name, Token: c.ClusterToken}, initial: founders(c.peers)}, nil
 }
 
 // mayOwn reports whether a data directory with that identity may be this server's.
@@ -101,12 +113,20 @@ func (c *Config) emptyAlone() string {
 		`If the volume is not mounted: mount it, and start again`, c.DataDir, c.peersFlag())
 }
 
-// rejoin asks the cluster of --join once more if the process ended before the log knew
-// of it.
+// rejoin asks the cluster, or DNS, once more if the process ended before the log knew
+// of the answer.
 func (c *Config) rejoin(ctx context.Context, o *origin, l *wal.Log, log *slog.Logger) error {
-	hard := l.Restored(theGroup).Hard
-	if !o.known || c.Join == "" || hard.Standing != raft.Fresh || hard.Cluster != (raft.ClusterID{}) {
+	disk := l.Restored(theGroup)
+	_, recorded := refound.Configuration(&disk)
+	switch {
+	case !o.known || disk.Hard.Standing != raft.Fresh || disk.Hard.Cluster != (raft.ClusterID{}), recorded && c.Join == "":
 		return nil
+	case c.Join == "" && !c.wasAdded():
+		err := c.discover(ctx)
+		if c.srv.domain != "" {
+			o.initial = founders(c.peers)
+		}
+		return err
 	}
 	again, err := c.join(ctx, log)
 	switch {

@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"veche/internal/api"
 	"veche/internal/cli"
 	"veche/internal/view"
 	"veche/raft"
@@ -25,6 +27,11 @@ import (
 // and keeps in the data directory who it is. It can be interrupted anywhere and
 // run again.
 func (c *Config) join(ctx context.Context, log *slog.Logger) (*origin, error) {
+	if c.wasAdded() {
+		if err := c.seedFromPeers(ctx); err != nil {
+			return nil, err
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, joinMax)
 	defer cancel()
 	for told := ""; ; {
@@ -44,7 +51,7 @@ func (c *Config) join(ctx context.Context, log *slog.Logger) (*origin, error) {
 		case <-t.C:
 		case <-ctx.Done():
 			t.Stop()
-			return nil, cli.Failf("the cluster at %s did not take this server within %v: %s", c.Join, joinMax, told)
+			return nil, cli.Failf("the cluster at %s did not take this server within %v: %s", strings.Join(c.seeds, ", "), joinMax, told)
 		}
 	}
 }
@@ -52,7 +59,7 @@ func (c *Config) join(ctx context.Context, log *slog.Logger) (*origin, error) {
 // tryJoin asks all seeds how they stand, and then those that answered, one after the
 // other, to take this server. An Error is for a person to solve.
 func (c *Config) tryJoin(ctx context.Context, log *slog.Logger) (*origin, error) {
-	answers := view.AskAll(ctx, c.seeds, joinAskMax)
+	answers := c.askSeeds(ctx)
 	if err := view.OneCluster(answers); err != nil {
 		return nil, err
 	}
@@ -83,6 +90,24 @@ func (c *Config) tryJoin(ctx context.Context, log *slog.Logger) (*origin, error)
 	return nil, last
 }
 
+// askSeeds asks the seeds how they stand. If none of --join answers, they may be peer addresses, at
+// which a server needs no password.
+func (c *Config) askSeeds(ctx context.Context) []view.Answer {
+	answered := func(a view.Answer) bool { return a.Report != nil }
+	answers := view.AskAll(ctx, c.seeds, joinAskMax)
+	if c.Join == "" || slices.ContainsFunc(answers, answered) {
+		return answers
+	}
+	var peers []string
+	for _, seed := range c.seeds {
+		peers = append(peers, api.AtPeerPort(seed))
+	}
+	if atPeers := view.AskAll(ctx, peers, joinAskMax); slices.ContainsFunc(atPeers, answered) {
+		return atPeers
+	}
+	return answers
+}
+
 // joinRequest says what to ask for: to be added, or if that was done before, to
 // be called by name. Whoever adds a member sees to its promotion; mine is false
 // when another one did. Two members have this server's address if it is to replace
@@ -91,10 +116,10 @@ func (c *Config) joinRequest(r *server.StatusReport) (q server.MemberChange, min
 	var old, added *server.MemberReport
 	for k := range r.Members {
 		switch m := &r.Members[k]; {
-		case m.Peer != c.AdvertisePeer && m.Name == c.Name:
+		case !c.isOwn(m.Peer) && m.Name == c.Name:
 			return q, false, cli.Usagef("the cluster has a member named %s already, at %s; choose another name, or remove that member first: veche member remove %s. "+
 				"If this server takes its place, give it that address with --listen-peer or --advertise-peer", m.Name, m.Peer, m.Name)
-		case m.Peer != c.AdvertisePeer:
+		case !c.isOwn(m.Peer):
 		case m.Started:
 			old = m
 		default:
@@ -110,6 +135,8 @@ func (c *Config) joinRequest(r *server.StatusReport) (q server.MemberChange, min
 			q.Replaces = old.ID
 		}
 		return q, old != nil || added.Client == c.AdvertiseClient, nil
+	case c.wasAdded():
+		return q, false, c.notAdded(r, old)
 	case old != nil:
 		return q, false, cli.Failf("the member %s at %s has started before, with another data directory than %s: start it with that one. If it is lost, replace the member, and start this command again:\n  %s",
 			view.NameOrID(old.Name, old.ID), old.Peer, c.DataDir, c.replaceCommand(view.NameOrID(old.Name, old.ID), c.Join))
@@ -131,7 +158,7 @@ func (c *Config) joined(r *server.ChangeReport, mine bool, log *slog.Logger) (*o
 	o := &origin{id: wal.Identity{Name: c.Name, Token: c.ClusterToken}}
 	learner := false
 	for _, m := range r.Members {
-		if m.Peer == c.AdvertisePeer && !m.Started {
+		if c.isOwn(m.Peer) && !m.Started {
 			o.id.Member, learner = raft.NodeID(m.ID), m.Learner
 		}
 	}
@@ -152,7 +179,7 @@ func (c *Config) joined(r *server.ChangeReport, mine bool, log *slog.Logger) (*o
 	return o, nil
 }
 
-// settle has the configuration record this member's priority, and this member in the
+// settle has the configuration record this member's name and priority, and this member in the
 // place of the one that it replaces. It ends when that is done, or with ctx.
 func (m *member) settle(ctx context.Context, cfg *Config, o *origin) {
 	told := ""
@@ -190,6 +217,9 @@ func (m *member) unsettled(cfg *Config, o *origin) (q []server.MemberChange, mor
 	self, known := s.Config.Member(o.id.Member)
 	if !known || s.Leader == 0 {
 		return nil, true // its log has not come so far, or no majority could decide
+	}
+	if self.Name == "" && cfg.srv.domain != "" {
+		return []server.MemberChange{{Kind: "update", ID: server.ID(self.ID), Name: cfg.Name}}, true
 	}
 	if cfg.Priority.set && self.Priority != cfg.Priority.value {
 		return []server.MemberChange{{Kind: "update", ID: server.ID(self.ID), Priority: cfg.Priority.Pointer()}}, true

@@ -42,6 +42,8 @@ func (m *member) leave() error {
 	switch {
 	case err == nil:
 		m.log.Info("left")
+	case errors.Is(err, host.ErrRemoved) && m.cfg.AsEtcd && !m.removed: // as etcd, so that no supervisor restarts it
+		return &cli.Error{Code: cli.OK, Text: removedError(m.cfg.Name, m.cfg.DataDir).Error()}
 	case errors.Is(err, host.ErrRemoved) && !m.made:
 		return removedError(m.cfg.Name, m.cfg.DataDir)
 	case errors.Is(err, host.ErrRemoved), errors.Is(err, host.ErrOtherDisk), errors.Is(err, host.ErrNotMember), errors.Is(err, errSought):

@@ -25,8 +25,8 @@ const (
 	maxTypos             = 3 // a key that is so few edits from a setting is taken for a misspelling of it
 )
 
-// How long a server that founds a cluster without being told listens for an earlier one, besides an
-// election timeout. Members redial twice a second; beyond this machine a packet may be lost, too.
+// How long a server that founds a cluster without being told listens for an earlier one, at least.
+// Members redial twice a second; beyond this machine a packet may be lost, too.
 const (
 	restNearby = time.Second
 	restFar    = 3 * time.Second

@@ -31,15 +31,17 @@ func (c *Config) listen(open *closers, before *predecessor) (l listeners, err er
 	l.shown = map[string]string{}
 	ports := map[string][]endpoint.Port{}
 	for _, p := range all {
-		opened, err := c.listenAt(p, before)
+		listening, err := c.listenFor(p, before)
 		if err != nil {
 			return l, err
 		}
-		open.add(opened)
 		flag := strings.TrimSuffix(p.flag, "-http-urls")
-		ports[flag] = append(ports[flag], endpoint.Port{Listener: opened, Plain: !p.IsTLS()})
-		p.Addr = opened.Addr().String()
-		l.shown[flag] = strings.TrimPrefix(l.shown[flag]+","+endpoint.Record([]endpoint.URL{p.URL}, c.ownKeys()), ",")
+		for _, opened := range listening {
+			open.add(opened)
+			ports[flag] = append(ports[flag], endpoint.Port{Listener: opened, Plain: !p.IsTLS()})
+			p.Addr = opened.Addr().String()
+			l.shown[flag] = strings.TrimPrefix(l.shown[flag]+","+endpoint.Record([]endpoint.URL{p.URL}, c.ownKeys()), ",")
+		}
 	}
 	if c.Embedded {
 		l.inside = bufconn.Listen(insideBytes)

@@ -25,14 +25,15 @@ import (
 
 // member is everything of one running server.
 type member struct {
-	log    *slog.Logger
-	wal    *wal.Log
-	host   *host.Host
-	server *server.Server
-	served chan error // what ended the serving of clients
-	cfg    *Config
-	self   raft.NodeID
-	made   bool // this process made the data directory
+	log     *slog.Logger
+	wal     *wal.Log
+	host    *host.Host
+	server  *server.Server
+	served  chan error // what ended the serving of clients
+	cfg     *Config
+	self    raft.NodeID
+	made    bool // this process made the data directory
+	removed bool // the data directory knew at the start that this server is no member
 
 	announced io.Closer // to commands on this machine
 	ballast   []byte
@@ -111,7 +112,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		return nil, err
 	}
 	auditRecovery(disk.Entries, log)
-	m.made = !o.known
+	m.made, m.removed = !o.known, disk.Hard.Standing == raft.Removed
 	if err := cmp.Or(cfg.decideFounding(o, &disk, log), cfg.recordForce()); err != nil {
 		return nil, err
 	}
@@ -154,7 +155,8 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		FastDetection: cfg.FastDetection, LeaseReads: cfg.LeaseReads, AutoTiming: cfg.AutoTiming, Realtime: cfg.realtime,
 		WatchProgress: cfg.WatchProgress, TxnOps: int(min(cfg.TxnOps, math.MaxInt32)),
 		Quota: int64(cfg.space.Quota), Compaction: cfg.space.compaction, EtcdSnapshots: cfg.AsEtcd,
-		Logins:     cfg.users.config(),
+		Logins:      cfg.users.config(),
+		ConnStreams: cfg.streams.perConn, PingMin: cfg.streams.pingMin, PingEvery: cfg.streams.pingEvery, PingWait: cfg.streams.pingWait,
 		Version:    cfg.Version,
 		Log:        log,
 		Collectors: []prometheus.Collector{&peers, diskMetrics{m.wal}, memoryMetrics{limit, m.host}},

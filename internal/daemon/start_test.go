@@ -96,3 +96,29 @@ func TestServe_AnotherPortForHTTP(t *testing.T) {
 		t.Fatalf("a port that was asked for is replaced: %v", err)
 	}
 }
+
+// Goal: without --listen-peer a server listens at its port in the list, and at the default if that
+// is free and no other server's.
+func TestListen_AtTheListedPort(t *testing.T) {
+	ports, claims, err := cluster.HoldPorts(2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer claims[0].Close()
+	defer claims[1].Close()
+	listed, usual := ports[0].Addr().String(), ports[1].Addr().String()
+	ports[0].Close()
+	listens := func(want string, others ...peer) {
+		t.Helper()
+		c := Config{Name: "n1", ListenClient: "127.0.0.1:0", ListenPeer: usual, peers: append(others, peer{"n1", listed})}
+		var open closers
+		defer open.closeAll()
+		if l, err := c.listen(&open, &predecessor{}); err != nil || l.addrOf("listen-peer") != want {
+			t.Errorf("it listens at %s, %v; want %s", l.addrOf("listen-peer"), err, want)
+		}
+	}
+	listens(listed)
+	ports[1].Close()
+	listens(listed + "," + usual)
+	listens(listed, peer{"n2", usual})
+}
