@@ -120,7 +120,11 @@ func (c *Conn) verify(set *keySet, chain []*x509.Certificate) (i Identity, err e
 
 // shake does the handshake, and logs why it has failed.
 func (c *Conn) shake() error {
-	if err := c.Conn.Handshake(); err != nil {
+	err := c.Conn.Handshake()
+	if err == nil {
+		err = c.keys.checkAccepted(c)
+	}
+	if err != nil {
 		if header, ok := errors.AsType[tls.RecordHeaderError](err); ok && header.Conn != nil && c.least == Nobody && isHTTP(header.RecordHeader) {
 			io.WriteString(c.raw, noTLS) // the connection has failed in any case
 		}

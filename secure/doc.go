@@ -10,10 +10,13 @@
 // and after its servers have moved. Other names in it are for programs such as browsers, which
 // compare the host name. A certificate without the URI proves nothing.
 //
+// OpenFiles takes certificates without that URI instead, and trusts them as etcd does: by their
+// authority and their hosts. They have no roles, and do not tell members apart.
+//
 // All files are read again while a program runs. If one cannot be used, the previous ones
 // remain in use, and the log says so. Connections whose certificate is no longer valid are
 // closed.
 //
-// Where to start reading: identity.go, then keys.go; conn.go has the connections, and make.go
-// makes certificates.
+// Where to start reading: identity.go, then keys.go; conn.go and dial.go have the connections,
+// files.go, files_verify.go and source.go etcd's kind of trust, and make.go makes certificates.
 package secure

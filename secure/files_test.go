@@ -16,6 +16,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"veche/internal/testpki"
 )
@@ -229,4 +231,27 @@ func TestCheckSource_ByAddressOrDNS(t *testing.T) {
 			t.Errorf("a certificate for %q: %v", hosts, err)
 		}
 	}
+}
+
+// noDNS knows nothing.
+type noDNS struct{}
+
+func (noDNS) LookupAddr(context.Context, string) ([]string, error) { return nil, io.EOF }
+
+func (noDNS) LookupNetIP(context.Context, string, string) ([]netip.Addr, error) { return nil, io.EOF }
+
+// Goal: an answer of DNS is kept for a while, and only for its address. Method: virtual time.
+func TestSources_KeepAnAnswerForAWhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s sources
+		check := func(last byte, dns resolver) error {
+			return s.check(&x509.Certificate{DNSNames: []string{"alias"}}, &net.TCPAddr{IP: net.IPv4(10, 0, 0, last)}, dns)
+		}
+		if first, again, other := check(2, fakeDNS{}), check(2, noDNS{}), check(3, fakeDNS{}); first != nil || again != nil || other == nil {
+			t.Errorf("first: %v, again: %v, from another address: %v", first, again, other)
+		}
+		if <-time.After(sourceKept); check(2, noDNS{}) == nil {
+			t.Error("the answer is kept for too long")
+		}
+	})
 }

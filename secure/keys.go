@@ -48,6 +48,7 @@ type Keys struct {
 	current atomic.Pointer[keySet]
 	latest  [fileCount][]byte // as read last; used by Open and then by Watch only
 	tls12   []uint16          // the suites for clients with TLS 1.2; nil if they are refused
+	sources sources
 
 	mu    sync.Mutex // guards all below
 	conns map[*Conn]struct{}

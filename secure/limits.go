@@ -26,9 +26,12 @@ const (
 	handshakeBytesMax = 32 << 10
 	// lingerMax is how long a refused connection may wait for the other side to read why.
 	lingerMax = time.Second
-	// lookupMax limits the questions to DNS about the address that a member connects from. Its
-	// dialer waits little longer.
-	lookupMax = 4 * time.Second
+	// lookupMax limits the questions to DNS about the address that a member connects from: a
+	// resolver asks its second server after 5 s. A good answer is kept for sourceKept, for at most
+	// sourcesMax certificates and addresses, which is several for each member.
+	lookupMax  = 8 * time.Second
+	sourceKept = time.Minute
+	sourcesMax = 64
 	// tokenBytes is the length of a token: it cannot be guessed, so its hash needs no salt.
 	tokenBytes = 32
 )

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"veche/internal/testenv"
+	"veche/internal/testpki"
 	"veche/raft"
 	"veche/secure"
 	"veche/secure/securetest"
@@ -218,6 +219,24 @@ func TestLife_KilledProcessWithMuchMemory(t *testing.T) {
 			testenv.TooSlow(t, "a life lane makes no difference")
 		}
 	}
+}
+
+// Goal: life lanes prove a death also with certificates that have no roles. Method: kill a process.
+func TestLife_WithEtcdsCertificates(t *testing.T) {
+	ca := testpki.New(t, testpki.Cfssl)
+	pair := ca.Issue("etcd", testpki.Both, "127.0.0.1")
+	files := []string{pair.Cert, pair.Key, ca.File}
+	keys, err := openFiles(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	down := make(chan time.Time, 1)
+	a := startNode(t, 1, "", func(cfg *Config) {
+		cfg.Keys, cfg.Name = keys, nameOf
+		cfg.PeerDown = func(raft.NodeID, raft.Boot) { down <- time.Now() }
+	})
+	killChild(t, a, down, childFiles+"="+strings.Join(files, ":"))
+	a.await("the end of its life lane", func() bool { return slices.Contains(a.events, "died 2.1") })
 }
 
 // Goal: an orderly end of a life lane ends the process for the other side, but only once: it

@@ -3,10 +3,12 @@ package transport
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -243,8 +245,15 @@ func startChild(t *testing.T, a *node, env ...string) *exec.Cmd {
 const (
 	childPeer   = "VECHE_TEST_PEER"
 	childKeys   = "VECHE_TEST_KEYS"
+	childFiles  = "VECHE_TEST_FILES" // certificate, key and authority, as in PATH
 	childNoLife = "VECHE_TEST_NO_LIFE=1"
 )
+
+// openFiles opens a certificate without a role, its key and its authority, for TLS 1.2 at
+// addresses without a scheme.
+func openFiles(files []string) (*secure.Keys, error) {
+	return secure.OpenFiles(secure.Files{Cert: files[0], Key: files[1], Authorities: files[2], MaxVersion: tls.VersionTLS12}, nil)
+}
 
 // child is node 2, which never ends.
 func child() {
@@ -253,6 +262,11 @@ func child() {
 	var err error
 	if dir := os.Getenv(childKeys); dir != "" {
 		if keys, err = secure.Open(dir, nil); err != nil {
+			panic(err)
+		}
+	}
+	if files := filepath.SplitList(os.Getenv(childFiles)); len(files) > 0 {
+		if keys, err = openFiles(files); err != nil {
 			panic(err)
 		}
 	}
