@@ -3,11 +3,15 @@ package main
 import (
 	"bytes"
 	"context"
+	"fmt"
+	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"veche/cluster"
+	"veche/internal/testpki"
 	"veche/internal/view"
 	"veche/secure"
 	"veche/secure/securetest"
@@ -95,5 +99,53 @@ func TestMember_CommandsToCopyHaveKeys(t *testing.T) {
 		if code := run(ctx, args, &out, &errs); code != 0 || !strings.Contains(out.String(), step.want) {
 			t.Errorf("veche member %s ends with %d: %s%s", step.args, code, &out, &errs)
 		}
+	}
+}
+
+// Goal: the commands work with etcd's certificates, over TCP and a unix socket, and say what is
+// missing without them. Method: one process with kubeadm's certificates.
+func TestCommands_WithEtcdsCertificates(t *testing.T) {
+	ca := testpki.New(t, testpki.KubeadmShape)
+	node := ca.Kubeadm("n1")
+	c := testCluster(t, cluster.Options{Nodes: 1, Founders: 1})
+	t.Chdir(t.TempDir()) // for a short name of the socket
+	client := c.Nodes[0].Client
+	c.Nodes[0].Args = append(ca.Flags("", node.Server), "--listen-client-http-urls=unixs://socket")
+	if err := c.StartAll(); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	veche := func(args string, more ...string) (int, string) {
+		var out bytes.Buffer
+		code := run(ctx, append(strings.Fields(args), more...), &out, &out)
+		return code, out.String()
+	}
+	keys := ca.ClientFlags(node.Healthcheck)
+	for code, out := 1, ""; code != 0; code, out = veche("status --endpoints "+client, keys...) {
+		select {
+		case <-time.After(10 * time.Millisecond):
+		case <-ctx.Done():
+			t.Fatal(out)
+		}
+	}
+	for k, endpoint := range []string{client, "https://" + client, "unixs://socket"} {
+		for _, step := range []struct{ args, want string }{
+			{"put greeting hello", ""}, {"get greeting", "hello"}, {"status", "leader"}, {"elections", ""}, {fmt.Sprint("backup saved", k), "saved"},
+			{"member add https://127.0.0.1:9 --detach --name late", "added https://127.0.0.1:9"}, {"member list", "https://" + client}, {"member remove 127.0.0.1:9", "late"},
+		} {
+			if code, out := veche(step.args+" --endpoints "+endpoint, keys...); code != 0 || !strings.Contains(out, step.want) || strings.Contains(out, "--tls") {
+				t.Errorf("veche %s at %s ends with %d: %s", step.args, endpoint, code, out)
+			}
+		}
+	}
+	for flag, want := range map[string]string{"--timeout=1m": "--cacert", keys[0]: "has refused this side's certificate"} {
+		if code, out := veche("status --timeout=1m --endpoints https://"+client, flag); code == 0 || !strings.Contains(out, want) {
+			t.Errorf("veche status %s ends with %d: %s", flag, code, out)
+		}
+	}
+	elect := exec.CommandContext(ctx, buildVeche(t), slices.Concat([]string{"elect", "job", "--once", "--ttl=1m", "--endpoints=unixs://socket"}, keys, []string{"--", "echo", "elected"})...)
+	if out, err := elect.Output(); err != nil || string(out) != "elected\n" {
+		t.Errorf("veche elect: %v: %s", err, out)
 	}
 }
