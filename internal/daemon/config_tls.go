@@ -33,7 +33,7 @@ func (c *Config) certificateFlags(fs *pflag.FlagSet) {
 	if c.AsEtcd {
 		least = "TLS1.2"
 	}
-	fs.StringVar(&c.TLS, "tls", "", "directory with tls.crt, tls.key and ca.crt: all ports speak TLS, and clients need a certificate or a token; see veche certs")
+	fs.StringVar(&c.TLS, "tls", "", "directory with tls.crt, tls.key and ca.crt: ports speak TLS, and clients need a certificate or a token; see veche certs")
 	fs.StringVar(&c.TLSMin, "tls-min-version", least, "TLS1.3, or TLS1.2 for old clients")
 	fs.StringVar(&c.tlsMax, "tls-max-version", "", "TLS1.2 or TLS1.3 (default: the newest)")
 	fs.StringVar(&c.cipherSuites, "cipher-suites", "", "cipher suites of TLS 1.2, comma-separated, as Go names them")
