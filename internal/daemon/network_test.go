@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -18,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -52,7 +54,10 @@ func serveWith(t *testing.T, args ...[]string) *running {
 	if r.member, err = startMember(t.Context(), cfg, r.log.Logger()); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = r.leave() })
+	t.Cleanup(func() {
+		_ = r.host.Stop(context.Background()) // without waiting for another member to take over
+		_ = r.leave()
+	})
 	return r
 }
 
@@ -243,14 +248,14 @@ func TestMembers_AskEachOtherAtThePeerPort(t *testing.T) {
 	clients, peers := testpki.New(t, testpki.Cfssl), testpki.New(t, testpki.CertManager)
 	clientTLS := clients.Flags("", clients.Issue("server", testpki.Server, "127.0.0.1"))
 	peerTLS := peers.Flags("peer-", peers.Issue("peer", testpki.Both, "127.0.0.1"))
-	config := clients.Config(clients.Issue("app", testpki.Client))
+	config := clients.Config(clients.Issue("root", testpki.Client))
 	for _, c := range []struct {
 		name, client, peer string // with $ for a free port and # for the member's number
 		flags              []string
 	}{
 		{"two authorities", "https://$", "https://$", slices.Concat(clientTLS, peerTLS)},
+		{"only clients have TLS, and users", "https://$", "http://$", clientTLS},
 		{"only peers have TLS", "http://$", "https://$", peerTLS},
-		{"only clients have TLS", "https://$", "http://$", clientTLS},
 		{"self-signed peers", "http://$", "https://$", flags("--peer-auto-tls")},
 		{"sockets", "unix://client#", "unixs://peer#", peerTLS},
 		{"lists", "https://$,http://$,unixs://client#", "https://$,http://$,unix://peer#", slices.Concat(clientTLS, peerTLS)},
@@ -273,6 +278,9 @@ func TestMembers_AskEachOtherAtThePeerPort(t *testing.T) {
 			for _, url := range client[0] {
 				put(t, grpcClient(t, url, config, "h2"), url)
 			}
+			if strings.HasSuffix(c.name, "users") {
+				enableUsers(t, grpcClient(t, client[0][0], config, "h2"))
+			}
 			follower := slices.IndexFunc(servers, func(s *running) bool { return s.host.Status().Role != raft.Leader })
 			members := pb.NewClusterClient(grpcClient(t, client[follower][0], config, "h2"))
 			want := fmt.Sprint(sorted(peer[2]), sorted(nil), sorted(peer[0]), sorted(client[0]), sorted(peer[1]), sorted(client[1]))
@@ -292,6 +300,20 @@ func TestMembers_AskEachOtherAtThePeerPort(t *testing.T) {
 			seesMembers(t, webClient(t, page[follower][0], config), 2)
 		})
 	}
+}
+
+// enableUsers enables authentication, with the user root, who has no password.
+func enableUsers(t *testing.T, conn *grpc.ClientConn) {
+	t.Helper()
+	users := pb.NewAuthClient(conn)
+	eventually(t, func(ctx context.Context) error { // a step that is repeated fails without harm
+		_, added := users.UserAdd(ctx, &pb.AuthUserAddRequest{Name: "root", Options: &authpb.UserAddOptions{NoPassword: true}})
+		_, granted := users.UserGrantRole(ctx, &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"})
+		if _, err := users.AuthEnable(ctx, &pb.AuthEnableRequest{}); err != nil {
+			return errors.Join(added, granted, err)
+		}
+		return nil
+	})
 }
 
 func sorted(urls []string) []string { return slices.Sorted(slices.Values(urls)) }
@@ -337,17 +359,17 @@ func TestMembers_OlderOnesGetHostAndPort(t *testing.T) {
 	conn := grpcClient(t, a[3], nil)
 	put(t, conn, "b")
 	eventually(t, func(context.Context) error {
-		if members := old.host.Status().Config.Members; slices.ContainsFunc(members, func(m raft.Member) bool { return strings.Contains(m.ClientAddr, "/") }) {
-			return fmt.Errorf("the members are %+v", members)
+		var asked []string
+		for _, m := range old.host.Status().Config.Members {
+			asked = append(asked, m.ClientAddr, api.AddressOf(&m, old.dialPeer))
+		}
+		if want := sorted([]string{a[0], a[0], min(a[2], a[3]), api.AtPeerPort(a[4])}); !slices.Equal(sorted(asked), want) {
+			return fmt.Errorf("the members advertise and are asked at %q, want %q", asked, want)
 		}
 		return nil
 	})
 	if _, err := pb.NewClusterClient(conn).MemberAdd(t.Context(), &pb.MemberAddRequest{PeerURLs: []string{"unix://n3"}, IsLearner: true}); status.Code(err) != codes.InvalidArgument {
 		t.Errorf("a member at a socket: %v", err)
-	}
-	first := old.host.Status().Config.Members[slices.IndexFunc(old.host.Status().Config.Members, func(m raft.Member) bool { return m.Name == "n1" })]
-	if got := api.AddressOf(&first, old.dialPeer); got != a[0] {
-		t.Errorf("the older member is asked at %q", got)
 	}
 }
 
