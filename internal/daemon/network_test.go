@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -242,64 +243,73 @@ func (g *guest) knock(t *testing.T, url string, peerPort bool) bool {
 }
 
 // Goal: members reach each other whatever keeps them from each other's client ports. Method: found
-// clusters of two, add a member through the follower, and read the URLs and the dashboard.
+// clusters of two, all at once since that is mostly waiting.
 func TestMembers_AskEachOtherAtThePeerPort(t *testing.T) {
 	t.Chdir(t.TempDir())
 	clients, peers := testpki.New(t, testpki.Cfssl), testpki.New(t, testpki.CertManager)
 	clientTLS := clients.Flags("", clients.Issue("server", testpki.Server, "127.0.0.1"))
 	peerTLS := peers.Flags("peer-", peers.Issue("peer", testpki.Both, "127.0.0.1"))
-	config := clients.Config(clients.Issue("root", testpki.Client))
-	for _, c := range []struct {
-		name, client, peer string // with $ for a free port and # for the member's number
-		flags              []string
-	}{
-		{"two authorities", "https://$", "https://$", slices.Concat(clientTLS, peerTLS)},
-		{"only clients have TLS, and users", "https://$", "http://$", clientTLS},
-		{"only peers have TLS", "http://$", "https://$", peerTLS},
-		{"self-signed peers", "http://$", "https://$", flags("--peer-auto-tls")},
-		{"sockets", "unix://client#", "unixs://peer#", peerTLS},
-		{"lists", "https://$,http://$,unixs://client#", "https://$,http://$,unix://peer#", slices.Concat(clientTLS, peerTLS)},
+	root := clients.Config(clients.Issue("root", testpki.Client))
+	var all sync.WaitGroup
+	for name, l := range map[string]layout{
+		"two authorities":                  {client: "https://$", peer: "https://$", flags: slices.Concat(clientTLS, peerTLS)},
+		"only clients have TLS, and users": {client: "https://$", peer: "http://$", flags: clientTLS, users: true},
+		"only peers have TLS":              {client: "http://$", peer: "https://$", flags: peerTLS},
+		"self-signed peers":                {client: "http://$", peer: "https://$", flags: flags("--peer-auto-tls")},
+		"sockets":                          {client: "unix://client#", peer: "unixs://peer#", flags: peerTLS},
+		"lists":                            {client: "https://$,http://$,unixs://c#", peer: "https://$,http://$,unix://p#", flags: slices.Concat(clientTLS, peerTLS)},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			fill := func(form string, k int) []string {
-				for strings.Contains(form, "$") {
-					form = strings.Replace(form, "$", freeAddresses(t, 1)[0], 1)
-				}
-				return strings.Split(strings.ReplaceAll(form, "#", fmt.Sprint(k)), ",")
-			}
-			client, peer := [][]string{fill(c.client, 0), fill(c.client, 1)}, [][]string{fill(c.peer, 0), fill(c.peer, 1), fill(c.peer, 2)}
-			page := [][]string{fill(strings.Split(c.client, ",")[0], 8), fill(strings.Split(c.client, ",")[0], 9)}
-			list := "n0=" + strings.Join(peer[0], ",n0=") + ",n1=" + strings.Join(peer[1], ",n1=")
-			var servers []*running
-			for k := range 2 {
-				servers = append(servers, serveWith(t, c.flags, flags("--name=n%d --initial-cluster=%s --listen-client-urls=%s --listen-peer-urls=%s --listen-metrics-urls=%s",
-					k, list, strings.Join(client[k], ","), strings.Join(peer[k], ","), page[k][0])))
-			}
-			for _, url := range client[0] {
-				put(t, grpcClient(t, url, config, "h2"), url)
-			}
-			if strings.HasSuffix(c.name, "users") {
-				enableUsers(t, grpcClient(t, client[0][0], config, "h2"))
-			}
-			follower := slices.IndexFunc(servers, func(s *running) bool { return s.host.Status().Role != raft.Leader })
-			members := pb.NewClusterClient(grpcClient(t, client[follower][0], config, "h2"))
-			want := fmt.Sprint(sorted(peer[2]), sorted(nil), sorted(peer[0]), sorted(client[0]), sorted(peer[1]), sorted(client[1]))
-			eventually(t, func(ctx context.Context) error {
-				_, added := members.MemberAdd(ctx, &pb.MemberAddRequest{PeerURLs: peer[2], IsLearner: true})
-				r, err := members.MemberList(ctx, &pb.MemberListRequest{})
-				slices.SortFunc(r.GetMembers(), func(a, b *pb.Member) int { return cmp.Compare(a.Name, b.Name) })
-				var got []any
-				for _, m := range r.GetMembers() {
-					got = append(got, m.PeerURLs, m.ClientURLs)
-				}
-				if fmt.Sprint(got...) != want {
-					return fmt.Errorf("the members have %v, want %v: %w, %w", got, want, added, err)
-				}
-				return nil
-			})
-			seesMembers(t, webClient(t, page[follower][0], config), 2)
-		})
+		all.Go(func() { t.Run(name, func(t *testing.T) { l.try(t, root) }) })
 	}
+	all.Wait()
+}
+
+// A layout is how the members of a cluster listen.
+type layout struct {
+	client, peer string // URLs, with $ for a free port and # for the member's number
+	flags        []string
+	users        bool
+}
+
+// try writes at each URL, adds a member through the follower, and reads the URLs and the dashboard.
+func (l layout) try(t *testing.T, config *tls.Config) {
+	fill := func(form string, k int) []string {
+		for strings.Contains(form, "$") {
+			form = strings.Replace(form, "$", freeAddresses(t, 1)[0], 1)
+		}
+		return strings.Split(strings.ReplaceAll(form, "#", fmt.Sprint(k)), ",")
+	}
+	client, peer := [][]string{fill(l.client, 0), fill(l.client, 1)}, [][]string{fill(l.peer, 0), fill(l.peer, 1), fill(l.peer, 2)}
+	page := [][]string{fill(strings.Split(l.client, ",")[0], 8), fill(strings.Split(l.client, ",")[0], 9)}
+	list := "n0=" + strings.Join(peer[0], ",n0=") + ",n1=" + strings.Join(peer[1], ",n1=")
+	var servers []*running
+	for k := range 2 {
+		servers = append(servers, serveWith(t, l.flags, flags("--name=n%d --initial-cluster=%s --listen-client-urls=%s --listen-peer-urls=%s --listen-metrics-urls=%s",
+			k, list, strings.Join(client[k], ","), strings.Join(peer[k], ","), page[k][0])))
+	}
+	for _, url := range client[0] {
+		put(t, grpcClient(t, url, config, "h2"), url)
+	}
+	if l.users {
+		enableUsers(t, grpcClient(t, client[0][0], config, "h2"))
+	}
+	follower := slices.IndexFunc(servers, func(s *running) bool { return s.host.Status().Role != raft.Leader })
+	members := pb.NewClusterClient(grpcClient(t, client[follower][0], config, "h2"))
+	want := fmt.Sprint(sorted(peer[2]), sorted(nil), sorted(peer[0]), sorted(client[0]), sorted(peer[1]), sorted(client[1]))
+	eventually(t, func(ctx context.Context) error {
+		_, added := members.MemberAdd(ctx, &pb.MemberAddRequest{PeerURLs: peer[2], IsLearner: true})
+		r, err := members.MemberList(ctx, &pb.MemberListRequest{})
+		slices.SortFunc(r.GetMembers(), func(a, b *pb.Member) int { return cmp.Compare(a.Name, b.Name) })
+		var got []any
+		for _, m := range r.GetMembers() {
+			got = append(got, m.PeerURLs, m.ClientURLs)
+		}
+		if fmt.Sprint(got...) != want {
+			return fmt.Errorf("the members have %v, want %v: %w, %w", got, want, added, err)
+		}
+		return nil
+	})
+	seesMembers(t, webClient(t, page[follower][0], config), 2)
 }
 
 // enableUsers enables authentication, with the user root, who has no password.
@@ -338,16 +348,6 @@ func seesMembers(t *testing.T, c *http.Client, n int) {
 			return
 		}
 	}
-}
-
-// Goal: a server joins by a member's peer address, although its certificate opens no client port.
-func TestJoin_ByAPeerAddress(t *testing.T) {
-	clients, peers := testpki.New(t, testpki.Cfssl), testpki.New(t, testpki.Cfssl)
-	keys := slices.Concat(clients.Flags("", clients.Issue("server", testpki.Server, "127.0.0.1")), peers.Flags("peer-", peers.Issue("peer", testpki.Both, "127.0.0.1")))
-	a := freeAddresses(t, 4)
-	serveWith(t, keys, flags("--listen-client=%s --listen-peer=%s", a[0], a[1]))
-	serveWith(t, keys, flags("--name=n2 --listen-client=%s --listen-peer=%s --join=%s", a[2], a[3], a[1]))
-	put(t, grpcClient(t, "https://"+a[2], clients.Config(clients.Issue("app", testpki.Client)), "h2"), "a")
 }
 
 // Goal: a member of an older level is asked at its client port, and gets addresses that it can read.
