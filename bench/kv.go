@@ -26,6 +26,7 @@ type kvOptions struct {
 	size     int           // keys in the list of the shapes at 1×
 	growth   int           // the factor of their second size
 	window   time.Duration // for which a short request is repeated
+	idle     time.Duration // for which idle servers are measured
 	turns    int
 	each     int    // operations of one caller in a turn
 	program  string // the veche that runs
@@ -45,7 +46,7 @@ func (o *kvOptions) wants(shapes ...string) bool {
 }
 
 func kvCommand() *cobra.Command {
-	o := kvOptions{window: shapeWindow, turns: kvTurns, each: kvTurnOps / kvCallers}
+	o := kvOptions{window: shapeWindow, idle: kvIdle, turns: kvTurns, each: kvTurnOps / kvCallers}
 	cmd := &cobra.Command{
 		Use:   "kv",
 		Short: "Measure what keys cost: processor time, disk, memory and restart, beside etcd",

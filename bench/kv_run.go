@@ -81,7 +81,7 @@ func (f *kvFigures) measureRequests(ctx context.Context, o kvOptions, progress i
 		watched[column] = c
 		subjects = append(subjects, c.clients.subject(column, c.pids))
 	}
-	if err := f.measureIdle(ctx, subjects); err != nil {
+	if err := f.measureIdle(ctx, subjects, o.idle); err != nil {
 		return err
 	}
 	for _, row := range []int{putCPU, readCPU} {
@@ -117,8 +117,8 @@ func (f *kvFigures) measureRequests(ctx context.Context, o kvOptions, progress i
 }
 
 // measureIdle measures what the servers use without requests, all in the same time.
-func (f *kvFigures) measureIdle(ctx context.Context, subjects []*kvSubject) error {
-	cluster.Pause(ctx, kvIdle/2) // until they have settled
+func (f *kvFigures) measureIdle(ctx context.Context, subjects []*kvSubject, idle time.Duration) error {
+	cluster.Pause(ctx, idle/2) // until they have settled
 	return atOnce(len(subjects), func(k int) error {
 		s := subjects[k]
 		before, err := usageOf(s.pids())
@@ -126,7 +126,7 @@ func (f *kvFigures) measureIdle(ctx context.Context, subjects []*kvSubject) erro
 			return err
 		}
 		begin := time.Now()
-		cluster.Pause(ctx, kvIdle)
+		cluster.Pause(ctx, idle)
 		after, err := usageOf(s.pids())
 		s.idle = (after.cpu - before.cpu).Seconds() / time.Since(begin).Seconds()
 		f[idleCPU][s.column] = s.idle * 1000

@@ -100,7 +100,7 @@ func TestMedian(t *testing.T) {
 func TestBenchKV_MeasuresRealServers(t *testing.T) {
 	program := testenv.Veche(t)
 	var out bytes.Buffer
-	if err := benchKV(t.Context(), kvOptions{program: program, keys: 500, watchers: kvStreams, size: shapeSizeMin, growth: 1, window: 15 * time.Millisecond, turns: 1, each: 20}, &out, t.Output()); err != nil {
+	if err := benchKV(t.Context(), kvOptions{program: program, keys: 500, watchers: kvStreams, size: shapeSizeMin, growth: 1, window: 15 * time.Millisecond, idle: 200 * time.Millisecond, turns: 1, each: 20}, &out, t.Output()); err != nil {
 		t.Fatal(err)
 	}
 	for _, row := range []string{"put of", "linearizable read", "100 watchers", "restart", "memory"} {

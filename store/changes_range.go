@@ -2,40 +2,65 @@ package store
 
 import (
 	"bytes"
-	"slices"
 	"sort"
 )
 
 // ChangesIn is Changes for a range of keys. Its cost follows the changes that it yields: it
-// reads the log while that has enough of them, and otherwise asks the trees at which revisions
-// the range has changed.
+// reads the log while that has enough of them, and otherwise finds them in the trees.
 func (s *Store) ChangesIn(key, end []byte, from Revision, yield func(Change) bool) error {
 	if from < s.compacted {
 		return ErrCompacted
 	}
 	in, more := spanOf(key, end), true
+	few := in.one || s.present.count(in)+s.past.count(in) <= changesFound
 	for more && from <= s.revision {
-		// The log comes first, since only it has the deletes of the compacted revision.
-		if from, more = s.changes.whileDense(in, from, yield); !more || from > s.revision {
-			break
+		switch {
+		case !few:
+			from, more = s.changes.whileDense(in, from, yield)
+		case from == s.compacted: // only the log has the deletes of this revision
+			from, more = from+1, s.changes.yieldAt(in, from, yield)
 		}
-		revisions, upTo := s.changedAt(in, from)
-		for _, at := range revisions {
-			s.changes.revisions(at, func(group []Change, sorted bool) bool {
-				_, _, more = yieldIn(in, group, sorted, yield)
-				return false
-			})
-			if !more {
-				break
-			}
+		if more && from <= s.revision {
+			from, more = s.fromTrees(in, from, yield)
 		}
-		from = upTo + 1
 	}
 	return nil
 }
 
+// fromTrees yields the next changes of a span from a revision on, which must be after the compacted
+// one. It returns the first revision that it has not read, and false if yield has.
+func (s *Store) fromTrees(in span, from Revision, yield func(Change) bool) (next Revision, more bool) {
+	found, upTo := s.findChanges(in, from)
+	for _, c := range found {
+		switch {
+		case c.KV == nil: // only the log has their order
+			more = s.changes.yieldAt(in, c.Revision, yield)
+		case c.Deleted():
+			more = yield(deletion(c.Revision, c.KV.Key))
+		default:
+			more = yield(c)
+		}
+		if !more {
+			return 0, false
+		}
+	}
+	return upTo + 1, true
+}
+
+// yieldAt yields the changes of a span at one revision, and returns false if yield does.
+func (l *changeLog) yieldAt(in span, at Revision, yield func(Change) bool) bool {
+	more := true
+	l.revisions(at, func(group []Change, sorted bool) bool {
+		if group[0].Revision == at {
+			_, _, more = yieldIn(in, group, sorted, yield)
+		}
+		return false
+	})
+	return more
+}
+
 // whileDense yields the changes of a span from a revision on, until too few of those in the log
-// belong to it. It returns the first revision that it has not read, and false if yield has.
+// belong to it. It reads at least one revision, and returns as fromTrees does.
 func (l *changeLog) whileDense(in span, from Revision, yield func(Change) bool) (next Revision, more bool) {
 	next, more = forever, true
 	credit := changesCredit
@@ -89,25 +114,37 @@ func yieldIn(in span, group []Change, sorted bool, yield func(Change) bool) (see
 	return seen, found, true
 }
 
-// changedAt returns in order the revisions from one up to another at which a span has changed.
-// from must be after the compacted revision. upTo is the present, unless there are many.
-func (s *Store) changedAt(in span, from Revision) (revisions []Revision, upTo Revision) {
+// findChanges returns a Change for each revision from one up to another at which a span has changed,
+// in order. It has the version that was put or deleted, or none if there are several. upTo is the
+// present, unless there are many revisions.
+func (s *Store) findChanges(in span, from Revision) (found []Change, upTo Revision) {
 	wanted := interval{from, s.revision}
+	add := func(c Change) {
+		if n := len(found); n > 0 && found[n-1].Revision == c.Revision {
+			found[n-1].KV = nil
+		} else if wanted.has(c.Revision) {
+			found = append(found, c)
+		}
+	}
 	trim := func() {
-		sort.Slice(revisions, func(i, j int) bool { return revisions[i] < revisions[j] })
-		if revisions = slices.Compact(revisions); len(revisions) >= changesFound {
-			revisions, wanted.high = revisions[:changesFound], revisions[changesFound-1]
+		all := found
+		sort.Slice(all, func(i, j int) bool { return all[i].Revision < all[j].Revision })
+		found = all[:0]
+		for _, c := range all {
+			if add(c); len(found) == changesFound {
+				wanted.high = found[changesFound-1].Revision
+			}
 		}
 	}
 	w := walk{
-		enter: func(sum *summary, _ bool) bool { return wanted.meets(sum.mod) || wanted.meets(sum.until) },
+		enter: func(sum *summary, _ bool) bool {
+			return wanted.meets(sum.mod) || sum.deletes > 0 && wanted.meets(sum.deleted)
+		},
 		yield: func(r record) bool {
-			for _, at := range [...]Revision{r.mod, r.until} {
-				if n := len(revisions); wanted.has(at) && (n == 0 || revisions[n-1] != at) {
-					revisions = append(revisions, at)
-				}
+			if add(Change{r.mod, r.kv}); r.deleted {
+				add(Change{r.until, r.kv})
 			}
-			if len(revisions) >= 2*changesFound {
+			if len(found) >= 2*changesFound {
 				trim()
 			}
 			return true
@@ -116,5 +153,5 @@ func (s *Store) changedAt(in span, from Revision) (revisions []Revision, upTo Re
 	s.past.walk(in, &w)
 	s.present.walk(in, &w)
 	trim()
-	return revisions, wanted.high
+	return found, wanted.high
 }

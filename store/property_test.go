@@ -208,6 +208,20 @@ func changes(s *Store, from Revision) (lines []string) {
 	return lines
 }
 
+// checkChangesIn compares the changes of a random range with those of all keys.
+func checkChangesIn(t *rapid.T, s *Store, from Revision) {
+	key, end := []byte(someKey.Draw(t, "watched")), []byte(someEnd.Draw(t, "end"))
+	var got, want string
+	err := s.ChangesIn(key, end, from, func(c Change) bool { got += showChange(c.Revision, *c.KV, c.Deleted(), nil); return true })
+	wantErr := s.Changes(from, func(c Change) bool {
+		if naiveInside(string(c.KV.Key), key, end) {
+			want += showChange(c.Revision, *c.KV, c.Deleted(), nil)
+		}
+		return true
+	})
+	same(t, "changes of a range", fmt.Sprint(got, err), fmt.Sprint(want, wantErr))
+}
+
 func same(t *rapid.T, about string, got, want any) {
 	t.Helper()
 	if g, ok := got.([]string); ok {
@@ -260,6 +274,7 @@ func TestStore_AgreesWithNaiveStore(t *testing.T) {
 			slices.Sort(want)
 			same(t, "leases", strings.Join(got, "\n"), strings.Join(want, "\n"))
 			from := drawRevision(t, s.Revision())
+			checkChangesIn(t, s, from)
 			same(t, "changes", strings.Join(changes(s, from), "\n"), strings.Join(n.changes(from), "\n"))
 		}
 		swapForSnapshot(t, s)

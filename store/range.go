@@ -56,6 +56,27 @@ func (s *Store) Reach(r *Range) int64 {
 	}
 }
 
+// Returns returns how many versions a Range returns at most, without using memory for them.
+func (s *Store) Returns(r *Range) (n int64) {
+	in, q := spanOf(r.Key, r.End), allAt(s.revision, s.revision)
+	if r.Revision > 0 && r.Revision < s.revision {
+		q = allAt(r.Revision, s.revision)
+	}
+	switch {
+	case r.CountOnly:
+		return 0
+	case in.one:
+		return 1
+	case r.filtered():
+		q.filter(r)
+		s.scan(in, &q, false, func(*KeyValue) bool { n++; return n < r.take()-1 })
+		return n
+	case r.limited():
+		return min(r.Limit, s.Reach(r))
+	}
+	return s.count(in, q.at, q.now)
+}
+
 // rangeAt reads with head as the present revision: inside a transaction that has
 // written, the trees are one revision ahead of s.revision. count is negative unless it is known.
 func (s *Store) rangeAt(r *Range, head Revision, count int64) (RangeResult, error) {

@@ -141,6 +141,9 @@ func (c *chronicle) checkRange(t *testing.T, s *Store) {
 	got, err := s.Range(r)
 	want := naiveAnswer(r, c.at(r.Key, r.End, at))
 	want.Revision = s.revision
+	if most := s.Returns(r); most < int64(len(want.KVs)) || most > max(r.Limit, int64(len(want.KVs)), 1) {
+		t.Fatalf("%+v returns %d versions, and %d were announced", r, len(want.KVs), most)
+	}
 	if g, w := show(Result{Kind: KindRange, Range: got, Err: err}), show(Result{Kind: KindRange, Range: want}); g != w {
 		t.Fatalf("%+v:\n got %.300s\nwant %.300s", r, g, w)
 	}

@@ -64,6 +64,9 @@ const (
 	// recordBytes is the memory of a record in an answer, besides its key and value.
 	smallAnswer = 256 << 10
 	recordBytes = 256
+	// rangesCountedMax limits the ranges of a transaction whose records are counted exactly before
+	// it runs. That may take as long as the read, and the budget of the transaction does not cover it.
+	rangesCountedMax = 8
 	// rangePiece is the size from which on a RangeStream sends what it has read.
 	rangePiece = 192 << 10
 	// leastTracked is the smallest buffer for which gRPC reports when it was sent.

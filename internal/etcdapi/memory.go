@@ -203,26 +203,21 @@ func answerInTurn[M proto.Message](ctx context.Context, s *Front, ranges []*stor
 // recordsSize returns the most memory that the records of ranges may take, besides keys
 // and values, which belong to the store.
 func (s *Front) recordsSize(ctx context.Context, ranges []*store.Range) (n int64) {
-	for _, q := range ranges {
-		if len(q.End) == 0 || q.CountOnly {
+	for i, q := range ranges {
+		if len(q.End) == 0 || q.CountOnly || q.Limit > 0 && q.Limit <= smallAnswer/recordBytes {
 			continue
 		}
 		if s.cfg.Service.Auth().Rights(usageOf(ctx).actor).Read(q.Key, q.End) != nil {
 			continue // a refusal for lack of memory would tell the size of the range
 		}
-		limit := int64(math.MaxInt64)
-		inOrder := q.SortOrder == store.SortNone || q.SortOrder == store.SortAscend && q.SortTarget == store.SortByKey
-		if q.Limit > 0 && inOrder && q.MinMod|q.MaxMod|q.MinCreate|q.MaxCreate == 0 {
-			limit = q.Limit
-		}
-		if limit <= smallAnswer/recordBytes {
-			continue
-		}
-		s.cfg.Service.View(func(st *store.Store) {
-			if r, err := st.Range(&store.Range{Key: q.Key, End: q.End, CountOnly: true}); err == nil {
-				n += min(limit, r.Count) * recordBytes
+		if i >= rangesCountedMax { // with a limit and no filter there is a quick estimate
+			limit := int64(math.MaxInt32)
+			if q.Limit > 0 {
+				limit = min(limit, q.Limit)
 			}
-		})
+			q = &store.Range{Key: q.Key, End: q.End, Revision: q.Revision, Limit: limit}
+		}
+		n += s.cfg.Service.Returns(q) * recordBytes
 	}
 	return n
 }

@@ -36,6 +36,12 @@ func (s *Service) Scan(ctx context.Context, q *store.Range, yield func(*store.Ke
 	})
 }
 
+// Returns returns how many versions a range returns at most, on this member.
+func (s *Service) Returns(q *store.Range) (n int64) {
+	s.viewStore(rangeReach(q), func(st *store.Store) { n = st.Returns(q) })
+	return n
+}
+
 func rangeReach(q *store.Range) func(*store.Store) int64 {
 	return func(st *store.Store) int64 { return st.Reach(q) }
 }

@@ -76,6 +76,7 @@ type LeaseReport struct {
 
 // Lease returns how long a lease lasts unless it is renewed, and its keys if they are wanted.
 func (s *Service) Lease(ctx context.Context, id store.Lease, keys bool) (r LeaseReport, err error) {
+	var clone *store.Store // the keys may be many
 	err = s.readMachine(ctx, false, func(m *Machine) error {
 		rights := RightsIn(ctx, m.store)
 		err := rights.Identified()
@@ -87,13 +88,16 @@ func (s *Service) Lease(ctx context.Context, id store.Lease, keys bool) (r Lease
 		}
 		var found bool
 		r.Revision = m.store.Revision()
-		if r.LeaseStatus, r.Keys, found = m.store.Lease(id); found && !r.Unset {
+		if r.LeaseStatus, found = m.store.LeaseStatus(id); found && !r.Unset {
 			r.Left -= m.sinceTick()
 		}
-		if !keys {
-			r.Keys = nil
+		if keys {
+			clone = m.clone()
 		}
 		return nil
 	})
+	if err == nil && keys {
+		_, r.Keys, _ = clone.Lease(id)
+	}
 	return r, err
 }
