@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -24,7 +24,7 @@ import (
 
 // Goal: twelve set-ups for etcd start unchanged, take a write, and have it after a restart. Method:
 // run the scripts in testdata/setups side by side, in which only addresses and directories are
-// variables. The first server of each is killed, and the others get SIGTERM.
+// variables.
 func TestEtcd_SetUpsStartUnchanged(t *testing.T) {
 	testenv.Parallel(t)
 	setUps := []struct {
@@ -56,11 +56,10 @@ func TestEtcd_SetUpsStartUnchanged(t *testing.T) {
 		m.put(m.name)
 	}
 	for _, m := range all {
-		if strings.HasSuffix(m.name, "/n1") {
-			m.kill()
-		} else {
-			m.stop()
-		}
+		noError(t, m.cmd.Process.Signal(syscall.SIGTERM))
+	}
+	for _, m := range all {
+		m.exits(cli.OK, "")
 	}
 	for _, m := range all {
 		m.start(scripts[m])

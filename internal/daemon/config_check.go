@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -29,7 +30,7 @@ func (c *Config) checkAddresses() error {
 		return err // the addresses follow from --peers
 	}
 	listen := c.checkListen()
-	if _, err := endpoint.Parse(c.ListenPeer); err != nil && c.InitialCluster == "" {
+	if _, err := endpoint.Parse(c.ListenPeer); err != nil && (c.InitialCluster == "" || c.AsEtcd) {
 		return errors.Join(listen, c.checkAdvertise()) // the list would follow from it
 	}
 	return errors.Join(listen, c.checkJoin(), c.checkCluster(), c.checkAdvertise())
@@ -105,13 +106,15 @@ func (c *Config) checkJoin() error {
 	return nil
 }
 
-// alonePeerAddr returns the peer address of a server that was given none. If it cannot be dialed where
-// it listens, which does not matter while it is alone, it has etcd's default.
+// alonePeerAddr returns the peer address of a server that was given none. As etcd's default, it is at
+// localhost if the server cannot be dialed where it listens, which does not matter while it is alone.
 func (c *Config) alonePeerAddr() string {
-	if _, err := parsePeers(etcdName+"="+c.ListenPeer, c.ownKeys(), false); err != nil && c.AsEtcd {
-		return "localhost:2380"
+	urls, _ := endpoint.Parse(c.ListenPeer) // checked
+	if _, err := parsePeers(etcdName+"="+c.ListenPeer, c.ownKeys(), false); err == nil || !c.AsEtcd {
+		return c.ListenPeer
 	}
-	return c.ListenPeer
+	_, port := urls[0].HostPort()
+	return endpoint.URL{Scheme: urls[0].Scheme, Addr: "localhost:" + strconv.Itoa(cmp.Or(port, 2380))}.String()
 }
 
 // checkCluster reads the list of founders, which names this server alone if there is

@@ -29,7 +29,9 @@ func (l *loader) file(name string, ofEtcd bool) ([]assignment, error) {
 		return nil, cli.Usagef("the configuration file %s %v", name, err)
 	}
 	f := &fileReader{loader: l, name: name, ofEtcd: ofEtcd}
-	f.section(root, "")
+	if f.section(root, ""); root.Kind == 0 {
+		l.c.warn("the configuration file is empty", "file", name)
+	}
 	return f.found, nil
 }
 
@@ -43,7 +45,7 @@ func onlyDocument(raw []byte) (*yaml.Node, error) {
 		case errors.Is(err, io.EOF):
 			return root, nil
 		case err != nil:
-			return nil, fmt.Errorf("%s: %s", notYAML, strings.ReplaceAll(err.Error(), "\n", " "))
+			return nil, fmt.Errorf("%s: %s", notYAML, strings.ReplaceAll(err.Error(), "\n", " ")+invisibleCause(raw))
 		}
 		switch n := doc.Content[0]; {
 		case n.ShortTag() == "!!null":
@@ -55,6 +57,19 @@ func onlyDocument(raw []byte) (*yaml.Node, error) {
 			root = n
 		}
 	}
+}
+
+// invisibleCause returns a hint at the first character that looks like a space and is none for YAML, or "".
+func invisibleCause(raw []byte) string {
+	for k, line := range strings.Split(string(raw), "\n") {
+		switch {
+		case strings.HasPrefix(strings.TrimLeft(line, " "), "\t"):
+			return fmt.Sprintf("; line %d is indented with a tab, and needs spaces", k+1)
+		case strings.Contains(line, "\u00a0"):
+			return fmt.Sprintf("; line %d has a no-break space", k+1)
+		}
+	}
+	return ""
 }
 
 // A fileReader collects the assignments of one file.

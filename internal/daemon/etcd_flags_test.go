@@ -109,10 +109,11 @@ func TestEtcdSettings_HaveOneFate(t *testing.T) {
 // Goal: one attempt shows all that is wrong. Method: mistakes of every kind and source.
 func TestRead_ReportsAllProblemsAtOnce(t *testing.T) {
 	file := saved(t, "max-wals: 5\nproxy: on\nquota-backend-bytes: many\nnmae: x\n")
-	_, err := read(&Config{}, []string{"--snapshot-cuont", "5", "--log-level=loud", "--initial-cluster-state=old", "--feature-gates=Fast=true", "--config", file, "stray", "--name"},
+	_, err := read(&Config{}, []string{"--snapshot-cuont", "5", "--log-level=loud", "--initial-cluster-state=old", "--feature-gates=Fast=true", "--config", file,
+		"--cert-file=a.pem", "--listen-peer=127.0.0.1:2381", "--initial-cluster=n1", "stray", "--name"},
 		map[string]string{"ETCD_DISCOVERY": "https://example.com/1", "ETCD_MAX_TXN_OPS": "-1"})
 	for _, want := range []string{
-		"11 problems", "--snapshot-cuont; the nearest is --snapshot-count", `"loud"`, `"old"`, `no gate "Fast"`, `"stray" is not a flag`, "--name needs a value",
+		"14 problems", "--cert-file and --key-file", "are the same port", "--initial-cluster: ", "--snapshot-cuont; the nearest is --snapshot-count", `"loud"`, `"old"`, `no gate "Fast"`, `"stray" is not a flag`, "--name needs a value",
 		"ETCD_DISCOVERY is refused", `ETCD_MAX_TXN_OPS is "-1"`, "proxy in line 2", "quota-backend-bytes in line 3", `the nearest is "name"`,
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -167,9 +168,11 @@ func TestRead_FilesAsSaved(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		clean + "---\nlog-format: json\n": "second document, from line 7 on",
-		clean + "name: n2\n":              "contradicts name in line 1",
-		"ETCD_NAME=n1\n":                  "not YAML of the form name: value",
+		clean + "---\nlog-format: json\n":       "second document, from line 7 on",
+		clean + "name: n2\n":                    "contradicts name in line 1",
+		"socket-options:\n\treuse-port: true\n": "line 2 is indented with a tab",
+		"name:\u00a0n1\ndebug: true\n":          "line 1 has a no-break space",
+		"ETCD_NAME=n1\n":                        "not YAML of the form name: value",
 	} {
 		if _, err := read(&Config{}, []string{"--config", saved(t, text)}, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", text, err)
@@ -200,6 +203,10 @@ func TestRead_AsEtcd(t *testing.T) {
 	}
 	if log := noted(c); !strings.Contains(log, "lowered to 32MiB") {
 		t.Errorf("the log has %q", log)
+	}
+	c, err = read(&Config{AsEtcd: true}, []string{"--name=n1", "--listen-peer-urls=http://0.0.0.0:7000", "--initial-cluster=default=http://localhost:2380"}, nil)
+	if err != nil || !slices.Equal(c.peers, []peer{{"n1", "localhost:7000"}}) {
+		t.Errorf("with etcd's default list: %v, %v", c.peers, err)
 	}
 	if _, err := read(&Config{AsEtcd: true}, []string{"--election-timeout=50000"}, nil); err != nil {
 		t.Errorf("etcd's longest election timeout: %v", err)

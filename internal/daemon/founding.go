@@ -33,7 +33,7 @@ func (m *member) refused(why error) error {
 			m.log.Warn("the new data directory is of no use, and cannot be removed", "dir", dir, "err", err)
 		}
 	}
-	if m.cfg.AsEtcd {
+	if m.cfg.AsEtcd || m.cfg.etcdFile != "" { // beside that file, no flag can take back its list
 		return m.refusedAsEtcd(why)
 	}
 	var clients []string

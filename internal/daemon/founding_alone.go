@@ -35,7 +35,7 @@ func (c *Config) decideFounding(o *origin, disk *raft.Restored, log *slog.Logger
 	_, listed := first.Member(o.id.Member)
 	unfounded := disk.Hard.Standing == raft.Pledged || disk.Hard.Standing == raft.Fresh && disk.Hard.Cluster == raft.ClusterID{}
 	switch alone := unfounded && o.cluster == (raft.ClusterID{}) && listed && len(first.Members) == 1; {
-	case !alone && c.Found && !c.Embedded:
+	case !alone && c.Found && o.known && !c.Embedded:
 		return c.foundedError(o.id.Name)
 	case !alone:
 		c.Found = false
@@ -108,7 +108,7 @@ func (m *member) awaitFounding(ctx context.Context) {
 // refusedAsEtcd is refused with etcdctl's commands.
 func (m *member) refusedAsEtcd(why error) error {
 	c := m.cfg
-	if c.Found {
+	if c.Found && c.AsEtcd {
 		err := os.MkdirAll(c.DataDir, 0o700)
 		if err == nil {
 			err = markDir(c.DataDir, claimedName)
