@@ -110,6 +110,10 @@ const (
 	logWaitMax  = 10 * time.Second
 	logPauseMin = 10 * time.Millisecond
 	logPauseMax = 160 * time.Millisecond
+	// deleteBytes is the memory that deleting a key takes until the next compaction. Up to
+	// deleteAlways keys fit into the margin that a server keeps.
+	deleteBytes  = 192
+	deleteAlways = 10_000
 	// backupCheckEvery is how often the memory is checked while a backup is sent.
 	backupCheckEvery = 20 * time.Millisecond
 	// revisionsEvery is how often the history is compacted to a number of revisions, as in

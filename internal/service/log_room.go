@@ -18,6 +18,9 @@ func (s *Service) proposeWhenRoom(ctx context.Context, command []byte) (host.Res
 			return host.Result{}, err
 		}
 	}
+	if err := s.deletable(command); err != nil {
+		return host.Result{}, err
+	}
 	for pause := logPauseMin; ; pause = min(2*pause, logPauseMax) {
 		res, err := s.cfg.Node.Propose(ctx, command)
 		if err == nil && s.logFull.Load() != nil && !store.MakesRoom(command) {

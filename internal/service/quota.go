@@ -166,6 +166,7 @@ type room struct {
 	capacity int64 // of this member; 0 if it has none
 	left     atomic.Int64
 	short    atomic.Bool // etcd's alarm for space is on
+	over     atomic.Bool // the store exceeds the capacity
 }
 
 // limit returns the size beyond which this member refuses puts, or 0. That is the quota, unless
@@ -186,6 +187,7 @@ func (r *room) note(s *store.Store) {
 	}
 	left := limit - s.Size()
 	r.left.Store(left)
+	r.over.Store(r.capacity != 0 && s.Size() > r.capacity)
 	r.short.Store(left < min(limit/16, alarmBelow))
 }
 

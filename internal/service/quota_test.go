@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"math"
@@ -118,6 +119,32 @@ func TestMachine_StopsWhenMemoryRunsOut(t *testing.T) {
 	}
 	if _, err := s.Range(t.Context(), &store.Range{Key: []byte("a")}, true); !errors.Is(err, host.ErrStopped) {
 		t.Errorf("a read: %v", err)
+	}
+}
+
+// A store that is too large for its memory refuses to delete very many keys at once, in any way,
+// and deletes them in parts.
+func TestDelete_BeyondTheMemoryWorksInParts(t *testing.T) {
+	s, n := limitedService(memory.Limit{Bytes: 1 << 20, Fatal: 1 << 20}, itself)
+	n.apply(store.EncodeLeaseGrant(nil, &store.LeaseGrant{ID: 1, TTL: 60}))
+	for i := range deleteAlways + 1 {
+		n.machine.store.Execute(&store.Command{Put: &store.Put{Key: fmt.Appendf(nil, "%06d", i), Lease: 1}})
+	}
+	n.machine.room.note(n.machine.store)
+	all := &store.DeleteRange{Key: []byte{0}, End: []byte{0}}
+	for _, command := range [][]byte{
+		store.EncodeDeleteRange(nil, all),
+		store.EncodeTxn(nil, &store.Txn{Else: []store.Op{{Txn: &store.Txn{Then: []store.Op{{DeleteRange: all}}}}}}),
+		store.EncodeLeaseRevoke(nil, &store.LeaseRevoke{ID: 1}),
+	} {
+		if _, _, err := s.propose(t.Context(), command); err == nil || !strings.Contains(err.Error(), "10001 keys at once") {
+			t.Errorf("%x: %v", command, err)
+		}
+	}
+	for _, part := range []*store.DeleteRange{{Key: []byte("000000"), End: []byte("005000")}, all} {
+		if res, _, err := s.DeleteRange(t.Context(), part); err != nil || res.Deleted < 5000 {
+			t.Errorf("%s: %+v, %v", part.Key, res, err)
+		}
 	}
 }
 

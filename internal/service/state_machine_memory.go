@@ -1,6 +1,7 @@
 package service
 
 import (
+	"fmt"
 	"io"
 	"runtime/debug"
 	"sync/atomic"
@@ -63,4 +64,46 @@ func (m *Machine) read(f func(*Machine) error) error {
 		return host.ErrStopped
 	}
 	return f(m)
+}
+
+// deletable returns an error if a command deletes more keys than there is memory to record. That
+// happens only to a store beyond its capacity, which can then be emptied in parts.
+func (s *Service) deletable(command []byte) error {
+	if !s.room.over.Load() {
+		return nil
+	}
+	c, err := store.Decode(command)
+	if err != nil {
+		return nil // the store refuses it
+	}
+	var keys int64
+	s.View(func(st *store.Store) {
+		if keys = deletedBy(st, store.Op{DeleteRange: c.DeleteRange, Txn: c.Txn}); c.LeaseRevoke != nil {
+			_, attached, _ := st.Lease(c.LeaseRevoke.ID)
+			keys = int64(len(attached))
+		}
+	})
+	if keys <= deleteAlways || s.memory.limit.Holds(keys*deleteBytes) {
+		return nil
+	}
+	return RefusedError(fmt.Sprintf("deleting %d keys at once needs %d MiB, which this server does not have free; "+
+		"delete a part of them and compact, or give it more memory", keys, keys*deleteBytes>>20+1))
+}
+
+// deletedBy returns the most keys that an operation deletes.
+func deletedBy(st *store.Store, o store.Op) (keys int64) {
+	switch {
+	case o.DeleteRange != nil:
+		res, _ := st.Range(&store.Range{Key: o.DeleteRange.Key, End: o.DeleteRange.End, CountOnly: true}) // none after an error
+		return res.Count
+	case o.Txn != nil:
+		for _, branch := range [][]store.Op{o.Txn.Then, o.Txn.Else} {
+			sum := int64(0)
+			for _, inner := range branch {
+				sum += deletedBy(st, inner)
+			}
+			keys = max(keys, sum)
+		}
+	}
+	return min(keys, int64(st.Keys()))
 }
