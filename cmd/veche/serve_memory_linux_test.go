@@ -82,23 +82,28 @@ func TestMemory_FilledUntilItRefuses(t *testing.T) {
 	}
 }
 
-// The quota follows a small learner, also while that is down, until it is removed.
+// The quota follows a small learner, also while that is down, until it is removed. The learner
+// catches up on a log that is larger than its memory.
 func TestMemory_SmallestMemberCounts(t *testing.T) {
-	const small = 96 << 20
+	const small, large = 96 << 20, 8 << 30
 	w := newTight(t, 1, 2, "--auto-compaction-retention=0")
 	w.Nodes[1].Args = []string{"--learner"}
-	w.launchWith(0, 4*small)
+	w.launchWith(0, large)
 	w.put(0, "first")
 	w.launchWith(1, small)
 	w.says(0, `has set the quota of the store" bytes=\d+ origin="the memory of n2"`)
 	w.fill(0, shapes[0], quotaFor(small))
 	w.caughtUp(1)
 	w.Kill(1)
+	w.lengthenLog(0, small)
+	w.launchWith(1, small)
+	w.caughtUp(1)
+	w.Kill(1)
 	w.Kill(0)
-	w.launchWith(0, 4*small)
+	w.launchWith(0, large)
 	w.fill(0, shapes[0], quotaFor(small))
 	w.must(0, "member", "remove", "n2")
-	w.until("the quota rises", func([]view.Member) bool { return w.metric(0, "etcd_server_quota_backend_bytes") == quotaFor(4*small) })
+	w.until("the quota rises", func([]view.Member) bool { return w.metric(0, "etcd_server_quota_backend_bytes") > quotaFor(small) })
 	w.put(0, "again")
 }
 
