@@ -266,11 +266,9 @@ func (s *Store) PermitLeases(r Rights) error {
 
 // firstLeaseKey returns the first key of a lease that is not before from, or nil.
 func (s *Store) firstLeaseKey(id Lease, from []byte) (key []byte) {
-	pivot := attachedKey(id, from)
-	prefix := pivot[:len(pivot)-len(from)]
-	s.attached.Ascend(pivot, func(e []byte) bool {
-		if bytes.HasPrefix(e, prefix) {
-			key = e[len(prefix):]
+	s.attached.Ascend(attachment{id, from}, func(e attachment) bool {
+		if e.lease == id {
+			key = e.key
 		}
 		return false
 	})

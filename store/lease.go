@@ -3,19 +3,22 @@ package store
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"slices"
 
 	"github.com/tidwall/btree"
 )
 
-// newAttached returns a tree of attached keys. Before each is the lease that it belongs to, in 8 bytes.
-func newAttached() *btree.BTreeG[[]byte] {
-	return btree.NewBTreeGOptions(func(a, b []byte) bool { return bytes.Compare(a, b) < 0 }, btree.Options{NoLocks: true})
+// An attachment is a key that belongs to a lease. It shares the memory of the key, which Size
+// counts only once.
+type attachment struct {
+	lease Lease
+	key   []byte
 }
 
-func attachedKey(lease Lease, key []byte) []byte {
-	return append(binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(key)), uint64(lease)), key...)
+func newAttached() *btree.BTreeG[attachment] {
+	return btree.NewBTreeGOptions(func(a, b attachment) bool {
+		return uint64(a.lease) < uint64(b.lease) || a.lease == b.lease && bytes.Compare(a.key, b.key) < 0
+	}, btree.Options{NoLocks: true})
 }
 
 // attach updates the keys of leases when kv takes the place of prev. Either may be nil.
@@ -31,21 +34,20 @@ func (s *Store) attach(kv, prev *KeyValue) {
 		return
 	}
 	if before != 0 {
-		s.attached.Delete(attachedKey(before, prev.Key))
+		s.attached.Delete(attachment{before, prev.Key})
 	}
 	if lease != 0 {
-		s.attached.Set(attachedKey(lease, kv.Key))
+		s.attached.Set(attachment{lease, kv.Key})
 	}
 }
 
 // leaseKeys returns the keys of a lease, in order. They share memory with the store.
 func (s *Store) leaseKeys(id Lease) (keys [][]byte) {
-	first := attachedKey(id, nil)
-	s.attached.Ascend(first, func(e []byte) bool {
-		if !bytes.HasPrefix(e, first) {
+	s.attached.Ascend(attachment{lease: id}, func(e attachment) bool {
+		if e.lease != id {
 			return false
 		}
-		keys = append(keys, e[len(first):])
+		keys = append(keys, e.key)
 		return true
 	})
 	return keys
@@ -149,7 +151,7 @@ func (s *Store) LeaseStatus(id Lease) (LeaseStatus, bool) {
 
 // LeaseKeys yields the keys that belong to leases, in order of the leases.
 func (s *Store) LeaseKeys(yield func(*KeyValue) bool) {
-	s.attached.Scan(func(e []byte) bool { return yield(s.newest(e[8:])) })
+	s.attached.Scan(func(e attachment) bool { return yield(s.newest(e.key)) })
 }
 
 // Leases returns the status of all leases, in the order in which they end. Those that end at the

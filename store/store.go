@@ -10,7 +10,7 @@ type Store struct {
 	changes changeLog
 
 	sessions sessions
-	attached *btree.BTreeG[[]byte] // the keys of each lease
+	attached *btree.BTreeG[attachment] // the keys of each lease
 
 	auth *Auth
 

@@ -17,7 +17,7 @@ const (
 	// a large answer.
 	clientsExtra = 32 << 20
 	// storeFactor is the memory of a store for each byte of its size. Large values need little
-	// more than 1. Small keys that were deleted or belong to leases need about 2.
+	// more than 1. Small keys that were deleted or belong to leases need almost 2.
 	storeFactor = 2
 )
 
