@@ -76,6 +76,17 @@ func (r loadReader) Read(p []byte) (int, error) {
 	return 0, r.load.Err(left)
 }
 
+// Exceeded reports whether the process uses more than the limit even without garbage, as it can
+// with a fragmented heap.
+func (l Limit) Exceeded() bool {
+	over := func() bool { return l.Bytes > 0 && inUse()-l.Bytes > l.Bytes/64 }
+	if !over() {
+		return false
+	}
+	debug.FreeOSMemory()
+	return over()
+}
+
 // Tight reports whether what the garbage collector last found in use comes near the limit.
 func (l Limit) Tight() bool {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}

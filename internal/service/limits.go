@@ -110,6 +110,8 @@ const (
 	logWaitMax  = 10 * time.Second
 	logPauseMin = 10 * time.Millisecond
 	logPauseMax = 160 * time.Millisecond
+	// spentEvery is how often garbage is collected to see whether used-up memory has room again.
+	spentEvery = time.Second
 	// deleteBytes is the memory that deleting a key takes until the next compaction. Up to
 	// deleteAlways keys fit into the margin that a server keeps.
 	deleteBytes  = 192

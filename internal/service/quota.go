@@ -155,6 +155,24 @@ func (s *Service) warnOfSpace(warned int, u usage, want quotaChoice) int {
 	return passed
 }
 
+// checkSpent makes this member refuse puts while it exceeds its memory. The quota prevents that,
+// unless sparse survivors of many sizes keep the allocator from using freed memory again.
+func (sp *Space) checkSpent(now time.Duration) {
+	s, was := sp.s, sp.s.room.spent.Load()
+	if was && now-sp.spentAt < spentEvery {
+		return
+	}
+	limit := s.memory.limit
+	spent := !s.room.over.Load() && limit.Exceeded()
+	sp.spentAt = now
+	switch s.room.spent.Store(spent); {
+	case spent && !was:
+		s.cfg.Log.Warn("the memory is used up before the quota, so puts are refused: delete keys and compact, or restart this server", "limit", limit.Bytes, "origin", limit.Origin)
+	case was && !spent:
+		s.cfg.Log.Info("there is memory for puts again")
+	}
+}
+
 // usage is the size of a store.
 type usage struct {
 	size, history int64
@@ -166,6 +184,7 @@ type room struct {
 	capacity int64 // of this member; 0 if it has none
 	left     atomic.Int64
 	short    atomic.Bool // etcd's alarm for space is on
+	spent    atomic.Bool // the memory is used up, although the quota is not
 	over     atomic.Bool // the store exceeds the capacity
 }
 
@@ -195,12 +214,12 @@ func (r *room) note(s *store.Store) {
 func (r *room) unlimited() bool { return r.left.Load() > math.MaxInt64/2 }
 
 // SpaceShort reports whether the quota is nearly used up.
-func (s *Service) SpaceShort() bool { return s.room.short.Load() }
+func (s *Service) SpaceShort() bool { return s.room.short.Load() || s.room.spent.Load() }
 
 // fits returns an error if the quota will refuse a command. So clients that keep writing
 // into a full store do not fill the log.
 func (s *Service) fits(c store.Command) error {
-	if growth := c.Growth(); growth > 0 && growth > s.room.left.Load() && !s.settling.open.Load() {
+	if growth := c.Growth(); growth > 0 && (growth > s.room.left.Load() || s.room.spent.Load()) && !s.settling.open.Load() {
 		return store.ErrNoSpace
 	}
 	return nil

@@ -69,6 +69,23 @@ func TestRoom_EndsAtTheOwnCapacity(t *testing.T) {
 	}
 }
 
+// A member that exceeds its memory refuses puts below the quota, but no deletes, until it has memory again.
+func TestRoom_EndsWithTheMemory(t *testing.T) {
+	s, _ := limitedService(memory.Limit{Bytes: 64 << 10}, itself) // less than this process has
+	space := NewSpace(s, 0, Compaction{})
+	s.settling.end()
+	for i, want := range []error{store.ErrNoSpace, nil} {
+		space.Keep(time.Duration(i) * spentEvery)
+		if _, _, err := s.Put(t.Context(), &store.Put{Key: []byte("a")}); !errors.Is(err, want) || s.SpaceShort() != (want != nil) {
+			t.Errorf("%v, want %v; the alarm is on: %v", err, want, s.SpaceShort())
+		}
+		if _, _, err := s.DeleteRange(t.Context(), &store.DeleteRange{Key: []byte("a")}); err != nil {
+			t.Error(err)
+		}
+		s.memory.limit.Bytes = math.MaxInt64
+	}
+}
+
 // fullLog is a Node whose log is full until a time.
 type fullLog struct {
 	*fakeNode

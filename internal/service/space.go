@@ -87,6 +87,7 @@ type Space struct {
 	compactor compactor
 	led       time.Duration // since when a leader is known
 	unheard   string        // the member that was last logged as holding back the quota
+	spentAt   time.Duration // when the memory was last checked
 	rest      time.Duration // until when no compaction is hurried, after one has failed
 }
 
@@ -135,6 +136,7 @@ func (sp *Space) Keep(now time.Duration) {
 		_, quota = st.Room()
 		u = usage{size: st.Size(), history: st.HistorySize(), limit: s.room.limit(st)}
 	})
+	sp.checkSpent(now)
 	c.warned = s.warnOfSpace(c.warned, u, want)
 	if st.KnownLeader() == 0 {
 		sp.led = now
