@@ -87,7 +87,7 @@ race: bin/test/veche bin/test/veche-race
 # Draws a seed, unless SEED is given on the command line.
 test-long:
 	env -u RAPID_SEED -u VECHE_TEST_SEED -u VECHE_FAULTS_SEED $(MAKE) -k search SEED=$(if $(filter file,$(origin SEED)),$(shell date +%s),$(SEED))
-search: seeds terms changes properties explore fuzz compare-etcd elect-faults memory-limits soak
+search: seeds terms changes properties explore fuzz compare-etcd elect-faults memory-limits crowd soak
 seeds: ; $(LAZY_GC) $(VECHE) sim run --seeds $(SEEDS) --first $(SEED)0001 --full --keep sim/check/testdata/seeds
 terms: ; $(TEST) -v -run NeverTwo ./sim/terms -args -terms $(TERMS)
 changes: ; $(TEST) -v -run TimingMoves . -args -changes $(CHANGES)
@@ -135,6 +135,9 @@ ETCD_TEST = cd test/etcd && $(PREBUILT) $(TEST) -v . -diffseed $(SEED)
 test-etcdctl compare-etcd: bin/test/veche bin/test/etcd bin/test/etcdctl
 test-etcdctl: ; $(ETCD_TEST) -parallel 3
 compare-etcd: ; $(ETCD_TEST) -run 'RandomRequests|TellsTheSame' -diff $(DIFF)
+.PHONY: crowd
+# Needs 10 GiB of memory, and 20,000 files for each process.
+crowd: bin/test/veche bin/test/etcdctl ; $(ETCD_TEST) -run Crowd_ -crowd 15000 -crowd-ttl $(or $(TTL),20s)
 test-kubernetes: bin/test/veche ; $(PREBUILT) $(TEST) -tags kubernetes -v ./test/kubernetes
 .PHONY: test-clients
 test-clients: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 3 -tags clients -v ./test/clients
