@@ -112,14 +112,16 @@ func TestEvents_Resume(t *testing.T) {
 	}
 }
 
-// Goal: the readers of /events are limited. Method: set the counter to the limit, and
-// back.
+// Goal: the readers of /events are limited. Method: use up the memory of streams and its
+// reserve, and free the reserve.
 func TestEvents_ReadersAreBounded(t *testing.T) {
 	r := newRig(t, nil)
-	r.s.load.Subscribers.Store(monitor.SubscribersMax)
+	defer r.useUp(&r.s.memory.Streams)()
+	reserve := &r.s.memory.Renewals
+	reserve.Reserve(reserve.Max)
 	if res, _ := r.ask("GET", r.monitorURL("/events"), ""); res.StatusCode != http.StatusServiceUnavailable {
 		t.Errorf("one too many is answered %d", res.StatusCode)
 	}
-	r.s.load.Subscribers.Store(0)
+	reserve.Free(reserve.Max)
 	r.events().close()
 }

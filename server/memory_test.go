@@ -114,7 +114,7 @@ func TestMemory_IncompleteRequests(t *testing.T) {
 // and one that does.
 func TestMemory_UnreadAnswers(t *testing.T) {
 	r := newRig(t, func(c *Config) { c.Memory = 64 << 20 })
-	r.s.memory.Answers.Sweep = 20 * time.Millisecond // so that a stall is seen soon
+	r.s.memory.Answers.Sweep = 4 * time.Millisecond // so that a stall is seen soon
 	r.put("k", strings.Repeat("v", 200<<10))
 	query, err := proto.Marshal(&pb.RangeRequest{Key: []byte("k")})
 	if err != nil {

@@ -36,7 +36,7 @@ func partFiles(files int) (fileShares, bool) {
 		return fileShares{}, false
 	}
 	rest := files - ownFiles
-	s := fileShares{http: min(rest/10, listen.HTTPConnsMax), peers: min(max(rest/10, 3*cli.MaxMembers), peerFiles)}
+	s := fileShares{http: max(min(rest/10, listen.HTTPConnsMax), rest/32), peers: min(max(rest/10, 3*cli.MaxMembers), peerFiles)}
 	s.clients = rest - s.http - s.peers - min(rest/5, spareFiles)
 	return s, true
 }

@@ -18,7 +18,7 @@ func TestPartFiles_LeavesRoomForTheLog(t *testing.T) {
 			t.Fatalf("%d files are parted as %+v", files, s)
 		}
 	}
-	if s, ok := partFiles(1 << 20); !ok || s.clients < 1<<20-2000 {
+	if s, ok := partFiles(1 << 20); !ok || s.clients < 1_000_000 {
 		t.Errorf("enough files are parted as %+v", s)
 	}
 }

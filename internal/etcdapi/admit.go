@@ -60,6 +60,9 @@ func hasAnyPrefix(s string, prefixes []string) bool {
 
 // admit returns an error if the connection may not serve a request to which its client has the right.
 func (u *usage) admit(method string, request any) error {
+	if u.borrows && !isReserved(method, request) {
+		return u.refuse(listen.LimitRequestMemory, errMemoryFull)
+	}
 	if c := u.socket(); c != nil && !c.Admitted() && !c.Admit(isReserved(method, request)) {
 		return u.refuse(listen.LimitConnections, tooMany(listen.LimitConnections))
 	}
@@ -99,19 +102,15 @@ func (u *usage) openStream(method string) (done func(), err error) {
 // reserveStream holds the memory of a stream until free is called, or returns nil. Watches can use
 // up only their part: each connection has paid for one other stream, and more have a reserve.
 func (u *usage) reserveStream(method string) (free func()) {
-	all, c, size := u.s.cfg.Memory, u.socket(), u.streamBytes()
+	all, c := u.s.cfg.Memory, u.socket()
 	watch := method == pb.Watch_Watch_FullMethodName || strings.HasSuffix(method, "/Observe")
 	switch {
 	case !watch && c != nil && c.Renewing.CompareAndSwap(false, true):
 		return func() { c.Renewing.Store(false) }
 	case u.isUnproven() && all.Open.Bytes() > all.Open.Max/2: // strangers keep out no client
 		return nil
-	case all.Streams.Reserve(size):
-		return func() { all.Streams.Free(size) }
-	case !watch && all.Renewals.Reserve(size):
-		return func() { all.Renewals.Free(size) }
 	}
-	return nil
+	return all.OpenStream(u.streamBytes(), !watch)
 }
 
 // streamBytes returns the memory that the request takes while it stays open.

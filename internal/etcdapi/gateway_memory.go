@@ -95,15 +95,26 @@ func (j *jsonUsage) setReadDeadline(t time.Time) {
 	}
 }
 
+// Write ends the request if it fails, like FlushError. The gateway would write each error to
+// standard error.
+func (j *jsonUsage) Write(b []byte) (int, error) {
+	if _, err := j.ResponseWriter.Write(b); err != nil {
+		j.cancel(err)
+	}
+	return len(b), nil
+}
+
 // FlushError is for http.ResponseController, like Unwrap. The gateway flushes each message of a stream.
 func (j *jsonUsage) FlushError() error {
-	err := http.NewResponseController(j.ResponseWriter).Flush()
+	if err := http.NewResponseController(j.ResponseWriter).Flush(); err != nil {
+		j.cancel(err)
+	}
 	j.flushed.Add(1)
 	select {
 	case j.flush <- struct{}{}:
 	default:
 	}
-	return err
+	return nil
 }
 
 func (j *jsonUsage) Unwrap() http.ResponseWriter { return j.ResponseWriter }
@@ -165,7 +176,7 @@ func writeBulkAnswer(ctx context.Context, received proto.Message) (any, error) {
 	if answer == nil {
 		return received, nil
 	}
-	out := bufio.NewWriterSize(u.json, 2*listen.Piece)
+	out := bufio.NewWriterSize(u.json.ResponseWriter, listen.Piece)
 	if writeJSON(out, answer.ProtoReflect()) == nil {
 		_ = out.Flush() // if this fails, the client has gone
 	}

@@ -42,7 +42,7 @@ const (
 	windowBytes = 64<<10 - 1
 	connWindow  = 1 << 20
 	// requestOverhead is the memory of a request besides its message. streamBytes is
-	// that of a request of unknown length.
+	// the most that one holds while it is not read.
 	requestOverhead = 4 << 10
 	streamBytes     = windowBytes + 1 + requestOverhead
 	// requestCopies is how many copies of a message exist at a time: as received,
@@ -57,7 +57,7 @@ const (
 	// bulkRequest and bulkAnswer are the sizes beyond which the memory of a request or an answer is
 	// a bulk charge; see listen.Budget.
 	bulkRequest = 256 << 10
-	bulkAnswer  = 2 * listen.Piece
+	bulkAnswer  = listen.Piece
 	// jsonStart is the size that a request in JSON is assumed to have until more has arrived.
 	jsonStart = 4 << 10
 	// smallAnswer is the size up to which an answer may be made before there is memory to send it.

@@ -27,6 +27,7 @@ type usage struct {
 	actor   store.Actor             // anonymous until the request is admitted
 	cancel  context.CancelCauseFunc // of the gRPC stream
 	request *listen.Charge
+	borrows bool           // request is of the reserve, although its method has no right to that
 	backup  *listen.Charge // of a backup that has sent nothing yet
 	timer   lazy.Task
 
@@ -88,7 +89,7 @@ func (u *usage) reserveLarge(ctx context.Context, bytes int64) error {
 	return u.reserve(ctx, bytes)
 }
 
-// reserve waits for room for a bulk answer. It first releases what the request
+// reserve waits for room for an answer. It first releases what the request
 // has reserved before, so the caller must have dropped that answer.
 func (u *usage) reserve(ctx context.Context, bytes int64) error {
 	if u.hasRoom(bytes) {
@@ -108,13 +109,15 @@ func (u *usage) reserve(ctx context.Context, bytes int64) error {
 	return u.refuse(listen.LimitAnswerMemory, errAnswerMemory)
 }
 
+// hasRoom reports whether an answer need not wait. A small one waits only behind others of its
+// connection, and only if memory is short.
 func (u *usage) hasRoom(bytes int64) bool {
-	if bytes <= bulkAnswer {
+	if bytes <= bulkAnswer && (u.conn == nil || u.conn.Unsent.Load() == 0 || !u.s.cfg.Memory.Answers.Crowded()) {
 		return true
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return bytes <= u.reserved
+	return u.room != nil && bytes <= u.reserved
 }
 
 // waitForRoom replaces the request's room by one for an answer of that size.
@@ -139,7 +142,7 @@ func (u *usage) waitForRoom(ctx context.Context, bytes int64) bool {
 func (u *usage) held(bytes int64) int64 {
 	switch {
 	case u.json == nil:
-		return bytes
+		return bytes + requestOverhead
 	case u.json.stream:
 		return gatewayCopies * bytes
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -103,7 +104,12 @@ func (u *usage) receive(ctx context.Context, message any) error {
 		most = SmallRequest
 	}
 	if u.json == nil {
-		if u.request, ok = u.s.cfg.Memory.ForRequest(isReserved(transport.Method(), nil)).Acquire(streamBytes, u); !ok {
+		u.request, ok = u.s.cfg.Memory.ForRequest(isReserved(transport.Method(), nil)).Acquire(listen.RequestBytes, u)
+		if !ok && transport.Method() == pb.KV_Range_FullMethodName { // admit refuses it unless it is a probe
+			u.request, ok = u.s.cfg.Memory.Reserved.Acquire(listen.RequestBytes, u)
+			u.borrows = true
+		}
+		if !ok {
 			return u.refuse(listen.LimitRequestMemory, errMemoryFull)
 		}
 	}
@@ -117,7 +123,7 @@ func (u *usage) receive(ctx context.Context, message any) error {
 		return status.Error(codes.Unimplemented, "veche: compressed requests are not supported")
 	case size > int64(most):
 		return rpctypes.ErrGRPCRequestTooLarge
-	case u.json == nil && requestCopies*size > streamBytes:
+	case u.json == nil && requestOverhead+requestCopies*size > listen.RequestBytes:
 		if err := u.expect(ctx, size, requestCopies); err != nil {
 			return err
 		}
@@ -144,15 +150,18 @@ func (u *usage) receive(ctx context.Context, message any) error {
 // A large one waits for its turn, while flow control holds its client back.
 func (u *usage) expect(ctx context.Context, size, copies int64) error {
 	bytes, all := requestOverhead+copies*size, u.s.cfg.Memory.Requests.Max
+	waiting := min(requestOverhead+size, streamBytes) // what the client may send meanwhile
 	switch {
-	case bytes <= bulkRequest:
+	case bytes <= bulkRequest && !u.s.cfg.Memory.Requests.Crowded():
 		return u.unlessFull(ctx, u.request.Resize(bytes, true))
 	case size > all/2:
 		return u.refuse(listen.LimitRequestMemory, errRequestTooLarge)
+	case u.json == nil && !u.request.Resize(waiting, true):
+		return u.unlessFull(ctx, false)
 	}
 	wait, cancel := service.RequestContext(ctx, RoomWait)
 	defer cancel()
-	return u.unlessFull(ctx, u.request.Grow(wait, min(bytes, all/4*3))) // the copies of a huge one do not all live at once
+	return u.unlessFull(ctx, u.request.Grow(wait, min(bytes, u.s.cfg.Memory.Requests.Major))) // a huge one has all of that
 }
 
 // arrived keeps the memory of a request from being taken for others, since it is complete.

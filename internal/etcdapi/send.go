@@ -3,7 +3,6 @@ package etcdapi
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -80,53 +79,19 @@ func (u *usage) send(ctx context.Context, stream grpc.ServerStream, m any) (err 
 // closed. It returns false if there is no memory for it. buf must be from newAnswer, and
 // the request must have reserved its size.
 func (u *usage) track(buf *[]byte) (mem.BufferSlice, bool) {
-	room := u.takeRoom()
-	if room != nil && len(*buf) > bulkAnswer {
-		room.Begin(int64(len(*buf)), u.conn)
-		return inPieces(*buf, u.conn, room), true
-	}
-	room.Release()
-	// gRPC does not report whether a closed connection had unsent data. Then the
-	// charge remains until it is the oldest, and is ended without harm.
-	c, ok := u.s.cfg.Memory.Answers.Acquire(int64(cap(*buf))+requestOverhead, u.conn)
-	if !ok {
+	sent := &whenSent{conn: u.conn, charge: u.takeRoom()}
+	var ok bool
+	if sent.charge != nil {
+		sent.charge.Begin(u.held(int64(len(*buf))), u.conn)
+		// gRPC does not report whether a closed connection had unsent data. A small
+		// charge then remains until it is the oldest, and is ended without harm.
+		sent.stop = context.AfterFunc(u.conn.Open, sent.charge.Release)
+	} else if sent.charge, ok = u.s.cfg.Memory.Answers.Acquire(u.held(int64(cap(*buf))), u.conn); !ok {
 		_ = u.refuse(listen.LimitAnswerMemory, nil)
 		return nil, false
 	}
-	return mem.BufferSlice{mem.NewBuffer(buf, smallSent{c})}, true
-}
-
-// inPieces returns a bulk answer as pieces, each of which counts as progress of the connection when
-// gRPC has sent it. The last one releases room.
-func inPieces(answer []byte, conn *listen.Conn, room *listen.Charge) mem.BufferSlice {
-	pieces := make(mem.BufferSlice, len(answer)/listen.Piece)
-	sent := &piecesSent{conn: conn, room: room, stop: context.AfterFunc(conn.Open, room.Release)}
-	sent.left.Store(int64(len(pieces)))
-	for i := range pieces {
-		piece := answer[i*listen.Piece:]
-		if i < len(pieces)-1 { // the last one takes the rest, which alone could be below leastTracked
-			piece = piece[:listen.Piece]
-		}
-		pieces[i] = mem.NewBuffer(&piece, sent)
-	}
-	return pieces
-}
-
-// piecesSent is a buffer pool that gRPC calls when it has sent a piece of a bulk answer.
-type piecesSent struct {
-	noPool
-	conn *listen.Conn
-	room *listen.Charge
-	stop func() bool
-	left atomic.Int64
-}
-
-func (p *piecesSent) Put(piece *[]byte) {
-	p.conn.Moved().Add(uint64(len(*piece)))
-	if p.left.Add(-1) == 0 {
-		p.stop()
-		p.room.Release()
-	}
+	u.conn.Unsent.Add(1)
+	return mem.BufferSlice{mem.NewBuffer(buf, sent)}, true
 }
 
 // sentAnswers are the buffers of small answers that gRPC has sent.
@@ -141,23 +106,27 @@ func newAnswer(size int) *[]byte {
 	return &b
 }
 
-// smallSent is a buffer pool that gRPC calls when it has sent a small answer.
-type smallSent struct{ charge *listen.Charge }
+// whenSent is a buffer pool that gRPC calls when it has sent a buffer from newAnswer.
+type whenSent struct {
+	conn   *listen.Conn
+	charge *listen.Charge
+	stop   func() bool // of the release when conn is closed; may be nil
+}
 
-func (smallSent) Get(n int) *[]byte { return noPool{}.Get(n) }
+// Get implements mem.BufferPool; it is never called.
+func (*whenSent) Get(n int) *[]byte { b := make([]byte, n); return &b }
 
-func (s smallSent) Put(b *[]byte) {
-	s.charge.Release()
+func (w *whenSent) Put(b *[]byte) {
+	if w.stop != nil {
+		w.stop()
+	}
+	w.conn.Unsent.Add(-1)
+	w.charge.Release()
 	if cap(*b) == leastTracked {
 		*b = (*b)[:0]
 		sentAnswers.Put(b)
 	}
 }
-
-// noPool has the method of mem.BufferPool that gRPC never calls for the buffers of answers.
-type noPool struct{}
-
-func (noPool) Get(n int) *[]byte { b := make([]byte, n); return &b }
 
 // codec is gRPC's codec, except that it passes on answers that usage.encode has
 // encoded.

@@ -21,20 +21,22 @@ type Budget struct {
 	Max int64
 	// Minor is the size up to which a bulk charge may pass larger ones that wait.
 	Minor int64
+	// Major, if not 0, limits the larger ones together. It leaves room for what they hold while they wait.
+	Major int64
 	// Expires is set if a transfer that has stalled for BodyMax is ended although none waits.
 	Expires bool
 	// Sweep is the interval at which progress is checked; 0 selects sweepEvery.
 	Sweep time.Duration
 
-	mu       sync.Mutex // guards: all below, and the charges
-	held     int64      // by all charges
-	small    int64      // by those in open
-	major    int64      // by bulk charges that are larger than Minor
-	waiting  int64      // by those in queue
-	open     list.List  // open small charges, the oldest first
-	moving   list.List  // open bulk charges
-	queue    list.List  // charges that wait, the oldest first
-	sweeping bool       // a sweep is scheduled
+	mu       sync.Mutex   // guards: all below, and the charges
+	held     atomic.Int64 // by all charges; may be read without mu
+	small    int64        // by those in open
+	major    int64        // by bulk charges that are larger than Minor
+	waiting  int64        // by those in queue
+	open     list.List    // open small charges, the oldest first
+	moving   list.List    // open bulk charges
+	queue    list.List    // charges that wait, the oldest first
+	sweeping bool         // a sweep is scheduled
 }
 
 // A Transfer is the request or answer of an open charge.
@@ -91,10 +93,10 @@ func (b *Budget) Reserve(bytes int64) bool { return b.reserveBelow(bytes, b.Max)
 func (b *Budget) reserveBelow(bytes, ceiling int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.held+bytes > ceiling {
+	if b.held.Load()+bytes > ceiling {
 		return false
 	}
-	b.held += bytes
+	b.held.Add(bytes)
 	return true
 }
 
@@ -102,16 +104,16 @@ func (b *Budget) reserveBelow(bytes, ceiling int64) bool {
 func (b *Budget) Free(bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.held -= bytes
+	b.held.Add(-bytes)
 	b.grant(false)
 }
 
 // Bytes returns the size of all charges.
-func (b *Budget) Bytes() int64 {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.held
-}
+func (b *Budget) Bytes() int64 { return b.held.Load() }
+
+// Crowded reports whether more than half of the budget is held. Then charges that could be small
+// should wait as bulk, so that they end no others.
+func (b *Budget) Crowded() bool { return b.Bytes() > b.Max/2 }
 
 // Waiting returns the number of charges that wait for their turn.
 func (b *Budget) Waiting() int {
@@ -197,7 +199,7 @@ func (b *Budget) resizeAndUnlock(c *Charge, bytes int64, open bool) bool {
 	if c.bulk {
 		bytes = min(bytes, c.bytes)
 	}
-	if to != &b.moving && (to != &b.open || b.held-b.small+bytes > b.Max) {
+	if to != &b.moving && (to != &b.open || b.held.Load()-b.small+bytes > b.Max) {
 		b.mu.Unlock()
 		return false
 	}
@@ -207,7 +209,7 @@ func (b *Budget) resizeAndUnlock(c *Charge, bytes int64, open bool) bool {
 	b.set(c, to, bytes, c.bulk)
 	var ended []Transfer
 	for _, least := range []int64{bytes, 0} { // smaller ones only if no larger one is left
-		for e := b.open.Front(); e != nil && b.held > b.Max; {
+		for e := b.open.Front(); e != nil && b.held.Load() > b.Max; {
 			o := e.Value.(*Charge)
 			e = e.Next()
 			if o != c && o.bytes >= least {
@@ -239,7 +241,7 @@ func (b *Budget) set(c *Charge, to *list.List, bytes int64, bulk bool) {
 // count adds a charge to the sums, or subtracts it.
 func (b *Budget) count(c *Charge, sign int64) {
 	n := sign * c.bytes
-	b.held += n
+	b.held.Add(n)
 	switch {
 	case c.list == &b.open:
 		b.small += n
@@ -283,9 +285,10 @@ func (b *Budget) grant(newestFirst bool) {
 	for blocked := false; e != nil && (!blocked || b.Minor > 0); {
 		c := e.Value.(*Charge)
 		e = next(e)
-		fits := b.held-c.bytes+c.want <= b.Max
+		held := b.held.Load() - c.bytes + c.want
+		fits := held <= b.Max
 		if c.want > b.Minor {
-			fits = fits && !blocked && (b.major == 0 || b.major+c.want <= b.Max-b.Max/minorPart)
+			fits = fits && !blocked && (b.major == 0 || held <= b.Max-b.Max/minorPart && b.major+c.want <= cmp.Or(b.Major, b.Max))
 			blocked = !fits
 		}
 		if fits {

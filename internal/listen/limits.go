@@ -5,7 +5,8 @@ import "time"
 // Limits of a port. An unknown client costs at most one slot for the duration
 // of a handshake.
 const (
-	// HTTPConnsMax limits the open connections of the port for people and monitors.
+	// HTTPConnsMax limits the open connections of the port for people and monitors, unless the
+	// process may open so many files that a thirty-second of them is more.
 	HTTPConnsMax = 512
 	// ReservePart is the part of a port's connections that ordinary requests may not use.
 	ReservePart = 16
@@ -58,9 +59,8 @@ const (
 	stallSweeps  = int(StallMax / sweepEvery)
 	expirySweeps = int(BodyMax / sweepEvery)
 
-	// Piece is the size of the pieces in which the progress of an answer is seen: a frame of
-	// HTTP/2, and a record of TLS.
-	Piece = 16 << 10
+	// Piece is the size of the writes by which the progress of an answer is seen, as of gRPC's.
+	Piece = 32 << 10
 	// unsentMax limits what the kernel holds for a connection beyond the bytes in flight. By
 	// default that is megabytes, which hide a slow client's progress for minutes, delay the
 	// answers to its pings and renewals, and count as the container's memory.
@@ -69,16 +69,16 @@ const (
 	// minorPart is the part of a budget that several large bulk charges leave to the others.
 	// waitingPart is the part that charges may hold while they wait; then the oldest is ended.
 	minorPart   = 4
-	waitingPart = 8
+	waitingPart = 2
 )
 
-// The memory of what clients keep open, with the stacks of its goroutines. A test measures it.
+// The memory of what clients keep open, with the stacks of its goroutines.
 const (
 	// ConnBytes is that of a connection with TLS and of its first stream of renewals, so that
 	// each connection can have one.
-	ConnBytes = 32<<10 + StreamBytes
+	ConnBytes = 36<<10 + StreamBytes
 	// StreamBytes is that of a stream over gRPC, JSONStreamBytes of one over HTTP or WebSocket.
-	StreamBytes     = 20 << 10
+	StreamBytes     = 24 << 10
 	JSONStreamBytes = 40 << 10
 	// RequestBytes is that of a request which waits, besides its message.
 	RequestBytes = 8 << 10

@@ -41,7 +41,7 @@ func NewMemory(all int64) *Memory {
 	m := &Memory{
 		Open:       Budget{Max: 24 * part},
 		Large:      Budget{Max: 20 * part, Minor: part},
-		Requests:   Budget{Max: 8 * part, Expires: true},
+		Requests:   Budget{Max: 8 * part, Major: 3 * part, Expires: true},
 		Answers:    Budget{Max: 4 * part},
 		SpareConns: int(4 * part / ConnBytes),
 		Events:     2 * part,
@@ -65,6 +65,18 @@ func (m *Memory) ForRequest(reserved bool) *Budget {
 		return &m.Reserved
 	}
 	return &m.Requests
+}
+
+// OpenStream holds the memory of a stream until free is called, or returns nil. reserved is set if
+// the stream may use Renewals.
+func (m *Memory) OpenStream(bytes int64, reserved bool) (free func()) {
+	switch {
+	case m.Streams.Reserve(bytes):
+		return func() { m.Streams.Free(bytes) }
+	case reserved && m.Renewals.Reserve(bytes):
+		return func() { m.Renewals.Free(bytes) }
+	}
+	return nil
 }
 
 // An Account is what one kind of things holds of a budget that it shares with others.

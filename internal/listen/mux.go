@@ -294,6 +294,9 @@ func (c *Conn) Write(p []byte) (int, error) {
 	}
 	n, err := c.Conn.Write(p)
 	c.owner.traffic.sent.Add(uint64(n))
+	if n >= ProgressMin {
+		c.taken.Add(uint64(n))
+	}
 	return n, err
 }
 

@@ -11,9 +11,11 @@ import (
 type progress struct {
 	// Received counts all bytes from the client.
 	Received atomic.Uint64
-	// taken counts the bytes of answers that the client has taken. Over gRPC these are only those
-	// of bulk answers, which their sender counts: other streams go on while one has stalled.
+	// taken counts the bytes of answers that the client has taken. Over gRPC only large writes
+	// count, since pings and small requests go on while a stream has stalled.
 	taken atomic.Uint64
+	// Unsent counts the answers that gRPC has not sent yet.
+	Unsent atomic.Int64
 }
 
 // Moved returns the counter of the bytes of answers that the client has taken. With Abort it makes
@@ -34,7 +36,7 @@ func (c *Conn) writePieces(p []byte) (written int, err error) {
 	for written < len(p) && err == nil {
 		_ = c.Conn.SetWriteDeadline(time.Now().Add(HTTPWriteMax)) // if this fails, so does the write
 		var n int
-		n, err = c.Conn.Write(p[written:min(written+2*Piece, len(p))])
+		n, err = c.Conn.Write(p[written:min(written+Piece, len(p))])
 		written += n
 		c.taken.Add(uint64(n))
 	}

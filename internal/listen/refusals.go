@@ -25,7 +25,7 @@ const (
 	LimitAnswerSize     Limit = "response_size"
 	LimitStalledAnswer  Limit = "stalled_response"
 	LimitBackups        Limit = "backups"
-	LimitEventReaders   Limit = "event_readers"
+	LimitDashboards     Limit = "dashboards"
 	LimitTxnOps         Limit = "txn_operations"
 	LimitTxnCost        Limit = "txn_cost"
 	LimitLeaseTTL       Limit = "lease_ttl"
@@ -51,7 +51,7 @@ var Limits = map[Limit]string{
 	LimitAnswerSize:     "a response needs more memory than the server has for all; read it in parts",
 	LimitStalledAnswer:  "a client has stopped reading its responses, and was disconnected",
 	LimitBackups:        "other backups are being sent",
-	LimitEventReaders:   "too many clients read /events or follow the dashboard",
+	LimitDashboards:     "too many pages follow the cluster through this member",
 	LimitTxnOps:         "a transaction has too many operations; see --max-txn-ops",
 	LimitTxnCost:        "a transaction reads or compares too much",
 	LimitLeaseTTL:       "the time to live of a lease is too long",

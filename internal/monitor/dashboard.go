@@ -47,6 +47,8 @@ type DashboardMember struct {
 // Dashboard polls all members a few times a second while it has readers, once for all
 // of them. It keeps the last state of a member that does not answer.
 type Dashboard struct {
+	refusals *listen.Refusals // nil unless it is of a server
+
 	cfg       DashboardConfig
 	started   time.Time
 	transport *http.Transport

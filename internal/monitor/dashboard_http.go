@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"veche/internal/api"
+	"veche/internal/listen"
 )
 
 // helloReport is the first message of the stream.
@@ -21,8 +22,11 @@ type helloReport struct {
 // With ?once it answers one frame as JSON.
 func (d *Dashboard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !d.join() {
+		if d.refusals != nil {
+			d.refusals.Add(listen.LimitDashboards, nil)
+		}
 		w.Header().Set("Retry-After", "5")
-		http.Error(w, "too many pages follow the cluster through this member; close one, or open the page of another member", http.StatusServiceUnavailable)
+		http.Error(w, "too many pages follow the cluster through this member; close one, or open the page of another member (limit dashboards)", http.StatusServiceUnavailable)
 		return
 	}
 	defer d.leave()

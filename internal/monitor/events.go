@@ -51,13 +51,15 @@ func eventReport(e Entry, names map[raft.NodeID]string) api.EventReport {
 // the number of those that are no longer kept. A reader that is too slow is
 // disconnected, and reconnects by itself.
 func (s *Monitor) serveEvents(w http.ResponseWriter, r *http.Request) {
-	if s.cfg.Load.Subscribers.Add(1) > SubscribersMax {
-		s.cfg.Load.Subscribers.Add(-1)
-		s.cfg.Memory.Refusals.Add(listen.LimitEventReaders, nil)
+	free := s.cfg.Memory.OpenStream(listen.JSONStreamBytes, true)
+	if free == nil {
+		s.cfg.Memory.Refusals.Add(listen.LimitStreams, nil)
 		w.Header().Set("Retry-After", "5")
-		http.Error(w, "too many readers follow the events of this member; close one or ask another member (limit event_readers)", http.StatusServiceUnavailable)
+		http.Error(w, listen.Limits[listen.LimitStreams]+" (limit streams)", http.StatusServiceUnavailable)
 		return
 	}
+	defer free()
+	s.cfg.Load.Subscribers.Add(1)
 	defer s.cfg.Load.Subscribers.Add(-1)
 	out := newEventStream(w, false)
 	last := r.Header.Get("Last-Event-ID")

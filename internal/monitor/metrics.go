@@ -33,7 +33,7 @@ func newMetrics(s *Monitor) *metrics {
 }
 
 func (m *metrics) handler() http.Handler {
-	return promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4}) // clients should poll at intervals
+	return promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{MaxRequestsInFlight: ScrapesMax}) // clients should poll at intervals
 }
 
 // collector reads the metrics that other parts keep.

@@ -71,6 +71,7 @@ func New(cfg Config) *Monitor {
 	s := &Monitor{cfg: cfg, started: time.Now()}
 	s.metrics = newMetrics(s)
 	s.dashboard = s.newDashboard()
+	s.dashboard.refusals = &cfg.Memory.Refusals
 	return s
 }
 
