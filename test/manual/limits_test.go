@@ -1,0 +1,231 @@
+package manual
+
+import (
+	"fmt"
+	"go/ast"
+	goconstant "go/constant"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"veche/internal/cli"
+	"veche/internal/etcdapi"
+	"veche/internal/listen"
+	"veche/internal/memory"
+	"veche/internal/monitor"
+	"veche/internal/service"
+	"veche/server"
+	"veche/store"
+)
+
+const limitsIntro = `# Limits
+
+A refusal names its limit, unless etcd's clients know the error by its text. The log reports each
+limit that is reached, at most every %v. ` + "`veche_limit_reached_total{limit=\"NAME\"}`" + ` counts the refusals;
+` + "`veche_limit_used` and `veche_limit_max`" + ` show how near the server is. All limits are per server.
+`
+
+const limitsOfMemory = `
+## What depends on the machine
+
+Clients get a quarter of the [server's memory](../operations.md#sizing) and 32 MiB, but at most two fifths. Give the server
+more memory, or raise ` + "`GOMEMLIMIT`" + `, to raise these limits. Connections (%s each), streams (%s over gRPC, %s
+over HTTP or WebSocket), watchers (%s and the key) and lock waiters (a stream and the request) share one part of it.
+The table gives the most of each kind alone.
+`
+
+const limitsOfReserve = `
+Connections also need file descriptors. The server raises its soft limit to the hard one (` + "`ulimit -Hn`, `LimitNOFILE`" + `),
+and gives clients what the log, the peers and the HTTP port leave: about 17,000 admitted connections of 20,000 files.
+An embedded server takes half of the files.
+
+## The reserve
+
+One in %d connections is held back. When the others are used up, a new connection still serves:
+
+- renewing, reading and revoking leases; unlocking and resigning;
+- probes: ` + "`/health`, `/livez`, `/readyz`" + `, gRPC's health service, and a read of the key ` + "`health`" + ` or of one that ends in ` + "`/health`" + `;
+- operators: status, metrics, members, alarms, backups, logins and users, deleting and compacting.
+
+Its other requests are refused until there is room. When the reserve is full too, a new connection displaces an old one
+of the reserve. The same requests have a reserve of memory, and each connection can open one stream of renewals
+whatever others do.
+
+## Slow clients
+
+No transfer has a time limit. Large requests and responses wait for memory, in turn, until their deadline
+(%v without one). A transfer has *stalled* if it has moved less than %s in %v. It is then ended if others
+wait for its memory. Socket buffers show a reader's progress in steps of some tens of kilobytes, so while others
+wait, a client must read about 100 kbit/s. A watch that lags by more than %s continues from the store, and
+loses nothing unless its revision is compacted.
+
+## Limits with a name
+`
+
+// A namedLimit is the row of a listen.Limit.
+type namedLimit struct {
+	limit          listen.Limit
+	value, setting string
+	effect         string // if the client gets no error from package etcdapi
+}
+
+// Goal: the reference has every limit that can refuse a client, with the values and errors of the program.
+func TestReference_Limits(t *testing.T) {
+	var r Reference
+	r.Printf(limitsIntro, time.Duration(declared(t, "internal/listen", "refusalsEvery")))
+	r.Printf(limitsOfMemory, size(listen.ConnBytes), size(listen.StreamBytes), size(listen.JSONStreamBytes), size(declared(t, "internal/service", "watcherBytes")))
+	machineTable(t, &r)
+	r.Printf(limitsOfReserve, listen.ReservePart, whole(etcdapi.RoomWait), size(listen.ProgressMin), listen.StallMax, size(service.WatchQueueMax))
+	r.Table("Name", "Limit", "The client gets", "Setting")
+	listed := map[listen.Limit]bool{}
+	for _, row := range namedLimits(t) {
+		text := Code(etcdapi.LimitError(row.limit))
+		if (text == "") == (row.effect == "") {
+			t.Errorf("%s has the error %q and the effect %q", row.limit, text, row.effect)
+		}
+		r.Row(Code(string(row.limit)), row.value, text+row.effect, row.setting)
+		listed[row.limit] = true
+	}
+	for limit := range listen.Limits {
+		if !listed[limit] {
+			t.Errorf("the limit %s has no row", limit)
+		}
+	}
+	r.Printf("\n## Other limits\n")
+	r.Table("What", "Limit", "Beyond it", "Setting")
+	for _, row := range otherLimits(t) {
+		r.Row(row[:]...)
+	}
+	r.Check(t, "limits.md")
+}
+
+// machineTable adds the limits that derive from memory, for some containers.
+func machineTable(t *testing.T, r *Reference) {
+	containers := []int64{256 << 20, 512 << 20, 1 << 30, 4 << 30, 16 << 30}
+	header := []string{"In a container of"}
+	for _, c := range containers {
+		header = append(header, size(c))
+	}
+	r.Table(header...)
+	about := func(n int64) string { return fmt.Sprintf("%d MiB", n>>20) }
+	watcher := declared(t, "internal/service", "watcherBytes")
+	for _, row := range []struct {
+		what string
+		of   func(m *listen.Memory, all int64) any
+	}{
+		{"Connections", func(m *listen.Memory, _ int64) any { return m.Conns.Max / listen.ConnBytes }},
+		{"Connections with a watch and a lease each", func(m *listen.Memory, _ int64) any {
+			return m.Open.Max / 8 * 7 / (listen.ConnBytes + listen.StreamBytes + watcher)
+		}},
+		{"Connections of the reserve, or in their handshake", func(m *listen.Memory, _ int64) any { return m.SpareConns }},
+		{"Watch streams over gRPC", func(m *listen.Memory, _ int64) any { return m.Streams.Max / listen.StreamBytes }},
+		{"Watchers", func(m *listen.Memory, _ int64) any { return m.Watchers.Max / watcher }},
+		{"Lock waiters over gRPC", func(m *listen.Memory, _ int64) any {
+			return m.Waiters.Max / (listen.StreamBytes + declared(t, "internal/etcdapi", "requestOverhead"))
+		}},
+		{"Requests for keys in progress", func(m *listen.Memory, _ int64) any { return m.RequestsMax }},
+		{"Memory for requests", func(m *listen.Memory, _ int64) any { return about(m.Requests.Max) }},
+		{"Memory for responses up to " + size(declared(t, "internal/etcdapi", "smallAnswer")), func(m *listen.Memory, _ int64) any { return about(m.Answers.Max) }},
+		{"Memory for larger responses", func(m *listen.Memory, _ int64) any { return about(m.Large.Max) }},
+		{"Highest quota", func(_ *listen.Memory, all int64) any { return about(memory.Divide(all).Quota) }},
+	} {
+		cells := []string{row.what}
+		for _, c := range containers {
+			all := c / 10 * 9
+			cells = append(cells, fmt.Sprint(row.of(listen.NewMemory(all), all)))
+		}
+		r.Row(cells...)
+	}
+}
+
+func namedLimits(t *testing.T) []namedLimit {
+	const above = "see above"
+	return []namedLimit{
+		{limit: listen.LimitConnections, value: fmt.Sprintf("%s; on the HTTP port %d, or a 32nd of the files if that is more", above, listen.HTTPConnsMax), setting: "`ulimit -n`"},
+		{limit: listen.LimitHandshakes, value: fmt.Sprintf("%v until the first bytes, less if very many connect at once", listen.HandshakeMax), effect: "a closed connection"},
+		{limit: listen.LimitStreams, value: above + "; readers of `/events` count too"},
+		{limit: listen.LimitWatchers, value: above},
+		{limit: listen.LimitWaiters, value: above},
+		{limit: listen.LimitRequests, value: fmt.Sprintf("%s; and %d writes of %s in all, or %d reads, that wait for a majority", above,
+			declared(t, "internal/replica", "pendingMax"), size(declared(t, "internal/replica", "pendingBytesMax")), declared(t, "internal/replica", "readsMax"))},
+		{limit: listen.LimitRequestMemory, value: fmt.Sprintf("%s; a request counts %d times, in JSON %d times, and may be half as large as that memory", above,
+			declared(t, "internal/etcdapi", "requestCopies"), declared(t, "internal/etcdapi", "gatewayCopies"))},
+		{limit: listen.LimitRequestSize, value: fmt.Sprintf("%s, at most %s; %s for requests without values, such as that for a watch",
+			size(server.DefaultRequestBytes), size(server.RequestBytesMax), size(etcdapi.SmallRequest)), setting: "`--max-request-bytes`"},
+		{limit: listen.LimitStalledRequest, value: fmt.Sprintf("less than %s in %v", size(listen.ProgressMin), listen.BodyMax)},
+		{limit: listen.LimitAnswerMemory, value: above},
+		{limit: listen.LimitAnswerSize, value: fmt.Sprintf("the memory for larger responses, in which each key counts %d bytes more; RangeStream has no limit", declared(t, "internal/etcdapi", "recordBytes"))},
+		{limit: listen.LimitStalledAnswer, value: fmt.Sprintf("a stall while others wait; over HTTP also %s without progress", whole(listen.HTTPWriteMax)), effect: "a closed connection"},
+		{limit: listen.LimitBackups, value: fmt.Sprintf("%d at a time; one that has stalled gives way", listen.BackupsMax)},
+		{limit: listen.LimitDashboards, value: fmt.Sprintf("%d open pages", monitor.DashboardReadersMax), effect: "status 503"},
+		{limit: listen.LimitTxnOps, value: fmt.Sprintf("%d in each list, at most %d", store.TxnOpsMax, store.LargeTxnOpsMax), setting: "`--max-txn-ops`"},
+		{limit: listen.LimitTxnCost, value: fmt.Sprintf("the size of the store and %s, of what is returned or compared; only %[1]s while a member runs an older release", size(store.TxnCostMax))},
+		{limit: listen.LimitLeaseTTL, value: fmt.Sprintf("%d s", store.LeaseTTLMax)},
+		{limit: listen.LimitQuota, value: size(server.DefaultQuota) + ", or what [the memory allows](../operations.md#sizing)", setting: "`--quota-backend-bytes`"},
+		{limit: listen.LimitLog, value: fmt.Sprintf("at most a tenth of the memory; a write waits up to %v for a snapshot", time.Duration(declared(t, "internal/service", "logWaitMax"))), setting: "`--max-log-bytes`"},
+		{limit: listen.LimitLearners, value: strconv.Itoa(service.LearnersMax)},
+	}
+}
+
+func otherLimits(t *testing.T) [][4]string {
+	duration := func(dir, name string) string { return time.Duration(declared(t, dir, name)).String() }
+	return [][4]string{
+		{"Time of a request", server.DefaultRequestTimeout.String() + ", or 5s and the election timeout if that is more, without its transfer and its wait for memory or a lock", Code(etcdapi.ErrorText(service.ErrTimeout)), "`--election-timeout`"},
+		{"Wait for a leader", duration("internal/service", "leastPatience") + " from its loss, or three election timeouts if that is more", "`etcdserver: no leader`", "`--election-timeout`"},
+		{"Shortest lease", fmt.Sprintf("%d s; %d ms with the gRPC metadata `veche-ttl-ms`, which the response header confirms", store.LeaseTTLMin, store.LeaseMillisMin), "a shorter one in seconds is extended", ""},
+		{"Lock or election without a lease", fmt.Sprintf("%d s", service.ClaimTTL), "it ends", ""},
+		{"Nesting of transactions", fmt.Sprintf("%d levels", store.TxnDepthMax), "as `txn_operations`", ""},
+		{"Users and roles", size(store.AuthSizeMax) + " in all", "the change is refused", ""},
+		{"Members", fmt.Sprintf("%d at the founding; %d changes in one request", cli.MaxMembers, declared(t, "internal/service", "changesMax")), "an error", ""},
+		{"Requests and streams of one gRPC connection", "more than the server admits", "they wait at the client; all requests in JSON count as one connection", "`--max-concurrent-streams`"},
+		{"Pings of a gRPC client", "one in " + etcdapi.PingMin.String(), "`too_many_pings` and a closed connection", "`--grpc-keepalive-min-time`"},
+		{"Answer to the server's ping", fmt.Sprintf("%v, after %s of silence", etcdapi.PingWait, whole(etcdapi.PingEvery)), "a closed connection", "`--grpc-keepalive-timeout`, `--grpc-keepalive-interval`"},
+		{"Connection without requests", whole(listen.IdleMax), "it is closed; clients connect again", ""},
+		{"Headers", fmt.Sprintf("%s, over HTTP within %v", size(listen.HeaderBytesMax), listen.HTTPHeaderMax), "status 431, or a reset stream or connection", ""},
+		{"Requests for `/metrics`", fmt.Sprintf("%d at a time", monitor.ScrapesMax), "status 503", ""},
+		{"Events kept for `/events`", strconv.Itoa(monitor.JournalRing), "an event `gap`", ""},
+	}
+}
+
+// declared returns a constant of a package's limits.go that is made of numbers and units of time.
+func declared(t *testing.T, dir, name string) int64 {
+	t.Helper()
+	files := token.NewFileSet()
+	file, err := parser.ParseFile(files, "", Read(t, dir+"/limits.go"), parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	units := strings.NewReplacer("time.Millisecond", "1e6", "time.Second", "1e9", "time.Minute", "60e9")
+	for node := range ast.Preorder(file) {
+		if spec, ok := node.(*ast.ValueSpec); ok && spec.Names[0].Name == name {
+			value, err := types.Eval(files, nil, token.NoPos, units.Replace(types.ExprString(spec.Values[0])))
+			if err != nil {
+				t.Fatalf("%s.%s: %v", dir, name, err)
+			}
+			n, _ := goconstant.Int64Val(goconstant.ToInt(value.Value))
+			return n
+		}
+	}
+	t.Fatalf("%s/limits.go has no constant %s", dir, name)
+	return 0
+}
+
+// size returns bytes in the largest unit that fits.
+func size(bytes int64) string {
+	n, unit := float64(bytes)/1024, "KiB"
+	for _, larger := range []string{"MiB", "GiB"} {
+		if n >= 1024 {
+			n, unit = n/1024, larger
+		}
+	}
+	return fmt.Sprintf("%g %s", n, unit)
+}
+
+// whole returns a duration of whole minutes or hours without its zeros.
+func whole(d time.Duration) string {
+	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
+}
