@@ -110,12 +110,12 @@ func benchKV(ctx context.Context, o kvOptions, out, progress io.Writer) error {
 			return err
 		}
 	}
-	shapes, err := measureShapes(ctx, o, progress)
-	if err != nil {
-		return cli.Failf("%v", err)
-	}
+	shapes, failed := measureShapes(ctx, o, progress)
 	if len(shapes) > 0 {
 		_, err = io.WriteString(out, shapes.table(o, cli.WantsColour(out))+"\n"+shapes.verdicts(o))
+	}
+	if failed != nil {
+		return cli.Failf("%v", failed)
 	}
 	return err
 }

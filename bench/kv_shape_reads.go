@@ -88,10 +88,13 @@ func prepareRead(options func(*pb.RangeRequest)) func(context.Context, *shapeSer
 	}
 }
 
-// prepareTxn puts a key and reads the oldest of the list, as a client does that asks for a lock.
+// prepareTxn puts a key, and reads one key of the list at a recent revision.
 func prepareTxn(ctx context.Context, s *shapeServer) (shapeWork, error) {
+	err := s.makeList(ctx)
 	r := prefixRange(listPrefix)
-	firstCreated(r)
+	if r.Limit = 1; err == nil {
+		r.Revision, err = s.revision(ctx)
+	}
 	t := &pb.TxnRequest{Success: []*pb.RequestOp{putOp([]byte("/txn"), 0), rangeOp(r)}}
 	return s.repeat(func(int) error {
 		res, err := s.clients.kv(0).Txn(ctx, t)
@@ -99,7 +102,7 @@ func prepareTxn(ctx context.Context, s *shapeServer) (shapeWork, error) {
 			return err
 		}
 		return expect(nil, "keys", len(res.Responses[1].GetResponseRange().GetKvs()), 1)
-	}), s.makeList(ctx)
+	}), err
 }
 
 // prepareHistory reads a few keys, which were written very often, one revision ago.

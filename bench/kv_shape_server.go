@@ -106,6 +106,10 @@ func (s *shapeServer) write(ctx context.Context, n int, op func(i int) *pb.Reque
 	if err != nil {
 		return 0, err
 	}
+	return s.revision(ctx)
+}
+
+func (s *shapeServer) revision(ctx context.Context) (int64, error) {
 	res, err := s.clients.kv(0).Range(ctx, &pb.RangeRequest{Key: []byte("none")})
 	return res.GetHeader().GetRevision(), err
 }

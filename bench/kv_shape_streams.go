@@ -66,7 +66,7 @@ func prepareRangeWatchers(ctx context.Context, s *shapeServer) (shapeWork, error
 func prepareResume(streams, events int) func(context.Context, *shapeServer) (shapeWork, error) {
 	return func(ctx context.Context, s *shapeServer) (shapeWork, error) {
 		prefix, watchers := fmt.Sprintf("/resume/%d/%d/", streams, events), max(s.size/200, shapeBatch)
-		from, err := s.write(ctx, 0, nil)
+		from, err := s.revision(ctx)
 		if err != nil {
 			return nil, err
 		}

@@ -62,6 +62,7 @@ type shapeCell struct {
 }
 
 // measureShapes measures the chosen shapes at each size, on one new server of each kind in turn.
+// After an error it returns what it has measured.
 func measureShapes(ctx context.Context, o kvOptions, progress io.Writer) (shapeFigures, error) {
 	f := shapeFigures{}
 	for _, factor := range o.factors() {
@@ -69,7 +70,7 @@ func measureShapes(ctx context.Context, o kvOptions, progress io.Writer) (shapeF
 			if opts, found := o.kinds()[column]; found && o.wants(shapeNames()...) {
 				opts.Nodes, opts.Founders = 1, 1
 				if err := f.measure(ctx, o, opts, shapeCell{factor: factor, column: column}, progress); err != nil {
-					return nil, err
+					return f, err
 				}
 			}
 		}
@@ -100,10 +101,16 @@ func (f shapeFigures) measure(ctx context.Context, o kvOptions, opts cluster.Opt
 			continue
 		}
 		what := fmt.Sprintf("%s at %d×, %s", shape.name, cell.factor, kvColumnNames[cell.column])
-		if f[cell], err = s.measure(ctx, shape); err != nil {
+		cost, err := s.measure(ctx, shape)
+		switch {
+		case err == nil:
+			f[cell] = cost
+			fmt.Fprintf(progress, "%s: %s µs per %s\n", what, figure(cost.cpu), shape.unit)
+		case cell.column == etcd && ctx.Err() == nil: // it may time out, or be too old for a request
+			fmt.Fprintf(progress, "%s has failed, and is left out: %v\n", what, err)
+		default:
 			return fmt.Errorf("%s: %w", what, err)
 		}
-		fmt.Fprintf(progress, "%s: %s µs per %s\n", what, figure(f[cell].cpu), shape.unit)
 	}
 	return nil
 }
