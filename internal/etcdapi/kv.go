@@ -28,7 +28,7 @@ func (k *kvService) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRes
 		if err != nil {
 			return nil, err
 		}
-		return fromRange(&res, k.s.header(res.Revision, 0)), nil
+		return formatOf(ctx).fromRange(&res, k.s.header(res.Revision, 0)), nil
 	})
 }
 
@@ -75,7 +75,7 @@ func (k *kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse,
 			if err != nil {
 				return nil, err
 			}
-			return fromTxn(&res, k.s.header(res.Revision, 0)), nil
+			return formatOf(ctx).fromTxn(&res, k.s.header(res.Revision, 0)), nil
 		})
 	}
 	if err := usageOf(ctx).reserveLarge(ctx, k.s.recordsSize(ctx, ranges(t))); err != nil {
@@ -85,7 +85,7 @@ func (k *kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse,
 	if err != nil {
 		return nil, clientError(err)
 	}
-	return fromTxn(res, fromHeader(h)), nil
+	return formatOf(ctx).fromTxn(res, fromHeader(h)), nil
 }
 
 // ranges returns the ranges whose records a transaction may return.

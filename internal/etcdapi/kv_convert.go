@@ -173,8 +173,8 @@ func fromKVs(kvs []store.KeyValue) []*mvccpb.KeyValue {
 	return out
 }
 
-func fromRange(r *store.RangeResult, h *pb.ResponseHeader) *pb.RangeResponse {
-	return &pb.RangeResponse{Header: h, Kvs: fromKVs(r.KVs), More: r.More, Count: r.Count}
+func (f kvFormat) fromRange(r *store.RangeResult, h *pb.ResponseHeader) *pb.RangeResponse {
+	return f.setKVs(&pb.RangeResponse{Header: h, More: r.More, Count: r.Count}, r.KVs)
 }
 
 func fromPut(r *store.PutResult, h *pb.ResponseHeader) *pb.PutResponse {
@@ -187,28 +187,28 @@ func fromDelete(r *store.DeleteResult, h *pb.ResponseHeader) *pb.DeleteRangeResp
 
 // fromTxn converts the result. The header of an operation has only the revision, that
 // of an inner transaction nothing, as in etcd.
-func fromTxn(r *store.TxnResult, h *pb.ResponseHeader) *pb.TxnResponse {
+func (f kvFormat) fromTxn(r *store.TxnResult, h *pb.ResponseHeader) *pb.TxnResponse {
 	out := &pb.TxnResponse{Header: h, Succeeded: r.Succeeded}
 	if n := len(r.Responses); n > 0 {
 		out.Responses = make([]*pb.ResponseOp, n)
 	}
 	for i := range r.Responses {
-		out.Responses[i] = fromOp(&r.Responses[i])
+		out.Responses[i] = f.fromOp(&r.Responses[i])
 	}
 	return out
 }
 
-func fromOp(r *store.Result) *pb.ResponseOp {
+func (f kvFormat) fromOp(r *store.Result) *pb.ResponseOp {
 	at := func(rev store.Revision) *pb.ResponseHeader { return &pb.ResponseHeader{Revision: int64(rev)} }
 	switch r.Kind {
 	case store.KindRange:
-		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseRange{ResponseRange: fromRange(&r.Range, at(r.Range.Revision))}}
+		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseRange{ResponseRange: f.fromRange(&r.Range, at(r.Range.Revision))}}
 	case store.KindPut:
 		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponsePut{ResponsePut: fromPut(&r.Put, at(r.Put.Revision))}}
 	case store.KindDeleteRange:
 		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseDeleteRange{ResponseDeleteRange: fromDelete(&r.Delete, at(r.Delete.Revision))}}
 	case store.KindTxn:
-		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseTxn{ResponseTxn: fromTxn(&r.Txn, at(r.Txn.Revision))}}
+		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseTxn{ResponseTxn: f.fromTxn(&r.Txn, at(r.Txn.Revision))}}
 	}
 	return &pb.ResponseOp{}
 }

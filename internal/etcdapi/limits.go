@@ -64,6 +64,8 @@ const (
 	// recordBytes is the memory of a record in an answer, besides its key and value.
 	smallAnswer = 256 << 10
 	recordBytes = 256
+	// encodedRecordMax is the part of recordBytes that the store's result leaves for a record's encoding.
+	encodedRecordMax = recordBytes - 80
 	// rangesCountedMax limits the ranges of a transaction whose records are counted exactly before
 	// it runs. That may take as long as the read, and the budget of the transaction does not cover it.
 	rangesCountedMax = 8

@@ -71,22 +71,23 @@ func (k *kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServ
 // readPart reads the first keys of q, and removes them from it. More is set if there are
 // more keys.
 func (k *kvService) readPart(ctx context.Context, q *store.Range) (*pb.RangeResponse, error) {
-	part, size := &pb.RangeResponse{}, 0
+	var part store.RangeResult
+	size := 0
 	err := k.s.cfg.Service.Scan(ctx, q, func(kv *store.KeyValue) bool {
 		if part.More = q.Limit == 0 || size >= rangePiece; part.More {
 			return false
 		}
-		out := fromKV(kv)
+		out := *kv
 		if q.KeysOnly {
 			out.Value = nil
 		}
-		part.Kvs = append(part.Kvs, out)
+		part.KVs = append(part.KVs, out)
 		size += len(out.Key) + len(out.Value) + recordBytes
 		q.Limit--
 		return true
 	})
-	if n := len(part.Kvs); n > 0 {
-		q.Key = append(bytes.Clone(part.Kvs[n-1].Key), 0)
+	if n := len(part.KVs); n > 0 {
+		q.Key = append(bytes.Clone(part.KVs[n-1].Key), 0)
 	}
-	return part, clientError(err)
+	return formatOf(ctx).fromRange(&part, nil), clientError(err)
 }
