@@ -218,3 +218,15 @@ func TestGateway_Watches(t *testing.T) {
 	}
 	r.idle()
 }
+
+// Goal: a body is served whichever of its reads takes it beyond the memory that it has at first.
+// Method: puts of many lengths around that.
+func TestGateway_ServesBodiesOfAnyLength(t *testing.T) {
+	r := newRig(t, nil)
+	for n := 2000; n < 16_000; n += 250 {
+		body := `{"key":"YQ==","value":"` + b64(strings.Repeat("v", n)) + `"}`
+		if res, text := r.ask("POST", r.clientURL("/v3/kv/put"), body); res.StatusCode != 200 {
+			t.Errorf("a body of %d bytes: %s", len(body), text)
+		}
+	}
+}

@@ -68,7 +68,7 @@ type unaryBody struct {
 
 func (b *unaryBody) Read(p []byte) (int, error) {
 	u := usageOf(b.ctx)
-	if b.size > b.room {
+	if b.size > b.room && !b.all { // a reader may ask again after the end
 		if b.room = b.length; b.length < 0 {
 			b.room = u.s.guessLength(b.size)
 		}
