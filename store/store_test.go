@@ -326,6 +326,7 @@ func TestStore_ReadsMayRunInParallel(t *testing.T) {
 	s := history(t)
 	want := s.Hash()
 	var readers sync.WaitGroup
+	readers.Go(func() { put(t, s.Clone(), "a", "only in the clone") })
 	for range 4 {
 		readers.Go(func() {
 			everything(s.Range, s.Revision())

@@ -101,7 +101,7 @@ func (m *Machine) Digest() uint64 { return m.store.Digest() }
 // Snapshot captures the store in constant time, and returns the function that writes
 // it.
 func (m *Machine) Snapshot() func(io.Writer) error {
-	return m.store.Clone().WriteSnapshot
+	return m.clone().WriteSnapshot
 }
 
 // Restore replaces the store with that of a snapshot, or leaves it unchanged if there
