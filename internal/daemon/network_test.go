@@ -350,6 +350,16 @@ func seesMembers(t *testing.T, c *http.Client, n int) {
 	}
 }
 
+// Goal: a server joins by a member's peer address, although its certificate opens no client port.
+func TestJoin_ByAPeerAddress(t *testing.T) {
+	clients, peers := testpki.New(t, testpki.Cfssl), testpki.New(t, testpki.Cfssl)
+	keys := slices.Concat(clients.Flags("", clients.Issue("server", testpki.Server, "127.0.0.1")), peers.Flags("peer-", peers.Issue("peer", testpki.Both, "127.0.0.1")))
+	a := freeAddresses(t, 4)
+	serveWith(t, keys, flags("--listen-client=%s --listen-peer=%s", a[0], a[1]))
+	serveWith(t, keys, flags("--name=n2 --listen-client=%s --listen-peer=%s --join=%s", a[2], a[3], a[1]))
+	put(t, grpcClient(t, "https://"+a[2], clients.Config(clients.Issue("app", testpki.Client)), "h2"), "a")
+}
+
 // Goal: a member of an older level is asked at its client port, and gets addresses that it can read.
 func TestMembers_OlderOnesGetHostAndPort(t *testing.T) {
 	a := freeAddresses(t, 6)
