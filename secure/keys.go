@@ -65,7 +65,6 @@ type keySet struct {
 	authorities []*x509.Certificate
 	roots       *x509.CertPool
 	revoked     map[serial]bool
-	emptyCRL    bool // ca.crl exists and has no list
 	tokens      map[[sha256.Size]byte]Identity
 }
 
@@ -189,9 +188,6 @@ func (k *Keys) newer() (*keySet, error) {
 	if err == nil && set.self != before.self {
 		err = fmt.Errorf("tls.crt is that of %s in the cluster %s, and this is %s in %s: put the right one there, or start again",
 			set.self, set.self.Cluster, before.self, before.self.Cluster)
-	}
-	if err == nil && set.emptyCRL && len(before.revoked) > 0 && bytes.Equal(set.files[authoritiesFile], before.files[authoritiesFile]) {
-		err = errors.New("ca.crl is empty, which would make revoked certificates valid again: copy it again, or remove it")
 	}
 	if err != nil {
 		return nil, err
@@ -329,7 +325,9 @@ func (s *keySet) parseRevoked() error {
 	if err != nil {
 		return err
 	}
-	s.emptyCRL = s.files[revokedFile] != nil && len(lists) == 0
+	if file := s.files[revokedFile]; file != nil && len(file) == 0 {
+		return errors.New("it is empty, which would make revoked certificates valid again: copy it again, or remove it if none is revoked")
+	}
 	for _, l := range lists {
 		k := slices.IndexFunc(s.authorities, func(a *x509.Certificate) bool { return l.CheckSignatureFrom(a) == nil })
 		if k < 0 {
@@ -348,9 +346,6 @@ func (k *Keys) warn(s *keySet) {
 	file := k.paths[certFile]
 	if file != "" && time.Until(s.until) < expiresSoon && k.due("expires", "", warnEvery) {
 		k.log.Warn("the certificate expires, or its authority; put a newer one in its place", "file", file, "expires", s.until)
-	}
-	if s.emptyCRL && k.due("empty", "", warnEvery) {
-		k.log.Warn("the file of revocations is empty, so no certificate is revoked; copy it again, or remove it", "file", k.paths[revokedFile])
 	}
 	file = k.paths[keyFile]
 	if f, err := os.Stat(file); err == nil && runtime.GOOS != "windows" && f.Mode().Perm()&0o007 != 0 && k.due("readable", "", warnEvery) {

@@ -18,6 +18,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"veche/internal/keyfile"
 )
 
 // revoke returns the file ca.crl with the certificates of pairs.
@@ -336,18 +338,17 @@ func TestToken(t *testing.T) {
 	}
 }
 
-// An empty ca.crl, as a failed copy leaves it, is logged. It is no error, since veche certs
-// writes one after the authority of the last list was removed.
-func TestKeys_EmptyRevocationsAreLogged(t *testing.T) {
+// An empty ca.crl, as a failed copy leaves it, stops the start. What veche certs writes after the
+// authority of the last list was removed does not.
+func TestKeys_EmptyRevocationsAreRefused(t *testing.T) {
 	w := newWorld(t)
 	dir := w.dir(Member, "n1")
-	for _, want := range []bool{false, true} {
-		w.open(dir)
-		if said := w.log.take(); strings.Contains(said, "no certificate is revoked") != want {
-			t.Errorf("the file exists: %v; the log has %q", want, said)
-		}
-		w.writeFile(dir, "ca.crl", nil)
+	w.writeFile(dir, "ca.crl", nil)
+	if _, err := Open(dir, nil); err == nil || !strings.Contains(err.Error(), "ca.crl: it is empty") {
+		t.Error(err)
 	}
+	w.writeFile(dir, "ca.crl", []byte(keyfile.NoLists))
+	w.open(dir)
 }
 
 // A running server keeps its revocations if a failed copy empties ca.crl. If the file is removed,
@@ -366,7 +367,7 @@ func TestKeys_EmptiedRevocationsStay(t *testing.T) {
 		}
 	}
 	w.writeFile(dir, "ca.crl", nil)
-	check(1, "ca.crl is empty")
+	check(1, "ca.crl: it is empty")
 	if err := os.Remove(filepath.Join(dir, "ca.crl")); err != nil {
 		t.Fatal(err)
 	}

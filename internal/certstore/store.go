@@ -115,7 +115,7 @@ func (s *Store) checkShared() error {
 	if err != nil {
 		return cli.Failf("%s: %v", name, err)
 	}
-	if len(lists) == 0 {
+	if len(s.revoked) == 0 {
 		return cli.Failf("%s is empty, which would make revoked certificates valid again: put back a server's copy, or remove the file", name)
 	}
 	for k, l := range lists {
@@ -129,7 +129,9 @@ func (s *Store) checkShared() error {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("%s: list %d is left out, since no authority in %s has signed it.", name, k+1, AuthorityCert))
 		}
 	}
-	s.revoked = secure.ListsOf(s.revoked, certs)
+	if s.revoked = secure.ListsOf(s.revoked, certs); len(s.revoked) == 0 {
+		s.revoked = []byte(keyfile.NoLists) // which replaces the copies of a list whose authority is gone
+	}
 	return nil
 }
 

@@ -8,10 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"strings"
 	"time"
 )
 
-// Lists returns all revocation lists of a file in PEM or DER. Only an empty file may have none.
+// NoLists is a file that has no list on purpose. A failed copy leaves an empty one.
+const NoLists = "# No certificate is revoked.\n"
+
+// Lists returns all revocation lists of a file in PEM or DER. Only an empty file and NoLists have none.
 func Lists(file []byte) ([]*x509.RevocationList, error) {
 	encoded, err := splitLists(file)
 	if err != nil {
@@ -72,7 +76,7 @@ func splitLists(file []byte) (lists [][]byte, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if len(blocks) == 0 && len(file) > 0 {
+		if len(blocks) == 0 && len(file) > 0 && strings.TrimSpace(string(Text(file)))+"\n" != NoLists {
 			return nil, errors.New("there is no list in PEM form")
 		}
 		runs = nil
