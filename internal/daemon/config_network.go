@@ -71,27 +71,26 @@ func (c *Config) ownKeys() bool { return c.TLS != "" }
 // checkURLs brings all addresses into the form of endpoint.Record. An address that cannot be read
 // is left for the check of its setting.
 func (c *Config) checkURLs() error {
+	if c.ownKeys() {
+		for _, address := range []*string{&c.ListenClient, &c.AdvertiseClient, &c.ListenPeer, &c.AdvertisePeer} {
+			c.keepTLS(address)
+		}
+	}
 	var errs []error
 	for _, a := range []struct {
 		address *string
 		side    *side
+		proxied bool // its TLS may end before this server
 	}{
-		{&c.ListenClient, &c.clients}, {&c.listenMore, &c.clients}, {&c.AdvertiseClient, &c.clients}, {&c.ListenHTTP, &c.clients},
-		{&c.ListenPeer, &c.members}, {&c.AdvertisePeer, &c.members},
+		{&c.ListenClient, &c.clients, false}, {&c.listenMore, &c.clients, false}, {&c.ListenHTTP, &c.clients, false},
+		{&c.AdvertiseClient, &c.clients, c.AsEtcd}, {&c.ListenPeer, &c.members, false}, {&c.AdvertisePeer, &c.members, false},
 	} {
 		urls, err := endpoint.Parse(*a.address)
 		if err != nil {
 			continue
 		}
-		// Clients may reach this server through a proxy that ends TLS.
-		if (a.address != &c.AdvertiseClient || !c.AsEtcd) && slices.ContainsFunc(urls, endpoint.URL.IsTLS) && !c.ownKeys() && !a.side.hasKeys() {
+		if slices.ContainsFunc(urls, endpoint.URL.IsTLS) && !c.ownKeys() && !a.side.hasKeys() && !a.proxied {
 			errs = append(errs, c.noKeys(*a.address, a.side))
-		}
-		if c.ownKeys() && len(urls) == 1 && urls[0].Scheme == endpoint.HTTP && a.address != &c.ListenHTTP && a.address != &c.listenMore {
-			if a.address == &c.ListenClient || a.address == &c.ListenPeer {
-				c.warn(urls[0].String() + " speaks TLS because of --tls; write it as https://")
-			}
-			urls[0].Scheme = endpoint.HTTPS // as in earlier releases, where --tls decided alone
 		}
 		*a.address = endpoint.Record(c.withSchemes(urls, a.side), c.ownKeys())
 	}
@@ -102,6 +101,15 @@ func (c *Config) checkURLs() error {
 	}
 	c.InitialCluster, c.Join = c.listWithSchemes(c.InitialCluster, &c.members), c.listWithSchemes(c.Join, &c.clients)
 	return errors.Join(errs...)
+}
+
+// keepTLS turns an address that is a single http URL into an https one. Earlier releases spoke TLS
+// there with --tls, and their command lines must not open a plain port.
+func (c *Config) keepTLS(address *string) {
+	if urls, _ := endpoint.Parse(*address); len(urls) == 1 && urls[0].Scheme == endpoint.HTTP {
+		c.warn("with --tls this address speaks TLS; write it with https://", "address", *address)
+		*address = urls[0].Addr
+	}
 }
 
 func (c *Config) noKeys(address string, s *side) error {

@@ -19,6 +19,7 @@ func TestServeConfig_TakesItsAddressFromTheCertificate(t *testing.T) {
 		{"--tls " + dir + "/n1 --initial-cluster n1=10.0.0.1:2380,n3=10.0.0.3:2380", ":2379 :2380 :2381", "db1.example.com:2379 10.0.0.1:2380"},
 		{"--tls " + dir + "/n1 --listen-client 10.0.0.1:1 --listen-peer 10.0.0.1:2 --listen-http 10.0.0.1:3", "10.0.0.1:1 10.0.0.1:2 10.0.0.1:3", "10.0.0.1:1 10.0.0.1:2"},
 		{"--tls " + dir + "/n1 --join 10.0.0.2:2379 --advertise-peer n1:2380", ":2379 :2380 :2381", "db1.example.com:2379 n1:2380"},
+		{"--tls " + dir + "/n2 --listen-client http://10.0.0.1:1 --listen-peer http://10.0.0.1:2 --listen-http http://10.0.0.1:3", "10.0.0.1:1 10.0.0.1:2 http://10.0.0.1:3", "10.0.0.1:1 10.0.0.1:2"},
 		{"--tls " + dir + "/n2", "127.0.0.1:2379 127.0.0.1:2380 127.0.0.1:2381", "127.0.0.1:2379 127.0.0.1:2380"},
 	} {
 		cfg, err := configure(t, strings.Fields(c.args), nil, "")
