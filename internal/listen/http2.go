@@ -32,12 +32,31 @@ func (m *Mux) ServeHTTP2(s *http.Server) {
 		return context.WithValue(connContext(ctx, c), relayKey{}, sync.OnceValue(func() *http.Transport { return m.newRelay(c.(*Conn)) }))
 	}
 	s.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.ProtoMajor != 2 || !strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
-			next.ServeHTTP(w, r)
+		if r.ProtoMajor == 2 {
+			defer m.chargeHTTP2(connOf(r.Context()))()
+		}
+		if r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
+			relay(w, r, r.Context().Value(relayKey{}).(func() *http.Transport)())
 			return
 		}
-		relay(w, r, r.Context().Value(relayKey{}).(func() *http.Transport)())
+		next.ServeHTTP(w, r)
 	})
+}
+
+// chargeHTTP2 holds the memory of a request until free is called: a client that opens no window for
+// the answers can keep many handlers waiting. A stranger's requests, and those for which the memory
+// of streams is used up, give way to newer ones, which closes their connection.
+func (m *Mux) chargeHTTP2(c *Conn) (free func()) {
+	all := m.slots.memory
+	if !c.stranger.Load() && all.Streams.Reserve(http2RequestBytes) {
+		return func() { all.Streams.Free(http2RequestBytes) }
+	}
+	charge, ok := all.Answers.Acquire(http2RequestBytes, c)
+	if !ok {
+		all.Refusals.Add(LimitAnswerMemory, c.From.Addr)
+		panic(http.ErrAbortHandler) // resets the stream, for which no window is needed
+	}
+	return charge.Release
 }
 
 type relayKey struct{}

@@ -38,10 +38,11 @@ const (
 	HTTPWriteMax = 5 * time.Minute
 	// HTTP2StreamsMax limits the requests on one connection of a client that offers both h2 and
 	// http/1.1; proxies open more connections then. Each request may be http2Window ahead of its
-	// handler, and one of gRPC has relayBytes for its answer.
-	HTTP2StreamsMax = 128
-	http2Window     = 64 << 10
-	relayBytes      = 4 << 10
+	// handler, and one of gRPC has relayBytes for its answer. http2RequestBytes is the memory of each.
+	HTTP2StreamsMax   = 128
+	http2Window       = 64 << 10
+	relayBytes        = 4 << 10
+	http2RequestBytes = 64 << 10
 	// peerWriteMax limits a whole answer to another member, and PeerIdleMax its unused connection.
 	peerWriteMax = 30 * time.Second
 	PeerIdleMax  = time.Minute
