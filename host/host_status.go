@@ -20,7 +20,8 @@ func (h *Host) publish(now raft.Time, changed bool) {
 		Status: core, At: now, Boot: h.cfg.Raft.Boot, Incarnation: h.cfg.Raft.Incarnation, Format: h.cfg.Log.Format(),
 		Unsettled: n.Unsettled, Reads: n.Reads, Backlog: n.Backlog,
 		Resent: n.Resent, Ignored: n.Ignored, Dropped: h.loop.Dropped(),
-		Differences: g.Differences(), Receiving: (*SnapshotProgress)(g.Receiving(now)), Tail: g.Tail(), Capacities: g.Capacities(),
+		Differences: g.Differences(), Receiving: (*SnapshotProgress)(g.Receiving(now)), Tail: g.Tail(),
+		Capacities: g.Capacities(), SnapshotFailed: g.SnapshotFailed(),
 		Turns: h.counters.turns.Load(), Syncs: h.counters.syncs.Load(), Records: h.counters.records.Load(),
 	}
 	for _, s := range g.Serving(now) {
@@ -110,6 +111,8 @@ type Status struct {
 	Tail        []raft.Entry       // the newest entries, shared with the log: must not be changed
 	Err         error              // why the Host has stopped by itself, or nil
 
+	// SnapshotFailed means that the latest snapshot could not be saved.
+	SnapshotFailed bool
 	// Capacities has the Config.Capacity of this member and, on the leader, of the others that
 	// have reported one. It must not be changed.
 	Capacities map[raft.NodeID]int64

@@ -29,14 +29,19 @@ type Limit struct {
 
 // Enforce finds the limit, and has the garbage collector keep to it.
 func Enforce() Limit {
+	l := Find()
+	debug.SetMemoryLimit(l.Bytes)
+	return l
+}
+
+// Find returns the limit.
+func Find() Limit {
 	variable := int64(0)
 	if os.Getenv("GOMEMLIMIT") != "" {
 		variable = debug.SetMemoryLimit(-1)
 	}
 	root := os.DirFS("/")
-	l := least(variable, groupLimit(root), machineBytes(root))
-	debug.SetMemoryLimit(l.Bytes)
-	return l
+	return least(variable, groupLimit(root), machineBytes(root))
 }
 
 // least returns the limit that results from GOMEMLIMIT, the control group and the machine, each

@@ -54,7 +54,7 @@ func (l *Load) Err(left int64) error {
 	used := inUse()
 	need := float64(used) + float64(left)*max(1, float64(used-l.before)/float64(max(l.done, 1)))
 	need *= 1.5 // for the margins of holds, and for requests
-	return fmt.Errorf("the data do not fit into the %d MiB of memory that this server has: give it about %d MiB; "+
+	return fmt.Errorf("the data do not fit into the %d MiB of memory that this process has: give it about %d MiB; "+
 		"it can do with less again once keys are deleted and the history is compacted", l.limit.Fatal>>20, int64(need)>>20)
 }
 

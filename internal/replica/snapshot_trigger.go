@@ -68,6 +68,9 @@ func (g *Group) captured(saved bool, size int, now raft.Time) {
 	}
 }
 
+// SnapshotFailed reports whether the latest snapshot could not be saved.
+func (g *Group) SnapshotFailed() bool { return g.trigger.failed }
+
 // retryCapture makes a capture due once the pause after a failure is over.
 func (g *Group) retryCapture(now raft.Time) {
 	if t := &g.trigger; now >= t.retryAt {

@@ -15,6 +15,7 @@ import (
 
 	"veche/host"
 	"veche/internal/api"
+	"veche/internal/memory"
 	"veche/raft"
 	"veche/store"
 )
@@ -241,7 +242,7 @@ func (b *Backup) Load() (c api.BackupContents, err error) {
 // ReadState returns the store in the state of a backup or snapshot.
 func ReadState(base raft.Base, state io.Reader) (*store.Store, error) {
 	m := NewMachine()
-	err := host.Restore(m, base, state)
+	err := host.Restore(m, base, memory.Find().Begin().Reader(state))
 	return m.store, err
 }
 

@@ -10,8 +10,8 @@ import (
 )
 
 // proposeWhenRoom is Node.Propose for a server whose memory is limited. Fast clients fill a small
-// log before its snapshot is saved, so a command waits for that. Once the log has been full for
-// logWaitMax, as on a full disk, commands fail at once.
+// log before its snapshot is saved, so a command waits for that. If snapshots fail, or the log has
+// been full for logWaitMax, commands fail at once.
 func (s *Service) proposeWhenRoom(ctx context.Context, command []byte) (host.Result, error) {
 	if s.settling.open.Load() && !store.MakesRoom(command) {
 		if err := s.awaitQuota(ctx); err != nil {
@@ -26,7 +26,7 @@ func (s *Service) proposeWhenRoom(ctx context.Context, command []byte) (host.Res
 		if err == nil && s.logFull.Load() != nil && !store.MakesRoom(command) {
 			s.logFull.Store(nil)
 		}
-		if !errors.Is(err, host.ErrLogFull) || s.room.capacity == 0 {
+		if !errors.Is(err, host.ErrLogFull) || s.room.capacity == 0 || s.State().SnapshotFailed {
 			return res, err
 		}
 		now := time.Now()

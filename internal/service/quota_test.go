@@ -89,8 +89,11 @@ func TestRoom_EndsWithTheMemory(t *testing.T) {
 // fullLog is a Node whose log is full until a time.
 type fullLog struct {
 	*fakeNode
-	until *time.Time
+	until  *time.Time
+	failed *bool // the latest snapshot
 }
+
+func (n fullLog) Status() Status { return Status{Status: host.Status{SnapshotFailed: *n.failed}} }
 
 func (n fullLog) Propose(ctx context.Context, command []byte) (host.Result, error) {
 	if time.Now().Before(*n.until) {
@@ -103,20 +106,22 @@ func (n fullLog) Propose(ctx context.Context, command []byte) (host.Result, erro
 func TestPropose_WaitsForRoomInTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var until time.Time
-		s, _ := limitedService(memory.Limit{Bytes: 1 << 30}, func(n *fakeNode) Node { return fullLog{n, &until} })
+		var failed bool
+		s, _ := limitedService(memory.Limit{Bytes: 1 << 30}, func(n *fakeNode) Node { return fullLog{n, &until, &failed} })
 		for _, c := range []struct {
 			name       string
 			full, most time.Duration
 			want       error
 		}{
 			{"a snapshot", time.Second, 2 * time.Second, nil},
-			{"a full disk", time.Hour, logWaitMax + time.Second, host.ErrLogFull},
+			{"a full disk", time.Hour, 0, host.ErrLogFull},
+			{"the leader's disk", time.Hour, logWaitMax + time.Second, host.ErrLogFull},
 			{"still full", time.Hour, 0, host.ErrLogFull},
 			{"room again", 0, 0, nil},
 			{"the next snapshot", time.Second, 2 * time.Second, nil},
 		} {
 			began := time.Now()
-			until = began.Add(c.full)
+			until, failed = began.Add(c.full), c.name == "a full disk"
 			if _, _, err := s.Put(t.Context(), &store.Put{Key: []byte("a")}); !errors.Is(err, c.want) || time.Since(began) > c.most {
 				t.Errorf("%s: %v after %v", c.name, err, time.Since(began))
 			}
