@@ -120,7 +120,7 @@ func (c *Conn) verify(set *keySet, chain []*x509.Certificate) (i Identity, err e
 
 // shake does the handshake, and logs why it has failed.
 func (c *Conn) shake() error {
-	err := c.Conn.Handshake()
+	err := c.Handshake()
 	if err == nil {
 		err = c.keys.checkAccepted(c)
 	}

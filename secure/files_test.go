@@ -43,15 +43,6 @@ func save(t *testing.T, name string, b []byte) string {
 	return name
 }
 
-func load(t *testing.T, name string) []byte {
-	t.Helper()
-	b, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return b
-}
-
 // dialFiles connects two members over loopback, and returns the error of each side.
 func dialFiles(t *testing.T, server, client *Keys) (accepted, dialed error) {
 	t.Helper()

@@ -97,7 +97,8 @@ func TestMembers_ErrorsAreEtcds(t *testing.T) {
 	}
 	for name, x := range map[string]struct{ got, want error }{
 		"no address":             {add(), rpctypes.ErrGRPCMemberBadURLs},
-		"two addresses":          {add("http://127.0.0.1:1", "http://127.0.0.1:2"), rpctypes.ErrGRPCMemberBadURLs},
+		"a second one is bad":    {add("http://127.0.0.1:1", "tcp://127.0.0.1:2"), rpctypes.ErrGRPCMemberBadURLs},
+		"a second one is n1's":   {add("http://127.0.0.1:1", "https://127.0.0.1:7001"), rpctypes.ErrGRPCPeerURLExist},
 		"no scheme":              {add("127.0.0.1:1"), rpctypes.ErrGRPCMemberBadURLs},
 		"a path":                 {add("http://127.0.0.1:1/x"), rpctypes.ErrGRPCMemberBadURLs},
 		"every address":          {add("http://0.0.0.0:1"), rpctypes.ErrGRPCMemberBadURLs},

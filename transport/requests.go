@@ -57,6 +57,6 @@ func (t *Transport) serveRequests(k *link, h *Hello) {
 	if _, err := k.conn.Write(appendHello(nil, &mine)); err != nil {
 		return // the connection is closed
 	}
-	k.conn.SetDeadline(time.Time{})
+	_ = k.conn.SetDeadline(time.Time{}) // an error also appears in the next read
 	t.cfg.Requests(t.ctx, k.conn, name)
 }

@@ -231,13 +231,13 @@ func (g *guest) knock(t *testing.T, url string, peerPort bool) bool {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(time.Minute))
+	_ = conn.SetDeadline(time.Now().Add(time.Minute))
 	if peerPort {
-		io.WriteString(conn, "VCHP\xff\xff\x00\x00") // a later version, which gets a refusal with its reason
+		_, _ = io.WriteString(conn, "VCHP\xff\xff\x00\x00") // a later version, which gets a refusal with its reason
 		_, answer, _ := transport.PeekHello(conn)
 		return strings.HasPrefix(string(answer), "VCHP")
 	}
-	io.WriteString(conn, "GET /version HTTP/1.0\r\n\r\n")
+	_, _ = io.WriteString(conn, "GET /version HTTP/1.0\r\n\r\n")
 	answer, _ := io.ReadAll(conn)
 	return strings.Contains(string(answer), "etcdserver")
 }
@@ -471,7 +471,7 @@ func TestAutoTLS_KeepsItsCertificate(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer m.leave()
+			defer func() { _ = m.leave() }()
 			if pinned == nil {
 				if pinned, err = secure.OpenFiles(secure.Files{Authorities: file}, nil); err != nil {
 					t.Fatal(err)

@@ -44,8 +44,8 @@ func TestHTTP2_WaitingRequestsGiveWay(t *testing.T) {
 	defer tasks.Wait()
 	defer m.Close()
 	defer s.Close()
-	tasks.Go(func() { m.Serve() })
-	tasks.Go(func() { s.Serve(m.HTTP()) })
+	tasks.Go(func() { _ = m.Serve() })
+	tasks.Go(func() { _ = s.Serve(m.HTTP()) })
 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
