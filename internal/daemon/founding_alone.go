@@ -80,16 +80,13 @@ func (c *Config) dialed(r host.Receiver) {
 	}
 }
 
-// awaitFounding waits for the end of that time. Clients wait in the queue of the listener meanwhile,
-// as they do while etcd starts.
+// awaitFounding waits until this server leads the cluster that it founds, or has stopped.
+// Clients wait in the queue of the listener meanwhile, as they do while etcd starts.
 func (m *member) awaitFounding(ctx context.Context) {
 	if !m.cfg.Found || !m.cfg.AsEtcd {
 		return
 	}
-	rest := m.cfg.foundingRest()
-	m.log.Info("the data directory is empty; founding a cluster, unless an earlier one dials this server first", "wait", rest.String())
-	ctx, cancel := context.WithTimeout(ctx, rest+tailWaitMax)
-	defer cancel()
+	m.log.Info("the data directory is empty; founding a cluster, unless an earlier one dials this server first", "wait", m.cfg.foundingRest().String())
 	for {
 		changed := m.host.Changed()
 		if m.host.Status().Leader != 0 {
