@@ -165,7 +165,7 @@ func TestServe_FoundsAndGrowsAsAdvised(t *testing.T) {
 }
 
 // Goal: --force-new-cluster makes a survivor a cluster of one, once. Method: lose two of three; leave
-// the flag on while the cluster grows again and its founder restarts; then give it anew.
+// the flag on while the cluster grows again and its founder restarts; then give it again.
 func TestEtcd_ForceNewClusterActsOnce(t *testing.T) {
 	testenv.Parallel(t)
 	ms := newMachines(t, 3, nil)

@@ -86,7 +86,7 @@ func (l *loader) besideEtcdFile(flags, variables, file []assignment) []assignmen
 		if a.etcd == nil || a.name == "config-file" {
 			return false
 		}
-		if a.etcd.guards && !isOff(a.value) && a.value != "*" && isOff(valueOf(file, a.name)) {
+		if a.restricts() && isOff(valueOf(file, a.name)) {
 			l.problem("%s restricts access, but beside --config-file it would be ignored, as in etcd; put it into the file, or remove it", a.source)
 		}
 		dropped = append(dropped, a.source)
@@ -134,6 +134,11 @@ func (l *loader) apply(all []assignment) {
 
 // keywordSettings take one of a few words, in either case.
 var keywordSettings = []string{"initial-cluster-state", "auto-compaction-mode", "log-level", "log-format"}
+
+// restricts reports whether a setting of etcd keeps out more than its default does.
+func (a *assignment) restricts() bool {
+	return a.etcd.guards && !isOff(a.value) && a.value != "*" && !strings.EqualFold(a.value, a.flag.DefValue)
+}
 
 // isSwitch reports whether the flag needs no value.
 func (a *assignment) isSwitch() bool {

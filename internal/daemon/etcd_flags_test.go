@@ -125,7 +125,7 @@ func TestRead_ReportsAllProblemsAtOnce(t *testing.T) {
 // Goal: --config-file replaces etcd's flags and variables and says so, but drops no restriction.
 func TestRead_EtcdFileReplacesFlagsAndVariables(t *testing.T) {
 	file := saved(t, "name: file\ndata-dir: /file\nhost-whitelist: a.example\nfavourite: blue\n")
-	c, err := read(&Config{AsEtcd: true}, []string{"--name=flag", "--lease-reads", "--host-whitelist=b.example", "--client-cert-auth=false"},
+	c, err := read(&Config{AsEtcd: true}, []string{"--name=flag", "--lease-reads", "--host-whitelist=b.example", "--client-cert-auth=false", "--tls-min-version=TLS1.2"},
 		map[string]string{"ETCD_CONFIG_FILE": file, "ETCD_LOG_LEVEL": "debug", "VECHE_DATA_DIR": "/image", "VECHE_PRIORITY": "3"})
 	if err != nil || c.Name != "file" || c.DataDir != "/file" || c.LogLevel != "info" || !c.LeaseReads || c.Priority.value != 3 {
 		t.Fatalf("got %+v, %v", c, err)
