@@ -110,15 +110,7 @@ func (u *usage) reserveStream(method string) (free func()) {
 	case u.isUnproven() && all.Open.Bytes() > all.Open.Max/2: // strangers keep out no client
 		return nil
 	}
-	return all.OpenStream(u.streamBytes(), !watch)
-}
-
-// streamBytes returns the memory that the request takes while it stays open.
-func (u *usage) streamBytes() int64 {
-	if u.json != nil {
-		return listen.JSONStreamBytes
-	}
-	return listen.StreamBytes
+	return all.OpenStream(!watch)
 }
 
 // ConnStreams returns the default limit for the requests in progress on one connection. It is more

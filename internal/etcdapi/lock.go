@@ -62,7 +62,7 @@ func claimError(err error) error {
 // that keep leases alive. It ends the request if the client's token is removed meanwhile.
 func (s *Front) waiting(ctx context.Context, stop func(error)) (done func(), err error) {
 	u := usageOf(ctx)
-	held := u.request.Bytes() + u.streamBytes()
+	held := u.request.Bytes() + listen.StreamBytes
 	if !s.cfg.Memory.Waiters.Reserve(held) {
 		return nil, u.refuse(listen.LimitWaiters, tooMany(listen.LimitWaiters))
 	}

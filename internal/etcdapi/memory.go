@@ -103,10 +103,16 @@ func (u *usage) reserve(ctx context.Context, bytes int64) error {
 	switch {
 	case u.waitForRoom(wait, bytes):
 		return nil
-	case ctx.Err() == context.Canceled: // the client has gone, or the server stops
+	case ctx.Err() == context.Canceled || u.hasEnded(): // the client has gone, or the server stops
 		return errAnswerMemory
 	}
 	return u.refuse(listen.LimitAnswerMemory, errAnswerMemory)
+}
+
+func (u *usage) hasEnded() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.ended
 }
 
 // hasRoom reports whether an answer need not wait. A small one waits only behind others of its

@@ -78,9 +78,8 @@ const (
 	// ConnBytes is that of a connection with TLS and of its first stream of renewals, so that
 	// each connection can have one.
 	ConnBytes = 36<<10 + StreamBytes
-	// StreamBytes is that of a stream over gRPC, JSONStreamBytes of one over HTTP or WebSocket.
-	StreamBytes     = 24 << 10
-	JSONStreamBytes = 40 << 10
+	// StreamBytes is that of a stream. One in JSON takes more, but is alone on its connection.
+	StreamBytes = 24 << 10
 	// RequestBytes is that of a request which waits, besides its message.
 	RequestBytes = 8 << 10
 )

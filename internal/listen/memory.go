@@ -69,12 +69,12 @@ func (m *Memory) ForRequest(reserved bool) *Budget {
 
 // OpenStream holds the memory of a stream until free is called, or returns nil. reserved is set if
 // the stream may use Renewals.
-func (m *Memory) OpenStream(bytes int64, reserved bool) (free func()) {
+func (m *Memory) OpenStream(reserved bool) (free func()) {
 	switch {
-	case m.Streams.Reserve(bytes):
-		return func() { m.Streams.Free(bytes) }
-	case reserved && m.Renewals.Reserve(bytes):
-		return func() { m.Renewals.Free(bytes) }
+	case m.Streams.Reserve(StreamBytes):
+		return func() { m.Streams.Free(StreamBytes) }
+	case reserved && m.Renewals.Reserve(StreamBytes):
+		return func() { m.Renewals.Free(StreamBytes) }
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func eventReport(e Entry, names map[raft.NodeID]string) api.EventReport {
 // the number of those that are no longer kept. A reader that is too slow is
 // disconnected, and reconnects by itself.
 func (s *Monitor) serveEvents(w http.ResponseWriter, r *http.Request) {
-	free := s.cfg.Memory.OpenStream(listen.JSONStreamBytes, true)
+	free := s.cfg.Memory.OpenStream(true)
 	if free == nil {
 		s.cfg.Memory.Refusals.Add(listen.LimitStreams, nil)
 		w.Header().Set("Retry-After", "5")

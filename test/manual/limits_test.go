@@ -33,8 +33,8 @@ const limitsOfMemory = `
 ## What depends on the machine
 
 Clients get a quarter of the [server's memory](../operations.md#sizing) and 32 MiB, but at most two fifths. Give the server
-more memory, or raise ` + "`GOMEMLIMIT`" + `, to raise these limits. Connections (%s each), streams (%s over gRPC, %s
-over HTTP or WebSocket), watchers (%s and the key) and lock waiters (a stream and the request) share one part of it.
+more memory, or raise ` + "`GOMEMLIMIT`" + `, to raise these limits. Connections (%s each), streams (%s),
+watchers (%s and the key) and lock waiters (a stream and the request) share one part of it.
 The table gives the most of each kind alone.
 `
 
@@ -77,7 +77,7 @@ type namedLimit struct {
 func TestReference_Limits(t *testing.T) {
 	var r Reference
 	r.Printf(limitsIntro, time.Duration(declared(t, "internal/listen", "refusalsEvery")))
-	r.Printf(limitsOfMemory, size(listen.ConnBytes), size(listen.StreamBytes), size(listen.JSONStreamBytes), size(declared(t, "internal/service", "watcherBytes")))
+	r.Printf(limitsOfMemory, size(listen.ConnBytes), size(listen.StreamBytes), size(declared(t, "internal/service", "watcherBytes")))
 	machineTable(t, &r)
 	r.Printf(limitsOfReserve, listen.ReservePart, whole(etcdapi.RoomWait), size(listen.ProgressMin), listen.StallMax, size(service.WatchQueueMax))
 	r.Table("Name", "Limit", "The client gets", "Setting")
@@ -122,9 +122,9 @@ func machineTable(t *testing.T, r *Reference) {
 			return m.Open.Max / 8 * 7 / (listen.ConnBytes + listen.StreamBytes + watcher)
 		}},
 		{"Connections of the reserve, or in their handshake", func(m *listen.Memory, _ int64) any { return m.SpareConns }},
-		{"Watch streams over gRPC", func(m *listen.Memory, _ int64) any { return m.Streams.Max / listen.StreamBytes }},
+		{"Watch streams", func(m *listen.Memory, _ int64) any { return m.Streams.Max / listen.StreamBytes }},
 		{"Watchers", func(m *listen.Memory, _ int64) any { return m.Watchers.Max / watcher }},
-		{"Lock waiters over gRPC", func(m *listen.Memory, _ int64) any {
+		{"Lock waiters", func(m *listen.Memory, _ int64) any {
 			return m.Waiters.Max / (listen.StreamBytes + declared(t, "internal/etcdapi", "requestOverhead"))
 		}},
 		{"Requests for keys in progress", func(m *listen.Memory, _ int64) any { return m.RequestsMax }},
