@@ -78,6 +78,8 @@ const (
 	// ConnBytes is that of a connection with TLS and of its first stream of renewals, so that
 	// each connection can have one.
 	ConnBytes = 36<<10 + StreamBytes
+	// newcomerBytes is that of a connection until it is admitted.
+	newcomerBytes = ConnBytes - StreamBytes
 	// StreamBytes is that of a stream. One in JSON takes more, but is alone on its connection.
 	StreamBytes = 24 << 10
 	// RequestBytes is that of a request which waits, besides its message.

@@ -19,12 +19,13 @@ type Memory struct {
 	Backups        Budget // counts backups, not bytes
 	Events         int64  // limits the events in the queues of all watches
 
-	// Open is held by what clients keep open, through the four accounts.
+	// Open is held by what clients keep open, through the accounts.
 	Open                              Budget
 	Conns, Streams, Watchers, Waiters Account
+	Newcomers                         Account // of connections that are not admitted yet
 	// Renewals replaces Streams for streams that are no watches when that is full.
 	Renewals Budget
-	// SpareConns limits the connections of a port that are not admitted; see Slots.
+	// SpareConns limits the connections of a port that are neither admitted nor Newcomers; see Slots.
 	SpareConns int
 
 	Refusals Refusals
@@ -53,6 +54,7 @@ func NewMemory(all int64) *Memory {
 	// No kind keeps out all others, and some room is always left for connections.
 	open := m.Open.Max
 	m.Conns = Account{budget: &m.Open, Max: open, ceiling: open}
+	m.Newcomers = Account{budget: &m.Open, Max: open / 2, ceiling: open / 4 * 3}
 	m.Streams = Account{budget: &m.Open, Max: open / 4 * 3, ceiling: open / 8 * 7}
 	m.Watchers = Account{budget: &m.Open, Max: open / 2, ceiling: open / 16 * 15}
 	m.Waiters = Account{budget: &m.Open, Max: open / 2, ceiling: open / 8 * 7}

@@ -15,7 +15,7 @@ func TestMemory_StaysWithinItsShare(t *testing.T) {
 		if share := memory.Divide(all).Clients; sum > share || sum < share/100*99 {
 			t.Errorf("of %d bytes clients may hold %d, and their share is %d", all, sum, share)
 		}
-		for _, a := range []*Account{&m.Streams, &m.Waiters, &m.Watchers} {
+		for _, a := range []*Account{&m.Newcomers, &m.Streams, &m.Waiters, &m.Watchers} {
 			for a.Reserve(m.Open.Max / 1000) {
 			}
 		}

@@ -17,11 +17,11 @@ type Slots struct {
 	memory       *Memory
 	max          int // of open connections
 	admittedMax  int
-	spareMax     int // of those that are not admitted
 	undecidedMax int
 
 	mu             sync.Mutex // guards: all below, and the slot of each connection
 	open, admitted int
+	borrowers      int // not admitted, but with memory of Memory.Newcomers
 	// The connections that are not admitted, the first to be closed in front.
 	undecided list.List // whose first bytes have not arrived
 	strangers list.List // that have shown no certificate or token, if there are keys
@@ -32,6 +32,7 @@ type Slots struct {
 // A slot is the state of a connection in Slots.
 type slot struct {
 	placed   bool       // counted in Slots.open; not after it has given way
+	borrows  bool       // counted in Slots.borrowers
 	list     *list.List // nil if it is in none
 	element  *list.Element
 	admitted atomic.Bool
@@ -44,7 +45,7 @@ type slot struct {
 func NewSlots(conns int, memory *Memory) *Slots {
 	return &Slots{
 		memory: memory, max: conns, admittedMax: conns - conns/ReservePart,
-		spareMax: memory.SpareConns, undecidedMax: min((conns+1)/2, memory.SpareConns),
+		undecidedMax: (conns + 1) / 2,
 	}
 }
 
@@ -72,12 +73,13 @@ func (s *Slots) Stats() SlotStats {
 func (s *Slots) take(c *Conn) (displaced []*Conn, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for s.undecided.Len() >= s.undecidedMax || s.open >= s.max || s.open-s.admitted >= s.spareMax {
+	for s.undecided.Len() >= s.undecidedMax || s.open >= s.max || !s.hasMemory(c) {
 		from := &s.undecided
 		if from.Len() < s.undecidedMax {
 			from = longest(&s.strangers, &s.unused, &s.used, &s.undecided) // so that no kind displaces all others
 		}
 		if from.Len() == 0 {
+			s.repay(c)
 			return append(displaced, c), false
 		}
 		oldest := from.Front().Value.(*Conn)
@@ -92,6 +94,25 @@ func (s *Slots) take(c *Conn) (displaced []*Conn, ok bool) {
 	c.placed = true
 	c.moveTo(&s.undecided)
 	return displaced, true
+}
+
+// hasMemory reports whether there is memory for a new connection. It borrows from what admitted ones
+// do not use, so that the reserve is no limit for a burst. The caller holds mu.
+func (s *Slots) hasMemory(c *Conn) bool {
+	if !c.borrows && s.memory.Newcomers.Reserve(newcomerBytes) {
+		c.borrows = true
+		s.borrowers++
+	}
+	return c.borrows || s.open-s.admitted-s.borrowers < s.memory.SpareConns
+}
+
+// repay releases what a connection has borrowed. The caller holds mu.
+func (s *Slots) repay(c *Conn) {
+	if c.borrows {
+		c.borrows = false
+		s.borrowers--
+		s.memory.Newcomers.Free(newcomerBytes)
+	}
 }
 
 // longest returns the first of the longest lists.
@@ -147,6 +168,7 @@ func (s *Slots) admit(c *Conn) bool {
 	if s.admitted >= s.admittedMax || !s.memory.Conns.Reserve(ConnBytes) {
 		return false
 	}
+	s.repay(c)
 	s.admitted++
 	c.admitted.Store(true)
 	c.moveTo(nil)
@@ -159,6 +181,7 @@ func (s *Slots) remove(c *Conn) {
 		return
 	}
 	c.placed = false
+	s.repay(c)
 	c.moveTo(nil)
 	s.open--
 	if c.admitted.Load() {

@@ -121,7 +121,7 @@ func machineTable(t *testing.T, r *Reference) {
 		{"Connections with a watch and a lease each", func(m *listen.Memory, _ int64) any {
 			return m.Open.Max / 8 * 7 / (listen.ConnBytes + listen.StreamBytes + watcher)
 		}},
-		{"Connections of the reserve, or in their handshake", func(m *listen.Memory, _ int64) any { return m.SpareConns }},
+		{"Further connections of the reserve", func(m *listen.Memory, _ int64) any { return m.SpareConns }},
 		{"Watch streams", func(m *listen.Memory, _ int64) any { return m.Streams.Max / listen.StreamBytes }},
 		{"Watchers", func(m *listen.Memory, _ int64) any { return m.Watchers.Max / watcher }},
 		{"Lock waiters", func(m *listen.Memory, _ int64) any {
@@ -182,6 +182,7 @@ func otherLimits(t *testing.T) [][4]string {
 		{"Users and roles", size(store.AuthSizeMax) + " in all", "the change is refused", ""},
 		{"Members", fmt.Sprintf("%d at the founding; %d changes in one request", cli.MaxMembers, declared(t, "internal/service", "changesMax")), "an error", ""},
 		{"Requests and streams of one gRPC connection", "more than the server admits", "they wait at the client; all requests in JSON count as one connection", "`--max-concurrent-streams`"},
+		{"Requests of one connection that offers both h2 and http/1.1, as proxies do", strconv.Itoa(listen.HTTP2StreamsMax), "the proxy opens another connection", ""},
 		{"Pings of a gRPC client", "one in " + etcdapi.PingMin.String(), "`too_many_pings` and a closed connection", "`--grpc-keepalive-min-time`"},
 		{"Answer to the server's ping", fmt.Sprintf("%v, after %s of silence", etcdapi.PingWait, whole(etcdapi.PingEvery)), "a closed connection", "`--grpc-keepalive-timeout`, `--grpc-keepalive-interval`"},
 		{"Connection without requests", whole(listen.IdleMax), "it is closed; clients connect again", ""},
