@@ -24,8 +24,8 @@ const (
 const (
 	// passwordBytesMax is the most that bcrypt hashes.
 	passwordBytesMax = 72
-	// loginsMax limits the logins that wait for a hash: half of the requests of a server. Once half as
-	// many wait, only lines shorter than shortLine grow.
+	// loginsMax limits the logins that wait for a hash. Once half as many wait,
+	// only lines shorter than shortLine grow.
 	loginsMax = 2048
 	shortLine = 8
 	// guessPause is what a wrong guess at a known password costs each of guessGroups groups of

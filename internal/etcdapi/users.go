@@ -63,6 +63,8 @@ func (a *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 	if proto.Size(r) > loginBytesMax {
 		return nil, rpctypes.ErrGRPCRequestTooLarge
 	}
+	a.s.cfg.Load.Requests.Add(-1) // logins have a limit of their own, which may exceed that of a small server
+	defer a.s.cfg.Load.Requests.Add(1)
 	token, err := a.s.cfg.Gate.Login(ctx, callerOf(ctx), r.GetName(), r.GetPassword())
 	if err != nil {
 		return nil, clientError(err)

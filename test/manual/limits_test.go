@@ -180,6 +180,8 @@ func otherLimits(t *testing.T) [][4]string {
 		{"Lock or election without a lease", fmt.Sprintf("%d s", service.ClaimTTL), "it ends", ""},
 		{"Nesting of transactions", fmt.Sprintf("%d levels", store.TxnDepthMax), "as `txn_operations`", ""},
 		{"Users and roles", size(store.AuthSizeMax) + " in all", "the change is refused", ""},
+		{"Logins that wait for the hash of a password", strconv.FormatInt(declared(t, "internal/auth", "loginsMax"), 10), "as `requests`", "`--bcrypt-cost`"},
+		{"Password", fmt.Sprintf("%d bytes", declared(t, "internal/auth", "passwordBytesMax")), "an error, as in etcd", ""},
 		{"Members", fmt.Sprintf("%d at the founding; %d changes in one request", cli.MaxMembers, declared(t, "internal/service", "changesMax")), "an error", ""},
 		{"Requests and streams of one gRPC connection", "more than the server admits", "they wait at the client; all requests in JSON count as one connection", "`--max-concurrent-streams`"},
 		{"Requests of one connection that offers both h2 and http/1.1, as proxies do", strconv.Itoa(listen.HTTP2StreamsMax), "the proxy opens another connection", ""},
