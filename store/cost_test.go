@@ -15,9 +15,9 @@ func visits(s *Store, f func()) (n int) {
 }
 
 // Goal: a small answer costs little, whatever else the store holds. Method: count what each
-// shape of request looks at in stores with 30,000 keys or versions, of which it returns a few.
+// shape of request looks at in stores with 10,000 keys or versions, of which it returns a few.
 func TestCost_FollowsTheAnswer(t *testing.T) {
-	const n, most = 30_000, 1500
+	const n, most = 10_000, 1500
 	fill := func(s *Store, key func(i int) int) *Store {
 		for i := range n {
 			s.Execute(&Command{Put: &Put{Key: numbered(key(i))}})

@@ -110,7 +110,7 @@ func (s *Store) count(in span, at Revision, now bool) (n int64) {
 		return s.present.count(in)
 	}
 	add := func(r record) bool {
-		if (r.deleted || r.until == forever) && r.until > at && r.kv.CreateRevision <= at {
+		if (r.deleted || r.until == forever) && r.until > at && (r.mod <= at || r.kv.CreateRevision <= at) { // mod is at hand
 			n++
 		}
 		return true

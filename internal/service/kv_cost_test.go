@@ -95,6 +95,26 @@ func TestPageCounts_AreThoseOfTheStore(t *testing.T) {
 	}
 }
 
+// Goal: the second page of a long list need not count it. Method: look at what the first one leaves.
+func TestPageCounts_BeginWithTheFirstPage(t *testing.T) {
+	s, n := newService(t)
+	const keys = lockedReadMax + 1
+	for i := range keys {
+		n.put(fmt.Sprint(i))
+	}
+	q := everyKey()
+	q.Limit = 10
+	first, err := s.Range(t.Context(), q, false)
+	if known := s.pages.lists[pagedList{first.Revision, string(q.End)}]; err != nil || known.count != keys {
+		t.Fatalf("the first page has left %+v, and %v", known, err)
+	}
+	n.put("new")
+	q.Key, q.Revision = append(slices.Clone(first.KVs[9].Key), 0), first.Revision
+	if second, err := s.Range(t.Context(), q, false); err != nil || second.Count != keys-10 {
+		t.Errorf("the second page has the count %d, and %v", second.Count, err)
+	}
+}
+
 // levelNode records the level of each command, and refuses those above its own.
 type levelNode struct {
 	*fakeNode

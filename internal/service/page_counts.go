@@ -29,8 +29,15 @@ type pageCount struct {
 
 // read is st.Range.
 func (p *pageCounts) read(st *store.Store, q *store.Range) (store.RangeResult, error) {
-	if q.Revision <= 0 || q.Revision >= st.Revision() || len(q.End) == 0 || len(q.Key)+len(q.End) > pagedKeysMax || emptyRange(q.Key, q.End) {
+	if len(q.End) == 0 || len(q.Key)+len(q.End) > pagedKeysMax || emptyRange(q.Key, q.End) {
 		return st.Range(q)
+	}
+	if q.Revision <= 0 || q.Revision >= st.Revision() {
+		res, err := st.Range(q)
+		if res.More && res.Count > lockedReadMax && q.SortTarget == store.SortByKey { // the first page of a long list
+			p.remember(pagedList{res.Revision, string(q.End)}, pageCount{bytes.Clone(q.Key), res.Count})
+		}
+		return res, err
 	}
 	list := pagedList{q.Revision, string(q.End)}
 	count, err := p.count(st, list, q.Key)

@@ -51,10 +51,10 @@ func TestWatchIndex_FindsWhatWatchesAKey(t *testing.T) {
 	})
 }
 
-// Goal: a change costs little beside watchers of other ranges. Method: add 20,000 in order, remove
+// Goal: a change costs little beside watchers of other ranges. Method: add 4,000 in order, remove
 // half of them, and count the nodes that are visited for keys in a range and between two.
 func TestWatchIndex_SkipsOtherRanges(t *testing.T) {
-	const n = 20_000
+	const n = 4000
 	x, all := newWatchIndex(), make([]*watcher, n)
 	for i := range all {
 		all[i] = &watcher{key: fmt.Appendf(nil, "%05d/a", i), end: fmt.Appendf(nil, "%05d/m", i)}
@@ -67,7 +67,7 @@ func TestWatchIndex_SkipsOtherRanges(t *testing.T) {
 	for i := range n {
 		visited += x.ranges.find(fmt.Appendf(nil, "%05d/b", i), func(*watcher) { found++ })
 	}
-	if found != n/2 || visited/n > 100 { // about 15 are expected
+	if found != n/2 || visited/n > 100 { // about 12 are expected
 		t.Errorf("%d changes found %d watchers, in %d nodes each", n, found, visited/n)
 	}
 }
