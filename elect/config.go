@@ -26,6 +26,9 @@ type Config struct {
 	DataDir string
 	// TLS is a directory with certificates.
 	TLS string
+	// User and Password are for a service with authentication. The password is not on the steward's
+	// command line.
+	User, Password string
 	// TTL is the length of the lease. A lost machine is replaced after about this time.
 	TTL time.Duration
 	// StopGrace is how long before the end of its term the context of a job ends; by default TTL/10.
@@ -63,6 +66,7 @@ func (c Config) args() []string {
 	add("peers", strings.Join(peers, ","))
 	add("data-dir", c.DataDir)
 	add("tls", c.TLS)
+	add("user", c.User)
 	if c.TTL != 0 {
 		add("ttl", c.TTL.String())
 	}

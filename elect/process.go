@@ -21,9 +21,12 @@ type process struct {
 	closed bool
 }
 
-func startProcess(program string, args []string, stderr io.Writer) (*process, error) {
+func startProcess(program string, args []string, cfg Config) (*process, error) {
 	cmd := exec.Command(program, args...)
-	cmd.Stderr, cmd.SysProcAttr, cmd.WaitDelay = stderr, ownSession(), stderrWait
+	if cfg.Password != "" {
+		cmd.Env = append(cmd.Environ(), "VECHE_PASSWORD="+cfg.Password)
+	}
+	cmd.Stderr, cmd.SysProcAttr, cmd.WaitDelay = cfg.Stderr, ownSession(), stderrWait
 	input, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err

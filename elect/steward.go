@@ -133,7 +133,7 @@ func (s *Steward) supervise(program string, args []string, started chan<- error)
 
 // run runs one process, calls greeted at its hello, and returns why it ended.
 func (s *Steward) run(program string, args []string, greeted func()) error {
-	p, err := startProcess(program, args, s.cfg.Stderr)
+	p, err := startProcess(program, args, s.cfg)
 	if err != nil {
 		return fmt.Errorf("elect: start the steward (set Config.Program or VECHE_PROGRAM): %w", err)
 	}

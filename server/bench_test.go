@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"testing"
@@ -13,8 +14,12 @@ import (
 
 func BenchmarkEdge_Put(b *testing.B) {
 	r := newRig(b, nil)
-	ctx := r.context()
-	req := &pb.PutRequest{Key: []byte("key"), Value: make([]byte, 256)}
+	benchmarkPuts(r.context(), b, r)
+}
+
+func benchmarkPuts(ctx context.Context, b *testing.B, r *rig) {
+	req := &pb.PutRequest{Key: []byte("a/key"), Value: make([]byte, 256)}
+	b.ResetTimer()
 	b.ReportAllocs()
 	b.RunParallel(func(p *testing.PB) {
 		for p.Next() {
@@ -77,4 +82,11 @@ func BenchmarkWatch_PutToEvents(b *testing.B) {
 			}
 		})
 	}
+}
+
+// BenchmarkEdge_PutAsUser is BenchmarkEdge_Put with the token of a user that has one range.
+func BenchmarkEdge_PutAsUser(b *testing.B) {
+	r := newRig(b, nil)
+	enableUsers(r.context(), b, r.conn)
+	benchmarkPuts(loggedIn(r.context(), b, r.conn, "ann"), b, r)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 	"google.golang.org/grpc"
 
+	"veche/internal/api"
 	"veche/internal/cli"
 	"veche/internal/daemon"
 	"veche/internal/election"
@@ -134,12 +135,20 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 	if err := cmp.Or(e.checkJob(cmd, args), e.checkService(cmd.Flags()), e.CheckSettings()); err != nil {
 		return err
 	}
+	prompt := cmd.ErrOrStderr()
+	if e.stdio || front != nil {
+		prompt = nil
+	}
+	user, err := e.keys.User.Take(prompt)
+	if err != nil {
+		return err
+	}
 	if !e.stdio && front == nil {
-		return steward.RunFront(e.command.Election)
+		return steward.RunFront(e.command.Election, cli.UserVariables(user))
 	}
 	e.Log = relay.Logger(daemon.NewLogger(&e.voter, cmd.ErrOrStderr()).With("candidate", e.name))
 	defer relay.Flush(e.Log, relay.FlushMax)
-	ctx := cmd.Context()
+	ctx := api.WithUser(cmd.Context(), user)
 	if e.Voter == nil {
 		keys, err := e.keys.Open(e.Log)
 		if err != nil {

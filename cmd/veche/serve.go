@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"veche/internal/api"
+	"veche/internal/cli"
 	"veche/internal/daemon"
 	"veche/internal/relay"
 )
@@ -66,7 +68,15 @@ func serving(cmd *cobra.Command, cfg daemon.Config) *cobra.Command {
 		log := relay.Logger(daemon.NewLogger(&cfg, out)) // standard error may be a full pipe
 		defer relay.Flush(log, relay.FlushMax)
 		cfg.Version = versionLine()
-		return daemon.Serve(cmd.Context(), &cfg, log, cmd.ErrOrStderr())
+		ctx := cmd.Context()
+		if cfg.Join != "" { // the members that it asks may need a user
+			user, err := new(cli.UserFlags).Take(nil)
+			if err != nil {
+				return err
+			}
+			ctx = api.WithUser(ctx, user)
+		}
+		return daemon.Serve(ctx, &cfg, log, cmd.ErrOrStderr())
 	}
 	cfg.Flags(cmd.Flags())
 	return cmd

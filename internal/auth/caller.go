@@ -25,6 +25,7 @@ type Caller struct {
 // credentials are the token, or the name and password, of one request.
 type credentials struct {
 	user, secret string       // user is empty for a token
+	over         *Caller      // of the connection
 	proven       *store.Actor // &actor, once they were verified
 	actor        store.Actor
 }

@@ -42,6 +42,7 @@ func (g *Gate) Identify(c *Caller, tokens []string) *Caller {
 		return c
 	}
 	shown := &Caller{Addr: c.Addr, Conn: c.Conn, sent: credentialsOf(tokens[0]), wrong: true}
+	shown.sent.over = c
 	if g.keys != nil && len(tokens) == 1 && !shown.sent.mayBeUser(false) {
 		shown.token = shown.sent.secret
 		shown.Identity = g.keys.Token(shown.token)

@@ -8,13 +8,16 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"veche/internal/api"
 	"veche/secure"
 )
 
 // Keys are the flags that name a client's keys: a directory of Veche's, or files as for etcdctl.
+// They include its user.
 type Keys struct {
 	Dir   string
 	files secure.Files
+	User  UserFlags
 }
 
 // KeysFlag declares the flags of a client's keys.
@@ -24,6 +27,7 @@ func KeysFlag(fs *pflag.FlagSet, k *Keys) {
 	fs.StringVar(&k.files.Cert, "cert", "", "instead of --tls: this client's certificate")
 	fs.StringVar(&k.files.Key, "key", "", "key of --cert")
 	fs.BoolVar(&k.files.AnyServer, "insecure-skip-tls-verify", false, "accept every certificate of a server, as those of --auto-tls need")
+	k.User.declare(fs)
 }
 
 // HasFiles reports whether one of etcdctl's flags was set.
@@ -68,8 +72,13 @@ func (k *Keys) Open(log *slog.Logger) (*secure.Keys, error) {
 	return keys, nil
 }
 
-// UseKeys makes requests with the context of cmd use the keys, if there are any.
+// UseKeys makes requests with the context of cmd use the keys and the user, if there are any.
 func UseKeys(cmd *cobra.Command, k Keys) error {
+	user, err := k.User.Take(cmd.ErrOrStderr())
+	if err != nil {
+		return err
+	}
+	cmd.SetContext(api.WithUser(cmd.Context(), user))
 	keys, err := k.Open(nil)
 	if keys != nil {
 		cmd.SetContext(secure.NewContext(cmd.Context(), keys))

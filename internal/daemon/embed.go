@@ -39,7 +39,7 @@ func Embed(ctx context.Context, cfg *Config, log *slog.Logger) (*Embedded, error
 	e.member.Store(m)
 	e.Conn, err = cli.DialBy("embedded", func(ctx context.Context, network, addr string) (net.Conn, error) {
 		return e.member.Load().dial(ctx, network, addr)
-	})
+	}, cli.Login(ctx)...)
 	if err != nil {
 		return nil, errors.Join(err, m.leave())
 	}

@@ -177,15 +177,7 @@ func (l *leaseService) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiv
 func (l *leaseService) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
 	return answerInTurn(ctx, l.s, nil, func() (*pb.LeaseLeasesResponse, error) {
 		res := &pb.LeaseLeasesResponse{}
-		var all []store.LeaseStatus
-		var rev store.Revision
-		err := l.s.cfg.Service.Read(ctx, false, func(st *store.Store) error {
-			if err := st.PermitLeases(service.RightsIn(ctx, st)); err != nil {
-				return err
-			}
-			all, rev = st.Leases(), st.Revision()
-			return nil
-		})
+		all, rev, err := l.s.cfg.Service.Leases(ctx)
 		if err != nil {
 			return nil, err
 		}

@@ -255,7 +255,7 @@ func (c *claim) confirm(ctx context.Context) error {
 		err := c.s.Read(ctx, false, func(s *store.Store) error {
 			_, own = c.look(s)
 			rev = s.Revision()
-			return RightsIn(ctx, s).Write(c.key, nil)
+			return rightsIn(ctx, s).Write(c.key, nil)
 		})
 		switch {
 		case ctx.Err() != nil:

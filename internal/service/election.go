@@ -45,7 +45,7 @@ func (s *Service) leader(ctx context.Context, q queue, local bool) (Leader, erro
 	var rev store.Revision
 	err := s.Read(ctx, local, func(st *store.Store) error {
 		first, rev = q.oldest(st), st.Revision()
-		return RightsIn(ctx, st).Read(q.start, q.end)
+		return rightsIn(ctx, st).Read(q.start, q.end)
 	})
 	if err != nil {
 		return Leader{}, err

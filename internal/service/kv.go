@@ -15,7 +15,7 @@ import (
 // Range reads keys: linearizably, unless local is set.
 func (s *Service) Range(ctx context.Context, q *store.Range, local bool) (res store.RangeResult, err error) {
 	err = s.readStore(ctx, local, rangeReach(q), func(st *store.Store) (err error) {
-		if err := RightsIn(ctx, st).Read(q.Key, q.End); err != nil {
+		if err := rightsIn(ctx, st).Read(q.Key, q.End); err != nil {
 			return err
 		}
 		s.operations.ranges.Add(1)
@@ -29,7 +29,7 @@ func (s *Service) Range(ctx context.Context, q *store.Range, local bool) (res st
 // that revision. It ignores the other fields of the range.
 func (s *Service) Scan(ctx context.Context, q *store.Range, yield func(*store.KeyValue) bool) error {
 	return s.readStore(ctx, true, rangeReach(q), func(st *store.Store) error {
-		if err := RightsIn(ctx, st).Read(q.Key, q.End); err != nil {
+		if err := rightsIn(ctx, st).Read(q.Key, q.End); err != nil {
 			return err
 		}
 		return st.Scan(q.Key, q.End, q.Revision, yield)

@@ -78,7 +78,7 @@ type LeaseReport struct {
 func (s *Service) Lease(ctx context.Context, id store.Lease, keys bool) (r LeaseReport, err error) {
 	var clone *store.Store // the keys may be many
 	err = s.readMachine(ctx, false, func(m *Machine) error {
-		rights := RightsIn(ctx, m.store)
+		rights := rightsIn(ctx, m.store)
 		err := rights.Identified()
 		if keys {
 			err = m.store.PermitLease(rights, store.AccessRead, id)
@@ -100,4 +100,16 @@ func (s *Service) Lease(ctx context.Context, id store.Lease, keys bool) (r Lease
 		_, r.Keys, _ = clone.Lease(id)
 	}
 	return r, err
+}
+
+// Leases returns all leases, and the revision of the store.
+func (s *Service) Leases(ctx context.Context) (all []store.LeaseStatus, rev store.Revision, err error) {
+	err = s.Read(ctx, false, func(st *store.Store) error {
+		if err := st.PermitLeases(rightsIn(ctx, st)); err != nil {
+			return err
+		}
+		all, rev = st.Leases(), st.Revision()
+		return nil
+	})
+	return all, rev, err
 }

@@ -26,9 +26,9 @@ func actorOf(ctx context.Context) store.Actor {
 	return store.Actor{Trusted: true}
 }
 
-// RightsIn returns the rights that the actor of ctx has in a store. A read checks them while it
+// rightsIn returns the rights that the actor of ctx has in a store. A read checks them while it
 // has the store, so that it sees no state in which they were revoked.
-func RightsIn(ctx context.Context, st *store.Store) store.Rights {
+func rightsIn(ctx context.Context, st *store.Store) store.Rights {
 	return st.Auth().Rights(actorOf(ctx))
 }
 
@@ -98,7 +98,7 @@ func (s *Service) ReadAuth(ctx context.Context, check func(store.Rights) error) 
 	var rev store.Revision
 	err := s.Read(ctx, false, func(st *store.Store) error {
 		a, rev = st.Auth(), st.Revision()
-		return check(RightsIn(ctx, st))
+		return check(rightsIn(ctx, st))
 	})
 	if err != nil {
 		return nil, Header{}, err
@@ -156,7 +156,7 @@ func (s *Service) permitRenewal(ctx context.Context, id store.Lease) error {
 	if s.Auth().Rights(actorOf(ctx)).Administer() == nil {
 		return nil
 	}
-	check := func(st *store.Store) error { return st.PermitLease(RightsIn(ctx, st), store.AccessWrite, id) }
+	check := func(st *store.Store) error { return st.PermitLease(rightsIn(ctx, st), store.AccessWrite, id) }
 	if s.Read(ctx, true, check) == nil {
 		return nil
 	}

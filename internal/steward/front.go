@@ -26,15 +26,16 @@ func Front() *os.File {
 }
 
 // RunFront starts this command line again as a steward, and returns its exit code as a *cli.Error.
+// The steward gets further variables, which it must remove.
 // If either process is killed, the other kills the command's descendants.
-func RunFront(election string) error {
+func RunFront(election string, variables []string) error {
 	signals := make(chan os.Signal, 16)
 	for _, sig := range []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGWINCH} {
 		if sig != syscall.SIGHUP || !signal.Ignored(sig) { // as under nohup
 			signal.Notify(signals, sig)
 		}
 	}
-	family, steward, pipe, err := startSteward()
+	family, steward, pipe, err := startSteward(variables)
 	if err != nil {
 		return cli.Usagef("the steward cannot be started: %v", err)
 	}
@@ -57,7 +58,7 @@ func RunFront(election string) error {
 	}
 }
 
-func startSteward() (family *process.Family, steward *process.Child, pipe *os.File, err error) {
+func startSteward(variables []string) (family *process.Family, steward *process.Child, pipe *os.File, err error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, nil, nil, err
@@ -71,7 +72,7 @@ func startSteward() (family *process.Family, steward *process.Child, pipe *os.Fi
 	}
 	defer r.Close()
 	steward, err = family.Start(process.Start{
-		Path: program, Args: os.Args, Env: append(os.Environ(), frontVariable+"=1"),
+		Path: program, Args: os.Args, Env: slices.Concat(os.Environ(), variables, []string{frontVariable + "=1"}),
 		Files: []*os.File{os.Stdin, os.Stdout, os.Stderr, r}, Session: true,
 	})
 	return family, steward, pipe, err

@@ -147,6 +147,13 @@ func FetchReport(ctx context.Context, endpoint string) (*api.StatusReport, error
 	if resp.StatusCode == http.StatusBadRequest && strings.Contains(string(body), "TLS") {
 		return nil, errors.New(strings.TrimSpace(string(body)))
 	}
+	var refusal struct{ Message string }
+	if resp.StatusCode != http.StatusOK && json.Unmarshal(body, &refusal) == nil && strings.HasPrefix(refusal.Message, "etcdserver: ") {
+		if api.UserOf(ctx) == nil {
+			refusal.Message = "authentication is enabled: name a user with --user, or in the variable VECHE_USER"
+		}
+		return nil, errors.New(refusal.Message)
+	}
 	if resp.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("it answered %q; is it the client port of a veche?", resp.Status)
 	}

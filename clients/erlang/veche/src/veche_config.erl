@@ -7,7 +7,8 @@
 
 -export_type([command/0]).
 
--type command() :: {Program :: file:filename(), Args :: [binary()]}.
+%% The variables are in a function, so that no crash report shows the password.
+-type command() :: {Program :: file:filename(), Args :: [binary()], Variables :: fun(() -> [{string(), string()}])}.
 
 -spec command([{atom(), term()}], node()) -> {ok, command()} | {error, term()}.
 command(Env, Node) ->
@@ -16,9 +17,10 @@ command(Env, Node) ->
         erlang:system_info(time_correction) orelse throw(time_correction_is_off),
         Given = maps:from_list([{K, setting(K, V)} || {K, V} <- Env, V =/= undefined, V =/= nil]),
         Settings = maps:merge(defaults(Given, Node), Given),
-        Flags = [flag(K, V) || {K, V} <- maps:to_list(maps:without([program, args], Settings))],
+        Flags = [flag(K, V) || {K, V} <- maps:to_list(maps:without([program, args, password], Settings))],
         Args = [<<"elect">>, <<"--stdio">> | Flags] ++ maps:get(args, Settings, []),
-        {ok, {program(Settings), Args}}
+        Variables = [{"VECHE_PASSWORD", variable(P)} || #{password := P} <- [Settings]],
+        {ok, {program(Settings), Args, fun() -> Variables end}}
     catch
         throw:Reason -> {error, Reason}
     end.
@@ -27,6 +29,7 @@ setting(Key, Value) ->
     try
         convert(Key, Value)
     catch
+        error:_ when Key =:= password -> throw({bad_setting, Key, hidden});
         error:_ -> throw({bad_setting, Key, Value})
     end.
 
@@ -42,7 +45,8 @@ convert(Key, Value) when Key =:= peers; Key =:= endpoints ->
 convert(args, Args) ->
     [argument(A) || A <- Args];
 convert(Key, Value) ->
-    lists:member(Key, [name, value, data_dir, tls, ttl, program]) orelse throw({unknown_setting, Key}),
+    lists:member(Key, [name, value, data_dir, tls, user, password, ttl, program]) orelse
+        throw({unknown_setting, Key}),
     argument(Value).
 
 address(peers, {Name, Address}) -> [argument(Name), $=, argument(Address)];
@@ -52,6 +56,12 @@ argument(Text) ->
     Word = veche_line:word(Text),
     nomatch = binary:match(Word, <<0>>),
     Word.
+
+variable(Text) ->
+    case unicode:characters_to_list(Text, file:native_name_encoding()) of
+        Characters when is_list(Characters) -> Characters;
+        _ -> throw({bad_setting, password, hidden})
+    end.
 
 flag(data_dir, Value) -> <<"--data-dir=", Value/binary>>;
 flag(Key, Value) -> <<"--", (atom_to_binary(Key))/binary, "=", Value/binary>>.

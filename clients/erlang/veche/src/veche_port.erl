@@ -7,9 +7,10 @@
 %% @doc Starts a steward. Its port never suspends a writer, even if the pipe is full; the queue is
 %% bounded since a steward that does not read is killed.
 -spec open(veche_config:command()) -> {ok, port()} | {error, term()}.
-open({Program, Args}) ->
+open({Program, Args, Variables}) ->
     Options = [
         {args, Args},
+        {env, Variables()},
         {line, 65536},
         {busy_limits_port, disabled},
         {busy_limits_msgq, disabled},

@@ -7,7 +7,7 @@
 
 flags(Env, Node) ->
     case veche_config:command([{program, "sh"} | Env], Node) of
-        {ok, {_, [<<"elect">>, <<"--stdio">> | Flags]}} -> Flags;
+        {ok, {_, [<<"elect">>, <<"--stdio">> | Flags], _}} -> Flags;
         {error, Reason} -> Reason
     end.
 
@@ -28,6 +28,13 @@ settings_take_every_kind_of_text_test() ->
             {{args, ['--kill-overdue']}, <<"--kill-overdue">>}
         ]
     ].
+
+password_is_no_flag_test() ->
+    Settings = [{program, "sh"}, {user, app}, {password, <<"secret">>}],
+    {ok, {_, Args, Variables}} = veche_config:command(Settings, nonode@nohost),
+    ?assertEqual([<<"elect">>, <<"--stdio">>, <<"--user=app">>], Args),
+    ?assertEqual([{"VECHE_PASSWORD", "secret"}], Variables()),
+    ?assertEqual({bad_setting, password, hidden}, flags([{password, <<0>>}], a@h)).
 
 name_follows_the_node_test() ->
     Peers = {peers, "a=x:1,h2=x:2,h3.example.com=x:3"},

@@ -8,7 +8,7 @@ import queue
 import select
 import subprocess
 import threading
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from . import _line
 
@@ -38,7 +38,7 @@ os.register_at_fork(
 class Process:
     """A steward's process and its pipes. Sending never blocks."""
 
-    def __init__(self, command: Sequence[str]) -> None:
+    def __init__(self, command: Sequence[str], variables: Mapping[str, str]) -> None:
         with _pipes_lock, contextlib.ExitStack() as theirs, contextlib.ExitStack() as ours:
             stdin, self._input = os.pipe()
             theirs.callback(os.close, stdin)
@@ -47,7 +47,9 @@ class Process:
             theirs.callback(os.close, stdout)
             ours.callback(os.close, self._output)
             # A session of its own keeps a terminal's signals from the steward.
-            self._child = subprocess.Popen(command, stdin=stdin, stdout=stdout, start_new_session=True)
+            self._child = subprocess.Popen(
+                command, stdin=stdin, stdout=stdout, env={**os.environ, **variables}, start_new_session=True
+            )
             ours.pop_all()
             _pipes.update((self._input, self._output))
         self._poll = select.poll()

@@ -32,7 +32,8 @@ class Steward:
     The arguments are the flags of veche elect, with times in seconds; args are further ones. Give
     either endpoints, the client addresses of a service, or peers, the peer addresses of all voters
     by name. With kill_overdue the steward kills this process if a job outlives its term. program
-    is the path of veche; by default the variable VECHE_PROGRAM, or else veche on the path.
+    is the path of veche; by default the variable VECHE_PROGRAM, or else veche on the path. The
+    password of user is not on the steward's command line.
 
     Raises Refused if the steward refuses the settings. The service need not be reachable yet.
     """
@@ -46,6 +47,8 @@ class Steward:
         peers: Mapping[str, str] | None = None,
         data_dir: str | os.PathLike[str] | None = None,
         tls: str | os.PathLike[str] | None = None,
+        user: str | None = None,
+        password: str | None = None,
         ttl: float | None = None,
         grace: float | None = None,
         kill_overdue: bool = False,
@@ -61,6 +64,7 @@ class Steward:
             "peers": ",".join(f"{voter}={address}" for voter, address in (peers or {}).items()) or None,
             "data-dir": None if data_dir is None else os.fspath(data_dir),
             "tls": None if tls is None else os.fspath(tls),
+            "user": user,
             "ttl": None if ttl is None else f"{ttl:f}s",
             "grace": None if grace is None else f"{grace:f}s",
         }
@@ -72,6 +76,7 @@ class Steward:
             *(["--kill-overdue"] if kill_overdue else []),
             *args,
         ]
+        self._variables = {} if password is None else {"VECHE_PASSWORD": password}
         self._state = State()
         self._started = threading.Event()
         self._failure: Error | None = None  # why the first process did not start
@@ -166,7 +171,7 @@ class Steward:
     def _run(self) -> Error:
         """Run one process, and return why it ended."""
         try:
-            process = Process(self._command)
+            process = Process(self._command, self._variables)
         except (OSError, ValueError, TypeError) as error:
             return Error(f"cannot start the steward (set program or VECHE_PROGRAM): {error}")
         link = Link(self._state, process)
