@@ -161,14 +161,14 @@ func (s *Store) Permit(c *Command) error {
 	switch {
 	case r.all, c.Tick != nil, c.Quota != nil, c.Raise != nil: // no client can send these three
 		return nil
+	case c.Txn != nil && r.err != ErrInvalidToken: // as in etcd, one without keys needs no user
+		return s.permitTxn(r, c.Txn)
 	case r.err != nil:
 		return r.err
 	case c.Put != nil:
 		return s.permitPut(r, c.Put)
 	case c.DeleteRange != nil:
 		return r.permitDelete(c.DeleteRange)
-	case c.Txn != nil:
-		return s.permitTxn(r, c.Txn)
 	case c.LeaseGrant != nil, c.LeaseGrantMillis != nil:
 		return nil
 	case c.LeaseRevoke != nil:

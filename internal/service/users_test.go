@@ -182,6 +182,7 @@ func TestOperations_WaitForTheCurrentRights(t *testing.T) {
 type scriptedClient struct {
 	recorder
 	requests []WatchRequest
+	created  int
 	refusals []error
 	sending  func() // is called before events are sent
 }
@@ -195,6 +196,9 @@ func (c *scriptedClient) Receive() (r WatchRequest, err error) {
 }
 
 func (c *scriptedClient) SendNotice(n *WatchNotice) error {
+	if n.Created && !n.Canceled {
+		c.created++
+	}
 	if n.Canceled {
 		c.refusals = append(c.refusals, n.Refusal)
 	}
@@ -242,8 +246,8 @@ func TestWatch_EndsWithItsRight(t *testing.T) {
 			}
 			synctest.Wait()
 			cancel()
-			if err := <-end; !errors.Is(err, c.end) || !slices.Equal(client.events, []string{"a/2@3"}) || !slices.Equal(client.refusals, c.refusals) {
-				t.Errorf("%s: events %q, refusals %v, end %v", name, client.events, client.refusals, err)
+			if err := <-end; !errors.Is(err, c.end) || client.created != 1 || !slices.Equal(client.events, []string{"a/2@3"}) || !slices.Equal(client.refusals, c.refusals) {
+				t.Errorf("%s: %d created, events %q, refusals %v, end %v", name, client.created, client.events, client.refusals, err)
 			}
 		})
 	}

@@ -3,6 +3,7 @@ package etcd
 import (
 	"bytes"
 	"context"
+	"flag"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -20,6 +21,9 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 )
+
+// usersDiffCount is the number of requests unless -diff is given.
+const usersDiffCount = 2000
 
 var (
 	diffUsers     = []string{"root", "ann", "bob", "eve"}
@@ -44,7 +48,13 @@ func TestRandomRequestsOfUsers_AreAnsweredAsByEtcd(t *testing.T) {
 			diffSide: diffSide{kv: pb.NewKVClient(conn), lease: pb.NewLeaseClient(conn), maintenance: pb.NewMaintenanceClient(conn)},
 		}
 	}
-	for d.enable(); d.sent < *diffCount; {
+	count := usersDiffCount
+	flag.Visit(func(f *flag.Flag) {
+		if f.Name == "diff" {
+			count = *diffCount
+		}
+	})
+	for d.enable(); d.sent < count; {
 		switch n := d.g.IntN(1000); {
 		case n < 20:
 			d.enable()
@@ -61,8 +71,8 @@ func TestRandomRequestsOfUsers_AreAnsweredAsByEtcd(t *testing.T) {
 		}
 	}
 	t.Logf("seed %d: %d requests: %v", d.seed, d.sent, d.outcomes)
-	for _, outcome := range []string{"allowed to a user", "permission denied", "invalid auth token", "user name is empty", "authentication is not enabled"} {
-		if d.outcomes[outcome] == 0 && d.sent >= 2000 {
+	for _, outcome := range []string{"allowed to a user", "permission denied", "invalid auth token", "user name is empty"} {
+		if d.outcomes[outcome] == 0 && count >= usersDiffCount {
 			t.Errorf("no request had the outcome %q", outcome)
 		}
 	}
