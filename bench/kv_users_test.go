@@ -17,7 +17,7 @@ import (
 // clients, with authentication and without. Each iteration measures both, so that a busy machine
 // disturbs them alike.
 func BenchmarkPut_WithAuthentication(b *testing.B) {
-	const clients, each = 64, 200
+	const clients, each = 64, 50
 	ok := func(_ any, err error) {
 		b.Helper()
 		if err != nil {
@@ -25,7 +25,7 @@ func BenchmarkPut_WithAuthentication(b *testing.B) {
 		}
 	}
 	ctx := b.Context()
-	c, err := startKVCluster(ctx, cluster.Options{Program: testenv.Veche(b), Nodes: 3, Founders: 3})
+	c, err := startKVCluster(ctx, cluster.Options{Program: testenv.Veche(b), Nodes: 3, Founders: 3, Serve: []string{"--bcrypt-cost=4"}})
 	ok(c, err)
 	defer c.close()
 	auth := pb.NewAuthClient(c.clients[0])

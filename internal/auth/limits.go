@@ -34,7 +34,7 @@ const (
 	guessPauseMax = 5 * time.Second
 	guessGroups   = 16
 	// knownPasswordsMax and twice loginsKept limit what is remembered of passwords and tokens: about
-	// 5 MiB each.
+	// 5 and 15 MiB.
 	knownPasswordsMax = 10_000
 	loginsKept        = 16_384
 )

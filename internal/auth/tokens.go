@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
-	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
@@ -29,8 +28,8 @@ type tokens struct {
 	private ed25519.PrivateKey
 	signer  []byte // the public key, and the id of this member
 
-	mu          sync.Mutex // guards all below, and their elements
-	recent, old map[[sha256.Size]byte]*login
+	mu          sync.Mutex        // guards all below, and their elements
+	recent, old map[string]*login // by their tokens
 }
 
 // A login is what a verified token says.
@@ -56,7 +55,7 @@ func newTokens(cfg *UsersConfig) *tokens {
 	public, private, _ := ed25519.GenerateKey(nil) // the system's source of randomness does not fail
 	return &tokens{
 		cluster: cfg.Cluster, jwt: cfg.JWT, ttl: cfg.TokenTTL, private: private, signer: binary.BigEndian.AppendUint64(public, cfg.Self),
-		recent: map[[sha256.Size]byte]*login{},
+		recent: map[string]*login{},
 	}
 }
 
@@ -93,8 +92,7 @@ func isUserToken(secret string) bool { return strings.Count(secret, ".") == 2 }
 // verify returns the actor that a token proves, which is a BadToken if it proves none. The error is
 // that of the cluster, if this member is behind and cannot catch up.
 func (t *tokens) verify(ctx context.Context, token string) (store.Actor, error) {
-	id := sha256.Sum256([]byte(token))
-	if who, ok := t.use(id, nil); ok {
+	if who, ok := t.use(token, nil); ok {
 		return who, nil
 	}
 	a := t.cluster.Auth()
@@ -106,7 +104,7 @@ func (t *tokens) verify(ctx context.Context, token string) (store.Actor, error) 
 		l, err = t.parse(token, a)
 	}
 	if err == nil && (!l.slides || l.actor.Issued <= a.Revision) { // else it is from after the backup that was restored
-		if who, ok := t.use(id, l); ok {
+		if who, ok := t.use(token, l); ok {
 			return who, nil
 		}
 	}
@@ -115,24 +113,24 @@ func (t *tokens) verify(ctx context.Context, token string) (store.Actor, error) 
 
 // use returns the actor of a token that has not ended. It is the verified one, if that is not nil.
 // Tokens are forgotten after between loginsKept and twice as many others.
-func (t *tokens) use(id [sha256.Size]byte, verified *login) (store.Actor, bool) {
+func (t *tokens) use(token string, verified *login) (store.Actor, bool) {
 	now := time.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	l, isRecent := t.recent[id]
+	l, isRecent := t.recent[token]
 	if verified != nil {
 		l, isRecent = verified, false
 	} else if !isRecent {
-		l = t.old[id]
+		l = t.old[token]
 	}
 	if l == nil || !l.ends.IsZero() && !now.Before(l.ends) {
 		return store.Actor{}, false
 	}
 	if !isRecent {
 		if len(t.recent) >= loginsKept {
-			t.recent, t.old = map[[sha256.Size]byte]*login{}, t.recent
+			t.recent, t.old = map[string]*login{}, t.recent
 		}
-		t.recent[id] = l
+		t.recent[token] = l
 	}
 	if l.slides {
 		l.ends = now.Add(t.ttl)

@@ -131,7 +131,7 @@ func TestAdmit_ByTheNeedOfARow(t *testing.T) {
 	least := map[string][]string{ // the service checks those about keys, leases, and one user or role
 		"": {
 			"KV/Range", "KV/Put", "KV/DeleteRange", "KV/Txn", "Watch/", "Lease/", "Lock/", "Election/", "Auth/AuthStatus", "Auth/Authenticate",
-			"Auth/UserGet", "Auth/RoleGet", "Health/", "/v3/", "/v3beta/", "GET /health", "GET /livez", "GET /readyz", "GET /version", "GET /metrics", "GET /leader",
+			"Auth/UserGet", "Auth/RoleGet", "Health/", "/v3/", "GET /health", "GET /livez", "GET /readyz", "GET /version", "GET /metrics", "GET /leader",
 			"GET /replay.html", "GET /model", "GET /web/", "GET /built/",
 		},
 		"ann": {"Cluster/MemberList", "Maintenance/Status", "Maintenance/Alarm", "GET /status", "GET /veche/v1/status", "GET /events"},

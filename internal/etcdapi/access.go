@@ -89,5 +89,5 @@ func tokens(md metadata.MD) []string {
 	if len(md["token"]) == 0 {
 		return md["authorization"]
 	}
-	return slices.Concat(md["token"], md["authorization"])
+	return append(slices.Clip(md["token"]), md["authorization"]...)
 }
