@@ -146,3 +146,13 @@ func BenchmarkChanges_100000(b *testing.B) {
 		}
 	}
 }
+
+func BenchmarkApply_DeleteAllKeys(b *testing.B) {
+	s := benchStore(b)
+	command := EncodeDeleteRange(nil, &DeleteRange{Key: []byte{0}, End: []byte{0}})
+	for b.Loop() {
+		if res := s.Clone().Apply(command); res.Delete.Deleted != benchKeys {
+			b.Fatal("keys are left")
+		}
+	}
+}
