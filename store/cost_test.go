@@ -51,7 +51,7 @@ func TestCost_FollowsTheAnswer(t *testing.T) {
 		{"the one before the newest in a queue", filled, Range{Limit: 1, SortOrder: SortDescend, SortTarget: SortByCreate, MaxCreate: at - 1}, n},
 		{"the one before the second in a queue", filled, Range{Limit: 1, SortOrder: SortDescend, SortTarget: SortByCreate, MaxCreate: 2}, n},
 		{"the first modified", overwritten, Range{Limit: 1, SortOrder: SortAscend, SortTarget: SortByMod}, n},
-		{"those modified lately", filled, Range{MinMod: at - 2}, n},
+		{"those modified recently", filled, Range{MinMod: at - 2}, n},
 	} {
 		r := all(c.r)
 		var res RangeResult

@@ -214,7 +214,7 @@ func (t *tree) ownChild(n *node, i int) *node {
 	return c.node
 }
 
-// split splits a child that n owns. If it has grown at its end, it probably goes on so, and
+// split splits a child that n owns. If it has grown at its end, it will probably continue to, and
 // the left part keeps more.
 func (n *node) split(i int, last bool) {
 	left, at := n.children[i].node, nodeMax/2

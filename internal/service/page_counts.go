@@ -8,7 +8,7 @@ import (
 )
 
 // pageCounts remembers the counts of the lists that clients read in pages at a past revision. Each
-// page tells how many keys remain, and counting those anew costs as much as keys have been created
+// page tells how many keys remain, and counting those again costs as much as keys have been created
 // and deleted among them since. But a count of the past never changes, so only the keys between two
 // pages need be counted.
 type pageCounts struct {
@@ -70,7 +70,7 @@ func (p *pageCounts) count(st *store.Store, list pagedList, from []byte) (int64,
 func (p *pageCounts) remember(list pagedList, c pageCount) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.lists == nil || len(p.lists) >= pagedListsMax { // those that go on count once more
+	if p.lists == nil || len(p.lists) >= pagedListsMax { // those that continue count again
 		p.lists = map[pagedList]pageCount{}
 	}
 	p.lists[list] = c
