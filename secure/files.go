@@ -12,7 +12,7 @@ import (
 )
 
 // Files name certificates without a veche:// URI, and say whom to trust, as etcd's settings do.
-// Such certificates have no roles: whoever completes a handshake is let in. All files are optional,
+// Such certificates have no roles: a completed handshake gives access. All files are optional,
 // but a listener needs Cert and Key.
 type Files struct {
 	// Cert and Key are shown to the other side. ClientCert and ClientKey, if set, are shown

@@ -47,7 +47,7 @@ func (f *Files) verify(c *Conn, set *keySet, chain []*x509.Certificate) (until t
 	if err != nil {
 		return until, err
 	}
-	// As in etcd, a list revokes serial numbers, whoever has signed it. An intermediate may be in the
+	// As in etcd, a list revokes serial numbers, whichever authority has signed it. An intermediate may be in the
 	// file of authorities and end the chain, but a root cannot be revoked.
 	revoked := func(c *x509.Certificate) bool {
 		return set.revoked[serial{number: c.SerialNumber.String()}] && (c == chain[0] || !slices.Equal(c.RawIssuer, c.RawSubject))

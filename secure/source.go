@@ -67,7 +67,7 @@ func checkSource(cert *x509.Certificate, from net.Addr, dns resolver) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), lookupMax)
 	defer cancel()
-	// All questions are asked at once, since a name that nobody answers for would use up the time.
+	// All questions are asked at once, since one without an answer would use up the time.
 	var questions []func() bool
 	if len(cert.DNSNames) > 0 {
 		questions = append(questions, func() bool {

@@ -40,8 +40,8 @@ type Config struct {
 	// certificate or token allows. If nil, there is no TLS, and everybody may do all.
 	// Keys from secure.OpenFiles have no roles.
 	Keys *secure.Keys
-	// Peer is the listener for requests of other members, and DialPeer connects to theirs. Whoever
-	// connects to Peer has a member's rights. Without them, members are asked at their client ports.
+	// Peer is the listener for requests of other members, and DialPeer connects to theirs. Every
+	// caller at Peer has a member's rights. Without them, members are asked at their client ports.
 	// The server closes Peer.
 	Peer     net.Listener
 	DialPeer func(ctx context.Context, address string) (net.Conn, error)

@@ -16,8 +16,8 @@ import (
 // peerPrefix begins an address of a peer port.
 const peerPrefix = "peer port "
 
-// AtPeerPort returns the address by which NewRequest reaches a member at its peer address. Whoever
-// may connect there is a member, so these requests need no client certificate and no password.
+// AtPeerPort returns the address by which NewRequest reaches a member at its peer address. Only
+// members may connect there, so these requests need no client certificate and no password.
 func AtPeerPort(address string) string { return peerPrefix + address }
 
 // AddressOf returns where other members ask m: at its peer port if they can dial such ports and m

@@ -99,7 +99,7 @@ func (c *Config) checkOwnKeys() error {
 	return nil
 }
 
-// restriction returns a flag that was set to keep somebody out, or "".
+// restriction returns a flag that was set to restrict access, or "".
 func (s *side) restriction() string {
 	switch {
 	case s.files.ClientAuth:
@@ -116,7 +116,7 @@ func (s *side) restriction() string {
 	return ""
 }
 
-// checkSide refuses settings that would not keep out whom they should, and files that cannot be used.
+// checkSide refuses settings that would not restrict access as they say, and files that cannot be used.
 func (c *Config) checkSide(s *side) error {
 	f := &s.files
 	f.AllowedNames, f.AllowedHosts = cli.SplitList(s.allowedNames), cli.SplitList(s.allowedHosts)
@@ -130,11 +130,11 @@ func (c *Config) checkSide(s *side) error {
 	case (f.ClientCert == "") != (f.ClientKey == ""):
 		return cli.Usagef("--%[1]sclient-cert-file and --%[1]sclient-key-file need each other", s.prefix)
 	case !s.hasKeys() && s.restriction() != "":
-		return cli.Usagef("--%s keeps nobody out without TLS: name this server's certificate with --%[2]scert-file and --%[2]skey-file", s.restriction(), s.prefix)
+		return cli.Usagef("--%s has no effect without TLS: name this server's certificate with --%[2]scert-file and --%[2]skey-file", s.restriction(), s.prefix)
 	case !s.hasKeys():
 		return nil
 	case !f.Verifies() && s.restriction() != "":
-		return cli.Usagef("--%s keeps nobody out unless certificates are required: name their authority with --%strusted-ca-file", s.restriction(), s.prefix)
+		return cli.Usagef("--%s has no effect unless certificates are required: name their authority with --%strusted-ca-file", s.restriction(), s.prefix)
 	case s.autoTLS && f.Use == secure.ForPeers && f.Verifies():
 		return cli.Usagef("--peer-auto-tls makes certificates that no authority has signed, so --%s would keep out all members: leave out one of them", s.restriction())
 	case s.autoTLS && (c.selfSignedYears < 1 || c.selfSignedYears > selfSignedYearsMax):
@@ -163,7 +163,7 @@ func (c *Config) checkUse(ports []port) error {
 	switch {
 	case !c.clients.hasKeys() || secured("listen-client", "listen-client-http-urls"):
 	case c.clients.files.ClientAuth:
-		return cli.Usagef("--client-cert-auth keeps nobody out, since --listen-client has no https:// address: change its scheme")
+		return cli.Usagef("--client-cert-auth has no effect, since --listen-client has no https:// address: change its scheme")
 	default:
 		c.warn("--listen-client has no https:// address, so clients connect without TLS and without certificates")
 	}

@@ -498,7 +498,7 @@ func TestNetworkSettings_RefusedOrWarnedOf(t *testing.T) {
 		args, want string
 		warning    bool // with etcd's defaults
 	}{
-		{"--client-cert-auth", "--client-cert-auth keeps nobody out without TLS", false},
+		{"--client-cert-auth", "--client-cert-auth has no effect without TLS", false},
 		{"--peer-trusted-ca-file=CA", "--peer-cert-file and --peer-key-file", false},
 		{"KEYS --client-cert-auth --trusted-ca-file=CA --listen-client-urls=http://127.0.0.1:1", "has no https:// address", false},
 		{"PEER --peer-cert-allowed-cn=n1", "unless certificates are required", false},

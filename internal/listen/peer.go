@@ -11,7 +11,7 @@ import (
 )
 
 // NewPeerHTTP returns an HTTP server for the requests that arrive at the peer port, through an
-// endpoint.Handover. Whoever may connect there can take part in Raft, so it has a member's rights.
+// endpoint.Handover. A caller there could take part in Raft, so it has a member's rights.
 func (g *Guard) NewPeerHTTP(h http.Handler) *http.Server {
 	s := g.NewHTTP(h)
 	s.WriteTimeout, s.IdleTimeout = peerWriteMax, PeerIdleMax // these connections are of no Mux
