@@ -1,6 +1,6 @@
 # Two commands are enough to begin: make demo, make test. Both need only Go.
 .PHONY: demo build image model site test race explore fuzz seeds mutants bench test-faults test-browser test-etcdctl test-kubernetes bench-hashicorp bench-kv soak links lab figure16 lint types figures fix
-.PHONY: vet suites test-long search terms changes compare-etcd properties bench-smoke bench-limits bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl
+.PHONY: vet suites test-long search terms changes compare-etcd properties bench-smoke bench-limits bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/test/etcdutl
 VECHE = go run ./cmd/veche
 # Go's own limit is 10 minutes for each package, which a slow or busy machine reaches.
 GOTEST ?= go test -timeout 60m
@@ -62,7 +62,8 @@ bin/test/veche: model ; go build -buildvcs=false -o $@ ./cmd/veche
 bin/test/veche-race: model ; go build -buildvcs=false -race -o $@ ./cmd/veche
 bin/test/etcd: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/server/v3
 bin/test/etcdctl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdctl/v3
-suites: bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl
+bin/test/etcdutl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdutl/v3
+suites: bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/test/etcdutl
 	$(COMPILE) -tags $(TAGS) ./...
 	cd test/etcd && $(COMPILE) .
 vet:
@@ -133,12 +134,12 @@ soak: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run LongRun ./test/f
 test-browser: bin/test/veche ; $(PREBUILT) $(TEST) -p 1 -parallel 2 -tags browser -v ./test/browser ./web/figures
 ETCD_TEST = cd test/etcd && $(PREBUILT) $(TEST) -v . -diffseed $(SEED)
 test-etcdctl compare-etcd: bin/test/veche bin/test/etcd bin/test/etcdctl
-test-etcdctl: ; $(ETCD_TEST) -parallel 3
+test-etcdctl: bin/test/etcdutl ; $(ETCD_TEST) -parallel 3
 compare-etcd: ; $(ETCD_TEST) -run 'RandomRequests|TellsTheSame' -diff $(DIFF)
 .PHONY: crowd
 # Needs 10 GiB of memory, and 20,000 files for each process.
 crowd: bin/test/veche bin/test/etcdctl ; $(ETCD_TEST) -run Crowd_ -crowd 15000 -crowd-ttl $(or $(TTL),20s)
-test-kubernetes: bin/test/veche ; $(PREBUILT) $(TEST) -tags kubernetes -v ./test/kubernetes
+test-kubernetes: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(PREBUILT) $(TEST) -tags kubernetes -v ./test/kubernetes
 .PHONY: test-clients
 test-clients: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 3 -tags clients -v ./test/clients
 .PHONY: test-api test-upgrade compat-fixtures

@@ -24,13 +24,15 @@ import (
 	"veche/store"
 )
 
-// etcdSnapshot returns a snapshot in etcd's format with the key a at revision 3, and its file.
+// etcdSnapshot returns a snapshot in etcd's format with the key a at revision 3 and a short lock, and its file.
 func etcdSnapshot(t *testing.T) (file string, data []byte) {
 	t.Helper()
 	st := store.New()
 	for range 2 {
 		st.Execute(&store.Command{Put: &store.Put{Key: []byte("a")}})
 	}
+	st.Execute(&store.Command{LeaseGrant: &store.LeaseGrant{ID: 7}})
+	st.Execute(&store.Command{Put: &store.Put{Key: []byte("lock"), Lease: 7}})
 	s, err := etcdfile.New(st)
 	if err != nil {
 		t.Fatal(err)
@@ -134,8 +136,12 @@ func TestRestore_OnEachMachine(t *testing.T) {
 	if !w.has(2, "a") {
 		t.Fatal("the key is lost")
 	}
+	w.until("the lock of a dead client ends", func([]view.Member) bool {
+		lock, err := w.clients.KV[2].Range(w.ctx, &pb.RangeRequest{Key: []byte("lock"), Serializable: true})
+		return err == nil && lock.Count == 0
+	})
 	got, err := w.clients.KV[2].Range(w.ctx, &pb.RangeRequest{Key: []byte("a"), Serializable: true})
-	if err != nil || got.Header.Revision != 1003 || got.Kvs[0].ModRevision != 3 || got.Kvs[0].Version != 2 {
+	if err != nil || got.Header.Revision != 4+1000+1 || got.Kvs[0].ModRevision != 3 || got.Kvs[0].Version != 2 {
 		t.Errorf("%v, %v", got, err)
 	}
 }

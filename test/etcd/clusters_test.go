@@ -23,10 +23,10 @@ const (
 )
 
 // programs are what the tests run, built once.
-type programs struct{ etcdctl, etcd, veche string }
+type programs struct{ etcdctl, etcdutl, etcd, veche string }
 
 func programsIn(dir string) programs {
-	return programs{filepath.Join(dir, "etcdctl"), filepath.Join(dir, "etcd"), filepath.Join(dir, "veche")}
+	return programs{filepath.Join(dir, "etcdctl"), filepath.Join(dir, "etcdutl"), filepath.Join(dir, "etcd"), filepath.Join(dir, "veche")}
 }
 
 // builtIn is the directory that build has made, if any.
@@ -43,6 +43,7 @@ var build = sync.OnceValues(func() (programs, error) {
 	p := programsIn(builtIn)
 	for _, b := range []struct{ dir, out, pkg string }{
 		{".", p.etcdctl, "go.etcd.io/etcd/etcdctl/v3"},
+		{".", p.etcdutl, "go.etcd.io/etcd/etcdutl/v3"},
 		{".", p.etcd, "go.etcd.io/etcd/server/v3"},
 		{"../..", p.veche, "./cmd/veche"},
 	} {

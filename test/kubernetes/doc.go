@@ -3,5 +3,6 @@
 //
 //	go test -tags kubernetes -v ./test/kubernetes
 //
-// It needs kube-apiserver, kube-controller-manager and kubectl in PATH, and fails without them.
+// It needs kube-apiserver, kube-controller-manager and kubectl in PATH, and fails without them. One test
+// moves from etcd and back; it builds etcd and its tools from the module in test/etcd.
 package kubernetes

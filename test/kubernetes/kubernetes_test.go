@@ -73,11 +73,7 @@ func TestKubernetes_RunsOnVeche(t *testing.T) {
 	port := fmt.Sprint(l.Addr().(*net.TCPAddr).Port)
 	l.Close()
 	p.prepare(port)
-	p.start("kube-apiserver", "--bind-address=127.0.0.1", "--secure-port="+port, "--advertise-address=192.0.2.1", "--cert-dir="+p.dir,
-		"--etcd-servers=https://"+strings.Join(c.Endpoints(), ",https://"), "--etcd-cafile="+keys+"/ca.crt", "--etcd-certfile="+keys+"/tls.crt", "--etcd-keyfile="+keys+"/tls.key",
-		"--service-cluster-ip-range=10.98.0.0/24", "--service-account-issuer=https://kubernetes", "--service-account-key-file=sa.pub", "--service-account-signing-key-file=sa.key",
-		"--token-auth-file=tokens.csv", "--authorization-mode=AlwaysAllow", "--disable-admission-plugins=ServiceAccount")
-	p.await("ok", readyMax, "get", "--raw", "/readyz")
+	p.startAPIServer(port, "--etcd-servers=https://"+strings.Join(c.Endpoints(), ",https://"), "--etcd-cafile="+keys+"/ca.crt", "--etcd-certfile="+keys+"/tls.crt", "--etcd-keyfile="+keys+"/tls.key")
 	p.start("kube-controller-manager", "--kubeconfig=config", "--leader-elect=false", "--secure-port=0")
 
 	manifest, err := filepath.Abs("../../deploy/kubernetes/veche.yaml")
@@ -99,6 +95,16 @@ func TestKubernetes_RunsOnVeche(t *testing.T) {
 		t.Fatal(err, out)
 	}
 	p.await("pod/veche-0\npod/veche-1\n", readyMax, pods...)
+}
+
+// startAPIServer starts an API server with the flags of its store, and waits until it is ready.
+func (p *controlPlane) startAPIServer(port string, store ...string) *exec.Cmd {
+	p.t.Helper()
+	cmd := p.start("kube-apiserver", append(store, "--bind-address=127.0.0.1", "--secure-port="+port, "--advertise-address=192.0.2.1", "--cert-dir="+p.dir,
+		"--service-cluster-ip-range=10.98.0.0/24", "--service-account-issuer=https://kubernetes", "--service-account-key-file=sa.pub", "--service-account-signing-key-file=sa.key",
+		"--token-auth-file=tokens.csv", "--authorization-mode=AlwaysAllow", "--disable-admission-plugins=ServiceAccount")...)
+	p.await("ok", readyMax, "get", "--raw", "/readyz")
+	return cmd
 }
 
 // prepare writes the files that the programs need.
@@ -136,11 +142,11 @@ func (p *controlPlane) run(program string, args ...string) {
 }
 
 // start runs a program until the test ends, and shows the end of its log if that has failed.
-func (p *controlPlane) start(program string, args ...string) {
+func (p *controlPlane) start(program string, args ...string) *exec.Cmd {
 	p.t.Helper()
 	cmd := exec.Command(program, args...)
 	cmd.Dir = p.dir
-	log, err := os.Create(filepath.Join(p.dir, program+".log"))
+	log, err := os.CreateTemp(p.dir, "*.log")
 	if err == nil {
 		defer log.Close()
 		cmd.Stdout, cmd.Stderr = log, log
@@ -156,6 +162,7 @@ func (p *controlPlane) start(program string, args ...string) {
 			p.t.Logf("the end of the log of %s:\n%s", program, text[max(0, len(text)-4000):])
 		}
 	})
+	return cmd
 }
 
 func (p *controlPlane) kubectl(args ...string) (string, error) {
