@@ -89,6 +89,11 @@ func (b *backupCall) save(ctx context.Context) error {
 		return err
 	}
 	part := b.file + ".part"
+	if source, err := os.Stat(b.source); err == nil {
+		if other, err := os.Stat(part); err == nil && os.SameFile(source, other) {
+			return cli.Usagef("%s would be overwritten while %s is written; name another file", b.source, b.file)
+		}
+	}
 	f, err := os.OpenFile(part, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return cli.DiskError(cli.PlainPathError(err), filepath.Dir(b.file), fmt.Sprintf("%s cannot be written", part))

@@ -34,6 +34,12 @@ func TestBackup_BecomesANewCluster(t *testing.T) {
 	if text := w.must(0, "backup", "--check", file); !strings.Contains(text, "is whole") || !strings.Contains(text, "3 keys at revision 4") {
 		t.Error(text)
 	}
+	for _, from := range []string{"", file} {
+		w.must(0, "backup", file+".db", "--overwrite", "--format", "etcd", "--from", from)
+		if text := w.must(0, "backup", "--check", file+".db"); !strings.Contains(text, "etcd's format") || !strings.Contains(text, "3 keys at revision 4") {
+			t.Error(text)
+		}
+	}
 	w.put(0, "too late")
 	restore := func(want string, code int, args ...string) {
 		t.Helper()
@@ -91,7 +97,7 @@ func TestBackup_BecomesANewCluster(t *testing.T) {
 // files that are no backups, places that cannot be written, a cluster without a leader.
 func TestBackup_MistakesAreTold(t *testing.T) {
 	dir := t.TempDir()
-	text := filepath.Join(dir, "text")
+	text := filepath.Join(dir, "text.part")
 	if err := os.WriteFile(text, []byte("a text that is long enough to be something else"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -107,6 +113,10 @@ func TestBackup_MistakesAreTold(t *testing.T) {
 		{"backup " + dir + "/file --endpoints " + deadEndpoint(t), "no member answers", cli.Failed},
 		{"backup " + dir + "/file --endpoints " + alone, "no backup was written", cli.Failed},
 		{"restore " + text + " --name n1 --data-dir " + dir + "/n1", "not a backup made by", cli.Failed},
+		{"backup " + dir + "/file --format bolt", "it must be veche or etcd", cli.Usage},
+		{"backup " + dir + "/file --from " + text, "use it with --format etcd", cli.Usage},
+		{"backup " + dir + "/file --format etcd --from " + text, "not a backup made by", cli.Failed},
+		{"backup " + dir + "/text --format etcd --from " + text, "would be overwritten", cli.Usage},
 		{"restore " + text + " --name n/1", "1 to 249 letters", cli.Usage},
 	} {
 		var out bytes.Buffer

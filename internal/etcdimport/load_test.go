@@ -184,6 +184,25 @@ func TestLoad_RefusesByName(t *testing.T) {
 	}
 }
 
+// Goal: users and roles that only older releases of etcd accept, or that lack a part, move in and
+// out unchanged. Method: load them, and load the export of that store.
+func TestLoad_UnusualUsersAndRoles(t *testing.T) {
+	permissions := []*authpb.Permission{{RangeEnd: []byte{0}}, {Key: []byte("b"), RangeEnd: []byte("z"), PermType: 7},
+		{Key: []byte("b"), RangeEnd: []byte("a"), PermType: authpb.Permission_WRITE}, {Key: []byte("b")}, {Key: []byte("b")}}
+	path := database(t, record{etcdfile.RoleBucket, []byte("a b"), encoded(&authpb.Role{Name: []byte("a b"), KeyPermission: permissions})},
+		record{etcdfile.UserBucket, []byte("é"), encoded(&authpb.User{Name: []byte("é"), Password: []byte("no hash"), Roles: []string{"a b", "missing"}})})
+	for range 2 {
+		st, err := restore(t, path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if a := st.Auth(); len(a.Role("a b").Permissions) != len(permissions) || len(a.User("é").Roles) != 2 || string(a.User("é").Hash) != "no hash" {
+			t.Fatalf("%+v, %+v", a.Roles[0], a.Users[0])
+		}
+		write(t, path, exported(t, st))
+	}
+}
+
 // Goal: a snapshot of the oldest release that is supported is read whole. Method: one that
 // etcdctl saved from etcd 3.4.23.
 func TestLoad_SnapshotOfEtcd34(t *testing.T) {

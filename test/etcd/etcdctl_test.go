@@ -259,10 +259,10 @@ var masks = []struct {
 	{regexp.MustCompile(`127\.0\.0\.1:\d+`), "ADDR"},
 	{regexp.MustCompile(`took( =)? [0-9.]+[µm]?s`), "took TIME"},
 	{regexp.MustCompile(`"took":"[0-9.]+[µm]?s"`), `"took":"TIME"`},
-	{regexp.MustCompile(`"(cluster_id|member_id|raft_term|leader|raftIndex|raftTerm|raftAppliedIndex|dbSize|dbSizeInUse|ID)":\d+`), `"$1":N`},
+	{regexp.MustCompile(`"(cluster_id|member_id|raft_term|leader|raftIndex|raftTerm|raftAppliedIndex|dbSize|dbSizeInUse|dbSizeQuota|ID)":\d+`), `"$1":N`},
 	{regexp.MustCompile(`"hash":\d+`), `"hash":N`},
 	{regexp.MustCompile(`(?m)^ADDR, \d+, (\d+)$`), "ADDR, HASH, $1"},
-	{regexp.MustCompile(`"dbSizeQuota":\d+,\n`), ""},
+	{regexp.MustCompile(`"storageVersion":"3\.\d\.0"`), `"storageVersion":"3.N.0"`}, // etcd raises it some time after its start
 	{regexp.MustCompile(`"(lease|id)":\d{15,}`), `"$1":N`},
 	{regexp.MustCompile(`remaining\(9\d\ds\)`), "remaining(9XXs)"},
 	{regexp.MustCompile(`"(ClusterID|MemberID|RaftTerm)" : \d+`), `"$1" : N`},
