@@ -35,6 +35,17 @@ type town struct {
 // newTown starts the founders. The other nodes join when they are started.
 func newTown(t *testing.T, founders, nodes int, serve ...string) *town {
 	t.Helper()
+	w := idleTown(t, founders, nodes, serve...)
+	for i := range founders {
+		w.launch(i)
+	}
+	w.until("the founders follow one leader", func(v []view.Member) bool { return view.AllFollow(v[:founders]) })
+	return w
+}
+
+// idleTown starts no node.
+func idleTown(t *testing.T, founders, nodes int, serve ...string) *town {
+	t.Helper()
 	c := testCluster(t, cluster.Options{Nodes: nodes, Founders: founders, Serve: serve})
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	t.Cleanup(cancel)
@@ -44,10 +55,6 @@ func newTown(t *testing.T, founders, nodes int, serve ...string) *town {
 		t.Fatal(err)
 	}
 	t.Cleanup(w.clients.Close)
-	for i := range founders {
-		w.launch(i)
-	}
-	w.until("the founders follow one leader", func(v []view.Member) bool { return view.AllFollow(v[:founders]) })
 	return w
 }
 

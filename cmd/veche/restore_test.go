@@ -84,13 +84,9 @@ func tree(t *testing.T, dir string) map[string]string {
 
 // lostTown returns a town of three whose servers are down and have no data, and its list of members.
 func lostTown(t *testing.T) (*town, string) {
-	w := newTown(t, 3, 3)
+	w := idleTown(t, 3, 3)
 	var list []string
-	for i, n := range w.Nodes {
-		w.Kill(i)
-		if err := os.RemoveAll(n.Dir); err != nil {
-			t.Fatal(err)
-		}
+	for _, n := range w.Nodes {
 		list = append(list, n.Name+"=http://"+n.Peer)
 	}
 	slices.Reverse(list)
@@ -101,6 +97,7 @@ func lostTown(t *testing.T) (*town, string) {
 // voters; a restore that is missing or names no members gives none. Method: real servers, which
 // are first started after each mistake. At the end the one that had the data is killed.
 func TestRestore_OnEachMachine(t *testing.T) {
+	t.Parallel()
 	w, list := lostTown(t)
 	file, _ := etcdSnapshot(t)
 	restore := func(i int, want string, more ...string) {
@@ -123,7 +120,8 @@ func TestRestore_OnEachMachine(t *testing.T) {
 		w.launch(i)
 	}
 	w.until("the others wait for the server that has an empty directory", func([]view.Member) bool {
-		return strings.Contains(w.Log(1), "waits for the restored data of n1") && strings.Contains(w.Log(2), "waits for the restored data of n1")
+		const hint = "waits for the restored data of n1"
+		return strings.Contains(w.Log(0), "the cluster is founded once") && strings.Contains(w.Log(1), hint) && strings.Contains(w.Log(2), hint)
 	})
 	w.Kill(0)
 

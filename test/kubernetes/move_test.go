@@ -139,7 +139,7 @@ func (n *node) startStore(program string, isVeche bool) {
 func (n *node) killStore() {
 	n.t.Helper()
 	n.must(n.store.Process.Kill())
-	n.store.Wait()
+	_ = n.store.Wait() // it reports the signal
 }
 
 // move replaces the program of the store while the API server is suspended, and compares all that
