@@ -36,7 +36,7 @@ func newRequestMetrics() *requestMetrics {
 
 // Collectors returns the metrics of requests.
 func (s *Front) Collectors() []prometheus.Collector {
-	return []prometheus.Collector{s.metrics.started, s.metrics.handled, s.metrics.seconds, s.metrics.clients}
+	return []prometheus.Collector{s.metrics.started, s.metrics.handled, s.metrics.seconds, s.metrics.clients.total}
 }
 
 // declare starts the counters of a server's methods at 0. etcd's dashboard subtracts the streams
