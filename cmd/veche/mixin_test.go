@@ -10,9 +10,8 @@ import (
 )
 
 // mixinSeries are the series that etcd's published alerts and dashboards (contrib/mixin, and the
-// files in the documentation of 3.4) select, with the reason for each that has no meaning here.
+// files in the documentation of 3.4) select, with the reason for each that is left out.
 var mixinSeries = map[string]string{
-	`etcd_debugging_mvcc_db_total_size_in_bytes`:            "",
 	`etcd_disk_wal_fsync_duration_seconds_bucket{le=`:       "",
 	`etcd_mvcc_db_total_size_in_bytes`:                      "",
 	`etcd_mvcc_db_total_size_in_use_in_bytes`:               "",
@@ -40,11 +39,12 @@ var mixinSeries = map[string]string{
 	`grpc_server_started_total{grpc_method="LeaseKeepAlive",grpc_service="etcdserverpb.Lease",grpc_type="bidi_stream"} 0`:                "",
 	`grpc_server_handled_total{grpc_code="OK",grpc_method="LeaseKeepAlive",grpc_service="etcdserverpb.Lease",grpc_type="bidi_stream"} 0`: "",
 
-	`etcd_disk_backend_commit_duration_seconds`: "a write goes to the log alone; snapshots take longer than the alert allows, and delay no request",
-	`etcd_http_failed_total`:                    "it is of the v2 API",
-	`etcd_http_received_total`:                  "it is of the v2 API",
-	`etcd_http_successful_duration_seconds`:     "it is of the v2 API",
-	`up `:                                       "Prometheus records it",
+	`etcd_disk_backend_commit_duration_seconds`:  "a write goes to the log alone; snapshots take longer than the alert allows, and delay no request",
+	`etcd_debugging_mvcc_db_total_size_in_bytes`: "etcd 3.7 has only its new name, too",
+	`etcd_http_failed_total`:                     "it is of the v2 API",
+	`etcd_http_received_total`:                   "it is of the v2 API",
+	`etcd_http_successful_duration_seconds`:      "it is of the v2 API",
+	`up `:                                        "Prometheus records it",
 }
 
 // Goal: etcd's alerts and dashboards find their series. Method: read the metrics of three real

@@ -80,7 +80,6 @@ func (g gatherer) etcd(s *Monitor, st *store.Store, o *service.Stats) {
 	g.gauge("etcd_server_version", "1 for the version of etcd's API that this server has.", 1, "server_version", api.EtcdVersion)
 	g.gauge("etcd_cluster_version", "1 for the version of etcd's API that the cluster has.", 1, "cluster_version", strings.TrimSuffix(api.EtcdClusterVersion, ".0"))
 	g.gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The same as etcd_mvcc_db_total_size_in_bytes: nothing is allocated in advance.", float64(st.Size()))
-	g.gauge("etcd_debugging_mvcc_db_total_size_in_bytes", "The same as etcd_mvcc_db_total_size_in_bytes, by its name in the dashboard of etcd 3.4.", float64(st.Size()))
 	g.gauge("etcd_debugging_auth_revision", "Number of changes of users and roles, from 1 on.", float64(st.Auth().Revision))
 	g.gauge("etcd_debugging_mvcc_keys_total", "Keys that exist.", float64(st.Keys()))
 	for _, c := range []struct {

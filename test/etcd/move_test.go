@@ -57,21 +57,12 @@ func TestMove_ToVecheAndBack(t *testing.T) {
 
 	m.must("user", "add", "certified", "--no-password")
 	m.change()
+	m.must("auth", "disable")
+	m.compareExports(p, dir)
+	m.must("auth", "enable")
 	want = m.contents()
-	saved, own, converted, back := filepath.Join(dir, "saved.db"), filepath.Join(dir, "own"), filepath.Join(dir, "converted.db"), filepath.Join(dir, "back.db")
-	m.must("snapshot", "save", saved)
-	m.program(p.veche, "backup", own, "--user", moveRoot, "--endpoints", m.endpoints[1])
-	m.program(p.veche, "backup", converted, "--format", "etcd", "--from", own)
-	m.program(p.veche, "backup", back, "--format", "etcd", "--user", moveRoot, "--endpoints", m.endpoints[2])
-	status := m.program(p.etcdutl, "snapshot", "status", "-w", "json", back)
-	if !strings.Contains(status, fmt.Sprintf(`"revision":%d,`, m.random.rev)) {
-		t.Errorf("at revision %d, etcdutl says %s", m.random.rev, status)
-	}
-	for _, file := range []string{saved, converted} {
-		if other := m.program(p.etcdutl, "snapshot", "status", "-w", "json", file); other != status {
-			t.Errorf("%s: %s, but %s: %s", file, other, back, status)
-		}
-	}
+	back := filepath.Join(dir, "back.db")
+	m.must("snapshot", "save", back)
 	var list []string
 	for _, n := range m.servers.Nodes[:members] {
 		list = append(list, n.Name+"=http://"+n.Peer)
@@ -86,6 +77,25 @@ func TestMove_ToVecheAndBack(t *testing.T) {
 	m.must("put", "\xff\xff\xff", "")
 	if text := m.must("get", "\xff\xff\xff", "-w", "json"); !strings.Contains(text, `"version":2`) {
 		t.Errorf("etcd does not count the versions of a key from its last creation: %s", text)
+	}
+}
+
+// compareExports checks that etcdutl finds the same in all files that Veche writes for it.
+func (m *mover) compareExports(p programs, dir string) {
+	m.t.Helper()
+	saved, own, converted, direct := filepath.Join(dir, "saved.db"), filepath.Join(dir, "own"), filepath.Join(dir, "converted.db"), filepath.Join(dir, "direct.db")
+	m.must("snapshot", "save", saved)
+	m.program(p.veche, "backup", own, "--endpoints", m.endpoints[1])
+	m.program(p.veche, "backup", converted, "--format", "etcd", "--from", own)
+	m.program(p.veche, "backup", direct, "--format", "etcd", "--endpoints", m.endpoints[2])
+	status := m.program(p.etcdutl, "snapshot", "status", "-w", "json", saved)
+	if !strings.Contains(status, fmt.Sprintf(`"revision":%d,`, m.random.rev)) {
+		m.t.Errorf("at revision %d, etcdutl says %s", m.random.rev, status)
+	}
+	for _, file := range []string{direct, converted} {
+		if other := m.program(p.etcdutl, "snapshot", "status", "-w", "json", file); other != status {
+			m.t.Errorf("%s: %s, but %s: %s", file, other, saved, status)
+		}
 	}
 }
 
