@@ -32,7 +32,7 @@ func streamFrames(t *testing.T, id uint32, method string, m proto.Message) []byt
 // only their sockets, so that the growth of the process is the server's. The sizes of stacks depend
 // on the build, so only make bench fails.
 func TestLimits_IdleClientsAreChargedEnough(t *testing.T) {
-	const clients = 200
+	clients := testenv.Pick[int64](20, 400)
 	watch := streamFrames(t, 1, pb.Watch_Watch_FullMethodName, &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("a")}}})
 	renew := streamFrames(t, 3, pb.Lease_LeaseKeepAlive_FullMethodName, &pb.LeaseKeepAliveRequest{ID: 1})
 	hello, body := preface+"\x00\x00\x00\x04\x00\x00\x00\x00\x00", `{"create_request":{"key":"YQ=="}}`

@@ -97,7 +97,7 @@ func TestLimits_ConnectionsHaveAReserve(t *testing.T) {
 			if res, text := last.ask("POST", r.clientURL("/v3/kv/put"), `{"key":"YQ=="}`); res.StatusCode != http.StatusTooManyRequests || !strings.Contains(text, "(limit connections)") {
 				t.Errorf("a put in JSON: %s %s", res.Status, text)
 			}
-			r.put("a", "an admitted client goes on")
+			r.put("a", "an admitted client is served")
 			r.reported(listen.LimitConnections)
 			_ = first.conn.Close()
 			r.await("the last one is admitted", func() bool { return put(last) == nil })

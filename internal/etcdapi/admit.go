@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"veche/host"
+	"veche/internal/auth"
 	"veche/internal/listen"
 	"veche/internal/service"
 	"veche/store"
@@ -151,6 +152,7 @@ var limitErrors = map[listen.Limit]error{
 	listen.LimitRequests:    clientError(host.ErrOverloaded),
 	listen.LimitWatchers:    clientError(service.ErrWatchers), // of a lock or an election
 	listen.LimitRequestSize: clientError(host.ErrTooLarge),
+	listen.LimitLogins:      clientError(auth.ErrTooManyLogins),
 	listen.LimitTxnOps:      clientError(store.ErrTooManyOps),
 	listen.LimitTxnCost:     clientError(store.ErrTxnCost),
 	listen.LimitLeaseTTL:    clientError(store.ErrLeaseTTL),

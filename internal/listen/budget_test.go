@@ -123,6 +123,7 @@ func TestBudget_JudgesProgress(t *testing.T) {
 				<-time.After(time.Second)
 				moving.moved.Add(test.perSecond)
 			}
+			synctest.Wait()
 			close(ended)
 			if got := <-ended; got != test.want || test.contends && (len(other) == 1) != (got != "") {
 				t.Errorf("%s: ended %q, want %q; the other has room: %d", test.name, got, test.want, len(other))

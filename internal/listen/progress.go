@@ -12,7 +12,7 @@ type progress struct {
 	// Received counts all bytes from the client.
 	Received atomic.Uint64
 	// taken counts the bytes of answers that the client has taken. Over gRPC only large writes
-	// count, since pings and small requests go on while a stream has stalled.
+	// count, since pings and small requests continue while a stream has stalled.
 	taken atomic.Uint64
 	// Unsent counts the answers that gRPC has not sent yet.
 	Unsent atomic.Int64
@@ -34,7 +34,7 @@ func (c *Conn) Abort(bool) {
 // that of an answer.
 func (c *Conn) writePieces(p []byte) (written int, err error) {
 	for written < len(p) && err == nil {
-		_ = c.Conn.SetWriteDeadline(time.Now().Add(HTTPWriteMax)) // if this fails, so does the write
+		_ = c.SetWriteDeadline(time.Now().Add(HTTPWriteMax)) // if this fails, so does the write
 		var n int
 		n, err = c.Conn.Write(p[written:min(written+Piece, len(p))])
 		written += n

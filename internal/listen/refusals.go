@@ -26,6 +26,7 @@ const (
 	LimitStalledAnswer  Limit = "stalled_response"
 	LimitBackups        Limit = "backups"
 	LimitDashboards     Limit = "dashboards"
+	LimitLogins         Limit = "logins"
 	LimitTxnOps         Limit = "txn_operations"
 	LimitTxnCost        Limit = "txn_cost"
 	LimitLeaseTTL       Limit = "lease_ttl"
@@ -52,6 +53,7 @@ var Limits = map[Limit]string{
 	LimitStalledAnswer:  "a client has stopped reading its responses, and was disconnected",
 	LimitBackups:        "other backups are being sent",
 	LimitDashboards:     "too many pages follow the cluster through this member",
+	LimitLogins:         "too many logins wait for their passwords to be checked",
 	LimitTxnOps:         "a transaction has too many operations; see --max-txn-ops",
 	LimitTxnCost:        "a transaction reads or compares too much",
 	LimitLeaseTTL:       "the time to live of a lease is too long",

@@ -85,7 +85,7 @@ func (s *Slots) take(c *Conn) (displaced []*Conn, ok bool) {
 		oldest := from.Front().Value.(*Conn)
 		s.remove(oldest)
 		if from == &s.undecided {
-			_ = oldest.Conn.SetReadDeadline(time.Unix(1, 0)) // wakes its route, which closes it
+			_ = oldest.SetReadDeadline(time.Unix(1, 0)) // wakes its route, which closes it
 		} else {
 			displaced = append(displaced, oldest)
 		}

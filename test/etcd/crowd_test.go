@@ -108,7 +108,7 @@ func TestCrowd_OutlastsTheLeader(t *testing.T) {
 		t.Fatalf("the leader has only %v connections", n)
 	}
 	clients.Go(func() { change(survivor, crowdEvents/3+1, crowdEvents) })
-	await("the changes go on", func() bool { return w.seen[leader].Load() > crowdEvents/3 })
+	await("the changes continue", func() bool { return w.seen[leader].Load() > crowdEvents/3 })
 	c.kill(leader)
 	w.killed.Store(true)
 	outlasted := time.After(*crowdTTL + time.Second)

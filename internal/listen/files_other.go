@@ -1,8 +1,6 @@
-//go:build !linux && !darwin
+//go:build !unix
 
 package listen
-
-func limitUnsentOf(uintptr) {}
 
 // OpenFilesMax returns a guess at how many files the process may open.
 func OpenFilesMax() int { return filesGuess }
