@@ -91,6 +91,10 @@ const (
 	nodeMax    = 63
 	nodeMerged = nodeMax * 3 / 4
 
+	// rangeGrownMax limits the results that grow as their versions are found. Larger ones are
+	// counted first: copying them cannot be preempted, so a garbage collection would stop all else.
+	rangeGrownMax = 16 << 10
+
 	// scanStep is how many keys a read of the past finds for each search in that tree.
 	scanStep = 64
 

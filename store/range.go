@@ -107,8 +107,11 @@ func (s *Store) rangeAt(r *Range, head Revision, count int64) (RangeResult, erro
 	if r.CountOnly || res.Count == 0 {
 		return res, nil
 	}
-	if !r.filtered() {
-		res.KVs = make([]KeyValue, 0, min(res.Count, r.take()-1))
+	switch most := min(res.Count, r.take()-1); {
+	case !r.filtered():
+		res.KVs = make([]KeyValue, 0, most)
+	case most > rangeGrownMax:
+		res.KVs = make([]KeyValue, 0, s.Returns(r))
 	}
 	if r.SortTarget == SortByKey {
 		s.scan(in, &q, r.SortOrder == SortDescend, func(kv *KeyValue) bool { return res.add(r, kv) })

@@ -27,7 +27,7 @@ func formatOf(ctx context.Context) kvFormat { return usageOf(ctx).json == nil }
 // for each would take more memory than their bytes, and most of the time of a list.
 func (f kvFormat) setKVs(to *pb.RangeResponse, kvs []store.KeyValue) *pb.RangeResponse {
 	size := 0
-	if f == asBytes && len(kvs) > 1 {
+	if f == asBytes && len(kvs) > 1 && len(kvs) <= encodedRecordsMax {
 		for i := range kvs {
 			size += sizeField(fieldKVs, sizeKV(&kvs[i]))
 		}

@@ -66,6 +66,9 @@ const (
 	recordBytes = 256
 	// encodedRecordMax is the part of recordBytes that the store's result leaves for a record's encoding.
 	encodedRecordMax = recordBytes - 80
+	// encodedRecordsMax limits the records that are encoded in advance, to about 3 MiB. They are
+	// copied in one piece, and a garbage collection stops all requests until that is done.
+	encodedRecordsMax = 16 << 10
 	// rangesCountedMax limits the ranges of a transaction whose records are counted exactly before
 	// it runs. That may take as long as the read, and the budget of the transaction does not cover it.
 	rangesCountedMax = 8
