@@ -99,26 +99,19 @@ type memoryMetrics struct {
 	host  *host.Host
 }
 
-var (
-	memoryLimitBytes = prometheus.NewDesc("veche_memory_limit_bytes",
-		"Memory that the server uses at most. The origin is GOMEMLIMIT, cgroup, machine or none.", []string{"origin"}, nil)
-	capacityBytes = prometheus.NewDesc("veche_member_capacity_bytes",
-		"The highest quota that a member's memory allows. Only the leader has those of others.", []string{"member"}, nil)
-)
-
-// Describe describes the two series.
-func (memoryMetrics) Describe(out chan<- *prometheus.Desc) {
-	out <- memoryLimitBytes
-	out <- capacityBytes
-}
+// Describe describes nothing: members, and so the series, come and go.
+func (memoryMetrics) Describe(chan<- *prometheus.Desc) {}
 
 // Collect reads the host's status once.
 func (m memoryMetrics) Collect(out chan<- prometheus.Metric) {
-	out <- prometheus.MustNewConstMetric(memoryLimitBytes, prometheus.GaugeValue, float64(m.limit.Bytes), m.limit.Origin)
+	gauge := func(name, help string, bytes int64, label, value string) {
+		out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, []string{label}, nil), prometheus.GaugeValue, float64(bytes), value)
+	}
+	gauge("veche_memory_limit_bytes", "Memory that the server uses at most. The origin is GOMEMLIMIT, cgroup, machine or none.", m.limit.Bytes, "origin", m.limit.Origin)
 	s := m.host.Status()
 	for id, bytes := range s.Capacities {
 		if _, member := s.Config.Member(id); member {
-			out <- prometheus.MustNewConstMetric(capacityBytes, prometheus.GaugeValue, float64(bytes), server.ID(id).String())
+			gauge("veche_member_capacity_bytes", "The highest quota that a member's memory allows. Only the leader has those of others.", bytes, "member", server.ID(id).String())
 		}
 	}
 }

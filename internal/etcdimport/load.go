@@ -11,11 +11,15 @@ import (
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 
 	"veche/internal/etcdfile"
+	"veche/internal/memory"
 	"veche/store"
 )
 
 // keysNamed is how many of the keys that a store refuses are named.
 const keysNamed = 100
+
+// recordBytes is about what a version takes in the file besides its key and value.
+const recordBytes = 64
 
 // Load returns the data as a store. It needs as much memory as a server with them.
 func (f *File) Load(ctx context.Context) (st *store.Store, err error) {
@@ -28,7 +32,7 @@ func (f *File) Load(ctx context.Context) (st *store.Store, err error) {
 			return nil
 		})
 		if err == nil {
-			err = f.eachRevision(ctx, tx, "reading", l.Add)
+			err = f.eachRevision(ctx, tx, "reading", withinMemory(tx.Size(), l.Add))
 		}
 		if err == nil {
 			st, err = l.Finish()
@@ -42,6 +46,20 @@ func (f *File) Load(ctx context.Context) (st *store.Store, err error) {
 		return nil, refusal(refused)
 	}
 	return st, err
+}
+
+// withinMemory returns add, but with an error before memory runs out. size is that of the file.
+func withinMemory(size int64, add func(store.Revision, []store.Change) error) func(store.Revision, []store.Change) error {
+	load := memory.Find().Begin()
+	return func(at store.Revision, changes []store.Change) error {
+		for _, c := range changes {
+			bytes := len(c.KV.Key) + len(c.KV.Value) + recordBytes
+			if size -= int64(bytes); !load.Add(bytes) {
+				return load.Err(max(size, 0))
+			}
+		}
+		return add(at, changes)
+	}
 }
 
 // refusal names the keys that a store refuses.

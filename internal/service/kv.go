@@ -68,7 +68,7 @@ func withLarge(t store.Txn, large bool) *store.Txn {
 
 // Put sets a key.
 func (s *Service) Put(ctx context.Context, p *store.Put) (*store.PutResult, Header, error) {
-	if err := s.fits(store.Command{Put: p}); err != nil {
+	if err := s.fits(ctx, store.Command{Put: p}); err != nil {
 		return nil, Header{}, err
 	}
 	res, term, err := s.propose(ctx, store.EncodePut(make([]byte, 0, len(p.Key)+len(p.Value)+32), p))
@@ -89,7 +89,7 @@ func (s *Service) DeleteRange(ctx context.Context, d *store.DeleteRange) (*store
 
 // Txn executes one of two lists of operations as one revision.
 func (s *Service) Txn(ctx context.Context, t *store.Txn) (*store.TxnResult, Header, error) {
-	if err := s.fits(store.Command{Txn: t}); err != nil {
+	if err := s.fits(ctx, store.Command{Txn: t}); err != nil {
 		return nil, Header{}, err
 	}
 	return s.txn(ctx, t)

@@ -24,7 +24,7 @@ func (s *Service) Grant(ctx context.Context, id store.Lease, seconds int64, mill
 	if id == 0 {
 		id = store.Lease(1 + rand.Int64N(math.MaxInt64))
 	}
-	if err := s.fits(store.Command{LeaseGrant: &store.LeaseGrant{}}); err != nil {
+	if err := s.fits(ctx, store.Command{LeaseGrant: &store.LeaseGrant{}}); err != nil {
 		return Grant{}, err
 	}
 	command := store.EncodeLeaseGrant(nil, &store.LeaseGrant{ID: id, TTL: seconds})

@@ -217,10 +217,19 @@ func (r *room) unlimited() bool { return r.left.Load() > math.MaxInt64/2 }
 func (s *Service) SpaceShort() bool { return s.room.short.Load() || s.room.spent.Load() }
 
 // fits returns an error if the quota will refuse a command. So clients that keep writing
-// into a full store do not fill the log.
-func (s *Service) fits(c store.Command) error {
-	if growth := c.Growth(); growth > 0 && (growth > s.room.left.Load() || s.room.spent.Load()) && !s.settling.open.Load() {
+// into a full store do not fill the log. Before it refuses, it applies all that was acknowledged,
+// which may include a compaction.
+func (s *Service) fits(ctx context.Context, c store.Command) error {
+	growth := c.Growth()
+	full := func() bool {
+		return growth > 0 && (growth > s.room.left.Load() || s.room.spent.Load()) && !s.settling.open.Load()
+	}
+	if !full() {
+		return nil
+	}
+	err := s.runRequest(ctx, false, func(ctx context.Context) error { return s.cfg.Node.Read(ctx, func(host.StateMachine) {}) })
+	if err == nil && full() {
 		return store.ErrNoSpace
 	}
-	return nil
+	return err
 }

@@ -69,6 +69,18 @@ func TestRoom_EndsAtTheOwnCapacity(t *testing.T) {
 	}
 }
 
+// A follower that has yet to apply an acknowledged compaction does not refuse a put for what that frees.
+func TestRoom_IsCheckedAgainAfterCatchingUp(t *testing.T) {
+	s, n := limitedService(memory.Limit{Bytes: 1 << 20}, itself)
+	put := &store.Put{Key: []byte("a"), Value: make([]byte, s.room.capacity/2)}
+	n.apply(store.EncodePut(nil, put))
+	n.apply(store.EncodeDeleteRange(nil, &store.DeleteRange{Key: put.Key}))
+	n.wait = func() { n.apply(store.EncodeCompact(nil, &store.Compact{Revision: 3})) }
+	if _, _, err := s.Put(t.Context(), put); err != nil {
+		t.Error(err)
+	}
+}
+
 // A member that exceeds its memory refuses puts below the quota, but no deletes, until it has memory again.
 func TestRoom_EndsWithTheMemory(t *testing.T) {
 	s, _ := limitedService(memory.Limit{Bytes: 64 << 10}, itself) // less than this process has
