@@ -189,6 +189,9 @@ func (k *Keys) newer() (*keySet, error) {
 		err = fmt.Errorf("tls.crt is that of %s in the cluster %s, and this is %s in %s: put the right one there, or start again",
 			set.self, set.self.Cluster, before.self, before.self.Cluster)
 	}
+	if err == nil && set.emptyList() && len(before.revoked) > 0 {
+		err = errors.New("ca.crl: it is empty, which would make revoked certificates valid again: copy it again, or remove it if none is revoked")
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -317,6 +320,12 @@ func ParseCertificates(b []byte) (all []*x509.Certificate, err error) {
 	return keyfile.Certificates(keyfile.Encode(blocks, keyfile.Certificate))
 }
 
+// emptyList reports whether ca.crl is an empty file. A failed copy leaves one, but so did veche certs of
+// release a1b0932 after a change of the authority, and its servers must still start.
+func (s *keySet) emptyList() bool {
+	return s.files[revokedFile] != nil && len(s.files[revokedFile]) == 0
+}
+
 // parseRevoked reads the lists of revoked certificates, each of which must be signed by one of
 // the authorities.
 func (s *keySet) parseRevoked() error {
@@ -324,9 +333,6 @@ func (s *keySet) parseRevoked() error {
 	lists, err := keyfile.Lists(s.files[revokedFile])
 	if err != nil {
 		return err
-	}
-	if file := s.files[revokedFile]; file != nil && len(file) == 0 {
-		return errors.New("it is empty, which would make revoked certificates valid again: copy it again, or remove it if none is revoked")
 	}
 	for _, l := range lists {
 		k := slices.IndexFunc(s.authorities, func(a *x509.Certificate) bool { return l.CheckSignatureFrom(a) == nil })
@@ -346,6 +352,9 @@ func (k *Keys) warn(s *keySet) {
 	file := k.paths[certFile]
 	if file != "" && time.Until(s.until) < expiresSoon && k.due("expires", "", warnEvery) {
 		k.log.Warn("the certificate expires, or its authority; put a newer one in its place", "file", file, "expires", s.until)
+	}
+	if s.emptyList() && k.due("empty", "", warnEvery) {
+		k.log.Warn("the revocation list is empty, so no certificate is revoked; copy it again, or remove it", "file", k.paths[revokedFile])
 	}
 	file = k.paths[keyFile]
 	if f, err := os.Stat(file); err == nil && runtime.GOOS != "windows" && f.Mode().Perm()&0o007 != 0 && k.due("readable", "", warnEvery) {

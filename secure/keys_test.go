@@ -338,17 +338,18 @@ func TestToken(t *testing.T) {
 	}
 }
 
-// An empty ca.crl, as a failed copy leaves it, stops the start. What veche certs writes after the
-// authority of the last list was removed does not.
-func TestKeys_EmptyRevocationsAreRefused(t *testing.T) {
-	w := newWorld(t)
-	dir := w.dir(Member, "n1")
-	w.writeFile(dir, "ca.crl", nil)
-	if _, err := Open(dir, nil); err == nil || !strings.Contains(err.Error(), "ca.crl: it is empty") {
-		t.Error(err)
+// An empty ca.crl, as release a1b0932 wrote it or a failed copy leaves it, opens with a warning. What
+// veche certs writes after the authority of the last list was removed causes none.
+func TestKeys_EmptyRevocationsAreReported(t *testing.T) {
+	for text, warns := range map[string]bool{"": true, keyfile.NoLists: false} {
+		w := newWorld(t)
+		dir := w.dir(Member, "n1")
+		w.writeFile(dir, "ca.crl", []byte(text))
+		w.open(dir)
+		if said := w.log.take(); strings.Contains(said, "revocation list is empty") != warns {
+			t.Errorf("with %q the log has %q", text, said)
+		}
 	}
-	w.writeFile(dir, "ca.crl", []byte(keyfile.NoLists))
-	w.open(dir)
 }
 
 // A running server keeps its revocations if a failed copy empties ca.crl. If the file is removed,
