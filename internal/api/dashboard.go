@@ -22,7 +22,9 @@ type LookReport struct {
 	Ballots []BallotReport `json:"ballots,omitempty"`
 	Log     []LogEntry     `json:"log"` // the last entries, in order of index
 	LeasesReport
-	Heard []HeardReport `json:"heard"` // messages from the other members
+	// Protected reports that authentication is enabled on the member.
+	Protected bool          `json:"protected,omitempty"`
+	Heard     []HeardReport `json:"heard"` // messages from the other members
 	// Events are the events after the requested id, the oldest first, and Last is the
 	// id to continue with. Missed is how many before them are no longer kept; -1 if the
 	// process was restarted and their number is not known.

@@ -52,6 +52,7 @@ type Dashboard struct {
 	cfg       DashboardConfig
 	started   time.Time
 	transport *http.Transport
+	protected func() bool // reports whether authentication is enabled on this member; may be nil
 
 	mu        sync.Mutex // guards: all below
 	readers   int
@@ -106,7 +107,7 @@ func NewDashboard(cfg DashboardConfig) *Dashboard {
 
 // newDashboard returns a dashboard of the members in the configuration.
 func (s *Monitor) newDashboard() *Dashboard {
-	return NewDashboard(DashboardConfig{
+	d := NewDashboard(DashboardConfig{
 		Viewer: s.cfg.Member.Name, Self: api.ID(s.cfg.Member.Self), Local: s.look, Keys: s.cfg.Keys, DialPeer: s.cfg.DialPeer, Stopping: s.cfg.Running.Done(),
 		Members: func() (all []DashboardMember) {
 			st := s.cfg.Service.State()
@@ -116,6 +117,8 @@ func (s *Monitor) newDashboard() *Dashboard {
 			return all
 		},
 	})
+	d.protected = s.protected
+	return d
 }
 
 // now returns the time for frames. It never goes back, even if the machine's clock is
@@ -236,6 +239,9 @@ func (d *Dashboard) poll(ctx context.Context, q pollRequest) {
 		r = d.cfg.Local(q.after)
 	} else {
 		r, err = fetchLook(api.WithPeerDialer(ctx, d.cfg.DialPeer), d.transport, &q.member, q.after)
+	}
+	if err == nil && r.Protected && d.protected != nil && !d.protected() {
+		hideKeys(r) // this member is behind, and has not asked its readers who they are
 	}
 	ended := d.now()
 	d.mu.Lock()

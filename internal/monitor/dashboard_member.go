@@ -39,8 +39,25 @@ func (s *Monitor) look(after string) *api.LookReport {
 		r.Ballots = append(r.Ballots, api.BallotReport{ID: api.ID(b.ID), Verdict: verdictName(b.Verdict), Reason: b.Reason.Word()})
 	}
 	s.cfg.Service.View(func(st *store.Store) { r.LeasesReport = leasesReport(st) })
+	if r.Protected = s.protected(); st.Replaying { // the rest of the log may enable it
+		hideKeys(r)
+	}
 	s.addEvents(r, st.Names(), after)
 	return r
+}
+
+// protected reports whether authentication is enabled on this member.
+func (s *Monitor) protected() (enabled bool) {
+	s.cfg.Service.View(func(st *store.Store) { enabled = st.Auth().Enabled })
+	return enabled
+}
+
+// hideKeys removes the keys and values from a look.
+func hideKeys(r *api.LookReport) {
+	for k := range r.Log {
+		r.Log[k].Key = ""
+	}
+	r.Queues = nil
 }
 
 func verdictName(v raft.Verdict) string {

@@ -19,3 +19,21 @@ func TestDashboard_ForgetsRemovedMembers(t *testing.T) {
 		t.Errorf("it remembers %d members of three", len(d.views))
 	}
 }
+
+// Goal: a member that does not know yet that authentication is enabled shows no keys of those that do.
+func TestDashboard_HidesKeysWhileItIsBehind(t *testing.T) {
+	for _, knows := range []bool{false, true} {
+		d := NewDashboard(DashboardConfig{
+			Self: 1, Members: func() []DashboardMember { return []DashboardMember{{ID: 1}} },
+			Local: func(string) *api.LookReport {
+				return &api.LookReport{Protected: true, Log: []api.LogEntry{{Key: "put a"}}, LeasesReport: api.LeasesReport{Queues: []api.QueueReport{{}}}}
+			},
+		})
+		d.protected = func() bool { return knows }
+		d.poll(t.Context(), d.startRound()[0])
+		if r := d.views[1].look; (r.Log[0].Key != "") != knows || (r.Queues != nil) != knows {
+			t.Errorf("it knows: %v; it shows %+v", knows, r)
+		}
+		d.Close()
+	}
+}

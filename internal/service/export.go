@@ -14,6 +14,9 @@ import (
 func (s *Service) Export(ctx context.Context, write func(*store.Store, io.Writer) error, send func([]byte) error) error {
 	var c host.Capture
 	err := s.readMachine(ctx, false, func(m *Machine) error {
+		if err := rightsIn(ctx, m.store).Administer(); err != nil {
+			return err
+		}
 		clone := m.clone()
 		c.Write = func(w io.Writer) error { return write(clone, w) }
 		return nil

@@ -163,6 +163,9 @@ func TestOperations_WaitForTheCurrentRights(t *testing.T) {
 		"change": func(ctx context.Context, s *Service) error {
 			return second(s.Change(ctx, &api.ChangeRequest{Forwarded: true}))
 		},
+		"export": func(ctx context.Context, s *Service) error {
+			return s.Export(ctx, func(*store.Store, io.Writer) error { return nil }, func([]byte) error { return nil })
+		},
 		"transfer": func(ctx context.Context, s *Service) error {
 			return second(s.Transfer(ctx, &api.TransferRequest{Forwarded: true}))
 		},

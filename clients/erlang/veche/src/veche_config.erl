@@ -7,8 +7,9 @@
 
 -export_type([command/0]).
 
-%% The variables are in a function, so that no crash report shows the password.
--type command() :: {Program :: file:filename(), Args :: [binary()], Variables :: fun(() -> [{string(), string()}])}.
+-type command() :: {Program :: file:filename(), Args :: [binary()], variables()}.
+%% A function, so that no crash report shows the password.
+-type variables() :: fun(() -> [{string(), string()}]).
 
 -spec command([{atom(), term()}], node()) -> {ok, command()} | {error, term()}.
 command(Env, Node) ->
@@ -17,7 +18,8 @@ command(Env, Node) ->
         erlang:system_info(time_correction) orelse throw(time_correction_is_off),
         Given = maps:from_list([{K, setting(K, V)} || {K, V} <- Env, V =/= undefined, V =/= nil]),
         Settings = maps:merge(defaults(Given, Node), Given),
-        Flags = [flag(K, V) || {K, V} <- maps:to_list(maps:without([program, args, password], Settings))],
+        Visible = maps:without([program, args, password], Settings),
+        Flags = [flag(K, V) || {K, V} <- maps:to_list(Visible)],
         Args = [<<"elect">>, <<"--stdio">> | Flags] ++ maps:get(args, Settings, []),
         Variables = [{"VECHE_PASSWORD", variable(P)} || #{password := P} <- [Settings]],
         {ok, {program(Settings), Args, fun() -> Variables end}}
