@@ -78,7 +78,7 @@ func (g *Gate) Admit(ctx context.Context, c *Caller, row string, changes func() 
 	enabled := g.users.Cluster.Auth().Enabled
 	switch {
 	case !enabled && c.sent != nil && c.sent.user != "" && c.sent.over.Role > secure.Nobody:
-		return g.admitRole(ctx, c.sent.over, row, changes) // as etcd's clients go on without a login
+		return g.admitRole(ctx, c.sent.over, row, changes) // as etcd's clients continue without a login
 	case !known && enabled:
 		return store.Actor{}, g.Refuse(c, row, errNoRow(row))
 	case !known, r.least == secure.Nobody, g.keys == nil && r.users == open, g.keys != nil && !c.sent.mayBeUser(enabled):

@@ -143,7 +143,7 @@ func TestAdmit_ByTheNeedOfARow(t *testing.T) {
 				return user
 			}
 		}
-		return "nobody"
+		return "none"
 	}
 	for row := range rights {
 		want := store.Root
@@ -158,7 +158,7 @@ func TestAdmit_ByTheNeedOfARow(t *testing.T) {
 			t.Errorf("%s admits %q, want %q", row, got, want)
 		}
 	}
-	if alarm, missing := first("/etcdserverpb.Maintenance/Alarm", true), first("/new", false); alarm != store.Root || missing != "nobody" {
+	if alarm, missing := first("/etcdserverpb.Maintenance/Alarm", true), first("/new", false); alarm != store.Root || missing != "none" {
 		t.Errorf("a change of alarms admits %q, and a missing row %q", alarm, missing)
 	}
 }
@@ -329,7 +329,7 @@ func TestLogin_NeedsThePresentPassword(t *testing.T) {
 		check("ann", "wrong", ErrLoginFailed)
 		check("ann", "ann", nil)
 		check("ann", "wrong", ErrLoginFailed)
-		check("nobody", "", ErrLoginFailed)
+		check("unknown", "", ErrLoginFailed)
 		hash, _ := g.HashPassword(t.Context(), someone, "new")
 		c.change(store.AuthChange{Verb: store.AuthChangePassword, User: "ann", Hash: hash})
 		check("ann", "ann", ErrLoginFailed)

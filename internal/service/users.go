@@ -115,7 +115,7 @@ func (s *Service) ChangeAuth(ctx context.Context, c *store.AuthChange) (Header, 
 	return s.Header(res.Compact.Revision, term), nil
 }
 
-// AddSigner publishes a key with which this member signs tokens, whoever the actor of ctx is.
+// AddSigner publishes a key with which this member signs tokens, regardless of the actor of ctx.
 func (s *Service) AddSigner(ctx context.Context, key []byte) error {
 	_, err := s.ChangeAuth(WithActor(ctx, store.Actor{Trusted: true}), &store.AuthChange{Verb: store.AuthAddSigner, Signer: key})
 	return err
