@@ -142,7 +142,7 @@ func TestUsers_BesideRoles(t *testing.T) {
 	if err := put(ann, stranger, "b"); err != rpctypes.ErrInvalidAuthToken {
 		t.Errorf("a user after authentication was disabled: %v", err)
 	}
-	withPassword := metadata.AppendToOutgoingContext(ctx, "authorization", "Basic YW5uOng=")
+	withPassword := metadata.AppendToOutgoingContext(ctx, "authorization", api.UserScheme+" YW5uOng=")
 	if a, b := put(withPassword, writer, "b"), put(withPassword, stranger, "b"); a != nil || !refused(b) {
 		t.Errorf("a needless password with a certificate: %v; without one: %v", a, b)
 	}

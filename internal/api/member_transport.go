@@ -49,7 +49,7 @@ func NewRequest(ctx context.Context, method, address, path string, body io.Reade
 	if err == nil {
 		r.Host = "localhost" // a member refuses names that it does not know itself by, because of browsers
 		if u := UserOf(ctx); u != nil && !strings.HasPrefix(address, peerPrefix) {
-			r.SetBasicAuth(u.Name, u.Password) // unlike a login, this needs no leader
+			r.Header.Set("Authorization", u.authorization()) // unlike a login, this needs no leader
 		}
 	}
 	return r, err

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 
+	"veche/internal/api"
 	"veche/secure"
 	"veche/store"
 )
@@ -25,6 +26,7 @@ type Caller struct {
 // credentials are the token, or the name and password, of one request.
 type credentials struct {
 	user, secret string       // user is empty for a token
+	optional     bool         // they count only while authentication is enabled
 	over         *Caller      // of the connection
 	proven       *store.Actor // &actor, once they were verified
 	actor        store.Actor
@@ -61,17 +63,17 @@ func httpTokens(h http.Header) []string {
 	return list
 }
 
-// credentialsOf parses what a client has sent: "Bearer SECRET", "Basic" with the base64 form of
-// NAME:SECRET, or the secret alone.
+// credentialsOf parses what a client has sent: "Bearer SECRET", "Basic" or api.UserScheme with the
+// base64 form of NAME:SECRET, or the secret alone.
 func credentialsOf(sent string) *credentials {
 	scheme, rest, ok := strings.Cut(strings.TrimSpace(sent), " ")
 	switch {
 	case ok && strings.EqualFold(scheme, "bearer"):
 		return &credentials{secret: strings.TrimSpace(rest)}
-	case ok && strings.EqualFold(scheme, "basic"):
+	case ok && (strings.EqualFold(scheme, "basic") || scheme == api.UserScheme):
 		b, _ := base64.StdEncoding.DecodeString(strings.TrimSpace(rest)) // a part of it is no secret
 		user, secret, _ := strings.Cut(string(b), ":")
-		return &credentials{user: user, secret: secret}
+		return &credentials{user: user, secret: secret, optional: scheme == api.UserScheme}
 	}
 	return &credentials{secret: sent}
 }

@@ -77,7 +77,7 @@ func (g *Gate) Admit(ctx context.Context, c *Caller, row string, changes func() 
 	}
 	enabled := g.users.Cluster.Auth().Enabled
 	switch {
-	case !enabled && c.sent != nil && c.sent.user != "" && c.sent.over.Role > secure.Nobody:
+	case !enabled && c.sent != nil && c.sent.optional && c.sent.over.Role > secure.Nobody:
 		return g.admitRole(ctx, c.sent.over, row, changes) // as etcd's clients continue without a login
 	case !known && enabled:
 		return store.Actor{}, g.Refuse(c, row, errNoRow(row))

@@ -374,6 +374,8 @@ func TestPasswords_InAStorm(t *testing.T) {
 		}
 		calm()
 		<-time.After(time.Minute)
+		p.mu.Lock()
+		defer p.mu.Unlock()
 		if p.waiting != 0 || len(p.lines) != 0 {
 			t.Errorf("%d logins in %d lines are left", p.waiting, len(p.lines))
 		}
