@@ -138,7 +138,7 @@ test-etcdctl: bin/test/etcdutl ; $(ETCD_TEST) -parallel 3
 compare-etcd: ; $(ETCD_TEST) -run 'RandomRequests|TellsTheSame' -diff $(DIFF)
 .PHONY: crowd
 # Needs 10 GiB of memory, and 20,000 files for each process.
-crowd: bin/test/veche bin/test/etcdctl ; $(ETCD_TEST) -run Crowd_ -crowd 15000 -crowd-ttl $(or $(TTL),20s)
+crowd: bin/test/veche bin/test/etcdctl ; $(ETCD_TEST) -run Crowd_ -crowd 15000 -crowd-ttl $(or $(TTL),60s)
 test-kubernetes: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(PREBUILT) $(TEST) -tags kubernetes -v ./test/kubernetes
 .PHONY: test-clients
 test-clients: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 3 -tags clients -v ./test/clients
