@@ -133,6 +133,9 @@ func TestMemory_DirectoryIsTooLarge(t *testing.T) {
 			}
 			w.launchWith(0, limit)
 			w.fill(0, s, quotaFor(large))
+			for part := range int64(8) { // there may be no memory to delete all at once
+				w.deleteUpTo(0, fmt.Appendf(nil, "%0*x", s.key, w.keys.Load()*part/8))
+			}
 			w.empty(0)
 			w.put(0, "again")
 		})
@@ -292,10 +295,13 @@ func (w *tight) fill(i int, s shape, size int64) {
 }
 
 // empty deletes all keys and the history.
-func (w *tight) empty(i int) {
+func (w *tight) empty(i int) { w.deleteUpTo(i, []byte{0}) }
+
+// deleteUpTo deletes the keys before end, and the history.
+func (w *tight) deleteUpTo(i int, end []byte) {
 	w.t.Helper()
 	w.check(w.insist(i, func() error {
-		res, err := w.clients.KV[i].DeleteRange(w.ctx, &pb.DeleteRangeRequest{Key: []byte{0}, RangeEnd: []byte{0}})
+		res, err := w.clients.KV[i].DeleteRange(w.ctx, &pb.DeleteRangeRequest{Key: []byte{0}, RangeEnd: end})
 		if err == nil {
 			_, err = w.clients.KV[i].Compact(w.ctx, &pb.CompactionRequest{Revision: res.Header.Revision})
 		}
