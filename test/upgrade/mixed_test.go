@@ -1,0 +1,85 @@
+//go:build upgrade
+
+package upgrade
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// Users and large transactions are refused while a member runs a1b0932, whoever leads, and the
+// way back stays open. The quota refuses the same puts on all members.
+func TestMixed_LargeTransactionsUsersAndQuota(t *testing.T) {
+	const quota = 4 << 20
+	s := start(t, released, "--quota-backend-bytes", fmt.Sprint(quota))
+	upgrade := func(i int) {
+		s.Nodes[i].Args = append(s.Nodes[i].Args, "--max-txn-ops=1000")
+		s.roll(current, i)
+	}
+	upgrade(0)
+	client := s.client(s.Nodes[0].Client)
+	value := strings.Repeat("v", 1<<20)
+	for k := range 3 {
+		_, err := client.Put(s.ctx, fmt.Sprint("big/", k), value)
+		s.must(err)
+	}
+	var long []clientv3.Op
+	for k := range 200 {
+		long = append(long, clientv3.OpPut(fmt.Sprint("long/", k), ""))
+	}
+	// Release a1b0932 charges each of these reads for all three values.
+	costly := append(slices.Repeat([]clientv3.Op{clientv3.OpGet("big/", clientv3.WithPrefix(), clientv3.WithKeysOnly())}, 30), clientv3.OpPut("costly", ""))
+	try := func() (errLong, errCostly, errUser error) {
+		_, errLong = client.Txn(s.ctx).Then(long...).Commit()
+		_, errCostly = client.Txn(s.ctx).Then(costly...).Commit()
+		_, errUser = client.UserAddWithOptions(s.ctx, "alice", "", &clientv3.UserAddOptions{NoPassword: true})
+		return errLong, errCostly, errUser
+	}
+	agree := func(keys int) {
+		t.Helper()
+		var hashes []uint32
+		for i := range 3 {
+			if got := s.keys(i); len(got) != keys {
+				t.Fatalf("n%d has %d keys; want %d", i+1, len(got), keys)
+			}
+			res, err := pb.NewMaintenanceClient(s.client(s.Nodes[i].Client).ActiveConnection()).HashKV(s.ctx, &pb.HashKVRequest{})
+			s.must(err)
+			hashes = append(hashes, res.Hash)
+			if strings.Contains(s.Log(i), "DIFFER") {
+				t.Errorf("n%d has logged a difference", i+1)
+			}
+		}
+		if len(slices.Compact(hashes)) != 1 {
+			t.Fatalf("the hashes differ: %v", hashes)
+		}
+	}
+	for leader := range 2 {
+		s.lead(leader)
+		errLong, errCostly, errUser := try()
+		if !errors.Is(errLong, rpctypes.ErrTooManyOps) || !strings.Contains(fmt.Sprint(errCostly), "transaction") || !strings.Contains(fmt.Sprint(errUser), "n3 (level 3)") {
+			t.Fatalf("while n%d leads: %v; %v; %v", leader+1, errLong, errCostly, errUser)
+		}
+		_, err := client.Txn(s.ctx).Then(costly[:30]...).Commit() // no other member executes a read
+		s.must(err)
+		for i := range 2 {
+			if _, err := s.client(s.Nodes[i].Client).Put(s.ctx, "big/3", value); !errors.Is(err, rpctypes.ErrNoSpace) {
+				t.Fatalf("a put beyond the quota at n%d, while n%d leads: %v", i+1, leader+1, err)
+			}
+		}
+		agree(3)
+	}
+	s.statusSays("going back to release a1b0932 is safe")
+
+	upgrade(1)
+	upgrade(2)
+	s.must(errors.Join(try()))
+	agree(3 + len(long) + 1)
+	s.statusSays("below feature level 4 is no longer possible")
+}
