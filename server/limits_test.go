@@ -11,7 +11,9 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
 
 	"veche/internal/listen"
 )
@@ -148,6 +150,53 @@ func TestLimits_RequestsHaveAReserve(t *testing.T) {
 	}
 	r.newcomer().reserveWorks()
 	r.reported(listen.LimitRequestMemory)
+}
+
+// Goal: a change whose answer finds no memory is not reported as refused. Method: take all memory
+// for answers.
+func TestLimits_DroppedAnswerIsNoFailure(t *testing.T) {
+	r := newRig(t, nil)
+	if !r.s.memory.Answers.Reserve(r.s.memory.Answers.Max) {
+		t.Fatal("the memory is in use")
+	}
+	ctx, leases := r.context(), pb.NewLeaseClient(r.conn)
+	check := func(_ any, err error) {
+		t.Helper()
+		if status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "succeeded") {
+			t.Errorf("it ends in %v", err)
+		}
+	}
+	check(r.kv.Put(ctx, &pb.PutRequest{Key: []byte("a")}))
+	check(r.kv.Compact(ctx, &pb.CompactionRequest{Revision: 2}))
+	check(leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: 1, TTL: 3600}))
+	check(v3electionpb.NewElectionClient(r.conn).Campaign(ctx, &v3electionpb.CampaignRequest{Name: []byte("e"), Lease: 1}))
+	check(leases.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: 1}))
+	check(nil, memberChanges["add"](ctx, pb.NewClusterClient(r.conn)))
+	if _, err := r.kv.Range(ctx, &pb.RangeRequest{Key: []byte("a")}); status.Code(err) != codes.ResourceExhausted {
+		t.Errorf("a read ends in %v", err)
+	}
+}
+
+// Goal: watches of the health that begin on a full server do not keep the reserve of probes. Method:
+// open more of them than that holds.
+func TestLimits_StreamsReturnTheReserve(t *testing.T) {
+	r := newRig(t, func(c *Config) { c.Memory = 48 << 20 })
+	if !r.s.memory.Requests.Reserve(r.s.memory.Requests.Max) {
+		t.Fatal("the memory is in use")
+	}
+	ctx, health := r.context(), grpc_health_v1.NewHealthClient(r.conn)
+	for n := range r.s.memory.Reserved.Max/(listen.RequestBytes/2) + 1 {
+		stream, err := health.Watch(ctx, &grpc_health_v1.HealthCheckRequest{})
+		if err == nil {
+			_, err = stream.Recv()
+		}
+		if err != nil {
+			t.Fatalf("after %d watches: %v", n, err)
+		}
+	}
+	if _, err := health.Check(ctx, &grpc_health_v1.HealthCheckRequest{}); err != nil {
+		t.Error(err)
+	}
 }
 
 // Goal: the limits whose errors are etcd's are logged and counted too. Method: exceed some.

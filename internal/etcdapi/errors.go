@@ -96,7 +96,7 @@ var (
 	errRequestTooLarge = status.Error(codes.ResourceExhausted, "veche: the request needs more memory than this server has for requests (limit request_memory)")
 	errAnswerMemory    = status.Error(codes.ResourceExhausted, "veche: the memory for responses is in use by other clients; try again, or ask another member (limit response_memory)")
 	errAnswerTooLarge  = status.Error(codes.ResourceExhausted, "veche: the answer needs more memory than this server has; read it in parts, with a limit (limit response_size)")
-	errAnswerDropped   = status.Error(codes.Unavailable, "veche: the write succeeded, but there is no memory for its answer (limit response_memory)")
+	errAnswerDropped   = status.Error(codes.Unavailable, "veche: the request succeeded, but there is no memory for its answer (limit response_memory)")
 	errWatchMemory     = status.Error(codes.Unavailable, "veche: the memory for responses is full; watch again from the revision after the last event (limit response_memory)")
 	errSlowRequest     = status.Error(codes.DeadlineExceeded, "veche: the request has stopped arriving (limit stalled_request)")
 )

@@ -96,7 +96,10 @@ func (s *Front) limitRequests(ctx context.Context, req any, method string, handl
 	if err != nil {
 		return nil, err
 	}
-	return u.encode(ctx, res)
+	if res, err = u.encode(ctx, res); err == errAnswerMemory && method != pb.KV_Range_FullMethodName {
+		return nil, errAnswerDropped // it may have changed something
+	}
+	return res, err
 }
 
 // answerBusy answers a request whose handler is blocked. gRPC drops what the handler returns later.
@@ -163,7 +166,12 @@ func (e *endingStream) RecvMsg(m any) error {
 	if e.many {
 		return e.ServerStream.RecvMsg(m)
 	}
-	return e.s.receive(e.ServerStream.Context(), m)
+	err := e.s.receive(e.ServerStream.Context(), m)
+	// The stream may last forever. Its own memory covers a small request, which may be of the reserve.
+	if u := usageOf(e.ctx); err == nil && u.json == nil && u.request.Bytes() <= listen.RequestBytes {
+		u.request.Release()
+	}
+	return err
 }
 
 func (e *endingStream) SendMsg(m any) error { return usageOf(e.ctx).send(e.ctx, e.ServerStream, m) }

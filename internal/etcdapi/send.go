@@ -23,7 +23,7 @@ func (u *usage) encode(ctx context.Context, answer any) (any, error) {
 	}
 	size := proto.Size(m)
 	if u.reserve(ctx, int64(size)) != nil {
-		return nil, dropped(ctx)
+		return nil, errAnswerMemory
 	}
 	if u.json != nil {
 		return u.handOver(m, size), nil
@@ -36,18 +36,9 @@ func (u *usage) encode(ctx context.Context, answer any) (any, error) {
 	}
 	tracked, ok := u.track(buf)
 	if !ok {
-		return nil, dropped(ctx)
+		return nil, errAnswerMemory
 	}
 	return tracked, nil
-}
-
-// dropped returns the error of a request that was executed, and whose answer has found no memory.
-func dropped(ctx context.Context) error {
-	switch method, _ := grpc.Method(ctx); method {
-	case "/etcdserverpb.KV/Put", "/etcdserverpb.KV/DeleteRange", "/etcdserverpb.KV/Txn":
-		return errAnswerDropped
-	}
-	return errAnswerMemory
 }
 
 // send sends a message of a stream, and charges a bulk one to the client. A mem.BufferSlice for
