@@ -182,6 +182,25 @@ func TestDelete_BeyondTheMemoryWorksInParts(t *testing.T) {
 	}
 }
 
+// That refusal has the number of keys, so a user who may not delete them does not get it.
+func TestDelete_BeyondTheMemoryHidesOthersKeys(t *testing.T) {
+	s, n := limitedService(memory.Limit{Bytes: 1 << 20, Fatal: 1 << 20}, itself)
+	n.apply(store.EncodeLeaseGrant(nil, &store.LeaseGrant{ID: 1, TTL: 60}))
+	for i := range deleteAlways + 1 {
+		n.machine.store.Execute(&store.Command{Put: &store.Put{Key: fmt.Appendf(nil, "%06d", i), Lease: 1}})
+	}
+	n.changeAuth(t, store.AuthChange{Verb: store.AuthAddUser, User: store.Root}, store.AuthChange{Verb: store.AuthGrantRole, User: store.Root, Role: store.Root},
+		store.AuthChange{Verb: store.AuthAddUser, User: "ann"}, enableAuth)
+	for user, want := range map[string]string{"ann": store.ErrPermissionDenied.Error(), store.Root: "10001 keys at once"} {
+		ctx := WithActor(t.Context(), store.Actor{User: user})
+		for _, err := range []error{third(s.DeleteRange(ctx, &store.DeleteRange{Key: []byte{0}, End: []byte{0}})), second(s.Revoke(ctx, 1))} {
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: %v", user, err)
+			}
+		}
+	}
+}
+
 // A client may read a backup however slowly, unless that keeps compacted data while memory is short.
 func TestBackup_GivesWayToMemory(t *testing.T) {
 	runtime.GC() // so that the heap has been measured

@@ -77,7 +77,9 @@ func (s *Service) deletable(command []byte) error {
 		return nil // the store refuses it
 	}
 	var keys int64
+	var denied error
 	s.View(func(st *store.Store) {
+		denied = st.Permit(&c)
 		if keys = deletedBy(st, store.Op{DeleteRange: c.DeleteRange, Txn: c.Txn}); c.LeaseRevoke != nil {
 			_, attached, _ := st.Lease(c.LeaseRevoke.ID)
 			keys = int64(len(attached))
@@ -85,6 +87,9 @@ func (s *Service) deletable(command []byte) error {
 	})
 	if keys <= deleteAlways || s.memory.limit.Holds(keys*deleteBytes) {
 		return nil
+	}
+	if denied != nil {
+		return denied // the other error has the number of keys
 	}
 	return RefusedError(fmt.Sprintf("deleting %d keys at once needs %d MiB, which this server does not have free; "+
 		"delete a part of them and compact, or give it more memory", keys, keys*deleteBytes>>20+1))
