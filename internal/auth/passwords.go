@@ -70,7 +70,7 @@ func (p *passwords) hash(ctx context.Context, host, password string) (hash []byt
 
 // verify returns ErrLoginFailed unless password is that of u. If u is nil, that takes as long.
 func (p *passwords) verify(ctx context.Context, host string, u *store.User, password string) error {
-	if u == nil || len(u.Hash) == 0 {
+	if u == nil || u.NoPassword || len(u.Hash) == 0 {
 		return p.inTurn(ctx, lineKey{host: host}, func() error {
 			_, _ = bcrypt.GenerateFromPassword(nil, p.cost) // only its time matters
 			return ErrLoginFailed

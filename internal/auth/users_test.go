@@ -382,6 +382,20 @@ func TestPasswords_InAStorm(t *testing.T) {
 	})
 }
 
+// Goal: no password is valid for a user without one, even if an imported snapshot has a hash for it.
+func TestPasswords_NoneForAUserWithout(t *testing.T) {
+	p := newPasswords(bcrypt.MinCost)
+	hash, err := p.hash(t.Context(), "", "secret")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for without, want := range map[bool]error{false: nil, true: ErrLoginFailed} {
+		if err := p.verify(t.Context(), "", &store.User{Name: "ann", Hash: hash, NoPassword: without}, "secret"); err != want {
+			t.Errorf("NoPassword is %v: %v", without, err)
+		}
+	}
+}
+
 // Goal: a stream over HTTP needs its right, and ends with it.
 func TestNewMux_EndsAStreamWithItsRight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
