@@ -148,3 +148,20 @@ func TestDiscovery_FoundsFromSRVRecords(t *testing.T) {
 	down.Store(false)
 	named(running[0])
 }
+
+// Goal: a snapshot of etcd that was restored alone on each machine does not become several clusters
+// if DNS names the members.
+func TestDiscovery_RefusesAnImportOfOneAmongSeveral(t *testing.T) {
+	imported := &raft.Restored{Snapshot: importBase, Hard: raft.HardState{Term: importBase.Term}}
+	for _, peers := range [][]string{{"127.0.0.1:1"}, {"127.0.0.1:1", "127.0.0.1:2"}} {
+		serveDNS(t, "_etcd-server._tcp.example.test.", peers, new(atomic.Bool))
+		c, err := read(&Config{AsEtcd: true}, flags("--name=n0 --discovery-srv=example.test --listen-peer-urls=http://127.0.0.1:1"), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = c.checkImported(t.Context(), imported)
+		if (err != nil) != (len(peers) > 1) || err != nil && !strings.Contains(err.Error(), "also names host1.example.test:2") {
+			t.Errorf("%d records: %v", len(peers), err)
+		}
+	}
+}

@@ -21,6 +21,9 @@ func (c *Config) peersFlag() string {
 	if c.Embedded {
 		return "--peers"
 	}
+	if c.srv.domain != "" {
+		return "--discovery-srv"
+	}
 	return "--initial-cluster"
 }
 

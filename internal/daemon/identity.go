@@ -78,7 +78,7 @@ func (c *Config) founderOrigin(ctx context.Context) (*origin, error) {
 	if err := c.discover(ctx); err != nil {
 		return nil, err
 	}
-	k := slices.IndexFunc(c.peers, func(p peer) bool { return p.Name == c.Name || p == peer{Addr: c.AdvertisePeer} })
+	k := slices.IndexFunc(c.peers, c.isListedAs)
 	switch {
 	case k < 0:
 		return nil, cli.Usagef("the name %q is not in the initial cluster, which has %s", c.Name, peerNames(c.peers))
@@ -87,6 +87,9 @@ func (c *Config) founderOrigin(ctx context.Context) (*origin, error) {
 	}
 	return &origin{id: wal.Identity{Member: c.peers[k].founderID(), Name: c.Name, Token: c.ClusterToken}, initial: founders(c.peers)}, nil
 }
+
+// isListedAs reports whether p is this server. One from DNS has only its address.
+func (c *Config) isListedAs(p peer) bool { return p.Name == c.Name || p == peer{Addr: c.AdvertisePeer} }
 
 // mayOwn reports whether a data directory with that identity may be this server's.
 func (c *Config) mayOwn(id wal.Identity) bool {

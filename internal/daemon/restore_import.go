@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -104,14 +105,17 @@ func bumpText(at store.Revision, by RevisionBump) string {
 
 // checkImported refuses the first start of data from etcd if the command line names other
 // servers, and the restore named none. Each may have been restored alone, and would take writes alone.
-func (c *Config) checkImported(disk *raft.Restored) error {
+func (c *Config) checkImported(ctx context.Context, disk *raft.Restored) error {
 	if disk.Snapshot.Index != importBase.Index || disk.Hard.Term != importBase.Term { // the first start holds an election
 		return nil
 	}
+	if err := c.discover(ctx); err != nil {
+		return err
+	}
 	for _, p := range c.peers {
-		if p.Name != c.Name {
+		if !c.isListedAs(p) {
 			return cli.Usagef("the data directory %s was restored as a cluster of one, but %s also names %s. On each machine, run veche restore again, into an empty directory, "+
-				"with --keep-members or with that list as --initial-cluster. Or start this server without the others in the list, and let them join", c.DataDir, c.peersFlag(), p.Name)
+				"with --keep-members or with that list as --initial-cluster. Or start this server without the others in the list, and let them join", c.DataDir, c.peersFlag(), cmp.Or(p.Name, p.Addr))
 		}
 	}
 	return nil

@@ -108,7 +108,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 	}
 
 	disk := m.wal.Restored(theGroup)
-	if err := cfg.checkImported(&disk); err != nil {
+	if err := cfg.checkImported(ctx, &disk); err != nil {
 		return nil, err
 	}
 	auditRecovery(disk.Entries, log)
