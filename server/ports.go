@@ -23,7 +23,7 @@ func (s *Server) peerRoutes() map[string]http.Handler {
 func (s *Server) monitorHandler() http.Handler {
 	routes := s.monitor.Routes()
 	guarded := s.gate.NewMux(routes)
-	if s.cfg.Keys == nil {
+	if s.cfg.Keys == nil && !s.cfg.ProbesOnly {
 		return guarded
 	}
 	open := http.NewServeMux()
@@ -33,7 +33,7 @@ func (s *Server) monitorHandler() http.Handler {
 		}
 	}
 	open.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		http.Error(w, "this address has no TLS, so it serves only metrics and probes; the dashboard needs an https:// address in --listen-http", http.StatusForbidden)
+		http.Error(w, "this address has no TLS, so it serves only metrics and probes; the dashboard needs an https:// address in --listen-http, or only loopback there if clients have no TLS", http.StatusForbidden)
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if listen.IsTLS(r) {

@@ -36,6 +36,9 @@ type Config struct {
 	// HTTP is the listener for the dashboard, metrics and health checks; nil disables
 	// it. The server closes it.
 	HTTP net.Listener
+	// ProbesOnly leaves connections to HTTP that have no TLS only metrics and health checks,
+	// as is always the case with Keys.
+	ProbesOnly bool
 	// Keys are those of this member: both listeners speak TLS, and a client may do what its
 	// certificate or token allows. If nil, there is no TLS, and everybody may do all.
 	// Keys from secure.OpenFiles have no roles.

@@ -189,10 +189,12 @@ func (c *Config) checkReach(p port) error {
 	switch {
 	case p.flag == "listen-peer" && c.ownKeys() && !p.IsTLS():
 		return cli.Usagef("%s has no TLS, and with --tls members must show their certificates: use https:// or unixs://", p.text)
-	case isLocal(p.String()), c.ownKeys(), c.Insecure:
+	case isLocal(p.String()), c.ownKeys() && p.IsTLS(), c.Insecure:
 		return nil
-	case p.flag == "listen-http" && !p.IsTLS() && c.clients.hasKeys():
+	case p.flag == "listen-http" && !p.IsTLS() && (c.ownKeys() || c.clients.hasKeys() || c.probesOnly()):
 		return nil // it has only metrics and probes
+	case c.ownKeys():
+		return cli.Usagef("%s can be reached from beyond this machine, and tokens would travel there in clear text: use https://, or listen on 127.0.0.1", p.text)
 	case !p.IsTLS():
 		problem, advice = "has no TLS", "give it keys with --tls (veche certs makes them)"
 	case p.flag == "listen-peer" && !c.members.files.Verifies():
@@ -206,6 +208,10 @@ func (c *Config) checkReach(p port) error {
 	}
 	return cli.Usagef("%s can be reached from beyond this machine and %s: %s, listen on 127.0.0.1, or say --insecure-i-understand if the network is yours alone", p.text, problem, advice)
 }
+
+// probesOnly reports whether a plain --listen-http has no dashboard even if clients have no TLS. etcd's
+// port for metrics shows no keys, so it is often open to machines that cannot reach the one for clients.
+func (c *Config) probesOnly() bool { return c.AsEtcd && !c.Insecure && !isLocal(c.ListenHTTP) }
 
 // collide reports whether listening at both URLs is impossible.
 func collide(a, b endpoint.URL) bool {

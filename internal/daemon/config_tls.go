@@ -152,22 +152,29 @@ func (s *side) fileError(err error) error {
 	return cli.Usagef("the certificates for %ss cannot be used: %v", strings.TrimSuffix(s.flag(""), "-"), err)
 }
 
-// checkUse refuses --client-cert-auth if no port has TLS, and warns of other certificates without one.
+// checkUse refuses settings that demand certificates if no port of their side has TLS, and warns of
+// other certificates without such a port.
 func (c *Config) checkUse(ports []port) error {
 	secured := func(flags ...string) bool {
 		return slices.ContainsFunc(ports, func(p port) bool { return p.IsTLS() && slices.Contains(flags, p.flag) })
 	}
-	if c.members.hasKeys() && !secured("listen-peer") {
+	const refusal = "--%s has no effect, since --%s has no https:// address: change its scheme"
+	var peers, clients error
+	switch {
+	case !c.members.hasKeys() || secured("listen-peer"):
+	case c.members.files.ClientAuth && !isLocal(c.ListenPeer): // its other settings also count when it dials
+		peers = cli.Usagef(refusal, c.members.restriction(), "listen-peer")
+	default:
 		c.warn("--listen-peer has no https:// address, so peers connect without TLS and without certificates")
 	}
 	switch {
 	case !c.clients.hasKeys() || secured("listen-client", "listen-client-http-urls"):
-	case c.clients.files.ClientAuth:
-		return cli.Usagef("--client-cert-auth has no effect, since --listen-client has no https:// address: change its scheme")
+	case c.clients.files.ClientAuth, c.clients.restriction() != "" && !isLocal(c.ListenClient):
+		clients = cli.Usagef(refusal, c.clients.restriction(), "listen-client")
 	default:
 		c.warn("--listen-client has no https:// address, so clients connect without TLS and without certificates")
 	}
-	return nil
+	return errors.Join(peers, clients)
 }
 
 // checkVersions reads the versions of TLS and the cipher suites, for both sides.

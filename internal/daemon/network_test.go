@@ -46,7 +46,12 @@ type running struct {
 // serveWith starts a server that leaves with the test. The only one of a list founds its cluster.
 func serveWith(t *testing.T, args ...[]string) *running {
 	t.Helper()
-	cfg, err := read(&Config{}, slices.Concat([]string{"--name=n1", "--listen-http=", "--data-dir=" + t.TempDir()}, slices.Concat(args...)), nil)
+	return serveAs(t, &Config{}, args...)
+}
+
+func serveAs(t *testing.T, defaults *Config, args ...[]string) *running {
+	t.Helper()
+	cfg, err := read(defaults, slices.Concat([]string{"--name=n1", "--listen-http=", "--data-dir=" + t.TempDir()}, slices.Concat(args...)), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -441,6 +446,21 @@ func TestPlainPorts_BesideTLS(t *testing.T) {
 	}
 }
 
+// Goal: etcd's port for metrics is often open to machines that cannot reach the port for clients. In
+// its place, a server shows them no keys unless it is told to.
+func TestMetricsPort_AsEtcdShowsOtherMachinesNoKeys(t *testing.T) {
+	for more, want := range map[string]int{"": 403, "--insecure-i-understand": 200} {
+		a := freeAddresses(t, 3)
+		_, port, _ := net.SplitHostPort(a[2])
+		serveAs(t, &Config{AsEtcd: true}, flags("--listen-client-urls=http://%s --listen-peer-urls=http://%s --listen-metrics-urls=http://0.0.0.0:%s %s", a[0], a[1], port, more))
+		for request, want := range map[string]int{"GET localhost/metrics": 200, "GET localhost/livez": 200, "GET localhost/cluster?once": want, "GET localhost/": want} {
+			if code, _, body := ask(t, webClient(t, a[2], nil), request); code != want {
+				t.Errorf("%s with %q: got %d, want %d: %.200s", request, more, code, want, body)
+			}
+		}
+	}
+}
+
 // Goal: --cors admits the pages of its sites, and no others.
 func TestCORS_AdmitsOnlyItsSites(t *testing.T) {
 	a := freeAddresses(t, 2)
@@ -501,6 +521,11 @@ func TestNetworkSettings_RefusedOrWarnedOf(t *testing.T) {
 		{"--client-cert-auth", "--client-cert-auth has no effect without TLS", false},
 		{"--peer-trusted-ca-file=CA", "--peer-cert-file and --peer-key-file", false},
 		{"KEYS --client-cert-auth --trusted-ca-file=CA --listen-client-urls=http://127.0.0.1:1", "has no https:// address", false},
+		{"KEYS --trusted-ca-file=CA --listen-client-urls=http://10.0.0.1:1", "--trusted-ca-file has no effect", false},
+		{"PEER --peer-client-cert-auth --peer-trusted-ca-file=CA --listen-peer-urls=http://10.0.0.1:1", "--peer-client-cert-auth has no effect", false},
+		{"PEER --peer-trusted-ca-file=CA --listen-peer-urls=http://10.0.0.1:1", "has no TLS", true},
+		{"--tls=OWN --listen-client=https://127.0.0.1:1,http://10.0.0.1:2", "tokens would travel", false},
+		{"--tls=OWN --listen-client-http-urls=http://10.0.0.1:2", "tokens would travel", false},
 		{"PEER --peer-cert-allowed-cn=n1", "unless certificates are required", false},
 		{"KEYS --client-crl-file=CA", "unless certificates are required", false},
 		{"KEYS --trusted-ca-file=CA --client-crl-file=CA", "ca.crt: the CERTIFICATE at line 1 has no effect", false},

@@ -146,7 +146,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 	ready := m.awaitReplay(ctx, last)
 	m.server, err = server.New(server.Config{
 		Node: server.FromHost(m.host),
-		Self: m.self, Name: cfg.Name, Client: listeners.client, HTTP: listeners.http, Keys: cfg.clients.keys,
+		Self: m.self, Name: cfg.Name, Client: listeners.client, HTTP: listeners.http, ProbesOnly: cfg.probesOnly(), Keys: cfg.clients.keys,
 		Peer: listeners.requests, DialPeer: m.dialPeer,
 		ClientConns: shares.clients, HTTPConns: shares.http, RequestBytes: int(cfg.RequestBytes),
 		HostNames: cfg.hostNames(), Origins: splitNames(cfg.origins),
