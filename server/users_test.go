@@ -63,7 +63,9 @@ func TestUsers_OverHTTP(t *testing.T) {
 	enableUsers(r.context(), t, r.conn)
 	_, text := r.ask("POST", r.clientURL("/v3/auth/authenticate"), `{"name":"ann","password":"`+canary+`"}`)
 	ann := decode[struct{ Token string }](t, text).Token
-	basic := func(credentials string) string { return "Basic " + base64.StdEncoding.EncodeToString([]byte(credentials)) }
+	basic := func(credentials string) string {
+		return "Basic " + base64.StdEncoding.EncodeToString([]byte(credentials))
+	}
 	for _, c := range []struct {
 		url, body           string
 		stranger, ann, root int
