@@ -184,6 +184,21 @@ func TestMemory_LargeAnswersInTurn(t *testing.T) {
 	if res, text := r.ask("POST", r.clientURL("/v3/kv/range"), `{"key":"aw==","range_end":"bA=="}`); res.StatusCode == 200 || !strings.Contains(text, "in parts") {
 		t.Errorf("an answer that can never fit: %d %.200s", res.StatusCode, text)
 	}
+	done := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte("k-done")}}}
+	readAll := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: all}}
+	count := func() int64 {
+		res, _ := r.kv.Range(r.context(), &pb.RangeRequest{Key: all.Key, RangeEnd: all.RangeEnd, CountOnly: true})
+		return res.GetCount()
+	}
+	before := count()
+	_, txnErr := r.kv.Txn(r.context(), &pb.TxnRequest{Success: []*pb.RequestOp{readAll, done}})
+	_, deleteErr := r.kv.DeleteRange(r.context(), &pb.DeleteRangeRequest{Key: all.Key, RangeEnd: all.RangeEnd, PrevKv: true})
+	if !strings.Contains(fmt.Sprint(txnErr), "in parts") || !strings.Contains(fmt.Sprint(deleteErr), "in parts") || before == 0 || count() != before {
+		t.Errorf("writes whose answers can never fit: %v; %v; %d of %d keys", txnErr, deleteErr, count(), before)
+	}
+	if _, err := r.kv.Txn(r.context(), &pb.TxnRequest{Success: []*pb.RequestOp{done}, Failure: []*pb.RequestOp{readAll}}); err != nil {
+		t.Errorf("a write whose other branch can never fit: %v", err)
+	}
 	if _, ok := r.s.memory.Large.Wait(r.context(), r.s.memory.Large.Max); !ok {
 		t.Error("not all room came back")
 	}

@@ -51,7 +51,7 @@ func (k *kvService) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (
 		return nil, clientError(err)
 	}
 	if d.PrevKV {
-		if err := usageOf(ctx).reserveLarge(ctx, k.s.recordsSize(ctx, []*store.Range{{Key: d.Key, End: d.End}})); err != nil {
+		if err := k.s.reserveBeforeWrite(ctx, &store.Txn{Then: []store.Op{{DeleteRange: d}}}); err != nil {
 			return nil, err
 		}
 	}
@@ -78,7 +78,7 @@ func (k *kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse,
 			return formatOf(ctx).fromTxn(&res, k.s.header(res.Revision, 0)), nil
 		})
 	}
-	if err := usageOf(ctx).reserveLarge(ctx, k.s.recordsSize(ctx, ranges(t))); err != nil {
+	if err := k.s.reserveBeforeWrite(ctx, t); err != nil {
 		return nil, err
 	}
 	res, h, err := k.s.cfg.Service.Txn(ctx, t)
@@ -86,6 +86,20 @@ func (k *kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse,
 		return nil, clientError(err)
 	}
 	return formatOf(ctx).fromTxn(res, fromHeader(h)), nil
+}
+
+// fewRanges is the number of ranges of one key each, as locks have, whose answer is taken to be small.
+const fewRanges = 4
+
+// reserveBeforeWrite waits for room for the answer of a writing transaction that may return many keys.
+func (s *Front) reserveBeforeWrite(ctx context.Context, t *store.Txn) error {
+	u, read := usageOf(ctx), ranges(t)
+	many := func(q *store.Range) bool { return len(q.End) > 0 && !q.CountOnly && q.Limit != 1 }
+	records := s.recordsSize(ctx, read)
+	if err := u.reserveLarge(ctx, records); err != nil || len(read) <= fewRanges && !slices.ContainsFunc(read, many) {
+		return err
+	}
+	return u.reserveLarge(ctx, records+s.cfg.Service.ReturnedBytes(ctx, t))
 }
 
 // ranges returns the ranges whose records a transaction may return.
