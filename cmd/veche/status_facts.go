@@ -42,6 +42,9 @@ func (s *statusSurvey) facts() []string {
 			say("%s waits for a snapshot of %s", v.Label(), view.NameOrID(f.From.Name, f.From.ID))
 		}
 	}
+	if full := s.withoutSpace(); len(full) > 0 {
+		say("no space for puts on %s: delete keys and compact, or raise the quota; the leader's log tells whether a member's memory limits it", strings.Join(full, ", "))
+	}
 	for _, text := range s.differences() {
 		say("%s", text)
 	}
@@ -78,6 +81,16 @@ func (s *statusSurvey) facts() []string {
 		say("a change of the members waits for a majority")
 	}
 	return append(out, settingsText(l))
+}
+
+// withoutSpace returns the members that refuse puts.
+func (s *statusSurvey) withoutSpace() (names []string) {
+	for _, v := range s.members {
+		if v.Report != nil && v.Report.NoSpace {
+			names = append(names, v.Label())
+		}
+	}
+	return names
 }
 
 // differences are sentences about members whose data differ. All members tell the

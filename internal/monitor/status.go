@@ -23,7 +23,7 @@ func (s *Monitor) statusReport(st *service.State) api.StatusReport {
 		Elections:     st.Elections,
 		Commit:        uint64(st.Commit), Applied: uint64(st.Applied),
 		Persisted: uint64(st.Persisted), LastIndex: uint64(st.LastIndex),
-		Lag: lag(st.Commit, st.Applied), Held: uint64(st.Held),
+		Lag: lag(st.Commit, st.Applied), Held: uint64(st.Held), NoSpace: st.LogFull || s.cfg.Service.SpaceShort(),
 		Snapshot: uint64(st.Snapshot), Cut: uint64(st.Cut),
 		Members: service.MemberReports(&st.Config), Changing: jointReport(&st.Config), Pending: st.ChangePending(), Level: int(st.Level),
 		Floor: int(st.Config.Floor), Format: st.Format,

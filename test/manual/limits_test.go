@@ -181,6 +181,8 @@ func otherLimits(t *testing.T) [][4]string {
 		{"Lock or election without a lease", fmt.Sprintf("%d s", service.ClaimTTL), "it ends", ""},
 		{"Nesting of transactions", fmt.Sprintf("%d levels", store.TxnDepthMax), "as `txn_operations`", ""},
 		{"Users and roles", size(store.AuthSizeMax) + " in all", "the change is refused", ""},
+		{"Keys that one request deletes", "as many as the free memory allows, on a server whose store is above its quota", "an error with the memory needed; delete in parts", ""},
+		{"Open files of the process", fmt.Sprintf("at least %d", declared(t, "internal/daemon", "leastOpen")), "the server does not start", "`ulimit -n`"},
 		{"Password", fmt.Sprintf("%d bytes", declared(t, "internal/auth", "passwordBytesMax")), "an error, as in etcd", ""},
 		{"Members", fmt.Sprintf("%d at the founding; %d changes in one request", cli.MaxMembers, declared(t, "internal/service", "changesMax")), "an error", ""},
 		{"Requests and streams of one gRPC connection", "more than the server admits", "they wait at the client; all requests in JSON count as one connection", "`--max-concurrent-streams`"},
