@@ -173,6 +173,10 @@ func (w *World) groupConfig(i int) replica.GroupConfig {
 		MaxAppendBytes: w.appendBytes, MaxInflight: w.inflight, MaxUncommittedBytes: w.uncommitted, MaxLogBytes: w.logBytes,
 		LeaseReads: w.leases, MaxDrift: w.maxDrift, Level: w.program(i),
 	}}
+	if weather && i < len(w.logFactors) {
+		cfg.SnapshotBytes *= w.logFactors[i]
+		cfg.Raft.MaxLogBytes *= w.logFactors[i]
+	}
 	if weather && w.rollout.from != 0 {
 		w.rollOut(i, &cfg.Raft)
 	}

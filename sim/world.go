@@ -90,8 +90,9 @@ type World struct {
 	upgrades         bool          // there are programs of two levels
 	slow             bool          // without fast detection
 	snapshotBytes    int
-	logBytes         int // raft.Config.MaxLogBytes
-	trailBytes       int // of the log before a snapshot that are kept
+	logBytes         int   // raft.Config.MaxLogBytes
+	logFactors       []int // by node, for those with more memory; tests set it
+	trailBytes       int   // of the log before a snapshot that are kept
 	segmentBytes     int64
 	appendBytes      int
 	inflight         int
