@@ -104,7 +104,7 @@ func TestCrowd_OutlastsTheLeader(t *testing.T) {
 	await("all have joined", allSee(crowdEvents/3))
 	leader := c.leader(t)
 	survivor := (leader + 1) % members
-	if n := c.metric(t, leader, "veche_client_connections"); n < float64(*crowdSize/members) {
+	if n := c.metric(t, leader, "veche_client_connections"); n < float64(*crowdSize/members/2) { // an election moves some
 		t.Fatalf("the leader has only %v connections", n)
 	}
 	clients.Go(func() { change(survivor, crowdEvents/3+1, crowdEvents) })
