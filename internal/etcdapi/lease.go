@@ -86,19 +86,21 @@ func (l *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) erro
 	type asked struct {
 		id store.Lease
 		*service.Renewal
+		next chan asked
 	}
 	ctx := stream.Context()
 	hasty := requiresLeader(ctx)
-	queue := make(chan asked, keepAlivesMax)
-	var end error // of what the client sends; set when queue is closed
-	go func() {
-		defer close(queue)
+	// The queue is a chain of channels, so that an idle stream holds no buffer.
+	head, queued := make(chan asked, 1), make(chan struct{}, keepAlivesMax)
+	var end error // of what the client sends; set when the tail is closed
+	go func(tail chan asked) {
+		defer func() { close(tail) }()
 		for {
 			r, err := stream.Recv()
 			if err == io.EOF {
 				return
 			}
-			a := asked{id: store.Lease(r.GetID())}
+			a := asked{id: store.Lease(r.GetID()), next: make(chan asked, 1)}
 			if err == nil {
 				a.Renewal, err = l.s.cfg.Service.Renew(ctx, a.id)
 				err = clientError(err)
@@ -107,22 +109,26 @@ func (l *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) erro
 				end = err
 				return
 			}
-			if len(queue) == cap(queue) {
+			if len(queued) == cap(queued) {
 				l.s.cfg.Service.HurryRenewals() // a client with many leases waits for no others
 			}
 			select {
-			case queue <- a:
+			case queued <- struct{}{}:
+				tail <- a
+				tail = a.next
 			case <-ctx.Done():
 				return
 			}
 		}
-	}()
+	}(head)
 	for {
 		select {
-		case a, more := <-queue:
+		case a, more := <-head:
 			if !more {
 				return end
 			}
+			<-queued
+			head = a.next
 			var elsewhere <-chan struct{} // another member may have a leader before the lease ends
 			if hasty {
 				brief, _ := l.s.cfg.Service.LeaderLost()
