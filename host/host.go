@@ -29,9 +29,9 @@ type Config struct {
 	// next one is due after as many bytes as the latest has, but at least these. So the log
 	// takes little more memory than the state.
 	SnapshotBytesMin int
-	// Capacity, if not 0, is the size of the largest state that this member has room for. The
-	// Host only reports it to the leader; see Status.Capacities.
-	Capacity int64
+	// Capacity, if not nil, returns the size of the largest state that this member has room for now.
+	// It must be quick. The Host only reports it to the leader; see Status.Capacities.
+	Capacity func() int64
 	// ReadByRound makes Read and Backup ask a majority even if Raft.LeaseReads is set, so that
 	// only Lease relies on clocks.
 	ReadByRound bool
@@ -227,7 +227,7 @@ func (h *Host) addGroup() error {
 		defer file.Close()
 		snapshot, size = file, file.Data()
 	}
-	cfg := replica.GroupConfig{Raft: h.cfg.Raft, SnapshotBytes: h.cfg.SnapshotBytes, SnapshotBytesMin: h.cfg.SnapshotBytesMin, Capacity: max(h.cfg.Capacity, 0)}
+	cfg := replica.GroupConfig{Raft: h.cfg.Raft, SnapshotBytes: h.cfg.SnapshotBytes, SnapshotBytesMin: h.cfg.SnapshotBytesMin, Capacity: h.cfg.Capacity}
 	if m, ok := h.cfg.StateMachine.(Leveler); ok {
 		cfg.Raft.Needs = m.CommandLevel
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"net"
 	"path/filepath"
 	"runtime"
 	"testing"
@@ -28,28 +29,39 @@ func streamFrames(t *testing.T, id uint32, method string, m proto.Message) []byt
 	return append(out, message...)
 }
 
-// Goal: idle clients take no more memory than they are charged. Method: clients with TLS that keep
-// only their sockets, so that the growth of the process is the server's. The sizes of stacks depend
-// on the build, so only make bench fails.
+// Goal: idle clients take no more memory than they are charged. Method: clients that keep only their
+// sockets, so that the growth of the process is the server's. The sizes of stacks depend on the build,
+// so only make bench fails.
 func TestLimits_IdleClientsAreChargedEnough(t *testing.T) {
+	t.Run("plain", func(t *testing.T) {
+		r := newRig(t, nil)
+		measureIdleClients(t, r, r.dial)
+	})
+	t.Run("TLS", func(t *testing.T) {
+		r, ring := newSecureRig(t, nil)
+		dir, config := ring.dir(secure.Writer, "job"), ring.strangerTLS()
+		cert, err := tls.LoadX509KeyPair(filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		config.Certificates, config.ServerName = []tls.Certificate{cert}, "127.0.0.1"
+		measureIdleClients(t, r, func() net.Conn { return tls.Client(r.dial(), config) })
+	})
+}
+
+func measureIdleClients(t *testing.T, r *rig, dial func() net.Conn) {
 	clients := testenv.Pick[int64](20, 400)
 	watch := streamFrames(t, 1, pb.Watch_Watch_FullMethodName, &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("a")}}})
 	renew := streamFrames(t, 3, pb.Lease_LeaseKeepAlive_FullMethodName, &pb.LeaseKeepAliveRequest{ID: 1})
 	hello, body := preface+"\x00\x00\x00\x04\x00\x00\x00\x00\x00", `{"create_request":{"key":"YQ=="}}`
-	r, ring := newSecureRig(t, nil)
 	r.grant(1)
-	dir, config := ring.dir(secure.Writer, "job"), ring.strangerTLS()
-	cert, err := tls.LoadX509KeyPair(filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	config.Certificates, config.ServerName = []tls.Certificate{cert}, "127.0.0.1"
 	for _, test := range []struct {
 		name, send string
 		streams    int64
 	}{
 		{"a connection", hello, 0},
 		{"a lease", hello + string(renew), 1},
+		{"a watch", hello + string(watch), 1},
 		{"a watch and a lease", hello + string(watch) + string(renew), 2},
 		{"a watch in JSON", fmt.Sprintf("POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s", len(body), body), 1},
 	} {
@@ -63,7 +75,7 @@ func TestLimits_IdleClientsAreChargedEnough(t *testing.T) {
 		heap, stacks, charged := inUse()
 		streams := r.s.load.Streams.Load() + clients*test.streams
 		for range clients {
-			c := tls.Client(r.dial(), config)
+			c := dial()
 			if _, err := io.WriteString(c, test.send); err != nil {
 				t.Fatal(err)
 			}

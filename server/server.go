@@ -162,10 +162,11 @@ type Server struct {
 	load   listen.Load
 
 	mux         *listen.Mux
-	clientHTTP  *http.Server // on the client port
-	monitorHTTP *http.Server // on Config.HTTP; nil without it
-	peerHTTP    *http.Server // on Config.Peer; nil without it
-	monitorMux  *listen.Mux  // of Config.HTTP; nil without it
+	slots       *listen.Slots // of mux
+	clientHTTP  *http.Server  // on the client port
+	monitorHTTP *http.Server  // on Config.HTTP; nil without it
+	peerHTTP    *http.Server  // on Config.Peer; nil without it
+	monitorMux  *listen.Mux   // of Config.HTTP; nil without it
 
 	stopOnce   sync.Once
 	running    context.Context // ends when Stop begins
@@ -208,7 +209,8 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, stopped: make(chan struct{}), memory: listen.NewMemory(cfg.Memory)}
 	s.memory.Refusals.Log = cfg.Log
-	s.mux = listen.NewMux(cfg.Client, listen.NewSlots(cfg.ClientConns, s.memory), listen.HandshakeMax)
+	s.slots = listen.NewSlots(cfg.ClientConns, s.memory)
+	s.mux = listen.NewMux(cfg.Client, s.slots, listen.HandshakeMax)
 	if cfg.HTTP != nil {
 		s.monitorMux = listen.NewMux(cfg.HTTP, listen.NewSlots(cfg.HTTPConns, s.memory), listen.HandshakeMax)
 		s.monitorMux.Roles = cfg.Keys.HasRoles()
@@ -242,6 +244,7 @@ func (s *Server) connect() (err error) {
 		WatchProgress: cfg.WatchProgress, ElectionMax: cfg.ElectionMax, FixedNames: cfg.Keys.HasRoles(),
 		Watchers: &s.memory.Watchers, EventBytes: s.memory.Events, Protocol: etcdapi.Protocol{Keys: cfg.Keys, Peers: cfg.DialPeer},
 	})
+	s.memory.Loan = s.service.Loan()
 	s.space = service.NewSpace(s.service, cfg.Quota, cfg.Compaction)
 	if err := s.serveUsers(); err != nil {
 		return err
@@ -315,6 +318,7 @@ func (s *Server) Serve() error {
 	s.background.Go(s.monitor.Run)
 	s.background.Go(s.service.Run)
 	s.background.Go(s.space.Run)
+	s.background.Go(func() { s.slots.KeepLoan(s.running, s.cfg.Log) })
 	s.background.Go(func() { s.gate.RunAudit(s.running) })
 
 	var first error

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -24,6 +25,7 @@ import (
 	"veche/internal/cli"
 	"veche/internal/memory"
 	"veche/internal/view"
+	"veche/secure"
 )
 
 var memoryMatrix = flag.Bool("memory-matrix", false, "fill servers of 256 MiB and 1 GiB with every shape of data")
@@ -156,11 +158,15 @@ type tight struct {
 }
 
 func newTight(t *testing.T, founders, nodes int, serve ...string) *tight {
+	return newTightCluster(t, cluster.Options{Nodes: nodes, Founders: founders, Serve: serve})
+}
+
+func newTightCluster(t *testing.T, opts cluster.Options) *tight {
 	w := &tight{scripts: t.TempDir()}
 	w.groups, w.file = makeGroup(t)
-	starter := []string{"sh", "-c", `. "$0/$4"; exec "$@"`, w.scripts} // $4 is the server's name
-	c := testCluster(t, cluster.Options{Nodes: nodes, Founders: founders, Serve: serve, Starter: starter})
-	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
+	opts.Starter = []string{"sh", "-c", `. "$0/$4"; exec "$@"`, w.scripts} // $4 is the server's name
+	c := testCluster(t, opts)
+	ctx, cancel := context.WithTimeout(c.Context(t.Context()), 15*time.Minute)
 	t.Cleanup(cancel)
 	clients, err := cluster.Dial(ctx, c.Endpoints())
 	if err != nil {
@@ -363,7 +369,8 @@ func (w *tight) metric(i int, name string) int64 {
 	w.t.Helper()
 	req, err := http.NewRequestWithContext(w.ctx, http.MethodGet, "http://"+w.Nodes[i].Client+"/metrics", nil)
 	w.check(err)
-	res, err := http.DefaultClient.Do(req)
+	dial := secure.FromContext(w.ctx).URLDialer((&net.Dialer{}).DialContext, "http/1.1")
+	res, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(req)
 	w.check(err)
 	text, err := io.ReadAll(res.Body)
 	w.check(errors.Join(err, res.Body.Close()))

@@ -16,7 +16,7 @@ import (
 	"veche/host"
 	"veche/internal/cli"
 	"veche/internal/endpoint"
-	"veche/internal/memory"
+	"veche/internal/service"
 	"veche/raft"
 	"veche/server"
 	"veche/transport"
@@ -125,7 +125,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		Raft:             raftConfig,
 		SnapshotBytesMin: int(cfg.SnapshotBytes),
 		SnapshotBytes:    int(max(cfg.SnapshotBytes, cfg.MaxLogBytes/8*3)), // below half, up to which a fetching member finds its entries
-		Capacity:         memory.Divide(limit.Bytes).Quota,
+		Capacity:         service.CapacityOf(machine),
 		Log:              m.wal,
 		Network:          cfg.connectPeers(o, &disk, raftConfig.PeerAddr, m.wal, &listeners, transport.Limits{Accepted: shares.peers}, log, &peers),
 		StateMachine:     machine,

@@ -101,7 +101,7 @@ func (u *usage) openStream(method string) (done func(), err error) {
 }
 
 // reserveStream holds the memory of a stream until free is called, or returns nil. Watches can use
-// up only their part: each connection has paid for one other stream, and more have a reserve.
+// up only their part: most connections have paid for one other stream, and more have a reserve.
 func (u *usage) reserveStream(method string) (free func()) {
 	all, c := u.s.cfg.Memory, u.socket()
 	watch := method == pb.Watch_Watch_FullMethodName || strings.HasSuffix(method, "/Observe")
@@ -117,7 +117,7 @@ func (u *usage) reserveStream(method string) (free func()) {
 // ConnStreams returns the default limit for the requests in progress on one connection. It is more
 // than the server admits, so that a client gets a refusal and does not wait without a word.
 func ConnStreams(m *listen.Memory) uint32 {
-	return uint32(min(2*m.RequestsMax+(m.Open.Max+m.Renewals.Max)/listen.StreamBytes+2, math.MaxInt32))
+	return uint32(min(2*m.RequestsMax+(m.Open.Max+m.Loan.Max()+m.Renewals.Max)/listen.StreamBytes+2, math.MaxInt32))
 }
 
 // pingTime returns a time of gRPC's keepalive: the usual one for 0, and never for a negative one.

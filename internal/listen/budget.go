@@ -87,13 +87,15 @@ func (b *Budget) Wait(ctx context.Context, bytes int64) (*Charge, bool) {
 
 // Reserve holds bytes that are never ended for others, until Free. It returns false if there
 // is no room.
-func (b *Budget) Reserve(bytes int64) bool { return b.reserveBelow(bytes, b.Max) }
+func (b *Budget) Reserve(bytes int64) bool {
+	return b.reserveIf(bytes, func(total int64) bool { return total <= b.Max })
+}
 
-// reserveBelow is Reserve for a budget that is no larger than ceiling.
-func (b *Budget) reserveBelow(bytes, ceiling int64) bool {
+// reserveIf is Reserve with a function that reports whether all charges may have a total size.
+func (b *Budget) reserveIf(bytes int64, fits func(total int64) bool) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.held.Load()+bytes > ceiling {
+	if !fits(b.held.Load() + bytes) {
 		return false
 	}
 	b.held.Add(bytes)

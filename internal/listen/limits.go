@@ -78,12 +78,21 @@ const (
 	// ConnBytes is that of a connection with TLS and of its first stream of renewals, so that
 	// each connection can have one.
 	ConnBytes = 36<<10 + StreamBytes
+	// PlainBytes is that of a connection of gRPC without TLS and without a stream.
+	PlainBytes = 22 << 10
 	// newcomerBytes is that of a connection until it is admitted.
 	newcomerBytes = ConnBytes - StreamBytes
 	// StreamBytes is that of a stream. One in JSON takes more, but is alone on its connection.
 	StreamBytes = 24 << 10
 	// RequestBytes is that of a request which waits, besides its message.
 	RequestBytes = 8 << 10
+)
+
+// recallEvery is how often the store can recall its loan, and repayEvery how long a part of that
+// must have been unused before it is returned.
+const (
+	recallEvery = 100 * time.Millisecond
+	repayEvery  = 10 * time.Second
 )
 
 // BackupsMax limits the backups that are sent at a time. Each may hold a second copy of the

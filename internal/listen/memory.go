@@ -19,7 +19,8 @@ type Memory struct {
 	Backups        Budget // counts backups, not bytes
 	Events         int64  // limits the events in the queues of all watches
 
-	// Open is held by what clients keep open, through the accounts.
+	// Open is held by what clients keep open, through the accounts. They exceed it by what Loan lends.
+	Loan                              *memory.Loan
 	Open                              Budget
 	Conns, Streams, Watchers, Waiters Account
 	Newcomers                         Account // of connections that are not admitted yet
@@ -40,6 +41,7 @@ func NewMemory(all int64) *Memory {
 	}
 	part := memory.Divide(all).Clients / 64
 	m := &Memory{
+		Loan:       new(memory.Loan),
 		Open:       Budget{Max: 24 * part},
 		Large:      Budget{Max: 20 * part, Minor: part},
 		Requests:   Budget{Max: 8 * part, Major: 3 * part, Expires: true},
@@ -53,11 +55,11 @@ func NewMemory(all int64) *Memory {
 	m.RequestsMax = m.Requests.Max / RequestBytes
 	// No kind keeps out all others, and some room is always left for connections.
 	open := m.Open.Max
-	m.Conns = Account{budget: &m.Open, Max: open, ceiling: open}
-	m.Newcomers = Account{budget: &m.Open, Max: open / 2, ceiling: open / 4 * 3}
-	m.Streams = Account{budget: &m.Open, Max: open / 4 * 3, ceiling: open / 8 * 7}
-	m.Watchers = Account{budget: &m.Open, Max: open / 2, ceiling: open / 16 * 15}
-	m.Waiters = Account{budget: &m.Open, Max: open / 2, ceiling: open / 8 * 7}
+	m.Conns = Account{memory: m, Max: open, ceiling: open}
+	m.Newcomers = Account{memory: m, Max: open / 2, ceiling: open / 4 * 3}
+	m.Streams = Account{memory: m, Max: open / 4 * 3, ceiling: open / 8 * 7}
+	m.Watchers = Account{memory: m, Max: open / 2, ceiling: open / 16 * 15}
+	m.Waiters = Account{memory: m, Max: open / 2, ceiling: open / 8 * 7}
 	return m
 }
 
@@ -81,26 +83,48 @@ func (m *Memory) OpenStream(reserved bool) (free func()) {
 	return nil
 }
 
-// An Account is what one kind of things holds of a budget that it shares with others.
+// borrowed returns the part of the loan that is in use.
+func (m *Memory) borrowed() (bytes int64) {
+	for _, a := range []*Account{&m.Conns, &m.Streams, &m.Watchers, &m.Waiters} {
+		if held := a.Bytes(); held > 0 {
+			bytes = max(bytes, a.excess(held, m.Open.Bytes()))
+		}
+	}
+	return bytes
+}
+
+// An Account is what one kind of things holds of Memory.Open.
 type Account struct {
-	Max     int64
-	budget  *Budget
-	ceiling int64 // up to which it may fill the budget
+	Max     int64 // without the loan
+	memory  *Memory
+	ceiling int64 // up to which it may fill Memory.Open, without the loan
 	held    atomic.Int64
 }
 
 // Reserve holds bytes until Free. It returns false if there is no room.
 func (a *Account) Reserve(bytes int64) bool {
-	if a.held.Add(bytes) <= a.Max && a.budget.reserveBelow(bytes, a.ceiling) {
+	held := a.held.Add(bytes)
+	if a.memory.Open.reserveIf(bytes, func(total int64) bool { return a.memory.Loan.Borrow(a.excess(held, total)) }) {
 		return true
 	}
 	a.held.Add(-bytes)
 	return false
 }
 
+// excess returns the loan that the account needs if it has held, and all accounts have total.
+func (a *Account) excess(held, total int64) int64 {
+	if a == &a.memory.Newcomers && held > a.Max { // a flood of silent connections lowers no quota
+		return math.MaxInt64
+	}
+	return max(held-a.Max, total-a.ceiling)
+}
+
+// Limit returns the most that the account can hold at the present size of the store.
+func (a *Account) Limit() int64 { return a.Max + a.memory.Loan.Limit() }
+
 // Free releases bytes of Reserve.
 func (a *Account) Free(bytes int64) {
-	a.budget.Free(bytes)
+	a.memory.Open.Free(bytes)
 	a.held.Add(-bytes)
 }
 

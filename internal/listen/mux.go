@@ -164,6 +164,7 @@ func (m *Mux) route(c *Conn) {
 			kind = protocolHTTP // its requests may be of either kind; see http2.go
 		}
 	}
+	c.plain = kind == protocolGRPC && !isSecure
 	m.slots.decided(c, kind == protocolGRPC || kind == protocolHTTP, m.Roles && c.From.Role == secure.Nobody)
 
 	var to *muxListener
@@ -263,6 +264,7 @@ type Conn struct {
 	Unproven atomic.Int64 // requests over gRPC in progress without a certificate or token
 
 	// Set before the connection is delivered.
+	plain   bool        // gRPC without TLS
 	counted bool        // in owner.traffic
 	From    auth.Caller // by its certificate
 }

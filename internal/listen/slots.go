@@ -19,9 +19,11 @@ type Slots struct {
 	admittedMax  int
 	undecidedMax int
 
-	mu             sync.Mutex // guards: all below, and the slot of each connection
-	open, admitted int
-	borrowers      int // not admitted, but with memory of Memory.Newcomers
+	mu        sync.Mutex // guards: all below, and the slot of each connection
+	open      int
+	admitted  list.List // the newest at the back
+	price     int64     // of the latest connection that asked for admission, with its renewals
+	borrowers int       // not admitted, but with memory of Memory.Newcomers
 	// The connections that are not admitted, the first to be closed in front.
 	undecided list.List // whose first bytes have not arrived
 	strangers list.List // that have shown no certificate or token, if there are keys
@@ -37,7 +39,8 @@ type slot struct {
 	element  *list.Element
 	admitted atomic.Bool
 	stranger atomic.Bool
-	// Renewing is set while the stream that ConnBytes includes is in use.
+	bytes    int64 // of Memory.Conns, once it is admitted
+	// Renewing is set while the stream that bytes include is in use, and always if they include none.
 	Renewing atomic.Bool
 }
 
@@ -45,7 +48,7 @@ type slot struct {
 func NewSlots(conns int, memory *Memory) *Slots {
 	return &Slots{
 		memory: memory, max: conns, admittedMax: conns - conns/ReservePart,
-		undecidedMax: (conns + 1) / 2,
+		undecidedMax: (conns + 1) / 2, price: ConnBytes,
 	}
 }
 
@@ -62,9 +65,10 @@ type SlotStats struct {
 func (s *Slots) Stats() SlotStats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	more := int(max(s.memory.Conns.Limit()-s.memory.Conns.Bytes(), 0) / s.price)
 	return SlotStats{
-		Open: s.open, Admitted: s.admitted, Undecided: s.undecided.Len(), Strangers: s.strangers.Len(),
-		Max: s.max, AdmittedMax: min(s.admittedMax, int(s.memory.Conns.Max/ConnBytes)), UndecidedMax: s.undecidedMax,
+		Open: s.open, Admitted: s.admitted.Len(), Undecided: s.undecided.Len(), Strangers: s.strangers.Len(),
+		Max: s.max, AdmittedMax: min(s.admittedMax, s.admitted.Len()+more), UndecidedMax: s.undecidedMax,
 	}
 }
 
@@ -103,7 +107,7 @@ func (s *Slots) hasMemory(c *Conn) bool {
 		c.borrows = true
 		s.borrowers++
 	}
-	return c.borrows || s.open-s.admitted-s.borrowers < s.memory.SpareConns
+	return c.borrows || s.open-s.admitted.Len()-s.borrowers < s.memory.SpareConns
 }
 
 // repay releases what a connection has borrowed. The caller holds mu.
@@ -165,13 +169,27 @@ func (s *Slots) wake(m *Mux) {
 
 // admit admits a connection if there is room. The caller holds mu.
 func (s *Slots) admit(c *Conn) bool {
-	if s.admitted >= s.admittedMax || !s.memory.Conns.Reserve(ConnBytes) {
+	m := s.memory
+	if s.price = ConnBytes; c.plain {
+		s.price = PlainBytes + StreamBytes
+	}
+	// Renewals would double the price of a plain connection. So in a crowd they are paid when they
+	// begin, as long as the store has more to lend.
+	bytes := s.price
+	later := c.plain && m.Open.Crowded() && m.Loan.Lent() < m.Loan.Limit() && c.Renewing.CompareAndSwap(false, true)
+	if later {
+		bytes = PlainBytes
+	}
+	if s.admitted.Len() >= s.admittedMax || !m.Conns.Reserve(bytes) {
+		if later {
+			c.Renewing.Store(false)
+		}
 		return false
 	}
 	s.repay(c)
-	s.admitted++
+	c.bytes = bytes
 	c.admitted.Store(true)
-	c.moveTo(nil)
+	c.moveTo(&s.admitted)
 	return true
 }
 
@@ -184,10 +202,7 @@ func (s *Slots) remove(c *Conn) {
 	s.repay(c)
 	c.moveTo(nil)
 	s.open--
-	if c.admitted.Load() {
-		s.admitted--
-		s.memory.Conns.Free(ConnBytes)
-	}
+	s.memory.Conns.Free(c.bytes)
 }
 
 // moveTo moves the connection to the end of a list, or to none. The caller holds the mu of Slots.

@@ -12,10 +12,16 @@ import (
 // Capacities returns the known capacities by member: that of this one unless it has none, and on
 // the leader those that others have reported. The map must not be changed.
 func (g *Group) Capacities() map[raft.NodeID]int64 {
-	if g.capacities == nil && g.cfg.Capacity > 0 {
-		g.capacities = map[raft.NodeID]int64{g.self: g.cfg.Capacity}
-	}
+	g.noteCapacity(g.self, g.capacity())
 	return g.capacities
+}
+
+// capacity returns the capacity of this member, or 0.
+func (g *Group) capacity() int64 {
+	if g.cfg.Capacity == nil {
+		return 0
+	}
+	return max(g.cfg.Capacity(), 0)
 }
 
 // reportedCapacity returns the capacity to send to the leader, or 0 if its program cannot read one.
@@ -23,12 +29,12 @@ func (g *Group) reportedCapacity() int64 {
 	if leader, _ := g.config.Member(g.leader); min(leader.Level, g.cfg.Raft.Level) < raft.LevelFloor {
 		return 0
 	}
-	return g.cfg.Capacity
+	return g.capacity()
 }
 
-// noteCapacity records the report of a member on the leader.
+// noteCapacity records the capacity of this member or, on the leader, the report of another.
 func (g *Group) noteCapacity(id raft.NodeID, bytes int64) {
-	if bytes == 0 || g.Capacities()[id] == bytes {
+	if bytes == 0 || g.capacities[id] == bytes {
 		return
 	}
 	next := map[raft.NodeID]int64{}
@@ -40,7 +46,7 @@ func (g *Group) noteCapacity(id raft.NodeID, bytes int64) {
 
 // forgetCapacities forgets the reports of others, which only a leader keeps up to date.
 func (g *Group) forgetCapacities() {
-	if len(g.capacities) > 1 || g.cfg.Capacity == 0 {
+	if len(g.capacities) > 1 || g.capacity() == 0 {
 		g.capacities = nil
 	}
 }

@@ -17,7 +17,7 @@ type GroupConfig struct {
 	// SnapshotBytesMin is that of host.Config.
 	SnapshotBytesMin int
 	// Capacity is that of host.Config.
-	Capacity int64
+	Capacity func() int64
 	// ChunkBytes is the size of the chunks in which a snapshot is fetched; 0, or more than
 	// that, means 256 KiB. Simulations set it, since their snapshots are small.
 	ChunkBytes int

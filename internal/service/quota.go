@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"veche/host"
+	"veche/internal/memory"
 	"veche/raft"
 	"veche/store"
 )
@@ -181,40 +183,46 @@ type usage struct {
 
 // room is how much the store may grow, for requests that do not wait for the state machine.
 type room struct {
-	capacity int64 // of this member; 0 if it has none
-	left     atomic.Int64
-	short    atomic.Bool // etcd's alarm for space is on
-	spent    atomic.Bool // the memory is used up, although the quota is not
-	over     atomic.Bool // the store exceeds the capacity
+	capacity    int64        // of this member without a loan; 0 if it has none
+	loan        *memory.Loan // to the clients
+	size, quota atomic.Int64 // of the store
+	spent       atomic.Bool  // the memory is used up, although the quota is not
+	over        atomic.Bool  // the store exceeds the capacity
 }
 
 // limit returns the size beyond which this member refuses puts, or 0. That is the quota, unless
 // the leader does not know this member's capacity.
-func (r *room) limit(s *store.Store) int64 {
-	if _, quota := s.Room(); r.capacity == 0 || quota != 0 && quota < r.capacity {
+func (r *room) limit() int64 {
+	quota, capacity := r.quota.Load(), r.loan.Capacity()
+	if capacity == 0 || quota != 0 && quota < capacity {
 		return quota
 	}
-	return r.capacity
+	return capacity
 }
 
-// note updates the room after a change of the store. The alarm is on while there is no
-// room for the largest request, or a small limit is nearly used up.
+// left returns by how much the store may grow.
+func (r *room) left() int64 { return cmp.Or(r.limit(), math.MaxInt64) - r.size.Load() }
+
+// note updates the room after a change of the store.
 func (r *room) note(s *store.Store) {
-	limit := r.limit(s)
-	if limit == 0 {
-		limit = math.MaxInt64
-	}
-	left := limit - s.Size()
-	r.left.Store(left)
+	_, quota := s.Room()
+	r.quota.Store(quota)
+	r.size.Store(s.Size())
+	r.loan.SetStored(s.Size())
 	r.over.Store(r.capacity != 0 && s.Size() > r.capacity)
-	r.short.Store(left < min(limit/16, alarmBelow))
 }
 
 // unlimited reports whether there is no limit.
-func (r *room) unlimited() bool { return r.left.Load() > math.MaxInt64/2 }
+func (r *room) unlimited() bool { return r.left() > math.MaxInt64/2 }
 
-// SpaceShort reports whether the quota is nearly used up.
-func (s *Service) SpaceShort() bool { return s.room.short.Load() || s.room.spent.Load() }
+// SpaceShort reports whether etcd's alarm for space is on: there is no room for the largest request,
+// or a small limit is nearly used up.
+func (s *Service) SpaceShort() bool {
+	return s.room.left() < min(s.room.limit()/16, alarmBelow) || s.room.spent.Load()
+}
+
+// Loan returns the memory that the store lends to clients.
+func (s *Service) Loan() *memory.Loan { return s.room.loan }
 
 // fits returns an error if the quota will refuse a command. So clients that keep writing
 // into a full store do not fill the log. Before it refuses, it applies all that was acknowledged,
@@ -222,7 +230,7 @@ func (s *Service) SpaceShort() bool { return s.room.short.Load() || s.room.spent
 func (s *Service) fits(ctx context.Context, c store.Command) error {
 	growth := c.Growth()
 	full := func() bool {
-		return growth > 0 && (growth > s.room.left.Load() || s.room.spent.Load()) && !s.settling.open.Load()
+		return growth > 0 && (growth > s.room.left() || s.room.spent.Load()) && !s.settling.open.Load()
 	}
 	if !full() {
 		return nil

@@ -69,6 +69,25 @@ func TestRoom_EndsAtTheOwnCapacity(t *testing.T) {
 	}
 }
 
+// What clients borrow is closed to puts at once, before the leader has lowered the quota.
+func TestRoom_ShrinksWithTheLoan(t *testing.T) {
+	s, n := limitedService(memory.Limit{Bytes: 1 << 20}, itself)
+	put := &store.Put{Key: []byte("a"), Value: make([]byte, s.room.capacity/2)}
+	if !s.Loan().Borrow(s.Loan().Max()) || CapacityOf(n.machine)() != s.room.capacity/4 {
+		t.Fatalf("the capacity is %d of %d", CapacityOf(n.machine)(), s.room.capacity)
+	}
+	for _, want := range []error{store.ErrNoSpace, nil} {
+		if _, _, err := s.Put(t.Context(), put); !errors.Is(err, want) {
+			t.Errorf("%v, want %v", err, want)
+		}
+		s.Loan().Repay(0)
+		s.Loan().Repay(0)
+	}
+	if s.Loan().Borrow(s.Loan().Max()) {
+		t.Error("the store lends what it uses")
+	}
+}
+
 // A follower that has yet to apply an acknowledged compaction does not refuse a put for what that frees.
 func TestRoom_IsCheckedAgainAfterCatchingUp(t *testing.T) {
 	s, n := limitedService(memory.Limit{Bytes: 1 << 20}, itself)

@@ -134,7 +134,7 @@ func (sp *Space) Keep(now time.Duration) {
 	s.View(func(st *store.Store) {
 		due, hurry = c.next(now, st.Revision(), st.CompactRevision()), c.short(st)
 		_, quota = st.Room()
-		u = usage{size: st.Size(), history: st.HistorySize(), limit: s.room.limit(st)}
+		u = usage{size: st.Size(), history: st.HistorySize(), limit: s.room.limit()}
 	})
 	sp.checkSpent(now)
 	c.warned = s.warnOfSpace(c.warned, u, want)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"veche/host"
+	"veche/internal/memory"
 	"veche/raft"
 	"veche/store"
 )
@@ -32,6 +33,7 @@ type Machine struct {
 // NewMachine returns a Machine with an empty store.
 func NewMachine() *Machine {
 	m := &Machine{store: store.New(), feed: newWatchFeed()}
+	m.room.loan = new(memory.Loan)
 	m.room.note(m.store)
 	m.auth.note(m.store)
 	return m

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"runtime/debug"
@@ -26,9 +27,12 @@ func NewLimitedMachine(limit memory.Limit, replay int64) *Machine {
 	m := NewMachine()
 	m.memory.limit, m.memory.replay = limit, replay
 	m.room.capacity = memory.Divide(limit.Bytes).Quota
-	m.room.note(m.store)
+	m.room.loan = memory.NewLoan(m.room.capacity)
 	return m
 }
+
+// CapacityOf returns the host.Config.Capacity of a machine from NewLimitedMachine.
+func CapacityOf(m *Machine) func() int64 { return m.room.loan.Capacity }
 
 // checkMemory halts the machine if memory has run out. size is that of the store before e.
 func (m *Machine) checkMemory(e host.Entry, size int64) {
@@ -48,6 +52,8 @@ func (m *Machine) checkMemory(e host.Entry, size int64) {
 // the host allows, since it stops.
 func (m *Machine) restoreLimited(snapshot io.Reader) error {
 	m.memory.discards.Add(1)
+	// The snapshot may fill the last quota that this member has seen, so clients must leave room for that.
+	m.room.loan.SetStored(max(m.store.Size(), cmp.Or(m.room.quota.Load(), m.room.capacity)))
 	m.store, m.memory.load = store.New(), nil
 	debug.FreeOSMemory()
 	s, err := store.Restore(m.memory.limit.Begin().Reader(snapshot))

@@ -33,9 +33,15 @@ const limitsOfMemory = `
 ## What depends on the machine
 
 Clients get a quarter of the [server's memory](../operations.md#sizing) and 32 MiB, but at most two fifths. Give the server
-more memory, or raise ` + "`GOMEMLIMIT`" + `, to raise these limits. Connections (%s each), streams (%s),
-watchers (%s and the key) and lock waiters (a stream and the request) share one part of it.
-The table gives the most of each kind alone.
+more memory, or raise ` + "`GOMEMLIMIT`" + `, to raise these limits. Connections (%s each with a stream of renewals,
+%s for gRPC without TLS), streams (%s), watchers (%s and the key) and lock waiters (a stream and the request) share one part of it.
+
+Beyond that part they borrow memory that the store does not use, in steps of an eighth of the highest quota. The quota of the
+cluster falls by as much, but not below a quarter of the highest, and stays a step above the data. It rises again within %v after
+the clients have left. If the store outgrows the lower quota all the same, as on a member that was behind, the newest
+connections are closed.
+
+The table gives the most of each kind alone; a range goes from a full store to a nearly empty one.
 `
 
 const limitsOfReserve = `
@@ -53,7 +59,8 @@ One in %d connections is held back. When the others are used up, a new connectio
 
 Its other requests are refused until there is room. When the reserve is full too, a new connection displaces an old one
 of the reserve. The same requests have a reserve of memory, and each connection can open one stream of renewals
-whatever others do.
+whatever others do. The exception is a connection without TLS that came in a crowd while the store had more to lend: it
+is charged for that stream only when it opens it, which can be refused.
 
 ## Slow clients
 
@@ -77,7 +84,8 @@ type namedLimit struct {
 func TestReference_Limits(t *testing.T) {
 	var r Reference
 	r.Printf(limitsIntro, time.Duration(declared(t, "internal/listen", "refusalsEvery")))
-	r.Printf(limitsOfMemory, size(listen.ConnBytes), size(listen.StreamBytes), size(declared(t, "internal/service", "watcherBytes")))
+	r.Printf(limitsOfMemory, size(listen.ConnBytes), size(listen.PlainBytes+listen.StreamBytes), size(listen.StreamBytes),
+		size(declared(t, "internal/service", "watcherBytes")), 3*time.Duration(declared(t, "internal/listen", "repayEvery")))
 	machineTable(t, &r)
 	r.Printf(limitsOfReserve, listen.ReservePart, whole(etcdapi.RoomWait), size(listen.ProgressMin), listen.StallMax, size(service.WatchQueueMax))
 	r.Table("Name", "Limit", "The client gets", "Setting")
@@ -113,19 +121,28 @@ func machineTable(t *testing.T, r *Reference) {
 	r.Table(header...)
 	about := func(n int64) string { return fmt.Sprintf("%d MiB", n>>20) }
 	watcher := declared(t, "internal/service", "watcherBytes")
+	// span returns how many things of a size fit into bytes, without and with the loan.
+	span := func(m *listen.Memory, bytes, each int64) string {
+		return fmt.Sprintf("%d–%d", bytes/each, (bytes+m.Loan.Max())/each)
+	}
 	for _, row := range []struct {
 		what string
 		of   func(m *listen.Memory, all int64) any
 	}{
-		{"Connections", func(m *listen.Memory, _ int64) any { return m.Conns.Max / listen.ConnBytes }},
-		{"Connections with a watch and a lease each", func(m *listen.Memory, _ int64) any {
-			return m.Open.Max / 8 * 7 / (listen.ConnBytes + listen.StreamBytes + watcher)
+		{"Connections with TLS", func(m *listen.Memory, _ int64) any { return span(m, m.Conns.Max, listen.ConnBytes) }},
+		{"Connections with TLS, a watch and a lease each", func(m *listen.Memory, _ int64) any {
+			return span(m, m.Open.Max/8*7, listen.ConnBytes+listen.StreamBytes+watcher)
+		}},
+		{"Connections without TLS, with a watch each", func(m *listen.Memory, _ int64) any {
+			unpaid := listen.PlainBytes + listen.StreamBytes + watcher
+			paid, step := unpaid+listen.StreamBytes, m.Loan.Max()/6 // the first and the last pay for renewals
+			return fmt.Sprintf("%d–%d", m.Open.Max/8*7/paid, (m.Open.Max/2+step)/paid+(m.Open.Max/8*3+5*step)/unpaid)
 		}},
 		{"Further connections of the reserve", func(m *listen.Memory, _ int64) any { return m.SpareConns }},
-		{"Watch streams", func(m *listen.Memory, _ int64) any { return m.Streams.Max / listen.StreamBytes }},
-		{"Watchers", func(m *listen.Memory, _ int64) any { return m.Watchers.Max / watcher }},
+		{"Watch streams", func(m *listen.Memory, _ int64) any { return span(m, m.Streams.Max, listen.StreamBytes) }},
+		{"Watchers", func(m *listen.Memory, _ int64) any { return span(m, m.Watchers.Max, watcher) }},
 		{"Lock waiters", func(m *listen.Memory, _ int64) any {
-			return m.Waiters.Max / (listen.StreamBytes + declared(t, "internal/etcdapi", "requestOverhead"))
+			return span(m, m.Waiters.Max, listen.StreamBytes+declared(t, "internal/etcdapi", "requestOverhead"))
 		}},
 		{"Requests for keys in progress", func(m *listen.Memory, _ int64) any { return m.RequestsMax }},
 		{"Memory for requests", func(m *listen.Memory, _ int64) any { return about(m.Requests.Max) }},
@@ -136,7 +153,9 @@ func machineTable(t *testing.T, r *Reference) {
 		cells := []string{row.what}
 		for _, c := range containers {
 			all := c / 10 * 9
-			cells = append(cells, fmt.Sprint(row.of(listen.NewMemory(all), all)))
+			m := listen.NewMemory(all)
+			m.Loan = memory.NewLoan(memory.Divide(all).Quota)
+			cells = append(cells, fmt.Sprint(row.of(m, all)))
 		}
 		r.Row(cells...)
 	}

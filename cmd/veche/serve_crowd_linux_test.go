@@ -1,0 +1,119 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+
+	"veche/cluster"
+	"veche/internal/cli"
+	"veche/internal/view"
+)
+
+// A server with little data admits a crowd with the memory of its store, and has a lower quota until
+// the crowd has left. A full one admits fewer. Neither has more memory than its limit.
+func TestMemory_CrowdAndDataShareIt(t *testing.T) {
+	type load struct {
+		limit   int64
+		clients int
+		tls     bool // with a lease for each client
+		shape   shape
+	}
+	loads := []load{{96 << 20, 400, false, shapes[0]}}
+	if *memoryMatrix {
+		loads = []load{{512 << 20, 4096, false, shapes[3]}, {1 << 30, 4096, true, shapes[3]}}
+	}
+	for _, l := range loads {
+		t.Run(fmt.Sprintf("%dMiB", l.limit>>20), func(t *testing.T) {
+			w := newTightCluster(t, cluster.Options{Nodes: 1, Founders: 1, TLS: l.tls, Serve: []string{"--auto-compaction-retention=0"}})
+			w.launchWith(0, l.limit)
+			w.put(0, "first")
+			full := quotaFor(l.limit)
+			quota := func() int64 { return w.metric(0, "etcd_server_quota_backend_bytes") }
+
+			admitted, leave := w.crowd(l.tls)
+			if admitted < l.clients {
+				t.Fatalf("an empty server admits %d clients, want %d", admitted, l.clients)
+			}
+			w.says(0, "use memory of the store")
+			lowest := full - full/8*6
+			w.until("the quota falls", func([]view.Member) bool { return quota() == lowest })
+			w.fill(0, l.shape, lowest)
+			leave()
+			if !*memoryMatrix { // the loan ends only after a while
+				return
+			}
+			w.until("the quota rises", func([]view.Member) bool { return quota() == full })
+			w.fill(0, l.shape, full)
+			fewer, leave := w.crowd(false) // a full store grants no lease
+			defer leave()
+			t.Logf("it admits %d clients when it is empty, and %d when it is full", admitted, fewer)
+			if fewer == 0 || quota() != full {
+				t.Errorf("a full server admits %d clients, and has a quota of %d", fewer, quota())
+			}
+			w.empty(0)
+		})
+	}
+}
+
+// crowd connects clients to the first server until it refuses them for a limit. Each has a watch
+// and, if leases is set, a lease with a stream of renewals.
+func (w *tight) crowd(leases bool) (admitted int, leave func()) {
+	ctx, cancel := context.WithCancel(w.ctx)
+	var served atomic.Int64
+	var dialers, clients sync.WaitGroup
+	for range 16 {
+		dialers.Go(func() {
+			for {
+				conn, err := cli.Dial(ctx, w.Nodes[0].Client)
+				if err == nil {
+					clients.Go(func() { <-ctx.Done(); _ = conn.Close() })
+					err = watchAndRenew(ctx, conn, leases)
+				}
+				if err != nil {
+					if !strings.Contains(err.Error(), "(limit ") {
+						w.t.Errorf("a client gets %v", err)
+					}
+					return
+				}
+				served.Add(1)
+			}
+		})
+	}
+	dialers.Wait()
+	return int(served.Load()), func() { cancel(); clients.Wait() }
+}
+
+func watchAndRenew(ctx context.Context, conn *grpc.ClientConn, lease bool) error {
+	watch, err := pb.NewWatchClient(conn).Watch(ctx, grpc.WaitForReady(true))
+	if err != nil {
+		return err
+	}
+	// Recv has the reason if Send fails.
+	_ = watch.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("/crowd")}}})
+	created, err := watch.Recv()
+	if created.GetCanceled() {
+		return errors.New(created.GetCancelReason())
+	}
+	if err != nil || !lease {
+		return err
+	}
+	granted, err := pb.NewLeaseClient(conn).LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: 3600})
+	if err != nil {
+		return err
+	}
+	renewals, err := pb.NewLeaseClient(conn).LeaseKeepAlive(ctx)
+	if err != nil {
+		return err
+	}
+	_ = renewals.Send(&pb.LeaseKeepAliveRequest{ID: granted.GetID()})
+	_, err = renewals.Recv()
+	return err
+}

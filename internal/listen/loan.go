@@ -1,0 +1,54 @@
+package listen
+
+import (
+	"context"
+	"log/slog"
+	"time"
+)
+
+// KeepLoan returns Memory.Loan to the store when clients have left, until ctx ends. If the store
+// needs the memory earlier, the newest connections are closed.
+func (s *Slots) KeepLoan(ctx context.Context, log *slog.Logger) {
+	m := s.memory
+	if m.Loan.Max() == 0 {
+		return
+	}
+	recall, repay := time.NewTicker(recallEvery), time.NewTicker(repayEvery)
+	defer recall.Stop()
+	defer repay.Stop()
+	for logged := int64(0); ; {
+		select {
+		case <-recall.C:
+			m.Loan.Recall()
+			for _, c := range s.shed() {
+				m.Refusals.Add(LimitConnections, c.Conn.RemoteAddr())
+				_ = c.Close()
+			}
+		case <-repay.C:
+			m.Loan.Repay(m.borrowed())
+		case <-ctx.Done():
+			return
+		}
+		lent := m.Loan.Lent()
+		if lent > logged {
+			log.Info("connections and streams use memory of the store, so this member allows a lower quota", "bytes", lent, "capacity", m.Loan.Capacity())
+		} else if lent < logged {
+			log.Info("connections and streams have returned memory to the store", "bytes", logged-lent, "capacity", m.Loan.Capacity())
+		}
+		logged = lent
+	}
+}
+
+// shed returns the connections to close so that Memory.Open fits the loan again, if each holds the average.
+func (s *Slots) shed() (newest []*Conn) {
+	m := s.memory
+	held := m.Open.Bytes()
+	excess := held - m.Open.Max - m.Loan.Lent()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for e := s.admitted.Back(); e != nil && excess > 0; e = e.Prev() {
+		newest = append(newest, e.Value.(*Conn))
+		excess -= held / int64(s.admitted.Len())
+	}
+	return newest
+}

@@ -1,0 +1,43 @@
+package memory
+
+import "testing"
+
+// A store with memory for 800 bytes lends steps of 200, each of which costs 100 of its capacity.
+func TestLoan_LeavesAQuarterAndRoomAboveTheData(t *testing.T) {
+	for stored, capacity := range map[int64]int64{0: 200, 100: 200, 101: 300, 600: 700, 601: 800, 5000: 800} {
+		l, steps := NewLoan(800), map[int64]bool{}
+		l.SetStored(stored)
+		for bytes := int64(1); l.Borrow(bytes); bytes++ {
+			if steps[l.Capacity()] = true; l.Lent() < bytes || l.Lent()+l.Capacity()*storeFactor > 800*storeFactor {
+				t.Fatalf("for %d it lends %d, and has a capacity of %d", bytes, l.Lent(), l.Capacity())
+			}
+		}
+		if l.Capacity() != capacity || int64(len(steps)) != (800-capacity)/100 {
+			t.Errorf("with %d stored the capacity falls to %d in %d steps, want %d", stored, l.Capacity(), len(steps), capacity)
+		}
+	}
+	if new(Loan).Borrow(1) {
+		t.Error("the zero value lends")
+	}
+}
+
+func TestLoan_IsRepaidAfterAPeriodWithoutUse(t *testing.T) {
+	l := NewLoan(800)
+	l.Borrow(1000)
+	for i, c := range []struct{ inUse, lent int64 }{{0, 1000}, {250, 400}, {-50, 400}, {-50, 0}} {
+		if l.Repay(c.inUse); l.Lent() != c.lent {
+			t.Errorf("period %d: %d are lent, want %d", i, l.Lent(), c.lent)
+		}
+	}
+}
+
+func TestLoan_IsRecalledOnlyBeyondTheCapacity(t *testing.T) {
+	l := NewLoan(800)
+	l.Borrow(1200)
+	for _, c := range []struct{ stored, lent int64 }{{200, 1200}, {250, 1100}, {900, 0}} {
+		l.SetStored(c.stored)
+		if l.Recall(); l.Lent() != c.lent || l.Borrow(c.lent+1) {
+			t.Errorf("with %d stored %d are lent, want %d", c.stored, l.Lent(), c.lent)
+		}
+	}
+}
