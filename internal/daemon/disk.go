@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -52,9 +53,12 @@ func closeToOthers(dir string, log *slog.Logger) {
 	}
 }
 
+// logFileName matches segments, snapshots and temporary files, but no backup with a name like etcd.snap.
+var logFileName = regexp.MustCompile(`^[0-9a-f]{16}(-[0-9a-f]{16})*\.(wal|snap|part)$|\.tmp$`)
+
 // ownFile reports whether a file of a data directory is part of its log.
 func ownFile(name string) bool {
-	return name == "identity" || name == "unfinished" || name == "applying" || name == "origin" || name == forcedName || name == claimedName || slices.Contains([]string{".wal", ".snap", ".part", ".tmp"}, filepath.Ext(name))
+	return name == "identity" || name == "unfinished" || name == "applying" || name == "origin" || name == forcedName || name == claimedName || logFileName.MatchString(name)
 }
 
 // checkDataDir refuses what is no directory, and one that a recovery has left half way. A

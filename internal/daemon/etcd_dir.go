@@ -24,13 +24,15 @@ var etcdLogName = regexp.MustCompile(`^[0-9a-f]{16}-[0-9a-f]{16}\.wal$`)
 func keptOfEtcd(name string) bool { return strings.HasPrefix(name, etcdKeptName) }
 
 // besideEtcd is a file system in which a directory that etcd was moved out of counts as empty,
-// whatever else its set-up keeps there. The certificates of --auto-tls may be in any.
+// whatever else its set-up keeps there. The certificates of --auto-tls and claimedName may be in any.
 type besideEtcd struct{ wal.FS }
 
 func (b besideEtcd) List(dir string) ([]string, error) {
 	names, err := b.FS.List(dir)
 	moved := slices.ContainsFunc(names, keptOfEtcd)
-	return slices.DeleteFunc(names, func(name string) bool { return name == fixturesName || moved && !ownFile(name) }), err
+	return slices.DeleteFunc(names, func(name string) bool {
+		return name == fixturesName || name == claimedName || moved && !ownFile(name)
+	}), err
 }
 
 // etcdData is data of etcd in a directory that was given as a data directory.

@@ -12,6 +12,7 @@ import (
 	"veche/host"
 	"veche/internal/cli"
 	"veche/raft"
+	"veche/wal"
 )
 
 // foundingHint returns what to do while a first start waits for the servers awaited.
@@ -57,20 +58,18 @@ func (m *member) refused(why error) error {
 // emptyDir removes what a server makes in a new data directory, and the directory
 // itself unless something is mounted there.
 func emptyDir(dir string) error {
-	names, err := os.ReadDir(dir)
+	names, err := besideEtcd{wal.OS()}.List(dir)
 	if err != nil {
 		return err
 	}
-	names = slices.DeleteFunc(names, func(e os.DirEntry) bool {
-		return e.Name() == "lost+found" || e.Name() == fixturesName || keptOfEtcd(e.Name())
-	}) // they may stay
-	for _, e := range names {
-		if name := e.Name(); name != "LOCK" && !ownFile(name) {
-			return fmt.Errorf("%s is not this server's", name)
+	names = slices.DeleteFunc(names, func(name string) bool { return name == "lost+found" }) // it may stay
+	for _, name := range names {
+		if name != "LOCK" && !ownFile(name) {
+			return fmt.Errorf("%s is not this server's", filepath.Join(dir, name))
 		}
 	}
-	for _, e := range names { // sorted, so the identity goes last: without it, segments are damage
-		if err := os.Remove(filepath.Join(dir, e.Name())); err != nil {
+	for _, name := range names { // sorted, so the identity goes last: without it, segments are damage
+		if err := os.Remove(filepath.Join(dir, name)); err != nil {
 			return err
 		}
 	}

@@ -85,6 +85,7 @@ func (r *Restoration) make(p *restorePlan, from *source) error {
 	err := wal.Make(besideEtcd{wal.OS()}, r.Dir, id, wal.Options{Random: Random64, Boot: bootNow()}, fill)
 	switch {
 	case err == nil:
+		_ = os.Remove(filepath.Join(r.Dir, claimedName)) // there is rarely one; if it stays, checkClaimed names it
 		fmt.Fprint(r.Out, p.advice(r.Dir, from))
 		return nil
 	case errors.Is(err, wal.ErrLocked):
