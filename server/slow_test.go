@@ -162,7 +162,7 @@ func (c lineClient) socket(path, request, want string) error {
 	if err != nil {
 		return err
 	}
-	defer ws.CloseNow()
+	defer func() { _ = ws.CloseNow() }()
 	ws.SetReadLimit(-1)
 	if err := ws.Write(c.ctx, websocket.MessageText, []byte(request)); err != nil {
 		return err
@@ -307,7 +307,7 @@ func TestSlow_StalledClientsBlockNoOthers(t *testing.T) {
 					turns = stalled
 				}
 				for range stalled {
-					go test.do(r.client(0, 24<<10))
+					go func() { _ = test.do(r.client(0, 24<<10)) }()
 					synctest.Wait()
 				}
 				began := time.Now()
@@ -329,7 +329,7 @@ func TestSlow_StalledBackupsGiveWay(t *testing.T) {
 		r := newLineRig(t)
 		backup := func(c lineClient) error { return c.post("maintenance/snapshot", strings.NewReader("{}"), lineBytes) }
 		for range listen.BackupsMax {
-			go backup(r.client(0, 24<<10))
+			go func() { _ = backup(r.client(0, 24<<10)) }()
 		}
 		synctest.Wait()
 		if err := backup(r.client(0, 0)); err == nil || !strings.Contains(err.Error(), "limit backups") {

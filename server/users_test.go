@@ -102,7 +102,7 @@ func TestUsers_OverHTTP(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer socket.CloseNow()
+	defer func() { _ = socket.CloseNow() }()
 	for key, refused := range map[string]bool{"YS8x": false, "Yg==": true} {
 		_ = socket.Write(r.context(), websocket.MessageText, []byte(`{"create_request":{"key":"`+key+`"}}`)) // Read has the error
 		if _, text, err := socket.Read(r.context()); err != nil || strings.Contains(string(text), "permission denied") != refused {
