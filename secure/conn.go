@@ -178,13 +178,13 @@ func (c *Conn) Identity() Identity {
 	return c.identity
 }
 
-// CommonName returns the common name in the certificate of a client, if Files.ClientAuth is set and
-// the handshake has verified it. Otherwise it returns "".
-func (c *Conn) CommonName() string {
+// CommonName returns the common name in the certificate of a client, which may be empty. ok is set
+// if Files.ClientAuth is, and the handshake has verified that certificate.
+func (c *Conn) CommonName() (name string, ok bool) {
 	if f := c.keys.files; f == nil || !f.ClientAuth || !c.accepted() || !c.done.Load() {
-		return ""
+		return "", false
 	}
-	return c.ConnectionState().PeerCertificates[0].Subject.CommonName
+	return c.ConnectionState().PeerCertificates[0].Subject.CommonName, true
 }
 
 // OfferedHTTP1 reports whether the client has offered HTTP/1.1 in a completed handshake, which

@@ -16,6 +16,7 @@ import (
 type Caller struct {
 	secure.Identity                      // the zero Identity without a certificate or token, and if the server has no keys
 	CommonName      string               // in its verified certificate, if the server has --client-cert-auth
+	Certified       bool                 // it has such a certificate, with or without a common name
 	Addr            net.Addr             // nil for this server itself
 	Conn            interface{ Known() } // learns that its client has a role; nil for this server itself
 	sent            *credentials         // nil unless the request has a token or a password

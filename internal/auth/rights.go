@@ -14,6 +14,9 @@ type right struct {
 	// hashes is set if the answer has those of passwords, with which a reader could find root's.
 	hashes bool
 	users  need // if the caller has no role
+	// certified is set if a Certified caller needs no user. Patroni lists the members before it logs
+	// in, and etcd allows that, since its gateway passes the request on with the server's certificate.
+	certified bool
 }
 
 // A need is what a user needs for a request while authentication is enabled.
@@ -93,7 +96,7 @@ var rights = map[string]right{
 	"/v3electionpb.Election/Leader":   forReaders.and(byKeys),
 	"/v3electionpb.Election/Observe":  forReaders.and(byKeys),
 
-	"/etcdserverpb.Cluster/MemberList":    forReaders.and(anyUser),
+	"/etcdserverpb.Cluster/MemberList":    {least: secure.Reader, users: anyUser, certified: true},
 	"/etcdserverpb.Cluster/MemberAdd":     forOperators,
 	"/etcdserverpb.Cluster/MemberRemove":  forOperators,
 	"/etcdserverpb.Cluster/MemberUpdate":  forOperators,

@@ -81,7 +81,7 @@ func (g *Gate) Admit(ctx context.Context, c *Caller, row string, changes func() 
 		return g.admitRole(ctx, c.sent.over, row, changes) // as etcd's clients continue without a login
 	case !known && enabled:
 		return store.Actor{}, g.Refuse(c, row, errNoRow(row))
-	case !known, r.least == secure.Nobody, g.keys == nil && r.users == open, g.keys != nil && !c.sent.mayBeUser(enabled):
+	case !known, r.least == secure.Nobody, r.certified && c.Certified, g.keys == nil && r.users == open, g.keys != nil && !c.sent.mayBeUser(enabled):
 		return store.Actor{}, g.Authorize(c, row, changes)
 	}
 	who, err := g.actorOf(ctx, c)

@@ -419,3 +419,15 @@ func TestNewMux_EndsAStreamWithItsRight(t *testing.T) {
 		}
 	})
 }
+
+// Patroni's certificate has no common name, and it logs in only after it has listed the members.
+func TestAdmit_ACertificateWithoutAName(t *testing.T) {
+	g := newCluster(t).gate(1, "")
+	for row := range rights {
+		_, anonymous := g.Admit(t.Context(), &Caller{}, row, nil)
+		who, certified := g.Admit(t.Context(), &Caller{Certified: true}, row, nil)
+		if more := anonymous != nil && certified == nil; more != strings.HasSuffix(row, "/MemberList") || who.Trusted {
+			t.Errorf("%s: %v without a certificate, %v and %+v with one", row, anonymous, certified, who)
+		}
+	}
+}

@@ -159,7 +159,8 @@ func (m *Mux) route(c *Conn) {
 	c.From.Conn, c.From.Addr = c, c.Conn.RemoteAddr()
 	secured, isSecure := c.Conn.(*secure.Conn)
 	if isSecure {
-		c.From.Identity, c.From.CommonName = secured.Identity(), secured.CommonName()
+		c.From.Identity = secured.Identity()
+		c.From.CommonName, c.From.Certified = secured.CommonName()
 		if kind == protocolGRPC && secured.OfferedHTTP1() {
 			kind = protocolHTTP // its requests may be of either kind; see http2.go
 		}
