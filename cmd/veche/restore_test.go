@@ -222,4 +222,8 @@ func TestServe_PrintsTheMoveFromEtcd(t *testing.T) {
 	if kept, err := os.ReadFile(dir + "/before-veche/snap/db"); err != nil || !bytes.HasPrefix(data, kept) {
 		t.Errorf("etcd's database has changed: %v", err)
 	}
+	writeFile(t, dir+"/member/snap/db", nil) // as if etcd were started once more
+	if said := serve("data of both", dir); strings.Contains(said, " restore ") || !strings.Contains(said, "before-veche-2") {
+		t.Errorf("the advice would replace the current data: %s", said)
+	}
 }

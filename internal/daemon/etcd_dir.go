@@ -109,6 +109,11 @@ func (c *Config) refuseEtcdData() error {
 	if e == nil {
 		return c.refuseHalfMoved()
 	}
+	if e.root == e.given && exists(e.root, "identity") {
+		move, _ := e.keep()
+		return cli.Usagef("the data directory %s has data of both Veche and etcd; nothing was changed. If etcd was started here by mistake, move its files aside:\n  %s\n"+
+			"If etcd's data are the current ones, move them into a directory of their own, and start with that", c.DataDir, move)
+	}
 	var commands []string
 	dir, db, start := e.root, e.db, "as before"
 	if dir != "" {

@@ -79,7 +79,7 @@ func emptyDir(dir string) error {
 
 // removedError is what a removed server says, at its end and at every start.
 func removedError(name, dir string) error {
-	return &cli.Error{Code: ExitRemoved, Text: fmt.Sprintf("%s was removed from the cluster and serves no more; its data directory %s is of no use any more: delete it, and if this server is to come back, join with an empty one", name, dir)}
+	return &cli.Error{Code: ExitRemoved, Text: fmt.Sprintf("%s was removed from the cluster and serves no more; its data directory %s is of no use any more: delete it, and if this server is to come back, start it with an empty one and --join, or with what etcdctl member add prints, including the state existing", name, dir)}
 }
 
 // ExitRemoved is the exit code of veche serve if the server is no member any more.
