@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -153,7 +155,7 @@ func (b *backupCall) receive(ctx context.Context, to *os.File) (*server.Backup, 
 	if _, err := b.look(ctx); err != nil { // also that all are of one cluster
 		return nil, 0, err
 	}
-	var last error
+	var causes []string
 	for _, endpoint := range b.asked {
 		r := &arriving{b: b, line: progressLine{to: &b.memberCall, name: b.file}}
 		k, err := r.from(ctx, endpoint, to)
@@ -164,15 +166,19 @@ func (b *backupCall) receive(ctx context.Context, to *os.File) (*server.Backup, 
 		case ctx.Err() != nil, r.disk != nil:
 			return nil, 0, cli.DiskError(err, filepath.Dir(b.file), b.file+" was not written")
 		}
-		if last = fmt.Errorf("%s: %s", endpoint, view.ChangeText(err)); errors.Is(err, rpctypes.ErrGRPCNoLeader) {
-			last = errors.New("no member leads, so it is not certain what the cluster has acknowledged; start the missing members. " +
-				"If a majority is lost for good, the data directory of each survivor is a copy: veche recover")
+		cause := endpoint + ": " + view.ChangeText(err)
+		if errors.Is(err, rpctypes.ErrGRPCNoLeader) {
+			cause = "no member leads, so it is not certain what the cluster has acknowledged; start the missing members. " +
+				"If a majority is lost for good, the data directory of each survivor is a copy: veche recover"
+		}
+		if !slices.Contains(causes, cause) {
+			causes = append(causes, cause)
 		}
 		if err := errors.Join(to.Truncate(0), seekStart(to)); err != nil {
 			return nil, 0, err
 		}
 	}
-	return nil, 0, cli.Failf("no backup was written: %v", last)
+	return nil, 0, cli.Failf("no backup was written: %s", strings.Join(causes, "; "))
 }
 
 func seekStart(f *os.File) error { _, err := f.Seek(0, io.SeekStart); return err }
