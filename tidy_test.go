@@ -77,20 +77,15 @@ func read(t *testing.T, name string) string {
 	return string(b)
 }
 
-// lattice reads the lines of ARCHITECTURE.md that say which room may import
-// which: `room room : room room`, between the markers.
+// lattice reads the lines of imports.txt that say which room may import
+// which: `room room : room room`.
 func lattice(t *testing.T) map[string][]string {
 	t.Helper()
-	_, rest, ok := strings.Cut(read(t, "ARCHITECTURE.md"), "```imports\n")
-	if !ok {
-		t.Fatal("ARCHITECTURE.md has no block that begins with ```imports")
-	}
-	block, _, _ := strings.Cut(rest, "```")
 	allowed := map[string][]string{}
-	for line := range strings.Lines(block) {
+	for line := range strings.Lines(read(t, "docs/design/imports.txt")) {
 		rooms, imports, ok := strings.Cut(strings.TrimSpace(line), ":")
 		if !ok {
-			t.Fatalf("ARCHITECTURE.md: %q is not `rooms : imports`", line)
+			t.Fatalf("imports.txt: %q is not `rooms : imports`", line)
 		}
 		if i := strings.Index(imports, "("); i >= 0 {
 			imports = imports[:i]
@@ -114,7 +109,7 @@ func room(dir string, allowed map[string][]string) (string, bool) {
 }
 
 // Goal: nothing imports upwards. Method: every import of ours is one that
-// ARCHITECTURE.md lists for the room; tests may import what they test with.
+// imports.txt lists for the room; tests may import what they test with.
 func TestTidy_ImportsAsArchitectureListsThem(t *testing.T) {
 	allowed := lattice(t)
 	seen := map[string]bool{}
@@ -124,7 +119,7 @@ func TestTidy_ImportsAsArchitectureListsThem(t *testing.T) {
 		}
 		from, ok := room(f.dir, allowed)
 		if !ok {
-			t.Errorf("%s is in no room of ARCHITECTURE.md", f.path)
+			t.Errorf("%s is in no room of imports.txt", f.path)
 			continue
 		}
 		seen[from] = true
@@ -136,13 +131,13 @@ func TestTidy_ImportsAsArchitectureListsThem(t *testing.T) {
 			}
 			to, ok := room(rest, allowed)
 			if !ok || to != from && !slices.Contains(allowed[from], to) {
-				t.Errorf("%s imports %s, which ARCHITECTURE.md does not allow to %s", f.path, p, from)
+				t.Errorf("%s imports %s, which imports.txt does not allow to %s", f.path, p, from)
 			}
 		}
 	}
 	for r := range allowed {
 		if !seen[r] {
-			t.Errorf("ARCHITECTURE.md lists the room %s, which does not exist", r)
+			t.Errorf("imports.txt lists the room %s, which does not exist", r)
 		}
 	}
 }
