@@ -25,6 +25,8 @@ type step struct {
 // from one to the next, in both clusters alike. %m is the member's number, and
 // %l the lease that was granted last.
 var script = []step{
+	{args: "auth status"},
+	{args: "user list"},
 	{args: "put a/%m one"},
 	{args: "put a/%m two --prev-kv"},
 	{args: "get a/%m"},
@@ -111,8 +113,8 @@ var script = []step{
 // notYet are commands of etcd that Veche does not know yet: each must end soon
 // and say so.
 var notYet = []step{
-	{args: "auth status"},
-	{args: "user list"},
+	{args: "downgrade validate 3.6"},
+	{args: "downgrade cancel"},
 }
 
 func (s step) words(member int, lease string) []string {
