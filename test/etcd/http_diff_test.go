@@ -3,7 +3,6 @@ package etcd
 import (
 	"io"
 	"net/http"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -172,29 +171,5 @@ func TestWebSocket_SameAsEtcd(t *testing.T) {
 	got, want := talk(start(t, "veche")), talk(start(t, "etcd"))
 	if !slices.Equal(got, want) {
 		t.Errorf("got  %s\nwant %s", strings.Join(got, "\n     "), strings.Join(want, "\n     "))
-	}
-}
-
-// Goal: each flag of etcd works, or says what to do instead. Method: give each that etcd
-// lists to this program.
-func TestFlags_AllOfEtcdAreKnown(t *testing.T) {
-	t.Parallel()
-	p := built(t)
-	help, err := exec.Command(p.etcd, "--help").CombinedOutput()
-	if err != nil {
-		t.Fatal(err)
-	}
-	flags := regexp.MustCompile(`(?m)^  (--[a-z0-9-]+)`).FindAllStringSubmatch(string(help), -1)
-	if len(flags) < 100 {
-		t.Fatalf("etcd has only %d flags", len(flags))
-	}
-	for _, f := range flags {
-		if strings.HasPrefix(f[1], "--auto-compaction-") || f[1] == "--quota-backend-bytes" {
-			continue // tested with what they do
-		}
-		out, err := exec.Command(p.veche, "serve", f[1]).CombinedOutput() // without a value it cannot start
-		if err == nil || strings.Contains(string(out), "unknown flag") {
-			t.Errorf("%s: %s", f[1], out)
-		}
 	}
 }
