@@ -34,6 +34,7 @@ func (r registrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 	for i, m := range d.Methods {
 		name := "/" + d.ServiceName + "/" + m.MethodName
 		own.Methods[i].Handler = func(impl any, ctx context.Context, _ func(any) error, in grpc.UnaryServerInterceptor) (any, error) {
+			growStack(false)
 			u := usageOf(ctx)
 			defer u.returned()
 			if err := u.authorize(ctx, name, nil); err != nil {
