@@ -68,7 +68,8 @@ No transfer has a time limit. Large requests and responses wait for memory, in t
 (%v without one). A transfer has *stalled* if it has moved less than %s in %v. It is then ended if others
 wait for its memory. Socket buffers show a reader's progress in steps of some tens of kilobytes, so while others
 wait, a client must read about 100 kbit/s. A watch that lags by more than %s continues from the store, and
-loses nothing unless its revision is compacted.
+loses nothing unless its revision is compacted. On a server with 512 MiB or less, one slow upload of a megabyte
+can make other requests above 85 KiB wait.
 
 ## Limits with a name
 `
