@@ -74,7 +74,8 @@ func (q *Queue) remove(t *Task) {
 func (q *Queue) beginOld() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for t, next := q.first, q.first; t != nil; t = next {
+	for next := q.first; next != nil; {
+		t := next
 		if next = t.next; t.old {
 			t.stop = t.begin()
 			q.remove(t)
