@@ -30,6 +30,10 @@ func TestMixed_LargeTransactionsUsersAndQuota(t *testing.T) {
 		_, err := client.Put(s.ctx, fmt.Sprint("big/", k), value)
 		s.must(err)
 	}
+	s.await("the quota is in force", func() bool { // a leader of a1b0932 takes a second to set it
+		res, err := client.Status(s.ctx, s.Nodes[0].Client)
+		return err == nil && res.DbSizeQuota == quota
+	})
 	var long []clientv3.Op
 	for k := range 200 {
 		long = append(long, clientv3.OpPut(fmt.Sprint("long/", k), ""))
