@@ -224,13 +224,20 @@ func (s *Service) SpaceShort() bool {
 // Loan returns the memory that the store lends to clients.
 func (s *Service) Loan() *memory.Loan { return s.room.loan }
 
+// exceedsSetting reports whether this member leads, and its own setting leaves no room for growth. A
+// new leader takes a moment to put that in force.
+func (s *Service) exceedsSetting(growth int64) bool {
+	setting := s.settling.setting
+	return setting != 0 && growth > setting-s.room.size.Load() && s.cfg.Node.Brief().Leader == s.cfg.Self
+}
+
 // fits returns an error if the quota will refuse a command. So clients that keep writing
 // into a full store do not fill the log. Before it refuses, it applies all that was acknowledged,
 // which may include a compaction.
 func (s *Service) fits(ctx context.Context, c store.Command) error {
 	growth := c.Growth()
 	full := func() bool {
-		return growth > 0 && (growth > s.room.left() || s.room.spent.Load()) && !s.settling.open.Load()
+		return growth > 0 && (growth > s.room.left() || s.room.spent.Load() || s.exceedsSetting(growth)) && !s.settling.open.Load()
 	}
 	if !full() {
 		return nil

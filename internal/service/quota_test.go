@@ -252,3 +252,18 @@ func TestBackup_GivesWayToMemory(t *testing.T) {
 		})
 	}
 }
+
+// A leader takes up to spaceEvery to set its quota. Its own clients must not exceed that meanwhile.
+func TestQuota_OfANewLeaderAppliesAtOnce(t *testing.T) {
+	s, n := newService(t)
+	NewSpace(s, 1000, Compaction{})
+	s.settling.end() // under another leader, which has set no quota
+	put := &store.Put{Key: []byte("a"), Value: make([]byte, 600)}
+	n.apply(store.EncodePut(nil, put))
+	for leader, want := range map[raft.NodeID]error{s.cfg.Self: store.ErrNoSpace, s.cfg.Self + 1: nil} {
+		n.leader.Store(uint64(leader))
+		if _, _, err := s.Put(t.Context(), put); !errors.Is(err, want) {
+			t.Errorf("while member %d leads: %v, want %v", leader, err, want)
+		}
+	}
+}
