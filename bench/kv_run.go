@@ -251,7 +251,7 @@ func dialKV(ctx context.Context, addr string) (kvClients, error) {
 // kv returns the client of a caller.
 func (c kvClients) kv(caller int) pb.KVClient { return pb.NewKVClient(timedConn{c[caller%kvConns]}) }
 
-// A timedConn gives each request a deadline, as applications do. That costs a server time.
+// A timedConn sets a deadline on each request, as applications do. Deadlines cost a server CPU time.
 type timedConn struct{ *grpc.ClientConn }
 
 func (c timedConn) Invoke(ctx context.Context, method string, request, reply any, options ...grpc.CallOption) error {

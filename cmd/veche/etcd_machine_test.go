@@ -102,7 +102,7 @@ var redialSoon = []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{
 	Backoff: backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1, MaxDelay: 20 * time.Millisecond}, MinConnectTimeout: time.Minute,
 })}
 
-// certify gives the machine its certificates.
+// certify issues the machine's certificates.
 func (m *machine) certify(ca *testpki.Authority) {
 	noError(m.t, os.Symlink(ca.File, filepath.Join(m.root, "ca.crt")))
 	for _, use := range []string{"server", "peer"} {

@@ -100,7 +100,7 @@ func (r *restoreCall) fromEtcd(ctx context.Context, screen *memberCall) error {
 	return r.Import(ctx, f, members, func(n int64) { steps.step("writing", n, 0) })
 }
 
-// etcdWarnings says what a file of etcd may lack.
+// etcdWarnings returns warnings about what a file of etcd may lack.
 func etcdWarnings(file string, f *etcdimport.Facts) (text string) {
 	if !f.Hashed {
 		text += fmt.Sprintf("warning: no hash of %s was checked, so a changed value would go unnoticed. A copy of member/snap/db lacks\n"+

@@ -93,8 +93,8 @@ func lostTown(t *testing.T) (*town, string) {
 	return w, strings.Join(list, ",")
 }
 
-// Goal: the same restore on each machine, and the old command lines, give one cluster of three
-// voters; a restore that is missing or names no members gives none. Method: real servers, which
+// Goal: the same restore on each machine, and the old command lines, form one cluster of three
+// voters; none forms if a restore is missing or names no members. Method: real servers, which
 // are first started after each mistake. At the end the one that had the data is killed.
 func TestRestore_OnEachMachine(t *testing.T) {
 	t.Parallel()

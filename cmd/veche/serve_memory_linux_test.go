@@ -252,7 +252,7 @@ func (w *tight) check(err error) {
 }
 
 // insist repeats a request to a server until it succeeds or the quota refuses it, since the
-// leader may change on a busy machine. It gives up if the server has ended.
+// leader may change on a busy machine. It returns the error if the server has exited.
 func (w *tight) insist(i int, request func() error) error {
 	for {
 		err := request()
