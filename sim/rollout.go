@@ -50,7 +50,9 @@ func (w *World) checkLevels(i int, write *raft.Write) {
 		if w.storm.counts[FaultNewCommand]++; w.storm.counts[FaultNewCommand] == 1 && !w.storm.over {
 			w.restartAnother(i)
 		}
-		w.witness.must(w.nodes[i].upgraded && w.witness.mem[i].configAt(e.Index).config.Floor != 0, FloorIsKept, func() string {
+		// The witness no longer follows the logs of a cluster that a recovery has left behind.
+		floor := w.witness.foreign[i] || w.witness.mem[i].configAt(e.Index).config.Floor != 0
+		w.witness.must(w.nodes[i].upgraded && floor, FloorIsKept, func() string {
 			return name(i) + " stores the new command " + num(uint64(e.Index)) + " with the old program, or without a floor"
 		})
 	}
