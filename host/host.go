@@ -58,6 +58,9 @@ type Config struct {
 	// Events, if not nil, is called by the loop with what the core has noticed and decided.
 	// It must be quick, and must not keep the slice.
 	Events func([]raft.Event)
+	// Reached, if not nil, is called like a method of the state machine after each entry, also one
+	// that is no command or that the cluster skips, and after a snapshot that ends with the entry.
+	Reached func(index raft.Index, term raft.Term, skipped bool)
 }
 
 // Network sends messages to peers.
@@ -228,6 +231,7 @@ func (h *Host) addGroup() error {
 		snapshot, size = file, file.Data()
 	}
 	cfg := replica.GroupConfig{Raft: h.cfg.Raft, SnapshotBytes: h.cfg.SnapshotBytes, SnapshotBytesMin: h.cfg.SnapshotBytesMin, Capacity: h.cfg.Capacity}
+	cfg.Reached = h.cfg.Reached
 	if m, ok := h.cfg.StateMachine.(Leveler); ok {
 		cfg.Raft.Needs = m.CommandLevel
 	}

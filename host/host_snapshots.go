@@ -90,7 +90,7 @@ func (h *Host) saveSnapshot(c *replica.Capture) {
 		return err
 	}
 	switch err := c.Save(h.cfg.Log); {
-	case errors.Is(err, ErrStopped):
+	case errors.Is(err, ErrStopped), errors.Is(err, replica.ErrPutOff):
 		index = 0
 	case err != nil:
 		h.log.Error("the snapshot could not be saved; the log grows until a snapshot is saved", "group", h.group, "index", index, "err", err)

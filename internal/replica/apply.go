@@ -25,6 +25,8 @@ type Applier struct {
 	past     past
 	repeats  uint64
 	restored bool // whether a snapshot was restored after the start
+
+	reached func(index raft.Index, term raft.Term, skipped bool) // may be nil
 }
 
 // StateMachine is what a group replicates, as documented at host.StateMachine.
@@ -109,6 +111,7 @@ func (a *Applier) Apply(b *ApplyBatch, out *Applied) error {
 			was := a.log
 			a.note(&b.Entries[k])
 			b.pastConverted = b.pastConverted || endsConverted(was, a.log)
+			a.reach(b.Entries[k].Kind == raft.EntrySkipped)
 		}
 		if asked {
 			if failed != nil {
@@ -221,6 +224,13 @@ func (a *Applier) apply(b *ApplyBatch, e *raft.Entry, asked bool) (value any, er
 		}
 	}
 	return value, nil, nil
+}
+
+// reach reports the last applied entry to GroupConfig.Reached.
+func (a *Applier) reach(skipped bool) {
+	if a.reached != nil {
+		a.reached(a.index, a.term, skipped)
+	}
 }
 
 // Index returns the index of the last applied entry.

@@ -26,6 +26,8 @@ type GroupConfig struct {
 	NoDigests bool
 	// Halted, if not nil, is the method of a host.Halter.
 	Halted func() error
+	// Reached is documented at host.Config.
+	Reached func(index raft.Index, term raft.Term, skipped bool)
 }
 
 // Group is one replica of a group: its core, the requests of this member's clients, and the
@@ -114,7 +116,7 @@ func newGroup(cfg GroupConfig, disk raft.Restored, snapshot io.Reader, sm StateM
 	}
 	g := &Group{
 		id: cfg.Raft.Group, self: cfg.Raft.Self, boot: cfg.Raft.Boot, stamped: cfg.Raft.Boot, core: core, cfg: cfg, wake: now,
-		applier: &Applier{group: cfg.Raft.Group, machine: sm, halted: cfg.Halted},
+		applier: &Applier{group: cfg.Raft.Group, machine: sm, halted: cfg.Halted, reached: cfg.Reached},
 		window:  newWindow(), sentNext: 1, retry: cfg.Raft.ElectionMax, retryAt: raft.Never,
 		batchBytesMax: forwardBytesMax,
 		reads:         reads{lease: cfg.Raft.LeaseReads, pause: readPause},

@@ -33,7 +33,7 @@ func (a *Applier) capture() func(io.Writer) error {
 	head, state := a.head(), a.machine.Snapshot()
 	return func(w io.Writer) error {
 		if _, err := w.Write(head); err != nil {
-			return err
+			return Abandon(state, err)
 		}
 		return state(w)
 	}
@@ -92,6 +92,7 @@ func (a *Applier) restore(base *raft.Base, snapshot io.Reader) error {
 	a.index, a.term, a.log, a.sessions = head.index, head.term, head.log, head.sessions
 	a.past, a.floor = past{}, base.Config.Floor
 	a.past.add(a.index, sums{a.log, a.machine.Digest()})
+	a.reach(false)
 	return nil
 }
 
@@ -200,7 +201,7 @@ type Capture struct {
 func (c *Capture) Save(log *wal.Log) error {
 	f, err := log.CreateSnapshot(c.Group, c.Base)
 	if err != nil {
-		return err
+		return Abandon(c.Write, err)
 	}
 	if err := c.Write(f); err != nil {
 		f.Abort()
