@@ -84,8 +84,7 @@ func (l *changeLog) add(changes []Change, ended total) {
 	}
 	l.last.changes = append(l.last.changes, changes...)
 	l.last.sorted = len(changes) >= pieceChanges && slices.IsSortedFunc(changes, byKey)
-	l.ended.size += ended.size
-	l.ended.sum += ended.sum
+	l.ended.join(ended)
 }
 
 // get returns a piece; the one after the full ones is the last.

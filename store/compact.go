@@ -11,14 +11,17 @@ import "math"
 
 // A total is the size and the digest of some past versions.
 type total struct {
-	size int64
-	sum  uint64
+	size, large int64
+	sum         uint64
 }
 
 func (t *total) add(p *record) {
 	t.size += p.kv.size()
+	t.large += p.kv.large()
 	t.sum += p.kv.digest() + p.kv.digestPast(p.until)
 }
+
+func (t *total) join(u total) { t.size, t.large, t.sum = t.size+u.size, t.large+u.large, t.sum+u.sum }
 
 // applyCompact discards the history before a revision, which itself stays readable.
 func (s *Store) applyCompact(c *Compact) (CompactResult, error) {
@@ -29,6 +32,7 @@ func (s *Store) applyCompact(c *Compact) (CompactResult, error) {
 		return CompactResult{}, ErrFutureRevision
 	}
 	gone := s.endedUpTo(c.Revision)
+	s.large -= gone.large - s.gone.large
 	s.size -= gone.size - s.gone.size
 	s.sum -= gone.sum - s.gone.sum
 	s.compacted, s.gone = c.Revision, gone
@@ -139,7 +143,6 @@ func (s *Store) restoreEnded() {
 	})
 	for i := range ended {
 		l.get(i).before = l.ended
-		l.ended.size += ended[i].size
-		l.ended.sum += ended[i].sum
+		l.ended.join(ended[i])
 	}
 }

@@ -31,6 +31,8 @@
 //
 // Leases end by the store's own clock, which replicated Ticks advance; see Ticker.
 //
+// Large values may be on a disk that the caller provides; see values.go and checkpoint.go.
+//
 // Users and roles decide which commands are executed; see Auth and Store.Permit.
 //
 // Start reading with store.go, range.go and txn.go. command.go and snapshot.go have the

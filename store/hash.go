@@ -20,7 +20,7 @@ const (
 // divergence, not forgery.
 func (s *Store) Hash() uint64 {
 	h := hashSeed
-	rest := s.encode(nil, func(part []byte) ([]byte, bool) {
+	rest := s.encode(nil, &encoder{}, func(part []byte) ([]byte, bool) {
 		h = hashBytes(h, part)
 		return part[:0], true
 	})
@@ -49,7 +49,7 @@ func (s *Store) Digest() uint64 {
 func (kv *KeyValue) digest() uint64 {
 	var b [48]byte
 	binary.LittleEndian.PutUint64(b[0:], xxhash.Sum64(kv.Key))
-	binary.LittleEndian.PutUint64(b[8:], xxhash.Sum64(kv.Value))
+	binary.LittleEndian.PutUint64(b[8:], kv.valueHash())
 	binary.LittleEndian.PutUint64(b[16:], uint64(kv.CreateRevision))
 	binary.LittleEndian.PutUint64(b[24:], uint64(kv.ModRevision))
 	binary.LittleEndian.PutUint64(b[32:], uint64(kv.Version))

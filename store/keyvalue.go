@@ -11,14 +11,14 @@ type Lease int64
 // and must not be modified.
 type KeyValue struct {
 	Key            []byte
-	Value          []byte   // nil when empty
+	Value          []byte   // nil when empty; see also OnDisk
 	CreateRevision Revision // of the put that created the key
 	ModRevision    Revision // of the put that created this version
 	Version        int64    // number of puts since the key was created
 	Lease          Lease
 }
 
-// size returns the approximate memory of the version in bytes.
+// size returns the approximate memory of the version in bytes, if its value is in memory.
 func (kv *KeyValue) size() int64 {
-	return int64(len(kv.Key)) + int64(len(kv.Value)) + recordOverhead
+	return int64(len(kv.Key)) + int64(kv.ValueSize()) + recordOverhead
 }

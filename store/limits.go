@@ -24,6 +24,15 @@ const (
 	TxnCostMax = 64 << 20
 	lookCost   = 16
 
+	// SmallValueMax is the length up to which a value never goes to disk: it takes little more
+	// memory than the rest of its version. It is part of the format of checkpoints.
+	SmallValueMax = 256
+
+	// sortBytes limits the values from disk that a range holds to sort them. Of further ones it
+	// holds sortHead bytes.
+	sortBytes = 16 << 20
+	sortHead  = 64
+
 	// RaiseMax limits one Raise: 300 years at 100,000 writes a second. A Revision has
 	// room for thousands of them.
 	RaiseMax = 1 << 50

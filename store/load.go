@@ -32,6 +32,11 @@ type Loader struct {
 // whole. Before that revision, changes that are invisible since may be present or absent.
 func NewLoader(compacted Revision) *Loader { return &Loader{s: New(), compacted: compacted} }
 
+// NewLoaderOnDisk is NewLoader for a store like that of NewOnDisk. Add returns the errors of values unchanged.
+func NewLoaderOnDisk(compacted Revision, values Values, budget int64) *Loader {
+	return &Loader{s: NewOnDisk(values, budget), compacted: compacted}
+}
+
 // AddLease adds a lease. left is the time until it ends unless it is renewed, or 0 for its
 // whole time to live.
 func (l *Loader) AddLease(g LeaseGrant, left Time) error {
@@ -70,6 +75,7 @@ func (l *Loader) Add(at Revision, changes []Change) error {
 		case kv.CreateRevision < 1 || kv.CreateRevision > at || kv.Version < 1:
 			return &LoadError{[]Change{c}, errLoadVersion}
 		default:
+			kv.Value = slices.Clip(kv.Value) // so that an empty one is no stub
 			if prev != nil {
 				kv.Key = prev.Key
 				w.retire(prev, kv.CreateRevision == at)
@@ -79,7 +85,7 @@ func (l *Loader) Add(at Revision, changes []Change) error {
 	}
 	w.changed = true
 	w.commit()
-	return nil
+	return w.err
 }
 
 // lastOfEach returns the last change of each key, in order, and the keys that had several.

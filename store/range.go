@@ -117,10 +117,11 @@ func (s *Store) rangeAt(r *Range, head Revision, count int64) (RangeResult, erro
 		s.scan(in, &q, r.SortOrder == SortDescend, func(kv *KeyValue) bool { return res.add(r, kv) })
 		return res, nil
 	}
-	for _, kv := range s.sorted(in, &q, r) {
+	kvs, err := s.sorted(in, &q, r)
+	for _, kv := range kvs {
 		res.add(r, kv)
 	}
-	return res, nil
+	return res, err
 }
 
 // add adds a version to the result of a request, and returns false if that is full.
@@ -135,16 +136,19 @@ func (res *RangeResult) add(r *Range, kv *KeyValue) bool {
 }
 
 // sorted returns the versions of a request that sorts by something other than the key.
-func (s *Store) sorted(in span, q *selection, r *Range) (kvs []*KeyValue) {
+func (s *Store) sorted(in span, q *selection, r *Range) (kvs []*KeyValue, err error) {
+	if r.SortTarget == SortByValue && s.spill != nil {
+		return s.sortedByValue(in, q, r)
+	}
 	if r.searches() {
-		return s.first(in, q, r, r.take())
+		return s.first(in, q, r, r.take()), nil
 	}
 	s.scan(in, q, false, func(kv *KeyValue) bool {
 		kvs = append(kvs, kv)
 		return int64(len(kvs)) < r.take()
 	})
 	r.sort(kvs)
-	return kvs
+	return kvs, nil
 }
 
 // take returns how many versions a result is made of: one more than the limit, to detect that

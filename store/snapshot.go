@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"hash/crc32"
 	"io"
@@ -39,17 +40,25 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // WriteSnapshot writes all replicated state to w, for Restore. Stores with the same
 // state write the same bytes. It holds about snapshotPiece bytes in memory. The error
-// is that of w. To write to the store meanwhile, use a Clone.
-func (s *Store) WriteSnapshot(w io.Writer) error {
+// is that of w or of the store's Values. To write to the store meanwhile, use a Clone.
+func (s *Store) WriteSnapshot(w io.Writer) error { return s.write(w, &encoder{}) }
+
+// An encoder is the state of one call of encode.
+type encoder struct {
+	checkpoint bool
+	err        error // of the Values
+}
+
+func (s *Store) write(w io.Writer, e *encoder) error {
 	var sum uint32
 	var failed error
 	put := func(part []byte) {
 		sum = crc32.Update(sum, castagnoli, part)
-		if failed == nil {
+		if failed = cmp.Or(failed, e.err); failed == nil {
 			_, failed = w.Write(part)
 		}
 	}
-	rest := s.encode(make([]byte, 0, snapshotPiece+snapshotPiece/8), func(part []byte) ([]byte, bool) {
+	rest := s.encode(make([]byte, 0, snapshotPiece+snapshotPiece/8), e, func(part []byte) ([]byte, bool) {
 		if len(part) < snapshotPiece {
 			return part, true
 		}
@@ -70,9 +79,11 @@ func (s *Store) Snapshot() []byte {
 
 // encode appends the state to dst and passes dst to flush after each version. flush may
 // empty it, so that memory stays bounded, and stops the encoding if it returns false.
-func (s *Store) encode(dst []byte, flush func([]byte) ([]byte, bool)) []byte {
+func (s *Store) encode(dst []byte, enc *encoder, flush func([]byte) ([]byte, bool)) []byte {
 	more := true
-	if s.auth.Used() {
+	if enc.checkpoint {
+		dst = appendFlags(append(dst, checkpointMagic...), s.auth.Used())
+	} else if s.auth.Used() {
 		dst = append(dst, authSnapshotMagic...)
 	} else {
 		dst = append(dst, snapshotMagic...)
@@ -93,14 +104,14 @@ func (s *Store) encode(dst []byte, flush func([]byte) ([]byte, bool)) []byte {
 	}
 	dst = binary.AppendUvarint(dst, uint64(s.present.Len()))
 	s.present.Scan(func(e record) bool {
-		dst, more = flush(appendVersion(dst, e.kv))
+		dst, more = flush(s.encodeVersion(dst, enc, e.kv))
 		return more
 	})
 	dst = binary.AppendUvarint(dst, uint64(s.pastLen()))
 	if more {
 		s.past.Scan(func(p record) bool {
 			if p.until > s.compacted {
-				dst, more = flush(appendInt(appendVersion(dst, p.kv), p.until))
+				dst, more = flush(appendInt(s.encodeVersion(dst, enc, p.kv), p.until))
 			}
 			return more
 		})
@@ -114,9 +125,24 @@ func (s *Store) encode(dst []byte, flush func([]byte) ([]byte, bool)) []byte {
 	return dst
 }
 
+// encodeVersion appends a version whose value may be on disk.
+func (s *Store) encodeVersion(dst []byte, e *encoder, kv *KeyValue) []byte {
+	if e.err != nil {
+		return dst // nothing more is written
+	}
+	if e.checkpoint && kv.large() > 0 {
+		dst, e.err = s.appendStub(appendBytes(dst, kv.Key), kv)
+		return appendNumbers(dst, kv)
+	}
+	kv, e.err = s.Loaded(kv)
+	return appendVersion(dst, kv)
+}
+
 func appendVersion(dst []byte, kv *KeyValue) []byte {
-	dst = appendBytes(dst, kv.Key)
-	dst = appendBytes(dst, kv.Value)
+	return appendNumbers(appendBytes(appendBytes(dst, kv.Key), kv.Value), kv)
+}
+
+func appendNumbers(dst []byte, kv *KeyValue) []byte {
 	dst = appendInt(dst, kv.CreateRevision)
 	dst = appendInt(dst, kv.ModRevision)
 	dst = appendInt(dst, kv.Version)
@@ -127,27 +153,22 @@ func appendVersion(dst []byte, kv *KeyValue) []byte {
 // contents, Hash and snapshot as the original. Memory grows with what arrives. Restore
 // returns ErrSnapshotMalformed for bytes that no store writes, ErrSnapshotCorrupt for
 // damaged ones, and errors of r unchanged.
-func Restore(r io.Reader) (*Store, error) {
+func Restore(r io.Reader) (*Store, error) { return New().restore(r) }
+
+// restore fills an empty store, and returns it.
+func (s *Store) restore(r io.Reader) (*Store, error) {
 	sr := newSnapshotReader(r)
-	s := New()
-	sr.first = bytes.HasPrefix(sr.fill(len(snapshotMagic)), []byte(firstSnapshotMagic))
-	hasAuth := bytes.HasPrefix(sr.fill(len(snapshotMagic)), []byte(authSnapshotMagic))
-	if b := sr.fill(len(snapshotMagic)); !sr.first && !hasAuth && !bytes.HasPrefix(b, []byte(snapshotMagic)) {
-		if v := len(snapshotMagic) - 1; len(b) > v && string(b[:v]) == snapshotMagic[:v] && b[v] > authSnapshotMagic[v] {
-			return nil, sr.finish(newerSnapshotError{})
-		}
-		return nil, sr.finish(ErrSnapshotMalformed)
+	if err := s.restoreHead(sr); err != nil {
+		return nil, err
 	}
-	sr.at += len(snapshotMagic)
-	s.revision, s.compacted, s.quota = Revision(sr.int()), Revision(sr.int())-1, sr.added()
-	if s.quota < 0 || s.revision < 1 || s.revision >= forever-1 || s.compacted < -1 || s.compacted > s.revision {
-		sr.bad = true
+	if sr.checkpoint && s.spill == nil {
+		return nil, sr.finish(ErrCheckpoint)
 	}
 	s.restoreLeases(sr)
 	changes := s.restorePresent(sr)
 	changes = s.restorePast(sr, changes)
 	s.restoreChanges(sr, changes)
-	if hasAuth {
+	if sr.hasAuth {
 		s.auth = restoreAuth(sr)
 	}
 	if sr.bad || !sr.atEnd() {
@@ -157,6 +178,46 @@ func Restore(r io.Reader) (*Store, error) {
 		return nil, err
 	}
 	return s, nil
+}
+
+func (s *Store) restoreHead(sr *snapshotReader) error {
+	b, v := sr.fill(len(snapshotMagic)), len(snapshotMagic)-1
+	switch string(b[:min(len(b), v+1)]) {
+	case snapshotMagic:
+	case firstSnapshotMagic:
+		sr.first = true
+	case authSnapshotMagic:
+		sr.hasAuth = true
+	case checkpointMagic:
+		sr.checkpoint = true
+	default:
+		if len(b) > v && string(b[:v]) == snapshotMagic[:v] && b[v] > checkpointMagic[v] {
+			return sr.finish(newerSnapshotError{})
+		}
+		return sr.finish(ErrSnapshotMalformed)
+	}
+	if sr.at += len(snapshotMagic); sr.checkpoint {
+		sr.hasAuth = sr.atMost(1) == 1
+	}
+	s.revision, s.compacted, s.quota = Revision(sr.int()), Revision(sr.int())-1, sr.added()
+	if sr.bad || s.quota < 0 || s.revision < 1 || s.revision >= forever-1 || s.compacted < -1 || s.compacted > s.revision {
+		return sr.finish(ErrSnapshotMalformed)
+	}
+	return nil
+}
+
+// restoreValue counts the value of a restored version, and moves it to disk if it belongs there. It
+// reads the first one of a checkpoint, so that Values of another store are refused at once.
+func (s *Store) restoreValue(sr *snapshotReader, kv *KeyValue) {
+	s.large += kv.large()
+	err := s.moveOut(kv)
+	if kv.OnDisk() && sr.checkpoint && !sr.probed {
+		sr.probed = true
+		_, err = s.valueOf(kv)
+	}
+	if err != nil {
+		sr.err, sr.bad = err, true
+	}
 }
 
 func (s *Store) restoreLeases(sr *snapshotReader) {
@@ -200,6 +261,7 @@ func (s *Store) restorePresent(sr *snapshotReader) (changes []Change) {
 		s.attach(kv, nil)
 		s.size += kv.size()
 		s.sum += kv.digest()
+		s.restoreValue(sr, kv)
 		if kv.ModRevision >= s.compacted {
 			changes = append(changes, Change{kv.ModRevision, kv})
 		}
@@ -246,6 +308,7 @@ func (s *Store) restorePast(sr *snapshotReader, changes []Change) []Change {
 		last, lastKey = record{kv: kv, until: until}, kv.Key
 		s.size += kv.size()
 		s.sum += kv.digest() + kv.digestPast(until)
+		s.restoreValue(sr, kv)
 		if kv.ModRevision >= s.compacted {
 			changes = append(changes, Change{kv.ModRevision, kv})
 		}
@@ -257,7 +320,7 @@ func (s *Store) restorePast(sr *snapshotReader, changes []Change) []Change {
 // restoreVersion decodes one version. If its key equals known, it shares that memory.
 func (s *Store) restoreVersion(sr *snapshotReader, known []byte) *KeyValue {
 	kv := &KeyValue{Key: sr.bytes(known)}
-	kv.Value = sr.bytes(nil)
+	kv.Value = sr.value()
 	kv.CreateRevision, kv.ModRevision = Revision(sr.int()), Revision(sr.int())
 	kv.Version, kv.Lease = sr.int(), Lease(sr.int())
 	if len(kv.Key) == 0 || kv.CreateRevision < 1 || kv.ModRevision < kv.CreateRevision ||

@@ -19,9 +19,12 @@ type snapshotReader struct {
 	end    int
 	sum    uint32
 	eof    bool
-	err    error // r's, unless it is io.EOF
+	err    error // r's, unless it is io.EOF; or that of the Values
 	bad    bool
 	first  bool // the snapshot begins with firstSnapshotMagic
+
+	hasAuth, checkpoint bool
+	probed              bool // a value of the checkpoint was read
 }
 
 func newSnapshotReader(r io.Reader) *snapshotReader {
@@ -92,10 +95,21 @@ func (sr *snapshotReader) added() int64 {
 	return sr.int()
 }
 
+// value decodes the value of a version.
+func (sr *snapshotReader) value() []byte {
+	n := sr.uvarint()
+	if !sr.checkpoint || n <= SmallValueMax {
+		return sr.bytesOf(n, nil)
+	}
+	sr.bad = sr.bad || n > math.MaxInt32
+	return newStub(int(n), sr.uvarint())
+}
+
 // bytes decodes a byte string with its length. It returns nil for an empty one, and
 // known if that is equal. Its memory grows with what arrives.
-func (sr *snapshotReader) bytes(known []byte) []byte {
-	n := sr.uvarint()
+func (sr *snapshotReader) bytes(known []byte) []byte { return sr.bytesOf(sr.uvarint(), known) }
+
+func (sr *snapshotReader) bytesOf(n uint64, known []byte) []byte {
 	switch {
 	case sr.bad || n == 0:
 		return nil

@@ -12,7 +12,8 @@ type Store struct {
 	sessions sessions
 	attached *btree.BTreeG[attachment] // the keys of each lease
 
-	auth *Auth
+	auth  *Auth
+	spill *spill // nil if all values are in memory
 
 	revision  Revision
 	compacted Revision // -1 before the first Compact, since etcd allows a first one at 0
@@ -20,6 +21,7 @@ type Store struct {
 	quota     int64    // 0 if there is none
 	size      int64    // of all versions in both trees, and of the leases
 	sum       uint64   // of the same, see Digest
+	large     int64    // see LargeSize
 }
 
 // New returns an empty store at revision 1.

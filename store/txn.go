@@ -31,8 +31,8 @@ func (s *Store) applyTxn(t *Txn, reads bool, size int) (TxnResult, error) {
 // to be undone.
 func (s *Store) runTxn(t *Txn, cost *txnCost, reads bool, size int) (TxnResult, error) {
 	c := s.choose(t, cost)
-	if err := s.checkOps(&c, cost); err != nil {
-		return TxnResult{}, err
+	if err := s.checkOps(&c, cost); err != nil || cost.err != nil {
+		return TxnResult{}, cmp.Or(cost.err, err)
 	}
 	w := s.newWriter()
 	w.reads, w.size = reads, size
@@ -41,7 +41,7 @@ func (s *Store) runTxn(t *Txn, cost *txnCost, reads bool, size int) (TxnResult, 
 	if w.changed { // a read must not even store the same number, since other reads may run
 		w.commit()
 	}
-	return res, nil
+	return res, w.err
 }
 
 // A choice is a transaction with its chosen branch.
@@ -78,7 +78,7 @@ func (s *Store) compareAll(compares []Compare, cost *txnCost) bool {
 func (s *Store) compare(c *Compare, cost *txnCost) bool {
 	found, holds := false, true
 	check := func(kv *KeyValue) bool {
-		found, holds = true, cost.addCompared(c, kv.size()) && c.matches(kv)
+		found, holds = true, cost.addCompared(c, kv.size()) && s.matches(c, kv, cost)
 		return holds
 	}
 	if in := spanOf(c.Key, c.End); !in.one {
@@ -118,6 +118,16 @@ func (c *Compare) matchesAll(sum *summary) bool {
 		c.matches(&KeyValue{CreateRevision: sum.create.high, ModRevision: sum.mod.high})
 }
 
+// matches is c.matches for a version whose value may be on disk.
+func (s *Store) matches(c *Compare, kv *KeyValue, cost *txnCost) bool {
+	if c.Target != CompareValue || !kv.OnDisk() {
+		return c.matches(kv)
+	}
+	order, err := s.compareValue(kv, c)
+	cost.err = cmp.Or(cost.err, err)
+	return c.allows(order)
+}
+
 // matches reports whether the condition is true for a version.
 func (c *Compare) matches(kv *KeyValue) bool {
 	order := 0
@@ -133,6 +143,11 @@ func (c *Compare) matches(kv *KeyValue) bool {
 	case CompareValue:
 		order = bytes.Compare(kv.Value, c.Value)
 	}
+	return c.allows(order)
+}
+
+// allows reports whether the condition is true for a version that compares so with its operand.
+func (c *Compare) allows(order int) bool {
 	switch c.Result {
 	case CompareEqual:
 		return order == 0
@@ -228,7 +243,7 @@ func (w *writer) execute(c *choice) TxnResult {
 			}
 			var err error
 			r.Range, err = w.s.rangeAt(o.Range, w.head(), -1)
-			must(err == nil, "a read inside a transaction failed after it was checked")
+			w.err = cmp.Or(w.err, onlyOfValues(err))
 		case KindPut:
 			r.Put = w.put(o.Put)
 		case KindDeleteRange:
@@ -239,4 +254,10 @@ func (w *writer) execute(c *choice) TxnResult {
 		}
 	}
 	return res
+}
+
+// onlyOfValues returns the error of a read that was checked, which only the Values can cause.
+func onlyOfValues(err error) error {
+	must(err != ErrCompacted && err != ErrFutureRevision, "a read inside a transaction failed after it was checked")
+	return err
 }

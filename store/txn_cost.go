@@ -1,5 +1,10 @@
 package store
 
+import (
+	"cmp"
+	"slices"
+)
+
 // A txnCost limits what the compares and reads of one transaction cost, in bytes of the
 // versions that they look at. A few bytes of request can ask for the whole store
 // thousands of times, and every member executes each committed command. The cost is
@@ -18,6 +23,7 @@ type txnCost struct {
 	wrote bool   // there was a put or a delete
 	puts  []*Put // the puts of the transaction so far, except for those in put
 	put   *tree  // nil until a Large transaction reads after a write
+	err   error  // of the Values
 }
 
 func (s *Store) newTxnCost(t *Txn) *txnCost {
@@ -108,7 +114,7 @@ func (cost *txnCost) addTouched(s *Store, r *Range) (_ *RangeResult, within bool
 		return nil, false
 	}
 	res, err := s.rangeAt(r, s.revision, -1)
-	must(err == nil, "a read inside a transaction failed after it was checked")
+	cost.err = cmp.Or(cost.err, onlyOfValues(err))
 	cost.add(-min(looked.count, int64(len(res.KVs))) * lookCost) // no look counts twice
 	for i := range res.KVs {
 		cost.add(res.KVs[i].size())
@@ -136,7 +142,7 @@ func (cost *txnCost) written() *tree {
 		cost.put = new(newTree(false))
 	}
 	for _, p := range cost.puts {
-		cost.put.set(record{kv: &KeyValue{Key: p.Key, Value: p.Value}, until: forever})
+		cost.put.set(record{kv: &KeyValue{Key: p.Key, Value: slices.Clip(p.Value)}, until: forever})
 	}
 	cost.puts = cost.puts[:0]
 	return cost.put

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 )
 
@@ -17,6 +18,7 @@ type writer struct {
 	repeats bool  // a key was written more than once
 	reads   bool  // execute the reads of a transaction; nothing needs them on replay
 	size    int   // of the encoded command, if a value may share its memory; or 0
+	err     error // of the Values
 }
 
 func (s *Store) newWriter() writer {
@@ -38,6 +40,11 @@ func (w *writer) commit() {
 	if w.repeats {
 		w.changes = w.net()
 	}
+	for _, c := range w.changes {
+		if w.err == nil {
+			w.err = w.s.moveOut(c.KV)
+		}
+	}
 	if len(w.changes) > 0 {
 		w.s.changes.add(w.changes, w.ended)
 	}
@@ -57,7 +64,7 @@ func (s *Store) applyPut(p *Put, size int) (PutResult, error) {
 	w.size = size
 	res := w.put(p)
 	w.commit()
-	return res, nil
+	return res, w.err
 }
 
 // applyDelete executes a DeleteRange that is a command of its own.
@@ -97,7 +104,8 @@ func (w *writer) put(p *Put) PutResult {
 	must(prev != nil || !p.IgnoreValue && !p.IgnoreLease, "a put that keeps a part of the old version found none")
 	switch {
 	case p.IgnoreValue:
-		kv.Value = prev.Value
+		value, err := w.s.valueOf(prev)
+		kv.Value, w.err = value, cmp.Or(w.err, err)
 	case 4*len(p.Value) >= 3*w.size && w.size > 0: // most of the memory that is kept with it
 		kv.Value = p.Value
 	case len(p.Value) > 0:
@@ -109,6 +117,8 @@ func (w *writer) put(p *Put) PutResult {
 	w.insert(kv, prev)
 	if !p.PrevKV {
 		prev = nil
+	} else if prev != nil && prev.OnDisk() {
+		prev = new(*prev) // for Load
 	}
 	return PutResult{Revision: w.at, Prev: prev}
 }
@@ -117,6 +127,7 @@ func (w *writer) put(p *Put) PutResult {
 func (w *writer) insert(kv, prev *KeyValue) {
 	w.s.present.set(record{kv: kv, until: forever})
 	w.s.attach(kv, prev)
+	w.s.large += kv.large()
 	w.s.size += kv.size()
 	w.s.sum += kv.digest()
 	w.changed = true
@@ -158,6 +169,7 @@ func (w *writer) remove(kv *KeyValue) {
 func (w *writer) retire(kv *KeyValue, deleted bool) {
 	if kv.ModRevision == w.at {
 		w.repeats = true
+		w.s.large -= kv.large()
 		w.s.size -= kv.size()
 		w.s.sum -= kv.digest()
 		if deleted && kv.CreateRevision < w.at { // so the version before it ends by a delete after all

@@ -1,0 +1,77 @@
+package store
+
+import (
+	"encoding/binary"
+	"errors"
+	"io"
+)
+
+// A checkpoint is a snapshot without the large values, which are in the store's Values. It differs
+// from a snapshot in two ways:
+//
+//	checkpointMagic is followed by 1 if there are users and roles at the end, or else by 0
+//	the length of a value of more than SmallValueMax bytes is followed by its XXH64, as an integer
+const checkpointMagic = "VSTR\x05"
+
+// ErrCheckpoint is the error of Restore for a checkpoint.
+var ErrCheckpoint = errors.New("the snapshot leaves large values to a store on disk, and this store has none")
+
+// WriteCheckpoint makes all large values durable in the store's Values, and writes the rest of the
+// state to w, for RestoreOnDisk. The store must be from NewOnDisk or RestoreOnDisk. Its clones must
+// write their checkpoints one at a time.
+func (s *Store) WriteCheckpoint(w io.Writer) error {
+	err := s.write(w, &encoder{checkpoint: true})
+	if err == nil {
+		err = s.spill.Flush()
+	}
+	if err == nil {
+		s.spill.saved = max(s.spill.saved, s.revision)
+	}
+	return err
+}
+
+// appendStub appends a large value to a checkpoint.
+func (s *Store) appendStub(dst []byte, kv *KeyValue) (_ []byte, err error) {
+	if !kv.OnDisk() && kv.ModRevision > s.spill.saved {
+		err = s.spill.Put(kv.id(), kv.Value)
+	}
+	return binary.AppendUvarint(appendInt(dst, kv.large()), kv.valueHash()), err
+}
+
+// RestoreOnDisk is Restore for a store like that of NewOnDisk. It reads snapshots and checkpoints.
+// After an error, values may have more than before.
+func RestoreOnDisk(r io.Reader, values Values, budget int64) (*Store, error) {
+	return NewOnDisk(values, budget).restore(r)
+}
+
+// A SnapshotHead describes a snapshot or a checkpoint.
+type SnapshotHead struct {
+	Checkpoint          bool
+	Revision, Compacted Revision // Compacted is 0 if there was no Compact
+}
+
+// ScanSnapshot reads the head of a snapshot or a checkpoint. The function that it returns reads the rest in
+// constant memory, and yields the ids of all large values.
+func ScanSnapshot(r io.Reader) (SnapshotHead, func(yield func(ValueID)) error, error) {
+	sr, s := newSnapshotReader(r), New()
+	if err := s.restoreHead(sr); err != nil {
+		return SnapshotHead{}, nil, err
+	}
+	return SnapshotHead{sr.checkpoint, s.revision, s.CompactRevision()}, func(yield func(ValueID)) error {
+		s.restoreLeases(sr)
+		for _, past := range [...]bool{false, true} {
+			for n := sr.uvarint(); n > 0 && !sr.bad; n-- {
+				if kv := s.restoreVersion(sr, nil); !sr.bad && kv.large() > 0 {
+					yield(kv.id())
+				}
+				if past {
+					sr.int()
+				}
+			}
+		}
+		if sr.bad {
+			return sr.finish(ErrSnapshotMalformed)
+		}
+		return sr.finish(nil)
+	}, nil
+}

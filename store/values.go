@@ -1,0 +1,190 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// A store that was given Values keeps large values there, once they exceed a budget. Their
+// versions have a stub in place of the value: its length and hash. Size, Digest and all results
+// but the values themselves are the same wherever the values are.
+//
+// Reads return stubs and touch no disk, unless they compare or sort values. The caller can
+// then make room for the values, and Load them while other commands are applied.
+
+// Values keeps large values for a store and its clones. Its methods may be called in parallel.
+//
+// The store removes nothing. A value is no longer needed once all stores that are in use or may be
+// restored have compacted its version away; see ScanSnapshot.
+type Values interface {
+	// Put adds a value, and keeps neither argument.
+	Put(id ValueID, value []byte) error
+	// Get returns a value that id matches, or an error. The result must never change.
+	Get(id ValueID) ([]byte, error)
+	// Flush makes all values durable.
+	Flush() error
+}
+
+// A ValueID names the value of a version, on every replica alike:
+//
+//	ModRevision 8 bytes · key · length 4 · XXH64 8
+//
+// The numbers are big endian, so new values sort after older ones.
+type ValueID []byte
+
+const (
+	stubSize = 12
+	idFixed  = 8 + stubSize
+)
+
+// Valid reports whether the other methods may be called.
+func (id ValueID) Valid() bool { return len(id) > idFixed }
+
+// Revision returns the ModRevision of the version.
+func (id ValueID) Revision() Revision { return Revision(binary.BigEndian.Uint64(id)) }
+
+// Size returns the length of the value.
+func (id ValueID) Size() int { return int(binary.BigEndian.Uint32(id[len(id)-stubSize:])) }
+
+// Matches reports whether a value has the length and hash of id.
+func (id ValueID) Matches(value []byte) bool {
+	return len(value) == id.Size() && xxhash.Sum64(value) == binary.BigEndian.Uint64(id[len(id)-8:])
+}
+
+// id returns the ValueID of a version.
+func (kv *KeyValue) id() ValueID {
+	id := binary.BigEndian.AppendUint64(make([]byte, 0, idFixed+len(kv.Key)), uint64(kv.ModRevision))
+	id = binary.BigEndian.AppendUint32(append(id, kv.Key...), uint32(kv.ValueSize()))
+	return binary.BigEndian.AppendUint64(id, kv.valueHash())
+}
+
+// newStub returns the Value of a version that is on disk. It has no length, and its data are in
+// its capacity. A field of KeyValue would cost every version 16 bytes, even in a store without Values.
+func newStub(size int, hash uint64) []byte {
+	b := binary.BigEndian.AppendUint32(make([]byte, 0, stubSize), uint32(size))
+	return binary.BigEndian.AppendUint64(b, hash)[:0]
+}
+
+// OnDisk reports whether Value is empty only because it has not been loaded; see Load.
+func (kv *KeyValue) OnDisk() bool { return len(kv.Value) == 0 && cap(kv.Value) == stubSize }
+
+// ValueSize returns the length of the value, even if it is on disk.
+func (kv *KeyValue) ValueSize() int {
+	if kv.OnDisk() {
+		return int(binary.BigEndian.Uint32(kv.Value[:stubSize]))
+	}
+	return len(kv.Value)
+}
+
+func (kv *KeyValue) valueHash() uint64 {
+	if kv.OnDisk() {
+		return binary.BigEndian.Uint64(kv.Value[4:stubSize])
+	}
+	return xxhash.Sum64(kv.Value)
+}
+
+// large returns the length of the value if that may go to disk, or 0.
+func (kv *KeyValue) large() int64 {
+	if n := kv.ValueSize(); n > SmallValueMax {
+		return int64(n)
+	}
+	return 0
+}
+
+// Load reads the value of a version from the Values of its store, if it is on disk. kv must be the
+// caller's own: a version of a result's KVs or Prevs, or else a copy.
+func (kv *KeyValue) Load(from Values) error {
+	if !kv.OnDisk() {
+		return nil
+	}
+	value, err := from.Get(kv.id())
+	if err == nil {
+		kv.Value = value
+	}
+	return err
+}
+
+// A spill is the Values of a store and its clones.
+type spill struct {
+	Values
+	budget int64
+	saved  Revision // up to which Values also has the large values that are in memory
+}
+
+// NewOnDisk returns an empty store that keeps up to budget bytes of large values in memory, and the
+// others in values. If values fails during a command, its error is that of the result. The store
+// may differ from other replicas then, and must not be changed or saved again.
+func NewOnDisk(values Values, budget int64) *Store {
+	s := New()
+	s.spill = &spill{Values: values, budget: budget}
+	return s
+}
+
+// LargeSize returns the part of Size that is values of more than SmallValueMax bytes. The rest is
+// always in memory. It is equal on all replicas.
+func (s *Store) LargeSize() int64 { return s.large }
+
+// Spills reports whether new large values go to disk.
+func (s *Store) Spills() bool { return s.spill != nil && s.large > s.spill.budget }
+
+// Loaded returns a version with its value: kv itself, or a copy. kv may be nil.
+func (s *Store) Loaded(kv *KeyValue) (*KeyValue, error) {
+	if kv == nil || !kv.OnDisk() {
+		return kv, nil
+	}
+	c := *kv
+	return &c, c.Load(s.spill)
+}
+
+// valueOf returns the value of a version.
+func (s *Store) valueOf(kv *KeyValue) ([]byte, error) {
+	if !kv.OnDisk() {
+		return kv.Value, nil
+	}
+	return s.spill.Get(kv.id())
+}
+
+// moveOut moves the value of a new version to disk, if the store spills. No clone or result may have kv yet.
+func (s *Store) moveOut(kv *KeyValue) error {
+	if len(kv.Value) <= SmallValueMax || !s.Spills() {
+		return nil
+	}
+	value := kv.Value
+	kv.Value = newStub(len(value), xxhash.Sum64(value))
+	err := s.spill.Put(kv.id(), value)
+	if err != nil {
+		kv.Value = value
+	}
+	return err
+}
+
+// compareValue compares the value of a version with that of a condition. If the order does not matter, any
+// other value is greater.
+func (s *Store) compareValue(kv *KeyValue, c *Compare) (int, error) {
+	if kv.OnDisk() && (c.Result == CompareEqual || c.Result == CompareNotEqual) && !kv.id().Matches(c.Value) {
+		return 1, nil
+	}
+	value, err := s.valueOf(kv)
+	return bytes.Compare(value, c.Value), err
+}
+
+// Versions yields the versions of a result, which the caller may Load.
+func (r *Result) Versions(yield func(*KeyValue) bool) { r.versions(yield) }
+
+func (r *Result) versions(yield func(*KeyValue) bool) bool {
+	for _, kvs := range [...][]KeyValue{r.Range.KVs, r.Delete.Prevs} {
+		for i := range kvs {
+			if !yield(&kvs[i]) {
+				return false
+			}
+		}
+	}
+	for i := range r.Txn.Responses {
+		if !r.Txn.Responses[i].versions(yield) {
+			return false
+		}
+	}
+	return r.Put.Prev == nil || yield(r.Put.Prev)
+}
