@@ -99,6 +99,7 @@ type Receiver interface {
 //	applier    applies batches, and ends the requests in them
 //	saver      saves snapshots, and prepares the log's next segment
 //	keeper     reads snapshot files for peers, and writes received ones
+//	collector  frees what a state machine keeps on disk and no longer needs
 //
 // None waits for one that is listed before it, and all their queues are bounded. So
 // heartbeats and votes are sent whatever the disk and the state machine do.
@@ -110,6 +111,7 @@ type Host struct {
 	loop    *replica.Loop  // used by the loop goroutine only
 	core    *replica.Group // used by the loop goroutine only
 	applier *replica.Applier
+	annex   replica.Annex // may be nil
 	// Used by the applier goroutine, and by run after that has ended.
 	attempts attempts
 	network  Network
@@ -238,6 +240,8 @@ func (h *Host) addGroup() error {
 	if m, ok := h.cfg.StateMachine.(Halter); ok {
 		cfg.Halted = m.Halted
 	}
+	h.annex = annexOf(h.cfg.StateMachine)
+	cfg.Annex = h.annex
 	g, err := h.loop.Add(cfg, disk, snapshot, machine{h.cfg.StateMachine}, h.now())
 	if err != nil {
 		return err
@@ -275,6 +279,7 @@ func (h *Host) run() {
 	})
 	workers.Go(h.runSaver)
 	workers.Go(h.runKeeper)
+	workers.Go(h.runCollector)
 	workers.Go(h.logLeaderless)
 	h.goroutines.Go(func() {
 		h.runLoop()

@@ -141,7 +141,7 @@ func (h *Host) restore(b *replica.ApplyBatch, out *replica.Applied) error {
 
 func (h *Host) noteApplied(b *replica.ApplyBatch) {
 	h.mu.Lock()
-	wanted := h.wantApply || b.Restore != nil
+	wanted := h.wantApply || b.Urgent()
 	if !h.closed {
 		h.in.Applied(b)
 	}

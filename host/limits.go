@@ -44,3 +44,9 @@ const (
 	// long as it takes.
 	clockReuse = 100 * time.Microsecond
 )
+
+// collectEvery is how often an annex is asked for garbage, and collectRest the pause after an error.
+const (
+	collectEvery = time.Second
+	collectRest  = 10 * time.Second
+)

@@ -24,7 +24,7 @@ import (
 // So one pass checks them all, and one copy takes all the data. Each layout is
 // described once, by a method of coder that both writes and reads it.
 const (
-	messageVersion       = 3 // and 4 for a heartbeat with Heir, or a digest with Capacity
+	messageVersion       = 3 // and 4 for a heartbeat with Heir, a digest with Capacity, or a fetch with Annex
 	writeVersion         = 2
 	baseVersion          = 1
 	configurationVersion = 3 // and 4 with Skipped
@@ -147,11 +147,12 @@ func DecodeConfiguration(b []byte, x *Configuration) error {
 }
 
 func (c *coder) message(m *Message) {
-	more := c.versions(messageVersion, m.Kind == KindHeartbeat && m.Heartbeat.Heir != 0 || m.Kind == KindDigest && m.Digest != nil && m.Digest.Capacity != 0)
+	more := c.versions(messageVersion, m.Kind == KindHeartbeat && m.Heartbeat.Heir != 0 || m.Kind == KindDigest && m.Digest != nil && m.Digest.Capacity != 0 ||
+		m.Kind == KindSnapshotFetch && m.Annex != nil)
 	if small(c, &m.Kind, 255, "the kind"); m.Kind >= messageKindsBound {
 		c.fail("the kind", faultUnknown)
 	}
-	if more && m.Kind != KindHeartbeat && m.Kind != KindDigest {
+	if more && m.Kind != KindHeartbeat && m.Kind != KindDigest && m.Kind != KindSnapshotFetch {
 		c.fail("the kind", faultUnknown)
 	}
 	number(c, &m.Group, "the group")
@@ -199,7 +200,13 @@ func (c *coder) message(m *Message) {
 		if c.reading || m.Fetch == nil {
 			m.Fetch = new(SnapshotFetch)
 		}
-		c.snapshotFetch(m.Fetch)
+		if c.snapshotFetch(m.Fetch); more {
+			if c.reading {
+				m.Annex = new(SnapshotAnnex)
+			}
+			number(c, &m.Annex.Total, "the total size")
+			c.bytes(&m.Annex.Request, annexMax, "the request for the annex")
+		}
 	case KindSnapshotChunk:
 		if c.reading || m.Chunk == nil {
 			m.Chunk = new(SnapshotChunk)

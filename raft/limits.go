@@ -46,6 +46,9 @@ const (
 	// chunkMax is the largest size of the data in a SnapshotChunk.
 	chunkMax = 1 << 20
 
+	// annexMax limits the Request of a SnapshotAnnex, which may name two keys of the largest size.
+	annexMax = 128 << 20
+
 	// durationMax is the longest Duration in a message: more than a day, far above any
 	// timeout, and far below what could overflow when it is added to a Time.
 	durationMax = 100_000 * Second

@@ -56,6 +56,7 @@ type Message struct {
 	GreetReply     GreetReply
 	Install        InstallSnapshot
 	Fetch          *SnapshotFetch // with KindSnapshotFetch
+	Annex          *SnapshotAnnex // may accompany Fetch
 	Chunk          *SnapshotChunk // with KindSnapshotChunk
 	Digest         *Digest        // with KindDigest
 }
@@ -167,6 +168,13 @@ type SnapshotFetch struct {
 	Term   Term // of the entry at Index
 	Offset uint64
 	Length uint32
+}
+
+// SnapshotAnnex makes a SnapshotFetch ask for data that the file refers to. They count as its
+// continuation, up to Total. Programs below LevelFloor do not know it.
+type SnapshotAnnex struct {
+	Total   uint64
+	Request []byte // for the state machine
 }
 
 // SnapshotChunk is a part of a snapshot file with Total bytes. Sum is the CRC-32C of

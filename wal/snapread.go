@@ -24,7 +24,28 @@ type SnapshotReader struct {
 // missing or damaged, the error is ErrDamaged, since it was durable before it was recorded;
 // if it is missing, also io/fs.ErrNotExist.
 func (l *Log) OpenSnapshot(g raft.GroupID, index raft.Index) (*SnapshotReader, error) {
-	name := l.dir + "/" + snapshotName(g, index)
+	return l.openSnapshot(l.dir+"/"+snapshotName(g, index), g, index)
+}
+
+// OpenOldestSnapshot opens the oldest snapshot file of group g, or returns nil if there is none. No
+// start of the log will use an older one, even after a power cut.
+func (l *Log) OpenOldestSnapshot(g raft.GroupID) (*SnapshotReader, error) {
+	names, err := l.fs.List(l.dir)
+	if err != nil {
+		return nil, wrap("list data directory "+l.dir, err)
+	}
+	for _, name := range names { // by index, since they are sorted
+		if id, index, ok := snapshotParts(name); ok && id == g {
+			if err := l.fs.SyncDir(l.dir); err != nil {
+				return nil, wrap("sync directory "+l.dir, err)
+			}
+			return l.OpenSnapshot(g, index)
+		}
+	}
+	return nil, nil
+}
+
+func (l *Log) openSnapshot(name string, g raft.GroupID, index raft.Index) (*SnapshotReader, error) {
 	f, err := l.fs.Open(name)
 	if missing(err) {
 		return nil, &DamageError{File: name, Group: g, What: "the snapshot is missing", missing: true}

@@ -162,6 +162,15 @@ func (r *SnapshotReceiver) Complete() bool {
 	return r.complete || r.err == nil && r.arrival.complete()
 }
 
+// Open opens a file that is Complete for reading, before Finish.
+func (r *SnapshotReceiver) Open() (*SnapshotReader, error) {
+	h := &r.arrival.head
+	if r.complete {
+		return r.log.OpenSnapshot(h.group, h.base.Index)
+	}
+	return r.log.openSnapshot(r.path(), h.group, h.base.Index)
+}
+
 // Write writes the bytes of the file at off. If off is not Offset, it only returns an
 // error. If the bytes cannot be the snapshot's, the error is ErrDamaged; then, as after a
 // failed write or sync, the part is removed, and a later ReceiveSnapshot starts again.

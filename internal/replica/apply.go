@@ -17,12 +17,14 @@ type Applier struct {
 	group    raft.GroupID
 	machine  StateMachine
 	halted   func() error // may be nil
+	annex    Annex        // may be nil
 	floor    raft.Level   // of the last applied configuration
 	sessions sessions
 	index    raft.Index // of the last applied entry
 	term     raft.Term  // of that entry
 	log      uint64     // the digest of all entries up to that one; see chain
 	past     past
+	captured raft.Index // of the latest snapshot
 	repeats  uint64
 	restored bool // whether a snapshot was restored after the start
 
@@ -64,6 +66,7 @@ type ApplyBatch struct {
 	overtaken raft.Boot // if not 0, commands were applied that another process has stamped with this boot, or a later one, in this member's name
 
 	pastConverted bool // the batch has the first entry after those of format 2
+	snapshotDue   bool // the Annex asks for a snapshot
 
 	self raft.NodeID // with Restore, the member whose session is wanted
 	row  *session    // that session, once it is restored
@@ -86,6 +89,9 @@ func (b *ApplyBatch) Last() raft.Index {
 	}
 	return b.Entries[len(b.Entries)-1].Index
 }
+
+// Urgent reports whether the Loop must learn at once that the batch was applied.
+func (b *ApplyBatch) Urgent() bool { return b.Restore != nil || b.snapshotDue }
 
 // Applied is the outcome of a batch. Its slices are reused.
 type Applied struct {
@@ -135,6 +141,7 @@ func (a *Applier) Apply(b *ApplyBatch, out *Applied) error {
 	if b.capture != nil && failed == nil {
 		out.Capture = a.captureAt(*b.capture)
 	}
+	b.snapshotDue = a.annex != nil && failed == nil && a.index > a.captured && a.annex.Due(a.floor)
 	return failed
 }
 

@@ -41,6 +41,9 @@ func (g *Group) applied(b *ApplyBatch, now raft.Time, out *Effects) {
 	if b.pastConverted {
 		g.trigger.due = true
 	}
+	if b.snapshotDue {
+		g.trigger.want()
+	}
 	if b.digest != nil {
 		g.digestFound(b.digest, out)
 	}

@@ -21,6 +21,8 @@
 //	      ← KindSnapshotChunk ← Effects.Send ←
 //	Effects.Snapshots → Keeper ⇒ Kept → InputInstalled → Effects.Apply (Restore)
 //
+// A file may refer to data beside it; see annex.go.
+//
 // Every command is stamped by the member that accepts it: (member, boot, sequence). Until
 // it has ended, it is sent again to each new leader with the same stamp. The session table,
 // which is replicated with the state machine, applies only commands that are later than all

@@ -28,6 +28,8 @@ type GroupConfig struct {
 	Halted func() error
 	// Reached is documented at host.Config.
 	Reached func(index raft.Index, term raft.Term, skipped bool)
+	// Annex, if not nil, is that of the state machine. The Keeper needs it too.
+	Annex Annex
 }
 
 // Group is one replica of a group: its core, the requests of this member's clients, and the
@@ -116,7 +118,7 @@ func newGroup(cfg GroupConfig, disk raft.Restored, snapshot io.Reader, sm StateM
 	}
 	g := &Group{
 		id: cfg.Raft.Group, self: cfg.Raft.Self, boot: cfg.Raft.Boot, stamped: cfg.Raft.Boot, core: core, cfg: cfg, wake: now,
-		applier: &Applier{group: cfg.Raft.Group, machine: sm, halted: cfg.Halted, reached: cfg.Reached},
+		applier: &Applier{group: cfg.Raft.Group, machine: sm, halted: cfg.Halted, reached: cfg.Reached, annex: cfg.Annex},
 		window:  newWindow(), sentNext: 1, retry: cfg.Raft.ElectionMax, retryAt: raft.Never,
 		batchBytesMax: forwardBytesMax,
 		reads:         reads{lease: cfg.Raft.LeaseReads, pause: readPause},

@@ -139,6 +139,9 @@ func messageBytes(m *raft.Message) int {
 	for k := range m.Propose.Entries {
 		n += len(m.Propose.Entries[k].Data)
 	}
+	if m.Annex != nil {
+		n += len(m.Annex.Request)
+	}
 	if m.Chunk != nil {
 		n += len(m.Chunk.Data)
 	}

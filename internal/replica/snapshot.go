@@ -26,11 +26,16 @@ var (
 //
 //	version 1 byte · index · term · digest of the log · session table · the state machine's bytes
 func (a *Applier) captureAt(base raft.Base) *Capture {
+	if a.captured = base.Index; a.annex != nil {
+		return &Capture{Group: a.group, Base: base, Write: a.withHead(a.annex.Checkpoint(a.floor))}
+	}
 	return &Capture{Group: a.group, Base: base, Write: a.capture()}
 }
 
-func (a *Applier) capture() func(io.Writer) error {
-	head, state := a.head(), a.machine.Snapshot()
+func (a *Applier) capture() func(io.Writer) error { return a.withHead(a.machine.Snapshot()) }
+
+func (a *Applier) withHead(state func(io.Writer) error) func(io.Writer) error {
+	head := a.head()
 	return func(w io.Writer) error {
 		if _, err := w.Write(head); err != nil {
 			return Abandon(state, err)
@@ -90,7 +95,7 @@ func (a *Applier) restore(base *raft.Base, snapshot io.Reader) error {
 		return err
 	}
 	a.index, a.term, a.log, a.sessions = head.index, head.term, head.log, head.sessions
-	a.past, a.floor = past{}, base.Config.Floor
+	a.past, a.floor, a.captured = past{}, base.Config.Floor, base.Index
 	a.past.add(a.index, sums{a.log, a.machine.Digest()})
 	a.reach(false)
 	return nil

@@ -21,6 +21,8 @@ type fetching struct {
 	wanted raft.Time // when the core last asked for the snapshot
 	total  uint64    // the size of the file, or 0 if it is not known yet
 	next   uint64
+	annex  Borrower // what follows the file, once that is complete; or nil
+	start  uint64   // of the annex
 	slots  []slot
 	writes int // chunks that the Keeper is writing
 	window int // how many chunks may be requested at a time
@@ -119,8 +121,10 @@ func (g *Group) fetchDone(w *SnapshotWork, now raft.Time, out *Effects) (done *r
 		g.keeperWork(workFinish, out)
 	case w.kind == workOpen:
 		f.state, f.next, f.first, f.began, f.due = fetchAsking, w.offset, w.offset, now, now
+	case w.annex != nil:
+		f.state, f.annex, f.start, f.total, f.due = fetchAsking, w.annex, f.next, f.next+w.annex.Size(), now
 	case w.kind == workFinish:
-		f.state = fetchIdle
+		f.state, f.annex = fetchIdle, nil
 		return &w.base
 	}
 	return nil
@@ -148,7 +152,7 @@ func (g *Group) continueFetch(now raft.Time, out *Effects) {
 		g.keeperWork(workPause, out) // there is no need for it, or no leader; see wantSnapshot
 		f.state = fetchIdle
 		f.try++
-		f.slots = nil
+		f.slots, f.annex = nil, nil
 		return
 	}
 	switch f.state {
@@ -248,7 +252,11 @@ func (g *Group) chunk() uint32 {
 func (g *Group) askChunk(s *slot, now raft.Time, out *Effects) {
 	f := &g.fetch
 	s.asked, s.at = true, now
-	g.send(f.want.From, raft.Message{Kind: raft.KindSnapshotFetch,
+	var annex *raft.SnapshotAnnex
+	if f.annex != nil {
+		annex = &raft.SnapshotAnnex{Total: f.total, Request: f.annex.Request(s.offset-f.start, s.length)}
+	}
+	g.send(f.want.From, raft.Message{Kind: raft.KindSnapshotFetch, Annex: annex,
 		Fetch: &raft.SnapshotFetch{Index: f.want.Index, Term: f.want.Term, Offset: s.offset, Length: g.chunk()}}, out)
 }
 
@@ -263,9 +271,12 @@ func (g *Group) receiveChunk(m *raft.Message, now raft.Time, out *Effects) (gone
 	switch {
 	case c.Gone:
 		g.keeperWork(workDrop, out)
-		f.state, f.slots = fetchIdle, nil
+		f.state, f.slots, f.annex = fetchIdle, nil, nil
 		f.try++
 		return true
+	case f.annex != nil && c.Total != f.total: // late: of the file, or of an earlier start
+		g.ignored++
+		return false
 	case c.Total == 0, f.total != 0 && c.Total != f.total, f.next > c.Total:
 		g.keeperWork(workDrop, out)
 		g.pauseFetch(errFileChanged, now)

@@ -13,6 +13,9 @@ import (
 // receives: it carries out SnapshotWork. It belongs to one goroutine, which need not be the
 // Loop's, and must be closed.
 type Keeper struct {
+	// Annex, if not nil, is that of the only group. Set it before the first work.
+	Annex Annex
+
 	log       *wal.Log
 	sending   []*sendingSnapshot // open files that peers fetch
 	receiving []receivingSnapshot
@@ -22,14 +25,25 @@ type sendingSnapshot struct {
 	group raft.GroupID
 	file  snapshotFile
 	r     *wal.SnapshotReader
-	begun bool // a peer has requested the first chunk
-	sound bool // the whole file was verified since
+	begun bool   // a peer has requested the first chunk
+	sound bool   // the whole file was verified since
+	annex Lender // may be nil
+}
+
+func (o *sendingSnapshot) close() {
+	if o.r != nil {
+		_ = o.r.Close() // nothing was written
+	}
+	if o.annex != nil {
+		o.annex.Release()
+	}
 }
 
 type receivingSnapshot struct {
 	group raft.GroupID
 	file  snapshotFile
 	r     *wal.SnapshotReceiver
+	annex Borrower // once the file is complete, if it refers to an Annex
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -70,7 +84,7 @@ func (k *Keeper) Do(w *SnapshotWork) {
 // Close closes all files. What was received remains for the next start.
 func (k *Keeper) Close() {
 	for _, o := range k.sending {
-		_ = o.r.Close() // nothing was written
+		o.close()
 	}
 	for _, a := range k.receiving {
 		a.r.Close()
@@ -85,11 +99,16 @@ func (k *Keeper) openFile(g raft.GroupID, file snapshotFile) (*sendingSnapshot, 
 			return o, nil
 		}
 	}
+	o := &sendingSnapshot{group: g}
+	if k.Annex != nil {
+		o.annex = k.Annex.Lend() // first, since it keeps only what existing files need
+	}
 	r, err := k.log.OpenSnapshot(g, file.index)
 	if err != nil {
+		o.close()
 		return nil, err
 	}
-	o := &sendingSnapshot{group: g, file: snapshotFile{file.index, r.Base().Term}, r: r}
+	o.file, o.r = snapshotFile{file.index, r.Base().Term}, r
 	k.sending = append(k.sending, o)
 	return o, nil
 }
@@ -99,6 +118,10 @@ func (k *Keeper) openFile(g raft.GroupID, file snapshotFile) (*sendingSnapshot, 
 // bytes; the whole file is verified then, once.
 func (k *Keeper) read(w *SnapshotWork) {
 	o, err := k.openFile(w.Group, w.file)
+	if err == nil && o.file == w.file && w.request != nil {
+		o.lend(w)
+		return
+	}
 	if err != nil || o.file != w.file || w.offset > uint64(o.r.Size()) {
 		w.gone, w.err = true, err
 		return
@@ -124,12 +147,21 @@ func (k *Keeper) read(w *SnapshotWork) {
 	w.sum = crc32.Checksum(w.data, castagnoli)
 }
 
+// lend reads a part of what a file refers to.
+func (o *sendingSnapshot) lend(w *SnapshotWork) {
+	w.total = w.request.Total
+	if w.gone = o.annex == nil || w.offset >= w.total; !w.gone {
+		w.data, w.err = o.annex.Read(w.request.Request, int(min(uint64(w.length), w.total-w.offset)))
+		w.gone, w.sum = w.err != nil, crc32.Checksum(w.data, castagnoli)
+	}
+}
+
 func (k *Keeper) release(w *SnapshotWork) {
 	k.sending = slices.DeleteFunc(k.sending, func(o *sendingSnapshot) bool {
 		if o.group != w.Group || o.file.index != w.file.index {
 			return false
 		}
-		_ = o.r.Close()
+		o.close()
 		return true
 	})
 }
@@ -142,15 +174,15 @@ func (k *Keeper) open(w *SnapshotWork) {
 		w.err = err
 		return
 	}
-	k.receiving = append(k.receiving, receivingSnapshot{w.Group, w.file, r})
+	k.receiving = append(k.receiving, receivingSnapshot{group: w.Group, file: w.file, r: r})
 	w.offset, w.complete = r.Offset(), r.Complete()
 }
 
 // receiver returns the receiver of the file of w. It sets the error of w if there is none.
-func (k *Keeper) receiver(w *SnapshotWork) *wal.SnapshotReceiver {
-	for _, a := range k.receiving {
+func (k *Keeper) receiver(w *SnapshotWork) *receivingSnapshot {
+	for i, a := range k.receiving {
 		if a.group == w.Group && a.file == w.file {
-			return a.r
+			return &k.receiving[i]
 		}
 	}
 	w.err = errNotBegun
@@ -158,13 +190,15 @@ func (k *Keeper) receiver(w *SnapshotWork) *wal.SnapshotReceiver {
 }
 
 func (k *Keeper) write(w *SnapshotWork) {
-	r := k.receiver(w)
+	a := k.receiver(w)
 	switch {
-	case r == nil:
+	case a == nil:
 	case crc32.Checksum(w.data, castagnoli) != w.sum:
 		w.err = errChunkSum
+	case a.annex != nil:
+		w.err = a.annex.Write(w.data)
 	default:
-		w.err = r.Write(w.offset, w.data)
+		w.err = a.r.Write(w.offset, w.data)
 	}
 	if w.err != nil {
 		k.closeReceiver(w, (*wal.SnapshotReceiver).Close)
@@ -173,15 +207,33 @@ func (k *Keeper) write(w *SnapshotWork) {
 }
 
 func (k *Keeper) finish(w *SnapshotWork) {
-	switch r := k.receiver(w); {
-	case r == nil:
-	case !r.Complete():
+	switch a := k.receiver(w); {
+	case a == nil:
+	case !a.r.Complete():
 		w.err = errIncomplete
 		k.closeReceiver(w, (*wal.SnapshotReceiver).Discard)
+	case k.lacks(a, w):
 	default:
-		w.base, w.err = r.Finish()
+		if w.err == nil && a.annex != nil {
+			w.err = a.annex.Finish()
+		}
+		if w.err == nil {
+			w.base, w.err = a.r.Finish()
+		}
 		k.closeReceiver(w, (*wal.SnapshotReceiver).Close)
 	}
+}
+
+// lacks reports whether the Annex lacks data for a file that has just become complete.
+func (k *Keeper) lacks(a *receivingSnapshot, w *SnapshotWork) bool {
+	if k.Annex == nil || a.annex != nil {
+		return false
+	}
+	if a.annex, w.err = lacking(k.Annex, a.r); w.err != nil || a.annex == nil || a.annex.Size() == 0 {
+		return false
+	}
+	w.annex = a.annex
+	return true
 }
 
 // closeReceiver ends the receiver of the group of w, if there is one.
@@ -204,17 +256,19 @@ type SnapshotWork struct {
 	file  snapshotFile
 	try   uint64 // when receiving: fetching.try when the operation began
 
-	peer   raft.NodeID // workRead: the peer that gets the chunk
-	offset uint64      // workRead, workWrite
-	length int         // workRead
-	data   []byte      // workWrite; the result of workRead
-	sum    uint32      // the CRC-32C of data
+	peer    raft.NodeID         // workRead: the peer that gets the chunk
+	offset  uint64              // workRead, workWrite
+	length  int                 // workRead
+	request *raft.SnapshotAnnex // workRead: nil for the file itself
+	data    []byte              // workWrite; the result of workRead
+	sum     uint32              // the CRC-32C of data
 
 	// Results; workRead also sets data and sum, and workOpen offset.
 	total    uint64    // workRead: the size of the file
 	gone     bool      // workRead: there is no such file
 	complete bool      // workOpen: the whole file was received before
 	base     raft.Base // workFinish
+	annex    Borrower  // workFinish: what must be fetched before another workFinish, or nil
 	err      error     // why the operation failed
 }
 

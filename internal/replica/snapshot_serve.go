@@ -71,7 +71,7 @@ func (g *Group) serve(m *raft.Message, now raft.Time, out *Effects) {
 	s.reading++
 	g.serves++
 	out.Snapshots = append(out.Snapshots, &SnapshotWork{Group: g.id, kind: workRead, file: snapshotFile{q.Index, q.Term},
-		peer: m.From, offset: q.Offset, length: int(min(q.Length, chunkBytes))})
+		peer: m.From, offset: q.Offset, length: int(min(q.Length, chunkBytes)), request: m.Annex})
 }
 
 // member reports whether a server belongs to the committed configuration or to the one in

@@ -12,7 +12,11 @@ type snapshotTrigger struct {
 	retryAt raft.Time // when the state is captured again after that
 	due     bool      // the next batch captures the state, whatever was applied
 	logFull bool      // the core has reported a full log, which may have been cut since
+	again   bool      // another capture is due after the one that is running
 }
+
+// want makes a capture due as soon as none is running.
+func (t *snapshotTrigger) want() { t.due, t.again = t.due || !t.running, t.running }
 
 // captureIfDue makes a batch end with a capture of the state if a snapshot is due.
 func (g *Group) captureIfDue(b *ApplyBatch) {
@@ -63,7 +67,7 @@ func (g *Group) captured(saved bool, size int, now raft.Time) {
 		t.retryAt = now + raft.Time(snapshotRest)
 		return
 	}
-	if t.size = size; t.bytes >= g.SnapshotEvery() {
+	if t.size = size; t.again || t.bytes >= g.SnapshotEvery() {
 		t.due = true
 	}
 }
