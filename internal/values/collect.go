@@ -1,0 +1,193 @@
+package values
+
+import (
+	"context"
+	"errors"
+	"hash/maphash"
+	"io"
+	"slices"
+	"strconv"
+
+	"veche/store"
+)
+
+// Only a compaction makes a value unnecessary. So all stores of a history that are compacted as far as a
+// snapshot need no values but those of the snapshot, and those of later revisions. Collect drops
+// the rest, once these are compacted as far as the oldest snapshot on disk:
+//
+//   - the member's store,
+//   - the clones and results that have a Hold.
+//
+// It keeps no list of what to drop, so it also frees what a crash or a cancelled transfer has left.
+
+const (
+	// A collection reads the ids of all values. It is due when compactions have discarded a garbagePart
+	// of them, and at least garbageMin bytes or the budget.
+	garbagePart = 8
+	garbageMin  = 4 << 20
+)
+
+// A collector decides when values are dropped. Its revisions are those of compactions.
+type collector struct {
+	current store.Revision         // of the member's store
+	floor   store.Revision         // a store that is compacted less may lack values
+	holds   map[store.Revision]int // their number
+	garbage int64                  // bytes that were discarded and have no goal yet
+	goal    store.Revision         // that the next collection waits for
+	pending bool                   // there is a goal
+	checked bool                   // there was a collection since the start
+}
+
+// advance notes that the member's store was compacted or replaced, which has discarded some bytes.
+func (d *Disk) advance(discarded int64) {
+	d.large = d.store.LargeSize()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.collector.current = d.store.CompactRevision(); d.InUse() {
+		d.collector.garbage += discarded
+	}
+}
+
+// setGoal begins to wait for a collection if that is due, and reports whether it has.
+func (d *Disk) setGoal() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c := &d.collector
+	if c.pending || c.garbage <= max(d.large/garbagePart, min(garbageMin, d.budget)) {
+		return false
+	}
+	c.goal, c.pending, c.garbage = c.current, true, 0
+	return true
+}
+
+// A Hold keeps values from being dropped. The zero value keeps none.
+type Hold struct {
+	d  *Disk
+	at store.Revision
+}
+
+// Hold keeps the values of the member's store as it is now, and of all later states. d may be nil.
+func (d *Disk) Hold() Hold {
+	if d == nil {
+		return Hold{}
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.hold(d.collector.current)
+}
+
+func (d *Disk) hold(at store.Revision) Hold {
+	d.collector.holds[at]++
+	return Hold{d, at}
+}
+
+var errOutdated = errors.New("a later snapshot has replaced the state, and its values were freed")
+
+// holdAt keeps the values of a store that is compacted at a revision, unless it is too late.
+func (d *Disk) holdAt(compacted store.Revision) (Hold, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if compacted < d.collector.floor {
+		return Hold{}, errOutdated
+	}
+	return d.hold(compacted), nil
+}
+
+// Release ends a Hold. It must be called once.
+func (h Hold) Release() {
+	if h.d == nil {
+		return
+	}
+	h.d.mu.Lock()
+	defer h.d.mu.Unlock()
+	holds := h.d.collector.holds
+	if holds[h.at]--; holds[h.at] == 0 {
+		delete(holds, h.at)
+	}
+}
+
+// Untidy reports whether Collect may have work.
+func (d *Disk) Untidy() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.InUse() && (d.collector.pending || !d.collector.checked)
+}
+
+// Collect drops the values that are not needed by the oldest snapshot on disk, which it reads from state. It
+// does nothing yet if that snapshot is older than the garbage, or if something older is in use.
+func (d *Disk) Collect(ctx context.Context, state io.Reader) error {
+	head, scan, err := store.ScanSnapshot(state)
+	if err != nil || !d.raiseFloor(head.Compacted) {
+		return err
+	}
+	needed := newIDSet()
+	if err := scan(needed.add); err != nil {
+		return err
+	}
+	needed.sort()
+	found, dropped := 0, false
+	err = d.engine.IDs(func(id store.ValueID) error {
+		switch {
+		case ctx.Err() != nil:
+			return ErrClosed
+		case id.Revision() > head.Revision:
+		case needed.has(id):
+			found++
+		default:
+			dropped = true
+			return d.engine.Drop(id)
+		}
+		return nil
+	})
+	if n := len(needed.hashes) - found; err == nil && head.Checkpoint && n > 0 {
+		err = damage(strconv.Itoa(n) + " values are missing")
+	}
+	if d.check(err) != nil {
+		return err
+	}
+	if dropped {
+		if err := d.engine.Shrink(ctx); err != nil {
+			return err
+		}
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c := &d.collector
+	c.checked, c.pending = true, c.pending && c.goal > head.Compacted
+	return nil
+}
+
+// raiseFloor reports whether to collect for a snapshot that is compacted at a revision.
+func (d *Disk) raiseFloor(to store.Revision) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c := &d.collector
+	if to > c.current || c.checked && to < c.goal {
+		return false
+	}
+	for at := range c.holds {
+		if at < to {
+			return false
+		}
+	}
+	c.floor = max(c.floor, to)
+	return true
+}
+
+// An idSet has 8 bytes for each id. The seed is random, so no client can provoke a false member.
+type idSet struct {
+	seed   maphash.Seed
+	hashes []uint64
+}
+
+func newIDSet() *idSet { return &idSet{seed: maphash.MakeSeed()} }
+
+func (s *idSet) add(id store.ValueID) { s.hashes = append(s.hashes, maphash.Bytes(s.seed, id)) }
+
+// sort must be called between add and has.
+func (s *idSet) sort() { slices.Sort(s.hashes) }
+
+func (s *idSet) has(id store.ValueID) bool {
+	_, found := slices.BinarySearch(s.hashes, maphash.Bytes(s.seed, id))
+	return found
+}

@@ -1,0 +1,145 @@
+package values
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"io"
+	"sort"
+
+	"veche/internal/replica"
+	"veche/store"
+)
+
+// A member that has fetched a checkpoint fetches the values that it lacks, before it installs that. So
+// one that was away, or whose transfer was interrupted or outdated, needs only the difference.
+//
+// The values form a stream, in order of their ids: each id, and then its value. The ids count so that a
+// request is about as short as its answer at most. A request for a part of the stream is
+//
+//	bytes to skip of the first value and its id · for each id: length, id
+
+var (
+	errRequest = errors.New("the request for values is malformed")
+	errValue   = errors.New("a value has arrived damaged")
+	errPartial = errors.New("some values have not arrived")
+)
+
+// Lacking implements replica.Annex.
+func (d *Disk) Lacking(state io.Reader) (replica.Borrower, error) {
+	head, scan, err := store.ScanSnapshot(state)
+	if err != nil || !head.Checkpoint {
+		return nil, nil //nolint:nilerr // restoring it tells what is wrong
+	}
+	have := newIDSet()
+	if err := d.engine.IDs(func(id store.ValueID) error { have.add(id); return nil }); err != nil {
+		return nil, d.check(err)
+	}
+	have.sort()
+	b := &borrower{d: d}
+	err = scan(func(id store.ValueID) {
+		if !have.has(id) {
+			b.ids = append(b.ids, id)
+		}
+	})
+	sort.Slice(b.ids, func(i, j int) bool { return bytes.Compare(b.ids[i], b.ids[j]) < 0 })
+	b.starts = make([]uint64, len(b.ids)+1)
+	for i, id := range b.ids {
+		b.starts[i+1] = b.starts[i] + uint64(len(id)+id.Size())
+	}
+	return b, err
+}
+
+// A borrower receives the values that a member lacks.
+type borrower struct {
+	d      *Disk
+	ids    []store.ValueID
+	starts []uint64 // of each in the stream, and its end
+
+	next int    // the id that is arriving
+	part []byte // what has arrived of it and its value
+}
+
+func (b *borrower) Size() uint64 { return b.starts[len(b.ids)] }
+
+func (b *borrower) Request(offset uint64, length uint32) []byte {
+	i := sort.Search(len(b.ids), func(i int) bool { return b.starts[i+1] > offset })
+	request := binary.AppendUvarint(nil, offset-b.starts[i])
+	for ; i < len(b.ids) && b.starts[i] < offset+uint64(length); i++ {
+		request = append(binary.AppendUvarint(request, uint64(len(b.ids[i]))), b.ids[i]...)
+	}
+	return request
+}
+
+func (b *borrower) Write(data []byte) error {
+	for len(data) > 0 {
+		if b.next == len(b.ids) {
+			return errValue
+		}
+		id := b.ids[b.next]
+		n := min(len(data), len(id)+id.Size()-len(b.part))
+		if b.part, data = append(b.part, data[:n]...), data[n:]; len(b.part) < len(id)+id.Size() {
+			break
+		}
+		if !id.Matches(b.part[len(id):]) {
+			return errValue
+		}
+		if err := b.d.check(b.d.engine.Put(id, b.part[len(id):])); err != nil {
+			return err
+		}
+		b.next, b.part = b.next+1, b.part[:0]
+	}
+	return nil
+}
+
+func (b *borrower) Finish() error {
+	if b.next < len(b.ids) {
+		return errPartial
+	}
+	return b.d.Flush()
+}
+
+// Lend implements replica.Annex.
+func (d *Disk) Lend() replica.Lender {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return &lender{Hold: d.hold(d.collector.floor)}
+}
+
+// A lender reads values for other members.
+type lender struct {
+	Hold
+	id    store.ValueID // of the last value, which the next request may continue
+	value []byte
+}
+
+func (l *lender) Read(request []byte, length int) ([]byte, error) {
+	skip, n := binary.Uvarint(request)
+	if n <= 0 {
+		return nil, errRequest
+	}
+	data := make([]byte, 0, length)
+	for request = request[n:]; len(data) < length; {
+		size, n := binary.Uvarint(request)
+		if n <= 0 || size > uint64(len(request)-n) {
+			return nil, errRequest
+		}
+		id := store.ValueID(request[n:][:size])
+		if request = request[n:][size:]; !id.Valid() || skip >= uint64(len(id)+id.Size()) {
+			return nil, errRequest
+		}
+		if !bytes.Equal(id, l.id) {
+			value, err := l.d.read(id)
+			if err != nil {
+				return nil, err
+			}
+			l.id, l.value = id, value
+		}
+		for _, part := range [...][]byte{id, l.value} {
+			from := min(skip, uint64(len(part)))
+			part, skip = part[from:], skip-from
+			data = append(data, part[:min(len(part), length-len(data))]...)
+		}
+	}
+	return data, nil
+}
