@@ -37,6 +37,7 @@ type Config struct {
 	LeaseReads      bool
 	ClockDrift      drift
 	Priority        Priority
+	ValuesInMemory  cli.ByteSize // if not 0, replaces the budget that follows from the memory
 	Level           uint8        // for tests: an older program's
 	Ballast         cli.ByteSize // for benchmarks: memory to use
 	cpuProfiles     string       // for benchmarks: a directory
@@ -194,6 +195,7 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	c.logFlags(fs)
 	fs.StringVar(&c.ConfigFile, "config", "", "YAML file with these settings under the same names")
 	fs.StringVar(&c.etcdFile, "config-file", "", "etcd's YAML file; as in etcd, its flags and ETCD_ variables are then ignored")
+	fs.Var(&c.ValuesInMemory, "values-in-memory", "how many bytes of large values stay in memory before further ones go to disk (default: 64MiB, or less if memory is short)")
 	fs.Uint8Var(&c.Level, "level", 0, "act as a program of that feature level, for tests; 0 is this program's own")
 	_ = fs.MarkHidden("level")
 	fs.Var(&c.Ballast, "ballast", "use that much memory, for benchmarks")

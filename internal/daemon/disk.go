@@ -58,7 +58,7 @@ var logFileName = regexp.MustCompile(`^[0-9a-f]{16}(-[0-9a-f]{16})*\.(wal|snap|p
 
 // ownFile reports whether a file of a data directory is part of its log.
 func ownFile(name string) bool {
-	return name == "identity" || name == "unfinished" || name == "applying" || name == "origin" || name == forcedName || name == claimedName || logFileName.MatchString(name)
+	return name == "identity" || name == "unfinished" || name == "applying" || name == "origin" || name == forcedName || name == claimedName || name == valuesName || logFileName.MatchString(name)
 }
 
 // checkDataDir refuses what is no directory, and one that a recovery has left half way. A

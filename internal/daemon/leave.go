@@ -36,10 +36,15 @@ func (m *member) leave() error {
 	}
 	m.server.Stop(ctx)
 	err := errors.Join(<-m.served, m.host.Stop(ctx))
+	if e := m.values.Close(); err == nil && e != nil {
+		err = e
+	}
 	if e := m.wal.Close(); err == nil && e != nil {
 		err = fmt.Errorf("close the log: %w", e)
 	}
 	switch {
+	case m.values.Err() != nil:
+		return m.cfg.valuesError(m.values.Err())
 	case err == nil:
 		m.log.Info("left")
 	case errors.Is(err, host.ErrRemoved) && m.cfg.AsEtcd && !m.removed: // as etcd, so that no supervisor restarts it

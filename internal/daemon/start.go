@@ -27,6 +27,7 @@ import (
 type member struct {
 	log     *slog.Logger
 	wal     *wal.Log
+	values  *diskValues
 	host    *host.Host
 	server  *server.Server
 	served  chan error // what ended the serving of clients
@@ -107,6 +108,10 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		log.Error("the disk has lost confirmed entries; this server counts nowhere until the others have given them back", "err", err)
 	}
 
+	if m.values, err = cfg.openValues(limit, log); err != nil {
+		return nil, err
+	}
+	open.add(m.values)
 	disk := m.wal.Restored(theGroup)
 	if err := cfg.checkImported(ctx, &disk); err != nil {
 		return nil, err
@@ -120,6 +125,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 	journal := server.NewJournal()
 	machine, last := newMachine(limit, &disk), disk.Cut.Index+raft.Index(len(disk.Entries))
 	machine.CountAfter(last)
+	service.KeepOnDisk(machine, m.values.Disk)
 	var peers peerMetrics
 	m.host, err = host.Start(host.Config{
 		Raft:             raftConfig,
@@ -138,9 +144,18 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 			}
 		},
 	})
-	if err != nil {
+	if failed := m.values.Err(); err != nil && failed != nil {
+		return nil, cfg.valuesError(failed)
+	} else if err != nil {
 		return nil, cli.Failf("%v", err)
 	}
+	go func() {
+		select {
+		case err := <-m.values.failed:
+			m.host.Refused(err)
+		case <-m.host.Done():
+		}
+	}()
 	m.wal.Release() // what it held at start lives in the core now
 	m.awaitFounding(ctx)
 	ready := m.awaitReplay(ctx, last)

@@ -30,7 +30,7 @@ type requestContext struct {
 
 func (c *requestContext) Value(key any) any {
 	switch key.(type) {
-	case usageKey:
+	case usageKey, service.RoomKey:
 		return c.usage
 	case service.ActorKey:
 		return &c.usage.actor

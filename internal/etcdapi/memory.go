@@ -20,16 +20,17 @@ import (
 
 // A usage is the memory that one request uses.
 type usage struct {
-	s       *Front
-	conn    *listen.Conn // nil for a request in JSON
-	json    *jsonUsage   // nil for a request over gRPC
-	from    *auth.Caller
-	actor   store.Actor             // anonymous until the request is admitted
-	cancel  context.CancelCauseFunc // of the gRPC stream
-	request *listen.Charge
-	borrows bool           // request is of the reserve, although its method has no right to that
-	backup  *listen.Charge // of a backup that has sent nothing yet
-	timer   lazy.Task
+	s                 *Front
+	conn              *listen.Conn // nil for a request in JSON
+	json              *jsonUsage   // nil for a request over gRPC
+	from              *auth.Caller
+	actor             store.Actor             // anonymous until the request is admitted
+	cancel            context.CancelCauseFunc // of the gRPC stream
+	request           *listen.Charge
+	borrows           bool           // request is of the reserve, although its method has no right to that
+	backup            *listen.Charge // of a backup that has sent nothing yet
+	timer             lazy.Task
+	records, admitted int64 // the size of a read's records, and that for which it has room; see answerInTurn
 
 	mu       sync.Mutex     // guards: room, reserved, ended, json.answer
 	room     *listen.Charge // for a bulk answer; may be nil
@@ -197,16 +198,44 @@ func answerInTurn[M proto.Message](ctx context.Context, s *Front, ranges []*stor
 		if err := u.reserveLarge(ctx, need); err != nil {
 			return *new(M), err
 		}
+		u.records, u.admitted = records, max(need, smallAnswer)
 		m, err := once()
+		if short, ok := err.(roomError); ok {
+			need = s.withMargin(int64(short))
+			continue
+		}
 		if err != nil {
 			return m, clientError(err)
 		}
 		size := records + int64(proto.Size(m))
-		if size <= max(need, smallAnswer) || u.waitForRoom(noWait(), size) {
+		if size <= u.admitted || u.waitForRoom(noWait(), size) {
 			return m, nil
 		}
-		need = max(size, min(size+size/8, s.cfg.Memory.Large.Max)) // the data may grow meanwhile
+		need = s.withMargin(size)
 	}
+}
+
+// withMargin returns the room to wait for, since the data of an answer may grow meanwhile.
+func (s *Front) withMargin(size int64) int64 {
+	return max(size, min(size+size/8, s.cfg.Memory.Large.Max))
+}
+
+// A roomError is the room that a read must wait for.
+type roomError int64
+
+func (roomError) Error() string { return "there is no memory for the values" }
+
+// AdmitValues implements service.Room. Values from disk count twice, since they are copied into the answer.
+func (u *usage) AdmitValues(bytes int64) error {
+	size := max(u.records+bytes, min(u.records+2*bytes, u.s.cfg.Memory.Large.Max))
+	switch {
+	case size <= u.admitted:
+	case size <= u.s.cfg.Memory.Large.Max && u.waitForRoom(noWait(), size):
+		u.admitted = size
+	default:
+		return roomError(size)
+	}
+	return nil
 }
 
 // recordsSize returns the most memory that the records of ranges may take, besides keys

@@ -61,7 +61,7 @@ func appendKV(b []byte, field protowire.Number, kv *store.KeyValue) []byte {
 	b = appendNumber(b, fieldCreate, int64(kv.CreateRevision))
 	b = appendNumber(b, fieldMod, int64(kv.ModRevision))
 	b = appendNumber(b, fieldVersion, kv.Version)
-	b = appendField(b, fieldValue, kv.Value)
+	b = appendField(b, fieldValue, valueOf(kv))
 	return appendNumber(b, fieldLease, int64(kv.Lease))
 }
 

@@ -73,8 +73,8 @@ func (s *Snapshot) Size() int64 { return int64(s.db.pages)*pageSize + sha256.Siz
 // Write writes the database and its hash.
 func (s *Snapshot) Write(w io.Writer) error {
 	sum := sha256.New()
-	if err := s.db.writeTo(io.MultiWriter(w, sum)); err != nil {
-		return err
+	if err := s.db.writeTo(io.MultiWriter(w, sum)); err != nil || s.err != nil {
+		return cmp.Or(s.err, err)
 	}
 	_, err := w.Write(sum.Sum(nil))
 	return err
@@ -90,7 +90,9 @@ func (s *Snapshot) keys(yield func(_, _ []byte) bool) {
 			at = Position{Revision: rev}
 		}
 		at.Deleted = deleted
-		more = more && yield(at.Bytes(), s.marshal(&mvccpb.KeyValue{Key: kv.Key, Value: kv.Value,
+		kv, err := s.store.Loaded(kv)
+		s.err = cmp.Or(s.err, err)
+		more = more && err == nil && yield(at.Bytes(), s.marshal(&mvccpb.KeyValue{Key: kv.Key, Value: kv.Value,
 			CreateRevision: int64(kv.CreateRevision), ModRevision: int64(kv.ModRevision), Version: kv.Version, Lease: int64(kv.Lease)}))
 	}
 	// A transaction that deletes what it has put leaves a revision without changes. etcd takes

@@ -8,6 +8,10 @@ type Shares struct {
 	Log int64
 	// Quota is the highest quota of the store, which takes up to storeFactor times its size.
 	Quota int64
+	// Values is how many bytes of large values the store keeps in memory, within Quota.
+	Values int64
+	// Engine is for the buffers and the cache of the values on disk.
+	Engine int64
 }
 
 const (
@@ -19,11 +23,16 @@ const (
 	// storeFactor is the memory of a store for each byte of its size. Large values need little
 	// more than 1. Small keys that were deleted or belong to leases need almost 2.
 	storeFactor = 2
+	// valuesMax is more than most clusters hold. engineMax leaves caching to the kernel.
+	valuesMax = 64 << 20
+	engineMin = 8 << 20
+	engineMax = 64 << 20
 )
 
 // Divide divides the memory that the Go runtime may use. Garbage takes what is not in use.
 func Divide(all int64) Shares {
 	s := Shares{Clients: min(all/4+clientsExtra, all/5*2), Log: all / 10}
 	s.Quota = max((all-fixedBytes-s.Clients-s.Log/2*3)/storeFactor, all/16)
+	s.Values, s.Engine = min(s.Quota/4, valuesMax), min(max(all/24, engineMin), engineMax)
 	return s
 }

@@ -69,11 +69,17 @@ func queueReport(s *store.Store, name string, budget *int) (api.QueueReport, boo
 	}
 	first := oldest[0]
 	r.Name, r.Lease, r.Waiting = shortKey([]byte(name)), leaseName(first.Lease), r.Waiting-1
-	r.Value, r.Token = shortValue(first.Value), int64(first.CreateRevision)
+	r.Value, r.Token = shortValue(valueOf(s, first)), int64(first.CreateRevision)
 	for i, kv := range oldest[1:] {
-		r.Next[i] = shortValue(kv.Value)
+		r.Next[i] = shortValue(valueOf(s, kv))
 	}
 	return r, true
+}
+
+// valueOf returns the value of a version, or nothing if the disk fails, which stops the member.
+func valueOf(s *store.Store, kv *store.KeyValue) []byte {
+	kv, _ = s.Loaded(kv)
+	return kv.Value
 }
 
 // shortValue returns the beginning of a value as printable text.

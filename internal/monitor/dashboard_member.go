@@ -38,7 +38,7 @@ func (s *Monitor) look(after string) *api.LookReport {
 	for _, b := range st.Ballots {
 		r.Ballots = append(r.Ballots, api.BallotReport{ID: api.ID(b.ID), Verdict: verdictName(b.Verdict), Reason: b.Reason.Word()})
 	}
-	s.cfg.Service.View(func(st *store.Store) { r.LeasesReport = leasesReport(st) })
+	s.cfg.Service.ViewValues(func(st *store.Store) { r.LeasesReport = leasesReport(st) })
 	if r.Protected = s.protected(); st.Replaying { // the rest of the log may enable it
 		hideKeys(r)
 	}

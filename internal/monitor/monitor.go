@@ -22,6 +22,7 @@ type Service interface {
 	SpaceShort() bool
 	Quota() int64
 	View(func(*store.Store))
+	ViewValues(func(*store.Store))
 	Read(ctx context.Context, local bool, f func(*store.Store) error) error
 }
 

@@ -42,6 +42,7 @@ const (
 // Backup passes to send, in pieces, a backup with all that any member has acknowledged before the
 // call. name and version are those of this member and its program.
 func (s *Service) Backup(ctx context.Context, name, version string, send func([]byte) error) error {
+	defer s.disk.Hold().Release()
 	var c *host.Capture
 	err := s.runRequest(ctx, true, func(ctx context.Context) (err error) {
 		c, err = s.cfg.Node.Backup(ctx)

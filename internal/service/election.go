@@ -41,12 +41,16 @@ func (s *Service) Leader(ctx context.Context, name []byte) (Leader, error) {
 // leader returns the leader of an election, without a key if there is none. The read is
 // linearizable, unless local is set.
 func (s *Service) leader(ctx context.Context, q queue, local bool) (Leader, error) {
+	defer s.disk.Hold().Release()
 	var first *store.KeyValue
 	var rev store.Revision
 	err := s.Read(ctx, local, func(st *store.Store) error {
 		first, rev = q.oldest(st), st.Revision()
 		return rightsIn(ctx, st).Read(q.start, q.end)
 	})
+	if err == nil {
+		first, err = s.loaded(first)
+	}
 	if err != nil {
 		return Leader{}, err
 	}

@@ -12,6 +12,7 @@ import (
 // Export is Backup in the format of another system: it passes to send, in pieces, what write
 // makes of a store with all that any member has acknowledged before the call.
 func (s *Service) Export(ctx context.Context, write func(*store.Store, io.Writer) error, send func([]byte) error) error {
+	defer s.disk.Hold().Release()
 	var c host.Capture
 	err := s.readMachine(ctx, false, func(m *Machine) error {
 		if err := rightsIn(ctx, m.store).Administer(); err != nil {

@@ -20,17 +20,18 @@ type KeysHash struct {
 // one if none is given. Members have the same one, also if only some have compacted, since
 // it leaves out older versions. It reads in parts, so that no command waits for long.
 func (s *Service) HashKV(ctx context.Context, at store.Revision) (KeysHash, error) {
+	defer s.disk.Hold().Release()
 	var now, compacted store.Revision
 	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
 	for next := []byte{0}; next != nil; {
 		from, size := next, 0
 		next = nil
-		err := s.Read(ctx, true, func(st *store.Store) error {
+		err := s.readStore(ctx, true, s.withValues(func(*store.Store) int64 { return 0 }), func(st *store.Store) error {
 			now, compacted = st.Revision(), st.CompactRevision()
 			if at <= 0 {
 				at = now
 			}
-			return st.Scan(from, []byte{0}, at, func(kv *store.KeyValue) bool {
+			return s.scan(st, &store.Range{Key: from, End: []byte{0}, Revision: at}, func(kv *store.KeyValue) bool {
 				if size >= hashPiece {
 					next = bytes.Clone(kv.Key)
 					return false

@@ -14,26 +14,46 @@ import (
 
 // Range reads keys: linearizably, unless local is set.
 func (s *Service) Range(ctx context.Context, q *store.Range, local bool) (res store.RangeResult, err error) {
-	err = s.readStore(ctx, local, rangeReach(q), func(st *store.Store) (err error) {
+	defer s.disk.Hold().Release()
+	reach := rangeReach(q)
+	if q.SortTarget == store.SortByValue {
+		reach = s.withValues(reach)
+	}
+	err = s.readStore(ctx, local, reach, func(st *store.Store) (err error) {
 		if err := rightsIn(ctx, st).Read(q.Key, q.End); err != nil {
 			return err
 		}
 		s.operations.ranges.Add(1)
 		res, err = s.pages.read(st, q)
-		return err
+		return s.readError(err)
 	})
-	return res, err
+	if err != nil {
+		return res, err
+	}
+	return res, s.loadRead(ctx, &store.Result{Range: res})
 }
 
 // Scan yields the versions of a range at its revision, in order of keys, from this member if it has
-// that revision. It ignores the other fields of the range.
+// that revision. It ignores the other fields of the range, but loads no values if it has KeysOnly.
 func (s *Service) Scan(ctx context.Context, q *store.Range, yield func(*store.KeyValue) bool) error {
-	return s.readStore(ctx, true, rangeReach(q), func(st *store.Store) error {
+	defer s.disk.Hold().Release()
+	return s.readStore(ctx, true, s.withValues(rangeReach(q)), func(st *store.Store) error {
 		if err := rightsIn(ctx, st).Read(q.Key, q.End); err != nil {
 			return err
 		}
-		return st.Scan(q.Key, q.End, q.Revision, yield)
+		return s.scan(st, q, yield)
 	})
+}
+
+// scan is Store.Scan, and loads the values unless q has KeysOnly.
+func (s *Service) scan(st *store.Store, q *store.Range, yield func(*store.KeyValue) bool) (failed error) {
+	err := st.Scan(q.Key, q.End, q.Revision, func(kv *store.KeyValue) bool {
+		if !q.KeysOnly {
+			kv, failed = s.loaded(kv)
+		}
+		return failed == nil && yield(kv)
+	})
+	return cmp.Or(err, failed)
 }
 
 // Returns returns how many versions a range returns at most, on this member.
@@ -49,16 +69,28 @@ func rangeReach(q *store.Range) func(*store.Store) int64 {
 // ReadTxn executes a transaction that cannot write, as Range reads. It is always Large, since
 // no other member executes it.
 func (s *Service) ReadTxn(ctx context.Context, t *store.Txn, local bool) (res store.TxnResult, err error) {
-	reach := func(st *store.Store) int64 { return txnReach(st, t) }
-	err = s.readStore(ctx, local, reach, func(st *store.Store) (err error) {
+	defer s.disk.Hold().Release()
+	err = s.readStore(ctx, local, s.reachOf(t), func(st *store.Store) (err error) {
 		if err := st.Permit(&store.Command{Txn: t, Actor: actorOf(ctx)}); err != nil {
 			return err
 		}
 		res, err = st.ReadTxn(withLarge(*t, true))
 		s.operations.count(&store.Result{Kind: store.KindTxn, Txn: res, Err: err}, 0)
-		return err
+		return s.readError(err)
 	})
-	return res, err
+	if err != nil {
+		return res, err
+	}
+	return res, s.loadRead(ctx, &store.Result{Txn: res})
+}
+
+// reachOf returns the reach of a transaction that does not write.
+func (s *Service) reachOf(t *store.Txn) func(*store.Store) int64 {
+	reach := func(st *store.Store) int64 { return txnReach(st, t) }
+	if usesValues(t) {
+		return s.withValues(reach)
+	}
+	return reach
 }
 
 func withLarge(t store.Txn, large bool) *store.Txn {

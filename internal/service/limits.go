@@ -84,6 +84,9 @@ const (
 	// watchScanMax changes at a time.
 	watchPiece   = 128 << 10
 	watchScanMax = 10_000
+	// watchLoadMax limits the values of one revision that the hub loads from disk. Watchers that
+	// need more read them by themselves, when there is memory.
+	watchLoadMax = 2 << 20
 	// watchItemBytes is the memory of an event beside its key and value, and
 	// watcherBytes that of a watcher.
 	watchItemBytes = 128

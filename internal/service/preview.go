@@ -11,7 +11,8 @@ import (
 // cannot be sent is refused before the write.
 func (s *Service) ReturnedBytes(ctx context.Context, t *store.Txn) (n int64) {
 	reads := readsOf(t)
-	s.viewStore(func(st *store.Store) int64 { return txnReach(st, reads) }, func(st *store.Store) {
+	defer s.disk.Hold().Release()
+	s.viewStore(s.reachOf(reads), func(st *store.Store) {
 		if st.Permit(&store.Command{Txn: t, Actor: actorOf(ctx)}) != nil {
 			return
 		}
@@ -44,7 +45,7 @@ func resultBytes(res *store.TxnResult) (n int64) {
 	for i := range res.Responses {
 		r := &res.Responses[i]
 		for k := range r.Range.KVs {
-			n += int64(len(r.Range.KVs[k].Key) + len(r.Range.KVs[k].Value))
+			n += int64(len(r.Range.KVs[k].Key) + r.Range.KVs[k].ValueSize())
 		}
 		n += resultBytes(&r.Txn)
 	}

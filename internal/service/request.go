@@ -75,6 +75,7 @@ func (s *Service) readMachine(ctx context.Context, local bool, f func(*Machine) 
 func (s *Service) replicate(ctx context.Context, command []byte) (*store.Result, raft.Term, error) {
 	s.pending.Add(1)
 	defer s.pending.Add(-1)
+	defer s.disk.Hold().Release()
 	var res host.Result
 	err := s.runRequest(ctx, false, func(ctx context.Context) (err error) {
 		res, err = s.proposeWhenRoom(ctx, command)
@@ -88,7 +89,7 @@ func (s *Service) replicate(ctx context.Context, command []byte) (*store.Result,
 	if answer.Err != nil {
 		return nil, 0, answer.Err
 	}
-	return answer, res.Term, nil
+	return answer, res.Term, s.load(context.WithoutCancel(ctx), answer)
 }
 
 // View calls f with the store as it is on this member.

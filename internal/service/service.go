@@ -10,6 +10,7 @@ import (
 
 	"veche/host"
 	"veche/internal/lazy"
+	"veche/internal/values"
 	"veche/raft"
 	"veche/store"
 )
@@ -66,7 +67,8 @@ type Service struct {
 	cfg       Config
 	clusterID atomic.Uint64 // cached by clusterNumber; 0 if not known yet
 
-	room       *room // how much the store may grow
+	room       *room        // how much the store may grow
+	disk       *values.Disk // may be nil
 	auth       *authFeed
 	operations *operations // of the state machine
 	outage     *outage
@@ -86,7 +88,7 @@ type Service struct {
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, outage: newOutage(), renewals: newRenewals()}
 	cfg.Node.View(func(sm host.StateMachine) { s.room, s.operations = &sm.(*Machine).room, &sm.(*Machine).operations })
-	cfg.Node.View(func(sm host.StateMachine) { s.memory = &sm.(*Machine).memory })
+	cfg.Node.View(func(sm host.StateMachine) { s.memory, s.disk = &sm.(*Machine).memory, sm.(*Machine).disk })
 	cfg.Node.View(func(sm host.StateMachine) { s.auth = &sm.(*Machine).auth })
 	s.watches = newWatchHub(s)
 	return s

@@ -131,9 +131,11 @@ func (sp *Space) Keep(now time.Duration) {
 	var due, hurry store.Revision
 	var quota int64
 	var u usage
+	var spills bool
 	s.View(func(st *store.Store) {
 		due, hurry = c.next(now, st.Revision(), st.CompactRevision()), c.short(st)
 		_, quota = st.Room()
+		spills = st.Spills()
 		u = usage{size: st.Size(), history: st.HistorySize(), limit: s.room.limit()}
 	})
 	sp.checkSpent(now)
@@ -150,6 +152,9 @@ func (sp *Space) Keep(now time.Duration) {
 	if !leads {
 		return
 	}
+	if spills && !st.Config.Allows(raft.LevelFloor) && len(st.Config.Below(raft.LevelFloor)) == 0 {
+		sp.allowCheckpoints()
+	}
 	if hurry > due && now >= sp.rest {
 		due = hurry
 		s.cfg.Log.Warn("space is short, so older history goes earlier than --auto-compaction-retention says", "revision", due, "bytes", u.size, "quota", u.limit)
@@ -163,5 +168,14 @@ func (sp *Space) Keep(now time.Duration) {
 			return
 		}
 		s.cfg.Log.Info("the history was compacted automatically", "revision", due)
+	}
+}
+
+// allowCheckpoints raises the floor of the cluster, by a transaction that needs it and does nothing. Below
+// that floor every snapshot has all values.
+func (sp *Space) allowCheckpoints() {
+	s := sp.s
+	if _, _, err := s.propose(s.cfg.Running, store.EncodeTxn(nil, &store.Txn{Large: true})); err == nil {
+		s.cfg.Log.Info("the store keeps its large values on disk from now on, which earlier releases cannot read", "level", raft.LevelFloor)
 	}
 }

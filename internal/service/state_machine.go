@@ -8,6 +8,8 @@ import (
 
 	"veche/host"
 	"veche/internal/memory"
+	"veche/internal/replica"
+	"veche/internal/values"
 	"veche/raft"
 	"veche/store"
 )
@@ -19,13 +21,14 @@ type Machine struct {
 	uncounted  raft.Index // the last entry that operations leaves out
 
 	store  *store.Store
-	ticked time.Time  // when this member applied the last Tick; no part of the state
-	feed   *watchFeed // tells watches of changes
-	room   room       // how much the store may grow
-	auth   authFeed   // has the users and roles
-	halted error      // see Halted
+	disk   *values.Disk // nil if all values are in memory
+	ticked time.Time    // when this member applied the last Tick; no part of the state
+	feed   *watchFeed   // tells watches of changes
+	room   room         // how much the store may grow
+	auth   authFeed     // has the users and roles
+	halted error        // see Halted
 	memory machineMemory
-	lost   bool // the store was dropped for a snapshot that could not be restored
+	lost   bool // the store is not whole, since a snapshot or a value could not be read
 
 	cloning sync.Mutex // held by a reader that clones the store
 }
@@ -46,7 +49,7 @@ func (m *Machine) CountAfter(last raft.Index) { m.uncounted = last }
 // Apply executes a command of the store and returns a *store.Result.
 func (m *Machine) Apply(e host.Entry) any {
 	if store.DiscardsHistory(e.Data) {
-		m.feed.keep(m.store)
+		m.feed.keep(m.store, m.disk)
 		m.memory.discards.Add(1)
 	}
 	defer m.feed.notify()
@@ -58,6 +61,9 @@ func (m *Machine) Apply(e host.Entry) any {
 	res := apply(e.Data)
 	if res.Err == store.ErrMalformed && store.Unknown(e.Data) {
 		m.halted = errNewerCommand
+	}
+	if m.disk.Applied(); m.disk != nil && m.disk.Err() != nil {
+		m.halted, m.lost = m.disk.Err(), true
 	}
 	m.room.note(m.store)
 	m.checkMemory(e, size)
@@ -103,20 +109,45 @@ func (m *Machine) Digest() uint64 { return m.store.Digest() }
 // Snapshot captures the store in constant time, and returns the function that writes
 // it.
 func (m *Machine) Snapshot() func(io.Writer) error {
+	if m.disk != nil {
+		return m.disk.Snapshot()
+	}
 	return m.clone().WriteSnapshot
+}
+
+// Annex returns what the Machine keeps on disk, for package host.
+func (m *Machine) Annex() replica.Annex {
+	if m.disk != nil {
+		return m.disk
+	}
+	return noDisk{m}
+}
+
+// noDisk is the Annex of a Machine whose values are all in memory. It refuses checkpoints.
+type noDisk struct{ m *Machine }
+
+func (n noDisk) Checkpoint(raft.Level) func(io.Writer) error { return n.m.Snapshot() }
+func (noDisk) Due(raft.Level) bool                           { return false }
+func (noDisk) Lend() replica.Lender                          { return nil }
+
+func (noDisk) Lacking(state io.Reader) (replica.Borrower, error) {
+	if head, _, _ := store.ScanSnapshot(state); head.Checkpoint { // Restore reports other errors
+		return nil, store.ErrCheckpoint
+	}
+	return nil, nil
 }
 
 // Restore replaces the store with that of a snapshot, or leaves it unchanged if there
 // is an error.
 func (m *Machine) Restore(snapshot io.Reader) error {
-	if m.room.capacity != 0 {
+	if m.room.capacity != 0 || m.disk != nil {
 		return m.restoreLimited(snapshot)
 	}
 	s, err := store.Restore(snapshot)
 	if err != nil {
 		return err
 	}
-	m.feed.keep(m.store)
+	m.feed.keep(m.store, nil)
 	m.replace(s)
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"veche/host"
 	"veche/internal/memory"
+	"veche/internal/values"
 	"veche/store"
 )
 
@@ -30,6 +31,9 @@ func NewLimitedMachine(limit memory.Limit, replay int64) *Machine {
 	m.room.loan = memory.NewLoan(m.room.capacity)
 	return m
 }
+
+// KeepOnDisk makes an empty Machine keep its large values on a disk, before its host starts.
+func KeepOnDisk(m *Machine, disk *values.Disk) { m.disk, m.store = disk, disk.NewStore() }
 
 // CapacityOf returns the host.Config.Capacity of a machine from NewLimitedMachine.
 func CapacityOf(m *Machine) func() int64 { return m.room.loan.Capacity }
@@ -55,8 +59,12 @@ func (m *Machine) restoreLimited(snapshot io.Reader) error {
 	// The snapshot may fill the last quota that this member has seen, so clients must leave room for that.
 	m.room.loan.SetStored(max(m.store.Size(), cmp.Or(m.room.quota.Load(), m.room.capacity)))
 	m.store, m.memory.load = store.New(), nil
+	restore := store.Restore
+	if m.disk != nil {
+		m.store, restore = m.disk.NewStore(), m.disk.Restore
+	}
 	debug.FreeOSMemory()
-	s, err := store.Restore(m.memory.limit.Begin().Reader(snapshot))
+	s, err := restore(m.memory.limit.Begin().Reader(snapshot))
 	if m.lost = err != nil; m.lost {
 		return err
 	}

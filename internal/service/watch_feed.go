@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"veche/internal/values"
 	"veche/store"
 )
 
@@ -15,7 +16,13 @@ type watchFeed struct {
 	active  atomic.Bool   // there are watches
 
 	mu  sync.Mutex // guards: old
-	old []*store.Store
+	old []keptStore
+}
+
+// A keptStore must be released.
+type keptStore struct {
+	*store.Store
+	values.Hold
 }
 
 func newWatchFeed() *watchFeed { return &watchFeed{changed: make(chan struct{}, 1)} }
@@ -31,19 +38,25 @@ func (f *watchFeed) notify() {
 }
 
 // keep is called before a store's history is discarded.
-func (f *watchFeed) keep(s *store.Store) {
+func (f *watchFeed) keep(s *store.Store, disk *values.Disk) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.active.Load() { // with the lock, so that the last watch to end leaves nothing
-		f.old = append(f.old, s.Clone())
+		f.old = append(f.old, keptStore{s.Clone(), disk.Hold()})
 	}
 }
 
 // take returns the kept stores, the oldest first, and forgets them.
-func (f *watchFeed) take() []*store.Store {
+func (f *watchFeed) take() []keptStore {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	old := f.old
 	f.old = nil
 	return old
+}
+
+func releaseAll(kept []keptStore) {
+	for _, k := range kept {
+		k.Release()
+	}
 }

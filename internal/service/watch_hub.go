@@ -92,12 +92,17 @@ func (h *watchHub) run() {
 func (h *watchHub) advance() {
 	h.batch = h.batch[:0]
 	gap := store.Revision(0) // the first of the revisions that are not passed on, if any
+	var stores []keptStore
 	h.s.cfg.Node.View(func(sm host.StateMachine) {
+		if sm.(*Machine).lost {
+			return
+		}
 		present := StoreOf(sm)
-		for _, st := range append(h.feed.take(), present) {
+		stores = append(h.feed.take(), keptStore{present, h.s.disk.Hold()})
+		for _, st := range stores {
 			if h.count > 0 && gap == 0 && st.Changes(h.at+1, func(c store.Change) bool {
 				// The watchers read the rest by themselves, unless only a kept store has it.
-				if n := len(h.batch); n >= watchScanMax && c.Revision > h.batch[n-1].Revision && st == present {
+				if n := len(h.batch); n >= watchScanMax && c.Revision > h.batch[n-1].Revision && st.Store == present {
 					gap = c.Revision
 					return false
 				}
@@ -120,6 +125,7 @@ func (h *watchHub) advance() {
 		h.pass(rest[:n])
 		rest = rest[n:]
 	}
+	releaseAll(stores)
 	if clear(h.batch); cap(h.batch) > watchBatchKept {
 		h.batch = nil
 	}
@@ -135,8 +141,9 @@ func (h *watchHub) advance() {
 // pass puts the changes of one revision into the queues of the watchers.
 func (h *watchHub) pass(changes []watchChange) {
 	var concerned []*watcher
+	room := watchLoadMax
 	for i := range changes {
-		c := &changes[i]
+		c := changes[i] // a copy, so that the batch keeps no values from disk
 		// The event is encoded once for all watchers, or twice if some want the previous
 		// version.
 		var plain, full [][]byte
@@ -144,8 +151,12 @@ func (h *watchHub) pass(changes []watchChange) {
 			if w.behind || c.Revision < w.next || !w.wants(&c.Change) {
 				return
 			}
+			if room -= c.onDisk(w.prev); room < 0 && c.onDisk(w.prev) > 0 || h.s.loadChange(&c, w.prev) != nil {
+				h.fallBehind(w, c.Revision)
+				return
+			}
 			if w.stream.client == nil {
-				h.passHere(w, c)
+				h.passHere(w, &c)
 				return
 			}
 			var event [][]byte
@@ -174,7 +185,7 @@ func (h *watchHub) pass(changes []watchChange) {
 	rev := changes[0].Revision
 	header := h.s.cfg.Protocol.EncodeHeader(h.s.Header(rev, 0))
 	for _, w := range concerned {
-		if !w.stream.pushEvents(w, header, w.events) {
+		if !w.behind && !w.stream.pushEvents(w, header, w.events) {
 			h.fallBehind(w, rev)
 		}
 		w.events, w.idle = nil, false
@@ -254,7 +265,7 @@ func (h *watchHub) remove(w *watcher) {
 	}
 	if h.count--; h.count == 0 {
 		h.feed.active.Store(false)
-		h.feed.take()
+		releaseAll(h.feed.take())
 	}
 }
 

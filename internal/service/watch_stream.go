@@ -182,6 +182,7 @@ func (st *watchStream) catchUp(ctx context.Context, w *watcher) error {
 	if gone {
 		return nil
 	}
+	defer h.s.disk.Hold().Release()
 	var found []watchChange
 	var compacted, last store.Revision // last is the newest revision that was read
 	reach := func(s *store.Store) int64 { return s.Reach(&store.Range{Key: w.key, End: w.end, Revision: 1}) }
@@ -226,12 +227,34 @@ func (st *watchStream) catchUp(ctx context.Context, w *watcher) error {
 func (c *watchChange) size() int {
 	n := len(c.KV.Key)
 	if !c.Deleted() {
-		n += len(c.KV.Value)
+		n += c.KV.ValueSize()
 	}
 	if c.prev != nil {
-		n += len(c.prev.Key) + len(c.prev.Value)
+		n += len(c.prev.Key) + c.prev.ValueSize()
 	}
 	return n
+}
+
+// onDisk returns the size of the values that loadChange loads.
+func (c *watchChange) onDisk(prev bool) (n int) {
+	if !c.Deleted() && c.KV.OnDisk() {
+		n = c.KV.ValueSize()
+	}
+	if prev && c.prev != nil && c.prev.OnDisk() {
+		n += c.prev.ValueSize()
+	}
+	return n
+}
+
+// loadChange loads the value of a change, and that of its previous version if prev is set.
+func (s *Service) loadChange(c *watchChange, prev bool) (err error) {
+	if !c.Deleted() {
+		c.KV, err = s.loaded(c.KV)
+	}
+	if prev && err == nil {
+		c.prev, err = s.loaded(c.prev)
+	}
+	return err
 }
 
 // sendFound sends changes from the store, when there is memory for them.
@@ -247,6 +270,9 @@ func (st *watchStream) sendFound(ctx context.Context, w *watcher, last store.Rev
 	s := st.hub.s
 	events := make([][]byte, len(found))
 	for i, c := range found {
+		if err := s.loadChange(&c, true); err != nil {
+			return err
+		}
 		events[i] = s.cfg.Protocol.EncodeEvent(c.Change, c.prev)
 	}
 	return st.sendEvents(w, s.cfg.Protocol.EncodeHeader(s.Header(last, 0)), events, true)

@@ -1,0 +1,115 @@
+package service
+
+import (
+	"context"
+	"fmt"
+
+	"veche/host"
+	"veche/store"
+)
+
+// Large values may be on disk. Whatever needs them takes a values.Hold before it reads the store, and loads
+// them after it has unlocked the machine. So no write waits for the disk because of a read.
+
+// RoomKey is the key of a request's Room in its context. It need not have one.
+type RoomKey struct{}
+
+// A Room limits the memory of a request.
+type Room interface {
+	// AdmitValues is called before a read loads values of that size. Its error ends the read.
+	AdmitValues(bytes int64) error
+}
+
+// loadRead is load for a read, which may be refused for lack of memory.
+func (s *Service) loadRead(ctx context.Context, res *store.Result) error {
+	if !s.disk.InUse() {
+		return nil
+	}
+	bytes := int64(0)
+	for kv := range res.Versions {
+		if kv.OnDisk() {
+			bytes += int64(kv.ValueSize())
+		}
+	}
+	if room, ok := ctx.Value(RoomKey{}).(Room); ok && bytes > 0 {
+		if err := room.AdmitValues(bytes); err != nil {
+			return err
+		}
+	}
+	return s.load(ctx, res)
+}
+
+// load loads the values of a result.
+func (s *Service) load(ctx context.Context, res *store.Result) error {
+	if !s.disk.InUse() {
+		return nil
+	}
+	for kv := range res.Versions {
+		if !kv.OnDisk() {
+			continue
+		}
+		if err := ctx.Err(); err != nil {
+			return s.requestError(ctx, err)
+		}
+		if err := kv.Load(s.disk); err != nil {
+			return diskError(err)
+		}
+	}
+	return nil
+}
+
+// loaded returns a version with its value: kv itself, or a copy. kv may be nil.
+func (s *Service) loaded(kv *store.KeyValue) (*store.KeyValue, error) {
+	if kv == nil || !kv.OnDisk() {
+		return kv, nil
+	}
+	kv = new(*kv)
+	return kv, diskError(kv.Load(s.disk))
+}
+
+// diskError returns the client's error for one of the disk, or nil. Another member can answer the request.
+func diskError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", host.ErrStopped, err)
+}
+
+// readError returns the client's error for that of a read, which the disk may have caused.
+func (s *Service) readError(err error) error {
+	if err != nil && s.disk != nil && s.disk.Err() != nil {
+		return diskError(s.disk.Err())
+	}
+	return err
+}
+
+// withValues returns the reach of a read that loads values as it goes.
+func (s *Service) withValues(reach func(*store.Store) int64) func(*store.Store) int64 {
+	if s.disk.InUse() {
+		return func(*store.Store) int64 { return lockedReadMax + 1 }
+	}
+	return reach
+}
+
+// ViewValues is View for a function that may load values.
+func (s *Service) ViewValues(f func(*store.Store)) {
+	defer s.disk.Hold().Release()
+	s.viewStore(s.withValues(func(*store.Store) int64 { return 0 }), f)
+}
+
+// usesValues reports whether a transaction compares or sorts values.
+func usesValues(t *store.Txn) bool {
+	for i := range t.Compares {
+		if t.Compares[i].Target == store.CompareValue {
+			return true
+		}
+	}
+	for _, ops := range [2][]store.Op{t.Then, t.Else} {
+		for _, op := range ops {
+			if op.Range != nil && op.Range.SortTarget == store.SortByValue || op.Txn != nil && usesValues(op.Txn) {
+				return true
+			}
+		}
+	}
+	return false
+}
