@@ -215,10 +215,7 @@ func (s *Store) restoreChanges(sr *snapshotReader, changes []Change) {
 		last = key
 		changes = append(changes, deletion(s.compacted, key))
 	}
-	sort.Slice(changes, func(i, j int) bool {
-		a, b := changes[i], changes[j]
-		return a.Revision < b.Revision || a.Revision == b.Revision && byKey(a, b) < 0
-	})
+	changes = sortChanges(changes)
 	for before := Revision(0); !sr.bad; {
 		at := Revision(sr.added())
 		if at == 0 {
@@ -232,7 +229,7 @@ func (s *Store) restoreChanges(sr *snapshotReader, changes []Change) {
 		before = at
 	}
 	for len(changes) > 0 {
-		group := changes[:position(changes, changes[0].Revision+1)]
+		group := firstRevision(changes)
 		s.changes.add(group, total{})
 		changes = changes[len(group):]
 	}

@@ -246,6 +246,8 @@ func (s *Store) restoreLeases(sr *snapshotReader) {
 // restorePresent returns the changes that the versions tell.
 func (s *Store) restorePresent(sr *snapshotReader) (changes []Change) {
 	var last []byte
+	present := treeBuilder{t: &s.present}
+	defer present.finish()
 	for n := sr.uvarint(); n > 0 && !sr.bad; n-- {
 		kv := s.restoreVersion(sr, nil)
 		if sr.bad || bytes.Compare(last, kv.Key) >= 0 { // also refuses an empty key
@@ -257,7 +259,7 @@ func (s *Store) restorePresent(sr *snapshotReader) (changes []Change) {
 			return nil
 		}
 		last = kv.Key
-		s.present.set(record{kv: kv, until: forever})
+		present.add(record{kv: kv, until: forever})
 		s.attach(kv, nil)
 		s.size += kv.size()
 		s.sum += kv.digest()
@@ -274,6 +276,8 @@ func (s *Store) restorePresent(sr *snapshotReader) (changes []Change) {
 func (s *Store) restorePast(sr *snapshotReader, changes []Change) []Change {
 	var last record
 	var lastKey []byte
+	past := treeBuilder{t: &s.past}
+	defer past.finish()
 	addLast := func(next *KeyValue) { // next is the version after last, of any key
 		if last.kv == nil {
 			return
@@ -286,7 +290,7 @@ func (s *Store) restorePast(sr *snapshotReader, changes []Change) []Change {
 			changes = append(changes, deletion(last.until, lastKey))
 		}
 		last.deleted = !replaced || next.CreateRevision == last.until // one transaction may delete and put
-		s.past.set(last)
+		past.add(last)
 	}
 	for n := sr.uvarint(); n > 0 && !sr.bad; n-- {
 		kv := s.restoreVersion(sr, lastKey)
