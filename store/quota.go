@@ -58,3 +58,6 @@ func (s *Store) fits(c *Command) bool {
 
 // HistorySize returns the part of Size that a Compact at the present revision would free.
 func (s *Store) HistorySize() int64 { return s.changes.ended.size - s.gone.size }
+
+// LargeHistorySize returns the part of LargeSize that is also a part of HistorySize.
+func (s *Store) LargeHistorySize() int64 { return s.changes.ended.large - s.gone.large }

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -24,11 +25,12 @@ func (c *Config) limitMemory(log *slog.Logger) memory.Limit {
 	if asked := c.MaxLogBytes; c.limitLog(shares.Log) && c.given["max-log-bytes"] {
 		log.Warn("--max-log-bytes is more than the memory allows", "asked", int64(asked), "allowed", int64(c.MaxLogBytes))
 	}
-	if q := int64(c.space.Quota); c.given["quota-backend-bytes"] && (q == 0 || q > shares.Quota) {
-		log.Warn("--quota-backend-bytes is more than the memory allows", "asked", c.space.Quota.String(), "allowed", shares.Quota)
+	if most := cli.ByteSize(shares.Quota / 2); c.ValuesInMemory > most {
+		log.Warn("--values-in-memory is more than the memory allows", "asked", int64(c.ValuesInMemory), "allowed", int64(most))
+		c.ValuesInMemory = most
 	}
 	log.Info("memory is limited", "bytes", limit.Bytes, "origin", limit.Origin,
-		"store", shares.Quota, "log", int64(c.MaxLogBytes), "clients", shares.Clients)
+		"store", shares.Quota, "values", cmp.Or(int64(c.ValuesInMemory), shares.Values), "log", int64(c.MaxLogBytes), "clients", shares.Clients)
 	return limit
 }
 

@@ -27,10 +27,13 @@ type Limit struct {
 	Fatal int64
 }
 
-// Enforce finds the limit, and has the garbage collector keep to it.
+// Enforce finds the limit, and has the garbage collector keep to it. That leaves room for the engine,
+// which allocates outside of Go's heap if the program was built with cgo.
 func Enforce() Limit {
 	l := Find()
-	debug.SetMemoryLimit(l.Bytes)
+	if l.Origin != FromVariable { // which is in force already, and is what Find reads
+		debug.SetMemoryLimit(max(l.Bytes-Divide(l.Bytes).Engine, l.Bytes/2))
+	}
 	return l
 }
 

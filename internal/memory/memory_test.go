@@ -61,7 +61,7 @@ func TestLeast_OfAllOrigins(t *testing.T) {
 func TestEnforce_TellsTheGarbageCollector(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
 	t.Setenv("GOMEMLIMIT", "")
-	if l := Enforce(); l.Bytes != debug.SetMemoryLimit(-1) || l.Origin == FromVariable || runtime.GOOS == "linux" && l.Fatal == 0 {
+	if l := Enforce(); l.Bytes-Divide(l.Bytes).Engine != debug.SetMemoryLimit(-1) || l.Origin == FromVariable || runtime.GOOS == "linux" && l.Fatal == 0 {
 		t.Errorf("%+v, and Go's limit is %d", l, debug.SetMemoryLimit(-1))
 	}
 	debug.SetMemoryLimit(64 << 20) // as Go does with the variable

@@ -6,11 +6,11 @@ type Shares struct {
 	Clients int64
 	// Log is the highest limit of the Raft log. A slow follower's log takes half as much again.
 	Log int64
-	// Quota is the highest quota of the store, which takes up to storeFactor times its size.
+	// Quota is the highest size of what the store has in memory, which takes up to storeFactor times that.
 	Quota int64
 	// Values is how many bytes of large values the store keeps in memory, within Quota.
 	Values int64
-	// Engine is for the buffers and the cache of the values on disk.
+	// Engine is for the buffers and the cache of the values on disk. Once it is used, Quota pays for it.
 	Engine int64
 }
 
@@ -33,6 +33,14 @@ const (
 func Divide(all int64) Shares {
 	s := Shares{Clients: min(all/4+clientsExtra, all/5*2), Log: all / 10}
 	s.Quota = max((all-fixedBytes-s.Clients-s.Log/2*3)/storeFactor, all/16)
-	s.Values, s.Engine = min(s.Quota/4, valuesMax), min(max(all/24, engineMin), engineMax)
+	s.Values, s.Engine = min(s.Quota/8, valuesMax), min(max(all/24, engineMin), engineMax)
 	return s
+}
+
+// OfLarge returns the part of Quota that a store uses for large bytes of large values.
+func (s Shares) OfLarge(large int64, engineInUse bool) int64 {
+	if engineInUse || large > s.Values {
+		return min(large, s.Values) + s.Engine/storeFactor
+	}
+	return large
 }

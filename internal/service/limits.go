@@ -108,6 +108,13 @@ const (
 	// expects: two rounds of reports. After unheardAfter, a missing report is logged.
 	settleMax    = 500 * time.Millisecond
 	unheardAfter = 10 * time.Second
+	// A quota that follows the large values is renewed when they have taken one of renewalSteps of the
+	// free capacity. The leader is woken for no less than renewalMin bytes. A put waits up to renewalWait
+	// for that, which outlasts a stalled leader, and looks after each renewalPause.
+	renewalSteps = 8
+	renewalMin   = 64 << 10
+	renewalWait  = 2 * time.Second
+	renewalPause = 5 * time.Millisecond
 	// logWaitMax is how long writes wait for room in a full log: a slow disk saves a gigabyte in
 	// that time. They try again after pauses from logPauseMin to logPauseMax.
 	logWaitMax  = 10 * time.Second

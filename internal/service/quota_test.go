@@ -28,12 +28,12 @@ func TestChooseQuota_IsTheLeastOfSettingAndMembers(t *testing.T) {
 		capacities known
 		want       quotaChoice
 	}{
-		{"no capacities", 0, nil, quotaChoice{0, "--quota-backend-bytes", ""}},
-		{"the setting", 50, known{1: 100, 2: 100}, quotaChoice{50, "--quota-backend-bytes", ""}},
-		{"no setting", 0, known{1: 100, 2: 200}, quotaChoice{100, "the memory of a", ""}},
-		{"another member", 500, known{1: 100, 2: 70}, quotaChoice{70, "the memory of b", ""}},
-		{"a removed member", 500, known{1: 100, 2: 200, 9: 10}, quotaChoice{100, "the memory of a", ""}},
-		{"a report is missing", 500, known{1: 100}, quotaChoice{100, "the memory of a", "b"}},
+		{"no capacities", 0, nil, quotaChoice{0, fromSetting, 0, ""}},
+		{"the setting", 50, known{1: 100, 2: 100}, quotaChoice{50, fromSetting, 100, ""}},
+		{"no setting", 0, known{1: 100, 2: 200}, quotaChoice{100, "the memory of a", 100, ""}},
+		{"another member", 500, known{1: 100, 2: 70}, quotaChoice{70, "the memory of b", 70, ""}},
+		{"a removed member", 500, known{1: 100, 2: 200, 9: 10}, quotaChoice{100, "the memory of a", 100, ""}},
+		{"a report is missing", 500, known{1: 100}, quotaChoice{100, "the memory of a", 100, "b"}},
 	} {
 		var st State
 		st.Self, st.Role, st.Capacities = 1, raft.Leader, c.capacities
@@ -41,7 +41,7 @@ func TestChooseQuota_IsTheLeastOfSettingAndMembers(t *testing.T) {
 			{ID: 1, Name: "a", Level: raft.LevelNow}, {ID: 2, Name: "b", Level: raft.LevelNow},
 			{ID: 3, Name: "older", Level: raft.LevelHeir}, {ID: 4, Name: "never started"},
 		}
-		if got := chooseQuota(c.setting, &st); got != c.want {
+		if got := chooseQuota(c.setting, &st, usage{}); got != c.want {
 			t.Errorf("%s: %+v", c.name, got)
 		}
 	}

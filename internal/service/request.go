@@ -78,7 +78,7 @@ func (s *Service) replicate(ctx context.Context, command []byte) (*store.Result,
 	defer s.disk.Hold().Release()
 	var res host.Result
 	err := s.runRequest(ctx, false, func(ctx context.Context) (err error) {
-		res, err = s.proposeWhenRoom(ctx, command)
+		res, err = s.proposeWithinQuota(ctx, command)
 		return err
 	})
 	if err != nil {

@@ -69,15 +69,10 @@ func (c *compactor) next(now time.Duration, revision, compacted store.Revision) 
 // failed makes a compaction due again after an interval.
 func (c *compactor) failed() { c.last -= c.every() - c.interval() }
 
-// short returns the revision to compact at since space is short, or 0: the middle of the
-// history, if that takes much of the quota. So a retention that does not fit into the quota
-// costs old history, and no writes.
-func (c *compactor) short(st *store.Store) store.Revision {
-	room, quota := st.Room()
-	if c.Compaction == (Compaction{}) || quota == 0 || room > quota/4 || st.HistorySize() < quota/16 {
-		return 0
-	}
-	return (st.CompactRevision() + st.Revision() + 1) / 2
+// short reports whether history goes early: if little is left of a limit, and history takes much
+// of it. So a retention that does not fit costs old history, and no writes.
+func (c *compactor) short(limit, used, history int64) bool {
+	return c.Compaction != (Compaction{}) && limit != 0 && limit-used <= limit/4 && history >= limit/16 && history > 0
 }
 
 // A Space keeps the store within its quota, and compacts its history, while this member leads.
@@ -86,6 +81,7 @@ type Space struct {
 	quota     int64
 	compactor compactor
 	led       time.Duration // since when a leader is known
+	origin    string        // of the last quota that this member has put in force
 	unheard   string        // the member that was last logged as holding back the quota
 	spentAt   time.Duration // when the memory was last checked
 	rest      time.Duration // until when no compaction is hurried, after one has failed
@@ -96,7 +92,7 @@ type Space struct {
 func NewSpace(s *Service, quota int64, c Compaction) *Space {
 	if st := s.State(); s.settling.done == nil {
 		s.settling.begin(quota)
-		if s.quotaInForce() == chooseQuota(quota, &st).bytes && !st.Replaying {
+		if u := s.usage(); new(chooseQuota(quota, &st, u)).met(u) && !st.Replaying {
 			s.settling.end()
 		}
 	}
@@ -111,7 +107,7 @@ func (sp *Space) Run() {
 	for {
 		select {
 		case <-t.C:
-		case <-sp.s.settling.wake:
+		case <-sp.s.room.wake:
 		case <-sp.s.cfg.Running.Done():
 			return
 		}
@@ -124,29 +120,28 @@ func (sp *Space) Run() {
 func (sp *Space) Keep(now time.Duration) {
 	s, c := sp.s, &sp.compactor
 	st := s.State()
-	want, leads := chooseQuota(sp.quota, &st), st.Role == raft.Leader && st.HaltReason() == ""
-	if !leads && want.bytes == 0 && c.Compaction == (Compaction{}) && s.room.unlimited() && !s.settling.open.Load() {
+	leads := st.Role == raft.Leader && st.HaltReason() == ""
+	if !leads && sp.quota == 0 && len(st.Capacities) == 0 && c.Compaction == (Compaction{}) && s.sizeLimit() == 0 && !s.settling.open.Load() {
 		return
 	}
-	var due, hurry store.Revision
-	var quota int64
+	var due, middle store.Revision
 	var u usage
 	var spills bool
 	s.View(func(st *store.Store) {
-		due, hurry = c.next(now, st.Revision(), st.CompactRevision()), c.short(st)
-		_, quota = st.Room()
-		spills = st.Spills()
-		u = usage{size: st.Size(), history: st.HistorySize(), limit: s.room.limit()}
+		due, middle = c.next(now, st.Revision(), st.CompactRevision()), (st.CompactRevision()+st.Revision()+1)/2
+		u, spills = s.room.usageOf(st), st.Spills()
 	})
+	want := chooseQuota(sp.quota, &st, u)
+	sp.wakeAfterStep(leads, want.capacity, u)
 	sp.checkSpent(now)
 	c.warned = s.warnOfSpace(c.warned, u, want)
 	if st.KnownLeader() == 0 {
 		sp.led = now
 	}
 	if leads {
-		quota = sp.setQuota(want, quota, now)
+		u.quota = sp.setQuota(want, u, now)
 	}
-	if quota == want.bytes && !st.Replaying || now-sp.led > settleMax {
+	if want.met(u) && !st.Replaying || now-sp.led > settleMax {
 		s.settling.end()
 	}
 	if !leads {
@@ -155,9 +150,11 @@ func (sp *Space) Keep(now time.Duration) {
 	if spills && !st.Config.Allows(raft.LevelFloor) && len(st.Config.Below(raft.LevelFloor)) == 0 {
 		sp.allowCheckpoints()
 	}
-	if hurry > due && now >= sp.rest {
-		due = hurry
-		s.cfg.Log.Warn("space is short, so older history goes earlier than --auto-compaction-retention says", "revision", due, "bytes", u.size, "quota", u.limit)
+	limit, capacity := s.limits()
+	short := c.short(limit, u.size, u.history) || c.short(least(capacity, want.capacity), u.resident, u.residentHistory)
+	if short && middle > due && now >= sp.rest {
+		due = middle
+		s.cfg.Log.Warn("space is short, so older history goes earlier than --auto-compaction-retention says", "revision", due, "bytes", u.size, "quota", s.sizeLimit())
 	}
 	if due > 0 {
 		_, _, err := s.propose(s.cfg.Running, store.EncodeCompact(nil, &store.Compact{Revision: due}))
@@ -169,6 +166,17 @@ func (sp *Space) Keep(now time.Duration) {
 		}
 		s.cfg.Log.Info("the history was compacted automatically", "revision", due)
 	}
+}
+
+// wakeAfterStep has Run look again once the store has changed by a part of the free capacity, since
+// fast clients use all of that within spaceEvery.
+func (sp *Space) wakeAfterStep(leads bool, capacity int64, u usage) {
+	var step int64
+	if leads && u.hasDisk && capacity != 0 {
+		step = max((capacity-u.resident)/renewalSteps, renewalMin)
+	}
+	sp.s.room.looked.Store(u.size)
+	sp.s.room.step.Store(step)
 }
 
 // allowCheckpoints raises the floor of the cluster, by a transaction that needs it and does nothing. Below

@@ -36,7 +36,7 @@ type Machine struct {
 // NewMachine returns a Machine with an empty store.
 func NewMachine() *Machine {
 	m := &Machine{store: store.New(), feed: newWatchFeed()}
-	m.room.loan = new(memory.Loan)
+	m.room.loan, m.room.wake = new(memory.Loan), make(chan struct{}, 1)
 	m.room.note(m.store)
 	m.auth.note(m.store)
 	return m
@@ -53,7 +53,7 @@ func (m *Machine) Apply(e host.Entry) any {
 		m.memory.discards.Add(1)
 	}
 	defer m.feed.notify()
-	leases, size := m.store.LeaseCount(), m.store.Size()
+	leases, resident := m.store.LeaseCount(), m.room.resident.Load()
 	apply := m.store.Replay
 	if e.Asked {
 		apply = m.store.Apply
@@ -66,7 +66,7 @@ func (m *Machine) Apply(e host.Entry) any {
 		m.halted, m.lost = m.disk.Err(), true
 	}
 	m.room.note(m.store)
-	m.checkMemory(e, size)
+	m.checkMemory(e, resident)
 	m.auth.note(m.store)
 	if res.Kind == store.KindTick {
 		m.ticked = time.Now()

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"runtime/debug"
@@ -27,21 +26,25 @@ type machineMemory struct {
 func NewLimitedMachine(limit memory.Limit, replay int64) *Machine {
 	m := NewMachine()
 	m.memory.limit, m.memory.replay = limit, replay
-	m.room.capacity = memory.Divide(limit.Bytes).Quota
+	m.room.shares = memory.Divide(limit.Bytes)
+	m.room.capacity = m.room.shares.Quota
 	m.room.loan = memory.NewLoan(m.room.capacity)
 	return m
 }
 
 // KeepOnDisk makes an empty Machine keep its large values on a disk, before its host starts.
-func KeepOnDisk(m *Machine, disk *values.Disk) { m.disk, m.store = disk, disk.NewStore() }
+func KeepOnDisk(m *Machine, disk *values.Disk) {
+	m.disk, m.store = disk, disk.NewStore()
+	m.room.disk, m.room.shares.Values = disk, disk.Budget()
+}
 
 // CapacityOf returns the host.Config.Capacity of a machine from NewLimitedMachine.
-func CapacityOf(m *Machine) func() int64 { return m.room.loan.Capacity }
+func CapacityOf(m *Machine) func() int64 { return m.room.capacityNow }
 
-// checkMemory halts the machine if memory has run out. size is that of the store before e.
-func (m *Machine) checkMemory(e host.Entry, size int64) {
+// checkMemory halts the machine if memory has run out. resident is that part of the store before e.
+func (m *Machine) checkMemory(e host.Entry, resident int64) {
 	u := &m.memory
-	if m.room.capacity == 0 || e.Index > m.uncounted && m.store.Size() <= max(size, m.room.capacity) {
+	if m.room.capacity == 0 || e.Index > m.uncounted && (m.room.resident.Load() <= resident || !m.room.over.Load()) {
 		return
 	}
 	if u.load == nil {
@@ -57,7 +60,7 @@ func (m *Machine) checkMemory(e host.Entry, size int64) {
 func (m *Machine) restoreLimited(snapshot io.Reader) error {
 	m.memory.discards.Add(1)
 	// The snapshot may fill the last quota that this member has seen, so clients must leave room for that.
-	m.room.loan.SetStored(max(m.store.Size(), cmp.Or(m.room.quota.Load(), m.room.capacity)))
+	m.room.loan.SetStored(max(m.room.resident.Load(), least(m.room.quota.Load(), m.room.capacity)))
 	m.store, m.memory.load = store.New(), nil
 	restore := store.Restore
 	if m.disk != nil {

@@ -34,6 +34,9 @@ func New(engine Engine, budget int64, failed func(error)) *Disk {
 	return &Disk{engine: engine, budget: budget, failed: failed, collector: collector{holds: map[store.Revision]int{}}}
 }
 
+// Budget returns how many bytes of large values its stores keep in memory.
+func (d *Disk) Budget() int64 { return d.budget }
+
 // InUse reports whether any value may be on disk. d may be nil.
 func (d *Disk) InUse() bool { return d != nil && d.engine.InUse() }
 
