@@ -31,6 +31,7 @@ type Options struct {
 	Program string   // the veche to run; if empty, this one
 	Starter []string // a command that starts every server, such as chrt; empty for none
 	Etcd    bool     // Program is an etcd; needs Founders
+	Memory  int64    // limit in bytes of each server that is started from now on; 0 for none
 	// Founders, if not 0, is how many servers found the cluster; the others join
 	// it when they are started. Then there is no proxy between them.
 	Founders int
@@ -57,6 +58,7 @@ type Cluster struct {
 	mu      sync.Mutex // guards: all below, and every node's proc
 	side    []int      // of each node; nil while the network is whole
 	burners []*Process
+	group   *memoryGroup // nil until a server has a limit
 }
 
 // Node is one server of a cluster.
@@ -202,7 +204,13 @@ func (c *Cluster) Start(i int) error {
 		return fmt.Errorf("open the log of %s: %w", n.Name, err)
 	}
 	defer logs.Close()
-	command := slices.Concat(c.Opts.Starter, []string{c.Opts.Program}, args, c.Opts.Serve, n.Args)
+	var limit []string
+	if c.Opts.Memory > 0 {
+		if limit, err = c.memoryGroup().starter(c.Opts.Memory); err != nil {
+			return fmt.Errorf("limit the memory of %s: %w", n.Name, err)
+		}
+	}
+	command := slices.Concat(limit, c.Opts.Starter, []string{c.Opts.Program}, args, c.Opts.Serve, n.Args)
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Stdout, cmd.Stderr = logs, logs
 	p, err := c.launch(cmd)
@@ -329,6 +337,9 @@ func (c *Cluster) Close() {
 		}
 		c.mu.Lock()
 		burners := c.burners
+		if c.group != nil {
+			c.group.remove()
+		}
 		c.mu.Unlock()
 		for _, b := range burners {
 			b.Cmd.Process.Kill()

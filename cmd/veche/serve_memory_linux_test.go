@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -123,7 +122,7 @@ func TestMemory_DirectoryIsTooLarge(t *testing.T) {
 			w.fill(0, s, quotaFor(large))
 			w.Kill(0)
 			limit := large / 2
-			if w.groups != "" { // GOMEMLIMIT kills no process, so it stops none
+			if w.MemoryLimiter() == "cgroup" { // GOMEMLIMIT kills no process, so it stops none
 				w.launchWith(0, large/6)
 				code, last := w.ended(0)
 				need := regexp.MustCompile(`give it about (\d+) MiB`).FindStringSubmatch(last)
@@ -151,10 +150,8 @@ func quotaFor(limit int64) int64 { return memory.Divide(limit / 10 * 9).Quota }
 // and otherwise GOMEMLIMIT.
 type tight struct {
 	*town
-	scripts      string // has a script for each server, which sets its limit
-	groups, file string // the test's own control group and its file for the limit; empty without one
-	keys         atomic.Int64
-	leases       atomic.Int64
+	keys   atomic.Int64
+	leases atomic.Int64
 }
 
 func newTight(t *testing.T, founders, nodes int, serve ...string) *tight {
@@ -162,9 +159,6 @@ func newTight(t *testing.T, founders, nodes int, serve ...string) *tight {
 }
 
 func newTightCluster(t *testing.T, opts cluster.Options) *tight {
-	w := &tight{scripts: t.TempDir()}
-	w.groups, w.file = makeGroup(t)
-	opts.Starter = []string{"sh", "-c", `. "$0/$4"; exec "$@"`, w.scripts} // $4 is the server's name
 	c := testCluster(t, opts)
 	ctx, cancel := context.WithTimeout(c.Context(t.Context()), 15*time.Minute)
 	t.Cleanup(cancel)
@@ -173,51 +167,14 @@ func newTightCluster(t *testing.T, opts cluster.Options) *tight {
 		t.Fatal(err)
 	}
 	t.Cleanup(clients.Close)
-	w.town = &town{Cluster: c, t: t, ctx: ctx, clients: clients}
-	return w
-}
-
-// makeGroup makes a control group for memory within that of the test, if it may.
-func makeGroup(t *testing.T) (dir, file string) {
-	own, _ := os.ReadFile("/proc/self/cgroup")
-	for _, v := range [][3]string{{`:memory:(.*)`, "/sys/fs/cgroup/memory", "memory.limit_in_bytes"}, {`0::(.*)`, "/sys/fs/cgroup", "memory.max"}} {
-		at := regexp.MustCompile(v[0]).FindSubmatch(own)
-		if at == nil {
-			continue
-		}
-		parent := filepath.Join(v[1], string(at[1]))
-		if _, err := os.Stat(filepath.Join(parent, "cgroup.procs")); err != nil {
-			continue
-		}
-		dir, err := os.MkdirTemp(parent, "veche-test-")
-		if err != nil {
-			continue
-		}
-		t.Cleanup(func() {
-			inner, _ := filepath.Glob(dir + "/server*")
-			for _, d := range append(inner, dir) {
-				_ = os.Remove(d)
-			}
-		})
-		_ = os.WriteFile(filepath.Join(dir, "cgroup.subtree_control"), []byte("+memory"), 0o600) // version 2 only
-		if _, err := os.Stat(filepath.Join(dir, v[2])); err == nil {
-			return dir, v[2]
-		}
-	}
-	return "", ""
+	return &tight{town: &town{Cluster: c, t: t, ctx: ctx, clients: clients}}
 }
 
 // launchWith starts a server with a limit, and checks its anonymous memory until it ends.
 func (w *tight) launchWith(i int, limit int64) {
 	t, name := w.t, w.Nodes[i].Name
-	script, kind := fmt.Sprintf("export GOMEMLIMIT=%d", limit/10*9), "GOMEMLIMIT"
-	if w.groups != "" {
-		group, err := os.MkdirTemp(w.groups, "server")
-		w.check(err)
-		w.check(os.WriteFile(filepath.Join(group, w.file), fmt.Append(nil, limit), 0o600))
-		script, kind = fmt.Sprintf("unset GOMEMLIMIT; echo $$ > '%s/cgroup.procs'", group), "cgroup"
-	}
-	w.check(os.WriteFile(filepath.Join(w.scripts, name), []byte(script), 0o600))
+	kind := w.MemoryLimiter()
+	w.Opts.Memory = limit
 	w.launch(i)
 	status, peak := fmt.Sprintf("/proc/%d/status", w.PID(i)), make(chan int64)
 	go func() {
