@@ -149,6 +149,11 @@ compat-fixtures: ; $(TEST) -tags record -v -run TestRecord ./test/compat
 bench-kv:
 	cd test/etcd && go build -o ../../bin/etcd go.etcd.io/etcd/server/v3
 	$(VECHE) bench kv --etcd bin/etcd $(ARGS)
+.PHONY: bench-store bench-large
+# With OTHER=FILE, it compares with that build of veche instead of etcd.
+bench-store: $(if $(OTHER),,bin/test/etcd) ; $(VECHE) bench store $(if $(OTHER),--veche $(OTHER),--etcd bin/test/etcd) $(ARGS)
+# Needs more than 38 GiB of disk.
+bench-large: ; $(VECHE) bench large $(ARGS)
 .PHONY: demo-erlang bench-elect have-erlang lint-erlang types-erlang
 demo-erlang: have-erlang bin/test/veche ; @go run ./test/takeover demo $(ARGS)
 bench-elect: have-erlang bin/test/veche bin/test/etcd bin/test/etcdctl ; @go run ./test/takeover bench $(ARGS)

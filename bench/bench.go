@@ -17,7 +17,7 @@ func Command() *cobra.Command {
 	}
 	cmd.AddCommand(failoverCommand(), electionCommand(), stableCommand(),
 		snapshotCommand(), snapshotNodeCommand(),
-		kvCommand(), kvEchoCommand())
+		kvCommand(), kvEchoCommand(), storeCommand(), largeCommand())
 	return cmd
 }
 

@@ -1,4 +1,5 @@
 // Package bench measures how clusters of real processes behave: the time without a leader
 // after a crash (failover.go, election.go), elections that nothing called for (stable.go),
-// what a snapshot costs the leader (snapshot.go), and what keys cost beside etcd (kv.go).
+// what a snapshot costs the leader (snapshot.go), what keys cost beside etcd (kv.go), and
+// stores that are large (store.go) or larger than memory (large.go).
 package bench

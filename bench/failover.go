@@ -216,7 +216,7 @@ func measureFailovers(ctx context.Context, o failoverOptions, progress io.Writer
 	for i := range o.kills {
 		var told []string
 		for _, f := range all {
-			times, err := oneFailover(ctx, f.trial, o.leader)
+			times, err := oneFailover(ctx, f.trial, o.leader, cluster.SettleMax)
 			if err != nil {
 				return nil, fmt.Errorf("%s, kill %d: %w", f.Setting, i+1, err)
 			}
@@ -239,9 +239,9 @@ func measureFailovers(ctx context.Context, o failoverOptions, progress io.Writer
 }
 
 // oneFailover makes the leader fail, waits for the first write that the next one acknowledges,
-// and brings the failed one back.
-func oneFailover(ctx context.Context, t *cluster.Trial, how string) (times failoverTimes, err error) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.SettleMax)
+// and brings the failed one back, all within limit.
+func oneFailover(ctx context.Context, t *cluster.Trial, how string, limit time.Duration) (times failoverTimes, err error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	before := writeBeforeKill
 	if how == "frozen" || how == "cut-off" {

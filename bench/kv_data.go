@@ -1,14 +1,18 @@
 package bench
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 
 	"veche/cluster"
 	"veche/internal/cli"
@@ -40,7 +44,7 @@ func (f *kvFigures) measureData(ctx context.Context, o kvOptions, progress io.Wr
 			return err
 		}
 		fmt.Fprintf(progress, "%s: %d keys in %.1f s\n", opts.Program, o.keys, time.Since(begin).Seconds())
-		after, err := c.quiet(ctx)
+		after, err := c.settle(ctx, kvQuiet)
 		if err != nil {
 			return err
 		}
@@ -51,7 +55,7 @@ func (f *kvFigures) measureData(ctx context.Context, o kvOptions, progress io.Wr
 	took, cpu := map[int][]float64{}, map[int][]float64{}
 	for range kvRestarts {
 		for column, c := range all {
-			t, u, err := c.restart(ctx, kvKey(o.keys-1))
+			t, u, err := c.restart(ctx, kvKey(o.keys-1), noise(o.keys-1, valueBytes))
 			if err != nil {
 				return err
 			}
@@ -66,13 +70,14 @@ func (f *kvFigures) measureData(ctx context.Context, o kvOptions, progress io.Wr
 	return nil
 }
 
-// quiet waits until the servers do hardly anything, so that no snapshot is being written, and returns what they have used.
-func (c *kvCluster) quiet(ctx context.Context) (usage, error) {
+// settle waits until the servers use less than a tenth of a processor for one step, and returns
+// what they have used.
+func (c *kvCluster) settle(ctx context.Context, step time.Duration) (usage, error) {
 	last, err := usageOf(c.pids())
 	for late := time.Now().Add(kvQuietMax); err == nil && ctx.Err() == nil && time.Now().Before(late); {
-		cluster.Pause(ctx, kvQuiet)
+		cluster.Pause(ctx, step)
 		var now usage
-		if now, err = usageOf(c.pids()); now.cpu-last.cpu < kvQuietCPU {
+		if now, err = usageOf(c.pids()); now.cpu-last.cpu < step/10 {
 			return now, err
 		}
 		last = now
@@ -80,13 +85,18 @@ func (c *kvCluster) quiet(ctx context.Context) (usage, error) {
 	return last, err
 }
 
-// restart kills a follower, and measures from its start until it answers a linearizable read.
-func (c *kvCluster) restart(ctx context.Context, key []byte) (time.Duration, usage, error) {
+// follower returns the position of a follower, or that of the only server.
+func (c *kvCluster) follower() int { return (c.leader + 1) % len(c.Nodes) }
+
+// restart kills a follower, and measures from its start until a linearizable read of key
+// returns value.
+func (c *kvCluster) restart(ctx context.Context, key, value []byte) (time.Duration, usage, error) {
 	ctx, cancel := context.WithTimeout(ctx, kvRestartMax)
 	defer cancel()
-	i := (c.leader + 1) % len(c.Nodes)
+	i := c.follower()
 	c.Kill(i)
-	conn, err := cli.Dial(ctx, c.Nodes[i].Client)
+	redial := grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: kvRedial, MaxDelay: kvRedial}, MinConnectTimeout: kvRestartMax}
+	conn, err := cli.DialBy(c.Nodes[i].Client, new(net.Dialer).DialContext, grpc.WithConnectParams(redial))
 	if err != nil {
 		return 0, usage{}, err
 	}
@@ -98,12 +108,12 @@ func (c *kvCluster) restart(ctx context.Context, key []byte) (time.Duration, usa
 	for {
 		r, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: key}, grpc.WaitForReady(true))
 		switch {
-		case err == nil && len(r.Kvs) == 1:
+		case err == nil && len(r.Kvs) == 1 && bytes.Equal(r.Kvs[0].Value, value):
 			took := time.Since(begin)
 			u, err := usageOf([]int{c.PID(i)})
 			return took, u, err
 		case err == nil:
-			return 0, usage{}, fmt.Errorf("%s has lost %s", c.Nodes[i].Name, key)
+			return 0, usage{}, fmt.Errorf("%s has lost the value of %s", c.Nodes[i].Name, key)
 		case ctx.Err() != nil:
 			return 0, usage{}, fmt.Errorf("%s did not serve after its restart: %w; its log: %s", c.Nodes[i].Name, err, c.Log(i))
 		}
@@ -113,10 +123,10 @@ func (c *kvCluster) restart(ctx context.Context, key []byte) (time.Duration, usa
 
 // noise returns n bytes that cannot be compressed, always the same for a seed.
 func noise(seed, n int) []byte {
-	r := rand.New(rand.NewPCG(uint64(seed), 1))
-	b := make([]byte, n)
-	for i := range b {
-		b[i] = byte(r.Uint32())
+	r := rand.NewPCG(uint64(seed), 1)
+	b := make([]byte, 0, n+7)
+	for len(b) < n {
+		b = binary.LittleEndian.AppendUint64(b, r.Uint64())
 	}
-	return b
+	return b[:n]
 }

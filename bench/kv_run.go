@@ -298,7 +298,7 @@ func (c kvClients) put(ctx context.Context, caller int, key, value []byte) error
 
 func kvKey(k int) []byte { return fmt.Appendf(nil, "key%08d", k) }
 
-// kvCluster is three servers, and clients of the leader.
+// kvCluster is servers, and clients of the leader.
 type kvCluster struct {
 	*cluster.Cluster
 	leader  int
@@ -315,7 +315,7 @@ func startKVCluster(ctx context.Context, opts cluster.Options) (*kvCluster, erro
 		err = c.findLeader(ctx)
 	}
 	if err != nil {
-		err = fmt.Errorf("start three of %s: %w; the first one's log: %s", opts.Program, err, all.Log(0))
+		err = fmt.Errorf("start %s: %w; the first server's log: %s", opts.Program, err, all.Log(0))
 		c.close()
 		return nil, err
 	}

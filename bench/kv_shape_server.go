@@ -24,7 +24,7 @@ type shapeServer struct {
 }
 
 func (s *shapeServer) measureIdle(ctx context.Context) error {
-	before, err := s.settle(ctx)
+	before, err := s.settle(ctx, s.window/3)
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func (s *shapeServer) measure(ctx context.Context, shape kvShape) (shapeCost, er
 	if err != nil {
 		return shapeCost{}, err
 	}
-	before, err := s.settle(ctx)
+	before, err := s.settle(ctx, s.window/3)
 	if err != nil {
 		return shapeCost{}, err
 	}
@@ -54,25 +54,10 @@ func (s *shapeServer) measure(ctx context.Context, shape kvShape) (shapeCost, er
 		return shapeCost{}, err
 	}
 	took := time.Since(begin)
-	after, err := s.settle(ctx)
+	after, err := s.settle(ctx, s.window/3)
 	used := (after.cpu - before.cpu).Seconds()
 	used = max(used-s.idle*time.Since(begin).Seconds(), used/100) // the idle time is an estimate
 	return shapeCost{used * 1e6 / float64(units), took.Seconds() * 1e6 / float64(units), s.longestPut}, err
-}
-
-// settle waits until the server uses less than a tenth of a processor, and returns what it has used.
-func (s *shapeServer) settle(ctx context.Context) (usage, error) {
-	step := s.window / 3
-	last, err := usageOf(s.pids())
-	for late := time.Now().Add(kvQuietMax); err == nil && ctx.Err() == nil && time.Now().Before(late); {
-		cluster.Pause(ctx, step)
-		var now usage
-		if now, err = usageOf(s.pids()); now.cpu-last.cpu < step/10 {
-			return now, err
-		}
-		last = now
-	}
-	return last, err
 }
 
 // repeat returns the work of calling f, with 0, 1 and so on, until the window has passed.

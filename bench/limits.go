@@ -27,8 +27,8 @@ const (
 	kvKeysMax           = 10_000_000 // more than memory holds
 	kvWatchersMax       = 1_000_000
 	kvQuiet             = time.Second
-	kvQuietCPU          = 150 * time.Millisecond // in kvQuiet; three idle servers use a fifth of it
 	kvQuietMax          = time.Minute
+	kvRedial            = 5 * time.Millisecond // how finely the end of a restart is seen
 	kvRestarts          = 3
 	kvRestartMax        = 5 * time.Minute // of a million keys on a busy machine
 	shapeSize           = 100_000         // keys in the list at 1×
@@ -50,4 +50,31 @@ const (
 	writeBeforeKill     = 200 * time.Millisecond // so that processors and disk are awake, as in a cluster that is used
 	writeBeforeSilence  = 5 * time.Second        // so that automatic timing has adapted
 	restAfterKill       = 300 * time.Millisecond
+)
+
+// Bounds of veche bench store and veche bench large.
+const (
+	noQuota             = "--quota-backend-bytes=-1"
+	dataKeysMax         = 50_000_000 // whose order takes 400 MB
+	dataValueMax        = 1 << 20    // below the default limit of a request
+	dataSample          = 2000       // keys that are verified
+	dataProgressEvery   = 5 * time.Second
+	dataMemoryEvery     = 20 * time.Millisecond // far shorter than a garbage collection of a large heap
+	dataLogBytes        = 2000                  // shown of a server that has ended
+	diskOverhead        = 20                    // stored data take at least a twentieth more than their size
+	diskReserve         = 256 << 20             // more than servers write in largeDiskEvery
+	storePuts           = 600_000               // in all rounds together, by default
+	storeRoundsMax      = 60                    // by default
+	storeIntervalRounds = 6                     // the fewest whose extremes contain the median with a confidence of 95 %
+	storeTurns          = 32                    // of reads in all rounds together
+	storeTurnsMin       = 4                     // in a round
+	storeTurnReads      = 3200                  // a tenth of a second, in which a machine's speed changes little
+	storeTurnLoneReads  = 100
+	storeTurnPages      = 5
+	storeSettleMin      = 100 * time.Millisecond // after which etcd commits
+	storeSettlePerMiB   = 2 * time.Millisecond   // the background work of a larger store has longer pauses
+	storeSettleMax      = 2 * time.Second
+	largeDiskEvery      = 250 * time.Millisecond
+	largeRateMax        = 1_000_000
+	largeMemoryMin      = 64 << 20 // below which an empty server hardly runs
 )

@@ -61,9 +61,32 @@ func parseUsage(stat, status []byte) (u usage, err error) {
 	return u, nil
 }
 
+// raisePeaks raises each server's peak to the anonymous memory that it has now, if it runs.
+func (c *kvCluster) raisePeaks(peaks []uint64) {
+	for i, pid := range c.pids() {
+		if u, err := usageOf([]int{pid}); err == nil {
+			peaks[i] = max(peaks[i], u.memory)
+		}
+	}
+}
+
+// processWritten returns the sum of the processes' write_bytes, as in proc_pid_io(5); 0 if the
+// kernel does not count them. See diskWritten for how far it can be trusted.
+func processWritten(pids []int) (sum uint64) {
+	for _, pid := range pids {
+		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
+		_, after, _ := bytes.Cut(text, []byte("\nwrite_bytes:"))
+		var n uint64
+		if _, err := fmt.Sscan(string(after), &n); err == nil {
+			sum += n
+		}
+	}
+	return sum
+}
+
 // diskWritten returns how many bytes the disk that holds dir has been given since the machine
-// started, by all programs; 0 if it has no such counter. The counters of single processes are of
-// no use: since Linux 6.16 they count up to 2 MiB for each sync of a byte on ext4.
+// started, by all programs; 0 if it has no such counter. The counters of single processes can be
+// far too high: since Linux 6.16 they count up to 2 MiB for each sync of a byte on ext4.
 func diskWritten(dir string) uint64 {
 	var st unix.Stat_t
 	text, err := os.ReadFile("/proc/diskstats")
