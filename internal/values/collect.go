@@ -34,13 +34,32 @@ type collector struct {
 	holds   map[store.Revision]int // their number
 	garbage int64                  // bytes that were discarded and have no goal yet
 	goal    store.Revision         // that the next collection waits for
+	latest  store.Revision         // the goal after that, if it is higher
 	pending bool                   // there is a goal
 	checked bool                   // there was a collection since the start
 }
 
-// advance notes that the member's store was compacted or replaced, which has discarded some bytes.
-func (d *Disk) advance(discarded int64) {
+// aim makes all garbage up to the current revision a goal. An earlier goal is not moved, or
+// frequent compactions could put it off forever.
+func (c *collector) aim() {
+	if !c.pending {
+		c.goal = c.current
+	}
+	c.latest, c.pending, c.garbage = c.current, true, 0
+}
+
+// replaced notes that the member's store was restored from a snapshot. Earlier stores and transfers may
+// have left any amount of garbage.
+func (d *Disk) replaced() {
 	d.large = d.store.LargeSize()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.collector.current = d.store.CompactRevision()
+	d.collector.aim()
+}
+
+// advance notes that the member's store was compacted, which has discarded some bytes.
+func (d *Disk) advance(discarded int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.collector.current = d.store.CompactRevision(); d.InUse() {
@@ -53,10 +72,10 @@ func (d *Disk) setGoal() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	c := &d.collector
-	if c.pending || c.garbage <= max(d.large/garbagePart, min(garbageMin, d.budget)) {
+	if c.garbage <= max(d.large/garbagePart, min(garbageMin, d.budget)) {
 		return false
 	}
-	c.goal, c.pending, c.garbage = c.current, true, 0
+	c.aim()
 	return true
 }
 
@@ -153,7 +172,7 @@ func (d *Disk) Collect(ctx context.Context, state io.Reader) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	c := &d.collector
-	c.checked, c.pending = true, c.pending && c.goal > head.Compacted
+	c.checked, c.pending, c.goal = true, c.pending && c.latest > head.Compacted, c.latest
 	return nil
 }
 
@@ -162,7 +181,7 @@ func (d *Disk) raiseFloor(to store.Revision) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	c := &d.collector
-	if to > c.current || c.checked && to < c.goal {
+	if to > c.current || to < c.floor || c.checked && to < c.goal {
 		return false
 	}
 	for at := range c.holds {
@@ -170,7 +189,7 @@ func (d *Disk) raiseFloor(to store.Revision) bool {
 			return false
 		}
 	}
-	c.floor = max(c.floor, to)
+	c.floor = to
 	return true
 }
 

@@ -115,7 +115,7 @@ func (d *Disk) Restore(r io.Reader) (*store.Store, error) {
 		return nil, err
 	}
 	d.store, d.plain = st, st.Spills() && d.puts.Load() > puts
-	d.advance(d.large)
+	d.replaced()
 	return st, nil
 }
 
@@ -146,6 +146,7 @@ func (d *Disk) Snapshot() func(io.Writer) error {
 // Checkpoint implements replica.Annex. It leaves out the large values if they are many, and the cluster
 // has no program that would not know how to fetch them.
 func (d *Disk) Checkpoint(floor raft.Level) func(io.Writer) error {
+	d.setGoal() // Due is not asked after a capture
 	if d.plain = d.store.Spills() && floor < raft.LevelFloor; d.plain || !d.store.Spills() {
 		return d.Snapshot()
 	}

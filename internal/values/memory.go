@@ -23,6 +23,13 @@ func (m *Memory) InUse() bool {
 	return m.values != nil
 }
 
+// Len returns the number of values.
+func (m *Memory) Len() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.values)
+}
+
 // Put implements Engine.
 func (m *Memory) Put(id store.ValueID, value []byte) error {
 	m.mu.Lock()

@@ -1,0 +1,139 @@
+package values
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+
+	"veche/raft"
+	"veche/store"
+)
+
+// member is a Disk that keeps all large values in its engine, and its store.
+type member struct {
+	*Disk
+	t       testing.TB
+	engine  *Memory
+	stopped error
+}
+
+func newMember(t testing.TB) *member { return start(t, new(Memory)) }
+
+func start(t testing.TB, engine *Memory) *member {
+	m := &member{t: t, engine: engine}
+	m.Disk = New(engine, 0, func(err error) { m.stopped = err })
+	m.NewStore()
+	return m
+}
+
+// restart returns the member after a power cut, with the state of a file.
+func (m *member) restart(file []byte) *member {
+	m.t.Helper()
+	m.engine.Crash()
+	next := start(m.t, m.engine)
+	next.restore(file)
+	return next
+}
+
+func (m *member) restore(file []byte) {
+	m.t.Helper()
+	_, err := m.Restore(bytes.NewReader(file))
+	m.ok(err)
+}
+
+func (m *member) ok(err error) {
+	m.t.Helper()
+	if err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+func (m *member) apply(c store.Command) {
+	m.t.Helper()
+	m.ok(m.store.Execute(&c).Err)
+	m.Applied()
+}
+
+// put gives each key a value of 1,000 bytes.
+func (m *member) put(keys ...string) {
+	m.t.Helper()
+	for _, key := range keys {
+		m.apply(store.Command{Put: &store.Put{Key: []byte(key), Value: []byte(strings.Repeat(key[:1], 1000))}})
+	}
+}
+
+func (m *member) compact() {
+	m.t.Helper()
+	m.apply(store.Command{Compact: &store.Compact{Revision: m.store.Revision()}})
+}
+
+func (m *member) save(write func(io.Writer) error) []byte {
+	m.t.Helper()
+	var file bytes.Buffer
+	m.ok(write(&file))
+	return file.Bytes()
+}
+
+func (m *member) checkpoint() []byte { return m.save(m.Checkpoint(raft.LevelFloor)) }
+
+// state returns a snapshot, for which all values are read.
+func (m *member) state() string { return string(m.save(m.Snapshot())) }
+
+// collect collects by a file, after which the engine must have a number of values.
+func (m *member) collect(file []byte, left int) {
+	m.t.Helper()
+	if m.ok(m.Collect(m.t.Context(), bytes.NewReader(file))); m.engine.Len() != left {
+		m.t.Fatalf("%d values are left, want %d", m.engine.Len(), left)
+	}
+}
+
+// anID returns the id of the oldest value.
+func (m *member) anID() (first store.ValueID) {
+	_ = m.engine.IDs(func(id store.ValueID) error { first = id; return io.EOF })
+	return first
+}
+
+// Goal: a power cut after a checkpoint loses none of its values. Method: compare the states.
+func TestCheckpoint_SurvivesAPowerCut(t *testing.T) {
+	m := newMember(t)
+	m.put("a", "b", "a")
+	want, file := m.state(), m.checkpoint()
+	if m.put("c"); m.restart(file).state() != want || m.engine.Len() != 3 {
+		t.Errorf("another state, or %d values", m.engine.Len())
+	}
+}
+
+// Goal: files have all values until every member can fetch them; then a checkpoint is due once.
+// Method: a file that was written below the floor, in the same process and after a restart.
+func TestCheckpoint_WaitsForTheFloor(t *testing.T) {
+	m := newMember(t)
+	m.put("a")
+	file := m.save(m.Checkpoint(raft.LevelHeir))
+	if string(file) != m.state() {
+		t.Fatal("the file is no snapshot")
+	}
+	for _, m := range []*member{m, m.restart(file)} {
+		if m.Due(raft.LevelHeir) || !m.Due(raft.LevelFloor) || m.Due(raft.LevelFloor) || len(m.checkpoint()) > 100 {
+			t.Error("a checkpoint is not due exactly once, at the floor")
+		}
+	}
+}
+
+// Goal: a damaged or missing value is an error that stops the member. Method: change the engine's.
+func TestDisk_NoticesDamage(t *testing.T) {
+	for name, harm := range map[string]func(*Memory, store.ValueID) error{
+		"changed": func(e *Memory, id store.ValueID) error { return e.Put(id, make([]byte, id.Size())) },
+		"short":   func(e *Memory, id store.ValueID) error { return e.Put(id, []byte("a")) },
+		"missing": (*Memory).Drop,
+	} {
+		m := newMember(t)
+		m.put("a")
+		id := m.anID()
+		m.ok(harm(m.engine, id))
+		if value, err := m.Get(id); value != nil || !errors.Is(err, ErrDamaged) || !errors.Is(m.stopped, ErrDamaged) || m.Err() == nil {
+			t.Errorf("%s: %d bytes, %v; it stops with %v", name, len(value), err, m.stopped)
+		}
+	}
+}
