@@ -10,10 +10,12 @@ import (
 	"pgregory.net/rapid"
 )
 
+var longestSmall = strings.Repeat("x", SmallValueMax)
+
 var (
 	someKey   = rapid.SampledFrom([]string{"a", "aa", "b", "b\x00", "c", "d", "\x00", "\xff", "a", "b", "c"})
 	someEnd   = rapid.SampledFrom([]string{"", "", "", "\x00", "a", "b", "c", "e", "\xff"})
-	someValue = rapid.SampledFrom([]string{"", "x", "y", "zz"})
+	someValue = rapid.SampledFrom([]string{"", "x", "y", "zz", longestSmall, longestSmall + "a", longestSmall + "b", "x" + longestSmall + "c"})
 	someLease = rapid.SampledFrom([]Lease{1, 2, 3, -7, 0})
 	seldom    = rapid.SampledFrom([]bool{false, false, false, false, false, true})
 )
@@ -199,7 +201,7 @@ func leases(s *Store) (lines []string) {
 // changes returns a line for each change from a revision on.
 func changes(s *Store, from Revision) (lines []string) {
 	err := s.Changes(from, func(c Change) bool {
-		lines = append(lines, showChange(c.Revision, *c.KV, c.Deleted(), s.Previous(c)))
+		lines = append(lines, showChange(c.Revision, *loaded(s, c.KV), c.Deleted(), loaded(s, s.Previous(c))))
 		return true
 	})
 	if err != nil {
@@ -239,10 +241,13 @@ func same(t *rapid.T, about string, got, want any) {
 
 // Goal: the store behaves like a naive one. Method: random commands and reads on both;
 // now and then replace the store by its restored snapshot or its clone, and compare the
-// whole history at the end.
-func TestStore_AgreesWithNaiveStore(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		s, n := New(), newNaiveStore()
+// whole history at the end. A twin in memory has the same commands.
+func TestStore_AgreesWithNaiveStore(t *testing.T) { AgreesWithNaiveStore(t, nil) }
+
+// AgreesWithNaiveStore is exported, like the other properties with a NewValues, for engines_test.go.
+func AgreesWithNaiveStore(t *testing.T, values NewValues) {
+	values.check(t, func(t *rapid.T, s *Store) {
+		n, twin := newNaiveStore(), New()
 		for range rapid.IntRange(1, 40).Draw(t, "steps") {
 			switch pick := rapid.IntRange(0, 19).Draw(t, "step"); {
 			case pick < 12:
@@ -250,7 +255,9 @@ func TestStore_AgreesWithNaiveStore(t *testing.T) {
 				command := encode(&c)
 				before, digest := s.Hash(), s.Digest()
 				got := s.Apply(command)
-				same(t, "command", show(got), show(n.execute(&c)))
+				same(t, "command", showLoaded(s, got), show(n.execute(&c)))
+				twin.Apply(command)
+				sameState(t, s, twin)
 				if got.Err != nil {
 					same(t, "hash after a refusal", s.Hash(), before)
 				}
@@ -259,7 +266,7 @@ func TestStore_AgreesWithNaiveStore(t *testing.T) {
 				r := drawRange(t, s.Revision())
 				got, err := s.Range(r)
 				want, wantErr := n.read(r)
-				same(t, "range", show(Result{Kind: KindRange, Range: got, Err: err}), show(Result{Kind: KindRange, Range: want, Err: wantErr}))
+				same(t, "range", showLoaded(s, Result{Kind: KindRange, Range: got, Err: err}), show(Result{Kind: KindRange, Range: want, Err: wantErr}))
 			case pick == 18:
 				s = swapForSnapshot(t, s)
 			default:
@@ -278,20 +285,22 @@ func TestStore_AgreesWithNaiveStore(t *testing.T) {
 			same(t, "changes", strings.Join(changes(s, from), "\n"), strings.Join(n.changes(from), "\n"))
 		}
 		swapForSnapshot(t, s)
-		same(t, "history", everything(s.Range, s.Revision()), everything(n.read, n.revision))
+		same(t, "history", everything(loadedRange(s), s.Revision()), everything(n.read, n.revision))
 		same(t, "keys", s.Keys(), len(n.list([]byte{0}, []byte{0}, n.revision)))
 	})
 }
 
 // Goal: nested transactions and limits behave as in the naive store. Method: random ones on a store
 // that has keys and leases, since an almost empty one refuses most of them or has too few keys.
-func TestStore_AgreesWithNaiveStoreWhenFilled(t *testing.T) {
+func TestStore_AgreesWithNaiveStoreWhenFilled(t *testing.T) { AgreesWithNaiveStoreWhenFilled(t, nil) }
+
+func AgreesWithNaiveStoreWhenFilled(t *testing.T, values NewValues) {
 	nested, limited := 0, 0
-	rapid.Check(t, func(t *rapid.T) {
-		s, n := New(), newNaiveStore()
+	values.check(t, func(t *rapid.T, s *Store) {
+		n := newNaiveStore()
 		apply := func(c Command) Result {
 			got := s.Apply(encode(&c))
-			same(t, "command", show(got), show(n.execute(&c)))
+			same(t, "command", showLoaded(s, got), show(n.execute(&c)))
 			return got
 		}
 		for k, key := range []string{"d", "aa", "b", "a", "c", "\xff"} {
@@ -309,7 +318,8 @@ func TestStore_AgreesWithNaiveStoreWhenFilled(t *testing.T) {
 				nested++
 			}
 		}
-		same(t, "history", everything(s.Range, s.Revision()), everything(n.read, n.revision))
+		s = swapForSnapshot(t, s)
+		same(t, "history", everything(loadedRange(s), s.Revision()), everything(n.read, n.revision))
 	})
 	if t.Logf("%d nested transactions ran, and %d ranges reached their limit", nested, limited); nested == 0 || limited == 0 {
 		t.Error("both must occur")
@@ -326,14 +336,18 @@ func swapForSnapshot(t *rapid.T, s *Store) *Store {
 	same(t, "size of the restored", restored.Size(), s.Size())
 	same(t, "digest of the restored", restored.Digest(), s.Digest())
 	same(t, "snapshot of the restored", bytes.Equal(restored.Snapshot(), b), true)
+	if s.spill != nil {
+		return swapOnDisk(t, s, restored)
+	}
 	return restored
 }
 
 // Goal: a read-only transaction has the same result as a read and as a command. Method:
 // random transactions, executed both ways.
-func TestReadTxn_AnswersAsAReplicatedTxn(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		s := New()
+func TestReadTxn_AnswersAsAReplicatedTxn(t *testing.T) { ReadTxnAnswersAsAReplicatedTxn(t, nil) }
+
+func ReadTxnAnswersAsAReplicatedTxn(t *testing.T, values NewValues) {
+	values.check(t, func(t *rapid.T, s *Store) {
 		for range rapid.IntRange(0, 10).Draw(t, "steps") {
 			c := drawCommand(t, s)
 			s.Execute(&c)
@@ -345,7 +359,7 @@ func TestReadTxn_AnswersAsAReplicatedTxn(t *testing.T) {
 			return
 		}
 		want := s.Execute(&Command{Txn: x})
-		same(t, "txn", show(Result{Kind: KindTxn, Txn: got, Err: err}), show(want))
+		same(t, "txn", showLoaded(s, Result{Kind: KindTxn, Txn: got, Err: err}), showLoaded(s, want))
 	})
 }
 

@@ -83,7 +83,7 @@ func (r *trial) build(c check, patches []FilePatch) (string, error) {
 	}
 	program, args := filepath.Join(dir, "check"), []string{"build"}
 	if c.layer == Unit {
-		args = []string{"test", "-c", "-vet=off"}
+		args = []string{"test", "-c", "-vet=off", "-tags=mutants"} // which leaves out tests that are slow to link
 	}
 	cmd := exec.Command("go", append(args, "-trimpath", "-buildvcs=false", "-gcflags=./...=-N -l -dwarf=false", "-ldflags=-s -w",
 		"-overlay", overlay, "-o", program, "./"+c.program)...)
