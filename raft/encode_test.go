@@ -90,6 +90,10 @@ func samples() []sample {
 	add("snapshot fetch", KindSnapshotFetch, func(m *Message) {
 		m.Fetch = &SnapshotFetch{Index: 1003, Term: 128, Offset: 4096, Length: 1 << 18}
 	}, "030f0102ac02078101c10000000000000000000000000000c2eb0780018020808010")
+	add("snapshot fetch with an annex", KindSnapshotFetch, func(m *Message) {
+		m.Fetch = &SnapshotFetch{Index: 1003, Term: 128, Offset: 4096, Length: 1 << 18}
+		m.Annex = &SnapshotAnnex{Total: 1 << 30, Request: []byte("veche")}
+	}, "040f0102ac02078101c10000000000000000000000000000c2eb07800180208080108080808004057665636865")
 	add("snapshot chunk", KindSnapshotChunk, func(m *Message) {
 		m.Chunk = &SnapshotChunk{Index: 1003, Term: 128, Offset: 4096, Total: 1 << 30, Gone: true, Sum: 0xcafe, Data: []byte("veche")}
 	}, "03100102ac02078101c10000000000000000000000000000c2eb0780018020808080800401fe9503057665636865")
@@ -594,6 +598,9 @@ func genMessage(t *rapid.T, kind MessageKind) Message {
 		m.Install = InstallSnapshot{u(), u(), sent(), Index(u()), Term(u())}
 	case KindSnapshotFetch:
 		m.Fetch = &SnapshotFetch{Index(u()), Term(u()), u(), uint32(u())}
+		if yes() {
+			m.Annex = &SnapshotAnnex{u(), rapid.SliceOfN(rapid.Byte(), 1, 40).Draw(t, "request")}
+		}
 	case KindSnapshotChunk:
 		m.Chunk = &SnapshotChunk{Index: Index(u()), Term: Term(u()), Offset: u(), Total: u(), Gone: yes(), Sum: uint32(u())}
 		if data := rapid.SliceOfN(rapid.Byte(), 0, 40).Draw(t, "data"); len(data) > 0 {

@@ -152,6 +152,9 @@ func (x *liar) lie() {
 	if body := bodies[kind]; body != "" {
 		x.fill(reflect.ValueOf(&m).Elem().FieldByName(body), body)
 	}
+	if kind == raft.KindSnapshotFetch && x.byte()%2 == 1 {
+		x.fill(reflect.ValueOf(&m.Annex).Elem(), "Annex")
+	}
 	x.spare(&m)
 	var back raft.Message
 	if raft.DecodeMessage(raft.AppendMessage(nil, &m), &back) != nil || x.forges(&back) {

@@ -1,0 +1,41 @@
+package replica
+
+import (
+	"errors"
+	"io"
+	"testing"
+
+	"veche/raft"
+)
+
+// refusingAnnex is the Annex of a member that cannot keep what a file refers to.
+type refusingAnnex struct{}
+
+var errNoAnnex = errors.New("there is no annex")
+
+func (refusingAnnex) Checkpoint(raft.Level) func(io.Writer) error { return new(tally).Snapshot() }
+func (refusingAnnex) Due(raft.Level) bool                         { return false }
+func (refusingAnnex) Lacking(io.Reader) (Borrower, error)         { return nil, errNoAnnex }
+func (refusingAnnex) Lend() Lender                                { return nil }
+
+// Goal: a file that the Annex refuses does not become a snapshot, so the member can still start.
+// Method: a laggard with such an Annex tries several times, and then restarts without it.
+func TestFetch_RefusedByTheAnnex(t *testing.T) {
+	w, f, gap := behind(t, short)
+	f.keeper.Annex, *gap = refusingAnnex{}, false
+	refusals := 0
+	w.kept = func(_ *node, k *SnapshotWork) {
+		if errors.Is(k.err, errNoAnnex) {
+			refusals++
+		}
+	}
+	if !w.run(60*raft.Second, func() bool { return refusals == 3 }) {
+		t.Fatalf("%d refusals", refusals)
+	}
+	if file, err := f.log.OpenOldestSnapshot(1); file != nil || err != nil || f.group.core.Status().Snapshot != 0 {
+		t.Errorf("the member has a snapshot, or %v", err)
+	}
+	w.crash(f)
+	w.boot(f)
+	w.caughtUp(f)
+}
