@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -20,11 +22,12 @@ import (
 )
 
 var (
-	diffCount = flag.Int("diff", 5000, "random requests that Veche and etcd are sent")
+	diffCount = flag.Int("diff", diffDefault, "random requests that Veche and etcd are sent")
 	diffSeed  = flag.Uint64("diffseed", 1, "the seed of all random requests")
 )
 
 const (
+	diffDefault = 5000
 	diffWatches = 100       // requests between two comparisons of what the watches got
 	diffTTL     = 1_000_000 // of leases, in seconds: none ends by itself
 )
@@ -43,13 +46,34 @@ func seedOf(t *testing.T) uint64 {
 // does. Method: send both the same random requests, invalid ones among them, and compare all
 // fields and errors but ids, terms and remaining times.
 func TestRandomRequests_AreAnsweredAsByEtcd(t *testing.T) {
+	compareRandomRequests(t, start(t, "veche"), *diffCount, "")
+}
+
+// Goal: the same with values on disk. Method: values on both sides of the length that may go there. CI
+// sends fewer requests; any other -diff is taken as it is.
+func TestRandomRequests_WithValuesOnDisk(t *testing.T) {
+	count := *diffCount
+	if count == diffDefault {
+		count /= 4
+	}
+	veche := start(t, "veche", "--values-in-memory", "1")
+	compareRandomRequests(t, veche, count, strings.Repeat("v", 256))
+	for _, n := range veche.servers.Nodes[:members] {
+		if files, err := os.ReadDir(filepath.Join(n.Dir, "values")); len(files) == 0 { // it is made for the first one
+			t.Errorf("%s has no values on disk: %v", n.Name, err)
+		}
+	}
+}
+
+// compareRandomRequests compares a cluster with one of etcd. Most values begin with padding.
+func compareRandomRequests(t *testing.T, veche *cluster, count int, padding string) {
 	seed := seedOf(t)
-	g := &requests{Rand: rand.New(rand.NewPCG(seed, 2)), rev: 1}
+	g := &requests{Rand: rand.New(rand.NewPCG(seed, 2)), rev: 1, padding: padding}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
 	defer cancel()
 	var sides [2]*diffSide
-	for i, kind := range []string{"veche", "etcd"} {
-		conn := start(t, kind).dial(t)[0]
+	for i, c := range []*cluster{veche, start(t, "etcd")} {
+		conn := c.dial(t)[0]
 		stream, err := pb.NewWatchClient(conn).Watch(ctx)
 		if err != nil {
 			t.Fatal(err)
@@ -105,7 +129,7 @@ func TestRandomRequests_AreAnsweredAsByEtcd(t *testing.T) {
 	// Without any watcher there is no progress.
 	all := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{}}}
 	both(all, func(s *diffSide) string { return s.watch.ask(all) })
-	for sent = 1; sent <= *diffCount; sent++ {
+	for sent = 1; sent <= count; sent++ {
 		if sent%diffWatches == 0 {
 			settle()
 			q := g.watch()
@@ -121,7 +145,7 @@ func TestRandomRequests_AreAnsweredAsByEtcd(t *testing.T) {
 		}
 	}
 	settle()
-	t.Logf("seed %d: %d requests, %d of them refused, %d events", seed, *diffCount, refused, sides[0].events)
+	t.Logf("seed %d: %d requests, %d of them refused, %d events", seed, count, refused, sides[0].events)
 }
 
 // diffSide is one of the two clusters.
@@ -286,8 +310,9 @@ func netEvents(lines []string) (net []string) {
 // requests makes random requests.
 type requests struct {
 	*rand.Rand
-	rev    int64 // the present revision
-	stream bool  // the last Range is sent as a RangeStream
+	rev     int64 // the present revision
+	stream  bool  // the last Range is sent as a RangeStream
+	padding string
 }
 
 // oneIn returns true once in n times.
@@ -304,6 +329,11 @@ func (g *requests) key() []byte {
 func (g *requests) end() []byte {
 	ends := []string{"", "", "", "", "\x00", "a", "b", "c", "e", "\xff"}
 	return []byte(ends[g.IntN(len(ends))])
+}
+
+func (g *requests) value() []byte {
+	n := g.IntN(10)
+	return fmt.Appendf(nil, "%s%d", g.padding[:min(len(g.padding), 253+n)], n)
 }
 
 func (g *requests) revision() int64 { return g.rev + 1 - g.Int64N(30) }
@@ -369,7 +399,7 @@ func (g *requests) rangeRequest() *pb.RangeRequest {
 func (g *requests) put() *pb.PutRequest {
 	p := &pb.PutRequest{Key: g.key(), PrevKv: g.oneIn(2), IgnoreValue: g.oneIn(10), IgnoreLease: g.oneIn(10)}
 	if !p.IgnoreValue || g.oneIn(20) {
-		p.Value = fmt.Append(nil, g.IntN(10))
+		p.Value = g.value()
 	}
 	if !p.IgnoreLease && g.oneIn(3) || g.oneIn(50) {
 		p.Lease = g.leaseID()
@@ -420,7 +450,7 @@ func (g *requests) compare() *pb.Compare {
 	case target == pb.Compare_MOD:
 		c.TargetUnion = &pb.Compare_ModRevision{ModRevision: max(0, g.revision())}
 	case target == pb.Compare_VALUE:
-		c.TargetUnion = &pb.Compare_Value{Value: fmt.Append(nil, g.IntN(10))}
+		c.TargetUnion = &pb.Compare_Value{Value: g.value()}
 	case target == pb.Compare_LEASE:
 		c.TargetUnion = &pb.Compare_Lease{Lease: g.leaseID() - 1}
 	}
