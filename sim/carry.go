@@ -125,6 +125,9 @@ func (w *World) turn(i int) {
 	for k := range e.Send {
 		w.witness.sent(i, &e.Send[k], len(e.Records) > 0)
 		w.lanes.heartbeat(&e.Send[k])
+		if weather && e.Send[k].Annex != nil {
+			w.storm.counts[FaultValuesFetched]++
+		}
 	}
 	if w.witness.broken != nil || w.endsInTurn(i, e, facts) {
 		return
@@ -326,15 +329,19 @@ func (w *World) syncEnded(e *event) {
 	if w.reached(e.node, atSynced, n.syncFacts) {
 		return
 	}
-	if n.log.Unprepared() && n.wear.Chance(1, 2) { // half of the time, no segment is ready when one is needed
-		// A server continues without a prepared segment, unless its log is dead.
-		err := n.log.Prepare()
-		if (n.dying != nil || errors.Is(err, wal.ErrDead)) && w.diskFailed(e.node, "prepare a segment", err) {
-			return
-		}
+	if n.log.Unprepared() && n.wear.Chance(1, 2) && !w.prepareLog(e.node) { // half of the time, no segment is ready when one is needed
+		return
 	}
 	n.loop.Persisted(group, raft.Seq(e.n))
 	w.turn(e.node)
+}
+
+// prepareLog prepares a segment and removes old files. It reports whether the server still runs, which
+// it does without a prepared segment, unless its log is dead.
+func (w *World) prepareLog(i int) bool {
+	n := &w.nodes[i]
+	err := n.log.Prepare()
+	return n.dying == nil && !errors.Is(err, wal.ErrDead) || !w.diskFailed(i, "prepare a segment", err)
 }
 
 // startApply starts the applier on the queued batches, now or a little later.
@@ -392,6 +399,9 @@ func (w *World) applyNext(i int) {
 		if c := n.applied.Capture; c != nil {
 			n.snapshot = c
 			late := raft.Time(n.wear.Between(0, int64(20*raft.Millisecond)))
+			if weather && w.spill.on && !w.storm.over && n.wear.Chance(1, 16) {
+				late *= 100 // so that a leader's snapshot may overtake it
+			}
 			w.at(w.now+late, event{kind: evSnapshot, node: i, run: n.run})
 		}
 		done := n.applied.Done
@@ -399,8 +409,8 @@ func (w *World) applyNext(i int) {
 			done[k].Request.Waiter.Done(done[k].Result)
 		}
 		n.loop.Applied(b)
-		if b.Restore != nil {
-			w.planTurn(i) // the loop then knows which requests have ended
+		if b.Urgent() {
+			w.planTurn(i) // the loop then knows which requests have ended, or that a snapshot is due
 		}
 	}
 	n.applying = false

@@ -98,20 +98,20 @@ func valueBytes(id uint64) []byte {
 }
 
 // command encodes a writing operation: its number, then the store's command.
-func (o *Op) command() []byte {
+func (o *Op) command(s *spill) []byte {
 	b := append(make([]byte, 0, 64), valueBytes(o.ID)...)
 	switch o.Kind {
 	case OpPut:
-		return store.EncodePut(b, &store.Put{Key: keyBytes(o.Key), Value: valueBytes(o.ID)})
+		return store.EncodePut(b, &store.Put{Key: keyBytes(o.Key), Value: s.value(o.ID)})
 	case OpDelete:
 		return store.EncodeDeleteRange(b, &store.DeleteRange{Key: keyBytes(o.Key)})
 	default:
-		is := store.Compare{Key: keyBytes(o.Key), Target: store.CompareValue, Value: valueBytes(o.Old)}
+		is := store.Compare{Key: keyBytes(o.Key), Target: store.CompareValue, Value: s.value(o.Old)}
 		if o.Old == 0 {
 			is = store.Compare{Key: keyBytes(o.Key), Target: store.CompareVersion}
 		}
 		return store.EncodeTxn(b, &store.Txn{Compares: []store.Compare{is},
-			Then: []store.Op{{Put: &store.Put{Key: keyBytes(o.Key), Value: valueBytes(o.ID)}}}})
+			Then: []store.Op{{Put: &store.Put{Key: keyBytes(o.Key), Value: s.value(o.ID)}}}})
 	}
 }
 
@@ -180,7 +180,7 @@ func (w *World) submit(o Op) {
 	if o.Kind == OpGet {
 		w.request(o.Node, o.ID, nil)
 	} else {
-		w.request(o.Node, o.ID, o.command())
+		w.request(o.Node, o.ID, o.command(&w.spill))
 	}
 }
 
@@ -233,7 +233,7 @@ func (w *World) finished(o *Op, node int, res replica.Result) {
 			w.load.leased++
 			o.Leased = true
 		}
-		o.Value = w.nodes[node].machine.get(o.Key)
+		o.Value = w.get(node, o.Key)
 		c.seen[o.Key%keysHot] = o.Value
 	} else {
 		w.witness.must(res.Index > o.floor, OrderIsReal, func() string {
@@ -252,6 +252,18 @@ func (w *World) finished(o *Op, node int, res replica.Result) {
 	}
 	w.load.acked = max(w.load.acked, res.Index)
 	w.end(o, OpDone)
+}
+
+// get returns the number that a node has at a key, or 0 if there is none.
+func (w *World) get(node int, key uint32) uint64 {
+	v, found := w.nodes[node].machine.value(keyBytes(key))
+	if weather && found && w.spill.on {
+		w.checkValue(node, v)
+	}
+	if len(v) < 8 {
+		return 0
+	}
+	return getUint64(v)
 }
 
 // end sets the outcome of an operation. The client continues after a pause.

@@ -96,9 +96,8 @@ func (c *calendar) addUptime(k *clocks) {
 	k.ahead = raft.Time(unit * nearBoundary(&c.rand, slack, 31, 32, 38))
 }
 
-// newStore returns the store that every member begins with.
-func (c *calendar) newStore() *store.Store {
-	s := store.New()
+// begin makes an empty store the one that every member begins with.
+func (c *calendar) begin(s *store.Store) *store.Store {
 	if weather && c.revision > 0 {
 		s.Execute(&store.Command{Raise: &store.Raise{By: c.revision}})
 	}

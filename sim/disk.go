@@ -15,6 +15,7 @@ func (w *World) identity(i int) wal.Identity {
 // newDisk returns an empty disk, which calls the world before each operation.
 func newDisk(w *World, i int) *wal.MemFS {
 	w.nodes[i].faults, w.nodes[i].dir = diskFaults{batches: map[string]batch{}}, "data"
+	w.nodes[i].values = nodeValues{}
 	d := wal.NewMemFS()
 	d.Fail = func(op wal.Op, name string, off int64) error { return w.diskOp(i, op, name, off) }
 	return d

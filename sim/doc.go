@@ -19,6 +19,8 @@
 // Peers learn early, late or never that a process has died, connections also close between
 // servers that run, and a voter may take a leader for dead that is not (deaths.go).
 //
+// In some seeds the servers keep large values on disk (values.go).
+//
 // A machine whose server has left the cluster runs another one later, with an id that was
 // never used: slot returns the machine of an id.
 //

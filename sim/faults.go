@@ -58,7 +58,7 @@ const (
 )
 
 // Further classes, which World.Faults does not count, since Classes is part of its type. Dates,
-// rollout and timing are properties of a seed, and the others follow from them.
+// rollout, timing and values are properties of a seed, and the others follow from them.
 const (
 	FaultDates Class = classes + iota
 	FaultRollout
@@ -69,6 +69,9 @@ const (
 	FaultTiming
 	FaultOtherSettings
 	FaultTimeoutMoves
+	FaultValues
+	FaultValuesFetched
+	FaultValuesFreed
 	allClasses
 )
 
@@ -79,7 +82,7 @@ func (c Class) ByChance() bool { return c <= FaultReorder }
 func (c Class) Lasting() bool {
 	return c == FaultDrift || c == FaultTorn || c == FaultWildDrift || c == FaultLevels || c == FaultLateFounder ||
 		c == FaultSlowDisks || c == FaultSettings || c == FaultSeveral || c == FaultLeases || c == FaultFalseDeath ||
-		c == FaultDates || c == FaultRollout || c == FaultTiming
+		c == FaultDates || c == FaultRollout || c == FaultTiming || c == FaultValues
 }
 
 // AtFounding reports whether the class occurs only in the first seconds of a seed.
@@ -122,6 +125,7 @@ var classNames = [allClasses]string{
 	"dates and large numbers", "upgrades and rollbacks", "outages of days or months", "wall clocks set back",
 	"commands of a new level", "programs below the floor",
 	"timing that follows delays", "restarts with other timing", "changes of a timeout",
+	"values on disk", "requests for values", "collections of values",
 }
 
 // ClassNamed returns the class with a name.

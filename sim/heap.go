@@ -23,6 +23,7 @@ const (
 	evStorm                         // calm turns into storm, or back
 	evHolders                       // clients with leases, and the clock of these
 	evForge                         // a voter takes its leader for dead
+	evValues                        // a server reads, flushes or collects its values
 )
 
 // event is something that will happen. Only the fields that kind needs are set.

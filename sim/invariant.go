@@ -44,6 +44,8 @@ const (
 	LeaseEnds         Invariant = "A Lease That Is Not Renewed Ends"
 	WatchComplete     Invariant = "A Watch Tells Every Change Once And In Order"
 	OneCluster        Invariant = "There Is One Cluster, Whatever Disks Are Lost"
+	ValuesAreKept     Invariant = "No Value On Disk Is Missing Or Wrong"
+	GarbageEnds       Invariant = "Values That Are Not Needed Are Freed"
 )
 
 // Shown reports whether the promise is shown to readers: those of Figure 3, and what

@@ -14,8 +14,17 @@ import (
 // operation in front of each command.
 type machine struct {
 	store *store.Store
+	disk  valueDisk // nil if all values are in memory
 	// applied is called with each command that was applied, and a digest of its result.
 	applied func(index raft.Index, op uint64, answer uint64)
+}
+
+// valueDisk is a *values.Disk.
+type valueDisk interface {
+	store.Values
+	Applied()
+	Snapshot() func(io.Writer) error
+	Restore(io.Reader) (*store.Store, error)
 }
 
 // Apply applies one command to the store.
@@ -29,6 +38,9 @@ func (m *machine) Apply(e replica.Entry) any {
 		apply = m.store.Apply
 	}
 	res := apply(e.Data[8:])
+	if weather && m.disk != nil {
+		m.disk.Applied()
+	}
 	answer := mix(uint64(res.Kind), uint64(m.store.Revision()))
 	if res.Kind == store.KindTxn && res.Txn.Succeeded {
 		answer++
@@ -42,12 +54,22 @@ func (m *machine) Digest() uint64 { return m.store.Digest() }
 
 // Snapshot captures the store in constant time.
 func (m *machine) Snapshot() func(io.Writer) error {
+	if weather && m.disk != nil {
+		return m.disk.Snapshot()
+	}
 	return m.store.Clone().WriteSnapshot
 }
 
 // Restore replaces the store by the contents of a snapshot.
 func (m *machine) Restore(snapshot io.Reader) error {
-	s, err := store.Restore(snapshot)
+	restore := store.Restore
+	if weather && m.disk != nil {
+		restore = m.disk.Restore
+	}
+	s, err := restore(snapshot)
+	if weather && m.disk != nil && err == nil {
+		err = s.WriteSnapshot(io.Discard) // so that a missing value is noticed at once
+	}
 	if err != nil {
 		return errors.New("sim: a snapshot cannot be restored: " + err.Error())
 	}
@@ -55,19 +77,13 @@ func (m *machine) Restore(snapshot io.Reader) error {
 	return nil
 }
 
-// get returns the number stored at a key, or 0 if there is none.
-func (m *machine) get(key uint32) uint64 {
-	v, found := m.value(keyBytes(key))
-	if !found || len(v) != 8 {
-		return 0
-	}
-	return getUint64(v)
-}
-
 func (m *machine) value(key []byte) ([]byte, bool) {
 	res, err := m.store.Range(&store.Range{Key: key})
 	if err != nil || len(res.KVs) == 0 {
 		return nil, false
+	}
+	if weather {
+		_ = res.KVs[0].Load(m.disk) // the Disk reports its errors
 	}
 	return bytes.Clone(res.KVs[0].Value), true
 }

@@ -5,16 +5,18 @@ import (
 
 	"veche/internal/replica"
 	"veche/raft"
+	"veche/store"
 	"veche/wal"
 )
 
 // node is one machine: a disk, a clock, and a process that may run on them.
 type node struct {
-	id   raft.NodeID
-	disk *wal.MemFS
-	dir  string // of its data directory
-	rand Rand   // for its processes: when they start, the seeds of their cores
-	wear Rand   // for its disk and its state machine: how long operations take
+	id     raft.NodeID
+	disk   *wal.MemFS
+	values nodeValues
+	dir    string // of its data directory
+	rand   Rand   // for its processes: when they start, the seeds of their cores
+	wear   Rand   // for its disk and its state machine: how long operations take
 
 	up     bool
 	paused bool
@@ -152,7 +154,11 @@ func (w *World) Start(i int) {
 		first = " on an empty disk"
 	}
 	w.fault(name(i) + " starts" + first)
-	n.group, err = n.loop.Add(w.groupConfig(i), disk, state, n.machine, n.clock(w.now))
+	cfg := w.groupConfig(i)
+	if weather && w.spill.on {
+		w.keepOnDisk(i, &cfg)
+	}
+	n.group, err = n.loop.Add(cfg, disk, state, n.machine, n.clock(w.now))
 	if err != nil {
 		w.witness.must(false, DiskRemembers, func() string { return name(i) + " does not start: " + err.Error() })
 		return
@@ -215,7 +221,7 @@ func (w *World) program(i int) raft.Level {
 }
 
 func (w *World) newMachine(i int) *machine {
-	return &machine{store: w.calendar.newStore(), applied: func(index raft.Index, op uint64, answer uint64) {
+	return &machine{store: w.calendar.begin(store.New()), applied: func(index raft.Index, op uint64, answer uint64) {
 		if w.witness.result(i, index, mix(op, answer)) && op > 0 && op < uint64(len(w.load.ops)) {
 			o := &w.load.ops[op]
 			if o.Applied++; o.Applied == 1 {

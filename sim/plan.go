@@ -33,6 +33,7 @@ const (
 	datesNumber   = severalNumber + 3
 	rolloutNumber = severalNumber + 4
 	timingNumber  = severalNumber + 5
+	valuesNumber  = severalNumber + 6
 )
 
 // storm is the state of the faults, and their strength.
@@ -138,7 +139,7 @@ func drawPlan(r *Rand, end raft.Time) (p Plan) {
 	// Whether they strike is drawn from their own streams, so that they changed few older seeds.
 	p.Faults = append(p.Faults, Fault{Number: severalNumber, Class: FaultSeveral}, Fault{Number: leasesNumber, Class: FaultLeases},
 		Fault{Number: deathNumber, Class: FaultFalseDeath}, Fault{Number: datesNumber, Class: FaultDates}, Fault{Number: rolloutNumber, Class: FaultRollout},
-		Fault{Number: timingNumber, Class: FaultTiming})
+		Fault{Number: timingNumber, Class: FaultTiming}, Fault{Number: valuesNumber, Class: FaultValues})
 	return p
 }
 

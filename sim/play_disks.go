@@ -22,6 +22,7 @@ type diskCopy struct {
 	disk    *wal.MemFS
 	image   image
 	pending []note // writes that the disk may have, although no sync has confirmed them
+	values  nodeValues
 }
 
 // diskCommand handles the commands of this file, of play_reads.go and of play_deaths.go.
@@ -100,7 +101,7 @@ func (w *World) copyDisk(i int) {
 	disk := n.disk.Clone()
 	disk.Fail = n.disk.Fail
 	disk.Crash(nil)
-	n.kept = &diskCopy{disk, w.witness.disk[i].clone(), slices.Clone(w.witness.pending[i])}
+	n.kept = &diskCopy{disk, w.witness.disk[i].clone(), slices.Clone(w.witness.pending[i]), n.values.clone()}
 }
 
 // putBack replaces the node's disk by the copy, as if it had confirmed what it never wrote.
@@ -116,10 +117,11 @@ func (w *World) forget(i int) {
 	n, m := &w.nodes[i], w.witness
 	w.fault(name(i) + " gets an old copy of its disk")
 	n.faults.torn, n.faults.batches, n.forgot = false, map[string]batch{}, m.disk[i].last()
-	n.disk, n.kept = n.kept.disk, &diskCopy{n.kept.disk.Clone(), n.kept.image, n.kept.pending}
+	n.disk, n.kept = n.kept.disk, &diskCopy{n.kept.disk.Clone(), n.kept.image, n.kept.pending, n.kept.values}
 	n.kept.disk.Fail = n.disk.Fail
 	if weather {
 		n.disk.SetSpace(0)
+		n.values = n.kept.values.clone()
 	}
 	m.remember(i, m.disk[i])
 	m.mem[i], m.disk[i], m.pending[i] = n.kept.image.clone(), n.kept.image.clone(), slices.Clone(n.kept.pending)

@@ -63,6 +63,7 @@ func (w *World) settle() {
 	w.audit()
 	w.sameState()
 	w.watchersEnd()
+	w.garbageEnds()
 }
 
 // within returns how long the cluster may take for something that usually takes at most

@@ -47,6 +47,8 @@ func (w *World) seedEvent(e *event) {
 		w.holdersTurn()
 	case evForge:
 		w.forgeSome()
+	case evValues:
+		w.valuesTurn()
 	case evStorm:
 		w.turnWeather(e.n == 1)
 	}
@@ -99,6 +101,8 @@ func (w *World) cause(c Class, r *Rand) bool {
 	case FaultTiming:
 		w.timing = timing{r.Chance(1, 3), *r}
 		return w.timing.moves
+	case FaultValues:
+		return w.spillValues(r)
 	case FaultTorn:
 		w.torn = true
 	case FaultSlowDisks:

@@ -71,6 +71,7 @@ type World struct {
 	calendar calendar
 	rollout  rollout
 	timing   timing
+	spill    spill
 	trace    trace
 	free     [][]byte      // buffers of messages that have arrived
 	script   script        // the messages that a story holds, drops and doubles
