@@ -88,7 +88,7 @@ race: bin/test/veche bin/test/veche-race
 # Draws a seed, unless SEED is given on the command line.
 test-long:
 	env -u RAPID_SEED -u VECHE_TEST_SEED -u VECHE_FAULTS_SEED $(MAKE) -k search SEED=$(if $(filter file,$(origin SEED)),$(shell date +%s),$(SEED))
-search: seeds terms changes properties explore fuzz compare-etcd elect-faults memory-limits crowd soak
+search: power-cuts seeds terms changes properties explore fuzz compare-etcd elect-faults memory-limits crowd soak
 seeds: ; $(LAZY_GC) $(VECHE) sim run --seeds $(SEEDS) --first $(SEED)0001 --full --keep sim/check/testdata/seeds
 terms: ; $(TEST) -v -run NeverTwo ./sim/terms -args -terms $(TERMS)
 changes: ; $(TEST) -v -run TimingMoves . -args -changes $(CHANGES)
@@ -128,6 +128,10 @@ test-faults: bin/test/veche bin/test/veche-race bin/test/etcdctl
 .PHONY: elect-faults elect-scale
 elect-faults: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run Elect_NeverTwo ./test/faults -args -elect-faults $(FAULTS)
 elect-scale: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run Elect_Scale ./test/faults -args -elect-scale $(or $(TTL),2s)
+.PHONY: power-cuts bench-engines
+power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/engine -args -power-cuts $(or $(CUTS),1000)
+# Needs 6 GiB of disk. Without cgo, as in a release.
+bench-engines: ; VECHE_BENCH=1 CGO_ENABLED=0 $(TEST) -run '^$$' -bench 'Candidates/$(ARGS)' ./internal/engine
 .PHONY: memory-limits
 memory-limits: bin/test/veche ; $(PREBUILT) $(TEST) -v -run '^TestMemory_' ./cmd/veche -args -memory-matrix
 soak: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run LongRun ./test/faults -args -for $(FOR)

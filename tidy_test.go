@@ -221,6 +221,19 @@ func TestTidy_ServerLinksNoBbolt(t *testing.T) {
 	}
 }
 
+// Goal: only the program links Pebble. Method: ask the go command for all that the libraries and the
+// browser's model link.
+func TestTidy_LibrariesLinkNoPebble(t *testing.T) {
+	for packages, env := range map[string][]string{". ./elect ./server ./vechetest": nil, "./web/model/...": {"GOOS=wasip1", "GOARCH=wasm"}} {
+		cmd := exec.Command("go", strings.Fields("list -deps "+packages)...)
+		cmd.Env = append(os.Environ(), env...)
+		out, err := cmd.Output()
+		if err != nil || !strings.Contains(string(out), "veche/raft") || strings.Contains(string(out), "cockroachdb") {
+			t.Errorf("%v link Pebble, or go list fails: %v", packages, err)
+		}
+	}
+}
+
 // Goal: the service's core knows no protocol. Method: ask the go command for all that it links.
 func TestTidy_ServiceLinksNoProtocol(t *testing.T) {
 	out, err := exec.Command("go", "list", "-deps", "./internal/service").Output()

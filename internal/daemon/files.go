@@ -4,11 +4,12 @@ import (
 	"log/slog"
 
 	"veche/internal/cli"
+	"veche/internal/engine"
 	"veche/internal/listen"
 )
 
-// fileShares are the connections that each port may hold.
-type fileShares struct{ clients, http, peers int }
+// fileShares are the connections that each port may hold, and the open files of the values on disk.
+type fileShares struct{ clients, http, peers, values int }
 
 // filesForAll divides the files that this process may open. A server that is embedded leaves half
 // of them to the program around it.
@@ -29,7 +30,7 @@ func filesForAll(log *slog.Logger, embedded bool) (fileShares, error) {
 	return s, nil
 }
 
-// partFiles gives clients what the log and the other ports leave. It is false
+// partFiles gives clients what the log, the values and the other ports leave. It is false
 // when there is too little.
 func partFiles(files int) (fileShares, bool) {
 	if files < leastOpen {
@@ -37,6 +38,7 @@ func partFiles(files int) (fileShares, bool) {
 	}
 	rest := files - ownFiles
 	s := fileShares{http: max(min(rest/10, listen.HTTPConnsMax), rest/32), peers: min(max(rest/10, 3*cli.MaxMembers), peerFiles)}
-	s.clients = rest - s.http - s.peers - min(rest/5, spareFiles)
+	s.values = min(max(rest/16, engine.FilesMin), valueFiles)
+	s.clients = rest - s.http - s.peers - s.values - min(rest/5, spareFiles)
 	return s, true
 }

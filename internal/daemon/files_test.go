@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"veche/internal/cli"
+	"veche/internal/engine"
 )
 
 func TestPartFiles_LeavesRoomForTheLog(t *testing.T) {
@@ -14,7 +15,7 @@ func TestPartFiles_LeavesRoomForTheLog(t *testing.T) {
 		switch {
 		case ok != (files >= leastOpen):
 			t.Fatalf("%d files: enough is %v", files, ok)
-		case ok && (s.clients < 16 || s.http < 8 || s.peers < 2*cli.MaxMembers || ownFiles+s.clients+s.http+s.peers > files):
+		case ok && (s.clients < 16 || s.http < 8 || s.peers < 2*cli.MaxMembers || s.values < engine.FilesMin || ownFiles+s.clients+s.http+s.peers+s.values > files):
 			t.Fatalf("%d files are parted as %+v", files, s)
 		}
 	}

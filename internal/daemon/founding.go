@@ -37,13 +37,7 @@ func (m *member) refused(why error) error {
 	if m.cfg.AsEtcd || m.cfg.etcdFile != "" { // beside that file, no flag can take back its list
 		return m.refusedAsEtcd(why)
 	}
-	var clients []string
-	for _, x := range s.Config.Members {
-		if x.ID != m.self && x.ClientAddr != "" {
-			clients = append(clients, x.ClientAddr)
-		}
-	}
-	at := cmp.Or(strings.Join(clients, ","), "CLIENT-ADDRESS")
+	at := m.otherClients(s.Config.Members)
 	join := m.cfg.joinCommand(at)
 	switch {
 	case errors.Is(why, host.ErrNotMember):
@@ -53,6 +47,17 @@ func (m *member) refused(why error) error {
 	}
 	return cli.Failf("%v. If that directory exists, start %s with it. If its disk is lost, replace the member, and start it once more:\n  %s\n  %s",
 		why, m.cfg.Name, m.cfg.replaceCommand(m.cfg.Name, at), join)
+}
+
+// otherClients returns the client addresses of the other members, for a command.
+func (m *member) otherClients(members []raft.Member) string {
+	var clients []string
+	for _, x := range members {
+		if x.ID != m.self && x.ClientAddr != "" {
+			clients = append(clients, x.ClientAddr)
+		}
+	}
+	return cmp.Or(strings.Join(clients, ","), "CLIENT-ADDRESS")
 }
 
 // emptyDir removes what a server makes in a new data directory, and the directory

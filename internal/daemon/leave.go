@@ -44,7 +44,7 @@ func (m *member) leave() error {
 	}
 	switch {
 	case m.values.Err() != nil:
-		return m.cfg.valuesError(m.values.Err())
+		return m.valuesError(m.values.Err(), m.host.Status().Config.Members)
 	case err == nil:
 		m.log.Info("left")
 	case errors.Is(err, host.ErrRemoved) && m.cfg.AsEtcd && !m.removed: // as etcd, so that no supervisor restarts it

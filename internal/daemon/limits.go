@@ -70,6 +70,7 @@ const (
 const (
 	ownFiles   = 160  // log, snapshots, listeners, outgoing connections to 15 members
 	peerFiles  = 512  // accepted connections of the peer port
+	valueFiles = 2048 // tables and blob files of 16 GiB
 	spareFiles = 256  // connections that are being closed, forwarded requests
 	fewFiles   = 5600 // below it the log warns
 	leastOpen  = 320  // below it nobody could be served

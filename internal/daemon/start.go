@@ -16,6 +16,7 @@ import (
 	"veche/host"
 	"veche/internal/cli"
 	"veche/internal/endpoint"
+	"veche/internal/refound"
 	"veche/internal/service"
 	"veche/raft"
 	"veche/server"
@@ -108,11 +109,12 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		log.Error("the disk has lost confirmed entries; this server counts nowhere until the others have given them back", "err", err)
 	}
 
-	if m.values, err = cfg.openValues(limit, log); err != nil {
-		return nil, err
+	disk := m.wal.Restored(theGroup)
+	known, _ := refound.Configuration(&disk)
+	if m.values, err = cfg.openValues(limit, shares.values, log); err != nil {
+		return nil, m.valuesError(err, known.Members)
 	}
 	open.add(m.values)
-	disk := m.wal.Restored(theGroup)
 	if err := cfg.checkImported(ctx, &disk); err != nil {
 		return nil, err
 	}
@@ -145,17 +147,11 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		},
 	})
 	if failed := m.values.Err(); err != nil && failed != nil {
-		return nil, cfg.valuesError(failed)
+		return nil, m.valuesError(failed, known.Members)
 	} else if err != nil {
 		return nil, cli.Failf("%v", err)
 	}
-	go func() {
-		select {
-		case err := <-m.values.failed:
-			m.host.Refused(err)
-		case <-m.host.Done():
-		}
-	}()
+	go m.values.stopAtError(m.host)
 	m.wal.Release() // what it held at start lives in the core now
 	m.awaitFounding(ctx)
 	ready := m.awaitReplay(ctx, last)

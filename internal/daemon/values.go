@@ -3,15 +3,17 @@ package daemon
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
+	"slices"
 
+	"veche/host"
 	"veche/internal/cli"
 	"veche/internal/engine"
 	"veche/internal/memory"
-	"veche/internal/relay"
 	"veche/internal/values"
+	"veche/raft"
 )
 
 // valuesName is the folder of a data directory that has the large values.
@@ -21,37 +23,54 @@ const valuesName = "values"
 type diskValues struct {
 	*values.Disk
 	engine *engine.Engine
-	failed chan error // has the first error of the engine
+	failed chan struct{} // closed at the first error of the Disk
 }
 
 // openValues opens the large values in the data directory, which must be locked.
-func (c *Config) openValues(limit memory.Limit, log *slog.Logger) (*diskValues, error) {
+func (c *Config) openValues(limit memory.Limit, files int, log *slog.Logger) (*diskValues, error) {
 	shares := memory.Divide(limit.Bytes)
-	e, err := engine.Open(engine.Config{Dir: filepath.Join(c.DataDir, valuesName), Memory: shares.Engine, Log: log, Fatal: func(err error) {
-		log.Error("this server stops", "err", c.valuesError(err))
-		relay.Flush(log, relay.FlushMax)
-		os.Exit(cli.Failed)
-	}})
+	e, err := engine.Open(engine.Config{Dir: filepath.Join(c.DataDir, valuesName), Memory: shares.Engine, Files: files, Log: log})
 	if err != nil {
-		return nil, c.valuesError(err)
+		return nil, err
 	}
-	v := &diskValues{engine: e, failed: make(chan error, 1)}
-	v.Disk = values.New(e, cmp.Or(int64(c.ValuesInMemory), shares.Values), func(err error) { v.failed <- err })
+	v := &diskValues{engine: e, failed: make(chan struct{})}
+	v.Disk = values.New(e, cmp.Or(int64(c.ValuesInMemory), shares.Values), func(error) { close(v.failed) })
 	return v, nil
+}
+
+// Err returns the first error of the values, also one of the engine's background work.
+func (v *diskValues) Err() error { return cmp.Or(v.Disk.Err(), v.engine.Err()) }
+
+// stopAtError waits for the end of a host, which it stops at the first error of the values.
+func (v *diskValues) stopAtError(h *host.Host) {
+	select {
+	case <-v.failed:
+	case <-v.engine.Failed():
+	case <-h.Done():
+		return
+	}
+	h.Refused(v.Err())
 }
 
 // Close closes the engine.
 func (v *diskValues) Close() error { return v.engine.Close() }
 
-// valuesError returns what a server says that cannot use its values.
-func (c *Config) valuesError(err error) error {
+// valuesError returns what the server says if it cannot use its values. members are those that it knows.
+func (m *member) valuesError(err error, members []raft.Member) error {
+	c := m.cfg
 	switch {
 	case cli.IsFull(err):
 		return c.fullError()
 	case !errors.Is(err, values.ErrDamaged):
 		return cli.Failf("%v; remove the cause and start %s again; nothing that was confirmed is lost", err, c.Name)
 	}
-	return cli.Failf("%v. No client has received a damaged value. Check the disk, and move %s aside. Then run veche member replace %s --detach, "+
-		"and start this server with --join; the others give it the data. If there are no others, restore a backup: veche restore",
-		err, c.DataDir, cli.Word(c.Name))
+	text := fmt.Sprintf("%v. No client has received a damaged value. Check the disk, and move %s aside.", err, c.DataDir)
+	switch {
+	case !slices.ContainsFunc(members, func(x raft.Member) bool { return x.ID != m.self }):
+		return cli.Failf("%s No other member has the data, so restore a backup; see veche restore --help", text)
+	case c.AsEtcd || c.etcdFile != "":
+		return cli.Failf("%s %s", text, c.etcdRejoin())
+	}
+	at := m.otherClients(members)
+	return cli.Failf("%s Then replace the member and start it again; the others give it the data:\n  %s\n  %s", text, c.replaceCommand(c.Name, at), c.joinCommand(at))
 }

@@ -6,10 +6,9 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"io/fs"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -17,39 +16,42 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	bolt "go.etcd.io/bbolt"
+
+	"veche/internal/testenv"
 )
 
 // A candidate is a way to keep values on disk.
 type candidate interface {
 	put(id, value []byte)
-	drop(id []byte)
-	get(id []byte) (size int)
-	settle() // makes all durable, and frees the space of what was dropped
+	drop(ids [][]byte) // also makes all durable, and frees the space if it can
+	get(id []byte) []byte
 	close()
 }
 
-// BenchmarkCandidates compares the engines with values of 1 KiB. Every key is written twice in random
-// order, and the first versions are dropped. Times are those of the processor. It runs only with
-// -benchtime 1x, since it takes minutes.
+// BenchmarkCandidates compares bbolt, Pebble with values in its tables, and the Engine, with values of 1 KiB.
+// Every key is written twice in random order, and a random half of the first versions is dropped. The ids
+// begin with the revision or with the key. The latter is also the order of a restore.
+//
+// Each case runs once, whatever -benchtime is. Times are those of the processor, except for that of the
+// slowest put. make bench-engines runs the full sizes.
 func BenchmarkCandidates(b *testing.B) {
-	sizes := []int{100_000, 1_000_000}
-	if os.Getenv("VECHE_BENCH") == "" {
-		sizes = []int{2000}
-	}
-	for _, keys := range sizes {
-		for _, name := range []string{"bbolt", "pebble", "separated"} {
-			for _, order := range []string{"revision", "key"} {
-				if name == "bbolt" && order == "key" {
-					continue
+	for _, keys := range testenv.Pick([]int{1000}, []int{100_000, 1_000_000}) {
+		for _, name := range []string{"bbolt/revision", "pebble/revision", "pebble/key", "separated/revision", "separated/key"} {
+			var results map[string]float64
+			b.Run(fmt.Sprintf("%d/%s", keys, name), func(b *testing.B) {
+				if results == nil {
+					results = compare(b, filepath.Dir(name), filepath.Base(name), keys)
 				}
-				b.Run(fmt.Sprintf("%d/%s/%s", keys, name, order), func(b *testing.B) { compare(b, name, order, keys) })
-			}
+				for unit, x := range results {
+					b.ReportMetric(x, unit)
+				}
+			})
 		}
 	}
 }
 
-func compare(b *testing.B, name, order string, keys int) {
-	dir := b.TempDir()
+func compare(b *testing.B, name, order string, keys int) map[string]float64 {
+	dir, results := b.TempDir(), map[string]float64{"ns/op": 0}
 	c := openCandidate(name, dir)
 	defer func() { c.close() }()
 	id := func(key int, rev uint64) []byte {
@@ -59,54 +61,49 @@ func compare(b *testing.B, name, order string, keys int) {
 		return fmt.Appendf(binary.BigEndian.AppendUint64(nil, rev), "/keys/%010d", key)
 	}
 	measure := func(unit string, n int, f func()) {
-		before, _ := used()
+		cpu, _ := used()
 		f()
 		after, _ := used()
-		b.ReportMetric(float64((after-before).Microseconds())/float64(n), unit)
+		results[unit] = float64((after - cpu).Microseconds()) / float64(n)
 	}
-	random, value, revs, rev := rand.NewChaCha8([32]byte{}), make([]byte, 1024), make([]uint64, keys), uint64(0)
+	source, value, revs, rev := rand.NewChaCha8([32]byte{}), make([]byte, 1024), make([]uint64, keys), uint64(0)
+	random := rand.New(source)
 	var old [][]byte
 	_, before := used()
 	measure("µs/put", 2*keys, func() {
-		for range 2 {
-			for _, key := range rand.New(random).Perm(keys) {
-				if revs[key] != 0 {
-					old = append(old, id(key, revs[key]))
-				}
-				rev++
-				revs[key] = rev
-				_, _ = random.Read(value)
-				c.put(id(key, rev), value)
+		for _, key := range append(random.Perm(keys), random.Perm(keys)...) {
+			if revs[key] != 0 {
+				old = append(old, id(key, revs[key]))
 			}
+			rev++
+			revs[key] = rev
+			_, _ = source.Read(value)
+			began := time.Now()
+			c.put(id(key, rev), value)
+			results["ms/slowest-put"] = max(results["ms/slowest-put"], time.Since(began).Seconds()*1000)
 		}
-		for _, id := range old[:len(old)/2] {
-			c.drop(id)
-		}
-		c.settle()
 	})
-	_, after := used()
-	b.ReportMetric(float64(after-before)/float64(2*keys*len(value)), "written/byte")
-	b.ReportMetric(float64(sizeOf(dir))/float64(3*keys/2*len(value)), "space/byte")
+	_, put := used()
+	old = old[:len(old)/2]
+	slices.SortFunc(old, slices.Compare) // as a collection finds them
+	measure("µs/drop", len(old), func() { c.drop(old) })
+	_, dropped := used()
+	results["written/byte"] = float64(put-before) / float64(2*keys*len(value))
+	results["written/dropped-byte"] = float64(dropped-put) / float64(len(old)*len(value))
+	results["space/byte"] = float64(sizeOf(vfs.Default, dir)) / float64((2*keys-len(old))*len(value))
 	read := func(key int) {
-		if c.get(id(key, revs[key])) != len(value) {
+		if len(c.get(id(key, revs[key]))) != len(value) {
 			b.Fatal("a value is missing")
 		}
 	}
-	measure("µs/get", keys/10, func() {
-		for range keys / 10 {
-			read(rand.N(keys))
-		}
-	})
-	measure("µs/500keys", 100, func() {
-		for range 100 {
-			for key, n := rand.N(keys-500), 0; n < 500; n++ {
-				read(key + n)
-			}
+	measure("µs/get", keys/2, func() {
+		for range keys / 2 {
+			read(random.IntN(keys))
 		}
 	})
 	c.close()
 	measure("µs/open", 1, func() { c = openCandidate(name, dir) })
-	b.ReportMetric(0, "ns/op")
+	return results
 }
 
 // used returns the processor time of the process, and the bytes that it has written.
@@ -116,93 +113,91 @@ func used() (time.Duration, int64) {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano()), int64(u.Oublock) * 512
 }
 
-func sizeOf(dir string) (sum int64) {
-	check(filepath.WalkDir(dir, func(_ string, d fs.DirEntry, _ error) error {
-		if info, err := d.Info(); err == nil {
-			sum += info.Size()
-		}
-		return nil
-	}))
-	return sum
-}
-
-func check(err error) {
-	if err != nil {
-		panic(err)
-	}
-}
-
 func openCandidate(name, dir string) candidate {
 	if name == "bbolt" {
-		db, err := bolt.Open(filepath.Join(dir, "db"), 0o600, &bolt.Options{NoFreelistSync: true, FreelistType: bolt.FreelistMapType, InitialMmapSize: 8 << 30})
+		db, err := bolt.Open(filepath.Join(dir, "db"), 0o600, &bolt.Options{NoFreelistSync: true, FreelistType: bolt.FreelistMapType, InitialMmapSize: 8 << 30, PageSize: 16 << 10})
 		check(err)
 		c := &boltCandidate{db: db}
 		c.begin()
 		return c
 	}
-	o := options(vfs.Default, 64<<20)
-	if name == "pebble" {
-		o.Experimental.ValueSeparationPolicy = nil
+	cfg := Config{Dir: dir, Memory: 64 << 20, Files: 1024, Log: quiet}
+	if name == "separated" {
+		return separated{must(Open(cfg))}
 	}
-	db, err := pebble.Open(dir, o)
-	check(err)
-	return pebbleCandidate{db}
+	o := &pebble.Options{DisableWAL: true, FormatMajorVersion: pebble.FormatNewest, CacheSize: cfg.Memory, MemTableSize: uint64(cfg.bufferBytes())}
+	o.Logger, o.TargetFileSizes[0] = logger{&Engine{cfg: cfg, working: context.Background()}}, 16<<20
+	o.ApplyCompressionSettings(noCompression)
+	return inTables{must(pebble.Open(dir, o))}
 }
 
-type pebbleCandidate struct{ db *pebble.DB }
+type separated struct{ e *Engine }
 
-func (c pebbleCandidate) put(id, value []byte) { check(c.db.Set(id, value, pebble.NoSync)) }
-func (c pebbleCandidate) drop(id []byte)       { check(c.db.Delete(id, pebble.NoSync)) }
-func (c pebbleCandidate) close()               { check(c.db.Close()) }
+func (c separated) put(id, value []byte) { check(c.e.Put(id, value)) }
+func (c separated) get(id []byte) []byte { return must(c.e.Get(id)) }
+func (c separated) close()               { check(c.e.Close()) }
 
-func (c pebbleCandidate) get(id []byte) int {
+func (c separated) drop(ids [][]byte) {
+	for _, id := range ids {
+		check(c.e.Drop(id))
+	}
+	check(c.e.Shrink(context.Background()))
+	awaitRewrites(c.e)
+}
+
+type inTables struct{ db *pebble.DB }
+
+func (c inTables) put(id, value []byte) { check(c.db.Set(id, value, pebble.NoSync)) }
+func (c inTables) close()               { check(c.db.Close()) }
+
+func (c inTables) get(id []byte) []byte {
 	value, held, err := c.db.Get(id)
 	check(err)
 	defer held.Close()
-	return len(value)
+	return slices.Clone(value)
 }
 
-func (c pebbleCandidate) settle() {
-	check(c.db.Flush())
-	check(c.db.Compact(context.Background(), nil, []byte{0xff}, false))
-	for quiet := 0; quiet < 5; quiet++ {
-		if <-time.After(100 * time.Millisecond); c.db.Metrics().Compact.NumInProgress > 0 {
-			quiet = 0
-		}
+func (c inTables) drop(ids [][]byte) {
+	for _, id := range ids {
+		check(c.db.Delete(id, pebble.NoSync))
 	}
+	check(c.db.Compact(context.Background(), nil, []byte{0xff}, true))
+	c.db.TestOnlyWaitForCleaning()
 }
 
-// boltCandidate commits after 10,000 changes, as etcd does.
+// boltCandidate commits as much at once as Pebble flushes, and fills its pages, since the ids grow. Pages of
+// 4 KiB would hold only three values. It can reuse the space of dropped values, but not return it.
 type boltCandidate struct {
-	db     *bolt.DB
-	bucket *bolt.Bucket
-	n      int
+	db      *bolt.DB
+	bucket  *bolt.Bucket
+	changes int
 }
 
 func (c *boltCandidate) begin() {
-	tx, err := c.db.Begin(true)
-	check(err)
-	c.bucket, err = tx.CreateBucketIfNotExists([]byte("values"))
-	check(err)
-	c.bucket.FillPercent = 0.9
+	c.bucket = must(must(c.db.Begin(true)).CreateBucketIfNotExists([]byte("values")))
+	c.bucket.FillPercent = 1
+}
+
+func (c *boltCandidate) commit() {
+	check(c.bucket.Tx().Commit())
+	c.begin()
 }
 
 func (c *boltCandidate) changed(err error) {
 	check(err)
-	if c.n++; c.n%10_000 == 0 {
-		c.settle()
+	if c.changes++; c.changes%14_000 == 0 {
+		c.commit()
 	}
 }
 
-func (c *boltCandidate) put(id, value []byte) {
-	c.changed(c.bucket.Put(id, append([]byte{}, value...)))
-}
-func (c *boltCandidate) drop(id []byte)    { c.changed(c.bucket.Delete(id)) }
-func (c *boltCandidate) get(id []byte) int { return len(c.bucket.Get(id)) }
+func (c *boltCandidate) put(id, value []byte) { c.changed(c.bucket.Put(id, slices.Clone(value))) }
+func (c *boltCandidate) get(id []byte) []byte { return slices.Clone(c.bucket.Get(id)) }
 
-func (c *boltCandidate) settle() {
-	check(c.bucket.Tx().Commit())
-	c.begin()
+func (c *boltCandidate) drop(ids [][]byte) {
+	for _, id := range ids {
+		c.changed(c.bucket.Delete(id))
+	}
+	c.commit()
 }
 
 func (c *boltCandidate) close() {

@@ -1,40 +1,67 @@
 package engine
 
 import (
+	"fmt"
 	"math"
-	"strings"
+	"runtime"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
-	"github.com/cockroachdb/pebble/v2/vfs"
-)
-
-const (
-	// entryOverhead is the most that an entry takes in a buffer besides its id and value.
-	entryOverhead = 128
-	// openFilesMax limits Pebble's open files.
-	openFilesMax = 256
-	// garbageRatio is the part of the files that may be dropped values.
-	garbageRatio = 0.1
 )
 
 // bufferBytes returns the size of a write buffer. One is filled while another is flushed.
-func bufferBytes(memory int64) int { return int(memory / 4) }
+func (c *Config) bufferBytes() int { return int(c.Memory / 4) }
 
-func options(fs vfs.FS, memory int64) *pebble.Options {
+// options returns Pebble's options. The caller must release their FileCache.
+func (e *Engine) options() *pebble.Options {
+	cached := e.files.readers.cacheSize()
 	o := &pebble.Options{
-		FS: fs, DisableWAL: true, FormatMajorVersion: pebble.FormatValueSeparation, MaxOpenFiles: openFilesMax,
-		CacheSize: memory, MemTableSize: uint64(bufferBytes(memory)), // the cache includes the buffers
+		FS: e.files, Logger: logger{e}, DisableWAL: true, FormatMajorVersion: pebble.FormatValueSeparation,
+		FileCache: pebble.NewFileCache(min(runtime.GOMAXPROCS(0), 1+cached/64), cached),
+		CacheSize: e.cfg.Memory, MemTableSize: uint64(e.cfg.bufferBytes()), // the cache includes the buffers
 		MemTableStopWritesThreshold: math.MaxInt16, L0StopWritesThreshold: math.MaxInt16, // see Engine.write
+		L0CompactionThreshold: 2 * l0Depth, LBaseMaxBytes: baseLevelBytes, MaxManifestFileSize: manifestBytes,
+		DisableTableStats: true, // they find garbage, as Shrink does, and retry a damaged table without a pause
+		EventListener: &pebble.EventListener{
+			BackgroundError:      func(err error) { e.fail(e.explain(err)) },
+			DataCorruption:       func(c pebble.DataCorruptionInfo) { e.fail(damaged(c.Path, c.Details)) },
+			BlobFileRewriteBegin: e.files.beginRewrite,
+			BlobFileRewriteEnd:   e.endRewrite,
+		},
 	}
-	o.TargetFileSizes[0] = 16 << 20
-	o.Experimental.EnableColumnarBlocks = func() bool { return true }
+	for level := range o.TargetFileSizes {
+		o.TargetFileSizes[level] = tableBytes
+	}
+	o.Experimental.ReadSamplingMultiplier = -1 // a scan of the ids is no reason for a compaction
 	o.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy {
-		return pebble.ValueSeparationPolicy{Enabled: true, MinimumSize: 1, MaxBlobReferenceDepth: 1000, TargetGarbageRatio: garbageRatio}
+		p := pebble.ValueSeparationPolicy{Enabled: true, MinimumSize: 1, MaxBlobReferenceDepth: math.MaxInt32, TargetGarbageRatio: garbageRatio}
+		if e.merging.Load() {
+			p.MaxBlobReferenceDepth = 1
+		}
+		return p
 	}
-	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.UniformDBCompressionSettings(sstable.NoCompression) })
+	o.ApplyCompressionSettings(noCompression)
 	return o
 }
 
-// isEmptyFlush reports whether the error of a flush only means that there was nothing to write.
-func isEmptyFlush(err error) bool { return strings.Contains(err.Error(), "empty table") }
+func noCompression() pebble.DBCompressionSettings {
+	return pebble.UniformDBCompressionSettings(sstable.NoCompression)
+}
+
+// logger receives Pebble's messages.
+type logger struct{ e *Engine }
+
+func (l logger) Infof(format string, args ...any) {
+	l.e.cfg.Log.Debug("Pebble reports", "text", fmt.Sprintf(format, args...))
+}
+
+func (l logger) Errorf(format string, args ...any) {
+	if l.e.Err() == nil {
+		l.e.cfg.Log.Warn("Pebble reports an error", "text", fmt.Sprintf(format, args...))
+	}
+}
+
+// Fatalf is called if the MANIFEST cannot be written. It may return, since Pebble can no longer change a file.
+func (l logger) Fatalf(format string, args ...any) {
+	l.e.fail(l.e.explain(fmt.Errorf(format, args...)))
+}

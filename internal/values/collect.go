@@ -164,7 +164,7 @@ func (d *Disk) Collect(ctx context.Context, state io.Reader) error {
 	if d.check(err) != nil {
 		return err
 	}
-	if dropped {
+	if dropped || !d.collector.checked { // which only Collect changes; a crash may have preceded a Shrink
 		if err := d.engine.Shrink(ctx); err != nil {
 			return err
 		}

@@ -1,6 +1,8 @@
 package values
 
 import (
+	"bufio"
+	"bytes"
 	"errors"
 	"io"
 	"strconv"
@@ -10,6 +12,9 @@ import (
 	"veche/raft"
 	"veche/store"
 )
+
+// headBytes is more than the head of a snapshot has.
+const headBytes = 256
 
 // A Disk holds the large values of a member's store. It implements store.Values and replica.Annex.
 type Disk struct {
@@ -109,8 +114,12 @@ func (d *Disk) NewStore() *store.Store {
 // reference to the old one meanwhile.
 func (d *Disk) Restore(r io.Reader) (*store.Store, error) {
 	d.NewStore()
-	puts := d.puts.Load()
-	st, err := store.RestoreOnDisk(r, d, d.budget)
+	puts, in := d.puts.Load(), bufio.NewReader(r)
+	start, _ := in.Peek(headBytes) // RestoreOnDisk reports errors
+	if head, _, _ := store.ScanSnapshot(bytes.NewReader(start)); head.Checkpoint && !d.InUse() {
+		return nil, d.check(damage("the snapshot refers to values, and there are none"))
+	}
+	st, err := store.RestoreOnDisk(in, d, d.budget)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,150 @@
+package engine
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// files is the file system as Pebble sees it. It reports the first failed change to the Engine, and refuses
+// all later ones. What it creates is readable by the owner alone.
+type files struct {
+	vfs.FS
+	e         *Engine
+	readers   *readers
+	rewriting atomic.Value // the path of the blob file that Pebble has last begun to rewrite
+}
+
+// change calls do unless the Engine has failed, and returns the Engine's error if either has.
+func (f *files) change(do func() error) error {
+	if err := f.e.Err(); err != nil {
+		return err
+	}
+	if err := do(); err != nil {
+		f.e.fail(fmt.Errorf("the values in %s cannot be written: %w", f.e.cfg.Dir, err))
+		return f.e.Err()
+	}
+	return nil
+}
+
+func (f *files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	switch {
+	case category == rewriteCategory:
+		f.checkRewrite()
+	case strings.HasPrefix(f.PathBase(name), "marker.manifest."):
+		f.syncDir() // the marker must not survive a power cut without its MANIFEST
+	}
+	var made vfs.File
+	if err := f.change(func() (err error) { made, err = f.FS.Create(name, category); return err }); err != nil {
+		return nil, err
+	}
+	f.restrict(name)
+	return file{made, f, hasData(name)}, nil
+}
+
+// restrict makes a new file private. The directory is, so a file system without modes does no harm.
+func (f *files) restrict(name string) {
+	if f.FS == vfs.Default {
+		_ = os.Chmod(name, 0o600)
+	}
+}
+
+func (f *files) Lock(name string) (lock io.Closer, err error) {
+	err = f.change(func() error { lock, err = f.FS.Lock(name); return err })
+	f.restrict(name)
+	return lock, err
+}
+
+func (f *files) MkdirAll(dir string, _ os.FileMode) error {
+	return f.change(func() error { return f.FS.MkdirAll(dir, 0o700) })
+}
+
+func (f *files) Rename(from, to string) error {
+	return f.change(func() error { return f.FS.Rename(from, to) })
+}
+
+// Remove keeps all files after a failure, since the MANIFEST on disk may differ from Pebble's state.
+func (f *files) Remove(name string) error {
+	if err := f.e.Err(); err != nil {
+		return err
+	}
+	return f.FS.Remove(name)
+}
+
+func (f *files) Open(name string, opts ...vfs.OpenOption) (file vfs.File, err error) {
+	if strings.HasSuffix(name, blobSuffix) {
+		file, _, err = f.openBlob(name, opts...)
+		err = f.e.explain(err)
+	} else {
+		file, err = f.FS.Open(name, opts...)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return f.readers.count(file), nil
+}
+
+func (f *files) OpenDir(name string) (vfs.File, error) {
+	dir, err := f.FS.OpenDir(name)
+	if err != nil {
+		return nil, err
+	}
+	return file{dir, f, true}, nil
+}
+
+// syncDir syncs the Engine's directory, or makes the Engine fail.
+func (f *files) syncDir() {
+	_ = f.change(func() error {
+		dir, err := f.FS.OpenDir(f.e.cfg.Dir)
+		if err != nil {
+			return err
+		}
+		defer dir.Close()
+		return dir.Sync()
+	})
+}
+
+// A file is open for writing, or a directory.
+type file struct {
+	vfs.File
+	files *files
+	// Pebble panics if a directory or a blob file cannot be synced, so only the Engine learns of errors
+	// if silent is set. Pebble's work then fails at the MANIFEST.
+	silent bool
+}
+
+func (f file) change(do func() error) error {
+	if err := f.files.change(do); !f.silent {
+		return err
+	}
+	return nil
+}
+
+func (f file) Write(p []byte) (int, error) {
+	if err := f.change(func() error { _, err := f.File.Write(p); return err }); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+func (f file) Sync() error     { return f.change(f.File.Sync) }
+func (f file) SyncData() error { return f.change(f.File.SyncData) }
+
+func (f file) SyncTo(length int64) (full bool, _ error) {
+	err := f.change(func() (err error) { full, err = f.File.SyncTo(length); return err })
+	return full, err
+}
+
+func (f file) Close() error {
+	err := f.File.Close()
+	return f.change(func() error { return err })
+}
+
+// hasData reports whether a file is a table or a blob file.
+func hasData(name string) bool {
+	return strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, blobSuffix)
+}

@@ -1,0 +1,27 @@
+package engine
+
+const (
+	// entryOverhead is what an entry takes in a buffer besides its id and value, with room to spare.
+	entryOverhead = 128
+
+	// garbageRatio is the part of the blob files that may be dropped values. Above it Pebble rewrites
+	// the emptiest files, one at a time.
+	garbageRatio = 0.1
+	// Blob files are merged once there are more than mergeFilesMin, with less than a mergePart of a buffer
+	// on average. Otherwise each value that outlives its neighbours could keep a file.
+	mergeFilesMin = 64
+	mergePart     = 16
+
+	// Pebble adds the values that a table refers to to its size, though a compaction only writes the
+	// ids. So the tables and the first level are larger than usual, and L0 has more overlapping tables.
+	tableBytes     = 64 << 20
+	baseLevelBytes = 512 << 20
+	l0Depth        = 8
+	// manifestBytes is the size at which the MANIFEST starts again. Open reads it twice.
+	manifestBytes = 1 << 20
+
+	// FilesMin is the lowest Config.Files. Of these, ownFiles are directories, the lock, the MANIFEST,
+	// and the files of a flush and a compaction.
+	FilesMin = 32
+	ownFiles = 16
+)

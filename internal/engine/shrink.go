@@ -1,0 +1,54 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// Shrink implements values.Engine. Compacting the ids tells Pebble which values are garbage.
+func (e *Engine) Shrink(ctx context.Context) error {
+	if err := e.Flush(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(e.working, cancel)()
+	return e.use(func(db *pebble.DB) error {
+		merge := e.shouldMerge(db)
+		if merge {
+			if err := e.touchFirst(db); err != nil {
+				return err
+			}
+		}
+		e.merging.Store(merge)
+		defer e.merging.Store(false)
+		err := db.Compact(ctx, nil, []byte{0xff}, !merge)
+		return cmp.Or(e.Err(), ctx.Err(), e.explain(err))
+	})
+}
+
+// shouldMerge reports whether the blob files are many and small, and the disk has room for a copy.
+func (e *Engine) shouldMerge(db *pebble.DB) bool {
+	blobs := db.Metrics().BlobFiles
+	if blobs.LiveCount <= mergeFilesMin || blobs.LiveSize/blobs.LiveCount >= uint64(e.cfg.bufferBytes()/mergePart) {
+		return false
+	}
+	disk, err := e.cfg.FS.GetDiskUsage(e.cfg.Dir)
+	return err == nil && disk.AvailBytes > 2*blobs.LiveSize
+}
+
+// touchFirst puts the first value again, so that a compaction of the recent changes includes all tables.
+func (e *Engine) touchFirst(db *pebble.DB) error {
+	it, err := db.NewIter(nil)
+	if err != nil {
+		return e.explain(err)
+	}
+	if it.First() {
+		if id, value := it.Key(), it.Value(); it.Error() == nil {
+			err = e.write(len(id)+len(value), func(db *pebble.DB) error { return db.Set(id, value, pebble.NoSync) })
+		}
+	}
+	return cmp.Or(err, e.explain(it.Close()))
+}
