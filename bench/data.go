@@ -42,16 +42,19 @@ func (d dataSet) check() error {
 	return nil
 }
 
-// fill puts each key once, in random order. It repeats puts that fail, and counts them in puts.
-func (d dataSet) fill(ctx context.Context, c *kvCluster, puts *putCounts, progress io.Writer) error {
-	order, begin := rand.New(rand.NewPCG(1, 1)).Perm(d.keys), time.Now()
+// shuffled returns all keys, always in the same random order.
+func (d dataSet) shuffled() []int { return rand.New(rand.NewPCG(1, 1)).Perm(d.keys) }
+
+// fill puts the keys in order. It repeats puts that fail, and counts them in puts.
+func (d dataSet) fill(ctx context.Context, c *kvCluster, order []int, puts *putCounts, progress io.Writer) error {
+	begin := time.Now()
 	var done atomic.Int64
 	return during(ctx, dataProgressEvery, func() error {
 		n := done.Load()
-		fmt.Fprintf(progress, "  %d of %d keys written, %.0f a second\n", n, d.keys, float64(n)/time.Since(begin).Seconds())
+		fmt.Fprintf(progress, "  %d of %d keys written, %.0f a second\n", n, len(order), float64(n)/time.Since(begin).Seconds())
 		return stillRun(c.Cluster, c.Opts.Founders)
 	}, func(ctx context.Context) error {
-		return share(ctx, kvFillers, d.keys, func(ctx context.Context, caller, i int) error {
+		return share(ctx, kvFillers, len(order), func(ctx context.Context, caller, i int) error {
 			for late := time.Now().Add(cluster.SettleMax); ; cluster.Pause(ctx, snapshotLookEvery) {
 				err := puts.put(ctx, c.clients, caller, kvKey(order[i]), d.value(order[i]))
 				if err == nil {
@@ -59,7 +62,7 @@ func (d dataSet) fill(ctx context.Context, c *kvCluster, puts *putCounts, progre
 					return nil
 				}
 				if ctx.Err() != nil || time.Now().After(late) {
-					return fmt.Errorf("puts fail after %d of %d keys: %w", done.Load(), d.keys, err)
+					return fmt.Errorf("puts fail after %d of %d keys: %w", done.Load(), len(order), err)
 				}
 			}
 		})

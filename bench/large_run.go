@@ -80,7 +80,7 @@ func (r *largeRun) measureFull(ctx context.Context, t *cluster.Trial, c *kvClust
 		return err
 	}
 	fmt.Fprintf(r.progress, "filling two servers with %s\n", cli.SizeText(uint64(r.size())))
-	r.FillS, r.FillElections, err = timeElections(ctx, c, func() error { return r.fill(ctx, c, &r.FillPuts, r.progress) })
+	r.FillS, r.FillElections, err = timeElections(ctx, c, func() error { return r.fill(ctx, c, r.shuffled(), &r.FillPuts, r.progress) })
 	if err != nil {
 		return err
 	}

@@ -68,6 +68,8 @@ const (
 	storeIntervalRounds = 6                     // the fewest whose extremes contain the median with a confidence of 95 %
 	storeTurns          = 32                    // of reads in all rounds together
 	storeTurnsMin       = 4                     // in a round
+	storeSmall          = 32 << 20              // bytes that cause no background work, which would disturb the other's turn
+	storeTurnPuts       = 2000                  // into a small store
 	storeTurnReads      = 3200                  // a tenth of a second, in which a machine's speed changes little
 	storeTurnLoneReads  = 100
 	storeTurnPages      = 5

@@ -19,6 +19,14 @@ type storeSubject struct {
 	progress io.Writer
 	step     time.Duration // for which the servers must be idle to count as settled
 	figures  [storeRows]float64
+
+	// The fill so far.
+	puts    putCounts
+	took    time.Duration
+	cpu     time.Duration // used before it
+	process uint64        // bytes written before it, by the processes' count
+	disk    uint64        // bytes written in this subject's turns, by the disk's count
+	peaks   []uint64      // of each server's anonymous memory
 }
 
 // measureStore runs all rounds.
@@ -72,11 +80,9 @@ func storeRound(ctx context.Context, o storeOptions, kinds []cluster.Options, re
 	if reverse {
 		slices.Reverse(order)
 	}
-	type stage func(*storeSubject, context.Context) error
-	read := func(s *storeSubject, ctx context.Context) error { return s.read(ctx, 1/float64(o.turns)) }
-	for _, do := range slices.Concat([]stage{(*storeSubject).fill}, slices.Repeat([]stage{read}, o.turns), []stage{(*storeSubject).crash}) {
+	for _, do := range o.stages(ctx) {
 		for _, s := range order {
-			if err := do(s, ctx); err != nil {
+			if err := do(s); err != nil {
 				return nil, fmt.Errorf("%s: %w", s.Opts.Program, err)
 			}
 		}
@@ -84,40 +90,57 @@ func storeRound(ctx context.Context, o storeOptions, kinds []cluster.Options, re
 	return all, nil
 }
 
-// fill measures the puts, with the background work that follows them.
-func (s *storeSubject) fill(ctx context.Context) error {
-	before, err := s.settle(ctx, storeSettleMin)
-	if err != nil {
-		return err
+// stages returns the turns that each subject takes in a round.
+func (o *storeOptions) stages(ctx context.Context) []func(*storeSubject) error {
+	all := []func(*storeSubject) error{func(s *storeSubject) error { return s.beginFill(ctx) }}
+	puts := o.keys
+	if o.size() <= storeSmall {
+		puts = storeTurnPuts
 	}
+	for keys := range slices.Chunk(o.shuffled(), puts) {
+		all = append(all, func(s *storeSubject) error { return s.fill(ctx, keys) })
+	}
+	for range o.turns {
+		all = append(all, func(s *storeSubject) error { return s.read(ctx, 1/float64(o.turns)) })
+	}
+	return append(all, func(s *storeSubject) error { return s.crash(ctx) })
+}
+
+// beginFill notes what the servers have used for their start.
+func (s *storeSubject) beginFill(ctx context.Context) error {
+	before, err := s.settle(ctx, storeSettleMin)
 	syncFiles(s.Dir)
-	disk, process := diskWritten(s.Dir), processWritten(s.pids())
-	var puts putCounts
-	var took time.Duration
+	s.cpu, s.process, s.peaks = before.cpu, processWritten(s.pids()), make([]uint64, len(s.Nodes))
+	return err
+}
+
+// fill makes one turn of puts. After the last one it waits for the background work, and sets the figures.
+func (s *storeSubject) fill(ctx context.Context, order []int) error {
 	var after usage
-	peaks := make([]uint64, len(s.Nodes))
-	err = during(ctx, dataMemoryEvery, func() error { s.raisePeaks(peaks); return nil }, func(ctx context.Context) (err error) {
+	disk, last := diskWritten(s.Dir), s.puts.Acked+len(order) == s.data.keys
+	err := during(ctx, dataMemoryEvery, func() error { s.raisePeaks(s.peaks); return nil }, func(ctx context.Context) error {
 		begin := time.Now()
-		if err := s.data.fill(ctx, s.kvCluster, &puts, s.progress); err != nil {
-			return err
+		err := s.data.fill(ctx, s.kvCluster, order, &s.puts, s.progress)
+		s.took += time.Since(begin)
+		if err == nil && last {
+			after, err = s.settle(ctx, s.step)
+			syncFiles(s.Dir)
 		}
-		took = time.Since(begin)
-		after, err = s.settle(ctx, s.step)
 		return err
 	})
-	if err != nil {
+	s.raisePeaks(s.peaks)
+	s.disk += diskWritten(s.Dir) - disk
+	if err != nil || !last {
 		return err
 	}
-	s.raisePeaks(peaks)
-	syncFiles(s.Dir)
 	f, keys, nodes := &s.figures, float64(s.data.keys), float64(len(s.Nodes))
-	f[storePutCPU] = (after.cpu - before.cpu).Seconds() * 1e6 / keys
-	f[storePutRate] = keys / took.Seconds()
-	f[storeDiskBytes] = float64(diskWritten(s.Dir)-disk) / nodes / float64(s.data.size())
-	f[storeProcessBytes] = float64(processWritten(s.pids())-process) / nodes / float64(s.data.size())
+	f[storePutCPU] = (after.cpu - s.cpu).Seconds() * 1e6 / keys
+	f[storePutRate] = keys / s.took.Seconds()
+	f[storeDiskBytes] = float64(s.disk) / nodes / float64(s.data.size())
+	f[storeProcessBytes] = float64(processWritten(s.pids())-s.process) / nodes / float64(s.data.size())
 	f[storeDirectory] = float64(directoryBytes(s.Dir)) / nodes / (1 << 20)
-	f[storePeakMemory] = float64(slices.Max(peaks)) / (1 << 20)
-	fmt.Fprintf(s.progress, "  %s: %.1f µs of CPU time for a put; %s\n", s.Opts.Program, f[storePutCPU], &puts)
+	f[storePeakMemory] = float64(slices.Max(s.peaks)) / (1 << 20)
+	fmt.Fprintf(s.progress, "  %s: %.1f µs of CPU time for a put; %s\n", s.Opts.Program, f[storePutCPU], &s.puts)
 	return nil
 }
 

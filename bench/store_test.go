@@ -38,7 +38,7 @@ func TestBenchStore_MeasuresTwoBuilds(t *testing.T) {
 	testenv.Parallel(t)
 	program := testenv.Veche(t)
 	var out bytes.Buffer
-	o := storeOptions{dataSet: dataSet{600, 1 << 10}, program: program, veche: program, nodes: 1, rounds: 1, turns: 1, json: true}
+	o := storeOptions{dataSet: dataSet{storeTurnPuts + 1, 1 << 10}, program: program, veche: program, nodes: 1, rounds: 1, turns: 1, json: true}
 	if err := benchStore(t.Context(), o, &out, t.Output()); err != nil {
 		t.Fatal(err)
 	}
@@ -62,10 +62,10 @@ func TestDataSet_VerifyNoticesDifferences(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.close()
-	if err := (dataSet{10, 13}).fill(t.Context(), c, new(putCounts), t.Output()); err != nil {
+	if err := (dataSet{2, 13}).fill(t.Context(), c, []int{1, 0}, new(putCounts), t.Output()); err != nil {
 		t.Fatal(err)
 	}
-	for d, want := range map[dataSet]string{{10, 14}: "another value", {11, 13}: "0 keys instead of 1"} {
+	for d, want := range map[dataSet]string{{2, 14}: "another value", {3, 13}: "0 keys instead of 1"} {
 		if _, err := d.verify(t.Context(), c.Nodes[0].Client); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: got %v, want %q", d, err, want)
 		}
