@@ -32,6 +32,9 @@ type Options struct {
 	// Loaded, if not nil, receives the size of each write that Open reads into memory. An error
 	// ends Open, and is returned by it.
 	Loaded func(bytes int) error
+	// Beside, if not nil, is called by Make and Rewrite to add other files durably, before the directory
+	// is complete. The FS must be able to remove them.
+	Beside func() error
 }
 
 // Record is one write of one group.

@@ -51,7 +51,7 @@ func Make(fs FS, dir string, id Identity, opt Options, fill func(*Log) error) er
 		n.incarnation = raft.Incarnation(opt.Random())
 	}
 	if err = n.clear(); err == nil {
-		if err = n.fill(fill); err != nil {
+		if err = n.fill(opt.withBeside(fill)); err != nil {
 			n.removeAll()
 		}
 	}
@@ -59,6 +59,16 @@ func Make(fs FS, dir string, id Identity, opt Options, fill func(*Log) error) er
 		err = e
 	}
 	return err
+}
+
+// withBeside returns fill, followed by Beside.
+func (o *Options) withBeside(fill func(*Log) error) func(*Log) error {
+	return func(l *Log) error {
+		if err := fill(l); err != nil || o.Beside == nil {
+			return err
+		}
+		return o.Beside()
+	}
 }
 
 // removeAll removes what Make has written, to free its space. Open refuses what remains.
