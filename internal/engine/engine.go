@@ -25,6 +25,8 @@ type Config struct {
 	Memory int64  // for buffers and the cache
 	Files  int    // how many may be open; FilesMin is used if it is less
 	Log    *slog.Logger
+	// ReadOnly leaves the files as they are. Only Get, IDs and Close may be called then.
+	ReadOnly bool
 }
 
 // An Engine implements values.Engine. It makes its directory and takes its memory at the first Put.
@@ -183,7 +185,9 @@ func (e *Engine) Close() (err error) {
 	defer e.open.Unlock()
 	if db := e.db.Load(); db != nil && !e.closed {
 		err = db.Close()
-		_ = e.marker.Close() // a directory
+		if e.marker != nil {
+			_ = e.marker.Close() // a directory
+		}
 	}
 	e.closed = true
 	return cmp.Or(e.Err(), err)

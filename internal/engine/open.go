@@ -29,7 +29,7 @@ func Open(cfg Config) (*Engine, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	} else if slices.ContainsFunc(names, showsUse) {
-		if err = e.check(); err == nil {
+		if err = e.check(); err == nil && !cfg.ReadOnly {
 			err = e.start()
 		}
 	}
@@ -46,7 +46,8 @@ func showsUse(name string) bool {
 	return hasData(name) || strings.HasPrefix(name, "marker."+flushedMarker+".")
 }
 
-// check opens the database for reading, and looks for the damage that Pebble would not notice.
+// check opens the database for reading, and looks for the damage that Pebble would not notice. With
+// ReadOnly the database stays open.
 func (e *Engine) check() error {
 	o := e.options()
 	defer o.FileCache.Unref()
@@ -55,7 +56,11 @@ func (e *Engine) check() error {
 	if err != nil {
 		return err
 	}
-	defer db.Close()
+	if e.cfg.ReadOnly {
+		e.db.Store(db)
+	} else {
+		defer db.Close()
+	}
 	text, err := atomicfs.ReadMarker(e.cfg.FS, e.cfg.Dir, flushedMarker)
 	if err != nil {
 		return err
