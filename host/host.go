@@ -129,12 +129,13 @@ type Host struct {
 	machine      sync.RWMutex // guards: cfg.StateMachine; readers hold it for reading
 	applied      atomic.Uint64
 	repeats      atomic.Uint64
-	statusMu     sync.Mutex            // guards: published, changed
-	published    *published            // the latest
-	changed      chan struct{}         // closed when a Status with another role, leader or term is published
-	outdated     *published            // the one before; used by publish only
-	lease        atomic.Pointer[Lease] // written by the loop only
-	writes       chan []wal.Record     // has room for one element; only the loop sends, see queueRecords
+	statusMu     sync.Mutex                       // guards: published, changed
+	published    *published                       // the latest
+	changed      chan struct{}                    // closed when a Status with another role, leader or term is published
+	outdated     *published                       // the one before; used by publish only
+	loading      atomic.Pointer[SnapshotProgress] // written by the applier only
+	lease        atomic.Pointer[Lease]            // written by the loop only
+	writes       chan []wal.Record                // has room for one element; only the loop sends, see queueRecords
 	spare        chan []wal.Record
 	batches      chan *replica.ApplyBatch
 	captures     chan *replica.Capture

@@ -342,7 +342,7 @@ func (h *Host) Status() Status {
 	s := h.latest()
 	s.Applied = raft.Index(h.applied.Load())
 	s.Replaying = s.Applied < h.replay.committed
-	s.Repeats = h.repeats.Load()
+	s.Repeats, s.Loading = h.repeats.Load(), h.loading.Load()
 	s.Err = h.Err()
 	s.Confirmed = s.Confirmed && s.Err == nil && h.stillConfirmed(&s)
 	return s

@@ -64,7 +64,9 @@ func (h *Host) applyBatches(current **replica.ApplyBatch) {
 			b.Refuse(&out)
 		} else if err := h.apply(b, &out); err != nil {
 			dead = true
-			h.fail(err)
+			if !errors.Is(err, ErrStopped) || !h.stopping() { // else Stop has interrupted a restore
+				h.fail(err)
+			}
 		}
 		*current = nil
 		for _, c := range out.Done {
@@ -129,7 +131,9 @@ func (h *Host) restore(b *replica.ApplyBatch, out *replica.Applied) error {
 		defer file.Close()
 		h.machine.Lock()
 		defer h.machine.Unlock()
-		err = h.applier.Restore(b, file, out)
+		defer h.loading.Store(nil)
+		progress := SnapshotProgress{Peer: h.latest().Leader, Index: b.Restore.Index, Total: file.Data(), Began: h.Now()}
+		err = h.applier.Restore(b, &loading{file, h, progress}, out)
 	}
 	if err != nil {
 		b.Refuse(out)

@@ -23,6 +23,7 @@ func (h *Host) logLeaderless() {
 	var lasts, due time.Duration // without a leader; when the next line is due
 	logged := ""
 	var timing timingLog
+	var transfers transferLog
 	t := time.NewTicker(leaderPause)
 	defer t.Stop()
 	for {
@@ -33,6 +34,7 @@ func (h *Host) logLeaderless() {
 		}
 		s := h.Status()
 		h.logTiming(&timing, &s)
+		h.logTransfers(&transfers, &s)
 		patience := max(leaderPatience, 4*time.Duration(s.ElectionMax))
 		if s.Leader != 0 {
 			if logged != "" {

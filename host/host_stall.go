@@ -24,10 +24,11 @@ import (
 type stall struct {
 	begun  atomic.Uint64 // the index of the latest command that the applier has begun
 	writes atomic.Uint64 // 1 plus the writes of the snapshot being saved; 0 if there is none
+	loaded atomic.Uint64 // bytes of the snapshots that the applier has read
 
 	longest  raft.Duration // of the stalls for which this member gave up leadership
 	warnAt   raft.Time     // the earliest time for the next warning
-	progress [2]uint64     // begun and Host.applied, as the loop last saw them
+	progress [3]uint64     // begun, Host.applied and loaded, as the loop last saw them
 	wait     wait
 
 	written   uint64    // writes, as the loop last saw it
@@ -65,7 +66,7 @@ func (h *Host) watchMachine(now raft.Time, out *replica.Effects) {
 func (h *Host) watchApplier(now raft.Time, out *replica.Effects) {
 	s, w := &h.stall, &h.stall.wait
 	applied := h.applied.Load()
-	progress := [2]uint64{s.begun.Load(), applied}
+	progress := [3]uint64{s.begun.Load(), applied, s.loaded.Load()}
 	if idle := h.core.Queued() <= raft.Index(applied); idle || progress != s.progress || w.since == 0 {
 		if w.yielded {
 			s.longest = max(s.longest, raft.Duration(now-w.since))

@@ -105,6 +105,7 @@ type Status struct {
 	Syncs       uint64             // of the log
 	Records     uint64             // written to the log
 	Receiving   *SnapshotProgress  // the snapshot that this member fetches, or nil
+	Loading     *SnapshotProgress  // the fetched snapshot that the state machine reads, or nil
 	Serving     []SnapshotProgress // the snapshots that peers fetch from this member
 	Heard       []Heard            // messages received from the other members
 	Differences []raft.Difference  // members whose data differ; must not be changed

@@ -50,3 +50,9 @@ const (
 	collectEvery = time.Second
 	collectRest  = 10 * time.Second
 )
+
+// A snapshot that is on its way for longer than transferQuiet is logged, and again after transferLogEvery.
+const (
+	transferQuiet    = raft.Second
+	transferLogEvery = 5 * raft.Second
+)
