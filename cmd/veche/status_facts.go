@@ -33,6 +33,9 @@ func (s *statusSurvey) facts() []string {
 		if r.Held != 0 {
 			say("%s waits before entry %d: it crashed each time it applied that entry; if no other server can serve, let the cluster skip the entry: veche skip %d", v.Label(), r.Held, r.Held)
 		}
+		if f := r.Loading; f != nil {
+			say("%s loads the snapshot that it has received: %s of %s", v.Label(), cli.SizeText(f.Bytes), cli.SizeText(f.Total))
+		}
 		if f := r.Fetching; f != nil && f.Total > 0 {
 			say("%s receives a snapshot of %s: %s of %s", v.Label(), view.NameOrID(f.From.Name, f.From.ID), cli.SizeText(f.Bytes), cli.SizeText(f.Total))
 			if f.Error != "" {

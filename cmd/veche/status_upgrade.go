@@ -12,11 +12,14 @@ import (
 // and on members whose programs cannot read its data.
 func (s *statusSurvey) upgradeFacts() []string {
 	format, reported := 0, false
-	var silent []string
+	var silent, spilling []string
 	for _, v := range s.members {
 		if v.Report == nil {
 			silent = append(silent, v.Label())
 			continue
+		}
+		if v.Report.Spills {
+			spilling = append(spilling, v.Label())
 		}
 		format = max(format, v.Report.Format, v.Report.Floor)
 		reported = reported || v.Report.Format != 0
@@ -29,7 +32,11 @@ func (s *statusSurvey) upgradeFacts() []string {
 		if len(silent) > 0 {
 			text += " for the members that answer; unknown for " + strings.Join(silent, ", ")
 		}
-		return []string{text}
+		if len(spilling) == 0 {
+			return []string{text}
+		}
+		return []string{text, "that ends with the last member's upgrade, since the data exceed --values-in-memory on " + strings.Join(spilling, ", ") +
+			"; until then they are on disk twice"}
 	}
 	out := []string{fmt.Sprintf("data format %d: going back to a release below feature level %d is no longer possible", format, format)}
 	if s.leader < 0 || s.members[s.leader].Report == nil {

@@ -63,6 +63,8 @@ type StatusReport struct {
 
 	// Fetching is the snapshot that this member is receiving; null if there is none.
 	Fetching *FetchReport `json:"fetching,omitempty"`
+	// Loading is the received snapshot that this member is reading; null if there is none.
+	Loading  *FetchReport `json:"loading,omitempty"`
 	Snapshot uint64       `json:"snapshot"` // index of the newest durable snapshot
 	Cut      uint64       `json:"cut"`      // index up to which the log was discarded
 
@@ -79,6 +81,8 @@ type StatusReport struct {
 	// them. Format is that of this member's data directory.
 	Floor  int `json:"floor"`
 	Format int `json:"format"`
+	// Spills means that new large values go to disk. That raises the floor once all members can read them there.
+	Spills bool `json:"spills,omitempty"`
 
 	FastDetection     bool     `json:"fast_detection"`
 	ElectionTimeoutMS [2]int64 `json:"election_timeout_ms"` // the current minimum and maximum

@@ -20,6 +20,7 @@ type Service interface {
 	State() service.State
 	Stats() service.Stats
 	SpaceShort() bool
+	Spills() bool
 	Quota() int64
 	View(func(*store.Store))
 	ViewValues(func(*store.Store))

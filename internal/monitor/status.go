@@ -26,7 +26,7 @@ func (s *Monitor) statusReport(st *service.State) api.StatusReport {
 		Lag: lag(st.Commit, st.Applied), Held: uint64(st.Held), NoSpace: st.LogFull || s.cfg.Service.SpaceShort(),
 		Snapshot: uint64(st.Snapshot), Cut: uint64(st.Cut),
 		Members: service.MemberReports(&st.Config), Changing: jointReport(&st.Config), Pending: st.ChangePending(), Level: int(st.Level),
-		Floor: int(st.Config.Floor), Format: st.Format,
+		Floor: int(st.Config.Floor), Format: st.Format, Spills: s.cfg.Service.Spills(),
 		FastDetection:     s.cfg.Member.FastDetection,
 		ElectionTimeoutMS: [2]int64{milliseconds(timing.ElectionMin), milliseconds(timing.ElectionMax)},
 		HeartbeatMS:       milliseconds(timing.Heartbeat),
@@ -43,6 +43,9 @@ func (s *Monitor) statusReport(st *service.State) api.StatusReport {
 		if f.Err != nil {
 			r.Fetching.Error = f.Err.Error()
 		}
+	}
+	if f := st.Loading; f != nil {
+		r.Loading = &api.FetchReport{From: st.Named(f.Peer), Index: uint64(f.Index), Bytes: f.Bytes, Total: f.Total}
 	}
 	for _, d := range st.Differences {
 		r.Differences = append(r.Differences, api.DifferenceReport{Member: st.Named(d.Member), From: st.Named(d.From), Index: uint64(d.Index), Part: partName(d.Log)})

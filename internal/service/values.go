@@ -20,6 +20,9 @@ type Room interface {
 	AdmitValues(bytes int64) error
 }
 
+// Spills reports whether new large values go to disk. It does not wait for the state machine.
+func (s *Service) Spills() bool { return s.disk.Spills() }
+
 // loadRead is load for a read, which may be refused for lack of memory.
 func (s *Service) loadRead(ctx context.Context, res *store.Result) error {
 	if !s.disk.InUse() {

@@ -23,6 +23,7 @@ type Disk struct {
 	failed  func(error)
 	failure atomic.Pointer[error]
 	puts    atomic.Int64
+	spills  atomic.Bool
 
 	// These belong to the goroutine that applies commands.
 	store *store.Store
@@ -44,6 +45,9 @@ func (d *Disk) Budget() int64 { return d.budget }
 
 // InUse reports whether any value may be on disk. d may be nil.
 func (d *Disk) InUse() bool { return d != nil && d.engine.InUse() }
+
+// Spills reports whether new large values go to disk. d may be nil.
+func (d *Disk) Spills() bool { return d != nil && d.spills.Load() }
 
 // Err returns the first error of the engine, or nil.
 func (d *Disk) Err() error {
@@ -125,6 +129,7 @@ func (d *Disk) Restore(r io.Reader) (*store.Store, error) {
 	}
 	d.store, d.plain = st, st.Spills() && d.puts.Load() > puts
 	d.replaced()
+	d.spills.Store(st.Spills())
 	return st, nil
 }
 
@@ -137,6 +142,7 @@ func (d *Disk) Applied() {
 		d.advance(d.large - d.store.LargeSize())
 	}
 	d.large = d.store.LargeSize()
+	d.spills.Store(d.store.Spills())
 }
 
 // Snapshot captures the store with all its values.
