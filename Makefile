@@ -88,7 +88,7 @@ race: bin/test/veche bin/test/veche-race
 # Draws a seed, unless SEED is given on the command line.
 test-long:
 	env -u RAPID_SEED -u VECHE_TEST_SEED -u VECHE_FAULTS_SEED $(MAKE) -k search SEED=$(if $(filter file,$(origin SEED)),$(shell date +%s),$(SEED))
-search: power-cuts seeds terms changes properties explore fuzz compare-etcd elect-faults memory-limits crowd soak
+search: power-cuts seeds terms changes properties explore fuzz compare-etcd elect-faults memory-limits large-tools crowd soak
 seeds: ; $(LAZY_GC) $(VECHE) sim run --seeds $(SEEDS) --first $(SEED)0001 --full --keep sim/check/testdata/seeds
 terms: ; $(TEST) -v -run NeverTwo ./sim/terms -args -terms $(TERMS)
 changes: ; $(TEST) -v -run TimingMoves . -args -changes $(CHANGES)
@@ -134,6 +134,8 @@ power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/engine -args -powe
 bench-engines: ; VECHE_BENCH=1 CGO_ENABLED=0 $(TEST) -run '^$$' -bench 'Candidates/$(ARGS)' ./internal/engine
 .PHONY: memory-limits
 memory-limits: bin/test/veche ; $(PREBUILT) $(TEST) -v -run '^TestMemory_' ./cmd/veche -args -memory-matrix
+.PHONY: large-tools
+large-tools: bin/test/veche ; $(PREBUILT) $(TEST) -v -run '^TestTools_' ./cmd/veche -args -large-tools
 soak: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run LongRun ./test/faults -args -for $(FOR)
 test-browser: bin/test/veche ; $(PREBUILT) $(TEST) -p 1 -parallel 2 -tags browser -v ./test/browser ./web/figures
 ETCD_TEST = cd test/etcd && $(PREBUILT) $(TEST) -v . -diffseed $(SEED)

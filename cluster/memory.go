@@ -77,6 +77,13 @@ func (c *Cluster) MemoryLimiter() string {
 	return "cgroup"
 }
 
+// MemoryStarter returns the words that precede a command to limit its memory, as Options.Memory does.
+func (c *Cluster) MemoryStarter(limit int64) ([]string, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.memoryGroup().starter(limit)
+}
+
 // memoryGroup returns the cluster's group, which it makes at the first call. The caller holds c.mu.
 func (c *Cluster) memoryGroup() memoryGroup {
 	if c.group == nil {

@@ -78,6 +78,15 @@ func (kv *KeyValue) ValueSize() int {
 	return len(kv.Value)
 }
 
+// HasValue reports whether the version has a value. Of one on disk it compares only the length and the
+// hash, which detects accidents but no forgery.
+func (kv *KeyValue) HasValue(value []byte) bool {
+	if kv.OnDisk() {
+		return kv.id().Matches(value)
+	}
+	return bytes.Equal(kv.Value, value)
+}
+
 func (kv *KeyValue) valueHash() uint64 {
 	if kv.OnDisk() {
 		return binary.BigEndian.Uint64(kv.Value[4:stubSize])

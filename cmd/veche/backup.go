@@ -19,6 +19,7 @@ import (
 	"veche/internal/cli"
 	"veche/internal/daemon"
 	"veche/internal/etcdimport"
+	"veche/internal/memory"
 	"veche/internal/view"
 	"veche/server"
 )
@@ -33,7 +34,7 @@ are summed up.
 
 veche restore starts a new cluster from FILE. With --format etcd, FILE is a snapshot for
 etcdutl snapshot restore, with the same revisions, history, leases, users and roles; that
-needs as much memory as a server. --from converts a backup instead of asking a cluster.
+needs twice the size of FILE beside it for a while. --from converts a backup instead of asking a cluster.
 
 etcdctl snapshot save receives etcd's format from a server that was called as etcd, and
 otherwise Veche's.`
@@ -66,6 +67,7 @@ func backupCommand() *cobra.Command {
 			}
 			ctx, stop := interruptible(cmd)
 			defer stop()
+			memory.Enforce()
 			if b.check {
 				return b.show(ctx)
 			}
@@ -260,7 +262,9 @@ func (b *backupCall) show(ctx context.Context) error {
 	if etcdimport.Is(b.file) {
 		return b.showEtcd(ctx)
 	}
-	head, c, err := daemon.CheckBackup(b.file)
+	steps := newStepLine(&b.memberCall, b.file)
+	head, c, err := daemon.CheckBackup(ctx, b.file, steps.step)
+	steps.end()
 	if err != nil {
 		return err
 	}

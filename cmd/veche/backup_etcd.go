@@ -12,6 +12,7 @@ import (
 	"veche/internal/daemon"
 	"veche/internal/etcdfile"
 	"veche/internal/etcdimport"
+	"veche/internal/scratch"
 	"veche/internal/service"
 )
 
@@ -24,7 +25,9 @@ func (b *backupCall) convert(ctx context.Context, backup string, to *os.File) (i
 	steps := newStepLine(&b.memberCall, b.file)
 	defer steps.end()
 	steps.step("loading the backup", 0, 0)
-	st, err := daemon.LoadBackup(backup)
+	large := scratch.New(filepath.Dir(b.file))
+	defer large.Close()
+	st, err := daemon.LoadBackup(ctx, backup, large, steps.step)
 	if err != nil {
 		return 0, err
 	}
@@ -42,6 +45,7 @@ func (b *backupCall) convert(ctx context.Context, backup string, to *os.File) (i
 	if err != nil {
 		return 0, cli.DiskError(err, filepath.Dir(b.file), b.file+" was not written")
 	}
+	large.Close()
 	written, err := etcdimport.Open(ctx, to.Name(), etcdimport.Options{Progress: steps.step})
 	if err == nil {
 		defer written.Close()
@@ -62,7 +66,7 @@ func (b *backupCall) showEtcd(ctx context.Context) error {
 		return daemon.Unusable(b.file, err)
 	}
 	defer f.Close()
-	st, err := f.Load(ctx)
+	st, err := f.Load(ctx, scratch.None{})
 	if err != nil {
 		return daemon.Unusable(b.file, err)
 	}

@@ -20,7 +20,7 @@ const (
 // backupQuiet is how long a backup takes before its progress is shown.
 const backupQuiet = time.Second
 
-// Of the work on a snapshot of etcd.
+// Of the work on a backup, a snapshot or a data directory.
 const (
 	stepEvery    = 200 * time.Millisecond // between two updates of its progress
 	convertPiece = 1 << 20                // of a write, so that system calls cost little

@@ -176,6 +176,7 @@ func (p *progressLine) show(text string) {
 func (p *progressLine) end() {
 	if p.to.tty && p.shown != "" {
 		fmt.Fprint(p.to.progress, "\r\x1b[K")
+		p.shown = ""
 	}
 }
 

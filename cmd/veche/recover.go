@@ -24,18 +24,21 @@ whose last entry has the highest term, and among those the highest index. Never
 recover two, and never start the lost members again: with their old disks they
 would still be the old cluster.
 
-The server must not be running.`
+All values on disk are read and checked first. The old and the new directory share their
+files if they are on one file system. The server must not be running.`
 
 func recoverCommand() *cobra.Command {
 	r := daemon.Recovery{Rename: os.Rename}
 	cmd := &cobra.Command{
 		Use: "recover", Short: "Make a new cluster from one server, when the majority is lost for good or its log is damaged", Long: recoverLong, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			r.In, r.Out = cmd.InOrStdin(), cmd.OutOrStdout()
+			steps := stepsOf(cmd, r.Dir)
+			defer steps.end()
+			r.In, r.Out, r.Progress = cmd.InOrStdin(), steps.above(cmd.OutOrStdout()), steps.step
 			if r.Dir == "" {
 				return cli.Usagef("say with --data-dir which data directory has survived")
 			}
-			return r.Run()
+			return r.Run(cmd.Context())
 		},
 	}
 	cmd.Flags().StringVar(&r.Dir, "data-dir", "", "the data directory of the surviving server")

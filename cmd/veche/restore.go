@@ -13,6 +13,7 @@ import (
 	"veche/internal/cli"
 	"veche/internal/daemon"
 	"veche/internal/etcdimport"
+	"veche/internal/memory"
 	"veche/server"
 )
 
@@ -54,8 +55,12 @@ func restoreCommand() *cobra.Command {
 			r.Dir = filepath.Clean(cmp.Or(r.Dir, r.Name+".veche"))
 			ctx, stop := interruptible(cmd)
 			defer stop()
+			memory.Enforce()
+			steps := stepsOf(cmd, r.File)
+			defer steps.end()
+			r.Out, r.Progress = steps.above(r.Out), steps.step
 			if etcdimport.Is(r.File) {
-				return r.fromEtcd(ctx, &memberCall{progress: cmd.ErrOrStderr(), tty: cli.IsTerminal(cmd.ErrOrStderr())})
+				return r.fromEtcd(ctx)
 			}
 			return r.Run(ctx)
 		},
@@ -76,15 +81,12 @@ func restoreCommand() *cobra.Command {
 }
 
 // fromEtcd restores a snapshot of etcd.
-func (r *restoreCall) fromEtcd(ctx context.Context, screen *memberCall) error {
-	steps := newStepLine(screen, r.File)
-	defer steps.end()
-	f, err := etcdimport.Open(ctx, r.File, etcdimport.Options{SkipHash: r.skipHash, Progress: steps.step})
+func (r *restoreCall) fromEtcd(ctx context.Context) error {
+	f, err := etcdimport.Open(ctx, r.File, etcdimport.Options{SkipHash: r.skipHash, Progress: r.Progress})
 	if err != nil {
 		return daemon.Unusable(r.File, err)
 	}
 	defer f.Close()
-	r.Out = steps.above(r.Out)
 	fmt.Fprint(r.Out, etcdWarnings(r.File, &f.Facts))
 	var members []server.MemberReport
 	for _, m := range f.Members {
@@ -97,7 +99,7 @@ func (r *restoreCall) fromEtcd(ctx context.Context, screen *memberCall) error {
 	if !r.KeepMembers {
 		members = nil // a cluster of one takes the address that it is started with
 	}
-	return r.Import(ctx, f, members, func(n int64) { steps.step("writing", n, 0) })
+	return r.Import(ctx, f, members)
 }
 
 // etcdWarnings returns warnings about what a file of etcd may lack.

@@ -5,6 +5,8 @@ import (
 	"io"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"veche/internal/cli"
 )
 
@@ -17,6 +19,11 @@ type stepLine struct {
 
 func newStepLine(to *memberCall, file string) *stepLine {
 	return &stepLine{progressLine: progressLine{to: to, name: file}}
+}
+
+// stepsOf returns a stepLine for a command that asks no member.
+func stepsOf(cmd *cobra.Command, file string) *stepLine {
+	return newStepLine(&memberCall{progress: cmd.ErrOrStderr(), tty: cli.IsTerminal(cmd.ErrOrStderr())}, file)
 }
 
 // step shows how much of a step is done: a part of total, or bytes if that is 0. It may be called very often.

@@ -23,5 +23,5 @@ type BackupContents struct {
 	Revision int64 `json:"revision"`
 	Compact  int64 `json:"compact_revision"`
 	Keys     int   `json:"keys"`
-	Size     int64 `json:"size"` // in memory, in bytes
+	Size     int64 `json:"size"` // in bytes, as the quota counts it
 }

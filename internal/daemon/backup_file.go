@@ -6,22 +6,28 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 
 	"veche/internal/cli"
+	"veche/internal/scratch"
 	"veche/internal/service"
 	"veche/internal/view"
 	"veche/server"
 	"veche/store"
 )
 
-// openBackup opens a backup file and reads its head.
-func openBackup(file string) (*os.File, *server.Backup, error) {
+// openBackup opens a backup file and reads its head. Reading it is reported, which may end it.
+func openBackup(file string, report func(done, total int64) error) (*os.File, *server.Backup, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return nil, nil, cli.Usagef("%s cannot be read: %v", file, cli.PlainPathError(err))
 	}
-	k, err := server.OpenBackup(f)
+	in := &meteredReader{Reader: f, report: report}
+	if info, err := f.Stat(); err == nil {
+		in.total = info.Size()
+	}
+	k, err := server.OpenBackup(in)
 	if err != nil {
 		f.Close()
 		return nil, nil, Unusable(file, err)
@@ -30,8 +36,8 @@ func openBackup(file string) (*os.File, *server.Backup, error) {
 }
 
 // CheckBackup reads a whole backup file, as a server would that starts with it.
-func CheckBackup(file string) (head server.BackupHead, c server.BackupContents, err error) {
-	f, k, err := openBackup(file)
+func CheckBackup(ctx context.Context, file string, progress Progress) (head server.BackupHead, c server.BackupContents, err error) {
+	f, k, err := openBackup(file, progress.of(ctx, "checking"))
 	if err != nil {
 		return head, c, err
 	}
@@ -42,14 +48,14 @@ func CheckBackup(file string) (head server.BackupHead, c server.BackupContents, 
 	return k.BackupHead, c, nil
 }
 
-// LoadBackup returns the store in a backup file.
-func LoadBackup(file string) (*store.Store, error) {
-	f, k, err := openBackup(file)
+// LoadBackup returns the store in a backup file. Most of its large values are in to.
+func LoadBackup(ctx context.Context, file string, to store.Values, progress Progress) (*store.Store, error) {
+	f, k, err := openBackup(file, progress.of(ctx, "loading the backup"))
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	st, err := service.ReadState(k.Base(), k)
+	st, err := service.ReadState(k.Base(), k, to)
 	if err != nil {
 		return nil, Unusable(file, err)
 	}
@@ -57,7 +63,7 @@ func LoadBackup(file string) (*store.Store, error) {
 }
 
 func BackupText(h *server.BackupHead, c *server.BackupContents) string {
-	return fmt.Sprintf("  made      %s, by %s (%s)\n  cluster   %s, up to entry %d of term %d\n  holds     %s keys at revision %d, %s in memory\n",
+	return fmt.Sprintf("  made      %s, by %s (%s)\n  cluster   %s, up to entry %d of term %d\n  holds     %s keys at revision %d, %s in all\n",
 		h.Made.Format(time.RFC3339), view.NameOrID(h.From.Name, h.From.ID), cli.Printable(h.Version), cli.Printable(h.Cluster), h.Index, h.Term, cli.Grouped(uint64(c.Keys)), c.Revision, cli.SizeText(uint64(c.Size)))
 }
 
@@ -65,6 +71,9 @@ func BackupText(h *server.BackupHead, c *server.BackupContents) string {
 func Unusable(file string, err error) error {
 	if errors.Is(err, context.Canceled) {
 		return cli.Failf("interrupted; nothing was written")
+	}
+	if failed, ok := errors.AsType[*os.PathError](err); ok && errors.Is(err, scratch.ErrFile) {
+		return cli.DiskError(err, filepath.Dir(failed.Path), "nothing was written")
 	}
 	return cli.Failf("%s cannot be used: %v", file, cli.PlainPathError(err))
 }

@@ -21,14 +21,14 @@ const unknownToken = "(recovered from format 2)"
 func isFormat2(id wal.Identity) bool { return id.Cluster != raft.ClusterID{} }
 
 // openLog opens the data directory, and converts it if it is of format 2.
-func (c *Config) openLog(o *origin, opt wal.Options, log *slog.Logger) (*wal.Log, error) {
+func (c *Config) openLog(fs wal.FS, o *origin, opt wal.Options, log *slog.Logger) (*wal.Log, error) {
 	if !isFormat2(o.id) {
-		return wal.Open(wal.OS(), c.DataDir, o.id, opt)
+		return wal.Open(fs, c.DataDir, o.id, opt)
 	}
 	log.Info("converting the data directory of release 0ad6395, which cannot open it afterwards", "dir", c.DataDir)
 	began := time.Now()
 	opt.Conversion.Group = o.format2.Convert
-	l, err := wal.Open(wal.OS(), c.DataDir, o.id, opt)
+	l, err := wal.Open(fs, c.DataDir, o.id, opt)
 	if err != nil {
 		return nil, err
 	}

@@ -73,8 +73,8 @@ func emptyDir(dir string) error {
 			return fmt.Errorf("%s is not this server's", filepath.Join(dir, name))
 		}
 	}
-	for _, name := range names { // sorted, so the identity goes last: without it, segments are damage
-		if err := os.Remove(filepath.Join(dir, name)); err != nil {
+	for _, name := range names { // sorted, so the identity goes after the segments, which are damage without it
+		if err := (withValues{wal.OS()}).Remove(filepath.Join(dir, name)); err != nil {
 			return err
 		}
 	}

@@ -93,7 +93,9 @@ const leastLogBytes = 4 << 20
 const trailBytes = 128 << 20
 
 const (
-	// replayProgressEvery is how often a long replay of the log is logged.
+	// progressMin is the size from which the work on a file shows its progress.
+	progressMin = 16 << 20
+	// replayProgressEvery is how often a long step of a start is logged.
 	replayProgressEvery = 2 * time.Second
 	// After a crash a server waits for a leader before it serves: tailWaitMin to connect, and the
 	// time of two elections, but in all no longer than a client's usual timeout.

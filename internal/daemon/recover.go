@@ -3,14 +3,17 @@ package daemon
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"veche/host"
@@ -24,12 +27,13 @@ import (
 
 // Recovery is the data directory of a survivor, and what is to become of it.
 type Recovery struct {
-	Dir, To string // To: where the new directory goes; empty: in the place of Dir
-	DryRun  bool
-	Yes     bool
-	Bump    RevisionBump
-	In      io.Reader
-	Out     io.Writer
+	Dir, To  string // To: where the new directory goes; empty: in the place of Dir
+	DryRun   bool
+	Yes      bool
+	Bump     RevisionBump
+	In       io.Reader
+	Out      io.Writer
+	Progress Progress
 
 	Rename func(from, to string) error // os.Rename, but in tests
 
@@ -39,20 +43,23 @@ type Recovery struct {
 	config raft.Configuration // the latest of the log
 	self   raft.Member
 	whole  bool // there is nothing to recover
+
+	fs        *meteredFS
+	hasValues bool // the snapshot refers to values on disk
 }
 
 // Run recovers the directory, or finishes a recovery that was interrupted.
-func (r *Recovery) Run() error {
+func (r *Recovery) Run(ctx context.Context) error {
 	r.Dir = filepath.Clean(r.Dir)
 	if done, err := r.resume(); done || err != nil {
 		return err
 	}
-	log, err := r.open()
+	log, err := r.open(ctx)
 	if err != nil {
 		return err
 	}
 	defer log.Close() // until then no server starts in the directory
-	if err := r.examine(log); err != nil {
+	if err := r.examine(ctx, log); err != nil {
 		return err
 	}
 	if err := r.Bump.check(r.Out, r.lastStart(log)); err != nil {
@@ -66,7 +73,15 @@ func (r *Recovery) Run() error {
 		return err
 	}
 	fresh := cmp.Or(r.To, filepath.Join(r.Dir, freshName))
-	if err := r.write(log, fresh); err != nil {
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt) // not before the question, which it would not end
+	defer stop()
+	if err := r.write(ctx, log, fresh); err != nil {
+		if r.To == "" {
+			_ = os.RemoveAll(fresh) // or the next attempt does
+		}
+		if ctx.Err() != nil {
+			return errRecoveryInterrupted
+		}
 		return cli.DiskError(err, fresh, "the new data directory cannot be written, and the old one is as it was; --to writes it elsewhere")
 	}
 	if r.To != "" {
@@ -75,8 +90,10 @@ func (r *Recovery) Run() error {
 	return r.swap()
 }
 
+var errRecoveryInterrupted = cli.Failf("interrupted; nothing was changed")
+
 // open reads the survivor's log.
-func (r *Recovery) open() (*wal.Log, error) {
+func (r *Recovery) open(ctx context.Context) (*wal.Log, error) {
 	if err := checkDataDir(r.Dir); err != nil {
 		return nil, err
 	}
@@ -90,9 +107,14 @@ func (r *Recovery) open() (*wal.Log, error) {
 	if r.id = id; isFormat2(id) {
 		r.id.Token = unknownToken
 	}
-	log, err := wal.Read(wal.OS(), r.Dir)
+	r.fs = &meteredFS{FS: withValues{wal.OS()}, report: r.Progress.of(ctx, "checking the snapshot")}
+	log, err := wal.Read(r.fs, r.Dir)
 	if err != nil {
 		return nil, &cli.Error{Code: dataDirCode(err), Text: err.Error()}
+	}
+	if ctx.Err() != nil { // the reads that have failed for that look like damage
+		log.Close()
+		return nil, errRecoveryInterrupted
 	}
 	return log, nil
 }
@@ -111,7 +133,7 @@ func dataDirsIn(dir string) string {
 
 // examine reads what the survivor has, and refuses what needs no recovery or has
 // nothing to give.
-func (r *Recovery) examine(log *wal.Log) error {
+func (r *Recovery) examine(ctx context.Context, log *wal.Log) error {
 	r.disk = log.Restored(theGroup)
 	r.config, _ = refound.Configuration(&r.disk)
 	last, _ := refound.Last(&r.disk)
@@ -124,6 +146,9 @@ func (r *Recovery) examine(log *wal.Log) error {
 	}
 	if refound.Embedded(r.id.Token, &r.disk) {
 		return cli.Usagef("%s belongs to a program that embeds the library; call veche.Recover there, or restore a backup into a new cluster", r.Dir)
+	}
+	if err := r.checkValues(ctx, log); err != nil {
+		return err
 	}
 	member := false
 	if r.self, member = r.config.Member(r.id.Member); !member {
@@ -195,11 +220,11 @@ func (r *Recovery) ask() error {
 	return cli.Failf("nothing was changed")
 }
 
-// write makes the new data directory: the snapshot and all entries, and behind them
+// write makes the new data directory: the snapshot with its values, all entries, and behind them
 // the new configuration and a command that raises the revision. The cluster's id
 // follows from the new directory, so two survivors that are recovered by mistake do
 // not take each other for members.
-func (r *Recovery) write(old *wal.Log, dir string) error {
+func (r *Recovery) write(ctx context.Context, old *wal.Log, dir string) error {
 	if r.To == "" { // there may be something of an attempt that was cut off
 		if err := errors.Join(os.RemoveAll(dir), os.RemoveAll(filepath.Join(r.Dir, readyName))); err != nil {
 			return err
@@ -211,7 +236,9 @@ func (r *Recovery) write(old *wal.Log, dir string) error {
 		return fmt.Errorf("its log has entries of term %d, which no election reaches; restore a backup instead: veche restore", term)
 	}
 	boot := max(bootNow(), old.Boot())
-	return old.Rewrite(dir, r.id, wal.Options{Random: Random64, Boot: boot, Conversion: r.conversion()}, func(_ raft.GroupID, _ *raft.Restored, disk raft.Incarnation) raft.Write {
+	r.fs.reportTo(r.Progress.of(ctx, "copying the snapshot"))
+	opt := wal.Options{Random: Random64, Boot: boot, Conversion: r.conversion(), Beside: func() error { return r.copyValues(ctx, dir) }}
+	return old.Rewrite(dir, r.id, opt, func(_ raft.GroupID, _ *raft.Restored, disk raft.Incarnation) raft.Write {
 		r.self.Incarnation = disk
 		return refound.Found(&r.disk, r.self, term+terms, raising(r.self.ID, boot, max(revisions, int64(r.Bump))), 0)
 	})

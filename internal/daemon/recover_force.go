@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"os"
@@ -17,7 +18,7 @@ const forcedName = "forced"
 
 // forceNewCluster does what veche recover does, if --force-new-cluster is new on the command line.
 // It leaves a directory that is empty, unreadable or another server's to the start.
-func (c *Config) forceNewCluster(log *slog.Logger) error {
+func (c *Config) forceNewCluster(ctx context.Context, log *slog.Logger) error {
 	if !c.forceNew {
 		return nil
 	}
@@ -30,9 +31,9 @@ func (c *Config) forceNewCluster(log *slog.Logger) error {
 		return nil
 	}
 	var report strings.Builder
-	r := Recovery{Dir: c.DataDir, Yes: true, Out: &report, Rename: os.Rename, force: true}
+	r := Recovery{Dir: c.DataDir, Yes: true, Out: &report, Progress: logProgress(log), Rename: os.Rename, force: true}
 	log.Warn("--force-new-cluster: making this server the only member of a new cluster", "dir", c.DataDir)
-	if err := r.Run(); err != nil && !r.whole {
+	if err := r.Run(ctx); err != nil && !r.whole {
 		return err
 	}
 	for line := range strings.Lines(report.String()) {

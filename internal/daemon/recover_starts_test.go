@@ -93,22 +93,21 @@ func (s *survivor) recover() string {
 	s.t.Helper()
 	var out bytes.Buffer
 	r := Recovery{Dir: s.dir, Yes: true, Out: &out, Rename: os.Rename}
-	if err := r.Run(); err != nil {
+	if err := r.Run(s.t.Context()); err != nil {
 		s.t.Fatalf("recover ended with %v: %s", err, out.String())
 	}
 	return out.String()
 }
 
-// serves starts the server in this process, and wants all keys, and a write that is
-// taken at once. It returns the revision of the write and the cluster's id.
-func (s *survivor) serves(keys ...string) (store.Revision, raft.ClusterID) {
+// config returns the settings of the server.
+func (s *survivor) config() *Config {
 	s.t.Helper()
 	ports, claims, err := cluster.HoldPorts(3)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	for k := range ports {
-		defer claims[k].Close()
+		s.t.Cleanup(func() { claims[k].Close() })
 		ports[k].Close()
 	}
 	cfg := &Config{Name: "n1", DataDir: s.dir, ListenClient: ports[0].Addr().String(), ListenPeer: ports[1].Addr().String(), ListenHTTP: ports[2].Addr().String(),
@@ -117,6 +116,14 @@ func (s *survivor) serves(keys ...string) (store.Revision, raft.ClusterID) {
 	if err := cfg.Check(); err != nil {
 		s.t.Fatal(err)
 	}
+	return cfg
+}
+
+// serves starts the server in this process, and wants all keys, and a write that is
+// taken at once. It returns the revision of the write and the cluster's id.
+func (s *survivor) serves(keys ...string) (store.Revision, raft.ClusterID) {
+	s.t.Helper()
+	cfg := s.config()
 	m, err := startMember(s.t.Context(), cfg, NewLogger(cfg, os.Stderr))
 	if err != nil {
 		s.t.Fatal(err)
@@ -130,7 +137,7 @@ func (s *survivor) serves(keys ...string) (store.Revision, raft.ClusterID) {
 		return res.Value.(*store.Result)
 	}
 	for _, key := range keys {
-		if put(key).Put.Prev == nil {
+		if prev := put(key).Put.Prev; prev == nil || prev.Load(m.values) != nil {
 			s.t.Errorf("%s is lost", key)
 		}
 	}
@@ -248,7 +255,7 @@ func TestRecover_InterruptedAnywhere(t *testing.T) {
 			}
 			return os.Rename(from, to)
 		}}
-		err := r.Run()
+		err := r.Run(t.Context())
 		if err == nil {
 			break
 		}

@@ -26,6 +26,7 @@ type Restoration struct {
 	PeerURLs    string // where the others dial this server; may be empty
 	Bump        RevisionBump
 	Out         io.Writer
+	Progress    Progress // Import needs one
 }
 
 // A source is data that a cluster begins with.
@@ -43,14 +44,14 @@ func (r *Restoration) Run(ctx context.Context) error {
 	if err := r.vacant(); err != nil {
 		return err
 	}
-	head, holds, err := CheckBackup(r.File)
+	head, holds, err := CheckBackup(ctx, r.File, r.Progress)
 	if err != nil {
 		return err
 	}
 	if err := r.Bump.check(r.Out, head.Made); err != nil {
 		return err
 	}
-	f, backup, err := openBackup(r.File)
+	f, backup, err := openBackup(r.File, r.Progress.of(ctx, "writing"))
 	if err != nil {
 		return err
 	}
@@ -59,7 +60,7 @@ func (r *Restoration) Run(ctx context.Context) error {
 	from := &source{base: backup.Base(), term: backup.Base().Term + terms, raise: max(revisions, int64(r.Bump)), text: BackupText(&head, &holds)}
 	from.base.Config.Floor = head.Floor
 	from.write = func(state io.Writer) error {
-		_, err := io.Copy(state, untilDone{ctx, backup})
+		_, err := io.Copy(state, backup)
 		return err
 	}
 	p, err := r.plan(head.Members)
@@ -82,7 +83,7 @@ func (r *Restoration) make(p *restorePlan, from *source) error {
 		}
 	}
 	_, unlocked := os.Lstat(filepath.Join(r.Dir, "LOCK"))
-	err := wal.Make(besideEtcd{wal.OS()}, r.Dir, id, wal.Options{Random: Random64, Boot: bootNow()}, fill)
+	err := wal.Make(besideEtcd{withValues{wal.OS()}}, r.Dir, id, wal.Options{Random: Random64, Boot: bootNow()}, fill)
 	switch {
 	case err == nil:
 		_ = os.Remove(filepath.Join(r.Dir, claimedName)) // there is rarely one; if it stays, checkClaimed names it
@@ -169,17 +170,4 @@ func (r *Restoration) vacant() error {
 	}
 	return cli.Usagef("%s holds the data of %s; a backup is restored into an empty directory, so name another one, or move this away first: mv %s %s",
 		r.Dir, name, cli.Word(r.Dir), cli.Word(r.Dir+".old"))
-}
-
-// untilDone reads until a context ends.
-type untilDone struct {
-	ctx context.Context
-	io.Reader
-}
-
-func (u untilDone) Read(p []byte) (int, error) {
-	if err := u.ctx.Err(); err != nil {
-		return 0, err
-	}
-	return u.Reader.Read(p)
 }

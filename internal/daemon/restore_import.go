@@ -5,11 +5,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"path/filepath"
 	"runtime"
 	"time"
 
 	"veche/internal/cli"
+	"veche/internal/memory"
 	"veche/internal/replica"
+	"veche/internal/scratch"
 	"veche/internal/service"
 	"veche/raft"
 	"veche/server"
@@ -22,14 +25,14 @@ var importBase = raft.Base{Index: 1, Term: 1}
 
 // An Import is the data of etcd.
 type Import interface {
-	Load(context.Context) (*store.Store, error)
+	Load(context.Context, store.Values) (*store.Store, error)
 	// Verify returns an error unless a store has the same data.
 	Verify(context.Context, *store.Store) error
 }
 
 // Import makes the data directory from data of etcd, whose cluster had some members. It keeps
-// the revision, unless Bump is set. progress is told how many bytes are written.
-func (r *Restoration) Import(ctx context.Context, data Import, members []server.MemberReport, progress func(int64)) error {
+// the revision, unless Bump is set.
+func (r *Restoration) Import(ctx context.Context, data Import, members []server.MemberReport) error {
 	if err := r.Bump.check(r.Out, time.Time{}); err != nil {
 		return err
 	}
@@ -47,11 +50,18 @@ func (r *Restoration) Import(ctx context.Context, data Import, members []server.
 	if p.waits() {
 		return r.make(p, from)
 	}
-	st, err := data.Load(ctx)
+	near := r.Dir
+	if missing := firstMissing(r.Dir); missing != "" {
+		near = filepath.Dir(missing)
+	}
+	large := scratch.New(near)
+	defer large.Close()
+	st, err := data.Load(ctx, large)
 	if err != nil {
 		return Unusable(r.File, err)
 	}
-	if st.Auth().Used() {
+	// A store that will spill raises the floor anyway, but might first write another snapshot with all values.
+	if st.Auth().Used() || st.LargeSize() > memory.Divide(memory.Find().Bytes).Values {
 		from.base.Config.Floor = raft.LevelFloor
 	}
 	from.text = StoreText(st) + "  verified  all versions, changes, leases, users and roles, as read back from the disk\n" + bumpText(st.Revision(), r.Bump)
@@ -60,23 +70,25 @@ func (r *Restoration) Import(ctx context.Context, data Import, members []server.
 			return err
 		}
 		defer func() { st = nil }()
-		return st.WriteSnapshot(&Counted{Context: ctx, To: state, Progress: progress})
+		defer large.Close()
+		return st.WriteSnapshot(&Counted{Context: ctx, To: state, Progress: func(n int64) { r.Progress("writing", n, 0) }})
 	}
 	from.verify = func(l *wal.Log) error {
 		runtime.GC() // so that only one store is in memory
-		return verifyImport(ctx, l, data)
+		return r.verifyImport(ctx, l, data)
 	}
 	return r.make(p, from)
 }
 
 // verifyImport reads the snapshot of a log as a server would, and compares it with its source.
-func verifyImport(ctx context.Context, l *wal.Log, data Import) error {
+func (r *Restoration) verifyImport(ctx context.Context, l *wal.Log, data Import) error {
 	state, err := l.OpenSnapshot(theGroup, importBase.Index)
 	if err != nil {
 		return err
 	}
 	defer state.Close()
-	st, err := service.ReadState(importBase, untilDone{ctx, state})
+	in := &meteredReader{Reader: state, total: int64(state.Data()), report: r.Progress.of(ctx, "reading the result")}
+	st, err := service.ReadState(importBase, in, scratch.None{})
 	if err == nil {
 		err = data.Verify(ctx, st)
 	}
@@ -92,7 +104,7 @@ func StoreText(st *store.Store) string {
 	if a.Enabled {
 		enabled = "enabled"
 	}
-	return fmt.Sprintf("  holds     %s keys at revision %d, with the history since revision %d, %s in memory\n  leases    %s\n  users     %d, with %d roles; authentication is %s\n",
+	return fmt.Sprintf("  holds     %s keys at revision %d, with the history since revision %d, %s in all\n  leases    %s\n  users     %d, with %d roles; authentication is %s\n",
 		cli.Grouped(uint64(st.Keys())), st.Revision(), max(st.CompactRevision(), 1), cli.SizeText(uint64(st.Size())), cli.Grouped(uint64(st.LeaseCount())), len(a.Users), len(a.Roles), enabled)
 }
 

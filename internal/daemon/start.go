@@ -64,7 +64,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		return nil, err
 	}
 	m = &member{log: log, served: make(chan error, 1), announced: io.NopCloser(nil)}
-	if err := cfg.forceNewCluster(log); err != nil {
+	if err := cfg.forceNewCluster(ctx, log); err != nil {
 		return nil, err
 	}
 	if err := cmp.Or(checkDataDir(cfg.DataDir), cfg.checkClaimed()); err != nil {
@@ -91,8 +91,10 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 	}
 	limit := cfg.limitMemory(log)
 	m.ballast = newBallast(limit.Bytes, cfg.Ballast)
+	progress := logProgress(log)
+	fs := &meteredFS{FS: wal.OS(), report: progress.of(ctx, "checking the snapshot")}
 	err = before.await(func() (err error) {
-		m.wal, err = cfg.openLog(o, wal.Options{Random: Random64, Boot: bootNow(), Salvage: true, Clock: sinceNow(), Loaded: loadLog(limit, cfg.DataDir)}, log)
+		m.wal, err = cfg.openLog(fs, o, wal.Options{Random: Random64, Boot: bootNow(), Salvage: true, Clock: sinceNow(), Loaded: loadLog(limit, cfg.DataDir)}, log)
 		return err
 	})
 	switch {
@@ -129,6 +131,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 	machine.CountAfter(last)
 	service.KeepOnDisk(machine, m.values.Disk)
 	var peers peerMetrics
+	fs.reportTo(progress.of(ctx, "loading the snapshot"))
 	m.host, err = host.Start(host.Config{
 		Raft:             raftConfig,
 		SnapshotBytesMin: int(cfg.SnapshotBytes),
@@ -146,6 +149,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 			}
 		},
 	})
+	fs.reportTo(nil)
 	if failed := m.values.Err(); err != nil && failed != nil {
 		return nil, m.valuesError(failed, known.Members)
 	} else if err != nil {

@@ -19,7 +19,8 @@ import (
 type Snapshot struct {
 	store *store.Store
 	older []olderKey // in order of revisions
-	db    *database
+	db    *database  // nil during the layout
+	blank []byte     // stands in for values on disk then
 	err   error
 }
 
@@ -90,9 +91,9 @@ func (s *Snapshot) keys(yield func(_, _ []byte) bool) {
 			at = Position{Revision: rev}
 		}
 		at.Deleted = deleted
-		kv, err := s.store.Loaded(kv)
+		value, err := s.valueOf(kv)
 		s.err = cmp.Or(s.err, err)
-		more = more && err == nil && yield(at.Bytes(), s.marshal(&mvccpb.KeyValue{Key: kv.Key, Value: kv.Value,
+		more = more && err == nil && yield(at.Bytes(), s.marshal(&mvccpb.KeyValue{Key: kv.Key, Value: value,
 			CreateRevision: int64(kv.CreateRevision), ModRevision: int64(kv.ModRevision), Version: kv.Version, Lease: int64(kv.Lease)}))
 	}
 	// A transaction that deletes what it has put leaves a revision without changes. etcd takes
@@ -119,6 +120,16 @@ func (s *Snapshot) keys(yield func(_, _ []byte) bool) {
 		return more
 	})
 	fill(s.store.Revision())
+}
+
+// valueOf returns the value of a version. The layout needs only its length, and so reads no disk.
+func (s *Snapshot) valueOf(kv *store.KeyValue) ([]byte, error) {
+	if kv.OnDisk() && s.db == nil {
+		s.blank = slices.Grow(s.blank, kv.ValueSize())
+		return s.blank[:kv.ValueSize()], nil
+	}
+	kv, err := s.store.Loaded(kv)
+	return kv.Value, err
 }
 
 // recreates reports whether a put creates a key that its transaction has deleted. etcd needs

@@ -12,6 +12,7 @@ import (
 
 	"veche/internal/etcdfile"
 	"veche/internal/memory"
+	"veche/internal/scratch"
 	"veche/store"
 )
 
@@ -21,9 +22,9 @@ const keysNamed = 100
 // recordBytes is about what a version takes in the file besides its key and value.
 const recordBytes = 64
 
-// Load returns the data as a store. It needs as much memory as a server with them.
-func (f *File) Load(ctx context.Context) (st *store.Store, err error) {
-	l := store.NewLoader(f.compacted)
+// Load returns the data as a store. Most of its large values are in to.
+func (f *File) Load(ctx context.Context, to store.Values) (st *store.Store, err error) {
+	l := store.NewLoaderOnDisk(f.compacted, to, scratch.Budget)
 	err = f.view(func(tx *bolt.Tx) error {
 		err := eachLease(tx, func(e *leasepb.Lease) error {
 			if err := l.AddLease(store.LeaseGrant{ID: store.Lease(e.ID), TTL: e.TTL}, store.Time(e.RemainingTTL*1000)); err != nil {

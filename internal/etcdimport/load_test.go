@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"veche/internal/etcdfile"
+	"veche/internal/scratch"
 	"veche/store"
 )
 
@@ -83,7 +84,7 @@ func restore(t *testing.T, path string) (*store.Store, error) {
 		return nil, err
 	}
 	defer f.Close()
-	st, err := f.Load(t.Context())
+	st, err := f.Load(t.Context(), scratch.None{})
 	if err != nil {
 		return nil, err
 	}
@@ -253,5 +254,27 @@ func TestVerify_FindsDifferences(t *testing.T) {
 		if f.Verify(t.Context(), st) == nil {
 			t.Errorf("no difference is found in %q", describe(st))
 		}
+	}
+}
+
+// Goal: Verify compares values that the store does not have in memory. Method: a file whose last value
+// is beyond the budget, and stores of that file and of one with another value of that length.
+func TestVerify_ComparesValuesOnDisk(t *testing.T) {
+	open := func(letter string) *File {
+		kv := &mvccpb.KeyValue{Key: []byte("k"), Value: []byte(strings.Repeat(letter, scratch.Budget+1)), CreateRevision: 2, ModRevision: 2, Version: 1}
+		f, err := Open(t.Context(), database(t, record{etcdfile.KeyBucket, etcdfile.Position{Revision: 2}.Bytes(), encoded(kv)}), Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { f.Close() })
+		return f
+	}
+	f, other := open("a"), open("b")
+	st, err := f.Load(t.Context(), scratch.None{})
+	if err != nil || !st.Spills() {
+		t.Fatalf("no value is on disk: %v", err)
+	}
+	if err, differs := f.Verify(t.Context(), st), other.Verify(t.Context(), st); err != nil || differs == nil {
+		t.Errorf("with the same value: %v; with another: %v", err, differs)
 	}
 }

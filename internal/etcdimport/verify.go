@@ -14,7 +14,7 @@ import (
 
 // Verify returns an error unless a store answers as etcd would with the file: the same keys at
 // the compacted revision, the same changes since, and the same leases, users and roles. It reads
-// the file again, and uses only the store's reads.
+// the file again, and uses only the store's reads. Values on disk are compared by length and hash.
 func (f *File) Verify(ctx context.Context, st *store.Store) error {
 	if want := max(f.revision, f.compacted, 1); st.Revision() != want || st.CompactRevision() != max(f.compacted, 0) {
 		return fmt.Errorf("revisions %d to %d are not %d to %d", st.CompactRevision(), st.Revision(), max(f.compacted, 0), want)
@@ -122,7 +122,8 @@ func (v *verifier) get(key []byte, at store.Revision) *store.KeyValue {
 	return &res.KVs[0]
 }
 
+// same reports whether a version of the store, which may be nil, is one of the file.
 func same(a, b *store.KeyValue) bool {
-	return a != nil && bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) &&
+	return a != nil && bytes.Equal(a.Key, b.Key) && a.HasValue(b.Value) &&
 		a.CreateRevision == b.CreateRevision && a.ModRevision == b.ModRevision && a.Version == b.Version && a.Lease == b.Lease
 }

@@ -16,6 +16,7 @@ import (
 	"veche/host"
 	"veche/internal/api"
 	"veche/internal/memory"
+	"veche/internal/scratch"
 	"veche/raft"
 	"veche/store"
 )
@@ -230,21 +231,32 @@ func (b *Backup) Base() raft.Base {
 	return raft.Base{Index: raft.Index(b.Index), Term: raft.Term(b.Term)}
 }
 
-// Load reads the whole state, like a server that starts from it. It needs as much
-// memory as the server.
+// Load reads the whole state, like a server that starts from it. It needs memory for the keys and
+// the small values.
 func (b *Backup) Load() (c api.BackupContents, err error) {
-	st, err := ReadState(b.Base(), b)
+	st, err := ReadState(b.Base(), b, scratch.None{})
 	if err != nil {
 		return c, err
 	}
 	return Contents(st), nil
 }
 
-// ReadState returns the store in the state of a backup or snapshot.
-func ReadState(base raft.Base, state io.Reader) (*store.Store, error) {
-	m := NewMachine()
+// ReadState returns the store in the state of a backup or snapshot. Most of its large values are in to.
+func ReadState(base raft.Base, state io.Reader, to store.Values) (*store.Store, error) {
+	m := stateReader{NewMachine(), to}
 	err := host.Restore(m, base, memory.Find().Begin().Reader(state))
 	return m.store, err
+}
+
+// A stateReader is a Machine that is only restored.
+type stateReader struct {
+	*Machine
+	values store.Values
+}
+
+func (r stateReader) Restore(snapshot io.Reader) (err error) {
+	r.store, err = store.RestoreOnDisk(snapshot, r.values, scratch.Budget)
+	return err
 }
 
 // Contents summarizes a store.
