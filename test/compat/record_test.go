@@ -4,6 +4,7 @@ package compat
 
 import (
 	"archive/zip"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -42,6 +43,7 @@ func TestRecord(t *testing.T) {
 			})
 			t.Run("one", r.one)
 			t.Run("three", r.three)
+			t.Run("large", r.large)
 			t.Run("surface", r.surface)
 		})
 	}
@@ -50,9 +52,9 @@ func TestRecord(t *testing.T) {
 // first reports whether the release is the one without veche found, leases and backups.
 func (r recorder) first() bool { return r.release == releases[0] }
 
-func (r recorder) alone(t *testing.T) *site {
+func (r recorder) alone(t *testing.T, flags ...string) *site {
 	s := newSite(t, r.server)
-	s.configure("a", "")
+	s.configure("a", strings.Join(flags, " "))
 	if r.first() {
 		s.start("serve", "a")
 	} else {
@@ -82,6 +84,24 @@ func (r recorder) one(t *testing.T) {
 		check(t, err)
 		r.save(s, "service-refused")
 	}
+}
+
+// large records a single server with large values in its snapshot, its history and its log.
+func (r recorder) large(t *testing.T) {
+	s := r.alone(t, "--snapshot-bytes 16384")
+	c := s.dial("a")
+	for k := range 30 {
+		s.txn(c, &pb.TxnRequest{Success: ops(put(fmt.Sprint("k", k%7), strings.Repeat(fmt.Sprint(k), 250+30*k)), del(fmt.Sprint("k", (k+3)%11+7*(k%2)), ""))})
+	}
+	await(t, func() error {
+		_, err := os.Stat(filepath.Join(s.dir, "a.veche", cmp.Or(s.snapshot("a"), "none")))
+		return err
+	})
+	if !r.first() {
+		s.do("backup backup --endpoints " + address("a", clientPort))
+	}
+	s.finish("a")
+	r.save(s, "service-large")
 }
 
 // three records a cluster in which d has replaced c. a has no snapshot, b and d have theirs at

@@ -1,6 +1,8 @@
 package compat
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -45,6 +47,39 @@ func TestService_OpensWhole(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The large values of a release move to disk, with all their history, and leave the snapshot without a write.
+func TestService_LargeValuesMoveToDisk(t *testing.T) {
+	migrates := func(s *site, read func(string) string, want string) {
+		if s.snapshot("a") == "" {
+			s.t.Fatal("there is no snapshot")
+		}
+		s.start("serve --values-in-memory 1", "a")
+		equal(s.t, "a", read("a"), s.read(want))
+		await(s.t, func() error {
+			all, _ := filepath.Glob(filepath.Join(s.dir, "a.veche", "*.snap"))
+			if b, _ := os.ReadFile(all[0]); !bytes.Contains(b, []byte("VSTR\x05")) {
+				return errors.New("the oldest snapshot is no checkpoint")
+			}
+			return nil
+		})
+		s.kill("a")
+		s.start("serve", "a")
+		equal(s.t, "a after a restart", read("a"), s.read(want))
+	}
+	for _, release := range releases {
+		t.Run(release, func(t *testing.T) {
+			s := storedSite(t, release+"/service-large")
+			migrates(s, s.everything, "want.txt")
+		})
+	}
+	t.Run("backup", func(t *testing.T) {
+		s := storedSite(t, "a1b0932/service-large")
+		check(t, os.RemoveAll(filepath.Join(s.dir, "a.veche")))
+		s.do("restore backup --name a --data-dir a.veche")
+		migrates(s, s.present, "present.txt")
+	})
 }
 
 // A server with an empty directory joins a converted cluster, and gets everything.
