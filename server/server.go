@@ -104,7 +104,7 @@ type Config struct {
 	WatchProgress time.Duration
 
 	// Quota limits the size of the store in bytes while this member leads; 0 means no limit.
-	// The least host.Config.Capacity of the members applies if that is lower.
+	// The least host.Config.Capacity of the members also limits what it has in memory.
 	Quota int64
 	// Compaction is the history that is kept while this member leads.
 	Compaction Compaction

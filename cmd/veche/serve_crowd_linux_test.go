@@ -36,7 +36,7 @@ func TestMemory_CrowdAndDataShareIt(t *testing.T) {
 			w.launchWith(0, l.limit)
 			w.put(0, "first")
 			full := quotaFor(l.limit)
-			quota := func() int64 { return w.metric(0, "etcd_server_quota_backend_bytes") }
+			quota := func() int64 { return w.metric(0, "veche_store_resident_bytes_max") }
 
 			admitted, leave := w.crowd(l.tls)
 			if admitted < l.clients {

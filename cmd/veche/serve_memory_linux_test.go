@@ -37,11 +37,12 @@ type shape struct {
 }
 
 var shapes = []shape{
-	{"large", 16, 250 << 10, 1, false},
+	{"large-keys", 250 << 10, 0, 1, false},
 	{"tiny", 8, 1, 128, false},
-	{"1KiB", 32, 1 << 10, 32, false},
+	{"256B", 32, 256, 64, false},
 	{"tiny-leased", 8, 0, 128, true},
 	{"long-leased-keys", 1025, 0, 32, true},
+	{"257B-on-disk", 32, 257, 64, false},
 }
 
 // Servers that are told to take everything are filled until they refuse. While a client keeps a
@@ -92,8 +93,9 @@ func TestMemory_SmallestMemberCounts(t *testing.T) {
 	w.launchWith(0, large)
 	w.put(0, "first")
 	w.launchWith(1, small)
-	w.says(0, `has set the quota of the store" bytes=\d+ origin="the memory of n2"`)
+	w.until("the limit falls", func([]view.Member) bool { return w.metric(0, "veche_store_resident_bytes_max") == quotaFor(small) })
 	w.fill(0, shapes[0], quotaFor(small))
+	w.says(0, `has set the quota of the store" bytes=\d+ origin="the memory of n2"`)
 	w.caughtUp(1)
 	w.Kill(1)
 	w.lengthenLog(0, small)
@@ -143,7 +145,7 @@ func TestMemory_DirectoryIsTooLarge(t *testing.T) {
 	}
 }
 
-// quotaFor returns the quota in a container of a size.
+// quotaFor returns the capacity in a container of a size.
 func quotaFor(limit int64) int64 { return memory.Divide(limit / 10 * 9).Quota }
 
 // tight is a town whose servers have limits of memory: control groups if the test may make them,
@@ -220,7 +222,8 @@ func (w *tight) insist(i int, request func() error) error {
 	}
 }
 
-// fill writes through a server with eight clients until they are refused, which must be near a size.
+// fill writes through a server with eight clients until they are refused, which must be when
+// the part in memory is near a size.
 func (w *tight) fill(i int, s shape, size int64) {
 	w.t.Helper()
 	var lease int64
@@ -252,7 +255,11 @@ func (w *tight) fill(i int, s shape, size int64) {
 		})
 	}
 	clients.Wait()
-	if has := w.metric(i, "etcd_mvcc_db_total_size_in_bytes"); w.t.Failed() || has > size || has < size-1<<20 {
+	if w.metric(i, "veche_store_large_bytes") > 0 { // some of them are in memory, beside their engine
+		most := w.metric(i, "veche_store_resident_bytes_max")
+		size = min(size, max(most, size/4*3))
+	}
+	if has := w.metric(i, "veche_store_resident_bytes"); w.t.Failed() || has > size || has < size-1<<20 {
 		w.t.Fatalf("puts are refused at %d bytes, want %d", has, size)
 	}
 }

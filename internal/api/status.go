@@ -55,7 +55,7 @@ type StatusReport struct {
 	// waits before it.
 	Held uint64 `json:"held,omitempty"`
 
-	// NoSpace means that this member refuses puts because of the quota, its memory or a full log.
+	// NoSpace means that this member refuses puts because of the quota, its memory, its disk or a full log.
 	NoSpace bool `json:"no_space,omitempty"`
 
 	// Differences lists the members whose data differ; normally none.

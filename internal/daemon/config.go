@@ -195,7 +195,8 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	c.logFlags(fs)
 	fs.StringVar(&c.ConfigFile, "config", "", "YAML file with these settings under the same names")
 	fs.StringVar(&c.etcdFile, "config-file", "", "etcd's YAML file; as in etcd, its flags and ETCD_ variables are then ignored")
-	fs.Var(&c.ValuesInMemory, "values-in-memory", "how many bytes of large values stay in memory before further ones go to disk (default: 64MiB, or less if memory is short)")
+	fs.Var(&c.ValuesInMemory, "values-in-memory", "how much of the values above 256 bytes stays in memory before further ones go to disk; 1 sends all to disk. "+
+		"At most half of the store's memory (default: an eighth of that, at most 64MiB)")
 	fs.Uint8Var(&c.Level, "level", 0, "act as a program of that feature level, for tests; 0 is this program's own")
 	_ = fs.MarkHidden("level")
 	fs.Var(&c.Ballast, "ballast", "use that much memory, for benchmarks")

@@ -21,8 +21,9 @@ type space struct {
 }
 
 func (s *space) flags(fs *pflag.FlagSet) {
-	s.Quota = server.DefaultQuota
-	fs.Var(&s.Quota, "quota-backend-bytes", "size of the store in memory, history included, beyond which puts are refused; -1 is no limit. That of the leader counts, and at most what the memory of every member allows")
+	s.Quota = defaultQuota
+	fs.Var(&s.Quota, "quota-backend-bytes", "size of the store, history included, beyond which puts are refused; -1 is no limit. That of the leader counts "+
+		"(default: a third of the data directory's file system, at least 2GiB; 2GiB if the program is called etcd)")
 	fs.StringVar(&s.Mode, "auto-compaction-mode", "periodic", "periodic or revision: whether --auto-compaction-retention is a time or a number of revisions")
 	fs.StringVar(&s.Retention, "auto-compaction-retention", "1h", "how much history is kept: a time like 30m, or a number of hours or revisions; 0 keeps all")
 }
@@ -52,13 +53,20 @@ func (s *space) check() error {
 	return nil
 }
 
-// quota is a number of bytes as etcd takes it: 0 is the default, and less is no limit.
+// quota is a number of bytes, 0 for no limit, or defaultQuota. It is spelled as in etcd: 0 is the default,
+// and less is no limit.
 type quota int64
+
+// defaultQuota follows the disk; see quotaOfDisk.
+const defaultQuota quota = -1
 
 // String spells the quota as Set reads it.
 func (q *quota) String() string {
-	if *q == 0 {
+	switch *q {
+	case 0:
 		return "-1"
+	case defaultQuota:
+		return "0"
 	}
 	return (*cli.ByteSize)(q).String()
 }
@@ -70,7 +78,7 @@ func (q *quota) Type() string { return "bytes" }
 func (q *quota) Set(s string) error {
 	if n, err := strconv.ParseInt(strings.TrimSpace(s), 10, 64); err == nil && n <= 0 {
 		if *q = 0; n == 0 {
-			*q = server.DefaultQuota
+			*q = defaultQuota
 		}
 		return nil
 	}

@@ -190,8 +190,8 @@ func TestConfig_LeaseReads(t *testing.T) {
 func TestConfig_ReadsSpaceAsEtcd(t *testing.T) {
 	// The quota and the retention are written in etcd's ways, and in ours.
 	for args, want := range map[string]space{
-		"": {Quota: server.DefaultQuota, compaction: server.Compaction{Period: time.Hour}},
-		"--quota-backend-bytes 0 --auto-compaction-retention 0":                                       {Quota: server.DefaultQuota},
+		"": {Quota: defaultQuota, compaction: server.Compaction{Period: time.Hour}},
+		"--quota-backend-bytes 0 --auto-compaction-retention 0":                                       {Quota: defaultQuota},
 		"--quota-backend-bytes=-1 --auto-compaction-retention 2":                                      {compaction: server.Compaction{Period: 2 * time.Hour}},
 		"--quota-backend-bytes 8589934592 --auto-compaction-retention 5m":                             {Quota: 8 << 30, compaction: server.Compaction{Period: 5 * time.Minute}},
 		"--quota-backend-bytes 3MiB --auto-compaction-mode revision --auto-compaction-retention 1000": {Quota: 3 << 20, compaction: server.Compaction{Revisions: 1000}},

@@ -2,10 +2,8 @@ package daemon
 
 import (
 	"cmp"
-	"io/fs"
 	"log/slog"
 	"os"
-	"path/filepath"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -70,17 +68,14 @@ func loadLog(limit memory.Limit, dir string) func(int) error {
 	}
 }
 
-// sizeOf returns the size of the files in dir, as far as they can be listed.
+// sizeOf returns the size of the files in dir, without its folders, as far as they can be listed.
 func sizeOf(dir string) (sum int64) {
-	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		if info, err := d.Info(); err == nil {
+	files, _ := os.ReadDir(dir)
+	for _, f := range files {
+		if info, err := f.Info(); err == nil && !f.IsDir() {
 			sum += info.Size()
 		}
-		return nil
-	})
+	}
 	return sum
 }
 
@@ -95,7 +90,7 @@ func newMachine(limit memory.Limit, disk *raft.Restored) *server.Machine {
 	return service.NewLimitedMachine(limit, int64(replay))
 }
 
-// memoryMetrics shows on /metrics the limit of the memory, and the quotas that follow from it.
+// memoryMetrics shows on /metrics the limit of the memory, and the capacities that follow from it.
 type memoryMetrics struct {
 	limit memory.Limit
 	host  *host.Host
@@ -113,7 +108,7 @@ func (m memoryMetrics) Collect(out chan<- prometheus.Metric) {
 	s := m.host.Status()
 	for id, bytes := range s.Capacities {
 		if _, member := s.Config.Member(id); member {
-			gauge("veche_member_capacity_bytes", "The highest quota that a member's memory allows. Only the leader has those of others.", bytes, "member", server.ID(id).String())
+			gauge("veche_member_capacity_bytes", "The highest veche_store_resident_bytes that a member's memory allows, or 1 if its data have filled its disk. Only the leader has those of others.", bytes, "member", server.ID(id).String())
 		}
 	}
 }

@@ -130,6 +130,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 	machine, last := newMachine(limit, &disk), disk.Cut.Index+raft.Index(len(disk.Entries))
 	machine.CountAfter(last)
 	service.KeepOnDisk(machine, m.values.Disk)
+	quota := cfg.limitDisk(machine, log)
 	var peers peerMetrics
 	fs.reportTo(progress.of(ctx, "loading the snapshot"))
 	m.host, err = host.Start(host.Config{
@@ -169,12 +170,12 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		ElectionMin: raftConfig.ElectionMin, ElectionMax: raftConfig.ElectionMax, Heartbeat: raftConfig.Heartbeat,
 		FastDetection: cfg.FastDetection, LeaseReads: cfg.LeaseReads, AutoTiming: cfg.AutoTiming, Realtime: cfg.realtime,
 		WatchProgress: cfg.WatchProgress, TxnOps: int(min(cfg.TxnOps, math.MaxInt32)),
-		Quota: int64(cfg.space.Quota), Compaction: cfg.space.compaction, EtcdSnapshots: cfg.AsEtcd,
+		Quota: quota, Compaction: cfg.space.compaction, EtcdSnapshots: cfg.AsEtcd,
 		Logins:      cfg.users.config(),
 		ConnStreams: cfg.streams.perConn, PingMin: cfg.streams.pingMin, PingEvery: cfg.streams.pingEvery, PingWait: cfg.streams.pingWait,
 		Version:    cfg.Version,
 		Log:        log,
-		Collectors: []prometheus.Collector{&peers, diskMetrics{m.wal}, memoryMetrics{limit, m.host}},
+		Collectors: []prometheus.Collector{&peers, diskMetrics{m.wal}, memoryMetrics{limit, m.host}, volume(cfg.DataDir)},
 	})
 	if err != nil {
 		_ = m.host.Stop(context.Background())

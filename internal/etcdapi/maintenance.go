@@ -86,9 +86,13 @@ func (s *Front) alarms(st *service.State) (list []*pb.AlarmMember) {
 	return list
 }
 
-// Defragment does nothing: memory that a compaction frees is used again at once.
+// Defragment only hurries what happens by itself: the space that compactions free returns.
 func (m *maintenanceService) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
-	m.s.cfg.Gate.Audit(callerOf(ctx), "defragment, which is never needed: nothing was done", nil)
+	done := "nothing was done"
+	if m.s.cfg.Service.FreeGarbage(ctx) {
+		done = "discarded values are freed in the background"
+	}
+	m.s.cfg.Gate.Audit(callerOf(ctx), "defragment, which is never needed: "+done, nil)
 	return &pb.DefragmentResponse{}, nil
 }
 

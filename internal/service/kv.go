@@ -100,9 +100,11 @@ func withLarge(t store.Txn, large bool) *store.Txn {
 
 // Put sets a key.
 func (s *Service) Put(ctx context.Context, p *store.Put) (*store.PutResult, Header, error) {
-	if err := s.fits(ctx, store.Command{Put: p}); err != nil {
+	reserved, err := s.admit(ctx, store.Command{Put: p})
+	if err != nil {
 		return nil, Header{}, err
 	}
+	defer s.room.release(reserved)
 	res, term, err := s.propose(ctx, store.EncodePut(make([]byte, 0, len(p.Key)+len(p.Value)+32), p))
 	if err != nil {
 		return nil, Header{}, err
@@ -121,9 +123,11 @@ func (s *Service) DeleteRange(ctx context.Context, d *store.DeleteRange) (*store
 
 // Txn executes one of two lists of operations as one revision.
 func (s *Service) Txn(ctx context.Context, t *store.Txn) (*store.TxnResult, Header, error) {
-	if err := s.fits(ctx, store.Command{Txn: t}); err != nil {
+	reserved, err := s.admit(ctx, store.Command{Txn: t})
+	if err != nil {
 		return nil, Header{}, err
 	}
+	defer s.room.release(reserved)
 	return s.txn(ctx, t)
 }
 

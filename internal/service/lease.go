@@ -24,9 +24,11 @@ func (s *Service) Grant(ctx context.Context, id store.Lease, seconds int64, mill
 	if id == 0 {
 		id = store.Lease(1 + rand.Int64N(math.MaxInt64))
 	}
-	if err := s.fits(ctx, store.Command{LeaseGrant: &store.LeaseGrant{}}); err != nil {
+	reserved, err := s.admit(ctx, store.Command{LeaseGrant: &store.LeaseGrant{}})
+	if err != nil {
 		return Grant{}, err
 	}
+	defer s.room.release(reserved)
 	command := store.EncodeLeaseGrant(nil, &store.LeaseGrant{ID: id, TTL: seconds})
 	first := command
 	switch whole := int64(millis / 1000); {

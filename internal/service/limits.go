@@ -115,6 +115,13 @@ const (
 	renewalMin   = 64 << 10
 	renewalWait  = 2 * time.Second
 	renewalPause = 5 * time.Millisecond
+	// diskMargin, or a quarter of a small file system, stays free for two segments of the log, a
+	// rewritten file of values, the engine's buffers, and the puts that are under way.
+	diskMargin = 128 << 20
+	// diskRest is the pause after a compaction for a full disk, in which the space returns.
+	diskRest = 10 * time.Second
+	// silentAfter is how long the full disk of a member counts after its last reply.
+	silentAfter = 3 * time.Second
 	// logWaitMax is how long writes wait for room in a full log: a slow disk saves a gigabyte in
 	// that time. They try again after pauses from logPauseMin to logPauseMax.
 	logWaitMax  = 10 * time.Second

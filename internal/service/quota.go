@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -43,6 +44,7 @@ type quotaChoice struct {
 	bytes    int64 // 0 means no limit
 	origin   string
 	capacity int64 // the least of all members; 0 if none is known
+	filled   bool  // the disk of a member is full
 	// unheard is a member whose capacity is not known yet, or empty. It may be the reason for the
 	// quota in force, so that is raised only for large values.
 	unheard string
@@ -57,21 +59,29 @@ func chooseQuota(setting int64, st *State, u usage) quotaChoice {
 	if len(st.Capacities) == 0 {
 		return q
 	}
-	var smallest string
-	lower := func(capacity int64, name string) {
-		if q.capacity == 0 || capacity < q.capacity {
+	var smallest, filled string
+	lower := func(id raft.NodeID, name string) {
+		switch capacity := st.Capacities[id]; {
+		case capacity == diskFull && silent(st, id): // the store grows into that disk no longer
+		case capacity == diskFull:
+			q.filled, filled = true, cmp.Or(filled, name)
+		case q.capacity == 0 || capacity < q.capacity:
 			q.capacity, smallest = capacity, name
 		}
 	}
 	for _, m := range st.Config.Members {
-		if capacity, known := st.Capacities[m.ID]; known {
-			lower(capacity, m.Name)
+		if _, known := st.Capacities[m.ID]; known {
+			lower(m.ID, m.Name)
 		} else if st.Role == raft.Leader && m.Level >= raft.LevelFloor {
 			q.unheard = m.Name
 		}
 	}
-	if own, known := st.Capacities[st.Self]; known { // one that joins is not listed at first
-		lower(own, "this member")
+	if _, known := st.Capacities[st.Self]; known { // one that joins is not listed at first
+		lower(st.Self, "this member")
+	}
+	if q.filled {
+		q.bytes, q.origin = least(least(setting, u.quota), max(u.size, 1)), "the disk of "+filled
+		return q
 	}
 	if q.capacity == 0 || u.hasDisk && u.resident <= q.capacity/2 {
 		return q
@@ -95,12 +105,15 @@ func (q *quotaChoice) met(u usage) bool {
 // setQuota proposes the quota that the leader wants, and returns the one in force afterwards.
 func (sp *Space) setQuota(q quotaChoice, u usage, now time.Duration) int64 {
 	s := sp.s
+	if q.filled {
+		sp.released = max(sp.released, u.quota)
+	}
 	if q.unheard != "" && q.raises(u.quota) {
 		if now-sp.led > unheardAfter && sp.unheard != q.unheard {
 			sp.unheard = q.unheard
 			s.cfg.Log.Warn("the quota is not raised until a member has reported its memory: start it, or remove it", "member", q.unheard, "quota", u.quota, "wanted", q.bytes)
 		}
-		if kept := max(u.quota, s.room.allowance.Load()+u.size-u.resident); below(q.bytes, kept) > 0 {
+		if kept := max(u.quota, sp.released, s.room.allowance.Load()+u.size-u.resident); below(q.bytes, kept) > 0 {
 			q.bytes, q.origin = kept, "the memory of "+q.unheard
 		}
 	} else {
@@ -115,7 +128,9 @@ func (sp *Space) setQuota(q quotaChoice, u usage, now time.Duration) int64 {
 	if q.origin == fromSetting || q.origin != sp.origin || u.size == u.resident { // not for each renewal
 		s.cfg.Log.Info("this leader has set the quota of the store", "bytes", q.bytes, "origin", q.origin, "before", u.quota)
 	}
-	sp.origin = q.origin
+	if sp.origin = q.origin; !q.filled {
+		sp.released = 0
+	}
 	return q.bytes
 }
 
@@ -123,7 +138,7 @@ func (sp *Space) setQuota(q quotaChoice, u usage, now time.Duration) int64 {
 // wants if none has been set yet. 0 means no limit.
 func (s *Service) Quota() int64 {
 	if s.room.quota.Load() == 0 && s.settling.open.Load() {
-		return chooseQuota(s.settling.setting, new(s.State()), s.usage()).bytes
+		return chooseQuota(s.setting.Load(), new(s.State()), s.usage()).bytes
 	}
 	return s.sizeLimit()
 }
@@ -131,14 +146,13 @@ func (s *Service) Quota() int64 {
 // settling is the time after a start in which the leader may be about to change the quota. Writes
 // wait for its end, so that a new quota applies from the first one.
 type settling struct {
-	open    atomic.Bool
-	setting int64 // of this member
-	done    chan struct{}
-	once    sync.Once
+	open atomic.Bool
+	done chan struct{}
+	once sync.Once
 }
 
-func (t *settling) begin(setting int64) {
-	t.setting, t.done = setting, make(chan struct{})
+func (t *settling) begin() {
+	t.done = make(chan struct{})
 	t.open.Store(true)
 }
 

@@ -28,12 +28,12 @@ func TestChooseQuota_IsTheLeastOfSettingAndMembers(t *testing.T) {
 		capacities known
 		want       quotaChoice
 	}{
-		{"no capacities", 0, nil, quotaChoice{0, fromSetting, 0, ""}},
-		{"the setting", 50, known{1: 100, 2: 100}, quotaChoice{50, fromSetting, 100, ""}},
-		{"no setting", 0, known{1: 100, 2: 200}, quotaChoice{100, "the memory of a", 100, ""}},
-		{"another member", 500, known{1: 100, 2: 70}, quotaChoice{70, "the memory of b", 70, ""}},
-		{"a removed member", 500, known{1: 100, 2: 200, 9: 10}, quotaChoice{100, "the memory of a", 100, ""}},
-		{"a report is missing", 500, known{1: 100}, quotaChoice{100, "the memory of a", 100, "b"}},
+		{"no capacities", 0, nil, quotaChoice{0, fromSetting, 0, false, ""}},
+		{"the setting", 50, known{1: 100, 2: 100}, quotaChoice{50, fromSetting, 100, false, ""}},
+		{"no setting", 0, known{1: 100, 2: 200}, quotaChoice{100, "the memory of a", 100, false, ""}},
+		{"another member", 500, known{1: 100, 2: 70}, quotaChoice{70, "the memory of b", 70, false, ""}},
+		{"a removed member", 500, known{1: 100, 2: 200, 9: 10}, quotaChoice{100, "the memory of a", 100, false, ""}},
+		{"a report is missing", 500, known{1: 100}, quotaChoice{100, "the memory of a", 100, false, "b"}},
 	} {
 		var st State
 		st.Self, st.Role, st.Capacities = 1, raft.Leader, c.capacities

@@ -30,8 +30,15 @@ type room struct {
 	allowance atomic.Int64
 	final     atomic.Int64 // a quota that the leader has not renewed although a put waited; or 0
 
+	leastCapacity atomic.Int64 // of all members, while this one leads; else 0
+	pending       atomic.Int64 // the growth of the commands that this member has under way
+
 	spent atomic.Bool // the memory is used up, although the capacity is not
 	over  atomic.Bool // the resident part exceeds the capacity
+
+	volume                Volume      // may be nil
+	fixedDefault          int64       // see WatchVolume
+	diskShort, diskFilled atomic.Bool // the volume is nearly full; mostly with this member's data
 
 	wake         chan struct{} // asks Space.Run to look now
 	looked, step atomic.Int64  // it is woken if the size is a step away from looked; never if step is 0
@@ -70,12 +77,22 @@ func (r *room) note(s *store.Store) {
 	}
 }
 
+// wakeAfterStep has Space.Run look again once the store's size has changed by a part of what is left, since
+// fast clients may use all of that within spaceEvery. left is 0 if nothing needs that.
+func (r *room) wakeAfterStep(size, left int64) {
+	if left != 0 {
+		left = max(left/renewalSteps, renewalMin)
+	}
+	r.looked.Store(size)
+	r.step.Store(left)
+}
+
 // capacityNow returns the highest resident size that the memory allows now, or 0 if there is no limit.
 func (r *room) capacityNow() int64 {
 	if r.capacity == 0 {
 		return 0
 	}
-	return max(r.loan.Capacity()-r.ofLarge.Load(), 1)
+	return max(r.loan.Capacity()-r.ofLarge.Load(), diskFull+1)
 }
 
 // below returns the distance from used to a limit, of which 0 is none.
@@ -84,24 +101,36 @@ func below(limit, used int64) int64 { return cmp.Or(limit, math.MaxInt64) - used
 // least returns the lower of two limits, of which 0 is none.
 func least(a, b int64) int64 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
 
-func (r *room) quotaLeft() int64  { return below(r.quota.Load(), r.size.Load()) }
-func (r *room) memoryLeft() int64 { return below(r.capacityNow(), r.resident.Load()) }
+func (r *room) quotaLeft() int64   { return below(r.quota.Load(), r.size.Load()) }
+func (r *room) memoryLeft() int64  { return below(r.residentMax(), r.resident.Load()) }
+func (r *room) residentMax() int64 { return least(r.capacityNow(), r.leastCapacity.Load()) }
+
+// reserve adds growth to pending, if the memory has room for all of that.
+func (r *room) reserve(growth int64) bool {
+	if r.pending.Add(growth) <= r.memoryLeft() {
+		return true
+	}
+	r.release(growth)
+	return false
+}
+
+func (r *room) release(growth int64) { r.pending.Add(-growth) }
 
 // renewable reports whether the quota in force may be one that the leader raises as large values
 // arrive. A follower cannot tell that from a lower setting, except by waiting.
 func (s *Service) renewable() bool {
 	r := s.room
 	quota := r.quota.Load()
-	return quota != 0 && below(s.settling.setting, quota) > 0 && quota != r.final.Load() && r.size.Load() > r.resident.Load()
+	return quota != 0 && below(s.setting.Load(), quota) > 0 && quota != r.final.Load() && r.size.Load() > r.resident.Load()
 }
 
 // limits returns the limits of the size and of the resident part, as far as this member knows them. 0 is none.
 func (s *Service) limits() (size, resident int64) {
 	r := s.room
-	size, resident = r.quota.Load(), r.capacityNow()
+	size, resident = r.quota.Load(), r.residentMax()
 	allowance := r.allowance.Load()
 	if s.renewable() && allowance <= r.capacity && r.resident.Load() >= allowance/4 {
-		return s.settling.setting, least(resident, max(allowance, 1))
+		return s.setting.Load(), least(resident, max(allowance, 1))
 	}
 	return size, resident
 }
@@ -126,7 +155,7 @@ func (s *Service) sizeLimit() int64 {
 func (s *Service) SpaceShort() bool {
 	short := func(limit, used int64) bool { return below(limit, used) < min(limit/16, alarmBelow) }
 	size, resident := s.limits()
-	return short(size, s.room.size.Load()) || short(resident, s.room.resident.Load()) || s.room.spent.Load()
+	return short(size, s.room.size.Load()) || short(resident, s.room.resident.Load()) || s.room.spent.Load() || s.room.diskShort.Load()
 }
 
 // Loan returns the memory that the store lends to clients.
@@ -135,28 +164,44 @@ func (s *Service) Loan() *memory.Loan { return s.room.loan }
 // exceedsSetting reports whether this member leads, and its own setting leaves no room for growth. A
 // new leader takes a moment to put that in force.
 func (s *Service) exceedsSetting(growth int64) bool {
-	return growth > below(s.settling.setting, s.room.size.Load()) && s.cfg.Node.Brief().Leader == s.cfg.Self
+	return growth > below(s.setting.Load(), s.room.size.Load()) && s.cfg.Node.Brief().Leader == s.cfg.Self
 }
 
 // refuses reports whether this member has no room for growth, whatever the quota in force is.
 func (s *Service) refuses(growth int64) bool {
-	return growth > s.room.memoryLeft() || s.room.spent.Load() || s.exceedsSetting(growth)
+	return growth > s.room.memoryLeft() || s.room.spent.Load() || s.room.diskShort.Load() || s.exceedsSetting(growth)
 }
 
-// fits returns an error if there is no room for a command. So clients that keep writing
-// into a full store do not fill the log. Before it refuses, it applies all that was acknowledged,
-// which may include a compaction.
-func (s *Service) fits(ctx context.Context, c store.Command) error {
+// admit reserves room for a command, which the caller must release, or returns an error. So clients
+// that keep writing into a full store do not fill the log. Before it refuses, it applies all that was
+// acknowledged, which may include a compaction.
+func (s *Service) admit(ctx context.Context, c store.Command) (reserved int64, err error) {
 	growth := c.Growth()
-	if growth == 0 || s.settling.open.Load() || growth <= s.room.quotaLeft() && !s.refuses(growth) {
-		return nil
+	if growth == 0 || s.settling.open.Load() {
+		return 0, nil
 	}
-	return s.runRequest(ctx, false, func(ctx context.Context) error {
-		if err := s.cfg.Node.Read(ctx, func(host.StateMachine) {}); err != nil {
-			return err
+	if growth <= s.room.quotaLeft() && !s.refuses(growth) && s.room.reserve(growth) {
+		return growth, nil
+	}
+	return growth, s.runRequest(ctx, false, func(ctx context.Context) error {
+		err := s.cfg.Node.Read(ctx, func(host.StateMachine) {})
+		for ; err == nil; err = pause(ctx, renewalPause) {
+			if err = s.awaitRoom(ctx, growth); err != nil || s.room.reserve(growth) {
+				break
+			}
 		}
-		return s.awaitRoom(ctx, growth)
+		return err
 	})
+}
+
+// pause waits for a time, and returns the error of ctx if that ends first.
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // awaitRoom returns nil if there is room for growth, and else store.ErrNoSpace. It waits if the
@@ -178,10 +223,8 @@ func (s *Service) awaitRoom(ctx context.Context, growth int64) error {
 			r.final.Store(quota)
 			return store.ErrNoSpace
 		}
-		select {
-		case <-time.After(renewalPause):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := pause(ctx, renewalPause); err != nil {
+			return err
 		}
 	}
 }

@@ -79,24 +79,35 @@ func (c *compactor) short(limit, used, history int64) bool {
 type Space struct {
 	s         *Service
 	quota     int64
+	released  int64 // the quota before a full disk lowered it; else 0
+	highest   int64 // quota that was in force; see setting
 	compactor compactor
 	led       time.Duration // since when a leader is known
 	origin    string        // of the last quota that this member has put in force
 	unheard   string        // the member that was last logged as holding back the quota
 	spentAt   time.Duration // when the memory was last checked
-	rest      time.Duration // until when no compaction is hurried, after one has failed
+	rest      time.Duration // until when no compaction is hurried, after one has failed or while disk space returns
 }
 
 // NewSpace returns a Space, which does nothing until Run or Keep. A quota of 0 means no limit
 // but the memory. It must be called before the first request.
 func NewSpace(s *Service, quota int64, c Compaction) *Space {
-	if st := s.State(); s.settling.done == nil {
-		s.settling.begin(quota)
-		if u := s.usage(); new(chooseQuota(quota, &st, u)).met(u) && !st.Replaying {
+	sp := &Space{s: s, quota: quota, compactor: compactor{Compaction: c}}
+	if s.settling.done == nil {
+		st, u := s.State(), s.usage()
+		s.settling.begin()
+		if want := sp.choose(&st, u); want.met(u) && !st.Replaying {
 			s.settling.end()
 		}
 	}
-	return &Space{s: s, quota: quota, compactor: compactor{Compaction: c}}
+	return sp
+}
+
+// choose returns the quota that this member wants.
+func (sp *Space) choose(st *State, u usage) quotaChoice {
+	setting := sp.setting(st, u)
+	sp.s.setting.Store(setting)
+	return chooseQuota(setting, st, u)
 }
 
 // Run looks after the space until Config.Running ends.
@@ -131,8 +142,14 @@ func (sp *Space) Keep(now time.Duration) {
 		due, middle = c.next(now, st.Revision(), st.CompactRevision()), (st.CompactRevision()+st.Revision()+1)/2
 		u, spills = s.room.usageOf(st), st.Spills()
 	})
-	want := chooseQuota(sp.quota, &st, u)
-	sp.wakeAfterStep(leads, want.capacity, u)
+	want := sp.choose(&st, u)
+	left := sp.checkDisk(u, spills)
+	var capacity int64
+	if leads && u.hasDisk && want.capacity != 0 {
+		capacity, left = want.capacity, least(left, max(want.capacity-u.resident, 1))
+	}
+	s.room.leastCapacity.Store(capacity)
+	s.room.wakeAfterStep(u.size, left)
 	sp.checkSpent(now)
 	c.warned = s.warnOfSpace(c.warned, u, want)
 	if st.KnownLeader() == 0 {
@@ -144,15 +161,17 @@ func (sp *Space) Keep(now time.Duration) {
 	if want.met(u) && !st.Replaying || now-sp.led > settleMax {
 		s.settling.end()
 	}
+	settled := !s.settling.open.Load() // else a transaction would wait for this goroutine
+	if settled && s.room.diskShort.Load() && st.KnownLeader() != 0 {
+		s.FreeGarbage(s.cfg.Running)
+	}
 	if !leads {
 		return
 	}
-	if spills && !st.Config.Allows(raft.LevelFloor) && len(st.Config.Below(raft.LevelFloor)) == 0 {
+	if settled && spills && !st.Config.Allows(raft.LevelFloor) && len(st.Config.Below(raft.LevelFloor)) == 0 {
 		sp.allowCheckpoints()
 	}
-	limit, capacity := s.limits()
-	short := c.short(limit, u.size, u.history) || c.short(least(capacity, want.capacity), u.resident, u.residentHistory)
-	if short && middle > due && now >= sp.rest {
+	if middle > due && sp.hurries(want, u, now) {
 		due = middle
 		s.cfg.Log.Warn("space is short, so older history goes earlier than --auto-compaction-retention says", "revision", due, "bytes", u.size, "quota", s.sizeLimit())
 	}
@@ -168,15 +187,20 @@ func (sp *Space) Keep(now time.Duration) {
 	}
 }
 
-// wakeAfterStep has Run look again once the store has changed by a part of the free capacity, since
-// fast clients use all of that within spaceEvery.
-func (sp *Space) wakeAfterStep(leads bool, capacity int64, u usage) {
-	var step int64
-	if leads && u.hasDisk && capacity != 0 {
-		step = max((capacity-u.resident)/renewalSteps, renewalMin)
+// hurries reports whether half of the history must go now.
+func (sp *Space) hurries(want quotaChoice, u usage, now time.Duration) bool {
+	c := &sp.compactor
+	limit, capacity := sp.s.limits()
+	switch {
+	case now < sp.rest:
+		return false
+	case !want.filled:
+		return c.short(limit, u.size, u.history) || c.short(least(capacity, want.capacity), u.resident, u.residentHistory)
+	case c.short(u.size, u.size, u.history):
+		sp.rest = now + diskRest
+		return true
 	}
-	sp.s.room.looked.Store(u.size)
-	sp.s.room.step.Store(step)
+	return false
 }
 
 // allowCheckpoints raises the floor of the cluster, by a transaction that needs it and does nothing. Below

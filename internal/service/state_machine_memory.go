@@ -39,7 +39,7 @@ func KeepOnDisk(m *Machine, disk *values.Disk) {
 }
 
 // CapacityOf returns the host.Config.Capacity of a machine from NewLimitedMachine.
-func CapacityOf(m *Machine) func() int64 { return m.room.capacityNow }
+func CapacityOf(m *Machine) func() int64 { return m.room.reportedCapacity }
 
 // checkMemory halts the machine if memory has run out. resident is that part of the store before e.
 func (m *Machine) checkMemory(e host.Entry, resident int64) {

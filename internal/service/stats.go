@@ -16,6 +16,9 @@ type Stats struct {
 	Events                 uint64 // sent to clients
 	EventBytes             int64  // in the queues of all streams
 
+	// Resident is the part of the store's size that is always in memory, and Capacity its limit, or 0.
+	Resident, Capacity int64
+
 	// What the state machine has executed; see operations.
 	Puts, Deletes, Ranges, Txns        uint64
 	Granted, Revoked, Renewed, Expired uint64
@@ -25,7 +28,9 @@ type Stats struct {
 func (s *Service) Stats() Stats {
 	h, o := s.watches, s.operations
 	watchers, slow := h.counts()
+	_, capacity := s.limits()
 	return Stats{
+		Resident: s.room.resident.Load(), Capacity: capacity,
 		Pending: s.pending.Load(), ProposalsFailed: s.proposalsFailed.Load(), ReadsFailed: s.readsFailed.Load(),
 		Watchers: watchers, SlowWatchers: slow, WatchStreams: h.streams.Load(), Events: h.events.Load(), EventBytes: h.held.Load(),
 		Puts: o.puts.Load(), Deletes: o.deletes.Load(), Ranges: o.ranges.Load(), Txns: o.txns.Load(),

@@ -36,6 +36,7 @@ type collector struct {
 	goal    store.Revision         // that the next collection waits for
 	latest  store.Revision         // the goal after that, if it is higher
 	pending bool                   // there is a goal
+	hurried bool                   // any garbage is enough for the next goal
 	checked bool                   // there was a collection since the start
 }
 
@@ -45,7 +46,7 @@ func (c *collector) aim() {
 	if !c.pending {
 		c.goal = c.current
 	}
-	c.latest, c.pending, c.garbage = c.current, true, 0
+	c.latest, c.pending, c.garbage, c.hurried = c.current, true, 0, false
 }
 
 // replaced notes that the member's store was restored from a snapshot. Earlier stores and transfers may
@@ -72,10 +73,25 @@ func (d *Disk) setGoal() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	c := &d.collector
-	if c.garbage <= max(d.large/garbagePart, min(garbageMin, d.budget)) {
+	if !c.hurried && c.garbage <= max(d.large/garbagePart, min(garbageMin, d.budget)) {
 		return false
 	}
 	c.aim()
+	return true
+}
+
+// Hurry makes a collection due if there is any garbage, and reports whether that is new. d may be nil.
+func (d *Disk) Hurry() bool {
+	if d == nil {
+		return false
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c := &d.collector
+	if c.hurried || c.garbage <= 0 {
+		return false
+	}
+	c.hurried = true
 	return true
 }
 

@@ -149,7 +149,7 @@ func machineTable(t *testing.T, r *Reference) {
 		{"Memory for requests", func(m *listen.Memory, _ int64) any { return about(m.Requests.Max) }},
 		{"Memory for responses up to " + size(declared(t, "internal/etcdapi", "smallAnswer")), func(m *listen.Memory, _ int64) any { return about(m.Answers.Max) }},
 		{"Memory for larger responses", func(m *listen.Memory, _ int64) any { return about(m.Large.Max) }},
-		{"Highest quota", func(_ *listen.Memory, all int64) any { return about(memory.Divide(all).Quota) }},
+		{"The store without its large values", func(_ *listen.Memory, all int64) any { return about(memory.Divide(all).Quota) }},
 	} {
 		cells := []string{row.what}
 		for _, c := range containers {
@@ -186,7 +186,7 @@ func namedLimits(t *testing.T) []namedLimit {
 		{limit: listen.LimitTxnOps, value: fmt.Sprintf("%d in each list, at most %d", store.TxnOpsMax, store.LargeTxnOpsMax), setting: "`--max-txn-ops`"},
 		{limit: listen.LimitTxnCost, value: fmt.Sprintf("the size of the store and %s, of what is returned or compared; only %[1]s while a member runs an older release", size(store.TxnCostMax))},
 		{limit: listen.LimitLeaseTTL, value: fmt.Sprintf("%d s", store.LeaseTTLMax)},
-		{limit: listen.LimitQuota, value: size(server.DefaultQuota) + ", or what [the memory allows](../operations.md#sizing)", setting: "`--quota-backend-bytes`"},
+		{limit: listen.LimitQuota, value: "a third of the disk, at least " + size(server.DefaultQuota) + ", and what [memory and disk allow](../operations.md#sizing)", setting: "`--quota-backend-bytes`"},
 		{limit: listen.LimitLog, value: fmt.Sprintf("at most a tenth of the memory; a write waits up to %v for a snapshot", time.Duration(declared(t, "internal/service", "logWaitMax"))), setting: "`--max-log-bytes`"},
 		{limit: listen.LimitLearners, value: strconv.Itoa(service.LearnersMax)},
 	}

@@ -35,6 +35,7 @@ var alerts = [][3]string{
 	{"rate(etcd_server_proposals_failed_total[5m]) > 0", "Writes time out or are refused before they are applied.", "Check the leader and the disks."},
 	{"histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.5", "The disk is slow; each write waits for a majority of the disks.", "Give the data directory a disk of its own."},
 	{"etcd_mvcc_db_total_size_in_bytes > 0.8 * (etcd_server_quota_backend_bytes > 0)", "Puts will soon be refused.", "Delete keys, keep less history, or raise `--quota-backend-bytes` and the memory of the smallest member."},
+	{"veche_disk_free_bytes < 0.25 * veche_disk_data_bytes", "The disk will soon be too full for puts.", "Enlarge it, or delete keys and compact."},
 	{"veche_raft_log_bytes > 0.8 * veche_raft_log_bytes_max", "Snapshots do not shorten the log fast enough; writes will be refused.", "Check the disk's speed and free space."},
 	{"veche_peer_contact_seconds > 5", "The leader gets no reply from a member, so the cluster survives one failure less.", "Start that member, or replace it."},
 	{"veche_raft_damaged == 1", "The disk has lost entries; the member counts again once it has fetched them.", "Check the disk."},
