@@ -144,8 +144,8 @@ func (s *Service) sizeLimit() int64 {
 	switch {
 	case capacity == 0 || s.disk != nil && resident <= capacity/2:
 		return limit
-	case size <= resident:
-		return least(limit, capacity)
+	case size <= resident || capacity <= resident:
+		return least(limit, max(size-resident, 0)+capacity)
 	}
 	return least(limit, int64(float64(size)/float64(resident)*float64(capacity)))
 }

@@ -252,6 +252,9 @@ func TestVolume_OfAnotherMemberCountsWhileItRuns(t *testing.T) {
 	if r.refuses(true, "while it answers"); !strings.Contains(r.log.String(), `origin="the disk of b"`) {
 		t.Errorf("the log has\n%s", &r.log)
 	}
+	if u := r.s.usage(); r.s.Quota() != u.size {
+		t.Errorf("the quota is shown as %d at %+v", r.s.Quota(), u)
+	}
 	r.heard = -raft.Time(2 * silentAfter)
 	r.keep()
 	r.refuses(false, "after it has stopped")

@@ -191,11 +191,14 @@ func (sp *Space) Keep(now time.Duration) {
 func (sp *Space) hurries(want quotaChoice, u usage, now time.Duration) bool {
 	c := &sp.compactor
 	limit, capacity := sp.s.limits()
+	if want.unheard == "" {
+		capacity = want.capacity // which is exact
+	}
 	switch {
 	case now < sp.rest:
 		return false
 	case !want.filled:
-		return c.short(limit, u.size, u.history) || c.short(least(capacity, want.capacity), u.resident, u.residentHistory)
+		return c.short(limit, u.size, u.history) || c.short(capacity, u.resident, u.residentHistory)
 	case c.short(u.size, u.size, u.history):
 		sp.rest = now + diskRest
 		return true
