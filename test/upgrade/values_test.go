@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -33,12 +34,15 @@ func (s *servers) allHaveLarge(to int) {
 	s.t.Helper()
 	for i := range 3 {
 		client := s.client(s.Nodes[i].Client)
-		for k := range to {
-			var res *clientv3.GetResponse
-			s.await("a read is answered", func() bool { res, _ = client.Get(s.ctx, fmt.Sprint(k)); return res != nil })
-			if len(res.Kvs) != 1 || string(res.Kvs[0].Value) != largeOf(k) {
-				s.t.Fatalf("n%d has lost the key %d", i+1, k)
+		var res *clientv3.GetResponse
+		s.await("a read is answered", func() bool { res, _ = client.Get(s.ctx, "", clientv3.WithPrefix()); return res != nil })
+		for _, kv := range res.Kvs {
+			if k, _ := strconv.Atoi(string(kv.Key)); string(kv.Value) != largeOf(k) {
+				s.t.Fatalf("n%d has another value for the key %d", i+1, k)
 			}
+		}
+		if len(res.Kvs) != to {
+			s.t.Fatalf("n%d has %d keys; want %d", i+1, len(res.Kvs), to)
 		}
 		if strings.Contains(s.Log(i), "DIFFER") {
 			s.t.Errorf("n%d has logged a difference", i+1)
@@ -115,7 +119,7 @@ func TestRolling_ValuesMoveToDisk(t *testing.T) {
 	s.allHaveLarge(second)
 
 	for i := range 3 { // with a high budget even the last upgrade keeps the way back open
-		budget(i, "1TiB")
+		budget(i, "1GiB")
 	}
 	s.roll(current, 1, 0, 2)
 	s.statusSays("data format 3: going back to release a1b0932 is safe")
