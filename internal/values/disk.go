@@ -22,7 +22,6 @@ type Disk struct {
 	budget  int64
 	failed  func(error)
 	failure atomic.Pointer[error]
-	puts    atomic.Int64
 	spills  atomic.Bool
 
 	// These belong to the goroutine that applies commands.
@@ -67,7 +66,6 @@ func (d *Disk) check(err error) error {
 
 // Put implements store.Values.
 func (d *Disk) Put(id store.ValueID, value []byte) error {
-	d.puts.Add(1)
 	return d.check(d.engine.Put(id, value))
 }
 
@@ -118,16 +116,17 @@ func (d *Disk) NewStore() *store.Store {
 // reference to the old one meanwhile.
 func (d *Disk) Restore(r io.Reader) (*store.Store, error) {
 	d.NewStore()
-	puts, in := d.puts.Load(), bufio.NewReader(r)
+	to, in := &resumed{Disk: d}, bufio.NewReader(r)
 	start, _ := in.Peek(headBytes) // RestoreOnDisk reports errors
 	if head, _, _ := store.ScanSnapshot(bytes.NewReader(start)); head.Checkpoint && !d.InUse() {
 		return nil, d.check(damage("the snapshot refers to values, and there are none"))
 	}
-	st, err := store.RestoreOnDisk(in, d, d.budget)
+	st, err := store.RestoreOnDisk(in, to, d.budget)
+	to.have, to.done = nil, true
 	if err != nil {
 		return nil, err
 	}
-	d.store, d.plain = st, st.Spills() && d.puts.Load() > puts
+	d.store, d.plain = st, st.Spills() && to.puts > 0
 	d.replaced()
 	d.spills.Store(st.Spills())
 	return st, nil

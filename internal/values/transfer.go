@@ -31,11 +31,10 @@ func (d *Disk) Lacking(state io.Reader) (replica.Borrower, error) {
 	if err != nil || !head.Checkpoint {
 		return nil, nil //nolint:nilerr // restoring it tells what is wrong
 	}
-	have := newIDSet()
-	if err := d.engine.IDs(func(id store.ValueID) error { have.add(id); return nil }); err != nil {
-		return nil, d.check(err)
+	have, err := d.stored()
+	if err != nil {
+		return nil, err
 	}
-	have.sort()
 	b := &borrower{d: d}
 	err = scan(func(id store.ValueID) {
 		if !have.has(id) {
