@@ -1,6 +1,6 @@
 # Two commands are enough to begin: make demo, make test. Both need only Go.
 .PHONY: demo build image model site test race explore fuzz seeds mutants bench test-faults test-browser test-etcdctl test-kubernetes bench-hashicorp bench-kv soak links lab figure16 lint types figures fix
-.PHONY: vet suites test-long search terms changes compare-etcd properties bench-smoke bench-limits bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/test/etcdutl
+.PHONY: vet suites test-long search terms changes large-restore compare-etcd properties bench-smoke bench-limits bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/test/etcdutl
 VECHE = go run ./cmd/veche
 # Go's own limit is 10 minutes for each package, which a slow or busy machine reaches.
 GOTEST ?= go test -timeout 60m
@@ -84,14 +84,15 @@ RACING = $(filter-out veche/test/manual veche/test/walkthrough,$(WAITING)) ./sto
 race: bin/test/veche bin/test/veche-race
 	$(COMPILE) -race $(RACING)
 	$(TEST) -race -short -skip "^Test(Crash|Damage|Fault|Read|Receive|Salvage)_" ./wal
-	$(PREBUILT) $(TEST) -p 3 -race -short -skip "^Test(Tidy|Readme)" $(RACING)
+	$(PREBUILT) $(TEST) -p 3 -race -short -skip "^Test(Tidy|Readme|Restore_(FullDisk|NoRoom|Waits))" $(RACING)
 # Draws a seed, unless SEED is given on the command line.
 test-long:
 	env -u RAPID_SEED -u VECHE_TEST_SEED -u VECHE_FAULTS_SEED $(MAKE) -k search SEED=$(if $(filter file,$(origin SEED)),$(shell date +%s),$(SEED))
-search: power-cuts seeds terms changes properties explore fuzz compare-etcd elect-faults memory-limits large-tools crowd soak
+search: power-cuts seeds terms changes large-restore properties explore fuzz compare-etcd elect-faults memory-limits large-tools crowd soak
 seeds: ; $(LAZY_GC) $(VECHE) sim run --seeds $(SEEDS) --first $(SEED)0001 --full --keep sim/check/testdata/seeds
 terms: ; $(TEST) -v -run NeverTwo ./sim/terms -args -terms $(TERMS)
 changes: ; $(TEST) -v -run TimingMoves . -args -changes $(CHANGES)
+large-restore: ; $(TEST) -v -run InBoundedMemory . -args -backup-mib 1024 -backup-log-mib 0
 properties: ; RAPID_CHECKS=$(CHECKS) $(TEST) . ./raft ./internal/replica ./store ./internal/service ./internal/etcdapi ./internal/monitor
 explore: ; $(VECHE) sim explore $(if $(STATES),--states $(STATES))
 fuzz: ; go run ./test/fuzz -time $(FUZZ)

@@ -1,6 +1,7 @@
 package veche
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/binary"
@@ -40,28 +41,41 @@ func (n *Node) Snapshot(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	sum := crc32.New(castagnoli)
-	out := io.MultiWriter(w, sum)
+	out := bufio.NewWriter(io.MultiWriter(w, sum))
 	head := binary.LittleEndian.AppendUint64([]byte(backupMagic), uint64(c.Base.Index))
-	if _, err := out.Write(binary.LittleEndian.AppendUint64(head, uint64(c.Base.Term))); err != nil {
+	_, _ = out.Write(binary.LittleEndian.AppendUint64(head, uint64(c.Base.Term))) // it fits the buffer
+	if err := c.Write(out); err != nil {
 		return err
 	}
-	if err := c.Write(out); err != nil {
+	if err := out.Flush(); err != nil {
 		return err
 	}
 	return binary.Write(w, binary.LittleEndian, sum.Sum32())
 }
 
-// readBackup checks a backup, and returns where it was captured and the state.
-func readBackup(data []byte) (base raft.Base, state []byte, err error) {
-	end := len(data) - 4
-	if end >= backupHeadBytes && bytes.HasPrefix(data, []byte(backupName)) && string(data[:len(backupMagic)]) > backupMagic {
-		return base, nil, fmt.Errorf("veche: the backup was %w", raft.ErrNewer)
+// checkHead checks the first backupHeadBytes of a backup.
+func checkHead(head []byte) error {
+	switch {
+	case len(head) < backupHeadBytes:
+		return errNoBackup
+	case bytes.HasPrefix(head, []byte(backupName)) && string(head[:len(backupMagic)]) > backupMagic:
+		return fmt.Errorf("veche: the backup was %w", raft.ErrNewer)
+	case string(head[:len(backupMagic)]) != backupMagic:
+		return errNoBackup
 	}
-	if end < backupHeadBytes || string(data[:len(backupMagic)]) != backupMagic ||
-		crc32.Checksum(data[:end], castagnoli) != binary.LittleEndian.Uint32(data[end:]) {
-		return base, nil, errNoBackup
+	return nil
+}
+
+// checkBackup checks what was written to s, and returns where that backup was captured. It does not
+// use the disk, so all members get the same result.
+func checkBackup(s *spool) (base raft.Base, err error) {
+	if err := checkHead(s.head); err != nil {
+		return base, err
 	}
-	head := data[len(backupMagic):backupHeadBytes]
+	if s.size < int64(backupHeadBytes+crc32.Size) || s.sum != sumOfSummed {
+		return base, errNoBackup
+	}
+	head := s.head[len(backupMagic):]
 	base.Index, base.Term = raft.Index(binary.LittleEndian.Uint64(head)), raft.Term(binary.LittleEndian.Uint64(head[8:]))
-	return base, data[backupHeadBytes:end], nil
+	return base, nil
 }

@@ -42,6 +42,12 @@ type Config struct {
 	// to the others. They then rely on clocks as Term.Valid does, and can be stale after a pause
 	// in which the clock stands still, such as that of a virtual machine.
 	LeaseReads bool
+	// MaxLogBytes limits the log since the latest snapshot; default 512 MiB, at least 8 MiB. It is
+	// kept in memory, where it may briefly take twice as much. While it is full, commands are refused.
+	// A snapshot of the whole state is due when the log is as large as the last one, but at the latest
+	// at half of this limit, or at 64 MiB if that is not set and the state is in memory. So a higher
+	// limit saves writes if the state is large.
+	MaxLogBytes int
 	// Listen is the address to listen on, if it differs from the one in peers.
 	Listen string
 	// Found allows a member to begin a cluster alone, if it is the only one in peers. Without
@@ -74,6 +80,7 @@ const (
 	snapshotBytesMin = 1 << 20
 	snapshotBytes    = 64 << 20
 	trailBytes       = 4 << 20 // of the log after a snapshot, for members that lag
+	logBytesMin      = 8 << 20 // twice the largest command
 
 	// testSegmentBytes is the size of a log file on a simulated disk, which is kept in memory.
 	testSegmentBytes = 128 << 10
@@ -89,10 +96,21 @@ func (c Config) withDefaults() (Config, error) {
 	if err := raft.CheckTiming(raft.Duration(c.Heartbeat), raft.Duration(c.ElectionTimeout), raft.Duration(2*c.ElectionTimeout)); err != nil {
 		return c, fmt.Errorf("Heartbeat is %v and ElectionTimeout %v: %w; did you forget a unit like time.Millisecond?", c.Heartbeat, c.ElectionTimeout, err)
 	}
+	if c.MaxLogBytes != 0 && c.MaxLogBytes < logBytesMin {
+		return c, fmt.Errorf("MaxLogBytes is %d; it must be at least 8 MiB, which is %d", c.MaxLogBytes, logBytesMin)
+	}
 	if c.StopGrace < 0 || c.StopGrace > c.ElectionTimeout/3 {
 		return c, fmt.Errorf("StopGrace is %v; it must be at most a third of ElectionTimeout, which is %v, or jobs would have no time to run", c.StopGrace, c.ElectionTimeout)
 	}
 	return c, nil
+}
+
+// snapshotBytes returns after how much log a snapshot of sm is due at the latest.
+func (c Config) snapshotBytes(sm StateMachine) int {
+	if _, onDisk := sm.(DiskStateMachine); onDisk || c.MaxLogBytes != 0 {
+		return raft.Config{MaxLogBytes: c.MaxLogBytes}.WithDefaults().MaxLogBytes / 2
+	}
+	return snapshotBytes
 }
 
 // only returns the optional Config of a call.

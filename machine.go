@@ -1,22 +1,27 @@
 package veche
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 
 	"veche/host"
+	"veche/internal/replica"
 	"veche/raft"
 )
 
 // StateMachine is what is replicated. All members apply the same commands in the same order,
 // so the effect of a command may depend only on the state and the command, not on clocks,
-// random numbers or the order of a map. The methods are called one at a time.
+// random numbers or the order of a map. The methods are called one at a time. A machine that
+// outlives its process must be a DiskStateMachine.
 //
 // While a method blocks, its member applies nothing, but still votes, and logs that after ten
 // seconds. A leader gives up leadership after about 16 election timeouts if another member has applied what
@@ -34,7 +39,7 @@ type StateMachine interface {
 	// called.
 	Apply(Entry) (any, error)
 	// Snapshot captures the state, quickly, and returns a function that writes it while
-	// later commands are applied.
+	// later commands are applied. The function is called once, also if the snapshot is abandoned.
 	Snapshot() func(io.Writer) error
 	// Restore replaces the state with one that such a function wrote. If it fails, the
 	// state must be as before; the member stops, unless it only tried a backup for Node.Restore.
@@ -76,7 +81,11 @@ type job struct {
 // machine is the state machine that the host replicates. It wraps the program's own.
 type machine struct {
 	user     StateMachine // may be nil
+	disk     *onDisk      // nil unless user is a DiskStateMachine
+	dir      directory
+	logger   *slog.Logger
 	requests chan request // for the leader
+	refusals chan answer  // for the proposer of a backup that this member cannot collect
 	waiting  sync.Map     // request ID → chan answer, for this member's requests
 
 	replicated
@@ -99,11 +108,19 @@ type replicated struct {
 	Job     job    // the latest
 }
 
+func newMachine(sm StateMachine, dir directory, logger *slog.Logger) *machine {
+	return &machine{replicated: replicated{Machine: sm != nil}, user: sm, dir: dir, logger: logger,
+		requests: make(chan request, 16), refusals: make(chan answer, 1), failed: make(chan error, 1)}
+}
+
 // Apply applies a command.
 func (m *machine) Apply(e host.Entry) any {
 	m.begun.Store(uint64(e.Index))
+	if m.halted != nil {
+		return outcome{}
+	}
 	if b := &m.backup; b.ID != 0 && uint64(e.Index) > b.Index+backupLife {
-		*b = backup{} // the member that sent it has gone
+		m.setBackup(backup{}) // the member that sent it has gone
 	}
 	if len(e.Data) == 0 {
 		return outcome{}
@@ -152,7 +169,7 @@ func (m *machine) Apply(e host.Entry) any {
 	case entryRestore:
 		return outcome{nil, m.restorePart(e, rest)}
 	case entryReplace:
-		return outcome{nil, m.replace(uint64(e.Index), number, rest)}
+		return outcome{nil, m.replace(e.Index, number, rest)}
 	case entryRaise:
 		m.raise(uint64(e.Index), number)
 	default:
@@ -169,7 +186,16 @@ func (m *machine) command(e host.Entry, data []byte) outcome {
 		m.stop(errNoMachine)
 		return outcome{nil, errNoMachine}
 	}
+	if m.disk.includes(e.Index) {
+		return outcome{nil, ErrUnknown} // its proposer was an earlier process
+	}
+	if m.halted = m.disk.beforeCommand(e.Term, m.Offset); m.halted != nil {
+		return outcome{}
+	}
 	value, err := m.user.Apply(Entry{uint64(e.Index) + m.Offset, uint64(e.Term), data})
+	if errors.Is(err, ErrDisk) {
+		m.halted = err
+	}
 	if m.doubt.err != nil {
 		return outcome{nil, m.doubt.err}
 	}
@@ -194,53 +220,87 @@ func (m *machine) stop(err error) {
 	}
 }
 
+// halt is stop, and nothing is applied or served meanwhile. It does nothing if err is nil.
+func (m *machine) halt(err error) {
+	if err != nil {
+		m.halted = err
+		m.stop(err)
+	}
+}
+
+// fault returns why the state must not be read, or nil.
+func (m *machine) fault() error { return cmp.Or(m.halted, m.doubt.err) }
+
+// snapshotHead begins a snapshot. What has arrived of a backup follows, and then the program's state.
+type snapshotHead struct {
+	Known                              replicated
+	BackupID, BackupIndex, BackupBytes uint64
+}
+
 // Snapshot captures the state of the program's machine, the latest job, and what has arrived
 // of a backup.
 func (m *machine) Snapshot() func(io.Writer) error {
-	if err := m.doubt.err; err != nil {
+	if err := m.beforeSnapshot(); err != nil {
 		return func(io.Writer) error { return err }
 	}
-	r, b, state := m.replicated, m.backup, func(io.Writer) error { return nil }
+	state := func(io.Writer) error { return nil }
 	if m.user != nil {
 		state = m.user.Snapshot()
 	}
+	collected := m.backup.data.pin()
+	head := snapshotHead{m.replicated, m.backup.ID, m.backup.Index, uint64(collected.size)}
 	return func(w io.Writer) error {
-		for _, v := range []any{r, b.ID, b.Index, uint64(len(b.data)), b.data} {
-			if err := binary.Write(w, binary.LittleEndian, v); err != nil {
-				return err
-			}
+		defer collected.close()
+		err := binary.Write(w, binary.LittleEndian, head)
+		if err == nil {
+			err = collected.copyTo(w)
+		}
+		if err != nil {
+			return replica.Abandon(state, err)
 		}
 		return state(w)
 	}
 }
 
+// readHead reads a snapshot up to the program's state. It writes the part of a backup to collected.
+func (m *machine) readHead(r io.Reader, collected io.Writer) (head snapshotHead, err error) {
+	if err := binary.Read(r, binary.LittleEndian, &head); err != nil {
+		return head, err
+	}
+	if head.Known.Machine != (m.user != nil) {
+		return head, errNoMachine
+	}
+	_, err = io.CopyN(collected, r, int64(head.BackupBytes))
+	return head, err
+}
+
 // Restore restores what Snapshot has captured.
 func (m *machine) Restore(r io.Reader) error {
-	var known replicated
-	var b backup
-	var size uint64
-	for _, v := range []any{&known, &b.ID, &b.Index, &size} {
-		if err := binary.Read(r, binary.LittleEndian, v); err != nil {
-			return err
-		}
+	if m.halted != nil {
+		return m.halted
 	}
-	if known.Machine != (m.user != nil) {
-		return errNoMachine
+	m.setBackup(backup{data: spool{dir: m.dir}})
+	head, err := m.readHead(r, collector{m})
+	if err == nil && !m.disk.skipsSnapshot() {
+		err = m.restoreUser(r, "restoring a snapshot")
 	}
-	var data bytes.Buffer
-	if _, err := io.CopyN(&data, r, int64(size)); err != nil {
+	if err != nil {
+		m.halted = err
 		return err
 	}
-	b.data = data.Bytes()
-	if m.user != nil {
-		if err := m.user.Restore(r); err != nil {
-			return err
-		}
-	}
-	m.replicated, m.backup = known, b
+	m.replicated, m.backup.ID, m.backup.Index = head.Known, head.BackupID, head.BackupIndex
 	m.setJob(m.Job)
 	m.endDoubt()
+	m.refuseBackup()
 	return nil
+}
+
+// restoreUser restores the program's machine, if there is one.
+func (m *machine) restoreUser(r io.Reader, step string) error {
+	if err := m.disk.beforeRestore(); err != nil || m.user == nil {
+		return err
+	}
+	return m.user.Restore(bufio.NewReader(m.progress(step).of(r)))
 }
 
 // Digest returns 0: a program's state machine has no digest, so members compare only their

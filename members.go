@@ -170,6 +170,11 @@ func (n *Node) serve() {
 			if err := n.propose(ctx, entryAnswer, a); err != nil {
 				n.cfg.Logger.Warn("a request was carried out, but its answer was lost", "err", err)
 			}
+		case a := <-n.machine.refusals:
+			a.Error = fmt.Sprintf("the member %s cannot collect the backup: %s", n.log.Identity().Name, a.Error)
+			n.cfg.Logger.Error("this member saves no snapshots until the restore is given up, and stops if it is not", "err", a.Error)
+			text, _ := json.Marshal(a) // never fails
+			n.host.Submit(ctx, append([]byte{entryAnswer}, text...), func(host.Result, error) {})
 		case err := <-n.machine.failed:
 			n.host.Refused(err)
 		case <-n.host.Done():

@@ -51,9 +51,9 @@ type Node struct {
 // have connected. After that, dir identifies the member, and peers only helps to find others
 // that have moved. A relative dir or Config.TLS refers to the working directory during the call.
 //
-// sm must be empty: Open restores it with all that dir shows to be committed. If Apply blocks
-// for more than a second, and with Config.Test, Open may return earlier; Read and Propose still
-// wait. sm may be nil if you need only a leader. At most one Config may follow.
+// sm must be empty, unless it is a DiskStateMachine: Open restores it with all that dir shows to be
+// committed. If Apply blocks for more than a second, and with Config.Test, Open may return earlier;
+// Read and Propose still wait. sm may be nil if you need only a leader. At most one Config may follow.
 func Open(dir, name string, peers map[string]string, sm StateMachine, config ...Config) (*Node, error) {
 	n, err := open(dir, name, peers, sm, config)
 	if err != nil {
@@ -101,8 +101,10 @@ func open(dir, name string, peers map[string]string, sm StateMachine, config []C
 	if adapts {
 		start.TimeoutLimit = raft.DefaultTimeoutLimit
 	}
-	n := &Node{cfg: cfg, self: start.Self, closed: make(chan struct{}), keys: keys,
-		machine: &machine{replicated: replicated{Machine: sm != nil}, user: sm, requests: make(chan request, 16), failed: make(chan error, 1)}}
+	if err := checkNew(sm, known); err != nil {
+		return nil, err
+	}
+	n := &Node{cfg: cfg, self: start.Self, closed: make(chan struct{}), keys: keys, machine: newMachine(sm, directory{disk, dir}, cfg.Logger)}
 	n.observer = newObserver()
 	n.log, err = wal.Open(disk, dir, wal.Identity{Member: n.self, Name: name}, cfg.logOptions())
 	if err != nil {
@@ -119,6 +121,7 @@ func open(dir, name string, peers map[string]string, sm StateMachine, config []C
 		return nil, errors.New("the directory was made by a start without this invitation, and holds no data; open the member with an empty directory")
 	}
 	if err := n.start(start, peers); err != nil {
+		n.machine.setBackup(backup{})
 		return nil, err
 	}
 	n.log.Release() // the host has taken what it needs
@@ -255,11 +258,14 @@ func (n *Node) start(c raft.Config, peers map[string]string) error {
 	c.ElectionMin, c.ElectionMax = raft.Duration(n.cfg.ElectionTimeout), raft.Duration(2*n.cfg.ElectionTimeout)
 	c.Heartbeat, c.TrailBytes = raft.Duration(n.cfg.Heartbeat), trailBytes
 	c.LeaseReads, c.TransferRest = true, raft.Duration(n.cfg.StopGrace)
-	c.CommitDelay = commitDelay
-	cfg := host.Config{Raft: c, SnapshotBytes: snapshotBytes, SnapshotBytesMin: snapshotBytesMin, Log: n.log, StateMachine: n.machine, Logger: n.cfg.Logger}
+	c.CommitDelay, c.MaxLogBytes, c.MakesRoom = commitDelay, n.cfg.MaxLogBytes, dropsBackup
+	cfg := host.Config{Raft: c, SnapshotBytes: n.cfg.snapshotBytes(n.machine.user), SnapshotBytesMin: snapshotBytesMin, Log: n.log, StateMachine: n.machine, Logger: n.cfg.Logger}
 	cfg.TimeoutSetting, cfg.ReadByRound = "Config.ElectionTimeout", !n.cfg.LeaseReads
 	cfg.Events = n.observer.history.note
-	var err error
+	err := n.machine.openDisk(n.log, &cfg)
+	if err != nil {
+		return err
+	}
 	if t := n.cfg.Test; t != nil {
 		cfg.Clock = t.Clock
 		cfg.Raft.NoFastDetection = n.cfg.NoLifeLanes // this network reports every death
@@ -366,7 +372,7 @@ func unwrap(r host.Result, err error) (any, error) {
 func (n *Node) Read(ctx context.Context, look func()) error {
 	var doubt error
 	err := n.host.Read(ctx, func(host.StateMachine) {
-		if doubt = n.machine.doubt.err; doubt == nil {
+		if doubt = n.machine.fault(); doubt == nil {
 			look()
 		}
 	})
@@ -415,6 +421,7 @@ func (n *Node) Close(ctx context.Context) error {
 		go func() {
 			err := n.host.Stop(ctx)
 			n.serving.Wait()
+			n.host.View(func(host.StateMachine) { n.machine.setBackup(backup{}) }) // a call of Snapshot may still run
 			n.stopErr = cmp.Or(err, n.log.Close())
 			close(n.closed)
 		}()
