@@ -17,7 +17,7 @@ import (
 // leave this file out, since each would link Pebble again.
 func TestProperties_HoldWithValuesInPebble(t *testing.T) {
 	checkProperties(t, func(t *rapid.T) values.Engine {
-		e, err := engine.Open(engine.Config{Dir: "values", FS: vfs.NewMem(), Memory: 1 << 20, Log: slog.New(slog.DiscardHandler), Fatal: func(err error) { panic(err) }})
+		e, err := engine.Open(engine.Config{Dir: "values", FS: vfs.NewMem(), Memory: 1 << 20, Log: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
