@@ -93,7 +93,6 @@ spec:
             - {name: VECHE_ADVERTISE_CLIENT, value: "$(VECHE_NAME).veche-peers.veche.svc:2379"}
             - {name: VECHE_ADVERTISE_PEER, value: "$(VECHE_NAME).veche-peers:2380"}
             - {name: VECHE_HTTP_HOSTS, value: "veche,veche.veche,*.veche-peers,*.veche.svc,*.veche.svc.cluster.local"}
-            - {name: VECHE_QUOTA_BACKEND_BYTES, value: 1GiB}
           ports:
             - {name: client, containerPort: 2379}
             - {name: peer, containerPort: 2380}
