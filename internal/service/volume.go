@@ -32,7 +32,7 @@ func WatchVolume(m *Machine, v Volume, fixedDefault int64) {
 	m.room.volume, m.room.fixedDefault = v, fixedDefault
 }
 
-// reportedCapacity returns the capacity that the leader is told.
+// reportedCapacity returns the capacity to send to the leader.
 func (r *room) reportedCapacity() int64 {
 	if r.diskFilled.Load() {
 		return diskFull
