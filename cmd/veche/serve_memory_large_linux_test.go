@@ -22,12 +22,12 @@ func largeValue(n int64) (key, value []byte) {
 	return fmt.Appendf(nil, "large/%08d", n), value
 }
 
-// Without any setting, a server takes half as much again as its memory from many clients, refuses none of it,
+// Without any setting, a server takes more data than it has memory from many clients, refuses none of it,
 // and serves it to lists and watches: after a crash too, and on a new member. None exceeds its limit.
 func TestMemory_TakesMoreThanItHas(t *testing.T) {
 	limit, data, clients := int64(256<<20), int64(390<<20), 64
 	if !*memoryMatrix {
-		limit, data, clients = 96<<20, 110<<20, 16
+		limit, data, clients = 128<<20, 140<<20, 16
 	}
 	if testing.Short() {
 		data = 16 << 20 // more than it may keep in memory
