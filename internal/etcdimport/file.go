@@ -89,6 +89,7 @@ func Open(ctx context.Context, path string, opt Options) (*File, error) {
 		if tx.Size() > size {
 			return fmt.Errorf("it is incomplete: it has %d of %d bytes", size, tx.Size())
 		}
+		readAhead(f.db, tx.Size())
 		if err := f.checkPages(ctx, raw, tx); err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
+	"slices"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -38,9 +39,11 @@ func (f *File) checkPages(ctx context.Context, raw io.ReaderAt, tx *bolt.Tx) err
 		if err != nil {
 			return err
 		}
+		before := len(w.todo)
 		if !w.visit(node, false) {
 			return damaged("page %d is malformed", id)
 		}
+		slices.Reverse(w.todo[before:]) // the first child is next, since the kernel reads only ahead
 	}
 	return ctx.Err()
 }
