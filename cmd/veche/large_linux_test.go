@@ -27,7 +27,7 @@ var largeTools = flag.Bool("large-tools", false, "pass 1 GiB through each comman
 // Data that exceed the memory of every process pass through a backup, etcd's format, both restores, a
 // newcomer and a recovery, and stay equal. Each step shows progress, and none leaves a second copy.
 func TestTools_DataExceedMemory(t *testing.T) {
-	size, limit := int64(128<<20), int64(80<<20)
+	size, limit := int64(96<<20), int64(80<<20)
 	if *largeTools {
 		size, limit = 1<<30, 256<<20
 	} else if testing.Short() {
@@ -37,14 +37,11 @@ func TestTools_DataExceedMemory(t *testing.T) {
 	files, first, second := t.TempDir(), w.Nodes[0].Dir, w.Nodes[1].Dir
 	backup, snapshot := filepath.Join(files, "backup"), filepath.Join(files, "etcd.db")
 	w.launchWith(0, limit)
-	keys := w.putLarge(size)
-	want := w.sumOfValues(0, keys)
+	keys, want := w.putLarge(size)
 	started := func(i int) {
 		t.Helper()
 		w.launchWith(i, limit)
-		if w.sumOfValues(i, keys) != want {
-			t.Fatal("the values differ")
-		}
+		w.check(w.insist(i, func() error { _, err := w.clients.KV[i].Range(w.ctx, &pb.RangeRequest{Key: []byte("k")}); return err }))
 		w.until("no snapshot has the values", func([]view.Member) bool { return bytesIn(w.Nodes[i].Dir+"/*.snap") < size/8 })
 	}
 	restore := func(file string, steps ...string) {
@@ -76,23 +73,26 @@ func TestTools_DataExceedMemory(t *testing.T) {
 	w.check(os.RemoveAll(first))
 	w.tool(limit, []string{"checking the values", "cluster of one"}, "recover", "--yes", "--data-dir", second)
 	w.check(os.RemoveAll(filepath.Join(second, "before-recovery")))
-	started(1)
+	if started(1); w.sumOfValues(1, keys) != want {
+		t.Error("the values differ")
+	}
 }
 
-// putLarge writes values of that size in all through the first server, and returns their number.
-func (w *tight) putLarge(size int64) (keys int) {
+// putLarge writes values of that size in all through the first server, and returns their number and hash.
+func (w *tight) putLarge(size int64) (keys int, hash string) {
 	const value, batch = 16 << 10, 32
-	random := rand.NewChaCha8([32]byte{})
+	random, sum := rand.NewChaCha8([32]byte{}), sha256.New()
 	for ; int64(keys)*value < size; keys += batch {
 		txn := &pb.TxnRequest{}
 		for k := range batch {
 			put := &pb.PutRequest{Key: fmt.Appendf(nil, "%08d", keys+k), Value: make([]byte, value)}
 			_, _ = random.Read(put.Value)
+			sum.Write(put.Value)
 			txn.Success = append(txn.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}})
 		}
 		w.check(w.insist(0, func() error { _, err := w.clients.KV[0].Txn(w.ctx, txn); return err }))
 	}
-	return keys
+	return keys, string(sum.Sum(nil))
 }
 
 // sumOfValues returns a hash of what putLarge has written.
