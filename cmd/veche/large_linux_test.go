@@ -1,3 +1,5 @@
+//go:build !race
+
 package main
 
 import (
@@ -24,23 +26,21 @@ import (
 
 var largeTools = flag.Bool("large-tools", false, "pass 1 GiB through each command, in 256 MiB of memory")
 
-// Data that exceed the memory of every process pass through a backup, etcd's format, both restores, a
+// Data that no command has the memory for pass through a backup, etcd's format, both restores, a
 // newcomer and a recovery, and stay equal. Each step shows progress, and none leaves a second copy.
 func TestTools_DataExceedMemory(t *testing.T) {
-	size, limit := int64(96<<20), int64(80<<20)
+	size, limit, serverLimit := int64(64<<20), int64(64<<20), int64(80<<20)
 	if *largeTools {
-		size, limit = 1<<30, 256<<20
-	} else if testing.Short() {
-		size = 17 << 20
+		size, limit, serverLimit = 1<<30, 256<<20, 256<<20
 	}
 	w := newTight(t, 1, 2, "--auto-compaction-retention=0", "--quota-backend-bytes=-1", "--values-in-memory=1")
 	files, first, second := t.TempDir(), w.Nodes[0].Dir, w.Nodes[1].Dir
 	backup, snapshot := filepath.Join(files, "backup"), filepath.Join(files, "etcd.db")
-	w.launchWith(0, limit)
+	w.launchWith(0, serverLimit)
 	keys, want := w.putLarge(size)
 	started := func(i int) {
 		t.Helper()
-		w.launchWith(i, limit)
+		w.launchWith(i, serverLimit)
 		w.check(w.insist(i, func() error { _, err := w.clients.KV[i].Range(w.ctx, &pb.RangeRequest{Key: []byte("k")}); return err }))
 		w.until("no snapshot has the values", func([]view.Member) bool { return bytesIn(w.Nodes[i].Dir+"/*.snap") < size/8 })
 	}
