@@ -11,7 +11,7 @@ import (
 	"veche/wal"
 )
 
-// Progress is told very often how many bytes of a step are done. It may be nil.
+// Progress is called very often with how many bytes of a step are done. It may be nil.
 type Progress func(step string, done, total int64)
 
 // of returns the function that reports a step, unless that is small, and returns the error of ctx.
