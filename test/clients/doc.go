@@ -18,4 +18,21 @@
 //	close             Shut the package down, and then print "closed".
 //
 // If the steward refuses lead, join, observe or follow, the puppet prints "failed E TEXT".
+//
+// A transcript has one step in each line:
+//
+//	call, event ...   Command the puppet; expect its output.
+//	send, recv ...    Write, or expect, a line as the steward.
+//	spawn             Expect a steward and its hello.
+//	begin ASK GRACE   Spawn, answer, expect "ready", and sync.
+//	released E TOKEN  Expect done, perhaps between withdraw and campaign.
+//	invalid E         Wait until the term is invalid.
+//	sync, quiet       Wait for the effects of earlier lines; also expect nothing else.
+//	exit, eof         End the steward; expect its input to be closed.
+//	killed MS         Expect the steward's death, no sooner.
+//	wait MS           Let time pass.
+//	pause, resume     Stop and continue the puppet.
+//
+// Order matters only within one election or key. recv binds variables like $a; $hour and $big are
+// predefined.
 package clients
