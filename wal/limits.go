@@ -27,8 +27,9 @@ const (
 	// burst between two cuts.
 	releasedMin = 2
 
-	// fillBytes is how many zeros are written at once when a segment is filled.
-	fillBytes = 256 << 10
+	// fillBytes is how many zeros are written at once when a segment is filled: one page. Linux
+	// caches a larger write as a whole, and then counts all of it as written at each sync of a part.
+	fillBytes = 4 << 10
 	// readBytes is the size of the window through which recovery reads a segment.
 	readBytes = 256 << 10
 
