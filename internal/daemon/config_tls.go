@@ -40,8 +40,8 @@ func (c *Config) certificateFlags(fs *pflag.FlagSet) {
 	fs.UintVar(&c.selfSignedYears, "self-signed-cert-validity", 1, "years for which a certificate of --auto-tls or --peer-auto-tls is valid")
 	c.clients = side{files: secure.Files{Use: secure.ForClients}}
 	c.members = side{prefix: "peer-", files: secure.Files{Use: secure.ForPeers}}
-	for who, s := range map[string]*side{"clients": &c.clients, "peers": &c.members} {
-		f := &s.files
+	for i, s := range [...]*side{&c.clients, &c.members} {
+		f, who := &s.files, [...]string{"clients", "peers"}[i]
 		fs.StringVar(&f.Cert, s.prefix+"cert-file", "", "instead of --tls: certificate that is shown to "+who+", with its intermediates")
 		fs.StringVar(&f.Key, s.prefix+"key-file", "", "key of --"+s.prefix+"cert-file")
 		fs.StringVar(&f.ClientCert, s.prefix+"client-cert-file", "", "certificate that is shown instead when this server dials a port for "+who)
