@@ -157,6 +157,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		return nil, cli.Failf("%v", err)
 	}
 	go m.values.stopAtError(m.host)
+	go m.values.saveMemory(m.host)
 	m.wal.Release() // what it held at start lives in the core now
 	m.awaitFounding(ctx)
 	ready := m.awaitReplay(ctx, last)

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
+	"time"
 
 	"veche/host"
 	"veche/internal/cli"
@@ -50,6 +53,21 @@ func (v *diskValues) stopAtError(h *host.Host) {
 		return
 	}
 	h.Refused(v.Err())
+}
+
+// saveMemory makes the garbage collector run earlier once values are on disk, until the host ends. The
+// heap is mostly the index then, and should not take twice its size.
+func (v *diskValues) saveMemory(h *host.Host) {
+	for t := time.Tick(saveMemoryEvery); !v.InUse(); {
+		select {
+		case <-t:
+		case <-h.Done():
+			return
+		}
+	}
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(spilledGCPercent)
+	}
 }
 
 // Close closes the engine.
