@@ -34,8 +34,13 @@ func (o *sendingSnapshot) close() {
 	if o.r != nil {
 		_ = o.r.Close() // nothing was written
 	}
+	o.endLoan()
+}
+
+func (o *sendingSnapshot) endLoan() {
 	if o.annex != nil {
 		o.annex.Release()
+		o.annex = nil
 	}
 }
 
@@ -68,6 +73,10 @@ func (k *Keeper) Do(w *SnapshotWork) {
 		k.read(w)
 	case workRelease:
 		k.release(w)
+	case workEndLoan:
+		if o := k.sendingOf(w.Group, w.file); o != nil {
+			o.endLoan()
+		}
 	case workOpen:
 		k.open(w)
 	case workWrite:
@@ -92,12 +101,23 @@ func (k *Keeper) Close() {
 	k.sending, k.receiving = nil, nil
 }
 
-// openFile returns an open snapshot file, and opens it if needed.
-func (k *Keeper) openFile(g raft.GroupID, file snapshotFile) (*sendingSnapshot, error) {
+// sendingOf returns an open snapshot file, or nil.
+func (k *Keeper) sendingOf(g raft.GroupID, file snapshotFile) *sendingSnapshot {
 	for _, o := range k.sending {
 		if o.group == g && o.file.index == file.index {
-			return o, nil
+			return o
 		}
+	}
+	return nil
+}
+
+// openFile returns an open snapshot file, and opens it if needed.
+func (k *Keeper) openFile(g raft.GroupID, file snapshotFile) (*sendingSnapshot, error) {
+	if o := k.sendingOf(g, file); o != nil {
+		if o.annex == nil && k.Annex != nil {
+			o.annex = k.Annex.Lend() // if something was freed since workEndLoan, the file is gone for the peer
+		}
+		return o, nil
 	}
 	o := &sendingSnapshot{group: g}
 	if k.Annex != nil {
@@ -284,6 +304,7 @@ const (
 	workFinish  workKind = 6 // verify the whole file and make it durable
 	workPause   workKind = 7 // stop receiving, and keep what was received
 	workDrop    workKind = 8 // stop receiving, and delete what was received
+	workEndLoan workKind = 9 // release the Lender of a file that stays open
 )
 
 // snapshotFile identifies a snapshot of a group.

@@ -13,6 +13,7 @@ type serving struct {
 	file    snapshotFile
 	reading int       // chunks that the Keeper is reading
 	last    raft.Time // when the peer last requested a chunk
+	silent  bool      // for serveIdle or longer
 
 	began   raft.Time // for SnapshotProgress: the first request, and its offset
 	first   uint64
@@ -63,7 +64,7 @@ func (g *Group) serve(m *raft.Message, now raft.Time, out *Effects) {
 	if s.began == 0 {
 		s.began, s.first, s.reached = now, q.Offset, q.Offset
 	}
-	s.last = now
+	s.last, s.silent = now, false
 	if s.reading >= serveMax || g.serves >= servesMax {
 		g.ignored++
 		return
@@ -108,7 +109,8 @@ func (g *Group) chunkRead(w *SnapshotWork, out *Effects) {
 }
 
 // closeIdleFiles releases the files of peers that have requested nothing for a while,
-// unless the core still offers them the snapshot.
+// unless the core still offers them the snapshot. Even then the Annex may free what the file refers
+// to, or it would keep all garbage while a member is down.
 func (g *Group) closeIdleFiles(now raft.Time, out *Effects) {
 	if now < g.serveWake() {
 		return
@@ -120,7 +122,10 @@ func (g *Group) closeIdleFiles(now raft.Time, out *Effects) {
 			continue
 		}
 		if slices.ContainsFunc(status.Peers, func(p raft.PeerStatus) bool { return p.ID == s.peer && p.Snapshot == s.file.index }) {
-			s.last = now
+			s.last, s.silent = now, true
+			if !slices.ContainsFunc(g.serving, func(o serving) bool { return o.file.index == s.file.index && !o.silent }) {
+				out.Snapshots = append(out.Snapshots, &SnapshotWork{Group: g.id, kind: workEndLoan, file: s.file})
+			}
 			continue
 		}
 		old := s.file.index
