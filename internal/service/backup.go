@@ -62,7 +62,7 @@ func (s *Service) Backup(ctx context.Context, name, version string, send func([]
 	}
 	out := bufio.NewWriterSize(pieces(send), backupPiece)
 	if err := writeBackup(out, &head, func(w io.Writer) error { return s.writeReleasing(w, c) }); err != nil {
-		return err
+		return s.readError(err)
 	}
 	return out.Flush()
 }

@@ -27,7 +27,7 @@ func (s *Service) Export(ctx context.Context, write func(*store.Store, io.Writer
 	}
 	out := bufio.NewWriterSize(pieces(send), backupPiece)
 	if err := s.writeReleasing(out, &c); err != nil {
-		return err
+		return s.readError(err)
 	}
 	return out.Flush()
 }
