@@ -31,9 +31,10 @@ type Config struct {
 
 // An Engine implements values.Engine. It makes its directory and takes its memory at the first Put.
 type Engine struct {
-	cfg     Config
-	files   *files
-	merging atomic.Bool // compactions copy the values too
+	cfg       Config
+	scheduler *scheduler // that of db
+	files     *files
+	merging   atomic.Bool // compactions copy the values too
 
 	working context.Context // ends with the first failure
 	fail    context.CancelCauseFunc
@@ -121,8 +122,9 @@ func (e *Engine) await(flush <-chan struct{}) error {
 
 // Get implements values.Engine.
 func (e *Engine) Get(id store.ValueID) (value []byte, err error) {
-	e.files.readers.begin()
-	defer e.files.readers.end()
+	r := e.files.readers
+	r.beginGet()
+	defer r.add(&r.gets, -1)
 	err = e.use(func(db *pebble.DB) error {
 		shared, held, err := db.Get(id)
 		if err == nil {
@@ -144,6 +146,9 @@ func (e *Engine) Get(id store.ValueID) (value []byte, err error) {
 
 // IDs implements values.Engine.
 func (e *Engine) IDs(yield func(store.ValueID) error) error {
+	r := e.files.readers
+	r.add(&r.scans, 1)
+	defer r.add(&r.scans, -1)
 	return e.use(func(db *pebble.DB) error {
 		it, err := db.NewIter(nil)
 		if err != nil {

@@ -204,6 +204,22 @@ func TestPut_InRandomOrderCopiesNoValue(t *testing.T) {
 	mustHave(t, e, count, func(int) bool { return false })
 }
 
+// Goal: a scan that has many files open can read values. Method: more overlapping tables than files may be open.
+func TestIDs_MayGet(t *testing.T) {
+	e := open(t, testConfig(vfs.NewMem()))
+	for first := range l0Depth - 1 {
+		for n := first; n < 150; n += l0Depth - 1 {
+			check(e.Put(idOf(n), valueOf(n)))
+		}
+		check(e.Flush())
+	}
+	e.files.readers.limit = l0Depth - 2
+	read := 0
+	if err := e.IDs(func(id store.ValueID) error { read += len(must(e.Get(id))); return nil }); err != nil || read != 150*valueBytes {
+		t.Errorf("%d bytes were read, %v", read, err)
+	}
+}
+
 // countingFS counts open files.
 type countingFS struct {
 	vfs.FS

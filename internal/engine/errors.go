@@ -20,8 +20,12 @@ func (e *Engine) Err() error { return context.Cause(e.working) }
 // explain returns an error of Pebble as the user should see it. Whatever does not come from the
 // system means that the files are not as Pebble left them. So does a file that is missing or unreadable.
 func (e *Engine) explain(err error) error {
-	if err == nil || errors.Is(err, values.ErrDamaged) || errors.Is(err, e.Err()) {
-		return err
+	if err == nil {
+		return nil
+	} else if d, ok := errors.AsType[damage](err); ok {
+		return d // without Pebble's wrappers, which a log would print with their stack
+	} else if failure := e.Err(); errors.Is(err, failure) {
+		return failure
 	}
 	if errno, ok := errors.AsType[syscall.Errno](err); ok && errno != syscall.EIO && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("the values in %s cannot be read: %w", e.cfg.Dir, err)
@@ -29,8 +33,16 @@ func (e *Engine) explain(err error) error {
 	return damaged(e.cfg.Dir, err)
 }
 
-// damaged returns an ErrDamaged of one line. It does not wrap cause, which Pebble would recognize.
+// A damage is an ErrDamaged of one line. It does not wrap its cause, which Pebble would recognize.
+type damage string
+
+func (d damage) Error() string { return values.ErrDamaged.Error() + ": " + string(d) }
+func (d damage) Unwrap() error { return values.ErrDamaged }
+
 func damaged(path string, cause error) error {
 	text, _, _ := strings.Cut(cause.Error(), "\n")
-	return fmt.Errorf("%w: %s: %s", values.ErrDamaged, path, text)
+	if !strings.Contains(text, path) {
+		text = path + ": " + text
+	}
+	return damage(text)
 }

@@ -58,8 +58,11 @@ func life(t *testing.T, cfg Config) (flushed int, err error) {
 // nothing that was flushed. Method: fail each change of its life in turn; then open what is left, as it is or
 // after a power cut.
 func TestEngine_SurvivesEachFailedWrite(t *testing.T) {
-	hit := map[string]int{}
-	for k, failed := int64(1), true; failed; k++ {
+	hit, step := map[string]int{}, int64(1)
+	if testing.Short() {
+		step = 7
+	}
+	for k, failed := step, true; failed; k += step {
 		disk, cause := vfs.NewCrashableMem(), []error{syscall.ENOSPC, syscall.EIO}[k%2]
 		var count atomic.Int64
 		var path string
@@ -84,7 +87,7 @@ func TestEngine_SurvivesEachFailedWrite(t *testing.T) {
 		}
 	}
 	for _, kind := range []string{"data", "values", "MANIFEST", "sst", "blob", "marker.flushed"} {
-		if hit[kind] == 0 {
+		if hit[kind] == 0 && step == 1 {
 			t.Errorf("no change of %s has failed, only %v", kind, hit)
 		}
 	}
@@ -156,7 +159,7 @@ func TestEngine_ReportsDamage(t *testing.T) {
 				}
 				t.Run(fmt.Sprintf("%s/%s/%.2f/running=%v/shrink=%v", fs.PathBase(name), how, at, running, shrink), func(t *testing.T) {
 					switch err := useDamaged(t, fs, count, running, shrink, func() { harm(fs, name, at) }); {
-					case errors.Is(err, values.ErrDamaged) && !strings.Contains(err.Error(), "\n"):
+					case errors.Is(err, values.ErrDamaged) && !strings.Contains(fmt.Sprintf("%+v", err), "\n"):
 						found++
 					case err != nil:
 						t.Errorf("the error is %v", err)

@@ -32,6 +32,8 @@ func (e *Engine) options() *pebble.Options {
 	for level := range o.TargetFileSizes {
 		o.TargetFileSizes[level] = tableBytes
 	}
+	e.scheduler = &scheduler{e: e}
+	o.Experimental.CompactionScheduler = e.scheduler
 	o.Experimental.ReadSamplingMultiplier = -1 // a scan of the ids is no reason for a compaction
 	o.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy {
 		p := pebble.ValueSeparationPolicy{Enabled: true, MinimumSize: 1, MaxBlobReferenceDepth: math.MaxInt32, TargetGarbageRatio: garbageRatio}

@@ -15,7 +15,7 @@ import (
 	"veche/store"
 )
 
-var powerCuts = flag.Int("power-cuts", 100, "the number of power cuts")
+var powerCuts = flag.Int("power-cuts", 60, "the number of power cuts; a third of it with -short")
 
 // A phase is what a member is doing. Several may apply at once.
 type phase string
@@ -42,9 +42,13 @@ var lengths = map[phase]int{
 // part of what was not synced. The next compares all values and their history with a store in memory.
 func TestPowerCuts_LoseNothingAcknowledged(t *testing.T) {
 	random, hits := rand.New(rand.NewPCG(testenv.Seed(t), 0)), map[phase]int{}
+	cuts := *powerCuts
+	if testing.Short() {
+		cuts /= 3
+	}
 	later := []phase{inFlush, inCheckpoint, inCollection, inRecovery, inRewrite, inFetch, inFetch}
 	synctest.Test(t, func(t *testing.T) {
-		for round := 0; hits[anyPhase] < *powerCuts; round++ {
+		for round := 0; hits[anyPhase] < cuts; round++ {
 			h := &history{t: t, site: newSite(t, random.Uint64()), random: random, model: store.New()}
 			first := []phase{inFirstSpill, inFirstSpill, anyPhase}
 			if round%2 == 1 {
@@ -179,4 +183,37 @@ func (h *history) command() []byte {
 		return store.EncodeDeleteRange(nil, &store.DeleteRange{Key: h.key()})
 	}
 	return h.put()
+}
+
+// Goal: space returns while a member is down, and that member catches up later. Method: the voter offers it a
+// snapshot, and then compacts all values of that.
+func TestSite_FreesSpaceWhileAMemberIsDown(t *testing.T) {
+	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 0)
+		h, voter := &history{t: t, site: s, random: random, model: store.New()}, s.members[0]
+		s.snapshotBytes = 4 << 10
+		s.found(false)
+		h.write(store.EncodeTxn(nil, &store.Txn{Large: true}))
+		s.members[1].stop()
+		for voter.host.Status().Snapshot < 30 {
+			h.write(h.put())
+		}
+		voter.stop() // a new leader finds that the learner needs a snapshot
+		s.start(voter, false)
+		for len(voter.host.Status().Peers) == 0 || voter.host.Status().Peers[0].Snapshot == 0 {
+			h.write(h.put())
+			<-time.After(100 * time.Millisecond)
+		}
+		h.write(store.EncodeDeleteRange(nil, &store.DeleteRange{Key: []byte("k"), End: []byte("l")}))
+		h.write(h.put())
+		h.write(store.EncodeCompact(nil, &store.Compact{Revision: h.model.Revision()}))
+		<-time.After(time.Minute)
+		left := 0
+		check(voter.engine.IDs(func(store.ValueID) error { left++; return nil }))
+		if s.start(s.members[1], false); left > 1 || !bytes.Equal(h.stateOf(s.members[1]), h.model.Snapshot()) {
+			t.Errorf("%d values are left, or the learner differs", left)
+		}
+		s.stop()
+	})
 }

@@ -14,42 +14,41 @@ const filesPerGet = 2
 type readers struct {
 	limit int
 
-	mu    sync.Mutex // guards: taken
-	taken int        // open files, and those that running Gets may open
-	freed sync.Cond
+	mu                sync.Mutex // guards: open, gets, scans
+	open, gets, scans int        // files, and running calls of Get and IDs
+	changed           sync.Cond
 }
 
 func newReaders(limit int) *readers {
 	r := &readers{limit: limit}
-	r.freed.L = &r.mu
+	r.changed.L = &r.mu
 	return r
 }
 
 // cacheSize returns how many files Pebble may keep open without using them.
 func (r *readers) cacheSize() int { return r.limit / 4 * 3 }
 
-// begin waits until a Get may run.
-func (r *readers) begin() {
+// beginGet waits until a Get may run. One may always run beside a scan, which may be waiting for it.
+func (r *readers) beginGet() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for r.taken+filesPerGet > r.limit {
-		r.freed.Wait()
+	for r.open+(r.gets+1)*filesPerGet > r.limit && (r.gets > 0 || r.scans == 0) {
+		r.changed.Wait()
 	}
-	r.taken += filesPerGet
+	r.gets++
 }
 
-func (r *readers) end() { r.add(-filesPerGet) }
-
-func (r *readers) add(n int) {
+// add changes one of the counters.
+func (r *readers) add(counter *int, n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.taken += n
-	r.freed.Signal()
+	*counter += n
+	r.changed.Broadcast()
 }
 
 // count returns a file that is counted until it is closed.
 func (r *readers) count(f vfs.File) vfs.File {
-	r.add(1)
+	r.add(&r.open, 1)
 	return counted{f, r}
 }
 
@@ -59,6 +58,6 @@ type counted struct {
 }
 
 func (c counted) Close() error {
-	defer c.r.add(-1)
+	defer c.r.add(&c.r.open, -1)
 	return c.File.Close()
 }

@@ -7,14 +7,12 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Shrink implements values.Engine. Compacting the ids tells Pebble which values are garbage.
+// Shrink implements values.Engine. Compacting the ids tells Pebble which values are garbage. Once that has
+// begun, only a failure interrupts it; see scheduler.
 func (e *Engine) Shrink(ctx context.Context) error {
-	if err := e.Flush(); err != nil {
+	if err := cmp.Or(e.Flush(), ctx.Err()); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(e.working, cancel)()
 	return e.use(func(db *pebble.DB) error {
 		merge := e.shouldMerge(db)
 		if merge {
@@ -24,8 +22,11 @@ func (e *Engine) Shrink(ctx context.Context) error {
 		}
 		e.merging.Store(merge)
 		defer e.merging.Store(false)
-		err := db.Compact(ctx, nil, []byte{0xff}, !merge)
-		return cmp.Or(e.Err(), ctx.Err(), e.explain(err))
+		compacting, cancel := context.WithCancel(context.Background())
+		defer cancel()
+		defer context.AfterFunc(e.working, func() { e.scheduler.Unregister(); cancel() })()
+		err := db.Compact(compacting, nil, []byte{0xff}, false)
+		return cmp.Or(e.Err(), e.explain(err))
 	})
 }
 

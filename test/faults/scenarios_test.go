@@ -43,6 +43,7 @@ var scenarios = []scenario{
 	{name: "no network for 30 s", nodes: 3, gapMax: 35 * time.Second, play: networkGone},
 	{name: "resets and rubbish", nodes: 3, gapMax: 3 * time.Second, play: rubbish},
 	{name: "disk of a follower full", nodes: 3, gapMax: 3 * time.Second, play: fullDisk},
+	{name: "disk filled beside the values", nodes: 3, args: valuesOnDisk, gapMax: 3 * time.Second, play: filledDisk},
 	{name: "disk too small for a snapshot", nodes: 3, args: smallLog, gapMax: 6 * time.Second, alone: true, play: fullLog},
 	{name: "disk of a follower wiped", nodes: 3, gapMax: 3 * time.Second, play: wipedDisk},
 	{name: "disk of the leader stalls", nodes: 3, gapMax: 3 * time.Second, alone: true, play: stalledDisk},
