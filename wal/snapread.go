@@ -27,8 +27,9 @@ func (l *Log) OpenSnapshot(g raft.GroupID, index raft.Index) (*SnapshotReader, e
 	return l.openSnapshot(l.dir+"/"+snapshotName(g, index), g, index)
 }
 
-// OpenOldestSnapshot opens the oldest snapshot file of group g, or returns nil if there is none. No
-// start of the log will use an older one, even after a power cut.
+// OpenOldestSnapshot opens the oldest snapshot file of group g, or returns nil unless that is the
+// recorded one: what another file refers to may never have arrived. No start of the log will use an older
+// one, even after a power cut.
 func (l *Log) OpenOldestSnapshot(g raft.GroupID) (*SnapshotReader, error) {
 	names, err := l.fs.List(l.dir)
 	if err != nil {
@@ -36,6 +37,9 @@ func (l *Log) OpenOldestSnapshot(g raft.GroupID) (*SnapshotReader, error) {
 	}
 	for _, name := range names { // by index, since they are sorted
 		if id, index, ok := snapshotParts(name); ok && id == g {
+			if index != l.recordedIndex(g) {
+				break
+			}
 			if err := l.fs.SyncDir(l.dir); err != nil {
 				return nil, wrap("sync directory "+l.dir, err)
 			}

@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"io"
+	"io/fs"
 	"testing"
 
 	"veche/raft"
@@ -32,7 +33,7 @@ func TestFetch_RefusedByTheAnnex(t *testing.T) {
 	if !w.run(60*raft.Second, func() bool { return refusals == 3 }) {
 		t.Fatalf("%d refusals", refusals)
 	}
-	if file, err := f.log.OpenOldestSnapshot(1); file != nil || err != nil || f.group.core.Status().Snapshot != 0 {
+	if _, err := f.log.OpenSnapshot(1, f.group.fetch.want.Index); !errors.Is(err, fs.ErrNotExist) || f.group.core.Status().Snapshot != 0 {
 		t.Errorf("the member has a snapshot, or %v", err)
 	}
 	w.crash(f)
