@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -26,8 +27,19 @@ func (e *Engine) Shrink(ctx context.Context) error {
 		defer cancel()
 		defer context.AfterFunc(e.working, func() { e.scheduler.Unregister(); cancel() })()
 		err := db.Compact(compacting, nil, []byte{0xff}, false)
+		if err == nil && hasMiddleLevels(db) {
+			// Compact ends at the level that was the last when it began. If Pebble has added one meanwhile,
+			// the deletions have not reached their ids.
+			err = db.Compact(compacting, nil, []byte{0xff}, false)
+		}
 		return cmp.Or(e.Err(), e.explain(err))
 	})
+}
+
+// hasMiddleLevels reports whether there are tables between the first level and the last.
+func hasMiddleLevels(db *pebble.DB) bool {
+	levels := db.Metrics().Levels
+	return slices.ContainsFunc(levels[1:len(levels)-1], func(l pebble.LevelMetrics) bool { return l.TablesCount > 0 })
 }
 
 // shouldMerge reports whether the blob files are many and small, and the disk has room for a copy.
