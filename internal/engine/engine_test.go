@@ -88,7 +88,7 @@ func odd(n int) bool { return n%2 == 1 }
 func mustHave(t *testing.T, e *Engine, to int, gone func(n int) bool) {
 	t.Helper()
 	for n := range to {
-		if value, err := e.Get(idOf(n)); !bytes.Equal(value, valueOf(n)) && !(gone(n) && errors.Is(err, values.ErrMissing)) {
+		if value, err := e.Get(idOf(n)); !bytes.Equal(value, valueOf(n)) && (!gone(n) || !errors.Is(err, values.ErrMissing)) {
 			t.Fatalf("value %d is %.20q, %v", n, value, err)
 		}
 	}
