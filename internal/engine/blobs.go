@@ -2,8 +2,11 @@ package engine
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"math/bits"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -35,6 +38,7 @@ func (f *files) openBlob(name string, opts ...vfs.OpenOption) (vfs.File, *blob.F
 	if err != nil {
 		return nil, nil, err
 	}
+	file = checkedBlob{file, name}
 	var r *blob.FileReader
 	readable, err := sstable.NewSimpleReadable(file)
 	if err == nil {
@@ -45,6 +49,28 @@ func (f *files) openBlob(name string, opts ...vfs.OpenOption) (vfs.File, *blob.F
 	}
 	_ = file.Close()
 	return nil, nil, damagedIfCorrupt(name, err)
+}
+
+// A checkedBlob verifies the large blocks that are read from a blob file. If Pebble finds a wrong checksum,
+// it tries to flip each of 300,000 bits, which takes 20 s for a block of 512 KiB.
+type checkedBlob struct {
+	vfs.File
+	name string
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// ReadAt expects a large read to be one block, which ends with its CRC-32C as LevelDB masks it.
+func (f checkedBlob) ReadAt(p []byte, off int64) (int, error) {
+	n, err := f.File.ReadAt(p, off)
+	if err != nil || n < checkedBlockMin {
+		return n, err
+	}
+	sum := bits.RotateLeft32(crc32.Checksum(p[:n-crc32.Size], castagnoli), 17) + 0xa282ead8
+	if sum != binary.LittleEndian.Uint32(p[n-crc32.Size:]) {
+		return 0, damaged(f.name, fmt.Errorf("the block at offset %d has a wrong checksum", off))
+	}
+	return n, nil
 }
 
 func damagedIfCorrupt(name string, err error) error {

@@ -205,3 +205,21 @@ func useDamaged(t *testing.T, fs vfs.FS, count int, running, shrink bool, harm f
 	}
 	return e.Err()
 }
+
+// Goal: a large damaged value is reported without Pebble's search for the flipped bit, and an intact one is read.
+func TestGet_FindsDamageOfALargeValueItself(t *testing.T) {
+	fs, large := vfs.NewMem(), bytes.Repeat([]byte("large"), 20_000)
+	e := open(t, testConfig(fs))
+	check(errors.Join(e.Put(idOf(1), large), e.Flush()))
+	if got, err := e.Get(idOf(1)); !bytes.Equal(got, large) {
+		t.Fatalf("the intact value has %d bytes: %v", len(got), err)
+	}
+	check(e.Close())
+	f := must(fs.OpenReadWrite(named(fs, testDir, blobSuffix)[0], ""))
+	must(f.WriteAt([]byte("X"), 90_000))
+	check(f.Close())
+	_, err := open(t, testConfig(fs)).Get(idOf(1))
+	if !errors.Is(err, values.ErrDamaged) || !strings.Contains(err.Error(), "has a wrong checksum") {
+		t.Errorf("the error is %v", err)
+	}
+}

@@ -20,6 +20,9 @@ const (
 	// manifestBytes is the size at which the MANIFEST starts again. Open reads it twice.
 	manifestBytes = 1 << 20
 
+	// checkedBlockMin is the size of a block in which Pebble would search for a flipped bit for 0.2 s.
+	checkedBlockMin = 16 << 10
+
 	// FilesMin is the lowest Config.Files. Of these, ownFiles are directories, the lock, the MANIFEST,
 	// and the files of a flush and a compaction.
 	FilesMin = 32
