@@ -43,7 +43,11 @@ func (l *Log) OpenOldestSnapshot(g raft.GroupID) (*SnapshotReader, error) {
 			if err := l.fs.SyncDir(l.dir); err != nil {
 				return nil, wrap("sync directory "+l.dir, err)
 			}
-			return l.OpenSnapshot(g, index)
+			r, err := l.OpenSnapshot(g, index)
+			if err != nil && index != l.recordedIndex(g) {
+				break // a newer one has just replaced it
+			}
+			return r, err
 		}
 	}
 	return nil, nil
