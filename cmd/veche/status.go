@@ -193,7 +193,8 @@ func (s *statusSurvey) exitCode() int {
 		return statusDegraded
 	}
 	for _, v := range s.members {
-		if v.Err != "" || v.Fault != "" || v.Damaged() || v.Waits() || v.LeaderID != leader.ID || v.Term != leader.Term || s.lag(v) > view.MaxHealthyLag {
+		if v.Err != "" || v.Fault != "" || v.Damaged() || v.Waits() || v.LeaderID != leader.ID || v.Term != leader.Term || s.lag(v) > view.MaxHealthyLag ||
+			v.CatchesUp() {
 			return statusDegraded
 		}
 	}

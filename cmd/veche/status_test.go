@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"veche/internal/api"
 	"veche/internal/view"
 	"veche/server"
 )
@@ -201,5 +202,19 @@ func TestStatus_NothingOfAMemberSteersTheTerminal(t *testing.T) {
 	s.writeText(&out, false)
 	if strings.ContainsAny(out.String(), "\x1b\u202e") {
 		t.Fatalf("the table holds control characters: %q", out.String())
+	}
+}
+
+// Goal: a rolling restart does not go on while a member catches up by a snapshot, even if its lag is small.
+func TestStatus_ASnapshotInTransitIsNotWell(t *testing.T) {
+	follower := &api.StatusReport{}
+	s := &statusSurvey{members: []view.Member{
+		{ID: "a1", Role: view.RoleLeader, Confirmed: true, LeaderID: "a1", Commit: 9, Applied: 9},
+		{ID: "a2", Role: view.RoleFollower, LeaderID: "a1", Commit: 5, Applied: 5, Report: follower},
+	}}
+	for k, r := range []api.StatusReport{{}, {Fetching: &api.FetchReport{}}, {Loading: &api.FetchReport{}}} {
+		if *follower = r; s.exitCode() != min(k, statusDegraded) {
+			t.Errorf("case %d: the exit code is %d", k, s.exitCode())
+		}
 	}
 }

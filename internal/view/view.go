@@ -92,6 +92,11 @@ func (v *Member) Damaged() bool { return v.Report != nil && v.Report.Standing ==
 // Waits reports whether the member applies nothing more because an entry has crashed it.
 func (v *Member) Waits() bool { return v.Report != nil && v.Report.Held != 0 }
 
+// CatchesUp reports whether the member receives or loads a snapshot, which may take long however few entries it lacks.
+func (v *Member) CatchesUp() bool {
+	return v.Report != nil && (v.Report.Fetching != nil || v.Report.Loading != nil)
+}
+
 // Hears counts the others of whom a leader has heard lately.
 func (v *Member) Hears() int {
 	n := 0
