@@ -26,7 +26,7 @@ const (
 	// valuesMax is more than most clusters hold. engineMax leaves caching to the kernel.
 	valuesMax = 64 << 20
 	engineMin = 8 << 20
-	engineMax = 64 << 20
+	engineMax = 48 << 20
 )
 
 // Divide divides the memory that the Go runtime may use. Garbage takes what is not in use.
