@@ -177,6 +177,9 @@ func TestServe_NeverServesADamagedValue(t *testing.T) {
 			w.launch(0)
 			w.mustStopDamaged(t, 0)
 		}
+		if k == 0 && !strings.Contains(w.Log(0), "has stopped at a damaged value before") {
+			t.Error("the later starts do not mention the damage")
+		}
 	}
 }
 

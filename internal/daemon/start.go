@@ -117,6 +117,7 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 		return nil, m.valuesError(err, known.Members)
 	}
 	open.add(m.values)
+	cfg.remindOfDamage(log)
 	if err := cfg.checkImported(ctx, &disk); err != nil {
 		return nil, err
 	}

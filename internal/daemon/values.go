@@ -22,6 +22,9 @@ import (
 // valuesName is the folder of a data directory that has the large values.
 const valuesName = "values"
 
+// damageName is a file in that folder with the error at which a server has stopped.
+const damageName = "damage.txt"
+
 // diskValues are the large values of a member.
 type diskValues struct {
 	*values.Disk
@@ -82,6 +85,22 @@ func (m *member) valuesError(err error, members []raft.Member) error {
 	case !errors.Is(err, values.ErrDamaged):
 		return cli.Failf("%v; remove the cause and start %s again; nothing that was confirmed is lost", err, c.Name)
 	}
+	advice := m.repairAdvice(err, members)
+	_ = os.WriteFile(filepath.Join(c.DataDir, valuesName, damageName), []byte(advice.Error()), 0o600) // only a reminder
+	return advice
+}
+
+// remindOfDamage logs the advice of an earlier process, since a supervisor may have restarted it unnoticed. The
+// member starts all the same: others may be damaged too, and it serves no damaged value.
+func (c *Config) remindOfDamage(log *slog.Logger) {
+	if advice, err := os.ReadFile(filepath.Join(c.DataDir, valuesName, damageName)); err == nil {
+		log.Error("this member has stopped at a damaged value before, and stops again when that is read", "err", string(advice))
+	}
+}
+
+// repairAdvice returns the error for damaged values.
+func (m *member) repairAdvice(err error, members []raft.Member) error {
+	c := m.cfg
 	text := fmt.Sprintf("%v. No client has received a damaged value. Check the disk, and move %s aside.", err, c.DataDir)
 	switch {
 	case !slices.ContainsFunc(members, func(x raft.Member) bool { return x.ID != m.self }):
