@@ -88,7 +88,7 @@ const ballastBytes = 16 << 20
 
 // spilledGCPercent is the GOGC of a server with values on disk. It looks for these every saveMemoryEvery.
 const (
-	spilledGCPercent = 20
+	spilledGCPercent = 30
 	saveMemoryEvery  = 250 * time.Millisecond
 )
 

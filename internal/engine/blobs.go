@@ -38,7 +38,7 @@ func (f *files) openBlob(name string, opts ...vfs.OpenOption) (vfs.File, *blob.F
 	if err != nil {
 		return nil, nil, err
 	}
-	file = checkedBlob{file, name}
+	file = checkedBlob{&readAhead{File: file}, name}
 	var r *blob.FileReader
 	readable, err := sstable.NewSimpleReadable(file)
 	if err == nil {

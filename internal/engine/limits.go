@@ -20,6 +20,10 @@ const (
 	// manifestBytes is the size at which the MANIFEST starts again. Open reads it twice.
 	manifestBytes = 1 << 20
 
+	// Reads are in order if they skip at most readGapMax. readAheadMax is enough to keep a disk busy.
+	readGapMax   = 64 << 10
+	readAheadMax = 1 << 20
+
 	// checkedBlockMin is the size of a block in which Pebble would search for a flipped bit for 0.2 s.
 	checkedBlockMin = 16 << 10
 
