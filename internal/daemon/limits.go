@@ -86,10 +86,10 @@ const (
 // then collected a third as often, and takes that much more memory at most.
 const ballastBytes = 16 << 20
 
-// spilledGCPercent is the GOGC of a server with values on disk. It looks for these every saveMemoryEvery.
+// gcPercentPerGiB is the GOGC of a server for each GiB of values on disk. It is set every saveMemoryEvery.
 const (
-	spilledGCPercent = 30
-	saveMemoryEvery  = 250 * time.Millisecond
+	gcPercentPerGiB = 30
+	saveMemoryEvery = 250 * time.Millisecond
 )
 
 // leastLogBytes is what the log may have however little memory there is: two large requests.

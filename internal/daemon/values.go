@@ -58,20 +58,24 @@ func (v *diskValues) stopAtError(h *host.Host) {
 	h.Refused(v.Err())
 }
 
-// saveMemory makes the garbage collector run earlier once values are on disk, until the host ends. The
-// heap is mostly the index then, and should not take twice its size.
+// saveMemory sets the garbage collector's target once values are on disk, until the host ends.
 func (v *diskValues) saveMemory(h *host.Host) {
-	for t := time.Tick(saveMemoryEvery); !v.InUse(); {
+	for t, set := time.Tick(saveMemoryEvery), 0; os.Getenv("GOGC") == ""; {
 		select {
 		case <-t:
 		case <-h.Done():
 			return
 		}
-	}
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(spilledGCPercent)
+		if percent := gcPercent(v.LargeSize()); v.InUse() && percent != set {
+			debug.SetGCPercent(percent)
+			set = percent
+		}
 	}
 }
+
+// gcPercent returns the GOGC for a store with that many bytes on disk. Go's default would double a heap that is
+// half buffers. But marking the index of a larger store takes most of the processor, unless it is rare.
+func gcPercent(large int64) int { return int(min(max(large>>30, 1)*gcPercentPerGiB, 100)) }
 
 // Close closes the engine.
 func (v *diskValues) Close() error { return v.engine.Close() }

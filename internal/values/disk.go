@@ -22,7 +22,7 @@ type Disk struct {
 	budget  int64
 	failed  func(error)
 	failure atomic.Pointer[error]
-	spills  atomic.Bool
+	size    atomic.Int64 // large, for other goroutines
 
 	// These belong to the goroutine that applies commands.
 	store *store.Store
@@ -46,7 +46,10 @@ func (d *Disk) Budget() int64 { return d.budget }
 func (d *Disk) InUse() bool { return d != nil && d.engine.InUse() }
 
 // Spills reports whether new large values go to disk. d may be nil.
-func (d *Disk) Spills() bool { return d != nil && d.spills.Load() }
+func (d *Disk) Spills() bool { return d != nil && d.LargeSize() > d.budget }
+
+// LargeSize returns that of the member's store, without waiting for it.
+func (d *Disk) LargeSize() int64 { return d.size.Load() }
 
 // Err returns the first error of the engine, or nil.
 func (d *Disk) Err() error {
@@ -128,7 +131,7 @@ func (d *Disk) Restore(r io.Reader) (*store.Store, error) {
 	}
 	d.store, d.plain = st, st.Spills() && to.puts > 0
 	d.replaced()
-	d.spills.Store(st.Spills())
+	d.size.Store(d.large)
 	return st, nil
 }
 
@@ -141,7 +144,7 @@ func (d *Disk) Applied() {
 		d.advance(d.large - d.store.LargeSize())
 	}
 	d.large = d.store.LargeSize()
-	d.spills.Store(d.store.Spills())
+	d.size.Store(d.large)
 }
 
 // Snapshot captures the store with all its values.
