@@ -4,6 +4,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"math"
+
+	"github.com/cespare/xxhash/v2"
 )
 
 // A checkpoint is a snapshot without the large values, which are in the store's Values. It differs
@@ -51,7 +54,7 @@ type SnapshotHead struct {
 }
 
 // ScanSnapshot reads the head of a snapshot or a checkpoint. The function that it returns reads the rest in
-// constant memory, and yields the ids of all large values.
+// constant memory, and yields the ids of all large values, each of which is valid only until the next.
 func ScanSnapshot(r io.Reader) (SnapshotHead, func(yield func(ValueID)) error, error) {
 	sr, s := newSnapshotReader(r), New()
 	if err := s.restoreHead(sr); err != nil {
@@ -59,10 +62,11 @@ func ScanSnapshot(r io.Reader) (SnapshotHead, func(yield func(ValueID)) error, e
 	}
 	return SnapshotHead{sr.checkpoint, s.revision, s.CompactRevision()}, func(yield func(ValueID)) error {
 		s.restoreLeases(sr)
+		var scan idScanner
 		for _, past := range [...]bool{false, true} {
 			for n := sr.uvarint(); n > 0 && !sr.bad; n-- {
-				if kv := s.restoreVersion(sr, nil); !sr.bad && kv.large() > 0 {
-					yield(kv.id())
+				if scan.next(sr) && !sr.bad {
+					yield(scan.id)
 				}
 				if past {
 					sr.int()
@@ -74,4 +78,27 @@ func ScanSnapshot(r io.Reader) (SnapshotHead, func(yield func(ValueID)) error, e
 		}
 		return sr.finish(nil)
 	}, nil
+}
+
+// An idScanner decodes versions without making garbage, whose collection would mark a large store's index.
+type idScanner struct {
+	id    ValueID
+	value []byte
+}
+
+// next decodes a version, and reports whether its value is large. id is its id then.
+func (c *idScanner) next(sr *snapshotReader) bool {
+	c.id = sr.appendBytes(append(c.id[:0], make([]byte, 8)...), sr.uvarint())
+	size, hash := sr.atMost(math.MaxInt32), uint64(0)
+	if sr.checkpoint && size > SmallValueMax {
+		hash = sr.uvarint()
+	} else {
+		c.value = sr.appendBytes(c.value[:0], size)
+		hash = xxhash.Sum64(c.value)
+	}
+	_, mod, _, _ := sr.int(), sr.uvarint(), sr.int(), sr.int()
+	binary.BigEndian.PutUint64(c.id, mod)
+	c.id = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(c.id, uint32(size)), hash)
+	sr.bad = sr.bad || !c.id.Valid()
+	return size > SmallValueMax
 }

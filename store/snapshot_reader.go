@@ -123,17 +123,21 @@ func (sr *snapshotReader) bytesOf(n uint64, known []byte) []byte {
 	return sr.readBytes(int(n))
 }
 
-func (sr *snapshotReader) readBytes(n int) []byte {
-	b := make([]byte, 0, min(n, snapshotPiece))
-	for len(b) < n {
+// appendBytes appends the next n bytes to b, which grows with what arrives.
+func (sr *snapshotReader) appendBytes(b []byte, n uint64) []byte {
+	for n > 0 && !sr.bad {
 		got := sr.fill(1)
-		if len(got) == 0 {
-			sr.bad = true
-			return nil
-		}
-		got = got[:min(len(got), n-len(b))]
-		b = append(b, got...)
+		got = got[:min(uint64(len(got)), n)]
+		b, n, sr.bad = append(b, got...), n-uint64(len(got)), sr.bad || len(got) == 0
 		sr.at += len(got)
+	}
+	return b
+}
+
+func (sr *snapshotReader) readBytes(n int) []byte {
+	b := sr.appendBytes(make([]byte, 0, min(n, snapshotPiece)), uint64(n))
+	if sr.bad {
+		return nil
 	}
 	if n > snapshotPiece {
 		return bytes.Clone(b) // without spare capacity

@@ -38,7 +38,7 @@ func (d *Disk) Lacking(state io.Reader) (replica.Borrower, error) {
 	b := &borrower{d: d}
 	err = scan(func(id store.ValueID) {
 		if !have.has(id) {
-			b.ids = append(b.ids, id)
+			b.ids = append(b.ids, bytes.Clone(id))
 		}
 	})
 	sort.Slice(b.ids, func(i, j int) bool { return bytes.Compare(b.ids[i], b.ids[j]) < 0 })
