@@ -213,17 +213,19 @@ func (c *Core) cutAt(i Index) {
 // been offered a snapshot or have installed one.
 func (c *Core) neededByFetchers() Index {
 	oldest := c.snap.Index
-	if c.log.bytes > c.cfg.MaxLogBytes/2 {
-		return oldest
+	keep := func(after Index) {
+		if after < oldest && c.log.bytes-c.log.bytesUpTo(after) <= c.cfg.MaxLogBytes/2 {
+			oldest = after
+		}
 	}
 	for k := range c.lead.peers {
 		p := &c.lead.peers[k]
 		switch {
 		case c.now-p.contactAt > Time(awaitMax):
 		case p.snapshot.Index != 0:
-			oldest = min(oldest, p.snapshot.Index)
+			keep(p.snapshot.Index)
 		case p.behind:
-			oldest = min(oldest, p.match)
+			keep(p.match)
 		}
 	}
 	return oldest

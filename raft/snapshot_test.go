@@ -123,6 +123,30 @@ func TestSnapshot_KeptLogIsBounded(t *testing.T) {
 	}
 }
 
+// Goal: only the entries that a fetching member needs count against half of MaxLogBytes, and not the
+// trail before them, with which a small log would never keep any.
+func TestSnapshot_TheTrailDoesNotCountAsKept(t *testing.T) {
+	c, l, behind := laggard(t)
+	behind.slowly, l.core.cfg.TrailBytes = 1<<30, 1<<30
+	c.heal()
+	c.until("the offer is out", 200, func() bool { return behind.fetch != nil })
+	c.write(l, 1000, 40)
+	c.snapshot(l)
+	core := l.core
+	offered := core.snap.Index - 10
+	for k := range core.lead.peers {
+		if p := &core.lead.peers[k]; p.id == behind.id {
+			p.snapshot.Index = offered
+		}
+	}
+	needed := core.log.bytes - core.log.bytesUpTo(offered)
+	for half, want := range map[int]Index{needed: offered, needed - 1: core.snap.Index} {
+		if core.cfg.MaxLogBytes = 2 * half; core.neededByFetchers() != want || core.log.bytes <= half {
+			t.Errorf("%d of %d bytes are needed, %d allowed: kept after %d, want %d", needed, core.log.bytes, half, core.neededByFetchers(), want)
+		}
+	}
+}
+
 // Goal: if the leader crashes during the transfer, the next one offers its own
 // snapshot, and nothing of the first transfer gets stuck (case 62).
 func TestSnapshot_LeaderChangesInTheMiddle(t *testing.T) {
