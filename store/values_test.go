@@ -24,14 +24,22 @@ func (v NewValues) check(t *testing.T, property func(*rapid.T, *Store)) {
 			property(t, New())
 			return
 		}
-		s := NewOnDisk(v(t), drawBudget(t))
-		if property(t, s); s.Spills() {
-			spilled++
-		}
+		property(t, NewOnDisk(countedPuts{v(t), &spilled}, drawBudget(t)))
 	})
-	if v != nil && spilled == 0 {
+	if t.Logf("%d values went to disk", spilled); v != nil && spilled == 0 {
 		t.Error("no store had values on disk")
 	}
+}
+
+// countedPuts also sees the values of the clones and restored stores that a property goes on with.
+type countedPuts struct {
+	Values
+	n *int
+}
+
+func (c countedPuts) Put(id ValueID, value []byte) error {
+	*c.n++
+	return c.Values.Put(id, value)
 }
 
 func drawBudget(t *rapid.T) int64 {
