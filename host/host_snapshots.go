@@ -42,7 +42,9 @@ func (h *Host) runSaver() {
 			if !open {
 				return
 			}
-			h.saveSnapshot(c)
+			if h.saveSnapshot(c); h.cfg.Log.Unprepared() { // the file may be outdated already
+				signal(h.mayPrepare)
+			}
 		case <-h.mayPrepare: // signaled after every write until the segment is prepared
 			if h.now() >= next {
 				next = h.prepare()

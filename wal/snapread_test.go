@@ -41,4 +41,12 @@ func TestOpenOldestSnapshot_WhileItIsReplaced(t *testing.T) {
 		t.Fatalf("the next call returns %v", r)
 	}
 	ok(t, r.Close())
+
+	// A snapshot that a newer one has overtaken does not stay the oldest.
+	ok(t, l.SaveSnapshot(3, raft.Base{Index: 5, Term: 1, Config: r.Base().Config}, []byte("late")))
+	ok(t, l.Prepare())
+	if r, err = l.OpenOldestSnapshot(3); r == nil || r.Base().Index != 8 {
+		t.Fatalf("after a late snapshot: %v, %v", r, err)
+	}
+	ok(t, r.Close())
 }

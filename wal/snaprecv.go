@@ -247,6 +247,7 @@ func (r *SnapshotReceiver) Finish() (raft.Base, error) {
 	}
 	l.mu.Lock()
 	l.stats.Received++
+	l.outdated = l.outdated || h.base.Index < l.recorded[h.group]
 	l.mu.Unlock()
 	return h.base, nil
 }

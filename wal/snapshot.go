@@ -285,6 +285,7 @@ func (w *SnapshotWriter) Commit() error {
 	}
 	w.log.mu.Lock()
 	w.log.stats.Snapshots++
+	w.log.outdated = w.log.outdated || w.head.base.Index < w.log.recorded[w.head.group] // overtaken by a received one
 	w.log.mu.Unlock()
 	return nil
 }
