@@ -178,7 +178,8 @@ func (w *World) checkValue(i int, value []byte) {
 
 // garbageEnds waits until no member has more garbage than may remain without a collection.
 func (w *World) garbageEnds() {
-	if !w.spill.on || w.load.life > 0 { // values of a lost history stay until its revisions are reached again
+	// Values of a lost history stay until its revisions are reached again. A broken promise may have lost one.
+	if !w.spill.on || w.load.life > 0 || len(w.AllBroken()) > 0 {
 		return
 	}
 	deadline := w.now + raft.Time(w.within(tidyMax))
@@ -191,7 +192,7 @@ func (w *World) garbageEnds() {
 			w.witness.must(w.now < deadline, GarbageEnds, func() string {
 				return name(i) + " keeps " + num(uint64(garbage)) + " bytes of values that it does not need; " + num(uint64(most)) + " may remain"
 			})
-			if !w.RunUntil(w.now + raft.Time(500*raft.Millisecond)) {
+			if w.now >= deadline || !w.RunUntil(w.now+raft.Time(500*raft.Millisecond)) {
 				return
 			}
 		}
