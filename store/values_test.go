@@ -31,7 +31,7 @@ func (v NewValues) check(t *testing.T, property func(*rapid.T, *Store)) {
 	}
 }
 
-// countedPuts also sees the values of the clones and restored stores that a property goes on with.
+// countedPuts also sees the values of the clones and restored stores that a property continues with.
 type countedPuts struct {
 	Values
 	n *int
