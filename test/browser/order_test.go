@@ -108,6 +108,36 @@ func TestOrder_TheLastOneIsShown(t *testing.T) {
 	b.quietModel(origin)
 }
 
+// The page saves its state in the address after a pause. That must not undo a change of the address,
+// either before the page has handled it or while the new scene loads.
+func TestOrder_SavingKeepsANewAddress(t *testing.T) {
+	testenv.Parallel(t)
+	b, origin := openModel(t, "#s=two-masters&t=900&l=en")
+	addresses := later[[]string](b, `(async () => {
+		const timer = window.setTimeout;
+		let save;
+		window.setTimeout = (f, ms) => (ms === 300 ? ((save = f), 0) : timer(f, ms));
+		dispatchEvent(new CustomEvent("seek", { detail: { at: 901 } }));
+		const handled = new Promise((done) => addEventListener("hashchange", done, { once: true }));
+		location.hash = "#s=figure-8&l=en";
+		save();
+		const queued = location.hash;
+		await handled;
+		history.replaceState(null, "", "#s=figure-8&l=en");
+		save();
+		window.setTimeout = timer;
+		return [queued, location.hash];
+	})()`)
+	if !strings.Contains(addresses[0], "t=901") {
+		t.Fatalf("the page has not saved its state before the event: %s", addresses[0])
+	}
+	if !strings.Contains(addresses[1], "s=figure-8") {
+		t.Errorf("while the new scene loads, the address is %s", addresses[1])
+	}
+	b.at("Why a majority is not enough (Figure 8)", "a")
+	b.quietModel(origin)
+}
+
 // Goal: a menu that is closed shows nothing ahead any more, and gives the focus
 // back. Method: the menu by its key, until its preview is drawn; then Escape.
 func TestOrder_TheMenuTakesItsPreviewAlong(t *testing.T) {

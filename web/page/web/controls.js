@@ -364,7 +364,8 @@ export function connect(m) {
     if (m.playing) m.pause();
     m.go(() => m.run.seek(Math.round(/** @type {CustomEvent} */ (e).detail.at * 1000) / 1000));
   });
-  addEventListener("hashchange", () => m.fromAddress());
+  // The address may have been saved over since the event was queued.
+  addEventListener("hashchange", (e) => m.fromAddress(new URL(e.newURL).hash));
   addEventListener("dragover", (e) => e.preventDefault());
   addEventListener("drop", (e) => {
     e.preventDefault();

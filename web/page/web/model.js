@@ -67,6 +67,7 @@ export class Model {
   side; // once scenes were shown side by side
   build = ""; // the program's id
   asked = 0; // openings so far; an older one that comes late gives way
+  shown = 0; // the opening whose run is shown
 
   constructor() {
     this.elements = ["cluster", "logs", "figure4", "figure5", "promises"].map($);
@@ -130,6 +131,7 @@ export class Model {
     this.info = this.scenes.find((s) => s.id === l.scene);
     this.telling = text;
     this.link = l;
+    this.shown = mine;
     $("cluster").toggleAttribute("first", l.scene === firstScene);
     this.run?.leave?.();
     this.run = new Run(core, () => new Core(program));
@@ -378,7 +380,7 @@ export class Model {
   save() {
     clearTimeout(this.saving);
     this.saving = window.setTimeout(() => {
-      if (this.playing || this.watching || this.run.refuse) return;
+      if (this.playing || this.watching || this.run.refuse || this.shown !== this.asked) return;
       const hash = write(this.here());
       if (hash !== location.hash) history.replaceState(null, "", hash);
     }, 300);
@@ -592,17 +594,19 @@ export class Model {
     (await import("./boxes.js")).help(() => this.recording());
   }
 
-  /** Opens what the address says; a first visitor sees a scene play by itself. */
-  async fromAddress() {
-    if (location.hash === "#recording") {
+  /** Opens what the address says; a first visitor sees a scene play by itself. @param {string} hash */
+  async fromAddress(hash) {
+    if (hash === "#recording") {
       if (!this.run) await this.open(link({ scene: firstScene }));
       return (await import("./replay.js")).receive(this);
     }
-    const l = read(location.hash);
+    const l = read(hash),
+      mine = this.leave();
     if (l.lang && l.lang !== words.lang) await this.language(l.lang);
+    if (mine !== this.asked) return;
     if (l.build && l.build !== this.build) this.warn("ui.build", { build: l.build }, 9000);
     if (l.bad) this.warn("ui.bad.part", { part: l.bad.slice(0, 80) }, 9000);
-    const first = !location.hash;
+    const first = !hash;
     l.scene ||= firstScene;
     if (l.actions.length || l.at !== null) await this.open(l);
     else await this.enter(l);
@@ -620,7 +624,7 @@ export class Model {
     this.build = await build();
     const known = read(location.hash).lang || kept.get("lang") || navigator.language.slice(0, 2);
     await this.language(known);
-    await this.fromAddress();
+    await this.fromAddress(location.hash);
     if (this.run) connect(this);
   }
 }
