@@ -18,6 +18,19 @@ const (
 	watchSeeds  = 2
 )
 
+// refusedWatch changes nothing, and is answered after the stream's earlier requests. A request
+// to cancel may have no answer of its own.
+var refusedWatch = &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+	CreateRequest: &pb.WatchCreateRequest{Key: []byte("b"), RangeEnd: []byte("a")},
+}}
+
+// onlyIn returns the first of the parts of a, and those that b lacks.
+func onlyIn(a, b string) string {
+	parts, others := strings.Split(a, " | "), strings.Split(b, " | ")
+	rest := slices.DeleteFunc(parts[1:], func(part string) bool { return slices.Contains(others, part) })
+	return strings.Join(parts[:1+len(rest)], " | ")
+}
+
 // side is one of two clusters that get the same requests: its first member, and a
 // stream of watches there.
 type side struct {
@@ -50,7 +63,7 @@ func TestWatch_TellsTheSameAsEtcd(t *testing.T) {
 			t.Helper()
 			a, b := f(sides[0]), f(sides[1])
 			if a != b {
-				t.Fatalf("seed %d:\nveche: %s\netcd:  %s", seed, a, b)
+				t.Fatalf("seed %d:\nonly veche: %s\nonly etcd:  %s", seed, onlyIn(a, b), onlyIn(b, a))
 			}
 			return a
 		}
@@ -92,6 +105,10 @@ func TestWatch_TellsTheSameAsEtcd(t *testing.T) {
 				settle() // etcd may drop what happened just before
 			}
 			both(func(s *side) string { return s.ask(q) })
+			if q.GetCancelRequest() != nil {
+				// Without this the next put, which travels on another stream, may overtake it.
+				both(func(s *side) string { return s.ask(refusedWatch) })
+			}
 			// A write after the last request: etcd tells no progress to one that begins
 			// after the present.
 			both(func(s *side) string {
@@ -111,7 +128,7 @@ func TestWatch_TellsTheSameAsEtcd(t *testing.T) {
 				}
 				clear(s.seen)
 				slices.Sort(out)
-				return fmt.Sprintf("round %d, %v: %s", round, q, strings.Join(out, " | "))
+				return fmt.Sprintf("round %d, %v | %s", round, q, strings.Join(out, " | "))
 			})
 		}
 		t.Logf("seed %d: %d rounds, %d events", seed, watchRounds, events/2)
