@@ -72,10 +72,15 @@ func TestErlang_ReadmeWithRebar(t *testing.T) {
 		return n
 	}
 	nodes := []*erlangShell{start("a"), start("b"), start("c")}
-	// queue waits until all nodes are candidates, and sorts them by their places.
-	queue := func() {
+	// queue waits until all nodes are candidates, and sorts them by their places. A node's list may
+	// lag, so it must also begin with the master, unless that is nil.
+	queue := func(master *erlangShell) {
 		t.Helper()
-		nodes[0].until(fmt.Sprintf(`length(element(2, veche:members(job))) =:= %d`, len(nodes)))
+		first := "_"
+		if master != nil {
+			first = `{_, <<"` + master.name + `">>}`
+		}
+		nodes[0].until(`case veche:members(job) of {ok, [` + first + `, _, _]} -> true; _ -> false end`)
 		order := nodes[0].eval(`[binary_to_atom(V) || {_, V} <- element(2, veche:members(job))]`)
 		slices.SortFunc(nodes, func(a, b *erlangShell) int { return strings.Index(order, a.name) - strings.Index(order, b.name) })
 		nodes[0].until(`is_pid(veche_registry:local(<<"job">>))`)
@@ -83,14 +88,14 @@ func TestErlang_ReadmeWithRebar(t *testing.T) {
 			n.is(`veche:term(job)`, "{error,not_master}")
 		}
 	}
-	queue()
+	queue(nil)
 	nodes[0].printed(nodes[0].name + " is the master")
 
 	// A crash.
 	must(t, nodes[0].end(hang))
 	nodes[1].printed(nodes[1].name + " is the master")
 	nodes[0] = start(nodes[0].name[:1])
-	queue()
+	queue(nodes[1])
 
 	// A node that does not run the application finds the master, and no other node accepts its term.
 	master, next, last := nodes[0], nodes[1], nodes[2]
@@ -111,7 +116,7 @@ func TestErlang_ReadmeWithRebar(t *testing.T) {
 	master.is(`veche:resign(job)`, "ok")
 	next.printed(next.name + " is the master")
 	master.is(`{veche:valid(T), veche:put(T, "a key", late)}`, "{false,{error,deposed}}")
-	queue()
+	queue(next)
 	master.is(`list_to_integer(os:getpid())`, fmt.Sprint(master.First.Pid))
 	must(t, master.First.Signal(syscall.SIGSTOP))
 	last.until(`node(veche:whereis_name(job)) =:= ` + next.name)
@@ -120,7 +125,7 @@ func TestErlang_ReadmeWithRebar(t *testing.T) {
 	// The application restarts with its voter, and a node stops.
 	next.is(`{application:stop(veche), application:start(veche)}`, "{ok,ok}")
 	last.printed(last.name + " is the master")
-	queue()
+	queue(last)
 	must(t, last.Survey())
 	fmt.Fprintln(last.Input, "init:stop().")
 	master.printed(master.name + " is the master")
