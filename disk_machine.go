@@ -38,7 +38,7 @@ type DiskStateMachine interface {
 	SetApplied(Position) error
 }
 
-// Position says which commands the data of a DiskStateMachine include.
+// Position identifies the commands that the data of a DiskStateMachine include.
 type Position struct {
 	Log   string // identifies the log; opaque and short
 	Index uint64 // they include each command up to this Entry.Index, and no other

@@ -138,7 +138,7 @@ func (n *Node) sendBackup(ctx context.Context, id uint64, data *spool, propose f
 }
 
 // applyPatiently proposes a command of a restore, again and again while the cluster has no room for
-// it. It gives up if a member refuses the backup, or if no snapshot makes room.
+// it. It fails if a member refuses the backup, or if no snapshot makes room.
 func (n *Node) applyPatiently(ctx context.Context, entry []byte, refusals <-chan answer) error {
 	for {
 		select {
@@ -200,7 +200,7 @@ func (c collector) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// refuseBackup asks the proposer of a backup to give up, once, if this member cannot collect it.
+// refuseBackup asks the proposer of a backup to stop, once, if this member cannot collect it.
 func (m *machine) refuseBackup() {
 	if b := &m.backup; b.data.err != nil && !b.refused {
 		select {

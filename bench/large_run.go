@@ -178,7 +178,7 @@ func (r *largeRun) catchUp(ctx context.Context, c *kvCluster) error {
 	return ctx.Err()
 }
 
-// catchUpText says how far a server has come. Its report is nil if it does not answer.
+// catchUpText describes the progress of a server. Its report is nil if it does not answer.
 func catchUpText(r *api.StatusReport, commit uint64) string {
 	switch {
 	case r == nil:

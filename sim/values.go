@@ -71,7 +71,7 @@ func (s *spill) value(id uint64) []byte {
 	return b[:size]
 }
 
-// keepOnDisk gives a node's new process its values, unless its program is too old for that.
+// keepOnDisk attaches a node's values to its new process, unless its program is too old for that.
 func (w *World) keepOnDisk(i int, cfg *replica.GroupConfig) {
 	n := &w.nodes[i]
 	if cfg.ChunkBytes = w.spill.chunk; !w.upgrades && w.rollout.from == 0 {

@@ -116,7 +116,7 @@ func (w *town) mustStopDamaged(t *testing.T, i int) string {
 }
 
 // Goal: whatever is damaged and however a client reaches it, the client gets Unavailable, and the server stops and
-// says what to do. Method: a real server, started again and again on a copy of its directory.
+// prints the remedy. Method: a real server, restarted repeatedly on a copy of its directory.
 func TestServe_NeverServesADamagedValue(t *testing.T) {
 	testenv.Parallel(t)
 	w := newTown(t, 1, 1, valuesOnDisk...)

@@ -30,8 +30,8 @@ func filesForAll(log *slog.Logger, embedded bool) (fileShares, error) {
 	return s, nil
 }
 
-// partFiles gives clients what the log, the values and the other ports leave. It is false
-// when there is too little.
+// partFiles assigns to clients the files that the log, the values and the other ports leave. It
+// returns false if these are too few.
 func partFiles(files int) (fileShares, bool) {
 	if files < leastOpen {
 		return fileShares{}, false

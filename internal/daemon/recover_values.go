@@ -52,7 +52,7 @@ func (r *Recovery) valuesError(err error) error {
 		"Otherwise recover another member, or restore a backup: veche restore", r.Dir, err, valuesName)
 }
 
-// copyValues gives a new data directory the values, if its snapshot needs them.
+// copyValues copies the values to a new data directory, if its snapshot needs them.
 func (r *Recovery) copyValues(ctx context.Context, dir string) error {
 	if !r.hasValues {
 		return nil

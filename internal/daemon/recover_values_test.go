@@ -21,7 +21,7 @@ import (
 	"veche/wal"
 )
 
-// snapshot gives the survivor a snapshot with the keys v0, v1… and values of a size. It is a checkpoint, or
+// snapshot writes a snapshot for the survivor, with the keys v0, v1… and values of a size. It is a checkpoint, or
 // has the values.
 func (s *survivor) snapshot(checkpoint bool, keys, size int) {
 	s.t.Helper()

@@ -80,7 +80,7 @@ func gcPercent(large int64) int { return int(min(max(large>>30, 1)*gcPercentPerG
 // Close closes the engine.
 func (v *diskValues) Close() error { return v.engine.Close() }
 
-// valuesError returns what the server says if it cannot use its values. members are those that it knows.
+// valuesError returns the error of a server that cannot use its values. members are those that it knows.
 func (m *member) valuesError(err error, members []raft.Member) error {
 	c := m.cfg
 	switch {

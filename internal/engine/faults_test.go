@@ -136,7 +136,7 @@ var harms = map[string]func(fs vfs.FS, name string, at float64){
 	"remove": func(fs vfs.FS, name string, _ float64) { check(fs.Remove(name)) },
 }
 
-// Goal: damage of any file gives ErrDamaged, never another value, a missing one, or a panic; and an Open that finds
+// Goal: damage of any file causes ErrDamaged, never another value, a missing one, or a panic; and an Open that finds
 // it removes nothing. Method: harm each kind of file in each way, before or after Open. Then read all values, or
 // first make Pebble rewrite the blob files.
 func TestEngine_ReportsDamage(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Shrink implements values.Engine. Compacting the ids tells Pebble which values are garbage. Once that has
+// Shrink implements values.Engine. By compacting the ids, Pebble finds which values are garbage. Once that has
 // begun, only a failure interrupts it; see scheduler.
 func (e *Engine) Shrink(ctx context.Context) error {
 	if err := cmp.Or(e.Flush(), ctx.Err()); err != nil {

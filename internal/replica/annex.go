@@ -62,7 +62,7 @@ func lacking(a Annex, r *wal.SnapshotReceiver) (Borrower, error) {
 	defer file.Close()
 	state, err := StateIn(file)
 	if err != nil {
-		return nil, nil //nolint:nilerr // restoring it tells what is wrong
+		return nil, nil //nolint:nilerr // restoring it reports the error
 	}
 	return a.Lacking(state)
 }

@@ -56,7 +56,7 @@ func (m *member) apply(c store.Command) {
 	m.Applied()
 }
 
-// put gives each key a value of 1,000 bytes.
+// put sets each key to a value of 1,000 bytes.
 func (m *member) put(keys ...string) {
 	m.t.Helper()
 	for _, key := range keys {

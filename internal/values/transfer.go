@@ -29,7 +29,7 @@ var (
 func (d *Disk) Lacking(state io.Reader) (replica.Borrower, error) {
 	head, scan, err := store.ScanSnapshot(state)
 	if err != nil || !head.Checkpoint {
-		return nil, nil //nolint:nilerr // restoring it tells what is wrong
+		return nil, nil //nolint:nilerr // restoring it reports the error
 	}
 	have, err := d.stored()
 	if err != nil {
