@@ -241,6 +241,9 @@ func (h *Host) addGroup() error {
 	if m, ok := h.cfg.StateMachine.(Halter); ok {
 		cfg.Halted = m.Halted
 	}
+	if m, ok := h.cfg.StateMachine.(shrinker); ok {
+		cfg.Shrinks = m.Shrinks
+	}
 	h.annex = annexOf(h.cfg.StateMachine)
 	cfg.Annex = h.annex
 	g, err := h.loop.Add(cfg, disk, snapshot, machine{h.cfg.StateMachine}, h.now())

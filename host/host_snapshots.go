@@ -64,6 +64,9 @@ func (h *Host) prepare() (next raft.Time) {
 	return 0
 }
 
+// A shrinker is a state machine with a replica.GroupConfig.Shrinks.
+type shrinker interface{ Shrinks(command []byte) bool }
+
 // saving counts what is written. It fails once the Host is stopping, so that Stop
 // does not wait for a large snapshot.
 type saving struct {

@@ -26,6 +26,9 @@ type GroupConfig struct {
 	NoDigests bool
 	// Halted, if not nil, is the method of a host.Halter.
 	Halted func() error
+	// Shrinks reports whether a command may make the next snapshot smaller. If it is nil, that is
+	// assumed of all for which Raft.MakesRoom is true.
+	Shrinks func(command []byte) bool
 	// Reached is documented at host.Config.
 	Reached func(index raft.Index, term raft.Term, skipped bool)
 	// Annex, if not nil, is that of the state machine. The Keeper needs it too.
@@ -96,6 +99,17 @@ type Group struct {
 	serves     int // chunks that the Keeper is reading for peers
 }
 
+// ofStamped turns a predicate on commands, which may be nil, into one on the data of entries.
+func ofStamped(holds func(command []byte) bool) func(data []byte) bool {
+	if holds == nil {
+		return nil
+	}
+	return func(data []byte) bool {
+		_, command, err := splitStamp(data)
+		return err == nil && holds(command)
+	}
+}
+
 func newGroup(cfg GroupConfig, disk raft.Restored, snapshot io.Reader, sm StateMachine, now raft.Time) (*Group, error) {
 	if cfg.SnapshotBytes == 0 {
 		cfg.SnapshotBytes = snapshotBytesDefault
@@ -104,12 +118,10 @@ func newGroup(cfg GroupConfig, disk raft.Restored, snapshot io.Reader, sm StateM
 		cfg.Raft.MaxCommandBytes = commandBytesMax
 	}
 	cfg.Raft = cfg.Raft.WithDefaults()
-	if makesRoom := cfg.Raft.MakesRoom; makesRoom != nil {
-		cfg.Raft.MakesRoom = func(data []byte) bool {
-			_, command, err := splitStamp(data)
-			return err == nil && makesRoom(command)
-		}
+	if cfg.Shrinks == nil {
+		cfg.Shrinks = cfg.Raft.MakesRoom
 	}
+	cfg.Raft.MakesRoom, cfg.Shrinks = ofStamped(cfg.Raft.MakesRoom), ofStamped(cfg.Shrinks)
 	stamped := cfg.Raft
 	stamped.Needs = stampLevel // a leader need not know the commands that it appends
 	core, err := raft.New(stamped, disk, now)

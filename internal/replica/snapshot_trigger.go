@@ -84,8 +84,8 @@ func (g *Group) retryCapture(now raft.Time) {
 
 // noteRoom makes a capture due after a failure if e frees space: the snapshot may fit now.
 func (g *Group) noteRoom(e *raft.Entry) {
-	makesRoom := g.cfg.Raft.MakesRoom
-	if g.trigger.retryAt != raft.Never && e.Kind == raft.EntryCommand && makesRoom != nil && makesRoom(e.Data) {
+	shrinks := g.cfg.Shrinks
+	if g.trigger.retryAt != raft.Never && e.Kind == raft.EntryCommand && shrinks != nil && shrinks(e.Data) {
 		g.trigger.due = true
 	}
 }

@@ -84,6 +84,10 @@ var errNewerCommand = fmt.Errorf("the command has an unknown kind or field: %w",
 // Halted implements host.Halter.
 func (m *Machine) Halted() error { return m.halted }
 
+// Shrinks reports whether a command may make the next snapshot smaller, for package host. A delete
+// does not, since it adds to the history.
+func (m *Machine) Shrinks(command []byte) bool { return store.DiscardsHistory(command) }
+
 // CommandLevel implements host.Leveler.
 func (m *Machine) CommandLevel(command []byte) raft.Level {
 	if level, known := store.Level(command); known {
