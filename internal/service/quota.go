@@ -111,7 +111,7 @@ func (sp *Space) setQuota(q quotaChoice, u usage, now time.Duration) int64 {
 	if q.unheard != "" && q.raises(u.quota) {
 		if now-sp.led > unheardAfter && sp.unheard != q.unheard {
 			sp.unheard = q.unheard
-			s.cfg.Log.Warn("the quota is not raised until a member has reported its memory: start it, or remove it", "member", q.unheard, "quota", u.quota, "wanted", q.bytes)
+			s.cfg.Log.Warn("the quota is not raised until a member has reported its memory, or has been removed or replaced", "member", q.unheard, "quota", u.quota, "wanted", q.bytes)
 		}
 		if kept := max(u.quota, sp.released, s.room.allowance.Load()+u.size-u.resident); below(q.bytes, kept) > 0 {
 			q.bytes, q.origin = kept, "the memory of "+q.unheard
