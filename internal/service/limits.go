@@ -22,6 +22,10 @@ const (
 	// end of each: 1 MiB in all.
 	pagedListsMax = 512
 	pagedKeysMax  = 2 << 10
+	// A request loads values from disk with one goroutine for each loaderValues of them, so their
+	// buffers add little to its memory, and with at most loadersMax.
+	loaderValues = 16
+	loadersMax   = 8
 	// hashPiece is how many bytes HashKV reads at a time: a few milliseconds, in which
 	// nothing is applied.
 	hashPiece = 4 << 20

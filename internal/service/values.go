@@ -3,6 +3,9 @@ package service
 import (
 	"context"
 	"fmt"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"veche/host"
 	"veche/store"
@@ -42,15 +45,37 @@ func (s *Service) loadRead(ctx context.Context, res *store.Result) error {
 	return s.load(ctx, res)
 }
 
-// load loads the values of a result.
+// load loads the values of a result. Many are read in parallel, since each may wait for the disk.
 func (s *Service) load(ctx context.Context, res *store.Result) error {
 	if !s.disk.InUse() {
 		return nil
 	}
+	var stubs []*store.KeyValue
 	for kv := range res.Versions {
-		if !kv.OnDisk() {
-			continue
+		if kv.OnDisk() {
+			stubs = append(stubs, kv)
 		}
+	}
+	n := min(len(stubs)/loaderValues, loadersMax)
+	if n <= 1 {
+		return s.loadEach(ctx, stubs)
+	}
+	var loaders errgroup.Group
+	for part := range slices.Chunk(stubs, (len(stubs)+n-1)/n) {
+		loaders.Go(func() (err error) {
+			defer func() {
+				if p := recover(); p != nil {
+					err = s.cfg.Panics.Recovered("range", p)
+				}
+			}()
+			return s.loadEach(ctx, part)
+		})
+	}
+	return loaders.Wait()
+}
+
+func (s *Service) loadEach(ctx context.Context, stubs []*store.KeyValue) error {
+	for _, kv := range stubs {
 		if err := ctx.Err(); err != nil {
 			return s.requestError(ctx, err)
 		}

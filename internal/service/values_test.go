@@ -3,7 +3,10 @@ package service
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"veche/host"
 	"veche/internal/values"
@@ -29,5 +32,53 @@ func TestMachine_WithoutADiskRefusesACheckpoint(t *testing.T) {
 		if err := other.Restore(&file); !errors.Is(err, want) || (other.Digest() == m.Digest()) != (want == nil) {
 			t.Errorf("floor %d: it restores with %v", floor, err)
 		}
+	}
+}
+
+// slowEngine takes a millisecond for each value, and panics at one of them if panicAt is set.
+type slowEngine struct {
+	values.Memory
+	panicAt store.Revision
+}
+
+func (e *slowEngine) Get(id store.ValueID) ([]byte, error) {
+	if <-time.After(time.Millisecond); id.Revision() == e.panicAt {
+		panic("a bug")
+	}
+	return e.Memory.Get(id)
+}
+
+func TestRange_WaitsForTheDiskInParallel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const keys = 501
+		engine := new(slowEngine)
+		s, n := newService(t)
+		KeepOnDisk(n.machine, values.New(engine, 0, func(err error) { t.Error(err) }))
+		s.disk = n.machine.disk
+		value := func(i int) []byte { return fmt.Appendf(nil, "%0300d", i) }
+		for i := range keys {
+			n.apply(store.EncodePut(nil, &store.Put{Key: fmt.Appendf(nil, "%03d", i), Value: value(i)}))
+		}
+		all, began := &store.Range{Key: []byte{0}, End: []byte{0}}, time.Now()
+		res, err := s.Range(t.Context(), all, true)
+		if took := time.Since(began); err != nil || len(res.KVs) != keys || took != (keys/loadersMax+1)*time.Millisecond {
+			t.Fatalf("%d keys in %v of virtual time: %v", len(res.KVs), took, err)
+		}
+		for i, kv := range res.KVs {
+			if !bytes.Equal(kv.Value, value(i)) {
+				t.Fatalf("key %s has %q", kv.Key, kv.Value)
+			}
+		}
+		engine.panicAt = keys
+		if _, err := s.Range(t.Context(), all, true); err != ErrPanic {
+			t.Errorf("a panic ends the request with %v", err)
+		}
+	})
+}
+
+func TestMachine_ShrinksOnlyByCompaction(t *testing.T) {
+	m, tick := NewMachine(), store.EncodeTick(nil, &store.Tick{})
+	if !store.MakesRoom(tick) || m.Shrinks(tick) || !m.Shrinks(store.EncodeCompact(nil, &store.Compact{Revision: 1})) {
+		t.Error("a failed snapshot is tried again after a tick, or not after a compaction")
 	}
 }
