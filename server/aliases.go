@@ -90,7 +90,8 @@ type (
 // FromHost returns the Node of a host whose state machine is a Machine.
 func FromHost(h *host.Host) Node { return service.FromHost(h) }
 
-// NewMachine returns a Machine with an empty store.
+// NewMachine returns a Machine with an empty store. It keeps all values in memory, and cannot catch up
+// from a member of veche serve whose values are on disk; raise --values-in-memory there.
 func NewMachine() *Machine { return service.NewMachine() }
 
 // OpenBackup reads the head of a backup.
