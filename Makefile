@@ -43,8 +43,8 @@ demo:
 build: model ; $(GOBUILD) -o bin/veche ./cmd/veche
 include deploy/package.mk
 BUILD = podman build --timestamp 0
-image: build
-	rm -rf bin/image && mkdir -p bin/image/data bin/image/links && cp bin/veche bin/image && ln -s /veche bin/image/links/etcd
+image: build bin/THIRD-PARTY.txt
+	rm -rf bin/image && mkdir -p bin/image/data bin/image/links && cp bin/veche LICENSE bin/THIRD-PARTY.txt bin/image && ln -s /veche bin/image/links/etcd
 	$(BUILD) -f deploy/container/Containerfile -t veche bin/image
 model: ; @go run ./web/model/build
 site: model ; mkdir -p bin && $(VECHE) model --site bin/site --file bin/veche-model.html

@@ -25,12 +25,26 @@ install: build
 
 release: ; @go run ./internal/release -module '$(MODULE)' -version '$(VERSION)'
 
+# The licences and notices of all that the program links, which must accompany it. Some
+# distributions of Go lack its licence; x/sys has the same.
+.PHONY: bin/THIRD-PARTY.txt
+bin/THIRD-PARTY.txt:
+	mkdir -p bin
+	@set -e; modules=$$(for p in $(PLATFORMS); do CGO_ENABLED=0 GOOS=$${p%/*} GOARCH=$${p#*/} \
+		go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Dir}}{{end}}{{end}}' ./cmd/veche || exit; done); \
+	{ echo "Go $$(go list -m -f '{{.Dir}}' golang.org/x/sys)"; echo "$$modules" | sort -u; } | while read -r name dir; do \
+		printf '\n======== %s ========\n\n' "$$name"; \
+		find "$$dir" -maxdepth 1 -type f \( -iname 'licen[cs]e*' -o -iname 'copying*' -o -iname 'notice*' \) -exec cat {} + | grep '' || \
+			{ echo "$$name has no licence file" >&2; exit 1; }; \
+	done >$@
+
 # bin/package holds the files of one platform at a time.
-dist: build
+dist: build bin/THIRD-PARTY.txt
 	@echo '$(VERSION)' | grep -qE '^v?[0-9]+\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?$$' || { echo 'VERSION must be like v0.1.0' >&2; exit 2; }
 	rm -rf dist bin/package && mkdir -p dist bin/package/completions bin/package/doc
 	for shell in bash zsh fish; do bin/veche completion $$shell >bin/package/completions/veche.$$shell || exit; done
 	tar -cf - $(addprefix --exclude=,$(LEFTOVERS)) $(MANUAL) | tar -C bin/package/doc -xf -
+	cp bin/THIRD-PARTY.txt bin/package/doc
 	chmod -R u=rwX,go=rX bin/package/doc
 	cp -R LICENSE deploy/systemd bin/package
 	sed 's|/usr/local/bin/|/usr/bin/|' deploy/systemd/veche.service >bin/veche.service

@@ -69,6 +69,7 @@ func TestInstall(t *testing.T) {
 			"etc/veche/veche.yaml":                           "data-dir: /var/lib/veche",
 			"usr/lib/systemd/system/veche.service":           "ExecStart=/usr/bin/veche serve --config /etc/veche/veche.yaml",
 			"usr/share/bash-completion/completions/veche":    "__start_veche",
+			"usr/share/doc/veche/THIRD-PARTY.txt":            "pebble/v2 ========\n\nCopyright",
 			"usr/share/zsh/vendor-completions/_veche":        "#compdef veche",
 			"usr/share/fish/vendor_completions.d/veche.fish": "complete -c veche",
 		} {
