@@ -270,7 +270,7 @@ func (m *machine) beforeSnapshot() error {
 	switch d := m.disk; {
 	case m.fault() != nil || d == nil:
 	case d.reached.Index < d.has:
-		return replica.ErrPutOff
+		return fmt.Errorf("the state machine is ahead of the log that is being replayed; %w", replica.ErrPutOff)
 	case d.reached.Index > d.stored:
 		m.halt(d.store(d.reached.Term, m.Offset))
 	}

@@ -432,7 +432,7 @@ func (w *World) snapshotSaved(e *event) {
 		return
 	}
 	index := c.Base.Index
-	if err := saveSnapshot(n.log, c); n.dying != nil || err != nil && !n.faults.failed && !n.faults.full {
+	if err := saveSnapshot(n.log, c); n.dying != nil || err != nil && !n.faults.failed && !n.faults.full && !errors.Is(err, replica.ErrPutOff) {
 		w.diskFailed(e.node, "save its snapshot", err)
 		return
 	} else if err != nil {

@@ -5,9 +5,9 @@ import (
 	"io"
 )
 
-// ErrPutOff is the error of a capture that the state machine cannot make yet. It is tried again
-// like one that has failed, but is no fault.
-var ErrPutOff = errors.New("the state machine is ahead of the log that is being replayed")
+// ErrPutOff is the error of a capture that the state machine cannot make yet, or no longer. Another
+// follows as after a failure, but it is no fault.
+var ErrPutOff = errors.New("the snapshot must be made again later")
 
 // Abandon calls the function of a capture that will not be written, so that it releases what it
 // holds. Its writer fails with err, which Abandon returns.

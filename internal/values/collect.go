@@ -2,12 +2,13 @@ package values
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"hash/maphash"
 	"io"
 	"slices"
 	"strconv"
 
+	"veche/internal/replica"
 	"veche/store"
 )
 
@@ -116,7 +117,7 @@ func (d *Disk) hold(at store.Revision) Hold {
 	return Hold{d, at}
 }
 
-var errOutdated = errors.New("a later snapshot has replaced the state, and its values were freed")
+var errOutdated = fmt.Errorf("a later snapshot has replaced the state, and its values were freed; %w", replica.ErrPutOff)
 
 // holdAt keeps the values of a store that is compacted at a revision, unless it is too late.
 func (d *Disk) holdAt(compacted store.Revision) (Hold, error) {
