@@ -220,7 +220,7 @@ func (c *Core) onGreet(m *Message) {
 		reply.Removed, reply.Unknown = c.wasRemoved(m.From, g.Member), true
 	case known.Incarnation == g.Incarnation:
 		reply.Admitted, reply.Forgot = true, c.heardLaterBoot(m)
-		if g.Standing.Blank() {
+		if g.Standing.Blank() || g.Standing == Damaged && g.Member == 0 && c.role == Leader {
 			reply.Members = c.initialConfigFor(m)
 		}
 	case known.Incarnation != 0:
@@ -322,11 +322,20 @@ func (c *Core) onGreetReply(m *Message) {
 		c.founding.Hear(m.From, r.Incarnation, m.Cluster)
 		c.advanceFounding()
 	}
+	if c.awaitsBase() && m.From == c.leader {
+		if c.baseLost = false; r.Members != nil {
+			c.setInitialConfig(r.Members.Clone())
+		}
+	}
 	if r.Barrier != 0 && r.ForBoot == c.cfg.Boot && c.hard.Standing == Damaged &&
 		m.Term == c.hard.Term && m.From == c.leader {
 		c.barrier = entryID{Index: r.Barrier, Term: m.Term}
 	}
 }
+
+// awaitsBase reports whether this server takes no entries until the leader has answered its greeting.
+// Its log begins with Config.Initial for now, which records no incarnations.
+func (c *Core) awaitsBase() bool { return c.baseLost && c.hard.Standing == Damaged && c.empty() }
 
 // noteRefused reports that this server must stop. Status then shows the members that
 // refused it.

@@ -96,6 +96,28 @@ func TestAdmission_DamagedServerOfALaterTermIsRepaired(t *testing.T) {
 	c.until("it is repaired", 3000, func() bool { return f.core.Standing() == Admitted })
 }
 
+// A server that has lost even the founders' configuration learns it again. Its own list has no
+// incarnations, so a second disk could be admitted under a founder's id.
+func TestAdmission_DamagedServerLearnsTheFirstConfiguration(t *testing.T) {
+	c := newCluster(t, 3).startAll()
+	l := c.settle()
+	c.write(l, 5, 20)
+	f := c.node(l.id%3 + 1)
+	c.crash(f.id)
+	f.disk = Restored{Hard: f.disk.Hard, Damaged: true}
+	c.start(f.id)
+	if !f.core.awaitsBase() {
+		t.Fatal("it has not lost the configuration")
+	}
+	c.until("it is repaired", 3000, func() bool { return f.core.Standing() == Admitted })
+	want := AppendConfiguration(nil, &l.core.configs[0].Config)
+	for where, config := range map[string]*Configuration{"memory": &f.core.configs[0].Config, "disk": &f.disk.Cut.Config} {
+		if string(AppendConfiguration(nil, config)) != string(want) {
+			t.Errorf("its %s has %+v", where, *config)
+		}
+	}
+}
+
 // Goal: a damaged server that knows no other member does not lead if it has heard of a more
 // up-to-date log, since the entry that added that log's server may be lost. Method: a cluster
 // of one loses entries; then another server asks for its vote.

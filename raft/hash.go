@@ -274,6 +274,7 @@ func (c *Core) hashDelays(d *digest) {
 
 func (c *Core) hashFounding(d *digest) {
 	d.flag(c.claimed)
+	d.flag(c.baseLost)
 	d.flag(c.repaired)
 	d.word(c.founding.Asked)
 	d.word(uint64(c.claimGreetAt - c.now))

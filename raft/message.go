@@ -276,7 +276,8 @@ type GreetReply struct {
 	// incarnation.
 	Admitted bool
 	// Members is a configuration for a greeter with an empty disk: the one that its log
-	// begins with if it is admitted, and otherwise the committed one.
+	// begins with if it is admitted, and otherwise the committed one. The leader also sends
+	// the first to a damaged greeter that may have lost it.
 	Members *Configuration
 	// Recorded is another incarnation that is recorded under the greeter's id; 0 if
 	// there is none. The greeter is refused.

@@ -363,7 +363,7 @@ func (c *Core) onAppend(m *Message) {
 		c.event(EventMessageIgnored, m.From, a.PrevIndex, ReasonGap)
 		return
 	}
-	if !c.acceptLeader(m) || c.hard.Standing.Blank() {
+	if !c.acceptLeader(m) || c.hard.Standing.Blank() || c.awaitsBase() {
 		return // a new disk acknowledges nothing
 	}
 	prev, entries := a.PrevIndex, a.Entries
