@@ -272,6 +272,8 @@ func checkHello(mine, h *Hello, named func(raft.NodeID) string) (Refusal, string
 		return RefusedCluster, fmt.Sprintf("member %s of cluster %x asked for a member of cluster %x: correct or remove the address in the first cluster; "+
 			"if both should be one cluster, choose one to keep, and let the servers of the other join it with new data directories",
 			named(h.From), h.Cluster[:4], mine.Cluster[:4])
+	case h.To != mine.From && named(h.To) == named(mine.From):
+		return RefusedReceiver, fmt.Sprintf("member %s asked for another member named %s, which is expected while one of the two replaces the other", named(h.From), named(h.To))
 	case h.To != mine.From:
 		return RefusedReceiver, fmt.Sprintf("member %s asked for member %s at an address where member %s listens: check the peer addresses, "+
 			"and whether two names are swapped in the list", named(h.From), named(h.To), named(mine.From))

@@ -171,3 +171,10 @@ func TestCheckHello_SentencesFit(t *testing.T) {
 		}
 	}
 }
+
+func TestHello_AReplacedMemberIsNoWrongAddress(t *testing.T) {
+	named := func(id raft.NodeID) string { return []string{1: "a", 2: "b", 3: "b"}[id] }
+	if refusal, text := checkHello(&Hello{From: 3}, &Hello{From: 1, To: 2}, named); refusal != RefusedReceiver || !strings.Contains(text, "replaces") {
+		t.Errorf("refusal %v: %s", refusal, text)
+	}
+}
