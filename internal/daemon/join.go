@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"veche/host"
 	"veche/internal/api"
 	"veche/internal/cli"
 	"veche/internal/view"
@@ -191,7 +192,7 @@ func (m *member) settle(ctx context.Context, cfg *Config, o *origin) {
 			t.Stop()
 			return
 		}
-		q, more := m.unsettled(cfg, o)
+		q, more := unsettled(new(m.host.Status()), cfg, o)
 		if !more {
 			return
 		}
@@ -212,8 +213,7 @@ func (m *member) settle(ctx context.Context, cfg *Config, o *origin) {
 
 // unsettled returns the next changes to ask for, nil when one has to wait first;
 // more is false when nothing is left to do.
-func (m *member) unsettled(cfg *Config, o *origin) (q []server.MemberChange, more bool) {
-	s := m.host.Status()
+func unsettled(s *host.Status, cfg *Config, o *origin) (q []server.MemberChange, more bool) {
 	self, known := s.Config.Member(o.id.Member)
 	if !known || s.Leader == 0 {
 		return nil, true // its log has not come so far, or no majority could decide
@@ -227,6 +227,9 @@ func (m *member) unsettled(cfg *Config, o *origin) (q []server.MemberChange, mor
 	for _, old := range s.Config.Members {
 		// A name is given twice only to a member that replaces another one.
 		if old.ID != self.ID && old.Name == self.Name && old.Name != "" && slices.Contains(s.Config.Learners, self.ID) && !cfg.Learner {
+			if s.Receiving != nil || s.Loading != nil {
+				return nil, true // the leader would refuse, and log each refusal
+			}
 			return []server.MemberChange{{Kind: "promote", ID: server.ID(self.ID)}, {Kind: "remove", ID: server.ID(old.ID)}}, true
 		}
 	}
