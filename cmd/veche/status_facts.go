@@ -46,7 +46,7 @@ func (s *statusSurvey) facts() []string {
 		}
 	}
 	if full := s.withoutSpace(); len(full) > 0 {
-		say("no space for puts on %s: delete keys and compact, or raise the quota; their logs and the leader's tell whether memory or a disk is short", strings.Join(full, ", "))
+		say("no space for puts on %s: delete keys and compact, or add what is short; their logs and the leader's name the quota, the memory or a disk", strings.Join(full, ", "))
 	}
 	for _, text := range s.differences() {
 		say("%s", text)

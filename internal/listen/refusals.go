@@ -57,7 +57,7 @@ var Limits = map[Limit]string{
 	LimitTxnOps:         "a transaction has too many operations; see --max-txn-ops",
 	LimitTxnCost:        "a transaction reads or compares too much",
 	LimitLeaseTTL:       "the time to live of a lease is too long",
-	LimitQuota:          "the store has reached its quota",
+	LimitQuota:          "the quota, the memory or a disk leaves no space for puts",
 	LimitLog:            "the log is full",
 	LimitLearners:       "the cluster has too many learners",
 }

@@ -231,6 +231,9 @@ func TestVolume_RefusesPutsUntilSpaceReturns(t *testing.T) {
 		r.keep()
 		r.refuses(false, "with room again")
 	}
+	if log := r.log.String(); strings.Contains(log, "of its quota") || strings.Contains(log, "the store has room") {
+		t.Errorf("the log blames the quota:\n%s", log)
+	}
 	if _, _, err := r.s.DeleteRange(t.Context(), &store.DeleteRange{Key: []byte("00000002")}); err != nil {
 		t.Fatal(err)
 	}

@@ -86,6 +86,7 @@ type Space struct {
 	origin    string        // of the last quota that this member has put in force
 	unheard   string        // the member that was last logged as holding back the quota
 	spentAt   time.Duration // when the memory was last checked
+	quiet     time.Duration // until when the quota may only reflect this member's full disk, which has its own warning
 	rest      time.Duration // until when no compaction is hurried, after one has failed or while disk space returns
 }
 
@@ -151,7 +152,12 @@ func (sp *Space) Keep(now time.Duration) {
 	s.room.leastCapacity.Store(capacity)
 	s.room.wakeAfterStep(u.size, left)
 	sp.checkSpent(now)
-	c.warned = s.warnOfSpace(c.warned, u, want)
+	if s.room.diskShort.Load() {
+		sp.quiet = now + silentAfter
+	}
+	if now >= sp.quiet {
+		c.warned = s.warnOfSpace(c.warned, u, want)
+	}
 	if st.KnownLeader() == 0 {
 		sp.led = now
 	}
