@@ -150,6 +150,10 @@ func machineTable(t *testing.T, r *Reference) {
 		{"Memory for responses up to " + size(declared(t, "internal/etcdapi", "smallAnswer")), func(m *listen.Memory, _ int64) any { return about(m.Answers.Max) }},
 		{"Memory for larger responses", func(m *listen.Memory, _ int64) any { return about(m.Large.Max) }},
 		{"The store without its large values", func(_ *listen.Memory, all int64) any { return about(memory.Divide(all).Quota) }},
+		{"The same once those are on disk", func(_ *listen.Memory, all int64) any {
+			s := memory.Divide(all)
+			return about(s.Quota - s.OfLarge(s.Values, true))
+		}},
 	} {
 		cells := []string{row.what}
 		for _, c := range containers {
