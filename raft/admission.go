@@ -220,7 +220,7 @@ func (c *Core) onGreet(m *Message) {
 		reply.Removed, reply.Unknown = c.wasRemoved(m.From, g.Member), true
 	case known.Incarnation == g.Incarnation:
 		reply.Admitted, reply.Forgot = true, c.heardLaterBoot(m)
-		if g.Standing.Blank() || g.Standing == Damaged && g.Member == 0 && c.role == Leader {
+		if g.Standing.Blank() || g.Standing == Damaged && g.Member == 0 && (c.role == Leader || c.configs[0].Index == 0) {
 			reply.Members = c.initialConfigFor(m)
 		}
 	case known.Incarnation != 0:
@@ -322,20 +322,27 @@ func (c *Core) onGreetReply(m *Message) {
 		c.founding.Hear(m.From, r.Incarnation, m.Cluster)
 		c.advanceFounding()
 	}
-	if c.awaitsBase() && m.From == c.leader {
-		if c.baseLost = false; r.Members != nil {
-			c.setInitialConfig(r.Members.Clone())
-		}
-	}
+	c.learnBase(m)
 	if r.Barrier != 0 && r.ForBoot == c.cfg.Boot && c.hard.Standing == Damaged &&
 		m.Term == c.hard.Term && m.From == c.leader {
 		c.barrier = entryID{Index: r.Barrier, Term: m.Term}
 	}
 }
 
-// awaitsBase reports whether this server takes no entries until the leader has answered its greeting.
-// Its log begins with Config.Initial for now, which records no incarnations.
-func (c *Core) awaitsBase() bool { return c.baseLost && c.hard.Standing == Damaged && c.empty() }
+// awaitsBase reports whether this server has lost the configuration that its log begins with, and
+// may still learn it from a voter. Until then it takes no entries and is no candidate, since
+// Config.Initial records no incarnations.
+func (c *Core) awaitsBase() bool { return len(c.baseFrom) > 0 && c.empty() }
+
+// learnBase takes a lost first configuration from a GreetReply. It does without if the leader, or
+// every voter, has sent none.
+func (c *Core) learnBase(m *Message) {
+	members := m.GreetReply.Members
+	if members != nil && c.awaitsBase() {
+		c.setInitialConfig(members.Clone())
+	}
+	c.baseFrom = slices.DeleteFunc(c.baseFrom, func(id NodeID) bool { return id == m.From || members != nil || m.From == c.leader })
+}
 
 // noteRefused reports that this server must stop. Status then shows the members that
 // refused it.

@@ -118,6 +118,35 @@ func TestAdmission_DamagedServerLearnsTheFirstConfiguration(t *testing.T) {
 	}
 }
 
+// Such a server does not lead with its own list either, unless all others have lost theirs too.
+func TestAdmission_DamagedServerLeadsWithTheFirstConfiguration(t *testing.T) {
+	for _, lost := range []NodeID{1, 3} {
+		c := newCluster(t, 3).startAll()
+		c.until("all are admitted", 3000, func() bool {
+			return c.node(1).disk.Hard.Standing == Admitted && c.node(2).disk.Hard.Standing == Admitted && c.node(3).disk.Hard.Standing == Admitted
+		})
+		for id := NodeID(1); id <= 3; id++ {
+			c.crash(id)
+			disk := &c.node(id).disk
+			if disk.Damaged = true; id <= lost {
+				disk.Cut = Base{}
+			}
+		}
+		c.start(1)
+		c.pass(3000)
+		f := c.node(1).core
+		if !f.awaitsBase() || f.Status().Role != Follower {
+			t.Errorf("it is a %v before anybody has answered", f.Status().Role)
+		}
+		c.start(2)
+		c.start(3)
+		c.until("there is a leader", 5000, func() bool { return c.leader() != nil })
+		if m, _ := f.configs[0].Config.Member(2); (m.Incarnation == 0) != (lost == 3) {
+			t.Errorf("%d have lost it; the log begins with %+v", lost, f.configs[0].Config)
+		}
+	}
+}
+
 // Goal: a damaged server that knows no other member does not lead if it has heard of a more
 // up-to-date log, since the entry that added that log's server may be lost. Method: a cluster
 // of one loses entries; then another server asks for its vote.

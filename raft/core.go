@@ -49,7 +49,7 @@ type Core struct {
 	// Whether this server may take part: founding.go, admission.go, forgotten.go.
 	founding      Founding    // used until this server belongs to a cluster
 	foundAfter    Time        // no cluster is founded before then; see Config.FoundingRest
-	baseLost      bool        // damage has taken the configuration that the log begins with; see awaitsBase
+	baseFrom      []NodeID    // voters that may know what damage has taken; see awaitsBase
 	claimed       bool        // a cluster has this server, whose disk is empty, as a member
 	claimGreetAt  Time        // when a member of that cluster was last greeted
 	foreign       []foreigner // servers of other clusters that have sent messages
@@ -160,7 +160,9 @@ func (c *Core) restore(d Restored) error {
 		c.hard.Standing = Damaged
 		c.disk.hardChanged = true // written with the first Step
 	}
-	c.baseLost = c.hard.Standing == Damaged && len(d.Cut.Config.Members) == 0
+	if c.hard.Standing == Damaged && len(d.Cut.Config.Members) == 0 {
+		c.baseFrom = slices.DeleteFunc(slices.Clone(c.cut.Config.Voters), func(id NodeID) bool { return id == c.cfg.Self })
+	}
 	c.applied, c.skipped = d.Snapshot.Index, d.Snapshot.Config.Skipped
 	c.commit = d.Snapshot.Index
 	if c.hard.Standing != Damaged { // the last entries of a damaged log may have been replaced elsewhere

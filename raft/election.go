@@ -79,7 +79,7 @@ func (c *Core) electionTimeout() {
 		why = ReasonSplit
 	}
 	c.resetTimer()
-	if !c.mayCampaign() {
+	if !c.mayCampaign() || c.awaitsBase() {
 		c.setLeader(0) // it has not sent anything for an election timeout
 		return
 	}

@@ -166,6 +166,7 @@ func (c *Core) Clone() *Core {
 	n.founding.Founders = slices.Clone(c.founding.Founders)
 	n.foreign = slices.Clone(c.foreign)
 	n.deserted = slices.Clone(c.deserted)
+	n.baseFrom = slices.Clone(c.baseFrom)
 	n.skipped = slices.Clone(c.skipped)
 	n.boots = slices.Clone(c.boots)
 	n.reportedTerms = slices.Clone(c.reportedTerms)
