@@ -87,6 +87,7 @@ func (w *World) keepOnDisk(i int, cfg *replica.GroupConfig) {
 	})
 	n.values.disk, n.machine.disk = disk, disk
 	n.machine.store = w.calendar.begin(disk.NewStore())
+	disk.Applied() // the calendar may have applied a command
 	cfg.Annex, n.keeper.Annex = disk, disk
 }
 
