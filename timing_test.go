@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -164,9 +165,10 @@ func moveTiming(t *testing.T, random *rand.Rand, rounds int) {
 }
 
 // Goal: Found begins no second cluster beside a running member whose timeout has grown.
-// Method: slow answers raise it; the founder loses its disk and returns.
+// Method: slow answers raise it; the founder loses its disk and returns. It is repeated, since a
+// random timeout may end just in time to reveal the cluster.
 func TestFound_BesideAGrownTimeout(t *testing.T) {
-	for _, others := range [][]string{{"b", "c"}, {"b"}} {
+	for _, others := range slices.Repeat([][]string{{"b", "c"}, {"b"}}, 5) {
 		synctest.Test(t, func(t *testing.T) {
 			w, ctx := vechetest.New("a"), t.Context()
 			open := func(dir, name string, cfg Config) *Node {
