@@ -1,4 +1,4 @@
-package veche_test
+package library
 
 import (
 	"bytes"

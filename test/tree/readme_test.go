@@ -1,4 +1,4 @@
-package veche
+package tree
 
 import (
 	"bufio"
@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"veche/internal/loopback"
 	"veche/internal/testenv"
 )
 
@@ -98,7 +99,14 @@ func tableRows(t *testing.T, page, heading string) []string {
 // withFreePorts replaces each of the addresses in a program by a free one on loopback.
 func withFreePorts(t *testing.T, text string, addresses ...string) string {
 	t.Helper()
-	for old, free := range freePeers(t, addresses...) {
+	held, claims, err := loopback.HoldPorts(len(addresses))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for k, old := range addresses {
+		free := held[k].Addr().String()
+		held[k].Close()
+		t.Cleanup(func() { claims[k].Close() })
 		if strings.Count(text, old) != 1 {
 			t.Fatalf("the program does not name %s", old)
 		}

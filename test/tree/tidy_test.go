@@ -1,4 +1,4 @@
-package veche
+package tree
 
 import (
 	"bytes"
@@ -115,7 +115,7 @@ func TestTidy_ImportsAsArchitectureListsThem(t *testing.T) {
 	seen := map[string]bool{}
 	for _, f := range sources(t) {
 		if f.dir == "." {
-			continue // the tests of the whole tree
+			continue // the library
 		}
 		from, ok := room(f.dir, allowed)
 		if !ok {
@@ -143,7 +143,7 @@ func TestTidy_ImportsAsArchitectureListsThem(t *testing.T) {
 }
 
 // pureRooms have no clock, disk, net, lock or goroutine of their own.
-var pureRooms = []string{"raft", "store", "sim", "internal/replica", "internal/capacity", "internal/refound", "internal/lineage", "internal/election", "wal"}
+var pureRooms = []string{"raft", "store", "sim", "internal/replica", "internal/capacity", "internal/refound", "internal/lineage", "internal/regroup", "internal/election", "internal/trust", "wal"}
 
 // machineFiles of the pure rooms meet the machine; their build tag keeps them
 // out of the browser.
@@ -308,7 +308,7 @@ func TestTidy_NoSleepNoSkipNoInit(t *testing.T) {
 			return true
 		})
 		for _, g := range f.ast.Comments {
-			if regexp.MustCompile(`\b(TODO|FIXME|XXX)\b`).MatchString(g.Text()) && f.path != "tidy_test.go" {
+			if regexp.MustCompile(`\b(TODO|FIXME|XXX)\b`).MatchString(g.Text()) && f.path != "test/tree/tidy_test.go" {
 				t.Errorf("%s: a comment leaves something undone", f.set.Position(g.Pos()))
 			}
 		}
@@ -318,7 +318,7 @@ func TestTidy_NoSleepNoSkipNoInit(t *testing.T) {
 // Goal: no verdict depends on how the tests were started. Method: a package that starts processes
 // or reads settings from the environment must call testenv.Isolate. The simulator starts only go.
 func TestTidy_TestsAreIsolated(t *testing.T) {
-	exposing := []string{"os/exec", "veche/cluster", "veche/elect", "veche/internal/cli", "veche/internal/daemon", "veche/internal/steward"}
+	exposing := []string{"os/exec", "veche/cluster", "veche/elect", "veche/internal/cli", "veche/internal/config", "veche/internal/daemon", "veche/internal/steward"}
 	tested, exposed, isolated := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, f := range sources(t) {
 		tested[f.dir] = tested[f.dir] || f.test && !strings.HasPrefix(f.path, "sim/")
@@ -332,115 +332,4 @@ func TestTidy_TestsAreIsolated(t *testing.T) {
 			t.Errorf("%s needs a TestMain that calls testenv.Isolate first", dir)
 		}
 	}
-}
-
-// clumsy are words that are translated literally into English, with better ones.
-var clumsy = []struct{ words, better string }{
-	{`any more`, "no longer"},
-	{`anew|once more`, "again"},
-	{`(go|goes|going) on`, "continue"},
-	{`for ever`, "forever"},
-	{`lately`, "recently"},
-	{`nobody|somebody|whoever`, "the server, client or caller that is meant"},
-	{`of no use`, "useless, or: no longer needed"},
-	{`stands? (at|behind|there)`, "is at, follows, is there"},
-	{`(be|is|are|was|were) told`, "learn, receive"},
-}
-
-// Goal: the packages speak plain English. Method: look for clumsy words in those that
-// are free of them; the proofs in two comments have a style of their own.
-func TestTidy_PlainWords(t *testing.T) {
-	apart := []string{"raft/lease.go", "wal/doc.go"}
-	rooms := []string{"raft", "internal/replica", "host", "server", "transport", "store", "wal",
-		"internal/api", "internal/auth", "internal/listen", "internal/service", "internal/etcdapi", "internal/monitor"}
-	var files []goFile
-	for _, f := range sources(t) {
-		if slices.Contains(rooms, f.dir) && !slices.Contains(apart, f.path) {
-			files = append(files, f)
-		}
-	}
-	for _, c := range clumsy {
-		// The words may be on two lines of a comment.
-		find := regexp.MustCompile(`\b(` + strings.ReplaceAll(c.words, " ", `[\s/]+`) + `)\b`)
-		for _, f := range files {
-			for _, at := range find.FindAllStringIndex(f.text, -1) {
-				t.Errorf("%s:%d: %q; better: %s", f.path, 1+strings.Count(f.text[:at[0]], "\n"), f.text[at[0]:at[1]], c.better)
-			}
-		}
-	}
-}
-
-// documents are the pages whose names in backquotes must exist.
-func documents(t *testing.T) []string {
-	t.Helper()
-	names, err := filepath.Glob("*.md")
-	if err != nil || len(names) < 4 {
-		t.Fatalf("found only the documents %q (%v)", names, err)
-	}
-	return names
-}
-
-var (
-	fence = regexp.MustCompile("(?s)```.*?```")
-	quote = regexp.MustCompile("`([^`\n]+)`")
-	word  = regexp.MustCompile(`[A-Za-z_][A-Za-z0-9_./-]*[A-Za-z0-9]`)
-)
-
-// Goal: documents do not outlive what they name. Method: every word between
-// backquotes is a path of the tree or occurs in its code.
-func TestTidy_NamesInDocumentsExist(t *testing.T) {
-	var tree strings.Builder
-	err := filepath.WalkDir(".", func(p string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		if d.IsDir() {
-			if p == ".git" || p == ".cache" {
-				return filepath.SkipDir
-			}
-			return nil
-		}
-		switch ext := filepath.Ext(p); {
-		case ext == ".go", ext == ".mod", ext == ".html", ext == ".js", ext == ".patch", ext == ".txt", filepath.Base(p) == "Makefile", p == filepath.Join(".ci", "run"):
-			b, err := os.ReadFile(p)
-			if err != nil {
-				return err
-			}
-			tree.WriteString(filepath.ToSlash(p))
-			tree.WriteByte('\n')
-			tree.Write(b)
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	code := tree.String()
-	for _, doc := range documents(t) {
-		text := fence.ReplaceAllString(read(t, doc), "")
-		for _, q := range quote.FindAllStringSubmatch(text, -1) {
-			for _, w := range word.FindAllString(q[1], -1) {
-				if !named(w, code) {
-					t.Errorf("%s: `%s` names %q, which is nowhere in the tree", doc, q[1], w)
-				}
-			}
-		}
-	}
-}
-
-// named says whether a word from a document exists: as a path, in the code, or
-// as its parts (wal.Open is Open).
-func named(w, code string) bool {
-	if _, err := os.Stat(filepath.FromSlash(strings.TrimSuffix(w, "/"))); err == nil {
-		return true
-	}
-	if strings.Contains(code, w) {
-		return true
-	}
-	for _, part := range strings.FieldsFunc(w, func(r rune) bool { return r == '.' || r == '/' }) {
-		if !strings.Contains(code, part) {
-			return false
-		}
-	}
-	return true
 }

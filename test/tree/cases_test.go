@@ -1,4 +1,4 @@
-package veche
+package tree
 
 import (
 	"os"

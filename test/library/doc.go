@@ -1,0 +1,3 @@
+// Package library tests the root package through its exported names alone, mostly in virtual time.
+// Tests that need its private names are beside its code. Start reading with misuse_test.go.
+package library

@@ -1,0 +1,18 @@
+package tree
+
+import (
+	"fmt"
+	"os"
+	"testing"
+
+	"veche/internal/testenv"
+)
+
+func TestMain(m *testing.M) {
+	testenv.Isolate()
+	if err := os.Chdir("../.."); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Exit(m.Run())
+}
