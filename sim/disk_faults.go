@@ -42,10 +42,17 @@ func (b batch) note(op wal.Op, off int64) batch {
 // diskOp is called before an operation on a file of a server. Once the server has ended
 // there, every operation fails.
 func (w *World) diskOp(i int, op wal.Op, name string, off int64) error {
-	n := &w.nodes[i]
-	if (op == wal.OpWrite || op == wal.OpSync) && hasSuffix(name, ".wal") {
-		n.faults.batches[name] = n.faults.batches[name].note(op, off)
+	err := w.failDiskOp(i, op, name)
+	// A sync that fails makes nothing durable, so it does not prove the batch before it.
+	if batches := w.nodes[i].faults.batches; (op == wal.OpWrite || op == wal.OpSync && err == nil) && hasSuffix(name, ".wal") {
+		batches[name] = batches[name].note(op, off)
 	}
+	return err
+}
+
+// failDiskOp returns the error of an operation on a file, if a fault is due there.
+func (w *World) failDiskOp(i int, op wal.Op, name string) error {
+	n := &w.nodes[i]
 	if n.dying != nil {
 		return wal.ErrCrashed
 	}
