@@ -6,9 +6,13 @@ import "testing"
 type farCluster struct {
 	*cluster
 	way    func(m *Message) Duration // added to the time of a message
-	late   []Message
-	dueAt  []Time
+	late   []*lateMessage
 	lapses int // milliseconds in which no server had a lease
+}
+
+type lateMessage struct {
+	Message
+	dueAt Time
 }
 
 func newFarCluster(t *testing.T, limit Duration) *farCluster {
@@ -20,7 +24,7 @@ func newFarCluster(t *testing.T, limit Duration) *farCluster {
 	c.drop = func(m *Message) bool {
 		way := c.way(m)
 		if way > 0 {
-			c.late, c.dueAt = append(c.late, *m), append(c.dueAt, c.now+Time(way))
+			c.late = append(c.late, &lateMessage{*m, c.now + Time(way)})
 		}
 		return way > 0
 	}
@@ -36,15 +40,15 @@ func (c *farCluster) setTrip(ms Duration) {
 func (c *farCluster) pass(ms int) {
 	for range ms {
 		c.tick()
-		late, dueAt := c.late, c.dueAt
-		c.late, c.dueAt = nil, nil
-		for k := range late {
-			if m := &late[k]; dueAt[k] > c.now {
-				c.late, c.dueAt = append(c.late, *m), append(c.dueAt, dueAt[k])
+		waiting := c.late[:0]
+		for _, m := range c.late {
+			if m.dueAt > c.now {
+				waiting = append(waiting, m)
 			} else if n := c.node(m.To); n.core != nil && !c.cut[[2]NodeID{m.From, m.To}] {
-				c.step(n, Input{Kind: InputReceive, Message: m})
+				c.step(n, Input{Kind: InputReceive, Message: &m.Message})
 			}
 		}
+		c.late = waiting
 		leases := 0
 		for _, n := range c.nodes {
 			if n.core != nil && n.core.LeaseEnd() > c.now {

@@ -36,7 +36,7 @@ type leaseWorld struct {
 	rng   random
 	now   Time // real
 	nodes []*leaseNode
-	wire  []flying
+	wire  []*flying
 	cut   map[[2]NodeID]bool
 
 	healFrom Time           // no link is restored before
@@ -358,7 +358,7 @@ func (w *leaseWorld) plantedLease(x *leaseNode) []Outcome {
 }
 
 func (w *leaseWorld) deliver() {
-	var due []flying
+	var due []*flying
 	keep := w.wire[:0]
 	for _, f := range w.wire {
 		if f.due > w.now || w.nodes[f.m.To-1].frozenTill > w.now {
@@ -368,7 +368,7 @@ func (w *leaseWorld) deliver() {
 		}
 	}
 	w.wire = keep
-	slices.SortStableFunc(due, func(a, b flying) int { return int(a.due - b.due) })
+	slices.SortStableFunc(due, func(a, b *flying) int { return int(a.due - b.due) })
 	for k := range due {
 		m := due[k].m
 		x := w.nodes[m.To-1]
@@ -441,9 +441,9 @@ func (w *leaseWorld) send(m Message) {
 	if w.pick(64) == 0 {
 		delay += Duration(w.pick(uint64(200 * Millisecond)))
 	}
-	w.wire = append(w.wire, flying{due: w.now + Time(delay), m: m})
+	w.wire = append(w.wire, &flying{due: w.now + Time(delay), m: m})
 	if w.pick(w.doubles) == 0 {
-		w.wire = append(w.wire, flying{due: w.now + Time(delay) + Time(w.pick(uint64(300*Millisecond))), m: m})
+		w.wire = append(w.wire, &flying{due: w.now + Time(delay) + Time(w.pick(uint64(300*Millisecond))), m: m})
 	}
 }
 

@@ -100,7 +100,7 @@ type storm struct {
 	seed   uint64
 	rng    random
 	calm   bool
-	flying []flying
+	flying []*flying
 	doomed []doomed // servers that will crash soon: with a vote that is not durable, or as new leaders
 	digest digest
 
@@ -232,7 +232,7 @@ func (s *storm) ms() {
 
 // deliver delivers the messages that are due, in the order of their due times.
 func (s *storm) deliver() {
-	var due []flying
+	var due []*flying
 	keep := s.flying[:0]
 	for _, f := range s.flying {
 		if f.due <= s.now {
@@ -242,7 +242,7 @@ func (s *storm) deliver() {
 		}
 	}
 	s.flying = keep
-	slices.SortStableFunc(due, func(a, b flying) int { return int(a.due - b.due) })
+	slices.SortStableFunc(due, func(a, b *flying) int { return int(a.due - b.due) })
 	for k := range due {
 		m := &due[k].m
 		n := s.node(m.To)
@@ -277,7 +277,7 @@ func (s *storm) send(m Message) {
 				delay += Duration(s.pick(uint64(Second))) // very late
 			}
 		}
-		s.flying = append(s.flying, flying{due: s.now + Time(delay), m: m})
+		s.flying = append(s.flying, &flying{due: s.now + Time(delay), m: m})
 	}
 }
 
@@ -789,8 +789,9 @@ func (s *storm) settleDown() {
 }
 
 func (s *storm) checkNotCommitted(tag uint64) {
+	command := fmt.Sprint(tag)
 	for k := range s.truth {
-		if e := &s.truth[k]; e.Kind == EntryCommand && string(e.Data) == fmt.Sprint(tag) {
+		if e := &s.truth[k]; e.Kind == EntryCommand && string(e.Data) == command {
 			s.fail("request %d ended with %+v, but is entry %d", tag, s.ended[tag], e.Index)
 		}
 	}

@@ -417,8 +417,12 @@ func (n *memNode) write(p []byte, off int64) {
 		}
 		n.undo = append(n.undo, u)
 	}
+	if end > int64(cap(n.data)) { // append would copy a large file five times while it grows
+		n.data = append(make([]byte, 0, max(end, 2*size)), n.data...)
+	}
 	if end > size {
-		n.data = append(n.data, make([]byte, end-size)...)
+		n.data = n.data[:end]
+		clear(n.data[size:max(size, off)])
 	}
 	copy(n.data[off:], p)
 }

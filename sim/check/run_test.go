@@ -1,7 +1,10 @@
 package check
 
 import (
+	"flag"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -10,36 +13,49 @@ import (
 	"veche/sim"
 )
 
+var usualSeeds = flag.Int("seeds", 200, "how many consecutive seeds to run; half of it with -short")
+
+// rareSeeds reach the crash points that only one seed in hundreds does. A change to the simulator or to Raft
+// changes what each seed does. TestSeeds_HoldInvariants then takes longer, and logs a new list.
+var rareSeeds = []uint64{983, 1051, 1318, 1437, 1479, 1601, 1645, 1693}
+
 // TestSeeds_HoldInvariants runs many seeds of clusters of one to seven servers with faults on all
 // processors. Each must keep every promise: safety after every step, linearizability, and
 // liveness once the faults are over. Together the seeds must reach every fault class, crash
-// point and rare situation. A change to the simulator changes what each seed does, so the run
-// continues with the following seeds until nothing is missing.
+// point and rare situation, so the run continues with rareSeeds, and then with the following
+// seeds, until nothing is missing.
 func TestSeeds_HoldInvariants(t *testing.T) {
-	const batch, seedsMax = 100, 4000
-	const first = 701 // any will do; these thousand reach the rarest crash points without further batches
-	seeds, sizes := 1000, []int{1, 2, 3, 4, 5, 6, 7}
+	const first, batch, seedsMax = 701, 20, 4000 // any first seed will do
+	seeds, sizes := *usualSeeds, []int{1, 2, 3, 4, 5, 6, 7}
 	if testing.Short() {
-		seeds = 100
+		seeds /= 2
 	}
 	progress := func(so Totals) {
 		if so.Seeds%50 == 0 {
 			t.Logf("%d of %d seeds hold, %.1f seeds/s", so.Seeds, seeds, so.SeedsPerSecond())
 		}
 	}
-	totals, failure := Run(Options{First: first, Seeds: seeds, Sizes: sizes, Repeat: 50, Progress: progress})
+	totals, failure := Run(Options{First: first, Seeds: seeds, Sizes: sizes, Repeat: 10, Progress: progress})
 	if hours := totals.HoursPerProcessorMinute(); hours < 4 {
 		testenv.TooSlow(t, "%.1f simulated hours in a CPU minute, want 4", hours)
 	}
-	for ; failure == nil && !testing.Short() && totals.Wants() != nil; seeds += batch {
+	var useful []uint64
+	next := uint64(first + seeds)
+	for more := rareSeeds; failure == nil && !testing.Short() && totals.Wants() != nil; {
 		t.Logf("after %d seeds: %s", seeds, strings.Join(totals.Wants(), "; "))
 		if seeds >= seedsMax {
 			t.Fatal("the seeds do not reach everything")
 		}
-		var more Totals
-		more, failure = Run(Options{First: first + uint64(seeds), Seeds: batch, Sizes: sizes})
-		totals.add(&more)
+		var found []uint64
+		found, failure = addSeeds(&totals, more, sizes)
+		useful, seeds, more = append(useful, found...), seeds+len(more), nil
+		for ; len(more) < batch; next++ {
+			if !slices.Contains(rareSeeds, next) {
+				more = append(more, next)
+			}
+		}
 	}
+	t.Logf("rareSeeds that were needed: %v", useful)
 	t.Log(totals.String())
 	if failure != nil {
 		failure = Shrink(failure, 200)
@@ -49,6 +65,26 @@ func TestSeeds_HoldInvariants(t *testing.T) {
 	if totals.Seeds != seeds || totals.OperationsPerSecond() < 20 || totals.FaultsPerMinute() < 25 {
 		t.Errorf("the seeds did too little: %s", &totals)
 	}
+}
+
+// addSeeds runs seeds and adds them to totals. It returns those that have reached something new.
+func addSeeds(totals *Totals, seeds []uint64, sizes []int) (useful []uint64, _ *Failure) {
+	results, failures := make([]Totals, len(seeds)), make([]*Failure, len(seeds))
+	var all sync.WaitGroup
+	for k, seed := range seeds {
+		all.Go(func() { results[k], failures[k] = Run(Options{First: seed, Seeds: 1, Sizes: sizes, Workers: 1}) })
+	}
+	all.Wait()
+	for k, seed := range seeds {
+		if failures[k] != nil {
+			return useful, failures[k]
+		}
+		missing := len(totals.Wants())
+		if totals.add(&results[k]); len(totals.Wants()) < missing {
+			useful = append(useful, seed)
+		}
+	}
+	return useful, nil
 }
 
 // TestRun_SeedsTakeTheSizesInTurn compares a run of several sizes with its seeds, each run alone

@@ -58,10 +58,19 @@ func faultNamed(t *testing.T, name string) *LinkFault {
 	return nil
 }
 
-// Goal: the page shows current measurements. Method: measure again, with the same seeds,
-// and compare with the file that the page loads.
+// Goal: the page shows current measurements, in which no run is unsafe and the cluster recovers
+// with both rules. Method: measure again, with the same seeds, and compare with the file that the
+// page loads.
 func TestLinksLab_PageShowsWhatIsMeasured(t *testing.T) {
-	got, err := LinksJSON(LinkFaults(), AllRules(), RunAllLinks(LinkSeeds), LinkSeeds)
+	faults, rules, results := LinkFaults(), AllRules(), RunAllLinks(LinkSeeds)
+	for i, row := range results {
+		for k, r := range row {
+			if r.Broken != nil || rules[k].PreVote && rules[k].CheckQuorum && r.Verdict > Recovered {
+				t.Errorf("%s with %v: %v; broken: %v", faults[i].Name, rules[k], r.Verdict, r.Broken)
+			}
+		}
+	}
+	got, err := LinksJSON(faults, rules, results, LinkSeeds)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,9 +15,6 @@ import (
 	"veche/sim/check"
 )
 
-// twinSeeds is how many seeds of 20 s are compared between the two builds.
-const twinSeeds = 200
-
 // goTool runs the go command in the root of the tree.
 func goTool(t *testing.T, args ...string) string {
 	t.Helper()
@@ -34,9 +31,13 @@ func goTool(t *testing.T, args ...string) string {
 func overlay(t *testing.T) string { return strings.TrimSpace(goTool(t, "run", "./sim/lab/core")) }
 
 // Goal: a lab core with all rules behaves like that of a server, so that any difference
-// without a rule is due to that rule. Method: all stories and 200 seeds in both builds; the
-// digests of the traces are equal, line for line.
+// without a rule is due to that rule. Method: all stories and 200 seeds of 20 s in both
+// builds, or 50 with -short; the digests of the traces are equal, line for line.
 func TestRulesLab_WithAllRulesDoesWhatProductionDoes(t *testing.T) {
+	twinSeeds := 200
+	if testing.Short() {
+		twinSeeds = 50
+	}
 	run := []string{"./sim/lab/twin", "stories", strconv.Itoa(twinSeeds)}
 	served := goTool(t, append([]string{"run"}, run...)...)
 	here := goTool(t, append([]string{"run", "-tags", "lab", "-overlay", overlay(t)}, run...)...)

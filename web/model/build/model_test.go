@@ -21,6 +21,9 @@ import (
 // finished is the model, built once for all tests.
 var finished = sync.OnceValues(func() (*result, error) { return build("veche/web/model/wasm", "") })
 
+// machineCode keeps what wazero has compiled, for all tests.
+var machineCode = wazero.NewCompilationCache()
+
 // browser is the file that a browser loads, running without one.
 type browser struct {
 	t      *testing.T
@@ -37,7 +40,7 @@ func compiled(t *testing.T, gogc string) func() *browser {
 		t.Fatal(err)
 	}
 	ctx := context.Background()
-	r := wazero.NewRuntime(ctx)
+	r := wazero.NewRuntimeWithConfig(ctx, wazero.NewRuntimeConfig().WithCompilationCache(machineCode))
 	t.Cleanup(func() { r.Close(ctx) })
 	wasi_snapshot_preview1.MustInstantiate(ctx, r)
 	code, err := r.CompileModule(ctx, made.wasm)
