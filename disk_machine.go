@@ -59,7 +59,7 @@ const (
 // runsMax limits runsName. A copy of a machine's data is refused once it is more starts old.
 const runsMax = 256
 
-const adviceRebuild = "put back the data directory that belongs to them, or delete them to have them rebuilt from this one"
+const adviceRebuild = "put back the data directory that belongs to them, or move them away to have them rebuilt from this one"
 
 var (
 	errOtherLog = errors.New("the state machine's data were made with another data directory, or after this one was copied; " + adviceRebuild)

@@ -24,7 +24,7 @@ var (
 
 // Errors that stop a Host, as Host.Err returns them.
 var (
-	ErrRemoved  = replica.ErrRemoved // from the cluster; the data directory can be deleted
+	ErrRemoved  = replica.ErrRemoved // from the cluster
 	ErrOutvoted = errors.New("its data differ from the majority's")
 	ErrSpoiled  = errors.New("it must restart from an older snapshot, or from the leader's")
 )

@@ -100,6 +100,7 @@ type Receiver interface {
 //	saver      saves snapshots, and prepares the log's next segment
 //	keeper     reads snapshot files for peers, and writes received ones
 //	collector  frees what a state machine keeps on disk and no longer needs
+//	mender     finds and repairs damage in that
 //
 // None waits for one that is listed before it, and all their queues are bounded. So
 // heartbeats and votes are sent whatever the disk and the state machine do.
@@ -117,6 +118,7 @@ type Host struct {
 	network  Network
 	replay   replay
 	stall    stall
+	mending  mending
 	written  written // used by the loop goroutine only
 
 	mu           sync.Mutex // guards: in, wantApply, closed, turns, snapshotWork
@@ -197,7 +199,7 @@ func Start(cfg Config) (*Host, error) {
 		batches: make(chan *replica.ApplyBatch, replica.ApplyAhead), captures: make(chan *replica.Capture, 1),
 		wakeKeeper: make(chan struct{}, 1), mayPrepare: make(chan struct{}, 1),
 		stop: make(chan struct{}), done: make(chan struct{}),
-		published: &published{}, outdated: &published{}, changed: make(chan struct{}),
+		published: &published{}, outdated: &published{}, changed: make(chan struct{}), mending: newMending(),
 	}
 	h.calls.New = func() any { return &call{done: make(chan replica.Result, 1)} }
 	if err := h.addGroup(); err != nil {
@@ -287,6 +289,7 @@ func (h *Host) run() {
 	workers.Go(h.runSaver)
 	workers.Go(h.runKeeper)
 	workers.Go(h.runCollector)
+	workers.Go(h.runMender)
 	workers.Go(h.logLeaderless)
 	h.goroutines.Go(func() {
 		h.runLoop()
@@ -430,6 +433,7 @@ func (h *Host) carryOut(out *replica.Effects) {
 	if len(out.Snapshots) > 0 {
 		h.queueSnapshotWork(out.Snapshots)
 	}
+	h.mending.pass(out.Values)
 	for _, c := range out.Done {
 		c.Request.Waiter.Done(c.Result)
 	}

@@ -62,7 +62,7 @@ func (h *Host) applyBatches(current **replica.ApplyBatch) {
 		*current = b
 		if dead {
 			b.Refuse(&out)
-		} else if err := h.apply(b, &out); err != nil {
+		} else if err := h.applyWhenMended(b, &out); err != nil {
 			dead = true
 			if !errors.Is(err, ErrStopped) || !h.stopping() { // else Stop has interrupted a restore
 				h.fail(err)
@@ -100,6 +100,23 @@ func (h *Host) nextBatch() (b *replica.ApplyBatch, open bool) {
 	}
 	b, open = <-h.batches
 	return b, open
+}
+
+// applyWhenMended applies a batch. If an entry needs damaged data, it ends the requests before that entry,
+// and waits without keeping readers out.
+func (h *Host) applyWhenMended(b *replica.ApplyBatch, out *replica.Applied) error {
+	for {
+		if err := h.apply(b, out); !errors.Is(err, replica.ErrBlocked) {
+			return err
+		}
+		for _, c := range out.Done {
+			c.Request.Waiter.Done(c.Result)
+		}
+		if h.checkReplayed(true); !h.awaitMending() {
+			b.Refuse(out)
+			return ErrStopped
+		}
+	}
 }
 
 func (h *Host) apply(b *replica.ApplyBatch, out *replica.Applied) error {

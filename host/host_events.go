@@ -39,7 +39,8 @@ func (h *Host) handleEvents(events []raft.Event) {
 				continue
 			}
 			h.fail(fmt.Errorf("the cluster, led by %s, continues without entry %d, which this server knows to be committed: disks have lost data that they had confirmed. "+
-				"This server has stopped and keeps its data directory; compare the data, and replace this member to discard what only it has", h.memberName(e.Peer), e.Index))
+				"This server has stopped. Keep its data directory, which may have the only copy of those data, and compare them. "+
+				"To continue without them, replace this member, with another data directory", h.memberName(e.Peer), e.Index))
 		case raft.EventRemoved:
 			h.fail(fmt.Errorf("%w", ErrRemoved))
 		case raft.EventOutvoted:
@@ -54,6 +55,11 @@ func (h *Host) handleEvents(events []raft.Event) {
 			raft.EventHeld, raft.EventSkipped:
 			h.log.LogAttrs(context.Background(), slog.LevelWarn, h.memberName(e.Node)+" "+explain.Event(e, h.memberName),
 				slog.Uint64("group", uint64(e.Group)), slog.Uint64("term", uint64(e.Term)))
+		case raft.EventLeaderKnown:
+			if k > 0 && events[k-1].Kind == raft.EventBecameFollower && events[k-1].Peer == e.Peer {
+				continue // that line has named the leader
+			}
+			fallthrough
 		case raft.EventBecameLeader, raft.EventBecameFollower, raft.EventBecameCandidate, raft.EventLeaderGone,
 			raft.EventPledged, raft.EventClaimed, raft.EventAdmitted, raft.EventTransferStarted, raft.EventTransferAborted, raft.EventPeerLost, raft.EventPeerBack, raft.EventLogFull, raft.EventDataAgrees,
 			raft.EventSnapshotOffered, raft.EventSnapshotInstalled, raft.EventRepaired, raft.EventConfigCommitted:

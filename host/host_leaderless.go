@@ -76,7 +76,7 @@ func (h *Host) leaderlessText(s *Status, then raft.Time) string {
 	if s.Config.Majority(func(id raft.NodeID) bool { return answers[id] }) {
 		return "this server knows no leader, although a majority answers it; compare what each server reports"
 	}
-	return "this server knows no leader and can write and read nothing, since no majority answers it: start " + strings.Join(silent, " and ") + ", or give them the network back"
+	return "this server knows no leader and can write and read nothing, since no majority answers it: start " + strings.Join(silent, " and ") + ", or restore the network connection to them"
 }
 
 // damagedText returns what to do about a damaged log whose list of members cannot be relied on, or "".
@@ -86,7 +86,7 @@ func damagedText(s *Status) string {
 	case s.Standing != raft.Damaged:
 		return ""
 	case s.LastIndex == 0 && slices.ContainsFunc(s.Config.Members, unrecorded):
-		return "damage has taken this server's whole log, with its list of members: start all members, each with the list of all that founded the cluster. " +
+		return "damage has destroyed this server's whole log, with its list of members: start all members, each with the list of all that founded the cluster. " +
 			"If no member has the data, restore a backup"
 	case len(s.Config.Members) == 1:
 		return "this server's log is damaged and names no other member, so the server does not lead: start the members that were added later. " +

@@ -132,6 +132,9 @@ type Brief struct {
 	NoRoom    bool
 	// ElectionMax is the longest election timeout in force.
 	ElectionMax raft.Duration
+	// Joining is set while this member is a learner that will vote once it has caught up, and while its
+	// log ends before the entry that added it.
+	Joining bool
 }
 
 // Brief returns the Brief of s.
@@ -141,7 +144,23 @@ func (s *Status) Brief() Brief {
 	if s.Fault != "" || s.Err != nil {
 		b.Leader = 0
 	}
+	b.Joining = !s.Removed && joining(&s.Config, s.Self)
 	return b
+}
+
+// joining reports whether id is on its way to becoming a voter of c.
+func joining(c *raft.Configuration, id raft.NodeID) bool {
+	if slices.Contains(c.Voters, id) || slices.Contains(c.Outgoing, id) {
+		return false
+	}
+	self, listed := c.Member(id)
+	if !listed {
+		return len(c.Members) > 0 && !slices.Contains(c.Removed, id)
+	}
+	// An address is given twice only to a member that replaces another one.
+	return self.Promote || self.PeerAddr != "" && slices.ContainsFunc(c.Members, func(old raft.Member) bool {
+		return old.PeerAddr == self.PeerAddr && slices.Contains(c.Voters, old.ID)
+	})
 }
 
 // Heard counts the messages received from another member since this process started.

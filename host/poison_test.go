@@ -37,7 +37,7 @@ func TestAttempts_FindTheEntryThatKills(t *testing.T) {
 	} {
 		fs := wal.NewMemFS()
 		process := func(dies raft.Index) (hold raft.Index) {
-			log, err := wal.Open(fs, "data", wal.Identity{Member: 1, Name: "n1"}, wal.Options{Random: func() uint64 { return 7 }})
+			log, err := wal.Open(fs, "data", wal.Identity{Member: 1, Name: "n1"}, wal.Options{SegmentBytes: 64 << 10, Random: func() uint64 { return 7 }})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -93,7 +93,7 @@ func TestAttempts_LookBehindTheFirstSuspect(t *testing.T) {
 	fs := wal.NewMemFS()
 	note := wal.Attempt{First: poison - 2, Last: poison - 1} // it waited before 6, which the cluster has skipped
 	for start := range 5 {
-		log, err := wal.Open(fs, "data", wal.Identity{Member: 1, Name: "n1"}, wal.Options{Random: func() uint64 { return 7 }})
+		log, err := wal.Open(fs, "data", wal.Identity{Member: 1, Name: "n1"}, wal.Options{SegmentBytes: 64 << 10, Random: func() uint64 { return 7 }})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -24,7 +24,7 @@ import "errors"
 // A leader of a release that sends no base is followed without one. That holds for its term only.
 
 // errNoMembers is the error of New if neither the disk nor Config.Initial names a member.
-var errNoMembers = errors.New("raft: damage has taken the list of members from the log; " +
+var errNoMembers = errors.New("raft: damage has erased the list of members from the log; " +
 	"start a founder with the list of all founders, and replace any other member like one that has lost its disk")
 
 // lostAll reports whether damage has left this server's log empty.

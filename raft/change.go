@@ -226,7 +226,7 @@ func (c *Core) nextConfig(changes []Change) (Configuration, Reason) {
 		return Configuration{}, ReasonLevel
 	}
 	for k := range changes {
-		if changes[k].Kind == ChangeSkip && (changes[k].Index == 0 || changes[k].Index != c.Held()) {
+		if changes[k].Kind == ChangeSkip && !c.waitsBefore(&changes[k]) {
 			return Configuration{}, ReasonNotHeld
 		}
 	}

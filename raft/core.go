@@ -444,7 +444,7 @@ func (c *Core) approachTerm(m *Message) {
 func (c *Core) checkTerm(m *Message, credible bool) bool {
 	switch m.Kind {
 	case KindGreet, KindGreetReply, KindPropose, KindProposeReply, KindReadIndex,
-		KindSnapshotFetch, KindSnapshotChunk, KindDigest, KindRoom:
+		KindSnapshotFetch, KindSnapshotChunk, KindDigest, KindRoom, KindValue:
 		return true // not part of the election protocol, so its term has no meaning
 	}
 	if m.Kind == KindRequestVote && m.RequestVote.Pre {

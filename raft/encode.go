@@ -222,6 +222,11 @@ func (c *coder) message(m *Message) {
 			m.Room = new(Room)
 		}
 		c.room(m.Room)
+	case KindValue:
+		if c.reading || m.Value == nil {
+			m.Value = new(Value)
+		}
+		c.value(m.Value)
 	default:
 		c.fail("the kind", faultUnknown)
 	}
@@ -353,6 +358,15 @@ func (c *coder) room(v *Room) {
 		}
 	}
 	number(c, &v.Paused, "the paused entry")
+	c.bool(&v.Damaged, "the damaged flag")
+	number(c, &v.Snapshot, "the snapshot's index")
+}
+
+func (c *coder) value(v *Value) {
+	c.bool(&v.Reply, "the reply flag")
+	number(c, &v.Stuck, "the stuck entry")
+	c.bytes(&v.ID, annexMax, "the id")
+	c.bytes(&v.Data, annexMax, "the data")
 }
 
 func (c *coder) readIndexReply(v *ReadIndexReply) {

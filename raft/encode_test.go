@@ -103,9 +103,12 @@ func samples() []sample {
 	add("digest with a capacity", KindDigest, func(m *Message) {
 		m.Digest = &Digest{Index: 1003, Log: 128, State: 77, Capacity: 130}
 	}, "04110102ac02078101c10000000000000000000000000000c2eb0780014d008201")
+	add("value", KindValue, func(m *Message) {
+		m.Value = &Value{ID: []byte("id"), Reply: true, Data: []byte("data"), Stuck: 1004}
+	}, "03130102ac02078101c10000000000000000000000000000c201ec070269640464617461")
 	add("room", KindRoom, func(m *Message) {
-		m.Room = &Room{Quota: 1, Memory: 130, MemoryNow: 3, Disk: 4, DiskNow: 5, MajorityDisk: 9, Size: 6, Resident: 7, Refused: 8, Paused: 1003}
-	}, "03120102ac02078101c10000000000000000000000000000c201820103040509060708eb07")
+		m.Room = &Room{Quota: 1, Memory: 130, MemoryNow: 3, Disk: 4, DiskNow: 5, MajorityDisk: 9, Size: 6, Resident: 7, Refused: 8, Paused: 1003, Damaged: true, Snapshot: 5}
+	}, "03120102ac02078101c10000000000000000000000000000c201820103040509060708eb070105")
 	return list
 }
 
@@ -609,9 +612,11 @@ func genMessage(t *rapid.T, kind MessageKind) Message {
 		if data := rapid.SliceOfN(rapid.Byte(), 0, 40).Draw(t, "data"); len(data) > 0 {
 			m.Chunk.Data = data
 		}
+	case KindValue:
+		m.Value = &Value{ID: []byte{1}, Reply: u()%2 == 0, Data: []byte{2, 3}, Stuck: Index(u())}
 	case KindRoom:
 		size := func() int64 { return int64(u() >> 1) }
-		m.Room = &Room{size(), size(), size(), size(), size(), size(), size(), size(), size(), Index(u()), false}
+		m.Room = &Room{size(), size(), size(), size(), size(), size(), size(), size(), size(), Index(u()), u()%2 == 0, Index(u()), false}
 	case KindDigest:
 		m.Digest = &Digest{Index: Index(u()), Log: u(), State: u(), Capacity: int64(u() >> 1)}
 		for range rapid.IntRange(0, 3).Draw(t, "differences") {

@@ -83,7 +83,7 @@ const (
 	ChangeUpdate ChangeKind = 6
 	// ChangeSkip makes all members skip the entry at Index, because it crashes the
 	// servers that apply it. Only a leader that is itself held at that entry accepts
-	// the change; see Config.Hold.
+	// the change; see Config.Hold and Change.Blocked.
 	ChangeSkip ChangeKind = 7
 )
 
@@ -92,6 +92,9 @@ type Change struct {
 	Kind   ChangeKind
 	Member Member
 	Index  Index // Skip
+	// Blocked replaces Config.Hold for a Skip: the entry was handed out, but the host knows
+	// that no member has applied it or can.
+	Blocked bool
 	// Force makes a change even if voters of the new configuration do not answer, or if
 	// the learner is behind. It does not override what makes changes safe.
 	Force bool

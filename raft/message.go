@@ -27,8 +27,10 @@ const (
 	// KindDigest compares what replicas have applied. It is handled by hosts.
 	KindDigest MessageKind = 17
 	// KindRoom tells how large a state the sender has room for. It is handled by hosts.
-	KindRoom          MessageKind = 18
-	messageKindsBound MessageKind = 19
+	KindRoom MessageKind = 18
+	// KindValue asks for a copy of damaged data, or answers that. It is handled by hosts.
+	KindValue         MessageKind = 19
+	messageKindsBound MessageKind = 20
 )
 
 // Message is an envelope with one body, which Kind determines; the other bodies are
@@ -62,6 +64,7 @@ type Message struct {
 	Chunk          *SnapshotChunk // with KindSnapshotChunk
 	Digest         *Digest        // with KindDigest
 	Room           *Room          // with KindRoom
+	Value          *Value         // with KindValue
 }
 
 // RequestVote asks for a vote in the sender's term (§5.2). With Pre, it asks whether
@@ -223,6 +226,9 @@ type Room struct {
 	Refused int64
 	// Paused is the entry that it has no room to apply, or 0.
 	Paused Index
+	// Damaged means that this entry waits for a damaged value instead of room. Snapshot is the sender's latest.
+	Damaged  bool
+	Snapshot Index
 	// Silent is not sent. The receiver sets it when the member's reports have stopped.
 	Silent bool
 }
@@ -378,3 +384,11 @@ const (
 	ReasonNotHeld         Reason = 51 // the leader is not held at the entry to be skipped
 	reasonsBound          Reason = 52
 )
+
+// Value asks for a part of a state machine's data that the sender cannot read, or is the Reply.
+type Value struct {
+	ID    []byte
+	Reply bool
+	Data  []byte // empty if the sender has no intact copy
+	Stuck Index  // the sender's next entry, if no member has the data that it needs
+}

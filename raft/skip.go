@@ -45,6 +45,14 @@ func (c *Core) Held() Index {
 	return 0
 }
 
+// waitsBefore reports whether this server waits before the entry that a change skips.
+func (c *Core) waitsBefore(x *Change) bool {
+	if x.Blocked {
+		return x.Index > c.snap.Index && x.Index <= c.applied
+	}
+	return x.Index != 0 && x.Index == c.Held()
+}
+
 // noteSpoiled reports, once, that the state machine has applied an entry that the
 // others skip.
 func (c *Core) noteSpoiled(i Index) {

@@ -108,7 +108,7 @@ const (
 	// LevelFloor reads configurations with a Floor, commands that name their level, and digests
 	// with a Capacity.
 	LevelFloor Level = 4
-	// LevelRoom reads messages of KindRoom. It stores nothing new, so it raises no floor.
+	// LevelRoom reads messages of KindRoom and KindValue. Only the record of a lost value raises the floor to it.
 	LevelRoom Level = 5
 	// LevelNow is the level of this program.
 	LevelNow = LevelRoom

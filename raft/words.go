@@ -149,4 +149,5 @@ var messageWords = [messageKindsBound]string{
 	KindSnapshotChunk:   "snapshot_chunk",
 	KindDigest:          "digest",
 	KindRoom:            "room",
+	KindValue:           "value",
 }

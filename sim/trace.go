@@ -169,6 +169,7 @@ var messageNames = [...]string{
 	raft.KindSnapshotChunk:   "SnapshotChunk",
 	raft.KindDigest:          "Digest",
 	raft.KindRoom:            "Room",
+	raft.KindValue:           "Value",
 }
 
 // Server returns the name of a node in traces and stories: S1, S2 …, or "-" for 0. All ids

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -14,7 +15,15 @@ import (
 //
 //	checkpointMagic is followed by 1 if there are users and roles at the end, or else by 0
 //	the length of a value of more than SmallValueMax bytes is followed by its XXH64, as an integer
-const checkpointMagic = "VSTR\x05"
+//
+// A store with lost values writes a third form, as a snapshot and as a checkpoint:
+//
+//	lossMagic is followed by a byte of flags: there are users and roles, it is a checkpoint
+//	the length of a large value is followed by 1 and its XXH64 if it is lost, and else by 0 and the rest as above
+const (
+	checkpointMagic = "VSTR\x05"
+	lossMagic       = "VSTR\x06"
+)
 
 // ErrCheckpoint is the error of Restore for a checkpoint.
 var ErrCheckpoint = errors.New("the snapshot leaves large values to a store on disk, and this store has none")
@@ -23,6 +32,11 @@ var ErrCheckpoint = errors.New("the snapshot leaves large values to a store on d
 // state to w, for RestoreOnDisk. The store must be from NewOnDisk or RestoreOnDisk. Its clones must
 // write their checkpoints one at a time.
 func (s *Store) WriteCheckpoint(w io.Writer) error {
+	if limited, ok := s.spill.Values.(limitedValues); ok {
+		if err := limited.RoomFor(s.unsavedSize()); err != nil {
+			return err
+		}
+	}
 	err := s.write(w, &encoder{checkpoint: true})
 	if err == nil {
 		err = s.spill.Flush()
@@ -33,12 +47,42 @@ func (s *Store) WriteCheckpoint(w io.Writer) error {
 	return err
 }
 
-// appendStub appends a large value to a checkpoint.
-func (s *Store) appendStub(dst []byte, kv *KeyValue) (_ []byte, err error) {
-	if !kv.OnDisk() && kv.ModRevision > s.spill.saved {
+// limitedValues are Values on a disk that may be full.
+type limitedValues interface {
+	// RoomFor returns an error unless a checkpoint may put that many bytes.
+	RoomFor(bytes int64) error
+}
+
+// unsaved reports whether a checkpoint has to put the value of a version, if that is large.
+func (s *Store) unsaved(kv *KeyValue) bool { return !kv.OnDisk() && kv.ModRevision > s.spill.saved }
+
+// unsavedSize returns how many bytes a checkpoint puts.
+func (s *Store) unsavedSize() (size int64) {
+	count := &walk{yield: func(r record) bool {
+		if r.until > s.compacted && s.unsaved(r.kv) {
+			size += r.kv.large()
+		}
+		return true
+	}}
+	s.present.visit(s.present.root, nil, nil, count)
+	s.past.visit(s.past.root, nil, nil, count)
+	return size
+}
+
+// appendLarge appends a large value to a snapshot or a checkpoint.
+func (s *Store) appendLarge(dst []byte, kv *KeyValue, checkpoint bool) (_ []byte, err error) {
+	lost := s.lostError(kv) != nil
+	if dst = appendInt(dst, kv.large()); s.lost != nil {
+		dst = appendFlags(dst, lost)
+	}
+	if !checkpoint && !lost {
+		value, err := s.valueOf(kv)
+		return append(dst, value...), err
+	}
+	if checkpoint && s.unsaved(kv) {
 		err = s.spill.Put(kv.id(), kv.Value)
 	}
-	return binary.AppendUvarint(appendInt(dst, kv.large()), kv.valueHash()), err
+	return binary.AppendUvarint(dst, kv.valueHash()), err
 }
 
 // RestoreOnDisk is Restore for a store like that of NewOnDisk. It reads snapshots and checkpoints.
@@ -61,23 +105,42 @@ func ScanSnapshot(r io.Reader) (SnapshotHead, func(yield func(ValueID)) error, e
 		return SnapshotHead{}, nil, err
 	}
 	return SnapshotHead{sr.checkpoint, s.revision, s.CompactRevision()}, func(yield func(ValueID)) error {
-		s.restoreLeases(sr)
-		var scan idScanner
-		for _, past := range [...]bool{false, true} {
-			for n := sr.uvarint(); n > 0 && !sr.bad; n-- {
-				if scan.next(sr) && !sr.bad {
-					yield(scan.id)
-				}
-				if past {
-					sr.int()
-				}
+		return s.scanVersions(sr, yield)
+	}, nil
+}
+
+// ScanLost returns the lost values in a snapshot or a checkpoint. If there are none, it reads only the head.
+func ScanLost(r io.Reader) (lost []ValueID, _ error) {
+	sr, s := newSnapshotReader(r), New()
+	if err := s.restoreHead(sr); err != nil || !sr.hasLosses {
+		return nil, err
+	}
+	err := s.scanVersions(sr, func(id ValueID) {
+		if sr.lost {
+			lost = append(lost, bytes.Clone(id))
+		}
+	})
+	return lost, err
+}
+
+// scanVersions reads what follows the head, and yields the ids of the large values.
+func (s *Store) scanVersions(sr *snapshotReader, yield func(ValueID)) error {
+	s.restoreLeases(sr)
+	var scan idScanner
+	for _, past := range [...]bool{false, true} {
+		for n := sr.uvarint(); n > 0 && !sr.bad; n-- {
+			if scan.next(sr) && !sr.bad {
+				yield(scan.id)
+			}
+			if past {
+				sr.int()
 			}
 		}
-		if sr.bad {
-			return sr.finish(ErrSnapshotMalformed)
-		}
-		return sr.finish(nil)
-	}, nil
+	}
+	if sr.bad {
+		return sr.finish(ErrSnapshotMalformed)
+	}
+	return sr.finish(nil)
 }
 
 // An idScanner decodes versions without making garbage, whose collection would mark a large store's index.
@@ -90,7 +153,7 @@ type idScanner struct {
 func (c *idScanner) next(sr *snapshotReader) bool {
 	c.id = sr.appendBytes(append(c.id[:0], make([]byte, 8)...), sr.uvarint())
 	size, hash := sr.atMost(math.MaxInt32), uint64(0)
-	if sr.checkpoint && size > SmallValueMax {
+	if sr.stub(size) {
 		hash = sr.uvarint()
 	} else {
 		c.value = sr.appendBytes(c.value[:0], size)

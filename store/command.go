@@ -21,6 +21,7 @@ type Command struct {
 
 	LeaseGrantMillis *LeaseGrantMillis
 	AuthChange       *AuthChange
+	Loss             *Loss
 
 	Actor Actor // see EncodeAs
 }
@@ -33,19 +34,19 @@ func (c *Command) Kind() Kind {
 		KindLeaseGrant: c.LeaseGrant != nil, KindLeaseRevoke: c.LeaseRevoke != nil,
 		KindLeaseRenew: c.LeaseRenew != nil, KindTick: c.Tick != nil,
 		KindQuota: c.Quota != nil, KindLeaseGrantMillis: c.LeaseGrantMillis != nil,
-		KindAuthChange: c.AuthChange != nil,
+		KindAuthChange: c.AuthChange != nil, KindLoss: c.Loss != nil,
 	})
 }
 
 // MakesRoom reports whether a command makes the store smaller, or lets a Compact do so.
 // Renewals of leases count as well: otherwise a full log would end leases that are in use. So do
-// changes of users, who must be able to log in to make room.
+// changes of users, who must be able to log in to make room, and a Loss, for which a snapshot may wait.
 func MakesRoom(command []byte) bool {
 	if command = withoutActor(command); len(command) < 2 {
 		return false
 	}
 	switch Kind(command[1]) {
-	case KindDeleteRange, KindCompact, KindLeaseRevoke, KindLeaseRenew, KindTick, KindQuota, KindAuthChange:
+	case KindDeleteRange, KindCompact, KindLeaseRevoke, KindLeaseRenew, KindTick, KindQuota, KindAuthChange, KindLoss:
 		return true
 	case KindTxn, KindLargeTxn: // Kubernetes deletes in no other way
 		c, err := Decode(command)
@@ -165,6 +166,8 @@ func (d *decoder) command() (Command, error) {
 		c.Quota = &Quota{Bytes: d.int()}
 	case KindAuthChange:
 		c.AuthChange = d.authChange()
+	case KindLoss:
+		c.Loss = d.loss()
 	default:
 		d.fail()
 	}

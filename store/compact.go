@@ -36,6 +36,7 @@ func (s *Store) applyCompact(c *Compact) (CompactResult, error) {
 	s.size -= gone.size - s.gone.size
 	s.sum -= gone.sum - s.gone.sum
 	s.compacted, s.gone, s.changes.oldest = c.Revision, gone, oldestChanges{}
+	s.forgetLost()
 	return CompactResult{Revision: s.revision}, nil
 }
 

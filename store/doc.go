@@ -31,7 +31,8 @@
 //
 // Leases end by the store's own clock, which replicated Ticks advance; see Ticker.
 //
-// Large values may be on a disk that the caller provides; see values.go and checkpoint.go.
+// Large values may be on a disk that the caller provides; see values.go and checkpoint.go. lost.go has the
+// rules for damaged ones.
 //
 // Users and roles decide which commands are executed; see Auth and Store.Permit.
 //

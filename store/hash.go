@@ -39,6 +39,9 @@ func (s *Store) Digest() uint64 {
 	if s.auth.Used() {
 		h = hashWord(h, s.auth.digest())
 	}
+	if s.lost != nil {
+		h = hashWord(h, s.lost.sum)
+	}
 	if s.sessions.renewals == 0 && s.sessions.clock == 0 { // there was never a lease
 		return h
 	}

@@ -56,6 +56,12 @@ const (
 	// LeaseRenewMax limits the leases that one command renews: about 20 ms of work.
 	LeaseRenewMax = 10_000
 
+	// LossMax is the most values in one Loss.
+	LossMax = 10_000
+
+	// namedKeyMax is how much of a key an error quotes. gRPC sends errors in a header of limited size.
+	namedKeyMax = 512
+
 	// TickMax limits how far one Tick advances the clock. So no pause and no faulty clock
 	// ends a lease whose client renews it.
 	TickMax Time = 2000

@@ -142,7 +142,7 @@ func (res *RangeResult) add(r *Range, kv *KeyValue) bool {
 
 // sorted returns the versions of a request that sorts by something other than the key.
 func (s *Store) sorted(in span, q *selection, r *Range) (kvs []*KeyValue, err error) {
-	if r.SortTarget == SortByValue && s.spill != nil {
+	if r.SortTarget == SortByValue && (s.spill != nil || s.lost != nil) {
 		return s.sortedByValue(in, q, r)
 	}
 	if r.searches() {

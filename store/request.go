@@ -22,6 +22,7 @@ const (
 	KindLargeTxn // only in the command format: it decodes to a Txn with Large set
 	KindAuthChange
 	kindAs // only in the command format: an Actor, and then another command
+	KindLoss
 
 	kinds // the number of kinds
 )

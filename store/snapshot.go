@@ -81,7 +81,9 @@ func (s *Store) Snapshot() []byte {
 // empty it, so that memory stays bounded, and stops the encoding if it returns false.
 func (s *Store) encode(dst []byte, enc *encoder, flush func([]byte) ([]byte, bool)) []byte {
 	more := true
-	if enc.checkpoint {
+	if s.lost != nil {
+		dst = appendFlags(append(dst, lossMagic...), s.auth.Used(), enc.checkpoint)
+	} else if enc.checkpoint {
 		dst = appendFlags(append(dst, checkpointMagic...), s.auth.Used())
 	} else if s.auth.Used() {
 		dst = append(dst, authSnapshotMagic...)
@@ -130,11 +132,10 @@ func (s *Store) encodeVersion(dst []byte, e *encoder, kv *KeyValue) []byte {
 	if e.err != nil {
 		return dst // nothing more is written
 	}
-	if e.checkpoint && kv.large() > 0 {
-		dst, e.err = s.appendStub(appendBytes(dst, kv.Key), kv)
+	if kv.large() > 0 {
+		dst, e.err = s.appendLarge(appendBytes(dst, kv.Key), kv, e.checkpoint)
 		return appendNumbers(dst, kv)
 	}
-	kv, e.err = s.Loaded(kv)
 	return appendVersion(dst, kv)
 }
 
@@ -171,7 +172,10 @@ func (s *Store) restore(r io.Reader) (*Store, error) {
 	if sr.hasAuth {
 		s.auth = restoreAuth(sr)
 	}
-	if sr.bad || !sr.atEnd() {
+	if sr.err == nil && sr.absent != nil && !sr.probed {
+		sr.err = sr.absent
+	}
+	if sr.bad || !sr.atEnd() || sr.hasLosses != (s.lost != nil) {
 		return nil, sr.finish(ErrSnapshotMalformed)
 	}
 	if err := sr.finish(nil); err != nil {
@@ -190,14 +194,19 @@ func (s *Store) restoreHead(sr *snapshotReader) error {
 		sr.hasAuth = true
 	case checkpointMagic:
 		sr.checkpoint = true
+	case lossMagic:
+		sr.hasLosses = true
 	default:
-		if len(b) > v && string(b[:v]) == snapshotMagic[:v] && b[v] > checkpointMagic[v] {
+		if len(b) > v && string(b[:v]) == snapshotMagic[:v] && b[v] > lossMagic[v] {
 			return sr.finish(newerSnapshotError{})
 		}
 		return sr.finish(ErrSnapshotMalformed)
 	}
 	if sr.at += len(snapshotMagic); sr.checkpoint {
 		sr.hasAuth = sr.atMost(1) == 1
+	} else if sr.hasLosses {
+		flags := sr.atMost(3)
+		sr.hasAuth, sr.checkpoint = flags&1 != 0, flags&2 != 0
 	}
 	s.revision, s.compacted, s.quota = Revision(sr.int()), Revision(sr.int())-1, sr.added()
 	if sr.bad || s.quota < 0 || s.revision < 1 || s.revision >= forever-1 || s.compacted < -1 || s.compacted > s.revision {
@@ -207,13 +216,18 @@ func (s *Store) restoreHead(sr *snapshotReader) error {
 }
 
 // restoreValue counts the value of a restored version, and moves it to disk if it belongs there. It
-// reads the first one of a checkpoint, so that Values of another store are refused at once.
+// reads those of a checkpoint until one is there, so that Values of another store are refused.
 func (s *Store) restoreValue(sr *snapshotReader, kv *KeyValue) {
 	s.large += kv.large()
 	err := s.moveOut(kv)
-	if kv.OnDisk() && sr.checkpoint && !sr.probed {
-		sr.probed = true
-		_, err = s.valueOf(kv)
+	if sr.lost {
+		if s.lost == nil {
+			s.lost = s.lost.edit()
+		}
+		s.lost.set(kv.id(), true)
+	} else if kv.OnDisk() && sr.checkpoint && !sr.probed {
+		_, sr.absent = s.valueOf(kv)
+		sr.probed = sr.absent == nil
 	}
 	if err != nil {
 		sr.err, sr.bad = err, true

@@ -23,8 +23,11 @@ type snapshotReader struct {
 	bad    bool
 	first  bool // the snapshot begins with firstSnapshotMagic
 
-	hasAuth, checkpoint bool
-	probed              bool // a value of the checkpoint was read
+	hasAuth, checkpoint, hasLosses bool
+
+	lost   bool  // the latest value is lost
+	probed bool  // a value of the checkpoint was read
+	absent error // why the latest attempt at that failed
 }
 
 func newSnapshotReader(r io.Reader) *snapshotReader {
@@ -98,11 +101,18 @@ func (sr *snapshotReader) added() int64 {
 // value decodes the value of a version.
 func (sr *snapshotReader) value() []byte {
 	n := sr.uvarint()
-	if !sr.checkpoint || n <= SmallValueMax {
+	if !sr.stub(n) {
 		return sr.bytesOf(n, nil)
 	}
 	sr.bad = sr.bad || n > math.MaxInt32
 	return newStub(int(n), sr.uvarint())
+}
+
+// stub decodes what follows the length of a value, and reports whether a hash comes in place of the bytes.
+func (sr *snapshotReader) stub(length uint64) bool {
+	large := length > SmallValueMax
+	sr.lost = large && sr.hasLosses && sr.atMost(1) == 1
+	return sr.lost || large && sr.checkpoint
 }
 
 // bytes decodes a byte string with its length. It returns nil for an empty one, and

@@ -12,6 +12,9 @@ type Store struct {
 
 	auth  *Auth
 	spill *spill // nil if all values are in memory
+	lost  *LostValues
+
+	applying bool // a command is being executed, which must not wait for a value
 
 	revision  Revision
 	compacted Revision // -1 before the first Compact, since etcd allows a first one at 0
@@ -65,6 +68,7 @@ func (s *Store) execute(c *Command, room resultRoom, size int) Result {
 		res.Err = ErrNoSpace
 		return res
 	}
+	s.applying = true
 	switch res.Kind {
 	case KindPut:
 		res.Put, res.Err = s.applyPut(c.Put, size)
@@ -90,9 +94,12 @@ func (s *Store) execute(c *Command, room resultRoom, size int) Result {
 		res.Compact = s.applyQuota(c.Quota)
 	case KindAuthChange:
 		res.Compact, res.Err = s.applyAuth(c.AuthChange)
+	case KindLoss:
+		res.Compact = s.applyLoss(c.Loss)
 	default:
 		res.Err = ErrMalformed
 	}
+	s.applying = false
 	res.Omitted = room.omitted && res.Err == nil
 	return res
 }

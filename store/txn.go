@@ -33,7 +33,9 @@ func (s *Store) applyTxn(t *Txn, room *resultRoom, size int) (TxnResult, error) 
 func (s *Store) runTxn(t *Txn, room *resultRoom, size int) (TxnResult, error) {
 	cost := s.newTxnCost(t, *room)
 	c := s.choose(t, cost)
-	if err := s.checkOps(&c, cost); err != nil || cost.err != nil {
+	if err := s.checkOps(&c, cost); err == ErrTxnCost {
+		return TxnResult{}, cmp.Or(cost.err, cost.guessed, err)
+	} else if err != nil || cost.err != nil {
 		return TxnResult{}, cmp.Or(cost.err, err)
 	}
 	w := s.newWriter()
@@ -78,9 +80,9 @@ func (s *Store) compareAll(compares []Compare, cost *txnCost) bool {
 }
 
 func (s *Store) compare(c *Compare, cost *txnCost) bool {
-	found, holds := false, true
+	found, holds, note := false, true, s.newOrderNote(c)
 	check := func(kv *KeyValue) bool {
-		found, holds = true, cost.addCompared(c, kv.size()) && s.matches(c, kv, cost)
+		found, holds = true, cost.addCompared(c, kv.size()) && s.matches(c, kv, cost, &note)
 		return holds
 	}
 	if in := spanOf(c.Key, c.End); !in.one {
@@ -97,6 +99,9 @@ func (s *Store) compare(c *Compare, cost *txnCost) bool {
 		})
 	} else if kv := s.newest(c.Key); kv != nil {
 		check(kv)
+	}
+	if cost.err == nil {
+		note.keep(s, c)
 	}
 	switch {
 	case found:
@@ -121,13 +126,14 @@ func (c *Compare) matchesAll(sum *summary) bool {
 }
 
 // matches is c.matches for a version whose value may be on disk.
-func (s *Store) matches(c *Compare, kv *KeyValue, cost *txnCost) bool {
-	if c.Target != CompareValue || !kv.OnDisk() {
+func (s *Store) matches(c *Compare, kv *KeyValue, cost *txnCost, note *orderNote) bool {
+	if c.Target != CompareValue {
 		return c.matches(kv)
 	}
 	order, err := s.compareValue(kv, c)
+	holds, err := note.decide(s, c, kv, c.allows(order), err)
 	cost.err = cmp.Or(cost.err, err)
-	return c.allows(order)
+	return holds
 }
 
 // matches reports whether the condition is true for a version.
@@ -174,7 +180,10 @@ func (s *Store) checkOps(c *choice, cost *txnCost) error {
 		var err error
 		switch o := &c.ops[i]; o.Kind() {
 		case KindRange:
-			if err = s.checkRange(o.Range); err == nil && !s.chargeRange(c, i, cost) {
+			if err = s.checkRange(o.Range); err == nil {
+				err = s.checkSort(o.Range, cost)
+			}
+			if err == nil && !s.chargeRange(c, i, cost) {
 				err = ErrTxnCost
 			}
 		case KindPut:
@@ -241,8 +250,11 @@ func (w *writer) execute(c *choice, room *resultRoom) TxnResult {
 				continue
 			}
 			var err error
-			r.Range, _, err = room.read(w.s, o.Range, w.head())
-			w.err = cmp.Or(w.err, err)
+			if r.Range, _, err = room.read(w.s, o.Range, w.head()); err != nil && w.s.applying {
+				r.Range, *room = RangeResult{}, resultRoom{left: -1, omitted: true} // it is too late to undo the writes
+			} else {
+				w.err = cmp.Or(w.err, err)
+			}
 		case KindPut:
 			r.Put = w.put(o.Put)
 		case KindDeleteRange:

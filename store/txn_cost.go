@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 )
 
@@ -24,6 +25,8 @@ type txnCost struct {
 	puts  []*Put // the puts of the transaction so far, except for those in put
 	put   *tree  // nil until a Large transaction reads after a write
 	err   error  // of the Values
+	// guessed is the error of a value that a sort has lacked, so that left is only a lower bound.
+	guessed error
 
 	room resultRoom // for the results that counting leaves
 }
@@ -116,8 +119,26 @@ func (cost *txnCost) addTouched(s *Store, r *Range) (_ *RangeResult, within bool
 		return nil, false
 	}
 	res, all, err := cost.read(s, r)
+	if s.applying && errors.Is(err, ErrNoCopy) {
+		cost.guessed = err
+		return nil, cost.add(s.mostReturned(r))
+	}
 	cost.err = cmp.Or(cost.err, err)
 	return res, cost.add(all.size - min(looked.count, all.count)*lookCost) // no look counts twice
+}
+
+// mostReturned returns an upper bound of the size that a range returns, in whatever order it is.
+func (s *Store) mostReturned(r *Range) int64 {
+	var all, largest int64
+	q := r.selection(s.revision)
+	s.scan(spanOf(r.Key, r.End), &q, false, func(kv *KeyValue) bool {
+		all, largest = all+kv.size(), max(largest, kv.size())
+		return true
+	})
+	if r.limited() && r.Limit <= all/max(largest, 1) {
+		return r.Limit * largest
+	}
+	return all
 }
 
 // read returns the count and size of what a range returns before the first write. It also returns the

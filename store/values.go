@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -27,6 +28,11 @@ type Values interface {
 	Flush() error
 }
 
+// waitingValues are Values whose Get may wait for a repair. Commands use GetNow, which does not.
+type waitingValues interface {
+	GetNow(id ValueID) ([]byte, error)
+}
+
 // A ValueID names the value of a version, on every replica alike:
 //
 //	ModRevision 8 bytes · key · length 4 · XXH64 8
@@ -49,9 +55,12 @@ func (id ValueID) Revision() Revision { return Revision(binary.BigEndian.Uint64(
 // Size returns the length of the value.
 func (id ValueID) Size() int { return int(binary.BigEndian.Uint32(id[len(id)-stubSize:])) }
 
+// Hash returns the XXH64 of the value.
+func (id ValueID) Hash() uint64 { return binary.BigEndian.Uint64(id[len(id)-8:]) }
+
 // Matches reports whether a value has the length and hash of id.
 func (id ValueID) Matches(value []byte) bool {
-	return len(value) == id.Size() && xxhash.Sum64(value) == binary.BigEndian.Uint64(id[len(id)-8:])
+	return len(value) == id.Size() && xxhash.Sum64(value) == id.Hash()
 }
 
 // id returns the ValueID of a version.
@@ -144,8 +153,9 @@ type spill struct {
 }
 
 // NewOnDisk returns an empty store that keeps up to budget bytes of large values in memory, and the
-// others in values. If values fails during a command, its error is that of the result. The store
-// may differ from other replicas then, and must not be changed or saved again.
+// others in values. If values fails during a command, its error is that of the result. After an error of
+// Get the command has changed nothing; see lost.go. After an error of Put the store may differ from
+// other replicas, and must not be changed or saved again.
 func NewOnDisk(values Values, budget int64) *Store {
 	s := New()
 	s.spill = &spill{Values: values, budget: budget}
@@ -165,13 +175,20 @@ func (s *Store) Loaded(kv *KeyValue) (*KeyValue, error) {
 		return kv, nil
 	}
 	c := *kv
-	return &c, c.Load(s.spill)
+	value, err := s.valueOf(kv)
+	if err == nil {
+		c.Value = value
+	}
+	return &c, err
 }
 
 // valueOf returns the value of a version.
 func (s *Store) valueOf(kv *KeyValue) ([]byte, error) {
-	if !kv.OnDisk() {
-		return kv.Value, nil
+	if err := s.lostError(kv); err != nil || !kv.OnDisk() {
+		return kv.Value, err
+	}
+	if w, waits := s.spill.Values.(waitingValues); waits && s.applying {
+		return w.GetNow(kv.id())
 	}
 	return s.spill.Get(kv.id())
 }
@@ -179,9 +196,12 @@ func (s *Store) valueOf(kv *KeyValue) ([]byte, error) {
 // settle gives a new version a value of its own, in memory or on disk. No clone or result may have kv yet.
 func (s *Store) settle(kv *KeyValue) error {
 	if kv.borrows() {
-		if err := kv.Load(s.spill); err != nil {
-			return err
+		value, err := s.valueOf(kv)
+		if err != nil {
+			kv.Value = newStub(kv.ValueSize(), kv.valueHash())
+			return s.spill.Put(kv.id(), []byte(Placeholder))
 		}
+		kv.Value = value
 	}
 	return s.moveOut(kv)
 }
@@ -203,12 +223,20 @@ func (s *Store) moveOut(kv *KeyValue) error {
 // compareValue compares the value of a version with that of a condition. If the order does not matter, any
 // other value is greater.
 func (s *Store) compareValue(kv *KeyValue, c *Compare) (int, error) {
-	if kv.OnDisk() && (c.Result == CompareEqual || c.Result == CompareNotEqual) && !kv.id().Matches(c.Value) {
-		return 1, nil
+	if err := s.lostError(kv); err != nil || kv.OnDisk() && c.differsByHash(kv) {
+		return 1, err
 	}
 	value, err := s.valueOf(kv)
+	if s.applying && c.equality() && errors.Is(err, ErrNoCopy) {
+		return 0, nil // as on a replica that could still read it
+	}
 	return bytes.Compare(value, c.Value), err
 }
+
+func (c *Compare) equality() bool { return c.Result == CompareEqual || c.Result == CompareNotEqual }
+
+// differsByHash reports whether the hash of a version decides a condition on its value.
+func (c *Compare) differsByHash(kv *KeyValue) bool { return c.equality() && !kv.id().Matches(c.Value) }
 
 // Versions yields the versions of a result, which the caller may Load.
 func (r *Result) Versions(yield func(*KeyValue) bool) { r.versions(yield) }

@@ -169,6 +169,10 @@ func TestValues_FailureIsNeverAWrongResult(t *testing.T) {
 					c = drawUseOfValues(t)
 				}
 				got, want := s.Execute(&c), twin.Execute(&c)
+				if got.Omitted && got.Err == nil { // the sort after a write has failed
+					same(t, "digest", s.Digest(), twin.Digest())
+					got.Err = errValues
+				}
 				if err = got.Err; !values.failed() {
 					reader := &Store{spill: &spill{Values: &mapValues{all: values.all}}}
 					same(t, "command", showLoaded(reader, got), show(want))

@@ -86,6 +86,9 @@ func (s *Store) checkPut(p *Put) error {
 	if (p.IgnoreValue || p.IgnoreLease) && s.newest(p.Key) == nil {
 		return ErrKeyNotFound
 	}
+	if p.IgnoreValue {
+		return s.lostError(s.newest(p.Key))
+	}
 	return nil
 }
 

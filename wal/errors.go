@@ -29,8 +29,9 @@ var (
 
 const freeSpace = ": free space on that disk"
 
-const whatToDo = "the member must not start with it: replace the member (veche member replace), or restore the directory exactly as it last was, " +
-	"since an older copy lacks votes and entries"
+const whatToDo = "the member must not start with it, but keep the directory, which may be the last copy. If a majority of the voters runs without this member, " +
+	"replace the member (veche member replace); if that majority is lost, see what is left with veche recover --dry-run. " +
+	"Or restore the directory exactly as it last was, since an older copy lacks votes and entries"
 
 const onlyVoter = "this is the only voter of its cluster, so no other member has what is lost; " +
 	"a program that embeds the library needs a backup; on a server, to see what is left and to continue with it, run: veche recover --data-dir "

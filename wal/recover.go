@@ -115,7 +115,7 @@ func (l *Log) recoverOrSalvage(numbers []uint64, boot raft.Boot, try bool) (full
 func (l *Log) newIdentity(names []string, random func() uint64) (identity, error) {
 	d := identity{Identity: l.id}
 	if slices.Contains(names, rewriteName) {
-		return d, &DamageError{File: l.dir + "/" + rewriteName, fresh: true, What: "the directory was not completed; run the command that makes it again, or remove it"}
+		return d, &DamageError{File: l.dir + "/" + rewriteName, fresh: true, What: "the directory was not completed; run the command that makes it again, or move it away"}
 	}
 	for _, name := range names {
 		_, segment := segmentNumber(name)

@@ -42,6 +42,9 @@ type ChangeReport struct {
 	// Configuration is the configuration as raft encodes it. A server that joins starts
 	// with it.
 	Configuration []byte `json:"configuration"`
+	// AuthRevision is the revision of users and roles if they are enabled, and otherwise 0. By it a server
+	// that joins guards its peer port before it has the data.
+	AuthRevision uint64 `json:"auth_revision,omitempty"`
 }
 
 // TransferRequest asks for a transfer of leadership to a member, or to the best one if

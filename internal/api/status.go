@@ -57,11 +57,16 @@ type StatusReport struct {
 
 	// NoSpace means that this member refuses puts because of the quota, its memory, its disk or a full log.
 	NoSpace bool `json:"no_space,omitempty"`
-	// Paused means that this member lacks room for the store. Its list of members may be outdated.
+	// Paused means that this member lacks room for the store, or waits for a damaged value. Its list of members may be outdated.
 	Paused bool `json:"paused,omitempty"`
+	// KeepsHistory means that a member which joins as etcd discards no history without a setting.
+	KeepsHistory bool `json:"keeps_history,omitempty"`
 	// Limits are the limits of the store that are set, and Lacking the members that lack room for it.
 	Limits  []LimitReport `json:"limits,omitempty"`
 	Lacking []RoomReport  `json:"lacking,omitempty"`
+
+	// Values is the state of the values on disk; null before the first scrub.
+	Values *ValuesReport `json:"values,omitempty"`
 
 	// Warnings say what an operator should correct in this member's settings.
 	Warnings []string `json:"warnings,omitempty"`
@@ -191,3 +196,26 @@ type LeaderReport struct {
 	Client string `json:"client"` // host:port for clients
 	Term   uint64 `json:"term"`
 }
+
+// ValuesReport describes the scrub and the damage of a member's values on disk. Its counters begin at the
+// start of the process.
+type ValuesReport struct {
+	Damaged int    `json:"damaged"`           // values that wait for a copy from another member
+	Lost    int    `json:"lost"`              // values that are damaged on all members
+	Blocked uint64 `json:"blocked,omitempty"` // the entry that waits for a damaged value
+	Awaited string `json:"awaited,omitempty"` // the names of the members that may have the last copy of one
+
+	Repaired         uint64 `json:"repaired"`
+	Faults           uint64 `json:"faults"` // damaged places in the files, also where they harm no value
+	DamagedSnapshots uint64 `json:"damaged_snapshots"`
+
+	Scrubs    uint64 `json:"scrubs"`   // that have ended
+	Scrubbed  uint64 `json:"scrubbed"` // bytes that all scrubs have read
+	Scrubbing bool   `json:"scrubbing"`
+	// The running or latest scrub has read ScrubDone of about ScrubTotal bytes.
+	ScrubDone  int64 `json:"scrub_done"`
+	ScrubTotal int64 `json:"scrub_total"`
+}
+
+// Lacks reports whether the member has damaged or lost values. r may be nil.
+func (r *ValuesReport) Lacks() bool { return r != nil && r.Damaged+r.Lost > 0 }

@@ -10,7 +10,7 @@ type DiskShares struct {
 	Segment int64
 	// Engine is what the engine's working files take beyond the values: flushes, a rewritten file and tables.
 	Engine int64
-	// Reserve is the size of the reserve file, without the room for the next snapshot.
+	// Reserve is the least size of the reserve file. Member.Reserve adds room for the next snapshot and for a small log.
 	Reserve int64
 }
 
@@ -20,6 +20,8 @@ const (
 	diskSegmentMax = 16 << 20
 	diskEngineMin  = 6 << 20
 	diskEngineMax  = 48 << 20 // four of the largest write buffers
+	// diskLogBurst is what the entries that are under way to a member may take in small segments.
+	diskLogBurst = 20 << 20
 	// spareSegments hold no entry that counts: the cut part of the oldest segment, the rest of the
 	// current one, the prepared one, and two that wait to be recycled.
 	spareSegments = 5
@@ -37,8 +39,9 @@ func DivideDisk(available int64) DiskShares {
 	return s
 }
 
-// Fixed returns the most that the shares take together. A follower's log may reach twice its limit, and a
-// quarter of each segment may stay empty because the next write does not fit.
-func (s DiskShares) Fixed() int64 {
-	return 2*s.Log/3*4 + spareSegments*s.Segment + s.Engine + s.Reserve
-}
+// Fixed returns the most that the shares take together.
+func (s DiskShares) Fixed() int64 { return s.logFiles() + s.Engine + s.Reserve }
+
+// logFiles returns the most that the log takes. A follower's log may reach twice its limit, and a quarter of
+// each segment may stay empty because the next write does not fit.
+func (s DiskShares) logFiles() int64 { return 2*s.Log/3*4 + spareSegments*s.Segment }

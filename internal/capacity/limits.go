@@ -152,6 +152,11 @@ func (l *Limits) Lacks(r raft.Room, size, resident int64) bool {
 	return beyond(r.Disk, size) && !beyond(l.majorityDisk.Bytes, size) || beyond(r.Memory, resident) && !beyond(l.majorityMemory.Bytes, resident)
 }
 
+// Exceeds reports whether a store is too large for a member, whether or not the cluster needs that member.
+func Exceeds(r raft.Room, size, resident int64) bool {
+	return beyond(r.Disk, size) || beyond(r.Memory, resident)
+}
+
 // Needs reports whether no majority has a larger disk than this member, whose limit that is.
 func (l *Limits) Needs(disk int64) bool { return !l.dispensable || l.majorityDisk.Left(disk) <= 0 }
 

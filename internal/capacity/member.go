@@ -160,8 +160,10 @@ type Store interface {
 // Takes reports whether the member applies a committed command to its store, or pauses before it.
 func (m *Member) Takes(l *Limits, st Store, command []byte) bool {
 	u, own := m.Usage, raft.Room{Memory: m.Memory, Disk: m.disk}
-	// Of a command, only large values reach the disk at once.
-	comfortable := func(large int64) bool { return large == 0 || !u.Spills || large <= m.Spare(false)-u.Copy }
+	// Values that stay in memory take no disk yet. But the log does, and the last of the reserve must be enough for it.
+	comfortable := func(large int64) bool {
+		return large <= u.Headroom && m.Spare(true) > 0 || large <= m.Spare(false)-u.Copy
+	}
 	size, small := st.GrowthAtMost(command)
 	if size == 0 || !beyond(own.Disk, u.Size+size) && !beyond(own.Memory, u.Resident+small) && comfortable(size) {
 		return true
@@ -176,7 +178,7 @@ func (m *Member) Takes(l *Limits, st Store, command []byte) bool {
 	case l.othersNow.Left(u.Size) >= size:
 		return false
 	default: // the values are in the log as well
-		return m.written+2*large <= m.Spare(true)
+		return large <= u.Headroom || m.written+2*large <= m.Spare(true)
 	}
 }
 
@@ -213,9 +215,11 @@ func (m *Member) LogLimit() int64 {
 	return 0
 }
 
-// Reserve returns the size that the reserve file should have.
+// Reserve returns the size that the reserve file should have. It makes up for a log whose files are still small,
+// since entries keep arriving until the leader has heard of a full disk.
 func (m *Member) Reserve() int64 {
-	return m.volume.Shares(m.LogMax).Reserve + m.volume.NextSnapshot(m.Usage)
+	s := m.volume.Shares(m.LogMax)
+	return s.Reserve + m.volume.NextSnapshot(m.Usage) + max(min(s.logFiles(), diskLogBurst)-m.volume.Log, 0)
 }
 
 // Tight reports whether the member should free all garbage on its disk.

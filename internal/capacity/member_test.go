@@ -40,3 +40,49 @@ func TestMeasure_LastingLimitIgnoresADip(t *testing.T) {
 		}
 	}
 }
+
+// Goal: a member whose store is in memory pauses before its log or its first values on disk overflow the volume.
+// Method: other files have just filled the volume, so the lasting limit has not fallen yet.
+func TestTakes_FullDiskPausesAStoreInMemory(t *testing.T) {
+	for _, c := range []struct {
+		name              string
+		free, value, peer int64
+		want              bool
+	}{
+		{"the reserve is whole", 10 << 20, 1 << 20, 300 << 20, true},
+		{"the value would go to disk", 10 << 20, 20 << 20, 300 << 20, false},
+		{"half of the reserve is used", 4 << 20, 1 << 20, 300 << 20, false},
+		{"the majority needs the member", 4 << 20, 1 << 20, 1, true},
+	} {
+		m := Member{LogMax: 1 << 30, Usage: Usage{Size: 1 << 20, Copy: 1 << 20, Headroom: 4 << 20}}
+		m.Measure(Volume{Free: 400 << 20}, 0)
+		m.Measure(Volume{Free: c.free, Log: 2 << 20}, 1)
+		l := clusterOf(disk(126<<20), disk(300<<20), disk(c.peer)).Limits(0)
+		if m.Takes(&l, grows(c.value), nil) != c.want {
+			t.Errorf("%s: it takes the put: %v", c.name, !c.want)
+		}
+	}
+}
+
+// Goal: a member pauses an eighth beyond its own limit, although its disk still has room. Method: the others are larger.
+func TestTakes_PausesBeyondItsLimit(t *testing.T) {
+	m := Member{LogMax: 1 << 30}
+	m.Measure(Volume{Free: 160 << 20}, 0)
+	l := clusterOf(m.Room(0), disk(300<<20), disk(300<<20)).Limits(0)
+	for size, want := range map[int64]bool{50 << 20: true, 55 << 20: false} {
+		if m.Usage = (Usage{Size: size, Headroom: 64 << 20}); m.Takes(&l, grows(1<<20), nil) != want {
+			t.Errorf("with %d MiB and a limit of %d, it takes a put: %v", size>>20, m.Room(0).Disk>>20, !want)
+		}
+	}
+}
+
+// Goal: on a small volume, the log's files and the reserve together can take the entries that are under way.
+// A large volume, whose segments are large, holds no more back for that.
+func TestReserve_MakesUpForASmallLog(t *testing.T) {
+	for volume, want := range map[Volume]int64{{Free: 158 << 20, Log: 2 << 20}: 18 << 20, {Free: 130 << 20, Log: 30 << 20}: 0, {Free: 100 << 30, Log: 32 << 20}: 0} {
+		m := Member{LogMax: 1 << 30}
+		if m.Measure(volume, 0); m.Reserve() != volume.Shares(m.LogMax).Reserve+want {
+			t.Errorf("%+v has a reserve of %d bytes", volume, m.Reserve())
+		}
+	}
+}

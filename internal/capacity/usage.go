@@ -1,5 +1,7 @@
 package capacity
 
+import "math"
+
 // Usage is the size of a store, in bytes.
 type Usage struct {
 	// Resident is the part of Size that is always in memory.
@@ -10,6 +12,8 @@ type Usage struct {
 	Copy int64
 	// Quota is the replicated quota that is in force, or 0.
 	Quota int64
+	// Headroom is how many bytes of large values may be added before they go to disk.
+	Headroom int64
 	// Spills means that new large values go to disk.
 	Spills bool
 	// Compacted is the revision of the last compaction.
@@ -32,7 +36,8 @@ type Sized[Revision ~int64] interface {
 func UsageOf[Revision ~int64](st Sized[Revision], budget int64) Usage {
 	u := Usage{Size: st.Size(), History: st.HistorySize(), Spills: st.Spills(), Compacted: int64(st.CompactRevision())}
 	_, u.Quota = st.Room()
-	if u.Resident, u.ResidentHistory = u.Size, u.History; budget != 0 {
+	if u.Resident, u.ResidentHistory, u.Headroom = u.Size, u.History, math.MaxInt64; budget != 0 {
+		u.Headroom = max(budget-st.LargeSize(), 0)
 		u.Resident, u.ResidentHistory = u.Size-st.LargeSize(), u.History-st.LargeHistorySize()
 	}
 	u.Copy = min(u.Size, u.Resident+budget)

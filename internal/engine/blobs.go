@@ -2,11 +2,8 @@ package engine
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
-	"math/bits"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -34,43 +31,49 @@ func (f *files) blobPath(number fmt.Stringer) string {
 
 // openBlob opens a blob file and reads its footer. Closing the file also ends the reader.
 func (f *files) openBlob(name string, opts ...vfs.OpenOption) (vfs.File, *blob.FileReader, error) {
-	file, err := f.FS.Open(name, opts...)
+	file, err := f.opened.open(f.FS, name, opts...)
 	if err != nil {
 		return nil, nil, err
 	}
-	file = checkedBlob{&readAhead{File: file}, name}
+	checked := &checkedBlob{File: &readAhead{File: file}, name: name, faults: f.e.cfg.faults}
 	var r *blob.FileReader
-	readable, err := sstable.NewSimpleReadable(file)
+	readable, err := sstable.NewSimpleReadable(checked)
 	if err == nil {
 		r, err = blob.NewFileReader(context.Background(), readable, blob.FileReaderOptions{})
 	}
 	if err == nil {
-		return file, r, nil
+		checked.index = int64(r.IndexHandle().Offset)
+		return checked, r, nil
 	}
 	_ = file.Close()
 	return nil, nil, damagedIfCorrupt(name, err)
 }
 
-// A checkedBlob verifies the large blocks that are read from a blob file. If Pebble finds a wrong checksum,
-// it tries to flip each of 300,000 bits, which takes 20 s for a block of 512 KiB.
+// A checkedBlob verifies the blocks that are read from a blob file.
+//
+// It passes a damaged block of values off as intact, if its shape is. The other values in it can then be read,
+// and the file can be rewritten. The hash in its id still shows which value is damaged.
+//
+// Other damage is an error. If Pebble found the wrong checksum, it would try to flip each of 300,000 bits,
+// which takes 20 s for a block of 512 KiB.
 type checkedBlob struct {
 	vfs.File
-	name string
+	name   string
+	index  int64 // the offset of the index, before which each read is one block of values
+	faults *faults
 }
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// ReadAt expects a large read to be one block, which ends with its CRC-32C as LevelDB masks it.
-func (f checkedBlob) ReadAt(p []byte, off int64) (int, error) {
+func (f *checkedBlob) ReadAt(p []byte, off int64) (int, error) {
 	n, err := f.File.ReadAt(p, off)
-	if err != nil || n < checkedBlockMin {
+	switch {
+	case err != nil, off >= f.index && n < checkedBlockMin, intact(p):
 		return n, err
+	case off < f.index && wellFormed(p):
+		seal(p)
+		f.faults.note(f.name, off)
+		return n, nil
 	}
-	sum := bits.RotateLeft32(crc32.Checksum(p[:n-crc32.Size], castagnoli), 17) + 0xa282ead8
-	if sum != binary.LittleEndian.Uint32(p[n-crc32.Size:]) {
-		return 0, damaged(f.name, fmt.Errorf("the block at offset %d has a wrong checksum", off))
-	}
-	return n, nil
+	return 0, damaged(f.name, fmt.Errorf("the block at offset %d has a wrong checksum", off))
 }
 
 func damagedIfCorrupt(name string, err error) error {
@@ -85,12 +88,10 @@ func (f *files) beginRewrite(info pebble.BlobFileRewriteInfo) {
 	f.rewriting.Store(f.blobPath(info.Input.DiskFileNum))
 }
 
-// checkRewrite makes the Engine fail unless all blocks of the file to be rewritten are intact.
-func (f *files) checkRewrite() {
+// checkRewrite returns an error unless Pebble can read all blocks of the file to be rewritten.
+func (f *files) checkRewrite() error {
 	name := f.rewriting.Load().(string)
-	if err := f.readBlocks(name); err != nil {
-		f.e.fail(f.e.explain(damagedIfCorrupt(name, err)))
-	}
+	return f.e.report(damagedIfCorrupt(name, f.readBlocks(name)))
 }
 
 func (f *files) readBlocks(name string) error {
@@ -123,6 +124,6 @@ func (f *files) readBlocks(name string) error {
 // endRewrite receives the errors of rewrites, which are no background errors to Pebble.
 func (e *Engine) endRewrite(info pebble.BlobFileRewriteInfo) {
 	if info.Err != nil && !errors.Is(info.Err, pebble.ErrCancelledCompaction) {
-		e.fail(e.explain(info.Err))
+		_ = e.report(info.Err)
 	}
 }

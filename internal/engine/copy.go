@@ -31,13 +31,13 @@ func Copy(from, to string, progress func(done, total int64) error) error {
 		name, kind := e.Name(), filepath.Ext(e.Name())
 		switch {
 		case e.IsDir(), name == "LOCK":
-		case (kind == ".sst" || kind == ".blob") && os.Link(filepath.Join(from, name), filepath.Join(to, name)) == nil:
+		case (kind == ".sst" || kind == blobSuffix || kind == asideSuffix) && os.Link(filepath.Join(from, name), filepath.Join(to, name)) == nil:
 		default:
 			rest, total = append(rest, name), total+info.Size()
 		}
 	}
 	for _, name := range rest {
-		err := copyFile(filepath.Join(from, name), filepath.Join(to, name), func(n int64) error {
+		err := CopyFile(filepath.Join(from, name), filepath.Join(to, name), func(n int64) error {
 			done += n
 			return progress(done, total)
 		})
@@ -52,7 +52,8 @@ func Copy(from, to string, progress func(done, total int64) error) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-func copyFile(from, to string, copied func(int64) error) error {
+// CopyFile makes a durable copy of a file. copied is called with the bytes of each piece, and its error ends the call.
+func CopyFile(from, to string, copied func(int64) error) error {
 	in, err := os.Open(from)
 	if err != nil {
 		return err

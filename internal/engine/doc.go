@@ -7,6 +7,9 @@
 // The first error of a write or of background work closes the Engine. The next Open finds
 // what a crash at that moment would have left.
 //
+// Damage is no such error. Within a value it costs only that value (blobs.go). Any other damage makes
+// the Folder begin a new Engine, into which it moves all values that the old files still have (folder.go).
+//
 // Start reading with engine.go. open.go checks a directory, and files.go and blobs.go keep errors from
 // reaching the places where Pebble would panic or try again forever. fit.go adapts it to a small disk.
 package engine

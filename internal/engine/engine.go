@@ -21,6 +21,7 @@ import (
 // Config configures an Engine.
 type Config struct {
 	Dir    string
+	Notes  string // the file of a Folder's values.Notebook
 	FS     vfs.FS // nil for that of the system
 	Memory int64  // for buffers and the cache
 	Files  int    // how many may be open; FilesMin is used if it is less
@@ -29,12 +30,15 @@ type Config struct {
 	Reserve Reserve
 	// ReadOnly leaves the files as they are. Only Get, IDs and Close may be called then.
 	ReadOnly bool
+
+	faults *faults // may be nil
 }
 
 // An Engine implements values.Engine. It makes its directory and takes its memory at the first Put.
 type Engine struct {
 	cfg        Config
-	scheduler  *scheduler // that of db
+	scheduler  *scheduler    // that of db
+	cache      *pebble.Cache // that of db, which keeps it
 	files      *files
 	merging    atomic.Bool   // compactions copy the values too
 	flushBytes atomic.Int64  // the most that a flush writes
@@ -43,6 +47,8 @@ type Engine struct {
 
 	working context.Context // ends with the first failure
 	fail    context.CancelCauseFunc
+	sound   context.Context // ends with that, or with the first damage that Pebble has met
+	harm    context.CancelCauseFunc
 
 	open   sync.RWMutex // held for reading while db is used; guards: closed
 	closed bool
@@ -59,7 +65,10 @@ type Engine struct {
 
 func newEngine(cfg Config) *Engine {
 	e := &Engine{cfg: cfg}
-	e.lastOld = sync.OnceValue(func() string { return lastID(e.db.Load()) })
+	e.lastOld = sync.OnceValue(func() (id string) {
+		_ = e.use(func(db *pebble.DB) error { id = lastID(db); return nil })
+		return id
+	})
 	e.flushBytes.Store(int64(cfg.bufferBytes()))
 	if e.garbage.Store(math.Float64bits(garbageRatio)); cfg.Reserve != nil {
 		e.garbage.Store(math.Float64bits(1))
@@ -85,13 +94,13 @@ func (e *Engine) InUse() bool { return e.db.Load() != nil }
 
 // Put implements values.Engine.
 func (e *Engine) Put(id store.ValueID, value []byte) error {
+	if e.has(id, value) {
+		return e.Err()
+	}
 	e.open.RLock()
 	defer e.open.RUnlock()
 	if e.closed {
 		return cmp.Or(e.Err(), values.ErrClosed)
-	}
-	if e.has(id) {
-		return e.Err()
 	}
 	return e.write(len(id)+len(value), func(db *pebble.DB) error { return db.Set(id, value, pebble.NoSync) })
 }

@@ -31,11 +31,7 @@ const (
 
 var quiet = slog.New(slog.DiscardHandler)
 
-func check(err error) {
-	if err != nil {
-		panic(err)
-	}
-}
+var check = testenv.Must
 
 func must[T any](x T, err error) T {
 	check(err)
@@ -96,9 +92,9 @@ func mustHave(t *testing.T, e *Engine, to int, gone func(n int) bool) {
 
 // awaitRewrites waits until Pebble has no reason to rewrite a blob file, or has failed.
 func awaitRewrites(e *Engine) {
-	for db := e.db.Load(); e.Err() == nil; <-time.After(time.Millisecond) {
+	for db := e.db.Load(); db != nil && e.sound.Err() == nil; <-time.After(time.Millisecond) {
 		m := db.Metrics()
-		if b := m.BlobFiles; m.Compact.NumInProgress == 0 && float64(b.ValueSize-b.ReferencedValueSize) <= garbageRatio*float64(b.ValueSize) {
+		if b := m.BlobFiles; m.Compact.NumInProgress == 0 && float64(b.ValueSize)-float64(b.ReferencedValueSize) <= garbageRatio*float64(b.ValueSize) {
 			db.TestOnlyWaitForCleaning()
 			return
 		}

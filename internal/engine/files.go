@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -16,6 +17,7 @@ type files struct {
 	vfs.FS
 	e         *Engine
 	readers   *readers
+	opened    openFiles
 	rewriting atomic.Value                 // the path of the blob file that Pebble has last begun to rewrite
 	manifest  atomic.Pointer[manifestPart] // what is synced of the newest MANIFEST; nil if that is not known
 }
@@ -46,7 +48,9 @@ func (f *files) grow(bytes int, do func() error) error {
 func (f *files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	switch {
 	case category == rewriteCategory:
-		f.checkRewrite()
+		if err := f.checkRewrite(); err != nil {
+			return nil, err
+		}
 	case strings.HasPrefix(f.PathBase(name), "marker.manifest."):
 		f.syncDir() // the marker must not survive a power cut without its MANIFEST
 	}
@@ -54,23 +58,36 @@ func (f *files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, e
 	if err := f.grow(0, func() (err error) { made, err = f.FS.Create(name, category); return err }); err != nil {
 		return nil, err
 	}
-	f.restrict(name)
+	restrict(f.FS, name)
 	if number, ok := strings.CutPrefix(f.PathBase(name), manifestPrefix); ok {
 		made = &manifestFile{File: made, written: manifestPart{number: number}, synced: &f.manifest}
 	}
 	return file{made, f, hasData(name)}, nil
 }
 
+// writeFile makes a private file, and syncs it. After an error it leaves none.
+func writeFile(fs vfs.FS, name string, write func(io.Writer) error) error {
+	file, err := fs.Create(name, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	restrict(fs, name)
+	if err = errors.Join(write(file), file.Sync(), file.Close()); err != nil {
+		_ = fs.Remove(name)
+	}
+	return err
+}
+
 // restrict makes a new file private. The directory is, so a file system without modes does no harm.
-func (f *files) restrict(name string) {
-	if f.FS == vfs.Default {
+func restrict(fs vfs.FS, name string) {
+	if fs == vfs.Default {
 		_ = os.Chmod(name, 0o600)
 	}
 }
 
 func (f *files) Lock(name string) (lock io.Closer, err error) {
 	err = f.grow(0, func() error { lock, err = f.FS.Lock(name); return err })
-	f.restrict(name)
+	restrict(f.FS, name)
 	return lock, err
 }
 
@@ -87,6 +104,7 @@ func (f *files) Remove(name string) error {
 	if err := f.e.Err(); err != nil {
 		return err
 	}
+	f.opened.forget(name)
 	err := f.FS.Remove(name)
 	if r := f.e.cfg.Reserve; err == nil && r != nil {
 		r.Refill()
@@ -99,7 +117,7 @@ func (f *files) Open(name string, opts ...vfs.OpenOption) (file vfs.File, err er
 		file, _, err = f.openBlob(name, opts...)
 		err = f.e.explain(err)
 	} else {
-		file, err = f.FS.Open(name, opts...)
+		file, err = f.opened.open(f.FS, name, opts...)
 	}
 	if err != nil {
 		return nil, err
@@ -117,14 +135,7 @@ func (f *files) OpenDir(name string) (vfs.File, error) {
 
 // syncDir syncs the Engine's directory, or makes the Engine fail.
 func (f *files) syncDir() {
-	_ = f.change(func() error {
-		dir, err := f.FS.OpenDir(f.e.cfg.Dir)
-		if err != nil {
-			return err
-		}
-		defer dir.Close()
-		return dir.Sync()
-	})
+	_ = f.change(func() error { return syncDir(f.FS, f.e.cfg.Dir) })
 }
 
 // A file is open for writing, or a directory.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"math"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -47,28 +48,18 @@ func garbageAllowed(db *pebble.DB, m *pebble.Metrics, room int64) float64 {
 	return 1
 }
 
-// has reports whether a value was put before the Engine was opened, and is still there. A restart puts all
+// has reports whether a value was put before the Engine was opened, and is still intact. A restart puts all
 // values again that the log has, and a full disk has no room for second copies.
-func (e *Engine) has(id []byte) bool {
+func (e *Engine) has(id, value []byte) bool {
 	if last := e.lastOld(); last == "" || string(id) > last {
 		return false
 	}
-	r := e.files.readers
-	r.add(&r.scans, 1)
-	defer r.add(&r.scans, -1)
-	it, err := e.db.Load().NewIter(nil)
-	if err != nil {
-		return false
-	}
-	found := it.SeekGE(id) && string(it.Key()) == string(id)
-	return it.Close() == nil && found
+	old, err := e.Get(id)
+	return err == nil && bytes.Equal(old, value)
 }
 
 // lastID returns the highest id, or "" if there is none or it cannot be read.
 func lastID(db *pebble.DB) (id string) {
-	if db == nil {
-		return ""
-	}
 	if it, err := db.NewIter(nil); err == nil {
 		if it.Last() {
 			id = string(it.Key())

@@ -31,6 +31,11 @@ const (
 	// checkedBlockMin is the size of a block in which Pebble would search for a flipped bit for 0.2 s.
 	checkedBlockMin = 16 << 10
 
+	// renewalsMax is how often one call may meet damage, before the disk counts as broken.
+	renewalsMax = 3
+	// faultsMax is the most damaged blocks that are told apart.
+	faultsMax = 1 << 14
+
 	// Below smallMemory, the process cannot spare what malloc keeps. Returning that makes large reads slower.
 	smallMemory = 32 << 20
 

@@ -22,7 +22,8 @@ func Open(cfg Config) (*Engine, error) {
 	cfg.FS, cfg.Files = cmp.Or(cfg.FS, vfs.Default), max(cfg.Files, FilesMin)
 	e := newEngine(cfg)
 	e.working, e.fail = context.WithCancelCause(context.Background())
-	e.files = &files{FS: cfg.FS, e: e, readers: newReaders(cfg.Files - ownFiles)}
+	e.sound, e.harm = context.WithCancelCause(e.working)
+	e.files = &files{FS: cfg.FS, e: e, readers: newReaders(cfg.Files - ownFiles), opened: openFiles{names: map[*openFile]string{}}}
 	names, err := cfg.FS.List(cfg.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
@@ -31,7 +32,7 @@ func Open(cfg Config) (*Engine, error) {
 			err = e.start()
 		}
 	}
-	if err = cmp.Or(e.Err(), e.explain(err)); err != nil {
+	if err = cmp.Or(context.Cause(e.sound), e.explain(err)); err != nil {
 		_ = e.Close()
 		return nil, err
 	}
@@ -49,6 +50,7 @@ func showsUse(name string) bool {
 func (e *Engine) check() error {
 	o := e.options()
 	defer o.FileCache.Unref()
+	defer o.Cache.Unref()
 	o.ReadOnly = true
 	db, err := pebble.Open(e.cfg.Dir, o)
 	if err != nil {
@@ -105,6 +107,7 @@ func (e *Engine) start() error {
 	e.removeAll("*.log") // It is empty, but Pebble would flush it, and wait for a full disk forever.
 	o := e.options()
 	defer o.FileCache.Unref()
+	defer o.Cache.Unref()
 	db, err := pebble.Open(e.cfg.Dir, o)
 	if err != nil {
 		return err

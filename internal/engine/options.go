@@ -12,19 +12,20 @@ import (
 // bufferBytes returns the size of a write buffer. One is filled while another is flushed.
 func (c *Config) bufferBytes() int { return int(c.Memory / 4) }
 
-// options returns Pebble's options. The caller must release their FileCache.
+// options returns Pebble's options. The caller must release their FileCache and Cache.
 func (e *Engine) options() *pebble.Options {
 	cached := e.files.readers.cacheSize()
+	e.cache = pebble.NewCache(e.cfg.Memory)
 	o := &pebble.Options{
 		FS: e.files, Logger: logger{e}, DisableWAL: true, FormatMajorVersion: pebble.FormatValueSeparation,
 		FileCache: pebble.NewFileCache(min(runtime.GOMAXPROCS(0), 1+cached/64), cached),
-		CacheSize: e.cfg.Memory, MemTableSize: uint64(e.cfg.bufferBytes()), // the cache includes the buffers
+		Cache:     e.cache, MemTableSize: uint64(e.cfg.bufferBytes()), // the cache includes the buffers
 		MemTableStopWritesThreshold: math.MaxInt16, L0StopWritesThreshold: math.MaxInt16, // see Engine.write
 		L0CompactionThreshold: 2 * l0Depth, LBaseMaxBytes: baseLevelBytes, MaxManifestFileSize: manifestBytes,
 		DisableTableStats: true, // they find garbage, as Shrink does, and retry a damaged table without a pause
 		EventListener: &pebble.EventListener{
-			BackgroundError:      func(err error) { e.fail(e.explain(err)) },
-			DataCorruption:       func(c pebble.DataCorruptionInfo) { e.fail(damaged(c.Path, c.Details)) },
+			BackgroundError:      func(err error) { _ = e.report(err) },
+			DataCorruption:       func(c pebble.DataCorruptionInfo) { e.harm(damaged(c.Path, c.Details)) },
 			BlobFileRewriteBegin: e.files.beginRewrite,
 			BlobFileRewriteEnd:   e.endRewrite,
 		},
@@ -58,7 +59,7 @@ func (l logger) Infof(format string, args ...any) {
 }
 
 func (l logger) Errorf(format string, args ...any) {
-	if l.e.Err() == nil {
+	if l.e.sound.Err() == nil {
 		l.e.cfg.Log.Warn("Pebble reports an error", "text", fmt.Sprintf(format, args...))
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// A scheduler lets Pebble run one compaction at a time, and none after the Engine has failed. Unlike Pebble's
+// A scheduler lets Pebble run one compaction at a time, and none after a failure or damage. Unlike Pebble's
 // own it can be stopped before a call of Compact is cancelled, which could otherwise end in a panic.
 type scheduler struct {
 	e       *Engine
@@ -26,7 +26,7 @@ func (s *scheduler) Unregister() {
 }
 
 func (s *scheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
-	return s.e.Err() == nil && s.running.CompareAndSwap(false, true), s
+	return s.e.sound.Err() == nil && s.running.CompareAndSwap(false, true), s
 }
 
 // Done starts the compaction that was refused while the last one ran.

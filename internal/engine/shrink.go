@@ -9,7 +9,7 @@ import (
 )
 
 // Shrink implements values.Engine. By compacting the ids, Pebble finds which values are garbage. Once that has
-// begun, only a failure interrupts it; see scheduler.
+// begun, only a failure or damage interrupts it; see scheduler.
 func (e *Engine) Shrink(ctx context.Context) error {
 	if err := cmp.Or(e.Flush(), ctx.Err()); err != nil {
 		return err
@@ -25,14 +25,14 @@ func (e *Engine) Shrink(ctx context.Context) error {
 		defer e.merging.Store(false)
 		compacting, cancel := context.WithCancel(context.Background())
 		defer cancel()
-		defer context.AfterFunc(e.working, func() { e.scheduler.Unregister(); cancel() })()
+		defer context.AfterFunc(e.sound, func() { e.scheduler.Unregister(); cancel() })()
 		err := db.Compact(compacting, nil, []byte{0xff}, false)
 		if err == nil && hasMiddleLevels(db) {
 			// Compact ends at the level that was the last when it began. If Pebble has added one meanwhile,
 			// the deletions have not reached their ids.
 			err = db.Compact(compacting, nil, []byte{0xff}, false)
 		}
-		return cmp.Or(e.Err(), e.explain(err))
+		return cmp.Or(context.Cause(e.sound), e.explain(err))
 	})
 }
 

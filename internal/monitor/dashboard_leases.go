@@ -76,7 +76,7 @@ func queueReport(s *store.Store, name string, budget *int) (api.QueueReport, boo
 	return r, true
 }
 
-// valueOf returns the value of a version, or nothing if the disk fails, which stops the member.
+// valueOf returns the value of a version, or nothing if it cannot be read.
 func valueOf(s *store.Store, kv *store.KeyValue) []byte {
 	kv, _ = s.Loaded(kv)
 	return kv.Value

@@ -144,6 +144,8 @@ func commandKey(data []byte) string {
 		return "tick"
 	case c.Quota != nil:
 		return "set the quota"
+	case c.Loss != nil:
+		return "record lost values"
 	case c.AuthChange != nil:
 		return "change users or roles"
 	}

@@ -27,6 +27,8 @@ func (s *Monitor) failure(ctx context.Context, local bool) string {
 		return s.cfg.ErrorText(host.ErrStopped)
 	case !local && st.KnownLeader() == 0:
 		return s.cfg.ErrorText(host.ErrNoLeader)
+	case !local && st.Brief().Joining:
+		return "veche: " + service.ErrJoining.Error()
 	}
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
@@ -124,6 +126,7 @@ func (s *Monitor) addChecks(routes map[string]http.Handler, kind string, checks 
 		s.serveChecks(w, r, kind, checks, r.URL.Query()["exclude"])
 	})
 	for i, c := range checks {
+		s.metrics.declareCheck(kind, c.name)
 		routes["GET /"+kind+"/"+c.name] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.serveChecks(w, r, kind, checks[i:i+1], nil) })
 	}
 }

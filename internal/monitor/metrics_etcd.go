@@ -41,6 +41,12 @@ func newEtcdMetrics(r prometheus.Registerer) etcdMetrics {
 	return m
 }
 
+// declareCheck starts the counters of a check at 0.
+func (m *etcdMetrics) declareCheck(kind, name string) {
+	m.checksTotal.WithLabelValues(kind, name, "success")
+	m.checksTotal.WithLabelValues(kind, name, "error")
+}
+
 // check counts a check of /livez or /readyz.
 func (m *etcdMetrics) check(kind, name string, succeeded bool) {
 	status := "error"

@@ -10,6 +10,7 @@ import (
 	"veche/internal/auth"
 	"veche/internal/listen"
 	"veche/internal/service"
+	"veche/internal/values"
 	"veche/raft"
 	"veche/secure"
 	"veche/store"
@@ -21,6 +22,8 @@ type Service interface {
 	Stats() service.Stats
 	SpaceShort() bool
 	Spills() bool
+	KeepsHistory() bool
+	ValueHealth() values.Health
 	Warnings() []string
 	Space() service.SpaceReport
 	View(func(*store.Store))

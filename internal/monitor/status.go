@@ -35,7 +35,8 @@ func (s *Monitor) statusReport(st *service.State) api.StatusReport {
 		LeaseReads:        s.cfg.Member.LeaseReads,
 		Lease:             st.Lease != 0,
 	}
-	r.Paused = st.NoRoom
+	r.Paused, r.KeepsHistory = st.NoRoom, s.cfg.Service.KeepsHistory()
+	r.Values = valuesReport(s.cfg.Service.ValueHealth())
 	r.Limits, r.Lacking = spaceReports(st, s.cfg.Service.Space())
 	if st.Role == raft.Leader {
 		r.LastContactMS = 0

@@ -48,8 +48,8 @@ type Lender interface {
 	Release()
 }
 
-// StateIn returns the state machine's bytes in a snapshot file.
-func StateIn(file *wal.SnapshotReader) (io.Reader, error) {
+// StateIn returns the state machine's bytes in a snapshot file or a backup.
+func StateIn(file io.Reader) (io.Reader, error) {
 	in := bufio.NewReaderSize(file, snapshotPiece)
 	_, err := readHead(in)
 	return in, err

@@ -21,6 +21,7 @@ type Applier struct {
 	annex    Annex        // may be nil
 	quarters Quarters     // may be nil
 	deferred []raft.Entry // handed over, but not applied for lack of room
+	damaged  bool         // or because the first of them needs a damaged value
 	floor    raft.Level   // of the last applied configuration
 	sessions sessions
 	index    raft.Index // of the last applied entry
@@ -59,6 +60,7 @@ type ApplyBatch struct {
 	// batch has no entries then. Open the file and call Applier.Restore.
 	Restore *raft.Base
 
+	next    int        // the first of Entries that is not applied, after ErrBlocked
 	waiting []waiting  // the commands among Entries that end here, in the same order
 	reads   []*Request // reads that may be served after the last entry
 	capture *raft.Base // if not nil, the state is captured after the last entry
@@ -73,6 +75,7 @@ type ApplyBatch struct {
 
 	limits  *capacity.Limits // of the cluster, if the group has Quarters
 	paused  raft.Index       // the entry that waits for room: as the Loop knows it, and then after the batch
+	damaged bool             // that entry waits for a damaged value instead
 	toggled bool             // the batch has changed paused
 	missed  bool             // the state was not at the base of capture
 	state   raft.Room        // after a capture or a Restore
@@ -108,18 +111,21 @@ type Applied struct {
 	Capture *Capture // nil if no snapshot is due
 }
 
-// Apply applies a batch. It ends every request in it, even if it returns an error. The
-// group cannot continue after an error: the entries are out of order, or one was written by
+// Apply applies a batch. It ends every request in it, even if it returns an error, unless that
+// is ErrBlocked. The group cannot continue after any other error: the entries are out of order, or one was written by
 // a newer program.
 func (a *Applier) Apply(b *ApplyBatch, out *Applied) error {
 	out.Done, out.Capture = out.Done[:0], nil
 	var failed error
-	for failed == nil && len(a.deferred) > 0 && a.takes(b, &a.deferred[0]) {
-		_, _, failed = a.applyAndNote(b, &a.deferred[0], false)
+	for a.damaged = false; failed == nil && len(a.deferred) > 0 && a.takes(b, &a.deferred[0]); {
+		if _, _, failed = a.applyAndNote(b, &a.deferred[0], false); isBlockage(failed) {
+			a.damaged, failed = true, nil
+			break
+		}
 		a.deferred = a.deferred[1:]
 	}
 	next := 0
-	for k := range b.Entries {
+	for k := b.next; k < len(b.Entries); k++ {
 		var value any
 		var err error
 		asked := next < len(b.waiting) && b.waiting[next].at == k
@@ -129,6 +135,12 @@ func (a *Applier) Apply(b *ApplyBatch, out *Applied) error {
 			a.deferred, err = append(a.deferred, *e), ErrUnknown
 		default:
 			value, err, failed = a.applyAndNote(b, e, asked)
+		}
+		if why, blocked := failed.(*Blockage); blocked && why.GiveUp {
+			a.deferred, a.damaged, err, failed = append(a.deferred, b.Entries[k]), true, ErrUnknown, nil
+		} else if blocked {
+			b.next, b.waiting = k, b.waiting[next:]
+			return ErrBlocked
 		}
 		if asked {
 			if failed != nil {
@@ -177,10 +189,11 @@ func (a *Applier) Restore(b *ApplyBatch, snapshot io.Reader, out *Applied) error
 	if b.Restore.Index <= a.index {
 		return errOrder
 	}
+	passed := min(uint64(len(a.deferred)), uint64(b.Restore.Index-a.index))
 	if err := a.restore(b.Restore, snapshot); err != nil {
 		return err
 	}
-	a.restored, a.deferred = true, nil
+	a.restored, a.deferred = true, a.deferred[passed:]
 	a.reportPause(b)
 	row := a.sessions.of(b.self)
 	b.row = &row
@@ -229,6 +242,7 @@ func (a *Applier) apply(b *ApplyBatch, e *raft.Entry, asked bool) (value any, er
 	if a.Before != nil {
 		a.Before(e.Index)
 	}
+	term, row := a.term, a.sessions.of(s.member)
 	a.index, a.term = e.Index, e.Term
 	if err != nil { // no member of this cluster wrote it
 		a.repeats++
@@ -256,7 +270,17 @@ func (a *Applier) apply(b *ApplyBatch, e *raft.Entry, asked bool) (value any, er
 			return nil, nil, &haltError{e.Index, cause}
 		}
 	}
+	if why, blocked := value.(*Blockage); blocked {
+		row.member = s.member
+		a.index, a.term, *a.sessions.row(s.member) = e.Index-1, term, row
+		return nil, nil, why
+	}
 	return value, nil, nil
+}
+
+func isBlockage(err error) bool {
+	_, is := err.(*Blockage)
+	return is
 }
 
 // reach reports the last applied entry to GroupConfig.Reached.

@@ -21,7 +21,7 @@
 //	      ← KindSnapshotChunk ← Effects.Send ←
 //	Effects.Snapshots → Keeper ⇒ Kept → InputInstalled → Effects.Apply (Restore)
 //
-// A file may refer to data beside it; see annex.go.
+// A file may refer to data beside it; see annex.go. mend.go has what happens if those are damaged.
 //
 // Every command is stamped by the member that accepts it: (member, boot, sequence). Until
 // it has ended, it is sent again to each new leader with the same stamp. The session table,

@@ -16,9 +16,9 @@ var (
 	ErrTooLarge   = errors.New("the command is too large")
 	ErrUnknown    = errors.New("the outcome is unknown: the command may or may not be applied; read the data before you try again")
 	ErrStopped    = errors.New("the server has stopped")
-	ErrRemoved    = errors.New("this server was removed from the cluster; its data directory can be deleted")
+	ErrRemoved    = errors.New("this server was removed from the cluster")
 	ErrFresh      = errors.New("this server's disk was empty at startup, and it belongs to no cluster yet")
-	ErrNoRoom     = errors.New("this member lacks room for the data on its disk or in its memory, and has paused; ask another member")
+	ErrNoRoom     = errors.New("this member has paused, since it lacks room for the data on its disk or in its memory, or waits for a damaged value; ask another member")
 	ErrSkipped    = errors.New("the command was not applied: it crashed the servers that applied it, so the cluster has skipped it")
 )
 

@@ -17,6 +17,8 @@ type Inbox struct {
 	transfers   []transferAsked
 	requests    []groupRequest
 	cancels     []groupRequest
+	mended      []raft.Message
+	damaged     []raft.GroupID
 }
 
 type groupSeq struct {
@@ -142,6 +144,9 @@ func messageBytes(m *raft.Message) int {
 	if m.Annex != nil {
 		n += len(m.Annex.Request)
 	}
+	if m.Value != nil {
+		n += len(m.Value.ID) + len(m.Value.Data)
+	}
 	if m.Chunk != nil {
 		n += len(m.Chunk.Data)
 	}
@@ -157,7 +162,8 @@ func (b *Inbox) empty() {
 	clear(b.kept)
 	b.messages, b.bytes = b.messages[:0], 0
 	b.persisted, b.applied, b.snapshotted = b.persisted[:0], b.applied[:0], b.snapshotted[:0]
-	b.kept = b.kept[:0]
+	clear(b.mended)
+	b.kept, b.mended, b.damaged = b.kept[:0], b.mended[:0], b.damaged[:0]
 	b.downs, b.transfers = b.downs[:0], b.transfers[:0]
 	b.requests, b.cancels = b.requests[:0], b.cancels[:0]
 }

@@ -141,6 +141,8 @@ const (
 	roomChangeEvery = 100 * raft.Millisecond
 	roomRepeatEvery = raft.Second
 	roomSilentAfter = 3 * raft.Second
+	// It also looks whenever its log has grown by roomLookBytes.
+	roomLookBytes = 1 << 20
 	// refeedAfter is how long a paused member may free garbage before it is offered a snapshot.
 	refeedAfter = 2 * raft.Second
 )

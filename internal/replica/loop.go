@@ -34,6 +34,8 @@ type Effects struct {
 	Apply []*ApplyBatch
 	// Snapshots are for the Keeper. After each call Loop.Kept.
 	Snapshots []*SnapshotWork
+	// Values are for the Mender.
+	Values []raft.Message
 	// Done are requests that have ended without the Applier.
 	Done []Completion
 	// Events are what the cores have noticed and decided.
@@ -52,7 +54,8 @@ func (e *Effects) reset() {
 	clear(e.Snapshots)
 	clear(e.Done)
 	e.Records, e.Send, e.Apply = e.Records[:0], e.Send[:0], e.Apply[:0]
-	e.Snapshots = e.Snapshots[:0]
+	clear(e.Values)
+	e.Snapshots, e.Values = e.Snapshots[:0], e.Values[:0]
 	e.Done, e.Events = e.Done[:0], e.Events[:0]
 	e.Changed, e.Wake = false, raft.Never
 }
@@ -229,6 +232,7 @@ func (l *Loop) deliver(now raft.Time, out *Effects) {
 			l.step(g, now, raft.Input{Kind: raft.InputTransfer, Peer: t.to}, out)
 		}
 	}
+	l.deliverMended(out)
 	l.deliverRequests(now, out)
 }
 
@@ -248,6 +252,8 @@ func (l *Loop) receive(g *Group, m *raft.Message, now raft.Time, out *Effects) {
 		g.receiveDigest(m, now, out)
 	case m.Kind == raft.KindRoom && m.Room != nil:
 		g.receiveRoom(m, now)
+	case m.Kind == raft.KindValue && m.Value != nil:
+		g.receiveValue(m, out)
 	case g.mayStep(m, out):
 		l.step(g, now, raft.Input{Kind: raft.InputReceive, Message: m}, out)
 	}
@@ -261,6 +267,7 @@ func (l *Loop) kept(g *Group, w *SnapshotWork, now raft.Time, out *Effects) {
 	case workOpen, workWrite, workFinish:
 		if base := g.fetchDone(w, now, out); base != nil {
 			l.step(g, now, raft.Input{Kind: raft.InputInstalled, Base: base, Index: base.Index}, out)
+			l.leapTo(g, base, now, out)
 		}
 	}
 }
@@ -295,6 +302,7 @@ func (l *Loop) step(g *Group, now raft.Time, in raft.Input, out *Effects) {
 	g.wake = o.Wake
 	if o.Write.Seq != 0 {
 		out.Records = append(out.Records, wal.Record{Group: g.id, Write: o.Write})
+		g.room.noteWritten(o.Write.Entries, now)
 	}
 	if first := o.Write.Cut; first != nil && first.Index == 0 {
 		g.config = first.Config

@@ -33,9 +33,13 @@ type room struct {
 	status  raft.Status // at the latest look; reused
 	began   raft.Time
 	lookAt  raft.Time
+	written int // bytes of entries since noteWritten last asked for a look
 
 	// The reports of this member: now, at its latest capture, and at its newest snapshot.
 	present, captured, saved raft.Room
+
+	damaged bool       // the member has paused for a damaged value; see mend_leap.go
+	leap    raft.Fetch // the latest snapshot that it has asked for because of that
 
 	paused   raft.Index // the entry before which the Applier waits, or 0
 	retry    bool       // it is to try that entry again
@@ -52,6 +56,7 @@ type reporter struct {
 	boot                      raft.Boot
 	heardAt, pausedAt, sentAt raft.Time // sentAt is 0 if it needs a report at once
 	sent                      raft.Room
+	oversized                 raft.Index // a snapshot that it was offered, and that is too large for it
 }
 
 // Rooms returns the latest reports by member. The map must not be changed.
@@ -81,6 +86,16 @@ func (g *Group) roomWake() raft.Time {
 		return g.room.lookAt
 	}
 	return raft.Never
+}
+
+// noteWritten brings the next look forward if the log grows fast, since it could fill a disk before that look.
+func (r *room) noteWritten(entries []raft.Entry, now raft.Time) {
+	for i := range entries {
+		r.written += len(entries[i].Data)
+	}
+	if r.written >= roomLookBytes {
+		r.written, r.lookAt = 0, min(r.lookAt, now)
+	}
 }
 
 func (g *Group) receiveRoom(m *raft.Message, now raft.Time) {
@@ -113,6 +128,7 @@ func (l *Loop) lookAtRoom(g *Group, now raft.Time, out *Effects) {
 	}
 	config := g.roomConfig()
 	g.noteSilence(config, now)
+	own.Damaged, own.Snapshot = r.damaged, r.status.Snapshot
 
 	c := capacity.Cluster{Config: config, Self: g.self, Leader: g.leader, Own: own, Rooms: r.rooms, Capacities: g.capacities}
 	if limits := c.Limits(0); r.limits == nil || limits != *r.limits {
@@ -134,10 +150,15 @@ func (l *Loop) lookAtRoom(g *Group, now raft.Time, out *Effects) {
 	out.Changed = out.Changed || r.out != wasOut
 
 	logLimit, spare, tidies := q.Disk(r.limits.Needs(own.Disk))
-	if r.spare = spare; int(logLimit) != r.logBytes || r.told != r.paused {
-		r.logBytes, r.told = int(logLimit), r.paused
-		l.step(g, now, raft.Input{Kind: raft.InputRoom, Index: r.paused, LogBytes: r.logBytes}, out)
+	refuses := r.paused
+	if r.damaged {
+		refuses = 0
 	}
+	if r.spare = spare; int(logLimit) != r.logBytes || r.told != refuses {
+		r.logBytes, r.told = int(logLimit), refuses
+		l.step(g, now, raft.Input{Kind: raft.InputRoom, Index: refuses, LogBytes: r.logBytes}, out)
+	}
+	g.lookForLeap(config, now, out)
 	if tidies && g.handed > r.status.Snapshot {
 		g.trigger.want()
 	}

@@ -1,6 +1,9 @@
 package replica
 
-import "veche/raft"
+import (
+	"veche/internal/capacity"
+	"veche/raft"
+)
 
 // The Applier asks the Quarters before each command. If there is no room, it keeps that entry and all that
 // it was handed after it. The group then hands over no more, the core takes no entries, and requests fail.
@@ -28,7 +31,7 @@ func (a *Applier) reportPause(b *ApplyBatch) {
 	if len(a.deferred) == 0 {
 		a.deferred = nil
 	}
-	b.toggled, b.paused = b.paused != a.Paused(), a.Paused()
+	b.toggled, b.paused, b.damaged = b.paused != a.Paused(), a.Paused(), a.damaged && a.deferred != nil
 	if a.quarters != nil && (b.capture != nil || b.Restore != nil) {
 		b.state = a.quarters.Room()
 	}
@@ -45,8 +48,8 @@ func (g *Group) notePause(b *ApplyBatch, now raft.Time) {
 	case b.capture != nil:
 		r.captured = b.state
 	}
-	if r.paused != b.paused {
-		r.paused, r.lookAt = b.paused, now
+	if r.paused != b.paused || r.damaged != b.damaged {
+		r.paused, r.damaged, r.lookAt = b.paused, b.damaged, now
 	}
 	if r.logBytes != 0 && len(b.Entries) > 0 { // writes fill a small disk between two ordinary looks
 		r.lookAt = min(r.lookAt, now+raft.Time(raft.Millisecond))
@@ -94,11 +97,18 @@ func (l *Loop) refeed(g *Group, was map[raft.NodeID]bool, now raft.Time, out *Ef
 	for _, p := range s.Peers {
 		report := r.rooms[p.ID]
 		fits := !report.Silent && !r.limits.Lacks(report, r.present.Size, r.present.Resident)
-		stuck := fits && report.Paused != 0 && p.Snapshot == 0 && now-r.heard[p.ID].pausedAt >= raft.Time(refeedAfter)
+		stuck := fits && report.Paused != 0 && !report.Damaged && p.Snapshot == 0 && now-r.heard[p.ID].pausedAt >= raft.Time(refeedAfter)
+		// An offer that is too large must not outlast a smaller snapshot. The member would take it, and then have no room for the next.
+		h, tooLarge := r.heard[p.ID], capacity.Exceeds(report, r.saved.Size, r.saved.Resident)
+		if tooLarge && p.Snapshot == s.Snapshot {
+			h.oversized = p.Snapshot
+			r.heard[p.ID] = h
+		}
+		outdated := p.Snapshot != 0 && p.Snapshot < s.Snapshot && (was[p.ID] || p.Snapshot == h.oversized && !tooLarge)
 		switch {
 		case fits && r.lacking[p.ID], stuck && s.Snapshot <= p.Match:
 			g.snapshotIfNew()
-		case stuck, was[p.ID] && p.Snapshot != 0 && p.Snapshot < s.Snapshot:
+		case stuck, outdated:
 			l.step(g, now, raft.Input{Kind: raft.InputOffer, Peer: p.ID}, out)
 		}
 	}

@@ -32,6 +32,7 @@ type File struct {
 	path string
 	free func() int64
 	size atomic.Int64 // changes under mu
+	used atomic.Pointer[func()]
 
 	mu     sync.Mutex // held during a retry; guards: locked, file, goal
 	locked bool
@@ -75,11 +76,17 @@ func (f *File) Refill() {
 	f.grow()
 }
 
+// WhenUsed sets a function that is called after each Retry that has found the disk full.
+func (f *File) WhenUsed(call func()) { f.used.Store(&call) }
+
 // Retry returns err, unless that means a full disk. Then it releases room for some bytes and calls again,
 // until the result is another or the reserve is used up. again must not sync, nor use the File.
 func (f *File) Retry(err error, bytes int, again func() error) error {
 	if !isFull(err) {
 		return err
+	}
+	if used := f.used.Load(); used != nil {
+		defer (*used)()
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()

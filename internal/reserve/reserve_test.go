@@ -63,6 +63,8 @@ func TestRetry_ReleasesNoMoreThanItNeeds(t *testing.T) {
 			space := int64(1 << 30)
 			f, _ := locked(t, t.TempDir(), &space)
 			f.Keep(16 * piece)
+			told := false
+			f.WhenUsed(func() { told = true })
 			err := f.Retry(c.cause, 0, func() error {
 				if f.mu.TryLock() {
 					t.Fatal("Keep could take the space back")
@@ -75,7 +77,9 @@ func TestRetry_ReleasesNoMoreThanItNeeds(t *testing.T) {
 			if errors.Is(err, c.cause) != c.fails {
 				t.Errorf("the result is %v", err)
 			}
-			mustHold(t, f, c.left)
+			if mustHold(t, f, c.left); told != (c.left < 16) {
+				t.Errorf("the use of the reserve is reported: %v", told)
+			}
 		})
 	}
 }

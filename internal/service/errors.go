@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"veche/host"
+	"veche/internal/values"
 	"veche/store"
 )
 
@@ -55,7 +56,8 @@ func (e RefusedError) Error() string { return string(e) }
 // temporary reports whether a request may succeed if it is repeated.
 func temporary(err error) bool {
 	_, held := errors.AsType[*host.HeldError](err)
-	return held || slices.ContainsFunc(temporaryErrors, func(e error) bool { return errors.Is(err, e) })
+	_, damaged := errors.AsType[*values.DamageError](err)
+	return held || damaged || slices.ContainsFunc(temporaryErrors, func(e error) bool { return errors.Is(err, e) })
 }
 
 var temporaryErrors = []error{

@@ -11,6 +11,7 @@ import (
 type Compaction struct {
 	Period    time.Duration  // the time that can be read, if not 0
 	Revisions store.Revision // the revisions that can be read, if not 0
+	Strict    bool           // keep that much even if space is short, and refuse puts instead
 }
 
 // A compactor decides when the history is compacted. Every member has one, so that a new
@@ -63,3 +64,9 @@ func (c *compactor) next(now time.Duration, revision, compacted store.Revision) 
 
 // failed makes a compaction due again after an interval.
 func (c *compactor) failed() { c.last -= c.every() - c.interval() }
+
+// KeepsHistory reports whether members that join should discard no history without a setting, if its Node knows.
+func (s *Service) KeepsHistory() bool {
+	n, knows := s.cfg.Node.(interface{ KeepsHistory() bool })
+	return knows && n.KeepsHistory()
+}

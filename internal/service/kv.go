@@ -114,6 +114,9 @@ func withLarge(t store.Txn, large bool) *store.Txn {
 
 // Put sets a key.
 func (s *Service) Put(ctx context.Context, p *store.Put) (*store.PutResult, Header, error) {
+	if err := s.checkValues(ctx, store.Command{Put: p}); err != nil {
+		return nil, Header{}, err
+	}
 	res, term, err := s.write(ctx, store.EncodePut(make([]byte, 0, len(p.Key)+len(p.Value)+32), p), s.growthOf(store.Command{Put: p}))
 	if err != nil {
 		return nil, Header{}, err
@@ -136,6 +139,9 @@ func (s *Service) DeleteRange(ctx context.Context, d *store.DeleteRange) (*store
 // Check becomes so only after it was refused for its cost, which has changed nothing. While a member
 // is too old, that refusal stands.
 func (s *Service) Txn(ctx context.Context, t *store.Txn) (*store.TxnResult, Header, error) {
+	if err := s.checkValues(ctx, store.Command{Txn: t}); err != nil {
+		return nil, Header{}, err
+	}
 	growth := s.growthOf(store.Command{Txn: t})
 	res, term, err := s.write(ctx, store.EncodeTxn(nil, t), growth)
 	if err == store.ErrTxnCost && !t.Large {

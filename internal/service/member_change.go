@@ -138,6 +138,9 @@ func (s *Service) changeAsLeader(ctx context.Context, q *api.ChangeRequest) (*ap
 	if needsPaused(&st.Config, changes, s.Space()) {
 		return nil, ErrUnhealthy
 	}
+	if err := s.checkLastCopies(q); err != nil {
+		return nil, err
+	}
 	keepPriorities(&st.Config, q, changes)
 	index, err := s.cfg.Node.Change(ctx, changes)
 	if err != nil {

@@ -61,8 +61,12 @@ func NewMemberID(c *raft.Configuration) raft.NodeID {
 
 // changeReport returns the configuration of a status.
 func (s *Service) changeReport(st *State) *api.ChangeReport {
-	return &api.ChangeReport{
+	r := &api.ChangeReport{
 		Cluster: st.ClusterHex(), Term: uint64(st.Term), Leader: st.Named(st.KnownLeader()),
 		Members: MemberReports(&st.Config), Configuration: raft.AppendConfiguration(nil, &st.Config),
 	}
+	if a := s.Auth(); a.Enabled {
+		r.AuthRevision = a.Revision
+	}
+	return r
 }

@@ -117,5 +117,5 @@ func (s *Service) load(ctx context.Context, res *store.Result, h *requestHold) e
 	case size.OnDisk == 0:
 		return nil
 	}
-	return s.loadValues(ctx, res)
+	return resultError(s.loadValues(ctx, res))
 }

@@ -17,6 +17,8 @@ type Volume interface {
 	Measure() capacity.Volume
 	// Reserve keeps that many bytes from other programs.
 	Reserve(bytes int64)
+	// WhenFull sets a function that a write calls if it has needed the reserve.
+	WhenFull(call func())
 }
 
 // room feeds the rules of package capacity with this member's memory, disk and store. It implements
@@ -49,7 +51,10 @@ type room struct {
 func WatchVolume(m *Machine, v Volume, logMax, requestMax, olderQuota int64) {
 	m.room.volume, m.room.olderQuota = v, olderQuota
 	m.room.member.LogMax, m.room.member.RequestMax = logMax, requestMax
-	m.room.measure(0)
+	v.WhenFull(func() { m.room.measure(time.Millisecond) }) // the log could take the reserve before the next measurement
+	if m.room.measure(0); m.disk != nil {
+		m.disk.SpareFrom(m.room.spare)
+	}
 }
 
 // lock returns the member, with its memory up to date. The caller must unlock mu.
@@ -149,6 +154,13 @@ func (r *room) Disk(needed bool) (logLimit, spare int64, tidies bool) {
 	return m.LogLimit(), m.Spare(needed), m.Tidies()
 }
 
+// spare returns what a checkpoint may write. Like a snapshot, it may use all but the last of the reserve.
+func (r *room) spare() int64 {
+	r.measure(0)
+	defer r.mu.Unlock()
+	return r.lock().Spare(true)
+}
+
 // reportedCapacity returns the report for a leader below raft.LevelRoom.
 func (r *room) reportedCapacity() int64 {
 	m := r.lock()
@@ -162,7 +174,7 @@ func (r *room) reportedCapacity() int64 {
 // cluster returns what this member knows about the room of all.
 func (s *Service) cluster(st *State) capacity.Cluster {
 	own := s.room.Room()
-	own.Paused = st.Rooms[s.cfg.Self].Paused
+	own.Paused, own.Damaged = st.Rooms[s.cfg.Self].Paused, st.Rooms[s.cfg.Self].Damaged
 	return capacity.Cluster{Config: &st.Config, Self: s.cfg.Self, Leader: s.cfg.Node.Brief().Leader, Own: own, Rooms: st.Rooms, Capacities: st.Capacities}
 }
 

@@ -34,6 +34,7 @@ type spaceRig struct {
 	report   raft.Room // of the other member
 	volume   capacity.Volume
 	reserved int64
+	whenFull func()
 	keys     int
 }
 
@@ -55,6 +56,7 @@ func newSpaceRig(t *testing.T, setting, olderQuota int64) *spaceRig {
 }
 
 func (r *spaceRig) Measure() capacity.Volume { return r.volume }
+func (r *spaceRig) WhenFull(call func())     { r.whenFull = call }
 func (r *spaceRig) Reserve(bytes int64)      { r.reserved = bytes }
 
 func (r *spaceRig) Status() (st Status) {
@@ -317,5 +319,20 @@ func TestSpace_DefaultQuota(t *testing.T) {
 		if r.keep(); (r.usage().Quota == older) != limited || r.usage().Quota == 0 {
 			t.Errorf("with a member of level %d: %d", level, r.usage().Quota)
 		}
+	}
+}
+
+// Goal: a member learns of a full disk from the first write that meets it, and then saves no values from memory.
+// Method: the volume fills, and only its callback runs.
+func TestRoom_FullDiskIsMeasuredAtOnce(t *testing.T) {
+	r := newSpaceRig(t, 0, 0)
+	room := &r.machine.room
+	if limit, _, _ := room.Disk(true); limit != 0 || r.machine.disk.RoomFor(1<<20) != nil {
+		t.Fatalf("a large disk limits the log to %d bytes, or refuses a checkpoint", limit)
+	}
+	r.volume.Free, room.measured = 1<<20, time.Time{}
+	r.whenFull()
+	if limit, _, _ := room.Disk(true); limit != 4<<20 || r.machine.disk.RoomFor(1<<20) == nil {
+		t.Errorf("a full disk limits the log to %d bytes, or admits a checkpoint", limit)
 	}
 }

@@ -76,10 +76,14 @@ func (sp *Space) Keep(now time.Duration) {
 	if m.Usage.Spills && !st.Config.Allows(raft.LevelFloor) && len(st.Config.Below(raft.LevelFloor)) == 0 {
 		sp.allowCheckpoints()
 	}
-	if slices.ContainsFunc(st.Peers, func(p raft.PeerStatus) bool { return st.Rooms[p.ID].Paused != 0 && p.Match == st.LastIndex }) {
+	needsSnapshot := func(p raft.PeerStatus) bool {
+		room := st.Rooms[p.ID]
+		return room.Paused != 0 && !room.Damaged && p.Match == st.LastIndex
+	}
+	if slices.ContainsFunc(st.Peers, needsSnapshot) {
 		s.proposeNothing(s.cfg.Running) // a member installs no snapshot that its log already covers
 	}
-	if middle > due && now >= sp.rest && m.Limits.Hurries(m.Usage) {
+	if middle > due && !sp.compactor.Strict && now >= sp.rest && m.Limits.Hurries(m.Usage) {
 		due = middle
 		s.cfg.Log.Warn("space is short, so older history goes earlier than --auto-compaction-retention says", "revision", due, "bytes", m.Usage.Size, "quota", m.Limits.SizeLimit(m.Usage))
 	}

@@ -32,7 +32,7 @@ func (s *Service) Space() SpaceReport {
 	refused := c.Own.Refused
 	for _, x := range st.Config.Members {
 		room, _ := c.Room(x.ID)
-		if r.Rooms[x.ID] = room; room.Paused != 0 || c.Lacks(&m.Limits, x.ID) {
+		if r.Rooms[x.ID] = room; room.Paused != 0 && !room.Damaged || c.Lacks(&m.Limits, x.ID) {
 			r.Lacking = append(r.Lacking, x.ID)
 		}
 		refused = max(refused, room.Refused)
@@ -65,7 +65,7 @@ func (s *Service) Alarms() []raft.NodeID {
 // SpaceShort reports whether this member refuses puts for lack of space, or is about to.
 func (s *Service) SpaceShort() bool {
 	r := s.Space()
-	return r.Full || r.Exhausted || s.cfg.Node.Brief().NoRoom
+	return r.Full || r.Exhausted || s.cfg.Node.Brief().NoRoom && !r.Rooms[s.cfg.Self].Damaged
 }
 
 // Quota returns the size at which the store is full, or 0 if there is no limit.

@@ -48,8 +48,11 @@ func NewMachine() *Machine {
 // not look like traffic. It must be called before the host starts.
 func (m *Machine) CountAfter(last raft.Index) { m.uncounted = last }
 
-// Apply executes a command of the store and returns a *store.Result.
+// Apply executes a command of the store and returns a *store.Result, unless it has to wait for a damaged value.
 func (m *Machine) Apply(e host.Entry) any {
+	if blockage := m.disk.Waived(e.Index); blockage != nil {
+		return blockage
+	}
 	if store.DiscardsHistory(e.Data) {
 		m.feed.Keep(m.store, m.disk)
 		m.memory.discards.Add(1)
@@ -57,6 +60,9 @@ func (m *Machine) Apply(e host.Entry) any {
 	defer m.feed.Notify()
 	leases := m.store.LeaseCount()
 	res := m.execute(e)
+	if blockage := m.disk.Blockage(e.Index, res.Err); blockage != nil {
+		return blockage
+	}
 	if res.Err == store.ErrMalformed && store.Unknown(e.Data) {
 		m.halted = errNewerCommand
 	}

@@ -37,6 +37,7 @@ func NewLimitedMachine(limit memory.Limit, replay int64) *Machine {
 
 // KeepOnDisk makes an empty Machine keep its large values on a disk, before its host starts.
 func KeepOnDisk(m *Machine, disk *values.Disk) {
+	disk.WaitWith(awaitRepair)
 	m.disk, m.store = disk, disk.NewStore()
 	m.room.disk, m.room.budget, m.room.shares.Values = disk, max(disk.Budget(), 1), disk.Budget()
 }

@@ -66,6 +66,12 @@ func (s *Service) FollowAuth() (*store.Auth, context.Context) {
 	return e.auth, e.lasts
 }
 
+// FollowAuthOf is FollowAuth for a machine that has no Service yet.
+func FollowAuthOf(m *Machine) (*store.Auth, context.Context) {
+	e := m.auth.Load()
+	return e.auth, e.lasts
+}
+
 // CurrentAuth returns the users and roles with all changes that were acknowledged before the call.
 // While authentication is enabled and there is no leader, it returns those of this member, so that
 // an operator can still log in and see what is wrong.

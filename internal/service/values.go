@@ -2,12 +2,10 @@ package service
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 
-	"veche/host"
 	"veche/store"
 )
 
@@ -105,22 +103,6 @@ func (s *Service) loaded(kv *store.KeyValue) (*store.KeyValue, error) {
 	}
 	kv = new(*kv)
 	return kv, diskError(kv.Load(s.disk))
-}
-
-// diskError returns the client's error for one of the disk, or nil. Another member can answer the request.
-func diskError(err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("%w: %w", host.ErrStopped, err)
-}
-
-// readError returns the client's error for that of a read, which the disk may have caused.
-func (s *Service) readError(err error) error {
-	if err != nil && s.disk != nil && s.disk.Err() != nil {
-		return diskError(s.disk.Err())
-	}
-	return err
 }
 
 // withValues returns the reach of a read that loads values as it goes.

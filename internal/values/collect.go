@@ -6,7 +6,6 @@ import (
 	"hash/maphash"
 	"io"
 	"slices"
-	"strconv"
 
 	"veche/internal/replica"
 	"veche/store"
@@ -113,6 +112,20 @@ func (d *Disk) Hurry() bool {
 	return true
 }
 
+// collectSoon makes a collection due after the next command.
+func (d *Disk) collectSoon() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.collector.hurried = d.collector.hurried || d.collector.floor < d.collector.current
+}
+
+// collectedUpTo reports whether all stores that are in use or may be restored are compacted as far as a revision.
+func (d *Disk) collectedUpTo(compacted store.Revision) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.collector.floor >= compacted
+}
+
 // A Hold keeps values from being dropped. The zero value keeps none. It must not be kept while waiting for a
 // client or a peer; see SlowHold.
 type Hold struct {
@@ -167,15 +180,18 @@ func (c *collector) release(at store.Revision) {
 func (d *Disk) Untidy() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.InUse() && (d.collector.pending || d.collector.strays || !d.collector.checked)
+	return d.InUse() && (d.collector.pending || d.collector.strays || !d.collector.checked || d.notes.added.Load() >= pruneAfter)
 }
 
 // Collect drops the values that are not needed by the oldest snapshot on disk, which it reads from state. It
 // does nothing yet if that snapshot is older than the garbage, or if something older is in use.
 func (d *Disk) Collect(ctx context.Context, state io.Reader) error {
 	head, scan, err := store.ScanSnapshot(state)
-	if err != nil || !d.raiseFloor(head.Compacted) {
+	if err != nil {
 		return err
+	}
+	if d.pruneNotes(head.Revision); !d.raiseFloor(head.Compacted) {
+		return nil
 	}
 	needed := newIDSet()
 	if err := scan(needed.add); err != nil {
@@ -196,8 +212,8 @@ func (d *Disk) Collect(ctx context.Context, state io.Reader) error {
 		}
 		return nil
 	})
-	if n := len(needed.hashes) - found; err == nil && head.Checkpoint && n > 0 {
-		err = damage(strconv.Itoa(n) + " values are missing")
+	if missing := len(needed.hashes) - found; err == nil && head.Checkpoint && missing > d.damage.lost.Load().Len() {
+		d.damage.doubt()
 	}
 	if d.check(err) != nil {
 		return err

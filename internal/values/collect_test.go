@@ -157,7 +157,7 @@ func TestCollect_NoticesMissingValues(t *testing.T) {
 	m.put("a", "b")
 	file := m.checkpoint()
 	m.ok(m.engine.Drop(m.anID()))
-	if err := m.Collect(t.Context(), bytes.NewReader(file)); !errors.Is(err, ErrDamaged) || m.stopped == nil {
+	if err := m.Collect(t.Context(), bytes.NewReader(file)); err != nil || m.stopped != nil || !m.damage.suspect {
 		t.Errorf("%v; it stops with %v", err, m.stopped)
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
-	"strconv"
 	"sync"
 	"sync/atomic"
 
@@ -21,16 +21,24 @@ type Disk struct {
 	engine  Engine
 	budget  int64
 	failed  func(error)
+	spare   func() int64 // nil if the disk has no limit
 	failure atomic.Pointer[error]
 	size    atomic.Int64 // large, for other goroutines
 
 	// These belong to the goroutine that applies commands.
-	store *store.Store
-	large int64 // its LargeSize after the last command
-	plain bool  // the newest snapshot has values that a checkpoint would leave out
+	store      *store.Store
+	large      int64 // its LargeSize after the last command
+	plain      bool  // the newest snapshot has values that a checkpoint would leave out
+	wasBlocked bool  // damage.blocked is set
+	restores   int   // how often the store was replaced
+	waiver     waiver
 
 	mu        sync.Mutex // guards: collector
 	collector collector
+
+	damage     damage
+	notes      notes
+	scrubEvery raft.Duration
 
 	owned     owned
 	shrinking sync.Mutex // held during the engine's Shrink
@@ -38,16 +46,20 @@ type Disk struct {
 }
 
 // New returns a Disk whose stores keep budget bytes of large values in memory. failed is called with the
-// first error of the engine, after which the member must stop.
+// first error of the engine, after which the member must stop. A damaged value is no such error.
 func New(engine Engine, budget int64, failed func(error)) *Disk {
-	return &Disk{engine: engine, budget: budget, failed: failed, collector: collector{holds: map[store.Revision]int{}, slow: map[*SlowHold]struct{}{}}}
+	return &Disk{
+		engine: engine, budget: budget, failed: failed, scrubEvery: ScrubEvery, waiver: lastWaiver(engine),
+		collector: collector{holds: map[store.Revision]int{}, slow: map[*SlowHold]struct{}{}},
+		damage:    damage{wake: make(chan struct{}, 1), wants: map[string]*want{}},
+	}
 }
 
 // Budget returns how many bytes of large values its stores keep in memory.
 func (d *Disk) Budget() int64 { return d.budget }
 
-// InUse reports whether any value may be on disk. d may be nil.
-func (d *Disk) InUse() bool { return d != nil && d.engine.InUse() }
+// InUse reports whether any value may be on disk, or lost. d may be nil.
+func (d *Disk) InUse() bool { return d != nil && (d.engine.InUse() || d.damage.lost.Load() != nil) }
 
 // Spills reports whether new large values go to disk. d may be nil.
 func (d *Disk) Spills() bool { return d != nil && d.LargeSize() > d.budget }
@@ -74,45 +86,50 @@ func (d *Disk) check(err error) error {
 // Put implements store.Values.
 func (d *Disk) Put(id store.ValueID, value []byte) error {
 	d.owned.raise(id.Revision())
-	return d.check(d.engine.Put(id, value))
+	return d.put(id, value)
 }
 
-// Get implements store.Values.
-func (d *Disk) Get(id store.ValueID) ([]byte, error) {
-	value, err := d.read(id)
-	if errors.Is(err, ErrMissing) {
-		err = d.check(damage(valueName(id) + " is missing"))
+// put stores a value. If that is a placeholder, it begins the repair.
+func (d *Disk) put(id store.ValueID, value []byte) error {
+	err := d.check(d.engine.Put(id, value))
+	if len(value) != id.Size() {
+		_ = d.damage.want(id, wantsMax, false)
 	}
-	return value, err
+	return err
 }
 
-// read is Get, except that a missing value is no failure.
+// read returns the value that the engine has, if that is intact. It records the errors that are not repairable.
 func (d *Disk) read(id store.ValueID) ([]byte, error) {
 	switch value, err := d.engine.Get(id); {
-	case errors.Is(err, ErrMissing):
+	case repairable(err):
 		return nil, err
 	case err != nil:
 		return nil, d.check(err)
 	case !id.Matches(value):
-		return nil, d.check(damage(valueName(id) + " has a wrong checksum"))
+		return nil, errMismatch
 	default:
 		return value, nil
 	}
 }
 
+// SpareFrom tells the Disk how many more bytes a checkpoint may put. Call it before the Disk is used.
+func (d *Disk) SpareFrom(spare func() int64) { d.spare = spare }
+
+// RoomFor returns an error unless a checkpoint may put some bytes. A checkpoint that is refused is tried again
+// later, whereas a put that finds the disk full would stop the member.
+func (d *Disk) RoomFor(bytes int64) error {
+	if d.spare != nil && bytes > max(d.spare(), 0) {
+		return fmt.Errorf("the disk has no room for the %d bytes of values that are in memory", bytes)
+	}
+	return nil
+}
+
 // Flush implements store.Values.
 func (d *Disk) Flush() error { return d.check(d.engine.Flush()) }
 
-// valueName does not name the key, since errors reach clients that may not read it.
-func valueName(id store.ValueID) string {
-	return "a value of revision " + strconv.FormatInt(int64(id.Revision()), 10)
-}
-
-// A damage is an ErrDamaged.
-type damage string
-
-func (d damage) Error() string { return ErrDamaged.Error() + ": " + string(d) }
-func (d damage) Unwrap() error { return ErrDamaged }
+// ErrNoValues is the error for a checkpoint of which the engine has no value. Its folder was left out of a
+// copy, or is another one. That is no reason to count all values as lost.
+var ErrNoValues = fmt.Errorf("%w: the snapshot refers to values, and none of them is there", ErrDamaged)
 
 // NewStore returns the member's first store, which is empty.
 func (d *Disk) NewStore() *store.Store {
@@ -127,17 +144,18 @@ func (d *Disk) Restore(r io.Reader) (*store.Store, error) {
 	to, in := &resumed{Disk: d}, bufio.NewReader(r)
 	start, _ := in.Peek(headBytes) // RestoreOnDisk reports errors
 	head, _, _ := store.ScanSnapshot(bytes.NewReader(start))
-	if d.owned.raise(head.Revision); head.Checkpoint && !d.InUse() {
-		return nil, d.check(damage("the snapshot refers to values, and there are none"))
-	}
+	d.owned.raise(head.Revision)
 	st, err := store.RestoreOnDisk(in, to, d.budget)
 	to.have, to.done = nil, true
-	if err != nil {
+	if err == ErrNoValues {
+		return nil, d.check(err)
+	} else if err != nil {
 		return nil, err
 	}
+	d.restores++
 	d.store, d.plain = st, st.Spills() && to.puts > 0
 	d.replaced()
-	d.size.Store(d.large)
+	d.noteStore()
 	return st, nil
 }
 
@@ -149,8 +167,7 @@ func (d *Disk) Applied() {
 	if d.store.CompactRevision() != d.collector.current { // which no other goroutine changes
 		d.advance(d.large - d.store.LargeSize())
 	}
-	d.large = d.store.LargeSize()
-	d.size.Store(d.large)
+	d.noteStore()
 }
 
 // Snapshot captures the store with all its values.

@@ -121,7 +121,7 @@ func TestCheckpoint_WaitsForTheFloor(t *testing.T) {
 	}
 }
 
-// Goal: a damaged or missing value is an error that stops the member. Method: change the engine's.
+// Goal: a damaged or missing value is an error, and is put up for repair. Method: change the engine's.
 func TestDisk_NoticesDamage(t *testing.T) {
 	for name, harm := range map[string]func(*Memory, store.ValueID) error{
 		"changed": func(e *Memory, id store.ValueID) error { return e.Put(id, make([]byte, id.Size())) },
@@ -132,8 +132,27 @@ func TestDisk_NoticesDamage(t *testing.T) {
 		m.put("a")
 		id := m.anID()
 		m.ok(harm(m.engine, id))
-		if value, err := m.Get(id); value != nil || !errors.Is(err, ErrDamaged) || !errors.Is(m.stopped, ErrDamaged) || m.Err() == nil {
+		if value, err := m.Get(id); value != nil || !errors.As(err, new(*DamageError)) || m.stopped != nil || m.Health().Damaged != 1 {
 			t.Errorf("%s: %d bytes, %v; it stops with %v", name, len(value), err, m.stopped)
 		}
+	}
+}
+
+// Goal: a checkpoint whose values do not fit on the disk fails without harm. Method: two values are in memory.
+func TestCheckpoint_NeedsRoomForItsValues(t *testing.T) {
+	m := &member{t: t, engine: new(Memory)}
+	m.Disk = New(m.engine, 2500, func(err error) { m.stopped = err })
+	m.NewStore()
+	spare := int64(1999)
+	m.SpareFrom(func() int64 { return spare })
+	m.put("a", "a", "b")
+	if err := m.Checkpoint(raft.LevelFloor)(io.Discard); err == nil || m.stopped != nil || m.engine.Len() != 1 {
+		t.Fatalf("without room: %v, stopped by %v, %d values on disk", err, m.stopped, m.engine.Len())
+	}
+	spare = 2000
+	m.checkpoint()
+	spare = -1 // all values are saved now
+	if m.checkpoint(); m.engine.Len() != 3 {
+		t.Errorf("%d values are on disk", m.engine.Len())
 	}
 }

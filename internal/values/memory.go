@@ -11,9 +11,10 @@ import (
 
 // Memory is an Engine for tests and simulations. The zero value is empty.
 type Memory struct {
-	mu      sync.Mutex // guards all
+	mu      sync.Mutex // guards: values, changed
 	values  map[string][]byte
 	changed map[string][]byte // since the last Flush, with the value at that time or nil
+	notes   []byte            // they outlast a Crash, as they outlast the end of a process
 }
 
 // InUse implements Engine.
@@ -96,6 +97,37 @@ func (m *Memory) Flush() error {
 
 // Shrink implements Engine.
 func (m *Memory) Shrink(context.Context) error { return m.Flush() }
+
+// AppendNote implements Notebook.
+func (m *Memory) AppendNote(record []byte) { m.notes = append(m.notes, record...) }
+
+// SyncNotes implements Notebook.
+func (m *Memory) SyncNotes() {}
+
+// ReadNotes implements Notebook.
+func (m *Memory) ReadNotes() []byte { return m.notes }
+
+// ReplaceNotes implements Notebook.
+func (m *Memory) ReplaceNotes(records []byte) { m.notes = records }
+
+// Damage flips a bit of a value or removes it, as a disk might. A crash does not undo that. It reports
+// whether the value was there.
+func (m *Memory) Damage(id store.ValueID, remove bool) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	value := bytes.Clone(m.values[string(id)])
+	if !id.Matches(value) {
+		return false
+	}
+	value[len(value)/2] ^= 1
+	if m.values[string(id)] = value; remove {
+		delete(m.values, string(id))
+	}
+	if m.changed[string(id)] != nil {
+		delete(m.changed, string(id))
+	}
+	return true
+}
 
 // Crash undoes the changes since the last Flush.
 func (m *Memory) Crash() {

@@ -21,9 +21,31 @@ func (r *resumed) Put(id store.ValueID, value []byte) (err error) {
 		}
 	}
 	if r.puts++; r.have.has(id) {
-		return nil
+		if _, err := r.read(id); err == nil {
+			return nil
+		}
 	}
 	return r.Disk.Put(id, value)
+}
+
+// Get tells a store that is being read only whether a value is there. It may be damaged.
+func (r *resumed) Get(id store.ValueID) ([]byte, error) {
+	if r.done {
+		return r.Disk.Get(id)
+	}
+	switch _, err := r.read(id); {
+	case err == ErrMissing && !r.wasDamaged():
+		return nil, ErrNoValues
+	case err != nil && !repairable(err):
+		return nil, err
+	}
+	return nil, nil
+}
+
+// wasDamaged reports whether damage may have cost the engine all its values.
+func (d *Disk) wasDamaged() bool {
+	medium, ok := d.engine.(Medium)
+	return ok && medium.WasDamaged()
 }
 
 // stored returns the ids that the engine has.

@@ -128,10 +128,14 @@ func (b *borrower) Write(data []byte) error {
 		if b.part, data = append(b.part, data[:n]...), data[n:]; len(b.part) < len(id)+id.Size() {
 			break
 		}
-		if !id.Matches(b.part[len(id):]) {
+		if !bytes.Equal(id, b.part[:len(id)]) {
 			return errValue
 		}
-		if err := b.d.check(b.d.engine.Put(id, b.part[len(id):])); err != nil {
+		value := b.part[len(id):]
+		if !id.Matches(value) { // the lender has no intact copy; the chunk has a checksum of its own
+			value = []byte(store.Placeholder)
+		}
+		if err := b.d.put(id, value); err != nil {
 			return err
 		}
 		b.d.received(b.head.Compacted)
@@ -168,6 +172,23 @@ type lender struct {
 	value []byte
 }
 
+// valueOf returns a value, or zeros if it is damaged. The peer then repairs it as this member does, so that
+// damage delays no transfer.
+func (l *lender) valueOf(id store.ValueID) ([]byte, error) {
+	value, err := l.d.read(id)
+	if !repairable(err) {
+		return value, err
+	}
+	known := l.d.damage.unreadable(id)
+	if !known {
+		_ = l.d.damage.want(id, wantsMax, err != ErrMissing)
+	}
+	if err == ErrMissing && !known { // it may have been freed
+		return nil, err
+	}
+	return make([]byte, id.Size()), nil
+}
+
 func (l *lender) Read(request []byte, length int) ([]byte, error) {
 	l.Moved()
 	skip, n := binary.Uvarint(request)
@@ -185,7 +206,7 @@ func (l *lender) Read(request []byte, length int) ([]byte, error) {
 			return nil, errRequest
 		}
 		if !bytes.Equal(id, l.id) {
-			value, err := l.d.read(id)
+			value, err := l.valueOf(id)
 			if err != nil {
 				return nil, err
 			}

@@ -1,43 +1,72 @@
 package values
 
 import (
+	"bytes"
 	"io"
-	"strconv"
 
 	"veche/store"
 )
 
-// Verify reads all values that the state of a snapshot file refers to, and reports whether there are any.
-// If one is missing or wrong, the error is an ErrDamaged. open is called only if the engine is needed.
-// progress is called with bytes after each value, and its error ends the call.
-func Verify(state io.Reader, open func() (Engine, error), progress func(done, total int64) error) (bool, error) {
-	head, scan, err := store.ScanSnapshot(state)
-	if err != nil || !head.Checkpoint {
-		return false, err
-	}
-	needed := newIDSet()
+// A Verified is the result of Verify.
+type Verified struct {
+	Any     bool            // the state refers to values on disk
+	Damaged int             // the number of those that are missing or wrong
+	First   []store.ValueID // the first VerifiedMax of them
+}
+
+// VerifiedMax is the most damaged values that Verify names.
+const VerifiedMax = 1000
+
+// Verify reads all values that the state of a snapshot file refers to. If none of them is there, the error is an
+// ErrDamaged. open is called only if the engine is needed. progress is called with bytes after each value, and its
+// error ends the call.
+func Verify(state func() (io.Reader, error), open func() (Engine, error), progress func(done, total int64) error) (v Verified, err error) {
 	var done, total int64
-	if err := scan(func(id store.ValueID) { needed.add(id); total += int64(id.Size()) }); err != nil {
-		return false, err
+	err = scanCheckpoint(state, func(id store.ValueID) error { total += int64(id.Size()); return nil })
+	if v.Any = total > 0; err != nil || !v.Any {
+		return v, err
 	}
-	needed.sort()
 	engine, err := open()
 	if err != nil {
-		return false, err
+		return v, err
 	}
-	d, missing := New(engine, 0, func(error) {}), len(needed.hashes)
-	err = engine.IDs(func(id store.ValueID) error { // in the order of the disk
-		if !needed.has(id) {
-			return nil
-		}
-		if _, err := d.Get(id); err != nil {
+	d, present := New(engine, 0, func(error) {}), false
+	err = scanCheckpoint(state, func(id store.ValueID) error {
+		_, err := d.read(id)
+		if present = present || err != ErrMissing; repairable(err) {
+			if v.Damaged++; len(v.First) < VerifiedMax {
+				v.First = append(v.First, bytes.Clone(id))
+			}
+		} else if err != nil {
 			return err
 		}
-		missing, done = missing-1, done+int64(id.Size())
+		done += int64(id.Size())
 		return progress(done, total)
 	})
-	if err == nil && missing > 0 {
-		err = damage(strconv.Itoa(missing) + " values are missing")
+	if err == nil && !present && !d.wasDamaged() {
+		err = ErrNoValues
 	}
-	return total > 0, err
+	return v, err
+}
+
+// scanCheckpoint yields the ids in a state until there is an error. A state with all its values has none.
+func scanCheckpoint(state func() (io.Reader, error), yield func(store.ValueID) error) error {
+	in, err := state()
+	if err != nil {
+		return err
+	}
+	head, scan, err := store.ScanSnapshot(in)
+	if err != nil || !head.Checkpoint {
+		return err
+	}
+	var failed error
+	err = scan(func(id store.ValueID) {
+		if failed == nil {
+			failed = yield(id)
+		}
+	})
+	if failed != nil {
+		return failed
+	}
+	return err
 }

@@ -2,6 +2,7 @@ package watch
 
 import (
 	"context"
+	"errors"
 	"math"
 
 	"veche/host"
@@ -45,6 +46,9 @@ func (st *stream) catchUp(ctx context.Context, w *watcher) error {
 	for {
 		p, err := st.sendPiece(ctx, w, from)
 		switch {
+		case errors.Is(err, store.ErrLost): // no member could send it
+			found, _ := h.drop(w)
+			return st.sendCanceled(found, &Notice{ID: w.id, Compacted: p.last + 1, Refusal: err})
 		case err != nil || w.denied:
 			return err
 		case p.compacted > 0:

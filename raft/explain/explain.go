@@ -107,7 +107,7 @@ func Event(e *raft.Event, name func(raft.NodeID) string) string {
 	case raft.EventForeign:
 		return "ignores " + peer + because(e.Reason)
 	case raft.EventDeserted:
-		return "has an empty log, and most founders have new disks: its data directory protects nothing and can be deleted"
+		return "has an empty log, and most founders have new disks: its data directory protects nothing and can be moved away"
 	case raft.EventContradicted:
 		return "and " + peer + " hold different committed entries at " + index + because(e.Reason)
 	case raft.EventElectedByAll:

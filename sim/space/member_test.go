@@ -1,6 +1,7 @@
 package space
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"strings"
@@ -23,6 +24,9 @@ type machine struct {
 	id                      raft.NodeID
 	volume, memory, setting int64
 	foreign, reserve        int64 // the files of other programs, and the member's reserve
+	budget                  int64 // of large values in memory, unscaled; 0 if it follows from the memory
+	scrubEvery              raft.Duration
+	waived                  raft.Index // the latest entry that its member has given up
 	files                   *wal.MemFS
 	engine                  engine
 	member                  *member // nil while it is down
@@ -90,6 +94,7 @@ type member struct {
 	store    *store.Store
 	rules    capacity.Member
 	renewing bool
+	mending  mending
 }
 
 func (w *world) start(on *machine) {
@@ -99,7 +104,10 @@ func (w *world) start(on *machine) {
 	var err error
 	m.log, err = wal.Open(on.files, dir, wal.Identity{Member: on.id, Name: on.id.String()}, wal.Options{SegmentBytes: segment, Random: func() uint64 { return w.rand.Uint64() | 1 }})
 	w.check(err)
-	m.disk = values.New(&on.engine, on.memory/8/scale, w.check)
+	m.disk = values.New(&on.engine, cmp.Or(on.budget, on.memory/8/scale), w.check)
+	m.disk.ScrubEvery(on.scrubEvery)
+	m.disk.SpareFrom(m.spare)
+	m.mending.mender = m.disk.NewMender()
 	m.store, m.keeper = m.disk.NewStore(), replica.NewKeeper(m.log)
 	m.keeper.Annex = m.disk
 	m.rules.Measure(on.measure(), w.now)
@@ -117,6 +125,7 @@ func (w *world) start(on *machine) {
 	w.check(err)
 	on.member = m
 	m.turn()
+	m.mendAt(w.now)
 	m.every(100*raft.Millisecond, m.keep)
 	m.every(250*raft.Millisecond, m.collect)
 }
@@ -131,6 +140,7 @@ func (m *member) after(d raft.Duration, do func()) {
 	m.w.after(d, func() {
 		if !m.stopped {
 			do()
+			m.wakeMender()
 			m.w.checkLimits(m)
 		}
 	})
@@ -157,6 +167,9 @@ func (m *member) takeTurn() {
 	m.loop.Turn(m.w.now, 0, e)
 	if n := len(e.Records); n > 0 {
 		m.w.check(m.log.Append(e.Records))
+		if m.used()+m.foreign+m.reserve > m.volume { // the write has needed the reserve
+			m.rules.Measure(m.measure(), m.w.now)
+		}
 		seq := e.Records[n-1].Write.Seq
 		m.queue(0, func() { m.w.check(m.log.Sync()); m.loop.Persisted(group, seq); m.w.check(m.log.Prepare()) })
 	}
@@ -164,10 +177,14 @@ func (m *member) takeTurn() {
 		m.w.send(&e.Send[k])
 	}
 	for _, b := range e.Apply {
-		m.queue(1, func() { m.applyBatch(b) })
+		m.queue(1, func() { m.mending.batches = append(m.mending.batches, b); m.applyBatches() })
+	}
+	if len(e.Values) > 0 {
+		m.mending.received = append(m.mending.received, e.Values...)
+		m.mendAt(m.w.now + raft.Time(m.w.latency()))
 	}
 	for _, work := range e.Snapshots {
-		m.queue(2, func() { m.keeper.Do(work); m.loop.Kept(work) })
+		m.queue(2, func() { m.writeSnapshot(func() { m.keeper.Do(work) }); m.loop.Kept(work) })
 	}
 	for _, event := range e.Events {
 		m.w.note(m, event)
@@ -185,12 +202,19 @@ func finish(done []replica.Completion) {
 	}
 }
 
-func (m *member) applyBatch(b *replica.ApplyBatch) {
+// applyBatch reports whether it has applied all of a batch.
+func (m *member) applyBatch(b *replica.ApplyBatch) bool {
 	var out replica.Applied
 	applier := m.group.Applier()
 	was := applier.Paused()
 	if b.Restore == nil {
-		m.w.check(applier.Apply(b, &out))
+		err := applier.Apply(b, &out)
+		if err == replica.ErrBlocked {
+			m.w.count["blocked entry"]++
+			finish(out.Done)
+			return false
+		}
+		m.w.check(err)
 	} else {
 		file, err := m.log.OpenSnapshot(group, b.Restore.Index)
 		m.w.check(err)
@@ -208,16 +232,25 @@ func (m *member) applyBatch(b *replica.ApplyBatch) {
 	if c := out.Capture; c != nil {
 		m.after(10*m.w.latency(), func() {
 			index := c.Base.Index
-			m.files.SetSpace(max((m.volume-m.foreign-capacity.DivideDisk(m.volume-m.foreign).Reserve/2)/scale-m.engine.bytes, 1))
-			if c.Save(m.log) != nil { // a snapshot does not get all of the reserve
-				index = 0
-			}
-			m.files.SetSpace(0)
+			m.writeSnapshot(func() {
+				if c.Save(m.log) != nil {
+					index = 0
+				}
+			})
 			m.loop.Snapshotted(group, index, 0)
 			m.turn()
 		})
 	}
 	finish(out.Done)
+	return true
+}
+
+// writeSnapshot calls a function that saves or receives a snapshot. As in package reserve, its writes fail
+// before they take the last of the reserve.
+func (m *member) writeSnapshot(write func()) {
+	m.files.SetSpace(max((m.volume-m.foreign-capacity.DivideDisk(m.volume-m.foreign).Reserve/2)/scale-m.engine.bytes, 1))
+	write()
+	m.files.SetSpace(0)
 }
 
 func (m *member) collect() {
@@ -231,8 +264,20 @@ func (m *member) collect() {
 // The member is its own replica.StateMachine.
 
 func (m *member) Apply(e replica.Entry) any {
-	res := m.store.Apply(e.Data)
+	if blockage := m.disk.Waived(e.Index); blockage != nil {
+		return blockage
+	}
+	apply := m.store.Replay
+	if e.Asked {
+		apply = m.store.Apply
+	}
+	res := apply(e.Data)
+	if blockage := m.disk.Blockage(e.Index, res.Err); blockage != nil {
+		m.restartAfterWaiver(e.Index)
+		return blockage
+	}
 	m.disk.Applied()
+	m.w.noteResult(m, e, &res)
 	m.noteUsage()
 	return res
 }

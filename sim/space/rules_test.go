@@ -20,7 +20,7 @@ const (
 
 func (m *member) noteUsage() {
 	u := capacity.UsageOf(m.store, m.disk.Budget())
-	for _, bytes := range []*int64{&u.Size, &u.Resident, &u.History, &u.ResidentHistory, &u.Copy, &u.Quota} {
+	for _, bytes := range []*int64{&u.Size, &u.Resident, &u.History, &u.ResidentHistory, &u.Copy, &u.Quota, &u.Headroom} {
 		*bytes *= scale
 	}
 	if u.Compacted != m.rules.Usage.Compacted {
@@ -43,6 +43,11 @@ func (m *member) Takes(l *capacity.Limits, command []byte) bool {
 
 func (m *member) Disk(needed bool) (logLimit, spare int64, tidies bool) {
 	return m.rules.LogLimit() / scale, m.rules.Spare(needed) / scale, m.rules.Tidies()
+}
+
+func (m *member) spare() int64 {
+	m.rules.Measure(m.measure(), m.w.now)
+	return m.rules.Spare(true) / scale
 }
 
 func (m *member) GrowthAtMost(command []byte) (size, small int64) {
@@ -75,7 +80,10 @@ func (m *member) keep() {
 		m.disk.Hurry()
 	}
 	m.renew()
-	paused := func(p raft.PeerStatus) bool { return m.group.Rooms()[p.ID].Paused != 0 && p.Match == st.LastIndex }
+	paused := func(p raft.PeerStatus) bool {
+		room := m.group.Rooms()[p.ID]
+		return room.Paused != 0 && !room.Damaged && p.Match == st.LastIndex
+	}
 	if m.leads() && (slices.ContainsFunc(st.Peers, paused) || m.store.Spills() && st.Config.Floor == 0) {
 		m.submit(store.EncodeTxn(nil, &store.Txn{Large: true}), func(replica.Result) {})
 	}

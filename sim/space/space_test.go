@@ -10,6 +10,7 @@ import (
 	"veche/internal/capacity"
 	"veche/raft"
 	"veche/store"
+	"veche/wal"
 )
 
 var (
@@ -18,9 +19,48 @@ var (
 )
 
 func TestSpace_HoldsOnUnequalMembers(t *testing.T) {
+	runSeeds(t, fillAndEmpty, "refused", "race for the last room", "kept values", "pause", "return by snapshot", "return by log",
+		"leader without room", "crash", "stalled reader gives way", "full volume", "delete on a full store", "all data replaced")
+}
+
+// Goal: a member that was offered a snapshot beyond its limit comes back with a smaller one. Method: it is down
+// while the others lose room, so that the cluster needs it, and then replace all data.
+func TestSpace_LargeOfferIsReplaced(t *testing.T) {
+	text := runSeed(1, func() {
+		w := emptyWorld(1, map[string]int{})
+		for i, volume := range []int64{300, 1000, 1000} {
+			w.add(&machine{id: raft.NodeID(i + 1), files: wal.NewMemFS(), volume: volume << 20, memory: 400 << 20})
+		}
+		for _, m := range w.machines {
+			w.start(m)
+		}
+		w.run(raft.Second, nil)
+		w.putUntil(0, func() bool { return false })
+		small, l := w.machines[0], w.leader()
+		small.member.kill()
+		for _, m := range w.machines[1:] {
+			m.foreign = 400 << 20
+		}
+		w.run(10*raft.Second, nil)
+		if offered := l.group.Core().Status().Peers[0].Snapshot; offered == 0 || l.rules.Limits.Lacks(l.group.Rooms()[1], l.rules.Usage.Size, 0) {
+			w.failf("the member was offered snapshot %d, or the cluster can do without it", offered)
+		}
+		w.empty()
+		w.putUntil(100, func() bool { return l.rules.Usage.Size >= 80<<20 })
+		w.start(small)
+		w.run(30*raft.Second, nil)
+		w.comeBack()
+	})
+	if text != "" {
+		t.Fatal(text)
+	}
+}
+
+// runSeeds runs a scenario for each seed, and checks that some things have occurred.
+func runSeeds(t *testing.T, scenario func(seed uint64, count map[string]int), occurs ...string) {
 	count := map[string]int{}
 	for seed := *first; seed < *first+*seeds; seed++ {
-		if text := runSeed(seed, count); text != "" {
+		if text := runSeed(seed, func() { scenario(seed, count) }); text != "" {
 			t.Fatalf("seed %d: %s", seed, text)
 		}
 		if done := seed - *first + 1; done%500 == 0 {
@@ -28,15 +68,14 @@ func TestSpace_HoldsOnUnequalMembers(t *testing.T) {
 		}
 	}
 	t.Log(count)
-	for _, what := range []string{"refused", "race for the last room", "kept values", "pause", "return by snapshot", "return by log",
-		"leader without room", "crash", "stalled reader gives way", "full volume", "delete on a full store", "all data replaced"} {
+	for _, what := range occurs {
 		if count[what] == 0 && *seeds >= 30 {
 			t.Errorf("no seed had: %s", what)
 		}
 	}
 }
 
-func runSeed(seed uint64, count map[string]int) (text failure) {
+func runSeed(seed uint64, scenario func()) (text failure) {
 	defer func() {
 		if p := recover(); p != nil {
 			var ok bool
@@ -45,6 +84,11 @@ func runSeed(seed uint64, count map[string]int) (text failure) {
 			}
 		}
 	}()
+	scenario()
+	return ""
+}
+
+func fillAndEmpty(seed uint64, count map[string]int) {
 	w := newWorld(seed, count)
 	w.run(raft.Second, nil)
 	w.storm()
@@ -63,7 +107,6 @@ func runSeed(seed uint64, count map[string]int) (text failure) {
 		w.empty()
 	}
 	w.comeBack()
-	return ""
 }
 
 // storm runs clients of all kinds beside faults, and ends with all members up.
@@ -295,7 +338,11 @@ func (w *world) fill() {
 // comeBack checks that all members take puts again, and have the same data.
 func (w *world) comeBack() {
 	for _, m := range w.machines {
-		w.must("a put in the end", func() *member { return m.member }, func(*member) []byte { return w.put(w.newKey(), 50) })
+		large := 50
+		if l := w.leader().rules; l.Limits.Disk.Left(l.Usage.Size) < 3*requestMax { // a large value would rightly raise the alarm
+			large = 0
+		}
+		w.must("a put in the end", func() *member { return m.member }, func(*member) []byte { return w.put(w.newKey(), large) })
 	}
 	w.run(raft.Second, nil)
 	for _, m := range w.machines {

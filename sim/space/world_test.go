@@ -20,20 +20,31 @@ type world struct {
 	arrives  map[[2]raft.NodeID]raft.Time // of the last message on a link
 	count    map[string]int               // of what has occurred
 	keys     int
+
+	results map[raft.Index]string // of the entries; nil if they are not compared
+	mayLose bool                  // some value may be damaged on all members
 }
 
 // A failure is the panic that ends a seed.
 type failure string
 
+func emptyWorld(seed uint64, count map[string]int) *world {
+	return &world{rand: rand.New(rand.NewPCG(seed, 0)), now: 1, arrives: map[[2]raft.NodeID]raft.Time{}, count: count}
+}
+
+// add adds a founder.
+func (w *world) add(m *machine) {
+	w.machines = append(w.machines, m)
+	w.initial.Members, w.initial.Voters = append(w.initial.Members, raft.Member{ID: m.id}), append(w.initial.Voters, m.id)
+}
+
 func newWorld(seed uint64, count map[string]int) *world {
-	w := &world{rand: rand.New(rand.NewPCG(seed, 0)), now: 1, arrives: map[[2]raft.NodeID]raft.Time{}, count: count}
+	w := emptyWorld(seed, count)
 	volumes := [][]int64{{160}, {160, 160, 161}, {160, 300, 1000}, {200, 600}}[w.rand.IntN(4)]
 	memories := [][]int64{{20, 40, 80}, {400}}[w.rand.IntN(2)]
 	for i := range []int{1, 2, 3, 3, 3, 5}[w.rand.IntN(6)] {
-		m := &machine{id: raft.NodeID(i + 1), files: wal.NewMemFS(), volume: pick(w, volumes) << 20, memory: pick(w, memories) << 20,
-			setting: pick(w, []int64{0, 0, 0, 100 << 20})}
-		w.machines = append(w.machines, m)
-		w.initial.Members, w.initial.Voters = append(w.initial.Members, raft.Member{ID: m.id}), append(w.initial.Voters, m.id)
+		w.add(&machine{id: raft.NodeID(i + 1), files: wal.NewMemFS(), volume: pick(w, volumes) << 20, memory: pick(w, memories) << 20,
+			setting: pick(w, []int64{0, 0, 0, 100 << 20})})
 	}
 	for _, m := range w.machines {
 		w.start(m)
@@ -76,6 +87,9 @@ func (w *world) note(m *member, e raft.Event) {
 	switch e.Kind {
 	case raft.EventFault:
 		w.failf("member %d halts: %s", m.id, m.group.Core().Fault())
+	case raft.EventSpoiled:
+		w.noteSkip(e.Index)
+		m.after(w.latency(), func() { w.check(m.log.Sync()); m.kill(); w.start(m.machine) })
 	case raft.EventBecameLeader:
 		w.count["leader"]++
 	case raft.EventTransferStarted:

@@ -1,0 +1,219 @@
+package values
+
+import (
+	"veche/raft"
+	"veche/store"
+)
+
+// A scrub reads every value of the store, so that damage is found while other copies exist. It rests after each
+// step for as long as the step has cost by the prices below, which keep it under 1 % of a core. After a finding
+// it hurries, since damage seldom comes alone.
+
+const (
+	// ScrubEvery is the default time between the beginnings of two scrubs. The first one begins scrubFirst
+	// after the start at the latest.
+	ScrubEvery = 6 * 3600 * raft.Second
+	scrubFirst = 60 * raft.Second
+
+	// A step looks at stepVersions, and reads stepValues or stepBytes, at most.
+	stepVersions = 4096
+	stepValues   = 64
+	stepBytes    = 2 << 20
+
+	// The prices of a step, of a value and of a MiB. A hurried scrub pays one hurriedPart of them.
+	stepPrice   = 100 * raft.Millisecond
+	valuePrice  = 16 * raft.Millisecond
+	mibPrice    = 200 * raft.Millisecond
+	hurriedPart = 64
+	// hurriedRest is the least time between a scrub and a hurried one.
+	hurriedRest = raft.Second
+)
+
+// A Medium is an Engine on a real disk. It has caches, and files that it may have set aside as damaged.
+type Medium interface {
+	// Faults returns how many damaged places it has found in its files.
+	Faults() uint64
+	// WasDamaged reports whether it has ever set files aside, also before a restart.
+	WasDamaged() bool
+	// BeginScrub makes the next Get of each value read the disk.
+	BeginScrub()
+	// EndScrub reports whether there are files that were set aside before BeginScrub, and all values that
+	// were read from them since have been moved.
+	EndScrub() bool
+	// DropSetAside removes the files for which EndScrub has returned true.
+	DropSetAside() error
+}
+
+// scrub is the state of a Mender's scrubs.
+type scrub struct {
+	begun    bool // there was a call of Mend
+	running  bool
+	hurried  bool
+	cursor   store.ValueCursor
+	restores int       // of the Disk, when it began
+	nextAt   raft.Time // of the next regular one
+	stepAt   raft.Time // no step is taken before
+
+	// The files that were set aside can go once no store is in use that is compacted less than dropAt.
+	dropping bool
+	dropAt   store.Revision
+}
+
+// ScrubEvery sets the time between two scrubs. With 0 they only follow findings. Call it before the Disk is used.
+func (d *Disk) ScrubEvery(every raft.Duration) { d.scrubEvery = every }
+
+// SnapshotDamaged counts a snapshot file that has failed the check of replica.Mending.Snapshot.
+func (d *Disk) SnapshotDamaged() { d.damage.with(func() { d.damage.health.DamagedSnapshots++ }) }
+
+// continueScrub begins a scrub or takes a step, if that is due.
+func (m *Mender) continueScrub() {
+	s, dm, now := &m.scrub, &m.d.damage, m.in.Now
+	if !s.begun {
+		s.begun, s.nextAt = true, m.after(min(m.d.scrubEvery, scrubFirst))
+	}
+	suspect := m.noteFaults()
+	if s.running && suspect && !s.hurried {
+		s.hurried, s.stepAt = true, now
+	}
+	if !s.running && (now >= s.nextAt || suspect && now >= s.stepAt) {
+		m.beginScrub(suspect)
+	}
+	if s.running && now >= s.stepAt {
+		m.step()
+	}
+	if m.dropSetAside(); s.running || suspect {
+		m.wakeAt(s.stepAt)
+	} else {
+		m.wakeAt(s.nextAt)
+	}
+	dm.with(func() { dm.health.Scrubbing = s.running })
+}
+
+// after returns the time after an interval between scrubs, which is never if that is 0.
+func (m *Mender) after(interval raft.Duration) raft.Time {
+	if interval == 0 {
+		return raft.Never
+	}
+	return m.in.Now + raft.Time(interval)
+}
+
+// noteFaults counts the findings of the engine, and reports whether there may be damage that is not known yet.
+func (m *Mender) noteFaults() (suspect bool) {
+	dm, faults := &m.d.damage, uint64(0)
+	if medium, ok := m.d.engine.(Medium); ok {
+		faults = medium.Faults()
+	}
+	dm.with(func() {
+		dm.suspect, dm.health.Faults = dm.suspect || faults != dm.health.Faults, faults
+		suspect = dm.suspect
+	})
+	return suspect
+}
+
+func (m *Mender) beginScrub(hurried bool) {
+	s, dm := &m.scrub, &m.d.damage
+	s.running, s.hurried, s.cursor, s.stepAt, s.nextAt = true, hurried, store.ValueCursor{}, m.in.Now, m.after(m.d.scrubEvery)
+	m.in.View(func() { s.restores = m.d.restores })
+	dm.with(func() {
+		dm.suspect = false
+		dm.health.ScrubDone, dm.health.ScrubTotal = 0, m.d.LargeSize()
+	})
+	if medium, ok := m.d.engine.(Medium); ok {
+		medium.BeginScrub()
+	}
+}
+
+// A sample is a value that a step reads.
+type sample struct {
+	id     store.ValueID
+	memory []byte // empty if it is only on disk
+}
+
+// step reads the next values.
+func (m *Mender) step() {
+	s, d := &m.scrub, m.d
+	var samples []sample
+	var hold Hold
+	cursor, size, more, restored := s.cursor, 0, false, false
+	m.in.View(func() {
+		hold, restored = d.Hold(), d.restores != s.restores
+		more = d.InUse() && d.store.NextValues(&cursor, stepVersions, func(id store.ValueID, memory []byte) bool {
+			samples, size = append(samples, sample{id, memory}), size+id.Size()
+			return len(samples) < stepValues && size < stepBytes
+		})
+	})
+	defer hold.Release()
+	if restored {
+		m.beginScrub(s.hurried)
+		return
+	}
+	found := store.Loss{Found: true}
+	for _, x := range samples {
+		if !m.verify(x, &found) {
+			s.stepAt = m.in.Now + raft.Time(askEvery)
+			return // the step is repeated
+		}
+	}
+	m.propose(&found)
+	price := stepPrice + valuePrice*raft.Duration(len(samples)) + mibPrice*raft.Duration(size)>>20
+	if s.hurried {
+		price /= hurriedPart
+	}
+	s.cursor, s.stepAt = cursor, m.in.Now+raft.Time(price)
+	d.damage.with(func() {
+		h := &d.damage.health
+		h.Scrubbed, h.ScrubDone = h.Scrubbed+uint64(size), h.ScrubDone+int64(size)
+		h.ScrubTotal = max(h.ScrubTotal, h.ScrubDone)
+	})
+	if !more {
+		m.endScrub(hold.at)
+	}
+}
+
+// verify reads a value, and reports whether the engine could tell if it has it.
+func (m *Mender) verify(x sample, found *store.Loss) bool {
+	_, err := m.d.read(x.id)
+	switch dm := &m.d.damage; {
+	case err != nil && err != errMismatch && err != ErrMissing:
+		return false
+	case dm.lost.Load().Has(x.id):
+		if (err == nil || len(x.memory) > 0) && fits(found) {
+			found.IDs = append(found.IDs, x.id)
+		}
+	case err == nil:
+	case err == ErrMissing && len(x.memory) > 0: // it need not be on disk yet
+		if m.d.Spills() {
+			m.unflushed = m.d.Put(x.id, x.memory) == nil
+		}
+	default:
+		_ = dm.want(x.id, wantsMax, false)
+		m.scrub.hurried = true
+	}
+	return true
+}
+
+// endScrub ends a scrub of a store that is compacted at a revision.
+func (m *Mender) endScrub(compacted store.Revision) {
+	s, d := &m.scrub, m.d
+	s.running, s.stepAt, m.out.Snapshot = false, m.in.Now+raft.Time(hurriedRest), true
+	s.nextAt = max(s.nextAt, s.stepAt)
+	d.damage.with(func() { d.damage.health.Scrubs++ })
+	if medium, ok := d.engine.(Medium); ok && medium.EndScrub() {
+		s.dropping, s.dropAt = true, compacted
+		d.collectSoon()
+	}
+}
+
+// dropSetAside removes the files that the engine has set aside, once nothing can need them. An older
+// snapshot or a slow reader may need values that the scrub has not moved.
+func (m *Mender) dropSetAside() {
+	s := &m.scrub
+	switch {
+	case !s.dropping:
+	case !m.d.collectedUpTo(s.dropAt):
+		m.wakeAt(m.in.Now + raft.Time(hurriedRest))
+	default:
+		s.dropping = false
+		_ = m.d.check(m.d.engine.(Medium).DropSetAside())
+	}
+}
