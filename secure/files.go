@@ -97,7 +97,7 @@ func parseFiles(files [fileCount][]byte, paths *[fileCount]string) (s *keySet, e
 		}
 	}
 	if paths[authoritiesFile] != "" {
-		if s.roots, err = parseRoots(files[authoritiesFile]); err != nil {
+		if s.authorities, s.roots, err = parseRoots(files[authoritiesFile]); err != nil {
 			return nil, fmt.Errorf("%s: %w", paths[authoritiesFile], err)
 		}
 	}
@@ -114,17 +114,17 @@ func parseFiles(files [fileCount][]byte, paths *[fileCount]string) (s *keySet, e
 }
 
 // parseRoots reads a file of authorities, which may be that of a certificate with its key.
-func parseRoots(file []byte) (*x509.CertPool, error) {
+func parseRoots(file []byte) ([]*x509.Certificate, *x509.CertPool, error) {
 	blocks, err := keyfile.Blocks(file, keyfile.Certificate, keyfile.Key)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	all, err := keyfile.Certificates(keyfile.Encode(blocks, keyfile.Certificate))
 	roots := x509.NewCertPool()
 	for _, a := range all {
 		roots.AddCert(a)
 	}
-	return roots, err
+	return all, roots, err
 }
 
 // directoryOf returns the directory of the first of paths that is set, for the log.

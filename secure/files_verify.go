@@ -47,13 +47,8 @@ func (f *Files) verify(c *Conn, set *keySet, chain []*x509.Certificate) (until t
 	if err != nil {
 		return until, err
 	}
-	// As in etcd, a list revokes serial numbers, whichever authority has signed it. An intermediate may be in the
-	// file of authorities and end the chain, but a root cannot be revoked.
-	revoked := func(c *x509.Certificate) bool {
-		return set.revoked[serial{number: c.SerialNumber.String()}] && (c == chain[0] || !slices.Equal(c.RawIssuer, c.RawSubject))
-	}
-	if slices.ContainsFunc(slices.Concat(chains...), revoked) {
-		return until, errRevoked
+	if set.listsAny(chains) {
+		return until, revoked(chain[0])
 	}
 	leaf := chain[0]
 	if c.host != "" && leaf.VerifyHostname(c.host) != nil {
@@ -63,6 +58,16 @@ func (f *Files) verify(c *Conn, set *keySet, chain []*x509.Certificate) (until t
 		return until, fmt.Errorf("%w (it has the common name %q and the hosts %q)", errNotAllowed, clean(leaf.Subject.CommonName), clean(strings.Join(Hosts(leaf), " ")))
 	}
 	return lastExpiry(chains), nil
+}
+
+// listsAny reports whether the lists of Files revoke a certificate in one of the chains of an owner.
+//
+// As in etcd, a list revokes serial numbers, whichever authority has signed it. An intermediate may be in the
+// file of authorities and end the chain, but a root cannot be revoked.
+func (s *keySet) listsAny(chains [][]*x509.Certificate) bool {
+	return slices.ContainsFunc(slices.Concat(chains...), func(c *x509.Certificate) bool {
+		return s.revoked[serial{number: c.SerialNumber.String()}] && (c == chains[0][0] || !slices.Equal(c.RawIssuer, c.RawSubject))
+	})
 }
 
 // allows reports whether a certificate has one of the allowed names and one of the allowed hosts.

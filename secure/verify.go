@@ -24,7 +24,7 @@ const (
 	errOldTLS           = reason("the other side's TLS is not accepted here: use a program that speaks TLS 1.3")
 	errTooLong          = reason("the other side has sent more than a handshake needs: correct the address")
 	errRefused          = reason("the other side has refused this side's certificate or version, and its log says why")
-	errUnknown          = reason("the certificate is from an authority that is not in ca.crt: add that authority, or make a certificate by one of these")
+	errUnknown          = reason("the certificate is from an authority that is not in ca.crt: add that authority, or use a certificate from an authority that is in the file")
 	errAuthorityExpired = reason("the certificate is valid, but its authority is not: make a new authority, or compare the clocks of both machines")
 	errExpired          = reason("the certificate has expired: make a new one")
 	errEarly            = reason("the certificate is not valid yet: compare the clocks of both machines")
@@ -59,7 +59,7 @@ func (s *keySet) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage, now t
 	}
 	chains = slices.DeleteFunc(chains, s.isRevoked)
 	if len(chains) == 0 {
-		return i, until, errRevoked
+		return i, until, revoked(chain[0])
 	}
 	if i, err = IdentityOf(chain[0]); err != nil {
 		return Identity{}, until, err
@@ -118,7 +118,7 @@ func explain(err error, cert *x509.Certificate, now time.Time) error {
 	case invalid.Reason == x509.Expired && now.Before(cert.NotBefore):
 		return fmt.Errorf("%w (it is valid from %s)", errEarly, cert.NotBefore.Format(time.RFC3339))
 	case invalid.Reason == x509.Expired && now.After(cert.NotAfter):
-		return fmt.Errorf("%w (it was valid until %s)", errExpired, cert.NotAfter.Format(time.RFC3339))
+		return fmt.Errorf("%w (it was valid until %s, for %q)", errExpired, cert.NotAfter.Format(time.RFC3339), ownerOf(cert))
 	case invalid.Reason == x509.Expired:
 		return errAuthorityExpired
 	case invalid.Reason == x509.IncompatibleUsage:
@@ -155,4 +155,17 @@ func silent(err error) bool {
 	var e net.Error
 	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, io.ErrClosedPipe) ||
 		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || errors.As(err, &e) && e.Timeout()
+}
+
+// revoked returns the error for a certificate that was revoked.
+func revoked(cert *x509.Certificate) error {
+	return fmt.Errorf("%w (it is for %q)", errRevoked, ownerOf(cert))
+}
+
+// ownerOf returns the name in a certificate, for a message.
+func ownerOf(cert *x509.Certificate) string {
+	if i, err := IdentityOf(cert); err == nil {
+		return clean(i.Name)
+	}
+	return clean(cert.Subject.CommonName)
 }

@@ -2,9 +2,11 @@ package transport
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"veche/raft"
@@ -135,10 +137,24 @@ func (t *Transport) serve(k *link) {
 		t.serveRequests(k, &h)
 		return
 	}
+	if h.Lane == laneNotice && t.cfg.Notice != nil {
+		sendNotice(conn, t.cfg.Keys, t.cfg.Notice)
+		return
+	}
+	if t.cfg.Admit != nil { // first, since even a hello that is refused can stop this node
+		if err := t.cfg.Admit(conn, ""); err != nil {
+			t.refuse(conn, &h, RefusedCertificate, err.Error())
+			return
+		}
+	}
 	mine := t.hello(h.From, h.Lane)
 	if refusal, sentence := checkHello(&mine, &h, t.peerName); refusal != 0 {
 		if refusal == RefusedCluster && t.cfg.Foreign != nil {
 			t.cfg.Foreign(h) // first, since refusing waits for the other side
+		}
+		if refusal == RefusedReceiver && t.isRecordedHere(h.To) {
+			sentence = fmt.Sprintf("member %s asked for member %s, whose address member %s has now, which is expected while one replaces the other or after a move",
+				t.peerName(h.From), t.peerName(h.To), t.peerName(mine.From))
 		}
 		t.refuse(conn, &h, refusal, sentence)
 		if refusal == RefusedReceiver && h.Cluster != mine.Cluster && mine.Cluster == (raft.ClusterID{}) && t.cfg.Sought != nil {
@@ -314,6 +330,14 @@ func (t *Transport) strangers() (n int) {
 		}
 	}
 	return n
+}
+
+// isRecordedHere reports whether the recorded address of a peer is this node's own.
+func (t *Transport) isRecordedHere(id raft.NodeID) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.peers[id]
+	return p != nil && t.cfg.Advertise != "" && slices.Contains(strings.Split(p.addrs.recorded, ","), t.cfg.Advertise)
 }
 
 // refuse refuses a hello, and sends the reason.

@@ -61,5 +61,5 @@
 //
 // Start reading with transport.go (the types), lane.go (sending), accept.go (receiving),
 // presence.go, life.go and direct.go (PeerUp, PeerDown and PeerDied), addresses.go, copies.go,
-// names.go, requests.go and log_limit.go (special cases), then hello.go and frame.go (the format).
+// names.go, admit.go, requests.go and log_limit.go (special cases), then hello.go and frame.go (the format).
 package transport

@@ -55,7 +55,7 @@ func (l Lane) String() string {
 // entries or without: an empty one that overtook its predecessor would look like a gap.
 func laneOf(k raft.MessageKind) Lane {
 	switch k {
-	case raft.KindAppend, raft.KindPropose, raft.KindSnapshotFetch:
+	case raft.KindAppend, raft.KindPropose, raft.KindSnapshotFetch, raft.KindValue:
 		return LaneBulk
 	case raft.KindSnapshotChunk:
 		return LaneSnapshot
@@ -87,7 +87,8 @@ const (
 	RefusedSelf     Refusal = 5 // the sender has the receiver's id, or none
 	RefusedLane     Refusal = 6 // a lane that the receiver does not know
 	RefusedCopy     Refusal = 7 // a second process over a copy of a data directory
-	// RefusedCertificate means that the sender has the certificate of another member.
+	// RefusedCertificate means that the sender has the certificate of another member, or one that
+	// Config.Admit refuses.
 	RefusedCertificate Refusal = 8
 	refusalsBound      Refusal = 9
 )

@@ -165,7 +165,7 @@ func (l *lane) dialFailed(addr string, err error) (refused bool) {
 	var r *RefusedError
 	if !errors.As(err, &r) {
 		level := slog.LevelInfo
-		if refused = errors.Is(err, ErrMagic) || errors.Is(err, ErrVersion) || errors.Is(err, errCopy) || secure.IsRefusal(err); refused {
+		if refused = errors.Is(err, ErrMagic) || errors.Is(err, ErrVersion) || errors.Is(err, errCopy) || errors.Is(err, errNotAdmitted) || secure.IsRefusal(err); refused {
 			level = slog.LevelWarn
 		}
 		if times > 0 {
@@ -253,7 +253,7 @@ func (l *lane) dial(ctx context.Context, addr string) (*link, error) {
 	}
 	start := time.Now()
 	greeted := context.AfterFunc(ctx, func() { conn.Close() })
-	hello, err := l.exchangeHellos(conn)
+	hello, err := l.exchangeHellos(conn, addr)
 	if !greeted() {
 		err = errDialCanceled
 		if ctx.Err() == context.DeadlineExceeded {
@@ -340,7 +340,10 @@ func (l *lane) connect(ctx context.Context, addr string, dial dialFunc) (net.Con
 }
 
 // exchangeHellos sends this node's hello and reads the peer's.
-func (l *lane) exchangeHellos(conn net.Conn) (Hello, error) {
+func (l *lane) exchangeHellos(conn net.Conn, addr string) (Hello, error) {
+	if err := l.t.admitDialed(conn, addr); err != nil {
+		return Hello{}, err
+	}
 	mine := l.t.hello(l.peer.id, l.id)
 	var h Hello
 	_, err := conn.Write(appendHello(nil, &mine))

@@ -128,7 +128,7 @@ func (t *Transport) readLife(k *link, p *peer) error {
 	t.mu.Unlock()
 	if indirect != nil && !t.cfg.NoLifeLanes {
 		if times := t.logLimiter.due(t.noticeOf(p.id, "", "indirect"), time.Now()); times > 0 {
-			t.log.Info("a peer's life lane is not direct, as far as can be seen: a promise to that peer lasts to its end, even if its process dies",
+			t.log.Info("a peer's life lane is not direct, as far as can be seen: a pledge to that peer lasts its full time, even if its process dies",
 				"peer", t.peerName(p.id), "from", k.from, "reason", indirect, "times", times)
 		}
 	}

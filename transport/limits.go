@@ -81,6 +81,9 @@ const (
 	helloBytesMax = 512
 	// requestsHelloMax limits the exchange of hellos in DialRequests, whose context may have no deadline.
 	requestsHelloMax = 10 * time.Second
+	// noticeBytesMax limits a notice, which may list the members a few times, and noticeReadersMax the
+	// connections of ServeNotice: a few for each member.
+	noticeBytesMax, noticeReadersMax = 1 << 20, 64
 	// addrMax is the length of the longest DNS name with a port.
 	addrMax = 259
 	// hintsMax limits the hints for a member: its old, its current and its next address.

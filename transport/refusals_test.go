@@ -178,3 +178,23 @@ func TestHello_AReplacedMemberIsNoWrongAddress(t *testing.T) {
 		t.Errorf("refusal %v: %s", refusal, text)
 	}
 }
+
+// Goal: a request for the member that had this address before is not taken for a wrong list, even if
+// no name is known. Method: record two members at one address, as an old snapshot does.
+func TestHello_APredecessorIsNoWrongAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, refusals := newWires(t), make(chan string, 1)
+		w.start(3, "n:2", nil).SetPeer(2, "n:2")
+		w.start(1, "n:1", func(c *Config) {
+			c.Refused = func(_ raft.NodeID, _ Refusal, sentence string) {
+				select {
+				case refusals <- sentence:
+				default:
+				}
+			}
+		}).SetPeer(2, "n:2")
+		if text := <-refusals; !strings.Contains(text, "replaces") {
+			t.Error(text)
+		}
+	})
+}

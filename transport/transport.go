@@ -43,6 +43,10 @@ type Config struct {
 	// Keys, if not nil, add TLS to the connections of Listener and Dial. The certificate of a
 	// member must have the name that Name returns for its id, if the keys have roles.
 	Keys *secure.Keys
+	// Admit, if not nil, may refuse the other end of a connection before its hello counts. dialed is
+	// the address that this node has dialed, or "" if it has accepted the connection. The error is sent
+	// to a dialer. Admit is called from several goroutines, and not for DialRequests or ReadNotice.
+	Admit func(conn net.Conn, dialed string) error
 	// Peers are the addresses of the others at the start. Self is ignored.
 	Peers map[raft.NodeID]string
 	// Hints are further addresses of members, at most 4 each. They are dialed if the
@@ -81,6 +85,9 @@ type Config struct {
 	// Requests serves a connection of DialRequests, and returns when it has ended or ctx ends. from
 	// is the name of the dialer, or "". If it is nil, such connections are refused.
 	Requests func(ctx context.Context, conn net.Conn, from string)
+	// Notice returns the answer to ReadNotice, of at most 1 MiB. It is called from several goroutines.
+	// If it is nil, such connections are refused.
+	Notice func() []byte
 	// Logger logs peers that connect, disconnect and are refused; nil disables it.
 	Logger *slog.Logger
 	// Name returns the name of a peer, or "" if it has none or is unknown. It may be nil, and
@@ -223,7 +230,7 @@ func New(cfg Config) (*Transport, error) {
 			t.life[lane], err = newLifeHolder(t.tasks.Go)
 		}
 		if err != nil {
-			t.log.Info("no life lanes: if this process is killed, the others notice it only when its memory has been freed, and a promise to it lasts to its end", "err", err)
+			t.log.Info("no life lanes: if this process is killed, the others notice it only when its memory has been freed, and a pledge to it lasts its full time", "err", err)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(cfg.Peers)) {

@@ -158,16 +158,8 @@ func (n *node) awaitEvents(want ...string) {
 // eventually polls for conditions without a callback.
 func eventually(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for !holds() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatalf("waited in vain for %s", what)
-		}
+	if !testenv.Await(patience, time.Millisecond, holds) {
+		t.Fatalf("waited in vain for %s", what)
 	}
 }
 

@@ -106,7 +106,7 @@ func errNoRow(row string) error {
 }
 
 var (
-	errNobody     = status.Error(codes.Unauthenticated, "veche: this server must know who asks: use a certificate (etcdctl --cert, --key and --cacert) or a token (etcdctl --auth-jwt-token; for HTTP the header Authorization, or as a password); veche certs makes both")
+	errNobody     = status.Error(codes.Unauthenticated, "veche: this server requires authentication: use a certificate (etcdctl --cert, --key and --cacert) or a token (etcdctl --auth-jwt-token; for HTTP the header Authorization, or as a password); veche certs makes both")
 	ErrWrongToken = status.Error(codes.Unauthenticated, "veche: the token is unknown: it was mistyped or removed, or belongs to another cluster")
 )
 

@@ -176,3 +176,18 @@ func (t *tokens) keyOf(signer string, a *store.Auth) (ed25519.PublicKey, error) 
 	}
 	return b[:ed25519.PublicKeySize], nil
 }
+
+// SignerHasLeft reports whether the token of c has not expired, but is from a server that is no member.
+// A new login helps against that.
+func (g *Gate) SignerHasLeft(c *Caller) bool {
+	if g.users == nil || c.sent == nil || !g.users.Cluster.Auth().Enabled {
+		return false
+	}
+	_, err := g.users.tokens.parse(c.sent.secret, g.users.Cluster.Auth())
+	if !errors.Is(err, errUnknownSigner) {
+		return false
+	}
+	var unverified claims
+	_, _, err = jwt.NewParser().ParseUnverified(c.sent.secret, &unverified)
+	return err == nil && jwt.NewValidator(jwt.WithExpirationRequired()).Validate(&unverified) == nil
+}

@@ -204,6 +204,9 @@ func TestSimpleToken_Lifetime(t *testing.T) {
 		if err := try(g, used); err != store.ErrInvalidToken {
 			t.Errorf("from a member that was removed: %v", err)
 		}
+		if !g.SignerHasLeft(&Caller{sent: &credentials{secret: used}}) || g.SignerHasLeft(&Caller{sent: &credentials{secret: "a.b.c"}}) {
+			t.Error("the token of a member that was removed is not told from a bad one")
+		}
 		c.removed = 0
 		for range 3 {
 			if err := try(g, used); err != nil {
