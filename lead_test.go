@@ -42,17 +42,12 @@ func (l *list) Snapshot() func(io.Writer) error {
 }
 
 func (l *list) Restore(r io.Reader) error {
+	text, err := io.ReadAll(r)
 	l.all = nil
-	for {
-		var s string
-		if _, err := fmt.Fscanln(r, &s); err != nil {
-			if err == io.EOF {
-				return nil
-			}
-			return err
-		}
-		l.all = append(l.all, s)
+	for line := range strings.Lines(string(text)) {
+		l.all = append(l.all, strings.TrimSuffix(line, "\n"))
 	}
+	return err
 }
 
 // freePeers returns members with addresses on this machine that no other test uses.

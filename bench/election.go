@@ -6,13 +6,10 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
-	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -64,9 +61,7 @@ func electionCommand() *cobra.Command {
 				o.ranges = append(o.ranges, r)
 			}
 			o.NoFast = !fast
-			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM, os.Interrupt)
-			defer stop()
-			return benchElection(ctx, o, cmd.OutOrStdout(), cmd.ErrOrStderr())
+			return run(cmd, o, benchElection)
 		},
 	}
 	cmd.Flags().IntVar(&o.crashes, "crashes", 100, "how often to kill the leader, for each range")

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
-	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
@@ -88,9 +86,7 @@ func failoverCommand() *cobra.Command {
 				}
 			}
 			o.json = output == "json"
-			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM, os.Interrupt)
-			defer stop()
-			return benchFailover(ctx, o, cmd.OutOrStdout(), cmd.ErrOrStderr())
+			return run(cmd, o, benchFailover)
 		},
 	}
 	cmd.Flags().IntVar(&o.kills, "kills", 20, "how often the leader fails")

@@ -1,15 +1,14 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -86,9 +85,7 @@ of the answer against that at 1×. The shapes named list also time the puts of a
 			if o.program, err = os.Executable(); err != nil {
 				return cli.Failf("find this program's own file: %v", err)
 			}
-			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM, os.Interrupt)
-			defer stop()
-			return benchKV(ctx, o, cmd.OutOrStdout(), cmd.ErrOrStderr())
+			return run(cmd, o, benchKV)
 		},
 	}
 	cmd.Flags().StringVar(&o.etcd, "etcd", "", "file of an etcd to compare with")
@@ -103,7 +100,7 @@ of the answer against that at 1×. The shapes named list also time the puts of a
 func benchKV(ctx context.Context, o kvOptions, out, progress io.Writer) error {
 	f, err := measureKV(ctx, o, progress)
 	if err != nil {
-		return cli.Failf("%v", err)
+		return err
 	}
 	if *f != (kvFigures{}) {
 		if _, err = io.WriteString(out, f.table(o, cli.WantsColour(out))+"\n"+f.verdicts()+"\n"); err != nil {
@@ -114,10 +111,7 @@ func benchKV(ctx context.Context, o kvOptions, out, progress io.Writer) error {
 	if len(shapes) > 0 {
 		_, err = io.WriteString(out, shapes.table(o, cli.WantsColour(out))+"\n"+shapes.verdicts(o))
 	}
-	if failed != nil {
-		return cli.Failf("%v", failed)
-	}
-	return err
+	return cmp.Or(failed, err)
 }
 
 // The rows and columns of the table.

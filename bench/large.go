@@ -1,14 +1,9 @@
 package bench
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
-	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -55,9 +50,7 @@ func largeCommand() *cobra.Command {
 			case o.memory < largeMemoryMin:
 				return cli.Usagef("--memory is %s; it must be at least %s", o.memory.String(), cli.SizeText(largeMemoryMin))
 			}
-			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM, os.Interrupt)
-			defer stop()
-			return benchLarge(ctx, o, cmd.OutOrStdout(), cmd.ErrOrStderr())
+			return run(cmd, o, benchLarge)
 		},
 	}
 	cmd.Flags().Var(&size, "bytes", "size of all values together")
@@ -93,13 +86,9 @@ type largeFigures struct {
 func benchLarge(ctx context.Context, o largeOptions, out, progress io.Writer) error {
 	r := &largeRun{largeOptions: o, progress: progress}
 	if err := r.measure(ctx); err != nil {
-		return cli.Failf("%v", cmp.Or(context.Cause(ctx), err))
+		return err
 	}
-	if o.json {
-		return json.NewEncoder(out).Encode(&r.largeFigures)
-	}
-	_, err := io.WriteString(out, r.tables(o, cli.WantsColour(out)))
-	return err
+	return report(out, r.tables(o, cli.WantsColour(out)), o.json, &r.largeFigures)
 }
 
 func (f *largeFigures) tables(o largeOptions, colour bool) string {

@@ -10,9 +10,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"os/signal"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -42,9 +40,7 @@ number of elections, and the rate. Meanwhile there is a small write every 20 ms.
 			if o.size < 1<<20 {
 				return cli.Usagef("--size is %s; it must be at least 1MiB", o.size.String())
 			}
-			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM, os.Interrupt)
-			defer stop()
-			return benchSnapshot(ctx, o, cmd.OutOrStdout(), cmd.ErrOrStderr())
+			return run(cmd, o, benchSnapshot)
 		},
 	}
 	cmd.Flags().Var(&o.size, "size", "minimum size of the snapshot")

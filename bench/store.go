@@ -3,15 +3,11 @@ package bench
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"math"
-	"os"
 	"os/exec"
-	"os/signal"
 	"slices"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -70,9 +66,7 @@ func storeCommand() *cobra.Command {
 			}
 			o.rounds = cmp.Or(o.rounds, min(max(storePuts/o.keys, 1), storeRoundsMax))
 			o.turns = max(storeTurns/o.rounds, storeTurnsMin)
-			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM, os.Interrupt)
-			defer stop()
-			return benchStore(ctx, o, cmd.OutOrStdout(), cmd.ErrOrStderr())
+			return run(cmd, o, benchStore)
 		},
 	}
 	cmd.Flags().StringVar(&o.etcd, "etcd", "", "file of an etcd to compare with")
@@ -129,18 +123,9 @@ type storeRow struct {
 func benchStore(ctx context.Context, o storeOptions, out, progress io.Writer) error {
 	rows, err := measureStore(ctx, o, progress)
 	if err != nil {
-		return cli.Failf("%v", cmp.Or(context.Cause(ctx), err))
-	}
-	if !o.json {
-		_, err = io.WriteString(out, storeTable(rows, o, cli.WantsColour(out)))
 		return err
 	}
-	for _, row := range rows {
-		if err := json.NewEncoder(out).Encode(row); err != nil {
-			return err
-		}
-	}
-	return nil
+	return report(out, storeTable(rows, o, cli.WantsColour(out)), o.json, rows...)
 }
 
 // compare sets the ratio and its interval. It divides round by round, so that slow changes of the

@@ -94,6 +94,7 @@ func newSecureRig(t testing.TB, adjust func(*Config)) (*rig, *keyRing) {
 	ring := newKeyRing(t)
 	return newRig(t, func(c *Config) {
 		c.Keys = ring.keys(secure.Member, "n1")
+		cheapHashes(c)
 		if adjust != nil {
 			adjust(c)
 		}

@@ -10,8 +10,10 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coder/websocket"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -126,6 +128,7 @@ func TestAudit_ForwardedChange(t *testing.T) {
 // Goal: refused requests are logged once for each client, and then counted. Method: a thousand
 // of one client and one of another, and the end of the server, which logs what was counted.
 func TestAudit_CountsRefusals(t *testing.T) {
+	began := time.Now()
 	r, ring := newSecureRig(t, nil)
 	conn, web := r.stranger(ring)
 	for range 1000 {
@@ -142,17 +145,26 @@ func TestAudit_CountsRefusals(t *testing.T) {
 		t.Fatal(err)
 	}
 	lines := r.log.audits()
-	if len(lines) != 2 || !strings.Contains(lines[0], fmt.Sprintf("who=%v role=%[1]v from=127.0.0.1:", secure.Nobody)) || !strings.Contains(lines[0], `what=/etcdserverpb.KV/Put outcome="refused: this server must know`) ||
-		!strings.Contains(lines[1], `who=eve role=reader`) || !strings.Contains(lines[1], "needs the role writer") {
-		t.Errorf("logged %q", lines)
-	}
 	if _, text := r.ask("GET", r.monitorURL("/metrics"), ""); !strings.Contains(text, "veche_server_requests_refused_total 1002") {
 		t.Error("the metrics do not count them")
 	}
 	r.s.Stop(context.Background())
 	r.s.background.Wait()
-	if lines = r.log.audits(); len(lines) != 3 || !strings.Contains(lines[2], "times=1000") {
-		t.Errorf("logged at the end: %q", lines)
+	all, sum := r.log.audits(), 0
+	for _, line := range all {
+		var times int
+		_, count, _ := strings.Cut(line, " times=")
+		_, _ = fmt.Sscan(count, &times)
+		sum += times
+	}
+	periods := int(time.Since(began) / (10 * time.Second)) // each ends with a line of counts, and may forget the client
+	if sum != 1002 || len(all) < 3 || len(all) > 3+2*periods {
+		t.Errorf("logged at the end: %q", all)
+	}
+	eve := slices.IndexFunc(lines, func(line string) bool { return strings.Contains(line, `who=eve role=reader`) })
+	if eve < 1 || len(lines) > 2+2*periods || !strings.Contains(lines[0], fmt.Sprintf("who=%v role=%[1]v from=127.0.0.1:", secure.Nobody)) ||
+		!strings.Contains(lines[0], `what=/etcdserverpb.KV/Put outcome="refused: this server requires authentication`) || !strings.Contains(lines[eve], "needs the role writer") {
+		t.Errorf("logged %q", lines)
 	}
 }
 
@@ -210,6 +222,7 @@ func TestSecrets_StayInside(t *testing.T) {
 		secrets = append(secrets, token)
 	}
 	c := (&realCluster{t: t, leaderWait: patient, adjust: func(c *Config) {
+		cheapHashes(c)
 		if c.Keys, err = secure.Open(dir, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))); err != nil {
 			t.Fatal(err)
 		}

@@ -120,6 +120,7 @@ func TestFlood_StrangersKeepOutNobody(t *testing.T) {
 					return
 				default:
 				}
+				_ = c.SetDeadline(time.Now().Add(time.Minute)) // the whole flood may take longer on a busy machine
 				if _, err := c.Write(resetFrames(method, id, 500)); err != nil {
 					t.Errorf("%s: after %d streams: %v", method, id/2, err)
 					return

@@ -44,10 +44,12 @@ type Config struct {
 	// Keys from secure.OpenFiles have no roles.
 	Keys *secure.Keys
 	// Peer is the listener for requests of other members, and DialPeer connects to theirs. Every
-	// caller at Peer has a member's rights. Without them, members are asked at their client ports.
-	// The server closes Peer.
+	// request at Peer has a member's rights, unless PermitPeer refuses it. Without them, members are asked at
+	// their client ports. The server closes Peer.
 	Peer     net.Listener
 	DialPeer func(ctx context.Context, address string) (net.Conn, error)
+	// PermitPeer, if not nil, may refuse a request that has arrived at Peer over a connection.
+	PermitPeer func(net.Conn, *http.Request) error
 	// ClientConns and HTTPConns limit the open connections of the two listeners; 0
 	// selects half of the files that the process may open, and 512. Memory may allow fewer.
 	ClientConns, HTTPConns int
@@ -227,7 +229,7 @@ func New(cfg Config) (*Server, error) {
 		s.monitorHTTP = s.guard.NewHTTP(s.monitorHandler())
 	}
 	if cfg.Peer != nil {
-		s.peerHTTP = s.guard.NewPeerHTTP(s.gate.NewMux(s.peerRoutes()))
+		s.peerHTTP = s.guard.NewPeerHTTP(s.gate.NewMux(s.peerRoutes()), cfg.PermitPeer)
 	}
 	return s, nil
 }

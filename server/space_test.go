@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -81,6 +82,21 @@ func TestSpace_ShortSpaceCostsHistory(t *testing.T) {
 		if _, err := r.kv.Put(ctx, &pb.PutRequest{Key: []byte("a"), Value: make([]byte, 5000)}); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// Goal: a strict retention is never cut short. Method: as before, until a put is refused.
+func TestSpace_StrictRetentionCostsPuts(t *testing.T) {
+	r := newRig(t, func(c *Config) { c.Quota, c.Compaction = 100_000, Compaction{Period: time.Hour, Strict: true} })
+	ctx, space := r.context(), r.space()
+	var err error
+	for n := 0; n < 200 && err == nil; n++ {
+		space.Keep(0)
+		_, err = r.kv.Put(ctx, &pb.PutRequest{Key: []byte("a"), Value: make([]byte, 5000)})
+	}
+	space.Keep(0)
+	if at := service.StoreOf(r.node.machine).CompactRevision(); !errors.Is(err, rpctypes.ErrGRPCNoSpace) || at != 0 {
+		t.Errorf("the last put: %v; compacted at %d", err, at)
 	}
 }
 

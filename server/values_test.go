@@ -56,6 +56,7 @@ func newDiskRig(t *testing.T, onDisk bool) *diskRig {
 				}
 			})
 			service.KeepOnDisk(node.machine, r.disk)
+			r.disk.WaitWith(nil) // nothing repairs it
 		}
 	})
 	return r
@@ -226,7 +227,7 @@ func TestValues_DamageIsNotServed(t *testing.T) {
 			r.fill()
 			r.damaged.Store(true)
 			got := request(r)
-			if !strings.Contains(got, codes.Unavailable.String()) && !strings.Contains(got, `"code":14`) && !strings.Contains(got, values.ErrDamaged.Error()) {
+			if !strings.Contains(got, codes.Unavailable.String()) && !strings.Contains(got, `"code":14`) && !strings.Contains(got, "is damaged on this member") {
 				t.Errorf("got %q", got)
 			}
 		})

@@ -41,7 +41,7 @@ func (p *Player) Do(command string) error {
 	case takesTime[words[0]]:
 		return p.wrong(words[0] + " is for stories; here time passes by itself")
 	case p.world != nil && p.world.StandsStill():
-		return p.wrong("a promise is broken, and the world has stopped")
+		return p.wrong("a guarantee is broken, and the world has stopped")
 	}
 	err := p.command(words)
 	p.teller.flush()

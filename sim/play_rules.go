@@ -22,7 +22,7 @@ func (p *Player) holdsBroken(args []string) (bool, error) {
 		return p.world.Broken() != nil, nil
 	}
 	if !name.Shown() {
-		return false, p.wrong("there is no promise " + string(name) + "; write one as Figure 3 of the paper does: broken Election Safety")
+		return false, p.wrong("there is no guarantee " + string(name) + "; write one as Figure 3 of the paper does: broken Election Safety")
 	}
 	for _, b := range p.world.AllBroken() {
 		if b.Invariant == name {

@@ -15,22 +15,27 @@ import (
 	"github.com/spf13/cobra"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"veche/internal/cli"
-	"veche/internal/daemon"
 	"veche/internal/etcdimport"
 	"veche/internal/memory"
+	"veche/internal/repair"
+	"veche/internal/service"
 	"veche/internal/view"
 	"veche/server"
+	"veche/store"
 )
 
 const backupLong = `Write all keys of a running cluster to FILE, with everything that any member has
 acknowledged. One member that answers is enough, and the cluster keeps working. FILE
 appears only when it is complete and its checksum is right. It contains the keys in plain
-text, so protect it as you protect the keys.
+text, so protect it as you protect the keys. Values that are damaged on every member are
+left out, and listed.
 
 With --check no cluster is asked: FILE is read as a server would read it, and its contents
-are summed up.
+are summed up. FILE may then be compressed with gzip, as may the backup of --from.
 
 veche restore starts a new cluster from FILE. With --format etcd, FILE is a snapshot for
 etcdutl snapshot restore, with the same revisions, history, leases, users and roles; that
@@ -48,12 +53,14 @@ type backupCall struct {
 	output    string
 	format    string
 	source    string // a backup to convert; empty if a cluster is asked
+
+	lost []store.ValueID // that the received backup lacks
 }
 
 func backupCommand() *cobra.Command {
 	var b backupCall
 	cmd := &cobra.Command{
-		Use: "backup FILE", Short: "Write the keys of a running cluster to a file, or check such a file", Long: backupLong, Args: cobra.ExactArgs(1),
+		Use: "backup FILE", Short: "Write the keys of a running cluster to a file, or check such a file", Long: backupLong, Args: namedArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			b.file = args[0]
 			if b.output != "text" && b.output != "json" {
@@ -117,7 +124,7 @@ func (b *backupCall) save(ctx context.Context) error {
 	if err != nil {
 		return cli.DiskError(err, filepath.Dir(b.file), b.file+" cannot be written")
 	}
-	fmt.Fprintf(b.out, "%s: %s\n", b.file, text)
+	fmt.Fprintf(b.out, "%s: %s\n%s", b.file, text, repair.LostText(b.lost))
 	return nil
 }
 
@@ -147,7 +154,7 @@ func (b *backupCall) vacant() error {
 	case info.IsDir():
 		return cli.Usagef("%s is a directory; name a file in it", b.file)
 	case !b.overwrite:
-		return cli.Usagef("%s exists; name another file, or say --overwrite", b.file)
+		return cli.Usagef("%s exists; name another file, or pass --overwrite", b.file)
 	}
 	return nil
 }
@@ -158,7 +165,8 @@ func (b *backupCall) receive(ctx context.Context, to *os.File) (*server.Backup, 
 		return nil, 0, err
 	}
 	var causes []string
-	for _, endpoint := range b.asked {
+	for left := slices.Clone(b.asked); len(left) > 0; left = left[1:] {
+		endpoint := left[0]
 		r := &arriving{b: b, line: progressLine{to: &b.memberCall, name: b.file}}
 		k, err := r.from(ctx, endpoint, to)
 		r.line.end()
@@ -174,7 +182,9 @@ func (b *backupCall) receive(ctx context.Context, to *os.File) (*server.Backup, 
 				"If a majority is lost for good, the data directory of each survivor is a copy: veche recover"
 		}
 		if !slices.Contains(causes, cause) {
-			causes = append(causes, cause)
+			if causes = append(causes, cause); status.Code(err) == codes.DataLoss { // the next backup records that loss
+				left = append(left, endpoint)
+			}
 		}
 		if err := errors.Join(to.Truncate(0), seekStart(to)); err != nil {
 			return nil, 0, err
@@ -211,7 +221,7 @@ func (a *arriving) from(ctx context.Context, endpoint string, to io.Writer) (*se
 	if a.stream, err = pb.NewMaintenanceClient(conn).Snapshot(ctx, &pb.SnapshotRequest{}); err == nil {
 		var k *server.Backup
 		if k, err = server.OpenBackup(io.TeeReader(a, diskWriter{to, &a.disk})); err == nil {
-			if _, err = io.Copy(io.Discard, k); err == nil {
+			if a.b.lost, err = service.LostIn(k); err == nil {
 				return k, nil
 			}
 		}
@@ -222,7 +232,7 @@ func (a *arriving) from(ctx context.Context, endpoint string, to io.Writer) (*se
 	return nil, err
 }
 
-var errSilent = errors.New("it sends nothing any more")
+var errSilent = errors.New("it has stopped sending")
 
 // diskWriter remembers an error, to tell it from one of the network.
 type diskWriter struct {
@@ -259,11 +269,17 @@ func (a *arriving) Read(p []byte) (int, error) {
 
 // show checks a backup and prints what it holds.
 func (b *backupCall) show(ctx context.Context) error {
-	if etcdimport.Is(b.file) {
-		return b.showEtcd(ctx)
-	}
 	steps := newStepLine(&b.memberCall, b.file)
-	head, c, err := daemon.CheckBackup(ctx, b.file, steps.step)
+	path, remove, err := repair.Unpack(ctx, b.file, steps.step, filepath.Dir(b.file), os.TempDir())
+	defer remove()
+	if steps.end(); err != nil {
+		return err
+	}
+	if etcdimport.Is(path) {
+		return b.showEtcd(ctx, path)
+	}
+	steps = newStepLine(&b.memberCall, b.file)
+	head, c, lost, err := repair.CheckBackup(ctx, b.file, path, steps.step)
 	steps.end()
 	if err != nil {
 		return err
@@ -272,10 +288,24 @@ func (b *backupCall) show(ctx context.Context) error {
 		return b.showJSON(struct {
 			server.BackupHead
 			server.BackupContents
-		}{head, c})
+			Lost []lostValue `json:"lost,omitempty"`
+		}{head, c, lostValues(lost)})
 	}
-	fmt.Fprintf(b.out, "%s is whole\n%s", b.file, daemon.BackupText(&head, &c))
+	fmt.Fprintf(b.out, "%s is whole\n%s%s", b.file, repair.BackupText(&head, &c), repair.LostText(lost))
 	return nil
+}
+
+// A lostValue is a value that a backup lacks. Its key is in base64.
+type lostValue struct {
+	Key      []byte `json:"key"`
+	Revision int64  `json:"revision"`
+}
+
+func lostValues(ids []store.ValueID) (list []lostValue) {
+	for _, id := range ids {
+		list = append(list, lostValue{id.Key(), int64(id.Revision())})
+	}
+	return list
 }
 
 func (b *backupCall) showJSON(v any) error {

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 
 	"veche/internal/cli"
-	"veche/internal/daemon"
 	"veche/internal/etcdfile"
 	"veche/internal/etcdimport"
+	"veche/internal/repair"
 	"veche/internal/scratch"
 	"veche/internal/service"
 )
@@ -19,23 +19,28 @@ import (
 // convert replaces the contents of a file by a backup in etcd's format, compares the two, and
 // returns the size. The backup may be in the same file.
 func (b *backupCall) convert(ctx context.Context, backup string, to *os.File) (int64, error) {
-	if etcdimport.Is(backup) {
-		return 0, cli.Usagef("%s has etcd's format already", backup)
-	}
 	steps := newStepLine(&b.memberCall, b.file)
 	defer steps.end()
-	steps.step("loading the backup", 0, 0)
-	large := scratch.New(filepath.Dir(b.file))
-	defer large.Close()
-	st, cluster, err := daemon.LoadBackup(ctx, backup, large, steps.step)
+	path, remove, err := repair.Unpack(ctx, backup, steps.step, filepath.Dir(b.file))
+	defer remove()
 	if err != nil {
 		return 0, err
 	}
-	snapshot, err := etcdfile.New(st, cluster)
+	if etcdimport.Is(path) {
+		return 0, cli.Usagef("%s has etcd's format already", backup)
+	}
+	steps.step("loading the backup", 0, 0)
+	large := scratch.New(filepath.Dir(b.file))
+	defer large.Close()
+	st, head, err := repair.LoadBackup(ctx, backup, path, large, steps.step)
+	if remove(); err != nil {
+		return 0, err
+	}
+	snapshot, err := etcdfile.New(st, etcdfile.OriginOf(repair.ClusterOf(head), head.Members))
 	if err != nil {
 		return 0, cli.Failf("%s was not written: %v", b.file, err)
 	}
-	out := bufio.NewWriterSize(&daemon.Counted{Context: ctx, To: to, Progress: func(n int64) { steps.step("writing", n, snapshot.Size()) }}, convertPiece)
+	out := bufio.NewWriterSize(&repair.Counted{Context: ctx, To: to, Progress: func(n int64) { steps.step("writing", n, snapshot.Size()) }}, convertPiece)
 	if err = errors.Join(to.Truncate(0), seekStart(to)); err == nil {
 		err = snapshot.Write(out)
 	}
@@ -57,23 +62,23 @@ func (b *backupCall) convert(ctx context.Context, backup string, to *os.File) (i
 	return snapshot.Size(), nil
 }
 
-// showEtcd checks a snapshot of etcd and prints what it holds.
-func (b *backupCall) showEtcd(ctx context.Context) error {
+// showEtcd checks a snapshot of etcd, whose bytes are at path, and prints what it holds.
+func (b *backupCall) showEtcd(ctx context.Context, path string) error {
 	steps := newStepLine(&b.memberCall, b.file)
 	defer steps.end()
-	f, err := etcdimport.Open(ctx, b.file, etcdimport.Options{Progress: steps.step})
+	f, err := etcdimport.Open(ctx, path, etcdimport.Options{Progress: steps.step})
 	if err != nil {
-		return daemon.Unusable(b.file, err)
+		return repair.Unusable(b.file, err)
 	}
 	defer f.Close()
 	st, err := f.Load(ctx, scratch.None{})
 	if err != nil {
-		return daemon.Unusable(b.file, err)
+		return repair.Unusable(b.file, err)
 	}
 	fmt.Fprint(steps.above(b.progress), etcdWarnings(b.file, &f.Facts))
 	if b.output == "json" {
 		return b.showJSON(service.Contents(st))
 	}
-	fmt.Fprintf(b.out, "%s is a snapshot in etcd's format that can be restored\n%s", b.file, daemon.StoreText(st))
+	fmt.Fprintf(b.out, "%s is a snapshot in etcd's format that can be restored\n%s", b.file, repair.StoreText(st))
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 
 	"veche/internal/certstore"
 	"veche/internal/cli"
-	"veche/internal/daemon"
+	"veche/internal/config"
 	"veche/secure"
 )
 
@@ -67,7 +67,7 @@ func certsCommand() *cobra.Command {
 	cmd.Flags().StringVar(&c.cluster, "cluster", "", "name of the cluster in new certificates (default veche)")
 	cmd.Flags().StringVar(&c.role, "role", "", "what a new client may do: reader, writer or operator")
 	cmd.Flags().BoolVar(&c.token, "token", false, "make a token instead of a certificate")
-	cmd.Flags().BoolVar(&c.revoke, "revoke", false, "end all certificates and tokens with these names")
+	cmd.Flags().BoolVar(&c.revoke, "revoke", false, "revoke all certificates and tokens with these names")
 	cmd.MarkFlagsMutuallyExclusive("revoke", "token")
 	cmd.MarkFlagsMutuallyExclusive("revoke", "role")
 	return cmd
@@ -154,7 +154,7 @@ func parseHolders(args []string) (all []holder, err error) {
 			} else if address, ok := strings.CutPrefix(host, "["); ok {
 				host = strings.TrimSuffix(address, "]")
 			}
-			if net.ParseIP(host) == nil && !daemon.GoodName(strings.TrimPrefix(host, "*.")) || cli.EveryAddress(host) {
+			if net.ParseIP(host) == nil && !config.GoodName(strings.TrimPrefix(host, "*.")) || cli.EveryAddress(host) {
 				return nil, cli.Usagef("%q cannot be an address of %s; take an IP address or a host name", host, h.name)
 			}
 			h.hosts = append(h.hosts, host)
@@ -227,7 +227,7 @@ func (c *certsCall) resolve(s *certstore.Store, h holder) (i secure.Identity, ho
 	case len(h.hosts) > 0:
 		i.Role = secure.Member
 	default:
-		return i, nil, cli.Usagef("%s is new: say its address if it is a server (%s=10.0.0.4), or its role if it is a client (--role writer)", h.name, h.name)
+		return i, nil, cli.Usagef("%s is new: give its address if it is a server (%s=10.0.0.4), or its role if it is a client (--role writer)", h.name, h.name)
 	}
 	switch {
 	case c.role != "" && c.role != i.Role.String():
@@ -269,7 +269,7 @@ func (c *certsCall) makeTokens(s *certstore.Store, wanted []holder) error {
 		fmt.Fprintln(c.out, secret)
 		fmt.Fprintf(c.errs, "This is the token of %s %s. It is not shown again.\n", r, h.name)
 	}
-	fmt.Fprintln(c.errs, "It works some seconds after these files are on the servers:")
+	fmt.Fprintln(c.errs, "It takes effect a few seconds after these files reach the servers:")
 	c.copies(c.errs, s)
 	return nil
 }
@@ -278,7 +278,7 @@ func (c *certsCall) makeTokens(s *certstore.Store, wanted []holder) error {
 func (c *certsCall) end(s *certstore.Store, wanted []holder) error {
 	for _, h := range wanted {
 		if s.Latest(h.name) == nil && !slices.ContainsFunc(s.TokenOwners(), func(i secure.Identity) bool { return i.Name == h.name }) {
-			return cli.Usagef("%s has no certificate or token of this authority; veche certs shows who has", h.name)
+			return cli.Usagef("%s has no certificate or token of this authority; veche certs lists those who have one", h.name)
 		}
 	}
 	for _, h := range wanted {
@@ -287,7 +287,7 @@ func (c *certsCall) end(s *certstore.Store, wanted []holder) error {
 		}
 		fmt.Fprintf(c.out, "%s is revoked.\n", h.name)
 	}
-	fmt.Fprintln(c.out, "The servers refuse it some seconds after these files are on them:")
+	fmt.Fprintln(c.out, "The servers refuse it a few seconds after these files reach them:")
 	c.copies(c.out, s)
 	return nil
 }
@@ -323,7 +323,7 @@ func (c *certsCall) next(s *certstore.Store, owners []secure.Identity, before []
 		}
 	}
 	if len(servers) > 0 {
-		fmt.Fprintln(c.out, "\nCopy each server its directory; one that runs needs no restart:")
+		fmt.Fprintln(c.out, "\nCopy each directory to its server; a running server needs no restart:")
 	}
 	for _, name := range servers {
 		fmt.Fprintf(c.out, "  scp -r %s %s:\n", cli.Word(filepath.Join(c.dir, name)), machineOf(s.Latest(name)))

@@ -286,7 +286,7 @@ func TestCerts_RefuseWhatIsUnclear(t *testing.T) {
 	certs(t, dir, "--role", "writer", "job")
 	before := content(t, dir)
 	for _, c := range []struct{ args, want string }{
-		{"n2", "say its address"},
+		{"n2", "give its address"},
 		{"n1,n1", "named twice"},
 		{"n2=10.0.0.2 ../x=10.0.0.3", "cannot be a name"},
 		{"tokens=10.0.0.2", "cannot be a name"},

@@ -2,7 +2,8 @@
 // stands. Its demo and benchmarks are in packages of their own.
 //
 // Each subcommand has a file with its flags and its output; member_add.go and member_wait.go
-// are for newcomers. Package daemon does the work of serve, found, recover and restore.
+// are for newcomers. Package daemon does the work of serve and found, and package repair that of
+// recover and restore.
 //
 // What it must never do: report a write as kept that was not read back.
 //

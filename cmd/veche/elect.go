@@ -17,6 +17,7 @@ import (
 
 	"veche/internal/api"
 	"veche/internal/cli"
+	"veche/internal/config"
 	"veche/internal/daemon"
 	"veche/internal/election"
 	"veche/internal/process"
@@ -58,12 +59,12 @@ type electCall struct {
 	keys                              cli.Keys
 	stdio, killOverdue                bool
 
-	voter    daemon.Config
+	voter    config.Config
 	settings *pflag.FlagSet // of the voter
 }
 
 func electCommand() *cobra.Command {
-	e := &electCall{voter: daemon.Config{Embedded: true}, settings: pflag.NewFlagSet("voter", pflag.ContinueOnError)}
+	e := &electCall{voter: config.Config{Embedded: true}, settings: pflag.NewFlagSet("voter", pflag.ContinueOnError)}
 	cmd := &cobra.Command{
 		Use: "elect NAME [flags] -- COMMAND [ARG...]", Short: "Run a command on exactly one machine", Long: electLong, Example: electExample,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -104,6 +105,7 @@ func electCommand() *cobra.Command {
 	fs.Lookup("listen-peer").Usage += " (default: the one in --peers)"
 	fs.AddFlag(e.settings.Lookup("log-level"))
 	fs.AddFlag(e.settings.Lookup("log-format"))
+	groupFlags(cmd, electGroups)
 	return cmd
 }
 
@@ -148,7 +150,7 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 	if !e.stdio && front == nil {
 		return steward.RunFront(e.command.Election, cli.UserVariables(user))
 	}
-	e.Log = relay.Logger(daemon.NewLogger(&e.voter, cmd.ErrOrStderr()).With("candidate", e.name))
+	e.Log = relay.Logger(config.NewLogger(&e.voter, cmd.ErrOrStderr()).With("candidate", e.name))
 	defer relay.Flush(e.Log, relay.FlushMax)
 	ctx := api.WithUser(cmd.Context(), user)
 	if e.Voter == nil {
@@ -270,11 +272,11 @@ func (e *electCall) checkVoter(fs *pflag.FlagSet) (err error) {
 	if err := cmp.Or(err, e.voter.Load(e.settings, func(string) (string, bool) { return "", false })); err != nil {
 		return err
 	}
+	e.voter.Version, e.voter.Found = versionLine(), e.peers != "" && !strings.Contains(strings.Trim(e.peers, ", "), ",")
+	e.voter.TimeoutLimit = e.TTL / 4 // timeouts are drawn up to twice that, and longer ones would end every term
 	if err := e.voter.Check(); err != nil {
 		return err
 	}
-	e.voter.Version, e.voter.Found = versionLine(), e.peers != "" && !strings.Contains(strings.Trim(e.peers, ", "), ",")
-	e.voter.TimeoutLimit = e.TTL / 4 // timeouts are drawn up to twice that, and longer ones would end every term
 	e.name = cmp.Or(e.voter.Name, e.voter.DataDir)
 	e.Voter = func(ctx context.Context) (steward.Voter, *grpc.ClientConn, error) {
 		v, err := daemon.Embed(ctx, &e.voter, e.Log)

@@ -58,7 +58,7 @@ type electionsCall struct {
 func electionsCommand() *cobra.Command {
 	var e electionsCall
 	cmd := &cobra.Command{
-		Use: "elections [NAME]", Short: "Show the master, token and queue of elections", Args: cobra.MaximumNArgs(1),
+		Use: "elections [NAME]", Short: "Show the master, token and queue of elections", Args: namedArgs,
 		Long: "Show the master, token and queue of one election, or of all. Groups and etcd's locks have the\n" +
 			"same form, and are shown too. If NAME has no master, the exit code is 1.\n\n" +
 			"If no majority answers for 2 s, --watch says that the masters are unknown, and shows them again\n" +

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"runtime"
@@ -10,7 +11,8 @@ import (
 
 	"veche/internal/api"
 	"veche/internal/cli"
-	"veche/internal/daemon"
+	"veche/internal/config"
+	"veche/internal/repair"
 )
 
 const etcdLong = `Run one server with etcd's settings and defaults. The program does the same if it is
@@ -19,10 +21,12 @@ called by a link named etcd, so units, manifests and scripts for etcd need no ch
 Unlike veche serve, it is named "default" and keeps its data in NAME.etcd, logs JSON,
 accepts TLS 1.2, and only warns of listeners without TLS. With an empty data directory
 and no other server in --initial-cluster it founds a cluster, unless an earlier one
-dials it within the first seconds. So one command line serves every start.
+dials it within the first seconds. So one command line serves every start. It also
+starts on what etcdutl snapshot restore has written, and discards no history by default.
 
 Exit codes are those of veche serve, but a server that is removed while it runs exits
-with 0. --version prints the release of etcd whose API is served.`
+with 0, unless its folder member was removed too. --version prints the release of etcd
+whose API is served.`
 
 // calledAsEtcd reports whether the program has etcd's name, perhaps with a version: etcd-3.6.4.
 func calledAsEtcd(program string) bool {
@@ -31,7 +35,7 @@ func calledAsEtcd(program string) bool {
 }
 
 func etcdCommand() *cobra.Command {
-	cmd := serving(&cobra.Command{Use: "etcd", Short: "Run one server in the place of etcd", Long: etcdLong}, daemon.Config{AsEtcd: true})
+	cmd := serving(&cobra.Command{Use: "etcd", Short: "Run one server in the place of etcd", Long: etcdLong}, config.Config{AsEtcd: true, RestoreEtcd: restoreEtcd})
 	serve := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -46,4 +50,11 @@ func etcdCommand() *cobra.Command {
 	}
 	cmd.Flags().Bool("version", false, "print the version as etcd does")
 	return cmd
+}
+
+// restoreEtcd restores a database that etcdutl has written. That has checked the hash, and raised the
+// revision if it was asked to.
+func restoreEtcd(ctx context.Context, r config.EtcdRestore) error {
+	call := restoreCall{Restoration: repair.Restoration{File: r.File, Dir: r.Dir, Name: r.Name, Cluster: r.Cluster, Out: r.Out, Progress: r.Progress}, byEtcdutl: true}
+	return call.fromEtcd(ctx, true)
 }

@@ -133,7 +133,7 @@ func TestServe_FoundsAndGrowsAsAdvised(t *testing.T) {
 	first.put("early")
 	first.stop()
 	first.start(plainServer, "ETCD_NAME=n1", "VERB=found")
-	first.exits(cli.Usage, "found is given once")
+	first.exits(cli.Usage, "the cluster already exists")
 	first.start(plainServer, "ETCD_NAME=n1", "ETCD_BCRYPT_COST=4")
 	first.has("early")
 

@@ -28,6 +28,7 @@ func (w *town) empty(i int) {
 }
 
 func TestFounding_WaitsForAllAndSaysForWhom(t *testing.T) {
+	t.Parallel()
 	// Two of three founders elect nobody, however long they wait; each names the third.
 	c := testCluster(t, cluster.Options{Nodes: 3, Founders: 3})
 	w := &town{Cluster: c, t: t}
@@ -50,6 +51,7 @@ func TestFounding_WaitsForAllAndSaysForWhom(t *testing.T) {
 }
 
 func TestFounding_EmptyMajorityLeavesTheLastCopyWhole(t *testing.T) {
+	t.Parallel()
 	// Two of three disks are lost, and the two servers start first, with the command line
 	// that founded the cluster. They must neither found another one nor empty the third.
 	w := newTown(t, 3, 3)
@@ -83,6 +85,7 @@ func TestFounding_EmptyMajorityLeavesTheLastCopyWhole(t *testing.T) {
 }
 
 func TestFounding_NoneBesideMembersThatJoinedLater(t *testing.T) {
+	t.Parallel()
 	// A cluster has grown to five, and all its three founders lose their disks. They must
 	// not found another one while the two others run, who hold all data.
 	w := newTown(t, 3, 5)
@@ -142,6 +145,7 @@ func TestServe_MachinesComeBackElsewhere(t *testing.T) {
 }
 
 func TestServe_OlderCopyIsNoticedAndRepaired(t *testing.T) {
+	t.Parallel()
 	// A data directory is put back from a copy that was made before later writes.
 	w := newTown(t, 3, 3)
 	w.put(0, "in the copy")

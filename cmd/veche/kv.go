@@ -17,7 +17,7 @@ import (
 
 func putCommand() *cobra.Command {
 	var k kvCall
-	return k.command(&cobra.Command{Use: "put KEY VALUE", Short: "Write a key", Args: cobra.ExactArgs(2)}, func(ctx context.Context, args []string) error {
+	return k.command(&cobra.Command{Use: "put KEY VALUE", Short: "Write a key", Args: namedArgs}, func(ctx context.Context, args []string) error {
 		_, err := ask(ctx, &k, pb.KVClient.Put, &pb.PutRequest{Key: []byte(args[0]), Value: []byte(args[1])})
 		return err
 	})
@@ -42,7 +42,7 @@ type getCall struct {
 
 func getCommand() *cobra.Command {
 	var g getCall
-	cmd := g.command(&cobra.Command{Use: "get KEY", Short: "Read the value of a key, or list a prefix", Long: getLong, Args: cobra.ExactArgs(1)}, g.get)
+	cmd := g.command(&cobra.Command{Use: "get KEY", Short: "Read the value of a key, or list a prefix", Long: getLong, Args: namedArgs}, g.get)
 	fs := cmd.Flags()
 	fs.BoolVar(&g.prefix, "prefix", false, "list all keys that begin with KEY")
 	fs.BoolVar(&g.keysOnly, "keys-only", false, "print no values")

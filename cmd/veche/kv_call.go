@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"veche/internal/cli"
+	"veche/internal/view"
 )
 
 // A kvCall is a command that reads or changes keys.
@@ -94,7 +95,7 @@ func ask[Q, R any](ctx context.Context, k *kvCall, method func(pb.KVClient, cont
 			if cancel(); err == nil {
 				return r, nil
 			}
-			failed = askError{errors.Join(failed.all, fmt.Errorf("%s: %s", e, cli.Printable(status.Convert(err).Message()))), err}
+			failed = askError{errors.Join(failed.all, fmt.Errorf("%s: %s", e, view.ChangeText(err))), err}
 			if !othersMayAnswer(err) {
 				return r, &failed
 			}

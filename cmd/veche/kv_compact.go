@@ -29,7 +29,7 @@ type compactJSON struct {
 
 func compactCommand() *cobra.Command {
 	k := &kvCall{patient: true}
-	cmd := k.command(&cobra.Command{Use: "compact [REVISION]", Short: "Free space by discarding the history of the keys", Long: compactLong, Args: cobra.MaximumNArgs(1)}, k.compact)
+	cmd := k.command(&cobra.Command{Use: "compact [REVISION]", Short: "Free space by discarding the history of the keys", Long: compactLong, Args: namedArgs}, k.compact)
 	k.outputFlag(cmd)
 	return cmd
 }

@@ -32,7 +32,7 @@ type delCall struct {
 
 func delCommand() *cobra.Command {
 	d := delCall{kvCall: kvCall{patient: true}}
-	cmd := d.command(&cobra.Command{Use: "del KEY", Short: "Delete a key, or all keys with a prefix", Long: delLong, Args: cobra.MaximumNArgs(1)}, d.del)
+	cmd := d.command(&cobra.Command{Use: "del [KEY]", Short: "Delete a key, or all keys with a prefix", Long: delLong, Args: namedArgs}, d.del)
 	cmd.Flags().BoolVar(&d.prefix, "prefix", false, "delete all keys that begin with KEY, which must not be empty")
 	cmd.Flags().BoolVar(&d.all, "all", false, "instead of KEY: delete every key of the cluster")
 	cmd.Flags().BoolVar(&d.compacts, "compact", false, "also discard the history of all keys, as veche compact does")

@@ -29,6 +29,7 @@ var largeTools = flag.Bool("large-tools", false, "pass 1 GiB through each comman
 // Data that no command has the memory for pass through a backup, etcd's format, both restores, a
 // newcomer and a recovery, and stay equal. Each step shows progress, and none leaves a second copy.
 func TestTools_DataExceedMemory(t *testing.T) {
+	t.Parallel()
 	size, limit, serverLimit := int64(64<<20), int64(64<<20), int64(80<<20)
 	if *largeTools {
 		size, limit, serverLimit = 1<<30, 256<<20, 256<<20
@@ -122,16 +123,7 @@ func (w *tight) tool(limit int64, words []string, args ...string) {
 	cmd.Stdout, cmd.Stderr = &out, &out
 	cmd.Env = append(os.Environ(), "GOGC=100", "TMPDIR=/nonexistent")
 	w.check(cmd.Start())
-	most, every := int64(0), time.NewTicker(2*time.Millisecond)
-	defer every.Stop()
-	for found := true; found; <-every.C { // a process that has ended has no such line
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", cmd.Process.Pid))
-		var line string
-		var kB int64
-		_, line, found = strings.Cut(string(text), "RssAnon:")
-		_, _ = fmt.Sscan(line, &kB)
-		most = max(most, kB<<10)
-	}
+	most := peakMemory(w.ctx, cmd.Process.Pid, 2*time.Millisecond)
 	err = cmd.Wait()
 	w.t.Logf("%s: at most %d MiB\n%s", args[0], most>>20, &out)
 	if err != nil || most > limit/4*3 {

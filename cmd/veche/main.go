@@ -60,7 +60,11 @@ func rootCommand() *cobra.Command {
 		Version:       versionLine(),
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
-	root.AddCommand(electCommand(), electionsCommand(), foundCommand(), serveCommand(), etcdCommand(), statusCommand(), putCommand(), getCommand(), delCommand(), compactCommand(), memberCommand(), transferCommand(), skipCommand(), recoverCommand(), backupCommand(), restoreCommand(), certsCommand(), demo.Command(), bench.Command(),
-		bench.BurnCommand(), simCommand(), modelCommand(), versionCommand())
+	addGroup(root, "Elect a master", electCommand(), electionsCommand())
+	addGroup(root, "Run a cluster", foundCommand(), serveCommand(), etcdCommand(), certsCommand(), statusCommand(), memberCommand(), transferCommand(), backupCommand())
+	addGroup(root, "Read and write keys", putCommand(), getCommand(), delCommand(), compactCommand())
+	addGroup(root, "Repair", recoverCommand(), restoreCommand(), skipCommand())
+	addGroup(root, "Learn and measure", demo.Command(), modelCommand(), simCommand(), bench.Command())
+	root.AddCommand(bench.BurnCommand(), versionCommand())
 	return root
 }

@@ -19,7 +19,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"veche/internal/cli"
-	"veche/internal/daemon"
+	"veche/internal/config"
+	"veche/internal/datadir"
 	"veche/internal/endpoint"
 	"veche/internal/view"
 	"veche/secure"
@@ -147,7 +148,7 @@ func changingText(c *server.ChangingReport) string {
 func (m *memberCall) promoteCommand() *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
-		Use: "promote MEMBER", Short: "Make a learner that has caught up a voter", Args: cobra.ExactArgs(1),
+		Use: "promote MEMBER", Short: "Make a learner that has caught up a voter", Args: namedArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return m.simple(cmd.Context(), "promote", args[0], force, "%s votes now")
 		},
@@ -159,16 +160,16 @@ func (m *memberCall) promoteCommand() *cobra.Command {
 func (m *memberCall) removeCommand() *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
-		Use: "remove MEMBER", Short: "Remove a member; its server stops, and its data directory can no longer be used", Args: cobra.ExactArgs(1),
+		Use: "remove MEMBER", Short: "Remove a member; its server stops, and its data directory can no longer be used", Args: namedArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			done := "%[1]s is no member any more; delete its data directory before a server joins from there again"
+			done := "%[1]s is no longer a member; move its data directory away before a server joins from there again"
 			if secure.FromContext(cmd.Context()).HasRoles() {
-				done += "\nIts certificate still lets it change everything; end that: veche certs --revoke %[1]s"
+				done += "\nIts certificate still lets it change everything; revoke it with: veche certs --revoke %[1]s"
 			}
 			return m.simple(cmd.Context(), "remove", args[0], force, done)
 		},
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "even if too few of the remaining voters answer")
+	cmd.Flags().BoolVar(&force, "force", false, "even if too few of the remaining voters answer, or it may have the last copy of a damaged value")
 	return cmd
 }
 
@@ -191,16 +192,16 @@ func (m *memberCall) simple(ctx context.Context, kind, who string, force bool, d
 
 func (m *memberCall) updateCommand() *cobra.Command {
 	var name, peer, client string
-	var prio daemon.Priority
+	var prio config.Priority
 	cmd := &cobra.Command{
-		Use: "update MEMBER", Short: "Change the name, address or priority of a member", Args: cobra.ExactArgs(1),
+		Use: "update MEMBER", Short: "Change the name, address or priority of a member", Args: namedArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q := server.MemberChange{Kind: "update", Name: name, Priority: prio.Pointer()}
 			switch {
 			case name == "" && peer == "" && client == "" && q.Priority == nil:
-				return cli.Usagef("nothing is to be changed; say --name, --peer, --client or --priority")
-			case name != "" && !daemon.GoodName(name):
-				return cli.Usagef("the name %q cannot be used; a name has 1 to %d letters, digits, dots, dashes or underscores", name, daemon.MaxNameBytes)
+				return cli.Usagef("there is nothing to change; pass --name, --peer, --client or --priority")
+			case name != "" && !config.GoodName(name):
+				return cli.Usagef("the name %q cannot be used; a name has 1 to %d letters, digits, dots, dashes or underscores", name, config.MaxNameBytes)
 			}
 			var err error
 			if q.Peer, err = memberAddr(cmd.Context(), "--peer", peer); err != nil {
@@ -221,7 +222,7 @@ func (m *memberCall) updateCommand() *cobra.Command {
 			if _, err := m.change(cmd.Context(), q); err != nil {
 				return err
 			}
-			fmt.Fprintf(m.out, "%s is recorded anew\n", view.NameOrID(x.Name, x.ID))
+			fmt.Fprintf(m.out, "%s has been updated\n", view.NameOrID(x.Name, x.ID))
 			return nil
 		},
 	}
@@ -237,9 +238,9 @@ func memberAddr(ctx context.Context, what, s string) (string, error) {
 	if strings.TrimSpace(s) == "" {
 		return "", nil
 	}
-	peers, err := daemon.ParsePeers("x="+s, secure.FromContext(ctx).HasRoles())
+	peers, err := config.ParsePeers("x="+s, secure.FromContext(ctx).HasRoles())
 	if err != nil {
-		return "", cli.Usagef("%s %q is no address that others can dial; it must have the form host:port", what, s)
+		return "", cli.Usagef("%s %q is not an address that others can dial; it must have the form host:port", what, s)
 	}
 	return peers[0].Addr, nil
 }
@@ -261,7 +262,6 @@ func (m *memberCall) look(ctx context.Context) (*server.StatusReport, error) {
 // firstReport asks the endpoints, one after the other, until one answers. The first time it
 // asks all of them, and refuses to go on if they belong to several clusters.
 func (m *memberCall) firstReport(ctx context.Context) (*server.StatusReport, error) {
-	var last string
 	if m.cluster == "" {
 		answers := view.AskAll(ctx, m.asked, m.timeout)
 		if err := view.OneCluster(answers); err != nil {
@@ -272,10 +272,10 @@ func (m *memberCall) firstReport(ctx context.Context) (*server.StatusReport, err
 				m.cluster, m.answered = a.Report.Cluster, a.Endpoint
 				return a.Report, nil
 			}
-			last = a.Endpoint + ": " + a.Err
 		}
-		return nil, cli.Failf("no member answers; %s", last)
+		return nil, view.NoReport(answers)
 	}
+	var failed []view.Answer
 	for _, e := range m.asked {
 		ctx, cancel := context.WithTimeout(ctx, m.timeout)
 		r, err := view.FetchReport(ctx, e)
@@ -284,10 +284,10 @@ func (m *memberCall) firstReport(ctx context.Context) (*server.StatusReport, err
 			m.answered = e
 			return r, nil
 		}
-		last = e + ": " + view.PlainNetError(ctx, err)
+		failed = append(failed, view.Answer{Endpoint: e, Err: view.PlainNetError(ctx, err), Refused: view.IsRefusal(err)})
 		cancel()
 	}
-	return nil, cli.Failf("no member answers; %s", last)
+	return nil, view.NoReport(failed)
 }
 
 // change asks for changes that happen all at once, of one endpoint after the
@@ -295,7 +295,7 @@ func (m *memberCall) firstReport(ctx context.Context) (*server.StatusReport, err
 func (m *memberCall) change(ctx context.Context, changes ...server.MemberChange) (*server.ChangeReport, error) {
 	for k := range changes {
 		if changes[k].ID == 0 {
-			changes[k].ID = server.ID(daemon.Random64()) // the same in every try
+			changes[k].ID = server.ID(datadir.Random64()) // the same in every try
 		}
 	}
 	var last error
@@ -331,12 +331,12 @@ var verdicts = map[error]string{
 	rpctypes.ErrGRPCMemberNotFound:         "there is no such member; see veche member list",
 	rpctypes.ErrGRPCMemberExist:            "there is, or was, a member with that id; an id is never used again",
 	rpctypes.ErrGRPCPeerURLExist:           "another member has that peer address; see veche member list",
-	rpctypes.ErrGRPCMemberBadURLs:          "that is no address that others can dial; it must have the form host:port",
+	rpctypes.ErrGRPCMemberBadURLs:          "that is not an address that others can dial; it must have the form host:port",
 	rpctypes.ErrGRPCMemberNotLearner:       "it is no learner, so it cannot be promoted",
-	rpctypes.ErrGRPCLearnerNotReady:        "it has not caught up with the leader; wait, or say --force to let it vote at once",
+	rpctypes.ErrGRPCLearnerNotReady:        "it has not caught up with the leader; wait, or pass --force to let it vote at once",
 	rpctypes.ErrGRPCTooManyLearners:        "there are too many learners; promote or remove one first",
-	rpctypes.ErrGRPCMemberNotEnoughStarted: "too few of the voters that there would be have ever been started; start them first, or add them as learners",
-	rpctypes.ErrGRPCUnhealthy:              "too few of the voters that there would be answer the leader and have room for the store; start them or make room first, or say --force",
+	rpctypes.ErrGRPCMemberNotEnoughStarted: "after this change, too few of the voters would ever have been started; start them first, or add them as learners",
+	rpctypes.ErrGRPCUnhealthy:              "after this change, too few of the voters would answer the leader and have room for the store; start them or make room first, or pass --force",
 }
 
 // changeError is a change that was refused, in words for a person.

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"veche/internal/cli"
-	"veche/internal/daemon"
+	"veche/internal/config"
 	"veche/internal/view"
 	"veche/secure"
 	"veche/server"
@@ -48,7 +48,7 @@ type addition struct {
 func (m *memberCall) addCommand() *cobra.Command {
 	var a addition
 	cmd := &cobra.Command{
-		Use: "add PEER", Short: "Add a member, wait until it has caught up, and let it vote", Long: memberAddLong, Args: cobra.ExactArgs(1),
+		Use: "add PEER", Short: "Add a member, wait until it has caught up, and let it vote", Long: memberAddLong, Args: namedArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.check(cmd.Context(), args[0]); err != nil {
 				return err
@@ -68,7 +68,7 @@ func (m *memberCall) addCommand() *cobra.Command {
 func (m *memberCall) replaceCommand() *cobra.Command {
 	var a addition
 	cmd := &cobra.Command{
-		Use: "replace MEMBER [PEER]", Short: "Put a new server in the place of a member, in one step once it has caught up", Long: memberReplaceLong, Args: cobra.RangeArgs(1, 2),
+		Use: "replace MEMBER [PEER]", Short: "Put a new server in the place of a member, in one step once it has caught up", Long: memberReplaceLong, Args: namedArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, err := m.look(cmd.Context())
 			if err != nil {
@@ -150,8 +150,8 @@ func (a *addition) check(ctx context.Context, peer string) (err error) {
 	if a.peer == "" {
 		return cli.Usagef("the peer address is empty; say where the other servers dial the new one, host:port")
 	}
-	if a.name != "" && !daemon.GoodName(a.name) {
-		return cli.Usagef("the name %q cannot be used; a name has 1 to %d letters, digits, dots, dashes or underscores", a.name, daemon.MaxNameBytes)
+	if a.name != "" && !config.GoodName(a.name) {
+		return cli.Usagef("the name %q cannot be used; a name has 1 to %d letters, digits, dots, dashes or underscores", a.name, config.MaxNameBytes)
 	}
 	return nil
 }
@@ -167,7 +167,7 @@ func (m *memberCall) add(ctx context.Context, a *addition) error {
 		return nil
 	}
 	if a.detach {
-		fmt.Fprintf(m.out, "it stays a learner until you say: veche member promote %x%s\n", uint64(x.ID), m.endpointsText())
+		fmt.Fprintf(m.out, "it stays a learner until you run: veche member promote %x%s\n", uint64(x.ID), m.endpointsText())
 		return nil
 	}
 	if x.Learner {
@@ -207,7 +207,7 @@ func (m *memberCall) begin(ctx context.Context, a *addition) (*server.MemberRepo
 	isNew := func(x server.MemberReport) bool { return x.Peer == a.peer && (a.old == nil || x.ID != a.old.ID) }
 	at := slices.IndexFunc(r.Members, isNew)
 	if at >= 0 {
-		fmt.Fprintf(m.out, "%s is a member already, as %s; going on with it\n", a.peer, partOf(&r.Members[at]))
+		fmt.Fprintf(m.out, "%s is a member already, as %s; continuing with that member\n", a.peer, partOf(&r.Members[at]))
 		return &r.Members[at], nil
 	}
 	report, err := m.change(ctx, q)
@@ -246,7 +246,7 @@ func (m *memberCall) swap(ctx context.Context, a *addition, x *server.MemberRepo
 	}
 	err := m.finish(ctx, promote, remove)
 	if errors.Is(err, server.ErrLevel) {
-		fmt.Fprintln(m.progress, "a member's program is too old to do both at once; first the one, then the other")
+		fmt.Fprintln(m.progress, "a server runs a release that is too old to replace a member in one step, so this takes two steps")
 		if err = m.finish(ctx, promote); err == nil {
 			err = m.finish(ctx, remove)
 		}
@@ -285,13 +285,13 @@ func (m *memberCall) left(ctx context.Context, a *addition, x *server.MemberRepo
 	if errors.Is(err, context.Canceled) {
 		why = "interrupted"
 	}
-	state := "is a learner: it gets the data and counts nowhere"
+	state := "is a learner: it receives the data, but does not count towards a majority"
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), m.timeout) // ctx may have ended
 	defer cancel()
 	var now *server.MemberReport
 	if r, e := m.look(ctx); e == nil {
 		if now, e = findMember(r, x.ID.String()); e != nil {
-			return cli.Failf("%s; the new member is none any more: somebody has removed it", why)
+			return cli.Failf("%s; somebody has removed the new member", why)
 		}
 		if !now.Learner {
 			state = "votes"

@@ -60,7 +60,7 @@ func TestMember_InterruptedAddKeepsItsUser(t *testing.T) {
 	ctx, interrupt := context.WithCancel(w.ctx)
 	said := w.awaitingNewcomer(ctx, "member", "add", w.Nodes[1].Front, "--user=root:secret")
 	interrupt()
-	if text := <-said; !strings.Contains(text, "is a learner: it gets the data") {
+	if text := <-said; !strings.Contains(text, "is a learner: it receives the data") {
 		t.Fatal(text)
 	}
 }

@@ -46,12 +46,17 @@ func newTown(t *testing.T, founders, nodes int, serve ...string) *town {
 // idleTown starts no node.
 func idleTown(t *testing.T, founders, nodes int, serve ...string) *town {
 	t.Helper()
-	c := testCluster(t, cluster.Options{Nodes: nodes, Founders: founders, Serve: serve})
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	return townOf(t, testCluster(t, cluster.Options{Nodes: nodes, Founders: founders, Serve: serve}))
+}
+
+// townOf returns the town of a cluster.
+func townOf(t *testing.T, c *cluster.Cluster) *town {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(c.Context(t.Context()), 5*time.Minute)
 	t.Cleanup(cancel)
 	w := &town{Cluster: c, t: t, ctx: ctx}
 	var err error
-	if w.clients, err = cluster.Dial(t.Context(), c.Endpoints()); err != nil {
+	if w.clients, err = cluster.Dial(c.Context(t.Context()), c.Endpoints()); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(w.clients.Close)
@@ -307,7 +312,7 @@ func TestMember_ListUpdateAndMistakes(t *testing.T) {
 	// The small commands on one server, and that what cannot be is told in a
 	// sentence with what there is instead.
 	w := newTown(t, 1, 2)
-	if text := w.must(0, "member", "update", "n1", "--priority", "7"); !strings.Contains(text, "n1 is recorded anew") {
+	if text := w.must(0, "member", "update", "n1", "--priority", "7"); !strings.Contains(text, "n1 has been updated") {
 		t.Error(text)
 	}
 	w.must(0, "member", "add", "127.0.0.1:9", "--detach", "--name", "late")
@@ -328,7 +333,7 @@ func TestMember_ListUpdateAndMistakes(t *testing.T) {
 		{"member add 127.0.0.1", "host:port", cli.Usage},
 		{"member add 0.0.0.0:1", "host:port", cli.Usage},
 		{"member add 127.0.0.1:8 --name n/1", "cannot be used", cli.Usage},
-		{"member update n1", "nothing is to be changed", cli.Usage},
+		{"member update n1", "there is nothing to change", cli.Usage},
 		{"member update late --peer " + w.Nodes[0].Front, "another member has that peer address", cli.Failed},
 		{"member update late --name n1", "another member is named n1", cli.Failed},
 		{"member replace n1 " + w.Nodes[0].Front, "n1 runs at", cli.Usage},

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"veche/internal/cli"
-	"veche/internal/daemon"
+	"veche/internal/repair"
 )
 
 const recoverLong = `Make a new cluster of one server from the contents of a data directory, when nothing
@@ -28,7 +28,7 @@ All values on disk are read and checked first. The old and the new directory sha
 files if they are on one file system. The server must not be running.`
 
 func recoverCommand() *cobra.Command {
-	r := daemon.Recovery{Rename: os.Rename}
+	r := repair.Recovery{Rename: os.Rename}
 	cmd := &cobra.Command{
 		Use: "recover", Short: "Make a new cluster from one server, when the majority is lost for good or its log is damaged", Long: recoverLong, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

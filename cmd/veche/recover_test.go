@@ -33,6 +33,7 @@ func (w *town) recover(typed string, args ...string) (int, string) {
 }
 
 func TestRecover_SurvivorBeginsAnEpochOfItsOwn(t *testing.T) {
+	t.Parallel()
 	// With a log that was cut, and with one that still holds all behind its snapshot.
 	for name, maxLog := range map[string]string{"cut": "2MiB", "whole": "64MiB"} {
 		t.Run(name, func(t *testing.T) { survive(t, maxLog) })
@@ -79,7 +80,7 @@ func survive(t *testing.T, maxLog string) {
 	}{
 		{"", "n2 (", cli.OK, []string{"--dry-run"}},
 		{"no\n", "nothing was changed", cli.Failed, nil},
-		{"", "--yes where nobody can be asked", cli.Usage, nil},
+		{"", "pass --yes to confirm", cli.Usage, nil},
 	} {
 		if code, text := w.recover(x.typed, append(x.args, "--data-dir", dir)...); code != x.code || !strings.Contains(text, x.want) {
 			t.Fatalf("recover %v ended with %d: %s", x.args, code, text)

@@ -11,20 +11,22 @@ import (
 	"github.com/spf13/cobra"
 
 	"veche/internal/cli"
-	"veche/internal/daemon"
+	"veche/internal/config"
 	"veche/internal/etcdimport"
 	"veche/internal/memory"
+	"veche/internal/repair"
 	"veche/server"
 )
 
 const restoreLong = `Make a data directory from a backup: a new cluster, with its own id. FILE is from
 veche backup or etcdctl snapshot save, or is member/snap/db of a stopped etcd 3.4 to 3.7.
+It may be compressed with gzip, and may be the only file in the data directory.
 
 For several servers, run the same command on each machine, with its own --name and with
 --keep-members or --initial-cluster. Then start them with the command lines that they
-had. The one whose name sorts first gets the data; the others receive them from it, and
-then vote. Without these flags it is a cluster of one: run the command on one machine
-only, and let the other servers join with empty data directories (veche serve --join).
+had. Any majority of them serves, with the newest of its files, and the others catch up.
+Without these flags it is a cluster of one: run the command on one machine only, and
+let the other servers join with empty data directories (veche serve --join).
 
 After a backup of Veche, in either format, revisions start above all that the old cluster
 may have used: clients that watch are told to read again. A snapshot that etcd wrote keeps
@@ -36,19 +38,20 @@ could not load. It warns if the server would start, but refuse puts.`
 
 // restoreCall is what veche restore is told.
 type restoreCall struct {
-	daemon.Restoration
+	repair.Restoration
 	skipHash, markCompacted bool
+	byEtcdutl               bool // it has checked the hash, and removed it
 }
 
 func restoreCommand() *cobra.Command {
 	var r restoreCall
 	cmd := &cobra.Command{
-		Use: "restore FILE", Short: "Start a new cluster from a backup, or from a snapshot of etcd", Long: restoreLong, Args: cobra.ExactArgs(1),
+		Use: "restore FILE", Short: "Start a new cluster from a backup, or from a snapshot of etcd", Long: restoreLong, Args: namedArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r.File, r.Out = args[0], cmd.OutOrStdout()
 			switch {
-			case !daemon.GoodName(r.Name):
-				return cli.Usagef("say with --name what the server is called; a name has 1 to %d letters, digits, dots, dashes or underscores", daemon.MaxNameBytes)
+			case !config.GoodName(r.Name):
+				return cli.Usagef("say with --name what the server is called; a name has 1 to %d letters, digits, dots, dashes or underscores", config.MaxNameBytes)
 			case cmd.Flags().Changed("mark-compacted") && r.markCompacted != (r.Bump != 0):
 				return cli.Usagef("--mark-compacted goes with --bump-revision, which always compacts the history")
 			}
@@ -62,7 +65,17 @@ func restoreCommand() *cobra.Command {
 			steps := stepsOf(cmd, r.File)
 			defer steps.end()
 			r.Out, r.Progress = steps.above(r.Out), steps.step
-			if etcdimport.Is(r.File) {
+			end, err := r.Begin()
+			defer end()
+			if err != nil {
+				return err
+			}
+			remove, err := r.Unpack(ctx)
+			defer remove()
+			if err != nil {
+				return err
+			}
+			if etcdimport.Is(r.Path()) {
 				return r.fromEtcd(ctx, cmd.Flags().Changed("bump-revision") && r.Bump == 0)
 			}
 			return r.Run(ctx)
@@ -87,11 +100,12 @@ func restoreCommand() *cobra.Command {
 
 // fromEtcd restores a snapshot in etcd's format. With keep, not even Veche's own is raised.
 func (r *restoreCall) fromEtcd(ctx context.Context, keep bool) error {
-	f, err := etcdimport.Open(ctx, r.File, etcdimport.Options{SkipHash: r.skipHash, Progress: r.Progress})
+	f, err := etcdimport.Open(ctx, r.Path(), etcdimport.Options{SkipHash: r.skipHash, Progress: r.Progress})
 	if err != nil {
-		return daemon.Unusable(r.File, err)
+		return repair.Unusable(r.File, err)
 	}
 	defer f.Close()
+	f.Hashed = f.Hashed || r.byEtcdutl
 	fmt.Fprint(r.Out, etcdWarnings(r.File, &f.Facts))
 	var members []server.MemberReport
 	for _, m := range f.Members {
@@ -106,9 +120,9 @@ func (r *restoreCall) fromEtcd(ctx context.Context, keep bool) error {
 	}
 	info, err := os.Stat(r.File)
 	if err != nil {
-		return daemon.Unusable(r.File, err)
+		return repair.Unusable(r.File, err)
 	}
-	of := daemon.Provenance{Members: members, Cluster: f.Cluster, Bytes: info.Size()}
+	of := repair.Provenance{Members: members, Cluster: f.Cluster, Index: f.Index, Bytes: f.Bytes}
 	if f.Own && !keep {
 		of.Saved = info.ModTime()
 	}

@@ -36,7 +36,7 @@ func etcdSnapshot(t *testing.T) (file string, data []byte) {
 	}
 	st.Execute(&store.Command{LeaseGrant: &store.LeaseGrant{ID: 7}})
 	st.Execute(&store.Command{Put: &store.Put{Key: []byte("lock"), Lease: 7}})
-	s, err := etcdfile.New(st, 0)
+	s, err := etcdfile.New(st, etcdfile.Origin{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,8 +132,8 @@ func lostTown(t *testing.T) (*town, string) {
 }
 
 // Goal: the same restore on each machine, and the old command lines, form one cluster of three
-// voters; none forms if a restore is missing or names no members. Method: real servers, which
-// are first started after each mistake. At the end the one that had the data is killed.
+// voters; none forms with a minority, or if a restore names no members. Method: real servers, which
+// are first started after each mistake. The first by name comes last, and then another is killed.
 func TestRestore_OnEachMachine(t *testing.T) {
 	t.Parallel()
 	w, list := lostTown(t)
@@ -151,24 +151,22 @@ func TestRestore_OnEachMachine(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for i := 1; i < 3; i++ {
-		restore(i, "will receive the data from n1", "--initial-cluster", list)
-	}
-	for i := range 3 {
-		w.launch(i)
-	}
-	w.until("the others wait for the server that has an empty directory", func([]view.Member) bool {
-		const hint = "waits for the restored data of n1"
-		return strings.Contains(w.Log(0), "the cluster is founded once") && strings.Contains(w.Log(1), hint) && strings.Contains(w.Log(2), hint)
-	})
-	w.Kill(0)
-
-	restore(0, "verified", "--initial-cluster", list, "--initial-cluster-token", cluster.Token, "--bump-revision", "1000", "--mark-compacted")
+	listed := []string{"--initial-cluster", list, "--initial-cluster-token", cluster.Token, "--bump-revision", "1000", "--mark-compacted"}
+	restore(1, "once 2 of the 3 voters run", listed...)
 	w.launch(0)
-	w.until("all vote", func(v []view.Member) bool {
-		return view.AllFollow(v) && !slices.ContainsFunc(v, func(m view.Member) bool { return m.Voters != 3 })
+	w.launch(1)
+	w.eventually("one restored server and one with an empty directory wait", func() bool {
+		return w.said(0, "n2 was restored from a backup") && w.said(1, "was not restored with this list")
 	})
 	w.Kill(0)
+	restore(2, "verified", listed...)
+	w.launch(2)
+	w.eventually("two of three serve", func() bool { return w.has(1, "a") })
+
+	restore(0, "verified", listed...)
+	w.launch(0)
+	w.awaitAdmitted(0, 1, 2)
+	w.Kill(1)
 	if !w.has(2, "a") {
 		t.Fatal("the key is lost")
 	}
@@ -197,7 +195,7 @@ func TestRestore_FailureLeavesNothing(t *testing.T) {
 		{"its hash is wrong", cli.Failed, []string{writeFile(t, files+"/changed", changed)}},
 		{"it is incomplete", cli.Failed, []string{writeFile(t, files+"/cut", data[:5*4096])}},
 		{"is a directory", cli.Usage, []string{files}},
-		{"none of the members n2", cli.Usage, []string{file, "--initial-cluster", "n2=127.0.0.1:1"}},
+		{"not one of the members n2", cli.Usage, []string{file, "--initial-cluster", "n2=127.0.0.1:1"}},
 		{"names no members", cli.Usage, []string{file, "--keep-members"}},
 		{"make them equal", cli.Usage, []string{file, "--initial-cluster", "n1=127.0.0.1:1", "--initial-advertise-peer-urls", "http://127.0.0.1:2"}},
 		{"goes with --bump-revision", cli.Usage, []string{file, "--mark-compacted"}},
@@ -260,7 +258,8 @@ func TestServe_PrintsTheMoveFromEtcd(t *testing.T) {
 	if kept, err := os.ReadFile(dir + "/before-veche/snap/db"); err != nil || !bytes.HasPrefix(data, kept) {
 		t.Errorf("etcd's database has changed: %v", err)
 	}
-	writeFile(t, dir+"/member/snap/db", nil) // as if etcd were started once more
+	noError(t, os.Remove(dir+"/member/snap")) // the file at which etcd fails
+	writeFile(t, dir+"/member/snap/db", nil)  // as if etcd were started once more
 	if said := serve("data of both", dir); strings.Contains(said, " restore ") || !strings.Contains(said, "before-veche-2") {
 		t.Errorf("the advice would replace the current data: %s", said)
 	}

@@ -16,6 +16,7 @@ import (
 // their lists are not the founders'. Method: the first write of each log is damaged. Two members
 // start with a shortened list, and then all start as advised.
 func TestServe_AllHaveLostTheFirstConfiguration(t *testing.T) {
+	t.Parallel()
 	w := newTown(t, 3, 3)
 	w.killLevel()
 	for i := range 3 {
@@ -76,6 +77,7 @@ func TestServe_DamagedFounderWaitsForThoseThatJoined(t *testing.T) {
 
 // Goal: if a member that has joined loses its log, and so its list of members, its error names the remedy.
 func TestServe_JoinedMemberHasLostTheFirstConfiguration(t *testing.T) {
+	t.Parallel()
 	w := newTown(t, 1, 2)
 	w.launch(1)
 	w.until("n2 votes", func(v []view.Member) bool { return votes(v[1]) })

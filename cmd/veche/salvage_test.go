@@ -10,6 +10,7 @@ import (
 )
 
 func TestServe_DamagedLogIsMadeWholeByTheOthers(t *testing.T) {
+	t.Parallel()
 	// A byte in the middle of a stopped server's log is changed. It starts all the
 	// same, says so, and gets back what it lost; then it counts again: with
 	// another server gone, writes go on.

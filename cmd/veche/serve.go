@@ -9,6 +9,7 @@ import (
 
 	"veche/internal/api"
 	"veche/internal/cli"
+	"veche/internal/config"
 	"veche/internal/daemon"
 	"veche/internal/relay"
 )
@@ -25,14 +26,16 @@ wrong, 3: this server was removed from the cluster.
 To found a cluster with one server, use veche found once. To found it with several,
 start all servers of --initial-cluster: they wait until all of them have met. To join
 a running cluster, use --join with the client address of any member: the server is
-added as a learner, gets the data, and becomes a voter when it has caught up.
+added as a learner, gets the data, and becomes a voter when it has caught up. If users
+are enabled, name root in VECHE_USER and VECHE_PASSWORD, or run member add first and
+use the peer address of a member.
 
 Later the data directory determines who the server is. --initial-cluster and --join
 are then only addresses to try, so a machine may come back at another address with a
 list that names it.
 
 With --lease-reads the leader answers reads without asking the others, as long as
-a majority has promised it to vote for no other server. That is correct only while no
+a majority has pledged to vote for no other server. That is correct only while no
 member's clock drifts by more than --clock-drift.`
 
 const foundLong = `Found a cluster of this server alone, and run the server. Use this command once. Later,
@@ -42,20 +45,21 @@ belongs to a cluster is refused. The other servers join with veche serve --join.
 All settings of veche serve apply.`
 
 func serveCommand() *cobra.Command {
-	return serving(&cobra.Command{Use: "serve", Short: "Run one server of a cluster", Long: serveLong}, daemon.Config{})
+	return serving(&cobra.Command{Use: "serve", Short: "Run one server of a cluster", Long: serveLong}, config.Config{})
 }
 
 func foundCommand() *cobra.Command {
-	return serving(&cobra.Command{Use: "found", Short: "Found a cluster of one server, and run it", Long: foundLong}, daemon.Config{Found: true})
+	return serving(&cobra.Command{Use: "found", Short: "Found a cluster of one server, and run it", Long: foundLong}, config.Config{Found: true})
 }
 
 // serving makes cmd run a server by its settings.
-func serving(cmd *cobra.Command, cfg daemon.Config) *cobra.Command {
+func serving(cmd *cobra.Command, cfg config.Config) *cobra.Command {
 	cmd.DisableFlagParsing = true // Config.Read takes single dashes too, and reports all problems at once
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if asksFor(args, "help", "h") {
 			return cmd.Help()
 		}
+		cfg.Version = versionLine()
 		if err := cfg.Read(cmd.Flags(), args, os.LookupEnv); err != nil {
 			return err
 		}
@@ -65,9 +69,8 @@ func serving(cmd *cobra.Command, cfg daemon.Config) *cobra.Command {
 			return err
 		}
 		defer out.Close()
-		log := relay.Logger(daemon.NewLogger(&cfg, out)) // standard error may be a full pipe
+		log := relay.Logger(config.NewLogger(&cfg, out)) // standard error may be a full pipe
 		defer relay.Flush(log, relay.FlushMax)
-		cfg.Version = versionLine()
 		ctx := cmd.Context()
 		if cfg.Join != "" { // the members that it asks may need a user
 			user, err := new(cli.UserFlags).Take(nil)
@@ -79,6 +82,7 @@ func serving(cmd *cobra.Command, cfg daemon.Config) *cobra.Command {
 		return daemon.Serve(ctx, &cfg, log, cmd.ErrOrStderr())
 	}
 	cfg.Flags(cmd.Flags())
+	groupFlags(cmd, serveGroups)
 	return cmd
 }
 

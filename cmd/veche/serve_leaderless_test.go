@@ -8,6 +8,7 @@ import (
 )
 
 func TestServe_SaysWhoKeepsItWithoutALeader(t *testing.T) {
+	t.Parallel()
 	// Two of three servers are killed. The third names both, again after a while, and says
 	// once that there is a leader again when one of them is back.
 	w := newTown(t, 3, 3)

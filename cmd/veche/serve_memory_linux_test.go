@@ -49,6 +49,7 @@ var shapes = []shape{
 // backup open and a full member is down, all is deleted and written anew; then that member
 // replaces its store with a snapshot. None ever has more memory than its limit.
 func TestMemory_FilledUntilItRefuses(t *testing.T) {
+	t.Parallel()
 	limits, shapes := []int64{256 << 20, 1 << 30}, shapes
 	if !*memoryMatrix {
 		limits, shapes = []int64{96 << 20}, shapes[:2]
@@ -87,6 +88,7 @@ func TestMemory_FilledUntilItRefuses(t *testing.T) {
 // The quota follows a small learner, also while that is down, until it is removed. The learner
 // catches up on a log that is larger than its memory. If a restarted leader lets the store outgrow it, it pauses.
 func TestMemory_SmallestMemberCounts(t *testing.T) {
+	t.Parallel()
 	const small, large = 96 << 20, 8 << 30
 	w := newTight(t, 1, 2, "--auto-compaction-retention=0")
 	w.Nodes[1].Args = []string{"--learner"}
@@ -126,6 +128,7 @@ func TestMemory_SmallestMemberCounts(t *testing.T) {
 // A server whose data exceed its quota refuses puts, and takes the deletes that bring them back.
 // If the data exceed its memory it says how much it needs, and that is enough.
 func TestMemory_DirectoryIsTooLarge(t *testing.T) {
+	t.Parallel()
 	large, shapes := int64(1<<30), shapes[:2]
 	if !*memoryMatrix {
 		large, shapes = 256<<20, shapes[:1]
@@ -191,22 +194,11 @@ func (w *tight) launchWith(i int, limit int64) {
 	kind := w.MemoryLimiter()
 	w.Opts.Memory = limit
 	w.launch(i)
-	status, peak := fmt.Sprintf("/proc/%d/status", w.PID(i)), make(chan int64)
-	go func() {
-		most, every := int64(0), time.NewTicker(2*time.Millisecond)
-		defer every.Stop()
-		for ; t.Context().Err() == nil; <-every.C {
-			text, _ := os.ReadFile(status)
-			_, line, found := strings.Cut(string(text), "RssAnon:")
-			if !found {
-				break
-			}
-			var kB int64
-			_, _ = fmt.Sscan(line, &kB)
-			most = max(most, kB<<10)
-		}
-		peak <- most
-	}()
+	pid, every, peak := w.PID(i), 2*time.Millisecond, make(chan int64)
+	if kind == "cgroup" { // the kernel keeps the limit at every moment
+		every = 50 * time.Millisecond
+	}
+	go func() { peak <- peakMemory(t.Context(), pid, every) }()
 	t.Cleanup(func() {
 		most := <-peak
 		t.Logf("%s: at most %d of %d MiB (%s)", name, most>>20, limit>>20, kind)
@@ -221,6 +213,26 @@ func (w *tight) check(err error) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
+}
+
+// peakMemory samples the anonymous memory of a process until it or ctx ends, and returns the most.
+func peakMemory(ctx context.Context, pid int, every time.Duration) (most int64) {
+	statm, err := os.Open(fmt.Sprintf("/proc/%d/statm", pid))
+	if err != nil {
+		return 0
+	}
+	defer statm.Close()
+	ticker, line := time.NewTicker(every), make([]byte, 128)
+	defer ticker.Stop()
+	for ; ctx.Err() == nil; <-ticker.C {
+		var size, resident, shared int64 // in pages
+		n, _ := statm.ReadAt(line, 0)
+		if _, _ = fmt.Sscan(string(line[:n]), &size, &resident, &shared); size == 0 { // it has ended
+			break
+		}
+		most = max(most, (resident-shared)*int64(os.Getpagesize()))
+	}
+	return most
 }
 
 // insist repeats a request to a server until it succeeds or the quota refuses it, since the

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"os"
 	"path/filepath"
 	"strings"
@@ -33,9 +34,12 @@ var built = sync.OnceValues(func() (name string, err error) {
 // builtIn is the directory that built has made, if any.
 var builtIn string
 
-// TestMain removes what was built.
+// TestMain runs more tests at once than there are cores, since they mostly wait, and removes what was built.
 func TestMain(m *testing.M) {
 	testenv.Isolate()
+	if err := flag.Set("test.parallel", "4"); err != nil {
+		panic(err)
+	}
 	code := m.Run()
 	os.RemoveAll(builtIn)
 	os.Exit(code)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"veche/cluster"
+	"veche/internal/cli"
 	"veche/internal/testpki"
 	"veche/internal/view"
 	"veche/secure"
@@ -147,5 +148,23 @@ func TestCommands_WithEtcdsCertificates(t *testing.T) {
 	elect := exec.CommandContext(ctx, buildVeche(t), slices.Concat([]string{"elect", "job", "--once", "--ttl=1m", "--endpoints=unixs://socket"}, keys, []string{"--", "echo", "elected"})...)
 	if out, err := elect.Output(); err != nil || string(out) != "elected\n" {
 		t.Errorf("veche elect: %v: %s", err, out)
+	}
+}
+
+// Goal: a refusal is reported as what it is, and with the program's name once. Method: one server
+// with keys is asked without keys, with those of another authority, and by a reader that writes.
+func TestCommands_ReportRefusals(t *testing.T) {
+	c, keys, ctx := tlsCluster(t, 1)
+	if err := c.StartAll(); err != nil {
+		t.Fatal(err)
+	}
+	mustAgree(t, ctx, c)
+	addr := c.Nodes[0].Client
+	at, patient, insecure := "--endpoints="+addr, "--timeout=1m", "\nno secure connection to "+addr+": "
+	says(t, statusNoAnswer, insecure+"this port speaks TLS", "status", at, patient)
+	says(t, statusNoAnswer, insecure+"the certificate is from an authority", "status", at, patient, "--tls", securetest.New(t).Dir(secure.Operator, "bert"))
+	text := says(t, cli.Failed, "needs the role writer", "put", "a", "1", at, patient, "--tls", keys.Dir(secure.Reader, "eve"))
+	if !strings.HasPrefix(text, "veche: "+addr+": ") || strings.Count(text, "veche: ") != 1 {
+		t.Errorf("veche put says %q", text)
 	}
 }

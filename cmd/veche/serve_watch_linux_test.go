@@ -40,6 +40,7 @@ func (w *town) watchLarge(create *pb.WatchCreateRequest) pb.Watch_WatchClient {
 // Goal: a server stays within its memory when a prefix on disk is deleted under watches with previous values.
 // Method: half as many values as it has memory, and watchers with and without fragments, in gRPC and JSON.
 func TestMemory_WatchOfADeletedPrefix(t *testing.T) {
+	t.Parallel()
 	const limit, keys = 128 << 20, 1000
 	w := newTight(t, 1, 1)
 	w.launchWith(0, limit)

@@ -60,9 +60,9 @@ func simRunCommand() *cobra.Command {
 	var o simOptions
 	cmd := &cobra.Command{
 		Use:   "run",
-		Short: "Run seeds, and check every promise after every step",
+		Short: "Run seeds, and check every guarantee after every step",
 		Long: "Run seeds. Each one is a cluster with clients in a simulated world, where messages are lost, delayed and duplicated,\n" +
-			"links are cut, processes die, machines lose power and disks are slow. Every promise of the protocol is checked after\n" +
+			"links are cut, processes die, machines lose power and disks are slow. Every guarantee of Raft is checked after\n" +
 			"every step, and the histories of the clients are checked for linearizability. --seed repeats a failing seed exactly.\n" +
 			"A failing seed is also reduced: faults, clients and servers that do not matter are left out.",
 		Args: cobra.NoArgs,
@@ -188,7 +188,7 @@ func simMany(o *simOptions, out, progress io.Writer) error {
 	if failure != nil {
 		return cli.Failf("%s", simFailure(failure, o.keep, progress))
 	}
-	fmt.Fprintf(out, "%d seeds, no promise broken\n", totals.Seeds)
+	fmt.Fprintf(out, "%d seeds, no guarantee broken\n", totals.Seeds)
 	if wants := totals.Wants(); o.full && len(wants) > 0 {
 		return cli.Failf("the seeds did too little: %s", strings.Join(wants, "; "))
 	}
@@ -254,7 +254,7 @@ func simPlayCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "play STORY...",
 		Short: "Play stories, and show what happens and why",
-		Args:  cobra.MinimumNArgs(1),
+		Args:  namedArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if speed < 0 {
 				return cli.Usagef("--speed is %g; it must not be negative", speed)

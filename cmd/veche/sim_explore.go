@@ -23,7 +23,7 @@ func simExploreCommand() *cobra.Command {
 		Use:   "explore",
 		Short: "Walk through every state that a few servers can reach within bounds",
 		Long: "Walk through every state that a few servers can reach within the bounds of a scope, breadth first, and check every\n" +
-			"promise after every step. A complete scope contains no violation; for others the frontier is the number of states at\n" +
+			"guarantee after every step. A complete scope contains no violation; for others the frontier is the number of states at\n" +
 			"which the walk ended. A violation is shown with the shortest way to it.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -87,6 +87,6 @@ func exploreAll(scopes []explore.Scope, states, workers int, out io.Writer) erro
 		work += r.Work.Seconds()
 	}
 	fmt.Fprint(out, rows.String())
-	fmt.Fprintf(out, "%d states in %.0f processor seconds, no promise broken\n", total, work)
+	fmt.Fprintf(out, "%d states in %.0f processor seconds, no guarantee broken\n", total, work)
 	return nil
 }

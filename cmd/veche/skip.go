@@ -24,11 +24,11 @@ that had applied it go back to a state without it. Ask any member; a majority ha
 func skipCommand() *cobra.Command {
 	var m memberCall
 	cmd := &cobra.Command{
-		Use: "skip INDEX", Short: "Skip an entry of the log that crashes the servers that apply it", Long: skipLong, Args: cobra.ExactArgs(1),
+		Use: "skip INDEX", Short: "Skip an entry of the log that crashes the servers that apply it", Long: skipLong, Args: namedArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			entry, err := strconv.ParseUint(args[0], 10, 64)
 			if err != nil || entry == 0 {
-				return cli.Usagef("%q is no entry; veche status names the one before which a server waits", cli.Printable(args[0]))
+				return cli.Usagef("%q is not the index of an entry; veche status shows the entry at which a server waits", cli.Printable(args[0]))
 			}
 			return m.skip(cmd.Context(), entry)
 		},

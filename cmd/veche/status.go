@@ -164,7 +164,7 @@ func (s *statusSurvey) addUnreachable() {
 		for _, m := range v.Members {
 			if !have[m.ID] {
 				have[m.ID] = true
-				s.members = append(s.members, view.Member{Name: m.Name, ID: m.ID, Err: "it has told no client address yet"})
+				s.members = append(s.members, view.Member{Name: m.Name, ID: m.ID, Err: "it has not announced a client address yet"})
 			}
 		}
 	}
@@ -196,7 +196,7 @@ func (s *statusSurvey) exitCode() int {
 		return statusNoLeader
 	}
 	leader := s.members[s.leader]
-	if len(s.differences()) > 0 || len(s.withoutSpace()) > 0 || leader.Report != nil && len(leader.Report.Lacking) > 0 {
+	if len(s.differences()) > 0 || len(s.withoutSpace()) > 0 || s.lacksValues() || leader.Report != nil && len(leader.Report.Lacking) > 0 {
 		return statusDegraded
 	}
 	for _, v := range s.members {
@@ -296,18 +296,39 @@ func agoText(d time.Duration) string {
 	return d.Round(time.Second).String()
 }
 
-// summary says in one sentence how the cluster is.
-func (s *statusSurvey) summary() string {
-	answered := 0
+// attendance says how many members answer. A silent endpoint that no answer names is no further member:
+// it may be that of a member which has told no address.
+func (s *statusSurvey) attendance() string {
+	answered, unnamed, unaddressed := 0, 0, 0
 	for _, v := range s.members {
-		if v.Err == "" {
+		switch {
+		case v.Err == "":
 			answered++
+		case v.ID == "":
+			unnamed++
+		case v.Endpoint == "":
+			unaddressed++
 		}
 	}
-	all := fmt.Sprintf("%d of %d members answer", answered, len(s.members))
+	text := fmt.Sprintf("%d of %d members answer", answered, len(s.members)-unnamed)
+	if unnamed > unaddressed {
+		text += ", and other endpoints do not"
+	}
+	return text
+}
+
+// summary says in one sentence how the cluster is.
+func (s *statusSurvey) summary() string {
+	all := s.attendance()
+	refused := slices.IndexFunc(s.members, func(v view.Member) bool { return v.Refused })
+	badTLS := slices.IndexFunc(s.members, func(v view.Member) bool { return v.BadTLS })
 	switch code := s.exitCode(); {
 	case len(s.clusters) > 1:
 		return fmt.Sprintf("these servers belong to %d clusters, which exchange nothing; %s", len(s.clusters), all)
+	case code == statusNoAnswer && refused >= 0:
+		return "the members refuse this client: " + s.members[refused].Err
+	case code == statusNoAnswer && badTLS >= 0:
+		return fmt.Sprintf("no secure connection to %s: %s", s.members[badTLS].Endpoint, s.members[badTLS].Err)
 	case code == statusNoAnswer:
 		return "nothing answered: check the endpoints, and that a server listens there"
 	case code == statusNoLeader:

@@ -29,7 +29,7 @@ func (s *statusSurvey) facts() []string {
 		case r.Standing == "damaged":
 			say("%s lost entries that its disk had confirmed; it does not vote until its log is whole again", v.Label())
 		case r.Standing == "fresh":
-			say("%s has an empty disk that nobody has admitted yet", v.Label())
+			say("%s has an empty disk and has not been admitted to the cluster yet", v.Label())
 		}
 		for _, text := range r.Warnings {
 			say("warning from %s: %s", v.Label(), cli.Printable(text))
@@ -49,7 +49,7 @@ func (s *statusSurvey) facts() []string {
 			say("%s waits for a snapshot of %s", v.Label(), view.NameOrID(f.From.Name, f.From.ID))
 		}
 	}
-	out = append(out, s.spaceFacts()...)
+	out = append(append(out, s.spaceFacts()...), s.valueFacts()...)
 	for _, text := range s.differences() {
 		say("%s", text)
 	}
@@ -61,7 +61,7 @@ func (s *statusSurvey) facts() []string {
 		say("%s has %s; its log ends with entry %d of term %d", view.ClusterName(g[0].Report.Cluster), view.ServersText(g), last.Report.LastIndex, last.Report.Term)
 	}
 	if len(s.clusters) > 1 {
-		say("keep the cluster that has what is needed; stop the servers of the others, move their data directories away, and let them join it: veche serve --join ADDRESS")
+		say("keep the cluster that has what is needed, after veche recover if it has no majority; stop the servers of the others, move their data directories away, and let them join it: veche serve --join ADDRESS")
 	}
 	out = append(out, s.upgradeFacts(time.Now())...)
 	if s.leader < 0 || s.members[s.leader].Report == nil {
@@ -99,7 +99,7 @@ func (s *statusSurvey) differences() (out []string) {
 			name, part := view.NameOrID(d.Member.Name, d.Member.ID), cli.Printable(d.Part)
 			text := fmt.Sprintf("replace %s: its data differ from the majority's at entry %d (%s)", name, d.Index, part)
 			if d.From.ID != 0 {
-				text = fmt.Sprintf("the data of %s and %s differ at entry %d (%s), and no majority tells who is right: compare them, and replace the wrong one",
+				text = fmt.Sprintf("the data of %s and %s differ at entry %d (%s), and there is no majority to decide which is right: compare them, and replace the wrong one",
 					name, view.NameOrID(d.From.Name, d.From.ID), d.Index, part)
 			}
 			if !slices.Contains(out, text) {

@@ -40,7 +40,10 @@ func (s *statusSurvey) spaceFacts() (out []string) {
 	explained, used := false, map[string]int64{}
 	for _, limit := range l.Limits {
 		name, by := cli.Printable(limit.Name), view.NameOrID(limit.Member.Name, limit.Member.ID)
-		text := fmt.Sprintf("%s limit: %s of %s used, set by %s", name, cli.SizeText(uint64(limit.Used)), limitText(limit.Max), by)
+		text := fmt.Sprintf("%s limit: %s of %s used", name, cli.SizeText(uint64(limit.Used)), limitText(limit.Max))
+		if limit.Member.ID != 0 { // the quota is set by the leader, and there may be none
+			text += ", set by " + by
+		}
 		if used[limit.Name] = limit.Used; limit.Full {
 			explained = true
 			text += "; no space for puts: " + remedyFor(name, by)

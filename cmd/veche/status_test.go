@@ -89,8 +89,12 @@ func TestStatus_ExitCodesTellHowTheClusterIs(t *testing.T) {
 		}, statusDegraded, "replace n3: its data differ from the majority's at entry 99 (state)\n"},
 		{"two have other data", func(r []*server.StatusReport) {
 			r[0].Differences = []server.DifferenceReport{{Member: server.Named{ID: 0xa2, Name: "n2"}, From: server.Named{ID: 0xa1, Name: "n1"}, Index: 99, Part: "log"}}
-		}, statusDegraded, "the data of n2 and n1 differ at entry 99 (log), and no majority tells who is right"},
+		}, statusDegraded, "the data of n2 and n1 differ at entry 99 (log), and there is no majority to decide which is right"},
 		{"nobody leads", func(r []*server.StatusReport) { r[0].Role = view.RoleFollower; r[0].Leader = server.Named{} }, statusNoLeader, "no leader"},
+		{"nobody sets the quota", func(r []*server.StatusReport) {
+			r[0].Role, r[0].Leader = view.RoleFollower, server.Named{}
+			r[0].Limits = []api.LimitReport{{Name: "quota", Used: 1 << 20, Max: 2 << 20}}
+		}, statusNoLeader, "quota limit: 1.0 MiB of 2.0 MiB used\n"},
 		{"a leader without majority", func(r []*server.StatusReport) { r[1].Role, r[2].Role = "", "" }, statusNoLeader, "no leader"},
 		{"an unconfirmed leader", func(r []*server.StatusReport) { r[0].Confirmed = false }, statusNoLeader, "no leader"},
 	} {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -20,7 +21,7 @@ func (s *statusSurvey) upgradeFacts(now time.Time) []string {
 	var silent, spilling, old []string
 	for _, v := range s.members {
 		if v.Report == nil {
-			silent = append(silent, v.Label())
+			silent = append(silent, cmp.Or(v.Name, v.ID, v.Endpoint))
 			continue
 		}
 		if v.Report.Spills {

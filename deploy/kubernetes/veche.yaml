@@ -41,6 +41,16 @@ spec:
   selector:
     matchLabels: {app: veche}
 ---
+# The founders. They are not among the StatefulSet's own variables, so that applying this file
+# again does not undo the kubectl set env of README.md.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: veche-founders
+  namespace: veche
+data:
+  VECHE_INITIAL_CLUSTER: veche-0=veche-0.veche-peers:2380,veche-1=veche-1.veche-peers:2380,veche-2=veche-2.veche-peers:2380
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -67,12 +77,13 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity: # two servers on one machine are lost together
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app: veche}
       topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: DoNotSchedule # two servers on one machine are lost together
-          labelSelector:
-            matchLabels: {app: veche}
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
@@ -82,14 +93,14 @@ spec:
         - name: veche
           image: veche # made by make image
           args: [serve]
+          envFrom:
+            - configMapRef: {name: veche-founders}
           env:
             - name: VECHE_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
             - {name: VECHE_TLS, value: /tls/$(VECHE_NAME)}
             - {name: VECHE_DATA_DIR, value: /data/veche}
-            - name: VECHE_INITIAL_CLUSTER # after the founding VECHE_JOIN, see README.md
-              value: veche-0=veche-0.veche-peers:2380,veche-1=veche-1.veche-peers:2380,veche-2=veche-2.veche-peers:2380
             - {name: VECHE_ADVERTISE_CLIENT, value: "$(VECHE_NAME).veche-peers.veche.svc:2379"}
             - {name: VECHE_ADVERTISE_PEER, value: "$(VECHE_NAME).veche-peers:2380"}
             - {name: VECHE_HTTP_HOSTS, value: "veche,veche.veche,*.veche-peers,*.veche.svc,*.veche.svc.cluster.local"}

@@ -39,11 +39,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-func must(err error) {
-	if err != nil {
-		panic(err)
-	}
-}
+var must = testenv.Must
 
 // probe counts the calls of a machine, and can kill the process after a Restore.
 type probe struct {

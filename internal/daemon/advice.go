@@ -9,27 +9,27 @@ import (
 )
 
 // againCommand is the command line that this server has, but to start a cluster that was founded.
-func (c *Config) againCommand() string {
-	parts := append([]string{"veche", "serve"}, c.said...)
-	if !c.given["data-dir"] {
+func (c *setup) againCommand() string {
+	parts := append([]string{"veche", "serve"}, c.Said...)
+	if !c.Given["data-dir"] {
 		parts = append(parts, cli.FlagText("data-dir", c.DataDir))
 	}
 	return strings.Join(parts, " ")
 }
 
 // joinCommand is the command line that this server has, but to join a cluster.
-func (c *Config) joinCommand(endpoints string) string {
+func (c *setup) joinCommand(endpoints string) string {
 	if c.Embedded {
 		return "the same command, with " + cli.FlagText("listen-peer", c.ListenPeer) + " " + cli.FlagText("advertise-peer", c.peerAddr("")) + " " +
 			cli.FlagText("join", endpoints) + " instead of --peers; all members need --listen-client for that"
 	}
 	parts := []string{"veche", "serve"}
-	for _, flag := range c.said {
+	for _, flag := range c.Said {
 		if !strings.HasPrefix(flag, "--initial-cluster") && !strings.HasPrefix(flag, "--join=") {
 			parts = append(parts, flag)
 		}
 	}
-	if own := c.peerAddr(""); !c.given["advertise-peer"] && own != c.ListenPeer {
+	if own := c.peerAddr(""); !c.Given["advertise-peer"] && own != c.ListenPeer {
 		parts = append(parts, cli.FlagText("advertise-peer", own))
 	}
 	variable := func(name string) bool { return os.Getenv(name) != "" }
@@ -37,4 +37,9 @@ func (c *Config) joinCommand(endpoints string) string {
 		parts = append(parts, cli.FlagText("initial-cluster", "")) // which goes before the file and the variable
 	}
 	return strings.Join(append(parts, cli.FlagText("join", endpoints)), " ")
+}
+
+// fullError is what a server says that has no room, at its end or at its start.
+func (c *setup) fullError() error {
+	return cli.Failf("the disk is full: free space on %s, and start %s again; nothing that was confirmed is lost", c.DataDir, c.Name)
 }

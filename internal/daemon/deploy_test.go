@@ -1,12 +1,16 @@
 package daemon
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
+
+	"veche/internal/config"
 )
 
 // Goal: the settings in deploy/ are those of this program. Method: read them as servers do: the
@@ -26,7 +30,9 @@ func TestDeploy_SettingsAreRight(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, last, _ := strings.Cut(string(text), "kind: StatefulSet")
+	first, last, _ := strings.Cut(string(text), "kind: StatefulSet")
+	_, founders, _ := strings.Cut(first, "VECHE_INITIAL_CLUSTER: ")
+	founders, _, _ = strings.Cut(founders, "\n")
 	var set struct {
 		Spec struct {
 			Template struct {
@@ -41,7 +47,7 @@ func TestDeploy_SettingsAreRight(t *testing.T) {
 	if err := yaml.Unmarshal([]byte("kind: StatefulSet"+last), &set); err != nil {
 		t.Fatal(err)
 	}
-	vars := map[string]string{}
+	vars := map[string]string{"VECHE_INITIAL_CLUSTER": founders}
 	var environ []string
 	for _, e := range set.Spec.Template.Spec.Containers[0].Env {
 		if e.Name == "VECHE_NAME" {
@@ -54,10 +60,19 @@ func TestDeploy_SettingsAreRight(t *testing.T) {
 	if c, err = configure(t, nil, vars, ""); err != nil {
 		t.Fatal(err)
 	}
-	if len(vars) < 5 || c.Name != "veche-1" || c.peerAddr("") != "veche-1.veche-peers:2380" || c.ListenClient != ":2379" || c.ListenHTTP != ":2381" {
+	if len(vars) < 6 || len(c.Peers) != 3 || c.Name != "veche-1" || c.peerAddr("") != "veche-1.veche-peers:2380" || c.ListenClient != ":2379" || c.ListenHTTP != ":2381" {
 		t.Errorf("in Kubernetes veche-1 is %s at %s, and listens on %s and %s", c.Name, c.peerAddr(""), c.ListenClient, c.ListenHTTP)
 	}
-	if unknown := unknownVariables(environ); unknown != "" {
-		t.Errorf("the StatefulSet sets %q, which are no settings", unknown)
+	vars["VECHE_INITIAL_CLUSTER"], vars["VECHE_JOIN"] = "", "veche-0.veche-peers.veche.svc:2379" // as the README sets them
+	if c, err = configure(t, nil, vars, ""); err != nil || c.Join == "" {
+		t.Errorf("after the founding, veche-1 does not join: %v", err)
+	}
+	var settings config.Config
+	var unknown strings.Builder
+	fs := pflag.NewFlagSet("serve", pflag.ContinueOnError)
+	settings.Flags(fs)
+	settings.NoteVariables(fs, environ)
+	if settings.LogNotes(slog.New(slog.NewTextHandler(&unknown, nil))); unknown.Len() > 0 {
+		t.Errorf("the StatefulSet sets %q, which are no settings", &unknown)
 	}
 }

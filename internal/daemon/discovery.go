@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,77 +10,58 @@ import (
 	"strings"
 
 	"veche/internal/cli"
+	"veche/internal/config"
 	"veche/internal/endpoint"
 )
 
-// srvDiscovery is where DNS names the members. Its records have no names, so the id of such a
-// founder follows from its address, and each has its name recorded once there is a leader.
-type srvDiscovery struct {
-	domain, suffix string
-	own            string // the address by which this server finds itself in the records
-}
-
-// checkDiscovery leaves the peer address to the records, since certificates may cover only the names
-// in them.
-func (c *Config) checkDiscovery() error {
-	if c.InitialCluster != "" {
-		return cli.Usagef("--discovery-srv and --initial-cluster exclude each other: both name the founders")
-	}
-	c.srv.own, c.AdvertisePeer = cmp.Or(c.AdvertisePeer, c.ListenPeer), ""
-	if _, err := endpoint.Parse(c.srv.own); err != nil {
-		return cli.Usagef("--advertise-peer is %q: %v", c.srv.own, err)
-	}
-	return nil
-}
-
 // discover sets the peers and this server's address from the records, if --discovery-srv is set.
-func (c *Config) discover(ctx context.Context) error {
-	if c.srv.domain == "" {
+func (c *setup) discover(ctx context.Context) error {
+	if c.SRV.Domain == "" {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinMax)
 	defer cancel()
 	addresses, err := c.lookUpMembers(ctx)
 	if err != nil {
-		return cli.Failf("--discovery-srv %s: %v", c.srv.domain, err)
+		return cli.Failf("--discovery-srv %s: %v", c.SRV.Domain, err)
 	}
-	c.peers, c.AdvertisePeer = nil, ""
+	c.Peers, c.AdvertisePeer = nil, ""
 	for _, address := range addresses {
 		switch {
-		case !samePlace(ctx, address, c.srv.own):
+		case !samePlace(ctx, address, c.SRV.Own):
 		case c.AdvertisePeer != "":
-			return cli.Usagef("--discovery-srv %s lists this server twice, as %s and %s; remove one of the records", c.srv.domain, c.AdvertisePeer, address)
+			return cli.Usagef("--discovery-srv %s lists this server twice, as %s and %s; remove one of the records", c.SRV.Domain, c.AdvertisePeer, address)
 		default:
 			c.AdvertisePeer = address
 		}
-		c.peers = append(c.peers, peer{Addr: address})
+		c.Peers = append(c.Peers, config.Peer{Addr: address})
 	}
 	switch {
 	case c.AdvertisePeer == "":
-		return cli.Usagef("--discovery-srv %s lists %s, and none of them is this server's %s; add a record, or correct --advertise-peer", c.srv.domain, strings.Join(addresses, ", "), c.srv.own)
-	case len(c.peers) > cli.MaxMembers:
-		return cli.Usagef("--discovery-srv %s lists %d servers; more than %d only make every write slower", c.srv.domain, len(c.peers), cli.MaxMembers)
-	case c.Found && len(c.peers) > 1:
-		return cli.Usagef("found makes a cluster of this server alone, and --discovery-srv %s lists %d; start each of them with veche serve", c.srv.domain, len(c.peers))
+		return cli.Usagef("--discovery-srv %s lists %s, and none of them is this server's %s; add a record, or correct --advertise-peer", c.SRV.Domain, strings.Join(addresses, ", "), c.SRV.Own)
+	case len(c.Peers) > cli.MaxMembers:
+		return cli.Usagef("--discovery-srv %s lists %d servers; more than %d only make every write slower", c.SRV.Domain, len(c.Peers), cli.MaxMembers)
+	case c.Found && len(c.Peers) > 1:
+		return cli.Usagef("found makes a cluster of this server alone, and --discovery-srv %s lists %d; start each of them with veche serve", c.SRV.Domain, len(c.Peers))
 	}
 	return nil
 }
 
 // lookUpMembers returns the addresses in etcd's records for peers with TLS and without, sorted. One of
 // the two may be missing, but not fail: a part of the founders would found another cluster.
-func (c *Config) lookUpMembers(ctx context.Context) ([]string, error) {
+func (c *setup) lookUpMembers(ctx context.Context) ([]string, error) {
 	var addresses, names []string
 	for _, kind := range []struct{ service, scheme string }{{"etcd-server-ssl", endpoint.HTTPS}, {"etcd-server", endpoint.HTTP}} {
-		service := strings.TrimSuffix(kind.service+"-"+c.srv.suffix, "-")
-		names = append(names, "_"+service+"._tcp."+c.srv.domain)
-		_, records, err := net.DefaultResolver.LookupSRV(ctx, service, "tcp", c.srv.domain)
+		service := strings.TrimSuffix(kind.service+"-"+c.SRV.Suffix, "-")
+		names = append(names, "_"+service+"._tcp."+c.SRV.Domain)
+		_, records, err := net.DefaultResolver.LookupSRV(ctx, service, "tcp", c.SRV.Domain)
 		if e, ok := errors.AsType[*net.DNSError](err); err != nil && (!ok || !e.IsNotFound) {
 			return nil, err
 		}
 		for _, r := range records {
 			host := strings.ToLower(strings.TrimSuffix(r.Target, "."))
 			u := endpoint.URL{Scheme: kind.scheme, Addr: net.JoinHostPort(host, strconv.Itoa(int(r.Port)))}
-			addresses = append(addresses, endpoint.Record([]endpoint.URL{u}, c.ownKeys()))
+			addresses = append(addresses, endpoint.Record([]endpoint.URL{u}, c.OwnKeys()))
 		}
 	}
 	if len(addresses) == 0 {

@@ -16,6 +16,8 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 
 	"veche/cluster"
+	"veche/internal/config"
+	"veche/internal/repair"
 	"veche/internal/testenv"
 	"veche/raft"
 )
@@ -94,7 +96,7 @@ func TestDiscovery_FoundsFromSRVRecords(t *testing.T) {
 	serveDNS(t, "_etcd-server-blue._tcp.example.test.", peers, &down)
 	dir := t.TempDir()
 	start := func(k int, more ...string) (*member, error) {
-		c, err := read(&Config{AsEtcd: true}, append(strings.Fields(fmt.Sprintf("--name n%d --discovery-srv example.test --discovery-srv-name blue "+
+		c, err := readSetup(&config.Config{AsEtcd: true}, append(strings.Fields(fmt.Sprintf("--name n%d --discovery-srv example.test --discovery-srv-name blue "+
 			"--listen-client-urls http://127.0.0.1:0 --listen-peer-urls http://%s", k, peers[k])), append(more, "--data-dir", fmt.Sprintf("%s/%d", dir, k))...), nil)
 		if err != nil {
 			return nil, err
@@ -154,10 +156,10 @@ func TestDiscovery_FoundsFromSRVRecords(t *testing.T) {
 // Goal: a snapshot of etcd that was restored alone on each machine does not become several clusters
 // if DNS names the members.
 func TestDiscovery_RefusesAnImportOfOneAmongSeveral(t *testing.T) {
-	imported := &raft.Restored{Snapshot: importBase, Hard: raft.HardState{Term: importBase.Term}}
+	imported := &raft.Restored{Snapshot: repair.ImportBase, Hard: raft.HardState{Term: repair.ImportBase.Term}}
 	for _, peers := range [][]string{{"127.0.0.1:1"}, {"127.0.0.1:1", "127.0.0.1:2"}} {
 		serveDNS(t, "_etcd-server._tcp.example.test.", peers, new(atomic.Bool))
-		c, err := read(&Config{AsEtcd: true}, flags("--name=n0 --discovery-srv=example.test --listen-peer-urls=http://127.0.0.1:1"), nil)
+		c, err := readSetup(&config.Config{AsEtcd: true}, flags("--name=n0 --discovery-srv=example.test --listen-peer-urls=http://127.0.0.1:1"), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"veche/internal/capacity"
 	"veche/internal/cli"
+	"veche/internal/datadir"
 	"veche/internal/engine"
 	"veche/internal/reserve"
 )
@@ -28,7 +29,7 @@ const (
 
 // checkVolume refuses to begin a data directory on a volume that is too small.
 func checkVolume(dir string) error {
-	if exists(dir, "identity") {
+	if datadir.Exists(dir, "identity") {
 		return nil
 	}
 	at := nearestExisting(dir)
@@ -67,7 +68,7 @@ func (v volume) fileShares() (shares capacity.DiskShares, room int64) {
 	room = free + v.reserve.Size()
 	available := free
 	if free < roomyBytes { // otherwise it is not worth listing the files
-		available += sizeOf(v.dir) + sizeOf(filepath.Join(v.dir, valuesName))
+		available += datadir.SizeOf(v.dir) + datadir.SizeOf(filepath.Join(v.dir, datadir.ValuesName))
 	}
 	return capacity.DivideDisk(min(available, roomFactor*room)), room
 }

@@ -11,6 +11,7 @@ import (
 
 	"veche/host"
 	"veche/internal/cli"
+	"veche/internal/config"
 )
 
 // Embedded is a server inside a program that is its client. It leaves signals, systemd and the
@@ -27,10 +28,11 @@ type Embedded struct {
 }
 
 // Embed starts a server and returns once it serves, which may be before its cluster has a
-// leader. cfg must have Embedded set and be checked. ctx limits only the start: the server runs
+// leader. settings must have Embedded set and be checked. ctx limits only the start: the server runs
 // until Leave is called or it fails.
-func Embed(ctx context.Context, cfg *Config, log *slog.Logger) (*Embedded, error) {
-	cfg.logNotes(log)
+func Embed(ctx context.Context, settings *config.Config, log *slog.Logger) (*Embedded, error) {
+	settings.LogNotes(log)
+	cfg := newSetup(settings)
 	m, err := startMember(ctx, cfg, log)
 	if err != nil {
 		return nil, err
@@ -52,7 +54,7 @@ func Embed(ctx context.Context, cfg *Config, log *slog.Logger) (*Embedded, error
 }
 
 // run waits for the end of ctx or of the server, which it restarts after host.ErrSpoiled.
-func (e *Embedded) run(ctx context.Context, cfg *Config, log *slog.Logger) error {
+func (e *Embedded) run(ctx context.Context, cfg *setup, log *slog.Logger) error {
 	for m := e.member.Load(); ; e.member.Store(m) {
 		select {
 		case <-ctx.Done():

@@ -18,14 +18,15 @@ import (
 	"veche/cluster"
 	"veche/host"
 	"veche/internal/cli"
+	"veche/internal/config"
 	"veche/raft"
 	"veche/secure"
 	"veche/secure/securetest"
 )
 
 // embeddedConfig reads settings as veche elect does.
-func embeddedConfig(args ...string) (*Config, error) {
-	c := &Config{Embedded: true}
+func embeddedConfig(args ...string) (*config.Config, error) {
+	c := &config.Config{Embedded: true}
 	fs := pflag.NewFlagSet("voter", pflag.ContinueOnError)
 	c.Flags(fs)
 	if err := fs.Parse(args); err != nil {
@@ -59,7 +60,7 @@ func embed(t *testing.T, log *securetest.Log, args ...string) *Embedded {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg.Found = len(cfg.peers) == 1
+	cfg.Found = len(cfg.Peers) == 1
 	e, err := Embed(t.Context(), cfg, log.Logger())
 	if err != nil {
 		t.Fatal(err)
@@ -275,7 +276,7 @@ func TestEmbed_RestartsOnlyWhenSpoiled(t *testing.T) {
 
 func TestEmbedded_LimitsTheGrowthOfTheTimeout(t *testing.T) {
 	for limit, want := range map[time.Duration]raft.Duration{0: raft.DefaultTimeoutLimit, time.Second: raft.Second, time.Hour: raft.DefaultTimeoutLimit} {
-		if got := (&Config{TimeoutLimit: limit}).timeoutLimit(); got != want {
+		if got := newSetup(&config.Config{TimeoutLimit: limit}).timeoutLimit(); got != want {
 			t.Errorf("with the limit %v it grows up to %v", limit, time.Duration(got))
 		}
 	}

@@ -8,21 +8,14 @@ import (
 	"time"
 
 	"veche/internal/cli"
+	"veche/internal/datadir"
 	"veche/internal/format2/service"
-	"veche/raft"
 	"veche/wal"
 )
 
-// unknownToken is the token of a directory that was recovered from one of format 2, which
-// stores none, or was restored without one. It matches every --cluster-token.
-const unknownToken = "(recovered from format 2)"
-
-// isFormat2 reports whether id was read from a directory of release 0ad6395.
-func isFormat2(id wal.Identity) bool { return id.Cluster != raft.ClusterID{} }
-
 // openLog opens the data directory, and converts it if it is of format 2.
-func (c *Config) openLog(fs wal.FS, o *origin, opt wal.Options, log *slog.Logger) (*wal.Log, error) {
-	if !isFormat2(o.id) {
+func (c *setup) openLog(fs wal.FS, o *origin, opt wal.Options, log *slog.Logger) (*wal.Log, error) {
+	if !datadir.IsFormat2(o.id) {
 		return wal.Open(fs, c.DataDir, o.id, opt)
 	}
 	log.Info("converting the data directory of release 0ad6395, which cannot open it afterwards", "dir", c.DataDir)
@@ -41,18 +34,18 @@ func (c *Config) openLog(fs wal.FS, o *origin, opt wal.Options, log *slog.Logger
 }
 
 // format2Origin is whoAmI for a directory of format 2.
-func (c *Config) format2Origin(id wal.Identity) (*origin, error) {
+func (c *setup) format2Origin(id wal.Identity) (*origin, error) {
 	var old service.Origin
 	name := filepath.Join(c.DataDir, service.OriginName)
 	b, err := os.ReadFile(name)
 	switch {
 	case err == nil:
 		if old, err = service.DecodeOrigin(b, id.Cluster); err != nil {
-			return nil, cli.Failf("%s is damaged (%v); restore it from a copy, or replace this member: veche member replace %s", name, err, id.Name)
+			return nil, cli.Failf("%s is damaged (%v); restore it from a copy. Or keep this directory, and if a majority of the voters runs without this member, replace it: veche member replace %s", name, err, id.Name)
 		}
 	case errors.Is(err, os.ErrNotExist):
 		peers := map[string]string{}
-		for _, p := range c.peers {
+		for _, p := range c.Peers {
 			peers[p.Name] = p.Addr
 		}
 		old = service.Founder(peers, c.ClusterToken)
@@ -63,26 +56,9 @@ func (c *Config) format2Origin(id wal.Identity) (*origin, error) {
 	case old.Removed:
 		return nil, removedError(id.Name, c.DataDir)
 	case old.Cluster != id.Cluster:
-		return nil, cli.Usagef("the data directory %s is of release 0ad6395, which did not store the founders of its cluster; "+
+		return nil, cli.Usagef("the data directory %s was written by release 0ad6395, which did not store the founders of its cluster; "+
 			"start this server once with the --name, --initial-cluster (or else --listen-peer) and --cluster-token that it had then", c.DataDir)
 	}
 	c.Name, id.Token = id.Name, c.ClusterToken
 	return &origin{id: id, known: true, initial: old.Initial, format2: old}, nil
-}
-
-// lastStart returns when the survivor was last started. Boots of format 2 are not times, but
-// every start wrote the identity.
-func (r *Recovery) lastStart(log *wal.Log) time.Time {
-	if info, err := os.Stat(filepath.Join(r.Dir, "identity")); err == nil && isFormat2(r.id) {
-		return info.ModTime()
-	}
-	return time.UnixMilli(int64(log.Boot()))
-}
-
-// conversion returns how the survivor's directory is converted if it is of format 2. Its
-// founders are not known here, and do not matter to a cluster that it founds alone.
-func (r *Recovery) conversion() wal.Conversion {
-	_, alone := raft.FoundAlone(r.self, 0, nil)
-	alone.Members[0].Incarnation = 0
-	return wal.Conversion{Group: service.Origin{Initial: alone}.Convert}
 }

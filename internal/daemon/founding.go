@@ -2,46 +2,65 @@ package daemon
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"veche/host"
 	"veche/internal/cli"
+	"veche/internal/datadir"
+	"veche/internal/view"
 	"veche/raft"
-	"veche/wal"
+	"veche/server"
 )
 
 // foundingHint returns what to do while a first start waits for the servers awaited.
-func (c *Config) foundingHint(standing raft.Standing, awaited string) string {
+func (c *setup) foundingHint(standing raft.Standing, awaited string) string {
 	if standing == raft.Pledged {
-		return fmt.Sprintf("the cluster is founded once %s has answered: start it. It may have heard from all founders already, so to leave it out, "+
-			"first remove the data directories of all who stay; nothing is in them yet", awaited)
+		return fmt.Sprintf("the cluster is founded once %s has answered: start it, or if it runs, check that it has the same %s. "+
+			"It may have heard from all founders already, so to leave it out, "+
+			"first move away the data directories of the founders that remain; their logs are still empty", awaited, c.PeersFlag())
 	}
-	if c.Embedded || len(c.peers) <= 2 { // a shorter list could found a second cluster after it has grown
-		return fmt.Sprintf("the cluster is founded once all of %s have met, and %s has not answered: start it", c.peersFlag(), awaited)
+	if c.Embedded || len(c.Peers) <= 2 { // a shorter list could found a second cluster after it has grown
+		return fmt.Sprintf("the cluster is founded once all of %s have met, and %s has not answered: start it", c.PeersFlag(), awaited)
 	}
-	return fmt.Sprintf("the cluster is founded once all of %s have met, and %s has not answered: start it, or start all others without it in the list, and let it --join later", c.peersFlag(), awaited)
+	return fmt.Sprintf("the cluster is founded once all of %s have met, and %s has not answered: start it. "+
+		"Only if it has no data, you may found an empty cluster without it: start all others without it in the list, and let it --join later", c.PeersFlag(), awaited)
 }
 
-// refused returns what to do with a server whose data directory the cluster does not
-// take, and removes the directory if this process made it: nothing is in it.
+// ignoredListHint returns what to do if the list of founders differs from the one on the disk, and otherwise "".
+func (c *setup) ignoredListHint(recorded raft.Configuration) string {
+	var was, now []string
+	for _, m := range recorded.Members {
+		was = append(was, m.Name)
+	}
+	for _, p := range c.Peers {
+		now = append(now, p.Name)
+	}
+	slices.Sort(was)
+	if slices.Sort(now); len(now) == 0 || slices.Equal(was, now) || slices.Contains(now, "") {
+		return ""
+	}
+	return fmt.Sprintf("this server has recorded the founders %s, and ignores the other list in %s. If the cluster has never served, "+
+		"stop this server, move its data directory %s away, and start it again; its log is still empty", strings.Join(was, ", "), c.PeersFlag(), c.DataDir)
+}
+
+var errRemoved = errors.New("this server was removed from the cluster")
+
+// refused returns what to do with a server whose data directory the cluster does not take.
 func (m *member) refused(why error) error {
-	dir := m.cfg.DataDir
 	s := m.host.Status()
 	unasked := m.cfg.Found && m.cfg.foundsUnasked()
-	if m.made || unasked {
-		if err := emptyDir(dir); err != nil {
-			m.log.Warn("the new data directory is of no use, and cannot be removed", "dir", dir, "err", err)
-		}
+	m.discardNew()
+	if errors.Is(why, host.ErrRemoved) {
+		why = errRemoved
 	}
 	if unasked {
 		m.claim()
 	}
-	if unasked || m.cfg.AsEtcd || m.cfg.etcdFile != "" { // beside that file, no flag can take back its list
+	if unasked || m.cfg.AdvisesEtcdctl {
 		return cli.Failf("%v. %s", why, m.cfg.rejoinAdvice())
 	}
 	at := m.otherClients(s.Config.Members)
@@ -49,12 +68,59 @@ func (m *member) refused(why error) error {
 	switch {
 	case errors.Is(why, host.ErrNotMember):
 		return cli.Failf("%v. Join it:\n  %s", why, join)
-	case errors.Is(why, host.ErrRemoved):
+	case errors.Is(why, errRemoved):
 		return &cli.Error{Code: ExitRemoved, Text: fmt.Sprintf("%s was removed from the cluster. Join it again:\n  %s", m.cfg.Name, join)}
 	}
-	return cli.Failf("%v. If that directory exists, start %s with it. If most voters have lost their disks, run veche recover on one that has not. "+
-		"If only this disk is lost, replace the member, and start it once more:\n  %s\n  %s",
-		why, m.cfg.Name, m.cfg.replaceCommand(m.cfg.Name, at), join)
+	return cli.Failf("%v. If that directory exists, start %s with it. %s", why, m.cfg.Name, m.cfg.replaceAdvice(at))
+}
+
+// withoutMajority is what to do if no member can be replaced.
+const withoutMajority = "If the other voters are not a majority, start those that are down; if they are lost, or there is only one, run veche recover on one that has its data"
+
+// replaceAdvice returns how this server takes its old place with an empty disk. at are client addresses of others.
+func (c *setup) replaceAdvice(at string) string {
+	return fmt.Sprintf("%s. Otherwise replace the member, and start it again with an empty data directory:\n  %s\n  %s", withoutMajority, c.replaceCommand(c.Name, at), c.joinCommand(at))
+}
+
+// lostAsSuccessor returns the error of a server with an empty log if the cluster has a member that has started
+// at its address, or nil. Such a server has called itself by the id of a founder whom it had replaced.
+func (m *member) lostAsSuccessor() error {
+	c := *m.cfg // seedFromPeers changes it
+	ctx, cancel := context.WithTimeout(m.asking, 2*joinAskMax)
+	defer cancel()
+	if c.Join != "" || c.seedFromPeers(ctx) != nil {
+		return nil
+	}
+	answers := view.AskAll(ctx, c.Seeds, joinAskMax)
+	newest := newestReport(answers)
+	if newest == nil || !slices.ContainsFunc(newest.Members, func(x server.MemberReport) bool { return c.isOwn(x.Peer) && x.Started && raft.NodeID(x.ID) != m.self }) {
+		return nil
+	}
+	m.discardNew()
+	why := fmt.Sprintf("%s has lost its data: it is a member of the cluster and has started before, but the data directory %s has no log", c.Name, c.DataDir)
+	if !m.made {
+		why += ". Move that directory away"
+	}
+	if c.AdvisesEtcdctl {
+		return cli.Failf("%s. %s", why, c.etcdRejoin())
+	}
+	var others []raft.Member
+	for _, x := range newest.Members {
+		if !c.isOwn(x.Peer) {
+			others = append(others, raft.Member{ClientAddr: x.Client})
+		}
+	}
+	return cli.Failf("%s. If it has another data directory, start it with that. %s", why, m.cfg.replaceAdvice(m.otherClients(others)))
+}
+
+// discardNew removes the data directory of a refused server if this process has made it: nothing is in it.
+func (m *member) discardNew() {
+	if !m.made && (!m.cfg.Found || !m.cfg.foundsUnasked()) {
+		return
+	}
+	if err := datadir.Empty(m.cfg.DataDir); err != nil {
+		m.log.Warn("the new data directory is of no use, and cannot be removed", "dir", m.cfg.DataDir, "err", err)
+	}
 }
 
 // otherClients returns the client addresses of the other members, for a command.
@@ -68,32 +134,15 @@ func (m *member) otherClients(members []raft.Member) string {
 	return cmp.Or(strings.Join(clients, ","), "CLIENT-ADDRESS")
 }
 
-// emptyDir removes what a server makes in a new data directory, and the directory
-// itself unless something is mounted there.
-func emptyDir(dir string) error {
-	names, err := besideEtcd{wal.OS()}.List(dir)
-	if err != nil {
-		return err
-	}
-	names = slices.DeleteFunc(names, func(name string) bool { return name == "lost+found" }) // it may stay
-	for _, name := range names {
-		if name != "LOCK" && !ownFile(name) {
-			return fmt.Errorf("%s is not this server's", filepath.Join(dir, name))
-		}
-	}
-	for _, name := range names { // sorted, so the identity goes after the segments, which are damage without it
-		if err := (withValues{wal.OS()}).Remove(filepath.Join(dir, name)); err != nil {
-			return err
-		}
-	}
-	_ = os.Remove(dir) // a mount point stays
-	return nil
-}
-
 // removedError is what a removed server says, at its end and at every start.
 func removedError(name, dir string) error {
-	return &cli.Error{Code: ExitRemoved, Text: fmt.Sprintf("%s was removed from the cluster and serves no more; its data directory %s is of no use any more: delete it, and if this server is to come back, start it with an empty one and --join, or with what etcdctl member add prints, including the state existing", name, dir)}
+	text := fmt.Sprintf("%s was removed from the cluster and serves no more. If it is to come back, move its data directory %s away, and start it with --join, "+
+		"or with what etcdctl member add prints, including the state existing. Keep that directory until you know that the cluster has all data", name, dir)
+	if extras := datadir.Extras(dir); len(extras) > 0 {
+		text += ". It also holds files that may be the only copy: " + cli.Printable(strings.Join(extras, ", "))
+	}
+	return &cli.Error{Code: ExitRemoved, Text: text}
 }
 
-// ExitRemoved is the exit code of veche serve if the server is no member any more.
+// ExitRemoved is the exit code of veche serve if the server is no longer a member.
 const ExitRemoved = 3

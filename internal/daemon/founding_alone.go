@@ -11,6 +11,7 @@ import (
 
 	"veche/host"
 	"veche/internal/cli"
+	"veche/internal/datadir"
 	"veche/internal/endpoint"
 	"veche/internal/lineage"
 	"veche/internal/refound"
@@ -23,22 +24,18 @@ import (
 // etcd, founds a cluster by itself. If it belonged to one before, the others keep dialing it. So it
 // listens first, and stops for good if they reach it later.
 
-// claimedName is the file by which a data directory remembers that an earlier cluster has dialed it.
-// Without it, the server would be a second one as soon as the others had removed it.
-const claimedName = "claimed"
-
 var (
 	errSought = errors.New("a cluster has a member at this server's address, and the data directory is empty")
 	errSecond = errors.New("another cluster has a member at this server's address, so the cluster that this server founded alone is a second one")
 )
 
 // foundsUnasked reports whether this server founds a cluster of one if its directory is empty.
-func (c *Config) foundsUnasked() bool {
-	return (c.AsEtcd || c.Embedded) && c.ClusterState != "existing" && c.Join == "" && len(c.peers) <= 1
+func (c *setup) foundsUnasked() bool {
+	return (c.FoundsAlone || c.Embedded) && c.ClusterState != "existing" && c.Join == "" && len(c.Peers) <= 1
 }
 
 // decideFounding sets Found to whether this start founds a cluster of one.
-func (c *Config) decideFounding(o *origin, disk *raft.Restored, self raft.Member, log *slog.Logger) error {
+func (c *setup) decideFounding(o *origin, disk *raft.Restored, self raft.Member, log *slog.Logger) error {
 	first, recorded := refound.Configuration(disk)
 	if !recorded {
 		first = o.initial
@@ -52,10 +49,10 @@ func (c *Config) decideFounding(o *origin, disk *raft.Restored, self raft.Member
 		return c.secondError()
 	case !alone:
 		c.Found = false
-		_ = os.Remove(filepath.Join(c.DataDir, claimedName)) // there is rarely one
+		_ = os.Remove(filepath.Join(c.DataDir, datadir.ClaimedName)) // there is rarely one
 	case c.claimed() && c.foundsUnasked():
 		return c.claimedError()
-	case c.AsEtcd && c.ClusterState != "existing":
+	case c.FoundsAlone && c.ClusterState != "existing":
 		c.Found = true
 	case !c.Found:
 		log.Warn(c.emptyAlone())
@@ -63,14 +60,14 @@ func (c *Config) decideFounding(o *origin, disk *raft.Restored, self raft.Member
 	return nil
 }
 
-func (c *Config) foundedError(name string) error {
-	return cli.Usagef("the data directory %s belongs to %s already; found is given once, so start it with: %s", c.DataDir, name, c.againCommand())
+func (c *setup) foundedError(name string) error {
+	return cli.Usagef("the data directory %s belongs to %s already; the cluster already exists, so start the server with: %s", c.DataDir, name, c.againCommand())
 }
 
 // foundingRest returns how long this server listens for an earlier cluster before it founds one. A
 // long election timeout stands for a slow network.
-func (c *Config) foundingRest() time.Duration {
-	if !c.listedVoter() && (!c.Found || !c.AsEtcd) {
+func (c *setup) foundingRest() time.Duration {
+	if !c.listedVoter() && (!c.Found || !c.FoundsAlone) {
 		return 0
 	}
 	var rest time.Duration
@@ -89,7 +86,7 @@ func (c *Config) foundingRest() time.Duration {
 
 // dialed is called when another server has dialed this one, under whatever id. It stops this server
 // if it is about to found a cluster.
-func (c *Config) dialed(r host.Receiver) {
+func (c *setup) dialed(r host.Receiver) {
 	if c.Found && c.foundsUnasked() && r.(*host.Host).Status().Standing.Blank() {
 		r.Refused(errSought)
 	}
@@ -104,7 +101,7 @@ func (m *member) dialedByAnother() {
 		return
 	}
 	s := h.Status()
-	if !lineage.SelfFounded(m.own(), s.Cluster, s.Term) || m.cfg.AsEtcd && len(s.Config.Voters) > 1 {
+	if !lineage.SelfFounded(m.own(), s.Cluster, s.Term) || m.cfg.FoundsAlone && len(s.Config.Voters) > 1 {
 		return
 	}
 	m.yield.Do(func() {
@@ -117,9 +114,9 @@ func (m *member) dialedByAnother() {
 func (m *member) own() raft.Member { return raft.Member{ID: m.self, Incarnation: m.wal.Incarnation()} }
 
 // secondError returns the error for a data directory that holds a second cluster.
-func (c *Config) secondError() error {
+func (c *setup) secondError() error {
 	return cli.Failf("%v, and has ended for good. Move the data directory %s away. %s. If the other cluster is the one to give up, stop its members and remove %s",
-		errSecond, c.DataDir, c.rejoinAdvice(), filepath.Join(c.DataDir, claimedName))
+		errSecond, c.DataDir, c.rejoinAdvice(), filepath.Join(c.DataDir, datadir.ClaimedName))
 }
 
 // awaitFounding waits until this server leads the cluster that it founds, or has stopped.
@@ -149,7 +146,7 @@ func (m *member) claim() {
 	dir := m.cfg.DataDir
 	err := os.MkdirAll(dir, 0o700)
 	if err == nil {
-		err = markDir(dir, claimedName)
+		err = datadir.Mark(dir, datadir.ClaimedName)
 	}
 	if err != nil {
 		m.log.Warn("the data directory does not record that a cluster has dialed this server", "dir", dir, "err", err)
@@ -157,13 +154,13 @@ func (m *member) claim() {
 }
 
 // claimed reports whether claim was called for the data directory.
-func (c *Config) claimed() bool {
-	_, err := os.Lstat(filepath.Join(c.DataDir, claimedName))
+func (c *setup) claimed() bool {
+	_, err := os.Lstat(filepath.Join(c.DataDir, datadir.ClaimedName))
 	return err == nil
 }
 
 // rejoinAdvice returns how a lone founder that has lost its data enters its cluster again.
-func (c *Config) rejoinAdvice() string {
+func (c *setup) rejoinAdvice() string {
 	if !c.Embedded {
 		return c.etcdRejoin()
 	}
@@ -172,28 +169,20 @@ func (c *Config) rejoinAdvice() string {
 }
 
 // etcdRejoin returns how a server that has lost its data enters its cluster again.
-func (c *Config) etcdRejoin() string {
+func (c *setup) etcdRejoin() string {
 	return fmt.Sprintf("If %s has another data directory, start it with that. Otherwise remove it from the cluster if it is listed (etcdctl member list, etcdctl member remove), "+
-		"add it (etcdctl member add %s --peer-urls URL), and start it with an empty directory and the settings that this prints", c.Name, c.Name)
+		"add it (etcdctl member add %s --peer-urls URL), and start it with an empty directory and the settings that this prints. %s", c.Name, c.Name, withoutMajority)
 }
 
 // checkClaimed keeps a server that a cluster has dialed from founding another one by itself. If the
 // directory is not empty, decideFounding does.
-func (c *Config) checkClaimed() error {
+func (c *setup) checkClaimed() error {
 	if _, known, _ := wal.ReadIdentity(wal.OS(), c.DataDir); known || !c.claimed() || !c.foundsUnasked() {
 		return nil
 	}
 	return c.claimedError()
 }
 
-func (c *Config) claimedError() error {
-	return cli.Failf("%v, so it founds no other. %s. If that cluster is gone for good, remove %s", errSought, c.rejoinAdvice(), filepath.Join(c.DataDir, claimedName))
-}
-
-// markDir makes an empty file in dir, durably.
-func markDir(dir, name string) error {
-	if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
-		return err
-	}
-	return cli.SyncDir(dir)
+func (c *setup) claimedError() error {
+	return cli.Failf("%v, so it founds no other. %s. If that cluster is gone for good, remove %s", errSought, c.rejoinAdvice(), filepath.Join(c.DataDir, datadir.ClaimedName))
 }

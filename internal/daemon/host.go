@@ -1,10 +1,12 @@
 package daemon
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
 	"veche/host"
+	"veche/internal/config"
 	"veche/internal/endpoint"
 	"veche/internal/refound"
 	"veche/raft"
@@ -14,7 +16,7 @@ import (
 )
 
 // raft returns the core's configuration for what the disk holds.
-func (c *Config) raft(o *origin, disk *raft.Restored) raft.Config {
+func (c *setup) raft(o *origin, disk *raft.Restored) raft.Config {
 	known, _ := refound.Configuration(disk)
 	recorded, member := known.Member(o.id.Member)
 	initial := o.initial
@@ -52,7 +54,7 @@ func (c *Config) raft(o *origin, disk *raft.Restored) raft.Config {
 }
 
 // connectPeers gives what makes the host's connection to its peers.
-func (m *member) connectPeers(o *origin, disk *raft.Restored, advertise string, ports *listeners, limits transport.Limits, metrics *peerMetrics) func(host.Receiver) (host.Network, error) {
+func (m *member) connectPeers(o *origin, disk *raft.Restored, advertise string, ports listeners, limits transport.Limits, metrics *peerMetrics) func(host.Receiver) (host.Network, error) {
 	c, l, log := m.cfg, m.wal, m.log
 	cluster, members := disk.Hard.Cluster, o.initial.Members
 	if known, found := refound.Configuration(disk); found {
@@ -69,14 +71,15 @@ func (m *member) connectPeers(o *origin, disk *raft.Restored, advertise string, 
 		addrs, hints := map[raft.NodeID]string{}, map[raft.NodeID][]string{}
 		for _, m := range members {
 			addrs[m.ID] = m.PeerAddr
-			if k := slices.IndexFunc(c.peers, func(p peer) bool { return p.Name == m.Name && p.Name != "" }); k >= 0 {
-				hints[m.ID] = []string{c.peers[k].Addr}
+			if k := slices.IndexFunc(c.Peers, func(p config.Peer) bool { return p.Name == m.Name && p.Name != "" }); k >= 0 {
+				hints[m.ID] = []string{c.Peers[k].Addr}
 			}
 		}
 		t, err := transport.New(transport.Config{
 			Cluster: cluster, Self: o.id.Member, Boot: l.Boot(), Incarnation: l.Incarnation(),
-			Listener: ports.peer, Requests: ports.requests.Serve, Keys: c.members.keys, Advertise: endpoint.First(advertise), Peers: addrs, Hints: hints,
+			Listener: ports.peer, Requests: ports.requests.Serve, Keys: c.peerKeys, Admit: m.guard.Admit, Advertise: endpoint.First(advertise), Peers: addrs, Hints: hints,
 			Receive: r.Receive, PeerDown: r.PeerDown, PeerDied: r.PeerDied, NoLifeLanes: !c.LifeLanes, Limits: limits, Logger: log, Name: nameIn(r),
+			Notice:  func() []byte { return m.notice(r.(*host.Host)) },
 			Sought:  func(transport.Hello) { c.dialed(r) },
 			Foreign: func(transport.Hello) { m.dialedByAnother() },
 			PeerUp:  func(raft.NodeID, raft.Boot) { c.dialed(r) },
@@ -90,6 +93,7 @@ func (m *member) connectPeers(o *origin, disk *raft.Restored, advertise string, 
 			return nil, err
 		}
 		metrics.transport.Store(t)
+		m.guard.Watch(t.Drop)
 		return t, nil
 	}
 }
@@ -119,4 +123,28 @@ func (m *member) noteEvent(e raft.Event) {
 		default:
 		}
 	}
+}
+
+// readableBy returns an address of this server that all members can read. Releases before level 4
+// know only host:port, so they get one URL of a list, if one has the cluster's usual scheme.
+func (c *setup) readableBy(members []raft.Member, self raft.NodeID, address string) string {
+	older := func(m raft.Member) bool { return m.ID != self && m.Level != 0 && m.Level < raft.LevelFloor }
+	if !slices.ContainsFunc(members, older) {
+		return address
+	}
+	urls, _ := endpoint.Parse(address) // an empty one stays empty
+	for _, u := range urls {
+		if short := endpoint.Record([]endpoint.URL{u}, c.OwnKeys()); short == u.Addr {
+			return short
+		}
+	}
+	return address
+}
+
+// timeoutLimit returns up to where the election timeout may grow: not at all if it was set.
+func (c *setup) timeoutLimit() raft.Duration {
+	if c.Given["election-timeout"] {
+		return 0
+	}
+	return min(raft.DefaultTimeoutLimit, cmp.Or(raft.Duration(c.TimeoutLimit), raft.DefaultTimeoutLimit))
 }

@@ -20,14 +20,18 @@ import (
 	"veche/internal/cli"
 	"veche/internal/view"
 	"veche/raft"
+	"veche/secure"
 	"veche/server"
 	"veche/wal"
 )
 
+// errRefused means that members have answered, and do not accept this server's user or certificate.
+var errRefused = errors.New("the cluster refuses this server")
+
 // join makes this server a learner of the cluster, unless it was added already,
 // and keeps in the data directory who it is. It can be interrupted anywhere and
 // run again.
-func (c *Config) join(ctx context.Context, log *slog.Logger) (*origin, error) {
+func (c *setup) join(ctx context.Context, log *slog.Logger) (*origin, error) {
 	if c.wasAdded() {
 		if err := c.seedFromPeers(ctx); err != nil {
 			return nil, err
@@ -35,13 +39,20 @@ func (c *Config) join(ctx context.Context, log *slog.Logger) (*origin, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinMax)
 	defer cancel()
-	for told := ""; ; {
+	for told, refusedAt := "", (time.Time{}); ; {
 		o, err := c.tryJoin(ctx, log)
 		if err == nil {
 			return o, nil
 		}
 		if _, final := errors.AsType[*cli.Error](err); final {
 			return nil, err
+		}
+		switch {
+		case !errors.Is(err, errRefused):
+		case refusedAt.IsZero():
+			refusedAt = time.Now()
+		case time.Since(refusedAt) > joinRefusedMax:
+			return nil, cli.Failf("%v%s", err, joinRemedy(err))
 		}
 		if what := err.Error(); what != told {
 			log.Warn("the cluster does not take this server yet; trying again", "err", what)
@@ -52,20 +63,24 @@ func (c *Config) join(ctx context.Context, log *slog.Logger) (*origin, error) {
 		case <-t.C:
 		case <-ctx.Done():
 			t.Stop()
-			return nil, cli.Failf("the cluster at %s did not take this server within %v: %s", strings.Join(c.seeds, ", "), joinMax, told)
+			return nil, cli.Failf("the cluster at %s did not take this server within %v: %s", strings.Join(c.Seeds, ", "), joinMax, told)
 		}
 	}
 }
 
 // tryJoin asks all seeds how they stand, and then those that answered, one after the
 // other, to take this server. An Error is for a person to solve.
-func (c *Config) tryJoin(ctx context.Context, log *slog.Logger) (*origin, error) {
+func (c *setup) tryJoin(ctx context.Context, log *slog.Logger) (*origin, error) {
 	answers := c.askSeeds(ctx)
 	if err := view.OneCluster(answers); err != nil {
 		return nil, err
 	}
+	if !slices.ContainsFunc(answers, func(a view.Answer) bool { return !a.Refused }) {
+		return nil, fmt.Errorf("%w: %s: %s", errRefused, answers[0].Endpoint, answers[0].Err)
+	}
 	// Who knows most decides: one that lags behind does not know who was added a moment ago.
 	slices.SortStableFunc(answers, func(a, b view.Answer) int { return cmp.Compare(b.Committed(), a.Committed()) })
+	c.clusterDiscards = noneKeepsHistory(answers)
 	var last error
 	for _, a := range answers {
 		if a.Report == nil {
@@ -76,11 +91,13 @@ func (c *Config) tryJoin(ctx context.Context, log *slog.Logger) (*origin, error)
 		if err != nil {
 			return nil, err
 		}
-		brief, cancel := context.WithTimeout(ctx, joinTakeMax)
-		report, err := server.Change(brief, a.Endpoint, &server.ChangeRequest{Changes: []server.MemberChange{q}, Cluster: a.Report.Cluster})
-		cancel()
+		report, err := askToTake(ctx, &a, q)
 		if err != nil {
 			last = fmt.Errorf("%s: %s", a.Endpoint, view.ChangeText(err))
+			if deniesRights(err) {
+				last = fmt.Errorf("%w: %w", errRefused, last)
+				continue
+			}
 			if c := status.Code(err); c == codes.FailedPrecondition && !errors.Is(err, rpctypes.ErrGRPCPeerURLExist) && !errors.Is(err, rpctypes.ErrGRPCMemberExist) {
 				return nil, cli.Failf("%v", last)
 			}
@@ -91,16 +108,60 @@ func (c *Config) tryJoin(ctx context.Context, log *slog.Logger) (*origin, error)
 	return nil, last
 }
 
+// askToTake asks a member that has answered for the change by which this server joins. The client port
+// requires root's rights for that. The peer port also takes a server that was added, so it is asked next.
+func askToTake(ctx context.Context, a *view.Answer, q server.MemberChange) (*server.ChangeReport, error) {
+	ctx, cancel := context.WithTimeout(ctx, joinTakeMax)
+	defer cancel()
+	request := &server.ChangeRequest{Changes: []server.MemberChange{q}, Cluster: a.Report.Cluster}
+	report, err := server.Change(ctx, a.Endpoint, request)
+	k := slices.IndexFunc(a.Report.Members, func(m server.MemberReport) bool { return m.ID == a.Report.ID })
+	if !deniesRights(err) || q.Kind != "update" || k < 0 {
+		return report, err
+	}
+	peer := a.Report.Members[k].Peer
+	report, failed := server.Change(ctx, api.AtPeerPort(peer), request)
+	if failed != nil {
+		return nil, failureAtBothPorts(err, failed, peer)
+	}
+	return report, nil
+}
+
+// failureAtBothPorts returns the error of a join that the client port has refused, and that has then failed at a peer
+// port. It is a refusal only if that port has answered, so a server goes on trying while the member is busy.
+func failureAtBothPorts(refusal, failed error, peer string) error {
+	passing := []codes.Code{codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.ResourceExhausted, codes.Unknown}
+	if secure.IsRefusal(failed) || !slices.Contains(passing, status.Code(failed)) {
+		return refusal
+	}
+	return fmt.Errorf("%s; at its peer port %s, which needs no user: %s", view.ChangeText(refusal), peer, view.ChangeText(failed))
+}
+
+// deniesRights reports whether a member has refused a change because of who has asked for it.
+func deniesRights(err error) bool {
+	c := status.Code(err)
+	return c == codes.PermissionDenied || c == codes.Unauthenticated || errors.Is(err, rpctypes.ErrGRPCUserNotFound) || errors.Is(err, rpctypes.ErrGRPCUserEmpty)
+}
+
+// joinRemedy returns what to add to the text of a refusal. That of a peer port has its own remedy.
+func joinRemedy(refusal error) string {
+	if strings.Contains(refusal.Error(), api.AtPeerPort("")) {
+		return ""
+	}
+	return ". Name a user with the role root in VECHE_USER and VECHE_PASSWORD. Or add this server first (veche member add, or etcdctl member add), " +
+		"and give --join the peer address of a member"
+}
+
 // askSeeds asks the seeds how they stand. If none of --join answers, they may be peer addresses, at
 // which a server needs no password.
-func (c *Config) askSeeds(ctx context.Context) []view.Answer {
-	answered := func(a view.Answer) bool { return a.Report != nil }
-	answers := view.AskAll(ctx, c.seeds, joinAskMax)
+func (c *setup) askSeeds(ctx context.Context) []view.Answer {
+	answered := func(a view.Answer) bool { return a.Report != nil || a.Refused }
+	answers := view.AskAll(ctx, c.Seeds, joinAskMax)
 	if c.Join == "" || slices.ContainsFunc(answers, answered) {
 		return answers
 	}
 	var peers []string
-	for _, seed := range c.seeds {
+	for _, seed := range c.Seeds {
 		peers = append(peers, api.AtPeerPort(seed))
 	}
 	if atPeers := view.AskAll(ctx, peers, joinAskMax); slices.ContainsFunc(atPeers, answered) {
@@ -113,7 +174,7 @@ func (c *Config) askSeeds(ctx context.Context) []view.Answer {
 // be called by name. Whoever adds a member sees to its promotion; mine is false
 // when another one did. Two members have this server's address if it is to replace
 // the one that had its disk: the new one has not started yet.
-func (c *Config) joinRequest(r *server.StatusReport) (q server.MemberChange, mine bool, err error) {
+func (c *setup) joinRequest(r *server.StatusReport) (q server.MemberChange, mine bool, err error) {
 	var old, added *server.MemberReport
 	for k := range r.Members {
 		switch m := &r.Members[k]; {
@@ -146,7 +207,7 @@ func (c *Config) joinRequest(r *server.StatusReport) (q server.MemberChange, min
 }
 
 // replaceCommand is the command that lets a server with an empty disk take its old place.
-func (c *Config) replaceCommand(name, endpoints string) string {
+func (c *setup) replaceCommand(name, endpoints string) string {
 	text := fmt.Sprintf("veche member replace %s --detach --endpoints %s", name, endpoints)
 	if c.TLS != "" {
 		text += " " + cli.FlagText("tls", c.TLS) // a member may do what an operator may
@@ -155,8 +216,8 @@ func (c *Config) replaceCommand(name, endpoints string) string {
 }
 
 // joined takes what the cluster answered.
-func (c *Config) joined(r *server.ChangeReport, mine bool, log *slog.Logger) (*origin, error) {
-	o := &origin{id: wal.Identity{Name: c.Name, Token: c.ClusterToken}}
+func (c *setup) joined(r *server.ChangeReport, mine bool, log *slog.Logger) (*origin, error) {
+	o := &origin{id: wal.Identity{Name: c.Name, Token: c.ClusterToken}, authSeen: r.AuthRevision}
 	learner := false
 	for _, m := range r.Members {
 		if c.isOwn(m.Peer) && !m.Started {
@@ -174,7 +235,7 @@ func (c *Config) joined(r *server.ChangeReport, mine bool, log *slog.Logger) (*o
 		return nil, errors.New("the cluster has forgotten this server again")
 	}
 	if learner && !mine && !c.Learner {
-		log.Info("somebody else has added this server as a learner and sees to it that it votes; if not, say: veche member promote "+c.Name, "node", c.Name)
+		log.Info("somebody else has added this server as a learner and should promote it; if that does not happen, run: veche member promote "+c.Name, "node", c.Name)
 	}
 	log.Info("joined the cluster", "node", c.Name, "id", server.ID(o.id.Member).String(), "cluster", r.Cluster, "members", len(r.Members))
 	return o, nil
@@ -182,7 +243,7 @@ func (c *Config) joined(r *server.ChangeReport, mine bool, log *slog.Logger) (*o
 
 // settle has the configuration record this member's name and priority, and this member in the
 // place of the one that it replaces. It ends when that is done, or with ctx.
-func (m *member) settle(ctx context.Context, cfg *Config, o *origin) {
+func (m *member) settle(ctx context.Context, cfg *setup, o *origin) {
 	told := ""
 	for pause := time.Duration(0); ; pause = settlePause {
 		t := time.NewTimer(pause)
@@ -205,7 +266,7 @@ func (m *member) settle(ctx context.Context, cfg *Config, o *origin) {
 			continue
 		}
 		if what := view.ChangeText(err); what != told && ctx.Err() == nil {
-			m.log.Info("the cluster does not change this member's part yet", "change", q[0].Kind, "err", what)
+			m.log.Info("the cluster has not accepted the change to this member yet", "change", q[0].Kind, "err", what)
 			told = what
 		}
 	}
@@ -213,16 +274,16 @@ func (m *member) settle(ctx context.Context, cfg *Config, o *origin) {
 
 // unsettled returns the next changes to ask for, nil when one has to wait first;
 // more is false when nothing is left to do.
-func unsettled(s *host.Status, cfg *Config, o *origin) (q []server.MemberChange, more bool) {
+func unsettled(s *host.Status, cfg *setup, o *origin) (q []server.MemberChange, more bool) {
 	self, known := s.Config.Member(o.id.Member)
 	if !known || s.Leader == 0 {
 		return nil, true // its log has not come so far, or no majority could decide
 	}
-	if self.Name == "" && cfg.srv.domain != "" {
+	if self.Name == "" && cfg.SRV.Domain != "" {
 		return []server.MemberChange{{Kind: "update", ID: server.ID(self.ID), Name: cfg.Name}}, true
 	}
-	if cfg.Priority.set && self.Priority != cfg.Priority.value {
-		return []server.MemberChange{{Kind: "update", ID: server.ID(self.ID), Priority: cfg.Priority.Pointer()}}, true
+	if p := cfg.Priority.Pointer(); p != nil && self.Priority != *p {
+		return []server.MemberChange{{Kind: "update", ID: server.ID(self.ID), Priority: p}}, true
 	}
 	for _, old := range s.Config.Members {
 		// A name is given twice only to a member that replaces another one.
@@ -234,12 +295,4 @@ func unsettled(s *host.Status, cfg *Config, o *origin) (q []server.MemberChange,
 		}
 	}
 	return nil, false
-}
-
-// Pointer is what a request takes: nil leaves the priority alone.
-func (p *Priority) Pointer() *uint8 {
-	if !p.set {
-		return nil
-	}
-	return &p.value
 }

@@ -8,6 +8,7 @@ import (
 
 	"veche/internal/api"
 	"veche/internal/cli"
+	"veche/internal/config"
 	"veche/internal/endpoint"
 	"veche/internal/view"
 	"veche/server"
@@ -18,37 +19,43 @@ import (
 // certificate for clients, and it never adds itself.
 
 // wasAdded reports whether this server joins in that way.
-func (c *Config) wasAdded() bool { return c.ClusterState == "existing" && c.Join == "" }
+func (c *setup) wasAdded() bool { return c.ClusterState == "existing" && c.Join == "" }
 
 // seedFromPeers makes the other servers of the list the ones to ask.
-func (c *Config) seedFromPeers(ctx context.Context) error {
+func (c *setup) seedFromPeers(ctx context.Context) error {
 	if err := c.discover(ctx); err != nil {
 		return err
 	}
-	c.AdvertisePeer, c.seeds = c.peerAddr(""), nil
-	for _, p := range c.peers {
+	c.AdvertisePeer, c.Seeds = c.peerAddr(""), nil
+	for _, p := range c.Peers {
 		if !c.isOwn(p.Addr) {
-			c.seeds = append(c.seeds, api.AtPeerPort(p.Addr))
+			c.Seeds = append(c.Seeds, api.AtPeerPort(p.Addr))
 		}
 	}
-	if len(c.seeds) == 0 {
+	if len(c.Seeds) == 0 {
 		return cli.Usagef("the data directory %s is empty, and %s names no other server of the cluster that exists. "+
-			"Use the list that etcdctl member add prints, or --initial-cluster-state=new for a first start", c.DataDir, c.peersFlag())
+			"Use the list that etcdctl member add prints, or --initial-cluster-state=new for a first start", c.DataDir, c.PeersFlag())
 	}
 	return nil
 }
 
+// newestReport returns the report of the member that has committed most, or nil if none has answered.
+// answers must not be empty.
+func newestReport(answers []view.Answer) *server.StatusReport {
+	return slices.MaxFunc(answers, func(a, b view.Answer) int { return cmp.Compare(a.Committed(), b.Committed()) }).Report
+}
+
 // isOwn reports whether a member with that peer address is this server.
-func (c *Config) isOwn(address string) bool {
+func (c *setup) isOwn(address string) bool {
 	return endpoint.Overlap(address, c.AdvertisePeer) ||
-		slices.ContainsFunc(c.peers, func(p peer) bool { return p.Name == c.Name && endpoint.Overlap(address, p.Addr) })
+		slices.ContainsFunc(c.Peers, func(p config.Peer) bool { return p.Name == c.Name && endpoint.Overlap(address, p.Addr) })
 }
 
 // notAdded returns the error of a server that the cluster does not wait for. old is the member that
 // has started at its address, if any. A follower may just lag behind, so only the leader's word is final.
-func (c *Config) notAdded(r *server.StatusReport, old *server.MemberReport) error {
+func (c *setup) notAdded(r *server.StatusReport, old *server.MemberReport) error {
 	err := fmt.Errorf("the cluster has no member at %s. Add it first: etcdctl member add %s --peer-urls %s",
-		c.AdvertisePeer, c.Name, cmp.Or(endpoint.Recorded(c.AdvertisePeer, c.ownKeys())...))
+		c.AdvertisePeer, c.Name, cmp.Or(endpoint.Recorded(c.AdvertisePeer, c.OwnKeys())...))
 	if old != nil {
 		err = fmt.Errorf("the member %s at %s has started before, and the data directory %s is empty. %s", view.NameOrID(old.Name, old.ID), old.Peer, c.DataDir, c.etcdRejoin())
 	}

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"log/slog"
@@ -9,7 +10,12 @@ import (
 	"strings"
 	"testing"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"veche/internal/cli"
+	"veche/internal/config"
 	"veche/server"
 )
 
@@ -26,7 +32,7 @@ func TestJoin_AsksWhoKnowsMost(t *testing.T) {
 		t.Cleanup(s.Close)
 		return s.Listener.Addr().String()
 	}
-	c := &Config{Name: "n5", AdvertisePeer: "10.0.0.5:2380", seeds: []string{report(8, 1), report(9, 2)}}
+	c := newSetup(&config.Config{Name: "n5", AdvertisePeer: "10.0.0.5:2380", Seeds: []string{report(8, 1), report(9, 2)}})
 	_, err := c.tryJoin(t.Context(), slog.New(slog.DiscardHandler))
 	if _, final := errors.AsType[*cli.Error](err); final || err == nil { // the second one only tells how it stands
 		t.Fatalf("it gives up: %v", err)
@@ -36,9 +42,25 @@ func TestJoin_AsksWhoKnowsMost(t *testing.T) {
 // Goal: the command that is printed to be copied works in a cluster with TLS. Method: join with
 // the data directory of a member lost.
 func TestJoin_CommandToCopyHasKeys(t *testing.T) {
-	lost := Config{Name: "n1", AdvertisePeer: "10.0.0.1:2380", Join: "10.0.0.2:2379", TLS: "n1"}
+	lost := newSetup(&config.Config{Name: "n1", AdvertisePeer: "10.0.0.1:2380", Join: "10.0.0.2:2379", TLS: "n1"})
 	_, _, err := lost.joinRequest(&server.StatusReport{Members: []server.MemberReport{{Name: "n1", Peer: lost.AdvertisePeer, Started: true}}})
 	if err == nil || !strings.Contains(err.Error(), "veche member replace n1 --detach --endpoints 10.0.0.2:2379 --tls=n1") {
 		t.Error(err)
+	}
+}
+
+// Goal: a server that was added retries while the peer port is silent, and stops if that port refuses it too.
+func TestJoin_SilentPeerPortIsNoRefusal(t *testing.T) {
+	refusal := rpctypes.ErrGRPCUserNotFound
+	for failed, final := range map[error]bool{
+		context.DeadlineExceeded:                             false,
+		rpctypes.ErrGRPCTimeout:                              false,
+		status.Error(codes.DeadlineExceeded, "late"):         false,
+		status.Error(codes.PermissionDenied, "not a member"): true,
+		status.Error(codes.Unimplemented, "an old release"):  true,
+	} {
+		if err := failureAtBothPorts(refusal, failed, "n1:2380"); deniesRights(err) != final || !strings.Contains(err.Error(), "user name not found") {
+			t.Errorf("after %v: %v", failed, err)
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"veche/host"
 	"veche/internal/cli"
+	"veche/internal/datadir"
 	"veche/raft"
 )
 
@@ -35,21 +36,27 @@ func (m *member) leave() error {
 		cancel()
 	}
 	m.server.Stop(ctx)
-	err := errors.Join(<-m.served, m.host.Stop(ctx))
+	err := errors.Join(<-m.served, m.host.Stop(ctx), m.guard.Close())
 	if e := m.values.Close(); err == nil && e != nil {
 		err = e
 	}
 	if e := m.wal.Close(); err == nil && e != nil {
 		err = fmt.Errorf("close the log: %w", e)
 	}
+	blank := m.host.Status().LastIndex == 0
+	if blank && (errors.Is(err, host.ErrRemoved) || errors.Is(err, host.ErrNotMember)) {
+		if lost := m.lostAsSuccessor(); lost != nil {
+			return lost
+		}
+	}
 	switch {
 	case m.values.Err() != nil:
-		return m.valuesError(m.values.Err(), m.host.Status().Config.Members)
+		return m.valuesError(m.values.Err(), new(m.host.Status().Config))
 	case err == nil:
 		m.log.Info("left")
-	case errors.Is(err, host.ErrRemoved) && m.cfg.AsEtcd && !m.removed: // as etcd, so that no supervisor restarts it
+	case errors.Is(err, host.ErrRemoved) && m.cfg.CleanExit && !m.removed && !datadir.Released(m.cfg.DataDir): // the next start may replace it
 		return &cli.Error{Code: cli.OK, Text: removedError(m.cfg.Name, m.cfg.DataDir).Error()}
-	case errors.Is(err, host.ErrRemoved) && !m.made:
+	case errors.Is(err, host.ErrRemoved) && (!m.made || !blank):
 		return removedError(m.cfg.Name, m.cfg.DataDir)
 	case errors.Is(err, host.ErrRemoved), errors.Is(err, host.ErrOtherDisk), errors.Is(err, host.ErrNotMember), errors.Is(err, errSought):
 		return m.refused(err)

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"veche/internal/cli"
+	"veche/internal/config"
 	"veche/internal/endpoint"
 	"veche/transport"
 )
@@ -23,8 +24,8 @@ type listeners struct {
 	shown              map[string]string  // for the log: the addresses by flag
 }
 
-func (c *Config) listen(open *closers, before *predecessor) (l listeners, err error) {
-	all, err := c.ports()
+func (c *setup) listen(open *closers, before *predecessor) (l listeners, err error) {
+	all, err := c.Ports()
 	if err != nil {
 		return l, err
 	}
@@ -35,17 +36,17 @@ func (c *Config) listen(open *closers, before *predecessor) (l listeners, err er
 		if err != nil {
 			return l, err
 		}
-		flag := strings.TrimSuffix(p.flag, "-http-urls")
+		flag := strings.TrimSuffix(p.Flag, "-http-urls")
 		for _, opened := range listening {
 			open.add(opened)
 			ports[flag] = append(ports[flag], endpoint.Port{Listener: opened, Plain: !p.IsTLS()})
 			p.Addr = opened.Addr().String()
-			l.shown[flag] = strings.TrimPrefix(l.shown[flag]+","+endpoint.Record([]endpoint.URL{p.URL}, c.ownKeys()), ",")
+			l.shown[flag] = strings.TrimPrefix(l.shown[flag]+","+endpoint.Record([]endpoint.URL{p.URL}, c.OwnKeys()), ",")
 		}
 	}
 	if c.Embedded {
 		l.inside = bufconn.Listen(insideBytes)
-		ports["listen-client"] = append(ports["listen-client"], endpoint.Port{Listener: l.inside, Plain: !c.ownKeys()})
+		ports["listen-client"] = append(ports["listen-client"], endpoint.Port{Listener: l.inside, Plain: !c.OwnKeys()})
 	}
 	for flag, into := range map[string]*net.Listener{"listen-client": &l.client, "listen-peer": &l.peer, "listen-http": &l.http} {
 		if ports[flag] != nil {
@@ -58,27 +59,27 @@ func (c *Config) listen(open *closers, before *predecessor) (l listeners, err er
 }
 
 // listenAt opens one port.
-func (c *Config) listenAt(p port, before *predecessor) (l net.Listener, err error) {
+func (c *setup) listenAt(p config.Port, before *predecessor) (l net.Listener, err error) {
 	err = before.await(func() (err error) {
 		switch {
 		case p.IsSocket():
 			l, err = endpoint.ListenSocket(p.Addr)
-		case p.flag == "listen-peer":
+		case p.Flag == "listen-peer":
 			l, err = transport.Listen(p.Addr)
 		default:
 			l, err = net.Listen("tcp", p.Addr)
 		}
 		return err
 	})
-	if errors.Is(err, syscall.EADDRINUSE) && p.flag == "listen-http" && !c.given[p.flag] {
+	if errors.Is(err, syscall.EADDRINUSE) && p.Flag == "listen-http" && !c.Given[p.Flag] {
 		host, _ := p.HostPort()
 		l, err = net.Listen("tcp", net.JoinHostPort(host, "0")) // for another server on this machine
 	}
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, cli.Usagef("%s is in use by another program; stop it, or choose another port", p.text)
+		return nil, cli.Usagef("%s is in use by another program; stop it, or choose another port", p.Text)
 	case err != nil:
-		return nil, cli.Usagef("%s cannot be listened on: %v", p.text, plainListenError(err))
+		return nil, cli.Usagef("%s cannot be listened on: %v", p.Text, plainListenError(err))
 	}
 	return l, nil
 }
@@ -101,4 +102,20 @@ func (l *listeners) addrOf(flag string) string {
 		return "none"
 	}
 	return l.shown[flag]
+}
+
+// hostNames returns the names under which HTTP is served, besides those in the certificate.
+func (c *setup) hostNames() []string {
+	names := config.SplitNames(c.HTTPHosts)
+	if c.AnyHostName && len(names) == 0 {
+		return []string{"*"}
+	}
+	for _, address := range []string{c.AdvertiseClient, c.peerAddr(""), c.ListenClient, c.ListenHTTP} {
+		urls, _ := endpoint.Parse(address) // an empty one has no names
+		for _, u := range urls {
+			host, _ := u.HostPort()
+			names = append(names, strings.TrimSuffix(host, "."))
+		}
+	}
+	return names
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"veche/internal/config"
 	"veche/internal/endpoint"
 )
 
@@ -13,12 +14,12 @@ import (
 
 // listedPort returns the default port for peers with the number that the list has for this server.
 // It returns false if they are the same, or if an address for peers was set.
-func (c *Config) listedPort(usual port) (port, bool) {
-	k := slices.IndexFunc(c.peers, func(p peer) bool { return p.Name == c.Name })
-	if usual.flag != "listen-peer" || c.given["listen-peer"] || c.given["advertise-peer"] || c.Embedded || k < 0 {
+func (c *setup) listedPort(usual config.Port) (config.Port, bool) {
+	k := slices.IndexFunc(c.Peers, func(p config.Peer) bool { return p.Name == c.Name })
+	if usual.Flag != "listen-peer" || c.Given["listen-peer"] || c.Given["advertise-peer"] || c.Embedded || k < 0 {
 		return usual, false
 	}
-	urls, _ := endpoint.Parse(c.peers[k].Addr) // checked
+	urls, _ := endpoint.Parse(c.Peers[k].Addr) // checked
 	_, number := urls[0].HostPort()
 	host, usualNumber := usual.HostPort()
 	usual.Addr = net.JoinHostPort(host, strconv.Itoa(number))
@@ -26,15 +27,15 @@ func (c *Config) listedPort(usual port) (port, bool) {
 }
 
 // listenFor opens a port, and the listed one that goes with it. One of the two is enough.
-func (c *Config) listenFor(p port, before *predecessor) (opened []net.Listener, err error) {
+func (c *setup) listenFor(p config.Port, before *predecessor) (opened []net.Listener, err error) {
 	if listed, ok := c.listedPort(p); ok {
 		if l, err := c.listenAt(listed, before); err == nil {
 			opened = append(opened, l)
 		}
 	}
-	if len(opened) > 0 && slices.ContainsFunc(c.peers, func(other peer) bool {
+	if len(opened) > 0 && slices.ContainsFunc(c.Peers, func(other config.Peer) bool {
 		urls, _ := endpoint.Parse(other.Addr) // checked
-		return isLocal(other.Addr) && collide(urls[0], p.URL)
+		return config.IsLocal(other.Addr) && config.Collide(urls[0], p.URL)
 	}) {
 		return opened, nil // the default is that of another server on this machine
 	}

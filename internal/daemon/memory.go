@@ -11,6 +11,7 @@ import (
 	"veche/host"
 	"veche/internal/capacity"
 	"veche/internal/cli"
+	"veche/internal/datadir"
 	"veche/internal/memory"
 	"veche/internal/reserve"
 	"veche/internal/service"
@@ -20,10 +21,10 @@ import (
 
 // limitMemory finds the memory of the process, and lowers the settings that need more. The
 // leader does that for the quota, since all members count.
-func (c *Config) limitMemory(log *slog.Logger) memory.Limit {
+func (c *setup) limitMemory(log *slog.Logger) memory.Limit {
 	limit := memory.Enforce()
 	shares := capacity.Divide(limit.Bytes)
-	if asked := c.MaxLogBytes; c.limitLog(shares.Log) && c.given["max-log-bytes"] {
+	if asked := c.MaxLogBytes; c.limitLog(shares.Log) && c.Given["max-log-bytes"] {
 		log.Warn("--max-log-bytes is more than the memory allows", "asked", int64(asked), "allowed", int64(c.MaxLogBytes))
 	}
 	if most := cli.ByteSize(shares.Quota / 2); c.ValuesInMemory > most {
@@ -46,7 +47,7 @@ func followMemory(ctx context.Context, limit memory.Limit, log *slog.Logger) {
 
 // limitLog lowers the limits of the log to its share of the memory, and reports whether they
 // were higher.
-func (c *Config) limitLog(share int64) bool {
+func (c *setup) limitLog(share int64) bool {
 	most := cli.ByteSize(max(share, leastLogBytes))
 	if c.MaxLogBytes <= most {
 		return false
@@ -76,19 +77,8 @@ func loadLog(limit memory.Limit, dir string) func(int) error {
 		if done += int64(bytes); load.Add(bytes) {
 			return nil
 		}
-		return load.Err(max(sizeOf(dir)-reserve.SizeIn(dir)-done, 0))
+		return load.Err(max(datadir.SizeOf(dir)-reserve.SizeIn(dir)-done, 0))
 	}
-}
-
-// sizeOf returns the size of the files in dir, without its folders, as far as they can be listed.
-func sizeOf(dir string) (sum int64) {
-	files, _ := os.ReadDir(dir)
-	for _, f := range files {
-		if info, err := f.Info(); err == nil && !f.IsDir() {
-			sum += reserve.Allocated(info)
-		}
-	}
-	return sum
 }
 
 // newMachine returns the state machine for what the disk holds.

@@ -87,7 +87,7 @@ func (m *peerMetrics) Collect(out chan<- prometheus.Metric) {
 		if p.Direct {
 			direct = 1
 		}
-		send(prometheus.GaugeValue, "veche_peer_direct", "1 when this server would know for certain that the peer's process has died, which ends a promise to it.", direct, "from", id)
+		send(prometheus.GaugeValue, "veche_peer_direct", "1 when this server would know for certain that the peer's process has died, which ends a pledge to it.", direct, "from", id)
 		sent, failures := uint64(0), uint64(0)
 		for _, l := range p.Lanes {
 			sent += l.Bytes

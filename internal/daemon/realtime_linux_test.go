@@ -97,7 +97,8 @@ func TestRealtime_ServersTellTheirMode(t *testing.T) {
 			t.Fatal(err)
 		}
 		views, err := c.Await(ctx, "it leads, with its timing", func(v []view.Member) bool {
-			return view.AllFollow(v) && (!prompt || v[0].Report.ElectionTimeoutMS[0] < 150)
+			logged := strings.Contains(c.Log(0), "msg=serving") // it may answer before that
+			return logged && view.AllFollow(v) && (!prompt || v[0].Report.ElectionTimeoutMS[0] < 150)
 		})
 		if err != nil {
 			t.Fatal(err)

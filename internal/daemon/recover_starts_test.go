@@ -13,7 +13,10 @@ import (
 	"veche/cluster"
 	"veche/host"
 	"veche/internal/cli"
+	"veche/internal/config"
+	"veche/internal/datadir"
 	"veche/internal/lineage"
+	"veche/internal/repair"
 	"veche/raft"
 	"veche/server"
 	"veche/store"
@@ -45,7 +48,7 @@ func newSurvivor(t *testing.T) *survivor {
 // run opens the directory as one process does.
 func (s *survivor) run(work func(*wal.Log)) {
 	s.t.Helper()
-	l, err := wal.Open(wal.OS(), s.dir, survivorID, wal.Options{Random: Random64, SegmentBytes: 64 << 10})
+	l, err := wal.Open(wal.OS(), s.dir, survivorID, wal.Options{Random: datadir.Random64, SegmentBytes: 64 << 10})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -58,18 +61,18 @@ func (s *survivor) run(work func(*wal.Log)) {
 
 func (s *survivor) write(l *wal.Log, w raft.Write) {
 	s.t.Helper()
-	if err := errors.Join(l.Append([]wal.Record{{Group: theGroup, Write: w}}), l.Sync()); err != nil {
+	if err := errors.Join(l.Append([]wal.Record{{Group: datadir.Group, Write: w}}), l.Sync()); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
 // members appends a configuration with these voters.
 func (s *survivor) members(l *wal.Log, names ...string) {
-	var peers []peer
+	var peers []config.Peer
 	for _, name := range names {
-		peers = append(peers, peer{name, "127.0.0.1:1"})
+		peers = append(peers, config.Peer{Name: name, Addr: "127.0.0.1:1"})
 	}
-	c := founders(peers)
+	c := config.Founders(peers)
 	for k := range c.Members {
 		c.Members[k].Incarnation = l.Incarnation()
 	}
@@ -92,7 +95,7 @@ func (s *survivor) put(l *wal.Log, keys ...string) {
 func (s *survivor) recover() string {
 	s.t.Helper()
 	var out bytes.Buffer
-	r := Recovery{Dir: s.dir, Yes: true, Out: &out, Rename: os.Rename}
+	r := repair.Recovery{Dir: s.dir, Yes: true, Out: &out, Rename: os.Rename}
 	if err := r.Run(s.t.Context()); err != nil {
 		s.t.Fatalf("recover ended with %v: %s", err, out.String())
 	}
@@ -100,7 +103,7 @@ func (s *survivor) recover() string {
 }
 
 // config returns the settings of the server.
-func (s *survivor) config() *Config {
+func (s *survivor) config() *setup {
 	s.t.Helper()
 	ports, claims, err := cluster.HoldPorts(3)
 	if err != nil {
@@ -110,13 +113,13 @@ func (s *survivor) config() *Config {
 		s.t.Cleanup(func() { claims[k].Close() })
 		ports[k].Close()
 	}
-	cfg := &Config{Name: "n1", DataDir: s.dir, ListenClient: ports[0].Addr().String(), ListenPeer: ports[1].Addr().String(), ListenHTTP: ports[2].Addr().String(),
+	cfg := &config.Config{Name: "n1", DataDir: s.dir, ListenClient: ports[0].Addr().String(), ListenPeer: ports[1].Addr().String(), ListenHTTP: ports[2].Addr().String(),
 		ElectionTimeout: cli.TimeRange{Min: 150 * time.Millisecond, Max: 300 * time.Millisecond}, Heartbeat: 50 * time.Millisecond,
 		SnapshotBytes: 1 << 20, MaxLogBytes: 1 << 20, LogLevel: "error", LogFormat: "text"}
 	if err := cfg.Check(); err != nil {
 		s.t.Fatal(err)
 	}
-	return cfg
+	return newSetup(cfg)
 }
 
 // serves starts the server in this process, and wants all keys, and a write that is
@@ -124,7 +127,7 @@ func (s *survivor) config() *Config {
 func (s *survivor) serves(keys ...string) (store.Revision, raft.ClusterID) {
 	s.t.Helper()
 	cfg := s.config()
-	m, err := startMember(s.t.Context(), cfg, NewLogger(cfg, os.Stderr))
+	m, err := startMember(s.t.Context(), cfg, config.NewLogger(cfg.Config, os.Stderr))
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -164,7 +167,7 @@ func TestRecover_EveryPastOfASurvivor(t *testing.T) {
 			for range 2 {
 				s.recover()
 				s.run(func(l *wal.Log) { // others join, and are lost again
-					r := l.Restored(theGroup)
+					r := l.Restored(datadir.Group)
 					s.last, s.term = r.Entries[len(r.Entries)-1].Index, r.Hard.Term
 					s.members(l, "n1", "n4", "n5")
 				})
@@ -172,7 +175,7 @@ func TestRecover_EveryPastOfASurvivor(t *testing.T) {
 		}, "n4 (", []string{"a", "b", "c"}},
 		{"a learner", func(s *survivor) {
 			s.run(func(l *wal.Log) {
-				c := founders([]peer{{"n1", "127.0.0.1:1"}, {"n2", "127.0.0.1:2"}})
+				c := config.Founders([]config.Peer{{Name: "n1", Addr: "127.0.0.1:1"}, {Name: "n2", Addr: "127.0.0.1:2"}})
 				c.Voters, c.Learners = []raft.NodeID{server.FounderID("n2")}, []raft.NodeID{server.FounderID("n1")}
 				s.last++
 				s.write(l, raft.Write{Entries: []raft.Entry{{Index: s.last, Term: 1, Kind: raft.EntryConfig, Data: raft.AppendConfiguration(nil, &c)}}})
@@ -194,7 +197,7 @@ func TestRecover_EveryPastOfASurvivor(t *testing.T) {
 		{"the only voter, and damaged", func(s *survivor) {
 			s.run(func(l *wal.Log) { s.members(l, "n1"); s.put(l, "d", "e") })
 			rotAt(s.t, s.dir, "d")
-			if _, err := wal.Open(wal.OS(), s.dir, survivorID, wal.Options{Random: Random64, Salvage: true}); err == nil || !strings.Contains(err.Error(), "veche recover --data-dir "+s.dir) {
+			if _, err := wal.Open(wal.OS(), s.dir, survivorID, wal.Options{Random: datadir.Random64, Salvage: true}); err == nil || !strings.Contains(err.Error(), "veche recover --data-dir "+s.dir) {
 				s.t.Errorf("serve is told %v", err)
 			}
 		}, "the entries from 6 to 7 are lost", []string{"a", "b", "c"}},
@@ -249,7 +252,7 @@ func TestRecover_InterruptedAnywhere(t *testing.T) {
 		s := newSurvivor(t)
 		left := stop
 		var out bytes.Buffer
-		r := Recovery{Dir: s.dir, Yes: true, Out: &out, Rename: func(from, to string) error {
+		r := repair.Recovery{Dir: s.dir, Yes: true, Out: &out, Rename: func(from, to string) error {
 			if left--; left < 0 {
 				return errors.New("the power is gone")
 			}
@@ -262,21 +265,21 @@ func TestRecover_InterruptedAnywhere(t *testing.T) {
 		if !strings.Contains(err.Error(), "once more") {
 			t.Fatal(err)
 		}
-		switch err := checkDataDir(s.dir); {
+		switch err := datadir.Check(s.dir); {
 		case err != nil && strings.Contains(err.Error(), "veche recover --data-dir"):
 			refused++
 		case err != nil:
 			t.Fatal(err)
 		default:
 			s.run(func(l *wal.Log) {
-				if l.Restored(theGroup).Hard.Cluster != (raft.ClusterID{1}) {
+				if l.Restored(datadir.Group).Hard.Cluster != (raft.ClusterID{1}) {
 					t.Fatalf("stopped at %d: neither the old directory nor a refusal", stop)
 				}
 			})
 		}
 		s.recover()
 		s.serves("a", "b", "c")
-		kept, _, err := wal.ReadIdentity(wal.OS(), filepath.Join(s.dir, keptName))
+		kept, _, err := wal.ReadIdentity(wal.OS(), filepath.Join(s.dir, datadir.KeptName))
 		if err != nil || kept != survivorID {
 			t.Fatalf("stopped at %d: what was kept is of %v, %v", stop, kept, err)
 		}

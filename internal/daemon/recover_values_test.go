@@ -13,7 +13,9 @@ import (
 	"testing"
 
 	"veche/internal/capacity"
+	"veche/internal/datadir"
 	"veche/internal/engine"
+	"veche/internal/repair"
 	"veche/internal/replica"
 	"veche/internal/values"
 	"veche/raft"
@@ -25,7 +27,7 @@ import (
 // has the values.
 func (s *survivor) snapshot(checkpoint bool, keys, size int) {
 	s.t.Helper()
-	e, err := engine.Open(engine.Config{Dir: filepath.Join(s.dir, valuesName), Memory: capacity.Divide(0).Engine, Log: slog.New(slog.DiscardHandler)})
+	e, err := engine.Open(engine.Config{Dir: filepath.Join(s.dir, datadir.ValuesName), Memory: capacity.Divide(0).Engine, Log: slog.New(slog.DiscardHandler)})
 	s.must(err)
 	st := store.New()
 	write := st.WriteSnapshot
@@ -38,8 +40,8 @@ func (s *survivor) snapshot(checkpoint bool, keys, size int) {
 	}
 	s.run(func(l *wal.Log) {
 		base := raft.Base{Index: s.last, Term: s.term}
-		s.must(raft.DecodeConfiguration(l.Restored(theGroup).Entries[0].Data, &base.Config))
-		file, err := l.CreateSnapshot(theGroup, base)
+		s.must(raft.DecodeConfiguration(l.Restored(datadir.Group).Entries[0].Data, &base.Config))
+		file, err := l.CreateSnapshot(datadir.Group, base)
 		s.must(err)
 		_, err = file.Write(replica.Head(base))
 		s.must(errors.Join(err, write(file), file.Commit(), e.Close()))
@@ -57,7 +59,7 @@ func (s *survivor) must(err error) {
 // valueFiles returns the files that have the survivor's values.
 func (s *survivor) valueFiles() []string {
 	s.t.Helper()
-	names, _ := filepath.Glob(filepath.Join(s.dir, valuesName, "*.blob"))
+	names, _ := filepath.Glob(filepath.Join(s.dir, datadir.ValuesName, "*.blob"))
 	if len(names) == 0 {
 		s.t.Fatalf("%s has no values on disk", s.dir)
 	}
@@ -71,9 +73,13 @@ func TestRecover_CarriesTheValuesOver(t *testing.T) {
 	s := newSurvivor(t)
 	s.snapshot(true, 3, 1000)
 	to := &survivor{t: t, dir: filepath.Join(t.TempDir(), "to")}
-	s.must(os.MkdirAll(filepath.Join(to.dir, valuesName, "left"), 0o700))
-	s.must(markDir(to.dir, "unfinished"))
-	s.must((&Recovery{Dir: s.dir, To: to.dir, Yes: true, Out: io.Discard}).Run(t.Context()))
+	s.must(os.MkdirAll(filepath.Join(to.dir, datadir.ValuesName, "left"), 0o700))
+	s.must(datadir.Mark(to.dir, "unfinished"))
+	s.must(os.WriteFile(filepath.Join(s.dir, datadir.NotesName), []byte("notes"), 0o600))
+	s.must((&repair.Recovery{Dir: s.dir, To: to.dir, Yes: true, Out: io.Discard}).Run(t.Context()))
+	if b, err := os.ReadFile(filepath.Join(to.dir, datadir.NotesName)); string(b) != "notes" {
+		t.Errorf("the notes on comparisons are %q: %v", b, err)
+	}
 	old, err := os.Stat(s.valueFiles()[0])
 	s.must(err)
 	if linked, err := os.Stat(to.valueFiles()[0]); err != nil || !os.SameFile(old, linked) {
@@ -87,7 +93,7 @@ func TestRecover_CarriesTheValuesOver(t *testing.T) {
 		if !strings.Contains(err.Error(), "once more") {
 			t.Fatal(err)
 		}
-		err = (&Recovery{Dir: s.dir, Yes: true, Out: io.Discard, Rename: func(from, to string) error {
+		err = (&repair.Recovery{Dir: s.dir, Yes: true, Out: io.Discard, Rename: func(from, to string) error {
 			if !failed[from] {
 				failed[from] = true
 				return errors.New("the power is gone")
@@ -95,32 +101,27 @@ func TestRecover_CarriesTheValuesOver(t *testing.T) {
 			return os.Rename(from, to)
 		}}).Run(t.Context())
 	}
-	if !failed[filepath.Join(s.dir, valuesName)] || !failed[filepath.Join(s.dir, readyName, valuesName)] {
+	if !failed[filepath.Join(s.dir, datadir.ValuesName)] || !failed[filepath.Join(s.dir, datadir.ReadyName, datadir.ValuesName)] {
 		t.Errorf("only these were moved: %v", failed)
 	}
 	s.serves("v0", "v2")
-	kept := &survivor{t: t, dir: filepath.Join(s.dir, keptName)}
-	s.must(os.RemoveAll(filepath.Join(s.dir, valuesName)))
+	kept := &survivor{t: t, dir: filepath.Join(s.dir, datadir.KeptName)}
+	s.must(os.RemoveAll(filepath.Join(s.dir, datadir.ValuesName)))
 	kept.recover()
 	kept.serves("v0", "v2")
 }
 
-// Goal: a survivor that lacks a value is refused, also by a dry run. Method: damage its folder in each way.
-func TestRecover_RefusesDamagedValues(t *testing.T) {
+// Goal: a survivor that lacks all values is refused, also by a dry run. Method: damage its folder in each way.
+func TestRecover_RefusesMissingValues(t *testing.T) {
 	for name, damage := range map[string]func(*survivor) error{
-		"no folder": func(s *survivor) error { return os.RemoveAll(filepath.Join(s.dir, valuesName)) },
-		"no file":   func(s *survivor) error { return os.Remove(s.valueFiles()[0]) },
+		"no folder": func(s *survivor) error { return os.RemoveAll(filepath.Join(s.dir, datadir.ValuesName)) },
 		"empty folder": func(s *survivor) error {
-			return errors.Join(os.RemoveAll(filepath.Join(s.dir, valuesName)), os.Mkdir(filepath.Join(s.dir, valuesName), 0o700))
-		},
-		"changed byte": func(s *survivor) error {
-			b, err := os.ReadFile(s.valueFiles()[0])
-			return errors.Join(err, os.WriteFile(s.valueFiles()[0], bytes.Replace(b, []byte("cccc"), []byte("cxcc"), 1), 0o600))
+			return errors.Join(os.RemoveAll(filepath.Join(s.dir, datadir.ValuesName)), os.Mkdir(filepath.Join(s.dir, datadir.ValuesName), 0o700))
 		},
 		"values of another store": func(s *survivor) error {
 			other := newSurvivor(s.t)
-			other.snapshot(true, 2, 1000)
-			return errors.Join(os.RemoveAll(filepath.Join(s.dir, valuesName)), os.Rename(filepath.Join(other.dir, valuesName), filepath.Join(s.dir, valuesName)))
+			other.snapshot(true, 2, 1001)
+			return errors.Join(os.RemoveAll(filepath.Join(s.dir, datadir.ValuesName)), os.Rename(filepath.Join(other.dir, datadir.ValuesName), filepath.Join(s.dir, datadir.ValuesName)))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -128,8 +129,8 @@ func TestRecover_RefusesDamagedValues(t *testing.T) {
 			s.snapshot(true, 3, 1000)
 			s.must(damage(s))
 			for _, dry := range []bool{true, false} {
-				err := (&Recovery{Dir: s.dir, DryRun: dry, Yes: true, Out: io.Discard, Rename: os.Rename}).Run(t.Context())
-				if !strings.Contains(fmt.Sprint(err), "recover another member") || exists(s.dir, freshName) || exists(s.dir, keptName) {
+				err := (&repair.Recovery{Dir: s.dir, DryRun: dry, Yes: true, Out: io.Discard, Rename: os.Rename}).Run(t.Context())
+				if !strings.Contains(fmt.Sprint(err), "recover another member") || datadir.Exists(s.dir, datadir.FreshName) || datadir.Exists(s.dir, datadir.KeptName) {
 					t.Fatalf("it ends with %v", err)
 				}
 				t.Log(err)
@@ -138,21 +139,54 @@ func TestRecover_RefusesDamagedValues(t *testing.T) {
 	}
 }
 
+// Goal: a recovery lists a damaged value, and saves all others. Method: change a byte of one value, with and
+// without the table of the ids.
+func TestRecover_LeavesOutADamagedValue(t *testing.T) {
+	for _, tables := range []string{"none", "*.sst"} {
+		s := newSurvivor(t)
+		s.snapshot(true, 3, 1000)
+		b, err := os.ReadFile(s.valueFiles()[0])
+		s.must(errors.Join(err, os.WriteFile(s.valueFiles()[0], bytes.Replace(b, []byte("bbbb"), []byte("bxbb"), 1), 0o600)))
+		names, _ := filepath.Glob(filepath.Join(s.dir, datadir.ValuesName, tables))
+		for _, name := range names {
+			s.must(os.Remove(name))
+		}
+		var out strings.Builder
+		s.must((&repair.Recovery{Dir: s.dir, Yes: true, Out: &out, Rename: os.Rename}).Run(t.Context()))
+		if !strings.Contains(out.String(), `the value of key "v1"`) || strings.Count(out.String(), "the value of key") != 1 {
+			t.Errorf("without %s it prints\n%s", tables, &out)
+		}
+		s.serves("v0", "v2")
+	}
+}
+
+// Goal: a recovery saves the keys of a survivor whose only file of values is gone, and lists the values.
+func TestRecover_LeavesOutAllValues(t *testing.T) {
+	s := newSurvivor(t)
+	s.snapshot(true, 3, 1000)
+	s.must(os.Remove(s.valueFiles()[0]))
+	var out strings.Builder
+	s.must((&repair.Recovery{Dir: s.dir, Yes: true, Out: &out, Rename: os.Rename}).Run(t.Context()))
+	if strings.Count(out.String(), "the value of key") != 3 {
+		t.Errorf("it prints\n%s", &out)
+	}
+}
+
 // Goal: a recovery can be interrupted in each long step, and then leaves no data behind. Method: cancel
 // it from its report of progress.
 func TestRecover_InterruptedInEachStep(t *testing.T) {
 	for checkpoint, steps := range map[bool][]string{false: {"checking the snapshot", "copying the snapshot"}, true: {"checking the values"}} {
 		s := newSurvivor(t)
-		s.snapshot(checkpoint, 4, progressMin/4)
+		s.snapshot(checkpoint, 4, datadir.ProgressMin/4)
 		for _, at := range steps {
 			ctx, cancel := context.WithCancel(t.Context())
-			err := (&Recovery{Dir: s.dir, Yes: true, Out: io.Discard, Progress: func(step string, done, _ int64) {
-				if step == at && done > progressMin/2 {
+			err := (&repair.Recovery{Dir: s.dir, Yes: true, Out: io.Discard, Progress: func(step string, done, _ int64) {
+				if step == at && done > datadir.ProgressMin/2 {
 					cancel()
 				}
 			}}).Run(ctx)
 			cancel()
-			if !errors.Is(err, errRecoveryInterrupted) || exists(s.dir, freshName) {
+			if !errors.Is(err, repair.ErrInterrupted) || datadir.Exists(s.dir, datadir.FreshName) {
 				t.Errorf("while %s: %v", at, err)
 			}
 		}
@@ -176,7 +210,7 @@ func (c cancelling) Write(p []byte) (int, error) {
 // it when it logs each step, and then let it start.
 func TestStart_InterruptedInEachStep(t *testing.T) {
 	s := newSurvivor(t)
-	s.snapshot(false, 4, progressMin/4)
+	s.snapshot(false, 4, datadir.ProgressMin/4)
 	s.recover()
 	for _, step := range []string{"checking the snapshot", "loading the snapshot"} {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -194,7 +228,7 @@ func TestEmptyDir_RemovesTheValues(t *testing.T) {
 	s := newSurvivor(t)
 	s.snapshot(true, 1, 1000)
 	s.valueFiles()
-	if err := emptyDir(s.dir); err != nil || exists(s.dir) {
+	if err := datadir.Empty(s.dir); err != nil || datadir.Exists(s.dir) {
 		t.Errorf("the directory stays: %v", err)
 	}
 }

@@ -2,9 +2,11 @@ package daemon
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"veche/host"
+	"veche/internal/datadir"
 	"veche/raft"
 )
 
@@ -41,5 +43,17 @@ func (m *member) awaitTail(ctx context.Context, last raft.Index) {
 	if applied := m.host.Status().Applied; err != nil && applied < last {
 		m.log.Warn("no leader has confirmed the last entries of the log; serializable reads lack them until one does",
 			"applied", uint64(applied), "last", uint64(last), "err", err)
+	}
+}
+
+// logProgress returns a Progress that logs the beginning of each step, and then a line now and then.
+func logProgress(log *slog.Logger) datadir.Progress {
+	var current string
+	var next time.Time
+	return func(step string, done, total int64) {
+		if now := time.Now(); step != current || now.After(next) {
+			log.Info(step, "bytes", done, "total", total)
+			current, next = step, now.Add(replayProgressEvery)
+		}
 	}
 }

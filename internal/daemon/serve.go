@@ -12,21 +12,23 @@ import (
 
 	"veche/host"
 	"veche/internal/cli"
+	"veche/internal/config"
 	"veche/internal/relay"
 )
 
 // Serve runs a server until a signal, the end of ctx, or a fault that ends it.
-func Serve(ctx context.Context, cfg *Config, log *slog.Logger, logs io.Writer) error {
+func Serve(ctx context.Context, settings *config.Config, log *slog.Logger, logs io.Writer) error {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, os.Interrupt)
 	defer signal.Stop(signals)
-	cfg.logNotes(log)
+	settings.LogNotes(log)
+	cfg := newSetup(settings)
 	cfg.realtime = realtime()
 	cfg.chooseTiming()
-	if cfg.cpuProfiles != "" {
+	if cfg.CPUProfiles != "" {
 		profiling, stop := context.WithCancel(ctx)
 		defer stop()
-		go profileCPU(profiling, cfg.cpuProfiles, log)
+		go profileCPU(profiling, cfg.CPUProfiles, log)
 	}
 	for {
 		if err := serveOnce(ctx, cfg, log, logs, signals); !errors.Is(err, host.ErrSpoiled) {
@@ -37,7 +39,7 @@ func Serve(ctx context.Context, cfg *Config, log *slog.Logger, logs io.Writer) e
 }
 
 // welcome returns what to do after a cluster was founded.
-func (c *Config) welcome() string {
+func (c *setup) welcome() string {
 	keys := ""
 	if c.TLS != "" {
 		keys = " " + cli.FlagText("tls", c.TLS)
@@ -54,17 +56,20 @@ Meanwhile, in another terminal:
 	return text + "\n"
 }
 
-func serveOnce(ctx context.Context, cfg *Config, log *slog.Logger, logs io.Writer, signals chan os.Signal) error {
+func serveOnce(ctx context.Context, cfg *setup, log *slog.Logger, logs io.Writer, signals chan os.Signal) error {
 	starting, started := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
 	s, err := startMember(starting, cfg, log)
 	interrupted := starting.Err() != nil
 	started()
 	switch {
+	case errors.Is(err, errLeftWaiting):
+		log.Info("left")
+		return nil
 	case err != nil && interrupted:
 		return cli.Failf("interrupted before this server had started")
 	case err != nil:
 		return err
-	case cfg.Found && !cfg.AsEtcd && cli.IsTerminal(logs):
+	case cfg.Found && !cfg.NoWelcome && cli.IsTerminal(logs):
 		relay.Flush(log, relay.FlushMax)
 		_, _ = io.WriteString(logs, cfg.welcome())
 	}

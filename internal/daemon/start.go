@@ -3,21 +3,24 @@ package daemon
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"math"
-	"net"
+	"path/filepath"
 	"slices"
-	"sync"
-	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"veche/host"
 	"veche/internal/cli"
+	"veche/internal/config"
+	"veche/internal/datadir"
 	"veche/internal/endpoint"
+	"veche/internal/memory"
 	"veche/internal/refound"
+	"veche/internal/repair"
 	"veche/internal/service"
 	"veche/raft"
 	"veche/server"
@@ -25,135 +28,199 @@ import (
 	"veche/wal"
 )
 
-// member is everything of one running server.
-type member struct {
-	log     *slog.Logger
-	wal     *wal.Log
-	values  *diskValues
-	volume  volume
-	host    *host.Host
-	server  *server.Server
-	served  chan error // what ended the serving of clients
-	cfg     *Config
-	self    raft.NodeID
-	made    bool // this process made the data directory
-	removed bool // the data directory knew at the start that this server is no member
+// A start is a member that is starting, with what each step leaves for the later ones.
+type start struct {
+	*member
+	ctx  context.Context // ends the start; after openKeys, it has what the requests of a newcomer need
+	open closers
 
-	dialable     atomic.Pointer[host.Host] // host, for the transport, which runs before host is set
-	yield        sync.Once                 // of dialedByAnother
-	reconfigured chan struct{}             // has a value after the members have changed
-
-	announced io.Closer // to commands on this machine
-	ballast   []byte
-	// dial connects to an embedded server from within the process.
-	dial func(ctx context.Context, network, addr string) (net.Conn, error)
-
-	unsettle context.CancelFunc // ends settled
-	settled  sync.WaitGroup
+	before     *predecessor
+	listeners  listeners
+	origin     *origin
+	shares     fileShares
+	limit      memory.Limit
+	progress   datadir.Progress
+	fs         *datadir.MeteredFS
+	disk       raft.Restored
+	known      raft.Configuration // the latest on the disk
+	last       raft.Index         // the last entry on the disk
+	raftConfig raft.Config
+	journal    *server.Journal
+	quota      int64
+	peers      *peerMetrics
+	ready      bool // the log is replayed, and the member is not to stop
+	node       *node
 }
 
-// startMember opens the ports and the data directory and starts all rooms. The
+// startMember opens the ports and the data directory and starts all parts of a server. The
 // error is a sentence about what to change; then nothing is left open.
-func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member, err error) {
-	if err := cfg.refuseEtcdData(); err != nil {
-		return nil, err
-	}
-	var open closers
-	defer func() {
-		if err != nil {
-			open.closeAll()
+func startMember(ctx context.Context, cfg *setup, log *slog.Logger) (*member, error) {
+	m := &member{cfg: cfg, log: log, served: make(chan error, 1), reconfigured: make(chan struct{}, 1), announced: io.NopCloser(nil)}
+	s := &start{member: m, ctx: ctx, progress: logProgress(log), journal: server.NewJournal(), peers: new(peerMetrics)}
+	for _, step := range []func() error{
+		s.settleRestore,
+		s.refuseEtcdData,
+		s.openPorts,
+		s.takeEtcdRestore,
+		s.prepareDataDir,
+		s.openKeys,
+		s.yieldToSuccessor,
+		s.identify,
+		s.markDataDir,
+		s.regroup,
+		s.divideResources,
+		s.openLog,
+		s.openValues,
+		s.decideFounding,
+		s.startHost,
+		s.startServer,
+	} {
+		if err := step(); err != nil {
+			if s.open.closeAll(); errors.Is(err, errBegun) {
+				return startMember(ctx, cfg, log)
+			}
+			return nil, err
 		}
-	}()
-	before := cfg.predecessor(ctx, log)
-	listeners, err := cfg.listen(&open, before)
+	}
+	s.startTasks()
+	s.announce() // first, so that whoever has had an answer also finds the announcements
+	go func() { m.served <- m.server.Serve() }()
+	return m, nil
+}
+
+func (s *start) refuseEtcdData() error {
+	if s.cfg.etcdRestored() != nil {
+		return nil
+	}
+	return datadir.RefuseEtcdData(s.cfg.DataDir, s.cfg.Name, s.cfg.EtcdWALDir, s.cfg.Join != "" || s.cfg.wasAdded())
+}
+
+func (s *start) openPorts() (err error) {
+	s.before = s.cfg.predecessor(s.ctx, s.log)
+	s.listeners, err = s.cfg.listen(&s.open, s.before)
+	return err
+}
+
+// prepareDataDir carries out --force-new-cluster, and refuses a directory that cannot be served.
+func (s *start) prepareDataDir() error {
+	if mark := filepath.Join(s.cfg.DataDir, datadir.RestoringName); datadir.Exists(mark) {
+		return cli.Usagef("the data directory %s is not complete, since veche restore is at work there or was interrupted; let it finish, or run it again. "+
+			"To start without the backup, remove the file %s", s.cfg.DataDir, mark)
+	}
+	if err := s.cfg.forceNewCluster(s.ctx, s.log); err != nil {
+		return err
+	}
+	if err := cmp.Or(datadir.Check(s.cfg.DataDir), s.cfg.checkClaimed(), checkVolume(s.cfg.DataDir)); err != nil {
+		return err
+	}
+	datadir.CloseToOthers(s.cfg.DataDir, s.log)
+	if datadir.Unfinished(s.cfg.DataDir) {
+		return cli.Usagef("the data directory %s is not complete, since the command that makes it was interrupted; run that again, or move the directory away", s.cfg.DataDir)
+	}
+	return nil
+}
+
+func (s *start) openKeys() (err error) {
+	if s.ctx, err = s.cfg.openKeys(s.ctx, s.log); err != nil {
+		return err
+	}
+	s.asking = context.WithoutCancel(s.ctx)
+	ports := s.listeners // a copy, so that dial does not keep s
+	if s.dial = ports.dialInside; s.cfg.OwnKeys() {
+		s.dial = s.cfg.clientKeys.Dialer(s.dial, "h2")
+	}
+	return nil
+}
+
+// identify finds out which member this server is, and joins a cluster if that is needed.
+func (s *start) identify() (err error) {
+	s.origin, err = s.cfg.whoAmI(s.ctx, func(ctx context.Context) (*origin, error) { return s.cfg.join(ctx, s.log) })
 	if err != nil {
-		return nil, err
+		return err
 	}
-	m = &member{log: log, served: make(chan error, 1), reconfigured: make(chan struct{}, 1), announced: io.NopCloser(nil)}
-	if err := cfg.forceNewCluster(ctx, log); err != nil {
-		return nil, err
+	s.self = s.origin.id.Member
+	return nil
+}
+
+// divideResources divides the open files and the memory of the process.
+func (s *start) divideResources() (err error) {
+	if s.shares, err = filesForAll(s.log, s.cfg.Embedded); err != nil {
+		return err
 	}
-	if err := cmp.Or(checkDataDir(cfg.DataDir), cfg.checkClaimed(), checkVolume(cfg.DataDir)); err != nil {
-		return nil, err
-	}
-	closeToOthers(cfg.DataDir, log)
-	if unfinished(cfg.DataDir) {
-		return nil, cli.Usagef("the data directory %s is not complete, since the command that makes it was interrupted; run that once more, or remove the directory", cfg.DataDir)
-	}
-	if ctx, err = cfg.openKeys(ctx, log); err != nil {
-		return nil, err
-	}
-	if m.dial = listeners.dialInside; cfg.ownKeys() {
-		m.dial = cfg.clients.keys.Dialer(m.dial, "h2")
-	}
-	o, err := cfg.whoAmI(ctx, func(ctx context.Context) (*origin, error) { return cfg.join(ctx, log) })
-	if err != nil {
-		return nil, err
-	}
-	m.cfg, m.self = cfg, o.id.Member
-	shares, err := filesForAll(log, cfg.Embedded)
-	if err != nil {
-		return nil, err
-	}
-	limit := cfg.limitMemory(log)
-	m.ballast = newBallast(limit.Bytes, cfg.Ballast)
-	progress := logProgress(log)
-	m.volume = newVolume(cfg.DataDir)
-	sizes, _ := m.volume.fileShares()
-	fs := &meteredFS{FS: m.volume.reserve.FS(wal.OS()), report: progress.of(ctx, "checking the snapshot")}
-	err = before.await(func() (err error) {
-		m.wal, err = cfg.openLog(fs, o, wal.Options{SegmentBytes: sizes.Segment, Random: Random64, Boot: bootNow(), Salvage: true, Clock: sinceNow(), Loaded: loadLog(limit, cfg.DataDir)}, log)
+	s.limit = s.cfg.limitMemory(s.log)
+	s.ballast = newBallast(s.limit.Bytes, s.cfg.Ballast)
+	return nil
+}
+
+// openLog locks the data directory and reads its log.
+func (s *start) openLog() error {
+	s.volume = newVolume(s.cfg.DataDir)
+	sizes, _ := s.volume.fileShares()
+	s.fs = &datadir.MeteredFS{FS: s.volume.reserve.FS(wal.OS()), Report: s.progress.Of(s.ctx, "checking the snapshot")}
+	err := s.before.await(func() (err error) {
+		s.wal, err = s.cfg.openLog(s.fs, s.origin, wal.Options{SegmentBytes: sizes.Segment, Random: datadir.Random64, Boot: datadir.BootNow(), Salvage: true, Clock: sinceNow(), Loaded: loadLog(s.limit, s.cfg.DataDir)}, s.log)
 		return err
 	})
 	switch {
 	case cli.IsFull(err):
-		return nil, cfg.fullError()
+		return s.cfg.fullError()
 	case err != nil:
-		return nil, &cli.Error{Code: dataDirCode(err), Text: err.Error()}
+		return &cli.Error{Code: datadir.ExitCode(err), Text: err.Error()}
 	}
-	open.add(m.wal)
-	m.volume.reserve.Keep(max(m.volume.reserve.Size(), sizes.Reserve))
-	if err := cfg.rejoin(ctx, o, m.wal, log); err != nil {
-		return nil, err
+	s.open.add(s.wal)
+	s.volume.reserve.Keep(max(s.volume.reserve.Size(), sizes.Reserve))
+	if err := s.cfg.rejoin(s.ctx, s.origin, s.wal, s.log); err != nil {
+		return err
 	}
-	if err := m.wal.Salvaged(); err != nil {
-		log.Error("the disk has lost confirmed entries; this server counts nowhere until the others have given them back", "err", err)
+	if err := s.wal.Salvaged(); err != nil {
+		s.log.Error("the disk has lost confirmed entries; this server does not count towards a majority until it has fetched them from the others", "err", err)
 	}
+	s.disk = s.wal.Restored(datadir.Group)
+	s.known, _ = refound.Configuration(&s.disk)
+	return nil
+}
 
-	disk := m.wal.Restored(theGroup)
-	known, _ := refound.Configuration(&disk)
-	if m.values, err = cfg.openValues(limit, shares.values, m.volume.reserve, log); err != nil {
-		return nil, m.valuesError(err, known.Members)
+func (s *start) openValues() (err error) {
+	if s.values, err = s.cfg.openValues(s.limit, s.shares.values, s.volume.reserve, s.log); err != nil {
+		return s.valuesError(err, &s.known)
 	}
-	open.add(m.values)
-	m.fitFiles()
-	cfg.remindOfDamage(log)
-	if err := cfg.checkImported(ctx, &disk); err != nil {
-		return nil, err
+	s.open.add(s.values)
+	s.fitFiles()
+	return nil
+}
+
+// decideFounding decides from the log whether this start founds a cluster, or must not go on.
+func (s *start) decideFounding() error {
+	if err := s.cfg.checkImported(s.ctx, &s.disk); err != nil {
+		return err
 	}
-	auditRecovery(disk.Entries, log)
-	m.made, m.removed = !o.known, disk.Hard.Standing == raft.Removed
-	if err := cmp.Or(cfg.decideFounding(o, &disk, m.own(), log), cfg.recordForce()); err != nil {
-		return nil, err
-	}
-	raftConfig := cfg.raft(o, &disk)
-	journal := server.NewJournal()
-	machine, last := newMachine(limit, &disk), disk.Cut.Index+raft.Index(len(disk.Entries))
-	machine.CountAfter(last)
-	service.KeepOnDisk(machine, m.values.Disk)
-	quota := cfg.limitDisk(machine, m.volume, log)
-	var peers peerMetrics
-	fs.reportTo(progress.of(ctx, "loading the snapshot"))
-	m.host, err = host.Start(host.Config{
-		Raft:             raftConfig,
-		SnapshotBytesMin: int(cfg.SnapshotBytes),
-		SnapshotBytes:    int(max(cfg.SnapshotBytes, cfg.MaxLogBytes/8*3)), // below half, up to which a fetching member finds its entries
+	repair.Audit(s.disk.Entries, s.log)
+	s.made, s.removed = !s.origin.known, s.disk.Hard.Standing == raft.Removed
+	return cmp.Or(s.cfg.decideFounding(s.origin, &s.disk, s.own(), s.log), s.cfg.recordForce())
+}
+
+// startHost loads the snapshot, connects to the peers and replays the log.
+func (s *start) startHost() (err error) {
+	s.raftConfig = s.cfg.raft(s.origin, &s.disk)
+	machine := newMachine(s.limit, &s.disk)
+	s.last = s.disk.Cut.Index + raft.Index(len(s.disk.Entries))
+	machine.CountAfter(s.last)
+	service.KeepOnDisk(machine, s.values.Disk)
+	s.quota = s.cfg.limitDisk(machine, s.volume, s.log)
+	s.fs.ReportTo(s.progress.Of(s.ctx, "loading the snapshot"))
+	s.guard = s.newGuard(s.origin, machine)
+	s.open.add(s.guard)
+	m, journal := s.member, s.journal // the host must not keep s, which has the whole log
+	s.host, err = host.Start(host.Config{
+		Raft:             s.raftConfig,
+		SnapshotBytesMin: int(s.cfg.SnapshotBytes),
+		SnapshotBytes:    int(max(s.cfg.SnapshotBytes, s.cfg.MaxLogBytes/8*3)), // below half, up to which a fetching member finds its entries
 		Capacity:         service.CapacityOf(machine),
-		Log:              m.wal,
-		Network:          m.connectPeers(o, &disk, raftConfig.PeerAddr, &listeners, transport.Limits{Accepted: shares.peers}, &peers),
+		Log:              s.wal,
+		Network:          s.connectPeers(s.origin, &s.disk, s.raftConfig.PeerAddr, s.listeners, transport.Limits{Accepted: s.shares.peers}, s.peers),
 		StateMachine:     machine,
-		Logger:           log,
-		FoundingHint:     cfg.waitingHint(&disk),
+		Logger:           s.log,
+		FoundingHint:     m.waitingHint(&s.disk),
 		TimeoutSetting:   "--election-timeout",
 		Events: func(events []raft.Event) {
 			for _, e := range events {
@@ -162,43 +229,55 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 			}
 		},
 	})
-	fs.reportTo(nil)
-	if failed := m.values.Err(); err != nil && failed != nil {
-		return nil, m.valuesError(failed, known.Members)
+	s.fs.ReportTo(nil)
+	if failed := s.values.Err(); err != nil && failed != nil {
+		return s.valuesError(failed, &s.known)
 	} else if err != nil {
-		return nil, cli.Failf("%v", err)
+		return cli.Failf("%v", err)
 	}
-	go m.values.stopAtError(m.host)
-	go m.values.saveMemory(m.host)
-	m.wal.Release() // what it held at start lives in the core now
-	m.awaitFounding(ctx)
-	ready := m.awaitReplay(ctx, last)
-	node := m.newNode()
-	m.server, err = server.New(server.Config{
-		Node: node,
-		Self: m.self, Name: cfg.Name, Client: listeners.client, HTTP: listeners.http, ProbesOnly: cfg.probesOnly(), Keys: cfg.clients.keys,
-		Peer: listeners.requests, DialPeer: m.dialPeer,
-		ClientConns: shares.clients, HTTPConns: shares.http, RequestBytes: int(cfg.RequestBytes),
-		HostNames: cfg.hostNames(), Origins: splitNames(cfg.origins),
-		Journal:     journal,
-		ElectionMin: raftConfig.ElectionMin, ElectionMax: raftConfig.ElectionMax, Heartbeat: raftConfig.Heartbeat,
-		FastDetection: cfg.FastDetection, LeaseReads: cfg.LeaseReads, AutoTiming: cfg.AutoTiming, Realtime: cfg.realtime,
-		WatchProgress: cfg.WatchProgress, TxnOps: int(min(cfg.TxnOps, math.MaxInt32)),
-		Quota: quota, Compaction: cfg.space.compaction, EtcdSnapshots: cfg.AsEtcd,
-		Logins:      cfg.users.config(),
-		ConnStreams: cfg.streams.perConn, PingMin: cfg.streams.pingMin, PingEvery: cfg.streams.pingEvery, PingWait: cfg.streams.pingWait,
-		Version:    cfg.Version,
-		Log:        log,
-		Collectors: []prometheus.Collector{&peers, diskMetrics{m.wal}, memoryMetrics{limit, m.host}, m.volume},
+	go s.values.stopAtError(s.host)
+	go s.values.saveMemory(s.host)
+	s.wal.Release() // what it held at start lives in the core now
+	s.awaitFounding(s.ctx)
+	s.ready = s.awaitReplay(s.ctx, s.last)
+	return nil
+}
+
+// startServer prepares the server that answers clients.
+func (s *start) startServer() (err error) {
+	s.node = s.newNode()
+	s.server, err = server.New(server.Config{
+		Node: s.node,
+		Self: s.self, Name: s.cfg.Name, Client: s.listeners.client, HTTP: s.listeners.http, ProbesOnly: s.cfg.ProbesOnly(), Keys: s.cfg.clientKeys,
+		Peer: s.listeners.requests, DialPeer: s.guard.Dial, PermitPeer: s.guard.Permit,
+		ClientConns: s.shares.clients, HTTPConns: s.shares.http, RequestBytes: int(s.cfg.RequestBytes),
+		HostNames: s.cfg.hostNames(), Origins: config.SplitNames(s.cfg.Origins),
+		Journal:     s.journal,
+		ElectionMin: s.raftConfig.ElectionMin, ElectionMax: s.raftConfig.ElectionMax, Heartbeat: s.raftConfig.Heartbeat,
+		FastDetection: s.cfg.FastDetection, LeaseReads: s.cfg.LeaseReads, AutoTiming: s.cfg.AutoTiming, Realtime: s.cfg.realtime,
+		WatchProgress: s.cfg.WatchProgress, TxnOps: int(min(s.cfg.TxnOps, math.MaxInt32)),
+		Quota: s.quota, Compaction: s.compaction(), EtcdSnapshots: s.cfg.EtcdSnapshots,
+		Logins:      s.cfg.Users.Logins(),
+		ConnStreams: s.cfg.Streams.PerConn, PingMin: s.cfg.Streams.PingMin, PingEvery: s.cfg.Streams.PingEvery, PingWait: s.cfg.Streams.PingWait,
+		Version:    s.cfg.Version,
+		Log:        s.log,
+		Collectors: []prometheus.Collector{s.peers, diskMetrics{s.wal}, memoryMetrics{s.limit, s.host}, s.volume},
 	})
 	if err != nil {
-		_ = m.host.Stop(context.Background())
-		return nil, cli.Failf("%v", err)
+		_ = s.host.Stop(context.Background())
+		return cli.Failf("%v", err)
 	}
-	go func() { m.served <- m.server.Serve() }()
+	return nil
+}
+
+// startTasks starts the work that goes on until the member leaves.
+func (s *start) startTasks() {
+	m, cfg, o, node, limit, log := s.member, s.cfg, s.origin, s.node, s.limit, s.log // they must not keep s
 	var settling context.Context
 	settling, m.unsettle = context.WithCancel(context.Background())
 	m.settled.Go(func() { m.settle(settling, cfg, o) })
+	m.settled.Go(func() { m.noteReady(settling) })
+	m.settled.Go(func() { m.watchRestored(settling) })
 	m.settled.Go(func() { m.keepFilesFitting(settling) })
 	if cfg.listedVoter() {
 		m.settled.Go(func() { node.open(settling) })
@@ -206,23 +285,26 @@ func startMember(ctx context.Context, cfg *Config, log *slog.Logger) (m *member,
 	}
 	cfg.watchKeys(settling, &m.settled)
 	m.settled.Go(func() { followMemory(settling, limit, log) })
-	if cfg.AdvertiseClient != "" {
-		m.announced = cli.Announce(endpoint.First(cfg.AdvertiseClient))
+}
+
+// announce tells commands on this machine, the log and systemd that the member serves.
+func (s *start) announce() {
+	if s.cfg.AdvertiseClient != "" {
+		s.announced = cli.Announce(endpoint.First(s.cfg.AdvertiseClient))
 	}
-	if !ready {
-		return m, nil // the caller finds the signal or the stopped host, and leaves
+	if !s.ready || s.host.Err() != nil {
+		return // the caller finds the signal or the stopped host, and leaves
 	}
-	log.Info("serving", "node", cfg.Name, "id", fmt.Sprintf("%x", uint64(m.self)),
-		"client", listeners.addrOf("listen-client"), "peer", listeners.addrOf("listen-peer"),
-		"http", listeners.addrOf("listen-http"), "data", cfg.DataDir, "boot", uint64(m.wal.Boot()),
-		"realtime", cfg.realtime)
-	if cfg.Embedded {
-		return m, nil // systemd waits for the program around it
+	s.log.Info("serving", "node", s.cfg.Name, "id", fmt.Sprintf("%x", uint64(s.self)),
+		"client", s.listeners.addrOf("listen-client"), "peer", s.listeners.addrOf("listen-peer"),
+		"http", s.listeners.addrOf("listen-http"), "data", s.cfg.DataDir, "boot", uint64(s.wal.Boot()),
+		"realtime", s.cfg.realtime)
+	if s.cfg.Embedded {
+		return // systemd waits for the program around it
 	}
 	if err := notifyReady(); err != nil {
-		log.Warn("systemd does not learn that this server serves", "err", err)
+		s.log.Warn("systemd cannot be told that this server is ready", "err", err)
 	}
-	return m, nil
 }
 
 // closers are what a start that fails halfway closes again.

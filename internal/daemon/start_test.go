@@ -11,6 +11,7 @@ import (
 
 	"veche/cluster"
 	"veche/internal/cli"
+	"veche/internal/config"
 )
 
 func TestServe_RefusesDataOfAnotherAndDataInUse(t *testing.T) {
@@ -26,22 +27,22 @@ func TestServe_RefusesDataOfAnotherAndDataInUse(t *testing.T) {
 			c.Close()
 		}
 	})
-	config := func(name string, first int) *Config {
-		c := &Config{Name: name, DataDir: dir, ListenClient: ports[first].Addr().String(), ListenPeer: ports[first+1].Addr().String(),
+	settings := func(name string, first int) *setup {
+		c := &config.Config{Name: name, DataDir: dir, ListenClient: ports[first].Addr().String(), ListenPeer: ports[first+1].Addr().String(),
 			ListenHTTP: ports[first+2].Addr().String(), InitialCluster: fmt.Sprintf("n1=%s,n2=%s", ports[1].Addr(), ports[4].Addr()),
 			ElectionTimeout: cli.TimeRange{Min: 150 * time.Millisecond, Max: 300 * time.Millisecond}, Heartbeat: 50 * time.Millisecond,
 			SnapshotBytes: 1 << 20, MaxLogBytes: 1 << 20, LogLevel: "error", LogFormat: "text"}
 		if err := c.Check(); err != nil {
 			t.Fatal(err)
 		}
-		return c
+		return newSetup(c)
 	}
-	one, other := config("n1", 0), config("n2", 3)
-	inUse := config("n1", 0)
+	one, other := settings("n1", 0), settings("n2", 3)
+	inUse := settings("n1", 0)
 	for _, p := range ports {
 		p.Close()
 	}
-	log := NewLogger(one, os.Stderr)
+	log := config.NewLogger(one.Config, os.Stderr)
 	m, err := startMember(t.Context(), one, log)
 	if err != nil {
 		t.Fatal(err)
@@ -63,10 +64,10 @@ func TestServe_RefusesDataOfAnotherAndDataInUse(t *testing.T) {
 }
 
 // config2 is c with another address for people.
-func config2(c *Config, http string) *Config {
-	d := *c
-	d.ListenHTTP, d.given = http, map[string]bool{"listen-http": true}
-	return &d
+func config2(c *setup, http string) *setup {
+	d := *c.Config
+	d.ListenHTTP, d.Given = http, map[string]bool{"listen-http": true}
+	return newSetup(&d)
 }
 
 func mustRefuse(t *testing.T, err error, want string) {
@@ -85,13 +86,13 @@ func TestServe_AnotherPortForHTTP(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	cfg := Config{ListenClient: "127.0.0.1:0", ListenPeer: "127.0.0.1:0", ListenHTTP: taken.Addr().String()}
+	cfg := newSetup(&config.Config{ListenClient: "127.0.0.1:0", ListenPeer: "127.0.0.1:0", ListenHTTP: taken.Addr().String()})
 	var open closers
 	defer open.closeAll()
 	if l, err := cfg.listen(&open, &predecessor{}); err != nil || l.http.Addr().String() == cfg.ListenHTTP {
 		t.Fatalf("no other port: %v", err)
 	}
-	cfg.given = map[string]bool{"listen-http": true}
+	cfg.Given = map[string]bool{"listen-http": true}
 	if _, err := cfg.listen(&open, &predecessor{}); err == nil || !strings.Contains(err.Error(), "--listen-http "+cfg.ListenHTTP+" is in use") {
 		t.Fatalf("a port that was asked for is replaced: %v", err)
 	}
@@ -108,9 +109,9 @@ func TestListen_AtTheListedPort(t *testing.T) {
 	defer claims[1].Close()
 	listed, usual := ports[0].Addr().String(), ports[1].Addr().String()
 	ports[0].Close()
-	listens := func(want string, others ...peer) {
+	listens := func(want string, others ...config.Peer) {
 		t.Helper()
-		c := Config{Name: "n1", ListenClient: "127.0.0.1:0", ListenPeer: usual, peers: append(others, peer{"n1", listed})}
+		c := newSetup(&config.Config{Name: "n1", ListenClient: "127.0.0.1:0", ListenPeer: usual, Peers: append(others, config.Peer{Name: "n1", Addr: listed})})
 		var open closers
 		defer open.closeAll()
 		if l, err := c.listen(&open, &predecessor{}); err != nil || l.addrOf("listen-peer") != want {
@@ -120,5 +121,5 @@ func TestListen_AtTheListedPort(t *testing.T) {
 	listens(listed)
 	ports[1].Close()
 	listens(listed + "," + usual)
-	listens(listed, peer{"n2", usual})
+	listens(listed, config.Peer{Name: "n2", Addr: usual})
 }

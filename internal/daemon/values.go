@@ -14,34 +14,34 @@ import (
 	"veche/host"
 	"veche/internal/capacity"
 	"veche/internal/cli"
+	"veche/internal/datadir"
 	"veche/internal/engine"
 	"veche/internal/memory"
+	"veche/internal/repair"
 	"veche/internal/values"
 	"veche/raft"
 )
 
-// valuesName is the folder of a data directory that has the large values.
-const valuesName = "values"
-
-// damageName is a file in that folder with the error at which a server has stopped.
-const damageName = "damage.txt"
-
 // diskValues are the large values of a member.
 type diskValues struct {
 	*values.Disk
-	engine *engine.Engine
+	engine *engine.Folder
 	failed chan struct{} // closed at the first error of the Disk
 }
 
 // openValues opens the large values in the data directory, which must be locked.
-func (c *Config) openValues(limit memory.Limit, files int, reserve engine.Reserve, log *slog.Logger) (*diskValues, error) {
+func (c *setup) openValues(limit memory.Limit, files int, reserve engine.Reserve, log *slog.Logger) (*diskValues, error) {
 	shares := capacity.Divide(limit.Bytes)
-	e, err := engine.Open(engine.Config{Dir: filepath.Join(c.DataDir, valuesName), Memory: shares.Engine, Files: files, Reserve: reserve, Log: log})
+	e, err := engine.OpenFolder(engine.Config{
+		Dir: filepath.Join(c.DataDir, datadir.ValuesName), Notes: filepath.Join(c.DataDir, datadir.NotesName),
+		Memory: shares.Engine, Files: files, Reserve: reserve, Log: log,
+	})
 	if err != nil {
 		return nil, err
 	}
 	v := &diskValues{engine: e, failed: make(chan struct{})}
 	v.Disk = values.New(e, cmp.Or(int64(c.ValuesInMemory), shares.Values), func(error) { close(v.failed) })
+	v.ScrubEvery(raft.Duration(c.ScrubEvery))
 	return v, nil
 }
 
@@ -81,38 +81,28 @@ func gcPercent(large int64) int { return int(min(max(large>>30, 1)*gcPercentPerG
 // Close closes the engine.
 func (v *diskValues) Close() error { return v.engine.Close() }
 
-// valuesError returns the error of a server that cannot use its values. members are those that it knows.
-func (m *member) valuesError(err error, members []raft.Member) error {
+// valuesError returns the error of a server that cannot use its values. known is its configuration.
+func (m *member) valuesError(err error, known *raft.Configuration) error {
 	c := m.cfg
 	switch {
 	case cli.IsFull(err):
 		return c.fullError()
+	case errors.Is(err, values.ErrNoValues):
+		return cli.Failf("%v. %s", err, repair.NoValuesAdvice(c.DataDir))
 	case !errors.Is(err, values.ErrDamaged):
 		return cli.Failf("%v; remove the cause and start %s again; nothing that was confirmed is lost", err, c.Name)
 	}
-	advice := m.repairAdvice(err, members)
-	_ = os.WriteFile(filepath.Join(c.DataDir, valuesName, damageName), []byte(advice.Error()), 0o600) // only a reminder
-	return advice
+	text := fmt.Sprintf("%v. If the disk fails, copy %s to another one.", err, c.DataDir)
+	switch others := len(slices.DeleteFunc(slices.Clone(known.Voters), func(id raft.NodeID) bool { return id == m.self })); {
+	case others == 0:
+		return cli.Failf("%s Otherwise keep that directory, and restore a backup into a new one; see veche restore --help", text)
+	case 2*others <= len(known.Voters):
+		return cli.Failf("%s Otherwise the other voter has the only copy, and no majority; see veche recover --help", text)
+	case c.AdvisesEtcdctl:
+		return cli.Failf("%s %s %s", text, replaceOnlyIf, c.etcdRejoin())
+	}
+	at := m.otherClients(known.Members)
+	return cli.Failf("%s %s Then move the directory aside, and run:\n  %s\n  %s", text, replaceOnlyIf, c.replaceCommand(c.Name, at), c.joinCommand(at))
 }
 
-// remindOfDamage logs the advice of an earlier process, since a supervisor may have restarted it unnoticed. The
-// member starts all the same: others may be damaged too, and it serves no damaged value.
-func (c *Config) remindOfDamage(log *slog.Logger) {
-	if advice, err := os.ReadFile(filepath.Join(c.DataDir, valuesName, damageName)); err == nil {
-		log.Error("this member has stopped at a damaged value before, and stops again when that is read", "err", string(advice))
-	}
-}
-
-// repairAdvice returns the error for damaged values.
-func (m *member) repairAdvice(err error, members []raft.Member) error {
-	c := m.cfg
-	text := fmt.Sprintf("%v. No client has received a damaged value. Check the disk, and move %s aside.", err, c.DataDir)
-	switch {
-	case !slices.ContainsFunc(members, func(x raft.Member) bool { return x.ID != m.self }):
-		return cli.Failf("%s No other member has the data, so restore a backup; see veche restore --help", text)
-	case c.AsEtcd || c.etcdFile != "":
-		return cli.Failf("%s %s", text, c.etcdRejoin())
-	}
-	at := m.otherClients(members)
-	return cli.Failf("%s Then replace the member and start it again; the others give it the data:\n  %s\n  %s", text, c.replaceCommand(c.Name, at), c.joinCommand(at))
-}
+const replaceOnlyIf = "Otherwise replace this member, but only while the others serve and report no damaged values."

@@ -10,6 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"veche/internal/capacity"
+	"veche/internal/config"
+	"veche/internal/datadir"
 	"veche/internal/engine"
 	"veche/internal/reserve"
 	"veche/internal/service"
@@ -62,11 +64,11 @@ func (v volume) Measure() capacity.Volume {
 
 // files returns the sizes of the member's files.
 func (v volume) files() capacity.Volume {
-	m := capacity.Volume{Values: sizeOf(filepath.Join(v.dir, valuesName))}
+	m := capacity.Volume{Values: datadir.SizeOf(filepath.Join(v.dir, datadir.ValuesName))}
 	files, _ := os.ReadDir(v.dir) // in order, so the newest snapshot is the last
 	for _, f := range files {
 		info, err := f.Info()
-		if err != nil || f.Name() == reserve.Name || !logFileName.MatchString(f.Name()) {
+		if err != nil || f.Name() == reserve.Name || !datadir.LogFileName.MatchString(f.Name()) {
 			continue
 		}
 		switch size := reserve.Allocated(info); filepath.Ext(f.Name()) {
@@ -84,6 +86,9 @@ func (v volume) files() capacity.Volume {
 // Reserve implements service.Volume.
 func (v volume) Reserve(bytes int64) { v.reserve.Keep(bytes) }
 
+// WhenFull implements service.Volume.
+func (v volume) WhenFull(call func()) { v.reserve.WhenUsed(call) }
+
 // Describe describes nothing, as the other collectors.
 func (volume) Describe(chan<- *prometheus.Desc) {}
 
@@ -92,8 +97,8 @@ func (v volume) Collect(out chan<- prometheus.Metric) {
 	gauge := func(name, help string, bytes int64) {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, nil), prometheus.GaugeValue, float64(bytes))
 	}
-	values := sizeOf(filepath.Join(v.dir, valuesName))
-	all := values + sizeOf(v.dir)
+	values := datadir.SizeOf(filepath.Join(v.dir, datadir.ValuesName))
+	all := values + datadir.SizeOf(v.dir)
 	free, _ := engine.Space(v.dir)
 	gauge("veche_disk_data_bytes", "Size of the files in the data directory.", all)
 	gauge("veche_disk_values_bytes", "The part of veche_disk_data_bytes that has the large values, with those that are not freed yet.", values)
@@ -101,11 +106,11 @@ func (v volume) Collect(out chan<- prometheus.Metric) {
 }
 
 // limitDisk has a machine watch the file system, and returns the quota: the setting, or its default.
-func (c *Config) limitDisk(m *server.Machine, v volume, log *slog.Logger) int64 {
+func (c *setup) limitDisk(m *server.Machine, v volume, log *slog.Logger) int64 {
 	free, total := engine.Space(v.dir)
-	quota, older := int64(c.space.Quota), int64(0)
-	if c.space.Quota == defaultQuota {
-		if quota, older = 0, server.DefaultQuota; c.AsEtcd || total == 0 {
+	quota, older := int64(c.Space.Quota), int64(0)
+	if c.Space.Quota == config.DefaultQuota {
+		if quota, older = 0, server.DefaultQuota; c.FixedQuota || total == 0 {
 			quota = server.DefaultQuota
 		}
 	}

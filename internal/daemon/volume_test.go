@@ -5,16 +5,18 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"veche/internal/datadir"
 )
 
 func TestVolume_MeasuresTheDataDirectory(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.Mkdir(filepath.Join(dir, valuesName), 0o700); err != nil {
+	if err := os.Mkdir(filepath.Join(dir, datadir.ValuesName), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	const unit = 64 << 10
 	for name, size := range map[string]int{
-		"notes.txt": 1, "0000000000000001.wal": 2, "0000000000000002.wal": 3, filepath.Join(valuesName, "1.blob"): 7,
+		"notes.txt": 1, "0000000000000001.wal": 2, "0000000000000002.wal": 3, filepath.Join(datadir.ValuesName, "1.blob"): 7,
 		"0000000000000001-0000000000000009.snap": 11, "0000000000000001-000000000000000a.snap": 13, "0000000000000001-000000000000000b.snap.tmp": 17,
 	} {
 		data := make([]byte, size*unit)

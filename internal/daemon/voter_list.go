@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"veche/internal/cli"
+	"veche/internal/config"
 	"veche/raft"
 )
 
@@ -15,10 +16,8 @@ import (
 
 // Warnings returns what an operator should correct, for the status of the member.
 func (n *node) Warnings() []string {
-	if text := n.m.cfg.listWarning(n.Status().Config); text != "" {
-		return []string{text}
-	}
-	return nil
+	all := []string{n.m.cfg.listWarning(n.Status().Config), n.m.unadoptedWarning()}
+	return append(slices.DeleteFunc(all, func(text string) bool { return text == "" }), n.m.guard.Warnings()...)
 }
 
 // watchList logs a warning whenever the list comes to differ from the cluster, until ctx ends.
@@ -42,22 +41,22 @@ func (m *member) watchList(ctx context.Context) {
 }
 
 // listWarning returns what to do if the list differs from a configuration, and otherwise "".
-func (c *Config) listWarning(config raft.Configuration) string {
+func (c *setup) listWarning(cluster raft.Configuration) string {
 	if !c.listedVoter() {
 		return ""
 	}
 	var missing, all []string
-	for _, m := range config.Members {
+	for _, m := range cluster.Members {
 		entry := m.Name + "=" + m.PeerAddr
-		if !slices.Contains(config.Voters, m.ID) || slices.Contains(all, entry) {
+		if !slices.Contains(cluster.Voters, m.ID) || slices.Contains(all, entry) {
 			continue
 		}
-		if all = append(all, entry); !slices.ContainsFunc(c.peers, func(p peer) bool { return p.Name == m.Name }) {
+		if all = append(all, entry); !slices.ContainsFunc(c.Peers, func(p config.Peer) bool { return p.Name == m.Name }) {
 			missing = append(missing, m.Name)
 		}
 	}
 	if len(missing) == 0 {
-		return c.strangersWarning(config)
+		return c.strangersWarning(cluster)
 	}
 	slices.Sort(missing)
 	slices.Sort(all)
@@ -65,26 +64,26 @@ func (c *Config) listWarning(config raft.Configuration) string {
 	if c.VoterCommand != nil {
 		safe = c.VoterCommand(safe)
 	}
-	if len(c.peers) == 1 {
+	if len(c.Peers) == 1 {
 		return fmt.Sprintf("--peers names only %s, but the cluster has further voters: %s. If %[1]s loses its data directory, "+
 			"this command line can found a second cluster with a second master. Give every voter the whole list, and start this one with: %[3]s", c.Name, names, safe)
 	}
 	return fmt.Sprintf("--peers leaves out voters of the cluster: %s. They still count, so a master needs %d of %d voters. "+
 		"Remove each one that is gone with veche member remove NAME, which needs --listen-client on the voters. "+
-		"If they stay, give every voter the whole list, and start this one with: %s", names, len(config.Voters)/2+1, len(config.Voters), safe)
+		"If they stay, give every voter the whole list, and start this one with: %s", names, len(cluster.Voters)/2+1, len(cluster.Voters), safe)
 }
 
 // strangersWarning returns what to do if the list names servers that are no members, and otherwise "".
-func (c *Config) strangersWarning(config raft.Configuration) string {
+func (c *setup) strangersWarning(cluster raft.Configuration) string {
 	var strangers []string
-	for _, p := range c.peers {
-		if !slices.ContainsFunc(config.Members, func(m raft.Member) bool { return m.Name == p.Name }) {
+	for _, p := range c.Peers {
+		if !slices.ContainsFunc(cluster.Members, func(m raft.Member) bool { return m.Name == p.Name }) {
 			strangers = append(strangers, p.Name)
 		}
 	}
-	if len(strangers) == 0 || len(config.Members) == 0 {
+	if len(strangers) == 0 || len(cluster.Members) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("--peers names servers that are no members of this cluster: %s. Start each one with an empty data directory and --join, or take it off the list. "+
+	return fmt.Sprintf("--peers names servers that are not members of this cluster: %s. Start each one with an empty data directory and --join, or take it off the list. "+
 		"If it was restored or recovered too, it is a second cluster with a second master", strings.Join(strangers, ", "))
 }

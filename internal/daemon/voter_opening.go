@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"veche/host"
+	"veche/internal/datadir"
 	"veche/internal/lineage"
 	"veche/internal/service"
 	"veche/store"
@@ -28,7 +29,7 @@ func (m *member) newNode() *node {
 }
 
 // listedVoter reports whether this is a voter of veche elect that would found a cluster on an empty disk.
-func (c *Config) listedVoter() bool { return c.Embedded && c.InitialCluster != "" }
+func (c *setup) listedVoter() bool { return c.Embedded && c.InitialCluster != "" }
 
 // Propose waits until the cluster is opened, so that no token is given out before.
 func (n *node) Propose(ctx context.Context, command []byte) (host.Result, error) {
@@ -78,7 +79,7 @@ func (n *node) claim(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, command := range lineage.Opening(n.m.self, &res.Txn, dateOf(time.Now())) {
+	for _, command := range lineage.Opening(n.m.self, &res.Txn, datadir.DateOf(time.Now())) {
 		if _, err := n.execute(ctx, command); err != nil {
 			return err
 		}
@@ -103,9 +104,7 @@ func (n *node) warnUnopened(opener string, err error) {
 	for _, m := range n.Status().Config.Members {
 		if m.ID.String() == opener {
 			n.m.log.Warn(fmt.Sprintf("the new cluster waits until %s has set its first token: start %[1]s. "+
-				"If its disk is lost, remove the data directories of all voters, in which nothing is stored yet", m.Name))
+				"If its disk is lost, move the data directories of all voters away; nothing is stored in them yet", m.Name))
 		}
 	}
 }
-
-func dateOf(t time.Time) lineage.Date { return lineage.Date(max(0, t.UnixMicro())) }

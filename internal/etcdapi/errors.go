@@ -133,6 +133,12 @@ func clientError(err error) error {
 			return f.to
 		}
 	}
+	if errors.Is(err, store.ErrLost) {
+		return status.Error(codes.DataLoss, "veche: "+err.Error())
+	}
+	if service.IsDamage(err) {
+		return status.Error(codes.Unavailable, "veche: "+err.Error())
+	}
 	if _, ok := errors.AsType[service.InvalidError](err); ok {
 		return status.Error(codes.InvalidArgument, "veche: "+err.Error())
 	}

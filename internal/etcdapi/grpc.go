@@ -145,6 +145,9 @@ func (s *Front) measureStream(srv any, stream grpc.ServerStream, info *grpc.Stre
 		answered(status.Code(err))
 	}()
 	defer u.handlerDone()
+	if err := awaitJoined(stream.Context(), info.FullMethod, s.cfg.Service.MayBeJoining); err != nil {
+		return err // before "no leader", which ends a watch too
+	}
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
 	defer context.AfterFunc(s.cfg.Running, cancel)()

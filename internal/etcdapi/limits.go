@@ -30,6 +30,9 @@ const (
 	// forwardBytesMax limits the leader's answer to a forwarded request: 64 members of
 	// 4 KiB.
 	forwardBytesMax = 1 << 20
+	// joiningWait is how long a new voter holds a request before it sends the client elsewhere. etcd's Go
+	// client tries 100 times, so with only this endpoint it waits for about as long as at etcd.
+	joiningWait = 50 * time.Millisecond
 	// keepAlivesMax limits the renewals that one stream has under way.
 	keepAlivesMax = 256
 )

@@ -173,7 +173,8 @@ func (m *maintenanceService) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenan
 }
 
 func (s *Front) writeEtcdSnapshot(st *store.Store, w io.Writer) error {
-	snapshot, err := etcdfile.New(st, s.header(0, 0).GetClusterId())
+	state := s.cfg.Service.State()
+	snapshot, err := etcdfile.New(st, etcdfile.OriginOf(s.header(0, 0).GetClusterId(), service.MemberReports(&state.Config)))
 	if err != nil {
 		return err
 	}

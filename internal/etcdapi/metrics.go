@@ -40,7 +40,8 @@ func (s *Front) Collectors() []prometheus.Collector {
 }
 
 // declare starts the counters of a server's methods at 0. etcd's dashboard subtracts the streams
-// that have ended from those that have started, and shows nothing while either is missing.
+// that have ended from those that have started, and shows nothing while either is missing. An alert on the rate of
+// errors would miss the first ones.
 func (m *requestMetrics) declare(g *grpc.Server) {
 	for service, info := range g.GetServiceInfo() {
 		for _, method := range info.Methods {
@@ -53,7 +54,9 @@ func (m *requestMetrics) declare(g *grpc.Server) {
 			}
 			m.clients.streams["/"+service+"/"+method.Name] = shape != shapeUnary
 			m.started.WithLabelValues(shape, service, method.Name)
-			m.handled.WithLabelValues(shape, service, method.Name, codes.OK.String())
+			for code := codes.OK; code <= codes.Unauthenticated; code++ {
+				m.handled.WithLabelValues(shape, service, method.Name, code.String())
+			}
 		}
 	}
 }

@@ -35,7 +35,7 @@ func servedWhilePaused(method string) bool {
 
 // elsewhere returns the error of a request in the form after which its client asks another member.
 func elsewhere(ctx context.Context, method string, err error) error {
-	if err != errNoRoom || len(metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataClientAPIVersionKey)) == 0 {
+	if err != errNoRoom && err != errJoining || len(metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataClientAPIVersionKey)) == 0 {
 		return err
 	}
 	switch method {

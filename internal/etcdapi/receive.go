@@ -41,6 +41,9 @@ func (r registrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 			if !whilePaused && r.s.cfg.Service.NoRoom() {
 				return nil, elsewhere(ctx, name, errNoRoom)
 			}
+			if err := awaitJoined(ctx, name, r.s.cfg.Service.Joining); err != nil {
+				return nil, err
+			}
 			if err := u.authorize(ctx, name, nil); err != nil {
 				return nil, elsewhere(ctx, name, err)
 			}

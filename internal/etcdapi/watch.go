@@ -30,6 +30,9 @@ func (v *watchService) Watch(stream pb.Watch_WatchServer) error {
 	if s.cfg.Service.Learner() {
 		return rpctypes.ErrGRPCNotSupportedForLearner
 	}
+	if usageOf(ctx).actor.BadToken && s.cfg.Gate.SignerHasLeft(callerOf(ctx)) {
+		return clientError(watch.ErrLoginEnded) // its client may have logged in just before that member was removed
+	}
 	err := s.cfg.Service.Watch(ctx, &watchClient{stream: stream, usage: usageOf(ctx)})
 	switch {
 	case s.cfg.Running.Err() != nil && err != io.EOF:

@@ -88,7 +88,7 @@ func (e *endpoint) explain(err error) string {
 	case strings.Contains(text, " preface"):
 		return "it closes the connection: it is no client port, or it does not speak TLS"
 	}
-	return text
+	return strings.TrimPrefix(text, "veche: ")
 }
 
 // socket is a connection that notes what gRPC would report only as text.

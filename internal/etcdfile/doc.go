@@ -6,4 +6,5 @@
 // bbolt. Package etcdimport reads snapshots.
 //
 // Start reading with layout.go. snapshot.go makes the records, and pages.go the database.
+// restored.go recognizes the log that etcdutl writes beside a database that it has restored.
 package etcdfile

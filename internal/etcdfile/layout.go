@@ -28,6 +28,7 @@ const (
 	StorageVersionKey   = "storageVersion"      // since etcd 3.6
 	ConsistentIndexKey  = "consistent_index"    // only etcd writes it
 	VecheClusterKey     = "vecheCluster"        // 8 bytes, big endian; only Veche writes it, and etcd keeps it
+	VecheMembersKey     = "vecheMembers"        // a list of Member in JSON; likewise
 	AuthEnabledKey      = "authEnabled"         // one byte
 	AuthRevisionKey     = "authRevision"        // 8 bytes, big endian
 )

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
+	"encoding/json"
 	"io"
 	"slices"
 
@@ -11,18 +12,42 @@ import (
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"google.golang.org/protobuf/proto"
 
+	"veche/internal/api"
 	"veche/store"
 )
 
 // A Snapshot is a store in the format of etcd 3.4 to 3.7. It names no storage version, so that
-// all of these take it, and no members, which etcdutl would replace.
+// all of these take it. Its members are not in etcd's bucket, which would make it look like etcd's own.
 type Snapshot struct {
-	store   *store.Store
-	cluster uint64
-	older   []olderKey // in order of revisions
-	db      *database  // nil during the layout
-	blank   []byte     // stands in for values on disk then
-	err     error
+	store  *store.Store
+	origin Origin
+	older  []olderKey // in order of revisions
+	db     *database  // nil during the layout
+	blank  []byte     // stands in for values on disk then
+	err    error
+}
+
+// An Origin is the cluster that a store belongs to. It is zero if that is not known.
+type Origin struct {
+	Cluster uint64
+	Members []Member
+}
+
+// OriginOf returns the Origin of a cluster of Veche. The peer addresses stay as it has recorded them.
+func OriginOf(cluster uint64, members []api.MemberReport) Origin {
+	o := Origin{Cluster: cluster}
+	for _, m := range members {
+		o.Members = append(o.Members, Member{ID: uint64(m.ID), Name: m.Name, PeerURLs: []string{m.Peer}, IsLearner: m.Learner})
+	}
+	return o
+}
+
+// A Member is a member of a cluster, with the names of etcd's JSON.
+type Member struct {
+	ID        uint64
+	Name      string // empty if it has never started
+	PeerURLs  []string
+	IsLearner bool
 }
 
 // An olderKey names a version from before the compaction that was still visible then. The store
@@ -35,10 +60,9 @@ type olderKey struct {
 // scanPage is how many keys are read from the store at a time.
 const scanPage = 1024
 
-// New returns the snapshot of a store, which must not change while that is used. cluster is the
-// id of the store's cluster, or 0.
-func New(st *store.Store, cluster uint64) (*Snapshot, error) {
-	s := &Snapshot{store: st, cluster: cluster}
+// New returns the snapshot of a store, which must not change while that is used.
+func New(st *store.Store, origin Origin) (*Snapshot, error) {
+	s := &Snapshot{store: st, origin: origin}
 	if err := s.findOlder(); err != nil {
 		return nil, err
 	}
@@ -161,8 +185,12 @@ func (s *Snapshot) meta(yield func(_, _ []byte) bool) {
 	if at.Revision > 0 && (!yield([]byte(FinishedCompactKey), at.Bytes()) || !yield([]byte(ScheduledCompactKey), at.Bytes())) {
 		return
 	}
-	if s.cluster != 0 {
-		yield([]byte(VecheClusterKey), binary.BigEndian.AppendUint64(nil, s.cluster))
+	if s.origin.Cluster != 0 && !yield([]byte(VecheClusterKey), binary.BigEndian.AppendUint64(nil, s.origin.Cluster)) {
+		return
+	}
+	if len(s.origin.Members) > 0 {
+		list, _ := json.Marshal(s.origin.Members) // it has only numbers and strings
+		yield([]byte(VecheMembersKey), list)
 	}
 }
 

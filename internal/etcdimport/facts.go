@@ -30,18 +30,17 @@ type Facts struct {
 	// Cluster is the id of the cluster that had the data, or 0. etcd does not store it. It derives it
 	// from its first members, so it is wrong here if they have changed.
 	Cluster uint64
+	// Index is that of the last entry of etcd's log in the data, or 0.
+	Index uint64
+	// Bytes is the size of the file without its hash.
+	Bytes int64
 
 	compacted store.Revision // -1 if never
 	revision  store.Revision // of the last record; 0 if there is none
 }
 
-// A Member is a member of etcd's cluster.
-type Member struct {
-	ID        uint64
-	Name      string // empty if it has never started
-	PeerURLs  []string
-	IsLearner bool
-}
+// A Member is a member of the cluster that had the data.
+type Member = etcdfile.Member
 
 var (
 	buckets = []string{etcdfile.KeyBucket, etcdfile.LeaseBucket, etcdfile.MetaBucket, etcdfile.AuthBucket, etcdfile.UserBucket, etcdfile.RoleBucket,
@@ -93,6 +92,14 @@ func (f *File) readFacts(tx *bolt.Tx) error {
 		f.Cluster = binary.BigEndian.Uint64(id)
 	} else if len(f.Members) > 0 {
 		f.Cluster = clusterOf(f.Members)
+	}
+	if index := meta.Get([]byte(etcdfile.ConsistentIndexKey)); len(index) == 8 {
+		f.Index = binary.BigEndian.Uint64(index)
+	}
+	if list := meta.Get([]byte(etcdfile.VecheMembersKey)); f.Own && list != nil {
+		if err := json.Unmarshal(list, &f.Members); err != nil {
+			return damaged("the list of members: %v", err)
+		}
 	}
 	return nil
 }

@@ -75,6 +75,7 @@ func Open(ctx context.Context, path string, opt Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	f.Bytes = size
 	err = guarded(func() (err error) {
 		f.db, err = bolt.Open(path, 0, &bolt.Options{ReadOnly: true, Timeout: lockWait})
 		return err

@@ -27,7 +27,7 @@ func write(t *testing.T, path string, data []byte) string {
 
 func exported(t *testing.T, st *store.Store) []byte {
 	t.Helper()
-	s, err := etcdfile.New(st, 0)
+	s, err := etcdfile.New(st, etcdfile.Origin{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -83,11 +83,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func check(err error) {
-	if err != nil {
-		panic(err)
-	}
-}
+var check = testenv.Must
 
 func must[T any](v T, err error) T { check(err); return v }
 

@@ -44,7 +44,7 @@ var explanations = map[election.Reason]string{
 	election.Died:      "the application died",
 	election.Withdrawn: "the application left the election",
 	election.Stopping:  "the application's promise ran out: it or the steward was paused",
-	election.Silent:    "no ask was read for half the TTL: the application or the steward was paused",
+	election.Silent:    "the steward read no request from the application for half the TTL: the application or the steward was paused",
 	election.Unfit:     "the health check failed",
 	election.Lapsed:    "the lease could not be renewed in time: no majority answered, or the steward was paused",
 	election.Closed:    "the steward was closed before the job had ended",

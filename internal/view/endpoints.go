@@ -19,6 +19,8 @@ type Answer struct {
 	Endpoint string
 	Report   *api.StatusReport
 	Err      string // why there is no report
+	Refused  bool   // the member has answered, but refuses the user or the certificate
+	BadTLS   bool   // as in Member
 }
 
 // Committed is how far the member knows the log to be committed; -1 when it is silent.
@@ -46,7 +48,7 @@ func AskAll(ctx context.Context, endpoints []string, timeout time.Duration) []An
 			r, err := FetchReport(ctx, e)
 			a := Answer{Endpoint: e, Report: r}
 			if err != nil {
-				a.Err = PlainNetError(ctx, err)
+				a.Err, a.Refused, a.BadTLS = PlainNetError(ctx, err), IsRefusal(err), isBadTLS(err)
 			}
 			came <- placed{i, a}
 		}()

@@ -36,6 +36,8 @@ const PeerHeardMax = time.Second
 type Member struct {
 	Endpoint string
 	Err      string // why it did not answer, if it did not; then only Name and ID may be known
+	Refused  bool   // it has answered, but refuses the user or the certificate
+	BadTLS   bool   // it listens, but one side does not accept the TLS or the certificate of the other
 	Name, ID string
 
 	Role                 string
@@ -112,7 +114,7 @@ func (v *Member) Hears() int {
 func Fetch(ctx context.Context, endpoint string) Member {
 	r, err := FetchReport(ctx, endpoint)
 	if err != nil {
-		return Member{Endpoint: endpoint, Err: PlainNetError(ctx, err)}
+		return Member{Endpoint: endpoint, Err: PlainNetError(ctx, err), Refused: IsRefusal(err), BadTLS: isBadTLS(err)}
 	}
 	return Of(endpoint, r)
 }
@@ -150,16 +152,12 @@ func FetchReport(ctx context.Context, endpoint string) (*api.StatusReport, error
 		return nil, err
 	}
 	if resp.StatusCode == http.StatusBadRequest && strings.Contains(string(body), "TLS") {
-		return nil, errors.New(strings.TrimSpace(string(body)))
-	}
-	var refusal struct{ Message string }
-	if resp.StatusCode != http.StatusOK && json.Unmarshal(body, &refusal) == nil && strings.HasPrefix(refusal.Message, "etcdserver: ") {
-		if api.UserOf(ctx) == nil {
-			refusal.Message = "authentication is enabled: name a user with --user, or in the variable VECHE_USER"
-		}
-		return nil, errors.New(refusal.Message)
+		return nil, needsTLS(strings.TrimSpace(string(body)))
 	}
 	if resp.StatusCode != http.StatusOK {
+		if err := errorIn(resp.StatusCode, body, api.UserOf(ctx)); err != nil {
+			return nil, err
+		}
 		return nil, fmt.Errorf("it answered %q; is it the client port of a veche?", resp.Status)
 	}
 	var r api.StatusReport

@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 )
 
 // Goal: a member answers under any name of its machine, also one that it does not know. Method:
@@ -56,5 +57,20 @@ func TestMajorityContact_IsTheSlowestThatAMajorityNeeds(t *testing.T) {
 	}
 	if got := (&Member{Voters: 1}).majorityContact(); got != 0 {
 		t.Errorf("got %d for a cluster of one, want 0", got)
+	}
+}
+
+// Goal: a failed TLS connection is not reported as silence. Method: the first of two endpoints wants TLS, and the
+// second returns no report.
+func TestNoReport_NamesTheFailedTLS(t *testing.T) {
+	var endpoints []string
+	for _, text := range []string{"this port needs TLS", ""} {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, text, http.StatusBadRequest) }))
+		defer s.Close()
+		endpoints = append(endpoints, strings.TrimPrefix(s.URL, "http://"))
+	}
+	err := NoReport(AskAll(t.Context(), endpoints, time.Minute))
+	if want := "no secure connection to " + endpoints[0] + ": this port needs TLS"; err.Error() != want {
+		t.Errorf("it says %q", err)
 	}
 }

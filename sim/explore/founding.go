@@ -2,6 +2,7 @@ package explore
 
 import (
 	"fmt"
+	"math/bits"
 	"strings"
 
 	"veche/raft"
@@ -59,7 +60,7 @@ func (a answer) none(from int) bool { return a == answer(a.list()&(3<<(2*from)))
 type answers uint64
 
 func (s answers) each(do func(a answer, later answers)) {
-	for at := 56; at >= 0; at -= 8 {
+	for at := (bits.Len64(uint64(s)) - 1) &^ 7; at >= 0; at -= 8 {
 		if a := answer(s >> at); a != 0 {
 			do(a, s&(1<<at-1))
 		}

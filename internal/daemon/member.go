@@ -1,0 +1,51 @@
+package daemon
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+
+	"veche/host"
+	"veche/internal/peerguard"
+	"veche/internal/repair"
+	"veche/raft"
+	"veche/server"
+	"veche/wal"
+)
+
+// member is everything of one running server.
+type member struct {
+	log     *slog.Logger
+	wal     *wal.Log
+	values  *diskValues
+	volume  volume
+	host    *host.Host
+	guard   *peerguard.Guard
+	server  *server.Server
+	served  chan error // what ended the serving of clients
+	cfg     *setup
+	self    raft.NodeID
+	made    bool // this process made the data directory
+	removed bool // the data directory knew at the start that this server is no member
+
+	restored    *repair.Restored // nil unless a restore for several members has made the data directory
+	hasRestored atomic.Bool      // the store has the data that the restored cluster began with
+
+	awaitedRestored atomic.Pointer[[]string] // see watchRestored
+	asking          context.Context          // has what requests to other members need, and never ends
+
+	dialable     atomic.Pointer[host.Host] // host, for the transport, which runs before host is set
+	yield        sync.Once                 // of dialedByAnother
+	reconfigured chan struct{}             // has a value after the members have changed
+
+	announced io.Closer // to commands on this machine
+	ballast   []byte
+	// dial connects to an embedded server from within the process.
+	dial func(ctx context.Context, network, addr string) (net.Conn, error)
+
+	unsettle context.CancelFunc // ends settled
+	settled  sync.WaitGroup
+}

@@ -1,0 +1,44 @@
+package daemon
+
+import (
+	"veche/internal/cli"
+	"veche/internal/config"
+	"veche/secure"
+)
+
+// A setup is what a server runs with: its configuration, which it only reads, and what it learns
+// at its start. Each field that hides a setting begins with the value of that setting.
+type setup struct {
+	*config.Config
+
+	Name          string        // the data directory has the last word
+	Found         bool          // this start founds a cluster of one
+	AdvertisePeer string        // from DNS or from the list, if it was not set
+	Peers         []config.Peer // from DNS, with --discovery-srv
+	Seeds         []string      // the other servers of the list, for one that was added
+
+	MaxLogBytes, SnapshotBytes, ValuesInMemory cli.ByteSize // within the memory of the process
+
+	clusterDiscards bool // this server has joined a cluster that discards history without a setting
+
+	AutoTiming bool
+	realtime   bool // this process has real-time priority
+
+	clientKeys, peerKeys *secure.Keys // from files or from --tls; nil without TLS
+}
+
+// newSetup returns the setup of a server that has learned nothing yet.
+func newSetup(c *config.Config) *setup {
+	return &setup{
+		Config: c, Name: c.Name, Found: c.Found, AdvertisePeer: c.AdvertisePeer, Peers: c.Peers, Seeds: c.Seeds,
+		MaxLogBytes: c.MaxLogBytes, SnapshotBytes: c.SnapshotBytes, ValuesInMemory: c.ValuesInMemory, AutoTiming: c.AutoTiming,
+	}
+}
+
+// chooseTiming turns automatic timing on if this process has real-time priority and no timing
+// was set: then the network alone determines how short the election timeout can be. Lease reads
+// keep it off, since short leases lapse easily.
+func (c *setup) chooseTiming() {
+	set := c.Given["election-timeout"] || c.Given["heartbeat"] || c.Given["auto-timing"]
+	c.AutoTiming = c.AutoTiming || c.realtime && !set && !c.LeaseReads
+}

@@ -1,0 +1,116 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+
+	"veche/internal/config"
+	"veche/raft"
+)
+
+// configure returns the setup of a new server with these settings.
+func configure(t *testing.T, args []string, vars map[string]string, file string) (*setup, error) {
+	t.Helper()
+	if file != "" {
+		args = append(args, "--config", filepath.Join(t.TempDir(), "veche.yaml"))
+		if err := os.WriteFile(args[len(args)-1], []byte(file), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c, err := readSetup(&config.Config{}, args, vars)
+	if err == nil {
+		_, err = c.whoAmI(t.Context(), func(context.Context) (*origin, error) { return &origin{}, nil })
+	}
+	return c, err
+}
+
+// readSetup reads settings into c, and returns their setup.
+func readSetup(c *config.Config, args []string, vars map[string]string) (*setup, error) {
+	fs := pflag.NewFlagSet("serve", pflag.ContinueOnError)
+	c.Flags(fs)
+	err := c.Read(fs, args, func(k string) (string, bool) { return vars[k], vars[k] != "" })
+	return newSetup(c), err
+}
+
+// Goal: a founder that its list does not describe is refused in one sentence.
+func TestWhoAmI_RefusesAFounderThatIsNotListed(t *testing.T) {
+	for args, want := range map[string]string{
+		"--name n9 --initial-cluster n1=127.0.0.1:1":                              `"n9" is not in the initial cluster, which has n1`,
+		"--name n1 --initial-cluster n1=127.0.0.1:1 --advertise-peer 127.0.0.1:2": "make them equal",
+	} {
+		_, err := configure(t, strings.Fields(args), nil, "")
+		mustRefuse(t, err, want)
+	}
+}
+
+// Goal: a start leaves its configuration as it was checked. Method: start a server that founds a
+// cluster unasked, and again without its name, with a setting that the memory lowers.
+func TestStart_LeavesTheConfiguration(t *testing.T) {
+	a := freeAddresses(t, 2)
+	args := append(flags("--listen-client=%s --listen-peer=%s --max-log-bytes=100000GiB", a[0], a[1]), "--data-dir", t.TempDir())
+	for _, name := range []string{"n1", ""} {
+		cfg, err := readSetup(&config.Config{AsEtcd: true}, append(args, "--name="+name), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		checked := fmt.Sprintf("%+v", *cfg.Config)
+		m, err := startMember(t.Context(), cfg, slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := m.leave(); err != nil || cfg.Name != "n1" || cfg.Found != (name != "") {
+			t.Errorf("the server is %s, and has founded: %v; %v", cfg.Name, cfg.Found, err)
+		}
+		if now := fmt.Sprintf("%+v", *cfg.Config); now != checked {
+			t.Errorf("the configuration was\n%s\nand is\n%s", checked, now)
+		}
+	}
+}
+
+func TestConfig_LeaseReads(t *testing.T) {
+	// Fast detection stays on, and the bound of the clocks is what was said.
+	c, err := configure(t, []string{"--name", "n1"}, nil, "lease-reads: true\nclock-drift: 0.1%\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := c.raft(&origin{}, &raft.Restored{}); !r.LeaseReads || r.NoFastDetection || r.MaxDrift != 1000 {
+		t.Fatalf("the core is told %+v", r)
+	}
+	if c, err = configure(t, []string{"--name", "n1", "--priority", "0"}, nil, ""); err != nil || c.Priority.Pointer() == nil {
+		t.Fatalf("a priority of 0 is one as well: %+v, %v", c.Priority, err)
+	}
+}
+
+// Goal: real-time priority turns automatic timing on, unless the user has chosen a timing in any
+// way, or has lease reads.
+func TestConfig_RealtimeChoosesTheTiming(t *testing.T) {
+	for args, want := range map[string]bool{
+		"":                               true,
+		"--heartbeat 20ms":               false,
+		"--heartbeat-interval 20":        false,
+		"--election-timeout 200-400ms":   false,
+		"--auto-timing=false":            false,
+		"--lease-reads":                  false,
+		"--heartbeat 20ms --auto-timing": true,
+	} {
+		c, err := configure(t, strings.Fields("--name n1 "+args), nil, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		own := c.AutoTiming
+		if c.chooseTiming(); c.AutoTiming != own {
+			t.Errorf("%q: without real-time priority it is %v", args, c.AutoTiming)
+		}
+		c.realtime = true
+		if c.chooseTiming(); c.AutoTiming != want {
+			t.Errorf("%q: automatic timing is %v", args, c.AutoTiming)
+		}
+	}
+}
