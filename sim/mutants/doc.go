@@ -22,6 +22,9 @@
 //
 // `make mutants` runs every mutant against its check, which must exist, pass without the
 // mutant and fail with it. Seeds are fixed, including those of property tests.
+// Mutants that change only the bodies of functions share one program for each package, in which
+// a variable of the environment turns one of them on. Any other mutant needs a build of its own,
+// which takes several seconds.
 //
 // `make mutants-search` looks for checks, and prints a head line for each that it finds. It
 // tries five layers in a copy of the tree: the tests of the changed package (test), the
@@ -36,5 +39,6 @@
 //
 // The package never changes the tree, and never counts a build failure or a hang as a find.
 //
-// Start reading at patch.go and check.go. trial_test.go runs a check, and layers.go searches.
+// Start reading at patch.go and check.go. trial_test.go runs a check, switches_test.go puts many
+// mutants into one program, and layers.go searches.
 package mutants

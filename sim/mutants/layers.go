@@ -99,7 +99,7 @@ func Judge(copied string, tested []string, effort Effort) (Verdict, error) {
 		if err := build(copied, "build", exam, "./sim/mutants/exam"); err != nil {
 			return nil, err
 		}
-		return runExam(copied, exam, string(layer), strconv.Itoa(seeds))
+		return runExam(command{path: exam, dir: copied}, string(layer), strconv.Itoa(seeds))
 	}
 	look := map[Layer]func() (*Find, error){
 		Unit: func() (f *Find, err error) {
@@ -184,7 +184,7 @@ func runTests(copied, room string, layer Layer, more ...string) (*Find, error) {
 	if err := build(copied, "test", tests, "./"+room); err != nil {
 		return nil, err
 	}
-	out, said, failed, err := run(filepath.Join(copied, room), tests, args...)
+	out, said, failed, err := command{path: tests, dir: filepath.Join(copied, room)}.run(args...)
 	if err != nil || !failed {
 		return nil, err
 	}
@@ -209,12 +209,12 @@ func explore(copied string, states int) (*Find, error) {
 	if err := build(copied, "build", exam, "./sim/explore/exam"); err != nil {
 		return nil, err
 	}
-	return runExplorer(copied, exam, strconv.Itoa(states))
+	return runExplorer(command{path: exam, dir: copied}, strconv.Itoa(states))
 }
 
 // runExplorer runs the explorer's exam.
-func runExplorer(dir, exam string, args ...string) (*Find, error) {
-	out, said, failed, err := run(dir, exam, args...)
+func runExplorer(exam command, args ...string) (*Find, error) {
+	out, said, failed, err := exam.run(args...)
 	if err != nil {
 		return nil, err
 	}
@@ -236,8 +236,8 @@ func runExplorer(dir, exam string, args ...string) (*Find, error) {
 }
 
 // runExam lets the exam play the stories, or run so many seeds.
-func runExam(dir, exam string, args ...string) (*Find, error) {
-	out, said, failed, err := run(dir, exam, args...)
+func runExam(exam command, args ...string) (*Find, error) {
+	out, said, failed, err := exam.run(args...)
 	if err != nil {
 		return nil, err
 	}
@@ -248,20 +248,27 @@ func runExam(dir, exam string, args ...string) (*Find, error) {
 	return f, nil
 }
 
-// run runs a program; failed reports whether its exit code was not 0.
-func run(dir, program string, args ...string) (out, said []byte, failed bool, err error) {
+// command is a program, with its directory and additional variables.
+type command struct {
+	path, dir string
+	env       []string
+}
+
+// run runs the program; failed reports whether its exit code was not 0.
+func (c command) run(args ...string) (out, said []byte, failed bool, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), hangs)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Dir = dir
+	cmd := exec.CommandContext(ctx, c.path, args...)
+	cmd.Dir = c.dir
 	// Property tests draw the same cases each time, and neither shrink nor save a failure.
 	cmd.Env = append(os.Environ(), "RAPID_SEED=1", "RAPID_SHRINKTIME=0s", "RAPID_NOFAILFILE=true")
+	cmd.Env = append(cmd.Env, c.env...)
 	cmd.WaitDelay = 10 * time.Second // a failed test may leave a child that holds its output
 	var errs bytes.Buffer
 	cmd.Stderr = &errs
 	out, err = cmd.Output()
 	if ctx.Err() != nil {
-		return out, nil, true, fmt.Errorf("%s does not end; write the fault so that it does\n%s", filepath.Base(program), out)
+		return out, nil, true, fmt.Errorf("%s does not end; write the fault so that it does\n%s", filepath.Base(c.path), out)
 	}
 	if ended := (*exec.ExitError)(nil); errors.As(err, &ended) {
 		return out, errs.Bytes(), true, nil

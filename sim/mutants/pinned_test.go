@@ -3,8 +3,11 @@
 package mutants
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,9 +18,14 @@ import (
 // without the mutant and with it.
 func TestPinned_EveryMutantIsFound(t *testing.T) {
 	some := chosen(t)
-	r := &trial{root: root, scratch: t.TempDir(), timeout: 2 * time.Minute}
+	r := newTrial(root, t.TempDir(), some...)
+	// With a mutant, a test of real servers may wait for a minute before it fails. So those begin
+	// first, and there are more workers than cores.
+	waits := regexp.MustCompile(`^test (server|internal/daemon) `).MatchString
+	late := slices.DeleteFunc(slices.Clone(some), func(m *Mutant) bool { return waits(m.FoundBy) })
+	some = append(slices.DeleteFunc(some, func(m *Mutant) bool { return !waits(m.FoundBy) }), late...)
 	var done atomic.Int32
-	inParallel(len(some), workers(), func(_, k int) {
+	inParallel(len(some), workers()+1, func(_, k int) {
 		m, began := some[k], time.Now()
 		err := r.try(m)
 		if n := done.Add(1); err != nil {
@@ -28,13 +36,12 @@ func TestPinned_EveryMutantIsFound(t *testing.T) {
 	})
 }
 
-// Goal: only a test that passes without a mutant and fails with it counts as a find. Method:
-// mutants of a module with one function.
-func TestPinned_OnlyAFailureIsAFind(t *testing.T) {
-	dir := t.TempDir()
+// module writes a module whose code has the function one. TestOne passes if that returns 1.
+func module(t *testing.T, code string) (dir string) {
+	dir = t.TempDir()
 	for name, text := range map[string]string{
 		"go.mod": "module one\n",
-		"one.go": "package one\nfunc one() int {\nreturn 1\n}\n",
+		"one.go": "package one\n" + code,
 		"one_test.go": `package one
 import "testing"
 func TestOne(t *testing.T) { if one() != 1 { t.Fail() } }
@@ -44,9 +51,53 @@ func TestBroken(t *testing.T) { t.Fail() }`,
 			t.Fatal(err)
 		}
 	}
-	r := &trial{root: dir, scratch: t.TempDir(), timeout: time.Minute}
+	return dir
+}
+
+// Goal: mutants that share a program act one at a time, and as their patches say. Method: harmful and
+// harmless mutants of the same functions; those that cannot have a switch get their own program.
+func TestPinned_MutantsOfOneProgramAreApart(t *testing.T) {
+	dir := module(t, `const start = 0
+type sum struct{ n int }
+func (s *sum) add(list ...int) { for _, n := range list { s.n += n } }
+func first(n, _ int) int { return n }
+func one() int { s := sum{start}; s.add(3, -2); return first(s.n, 0) }`)
+	imports := Hunk{"package one\n", "package one\nimport \"math\"\n"}
+	cases := []struct {
+		hunks           []Hunk
+		switched, found bool
+	}{
+		{[]Hunk{{"s.n += n", "s.n -= n"}}, true, true},
+		{[]Hunk{{"s.n += n", "s.n = n + s.n"}}, true, false},
+		{[]Hunk{{"s.n += n", "s.n -= n"}, {"3, -2", "-3, 2"}}, true, false},
+		{[]Hunk{imports, {"3, -2", "math.MaxInt8"}}, true, true},
+		{[]Hunk{imports, {"3, -2", "math.MaxInt8, -126"}}, true, false},
+		{[]Hunk{{"start = 0", "start = 1"}}, false, true},
+		{[]Hunk{{"return n }", "return +n }"}}, false, false},
+	}
+	var some []*Mutant
+	for k, c := range cases {
+		some = append(some, &Mutant{Name: fmt.Sprint("m", k), FoundBy: "test . TestOne", Files: []FilePatch{{"one.go", c.hunks}}})
+	}
+	r := newTrial(dir, t.TempDir(), some...)
+	for k, c := range cases {
+		err := r.try(some[k])
+		if r.switched[some[k]] != c.switched || (err == nil) != c.found || err != nil && !strings.Contains(err.Error(), "survives") {
+			t.Errorf("%+v: switched is %v, and the result %v", c, r.switched[some[k]], err)
+		}
+	}
+}
+
+// Goal: only a test that passes without a mutant and fails with it counts as a find. Method:
+// mutants of a module with one function.
+func TestPinned_OnlyAFailureIsAFind(t *testing.T) {
+	dir := module(t, "func one() int {\nreturn 1\n}\n")
+	timeout := time.Minute
 	try := func(test, body string) error {
-		return r.try(&Mutant{FoundBy: "test . " + test, Files: []FilePatch{{"one.go", []Hunk{{"return 1", body}}}}})
+		m := &Mutant{Name: "m", FoundBy: "test . " + test, Files: []FilePatch{{"one.go", []Hunk{{"return 1", body}}}}}
+		r := newTrial(dir, t.TempDir(), m)
+		r.timeout = timeout
+		return r.try(m)
 	}
 	if err := try("TestOne", "return 2"); err != nil {
 		t.Fatal(err)
@@ -62,7 +113,7 @@ func TestBroken(t *testing.T) { t.Fail() }`,
 			t.Errorf("%s with %q: %v; want %q", c.test, c.body, err, c.want)
 		}
 	}
-	r.timeout = 100 * time.Millisecond
+	timeout = 100 * time.Millisecond
 	if err := try("TestOne", "select {}"); err == nil || !strings.Contains(err.Error(), "test timed out") {
 		t.Errorf("a mutant that hangs: %v", err)
 	}
@@ -70,7 +121,7 @@ func TestBroken(t *testing.T) { t.Fail() }`,
 
 // Goal: a story, scope or range of seeds that does not exist neither passes nor finds anything.
 func TestPinned_UnknownChecksAreRefused(t *testing.T) {
-	r := &trial{root: root, scratch: t.TempDir()}
+	r := newTrial(root, t.TempDir())
 	for text, want := range map[string]string{
 		"story untold":        "no story",
 		"explorer nowhere 10": "no such scope",

@@ -6,15 +6,16 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 )
@@ -24,8 +25,28 @@ type trial struct {
 	root    string        // of the tree
 	scratch string        // for programs and overlays
 	timeout time.Duration // after which a test counts as hung
-	sound   sync.Map      // package → func() (string, error), its program without a mutant
-	passed  sync.Map      // Mutant.FoundBy → func() (string, error), its result without a mutant
+
+	shared   map[string]string // the files that have switches, by path
+	switched map[*Mutant]bool  // the mutants in those files
+	tests    map[string]bool   // the names of the tests that are checks
+
+	programs sync.Map // package → func() (string, error), its program with the shared files
+	passed   sync.Map // Mutant.FoundBy → func() (string, error), its result without a mutant
+}
+
+// newTrial prepares a trial of some mutants. What is wrong with one of them is left for try to report.
+func newTrial(root, scratch string, some ...*Mutant) *trial {
+	r := &trial{root: root, scratch: scratch, timeout: 2 * time.Minute, switched: map[*Mutant]bool{}, tests: map[string]bool{"TestMain": true}}
+	all := switches{map[string]source{}, map[string][]insertion{}}
+	for _, m := range some {
+		if c, err := parseCheck(m.FoundBy); err == nil && c.layer == Unit {
+			r.tests[c.args[0]] = true
+		}
+		before, after, err := r.patched(m)
+		r.switched[m] = err == nil && all.add(m.Name, before, after)
+	}
+	r.shared = all.files()
+	return r
 }
 
 // try returns nil if the check of m passes without m and fails with it.
@@ -34,25 +55,31 @@ func (r *trial) try(m *Mutant) error {
 	if err != nil {
 		return err
 	}
-	sound, err := once(&r.sound, c.program, func() (string, error) { return r.build(c, nil) })
+	program, err := once(&r.programs, c.program, func() (string, error) { return r.build(c, nil) })
 	if err != nil {
 		return err
 	}
-	failure, err := once(&r.passed, m.FoundBy, func() (string, error) { return r.run(c, sound) })
+	failure, err := once(&r.passed, m.FoundBy, func() (string, error) { return r.run(c, program, "") })
 	if err != nil {
 		return fmt.Errorf("without the mutant: %w", err)
 	}
 	if failure != "" {
 		return fmt.Errorf("%s fails without the mutant:\n%s", m.FoundBy, failure)
 	}
-	mutated, err := r.build(c, m.Files)
-	if err != nil {
-		return err
+	if !r.switched[m] {
+		_, after, err := r.patched(m)
+		if err != nil {
+			return err
+		}
+		if program, err = r.build(c, after); err != nil {
+			return err
+		}
+		defer os.Remove(program)
 	}
-	if failure, err = r.run(c, mutated); err == nil && failure == "" {
+	if failure, err = r.run(c, program, m.Name); err == nil && failure == "" {
 		err = fmt.Errorf("the mutant survives %s: %s", m.FoundBy, m.Fault)
 	}
-	return errors.Join(err, os.RemoveAll(filepath.Dir(mutated)))
+	return err
 }
 
 // once returns the result of the first f that was passed with key.
@@ -61,21 +88,19 @@ func once(results *sync.Map, key string, f func() (string, error)) (string, erro
 	return first.(func() (string, error))()
 }
 
-// build returns the path of the program of c, compiled with the patches.
-//
-// Compiling takes longer than most checks, so this module is compiled without optimization
-// or debug information. With -trimpath the build cache serves a clone in any directory.
-func (r *trial) build(c check, patches []FilePatch) (string, error) {
+// build returns the path of the program of c, compiled with the shared files, or own ones in their
+// place. With -trimpath the build cache serves a clone in any directory.
+func (r *trial) build(c check, own map[string]string) (string, error) {
 	dir, err := os.MkdirTemp(r.scratch, "")
 	if err != nil {
 		return "", err
 	}
-	files, err := r.patched(patches)
-	if err == nil && c.layer == Unit && patches != nil {
-		err = r.dropOtherTests(c, files)
-	}
-	if err != nil {
-		return "", err
+	files := maps.Clone(r.shared)
+	maps.Copy(files, own)
+	if c.layer == Unit {
+		if err := r.dropOtherTests(c, files); err != nil {
+			return "", err
+		}
 	}
 	overlay, err := writeOverlay(dir, files)
 	if err != nil {
@@ -85,37 +110,35 @@ func (r *trial) build(c check, patches []FilePatch) (string, error) {
 	if c.layer == Unit {
 		args = []string{"test", "-c", "-vet=off", "-tags=mutants"} // which leaves out tests that are slow to link
 	}
-	cmd := exec.Command("go", append(args, "-trimpath", "-buildvcs=false", "-gcflags=./...=-N -l -dwarf=false", "-ldflags=-s -w",
+	cmd := exec.Command("go", append(args, "-trimpath", "-buildvcs=false", "-gcflags=./...=-dwarf=false", "-ldflags=-s -w",
 		"-overlay", overlay, "-o", program, "./"+c.program)...)
 	cmd.Dir, cmd.Env = r.root, append(os.Environ(), "CGO_ENABLED=0", "GOGC=off", "GOMEMLIMIT=768MiB")
-	if patches != nil {
-		cmd.Env = append(cmd.Env, "GOMAXPROCS=1") // the other cores have their own mutants
-	}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%s does not build: %w\n%s", c.program, err, out)
 	}
 	return program, nil
 }
 
-// patched returns the new text of each file that the patches change.
-func (r *trial) patched(patches []FilePatch) (map[string]string, error) {
-	files := map[string]string{}
-	for _, p := range patches {
+// patched returns the old and the new text of each file that m changes.
+func (r *trial) patched(m *Mutant) (before, after map[string]string, err error) {
+	before, after = map[string]string{}, map[string]string{}
+	for _, p := range m.Files {
 		original, err := os.ReadFile(filepath.Join(r.root, p.Path))
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		if files[p.Path], err = p.Apply(cmp.Or(files[p.Path], string(original))); err != nil {
-			return nil, err
+		before[p.Path] = string(original)
+		if after[p.Path], err = p.Apply(cmp.Or(after[p.Path], before[p.Path])); err != nil {
+			return nil, nil, err
 		}
 	}
-	return files, nil
+	return before, after, nil
 }
 
 var testFunc = regexp.MustCompile(`(?m)^func (Test|Fuzz|Benchmark|Example)\w*\(`)
 
-// dropOtherTests adds the test files of c to files, with all other tests renamed to _. The
-// compiler generates no code for those, which saves a third of its time.
+// dropOtherTests adds the test files of c to files, with the tests that are no checks renamed to _.
+// The compiler generates no code for those, which saves a third of its time.
 func (r *trial) dropOtherTests(c check, files map[string]string) error {
 	tree := os.DirFS(r.root)
 	names, err := fs.Glob(tree, path.Join(c.program, "*_test.go"))
@@ -128,7 +151,7 @@ func (r *trial) dropOtherTests(c check, files map[string]string) error {
 			return err
 		}
 		files[name] = testFunc.ReplaceAllStringFunc(string(text), func(head string) string {
-			if head == "func TestMain(" || head == "func "+c.args[0]+"(" {
+			if r.tests[head[len("func "):len(head)-1]] {
 				return head
 			}
 			return "func _("
@@ -154,16 +177,20 @@ func writeOverlay(dir string, files map[string]string) (string, error) {
 	return name, os.WriteFile(name, list, 0o600)
 }
 
-// run returns how c fails, or "" if it passes. An error means that it did neither.
-func (r *trial) run(c check, program string) (failure string, err error) {
+// run returns how c fails with a mutant turned on, or "" if it passes. An error means that it did neither.
+func (r *trial) run(c check, path, mutant string) (failure string, err error) {
 	var f *Find
+	program := command{path: path, dir: r.root, env: []string{switchVariable + "=" + mutant}}
+	if strings.HasPrefix(c.program, "sim") {
+		program.env = append(program.env, "GOGC=400") // as in make test: their heaps are small
+	}
 	switch c.layer {
 	case Unit:
 		return r.runTest(c, program)
 	case Explorer:
-		f, err = runExplorer(r.root, program, c.args...)
+		f, err = runExplorer(program, c.args...)
 	default:
-		f, err = runExam(r.root, program, c.args...)
+		f, err = runExam(program, c.args...)
 	}
 	if f == nil {
 		return "", err
@@ -171,10 +198,10 @@ func (r *trial) run(c check, program string) (failure string, err error) {
 	return fmt.Sprintf("%+v", *f), nil
 }
 
-func (r *trial) runTest(c check, program string) (failure string, err error) {
+func (r *trial) runTest(c check, program command) (failure string, err error) {
 	name := c.args[0]
-	out, said, failed, err := run(filepath.Join(r.root, c.program), program,
-		"-test.v", "-test.failfast", "-test.timeout", r.timeout.String(), "-test.run", "^"+name+"$")
+	program.dir = filepath.Join(r.root, c.program)
+	out, said, failed, err := program.run("-test.v", "-test.failfast", "-test.timeout", r.timeout.String(), "-test.run", "^"+name+"$")
 	reports := func(result string) bool { return bytes.Contains(out, []byte("--- "+result+": "+name+" (")) }
 	switch {
 	case err != nil:
