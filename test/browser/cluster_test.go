@@ -21,10 +21,10 @@ const (
 
 // startCluster runs three servers until the test ends. It returns the position of their
 // leader, and what that one tells.
-func startCluster(t *testing.T) (c *cluster.Cluster, leader int, report view.Member) {
+func startCluster(t *testing.T, flags ...string) (c *cluster.Cluster, leader int, report view.Member) {
 	t.Helper()
 	c, err := cluster.New(cluster.Options{Nodes: members, Founders: members, Program: testenv.Veche(t), Dir: t.TempDir(),
-		Serve: []string{"--election-timeout", "600ms-1200ms"}}) // a busy browser must not cause an election
+		Serve: append(flags, "--election-timeout", "600ms-1200ms")}) // a busy browser must not cause an election
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,20 +58,13 @@ func put(t *testing.T, c *cluster.Cluster, key string) {
 // is a threshold of make bench; only a much longer wait is a hang.
 func await(t *testing.T, what string, expected time.Duration, ok func() (bool, string)) time.Duration {
 	t.Helper()
-	began, late := time.Now(), time.After(expected+patience)
-	for {
-		done, seen := ok()
-		if done {
-			took := time.Since(began)
-			if took > expected {
-				testenv.TooSlow(t, "waited %v until %s, want at most %v", took, what, expected)
-			}
-			return took
-		}
-		select {
-		case <-late:
-			t.Fatalf("waited %v in vain until %s: %s", time.Since(began), what, seen)
-		case <-time.After(20 * time.Millisecond):
-		}
+	began, seen := time.Now(), ""
+	if !testenv.Await(expected+patience, 20*time.Millisecond, func() (done bool) { done, seen = ok(); return done }) {
+		t.Fatalf("waited %v in vain until %s: %s", time.Since(began), what, seen)
 	}
+	took := time.Since(began)
+	if took > expected {
+		testenv.TooSlow(t, "waited %v until %s, want at most %v", took, what, expected)
+	}
+	return took
 }

@@ -130,7 +130,7 @@ func TestPage_TellsWhatIsWrong(t *testing.T) {
 			for _, k := range []int{0, 2, 4} {
 				silence(&m[k], 4000, "no_answer")
 			}
-		}), []string{"2 of 5 answer this page and know no leader; 3 are needed.", "Look at the pages of n1, n3, n5", "start 1 more of them"}, func() (bool, string) { f := b.facts(); return f["old"] == "n1,n3,n5", f["old"] }},
+		}), []string{"Only 2 of 5 voters can be reached from here, and a leader needs 3.", "Look at the pages of n1, n3, n5", "start 1 more of them"}, func() (bool, string) { f := b.facts(); return f["old"] == "n1,n3,n5", f["old"] }},
 		{"a majority that follows a leader, and does not answer this page", scene(func(m []server.FrameMember) {
 			for _, k := range []int{0, 2, 4} {
 				silence(&m[k], 4000, "no_answer")
@@ -143,7 +143,7 @@ func TestPage_TellsWhatIsWrong(t *testing.T) {
 			}
 			silence(&m[3], 4000, "not_in_time")
 			silence(&m[4], 4000, "not_in_time")
-		}), []string{"1 of 3 answer this page and know no leader; 2 are needed."}, func() (bool, string) {
+		}), []string{"Only 1 of 3 voters can be reached from here, and a leader needs 2."}, func() (bool, string) {
 			hint := js[string](b, `document.getElementById("hint").textContent`)
 			return strings.Contains(hint, "n4: no answer in time"), hint
 		}},

@@ -32,6 +32,11 @@ const (
 	shownMax = 2 * time.Second
 )
 
+// unusedFeatures are those that chromedp turns off, a spare process, and the pages of which Chromium
+// makes its own toolbar. Those take more than half of the CPU time of a start.
+const unusedFeatures = "Translate,BlinkGenPropertyTrees,SpareRendererForSitePerProcess," +
+	"InitialWebUI,PreloadTopChromeWebUI,WebUIReloadButton,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup"
+
 // tab is one page in a browser of its own, with what it said and asked for.
 type tab struct {
 	t   *testing.T
@@ -54,6 +59,7 @@ func open(t *testing.T) *tab {
 	t.Cleanup(cancel)
 	alloc, cancel := chromedp.NewExecAllocator(bounded, append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.UserDataDir(t.TempDir()),
+		chromedp.Flag("disable-features", unusedFeatures),
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("no-pings", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))...)
 	t.Cleanup(cancel)
@@ -229,7 +235,7 @@ func TestPage_ShowsWhoLeadsAndThatItChanges(t *testing.T) {
 	c.Kill(other)
 	await(t, "the page says that the majority is gone", 3*shownMax, func() (bool, string) {
 		f := b.facts()
-		return strings.Contains(f["banner"], "1 of 3 answer this page and know no leader; 2 are needed.") && strings.Contains(f["banner"], fmt.Sprintf("n%d", other+1)) && f["answer"] == "1 of 3", fmt.Sprint(f)
+		return strings.Contains(f["banner"], "Only 1 of 3 voters can be reached from here, and a leader needs 2.") && strings.Contains(f["banner"], fmt.Sprintf("n%d", other+1)) && f["answer"] == "1 of 3", fmt.Sprint(f)
 	})
 	b.pictures(dir, "quorum-lost")
 	light := b.ground("light")

@@ -5,6 +5,7 @@
 //	go run ./web/figures -dir bin/figures
 //
 // With -picture FILE, for `make picture`, it writes the picture of the model in the README.
+// With -dashboard FILE, for the same target, it starts a cluster and writes the picture of its dashboard.
 //
 // What it must never do: draw anything itself, or reach beyond this machine.
 //

@@ -37,10 +37,15 @@ const takesMax = 3 * time.Minute
 func main() {
 	dir := flag.String("dir", "bin/figures", "where the files go")
 	file := flag.String("picture", "", "write the README's picture of the model to this file instead")
+	console := flag.String("dashboard", "", "write the manual's picture of the dashboard to this file instead")
+	program := flag.String("veche", "bin/test/veche", "with -dashboard: the program whose servers are shown")
 	flag.Parse()
 	write, to := run, *dir
 	if *file != "" {
 		write, to = picture, *file
+	}
+	if *console != "" {
+		write, to = func(file string) error { return dashboard(*program, file) }, *console
 	}
 	if err := write(to); err != nil {
 		fmt.Fprintln(os.Stderr, "figures:", err)

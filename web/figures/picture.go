@@ -48,20 +48,25 @@ func picture(file string) error {
 		if _, err := chromedp.Run(ctx, chromedp.Evaluate[bool](pictureMoment, chromedp.EvalAwaitPromise)); err != nil {
 			return err
 		}
-		shot, err := chromedp.Call(ctx, cdppage.CaptureScreenshot, cdppage.CaptureScreenshotParams{})
-		if err != nil {
-			return err
-		}
-		full, err := png.Decode(bytes.NewReader(shot.Data))
-		if err != nil {
-			return err
-		}
-		var small bytes.Buffer
-		if err := (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&small, paletted(full)); err != nil {
-			return err
-		}
-		return os.WriteFile(file, small.Bytes(), 0o644)
+		return capture(ctx, file)
 	})
+}
+
+// capture writes what the browser shows to a small PNG file.
+func capture(ctx context.Context, file string) error {
+	shot, err := chromedp.Call(ctx, cdppage.CaptureScreenshot, cdppage.CaptureScreenshotParams{})
+	if err != nil {
+		return err
+	}
+	full, err := png.Decode(bytes.NewReader(shot.Data))
+	if err != nil {
+		return err
+	}
+	var small bytes.Buffer
+	if err := (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&small, paletted(full)); err != nil {
+		return err
+	}
+	return os.WriteFile(file, small.Bytes(), 0o644)
 }
 
 // paletted returns an image in 256 of its colours, which makes its file less than half as large.

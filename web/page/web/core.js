@@ -294,6 +294,7 @@ const MESSAGES = [
   "snapshot_chunk",
   "digest",
   "room",
+  "value",
 ];
 
 /** Reads one thing after another. */

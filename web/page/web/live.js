@@ -13,6 +13,8 @@ import { Reel, Recording, chatter, lasting, lines, oldAfter } from "./recording.
 import { Faults } from "./faults.js";
 import { build } from "./files.js";
 import { addTraffic } from "./traffic.js";
+import { bestInformed, condition, health, unknownHealth } from "./health.js";
+import { showHealth, showSpace } from "./console.js";
 
 const { t, say, setLang, has } = words;
 /** @typedef {import("./types.js").Server} Server */
@@ -100,7 +102,14 @@ function show() {
   });
   $("matrix").show(reel, at);
   members(merged, at);
-  leases(merged, at);
+  const informed = bestInformed(reel.frame(at).members);
+  leases(informed?.look, !!leader(merged));
+  showSpace(informed?.look.status.limits ?? []);
+  showHealth(
+    silence(at) || $("badge").dataset.as === "lost"
+      ? unknownHealth()
+      : health(reel, merged, quorum(merged), merged.leaderless > oldAfter),
+  );
   facts(reel.frame(at), merged, at);
   gauges(merged, at);
   banner(merged, silence(at));
@@ -172,7 +181,7 @@ function members(s, at) {
       el(
         "tr",
         { tabIndex: 0 },
-        ...Array.from({ length: 9 }, (_, k) => el("td", { className: k > 1 && k < 8 ? "n" : "" })),
+        ...Array.from({ length: 10 }, (_, k) => el("td", { className: k > 2 && k < 9 ? "n" : "" })),
       ),
     );
   s.servers.forEach((v, i) => {
@@ -186,13 +195,16 @@ function members(s, at) {
     const full = page.reel.full(v.id);
     cell(row, 0, v.name + (full === page.viewer ? " " + t("live.m.this") : "")).title = full;
     cell(row, 1, t("role." + as(v))).className = "role " + as(v);
-    cell(row, 2, m?.look ? v.term : "–");
-    cell(row, 3, p ? p.match : lead === v ? v.last : "–");
-    cell(row, 4, p ? Math.max(0, lead ? lead.last - p.match : 0) : lead === v ? 0 : "–");
+    const is = condition(m, page.reel.frame(at).members);
+    cell(row, 2, t("live.is." + is)).className = is === "works" ? "" : "ailing";
+    cell(row, 3, m?.look ? v.term : "–");
+    const matched = p && p.match > 0; // a new leader does not know how much a silent member has
+    cell(row, 4, matched ? p.match : lead === v ? v.last : "–");
+    cell(row, 5, matched ? Math.max(0, lead ? lead.last - p.match : 0) : lead === v ? 0 : "–");
     cell(
       row,
-      5,
-      p && lead
+      6,
+      matched && lead
         ? lead.last > p.match
           ? late(page.reel.behind(at, p.match))
           : t("live.ms", { n: 0 })
@@ -200,15 +212,15 @@ function members(s, at) {
           ? t("live.ms", { n: 0 })
           : "–",
     );
-    cell(row, 6, p ? ms(p.contact, words) : lead && lead !== v ? t("live.never") : "–");
+    cell(row, 7, p ? ms(p.contact, words) : lead && lead !== v ? t("live.never") : "–");
     cell(
       row,
-      7,
+      8,
       m?.look
         ? ms(Math.max(0, m.age_ms) + at - (page.reel.frame(at)?.at ?? at), words)
         : t("live.never"),
     ).title = m?.trouble ? t("live.trouble." + m.trouble) : "";
-    cell(row, 8, m?.client || t("live.unknown"));
+    cell(row, 9, m?.client || t("live.unknown"));
   });
   const silent = s.servers.map((v) => raw(v.id, at)).filter((m) => m?.trouble);
   $("hint").textContent = silent
@@ -219,13 +231,22 @@ function members(s, at) {
 /** A lock or an election; older members and recordings have no value, token and next.
  * @typedef {{name: string, lease: string, waiting: number, value?: string, token?: string, next?: string[]}} Queue */
 
-/** What clients hold by their leases, as the leader knows it, or else the selected server. @param {LiveState} s @param {number} at */
-function leases(s, at) {
-  const look = raw(leader(s)?.id ?? page.selected, at)?.look,
-    /** @type {Queue[]} */ all = look?.queues ?? [],
+/**
+ * Shows what clients hold by their leases.
+ * @param {{leases?: number, queues?: Queue[], queues_cut?: boolean}|undefined} look of the best informed member
+ * @param {boolean} led whether a leader answers
+ */
+function leases(look, led) {
+  const all = look?.queues ?? [],
     body = $("queues");
-  $("p-leases").hidden = !look?.leases; // older recordings have none
-  if (!look?.leases) return;
+  $("p-leases").hidden = look?.leases === undefined; // older recordings have none
+  if (look?.leases === undefined) return;
+  body.classList.toggle("stale", !led);
+  $("queues-note").textContent = !all.length
+    ? t("live.leases.none")
+    : led
+      ? ""
+      : t("live.leases.stale");
   $("leased").textContent =
     t("live.leases.n", { n: look.leases }) + (look.queues_cut ? " " + t("live.leases.cut") : "");
   while (body.childElementCount > all.length) body.lastElementChild.remove();
@@ -365,7 +386,7 @@ function gauges(s, at) {
   $("churn").parentElement.classList.toggle("warn", changes > 3);
   const q = quorum(s)[0];
   $("answer").textContent = q ? t("live.f.of", { a: q.answer, b: q.of }) : "–";
-  $("answer").parentElement.classList.toggle("warn", !!q && q.answer < q.need);
+  $("answer").parentElement.classList.toggle("warn", !!q && q.answer < q.of);
 }
 
 /** How many voters answer and how many are needed: of the newest configuration, both halves of a joint one. @param {LiveState} s */
@@ -384,6 +405,7 @@ function quorum(s) {
           ),
       );
       return {
+        voters: ids,
         of: ids.length,
         answer: ids.length - lost.length,
         need: Math.floor(ids.length / 2) + 1,
