@@ -157,5 +157,25 @@ func TestFounding_TokensBeginFromTheDate(t *testing.T) {
 	b.leave()
 	all[0].leave()
 	s.run("recover", "--data-dir=a.veche", "--yes", "--bump-revision=3600000000").out.await("warning", "ahead of this machine's date")
-	s.voter("a", two).log.await("WARN", "no members of this cluster: b.")
+	s.voter("a", two).log.await("WARN", "not members of this cluster: b.")
+}
+
+// Goal: any two of three restored voters elect a master, with a higher token. Method: restore the
+// backup of a lone voter for a list of three, and start the last two.
+func TestFounding_RestoredVotersElect(t *testing.T) {
+	s, at := emptyStage(t, 4)
+	a := s.voter("a", "--peers=a="+at[0], "--listen-client", at[3])
+	before := a.token()
+	s.run("backup", "--endpoints", at[3], "backup")
+	a.leave()
+	list := fmt.Sprintf("a=%s,b=%s,c=%s", at[0], at[1], at[2])
+	for _, name := range []string{"b", "c"} {
+		s.run("restore", "backup", "--name", name, "--initial-cluster", list)
+	}
+	b := s.voter("b", "--peers", list)
+	b.log.await("waits until 2 of the 3 voters")
+	s.voter("c", "--peers", list, "--check=false")
+	if after := b.token(); after <= before {
+		t.Errorf("the token %d follows %d", after, before)
+	}
 }

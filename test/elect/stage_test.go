@@ -44,12 +44,7 @@ func program(t *testing.T) string {
 	return testenv.Veche(t)
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
+func must[T any](v T, err error) T { testenv.Must(err); return v }
 
 // stage is a cluster, and a directory in which processes run.
 type stage struct {

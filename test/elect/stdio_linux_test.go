@@ -162,7 +162,7 @@ func TestStdio_LogCountsTheTimeThatTheApplicationWasFrozen(t *testing.T) {
 	a.out.await("elected job")
 	a.out.await("valid")
 	asks.Stop()
-	a.log.await("term ended", "no ask was read")
+	a.log.await("term ended", "read no request from the application")
 	_, gap, _ := strings.Cut(a.log.await("handed over"), "without_master=")
 	if must(time.ParseDuration(gap)) < time.Second {
 		t.Errorf("the log says that there was no master for %s, after 2 s of silence", gap)

@@ -111,6 +111,9 @@ func start(t *testing.T, kind string, flags ...string) *cluster {
 	opts := launcher.Options{Nodes: members + 1, Founders: members, Dir: t.TempDir(), Program: p.veche, Serve: flags}
 	if kind == "etcd" {
 		opts.Program, opts.Etcd = p.etcd, true
+		if !bench { // only its answers count, and no test cuts its power
+			opts.Serve = append([]string{"--unsafe-no-fsync"}, flags...)
+		}
 	}
 	servers, err := launcher.New(opts)
 	if err != nil {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"veche/internal/testenv"
 )
 
 // get requests a path of a member, and returns the status code and the body.
@@ -30,13 +32,8 @@ func (c *cluster) get(t *testing.T, member int, path string) (int, string) {
 // await waits until done returns true.
 func await(t *testing.T, what string, done func() bool) {
 	t.Helper()
-	late := time.After(readyMax)
-	for !done() {
-		select {
-		case <-late:
-			t.Fatalf("not within %v: %s", readyMax, what)
-		case <-time.After(50 * time.Millisecond):
-		}
+	if !testenv.Await(readyMax, 50*time.Millisecond, done) {
+		t.Fatalf("not within %v: %s", readyMax, what)
 	}
 }
 

@@ -5,8 +5,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"veche/internal/testenv"
 )
@@ -37,6 +39,82 @@ func TestClients_AsDocumented(t *testing.T) {
 			if err != nil || !strings.Contains(string(out), want) {
 				t.Fatalf("%s\n%v, want %q in:\n%s", script, err, want, out)
 			}
+		}
+	}
+}
+
+// Goal: the commands of docs/users.md confine a user to its prefix. Method: run them, with a flag
+// in place of the prompt for a password, and make the page's check.
+func TestUsers_EnablingAsDocumented(t *testing.T) {
+	testenv.Parallel(t)
+	c := start(t, "veche")
+	script := strings.ReplaceAll(testenv.CodeBlocks(t, "../../docs/users.md", "sh", 3)[0], "user add", "user add --new-user-password=secret")
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec", script+"etcdctl --user app:secret put job/test 1; ! etcdctl --user app:secret put other 1")
+	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(built(t).etcdctl)+":"+os.Getenv("PATH"),
+		"ETCDCTL_ENDPOINTS="+c.endpoints[0], "ETCDCTL_COMMAND_TIMEOUT="+readyMax.String(), "ETCDCTL_DIAL_TIMEOUT="+readyMax.String())
+	out, err := cmd.CombinedOutput()
+	for _, want := range []string{"Authentication Enabled\nOK\n", "permission denied"} {
+		if err != nil || !strings.Contains(string(out), want) {
+			t.Fatalf("%v, want %q in:\n%s", err, want, out)
+		}
+	}
+}
+
+// Goal: docs/users.md leads back from a lost root password, and loses nothing. Method: follow its
+// steps on one member of three that have only passwords.
+func TestUsers_LostRootPasswordAsDocumented(t *testing.T) {
+	testenv.Parallel(t)
+	c := start(t, "veche")
+	ctl := func(member int, args string) string {
+		t.Helper()
+		a := c.ctl(member, "", strings.Fields(args)...)
+		for late := time.Now().Add(readyMax); a.code != 0 && time.Now().Before(late); {
+			a = c.ctl(member, "", strings.Fields(args)...) // it waits for a member that starts
+		}
+		if a.code != 0 {
+			t.Fatalf("etcdctl %s: %s\n%s", args, a.err, c.servers.Log(member))
+		}
+		return a.out
+	}
+	for _, args := range []string{"put key kept", "user add root:lost", "user grant-role root root", "auth enable"} {
+		ctl(0, args)
+	}
+	const page = "../../docs/users.md"
+	dir, blocks := t.TempDir(), testenv.CodeBlocks(t, page, "sh", 3)
+	run := func(script string) (string, error) {
+		cmd := exec.CommandContext(t.Context(), "sh", "-ec", strings.ReplaceAll(script, "127.0.0.1:2379", c.endpoints[0]))
+		cmd.Dir, cmd.Stdin = dir, strings.NewReader("found\n")
+		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(built(t).etcdctl)+":"+os.Getenv("PATH"))
+		out, err := cmd.CombinedOutput()
+		return string(out), err
+	}
+	restart := func(args []string) {
+		c.kill(0)
+		c.servers.Nodes[0].Args = args
+		c.run(t, 0)
+	}
+	if out, err := run(blocks[1]); err != nil {
+		t.Fatal(err, out)
+	}
+	usual := c.servers.Nodes[0].Args
+	rescue := slices.Clone(usual)
+	for flag := range strings.FieldsSeq(testenv.CodeBlocks(t, page, "text", 2)[1]) {
+		rescue = append(rescue, strings.NewReplacer("127.0.0.1:2379", c.endpoints[0], "=rescue/", "="+dir+"/rescue/").Replace(flag))
+	}
+	restart(rescue)
+	for late := time.Now().Add(readyMax); ; {
+		out, err := run(blocks[2])
+		if err == nil && strings.Contains(out, "Password updated") {
+			break
+		}
+		if time.Now().After(late) {
+			t.Fatalf("%v: %s\n%s", err, out, c.servers.Log(0))
+		}
+	}
+	restart(usual)
+	for member := range members {
+		if out := ctl(member, "--user root:found get key"); out != "key\nkept\n" || c.ctl(member, "", "--user", "root:lost", "get", "key").code == 0 {
+			t.Errorf("member %d answers %q, or takes the old password", member, out)
 		}
 	}
 }

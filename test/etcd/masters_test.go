@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	launcher "veche/cluster"
+	"veche/internal/beam"
 )
 
 const (
@@ -183,28 +183,15 @@ func threeKinds(t *testing.T, servers []string) []*masters {
 	if out, err := exec.Command(program(t, "erlc", "erlang-base"), "-Wall", "-Werror", "-o", dir, filepath.Join(examples, "master.erl")).CombinedOutput(); err != nil {
 		t.Fatalf("compile master.erl: %v\n%s", err, out)
 	}
-	// The nodes find each other by epmd. This one is theirs alone, and ends with the test.
-	held, claims, err := launcher.HoldPorts(1)
+	network, err := beam.NewNetwork(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { claims[0].Close() })
-	held[0].Close()
-	environment := append(os.Environ(), "HOME="+dir, "ERL_EPMD_ADDRESS=127.0.0.1", "ERL_EPMD_PORT="+strconv.Itoa(held[0].Addr().(*net.TCPAddr).Port))
-	epmd := exec.Command(program(t, "epmd", "erlang-base"))
-	epmd.Env = environment
-	if err := epmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = epmd.Process.Kill()
-		_ = epmd.Wait()
-	})
+	t.Cleanup(network.Close)
 	all := []*masters{
 		{kind: "erlang", command: func(name string, endpoints []string) *exec.Cmd {
-			p := exec.Command(erl, slices.Concat([]string{"-noinput", "-start_epmd", "false", "-kernel", "inet_dist_use_interface", "{127,0,0,1}",
-				"-sname", name + "@localhost", "-pa", dir, "-run", "master", "main", "erlang"}, endpoints)...)
-			p.Env = environment
+			p := exec.Command(erl, slices.Concat([]string{"-noinput", "-sname", name + "@localhost", "-pa", dir, "-run", "master", "main", "erlang"}, endpoints)...)
+			p.Env = network.Env
 			return p
 		}},
 		{kind: "python", command: func(name string, endpoints []string) *exec.Cmd {

@@ -45,6 +45,7 @@ type side struct {
 // progress, which is told when all events are, and compare what each watcher got. How
 // events are put together into responses depends on time, and is left out.
 func TestWatch_TellsTheSameAsEtcd(t *testing.T) {
+	t.Parallel() // it mostly waits for etcd, which serves watchers that are behind every 100 ms
 	veche, etcd := start(t, "veche"), start(t, "etcd")
 	first := seedOf(t)
 	for seed := first; seed < first+watchSeeds; seed++ {

@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"veche/cluster"
+	"veche/internal/testenv"
 	"veche/internal/view"
 	"veche/raft"
 	"veche/server"
@@ -371,13 +372,8 @@ func (c *fleet) leader(except ...int) (int, uint64) {
 
 // await waits until ok.
 func await(what string, max time.Duration, ok func() bool) error {
-	late := time.After(max)
-	for !ok() {
-		select {
-		case <-late:
-			return fmt.Errorf("waited %v in vain until %s", max, what)
-		case <-time.After(lookEvery):
-		}
+	if !testenv.Await(max, lookEvery, ok) {
+		return fmt.Errorf("waited %v in vain until %s", max, what)
 	}
 	return nil
 }

@@ -328,7 +328,7 @@ func rollingUpgrade(s *stage) error {
 	if err != nil {
 		return err
 	}
-	if !strings.Contains(said, "first the one, then the other") {
+	if !strings.Contains(said, "so this takes two steps") {
 		return fmt.Errorf("it did not go in two steps: %s", said)
 	}
 	// One after the other becomes today's program.

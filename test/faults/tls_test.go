@@ -23,7 +23,7 @@ func TestTLS_AsDocumented(t *testing.T) {
 	}
 	var blocks []string
 	for k, part := range strings.Split(strings.ReplaceAll(string(text), "10.0.0.", "10.83.0."), "```") {
-		if k%2 == 1 {
+		if k%2 == 1 && !strings.HasPrefix(part, "text\n") { // test/walkthrough compares the output
 			_, part, _ = strings.Cut(part, "\n")
 			blocks = append(blocks, part)
 		}

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"veche/internal/testenv"
 )
 
 // place is a directory and additional variables for commands.
@@ -66,12 +68,7 @@ func read(t *testing.T, dir, name string) string {
 	return string(b)
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testenv.Check
 
 func equal(t *testing.T, what, got, want string) {
 	t.Helper()

@@ -86,6 +86,8 @@ func TestKubernetes_RunsOnVeche(t *testing.T) {
 	pods := []string{"get", "pods", "-n", "veche", "-o", "name", "--sort-by", "metadata.name"}
 	p.await("pod/veche-0\npod/veche-1\npod/veche-2\n", readyMax, pods...)
 
+	p.setEnvAndApply(manifest)
+
 	leader, _, err := c.AwaitLeader(ctx)
 	if err != nil {
 		t.Fatal(err)
@@ -95,6 +97,29 @@ func TestKubernetes_RunsOnVeche(t *testing.T) {
 		t.Fatal(err, out)
 	}
 	p.await("pod/veche-0\npod/veche-1\n", readyMax, pods...)
+}
+
+// setEnvAndApply runs the kubectl set env of the manifest's README, and applies the manifest again. The
+// servers must then have VECHE_JOIN and no list of founders, since they refuse both together.
+func (p *controlPlane) setEnvAndApply(manifest string) {
+	p.t.Helper()
+	readme, err := os.ReadFile(filepath.Join(filepath.Dir(manifest), "README.md"))
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	_, command, _ := strings.Cut(string(readme), "```sh\nkubectl ")
+	command, _, _ = strings.Cut(strings.ReplaceAll(command, "\\\n", ""), "\n")
+	for _, args := range [][]string{strings.Fields(command), {"apply", "-f", manifest}} {
+		if out, err := p.kubectl(args...); err != nil {
+			p.t.Fatal(args, err, out)
+		}
+	}
+	out, err := p.kubectl("-n", "veche", "set", "env", "statefulset/veche", "--list")
+	if err != nil || !strings.Contains(out, "\nVECHE_INITIAL_CLUSTER=\n") || !strings.Contains(out, "\nVECHE_JOIN=veche-0.") {
+		p.t.Errorf("after set env and apply, the variables are %s: %v", out, err)
+	}
+	p.await("kubernetes.io/hostname", readyMax, "get", "-n", "veche", "pod/veche-0", "-o",
+		"jsonpath={.spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].topologyKey}")
 }
 
 // startAPIServer starts an API server with the flags of its store, and waits until it is ready.

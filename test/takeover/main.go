@@ -34,7 +34,10 @@ var contender []byte
 type tools struct{ programs, ebin string }
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	// A closed output must not end this process before its nodes. SIGPIPE cannot cancel the run, since
+	// a proxy's write to a killed node raises it too.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	err := execute(ctx, os.Args[1:])
 	stop()
 	if err != nil {

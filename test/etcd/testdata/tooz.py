@@ -15,7 +15,21 @@ import etcd3gw
 from etcd3gw.client import Etcd3Client
 
 etcd3gw.client = Etcd3Client  # the function of this name does not know all that tooz gives it
+from tooz.drivers.etcd3gw import Etcd3Lock
 from tooz.tests.test_coordination import TestAPI
+
+
+def acquire(lock, *args, unordered=Etcd3Lock.acquire, **options):
+    """The driver may note that one thread has a lock before it notes that another has released it,
+    and then forgets the lock. So it is noted again once the release has ended."""
+    acquired = unordered(lock, *args, **options)
+    if acquired:
+        with lock._exclusive_access:
+            lock._coord._acquired_locks.add(lock)
+    return acquired
+
+
+Etcd3Lock.acquire = acquire
 
 
 def kill_leader():

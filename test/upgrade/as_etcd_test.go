@@ -1,0 +1,31 @@
+//go:build upgrade
+
+package upgrade
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Goal: called as etcd, a server opens a directory that has no folder member, keeps its hour of history, and
+// leaves a directory that the release opens again. Method: roll there and back, and there again.
+func TestRolling_CalledAsEtcd(t *testing.T) {
+	fromEach(t, "a98f0ad", func(t *testing.T, released string) {
+		s := start(t, released, "--log-level=info")
+		s.must(s.put(0, "early"))
+		s.Opts.Etcd = true
+		for _, program := range []string{released, current, released, current} {
+			link := filepath.Join(t.TempDir(), "etcd")
+			s.must(os.Symlink(program, link))
+			s.launch(0, link)
+			s.awaitRecorded(0, program)
+			s.has(0, "early")
+		}
+		log := s.Log(0)
+		if _, err := os.Stat(s.Nodes[0].Dir + "/member/snap"); err != nil || strings.Count(log, "discarded after an hour") != 2 || strings.Contains(log, "member was removed") {
+			t.Errorf("the guard: %v", err)
+		}
+	})
+}

@@ -1,0 +1,60 @@
+//go:build upgrade
+
+package upgrade
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"veche/internal/testenv"
+)
+
+// varying matches the ids, and who leads in which term.
+var varying = regexp.MustCompile(`\b[0-9a-f]{12,}\b|n\d leads in term \d+`)
+
+// Goal: the procedure of docs/upgrading.md upgrades a cluster of each release that can roll. Method:
+// run its commands around each restart, compare their output with the page, and read an earlier key.
+func TestUpgrading_AsDocumented(t *testing.T) {
+	const page = "../../docs/upgrading.md"
+	commands, shown := testenv.CodeBlocks(t, page, "sh", 3), testenv.CodeBlocks(t, page, "text", 3)
+	fromEach(t, "a1b0932", func(t *testing.T, released string) {
+		s, dir := start(t, released), t.TempDir()
+		var pairs []string
+		for i, n := range s.Nodes {
+			pairs = append(pairs, fmt.Sprintf("10.0.0.%d:2379", i+1), n.Client, fmt.Sprintf("10.0.0.%d:2380", i+1), n.Peer)
+		}
+		addresses := strings.NewReplacer(pairs...)
+		shape := func(text string) string {
+			return strings.Join(strings.Fields(varying.ReplaceAllString(strings.ReplaceAll(addresses.Replace(text), "...", ""), "#")), " ")
+		}
+		step := func(command, want string) {
+			t.Helper()
+			var last string
+			defer func() { t.Logf("%s%s", command, last) }()
+			s.await("the command succeeds and prints\n"+want, func() bool {
+				cmd := exec.CommandContext(s.ctx, "sh", "-ec", addresses.Replace(command))
+				cmd.Dir, cmd.Env = dir, append(os.Environ(), "PATH="+filepath.Dir(current)+":"+os.Getenv("PATH"))
+				out, err := cmd.CombinedOutput()
+				if len(out) > 0 {
+					last = string(out)
+				}
+				return err == nil && strings.Contains(shape(string(out)), shape(want))
+			})
+		}
+		s.await("a key is written", func() bool { return s.put(0, "kept") == nil })
+		step(commands[0], "before-upgrade.backup")
+		for i := range s.Nodes {
+			s.launch(i, current)
+			step(commands[1], shown[0])
+		}
+		step(commands[2], shown[1])
+		for i := range s.Nodes {
+			s.has(i, "kept")
+		}
+	})
+}
