@@ -25,14 +25,24 @@ def await_queue(steward, name, *values):
 
 
 def application(code):
-    """Start a program in a process group of its own."""
-    head = "import os, signal, sys, time, veche\nENDPOINT = os.environ['ENDPOINT']\n"
+    """Start a program in a process group of its own. If it hangs, it prints its stacks."""
+    head = """import faulthandler, os, signal, sys, threading, time, veche
+faulthandler.dump_traceback_later(50)
+ENDPOINT = os.environ["ENDPOINT"]
+"""
     return subprocess.Popen(
         [sys.executable, "-uc", head + code], stdout=subprocess.PIPE, text=True, start_new_session=True
     )
 
 
 class Threads(unittest.TestCase):
+    def assert_ends(self, code, status=0):
+        with application(code) as program:
+            try:
+                self.assertEqual(program.wait(60), status)
+            finally:
+                program.kill()
+
     def test_wrong_settings(self):
         for want, settings in {"--ttl": {"ttl": 0.001}, "no-such-keys": {"tls": "no-such-keys"}}.items():
             with self.assertRaisesRegex(veche.Refused, want):
@@ -150,11 +160,53 @@ with veche.Steward(endpoints=ENDPOINT, ttl=30) as steward:
             while not term.ended.wait(n % 2 / 1e6):
                 pass
 """
-        with application(code) as program:
-            try:
-                self.assertEqual(program.wait(60), 0)
-            finally:
-                program.kill()
+        self.assert_ends(code)
+
+    def test_timeout_passes_in_a_signal_handler(self) -> None:
+        """Goal: a wait ends even if its time runs out while it is interrupted.
+
+        Method: a handler outlasts the timeout. That is repeated until the signal has met the wait.
+        """
+        code = """
+def handler(_, frame):
+    met.append(frame.f_globals["__name__"] == "veche._signal")
+    time.sleep(0.2)
+
+def lead(timeout):
+    try:
+        other.lead("slow handler", timeout=timeout).__enter__()
+    except TimeoutError:
+        pass
+
+signal.signal(signal.SIGALRM, handler)
+with veche.Steward(endpoints=ENDPOINT, ttl=30) as steward, steward.lead("slow handler") as term:
+    with veche.Steward(endpoints=ENDPOINT, ttl=30) as other:
+        for wait in (term.ended.wait, lead):
+            met = []
+            while not any(met):
+                signal.setitimer(signal.ITIMER_REAL, 0.05)
+                assert not wait(0.1)
+"""
+        self.assert_ends(code)
+
+    def test_signal_reaches_another_thread(self) -> None:
+        """Goal: the handler runs although its signal does not interrupt the main thread's wait.
+
+        Method: once that wait has begun, another thread sends the signal to itself.
+        """
+        code = """
+def send():
+    while not term.ended._changed.listeners:
+        time.sleep(0.01)
+    time.sleep(0.05)
+    signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
+
+signal.signal(signal.SIGTERM, lambda *_: campaign.resign())
+with veche.Steward(endpoints=ENDPOINT, ttl=30) as steward, (campaign := steward.lead("thread")) as term:
+    threading.Thread(target=send).start()
+    term.ended.wait()
+"""
+        self.assert_ends(code)
 
     def test_every_end_hands_over(self) -> None:
         """The TTL is longer than the successor's patience, so its term proves a release."""
@@ -203,11 +255,7 @@ with veche.Steward(endpoints=ENDPOINT, ttl=600) as steward, (campaign := steward
 with veche.Steward(endpoints=ENDPOINT, kill_overdue=True) as steward, steward.lead("overdue"):
     os.kill(os.getpid(), signal.SIGSTOP)
 """
-        with application(code) as program:
-            try:
-                self.assertEqual(program.wait(60), -signal.SIGKILL)
-            finally:
-                program.kill()
+        self.assert_ends(code, -signal.SIGKILL)
 
 
 class Tasks(unittest.IsolatedAsyncioTestCase):

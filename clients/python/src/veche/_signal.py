@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import queue
+import math
 import threading
 import time
 from collections.abc import Callable, Iterator
 from typing import TypeVar
 
 T = TypeVar("T")
+
+# For how many seconds the main thread blocks at a time. Only that thread runs signal handlers, and a signal
+# does not wake it if it arrives just before the thread blocks, or at another thread.
+_MAIN_BLOCK_MAX = 0.25
 
 
 def in_loop(call: Callable[[], object]) -> Callable[[], None]:
@@ -50,13 +54,19 @@ class Signal:
 
     def wait_for(self, poll: Callable[[], T | None], timeout: float | None) -> T | None:
         """Like wait, but return None after the timeout."""
-        woken: queue.SimpleQueue[None] = queue.SimpleQueue()
-        begun = time.monotonic()
-        with self._listening(lambda: woken.put(None)):
+        # Released to wake the waiter. A SimpleQueue would not do: in Python 3.11, its get blocks forever
+        # if the timeout passes while the thread is interrupted.
+        woken = threading.Lock()
+        woken.acquire()
+
+        def wake() -> None:
+            with contextlib.suppress(RuntimeError):  # it is released already
+                woken.release()
+
+        deadline = math.inf if timeout is None else time.monotonic() + timeout
+        with self._listening(wake):
             while (result := poll()) is None:
-                try:
-                    woken.get(timeout=_left(begun, timeout))
-                except queue.Empty:
+                if not _acquire(woken, deadline):
                     return None
             return result
 
@@ -105,5 +115,11 @@ class Flag(threading.Event):
         return bool(self._changed.wait_for(lambda: self._raised or None, timeout))
 
 
-def _left(begun: float, timeout: float | None) -> float | None:
-    return None if timeout is None else max(0, timeout - (time.monotonic() - begun))
+def _acquire(lock: threading.Lock, deadline: float) -> bool:
+    """Acquire a lock, and report whether that succeeded by a time of time.monotonic."""
+    main = threading.get_ident() == threading.main_thread().ident
+    longest = _MAIN_BLOCK_MAX if main else threading.TIMEOUT_MAX
+    while (left := deadline - time.monotonic()) > longest:
+        if lock.acquire(timeout=longest):
+            return True
+    return lock.acquire(timeout=max(0, left))
