@@ -18,11 +18,14 @@ USUAL_BIN = $(shell own="$$(go env GOPATH | cut -d: -f1)/bin"; for d in "$$own" 
 	if echo ":$$PATH:" | grep -qF ":$$d:" && { [ -w "$$d" ] || [ ! -e "$$d" ]; }; then echo "$$d"; exit; fi; done; echo "$$own")
 BINDIR = $(if $(PREFIX),$(patsubst ~/%,$(HOME)/%,$(PREFIX)/bin),$(or $(shell go env GOBIN),$(USUAL_BIN)))
 
+##@ Install and release
+## install the program; PREFIX selects the place
 install: build
 	mkdir -p "$(DESTDIR)$(BINDIR)"
 	install -m 755 bin/veche "$(DESTDIR)$(BINDIR)/veche"
 	@[ -n "$(DESTDIR)" ] || [ "$$(command -v veche)" = "$(BINDIR)/veche" ] || echo 'To run it as veche: export PATH="$(BINDIR):$$PATH"'
 
+## give the module its public path for a release
 release: ; @go run ./internal/release -module '$(MODULE)' -version '$(VERSION)'
 
 # The licences and notices of all that the program links, which must accompany it. Some
@@ -39,6 +42,7 @@ bin/THIRD-PARTY.txt:
 	done >$@
 
 # bin/package holds the files of one platform at a time.
+## build archives and packages into dist
 dist: build bin/THIRD-PARTY.txt
 	@echo '$(VERSION)' | grep -qE '^v?[0-9]+\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?$$' || { echo 'VERSION must be like v0.1.0' >&2; exit 2; }
 	rm -rf dist bin/package && mkdir -p dist bin/package/completions bin/package/doc
@@ -57,9 +61,11 @@ dist: build bin/THIRD-PARTY.txt
 	cd dist && $$(command -v sha256sum || echo shasum -a 256) veche_* >SHA256SUMS && cat SHA256SUMS
 
 # With several packages go build compiles and does not link.
+## compile for all platforms
 cross:
 	@set -e; build() { echo "$$*"; CGO_ENABLED=0 GOOS=$${1%/*} GOARCH=$${1#*/} go build -trimpath . $$2; }; \
 	for p in $(LIBRARY_PLATFORMS); do build $$p ./examples/kv; done; \
 	for p in $(PLATFORMS); do build $$p ./cmd/veche; done
 
+## test installing and the packages
 test-install: ; CGO_ENABLED=0 $(TEST) -trimpath -tags install -v ./test/install

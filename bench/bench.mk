@@ -1,0 +1,38 @@
+# The benchmarks; docs/figures.md has their results. The Makefile includes this file.
+
+##@ Benchmarks
+.PHONY: bench bench-smoke bench-limits bench-kv bench-store bench-large bench-scrub bench-engines bench-elect bench-hashicorp
+BENCHMARKS = go test -timeout 60m -vet=off -run '^$$' -bench . $$(grep -rl --include='*_test.go' '^func Benchmark' . | sed 's,/[^/]*$$,,' | sort -u)
+## run Go's benchmarks, fail-over and the speed thresholds
+bench:
+	$(BENCHMARKS)
+	$(VECHE) bench failover --compare plain,timeouts
+	$(MAKE) bench-limits
+## run each of Go's benchmarks briefly
+bench-smoke: bin/test/veche ; $(PREBUILT) $(BENCHMARKS) -benchtime 2x
+# The tests that have speed thresholds, one at a time, with the thresholds enforced.
+bench-limits: export VECHE_BENCH = 1
+## run the tests that have speed thresholds
+bench-limits: suites
+	$(PREBUILT) $(TEST) -p 1 ./bench ./host ./server ./transport ./sim/check
+	$(ETCD_TEST) -parallel 1 -run 'Failover|ManyEnd|Crowd|OneMaster'
+	$(MAKE) -k test-browser test-faults
+## measure puts, reads and watches beside etcd
+bench-kv:
+	cd test/etcd && go build -o ../../bin/etcd go.etcd.io/etcd/server/v3
+	$(VECHE) bench kv --etcd bin/etcd $(ARGS)
+# With OTHER=FILE, it compares with that build of veche instead of etcd.
+## measure a full store beside etcd
+bench-store: $(if $(OTHER),,bin/test/etcd) ; $(VECHE) bench store $(if $(OTHER),--veche $(OTHER),--etcd bin/test/etcd) $(ARGS)
+# Needs more than 38 GiB of disk.
+## measure catch-up with more data than memory
+bench-large: ; $(VECHE) bench large $(ARGS)
+## measure what the scrub costs
+bench-scrub: bin/test/veche ; VECHE_BENCH=1 $(PREBUILT) $(TEST) -v -run '^$$' -bench 'Scrub/$(ARGS)' -benchtime 1x ./bench
+# Needs 6 GiB of disk. Without cgo, as in a release.
+## compare engines for the values on disk
+bench-engines: ; VECHE_BENCH=1 CGO_ENABLED=0 $(TEST) -run '^$$' -bench 'Candidates/$(ARGS)' ./internal/engine
+## measure a master's takeover beside its peers
+bench-elect: have-erlang bin/test/veche bin/test/etcd bin/test/etcdctl ; @go run ./test/takeover bench $(ARGS)
+## measure the library beside hashicorp/raft
+bench-hashicorp: ; cd test/hashicorp && go run . $(ARGS)

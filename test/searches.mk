@@ -1,0 +1,71 @@
+# The long searches; see docs/testing.md. The Makefile includes this file.
+
+# The size of make test-long: simulator seeds, time for each fuzz target, changes of leader, simulated
+# terms with the model and on Raft, cases for each property, requests that are compared with etcd, length of the soak, faults for
+# veche elect. STATES bounds the explorer.
+SEEDS = 7000
+FUZZ = 5s
+CHANGES = 10000
+TERMS = 500000
+RAFT_TERMS = 100000
+SPACE_SEEDS = 3000
+CHECKS = 1000
+DIFF = 50000
+FOR = 20m
+FAULTS = 200
+# The length of the run with little memory and disk.
+TIGHT = 20m
+# The numbers of members that the seeds take in turn.
+SIZES = 1,2,3,4,5,6,7
+
+##@ Long searches
+.PHONY: test-long search power-cuts fixed-seeds seeds terms space changes large-restore properties explore lab-long fuzz compare-etcd elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight elect-scale
+# Draws a seed, unless SEED is given on the command line.
+## run all but the last of these, with a new seed
+test-long:
+	env -u RAPID_SEED -u VECHE_TEST_SEED -u VECHE_FAULTS_SEED $(MAKE) -k search SEED=$(if $(filter file,$(origin SEED)),$(shell date +%s),$(SEED))
+search: power-cuts fixed-seeds seeds terms space changes large-restore properties explore lab-long fuzz compare-etcd elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight
+## interrupt Pebble at random moments
+power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/engine -args -power-cuts $(or $(CUTS),1000)
+## run 1,000 fixed seeds of the simulator
+fixed-seeds: ; $(LAZY_GC) $(TEST) -v -run HoldInvariants ./sim/check -args -seeds 1000
+## run random seeds of the simulator
+seeds: ; $(LAZY_GC) $(VECHE) sim run --seeds $(SEEDS) --first $(SEED)0001 --sizes $(SIZES) --full --keep sim/check/testdata/seeds
+## simulate masters' terms
+terms: ; $(LAZY_GC) $(TEST) -v -run NeverTwo ./sim/terms -args -terms $(TERMS) -raft-terms $(RAFT_TERMS)
+## simulate full and damaged disks
+space: ; $(LAZY_GC) $(TEST) -v ./sim/space -args -seeds $(SPACE_SEEDS) -first $(SEED)0001
+## change the leader while its timing moves
+changes: ; $(TEST) -v -run TimingMoves . -args -changes $(CHANGES)
+## restore a large backup of the library
+large-restore: ; $(TEST) -v -run InBoundedMemory . -args -backup-mib 1024 -backup-log-mib 0
+## run more cases of the property tests
+properties: ; RAPID_CHECKS=$(CHECKS) $(TEST) . ./raft ./internal/replica ./store ./internal/watch ./internal/service ./internal/etcdapi ./internal/monitor
+## visit all states of a few cores
+explore: ; $(VECHE) sim explore $(if $(STATES),--states $(STATES))
+## run make lab with all its seeds
+lab-long: ; $(MAKE) lab FEWER_SEEDS=
+## run each fuzz target
+fuzz: ; go run ./test/fuzz -time $(FUZZ)
+## compare random requests with etcd's answers
+compare-etcd: bin/test/veche bin/test/etcd bin/test/etcdctl ; $(ETCD_TEST) -run 'RandomRequests|TellsTheSame' -diff $(DIFF)
+## run veche elect under faults
+elect-faults: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run Elect_NeverTwo ./test/faults -args -elect-faults $(FAULTS)
+## fill servers in small containers
+memory-limits: bin/test/veche ; $(PREBUILT) $(TEST) -v -run '^TestMemory_' ./cmd/veche -args -memory-matrix
+## run the tools on a large store
+large-tools: bin/test/veche ; $(PREBUILT) $(TEST) -v -run '^TestTools_' ./cmd/veche -args -large-tools
+## roll clusters over from earlier releases
+older-upgrades: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 4 -tags upgrade,older -v ./test/upgrade
+# Needs 10 GiB of memory, and 20,000 files for each process.
+## kill the leader under 15,000 clients
+crowd: bin/test/veche bin/test/etcdctl ; $(ETCD_TEST) -run Crowd_ -crowd 15000 -crowd-ttl $(or $(TTL),60s)
+# Needs 15 GiB of disk.
+## replace a member that has 1 GiB
+large-replacement: bin/test/veche bin/test/etcdctl ; $(ETCD_TEST) -run Replacement_ -replaced-mib 1024
+## run servers under faults for a long time
+soak: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run LongRun ./test/faults -args -for $(FOR)
+## run servers with little memory and disk for a long time
+tight: bin/test/veche ; $(PREBUILT) $(TEST) -timeout 0 -tags faults -v -run LongRun ./test/volumes -args -for $(TIGHT)
+## run 10,000 elections
+elect-scale: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run Elect_Scale ./test/faults -args -elect-scale $(or $(TTL),2s)

@@ -1,0 +1,69 @@
+# The suites that .ci/run adds to make test; see docs/testing.md. The Makefile includes this file.
+
+.PHONY: bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/test/etcdutl
+# The programs that tests start. go build leaves a file alone that is up to date.
+bin/test/veche: model ; go build -buildvcs=false -o $@ ./cmd/veche
+bin/test/veche-race: model ; go build -buildvcs=false -race -o $@ ./cmd/veche
+bin/test/etcd: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/server/v3
+bin/test/etcdctl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdctl/v3
+bin/test/etcdutl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdutl/v3
+
+##@ Test suites
+.PHONY: suites race mutants mutants-search lab test-faults test-browser test-etcdctl test-kubernetes test-clients test-api test-upgrade record-release
+## compile all suites and their programs
+suites: bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/test/etcdutl
+	$(COMPILE) -tags $(TAGS) ./...
+	cd test/etcd && $(COMPILE) .
+# The detector learns nothing from code that runs in one goroutine, or from a program that is built without it.
+# These packages have only such tests, or the recipe selects their others.
+NOT_RACING = internal/capacity internal/election internal/format2 internal/format2/service internal/lineage internal/trust \
+	test/compat test/manual test/tree test/walkthrough
+RACING = $(filter-out $(NOT_RACING:%=veche/%),$(WAITING)) ./web/page
+# These tests run in one goroutine, or enumerate disk faults.
+SEQUENTIAL = StoreMemory_ Page_RealFilesFit Restore_(FullDisk|NoRoom|Waits)
+# These tests of cmd/veche call none of its code. They only start servers, and send them requests.
+DRIVING = Tools_ Memory_(Container|Crowd|Directory|Filled|Puts|SmallKeys|TakesMore|WatchOf) Metrics_OfEtcds \
+	Etcd_(Discards|ForceNew|Kubeadm|SaysWhen|SetUps) Founding_WaitsForAllAndSays Advice_SuccessorOf \
+	Serve_(AllHaveLost|DamagedLog|FetchesALost|FoundsAndGrows|JoinedMember|NamesALost|NeedsOnly|OlderCopy|PassesAnEntry) \
+	Serve_(ReadyOnlyAfter|RepairsFromItsLog|ReplacesADamaged|ReplaysAComparison|ReturnsSpace|SaysWhoKeeps|StalledWatcher|WipedDisk)
+# The detector clears its records of a large allocation in place, which is cheaper than mapping new pages.
+RACE = GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=67108864" $(TEST) -race
+## run the tests with the race detector
+race: bin/test/veche bin/test/veche-race
+	$(COMPILE) -race $(RACING) ./store ./wal ./test/compat
+	$(RACE) -short -skip "^Test(Crash|Damage|Fault|Read|Receive|Salvage)_" ./wal
+	$(RACE) -run "^Test(Host|Node|DiskMachine)_" ./test/compat
+	$(RACE) -short -run "Parallel|Pebble" ./store
+	$(PREBUILT) $(RACE) -p 3 -short -skip "^Test($$(echo '$(SEQUENTIAL) $(DRIVING)' | tr ' ' '|'))" $(RACING)
+# A part of the names of the mutants to run.
+NAME = all
+## check that each planted bug is found; NAME selects some
+mutants: ; $(TEST) -tags mutants -v -run Pinned ./sim/mutants -args -plant $(NAME)
+## look for a test that finds a mutant
+mutants-search: ; go test -tags mutants -count=1 -v -timeout 6h -run AreFound ./sim/mutants -args -plant $(NAME) $(ARGS)
+# Fewer seeds show that the lab's core with all rules is the real one; make lab-long runs all.
+FEWER_SEEDS = -short
+## disable Raft's rules one by one
+lab:
+	$(LAZY_GC) $(TEST) $(LAB) ./web/model/... ./sim
+	$(LAZY_GC) $(TEST) $(LAB) $(FEWER_SEEDS) ./raft
+	$(LAZY_GC) $(TEST) $(LAB) $(FEWER_SEEDS) -v -run Lab ./sim/lab
+## run servers under network and disk faults; needs root
+test-faults: bin/test/veche bin/test/veche-race bin/test/etcdctl
+	$(PREBUILT) $(TEST) -parallel 2 -tags faults -v -skip LongRun ./test/faults ./test/volumes
+## test the model and the dashboard in Chromium
+test-browser: bin/test/veche ; $(PREBUILT) $(TEST) -p 1 -parallel 2 -tags browser -v ./test/browser ./web/figures
+ETCD_TEST = cd test/etcd && $(PREBUILT) $(TEST) -v . -diffseed $(SEED)
+## test with etcd's own clients and tools
+test-etcdctl: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(ETCD_TEST) -parallel 3
+## test with Kubernetes' API server
+test-kubernetes: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(PREBUILT) $(TEST) -tags kubernetes -v ./test/kubernetes
+## test the packages for Erlang, Python and Go
+test-clients: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 3 -tags clients -v ./test/clients
+## check that the exported names of the releases remain
+test-api: ; $(TEST) -tags api -run TestAPI ./test/compat
+## roll clusters over from the latest release
+test-upgrade: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 4 -tags upgrade -v ./test/upgrade
+# Records the releases that have no fixtures. RELEASE names one to record again.
+## record a release's data as fixtures
+record-release: ; $(TEST) -tags record -v -run TestRecord ./test/compat -args -release=$(RELEASE)
