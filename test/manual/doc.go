@@ -1,8 +1,8 @@
 // Package manual checks the Markdown pages of the tree, and writes those in docs/reference.
 //
-// Its tests resolve links, anchors, paths and make targets, and derive the
-// references of metrics and routes. Checks that need a package's own tables are tests of that
-// package: cmd/veche has the commands, and internal/daemon the settings.
+// Its tests resolve links, anchors, paths, names, make targets and quoted messages, and derive the
+// tables of limits, metrics and routes. Checks that need a package's own tables are tests of that
+// package: cmd/veche has the commands, and internal/config the settings.
 //
 //	make reference    rewrites the references; without it, a stale one fails its test
 //

@@ -24,67 +24,6 @@ import (
 	"veche/store"
 )
 
-const limitsIntro = `# Limits
-
-A refusal names its limit, unless etcd's clients know the error by its text. The log reports each
-limit that is reached, at most every %v. ` + "`veche_limit_reached_total{limit=\"NAME\"}`" + ` counts the refusals;
-` + "`veche_limit_used` and `veche_limit_max`" + ` show how near the server is. All limits are per server.
-`
-
-const limitsOfMemory = `
-## What depends on the machine
-
-Clients get a quarter of the [server's memory](../sizing.md) and 32 MiB, but at most two fifths. Give the server
-more memory, or raise ` + "`GOMEMLIMIT`" + `, to raise these limits. Connections (%s each with a stream of renewals,
-%s for gRPC without TLS), streams (%s), watchers (%s and the key) and lock waiters (a stream and the request) share one part of it.
-
-Beyond that part they borrow memory that the store does not use, in steps of an eighth of the highest quota. The quota of the
-cluster falls by as much, but not below a quarter of the highest, and stays a step above the data. It rises again within %v after
-the clients have left. If the store outgrows the lower quota all the same, as on a member that was behind, the newest
-connections are closed.
-
-The table gives the most of each kind alone; a range goes from a full store to a nearly empty one.
-`
-
-const limitsOfReserve = `
-Connections also need file descriptors. The server raises its soft limit to the hard one (` + "`ulimit -Hn`, `LimitNOFILE`" + `),
-and gives clients what the log, the peers and the HTTP port leave: about 17,000 admitted connections of 20,000 files.
-An embedded server takes half of the files.
-
-## The reserve
-
-One in %d connections is held back. When the others are used up, a new connection still serves:
-
-- renewing, reading and revoking leases; unlocking and resigning;
-- probes: ` + "`/health`, `/livez`, `/readyz`" + `, gRPC's health service, and a read of the key ` + "`health`" + ` or of one that ends in ` + "`/health`" + `;
-- operators: status, metrics, members, alarms, backups, logins and users, deleting and compacting.
-
-Its other requests are refused until there is room. When the reserve is full too, a new connection displaces an old one
-of the reserve. The same requests have a reserve of memory, and each connection can open one stream of renewals
-whatever others do. The exception is a connection without TLS that came in a crowd while the store had more to lend: it
-is charged for that stream only when it opens it, which can be refused.
-
-## Slow clients
-
-No transfer has a time limit. Large requests and responses wait for memory, in turn, until their deadline
-(%v without one). A transfer has *stalled* if it has moved less than %s in %v. It is then ended if others
-wait for its memory. Socket buffers show a reader's progress in steps of some tens of kilobytes, so while others
-wait, a client must read about 100 kbit/s. A watch that lags by more than %s continues from the store, and
-loses nothing unless its revision is compacted. On a server with 512 MiB or less, one slow upload of a megabyte
-can make other requests above 85 KiB wait.
-
-A backup keeps the values that are compacted while its client reads. It is ended if it keeps values on a disk that is
-short of room, or while its client has read nothing for %d s. [Bounds on values](../design/bounds.md#slow-readers) has the whole rule.
-
-## Large revisions
-
-A watch receives all events of a revision in one response, unless it asks for fragments. That response must fit into the
-limit ` + "`response_size`" + `, or into a fifth of it in JSON. Otherwise the watch is canceled as if the revision had been
-compacted, and its client must read the keys again. A watch that asks for fragments receives a revision of any size.
-
-## Limits with a name
-`
-
 // A namedLimit is the row of a listen.Limit.
 type namedLimit struct {
 	limit          listen.Limit
@@ -94,21 +33,16 @@ type namedLimit struct {
 
 // Goal: the reference has every limit that can refuse a client, with the values and errors of the program.
 func TestReference_Limits(t *testing.T) {
-	var r Reference
-	r.Printf(limitsIntro, time.Duration(declared(t, "internal/listen", "refusalsEvery")))
-	r.Printf(limitsOfMemory, size(listen.ConnBytes), size(listen.PlainBytes+listen.StreamBytes), size(listen.StreamBytes),
-		size(declared(t, "internal/watch", "watcherBytes")), 3*time.Duration(declared(t, "internal/listen", "repayEvery")))
-	machineTable(t, &r)
-	r.Printf(limitsOfReserve, listen.ReservePart, whole(etcdapi.RoomWait), size(listen.ProgressMin), listen.StallMax, size(watch.QueueMax),
-		capacity.HoldStallMillis/1000)
-	r.Table("Name", "Limit", "The client gets", "Setting")
+	var machine, named, other Reference
+	machineTable(t, &machine)
+	named.Table("Name", "Limit", "The client gets", "Setting")
 	listed := map[listen.Limit]bool{}
 	for _, row := range namedLimits(t) {
 		text := Code(etcdapi.LimitError(row.limit))
 		if (text == "") == (row.effect == "") {
 			t.Errorf("%s has the error %q and the effect %q", row.limit, text, row.effect)
 		}
-		r.Row(Code(string(row.limit)), row.value, text+row.effect, row.setting)
+		named.Row(Code(string(row.limit)), row.value, text+row.effect, row.setting)
 		listed[row.limit] = true
 	}
 	for limit := range listen.Limits {
@@ -116,12 +50,34 @@ func TestReference_Limits(t *testing.T) {
 			t.Errorf("the limit %s has no row", limit)
 		}
 	}
-	r.Printf("\n## Other limits\n")
-	r.Table("What", "Limit", "Beyond it", "Setting")
+	other.Table("What", "Limit", "Beyond it", "Setting")
 	for _, row := range otherLimits(t) {
-		r.Row(row[:]...)
+		other.Row(row[:]...)
 	}
-	r.Check(t, "limits.md")
+	CheckTables(t, "limits.md", &machine, &named, &other)
+}
+
+// Goal: the numbers in the prose of the page on limits are those of the program.
+func TestLimits_ProseHasTheProgramsNumbers(t *testing.T) {
+	page := strings.Join(strings.Fields(Read(t, ReferenceDir+"/limits.md")), " ")
+	seconds := func(dir, name string) float64 { return time.Duration(declared(t, dir, name)).Seconds() }
+	for _, phrase := range []string{
+		fmt.Sprintf("once in %g s", seconds("internal/listen", "refusalsEvery")),
+		"renewals | " + size(listen.ConnBytes),
+		"without TLS | " + size(listen.PlainBytes+listen.StreamBytes),
+		"A stream | " + size(listen.StreamBytes),
+		"A watcher | " + size(declared(t, "internal/watch", "watcherBytes")),
+		fmt.Sprintf("again within %g s", 3*seconds("internal/listen", "repayEvery")),
+		fmt.Sprintf("one in %d connections", listen.ReservePart),
+		fmt.Sprintf("up to %g h", etcdapi.RoomWait.Hours()),
+		fmt.Sprintf("less than %s in %g s", size(listen.ProgressMin), listen.StallMax.Seconds()),
+		"more than " + size(watch.QueueMax) + " behind",
+		fmt.Sprintf("nothing for %d s", capacity.HoldStallMillis/1000),
+	} {
+		if !strings.Contains(page, phrase) {
+			t.Errorf("limits.md does not say %q", phrase)
+		}
+	}
 }
 
 // machineTable adds the limits that derive from memory, for some containers.

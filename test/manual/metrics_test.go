@@ -18,32 +18,6 @@ type metric struct {
 	labels     []string
 }
 
-const metricsIntro = `# Metrics
-
-A server shows these at ` + "`/metrics`" + ` on its client and HTTP ports, with the usual ` + "`go_*`" + ` and
-` + "`process_*`" + ` metrics. Names that begin with ` + "`etcd_`" + ` or ` + "`grpc_`" + ` are those that etcd's dashboards and
-alerts use. A metric appears only while it applies: only a leader knows the progress of its peers.
-Labels name members by their ids, which veche member list shows.
-
-## What to alert on
-`
-
-// alerts are conditions with their meaning and the first step to take.
-var alerts = [][3]string{
-	{"etcd_server_has_leader == 0", "This member reaches no majority; its writes and linearizable reads fail.", "`veche status` shows who is missing."},
-	{"increase(etcd_server_leader_changes_seen_total[15m]) > 3", "Leaders crash, stall or lose contact.", "The log has the reason for each election."},
-	{"rate(etcd_server_proposals_failed_total[5m]) > 0", "Writes time out or are refused before they are applied.", "Check the leader and the disks."},
-	{"histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.5", "The disk is slow; each write waits for a majority of the disks.", "Give the data directory a disk of its own."},
-	{"etcd_mvcc_db_total_size_in_bytes > 0.8 * (etcd_server_quota_backend_bytes > 0)", "Puts will soon be refused.", "`veche status` names the limit. Raise it, or [free space](../sizing.md#when-the-store-is-full)."},
-	{"veche_member_lacks_room == 1", "A member has paused for lack of disk or memory, so the cluster survives one failure less.", "Give it more, or delete keys and compact."},
-	{"veche_disk_free_bytes < 0.25 * veche_disk_data_bytes", "The disk will soon be too full for this member.", "Enlarge it, or delete keys and compact."},
-	{"veche_raft_log_bytes > 0.8 * veche_raft_log_bytes_max", "Snapshots do not shorten the log fast enough; writes will be refused.", "Check the disk's speed and free space."},
-	{"veche_peer_contact_seconds > 5", "The leader gets no reply from a member, so the cluster survives one failure less.", "Start that member, or replace it."},
-	{"veche_raft_damaged == 1", "The disk has lost entries; the member counts again once it has fetched them.", "Check the disk."},
-	{"veche_member_data_differs == 1", "A member's data differ from the others'.", "Keep its data directory as evidence, and `veche member replace` it."},
-	{"veche_raft_fault == 1", "An invariant of Raft is broken, and the member has halted.", "Report the log as a bug."},
-}
-
 var metricName = regexp.MustCompile(`\b(veche|etcd|grpc)_[a-z_]+[a-z]\b`)
 
 // Goal: the reference has every metric. Method: read the declarations in the source, since some
@@ -61,29 +35,38 @@ func TestReference_Metrics(t *testing.T) {
 		}
 	}
 
-	var r Reference
-	r.Printf("%s", metricsIntro)
-	r.Table("Condition", "Meaning", "First step")
-	for _, a := range alerts {
-		r.Row(Code(a[0]), a[1], a[2])
-		for _, name := range metricName.FindAllString(a[0], -1) {
-			if service[strings.TrimSuffix(name, "_bucket")].help == "" {
-				t.Errorf("an alert uses %s, which does not exist", name)
-			}
-		}
-	}
-	r.Printf("\n## Of a server\n")
-	metricsTable(&r, service)
-	r.Printf("\n## Of the library\n\nA program that embeds package `veche` serves these by `Node.Handler`.\n")
-	metricsTable(&r, library)
-	r.Check(t, "metrics.md")
+	CheckTables(t, "metrics.md", metricsTable(service), metricsTable(library))
 }
 
-func metricsTable(r *Reference, all map[string]metric) {
+// Goal: the alerts of the manual can fire. Method: each metric in a condition must be a server's.
+func TestPages_AlertsUseRealMetrics(t *testing.T) {
+	service := declaredMetrics(t, inService)
+	for _, page := range []string{ReferenceDir + "/metrics.md", "docs/monitoring.md"} {
+		alerts := 0
+		for _, code := range Parse(page, Read(t, page)).Code {
+			if !code.Inline || !strings.ContainsAny(code.Text, "<=>") {
+				continue
+			}
+			for _, name := range metricName.FindAllString(code.Text, -1) {
+				alerts++
+				if service[strings.TrimSuffix(name, "_bucket")].help == "" {
+					t.Errorf("%s:%d: an alert uses %s, which does not exist", page, code.Line, name)
+				}
+			}
+		}
+		if alerts == 0 {
+			t.Errorf("%s has no alert", page)
+		}
+	}
+}
+
+func metricsTable(all map[string]metric) *Reference {
+	r := new(Reference)
 	r.Table("Metric", "Type", "Labels", "Meaning")
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		r.Row(Code(name), all[name].kind, Code(all[name].labels...), Plain(all[name].help))
 	}
+	return r
 }
 
 // declaredMetrics finds the names of metrics that are followed by their help.

@@ -35,12 +35,7 @@ type site struct {
 	grpc  [secure.Member + 1]*grpc.ClientConn
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var check = testenv.Check
 
 // startSite returns when the server leads.
 func startSite(t *testing.T) *site {

@@ -151,9 +151,4 @@ func (s *server) awaitExit(t *testing.T, want string) {
 	}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testenv.Check

@@ -18,21 +18,17 @@ const (
 	first = " --tls certs/admin --endpoints 10.0.0.1:2379"
 )
 
-func blocks(t *testing.T, page string, n int) []string {
-	return testenv.CodeBlocks(t, "../../docs/"+page, "sh", n)
-}
-
 // threeServers follows docs/tls.md. It returns the servers by their machines, and the command of n3.
 func threeServers(t *testing.T) (*machines, map[int]*server, string) {
-	tls := blocks(t, "tls.md", 7)
+	tls, shown := blocks(t, "tls.md", 7), outputs(t, "tls.md", 2)
 	m, running := newMachines(t), map[int]*server{}
-	m.run(operator, tls[0])
+	m.shows(m.run(operator, tls[0]), shown[0])
 	var serve string
 	for n := 1; n <= 3; n++ {
-		serve = strings.Replace(tls[1], "--tls n1", fmt.Sprintf("--tls n%d", n), 1)
+		serve = named(tls[1], n)
 		running[n] = m.start(n, serve)
 	}
-	m.await(tls[2], "3 of 3 members answer")
+	m.shows(m.await(tls[2], "3 of 3 members answer"), shown[1])
 	m.expect("greeting", "hello")
 	return m, running, serve
 }
@@ -48,16 +44,17 @@ func (m *machines) expect(key, value string) {
 // and removes it. Method: run the pages' commands in order, each on its machine.
 func TestOperations_AsDocumented(t *testing.T) {
 	t.Parallel()
-	page := blocks(t, "operations.md", 4)
+	page, shown := blocks(t, "operations.md", 7), outputs(t, "operations.md", 3)
 	m, _, _ := threeServers(t)
-	m.await(page[0], "3 of 3 members answer")
+	m.shows(m.await(page[0], "3 of 3 members answer"), shown[0])
 
 	m.run(operator, admin+page[1])
 	n4 := m.start(4, page[2])
 	m.await("veche member list"+first+" | grep 'n4 .* voter '", "n4")
 	m.await(status, "4 of 4 members answer")
+	m.shows(m.run(operator, admin+page[3]), shown[1])
 
-	m.run(operator, admin+page[3])
+	m.shows(m.run(operator, admin+page[4]+page[5]+page[6]), shown[2])
 	n4.awaitExit(t, "removed")
 	if out := m.await(status, "3 of 3 members answer"); !strings.Contains(out, "n1 leads") {
 		t.Errorf("leadership has not moved to n1:\n%s", out)
@@ -68,33 +65,45 @@ func TestOperations_AsDocumented(t *testing.T) {
 // Method: cause each loss in turn, run the page's commands, and read what was written before.
 func TestRecovery_AsDocumented(t *testing.T) {
 	t.Parallel()
-	page := blocks(t, "recovery.md", 6)
-	backup, replace, join, dryRun, recovery, restore := page[0], page[1], page[2], page[3], page[4], page[5]
+	page, shown := blocks(t, "recovery.md", 9), outputs(t, "recovery.md", 6)
+	backup, replace, join, dryRun, recovery, serve, restoreEach, restore := page[0]+page[1], page[2], page[3], page[4], page[5], page[6], page[7], page[8]
 	m, running, serveN3 := threeServers(t)
 	lose := func(n int) {
 		running[n].kill()
 		m.run(n, fmt.Sprintf("rm -r n%d.veche", n))
 	}
-	m.run(operator, admin+backup)
+	m.shows(m.run(operator, admin+backup), shown[0]+shown[1])
 	m.run(operator, "veche put greeting later"+first)
 
 	lose(3)
 	m.start(3, serveN3).awaitExit(t, "veche member replace n3 --detach")
 	m.await("veche get greeting"+first, "later") // n3 may have been the leader
-	m.run(operator, admin+replace)
+	m.shows(m.run(operator, admin+replace), shown[2])
 	running[3] = m.start(3, join)
 	m.await(status, "3 of 3 members answer")
 
 	lose(2)
 	lose(3)
 	running[1].kill()
-	m.run(1, dryRun)
-	running[1] = m.start(1, recovery)
+	m.shows(m.run(1, dryRun), shown[3])
+	m.shows(m.run(1, recovery), shown[4])
+	running[1] = m.start(1, serve)
 	m.await(status, "1 of 1 members answer")
 	m.expect("greeting", "later")
 
 	lose(1)
-	m.run(operator, "scp -r monday.backup 10.0.0.1:")
+	for n := 1; n <= 3; n++ {
+		name := fmt.Sprint("n", n)
+		m.run(operator, fmt.Sprintf("scp -r monday.backup 10.0.0.%d:", n))
+		m.shows(m.run(n, strings.ReplaceAll(restoreEach, "n1", name)), shown[5])
+		running[n] = m.start(n, strings.Replace(serveN3, "--tls n3", "--tls "+name, 1))
+	}
+	m.await(status, "3 of 3 members answer")
+	m.expect("greeting", "hello")
+
+	for n := 1; n <= 3; n++ {
+		lose(n)
+	}
 	m.start(1, restore)
 	m.await(status, "1 of 1 members answer")
 	m.expect("greeting", "hello")

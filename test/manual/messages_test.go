@@ -1,0 +1,37 @@
+package manual
+
+import (
+	"go/ast"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var quoted = regexp.MustCompile(`"([^"]+)"`)
+
+// Goal: a user who searches the manual for a message finds it. Method: each text between double
+// quotes in the prose of these pages must be part of a string of the program; … stands for what varies.
+func TestPages_QuoteRealMessages(t *testing.T) {
+	var messages []string
+	inProgram := func(file string) bool {
+		top, _, _ := strings.Cut(file, "/")
+		return !slices.Contains([]string{"bench", "demo", "examples", "sim", "stories", "test", "web"}, top)
+	}
+	eachString(t, inProgram, func(text string, _ ast.Expr, _ []ast.Node) { messages = append(messages, text) })
+	for _, name := range []string{"docs/troubleshooting.md", "docs/recovery.md", "docs/users.md"} {
+		found := 0
+		for _, line := range Parse(name, Read(t, name)).Prose {
+			for _, m := range quoted.FindAllStringSubmatch(span.ReplaceAllString(line.Text, ""), -1) {
+				found++
+				message := regexp.MustCompile(strings.ReplaceAll(regexp.QuoteMeta(m[1]), "…", ".*"))
+				if !slices.ContainsFunc(messages, message.MatchString) {
+					t.Errorf("%s:%d quotes %q, which the program does not print", name, line.Line, m[1])
+				}
+			}
+		}
+		if found == 0 {
+			t.Errorf("%s quotes no message", name)
+		}
+	}
+}

@@ -1,0 +1,63 @@
+package manual
+
+import (
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var identifier = regexp.MustCompile(`[A-Za-z_][A-Za-z0-9_./-]*[A-Za-z0-9]`)
+
+// Goal: the pages in the top directory do not outlive what they name. Method: each word between
+// backquotes is a path of the tree, or all its parts occur in the code (wal.Open is wal and Open).
+func TestPages_NamesExist(t *testing.T) {
+	var all strings.Builder
+	for _, file := range append(Files(t, ""), ".ci/run") {
+		if slices.Contains([]string{".go", ".mod", ".html", ".js", ".patch", ".txt", ".mk"}, path.Ext(file)) || path.Base(file) == "Makefile" || file == ".ci/run" {
+			all.WriteString(file + "\n" + Read(t, file))
+		}
+	}
+	missing := func(part string) bool { return !strings.Contains(all.String(), part) }
+	pages := slices.DeleteFunc(Pages(t), func(p Page) bool { return path.Dir(p.Path) != "." })
+	if len(pages) < 4 {
+		t.Fatalf("found only %d pages", len(pages))
+	}
+	for _, p := range pages {
+		for _, piece := range slices.DeleteFunc(p.Code, func(c Piece) bool { return !c.Inline }) {
+			for _, word := range identifier.FindAllString(piece.Text, -1) {
+				parts := strings.FieldsFunc(word, func(r rune) bool { return r == '.' || r == '/' })
+				if _, err := os.Stat(filepath.Join(Root, word)); err != nil && slices.ContainsFunc(parts, missing) {
+					t.Errorf("%s:%d names %q, which is nowhere in the tree", p.Path, piece.Line, word)
+				}
+			}
+		}
+	}
+}
+
+// Goal: ARCHITECTURE.md names each Go package. Method: a row of its tables begins with each directory
+// that has Go files, between backquotes. An example or a test suite also stands for what is below it.
+func TestArchitecture_NamesEveryPackage(t *testing.T) {
+	named := map[string]bool{}
+	for _, line := range Parse("", Read(t, "ARCHITECTURE.md")).Prose {
+		if row, ok := strings.CutPrefix(line.Text, "|"); ok {
+			first, _, _ := strings.Cut(row, "|")
+			for _, m := range span.FindAllStringSubmatch(first, -1) {
+				named[m[1]] = true
+			}
+		}
+	}
+	named["."] = named["veche"]
+	for _, file := range Files(t, ".go") {
+		dir := path.Dir(file)
+		parts := strings.Split(dir, "/")
+		byParent := len(parts) > 2 && (parts[0] == "examples" || parts[0] == "test") && named[path.Join(parts[:2]...)]
+		if !named[dir] && !byParent && !slices.Contains(parts, "testdata") {
+			t.Errorf("ARCHITECTURE.md has no row for %s", dir)
+			named[dir] = true // one error is enough
+		}
+	}
+}

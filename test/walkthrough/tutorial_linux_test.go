@@ -1,0 +1,140 @@
+package walkthrough
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"veche/internal/loopback"
+	"veche/internal/testenv"
+)
+
+// Goal: a reader of docs/tutorial.md sees the output that the page shows. Method: type its blocks
+// into one shell. Where the reader waits before looking, repeat the block until its output matches.
+func TestTutorial_AsDocumented(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/tutorial.md")
+	must(t, err)
+	steps := tutorialStep.FindAllStringSubmatch(tutorialPorts(t).Replace(string(page)), -1)
+	if blocks := strings.Count(string(page), "```") / 2; blocks != len(steps)+strings.Count(string(page), "```\n\n```text") {
+		t.Fatalf("some of the page's %d blocks are neither commands nor their output", blocks)
+	}
+	terminal := newTerminal(t)
+	for _, step := range steps {
+		script, want := step[1], step[2]
+		onlyLooks := !strings.Contains(script, "wait ")
+		for deadline := time.Now().Add(hang); ; <-time.After(100 * time.Millisecond) {
+			got := terminal.enter(script)
+			if slices.Equal(tutorialShape(got), tutorialShape(want)) {
+				break
+			}
+			if want == "" || !onlyLooks || time.Now().After(deadline) {
+				t.Fatalf("%sprints\n%swant\n%s", script, got, want)
+			}
+		}
+	}
+	if log := terminal.enter("cat jobs.log"); strings.Count(log, "starts") < 4 {
+		t.Errorf("three faults have not made three new masters:\n%s", log)
+	}
+}
+
+var (
+	// tutorialStep matches a block of commands, and the block of output that may follow it.
+	tutorialStep  = regexp.MustCompile("(?s)```sh\n(.*?)```\n(?:\n```text\n(.*?)```)?")
+	tutorialToken = regexp.MustCompile(`\b\d{16}\b`)
+	tutorialName  = regexp.MustCompile(`\b[abc]\b`)
+)
+
+// tutorialShape returns the words of an output, with its names and tokens numbered in the order
+// of their first use. Two outputs thus have one shape only if they repeat a name in the same places.
+func tutorialShape(output string) []string {
+	for _, varying := range []*regexp.Regexp{tutorialToken, tutorialName} {
+		var seen []string
+		output = varying.ReplaceAllStringFunc(strings.ReplaceAll(output, "a majority", "majority"), func(word string) string {
+			if !slices.Contains(seen, word) {
+				seen = append(seen, word)
+			}
+			return fmt.Sprintf("<%d>", slices.Index(seen, word))
+		})
+	}
+	return strings.Fields(output)
+}
+
+// tutorialPorts replaces the page's ports by free ones.
+func tutorialPorts(t *testing.T) *strings.Replacer {
+	held, claims, err := loopback.HoldPorts(6)
+	must(t, err)
+	var pairs []string
+	for k, port := range []string{"7001", "7002", "7003", "7101", "7102", "7103"} {
+		_, free, err := net.SplitHostPort(held[k].Addr().String())
+		must(t, err)
+		must(t, held[k].Close())
+		t.Cleanup(func() { claims[k].Close() })
+		pairs = append(pairs, ":"+port, ":"+free, "="+port, "="+free)
+	}
+	return strings.NewReplacer(pairs...)
+}
+
+// A terminal is one shell in an empty directory, which keeps its variables between blocks.
+type terminal struct {
+	t      *testing.T
+	input  io.Writer
+	output *os.File
+	lines  *bufio.Scanner
+}
+
+func newTerminal(t *testing.T) *terminal {
+	output, w, err := os.Pipe()
+	must(t, err)
+	defer w.Close()
+	var complaints strings.Builder
+	shell := exec.Command("sh")
+	shell.Dir, shell.Stdout, shell.Stderr, shell.WaitDelay = t.TempDir(), w, &complaints, hang
+	shell.Env = append(os.Environ(), "PATH="+filepath.Dir(testenv.Veche(t))+":"+os.Getenv("PATH"))
+	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	input, err := shell.StdinPipe()
+	must(t, err)
+	must(t, shell.Start())
+	t.Cleanup(func() {
+		if t.Failed() {
+			// A steward leaves once its parent is killed, but only if it is not frozen.
+			_ = exec.Command("sh", "-c", `cd "$0"; for f in *.pid; do pkill -KILL -P $(cat $f); done`, shell.Dir).Run()
+		}
+		_ = syscall.Kill(-shell.Process.Pid, syscall.SIGKILL)
+		_ = shell.Wait() // it was killed
+		_ = output.Close()
+		if t.Failed() {
+			logs, _ := exec.Command("sh", "-c", `tail -n 40 "$0"/*.log`, shell.Dir).CombinedOutput()
+			t.Logf("%s%s", &complaints, logs)
+		}
+	})
+	return &terminal{t, input, output, bufio.NewScanner(output)}
+}
+
+// enter runs a script, and returns its standard output.
+func (term *terminal) enter(script string) string {
+	term.t.Helper()
+	const prompt = "-- the block has ended --"
+	_, err := fmt.Fprintf(term.input, "%s\necho '%s'\n", script, prompt)
+	must(term.t, err)
+	must(term.t, term.output.SetReadDeadline(time.Now().Add(hang)))
+	var out strings.Builder
+	for term.lines.Scan() {
+		if term.lines.Text() == prompt {
+			return out.String()
+		}
+		fmt.Fprintln(&out, term.lines.Text())
+	}
+	term.t.Fatalf("%sdoes not end: %v\n%s", script, term.lines.Err(), &out)
+	return ""
+}
