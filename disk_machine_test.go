@@ -13,7 +13,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"veche/host"
@@ -126,7 +125,7 @@ type ledgers struct {
 }
 
 func withLedgers(t *testing.T, names string, f func(*testing.T, *ledgers)) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := &ledgers{World: vechetest.New(strings.Fields(names)...), t: t, dir: "data", cfg: quiet(), nodes: map[string]*Node{}, l: map[string]*ledger{}}
 		defer w.close(strings.Fields(names)...)
 		for name := range strings.FieldsSeq(names) {

@@ -3,9 +3,9 @@ package veche
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"veche/internal/testenv"
 	"veche/vechetest"
 )
 
@@ -29,7 +29,7 @@ func startLeading(t *testing.T, names ...string) *virtualCluster {
 // Method: in virtual time, compare how long the next job takes to begin.
 func TestClose_HandsOverWithAnEndedContext(t *testing.T) {
 	gap := func(ended bool) (d time.Duration) {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			if ended {
@@ -56,7 +56,7 @@ func TestClose_HandsOverWithAnEndedContext(t *testing.T) {
 // Goal: no member names a leader for long without a majority, and all name one when it is back.
 // Method: in virtual time, cut off three of five members, so that the leader keeps one follower.
 func TestLeader_IsUnknownWithoutAMajority(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := startLeading(t, "a", "b", "c", "d", "e")
 		at := c.awaitJob()
 		<-time.After(time.Second)

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"veche/host"
+	"veche/internal/testenv"
 	"veche/vechetest"
 )
 
@@ -16,7 +16,7 @@ import (
 // first has a leader or not. Method: a cluster grows from one member, which returns empty, twice.
 func TestFound_NotBesideAnEarlierCluster(t *testing.T) {
 	for _, others := range [][]string{{"b", "c"}, {"b"}} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w, ctx := vechetest.New("a"), t.Context()
 			open := func(dir, name string, cfg Config) *Node {
 				cfg.Test, cfg.Logger = w.Member(name), quiet().Logger

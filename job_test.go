@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"veche/internal/testenv"
 	"veche/vechetest"
 )
 
@@ -72,7 +73,7 @@ type programs struct {
 }
 
 func withPrograms(t *testing.T, cfg Config, test func(*testing.T, *programs)) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		w := &programs{World: vechetest.New("a", "b", "c"), a: new(program), b: new(program), c: new(program), ctx: ctx}
 		defer w.leading.Wait()

@@ -6,15 +6,15 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"testing/synctest"
 
+	"veche/internal/testenv"
 	"veche/raft"
 	"veche/vechetest"
 )
 
 // A backup or a request of a later release is refused, and its command stops the member.
 func TestNode_MeetsALaterRelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := vechetest.New("a")
 		n, err := Open("data", "a", w.Peers(), nil, Config{Test: w.Member("a"), Found: true, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"veche/internal/testenv"
 	"veche/raft"
 	"veche/vechetest"
 )
@@ -44,7 +44,7 @@ type restorers struct {
 
 // withBackup runs f with a member for each name, whose Restore succeeds that many times.
 func withBackup(t *testing.T, restores map[string]int64, f func(*testing.T, *restorers)) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		var names []string
 		for name := range restores {
 			names = append(names, name)

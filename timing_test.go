@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"veche/host"
@@ -50,7 +49,7 @@ func TestLead_OneJobAtAnyDistance(t *testing.T) {
 		trip := ms * time.Millisecond
 		t.Run(trip.String(), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(testenv.Seed(t), 2))
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				c := startVirtual(t, quiet(), trip)
 				jitter := func(d time.Duration) { // by a quarter either way
 					for end := time.Now().Add(d); time.Now().Before(end); <-time.After(170 * time.Millisecond) {
@@ -97,7 +96,7 @@ func (b *lockedBuffer) Write(p []byte) (int, error) {
 // A timeout that was set is kept. The log names the setting if it is too short, and only then.
 func TestConfig_ShortElectionTimeoutIsNamed(t *testing.T) {
 	for trip, named := range map[time.Duration]bool{20 * time.Millisecond: false, 120 * time.Millisecond: true, 400 * time.Millisecond: true} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			var log lockedBuffer
 			c := startVirtual(t, Config{ElectionTimeout: 150 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))}, trip)
 			<-time.After(20 * time.Second)
@@ -121,7 +120,7 @@ func TestLead_NeverTwoWhileTimingMoves(t *testing.T) {
 }
 
 func moveTiming(t *testing.T, random *rand.Rand, rounds int) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := startVirtual(t, quiet(), time.Millisecond)
 		names := []string{"a", "b", "c"}
 		for k, name := range names {
@@ -171,7 +170,7 @@ func moveTiming(t *testing.T, random *rand.Rand, rounds int) {
 // random timeout may end just in time to reveal the cluster.
 func TestFound_BesideAGrownTimeout(t *testing.T) {
 	for _, others := range slices.Repeat([][]string{{"b", "c"}, {"b"}}, 5) {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w, ctx := vechetest.New("a"), t.Context()
 			open := func(dir, name string, cfg Config) *Node {
 				cfg.Test, cfg.Logger = w.Member(name), quiet().Logger
@@ -215,7 +214,7 @@ func TestFound_BesideAGrownTimeout(t *testing.T) {
 
 // After a delay has ended a job and raised the timeout, the next job begins with a longer lease.
 func TestLead_NextJobWaitsForTheLongerLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := startVirtual(t, quiet(), time.Millisecond)
 		at := c.awaitJob()
 		<-time.After(time.Second)

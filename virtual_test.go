@@ -11,9 +11,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"veche/internal/testenv"
 	"veche/vechetest"
 )
 
@@ -24,7 +24,7 @@ var changes = flag.Int("changes", 100, "changes of leadership in the tests in vi
 // clocks run at 0.995, 1 and 1.005; the leader is cut off, frozen, crashed, killed, or told to hand
 // over, and after each millisecond of virtual time all terms are compared.
 func TestLead_NeverTwoInVirtualTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		w := vechetest.New("a", "b", "c")
 		c := &virtualCluster{t: t, ctx: ctx, world: w, nodes: map[string]*Node{}}
@@ -168,7 +168,7 @@ func (c *virtualCluster) awaitOther(than string) string {
 // Goal: a backup replaces the state on all members, whichever is asked, also in another
 // cluster; tokens still grow; and what is no backup changes nothing.
 func TestNode_RestoresBackups(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		ctx := t.Context()
 		var file bytes.Buffer
 		var tokens []uint64
@@ -256,7 +256,7 @@ func (l *slowList) Apply(e Entry) (any, error) {
 // Goal: Propose, Submit and Read return when their contexts end, although the state machine is
 // busy, and Submit needs no goroutine. Method: a machine that takes a minute for a command.
 func TestNode_KeepsDeadlines(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := vechetest.New("a")
 		l := &slowList{}
 		n, err := Open("data", "a", w.Peers(), l, Config{Found: true, Logger: quiet().Logger, Test: w.Member("a")})
@@ -315,7 +315,7 @@ func TestLead_NextJobSoonAfterADeath(t *testing.T) {
 		{"dead without life lanes", (*vechetest.Member).Kill, true, 100 * time.Millisecond, time.Second},
 		{"cut off", (*vechetest.Member).Cut, false, 100 * time.Millisecond, time.Second},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w := vechetest.New("a", "b", "c")
 			ctx, cancel := context.WithCancel(t.Context())
 			leads := make(chan string)
@@ -350,7 +350,7 @@ func TestLead_NextJobSoonAfterADeath(t *testing.T) {
 
 // Goal: a job that ignores the end of its context is reported when another member may lead.
 func TestLead_ReportsOverdueJobs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := vechetest.New("a", "b", "c")
 		var overdue atomic.Int64
 		nodes := map[string]*Node{}
@@ -404,7 +404,7 @@ func (f *fragile) Apply(e Entry) (any, error) {
 // Goal: a command that kills the process is skipped on request, and the rest remains. Method:
 // one member, whose process dies at each start until it waits.
 func TestNode_SkipsWhatKills(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		ctx := t.Context()
 		w := vechetest.New("a")
 		for start := range 10 {

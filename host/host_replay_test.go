@@ -2,9 +2,9 @@ package host
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"veche/internal/testenv"
 	"veche/wal"
 )
 
@@ -15,7 +15,7 @@ func TestReplayed_WithoutOtherMembers(t *testing.T) {
 		members, applied int
 		held             bool
 	}{{1, 1, false}, {3, 1, false}, {1, 0, true}, {3, 0, true}} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			v := newTown(t, c.members, func(c *Config) {
 				began := time.Now()
 				c.Clock = func() time.Duration { return time.Since(began) }

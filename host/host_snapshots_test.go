@@ -4,9 +4,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"veche/internal/testenv"
 	"veche/wal"
 )
 
@@ -17,7 +17,7 @@ func (*compacting) Shrinks(command []byte) bool { return string(command) == "com
 
 // A full log takes the renewals of leases, but they are no reason to try a failed snapshot again.
 func TestHost_FailedSnapshotWaitsForWhatShrinks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		v := newTown(t, 1, func(c *Config) {
 			c.StateMachine, c.SnapshotBytes = &compacting{}, 10_000

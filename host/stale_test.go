@@ -4,15 +4,15 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"veche/internal/testenv"
 	"veche/raft"
 )
 
 // withLease runs f in virtual time with three Hosts whose leader has a valid lease.
 func withLease(t *testing.T, f func(t *testing.T, v *town, leader *seat)) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		began := time.Now()
 		v := newTown(t, 3, func(c *Config) {
 			c.Raft.LeaseReads, c.Clock = true, func() time.Duration { return time.Since(began) }

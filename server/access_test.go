@@ -34,6 +34,7 @@ import (
 	"veche/host"
 	"veche/internal/api"
 	"veche/internal/auth"
+	"veche/internal/testenv"
 	"veche/raft"
 	"veche/secure"
 	"veche/store"
@@ -491,7 +492,7 @@ func TestRights_EtcdsClient(t *testing.T) {
 func TestTokens_RemovedOneEndsStreams(t *testing.T) {
 	ring := newKeyRing(t)
 	dir := ring.dir(secure.Member, "n1")
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		keys, err := secure.Open(dir, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -521,7 +522,7 @@ func TestTokens_RemovedOneEndsStreams(t *testing.T) {
 // Goal: no client gets a lock after its token was removed. Method: in virtual time, wait for a lock
 // that another one has, with a good token and with one that is removed from the file meanwhile.
 func TestTokens_RemovedOneGetsNoLock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		ring := newKeyRing(t) // with certificates for the virtual date
 		dir := ring.dir(secure.Member, "n1")
 		keys, err := secure.Open(dir, nil)

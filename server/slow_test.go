@@ -24,6 +24,7 @@ import (
 
 	"veche/host"
 	"veche/internal/listen"
+	"veche/internal/testenv"
 )
 
 // The data of a lineRig: keys k00 to k15, in revisions 2 to 17.
@@ -55,7 +56,7 @@ func (n backupNode) Backup(ctx context.Context) (*host.Capture, error) {
 func newLineRig(t *testing.T) *lineRig {
 	r := &lineRig{t: t, port: bufconn.Listen(8 << 10)}
 	var err error
-	if r.s, err = New(Config{Node: backupNode{newFakeNode()}, Self: testMember, Client: virtualPort{r.port}, Memory: 20 << 20}); err != nil {
+	if r.s, err = New(Config{Node: backupNode{newFakeNode()}, Self: testMember, Client: r.port, Memory: 20 << 20}); err != nil {
 		t.Fatal(err)
 	}
 	go func() { _ = r.s.Serve() }()
@@ -266,7 +267,7 @@ var inParts = []string{"RangeStream", "watch", "watch in JSON", "put in chunks o
 func TestSlow_SteadyClientsAreServed(t *testing.T) {
 	for _, test := range transfers {
 		t.Run(test.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				r, began := newLineRig(t), time.Now()
 				var clients sync.WaitGroup
 				for range 2 {
@@ -300,7 +301,7 @@ func TestSlow_StalledClientsBlockNoOthers(t *testing.T) {
 			continue
 		}
 		t.Run(test.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				const stalled = 6
 				r, turns := newLineRig(t), time.Duration(1)
 				if slices.Contains(inParts, test.name) {
@@ -325,7 +326,7 @@ func TestSlow_StalledClientsBlockNoOthers(t *testing.T) {
 // Goal: backups that have stalled give way to a new one. Method: in virtual time, as many as may be
 // sent, and another one at once and after a while.
 func TestSlow_StalledBackupsGiveWay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r := newLineRig(t)
 		backup := func(c lineClient) error { return c.post("maintenance/snapshot", strings.NewReader("{}"), lineBytes) }
 		for range listen.BackupsMax {
@@ -345,7 +346,7 @@ func TestSlow_StalledBackupsGiveWay(t *testing.T) {
 // Goal: a request that stops arriving is ended, and its client learns why. Method: in virtual time,
 // a body in JSON that lacks its end.
 func TestSlow_StalledRequestEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r := newLineRig(t)
 		c, err := r.port.Dial()
 		if err != nil {

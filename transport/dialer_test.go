@@ -5,9 +5,9 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"veche/internal/testenv"
 	"veche/raft"
 )
 
@@ -36,7 +36,7 @@ func TestDialer_RefusesAnswersThatDoNotFit(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				w := newWires(t)
 				w.answer("b:1", tt.answer)
 				n := w.start(1, "a:1", nil)
@@ -54,7 +54,7 @@ func TestDialer_RefusesAnswersThatDoNotFit(t *testing.T) {
 // Goal: a connection on which the acceptor sends more than its hello is closed, and counts
 // as closed. Method: a hello with a byte behind it.
 func TestDialer_ClosesWhenTheAcceptorGoesOnTalking(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := newWires(t)
 		w.answer("b:1", func(h Hello) []byte {
 			h.From, h.To, h.Boot = h.To, h.From, 6
@@ -96,7 +96,7 @@ func TestAccept_GoesOnAfterAnError(t *testing.T) {
 // Method: packets are lost for a while in which the peer is being dialed.
 func TestConnect_LostPacketsAreNotWaitedFor(t *testing.T) {
 	for lost := 100 * time.Millisecond; lost < 3*time.Second; lost += 300 * time.Millisecond {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w := newWires(t)
 			a, b := w.start(1, "a:1", nil), w.start(2, "b:1", nil)
 			w.lose("b:1", true)

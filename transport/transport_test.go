@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"veche/internal/testenv"
 	"veche/raft"
 	"veche/secure"
 	"veche/secure/securetest"
@@ -433,7 +433,7 @@ func testStuckPeer(t *testing.T, keys *secure.Keys, change func(*Config)) {
 // closed. Method: two nodes that are both member 2, and the record changes from one to the
 // other.
 func TestSetPeer_NewAddressCutsNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := newWires(t)
 		a, b := w.start(1, "a:1", nil), w.start(2, "b:1", nil)
 		a.SetPeer(2, "b:1")

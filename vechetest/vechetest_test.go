@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"veche/host"
+	"veche/internal/testenv"
 	"veche/raft"
 )
 
@@ -22,7 +23,7 @@ func (c *counter) Receive(ms []raft.Message) { c.received.Add(int64(len(ms))) }
 // survives that (go.dev/issue/78156). Method: bursts to several members at once.
 func TestLink_DeliversBursts(t *testing.T) {
 	const rounds, burst, latency = 100, 1000, time.Millisecond
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := New()
 		w.SetLatency(latency)
 		sender := w.Member("a").Connect(1, 1, nil)

@@ -15,6 +15,7 @@ import (
 
 	"veche/internal/auth"
 	"veche/internal/listen"
+	"veche/internal/testenv"
 )
 
 // Goal: a request in JSON may be ended for others while it arrives, and its client learns
@@ -25,7 +26,7 @@ func TestMemory_JSONRequestHasArrived(t *testing.T) {
 		body string // of 4 bytes
 		want int
 	}{{"1234", http.StatusOK}, {"123", http.StatusTooManyRequests}} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			s := &Front{cfg: Config{Memory: listen.NewMemory(1 << 20)}}
 			listener := bufconn.Listen(1 << 10)
 			guard := &listen.Guard{Gate: auth.NewGate(nil, "n1", nil), Log: slog.New(slog.DiscardHandler)}

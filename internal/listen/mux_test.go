@@ -9,10 +9,11 @@ import (
 	"os"
 	"runtime"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
+
+	"veche/internal/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -215,7 +216,7 @@ func TestMux_EvictionReadsWhatHasArrived(t *testing.T) {
 // Goal: a stranger with many watches of the health costs next to no time. Method: in virtual time,
 // count how often the server looks whether it may read from the connection again.
 func TestFlood_LongRequestsOfStrangers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		open := &countedContext{Context: t.Context()}
 		c := &Conn{Open: open, first: []byte("x"), owner: &Mux{}}
 		c.Unproven.Store(unprovenMax + 1)

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"veche/internal/testenv"
 	"veche/internal/watch"
 	"veche/store"
 )
@@ -16,7 +17,7 @@ import (
 // and after that has the lock.
 func TestLock_OutlivesAnEarlierRequest(t *testing.T) {
 	for _, behind := range []int{1, 0} { // the later one has to wait, or not
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			s, n := newService(t)
 			go s.watches.Run()
 			lock := func(lease store.Lease) <-chan *Holder {
@@ -69,7 +70,7 @@ func TestLock_OutlivesAnEarlierRequest(t *testing.T) {
 // Goal: a client without a lease has no lock whose answer comes too late for it, since no other
 // client could release it. Method: the lock is granted shortly before the deadline.
 func TestLock_TooLateForTheAnswer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		s, n := newService(t)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()

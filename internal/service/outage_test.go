@@ -3,10 +3,10 @@ package service
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"veche/host"
+	"veche/internal/testenv"
 	"veche/raft"
 	"veche/store"
 )
@@ -66,7 +66,7 @@ func TestOutage_WritesAndStreamsOutlastABreak(t *testing.T) {
 		{2 * time.Second, 5900 * time.Millisecond, false, false},
 		{2 * time.Second, 6200 * time.Millisecond, true, true},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			s := loseLeader(t, x.electionMax, x.outage)
 			brief, long := s.LeaderLost()
 			over := time.After(x.outage + time.Second)
@@ -92,7 +92,7 @@ func TestOutage_OnlyAFailOverIsHiddenFromWhoRequiresALeader(t *testing.T) {
 		{time.Minute, electionGrace, electionGrace, host.ErrNoLeader},
 		{time.Second, 2 * time.Second, 2 * time.Second, nil},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			s, begin := loseLeader(t, 300*time.Millisecond, x.outage), time.Now()
 			<-time.After(x.asked)
 			if err := s.RequireLeader(t.Context()); err != x.want || time.Since(begin) != x.answered {

@@ -10,11 +10,11 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"veche/internal/capacity"
 	"veche/internal/memory"
+	"veche/internal/testenv"
 	"veche/internal/values"
 	"veche/raft"
 	"veche/store"
@@ -137,7 +137,7 @@ func TestRoom_CountsOnlyWhatIsInMemory(t *testing.T) {
 // Large puts that are faster than the quota wait for it.
 func TestRoom_LaggingQuotaRefusesNothing(t *testing.T) {
 	const memory = 1 << 20
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r := newSpaceRig(t, 1<<30, 0)
 		r.limitMemory(memory)
 		r.must(6, 100<<10, 0)
@@ -170,7 +170,7 @@ func TestRoom_LaggingQuotaRefusesNothing(t *testing.T) {
 // follower waits for a renewal once, and then knows that the store is full.
 func TestRoom_EndsAtTheLeadersSetting(t *testing.T) {
 	for level, waits := range map[raft.Level]bool{raft.LevelRoom: false, raft.LevelFloor: true} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			r := newSpaceRig(t, 1<<30, 0)
 			r.leader.Store(2)
 			r.must(1, 8, 1<<20)
@@ -237,7 +237,7 @@ func TestRoom_KeptValuesNeedNoMemory(t *testing.T) {
 
 // Puts that are under way together do not exceed the capacity, although the quota would allow it.
 func TestRoom_CountsPutsUnderWay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r := newSpaceRig(t, 1<<30, 0)
 		r.wait = func() { <-time.After(time.Second) }
 		var clients sync.WaitGroup
@@ -274,7 +274,7 @@ func TestSpace_CompactsForMemory(t *testing.T) {
 // A disk that a majority needs stops puts, however small the values are. Deletes
 // work, their space is freed however little it is, and puts work again once there is room.
 func TestVolume_RefusesPutsUntilSpaceReturns(t *testing.T) {
-	synctest.Test(t, refusesUntilSpaceReturns)
+	testenv.Bubble(t, refusesUntilSpaceReturns)
 }
 
 func refusesUntilSpaceReturns(t *testing.T) {

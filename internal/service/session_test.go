@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"veche/internal/testenv"
 	"veche/store"
 )
 
@@ -45,7 +46,7 @@ func (r *renewals) renew(id store.Lease) time.Duration {
 // Method: 1 to 50 of them, in virtual time.
 func TestRenewals_InTurnAreAnsweredAtOnce(t *testing.T) {
 	for _, clients := range []int{1, 2, 50} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			const each = 1000
 			r, _ := runRenewals(t)
 			begin := time.Now()
@@ -72,7 +73,7 @@ func TestRenewals_LoadIsBatched(t *testing.T) {
 		rate, commands int64 // in a second
 		longest        time.Duration
 	}{{30, 30, commitTime}, {500, 55, renewEvery + commitTime}, {3000, 55, renewEvery + commitTime}} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			r, commands := runRenewals(t)
 			var all sync.WaitGroup
 			for id := range 10 * c.rate {
@@ -94,7 +95,7 @@ func TestRenewals_LoadIsBatched(t *testing.T) {
 // Goal: a renewal that waits for a lost leader does not hold up later ones, and commands stay
 // bounded. Method: commands that are never answered.
 func TestRenewals_PassOneThatIsStuck(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r, commands := runRenewals(t)
 		_, _ = r.add(t.Context(), 0)
 		synctest.Wait()

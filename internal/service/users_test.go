@@ -10,6 +10,7 @@ import (
 
 	"veche/host"
 	"veche/internal/api"
+	"veche/internal/testenv"
 	"veche/internal/watch"
 	"veche/store"
 )
@@ -235,7 +236,7 @@ func TestWatch_EndsWithItsRight(t *testing.T) {
 		"revoked between events": {revokeAnn, true, []error{denied, denied}, context.Canceled},
 		"another password":       {renewAnn, false, []error{denied}, watch.ErrLoginEnded},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			s, n, ann := newServiceWithAnn(t)
 			n.changeAuth(t, enableAuth)
 			client := &scriptedClient{sending: func() {}, requests: []watch.Request{
@@ -264,7 +265,7 @@ func TestWatch_EndsWithItsRight(t *testing.T) {
 
 // Goal: a client that observes an election or waits for a lock gets nothing after it has lost its right.
 func TestClaims_EndWithTheirRight(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		s, n, ann := newServiceWithAnn(t)
 		go s.watches.Run()
 		n.apply(store.EncodeLeaseGrant(nil, &store.LeaseGrant{ID: 2, TTL: 100}))

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"veche/host"
+	"veche/internal/testenv"
 	"veche/internal/values"
 	"veche/raft"
 	"veche/store"
@@ -49,7 +49,7 @@ func (e *slowEngine) Get(id store.ValueID) ([]byte, error) {
 }
 
 func TestRange_WaitsForTheDiskInParallel(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		const keys = 501
 		engine := new(slowEngine)
 		s, n := newService(t)

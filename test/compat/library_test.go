@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"veche"
 	"veche/internal/format2"
+	"veche/internal/testenv"
 	"veche/raft"
 	"veche/test/compat/internal/journal"
 	"veche/test/compat/internal/ledger"
@@ -80,7 +80,7 @@ func TestHost_RepairsDamagedFormat2(t *testing.T) {
 // writes, and send equal digests.
 func runJournal(t *testing.T, release string, disk *wal.MemFS) {
 	want := text(t, fixture(t, release+"/library"), "want.txt")
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		for start := range 2 {
 			var digests sync.Map
 			c := journal.Cluster{Tap: func(m *raft.Message) {

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"veche"
+	"veche/internal/testenv"
 	"veche/vechetest"
 )
 
@@ -53,7 +53,7 @@ func (w *trio) open(t *testing.T, name string, peers map[string]string, sm veche
 }
 
 func virtual(t *testing.T, f func(t *testing.T, w *trio)) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := &trio{World: vechetest.New("a", "b", "c"), n: map[string]*veche.Node{}}
 		defer func() {
 			for _, n := range w.n {
@@ -262,7 +262,7 @@ func TestOpen_FirstStartWithoutWarnings(t *testing.T) {
 // Goal: a job that began while its member was alone ends in time once there are others. Method: two
 // members join, and the first one is cut off; its job must end before the next one begins.
 func TestLead_JobOfAGrownCluster(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := vechetest.New("a")
 		ctx, cancel := context.WithCancel(t.Context())
 		quiet := slog.New(slog.DiscardHandler)
@@ -316,7 +316,7 @@ func TestLead_JobOfAGrownCluster(t *testing.T) {
 // Goal: a job that goes on after the context of Lead has ended is reported when another member may
 // lead, and a restored backup does not cut a job off from its commands.
 func TestLead_WatchesJobsToTheirEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := vechetest.New("a", "b", "c")
 		var overdue atomic.Bool
 		nodes := map[string]*veche.Node{}
