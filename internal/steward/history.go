@@ -67,6 +67,9 @@ func (h *history) seen(name string, queue []election.Candidate) {
 	}
 	s.queue = queue
 	place := slices.IndexFunc(queue, func(c election.Candidate) bool { return c.Lease == h.lease.id })
+	if place == 0 && len(queue) > 1 && !s.member {
+		h.cfg.Log.Debug("has a successor", "election", name, "next", queue[1].Value)
+	}
 	if place < 1 || s.member {
 		return
 	}

@@ -63,11 +63,12 @@ func TestCommand_EndsBeforeTheNextStarts(t *testing.T) {
 			if c.why == expired {
 				ttl = short
 			}
-			a := s.elect("job", "--name=a", ttl, "--", "sh", "-c", job, "sh", "daemon")
+			a := s.elect("job", "--name=a", ttl, "--log-level=debug", "--", "sh", "-c", job, "sh", "daemon")
 			a.out.expect("alive:")
 			steward := must(strconv.Atoi(a.out.await()))
 			b := s.elect("job", "--name=b", "--", "sh", "-c", job)
 			b.log.await("msg=waiting", "master=a")
+			a.log.await("has a successor", "next=b") // its watch may be later than that of b
 			command := must(strconv.Atoi(strings.Fields(string(must(os.ReadFile(filepath.Join(s.dir, "pids")))))[0]))
 
 			c.fault(a.Process.Pid, steward, command)
