@@ -56,7 +56,7 @@ func (n backupNode) Backup(ctx context.Context) (*host.Capture, error) {
 func newLineRig(t *testing.T) *lineRig {
 	r := &lineRig{t: t, port: bufconn.Listen(8 << 10)}
 	var err error
-	if r.s, err = New(Config{Node: backupNode{newFakeNode()}, Self: testMember, Client: r.port, Memory: 20 << 20}); err != nil {
+	if r.s, err = New(Config{Node: backupNode{newFakeNode()}, Self: testMember, Client: virtualPort{r.port}, Memory: 20 << 20}); err != nil {
 		t.Fatal(err)
 	}
 	go func() { _ = r.s.Serve() }()
