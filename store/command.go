@@ -22,6 +22,9 @@ type Command struct {
 	LeaseGrantMillis *LeaseGrantMillis
 	AuthChange       *AuthChange
 	Loss             *Loss
+	LeaseKeep        *LeaseKeep
+	LeaseClose       *LeaseClose
+	LeaseLapse       *LeaseLapse
 
 	Actor Actor // see EncodeAs
 }
@@ -35,6 +38,7 @@ func (c *Command) Kind() Kind {
 		KindLeaseRenew: c.LeaseRenew != nil, KindTick: c.Tick != nil,
 		KindQuota: c.Quota != nil, KindLeaseGrantMillis: c.LeaseGrantMillis != nil,
 		KindAuthChange: c.AuthChange != nil, KindLoss: c.Loss != nil,
+		KindLeaseKeep: c.LeaseKeep != nil, KindLeaseClose: c.LeaseClose != nil, KindLeaseLapse: c.LeaseLapse != nil,
 	})
 }
 
@@ -46,7 +50,8 @@ func MakesRoom(command []byte) bool {
 		return false
 	}
 	switch Kind(command[1]) {
-	case KindDeleteRange, KindCompact, KindLeaseRevoke, KindLeaseRenew, KindTick, KindQuota, KindAuthChange, KindLoss:
+	case KindDeleteRange, KindCompact, KindLeaseRevoke, KindLeaseRenew, KindTick, KindQuota, KindAuthChange, KindLoss,
+		KindLeaseKeep, KindLeaseClose, KindLeaseLapse:
 		return true
 	case KindTxn, KindLargeTxn: // Kubernetes deletes in no other way
 		c, err := Decode(command)
@@ -108,8 +113,12 @@ func EncodeLeaseRevoke(dst []byte, r *LeaseRevoke) []byte {
 
 // EncodeLeaseRenew appends the command of a LeaseRenew to dst.
 func EncodeLeaseRenew(dst []byte, r *LeaseRenew) []byte {
-	dst = binary.AppendUvarint(append(dst, commandVersion, byte(KindLeaseRenew)), uint64(len(r.IDs)))
-	for _, id := range r.IDs {
+	return appendLeases(append(dst, commandVersion, byte(KindLeaseRenew)), r.IDs)
+}
+
+func appendLeases(dst []byte, ids []Lease) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(ids)))
+	for _, id := range ids {
 		dst = appendInt(dst, id)
 	}
 	return dst
@@ -117,9 +126,14 @@ func EncodeLeaseRenew(dst []byte, r *LeaseRenew) []byte {
 
 // EncodeTick appends the command of a Tick to dst.
 func EncodeTick(dst []byte, t *Tick) []byte {
-	dst = appendInt(append(dst, commandVersion, byte(KindTick)), t.From)
-	return appendInt(appendInt(dst, t.At), t.Renewals)
+	return appendTick(append(dst, commandVersion, byte(KindTick)), t)
 }
+
+func appendTick(dst []byte, t *Tick) []byte {
+	return appendInt(appendInt(appendInt(dst, t.From), t.At), t.Renewals)
+}
+
+func (d *decoder) tick() Tick { return Tick{From: Time(d.int()), At: Time(d.int()), Renewals: d.int()} }
 
 // EncodeQuota appends the command of a Quota to dst.
 func EncodeQuota(dst []byte, q *Quota) []byte {
@@ -159,15 +173,21 @@ func (d *decoder) command() (Command, error) {
 	case KindLeaseRevoke:
 		c.LeaseRevoke = &LeaseRevoke{ID: Lease(d.int())}
 	case KindLeaseRenew:
-		c.LeaseRenew = d.leaseRenew()
+		c.LeaseRenew = &LeaseRenew{IDs: d.leases(LeaseRenewMax)}
 	case KindTick:
-		c.Tick = &Tick{From: Time(d.int()), At: Time(d.int()), Renewals: d.int()}
+		c.Tick = new(d.tick())
 	case KindQuota:
 		c.Quota = &Quota{Bytes: d.int()}
 	case KindAuthChange:
 		c.AuthChange = d.authChange()
 	case KindLoss:
 		c.Loss = d.loss()
+	case KindLeaseKeep:
+		c.LeaseKeep = &LeaseKeep{IDs: d.leases(LeaseRenewMax)}
+	case KindLeaseClose:
+		c.LeaseClose = &LeaseClose{IDs: d.leases(LeaseCloseMax)}
+	case KindLeaseLapse:
+		c.LeaseLapse = d.leaseLapse()
 	default:
 		d.fail()
 	}
@@ -230,18 +250,18 @@ func (d *decoder) deleteRange() *DeleteRange {
 	return q
 }
 
-func (d *decoder) leaseRenew() *LeaseRenew {
-	r := &LeaseRenew{}
-	if n := d.count(1, LeaseRenewMax); n > 0 {
-		r.IDs = make([]Lease, n)
+// leases decodes at most limit ids, in increasing order.
+func (d *decoder) leases(limit int) (ids []Lease) {
+	if n := d.count(1, limit); n > 0 {
+		ids = make([]Lease, n)
 	}
-	for i := range r.IDs {
-		r.IDs[i] = Lease(d.int())
-		if i > 0 && r.IDs[i] <= r.IDs[i-1] {
+	for i := range ids {
+		ids[i] = Lease(d.int())
+		if i > 0 && ids[i] <= ids[i-1] {
 			d.failInvalid()
 		}
 	}
-	return r
+	return ids
 }
 
 // The sizes of an empty Compare and an empty Op.

@@ -64,7 +64,7 @@ func (s *Store) applyGrant(id Lease, ttl Time) (LeaseResult, error) {
 		return LeaseResult{}, ErrLeaseExists
 	}
 	s.sessions.renewals++
-	e := session{id: id, ttl: ttl, renewal: s.sessions.renewals, deadline: never}
+	e := session{id: id, ttl: ttl, renewal: s.sessions.renewals, renewed: s.sessions.renewals, deadline: never}
 	s.setSession(e)
 	return LeaseResult{Revision: s.revision, TTL: e.seconds()}, nil
 }
@@ -79,18 +79,20 @@ func (s *Store) applyRevoke(r *LeaseRevoke) (LeaseResult, error) {
 	return LeaseResult{Revision: s.revision}, nil
 }
 
-// applyRenew renews the leases that exist. The others have the TTL 0 in the result.
-func (s *Store) applyRenew(r *LeaseRenew) (LeaseResult, error) {
-	res := LeaseResult{Revision: s.revision, TTLs: make([]int64, len(r.IDs))}
+// applyRenew renews the leases that exist, and may keep them. The others have the TTL 0 in the result.
+func (s *Store) applyRenew(ids []Lease, keep bool) LeaseResult {
+	res := LeaseResult{Revision: s.revision, TTLs: make([]int64, len(ids))}
 	number := s.sessions.renewals + 1
-	for i, id := range r.IDs {
+	for i, id := range ids {
 		if e, found := s.sessions.byID.Get(session{id: id}); found {
 			res.TTLs[i], s.sessions.renewals = e.seconds(), number
-			e.renewal, e.deadline = number, never
+			if e.renewal, e.renewed, e.deadline = number, number, never; keep {
+				e.renewal = kept
+			}
 			s.setSession(e)
 		}
 	}
-	return res, nil
+	return res
 }
 
 // endLease deletes a lease and its keys, and returns the number of these.
@@ -117,11 +119,12 @@ type LeaseStatus struct {
 	Left Time  // until the lease ends, counted from the last Tick; may be negative
 	// Unset reports that no Tick has set the end yet. Then Left is the whole time to live.
 	Unset bool
+	Kept  bool // see LeaseKeep; such a lease is also Unset
 }
 
 func (s *Store) statusOf(e session) LeaseStatus {
 	if e.deadline == never {
-		return LeaseStatus{ID: e.id, TTL: e.seconds(), Left: e.ttl, Unset: true}
+		return LeaseStatus{ID: e.id, TTL: e.seconds(), Left: e.ttl, Unset: true, Kept: e.renewal == kept}
 	}
 	return LeaseStatus{ID: e.id, TTL: e.seconds(), Left: e.deadline - s.sessions.clock}
 }

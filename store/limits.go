@@ -55,6 +55,8 @@ const (
 
 	// LeaseRenewMax limits the leases that one command renews: about 20 ms of work.
 	LeaseRenewMax = 10_000
+	// LeaseCloseMax limits the leases that one command closes, so that one Tick can set their deadlines.
+	LeaseCloseMax = tickWorkMax
 
 	// LossMax is the most values in one Loss.
 	LossMax = 10_000

@@ -23,6 +23,7 @@ type naiveStore struct {
 type naiveLease struct {
 	ttl, renewal int64 // ttl is in milliseconds
 	deadline     Time  // 0 until a Tick sets it
+	kept         bool
 }
 
 type naiveVersion struct {
@@ -158,6 +159,32 @@ func (n *naiveStore) lease(c *Command) (res LeaseResult, err error) {
 				n.leases[id], n.renewals = naiveLease{ttl: l.ttl, renewal: number}, number
 			}
 		}
+	case c.LeaseKeep != nil:
+		res, err = n.lease(&Command{LeaseRenew: (*LeaseRenew)(c.LeaseKeep)})
+		for id, l := range n.leases {
+			l.kept = l.kept || slices.Contains(c.LeaseKeep.IDs, id)
+			n.leases[id] = l
+		}
+	case c.LeaseClose != nil:
+		n.renewals++
+		res.Closed = n.renewals
+		for _, id := range c.LeaseClose.IDs {
+			if l := n.leases[id]; l.kept {
+				n.leases[id] = naiveLease{ttl: l.ttl, renewal: n.renewals}
+			}
+		}
+	case c.LeaseLapse != nil:
+		x := c.LeaseLapse
+		if x.Closed < 1 || x.Closed > n.renewals {
+			return res, ErrTick
+		}
+		for i, id := range x.IDs {
+			if l := n.leases[id]; l.renewal == x.Closed && l.deadline == 0 && !l.kept && x.At > x.From {
+				l.deadline = x.At + max(0, Time(l.ttl)-max(0, x.Ages[i]))
+				n.leases[id] = l
+			}
+		}
+		return n.lease(&Command{Tick: &x.Tick})
 	case c.Tick != nil:
 		if c.Tick.From != n.clock || c.Tick.At < n.clock || c.Tick.At > n.clock+2000 {
 			return res, ErrTick
@@ -165,7 +192,7 @@ func (n *naiveStore) lease(c *Command) (res LeaseResult, err error) {
 		n.clock = c.Tick.At
 		begin := n.revision
 		for id, l := range n.leases {
-			if l.deadline == 0 && l.renewal <= c.Tick.Renewals && c.Tick.At > c.Tick.From {
+			if l.deadline == 0 && !l.kept && l.renewal <= c.Tick.Renewals && c.Tick.At > c.Tick.From {
 				l.deadline = n.clock + Time(l.ttl)
 				n.leases[id] = l
 			}
@@ -570,8 +597,8 @@ func show(r Result) string {
 		b.WriteString(" }")
 	case KindCompact, KindRaise, KindQuota:
 		fmt.Fprintf(&b, "compact@%d", r.Compact.Revision)
-	case KindLeaseGrant, KindLeaseGrantMillis, KindLeaseRevoke, KindLeaseRenew, KindTick:
-		fmt.Fprintf(&b, "lease@%d %d %d", r.Lease.Revision, r.Lease.TTL, r.Lease.TTLs)
+	case KindLeaseGrant, KindLeaseGrantMillis, KindLeaseRevoke, KindLeaseRenew, KindTick, KindLeaseKeep, KindLeaseClose, KindLeaseLapse:
+		fmt.Fprintf(&b, "lease@%d %d %d %d", r.Lease.Revision, r.Lease.TTL, r.Lease.TTLs, r.Lease.Closed)
 	}
 	return b.String()
 }

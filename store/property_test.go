@@ -64,7 +64,7 @@ func drawPut(t *rapid.T) *Put {
 // drawLease draws a command for leases. Half of the Ticks are those that a Ticker would
 // propose.
 func drawLease(t *rapid.T, s *Store) Command {
-	switch rapid.IntRange(0, 7).Draw(t, "lease command") {
+	switch rapid.IntRange(0, 10).Draw(t, "lease command") {
 	case 0:
 		ttl := rapid.SampledFrom([]Time{-1, 499, 500, 501, 1000, 2000, 2500, LeaseTTLMax * second, LeaseTTLMax*second + 1}).Draw(t, "ms")
 		return Command{LeaseGrantMillis: &LeaseGrantMillis{ID: someLease.Draw(t, "lease"), TTL: ttl}}
@@ -74,9 +74,11 @@ func drawLease(t *rapid.T, s *Store) Command {
 	case 3:
 		return Command{LeaseRevoke: &LeaseRevoke{ID: someLease.Draw(t, "lease")}}
 	case 4:
-		ids := rapid.SliceOfDistinct(someLease, func(id Lease) Lease { return id }).Draw(t, "leases")
-		slices.Sort(ids)
-		return Command{LeaseRenew: &LeaseRenew{IDs: ids}}
+		return Command{LeaseRenew: &LeaseRenew{IDs: drawLeases(t)}}
+	case 5:
+		return Command{LeaseKeep: &LeaseKeep{IDs: drawLeases(t)}}
+	case 6:
+		return Command{LeaseClose: &LeaseClose{IDs: drawLeases(t)}}
 	}
 	tick := &Tick{From: s.sessions.clock, Renewals: s.sessions.renewals}
 	tick.At = tick.From + Time(rapid.SampledFrom([]int64{0, 500, 1000, 2000, 2000}).Draw(t, "by"))
@@ -85,7 +87,18 @@ func drawLease(t *rapid.T, s *Store) Command {
 		tick.At += Time(rapid.Int64Range(-1, 1).Draw(t, "at"))
 		tick.Renewals -= rapid.Int64Range(0, 2).Draw(t, "not seen")
 	}
-	return Command{Tick: tick}
+	if rapid.Bool().Draw(t, "plain") {
+		return Command{Tick: tick}
+	}
+	l := &LeaseLapse{Tick: *tick, Closed: s.sessions.renewals - rapid.SampledFrom([]int64{0, 0, 0, 1, -1}).Draw(t, "earlier"), IDs: drawLeases(t)}
+	for range l.IDs {
+		l.Ages = append(l.Ages, rapid.SampledFrom([]Time{-1, 0, 400, 1500, never}).Draw(t, "age"))
+	}
+	return Command{LeaseLapse: l}
+}
+
+func drawLeases(t *rapid.T) []Lease {
+	return slices.Sorted(slices.Values(rapid.SliceOfDistinct(someLease, func(id Lease) Lease { return id }).Draw(t, "leases")))
 }
 
 func drawDelete(t *rapid.T) *DeleteRange {
@@ -164,6 +177,12 @@ func encode(c *Command) []byte {
 		return EncodeLeaseRevoke(nil, c.LeaseRevoke)
 	case KindLeaseRenew:
 		return EncodeLeaseRenew(nil, c.LeaseRenew)
+	case KindLeaseKeep:
+		return EncodeLeaseKeep(nil, c.LeaseKeep)
+	case KindLeaseClose:
+		return EncodeLeaseClose(nil, c.LeaseClose)
+	case KindLeaseLapse:
+		return EncodeLeaseLapse(nil, c.LeaseLapse)
 	case KindTick:
 		return EncodeTick(nil, c.Tick)
 	case KindQuota:

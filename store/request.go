@@ -23,6 +23,9 @@ const (
 	KindAuthChange
 	kindAs // only in the command format: an Actor, and then another command
 	KindLoss
+	KindLeaseKeep
+	KindLeaseClose
+	KindLeaseLapse
 
 	kinds // the number of kinds
 )

@@ -37,7 +37,8 @@ type CompactResult struct {
 type LeaseResult struct {
 	Revision Revision
 	TTL      int64   // of a LeaseGrant
-	TTLs     []int64 // of a LeaseRenew, for each id; 0 if there is no such lease
+	TTLs     []int64 // of a LeaseRenew or LeaseKeep, for each id; 0 if there is no such lease
+	Closed   int64   // of a LeaseClose: the number by which a LeaseLapse names it
 }
 
 // A Result is the result of one Command or one Op. Kind is that of the field that is

@@ -26,10 +26,10 @@ const never = Time(math.MaxInt64)
 type session struct {
 	id       Lease
 	ttl      Time
-	renewal  int64 // number of the last renewal, until a Tick has set the deadline; then 0
+	renewal  int64 // number of the last renewal, until a Tick has set the deadline; then 0. Or kept
 	deadline Time
 
-	// renewed is renewal, and stays. It only orders the list of leases, and is no part of the state.
+	// renewed is the number of the last renewal, and stays. It only orders the list of leases, and is no part of the state.
 	renewed int64
 }
 
@@ -90,9 +90,9 @@ func (s *sessions) clone() sessions {
 	return c
 }
 
-// count adds n to the number of sessions with a time to live.
-func (s *sessions) count(ttl Time, n int32) {
-	if every := ttl / ticksPerTTL; every < tickRenewed {
+// count adds n to the number of sessions that need Ticks as often as e.
+func (s *sessions) count(e *session, n int32) {
+	if every := e.ttl / ticksPerTTL; every < tickRenewed && e.renewal != kept {
 		s.short[every/tickGrain] += n
 	}
 }
@@ -107,9 +107,9 @@ func (s *sessions) tickEvery() Time {
 	return tickRenewed
 }
 
-// unset yields the sessions without a deadline up to a renewal.
+// unset yields the sessions that wait for a deadline, up to a renewal.
 func (s *sessions) unset(renewal int64, yield func(ending) bool) {
-	s.byEnd.Ascend(ending{deadline: never}, func(e ending) bool { return e.renewal <= renewal && yield(e) })
+	s.byEnd.Ascend(ending{deadline: never}, func(e ending) bool { return e.renewal <= min(renewal, kept-1) && yield(e) })
 }
 
 // digest returns the term that a session adds to the sum of the store.
@@ -124,14 +124,14 @@ func (e *session) digest() uint64 {
 
 // setSession adds a session, or replaces its earlier state.
 func (s *Store) setSession(e session) {
-	e.renewed = max(e.renewed, e.renewal)
 	if old, found := s.sessions.byID.Set(e); found {
 		s.sessions.byEnd.Delete(old.ending())
+		s.sessions.count(&old, -1)
 		s.sum -= old.digest()
 	} else {
 		s.size += sessionSize
-		s.sessions.count(e.ttl, 1)
 	}
+	s.sessions.count(&e, 1)
 	s.sessions.byEnd.Set(e.ending())
 	s.sum += e.digest()
 }
@@ -140,16 +140,21 @@ func (s *Store) dropSession(id Lease) {
 	e, _ := s.sessions.byID.Get(session{id: id})
 	s.sessions.byID.Delete(e)
 	s.sessions.byEnd.Delete(e.ending())
-	s.sessions.count(e.ttl, -1)
+	s.sessions.count(&e, -1)
 	s.size -= sessionSize
 	s.sum -= e.digest()
+}
+
+// accepts reports whether a Tick continues from the present time, and not too far.
+func (s *sessions) accepts(t *Tick) bool {
+	return t.From == s.clock && t.At >= t.From && t.At-t.From <= TickMax
 }
 
 // applyTick advances the clock, sets deadlines, and ends the sessions that are due: as
 // many as tickWorkMax allows, but each as a whole. A Tick that does not advance the clock
 // sets none: an earlier one, proposed before the last renewals, could still be applied.
 func (s *Store) applyTick(t *Tick) (LeaseResult, error) {
-	if t.From != s.sessions.clock || t.At < t.From || t.At-t.From > TickMax {
+	if !s.sessions.accepts(t) {
 		return LeaseResult{}, ErrTick
 	}
 	s.sessions.clock = t.At

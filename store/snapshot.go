@@ -15,7 +15,7 @@ import (
 //	quota                       integer
 //	clock, renewals             integers
 //	leases                      count
-//	  each: id, ttl (see storedTTL), renewal, deadline, in order of ids
+//	  each: id, ttl (see storedTTL), renewal (see kept), deadline, in order of ids
 //	keys                        count
 //	  each: version of the present, in order of keys
 //	past versions               count
@@ -248,11 +248,11 @@ func (s *Store) restoreLeases(sr *snapshotReader) {
 		e.renewal, e.deadline = sr.int(), Time(sr.int())
 		switch {
 		case e.id == 0, s.sessions.byID.Len() > 0 && e.id <= last.id, !validTTL, e.deadline < 0, e.renewal < 0,
-			e.renewal > at.renewals, (e.renewal == 0) == (e.deadline == never):
+			e.renewal > at.renewals && e.renewal != kept, (e.renewal == 0) == (e.deadline == never):
 			sr.bad = true
 			return
 		}
-		last = e
+		last, e.renewed = e, min(e.renewal, at.renewals)
 		s.setSession(e)
 	}
 }

@@ -87,7 +87,13 @@ func (s *Store) execute(c *Command, room resultRoom, size int) Result {
 	case KindLeaseRevoke:
 		res.Lease, res.Err = s.applyRevoke(c.LeaseRevoke)
 	case KindLeaseRenew:
-		res.Lease, res.Err = s.applyRenew(c.LeaseRenew)
+		res.Lease = s.applyRenew(c.LeaseRenew.IDs, false)
+	case KindLeaseKeep:
+		res.Lease = s.applyRenew(c.LeaseKeep.IDs, true)
+	case KindLeaseClose:
+		res.Lease = s.applyClose(c.LeaseClose)
+	case KindLeaseLapse:
+		res.Lease, res.Err = s.applyLapse(c.LeaseLapse)
 	case KindTick:
 		res.Lease, res.Err = s.applyTick(c.Tick)
 	case KindQuota:

@@ -3,7 +3,7 @@ package store
 import "math"
 
 // A Ticker decides when the leader of a group proposes a Tick, and with which time. It
-// must be asked at least every TickerStep, and after Wait if leases are to end on time.
+// must be asked at least every TickerStep while Store.NeedsTicks, and after Wait if leases are to end on time.
 //
 // The clock of the store never runs faster than real time, also when the leader changes:
 // each Tick advances it from the state that its proposer saw, by no more than the time
@@ -21,16 +21,16 @@ type Ticker struct {
 // caller, read while s cannot change.
 func (k *Ticker) Next(s *Store, now Time) *Tick {
 	at := &s.sessions
-	if k.last == 0 || k.clock != at.clock || at.byID.Len() == 0 {
+	if k.last == 0 || k.clock != at.clock || !s.NeedsTicks() {
 		*k = Ticker{clock: at.clock, last: now, set: k.set}
 	}
 	k.passed = min(k.passed+min(now-k.last, 2*TickerStep), TickMax)
 	k.last = now
-	first, found := at.byEnd.Min()
+	first, _ := at.byEnd.Min()
 	renewed, rest := false, false // there are sessions without a deadline; also after the last Tick
 	at.unset(math.MaxInt64, func(e ending) bool { renewed, rest = true, e.renewal <= k.set; return false })
 	t := &Tick{From: at.clock, At: at.clock + k.passed, Renewals: at.renewals}
-	if !found {
+	if !s.NeedsTicks() {
 		return nil
 	}
 	every := at.tickEvery()
@@ -51,6 +51,9 @@ func (k *Ticker) Next(s *Store, now Time) *Tick {
 	k.early = max(k.early, TickerStep-left)
 	return nil
 }
+
+// Hurry makes the next Tick due as soon as it can set deadlines.
+func (k *Ticker) Hurry() { k.set = math.MaxInt64 }
 
 // Wait returns after how long Next is to be called again.
 func (k *Ticker) Wait() Time { return TickerStep - k.early }

@@ -222,3 +222,20 @@ func TestTicker_TicksStayRare(t *testing.T) {
 		}
 	}
 }
+
+// Goal: a Tick that was proposed before a lease was closed, and applied after its LeaseLapse, does not
+// shorten it. Method: a LeaseLapse that does not advance the clock, and so does not refuse that Tick.
+func TestLapse_WithoutTimeSetsNoDeadline(t *testing.T) {
+	s, ids := New(), []Lease{1}
+	for _, c := range []Command{
+		{LeaseGrant: &LeaseGrant{ID: 1, TTL: 3}}, {LeaseKeep: &LeaseKeep{IDs: ids}}, {LeaseClose: &LeaseClose{IDs: ids}},
+		{LeaseLapse: &LeaseLapse{Tick: Tick{Renewals: 3}, Closed: 3, IDs: ids, Ages: []Time{1500}}}, {Tick: &Tick{At: 2000}},
+	} {
+		if res := s.Execute(&c); res.Err != nil {
+			t.Fatal(res.Err)
+		}
+	}
+	if s.LeaseCount() != 1 {
+		t.Error("the lease has ended")
+	}
+}

@@ -138,9 +138,11 @@ func commandKey(data []byte) string {
 		return "grant lease " + leaseName(c.LeaseGrantMillis.ID)
 	case c.LeaseRevoke != nil:
 		return "revoke lease " + leaseName(c.LeaseRevoke.ID)
-	case c.LeaseRenew != nil:
+	case c.LeaseRenew != nil, c.LeaseKeep != nil:
 		return "renew leases"
-	case c.Tick != nil:
+	case c.LeaseClose != nil:
+		return "close leases"
+	case c.Tick != nil, c.LeaseLapse != nil:
 		return "tick"
 	case c.Quota != nil:
 		return "set the quota"
