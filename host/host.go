@@ -240,6 +240,9 @@ func (h *Host) addGroup() error {
 	if m, ok := h.cfg.StateMachine.(Leveler); ok {
 		cfg.Raft.Needs = m.CommandLevel
 	}
+	if m, ok := h.cfg.StateMachine.(Hearer); ok {
+		cfg.Raft.Hear = m.Hear
+	}
 	if m, ok := h.cfg.StateMachine.(Halter); ok {
 		cfg.Halted = m.Halted
 	}

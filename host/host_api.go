@@ -116,6 +116,25 @@ func (h *Host) Read(ctx context.Context, fn func(StateMachine)) error {
 	}
 }
 
+// A Hearer is a StateMachine that receives the notes of ReadNoted while its member leads.
+type Hearer interface {
+	// Hear gets the notes of one or more reads, joined, and returns the answer for all of them. It must be
+	// quick, and must not use the replicated state: it is called beside the other methods.
+	Hear(notes string) (answer string)
+}
+
+// ReadNoted is Read with a note of at most raft.NoteMax bytes for the leader's Hearer, whose answer fn gets.
+// fn sees every entry that was committed before that leader heard the note. It always asks a majority.
+// All members must have reached raft.LevelRoom.
+func (h *Host) ReadNoted(ctx context.Context, note string, fn func(sm StateMachine, answer string)) error {
+	r := h.ask(ctx, question{read: true, round: true, note: note})
+	if r.Err != nil {
+		return r.Err
+	}
+	answer, _ := r.Value.(string) // an empty note has none
+	return h.viewInTime(ctx, func(sm StateMachine) { fn(sm, answer) })
+}
+
 // Backup captures the state with everything that any member acknowledged before the call.
 // The capture's base has only the floor of the configuration, since a restored backup is another cluster.
 // Backup can be called on any member. Until the capture is dropped, memory is kept for
@@ -205,6 +224,7 @@ type question struct {
 	command []byte
 	read    bool
 	round   bool          // for a read: do not rely on the leader's lease
+	note    string        // for a read
 	changes []raft.Change // not nil for a change of the members
 }
 
@@ -214,7 +234,7 @@ func (h *Host) ask(ctx context.Context, q question) replica.Result {
 		return replica.Result{Err: fmt.Errorf("%w: nothing was done", err)}
 	}
 	c := h.calls.Get().(*call)
-	c.Request = replica.Request{Command: q.command, Waiter: c, Round: q.round}
+	c.Request = replica.Request{Command: q.command, Waiter: c, Round: q.round, Note: q.note}
 	if err := h.post(q, &c.Request); err != nil {
 		return replica.Result{Err: h.withReason(err)}
 	}

@@ -114,6 +114,11 @@ type Config struct {
 	// Configuration.Floor before it appends the first one. If it is nil, any program will do.
 	Needs func(command []byte) Level
 
+	// Hear receives the note of a read on the leader, before the index of that read is chosen. The reader
+	// gets its answer with the index. Both have at most NoteMax bytes. It must be quick. If it is nil,
+	// notes are ignored. Only programs of LevelRoom can read a note.
+	Hear func(note string) (answer string)
+
 	// Hold is the index of an entry that has crashed this server each time it was
 	// applied; 0 means none. Neither it nor any later entry is handed out until the
 	// cluster skips it: see ChangeSkip.

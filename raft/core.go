@@ -212,7 +212,7 @@ func (c *Core) Step(now Time, in Input, out *Output) {
 	case InputPropose:
 		c.propose(in.Proposals)
 	case InputRead:
-		c.read(in.Tag, in.Lease)
+		c.read(in.Tag, in.Lease && in.Note == "", in.Note)
 	case InputTransfer:
 		c.startTransfer(in.Peer, ReasonNone)
 	case InputPeerDown:

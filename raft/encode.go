@@ -24,7 +24,7 @@ import (
 // So one pass checks them all, and one copy takes all the data. Each layout is
 // described once, by a method of coder that both writes and reads it.
 const (
-	messageVersion       = 3 // and 4 for a heartbeat with Heir, a digest with Capacity, or a fetch with Annex
+	messageVersion       = 3 // and 4 for a heartbeat with Heir, a digest with Capacity, a fetch with Annex, or a read with a note or an answer
 	writeVersion         = 2
 	baseVersion          = 1
 	configurationVersion = 3 // and 4 with Skipped
@@ -148,11 +148,11 @@ func DecodeConfiguration(b []byte, x *Configuration) error {
 
 func (c *coder) message(m *Message) {
 	more := c.versions(messageVersion, m.Kind == KindHeartbeat && m.Heartbeat.Heir != 0 || m.Kind == KindDigest && m.Digest != nil && m.Digest.Capacity != 0 ||
-		m.Kind == KindSnapshotFetch && m.Annex != nil)
+		m.Kind == KindSnapshotFetch && m.Annex != nil || m.Kind == KindReadIndex && m.ReadIndex.Note != "" || m.Kind == KindReadIndexReply && m.ReadIndexReply.Answer != "")
 	if small(c, &m.Kind, 255, "the kind"); m.Kind >= messageKindsBound {
 		c.fail("the kind", faultUnknown)
 	}
-	if more && m.Kind != KindHeartbeat && m.Kind != KindDigest && m.Kind != KindSnapshotFetch {
+	if more && m.Kind != KindHeartbeat && m.Kind != KindDigest && m.Kind != KindSnapshotFetch && m.Kind != KindReadIndex && m.Kind != KindReadIndexReply {
 		c.fail("the kind", faultUnknown)
 	}
 	number(c, &m.Group, "the group")
@@ -181,9 +181,13 @@ func (c *coder) message(m *Message) {
 		c.voteReply(&m.VoteReply)
 	case KindTimeoutNow: // the envelope says it all
 	case KindReadIndex:
-		number(c, &m.ReadIndex.ID, "the read id")
+		if number(c, &m.ReadIndex.ID, "the read id"); more {
+			c.note(&m.ReadIndex.Note, "the note")
+		}
 	case KindReadIndexReply:
-		c.readIndexReply(&m.ReadIndexReply)
+		if c.readIndexReply(&m.ReadIndexReply); more {
+			c.note(&m.ReadIndexReply.Answer, "the answer")
+		}
 	case KindPropose:
 		number(c, &m.Propose.Batch, "the batch number")
 		c.bool(&m.Propose.First, "the first flag")
@@ -776,13 +780,22 @@ func (c *coder) bytes(p *[]byte, max uint64, field string) {
 	}
 }
 
-func (c *coder) string(p *string, field string) {
+func (c *coder) string(p *string, field string) { c.text(p, textMax, field) }
+
+// note codes the note of a read, or its answer. A message without one has the earlier version.
+func (c *coder) note(p *string, field string) {
+	if c.text(p, NoteMax, field); *p == "" {
+		c.fail(field, faultRange)
+	}
+}
+
+func (c *coder) text(p *string, max uint64, field string) {
 	n := uint64(len(*p))
 	number(c, &n, field)
 	switch {
 	case !c.reading:
 		c.b = append(c.b, *p...)
-	case n > textMax:
+	case n > max:
 		c.fail(field, faultTooBig)
 	case n > uint64(len(c.b)):
 		c.fail(field, faultShort)

@@ -103,6 +103,10 @@ func samples() []sample {
 	add("digest with a capacity", KindDigest, func(m *Message) {
 		m.Digest = &Digest{Index: 1003, Log: 128, State: 77, Capacity: 130}
 	}, "04110102ac02078101c10000000000000000000000000000c2eb0780014d008201")
+	add("read_with_a_note", KindReadIndex, func(m *Message) { m.ReadIndex = ReadIndex{ID: 7, Note: "note"} },
+		"04080102ac02078101c10000000000000000000000000000c207046e6f7465")
+	add("read_with_an_answer", KindReadIndexReply, func(m *Message) { m.ReadIndexReply = ReadIndexReply{ID: 7, Index: 9, Answer: "a"} },
+		"04090102ac02078101c10000000000000000000000000000c20709000161")
 	add("value", KindValue, func(m *Message) {
 		m.Value = &Value{ID: []byte("id"), Reply: true, Data: []byte("data"), Stuck: 1004}
 	}, "03130102ac02078101c10000000000000000000000000000c201ec070269640464617461")
@@ -582,9 +586,9 @@ func genMessage(t *rapid.T, kind MessageKind) Message {
 	case KindHeartbeatReply:
 		m.HeartbeatReply = HeartbeatReply{u(), u(), sent(), Index(u()), dur(), yes()}
 	case KindReadIndex:
-		m.ReadIndex = ReadIndex{u()}
+		m.ReadIndex = ReadIndex{ID: u()}
 	case KindReadIndexReply:
-		m.ReadIndexReply = ReadIndexReply{u(), Index(u()), reason()}
+		m.ReadIndexReply = ReadIndexReply{u(), Index(u()), reason(), ""}
 	case KindPropose:
 		m.Propose = Propose{u(), yes(), genEntries(t, 1)}
 		for i := range m.Propose.Entries {

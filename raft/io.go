@@ -46,6 +46,7 @@ type Input struct {
 	Proposals []Proposal // Propose; not kept, except for the data
 	Tag       uint64     // Read, Change: returned in the Outcome
 	Lease     bool       // Read: a lease is sufficient; see Outcome.Expiry
+	Note      string     // Read: see Config.Hear; with a note, a lease is never sufficient
 	Changes   []Change   // Change; not kept
 	Base      *Base      // Installed; not kept
 	Peer      NodeID     // Transfer, PeerDown, Offer
@@ -139,6 +140,7 @@ type Outcome struct {
 	// machine, the host must check that its eager clock is still before Expiry, and
 	// otherwise repeat the request.
 	Expiry Time
+	Answer string // to the note of a read
 }
 
 // Fetch asks for a snapshot file of another server.

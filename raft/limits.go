@@ -46,6 +46,9 @@ const (
 	// chunkMax is the largest size of the data in a SnapshotChunk.
 	chunkMax = 1 << 20
 
+	// NoteMax limits the note of a read, and its answer. They share a connection with the heartbeats.
+	NoteMax = 128 << 10
+
 	// annexMax limits the Request of a SnapshotAnnex, which may name two keys of the largest size.
 	annexMax = 128 << 20
 

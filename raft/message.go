@@ -248,7 +248,8 @@ type Difference struct {
 // ReadIndex asks the leader for the index that must be applied before a read (thesis
 // §6.4).
 type ReadIndex struct {
-	ID uint64
+	ID   uint64
+	Note string // see Config.Hear
 }
 
 // ReadIndexReply answers ReadIndex. Index is valid only if Reason is 0.
@@ -256,6 +257,7 @@ type ReadIndexReply struct {
 	ID     uint64
 	Index  Index
 	Reason Reason
+	Answer string // to the Note
 }
 
 // Propose forwards commands to the leader. Only Kind and Data of the entries are used.

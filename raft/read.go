@@ -6,10 +6,11 @@ package raft
 
 // pendingRead is a read that waits at the leader for a round of heartbeats.
 type pendingRead struct {
-	from  NodeID // the server that asked; this one or a follower
-	id    uint64 // this server's tag, or the follower's number
-	index Index  // commitIndex when its round was chosen
-	round uint64 // the round that a majority must answer; 0 until an entry of this term is committed
+	from   NodeID // the server that asked; this one or a follower
+	id     uint64 // this server's tag, or the follower's number
+	index  Index  // commitIndex when its round was chosen
+	round  uint64 // the round that a majority must answer; 0 until an entry of this term is committed
+	answer string // to its note
 }
 
 // forwardedRead is a read that a follower has forwarded to the leader.
@@ -21,11 +22,11 @@ type forwardedRead struct {
 
 // read handles a read of this server's clients. If lease is true, the leader's lease is
 // sufficient.
-func (c *Core) read(tag uint64, lease bool) {
+func (c *Core) read(tag uint64, lease bool, note string) {
 	switch {
 	case lease && c.readByLease(tag):
 	case c.role == Leader:
-		c.askRound(pendingRead{from: c.cfg.Self, id: tag})
+		c.askRound(pendingRead{from: c.cfg.Self, id: tag}, note)
 	case c.leader == 0:
 		c.outcome(Outcome{Kind: ReadFailed, Tag: tag, Reason: ReasonNoLeader})
 	case len(c.forwarded) >= forwardedReadsMax:
@@ -36,7 +37,7 @@ func (c *Core) read(tag uint64, lease bool) {
 		id := c.rng.next()
 		c.forwarded = append(c.forwarded, forwardedRead{tag: tag, id: id,
 			deadline: c.now + Time(c.AnswerTimeout())})
-		c.send(Message{Kind: KindReadIndex, To: c.leader, ReadIndex: ReadIndex{ID: id}})
+		c.send(Message{Kind: KindReadIndex, To: c.leader, ReadIndex: ReadIndex{ID: id, Note: note}})
 	}
 }
 
@@ -56,17 +57,20 @@ func (c *Core) onReadIndex(m *Message) {
 		c.answerRead(pendingRead{from: m.From, id: m.ReadIndex.ID}, ReasonOverloaded)
 		return
 	}
-	c.askRound(pendingRead{from: m.From, id: m.ReadIndex.ID})
+	c.askRound(pendingRead{from: m.From, id: m.ReadIndex.ID}, m.ReadIndex.Note)
 	c.awaitCommit(m.From, c.commit)
 }
 
 // askRound makes a read wait for a round of heartbeats that has not begun yet. Only one
 // round at a time is begun for reads; all reads that arrive meanwhile share the next
 // one.
-func (c *Core) askRound(r pendingRead) {
+func (c *Core) askRound(r pendingRead, note string) {
 	if len(c.lead.reads) >= leaderReadsMax {
 		c.answerRead(r, ReasonOverloaded)
 		return
+	}
+	if note != "" && c.cfg.Hear != nil {
+		r.answer = c.cfg.Hear(note)
 	}
 	if c.commit >= c.lead.firstOfTerm {
 		r.index, r.round = c.commit, c.round+1
@@ -123,14 +127,14 @@ func (c *Core) confirmedRound() uint64 {
 func (c *Core) answerRead(r pendingRead, why Reason) {
 	if r.from != c.cfg.Self {
 		c.send(Message{Kind: KindReadIndexReply, To: r.from, ReadIndexReply: ReadIndexReply{
-			ID: r.id, Index: r.index, Reason: why}})
+			ID: r.id, Index: r.index, Reason: why, Answer: r.answer}})
 		return
 	}
 	kind := ReadReady
 	if why != ReasonNone {
 		kind = ReadFailed
 	}
-	c.outcome(Outcome{Kind: kind, Tag: r.id, Index: r.index, Reason: why, Leader: c.leader})
+	c.outcome(Outcome{Kind: kind, Tag: r.id, Index: r.index, Reason: why, Leader: c.leader, Answer: r.answer})
 }
 
 // failReads fails all waiting reads when a leader steps down: another leader may have
@@ -153,7 +157,7 @@ func (c *Core) onReadIndexReply(m *Message) {
 		if r.Reason != ReasonNone {
 			kind = ReadFailed
 		}
-		c.outcome(Outcome{Kind: kind, Tag: f.tag, Index: r.Index, Reason: r.Reason, Leader: c.leader})
+		c.outcome(Outcome{Kind: kind, Tag: f.tag, Index: r.Index, Reason: r.Reason, Leader: c.leader, Answer: r.Answer})
 		return
 	}
 }

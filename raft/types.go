@@ -108,7 +108,7 @@ const (
 	// LevelFloor reads configurations with a Floor, commands that name their level, and digests
 	// with a Capacity.
 	LevelFloor Level = 4
-	// LevelRoom reads messages of KindRoom and KindValue. Only the record of a lost value raises the floor to it.
+	// LevelRoom reads messages of KindRoom and KindValue, and the notes of reads.
 	LevelRoom Level = 5
 	// LevelNow is the level of this program.
 	LevelNow = LevelRoom

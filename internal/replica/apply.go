@@ -152,7 +152,7 @@ func (a *Applier) Apply(b *ApplyBatch, out *Applied) error {
 		}
 	}
 	for _, r := range b.reads {
-		res := Result{Index: a.index, Term: a.term, Expiry: r.expiry}
+		res := Result{Value: r.answer, Index: a.index, Term: a.term, Expiry: r.expiry}
 		if failed != nil {
 			res.Err = ErrUnknown
 		} else if len(a.deferred) > 0 {

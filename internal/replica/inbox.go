@@ -134,7 +134,7 @@ func (b *Inbox) Transfer(group raft.GroupID, to raft.NodeID) {
 }
 
 func messageBytes(m *raft.Message) int {
-	n := 0
+	n := len(m.ReadIndex.Note) + len(m.ReadIndexReply.Answer)
 	for k := range m.Append.Entries {
 		n += len(m.Append.Entries[k].Data)
 	}

@@ -371,7 +371,7 @@ func (l *Loop) flushCommands(g *Group, now raft.Time, out *Effects) {
 }
 
 func (l *Loop) flushReads(g *Group, now raft.Time, out *Effects) {
-	if tag, lease, ok := g.reads.ask(g.leader != 0, now, 2*g.core.AnswerTimeout()); ok {
-		l.step(g, now, raft.Input{Kind: raft.InputRead, Tag: tag, Lease: lease}, out)
+	if in, ok := g.reads.ask(g.leader != 0, now, 2*g.core.AnswerTimeout()); ok {
+		l.step(g, now, in, out)
 	}
 }

@@ -1,6 +1,10 @@
 package replica
 
-import "veche/raft"
+import (
+	"strings"
+
+	"veche/raft"
+)
 
 // reads holds the linearizable reads of a group (thesis §6.4). All reads that arrive in one
 // turn share one read index of the core:
@@ -33,23 +37,30 @@ type readyReads struct {
 	requests []*Request
 }
 
-// ask starts a round for the reads in next, if it may. It returns the round's tag, and
-// whether all of the reads may rely on a lease. The round is repeated after timeout.
-func (q *reads) ask(led bool, now raft.Time, timeout raft.Duration) (tag uint64, lease, ok bool) {
+// ask starts a round for the reads in next, if it may, and returns the input for the core. Reads whose
+// notes do not fit stay in next. The round is repeated after timeout.
+func (q *reads) ask(led bool, now raft.Time, timeout raft.Duration) (_ raft.Input, ok bool) {
 	for len(q.rounds) > 0 && now >= q.rounds[0].until {
 		q.again(0)
 	}
 	if !led || len(q.next) == 0 || len(q.rounds) >= readRoundsMax || now < q.nextAt {
-		return 0, false, false
+		return raft.Input{}, false
 	}
 	q.tag++
-	lease = q.lease
-	for k := 0; lease && k < len(q.next); k++ {
-		lease = !q.next[k].Round
+	lease, taken := q.lease, q.next[:0]
+	var note strings.Builder
+	var rest []*Request
+	for _, r := range q.next {
+		if note.Len()+len(r.Note) > raft.NoteMax {
+			rest = append(rest, r)
+			continue
+		}
+		note.WriteString(r.Note)
+		lease, taken = lease && !r.Round, append(taken, r)
 	}
-	q.rounds = append(q.rounds, readRound{tag: q.tag, until: now + raft.Time(timeout), requests: q.next})
-	q.next = nil
-	return q.tag, lease, true
+	q.rounds = append(q.rounds, readRound{tag: q.tag, until: now + raft.Time(timeout), requests: taken})
+	q.next = rest
+	return raft.Input{Kind: raft.InputRead, Tag: q.tag, Lease: lease, Note: note.String()}, true
 }
 
 // wake returns when ask has something to do.
@@ -88,6 +99,11 @@ func (q *reads) answer(o *raft.Outcome, now raft.Time) {
 			q.again(k)
 			q.nextAt = now + raft.Time(q.pause)
 			return
+		}
+		for _, r := range q.rounds[k].requests {
+			if r.Note != "" {
+				r.answer = o.Answer
+			}
 		}
 		q.ready = append(q.ready, readyReads{index: o.Index, expiry: o.Expiry, requests: q.rounds[k].requests})
 		q.rounds = append(q.rounds[:k], q.rounds[k+1:]...)
@@ -185,7 +201,11 @@ func (g *Group) acceptRead(r *Request, out *Effects) {
 		end(r, ErrOverloaded, out)
 		return
 	}
-	*r = Request{Waiter: r.Waiter, Round: r.Round, state: requestAccepted}
+	if len(r.Note) > raft.NoteMax {
+		end(r, ErrTooLarge, out)
+		return
+	}
+	*r = Request{Waiter: r.Waiter, Round: r.Round, Note: r.Note, state: requestAccepted}
 	g.reads.count++
 	g.reads.next = append(g.reads.next, r)
 }

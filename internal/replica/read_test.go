@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"veche/raft"
@@ -58,4 +60,52 @@ func TestRead_WaitsForTheEntryAtItsIndex(t *testing.T) {
 	if r := w.end(w.read(f)); r.Err != nil || f.sm.times("x") != 1 {
 		t.Errorf("%v; the read sees the command %d times", r.Err, f.sm.times("x"))
 	}
+}
+
+// Goal: the leader hears every note once, its own and a follower's, and each reader gets the answer.
+// Notes that do not fit into one round take the next. Method: reads that arrive in one turn.
+func TestRead_NotesReachTheLeader(t *testing.T) {
+	var heard []string
+	w := newWorld(t, 3, func(c *GroupConfig) {
+		c.Raft.Hear = func(note string) string { heard = append(heard, note); return note[:1] + "!" }
+	})
+	l := w.elect()
+	w.run(raft.Second, nil)
+	long := strings.Repeat("b", raft.NoteMax)
+	for _, n := range []*node{l, w.nodes[l.id%3]} {
+		heard = nil
+		var got []any
+		reads := []*answer{w.readNoted(n, "a"), w.readNoted(n, long), w.readNoted(n, ""), w.readNoted(n, "c")}
+		for _, a := range reads {
+			got = append(got, w.end(a).Value)
+		}
+		if !slices.Equal(heard, []string{"ac", long}) || !slices.Equal(got, []any{"a!", "b!", nil, "a!"}) {
+			t.Errorf("member %d: the leader has heard %.10q, and the answers are %v", n.id, heard, got)
+		}
+		if err := w.end(w.readNoted(n, long+"b")).Err; err != ErrTooLarge {
+			t.Errorf("a note above the limit: %v", err)
+		}
+	}
+}
+
+// Goal: a read with a note never rests on the leader's lease, and so on clocks. Method: nothing is delivered.
+func TestRead_WithANoteAsksAMajority(t *testing.T) {
+	w := newWorld(t, 3, leases)
+	l := w.elect()
+	w.run(raft.Second, nil)
+	w.drop = func(*raft.Message) bool { return true }
+	plain := w.read(l)
+	w.run(raft.Millisecond, nil)
+	noted := w.readNoted(l, "a")
+	if w.run(10*raft.Millisecond, nil); len(plain.ends) != 1 || len(noted.ends) != 0 {
+		t.Errorf("without a note: %+v; with one: %+v", plain.ends, noted.ends)
+	}
+}
+
+func (w *world) readNoted(n *node, note string) *answer {
+	a := &answer{Request: Request{Note: note}}
+	a.Waiter = a
+	n.loop.Read(1, &a.Request)
+	n.wake = w.now
+	return a
 }

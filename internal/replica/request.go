@@ -15,10 +15,13 @@ type Request struct {
 	Command []byte // the command to propose; not kept after the Turn that accepts it
 	Waiter  Waiter
 	Round   bool // for a read: do not rely on the leader's lease
+	// Note is for the leader's raft.Config.Hear, which gets the notes of several reads joined. The whole answer is the Result's Value.
+	Note string
 
 	state  requestState
 	change uint64    // the number of a change of the members
 	expiry raft.Time // of the lease that a read rests on
+	answer any       // to the note of a read
 
 	// Of a command:
 	seq     uint64      // in its stamp
