@@ -1,13 +1,14 @@
 # The long searches; see docs/testing.md. The Makefile includes this file.
 
 # The size of make test-long: simulator seeds, time for each fuzz target, changes of leader, simulated
-# terms with the model and on Raft, cases for each property, requests that are compared with etcd, length of the soak, faults for
+# terms with the model and on Raft, leases, cases for each property, requests that are compared with etcd, length of the soak, faults for
 # veche elect. STATES bounds the explorer.
 SEEDS = 7000
 FUZZ = 5s
 CHANGES = 10000
 TERMS = 500000
 RAFT_TERMS = 100000
+LEASES = 500000
 SPACE_SEEDS = 3000
 CHECKS = 1000
 DIFF = 50000
@@ -31,8 +32,8 @@ power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/engine -args -powe
 fixed-seeds: ; $(LAZY_GC) $(TEST) -v -run HoldInvariants ./sim/check -args -seeds 1000
 ## run random seeds of the simulator
 seeds: ; $(LAZY_GC) $(VECHE) sim run --seeds $(SEEDS) --first $(SEED)0001 --sizes $(SIZES) --full --keep sim/check/testdata/seeds
-## simulate masters' terms
-terms: ; $(LAZY_GC) $(TEST) -v -run NeverTwo ./sim/terms -args -terms $(TERMS) -raft-terms $(RAFT_TERMS)
+## simulate masters' terms and client leases
+terms: ; $(LAZY_GC) $(TEST) -v -run 'NeverTwo|KeepTheirWord' ./sim/terms -args -terms $(TERMS) -raft-terms $(RAFT_TERMS) -leases $(LEASES)
 ## simulate full and damaged disks
 space: ; $(LAZY_GC) $(TEST) -v ./sim/space -args -seeds $(SPACE_SEEDS) -first $(SEED)0001
 ## change the leader while its timing moves

@@ -158,8 +158,12 @@ func (k *client) send(r election.Request) {
 	wanted := func() bool { return r.Kind == election.Grant || r.Kind == election.Revoke || !st.lost[r.Lease] }
 	op := operation{r.Kind == election.Enter || r.Kind == election.Remove, func(s *server, answer func(store.Revision, any)) {
 		a := election.Answer{Request: r}
-		if r.Kind == election.Grant {
+		switch r.Kind {
+		case election.Grant:
 			a.Lease = 1 + s.w.rand.Int64N(1<<62)
+		case election.Renew:
+			s.renew(store.Lease(r.Lease), func(exists bool) { a.NoLease = !exists; answer(s.store.Revision(), a) })
+			return
 		}
 		s.write(command(a.Request, s.w.cfg.TTL), func(res *store.Result) {
 			switch {
@@ -167,8 +171,6 @@ func (k *client) send(r election.Request) {
 				return
 			case res.Err != nil:
 				a.NoLease = res.Err == store.ErrLeaseNotFound
-			case r.Kind == election.Renew:
-				a.NoLease = res.Lease.TTLs[0] == 0
 			case r.Kind == election.Enter:
 				a.Token = int64(res.Txn.Responses[len(res.Txn.Responses)-1].Range.KVs[0].CreateRevision)
 			}
@@ -191,8 +193,6 @@ func command(r election.Request, ttl Time) []byte {
 	switch get := (store.Op{Range: &store.Range{Key: key}}); r.Kind {
 	case election.Grant:
 		return store.EncodeLeaseGrantMillis(nil, &store.LeaseGrantMillis{ID: lease, TTL: store.Time(ttl / millisecond)})
-	case election.Renew:
-		return store.EncodeLeaseRenew(nil, &store.LeaseRenew{IDs: []store.Lease{lease}})
 	case election.Revoke:
 		return store.EncodeLeaseRevoke(nil, &store.LeaseRevoke{ID: lease})
 	case election.Enter:

@@ -7,6 +7,7 @@ import (
 	"veche/internal/election"
 	"veche/internal/lineage"
 	"veche/raft"
+	"veche/store"
 	"veche/wal"
 )
 
@@ -37,6 +38,10 @@ type cluster struct {
 	backups []backup
 	image   []*machine // copies of the machines, to which they can be set back
 	busy    bool       // with a disaster
+
+	tenants   []*tenant
+	lastLease store.Lease
+	entries   int // that servers have applied
 }
 
 // machine is an address, a disk and a command line.
@@ -76,8 +81,15 @@ func listOf(ats ...int) (c raft.Configuration) {
 	return c
 }
 
+// newCluster returns a cluster to which disasters happen.
 func (w *world) newCluster() *cluster {
-	c := &cluster{w: w, layout: layout(w.rand.IntN(int(layouts))), lastID: machines + 1}
+	c := w.foundCluster(layout(w.rand.IntN(int(layouts))))
+	c.mend(func() { c.disaster() })
+	return c
+}
+
+func (w *world) foundCluster(l layout) *cluster {
+	c := &cluster{w: w, layout: l, lastID: machines + 1}
 	for at := range machines + 1 {
 		m := &machine{at: at, dir: "data", skew: lineage.Date(w.upTo(10) / 1000), dates: c.layout != separate}
 		switch {
@@ -95,7 +107,6 @@ func (w *world) newCluster() *cluster {
 	for w.err == nil && c.layout == separate && c.first.Cluster == 0 {
 		w.runUntil(w.now + w.cfg.TTL/10)
 	}
-	c.mend(func() { c.disaster() })
 	return c
 }
 

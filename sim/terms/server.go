@@ -4,6 +4,7 @@ import (
 	"io"
 	"strconv"
 
+	"veche/internal/lapse"
 	"veche/internal/lineage"
 	"veche/internal/replica"
 	"veche/raft"
@@ -41,16 +42,21 @@ type server struct {
 	status  raft.Status         // as of the latest change of role, standing or members
 	peers   map[raft.NodeID]int // the machines of those who have sent a message
 	store   *store.Store
-	ticker  store.Ticker
 	opened  bool
 	held    []func() // writes that wait until it is opened
 	shown   store.Revision
 	clients []*client // that watch
+
+	warden    lapse.Warden
+	warding   bool // its command is under way
+	wardAlarm Time
+	slowUntil Time                 // until when its commands are held up
+	knows     map[store.Lease]bool // the tenants' leases that the store has had
 }
 
 // start starts a process on a machine, with its command line.
 func (c *cluster) start(m *machine, p *process, st *steward) {
-	s := &server{process: p, c: c, m: m, steward: st, began: c.w.now, loop: replica.NewLoop(), peers: map[raft.NodeID]int{}, store: store.New()}
+	s := &server{process: p, c: c, m: m, steward: st, began: c.w.now, loop: replica.NewLoop(), peers: map[raft.NodeID]int{}, store: store.New(), knows: map[store.Lease]bool{}}
 	var err error
 	if s.log, err = wal.Open(m.disk, m.dir, m.identity(), c.logOptions(m)); c.w.failed(err) {
 		return
@@ -64,7 +70,8 @@ func (c *cluster) start(m *machine, p *process, st *steward) {
 		}
 	}
 	cfg := raft.Config{Group: group, Self: m.id, Boot: s.log.Boot(), LastBoot: s.log.LastBoot(), Incarnation: s.self.Incarnation,
-		Initial: m.list.Clone(), Found: len(m.list.Members) == 1, QuickStart: true, Seed: c.w.rand.Uint64()}
+		Initial: m.list.Clone(), Found: len(m.list.Members) == 1, QuickStart: true, Seed: c.w.rand.Uint64(),
+		Hear: func(note string) string { return s.warden.Hear(note, s.millis()) }}
 	if m.invited != nil {
 		cfg.Initial, cfg.Cluster, cfg.Found = m.invited.Config.Clone(), m.invited.Cluster, false
 	}
@@ -77,7 +84,6 @@ func (c *cluster) start(m *machine, p *process, st *steward) {
 	}
 	m.server, s.status = s, s.group.Core().Status()
 	s.turn()
-	s.tick()
 	s.dial()
 	s.open()
 }
@@ -128,6 +134,9 @@ func (s *server) takeTurn() {
 	if e.Changed || len(e.Events) > 0 {
 		s.group.Core().FillStatus(&s.status)
 		s.c.observe(s)
+	}
+	if e.Changed {
+		s.after(s.c.latency(), s.ward)
 	}
 	s.unsynced = append(s.unsynced, e.Records...)
 	s.sync()
@@ -288,28 +297,15 @@ func (s *server) submit(command []byte, done func(*store.Result)) {
 
 // write is submit for clients, who wait until the cluster is opened.
 func (s *server) write(command []byte, done func(*store.Result)) {
-	if s.opened {
-		s.submit(command, done)
-	} else {
-		s.held = append(s.held, func() { s.submit(command, done) })
-	}
+	s.whenOpened(func() { s.submit(command, done) })
 }
 
-// tick advances the store's clock while this server leads.
-func (s *server) tick() {
-	again := func() { s.after(Time(s.ticker.Wait())*millisecond, s.tick) }
-	if s.status.Role != raft.Leader {
-		s.ticker = store.Ticker{}
-	} else if due := s.ticker.Next(s.store, 1+store.Time(s.now()/millisecond)); due != nil {
-		s.write(store.EncodeTick(nil, due), func(res *store.Result) {
-			if res != nil && res.Err == nil {
-				s.ticker.Applied(due)
-			}
-			again()
-		})
-		return
+func (s *server) whenOpened(do func()) {
+	if s.opened {
+		do()
+	} else {
+		s.held = append(s.held, do)
 	}
-	again()
 }
 
 // open raises the revision of a new cluster to the date, or waits for the voter that does.
@@ -365,7 +361,15 @@ func (s *server) kill() {
 }
 
 // Apply implements replica.StateMachine, as do the next three.
-func (s *server) Apply(e replica.Entry) any { return s.store.Apply(e.Data) }
+func (s *server) Apply(e replica.Entry) any {
+	res := s.store.Apply(e.Data)
+	if res.Err == nil && lapse.Concerns(res.Kind) && s.warden.Applied(s.store, e.Data, e.Term, s.millis()) {
+		s.after(0, s.ward)
+	}
+	s.c.entries++
+	s.c.noteLeases(s)
+	return res
+}
 
 func (s *server) Digest() uint64 { return s.store.Digest() }
 

@@ -11,17 +11,20 @@ import (
 var (
 	terms     = flag.Int("terms", 10_000, "how many terms to simulate with the model")
 	raftTerms = flag.Int("raft-terms", 1500, "how many terms to simulate on real Raft")
+	leases    = flag.Int("leases", 5000, "how many leases to simulate on real Raft")
 	only      = flag.Uint64("seed", 0, "run only this seed")
 )
 
-// simulate runs seeds until enough jobs have started, and requires that some things have occurred.
-func simulate(t *testing.T, onRaft bool, terms int, occurred ...string) {
+func runOnRaft(seed uint64) (Result, error) { return run(seed, true) }
+
+// simulate runs seeds until there were enough terms or leases, and requires that some things have occurred.
+func simulate(t *testing.T, run func(uint64) (Result, error), unit string, wanted int, occurred ...string) {
 	total, first := Result{}, testenv.Seed(t)<<20
 	if *only != 0 {
-		first, terms, occurred = *only, 1, nil
+		first, wanted, occurred = *only, 1, nil
 	}
-	for seed := first; total["term"] < terms; seed++ {
-		r, err := run(seed, onRaft)
+	for seed := first; total[unit] < wanted; seed++ {
+		r, err := run(seed)
 		if err != nil {
 			t.Fatalf("seed %d: %v\nreplay: go test ./sim/terms -run %s -args -seed %[1]d", seed, err, t.Name())
 		}
@@ -29,12 +32,12 @@ func simulate(t *testing.T, onRaft bool, terms int, occurred ...string) {
 			total[what] += n
 		}
 		if (seed-first)%500 == 499 {
-			t.Logf("%d of %d terms", total["term"], terms)
+			t.Logf("%d of %d %ss", total[unit], wanted, unit)
 		}
 	}
 	t.Log(total)
 	for _, what := range occurred {
-		if total[what] < max(1, terms/1000) {
+		if total[what] < max(1, wanted/1000) {
 			t.Errorf("%q occurred %d times", what, total[what])
 		}
 	}
@@ -43,15 +46,21 @@ func simulate(t *testing.T, onRaft bool, terms int, occurred ...string) {
 // Goal: no two terms of an election are valid at once, and no queue stays blocked. Method: simulate
 // them with the model, and require that terms have ended in every way.
 func TestTerms_NeverTwo(t *testing.T) {
-	simulate(t, false, *terms, "withdrawn", "stopping", "silent", "unfit", "lapsed", "closed", "deleted", "resigned", "died",
+	simulate(t, Run, "term", *terms, "withdrawn", "stopping", "silent", "unfit", "lapsed", "closed", "deleted", "resigned", "died",
 		"overdue", "expiry", "repeated", "finished")
 }
 
 // Goal: that holds on real Raft, and no token falls, whatever is wiped or restored. Method: simulate
 // a cluster, and require every disaster and every verdict on an answer.
 func TestTerms_NeverTwoOnRaft(t *testing.T) {
-	simulate(t, true, *raftTerms, "disk lost", "refused disk", "founded again", "opener killed", "restored", "recovered", "set back",
-		"sought", "second cluster", "gave way", "followed", "foreign", "behind", "rival", "stale", "lapsed", "repeated")
+	simulate(t, runOnRaft, "term", *raftTerms, "disk lost", "refused disk", "founded again", "opener killed", "restored", "recovered", "set back",
+		"sought", "second cluster", "gave way", "followed", "foreign", "behind", "rival", "stale", "lapsed", "repeated", "renewed by a read", "lapse")
+}
+
+// Goal: leases that are renewed outside the log never end early, end in time, and add no entries at rest.
+// Method: simulate tenants, and require that renewals have met closes, and commands have outlived their leaders.
+func TestLeases_KeepTheirWord(t *testing.T) {
+	simulate(t, runTenants, "lease", *leases, "renewed by a read", "closed during the read", "close", "lapse", "close of a deposed leader", "storm")
 }
 
 func TestTerms_ASeedRepeats(t *testing.T) {

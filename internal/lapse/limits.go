@@ -1,0 +1,16 @@
+package lapse
+
+import "veche/store"
+
+const (
+	// Forever is the wait of a Warden that has nothing to time.
+	Forever store.Time = 1 << 40
+
+	// restMax is the longest wait while leases are kept. A pause of the leader that is longer does
+	// not count against them, and discounting one makes them late by no more than this.
+	restMax store.Time = 500
+	// Leases whose silence ends within a grainsPerTTL-th of their TTL are closed by one command.
+	grainsPerTTL = 20
+	// looksMax limits the leases that one call of Next looks at: about a millisecond, for which notes wait.
+	looksMax = store.LeaseCloseMax
+)
