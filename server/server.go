@@ -101,6 +101,10 @@ type Config struct {
 	// is longer. With a negative value requests do not wait.
 	LeaderWait time.Duration
 
+	// RenewalsInLog makes every renewal of a lease at this member a write. Otherwise the first renewal raises
+	// the cluster's floor to feature level 5, once all members have that level, and later ones write nothing.
+	RenewalsInLog bool
+
 	// WatchProgress is how often idle watches learn the progress if they want it; 0
 	// selects DefaultWatchProgress.
 	WatchProgress time.Duration
@@ -243,7 +247,7 @@ func (s *Server) connect() (err error) {
 	s.service = service.New(service.Config{
 		Node: cfg.Node, Self: cfg.Self, Running: s.running, Log: cfg.Log, Panics: panics,
 		RequestBytes: cfg.RequestBytes, RequestTimeout: cfg.RequestTimeout, LeaderWait: cfg.LeaderWait,
-		WatchProgress: cfg.WatchProgress, ElectionMax: cfg.ElectionMax, FixedNames: cfg.Keys.HasRoles(),
+		WatchProgress: cfg.WatchProgress, ElectionMax: cfg.ElectionMax, FixedNames: cfg.Keys.HasRoles(), RenewalsInLog: cfg.RenewalsInLog,
 		Watchers: &s.memory.Watchers, EventBytes: s.memory.Events, Protocol: etcdapi.Protocol{Keys: cfg.Keys, Peers: cfg.DialPeer},
 	})
 	s.memory.Loan = s.service.Loan()

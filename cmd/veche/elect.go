@@ -249,6 +249,15 @@ func (e *electCall) checkEndpoints(fs *pflag.FlagSet) (err error) {
 	return e.voter.CheckLogs()
 }
 
+// voterVariable looks up the one variable of veche serve that a voter reads. It is no flag, so that it works
+// with every package and with an earlier release. The others are left to the command, which may be a server itself.
+func voterVariable(name string) (string, bool) {
+	if name != "VECHE_RENEWALS_IN_LOG" {
+		return "", false
+	}
+	return os.LookupEnv(name)
+}
+
 func (e *electCall) checkVoter(fs *pflag.FlagSet) (err error) {
 	if e.keys.HasFiles() {
 		return cli.Usagef("--cacert, --cert and --key are for --endpoints; a voter takes its keys from --tls")
@@ -268,8 +277,7 @@ func (e *electCall) checkVoter(fs *pflag.FlagSet) (err error) {
 	for name, value := range given {
 		err = errors.Join(err, e.settings.Set(name, value))
 	}
-	// Variables are left to the command, which may be a server itself.
-	if err := cmp.Or(err, e.voter.Load(e.settings, func(string) (string, bool) { return "", false })); err != nil {
+	if err := cmp.Or(err, e.voter.Load(e.settings, voterVariable)); err != nil {
 		return err
 	}
 	e.voter.Version, e.voter.Found = versionLine(), e.peers != "" && !strings.Contains(strings.Trim(e.peers, ", "), ",")

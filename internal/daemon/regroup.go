@@ -221,7 +221,7 @@ func (m *member) notice(h *host.Host) []byte {
 
 // Brief counts the wait for the restored data as a replay, so that no request is answered from an empty store.
 func (n *node) Brief() host.Brief {
-	b := n.Node.Brief()
+	b := n.LiveNode.Brief()
 	if r := n.m.restored; r != nil && !n.m.hasRestored.Load() {
 		if n.m.host.Status().Applied > r.Plan.Source.Base.Index {
 			n.m.hasRestored.Store(true)

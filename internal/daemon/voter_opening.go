@@ -14,7 +14,7 @@ import (
 
 // node is the host as the server of a member sees it.
 type node struct {
-	service.Node
+	service.LiveNode
 	m      *member
 	opened chan struct{} // closed once writes are taken
 }
@@ -35,12 +35,12 @@ func (c *setup) listedVoter() bool { return c.Embedded && c.InitialCluster != ""
 func (n *node) Propose(ctx context.Context, command []byte) (host.Result, error) {
 	select {
 	case <-n.opened:
-		return n.Node.Propose(ctx, command)
+		return n.LiveNode.Propose(ctx, command)
 	default:
 	}
 	select {
 	case <-n.opened:
-		return n.Node.Propose(ctx, command)
+		return n.LiveNode.Propose(ctx, command)
 	case <-ctx.Done():
 		return host.Result{}, fmt.Errorf("%w: %w", host.ErrNoLeader, ctx.Err())
 	}
@@ -88,7 +88,7 @@ func (n *node) claim(ctx context.Context) error {
 }
 
 func (n *node) execute(ctx context.Context, command []byte) (*store.Result, error) {
-	res, err := n.Node.Propose(ctx, command)
+	res, err := n.LiveNode.Propose(ctx, command)
 	if err != nil {
 		return nil, err
 	}

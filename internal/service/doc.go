@@ -9,7 +9,8 @@
 // result. The other files are:
 //
 //	watch.go                   the connection to package watch
-//	lease.go renewal.go        leases, and how they are renewed and end
+//	lease.go renewal.go        leases, and how they are renewed
+//	warden.go                  how the leader ends them
 //	claim.go election.go       the queues of locks and elections
 //	member_*.go                changes of the membership
 //	write.go room.go space*.go writes, and what package capacity needs to admit them

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 
 	"veche/host"
+	"veche/internal/lapse"
 	"veche/store"
 )
 
@@ -96,6 +97,11 @@ func (s *Service) Lease(ctx context.Context, id store.Lease, keys bool) (r Lease
 	})
 	if err == nil && keys {
 		_, r.Keys, _ = clone.Lease(id)
+	}
+	if err == nil && r.Kept && s.live != nil { // only the leader knows when it was renewed
+		err = s.runRequest(ctx, true, func(ctx context.Context) error {
+			return s.live.ReadNoted(ctx, lapse.Question(id), func(_ host.StateMachine, answer string) { r.Left -= lapse.Age(answer, id) })
+		})
 	}
 	return r, err
 }

@@ -52,6 +52,8 @@ const (
 const (
 	// electionGrace is long enough for an election after a split vote.
 	electionGrace = 250 * time.Millisecond
+	// statusEvery is how often the status of a Node is looked at that does not report its changes.
+	statusEvery = 100 * time.Millisecond
 	// briefOutage leaves a client with a lease of 5 s the time to renew it elsewhere.
 	briefOutage = time.Second
 	// leastPatience lets clients outlast the network breaks that they outlast with etcd, whose

@@ -36,8 +36,15 @@ type Node interface {
 	Brief() host.Brief
 }
 
+// A LiveNode is a Node with two more methods of a host. Any other Node is polled, and has all its renewals in the log.
+type LiveNode interface {
+	Node
+	ReadNoted(ctx context.Context, note string, f func(_ host.StateMachine, answer string)) error
+	Changed() <-chan struct{}
+}
+
 // FromHost returns the Node of a host whose state machine is a Machine.
-func FromHost(h *host.Host) Node { return hostNode{h} }
+func FromHost(h *host.Host) LiveNode { return hostNode{h} }
 
 type hostNode struct{ *host.Host }
 

@@ -8,55 +8,15 @@ import (
 	"time"
 
 	"veche/host"
+	"veche/internal/lapse"
 	"veche/raft"
 	"veche/store"
 )
 
-// Sessions end unless their clients renew them. Two goroutines look after them, and know
-// nothing of what a session is used for:
-//
-//	runTicker     on the leader, advances the clock of the store
-//	renewals.run  on every member, renews the sessions of its clients, many by one command
+// Every member renews the sessions of its clients, many at a time: by a read if they are kept, and
+// otherwise by a command. Package lapse has the rules, and warden.go the leader's part.
 
-// runTicker proposes Ticks while this member leads, until Config.Running ends.
-func (s *Service) runTicker() {
-	var k store.Ticker
-	clock := host.PatientClock()
-	t := time.NewTimer(time.Duration(k.Wait()) * time.Millisecond)
-	defer t.Stop()
-	for {
-		select {
-		case <-t.C:
-		case <-s.cfg.Running.Done():
-			return
-		}
-		for s.tick(&k, clock) { // one Tick ends only so many sessions
-		}
-		t.Reset(time.Duration(k.Wait()) * time.Millisecond)
-	}
-}
-
-// tick proposes a Tick if one is due, and reports whether it was applied.
-func (s *Service) tick(k *store.Ticker, clock func() time.Duration) bool {
-	if st := s.State(); st.Role != raft.Leader || st.HaltReason() != "" {
-		*k = store.Ticker{}
-		return false
-	}
-	var due *store.Tick
-	s.cfg.Node.View(func(sm host.StateMachine) {
-		due = k.Next(StoreOf(sm), 1+store.Time(clock()/time.Millisecond))
-	})
-	if due == nil {
-		return false
-	}
-	if _, _, err := s.propose(s.cfg.Running, store.EncodeTick(nil, due)); err != nil {
-		return false
-	}
-	k.Applied(due)
-	return true
-}
-
-// A Renewal is one command that renews the sessions of many clients.
+// A Renewal is one read or command that renews the sessions of many clients.
 type Renewal struct {
 	ids  []store.Lease // sorted once the renewal has begun
 	done chan struct{} // closed when the rest is set
@@ -191,22 +151,63 @@ func (l *renewalLoad) note(sessions int) {
 	}
 }
 
-// carryOut proposes a renewal, and retries briefly while the leader is overloaded: an
+// carryOut executes a renewal, and retries briefly while the leader is overloaded: an
 // error would end the streams of all clients that wait for it.
 func (s *Service) carryOut(r *Renewal) {
 	slices.Sort(r.ids)
 	r.ids = slices.Compact(r.ids)
-	command := store.EncodeLeaseRenew(nil, &store.LeaseRenew{IDs: r.ids})
-	res, term, err := s.propose(s.cfg.Running, command)
-	for tries := 1; errors.Is(err, host.ErrOverloaded) && tries < renewTries; tries++ {
-		select {
-		case <-time.After(renewRetry):
-		case <-s.cfg.Running.Done():
-		}
-		res, term, err = s.propose(s.cfg.Running, command)
-	}
-	if r.err = err; err == nil {
-		r.ttls, r.header = res.Lease.TTLs, s.Header(res.Lease.Revision, term)
+	r.err = s.renew(r)
+	for tries := 1; errors.Is(r.err, host.ErrOverloaded) && tries < renewTries; tries++ {
+		pauseFor(s.cfg.Running, renewRetry)
+		r.err = s.renew(r)
 	}
 	close(r.done)
+}
+
+// renew makes one attempt at a renewal, and sets its results.
+func (s *Service) renew(r *Renewal) error {
+	var kept bool
+	if s.live != nil && !s.cfg.RenewalsInLog {
+		s.View(func(st *store.Store) { kept = lapse.Renewed(st, r.ids) != nil })
+	}
+	if kept {
+		if err := s.renewByRead(r); err != nil || r.ttls != nil {
+			return err
+		}
+	}
+	var res *store.Result
+	term, err := raft.Term(0), host.ErrLevel
+	if s.mayKeep() {
+		res, term, err = s.propose(s.cfg.Running, store.EncodeLeaseKeep(nil, &store.LeaseKeep{IDs: r.ids}))
+	}
+	if errors.Is(err, host.ErrLevel) {
+		res, term, err = s.propose(s.cfg.Running, store.EncodeLeaseRenew(nil, &store.LeaseRenew{IDs: r.ids}))
+	}
+	if err == nil {
+		r.ttls, r.header = res.Lease.TTLs, s.Header(res.Lease.Revision, term)
+	}
+	return err
+}
+
+// renewByRead sets the results of a renewal, unless a lease turns out not to be kept. Without a leader it waits as
+// long as a write, so that its clients get the same errors.
+func (s *Service) renewByRead(r *Renewal) error {
+	var revision store.Revision
+	err := s.runRequest(s.cfg.Running, false, func(ctx context.Context) error {
+		return s.live.ReadNoted(ctx, lapse.Renewal(r.ids), func(sm host.StateMachine, _ string) {
+			r.ttls, revision = lapse.Renewed(StoreOf(sm), r.ids), StoreOf(sm).Revision()
+		})
+	})
+	r.header = s.Header(revision, 0)
+	s.operations.countRenewed(r.ttls)
+	return err
+}
+
+// mayKeep reports whether this member is to keep leases, and every member seems able to.
+func (s *Service) mayKeep() bool {
+	if s.live == nil || s.cfg.RenewalsInLog {
+		return false
+	}
+	c := s.State().Config
+	return c.Allows(raft.LevelRoom) || len(c.Below(raft.LevelRoom)) == 0
 }

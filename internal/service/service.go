@@ -34,6 +34,8 @@ type Config struct {
 	ElectionMax                raft.Duration
 	// FixedNames is set if members are known by the names in their certificates.
 	FixedNames bool
+	// RenewalsInLog makes every renewal at this member a command that release a98f0ad can read.
+	RenewalsInLog bool
 
 	// Watchers is the memory for watchers. EventBytes limits the events in the queues of all.
 	Watchers   watch.Budget
@@ -60,6 +62,7 @@ type Protocol interface {
 // A Service executes the requests of one member's clients. Create one with New.
 type Service struct {
 	cfg       Config
+	live      LiveNode      // Config.Node, or nil if that is none
 	clusterID atomic.Uint64 // cached by clusterNumber; 0 if not known yet
 
 	room       *room        // how much the store may grow
@@ -70,6 +73,7 @@ type Service struct {
 	memory     *machineMemory
 	timers     lazy.Queue
 	renewals   renewals
+	warden     *warden
 	watches    *watch.Hub
 	pages      pageCounts
 	valueTurns *semaphore.Weighted // see inTurn
@@ -86,7 +90,8 @@ func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, outage: newOutage(), renewals: newRenewals(), valueTurns: semaphore.NewWeighted(valueTurns)}
 	cfg.Node.View(func(sm host.StateMachine) { s.room, s.operations = &sm.(*Machine).room, &sm.(*Machine).operations })
 	cfg.Node.View(func(sm host.StateMachine) { s.memory, s.disk = &sm.(*Machine).memory, sm.(*Machine).disk })
-	cfg.Node.View(func(sm host.StateMachine) { s.auth = &sm.(*Machine).auth })
+	cfg.Node.View(func(sm host.StateMachine) { s.auth, s.warden = &sm.(*Machine).auth, sm.(*Machine).warden })
+	s.live, _ = cfg.Node.(LiveNode)
 	s.watches = newWatchHub(s)
 	return s
 }
@@ -94,7 +99,7 @@ func New(cfg Config) *Service {
 // Run renews and ends leases, and passes changes to watches, until Config.Running ends.
 func (s *Service) Run() {
 	var all sync.WaitGroup
-	all.Go(s.runTicker)
+	all.Go(s.runWarden)
 	all.Go(func() { s.renewals.run(s.cfg.Running, s.carryOut) })
 	all.Go(s.watches.Run)
 	all.Wait()
@@ -102,6 +107,16 @@ func (s *Service) Run() {
 
 // State returns the newest status of this member, without waiting.
 func (s *Service) State() State { return State(s.cfg.Node.Status()) }
+
+// Changed returns a channel that is closed when the role, the leader or the term may have changed. Call it before State.
+func (s *Service) Changed() <-chan struct{} {
+	if s.live != nil {
+		return s.live.Changed()
+	}
+	later := make(chan struct{})
+	time.AfterFunc(statusEvery, func() { close(later) })
+	return later
+}
 
 // Warnings returns what an operator should correct in this member's settings, if its Node knows.
 func (s *Service) Warnings() []string {

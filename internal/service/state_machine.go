@@ -27,6 +27,7 @@ type Machine struct {
 	feed   *watch.Feed  // tells watches of changes
 	room   room         // how much the store may grow
 	auth   authFeed     // has the users and roles
+	warden *warden      // ends leases while this member leads
 	halted error        // see Halted
 	memory machineMemory
 	lost   bool // the store is not whole, since a snapshot or a value could not be read
@@ -36,7 +37,7 @@ type Machine struct {
 
 // NewMachine returns a Machine with an empty store.
 func NewMachine() *Machine {
-	m := &Machine{store: store.New(), feed: watch.NewFeed()}
+	m := &Machine{store: store.New(), feed: watch.NewFeed(), warden: newWarden()}
 	m.room = room{machine: m, loan: new(memory.Loan), began: time.Now(), wake: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
 	m.memory.unclaimed = new(unclaimedResults)
 	m.room.note(m.store)
@@ -71,7 +72,8 @@ func (m *Machine) Apply(e host.Entry) any {
 	}
 	m.checkMemory(e, m.room.note(m.store))
 	m.auth.note(m.store)
-	if res.Kind == store.KindTick {
+	m.warden.applied(m.store, e, res)
+	if isTick(res.Kind) {
 		m.ticked = time.Now()
 	}
 	if e.Asked || e.Index > m.uncounted {

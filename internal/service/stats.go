@@ -45,7 +45,7 @@ func (o *operations) count(r *store.Result, ended int) {
 	if r.Err == nil && o.add(r) > 1 {
 		o.txns.Add(1)
 	}
-	if r.Kind == store.KindTick {
+	if isTick(r.Kind) {
 		o.expired.Add(uint64(ended))
 		o.revoked.Add(uint64(ended))
 	}
@@ -69,12 +69,19 @@ func (o *operations) add(r *store.Result) (n int) {
 		o.granted.Add(1)
 	case store.KindLeaseRevoke:
 		o.revoked.Add(1)
-	case store.KindLeaseRenew:
-		for _, ttl := range r.Lease.TTLs {
-			if ttl > 0 {
-				o.renewed.Add(1)
-			}
-		}
+	case store.KindLeaseRenew, store.KindLeaseKeep:
+		o.countRenewed(r.Lease.TTLs)
 	}
 	return 1
 }
+
+func (o *operations) countRenewed(ttls []int64) {
+	for _, ttl := range ttls {
+		if ttl > 0 {
+			o.renewed.Add(1)
+		}
+	}
+}
+
+// isTick reports whether a command of a kind advances the clock of the store.
+func isTick(k store.Kind) bool { return k == store.KindTick || k == store.KindLeaseLapse }

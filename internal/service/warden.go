@@ -1,0 +1,85 @@
+package service
+
+import (
+	"sync"
+	"time"
+
+	"veche/host"
+	"veche/internal/lapse"
+	"veche/raft"
+	"veche/store"
+)
+
+// A warden is a lapse.Warden with a clock. The host's loop gives it notes, the applier gives it
+// commands, and runWarden asks it what to propose.
+type warden struct {
+	mu    sync.Mutex // guards: rules; the clock is read under it, so that times arrive in order
+	rules lapse.Warden
+	clock func() time.Duration
+	wake  chan struct{}
+}
+
+func newWarden() *warden { return &warden{clock: host.PatientClock(), wake: make(chan struct{}, 1)} }
+
+func (w *warden) with(f func(rules *lapse.Warden, now store.Time)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f(&w.rules, 1+store.Time(w.clock()/time.Millisecond))
+}
+
+// Hear implements host.Hearer.
+func (m *Machine) Hear(notes string) (answer string) {
+	m.warden.with(func(rules *lapse.Warden, now store.Time) { answer = rules.Hear(notes, now) })
+	return answer
+}
+
+// applied records a command that st has just applied.
+func (w *warden) applied(st *store.Store, e host.Entry, res *store.Result) {
+	if res.Err != nil || !lapse.Concerns(res.Kind) {
+		return
+	}
+	w.with(func(rules *lapse.Warden, now store.Time) {
+		if rules.Applied(st, e.Data, e.Term, now) {
+			notify(w.wake)
+		}
+	})
+}
+
+// runWarden proposes the commands that end leases while this member leads, until Config.Running ends.
+func (s *Service) runWarden() {
+	for {
+		changed := s.Changed()
+		var due <-chan time.Time
+		if wait := s.ward(); wait != lapse.Forever {
+			due = time.After(time.Duration(wait) * time.Millisecond)
+		}
+		select {
+		case <-due:
+		case <-changed:
+		case <-s.warden.wake:
+		case <-s.cfg.Running.Done():
+			return
+		}
+	}
+}
+
+// ward proposes the commands that are due, and returns how long to wait.
+func (s *Service) ward() (wait store.Time) {
+	for {
+		var leads raft.Term
+		if st := s.State(); st.Role == raft.Leader && st.HaltReason() == "" {
+			leads = st.Term
+		}
+		var command []byte
+		s.View(func(st *store.Store) {
+			s.warden.with(func(rules *lapse.Warden, now store.Time) { command, wait = rules.Next(st, leads, now) })
+		})
+		if command == nil {
+			return wait
+		}
+		res, term, err := s.propose(s.cfg.Running, command)
+		if s.warden.with(func(rules *lapse.Warden, _ store.Time) { rules.Done(res, term) }); err != nil {
+			return store.TickerStep
+		}
+	}
+}
