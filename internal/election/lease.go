@@ -8,6 +8,7 @@ type lease struct {
 	sure    Time  // until when it exists, unless another client revokes it
 	renewAt Time
 	busy    bool // a grant or renewal is under way
+	proven  bool // it was granted before its first renewal was due, or it has been renewed
 	gone    bool // the service has said that it does not exist
 }
 

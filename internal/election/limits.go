@@ -22,6 +22,9 @@ const (
 	// removesMax is how many keys a closing steward deletes one by one, which lets a successor tell a
 	// release from an expiry. With more it only revokes its lease.
 	removesMax = 16
+	// One request enters from entersMin to entersMax queues, and at first entersFirst. Larger ones hold up
+	// the renewals of all clients for too long before their sender notices.
+	entersMin, entersFirst, entersMax = 2, 4, 32
 	// asksMax is how many unanswered asks a Holder remembers. Older ones would give no validity.
 	asksMax = 1024
 	// promiseMax bounds the milliseconds of a promise, so that sums do not overflow.

@@ -24,13 +24,9 @@ type Result struct {
 	Granted time.Duration // the TTL of a Grant
 }
 
-// Do carries out a request of a steward, whose leases have a TTL and whose clock is now.
+// Do carries out a request of a steward, whose leases have a TTL and whose clock is now. See Enter for the requests of that kind.
 func (c *Client) Do(ctx context.Context, r election.Request, ttl time.Duration, now func() election.Time) (Result, error) {
-	how := Call[Result]
-	if r.Kind == election.Enter {
-		how = callInBulk[Result]
-	}
-	a, err := how(ctx, c, func(ctx context.Context, conn Conn) (res Result, err error) {
+	a, err := Call(ctx, c, func(ctx context.Context, conn Conn) (res Result, err error) {
 		res.Request, res.Sent = r, now()
 		switch r.Kind {
 		case election.Grant:
@@ -39,8 +35,6 @@ func (c *Client) Do(ctx context.Context, r election.Request, ttl time.Duration, 
 			err = res.renew(ctx, conn)
 		case election.Revoke:
 			_, err = pb.NewLeaseClient(conn).LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: r.Lease})
-		case election.Enter:
-			err = res.enter(ctx, conn)
 		case election.Remove:
 			key := []byte(election.Key(r.Election, r.Lease))
 			_, err = ifCreated(ctx, conn, key, r.Token, &pb.RequestOp{
@@ -79,23 +73,6 @@ func (res *Result) renew(ctx context.Context, conn Conn) error {
 	}
 	r, err := stream.Recv()
 	res.NoLease = r.GetTTL() <= 0
-	return err
-}
-
-// enter creates the key unless it exists with the lease, and reads its create revision.
-func (res *Result) enter(ctx context.Context, conn Conn) error {
-	key := []byte(election.Key(res.Election, res.Lease))
-	get := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: key}}}
-	r, err := pb.NewKVClient(conn).Txn(ctx, &pb.TxnRequest{
-		Compare: []*pb.Compare{{Key: key, Target: pb.Compare_LEASE, TargetUnion: &pb.Compare_Lease{Lease: res.Lease}}},
-		Success: []*pb.RequestOp{get},
-		Failure: []*pb.RequestOp{put(key, res.Value, res.Lease), get},
-	})
-	for _, op := range r.GetResponses() {
-		for _, kv := range op.GetResponseRange().GetKvs() {
-			res.Token = kv.GetCreateRevision()
-		}
-	}
 	return err
 }
 

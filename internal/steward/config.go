@@ -36,8 +36,10 @@ const (
 	lingerTime = 50 * time.Millisecond
 
 	// requestsMax bounds the requests of one kind that are under way, so that they do not delay the renewals
-	// when hundreds of stewards enter all their queues again.
+	// when hundreds of stewards send them at once.
 	requestsMax = 4
+	// enterBytes ends a batch of candidates with large values, well below the service's limit for a request.
+	enterBytes = 128 << 10
 	// inboxMax is how many inputs may wait for the loop, and are handled before it decides.
 	inboxMax = 256
 )

@@ -37,8 +37,8 @@ type loop struct {
 
 	client  *etcdclient.Client // nil until the job is connected
 	lease   leaseRequests
-	enters  slots
-	removes slots // apart, since a full service refuses to create keys, but deletes them
+	pace    election.Pace
+	removes slots
 	lookups slots
 	watches map[etcdclient.Subject]*watch
 	history *history
@@ -54,7 +54,7 @@ func now() election.Time { return election.Time(process.Now()) }
 func newLoop(cfg Config, command bool) *loop {
 	l := &loop{
 		cfg: cfg, rules: election.NewSteward(now(), cfg.rules(command)), inbox: make(chan func(), inboxMax),
-		enters: make(slots, requestsMax), removes: make(slots, 4*requestsMax), lookups: make(slots, requestsMax),
+		pace: election.Pace{TTL: election.Time(cfg.TTL)}, removes: make(slots, 4*requestsMax), lookups: make(slots, requestsMax),
 		watches: map[etcdclient.Subject]*watch{},
 	}
 	l.history = &history{loop: l, queues: map[string]*story{}}
@@ -121,6 +121,7 @@ func (l *loop) step() (wake election.Time) {
 		for _, r := range out.Requests {
 			l.send(r)
 		}
+		l.enter()
 		l.job.stepped()
 		wake = out.Wake
 	}

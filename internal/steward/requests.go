@@ -10,10 +10,11 @@ import (
 
 // leaseRequests is the context of all requests under the current lease.
 type leaseRequests struct {
-	ctx     context.Context
-	cancel  context.CancelFunc
-	id      int64
-	granted time.Duration // its TTL
+	ctx      context.Context
+	cancel   context.CancelFunc
+	id       int64
+	granted  time.Duration // its TTL
+	entrance *entrance
 }
 
 // slots has a value for each request that is under way.
@@ -31,16 +32,16 @@ func (l *loop) send(r election.Request) {
 	switch r.Kind {
 	case election.Grant:
 		l.lease.ctx, l.lease.cancel = context.WithCancel(l.ctx)
-		ctx = l.lease.ctx
+		ctx, l.lease.entrance = l.lease.ctx, &entrance{}
+	case election.Enter:
+		l.lease.entrance.waiting = append(l.lease.entrance.waiting, r)
+		return
 	case election.Revoke:
 		ctx, linger = l.ctx, time.Duration(l.history.handedOver-now())+lingerTime
 	}
 	go func() {
 		time.Sleep(linger)
-		switch r.Kind {
-		case election.Enter:
-			defer l.enters.take()()
-		case election.Remove:
+		if r.Kind == election.Remove {
 			defer l.removes.take()()
 		}
 		res, err := l.client.Do(ctx, r, l.cfg.TTL, now)
@@ -48,20 +49,27 @@ func (l *loop) send(r election.Request) {
 			l.failUnlessEnded(ctx, err)
 			return
 		}
-		l.post(func() { l.answered(res) })
+		l.post(func() {
+			if res.Kind == election.Grant {
+				l.granted(res)
+			}
+			l.answered(res.Answer)
+		})
 	}()
 }
 
-func (l *loop) answered(res etcdclient.Result) {
-	switch res.Kind {
-	case election.Grant:
-		if res.Granted > l.cfg.TTL && res.Granted != l.lease.granted {
-			l.cfg.Log.Warn("the service grants a longer lease; a lost machine takes that long to replace", "ttl", l.cfg.TTL, "granted", res.Granted)
-		}
-		l.lease.id, l.lease.granted = res.Lease, res.Granted
-	case election.Remove:
-		l.history.removed(res.Election, res.Token)
+func (l *loop) granted(res etcdclient.Result) {
+	if res.Granted > l.cfg.TTL && res.Granted != l.lease.granted {
+		l.cfg.Log.Warn("the service grants a longer lease; a lost machine takes that long to replace", "ttl", l.cfg.TTL, "granted", res.Granted)
 	}
-	l.history.roundTrip = now() - res.Sent
-	l.rules.Answered(now(), res.Answer)
+	l.lease.id, l.lease.granted = res.Lease, res.Granted
+}
+
+func (l *loop) answered(a election.Answer) {
+	if a.Kind == election.Remove {
+		l.history.removed(a.Election, a.Token)
+	}
+	l.history.roundTrip = now() - a.Sent
+	l.pace.RoundTrip(now() - a.Sent)
+	l.rules.Answered(now(), a)
 }

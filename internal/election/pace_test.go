@@ -1,0 +1,61 @@
+package election
+
+import (
+	"slices"
+	"testing"
+)
+
+// Goal: requests grow while the service keeps up, also if it is far away, and shrink and pause under load.
+func TestPace_FollowsTheService(t *testing.T) {
+	for name, c := range map[string]struct {
+		quickest Time
+		took     []Time // in milliseconds, as the pauses
+		sizes    []int
+		pauses   []Time
+	}{
+		"near":         {1, []Time{5, 5, 5, 5}, []int{8, 16, 32, 32}, []Time{0, 0, 0, 0}},
+		"far":          {300, []Time{310, 400}, []int{8, 16}, []Time{0, 0}},
+		"under load":   {1, []Time{5, 300, 300, 5000, 5}, []int{8, 4, 2, 2, 4}, []Time{0, 1200, 1200, 4000, 0}},
+		"always heavy": {900, []Time{900}, []int{2}, []Time{3600}},
+	} {
+		p := Pace{TTL: 2000 * Millisecond}
+		p.RoundTrip(c.quickest * Millisecond)
+		p.RoundTrip(2000 * Millisecond)
+		var sizes []int
+		var pauses []Time
+		for _, took := range c.took {
+			pauses = append(pauses, p.Entered(took*Millisecond)/Millisecond)
+			sizes = append(sizes, p.Size())
+		}
+		if !slices.Equal(sizes, c.sizes) || !slices.Equal(pauses, c.pauses) {
+			t.Errorf("%s: sizes %v, pauses %v", name, sizes, pauses)
+		}
+	}
+}
+
+// Goal: no key is put under a lease that is about to lapse because its grant waited for a leader. Method: grants that take little and much time.
+func TestSteward_RenewsALateGrantBeforeItEnters(t *testing.T) {
+	const ttl = 2000 * Millisecond
+	kinds := func(out Output) (all []RequestKind) {
+		for _, r := range out.Requests {
+			all = append(all, r.Kind)
+		}
+		return all
+	}
+	for took, want := range map[Time][]RequestKind{ttl / 10: {Enter}, ttl / 4: {Renew, Enter}} {
+		s := NewSteward(0, Config{TTL: ttl, Grace: ttl / 10, Command: true})
+		if err := s.Campaign("job", ""); err != nil {
+			t.Fatal(err)
+		}
+		var got []RequestKind
+		out := s.Step(0)
+		for now := took; len(out.Requests) == 1 && out.Requests[0].Kind != Enter; now += took {
+			s.Answered(now, Answer{Request: Request{Kind: out.Requests[0].Kind, Lease: 7}, Sent: now - took})
+			out = s.Step(now)
+			got = append(got, kinds(out)[0])
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("after %d ms: %v, want %v", took/Millisecond, got, want)
+		}
+	}
+}

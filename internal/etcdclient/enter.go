@@ -1,0 +1,87 @@
+package etcdclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"veche/internal/election"
+)
+
+// Enter carries out requests of the kind election.Enter that have one lease, by one transaction if the server takes that.
+func (c *Client) Enter(ctx context.Context, all []election.Request, now func() election.Time) ([]election.Answer, error) {
+	a, err := callInBulk(ctx, c, func(ctx context.Context, conn Conn) ([]election.Answer, error) {
+		sent := now()
+		tokens, err := enterTogether(ctx, conn, all)
+		gone := errors.Is(err, rpctypes.ErrGRPCLeaseNotFound)
+		if gone {
+			tokens, err = make([]int64, len(all)), nil
+		}
+		answers := make([]election.Answer, len(tokens))
+		for i, token := range tokens {
+			answers[i] = election.Answer{Request: all[i], Sent: sent, NoLease: gone}
+			answers[i].Token = token
+		}
+		return answers, err
+	})
+	for i := range a.Value {
+		a.Value[i].Repeated = a.Repeated
+	}
+	return a.Value, err
+}
+
+// enterTogether returns the tokens of the keys. It enters in halves if the server refuses as much at once.
+func enterTogether(ctx context.Context, conn Conn, all []election.Request) (tokens []int64, err error) {
+	kv := pb.NewKVClient(conn)
+	if len(all) == 1 {
+		res, err := kv.Txn(ctx, entering(all[0]))
+		return []int64{tokenIn(res)}, err
+	}
+	outer := &pb.TxnRequest{}
+	for _, r := range all {
+		outer.Success = append(outer.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestTxn{RequestTxn: entering(r)}})
+	}
+	res, err := kv.Txn(ctx, outer)
+	switch code := status.Code(err); {
+	case code == codes.InvalidArgument || code == codes.ResourceExhausted:
+		if tokens, err = enterTogether(ctx, conn, all[:len(all)/2]); err != nil {
+			return nil, err
+		}
+		rest, err := enterTogether(ctx, conn, all[len(all)/2:])
+		return append(tokens, rest...), err
+	case err != nil:
+		return nil, err
+	case len(res.GetResponses()) != len(all):
+		return nil, fmt.Errorf("%d candidates have %d answers", len(all), len(res.GetResponses()))
+	}
+	for _, op := range res.GetResponses() {
+		tokens = append(tokens, tokenIn(op.GetResponseTxn()))
+	}
+	return tokens, nil
+}
+
+// entering returns the transaction that creates a candidate's key unless it exists with the lease, and reads it.
+func entering(r election.Request) *pb.TxnRequest {
+	key := []byte(election.Key(r.Election, r.Lease))
+	get := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: key}}}
+	return &pb.TxnRequest{
+		Compare: []*pb.Compare{{Key: key, Target: pb.Compare_LEASE, TargetUnion: &pb.Compare_Lease{Lease: r.Lease}}},
+		Success: []*pb.RequestOp{get},
+		Failure: []*pb.RequestOp{put(key, r.Value, r.Lease), get},
+	}
+}
+
+// tokenIn returns the create revision of the key that a transaction has read.
+func tokenIn(res *pb.TxnResponse) (token int64) {
+	for _, op := range res.GetResponses() {
+		for _, kv := range op.GetResponseRange().GetKvs() {
+			token = kv.GetCreateRevision()
+		}
+	}
+	return token
+}

@@ -1,0 +1,46 @@
+package steward
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"veche/internal/election"
+)
+
+// An entrance has the requests of one lease that wait to enter their queues. They go several at a time,
+// and one batch after the other; see election.Pace.
+type entrance struct {
+	waiting []election.Request
+	busy    bool // a batch is under way, or the pause after it
+}
+
+// enter sends the next batch, if one is due.
+func (l *loop) enter() {
+	e, ctx := l.lease.entrance, l.lease.ctx
+	if e == nil || e.busy || len(e.waiting) == 0 || ctx.Err() != nil {
+		return
+	}
+	n := 0
+	for bytes := 0; n < min(len(e.waiting), l.pace.Size()) && bytes < enterBytes; n++ {
+		bytes += len(e.waiting[n].Election) + len(e.waiting[n].Value)
+	}
+	batch, began := e.waiting[:n:n], now()
+	e.waiting, e.busy = e.waiting[n:], true
+	go func() {
+		answers, err := l.client.Enter(ctx, batch, now)
+		if err != nil {
+			l.failUnlessEnded(ctx, err)
+			return
+		}
+		l.post(func() {
+			for _, a := range answers {
+				l.answered(a)
+			}
+			if pause := l.pace.Entered(now() - began); pause > 0 && len(e.waiting) > 0 {
+				l.after(rand.N(time.Duration(pause)), func() { e.busy = false })
+			} else {
+				e.busy = false
+			}
+		})
+	}()
+}
