@@ -145,7 +145,12 @@ func (n *Node) awaitLease(ctx context.Context, delay *jobDelay) (*host.Lease, er
 		switch {
 		case s.Leader == n.self: // a majority usually answers soon
 			look = min(look, max(time.Millisecond, delay.led/16))
-		case s.Leader != 0 && time.Since(asked) > n.patience():
+		case s.Leader == 0:
+			look = n.patience()
+		case time.Since(asked) < n.patience():
+			look = n.patience() - time.Since(asked)
+		default:
+			look = n.patience()
 			asked = time.Now()
 			// Read holds back a member whose state machine is stuck, which could not begin a job.
 			if !n.jobRuns(s.Term) && n.Read(ctx, func() {}) == nil {

@@ -484,6 +484,9 @@ func (h *Host) fail(err error) {
 	}
 	h.failMu.Unlock()
 	if first {
+		h.statusMu.Lock()
+		h.announceChange() // the state machine may keep the Host from ending for long
+		h.statusMu.Unlock()
 		h.log.Error("the host stops", "group", h.group, "node", h.cfg.Raft.Self, "err", err)
 	}
 	h.stopOnce.Do(func() { close(h.stop) })

@@ -383,9 +383,9 @@ func (h *Host) Brief() Brief {
 // Now returns the current time on the clock of Status.
 func (h *Host) Now() raft.Time { return h.now() }
 
-// Changed returns a channel that is closed when the role, the leader, the term or the
-// target of a transfer differs from the current one. Call it before Status, so that no
-// change between the calls is missed.
+// Changed returns a channel that is closed when the role, the leader, the term, the target
+// of a transfer, NoRoom, Fault or Err differs from the current one. Call it before Status, so
+// that no change between the calls is missed.
 func (h *Host) Changed() <-chan struct{} {
 	h.statusMu.Lock()
 	defer h.statusMu.Unlock()

@@ -33,12 +33,17 @@ func (h *Host) publish(now raft.Time, changed bool) {
 	p.status.Heard = heard
 	h.statusMu.Lock()
 	h.published, h.outdated = p, h.published
-	if changed {
-		close(h.changed)
-		h.changed = make(chan struct{})
+	if before := &h.outdated.status; changed || before.NoRoom != p.status.NoRoom || before.Fault != p.status.Fault {
+		h.announceChange()
 	}
 	h.statusMu.Unlock()
 	h.updatePeers(&h.outdated.status, &p.status)
+}
+
+// announceChange closes the channel of Changed. The caller holds statusMu.
+func (h *Host) announceChange() {
+	close(h.changed)
+	h.changed = make(chan struct{})
 }
 
 // latest returns the latest published Status.

@@ -24,7 +24,7 @@ const (
 )
 
 const (
-	// healthInterval is how often the health service checks whether a leader is known.
+	// healthInterval is how often the time without a leader is checked.
 	healthInterval = 100 * time.Millisecond
 	// drainMax limits the time that Stop waits for requests.
 	drainMax = 3 * time.Second

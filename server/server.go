@@ -386,14 +386,16 @@ func (s *Server) stop(ctx context.Context) {
 // updateHealth keeps the gRPC health service up to date until Stop: it serves if a
 // leader is known.
 func (s *Server) updateHealth() {
-	t := time.NewTicker(healthInterval)
-	defer t.Stop()
 	for {
-		leaderChanged := s.monitor.NextLeader() // before the check, so that no leader is missed
-		s.etcd.SetServing(s.service.CheckLeader())
+		changed := s.service.Changed() // before the check, so that no change is missed
+		led := s.service.CheckLeader()
+		var again <-chan time.Time
+		if s.etcd.SetServing(led); !led {
+			again = time.After(healthInterval)
+		}
 		select {
-		case <-t.C:
-		case <-leaderChanged:
+		case <-again:
+		case <-changed:
 		case <-s.running.Done():
 			return
 		}

@@ -236,7 +236,7 @@ func (s *start) startHost() (err error) {
 		return cli.Failf("%v", err)
 	}
 	go s.values.stopAtError(s.host)
-	go s.values.saveMemory(s.host)
+	go s.values.saveMemory(s.host, machine)
 	s.wal.Release() // what it held at start lives in the core now
 	s.awaitFounding(s.ctx)
 	s.ready = s.awaitReplay(s.ctx, s.last)

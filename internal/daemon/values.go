@@ -18,6 +18,7 @@ import (
 	"veche/internal/engine"
 	"veche/internal/memory"
 	"veche/internal/repair"
+	"veche/internal/service"
 	"veche/internal/values"
 	"veche/raft"
 )
@@ -60,16 +61,18 @@ func (v *diskValues) stopAtError(h *host.Host) {
 }
 
 // saveMemory sets the garbage collector's target once values are on disk, until the host ends.
-func (v *diskValues) saveMemory(h *host.Host) {
-	for t, set := time.Tick(saveMemoryEvery), 0; os.Getenv("GOGC") == ""; {
-		select {
-		case <-t:
-		case <-h.Done():
-			return
-		}
+func (v *diskValues) saveMemory(h *host.Host, m *service.Machine) {
+	for set := 0; os.Getenv("GOGC") == ""; {
+		changed := service.NextChange(m)
 		if percent := gcPercent(v.LargeSize()); v.InUse() && percent != set {
 			debug.SetGCPercent(percent)
 			set = percent
+		}
+		select {
+		case <-changed:
+			time.Sleep(saveMemoryEvery)
+		case <-h.Done():
+			return
 		}
 	}
 }

@@ -93,6 +93,8 @@ const (
 const (
 	recallEvery = 100 * time.Millisecond
 	repayEvery  = 10 * time.Second
+	// sharesEvery is how often the limits of clients follow the memory of the process while nothing is lent.
+	sharesEvery = time.Second
 )
 
 // BackupsMax limits the backups that are sent at a time. Each may hold a second copy of the

@@ -14,13 +14,20 @@ func (s *Slots) KeepLoan(ctx context.Context, log *slog.Logger) {
 	if m.Loan.Max() == 0 {
 		return
 	}
-	recall, repay := time.NewTicker(recallEvery), time.NewTicker(repayEvery)
+	recall, repay := time.NewTimer(recallEvery), time.NewTicker(repayEvery)
 	defer recall.Stop()
 	defer repay.Stop()
 	first := m.Loan.Shares().Clients
 	share := first
 	for logged := int64(0); ; {
+		borrowed := m.Loan.NextBorrow()
+		if recall.Reset(sharesEvery); m.Loan.Lent() > 0 || m.Open.Bytes() > m.Open.Limit() {
+			recall.Reset(recallEvery)
+			borrowed = nil
+		}
 		select {
+		case <-borrowed:
+			continue
 		case <-recall.C:
 			if now := m.Loan.Shares().Clients; now != share {
 				share = now

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"veche/internal/capacity"
+	"veche/internal/lazy"
 )
 
 const (
@@ -21,8 +22,9 @@ const (
 // A Loan is the memory of the store that clients use instead. It lowers the store's capacity by
 // as much. The zero value lends nothing.
 type Loan struct {
-	setting *setting     // nil if it lends nothing
-	stored  atomic.Int64 // the size of the store
+	setting  *setting     // nil if it lends nothing
+	stored   atomic.Int64 // the size of the store
+	borrowed lazy.Event
 
 	mu   sync.Mutex   // guards: peak, changes of lent
 	lent atomic.Int64 // bytes of memory
@@ -78,8 +80,12 @@ func (l *Loan) Borrow(bytes int64) bool {
 	}
 	l.peak = max(l.peak, bytes)
 	l.lent.Store(max(l.Lent(), min(l.roundUp(bytes), limit)))
+	l.borrowed.Occur()
 	return true
 }
+
+// NextBorrow returns a channel that is closed when something is borrowed again.
+func (l *Loan) NextBorrow() <-chan struct{} { return l.borrowed.Next() }
 
 // Repay returns the steps that are not in use, and have not been since the last call.
 func (l *Loan) Repay(inUse int64) {

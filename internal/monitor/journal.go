@@ -16,17 +16,16 @@ import (
 type Journal struct {
 	run string // identifies this process, so that a reader notices a restart
 
-	mu          sync.Mutex // guards all below
-	ring        []Entry    // the entry numbered n is at (n-1) % len
-	last        uint64     // number of the newest entry; 0 if there is none
-	tally       [raft.EventKinds]uint64
-	unknown     uint64
-	leader      raft.NodeID
-	term        raft.Term
-	changes     uint64        // changes of the leader that this member saw
-	committed   raft.Term     // the latest one in which this member committed as the leader
-	added       chan struct{} // closed at the next entry; nil if nothing waits for it
-	leaderKnown chan struct{} // closed when a leader becomes known; nil if nothing waits for it
+	mu        sync.Mutex // guards all below
+	ring      []Entry    // the entry numbered n is at (n-1) % len
+	last      uint64     // number of the newest entry; 0 if there is none
+	tally     [raft.EventKinds]uint64
+	unknown   uint64
+	leader    raft.NodeID
+	term      raft.Term
+	changes   uint64        // changes of the leader that this member saw
+	committed raft.Term     // the latest one in which this member committed as the leader
+	added     chan struct{} // closed at the next entry; nil if nothing waits for it
 }
 
 // Entry is one event of the journal.
@@ -75,7 +74,7 @@ func (j *Journal) Record(e raft.Event) {
 	}
 }
 
-// trackLeader counts changes of the leader and closes leaderKnown.
+// trackLeader counts changes of the leader.
 func (j *Journal) trackLeader(e raft.Event) {
 	leader := raft.NodeID(0)
 	switch e.Kind {
@@ -93,21 +92,6 @@ func (j *Journal) trackLeader(e raft.Event) {
 		j.leader, j.term = leader, e.Term
 		j.changes++
 	}
-	if j.leaderKnown != nil {
-		close(j.leaderKnown)
-		j.leaderKnown = nil
-	}
-}
-
-// nextLeader returns a channel that is closed when a leader becomes known after this
-// call.
-func (j *Journal) nextLeader() <-chan struct{} {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.leaderKnown == nil {
-		j.leaderKnown = make(chan struct{})
-	}
-	return j.leaderKnown
 }
 
 // leaderChanges returns how many times this member saw the leader change, including the

@@ -62,23 +62,13 @@ func TestJournal_LikeAPlainList(t *testing.T) {
 func TestJournal_WakesReaders(t *testing.T) {
 	j := NewJournal()
 	_, _, more := j.after(0)
-	news := j.nextLeader()
 	select {
 	case <-more:
 		t.Fatal("woken by nothing")
-	case <-news:
-		t.Fatal("a leader out of nothing")
 	default:
 	}
 	j.Record(event(1))
 	<-more
-	select {
-	case <-news:
-		t.Fatal("a vote is no leader")
-	default:
-	}
-	j.Record(raft.Event{Kind: raft.EventLeaderKnown, Node: 1, Peer: 2, Term: 3})
-	<-news
 }
 
 // Goal: commits do not displace other events, except the first of a term, and changes of the

@@ -86,6 +86,3 @@ func (s *Monitor) Polling() bool { return s.dashboard.polling() }
 
 // Close closes idle connections. It must be called after the last request.
 func (s *Monitor) Close() { s.dashboard.Close() }
-
-// NextLeader returns a channel that is closed when a leader becomes known after this call.
-func (s *Monitor) NextLeader() <-chan struct{} { return s.cfg.Journal.nextLeader() }

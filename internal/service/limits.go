@@ -98,6 +98,10 @@ const (
 	// quota in that time. hurryRest is the pause after a compaction for lack of space has failed.
 	spaceEvery = 100 * time.Millisecond
 	hurryRest  = time.Second
+	// Once the store has not changed for spaceRestAfter, the space is looked after every spaceRest,
+	// and at the next change. No event tells when other programs fill the disk.
+	spaceRestAfter = 2 * time.Second
+	spaceRest      = time.Second
 	// A write that waits for room tries again after pauses from roomPauseMin to roomPauseMax.
 	roomPauseMin = time.Millisecond
 	roomPauseMax = 128 * time.Millisecond

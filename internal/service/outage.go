@@ -86,8 +86,8 @@ func (o *outage) ring(brief, long time.Duration) {
 	}
 }
 
-// CheckLeader reports whether a leader is known. It must be called when there is a new leader, and
-// several times a second, so that requests and streams learn how long there has been none.
+// CheckLeader reports whether a leader is known. It must be called after each change (see Changed), and
+// several times a second while there is none, so that requests and streams learn for how long.
 func (s *Service) CheckLeader() bool {
 	s.WhileRoom()
 	if !s.leaderless() {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"veche/internal/capacity"
+	"veche/internal/lazy"
 	"veche/internal/memory"
 	"veche/internal/values"
 	"veche/raft"
@@ -38,6 +39,7 @@ type room struct {
 
 	wake  chan struct{} // asks Space.Run to look now
 	freed chan struct{} // a write has released its room
+	noted lazy.Event    // the store has changed
 
 	mu       sync.Mutex // guards: member, ofLarge, leads, measured
 	member   capacity.Member
@@ -94,8 +96,12 @@ func (r *room) note(s *store.Store) (outgrown bool) {
 	r.ofLarge, m.Deleted = ofLarge, r.deleted
 	m.Note(u)
 	r.wakeIfDue()
+	r.noted.Occur()
 	return outgrown
 }
+
+// NextChange returns a channel that is closed when a Machine has applied another command or snapshot.
+func NextChange(m *Machine) <-chan struct{} { return m.room.noted.Next() }
 
 // wakeIfDue has Space.Run renew the quota, if that is due. The caller holds mu.
 func (r *room) wakeIfDue() {

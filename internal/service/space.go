@@ -32,15 +32,29 @@ func NewSpace(s *Service, quota int64, c Compaction) *Space {
 // Run looks after the space until Config.Running ends.
 func (sp *Space) Run() {
 	started := time.Now()
-	t := time.NewTicker(spaceEvery)
+	t := time.NewTimer(spaceEvery)
 	defer t.Stop()
-	for {
+	for active := started; ; {
+		applied, changed := sp.s.room.noted.Next(), sp.s.Changed()
 		sp.Keep(time.Since(started))
+		var rousing <-chan struct{}
+		if t.Reset(spaceEvery); time.Since(active) > spaceRestAfter && !sp.s.NoRoom() {
+			t.Reset(spaceRest)
+			rousing = applied
+		}
 		select {
 		case <-t.C:
+		case <-rousing:
 		case <-sp.s.room.wake:
+		case <-changed:
+			active = time.Now()
 		case <-sp.s.cfg.Running.Done():
 			return
+		}
+		select {
+		case <-applied:
+			active = time.Now()
+		default:
 		}
 	}
 }
