@@ -39,9 +39,10 @@ type cluster struct {
 	image   []*machine // copies of the machines, to which they can be set back
 	busy    bool       // with a disaster
 
-	tenants   []*tenant
-	lastLease store.Lease
-	entries   int // that servers have applied
+	tenants      []*tenant
+	lastLease    store.Lease
+	entries      int  // that servers have applied
+	stalledUntil Time // no sync ends before
 }
 
 // machine is an address, a disk and a command line.

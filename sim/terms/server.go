@@ -178,7 +178,7 @@ func (s *server) sync() {
 	}
 	upTo := s.unsynced[len(s.unsynced)-1].Write.Seq
 	s.syncing, s.unsynced = true, nil
-	s.after(s.c.latency(), func() {
+	s.after(max(s.c.latency(), s.c.stalledUntil-s.w.now), func() {
 		s.syncing = s.w.failed(s.log.Sync())
 		s.loop.Persisted(group, upTo)
 		s.turn()

@@ -159,7 +159,7 @@ func (c *cluster) checkTenant(t *tenant) {
 }
 
 // checkRest checks a cluster without faults: all abandoned leases have ended, a renewed one adds nothing
-// to the log, and it ends in time once it is abandoned.
+// to the log and needs no disk, and it ends in time once it is abandoned.
 func (c *cluster) checkRest() {
 	w := c.w
 	for _, t := range c.tenants {
@@ -170,7 +170,8 @@ func (c *cluster) checkRest() {
 	t := c.newTenant(true)
 	w.runUntil(w.now + w.cfg.TTL)
 	before := c.entries
-	if w.runUntil(w.now + 3*w.cfg.TTL); c.entries != before || t.sure < w.now {
+	c.stalledUntil = w.now + 3*w.cfg.TTL
+	if w.runUntil(c.stalledUntil); c.entries != before || t.sure < w.now {
 		w.failf("a lease at rest has added %d entries, and is sure for %d ms", c.entries-before, (t.sure-w.now)/election.Millisecond)
 	}
 	t.gone = true

@@ -63,6 +63,7 @@ func (v *voters) start(i int) {
 	cmd := exec.Command(v.programs[i], "elect", "job", "--name", fmt.Sprint("v", i), "--peers", v.peers, "--ttl=4s",
 		"--log-level=warn", "--", "sh", "-c", job, fmt.Sprint(i))
 	cmd.Dir, cmd.Stderr = v.dir, v.t.Output()
+	cmd.Env = append(os.Environ(), "VECHE_RENEWALS_IN_LOG=true") // as the manual says for a way back
 	if err := cmd.Start(); err != nil {
 		v.t.Fatal(err)
 	}
