@@ -6,6 +6,9 @@ const (
 	// Forever is the wait of a Warden that has nothing to time.
 	Forever store.Time = 1 << 40
 
+	// RecordBytes is the most memory that a leader needs for a kept lease: its record, and its places in a map and a heap.
+	RecordBytes = 100
+
 	// restMax is the longest wait while leases are kept. A pause of the leader that is longer does
 	// not count against them, and discounting one makes them late by no more than this.
 	restMax store.Time = 500

@@ -77,6 +77,8 @@ const (
 	// renewRetry: for about a second, half of etcd's shortest time to live.
 	renewTries = 10
 	renewRetry = 100 * time.Millisecond
+	// The leader's records of kept leases may take one of recordParts of the store's memory. With more leases, renewals are commands.
+	recordParts = 16
 	// ClaimTTL is the time to live, in seconds, of the lease that a lock or an election
 	// creates for a client without one, as in etcd. claimRenew is how often it is renewed
 	// while the client waits.

@@ -205,9 +205,18 @@ func (s *Service) renewByRead(r *Renewal) error {
 
 // mayKeep reports whether this member is to keep leases, and every member seems able to.
 func (s *Service) mayKeep() bool {
-	if s.live == nil || s.cfg.RenewalsInLog {
+	if s.live == nil || s.cfg.RenewalsInLog || !s.roomToKeep() {
 		return false
 	}
 	c := s.State().Config
 	return c.Allows(raft.LevelRoom) || len(c.Below(raft.LevelRoom)) == 0
+}
+
+// roomToKeep reports whether the smallest member could lead with a record of every lease. The size of the store does not count those.
+func (s *Service) roomToKeep() (fits bool) {
+	memory := s.room.current().Limits.Memory.Bytes
+	s.View(func(st *store.Store) {
+		fits = memory == 0 || int64(st.LeaseCount())*lapse.RecordBytes <= memory/recordParts
+	})
+	return fits
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"veche/internal/capacity"
+	"veche/internal/lapse"
 	"veche/internal/memory"
 	"veche/internal/testenv"
 	"veche/internal/values"
@@ -334,5 +335,18 @@ func TestRoom_FullDiskIsMeasuredAtOnce(t *testing.T) {
 	r.whenFull()
 	if limit, _, _ := room.Disk(true); limit != 4<<20 || r.machine.disk.RoomFor(1<<20) == nil {
 		t.Errorf("a full disk limits the log to %d bytes, or admits a checkpoint", limit)
+	}
+}
+
+// Goal: the leader's records of kept leases stay within their part of the smallest member's memory.
+func TestRoom_LimitsKeptLeases(t *testing.T) {
+	const most = 100
+	r := newSpaceRig(t, 0, 0)
+	r.limitMemory(most * lapse.RecordBytes * recordParts)
+	for id := range store.Lease(most + 1) {
+		r.apply(store.EncodeLeaseGrant(nil, &store.LeaseGrant{ID: id + 1, TTL: 60}))
+		if got := r.s.roomToKeep(); got != (id < most) || r.machine.store.LeaseCount() != int(id)+1 {
+			t.Fatalf("with %d leases there is room: %v", r.machine.store.LeaseCount(), got)
+		}
 	}
 }
