@@ -285,11 +285,11 @@ func (s *statusSurvey) row(v view.Member) []cli.Cell {
 	}
 }
 
-// agoText spells a time since something; negative means never.
+// agoText spells a time since something; negative means that it is unknown.
 func agoText(d time.Duration) string {
 	switch {
 	case d < 0:
-		return "never"
+		return "-"
 	case d < 10*time.Second:
 		return d.Round(time.Millisecond).String()
 	}

@@ -88,6 +88,9 @@ func TestConsole_FollowsARealCluster(t *testing.T) {
 
 	c.Kill(leader)
 	b.awaitHealth("warn", "needs attention", report.Name+" does not answer.", "2 of 3", "One more failure stops the cluster.", "app1")
+	if n := js[int](b, `document.querySelectorAll("#members .role.leader").length`); n > 1 {
+		t.Errorf("the members have %d leaders", n)
+	}
 	b.checkConsole(dir, "member-dead")
 
 	c.Kill(members - leader - here)

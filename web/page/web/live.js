@@ -194,7 +194,8 @@ function members(s, at) {
     row.classList.toggle("old", old);
     const full = page.reel.full(v.id);
     cell(row, 0, v.name + (full === page.viewer ? " " + t("live.m.this") : "")).title = full;
-    cell(row, 1, t("role." + as(v))).className = "role " + as(v);
+    const role = m?.trouble ? "unknown" : as(v);
+    cell(row, 1, t("role." + role)).className = "role " + role;
     const is = condition(m, page.reel.frame(at).members);
     cell(row, 2, t("live.is." + is)).className = is === "works" ? "" : "ailing";
     cell(row, 3, m?.look ? v.term : "–");
@@ -212,7 +213,7 @@ function members(s, at) {
           ? t("live.ms", { n: 0 })
           : "–",
     );
-    cell(row, 7, p ? ms(p.contact, words) : lead && lead !== v ? t("live.never") : "–");
+    cell(row, 7, p ? ms(p.contact, words) : "–");
     cell(
       row,
       8,
