@@ -160,7 +160,7 @@ func (n *naiveStore) lease(c *Command) (res LeaseResult, err error) {
 			}
 		}
 	case c.LeaseKeep != nil:
-		res, err = n.lease(&Command{LeaseRenew: (*LeaseRenew)(c.LeaseKeep)})
+		res, _ = n.lease(&Command{LeaseRenew: (*LeaseRenew)(c.LeaseKeep)})
 		for id, l := range n.leases {
 			l.kept = l.kept || slices.Contains(c.LeaseKeep.IDs, id)
 			n.leases[id] = l

@@ -170,7 +170,8 @@ func (c *cluster) checkRest() {
 	t := c.newTenant(true)
 	w.runUntil(w.now + w.cfg.TTL)
 	before := c.entries
-	c.stalledUntil = w.now + 3*w.cfg.TTL
+	w.runUntil(w.now + 3*w.cfg.TTL)
+	c.stalledUntil = w.now + 2*w.cfg.TTL
 	if w.runUntil(c.stalledUntil); c.entries != before || t.sure < w.now {
 		w.failf("a lease at rest has added %d entries, and is sure for %d ms", c.entries-before, (t.sure-w.now)/election.Millisecond)
 	}

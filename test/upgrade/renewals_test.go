@@ -50,7 +50,7 @@ func TestRenewals_LeaveTheLogAfterTheRollout(t *testing.T) {
 	})
 	backup := filepath.Join(t.TempDir(), "backup")
 	s.says("all keys", current, "backup", backup, "--endpoints", s.Nodes[0].Client)
-	s.says("newer release", released, "restore", backup, "--name", "n3", "--data-dir", filepath.Join(t.TempDir(), "data"))
+	s.says("newer program", released, "restore", backup, "--name", "n3", "--data-dir", filepath.Join(t.TempDir(), "data"))
 	s.launch(2, released)
 	s.stops(2, "newer release")
 	s.roll(current, 2)
