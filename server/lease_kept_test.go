@@ -1,9 +1,12 @@
 package server
 
 import (
+	"errors"
+	"sync"
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"veche/host"
@@ -87,5 +90,29 @@ func TestLease_TimeToLiveOfAKeptOne(t *testing.T) {
 		if now := left(m); !aged || now < 3599-int64(time.Since(began)/time.Second) {
 			t.Errorf("the lease has aged: %v; after a renewal, %s reports %d s", aged, m.name, now)
 		}
+	}
+}
+
+// Goal: leases end although the commands that end them exceed the limit for requests. Method: 100 kept leases
+// fall silent together.
+func TestLease_EndsWithASmallLimitForRequests(t *testing.T) {
+	c := (&realCluster{t: t, adjust: func(c *Config) { c.RequestBytes = 32 }}).startAll(1)
+	client := c.dial(c.members[0])
+	var all sync.WaitGroup
+	for range 100 {
+		all.Go(func() {
+			if lease, err := client.Grant(t.Context(), 2); err != nil {
+				t.Error(err)
+			} else if _, err := client.KeepAliveOnce(t.Context(), lease.ID); err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
+				t.Error(err)
+			}
+		})
+	}
+	all.Wait()
+	if !testenv.Await(patient, 50*time.Millisecond, func() bool {
+		left, err := client.Leases(t.Context())
+		return err == nil && len(left.Leases) == 0
+	}) {
+		t.Error("the leases do not end")
 	}
 }

@@ -99,9 +99,11 @@ func TestLease_AnswersAsEtcd(t *testing.T) {
 func TestLease_KeepAliveAnswersMany(t *testing.T) {
 	const leases = 2500
 	r := newRig(t, nil)
-	for id := range int64(leases) {
-		service.StoreOf(r.node.machine).Execute(&store.Command{LeaseGrant: &store.LeaseGrant{ID: store.Lease(2*id + 2), TTL: 60}})
-	}
+	r.node.change(func(n *fakeNode) {
+		for id := range int64(leases) {
+			service.StoreOf(n.machine).Execute(&store.Command{LeaseGrant: &store.LeaseGrant{ID: store.Lease(2*id + 2), TTL: 60}})
+		}
+	})
 	stream, err := pb.NewLeaseClient(r.conn).LeaseKeepAlive(r.context())
 	if err != nil {
 		t.Fatal(err)
@@ -132,7 +134,9 @@ func TestLease_KeepAliveAnswersMany(t *testing.T) {
 // the first renewal of a follower, which proposes nothing else.
 func TestLease_KeepAliveOutlivesOverload(t *testing.T) {
 	r := newRig(t, nil)
-	service.StoreOf(r.node.machine).Execute(&store.Command{LeaseGrant: &store.LeaseGrant{ID: 1, TTL: 60}})
+	r.node.change(func(n *fakeNode) {
+		service.StoreOf(n.machine).Execute(&store.Command{LeaseGrant: &store.LeaseGrant{ID: 1, TTL: 60}})
+	})
 	asked := make(chan struct{})
 	r.node.change(func(n *fakeNode) {
 		n.status.Role, n.status.Leader = raft.Follower, 0xa2

@@ -26,7 +26,8 @@ type Warden struct {
 
 // Next returns a command, whose result Done must get before the next call. Without a command it
 // returns after how long to call it again. It must also be called when Applied asks for it, and when
-// leads has changed. That is the Raft term that this member leads, or 0. s must not change during the call.
+// leads has changed. That is the Raft term that this member leads, or 0. s must not change during the call,
+// and may be nil if leads is 0.
 func (w *Warden) Next(s *store.Store, leads raft.Term, now store.Time) (command []byte, wait store.Time) {
 	if leads != w.term {
 		if *w = (Warden{term: leads}); leads != 0 {
@@ -152,6 +153,14 @@ func (w *Warden) Applied(s *store.Store, command []byte, term raft.Term, now sto
 		}
 	}
 	return w.watch.due > now+store.TickerStep
+}
+
+// Restored records that s has replaced the store. That is rare on a leader, and the snapshot is of earlier terms then.
+// Next must be called afterwards.
+func (w *Warden) Restored(s *store.Store) {
+	if w.term != 0 {
+		w.inherited = s.KeptLeases()
+	}
 }
 
 // keep records a renewal through the log.

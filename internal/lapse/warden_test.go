@@ -134,6 +134,15 @@ func TestWarden_CountsARenewalThatMeetsItsCommands(t *testing.T) {
 	}
 }
 
+// Goal: a leader ends the kept leases that reach it by a snapshot. Method: replace its store with that of another one.
+func TestWarden_InheritsFromASnapshot(t *testing.T) {
+	l, earlier := newLeader(), newLeader()
+	earlier.grant(2, ttl)
+	l.s = earlier.s
+	l.Restored(l.s)
+	l.expectEnd(t, l.now+ttl, punctual)
+}
+
 // Goal: a deposed leader does not rely on its notes, since its successor may have renewed the lease
 // until the close. Method: its commands reach the log in the next term.
 func TestWarden_GivesNoAgeInAnotherTerm(t *testing.T) {

@@ -178,10 +178,10 @@ func (s *Service) renew(r *Renewal) error {
 	var res *store.Result
 	term, err := raft.Term(0), host.ErrLevel
 	if s.mayKeep() {
-		res, term, err = s.propose(s.cfg.Running, store.EncodeLeaseKeep(nil, &store.LeaseKeep{IDs: r.ids}))
+		res, term, err = s.proposeOwn(store.EncodeLeaseKeep(nil, &store.LeaseKeep{IDs: r.ids}))
 	}
 	if errors.Is(err, host.ErrLevel) {
-		res, term, err = s.propose(s.cfg.Running, store.EncodeLeaseRenew(nil, &store.LeaseRenew{IDs: r.ids}))
+		res, term, err = s.proposeOwn(store.EncodeLeaseRenew(nil, &store.LeaseRenew{IDs: r.ids}))
 	}
 	if err == nil {
 		r.ttls, r.header = res.Lease.TTLs, s.Header(res.Lease.Revision, term)

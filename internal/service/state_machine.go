@@ -169,6 +169,7 @@ func (m *Machine) replace(s *store.Store) {
 	m.room.note(m.store)
 	m.room.measure(0) // the transfer has written files
 	m.auth.note(m.store)
+	m.warden.restored(m.store)
 	m.feed.Notify()
 }
 

@@ -149,6 +149,16 @@ func (s *Service) write(ctx context.Context, command []byte, growth capacity.Gro
 	if len(command) > s.cfg.RequestBytes {
 		return nil, 0, host.ErrTooLarge
 	}
+	return s.replicateAs(ctx, command, growth)
+}
+
+// proposeOwn is propose for a command of this server itself, to which the limit for requests does not apply.
+func (s *Service) proposeOwn(command []byte) (*store.Result, raft.Term, error) {
+	return s.replicateAs(s.cfg.Running, command, capacity.Growth{})
+}
+
+// replicateAs replicates a command with the actor of ctx.
+func (s *Service) replicateAs(ctx context.Context, command []byte, growth capacity.Growth) (*store.Result, raft.Term, error) {
 	who := actorOf(ctx)
 	if !s.Auth().Enabled && !who.Guest {
 		res, term, err := s.replicate(ctx, command, growth)

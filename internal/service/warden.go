@@ -45,6 +45,12 @@ func (w *warden) applied(st *store.Store, e host.Entry, res *store.Result) {
 	})
 }
 
+// restored records that st has replaced the store.
+func (w *warden) restored(st *store.Store) {
+	w.with(func(rules *lapse.Warden, _ store.Time) { rules.Restored(st) })
+	notify(w.wake)
+}
+
 // runWarden proposes the commands that end leases while this member leads, until Config.Running ends.
 func (s *Service) runWarden() {
 	for {
@@ -71,13 +77,18 @@ func (s *Service) ward() (wait store.Time) {
 			leads = st.Term
 		}
 		var command []byte
-		s.View(func(st *store.Store) {
+		next := func(st *store.Store) {
 			s.warden.with(func(rules *lapse.Warden, now store.Time) { command, wait = rules.Next(st, leads, now) })
-		})
+		}
+		if leads == 0 {
+			next(nil)
+		} else {
+			s.View(next)
+		}
 		if command == nil {
 			return wait
 		}
-		res, term, err := s.propose(s.cfg.Running, command)
+		res, term, err := s.proposeOwn(command)
 		if s.warden.with(func(rules *lapse.Warden, _ store.Time) { rules.Done(res, term) }); err != nil {
 			return store.TickerStep
 		}

@@ -376,6 +376,9 @@ func (s *server) Digest() uint64 { return s.store.Digest() }
 func (s *server) Snapshot() func(io.Writer) error { return s.store.Clone().WriteSnapshot }
 
 func (s *server) Restore(r io.Reader) (err error) {
-	s.store, err = store.Restore(r)
+	if s.store, err = store.Restore(r); err == nil {
+		s.warden.Restored(s.store)
+		s.after(0, s.ward)
+	}
 	return err
 }
