@@ -13,7 +13,8 @@ import (
 	"veche/internal/election"
 )
 
-// Enter carries out requests of the kind election.Enter that have one lease, by one transaction if the server takes that.
+// Enter carries out requests of the kind election.Enter that have one lease, by one transaction.
+// If the server refuses as much at once, it carries out only the first ones, and has fewer answers.
 func (c *Client) Enter(ctx context.Context, all []election.Request, now func() election.Time) ([]election.Answer, error) {
 	a, err := callInBulk(ctx, c, func(ctx context.Context, conn Conn) ([]election.Answer, error) {
 		sent := now()
@@ -35,7 +36,7 @@ func (c *Client) Enter(ctx context.Context, all []election.Request, now func() e
 	return a.Value, err
 }
 
-// enterTogether returns the tokens of the keys. It enters in halves if the server refuses as much at once.
+// enterTogether returns the tokens of the keys that it has entered.
 func enterTogether(ctx context.Context, conn Conn, all []election.Request) (tokens []int64, err error) {
 	kv := pb.NewKVClient(conn)
 	if len(all) == 1 {
@@ -49,11 +50,7 @@ func enterTogether(ctx context.Context, conn Conn, all []election.Request) (toke
 	res, err := kv.Txn(ctx, outer)
 	switch code := status.Code(err); {
 	case code == codes.InvalidArgument || code == codes.ResourceExhausted:
-		if tokens, err = enterTogether(ctx, conn, all[:len(all)/2]); err != nil {
-			return nil, err
-		}
-		rest, err := enterTogether(ctx, conn, all[len(all)/2:])
-		return append(tokens, rest...), err
+		return enterTogether(ctx, conn, all[:len(all)/2])
 	case err != nil:
 		return nil, err
 	case len(res.GetResponses()) != len(all):

@@ -25,7 +25,7 @@ func (l *loop) enter() {
 		bytes += len(e.waiting[n].Election) + len(e.waiting[n].Value)
 	}
 	batch, began := e.waiting[:n:n], now()
-	e.waiting, e.busy = e.waiting[n:], true
+	e.busy = true
 	go func() {
 		answers, err := l.client.Enter(ctx, batch, now)
 		if err != nil {
@@ -33,6 +33,7 @@ func (l *loop) enter() {
 			return
 		}
 		l.post(func() {
+			e.waiting = e.waiting[len(answers):]
 			for _, a := range answers {
 				l.answered(a)
 			}

@@ -26,7 +26,11 @@ func TestRequests_MayBeRepeatedLate(t *testing.T) {
 	lease := int64(0)
 	do := func(kind rules.RequestKind, token int64) etcdclient.Result {
 		r := rules.Request{Kind: kind, Lease: lease, Election: "job", Token: token}
-		return must(c.Do(t.Context(), r, time.Hour, func() rules.Time { return 0 }))
+		now := func() rules.Time { return 0 }
+		if kind == rules.Enter {
+			return etcdclient.Result{Answer: must(c.Enter(t.Context(), []rules.Request{r}, now))[0]}
+		}
+		return must(c.Do(t.Context(), r, time.Hour, now))
 	}
 	lease = do(rules.Grant, 0).Lease
 	first := do(rules.Enter, 0).Token
@@ -44,6 +48,23 @@ func TestRequests_MayBeRepeatedLate(t *testing.T) {
 	}
 	if !do(rules.Renew, 0).NoLease || !do(rules.Enter, 0).NoLease || !do(rules.Revoke, 0).NoLease {
 		t.Error("the lease has outlived its revocation")
+	}
+}
+
+// Goal: candidates that a server does not take together are entered in parts, and each part is reported.
+// Method: the values of four exceed the limit for a request.
+func TestRequests_EnterWhatFits(t *testing.T) {
+	s := newStage(t, cluster.Options{})
+	c := must(etcdclient.Dial(t.Context(), s.Endpoints(), rules.Identity{}, hang, slog.New(slog.DiscardHandler)))
+	defer c.Close()
+	now := func() rules.Time { return 0 }
+	lease := must(c.Do(t.Context(), rules.Request{Kind: rules.Grant}, time.Hour, now)).Lease
+	var all []rules.Request
+	for _, name := range []string{"a", "b", "c", "d"} {
+		all = append(all, rules.Request{Kind: rules.Enter, Lease: lease, Election: name, Value: strings.Repeat("v", 500<<10)})
+	}
+	if answers := must(c.Enter(t.Context(), all, now)); len(answers) != 2 || answers[1].Election != "b" || answers[1].Token == 0 {
+		t.Errorf("%d were entered", len(answers))
 	}
 }
 
