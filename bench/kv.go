@@ -33,7 +33,7 @@ type kvOptions struct {
 
 // kvShapeNames returns the values of --shapes.
 func kvShapeNames() []string {
-	return append([]string{"put", "read", "watchers", "data"}, shapeNames()...)
+	return append([]string{"put", "read", "renew", "watchers", "data"}, shapeNames()...)
 }
 
 // factors returns the sizes at which shapes are measured.
@@ -53,8 +53,8 @@ func kvCommand() *cobra.Command {
   with TLS  the same servers with TLS
   echo      a bare grpc-go server that only answers
   embedded  the same replicated store without clients over the network
-  etcd      three servers of the etcd at --etcd, if it is given
-Puts and reads go to the leader. Their cost is the processor time of all servers for each of
+  etcd      three servers of the etcd at --etcd, if it is given, also with TLS
+Puts and reads go to the leader, from 64 callers or from one. Their cost is the processor time of all servers for each of
 them, above that of idle servers, so other load on the machine matters little. The time until
 watchers are told and that of a restart depend on it, and what others write to the disk counts as
 the servers'; TMPDIR may name a directory on a disk of its own.
@@ -118,7 +118,11 @@ func benchKV(ctx context.Context, o kvOptions, out, progress io.Writer) error {
 const (
 	idleCPU = iota
 	putCPU
+	lonePutCPU
 	readCPU
+	loneReadCPU
+	leaderRenewalCPU
+	followerRenewalCPU
 	putRate
 	readRate
 	tellTime
@@ -136,30 +140,39 @@ const (
 	ours
 	overTLS // the same, without the rows about data
 	etcd
+	etcdOverTLS
 	kvColumns
 )
 
-var kvColumnNames = [kvColumns]string{"echo", "embedded", "veche", "with TLS", "etcd"}
+var kvColumnNames = [kvColumns]string{"echo", "embedded", "veche", "with TLS", "etcd", "etcd with TLS"}
 
 // kvFigures are what was measured; 0 is nothing. Times are in µs for puts and reads, and in ms
 // otherwise.
 type kvFigures [kvRows][kvColumns]float64
 
+func kvLabels(o kvOptions) [kvRows]string {
+	return [kvRows]string{
+		idleCPU:            "idle servers, CPU ms per second",
+		putCPU:             "put of 256 bytes, CPU µs",
+		lonePutCPU:         "put of a lone caller, CPU µs",
+		readCPU:            "linearizable read, CPU µs",
+		loneReadCPU:        "read of a lone caller, CPU µs",
+		leaderRenewalCPU:   "lone renewal at the leader, CPU µs",
+		followerRenewalCPU: "lone renewal at a follower, CPU µs",
+		putRate:            "puts a second",
+		readRate:           "linearizable reads a second",
+		tellTime:           fmt.Sprintf("%d watchers told, ms", o.watchers),
+		tellCPU:            "the same, CPU ms",
+		diskBytes:          fmt.Sprintf("%d keys of 1 KiB: disk bytes per byte", o.keys),
+		restartTime:        "restart with them, ms",
+		restartCPU:         "the same, CPU ms",
+		memoryBytes:        "memory with them, MiB",
+	}
+}
+
 func (f *kvFigures) table(o kvOptions, colour bool) string {
-	t := cli.Table{Header: []string{"MEDIANS", "ECHO", "EMBEDDED", "VECHE", "WITH TLS", "ETCD"}, Colour: colour}
-	for row, label := range [kvRows]string{
-		idleCPU:     "idle servers, CPU ms per second",
-		putCPU:      "put of 256 bytes, CPU µs",
-		readCPU:     "linearizable read, CPU µs",
-		putRate:     "puts a second",
-		readRate:    "linearizable reads a second",
-		tellTime:    fmt.Sprintf("%d watchers told, ms", o.watchers),
-		tellCPU:     "the same, CPU ms",
-		diskBytes:   fmt.Sprintf("%d keys of 1 KiB: disk bytes per byte", o.keys),
-		restartTime: "restart with them, ms",
-		restartCPU:  "the same, CPU ms",
-		memoryBytes: "memory with them, MiB",
-	} {
+	t := cli.Table{Header: []string{"MEDIANS", "ECHO", "EMBEDDED", "VECHE", "WITH TLS", "ETCD", "WITH TLS"}, Colour: colour}
+	for row, label := range kvLabels(o) {
 		cells := []cli.Cell{{Text: label}}
 		for _, x := range f[row] {
 			text := "-"
@@ -186,8 +199,12 @@ func (f *kvFigures) verdicts() (text string) {
 	}{
 		{"a put costs %.2f times echo and embedded together", f[putCPU][ours], f[putCPU][echo] + f[putCPU][embedded], 1.2, whyPut},
 		{"a read costs %.2f times echo", f[readCPU][ours], f[readCPU][echo], 1.3, whyRead},
-		{"a put costs %.2f times etcd's", f[putCPU][ours], f[putCPU][etcd], 0.45, whyPut},
-		{"a read costs %.2f times etcd's", f[readCPU][ours], f[readCPU][etcd], 0.65, whyRead},
+		{"a put costs %.2f times etcd's", f[putCPU][ours], f[putCPU][etcd], 0.55, whyPut},
+		{"a lone put costs %.2f times etcd's", f[lonePutCPU][ours], f[lonePutCPU][etcd], 0.6, whyLone},
+		{"a read costs %.2f times etcd's", f[readCPU][ours], f[readCPU][etcd], 0.5, whyRead},
+		{"a lone read costs %.2f times etcd's", f[loneReadCPU][ours], f[loneReadCPU][etcd], 0.45, whyLone},
+		{"a renewal at the leader costs %.2f times etcd's", f[leaderRenewalCPU][ours], f[leaderRenewalCPU][etcd], 2.5, whyRenewal},
+		{"a renewal at a follower costs %.2f times etcd's", f[followerRenewalCPU][ours], f[followerRenewalCPU][etcd], 0.6, whyLone},
 		{"watchers are told after %.2f times etcd's time", f[tellTime][ours], f[tellTime][etcd], 1, whyTell},
 		{"the disk gets %.2f times etcd's bytes", f[diskBytes][ours], f[diskBytes][etcd], 1, whyDisk},
 		{"a restart takes %.2f times etcd's time", f[restartTime][ours], f[restartTime][etcd], 1, whyRestart},

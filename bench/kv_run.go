@@ -27,15 +27,15 @@ type kvSubject struct {
 	column int
 	name   string
 	pids   func() []int
-	put    func(ctx context.Context, caller, from, count int) error
-	read   func(ctx context.Context, caller, count int) error // nil if it has none
-	idle   float64                                            // processor time in a second without requests
+	idle   float64 // processor time in a second without requests
+
+	put, read, renewAtLeader, renewAtFollower kvCall // nil if it has none
 }
 
 // measureKV measures all columns.
 func measureKV(ctx context.Context, o kvOptions, progress io.Writer) (*kvFigures, error) {
 	var f kvFigures
-	if o.wants("put", "read", "watchers") {
+	if o.wants("put", "read", "renew", "watchers") {
 		if err := f.measureRequests(ctx, o, progress); err != nil {
 			return nil, err
 		}
@@ -72,6 +72,12 @@ func (f *kvFigures) measureRequests(ctx context.Context, o kvOptions, progress i
 	watched := map[int]*kvCluster{}
 	kinds := o.kinds()
 	kinds[overTLS] = cluster.Options{Program: o.program, Nodes: 3, Founders: 3, TLS: true}
+	if opts, found := kinds[etcd]; found {
+		opts.TLS = true
+		kinds[etcdOverTLS] = opts
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	for column, opts := range kinds {
 		c, err := startKVCluster(ctx, opts)
 		if err != nil {
@@ -79,41 +85,55 @@ func (f *kvFigures) measureRequests(ctx context.Context, o kvOptions, progress i
 		}
 		defer c.close()
 		watched[column] = c
-		subjects = append(subjects, c.clients.subject(column, c.pids))
+		s := c.clients.subject(column, c.pids)
+		if err := s.addRenewals(ctx, c); err != nil {
+			return err
+		}
+		subjects = append(subjects, s)
 	}
 	if err := f.measureIdle(ctx, subjects, o.idle); err != nil {
 		return err
 	}
-	for _, row := range []int{putCPU, readCPU} {
+	for _, load := range kvLoads {
 		turns := o.turns
 		switch {
-		case row == putCPU && !o.wants("put") && o.wants("read"):
+		case load.row == putCPU && !o.wants("put") && o.wants("read"):
 			turns = 1 // for the keys that are read
-		case !o.wants([]string{putCPU: "put", readCPU: "read"}[row]):
+		case !o.wants(load.shape):
 			continue
 		}
-		times, rates := map[int][]float64{}, map[int][]float64{}
-		for turn := range turns {
-			for _, s := range subjects {
-				if row == readCPU && s.read == nil {
-					continue
-				}
-				us, rate, err := s.turn(ctx, row, turn, o.each)
-				if err != nil {
-					return fmt.Errorf("%s: %w", s.name, err)
-				}
-				times[s.column], rates[s.column] = append(times[s.column], us), append(rates[s.column], rate)
-				fmt.Fprintf(progress, "%s %d of %d, %s: %.1f µs\n", []string{putCPU: "puts", readCPU: "reads"}[row], turn+1, o.turns, s.name, us)
-			}
-		}
-		for column, t := range times {
-			f[row][column], f[row+putRate-putCPU][column] = median(t), median(rates[column])
+		if err := f.measureLoad(ctx, o, load, turns, subjects, progress); err != nil {
+			return err
 		}
 	}
 	if !o.wants("watchers") {
 		return nil
 	}
 	return f.measureWatchers(ctx, o, watched, progress)
+}
+
+// measureLoad measures one kind of request, with the subjects in turns.
+func (f *kvFigures) measureLoad(ctx context.Context, o kvOptions, load kvLoad, turns int, subjects []*kvSubject, progress io.Writer) error {
+	times, rates := map[int][]float64{}, map[int][]float64{}
+	for turn := range turns {
+		for _, s := range subjects {
+			if load.call(s) == nil {
+				continue
+			}
+			us, rate, err := s.turn(ctx, load, turn, load.each(o.each))
+			if err != nil {
+				return fmt.Errorf("%s: %w", s.name, err)
+			}
+			times[s.column], rates[s.column] = append(times[s.column], us), append(rates[s.column], rate)
+			fmt.Fprintf(progress, "%s, turn %d of %d, %s: %.1f\n", kvLabels(o)[load.row], turn+1, turns, s.name, us)
+		}
+	}
+	for column, t := range times {
+		if f[load.row][column] = median(t); load.rateRow != 0 {
+			f[load.rateRow][column] = median(rates[column])
+		}
+	}
+	return nil
 }
 
 // measureIdle measures what the servers use without requests, all in the same time.
@@ -135,22 +155,17 @@ func (f *kvFigures) measureIdle(ctx context.Context, subjects []*kvSubject, idle
 }
 
 // turn returns the processor time of one operation in µs, and how many there were in a second.
-func (s *kvSubject) turn(ctx context.Context, row, turn, each int) (us, rate float64, err error) {
+func (s *kvSubject) turn(ctx context.Context, load kvLoad, turn, each int) (us, rate float64, err error) {
 	before, err := usageOf(s.pids())
 	if err != nil {
 		return 0, 0, err
 	}
 	begin := time.Now()
-	err = atOnce(kvCallers, func(k int) error {
-		if row == readCPU {
-			return s.read(ctx, k, each)
-		}
-		return s.put(ctx, k, (turn*kvCallers+k)*each%kvKeys, each)
-	})
+	err = atOnce(load.callers, func(k int) error { return load.call(s)(ctx, k, (turn*load.callers+k)*each%kvKeys, each) })
 	if err != nil {
 		return 0, 0, err
 	}
-	took, all := time.Since(begin).Seconds(), float64(kvCallers*each)
+	took, all := time.Since(begin).Seconds(), float64(load.callers*each)
 	after, err := usageOf(s.pids())
 	used := (after.cpu - before.cpu).Seconds() - s.idle*took
 	return max(0, used) * 1e6 / all, all / took, err
@@ -276,7 +291,7 @@ func (c kvClients) subject(column int, pids func() []int) *kvSubject {
 			}
 			return nil
 		},
-		read: func(ctx context.Context, caller, count int) error {
+		read: func(ctx context.Context, caller, _, count int) error {
 			kv := c.kv(caller)
 			for k := range count {
 				r, err := kv.Range(ctx, &pb.RangeRequest{Key: kvKey(k)}, grpc.WaitForReady(true))

@@ -20,13 +20,7 @@ func prepareRenewals(ctx context.Context, s *shapeServer) (shapeWork, error) {
 		ids[i] = res.ID
 	}
 	stream, err := s.leases().LeaseKeepAlive(ctx)
-	return s.repeat(func(turn int) error {
-		if err := stream.Send(&pb.LeaseKeepAliveRequest{ID: ids[turn%len(ids)]}); err != nil {
-			return err
-		}
-		res, err := stream.Recv()
-		return expect(err, "seconds to live", res.GetTTL(), shapeTTL)
-	}), err
+	return s.repeat(func(turn int) error { return renewOn(stream, ids[turn%len(ids)]) }), err
 }
 
 // prepareRevoke revokes a lease with many keys.

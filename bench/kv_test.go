@@ -38,18 +38,22 @@ func TestKVFigures_TableAndVerdicts(t *testing.T) {
 	f[readCPU] = [kvColumns]float64{40, 0, 60, 70, 0}
 	f[putRate][ours] = 12345
 	f[memoryBytes][ours] = 12.34
-	want := `MEDIANS                               ECHO  EMBEDDED  VECHE  WITH TLS  ETCD
-idle servers, CPU ms per second          -         -      -         -     -
-put of 256 bytes, CPU µs              40.0      60.0  110.0     120.0     -
-linearizable read, CPU µs             40.0         -   60.0      70.0     -
-puts a second                            -         -  12345         -     -
-linearizable reads a second              -         -      -         -     -
-100 watchers told, ms                    -         -      -         -     -
-the same, CPU ms                         -         -      -         -     -
-5 keys of 1 KiB: disk bytes per byte     -         -      -         -     -
-restart with them, ms                    -         -      -         -     -
-the same, CPU ms                         -         -      -         -     -
-memory with them, MiB                    -         -   12.3         -     -
+	want := `MEDIANS                               ECHO  EMBEDDED  VECHE  WITH TLS  ETCD  WITH TLS
+idle servers, CPU ms per second          -         -      -         -     -         -
+put of 256 bytes, CPU µs              40.0      60.0  110.0     120.0     -         -
+put of a lone caller, CPU µs             -         -      -         -     -         -
+linearizable read, CPU µs             40.0         -   60.0      70.0     -         -
+read of a lone caller, CPU µs            -         -      -         -     -         -
+lone renewal at the leader, CPU µs       -         -      -         -     -         -
+lone renewal at a follower, CPU µs       -         -      -         -     -         -
+puts a second                            -         -  12345         -     -         -
+linearizable reads a second              -         -      -         -     -         -
+100 watchers told, ms                    -         -      -         -     -         -
+the same, CPU ms                         -         -      -         -     -         -
+5 keys of 1 KiB: disk bytes per byte     -         -      -         -     -         -
+restart with them, ms                    -         -      -         -     -         -
+the same, CPU ms                         -         -      -         -     -         -
+memory with them, MiB                    -         -   12.3         -     -         -
 `
 	if got := f.table(kvOptions{keys: 5, watchers: 100}, false); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
@@ -103,10 +107,10 @@ func TestBenchKV_MeasuresRealServers(t *testing.T) {
 	if err := benchKV(t.Context(), kvOptions{program: program, keys: 500, watchers: kvStreams, size: shapeSizeMin, growth: 1, window: 15 * time.Millisecond, idle: 200 * time.Millisecond, turns: 1, each: 20}, &out, t.Output()); err != nil {
 		t.Fatal(err)
 	}
-	for _, row := range []string{"put of", "linearizable read", "100 watchers", "restart", "memory"} {
+	for _, row := range []string{"put of", "put of a lone", "linearizable read", "read of a lone", "lone renewal at the", "lone renewal at a", "100 watchers", "restart", "memory"} {
 		_, line, found := strings.Cut(out.String(), "\n"+row)
 		line, _, _ = strings.Cut(line, "\n")
-		if cells := strings.Fields(line); !found || len(cells) < 5 || cells[len(cells)-3] == "-" {
+		if cells := strings.Fields(line); !found || len(cells) < 6 || cells[len(cells)-4] == "-" {
 			t.Errorf("%q has no figure of veche in\n%s", row, out.String())
 		}
 	}

@@ -19,6 +19,7 @@ const (
 	kvConns             = 8               // among the callers
 	kvTurns             = 5               // of which the median counts
 	kvTurnOps           = 6400            // half a second of processor time or more, of which a tick is 10 ms
+	kvLoneFactor        = 10              // a lone caller makes that many times the requests of one among many
 	kvDeadline          = 2 * time.Minute // of each request
 	kvIdle              = 4 * time.Second
 	kvKeys              = 10000 // that are overwritten

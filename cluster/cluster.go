@@ -30,7 +30,7 @@ type Options struct {
 	Serve   []string // further flags of every server
 	Program string   // the veche to run; if empty, this one
 	Starter []string // a command that starts every server, such as chrt; empty for none
-	Etcd    bool     // Program is an etcd; needs Founders
+	Etcd    bool     // Program is an etcd; needs Founders. With TLS, this program must be veche
 	Memory  int64    // limit in bytes of each server that is started from now on; 0 for none
 	// Founders, if not 0, is how many servers found the cluster; the others join
 	// it when they are started. Then there is no proxy between them.
@@ -109,16 +109,33 @@ func New(opts Options) (*Cluster, error) {
 // makeKeys makes keys for all servers and an operator.
 func (c *Cluster) makeKeys() (err error) {
 	dir := filepath.Join(c.Dir, "certs")
-	args := []string{"certs", "--dir", dir}
+	args, veche := []string{"certs", "--dir", dir}, c.Opts.Program
+	if c.Opts.Etcd {
+		if veche, err = os.Executable(); err != nil {
+			return err
+		}
+	}
 	for _, n := range c.Nodes {
 		args = append(args, n.Name+"=127.0.0.1")
-		n.Args = append(n.Args, "--tls", filepath.Join(dir, n.Name))
+		n.Args = append(n.Args, tlsArgs(filepath.Join(dir, n.Name), c.Opts.Etcd)...)
 	}
-	if out, err := exec.Command(c.Opts.Program, args...).CombinedOutput(); err != nil {
+	if out, err := exec.Command(veche, args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("make keys: %w: %s", err, out)
 	}
 	c.keys, err = secure.Open(filepath.Join(dir, "admin"), nil)
 	return err
+}
+
+// tlsArgs returns the flags for a directory of keys.
+func tlsArgs(dir string, etcd bool) (args []string) {
+	if !etcd {
+		return []string{"--tls", dir}
+	}
+	for _, port := range []string{"--", "--peer-"} {
+		args = append(args, port+"client-cert-auth", port+"trusted-ca-file", filepath.Join(dir, "ca.crt"),
+			port+"cert-file", filepath.Join(dir, "tls.crt"), port+"key-file", filepath.Join(dir, "tls.key"))
+	}
+	return args
 }
 
 // Context returns a context for requests to the servers.
@@ -197,7 +214,7 @@ func (c *Cluster) Start(i int) error {
 		args = append(args, "--join", strings.Join(c.Endpoints()[:c.founders()], ","))
 	}
 	if c.Opts.Etcd {
-		args = n.etcdArgs(c.initial)
+		args = n.etcdArgs(c.initial, c.Opts.TLS)
 	}
 	logs, err := os.OpenFile(c.logFile(i), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -222,11 +239,15 @@ func (c *Cluster) Start(i int) error {
 }
 
 // etcdArgs returns the arguments of an etcd with its defaults.
-func (n *Node) etcdArgs(initial string) []string {
+func (n *Node) etcdArgs(initial string, tls bool) []string {
+	scheme := "http://"
+	if tls {
+		scheme = "https://"
+	}
 	return []string{"--name", n.Name, "--data-dir", n.Dir, "--log-level", "error",
-		"--listen-client-urls", "http://" + n.Client, "--advertise-client-urls", "http://" + n.Client,
-		"--listen-peer-urls", "http://" + n.Peer, "--initial-advertise-peer-urls", "http://" + n.Front,
-		"--initial-cluster", strings.ReplaceAll(initial, "=", "=http://")}
+		"--listen-client-urls", scheme + n.Client, "--advertise-client-urls", scheme + n.Client,
+		"--listen-peer-urls", scheme + n.Peer, "--initial-advertise-peer-urls", scheme + n.Front,
+		"--initial-cluster", strings.ReplaceAll(initial, "=", "="+scheme)}
 }
 
 // StartAll runs every node that does not run.
