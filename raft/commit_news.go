@@ -1,8 +1,8 @@
 package raft
 
 // A follower learns the commit index from each AppendEntries and heartbeat. After a commit the
-// leader sends an extra heartbeat, since followers may wait for it. But a client that proposes one
-// command after the other would pay for that with twice as many messages, although its next command
+// leader sends an extra heartbeat, since followers may wait for it. They do not answer it. But a client
+// that proposes one command after the other would pay for that with more messages, although its next command
 // brings the same news a moment later. So with Config.CommitDelay, while commands follow commits
 // that closely, the heartbeat waits that long for an AppendEntries to replace it.
 //

@@ -34,6 +34,7 @@ type Core struct {
 	// The leader, and elections (§5.2).
 	leader        NodeID        // of the current term; 0 if unknown
 	heard         leaderContact // the latest message of any leader
+	answered      answeredRound // of the latest heartbeat
 	promised      promises      // to leaders; see promise.go
 	leaderGone    bool          // the process that sent it has closed all its connections
 	goneAt        Time          // when it did
@@ -316,7 +317,7 @@ func (c *Core) wake() {
 func (c *Core) nextWake() Time {
 	w := c.timer.deadline
 	if c.role == Leader {
-		w = min(c.lead.heartbeatAt, c.lead.checkAt, c.patient(c.quorumSince()+Time(c.AnswerTimeout())+1))
+		w = min(c.nextRound(), c.lead.checkAt, c.patient(c.quorumSince()+Time(c.AnswerTimeout())+1))
 		if c.lead.transfer.to != 0 {
 			w = min(w, c.lead.transfer.deadline)
 			if !c.lead.transfer.sent && c.lead.transfer.from > c.now {

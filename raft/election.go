@@ -592,7 +592,9 @@ func (c *Core) peerDown(id NodeID, boot Boot, died bool) {
 		c.voteOpenUntil = 0 // the candidate is gone
 	}
 	if p := c.peer(id); p != nil {
-		p.closed = true
+		if p.closed = true; p.quick && c.lead.widenAt != 0 {
+			c.lead.widenAt = c.now
+		}
 	}
 	if c.fastPhase() && c.role == Follower && id != c.heard.from && (id == c.heir || id == c.hard.Vote) {
 		c.timer.deadline = min(c.timer.deadline, c.now+Time(c.fastDelay())) // this server gave way to it

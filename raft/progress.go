@@ -26,6 +26,9 @@ type peer struct {
 	closed     bool   // its process has closed its connections since that reply
 	gapAt      Time   // when it last answered after a silence; 0 if there was none
 
+	quick       bool // its latest reply to a heartbeat helped to confirm the round; see read_round.go
+	countedBoot Boot // the process that sent that reply; 0 if it did not count
+
 	snapshot    entryID // the last entry of the snapshot that is offered to it; Index 0 if none is
 	behind      bool    // it has installed a snapshot and has not yet reached the newest one
 	uncounted   bool    // its disk is damaged, so it is part of no majority

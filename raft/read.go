@@ -37,7 +37,7 @@ func (c *Core) read(tag uint64, lease bool, note string) {
 		id := c.rng.next()
 		c.forwarded = append(c.forwarded, forwardedRead{tag: tag, id: id,
 			deadline: c.now + Time(c.AnswerTimeout())})
-		c.send(Message{Kind: KindReadIndex, To: c.leader, ReadIndex: ReadIndex{ID: id, Note: note}})
+		c.askLeader(ReadIndex{ID: id, Note: note})
 	}
 }
 
@@ -45,6 +45,12 @@ func (c *Core) read(tag uint64, lease bool, note string) {
 func (c *Core) onReadIndex(m *Message) {
 	if c.role != Leader {
 		c.answerRead(pendingRead{from: m.From, id: m.ReadIndex.ID}, ReasonNotLeader)
+		return
+	}
+	if c.confirmsItself(m) {
+		answer := c.hear(m.ReadIndex.Note)
+		c.answerRead(pendingRead{from: m.From, id: m.ReadIndex.ID, index: c.commit, answer: answer}, ReasonNone)
+		c.awaitCommit(m.From, c.commit)
 		return
 	}
 	asked := 0
@@ -69,17 +75,23 @@ func (c *Core) askRound(r pendingRead, note string) {
 		c.answerRead(r, ReasonOverloaded)
 		return
 	}
-	if note != "" && c.cfg.Hear != nil {
-		r.answer = c.cfg.Hear(note)
-	}
+	r.answer = c.hear(note)
 	if c.commit >= c.lead.firstOfTerm {
 		r.index, r.round = c.commit, c.round+1
 	}
 	begin := r.round != 0 && !c.roundUnderWay()
 	c.lead.reads = append(c.lead.reads, r)
 	if begin {
-		c.sendHeartbeats()
+		c.beginReadRound()
 	}
+}
+
+// hear gives the note of a read to the host, and returns its answer.
+func (c *Core) hear(note string) string {
+	if note == "" || c.cfg.Hear == nil {
+		return ""
+	}
+	return c.cfg.Hear(note)
 }
 
 // roundUnderWay reports whether a read waits for a round that has begun.
@@ -99,6 +111,9 @@ func (c *Core) answerReads() {
 		}
 	}
 	confirmed := c.confirmedRound()
+	if confirmed == c.round {
+		c.lead.widenAt = 0
+	}
 	done := 0
 	for done < len(c.lead.reads) && c.lead.reads[done].round <= confirmed {
 		c.answerRead(c.lead.reads[done], ReasonNone)
@@ -106,7 +121,7 @@ func (c *Core) answerReads() {
 	}
 	c.lead.reads = append(c.lead.reads[:0], c.lead.reads[done:]...)
 	if len(c.lead.reads) > 0 && c.lead.reads[0].round > c.round {
-		c.sendHeartbeats()
+		c.beginReadRound()
 	}
 }
 

@@ -116,8 +116,8 @@ func TestRead_LearnersAskAndDoNotCount(t *testing.T) {
 	c.read(l, 3)
 	c.read(learner, 4)
 	c.pass(150)
-	if end := l.core.leaseEnd(); end > l.core.eager {
-		t.Fatalf("with its learners alone it has a lease until %d, at %d", end, l.core.eager)
+	if end := l.core.leaseEnd(); end > c.now {
+		t.Fatalf("with its learners alone it has a lease until %d, at %d", end, c.now)
 	}
 	for _, n := range []*node{l, learner} {
 		for tag := uint64(3); tag <= 4; tag++ {
@@ -259,9 +259,14 @@ func TestRead_WaitsForTheFirstCommit(t *testing.T) {
 	c.until("a leader", 3000, func() bool { return c.leader() != nil })
 	l := c.leader()
 	c.read(l, 1)
-	c.pass(60)
-	if o, ok := l.outcome(1); ok || l.core.commit != 0 {
-		t.Fatalf("answered %+v at commit index %d", o, l.core.commit)
+	c.pass(10)
+	f := c.node(l.id%3 + 1)
+	c.read(f, 1)
+	c.pass(50)
+	for _, n := range []*node{l, f} {
+		if o, ok := n.outcome(1); ok || l.core.commit != 0 {
+			t.Fatalf("answered %+v at commit index %d", o, l.core.commit)
+		}
 	}
 	c.drop = nil
 	c.until("the answer", 500, func() bool { o, ok := l.outcome(1); return ok && o.Kind == ReadReady && o.Index > 0 })

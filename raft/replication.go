@@ -15,6 +15,7 @@ type leading struct {
 	uncommitted int    // size of all entries after the commit index, in bytes
 	logFull     bool   // EventLogFull was reported
 	heartbeatAt Time   // when the next heartbeat is due
+	widenAt     Time   // when a round for reads is late; 0 if none is under way. See read_round.go
 	checkAt     Time   // when the next periodic checks are due; see leaderWake
 	reads       []pendingRead
 	stream      stream
@@ -236,7 +237,7 @@ func (c *Core) leaderWake() {
 		c.chooseHeir()
 		c.lead.checkAt = c.now + Time(c.heartbeat())
 	}
-	if c.now >= c.lead.heartbeatAt {
+	if c.now >= c.nextRound() {
 		c.sendHeartbeats()
 	}
 	c.tellDueCommits()
@@ -253,7 +254,7 @@ func (c *Core) sendHeartbeats() {
 		c.syncPeers()
 	}
 	c.round++
-	c.lead.heartbeatAt = c.now + Time(c.heartbeat())
+	c.lead.heartbeatAt, c.lead.widenAt = c.now+Time(c.heartbeat()), 0
 	for k := range c.lead.peers {
 		c.sendHeartbeat(&c.lead.peers[k])
 		if c.lead.peers[k].snapshot.Index != 0 {
@@ -517,6 +518,12 @@ func (c *Core) learnCommit(commit, cut Index) {
 	}
 }
 
+// answeredRound identifies a round of heartbeats that a follower has answered.
+type answeredRound struct {
+	term           Term
+	session, round uint64
+}
+
 // onHeartbeat handles a heartbeat from the leader (§5.2).
 func (c *Core) onHeartbeat(m *Message) {
 	if !c.acceptLeader(m) || c.hard.Standing.Blank() {
@@ -527,7 +534,13 @@ func (c *Core) onHeartbeat(m *Message) {
 	if stretched := c.adoptStretch(h.ElectionMin); c.adoptTiming(h.ElectionMin) || stretched {
 		c.resetTimer()
 	}
+	news := h.Commit > c.commit
 	c.learnCommit(min(h.Commit, c.verified), h.Cut)
+	round := answeredRound{m.Term, h.Session, h.Round}
+	if news && round == c.answered {
+		return // it was sent for the commit index; see commit_news.go
+	}
+	c.answered = round
 	// The reply does not wait for entries to be durable: a slow disk must not look like
 	// a failed server.
 	c.holdForTerm(Message{Kind: KindHeartbeatReply, To: m.From, HeartbeatReply: HeartbeatReply{
@@ -627,6 +640,7 @@ func (c *Core) onHeartbeatReply(m *Message) {
 	counts := p.uncounted && !r.Uncounted // its disk was repaired
 	p.uncounted = r.Uncounted
 	rests := c.probeRests(p)
+	c.noteRound(p, m)
 	c.noteAnswer(p, r.Round, r.Sent)
 	c.notePromise(p, r.Sent, r.Promise)
 	c.measure(p, m)

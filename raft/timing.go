@@ -35,6 +35,7 @@ type link struct {
 	dev         Duration // smoothed deviation from it
 	loss        int      // smoothed loss of rounds, in millionths
 	round       uint64   // the latest one that was answered
+	skipped     uint64   // later rounds that were not sent to the member
 	samples     int      // number of rounds measured, up to linkMemory
 	boot        Boot     // of the process that answers
 	timingKnown bool     // that process has reported its timing to this leader
@@ -68,8 +69,9 @@ func (c *Core) measure(p *peer, m *Message) {
 	if r.Round <= l.round || r.Round > c.round {
 		return // a later round was answered first, so this one counts as lost
 	}
-	if l.round != 0 { // earlier rounds were not sent to this process
-		for range min(r.Round-l.round-1, linkMemory) {
+	skipped := min(l.skipped, r.Round-l.round-1)
+	if l.skipped -= skipped; l.round != 0 { // earlier rounds were not sent to this process
+		for range min(r.Round-l.round-1-skipped, linkMemory) {
 			l.count(million)
 		}
 	}

@@ -50,6 +50,7 @@ func (c *setup) raft(o *origin, disk *raft.Restored) raft.Config {
 		MaxLogBytes:     int(c.MaxLogBytes),
 		TrailBytes:      int(min(c.MaxLogBytes/4, trailBytes)),
 		MakesRoom:       store.MakesRoom,
+		CommitDelay:     raft.Millisecond, // the shortest time that Go's timers keep
 	}
 }
 

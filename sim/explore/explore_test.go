@@ -98,6 +98,21 @@ func TestExplore_FindsFigure8(t *testing.T) {
 	t.Logf("scope %s, after %d states: %s\n%s", r.Scope, r.States, r.Broken, strings.Join(r.Trace, "\n"))
 }
 
+// Goal: the scopes for reads reach the rule by which a follower confirms its own read. Method: build the exam
+// with cores that each lack one condition of that rule.
+func TestExplore_FindsStaleReads(t *testing.T) {
+	for _, fault := range []struct{ scope, rule, without string }{
+		{"reads-joint", "id == c.cfg.Self || id == m.From })", "true })"},
+		{"reads-new", " && c.commit >= c.lead.firstOfTerm", ""},
+	} {
+		r := examine(t, fault.scope, "read_round.go", fault.rule, fault.without)
+		if !strings.Contains(r.Broken, "linearizability") {
+			t.Errorf("in %s the exam finds %q after %d states", fault.scope, r.Broken, r.States)
+		}
+		t.Logf("%s, after %d states:\n%s", fault.scope, r.States, strings.Join(r.Trace, "\n"))
+	}
+}
+
 // examine runs the exam on a core in one of whose files old text is replaced.
 func examine(t *testing.T, scope, name, before, after string) Result {
 	t.Helper()

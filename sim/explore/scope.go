@@ -88,6 +88,7 @@ func (w *world) used(b budget, s spend) int {
 func Scopes() []Scope {
 	replace := [][]raft.Change{{{Kind: raft.ChangeRemove, Member: raft.Member{ID: 3}}, {Kind: raft.ChangePromote, Member: raft.Member{ID: 4}, Force: true}}}
 	leads := []string{"elect 1 by 2 3", "settle"}
+	heard := []string{"elect 1 by 2 3", "settle", "beat 1", "settle"} // so followers can confirm their own reads
 	all, others := []int{1, 2, 3}, []int{2, 3}
 	return []Scope{
 		{Name: "founding", About: "a cluster is founded, with two lost disks, any restarts, late answers, and lists that become shorter",
@@ -119,11 +120,21 @@ func Scopes() []Scope {
 			Start:  []string{"elect 1 by 3", "forget", "campaign 2", "forget", "elect 2 by 3", "forget"},
 			Budget: Budget{Campaigns: 1, Beats: 1, Repeats: 1}},
 		{Name: "reads", About: "a read and repeated heartbeats, while another leader writes",
-			Voters: 3, Alike: others, Channel: 2, Heartbeats: true, Start: leads,
+			Voters: 3, Channel: 2, Heartbeats: true, Start: heard,
 			Budget: Budget{Campaigns: 1, Proposals: 1, Reads: 1, Repeats: 1}},
 		{Name: "reads-two", About: "two reads, while another leader writes",
-			Voters: 3, Alike: others, Channel: 2, Heartbeats: true, Start: leads,
+			Voters: 3, Channel: 2, Heartbeats: true, Start: heard,
 			Budget: Budget{Campaigns: 1, Proposals: 1, Reads: 2}},
+		{Name: "reads-restart", About: "a read and a restart, while another leader writes",
+			Voters: 3, Channel: 2, Heartbeats: true, Start: append(heard, "elect 2 by 3", "append 2 to 3", "forget"),
+			Budget: Budget{Proposals: 1, Reads: 1, Crashes: 1, Beats: 1}},
+		{Name: "reads-new", About: "a read at a new leader that has not learned the last commit",
+			Voters: 3, Channel: 2, Heartbeats: true, Start: heard,
+			Budget: Budget{Campaigns: 1, Proposals: 1, Reads: 1, Beats: 1}},
+		{Name: "reads-joint", About: "a read, while a deposed leader and server 4 are a majority of the new voters alone",
+			Voters: 3, Learners: 1, Channel: 2, Heartbeats: true, Changes: replace,
+			Start:  append(heard, "change 1", "append 1 to 4", "forget", "elect 2 by 3", "append 2 to 3", "forget"),
+			Budget: Budget{Proposals: 1, Reads: 1}},
 		{Name: "leases", About: "connections close and processes die, while the leader has a lease and server 3 asks for votes",
 			Voters: 3, Channel: 2, Heartbeats: true, Leases: true,
 			Start:  []string{"crash 1", "crash 3", "crash 3", "elect 1 by 2 3", "settle", "beat 1", "settle", "campaign 3"},

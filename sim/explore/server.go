@@ -203,7 +203,7 @@ func (w *world) takeSend(s *server, m *raft.Message, fx *effects) {
 		return // all disks are known
 	}
 	n := *m
-	if !w.scope.Leases {
+	if !w.scope.Leases && w.scope.Budget.Reads == 0 {
 		n.Boot = 0 // it matters only for greetings, and for disks that forget
 	}
 	// The moment of sending is told anew at delivery: states that differ in time
