@@ -8,6 +8,7 @@ import (
 	"net"
 	"time"
 
+	"veche/internal/socket"
 	"veche/secure"
 )
 
@@ -88,12 +89,12 @@ func onlyTCP(d *net.Dialer) func(ctx context.Context, network, addr string) (net
 	}
 }
 
-// below returns the connection that carries TLS, or conn itself if it has none.
+// below returns the connection that was dialed or accepted, without TLS.
 func below(conn net.Conn) net.Conn {
 	if c, ok := conn.(*secure.Conn); ok {
-		return c.NetConn()
+		conn = c.NetConn()
 	}
-	return conn
+	return socket.Unwrap(conn)
 }
 
 // holdLife moves the connection of a life lane to the holder, and then writes its signs.

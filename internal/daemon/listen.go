@@ -13,6 +13,7 @@ import (
 	"veche/internal/cli"
 	"veche/internal/config"
 	"veche/internal/endpoint"
+	"veche/internal/socket"
 	"veche/transport"
 )
 
@@ -39,7 +40,7 @@ func (c *setup) listen(open *closers, before *predecessor) (l listeners, err err
 		flag := strings.TrimSuffix(p.Flag, "-http-urls")
 		for _, opened := range listening {
 			open.add(opened)
-			ports[flag] = append(ports[flag], endpoint.Port{Listener: opened, Plain: !p.IsTLS()})
+			ports[flag] = append(ports[flag], endpoint.Port{Listener: socket.WrapListener(opened), Plain: !p.IsTLS()})
 			p.Addr = opened.Addr().String()
 			l.shown[flag] = strings.TrimPrefix(l.shown[flag]+","+endpoint.Record([]endpoint.URL{p.URL}, c.OwnKeys()), ",")
 		}
