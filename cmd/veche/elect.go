@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -159,6 +160,9 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 			return err
 		}
 		ctx = secure.NewContext(ctx, keys)
+	}
+	if serves := e.Voter != nil && e.voter.ListenClient != ""; !serves && os.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS(1) // a second thread would wake for each ask and heartbeat, and find no work
 	}
 	if e.stdio {
 		return steward.Stdio(ctx, e.Config, e.killOverdue)

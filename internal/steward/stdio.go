@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"runtime"
 	"strconv"
 	"sync/atomic"
 	"syscall"
@@ -43,9 +42,6 @@ func Stdio(ctx context.Context, cfg Config, killOverdue bool) error {
 	ignoreSignals()
 	if !cli.IsTerminal(os.Stdin) {
 		_, _ = syscall.Setsid() // it fails if this process leads a group already
-	}
-	if cfg.Voter == nil && os.Getenv("GOMAXPROCS") == "" {
-		runtime.GOMAXPROCS(1) // waking a second thread for each ask would double the CPU time at rest
 	}
 	var family *process.Family
 	if cfg.Check != "" {
