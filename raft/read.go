@@ -2,7 +2,7 @@ package raft
 
 // Linearizable reads without a log entry (thesis §6.4). The leader notes its commit
 // index, and makes sure that it is still the leader by a round of heartbeats that
-// begins afterwards. The read is served once that index is applied.
+// begins afterwards. The read is served once that index is applied. read_round.go saves messages.
 
 // pendingRead is a read that waits at the leader for a round of heartbeats.
 type pendingRead struct {
