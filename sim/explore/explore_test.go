@@ -98,11 +98,12 @@ func TestExplore_FindsFigure8(t *testing.T) {
 	t.Logf("scope %s, after %d states: %s\n%s", r.Scope, r.States, r.Broken, strings.Join(r.Trace, "\n"))
 }
 
-// Goal: the scopes for reads reach the rule by which a follower confirms its own read. Method: build the exam
-// with cores that each lack one condition of that rule.
+// Goal: the scopes for reads reach the rules of read_round.go. Method: build the exam with cores that each
+// break one of them.
 func TestExplore_FindsStaleReads(t *testing.T) {
 	for _, fault := range []struct{ scope, rule, without string }{
 		{"reads-joint", "id == c.cfg.Self || id == m.From })", "true })"},
+		{"reads-apart", "c.answerReads() // a single", "c.answerRead(c.lead.reads[0], ReasonNone) // a single"},
 		{"reads-new", " && c.commit >= c.lead.firstOfTerm", ""},
 	} {
 		r := examine(t, fault.scope, "read_round.go", fault.rule, fault.without)

@@ -13,6 +13,7 @@ import (
 //
 //	elect A by B …    A campaigns, and only the voters B receive its requests
 //	append A to B …   A's entries reach B, and the replies A, until no more are sent
+//	store A at B …    the same without heartbeats, so B does not learn the commit
 //	settle            every message is delivered until none is left
 //	forget            every message on its way is lost
 //	propose A, crash A, snapshot A, change A, campaign A, beat A
@@ -24,7 +25,7 @@ func (w *world) guide(st *state) error {
 			return fmt.Errorf("explore: %s: %q: %w", w.scope.Name, line, err)
 		}
 	}
-	st.last = lastStep{}
+	st.last, w.apart = lastStep{}, w.scope.Apart
 	w.identify(st)
 	return nil
 }
@@ -63,6 +64,8 @@ func (w *world) command(st *state, words []string) error {
 		return nil
 	case words[0] == "append":
 		return w.deliverAll(st, func(m *message) bool { return among(m, slots) })
+	case words[0] == "store":
+		return w.deliverAll(st, func(m *message) bool { return among(m, slots) && m.m.Kind != raft.KindHeartbeat })
 	case own:
 		arg := uint32(0)
 		if kind == inPropose {

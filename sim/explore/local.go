@@ -41,6 +41,8 @@ type result struct {
 
 // world is what a search shares: everything that is kept once.
 type world struct {
+	apart bool // Scope.Apart has begun
+
 	scope     *Scope
 	servers   int
 	initial   raft.Configuration
@@ -202,6 +204,9 @@ func (w *world) compare(l *local, in input, g int, sends []*message, tfx *effect
 
 // dead reports whether m can never have an effect at l any more.
 func (w *world) dead(m *message, l *local) bool {
+	if w.apart && m.from < 2 && m.to < 2 {
+		return true
+	}
 	past := m.term < l.solid
 	ended := past || m.term <= l.solid && l.role == raft.Follower
 	switch m.m.Kind {

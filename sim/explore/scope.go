@@ -22,6 +22,7 @@ type Scope struct {
 	Disk       bool // confirmations of writes are steps, and crashes fall between them
 	Heartbeats bool // heartbeats are delivered; otherwise all are lost
 	Stale      bool // requests of terms older than that on the receiver's disk are delivered
+	Apart      bool // after Start, all messages between servers 1 and 2 are lost
 	OneEntry   bool // an AppendEntries carries one entry
 
 	// Leases makes voters promise, so that leaders have leases. Time stands still: a server
@@ -83,8 +84,8 @@ func (w *world) used(b budget, s spend) int {
 	return w.budget.left(s) - b.left(s)
 }
 
-// Scopes returns all scopes. Their budgets are what can be explored completely in a few
-// minutes. Each call returns new values.
+// Scopes returns all scopes. Most budgets can be explored completely in a few minutes; those of
+// reads and reads-two are explored up to a depth. Each call returns new values.
 func Scopes() []Scope {
 	replace := [][]raft.Change{{{Kind: raft.ChangeRemove, Member: raft.Member{ID: 3}}, {Kind: raft.ChangePromote, Member: raft.Member{ID: 4}, Force: true}}}
 	leads := []string{"elect 1 by 2 3", "settle"}
@@ -125,12 +126,15 @@ func Scopes() []Scope {
 		{Name: "reads-two", About: "two reads, while another leader writes",
 			Voters: 3, Channel: 2, Heartbeats: true, Start: heard,
 			Budget: Budget{Campaigns: 1, Proposals: 1, Reads: 2}},
+		{Name: "reads-apart", About: "two reads, while a server that cannot reach the leader campaigns and writes",
+			Voters: 3, Channel: 1, Heartbeats: true, Apart: true, Start: heard,
+			Budget: Budget{Campaigns: 1, Proposals: 1, Reads: 2}},
 		{Name: "reads-restart", About: "a read and a restart, while another leader writes",
 			Voters: 3, Channel: 2, Heartbeats: true, Start: append(heard, "elect 2 by 3", "append 2 to 3", "forget"),
 			Budget: Budget{Proposals: 1, Reads: 1, Crashes: 1, Beats: 1}},
 		{Name: "reads-new", About: "a read at a new leader that has not learned the last commit",
-			Voters: 3, Channel: 2, Heartbeats: true, Start: heard,
-			Budget: Budget{Campaigns: 1, Proposals: 1, Reads: 1, Beats: 1}},
+			Voters: 3, Channel: 2, Heartbeats: true, Apart: true, Start: append(heard, "propose 1", "store 1 at 2", "forget"),
+			Budget: Budget{Campaigns: 1, Reads: 1}},
 		{Name: "reads-joint", About: "a read, while a deposed leader and server 4 are a majority of the new voters alone",
 			Voters: 3, Learners: 1, Channel: 2, Heartbeats: true, Changes: replace,
 			Start:  append(heard, "change 1", "append 1 to 4", "forget", "elect 2 by 3", "append 2 to 3", "forget"),
