@@ -71,7 +71,7 @@ var election = []plot{
 	// Without PreVote and without CheckQuorum, as in the paper.
 	{
 		id: "disruptive-return-neither", of: "disruptive-return",
-		settings: eyes + "; seed 1",
+		settings: eyes + "; seed 18",
 		without:  "prevote checkquorum",
 		script: elected + `
 			at 200ms; draw S5 160ms; split {S1 S2 S3 S4}|{S5}; put x 1 @S1; until answered
