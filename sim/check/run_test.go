@@ -17,7 +17,7 @@ var usualSeeds = flag.Int("seeds", 200, "how many consecutive seeds to run; half
 
 // rareSeeds reach the crash points that only one seed in hundreds does. A change to the simulator or to Raft
 // changes what each seed does. TestSeeds_HoldInvariants then takes longer, and logs a new list.
-var rareSeeds = []uint64{983, 1051, 1318, 1437, 1479, 1601, 1645, 1693}
+var rareSeeds = []uint64{1000, 1008, 1016, 1051, 1119, 1318, 1437, 1479, 1878, 2026}
 
 // TestSeeds_HoldInvariants runs many seeds of clusters of one to seven servers with faults on all
 // processors. Each must keep every promise: safety after every step, linearizability, and
