@@ -83,15 +83,26 @@ func (w *World) mayDecide(lost nodeSet) bool {
 
 // mustDecide reports whether a leader has to be elected once all servers run. If damaged
 // disks are needed for it, none may have lost so much that it waits for a server that was
-// removed since.
+// removed since. Nor may the most complete log be one that names no other member: it cannot
+// tell whom its lost entries have added, so it waits for an operator.
 func (w *World) mustDecide() bool {
 	if w.survivesWithout(0) {
 		return true
 	}
+	best := -1
 	for i := range w.nodes {
-		if w.in(i) && w.member(i) && !w.allRemember(w.witness.disk[i].config().config, 0) {
+		if !w.in(i) || !w.member(i) {
+			continue
+		}
+		if !w.allRemember(w.witness.disk[i].config().config, 0) {
 			return false
 		}
+		if best < 0 || w.witness.disk[i].ahead(&w.witness.disk[best]) {
+			best = i
+		}
+	}
+	if best >= 0 && w.witness.damaged[best] && len(w.witness.disk[best].config().config.Members) == 1 {
+		return false
 	}
 	return w.allRemember(w.settled(), 0)
 }
