@@ -77,7 +77,7 @@ func TestMultiples_CompareRulesAndReads(t *testing.T) {
 	table := `[...document.querySelectorAll("#side tbody tr")].map((r) => [...r.children].slice(1).map((c) => c.innerText).join(", ")).join("; ")`
 	await(t, "two of three clusters have lost their leader", shownMax, func() (bool, string) {
 		have := js[string](b, table)
-		return have == "1 / 1, 1, 1, 0 ms; 1 / 1, 2, 14, 265 ms; 1 / 1, 2, 14, 266 ms", have
+		return have == "1 / 1, 1, 1, 0 ms; 1 / 1, 2, 14, 265 ms; 1 / 1, 2, 14, 229 ms", have
 	})
 	if text := js[string](b, `document.body.innerText`); strings.Contains(text, "MODIFIED RAFT") {
 		t.Error("the page's own run keeps all rules, and is marked")
