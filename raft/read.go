@@ -86,7 +86,7 @@ func (c *Core) askRound(r pendingRead, note string) {
 	}
 }
 
-// hear gives the note of a read to the host, and returns its answer.
+// hear calls Config.Hear with the note of a read, and returns the result. It returns "" if either is missing.
 func (c *Core) hear(note string) string {
 	if note == "" || c.cfg.Hear == nil {
 		return ""
