@@ -68,7 +68,7 @@ func TestWatch_TellsTheSameAsEtcd(t *testing.T) {
 			}
 			return a
 		}
-		rev, compacted, events := int64(0), int64(0), 0
+		rev, events := int64(0), 0
 		both(func(s *side) string { // both begin at the same revision
 			p, err := s.kv.Put(ctx, &pb.PutRequest{Key: []byte("begin")})
 			if err != nil {
@@ -82,17 +82,6 @@ func TestWatch_TellsTheSameAsEtcd(t *testing.T) {
 			return s.ask(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("a")}}})
 		})
 		for round := range watchRounds {
-			for range r.IntN(4) {
-				op := randomWrite(r, rev)
-				text := both(func(s *side) string {
-					text, now := op(ctx, s.kv)
-					rev = max(rev, now)
-					return text
-				})
-				if strings.HasPrefix(text, "compact") {
-					fmt.Sscanf(text, "compact %d", &compacted)
-				}
-			}
 			settle := func() {
 				t.Helper()
 				for _, s := range sides {
@@ -100,6 +89,17 @@ func TestWatch_TellsTheSameAsEtcd(t *testing.T) {
 						t.Fatalf("seed %d, round %d: %v", seed, round, err)
 					}
 				}
+			}
+			for range r.IntN(4) {
+				op, compacts := randomWrite(r, rev)
+				if compacts {
+					settle() // etcd looks up an event's previous value when it sends the event
+				}
+				both(func(s *side) string {
+					text, now := op(ctx, s.kv)
+					rev = max(rev, now)
+					return text
+				})
 			}
 			q := randomWatch(r, rev)
 			if q.GetCancelRequest() != nil {
@@ -138,8 +138,8 @@ func TestWatch_TellsTheSameAsEtcd(t *testing.T) {
 }
 
 // randomWrite returns a write or a compaction, which returns its outcome and the
-// revision.
-func randomWrite(r *rand.Rand, rev int64) func(context.Context, pb.KVClient) (string, int64) {
+// revision. It reports whether it is a compaction.
+func randomWrite(r *rand.Rand, rev int64) (func(context.Context, pb.KVClient) (string, int64), bool) {
 	key := func() []byte { return []byte{byte('a' + r.IntN(5))} }
 	put := &pb.PutRequest{Key: key(), Value: fmt.Append(nil, r.IntN(100))}
 	del := &pb.DeleteRangeRequest{Key: key()}
@@ -159,12 +159,12 @@ func randomWrite(r *rand.Rand, rev int64) func(context.Context, pb.KVClient) (st
 			p, err := kv.Compact(ctx, &pb.CompactionRequest{Revision: at, Physical: true})
 			text, now := answer("", p.GetHeader(), err)
 			return fmt.Sprint("compact ", at, text), now
-		}
+		}, true
 	case 1, 2, 3:
 		return func(ctx context.Context, kv pb.KVClient) (string, int64) {
 			p, err := kv.DeleteRange(ctx, del)
 			return answer("delete", p.GetHeader(), err)
-		}
+		}, false
 	case 4, 5, 6:
 		x := &pb.TxnRequest{Success: []*pb.RequestOp{
 			{Request: &pb.RequestOp_RequestPut{RequestPut: put}},
@@ -174,12 +174,12 @@ func randomWrite(r *rand.Rand, rev int64) func(context.Context, pb.KVClient) (st
 		return func(ctx context.Context, kv pb.KVClient) (string, int64) {
 			p, err := kv.Txn(ctx, x)
 			return answer("txn", p.GetHeader(), err)
-		}
+		}, false
 	}
 	return func(ctx context.Context, kv pb.KVClient) (string, int64) {
 		p, err := kv.Put(ctx, put)
 		return answer("put", p.GetHeader(), err)
-	}
+	}, false
 }
 
 // randomWatch returns a request for a stream.
