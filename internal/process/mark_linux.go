@@ -110,9 +110,7 @@ func walk(first int, visit func(pid int)) bool {
 		case first != 0 && first == last+1:
 			return true
 		case first == 0 || last < first || last-first > idsMax:
-			for _, pid := range numbered("/proc") {
-				visit(pid)
-			}
+			visitListed(func() []int { return numbered("/proc") }, visit)
 		default:
 			for pid := first; pid <= last; pid++ {
 				visit(pid)
@@ -121,6 +119,20 @@ func walk(first int, visit func(pid int)) bool {
 		first = last + 1
 	}
 	return false
+}
+
+// visitListed visits the processes of two listings. A child has its id before it is listed. Its parent
+// may be in the first listing, and finish the fork and exit before its visit. The second has the child.
+func visitListed(list func() []int, visit func(pid int)) {
+	visited := map[int]bool{}
+	for range 2 {
+		for _, pid := range list() {
+			if !visited[pid] {
+				visited[pid] = true
+				visit(pid)
+			}
+		}
+	}
 }
 
 // lastID returns the latest process id that was given out in this PID namespace, or 0 if that is hidden.

@@ -178,6 +178,17 @@ func TestEnclosure_SweepsAChainOfForks(t *testing.T) {
 	other.line()
 }
 
+// Goal: a child is visited whose fork was under way during the first listing.
+func TestVisitListed_FindsAChildThatAppearsLate(t *testing.T) {
+	processes, visited := []int{1, 7}, []int(nil)
+	visitListed(func() []int { return processes }, func(pid int) {
+		visited, processes = append(visited, pid), []int{1, 8}
+	})
+	if fmt.Sprint(visited) != "[1 7 8]" {
+		t.Errorf("visited %v", visited)
+	}
+}
+
 // Goal: if a program is a steward itself, the programs that it has marked end with it.
 func TestPrograms_EndWithThoseOfAnInnerSteward(t *testing.T) {
 	inner, daemon := start(t, os.Args[0], "steward of a daemon"), start(t, "sh", "-c", "echo $$; exec cat")
