@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -26,23 +27,51 @@ type Watchdog struct {
 	// Shell is false if there is no /bin/sh. The watchdog then runs this program, and is killed with it.
 	Shell bool
 
-	dismissed, ended chan struct{}
+	family    *Family
+	enclosure Enclosure
+	dismissed chan struct{}
+	keepers   sync.WaitGroup
 }
 
 // NewWatchdog starts a watchdog.
 func (f *Family) NewWatchdog(e Enclosure) (*Watchdog, error) {
-	w := &Watchdog{Shell: true, dismissed: make(chan struct{}), ended: make(chan struct{})}
-	child, input, err := f.startWatchdog(e, true)
-	if err != nil {
-		w.Shell = false
-		if child, input, err = f.startWatchdog(e, false); err != nil {
-			return nil, err
-		}
+	w := &Watchdog{Shell: true, family: f, enclosure: e, dismissed: make(chan struct{})}
+	if w.start(true) == nil {
+		return w, nil
 	}
-	go func() {
-		defer close(w.ended)
+	w.Shell = false
+	if err := w.start(false); err != nil {
+		return nil, err
+	}
+	return w, nil
+}
+
+// AddSweeper adds a process of this program that waits beside the shell, and sweeps at once. The shell
+// has to start the program first, which on a busy machine can take longer than a lease has left.
+func (w *Watchdog) AddSweeper() error {
+	if !w.Shell {
+		return nil // the watchdog is such a process
+	}
+	return w.start(false)
+}
+
+// Dismiss ends the watchdog without a sweep, and waits for that.
+func (w *Watchdog) Dismiss() {
+	close(w.dismissed)
+	w.keepers.Wait()
+}
+
+// start starts a process, and replaces it whenever it ends.
+func (w *Watchdog) start(shell bool) error {
+	begin := func() (*Child, *os.File, error) { return w.family.startWatchdog(w.enclosure, shell) }
+	child, input, err := begin()
+	if err != nil {
+		return err
+	}
+	w.keepers.Go(func() {
+		var err error
 		for w.keep(child, input) {
-			for child, input, err = f.startWatchdog(e, w.Shell); err != nil; child, input, err = f.startWatchdog(e, w.Shell) {
+			for child, input, err = begin(); err != nil; child, input, err = begin() {
 				select {
 				case <-time.After(restartPause):
 				case <-w.dismissed:
@@ -50,14 +79,8 @@ func (f *Family) NewWatchdog(e Enclosure) (*Watchdog, error) {
 				}
 			}
 		}
-	}()
-	return w, nil
-}
-
-// Dismiss ends the watchdog without a sweep, and waits for that.
-func (w *Watchdog) Dismiss() {
-	close(w.dismissed)
-	<-w.ended
+	})
+	return nil
 }
 
 // keep holds the input of a watchdog open until it has ended, and reports whether another is needed.
@@ -95,7 +118,7 @@ func (f *Family) startWatchdog(e Enclosure, shell bool) (*Child, *os.File, error
 		Files: []*os.File{r, null, null, program}, Session: true, Spare: true,
 	}
 	if !shell {
-		s.Path, s.Args = program.Name(), []string{"watchdog", SweepArg}
+		s.Path, s.Args = program.Name(), []string{"sweeper", SweepArg}
 	}
 	child, err := f.Start(s)
 	if err != nil {

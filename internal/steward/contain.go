@@ -37,7 +37,9 @@ func (c *command) contain() (dismantle func(), err error) {
 		err = cli.Usagef("--contain=cgroup cannot work: %v. Run as root or with a delegated cgroup (Delegate=yes in systemd), or leave the flag out", noCgroup)
 	default:
 		c.enclosure.Cgroup = ""
-		err = c.newGate()
+		if err = c.newGate(); err == nil && watchdog != nil && c.gate.Unmarked == nil {
+			err = addSweeper(watchdog)
+		}
 	}
 	if err != nil {
 		dismantle()
@@ -45,6 +47,14 @@ func (c *command) contain() (dismantle func(), err error) {
 	}
 	c.logContainment(noCgroup, watchdog)
 	return dismantle, nil
+}
+
+// addSweeper prepares a watchdog that has only marks to go by.
+func addSweeper(w *process.Watchdog) error {
+	if err := w.AddSweeper(); err != nil {
+		return &cli.Error{Code: 126, Text: fmt.Sprintf("the watchdog's sweeper cannot be started: %v", err)}
+	}
+	return nil
 }
 
 // gateInCgroup starts a gate in a cgroup, or returns why it has not.

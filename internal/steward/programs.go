@@ -78,7 +78,9 @@ func (p *programs) guard(mark process.Mark) (err error) {
 		p.family, err = process.NewFamily()
 	}
 	if err == nil && p.watchdog == nil && process.Guarded {
-		p.watchdog, err = p.family.NewWatchdog(process.Enclosure{Mark: mark.First()})
+		if p.watchdog, err = p.family.NewWatchdog(process.Enclosure{Mark: mark.First()}); err == nil {
+			err = p.watchdog.AddSweeper()
+		}
 	}
 	if err == nil && p.deadline == nil {
 		p.deadline, err = process.NewDeadline()

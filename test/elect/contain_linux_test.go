@@ -79,10 +79,11 @@ func TestContain_NoWorkerRunsBesideTheSuccessor(t *testing.T) {
 	t.Parallel()
 	type victims struct{ front, steward, watchdog int }
 	for name, fault := range map[string]func(*stage, victims){
-		"every veche killed": func(s *stage, v victims) { killAtOnce(s.veches(v.front)...) },
-		"both stopped":       func(_ *stage, v victims) { signalAll(syscall.SIGSTOP, v.front, v.steward) },
-		"front killed":       func(_ *stage, v victims) { killAtOnce(v.front) },
-		"all but the front":  func(_ *stage, v victims) { killAtOnce(v.steward, v.watchdog) },
+		"every veche killed":  func(s *stage, v victims) { killAtOnce(s.veches(v.front)...) },
+		"both stopped":        func(_ *stage, v victims) { signalAll(syscall.SIGSTOP, v.front, v.steward) },
+		"every veche stopped": func(s *stage, v victims) { signalAll(syscall.SIGSTOP, s.veches(v.front)...) },
+		"front killed":        func(_ *stage, v victims) { killAtOnce(v.front) },
+		"all but the front":   func(_ *stage, v victims) { killAtOnce(v.steward, v.watchdog) },
 		"watchdog, then both": func(s *stage, v victims) {
 			killAtOnce(v.watchdog)
 			s.awaitGone(v.watchdog)
@@ -113,6 +114,21 @@ func TestContain_NoWorkerRunsBesideTheSuccessor(t *testing.T) {
 	}
 }
 
+// Goal: without a cgroup, the workers of a stopped steward are killed although no program can be started
+// in time. Method: stop the shell that would start it.
+func TestContain_TheSweeperIsReady(t *testing.T) {
+	s := newStage(t, cluster.Options{})
+	w := testenv.NewWorkers(t, s.dir)
+	a := s.elect("job", short, "--contain=mark", "--", "sh", "workers")
+	w.Await()
+	steward := children(a.Process.Pid)[0]
+	watchdog, sweeper := awaitChild(steward, "watchdog"), awaitChild(steward, "sweeper")
+	defer killAtOnce(watchdog)
+	signalAll(syscall.SIGSTOP, watchdog, a.Process.Pid, steward)
+	s.succeed(w)
+	s.awaitGone(sweeper)
+}
+
 // Goal: a command of a command is killed too, although it has another steward's mark.
 func TestContain_AnElectionWithinACommand(t *testing.T) {
 	s := newStage(t, cluster.Options{})
@@ -120,7 +136,7 @@ func TestContain_AnElectionWithinACommand(t *testing.T) {
 	a := s.elect("job", short, "--contain=mark", "--", s.veche, "elect", "inner", "--endpoints", s.endpoints, "--contain=mark", "--", "sh", "workers")
 	w.Await()
 	all := s.veches(a.Process.Pid)
-	if len(all) != 4 {
+	if len(all) != 6 {
 		t.Fatalf("the processes of veche are %v", all)
 	}
 	killAtOnce(all...)
