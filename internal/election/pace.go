@@ -1,8 +1,8 @@
 package election
 
-// A Pace decides how many queues a steward enters by one request, and how long it pauses before the next.
+// A Pace decides how many queues a steward reads or enters by one request, and how long it pauses before the next.
 //
-// After an outage, all stewards enter all their queues at once, and their renewals wait behind whatever
+// After an outage, all stewards do so for all their queues at once, and their renewals wait behind whatever
 // they have sent. If a lease lapses for that, its keys are deleted, and its steward begins again. So the
 // requests grow only while the service answers in time, and otherwise shrink and pause.
 type Pace struct {
@@ -12,7 +12,10 @@ type Pace struct {
 	quickest Time // of all round trips; 0 before the first
 }
 
-// Size returns how many queues the next request may enter.
+// Restart forgets how large the requests have grown. After an outage, that says nothing about the service.
+func (p *Pace) Restart() { p.size = 0 }
+
+// Size returns how many queues the next request may have.
 func (p *Pace) Size() int {
 	if p.size == 0 {
 		return entersFirst
@@ -27,9 +30,9 @@ func (p *Pace) RoundTrip(took Time) {
 	}
 }
 
-// Entered records how long a request that entered queues took, with all its attempts. The next one must wait for a
+// Answered records how long a request for several queues took, with all its attempts. The next one must wait for a
 // random time below the result.
-func (p *Pace) Entered(took Time) (pauseMax Time) {
+func (p *Pace) Answered(took Time) (pauseMax Time) {
 	if took < p.TTL/10+min(p.quickest, p.TTL/5) {
 		p.size = min(2*p.Size(), entersMax)
 		return 0

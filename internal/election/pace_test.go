@@ -24,7 +24,7 @@ func TestPace_FollowsTheService(t *testing.T) {
 		var sizes []int
 		var pauses []Time
 		for _, took := range c.took {
-			pauses = append(pauses, p.Entered(took*Millisecond)/Millisecond)
+			pauses = append(pauses, p.Answered(took*Millisecond)/Millisecond)
 			sizes = append(sizes, p.Size())
 		}
 		if !slices.Equal(sizes, c.sizes) || !slices.Equal(pauses, c.pauses) {

@@ -75,6 +75,7 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 			}
 			running[next] = true
 			attempts++
+			c.note(next, false)
 			go func(at int, limit time.Duration) { results <- try(ctx, c, at, limit, send) }(next, limit)
 			next = (next + 1) % n
 		case a := <-results:
@@ -82,6 +83,7 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 				c.noteAnswer(a.at, a.began)
 				return Answer[T]{a.value, attempts > 1}, nil
 			}
+			c.note(a.at, true)
 			running[a.at], refused[a.at], errs[a.at] = false, c.endpoints[a.at].refuses(a.err), a.err
 			if !slices.Contains(refused, false) {
 				return Answer[T]{}, fmt.Errorf("%w: %s", ErrRefused, c.describe(errs))

@@ -14,6 +14,9 @@ import (
 	"veche/internal/election"
 )
 
+// patiencesInTTL is the ratio of a steward's TTL to its client's patience.
+const patiencesInTTL = 10
+
 // Client sends requests to the endpoints of one cluster.
 type Client struct {
 	endpoints []*endpoint
@@ -26,17 +29,19 @@ type Client struct {
 	mu       sync.Mutex // guards: the rest
 	identity election.Identity
 	current  int
-	answered time.Time    // the latest answer of any endpoint
-	warned   time.Time    // the latest warning that none answers; zero after an answer
-	failed   time.Time    // the latest warning that a request fails while others succeed
-	resumed  time.Time    // the first answer after the latest such warning
-	trouble  string       // the cause in the latest warning
-	reads    []read       // that wait; the first ones are under way
-	watches  *watchStream // to the current endpoint; may be nil
+	answered time.Time     // the latest answer of any endpoint
+	warned   time.Time     // the latest warning that none answers; zero after an answer
+	failed   time.Time     // the latest warning that a request fails while others succeed
+	resumed  time.Time     // the first answer after the latest such warning
+	trouble  string        // the cause in the latest warning
+	reads    []read        // that wait; the first ones are under way
+	pace     election.Pace // of reads
+	watches  *watchStream  // to the current endpoint; may be nil
 }
 
 func newClient(endpoints []*endpoint, patience time.Duration, log *slog.Logger) *Client {
 	c := &Client{endpoints: endpoints, patience: patience, log: log, began: time.Now()}
+	c.pace.TTL = election.Time(patiencesInTTL * patience)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
@@ -135,13 +140,23 @@ func (c *Client) Probe(ctx context.Context, quiet time.Duration) error {
 	return ctx.Err()
 }
 
-// noteAnswer makes an endpoint current, unless the current one has answered since the attempt began.
+// note records an attempt at an endpoint, or its failure.
+func (c *Client) note(at int, failed bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := &c.endpoints[at].standing
+	s.asked(time.Now())
+	s.failed = s.failed || failed
+}
+
+// noteAnswer makes an endpoint current if the current one yields.
 func (c *Client) noteAnswer(at int, began time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.answered = time.Now()
-	c.endpoints[at].answered = c.answered
-	if at != c.current && c.endpoints[c.current].answered.Before(began) {
+	c.pace.RoundTrip(election.Time(c.answered.Sub(began)))
+	c.endpoints[at].standing = standing{answered: c.answered}
+	if at != c.current && c.endpoints[c.current].standing.yields(began, c.answered, c.patience) {
 		c.log.Info("moved to another endpoint", "from", c.endpoints[c.current].name, "to", c.endpoints[at].name)
 		c.current = at
 		if c.watches != nil {

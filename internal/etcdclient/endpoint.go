@@ -25,7 +25,7 @@ type endpoint struct {
 	inside   bool                   // the server is in this process
 	socket   atomic.Pointer[socket] // the latest; nil if conn is not ours
 	refusal  atomic.Pointer[error]  // why TLS has failed; nil once the other side has sent data
-	answered time.Time              // guarded by Client.mu
+	standing standing               // guarded by Client.mu
 	verdict  election.Verdict       // on its latest answer; guarded by Client.mu
 }
 

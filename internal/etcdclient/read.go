@@ -5,15 +5,15 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-)
 
-// readsMax is how many reads share a transaction; it is etcd's default limit.
-const readsMax = 128
+	"veche/internal/election"
+)
 
 // read is a call of Read that waits.
 type read struct {
@@ -56,11 +56,12 @@ func (c *Client) readOnce(ctx context.Context, s Subject) (View, error) {
 	}
 }
 
-// readAll carries out reads until none waits.
+// readAll carries out reads until none waits. Their pace is also that of the watches which follow them.
+// It makes no pauses, since a takeover may wait for a read.
 func (c *Client) readAll() {
 	for more := true; more; {
 		c.mu.Lock()
-		batch := slices.Clone(c.reads[:min(len(c.reads), readsMax)])
+		batch, began := slices.Clone(c.reads[:min(len(c.reads), c.pace.Size())]), time.Now()
 		c.mu.Unlock()
 		a, err := callInBulk(c.ctx, c, func(ctx context.Context, conn Conn) ([]View, error) {
 			return readTogether(ctx, conn, batch)
@@ -73,7 +74,10 @@ func (c *Client) readAll() {
 		}
 		c.mu.Lock()
 		c.reads = c.reads[len(batch):]
-		more = len(c.reads) > 0
+		c.pace.Answered(election.Time(time.Since(began)))
+		if more = len(c.reads) > 0; !more {
+			c.pace.Restart()
+		}
 		c.mu.Unlock()
 	}
 }

@@ -37,7 +37,7 @@ func (l *loop) enter() {
 			for _, a := range answers {
 				l.answered(a)
 			}
-			if pause := l.pace.Entered(now() - began); pause > 0 && len(e.waiting) > 0 {
+			if pause := l.pace.Answered(now() - began); pause > 0 && len(e.waiting) > 0 {
 				l.after(rand.N(time.Duration(pause)), func() { e.busy = false })
 			} else {
 				e.busy = false

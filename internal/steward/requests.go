@@ -33,6 +33,7 @@ func (l *loop) send(r election.Request) {
 	case election.Grant:
 		l.lease.ctx, l.lease.cancel = context.WithCancel(l.ctx)
 		ctx, l.lease.entrance = l.lease.ctx, &entrance{}
+		l.pace.Restart()
 	case election.Enter:
 		l.lease.entrance.waiting = append(l.lease.entrance.waiting, r)
 		return

@@ -75,14 +75,11 @@ func TestElect_Scale(t *testing.T) {
 		return
 	}
 	c.Kill((leader + 1) % 3)
-	held := func(want int) func() bool {
-		return func() bool { begun, ended := all.count(t); return begun-ended == want }
-	}
-	if err := errors.Join(await("all terms have ended", electHang, held(0)), c.StartAll()); err != nil {
+	if err := errors.Join(await("all terms have ended", electHang, all.hold(t, 0)), c.StartAll()); err != nil {
 		t.Fatal(err)
 	}
 	restarted := time.Now()
-	if err := await("all elections are held again", 2*electHang, held(processes*each)); err != nil {
+	if err := await("all elections are held again", 2*electHang, all.hold(t, processes*each)); err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("after the loss of a majority, all are held again %v after its return", time.Since(restarted).Round(time.Second/10))
@@ -138,6 +135,11 @@ func (h *holders) start(t *testing.T, c *cluster.Cluster, args ...string) {
 		}
 	})
 	h.pids, h.inputs, h.outputs = append(h.pids, cmd.Process.Pid), append(h.inputs, input), append(h.outputs, bufio.NewReader(output))
+}
+
+// hold returns a function that reports whether the holders have a number of terms.
+func (h *holders) hold(t *testing.T, terms int) func() bool {
+	return func() bool { begun, ended := h.count(t); return begun-ended == terms }
 }
 
 // count returns how many terms have begun and ended in all holders.

@@ -1,0 +1,30 @@
+package etcdclient
+
+import "time"
+
+// slowerMax is how many times as long as another endpoint the current one may take.
+const slowerMax = 4
+
+// A standing is how an endpoint has done lately. It decides when a client moves to another one.
+//
+// A client that moves reads and watches all its subjects anew. If all servers are slow, and clients moved
+// to whichever happened to answer first, that work would keep the servers slow.
+type standing struct {
+	answered time.Time // the latest answer
+	awaited  time.Time // the first attempt since then; zero if there was none
+	failed   bool      // an attempt has failed since then
+}
+
+func (s *standing) asked(now time.Time) {
+	if s.awaited.IsZero() {
+		s.awaited = now
+	}
+}
+
+// yields reports whether to leave the endpoint for one that answers now to an attempt that began at a time.
+func (s *standing) yields(began, now time.Time, patience time.Duration) bool {
+	if s.awaited.IsZero() || !s.answered.Before(began) {
+		return false
+	}
+	return s.failed || now.Sub(s.awaited) > 2*patience+slowerMax*now.Sub(began)
+}

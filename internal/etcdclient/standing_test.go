@@ -1,0 +1,34 @@
+package etcdclient
+
+import (
+	"testing"
+	"time"
+)
+
+// Goal: a client leaves an endpoint that fails or is silent, and stays where all endpoints are slow.
+func TestStanding_YieldsOnlyToAMuchBetterEndpoint(t *testing.T) {
+	const patience = 200 * time.Millisecond
+	at := func(ms int) time.Time { return time.Unix(1, 0).Add(time.Duration(ms) * time.Millisecond) }
+	for name, c := range map[string]struct {
+		failed          bool
+		began, answered int // the other endpoint's attempt; the current one was first asked at 0
+		want            bool
+	}{
+		"it has failed":              {true, 1, 2, true},
+		"it is late once":            {false, 200, 201, false},
+		"it is silent":               {false, 600, 601, true},
+		"all are slow":               {false, 600, 900, false},
+		"it is silent, all are far":  {false, 1400, 1700, true},
+		"it has answered since then": {true, -20, 2, false},
+	} {
+		s := standing{answered: at(-10), failed: c.failed}
+		s.asked(at(0))
+		s.asked(at(c.began))
+		if got := s.yields(at(c.began), at(c.answered), patience); got != c.want {
+			t.Errorf("%s: yields is %v", name, got)
+		}
+	}
+	if idle := (standing{answered: at(0)}); idle.yields(at(5000), at(5001), patience) {
+		t.Error("an endpoint that was not asked yields")
+	}
+}

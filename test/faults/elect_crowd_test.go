@@ -1,0 +1,97 @@
+//go:build faults && linux
+
+package faults
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"veche/cluster"
+	"veche/internal/testenv"
+)
+
+// Goal: stewards that come back do not overload slow servers so much that new terms end. Method: 5,000
+// elections lose their majority, which returns with a fifth of a core for all three servers.
+func TestElect_ScaleOnSlowServers(t *testing.T) {
+	if *electScale == 0 {
+		t.Skip("make elect-scale runs it")
+	}
+	const processes, each, share = 50, 100, 0.2
+	c, err := cluster.New(cluster.Options{Nodes: 3, Founders: 3, Program: testenv.Veche(t), Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	var all holders
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	check(c.StartAll())
+	for i := range processes {
+		all.start(t, c, "p"+strconv.Itoa(i)+"/", strconv.Itoa(each), "--ttl", electScale.String(), "--endpoints", strings.Join(c.Endpoints(), ","))
+	}
+	check(await("all elections are held", electHang, all.hold(t, processes*each)))
+	c.Kill(0)
+	c.Kill(1)
+	check(errors.Join(await("all terms have ended", electHang, all.hold(t, 0)), c.StartAll()))
+
+	_, before := all.count(t)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	began, used := time.Now(), make(chan time.Duration, 1)
+	go func() { used <- throttle(ctx, share, c.PID(0), c.PID(1), c.PID(2)) }()
+	check(await("all elections are held again", 2*electHang, all.hold(t, processes*each)))
+	took := time.Since(began)
+	cluster.Pause(ctx, 2**electScale)
+	stop()
+	got := float64(<-used) / float64(time.Since(began))
+	if _, ended := all.count(t); ended != before || got > 1.1*share {
+		t.Errorf("%d new terms have ended, with %.2f of a core", ended-before, got)
+	}
+	t.Logf("with %.2f of a core, %d elections are held again after %v", got, processes*each, took.Round(time.Second/10))
+}
+
+// throttle limits some processes together to a share of a core until ctx ends, and returns the CPU time that
+// they have used. Like a container's limit, it stops them for the rest of each period. It needs no privileges.
+func throttle(ctx context.Context, share float64, pids ...int) time.Duration {
+	const period, look = 100 * time.Millisecond, 2 * time.Millisecond
+	used := func() (sum time.Duration) {
+		for _, pid := range pids {
+			var t unix.Timespec
+			_ = unix.ClockGettime(int32(^pid<<3|2), &t) // the process's CPU clock
+			sum += time.Duration(t.Nano())
+		}
+		return sum
+	}
+	signal := func(sig syscall.Signal) {
+		for _, pid := range pids {
+			_ = syscall.Kill(pid, sig)
+		}
+	}
+	defer signal(syscall.SIGCONT)
+	first := used()
+	for allowed := first; ctx.Err() == nil; {
+		end := time.Now().Add(period)
+		if allowed = min(allowed, used()) + time.Duration(share*float64(period)); used() < allowed {
+			signal(syscall.SIGCONT)
+		}
+		for used() < allowed && time.Now().Before(end) {
+			cluster.Pause(ctx, look)
+		}
+		if used() >= allowed {
+			signal(syscall.SIGSTOP)
+		}
+		cluster.Pause(ctx, time.Until(end))
+	}
+	return used() - first
+}
