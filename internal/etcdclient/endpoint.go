@@ -22,11 +22,12 @@ type endpoint struct {
 	name     string
 	conn     *grpc.ClientConn
 	keys     bool
-	inside   bool                   // the server is in this process
-	socket   atomic.Pointer[socket] // the latest; nil if conn is not ours
-	refusal  atomic.Pointer[error]  // why TLS has failed; nil once the other side has sent data
-	standing standing               // guarded by Client.mu
-	verdict  election.Verdict       // on its latest answer; guarded by Client.mu
+	inside   bool                     // the server is in this process
+	socket   atomic.Pointer[socket]   // the latest; nil if conn is not ours
+	refusal  atomic.Pointer[error]    // why TLS has failed; nil once the other side has sent data
+	renewals atomic.Pointer[renewals] // a stream that is not in use; may be nil
+	standing standing                 // guarded by Client.mu
+	verdict  election.Verdict         // on its latest answer; guarded by Client.mu
 }
 
 func dialEndpoint(ctx context.Context, addr string) (*endpoint, error) {

@@ -3,7 +3,6 @@ package etcdclient
 import (
 	"context"
 	"errors"
-	"io"
 	"strconv"
 	"time"
 
@@ -32,7 +31,7 @@ func (c *Client) Do(ctx context.Context, r election.Request, ttl time.Duration, 
 		case election.Grant:
 			err = res.grant(ctx, conn, ttl)
 		case election.Renew:
-			err = res.renew(ctx, conn)
+			res.NoLease, err = conn.(checked).renew(ctx, r.Lease)
 		case election.Revoke:
 			_, err = pb.NewLeaseClient(conn).LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: r.Lease})
 		case election.Remove:
@@ -60,19 +59,6 @@ func (res *Result) grant(ctx context.Context, conn Conn, ttl time.Duration) erro
 	if len(header.Get(ttlHeader)) > 0 {
 		res.Granted = ttl
 	}
-	return err
-}
-
-func (res *Result) renew(ctx context.Context, conn Conn) error {
-	stream, err := pb.NewLeaseClient(conn).LeaseKeepAlive(ctx) // it ends with the attempt's context
-	if err != nil {
-		return err
-	}
-	if err := stream.Send(&pb.LeaseKeepAliveRequest{ID: res.Lease}); err != nil && err != io.EOF { // Recv has the cause of EOF
-		return err
-	}
-	r, err := stream.Recv()
-	res.NoLease = r.GetTTL() <= 0
 	return err
 }
 
