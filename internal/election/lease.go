@@ -8,14 +8,20 @@ type lease struct {
 	sure    Time  // until when it exists, unless another client revokes it
 	renewAt Time
 	busy    bool // a grant or renewal is under way
-	proven  bool // it was granted before its first renewal was due, or it has been renewed
+	proven  bool // keys may be put under it; see extend
+	answers int  // its acknowledged grant and renewals
 	gone    bool // the service has said that it does not exist
 }
 
 // extend records an acknowledged grant or renewal. The service counts the TTL from some time after
 // the sending; a tenth is left as a margin for the drift between the two clocks.
-func (l *lease) extend(sent, ttl Time) {
+//
+// A lease is likely to lapse if its grant has waited for a leader, or if the service is overloaded. It is
+// proven by an answer that comes before the next renewal is due, or by surviving several slower ones.
+func (l *lease) extend(now, sent, ttl Time) {
 	l.sure, l.renewAt, l.busy = max(l.sure, sent+ttl/10*9), sent+ttl/5, false
+	l.answers++
+	l.proven = l.proven || now < l.renewAt || l.answers > slowAnswersMax
 }
 
 // Sure returns until when the lease certainly exists, or 0 if there is none.

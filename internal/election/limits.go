@@ -25,6 +25,8 @@ const (
 	// One request enters from entersMin to entersMax queues, and at first entersFirst. Larger ones hold up
 	// the renewals of all clients for too long before their sender notices.
 	entersMin, entersFirst, entersMax = 2, 4, 32
+	// slowAnswersMax is for how many slow answers a new lease stays unproven. The service may only be far away.
+	slowAnswersMax = 4
 	// asksMax is how many unanswered asks a Holder remembers. Older ones would give no validity.
 	asksMax = 1024
 	// promiseMax bounds the milliseconds of a promise, so that sums do not overflow.

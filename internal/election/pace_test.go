@@ -33,7 +33,7 @@ func TestPace_FollowsTheService(t *testing.T) {
 	}
 }
 
-// Goal: no key is put under a lease that is about to lapse because its grant waited for a leader. Method: grants that take little and much time.
+// Goal: no key is put under a lease that is likely to lapse, and a slow service is used all the same. Method: answers that take little and much time.
 func TestSteward_RenewsALateGrantBeforeItEnters(t *testing.T) {
 	const ttl = 2000 * Millisecond
 	kinds := func(out Output) (all []RequestKind) {
@@ -42,7 +42,7 @@ func TestSteward_RenewsALateGrantBeforeItEnters(t *testing.T) {
 		}
 		return all
 	}
-	for took, want := range map[Time][]RequestKind{ttl / 10: {Enter}, ttl / 4: {Renew, Enter}} {
+	for took, want := range map[Time][]RequestKind{ttl / 10: {Enter}, ttl / 4: {Renew, Renew, Renew, Renew, Enter}} {
 		s := NewSteward(0, Config{TTL: ttl, Grace: ttl / 10, Command: true})
 		if err := s.Campaign("job", ""); err != nil {
 			t.Fatal(err)

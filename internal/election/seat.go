@@ -62,7 +62,7 @@ func (s *Steward) stepKey(now Time, e *seat, wanted bool) {
 	switch seen := token == k.seen.Token; {
 	case s.lease.id == 0 || e.term.holds(s.lease.id):
 	case token == 0:
-		if wanted && e.term == nil && !k.busy && s.lease.proven { // a grant that waited for a leader may be about to lapse
+		if wanted && e.term == nil && !k.busy && s.lease.proven {
 			k.busy = true
 			s.request(Request{Kind: Enter, Lease: s.lease.id, Election: e.name, Value: e.value})
 		}

@@ -152,14 +152,12 @@ func (s *Steward) Answered(now Time, a Answer) {
 		s.leaves--
 	case a.Kind == Grant:
 		s.lease = lease{id: a.Lease}
-		s.lease.extend(a.Sent, s.cfg.TTL)
-		s.lease.proven = now < s.lease.renewAt
+		s.lease.extend(now, a.Sent, s.cfg.TTL)
 	case a.Lease != s.lease.id || now >= s.lease.sure: // a lapse is final
 	case a.NoLease:
 		s.lease.gone = true
 	case a.Kind == Renew:
-		s.lease.extend(a.Sent, s.cfg.TTL)
-		s.lease.proven = true
+		s.lease.extend(now, a.Sent, s.cfg.TTL)
 	default:
 		s.byName[a.Election].answered(a)
 	}
