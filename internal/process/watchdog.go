@@ -19,8 +19,12 @@ const watchdogScript = `trap '' HUP INT QUIT TERM; cd /; read line
 [ -z "$CGROUP" ] || echo 1 >"$CGROUP/cgroup.kill"
 while /proc/self/fd/3 "$SWEEP"; [ $? = 137 ]; do :; done`
 
-// restartPause is the time between attempts to replace a watchdog.
-const restartPause = 100 * time.Millisecond
+const (
+	// restartPause is the time between attempts to replace a watchdog.
+	restartPause = 100 * time.Millisecond
+	// sweeperPause precedes the replacement of a sweeper. At a limit of threads or memory, each one would end at once.
+	sweeperPause = time.Second
+)
 
 // Watchdog is a process that sweeps an enclosure when this process dies. It is replaced if it ends.
 type Watchdog struct {
@@ -70,17 +74,25 @@ func (w *Watchdog) start(shell bool) error {
 	}
 	w.keepers.Go(func() {
 		var err error
-		for w.keep(child, input) {
+		for w.keep(child, input) && (shell == w.Shell || w.wait(sweeperPause)) {
 			for child, input, err = begin(); err != nil; child, input, err = begin() {
-				select {
-				case <-time.After(restartPause):
-				case <-w.dismissed:
+				if !w.wait(restartPause) {
 					return
 				}
 			}
 		}
 	})
 	return nil
+}
+
+// wait pauses, and reports false if the watchdog is dismissed first.
+func (w *Watchdog) wait(d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-w.dismissed:
+		return false
+	}
 }
 
 // keep holds the input of a watchdog open until it has ended, and reports whether another is needed.

@@ -38,7 +38,7 @@ func (c *command) contain() (dismantle func(), err error) {
 	default:
 		c.enclosure.Cgroup = ""
 		if err = c.newGate(); err == nil && watchdog != nil && c.gate.Unmarked == nil {
-			err = addSweeper(watchdog)
+			c.addSweeper(watchdog)
 		}
 	}
 	if err != nil {
@@ -50,11 +50,10 @@ func (c *command) contain() (dismantle func(), err error) {
 }
 
 // addSweeper prepares a watchdog that has only marks to go by.
-func addSweeper(w *process.Watchdog) error {
+func (l *loop) addSweeper(w *process.Watchdog) {
 	if err := w.AddSweeper(); err != nil {
-		return &cli.Error{Code: 126, Text: fmt.Sprintf("the watchdog's sweeper cannot be started: %v", err)}
+		l.cfg.Log.Warn("the sweeper cannot be started, so the watchdog takes longer to kill a job whose steward has failed", "err", err)
 	}
-	return nil
 }
 
 // gateInCgroup starts a gate in a cgroup, or returns why it has not.

@@ -79,7 +79,7 @@ func (p *programs) guard(mark process.Mark) (err error) {
 	}
 	if err == nil && p.watchdog == nil && process.Guarded {
 		if p.watchdog, err = p.family.NewWatchdog(process.Enclosure{Mark: mark.First()}); err == nil {
-			err = p.watchdog.AddSweeper()
+			p.addSweeper(p.watchdog)
 		}
 	}
 	if err == nil && p.deadline == nil {

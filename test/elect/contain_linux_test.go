@@ -79,11 +79,15 @@ func TestContain_NoWorkerRunsBesideTheSuccessor(t *testing.T) {
 	t.Parallel()
 	type victims struct{ front, steward, watchdog int }
 	for name, fault := range map[string]func(*stage, victims){
-		"every veche killed":  func(s *stage, v victims) { killAtOnce(s.veches(v.front)...) },
-		"both stopped":        func(_ *stage, v victims) { signalAll(syscall.SIGSTOP, v.front, v.steward) },
-		"every veche stopped": func(s *stage, v victims) { signalAll(syscall.SIGSTOP, s.veches(v.front)...) },
-		"front killed":        func(_ *stage, v victims) { killAtOnce(v.front) },
-		"all but the front":   func(_ *stage, v victims) { killAtOnce(v.steward, v.watchdog) },
+		"every veche killed": func(s *stage, v victims) { killAtOnce(s.veches(v.front)...) },
+		"both stopped":       func(_ *stage, v victims) { signalAll(syscall.SIGSTOP, v.front, v.steward) },
+		"every veche stopped": func(s *stage, v victims) {
+			all := s.veches(v.front)
+			signalAll(syscall.SIGSTOP, all...)
+			s.Cleanup(func() { signalAll(syscall.SIGCONT, all...) }) // the sweeper then ends
+		},
+		"front killed":      func(_ *stage, v victims) { killAtOnce(v.front) },
+		"all but the front": func(_ *stage, v victims) { killAtOnce(v.steward, v.watchdog) },
 		"watchdog, then both": func(s *stage, v victims) {
 			killAtOnce(v.watchdog)
 			s.awaitGone(v.watchdog)
@@ -115,13 +119,16 @@ func TestContain_NoWorkerRunsBesideTheSuccessor(t *testing.T) {
 }
 
 // Goal: without a cgroup, the workers of a stopped steward are killed although no program can be started
-// in time. Method: stop the shell that would start it.
+// in time. Method: kill the first sweeper, so that it is replaced; then stop the shell that would start the program.
 func TestContain_TheSweeperIsReady(t *testing.T) {
 	s := newStage(t, cluster.Options{})
 	w := testenv.NewWorkers(t, s.dir)
 	a := s.elect("job", short, "--contain=mark", "--", "sh", "workers")
 	w.Await()
 	steward := children(a.Process.Pid)[0]
+	first := awaitChild(steward, "sweeper")
+	killAtOnce(first)
+	s.awaitGone(first)
 	watchdog, sweeper := awaitChild(steward, "watchdog"), awaitChild(steward, "sweeper")
 	defer killAtOnce(watchdog)
 	signalAll(syscall.SIGSTOP, watchdog, a.Process.Pid, steward)
