@@ -68,6 +68,35 @@ func TestRequests_EnterWhatFits(t *testing.T) {
 	}
 }
 
+// Goal: renewals share a stream, and one that has ended meanwhile costs no failed attempt.
+func TestRequests_RenewalsKeepTheirStream(t *testing.T) {
+	s := newStage(t, cluster.Options{})
+	ends := make(chan context.CancelFunc, 8) // one for each stream
+	conn := must(cli.DialBy(s.endpoints, (&net.Dialer{}).DialContext, grpc.WithStreamInterceptor(
+		func(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+			ctx, end := context.WithCancel(ctx)
+			ends <- end
+			return open(ctx, desc, cc, method, opts...)
+		})))
+	c := etcdclient.Over("server", conn, hang, slog.New(slog.DiscardHandler))
+	defer c.Close()
+	do := func(kind rules.RequestKind, lease int64) etcdclient.Result {
+		return must(c.Do(t.Context(), rules.Request{Kind: kind, Lease: lease}, time.Hour, func() rules.Time { return 0 }))
+	}
+	lease := do(rules.Grant, 0).Lease
+	for round := range 2 {
+		for _, id := range []int64{lease, lease + 1, lease} {
+			if r := do(rules.Renew, id); r.NoLease != (id != lease) || r.Repeated {
+				t.Errorf("round %d: the answer is %+v", round, r)
+			}
+		}
+		if len(ends) != 1 {
+			t.Fatalf("round %d has opened %d streams", round, len(ends))
+		}
+		(<-ends)()
+	}
+}
+
 // Goal: reads that wait together share requests, also if all together are too large for one.
 func TestReads_ShareRequests(t *testing.T) {
 	s := newStage(t, cluster.Options{})
