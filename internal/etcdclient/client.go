@@ -14,8 +14,8 @@ import (
 	"veche/internal/election"
 )
 
-// patiencesInTTL is the ratio of a steward's TTL to its client's patience.
-const patiencesInTTL = 10
+// PatiencesInTTL is the ratio of a steward's TTL to its client's patience.
+const PatiencesInTTL = 10
 
 // Client sends requests to the endpoints of one cluster.
 type Client struct {
@@ -41,7 +41,7 @@ type Client struct {
 
 func newClient(endpoints []*endpoint, patience time.Duration, log *slog.Logger) *Client {
 	c := &Client{endpoints: endpoints, patience: patience, log: log, began: time.Now()}
-	c.pace.TTL = election.Time(patiencesInTTL * patience)
+	c.pace.TTL = election.Time(PatiencesInTTL * patience)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }

@@ -12,7 +12,7 @@ import (
 
 // connect starts the voter or dials the endpoints, and keeps them until the loop has ended.
 func (l *loop) connect() {
-	patience := l.cfg.TTL / 10
+	patience := l.cfg.TTL / etcdclient.PatiencesInTTL
 	connected := func(c *etcdclient.Client) { l.post(func() { l.client = c; l.job.connected() }) }
 	if l.cfg.Voter == nil {
 		id := election.Identity{Known: l.cfg.Known, Wait: election.Time(l.cfg.TTL)}
