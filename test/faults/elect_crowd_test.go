@@ -18,12 +18,15 @@ import (
 )
 
 // Goal: stewards that come back do not overload slow servers so much that new terms end. Method: 5,000
-// elections lose their majority, which returns with a fifth of a core for all three servers.
+// elections lose their majority, which returns with a fifth of a core for all three servers. The small
+// size has a TTL with which a stall of the machine ends none.
 func TestElect_ScaleOnSlowServers(t *testing.T) {
+	const each, share = 100, 0.2
+	processes, ttl, after := 50, *electScale, 2**electScale
 	if *electScale == 0 {
-		t.Skip("make elect-scale runs it")
+		testenv.Parallel(t)
+		processes, ttl, after = 3, 10*time.Second, 3*time.Second
 	}
-	const processes, each, share = 50, 100, 0.2
 	c, err := cluster.New(cluster.Options{Nodes: 3, Founders: 3, Program: testenv.Veche(t), Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +41,7 @@ func TestElect_ScaleOnSlowServers(t *testing.T) {
 	}
 	check(c.StartAll())
 	for i := range processes {
-		all.start(t, c, "p"+strconv.Itoa(i)+"/", strconv.Itoa(each), "--ttl", electScale.String(), "--endpoints", strings.Join(c.Endpoints(), ","))
+		all.start(t, c, "p"+strconv.Itoa(i)+"/", strconv.Itoa(each), "--ttl", ttl.String(), "--endpoints", strings.Join(c.Endpoints(), ","))
 	}
 	check(await("all elections are held", electHang, all.hold(t, processes*each)))
 	c.Kill(0)
@@ -52,10 +55,10 @@ func TestElect_ScaleOnSlowServers(t *testing.T) {
 	go func() { used <- throttle(ctx, share, c.PID(0), c.PID(1), c.PID(2)) }()
 	check(await("all elections are held again", 2*electHang, all.hold(t, processes*each)))
 	took := time.Since(began)
-	cluster.Pause(ctx, 2**electScale)
+	cluster.Pause(ctx, after)
 	stop()
 	got := float64(<-used) / float64(time.Since(began))
-	if _, ended := all.count(t); ended != before || got > 1.1*share {
+	if _, ended := all.count(t); ended != before || *electScale != 0 && got > 1.1*share {
 		t.Errorf("%d new terms have ended, with %.2f of a core", ended-before, got)
 	}
 	t.Logf("with %.2f of a core, %d elections are held again after %v", got, processes*each, took.Round(time.Second/10))
