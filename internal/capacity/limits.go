@@ -106,12 +106,24 @@ func (c *Cluster) setting(quota int64) int64 {
 	switch r, reports := c.Room(c.Leader); {
 	case reports && !r.Silent:
 		return r.Quota
+	case c.agrees():
+		return c.Own.Quota
 	case quota == 0 && listed && (leader.Level == 0 || leader.Level >= raft.LevelRoom):
 		return c.Own.Quota // a new cluster, whose first reports are on their way
 	case quota == 0 || c.Own.Quota == 0:
 		return 0
 	}
 	return max(quota, c.Own.Quota) // the leader may be about to raise it
+}
+
+// agrees reports whether all members have reported the same setting.
+func (c *Cluster) agrees() bool {
+	for _, m := range c.Config.Members {
+		if r, reports := c.Room(m.ID); !reports || r.Quota != c.Own.Quota {
+			return false
+		}
+	}
+	return len(c.Config.Members) > 0
 }
 
 // majority returns the highest limit that a majority of the voters allows. If the members that count are

@@ -35,7 +35,10 @@ type Member struct {
 	// Exhausted means that the process has used up its memory, although the store is within its limit.
 	Exhausted bool
 	Usage     Usage
-	Limits    Limits
+	Limits    Limits // see Learn
+
+	led       bool // it has known a leader. Before, Usage may lack most of the log.
+	anyLeader bool // Limits hold whoever leads
 
 	volume        Volume
 	disk, diskNow int64     // as in raft.Room
@@ -51,6 +54,12 @@ type Member struct {
 	refused   int64     // see raft.Room
 	refusedAt raft.Time
 	tidied    int64 // the compaction for which Tidies was true
+}
+
+// Learn updates the limits.
+func (m *Member) Learn(c *Cluster) {
+	m.Limits, m.led = c.Limits(m.Usage.Quota), m.led || c.Leader != 0
+	m.anyLeader = m.led && c.agrees()
 }
 
 // Measure records a new measurement of the member's volume. The lasting limit falls only after a while,
@@ -111,15 +120,19 @@ const (
 
 // Admit decides about a write that may grow the store. It refuses the write only if current is
 // true, which means that Usage includes all that was acknowledged before the write.
-func (m *Member) Admit(g Growth, current bool, now raft.Time) Action {
+//
+// The quota is the setting of the leader, which is 0 if none is known. If all members have the same setting,
+// a write need not wait for an election to end, and can be committed with the new leader's first entry.
+func (m *Member) Admit(g Growth, leader raft.NodeID, current bool, now raft.Time) Action {
+	known := leader != 0 && leader == m.Limits.Leader
 	all := Growth{m.pending.Bytes + g.Bytes, m.pending.Kept + g.Kept}
 	// The reserve must be able to take the writes under way, if other files fill the disk at this moment.
 	crowded := m.disk != 0 && m.pending.Bytes+m.pending.Kept > m.volume.Available()/pendingParts
 	switch {
-	case m.Limits.Leader != 0 && m.fits(all) && !crowded:
+	case (known || m.anyLeader) && m.fits(all) && !crowded:
 		m.pending = all
 		return Accept
-	case !current || m.Limits.Leader == 0 || m.fits(g): // the writes under way may need less than they hold
+	case !current || !known || m.fits(g): // the writes under way may need less than they hold
 		return Wait
 	case m.allows(g) && m.roomComes(g) && m.Waits(roomPatience, now):
 		return Wait

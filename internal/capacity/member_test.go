@@ -86,3 +86,34 @@ func TestReserve_MakesUpForASmallLog(t *testing.T) {
 		}
 	}
 }
+
+// Goal: an election holds up a write only if the next leader may have another quota.
+func TestAdmit_WaitsForALeaderOnlyIfSettingsDiffer(t *testing.T) {
+	same, other := raft.Room{Quota: 1000}, raft.Room{Quota: 10}
+	older := clusterOf(same, same, same)
+	delete(older.Rooms, 3)
+	for name, c := range map[string]struct {
+		*Cluster
+		led   bool
+		bytes int64
+		want  Action
+	}{
+		"all agree":                {clusterOf(same, same, same), true, 100, Accept},
+		"the write does not fit":   {clusterOf(same, same, same), true, 2000, Wait},
+		"one differs":              {clusterOf(same, same, other), true, 100, Wait},
+		"one has not reported":     {older, true, 100, Wait},
+		"it has just been started": {clusterOf(same, same, same), false, 100, Wait},
+	} {
+		var m Member
+		if c.led {
+			m.Learn(c.Cluster)
+		}
+		c.Leader = 0
+		m.Learn(c.Cluster)
+		for _, leader := range []raft.NodeID{0, 3} {
+			if got := m.Admit(Growth{Bytes: c.bytes}, leader, false, 0); got != c.want {
+				t.Errorf("%s: under leader %d the action is %d, want %d", name, leader, got, c.want)
+			}
+		}
+	}
+}

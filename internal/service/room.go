@@ -189,7 +189,8 @@ func (s *Service) learn() capacity.Member {
 	c := s.cluster(new(s.State()))
 	m := s.room.lock()
 	defer s.room.mu.Unlock()
-	m.Limits, s.room.leads = c.Limits(m.Usage.Quota), c.Leader == c.Self
+	m.Learn(&c)
+	s.room.leads = c.Leader == c.Self
 	return *m
 }
 

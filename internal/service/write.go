@@ -109,10 +109,7 @@ func (s *Service) admit(growth capacity.Growth, current bool) capacity.Action {
 	}
 	m := r.lock()
 	defer r.mu.Unlock()
-	if m.Limits.Leader != leader {
-		return capacity.Wait
-	}
-	action := m.Admit(growth, current, now)
+	action := m.Admit(growth, leader, current, now)
 	if action == capacity.Wait {
 		r.wakeIfDue()
 	}

@@ -63,7 +63,7 @@ func (m *member) GrowthBy(command []byte) (size, large int64) {
 func (m *member) learn() raft.Status {
 	st := m.group.Core().Status()
 	c := capacity.Cluster{Config: &st.Config, Self: m.id, Leader: st.Leader, Own: m.Room(), Rooms: m.group.Rooms()}
-	m.rules.Limits = c.Limits(m.rules.Usage.Quota)
+	m.rules.Learn(&c)
 	return st
 }
 
@@ -152,11 +152,9 @@ func (m *member) write(command []byte, done func(error)) {
 		if current {
 			m.learn()
 		}
-		action := capacity.Wait
-		if growth.Bytes == 0 {
-			action = capacity.Accept
-		} else if m.rules.Limits.Leader == m.group.Core().Leader() {
-			action = m.rules.Admit(growth, current, m.w.now)
+		action := capacity.Accept
+		if growth.Bytes != 0 {
+			action = m.rules.Admit(growth, m.group.Core().Leader(), current, m.w.now)
 		}
 		switch {
 		case action == capacity.Refuse:
