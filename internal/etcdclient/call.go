@@ -40,7 +40,10 @@ type attempt[T any] struct {
 // If that fails or is late it adds the next one, and so on; the first answer counts, so a slow
 // network costs requests but no time. The error is that of ctx, or wraps ErrRefused.
 func Call[T any](ctx context.Context, c *Client, send func(context.Context, Conn) (T, error)) (Answer[T], error) {
-	return call(ctx, c, c.patience, send)
+	c.mu.Lock()
+	patience := c.endpoints[c.current].standing.patience(c.patience)
+	c.mu.Unlock()
+	return call(ctx, c, patience, send)
 }
 
 // callInBulk is Call for requests that come in thousands. Late answers to them are more often a sign

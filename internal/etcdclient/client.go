@@ -155,7 +155,7 @@ func (c *Client) noteAnswer(at int, began time.Time) {
 	defer c.mu.Unlock()
 	c.answered = time.Now()
 	c.pace.RoundTrip(election.Time(c.answered.Sub(began)))
-	c.endpoints[at].standing = standing{answered: c.answered}
+	c.endpoints[at].standing.answers(began, c.answered)
 	if at != c.current && c.endpoints[c.current].standing.yields(began, c.answered, c.patience) {
 		c.log.Info("moved to another endpoint", "from", c.endpoints[c.current].name, "to", c.endpoints[at].name)
 		c.current = at

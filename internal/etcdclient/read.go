@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -57,9 +58,9 @@ func (c *Client) readOnce(ctx context.Context, s Subject) (View, error) {
 }
 
 // readAll carries out reads until none waits. Their pace is also that of the watches which follow them.
-// It makes no pauses, since a takeover may wait for a read.
+// It pauses only after two slow answers in a row: the first may have waited for a leader, and a takeover may wait for the next.
 func (c *Client) readAll() {
-	for more := true; more; {
+	for more, wasSlow := true, false; more; {
 		c.mu.Lock()
 		batch, began := slices.Clone(c.reads[:min(len(c.reads), c.pace.Size())]), time.Now()
 		c.mu.Unlock()
@@ -74,11 +75,15 @@ func (c *Client) readAll() {
 		}
 		c.mu.Lock()
 		c.reads = c.reads[len(batch):]
-		c.pace.Answered(election.Time(time.Since(began)))
+		pauseMax := time.Duration(c.pace.Answered(election.Time(time.Since(began))))
 		if more = len(c.reads) > 0; !more {
 			c.pace.Restart()
 		}
 		c.mu.Unlock()
+		if more && wasSlow && pauseMax > 0 {
+			pause(c.ctx, rand.N(pauseMax))
+		}
+		wasSlow = pauseMax > 0
 	}
 }
 

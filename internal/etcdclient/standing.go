@@ -13,6 +13,18 @@ type standing struct {
 	answered time.Time // the latest answer
 	awaited  time.Time // the first attempt since then; zero if there was none
 	failed   bool      // an attempt has failed since then
+
+	takes time.Duration // the longest of its recent answers; each new one counts the older ones for less
+}
+
+func (s *standing) answers(began, now time.Time) {
+	*s = standing{answered: now, takes: max(now.Sub(began), s.takes/4*3)}
+}
+
+// patience returns how long to wait for the endpoint before another one is asked too. If it has been slow, the
+// others are likely to be so as well, and asking all would multiply their load.
+func (s *standing) patience(least time.Duration) time.Duration {
+	return min(max(2*s.takes, least), slowerMax*least)
 }
 
 func (s *standing) asked(now time.Time) {

@@ -32,3 +32,21 @@ func TestStanding_YieldsOnlyToAMuchBetterEndpoint(t *testing.T) {
 		t.Error("an endpoint that was not asked yields")
 	}
 }
+
+// Goal: a request to a slow endpoint is not repeated at once, but early enough to save the lease.
+func TestStanding_PatienceFollowsRecentAnswers(t *testing.T) {
+	const least = 200 * time.Millisecond
+	var s standing
+	for i, c := range []struct{ took, want time.Duration }{{1, 200}, {300, 600}, {1, 450}, {400, 800}, {3000, 800}} {
+		s.answers(time.Unix(1, 0), time.Unix(1, 0).Add(c.took*time.Millisecond))
+		if got := s.patience(least); got != c.want*time.Millisecond {
+			t.Errorf("answer %d: the patience is %v, want %d ms", i, got, c.want)
+		}
+	}
+	for range 12 {
+		s.answers(time.Unix(1, 0), time.Unix(1, 0))
+	}
+	if got := s.patience(least); got != least {
+		t.Errorf("after quick answers the patience is %v", got)
+	}
+}
