@@ -44,6 +44,7 @@ func (s *Steward) checkLease(now Time) {
 	case !s.due(now, s.lease.sure):
 		return
 	}
+	s.lapsed = why == Lapsed
 	s.notify(Notice{Kind: LeaseLost, Lease: s.lease.id, Why: why})
 	for _, e := range s.seats {
 		if e.term.holds(s.lease.id) {

@@ -59,3 +59,15 @@ func TestSteward_RenewsALateGrantBeforeItEnters(t *testing.T) {
 		}
 	}
 }
+
+// Goal: the first steward that returns after an outage enters no queue before it has met the others' load.
+// Method: a lease lapses, and the next one is granted at once.
+func TestSteward_RenewsBeforeItEntersAfterALapse(t *testing.T) {
+	s := elected(t, true)
+	s.Done("job", 5)
+	expect(t, s.Step(2000*ms), []NoticeKind{LeaseLost, Released}, Grant, Revoke)
+	s.Answered(2001*ms, Answer{Request: Request{Kind: Grant, Lease: 2}, Sent: 2000 * ms})
+	expect(t, s.Step(2001*ms), nil)
+	s.Answered(2401*ms, Answer{Request: s.Step(2400 * ms).Requests[0], Sent: 2400 * ms})
+	expect(t, s.Step(2401*ms), nil, Enter)
+}

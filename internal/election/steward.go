@@ -28,6 +28,7 @@ type Steward struct {
 	lease   lease
 	former  []int64 // leases that are to be revoked once their terms are released
 	leaves  int     // revocations under way
+	lapsed  bool    // the latest lease that was lost could not be renewed
 
 	seats   []*seat
 	byName  map[string]*seat
@@ -153,6 +154,7 @@ func (s *Steward) Answered(now Time, a Answer) {
 	case a.Kind == Grant:
 		s.lease = lease{id: a.Lease}
 		s.lease.extend(now, a.Sent, s.cfg.TTL)
+		s.lease.proven = s.lease.proven && !s.lapsed // after an outage, the grant may only have beaten the crowd
 	case a.Lease != s.lease.id || now >= s.lease.sure: // a lapse is final
 	case a.NoLease:
 		s.lease.gone = true
