@@ -9,7 +9,8 @@ import (
 
 func (s *shapeServer) leases() pb.LeaseClient { return pb.NewLeaseClient(timedConn{s.clients[0]}) }
 
-// prepareRenewals renews leases on one stream, each after the answer for the one before.
+// prepareRenewals renews leases on one stream, each after the answer for the one before. The first
+// renewal of a lease is a write, and is not measured.
 func prepareRenewals(ctx context.Context, s *shapeServer) (shapeWork, error) {
 	ids := make([]int64, max(s.size/1000, 1))
 	for i := range ids {
@@ -20,6 +21,9 @@ func prepareRenewals(ctx context.Context, s *shapeServer) (shapeWork, error) {
 		ids[i] = res.ID
 	}
 	stream, err := s.leases().LeaseKeepAlive(ctx)
+	for i := 0; i < len(ids) && err == nil; i++ {
+		err = renewOn(stream, ids[i])
+	}
 	return s.repeat(func(turn int) error { return renewOn(stream, ids[turn%len(ids)]) }), err
 }
 
