@@ -19,7 +19,10 @@ type Ticker struct {
 
 // Next returns the Tick that is due, or nil. now is the time on a clock of the
 // caller, read while s cannot change.
-func (k *Ticker) Next(s *Store, now Time) *Tick {
+func (k *Ticker) Next(s *Store, now Time) *Tick { return k.NextWithin(s, now, TickMax) }
+
+// NextWithin is Next for a caller that wants a Tick once the clock of the store is behind by most.
+func (k *Ticker) NextWithin(s *Store, now, most Time) *Tick {
 	at := &s.sessions
 	if k.last == 0 || k.clock != at.clock || !s.NeedsTicks() {
 		*k = Ticker{clock: at.clock, last: now, set: k.set}
@@ -43,7 +46,7 @@ func (k *Ticker) Next(s *Store, now Time) *Tick {
 	case renewed:
 		left = every - k.passed
 	}
-	left = min(left, max(first.deadline-t.At, every/endsPerTick-k.passed))
+	left = min(left, most-k.passed, max(first.deadline-t.At, every/endsPerTick-k.passed))
 	k.early = max(0, TickerStep-every)
 	if left <= 0 {
 		return t

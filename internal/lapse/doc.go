@@ -12,7 +12,7 @@
 //
 // The notes are complete only within one Raft term. So a LeaseClose of another term gets no LeaseLapse,
 // and a new leader closes all kept leases at once. Elections thus lengthen an abandoned lease once, by
-// about half its TTL, and cannot keep it alive.
+// about half its TTL. They cannot keep it alive, since a new leader advances the store's clock at once, and then at doubling intervals.
 //
 // The package has no clock, lock or goroutine. Package sim/terms runs it on real Raft.
 //

@@ -11,7 +11,8 @@ import (
 // A Warden decides which commands end the leases of a store while its member leads. Its zero value
 // is ready. All times are milliseconds above 0 on one clock that never runs too fast.
 type Warden struct {
-	term   raft.Term // that this member leads, or 0
+	term   raft.Term  // that this member leads, or 0
+	since  store.Time // when it began to lead
 	ticker store.Ticker
 	watch  stopwatch
 
@@ -30,7 +31,7 @@ type Warden struct {
 // and may be nil if leads is 0.
 func (w *Warden) Next(s *store.Store, leads raft.Term, now store.Time) (command []byte, wait store.Time) {
 	if leads != w.term {
-		if *w = (Warden{term: leads}); leads != 0 {
+		if *w = (Warden{term: leads, since: now}); leads != 0 {
 			w.records, w.inherited = map[store.Lease]*record{}, s.KeptLeases()
 		}
 	}
@@ -44,7 +45,8 @@ func (w *Warden) Next(s *store.Store, leads raft.Term, now store.Time) (command 
 			return store.EncodeLeaseClose(nil, &store.LeaseClose{IDs: w.closing}), 0
 		}
 	}
-	if w.tick = w.ticker.Next(s, now); w.tick != nil && w.closed != 0 {
+	// The time after a leader's last Tick is lost, so that is at most half of its term.
+	if w.tick = w.ticker.NextWithin(s, now, max(firstTick, (now-w.since)/2)); w.tick != nil && w.closed != 0 {
 		return store.EncodeLeaseLapse(nil, w.lapse(at)), 0
 	} else if w.tick != nil {
 		return store.EncodeTick(nil, w.tick), 0

@@ -202,3 +202,19 @@ func TestWarden_ForgetsRevokedLeases(t *testing.T) {
 	l.grant(2, ttl)
 	l.expectEnd(t, l.now+ttl, punctual)
 }
+
+// Goal: changes of leader cannot keep an abandoned lease alive, however often they come. At least half of
+// each leader's time counts. Method: a new term at fixed intervals, down to a twentieth of that between Ticks.
+func TestWarden_EndsALeaseUnderShortTerms(t *testing.T) {
+	for reign := 2 * firstTick; reign < ttl; reign += reign / 7 {
+		l := newLeader()
+		renewed := l.now
+		for l.s.LeaseCount() > 0 && l.now < 100*ttl {
+			l.leads, l.logTerm = l.leads+1, l.logTerm+1
+			l.run(reign)
+		}
+		if took := l.now - renewed; took < ttl || took > 2*(ttl+reign)+punctual {
+			t.Errorf("with terms of %d ms, the lease lasts %d ms", reign, took)
+		}
+	}
+}
