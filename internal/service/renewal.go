@@ -178,7 +178,10 @@ func (s *Service) renew(r *Renewal) error {
 	var res *store.Result
 	term, err := raft.Term(0), host.ErrLevel
 	if s.mayKeep() {
-		res, term, err = s.proposeOwn(store.EncodeLeaseKeep(nil, &store.LeaseKeep{IDs: r.ids}))
+		raises := s.State().Config.Floor < raft.LevelRoom
+		if res, term, err = s.proposeOwn(store.EncodeLeaseKeep(nil, &store.LeaseKeep{IDs: r.ids})); err == nil && raises {
+			s.cfg.Log.Info("client leases are renewed outside the log from now on, so earlier releases cannot read the data", "level", raft.LevelRoom)
+		}
 	}
 	if errors.Is(err, host.ErrLevel) {
 		res, term, err = s.proposeOwn(store.EncodeLeaseRenew(nil, &store.LeaseRenew{IDs: r.ids}))
