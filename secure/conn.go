@@ -132,7 +132,9 @@ func (c *Conn) shake() error {
 		if c.keys.files != nil {
 			otherwise = errNothingInCommon
 		}
-		err = explainHandshake(err, otherwise)
+		if err = explainHandshake(err, otherwise); c.keys.shared != nil && errors.Is(err, errNotTLS) {
+			err = errSecretNotTLS
+		}
 		if !silent(err) {
 			if c.accepted() { // the dialer has the error
 				c.keys.say("no TLS connection", err, c.RemoteAddr().String(), "at", c.LocalAddr().String())
@@ -153,7 +155,7 @@ func (c *Conn) shake() error {
 
 // noTLS is the answer to HTTP without TLS.
 const noTLS = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain; charset=utf-8\r\n\r\n" +
-	"this port speaks TLS: use https://, or --tls with commands of veche\n"
+	"this port speaks TLS: use https://, or --tls or VECHE_SECRET with commands of veche\n"
 
 // isHTTP reports whether a connection that began with head is one of HTTP/1.
 func isHTTP(head [5]byte) bool {

@@ -13,6 +13,8 @@
 // OpenFiles takes certificates without that URI instead, and trusts them as etcd does: by their
 // authority and their hosts. They have no roles, and do not tell members apart.
 //
+// OpenSecret derives certificates with that URI from a secret that all members share.
+//
 // All files are read again while a program runs. If one cannot be used, the previous ones
 // remain in use, and the log says so. Connections whose certificate is no longer valid are
 // closed.

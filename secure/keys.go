@@ -44,6 +44,7 @@ type Keys struct {
 	dir     string
 	paths   [fileCount]string // empty for a file that is not read
 	files   *Files            // nil for a directory of Veche's own certificates
+	shared  *shared           // nil unless the keys come from a secret
 	log     *slog.Logger
 	current atomic.Pointer[keySet]
 	latest  [fileCount][]byte // as read last; used by Open and then by Watch only
@@ -59,6 +60,7 @@ type Keys struct {
 type keySet struct {
 	files       [fileCount][]byte
 	self        Identity
+	derived     bool      // from a secret
 	until       time.Time // when cert or its authority expires
 	cert        tls.Certificate
 	dialing     tls.Certificate // shown instead of cert by dialers with Files
@@ -241,6 +243,9 @@ func sameFiles(a, b *[fileCount][]byte) bool {
 func (k *Keys) parse() (*keySet, error) {
 	if k.files != nil {
 		return parseFiles(k.latest, &k.paths)
+	}
+	if k.shared != nil {
+		return k.shared.parse(k.latest)
 	}
 	return parseDirectory(k.latest)
 }

@@ -136,6 +136,12 @@ func encodeCertificates(certs []*x509.Certificate) (file []byte) {
 // Issue returns a new certificate. hosts are the names and addresses by which programs that
 // know nothing of members find a server.
 func (a *Authority) Issue(i Identity, hosts []string, valid time.Duration) (Pair, error) {
+	p, _, _, err := sign(ownerTemplate(i, hosts, valid), a)
+	return p, err
+}
+
+// ownerTemplate returns the template for the certificate of a member or a client.
+func ownerTemplate(i Identity, hosts []string, valid time.Duration) *x509.Certificate {
 	t := template(i, valid)
 	t.URIs = []*url.URL{i.URI()}
 	t.KeyUsage = x509.KeyUsageDigitalSignature
@@ -144,8 +150,7 @@ func (a *Authority) Issue(i Identity, hosts []string, valid time.Duration) (Pair
 		t.ExtKeyUsage = append(t.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
 	}
 	addHosts(t, hosts)
-	p, _, _, err := sign(t, a)
-	return p, err
+	return t
 }
 
 func addHosts(t *x509.Certificate, hosts []string) {

@@ -55,7 +55,7 @@ func (s *keySet) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage, now t
 	}
 	chains, err := s.chains(chain, usage, now)
 	if err != nil {
-		return i, until, err
+		return i, until, s.explainSecret(err, chain)
 	}
 	chains = slices.DeleteFunc(chains, s.isRevoked)
 	if len(chains) == 0 {
@@ -64,8 +64,8 @@ func (s *keySet) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage, now t
 	if i, err = IdentityOf(chain[0]); err != nil {
 		return Identity{}, until, err
 	}
-	if s.self.Cluster != i.Cluster {
-		return Identity{}, until, fmt.Errorf("%w (it is for %s, and this is %s)", errOtherCluster, i.Cluster, s.self.Cluster)
+	if err = s.checkCluster(i); err != nil {
+		return Identity{}, until, err
 	}
 	return i, lastExpiry(chains), nil
 }
