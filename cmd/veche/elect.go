@@ -23,6 +23,7 @@ import (
 	"veche/internal/election"
 	"veche/internal/process"
 	"veche/internal/relay"
+	"veche/internal/secret"
 	"veche/internal/steward"
 	"veche/secure"
 )
@@ -33,6 +34,7 @@ With --stdio, hold elections for the program that started this one.
 
 With --endpoints the election is held in a running cluster. With --peers the candidates are
 the cluster, and no other server is needed; start all of them the first time.
+Beyond one machine they need a shared secret in VECHE_SECRET, or certificates in --tls.
 
 The command gets VECHE_ELECTION and the fencing token VECHE_TOKEN. It receives SIGTERM, and
 after --grace SIGKILL, before another one can start. Signals are forwarded to it.
@@ -137,6 +139,10 @@ func reportFailure(cmd *cobra.Command, stdio bool, err error) error {
 
 func (e *electCall) run(cmd *cobra.Command, args []string) error {
 	front := steward.Front()
+	if err := e.keys.FindSecret(); err != nil {
+		return err
+	}
+	secrets := secret.TakeVariables()
 	if err := cmp.Or(e.checkJob(cmd, args), e.checkService(cmd.Flags()), e.CheckSettings()); err != nil {
 		return err
 	}
@@ -149,7 +155,7 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if !e.stdio && front == nil {
-		return steward.RunFront(e.command.Election, cli.UserVariables(user))
+		return steward.RunFront(e.command.Election, append(secrets, cli.UserVariables(user)...))
 	}
 	e.Log = relay.Logger(config.NewLogger(&e.voter, cmd.ErrOrStderr()).With("candidate", e.name))
 	defer relay.Flush(e.Log, relay.FlushMax)
@@ -159,7 +165,9 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 		if err != nil {
 			return err
 		}
-		ctx = secure.NewContext(ctx, keys)
+		if ctx = secure.NewContext(ctx, keys); e.keys.Secret.File != "" {
+			go keys.Watch(ctx)
+		}
 	}
 	if serves := e.Voter != nil && e.voter.ListenClient != ""; !serves && os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(1) // a second thread would wake for each ask and heartbeat, and find no work
@@ -203,7 +211,7 @@ func (e *electCall) checkJob(cmd *cobra.Command, args []string) (err error) {
 
 // checkService checks where the election is held, and names the candidate.
 func (e *electCall) checkService(fs *pflag.FlagSet) (err error) {
-	if !e.keys.HasFiles() {
+	if !e.keys.HasFiles() && !e.keys.Secret.IsSet() {
 		e.keys.Dir = cmp.Or(e.keys.Dir, os.Getenv("VECHE_TLS"))
 	}
 	switch votes := fs.Changed("peers") || fs.Changed("join"); {
@@ -228,7 +236,7 @@ func (e *electCall) checkEndpoints(fs *pflag.FlagSet) (err error) {
 	if at := slices.IndexFunc(voterFlags, fs.Changed); at >= 0 {
 		return cli.Usagef("--%s is a setting of a voter, and needs --peers", voterFlags[at])
 	}
-	if e.keys.Text() == "" && strings.Contains(strings.ToLower(e.endpoints), "https://") {
+	if e.keys.Text() == "" && !e.keys.Secret.IsSet() && strings.Contains(strings.ToLower(e.endpoints), "https://") {
 		return cli.Usagef("--endpoints asks for TLS; name the directory of this client's keys with --tls, or their files with --cacert, --cert and --key")
 	}
 	if e.Endpoints, err = cli.ParseEndpoints(e.endpoints); err != nil {
@@ -266,7 +274,7 @@ func (e *electCall) checkVoter(fs *pflag.FlagSet) (err error) {
 	if e.keys.HasFiles() {
 		return cli.Usagef("--cacert, --cert and --key are for --endpoints; a voter takes its keys from --tls")
 	}
-	e.voter.VoterCommand = e.commandLine(fs)
+	e.voter.VoterCommand, e.voter.Secret = e.commandLine(fs), e.keys.Secret
 	given := map[string]string{}
 	for name, value := range map[string]string{"name": e.name, "tls": e.keys.Dir, "initial-cluster": e.peers} {
 		if value != "" {
@@ -303,19 +311,19 @@ func (e *electCall) checkVoter(fs *pflag.FlagSet) (err error) {
 // commandLine returns a function that returns this command line with another --peers flag. Anyone
 // who may read the status sees it, so it leaves out what may be secret.
 func (e *electCall) commandLine(fs *pflag.FlagSet) func(peers string) string {
-	var flags, secret []string
+	var flags, hidden []string
 	fs.Visit(func(f *pflag.Flag) {
 		switch f.Name {
 		case "peers":
 		case "user", "password", "check":
-			secret = append(secret, "--"+f.Name)
+			hidden = append(hidden, "--"+f.Name)
 		default:
 			flags = append(flags, cli.FlagText(f.Name, f.Value.String()))
 		}
 	})
 	rest := "-- COMMAND"
-	if len(secret) > 0 {
-		rest += " # also keep " + strings.Join(secret, " and ")
+	if len(hidden) > 0 {
+		rest += " # also keep " + strings.Join(hidden, " and ")
 	}
 	return func(peers string) string {
 		if e.stdio {

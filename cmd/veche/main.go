@@ -60,7 +60,7 @@ func rootCommand() *cobra.Command {
 		Version:       versionLine(),
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
-	addGroup(root, "Elect a master", electCommand(), electionsCommand())
+	addGroup(root, "Elect a master", electCommand(), electionsCommand(), secretCommand())
 	addGroup(root, "Run a cluster", foundCommand(), serveCommand(), etcdCommand(), certsCommand(), statusCommand(), memberCommand(), transferCommand(), backupCommand())
 	addGroup(root, "Read and write keys", putCommand(), getCommand(), delCommand(), compactCommand())
 	addGroup(root, "Repair", recoverCommand(), restoreCommand(), skipCommand())

@@ -66,7 +66,7 @@ func (m *memberCall) flags(cmd *cobra.Command) {
 		if m.asked, err = cli.ParseEndpoints(m.endpoints); err != nil {
 			return cli.Usagef("--endpoints: %v", err)
 		}
-		return cli.UseKeys(cmd, m.keys)
+		return cli.UseKeys(cmd, &m.keys)
 	}
 }
 
@@ -163,7 +163,9 @@ func (m *memberCall) removeCommand() *cobra.Command {
 		Use: "remove MEMBER", Short: "Remove a member; its server stops, and its data directory can no longer be used", Args: namedArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			done := "%[1]s is no longer a member; move its data directory away before a server joins from there again"
-			if secure.FromContext(cmd.Context()).HasRoles() {
+			if m.keys.Secret.IsSet() {
+				done += "\nThe secret still lets it change everything; change the secret if you no longer trust its machine"
+			} else if secure.FromContext(cmd.Context()).HasRoles() {
 				done += "\nIts certificate still lets it change everything; revoke it with: veche certs --revoke %[1]s"
 			}
 			return m.simple(cmd.Context(), "remove", args[0], force, done)

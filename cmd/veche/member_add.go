@@ -223,12 +223,14 @@ func (m *memberCall) begin(ctx context.Context, a *addition) (*server.MemberRepo
 	if name == "" {
 		name = "NAME"
 	}
-	keys := ""
-	if secure.FromContext(ctx).HasRoles() {
+	command, keys, job := "serve", "", ""
+	if m.keys.Secret.IsSet() { // only voters of veche elect have one
+		command, keys, job = "elect ELECTION", m.keys.Text(), " -- COMMAND"
+	} else if secure.FromContext(ctx).HasRoles() {
 		keys = " --tls " + name // as veche certs calls their directory
 	}
-	fmt.Fprintf(m.out, "added %s as a learner with the id %x; if its server does not run yet, start it there:\n  veche serve --name %s%s --listen-peer %s --join %s\n",
-		a.peer, uint64(x.ID), name, keys, a.peer, strings.Join(m.asked, ","))
+	fmt.Fprintf(m.out, "added %s as a learner with the id %x; if its server does not run yet, start it there:\n  veche %s --name %s%s --listen-peer %s --join %s%s\n",
+		a.peer, uint64(x.ID), command, name, keys, a.peer, strings.Join(m.asked, ","), job)
 	return x, nil
 }
 

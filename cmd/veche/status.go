@@ -59,7 +59,7 @@ func statusCommand() *cobra.Command {
 			if err != nil {
 				return &cli.Error{Code: statusNoAnswer, Text: err.Error()}
 			}
-			if err := cli.UseKeys(cmd, keys); err != nil {
+			if err := cli.UseKeys(cmd, &keys); err != nil {
 				return &cli.Error{Code: statusNoAnswer, Text: err.Error()}
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), 2*timeout)

@@ -9,20 +9,25 @@ import (
 	"github.com/spf13/pflag"
 
 	"veche/internal/api"
+	"veche/internal/secret"
 	"veche/secure"
 )
 
-// Keys are the flags that name a client's keys: a directory of Veche's, or files as for etcdctl.
+// Keys are the flags that name a client's keys: a directory of Veche's, files as for etcdctl, or a secret.
 // They include its user.
 type Keys struct {
-	Dir   string
-	files secure.Files
-	User  UserFlags
+	Dir        string
+	files      secure.Files
+	secretFile string
+	User       UserFlags
+
+	Secret secret.Source // set by FindSecret
 }
 
 // KeysFlag declares the flags of a client's keys.
 func KeysFlag(fs *pflag.FlagSet, k *Keys) {
 	fs.StringVar(&k.Dir, "tls", "", "directory with this client's tls.crt, tls.key and ca.crt (default: the one in the variable VECHE_TLS)")
+	fs.StringVar(&k.secretFile, "secret-file", "", "instead of --tls: file with the secret that the voters of veche elect share (default: the variable "+secret.Variable+", or the file in "+secret.FileVariable+")")
 	fs.StringVar(&k.files.Authorities, "cacert", "", "instead of --tls: authorities of the servers' certificates (default: those of this system)")
 	fs.StringVar(&k.files.Cert, "cert", "", "instead of --tls: this client's certificate")
 	fs.StringVar(&k.files.Key, "key", "", "key of --cert")
@@ -37,7 +42,7 @@ func (k *Keys) HasFiles() bool {
 
 // Text returns the flags for a command that is suggested, each after a space.
 func (k *Keys) Text() (text string) {
-	for _, f := range [][2]string{{"tls", k.Dir}, {"cacert", k.files.Authorities}, {"cert", k.files.Cert}, {"key", k.files.Key}} {
+	for _, f := range [][2]string{{"tls", k.Dir}, {"secret-file", k.secretFile}, {"cacert", k.files.Authorities}, {"cert", k.files.Cert}, {"key", k.files.Key}} {
 		if f[1] != "" {
 			text += " " + FlagText(f[0], f[1])
 		}
@@ -48,10 +53,48 @@ func (k *Keys) Text() (text string) {
 	return text
 }
 
-// Open returns the keys. Without flags they are those in the directory of VECHE_TLS, or nil.
+// FindSecret sets k.Secret, if a secret is to be used. Flags come before variables. Of each, only one kind of keys may be set.
+func (k *Keys) FindSecret() (err error) {
+	switch certificates := k.Dir != "" || k.HasFiles(); {
+	case k.secretFile != "" && certificates:
+		return Usagef("--secret-file excludes --tls, --cacert, --cert, --key and --insecure-skip-tls-verify; use one kind")
+	case k.secretFile != "":
+		k.Secret = secret.Source{Setting: "--secret-file", File: k.secretFile}
+	case !certificates:
+		if k.Secret, err = secret.FromVariables(); err != nil {
+			return Usagef("%v", err)
+		}
+		if k.Secret.IsSet() && os.Getenv("VECHE_TLS") != "" {
+			return Usagef("both %s and VECHE_TLS are set; unset one of them", k.Secret.Setting)
+		}
+	}
+	return nil
+}
+
+// OpenSecret returns the keys that are derived from a secret. Its error names the setting.
+func OpenSecret(source secret.Source, self secure.Identity, log *slog.Logger) (*secure.Keys, error) {
+	keys, err := secure.OpenSecret(source, self, log)
+	if err != nil {
+		return nil, Usagef("%s: %v", source.Setting, err)
+	}
+	return keys, nil
+}
+
+// secretClient returns who a client with a secret is. Its name is that of its machine, for the audit log.
+func secretClient() secure.Identity {
+	name, _ := os.Hostname()
+	if !secure.GoodName(name) {
+		name = "client"
+	}
+	return secure.Identity{Cluster: "veche", Role: secure.Operator, Name: name}
+}
+
+// Open returns the keys, after FindSecret. Without flags or a secret they are those in the directory of VECHE_TLS, or nil.
 func (k *Keys) Open(log *slog.Logger) (*secure.Keys, error) {
 	dir := cmp.Or(k.Dir, os.Getenv("VECHE_TLS"))
 	switch {
+	case k.Secret.IsSet():
+		return OpenSecret(k.Secret, secretClient(), log)
 	case k.HasFiles() && k.Dir != "":
 		return nil, Usagef("--tls excludes --cacert, --cert, --key and --insecure-skip-tls-verify; use one kind")
 	case (k.files.Cert == "") != (k.files.Key == ""):
@@ -73,7 +116,10 @@ func (k *Keys) Open(log *slog.Logger) (*secure.Keys, error) {
 }
 
 // UseKeys makes requests with the context of cmd use the keys and the user, if there are any.
-func UseKeys(cmd *cobra.Command, k Keys) error {
+func UseKeys(cmd *cobra.Command, k *Keys) error {
+	if err := k.FindSecret(); err != nil {
+		return err
+	}
 	user, err := k.User.Take(cmd.ErrOrStderr())
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"veche/internal/cli"
+	"veche/internal/secret"
 	"veche/internal/values"
 	"veche/server"
 )
@@ -76,6 +77,8 @@ type Config struct {
 	// Embedded is for Embed: client and HTTP ports are opened only if they are set, errors name
 	// --peers, and Found is ignored once the data directory has a member.
 	Embedded bool
+	// Secret gives an embedded server its keys, instead of TLS.
+	Secret secret.Source
 	// RestoreEtcd lets a server start on what etcdutl has restored. It may be nil.
 	RestoreEtcd EtcdRestorer
 	// VoterCommand returns the command line of an embedded server with another --peers flag. It may be nil.

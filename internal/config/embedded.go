@@ -55,8 +55,8 @@ func (c *Config) checkEmbedded() error {
 		switch {
 		case cli.Loopback(host), urls[0].IsSocket():
 			c.ListenPeer = p.Addr
-		case c.TLS == "" && !c.Insecure:
-			return cli.Usagef("--peers has %s at %s, which can be reached from beyond this machine and has no TLS: give it keys with --tls (veche certs makes them), or pass --insecure-i-understand if the network is yours alone", p.Name, p.Addr)
+		case !c.OwnKeys() && !c.Insecure:
+			return cli.Usagef("--peers has %s at %s, which can be reached from beyond this machine and has no TLS: give it keys with --tls (veche certs makes them) or a secret in VECHE_SECRET (veche secret makes one), or pass --insecure-i-understand if the network is yours alone", p.Name, p.Addr)
 		default: // the address may be a name, or belong to a NAT
 			c.ListenPeer = net.JoinHostPort("", strconv.Itoa(port))
 		}

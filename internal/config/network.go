@@ -65,7 +65,7 @@ func (c *Config) takeAddress(hosts []string) {
 
 // OwnKeys reports whether this server has Veche's own certificates. An address without a scheme
 // then has TLS, and otherwise none, once checkURLs has run.
-func (c *Config) OwnKeys() bool { return c.TLS != "" }
+func (c *Config) OwnKeys() bool { return c.TLS != "" || c.Secret.IsSet() }
 
 // checkURLs brings all addresses into the form of endpoint.Record. An address that cannot be read
 // is left for the check of its setting.

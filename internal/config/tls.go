@@ -61,7 +61,7 @@ func (s *Side) Flag(name string) string { return cmp.Or(s.Prefix, "client-") + n
 // checkTLS checks the settings of TLS and the files that they name, and then the URLs.
 func (c *Config) checkTLS() error {
 	errs := []error{c.checkVersions()}
-	if c.OwnKeys() {
+	if c.TLS != "" {
 		errs = append(errs, c.checkOwnKeys())
 	} else {
 		errs = append(errs, c.checkSide(&c.ClientTLS), c.checkSide(&c.PeerTLS))

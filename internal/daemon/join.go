@@ -211,6 +211,8 @@ func (c *setup) replaceCommand(name, endpoints string) string {
 	text := fmt.Sprintf("veche member replace %s --detach --endpoints %s", name, endpoints)
 	if c.TLS != "" {
 		text += " " + cli.FlagText("tls", c.TLS) // a member may do what an operator may
+	} else if c.Secret.File != "" {
+		text += " " + cli.FlagText("secret-file", c.Secret.File)
 	}
 	return text
 }

@@ -40,6 +40,11 @@ func (c *setup) openKeys(ctx context.Context, log *slog.Logger) (_ context.Conte
 }
 
 func (c *setup) openOwnKeys(log *slog.Logger) error {
+	if c.Secret.IsSet() {
+		keys, err := c.OpenSecret(log)
+		c.clientKeys, c.peerKeys = keys, keys
+		return err
+	}
 	keys, err := secure.Open(c.TLS, log)
 	if err != nil {
 		return cli.Usagef("--tls: %v", err)
