@@ -26,6 +26,9 @@ type Config struct {
 	DataDir string
 	// TLS is a directory with certificates.
 	TLS string
+	// Secret is what the voters share instead of certificates, and SecretFile a file that has it; by default
+	// the variables VECHE_SECRET and VECHE_SECRET_FILE. The secret is not on the steward's command line.
+	Secret, SecretFile string
 	// User and Password are for a service with authentication. The password is not on the steward's
 	// command line.
 	User, Password string
@@ -66,6 +69,7 @@ func (c Config) args() []string {
 	add("peers", strings.Join(peers, ","))
 	add("data-dir", c.DataDir)
 	add("tls", c.TLS)
+	add("secret-file", c.SecretFile)
 	add("user", c.User)
 	if c.TTL != 0 {
 		add("ttl", c.TTL.String())

@@ -27,6 +27,9 @@ func startProcess(program string, args []string, cfg Config, known string) (*pro
 	if cfg.Password != "" {
 		cmd.Env = append(cmd.Environ(), "VECHE_PASSWORD="+cfg.Password)
 	}
+	if cfg.Secret != "" {
+		cmd.Env = append(cmd.Environ(), "VECHE_SECRET="+cfg.Secret, "VECHE_SECRET_FILE=")
+	}
 	cmd.Stderr, cmd.SysProcAttr, cmd.WaitDelay = cfg.Stderr, ownSession(), stderrWait
 	input, err := cmd.StdinPipe()
 	if err != nil {

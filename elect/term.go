@@ -31,7 +31,8 @@ func (t Term) Token() uint64 {
 // Linux, only its process group is. Start returns ErrDeposed if the term is not valid.
 //
 // The program leads a process group of its own. The caller waits for it as usual. With
-// exec.CommandContext and the job's context, it is told to end together with the job.
+// exec.CommandContext and the job's context, it is told to end together with the job. Unless cmd.Env is
+// set, it inherits all variables except VECHE_SECRET and VECHE_SECRET_FILE.
 func (t Term) Start(cmd *exec.Cmd) error {
 	if !t.Valid() {
 		return ErrDeposed

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os/exec"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 )
@@ -46,8 +47,11 @@ func (g *Groups) Start(cmd *exec.Cmd, started func(Program)) error {
 		attr = *cmd.SysProcAttr
 	}
 	attr.Setpgid, attr.Pgid = !attr.Setsid, 0
-	tag := rand.Text()
-	cmd.SysProcAttr, cmd.Env = &attr, append(cmd.Environ(), TagVariable+"="+tag)
+	tag, env := rand.Text(), cmd.Environ()
+	if cmd.Env == nil {
+		env = slices.DeleteFunc(env, isSecret)
+	}
+	cmd.SysProcAttr, cmd.Env = &attr, append(env, TagVariable+"="+tag)
 	if err := cmd.Start(); err != nil {
 		return err
 	}
@@ -61,6 +65,11 @@ func (g *Groups) Start(cmd *exec.Cmd, started func(Program)) error {
 	started(Program{id, tag})
 	g.groups = append(slices.DeleteFunc(g.groups, group.releaseIfEmpty), group{id, kill})
 	return nil
+}
+
+// isSecret reports whether a variable gives away the secret of a cluster.
+func isSecret(variable string) bool {
+	return strings.HasPrefix(variable, "VECHE_SECRET=") || strings.HasPrefix(variable, "VECHE_SECRET_FILE=")
 }
 
 // releaseIfEmpty frees the files of a group without processes, and reports whether it has.

@@ -9,6 +9,7 @@ import tempfile
 import threading
 import unittest
 import warnings
+from unittest import mock
 
 import veche
 
@@ -83,6 +84,17 @@ class Threads(unittest.TestCase):
             peers = {"a": os.environ["PEER"]}
             with start(endpoints=(), name="a", peers=peers, data_dir=data) as a, a.lead("job") as term:
                 self.assertTrue(term.valid())
+
+    def test_secret(self):
+        secret, peers = os.urandom(32).hex(), {"a": os.environ["PEER"]}
+        self.assertRaisesRegex(veche.Refused, "VECHE_SECRET: the secret has", start, secret="short")
+        self.assertRaisesRegex(veche.Refused, "--secret-file: .*no-such", start, secret_file="no-such")
+        with tempfile.TemporaryDirectory() as data, mock.patch.dict(os.environ, VECHE_SECRET="wrong"):
+            steward = start(endpoints=(), name="a", peers=peers, data_dir=data, secret=secret)
+            with steward, steward.lead("job") as term:
+                shown = term.popen(["env"], stdout=subprocess.PIPE, text=True).communicate()[0]
+        self.assertIn("ENDPOINT=", shown)
+        self.assertNotIn("VECHE_SECRET", shown)
 
     def test_close_within_a_job(self):
         with start() as steward, steward.lead("within") as term:

@@ -8,7 +8,7 @@
 -export_type([command/0]).
 
 -type command() :: {Program :: file:filename(), Args :: [binary()], variables()}.
-%% A function, so that no crash report shows the password.
+%% A function, so that no crash report shows the password or the secret.
 -type variables() :: fun(() -> [{string(), string()}]).
 
 -spec command([{atom(), term()}], node()) -> {ok, command()} | {error, term()}.
@@ -18,10 +18,10 @@ command(Env, Node) ->
         erlang:system_info(time_correction) orelse throw(time_correction_is_off),
         Given = maps:from_list([{K, setting(K, V)} || {K, V} <- Env, V =/= undefined, V =/= nil]),
         Settings = maps:merge(defaults(Given, Node), Given),
-        Visible = maps:without([program, args, password], Settings),
+        Visible = maps:without([program, args, password, secret], Settings),
         Flags = [flag(K, V) || {K, V} <- maps:to_list(Visible)],
         Args = [<<"elect">>, <<"--stdio">> | Flags] ++ maps:get(args, Settings, []),
-        Variables = [{"VECHE_PASSWORD", variable(P)} || #{password := P} <- [Settings]],
+        Variables = lists:append([variables(K, V) || {K, V} <- maps:to_list(Settings)]),
         {ok, {program(Settings), Args, fun() -> Variables end}}
     catch
         throw:Reason -> {error, Reason}
@@ -31,7 +31,7 @@ setting(Key, Value) ->
     try
         convert(Key, Value)
     catch
-        error:_ when Key =:= password -> throw({bad_setting, Key, hidden});
+        error:_ when Key =:= password; Key =:= secret -> throw({bad_setting, Key, hidden});
         error:_ -> throw({bad_setting, Key, Value})
     end.
 
@@ -47,7 +47,7 @@ convert(Key, Value) when Key =:= peers; Key =:= endpoints ->
 convert(args, Args) ->
     [argument(A) || A <- Args];
 convert(Key, Value) ->
-    lists:member(Key, [name, value, data_dir, tls, user, password, ttl, program]) orelse
+    lists:member(Key, [name, value, data_dir, tls, secret, secret_file, user, password, ttl, program]) orelse
         throw({unknown_setting, Key}),
     argument(Value).
 
@@ -59,13 +59,18 @@ argument(Text) ->
     nomatch = binary:match(Word, <<0>>),
     Word.
 
-variable(Text) ->
+variables(password, Text) -> [{"VECHE_PASSWORD", variable(password, Text)}];
+variables(secret, Text) when Text =/= <<>> -> [{"VECHE_SECRET", variable(secret, Text)}, {"VECHE_SECRET_FILE", ""}];
+variables(_Key, _Value) -> [].
+
+variable(Key, Text) ->
     case unicode:characters_to_list(Text, file:native_name_encoding()) of
         Characters when is_list(Characters) -> Characters;
-        _ -> throw({bad_setting, password, hidden})
+        _ -> throw({bad_setting, Key, hidden})
     end.
 
 flag(data_dir, Value) -> <<"--data-dir=", Value/binary>>;
+flag(secret_file, Value) -> <<"--secret-file=", Value/binary>>;
 flag(Key, Value) -> <<"--", (atom_to_binary(Key))/binary, "=", Value/binary>>.
 
 defaults(_Given, nonode@nohost) ->

@@ -14,6 +14,8 @@ Args = Union[str, bytes, "os.PathLike[Any]", Sequence[Union[str, bytes, "os.Path
 
 # By this variable the steward finds descendants that left before it had heard of their program.
 _TAG = "VECHE_PROGRAM_TAG"
+# A program gets these variables only if its caller names them.
+_HIDDEN = ("VECHE_SECRET", "VECHE_SECRET_FILE")
 
 
 class Programs:
@@ -28,7 +30,9 @@ class Programs:
 
     def start(self, args: Args, options: dict[str, Any]) -> subprocess.Popen[Any]:
         tag, given = secrets.token_hex(16), options.get("env")
-        env = {**(os.environ if given is None else given), _TAG: tag}
+        if given is None:
+            given = {name: value for name, value in os.environ.items() if name not in _HIDDEN}
+        env = {**given, _TAG: tag}
         own_group = options.get("process_group") == 0
         options = {**options, "env": env, "start_new_session": not own_group}
         child: subprocess.Popen[Any] = subprocess.Popen(args, **options)

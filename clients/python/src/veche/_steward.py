@@ -37,7 +37,8 @@ class Steward:
     either endpoints, the client addresses of a service, or peers, the peer addresses of all voters
     by name. With kill_overdue the steward kills this process if a job outlives its term. program
     is the path of veche; by default the variable VECHE_PROGRAM, or else veche on the path. The
-    password of user is not on the steward's command line.
+    voters may share a secret instead of certificates; by default the variable VECHE_SECRET. Neither
+    it nor the password of user is on the steward's command line.
 
     Raises Refused if the steward refuses the settings. The service need not be reachable yet.
     """
@@ -51,6 +52,8 @@ class Steward:
         peers: Mapping[str, str] | None = None,
         data_dir: str | os.PathLike[str] | None = None,
         tls: str | os.PathLike[str] | None = None,
+        secret: str | None = None,
+        secret_file: str | os.PathLike[str] | None = None,
         user: str | None = None,
         password: str | None = None,
         ttl: float | None = None,
@@ -68,6 +71,7 @@ class Steward:
             "peers": ",".join(f"{voter}={address}" for voter, address in (peers or {}).items()) or None,
             "data-dir": None if data_dir is None else os.fspath(data_dir),
             "tls": None if tls is None else os.fspath(tls),
+            "secret-file": None if secret_file is None else os.fspath(secret_file),
             "user": user,
             "ttl": None if ttl is None else f"{ttl:f}s",
             "grace": None if grace is None else f"{grace:f}s",
@@ -81,6 +85,8 @@ class Steward:
             *args,
         ]
         self._variables = {} if password is None else {"VECHE_PASSWORD": password}
+        if secret:
+            self._variables.update(VECHE_SECRET=secret, VECHE_SECRET_FILE="")
         self._state = State()
         self._started, self._ended = Flag(), Flag()
         self._failure: Error | None = None  # why the first process did not start
