@@ -9,7 +9,7 @@ export RAPID_SEED ?= $(SEED)
 export VECHE_TEST_SEED ?= $(SEED)
 export VECHE_FAULTS_SEED ?= $(SEED)
 # Packages whose tests only compute. Their heaps are small, so Go collects too often by default.
-COMPUTING = ./web/... ./raft/... ./internal/replica ./internal/regroup ./sim/... ./store ./wal
+COMPUTING = ./web/... ./raft/... ./internal/replica ./internal/regroup ./internal/muster ./sim/... ./store ./wal
 # The others, with those first that take longest.
 WAITING = $(filter-out $(shell go list $(COMPUTING)),$(shell go list ./cmd/veche ./server ./test/elect ./test/walkthrough ./transport ./test/compat ./...))
 LAZY_GC = GOGC=400

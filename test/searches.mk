@@ -42,8 +42,10 @@ changes: ; $(TEST) -v -run TimingMoves . -args -changes $(CHANGES)
 large-restore: ; $(TEST) -v -run InBoundedMemory . -args -backup-mib 1024 -backup-log-mib 0
 ## run more cases of the property tests
 properties: ; RAPID_CHECKS=$(CHECKS) $(TEST) . ./raft ./internal/replica ./store ./internal/watch ./internal/service ./internal/etcdapi ./internal/monitor
-## visit all states of a few cores
-explore: ; $(VECHE) sim explore $(if $(STATES),--states $(STATES))
+## visit all states of a few cores, and of a few founders
+explore:
+	$(VECHE) sim explore $(if $(STATES),--states $(STATES))
+	$(TEST) -v -run Explore ./internal/muster -args -larger
 ## run make lab with all its seeds
 lab-long: ; $(MAKE) lab FEWER_SEEDS=
 ## run each fuzz target
