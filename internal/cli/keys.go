@@ -19,6 +19,7 @@ type Keys struct {
 	Dir        string
 	files      secure.Files
 	secretFile string
+	flags      *pflag.FlagSet
 	User       UserFlags
 
 	Secret secret.Source // set by FindSecret
@@ -33,6 +34,7 @@ func KeysFlag(fs *pflag.FlagSet, k *Keys) {
 	fs.StringVar(&k.files.Key, "key", "", "key of --cert")
 	fs.BoolVar(&k.files.AnyServer, "insecure-skip-tls-verify", false, "accept every certificate of a server, as those of --auto-tls need")
 	k.User.declare(fs)
+	k.flags = fs
 }
 
 // HasFiles reports whether one of etcdctl's flags was set.
@@ -55,10 +57,10 @@ func (k *Keys) Text() (text string) {
 
 // FindSecret sets k.Secret, if a secret is to be used. Flags come before variables. Of each, only one kind of keys may be set.
 func (k *Keys) FindSecret() (err error) {
-	switch certificates := k.Dir != "" || k.HasFiles(); {
-	case k.secretFile != "" && certificates:
+	switch certificates, file := k.Dir != "" || k.HasFiles(), k.flags.Changed("secret-file"); {
+	case file && certificates:
 		return Usagef("--secret-file excludes --tls, --cacert, --cert, --key and --insecure-skip-tls-verify; use one kind")
-	case k.secretFile != "":
+	case file:
 		k.Secret = secret.Source{Setting: "--secret-file", File: k.secretFile}
 	case !certificates:
 		if k.Secret, err = secret.FromVariables(); err != nil {

@@ -49,7 +49,10 @@ func New() string {
 // and may be in quotes. A # begins a comment.
 func Parse(text []byte) ([]string, error) {
 	var secrets []string
-	for line := range strings.Lines(string(keyfile.Text(text))) {
+	if text = keyfile.Text(text); isWrapped(string(text)) {
+		return nil, errors.New("it may be one secret that is wrapped onto several lines; put a secret on one line, and a comma between two")
+	}
+	for line := range strings.Lines(string(text)) {
 		line, _, _ = strings.Cut(line, "#")
 		secrets = append(secrets, strings.FieldsFunc(line, separates)...)
 	}
@@ -65,6 +68,19 @@ func Parse(text []byte) ([]string, error) {
 		return nil, fmt.Errorf("it has %d secrets; keep one, or %d while you change the secret", len(secrets), countMax)
 	}
 	return secrets, nil
+}
+
+// isWrapped reports whether a line that others follow is as long as openssl, base64 or xxd make their lines. Each part of such
+// a secret would pass for a secret of its own.
+func isWrapped(text string) bool {
+	first, rest, _ := strings.Cut(strings.Trim(text, " \t\n\"'"), "\n")
+	if second, _, _ := strings.Cut(rest, "\n"); !base64.MatchString(first) || !base64.MatchString(second) || strings.HasSuffix(first, "=") {
+		return false
+	}
+	if hexadecimal.MatchString(first) {
+		return len(first) == 60
+	}
+	return len(first) == 64 || len(first) == 76
 }
 
 func separates(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`,"'`, r) }

@@ -34,24 +34,26 @@ func TestParse_ReadsWhatPeopleSave(t *testing.T) {
 // Goal: what could be guessed is refused with its cause, and no error repeats it.
 func TestParse_RefusesWhatCouldBeGuessed(t *testing.T) {
 	for text, cause := range map[string]string{
-		"":                                       "has no secret",
-		"# " + one:                               "has no secret",
-		"changeme":                               "at most 48 bits",
-		one[1:]:                                  "at most 124 bits",
-		other[1:]:                                "at most 126 bits",
-		one + ",hunter2":                         "secret 2 of 2 has at most",
-		one + " " + other + " " + New():          "it has 3 secrets",
-		"VECHE_SECRET=" + one:                    "neither hexadecimal nor base64",
-		"p@ssw0rd!p@ssw0rd!p@ssw0rd!":            "neither hexadecimal nor base64",
-		"correct horse battery staple":           "secret 1 of 4 has at most",
-		"correcthorsebatterystaple":              "does not look random",
-		"Our-production-cluster-secret":          "does not look random",
-		"3f2504e0-4f89-41d3-9a0c-0305e82c3301":   "does not look random",
-		strings.Repeat("0", 64):                  "does not look random",
-		strings.Repeat("deadbeef", 8):            "does not look random",
-		strings.Repeat(one[:16], 2):              "does not look random",
-		"0123456789abcdeffedcba9876543210":       "does not look random",
-		"aB3aB3aB3aB3aB3aB3aB3aB3aB3aB3aB3aB3aB": "does not look random",
+		"":         "has no secret",
+		"# " + one: "has no secret",
+		strings.Repeat(other[:16], 4) + "\r\n" + other: "wrapped onto several lines",
+		(one + one)[:60] + "\n" + one + "\n":           "wrapped onto several lines",
+		"changeme":                                     "at most 48 bits",
+		one[1:]:                                        "at most 124 bits",
+		other[1:]:                                      "at most 126 bits",
+		one + ",hunter2":                               "secret 2 of 2 has at most",
+		one + " " + other + " " + New():                "it has 3 secrets",
+		"VECHE_SECRET=" + one:                          "neither hexadecimal nor base64",
+		"p@ssw0rd!p@ssw0rd!p@ssw0rd!":                  "neither hexadecimal nor base64",
+		"correct horse battery staple":                 "secret 1 of 4 has at most",
+		"correcthorsebatterystaple":                    "does not look random",
+		"Our-production-cluster-secret":                "does not look random",
+		"3f2504e0-4f89-41d3-9a0c-0305e82c3301":         "does not look random",
+		strings.Repeat("0", 64):                        "does not look random",
+		strings.Repeat("deadbeef", 8):                  "does not look random",
+		strings.Repeat(one[:16], 2):                    "does not look random",
+		"0123456789abcdeffedcba9876543210":             "does not look random",
+		"aB3aB3aB3aB3aB3aB3aB3aB3aB3aB3aB3aB3aB":       "does not look random",
 	} {
 		if _, err := Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), cause) || len(text) > 7 && strings.Contains(err.Error(), text[len(text)-7:]) {
 			t.Errorf("%q: %v, want %q", text, err, cause)
@@ -80,8 +82,8 @@ func TestParse_AcceptsRandomSecrets(t *testing.T) {
 			t.Errorf("%d secrets of the form %s were refused", refused, name)
 		}
 	}
-	if a, b := New(), New(); a == b || len(a) != 64 || check(a) != nil {
-		t.Errorf("new secrets are %s and %s", a, b)
+	if two, err := Parse([]byte(New() + "\n" + New() + "\n")); err != nil || len(two) != 2 || len(two[0]) != 64 {
+		t.Errorf("two new secrets give %q, %v", two, err)
 	}
 }
 

@@ -1,6 +1,7 @@
 package secret
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -20,14 +21,16 @@ type Source struct {
 	text    *string // a pointer, so that printing a Source shows no secret
 }
 
-// FromVariables returns the source that the variables name, if any. An empty variable is like none.
+// FromVariables returns the source that the variables name, if any. An empty variable is like none if the
+// other one is set. Otherwise it gives a source without a secret, so that a failed expansion does not turn TLS off.
 func FromVariables() (Source, error) {
-	switch text, file := os.Getenv(Variable), os.Getenv(FileVariable); {
+	text, hasText := os.LookupEnv(Variable)
+	switch file, hasFile := os.LookupEnv(FileVariable); {
 	case text != "" && file != "":
 		return Source{}, fmt.Errorf("both %s and %s are set; unset one of them", Variable, FileVariable)
-	case text != "":
+	case hasText && file == "":
 		return Source{Setting: Variable, text: &text}, nil
-	case file != "":
+	case hasFile:
 		return Source{Setting: FileVariable, File: file}, nil
 	}
 	return Source{}, nil
@@ -38,17 +41,23 @@ func (s Source) IsSet() bool { return s.Setting != "" }
 
 // Secrets returns the secrets of the source, given what its file holds if it has one.
 func (s Source) Secrets(file []byte) ([]string, error) {
-	if s.text != nil {
-		file = []byte(*s.text)
+	if s.text == nil {
+		return Parse(file)
 	}
-	return Parse(file)
+	if info, err := os.Stat(*s.text); err == nil && info.Mode().IsRegular() {
+		return nil, fmt.Errorf("it has the name of a file; put that into %s", FileVariable)
+	}
+	return Parse([]byte(*s.text))
 }
 
 // CheckFile returns an error if the source has a file that cannot be read again and again. The error does not
 // repeat a name that is a secret, since the two settings are easily confused.
 func (s Source) CheckFile() error {
-	if s.File == "" {
+	if s.text != nil {
 		return nil
+	}
+	if s.File == "" {
+		return errors.New("it names no file")
 	}
 	info, err := os.Stat(s.File)
 	if err == nil && !info.Mode().IsRegular() {

@@ -59,7 +59,7 @@ func TestSecret_StandsForCertificates(t *testing.T) {
 	c.log.await("knows that the configuration")
 
 	s.with(wrong, "get", "x", at).log.await("has another secret")
-	s.with("VECHE_SECRET=", "get", "x", at).log.await("speaks TLS", "VECHE_SECRET")
+	s.with("NO_SECRET=", "get", "x", at).log.await("speaks TLS", "VECHE_SECRET")
 	refused := s.with(wrong, "elect", "other", at, "--", "true")
 	refused.log.await("has another secret")
 	for _, args := range [][]string{{"status"}, {"put", "x", "1"}, {"elections", "job"}, {"backup", "backup"}} {
@@ -118,7 +118,7 @@ func TestSecret_ChangesUnderAMaster(t *testing.T) {
 	}
 	roll(old)
 	a.out.await("runs")
-	client := s.with("VECHE_SECRET=", "elect", "job", "--secret-file", file, "--endpoints", addrs[3]+","+addrs[5], "--ttl=10m", "--", "sh", "-c", "echo runs; read line")
+	client := s.with("NO_SECRET=", "elect", "job", "--secret-file", file, "--endpoints", addrs[3]+","+addrs[5], "--ttl=10m", "--", "sh", "-c", "echo runs; read line")
 	client.log.await("msg=waiting", "master=a")
 	for _, secrets := range []string{old + "," + next, next} {
 		write(secrets)
@@ -142,6 +142,10 @@ func TestSecret_WrongSettings(t *testing.T) {
 	secret := s.newSecret()
 	for cause, line := range map[string]string{
 		"VECHE_SECRET: the secret has at most 48 bits":  "VECHE_SECRET=changeme veche",
+		"VECHE_SECRET: it has no secret":                "VECHE_SECRET= veche",
+		"VECHE_SECRET: it has the name of a file":       "VECHE_SECRET=/bin/sh veche",
+		"VECHE_SECRET_FILE: it names no file":           "VECHE_SECRET_FILE= veche",
+		"--secret-file: it names no file":               "veche --secret-file=",
 		"both VECHE_SECRET and VECHE_SECRET_FILE":       "VECHE_SECRET=$S VECHE_SECRET_FILE=file veche",
 		"both VECHE_SECRET and VECHE_TLS":               "VECHE_SECRET=$S VECHE_TLS=certs veche",
 		"VECHE_SECRET_FILE: there is no such file, and": "VECHE_SECRET_FILE=$S veche",

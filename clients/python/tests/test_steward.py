@@ -87,7 +87,8 @@ class Threads(unittest.TestCase):
 
     def test_secret(self):
         secret, peers = os.urandom(32).hex(), {"a": os.environ["PEER"]}
-        self.assertRaisesRegex(veche.Refused, "VECHE_SECRET: the secret has", start, secret="short")
+        self.assertRaisesRegex(veche.Refused, "VECHE_SECRET: it has no secret", start, secret="")
+        self.assertRaisesRegex(veche.Refused, "secret 2 of 2 has", start, secret=[secret, "short"])
         self.assertRaisesRegex(veche.Refused, "--secret-file: .*no-such", start, secret_file="no-such")
         with tempfile.TemporaryDirectory() as data, mock.patch.dict(os.environ, VECHE_SECRET="wrong"):
             steward = start(endpoints=(), name="a", peers=peers, data_dir=data, secret=secret)

@@ -39,7 +39,7 @@ convert(ttl, Ms) when is_integer(Ms) ->
     <<(integer_to_binary(Ms))/binary, "ms">>;
 convert(peers, Peers) when is_map(Peers) ->
     convert(peers, lists:sort(maps:to_list(Peers)));
-convert(Key, Value) when Key =:= peers; Key =:= endpoints ->
+convert(Key, Value) when Key =:= peers; Key =:= endpoints; Key =:= secret ->
     case is_list(Value) andalso not io_lib:char_list(Value) of
         true -> iolist_to_binary(lists:join($,, [address(Key, A) || A <- Value]));
         false -> argument(Value)
@@ -47,7 +47,7 @@ convert(Key, Value) when Key =:= peers; Key =:= endpoints ->
 convert(args, Args) ->
     [argument(A) || A <- Args];
 convert(Key, Value) ->
-    lists:member(Key, [name, value, data_dir, tls, secret, secret_file, user, password, ttl, program]) orelse
+    lists:member(Key, [name, value, data_dir, tls, secret_file, user, password, ttl, program]) orelse
         throw({unknown_setting, Key}),
     argument(Value).
 
@@ -60,7 +60,9 @@ argument(Text) ->
     Word.
 
 variables(password, Text) -> [{"VECHE_PASSWORD", variable(password, Text)}];
-variables(secret, Text) when Text =/= <<>> -> [{"VECHE_SECRET", variable(secret, Text)}, {"VECHE_SECRET_FILE", ""}];
+%% A port's empty variable is removed, so the steward could not refuse it.
+variables(secret, <<>>) -> throw({bad_setting, secret, empty});
+variables(secret, Text) -> [{"VECHE_SECRET", variable(secret, Text)}, {"VECHE_SECRET_FILE", ""}];
 variables(_Key, _Value) -> [].
 
 variable(Key, Text) ->

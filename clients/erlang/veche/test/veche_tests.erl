@@ -37,10 +37,11 @@ password_is_no_flag_test() ->
     ?assertEqual({bad_setting, password, hidden}, flags([{password, <<0>>}], a@h)).
 
 secret_is_no_flag_test() ->
-    {ok, {_, Args, Variables}} = veche_config:command([{program, "sh"}, {secret, <<"a,b">>}], nonode@nohost),
+    {ok, {_, Args, Variables}} = veche_config:command([{program, "sh"}, {secret, ["a", <<"b">>]}], nonode@nohost),
     ?assertEqual([<<"elect">>, <<"--stdio">>], Args),
     ?assertEqual([{"VECHE_SECRET", "a,b"}, {"VECHE_SECRET_FILE", ""}], Variables()),
     ?assertEqual([<<"--secret-file=/run/s">>], flags([{secret_file, "/run/s"}], nonode@nohost)),
+    ?assertEqual({bad_setting, secret, empty}, flags([{secret, ""}], a@h)),
     ?assertEqual({bad_setting, secret, hidden}, flags([{secret, <<0>>}], a@h)).
 
 name_follows_the_node_test() ->

@@ -52,7 +52,7 @@ class Steward:
         peers: Mapping[str, str] | None = None,
         data_dir: str | os.PathLike[str] | None = None,
         tls: str | os.PathLike[str] | None = None,
-        secret: str | None = None,
+        secret: str | Sequence[str] | None = None,
         secret_file: str | os.PathLike[str] | None = None,
         user: str | None = None,
         password: str | None = None,
@@ -85,8 +85,9 @@ class Steward:
             *args,
         ]
         self._variables = {} if password is None else {"VECHE_PASSWORD": password}
-        if secret:
-            self._variables.update(VECHE_SECRET=secret, VECHE_SECRET_FILE="")
+        if secret is not None:
+            secrets = secret if isinstance(secret, str) else ",".join(secret)
+            self._variables.update(VECHE_SECRET=secrets, VECHE_SECRET_FILE="")
         self._state = State()
         self._started, self._ended = Flag(), Flag()
         self._failure: Error | None = None  # why the first process did not start
