@@ -160,7 +160,11 @@ func (k *Keys) reread() {
 	k.mu.Unlock()
 	for _, c := range open {
 		if err := c.recheck(set); err != nil {
-			k.say("closes a connection", err, c.RemoteAddr().String(), "to", c.Identity().String())
+			if !errors.Is(err, errOtherSecret) {
+				k.say("closes a connection", err, c.RemoteAddr().String(), "to", c.Identity().String())
+			} else if k.due("removed secret", "", sayEvery) { // the other side may have got the new secret since
+				k.log.Info("closes the connections that were made with a removed secret; programs that have the new one connect again")
+			}
 			k.forget(c)
 			c.raw.Close() // at once, since a goodbye could wait; the owner notices it, and closes c
 		}

@@ -87,7 +87,7 @@ func TestSecret_FollowsItsFile(t *testing.T) {
 	for _, step := range []struct {
 		text, logged string
 		open         int
-	}{{old + "\n" + next, "uses newer keys", 1}, {next[:20], "the previous ones remain", 1}, {"", "it has no secret", 1}, {next, "has another secret", 0}} {
+	}{{old + "\n" + next, "uses newer keys", 1}, {next[:20], "the previous ones remain", 1}, {"", "it has no secret", 1}, {next, "made with a removed secret", 0}} {
 		w.writeFile(filepath.Dir(member.paths[keyFile]), "secret", []byte(step.text))
 		member.reread()
 		member.reread()

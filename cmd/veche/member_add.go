@@ -225,7 +225,7 @@ func (m *memberCall) begin(ctx context.Context, a *addition) (*server.MemberRepo
 	}
 	command, keys, job := "serve", "", ""
 	if m.keys.Secret.IsSet() { // only voters of veche elect have one
-		command, keys, job = "elect ELECTION", m.keys.Text(), " -- COMMAND"
+		command, keys, job = "elect ELECTION", m.keys.Text(), " -- COMMAND # with the secret and any --cluster-token of the other voters"
 	} else if secure.FromContext(ctx).HasRoles() {
 		keys = " --tls " + name // as veche certs calls their directory
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"veche/internal/secret"
 )
 
 const ownPrefix = "VECHE_"
@@ -78,7 +80,9 @@ func (c *Config) NoteVariables(fs *pflag.FlagSet, environ []string) {
 		}
 		for _, e := range environ {
 			name, _, _ := strings.Cut(e, "=")
-			if strings.HasPrefix(name, prefix) && !slices.Contains(known, name) && !otherVariable.MatchString(name) {
+			if prefix == ownPrefix && (name == secret.Variable || name == secret.FileVariable) {
+				c.warn("a shared secret is only for veche elect, and is ignored; give a server certificates", "variable", name)
+			} else if strings.HasPrefix(name, prefix) && !slices.Contains(known, name) && !otherVariable.MatchString(name) {
 				c.warn("an unknown variable is ignored", "variable", name, "nearest", nearest(name, known))
 			}
 		}
