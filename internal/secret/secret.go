@@ -29,6 +29,8 @@ const (
 	// In base64, more than half of the characters are of another kind than the previous one: digit, small letter or
 	// capital. In words, few are. Of random secrets of the least length, about one in 2,000 falls below this share.
 	changesMin = 0.2
+	// A path has a slash about this often, and base64 in one of 64 characters. About as few random secrets pass for paths.
+	pathPartMax = 8
 )
 
 var (
@@ -73,14 +75,14 @@ func Parse(text []byte) ([]string, error) {
 // isWrapped reports whether a line that others follow is as long as openssl, base64 or xxd make their lines. Each part of such
 // a secret would pass for a secret of its own.
 func isWrapped(text string) bool {
-	first, rest, _ := strings.Cut(strings.Trim(text, " \t\n\"'"), "\n")
-	if second, _, _ := strings.Cut(rest, "\n"); !base64.MatchString(first) || !base64.MatchString(second) || strings.HasSuffix(first, "=") {
+	parts := strings.Fields(strings.Trim(text, " \t\n\"'")) // a shell may have turned line breaks into spaces
+	if len(parts) < 2 || !base64.MatchString(parts[0]) || !base64.MatchString(parts[1]) || strings.HasSuffix(parts[0], "=") {
 		return false
 	}
-	if hexadecimal.MatchString(first) {
-		return len(first) == 60
+	if hexadecimal.MatchString(parts[0]) {
+		return len(parts[0]) == 60
 	}
-	return len(first) == 64 || len(first) == 76
+	return len(parts[0]) == 64 || len(parts[0]) == 76
 }
 
 func separates(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`,"'`, r) }
@@ -94,6 +96,9 @@ func nameOf(n, count int) string {
 
 // check refuses a secret that is too short, or that a person seems to have typed. It cannot prove that one is random.
 func check(s string) error {
+	if slashes := strings.Count(s, "/"); s[0] == '/' && slashes >= max(3, len(s)/pathPartMax) {
+		return fmt.Errorf("looks like the name of a file, which belongs in %s", FileVariable)
+	}
 	bits := 4 * len(s)
 	if !hexadecimal.MatchString(s) {
 		if !base64.MatchString(s) {

@@ -38,6 +38,8 @@ func TestParse_RefusesWhatCouldBeGuessed(t *testing.T) {
 		"# " + one: "has no secret",
 		strings.Repeat(other[:16], 4) + "\r\n" + other: "wrapped onto several lines",
 		(one + one)[:60] + "\n" + one + "\n":           "wrapped onto several lines",
+		strings.Repeat(other[:16], 4) + " " + other:    "wrapped onto several lines",
+		"/mnt/k8s/Prod2/vault/JobQueue/key":            "the name of a file",
 		"changeme":                                     "at most 48 bits",
 		one[1:]:                                        "at most 124 bits",
 		other[1:]:                                      "at most 126 bits",
@@ -69,7 +71,7 @@ func TestParse_AcceptsRandomSecrets(t *testing.T) {
 		encode            func([]byte) string
 	}{
 		"hex 16": {16, 0, hex.EncodeToString}, "hex 32": {32, 0, hex.EncodeToString}, "hex 1024": {1024, 0, hex.EncodeToString},
-		"base64 16": {16, 20, b64.StdEncoding.EncodeToString}, "base64 32": {32, 0, b64.StdEncoding.EncodeToString}, "base64url 48": {48, 0, b64.RawURLEncoding.EncodeToString},
+		"base64 16": {16, 40, b64.StdEncoding.EncodeToString}, "base64 32": {32, 2, b64.StdEncoding.EncodeToString}, "base64url 48": {48, 0, b64.RawURLEncoding.EncodeToString},
 	} {
 		refused, b := 0, make([]byte, form.bytes)
 		for range 20_000 / (1 + form.bytes/100) {
