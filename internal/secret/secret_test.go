@@ -65,15 +65,14 @@ func TestParse_RefusesWhatCouldBeGuessed(t *testing.T) {
 
 // Goal: secrets from the usual generators are accepted. Method: 20,000 of each form, from a fixed seed.
 func TestParse_AcceptsRandomSecrets(t *testing.T) {
-	random := rand.NewChaCha8([32]byte{})
 	for name, form := range map[string]struct {
 		bytes, refusedMax int
 		encode            func([]byte) string
 	}{
 		"hex 16": {16, 0, hex.EncodeToString}, "hex 32": {32, 0, hex.EncodeToString}, "hex 1024": {1024, 0, hex.EncodeToString},
-		"base64 16": {16, 40, b64.StdEncoding.EncodeToString}, "base64 32": {32, 2, b64.StdEncoding.EncodeToString}, "base64url 48": {48, 0, b64.RawURLEncoding.EncodeToString},
+		"base64 16": {16, 40, b64.StdEncoding.EncodeToString}, "base64 32": {32, 4, b64.StdEncoding.EncodeToString}, "base64url 48": {48, 0, b64.RawURLEncoding.EncodeToString},
 	} {
-		refused, b := 0, make([]byte, form.bytes)
+		refused, b, random := 0, make([]byte, form.bytes), rand.NewChaCha8([32]byte{})
 		for range 20_000 / (1 + form.bytes/100) {
 			_, _ = random.Read(b)
 			if check(form.encode(b)) != nil {

@@ -93,8 +93,8 @@ func TestSecret_StandsForCertificates(t *testing.T) {
 	})
 }
 
-// Goal: the secret changes by the steps of docs/tls.md, and the master keeps its term. Method: a and a further candidate follow
-// a file, while b and c are restarted with other variables. In the end only a and c run, so both must accept the new secret.
+// Goal: the secret changes by the steps of docs/secret.md, and the master keeps its term. Method: a and a further candidate follow
+// a file, while b and c are restarted with other variables. Then only a and c run, so both must accept the new secret.
 func TestSecret_ChangesUnderAMaster(t *testing.T) {
 	s, addrs := emptyStage(t, 6)
 	old, next, file := s.newSecret(), s.newSecret(), filepath.Join(s.dir, "veche.secret")
@@ -132,6 +132,7 @@ func TestSecret_ChangesUnderAMaster(t *testing.T) {
 	if strings.Count(a.log.String(), "msg=elected") != 1 || strings.Contains(a.log.String(), "term ended") || client.out.String() != "" {
 		t.Error("the master has changed")
 	}
+	s.secretVoter("VECHE_SECRET="+next, 1, addrs, "--check=false") // so that a majority remains
 	a.say("end")
 	client.out.expect("runs")
 }
