@@ -51,6 +51,8 @@ type Keys struct {
 	tls12   []uint16          // the suites for clients with TLS 1.2; nil if they are refused
 	sources sources
 
+	rereading sync.Mutex // in case Watch is called twice
+
 	mu    sync.Mutex // guards all below
 	conns map[*Conn]struct{}
 	quiet map[string]time.Time // until when a line is not logged again
@@ -142,6 +144,8 @@ func (k *Keys) Watch(ctx context.Context) {
 
 // reread uses the files if they have changed, and closes connections that are no longer valid.
 func (k *Keys) reread() {
+	k.rereading.Lock()
+	defer k.rereading.Unlock()
 	set, err := k.newer()
 	if err != nil {
 		k.say("cannot use newer keys; the previous ones remain in use", err, "", "dir", k.dir)

@@ -165,9 +165,7 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 		if err != nil {
 			return err
 		}
-		if ctx = secure.NewContext(ctx, keys); e.keys.Secret.File != "" {
-			go keys.Watch(ctx)
-		}
+		ctx = secure.NewContext(ctx, keys)
 	}
 	if serves := e.Voter != nil && e.voter.ListenClient != ""; !serves && os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(1) // a second thread would wake for each ask and heartbeat, and find no work
