@@ -155,8 +155,10 @@ func TestSecret_WrongSettings(t *testing.T) {
 		"--secret-file excludes --tls":                  "veche --secret-file=file --tls=certs",
 		"and --insecure-i-understand exclude":           "VECHE_SECRET=$S veche --insecure-i-understand",
 	} {
-		line = strings.NewReplacer("$S", secret, "veche", s.veche+" elect job --name=a --peers=a="+addrs[0]).Replace(line)
-		p := s.start("env", append(strings.Fields(line), "--", "true")...)
+		words := strings.Fields(strings.ReplaceAll(line, "$S", secret))
+		at := slices.Index(words, "veche")
+		words = slices.Replace(words, at, at+1, s.veche, "elect", "job", "--name=a", "--peers=a="+addrs[0])
+		p := s.start("env", append(words, "--", "true")...)
 		if p.exits(2); strings.Contains(p.log.await(cause), secret) {
 			t.Errorf("%s: the error has the secret", cause)
 		}
