@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"runtime/debug"
 	"strings"
 	"sync/atomic"
@@ -138,6 +139,18 @@ func (r *diskRig) fill() *v3electionpb.LeaderKey {
 	return won.Leader
 }
 
+// versionsIn returns the keys of a snapshot at each revision, as text. It leaves out the store's clock, which follows real time.
+func versionsIn(snapshot io.Reader) (text string) {
+	s, err := store.Restore(snapshot)
+	for at := store.Revision(1); err == nil && at <= s.Revision(); at++ {
+		err = s.Scan([]byte{0}, []byte{0}, at, func(kv *store.KeyValue) bool {
+			text += fmt.Sprintln(at, string(kv.Key), string(kv.Value))
+			return true
+		})
+	}
+	return fmt.Sprint(text, err)
+}
+
 // readsOfValues are requests of every kind that needs values. Each returns its answer as text.
 func readsOfValues() map[string]func(*diskRig) string {
 	a, c := []byte("a"), []byte("c")
@@ -189,8 +202,10 @@ func readsOfValues() map[string]func(*diskRig) string {
 		},
 		"export": func(r *diskRig) string {
 			var b bytes.Buffer
-			err := r.s.service.Export(r.context(), (*store.Store).WriteSnapshot, func(p []byte) error { b.Write(p); return nil })
-			return fmt.Sprint(b.String(), err)
+			if err := r.s.service.Export(r.context(), (*store.Store).WriteSnapshot, func(p []byte) error { b.Write(p); return nil }); err != nil {
+				return err.Error()
+			}
+			return versionsIn(&b)
 		},
 		"dashboard": func(r *diskRig) string {
 			_, text := r.ask("GET", r.clientURL(api.LookPath), "")
