@@ -1,5 +1,5 @@
-// Package muster has the rule by which candidates without lasting disks may found a cluster, at
-// their first start and after they have lost a majority. It is pure.
+// Package muster has the rules of candidates without lasting disks: when they may found a cluster, at
+// their first start and after they have lost a majority, and which of them vote. It is pure.
 //
 // Empty candidates that see only each other cannot tell a first start from a split, so the rule
 // needs an assumption: an answer for the candidates' name in DNS lists each one that has been running for
@@ -21,5 +21,9 @@
 // The two delays are for a listing that drops a running voter for good, which breaks the assumption. The voter sees
 // that within one delay, and stops within another. This does not cover a newcomer that joins it meanwhile.
 //
-// Start reading with candidate.go, then roll.go. explore_test.go visits all orders of events among a few candidates.
+// A Node puts that together. It asks the leader again and again, which thus knows the spare candidates, and keeps
+// three or five voters (upkeep.go). A candidate that finds its Badge in the leader's View starts a member.
+//
+// Start reading with candidate.go and roll.go, then node.go. explore_test.go visits all orders of events among a few
+// candidates. Package sim/deploys runs Nodes on real Raft, and package ephemeral runs one on a machine.
 package muster

@@ -1,0 +1,26 @@
+package muster
+
+const (
+	// TTLMax is the longest TTL of a master's term. Founders wait it out, so it cannot be a setting.
+	TTLMax Time = 10_000
+	// Hold is how long a leader may wait with its answer if the candidate that asks has the latest View.
+	Hold Time = 1000
+
+	// contactMax is for how long a Card counts as present.
+	contactMax = 3 * Hold
+	// silenceMin is after how long a member that does not answer is replaced, unless the election timeout is long.
+	silenceMin Time = 1000
+	// gatherTime is how long a new leader waits for spare candidates before it lets the cluster shrink.
+	gatherTime Time = 300
+	// rollAfter is how long a founder leaves the voters to elect a leader before it asks all candidates.
+	rollAfter Time = 1000
+	// patience is how long a new cluster, or a majority that has met again, may take to serve.
+	patience Time = 10_000
+	// restTime is how long a candidate whose member has failed does not run another one.
+	restTime Time = 10_000
+
+	// revisionMargin lies between the highest known revision and a new cluster's, since the last ones may be unknown.
+	revisionMargin = 1_000_000
+	// strangersMax is how many candidates are asked at once, beyond the voters and the founder.
+	strangersMax = 3
+)

@@ -1,0 +1,170 @@
+package muster
+
+import (
+	"cmp"
+	"slices"
+
+	"veche/raft"
+)
+
+// search is the state of a candidate that knows no leader.
+type search struct {
+	roll      Roll
+	met       Time   // since when all have answered, with a running majority that does not serve; 0 otherwise
+	finding   string // of its own latest round
+	trouble   string // why it has found no leader
+	founding  *Founding
+	foundedAt Time
+	lonely    bool // the founder has not answered
+	turn      int  // the next address of the listing to try
+}
+
+// rest ends a search, since there is a leader.
+func (s *search) rest() {
+	s.roll, s.met, s.finding, s.trouble = NewRoll(s.roll.cfg, s.roll.id), 0, "", ""
+}
+
+// A Purpose is why a candidate asks others.
+type Purpose uint8
+
+// The purposes.
+const (
+	Follow Purpose = iota // ask the leader, which may wait for Hold
+	Call                  // as the leader, ask listed candidates that have not reported
+	Search                // ask a few candidates for a leader
+	Muster                // resolve the name, ask every listed address, and call Round
+)
+
+// An Errand is whom a candidate asks next. It passes each answer to Hear as it arrives, and then all to Done or Round.
+type Errand struct {
+	Purpose Purpose
+	To      []string // nil for Muster
+	Pledge  RollID
+}
+
+// A Stamp changes when an Errand is outdated, and when answers that wait must be sent.
+type Stamp struct {
+	Leader  string
+	leads   bool
+	cluster raft.ClusterID
+	term    raft.Term
+	index   raft.Index
+	badge   Badge
+	wish    Wish
+	able    bool
+	founds  bool
+}
+
+// Outdated reports whether an Errand that began at s is to be given up at a later Stamp.
+func (s Stamp) Outdated(p Purpose, later Stamp) bool {
+	if p == Muster { // which changes the founder's own Badge
+		return later.Leader != ""
+	}
+	return later != s
+}
+
+// Stamp returns the present Stamp.
+func (n *Node) Stamp(now Time) Stamp {
+	return Stamp{n.leader, n.leads(now), n.view.Cluster, n.view.Term, n.view.Index, n.candidate.Badge(), n.wish, n.able(now), n.founds()}
+}
+
+// Errand returns whom to ask next.
+func (n *Node) Errand(now Time) Errand {
+	switch {
+	case n.leads(now):
+		listing := n.listing
+		if n.Seeds != nil {
+			listing = n.view.List
+		}
+		return Errand{Purpose: Call, To: n.strangers(slices.DeleteFunc(slices.Clone(listing), func(addr string) bool { return n.office.knows(now, addr) }))}
+	case n.leader != "" && n.leader != n.addr:
+		return Errand{Purpose: Follow, To: []string{n.leader}}
+	}
+	n.leader = ""
+	if n.founds() && (n.heard == 0 || now-n.heard > rollAfter) {
+		return Errand{Purpose: Muster, Pledge: n.search.roll.Pledge()}
+	}
+	to := slices.Concat(n.view.Voters(), n.Seeds, n.view.List, n.listing[:min(1, len(n.listing))])
+	if n.search.lonely {
+		to = append(to, n.strangers(n.listing)...)
+	}
+	slices.Sort(to)
+	return Errand{Purpose: Search, To: slices.DeleteFunc(slices.Compact(to), func(addr string) bool { return addr == n.addr })}
+}
+
+// founds reports whether this candidate calls the Rolls. Only the first one that is listed does, since rivals delay each other.
+func (n *Node) founds() bool { return len(n.listing) > 0 && n.listing[0] == n.addr }
+
+// strangers returns a few of some addresses, and others the next time.
+func (n *Node) strangers(addrs []string) (few []string) {
+	for range min(strangersMax, len(addrs)) {
+		if n.search.turn++; addrs[n.search.turn%len(addrs)] != n.addr {
+			few = append(few, addrs[n.search.turn%len(addrs)])
+		}
+	}
+	return few
+}
+
+// Done records the replies to an Errand other than Muster, unless it was outdated.
+func (n *Node) Done(e Errand, replies []Reply) {
+	switch e.Purpose {
+	case Follow:
+		if r := replies[0]; n.leader == r.Addr && !r.Card.Leads {
+			n.leader, n.search.trouble = "", silence(replies)
+		}
+	case Search:
+		founder := slices.IndexFunc(replies, func(r Reply) bool { return r.Card.Finding != "" })
+		if n.search.lonely, n.search.finding, n.search.trouble = founder < 0, "", silence(replies); founder >= 0 {
+			n.search.trouble = replies[founder].Card.Finding
+		}
+	case Call, Muster:
+	}
+}
+
+// Round records the replies of all addresses that a query has listed, which was sent at the time asked.
+func (n *Node) Round(asked, now Time, replies []Reply) {
+	s := &n.search
+	var answers []Answer
+	for _, r := range replies {
+		answers = append(answers, r.Card.Answer)
+	}
+	outgrown := slices.ContainsFunc(replies, func(r Reply) bool { return r.Card.Outgrown })
+	if n.mayServe(now, replies) || outgrown {
+		answers = append(answers, Answer{Live: true})
+	}
+	verdict, plan := s.roll.Round(asked, answers)
+	if verdict == Founded {
+		s.founding, s.foundedAt, s.roll = n.foundingOf(plan, replies), now, NewRoll(n.Config, s.roll.id+1)
+	}
+	s.finding = n.describe(verdict, outgrown, now, replies)
+	s.trouble = s.finding
+}
+
+// mayServe reports whether a majority of some cluster has answered, and is to be given time to elect a leader.
+func (n *Node) mayServe(now Time, replies []Reply) bool {
+	majority := func(counts func(*Card) bool) bool {
+		return slices.ContainsFunc(replies, func(r Reply) bool {
+			return (&raft.Configuration{Voters: r.Card.Voters}).Majority(func(id raft.NodeID) bool {
+				return slices.ContainsFunc(replies, func(o Reply) bool { return raft.NodeID(o.Card.Badge) == id && counts(&o.Card) })
+			}) && r.Card.Voters != nil
+		})
+	}
+	stuck := majority(func(c *Card) bool { return c.Voters != nil && c.Able }) &&
+		!slices.ContainsFunc(replies, func(r Reply) bool { return r.Card.Badge == 0 || r.Card.Live })
+	if !stuck {
+		n.search.met = 0
+		return majority(func(c *Card) bool { return c.Voters != nil })
+	}
+	n.search.met = cmp.Or(n.search.met, now)
+	return now-n.search.met < patience
+}
+
+func (n *Node) foundingOf(p Plan, replies []Reply) *Founding {
+	f := &Founding{Plan: p, Floor: n.revision + revisionMargin}
+	for _, badge := range p.Voters { // they are in order
+		r := replies[slices.IndexFunc(replies, func(r Reply) bool { return r.Card.Badge == badge })]
+		r.Card.Addr = cmp.Or(r.Card.Addr, r.Addr)
+		f.Config.Members, f.Config.Voters = append(f.Config.Members, r.Card.member()), append(f.Config.Voters, raft.NodeID(badge))
+	}
+	return f
+}

@@ -1,0 +1,76 @@
+package muster
+
+import (
+	"cmp"
+	"slices"
+
+	"veche/raft"
+)
+
+// A sitter is a member, as its leader sees it.
+type sitter struct {
+	id       raft.NodeID
+	votes    bool
+	caughtUp bool // a learner that may be promoted
+	silent   bool
+	wish     Wish
+}
+
+// urgency orders the members by how soon they are to be removed. It is 0 for one that stays.
+func (s sitter) urgency() int {
+	if s.silent {
+		return int(Leave) + 1
+	}
+	return int(s.wish)
+}
+
+// upkeep returns the next change that brings a cluster to size voters which stay, or nil. A voter is replaced by
+// one change, once its successor has caught up as a learner. Only if mayShrink is it removed without a successor.
+// Safety does not rest on this rule, since Raft makes every change safe.
+func upkeep(members []sitter, spares []raft.Member, size int, mayShrink bool) []raft.Change {
+	var voters, learners, useless []sitter
+	need := size
+	for _, s := range members {
+		switch {
+		case s.votes:
+			voters, need = append(voters, s), need-rank(s.urgency() == 0)
+		case s.urgency() == 0:
+			learners = append(learners, s)
+		default:
+			useless = append(useless, s)
+		}
+	}
+	slices.SortStableFunc(voters, func(a, b sitter) int { return cmp.Compare(b.urgency(), a.urgency()) })
+	need = max(need, 0)
+	ready := slices.DeleteFunc(slices.Clone(learners), func(s sitter) bool { return !s.caughtUp })
+	ready = ready[:min(need, len(ready))]
+	surplus := voters[:max(0, len(voters)+len(ready)-size)]
+	leaves := slices.ContainsFunc(voters, func(s sitter) bool { return s.wish == Leave })
+
+	switch {
+	case len(useless) > 0:
+		return changes(raft.ChangeRemove, useless)
+	case len(ready) > 0 || len(surplus) > 0:
+		return append(changes(raft.ChangePromote, ready), changes(raft.ChangeRemove, surplus)...)
+	case need > len(learners) && len(spares) > 0:
+		var add []raft.Change
+		for _, m := range spares[:min(need-len(learners), len(spares))] {
+			add = append(add, raft.Change{Kind: raft.ChangeAddLearner, Member: m})
+		}
+		return add
+	case need == 0 && len(learners) > 0:
+		return changes(raft.ChangeRemove, learners)
+	case len(learners) > 0 || !mayShrink:
+		return nil
+	case leaves && len(voters) > 1, voters[0].silent && len(voters) > 3: // of three, a silent one does no harm, and may return
+		return changes(raft.ChangeRemove, voters[:1])
+	}
+	return nil
+}
+
+func changes(kind raft.ChangeKind, members []sitter) (all []raft.Change) {
+	for _, s := range members {
+		all = append(all, raft.Change{Kind: kind, Member: raft.Member{ID: s.id}})
+	}
+	return all
+}
