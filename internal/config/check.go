@@ -30,6 +30,9 @@ func (c *Config) check() error {
 }
 
 func (c *Config) checkAddresses() error {
+	if c.Ephemeral != nil {
+		return c.checkEphemeral()
+	}
 	if err := c.checkEmbedded(); err != nil {
 		return err // the addresses follow from --peers
 	}

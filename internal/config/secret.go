@@ -9,6 +9,21 @@ import (
 	"veche/secure"
 )
 
+// OpenOwnKeys returns the keys of --tls or of the secret, or nil if there are none.
+func (c *Config) OpenOwnKeys(log *slog.Logger) (*secure.Keys, error) {
+	switch {
+	case c.Secret.IsSet():
+		return c.OpenSecret(log)
+	case c.TLS == "":
+		return nil, nil
+	}
+	keys, err := secure.Open(c.TLS, log)
+	if err != nil {
+		return nil, cli.Usagef("--tls: %v", err)
+	}
+	return keys, nil
+}
+
 // OpenSecret returns the keys that a voter derives from its secret.
 func (c *Config) OpenSecret(log *slog.Logger) (*secure.Keys, error) {
 	cluster := c.ClusterToken

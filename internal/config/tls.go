@@ -93,7 +93,9 @@ func (c *Config) checkOwnKeys() error {
 	if self.Name != c.Name {
 		return cli.Usagef("--tls %s has the certificate of %s, and this server is %s; name the right directory, or make one: veche certs %s", c.TLS, self, c.Name, c.Name)
 	}
-	c.takeAddress(keys.Hosts())
+	if c.Ephemeral == nil { // such candidates may share a certificate
+		c.takeAddress(keys.Hosts())
+	}
 	return nil
 }
 

@@ -27,8 +27,8 @@ const (
 	fitEvery = 500 * time.Millisecond
 )
 
-// checkVolume refuses to begin a data directory on a volume that is too small.
-func checkVolume(dir string) error {
+// CheckVolume refuses to begin a data directory on a volume that is too small.
+func CheckVolume(dir string) error {
 	if datadir.Exists(dir, "identity") {
 		return nil
 	}

@@ -31,7 +31,7 @@ var (
 
 // foundsUnasked reports whether this server founds a cluster of one if its directory is empty.
 func (c *setup) foundsUnasked() bool {
-	return (c.FoundsAlone || c.Embedded) && c.ClusterState != "existing" && c.Join == "" && len(c.Peers) <= 1
+	return (c.FoundsAlone || c.Embedded) && c.seat == nil && c.ClusterState != "existing" && c.Join == "" && len(c.Peers) <= 1
 }
 
 // decideFounding sets Found to whether this start founds a cluster of one.

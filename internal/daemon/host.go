@@ -115,6 +115,9 @@ func nameIn(r host.Receiver) func(raft.NodeID) string {
 
 // noteEvent acts on an event of the core. It must not block.
 func (m *member) noteEvent(e raft.Event) {
+	if e.Kind != raft.EventCommitted {
+		m.cfg.seat.wake()
+	}
 	switch e.Kind {
 	case raft.EventForeign: // its connection was accepted before this server had a cluster
 		m.dialedByAnother()

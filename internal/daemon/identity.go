@@ -33,6 +33,8 @@ func (c *setup) whoAmI(ctx context.Context, join func(context.Context) (*origin,
 	switch {
 	case err != nil:
 		return nil, cli.Failf("%v", err)
+	case c.seat != nil:
+		return c.seatOrigin(known), nil
 	case known && !c.mayOwn(id):
 		return nil, cli.Usagef("the data directory %s belongs to %s, and this is %s; name the right directory with --data-dir", c.DataDir, id.Name, c.Name)
 	case known && c.Found && !c.Embedded && datadir.IsFormat2(id):
@@ -91,7 +93,7 @@ func (c *setup) rejoin(ctx context.Context, o *origin, l *wal.Log, log *slog.Log
 	disk := l.Restored(datadir.Group)
 	_, recorded := refound.Configuration(&disk)
 	switch {
-	case !o.known || disk.Hard.Standing != raft.Fresh || disk.Hard.Cluster != (raft.ClusterID{}), recorded && c.Join == "":
+	case !o.known || c.seat != nil || disk.Hard.Standing != raft.Fresh || disk.Hard.Cluster != (raft.ClusterID{}), recorded && c.Join == "":
 		return nil
 	case c.Join == "" && !c.wasAdded():
 		err := c.discover(ctx)

@@ -40,14 +40,13 @@ func (c *setup) openKeys(ctx context.Context, log *slog.Logger) (_ context.Conte
 }
 
 func (c *setup) openOwnKeys(log *slog.Logger) error {
-	if c.Secret.IsSet() {
-		keys, err := c.OpenSecret(log)
-		c.clientKeys, c.peerKeys = keys, keys
-		return err
+	if c.seat != nil {
+		c.clientKeys, c.peerKeys = c.seat.Keys, c.seat.Keys
+		return nil
 	}
-	keys, err := secure.Open(c.TLS, log)
+	keys, err := c.OpenOwnKeys(log)
 	if err != nil {
-		return cli.Usagef("--tls: %v", err)
+		return err
 	}
 	switch f := &c.ClientTLS.Files; {
 	case f.CipherSuites != nil:
@@ -108,7 +107,7 @@ func (c *setup) selfSign(f *secure.Files, log *slog.Logger) error {
 // watchKeys reloads the keys of both sides until ctx ends.
 func (c *setup) watchKeys(ctx context.Context, tasks *sync.WaitGroup) {
 	for _, keys := range slices.Compact([]*secure.Keys{c.clientKeys, c.peerKeys}) {
-		if keys != nil {
+		if keys != nil && c.seat == nil {
 			tasks.Go(func() { keys.Watch(ctx) })
 		}
 	}

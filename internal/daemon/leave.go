@@ -24,9 +24,7 @@ const (
 func (m *member) leave() error {
 	ctx, cancel := context.WithTimeout(context.Background(), drainMax)
 	defer cancel()
-	m.announced.Close()
-	m.unsettle()
-	m.settled.Wait()
+	m.endTasks()
 	// Requests find the new leader while they are drained.
 	if s := m.host.Status(); s.Role == raft.Leader && len(s.Config.Members) > 1 {
 		handOver, cancel := context.WithTimeout(ctx, max(handOverMax, time.Duration(s.ElectionMax)))
@@ -35,14 +33,7 @@ func (m *member) leave() error {
 		}
 		cancel()
 	}
-	m.server.Stop(ctx)
-	err := errors.Join(<-m.served, m.host.Stop(ctx), m.guard.Close())
-	if e := m.values.Close(); err == nil && e != nil {
-		err = e
-	}
-	if e := m.wal.Close(); err == nil && e != nil {
-		err = fmt.Errorf("close the log: %w", e)
-	}
+	err := m.close(ctx)
 	blank := m.host.Status().LastIndex == 0
 	if blank && (errors.Is(err, host.ErrRemoved) || errors.Is(err, host.ErrNotMember)) {
 		if lost := m.lostAsSuccessor(); lost != nil {
@@ -62,6 +53,26 @@ func (m *member) leave() error {
 		return m.refused(err)
 	case cli.IsFull(err):
 		return m.cfg.fullError()
+	}
+	return err
+}
+
+// endTasks ends what startTasks and announce have begun.
+func (m *member) endTasks() {
+	m.announced.Close()
+	m.unsettle()
+	m.settled.Wait()
+}
+
+// close drains the server until ctx ends, and closes all parts.
+func (m *member) close(ctx context.Context) error {
+	m.server.Stop(ctx)
+	err := errors.Join(<-m.served, m.host.Stop(ctx), m.guard.Close())
+	if e := m.values.Close(); err == nil && e != nil {
+		err = e
+	}
+	if e := m.wal.Close(); err == nil && e != nil {
+		err = fmt.Errorf("close the log: %w", e)
 	}
 	return err
 }

@@ -39,6 +39,7 @@ type member struct {
 
 	dialable     atomic.Pointer[host.Host] // host, for the transport, which runs before host is set
 	yield        sync.Once                 // of dialedByAnother
+	opened       <-chan struct{}           // closed once writes are taken
 	reconfigured chan struct{}             // has a value after the members have changed
 
 	announced io.Closer // to commands on this machine

@@ -12,7 +12,9 @@ import (
 const readyPause = 20 * time.Millisecond
 
 // MeansToVote reports whether this server has joined in order to vote.
-func (n *node) MeansToVote() bool { return n.m.cfg.Join != "" && !n.m.cfg.Learner }
+func (n *node) MeansToVote() bool {
+	return n.m.cfg.Join != "" && !n.m.cfg.Learner || n.m.cfg.seat != nil
+}
 
 // noteReady waits until this member has caught up with a leader, so that writes can succeed, or until ctx ends.
 func (m *member) noteReady(ctx context.Context) {

@@ -24,6 +24,8 @@ type setup struct {
 	AutoTiming bool
 	realtime   bool // this process has real-time priority
 
+	seat *Seat // nil unless an ephemeral candidate runs this server
+
 	clientKeys, peerKeys *secure.Keys // from files or from --tls; nil without TLS
 }
 

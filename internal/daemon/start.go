@@ -97,6 +97,10 @@ func (s *start) refuseEtcdData() error {
 
 func (s *start) openPorts() (err error) {
 	s.before = s.cfg.predecessor(s.ctx, s.log)
+	if s.cfg.seat != nil {
+		s.listeners = s.cfg.seat.listeners()
+		return nil
+	}
 	s.listeners, err = s.cfg.listen(&s.open, s.before)
 	return err
 }
@@ -110,7 +114,7 @@ func (s *start) prepareDataDir() error {
 	if err := s.cfg.forceNewCluster(s.ctx, s.log); err != nil {
 		return err
 	}
-	if err := cmp.Or(datadir.Check(s.cfg.DataDir), s.cfg.checkClaimed(), checkVolume(s.cfg.DataDir)); err != nil {
+	if err := cmp.Or(datadir.Check(s.cfg.DataDir), s.cfg.checkClaimed(), CheckVolume(s.cfg.DataDir)); err != nil {
 		return err
 	}
 	datadir.CloseToOthers(s.cfg.DataDir, s.log)
@@ -246,6 +250,7 @@ func (s *start) startHost() (err error) {
 // startServer prepares the server that answers clients.
 func (s *start) startServer() (err error) {
 	s.node = s.newNode()
+	s.opened = s.node.opened
 	s.server, err = server.New(server.Config{
 		Node: s.node,
 		Self: s.self, Name: s.cfg.Name, Client: s.listeners.client, HTTP: s.listeners.http, ProbesOnly: s.cfg.ProbesOnly(), Keys: s.cfg.clientKeys,
@@ -275,7 +280,11 @@ func (s *start) startTasks() {
 	m, cfg, o, node, limit, log := s.member, s.cfg, s.origin, s.node, s.limit, s.log // they must not keep s
 	var settling context.Context
 	settling, m.unsettle = context.WithCancel(context.Background())
-	m.settled.Go(func() { m.settle(settling, cfg, o) })
+	if cfg.seat == nil {
+		m.settled.Go(func() { m.settle(settling, cfg, o) })
+	} else {
+		m.settled.Go(func() { node.open(settling) })
+	}
 	m.settled.Go(func() { m.noteReady(settling) })
 	m.settled.Go(func() { m.watchRestored(settling) })
 	m.settled.Go(func() { m.keepFilesFitting(settling) })
@@ -289,7 +298,7 @@ func (s *start) startTasks() {
 
 // announce tells commands on this machine, the log and systemd that the member serves.
 func (s *start) announce() {
-	if s.cfg.AdvertiseClient != "" {
+	if s.cfg.AdvertiseClient != "" && s.cfg.seat == nil {
 		s.announced = cli.Announce(endpoint.First(s.cfg.AdvertiseClient))
 	}
 	if !s.ready || s.host.Err() != nil {

@@ -19,17 +19,17 @@ type node struct {
 	opened chan struct{} // closed once writes are taken
 }
 
-// newNode returns the node of a member. That of a voter with a list takes writes only after open.
+// newNode returns the node of a member. That of a voter with a list or a seat takes writes only after open.
 func (m *member) newNode() *node {
 	n := &node{service.FromHost(m.host), m, make(chan struct{})}
-	if !m.cfg.listedVoter() {
+	if !m.cfg.listedVoter() && m.cfg.seat == nil {
 		close(n.opened)
 	}
 	return n
 }
 
 // listedVoter reports whether this is a voter of veche elect that would found a cluster on an empty disk.
-func (c *setup) listedVoter() bool { return c.Embedded && c.InitialCluster != "" }
+func (c *setup) listedVoter() bool { return c.Embedded && c.InitialCluster != "" && c.seat == nil }
 
 // Propose waits until the cluster is opened, so that no token is given out before.
 func (n *node) Propose(ctx context.Context, command []byte) (host.Result, error) {
@@ -61,7 +61,7 @@ func (n *node) open(ctx context.Context) {
 		if err == nil && (opener == "" || opener == n.m.self.String()) {
 			err = n.claim(ctx)
 		}
-		if wait < openingPauseMax && 2*wait >= openingPauseMax && ctx.Err() == nil {
+		if wait < openingPauseMax && 2*wait >= openingPauseMax && ctx.Err() == nil && n.m.cfg.seat == nil {
 			n.warnUnopened(opener, err)
 		}
 		select {
@@ -71,6 +71,7 @@ func (n *node) open(ctx context.Context) {
 		}
 	}
 	close(n.opened)
+	n.m.cfg.seat.wake()
 }
 
 // claim opens the cluster, unless another voter is doing so.
@@ -79,7 +80,11 @@ func (n *node) claim(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, command := range lineage.Opening(n.m.self, &res.Txn, datadir.DateOf(time.Now())) {
+	first := datadir.DateOf(time.Now())
+	if seat := n.m.cfg.seat; seat != nil {
+		first = max(first, lineage.Date(seat.Floor))
+	}
+	for _, command := range lineage.Opening(n.m.self, &res.Txn, first) {
 		if _, err := n.execute(ctx, command); err != nil {
 			return err
 		}

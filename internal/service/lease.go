@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"math/rand/v2"
+	"time"
 
 	"veche/host"
 	"veche/internal/lapse"
@@ -22,6 +23,10 @@ type Grant struct {
 // Grant creates a lease, and draws its id if that is 0. It lasts millis unless that is 0 or
 // a member is too old for it, and otherwise seconds.
 func (s *Service) Grant(ctx context.Context, id store.Lease, seconds int64, millis store.Time) (Grant, error) {
+	if n, limits := s.cfg.Node.(interface{ LeaseMax() time.Duration }); limits && n.LeaseMax() != 0 &&
+		(seconds > int64(n.LeaseMax().Seconds()) || int64(millis) > n.LeaseMax().Milliseconds()) {
+		return Grant{}, store.ErrLeaseTTL
+	}
 	if id == 0 {
 		id = store.Lease(1 + rand.Int64N(math.MaxInt64))
 	}

@@ -1,0 +1,120 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"time"
+
+	"veche/host"
+	"veche/internal/config"
+	"veche/internal/endpoint"
+	"veche/internal/muster"
+	"veche/internal/service"
+	"veche/raft"
+	"veche/secure"
+	"veche/wal"
+)
+
+// seatDrainMax is how long the requests at a seat's server may take to end. Their clients move to another voter.
+const seatDrainMax = 100 * time.Millisecond
+
+// A Seat is what an ephemeral candidate gives to the server that it runs for a while. That server neither
+// joins nor opens ports by itself.
+type Seat struct {
+	muster.Seat
+	Dir  string
+	Addr string // for peers and clients
+	Keys *secure.Keys
+	// The server closes these listeners. HTTP may be nil.
+	Peer, Client, HTTP net.Listener
+	// Changed gets a value, if it has room, after Raft has decided something.
+	Changed chan<- struct{}
+}
+
+func (s *Seat) listeners() listeners {
+	shown := map[string]string{"listen-peer": s.Addr, "listen-client": s.Addr}
+	if s.HTTP != nil {
+		shown["listen-http"] = s.HTTP.Addr().String()
+	}
+	return listeners{peer: s.Peer, client: s.Client, http: s.HTTP, requests: endpoint.NewHandover(s.Peer.Addr()), shown: shown}
+}
+
+// wake signals Changed. s may be nil.
+func (s *Seat) wake() {
+	if s == nil {
+		return
+	}
+	select {
+	case s.Changed <- struct{}{}:
+	default:
+	}
+}
+
+// seatOrigin is whoAmI for a server with a Seat.
+func (c *setup) seatOrigin(known bool) *origin {
+	return &origin{id: wal.Identity{Member: c.seat.ID, Name: c.Name, Token: c.ClusterToken}, known: known, initial: c.seat.Config.Clone(), cluster: c.seat.Cluster}
+}
+
+// LeaseMax returns the longest TTL that this server grants, or 0 for no limit. A cluster that begins again waits for no longer.
+func (n *node) LeaseMax() time.Duration {
+	if n.m.cfg.seat == nil {
+		return 0
+	}
+	return time.Duration(muster.TTLMax) * time.Millisecond
+}
+
+// Seated is the server of a Seat.
+type Seated struct{ m *member }
+
+// TakeSeat starts a server. settings must have Ephemeral set and be checked.
+func TakeSeat(ctx context.Context, settings *config.Config, seat Seat, log *slog.Logger) (*Seated, error) {
+	own := *settings
+	own.DataDir, own.AdvertisePeer, own.AdvertiseClient = seat.Dir, seat.Addr, seat.Addr
+	own.InitialCluster, own.Peers, own.Join, own.Seeds = "", nil, "", nil
+	own.Found = seat.Cluster == raft.ClusterID{} && len(seat.Config.Voters) == 1
+	own.LifeLanes = false // the candidate has read from each connection, which hides whether it is direct
+	cfg := newSetup(&own)
+	cfg.seat = &seat
+	m, err := startMember(ctx, cfg, log)
+	if err != nil {
+		return nil, err
+	}
+	return &Seated{m}, nil
+}
+
+// State returns the state of the member.
+func (s *Seated) State() muster.Local {
+	status := s.m.host.Status()
+	l := muster.Local{Status: status.Status, At: status.At}
+	select {
+	case <-s.m.opened:
+		l.Opened = true
+	default:
+	}
+	s.m.host.View(func(sm host.StateMachine) { l.Revision = int64(service.StoreOf(sm).Revision()) })
+	return l
+}
+
+// Change changes the members, if this one leads.
+func (s *Seated) Change(ctx context.Context, changes []raft.Change) error {
+	_, err := s.m.host.Change(ctx, changes)
+	return err
+}
+
+// Done returns a channel that is closed when the member has stopped.
+func (s *Seated) Done() <-chan struct{} { return s.m.host.Done() }
+
+// Stop ends the member at once, and then its server. It returns an error if the member had failed. A removal is no failure.
+func (s *Seated) Stop() error {
+	ctx, cancel := context.WithTimeout(context.Background(), seatDrainMax)
+	defer cancel()
+	_ = s.m.host.Stop(ctx) // close returns its error
+	s.m.endTasks()
+	err := s.m.close(ctx)
+	if errors.Is(err, host.ErrRemoved) || errors.Is(err, host.ErrNotMember) {
+		return nil
+	}
+	return err
+}
