@@ -1,9 +1,11 @@
 package etcdclient
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -25,6 +27,7 @@ type Client struct {
 	ctx       context.Context // ends with Close
 	cancel    context.CancelFunc
 	began     time.Time
+	roams     bool // see AmongVoters
 
 	mu       sync.Mutex // guards: the rest
 	identity election.Identity
@@ -48,7 +51,9 @@ func newClient(endpoints []*endpoint, patience time.Duration, log *slog.Logger) 
 
 // Over returns a client of a server in this process.
 func Over(name string, conn *grpc.ClientConn, patience time.Duration, log *slog.Logger) *Client {
-	return newClient([]*endpoint{{name: name, conn: conn, inside: true}}, patience, log)
+	e := &endpoint{conn: conn, inside: true}
+	e.addr.Store(&name)
+	return newClient([]*endpoint{e}, patience, log)
 }
 
 // Dial returns a client of some addresses, with the keys of ctx. It succeeds if none answers. Unless
@@ -99,7 +104,7 @@ func (c *Client) survey(ctx context.Context) error {
 			defer time.AfterFunc(c.patience, cancel).Stop()
 		case a.cluster != first.cluster:
 			return cli.Usagef("the endpoints %s and %s belong to different clusters, which would each elect a master; name those of one",
-				c.endpoints[first.at].name, c.endpoints[a.at].name)
+				c.endpoints[first.at].name(), c.endpoints[a.at].name())
 		}
 	}
 	return nil
@@ -130,14 +135,19 @@ func (c *Client) Probe(ctx context.Context, quiet time.Duration) error {
 		if !due {
 			continue
 		}
-		_, err := Call(ctx, c, func(ctx context.Context, conn Conn) (*pb.MemberListResponse, error) {
-			return pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
-		})
-		if err != nil {
+		if err := c.Confirm(ctx); err != nil {
 			return err
 		}
 	}
 	return ctx.Err()
+}
+
+// Confirm returns once a majority of the cluster has answered.
+func (c *Client) Confirm(ctx context.Context) error {
+	_, err := Call(ctx, c, func(ctx context.Context, conn Conn) (*pb.MemberListResponse, error) {
+		return pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
+	})
+	return err
 }
 
 // note records an attempt at an endpoint, or its failure.
@@ -157,14 +167,16 @@ func (c *Client) noteAnswer(at int, began time.Time) {
 	c.pace.RoundTrip(election.Time(c.answered.Sub(began)))
 	c.endpoints[at].standing.answers(began, c.answered)
 	if at != c.current && c.endpoints[c.current].standing.yields(began, c.answered, c.patience) {
-		c.log.Info("moved to another endpoint", "from", c.endpoints[c.current].name, "to", c.endpoints[at].name)
+		if from := c.endpoints[c.current].name(); from != "" {
+			c.log.Info("moved to another endpoint", "from", from, "to", c.endpoints[at].name())
+		}
 		c.current = at
 		if c.watches != nil {
 			c.watches.cancel()
 		}
 	}
 	if !c.warned.IsZero() {
-		c.log.Info("the service answers again", "endpoint", c.endpoints[at].name)
+		c.log.Info("the service answers again", "endpoint", c.endpoints[at].name())
 		c.warned, c.trouble, c.resumed = time.Time{}, "", c.answered
 	}
 }
@@ -181,7 +193,7 @@ func (c *Client) noteSilence(since time.Time, errs []error) {
 	if c.answered.After(since) && time.Since(c.answered) < max(warnAfter, 4*c.patience) {
 		text, warned = "a request keeps failing", &c.failed
 	}
-	if time.Since(since) < warnAfter || time.Since(*warned) < warnEvery {
+	if time.Since(since) < warnAfter || time.Since(*warned) < warnEvery || c.vacant() { // then the candidate says why
 		return
 	}
 	*warned, c.trouble = time.Now(), text+": "+c.describe(errs)
@@ -196,14 +208,14 @@ func (c *Client) Trouble() string {
 }
 
 // describe returns what went wrong at each endpoint.
-func (c *Client) describe(errs []error) (text string) {
+func (c *Client) describe(errs []error) string {
+	var parts []string
 	for i, e := range c.endpoints {
-		if i > 0 {
-			text += "; "
+		if e.name() != "" {
+			parts = append(parts, fmt.Sprintf("%s: %s", e.name(), e.explain(errs[i])))
 		}
-		text += fmt.Sprintf("%s: %s", e.name, e.explain(errs[i]))
 	}
-	return text
+	return cmp.Or(strings.Join(parts, "; "), errVacant.Error())
 }
 
 // pause waits, and reports false if ctx ends first.

@@ -19,7 +19,7 @@ import (
 
 // endpoint is the client address of a member.
 type endpoint struct {
-	name     string
+	addr     atomic.Pointer[string] // empty if it is vacant; see SetVoters
 	conn     *grpc.ClientConn
 	keys     bool
 	inside   bool                     // the server is in this process
@@ -30,19 +30,28 @@ type endpoint struct {
 	verdict  election.Verdict         // on its latest answer; guarded by Client.mu
 }
 
+func (e *endpoint) name() string { return *e.addr.Load() }
+
 func dialEndpoint(ctx context.Context, addr string) (*endpoint, error) {
 	keys := secure.FromContext(ctx)
-	e := &endpoint{name: addr, keys: keys != nil}
+	e := &endpoint{keys: keys != nil}
+	e.addr.Store(&addr)
 	dial := keys.URLDialer((&net.Dialer{}).DialContext, "h2")
 	var err error
-	e.conn, err = cli.DialBy(addr, func(ctx context.Context, network, addr string) (net.Conn, error) {
+	e.conn, err = cli.DialBy(addr, func(ctx context.Context, network, _ string) (net.Conn, error) {
+		addr := e.name()
+		if addr == "" {
+			return nil, errVacant
+		}
 		conn, err := dial(ctx, network, addr)
 		if err != nil {
 			e.refusal.Store(nil)
 			return nil, err
 		}
 		s := &socket{Conn: conn, endpoint: e}
-		e.socket.Store(s)
+		if e.socket.Store(s); e.name() != addr {
+			s.Close()
+		}
 		return s, nil
 	}, append(cli.Login(ctx), grpc.WithConnectParams(grpc.ConnectParams{
 		// Hundreds of stewards may have lost the same server, and must not load its machine or their own.
@@ -65,7 +74,7 @@ func (e *endpoint) hangUpIfSilent(since time.Time) {
 // refuses reports whether an error will come again until an operator acts.
 func (e *endpoint) refuses(err error) bool {
 	switch status.Code(err) {
-	case codes.PermissionDenied, codes.Unauthenticated, codes.InvalidArgument, codes.Unimplemented:
+	case codes.PermissionDenied, codes.Unauthenticated, codes.InvalidArgument, codes.OutOfRange, codes.Unimplemented:
 		return true
 	case codes.Unavailable:
 		return e.refusal.Load() != nil

@@ -120,10 +120,13 @@ func (k checked) check(reply any, least int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	known := c.identity.Known
+	if c.roams && h.GetClusterId() != known.Cluster { // SetVoters alone chooses the cluster
+		return status.Error(codes.Unavailable, "it belongs to another cluster")
+	}
 	verdict := c.identity.Check(election.Time(time.Since(c.began)),
 		election.Header{Endpoint: k.at, Cluster: h.GetClusterId(), Revision: h.GetRevision(), Least: least})
 	if verdict == election.Followed {
-		c.log.Warn("following a cluster that was restored or recovered", "endpoint", e.name,
+		c.log.Warn("following a cluster that was restored or recovered", "endpoint", e.name(),
 			"from", fmt.Sprintf("%016x", known.Cluster), "to", fmt.Sprintf("%016x", h.GetClusterId()), "revision", h.GetRevision())
 		if c.current = k.at; c.watches != nil {
 			c.watches.cancel()
@@ -137,7 +140,7 @@ func (k checked) check(reply any, least int64) error {
 		s.cluster.Store(0)
 	}
 	if verdict != logged {
-		c.log.Warn("refusing an endpoint", "endpoint", e.name, "why", why)
+		c.log.Warn("refusing an endpoint", "endpoint", e.name(), "why", why)
 	}
 	// The steward goes on trying. If it exited, its supervisor would start one that knows nothing.
 	return status.Error(codes.Unavailable, why)

@@ -1,0 +1,73 @@
+package etcdclient
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// votersMax is how many voters a cluster of ephemeral candidates has.
+const votersMax = 5
+
+var errVacant = errors.New("no voter is known")
+
+// AmongVoters returns a client of voters that come and go, with the keys of ctx. It has none before SetVoters is called.
+func AmongVoters(ctx context.Context, patience time.Duration, log *slog.Logger) (*Client, error) {
+	c := newClient(nil, patience, log)
+	c.roams = true
+	for range votersMax {
+		e, err := dialEndpoint(ctx, "")
+		if err != nil {
+			c.Close()
+			return nil, err
+		}
+		c.endpoints = append(c.endpoints, e)
+	}
+	return c, nil
+}
+
+// SetVoters says which cluster to use, and where its voters are. Connections to those that remain stay open. The caller
+// answers for it that an earlier cluster has ended. The client still refuses a cluster whose tokens would fall.
+func (c *Client) SetVoters(cluster uint64, addrs []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if known := c.identity.Cluster; known != cluster && known != 0 {
+		c.log.Warn("the cluster has begun again; all values that were stored in it are lost")
+	}
+	if c.identity.Cluster = cluster; c.vacant() {
+		c.resumed = time.Now() // no request was late so far
+	}
+	fresh := slices.DeleteFunc(slices.Clone(addrs), func(addr string) bool {
+		return slices.ContainsFunc(c.endpoints, func(e *endpoint) bool { return e.name() == addr })
+	})
+	rand.Shuffle(len(fresh), func(i, j int) { fresh[i], fresh[j] = fresh[j], fresh[i] }) // so that clients spread out
+	for i := range c.endpoints {
+		e := c.endpoints[(c.current+i)%len(c.endpoints)] // the current one is filled first
+		switch {
+		case slices.Contains(addrs, e.name()):
+		case len(fresh) > 0:
+			e.moveTo(fresh[0])
+			fresh = fresh[1:]
+		case e.name() != "":
+			e.moveTo("")
+		}
+	}
+}
+
+// moveTo makes the endpoint that of another address, or vacant. The caller holds Client.mu.
+func (e *endpoint) moveTo(addr string) {
+	e.addr.Store(&addr)
+	e.standing = standing{}
+	if s := e.socket.Load(); s != nil {
+		s.Close()
+	}
+	e.conn.ResetConnectBackoff()
+}
+
+// vacant reports whether no endpoint has an address.
+func (c *Client) vacant() bool {
+	return !slices.ContainsFunc(c.endpoints, func(e *endpoint) bool { return e.name() != "" })
+}
