@@ -34,6 +34,7 @@ With --stdio, hold elections for the program that started this one.
 
 With --endpoints the election is held in a running cluster. With --peers the candidates are
 the cluster, and no other server is needed; start all of them the first time.
+With --ephemeral they may come and go, as containers do, and be found by DNS.
 Beyond one machine they need a shared secret in VECHE_SECRET, or certificates in --tls.
 
 The command gets VECHE_ELECTION and the fencing token VECHE_TOKEN. It receives SIGTERM, and
@@ -44,6 +45,7 @@ refuses, or the voter has failed; 75: the term was lost under --once, or the ste
 killed; 124: --wait is over; 126, 127: the command cannot be run, or was not found.`
 
 const electExample = `  veche elect job --name a --peers a=h1:7000,b=h2:7000,c=h3:7000 --tls certs/a -- ./scheduler
+  veche elect job --ephemeral --peers dns:app.internal:7000 --secret-file veche.secret -- ./scheduler
   veche elect backup --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once --wait 1m -- ./backup`
 
 // voterFlags are the settings of veche serve that veche elect offers with --peers.
@@ -62,8 +64,9 @@ type electCall struct {
 	keys                              cli.Keys
 	stdio, killOverdue                bool
 
-	voter    config.Config
-	settings *pflag.FlagSet // of the voter
+	ephemeral ephemeralFlags
+	voter     config.Config
+	settings  *pflag.FlagSet // of the voter
 }
 
 func electCommand() *cobra.Command {
@@ -82,7 +85,8 @@ func electCommand() *cobra.Command {
 	fs.StringVar(&e.Value, "value", "", "what observers see of this candidate, such as its address (default: its name)")
 	fs.StringVar(&e.endpoints, "endpoints", "", "client addresses of the cluster's members, comma-separated (default: the servers on this machine)")
 	fs.StringVar(&e.clusterID, "cluster-id", "", "with --endpoints: use only this cluster, or one that is restored from it (default: the first that answers)")
-	fs.StringVar(&e.peers, "peers", "", "be a voter of a cluster of these candidates, as name=host:port,…")
+	fs.StringVar(&e.peers, "peers", "", "be a voter of a cluster of these candidates, as name=host:port,…; with --ephemeral also dns:NAME:PORT")
+	e.ephemeral.declare(fs)
 	cli.KeysFlag(fs, &e.keys)
 	fs.DurationVar(&e.TTL, "ttl", steward.DefaultTTL, "how long a lost machine remains master; at least 500ms")
 	fs.DurationVar(&e.Grace, "grace", 0, "time for a job to end when its term is lost; at most a quarter of --ttl (default: a tenth)")
@@ -161,7 +165,11 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 	defer relay.Flush(e.Log, relay.FlushMax)
 	ctx := api.WithUser(cmd.Context(), user)
 	if e.Voter == nil {
-		keys, err := e.keys.Open(e.Log)
+		open := e.keys.Open
+		if e.Ephemeral != nil {
+			open = e.voter.OpenOwnKeys
+		}
+		keys, err := open(e.Log)
 		if err != nil {
 			return err
 		}
@@ -219,9 +227,13 @@ func (e *electCall) checkService(fs *pflag.FlagSet) (err error) {
 		return cli.Usagef("the list of --peers or --endpoints is empty")
 	case votes && fs.Changed("cluster-id"):
 		return cli.Usagef("--cluster-id needs --endpoints; a voter knows its cluster from its data directory")
-	case votes:
+	}
+	if err := e.checkEphemeral(fs); err != nil {
+		return err
+	}
+	if fs.Changed("peers") || fs.Changed("join") {
 		err = e.checkVoter(fs)
-	default:
+	} else {
 		err = e.checkEndpoints(fs)
 	}
 	if !fs.Changed("value") {
@@ -296,6 +308,10 @@ func (e *electCall) checkVoter(fs *pflag.FlagSet) (err error) {
 		return err
 	}
 	e.name = cmp.Or(e.voter.Name, e.voter.DataDir)
+	if e.ephemeral.on {
+		e.Ephemeral = e.startEphemeral
+		return nil
+	}
 	e.Voter = func(ctx context.Context) (steward.Voter, *grpc.ClientConn, error) {
 		v, err := daemon.Embed(ctx, &e.voter, e.Log)
 		if err != nil {

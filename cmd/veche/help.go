@@ -33,6 +33,7 @@ var electGroups = []flagGroup{
 	{"The job", "grace contain check check-* stdio kill-overdue"},
 	{"Using a running cluster", "endpoints cluster-id"},
 	{"Being the cluster", "peers " + strings.Join(voterFlags, " ")},
+	{"Candidates that come and go", "ephemeral expect dns-delay"},
 	{"TLS and users", "secret-file tls cacert cert key insecure-skip-tls-verify user password"},
 	{"Logging", "log-*"},
 }

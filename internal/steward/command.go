@@ -103,6 +103,7 @@ func (c *command) signal(sig syscall.Signal) {
 	case c.token != 0:
 		if ends {
 			c.leaving, c.excused = true, election.Never // a server closes its port first
+			c.retire()
 		}
 		c.gate.Signal(sig, ends)
 	case ends || (sig == syscall.SIGHUP && c.terminal): // for a daemon, SIGHUP means reload

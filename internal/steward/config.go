@@ -59,6 +59,8 @@ type Config struct {
 	TellKnown bool           // the application has asked for known lines
 	// Voter, if not nil, starts a server in this process, which is used instead of Endpoints.
 	Voter func(context.Context) (Voter, *grpc.ClientConn, error)
+	// Ephemeral, if not nil, starts a candidate in this process, which calls voters with the cluster to use instead.
+	Ephemeral func(ctx context.Context, voters func(cluster uint64, addrs []string)) (Candidate, error)
 
 	Log *slog.Logger // must not block
 }
@@ -67,6 +69,14 @@ type Config struct {
 type Voter interface {
 	Done() <-chan struct{}
 	Leave() error
+}
+
+// Candidate is what an ephemeral candidate does besides its elections: it finds the cluster, and at times votes in it.
+type Candidate interface {
+	Ready() (ready bool, why string)
+	// Retire begins to hand the vote over, and Leave completes that.
+	Retire()
+	Leave()
 }
 
 // CheckSettings refuses settings that cannot work, and fills in defaults.

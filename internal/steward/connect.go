@@ -3,6 +3,7 @@ package steward
 import (
 	"cmp"
 	"errors"
+	"time"
 
 	"veche/internal/cli"
 	"veche/internal/election"
@@ -14,6 +15,10 @@ import (
 func (l *loop) connect() {
 	patience := l.cfg.TTL / etcdclient.PatiencesInTTL
 	connected := func(c *etcdclient.Client) { l.post(func() { l.client = c; l.job.connected() }) }
+	if l.cfg.Ephemeral != nil {
+		l.failUnlessEnded(l.ctx, l.roam(patience, connected))
+		return
+	}
 	if l.cfg.Voter == nil {
 		id := election.Identity{Known: l.cfg.Known, Wait: election.Time(l.cfg.TTL)}
 		c, err := etcdclient.Dial(l.ctx, l.cfg.Endpoints, id, patience, l.cfg.Log)
@@ -43,6 +48,34 @@ func (l *loop) connect() {
 		if err := voter.Leave(); err != nil {
 			l.cfg.Log.Error("the voter has failed", "err", err)
 		}
+	}
+}
+
+// roam is connect for an ephemeral candidate.
+func (l *loop) roam(patience time.Duration, connected func(*etcdclient.Client)) error {
+	c, err := etcdclient.AmongVoters(l.ctx, patience, l.cfg.Log)
+	if err != nil {
+		return err
+	}
+	candidate, err := l.cfg.Ephemeral(l.ctx, c.SetVoters)
+	if err != nil {
+		c.Close()
+		return voterError(err)
+	}
+	defer candidate.Leave()
+	defer c.Close()
+	if keys := secure.FromContext(l.ctx); keys != nil {
+		go keys.Watch(l.ctx)
+	}
+	l.post(func() { l.candidate = candidate })
+	connected(c)
+	return c.Probe(l.ctx, l.cfg.TTL/2)
+}
+
+// retire has an ephemeral candidate hand its vote over while its job ends, in case it is killed before that is done.
+func (l *loop) retire() {
+	if l.candidate != nil {
+		l.candidate.Retire()
 	}
 }
 

@@ -157,6 +157,11 @@ func (h *history) standing(name string) string {
 	if s := h.queues[name]; s != nil && len(s.queue) > 0 && s.queue[0].Lease != h.lease.id {
 		return fmt.Sprintf("the master is %q", s.queue[0].Value)
 	}
+	if h.candidate != nil {
+		if ready, why := h.candidate.Ready(); !ready {
+			return why
+		}
+	}
 	if h.client != nil && h.client.Trouble() != "" {
 		return h.client.Trouble()
 	}

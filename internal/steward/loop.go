@@ -35,13 +35,14 @@ type loop struct {
 
 	cleanups sync.WaitGroup // goroutines that have something to undo when ctx ends
 
-	client  *etcdclient.Client // nil until the job is connected
-	lease   leaseRequests
-	pace    election.Pace
-	removes slots
-	lookups slots
-	watches map[etcdclient.Subject]*watch
-	history *history
+	client    *etcdclient.Client // nil until the job is connected
+	candidate Candidate          // nil unless it is ephemeral, and connected
+	lease     leaseRequests
+	pace      election.Pace
+	removes   slots
+	lookups   slots
+	watches   map[etcdclient.Subject]*watch
+	history   *history
 
 	excused election.Time // health checks that begin before it cannot fail
 	closed  bool

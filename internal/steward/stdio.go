@@ -23,7 +23,7 @@ type stdio struct {
 	killOverdue bool
 	programs    *programs
 
-	ready   chan struct{} // closed when lines can be carried out
+	usable  chan struct{} // closed when lines can be carried out
 	greeted bool
 	muted   bool              // an answer was dropped
 	app     *process.Ancestor // nil without proof of its death
@@ -50,7 +50,7 @@ func Stdio(ctx context.Context, cfg Config, killOverdue bool) error {
 			return cli.Usagef("--check: %v", err)
 		}
 	}
-	s := &stdio{loop: newLoop(cfg, false), killOverdue: killOverdue, ready: make(chan struct{}), views: map[etcdclient.Subject]*view{}}
+	s := &stdio{loop: newLoop(cfg, false), killOverdue: killOverdue, usable: make(chan struct{}), views: map[etcdclient.Subject]*view{}}
 	s.out = newOutput(os.Stdout, func() {
 		s.muted = true
 		s.fail(cli.Usagef("the application does not read the steward's output"))
@@ -95,7 +95,7 @@ func (s *stdio) read(in io.Reader) {
 			lines <- func() { s.handle(line, whole) }
 		}
 	}()
-	<-s.ready
+	<-s.usable
 	for f := range lines {
 		s.post(f)
 	}
@@ -124,7 +124,7 @@ func readLine(r *bufio.Reader) (line []byte, whole bool, err error) {
 
 func (s *stdio) connected() {
 	s.observer = etcdclient.NewObserver(s.client, s.cfg.TTL)
-	close(s.ready)
+	close(s.usable)
 }
 
 func (s *stdio) stepped() {

@@ -29,6 +29,7 @@ var forms = map[string][]string{
 	"join":      {"E", "[VALUE]"},
 	"withdraw":  {"E"},
 	"ask":       {"N"},
+	"ready":     {"N"},
 	"stopping":  {"E", "TOKEN"},
 	"done":      {"E", "TOKEN"},
 	"program":   {"E", "TOKEN", "PID", "TAG"},
@@ -131,6 +132,8 @@ func (s *stdio) carryOut(m message) error {
 		if s.history.asked = now(); !s.muted {
 			s.out.line("valid", m.n, strconv.FormatInt(s.rules.Ask(now()), 10))
 		}
+	case "ready":
+		s.ready(m.n)
 	case "stopping":
 		s.rules.Stopping(m.election, m.token)
 	case "done":

@@ -1,0 +1,61 @@
+package main
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"veche/internal/cli"
+	"veche/internal/config"
+	"veche/internal/ephemeral"
+	"veche/internal/muster"
+	"veche/internal/steward"
+)
+
+// ephemeralFlags are the flags of veche elect for candidates that come and go.
+type ephemeralFlags struct {
+	on bool
+	config.Ephemeral
+}
+
+func (f *ephemeralFlags) declare(fs *pflag.FlagSet) {
+	fs.BoolVar(&f.on, "ephemeral", false, "with --peers or --join: candidates come and go, and keep nothing across a restart; the cluster chooses its voters")
+	fs.IntVar(&f.Expect, "expect", 0, "with --ephemeral: how many candidates a new cluster waits for; from 5 on it has five voters, otherwise three (default: 3, or all of a list)")
+	fs.DurationVar(&f.Delay, "dns-delay", config.DefaultDNSDelay, "with --peers dns:NAME:PORT: how long it can take until every answer of DNS lists a candidate that has started")
+}
+
+// checkEphemeral checks the flags of ephemeral candidates, and gives them to the voter.
+func (e *electCall) checkEphemeral(fs *pflag.FlagSet) (err error) {
+	f, byDNS := &e.ephemeral, config.IsDNSName(e.peers)
+	ttlMax := time.Duration(muster.TTLMax) * time.Millisecond
+	switch {
+	case !f.on && byDNS:
+		return cli.Usagef("--peers %s needs --ephemeral; candidates that keep their disks need a list, as name=host:port,…", e.peers)
+	case !f.on && fs.Changed("expect"):
+		return cli.Usagef("--expect needs --ephemeral")
+	case !byDNS && fs.Changed("dns-delay"):
+		return cli.Usagef("--dns-delay needs --ephemeral, and --peers dns:NAME:PORT")
+	case !f.on:
+		return nil
+	case e.peers == "" && e.voter.Join == "":
+		return cli.Usagef("--ephemeral needs --peers or --join; candidates with --endpoints can come and go without it")
+	case fs.Changed("expect") && f.Expect == 0:
+		return cli.Usagef("--expect is 0; a cluster needs at least one candidate")
+	case e.TTL > ttlMax:
+		return cli.Usagef("--ttl is %v, and with --ephemeral it is at most %v, since a new cluster waits that long for an earlier master", e.TTL, ttlMax)
+	case !byDNS:
+		f.Delay = 0
+	default:
+		if f.DNS, err = config.ParseDNSName(e.peers); err != nil {
+			return cli.Usagef("--peers is %q: %v", e.peers, err)
+		}
+		e.peers = ""
+	}
+	e.voter.Ephemeral = &f.Ephemeral
+	return nil
+}
+
+func (e *electCall) startEphemeral(ctx context.Context, voters func(cluster uint64, addrs []string)) (steward.Candidate, error) {
+	return ephemeral.Start(ctx, &e.voter, voters, e.Log)
+}

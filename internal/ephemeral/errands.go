@@ -1,0 +1,87 @@
+package ephemeral
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"veche/internal/muster"
+)
+
+// runErrands asks whom the rules name, until the candidate ends.
+func (n *Node) runErrands() {
+	for pause := errandPauseMin; ; {
+		var errand muster.Errand
+		var stamp muster.Stamp
+		n.step(func(now muster.Time) { errand, stamp = n.rules.Errand(now), n.rules.Stamp(now) })
+		ctx, cancel := n.whileCurrent(errand.Purpose, stamp)
+		began, led := time.Now(), false
+		if errand.Purpose == muster.Muster {
+			n.muster(ctx, errand.Pledge)
+		} else if replies := n.askAll(ctx, errand.To, request{Holds: errand.Purpose == muster.Follow}); ctx.Err() == nil {
+			n.step(func(muster.Time) { n.rules.Done(errand, replies) })
+			led = errand.Purpose == muster.Follow && replies[0].Card.Leads
+		}
+		switch {
+		case errand.Purpose == muster.Call:
+			n.pause(callEvery, ctx.Done())
+		case led, stamp.Leader != "" && ctx.Err() != nil:
+			pause = errandPauseMin
+		default:
+			n.pause(pause, ctx.Done())
+			pause = min(2*pause, errandPauseMax)
+		}
+		if cancel(); !n.pause(time.Millisecond-time.Since(began), nil) {
+			return
+		}
+	}
+}
+
+// whileCurrent returns a context that ends when an errand is outdated.
+func (n *Node) whileCurrent(purpose muster.Purpose, given muster.Stamp) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(n.ctx)
+	go func() {
+		defer cancel()
+		for {
+			stamp, changed := n.watchStamp()
+			if given.Outdated(purpose, stamp) {
+				return
+			}
+			select {
+			case <-changed:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return ctx, cancel
+}
+
+// watchStamp returns the present stamp, and a channel that is closed when it may have changed.
+func (n *Node) watchStamp() (muster.Stamp, <-chan struct{}) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.stamp, n.changed
+}
+
+// muster makes one round of a Roll.
+func (n *Node) muster(ctx context.Context, pledge muster.RollID) {
+	asked, addrs, ok := n.query(ctx)
+	if !ok {
+		return
+	}
+	if replies := n.askAll(ctx, addrs, request{Pledge: pledge, patient: true}); ctx.Err() == nil {
+		n.step(func(now muster.Time) { n.rules.Round(asked, now, replies) })
+	}
+}
+
+// askAll asks some candidates at once.
+func (n *Node) askAll(ctx context.Context, addrs []string, q request) []muster.Reply {
+	replies := make([]muster.Reply, len(addrs))
+	var asks sync.WaitGroup
+	for i, addr := range addrs {
+		asks.Go(func() { replies[i] = n.ask(ctx, addr, q) })
+	}
+	asks.Wait()
+	return replies
+}

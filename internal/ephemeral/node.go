@@ -1,0 +1,150 @@
+package ephemeral
+
+import (
+	"context"
+	"encoding/binary"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+	"sync"
+	"time"
+
+	"veche/internal/config"
+	"veche/internal/muster"
+	"veche/internal/process"
+	"veche/secure"
+)
+
+// A Node is a running candidate.
+type Node struct {
+	cfg    *config.Config
+	log    *slog.Logger
+	keys   *secure.Keys
+	voters func(cluster uint64, addrs []string)
+	ports  *ports
+	client *http.Client // for Cards
+
+	ctx   context.Context // ends with Leave
+	stop  context.CancelFunc
+	tasks sync.WaitGroup
+	wake  chan struct{} // of tend
+
+	mu       sync.Mutex // guards: the rest; it is held while a server starts or stops
+	rules    *muster.Node
+	seat     seat
+	stamp    muster.Stamp
+	changed  chan struct{} // closed when stamp changes, or the seat
+	dnsError error         // of the latest query
+	report   report
+}
+
+func now() muster.Time { return 1 + muster.Time(process.Now().Milliseconds()) }
+
+// Start starts a candidate with the keys of ctx. settings must have Ephemeral set and be checked. voters is called
+// with the cluster that the candidate's steward is to use, and the addresses of its voters, whenever these may have changed.
+func Start(ctx context.Context, settings *config.Config, voters func(cluster uint64, addrs []string), log *slog.Logger) (_ *Node, err error) {
+	settings.LogNotes(log)
+	n := &Node{cfg: settings, log: log, keys: secure.FromContext(ctx), voters: voters, wake: make(chan struct{}, 1), changed: make(chan struct{})}
+	if n.ports, err = listen(ctx, settings, log); err != nil {
+		return nil, err
+	}
+	if n.seat.home, err = makeHome(settings, n.ports.peer.Addr()); err != nil {
+		n.ports.close()
+		return nil, err
+	}
+	e := settings.Ephemeral
+	n.rules = muster.NewNode(muster.Settings{
+		Config: muster.Config{Delay: muster.Time(e.Delay.Milliseconds()), TTLMax: muster.TTLMax, Expect: max(e.Expect, 1)},
+		Name:   settings.Name, Seeds: settings.Seeds,
+	}, 1+rand.Uint64N(1<<63), now())
+	n.client = newCardClient(n.keys)
+	n.ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
+	log.Info("listening for the other candidates", "peer", n.ports.peer.Addr().String(), "data", n.seat.home)
+	for _, task := range []func(){n.list, n.serve, n.runErrands, n.tend} {
+		n.tasks.Go(task)
+	}
+	return n, nil
+}
+
+// step calls f with the rules, and then does what follows from them.
+func (n *Node) step(f func(now muster.Time)) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.observe()
+	f(now())
+	reseated := n.reconcile()
+	if stamp := n.rules.Stamp(now()); stamp != n.stamp || reseated {
+		n.stamp = stamp
+		close(n.changed)
+		n.changed = make(chan struct{})
+		v := n.rules.View()
+		n.voters(binary.BigEndian.Uint64(v.Cluster[:]), v.Voters())
+		n.wakeUp()
+	}
+}
+
+func (n *Node) wakeUp() {
+	select {
+	case n.wake <- struct{}{}:
+	default:
+	}
+}
+
+// tend lets time pass for the rules, and has a leader change the members.
+func (n *Node) tend() {
+	for tick := time.Tick(tendEvery); ; {
+		n.step(func(now muster.Time) {
+			n.keepVoters(now)
+			n.logState(now)
+		})
+		select {
+		case <-tick:
+		case <-n.wake:
+		case <-n.ctx.Done():
+			return
+		}
+	}
+}
+
+// Retire has another candidate take over this one's vote, if there is one. It does not wait.
+func (n *Node) Retire() {
+	go n.step(func(muster.Time) { n.rules.Wants(muster.Retire) })
+}
+
+// Leave hands the vote over, and ends the candidate. It takes at most leaveMax for the first.
+func (n *Node) Leave() {
+	began, voted := time.Now(), false
+	var errand muster.Errand
+	n.step(func(now muster.Time) {
+		n.rules.Wants(muster.Leave)
+		voted, errand = n.seat.server != nil, n.rules.Errand(now)
+	})
+	if !voted && errand.Purpose == muster.Follow { // or the leader might still choose it
+		ctx, cancel := context.WithTimeout(n.ctx, farewellMax)
+		n.ask(ctx, errand.To[0], request{})
+		cancel()
+	}
+	for released := !voted; !released; time.Sleep(changePause / 4) {
+		if time.Since(began) > leaveMax {
+			n.log.Warn("no other candidate has taken over the vote; the cluster takes this voter for failed", "waited", leaveMax)
+			break
+		}
+		n.step(func(now muster.Time) { released = n.rules.Released(now) })
+	}
+	n.stop()
+	n.ports.close()
+	n.step(func(muster.Time) {}) // it ends the server
+	n.tasks.Wait()
+	n.client.CloseIdleConnections()
+	n.seat.removeHome()
+}
+
+// pause waits, and reports false if the candidate has ended.
+func (n *Node) pause(d time.Duration, until <-chan struct{}) bool {
+	select {
+	case <-time.After(d):
+	case <-until:
+	case <-n.ctx.Done():
+	}
+	return n.ctx.Err() == nil
+}

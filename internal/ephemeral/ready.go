@@ -1,0 +1,74 @@
+package ephemeral
+
+import (
+	"fmt"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"veche/internal/muster"
+)
+
+// readyPath is the route by which an orchestrator learns that it may replace the next candidate.
+const readyPath = "/readyz"
+
+// Ready reports whether this candidate votes or could take over a vote, and otherwise why not.
+func (n *Node) Ready() (ready bool, why string) {
+	state, why := n.present()
+	return state == muster.Ready, why
+}
+
+func (n *Node) present() (state muster.State, why string) {
+	n.step(func(now muster.Time) { state, why = n.state(now) })
+	return state, why
+}
+
+func (n *Node) state(now muster.Time) (muster.State, string) {
+	state, why := n.rules.State(now)
+	if state != muster.Ready && state != muster.Ending && n.dnsError != nil {
+		why += "; " + n.dnsError.Error()
+	}
+	return state, why
+}
+
+// serveReady answers without TLS, so it shows no names or addresses.
+func (n *Node) serveReady(w http.ResponseWriter, _ *http.Request) {
+	if state, _ := n.present(); state != muster.Ready {
+		texts := map[muster.State]string{muster.Starting: "starting", muster.Stuck: "cannot take part", muster.Ending: "shutting down"}
+		http.Error(w, "not ready: "+texts[state]+"; the log says more", http.StatusServiceUnavailable)
+		return
+	}
+	_, _ = fmt.Fprintln(w, "ok") // the orchestrator asks again
+}
+
+// report is what the log has said about the candidate's state.
+type report struct {
+	state  muster.State
+	since  time.Time // when that state began
+	logged time.Time // when it was logged last; zero if it was not
+	ready  bool      // the latest line said so
+}
+
+// logState logs when the candidate becomes ready, and repeats why it is not.
+func (n *Node) logState(now muster.Time) {
+	state, why := n.state(now)
+	r := &n.report
+	if state != r.state || r.since.IsZero() {
+		r.state, r.since, r.logged = state, time.Now(), time.Time{}
+	}
+	level, text := slog.LevelInfo, "not ready yet"
+	switch {
+	case state == muster.Ready && !r.ready:
+		r.ready = true
+		n.log.Info("ready", "votes", n.seat.server != nil, "voters", names(&n.rules.View().Config, n.rules.View().Config.Voters))
+		return
+	case state == muster.Ready, state == muster.Ending, time.Since(r.since) < reportAfter, time.Since(r.logged) < reportEvery:
+		return
+	case state == muster.Stuck && time.Since(r.since) < alarmAfter:
+		level, text = slog.LevelWarn, "this candidate cannot take part"
+	case state == muster.Stuck:
+		level, text = slog.LevelError, "this candidate cannot take part"
+	}
+	r.ready, r.logged = false, time.Now()
+	n.log.Log(n.ctx, level, text, "why", why)
+}

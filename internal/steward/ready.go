@@ -1,0 +1,35 @@
+package steward
+
+import (
+	"cmp"
+	"context"
+)
+
+// ready answers the line of that name: the steward is ready if a majority answers it, and its candidate, if that is ephemeral, is ready too.
+func (s *stdio) ready(n string) {
+	answer := func(ready bool, why string) {
+		s.post(func() {
+			if ready {
+				s.out.line("ready", n)
+			} else {
+				s.out.line("unready", n, why)
+			}
+		})
+	}
+	candidate := s.candidate
+	go func() {
+		if candidate != nil {
+			if ready, why := candidate.Ready(); !ready {
+				answer(false, why)
+				return
+			}
+		}
+		ctx, cancel := context.WithTimeout(s.ctx, min(s.cfg.TTL, attemptTime))
+		defer cancel()
+		if err := s.client.Confirm(ctx); err != nil {
+			answer(false, cmp.Or(s.client.Trouble(), "no majority of the cluster answers: "+err.Error()))
+			return
+		}
+		answer(true, "")
+	}()
+}
