@@ -20,7 +20,7 @@ const (
 	// hang is how long anything is awaited. The slowest is global, with up to 75 s for a frozen node.
 	hang = 2 * time.Minute
 	// logLines is how much of the candidates' output an error shows.
-	logLines = 60
+	logLines, fleetLogLines = 60, 300
 	// release is how long the steward of a killed node may take to exit.
 	release = 10 * time.Second
 	// defaultTTL is that of veche elect.
@@ -47,7 +47,7 @@ func main() {
 }
 
 func execute(ctx context.Context, args []string) error {
-	usage := errors.New("usage: takeover demo|bench [flags]")
+	usage := errors.New("usage: takeover demo|bench|deploys [flags]")
 	if len(args) == 0 {
 		return usage
 	}
@@ -59,6 +59,10 @@ func execute(ctx context.Context, args []string) error {
 		play = newDemo(flags).run
 	case "bench":
 		play = newBench(flags).run
+	case "deploys":
+		if play = newDeploys(flags).run; os.Getenv(insideVariable) == "" {
+			return isolate(ctx)
+		}
 	default:
 		return usage
 	}
