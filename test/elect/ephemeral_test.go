@@ -1,0 +1,325 @@
+package elect
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"veche/internal/testenv"
+)
+
+// A crew is ephemeral candidates with one secret. The list has a, b and c, at the first three addresses.
+type crew struct {
+	*stage
+	addrs  []string
+	secret string // as a variable
+}
+
+func newCrew(t *testing.T, addresses int) *crew {
+	s, addrs := emptyStage(t, addresses)
+	return &crew{s, addrs, "VECHE_SECRET=" + s.newSecret()}
+}
+
+func (c *crew) list() string {
+	return fmt.Sprintf("--peers=a=%s,b=%s,c=%s", c.addrs[0], c.addrs[1], c.addrs[2])
+}
+
+// candidate starts a steward for an application, which the test plays. It has said hello, and is in no queue.
+func (c *crew) candidate(name string, args ...string) *proc {
+	p := c.with(c.secret, append([]string{"elect", "--stdio", "--ephemeral", "--ttl=10s", "--data-dir=" + filepath.Join(c.dir, name), "--name=" + name}, args...)...)
+	p.say("hello 1 0")
+	p.out.await("hello 1")
+	return p
+}
+
+func (c *crew) founders() []*proc {
+	all := []*proc{c.candidate("a", c.list()), c.candidate("b", c.list()), c.candidate("c", c.list())}
+	c.awaitReady(0, 1, 2)
+	return all
+}
+
+func (c *crew) joiner(at, seed int) *proc {
+	return c.candidate(fmt.Sprint("j", at), "--listen-peer="+c.addrs[at], "--join="+c.addrs[seed])
+}
+
+// readiness returns the answer of the route, or the error.
+func (c *crew) readiness(at int) string {
+	res, err := (&http.Client{Timeout: hang}).Get("http://" + c.addrs[at] + "/readyz")
+	if err != nil {
+		return err.Error()
+	}
+	defer res.Body.Close()
+	body, _ := io.ReadAll(res.Body)
+	return fmt.Sprint(res.StatusCode, " ", strings.TrimSpace(string(body)))
+}
+
+func (c *crew) awaitReady(all ...int) {
+	c.Helper()
+	for _, at := range all {
+		if !testenv.Await(2*hang, 20*time.Millisecond, func() bool { return c.readiness(at) == "200 ok" }) {
+			c.Fatalf("candidate %d: %s", at, c.readiness(at))
+		}
+	}
+}
+
+// awaitVoters waits until the candidate at an address shows some voters and no other members, and returns their ids.
+func (c *crew) awaitVoters(at int, want string) (ids map[string]string) {
+	c.Helper()
+	var got []string
+	if !testenv.Await(hang, 200*time.Millisecond, func() bool {
+		var list []struct {
+			ID, Name string
+			Learner  bool
+		}
+		p := c.with(c.secret, "member", "list", "-o", "json", "--endpoints", c.addrs[at])
+		<-p.ended
+		_ = json.Unmarshal([]byte(strings.Join(collect(p.out), "")), &list)
+		got, ids = nil, map[string]string{}
+		for _, m := range list {
+			got, ids[m.Name] = append(got, m.Name+map[bool]string{true: " (learner)"}[m.Learner]), m.ID
+		}
+		slices.Sort(got)
+		return strings.Join(got, ",") == want
+	}) {
+		c.Fatalf("the members are %v, want %s", got, want)
+	}
+	return ids
+}
+
+func collect(s *stream) (lines []string) {
+	for line := range s.lines {
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// token has a candidate that never votes win an election, and returns its token.
+func (c *crew) token(seed int) int64 {
+	p := c.with(c.secret, "elect", "probe", "--ttl=10s", "--endpoints", c.addrs[seed], "--", "sh", "-c", "echo $VECHE_TOKEN")
+	defer p.exits(0)
+	return must(strconv.ParseInt(p.out.await(), 10, 64))
+}
+
+// quit ends a candidate as its application does.
+func (p *proc) quit() { p.in.Close(); p.exits(0) }
+
+// awaitUnready asks a steward until it gives a reason.
+func (p *proc) awaitUnready(parts ...string) {
+	p.t.Helper()
+	var got string
+	if !testenv.Await(hang, 50*time.Millisecond, func() bool {
+		p.say("ready 1")
+		got = strings.ReplaceAll(p.out.await("ready 1"), "%20", " ")
+		return strings.HasPrefix(got, "unready") && !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(got, part) })
+	}) {
+		p.t.Fatalf("got %q, want the reason %q", got, parts)
+	}
+}
+
+// Goal: listed candidates found a cluster only when all have met, say for whom they wait, and keep it and its values while
+// each is replaced, in order or by a kill. Their directories are removed, and other files are left alone.
+func TestEphemeral_ListSurvivesReplacements(t *testing.T) {
+	c := newCrew(t, 3)
+	foreign := filepath.Join(c.dir, "a", "identity")
+	testenv.Check(t, os.MkdirAll(filepath.Dir(foreign), 0o700))
+	testenv.Check(t, os.WriteFile(foreign, []byte("of a lasting voter"), 0o600))
+	all := []*proc{c.candidate("a", c.list()), c.candidate("b", c.list())}
+	for _, p := range all {
+		p.awaitUnready("every listed address", c.addrs[2]+": connection refused")
+		p.log.await("cannot take part", c.addrs[2])
+	}
+	if got := c.readiness(0); !strings.HasPrefix(got, "503 not ready") || strings.Contains(got, c.addrs[2]) {
+		t.Errorf("the route says %q", got)
+	}
+	all = append(all, c.candidate("c", c.list()))
+	c.awaitReady(0, 1, 2)
+	before := c.awaitVoters(0, "a,b,c")
+	c.with(c.secret, "put", "kept", "yes", "--endpoints", c.addrs[0]).exits(0)
+	for round, end := range []func(*proc){(*proc).quit, (*proc).kill} {
+		for i, name := range []string{"a", "b", "c"} {
+			if end(all[i]); round == 0 && i == 0 {
+				c.awaitVoters(1, "b,c")
+			}
+			all[i] = c.candidate(name, c.list())
+			c.awaitReady(i)
+		}
+		after := c.awaitVoters(0, "a,b,c")
+		for name, id := range after {
+			if before[name] == id {
+				t.Errorf("%s has returned empty, and is the same member", name)
+			}
+		}
+		before = after
+	}
+	c.with(c.secret, "get", "kept", "--endpoints", c.addrs[2]).out.await("yes")
+	all[0].say("ready 7")
+	all[0].out.expect("ready 7")
+	for _, p := range all {
+		p.quit()
+	}
+	if left := must(filepath.Glob(filepath.Join(c.dir, "?", "*"))); !slices.Equal(left, []string{foreign}) {
+		t.Errorf("the directories have %v", left)
+	}
+}
+
+// Goal: after the loss of a majority the candidates begin again, with larger tokens and without the values, and the survivor says so.
+func TestEphemeral_BeginsAgain(t *testing.T) {
+	c := newCrew(t, 3)
+	all := c.founders()
+	c.with(c.secret, "put", "lost", "yes", "--endpoints", c.addrs[0]).exits(0)
+	first := c.token(0)
+	all[1].kill()
+	all[2].kill()
+	all[0].awaitUnready(c.addrs[1], c.addrs[2])
+	c.candidate("b", c.list())
+	c.candidate("c", c.list())
+	all[0].log.await("has begun again")
+	c.awaitReady(0, 1, 2)
+	if next := c.token(1); next <= first {
+		t.Errorf("the token %d follows %d", next, first)
+	}
+	if got := collect(c.with(c.secret, "get", "lost", "--endpoints", c.addrs[0]).out); slices.Contains(got, "yes") {
+		t.Error("the cluster is the old one")
+	}
+	all[0].say("ready 2")
+	all[0].out.await("ready 2")
+}
+
+// Goal: joiners are clients while the listed candidates vote, take their votes when those end, and give them back. Commands work
+// at any candidate. A list that has lost a majority does not begin again while a joiner may vote.
+func TestEphemeral_Joiners(t *testing.T) {
+	c := newCrew(t, 6)
+	all := append(c.founders(), c.joiner(3, 0), c.joiner(4, 3), c.joiner(5, 1))
+	c.awaitReady(3, 4, 5)
+	c.awaitVoters(4, "a,b,c")
+	first := c.token(5)
+	for _, p := range all[:3] {
+		p.quit()
+	}
+	c.awaitVoters(3, "j3,j4,j5")
+	all = append(c.founders(), all[3:]...) // they know no joiner, and would found a cluster unless its leader called them
+	c.awaitVoters(3, "a,b,c")
+	if next := c.token(0); next > first+1000 {
+		t.Errorf("the token has jumped from %d to %d, so the cluster is another one", first, next)
+	}
+
+	all[4].quit()
+	all[5].quit()
+	all[2].quit()
+	c.awaitVoters(0, "a,b,j3")
+	all[0].say("ready 3")
+	all[0].out.await("ready 3")
+	all[3].signal(syscall.SIGSTOP)
+	all[1].kill()
+	c.candidate("b", c.list())
+	c.candidate("c", c.list())
+	all[0].awaitUnready("cannot begin again")
+	all[3].signal(syscall.SIGCONT)
+	c.awaitVoters(0, "a,b,c")
+}
+
+// Goal: a candidate that cannot take part names the cause, and the cluster goes on without it. Nor do silent connections keep others out.
+func TestEphemeral_NamesWhatIsWrong(t *testing.T) {
+	c := newCrew(t, 6)
+	c.founders()
+	join := []string{"--join=" + c.addrs[0]}
+	lasting := c.with(c.secret, "elect", "job", "--name=l", "--peers=l="+c.addrs[3], "--", "sh", "-c", "read line")
+	lasting.log.await("msg=serving")
+	c.candidate("e", "--join="+c.addrs[3]).awaitUnready(c.addrs[3], "--ephemeral")
+	c.candidate("t", append(join, "--cluster-token=other")...).awaitUnready("--cluster-token")
+	other := &crew{c.stage, c.addrs, "VECHE_SECRET=" + c.newSecret()}
+	other.candidate("s", join...).awaitUnready("has another secret")
+	other.secret = "NO_SECRET="
+	other.candidate("p", join...).awaitUnready("only one of the two has a secret")
+	c.candidate("d", "--listen-peer="+c.addrs[4], "--dns-delay=1s", "--peers=dns://"+c.addrs[5]+"/app.test:7000").awaitUnready("DNS has not listed", c.addrs[5])
+
+	long := c.with(c.secret, "elect", "job", "--ttl=11s", "--endpoints", c.addrs[0], "--", "true")
+	long.log.await("too large lease TTL")
+	long.exits(69)
+
+	for range 600 {
+		defer must(net.Dial("tcp", c.addrs[0])).Close()
+	}
+	c.awaitReady(0)
+	further := c.candidate("further", c.list())
+	further.log.await("never votes")
+	further.log.await("msg=ready", "votes=false")
+	c.awaitVoters(0, "a,b,c")
+}
+
+// Goal: a candidate whose disk fails gives its seat to another, and says that it is not ready. Method: its directory becomes a file.
+func TestEphemeral_DiskFails(t *testing.T) {
+	c := newCrew(t, 4)
+	all := c.founders()
+	all[2].quit()
+	all[1].signal(syscall.SIGSTOP) // so that c is added only later
+	broken := c.candidate("c", c.list())
+	home := must(filepath.Glob(filepath.Join(c.dir, "c", "*")))[0]
+	testenv.Check(t, os.Remove(home))
+	testenv.Check(t, os.WriteFile(home, nil, 0o600))
+	all[1].signal(syscall.SIGCONT)
+	broken.log.await("ERROR", "cannot run a voter", home)
+	broken.awaitUnready("has failed")
+	c.joiner(3, 0)
+	c.awaitVoters(0, "a,b,j3")
+}
+
+// Goal: further candidates are no members, and each is elected in turn. Method: 12 joiners, or 200 in a benchmark.
+func TestEphemeral_Crowd(t *testing.T) {
+	n := testenv.Pick(12, 200)
+	c := newCrew(t, 3+n)
+	c.founders()
+	var jobs []*proc
+	for at := 3; at < 3+n; at++ {
+		jobs = append(jobs, c.with(c.secret, "elect", "job", "--ephemeral", "--ttl=10s", "--data-dir=.", "--listen-peer", c.addrs[at], "--join", c.addrs[at%3],
+			"--", "sh", "-c", "echo runs; read line"))
+		c.awaitReady(at)
+	}
+	c.awaitVoters(2+n, "a,b,c")
+	for _, p := range jobs {
+		p.say("end")
+	}
+	for _, p := range jobs {
+		p.out.expect("runs")
+		p.exits(0)
+	}
+}
+
+// Goal: a wrong setting is named before anything starts.
+func TestEphemeral_WrongSettings(t *testing.T) {
+	c := newCrew(t, 3)
+	testenv.Check(t, os.WriteFile(filepath.Join(c.dir, "file"), nil, 0o600))
+	for cause, flags := range map[string]string{
+		"needs --ephemeral; candidates that keep": "--peers=dns:app.test:7000",
+		"--expect needs --ephemeral":              "LIST --expect=3",
+		"--dns-delay needs":                       "--ephemeral LIST --dns-delay=5s",
+		"--ephemeral needs --peers or --join":     "--ephemeral --endpoints=" + c.addrs[0],
+		"at most 10s":                             "--ephemeral LIST --ttl=11s",
+		"--expect is 0":                           "--ephemeral LIST --expect=0",
+		"--expect is -1":                          "--ephemeral LIST --expect=-1",
+		"lists only 3":                            "--ephemeral LIST --expect=4",
+		"is not in --peers":                       "--ephemeral LIST",
+		"dns:NAME:PORT":                           "--ephemeral --peers=dns:app.test",
+		"--dns-delay is 0s":                       "--ephemeral --peers=dns:app.test:7000 --dns-delay=0s",
+		"VECHE_SECRET":                            "--ephemeral --peers=dns:app.test:7000",
+		"it must be the IP address":               "--ephemeral --peers=dns:app.test:7000 --advertise-peer=host:7000",
+		"give a name that lists all":              "--ephemeral --join=dns:app.test:7000",
+		"exclude each other":                      "--ephemeral LIST --join=" + c.addrs[0],
+		"--advertise-client has no use":           "--ephemeral LIST --name=a --advertise-client=" + c.addrs[1],
+		"name one with --data-dir":                "--ephemeral LIST --name=a --data-dir=file",
+	} {
+		p := c.start(c.veche, slices.Concat([]string{"elect", "job"}, strings.Fields(strings.Replace(flags, "LIST", c.list(), 1)), []string{"--", "true"})...)
+		p.exits(2)
+		p.log.await(cause)
+	}
+}
