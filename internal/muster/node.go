@@ -60,7 +60,10 @@ func NewNode(s Settings, random uint64, now Time) *Node {
 // Listed records the answer to a query that was sent at the time asked. own is the candidate's address
 // among them, or empty. A fixed list is recorded once. A joiner records only its address.
 func (n *Node) Listed(asked Time, addrs []string, own string) {
-	n.listing = slices.Compact(slices.Sorted(slices.Values(addrs)))
+	first := n.listing == nil
+	if n.listing = slices.Compact(slices.Sorted(slices.Values(addrs))); first {
+		n.noteMembers(&n.view.Config, n.view.Index, true) // a View may have come before the list
+	}
 	if own == "" {
 		return
 	}
