@@ -148,8 +148,10 @@ func (n *Node) Asked(now Time, c *Card, pledge RollID) {
 	}
 }
 
-// Holds reports whether the answer to a Card may wait, since it has no news.
-func (n *Node) Holds(now Time, c *Card) bool { return n.leads(now) && !n.view.after(&c.View) }
+// Holds reports whether the answer to a Card may wait, since it has no news. A candidate becomes a guest only by an answer.
+func (n *Node) Holds(now Time, c *Card) bool {
+	return n.leads(now) && !n.view.after(&c.View) && (c.Guest || c.Voters != nil)
+}
 
 // Answer returns the answer to a Card that Asked has recorded.
 func (n *Node) Answer(now Time, c *Card) Card {
