@@ -28,6 +28,7 @@ type Card struct {
 	Wish   Wish
 
 	Voters   []raft.NodeID // of its member's latest configuration; nil if it has no member
+	Outgoing []raft.NodeID // the same, while that configuration is joint
 	Outgrown bool          // its cluster has members that its list does not name
 	Revision int64         // the highest that it knows of
 

@@ -109,7 +109,7 @@ func (n *Node) Card(now Time) Card {
 		View: n.view, Leads: n.leads(now), Finding: n.search.finding,
 	}
 	if n.seat != nil {
-		if c.Voters = n.member.Config.Voters; c.Voters == nil {
+		if c.Voters, c.Outgoing = n.member.Config.Voters, n.member.Config.Outgoing; c.Voters == nil {
 			c.Voters = n.seat.Config.Voters
 		}
 	}

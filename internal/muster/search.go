@@ -141,22 +141,34 @@ func (n *Node) Round(asked, now Time, replies []Reply) {
 }
 
 // mayServe reports whether a majority of some cluster has answered, and is to be given time to elect a leader.
+//
+// If that majority agrees on the voters of a cluster that has served, it elects one as soon as its members reach each other.
+// Otherwise it may never do so, since a founder, the opener or the voters of a later configuration are lost. Then patience ends the wait.
 func (n *Node) mayServe(now Time, replies []Reply) bool {
-	majority := func(counts func(*Card) bool) bool {
-		return slices.ContainsFunc(replies, func(r Reply) bool {
-			return (&raft.Configuration{Voters: r.Card.Voters}).Majority(func(id raft.NodeID) bool {
-				return slices.ContainsFunc(replies, func(o Reply) bool { return raft.NodeID(o.Card.Badge) == id && counts(&o.Card) })
-			}) && r.Card.Voters != nil
-		})
-	}
-	stuck := majority(func(c *Card) bool { return c.Voters != nil && c.Able }) &&
+	agreed := hasMajority(replies, func(own, c *Card) bool {
+		_, served := n.view.Config.Member(raft.NodeID(own.Badge))
+		return served && slices.Equal(c.Voters, own.Voters) && slices.Equal(c.Outgoing, own.Outgoing)
+	})
+	stuck := !agreed && hasMajority(replies, func(_, c *Card) bool { return c.Able }) &&
 		!slices.ContainsFunc(replies, func(r Reply) bool { return r.Card.Badge == 0 || r.Card.Live })
 	if !stuck {
 		n.search.met = 0
-		return majority(func(c *Card) bool { return c.Voters != nil })
+		return hasMajority(replies, func(_, _ *Card) bool { return true })
 	}
 	n.search.met = cmp.Or(n.search.met, now)
 	return now-n.search.met < patience
+}
+
+// hasMajority reports whether some candidate's own configuration has a majority of members that have answered, and that count.
+func hasMajority(replies []Reply, counts func(own, c *Card) bool) bool {
+	return slices.ContainsFunc(replies, func(r Reply) bool {
+		config := raft.Configuration{Voters: r.Card.Voters, Outgoing: r.Card.Outgoing}
+		return config.Voters != nil && config.Majority(func(id raft.NodeID) bool {
+			return slices.ContainsFunc(replies, func(o Reply) bool {
+				return raft.NodeID(o.Card.Badge) == id && o.Card.Voters != nil && counts(&r.Card, &o.Card)
+			})
+		})
+	})
 }
 
 func (n *Node) foundingOf(p Plan, replies []Reply) *Founding {
