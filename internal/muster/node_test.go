@@ -1,0 +1,202 @@
+package muster
+
+import (
+	"strings"
+	"testing"
+
+	"veche/raft"
+)
+
+var (
+	abc     = []string{"a", "b", "c"}
+	listed  = Settings{Config: Config{TTLMax: TTLMax, Expect: 3}}
+	cluster = raft.ClusterID{1}
+)
+
+// nodeAt returns a candidate of the list abc. Its Badge is 1 more than badge once it is a guest.
+func nodeAt(addr string, badge uint64) *Node {
+	n := NewNode(listed, badge, 1)
+	n.Listed(1, abc, addr)
+	return n
+}
+
+// configOf returns a configuration of the voters 11, 21 and so on, at some addresses.
+func configOf(addrs ...string) (c raft.Configuration) {
+	for k, addr := range addrs {
+		id := raft.NodeID(10*k + 11)
+		c.Members, c.Voters = append(c.Members, raft.Member{ID: id, PeerAddr: addr}), append(c.Voters, id)
+	}
+	return c
+}
+
+// leaderOf returns the Card of the leader 31 of a configuration.
+func leaderOf(index raft.Index, c raft.Configuration) *Card {
+	v := View{Cluster: cluster, Term: 1, Index: index, Leader: 31, Config: c, Revision: 1000, Size: 3}
+	return &Card{Answer: Answer{Badge: 31, Live: true}, Addr: c.Members[2].PeerAddr, View: v, Leads: true, Revision: 1000}
+}
+
+// voterAt returns the voter with an id of configOf(abc...), which follows the leader.
+func voterAt(addr string, id uint64) *Node {
+	n := nodeAt(addr, id-1)
+	n.Ended(1, false)
+	n.Hear(1, leaderOf(5, configOf(abc...)))
+	n.Observe(1, follower(raft.NodeID(id), configOf(abc...), 5))
+	return n
+}
+
+func follower(id raft.NodeID, c raft.Configuration, index raft.Index) Local {
+	return Local{Status: raft.Status{Self: id, Cluster: cluster, Term: 1, Leader: 31, Config: c, ConfigIndex: index, Commit: 5}, Opened: true}
+}
+
+// leading returns the leader 31 at a time. The other voters have last answered at some times.
+func leading(n *Node, now Time, answered ...Time) *Node {
+	if n == nil {
+		n = voterAt("c", 31)
+	}
+	m := follower(31, configOf(abc...), 5)
+	m.Role, m.Confirmed, m.At = raft.Leader, true, raft.Time(now)*raft.Time(raft.Millisecond)
+	for k, at := range answered {
+		m.Peers = append(m.Peers, raft.PeerStatus{ID: raft.NodeID(10*k + 11), LastContact: raft.Time(at) * raft.Time(raft.Millisecond)})
+	}
+	n.Observe(now, m)
+	return n
+}
+
+// Goal: a listed candidate pledges itself only if no voter may exist outside the list. Method: show it configurations in each way, and ask for a pledge.
+func TestNode_PledgesUnlessOutgrown(t *testing.T) {
+	own, grown := configOf(abc...), configOf("a", "b", "c", "joiner")
+	leaderless := follower(11, grown, 6)
+	leaderless.Leader = 0
+	for name, c := range map[string]struct {
+		sees    func(n *Node)
+		pledges bool
+	}{
+		"listed voters":                   {func(n *Node) { n.Listed(1, abc, "a"); n.Hear(1, leaderOf(5, own)) }, true},
+		"listed voters before the list":   {func(n *Node) { n.Hear(1, leaderOf(5, own)); n.Listed(1, abc, "a") }, true},
+		"a joiner":                        {func(n *Node) { n.Listed(1, abc, "a"); n.Hear(1, leaderOf(6, grown)) }, false},
+		"a joiner before the list":        {func(n *Node) { n.Hear(1, leaderOf(6, grown)); n.Listed(1, abc, "a") }, false},
+		"a joiner that was removed again": {func(n *Node) { n.Listed(1, abc, "a"); n.Hear(1, leaderOf(6, grown)); n.Hear(1, leaderOf(7, own)) }, true},
+		"a joiner only in its log":        {func(n *Node) { *n = *voterAt("a", 11); n.Observe(1, leaderless) }, false},
+	} {
+		n := NewNode(listed, 100, 1)
+		c.sees(n)
+		if n.Asked(2, &Card{}, 7); (n.Card(2).Pledged == 7) != c.pledges {
+			t.Errorf("after %s, its Card is %+v", name, n.Card(2))
+		}
+	}
+}
+
+// Goal: a voter does not ask a leader that is gone again and again, while its member has yet to notice. Method: let the leader refuse.
+func TestNode_LeavesALeaderThatIsGone(t *testing.T) {
+	n := voterAt("b", 21)
+	first := n.Errand(2)
+	n.Done(first, []Reply{{Addr: "c", Error: "refused"}})
+	n.Observe(3, follower(21, configOf(abc...), 5))
+	if next := n.Errand(3); first.Purpose != Follow || next.Purpose != Search {
+		t.Errorf("the errands are %+v and %+v", first, next)
+	}
+}
+
+// Goal: a leader answers at once a candidate that needs the answer to become a guest. Method: ask twice, with the latest View.
+func TestNode_HoldsNoNewcomer(t *testing.T) {
+	leader, n := leading(nil, 1, 1, 1), nodeAt("a", 100)
+	n.Hear(1, &Card{View: *leader.View()})
+	for _, want := range []bool{false, true} {
+		card := n.Card(1)
+		if leader.Holds(1, &card) != want {
+			t.Errorf("the answer to %+v waits: %v", card, !want)
+		}
+		n.Hear(1, new(leader.Answer(1, &card)))
+	}
+}
+
+// Goal: a founder gives up a running majority only if that may never elect a leader, and only after patience.
+// Method: give it the same replies for a minute, and note when it first asks for pledges.
+func TestNode_GivesUpOnlyWhatCannotServe(t *testing.T) {
+	old, later := []raft.NodeID{11, 21, 31}, []raft.NodeID{21, 31, 41}
+	const never = 0
+	for name, c := range map[string]struct {
+		served bool
+		b, c   Card
+		at     Time
+	}{
+		"cut off from each other":      {true, Card{Able: true, Voters: old}, Card{Able: true, Voters: old}, never},
+		"cut off within a change":      {true, Card{Able: true, Voters: later, Outgoing: old}, Card{Able: true, Voters: later, Outgoing: old}, never},
+		"paused by DNS":                {false, Card{Voters: old}, Card{Able: true, Voters: old}, never},
+		"never opened":                 {false, Card{Able: true, Voters: old}, Card{Able: true, Voters: old}, 1000 + patience},
+		"a later configuration":        {true, Card{Able: true, Voters: old}, Card{Able: true, Voters: []raft.NodeID{11, 31, 41}}, 1000 + patience},
+		"a minority":                   {true, Card{Able: true, Voters: old}, Card{Able: true}, 1000},
+		"the outgoing voters are lost": {true, Card{Able: true, Voters: later, Outgoing: []raft.NodeID{1, 11, 21}}, Card{Able: true, Voters: later, Outgoing: []raft.NodeID{1, 11, 21}}, 1000},
+	} {
+		n, at := nodeAt("a", 100), Time(never)
+		if c.served {
+			n.Hear(1, &Card{View: leaderOf(5, configOf(abc...)).View})
+		}
+		c.b.Badge, c.c.Badge = 21, 31
+		for now := Time(1000); now < 60_000 && at == never; now += 1000 {
+			if n.Round(now, now, []Reply{{Card: n.Card(now)}, {Card: c.b}, {Card: c.c}}); n.search.roll.Pledge() != 0 {
+				at = now
+			}
+		}
+		if at != c.at {
+			t.Errorf("%s: it asks for pledges at %d, want %d", name, at, c.at)
+		}
+	}
+}
+
+// Goal: a spare is told that the cluster is whole only if no voter can have been killed before it started. Method: vary when the voters last answered.
+func TestNode_CallsASpareOnlyAfterAllHaveAnswered(t *testing.T) {
+	for answered, want := range map[Time]bool{400: false, 600: true} {
+		n, card := leading(nil, 500, 400, 400), nodeAt("d", 100).Card(500)
+		n.Asked(500, &card, 0)
+		if got := leading(n, 700, 600, answered).Answer(700, &card).Spare; got != want {
+			t.Errorf("after an answer at %d, it is a spare: %v", answered, got)
+		}
+	}
+}
+
+// Goal: State tells ready from starting and stuck, with the reason. Method: lead candidates of a DNS name into each case.
+func TestNode_State(t *testing.T) {
+	leader := leaderOf(5, configOf(abc...))
+	spare := *leader
+	spare.Spare = true
+	// led has a candidate see itself listed and hear a leader.
+	led := func(at Time, c *Card) func(*Node) {
+		return func(n *Node) { n.Listed(at, abc, "a"); n.Hear(at, c) }
+	}
+	round := func(others ...Reply) func(*Node) {
+		return func(n *Node) {
+			n.Listed(9000, abc, "a")
+			n.Round(9000, 9000, append(others, Reply{Card: n.Card(9000)}))
+		}
+	}
+	answer := func(b Badge) Reply { return Reply{Card: Card{Answer: Answer{Badge: b}}} }
+	for name, c := range map[string]struct {
+		before func(*Node)
+		at     Time
+		want   State
+		why    string
+	}{
+		"just started":        {func(*Node) {}, 100, Starting, "looking for"},
+		"never listed":        {func(*Node) {}, 6001, Stuck, "DNS has not listed this candidate for 6 s"},
+		"young":               {led(2001, &spare), 2001, Starting, "may vote in 3 s"},
+		"a spare while young": {led(4000, &spare), 6000, Starting, "replacing a voter"},
+		"needed as a voter":   {led(6000, leader), 6000, Starting, "replacing a voter"},
+		"a spare":             {led(6000, &spare), 6000, Ready, ""},
+		"a voter":             {func(n *Node) { n.candidate.badge, n.guest = 11, true; led(6000, leader)(n) }, 6000, Ready, ""},
+		"a voter has failed":  {func(n *Node) { led(6000, &spare)(n); led(7000, leader)(n) }, 7000, Ready, ""},
+		"the leader is lost":  {led(6000, &spare), 9001, Stuck, "no leader"},
+		"no longer listed":    {func(n *Node) { led(6000, &spare)(n); n.Hear(11_000, &spare) }, 11_000, Stuck, "DNS has not listed this candidate for 5 s"},
+		"its voter failed":    {func(n *Node) { led(6000, &spare)(n); n.Ended(6000, true) }, 7000, Stuck, "has failed"},
+		"retiring":            {func(n *Node) { led(6000, &spare)(n); n.Wants(Retire) }, 6000, Ending, "shutting down"},
+		"founding":            {round(answer(1), answer(2)), 9000, Starting, "wait 20 s more"},
+		"too few":             {round(answer(1)), 9000, Stuck, "needs 3 candidates (--expect); the listing has 2"},
+		"a silent address":    {round(answer(1), Reply{Addr: "c", Error: "refused"}), 9000, Stuck, "waiting for c: refused"},
+	} {
+		n := NewNode(Settings{Config: usual}, 100, 1)
+		c.before(n)
+		if got, why := n.State(c.at); got != c.want || !strings.Contains(why, c.why) {
+			t.Errorf("%s: the state is %d, since %q; want %d, since %q", name, got, why, c.want, c.why)
+		}
+	}
+}
