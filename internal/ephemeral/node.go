@@ -48,7 +48,7 @@ func Start(ctx context.Context, settings *config.Config, voters func(cluster uin
 	if n.ports, err = listen(ctx, settings, log); err != nil {
 		return nil, err
 	}
-	if n.seat.home, err = makeHome(settings, n.ports.peer.Addr()); err != nil {
+	if n.seat.home, err = makeHome(settings); err != nil {
 		n.ports.close()
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func Start(ctx context.Context, settings *config.Config, voters func(cluster uin
 	}, 1+rand.Uint64N(1<<63), now())
 	n.client = newCardClient(n.keys)
 	n.ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
-	log.Info("listening for the other candidates", "peer", n.ports.peer.Addr().String(), "data", n.seat.home)
+	log.Info("listening for the other candidates", "peer", n.ports.peer.Addr().String(), "data", n.seat.home.Name())
 	for _, task := range []func(){n.list, n.serve, n.runErrands, n.tend} {
 		n.tasks.Go(task)
 	}
@@ -136,7 +136,7 @@ func (n *Node) Leave() {
 	n.step(func(muster.Time) {}) // it ends the server
 	n.tasks.Wait()
 	n.client.CloseIdleConnections()
-	n.seat.removeHome()
+	n.seat.home.remove()
 }
 
 // pause waits, and reports false if the candidate has ended.

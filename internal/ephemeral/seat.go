@@ -2,18 +2,14 @@ package ephemeral
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"veche/internal/cli"
-	"veche/internal/config"
 	"veche/internal/daemon"
 	"veche/internal/muster"
 	"veche/raft"
@@ -21,46 +17,15 @@ import (
 
 // seat is the server of a candidate, and its data.
 type seat struct {
-	home     string       // the directory of this process
+	home     *home
 	taken    *muster.Seat // whose data are in home; may be nil
 	server   *daemon.Seated
 	changing bool // a change of members is under way
 }
 
-// makeHome makes a new directory below --data-dir, or else among the temporary files. It removes those of killed
-// processes that had the same name and port on the same machine, and touches nothing else.
-func makeHome(c *config.Config, port net.Addr) (string, error) {
-	parent := os.TempDir()
-	if c.Given["data-dir"] {
-		parent = c.DataDir
-	}
-	host, _ := os.Hostname() // containers may share a directory
-	own, _ := ownAddresses()
-	prefix := fmt.Sprintf("veche-ephemeral-%.8x-", sha256.Sum256(fmt.Append(nil, host, c.Name, port, own)))
-	files, _ := os.ReadDir(parent) // MkdirAll has the error
-	for _, f := range files {
-		if strings.HasPrefix(f.Name(), prefix) {
-			_ = os.RemoveAll(filepath.Join(parent, f.Name())) // it only takes room
-		}
-	}
-	var home string
-	err := os.MkdirAll(parent, 0o700)
-	if err == nil {
-		home, err = os.MkdirTemp(parent, prefix)
-	}
-	if err != nil {
-		return "", cli.Usagef("a voter needs a directory that it may write to, even if that is lost at a restart; name one with --data-dir: %v", err)
-	}
-	if err := daemon.CheckVolume(home); err != nil {
-		_ = os.Remove(home) // it is empty
-		return "", err
-	}
-	return home, nil
+func (s *seat) dir() string {
+	return filepath.Join(s.home.Name(), fmt.Sprintf("%x", uint64(s.taken.ID)))
 }
-
-func (s *seat) removeHome() { _ = os.RemoveAll(s.home) } // the next start tries again
-
-func (s *seat) dir() string { return filepath.Join(s.home, fmt.Sprintf("%x", uint64(s.taken.ID))) }
 
 // observe gives the rules the state of the server.
 func (n *Node) observe() {

@@ -265,7 +265,7 @@ func TestEphemeral_DiskFails(t *testing.T) {
 	all[1].signal(syscall.SIGSTOP) // so that c is added only later
 	broken := c.candidate("c", c.list())
 	home := must(filepath.Glob(filepath.Join(c.dir, "c", "*")))[0]
-	testenv.Check(t, os.Remove(home))
+	testenv.Check(t, os.RemoveAll(home))
 	testenv.Check(t, os.WriteFile(home, nil, 0o600))
 	all[1].signal(syscall.SIGCONT)
 	broken.log.await("ERROR", "cannot run a voter", home)
