@@ -7,12 +7,13 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
 
 // Config holds the settings of a steward. Most are flags of veche elect, and have its defaults.
-// Set either Endpoints or Peers.
+// Set one of Endpoints, Peers, PeersDNS and Join.
 type Config struct {
 	// Name is the name of the candidate; by default that of the host.
 	Name string
@@ -22,6 +23,18 @@ type Config struct {
 	Endpoints []string
 	// Peers maps the names of all voters to their peer addresses. The steward is the voter Name.
 	Peers map[string]string
+	// Ephemeral says that candidates come and go, and that their data directories may be lost.
+	// docs/ephemeral.md describes that, and the next four settings.
+	Ephemeral bool
+	// PeersDNS finds the candidates in DNS. It is dns:NAME:PORT or dns://SERVER:PORT/NAME:PORT, and needs Ephemeral.
+	PeersDNS string
+	// Join are addresses of a cluster that the steward joins: peer addresses if Ephemeral is set, and
+	// otherwise client addresses.
+	Join []string
+	// Expect is how many candidates must meet to found a cluster; by default 3 with PeersDNS.
+	Expect int
+	// DNSDelay is how long DNS may take to list a running candidate; by default 10 seconds.
+	DNSDelay time.Duration
 	// DataDir is the data directory of a voter.
 	DataDir string
 	// TLS is a directory with certificates.
@@ -63,10 +76,23 @@ func (c Config) args() []string {
 	for _, name := range slices.Sorted(maps.Keys(c.Peers)) {
 		peers = append(peers, name+"="+c.Peers[name])
 	}
+	if c.PeersDNS != "" {
+		peers = []string{c.PeersDNS}
+	}
+	if c.Ephemeral {
+		args = append(args, "--ephemeral")
+	}
 	add("name", c.Name)
 	add("value", c.Value)
 	add("endpoints", strings.Join(c.Endpoints, ","))
 	add("peers", strings.Join(peers, ","))
+	add("join", strings.Join(c.Join, ","))
+	if c.Expect != 0 {
+		add("expect", strconv.Itoa(c.Expect))
+	}
+	if c.DNSDelay != 0 {
+		add("dns-delay", c.DNSDelay.String())
+	}
 	add("data-dir", c.DataDir)
 	add("tls", c.TLS)
 	add("secret-file", c.SecretFile)

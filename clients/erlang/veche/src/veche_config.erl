@@ -19,7 +19,7 @@ command(Env, Node) ->
         Given = maps:from_list([{K, setting(K, V)} || {K, V} <- Env, V =/= undefined, V =/= nil]),
         Settings = maps:merge(defaults(Given, Node), Given),
         Visible = maps:without([program, args, password, secret], Settings),
-        Flags = [flag(K, V) || {K, V} <- maps:to_list(Visible)],
+        Flags = [flag(K, V) || {K, V} <- maps:to_list(Visible), V =/= false],
         Args = [<<"elect">>, <<"--stdio">> | Flags] ++ maps:get(args, Settings, []),
         Variables = lists:append([variables(K, V) || {K, V} <- maps:to_list(Settings)]),
         {ok, {program(Settings), Args, fun() -> Variables end}}
@@ -35,11 +35,18 @@ setting(Key, Value) ->
         error:_ -> throw({bad_setting, Key, Value})
     end.
 
-convert(ttl, Ms) when is_integer(Ms) ->
+convert(Key, Ms) when is_integer(Ms), Key =:= ttl orelse Key =:= dns_delay ->
     <<(integer_to_binary(Ms))/binary, "ms">>;
+convert(ephemeral, Value) ->
+    true = is_boolean(Value),
+    Value;
+convert(expect, Number) when is_integer(Number) ->
+    integer_to_binary(Number);
+convert(Key, Value) when Key =:= expect; Key =:= dns_delay ->
+    argument(Value);
 convert(peers, Peers) when is_map(Peers) ->
     convert(peers, lists:sort(maps:to_list(Peers)));
-convert(Key, Value) when Key =:= peers; Key =:= endpoints; Key =:= secret ->
+convert(Key, Value) when Key =:= peers; Key =:= endpoints; Key =:= join; Key =:= secret ->
     case is_list(Value) andalso not io_lib:char_list(Value) of
         true -> iolist_to_binary(lists:join($,, [address(Key, A) || A <- Value]));
         false -> argument(Value)
@@ -71,6 +78,8 @@ variable(Key, Text) ->
         _ -> throw({bad_setting, Key, hidden})
     end.
 
+flag(ephemeral, true) -> <<"--ephemeral">>;
+flag(dns_delay, Value) -> <<"--dns-delay=", Value/binary>>;
 flag(data_dir, Value) -> <<"--data-dir=", Value/binary>>;
 flag(secret_file, Value) -> <<"--secret-file=", Value/binary>>;
 flag(Key, Value) -> <<"--", (atom_to_binary(Key))/binary, "=", Value/binary>>.
@@ -78,6 +87,11 @@ flag(Key, Value) -> <<"--", (atom_to_binary(Key))/binary, "=", Value/binary>>.
 defaults(_Given, nonode@nohost) ->
     #{};
 defaults(#{name := _}, Node) ->
+    #{value => atom_to_binary(Node)};
+%% Without a list to choose from, the steward names its voter.
+defaults(#{peers := <<"dns:", _/binary>>}, Node) ->
+    #{value => atom_to_binary(Node)};
+defaults(#{join := _} = Given, Node) when not is_map_key(peers, Given) ->
     #{value => atom_to_binary(Node)};
 defaults(#{peers := Peers}, Node) ->
     #{name => voter(Peers, Node), value => atom_to_binary(Node)};

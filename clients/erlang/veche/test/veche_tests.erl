@@ -25,6 +25,12 @@ settings_take_every_kind_of_text_test() ->
             {{endpoints, ["h1:1", <<"h2:1">>]}, <<"--endpoints=h1:1,h2:1">>},
             {{peers, [{a, "h1:1"}, "b=h2:1"]}, <<"--peers=a=h1:1,b=h2:1">>},
             {{peers, #{a => "h1:1", b => <<"h2:1">>}}, <<"--peers=a=h1:1,b=h2:1">>},
+            {{peers, <<"dns://[::1]:53/app.:7000">>}, <<"--peers=dns://[::1]:53/app.:7000">>},
+            {{ephemeral, true}, <<"--ephemeral">>},
+            {{join, ["h1:1", <<"h2:1">>]}, <<"--join=h1:1,h2:1">>},
+            {{expect, 5}, <<"--expect=5">>},
+            {{dns_delay, 500}, <<"--dns-delay=500ms">>},
+            {{dns_delay, "40s"}, <<"--dns-delay=40s">>},
             {{args, ['--kill-overdue']}, <<"--kill-overdue">>}
         ]
     ].
@@ -61,7 +67,16 @@ name_follows_the_node_test() ->
     ],
     ?assertMatch({node_not_among_peers, b@h1, _}, flags([Peers], b@h1)).
 
+%% Goal: no default gets in the way of an ephemeral steward. Method: a node with a name, and no list.
+steward_names_a_voter_without_a_list_test() ->
+    [
+        ?assertEqual([<<"--ephemeral">>, Flag, <<"--value=a@h">>], lists:sort(flags([{ephemeral, true}, Setting], a@h)))
+     || {Setting, Flag} <- [{{peers, "dns:app:1"}, <<"--peers=dns:app:1">>}, {{join, "h:1"}, <<"--join=h:1">>}]
+    ],
+    ?assertEqual([], flags([{ephemeral, false}], nonode@nohost)).
+
 wrong_settings_are_named_test() ->
+    ?assertEqual({bad_setting, ephemeral, "no"}, flags([{ephemeral, "no"}], a@h)),
     ?assertEqual({unknown_setting, endpoint}, flags([{endpoint, "h:1"}], a@h)),
     [?assertEqual({bad_setting, K, V}, flags([{K, V}], a@h)) || {K, V} <- [{ttl, 1.5}, {args, "-v"}, {name, [0]}]],
     ?assertEqual({program_not_found, "no/veche"}, flags([{program, <<"no/veche">>}], a@h)).

@@ -40,6 +40,10 @@ class Steward:
     voters may share a secret instead of certificates; by default the variable VECHE_SECRET. Neither
     it nor the password of user is on the steward's command line.
 
+    With ephemeral, candidates come and go, and their data directories may be lost. peers may then be
+    "dns:NAME:PORT", or join may give the peer addresses of running candidates. expect is how many must
+    meet to found a cluster, and dns_delay how long DNS may take to list a running one.
+
     Raises Refused if the steward refuses the settings. The service need not be reachable yet.
     """
 
@@ -49,7 +53,11 @@ class Steward:
         name: str | None = None,
         value: str | None = None,
         endpoints: str | Sequence[str] = (),
-        peers: Mapping[str, str] | None = None,
+        peers: str | Mapping[str, str] | None = None,
+        ephemeral: bool = False,
+        join: str | Sequence[str] = (),
+        expect: int | None = None,
+        dns_delay: float | None = None,
         data_dir: str | os.PathLike[str] | None = None,
         tls: str | os.PathLike[str] | None = None,
         secret: str | Sequence[str] | None = None,
@@ -64,11 +72,16 @@ class Steward:
     ) -> None:
         if isinstance(args, str):
             raise TypeError("args must be a sequence of strings, not one string")
+        if not isinstance(peers, str):
+            peers = ",".join(f"{voter}={address}" for voter, address in (peers or {}).items())
         flags = {
             "name": name,
             "value": value,
             "endpoints": (endpoints if isinstance(endpoints, str) else ",".join(endpoints)) or None,
-            "peers": ",".join(f"{voter}={address}" for voter, address in (peers or {}).items()) or None,
+            "peers": peers or None,
+            "join": (join if isinstance(join, str) else ",".join(join)) or None,
+            "expect": expect,
+            "dns-delay": None if dns_delay is None else f"{dns_delay:f}s",
             "data-dir": None if data_dir is None else os.fspath(data_dir),
             "tls": None if tls is None else os.fspath(tls),
             "secret-file": None if secret_file is None else os.fspath(secret_file),
@@ -81,6 +94,7 @@ class Steward:
             "elect",
             "--stdio",
             *(f"--{flag}={text}" for flag, text in flags.items() if text is not None),
+            *(["--ephemeral"] if ephemeral else []),
             *(["--kill-overdue"] if kill_overdue else []),
             *args,
         ]
