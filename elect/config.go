@@ -57,7 +57,8 @@ type Config struct {
 	// Overdue is called if a job still runs after its term and its grace have ended, so that
 	// another job may run beside it. It may end the process.
 	Overdue func()
-	// Logger receives restarts of the steward and overdue jobs; by default slog.Default().
+	// Logger receives restarts of the steward and overdue jobs, and an error every 30 seconds while
+	// stewards keep failing; by default slog.Default().
 	Logger *slog.Logger
 	// Stderr receives the steward's own log; by default os.Stderr.
 	Stderr io.Writer

@@ -14,6 +14,11 @@ const (
 	patience = time.Minute
 	// A steward that fails again and again is restarted after a pause that doubles between these bounds.
 	restartMin, restartMax = 20 * time.Millisecond, 2 * time.Second
+	// readyMax bounds the wait in Ready. An answer may take one TTL, which is at most 10 s if ephemeral.
+	readyMax = 15 * time.Second
+	// failingMin stewards in a row, none of which has lived for failingLife, are logged as an error, and
+	// again after failingRepeat. A single end is routine.
+	failingMin, failingLife, failingRepeat = 3, 5 * time.Minute, 30 * time.Second
 	// stderrWait bounds the wait for descendants of a steward that keep its standard error open.
 	stderrWait = time.Second
 )

@@ -26,6 +26,9 @@ type link struct {
 
 	puts    map[string]chan<- error // the unanswered ones, by number
 	lastPut int64
+
+	probes    map[string]chan<- error // the unanswered lines ready, by number
+	lastProbe int64
 }
 
 // serve handles the steward's lines until it ends, and returns why, if that is known.
@@ -85,6 +88,12 @@ func (l *link) handle(verb string, args []string) {
 		l.answer(args[0], ErrDeposed)
 	case verb == "unknown" && n >= 1:
 		l.answer(args[0], ErrUnknown)
+	case verb == "ready" && n >= 1:
+		l.answerProbe(args[0], nil)
+	case verb == "unready" && n >= 2:
+		l.answerProbe(args[0], UnreadyError(args[1]))
+	case verb == "error" && n >= 3 && args[1] == "ready":
+		l.refuseProbe(args[2], args[0])
 	case verb == "error" && n >= 3:
 		l.refused(args[1], args[2], StewardError(args[0]))
 	case verb == "fatal" && n >= 1:
@@ -192,6 +201,7 @@ func (l *link) lose() {
 	l.closeInput()
 	l.ticker.Stop()
 	l.alarm.Stop()
+	l.loseProbes()
 	for _, held := range l.holder.Lost() {
 		l.steward.entries[held.Election].term.depose()
 	}

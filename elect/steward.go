@@ -45,9 +45,10 @@ type Steward struct {
 	idle    chan struct{} // closed once all calls of Lead have returned after that
 	ended   chan struct{} // closed once the last process has ended
 
-	mu      sync.Mutex // guards: link, leads, entries, feeds, and all that they refer to
-	link    *link      // with the latest process
-	leads   int        // the running calls of Lead; -1 once idle is closed
+	mu      sync.Mutex   // guards: link, down, leads, entries, feeds, and all that they refer to
+	link    *link        // with the latest process
+	down    UnreadyError // why the latest process that has ended did so
+	leads   int          // the running calls of Lead; -1 once idle is closed
 	entries map[string]*entry
 	feeds   map[topic]*feed
 }
@@ -143,6 +144,7 @@ func (s *Steward) supervise(program string, args []string, started chan<- error)
 			started = nil
 		}
 	}
+	var ends failures
 	for pause := restartMin; ; pause = min(2*pause, restartMax) {
 		begun := time.Now()
 		err := s.run(program, args, greeted)
@@ -156,7 +158,10 @@ func (s *Steward) supervise(program string, args []string, started chan<- error)
 		if time.Since(begun) > restartMax {
 			pause = restartMin
 		}
-		s.cfg.Logger.Warn("the steward has ended, and is restarted", "err", err)
+		s.mu.Lock()
+		s.down = UnreadyError(err.Error())
+		s.mu.Unlock()
+		ends.report(s.cfg.Logger, begun, time.Now(), err)
 		select {
 		case <-time.After(pause):
 		case <-s.closing.Done():
@@ -186,7 +191,7 @@ func (s *Steward) connect(p *process) *link {
 	if s.closing.Err() != nil {
 		return nil
 	}
-	s.link = &link{process: p, steward: s, puts: map[string]chan<- error{}}
+	s.link = &link{process: p, steward: s, puts: map[string]chan<- error{}, probes: map[string]chan<- error{}}
 	for _, e := range s.entries {
 		if e.term == nil {
 			e.send(s.link)

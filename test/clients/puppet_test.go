@@ -2,17 +2,23 @@ package clients
 
 import (
 	"bufio"
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"iter"
 	"os"
 	"os/exec"
 	"strconv"
 	"sync"
+	"time"
 
 	"veche/elect"
 	"veche/internal/election"
 )
+
+// settingsVariable has the settings of a puppet in Go or Python, as JSON.
+const settingsVariable = "PUPPET_SETTINGS"
 
 // puppet drives package elect as doc.go describes.
 type puppet struct {
@@ -30,8 +36,12 @@ type job struct {
 
 func runPuppet() {
 	p := &puppet{stops: map[string]func(){}, jobs: map[string]job{}}
-	var err error
-	if p.steward, err = elect.Start(elect.Config{}); err != nil {
+	var cfg elect.Config
+	err := json.Unmarshal([]byte(cmp.Or(os.Getenv(settingsVariable), "{}")), &cfg)
+	if err == nil {
+		p.steward, err = elect.Start(cfg)
+	}
+	if err != nil {
 		p.print("fatal", err.Error())
 		return
 	}
@@ -85,6 +95,8 @@ func (p *puppet) command(verb, name string, args []string) {
 		}
 	case "valid":
 		p.print("valid", name, strconv.FormatBool(j.term.Valid()))
+	case "ready":
+		go p.ready(name, args)
 	case "put":
 		go func() {
 			outcomes := map[error]string{nil: "ok", elect.ErrDeposed: "deposed", elect.ErrUnknown: "unknown"}
@@ -96,6 +108,17 @@ func (p *puppet) command(verb, name string, args []string) {
 		}()
 	default:
 		p.stops[verb+" "+name]()
+	}
+}
+
+func (p *puppet) ready(label string, ms []string) {
+	limit, _ := time.ParseDuration(append(ms, "3600000")[0] + "ms")
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	if err := p.steward.Ready(ctx); err != nil {
+		p.print("readiness", label, "no", err.Error())
+	} else {
+		p.print("readiness", label, "yes")
 	}
 }
 

@@ -2,6 +2,8 @@
 
 import asyncio
 import contextlib
+import json
+import logging
 import os
 import sys
 import threading
@@ -29,6 +31,10 @@ def show(verb, name, state):
         say("members", name, *(word for member in state for word in member))
     else:
         say("value", name, *([] if state is None else [state]))
+
+
+def show_readiness(label, readiness):
+    say("readiness", label, *(["yes"] if readiness else ["no", readiness.reason]))
 
 
 @contextlib.contextmanager
@@ -104,6 +110,9 @@ class Threads:
         with putting(name):
             self.jobs[name][0].put(key, value)
 
+    def ready(self, label, *ms):
+        show_readiness(label, self.steward.ready(*(int(m) / 1000 for m in ms)))
+
     def close(self, _):
         self.steward.close()
         say("closed")
@@ -154,6 +163,9 @@ class Tasks(Threads):
         with putting(name):
             await self.jobs[name][0].aput(key, value)
 
+    async def ready(self, label, *ms):
+        show_readiness(label, await self.steward.aready(*(int(m) / 1000 for m in ms)))
+
     async def close(self, _):
         async with self.steward:
             pass
@@ -161,8 +173,9 @@ class Tasks(Threads):
 
 
 def main():
+    logging.basicConfig()
     try:
-        steward = veche.Steward()
+        steward = veche.Steward(**json.loads(os.environ.get("PUPPET_SETTINGS", "{}")))
     except veche.Refused as error:
         say("fatal", error)
         return

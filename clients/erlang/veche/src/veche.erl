@@ -10,7 +10,7 @@
 
 -export([child_spec/1, child_spec/2, term/1, valid/1, token/1, resign/1, put/3]).
 -export([leader/1, members/1, subscribe/1, subscribe/2, unsubscribe/1, join/1, join/2, leave/1]).
--export([follow/1, follow/2, unfollow/1]).
+-export([follow/1, follow/2, unfollow/1, ready/0, ready/1]).
 -export([whereis_name/1, send/2, register_name/2, unregister_name/1]).
 
 -export_type([text/0, mandate/0, token/0, member/0, child/0, message/0, stale_message/0]).
@@ -166,6 +166,18 @@ follow(Key, Options) ->
 -spec unfollow(text()) -> ok.
 unfollow(Key) ->
     veche_service:unlisten(follow, veche_line:word(Key)).
+
+%% @doc Like {@link ready/1}, with a limit of 15 seconds.
+-spec ready() -> ok | {error, Why :: binary()}.
+ready() ->
+    ready(15000).
+
+%% @doc Returns `ok' if this node can take part in elections, so that an orchestrator may replace the
+%% next one. Otherwise `Why' is a sentence, also if the application does not run or `Ms' have passed.
+%% An answer may take one TTL. While a steward that has failed is being replaced, `Why' is its last text.
+-spec ready(Ms :: non_neg_integer()) -> ok | {error, Why :: binary()}.
+ready(Ms) when is_integer(Ms), Ms >= 0, Ms < 1 bsl 32 ->
+    veche_health:ready(Ms).
 
 %% @doc Returns the master's child, on this or a connected node, whose term was valid and not ending
 %% during the call. If no node says so, it waits up to a second for those that do not answer.

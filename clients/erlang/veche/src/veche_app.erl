@@ -30,6 +30,7 @@ start(Command) ->
 
 -spec prep_stop(State) -> State.
 prep_stop(State) ->
+    veche_health:close(),
     veche_steward:drain(),
     State.
 
@@ -44,6 +45,7 @@ init(Command) ->
     Children = [
         #{id => veche_programs, start => {veche_programs, start_link, []}},
         #{id => veche_service, start => {veche_service, start_link, []}},
+        #{id => veche_health, start => {veche_health, start_link, []}},
         #{id => veche_steward, start => {veche_steward, start_link, [Command]}, shutdown => 10000}
     ],
     {ok, {#{strategy => rest_for_one, intensity => 5, period => 10}, Children}}.

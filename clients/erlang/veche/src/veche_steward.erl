@@ -126,6 +126,7 @@ cast(Owner, Request) -> gen_server:cast(Owner, Request).
 init(Command) ->
     process_flag(trap_exit, true),
     veche_service:disconnected(0),
+    veche_health:disconnected(),
     {ok, after_ms(?PAUSE_MIN_MS, {start, 0}, #state{command = Command})}.
 
 -spec handle_call(term(), gen_server:from(), #state{}) ->
@@ -219,7 +220,7 @@ lost(Reason, S) ->
         end,
     #state{elections = Elections} = each(fun orphan/2, S),
     _ = S#state.hello =:= undefined orelse veche_service:disconnected(orphan_ms(S)),
-    warn("veche: restarting the steward in ~b ms: ~0tp", [Pause, Reason]),
+    veche_health:lost(Reason, veche_term:clock() - S#state.born),
     after_ms(Pause, {start, 0}, #state{
         command = S#state.command,
         known = S#state.known,
@@ -254,7 +255,7 @@ write(_Words, _S) -> ok.
 line(Line, S) ->
     [Verb | _] = binary:split(Line, <<" ">>),
     Own = [<<"hello">>, <<"fatal">>, <<"known">>, <<"elected">>, <<"valid">>, <<"stop">>, <<"error">>],
-    case lists:member(Verb, Own) of
+    case lists:member(Verb, [<<"ready">>, <<"unready">> | Own]) of
         true ->
             words(veche_line:decode(Line), S);
         false ->
@@ -269,6 +270,7 @@ words([<<"known">>, Word | _], S) ->
 words([<<"hello">>, <<"1">>, Ask, Grace | _], #state{hello = undefined} = S) ->
     AskMs = max(1, ms(Ask)),
     Ready = each(fun campaign/2, S#state{hello = {AskMs, ms(Grace)}, opener = undefined}),
+    veche_health:connected(S#state.port),
     veche_service:connected(S#state.port),
     _ = S#state.opener =:= undefined orelse gen_server:reply(S#state.opener, ok),
     after_ms(AskMs, tick, Ready);
@@ -292,6 +294,12 @@ words([<<"valid">>, Ask, Ms | _], S) ->
     end;
 words([<<"stop">>, Name, Token, Reason | _], S) ->
     update(Name, fun(E) -> stopped(veche_line:number(Token), Reason, E, S) end, S);
+words([Verb | _] = Words, S) when Verb =:= <<"ready">>; Verb =:= <<"unready">> ->
+    veche_health:answered(Words),
+    S;
+words([<<"error">>, _Text, <<"ready">> | _] = Words, S) ->
+    veche_health:answered(Words),
+    S;
 words([<<"error">>, Text, <<"campaign">>, Name | _], S) ->
     update(Name, fun(E) -> refused(Text, E) end, S);
 words([<<"error">>, Text, Verb, Arg | _], S) when

@@ -44,6 +44,14 @@ command([<<"put">>, Name, Key, Value], S) ->
 command([<<"leader">>, Name], S) ->
     spawn(fun() -> print([leader, Name, iolist_to_binary(io_lib:format("~w", [veche:leader(Name)]))]) end),
     S;
+command([<<"ready">>, Label | Ms], S) ->
+    spawn(fun() ->
+        case apply(veche, ready, [binary_to_integer(M) || M <- Ms]) of
+            ok -> print([readiness, Label, yes]);
+            {error, Why} -> print([readiness, Label, no, Why])
+        end
+    end),
+    S;
 command([<<"close">>], S) ->
     spawn(fun() ->
         ok = application:stop(veche),

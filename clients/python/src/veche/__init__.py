@@ -8,6 +8,7 @@ that no other client deletes the master's key or lease. Start reading with Stewa
 from ._errors import Closed, Deposed, Error, OutcomeUnknown, Refused
 from ._feed import Feed, Member, View
 from ._queue import Campaign, Membership
+from ._ready import Readiness
 from ._steward import Steward
 from ._term import Term
 
@@ -20,6 +21,7 @@ __all__ = [
     "Member",
     "Membership",
     "OutcomeUnknown",
+    "Readiness",
     "Refused",
     "Steward",
     "Term",

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from ._errors import Deposed, Error, OutcomeUnknown, Refused
 from ._process import Process
 from ._programs import Programs
+from ._ready import Readiness
 from ._signal import Flag, Signal
 from ._state import Entry, State
 
@@ -140,6 +141,12 @@ class Link:
             self._answer(args[0], Deposed("the term has ended, and the key was not written"))
         elif verb == "unknown":
             self._answer(args[0], OutcomeUnknown("the service did not answer"))
+        elif verb == "ready":
+            self.state.probes.answer(args[0], Readiness(True))
+        elif verb == "unready":
+            self.state.probes.answer(args[0], Readiness(False, args[1]))
+        elif verb == "error" and args[1] == "ready":
+            self.state.probes.refuse(args[2], args[0])
         elif verb == "error":
             self._refused(args[1], args[2], Refused(args[0]))
         elif verb == "fatal":
@@ -151,6 +158,7 @@ class Link:
             return
         self._period, self._grace = ask_ms / 1000, grace_ms / 1000
         self._tick = now() + self._period
+        self.state.probes.connect(self.process.send)
 
     def _fail(self, why: str) -> None:
         self.failure, self._tick = Error(why), now() + _PATIENCE
@@ -247,6 +255,7 @@ class Link:
     def _lose(self) -> None:
         """End all that depended on the process. Terms keep their deadlines."""
         self._lost = True
+        self.state.probes.disconnect(str(self.failure or "the steward has ended"))
         self.process.close_input()
         for held in list(self.terms.values()):
             held.depose()

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ._calls import Calls
 from ._errors import Closed, Error
+from ._ready import CLOSED, Probes
 from ._signal import Flag, Signal
 
 if TYPE_CHECKING:
@@ -94,6 +95,7 @@ class State:
         self.entries: dict[str, Entry] = {}
         self.topics: dict[tuple[str, str], Topic] = {}  # by the line that starts them
         self.known = "nothing"  # the latest known line, for the next process
+        self.probes = Probes()
         self.closing = Flag()
         self.idle = Flag()  # closing, and no campaign is left
 
@@ -175,6 +177,7 @@ class State:
     def close(self) -> None:
         """Tell all jobs to end. The steward's input is closed after the last one has."""
         self.closing.set()
+        self.probes.disconnect(CLOSED.reason)
         for entry in list(self.entries.values()):
             entry.cancel(Closed("the steward is closed"))
         for topic in list(self.topics.values()):

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import logging
+import contextlib
 import os
 import sys
 import threading
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from . import _line
 from ._errors import Error
@@ -16,10 +16,9 @@ from ._feed import Feed, Member
 from ._link import Link
 from ._process import Process
 from ._queue import Campaign, Membership
+from ._ready import CLOSED, FORKED, LATE, READY_MAX, Failures, Probe, Readiness
 from ._signal import Flag
 from ._state import State
-
-_log = logging.getLogger("veche")
 
 # A steward that fails again and again is restarted after a pause that doubles between these seconds.
 _RESTART_MIN, _RESTART_MAX = 0.02, 2.0
@@ -142,6 +141,42 @@ class Steward:
         _line.check("the key", key, 1, _line.PUT_MAX)
         return Feed(self._state, ("follow", key), lambda words: words[0] if words else None)
 
+    def ready(self, timeout: float = READY_MAX) -> Readiness:
+        """Tell whether this process can take part in elections, so that the next one may be replaced.
+
+        The result is false, with a reason, if it cannot, after close, or after timeout seconds. An answer
+        may take one TTL. While a steward that has failed is being replaced, the reason is its last text.
+        """
+        with contextlib.suppress(TimeoutError), self._probe() as probe:
+            return probe.changed.wait(lambda: probe.answer, timeout)
+        return LATE
+
+    async def aready(self, timeout: float = READY_MAX) -> Readiness:
+        """Like ready, without blocking the event loop."""
+        with contextlib.suppress(TimeoutError), self._probe() as probe:
+            return await probe.changed.wait_async(lambda: probe.answer, timeout)
+        return LATE
+
+    @contextlib.contextmanager
+    def _probe(self) -> Iterator[Probe]:
+        state, probe = self._state, Probe()
+
+        def ask() -> None:
+            if state.closing.is_set():
+                probe.answer = CLOSED
+            else:
+                state.probes.ask(probe)
+
+        if state.forked or sys.is_finalizing():
+            yield Probe(answer=FORKED if state.forked else CLOSED)
+            return
+        try:
+            state.call(ask)
+            yield probe
+        finally:
+            if probe.answer is None:
+                state.calls.post(lambda: state.probes.answer(probe.number, LATE))
+
     def close(self, timeout: float | None = None) -> None:
         """Tell all jobs to end, wait for them, leave all queues, and wait for the steward's end.
 
@@ -194,7 +229,7 @@ class Steward:
 
     def _supervise(self) -> None:
         """Run one process after the other. Give up only if the first one does not start."""
-        pause = _RESTART_MIN
+        pause, failures = _RESTART_MIN, Failures()
         while True:
             begun = time.monotonic()
             failure = self._run()
@@ -206,7 +241,9 @@ class Steward:
                 return
             if time.monotonic() - begun > _RESTART_MAX:
                 pause = _RESTART_MIN
-            _log.warning("the steward has ended, and is restarted: %s", failure)
+            with self._state.lock:
+                self._state.probes.disconnect(str(failure))
+            failures.report(begun, time.monotonic(), failure)
             if self._state.closing.wait(pause):
                 return
             pause = min(2 * pause, _RESTART_MAX)
