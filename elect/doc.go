@@ -9,6 +9,10 @@
 // be released while its job runs, or become valid again. Observers may lag by one TTL before
 // they say so; only [Term.Valid] permits acting.
 //
+// Containers that change their names and lose their disks set [Config.Ephemeral] and [Config.PeersDNS];
+// see docs/ephemeral.md. Let their readiness probe call [Steward.Ready]. At SIGTERM, call [Steward.Close]
+// before the program exits, so that the steward can hand its vote over.
+//
 // Start reading with [Start] and [Steward.Lead]. docs/elect-protocol.md describes the lines between
 // the two processes.
 package elect

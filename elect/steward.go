@@ -79,7 +79,8 @@ func Start(cfg Config) (*Steward, error) {
 //
 // If ctx ends first, or has ended already, Close continues for at most a second, so the context of Lead
 // may be passed. Then it kills the steward and returns the error of ctx. The terms of jobs that still
-// run are not released, and their successors wait until the lease has run out.
+// run are not released, and their successors wait until the lease has run out. If no job still runs, an
+// ephemeral steward first gets up to 8 more seconds to hand its vote over.
 func (s *Steward) Close(ctx context.Context) error {
 	s.mu.Lock()
 	s.close()
@@ -95,7 +96,7 @@ func (s *Steward) Close(ctx context.Context) error {
 	s.leaveGroups()
 	linger, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeLinger)
 	defer cancel()
-	if s.awaitEnd(linger) {
+	if s.awaitEnd(linger) || s.awaitHandOver() {
 		return nil
 	}
 	last.kill()
@@ -113,6 +114,24 @@ func (s *Steward) awaitEnd(ctx context.Context) bool {
 		}
 	}
 	return true
+}
+
+// awaitHandOver reports whether an ephemeral steward whose input is closed ends within handOverMax.
+func (s *Steward) awaitHandOver() bool {
+	select {
+	case <-s.idle:
+	default:
+		return false
+	}
+	if !s.cfg.Ephemeral {
+		return false
+	}
+	select {
+	case <-s.ended:
+		return true
+	case <-time.After(handOverMax):
+		return false
+	}
 }
 
 // leaveGroups withdraws all members, which would otherwise stay for as long as the last job.

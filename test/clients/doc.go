@@ -19,7 +19,8 @@
 //	put E KEY VALUE   Write in the latest term; print "put E" and ok, deposed, unknown or error.
 //	leader E          Only in Erlang: print "leader E" and the result of leader/1.
 //	ready LABEL [MS]  Ask for readiness, for at most MS; print "readiness LABEL" and yes, or no and why.
-//	close             Shut the package down, and then print "closed".
+//	close [MS]        Shut the package down, and then print "closed". Erlang takes no timeout.
+//	quit              Only in Python: let the interpreter exit without a close.
 //
 // If the steward refuses lead, join, observe or follow, the puppet prints "failed E TEXT".
 //

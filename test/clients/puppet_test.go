@@ -53,11 +53,7 @@ func runPuppet() {
 		}
 		words, _ := election.Words(line)
 		if words[0] == "close" {
-			go func() {
-				if p.steward.Close(context.Background()) == nil {
-					p.print("closed")
-				}
-			}()
+			go p.close(words[1:])
 		} else {
 			p.command(words[0], words[1], words[2:])
 		}
@@ -111,9 +107,22 @@ func (p *puppet) command(verb, name string, args []string) {
 	}
 }
 
-func (p *puppet) ready(label string, ms []string) {
+// within returns a context that ends after the given milliseconds, or else after an hour.
+func within(ms []string) (context.Context, context.CancelFunc) {
 	limit, _ := time.ParseDuration(append(ms, "3600000")[0] + "ms")
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	return context.WithTimeout(context.Background(), limit)
+}
+
+func (p *puppet) close(ms []string) {
+	ctx, cancel := within(ms)
+	defer cancel()
+	if p.steward.Close(ctx) == nil || len(ms) > 0 {
+		p.print("closed")
+	}
+}
+
+func (p *puppet) ready(label string, ms []string) {
+	ctx, cancel := within(ms)
 	defer cancel()
 	if err := p.steward.Ready(ctx); err != nil {
 		p.print("readiness", label, "no", err.Error())

@@ -113,8 +113,9 @@ class Threads:
     def ready(self, label, *ms):
         show_readiness(label, self.steward.ready(*(int(m) / 1000 for m in ms)))
 
-    def close(self, _):
-        self.steward.close()
+    def close(self, ms):
+        with contextlib.suppress(TimeoutError):
+            self.steward.close(int(ms) / 1000 if ms else None)
         say("closed")
 
 
@@ -182,6 +183,8 @@ def main():
     puppet = (Tasks if "--async" in sys.argv else Threads)(steward)
     say("ready")
     for line in sys.stdin.buffer:
+        if line == b"quit\n":
+            return
         puppet.command(*decode(line))
     os._exit(0)
 

@@ -10,7 +10,7 @@ import threading
 import time
 from collections.abc import Iterator, Mapping, Sequence
 
-from . import _line
+from . import _exit, _line
 from ._errors import Error
 from ._feed import Feed, Member
 from ._link import Link
@@ -22,8 +22,6 @@ from ._state import State
 
 # A steward that fails again and again is restarted after a pause that doubles between these seconds.
 _RESTART_MIN, _RESTART_MAX = 0.02, 2.0
-# For how many seconds close continues after its timeout, to release the terms whose jobs return.
-_CLOSE_LINGER = 1.0
 
 
 class Steward:
@@ -101,7 +99,7 @@ class Steward:
         if secret is not None:
             secrets = secret if isinstance(secret, str) else ",".join(secret)
             self._variables.update(VECHE_SECRET=secrets, VECHE_SECRET_FILE="")
-        self._state = State()
+        self._state, self._ephemeral = State(), ephemeral
         self._started, self._ended = Flag(), Flag()
         self._failure: Error | None = None  # why the first process did not start
         try:
@@ -181,7 +179,8 @@ class Steward:
         """Tell all jobs to end, wait for them, leave all queues, and wait for the steward's end.
 
         After timeout seconds it continues for at most one more. Then it kills the steward and raises
-        TimeoutError; the successors of jobs that still run wait until the lease has run out.
+        TimeoutError; the successors of jobs that still run wait until the lease has run out. If no job
+        still runs, an ephemeral steward first gets up to 8 more seconds to hand its vote over.
 
         Any thread or signal handler may call it. It does not wait if the calling thread is itself in a
         block of lead.
@@ -195,7 +194,9 @@ class Steward:
         if state.forked or sys.is_finalizing() or state.call(begin) or self._await_end(timeout):
             return
         state.call(state.leave_groups)
-        if self._await_end(_CLOSE_LINGER):
+        if self._await_end(_exit.CLOSE_LINGER):
+            return
+        if self._ephemeral and state.idle.is_set() and self._ended.wait(_exit.HAND_OVER_MAX):
             return
         state.call(state.link.process.kill)
         self._ended.wait()
@@ -221,10 +222,13 @@ class Steward:
 
     def _serve(self) -> None:
         self._state.calls.start()
+        if self._ephemeral:
+            _exit.running[self._state] = self._ended
         try:
             self._supervise()
         finally:
             self._state.calls.stop()
+            _exit.running.pop(self._state, None)
             self._ended.set()
 
     def _supervise(self) -> None:
