@@ -5,10 +5,13 @@ package kubernetes
 import (
 	"encoding/json"
 	"fmt"
+	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -31,11 +34,7 @@ func TestApplication_IsListedWhileItRuns(t *testing.T) {
 	testenv.Check(t, err)
 	t.Cleanup(c.Close)
 	testenv.Check(t, c.StartAll())
-	held, claims, err := cluster.HoldPorts(1)
-	testenv.Check(t, err)
-	defer claims[0].Close()
-	_, port, _ := strings.Cut(held[0].Addr().String(), ":")
-	held[0].Close()
+	port := freePort(t)
 	p.prepare(port)
 	p.startAPIServer(port, "--etcd-servers=http://"+c.Endpoints()[0])
 	p.start("kube-controller-manager", "--kubeconfig=config", "--leader-elect=false", "--secure-port=0")
@@ -74,7 +73,7 @@ func (p *controlPlane) applyApplication() {
 	p.must("apply", "--validate=strict", "-f", "application.yaml")
 }
 
-// checkSettings compares the flags of a pod with the objects that they refer to.
+// checkSettings compares the flags of a pod with the objects that they refer to, and has the real program take them.
 func (p *controlPlane) checkSettings(pod string) {
 	p.t.Helper()
 	get := func(object, path string) string { return p.must("get", object, "-o", "jsonpath="+path) }
@@ -108,6 +107,50 @@ func (p *controlPlane) checkSettings(pod string) {
 	if delay, err := time.ParseDuration(flags["--dns-delay"]); err != nil || delay <= dnsCacheMax {
 		p.t.Errorf("--dns-delay is %v, but an answer may be cached for %v: %v", delay, dnsCacheMax, err)
 	}
+	p.runCandidate(args, flags)
+}
+
+// runCandidate starts the real program with the arguments of a pod. Only the secret's directory, the DNS
+// server and the peer port's address are the test's. The program must ask for the Service's name, and
+// answer the probe with 503, since it gets no answer.
+func (p *controlPlane) runCandidate(args []string, flags map[string]string) {
+	p.t.Helper()
+	dns, err := net.ListenPacket("udp", "127.0.0.1:0")
+	testenv.Check(p.t, err)
+	defer dns.Close()
+	peer, name := "127.0.0.1:"+freePort(p.t), strings.TrimPrefix(flags["--peers"], "dns:")
+	args = slices.Clone(args)
+	args[slices.Index(args, "--peers="+flags["--peers"])] = "--peers=dns://" + dns.LocalAddr().String() + "/" + name
+	args[slices.Index(args, "--secret-file="+flags["--secret-file"])] = "--secret-file=" + filepath.Base(flags["--secret-file"])
+	args[len(args)-1] = "true" // the application
+	cmd := p.start("env", slices.Concat([]string{"TMPDIR=" + p.dir, testenv.Veche(p.t)}, args[:2], []string{"--listen-peer=" + peer}, args[2:])...)
+	defer func() {
+		_ = cmd.Process.Signal(syscall.SIGTERM)
+		_ = cmd.Wait()
+	}()
+
+	query := make([]byte, 512)
+	testenv.Check(p.t, dns.SetReadDeadline(time.Now().Add(readyMax)))
+	_, _, err = dns.ReadFrom(query)
+	testenv.Check(p.t, err)
+	if want := "\x0fscheduler-peers\x09scheduler\x03svc\x07cluster\x05local\x00"; !strings.Contains(string(query), want) {
+		p.t.Errorf("the query is %.80q, and lacks %q", query, want)
+	}
+	answer, err := (&http.Client{Timeout: readyMax}).Get("http://" + peer + "/readyz")
+	testenv.Check(p.t, err)
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusServiceUnavailable {
+		p.t.Errorf("the probe gets %s", answer.Status)
+	}
+}
+
+// freePort returns a port that no other test takes until this one ends.
+func freePort(t *testing.T) string {
+	held, claims, err := cluster.HoldPorts(1)
+	testenv.Check(t, err)
+	t.Cleanup(func() { claims[0].Close() })
+	defer held[0].Close()
+	return fmt.Sprint(held[0].Addr().(*net.TCPAddr).Port)
 }
 
 // must runs kubectl in the application's namespace, and returns its output.
