@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// DefaultDNSDelay is twice the TTL that CoreDNS gives its records by default.
+	// DefaultDNSDelay suits servers that are told of each container at once, and whose records have a TTL of up to 5 s.
 	DefaultDNSDelay = 10 * time.Second
 	// A voter stops when no answer of DNS is younger than the delay, so that must be far above a query's time.
 	dnsDelayMin, dnsDelayMax = time.Second, 10 * time.Minute
