@@ -11,7 +11,7 @@ const (
 	// closeLinger is how long Close continues after its context has ended, to release the terms whose jobs return.
 	closeLinger = time.Second
 	// handOverMax is how much longer Close then waits for an ephemeral steward without jobs: 2 s to release
-	// the terms, 3 s to hand its vote over, and 3 s for a busy machine.
+	// the terms, 4 s to hand its vote over, and 2 s for a busy machine.
 	handOverMax = 8 * time.Second
 	// patience bounds the wait for a steward's hello, and for its exit. A voter may use its disk first.
 	patience = time.Minute

@@ -48,7 +48,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false # its variables can look like settings
-      terminationGracePeriodSeconds: 30 # the job's own shutdown, and 5 s to release the term and hand the vote over
+      terminationGracePeriodSeconds: 30 # the job's own shutdown, and 6 s to release the term and hand the vote over
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532

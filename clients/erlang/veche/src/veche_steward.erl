@@ -28,8 +28,8 @@
 -define(PAUSE_MIN_MS, 10).
 -define(PAUSE_MAX_MS, 2000).
 -define(STABLE_MS, 10000).
-%% How long the application's stop waits for the steward's exit: 2 s to release the terms, 3 s to hand its
-%% vote over, and 3 s for a busy machine. It must be less than this process's `shutdown' value.
+%% How long the application's stop waits for the steward's exit: 2 s to release the terms, 4 s to hand its
+%% vote over, and 2 s for a busy machine. It must be less than this process's `shutdown' value.
 -define(EXIT_MS, 8000).
 %% Bounds the milliseconds in a line, so that they fit a timer.
 -define(MS_MAX, (1 bsl 40)).

@@ -14,7 +14,7 @@ from ._state import State
 # For how many seconds a close continues after its timeout, to release the terms whose jobs return.
 CLOSE_LINGER = 1.0
 # For how many seconds an ephemeral steward may run after its input was closed: 2 to release the terms,
-# 3 to hand its vote over, and 3 for a busy machine.
+# 4 to hand its vote over, and 2 for a busy machine.
 HAND_OVER_MAX = 8.0
 
 # The ephemeral stewards that run, each with the flag that is set at its end.
