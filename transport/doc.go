@@ -29,7 +29,7 @@
 //
 // The kernel of a killed process frees its memory before it closes its sockets. On Linux there
 // are therefore life lanes, one of which ends before that and closes the others; see life.go. If
-// no proxy is in between, its end proves that the process has died; see direct.go.
+// no proxy is in between, its end proves that the process has died; see package internal/direct.
 //
 // A node of another cluster, or one that asks for another member, is refused before any
 // message is decoded. That check catches wrong addresses, and its error says on both sides
@@ -60,6 +60,6 @@
 // with a thread of their own). Close waits for all of them.
 //
 // Start reading with transport.go (the types), lane.go (sending), accept.go (receiving),
-// presence.go, life.go and direct.go (PeerUp, PeerDown and PeerDied), addresses.go, copies.go,
+// presence.go and life.go (PeerUp, PeerDown and PeerDied), addresses.go, copies.go,
 // names.go, admit.go, requests.go and log_limit.go (special cases), then hello.go and frame.go (the format).
 package transport

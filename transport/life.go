@@ -8,6 +8,7 @@ import (
 	"net"
 	"time"
 
+	"veche/internal/direct"
 	"veche/internal/socket"
 	"veche/secure"
 )
@@ -30,7 +31,7 @@ import (
 //     stops all its threads before it closes the files of the first. At most a system call that
 //     has begun is completed, and what was written before is still sent.
 //   - The thread with the life lanes does not end alone; see lifeThread.
-//   - The connection is direct; see direct.go.
+//   - The connection is direct; see package internal/direct.
 //   - Nothing forges its end, which is not signed, with or without TLS. Where others can write
 //     packets into the network, Config.NoLifeLanes must be set on all nodes.
 //
@@ -98,13 +99,13 @@ func below(conn net.Conn) net.Conn {
 }
 
 // holdLife moves the connection of a life lane to the holder, and then writes its signs.
-func (t *Transport) holdLife(lane Lane, k *link, s signs) error {
+func (t *Transport) holdLife(lane Lane, k *link, s direct.Signs) error {
 	defer t.closeConn(k.conn)
 	held, err := t.life[lane].hold(k.conn)
 	if err != nil {
 		return err
 	}
-	if _, err := k.conn.Write(s.encode()); err != nil {
+	if _, err := k.conn.Write(s.Encode()); err != nil {
 		held.Close()
 		return err
 	}
@@ -118,14 +119,14 @@ func (t *Transport) holdLife(lane Lane, k *link, s signs) error {
 
 // readLife reads an accepted life lane until it ends.
 func (t *Transport) readLife(k *link, p *peer) error {
-	var b [signsBytes]byte
+	var b [direct.SignsBytes]byte
 	if _, err := io.ReadFull(k.conn, b[:]); err != nil {
 		return err
 	}
-	indirect := checkDirect(below(k.conn), decodeSigns(b[:]))
-	direct := indirect == nil && !t.cfg.NoLifeLanes
+	indirect := direct.Check(below(k.conn), direct.DecodeSigns(b[:]))
+	believed := indirect == nil && !t.cfg.NoLifeLanes
 	t.mu.Lock()
-	k.direct = direct
+	k.direct = believed
 	t.mu.Unlock()
 	if indirect != nil && !t.cfg.NoLifeLanes {
 		if times := t.logLimiter.due(t.noticeOf(p.id, "", "indirect"), time.Now()); times > 0 {

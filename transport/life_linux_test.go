@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"veche/internal/direct"
 	"veche/internal/testenv"
 	"veche/internal/testpki"
 	"veche/raft"
@@ -251,7 +252,7 @@ func TestLife_WhatItsEndMeans(t *testing.T) {
 		control = rawJoin(t, n, h)
 		h.Lane = LaneLife
 		life = rawJoin(t, n, h)
-		life.Write(make([]byte, signsBytes))
+		_, _ = life.Write(make([]byte, direct.SignsBytes))
 		eventually(t, "both lanes alone", func() bool { return len(n.peerStats(9).Heard) == 2 && n.open(run{9, 5}) == 1 })
 		return control, life
 	}

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"veche/internal/direct"
 	"veche/internal/socket"
 	"veche/raft"
 	"veche/secure"
@@ -205,7 +206,7 @@ func New(cfg Config) (*Transport, error) {
 		dial := cfg.Keys.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) { return given(ctx, addr) })
 		cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) }
 	} else {
-		cfg.Dial = overTLS(cfg.Keys, socket.WrapDial(newDialer(limits.HandshakeTimeout, 0).DialContext))
+		cfg.Dial = overTLS(cfg.Keys, socket.WrapDial(direct.NewDialer(limits.HandshakeTimeout, 0).DialContext))
 	}
 	cfg.Listener = cfg.Keys.ListenMembers(cfg.Listener)
 	for cfg.Process == 0 {

@@ -1,4 +1,4 @@
-package transport
+package direct
 
 import (
 	"net"
@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// newDialer returns a dialer whose connections fail once sent data was not acknowledged for
+// NewDialer returns a dialer whose connections fail once sent data was not acknowledged for
 // that long. By default the kernel would send it again for 15 minutes, after pauses that
 // double each time, and so stay silent for long after the network works again.
 //
@@ -18,7 +18,7 @@ import (
 // If segment is not 0, the connection is a life lane, and the packet that opens it has that maximum
 // segment size. It does send probes: nothing is written on it, so nothing else would show that a
 // firewall has forgotten it, or the acceptor during a partition. A lost probe costs a dial.
-func newDialer(silence time.Duration, segment uint16) *net.Dialer {
+func NewDialer(silence time.Duration, segment uint16) *net.Dialer {
 	probes := net.KeepAliveConfig{Enable: segment > 0, Idle: silence, Interval: silence}
 	return &net.Dialer{KeepAlive: -1, KeepAliveConfig: probes, Control: func(network, _ string, c syscall.RawConn) error {
 		if network == "unix" {

@@ -1,4 +1,4 @@
-package transport
+package direct
 
 import (
 	"encoding/binary"
@@ -9,65 +9,50 @@ import (
 	"time"
 )
 
-// An orderly end of a life lane proves that a process has ended only if the connection is
-// direct: whatever ends TCP in between (a proxy, a load balancer, the network of a rootless
-// container) may close idle connections in good order, all at once, while the process lives.
-//
-// So the dialer writes what it knows of its own SYN, and the acceptor compares that with the
-// SYN that its kernel has saved:
-//
-//   - The maximum segment size is drawn at random for this connection, from a range that
-//     interfaces do not have. Some proxies copy it.
-//   - The time stamp must be from the dialer's kernel, and from the time of the dial. On one
-//     machine a proxy has the same clock.
-//   - The port must be the dialer's. Containers with pasta have a proxy that copies the
-//     segment size, on the same machine.
-//
-// All three are required. If one is missing, or a network changes it without ending TCP, the
-// end proves nothing, and a promise lasts to its end.
-
-// signs are what the dialer of a life lane knows of its SYN.
-type signs struct {
+// Signs are what the dialer of a life lane knows of its SYN.
+type Signs struct {
 	Port         uint16
 	Segment      uint16 // the maximum segment size
 	Since, Until uint32 // the first and the last time stamp that it can have
 }
 
-// signsBytes is the length of the encoded signs, which are the only bytes on a life lane.
-const signsBytes = 12
+// SignsBytes is the length of the encoded signs.
+const SignsBytes = 12
 
-// drawSegment returns a maximum segment size for a life lane. The smallest packet that IPv6
+// DrawSegment returns a maximum segment size for a life lane. The smallest packet that IPv6
 // requires of a network leaves room for 1220 bytes.
-func drawSegment() uint16 { return 600 + rand.N[uint16](600) }
+func DrawSegment() uint16 { return 600 + rand.N[uint16](600) }
 
-// signsOf returns the signs of a connection that was dialed within the last moments, of that
+// SignsOf returns the signs of a connection that was dialed within the last moments, of that
 // duration. Time stamps count milliseconds or microseconds.
-func signsOf(conn *net.TCPConn, segment uint16, moments time.Duration) signs {
+func SignsOf(conn *net.TCPConn, segment uint16, moments time.Duration) Signs {
 	now, err := stampOf(conn)
 	if err != nil {
-		return signs{} // no SYN has these
+		return Signs{} // no SYN has these
 	}
-	return signs{
+	return Signs{
 		Port: uint16(conn.LocalAddr().(*net.TCPAddr).Port), Segment: segment,
 		Since: now - uint32(moments.Microseconds()) - 2, Until: now + 1, // the kernel may set or clear the lowest bit
 	}
 }
 
-func (s signs) encode() []byte {
+// Encode returns the bytes for DecodeSigns.
+func (s Signs) Encode() []byte {
 	b := binary.LittleEndian.AppendUint16(nil, s.Port)
 	b = binary.LittleEndian.AppendUint16(b, s.Segment)
 	b = binary.LittleEndian.AppendUint32(b, s.Since)
 	return binary.LittleEndian.AppendUint32(b, s.Until)
 }
 
-func decodeSigns(b []byte) signs {
+// DecodeSigns returns the signs in SignsBytes bytes.
+func DecodeSigns(b []byte) Signs {
 	le := binary.LittleEndian
-	return signs{le.Uint16(b), le.Uint16(b[2:]), le.Uint32(b[4:]), le.Uint32(b[8:])}
+	return Signs{le.Uint16(b), le.Uint16(b[2:]), le.Uint32(b[4:]), le.Uint32(b[8:])}
 }
 
-// check returns nil if the headers of a SYN have these signs.
-func (s signs) check(headers []byte) error {
-	port, segment, stamp, err := readSYN(headers)
+// Match returns nil if the headers of a SYN have these signs.
+func (s Signs) Match(headers []byte) error {
+	port, segment, stamp, err := ReadSYN(headers)
 	switch {
 	case err != nil:
 		return err
@@ -83,9 +68,9 @@ func (s signs) check(headers []byte) error {
 
 var errNoSYN = errors.New("the packet that opened it was not saved")
 
-// readSYN returns the source port, the maximum segment size and the time stamp in the headers
+// ReadSYN returns the source port, the maximum segment size and the time stamp in the headers
 // of IP and TCP.
-func readSYN(headers []byte) (port, segment uint16, stamp uint32, err error) {
+func ReadSYN(headers []byte) (port, segment uint16, stamp uint32, err error) {
 	const ip4, ip6, tcp, protocol = 20, 40, 20, 6
 	b := headers
 	switch {
@@ -127,11 +112,11 @@ func readSYN(headers []byte) (port, segment uint16, stamp uint32, err error) {
 	return port, segment, stamp, nil
 }
 
-// checkDirect returns nil if a connection is direct, by the signs that its dialer has written.
-func checkDirect(conn net.Conn, s signs) error {
-	headers, err := savedSYN(conn)
+// Check returns nil if a connection is direct, by the signs that its dialer has written.
+func Check(conn net.Conn, s Signs) error {
+	headers, err := SavedSYN(conn)
 	if err != nil {
 		return err
 	}
-	return s.check(headers)
+	return s.Match(headers)
 }

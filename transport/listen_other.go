@@ -22,9 +22,3 @@ func Listen(addr string) (net.Listener, error) {
 		}
 	}
 }
-
-// stampOf returns an error: this system does not tell.
-func stampOf(*net.TCPConn) (uint32, error) { return 0, errors.ErrUnsupported }
-
-// savedSYN returns an error: this system saves none.
-func savedSYN(net.Conn) ([]byte, error) { return nil, errors.ErrUnsupported }

@@ -1,0 +1,21 @@
+// Package direct tells whether a TCP connection ends in the kernel of the process that has dialed it.
+//
+// An orderly end of a life lane proves that a process has ended only if the connection is
+// direct: whatever ends TCP in between (a proxy, a load balancer, the network of a rootless
+// container) may close idle connections in good order, all at once, while the process lives.
+//
+// So the dialer writes what it knows of its own SYN, and the acceptor compares that with the
+// SYN that its kernel has saved:
+//
+//   - The maximum segment size is drawn at random for this connection, from a range that
+//     interfaces do not have. Some proxies copy it.
+//   - The time stamp must be from the dialer's kernel, and from the time of the dial. On one
+//     machine a proxy has the same clock.
+//   - The port must be the dialer's. Containers with pasta have a proxy that copies the
+//     segment size, on the same machine.
+//
+// All three are required. If one is missing, or a network changes it without ending TCP, the
+// end proves nothing, and a promise lasts to its end.
+//
+// Start reading with signs.go.
+package direct
