@@ -7,8 +7,7 @@
 
 -spec veche([string()]) -> no_return().
 veche([MiB]) ->
-    Ballast = [binary:copy(<<0:8192/unit:8>>, 128) || _ <- lists:seq(1, list_to_integer(MiB))],
-    persistent_term:put(ballast, Ballast),
+    fill(MiB),
     register(?MODULE, self()),
     {ok, _} = application:ensure_all_started(veche),
     {ok, _} = supervisor:start_link(?MODULE, []),
@@ -26,11 +25,16 @@ start_job() ->
     {ok, Job}.
 
 -spec global([string()]) -> no_return().
-global(Names) ->
+global([MiB | Names]) ->
+    fill(MiB),
     [connect(list_to_atom(Name)) || Name <- Names],
     ok = global:sync(),
     spawn_link(fun compete/0),
     serve().
+
+fill(MiB) ->
+    Ballast = [binary:copy(<<0:8192/unit:8>>, 128) || _ <- lists:seq(1, list_to_integer(MiB))],
+    persistent_term:put(ballast, Ballast).
 
 connect(Node) ->
     Node =:= node() orelse net_kernel:connect_node(Node) orelse (timer:sleep(20) =:= ok andalso connect(Node)).

@@ -188,7 +188,7 @@ func (f *field) command(node int) (*exec.Cmd, error) {
 		erl = append(erl, "-config", config, "-run", "contender", "veche", strconv.Itoa(f.mib))
 		return exec.Command("erl", erl...), os.WriteFile(config, []byte(text), 0o600)
 	case global:
-		return exec.Command("erl", append(append(erl, "-run", "contender", "global"), names...)...), nil
+		return exec.Command("erl", append(append(erl, "-run", "contender", "global", strconv.Itoa(f.mib)), names...)...), nil
 	case command:
 		return exec.Command(veche, append(append([]string{"elect", "job", "--name=" + n.Name}, flags...), "--", "bash", "-c", script)...), nil
 	default:
