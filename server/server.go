@@ -104,6 +104,9 @@ type Config struct {
 	// RenewalsInLog makes every renewal of a lease at this member a write. Otherwise the first renewal raises
 	// the cluster's floor to feature level 5, once all members have that level, and later ones write nothing.
 	RenewalsInLog bool
+	// NoLifeLanes refuses the connections whose end proves that a steward of veche elect has died with its
+	// application. Set it if others can forge packets. They work only at listeners from transport.Listen.
+	NoLifeLanes bool
 
 	// WatchProgress is how often idle watches learn the progress if they want it; 0
 	// selects DefaultWatchProgress.
@@ -281,6 +284,7 @@ func (s *Server) connect() (err error) {
 func (s *Server) clientRoutes() map[string]http.Handler {
 	routes := s.etcd.Routes()
 	maps.Copy(routes, s.monitor.ClientRoutes())
+	routes[laneRoute] = http.HandlerFunc(s.serveLane)
 	return routes
 }
 

@@ -148,6 +148,7 @@ var rights = map[string]right{
 	"GET " + api.LookPath:      forMembers,
 	"POST " + api.ChangePath:   forOperators,
 	"POST " + api.TransferPath: forOperators,
+	"POST " + api.LanePath:     forWriters.and(byKeys),
 	"/v3/":                     forReaders.and(byKeys),
 	"/v3/auth/authenticate":    forAll,
 	"/v3/lock/lock":            forWriters.and(byKeys),

@@ -65,7 +65,7 @@ func (c *setup) listenAt(p config.Port, before *predecessor) (l net.Listener, er
 		switch {
 		case p.IsSocket():
 			l, err = endpoint.ListenSocket(p.Addr)
-		case p.Flag == "listen-peer":
+		case p.Flag == "listen-peer", p.Flag == "listen-client": // both have life lanes
 			l, err = transport.Listen(p.Addr)
 		default:
 			l, err = net.Listen("tcp", p.Addr)

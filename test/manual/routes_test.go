@@ -54,6 +54,7 @@ var purposes = map[string]string{
 	"/veche/v1/change":          "Changes the members, for `veche member` and `veche skip`.",
 	"/veche/v1/look":            "This member's part of `/cluster`, for the other members.",
 	"/veche/v1/status":          "The state of this member as JSON, for `veche status`.",
+	"/veche/v1/lane":            "A life lane of a steward and its application. Its orderly end revokes their client lease.",
 	"/veche/v1/transfer":        "Transfers leadership, for `veche transfer`.",
 	"/version":                  "The versions of the server and of etcd's API.",
 	"/web/":                     "Scripts and styles of the pages.",
