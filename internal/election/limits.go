@@ -10,6 +10,9 @@ const (
 	Never Time = 1 << 62
 )
 
+// HoldVariable is set in the environment of a steward whose application knows the line hold.
+const HoldVariable = "VECHE_HOLD"
+
 const (
 	// LineMax bounds a line in bytes. The service's default limit for a request fits three times,
 	// even if every byte is escaped.

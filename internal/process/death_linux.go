@@ -78,7 +78,7 @@ func (a *Ancestor) AwaitDeath(ctx context.Context, urgent func() bool) bool {
 		}
 		switch {
 		case readable(append(threads, a.pidfd), wait):
-			if a.diesSoon() {
+			if a.DiesSoon() {
 				return true
 			}
 			closeAll(threads...) // only a thread has ended
@@ -114,8 +114,8 @@ func (a *Ancestor) openThreads() (fds []int) {
 
 func (a *Ancestor) threads() []int { return numbered(fmt.Sprintf("/proc/%d/task", a.pid)) }
 
-// diesSoon reports whether the process dies within a moment.
-func (a *Ancestor) diesSoon() bool {
+// DiesSoon reports whether the process dies within a moment.
+func (a *Ancestor) DiesSoon() bool {
 	for range looksMax {
 		if readable([]int{a.pidfd}, settleTime) || a.dead() {
 			return true

@@ -65,5 +65,8 @@ func OpenAncestor(int) (*Ancestor, error) {
 // Kill returns an error on this system.
 func (*Ancestor) Kill() error { return errors.ErrUnsupported }
 
+// DiesSoon reports false on this system.
+func (*Ancestor) DiesSoon() bool { return false }
+
 // AwaitDeath reports false on this system.
 func (*Ancestor) AwaitDeath(context.Context, func() bool) bool { return false }

@@ -233,7 +233,7 @@ func TestAncestor_TheEndOfOneThreadIsNoDeath(t *testing.T) {
 		runtime.Gosched()
 	}
 	a := &Ancestor{pid, must(unix.PidfdOpen(pid, 0))}
-	if a.diesSoon() {
+	if a.DiesSoon() {
 		t.Fatalf("a process with the threads %v is taken for dead", a.threads())
 	}
 	check(a.Kill())

@@ -10,6 +10,7 @@ import (
 
 	"veche/internal/cli"
 	"veche/internal/election"
+	"veche/internal/lane"
 )
 
 // Exit codes of veche elect, besides the command's own and cli.Usage.
@@ -69,6 +70,7 @@ type Config struct {
 type Voter interface {
 	Done() <-chan struct{}
 	Leave() error
+	lane.Servers // the other members
 }
 
 // Candidate is what an ephemeral candidate does besides its elections: it finds the cluster, and at times votes in it.

@@ -8,6 +8,7 @@ import (
 	"veche/internal/cli"
 	"veche/internal/election"
 	"veche/internal/etcdclient"
+	"veche/internal/lane"
 	"veche/secure"
 )
 
@@ -27,6 +28,7 @@ func (l *loop) connect() {
 			if keys := secure.FromContext(l.ctx); keys != nil {
 				go keys.Watch(l.ctx)
 			}
+			l.servers = lane.ClientPorts(func() []string { return l.cfg.Endpoints })
 			connected(c)
 			err = c.Probe(l.ctx, l.cfg.TTL/2)
 		}
@@ -40,6 +42,7 @@ func (l *loop) connect() {
 	}
 	c := etcdclient.Over("this voter", conn, patience, l.cfg.Log)
 	defer c.Close()
+	l.servers = voter
 	connected(c)
 	select {
 	case <-voter.Done():

@@ -1,7 +1,8 @@
 // Package steward is the process veche elect. It runs the rules of package election against a
 // service, for one of two kinds of job:
 //
-//	stdio.go    an application that has started it, and talks over standard input and output; programs.go ends what it starts
+//	stdio.go    an application that has started it, and talks over standard input and output; programs.go ends what it starts,
+//	            and lanes.go proves that both have died
 //	command.go  a command that it starts while it is master; front.go is the process above it, and
 //	            contain.go chooses how its processes are found
 //

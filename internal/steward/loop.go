@@ -9,6 +9,7 @@ import (
 	"veche/internal/cli"
 	"veche/internal/election"
 	"veche/internal/etcdclient"
+	"veche/internal/lane"
 	"veche/internal/process"
 )
 
@@ -37,6 +38,7 @@ type loop struct {
 
 	client    *etcdclient.Client // nil until the job is connected
 	candidate Candidate          // nil unless it is ephemeral, and connected
+	servers   lane.Servers       // set before client
 	lease     leaseRequests
 	pace      election.Pace
 	removes   slots

@@ -22,6 +22,7 @@ type stdio struct {
 	out         *output
 	killOverdue bool
 	programs    *programs
+	lanes       lanes
 
 	usable  chan struct{} // closed when lines can be carried out
 	greeted bool
@@ -129,6 +130,7 @@ func (s *stdio) connected() {
 
 func (s *stdio) stepped() {
 	s.programs.stepped()
+	s.stepLanes()
 	s.leading.Store(s.rules.Leading())
 	s.tellKnown()
 }

@@ -139,6 +139,7 @@ func (s *stdio) carryOut(m message) error {
 	case "done":
 		s.rules.Done(m.election, m.token)
 	case "program":
+		s.lanes.arm(false) // marking takes a while
 		return s.programs.bind(s.app, m)
 	case "observe", "follow":
 		s.observe(subject)
@@ -171,6 +172,7 @@ func (s *stdio) hello(m message) {
 	s.rules.Ask(now()) // its silence counts from here
 	askEvery := s.cfg.rules(false).AskEvery() / election.Millisecond
 	s.out.line("hello", "1", strconv.FormatInt(int64(askEvery), 10), strconv.FormatInt(s.cfg.Grace.Milliseconds(), 10))
+	s.offerLanes(int(m.pid))
 }
 
 func (s *stdio) put(m message) error {

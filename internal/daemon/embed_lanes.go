@@ -1,0 +1,25 @@
+package daemon
+
+import (
+	"context"
+	"net"
+	"strings"
+
+	"veche/internal/api"
+)
+
+// Addresses returns the peer ports of the other members. With Dial it implements lane.Servers.
+func (e *Embedded) Addresses() (addresses []string) {
+	m := e.member.Load()
+	for _, other := range m.host.Status().Config.Members {
+		if other.ID != m.self && other.PeerAddr != "" {
+			addresses = append(addresses, api.AtPeerPort(other.PeerAddr))
+		}
+	}
+	return addresses
+}
+
+// Dial connects to the requests at one of Addresses.
+func (e *Embedded) Dial(ctx context.Context, address string) (net.Conn, error) {
+	return e.member.Load().guard.Dial(ctx, strings.TrimPrefix(address, api.AtPeerPort("")))
+}

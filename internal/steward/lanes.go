@@ -1,0 +1,76 @@
+package steward
+
+import (
+	"context"
+	"os"
+	"strconv"
+
+	"veche/internal/election"
+	"veche/internal/lane"
+)
+
+// lanes has the servers revoke the lease at once if the steward dies together with its application;
+// see package lane. The loop owns it.
+//
+// A command has no such lanes, and they are disarmed while a term has programs. Those processes may
+// outlive all holders of a lane for a moment, and nothing can make them hold it themselves.
+type lanes struct {
+	all   *lane.Lanes // nil until the application holds them
+	held  bool        // it still does, or has died
+	lease int64       // that they are kept for
+	stop  context.CancelFunc
+}
+
+// offerLanes lets an application hold the lanes, if it has asked for that.
+func (s *stdio) offerLanes(pid int) {
+	if s.app == nil || os.Getenv(election.HoldVariable) == "" {
+		return
+	}
+	announce := func(name string) {
+		s.post(func() { s.out.line("hold", name, strconv.FormatInt(s.cfg.TTL.Milliseconds(), 10)) })
+	}
+	s.cleanups.Go(func() {
+		var awaitClose func() bool
+		all, err := lane.New(s.cfg.Log)
+		if err == nil {
+			awaitClose, err = all.Offer(s.ctx, pid, announce)
+		}
+		if err != nil {
+			if s.ctx.Err() == nil {
+				s.cfg.Log.Info("no life lanes: if the application is killed with its steward, it is replaced after the TTL", "err", err)
+			}
+			return
+		}
+		s.post(func() { s.lanes.all, s.lanes.held = all, true })
+		// When a container is killed, the application may die first. The lanes must then stay armed.
+		if awaitClose() && !s.app.DiesSoon() {
+			s.post(func() {
+				s.lanes.held = false
+				s.lanes.arm(false)
+				s.cfg.Log.Warn("the application has closed the descriptor of the life lanes: if it is killed with its steward, it is replaced after the TTL")
+			})
+		}
+	})
+}
+
+// stepLanes arms the lanes if the application is all that can act in a term, and has them follow the lease.
+func (s *stdio) stepLanes() {
+	l := &s.lanes
+	l.arm(l.held && len(s.programs.terms) == 0)
+	if l.all == nil || l.lease == s.lease.id {
+		return
+	}
+	if l.stop != nil {
+		l.stop()
+	}
+	ctx, stop := context.WithCancel(s.ctx)
+	l.lease, l.stop = s.lease.id, stop
+	all, servers, lease := l.all, s.servers, l.lease
+	s.cleanups.Go(func() { all.Keep(ctx, servers, lease) })
+}
+
+func (l *lanes) arm(armed bool) {
+	if l.all != nil {
+		l.all.Arm(armed)
+	}
+}

@@ -1,0 +1,208 @@
+package elect
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"veche/cluster"
+	"veche/internal/api"
+	"veche/internal/cli"
+	"veche/internal/testenv"
+)
+
+const (
+	laneOpen   = "a life lane is open"
+	laneProves = "revoked the lease of a steward"
+	laneFails  = "proves nothing"
+)
+
+var debugServers = cluster.Options{Serve: []string{"--log-level=debug"}}
+
+// holder is a steward whose application is this test. Its TTL outlasts the test.
+type holder struct {
+	*proc
+	token int // the descriptor that holds the lanes
+}
+
+// startHolder starts a steward with variables and flags. It asks for the line hold.
+func (s *stage) startHolder(env []string, flags ...string) *holder {
+	args := append(append(env, "VECHE_HOLD=1", s.veche, "elect", "--stdio", "--ttl=10m", "--log-level=debug"), flags...)
+	return &holder{proc: s.start("env", args...)}
+}
+
+// lead has a new steward become the master of job, with this test as the holder of its lanes.
+func (s *stage) lead(flags ...string) *holder {
+	h := s.startHolder(nil, append([]string{"--name=a", "--endpoints", s.endpoints}, flags...)...)
+	h.hold()
+	h.say("campaign job")
+	h.out.await("elected job")
+	return h
+}
+
+// hold says hello, and carries out the line hold.
+func (h *holder) hold() {
+	h.say(fmt.Sprint("hello 1 ", os.Getpid()))
+	conn := must(net.DialUnix("unix", nil, &net.UnixAddr{Name: "@" + strings.Fields(h.out.await("hold "))[1]}))
+	defer conn.Close()
+	rights := make([]byte, syscall.CmsgSpace(4))
+	_, n, _, _, err := conn.ReadMsgUnix(make([]byte, 1), rights)
+	testenv.Must(err)
+	h.token = must(syscall.ParseUnixRights(&must(syscall.ParseSocketControlMessage(rights[:n]))[0]))[0]
+	must(conn.Write([]byte{0}))
+}
+
+func (h *holder) killSteward() { h.signal(syscall.SIGKILL); h.exits(-1) }
+
+// die kills the steward, and closes the token as the application's death would.
+func (h *holder) die() { h.killSteward(); syscall.Close(h.token) }
+
+func (s *stage) awaitServer(text string) {
+	s.Helper()
+	if !testenv.Await(hang, 5*time.Millisecond, func() bool { return strings.Contains(s.Log(0), text) }) {
+		s.Fatalf("the server has not logged %q:\n%s", text, s.Log(0))
+	}
+}
+
+// stillMaster fails unless the key of a is the oldest.
+func (s *stage) stillMaster() {
+	s.Helper()
+	if queue := s.elections("job")[0].Queue; len(queue) == 0 || queue[0].Value != "a" {
+		s.Fatalf("the queue is %+v", queue)
+	}
+}
+
+// Goal: a lane follows a server that restarts, and its first end proves nothing. Method: the server is killed
+// and started under a master, which then dies.
+func TestLanes_AreOpenedAgainAfterARestart(t *testing.T) {
+	s := newStage(t, debugServers)
+	a := s.lead()
+	a.log.await(laneOpen)
+	s.Kill(0)
+	testenv.Must(s.Start(0))
+	a.log.await(laneOpen)
+	s.stillMaster()
+	a.die()
+	s.elect("job", "--", "true").exits(0)
+}
+
+// Goal: an application that closes the descriptor by mistake is not taken for dead when its steward is killed.
+// Method: the test closes it while the steward lives.
+func TestLanes_AClosedDescriptorProvesNothing(t *testing.T) {
+	s := newStage(t, debugServers)
+	a := s.lead()
+	a.log.await(laneOpen)
+	syscall.Close(a.token)
+	a.log.await("has closed the descriptor")
+	a.killSteward()
+	s.awaitServer(laneFails)
+	s.stillMaster()
+}
+
+// Goal: a server takes no lane whose end could have another cause. Method: a proxy, and the server's setting.
+func TestLanes_AreRefused(t *testing.T) {
+	t.Parallel()
+	t.Run("proxy", func(t *testing.T) {
+		s := newStage(t, debugServers)
+		address, _ := s.proxy()
+		a := s.lead("--endpoints", address)
+		if line := a.log.await("life lane", "server="); !strings.Contains(line, "not direct") {
+			t.Fatal(line)
+		}
+		a.die()
+		s.stillMaster()
+	})
+	t.Run("setting", func(t *testing.T) {
+		s := newStage(t, cluster.Options{Serve: []string{"--life-lanes=false"}})
+		a := s.lead()
+		a.log.await("takes no life lane", "--life-lanes=false")
+		a.die()
+		s.stillMaster()
+	})
+}
+
+// Goal: only the process that hello has named gets the token. Method: it names a shell, and the test connects.
+func TestLanes_OnlyTheApplicationMayHoldThem(t *testing.T) {
+	s := newStage(t, cluster.Options{})
+	a := s.start("sh", "-c", `exec 3<&0; VECHE_HOLD=1 "$@" <&3 & wait`, "sh", s.veche, "elect", "--stdio", "--endpoints", s.endpoints)
+	a.say(fmt.Sprint("hello 1 ", a.Process.Pid))
+	conn := must(net.Dial("unix", "@"+strings.Fields(a.out.await("hold "))[1]))
+	defer conn.Close()
+	if n, _ := conn.Read(make([]byte, 1)); n != 0 {
+		t.Error("another process has got the token")
+	}
+}
+
+// Goal: the lease is revoked with the rights of the steward's user. Method: a server with authentication.
+func TestLanes_AsAUser(t *testing.T) {
+	s := newStage(t, cluster.Options{Serve: []string{"--bcrypt-cost=4"}})
+	ctx := t.Context()
+	conn := must(cli.Dial(api.WithUser(ctx, &api.User{Name: "root", Password: "pass"}), s.endpoints))
+	defer conn.Close()
+	auth := pb.NewAuthClient(conn)
+	for _, name := range []string{"root", "app"} {
+		must(auth.UserAdd(ctx, &pb.AuthUserAddRequest{Name: name, Password: "pass"}))
+		must(auth.RoleAdd(ctx, &pb.AuthRoleAddRequest{Name: name}))
+		must(auth.UserGrantRole(ctx, &pb.AuthUserGrantRoleRequest{User: name, Role: name}))
+	}
+	perm := &authpb.Permission{PermType: authpb.Permission_READWRITE, Key: []byte("job/"), RangeEnd: []byte("job0")}
+	must(auth.RoleGrantPermission(ctx, &pb.AuthRoleGrantPermissionRequest{Name: "app", Perm: perm}))
+	must(auth.AuthEnable(ctx, &pb.AuthEnableRequest{}))
+
+	a := s.lead("--user=app:pass")
+	a.log.await(laneOpen)
+	a.die()
+	s.awaitServer(laneProves)
+
+	a = s.lead("--user=app:pass")
+	a.log.await(laneOpen)
+	must(auth.UserRevokeRole(ctx, &pb.AuthUserRevokeRoleRequest{Name: "app", Role: "app"}))
+	a.die()
+	s.awaitServer("could not be revoked")
+}
+
+// Goal: lanes work over TLS, at the peer port of other voters and at a client port. Method: three voters with a
+// secret, and a client of two of them; the first master is a voter, and the second is the client.
+func TestLanes_WithVotersAndTLS(t *testing.T) {
+	s, addrs := emptyStage(t, 6)
+	secret := "VECHE_SECRET=" + s.newSecret()
+	a := s.startHolder([]string{secret}, "--name=a", fmt.Sprintf("--peers=a=%s,b=%s,c=%s", addrs[0], addrs[1], addrs[2]))
+	s.secretVoter(secret, 1, addrs, "--check=false")
+	s.secretVoter(secret, 2, addrs, "--check=false")
+	client := s.startHolder([]string{secret}, "--name=d", "--endpoints="+addrs[4]+","+addrs[5])
+	for _, h := range []*holder{a, client} {
+		h.hold()
+		h.say("campaign job")
+		h.out.await("elected job")
+		h.log.await(laneOpen)
+		h.die()
+	}
+	s.with(secret, "elect", "job", "--endpoints="+addrs[4], "--", "true").exits(0)
+}
+
+// Goal: to show why a command has no life lane. Its descendants can outlive every process that could hold one.
+// Method: a supervisor kills one process after the other, and has not yet reached a daemon of the command.
+func TestLanes_ACommandKeepsItsTTL(t *testing.T) {
+	s := newStage(t, cluster.Options{})
+	a := s.start("env", "VECHE_HOLD=1", s.veche, "elect", "job", "--name=a", "--ttl=10m", "--contain=mark", "--endpoints", s.endpoints, "--",
+		"sh", "-c", `mkfifo orders; setsid sh -c 'echo runs; read line <orders; echo still runs' & wait`)
+	a.out.expect("runs")
+	orders := must(os.OpenFile(s.dir+"/orders", os.O_RDWR, 0))
+	defer orders.Close()
+	steward := children(a.Process.Pid)[0]
+	holders := append(children(steward), steward, a.Process.Pid) // with the command, the watchdog and the sweeper
+	killAtOnce(holders...)
+	for _, pid := range holders {
+		s.awaitGone(pid)
+	}
+	s.stillMaster()
+	must(orders.WriteString("\n"))
+	a.out.expect("still runs")
+}
