@@ -82,6 +82,8 @@ func (l *link) handle(verb string, args []string) {
 		s.feeds[topic{args[0], args[1]}].outdate()
 	case verb == "known" && n >= 1:
 		s.known = args[0]
+	case verb == "hold" && n >= 2 && number(args[1]) > 0:
+		l.hold(args[0], time.Duration(number(args[1]))*time.Millisecond)
 	case verb == "ok" && n >= 1:
 		l.answer(args[0], nil)
 	case verb == "deposed" && n >= 1:

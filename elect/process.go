@@ -15,6 +15,8 @@ type process struct {
 	output *bufio.Reader
 	queued chan struct{} // wakes the writer
 	writer sync.WaitGroup
+	ended  chan struct{} // closed after the last line was handled
+	holder sync.WaitGroup
 
 	mu     sync.Mutex // guards: queue, closed
 	queue  []byte     // bounded in time, since a steward that does not read is killed
@@ -23,7 +25,7 @@ type process struct {
 
 func startProcess(program string, args []string, cfg Config, known string) (*process, error) {
 	cmd := exec.Command(program, args...)
-	cmd.Env = append(cmd.Environ(), election.KnownVariable+"="+known)
+	cmd.Env = append(cmd.Environ(), election.KnownVariable+"="+known, election.HoldVariable+"=1")
 	if cfg.Password != "" {
 		cmd.Env = append(cmd.Environ(), "VECHE_PASSWORD="+cfg.Password)
 	}
@@ -42,7 +44,7 @@ func startProcess(program string, args []string, cfg Config, known string) (*pro
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	p := &process{cmd: cmd, output: bufio.NewReaderSize(output, 64<<10), queued: make(chan struct{}, 1)}
+	p := &process{cmd: cmd, output: bufio.NewReaderSize(output, 64<<10), queued: make(chan struct{}, 1), ended: make(chan struct{})}
 	p.writer.Go(func() { p.write(input) })
 	return p, nil
 }
@@ -98,6 +100,8 @@ func (p *process) kill() { _ = p.cmd.Process.Kill() } // it may have ended
 func (p *process) end() error {
 	p.closeInput()
 	p.kill()
+	close(p.ended)
+	defer p.holder.Wait()
 	defer p.writer.Wait()
 	return p.cmd.Wait()
 }

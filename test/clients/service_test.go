@@ -13,8 +13,8 @@ type service struct {
 	program, endpoint string
 }
 
-func startService(t *testing.T) service {
-	c, err := cluster.New(cluster.Options{Nodes: 1, Founders: 1, Program: testenv.Veche(t), Dir: t.TempDir()})
+func startService(t *testing.T, flags ...string) service {
+	c, err := cluster.New(cluster.Options{Nodes: 1, Founders: 1, Program: testenv.Veche(t), Dir: t.TempDir(), Serve: flags})
 	must(t, err)
 	t.Cleanup(c.Close)
 	must(t, c.StartAll())

@@ -10,7 +10,7 @@
 open({Program, Args, Variables}, Known) ->
     Options = [
         {args, Args},
-        {env, [{"VECHE_KNOWN", binary_to_list(Known)} | Variables()]},
+        {env, [{"VECHE_KNOWN", binary_to_list(Known)}, {"VECHE_HOLD", "1"} | Variables()]},
         {line, 65536},
         {busy_limits_port, disabled},
         {busy_limits_msgq, disabled},

@@ -256,7 +256,7 @@ write(_Words, _S) -> ok.
 line(Line, S) ->
     [Verb | _] = binary:split(Line, <<" ">>),
     Own = [<<"hello">>, <<"fatal">>, <<"known">>, <<"elected">>, <<"valid">>, <<"stop">>, <<"error">>],
-    case lists:member(Verb, [<<"ready">>, <<"unready">> | Own]) of
+    case lists:member(Verb, [<<"hold">>, <<"ready">>, <<"unready">> | Own]) of
         true ->
             words(veche_line:decode(Line), S);
         false ->
@@ -268,6 +268,9 @@ words([<<"fatal">>, Text | _], S) ->
     S#state{fatal = Text};
 words([<<"known">>, Word | _], S) ->
     S#state{known = Word};
+words([<<"hold">>, Name, Ms | _], S) ->
+    veche_hold:start(S#state.port, Name, ms(Ms)),
+    S;
 words([<<"hello">>, <<"1">>, Ask, Grace | _], #state{hello = undefined} = S) ->
     AskMs = max(1, ms(Ask)),
     Ready = each(fun campaign/2, S#state{hello = {AskMs, ms(Grace)}, opener = undefined}),

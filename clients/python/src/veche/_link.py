@@ -10,6 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from ._errors import Deposed, Error, OutcomeUnknown, Refused
+from ._hold import Holder
 from ._process import Process
 from ._programs import Programs
 from ._ready import Readiness
@@ -89,6 +90,7 @@ class Link:
         self.terms: dict[str, Held] = {}
         self.failure: Error | None = None  # why the process ends, if that is known
         self._lost = False
+        self._holder: Holder | None = None
         self._period = self._grace = 0.0  # from hello
         self._tick = now() + _PATIENCE  # when the next periodic ask is due
         self._unanswered = 0  # periodic asks since the latest promise
@@ -114,6 +116,9 @@ class Link:
         finally:
             with self.state.lock:
                 self._lose()
+                jobs = bool(self.terms)
+            if self._holder:
+                self._holder.end(jobs=jobs)
 
     def _handle(self, verb: str, args: list[str]) -> None:
         if verb == "hello":
@@ -135,6 +140,8 @@ class Link:
             topic.outdate()
         elif verb == "known":
             self.state.known = args[0]
+        elif verb == "hold" and not self._holder:
+            self._holder = Holder(args[0], int(args[1]) / 1000)
         elif verb == "ok":
             self._answer(args[0], None)
         elif verb == "deposed":
