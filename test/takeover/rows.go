@@ -26,6 +26,15 @@ func killSteward(c *beam.Family, _ term) (func() error, error) {
 	return steward.Kill, err
 }
 
+// killContainer kills all processes at once. They are stopped first, so that the steward cannot release the term in between.
+func killContainer(c *beam.Family, _ term) (func() error, error) {
+	return func() error {
+		c.SignalAll(syscall.SIGSTOP)
+		c.SignalAll(syscall.SIGKILL)
+		return nil
+	}, nil
+}
+
 func loseMachine(c *beam.Family, _ term) (func() error, error) {
 	return func() error {
 		c.SignalAll(syscall.SIGSTOP)
@@ -52,6 +61,7 @@ const (
 	appFrozen     = "application frozen"
 	commandKilled = "command killed"
 	frontKilled   = "front killed"
+	bothKilled    = "container killed"
 	machineLost   = "machine lost"
 )
 
@@ -70,6 +80,8 @@ func rows(frozenGlobal bool) (all []row) {
 	for _, r := range []row{
 		{event: appKilled, setup: of(erlang), fault: kill, samples: 20, median: 10 * ms, p90: 25 * ms, like: appKilled},
 		{event: appKilled + ", 1 GiB", setup: large, fault: kill, samples: 10, median: 10 * ms, p90: 25 * ms, like: appKilled + ", 1 GiB"},
+		{event: bothKilled, setup: of(erlang), fault: killContainer, samples: 20, median: 50 * ms, like: bothKilled},
+		{event: bothKilled + ", 1 GiB", setup: large, fault: killContainer, samples: 5, like: bothKilled + ", 1 GiB"},
 		{event: commandKilled, setup: of(command), fault: killCommand, samples: 20, median: 25 * ms, like: commandKilled},
 		{event: frontKilled, setup: of(command), fault: kill, samples: 20, median: 25 * ms, like: frontKilled},
 		{event: appFrozen, setup: of(erlang), fault: stop, samples: 10, waits: true, median: defaultTTL/2 + 100*ms, like: appFrozen},
@@ -86,7 +98,9 @@ func rows(frozenGlobal bool) (all []row) {
 	large.kind = global
 	all = append(all,
 		row{event: appKilled, by: "global", setup: of(global), fault: kill, samples: 20},
-		row{event: appKilled + ", 1 GiB", by: "global", setup: large, fault: kill, samples: 5})
+		row{event: appKilled + ", 1 GiB", by: "global", setup: large, fault: kill, samples: 5},
+		row{event: bothKilled, by: "global", setup: of(global), fault: killContainer, samples: 20},
+		row{event: bothKilled + ", 1 GiB", by: "global", setup: large, fault: killContainer, samples: 5})
 	if frozenGlobal {
 		all = append(all, row{event: appFrozen, by: "global", setup: of(global), fault: stop, samples: 1, waits: true})
 	}
