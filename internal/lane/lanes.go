@@ -1,9 +1,11 @@
 package lane
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -18,14 +20,17 @@ type Lanes struct {
 	mu      sync.Mutex // guards: all below
 	armed   bool
 	pockets [lanesMax]*pocket
-	busy    []string             // the addresses that have a lane, or are being dialed
-	refused map[string]time.Time // when an address has last refused a lane
-	told    bool                 // a refusal was logged
+	busy    []string            // the addresses that have a lane, or are being dialed
+	refused map[string]refusals // by address
+	told    bool                // a refusal was logged
 }
+
+// refusals are those of one server in a row.
+type refusals struct{ since, retryAt time.Time }
 
 // New returns lanes that are not armed. Their pockets stay open until the process ends.
 func New(log *slog.Logger) (l *Lanes, err error) {
-	l = &Lanes{log: log, refused: map[string]time.Time{}}
+	l = &Lanes{log: log, refused: map[string]refusals{}}
 	for i := range l.pockets {
 		if l.pockets[i], err = newPocket(); err != nil {
 			return nil, err
@@ -76,13 +81,9 @@ func (l *Lanes) Keep(ctx context.Context, servers Servers, lease int64) {
 func (l *Lanes) claim(addresses []string) (address string, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for address, at := range l.refused {
-		if time.Since(at) > refusedFor {
-			delete(l.refused, address)
-		}
-	}
+	maps.DeleteFunc(l.refused, func(address string, _ refusals) bool { return !slices.Contains(addresses, address) })
 	for _, i := range rand.Perm(len(addresses)) {
-		if _, refused := l.refused[addresses[i]]; !refused && !slices.Contains(l.busy, addresses[i]) {
+		if time.Now().After(l.refused[addresses[i]].retryAt) && !slices.Contains(l.busy, addresses[i]) {
 			l.busy = append(l.busy, addresses[i])
 			return addresses[i], true
 		}
@@ -96,11 +97,17 @@ func (l *Lanes) release(address string, err error) {
 	defer l.mu.Unlock()
 	l.busy = slices.DeleteFunc(l.busy, func(a string) bool { return a == address })
 	l.log.Debug("a life lane has ended", "server", address, "err", err)
-	if why, refused := errors.AsType[refusal](err); refused {
-		if l.refused[address] = time.Now(); !l.told {
-			l.told = true
-			l.log.Info("a server takes no life lane; without one, an application that is killed with its steward is replaced after the TTL", "server", address, "why", string(why))
-		}
+	why, refused := errors.AsType[refusal](err)
+	if !refused {
+		delete(l.refused, address)
+		return
+	}
+	now := time.Now()
+	since := cmp.Or(l.refused[address].since, now)
+	l.refused[address] = refusals{since, now.Add(min(now.Sub(since), refusedMax))}
+	if now.Sub(since) >= refusedBriefly && !l.told {
+		l.told = true
+		l.log.Info("a server takes no life lane; without one, an application that is killed with its steward is replaced after the TTL", "server", address, "why", string(why))
 	}
 }
 
