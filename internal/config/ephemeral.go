@@ -78,8 +78,6 @@ func (c *Config) checkEphemeral() (err error) {
 	switch {
 	case c.Given["advertise-client"]:
 		return cli.Usagef("--advertise-client has no use with --ephemeral, since clients reach a voter at its peer port")
-	case c.Given["life-lanes"]:
-		return cli.Usagef("--life-lanes has no use with --ephemeral, whose voters have none")
 	case e.Expect < 0 || e.Expect > expectMax:
 		return cli.Usagef("--expect is %d; it must be from 1 to %d", e.Expect, expectMax)
 	case c.Join != "" && (e.DNS.Name != "" || c.InitialCluster != ""):

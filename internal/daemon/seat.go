@@ -74,7 +74,6 @@ func TakeSeat(ctx context.Context, settings *config.Config, seat Seat, log *slog
 	own.DataDir, own.AdvertisePeer, own.AdvertiseClient = seat.Dir, seat.Addr, seat.Addr
 	own.InitialCluster, own.Peers, own.Join, own.Seeds = "", nil, "", nil
 	own.Found = seat.Cluster == raft.ClusterID{} && len(seat.Config.Voters) == 1
-	own.LifeLanes = false // the candidate has read from each connection, which hides whether it is direct
 	cfg := newSetup(&own)
 	cfg.seat = &seat
 	m, err := startMember(ctx, cfg, log)

@@ -57,6 +57,16 @@ func (c *Client) SetVoters(cluster uint64, addrs []string) {
 	}
 }
 
+// Addresses returns those of the present endpoints.
+func (c *Client) Addresses() (addrs []string) {
+	for _, e := range c.endpoints {
+		if addr := e.name(); addr != "" {
+			addrs = append(addrs, addr)
+		}
+	}
+	return addrs
+}
+
 // moveTo makes the endpoint that of another address, or vacant. The caller holds Client.mu.
 func (e *endpoint) moveTo(addr string) {
 	e.addr.Store(&addr)

@@ -28,7 +28,7 @@ func (l *loop) connect() {
 			if keys := secure.FromContext(l.ctx); keys != nil {
 				go keys.Watch(l.ctx)
 			}
-			l.servers = lane.ClientPorts(func() []string { return l.cfg.Endpoints })
+			l.servers = lane.ClientPorts(c.Addresses)
 			connected(c)
 			err = c.Probe(l.ctx, l.cfg.TTL/2)
 		}
@@ -70,7 +70,7 @@ func (l *loop) roam(patience time.Duration, connected func(*etcdclient.Client)) 
 	if keys := secure.FromContext(l.ctx); keys != nil {
 		go keys.Watch(l.ctx)
 	}
-	l.post(func() { l.candidate = candidate })
+	l.post(func() { l.candidate, l.servers = candidate, lane.ClientPorts(c.Addresses) })
 	connected(c)
 	return c.Probe(l.ctx, l.cfg.TTL/2)
 }

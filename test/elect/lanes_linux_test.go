@@ -2,8 +2,10 @@ package elect
 
 import (
 	"fmt"
+	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -205,4 +207,36 @@ func TestLanes_ACommandKeepsItsTTL(t *testing.T) {
 	s.stillMaster()
 	must(orders.WriteString("\n"))
 	a.out.expect("still runs")
+}
+
+// Goal: lanes work among ephemeral candidates, whose own voter dies with them. Method: three with a secret; a lease
+// there cannot outlast the test, so a voter's log tells why it has ended.
+func TestLanes_AmongEphemeralCandidates(t *testing.T) {
+	s, addrs := emptyStage(t, 3)
+	secret := "VECHE_SECRET=" + s.newSecret()
+	flags := []string{"--ephemeral", "--ttl=4s", fmt.Sprintf("--peers=a=%s,b=%s,c=%s", addrs[0], addrs[1], addrs[2])}
+	a := s.startHolder([]string{secret}, append(flags, "--name=a", "--data-dir=a")...)
+	var others []*proc
+	for _, name := range []string{"b", "c"} {
+		others = append(others, s.with(secret, slices.Concat([]string{"elect", "job", "--name", name, "--data-dir", name, "--check=false"}, flags, []string{"--", "true"})...))
+	}
+	a.hold()
+	go func() {
+		for range time.Tick(100 * time.Millisecond) {
+			if _, err := io.WriteString(a.in, "ask 1\n"); err != nil {
+				return
+			}
+		}
+	}()
+	a.say("campaign job")
+	a.out.await("elected job")
+	for strings.Contains(a.log.await(laneOpen), "server="+addrs[0]) { // its own
+	}
+	for _, p := range others {
+		p.log.await("msg=ready")
+	}
+	a.die()
+	if !testenv.Await(hang, 5*time.Millisecond, func() bool { return strings.Contains(others[0].log.String()+others[1].log.String(), laneProves) }) {
+		t.Error("no voter has revoked the lease")
+	}
 }

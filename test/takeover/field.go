@@ -36,12 +36,13 @@ step; exec 9<> <(:); while step; do read -t 0.002 -u 9; done`
 
 // setup describes the candidates of an election.
 type setup struct {
-	kind    kind
-	nodes   int
-	peers   bool // the candidates are the voters; otherwise they use a service of as many servers
-	proxied bool // with peers: the voters talk through proxies
-	ttl     time.Duration
-	mib     int // memory that each Erlang node fills
+	kind      kind
+	nodes     int
+	peers     bool // the candidates are the voters; otherwise they use a service of as many servers
+	ephemeral bool // with peers: they keep nothing across a restart
+	proxied   bool // with peers: the voters talk through proxies
+	ttl       time.Duration
+	mib       int // memory that each Erlang node fills
 }
 
 // field is the running candidates of one election.
@@ -145,6 +146,9 @@ func (f *field) fill(ctx context.Context) (term, error) {
 	if err == nil && f.kind != global {
 		err = f.awaitQueue(ctx, f.nodes)
 	}
+	if err == nil && f.ephemeral {
+		err = f.awaitVotes(ctx)
+	}
 	if err != nil {
 		return term{}, err
 	}
@@ -179,6 +183,9 @@ func (f *field) command(node int) (*exec.Cmd, error) {
 	if f.peers { // The client port is for awaitQueue.
 		flags = append(flags[:1], "--peers="+strings.Join(peers, ","), "--data-dir="+n.Dir,
 			"--listen-peer="+n.Peer, "--listen-client="+n.Client)
+	}
+	if f.ephemeral {
+		flags = append(flags, "--ephemeral")
 	}
 	erl := []string{"-noinput", "-sname", names[node], "-pa", f.ebin}
 	switch f.kind {
@@ -221,6 +228,29 @@ func (f *field) awaitQueue(ctx context.Context, want int) error {
 		}
 	}
 	return nil
+}
+
+// awaitVotes waits until all ephemeral candidates say that they are ready.
+func (f *field) awaitVotes(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, hang)
+	defer cancel()
+	for _, n := range f.cluster.Nodes {
+		for !answersOK(ctx, "http://"+n.Peer+"/readyz") {
+			if cluster.Pause(ctx, 20*time.Millisecond); ctx.Err() != nil {
+				return fmt.Errorf("wait until %s is ready: %w", n.Name, ctx.Err())
+			}
+		}
+	}
+	return nil
+}
+
+func answersOK(ctx context.Context, url string) bool {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return false
+	}
+	response, err := http.DefaultClient.Do(request)
+	return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
 }
 
 func queueLength(ctx context.Context, server string) (int, error) {

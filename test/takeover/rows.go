@@ -92,6 +92,10 @@ func rows(frozenGlobal bool) (all []row) {
 	} {
 		r.by, r.setup.peers, r.cpu = "--peers", true, 3
 		all = append(all, r)
+		if e := r; r.event == bothKilled {
+			e.by, e.setup.ephemeral = "--ephemeral", true
+			all = append(all, e)
+		}
 		r.by, r.setup.peers, r.cpu = "--endpoints", false, 1
 		all = append(all, r)
 	}
