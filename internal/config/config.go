@@ -196,7 +196,7 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	fs.Var(timeoutRange{&c.ElectionTimeout}, "election-timeout", "range from which a follower draws how long it waits for its leader; unless it is set, it grows while the network or a server is slow")
 	fs.Var(interval{(*duration)(&c.Heartbeat)}, "heartbeat", "time between two heartbeats of a leader")
 	fs.BoolVar(&c.FastDetection, "fast-detection", true, "start an election when the leader's process has ended, without waiting for the election timeout")
-	fs.BoolVar(&c.LifeLanes, "life-lanes", true, "notice the death of another server before its memory is freed, and be certain of it; turn it off on all servers if others can write packets into their network")
+	fs.BoolVar(&c.LifeLanes, "life-lanes", true, "notice the death of another server, or of an application with its steward, at once and for certain; turn it off on all servers if others can write packets into their network")
 	fs.BoolVar(&c.AutoTiming, "auto-timing", false, "shorten heartbeat and election timeout below the settings above as far as measured round trips allow")
 	fs.BoolVar(&c.LeaseReads, "lease-reads", false, "let the leader answer reads by itself while a majority has pledged to elect no other leader")
 	fs.Var(&c.ClockDrift, "clock-drift", "with --lease-reads: how far any member's clock may drift")
