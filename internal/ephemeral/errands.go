@@ -2,6 +2,7 @@ package ephemeral
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -10,12 +11,17 @@ import (
 
 // runErrands asks whom the rules name, until the candidate ends.
 func (n *Node) runErrands() {
+	var asked []string
 	for pause := errandPauseMin; ; {
 		var errand muster.Errand
 		var stamp muster.Stamp
 		n.step(func(now muster.Time) { errand, stamp = n.rules.Errand(now), n.rules.Stamp(now) })
 		ctx, cancel := n.whileCurrent(errand.Purpose, stamp)
 		began, led := time.Now(), false
+		if !slices.Equal(errand.To, asked) {
+			n.pause(n.stagger(), ctx.Done())
+		}
+		asked = errand.To
 		if errand.Purpose == muster.Muster {
 			n.muster(ctx, errand.Pledge)
 		} else if replies := n.askAll(ctx, errand.To, request{Holds: errand.Purpose == muster.Follow}); ctx.Err() == nil {
@@ -28,7 +34,7 @@ func (n *Node) runErrands() {
 		case led, stamp.Leader != "" && ctx.Err() != nil:
 			pause = errandPauseMin
 		default:
-			n.pause(pause, ctx.Done())
+			n.pause(n.spread(pause), ctx.Done())
 			pause = min(2*pause, errandPauseMax)
 		}
 		if cancel(); !n.pause(time.Millisecond-time.Since(began), nil) {

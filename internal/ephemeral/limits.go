@@ -18,6 +18,10 @@ const (
 	askMax, musterMax = 1500 * time.Millisecond, 5 * time.Second
 	// The pause between two errands that find no leader doubles from errandPauseMin to errandPauseMax.
 	errandPauseMin, errandPauseMax = 10 * time.Millisecond, 300 * time.Millisecond
+	// crowdSize is how many listed candidates ask at that pace. More of them ask less often, so that together they ask no more.
+	crowdSize = 20
+	// staggerEach is the time between two candidates of a crowd that connect to the same voter. It is twice that of a handshake.
+	staggerEach = 4 * time.Millisecond
 	// callEvery is how often a leader asks listed candidates that have not reported.
 	callEvery = time.Second
 	// cardMax limits a request or answer, which has about 2 KiB.
@@ -25,8 +29,8 @@ const (
 	// idleMax is how long a connection for Cards stays open without use.
 	idleMax = 10 * time.Second
 
-	// queriesPerDelay is how many queries may fail in a row before a voter must stop.
-	queriesPerDelay = 8
+	// A voter sends queriesPerDelay queries within the delay, and another candidate at least spareQueriesPerDelay.
+	queriesPerDelay, spareQueriesPerDelay = 8, 3
 	// queryEveryMax and queryMax limit the time between two queries, and that of one.
 	queryEveryMax, queryMax = time.Second, 5 * time.Second
 

@@ -22,7 +22,7 @@ func (n *Node) list() {
 		}
 		return
 	}
-	for more := true; more; more = n.pause(min(e.Delay/queriesPerDelay, queryEveryMax), nil) {
+	for more := true; more; more = n.pause(min(n.spread(min(e.Delay/queriesPerDelay, queryEveryMax)), e.Delay/spareQueriesPerDelay), nil) {
 		n.tasks.Go(func() { n.query(n.ctx) }) // a lost packet must not delay the next query
 	}
 }

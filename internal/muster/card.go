@@ -34,6 +34,7 @@ type Card struct {
 
 	View  View
 	Leads bool // it is the leader of View, and a majority follows it
+	Crowd int  // from a leader: how many candidates report to it
 	Spare bool // from a leader: the cluster has all its voters without the candidate that has asked
 
 	Finding  string    // from a founder: what it waits for

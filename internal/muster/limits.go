@@ -12,8 +12,6 @@ const (
 	silenceMin Time = 1000
 	// gatherTime is how long a new leader waits for spare candidates before it lets the cluster shrink.
 	gatherTime Time = 300
-	// rollAfter is how long a founder leaves the voters to elect a leader before it asks all candidates.
-	rollAfter Time = 1000
 	// patience is how long a new cluster, or a majority that has met again, may take to serve.
 	patience Time = 10_000
 	// restTime is how long a candidate whose member has failed does not run another one.

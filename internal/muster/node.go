@@ -40,6 +40,7 @@ type Node struct {
 	view     View
 	leader   string // the address that is taken for the leader's
 	heard    Time   // when the leader's latest Card arrived
+	crowd    int    // in that Card
 	revision int64
 	settled  bool // it has voted, or was a spare of a whole cluster
 	// The index of the latest configuration with an unlisted member, and of the latest committed one without.
@@ -106,7 +107,7 @@ func (n *Node) Card(now Time) Card {
 	c := Card{
 		Answer: n.candidate.Answer(0, n.live(now)), Name: n.Name, Addr: n.addr, Age: now - n.started,
 		Joiner: n.Seeds != nil, Able: n.able(now), Guest: n.guest, Wish: n.wish, Outgrown: n.outgrown(), Revision: n.revision,
-		View: n.view, Leads: n.leads(now), Finding: n.search.finding,
+		View: n.view, Leads: n.leads(now), Crowd: len(n.office.reports), Finding: n.search.finding,
 	}
 	if n.seat != nil {
 		if c.Voters, c.Outgoing = n.member.Config.Voters, n.member.Config.Outgoing; c.Voters == nil {
@@ -172,6 +173,7 @@ func (n *Node) Hear(now Time, c *Card) {
 	}
 	if c.Leads && !n.view.after(&c.View) && c.View.Cluster == n.view.Cluster {
 		n.heard, n.leader, n.settled = now, c.Addr, n.settled || c.Spare && n.able(now)
+		n.crowd = c.Crowd
 		if n.search.rest(); n.seat == nil && !n.guest {
 			n.unseat()
 		}

@@ -81,12 +81,14 @@ func (n *Node) Errand(now Time) Errand {
 		return Errand{Purpose: Follow, To: []string{n.leader}}
 	}
 	n.leader = ""
-	if n.founds() && (n.heard == 0 || now-n.heard > rollAfter) {
-		return Errand{Purpose: Muster, Pledge: n.search.roll.Pledge()}
-	}
-	to := slices.Concat(n.view.Voters(), n.Seeds, n.view.List, n.listing[:min(1, len(n.listing))])
-	if n.search.lonely {
-		to = append(to, n.strangers(n.listing)...)
+	to := n.view.Voters()
+	if n.heard == 0 || now-n.heard > contactMax { // until then, the voters are probably electing a leader
+		if n.founds() {
+			return Errand{Purpose: Muster, Pledge: n.search.roll.Pledge()}
+		}
+		if to = slices.Concat(to, n.Seeds, n.view.List, n.listing[:min(1, len(n.listing))]); n.search.lonely {
+			to = append(to, n.strangers(n.listing)...)
+		}
 	}
 	slices.Sort(to)
 	return Errand{Purpose: Search, To: slices.DeleteFunc(slices.Compact(to), func(addr string) bool { return addr == n.addr })}
@@ -94,6 +96,9 @@ func (n *Node) Errand(now Time) Errand {
 
 // founds reports whether this candidate calls the Rolls. Only the first one that is listed does, since rivals delay each other.
 func (n *Node) founds() bool { return len(n.listing) > 0 && n.listing[0] == n.addr }
+
+// Crowd returns about how many candidates there are.
+func (n *Node) Crowd() int { return max(len(n.listing), n.crowd) }
 
 // strangers returns a few of some addresses, and others the next time.
 func (n *Node) strangers(addrs []string) (few []string) {
