@@ -1,6 +1,7 @@
 package muster
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -83,6 +84,57 @@ func TestNode_PledgesUnlessOutgrown(t *testing.T) {
 		if n.Asked(2, &Card{}, 7); (n.Card(2).Pledged == 7) != c.pledges {
 			t.Errorf("after %s, its Card is %+v", name, n.Card(2))
 		}
+	}
+}
+
+// Goal: a member runs only as long as its Seat is valid, and its candidate is listed. Method: give a voter without a leader each reason to stop.
+func TestNode_Duty(t *testing.T) {
+	foreign := func(revision int64) func(*Node) {
+		return func(n *Node) { n.Hear(2, &Card{View: View{Cluster: raft.ClusterID{2}, Term: 1, Revision: revision}}) }
+	}
+	without := leaderOf(6, configOf(abc...))
+	without.View.Config.Members, without.View.Config.Voters = without.View.Config.Members[1:], without.View.Config.Voters[1:]
+	for name, c := range map[string]struct {
+		event        func(*Node)
+		seated, runs bool
+	}{
+		"nothing":            {func(*Node) {}, true, true},
+		"a pledge":           {func(n *Node) { n.Asked(2, &Card{}, 7) }, false, false},
+		"its removal":        {func(n *Node) { n.Hear(2, without) }, false, false},
+		"a later cluster":    {foreign(2000), false, false},
+		"an earlier cluster": {foreign(500), true, true},
+		"another address":    {func(n *Node) { n.Listed(2, abc, "b") }, false, false},
+		"a failure":          {func(n *Node) { n.Ended(2, true) }, false, false},
+		"an old listing":     {func(n *Node) { n.candidate.cfg.Delay = 1000 }, true, false},
+	} {
+		n := voterAt("a", 11)
+		n.member.Leader = 0
+		c.event(n)
+		if seat, runs := n.Duty(5000); (seat != nil) != c.seated || runs != c.runs {
+			t.Errorf("after %s, it has the Seat %v, and runs: %v", name, seat, runs)
+		}
+	}
+}
+
+// Goal: a View shows a change only once it is committed, since a voter that is missing from it discards its data. Method: commit a removal late.
+func TestNode_ShowsOnlyWhatIsCommitted(t *testing.T) {
+	n := leading(nil, 1, 1, 1)
+	m := n.member
+	m.Config.Members, m.Config.Voters, m.ConfigIndex = m.Config.Members[1:], m.Config.Voters[1:], 6
+	for _, m.Commit = range []raft.Index{5, 6} {
+		if n.Observe(2, m); n.View().Index != m.Commit {
+			t.Errorf("at the commit index %d, the View is %+v", m.Commit, n.View())
+		}
+	}
+}
+
+// Goal: a newcomer finds the others although the first listed address is dead. Method: let nobody answer.
+func TestNode_AsksBeyondTheFounder(t *testing.T) {
+	n := nodeAt("c", 100)
+	first := n.Errand(1)
+	n.Done(first, []Reply{{Addr: "a", Error: "refused"}})
+	if next := n.Errand(2); !slices.Equal(first.To, abc[:1]) || !slices.Equal(next.To, abc[:2]) {
+		t.Errorf("it asks %v, and then %v", first.To, next.To)
 	}
 }
 
