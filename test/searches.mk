@@ -1,13 +1,14 @@
 # The long searches; see docs/testing.md. The Makefile includes this file.
 
 # The size of make test-long: simulator seeds, time for each fuzz target, changes of leader, simulated
-# terms with the model and on Raft, leases, cases for each property, requests that are compared with etcd, length of the soak, faults for
+# terms with the model, on Raft and in deploys, leases, cases for each property, requests that are compared with etcd, length of the soak, faults for
 # veche elect. STATES bounds the explorer.
 SEEDS = 7000
 FUZZ = 5s
 CHANGES = 10000
 TERMS = 500000
 RAFT_TERMS = 100000
+DEPLOY_TERMS = 100000
 LEASES = 500000
 SPACE_SEEDS = 3000
 CHECKS = 1000
@@ -20,12 +21,12 @@ TIGHT = 20m
 SIZES = 1,2,3,4,5,6,7
 
 ##@ Long searches
-.PHONY: test-long search power-cuts fixed-seeds seeds terms space changes large-restore properties explore lab-long fuzz compare-etcd elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys elect-scale
+.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms space changes large-restore properties explore lab-long fuzz compare-etcd elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys elect-scale
 # Draws a seed, unless SEED is given on the command line.
 ## run all but the last of these, with a new seed
 test-long:
 	env -u RAPID_SEED -u VECHE_TEST_SEED -u VECHE_FAULTS_SEED $(MAKE) -k search SEED=$(if $(filter file,$(origin SEED)),$(shell date +%s),$(SEED))
-search: power-cuts fixed-seeds seeds terms space changes large-restore properties explore lab-long fuzz compare-etcd elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys
+search: power-cuts fixed-seeds seeds terms deploy-terms space changes large-restore properties explore lab-long fuzz compare-etcd elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys
 ## interrupt Pebble at random moments
 power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/engine -args -power-cuts $(or $(CUTS),1000)
 ## run 1,000 fixed seeds of the simulator
@@ -34,6 +35,8 @@ fixed-seeds: ; $(LAZY_GC) $(TEST) -v -run HoldInvariants ./sim/check -args -seed
 seeds: ; $(LAZY_GC) $(VECHE) sim run --seeds $(SEEDS) --first $(SEED)0001 --sizes $(SIZES) --full --keep sim/check/testdata/seeds
 ## simulate masters' terms and client leases
 terms: ; $(LAZY_GC) $(TEST) -v -run 'NeverTwo|KeepTheirWord' ./sim/terms -args -terms $(TERMS) -raft-terms $(RAFT_TERMS) -leases $(LEASES)
+## simulate deploys of ephemeral candidates
+deploy-terms: ; $(TEST) -v -run NeverTwo ./sim/deploys -args -terms $(DEPLOY_TERMS)
 ## simulate full and damaged disks
 space: ; $(LAZY_GC) $(TEST) -v ./sim/space -args -seeds $(SPACE_SEEDS) -first $(SEED)0001
 ## change the leader while its timing moves

@@ -1,0 +1,263 @@
+package deploys
+
+import (
+	"fmt"
+	"slices"
+
+	"veche/internal/lineage"
+	"veche/internal/muster"
+	"veche/raft"
+)
+
+// The times of package ephemeral.
+const (
+	tendEvery, changePause         = 200 * millisecond, 20 * millisecond
+	leaveMax, farewellMax          = 4 * second, 200 * millisecond
+	askMax, musterMax              = 1500 * millisecond, 5 * second
+	errandPauseMin, errandPauseMax = 10 * millisecond, 300 * millisecond
+	callEvery, queryMax            = second, 5 * second
+)
+
+// epoch is the date at which a run begins.
+const epoch lineage.Date = 1_800_000_000_000_000
+
+// candidate is a process of veche elect --ephemeral. Its methods follow those of ephemeral.Node.
+type candidate struct {
+	process
+	machine
+	rules   *muster.Node
+	steward *steward
+
+	disk     *disk   // nil unless it has a Seat
+	member   *member // nil unless that runs
+	changing bool
+	tending  bool // tend is planned
+
+	stamp   muster.Stamp
+	errand  *errand // nil between two
+	pause   Time    // after the next errand that finds no leader
+	waiting []*question
+
+	errands int // since pacedAt
+	pacedAt Time
+}
+
+// machine is the surroundings of a candidate.
+type machine struct {
+	addr   string
+	skew   lineage.Date
+	side   side
+	lag    Time // of its resolver, at most
+	blind  Time // until when its resolver fails
+	broken Time // until when its member cannot start
+	linger Time // for how long its address is listed after its end
+}
+
+// start starts a candidate at an address. It is a joiner if there is a list without that address.
+func (w *world) start(addr string) *candidate {
+	c := &candidate{process: process{w: w, zero: 1 + w.upTo(100*second), rate: oneOf[Time](w, 951, 1000, 1050), started: w.now}, pause: errandPauseMin}
+	delay := fromMillis(w.cfg.Delay)
+	c.machine = machine{addr: addr, side: oneOf(w, w.newcomers...), lag: oneOf(w, 0, w.upTo(delay), delay), linger: oneOf(w, 0, 0, 0, w.upTo(15*second))}
+	if w.wrongDates && w.oneIn(2) {
+		c.skew = lineage.Date(w.upTo(7200*second)-3600*second) / 1000
+	}
+	settings := muster.Settings{Config: w.cfg, Name: fmt.Sprint("c", len(w.all))}
+	if w.joins(addr) {
+		settings.Config, settings.Seeds = muster.Config{TTLMax: muster.TTLMax, Expect: 1}, w.list[:1+w.rand.IntN(len(w.list))]
+	} else if w.discovery == byJoin {
+		w.letReach()
+	}
+	if w.discovery == byDNS && slices.ContainsFunc(w.all, func(old *candidate) bool { return old.addr == addr }) {
+		w.count("address reused")
+	}
+	c.rules = muster.NewNode(settings, 1+w.rand.Uint64N(1<<63), c.millis())
+	w.all, w.running, w.wanted = append(w.all, c), append(w.running, c), append(w.wanted, c)
+	w.logf("%s starts, %+v", c, c.machine)
+	c.steward = newSteward(c)
+	c.list()
+	c.runErrand()
+	c.tick()
+	return c
+}
+
+func (w *world) joins(addr string) bool { return w.list != nil && !slices.Contains(w.list, addr) }
+
+// at returns the candidate that runs at an address, or nil.
+func (w *world) at(addr string) *candidate {
+	for _, c := range w.running {
+		if c.addr == addr {
+			return c
+		}
+	}
+	return nil
+}
+
+func (c *candidate) String() string { return c.rules.Name + "@" + c.addr }
+
+func (c *candidate) millis() muster.Time { return 1 + muster.Time(c.now()/millisecond) }
+
+func (c *candidate) date() lineage.Date { return epoch + c.skew + lineage.Date(c.w.now/1000) }
+
+// step calls f with the rules, and then does what follows from them.
+func (c *candidate) step(f func(now muster.Time)) {
+	now := c.millis()
+	if m := c.member; m != nil && m.stopped {
+		c.member = nil
+		c.rules.Ended(now, m.failed)
+	} else if m != nil {
+		c.rules.Observe(now, m.state())
+	}
+	f(now)
+	reseated := c.reconcile(now)
+	stamp := c.rules.Stamp(now)
+	if stamp == c.stamp && !reseated {
+		return
+	}
+	c.stamp = stamp
+	if v := c.rules.View(); c.w.trace != nil {
+		c.w.logf("%s follows %q; view %.2x/%d/%d with %v, badge %x, member %v", c, stamp.Leader, v.Cluster[:], v.Term, v.Index, v.Voters(), c.card(now).Badge, c.member != nil)
+	}
+	c.w.checkView(c.rules.View())
+	c.steward.follow(c.rules.View())
+	c.checkErrand()
+	for _, q := range c.waiting {
+		c.after(0, func() { c.answer(q) })
+	}
+	c.waiting = nil
+	c.wakeUp()
+}
+
+// reconcile starts and stops the member as the rules say, and reports whether it has done either.
+func (c *candidate) reconcile(now muster.Time) bool {
+	disk, running := c.disk, c.member
+	seat, runs := c.rules.Duty(now)
+	if c.member != nil && (seat != c.disk.seat || !runs) {
+		if seat == c.disk.seat {
+			c.w.count("voter paused")
+		}
+		c.member.stop(false)
+		c.member = nil
+	}
+	if c.disk != nil && seat != c.disk.seat {
+		c.disk = nil
+	}
+	switch {
+	case !runs || c.member != nil:
+	case c.w.now < c.broken:
+		c.w.count("member failed")
+		c.disk = nil
+		c.rules.Ended(now, true)
+	case c.disk != nil:
+		c.w.count("voter resumed")
+		c.member = startMember(c)
+	default:
+		c.w.checkSeat(seat)
+		c.disk = newDisk(c.w, seat)
+		c.member = startMember(c)
+	}
+	return c.disk != disk || c.member != running
+}
+
+func (c *candidate) tick() {
+	c.tend()
+	c.after(tendEvery, c.tick)
+}
+
+func (c *candidate) wakeUp() {
+	if !c.tending {
+		c.tending = true
+		c.after(0, func() { c.tending = false; c.tend() })
+	}
+}
+
+// tend lets time pass for the rules, and has a leader change the members.
+func (c *candidate) tend() {
+	c.step(func(now muster.Time) {
+		if changes := c.rules.Upkeep(now); changes != nil && !c.changing && c.member != nil {
+			c.change(changes)
+		}
+	})
+}
+
+func (c *candidate) change(changes []raft.Change) {
+	c.changing = true
+	c.member.change(changes, func(err error) {
+		var pause Time
+		if c.w.logf("%s changes %v: %v", c, changes, err); err != nil {
+			pause = changePause
+		}
+		c.after(pause, func() { c.changing = false; c.wakeUp() })
+	})
+}
+
+// state returns what the candidate tells the orchestrator.
+func (c *candidate) state() (s muster.State, why string) {
+	if c.ended != 0 || c.w.now < c.pausedUntil {
+		return muster.Stuck, "it does not answer"
+	}
+	c.step(func(now muster.Time) { s, why = c.rules.State(now) })
+	return s, why
+}
+
+func (c *candidate) ready() bool {
+	s, _ := c.state()
+	return s == muster.Ready
+}
+
+// terminate is SIGTERM. The vote is handed over while the job ends.
+func (c *candidate) terminate() {
+	c.w.logf("%s is terminated", c)
+	c.after(0, func() {
+		if c.member != nil {
+			c.w.count("voter terminated")
+		}
+		c.step(func(muster.Time) { c.rules.Wants(muster.Retire) })
+		c.steward.close(c.leave)
+	})
+}
+
+// leave gives up the vote, and ends the candidate.
+func (c *candidate) leave() {
+	var next muster.Errand
+	c.step(func(now muster.Time) { c.rules.Wants(muster.Leave); next = c.rules.Errand(now) })
+	if c.member == nil {
+		if next.Purpose == muster.Follow {
+			c.ask(next.To[0], 0, false, func(*muster.Card) { c.end(false) })
+		}
+		c.after(farewellMax, func() { c.end(false) })
+		return
+	}
+	limit := c.now() + leaveMax
+	var look func()
+	look = func() {
+		var released bool
+		switch c.step(func(now muster.Time) { released = c.rules.Released(now) }); {
+		case released:
+			c.end(false)
+		case c.now() > limit:
+			c.w.count("vote not taken over")
+			c.end(false)
+		default:
+			c.after(changePause/4, look)
+		}
+	}
+	look()
+}
+
+// end ends the process. Its connections are closed, unless its machine is lost.
+func (c *candidate) end(lost bool) {
+	w := c.w
+	if c.ended != 0 {
+		return
+	}
+	w.logf("%s ends", c)
+	if c.member != nil {
+		c.member.stop(lost)
+	}
+	for _, q := range c.waiting {
+		if !lost {
+			q.reply(nil)
+		}
+	}
+	c.ended, w.running = max(w.now, 1), slices.DeleteFunc(slices.Clone(w.running), func(other *candidate) bool { return other == c })
+}

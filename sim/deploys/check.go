@@ -1,0 +1,189 @@
+package deploys
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"veche/internal/lineage"
+	"veche/internal/muster"
+	"veche/raft"
+)
+
+const (
+	// errandsMax is how many errands a candidate may run in a second. Each change of members causes one.
+	errandsMax = 100
+	// aftermath is how long a fault lingers. Raft relies on no voter that was just silent, and spares wait for a leader whose machine is lost.
+	aftermath = 4 * second
+)
+
+// ledger is what the checks remember.
+type ledger struct {
+	token   int64  // of the latest term
+	cluster uint64 // that gave it out
+	view    muster.View
+	plans   int
+	seated  map[raft.NodeID]bool // the ids that members have had
+	// amnesia means that a Plan was made without any candidate that knew of the latest cluster. Then only the dates keep tokens from falling.
+	amnesia bool
+}
+
+// checkTerm checks a term that begins. No other moment can make two valid, since an invalid one stays so.
+func (w *world) checkTerm(c *candidate, token int64) {
+	w.count("term")
+	w.logf("%s is master with token %d", c, token)
+	for _, other := range w.running {
+		if other.steward.masters() {
+			w.failf("the terms %d of %s and %d of %s are both valid", other.steward.job.token, other, token, c)
+		}
+	}
+	cluster := c.steward.identity.Cluster
+	if cluster != w.cluster && w.cluster != 0 {
+		w.count("begun again")
+	}
+	switch {
+	case token > w.token:
+	case cluster != w.cluster && w.amnesia && w.wrongDates:
+		w.count("token fell with the date")
+	default:
+		w.failf("term %d of %s begins after term %d", token, c, w.token)
+	}
+	w.amnesia = w.amnesia && cluster == w.cluster
+	w.token, w.cluster = token, cluster
+}
+
+// notePlan records that a Roll has ended with some replies.
+func (w *world) notePlan(f *muster.Founding, replies []muster.Reply) {
+	w.count("plan")
+	w.logf("plan %+v", f.Config.Members)
+	w.plans++
+	if w.cluster != 0 && !slices.ContainsFunc(replies, func(r muster.Reply) bool { return lineage.Number(r.Card.View.Cluster) == w.cluster }) {
+		w.amnesia = true
+	} else if w.cluster != 0 && f.Floor > int64(epoch)+int64(w.now/1000)+1_000_000 {
+		w.count("floor above the date")
+	}
+}
+
+// checkSeat checks that a member with an empty disk has a new id.
+func (w *world) checkSeat(seat *muster.Seat) {
+	if w.seated[seat.ID] {
+		w.failf("the id %v is used for a second disk", seat.ID)
+	}
+	w.seated[seat.ID] = true
+}
+
+// checkView counts what a later View shows.
+func (w *world) checkView(v *muster.View) {
+	old := &w.view
+	if v.Cluster == old.Cluster && v.Index <= old.Index || v.Cluster != old.Cluster && v.Revision <= old.Revision {
+		return
+	}
+	for _, m := range v.Config.Members {
+		if v.Cluster == old.Cluster && slices.Contains(v.Config.Voters, m.ID) && !slices.Contains(old.Config.Voters, m.ID) {
+			w.count("promoted")
+			if w.joins(m.PeerAddr) {
+				w.count("joiner promoted")
+			}
+		}
+	}
+	if v.Cluster == old.Cluster && len(v.Config.Voters) < len(old.Config.Voters) {
+		w.count("shrunk")
+	}
+	w.view = *v
+}
+
+// checkPace checks that a candidate does not flood the others with Cards.
+func (c *candidate) checkPace() {
+	if c.w.now-c.pacedAt > second {
+		c.pacedAt, c.errands = c.w.now, 0
+	}
+	if c.errands++; c.errands > errandsMax {
+		c.w.failf("%s has run more than %d errands in a second", c, errandsMax)
+	}
+}
+
+// recoveryMax bounds a recovery. DNS must forget the dead, and a founding that a fault has spoilt must be given up and repeated.
+func (w *world) recoveryMax() Time {
+	return killAfter + 30*second + fromMillis(2*w.cfg.Delay+2*w.cfg.Wait())
+}
+
+// checkReady waits until a candidate is ready, as a careful orchestrator does. Election timeouts may have grown to half the TTL.
+func (w *world) checkReady(c *candidate) {
+	if !w.await(fromMillis(2*w.cfg.Delay)+5*second+2*w.ttl, c.ready) {
+		_, why := c.state()
+		w.failf("%s does not become ready: %s", c, why)
+	}
+}
+
+// checkLasts checks that the cluster outlasts something, and that no vote is lost.
+func (w *world) checkLasts(what string, do func()) {
+	plans, abandoned := w.plans, w.result["vote not taken over"]
+	w.wait(max(0, w.lateUntil+aftermath-w.now))
+	w.count(what)
+	w.logf("%s begins", what)
+	do()
+	if w.checkRecovery(); w.plans != plans {
+		w.failf("the cluster has begun again in a %s", what)
+	} else if w.result["vote not taken over"] != abandoned {
+		w.failf("a voter has ended with its vote in a %s", what)
+	}
+}
+
+// checkRecovery ends the faults, and checks that all becomes well. The only step of an operator is one that a candidate asks for.
+func (w *world) checkRecovery() {
+	w.logf("the faults end")
+	w.setClimate(calm)
+	if w.await(w.recoveryMax(), w.recovered) {
+		return
+	}
+	if w.discovery == byJoin && strings.Contains(w.states(), "stop all candidates") && !w.majorityRuns() {
+		w.count("operator")
+		if w.replace(w.shuffled(), false); w.await(w.recoveryMax(), w.recovered) {
+			return
+		}
+	}
+	w.failf("the candidates do not recover:%s", w.states())
+}
+
+// recovered reports whether there is a master, all are ready, and the cluster has exactly its voters. With a list, those are listed.
+func (w *world) recovered() bool {
+	var leader *member
+	for _, c := range w.running {
+		if c.member != nil && c.member.status.Confirmed {
+			leader = c.member
+		}
+	}
+	if leader == nil || len(w.running) != len(w.wanted) || w.cluster != lineage.Number(leader.status.Cluster) ||
+		slices.ContainsFunc(w.running, func(c *candidate) bool { return !c.ready() }) {
+		return false
+	}
+	s := &leader.status
+	return len(s.Config.Voters) == w.size && len(s.Config.Members) == w.size && s.ConfigIndex <= s.Commit &&
+		!slices.ContainsFunc(s.Config.Members, func(m raft.Member) bool { return w.members[m.ID] == nil || w.joins(m.PeerAddr) }) &&
+		slices.ContainsFunc(w.running, func(c *candidate) bool { return c.steward.masters() })
+}
+
+// majorityRuns reports whether the member with the longest log has a majority.
+func (w *world) majorityRuns() bool {
+	var best raft.Status
+	for _, c := range w.running {
+		if m := c.member; m != nil && (m.status.LastTerm > best.LastTerm || m.status.LastTerm == best.LastTerm && m.status.LastIndex > best.LastIndex) {
+			best = m.status
+		}
+	}
+	return best.LastIndex > 0 && best.Config.Majority(func(id raft.NodeID) bool { return w.members[id] != nil && w.members[id].opened })
+}
+
+// states describes all candidates.
+func (w *world) states() (text string) {
+	for _, c := range w.running {
+		_, why := c.state()
+		text += fmt.Sprintf("\n%s: %q", c, why)
+		if m := c.member; m != nil {
+			s := &m.status
+			text += fmt.Sprintf("; member %v, role %v, term %d, log %d/%d, voters %v, outgoing %v, learners %v, opened %v",
+				s.Self, s.Role, s.Term, s.Commit, s.LastIndex, s.Config.Voters, s.Config.Outgoing, s.Config.Learners, m.opened)
+		}
+	}
+	return text
+}

@@ -1,0 +1,67 @@
+package deploys
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"runtime/debug"
+	"slices"
+	"testing"
+
+	"veche/internal/testenv"
+)
+
+var (
+	terms = flag.Int("terms", 5000, "how many terms to simulate")
+	only  = flag.Uint64("seed", 0, "run only this seed, and print what happens")
+)
+
+// situations are what the runs must contain.
+var situations = []string{
+	"careful deploy (kill false, surge false)", "careful deploy (kill false, surge true)", "careful deploy (kill true, surge false)",
+	"careful deploy (kill true, surge true)", "careful scaling", "careful switch", "drain", "outage", "displaced",
+	"rash deploy", "rash scaling", "rash switch", "some replaced", "all replaced", "address reused",
+	"partition", "one-way partition", "newcomers cut off", "only newcomers reach all", "noise", "card repeated", "process paused",
+	"resolver failed", "DNS failed", "ghost", "member failed", "opener failed", "disk broken",
+	"plan", "begun again", "floor above the date", "voter terminated", "promoted", "joiner promoted", "shrunk", "voter paused", "voter resumed",
+}
+
+// Goal: through deploys and faults there are never two masters, no token falls, no cluster is given up without
+// need, and the candidates recover. Method: simulate seeds, and require every kind of deploy, fault and reaction.
+func TestDeploys_NeverTwo(t *testing.T) {
+	if *only != 0 {
+		if _, err := Run(*only, func(format string, args ...any) { fmt.Printf(format+"\n", args...) }); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
+	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // the heap is tiny
+	total := Result{}
+	missing := func() []string {
+		return slices.DeleteFunc(slices.Clone(situations), func(s string) bool { return total[s] > *terms/5000 })
+	}
+	for seed := testenv.Seed(t) << 20; total["term"] < *terms || len(missing()) > 0; seed++ {
+		if total["term"] > 5**terms {
+			t.Fatalf("%q occurred too rarely: %v", missing(), total)
+		}
+		r, err := Run(seed, nil)
+		if err != nil {
+			t.Fatalf("seed %d: %v\nreplay: go test ./sim/deploys -run %s -args -seed %[1]d", seed, err, t.Name())
+		}
+		for what, n := range r {
+			total[what] += n
+		}
+		if total["run"]++; total["run"]%200 == 0 {
+			t.Logf("%d of %d terms", total["term"], *terms)
+		}
+	}
+	t.Log(total)
+}
+
+// Goal: a seed determines its run. Method: run one twice.
+func TestDeploys_ASeedRepeats(t *testing.T) {
+	first, _ := Run(7, nil)
+	if second, _ := Run(7, nil); first["term"] == 0 || !maps.Equal(first, second) {
+		t.Errorf("got %v, then %v", first, second)
+	}
+}

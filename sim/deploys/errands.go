@@ -1,0 +1,230 @@
+package deploys
+
+import (
+	"slices"
+
+	"veche/internal/muster"
+)
+
+// errand is a muster.Errand that is under way, or the pause after it.
+type errand struct {
+	muster.Errand
+	stamp    muster.Stamp
+	answered bool
+}
+
+// question is a Card that has reached a candidate.
+type question struct {
+	card     muster.Card
+	pledge   muster.RollID
+	holds    bool
+	answered bool
+	reply    func(*muster.Card) // with nil if the connection is closed
+}
+
+// list tells the rules who the candidates are, again and again if that can change.
+func (c *candidate) list() {
+	if c.query(func(muster.Time, []string) {}); c.w.discovery == byDNS {
+		c.after(min(fromMillis(c.w.cfg.Delay)/8, second), c.list)
+	}
+}
+
+// query gives the present listing to the rules, and then to done. That gets no time if the query has failed.
+func (c *candidate) query(done func(asked muster.Time, addrs []string)) {
+	w, asked := c.w, c.millis()
+	addrs, own, takes := w.list, c.addr, w.latency()
+	switch {
+	case w.joins(c.addr):
+		addrs = nil
+	case w.discovery != byDNS:
+	case w.now < c.blind || takes > queryMax || w.noise(30):
+		c.after(w.upTo(queryMax), func() { done(0, nil) })
+		return
+	default:
+		if addrs = w.resolve(oneOf(w, c.lag, c.lag, w.upTo(c.lag))); !slices.Contains(addrs, own) {
+			own = ""
+		}
+	}
+	c.after(takes, func() {
+		c.step(func(muster.Time) { c.rules.Listed(asked, addrs, own) })
+		done(asked, addrs)
+	})
+}
+
+// resolve returns what DNS has listed a while ago.
+func (w *world) resolve(lag Time) (addrs []string) {
+	addrs = make([]string, 0, len(w.running)+1)
+	if w.ghost {
+		addrs = append(addrs, "a")
+	}
+	for _, c := range w.all {
+		if then := w.now - lag; c.started <= then && (c.ended == 0 || then < c.ended+c.linger) {
+			addrs = append(addrs, c.addr)
+		}
+	}
+	slices.Sort(addrs)
+	return slices.Compact(addrs)
+}
+
+// runErrand asks whom the rules name.
+func (c *candidate) runErrand() {
+	e := &errand{}
+	c.step(func(now muster.Time) { e.Errand, e.stamp = c.rules.Errand(now), c.rules.Stamp(now) })
+	c.errand = e
+	c.checkPace()
+	switch c.checkErrand(); e.Purpose {
+	case muster.Muster:
+		c.query(func(asked muster.Time, addrs []string) { c.muster(e, asked, addrs) })
+	case muster.Follow:
+		c.askAll(e, e.To, askMax+fromMillis(muster.Hold), func(replies []muster.Reply) {
+			c.step(func(muster.Time) { c.rules.Done(e.Errand, replies) })
+			c.rest(e, replies[0].Card.Leads)
+		})
+	case muster.Call, muster.Search:
+		c.askAll(e, e.To, askMax, func(replies []muster.Reply) {
+			c.step(func(muster.Time) { c.rules.Done(e.Errand, replies) })
+			c.rest(e, false)
+		})
+	}
+}
+
+// muster makes one round of a Roll.
+func (c *candidate) muster(e *errand, asked muster.Time, addrs []string) {
+	if asked == 0 {
+		c.rest(e, false)
+		return
+	}
+	c.askAll(e, addrs, musterMax, func(replies []muster.Reply) {
+		c.step(func(now muster.Time) {
+			before := c.card(now)
+			c.rules.Round(asked, now, replies)
+			after := c.card(now)
+			if after.Finding != before.Finding {
+				c.w.logf("%s finds: %s", c, after.Finding)
+			}
+			if after.Founding != nil && after.Founding != before.Founding {
+				c.w.notePlan(after.Founding, replies)
+			}
+		})
+		c.rest(e, false)
+	})
+}
+
+// rest pauses after an errand, and begins the next one.
+func (c *candidate) rest(e *errand, led bool) {
+	var pause Time
+	switch {
+	case e.Purpose == muster.Call:
+		pause = callEvery
+	case led || e.stamp.Leader != "" && c.errand != e:
+		c.pause = errandPauseMin
+	default:
+		pause, c.pause = c.pause, min(2*c.pause, errandPauseMax)
+	}
+	e.answered = true
+	c.after(pause, func() { c.giveUp(e) })
+}
+
+// checkErrand gives up an errand that is outdated.
+func (c *candidate) checkErrand() {
+	if e := c.errand; e != nil && e.stamp.Outdated(e.Purpose, c.stamp) {
+		if c.giveUp(e); !e.answered {
+			c.rest(e, false)
+		}
+	}
+}
+
+func (c *candidate) giveUp(e *errand) {
+	if c.errand == e {
+		c.errand = nil
+		c.after(millisecond, c.runErrand)
+	}
+}
+
+// askAll asks some candidates at once, and calls done unless the errand is given up.
+func (c *candidate) askAll(e *errand, addrs []string, limit Time, done func([]muster.Reply)) {
+	replies, missing := make([]muster.Reply, len(addrs)), len(addrs)
+	finish := func() {
+		if c.errand == e && !e.answered {
+			e.answered = true
+			done(replies)
+		}
+	}
+	for k, addr := range addrs {
+		if replies[k] = (muster.Reply{Addr: addr, Error: "no answer"}); c.errand != e {
+			return
+		}
+		c.ask(addr, e.Pledge, e.Purpose == muster.Follow, func(card *muster.Card) {
+			if c.errand != e || e.answered {
+				return
+			}
+			if card != nil {
+				replies[k].Card, replies[k].Error = *card, ""
+				c.step(func(now muster.Time) { c.rules.Hear(now, card) })
+			}
+			if missing--; missing == 0 {
+				finish()
+			}
+		})
+	}
+	if len(addrs) == 0 {
+		limit = 0
+	}
+	c.after(limit, finish)
+}
+
+// ask exchanges Cards with the candidate at an address. done gets nil if that fails, or is never called.
+func (c *candidate) ask(addr string, pledge muster.RollID, holds bool, done func(*muster.Card)) {
+	w, to := c.w, c.w.at(addr)
+	if to == nil {
+		if w.refuses {
+			c.after(w.latency(), func() { done(nil) })
+		}
+		return
+	}
+	q := &question{pledge: pledge, holds: holds, reply: func(card *muster.Card) { w.carry(to, c, func() { done(card) }) }}
+	c.step(func(now muster.Time) { q.card = c.card(now) })
+	w.carry(c, to, func() { to.asked(q) })
+	if w.noise(20) {
+		w.count("card repeated")
+		again := &question{card: q.card, pledge: pledge, reply: func(*muster.Card) {}}
+		to.after(w.upTo(oneOf(w, second, 30*second)), func() { to.asked(again) })
+	}
+}
+
+// card returns the candidate's Card, without the memory that the next state of its member overwrites.
+func (c *candidate) card(now muster.Time) muster.Card { return detached(c.rules.Card(now)) }
+
+func detached(card muster.Card) muster.Card {
+	card.Voters, card.Outgoing = slices.Clone(card.Voters), slices.Clone(card.Outgoing)
+	return card
+}
+
+// asked records a question, and answers it now or once there is news.
+func (c *candidate) asked(q *question) {
+	var holds bool
+	c.step(func(now muster.Time) {
+		c.rules.Asked(now, &q.card, q.pledge)
+		if holds = q.holds && c.rules.Holds(now, &q.card); holds {
+			c.waiting = append(c.waiting, q)
+		}
+		if c.rules.Upkeep(now) != nil {
+			c.wakeUp()
+		}
+	})
+	if holds {
+		c.after(fromMillis(muster.Hold), func() { c.answer(q) })
+	} else {
+		c.answer(q)
+	}
+}
+
+func (c *candidate) answer(q *question) {
+	if q.answered {
+		return
+	}
+	q.answered, c.waiting = true, slices.DeleteFunc(c.waiting, func(other *question) bool { return other == q })
+	var card muster.Card
+	c.step(func(now muster.Time) { card = detached(c.rules.Answer(now, &q.card)) })
+	q.reply(&card)
+}

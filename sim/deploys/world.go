@@ -1,0 +1,166 @@
+package deploys
+
+import (
+	"fmt"
+	"math/rand/v2"
+
+	"veche/internal/election"
+	"veche/internal/muster"
+	"veche/raft"
+)
+
+// Time is virtual time, or the reading of a candidate's clock.
+type Time = election.Time
+
+const (
+	millisecond = election.Millisecond
+	second      = 1000 * millisecond
+	// episodes is how many deploys or outages a run has.
+	episodes = 5
+)
+
+// Result counts what has occurred in a run: "term" for each job that started, among others.
+type Result map[string]int
+
+// discovery is how the candidates find each other.
+type discovery uint8
+
+const (
+	byDNS discovery = iota
+	byList
+	byJoin // a list, and further candidates with --join
+)
+
+// world is one run.
+type world struct {
+	rand   *rand.Rand
+	now    Time
+	events events
+	trace  func(format string, args ...any) // may be nil
+
+	setup
+	weather
+	ledger
+
+	all     []*candidate // that have ever run
+	running []*candidate
+	wanted  []*candidate // those that the orchestrator has not told to end
+	members map[raft.NodeID]*member
+
+	envelopes [][]raft.Message // that are not in use
+
+	result Result
+	err    error
+}
+
+// setup is how the application is deployed.
+type setup struct {
+	discovery  discovery
+	cfg        muster.Config
+	ttl        Time
+	heartbeat  raft.Duration
+	size       int      // how many voters there are to be
+	list       []string // nil with DNS
+	addresses  int      // how many there are to choose from; with few, they are reused
+	refuses    bool     // an address without a candidate refuses connections, instead of being silent
+	wrongDates bool
+}
+
+// Run simulates one seed, and returns the first broken promise. trace, if not nil, is told what happens.
+func Run(seed uint64, trace func(format string, args ...any)) (Result, error) {
+	w := &world{rand: rand.New(rand.NewPCG(seed, 0)), trace: trace, members: map[raft.NodeID]*member{}, result: Result{}}
+	w.setup, w.seated = w.newSetup(), map[raft.NodeID]bool{}
+	w.newcomers = anywhere
+	w.logf("%+v", w.setup)
+	w.firstStart()
+	for k := 0; k < episodes && w.err == nil; k++ {
+		w.episode()
+	}
+	w.result["second"] = int(w.now / second)
+	return w.result, w.err
+}
+
+func (w *world) newSetup() setup {
+	s := setup{
+		discovery: oneOf(w, byDNS, byDNS, byDNS, byList, byJoin), size: oneOf(w, 3, 3, 5), ttl: oneOf(w, 2*second, 2*second, 10*second),
+		addresses: oneOf(w, 8, 1000), refuses: w.oneIn(2), wrongDates: w.oneIn(3), heartbeat: oneOf(w, 1, 3, 3, raft.Duration(3)) * raft.DefaultHeartbeat,
+	}
+	s.cfg = muster.Config{TTLMax: muster.TTLMax, Expect: s.size}
+	if s.size == 3 {
+		s.cfg.Expect = oneOf(w, 1, 2, 3, 3, 3, 3)
+	}
+	if s.discovery == byDNS {
+		s.cfg.Delay = oneOf[muster.Time](w, 1000, 3000, 10_000)
+		return s
+	}
+	for k := range s.size + w.rand.IntN(2) {
+		s.list = append(s.list, fmt.Sprint("l", k))
+	}
+	s.cfg.Expect = oneOf(w, s.cfg.Expect, len(s.list))
+	return s
+}
+
+// wait lets time pass.
+func (w *world) wait(d Time) {
+	if w.err != nil {
+		w.trace = nil // the orchestrator goes on, but nothing happens any more
+	}
+	end := w.now + d
+	for w.err == nil && len(w.events.heap) > 0 && w.events.heap[0].at <= end {
+		e := w.events.pop()
+		switch w.now = e.at; {
+		case e.in == nil:
+			e.do()
+		case e.in.ended != 0:
+		case w.now < e.in.pausedUntil:
+			w.events.push(e.in.pausedUntil, e.in, e.do)
+		default:
+			e.do()
+		}
+	}
+	w.now = end
+}
+
+// await lets time pass until something holds, and reports false if that takes longer than limit.
+func (w *world) await(limit Time, holds func() bool) bool {
+	began := w.now
+	for w.err == nil && !holds() {
+		if w.now-began > limit {
+			return false
+		}
+		w.wait(min(5*millisecond+(w.now-began)/8, 300*millisecond))
+	}
+	return true
+}
+
+func (w *world) after(d Time, do func()) { w.events.push(w.now+d, nil, do) }
+
+func (w *world) count(what string) { w.result[what]++ }
+
+func (w *world) logf(format string, args ...any) {
+	if w.trace != nil {
+		w.trace("%7d "+format, append([]any{w.now / millisecond}, args...)...)
+	}
+}
+
+func (w *world) failf(format string, args ...any) {
+	if w.err == nil {
+		w.err = fmt.Errorf("at %d ms: %s", w.now/millisecond, fmt.Sprintf(format, args...))
+	}
+}
+
+// failed ends the run if there is an error, and reports whether there is.
+func (w *world) failed(err error) bool {
+	if err != nil {
+		w.failf("%v", err)
+	}
+	return err != nil
+}
+
+func (w *world) upTo(d Time) Time { return Time(w.rand.Int64N(int64(d) + 1)) }
+
+func (w *world) oneIn(n int) bool { return w.rand.IntN(n) == 0 }
+
+func oneOf[T any](w *world, choices ...T) T { return choices[w.rand.IntN(len(choices))] }
+
+func fromMillis(t muster.Time) Time { return Time(t) * millisecond }
