@@ -13,6 +13,13 @@ import (
 	"veche/internal/muster"
 )
 
+// A listing is the answer to a query.
+type listing struct {
+	asked muster.Time
+	addrs []string
+	own   string // "" if it is not among them
+}
+
 // list tells the rules who the candidates are, and this one's address. With DNS it goes on until the candidate ends.
 func (n *Node) list() {
 	e := n.cfg.Ephemeral
@@ -45,11 +52,10 @@ func (n *Node) query(ctx context.Context) (asked muster.Time, addrs []string, ok
 			addrs = append(addrs, p.Addr)
 		}
 	}
-	n.step(func(muster.Time) {
-		if n.dnsError = err; err == nil {
-			n.rules.Listed(asked, addrs, own)
-		}
-	})
+	if err == nil {
+		n.listed.Store(&listing{asked, addrs, own})
+	}
+	n.step(func(muster.Time) { n.dnsError = err })
 	return asked, addrs, err == nil
 }
 

@@ -1,15 +1,18 @@
 package ephemeral
 
 import (
+	"context"
 	"net"
 	"net/netip"
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"golang.org/x/net/dns/dnsmessage"
 
 	"veche/internal/config"
+	"veche/internal/muster"
 	"veche/internal/testenv"
 )
 
@@ -90,4 +93,35 @@ func TestResolve_SharesNoAnswer(t *testing.T) {
 	if got, err := resolve(t.Context(), name); err != nil || !slices.Equal(got, []string{"127.0.0.2:7000"}) {
 		t.Errorf("got %v, %v", got, err)
 	}
+}
+
+// Goal: a server that takes longer than the delay to start does not make its candidate lose the right to vote.
+// Method: hold the lock as that start does, until DNS has answered a query from after the delay. The next step must know that.
+func TestList_GoesOnWhileAServerStarts(t *testing.T) {
+	const delay = 400
+	name := serveDNS(t, func(kind dnsmessage.Type) ([]string, dnsmessage.RCode) {
+		return map[dnsmessage.Type][]string{dnsmessage.TypeA: {"127.0.0.1"}}[kind], dnsmessage.RCodeSuccess
+	})
+	peer, err := net.Listen("tcp", "127.0.0.1:0")
+	testenv.Check(t, err)
+	defer peer.Close()
+	n := &Node{
+		cfg: &config.Config{Ephemeral: &config.Ephemeral{DNS: name, Delay: delay * time.Millisecond}}, ports: &ports{peer: peer},
+		rules: muster.NewNode(muster.Settings{Config: muster.Config{Delay: delay}}, 1, now()), voters: func(uint64, []string) {}, changed: make(chan struct{}),
+	}
+	n.ctx, n.stop = context.WithTimeout(t.Context(), time.Minute)
+	defer n.tasks.Wait()
+	defer n.stop()
+	n.mu.Lock()
+	late := now() + 2*delay
+	n.tasks.Go(n.list)
+	for l := (*listing)(nil); (l == nil || l.asked < late) && n.pause(time.Millisecond, nil); {
+		l = n.listed.Load()
+	}
+	n.mu.Unlock()
+	n.step(func(muster.Time) {
+		if !n.rules.Card(late).Able {
+			t.Error("the candidate may not vote")
+		}
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"veche/internal/config"
@@ -28,6 +29,10 @@ type Node struct {
 	stop  context.CancelFunc
 	tasks sync.WaitGroup
 	wake  chan struct{} // of tend
+
+	// Queries go on while mu is held. Otherwise a server that takes longer than the delay to start would be stopped at once.
+	listed atomic.Pointer[listing] // the latest, until a step has recorded it
+	crowd  atomic.Int64            // countCrowd, as of the latest step
 
 	mu       sync.Mutex // guards: the rest; it is held while a server starts or stops
 	rules    *muster.Node
@@ -71,8 +76,12 @@ func (n *Node) step(f func(now muster.Time)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.observe()
+	if l := n.listed.Swap(nil); l != nil {
+		n.rules.Listed(l.asked, l.addrs, l.own)
+	}
 	f(now())
 	reseated := n.reconcile()
+	n.crowd.Store(int64(n.countCrowd()))
 	if stamp := n.rules.Stamp(now()); stamp != n.stamp || reseated {
 		n.stamp = stamp
 		close(n.changed)
