@@ -149,6 +149,17 @@ func TestNode_LeavesALeaderThatIsGone(t *testing.T) {
 	}
 }
 
+// Goal: a search does not wait for a leader that has left, but still asks one that has only failed to answer. Method: let it answer in both ways.
+func TestNode_SearchesWithoutALeaderThatHasLeft(t *testing.T) {
+	for badge, want := range map[Badge][]string{32: {"a"}, 0: {"a", "c"}} {
+		n := voterAt("b", 21)
+		n.Done(n.Errand(2), []Reply{{Addr: "c", Card: Card{Answer: Answer{Badge: badge}}}})
+		if got := n.Errand(3).To; !slices.Equal(got, want) {
+			t.Errorf("after an answer with the Badge %d it asks %v, want %v", badge, got, want)
+		}
+	}
+}
+
 // Goal: a leader answers at once a candidate that needs the answer to become a guest. Method: ask twice, with the latest View.
 func TestNode_HoldsNoNewcomer(t *testing.T) {
 	leader, n := leading(nil, 1, 1, 1), nodeAt("a", 100)

@@ -15,13 +15,14 @@ type search struct {
 	trouble   string // why it has found no leader
 	founding  *Founding
 	foundedAt Time
-	lonely    bool // the founder has not answered
-	turn      int  // the next address of the listing to try
+	left      string // a leader that has lost its Seat; its address may fall silent, and would delay each Search
+	lonely    bool   // the founder has not answered
+	turn      int    // the next address of the listing to try
 }
 
 // rest ends a search, since there is a leader.
 func (s *search) rest() {
-	s.roll, s.met, s.finding, s.trouble = NewRoll(s.roll.cfg, s.roll.id), 0, "", ""
+	s.roll, s.met, s.finding, s.trouble, s.left = NewRoll(s.roll.cfg, s.roll.id), 0, "", "", ""
 }
 
 // A Purpose is why a candidate asks others.
@@ -81,7 +82,7 @@ func (n *Node) Errand(now Time) Errand {
 		return Errand{Purpose: Follow, To: []string{n.leader}}
 	}
 	n.leader = ""
-	to := n.view.Voters()
+	to := slices.DeleteFunc(n.view.Voters(), func(addr string) bool { return addr == n.search.left })
 	if n.heard == 0 || now-n.heard > contactMax { // until then, the voters are probably electing a leader
 		if n.founds() {
 			return Errand{Purpose: Muster, Pledge: n.search.roll.Pledge()}
@@ -116,6 +117,9 @@ func (n *Node) Done(e Errand, replies []Reply) {
 	case Follow:
 		if r := replies[0]; n.leader == r.Addr && !r.Card.Leads {
 			n.leader, n.search.trouble = "", silence(replies)
+			if r.Card.Badge != 0 && r.Card.Voters == nil {
+				n.search.left = r.Addr
+			}
 		}
 	case Search:
 		founder := slices.IndexFunc(replies, func(r Reply) bool { return r.Card.Finding != "" })
