@@ -19,23 +19,26 @@ const (
 // A Card is what a candidate says of itself. Candidates talk only by exchanging Cards.
 type Card struct {
 	Answer
-	Name   string
-	Addr   string // of its peer port; empty while it has none that is listed
-	Age    Time
-	Joiner bool // it knows no listing, only some candidates
-	Able   bool // it may run a member now
-	Guest  bool // its Badge may become a member's id
-	Wish   Wish
+	Name    string
+	Addr    string // of its peer port; empty while it has none that is listed
+	Age     Time
+	Joiner  bool // it knows no listing, only some candidates
+	Able    bool // it may run a member now
+	Guest   bool // its Badge may become a member's id
+	Ails    bool // it lacks room, and so votes only if no other candidate can
+	Settled bool // it has been ready
+	Wish    Wish
 
 	Voters   []raft.NodeID // of its member's latest configuration; nil if it has no member
 	Outgoing []raft.NodeID // the same, while that configuration is joint
 	Outgrown bool          // its cluster has members that its list does not name
 	Revision int64         // the highest that it knows of
 
-	View  View
-	Leads bool // it is the leader of View, and a majority follows it
-	Crowd int  // from a leader: how many candidates report to it
-	Spare bool // from a leader: the cluster has all its voters without the candidate that has asked
+	View      View
+	Leads     bool   // it is the leader of View, and a majority follows it
+	Crowd     int    // from a leader: how many candidates report to it
+	Spare     bool   // from a leader: the cluster has all its voters without the candidate that has asked
+	Unreached string // from a leader: why it could not connect to that candidate
 
 	Finding  string    // from a founder: what it waits for
 	Founding *Founding // from a founder: the result of its Roll

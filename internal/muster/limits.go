@@ -21,4 +21,6 @@ const (
 	revisionMargin = 1_000_000
 	// strangersMax is how many candidates are asked at once, beyond the voters and the founder.
 	strangersMax = 3
+	// newcomersMax is how many new candidates a leader calls at once, to learn whether it can connect to them.
+	newcomersMax = 20
 )

@@ -31,18 +31,20 @@ type Node struct {
 	listing   []string // in order
 	wish      Wish
 	restUntil Time
+	ailment   string
 
 	guest  bool  // the Badge is from Join, and no member has had it
 	seat   *Seat // nil unless it is a member
 	begun  Time  // when it took the Seat as a founder
 	member Local // the latest state of its member
 
-	view     View
-	leader   string // the address that is taken for the leader's
-	heard    Time   // when the leader's latest Card arrived
-	crowd    int    // in that Card
-	revision int64
-	settled  bool // it has voted, or was a spare of a whole cluster
+	view      View
+	leader    string // the address that is taken for the leader's
+	heard     Time   // when the leader's latest Card arrived
+	crowd     int    // in that Card
+	unreached string // in the latest answer of the leader
+	revision  int64
+	settled   bool // it has voted, or was a spare of a whole cluster
 	// The index of the latest configuration with an unlisted member, and of the latest committed one without.
 	unlistedAt, listedAt raft.Index
 
@@ -78,6 +80,9 @@ func (n *Node) Listed(asked Time, addrs []string, own string) {
 // Wants records that the candidate is about to end.
 func (n *Node) Wants(w Wish) { n.wish = max(n.wish, w) }
 
+// Ails records why the candidate would be a poor voter at present, or "".
+func (n *Node) Ails(why string) { n.ailment = why }
+
 // Duty returns the candidate's Seat, or nil, and whether its member is to run now. A member whose Seat is
 // gone must end, and its data be discarded. One that is not to run keeps its data.
 func (n *Node) Duty(now Time) (seat *Seat, runs bool) { return n.seat, n.seat != nil && n.able(now) }
@@ -106,7 +111,7 @@ func (n *Node) View() *View { return &n.view }
 func (n *Node) Card(now Time) Card {
 	c := Card{
 		Answer: n.candidate.Answer(0, n.live(now)), Name: n.Name, Addr: n.addr, Age: now - n.started,
-		Joiner: n.Seeds != nil, Able: n.able(now), Guest: n.guest, Wish: n.wish, Outgrown: n.outgrown(), Revision: n.revision,
+		Joiner: n.Seeds != nil, Able: n.able(now), Guest: n.guest, Ails: n.ailment != "", Settled: n.settled, Wish: n.wish, Outgrown: n.outgrown(), Revision: n.revision,
 		View: n.view, Leads: n.leads(now), Crowd: len(n.office.reports), Finding: n.search.finding,
 	}
 	if n.seat != nil {
@@ -157,7 +162,7 @@ func (n *Node) Holds(now Time, c *Card) bool {
 // Answer returns the answer to a Card that Asked has recorded.
 func (n *Node) Answer(now Time, c *Card) Card {
 	a := n.Card(now)
-	a.Spare = a.Leads && n.wholeWithout(now, c.Badge)
+	a.Spare, a.Unreached = a.Leads && n.wholeWithout(now, c.Badge), n.office.unreached[c.Addr]
 	return a
 }
 

@@ -212,6 +212,7 @@ func TestNode_CallsASpareOnlyAfterAllHaveAnswered(t *testing.T) {
 	for answered, want := range map[Time]bool{400: false, 600: true} {
 		n, card := leading(nil, 500, 400, 400), nodeAt("d", 100).Card(500)
 		n.Asked(500, &card, 0)
+		n.Done(Errand{Purpose: Call}, []Reply{{Addr: "d", Card: card}})
 		if got := leading(n, 700, 600, answered).Answer(700, &card).Spare; got != want {
 			t.Errorf("after an answer at %d, it is a spare: %v", answered, got)
 		}
@@ -260,6 +261,56 @@ func TestNode_State(t *testing.T) {
 		c.before(n)
 		if got, why := n.State(c.at); got != c.want || !strings.Contains(why, c.why) {
 			t.Errorf("%s: the state is %d, since %q; want %d, since %q", name, got, why, c.want, c.why)
+		}
+	}
+}
+
+// Goal: a candidate that the leader cannot connect to, or that lacks room, is neither ready nor chosen, until that is mended.
+// Method: a voter is silent, and there is one further candidate.
+func TestNode_ChoosesOnlyAFitSpare(t *testing.T) {
+	for cause, harm := range map[string]func(leader, spare *Node, harmed bool){
+		"no route": func(leader, spare *Node, harmed bool) {
+			reply := Reply{Addr: "d", Card: spare.Card(2000)}
+			if harmed {
+				reply = Reply{Addr: "d", Error: "no route"}
+			}
+			leader.Done(Errand{Purpose: Call}, []Reply{reply})
+		},
+		"no room": func(_, spare *Node, harmed bool) { spare.Ails(map[bool]string{true: "no room"}[harmed]) },
+	} {
+		leader, spare := leading(leading(nil, 500, 400, 400), 2000, 400, 2000), nodeAt("d", 100)
+		spare.Ended(1, false)
+		exchange := func() {
+			card := spare.Card(2000)
+			leader.Asked(2000, &card, 0)
+			answer := leader.Answer(2000, &card)
+			spare.Hear(2000, &answer)
+			spare.Done(Errand{Purpose: Follow}, []Reply{{Addr: "c", Card: answer}})
+		}
+		exchange()
+		if e := leader.Errand(2000); !slices.Contains(e.To, "d") {
+			t.Errorf("the leader calls %v", e.To)
+		}
+		for _, harmed := range []bool{true, false} {
+			harm(leader, spare, harmed)
+			exchange()
+			if _, why := spare.State(2000); strings.Contains(why, cause) != harmed || (leader.Upkeep(2000) == nil) != harmed {
+				t.Errorf("%s is %v: the spare says %q, and the leader does %v", cause, harmed, why, leader.Upkeep(2000))
+			}
+		}
+	}
+}
+
+// Goal: a voter that lacks room gives its vote to a spare.
+func TestNode_ReplacesAVoterThatAils(t *testing.T) {
+	leader, spare, voter := leading(nil, 500, 400, 400), nodeAt("d", 100), voterAt("a", 11)
+	spare.Ended(1, false)
+	for _, why := range []string{"", "no room"} {
+		voter.Ails(why)
+		leader.Asked(500, new(spare.Card(500)), 0)
+		leader.Asked(500, new(voter.Card(500)), 0)
+		if changes := leader.Upkeep(500); (changes == nil) != (why == "") {
+			t.Errorf("with the ailment %q, the leader does %v", why, changes)
 		}
 	}
 }

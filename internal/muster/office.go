@@ -18,16 +18,18 @@ type Local struct {
 
 // office is what a leader knows of the other candidates. It lasts for one Raft term.
 type office struct {
-	term    raft.Term // 0 unless it leads
-	since   Time
-	reports map[Badge]*report
-	added   map[raft.NodeID]Time // when it first saw each member
+	term      raft.Term // 0 unless it leads
+	since     Time
+	reports   map[Badge]*report
+	added     map[raft.NodeID]Time // when it first saw each member
+	unreached map[string]string    // why the latest Call to an address has failed
 }
 
 // A report is the latest Card of a candidate.
 type report struct {
 	Card
 	first, last Time
+	reached     bool // a Call has found it at its address
 }
 
 func (o *office) note(now Time, c *Card) {
@@ -40,7 +42,7 @@ func (o *office) note(now Time, c *Card) {
 		o.reports[c.Badge] = r
 	}
 	wish := max(r.Wish, c.Wish) // Cards may overtake each other
-	r.Card, r.last = Card{Answer: c.Answer, Name: c.Name, Addr: c.Addr, Age: c.Age, Joiner: c.Joiner, Able: c.Able, Guest: c.Guest, Wish: wish}, now
+	r.Card, r.last = Card{Answer: c.Answer, Name: c.Name, Addr: c.Addr, Age: c.Age, Joiner: c.Joiner, Able: c.Able, Guest: c.Guest, Ails: c.Ails, Settled: c.Settled, Wish: wish}, now
 }
 
 // knows reports whether the candidate at an address has reported recently.
@@ -51,6 +53,32 @@ func (o *office) knows(now Time, addr string) bool {
 		}
 	}
 	return false
+}
+
+// newcomers returns the addresses of some candidates that report, but are not known to accept connections.
+func (o *office) newcomers() (addrs []string) {
+	for _, r := range o.reports {
+		if r.Addr != "" && (!r.Settled && !r.reached || o.unreached[r.Addr] != "") {
+			addrs = append(addrs, r.Addr)
+		}
+	}
+	slices.SortFunc(addrs, func(a, b string) int { return cmp.Or(cmp.Compare(o.unreached[a], o.unreached[b]), cmp.Compare(a, b)) })
+	addrs = slices.Compact(addrs)
+	return addrs[:min(len(addrs), newcomersMax)]
+}
+
+// called records the reply to a Call.
+func (o *office) called(reply Reply) {
+	if r := o.reports[reply.Card.Badge]; r != nil {
+		r.reached = true
+		delete(o.unreached, reply.Addr)
+		return
+	}
+	for _, r := range o.reports {
+		if r.Addr == reply.Addr && reply.Card.Badge == 0 {
+			o.unreached[reply.Addr] = reply.Error
+		}
+	}
 }
 
 // Observe records the state of the member. The caller does so before each other call, and whenever that state has changed.
@@ -67,9 +95,10 @@ func (n *Node) Observe(now Time, m Local) {
 		return
 	}
 	if n.office.term != m.Term {
-		n.office = office{term: m.Term, since: now, reports: map[Badge]*report{}, added: map[raft.NodeID]Time{}}
+		n.office = office{term: m.Term, since: now, reports: map[Badge]*report{}, added: map[raft.NodeID]Time{}, unreached: map[string]string{}}
 	}
 	maps.DeleteFunc(n.office.reports, func(_ Badge, r *report) bool { return now-r.last > contactMax })
+	maps.DeleteFunc(n.office.unreached, func(addr, _ string) bool { return !n.office.knows(now, addr) })
 	maps.DeleteFunc(n.office.added, func(id raft.NodeID, _ Time) bool { _, member := m.Config.Member(id); return !member })
 	for _, x := range m.Config.Members {
 		n.office.added[x.ID] = cmp.Or(n.office.added[x.ID], now)
@@ -128,16 +157,23 @@ func (n *Node) sitters(now Time) (all []sitter) {
 			s := sitter{id: p.ID, votes: slices.Contains(m.Config.Voters, p.ID), caughtUp: p.CaughtUp}
 			s.silent = now-max(n.office.added[p.ID], n.answered(now, p)) > max(silenceMin, 2*millis(m.ElectionMax))
 			if r := n.office.reports[Badge(p.ID)]; r != nil {
-				s.wish = r.Wish
+				s.wish = wishOf(r.Wish, r.Ails)
 			}
 			all = append(all, s)
 		}
 	}
-	all = append(all, sitter{id: m.Self, votes: true, wish: n.wish})
+	all = append(all, sitter{id: m.Self, votes: true, wish: wishOf(n.wish, n.ailment != "")})
 	if at := slices.IndexFunc(all, func(s sitter) bool { return s.votes && n.joiner(s.id) }); at >= 0 && listedWaits {
 		all[at].wish = max(all[at].wish, Retire) // only listed voters can begin again
 	}
 	return all
+}
+
+func wishOf(w Wish, ails bool) Wish {
+	if ails {
+		return max(w, Retire)
+	}
+	return w
 }
 
 func (n *Node) joiner(id raft.NodeID) bool {
@@ -167,7 +203,8 @@ func (n *Node) spares() (spares []raft.Member) {
 		_, member := n.member.Config.Member(raft.NodeID(r.Badge))
 		used := member || slices.Contains(n.member.Config.Removed, raft.NodeID(r.Badge))
 		twice := slices.ContainsFunc(spares, func(m raft.Member) bool { return m.PeerAddr == r.Addr })
-		if r.Able && r.Guest && r.Wish == Stay && !used && !twice && r.Addr != n.addr && len(spares) < votersMax {
+		fit := r.Able && !r.Ails && n.office.unreached[r.Addr] == ""
+		if fit && r.Guest && r.Wish == Stay && !used && !twice && r.Addr != n.addr && len(spares) < votersMax {
 			spares = append(spares, r.member())
 		}
 	}
@@ -185,7 +222,8 @@ func rank(last bool) int {
 // A voter that was killed before that spare started can then no longer be among them.
 func (n *Node) wholeWithout(now Time, spare Badge) bool {
 	m, r := &n.member, n.office.reports[spare]
-	return r != nil && len(m.Config.Members) == len(m.Config.Voters) && len(m.Config.Voters) >= n.size() &&
+	full := len(m.Config.Voters) >= n.size() || len(m.Config.Voters) == 1 && len(n.spares()) < 2
+	return r != nil && (r.reached || r.Settled) && len(m.Config.Members) == len(m.Config.Voters) && full &&
 		!slices.ContainsFunc(n.sitters(now), func(s sitter) bool { return s.silent || s.wish == Leave }) &&
 		!slices.ContainsFunc(m.Peers, func(p raft.PeerStatus) bool { return !p.Removed && n.answered(now, p) <= r.first })
 }

@@ -31,7 +31,7 @@ type Purpose uint8
 // The purposes.
 const (
 	Follow Purpose = iota // ask the leader, which may wait for Hold
-	Call                  // as the leader, ask listed candidates that have not reported
+	Call                  // as the leader, ask new candidates, and listed ones that have not reported
 	Search                // ask a few candidates for a leader
 	Muster                // resolve the name, ask every listed address, and call Round
 )
@@ -77,7 +77,8 @@ func (n *Node) Errand(now Time) Errand {
 		if n.Seeds != nil {
 			listing = n.view.List
 		}
-		return Errand{Purpose: Call, To: n.strangers(slices.DeleteFunc(slices.Clone(listing), func(addr string) bool { return n.office.knows(now, addr) }))}
+		silent := slices.DeleteFunc(slices.Clone(listing), func(addr string) bool { return n.office.knows(now, addr) })
+		return Errand{Purpose: Call, To: append(n.office.newcomers(), n.strangers(silent)...)}
 	case n.leader != "" && n.leader != n.addr:
 		return Errand{Purpose: Follow, To: []string{n.leader}}
 	}
@@ -115,6 +116,7 @@ func (n *Node) strangers(addrs []string) (few []string) {
 func (n *Node) Done(e Errand, replies []Reply) {
 	switch e.Purpose {
 	case Follow:
+		n.unreached = replies[0].Card.Unreached
 		if r := replies[0]; n.leader == r.Addr && !r.Card.Leads {
 			n.leader, n.search.trouble = "", silence(replies)
 			if r.Card.Badge != 0 && r.Card.Voters == nil {
@@ -126,7 +128,11 @@ func (n *Node) Done(e Errand, replies []Reply) {
 		if n.search.lonely, n.search.finding, n.search.trouble = founder < 0, "", silence(replies); founder >= 0 {
 			n.search.trouble = replies[founder].Card.Finding
 		}
-	case Call, Muster:
+	case Call:
+		for _, r := range replies {
+			n.office.called(r)
+		}
+	case Muster:
 	}
 }
 

@@ -31,10 +31,14 @@ func (n *Node) State(now Time) (s State, why string) {
 		return Stuck, "DNS has not listed this candidate for " + seconds(now-cmp.Or(n.candidate.listed, n.started)) + ", so it may not vote"
 	case now < n.restUntil:
 		return Stuck, "the voter of this candidate has failed"
+	case n.ailment != "":
+		return Stuck, n.ailment
 	case !led && (strings.HasPrefix(n.search.trouble, founding) || n.heard == 0 && now-n.started < stretch(n.Delay)+contactMax):
 		return Starting, cmp.Or(n.search.trouble, "looking for the other candidates")
 	case !led:
 		return Stuck, cmp.Or(n.search.trouble, "the cluster has no leader")
+	case n.unreached != "" && n.seat == nil:
+		return Stuck, "the leader cannot connect to this candidate at " + n.addr + ", so it cannot vote: " + n.unreached
 	case young:
 		return Starting, "this candidate may vote in " + seconds(n.started+stretch(n.Delay)-now) + ", when DNS must have listed it for everybody"
 	case !n.settled && n.addr != "":

@@ -29,11 +29,11 @@ func (s sitter) urgency() int {
 // Safety does not rest on this rule, since Raft makes every change safe.
 func upkeep(members []sitter, spares []raft.Member, size int, mayShrink bool) []raft.Change {
 	var voters, learners, useless []sitter
-	need := size
+	staying := 0
 	for _, s := range members {
 		switch {
 		case s.votes:
-			voters, need = append(voters, s), need-rank(s.urgency() == 0)
+			voters, staying = append(voters, s), staying+rank(s.urgency() == 0)
 		case s.urgency() == 0:
 			learners = append(learners, s)
 		default:
@@ -41,7 +41,10 @@ func upkeep(members []sitter, spares []raft.Member, size int, mayShrink bool) []
 		}
 	}
 	slices.SortStableFunc(voters, func(a, b sitter) int { return cmp.Compare(b.urgency(), a.urgency()) })
-	need = max(need, 0)
+	if len(voters) == 1 && staying+len(learners)+len(spares) < 3 {
+		size = 1 // of two voters, the loss of either would be fatal
+	}
+	need := max(size-staying, 0)
 	ready := slices.DeleteFunc(slices.Clone(learners), func(s sitter) bool { return !s.caughtUp })
 	ready = ready[:min(need, len(ready))]
 	surplus := voters[:max(0, len(voters)+len(ready)-size)]

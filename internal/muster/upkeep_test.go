@@ -19,6 +19,10 @@ func TestUpkeep(t *testing.T) {
 	}{
 		{"whole", "v v v", 2, 3, true, ""},
 		{"growing", "v", 3, 3, true, "add 11 add 12"},
+		{"one does not grow to two", "v", 1, 3, true, ""},
+		{"nor by a learner that is left", "v c", 0, 3, true, "remove 2"},
+		{"a successor for the only one", "vr", 1, 3, true, "add 11"},
+		{"one change replaces the only one", "vr c", 0, 3, true, "promote 2 remove 1"},
 		{"growing to five", "v v v l", 3, 5, true, "add 11"},
 		{"a learner catches up", "v v l", 1, 3, true, ""},
 		{"it has caught up", "v v c", 0, 3, false, "promote 3"},
