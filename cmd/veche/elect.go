@@ -309,6 +309,9 @@ func (e *electCall) checkVoter(fs *pflag.FlagSet) (err error) {
 	}
 	e.name = cmp.Or(e.voter.Name, e.voter.DataDir)
 	if e.ephemeral.on {
+		if host, err := os.Hostname(); err == nil && e.voter.TLS != "" && e.peers == "" && !fs.Changed("name") {
+			e.name = host // the certificate names the voter, and all candidates may have the same one
+		}
 		e.Ephemeral = e.startEphemeral
 		return nil
 	}

@@ -122,6 +122,11 @@ func (c *Config) checkByDNS() error {
 	}
 	e.Expect = cmp.Or(e.Expect, 3)
 	c.listenUnlessGiven("", int(e.DNS.Port))
+	if urls, err := endpoint.Parse(c.ListenPeer); err == nil && c.AdvertisePeer == "" {
+		if _, port := urls[0].HostPort(); port != int(e.DNS.Port) {
+			return cli.Usagef("--listen-peer has the port %d, but --peers tells the others to dial the port %d; make them equal, or name the address that leads here with --advertise-peer", port, e.DNS.Port)
+		}
+	}
 	return nil
 }
 
@@ -146,6 +151,9 @@ func (c *Config) checkBySeeds() (err error) {
 
 func (c *Config) checkByList() (err error) {
 	if c.Peers, err = c.parsePeers(c.InitialCluster); err != nil {
+		if !strings.ContainsAny(c.InitialCluster, "=,") {
+			return cli.Usagef("--peers: %v; if that name lists all candidates, write dns:%s", err, c.InitialCluster)
+		}
 		return cli.Usagef("--peers: %v", err)
 	}
 	e, own := c.Ephemeral, slices.IndexFunc(c.Peers, func(p Peer) bool { return p.Name == c.Name })

@@ -96,6 +96,9 @@ func (s *Seated) State() muster.Local {
 	return l
 }
 
+// LacksRoom reports whether the member has paused, since the store is too large for its memory or disk.
+func (s *Seated) LacksRoom() bool { return s.m.host.Brief().NoRoom }
+
 // Change changes the members, if this one leads.
 func (s *Seated) Change(ctx context.Context, changes []raft.Change) error {
 	_, err := s.m.host.Change(ctx, changes)

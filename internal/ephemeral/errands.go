@@ -30,7 +30,7 @@ func (n *Node) runErrands() {
 		}
 		switch {
 		case errand.Purpose == muster.Call:
-			n.pause(callEvery, ctx.Done())
+			n.pause(callEvery-time.Since(began), ctx.Done())
 		case led, stamp.Leader != "" && ctx.Err() != nil:
 			pause = errandPauseMin
 		default:

@@ -14,6 +14,9 @@ const (
 	// predecessorMax is how long a port may remain with an earlier process, which a restart has overtaken.
 	predecessorMax = 2 * leaveMax
 
+	// roomMin is the free disk space below which a candidate takes no seat.
+	roomMin = 64 << 20
+
 	// askMax limits an exchange of Cards, beyond muster.Hold. A Muster has more, since it asks all candidates at once, and one timeout undoes its wait.
 	askMax, musterMax = 1500 * time.Millisecond, 5 * time.Second
 	// The pause between two errands that find no leader doubles from errandPauseMin to errandPauseMax.

@@ -29,6 +29,7 @@ type Node struct {
 	stop  context.CancelFunc
 	tasks sync.WaitGroup
 	wake  chan struct{} // of tend
+	unfit atomic.Bool   // the job's health check fails
 
 	// Queries go on while mu is held. Otherwise a server that takes longer than the delay to start would be stopped at once.
 	listed atomic.Pointer[listing] // the latest, until a step has recorded it
@@ -103,6 +104,7 @@ func (n *Node) wakeUp() {
 func (n *Node) tend() {
 	for tick := time.Tick(tendEvery); ; {
 		n.step(func(now muster.Time) {
+			n.rules.Ails(n.ailment())
 			n.keepVoters(now)
 			n.logState(now)
 		})

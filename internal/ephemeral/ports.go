@@ -13,18 +13,23 @@ import (
 
 	"veche/internal/cli"
 	"veche/internal/config"
+	"veche/internal/daemon"
+	"veche/internal/endpoint"
 	"veche/transport"
 )
 
 // ports are the listeners of a candidate.
 type ports struct {
 	peer    net.Listener
-	byFlag  map[net.Listener]string // all of them, with peer
-	outlets atomic.Pointer[outlets] // nil while no server runs
+	all     map[net.Listener]config.Port // with peer
+	outlets atomic.Pointer[outlets]      // nil while no server runs
 }
 
 // outlets are the listeners of a server. They accept what the ports pass on.
-type outlets struct{ peer, client, http *outlet }
+type outlets struct {
+	peer, client *outlet
+	http         map[net.Listener]*outlet // by the port
+}
 
 // listen opens the ports.
 func listen(ctx context.Context, c *config.Config, log *slog.Logger) (*ports, error) {
@@ -32,7 +37,7 @@ func listen(ctx context.Context, c *config.Config, log *slog.Logger) (*ports, er
 	if err != nil {
 		return nil, err
 	}
-	p, began := &ports{byFlag: map[net.Listener]string{}}, time.Now()
+	p, began := &ports{all: map[net.Listener]config.Port{}}, time.Now()
 	for _, port := range all {
 		l, err := transport.Listen(port.Addr)
 		if errors.Is(err, syscall.EADDRINUSE) {
@@ -46,7 +51,7 @@ func listen(ctx context.Context, c *config.Config, log *slog.Logger) (*ports, er
 			p.close()
 			return nil, cli.Usagef("%s cannot be listened on: %v", port.Text, err)
 		}
-		if p.byFlag[l] = port.Flag; port.Flag == "listen-peer" && p.peer == nil {
+		if p.all[l] = port; port.Flag == "listen-peer" && p.peer == nil {
 			p.peer = l
 		}
 	}
@@ -60,29 +65,34 @@ func (p *ports) address() netip.AddrPort {
 }
 
 func (p *ports) close() {
-	for l := range p.byFlag {
+	for l := range p.all {
 		_ = l.Close() // it only ends Accept
 	}
 }
 
-func (p *ports) openOutlets() *outlets {
-	o := &outlets{peer: newOutlet(p.peer.Addr()), client: newOutlet(p.peer.Addr())}
-	for l, flag := range p.byFlag {
-		if flag == "listen-http" {
-			o.http = newOutlet(l.Addr())
+// openOutlets gives new listeners to the server of a seat.
+func (p *ports) openOutlets(seat *daemon.Seat) {
+	o := &outlets{peer: newOutlet(p.peer.Addr()), client: newOutlet(p.peer.Addr()), http: map[net.Listener]*outlet{}}
+	var http []endpoint.Port
+	for l, port := range p.all {
+		if port.Flag == "listen-http" {
+			o.http[l] = newOutlet(l.Addr())
+			http = append(http, endpoint.Port{Listener: o.http[l], Plain: !port.IsTLS()})
 		}
 	}
+	if seat.Peer, seat.Client = o.peer, o.client; http != nil {
+		seat.HTTP = endpoint.Join(http...)
+	}
 	p.outlets.Store(o)
-	return o
 }
 
 // closeOutlets passes on no further connections.
 func (p *ports) closeOutlets() {
 	o := p.outlets.Swap(nil)
-	for _, l := range []*outlet{o.peer, o.client, o.http} {
-		if l != nil {
-			l.refuse()
-		}
+	o.peer.refuse()
+	o.client.refuse()
+	for _, l := range o.http {
+		l.refuse()
 	}
 }
 

@@ -1,12 +1,15 @@
 package ephemeral
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"time"
 
 	"veche/internal/muster"
+	"veche/secure"
 )
 
 // readyPath is the route by which an orchestrator learns that it may replace the next candidate.
@@ -28,8 +31,14 @@ func (n *Node) state(now muster.Time) (muster.State, string) {
 	if state != muster.Ready && state != muster.Ending && n.dnsError != nil {
 		why += "; " + n.dnsError.Error()
 	}
+	if state == muster.Ready && n.unfit.Load() {
+		return muster.Starting, "the health check of --check has not succeeded"
+	}
 	return state, why
 }
+
+// SetFit records the result of the job's health check. An unfit candidate may vote, but is not ready.
+func (n *Node) SetFit(fit bool) { n.unfit.Store(!fit) }
 
 // serveReady answers without TLS, so it shows no names or addresses.
 func (n *Node) serveReady(w http.ResponseWriter, _ *http.Request) {
@@ -39,6 +48,17 @@ func (n *Node) serveReady(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	_, _ = fmt.Fprintln(w, "ok") // the orchestrator asks again
+}
+
+// serveNoServer tells a command such as veche status why this candidate has no cluster to show.
+func (n *Node) serveNoServer(w http.ResponseWriter, r *http.Request) {
+	_, why := n.present()
+	if conn, ok := r.Context().Value(connKey{}).(*secure.Conn); ok && conn.Identity().Role == secure.Nobody {
+		why = "its log says why"
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(http.StatusServiceUnavailable)
+	_ = json.NewEncoder(w).Encode(map[string]string{"message": "veche: this candidate knows no leader: " + cmp.Or(why, "the voters are electing one")}) // the command asks again
 }
 
 // report is what the log has said about the candidate's state.

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -21,7 +22,8 @@ import (
 type kind int
 
 const (
-	forClients kind = iota
+	forClients  kind = iota // over HTTP/2
+	forCommands             // over HTTP/1.1
 	forMembers
 	forCards
 	forReady
@@ -30,8 +32,8 @@ const (
 // router passes each connection of the ports to where its first bytes say.
 type router struct {
 	*Node
-	cards, ready *outlet
-	forwards     chan struct{} // has a value for each connection that is forwarded
+	cards, ready, noServer *outlet
+	forwards               chan struct{} // has a value for each connection that is forwarded
 
 	mu        sync.Mutex             // guards: the rest
 	strangers [strangersMax]net.Conn // nil for one that has shown who it is
@@ -64,10 +66,10 @@ func (c *greeted) CloseWrite() error { return c.NetConn().(*net.TCPConn).CloseWr
 // serve accepts connections until the ports are closed.
 func (n *Node) serve() {
 	addr := n.ports.peer.Addr()
-	r := &router{Node: n, cards: newOutlet(addr), ready: newOutlet(addr), forwards: make(chan struct{}, forwardsMax)}
+	r := &router{Node: n, cards: newOutlet(addr), ready: newOutlet(addr), noServer: newOutlet(addr), forwards: make(chan struct{}, forwardsMax)}
 	routes := http.NewServeMux()
 	routes.HandleFunc("GET "+readyPath, n.serveReady)
-	cards, ready := n.newHTTP(http.HandlerFunc(n.serveCards)), n.newHTTP(routes)
+	cards, ready, noServer := n.newHTTP(http.HandlerFunc(n.serveCards)), n.newHTTP(routes), n.newHTTP(http.HandlerFunc(n.serveNoServer))
 	cards.ConnState = func(conn net.Conn, state http.ConnState) {
 		if state != http.StateIdle { // which follows an answer, and so a handshake
 			return
@@ -78,24 +80,32 @@ func (n *Node) serve() {
 		conn.(*greeted).known()
 	}
 	ready.SetKeepAlivesEnabled(false)
-	n.tasks.Go(func() { _ = cards.Serve(n.keys.ListenMembers(r.cards)) }) // Close ends both
+	noServer.SetKeepAlivesEnabled(false)
+	n.tasks.Go(func() { _ = cards.Serve(n.keys.ListenMembers(r.cards)) }) // Close ends them
+	n.tasks.Go(func() { _ = noServer.Serve(n.keys.ListenClients(r.noServer)) })
 	n.tasks.Go(func() { _ = ready.Serve(r.ready) })
 	var loops sync.WaitGroup
-	for l, flag := range n.ports.byFlag {
-		loops.Go(func() { r.accept(l, flag) })
+	for l := range n.ports.all {
+		loops.Go(func() { r.accept(l) })
 	}
 	loops.Wait()
-	_ = errors.Join(cards.Close(), ready.Close(), r.cards.Close(), r.ready.Close())
+	_ = errors.Join(cards.Close(), ready.Close(), noServer.Close(), r.cards.Close(), r.ready.Close(), r.noServer.Close())
 }
+
+// connKey is that of a request's connection in its context.
+type connKey struct{}
 
 func (n *Node) newHTTP(h http.Handler) *http.Server {
 	return &http.Server{
 		Handler: h, ReadTimeout: greetingMax, WriteTimeout: 2 * greetingMax, IdleTimeout: idleMax, MaxHeaderBytes: greetingBytes,
+		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
+			return context.WithValue(ctx, connKey{}, conn)
+		},
 		BaseContext: func(net.Listener) context.Context { return n.ctx }, ErrorLog: slog.NewLogLogger(n.log.Handler(), slog.LevelDebug),
 	}
 }
 
-func (r *router) accept(l net.Listener, flag string) {
+func (r *router) accept(l net.Listener) {
 	for {
 		conn, err := l.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -105,7 +115,7 @@ func (r *router) accept(l net.Listener, flag string) {
 			r.pause(time.Second, nil)
 			continue
 		}
-		go r.route(r.admit(socket.Wrap(conn)), flag)
+		go r.route(r.admit(socket.Wrap(conn)), l)
 	}
 }
 
@@ -127,7 +137,8 @@ func (r *router) admit(conn net.Conn) *greeted {
 	}}
 }
 
-func (r *router) route(conn *greeted, flag string) {
+func (r *router) route(conn *greeted, port net.Listener) {
+	flag := r.ports.all[port].Flag
 	_ = conn.SetDeadline(time.Now().Add(greetingMax)) // an error also appears in the next read
 	k, read, err := kindOf(conn.Conn)
 	_ = conn.SetDeadline(time.Time{})
@@ -140,15 +151,21 @@ func (r *router) route(conn *greeted, flag string) {
 		r.ready.pass(conn)
 	case k == forCards && atPeerPort:
 		r.cards.pass(conn)
-	case server == nil && flag != "listen-http" && (k == forClients || !atPeerPort):
-		r.forward(conn)
+	case server == nil && flag != "listen-http" && k != forMembers:
+		if r.forward(conn) {
+			return
+		} else if k == forCommands {
+			r.noServer.pass(conn)
+		} else {
+			_ = conn.Close() // an answer would cost each waiting steward a handshake per attempt
+		}
 	case server == nil:
 		_ = conn.Close()
 	default:
 		conn.known() // the server has limits of its own
 		to := server.client
 		if flag == "listen-http" {
-			to = server.http
+			to = server.http[port]
 		} else if k == forMembers && atPeerPort {
 			to = server.peer
 		}
@@ -169,14 +186,18 @@ func kindOf(conn net.Conn) (_ kind, read []byte, err error) {
 		return forReady, head, nil
 	case strings.HasPrefix(text, "VCHP"): // the transport's hello
 		return forMembers, head, nil
-	case head[0] != 22: // no TLS
+	case strings.HasPrefix(text, "PRI "):
 		return forClients, head, nil
+	case head[0] != 22: // no TLS
+		return forCommands, head, nil
 	}
 	// Clients name a protocol in their first message of TLS, and members do not.
 	k, seen := forMembers, bytes.NewBuffer(bytes.Clone(head))
 	in := io.MultiReader(bytes.NewReader(head), io.TeeReader(io.LimitReader(conn, greetingBytes), seen))
 	_ = tls.Server(mute{conn, in}, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if len(hello.SupportedProtos) > 0 {
+		if slices.Contains(hello.SupportedProtos, "http/1.1") {
+			k = forCommands
+		} else if len(hello.SupportedProtos) > 0 {
 			k = forClients
 		}
 		return nil, io.EOF
@@ -194,24 +215,26 @@ func (m mute) Read(p []byte) (int, error) { return m.in.Read(p) }
 func (mute) Write([]byte) (int, error)    { return 0, io.ErrClosedPipe }
 
 // forward connects a client with the leader, so that commands work at any candidate. TLS ends only there.
-func (r *router) forward(conn *greeted) {
-	defer conn.Close()
+// It returns when the connection has ended, or false if it has not begun.
+func (r *router) forward(conn *greeted) bool {
 	select {
 	case r.forwards <- struct{}{}:
 		defer func() { <-r.forwards }()
 	default:
-		return
+		return false
 	}
 	stamp, _ := r.watchStamp()
 	urls, err := endpoint.Parse(stamp.Leader)
 	if err != nil {
-		return
+		return false
 	}
 	leader, err := (&net.Dialer{Timeout: askMax}).DialContext(r.ctx, "tcp", urls[0].Addr)
 	if err != nil {
-		return
+		return false
 	}
+	defer conn.Close()
 	conn.known()
 	go func() { _, _ = io.Copy(leader, conn); _ = leader.Close() }() // either end closes both
 	_, _ = io.Copy(conn, leader)
+	return true
 }

@@ -3,17 +3,28 @@ package ephemeral
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"veche/host"
 	"veche/transport"
 )
 
-// routine is the log of a seat's server. It lowers the alarms about what each deploy does: a member is removed, or another one has its address.
+// routine is the log of a seat's server. It lowers the lines about what each deploy does: a member starts, is removed, or
+// takes another one's address. It also lowers advice that suits only lasting servers, since the candidate has its own.
 type routine struct{ slog.Handler }
+
+// routineTexts are parts of those messages.
+var routineTexts = []string{
+	"knows that the configuration in entry", "memory is limited", "the disk is limited", "peer connected", "peer not reached",
+	"earlier releases cannot read the data", "this server knows no leader",
+}
 
 // Handle implements slog.Handler.
 func (h routine) Handle(ctx context.Context, r slog.Record) error {
+	if slices.ContainsFunc(routineTexts, func(text string) bool { return strings.Contains(r.Message, text) }) {
+		r.Level = slog.LevelDebug
+	}
 	r.Attrs(func(a slog.Attr) bool {
 		if text := a.Value.String(); a.Key == "err" && strings.HasPrefix(text, host.ErrRemoved.Error()) || a.Key == "reason" && text == transport.RefusedReceiver.String() {
 			r.Level = slog.LevelDebug

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"veche/internal/daemon"
+	"veche/internal/engine"
 	"veche/internal/muster"
 	"veche/raft"
 )
@@ -39,6 +40,19 @@ func (n *Node) observe() {
 	default:
 		n.rules.Observe(now(), server.State())
 	}
+}
+
+// ailment returns why the candidate would be a poor voter, or "".
+func (n *Node) ailment() string {
+	if server := n.seat.server; server != nil && server.LacksRoom() {
+		return "the voter of this candidate lacks memory or disk space, and has paused"
+	} else if server != nil {
+		return ""
+	}
+	if free, total := engine.Space(n.seat.home.Name()); total != 0 && free < roomMin {
+		return fmt.Sprintf("the file system of %s has %d MiB free, and a voter needs %d MiB", n.seat.home.Name(), free>>20, roomMin>>20)
+	}
+	return ""
 }
 
 // reconcile starts and stops the server as the rules say, and reports whether it has done either.
@@ -75,11 +89,7 @@ func (n *Node) startServer() bool {
 	s := &n.seat
 	self, _ := s.taken.Config.Member(s.taken.ID)
 	given := daemon.Seat{Seat: *s.taken, Dir: s.dir(), Addr: self.PeerAddr, Keys: n.keys, Changed: n.wake}
-	outlets := n.ports.openOutlets()
-	given.Peer, given.Client = outlets.peer, outlets.client
-	if outlets.http != nil {
-		given.HTTP = outlets.http
-	}
+	n.ports.openOutlets(&given)
 	server, err := daemon.TakeSeat(n.ctx, n.cfg, given, slog.New(routine{n.log.Handler()}))
 	if err != nil {
 		n.ports.closeOutlets()

@@ -22,6 +22,7 @@ type endpoint struct {
 	addr     atomic.Pointer[string] // empty if it is vacant; see SetVoters
 	conn     *grpc.ClientConn
 	keys     bool
+	roams    bool                     // see AmongVoters
 	inside   bool                     // the server is in this process
 	socket   atomic.Pointer[socket]   // the latest; nil if conn is not ours
 	refusal  atomic.Pointer[error]    // why TLS has failed; nil once the other side has sent data
@@ -93,6 +94,8 @@ func (e *endpoint) explain(err error) string {
 		return "no answer in time"
 	case strings.Contains(text, "connection refused"):
 		return "connection refused"
+	case e.roams && strings.Contains(text, " preface"):
+		return "it runs no voter at present"
 	case !e.keys && strings.Contains(text, " preface"):
 		return "it closes the connection: it is no client port, or it needs this client's keys with --tls"
 	case strings.Contains(text, " preface"):

@@ -24,6 +24,7 @@ func AmongVoters(ctx context.Context, patience time.Duration, log *slog.Logger) 
 			c.Close()
 			return nil, err
 		}
+		e.roams = true
 		c.endpoints = append(c.endpoints, e)
 	}
 	return c, nil

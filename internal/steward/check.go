@@ -35,7 +35,7 @@ func (l *loop) runChecks(family *process.Family, env func() []string) {
 				l.cfg.Log.Info("the health check succeeds again")
 			}
 			failing = err != nil
-			l.rules.SetFit(!failing)
+			l.setFit(!failing)
 		})
 		select {
 		case <-every.C:

@@ -76,6 +76,7 @@ type Voter interface {
 // Candidate is what an ephemeral candidate does besides its elections: it finds the cluster, and at times votes in it.
 type Candidate interface {
 	Ready() (ready bool, why string)
+	SetFit(fit bool)
 	// Retire begins to hand the vote over, and Leave completes that.
 	Retire()
 	Leave()

@@ -70,7 +70,7 @@ func (l *loop) roam(patience time.Duration, connected func(*etcdclient.Client)) 
 	if keys := secure.FromContext(l.ctx); keys != nil {
 		go keys.Watch(l.ctx)
 	}
-	l.post(func() { l.candidate, l.servers = candidate, lane.ClientPorts(c.Addresses) })
+	l.post(func() { l.candidate, l.servers = candidate, lane.ClientPorts(c.Addresses); l.setFit(l.fit) })
 	connected(c)
 	return c.Probe(l.ctx, l.cfg.TTL/2)
 }

@@ -46,6 +46,7 @@ type loop struct {
 	watches   map[etcdclient.Subject]*watch
 	history   *history
 
+	fit     bool          // by the health check
 	excused election.Time // health checks that begin before it cannot fail
 	closed  bool
 	leaveBy election.Time // once closed without terms; 0 before
@@ -61,7 +62,7 @@ func newLoop(cfg Config, command bool) *loop {
 		watches: map[etcdclient.Subject]*watch{},
 	}
 	l.history = &history{loop: l, queues: map[string]*story{}}
-	l.rules.SetFit(cfg.Check == "")
+	l.setFit(cfg.Check == "")
 	return l
 }
 

@@ -5,7 +5,7 @@ import (
 	"context"
 )
 
-// ready answers the line of that name: the steward is ready if a majority answers it, and its candidate, if that is ephemeral, is ready too.
+// ready answers the line of that name: the steward is ready if it is fit, a majority answers it, and its candidate, if that is ephemeral, is ready too.
 func (s *stdio) ready(n string) {
 	answer := func(ready bool, why string) {
 		s.post(func() {
@@ -15,6 +15,10 @@ func (s *stdio) ready(n string) {
 				s.out.line("unready", n, why)
 			}
 		})
+	}
+	if !s.fit {
+		s.out.line("unready", n, "the health check of --check has not succeeded")
+		return
 	}
 	candidate := s.candidate
 	go func() {
@@ -32,4 +36,12 @@ func (s *stdio) ready(n string) {
 		}
 		answer(true, "")
 	}()
+}
+
+// setFit records the result of the health check.
+func (l *loop) setFit(fit bool) {
+	l.fit = fit
+	if l.rules.SetFit(fit); l.candidate != nil {
+		l.candidate.SetFit(fit)
+	}
 }

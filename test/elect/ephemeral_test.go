@@ -53,8 +53,10 @@ func (c *crew) joiner(at, seed int) *proc {
 }
 
 // readiness returns the answer of the route, or the error.
-func (c *crew) readiness(at int) string {
-	res, err := (&http.Client{Timeout: hang}).Get("http://" + c.addrs[at] + "/readyz")
+func (c *crew) readiness(at int) string { return c.get(at, "/readyz") }
+
+func (c *crew) get(at int, path string) string {
+	res, err := (&http.Client{Timeout: hang}).Get("http://" + c.addrs[at] + path)
 	if err != nil {
 		return err.Error()
 	}
@@ -129,7 +131,7 @@ func (p *proc) awaitUnready(parts ...string) {
 // Goal: listed candidates found a cluster only when all have met, say for whom they wait, and keep it and its values while
 // each is replaced, in order or by a kill. Their directories are removed, and other files are left alone.
 func TestEphemeral_ListSurvivesReplacements(t *testing.T) {
-	c := newCrew(t, 3)
+	c := newCrew(t, 4)
 	foreign := filepath.Join(c.dir, "a", "identity")
 	testenv.Check(t, os.MkdirAll(filepath.Dir(foreign), 0o700))
 	testenv.Check(t, os.WriteFile(foreign, []byte("of a lasting voter"), 0o600))
@@ -141,8 +143,12 @@ func TestEphemeral_ListSurvivesReplacements(t *testing.T) {
 	if got := c.readiness(0); !strings.HasPrefix(got, "503 not ready") || strings.Contains(got, c.addrs[2]) {
 		t.Errorf("the route says %q", got)
 	}
-	all = append(all, c.candidate("c", c.list()))
-	c.awaitReady(0, 1, 2)
+	c.with(c.secret, "status", "--endpoints", c.addrs[1]).out.await("knows no leader", c.addrs[2])
+	all = append(all, c.candidate("c", c.list(), "--listen-http=http://"+c.addrs[3]))
+	c.awaitReady(0, 1, 2, 3)
+	if got := c.get(3, "/metrics"); !strings.HasPrefix(got, "200 ") || !strings.Contains(got, "veche_") {
+		t.Errorf("the metrics are %.200q", got)
+	}
 	before := c.awaitVoters(0, "a,b,c")
 	c.with(c.secret, "put", "kept", "yes", "--endpoints", c.addrs[0]).exits(0)
 	for round, end := range []func(*proc){(*proc).quit, (*proc).kill} {
@@ -230,7 +236,7 @@ func TestEphemeral_Joiners(t *testing.T) {
 
 // Goal: a candidate that cannot take part names the cause, and the cluster goes on without it. Nor do silent connections keep others out.
 func TestEphemeral_NamesWhatIsWrong(t *testing.T) {
-	c := newCrew(t, 6)
+	c := newCrew(t, 7)
 	c.founders()
 	join := []string{"--join=" + c.addrs[0]}
 	lasting := c.with(c.secret, "elect", "job", "--name=l", "--peers=l="+c.addrs[3], "--", "sh", "-c", "read line")
@@ -241,7 +247,16 @@ func TestEphemeral_NamesWhatIsWrong(t *testing.T) {
 	other.candidate("s", join...).awaitUnready("has another secret")
 	other.secret = "NO_SECRET="
 	other.candidate("p", join...).awaitUnready("only one of the two has a secret")
-	c.candidate("d", "--listen-peer="+c.addrs[4], "--dns-delay=1s", "--peers=dns://"+c.addrs[5]+"/app.test:7000").awaitUnready("DNS has not listed", c.addrs[5])
+	c.candidate("d", "--listen-peer="+c.addrs[4], "--dns-delay=1s", "--peers=dns://"+c.addrs[5]+"/"+strings.Replace(c.addrs[4], "127.0.0.1", "app.test", 1)).awaitUnready("DNS has not listed", c.addrs[5])
+
+	c.candidate("u", append(join, "--advertise-peer="+c.addrs[5])...).awaitUnready("the leader cannot connect", c.addrs[5])
+	unfit := c.candidate("f", append(join, "--listen-peer="+c.addrs[6], "--check=test -e fit")...)
+	unfit.log.await("not ready yet", "--check")
+	if unfit.awaitUnready("--check"); !strings.HasPrefix(c.readiness(6), "503") {
+		t.Error("the route ignores the check")
+	}
+	testenv.Check(t, os.WriteFile(filepath.Join(c.dir, "fit"), nil, 0o600))
+	c.awaitReady(6)
 
 	long := c.with(c.secret, "elect", "job", "--ttl=11s", "--endpoints", c.addrs[0], "--", "true")
 	long.log.await("too large lease TTL")
@@ -272,6 +287,25 @@ func TestEphemeral_DiskFails(t *testing.T) {
 	broken.awaitUnready("has failed")
 	c.joiner(3, 0)
 	c.awaitVoters(0, "a,b,j3")
+}
+
+// Goal: a second candidate does not make a lone voter depend on it, and yet takes over its vote.
+func TestEphemeral_OneReplica(t *testing.T) {
+	c := newCrew(t, 3)
+	a := c.candidate("a", "--peers=a="+c.addrs[0])
+	c.awaitReady(0)
+	first := c.token(0)
+	second := c.joiner(1, 0)
+	c.awaitReady(1)
+	second.kill()
+	c.awaitVoters(0, "a")
+	c.joiner(2, 0)
+	c.awaitReady(2)
+	a.quit()
+	c.awaitVoters(2, "j2")
+	if next := c.token(2); next > first+1000 {
+		t.Errorf("the token has jumped from %d to %d, so the cluster is another one", first, next)
+	}
 }
 
 // Goal: further candidates are no members, and each is elected in turn. Method: 12 joiners, or 200 in a benchmark.
@@ -313,6 +347,8 @@ func TestEphemeral_WrongSettings(t *testing.T) {
 		"--dns-delay is 0s":                       "--ephemeral --peers=dns:app.test:7000 --dns-delay=0s",
 		"VECHE_SECRET":                            "--ephemeral --peers=dns:app.test:7000",
 		"it must be the IP address":               "--ephemeral --peers=dns:app.test:7000 --advertise-peer=host:7000",
+		"write dns:app.test:7000":                 "--ephemeral --peers=app.test:7000",
+		"to dial the port 7000":                   "--ephemeral --peers=dns:app.test:7000 --listen-peer=127.0.0.1:7005",
 		"give a name that lists all":              "--ephemeral --join=dns:app.test:7000",
 		"exclude each other":                      "--ephemeral LIST --join=" + c.addrs[0],
 		"--advertise-client has no use":           "--ephemeral LIST --name=a --advertise-client=" + c.addrs[1],

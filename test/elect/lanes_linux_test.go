@@ -233,7 +233,7 @@ func TestLanes_AmongEphemeralCandidates(t *testing.T) {
 	for strings.Contains(a.log.await(laneOpen), "server="+addrs[0]) { // its own
 	}
 	for _, p := range others {
-		p.log.await("msg=ready")
+		p.log.await("not ready yet", "--check") // it votes, and nothing else is missing
 	}
 	a.die()
 	if !testenv.Await(hang, 5*time.Millisecond, func() bool { return strings.Contains(others[0].log.String()+others[1].log.String(), laneProves) }) {
