@@ -52,6 +52,8 @@ func (c *Client) SetVoters(cluster uint64, addrs []string) {
 		case len(fresh) > 0:
 			e.moveTo(fresh[0])
 			fresh = fresh[1:]
+			// Otherwise all stewards would connect at once when another voter fails, and delay the election of a leader.
+			time.AfterFunc(rand.N(PatiencesInTTL*c.patience), e.conn.Connect)
 		case e.name() != "":
 			e.moveTo("")
 		}
