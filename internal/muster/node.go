@@ -40,6 +40,7 @@ type Node struct {
 
 	view      View
 	leader    string // the address that is taken for the leader's
+	followed  bool   // its member follows that leader, as of an Observe since the latest Done
 	heard     Time   // when the leader's latest Card arrived
 	crowd     int    // in that Card
 	unreached string // in the latest answer of the leader

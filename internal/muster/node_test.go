@@ -138,21 +138,22 @@ func TestNode_AsksBeyondTheFounder(t *testing.T) {
 	}
 }
 
-// Goal: a voter does not ask a leader that is gone again and again, while its member has yet to notice. Method: let the leader refuse.
-func TestNode_LeavesALeaderThatIsGone(t *testing.T) {
+// Goal: a voter keeps to the leader that its member follows, so that it asks again after a pause, and not at once.
+// Method: let the leader refuse twice. Before the second time, the member has stopped.
+func TestNode_KeepsToTheLeaderOfItsMember(t *testing.T) {
 	n := voterAt("b", 21)
-	first := n.Errand(2)
-	n.Done(first, []Reply{{Addr: "c", Error: "refused"}})
-	n.Observe(3, follower(21, configOf(abc...), 5))
-	if next := n.Errand(3); first.Purpose != Follow || next.Purpose != Search {
-		t.Errorf("the errands are %+v and %+v", first, next)
+	for _, want := range []string{"c", ""} {
+		if n.Done(n.Errand(2), []Reply{{Addr: "c", Error: "refused"}}); n.Stamp(2).Leader != want {
+			t.Errorf("its leader is %q, want %q", n.Stamp(2).Leader, want)
+		}
 	}
 }
 
 // Goal: a search does not wait for a leader that has left, but still asks one that has only failed to answer. Method: let it answer in both ways.
 func TestNode_SearchesWithoutALeaderThatHasLeft(t *testing.T) {
 	for badge, want := range map[Badge][]string{32: {"a"}, 0: {"a", "c"}} {
-		n := voterAt("b", 21)
+		n := nodeAt("b", 100)
+		n.Hear(1, leaderOf(5, configOf(abc...)))
 		n.Done(n.Errand(2), []Reply{{Addr: "c", Card: Card{Answer: Answer{Badge: badge}}}})
 		if got := n.Errand(3).To; !slices.Equal(got, want) {
 			t.Errorf("after an answer with the Badge %d it asks %v, want %v", badge, got, want)

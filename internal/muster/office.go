@@ -83,11 +83,11 @@ func (o *office) called(reply Reply) {
 
 // Observe records the state of the member. The caller does so before each other call, and whenever that state has changed.
 func (n *Node) Observe(now Time, m Local) {
-	elected := m.Leader != n.member.Leader || m.Term != n.member.Term || m.Opened != n.member.Opened // otherwise Done may have found that leader gone
 	n.member, n.revision = m, max(n.revision, m.Revision)
 	committed := m.ConfigIndex <= m.Commit && len(m.Config.Outgoing) == 0
 	n.noteMembers(&m.Config, m.ConfigIndex, false)
-	if leader, known := m.Config.Member(m.Leader); known && elected && m.Opened && m.Leader != m.Self {
+	leader, known := m.Config.Member(m.Leader)
+	if n.followed = known && m.Opened && m.Leader != m.Self; n.followed {
 		n.leader = leader.PeerAddr
 	}
 	if m.Role != raft.Leader || !m.Opened {

@@ -83,7 +83,12 @@ func (n *Node) Errand(now Time) Errand {
 		return Errand{Purpose: Follow, To: []string{n.leader}}
 	}
 	n.leader = ""
-	to := slices.DeleteFunc(n.view.Voters(), func(addr string) bool { return addr == n.search.left })
+	var to []string
+	for _, m := range n.view.Config.Members { // the learners may have replaced all voters
+		if m.PeerAddr != n.search.left {
+			to = append(to, m.PeerAddr)
+		}
+	}
 	if n.heard == 0 || now-n.heard > contactMax { // until then, the voters are probably electing a leader
 		if n.founds() {
 			return Errand{Purpose: Muster, Pledge: n.search.roll.Pledge()}
@@ -117,7 +122,7 @@ func (n *Node) Done(e Errand, replies []Reply) {
 	switch e.Purpose {
 	case Follow:
 		n.unreached = replies[0].Card.Unreached
-		if r := replies[0]; n.leader == r.Addr && !r.Card.Leads {
+		if r := replies[0]; n.leader == r.Addr && !r.Card.Leads && !n.followed { // otherwise it is asked again, after a pause
 			n.leader, n.search.trouble = "", silence(replies)
 			if r.Card.Badge != 0 && r.Card.Voters == nil {
 				n.search.left = r.Addr
@@ -134,6 +139,7 @@ func (n *Node) Done(e Errand, replies []Reply) {
 		}
 	case Muster:
 	}
+	n.followed = false // a member that has stopped is not observed
 }
 
 // Round records the replies of all addresses that a query has listed, which was sent at the time asked.
