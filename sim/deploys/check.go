@@ -145,7 +145,7 @@ func (w *world) checkRecovery() {
 	w.failf("the candidates do not recover:%s", w.states())
 }
 
-// recovered reports whether there is a master, all are ready, and the cluster has exactly its voters. With a list, those are listed.
+// recovered reports whether there is a master, all are ready and know the leader, and the cluster has exactly its voters. With a list, those are listed.
 func (w *world) recovered() bool {
 	var leader *member
 	for _, c := range w.running {
@@ -154,13 +154,18 @@ func (w *world) recovered() bool {
 		}
 	}
 	if leader == nil || len(w.running) != len(w.wanted) || w.cluster != lineage.Number(leader.status.Cluster) ||
-		slices.ContainsFunc(w.running, func(c *candidate) bool { return !c.ready() }) {
+		slices.ContainsFunc(w.running, func(c *candidate) bool { return !c.ready() || !c.knows(leader.c.rules.View()) }) {
 		return false
 	}
 	s := &leader.status
 	return len(s.Config.Voters) == w.size && len(s.Config.Members) == w.size && s.ConfigIndex <= s.Commit &&
 		!slices.ContainsFunc(s.Config.Members, func(m raft.Member) bool { return w.members[m.ID] == nil || w.joins(m.PeerAddr) }) &&
 		slices.ContainsFunc(w.running, func(c *candidate) bool { return c.steward.masters() })
+}
+
+func (c *candidate) knows(v *muster.View) bool {
+	own := c.rules.View()
+	return own.Cluster == v.Cluster && own.Term == v.Term && own.Index == v.Index
 }
 
 // majorityRuns reports whether the member with the longest log has a majority.
