@@ -147,10 +147,11 @@ func (n *Node) noteMembers(c *raft.Configuration, index raft.Index, committed bo
 }
 
 // Asked records the Card of a candidate that asks, and pledges this one to a Roll unless that is 0.
+// A founder must know the latest View, or a late request from before a founding could take a voter from the new cluster.
 func (n *Node) Asked(now Time, c *Card, pledge RollID) {
 	n.Hear(now, c)
 	before := n.candidate.Badge()
-	if n.candidate.Answer(pledge, n.live(now) || n.outgrown()).Badge != before {
+	if n.candidate.Answer(pledge, n.live(now) || n.outgrown() || n.view.after(&c.View)).Badge != before {
 		n.seat, n.member, n.office, n.guest = nil, Local{}, office{}, false
 	}
 }

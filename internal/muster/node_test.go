@@ -81,7 +81,7 @@ func TestNode_PledgesUnlessOutgrown(t *testing.T) {
 	} {
 		n := NewNode(listed, 100, 1)
 		c.sees(n)
-		if n.Asked(2, &Card{}, 7); (n.Card(2).Pledged == 7) != c.pledges {
+		if n.Asked(2, &Card{View: n.view}, 7); (n.Card(2).Pledged == 7) != c.pledges {
 			t.Errorf("after %s, its Card is %+v", name, n.Card(2))
 		}
 	}
@@ -99,7 +99,8 @@ func TestNode_Duty(t *testing.T) {
 		seated, runs bool
 	}{
 		"nothing":            {func(*Node) {}, true, true},
-		"a pledge":           {func(n *Node) { n.Asked(2, &Card{}, 7) }, false, false},
+		"a pledge":           {func(n *Node) { n.Asked(2, &Card{View: n.view}, 7) }, false, false},
+		"a late pledge":      {func(n *Node) { n.Asked(2, &Card{}, 7) }, true, true},
 		"its removal":        {func(n *Node) { n.Hear(2, without) }, false, false},
 		"a later cluster":    {foreign(2000), false, false},
 		"an earlier cluster": {foreign(500), true, true},
