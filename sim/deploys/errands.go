@@ -10,6 +10,7 @@ import (
 type errand struct {
 	muster.Errand
 	stamp    muster.Stamp
+	began    Time
 	answered bool
 }
 
@@ -68,7 +69,7 @@ func (w *world) resolve(lag Time) (addrs []string) {
 
 // runErrand asks whom the rules name.
 func (c *candidate) runErrand() {
-	e := &errand{}
+	e := &errand{began: c.now()}
 	c.step(func(now muster.Time) { e.Errand, e.stamp = c.rules.Errand(now), c.rules.Stamp(now) })
 	c.errand = e
 	c.checkPace()
@@ -115,7 +116,7 @@ func (c *candidate) rest(e *errand, led bool) {
 	var pause Time
 	switch {
 	case e.Purpose == muster.Call:
-		pause = callEvery
+		pause = callEvery - (c.now() - e.began)
 	case led || e.stamp.Leader != "" && c.errand != e:
 		c.pause = errandPauseMin
 	default:
