@@ -117,6 +117,14 @@ func TestNode_Duty(t *testing.T) {
 	}
 }
 
+// Goal: no steward is led back to a cluster that was replaced. Method: show a candidate its View, at a higher term and index.
+func TestNode_IgnoresAnEarlierCluster(t *testing.T) {
+	n := voterAt("a", 11)
+	if n.Hear(2, &Card{View: View{Cluster: raft.ClusterID{2}, Term: 9, Index: 99, Revision: 500}}); n.View().Cluster != cluster {
+		t.Errorf("its View is %+v", n.View())
+	}
+}
+
 // Goal: a View shows a change only once it is committed, since a voter that is missing from it discards its data. Method: commit a removal late.
 func TestNode_ShowsOnlyWhatIsCommitted(t *testing.T) {
 	n := leading(nil, 1, 1, 1)
