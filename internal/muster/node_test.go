@@ -324,3 +324,24 @@ func TestNode_ReplacesAVoterThatAils(t *testing.T) {
 		}
 	}
 }
+
+// Goal: no single candidate is a voter of every founding, and an unfit one is a voter only if it is needed.
+func TestNode_ChoosesFounders(t *testing.T) {
+	replies := []Reply{{Card: Card{Answer: Answer{Badge: 1}, Able: true, Ails: true}}}
+	for _, badge := range []Badge{2, 3, 4, 5, 5} { // the last one has two addresses
+		replies = append(replies, Reply{Card: Card{Answer: Answer{Badge: badge}, Able: true}})
+	}
+	chosen := map[Badge]int{}
+	for roll := range RollID(5) {
+		f := nodeAt("a", 100).foundingOf(Plan{Roll: 1 + roll, Voters: []Badge{1, 2, 3}}, replies)
+		if len(f.Voters) != 3 || f.Config.Check() != nil {
+			t.Errorf("the voters are %v", f.Voters)
+		}
+		for _, badge := range f.Voters {
+			chosen[badge]++
+		}
+	}
+	if chosen[1] != 0 || max(chosen[2], chosen[3], chosen[4], chosen[5]) == 5 {
+		t.Errorf("of five foundings, the candidates are in %v", chosen)
+	}
+}

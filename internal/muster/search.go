@@ -192,12 +192,27 @@ func hasMajority(replies []Reply, counts func(own, c *Card) bool) bool {
 	})
 }
 
+// foundingOf chooses the voters of a Plan. Any of the pledged candidates will do, so it takes those that can run a member,
+// and others at each Roll: a founding needs all its voters, and one of them may be broken for good.
 func (n *Node) foundingOf(p Plan, replies []Reply) *Founding {
-	f := &Founding{Plan: p, Floor: n.revision + revisionMargin}
-	for _, badge := range p.Voters { // they are in order
-		r := replies[slices.IndexFunc(replies, func(r Reply) bool { return r.Card.Badge == badge })]
-		r.Card.Addr = cmp.Or(r.Card.Addr, r.Addr)
-		f.Config.Members, f.Config.Voters = append(f.Config.Members, r.Card.member()), append(f.Config.Voters, raft.NodeID(badge))
+	var cards []Card
+	for _, r := range replies {
+		if !slices.ContainsFunc(cards, func(c Card) bool { return c.Badge == r.Card.Badge }) {
+			r.Card.Addr = cmp.Or(r.Card.Addr, r.Addr)
+			cards = append(cards, r.Card)
+		}
+	}
+	byBadge := func(a, b Card) int { return cmp.Compare(a.Badge, b.Badge) }
+	slices.SortFunc(cards, byBadge)
+	turn := int(uint64(p.Roll) % uint64(len(cards)))
+	cards = slices.Concat(cards[turn:], cards[:turn])
+	unfit := func(c Card) int { return rank(!c.Able || c.Ails || c.Wish != Stay) }
+	slices.SortStableFunc(cards, func(a, b Card) int { return cmp.Compare(unfit(a), unfit(b)) })
+
+	f := &Founding{Plan: Plan{Roll: p.Roll}, Floor: n.revision + revisionMargin}
+	for _, c := range slices.SortedFunc(slices.Values(cards[:len(p.Voters)]), byBadge) {
+		f.Voters = append(f.Voters, c.Badge)
+		f.Config.Members, f.Config.Voters = append(f.Config.Members, c.member()), append(f.Config.Voters, raft.NodeID(c.Badge))
 	}
 	return f
 }
