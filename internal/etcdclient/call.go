@@ -58,7 +58,7 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 	n, began := len(c.endpoints), time.Now()
 	results, running, refused, errs := make(chan attempt[T], n), make([]bool, n), make([]bool, n), make([]error, n)
 	c.mu.Lock()
-	next := c.current
+	next := c.first()
 	c.mu.Unlock()
 	limit, attempts, failures := attemptMin, 0, 0
 	another := time.NewTimer(0)

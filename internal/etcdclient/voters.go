@@ -84,3 +84,19 @@ func (e *endpoint) moveTo(addr string) {
 func (c *Client) vacant() bool {
 	return !slices.ContainsFunc(c.endpoints, func(e *endpoint) bool { return e.name() != "" })
 }
+
+// first returns the endpoint at which a request begins. Among voters it passes over one whose connection has ended: the address
+// of a container vanishes with it, so a new connection would not be refused, but hang. The caller holds mu.
+func (c *Client) first() int {
+	connected := func(e *endpoint) bool { s := e.socket.Load(); return s != nil && !s.closed.Load() }
+	for i := range c.endpoints {
+		if at := (c.current + i) % len(c.endpoints); c.roams && connected(c.endpoints[at]) {
+			if s := &c.endpoints[c.current].standing; i > 0 {
+				s.asked(time.Now())
+				s.failed = true
+			}
+			return at
+		}
+	}
+	return c.current
+}
