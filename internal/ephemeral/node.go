@@ -117,6 +117,13 @@ func (n *Node) tend() {
 	}
 }
 
+// Address returns where the other candidates reach this one, or "" while that is unknown.
+func (n *Node) Address() string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.rules.Card(now()).Addr
+}
+
 // Retire has another candidate take over this one's vote, if there is one. It does not wait.
 func (n *Node) Retire() {
 	go n.step(func(muster.Time) { n.rules.Wants(muster.Retire) })

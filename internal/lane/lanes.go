@@ -111,10 +111,23 @@ func (l *Lanes) release(address string, err error) {
 	}
 }
 
+// whileListed returns a context that ends once an address is no longer a server's. That of a container which is gone would be dialed for seconds.
+func whileListed(ctx context.Context, servers Servers, address string) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		defer cancel()
+		for ctx.Err() == nil && slices.Contains(servers.Addresses(), address) {
+			time.Sleep(retryMin)
+		}
+	}()
+	return ctx, cancel
+}
+
 // hold opens a lane, and has it in a pocket until it or ctx ends.
 func (l *Lanes) hold(ctx context.Context, p *pocket, servers Servers, address string, lease int64) error {
-	conn, tcp, err := open(ctx, servers, address, lease)
-	if err != nil {
+	opening, opened := whileListed(ctx, servers, address)
+	conn, tcp, err := open(opening, servers, address, lease)
+	if opened(); err != nil {
 		return err
 	}
 	defer conn.Close()

@@ -77,6 +77,7 @@ type Voter interface {
 type Candidate interface {
 	Ready() (ready bool, why string)
 	SetFit(fit bool)
+	Address() string // of its peer port; empty while it is unknown
 	// Retire begins to hand the vote over, and Leave completes that.
 	Retire()
 	Leave()

@@ -3,6 +3,7 @@ package steward
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	"veche/internal/cli"
@@ -70,7 +71,10 @@ func (l *loop) roam(patience time.Duration, connected func(*etcdclient.Client)) 
 	if keys := secure.FromContext(l.ctx); keys != nil {
 		go keys.Watch(l.ctx)
 	}
-	l.post(func() { l.candidate, l.servers = candidate, lane.ClientPorts(c.Addresses); l.setFit(l.fit) })
+	others := func() []string { // its own voter dies with the steward
+		return slices.DeleteFunc(c.Addresses(), func(addr string) bool { return addr == candidate.Address() })
+	}
+	l.post(func() { l.candidate, l.servers = candidate, lane.ClientPorts(others); l.setFit(l.fit) })
 	connected(c)
 	return c.Probe(l.ctx, l.cfg.TTL/2)
 }

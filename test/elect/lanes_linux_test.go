@@ -230,7 +230,10 @@ func TestLanes_AmongEphemeralCandidates(t *testing.T) {
 	}()
 	a.say("campaign job")
 	a.out.await("elected job")
-	for strings.Contains(a.log.await(laneOpen), "server="+addrs[0]) { // its own
+	for range 2 {
+		if line := a.log.await(laneOpen); strings.Contains(line, "server="+addrs[0]) {
+			t.Errorf("a lane leads to the steward's own voter: %s", line)
+		}
 	}
 	for _, p := range others {
 		p.log.await("not ready yet", "--check") // it votes, and nothing else is missing
