@@ -205,6 +205,7 @@ func (n *Node) adopt(v *View) {
 		n.seat, n.begun, n.guest = &Seat{ID: id, Cluster: v.Cluster, Config: v.Config, Floor: v.Revision}, 0, false
 	case member:
 	case n.seat != nil && (v.Cluster == n.seat.Cluster || v.Revision >= n.seat.Floor): // removed, or its cluster is replaced
+		n.settled = n.settled && n.member.Commit != 0 // otherwise the leader may be unable to connect, and is to find out
 		n.unseat()
 	case n.guest && slices.Contains(v.Config.Removed, id):
 		n.unseat()

@@ -345,3 +345,32 @@ func TestNode_ChoosesFounders(t *testing.T) {
 		t.Errorf("of five foundings, the candidates are in %v", chosen)
 	}
 }
+
+// Goal: a spare that was ready is not ready again until a leader has reached it, once one could not. Method: the leader says so, or
+// adds and removes it without a message to its member. Then another leader, which knows nothing of that, answers.
+func TestNode_StaysUnreadyWhileUnreached(t *testing.T) {
+	for name, fail := range map[string]func(n *Node){
+		"told": func(n *Node) {
+			n.Done(Errand{Purpose: Follow}, []Reply{{Addr: "c", Card: Card{Leads: true, Unreached: "no route"}}})
+		},
+		"removed": func(n *Node) {
+			added := configOf(abc...)
+			added.Members, added.Learners = append(added.Members, raft.Member{ID: 101, PeerAddr: "d"}), []raft.NodeID{101}
+			n.Hear(1, leaderOf(6, added))
+			n.Hear(1, leaderOf(7, configOf(abc...)))
+		},
+	} {
+		n, whole := nodeAt("d", 100), leaderOf(5, configOf(abc...))
+		whole.Spare = true
+		n.Hear(1, whole)
+		before, _ := n.State(1)
+		fail(n)
+		n.Done(Errand{Purpose: Follow}, []Reply{{Addr: "c", Card: Card{Leads: true}}})
+		if after, _ := n.State(1); before != Ready || after == Ready || n.Card(1).Settled {
+			t.Errorf("%s: the state was %d, and is %d", name, before, after)
+		}
+	}
+	if leads := (Stamp{leads: true}); leads.Outdated(Call, Stamp{leads: true, index: 1}) || !leads.Outdated(Call, Stamp{}) {
+		t.Error("a Call must outlast a change of members, and not the leader")
+	}
+}

@@ -61,6 +61,9 @@ func (s Stamp) Outdated(p Purpose, later Stamp) bool {
 	if p == Muster { // which changes the founder's own Badge
 		return later.Leader != ""
 	}
+	if p == Call { // a candidate that it cannot reach makes the leader change the members, before the Call has failed
+		return !later.leads
+	}
 	return later != s
 }
 
@@ -122,6 +125,7 @@ func (n *Node) Done(e Errand, replies []Reply) {
 	switch e.Purpose {
 	case Follow:
 		n.unreached = replies[0].Card.Unreached
+		n.settled = n.settled && (n.unreached == "" || n.seat != nil) // the next leader must try too
 		if r := replies[0]; n.leader == r.Addr && !r.Card.Leads && !n.followed { // otherwise it is asked again, after a pause
 			n.leader, n.search.trouble = "", silence(replies)
 			if r.Card.Badge != 0 && r.Card.Voters == nil {
