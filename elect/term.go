@@ -28,16 +28,23 @@ func (t Term) Token() uint64 {
 
 // Start starts a command, like cmd.Start, and binds it to the term. The program and its descendants
 // are killed before the term is released, also if this process dies or is frozen. On systems other than
-// Linux, only its process group is. Start returns ErrDeposed if the term is not valid.
+// Linux, only its process group is. Start returns ErrDeposed if the term is not valid, or its steward has ended.
 //
 // The program leads a process group of its own. The caller waits for it as usual. With
 // exec.CommandContext and the job's context, it is told to end together with the job. Unless cmd.Env is
 // set, it inherits all variables except VECHE_SECRET and VECHE_SECRET_FILE.
 func (t Term) Start(cmd *exec.Cmd) error {
-	if !t.Valid() {
+	if !t.Valid() || t.t.orphaned() {
 		return ErrDeposed
 	}
 	return t.t.startProgram(cmd)
+}
+
+// orphaned reports whether the term's steward has ended, and so could not kill a program. It takes the lock.
+func (t *term) orphaned() bool {
+	t.link.steward.mu.Lock()
+	defer t.link.steward.mu.Unlock()
+	return t.link.lost
 }
 
 // term is the state of a Term from elected to done. Steward.mu guards it, and all methods but valid

@@ -97,6 +97,13 @@ class Threads(unittest.TestCase):
         self.assertIn("ENDPOINT=", shown)
         self.assertNotIn("VECHE_SECRET", shown)
 
+    def test_no_program_without_a_steward(self):
+        with start() as steward, steward.lead("orphan") as term:
+            term._held.link.process._child.kill()
+            self.assertTrue(term.ended.wait(60))
+            self.assertRaises(veche.Deposed, term.popen, ["true"])
+            self.assertTrue(term.valid())
+
     def test_close_within_a_job(self):
         with start() as steward, steward.lead("within") as term:
             steward.close()

@@ -89,7 +89,7 @@ class Link:
         self.state, self.process = state, process
         self.terms: dict[str, Held] = {}
         self.failure: Error | None = None  # why the process ends, if that is known
-        self._lost = False
+        self.lost = False
         self._holder: Holder | None = None
         self._period = self._grace = 0.0  # from hello
         self._tick = now() + _PATIENCE  # when the next periodic ask is due
@@ -236,7 +236,7 @@ class Link:
             topic.publish(words)
 
     def put(self, held: Held, key: str, value: str) -> Put:
-        if self._lost or held.entry.held is not held:
+        if self.lost or held.entry.held is not held:
             raise Deposed("the term has ended, and the key was not written")
         self._number += 1
         put = self._puts[str(self._number)] = Put()
@@ -261,7 +261,7 @@ class Link:
 
     def _lose(self) -> None:
         """End all that depended on the process. Terms keep their deadlines."""
-        self._lost = True
+        self.lost = True
         self.state.probes.disconnect(str(self.failure or "the steward has ended"))
         self.process.close_input()
         for held in list(self.terms.values()):

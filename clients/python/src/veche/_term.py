@@ -65,9 +65,9 @@ class Term:
 
         The program and its descendants are killed before the term is released, also if this process
         dies or is frozen. On macOS only its process group is. It leads a session of its own, unless
-        process_group is 0. Raises Deposed if the term is not valid.
+        process_group is 0. Raises Deposed if the term is not valid, or its steward has ended.
         """
-        if not self.valid():
+        if not self.valid() or self._held.link.lost:  # no steward could kill the program
             raise Deposed("the term has ended, and the program was not started")
         child = self._held.programs.start(args, options)
         if not self.valid():

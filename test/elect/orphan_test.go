@@ -1,0 +1,41 @@
+package elect
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"veche/cluster"
+	"veche/elect"
+	"veche/internal/testenv"
+)
+
+// Goal: a term that is still valid starts no program once its steward has died, since nothing would kill that program.
+func TestStart_NeedsASteward(t *testing.T) {
+	s := newStage(t, cluster.Options{})
+	pid := filepath.Join(s.dir, "pid")
+	steward := must(elect.Start(elect.Config{
+		Program: s.veche, Endpoints: s.Endpoints(), TTL: hang, Args: []string{"--check", "echo $PPID > '" + pid + "'"},
+	}))
+	defer steward.Close(t.Context())
+	leading, done := context.WithCancel(t.Context())
+	defer done()
+	_ = steward.Lead(leading, "job", func(ctx context.Context, term elect.Term) error {
+		testenv.Check(t, syscall.Kill(must(strconv.Atoi(strings.TrimSpace(string(must(os.ReadFile(pid)))))), syscall.SIGKILL))
+		<-ctx.Done()
+		if err := term.Start(exec.Command("true")); !errors.Is(err, elect.ErrDeposed) || !term.Valid() {
+			t.Errorf("Start returns %v, and the term is valid: %v", err, term.Valid())
+		}
+		done()
+		return nil
+	})
+	if leading.Err() == nil {
+		t.Error("the job has not run")
+	}
+}
