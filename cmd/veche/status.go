@@ -329,6 +329,8 @@ func (s *statusSurvey) summary() string {
 		return "the members refuse this client: " + s.members[refused].Err
 	case code == statusNoAnswer && badTLS >= 0:
 		return fmt.Sprintf("no secure connection to %s: %s", s.members[badTLS].Endpoint, s.members[badTLS].Err)
+	case code == statusNoAnswer && slices.ContainsFunc(s.members, func(v view.Member) bool { return strings.HasPrefix(v.Err, api.NoLeaderText) }):
+		return "the candidates have no cluster with a leader yet"
 	case code == statusNoAnswer:
 		return "nothing answered: check the endpoints, and that a server listens there"
 	case code == statusNoLeader:

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"veche/internal/api"
 	"veche/internal/muster"
 	"veche/secure"
 )
@@ -43,7 +44,7 @@ func (n *Node) SetFit(fit bool) { n.unfit.Store(!fit) }
 // serveReady answers without TLS, so it shows no names or addresses.
 func (n *Node) serveReady(w http.ResponseWriter, _ *http.Request) {
 	if state, _ := n.present(); state != muster.Ready {
-		texts := map[muster.State]string{muster.Starting: "starting", muster.Stuck: "cannot take part", muster.Ending: "shutting down"}
+		texts := map[muster.State]string{muster.Starting: "waiting", muster.Stuck: "cannot take part", muster.Ending: "shutting down"}
 		http.Error(w, "not ready: "+texts[state]+"; the log says more", http.StatusServiceUnavailable)
 		return
 	}
@@ -58,7 +59,7 @@ func (n *Node) serveNoServer(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusServiceUnavailable)
-	_ = json.NewEncoder(w).Encode(map[string]string{"message": "veche: this candidate knows no leader: " + cmp.Or(why, "the voters are electing one")}) // the command asks again
+	_ = json.NewEncoder(w).Encode(map[string]string{"message": "veche: " + api.NoLeaderText + ": " + cmp.Or(why, "the voters are electing one")}) // the command asks again
 }
 
 // report is what the log has said about the candidate's state.

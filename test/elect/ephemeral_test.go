@@ -143,7 +143,9 @@ func TestEphemeral_ListSurvivesReplacements(t *testing.T) {
 	if got := c.readiness(0); !strings.HasPrefix(got, "503 not ready") || strings.Contains(got, c.addrs[2]) {
 		t.Errorf("the route says %q", got)
 	}
-	c.with(c.secret, "status", "--endpoints", c.addrs[1]).out.await("knows no leader", c.addrs[2])
+	status := c.with(c.secret, "status", "--endpoints", c.addrs[1])
+	status.out.await("knows no leader", c.addrs[2])
+	status.out.await("no cluster with a leader yet")
 	all = append(all, c.candidate("c", c.list(), "--listen-http=http://"+c.addrs[3]))
 	c.awaitReady(0, 1, 2, 3)
 	if got := c.get(3, "/metrics"); !strings.HasPrefix(got, "200 ") || !strings.Contains(got, "veche_") {
