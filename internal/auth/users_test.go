@@ -133,7 +133,7 @@ func TestAdmit_ByTheNeedOfARow(t *testing.T) {
 		"": {
 			"KV/Range", "KV/Put", "KV/DeleteRange", "KV/Txn", "Watch/", "Lease/", "Lock/", "Election/", "Auth/AuthStatus", "Auth/Authenticate",
 			"Auth/UserGet", "Auth/RoleGet", "Health/", "/v3/", "GET /health", "GET /livez", "GET /readyz", "GET /version", "GET /metrics", "GET /leader",
-			"GET /replay.html", "GET /model", "GET /web/", "GET /built/",
+			"GET /replay.html", "GET /model", "GET /web/", "GET /built/", "POST /veche/v1/lane",
 		},
 		"ann": {"Cluster/MemberList", "Maintenance/Status", "Maintenance/Alarm", "GET /status", "GET /veche/v1/status", "GET /events"},
 		"all": {"GET /cluster", "GET /{$}"},
