@@ -123,7 +123,7 @@ func (p *controlPlane) runCandidate(args []string, flags map[string]string) {
 	args[slices.Index(args, "--peers="+flags["--peers"])] = "--peers=dns://" + dns.LocalAddr().String() + "/" + name
 	args[slices.Index(args, "--secret-file="+flags["--secret-file"])] = "--secret-file=" + filepath.Base(flags["--secret-file"])
 	args[len(args)-1] = "true" // the application
-	cmd := p.start("env", slices.Concat([]string{"TMPDIR=" + p.dir, testenv.Veche(p.t)}, args[:2], []string{"--listen-peer=" + peer}, args[2:])...)
+	cmd := p.start("env", slices.Concat([]string{"TMPDIR=" + p.dir, testenv.Veche(p.t)}, args[:2], []string{"--listen-peer=" + peer, "--advertise-peer=" + peer}, args[2:])...)
 	defer func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
 		_ = cmd.Wait()
