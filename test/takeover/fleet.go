@@ -149,7 +149,11 @@ func (f *fleet) stop(ctx context.Context, sig syscall.Signal, vessels ...*vessel
 		}
 	}
 	for _, v := range vessels {
-		err = errors.Join(err, v.First.Signal(sig))
+		if sig == syscall.SIGKILL {
+			v.SignalAll(sig)
+		} else {
+			err = errors.Join(err, v.First.Signal(sig))
+		}
 	}
 	for _, v := range vessels {
 		select {
