@@ -125,7 +125,7 @@ func (n *Node) Done(e Errand, replies []Reply) {
 	switch e.Purpose {
 	case Follow:
 		n.unreached = replies[0].Card.Unreached
-		n.settled = n.settled && (n.unreached == "" || n.seat != nil) // the next leader must try too
+		n.settled = n.settled && (n.unreached == "" || n.seat != nil)            // the next leader must try too
 		if r := replies[0]; n.leader == r.Addr && !r.Card.Leads && !n.followed { // otherwise it is asked again, after a pause
 			n.leader, n.search.trouble = "", silence(replies)
 			if r.Card.Badge != 0 && r.Card.Voters == nil {
