@@ -360,10 +360,20 @@ func TestKV_EndsBeforeTheDeadline(t *testing.T) {
 	if err == nil {
 		t.Error("a held put was answered")
 	}
+
+	// gRPC sends the time that is left, so the server's deadline is later by however long the request has travelled.
+	r = newRig(t, func(c *Config) { c.RequestTimeout = time.Hour })
+	sent := time.Now()
+	ctx, cancel = context.WithDeadline(context.Background(), sent.Add(time.Minute))
+	defer cancel()
+	if _, err = r.kv.Put(ctx, &pb.PutRequest{Key: []byte("a")}); err != nil {
+		t.Fatal(err)
+	}
+	travelMax := time.Since(sent)
 	r.node.change(func(n *fakeNode) {
-		last, _ := n.seen[len(n.seen)-1].Deadline()
-		if callers, _ := ctx.Deadline(); !last.Before(callers) {
-			t.Errorf("the server gives up at %v, the caller at %v", last, callers)
+		last, limited := n.seen[len(n.seen)-1].Deadline()
+		if margin := time.Minute + travelMax - last.Sub(sent); !limited || margin < 99*time.Millisecond {
+			t.Errorf("the server gives up at most %v before the caller, want 100ms", margin)
 		}
 	})
 }
