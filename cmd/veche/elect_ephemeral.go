@@ -25,7 +25,7 @@ func (f *ephemeralFlags) declare(fs *pflag.FlagSet) {
 	fs.DurationVar(&f.Delay, "dns-delay", config.DefaultDNSDelay, "with --peers dns:NAME:PORT: how long it can take until every answer of DNS lists a candidate that has started")
 }
 
-// checkEphemeral checks the flags of ephemeral candidates, and gives them to the voter.
+// checkEphemeral checks the flags of ephemeral candidates, and copies them into the voter's settings.
 func (e *electCall) checkEphemeral(fs *pflag.FlagSet) (err error) {
 	f, byDNS := &e.ephemeral, config.IsDNSName(e.peers)
 	ttlMax := time.Duration(muster.TTLMax) * time.Millisecond

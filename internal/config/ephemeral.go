@@ -20,7 +20,7 @@ const (
 	DefaultDNSDelay = 10 * time.Second
 	// A voter stops when no answer of DNS is younger than the delay, so that must be far above a query's time.
 	dnsDelayMin, dnsDelayMax = time.Second, 10 * time.Minute
-	// expectMax is more candidates than one leader is tested to serve.
+	// expectMax is the number of candidates that a cluster is made for.
 	expectMax = 200
 )
 

@@ -20,7 +20,7 @@ import (
 // seatDrainMax is how long the requests at a seat's server may take to end. Their clients move to another voter.
 const seatDrainMax = 100 * time.Millisecond
 
-// A Seat is what an ephemeral candidate gives to the server that it runs for a while. That server neither
+// A Seat holds the identity and listeners of a server that an ephemeral candidate runs. That server neither
 // joins nor opens ports by itself.
 type Seat struct {
 	muster.Seat

@@ -23,11 +23,11 @@ const (
 	errandPauseMin, errandPauseMax = 10 * time.Millisecond, 300 * time.Millisecond
 	// crowdSize is how many listed candidates ask at that pace. More of them ask less often, so that together they ask no more.
 	crowdSize = 20
-	// staggerEach is the time between two candidates of a crowd that connect to the same voter. It is twice that of a handshake.
+	// staggerEach is the time between two candidates of a crowd that connect to the same voter.
 	staggerEach = 4 * time.Millisecond
 	// callEvery is how often a leader asks listed candidates that have not reported.
 	callEvery = time.Second
-	// cardMax limits a request or answer, which has about 2 KiB.
+	// cardMax limits the bytes of a request or answer.
 	cardMax = 256 << 10
 	// idleMax is how long a connection for Cards stays open without use.
 	idleMax = 10 * time.Second

@@ -34,7 +34,7 @@ func (n *Node) list() {
 	}
 }
 
-// query returns the present listing, and the time before it was asked for. It also gives both to the rules.
+// query returns the present listing, and the time before it was asked for. The next step records both in the rules.
 func (n *Node) query(ctx context.Context) (asked muster.Time, addrs []string, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, queryMax)
 	defer cancel()

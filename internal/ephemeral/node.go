@@ -129,7 +129,7 @@ func (n *Node) Retire() {
 	go n.step(func(muster.Time) { n.rules.Wants(muster.Retire) })
 }
 
-// Leave hands the vote over, and ends the candidate. It takes at most leaveMax for the first.
+// Leave waits up to leaveMax for another candidate to take over the vote, and then ends this one.
 func (n *Node) Leave() {
 	began, voted := time.Now(), false
 	var errand muster.Errand

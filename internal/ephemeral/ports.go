@@ -70,7 +70,7 @@ func (p *ports) close() {
 	}
 }
 
-// openOutlets gives new listeners to the server of a seat.
+// openOutlets sets a seat's listeners to new outlets.
 func (p *ports) openOutlets(seat *daemon.Seat) {
 	o := &outlets{peer: newOutlet(p.peer.Addr()), client: newOutlet(p.peer.Addr()), http: map[net.Listener]*outlet{}}
 	var http []endpoint.Port
