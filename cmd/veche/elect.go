@@ -37,6 +37,8 @@ the cluster, and no other server is needed; start all of them the first time.
 With --ephemeral they may come and go, as containers do, and be found by DNS.
 Beyond one machine they need a shared secret in VECHE_SECRET, or certificates in --tls.
 
+The oldest candidate is the master. With --priority or --spread, it gives way to a preferred one.
+
 The command gets VECHE_ELECTION and the fencing token VECHE_TOKEN. It receives SIGTERM, and
 after --grace SIGKILL, before another one can start. Signals are forwarded to it.
 
@@ -46,13 +48,17 @@ killed; 124: --wait is over; 126, 127: the command cannot be run, or was not fou
 
 const electExample = `  veche elect job --name a --peers a=h1:7000,b=h2:7000,c=h3:7000 --tls certs/a -- ./scheduler
   veche elect job --ephemeral --peers dns:app.internal:7000 --secret-file veche.secret -- ./scheduler
-  veche elect backup --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once --wait 1m -- ./backup`
+  veche elect backup --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once --wait 1m -- ./backup
+  veche elect report --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once-per 24h -- ./report`
 
 // voterFlags are the settings of veche serve that veche elect offers with --peers.
 var voterFlags = []string{
 	"data-dir", "listen-client", "listen-peer", "listen-http", "advertise-client", "advertise-peer", "http-hosts", "join", "cluster-token",
 	"election-timeout", "heartbeat", "life-lanes", "insecure-i-understand",
 }
+
+// clusterFlags name a cluster, so they contradict --local.
+var clusterFlags = []string{"endpoints", "peers", "join", "ephemeral", "cluster-id"}
 
 // electCall is the command line of veche elect.
 type electCall struct {
@@ -62,7 +68,7 @@ type electCall struct {
 
 	name, endpoints, peers, clusterID string
 	keys                              cli.Keys
-	stdio, killOverdue                bool
+	stdio, killOverdue, local         bool
 
 	ephemeral ephemeralFlags
 	voter     config.Config
@@ -86,7 +92,9 @@ func electCommand() *cobra.Command {
 	fs.StringVar(&e.endpoints, "endpoints", "", "client addresses of the cluster's members, comma-separated (default: the servers on this machine)")
 	fs.StringVar(&e.clusterID, "cluster-id", "", "with --endpoints: use only this cluster, or one that is restored from it (default: the first that answers)")
 	fs.StringVar(&e.peers, "peers", "", "be a voter of a cluster of these candidates, as name=host:port,…; with --ephemeral also dns:NAME:PORT")
+	fs.BoolVar(&e.local, "local", false, "for development and tests: hold the elections in this process alone, which thus wins them all")
 	e.ephemeral.declare(fs)
+	e.declareTurns(fs)
 	cli.KeysFlag(fs, &e.keys)
 	fs.DurationVar(&e.TTL, "ttl", steward.DefaultTTL, "how long a lost machine remains master; at least 500ms")
 	fs.DurationVar(&e.Grace, "grace", 0, "time for a job to end when its term is lost; at most a quarter of --ttl (default: a tenth)")
@@ -147,7 +155,7 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	secrets := secret.TakeVariables()
-	if err := cmp.Or(e.checkJob(cmd, args), e.checkService(cmd.Flags()), e.CheckSettings()); err != nil {
+	if err := cmp.Or(e.checkJob(cmd, args), e.checkTurns(cmd.Flags()), e.checkService(cmd.Flags()), e.CheckSettings()); err != nil {
 		return err
 	}
 	prompt := cmd.ErrOrStderr()
@@ -163,6 +171,7 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 	}
 	e.Log = relay.Logger(config.NewLogger(&e.voter, cmd.ErrOrStderr()).With("candidate", e.name))
 	defer relay.Flush(e.Log, relay.FlushMax)
+	e.explainService()
 	ctx := api.WithUser(cmd.Context(), user)
 	if e.Voter == nil {
 		open := e.keys.Open
@@ -220,6 +229,9 @@ func (e *electCall) checkService(fs *pflag.FlagSet) (err error) {
 	if !e.keys.HasFiles() && !e.keys.Secret.IsSet() {
 		e.keys.Dir = cmp.Or(e.keys.Dir, os.Getenv("VECHE_TLS"))
 	}
+	if at := slices.IndexFunc(clusterFlags, fs.Changed); e.local && at >= 0 {
+		return cli.Usagef("--local cannot be combined with --%s: it uses no cluster, and would make every candidate a master", clusterFlags[at])
+	}
 	switch votes := fs.Changed("peers") || fs.Changed("join"); {
 	case votes && fs.Changed("endpoints"):
 		return cli.Usagef("--endpoints uses a running cluster, and --peers or --join make this candidate a part of one; choose one")
@@ -236,10 +248,32 @@ func (e *electCall) checkService(fs *pflag.FlagSet) (err error) {
 	} else {
 		err = e.checkEndpoints(fs)
 	}
-	if !fs.Changed("value") {
+	if e.local {
+		e.Voter, e.TellKnown = startLocal, false
+	}
+	if e.Name = e.name; !fs.Changed("value") {
 		e.Value = e.name
 	}
 	return err
+}
+
+func startLocal(context.Context) (steward.Voter, *grpc.ClientConn, error) {
+	l, err := daemon.StartLocal()
+	if err != nil {
+		return nil, nil, err
+	}
+	return l, l.Conn, nil
+}
+
+// explainService logs the settings under which each machine may get a master of its own.
+func (e *electCall) explainService() {
+	switch {
+	case e.local:
+		e.Log.Info("local mode: the elections are in this process alone, and no other machine knows of them")
+	case e.Voter == nil && e.Ephemeral == nil && e.endpoints == "":
+		e.Log.Warn("none of endpoints, peers and local is set, so this candidate uses whatever server it finds on its machine; "+
+			"a candidate that finds another cluster becomes a master too", "found", strings.Join(e.Endpoints, ","))
+	}
 }
 
 func (e *electCall) checkEndpoints(fs *pflag.FlagSet) (err error) {

@@ -43,6 +43,9 @@ type candidateReport struct {
 	Value string `json:"value"`
 	Token int64  `json:"token"`
 	Lease string `json:"lease"` // in hexadecimal, as etcdctl takes it
+	// Priority is nil for a candidate that keeps its place in the queue.
+	Priority *int64 `json:"priority,omitempty"`
+	Spread   bool   `json:"spread,omitempty"`
 }
 
 // electionsCall is the command line of veche elections.
@@ -174,7 +177,11 @@ func (e *electionsCall) listAgain(ctx context.Context) error {
 func reportElection(name string, v etcdclient.View) electionReport {
 	r := electionReport{Name: name, Queue: []candidateReport{}}
 	for _, k := range v.Keys {
-		r.Queue = append(r.Queue, candidateReport{k.Value, k.Token, strconv.FormatInt(k.Lease, 16)})
+		c := candidateReport{Value: k.Value, Token: k.Token, Lease: strconv.FormatInt(k.Lease, 16)}
+		if rank := election.RankOf(k.Key); rank.Ranked {
+			c.Priority, c.Spread = &rank.Priority, rank.Spread
+		}
+		r.Queue = append(r.Queue, c)
 	}
 	return r
 }
@@ -224,6 +231,9 @@ func valuesText(candidates []candidateReport) string {
 		value := []rune(cli.Printable(c.Value))
 		if len(value) > shownValue {
 			value = append(value[:shownValue-1], '…')
+		}
+		if c.Priority != nil && *c.Priority > 0 {
+			value = append(value, []rune(fmt.Sprintf(" (priority %d)", *c.Priority))...)
 		}
 		words = append(words, string(value))
 	}

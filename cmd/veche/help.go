@@ -29,11 +29,13 @@ type flagGroup struct {
 }
 
 var electGroups = []flagGroup{
-	{"The candidate", "name value ttl wait once"},
-	{"The job", "grace contain check check-* stdio kill-overdue"},
+	{"The candidate", "name value ttl wait once once-per"},
+	{"Choosing the master", "priority spread spread-group"},
+	{"The job", "grace crash-pause contain check check-* stdio kill-overdue"},
 	{"Using a running cluster", "endpoints cluster-id"},
 	{"Being the cluster", "peers " + strings.Join(voterFlags, " ")},
 	{"Candidates that come and go", "ephemeral expect dns-delay"},
+	{"Without a cluster", "local"},
 	{"TLS and users", "secret-file tls cacert cert key insecure-skip-tls-verify user password"},
 	{"Logging", "log-*"},
 }

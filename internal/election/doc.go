@@ -7,6 +7,8 @@
 //
 // All that holds within one cluster. An Identity decides which answers come from it.
 //
+// Priorities and spreading only make a steward give up its own key or stop its own term; see knock.go.
+//
 // It must never release a term that an application may still take for valid.
 //
 // Start reading with holder.go and steward.go. docs/elect-protocol.md describes the lines between them.

@@ -5,6 +5,7 @@ type Candidate struct {
 	Key, Value string
 	Token      int64 // the key's create revision
 	Lease      int64
+	Version    int64 // how often the key was written
 }
 
 // RequestKind is what a Steward wants from the service.
@@ -15,8 +16,9 @@ const (
 	Grant  RequestKind = iota // a new lease
 	Renew                     // Lease
 	Revoke                    // Lease
-	Enter                     // create the key of Election and Lease with Value, unless it exists
+	Enter                     // create the key of Election, Lease and Rank with Value, unless one exists with any rank
 	Remove                    // delete that key, if its create revision is Token
+	Knock                     // write it again unchanged, under the same condition; this may fail
 )
 
 // Request is sent to the service until it is answered. It may thus take effect several times, also
@@ -25,9 +27,13 @@ type Request struct {
 	Kind            RequestKind
 	Lease, Token    int64
 	Election, Value string
+	Rank            Rank
 }
 
-// Answer is the result of a Request. Grant sets Lease, and Enter sets Token.
+// Key returns the key that a request is about.
+func (r Request) Key() string { return Key(r.Election, r.Lease) + r.Rank.suffix() }
+
+// Answer is the result of a Request. Grant sets Lease, and Enter sets the Token and Rank of the key that exists.
 type Answer struct {
 	Request
 	Sent     Time // before the attempt that was answered was sent
@@ -48,6 +54,7 @@ const (
 	Watch                       // Steward.Seen must be called for Election from now on
 	Unwatch                     // and no longer
 	LeaseLost                   // requests for Lease, except Revoke, need no answer
+	Stayed                      // a master has given way too often, and does not
 )
 
 // Notice is a decision of a Steward.

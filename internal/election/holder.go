@@ -13,6 +13,7 @@ const (
 	Unfit     Reason = "unfit"     // the health check fails
 	Lapsed    Reason = "lapsed"    // the lease was not renewed in time
 	Closed    Reason = "closed"    // the pipe is closed
+	Yielded   Reason = "yielded"   // a preferred candidate is next
 	Deleted   Reason = "deleted"   // the key or the lease is gone, so a successor may already run
 )
 

@@ -9,6 +9,12 @@ import (
 // Key returns the key of the candidate with a lease, in the layout of etcd's elections and locks.
 func Key(name string, lease int64) string { return name + "/" + strconv.FormatInt(lease, 16) }
 
+// KeysOf returns the range of the keys that the candidate with a lease has with any rank.
+func KeysOf(name string, lease int64) (start, end string) {
+	key := Key(name, lease)
+	return key, key + "-" // a rank begins with a comma, which is the byte before
+}
+
 // Range returns the range of keys that contains the queue of an election, and those of all
 // elections below it.
 func Range(name string) (start, end string) { return name + "/", name + "0" }
@@ -20,9 +26,9 @@ func InQueue(name, key string, lease int64) bool {
 	return ok && lease != 0 && !strings.Contains(last, "/")
 }
 
-// NameOf returns the election for which Key made a key, or false if it is another key.
+// NameOf returns the election of which a key is a candidate by Key, with any rank, or false if it is another key.
 func NameOf(key string, lease int64) (string, bool) {
-	name, ok := strings.CutSuffix(key, Key("", lease))
+	name, ok := strings.CutSuffix(key, Key("", lease)+RankOf(key).suffix())
 	return name, ok && lease != 0
 }
 

@@ -22,6 +22,11 @@ const (
 	// ValueMax bounds the value of a candidate in bytes. Every other candidate holds a copy.
 	ValueMax = 64 << 10
 
+	// A master gives way at most YieldsMax times in one election within YieldsPeriod.
+	YieldsMax, YieldsPeriod = 3, 600_000 * Millisecond
+	// knockPauseMax bounds the pause between knocks that have no effect.
+	knockPauseMax = 60_000 * Millisecond
+
 	// removesMax is how many keys a closing steward deletes one by one, which lets a successor tell a
 	// release from an expiry. With more it only revokes its lease.
 	removesMax = 16

@@ -7,13 +7,16 @@ const (
 	absent role = iota
 	candidate
 	member
+	ticket // on a board
 )
 
 // seat is the place of a steward in one queue.
 type seat struct {
 	name, value string
 	role        role
-	joined      int64 // the token of the latest Joined
+	rank        Rank
+	queue       []Candidate // that was seen last
+	joined      int64       // the token of the latest Joined
 	key         key
 	term        *term // nil unless the application still has to say done
 }
@@ -23,8 +26,10 @@ type key struct {
 	revision int64     // of the queue that was seen last
 	seen     Candidate // the key in that queue; zero if it is not in it
 	oldest   bool
+	standing
 
 	entered int64 // the token in the latest answer to Enter
+	rank    Rank  // in that answer
 	spent   int64 // tokens up to this one are never elected again, since a Remove may be under way
 	removed int64 // tokens up to this one are deleted
 	busy    bool  // a request is under way
@@ -51,6 +56,7 @@ func (e *seat) answered(a Answer) {
 	e.key.busy, e.key.leaving = false, false
 	if a.Kind == Enter {
 		e.key.entered, e.key.doubt = a.Token, e.key.doubt || a.Repeated
+		e.key.rank = a.Rank
 	} else {
 		e.key.removed = a.Token
 	}
@@ -58,25 +64,28 @@ func (e *seat) answered(a Answer) {
 
 // stepKey creates or deletes the key as the application wants, and elects it.
 func (s *Steward) stepKey(now Time, e *seat, wanted bool) {
-	k, token := &e.key, e.key.token()
+	k, token, rank := &e.key, e.key.token(), e.key.rank
+	if token == k.seen.Token {
+		rank = RankOf(k.seen.Key)
+	}
 	switch seen := token == k.seen.Token; {
 	case s.lease.id == 0 || e.term.holds(s.lease.id):
 	case token == 0:
 		if wanted && e.term == nil && !k.busy && s.lease.proven {
 			k.busy = true
-			s.request(Request{Kind: Enter, Lease: s.lease.id, Election: e.name, Value: e.value})
+			s.request(Request{Kind: Enter, Lease: s.lease.id, Election: e.name, Value: e.value, Rank: e.rank})
 		}
-	case token <= k.spent || !wanted || e.term != nil || (seen && k.seen.Value != e.value):
+	case token <= k.spent || !wanted || e.term != nil || (seen && k.seen.Value != e.value) || rank != e.rank:
 		if k.spent = max(k.spent, token); !k.busy {
 			k.busy, k.leaving = true, true
-			s.request(Request{Kind: Remove, Lease: s.lease.id, Election: e.name, Token: token})
+			s.request(Request{Kind: Remove, Lease: s.lease.id, Election: e.name, Token: token, Rank: rank})
 		}
 	case !seen:
 	case e.role == member && e.joined != token:
 		e.joined = token
 		s.notify(Notice{Kind: Joined, Election: e.name, Token: token})
 	case e.role == candidate && k.oldest && !s.ending(now):
-		k.spent, e.term = token, &term{token: token, lease: s.lease.id}
+		k.spent, e.term = token, &term{token: token, lease: s.lease.id, key: k.seen.Key}
 		if s.cfg.Command {
 			e.term.bound = Never
 		}

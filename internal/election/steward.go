@@ -15,6 +15,11 @@ type Config struct {
 	// Command means that the jobs are processes which the caller kills by Steward.KillAt. Then
 	// there are no asks, and only Done releases a term.
 	Command bool
+	// Firm means that no term gives way to a preferred candidate.
+	Firm bool
+	// Board, unless empty, is the group by which the one election of this steward spreads over machines,
+	// and Machine is the name of its own.
+	Board, Machine string
 }
 
 // AskEvery returns how often an application asks.
@@ -34,6 +39,11 @@ type Steward struct {
 	byName  map[string]*seat
 	removed int64 // the highest token of a seat that was given up; its key may still be in a view
 
+	yields   []yield
+	claim    claim
+	board    *seat  // nil without one
+	boardFor string // the election
+
 	asked         Time // the latest ask
 	unfit, closed bool
 
@@ -46,7 +56,21 @@ func NewSteward(now Time, cfg Config) *Steward {
 }
 
 // Campaign enters a queue as a candidate.
-func (s *Steward) Campaign(name, value string) error { return s.want(name, value, candidate) }
+func (s *Steward) Campaign(name, value string) error { return s.Compete(name, value, Rank{}) }
+
+// Compete is Campaign with a rank.
+func (s *Steward) Compete(name, value string, rank Rank) error {
+	if err := s.want(name, value, candidate); err != nil {
+		return err
+	}
+	if s.byName[name].rank = rank; rank.Spread && s.cfg.Board != "" && s.board == nil {
+		if err := s.want(s.cfg.Board, Ticket(s.cfg.Machine, name), ticket); err != nil {
+			return err
+		}
+		s.board, s.boardFor = s.byName[s.cfg.Board], name
+	}
+	return nil
+}
 
 // Join enters a queue as a member of a group, which is never elected.
 func (s *Steward) Join(name, value string) error { return s.want(name, value, member) }
@@ -64,7 +88,7 @@ func (s *Steward) want(name, value string, as role) error {
 	if e.role != absent {
 		return ErrQueued
 	}
-	e.role, e.value, e.joined = as, value, 0
+	e.role, e.value, e.rank, e.joined = as, value, Rank{}, 0
 	return nil
 }
 
@@ -98,7 +122,7 @@ func (s *Steward) Done(name string, token int64) { s.term(name, token).finish(Re
 // KeyOf returns the key of a term that is not released.
 func (s *Steward) KeyOf(name string, token int64) (key string, ok bool) {
 	if t := s.term(name, token); t != nil && !t.released && !t.done {
-		return Key(name, t.lease), true
+		return t.key, true
 	}
 	return "", false
 }
@@ -160,6 +184,10 @@ func (s *Steward) Answered(now Time, a Answer) {
 		s.lease.gone = true
 	case a.Kind == Renew:
 		s.lease.extend(now, a.Sent, s.cfg.TTL)
+	case a.Kind == Knock:
+		if e := s.byName[a.Election]; e != nil {
+			e.key.knocking = false
+		}
 	default:
 		s.byName[a.Election].answered(a)
 	}
@@ -172,8 +200,9 @@ func (s *Steward) Seen(name string, revision int64, queue []Candidate) {
 	if e == nil {
 		return
 	}
-	key := Key(name, s.lease.id)
-	at := slices.IndexFunc(queue, func(c Candidate) bool { return c.Key == key })
+	start, end := KeysOf(name, s.lease.id)
+	at := slices.IndexFunc(queue, func(c Candidate) bool { return start <= c.Key && c.Key < end })
+	e.hear(queue, at)
 	e.key.revision, e.key.seen, e.key.oldest = revision, Candidate{}, at == 0
 	if at >= 0 {
 		e.key.seen = queue[at]
@@ -188,10 +217,14 @@ func (s *Steward) Step(now Time) Output {
 	needed := false
 	s.seats = slices.DeleteFunc(s.seats, func(e *seat) bool {
 		s.stepTerm(now, e, away)
+		e.key.asked = noGround
+		if e == s.board {
+			s.stepBoard(now, away)
+		}
 		wanted := e.role != absent && away == ""
 		s.stepKey(now, e, wanted)
 		needed = needed || wanted
-		if (e.role != absent && !s.closed) || e.term != nil || !e.key.settled() {
+		if ((e.role != absent || e == s.board) && !s.closed) || e.term != nil || !e.key.settled() {
 			return false
 		}
 		s.removed = max(s.removed, e.key.removed)
@@ -199,6 +232,9 @@ func (s *Steward) Step(now Time) Output {
 		s.notify(Notice{Kind: Unwatch, Election: e.name})
 		return true
 	})
+	if away == "" {
+		s.stepKnocks(now)
+	}
 	s.stepLease(now, needed)
 	out := s.out
 	s.out = Output{}

@@ -9,12 +9,14 @@ const (
 // term is a term as the steward knows it. Its methods accept nil.
 type term struct {
 	token, lease int64
+	key          string
 	bound        Time   // until when the steward has promised not to release it
 	why          Reason // it ends; "" while it does not
 
 	stopped  bool // the application was sent stop
 	warned   bool // with the reason Deleted
 	done     bool // its job has ended
+	overdue  bool // that was not in time
 	released bool
 }
 
@@ -53,6 +55,8 @@ func (s *Steward) stepTerm(now Time, e *seat, away Reason) {
 		t.stop(away)
 	case s.cfg.Command && s.ending(now):
 		t.stop(Lapsed)
+	case s.givesWay(now, e):
+		t.stop(Yielded)
 	}
 	notice := Notice{Election: e.name, Token: t.token, Lease: t.lease, Why: t.why}
 	notify := func(kind NoticeKind) { notice.Kind = kind; s.notify(notice) }
@@ -61,11 +65,14 @@ func (s *Steward) stepTerm(now Time, e *seat, away Reason) {
 		notify(Stopped)
 	}
 	if !t.released && (t.done || (t.stopped && s.due(now, t.bound))) {
-		if !t.done && t.bound != 0 {
+		if !t.done && t.bound != 0 && !t.overdue {
+			t.overdue = true
 			notify(Overdue)
 		}
-		t.released = true
-		notify(Released)
+		// A mere preference is no reason to start a job beside one that still runs.
+		if t.released = t.done || t.why != Yielded || away != "" || t.lease != s.lease.id; t.released {
+			notify(Released)
+		}
 	}
 	if t.done || (t.released && s.closed) {
 		e.term = nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -18,15 +19,15 @@ import (
 func (c *Client) Enter(ctx context.Context, all []election.Request, now func() election.Time) ([]election.Answer, error) {
 	a, err := callInBulk(ctx, c, func(ctx context.Context, conn Conn) ([]election.Answer, error) {
 		sent := now()
-		tokens, err := enterTogether(ctx, conn, all)
+		keys, err := enterTogether(ctx, conn, all)
 		gone := errors.Is(err, rpctypes.ErrGRPCLeaseNotFound)
 		if gone {
-			tokens, err = make([]int64, len(all)), nil
+			keys, err = make([]*mvccpb.KeyValue, len(all)), nil
 		}
-		answers := make([]election.Answer, len(tokens))
-		for i, token := range tokens {
+		answers := make([]election.Answer, len(keys))
+		for i, kv := range keys {
 			answers[i] = election.Answer{Request: all[i], Sent: sent, NoLease: gone}
-			answers[i].Token = token
+			answers[i].Token, answers[i].Rank = kv.GetCreateRevision(), election.RankOf(string(kv.GetKey()))
 		}
 		return answers, err
 	})
@@ -36,12 +37,12 @@ func (c *Client) Enter(ctx context.Context, all []election.Request, now func() e
 	return a.Value, err
 }
 
-// enterTogether returns the tokens of the keys that it has entered.
-func enterTogether(ctx context.Context, conn Conn, all []election.Request) (tokens []int64, err error) {
+// enterTogether returns the keys that it has entered.
+func enterTogether(ctx context.Context, conn Conn, all []election.Request) (keys []*mvccpb.KeyValue, err error) {
 	kv := pb.NewKVClient(conn)
 	if len(all) == 1 {
 		res, err := kv.Txn(ctx, entering(all[0]))
-		return []int64{tokenIn(res)}, err
+		return []*mvccpb.KeyValue{keyIn(res)}, err
 	}
 	outer := &pb.TxnRequest{}
 	for _, r := range all {
@@ -57,28 +58,30 @@ func enterTogether(ctx context.Context, conn Conn, all []election.Request) (toke
 		return nil, fmt.Errorf("%d candidates have %d answers", len(all), len(res.GetResponses()))
 	}
 	for _, op := range res.GetResponses() {
-		tokens = append(tokens, tokenIn(op.GetResponseTxn()))
+		keys = append(keys, keyIn(op.GetResponseTxn()))
 	}
-	return tokens, nil
+	return keys, nil
 }
 
 // entering returns the transaction that creates a candidate's key unless it exists with the lease, and reads it.
+// A key with another rank counts, so that a late attempt cannot give a candidate a second key.
 func entering(r election.Request) *pb.TxnRequest {
-	key := []byte(election.Key(r.Election, r.Lease))
-	get := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: key}}}
+	from, to := election.KeysOf(r.Election, r.Lease)
+	start, end := []byte(from), []byte(to)
+	get := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: start, RangeEnd: end}}}
 	return &pb.TxnRequest{
-		Compare: []*pb.Compare{{Key: key, Target: pb.Compare_LEASE, TargetUnion: &pb.Compare_Lease{Lease: r.Lease}}},
+		Compare: []*pb.Compare{{Key: start, RangeEnd: end, Target: pb.Compare_LEASE, TargetUnion: &pb.Compare_Lease{Lease: r.Lease}}},
 		Success: []*pb.RequestOp{get},
-		Failure: []*pb.RequestOp{put(key, r.Value, r.Lease), get},
+		Failure: []*pb.RequestOp{put([]byte(r.Key()), r.Value, r.Lease), get},
 	}
 }
 
-// tokenIn returns the create revision of the key that a transaction has read.
-func tokenIn(res *pb.TxnResponse) (token int64) {
+// keyIn returns the key that a transaction has read, or nil.
+func keyIn(res *pb.TxnResponse) (key *mvccpb.KeyValue) {
 	for _, op := range res.GetResponses() {
 		for _, kv := range op.GetResponseRange().GetKvs() {
-			token = kv.GetCreateRevision()
+			key = kv
 		}
 	}
-	return token
+	return key
 }

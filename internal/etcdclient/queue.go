@@ -35,10 +35,12 @@ func (c *Client) Do(ctx context.Context, r election.Request, ttl time.Duration, 
 		case election.Revoke:
 			_, err = pb.NewLeaseClient(conn).LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: r.Lease})
 		case election.Remove:
-			key := []byte(election.Key(r.Election, r.Lease))
+			key := []byte(r.Key())
 			_, err = ifCreated(ctx, conn, key, r.Token, &pb.RequestOp{
 				Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: key}},
 			})
+		case election.Knock:
+			_, err = ifCreated(ctx, conn, []byte(r.Key()), r.Token, put([]byte(r.Key()), r.Value, r.Lease))
 		}
 		if errors.Is(err, rpctypes.ErrGRPCLeaseNotFound) {
 			res.NoLease, err = true, nil

@@ -47,7 +47,7 @@ func (st state) apply(s Subject, kv *mvccpb.KeyValue, deleted bool) bool {
 		delete(st, key)
 		return had
 	}
-	st[key] = election.Candidate{Key: key, Value: string(kv.GetValue()), Token: kv.GetCreateRevision(), Lease: kv.GetLease()}
+	st[key] = election.Candidate{Key: key, Value: string(kv.GetValue()), Token: kv.GetCreateRevision(), Lease: kv.GetLease(), Version: kv.GetVersion()}
 	return true
 }
 

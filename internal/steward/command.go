@@ -23,6 +23,11 @@ type Command struct {
 	Contain  string // one of Containments
 	// Wait limits each wait for a term, unless it is nil. With 0 the steward does not queue behind others.
 	Wait *time.Duration
+	// CrashPause, unless it is 0, is how long the steward stays out of the queue after the command has failed.
+	CrashPause time.Duration
+	// OncePer, unless it is 0, is the length of the periods in which the command runs at most once. Began selects the period.
+	OncePer time.Duration
+	Began   time.Time
 }
 
 // command runs a Command. It is in one of three states: it waits, with a gate if one could be
@@ -41,6 +46,7 @@ type command struct {
 	lost    bool          // the term was stopped
 	killed  bool          // the descendants are being swept
 	leaving bool          // a signal has asked the command to end
+	claims  bool          // it is to claim its period, once it is fit
 	waits   int           // how many waits have begun
 	exit    error         // the result, unless the loop fails
 }
@@ -48,7 +54,7 @@ type command struct {
 // RunCommand is the steward below a front. It returns the exit code as a *cli.Error.
 func RunCommand(ctx context.Context, cfg Config, cmd Command, front *FromFront) error {
 	ignoreSignals() // the front forwards them; one that is sent to both must not count twice
-	c := &command{loop: newLoop(cfg, true), Command: cmd, enclosure: front.enclosure, terminal: onTerminal()}
+	c := &command{loop: newLoop(cfg, &cmd), Command: cmd, enclosure: front.enclosure, terminal: onTerminal()}
 	var err error
 	if c.family, err = process.NewFamily(); err == nil {
 		c.deadline, err = process.NewDeadline()
@@ -158,8 +164,17 @@ func (c *command) newGate() (err error) {
 }
 
 func (c *command) connected() {
-	if err := c.rules.Campaign(c.Election, c.cfg.Value); err != nil {
+	if c.claims = c.OncePer != 0; !c.claims {
+		c.campaign()
+	}
+}
+
+func (c *command) campaign() {
+	if err := c.rules.Compete(c.Election, c.cfg.Value, c.cfg.Rank); err != nil {
 		c.fail(cli.Usagef("%v", err))
+	}
+	if c.cfg.Board != "" {
+		c.history.story(c.cfg.Board).member = true
 	}
 	if c.Wait != nil && *c.Wait == 0 {
 		c.watch(etcdclient.Subject{Name: c.Election, Queue: true}, forApplication)
@@ -200,6 +215,10 @@ func (c *command) notice(n election.Notice) {
 
 // stepped has the kernel kill this process, and so the command, when the lease stops being sure.
 func (c *command) stepped() {
+	if c.claims && c.fit && !c.closed {
+		c.claims = false
+		c.claimPeriod()
+	}
 	at := max(c.armed, c.rules.Sure())
 	if c.token == 0 || c.killed {
 		at = 0
@@ -281,6 +300,9 @@ func (c *command) finish(code int) {
 	switch {
 	case c.lost && c.Once:
 		c.end(&cli.Error{Code: ExitLost, Text: "the term was lost before the command had ended"})
+	case code != 0 && !c.lost && !c.leaving && !c.closed && c.CrashPause > 0:
+		c.pause(code)
+		return
 	case code != 0 && (!c.lost || c.leaving):
 		c.end(&cli.Error{Code: code})
 	case !c.lost || c.leaving:
@@ -289,4 +311,17 @@ func (c *command) finish(code int) {
 	if c.token = 0; !c.closed {
 		c.wait()
 	}
+}
+
+// pause leaves the queue for a while, instead of exiting with the command. A voter in this process goes on voting.
+func (c *command) pause(code int) {
+	c.cfg.Log.Warn("the command has failed; pausing before queueing again", "election", c.Election, "code", code, "pause", c.CrashPause)
+	c.token = 0
+	c.rules.Withdraw(c.Election)
+	c.after(c.CrashPause, func() {
+		if !c.closed {
+			c.wait()
+			c.campaign()
+		}
+	})
 }

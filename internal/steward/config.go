@@ -47,9 +47,13 @@ const (
 
 // Config is what both kinds of steward need.
 type Config struct {
+	Name  string        // of the candidate
 	Value string        // what observers see
 	TTL   time.Duration // of the lease
 	Grace time.Duration // for a job to end; 0 means a tenth of the TTL
+
+	Rank  election.Rank // of a command, or of an application's lines campaign
+	Board string        // the group by which commands spread
 
 	Check        string // a shell command; the steward is a candidate only while it succeeds
 	CheckTimeout time.Duration
@@ -100,6 +104,11 @@ func (c *Config) CheckSettings() error {
 	return nil
 }
 
-func (c *Config) rules(command bool) election.Config {
-	return election.Config{TTL: election.Time(c.TTL), Grace: election.Time(c.Grace), Command: command}
+// rules returns the settings of the rules for a command, or with nil for an application.
+func (c *Config) rules(cmd *Command) election.Config {
+	r := election.Config{TTL: election.Time(c.TTL), Grace: election.Time(c.Grace)}
+	if cmd != nil {
+		r.Command, r.Firm, r.Board, r.Machine = true, cmd.Once, c.Board, c.Name
+	}
+	return r
 }

@@ -31,6 +31,7 @@ type story struct {
 	vacant   election.Time      // when that one was seen to be gone
 	awaited  int64              // the token of the master that the log has named last
 	member   bool
+	stayed   int64 // the latest term of which the log has said that it does not give way
 
 	token        int64 // of this steward's latest term
 	began, ended election.Time
@@ -48,6 +49,7 @@ var explanations = map[election.Reason]string{
 	election.Unfit:     "the health check failed",
 	election.Lapsed:    "the lease could not be renewed in time: no majority answered, or the steward was paused",
 	election.Closed:    "the steward was closed before the job had ended",
+	election.Yielded:   "it gave way to a candidate with a higher priority or fewer terms",
 	election.Deleted:   "another client deleted the key or revoked the lease, or the cluster was restored",
 }
 
@@ -110,6 +112,12 @@ func (h *history) notice(n election.Notice) {
 		h.elected(n, h.story(n.Election))
 	case election.Stopped:
 		h.story(n.Election).unsure = h.rules.Sure()-now() < election.Time(h.cfg.TTL/2)
+	case election.Stayed:
+		if s := h.story(n.Election); s.stayed != n.Token {
+			s.stayed = n.Token
+			log.Warn("not giving way to a preferred candidate, since this one has done so too often", "election", n.Election,
+				"times", election.YieldsMax, "within", time.Duration(election.YieldsPeriod))
+		}
 	case election.Overdue:
 		log.Warn("the job has not ended in time; its term is invalid", "election", n.Election, "token", n.Token)
 	case election.Released:

@@ -43,6 +43,7 @@ type loop struct {
 	pace      election.Pace
 	removes   slots
 	lookups   slots
+	knocks    slots
 	watches   map[etcdclient.Subject]*watch
 	history   *history
 
@@ -55,11 +56,11 @@ type loop struct {
 
 func now() election.Time { return election.Time(process.Now()) }
 
-func newLoop(cfg Config, command bool) *loop {
+func newLoop(cfg Config, cmd *Command) *loop {
 	l := &loop{
-		cfg: cfg, rules: election.NewSteward(now(), cfg.rules(command)), inbox: make(chan func(), inboxMax),
+		cfg: cfg, rules: election.NewSteward(now(), cfg.rules(cmd)), inbox: make(chan func(), inboxMax),
 		pace: election.Pace{TTL: election.Time(cfg.TTL)}, removes: make(slots, 4*requestsMax), lookups: make(slots, requestsMax),
-		watches: map[etcdclient.Subject]*watch{},
+		knocks: make(slots, requestsMax), watches: map[etcdclient.Subject]*watch{},
 	}
 	l.history = &history{loop: l, queues: map[string]*story{}}
 	l.setFit(cfg.Check == "")

@@ -37,6 +37,9 @@ func (l *loop) send(r election.Request) {
 	case election.Enter:
 		l.lease.entrance.waiting = append(l.lease.entrance.waiting, r)
 		return
+	case election.Knock:
+		go l.knock(ctx, r)
+		return
 	case election.Revoke:
 		ctx, linger = l.ctx, time.Duration(l.history.handedOver-now())+lingerTime
 	}
@@ -57,6 +60,17 @@ func (l *loop) send(r election.Request) {
 			l.answered(res.Answer)
 		})
 	}()
+}
+
+// knock is send for a request that may fail, as it does while the store is full.
+func (l *loop) knock(ctx context.Context, r election.Request) {
+	defer l.knocks.take()()
+	ctx, cancel := context.WithTimeout(ctx, l.cfg.TTL/2)
+	defer cancel()
+	if _, err := l.client.Do(ctx, r, l.cfg.TTL, now); err != nil {
+		l.cfg.Log.Debug("a knock has failed", "election", r.Election, "err", err)
+	}
+	l.post(func() { l.rules.Answered(now(), election.Answer{Request: r}) })
 }
 
 func (l *loop) granted(res etcdclient.Result) {

@@ -51,7 +51,7 @@ func Stdio(ctx context.Context, cfg Config, killOverdue bool) error {
 			return cli.Usagef("--check: %v", err)
 		}
 	}
-	s := &stdio{loop: newLoop(cfg, false), killOverdue: killOverdue, usable: make(chan struct{}), views: map[etcdclient.Subject]*view{}}
+	s := &stdio{loop: newLoop(cfg, nil), killOverdue: killOverdue, usable: make(chan struct{}), views: map[etcdclient.Subject]*view{}}
 	s.out = newOutput(os.Stdout, func() {
 		s.muted = true
 		s.fail(cli.Usagef("the application does not read the steward's output"))

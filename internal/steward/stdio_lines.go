@@ -26,6 +26,7 @@ const (
 var forms = map[string][]string{
 	"hello":     {"VERSION", "PID"},
 	"campaign":  {"E", "[VALUE]"},
+	"compete":   {"E", "PRIORITY", "SPREAD", "[VALUE]"},
 	"join":      {"E", "[VALUE]"},
 	"withdraw":  {"E"},
 	"ask":       {"N"},
@@ -45,6 +46,7 @@ type message struct {
 	verb, election, key, value string
 	n                          string // a number, repeated as it came
 	version, pid, token        int64
+	priority, spread           int64
 }
 
 // parse checks the words of a line. value is the default for a candidate's.
@@ -58,7 +60,7 @@ func parse(words []string, value string) (m message, err error) {
 	case len(args) > len(form) || (len(args) < len(form) && form[len(args)] != "[VALUE]"):
 		return m, fmt.Errorf("%s takes the words %v; a space in a word is written %%20", m.verb, form)
 	}
-	numbers := map[string]*int64{"VERSION": &m.version, "PID": &m.pid, "TOKEN": &m.token}
+	numbers := map[string]*int64{"VERSION": &m.version, "PID": &m.pid, "TOKEN": &m.token, "PRIORITY": &m.priority, "SPREAD": &m.spread}
 	for i, arg := range args {
 		switch name := form[i]; name {
 		case "E":
@@ -120,7 +122,12 @@ func (s *stdio) carryOut(m message) error {
 	case "hello":
 		s.hello(m)
 	case "campaign":
-		return s.rules.Campaign(m.election, m.value)
+		return s.rules.Compete(m.election, m.value, s.cfg.Rank)
+	case "compete":
+		if m.spread > 1 {
+			return errors.New("SPREAD must be 0 or 1")
+		}
+		return s.rules.Compete(m.election, m.value, election.Rank{Ranked: true, Priority: m.priority, Spread: m.spread == 1})
 	case "join":
 		if err := s.rules.Join(m.election, m.value); err != nil {
 			return err
@@ -170,7 +177,7 @@ func (s *stdio) hello(m message) {
 	}
 	s.greeted = true
 	s.rules.Ask(now()) // its silence counts from here
-	askEvery := s.cfg.rules(false).AskEvery() / election.Millisecond
+	askEvery := s.cfg.rules(nil).AskEvery() / election.Millisecond
 	s.out.line("hello", "1", strconv.FormatInt(int64(askEvery), 10), strconv.FormatInt(s.cfg.Grace.Milliseconds(), 10))
 	s.offerLanes(int(m.pid))
 }

@@ -1,6 +1,7 @@
 package steward
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"strconv"
@@ -28,9 +29,12 @@ func (s *stdio) observe(subject etcdclient.Subject) {
 	go func() {
 		s.failUnlessEnded(ctx, s.observer.Observe(ctx, subject, func(state etcdclient.View, current bool) {
 			s.post(func() {
-				if ctx.Err() == nil {
-					v.line = s.viewLine(subject, state, current)
-					s.out.state(subject, v.line)
+				if ctx.Err() != nil {
+					return
+				}
+				if line := s.viewLine(subject, state, current); !subject.Queue || !bytes.Equal(line, v.line) { // a knock changes no member
+					v.line = line
+					s.out.state(subject, line)
 				}
 			})
 		}))

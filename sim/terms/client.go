@@ -156,7 +156,7 @@ func (k *client) show(v view) {
 func (k *client) send(r election.Request) {
 	st := k.steward
 	wanted := func() bool { return r.Kind == election.Grant || r.Kind == election.Revoke || !st.lost[r.Lease] }
-	op := operation{r.Kind == election.Enter || r.Kind == election.Remove, func(s *server, answer func(store.Revision, any)) {
+	op := operation{r.Election != "", func(s *server, answer func(store.Revision, any)) {
 		a := election.Answer{Request: r}
 		switch r.Kind {
 		case election.Grant:
@@ -172,7 +172,8 @@ func (k *client) send(r election.Request) {
 			case res.Err != nil:
 				a.NoLease = res.Err == store.ErrLeaseNotFound
 			case r.Kind == election.Enter:
-				a.Token = int64(res.Txn.Responses[len(res.Txn.Responses)-1].Range.KVs[0].CreateRevision)
+				kv := res.Txn.Responses[len(res.Txn.Responses)-1].Range.KVs[0]
+				a.Token, a.Rank = int64(kv.CreateRevision), election.RankOf(string(kv.Key))
 			}
 			answer(s.store.Revision(), a)
 		})
@@ -189,16 +190,21 @@ func (k *client) send(r election.Request) {
 
 // command returns the store's command for a request, as packages etcdclient and service make it.
 func command(r election.Request, ttl Time) []byte {
-	lease, key := store.Lease(r.Lease), []byte(election.Key(r.Election, r.Lease))
-	switch get := (store.Op{Range: &store.Range{Key: key}}); r.Kind {
+	lease, key := store.Lease(r.Lease), []byte(r.Key())
+	put := store.Op{Put: &store.Put{Key: key, Value: []byte(r.Value), Lease: lease}}
+	ifCreated := []store.Compare{{Key: key, Target: store.CompareCreate, Number: r.Token}}
+	switch r.Kind {
 	case election.Grant:
 		return store.EncodeLeaseGrantMillis(nil, &store.LeaseGrantMillis{ID: lease, TTL: store.Time(ttl / millisecond)})
 	case election.Revoke:
 		return store.EncodeLeaseRevoke(nil, &store.LeaseRevoke{ID: lease})
 	case election.Enter:
-		return store.EncodeTxn(nil, &store.Txn{Compares: []store.Compare{{Key: key, Target: store.CompareLease, Number: r.Lease}},
-			Then: []store.Op{get}, Else: []store.Op{{Put: &store.Put{Key: key, Value: []byte(r.Value), Lease: lease}}, get}})
+		start, end := election.KeysOf(r.Election, r.Lease)
+		get := store.Op{Range: &store.Range{Key: []byte(start), End: []byte(end)}}
+		return store.EncodeTxn(nil, &store.Txn{Compares: []store.Compare{{Key: []byte(start), End: []byte(end), Target: store.CompareLease, Number: r.Lease}},
+			Then: []store.Op{get}, Else: []store.Op{put, get}})
+	case election.Knock:
+		return store.EncodeTxn(nil, &store.Txn{Compares: ifCreated, Then: []store.Op{put}})
 	}
-	return store.EncodeTxn(nil, &store.Txn{Compares: []store.Compare{{Key: key, Target: store.CompareCreate, Number: r.Token}},
-		Then: []store.Op{{DeleteRange: &store.DeleteRange{Key: key}}}})
+	return store.EncodeTxn(nil, &store.Txn{Compares: ifCreated, Then: []store.Op{{DeleteRange: &store.DeleteRange{Key: key}}}})
 }

@@ -62,22 +62,25 @@ func (s *model) attempt(st *steward, r election.Request, repeated bool) {
 func (s *model) execute(r election.Request) election.Answer {
 	a := election.Answer{Request: r}
 	_, exists := s.leases[r.Lease]
-	key := election.Key(r.Election, r.Lease)
+	key := r.Key()
 	switch {
 	case r.Kind == election.Grant:
 		s.lastLease++
 		a.Lease = s.lastLease
 		s.renew(a.Lease)
 	case !exists:
-		a.NoLease = r.Kind != election.Remove
+		a.NoLease = r.Kind != election.Remove && r.Kind != election.Knock
 	case r.Kind == election.Renew:
 		s.renew(r.Lease)
 	case r.Kind == election.Revoke:
 		s.revoke(r.Lease)
 	case r.Kind == election.Remove:
 		s.remove(r.Election, func(c election.Candidate) bool { return c.Key == key && c.Token == r.Token })
+	case r.Kind == election.Knock:
+		s.knock(r)
 	default:
-		a.Token = s.enter(r.Election, election.Candidate{Key: key, Value: r.Value, Lease: r.Lease})
+		c := s.enter(r.Election, election.Candidate{Key: key, Value: r.Value, Lease: r.Lease, Version: 1})
+		a.Token, a.Rank = c.Token, election.RankOf(c.Key)
 	}
 	return a
 }
@@ -100,15 +103,24 @@ func (s *model) revoke(lease int64) {
 	}
 }
 
-func (s *model) enter(name string, c election.Candidate) (token int64) {
+func (s *model) enter(name string, c election.Candidate) election.Candidate {
+	start, end := election.KeysOf(name, c.Lease)
 	for _, old := range s.queues[name] {
-		if old.Key == c.Key {
-			return old.Token
+		if start <= old.Key && old.Key < end {
+			return old
 		}
 	}
 	c.Token = s.revision + 1
 	s.change(name, append(slices.Clone(s.queues[name]), c))
-	return c.Token
+	return c
+}
+
+func (s *model) knock(r election.Request) {
+	queue := slices.Clone(s.queues[r.Election])
+	if at := slices.IndexFunc(queue, func(c election.Candidate) bool { return c.Key == r.Key() && c.Token == r.Token }); at >= 0 {
+		queue[at].Version++
+		s.change(r.Election, queue)
+	}
 }
 
 func (s *model) remove(name string, which func(election.Candidate) bool) {

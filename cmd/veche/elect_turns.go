@@ -1,0 +1,47 @@
+package main
+
+import (
+	"slices"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"veche/internal/cli"
+	"veche/internal/election"
+)
+
+// declareTurns declares the flags that say when it is a candidate's turn.
+func (e *electCall) declareTurns(fs *pflag.FlagSet) {
+	fs.Int64Var(&e.Rank.Priority, "priority", 0, "pass candidates with a lower --priority, and give way to those with a higher one; 0 or more (default: keep the place in the queue)")
+	fs.BoolVar(&e.Rank.Spread, "spread", false, "among candidates with this flag and equal priority, give way to one whose --name leads fewer elections")
+	fs.StringVar(&e.Board, "spread-group", "veche-spread", "with --spread: the group in which the masters of commands are counted")
+	fs.DurationVar(&e.command.CrashPause, "crash-pause", 0, "if the command fails, leave the queue for this time instead of exiting")
+	fs.DurationVar(&e.command.OncePer, "once-per", 0, "like --once, but exit with 0 if any machine has claimed the present period of this length, as for cron")
+}
+
+func (e *electCall) checkTurns(fs *pflag.FlagSet) error {
+	c, forCommands := &e.command, []string{"spread-group", "crash-pause", "once-per"}
+	c.Once, c.Began = c.Once || c.OncePer != 0, time.Now()
+	e.Rank.Ranked = e.Rank.Spread || fs.Changed("priority")
+	switch at := slices.IndexFunc(forCommands, fs.Changed); {
+	case e.stdio && at >= 0:
+		return cli.Usagef("--%s is for a command, and cannot be combined with --stdio", forCommands[at])
+	case e.Rank.Priority < 0:
+		return cli.Usagef("--priority is %d; it must be 0 or more", e.Rank.Priority)
+	case fs.Changed("crash-pause") && c.CrashPause <= 0:
+		return cli.Usagef("--crash-pause must be a positive time, like 5s")
+	case fs.Changed("once-per") && (c.OncePer < time.Second || c.OncePer%time.Second != 0):
+		return cli.Usagef("--once-per is %v; it must be whole seconds, like 1m or 24h", c.OncePer)
+	case c.Once && c.CrashPause != 0:
+		return cli.Usagef("--crash-pause would run the command again, which --once and --once-per forbid")
+	case c.Once && e.Rank.Spread:
+		return cli.Usagef("--spread would move the command, but with --once or --once-per a master never gives way")
+	case fs.Changed("spread-group") && !e.Rank.Spread:
+		return cli.Usagef("--spread-group needs --spread")
+	case !e.Rank.Spread || e.stdio:
+		e.Board = ""
+	case e.Board == c.Election || election.Check(e.Board, "") != nil:
+		return cli.Usagef("--spread-group must have 1 to %d bytes, and differ from the name of the election", election.NameMax)
+	}
+	return nil
+}

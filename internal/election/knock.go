@@ -1,0 +1,149 @@
+package election
+
+import "slices"
+
+// The oldest key stays the master. So a preferred candidate gets ahead only if the others make way:
+//
+//  1. It knocks, by writing its key again. That proves that it lives.
+//  2. Less preferred candidates that wait before it see the knock, and queue again.
+//  3. Once it is second, it knocks again. The master sees that, and stops its own term.
+//
+// Nobody acts on a knock later, and nobody touches another's key. A knock that is lost or ignored
+// therefore costs only time, and is repeated after ever longer pauses.
+
+// ground is why a candidate may knock.
+type ground uint8
+
+const (
+	noGround   ground = iota
+	byPriority        // it outranks a candidate that can make way for it
+	byLoad            // all before it spread and have its priority, so it may knock if it has fewer terms; see spread.go
+)
+
+// groundAt returns the ground of the candidate at a place. A master does not give way while another
+// candidate is between them, since that one would be elected.
+func groundAt(queue []Candidate, at int) ground {
+	own := RankOf(queue[at].Key)
+	level := own.Spread && at > 0
+	for place, c := range queue[:at] {
+		r := RankOf(c.Key)
+		if r.Ranked && r.Priority < own.Priority && (place > 0 || at == 1) {
+			return byPriority
+		}
+		level = level && r == own
+	}
+	if level {
+		return byLoad
+	}
+	return noGround
+}
+
+// standing is where the key of a ranked seat is, and what it has knocked.
+type standing struct {
+	place  int    // in the queue that was seen last; 0 also if the key is not in it
+	ground ground // of the own key
+	asked  ground // of the second key, if that has knocked since the last step
+
+	knocking    bool // a knock is under way
+	far         bool // the latest one was made from beyond the second place
+	pause, next Time // until it may knock again
+}
+
+// hear records a queue in which the own key is at a place, or -1, and makes way for those that have knocked.
+func (e *seat) hear(queue []Candidate, at int) {
+	k, before := &e.key, e.queue
+	if len(before) < 2 || len(queue) < 2 || before[1].Token != queue[1].Token {
+		k.asked = noGround
+	}
+	e.queue, k.place, k.ground = queue, max(at, 0), noGround
+	if at < 0 || !e.rank.Ranked {
+		return
+	}
+	k.ground = groundAt(queue, at)
+	for i := at + 1; i < len(queue); i++ {
+		if !hasKnocked(before, queue[i]) {
+			continue
+		}
+		switch g := groundAt(queue, i); {
+		case at == 0 && i == 1:
+			k.asked = g
+		case at > 0 && (g == byLoad || (g == byPriority && RankOf(queue[i].Key).Priority > e.rank.Priority)):
+			k.spent = max(k.spent, queue[at].Token)
+		}
+	}
+}
+
+// hasKnocked reports whether a key was written again since an earlier state of its queue.
+func hasKnocked(before []Candidate, c Candidate) bool {
+	return c.Version > 1 && !slices.ContainsFunc(before, func(b Candidate) bool { return b.Token == c.Token && b.Version == c.Version })
+}
+
+// A yield is a term that was stopped for a preferred candidate.
+type yield struct {
+	election string
+	at       Time
+}
+
+// givesWay reports whether a master stops its term for the second candidate. It does so only
+// YieldsMax times, so that a preferred candidate that keeps crashing cannot keep ending its terms.
+func (s *Steward) givesWay(now Time, e *seat) bool {
+	if e.key.asked == noGround || !e.leads() || s.cfg.Firm {
+		return false
+	}
+	if e.key.asked == byLoad && s.board == nil && !s.loads().uneven(s.lease.id, e.queue[1].Lease) {
+		return false
+	}
+	s.yields = slices.DeleteFunc(s.yields, func(y yield) bool { return now >= y.at+YieldsPeriod })
+	earlier := 0
+	for _, y := range s.yields {
+		if y.election == e.name {
+			earlier++
+		}
+	}
+	if earlier >= YieldsMax {
+		s.notify(Notice{Kind: Stayed, Election: e.name, Token: e.term.token})
+		return false
+	}
+	s.yields = append(s.yields, yield{e.name, now})
+	return true
+}
+
+// waits reports whether a seat's key is known to be in its queue, and is meant to stay there.
+func (e *seat) waits() bool {
+	token := e.key.token()
+	return e.role == candidate && e.term == nil && token == e.key.seen.Token && token > e.key.spent
+}
+
+// stepKnocks knocks wherever this steward is preferred.
+func (s *Steward) stepKnocks(now Time) {
+	spreads := false
+	for _, e := range s.seats {
+		switch k := &e.key; {
+		case k.ground == byLoad:
+			spreads = true
+		case k.ground == byPriority:
+			s.knock(now, e)
+		case k.seen.Token != 0:
+			k.pause, k.next = 0, 0
+		}
+	}
+	if s.board == nil {
+		s.stepSpread(now, spreads)
+	}
+}
+
+// knock sends a knock if one is due. It vouches for the application too, so that must have just asked.
+func (s *Steward) knock(now Time, e *seat) {
+	k := &e.key
+	switch {
+	case k.knocking || !e.waits() || s.ending(now) || (!s.cfg.Command && now > s.asked+2*s.cfg.AskEvery()):
+		return
+	case k.far && k.place == 1:
+	case s.due(now, k.next):
+		k.pause = max(s.cfg.TTL/2, min(2*k.pause, knockPauseMax))
+	default:
+		return
+	}
+	k.knocking, k.far, k.next = true, k.place > 1, now+k.pause
+	s.request(Request{Kind: Knock, Lease: s.lease.id, Election: e.name, Value: e.value, Rank: e.rank, Token: k.seen.Token})
+}

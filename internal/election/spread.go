@@ -1,0 +1,90 @@
+package election
+
+// loads is how many spread elections each lease leads, among those in which a steward takes part.
+// The steward's own figure is thus exact, and no other is too high.
+type loads map[int64]int
+
+// uneven reports whether moving a term from one lease to another makes their loads more alike.
+func (l loads) uneven(from, to int64) bool { return l[from] >= l[to]+2 }
+
+// loads counts a term that this steward is giving up for its successor.
+func (s *Steward) loads() loads {
+	l := loads{}
+	for _, e := range s.seats {
+		if !e.rank.Spread || len(e.queue) == 0 {
+			continue
+		}
+		leader := e.queue[0]
+		if leader.Lease == s.lease.id && !e.leads() && !e.waits() && len(e.queue) > 1 {
+			leader = e.queue[1]
+		}
+		l[leader.Lease]++
+	}
+	return l
+}
+
+// leads reports whether a seat has a term that is not to end.
+func (e *seat) leads() bool { return e.term != nil && e.term.why == "" }
+
+// claim is a steward's attempt to take over a term of a busier one. It makes one at a time.
+type claim struct {
+	since Time // when the loads became uneven; 0 while they are not
+	seat  *seat
+	from  int64 // the token of the master
+	until Time  // when it gives up
+}
+
+// lasting reports whether the loads have been uneven for half a TTL. They are so for a moment whenever
+// an application enters or leaves its elections one by one.
+func (s *Steward) lasting(now Time, uneven bool) bool {
+	if !uneven {
+		s.claim.since = 0
+	} else if s.claim.since == 0 {
+		s.claim.since = now
+	}
+	return uneven && s.due(now, s.claim.since+s.cfg.TTL/2)
+}
+
+func (s *Steward) beginClaim(now Time, e *seat) {
+	s.claim.seat, s.claim.from, s.claim.until = e, e.queue[0].Token, now+s.cfg.TTL/2
+}
+
+// pursueClaim knocks for the claim, and reports whether that is still open.
+func (s *Steward) pursueClaim(now Time) bool {
+	c := &s.claim
+	if e := c.seat; e == nil || e.key.ground != byLoad || !e.waits() || e.queue[0].Token != c.from || s.due(now, c.until) {
+		c.seat = nil
+		return false
+	}
+	s.knock(now, c.seat)
+	return true
+}
+
+// stepSpread claims a term of the busiest steward, if that has at least two more than this one.
+// Each such move lowers the sum of the squares of the loads, so the moves come to an end.
+func (s *Steward) stepSpread(now Time, spreads bool) {
+	if !spreads {
+		s.claim = claim{}
+		return
+	}
+	if s.pursueClaim(now) {
+		return
+	}
+	var best *seat
+	l, uneven := s.loads(), false
+	for i := range s.seats { // stewards begin at different seats, so that they seldom claim the same one
+		switch e := s.seats[(uint64(i)+uint64(s.lease.id))%uint64(len(s.seats))]; {
+		case e.key.ground != byLoad || !e.waits():
+		case !l.uneven(e.queue[0].Lease, s.lease.id):
+			e.key.pause, e.key.next = 0, 0
+		default:
+			if uneven = true; s.due(now, e.key.next) && (best == nil || l[e.queue[0].Lease] > l[best.queue[0].Lease]) {
+				best = e
+			}
+		}
+	}
+	if s.lasting(now, uneven) && best != nil {
+		s.beginClaim(now, best)
+		s.pursueClaim(now)
+	}
+}
