@@ -2,7 +2,6 @@ package terms
 
 import (
 	"slices"
-	"strconv"
 
 	"veche/internal/election"
 )
@@ -10,8 +9,8 @@ import (
 // app is an application that does its duties of docs/elect-protocol.md, but whose jobs may be slow to end.
 type app struct {
 	process
-	machine int
-	value   string
+	profile
+	machine int              // its place in world.apps
 	known   election.Known   // from its latest known line
 	tokens  map[string]int64 // of its latest terms
 	wants   map[string]bool
@@ -39,8 +38,8 @@ type link struct {
 }
 
 func (w *world) startApp(machine int) *app {
-	a := &app{process: process{w: w, clock: w.newClock()}, machine: machine, tokens: map[string]int64{}, value: "m" + strconv.Itoa(machine), wants: map[string]bool{}}
-	for _, name := range names {
+	a := &app{process: process{w: w, clock: w.newClock()}, machine: machine, tokens: map[string]int64{}, profile: w.profiles[machine], wants: map[string]bool{}}
+	for _, name := range a.names {
 		a.wants[name] = true
 	}
 	a.connect()
@@ -52,7 +51,7 @@ func (w *world) startApp(machine int) *app {
 func (a *app) connect() {
 	l := &link{app: a, holder: election.Holder{Grace: a.w.cfg.Grace}, output: pipe{to: &a.process}}
 	a.link, l.steward = l, a.w.startSteward(l)
-	for _, name := range names {
+	for _, name := range a.names {
 		a.campaign(name)
 	}
 }
@@ -60,7 +59,8 @@ func (a *app) connect() {
 // campaign enters a queue if that is wanted, unless a job from an earlier steward still runs.
 func (a *app) campaign(name string) {
 	if a.wants[name] && !slices.ContainsFunc(a.jobs, func(j *job) bool { return j.Election == name && j.link != a.link }) {
-		a.link.send(func(s *election.Steward) { _ = s.Campaign(name, a.value) }) // a repeat is refused
+		rank := a.nextRank()
+		a.link.send(func(s *election.Steward) { _ = s.Compete(name, a.value, rank) }) // a repeat is refused
 	}
 }
 

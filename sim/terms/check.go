@@ -1,6 +1,7 @@
 package terms
 
 import (
+	"fmt"
 	"slices"
 
 	"veche/internal/election"
@@ -54,10 +55,10 @@ func (w *world) checkStart(j *job) {
 	own[j.Election], w.started[j.Election] = j.Token, max(j.Token, w.started[j.Election])
 }
 
-// checkProgress checks that exactly the applications that run and want to are in each queue, and
+// progress checks that exactly the applications that run and want to are in each queue, and
 // that the first of them has a valid term.
-func (w *world) checkProgress() {
-	for _, name := range names {
+func (w *world) progress() error {
+	for _, name := range w.names {
 		var want, got []string
 		masters := 0
 		for _, a := range w.apps {
@@ -72,8 +73,10 @@ func (w *world) checkProgress() {
 		for _, c := range w.service.queue(name) {
 			got = append(got, c.Value)
 		}
+		slices.Sort(want)
 		if slices.Sort(got); !slices.Equal(got, want) || masters != min(1, len(want)) {
-			w.failf("long after the last fault, election %s has %d masters and the candidates %v instead of %v", name, masters, got, want)
+			return fmt.Errorf("long after the last fault, election %s has %d masters and the candidates %v instead of %v", name, masters, got, want)
 		}
 	}
+	return nil
 }

@@ -139,7 +139,7 @@ func (k *client) push(s *server) {
 	v := viewOf(s.store)
 	h := election.Header{Endpoint: slices.Index(k.endpoints, s.m), Cluster: lineage.Number(s.status.Cluster), Revision: v.revision}
 	k.steward.watch.send(k.way(s)+s.w.delay(), func() {
-		if k.watched == s && v.revision > k.steward.views[names[0]].revision && k.check(s, h) {
+		if k.watched == s && v.revision > k.steward.views[s.w.names[0]].revision && k.check(s, h) {
 			k.fresh.Reached(v.revision)
 			k.show(v)
 		}
@@ -147,7 +147,7 @@ func (k *client) push(s *server) {
 }
 
 func (k *client) show(v view) {
-	for _, name := range names {
+	for _, name := range k.c.w.names {
 		k.steward.see(name, v)
 	}
 }

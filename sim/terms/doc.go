@@ -12,6 +12,8 @@
 // invalid term stays so, that tokens increase, that no old view passes for current, and that the
 // queues move once the faults stop.
 //
+// With ranks (ranks.go), candidates also have priorities and spread their elections.
+//
 // A third kind of run has only leases on a cluster (tenants.go). It checks the rules of package lapse
 // without any margin: no lease ends early, one at rest adds no entries, and elections keep none alive.
 //

@@ -10,7 +10,7 @@ func (w *world) fault() {
 	if w.at(w.now+w.upTo(80), w.fault); w.calm {
 		return
 	}
-	m := w.rand.IntN(machines)
+	m := w.rand.IntN(len(w.apps))
 	a := w.apps[m]
 	s := a.link.steward
 	if a.dead {
@@ -43,7 +43,7 @@ func (w *world) fault() {
 		s.run(w.now, func() { s.rules.SetFit(false); s.step() })
 		s.run(max(w.now, s.until)+1+w.upTo(50), func() { s.rules.SetFit(true); s.step() })
 	case 10, 11:
-		name := names[w.rand.IntN(len(names))]
+		name := a.names[w.rand.IntN(len(a.names))]
 		a.run(w.now, func() { a.toggle(name) })
 		if w.chance(3) { // and back, while its watches lag
 			s.watch.send(w.upTo(100), func() {})
@@ -75,4 +75,4 @@ func (w *world) recoverAll() {
 }
 
 // lastFault freezes one application for good, while its steward runs.
-func (w *world) lastFault() { w.apps[w.rand.IntN(machines)].until = election.Never }
+func (w *world) lastFault() { w.apps[w.rand.IntN(len(w.apps))].until = election.Never }

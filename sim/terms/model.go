@@ -98,7 +98,7 @@ func (s *model) renew(lease int64) {
 
 func (s *model) revoke(lease int64) {
 	delete(s.leases, lease)
-	for _, name := range names {
+	for _, name := range append(slices.Clip(s.w.names), board) {
 		s.remove(name, func(c election.Candidate) bool { return c.Lease == lease })
 	}
 }
@@ -141,7 +141,7 @@ func (s *model) change(name string, queue []election.Candidate) {
 
 // fault deletes a key, or revokes its lease, as another client might.
 func (s *model) fault() {
-	name := names[s.w.rand.IntN(len(names))]
+	name := s.w.names[s.w.rand.IntN(len(s.w.names))]
 	if len(s.queues[name]) == 0 {
 		return
 	}

@@ -13,7 +13,8 @@ type steward struct {
 	observes bool // the application does, so the watches outlast its campaigns
 	views    map[string]view
 	lost     map[int64]bool // leases
-	client   *client        // nil with the model
+	yields   map[string][]Time
+	client   *client // nil with the model
 	told     election.Known
 	cutOff   Time // until when it does not reach the service
 }
@@ -21,7 +22,11 @@ type steward struct {
 func (w *world) startSteward(l *link) *steward {
 	s := &steward{process: process{w: w, clock: w.newClock()}, link: l, watched: map[string]bool{}, views: map[string]view{}, lost: map[int64]bool{}}
 	s.input.to, s.watch.to = &s.process, &s.process
-	s.rules = election.NewSteward(s.now(), w.cfg)
+	cfg := w.cfg
+	if l.app.onBoard {
+		cfg.Board, cfg.Machine = board, l.app.value
+	}
+	s.rules, s.yields = election.NewSteward(s.now(), cfg), map[string][]Time{}
 	w.service.attach(s)
 	return s
 }
@@ -41,6 +46,11 @@ func (s *steward) step() {
 		switch n.Kind {
 		case election.Elected, election.Stopped:
 			s.link.write(func() { s.link.notice(n) })
+			if n.Why == election.Yielded {
+				s.checkYield(n.Election)
+			}
+		case election.Stayed:
+			s.w.result["stayed"]++
 		case election.Watch, election.Unwatch:
 			s.watched[n.Election] = n.Kind == election.Watch
 			if _, seen := s.views[n.Election]; seen && s.observes {
@@ -57,7 +67,9 @@ func (s *steward) step() {
 		}
 	}
 	for _, r := range out.Requests {
-		s.w.service.send(s, r)
+		if s.w.service.send(s, r); r.Kind == election.Knock {
+			s.w.result["knock"]++
+		}
 	}
 	s.wake(out.Wake, s.step)
 	if s.rules.Finished() {

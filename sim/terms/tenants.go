@@ -1,8 +1,6 @@
 package terms
 
 import (
-	"math/rand/v2"
-
 	"veche/internal/election"
 	"veche/store"
 )
@@ -32,7 +30,7 @@ type tenant struct {
 
 // runTenants simulates one seed with tenants on separate servers.
 func runTenants(seed uint64) (Result, error) {
-	w := &world{rand: rand.New(rand.NewPCG(seed, 0)), result: Result{}}
+	w := newWorld(seed)
 	w.cfg.TTL = []Time{500, 1000, 2000}[w.rand.IntN(3)] * millisecond
 	c := w.foundCluster(separate)
 	for range tenantsAtOnce {

@@ -15,7 +15,7 @@ var (
 	only      = flag.Uint64("seed", 0, "run only this seed")
 )
 
-func runOnRaft(seed uint64) (Result, error) { return run(seed, true) }
+func runOnRaft(seed uint64) (Result, error) { return run(seed, true, false) }
 
 // simulate runs seeds until there were enough terms or leases, and requires that some things have occurred.
 func simulate(t *testing.T, run func(uint64) (Result, error), unit string, wanted int, occurred ...string) {
@@ -65,8 +65,8 @@ func TestLeases_KeepTheirWord(t *testing.T) {
 
 func TestTerms_ASeedRepeats(t *testing.T) {
 	for _, onRaft := range []bool{false, true} {
-		first, _ := run(7, onRaft)
-		if second, _ := run(7, onRaft); first["term"] == 0 || !maps.Equal(first, second) {
+		first, _ := run(7, onRaft, true)
+		if second, _ := run(7, onRaft, true); first["term"] == 0 || !maps.Equal(first, second) {
 			t.Errorf("got %v, then %v", first, second)
 		}
 	}

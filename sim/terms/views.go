@@ -54,7 +54,7 @@ func (k *client) checkView() {
 	c, st := k.c, k.steward
 	w, home, revision := c.w, c.home, c.latest.revision
 	st.run(w.now+w.cfg.TTL*1000/slowest, func() {
-		switch seen := st.views[names[0]].revision; {
+		switch seen := st.views[w.names[0]].revision; {
 		case !k.fresh.Current(st.now()):
 			w.result["stale"]++
 		case seen < revision && home == c.home && !w.setBack && w.now >= c.machines[st.link.app.machine].excusedUntil:

@@ -4,6 +4,7 @@ import (
 	"container/heap"
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 
 	"veche/internal/election"
 )
@@ -20,9 +21,6 @@ const (
 	// slowest is the rate of the slowest clock, per thousand of the fastest.
 	slowest = 901
 )
-
-// names are the elections of a run.
-var names = []string{"a", "b"}
 
 // Result counts what has occurred in a run: "term" for each job that started, and the reason of
 // each release, among others.
@@ -51,19 +49,25 @@ type world struct {
 	over    bool // there are none any more
 	setBack bool // the cluster has gone back, so tokens rise only for each application
 
-	service service
-	apps    []*app // one for each machine
-	started map[string]int64
-	result  Result
-	err     error
+	service  service
+	names    []string // of the elections
+	profiles []profile
+	apps     []*app // one for each profile
+	started  map[string]int64
+	result   Result
+	err      error
 }
 
 // Run simulates one seed with the model, and returns the first broken invariant.
-func Run(seed uint64) (Result, error) { return run(seed, false) }
+func Run(seed uint64) (Result, error) { return run(seed, false, false) }
 
-// run is Run with a cluster or with the model.
-func run(seed uint64, onRaft bool) (Result, error) {
-	w := &world{rand: rand.New(rand.NewPCG(seed, 0)), started: map[string]int64{}, result: Result{}}
+func newWorld(seed uint64) *world {
+	return &world{rand: rand.New(rand.NewPCG(seed, 0)), names: []string{"a", "b"}, started: map[string]int64{}, result: Result{}}
+}
+
+// run is Run with a cluster or with the model, and with or without ranks.
+func run(seed uint64, onRaft, ranked bool) (Result, error) {
+	w := newWorld(seed)
 	ttls := []Time{500, 2000, 10_000}
 	if onRaft {
 		ttls = []Time{500, 1000, 2000} // a longer one would only add heartbeats
@@ -74,15 +78,23 @@ func run(seed uint64, onRaft bool) (Result, error) {
 	} else {
 		w.service = w.newModel()
 	}
+	var p profile
+	if ranked {
+		p = w.drawRanks(onRaft)
+	}
 	for m := range machines {
-		w.apps = append(w.apps, w.startApp(m))
+		p.value = "m" + strconv.Itoa(m)
+		w.addMachine(p)
 	}
 	w.fault()
 	w.runUntil(faultTTLs * ttl)
 	w.recoverAll()
 	w.lastFault()
 	w.runUntil(w.now + calmTTLs*ttl)
-	w.checkProgress()
+	for limit := w.now + 2*ttl; ranked && w.now < limit && w.progress() != nil; { // a term may just be moving
+		w.runUntil(w.now + ttl/10)
+	}
+	w.failed(w.progress())
 	return w.result, w.err
 }
 

@@ -1,0 +1,236 @@
+package terms
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"testing"
+
+	"veche/internal/election"
+	"veche/internal/testenv"
+)
+
+// Goal: priorities and spreading break no guarantee, and a master gives way only as the rules allow.
+// Method: simulate all faults with ranks that are drawn anew for each campaign, and with spreading of both kinds.
+func TestRanks_NeverTwo(t *testing.T) {
+	simulate(t, func(seed uint64) (Result, error) { return run(seed, false, true) }, "term", *terms,
+		"yielded", "stayed", "knock", "overdue", "expiry", "repeated", "deleted", "lapsed")
+}
+
+func TestRanks_NeverTwoOnRaft(t *testing.T) {
+	simulate(t, func(seed uint64) (Result, error) { return run(seed, true, true) }, "term", *raftTerms, "yielded", "knock", "lapsed", "repeated")
+}
+
+// A story is a run without random faults.
+type story struct {
+	*world
+	t *testing.T
+}
+
+// stories tells a story with several seeds, which vary the delays and the clocks.
+func stories(t *testing.T, seeds uint64, elections int, tell func(s story)) {
+	for i := range seeds {
+		seed := testenv.Seed(t)<<20 + i
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
+			w := newWorld(seed)
+			w.cfg, w.names, w.calm = election.Config{TTL: 2000 * millisecond, Grace: 200 * millisecond}, numbered(elections), true
+			w.service = w.newModel()
+			tell(story{w, t})
+		})
+	}
+}
+
+func priority(n int64) election.Rank { return election.Rank{Ranked: true, Priority: n} }
+
+// wait lets some TTLs pass.
+func (s story) wait(ttls Time) {
+	s.t.Helper()
+	if s.runUntil(s.now + ttls*s.cfg.TTL); s.err != nil {
+		s.t.Fatal(s.err)
+	}
+}
+
+// add starts a machine, and lets it enter its queues.
+func (s story) add(value string, rank election.Rank) []int {
+	defer s.wait(1)
+	return s.addMachine(profile{value: value, rank: rank})
+}
+
+// kill ends the applications of a machine. Their stewards notice, unless the machine is lost.
+func (s story) kill(places []int, lost bool) {
+	for _, m := range places {
+		st := s.apps[m].link.steward
+		if s.apps[m].dead = true; lost {
+			st.end()
+		} else {
+			st.run(s.now, func() { st.rules.Died(); st.step() })
+		}
+	}
+}
+
+func (s story) revive(places []int) {
+	for _, m := range places {
+		s.apps[m] = s.startApp(m)
+	}
+}
+
+// expectRest checks the numbers of terms of the machines, in ascending order, and that nothing is written any more.
+func (s story) expectRest(want ...int) {
+	s.t.Helper()
+	revision, terms := s.service.(*model).revision, map[string]int{}
+	s.wait(5)
+	if err := s.progress(); err != nil {
+		s.t.Fatal(err)
+	}
+	for _, a := range s.apps {
+		if !a.dead {
+			terms[a.value] += len(a.jobs)
+		}
+	}
+	if got := slices.Sorted(maps.Values(terms)); !slices.Equal(got, want) || s.service.(*model).revision != revision {
+		s.t.Fatalf("the terms are %v, and there were %d writes at rest", terms, s.service.(*model).revision-revision)
+	}
+}
+
+func (s story) master() string { return s.service.queue(s.names[0])[0].Value }
+
+// Goal: spread elections are shared evenly, also after a machine has returned, with hardly more moves than that needs.
+func TestSpread_EvensOut(t *testing.T) {
+	for name, c := range map[string]struct {
+		onBoard bool
+		seeds   uint64
+		each    int
+		spare   int // moves; a command cannot tell whether a busier machine has a term for its own
+	}{"applications": {false, 4, 20, 0}, "commands": {true, 2, 6, 3}} {
+		t.Run(name, func(t *testing.T) {
+			stories(t, c.seeds, 3*c.each, func(s story) {
+				var places [][]int
+				for _, value := range []string{"a", "b", "c"} {
+					places = append(places, s.addMachine(profile{value: value, rank: spread, onBoard: c.onBoard}))
+					s.runUntil(s.now + s.upTo(20))
+				}
+				s.wait(5)
+				s.expectRest(c.each, c.each, c.each)
+				for round := range 4 {
+					victim := places[s.rand.IntN(len(places))]
+					s.kill(victim, round%2 == 0)
+					s.wait(5)
+					s.expectRest(c.each*3/2, c.each*3/2)
+					before := s.result["term"]
+					s.revive(victim)
+					s.wait(5)
+					if s.expectRest(c.each, c.each, c.each); s.result["term"]-before > c.each+c.spare {
+						s.t.Fatalf("%d terms have moved, and %d had to", s.result["term"]-before, c.each)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestRanks_AnOddLoadRests(t *testing.T) {
+	stories(t, 2, 5, func(s story) {
+		s.add("a", spread)
+		s.add("b", spread)
+		if s.expectRest(2, 3); s.result["yielded"] != 2 {
+			s.t.Fatalf("got %v", s.result)
+		}
+	})
+}
+
+// Goal: a deploy with a higher priority moves the master once, in whatever order the nodes are replaced.
+// Method: each new node starts before an old one stops. Without priorities, the same deploy moves it through all old nodes.
+func TestPriority_ADeployMovesTheMasterOnce(t *testing.T) {
+	deploy := func(s story, old, next election.Rank, order []int) (moves int) {
+		var places [][]int
+		for i := range order {
+			places = append(places, s.add("old"+strconv.Itoa(i), old))
+		}
+		for i, victim := range order {
+			s.add("new"+strconv.Itoa(i), next)
+			s.kill(places[victim], s.rand.IntN(2) == 0)
+			s.wait(2)
+		}
+		s.expectRest(0, 0, 0, 0, 1)
+		return s.result["term"] - 1
+	}
+	stories(t, 20, 1, func(s story) {
+		if moves := deploy(s, priority(1), priority(2), s.rand.Perm(5)); moves != 1 {
+			s.t.Errorf("the master has moved %d times", moves)
+		}
+	})
+	stories(t, 1, 1, func(s story) {
+		if moves := deploy(s, election.Rank{}, election.Rank{}, []int{0, 1, 2, 3, 4}); moves != 5 {
+			s.t.Errorf("without priorities the master has moved %d times", moves)
+		}
+	})
+}
+
+// Goal: those who wait are sorted, so that the best of them follows a master that dies.
+func TestPriority_SortsTheQueue(t *testing.T) {
+	stories(t, 20, 1, func(s story) {
+		places := map[string][]int{"9": s.add("9", priority(9))}
+		for _, p := range s.rand.Perm(5) {
+			places[strconv.Itoa(p)] = s.addMachine(profile{value: strconv.Itoa(p), rank: priority(int64(p))})
+		}
+		s.wait(10)
+		for next := 4; next >= 0; next-- {
+			s.kill(places[s.master()], false)
+			if s.wait(1); s.master() != strconv.Itoa(next) || s.result["yielded"] != 0 {
+				s.t.Fatalf("%s follows instead of %d, after %d yields", s.master(), next, s.result["yielded"])
+			}
+		}
+	})
+}
+
+// Goal: a candidate without a rank, as of an earlier release or of etcdctl, neither gives way nor profits from a master that does.
+func TestPriority_LeavesTheUnrankedAlone(t *testing.T) {
+	stories(t, 3, 1, func(s story) {
+		first, plain := s.add("first", priority(1)), s.add("plain", election.Rank{})
+		s.add("best", priority(2))
+		s.expectRest(0, 0, 1)
+		s.kill(first, false)
+		s.wait(1)
+		if s.expectRest(0, 1); s.master() != "plain" || s.result["yielded"] != 0 || s.result["knock"] != 0 {
+			s.t.Fatalf("the master is %s after %v", s.master(), s.result)
+		}
+		s.kill(plain, false)
+		s.wait(1)
+		s.expectRest(1)
+	})
+}
+
+// Goal: a master does not give way to a key whose machine is lost. Method: it is lost as soon as it is in the queue.
+func TestPriority_YieldsOnlyToTheLiving(t *testing.T) {
+	stories(t, 5, 1, func(s story) {
+		s.add("old", priority(1))
+		best := s.addMachine(profile{value: "best", rank: priority(2)})
+		for len(s.service.queue(s.names[0])) < 2 {
+			s.runUntil(s.events[0].at)
+		}
+		s.kill(best, true)
+		if s.wait(3); s.result["term"] != 1 {
+			s.t.Fatalf("got %v", s.result)
+		}
+	})
+}
+
+// Goal: a preferred candidate that keeps crashing ends only a few terms, and still takes over once it has settled.
+func TestPriority_YieldsABoundedNumberOfTimes(t *testing.T) {
+	stories(t, 2, 1, func(s story) {
+		s.add("old", priority(1))
+		best := s.add("best", priority(2))
+		for range 20 {
+			s.kill(best, false)
+			s.revive(best)
+			s.wait(1)
+		}
+		if s.result["yielded"] != election.YieldsMax || s.master() != "old" {
+			s.t.Fatalf("the master is %s after %v", s.master(), s.result)
+		}
+		knocks := s.result["knock"]
+		if s.wait(election.YieldsPeriod / s.cfg.TTL * 12 / 10); s.master() != "best" || s.result["knock"]-knocks > 20 {
+			s.t.Fatalf("the master is %s after %d more knocks", s.master(), s.result["knock"]-knocks)
+		}
+	})
+}
