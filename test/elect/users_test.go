@@ -61,6 +61,12 @@ func TestElect_AsAUser(t *testing.T) {
 		p.log.await("the service refuses", cause)
 	}
 
+	for cause, flag := range map[string]string{"job.claimed": "--once-per=1h", "permission denied": "--spread"} { // their keys are not below job/
+		p := s.elect("job", flag, "--user=app:"+password, "--", "sleep", "600")
+		p.exits(69)
+		p.log.await("veche: ", cause)
+	}
+
 	steward := must(elect.Start(elect.Config{Program: s.veche, Endpoints: s.Endpoints(), User: "app", Password: password, TTL: hang}))
 	defer steward.Close(ctx)
 	done := errors.New("it has led")

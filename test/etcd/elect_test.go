@@ -80,3 +80,34 @@ func TestElect_SharesItsQueueWithEtcdctl(t *testing.T) {
 		})
 	}
 }
+
+// Goal: priorities work on Veche and on etcd, etcdctl observes them, and a master does not give way while etcdctl would be next.
+func TestElect_PrioritiesBesideEtcdctl(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{"veche", "etcd"} {
+		t.Run(kind, func(t *testing.T) {
+			c := start(t, kind)
+			endpoints := "--endpoints=" + strings.Join(c.endpoints, ",")
+			elect := func(name, priority string) talker {
+				return talk(t, built(t).veche, "elect", "job", endpoints, "--ttl=10m", "--name", name, "--priority", priority, "--", "sh", "-c", "echo runs; cat")
+			}
+			low := elect("low", "1")
+			low.await("runs", "-")
+			observer := talk(t, c.etcdctl, endpoints, "elect", "--listen", "job")
+			observer.await("low", "-")
+			plain := talk(t, c.etcdctl, endpoints, "elect", "job", "plain")
+			queue := talk(t, built(t).veche, "elections", "job", endpoints, "--watch")
+			queue.await("plain", "-")
+			elect("middle", "2").await("ahead=2", "runs")
+			high := elect("high", "3")
+			queue.await("plain, high (priority 3), middle (priority 2)", "-")
+
+			if err := plain.Process.Signal(os.Interrupt); err != nil {
+				t.Fatal(err)
+			}
+			high.await("runs", "-")
+			observer.await("high", "plain")
+			queue.await("middle (priority 2), low (priority 1)", "-")
+		})
+	}
+}

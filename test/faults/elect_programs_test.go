@@ -9,6 +9,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"syscall"
@@ -48,15 +49,26 @@ func playApplication(journal, candidate string, flags []string) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	log.Fatal(s.Lead(context.Background(), "job", func(_ context.Context, t elect.Term) error {
-		writeSamples(journal, candidate, strconv.FormatUint(t.Token(), 10), t.Valid)
-		return nil
-	}))
+	lead := func(name, journal string) {
+		log.Fatal(s.Lead(context.Background(), name, func(_ context.Context, t elect.Term) error {
+			writeSamples(journal, candidate, strconv.FormatUint(t.Token(), 10), t.Valid)
+			return nil
+		}))
+	}
+	if slices.Contains(flags, "--spread") {
+		for _, name := range sideElections {
+			go lead(name, name)
+		}
+	}
+	lead("job", journal)
 }
+
+// sideElections give applications that spread something to share.
+var sideElections = []string{"side1", "side2", "side3"}
 
 // writeSamples appends a sample to the journal every 2 ms, until valid returns false.
 func writeSamples(journal, candidate, token string, valid func() bool) {
-	f, err := os.OpenFile(journal, os.O_WRONLY|os.O_APPEND, 0)
+	f, err := os.OpenFile(journal, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -3,8 +3,11 @@
 package faults
 
 import (
+	"bytes"
 	"flag"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -24,8 +27,8 @@ var (
 )
 
 // Goal: whatever fails, no two jobs are valid at once, tokens increase, and a successor runs.
-// Method: four worlds, which between them have both modes, both kinds of job and TLS, suffer one fault
-// after the other. Every job writes down when it is valid, and a judge compares.
+// Method: six worlds, which between them have both modes, both kinds of job, TLS, priorities and spreading,
+// suffer one fault after the other. Every job writes down when it is valid, and a judge compares.
 func TestElect_NeverTwoMasters(t *testing.T) {
 	testenv.Parallel(t)
 	seed, veche := mayRun(t), testenv.Veche(t)
@@ -38,21 +41,49 @@ func TestElect_NeverTwoMasters(t *testing.T) {
 		{"peers_command_tls", setting{peers: true, tls: true, ttl: time.Second}},
 		{"endpoints_stdio_tls", setting{stdio: true, tls: true, ttl: time.Second}},
 		{"peers_stdio", setting{peers: true, stdio: true, ttl: 500 * time.Millisecond}},
+		{"peers_command_priorities", setting{peers: true, ttl: time.Second, priorities: true}},
+		{"endpoints_stdio_spread", setting{stdio: true, ttl: time.Second, spread: true}},
 	} {
 		worlds.Go(func() {
 			t.Run(c.name, func(t *testing.T) {
-				w, faults := newWorld(t, c.setting, veche), c.draw(rand.New(rand.NewPCG(seed, uint64(i))), (*electFaults+i)/4)
+				w, faults := newWorld(t, c.setting, veche), c.draw(rand.New(rand.NewPCG(seed, uint64(i))), (*electFaults+i)/6)
 				for _, fault := range faults {
 					for !w.suffer(fault) {
 						t.Logf("%s: the busy machine had just ended that term; this fault does not count", fault)
 					}
 				}
 				w.master(0)
+				if c.priorities || c.spread {
+					w.judgeRanks()
+				}
 				t.Logf("%d faults, %d terms, no overlap", len(faults), len(w.reigns))
 			})
 		})
 	}
 	worlds.Wait()
+}
+
+// judgeRanks requires that masters have given way, and judges the side elections.
+func (w *world) judgeRanks() {
+	w.await("a master has given way", func() bool {
+		return slices.ContainsFunc(w.candidates, func(s *site) bool {
+			logged, _ := os.ReadFile(s.logs)
+			return strings.Contains(string(logged), "it gave way")
+		})
+	})
+	if !w.spread {
+		return
+	}
+	for _, name := range sideElections {
+		samples, err := os.ReadFile(filepath.Join(w.dir, name))
+		w.must(err)
+		var j judge
+		for line := range strings.Lines(string(samples[:bytes.LastIndexByte(samples, '\n')+1])) {
+			w.must(j.add(line))
+		}
+		w.must(j.verdict())
+		w.t.Logf("%s: %d terms, no overlap", name, len(j.reigns))
+	}
 }
 
 // draw returns n faults, in rounds that have every kind. Without a number the two modes share the

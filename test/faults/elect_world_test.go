@@ -33,6 +33,9 @@ type setting struct {
 	stdio bool // the jobs are applications; otherwise commands
 	tls   bool
 	ttl   time.Duration
+	// With priorities, each candidate is preferred to the one before. With spread, the applications
+	// also share sideElections, each with a journal of its own.
+	priorities, spread bool
 }
 
 // world is three candidates and three voters, each on a machine, and the judge of their samples.
@@ -105,6 +108,12 @@ func (w *world) addSites() []*site {
 func (w *world) candidate(i int, flags []string) []string {
 	self, err := os.Executable()
 	w.must(err)
+	if w.priorities {
+		flags = append(flags, "--priority", strconv.Itoa(i))
+	}
+	if w.spread {
+		flags = append(flags, "--spread")
+	}
 	if w.stdio {
 		return append([]string{self, "application", "journal", strconv.Itoa(i)}, flags...)
 	}
