@@ -13,7 +13,7 @@ import (
 )
 
 // Config holds the settings of a steward. Most are flags of veche elect, and have its defaults.
-// Set one of Endpoints, Peers, PeersDNS and Join.
+// Set one of Endpoints, Peers, PeersDNS, Join and Local.
 type Config struct {
 	// Name is the name of the candidate; by default that of the host.
 	Name string
@@ -23,6 +23,9 @@ type Config struct {
 	Endpoints []string
 	// Peers maps the names of all voters to their peer addresses. The steward is the voter Name.
 	Peers map[string]string
+	// Local holds the elections in the steward's memory, for development and tests. No other process takes
+	// part in them. It is refused beside Endpoints, Peers, PeersDNS and Join.
+	Local bool
 	// Ephemeral says that candidates come and go, and that their data directories may be lost.
 	// docs/ephemeral.md describes that, and the next four settings.
 	Ephemeral bool
@@ -79,6 +82,9 @@ func (c Config) args() []string {
 	}
 	if c.PeersDNS != "" {
 		peers = []string{c.PeersDNS}
+	}
+	if c.Local {
+		args = append(args, "--local")
 	}
 	if c.Ephemeral {
 		args = append(args, "--ephemeral")

@@ -13,6 +13,8 @@
 // see docs/ephemeral.md. Let their readiness probe call [Steward.Ready]. At SIGTERM, call [Steward.Close]
 // before the program exits, so that the steward can hand its vote over.
 //
+// Unit tests set [Config.Local], wait with [Steward.AwaitMaster], and end a term with [Steward.Depose].
+//
 // Start reading with [Start] and [Steward.Lead]. docs/elect-protocol.md describes the lines between
 // the two processes.
 package elect

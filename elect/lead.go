@@ -3,6 +3,7 @@ package elect
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -15,23 +16,13 @@ type Option func(*entry)
 // WithValue sets what observers of this queue see, in place of Config.Value.
 func WithValue(value string) Option { return func(e *entry) { e.value = []string{value} } }
 
-// entry is this process's place in a queue. Steward.mu guards it.
-type entry struct {
-	verb  string // campaign or join
-	name  string
-	value []string // empty for the default
+// WithPriority makes the master of Lead give way to a candidate with a higher priority. Its term then
+// ends like a lost one. n must not be negative. Without WithPriority and WithSpread, a master never gives way.
+func WithPriority(n int64) Option { return func(e *entry) { e.ranked, e.priority = true, n } }
 
-	ctx    context.Context // also ends at Close, and if the steward refuses the entry
-	cancel context.CancelCauseFunc
-	ready  chan struct{} // signals that term has started, or that the group is joined
-	link   *link         // to which the entry was last sent; nil if that refused it
-	term   *term         // nil while it waits
-}
-
-func (e *entry) send(l *link) {
-	e.link = l
-	l.send(append([]string{e.verb, e.name}, e.value...)...)
-}
+// WithSpread makes the master of Lead give way so that the candidates lead about equally many
+// elections. Its term then ends like a lost one.
+func WithSpread() Option { return func(e *entry) { e.ranked, e.spread = true, true } }
 
 // Lead waits until this process is the master of an election, and runs job. If the term is lost, it
 // waits for the next one, and so on, until ctx ends or job returns by itself. Then it leaves the
@@ -42,9 +33,13 @@ func (e *entry) send(l *link) {
 // If the context ends for another reason, the term stays valid until job has returned. Requests that
 // job has sent may arrive later still; use Term.Token or PutIn to guard against that.
 //
+// Calls with the same name get one term each, in the order of their arrival, and no job starts before
+// the previous one has returned. A call that loses its term waits behind the others. A job that calls Lead
+// for its own election gets ErrEntered if it passes its context on, and otherwise waits for itself.
+//
 // If job panics, the term is released before the caller of Lead sees that.
 func (s *Steward) Lead(ctx context.Context, name string, job func(context.Context, Term) error, options ...Option) error {
-	e, err := s.enter(ctx, "campaign", name, options)
+	e, err := s.request(ctx, "campaign", name, options)
 	if err != nil {
 		return err
 	}
@@ -57,6 +52,7 @@ func (s *Steward) Lead(ctx context.Context, name string, job func(context.Contex
 		}
 		t := e.term // once it has started, only this goroutine replaces it
 		if jobCtx := (jobContext{t.ctx, t}); jobCtx.Err() == nil {
+			s.take(t)
 			if err := job(jobCtx, Term{t}); context.Cause(t.ctx) != ErrDeposed {
 				return cmp.Or(err, ctx.Err(), context.Cause(e.ctx))
 			}
@@ -71,7 +67,7 @@ func (s *Steward) Lead(ctx context.Context, name string, job func(context.Contex
 // member is in the group; ctx limits only that wait. The member stays until leave or Close is called
 // or the process dies. After a lost lease it enters again, with a new token.
 func (s *Steward) Join(ctx context.Context, name string, options ...Option) (leave func(), err error) {
-	e, err := s.enter(ctx, "join", name, options)
+	e, err := s.request(ctx, "join", name, options)
 	if err != nil {
 		return nil, err
 	}
@@ -84,53 +80,28 @@ func (s *Steward) Join(ctx context.Context, name string, options ...Option) (lea
 	}
 }
 
-func (s *Steward) enter(ctx context.Context, verb, name string, options []Option) (*entry, error) {
+// request checks the arguments of Lead or Join, and enters the queue.
+func (s *Steward) request(ctx context.Context, verb, name string, options []Option) (*entry, error) {
 	e := &entry{verb: verb, name: name, ready: make(chan struct{}, 1)}
 	for _, option := range options {
 		option(e)
 	}
-	if err := election.Check(name, cmp.Or(e.value...)); err != nil {
+	switch err := election.Check(name, cmp.Or(e.value...)); {
+	case err != nil:
 		return nil, fmt.Errorf("elect: %w", err)
+	case e.ranked && verb == "join":
+		return nil, errors.New("elect: WithPriority and WithSpread are for Lead; a group has no master")
+	case e.priority < 0:
+		return nil, fmt.Errorf("elect: the priority is %d; it must not be negative", e.priority)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case s.closing.Err() != nil:
-		return nil, ErrClosed
-	case s.entries[name] != nil:
-		return nil, ErrEntered
-	case verb == "campaign":
-		s.leads++
-	}
-	e.ctx, e.cancel = context.WithCancelCause(ctx)
-	s.entries[name] = e
-	e.send(s.link)
-	return e, nil
+	return e, s.enter(ctx, e)
 }
 
-// requeue releases a term whose job has ended. A steward that was started meanwhile learns of the
-// campaign only now.
-func (s *Steward) requeue(e *entry) {
+// take records that the job of a term is being called.
+func (s *Steward) take(t *term) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e.term.release(); e.link != s.link {
-		e.send(s.link)
-	}
-}
-
-func (s *Steward) leave(e *entry) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if e.link != nil {
-		e.link.send("withdraw", e.name)
-	}
-	if e.term != nil {
-		e.term.release()
-	}
-	e.cancel(nil)
-	delete(s.entries, e.name)
-	if e.verb == "campaign" {
-		s.leads--
-		s.closeIfIdle()
-	}
+	t.taken = true
+	close(s.taken)
+	s.taken = make(chan struct{})
 }

@@ -96,6 +96,8 @@ func (l *link) handle(verb string, args []string) {
 		l.answerProbe(args[0], UnreadyError(args[1]))
 	case verb == "error" && n >= 3 && args[1] == "ready":
 		l.refuseProbe(args[2], args[0])
+	case verb == "error" && n >= 3 && args[0] == "unknown line" && args[1] == "compete":
+		l.refused(args[1], args[2], StewardError("the program veche is too old for priorities and spreading"))
 	case verb == "error" && n >= 3:
 		l.refused(args[1], args[2], StewardError(args[0]))
 	case verb == "fatal" && n >= 1:
@@ -187,7 +189,7 @@ func (l *link) stop(name string, token int64, why election.Reason) {
 
 func (l *link) refused(verb, arg string, why error) {
 	s := l.steward
-	if e := s.entries[arg]; e != nil && e.verb == verb {
+	if e := s.entries[arg]; e != nil && e.line()[0] == verb {
 		e.link = nil // there is nothing to withdraw
 		e.cancel(why)
 	}

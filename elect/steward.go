@@ -21,7 +21,8 @@ var (
 	ErrDeposed = errors.New("elect: the term has ended")
 	// ErrUnknown means that a write may or may not have taken effect.
 	ErrUnknown = errors.New("elect: the outcome of the write is unknown")
-	// ErrEntered is returned by Lead and Join while another call has the same name in the same Steward.
+	// ErrEntered is returned by Join if the Steward is already in that queue, and by Lead if the Steward
+	// has joined it. Lead also returns it if its context is that of a running job of the same election.
 	ErrEntered = errors.New("elect: this steward is already in that queue")
 	// ErrClosed means that Close has been called.
 	ErrClosed = errors.New("elect: the steward is closed")
@@ -45,11 +46,13 @@ type Steward struct {
 	idle    chan struct{} // closed once all calls of Lead have returned after that
 	ended   chan struct{} // closed once the last process has ended
 
-	mu      sync.Mutex   // guards: link, down, leads, entries, feeds, and all that they refer to
+	mu      sync.Mutex   // guards: link, down, leads, entries, waiting, taken, feeds, and all that they refer to
 	link    *link        // with the latest process
 	down    UnreadyError // why the latest process that has ended did so
 	leads   int          // the running calls of Lead; -1 once idle is closed
 	entries map[string]*entry
+	waiting map[string][]*entry // behind those in entries, oldest first
+	taken   chan struct{}       // closed and replaced when a job is called
 	feeds   map[topic]*feed
 }
 
@@ -64,6 +67,7 @@ func Start(cfg Config) (*Steward, error) {
 		cfg.Stderr = os.Stderr
 	}
 	s := &Steward{cfg: cfg, idle: make(chan struct{}), ended: make(chan struct{}), entries: map[string]*entry{}, feeds: map[topic]*feed{}}
+	s.waiting, s.taken = map[string][]*entry{}, make(chan struct{})
 	s.closing, s.close = context.WithCancel(context.Background())
 	started := make(chan error, 1)
 	go s.supervise(cfg.program(), cfg.args(), started)
@@ -85,8 +89,11 @@ func (s *Steward) Close(ctx context.Context) error {
 	s.mu.Lock()
 	s.close()
 	last := s.link
-	for _, e := range s.entries {
+	for name, e := range s.entries {
 		e.cancel(ErrClosed)
+		for _, next := range s.waiting[name] {
+			next.cancel(ErrClosed)
+		}
 	}
 	s.closeIfIdle()
 	s.mu.Unlock()

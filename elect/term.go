@@ -57,6 +57,7 @@ type term struct {
 
 	ctx     context.Context // the job's; nil until the first promise
 	cancel  context.CancelCauseFunc
+	taken   bool        // the job has been called
 	overdue *time.Timer // nil until the term is deposed
 
 	programs programs
@@ -79,10 +80,13 @@ func (t *term) valid() bool {
 	return false
 }
 
+// running reports whether the job has been called, and the term is not lost.
+func (t *term) running() bool { return t.taken && t.held.Phase == election.Running }
+
 func (t *term) publish() { t.deadline.Store(int64(t.held.Deadline)) }
 
 func (t *term) start() {
-	t.ctx, t.cancel = context.WithCancelCause(t.entry.ctx)
+	t.ctx, t.cancel = context.WithCancelCause(context.WithValue(t.entry.ctx, jobKey{t}, true))
 	wake(t.entry.ready)
 }
 
@@ -120,6 +124,9 @@ func (t *term) release() {
 	t.entry.term = nil
 	t.link.send("done", t.held.Election, strconv.FormatInt(t.held.Token, 10))
 }
+
+// jobKey marks the contexts that derive from that of a term's job.
+type jobKey struct{ term *term }
 
 // jobContext is the context of a job. Err looks at the clock itself, since after a pause the job
 // may run before the timers do.

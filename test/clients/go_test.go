@@ -241,16 +241,9 @@ func (s service) deletedKey(t *testing.T) {
 // closeGivesUp checks that a terminal's signals do not reach the steward, and that a Close whose
 // context ends kills it without releasing the term of a job that still runs.
 func (s service) closeGivesUp(t *testing.T) {
-	script := filepath.Join(t.TempDir(), "veche")
-	syscall.ForkLock.RLock() // a child of another test must not inherit the open file
-	err := os.WriteFile(script, []byte("#!/bin/sh\necho $$ >\"$0.pid\"\nexec '"+s.program+"' \"$@\"\n"), 0o700)
-	syscall.ForkLock.RUnlock()
-	must(t, err)
+	script, latest := recording(t, s.program)
 	a, b := s.start(t, elect.Config{Name: "a", Program: script}), s.start(t, elect.Config{})
-	text, err := os.ReadFile(script + ".pid")
-	must(t, err)
-	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
-	must(t, err)
+	pid := latest()
 	if group, err := syscall.Getpgid(pid); group != pid {
 		t.Errorf("the steward %d is in the process group %d: %v", pid, group, err)
 	}

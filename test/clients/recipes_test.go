@@ -3,13 +3,16 @@
 package clients
 
 import (
+	"os"
+	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 )
 
 // recipes runs every block of docs/recipes.md as it is printed there.
 func (p project) recipes(t *testing.T) {
-	b := p.blocks(t, "../../docs/recipes.md", 8)
+	b := p.blocks(t, "../../docs/recipes.md", 9)
 	follow, put, serve, resolve, lockCommand, lockProgram, worker := b[0], b[1], b[2], b[3], b[4], b[5], b[6]
 	usual := p
 	p.ttl = "30s" // so that a stall of the machine ends no term
@@ -61,6 +64,14 @@ func (p project) recipes(t *testing.T) {
 		a.await("workers (a b|b a)")
 		b.signal(syscall.SIGKILL)
 		a.await("workers a")
+	})
+	t.Run("unit test", func(t *testing.T) {
+		file := filepath.Join(t.TempDir(), "scheduler_test.go")
+		must(t, os.WriteFile(file, []byte(b[8]), 0o600))
+		env := append(os.Environ(), "VECHE_PROGRAM="+p.program)
+		if out := runIn(t, ".", env, "go", "test", "-v", "-count=1", file); !strings.Contains(out, "--- PASS: TestStartsAgain") {
+			t.Error(out)
+		}
 	})
 	t.Run("stale views", func(t *testing.T) {
 		p.startPython(t, worker, "a").await("workers a")

@@ -1,0 +1,131 @@
+package elect
+
+import (
+	"context"
+	"slices"
+	"strconv"
+)
+
+// entry is the wish of one call of Lead or Join for a place in a queue. Steward.mu guards it.
+//
+// A steward has one place in each queue. So one entry of a name is in Steward.entries, and is known to the
+// steward. Later ones are in Steward.waiting until it gives way, which it does only after its job has returned.
+type entry struct {
+	verb  string // campaign or join
+	name  string
+	value []string // empty for the default
+
+	ranked   bool // it has a priority or is spread, and so is sent as compete
+	priority int64
+	spread   bool
+
+	ctx    context.Context // also ends at Close, and if the steward refuses the entry
+	cancel context.CancelCauseFunc
+	ready  chan struct{} // signals that term has started, or that the group is joined
+	link   *link         // to which the entry was last sent; nil if that refused it, or if it is in Steward.waiting
+	term   *term         // nil while it waits
+}
+
+// line returns the line with which the entry enters its queue.
+func (e *entry) line() []string {
+	if !e.ranked {
+		return append([]string{e.verb, e.name}, e.value...)
+	}
+	spread := "0"
+	if e.spread {
+		spread = "1"
+	}
+	return append([]string{"compete", e.name, strconv.FormatInt(e.priority, 10), spread}, e.value...)
+}
+
+func (e *entry) send(l *link) {
+	e.link = l
+	l.send(e.line()...)
+}
+
+// enter gives an entry the steward's place in its queue, or has it wait for that.
+func (s *Steward) enter(ctx context.Context, e *entry) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	first := s.entries[e.name]
+	switch {
+	case s.closing.Err() != nil:
+		return ErrClosed
+	case first != nil && (first.verb == "join" || e.verb == "join"):
+		return ErrEntered
+	case first != nil && first.term != nil && ctx.Value(jobKey{first.term}) != nil:
+		return ErrEntered // the job would wait for itself
+	case e.verb == "campaign":
+		s.leads++
+	}
+	e.ctx, e.cancel = context.WithCancelCause(ctx)
+	if first != nil {
+		s.waiting[e.name] = append(s.waiting[e.name], e)
+		return nil
+	}
+	s.entries[e.name] = e
+	e.send(s.link)
+	return nil
+}
+
+// requeue releases a term whose job has ended, and has the entry wait behind all others. A steward
+// that was started meanwhile learns of the campaign only now.
+func (s *Steward) requeue(e *entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if waiting := s.waiting[e.name]; len(waiting) > 0 {
+		s.waiting[e.name] = append(waiting, e)
+		s.giveWay(e)
+	} else if e.term.release(); e.link != s.link {
+		e.send(s.link)
+	}
+}
+
+func (s *Steward) leave(e *entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.entries[e.name] == e {
+		s.giveWay(e)
+	} else {
+		s.stopWaiting(e)
+	}
+	e.cancel(nil)
+	if e.verb == "campaign" {
+		s.leads--
+		s.closeIfIdle()
+	}
+}
+
+// giveWay releases the term of an entry, and puts the oldest waiting entry in its stead. That one
+// queues behind the other processes, unless the place is unused. If an unused place were given up, a process
+// whose waiters keep running out of time would never reach the front.
+func (s *Steward) giveWay(e *entry) {
+	var heir *entry
+	if waiting := s.waiting[e.name]; len(waiting) > 0 {
+		heir = waiting[0]
+	}
+	switch {
+	case heir != nil && e.term == nil && slices.Equal(heir.line(), e.line()):
+		heir.link = e.link
+	case e.link != nil:
+		e.link.send("withdraw", e.name)
+	}
+	if e.link = nil; e.term != nil {
+		e.term.release()
+	}
+	if heir == nil {
+		delete(s.entries, e.name)
+		return
+	}
+	s.stopWaiting(heir)
+	if s.entries[e.name] = heir; heir.link == nil && heir.ctx.Err() == nil {
+		heir.send(s.link)
+	}
+}
+
+func (s *Steward) stopWaiting(e *entry) {
+	s.waiting[e.name] = slices.DeleteFunc(s.waiting[e.name], func(other *entry) bool { return other == e })
+	if len(s.waiting[e.name]) == 0 {
+		delete(s.waiting, e.name)
+	}
+}
