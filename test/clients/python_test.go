@@ -44,8 +44,20 @@ func TestPython_Installed(t *testing.T) {
 		must(t, err)
 		t.Log(p.run(t, `ENDPOINT="$2" timeout 5m python3 "$1"`, tests, p.endpoint))
 	})
+	for _, file := range []string{"test_locks.py", "test_local.py", "test_fork.py", "test_gevent.py"} {
+		t.Run(file, func(t *testing.T) {
+			tests, err := filepath.Abs(pythonPackage + "/tests/" + file)
+			must(t, err)
+			ports := freeAddresses(t, 2)
+			p.run(t, `ENDPOINT="$2" PEER="$3" CLIENT="$4" timeout 5m python3 "$1"`, tests, p.endpoint, ports[0], ports[1])
+		})
+	}
+	t.Run("unit test of the README", func(t *testing.T) {
+		code := p.blocks(t, pythonPackage+"/README.md", 2)[1]
+		p.run(t, `mkdir unit && cd unit && printf %s "$1" >test_job.py && timeout 5m python3 -m unittest 2>log && grep "Ran 1 test" log || { cat log; false; }`, code)
+	})
 	t.Run("README", func(t *testing.T) {
-		code := p.blocks(t, pythonPackage+"/README.md", 1)[0]
+		code := p.blocks(t, pythonPackage+"/README.md", 2)[0]
 		first := p.startPython(t, code)
 		old, _ := strconv.Atoi(first.await(`master with token (\d+)`))
 		second := p.startPython(t, code)

@@ -7,6 +7,7 @@ instructions, and its exception is raised there.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import faulthandler
 import itertools
 import os
@@ -107,6 +108,40 @@ class Interrupts(unittest.TestCase):
         warnings.filterwarnings("ignore", "coroutine .* was never awaited")
         with start() as steward:
             self.each_instruction(attempt, step=11)
+
+    def test_keyboard_interrupt_strands_no_waiter(self) -> None:
+        """Goal: a thread that is interrupted behind another one, or ahead of it, leaves no trace.
+
+        Method: another thread takes the same lock all the time, and must get it again after each attempt.
+        """
+        terms: list[veche.Term] = []
+        turns, contended = threading.Semaphore(0), []
+
+        def rival() -> None:
+            with contextlib.suppress(veche.Closed):
+                while True:
+                    with steward.lead("contended"):
+                        contended.append(steward._first.state.waiting != {})
+                    turns.release()
+
+        def job() -> None:
+            with steward.lead("contended") as term:
+                terms.append(term)
+
+        def attempt(at: int) -> bool:
+            reached = interrupted(job, at, interrupt)
+            with steward.lead("contended", timeout=60):
+                self.assertEqual([term for term in terms if term.valid()], [])
+                terms.clear()
+                while turns.acquire(blocking=False):
+                    pass
+            self.assertTrue(turns.acquire(timeout=60))
+            return reached
+
+        with start() as steward:
+            threading.Thread(target=rival).start()
+            self.each_instruction(attempt, step=7)
+        self.assertIn(True, contended)
 
     def test_handler_resigns(self) -> None:
         def attempt(at: int) -> bool:

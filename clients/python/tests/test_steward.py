@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import select
 import signal
 import subprocess
 import sys
@@ -53,6 +54,22 @@ class Threads(unittest.TestCase):
             start(program="no-such-program")
         start().close()
         self.assertEqual(os.listdir("/dev/fd"), before)
+
+    def test_failing_thread(self) -> None:
+        """Goal: the start never hangs. Method: break a function that the steward's thread calls."""
+        with mock.patch("select.poll", None), mock.patch("threading.excepthook"):
+            before = set(threading.enumerate())
+            self.assertRaisesRegex(veche.Error, "thread of the steward has failed", start)
+            for thread in set(threading.enumerate()) - before:
+                thread.join()
+
+    def test_without_poll(self) -> None:
+        """Goal: the pipes work as under eventlet. Method: remove select.poll, and fill both."""
+        with mock.patch.dict(vars(select)):
+            del select.poll
+            with start() as steward, steward.lead("select") as term:
+                term.put("select.large", "v" * 200_000)
+                self.assertEqual(next(iter(steward.follow("select.large"))), "v" * 200_000)
 
     def test_wrong_calls(self):
         with start() as steward, steward.lead("calls") as term:
@@ -136,7 +153,7 @@ class Threads(unittest.TestCase):
                 if child == 0:
                     self.assertEqual((term.valid(), term.ended.is_set()), (False, True))
                     self.assertRaises(veche.Deposed, term.put, "key", "value")
-                    self.assertRaises(veche.Closed, steward.lead("other").__enter__)
+                    self.assertRaises(TimeoutError, steward.lead("fork", timeout=0.05).__enter__)
                 else:
                     os.close(reporter)
                     self.assertEqual(os.read(report, 2), b"ok")
@@ -147,7 +164,7 @@ class Threads(unittest.TestCase):
                     await_queue(own, "fork", "a")
                 os.write(reporter, b"ok")
                 signal.pause()
-            self.assertEqual(steward._state.link.process._child.returncode, 0)
+            self.assertEqual(steward._first.state.link.process._child.returncode, 0)
         finally:
             if child == 0:
                 os._exit(1)

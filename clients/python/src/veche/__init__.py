@@ -9,6 +9,7 @@ from ._errors import Closed, Deposed, Error, OutcomeUnknown, Refused
 from ._feed import Feed, Member, View
 from ._queue import Campaign, Membership
 from ._ready import Readiness
+from ._status import Election, Status
 from ._steward import Steward
 from ._term import Term
 
@@ -16,6 +17,7 @@ __all__ = [
     "Campaign",
     "Closed",
     "Deposed",
+    "Election",
     "Error",
     "Feed",
     "Member",
@@ -23,6 +25,7 @@ __all__ = [
     "OutcomeUnknown",
     "Readiness",
     "Refused",
+    "Status",
     "Steward",
     "Term",
     "View",

@@ -19,15 +19,16 @@ class Block:
     and drops the result when the block is over, however that happens.
     """
 
-    _exit: tuple[int, weakref.ref[Any]] | None = None  # the thread and the result of the latest lookup
+    def __init__(self) -> None:
+        self._exits: dict[int, weakref.ref[Any]] = {}  # the result of each thread's latest lookup
 
     def _at_end(self, callback: Callable[[object], object]) -> object:
         """Arrange a callback for the end of the block that is being entered. Keep the result alive.
 
         It does nothing without a `with` statement, as under contextlib.ExitStack.
         """
-        lookup, self._exit = self._exit, None
-        method = lookup[1]() if lookup and lookup[0] == threading.get_ident() else None
+        lookup = self._exits.pop(threading.get_ident(), None)
+        method = lookup() if lookup else None
         return method and weakref.ref(method, callback)
 
 
@@ -39,7 +40,7 @@ class _Exit:
         if block is None:
             return self._method
         bound = functools.partial(self._method, block)  # unlike a function, no traceback refers to it
-        block._exit = threading.get_ident(), weakref.ref(bound)
+        block._exits[threading.get_ident()] = weakref.ref(bound)
         return bound
 
     def __call__(self, *arguments: object) -> object:

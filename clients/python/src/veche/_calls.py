@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import os
 import queue
 import sys
 import threading
@@ -11,6 +12,7 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from ._errors import Closed
+from ._fork import stay_in
 
 T = TypeVar("T")
 
@@ -24,7 +26,7 @@ class Calls:
     """
 
     def __init__(self, lock: threading.RLock) -> None:
-        self._lock = lock
+        self._lock, self._pid = lock, os.getpid()
         self._queue: queue.SimpleQueue[Callable[[], object] | None] = queue.SimpleQueue()
         self._stopped = False
         self._local = threading.local()
@@ -78,5 +80,6 @@ class Calls:
     def _serve(self) -> None:
         self._local.own = True
         for function in iter(self._queue.get, None):
+            stay_in(self._pid)
             with self._lock:
                 function()

@@ -18,4 +18,4 @@ class OutcomeUnknown(Error):
 
 
 class Closed(Error):
-    """The steward is closed or belongs to the parent process, or the campaign has resigned."""
+    """The steward is closed or cannot serve this forked process, or the campaign has resigned."""

@@ -44,7 +44,9 @@ class Feed(Generic[T]):
     same. Use views to be told which states are current.
     """
 
-    def __init__(self, state: State, line: tuple[str, str], parse: Callable[[list[str]], T]) -> None:
+    def __init__(
+        self, state: Callable[[], State], line: tuple[str, str], parse: Callable[[list[str]], T]
+    ) -> None:
         self._state, self._line, self._parse = state, line, parse
         self._closed: list[bool] = []  # not empty after close; shared with the result of views
         self._changed = Signal()
@@ -60,7 +62,6 @@ class Feed(Generic[T]):
 
     def close(self) -> None:
         """End all loops over this feed. Any thread or signal handler may call it."""
-        self._state.check_process()
         self._closed.append(True)
         self._changed.notify()
 
@@ -71,15 +72,15 @@ class Feed(Generic[T]):
     @contextlib.contextmanager
     def _reading(self) -> Iterator[tuple[Signal, Callable[[], list[T] | None]]]:
         """Subscribe. The poll function returns a list with the next state, or an empty one at the end."""
-        reader = Reader(self._line, self._changed)
+        state, reader = self._state(), Reader(self._line, self._changed)
         seen: tuple[list[str], bool] | None = None
 
         def poll() -> list[T] | None:
             nonlocal seen
-            self._state.check_process()
+            state.check_process()
             if self._closed:
                 return []
-            self._state.check_open()
+            state.check_open()
             if topic.error:
                 raise topic.error
             before, seen = seen, topic.view
@@ -93,10 +94,10 @@ class Feed(Generic[T]):
             return self._stale(words, before is not None)
 
         try:
-            topic = self._state.call(lambda: self._state.subscribe(reader))
+            topic = state.call(lambda: state.subscribe(reader))
             yield self._changed, poll
         finally:
-            self._state.calls.post(functools.partial(self._state.unsubscribe, reader))
+            state.calls.post(functools.partial(state.unsubscribe, reader))
 
     def __iter__(self) -> Iterator[T]:
         with self._reading() as (changed, poll):

@@ -7,6 +7,7 @@ from urllib.parse import quote_from_bytes, unquote_to_bytes
 LINE_MAX = 16 << 20
 NAME_MAX = 1 << 10
 VALUE_MAX = 64 << 10
+PRIORITY_MAX = (1 << 63) - 1
 # A key and its value fit into a line even if every byte is escaped.
 PUT_MAX = LINE_MAX // 3 - 2 * NAME_MAX
 
@@ -38,3 +39,16 @@ def check(what: str, word: object, least: int, most: int) -> int:
     if not least <= size <= most:
         raise ValueError(f"{what} has {size} bytes; it must have {least} to {most}")
     return size
+
+
+def rank(priority: object, spread: object) -> tuple[str, ...]:
+    """Return the words of compete for these arguments of lead, or none if campaign is meant."""
+    if not isinstance(spread, bool):
+        raise TypeError(f"spread must be a bool, not {type(spread).__name__}")
+    if priority is None:
+        return ("0", "1") if spread else ()
+    if not isinstance(priority, int) or isinstance(priority, bool):
+        raise TypeError(f"the priority must be an int, not {type(priority).__name__}")
+    if not 0 <= priority <= PRIORITY_MAX:
+        raise ValueError(f"the priority is {priority}; it must be from 0 to {PRIORITY_MAX}")
+    return str(int(priority)), str(int(spread))

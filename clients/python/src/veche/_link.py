@@ -29,6 +29,8 @@ _ASKS_MAX = 1024
 # Seconds to wait for a steward's hello, and for its exit. A voter may use its disk first.
 _PATIENCE = 60.0
 
+_TOO_OLD = "the program veche is too old for priorities and spreading"
+
 
 def now() -> float:
     return time.clock_gettime(_CLOCK)
@@ -60,6 +62,11 @@ class Held:
             self.entry.changed.notify()
         else:
             self.release()
+
+    def stop(self) -> None:
+        """End the term as a lost one, and tell the steward not to extend it."""
+        self.send("stopping")
+        self.depose()
 
     def release(self) -> None:
         self.ended.set()
@@ -154,6 +161,8 @@ class Link:
             self.state.probes.answer(args[0], Readiness(False, args[1]))
         elif verb == "error" and args[1] == "ready":
             self.state.probes.refuse(args[2], args[0])
+        elif verb == "error" and args[:2] == ["unknown line", "compete"]:
+            self._refused(args[1], args[2], Refused(_TOO_OLD))
         elif verb == "error":
             self._refused(args[1], args[2], Refused(args[0]))
         elif verb == "fatal":
@@ -188,7 +197,7 @@ class Link:
 
     def _elected(self, name: str, token: int) -> None:
         entry = self.state.entries.get(name)
-        if not entry or entry.line[0] != "campaign" or entry.link is not self:  # it crossed a withdraw
+        if not entry or not entry.leads or entry.link is not self:  # it crossed a withdraw
             self.process.send("done", name, str(token))
         elif not entry.held:
             entry.held = self.terms[name] = Held(self, entry, token)
@@ -220,8 +229,7 @@ class Link:
             if horizon < held.deadline:
                 first = min(first, held.deadline)
             else:
-                held.send("stopping")
-                held.depose()
+                held.stop()
         return first - self._grace
 
     def _stop(self, name: str, token: int, reason: str) -> None:

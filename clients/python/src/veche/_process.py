@@ -11,6 +11,7 @@ import threading
 from collections.abc import Mapping, Sequence
 
 from . import _line
+from ._fork import stay_in
 
 # A forked child closes these descriptors, or else a steward's input would never end. The lock
 # keeps a fork from seeing a pipe that is not listed.
@@ -25,9 +26,14 @@ def _close(fd: int) -> None:
 
 
 def _after_fork() -> None:
-    while _pipes:
-        os.close(_pipes.pop())
+    """Close the pipes. The null device takes their numbers, or gevent would abort while watching them."""
     _pipes_lock.release()
+    while _pipes:
+        os.close(fd := _pipes.pop())
+        with contextlib.suppress(OSError):
+            if (null := os.open(os.devnull, os.O_RDWR)) != fd:
+                os.dup2(null, fd, inheritable=False)
+                os.close(null)
 
 
 os.register_at_fork(
@@ -39,6 +45,7 @@ class Process:
     """A steward's process and its pipes. Sending never blocks."""
 
     def __init__(self, command: Sequence[str], variables: Mapping[str, str]) -> None:
+        self._pid = os.getpid()
         with _pipes_lock, contextlib.ExitStack() as theirs, contextlib.ExitStack() as ours:
             stdin, self._input = os.pipe()
             theirs.callback(os.close, stdin)
@@ -53,8 +60,7 @@ class Process:
             )
             ours.pop_all()
             _pipes.update((self._input, self._output))
-        self._poll = select.poll()
-        self._poll.register(self._output, select.POLLIN)
+        os.set_blocking(self._input, False)  # under gevent, a blocked write would stop all threads
         self._partial = bytearray()
         # Bounded in time, since a steward that does not read is killed. An empty item closes the input.
         self._queue: queue.SimpleQueue[bytes] = queue.SimpleQueue()
@@ -73,12 +79,30 @@ class Process:
             for line in iter(self._queue.get, b""):
                 rest = memoryview(line)
                 while rest:
-                    rest = rest[os.write(self._input, rest) :]
+                    stay_in(self._pid)
+                    try:
+                        rest = rest[os.write(self._input, rest) :]
+                    except BlockingIOError:
+                        self._await(self._input, None)
+        stay_in(self._pid)
         _close(self._input)
+
+    def _await(self, fd: int, milliseconds: int | None) -> bool:
+        """Wait until the steward's input takes more, or its output has more. Report whether it does."""
+        reading = fd == self._output
+        try:
+            if not hasattr(select, "poll"):  # eventlet removes it
+                seconds = None if milliseconds is None else milliseconds / 1000
+                return any(select.select([fd] if reading else [], [] if reading else [fd], [], seconds))
+            poll = select.poll()
+            poll.register(fd, select.POLLIN if reading else select.POLLOUT)
+            return bool(poll.poll(milliseconds))
+        finally:
+            stay_in(self._pid)
 
     def read(self, milliseconds: int) -> list[list[str]] | None:
         """Return the whole lines that arrive first, none after a timeout, or None at the end."""
-        if not self._poll.poll(max(milliseconds, 0)):
+        if not self._await(self._output, max(milliseconds, 0)):
             return []
         chunk = os.read(self._output, 1 << 16)
         if not chunk:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import sys
+import threading
 from collections.abc import Callable
 from types import TracebackType
 from typing import TypeVar
@@ -19,56 +20,70 @@ from ._term import Term
 T = TypeVar("T")
 
 
+def _current_task() -> object:
+    try:
+        return asyncio.current_task()
+    except RuntimeError:  # no event loop runs in this thread
+        return None
+
+
 class _Place(Block):
     """A place in a queue. It can be entered again after it was left."""
 
-    _verb: str
     _resigned = False
 
-    def __init__(self, state: State, name: str, value: str | None, timeout: float | None) -> None:
-        _line.check("the name", name, 1, _line.NAME_MAX)
-        self._line: tuple[str, ...] = (self._verb, name)
+    def __init__(
+        self, state: Callable[[], State], line: tuple[str, ...], value: str | None, timeout: float | None
+    ) -> None:
+        super().__init__()
+        _line.check("the name", line[1], 1, _line.NAME_MAX)
         if value is not None:
             _line.check("the value", value, 0, _line.VALUE_MAX)
-            self._line += (value,)
-        self._state, self._timeout = state, timeout
-        self._entry: Entry | None = None
+            line += (value,)
+        self._state, self._line, self._timeout = state, line, timeout
+        self._entries: set[Entry] = set()  # of all threads and tasks that wait or are in the block
+        self._entry: Entry | None = None  # of the one that is in the block
 
-    def _new_entry(self) -> Entry:
-        entry = Entry(self._line)
-        entry.guard = self._at_end(self._state.calls.poster(functools.partial(self._release, entry)))
+    def _new_entry(self, *, blocking: bool) -> Entry:
+        entry = Entry(self._state(), self._line, threading.get_ident(), _current_task(), blocking)
+        entry.guard = self._at_end(entry.state.calls.poster(functools.partial(self._release, entry)))
         return entry
 
     def _enter(self, entry: Entry) -> None:
+        self._entries.add(entry)  # first, so that a concurrent resign sees the entry or is seen
         if self._resigned:
             raise Closed("the campaign has resigned")
-        self._state.enter(entry)
-        self._entry = entry
+        entry.state.enter(entry)
 
     def _release(self, entry: Entry) -> None:
         if self._entry is entry:
             self._entry = None
-        self._state.leave(entry)
+        self._entries.discard(entry)
+        entry.state.leave(entry)
 
     def _leave(self, entry: Entry | None) -> None:
-        if entry and not self._state.forked and not sys.is_finalizing():
-            self._state.call(functools.partial(self._release, entry))
+        if entry and not entry.state.forked and not sys.is_finalizing():
+            entry.state.call(functools.partial(self._release, entry))
 
     def _wait(self, poll: Callable[[Entry], T | None]) -> T:
         """Enter the queue and wait for a result of poll. Leave the queue if that fails."""
-        entry = self._new_entry()
+        entry = self._new_entry(blocking=True)
         try:
-            self._state.call(lambda: self._enter(entry))
-            return entry.changed.wait(lambda: poll(entry), self._timeout)
+            entry.state.call(lambda: self._enter(entry))
+            result = entry.changed.wait(lambda: poll(entry), self._timeout)
+            self._entry = entry
+            return result
         except BaseException:
             self._leave(entry)
             raise
 
     async def _wait_async(self, poll: Callable[[Entry], T | None]) -> T:
-        entry = self._new_entry()
+        entry = self._new_entry(blocking=False)
         try:
-            self._state.call(lambda: self._enter(entry))
-            return await entry.changed.wait_async(lambda: poll(entry), self._timeout)
+            entry.state.call(lambda: self._enter(entry))
+            result = await entry.changed.wait_async(lambda: poll(entry), self._timeout)
+            self._entry = entry
+            return result
         except BaseException:
             self._leave(entry)
             raise
@@ -80,8 +95,6 @@ class _Place(Block):
 
 class Membership(_Place):
     """The result of Steward.join, for `with` or `async with`."""
-
-    _verb = "join"
 
     def __enter__(self) -> None:
         self._wait(_joined)
@@ -101,22 +114,19 @@ def _joined(entry: Entry) -> bool | None:
 
 
 class Campaign(_Place):
-    """The result of Steward.lead, for `with` or `async with`."""
+    """The result of Steward.lead, for `with` or `async with`. Threads and tasks may share it like a lock."""
 
-    _verb = "campaign"
     _cancelled: asyncio.Task[object] | None = None  # the task in the block, once its term has ended
 
     def resign(self) -> None:
-        """Tell the job to end, and make a wait, now or later, raise Closed.
+        """Tell the job to end, and make every wait, now or later, raise Closed.
 
         Any thread or signal handler may call it. The term stays valid until the block is left.
         """
         self._resigned = True
-        self._state.call(self._cancel)
-
-    def _cancel(self) -> None:
-        if self._entry:
-            self._entry.cancel(Closed("the campaign has resigned"))
+        for entry in self._entries.copy():
+            if not entry.state.forked:
+                entry.state.call(functools.partial(entry.cancel, Closed("the campaign has resigned")))
 
     def _take(self, entry: Entry) -> Term | None:
         if entry.error or self._resigned:
@@ -126,10 +136,12 @@ class Campaign(_Place):
         if not entry.held or not entry.held.deadline:
             return None
         entry.held.taken = True
+        if topic := entry.state.topics.get(("observe", entry.line[1])):
+            topic.notify()  # Steward.master waits for this
         return Term(entry.held)
 
     def _poll(self, entry: Entry) -> Term | None:
-        return self._state.call(lambda: self._take(entry))
+        return entry.state.call(lambda: self._take(entry))
 
     def __enter__(self) -> Term:
         return self._wait(self._poll)
@@ -153,8 +165,8 @@ class Campaign(_Place):
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
+        task, self._cancelled = self._cancelled, None  # before the next task can enter
         self._leave(self._entry)
-        task, self._cancelled = self._cancelled, None
         if not task:
             return
         if sys.version_info >= (3, 11) and task.uncancel():

@@ -32,7 +32,6 @@ class Readiness:
 
 
 CLOSED = Readiness(False, "the steward is closed")
-FORKED = Readiness(False, "the steward belongs to the parent process")
 LATE = Readiness(False, "the steward has not answered in time")
 _TOO_OLD = "the program veche is too old to tell whether it is ready"
 
@@ -51,12 +50,14 @@ class Probes:
 
     def __init__(self) -> None:
         self._send: Callable[[str, str], None] | None = None  # to a steward that has said hello
-        self._down = "the steward has not started"  # why there is none
+        self._down: str | None = None  # why there is none; None while the first one starts
         self._numbers = itertools.count(1)
         self._waiting: dict[str, Probe] = {}
 
     def connect(self, send: Callable[[str, str], None]) -> None:
         self._send = send
+        for number in list(self._waiting):
+            send("ready", number)
 
     def disconnect(self, why: str) -> None:
         """Give this answer to all probes, until the next steward has said hello."""
@@ -65,12 +66,13 @@ class Probes:
             self.answer(number, Readiness(False, why))
 
     def ask(self, probe: Probe) -> None:
-        if not self._send:
+        if not self._send and self._down is not None:
             probe.answer = Readiness(False, self._down)
             return
         probe.number = str(next(self._numbers))
         self._waiting[probe.number] = probe
-        self._send("ready", probe.number)
+        if self._send:
+            self._send("ready", probe.number)
 
     def answer(self, number: str, answer: Readiness) -> None:
         if probe := self._waiting.pop(number, None):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import threading
+from collections import OrderedDict
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeVar
@@ -21,20 +22,31 @@ T = TypeVar("T")
 
 @dataclass(eq=False)
 class Entry:
-    """This process's place in a queue."""
+    """The wish of one thread or task for a place in a queue."""
 
-    line: tuple[str, ...]  # campaign or join, the name, and perhaps a value
+    state: State
+    line: tuple[str, ...]  # campaign, compete or join, the name, and the further words
+    thread: int
+    task: object  # the asyncio task that has asked, or None
+    blocking: bool  # its wait blocks the thread
     link: Link | None = None  # to which the line was last sent, unless that refused it
     held: Held | None = None  # from elected to done
     joined: bool = False
     error: Error | None = None  # why it is to leave
     guard: object = None  # makes it leave at the end of its block
-    thread: int = field(default_factory=threading.get_ident)
     changed: Signal = field(default_factory=Signal)
 
-    def send(self, link: Link) -> None:
-        self.link = link
-        link.process.send(*self.line)
+    @property
+    def leads(self) -> bool:
+        return self.line[0] != "join"
+
+    def send(self) -> None:
+        self.link = self.state.link
+        self.state.send(*self.line)
+
+    def hinders(self, other: Entry) -> bool:
+        """Report whether an earlier entry could never leave while this one waits."""
+        return self.thread == other.thread and (self.blocking or other.task in (None, self.task))
 
     def cancel(self, why: Error) -> None:
         """End the wait, or tell the job to end. Its term is still extended."""
@@ -84,15 +96,18 @@ class State:
 
     Its lock also guards all that it refers to, and the methods that change anything need it. Only the
     package's own threads take it; the application's use call.
-    """
 
-    link: Link  # with the latest process
+    A steward has one place in each queue. So one entry of a name is in entries, and is known to the
+    steward. Later ones are in waiting until it has left, which it does only after its job has ended.
+    """
 
     def __init__(self) -> None:
         self.pid = os.getpid()
         self.lock = threading.RLock()  # finalizers may enter again
         self.calls = Calls(self.lock)
+        self.link: Link | None = None  # with the latest process
         self.entries: dict[str, Entry] = {}
+        self.waiting: dict[str, OrderedDict[Entry, None]] = {}  # oldest first, and never empty
         self.topics: dict[tuple[str, str], Topic] = {}  # by the line that starts them
         self.known = "nothing"  # the latest known line, for the next process
         self.probes = Probes()
@@ -116,38 +131,74 @@ class State:
         if self.closing.is_set():
             raise Closed("the steward is closed")
 
+    def send(self, *words: str) -> None:
+        """Send a request, unless there is no process yet. connect repeats it."""
+        if self.link:
+            self.link.process.send(*words)
+
+    def all_entries(self) -> list[Entry]:
+        return [*self.entries.values(), *(entry for line in self.waiting.values() for entry in line)]
+
     def connect(self, link: Link) -> None:
         """Repeat all requests to a new process, but no campaign whose job still runs."""
         self.link = link
         for entry in list(self.entries.values()):
             if not entry.held and not entry.error:
-                entry.send(link)
+                entry.send()
         for line in list(self.topics):
             link.process.send(*line)
 
     def enter(self, entry: Entry) -> None:
         self.check_open()
-        if entry.line[1] in self.entries:
-            raise RuntimeError(f"this steward is already in the queue {entry.line[1]!r}")
-        self.entries[entry.line[1]] = entry
-        entry.send(self.link)
+        name = entry.line[1]
+        first = self.entries.get(name)
+        if not first:
+            self.entries[name] = entry
+            entry.send()
+            return
+        if not (first.leads and entry.leads):
+            raise RuntimeError(f"this steward is already in the queue {name!r}")
+        if entry.hinders(first) or (entry.blocking and any(map(entry.hinders, self.waiting.get(name, ())))):
+            raise RuntimeError(
+                f"this thread or task is already in the queue {name!r}, and would wait forever"
+            )
+        self.waiting.setdefault(name, OrderedDict())[entry] = None
 
     def leave(self, entry: Entry) -> None:
         """Leave a queue and release the term, unless that is done. No job may be running."""
-        if self.entries.get(entry.line[1]) is not entry:
+        name = entry.line[1]
+        if self.entries.get(name) is not entry:
+            self._stop_waiting(entry)
             return
-        if entry.link:
-            entry.link.process.send("withdraw", entry.line[1])
+        heir = next(iter(self.waiting.get(name, ())), None)
+        if heir and entry.link and not entry.held and not heir.error and heir.line == entry.line:
+            # The place is unused, so it is kept. Otherwise a process whose waiters keep running out of time
+            # would never reach the front.
+            heir.link = entry.link
+        elif entry.link:
+            entry.link.process.send("withdraw", name)
         if entry.held:
             entry.held.release()
-        del self.entries[entry.line[1]]
-        self._close_if_idle()
+        if not heir:
+            del self.entries[name]
+            self._close_if_idle()
+            return
+        self._stop_waiting(heir)
+        self.entries[name] = heir
+        if not heir.link and not heir.error:
+            heir.send()  # behind the other processes
+
+    def _stop_waiting(self, entry: Entry) -> None:
+        if line := self.waiting.get(entry.line[1]):
+            line.pop(entry, None)
+            if not line:
+                del self.waiting[entry.line[1]]
 
     def subscribe(self, reader: Reader) -> Topic:
         self.check_open()
         if reader.line not in self.topics:
             self.topics[reader.line] = Topic()
-            self.link.process.send(*reader.line)
+            self.send(*reader.line)
         reader.topic = self.topics[reader.line]
         reader.topic.readers.add(reader)
         return reader.topic
@@ -157,7 +208,7 @@ class State:
             topic.readers.remove(reader)
             if not topic.readers and not topic.error:
                 del self.topics[reader.line]
-                self.link.process.send("un" + reader.line[0], reader.line[1])
+                self.send("un" + reader.line[0], reader.line[1])
 
     def orphan_topics(self, seconds: float) -> None:
         """Outdate the views of a steward that has ended, unless its successor repeats them in time."""
@@ -178,7 +229,7 @@ class State:
         """Tell all jobs to end. The steward's input is closed after the last one has."""
         self.closing.set()
         self.probes.disconnect(CLOSED.reason)
-        for entry in list(self.entries.values()):
+        for entry in self.all_entries():
             entry.cancel(Closed("the steward is closed"))
         for topic in list(self.topics.values()):
             topic.notify()
@@ -187,11 +238,11 @@ class State:
     def leave_groups(self) -> None:
         """Withdraw all members, which would otherwise stay for as long as the last job."""
         for entry in list(self.entries.values()):
-            if entry.line[0] == "join":
+            if not entry.leads:
                 self.leave(entry)
 
     def _close_if_idle(self) -> None:
-        if self.closing.is_set() and all(entry.line[0] != "campaign" for entry in self.entries.values()):
-            if hasattr(self, "link"):  # it is missing if the start was interrupted
+        if self.closing.is_set() and not any(entry.leads for entry in self.entries.values()):
+            if self.link:
                 self.link.process.close_input()
             self.idle.set()

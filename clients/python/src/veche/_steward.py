@@ -1,4 +1,4 @@
-"""Starting, restarting and closing the steward."""
+"""The calls of the package."""
 
 from __future__ import annotations
 
@@ -6,22 +6,16 @@ import asyncio
 import contextlib
 import os
 import sys
-import threading
-import time
 from collections.abc import Iterator, Mapping, Sequence
 
-from . import _exit, _line
-from ._errors import Error
+from . import _fork, _line, _master, _status
+from ._errors import Closed
 from ._feed import Feed, Member
-from ._link import Link
-from ._process import Process
 from ._queue import Campaign, Membership
-from ._ready import CLOSED, FORKED, LATE, READY_MAX, Failures, Probe, Readiness
-from ._signal import Flag
+from ._ready import CLOSED, LATE, READY_MAX, Probe, Readiness
 from ._state import State
-
-# A steward that fails again and again is restarted after a pause that doubles between these seconds.
-_RESTART_MIN, _RESTART_MAX = 0.02, 2.0
+from ._status import Status
+from ._supervisor import Supervisor
 
 
 class Steward:
@@ -41,6 +35,12 @@ class Steward:
     "dns:NAME:PORT", or join may give the peer addresses of running candidates. expect is how many must
     meet to found a cluster, and dns_delay how long DNS may take to list a running one.
 
+    With local, the elections are held in the steward's memory, for development and tests. No other
+    process takes part in them. It is refused beside endpoints, peers and join.
+
+    A forked child gets a steward of its own at its first call, and none of the parent's terms. With
+    peers, the voter stays with the parent, and children reach it at the address listen_client.
+
     Raises Refused if the steward refuses the settings. The service need not be reachable yet.
     """
 
@@ -51,6 +51,8 @@ class Steward:
         value: str | None = None,
         endpoints: str | Sequence[str] = (),
         peers: str | Mapping[str, str] | None = None,
+        listen_client: str | None = None,
+        local: bool = False,
         ephemeral: bool = False,
         join: str | Sequence[str] = (),
         expect: int | None = None,
@@ -76,6 +78,7 @@ class Steward:
             "value": value,
             "endpoints": (endpoints if isinstance(endpoints, str) else ",".join(endpoints)) or None,
             "peers": peers or None,
+            "listen-client": listen_client,
             "join": (join if isinstance(join, str) else ",".join(join)) or None,
             "expect": expect,
             "dns-delay": None if dns_delay is None else f"{dns_delay:f}s",
@@ -91,6 +94,7 @@ class Steward:
             "elect",
             "--stdio",
             *(f"--{flag}={text}" for flag, text in flags.items() if text is not None),
+            *(["--local"] if local else []),
             *(["--ephemeral"] if ephemeral else []),
             *(["--kill-overdue"] if kill_overdue else []),
             *args,
@@ -99,33 +103,43 @@ class Steward:
         if secret is not None:
             secrets = secret if isinstance(secret, str) else ",".join(secret)
             self._variables.update(VECHE_SECRET=secrets, VECHE_SECRET_FILE="")
-        self._state, self._ephemeral = State(), ephemeral
-        self._started, self._ended = Flag(), Flag()
-        self._failure: Error | None = None  # why the first process did not start
-        try:
-            threading.Thread(target=self._serve, name="veche steward", daemon=True).start()
-            self._started.wait()
-        except BaseException:
-            self._state.calls.post(self._state.close)
-            raise
-        if self._failure:
-            raise self._failure
+        self._local, self._closed = local, False
+        self._first = Supervisor(self._command, self._variables, ephemeral)
+        self._supervisors = {os.getpid(): self._first}  # forked children add their own
+        self._first.start()
 
-    def lead(self, name: str, value: str | None = None, *, timeout: float | None = None) -> Campaign:
+    def lead(
+        self,
+        name: str,
+        value: str | None = None,
+        *,
+        timeout: float | None = None,
+        priority: int | None = None,
+        spread: bool = False,
+    ) -> Campaign:
         """Return a context manager that waits for a term of an election, and releases it at its exit.
 
         The block is the job. It must be left when Term.ended is set; `async with` cancels it then,
-        and raises Deposed. A wait of more than timeout seconds raises TimeoutError. Observers see
-        value, by default that of the steward.
+        and raises Deposed. A wait of more than timeout seconds raises TimeoutError. Even a free election
+        takes a write to the cluster, so a timeout of 0 is too short. Observers see value, by default that
+        of the steward.
+
+        Threads and tasks that lead the same election get one term each, in the order of their arrival.
+        One that would wait for itself gets a RuntimeError.
+
+        With a priority, which is 0 or more, the master gives way to a candidate with a higher one. With
+        spread, it gives way so that the candidates lead about equally many elections. Its term then ends
+        like a lost one. Without both, it never gives way.
         """
-        return Campaign(self._state, name, value, timeout)
+        rank = _line.rank(priority, spread)
+        return Campaign(self._state, ("compete" if rank else "campaign", name, *rank), value, timeout)
 
     def join(self, name: str, value: str | None = None, *, timeout: float | None = None) -> Membership:
         """Return a context manager within which this process is a member of a group.
 
-        After a lost lease the member enters again, with a new token. The arguments are those of lead.
+        After a lost lease the member enters again, with a new token. value and timeout are as in lead.
         """
-        return Membership(self._state, name, value, timeout)
+        return Membership(self._state, ("join", name), value, timeout)
 
     def observe(self, name: str) -> Feed[list[Member]]:
         """Return the states of the queue of an election or group, oldest member first."""
@@ -138,6 +152,56 @@ class Steward:
         """Return the values of a key; None while it does not exist."""
         _line.check("the key", key, 1, _line.PUT_MAX)
         return Feed(self._state, ("follow", key), lambda words: words[0] if words else None)
+
+    def master(self, name: str, timeout: float | None = None) -> Member:
+        """Wait until an election has a master, and return it. Raise TimeoutError after timeout seconds.
+
+        The master is the first candidate of the current queue, so its job may be about to begin or to
+        end. In local mode, its block has been entered and its term has not ended.
+        """
+        with _master.watching(self._state(), name, self._local) as (changed, poll):
+            return changed.wait(poll, timeout)
+
+    async def amaster(self, name: str, timeout: float | None = None) -> Member:
+        """Like master, without blocking the event loop."""
+        with _master.watching(self._state(), name, self._local) as (changed, poll):
+            return await changed.wait_async(poll, timeout)
+
+    def depose(self, name: str) -> bool:
+        """End this process's term of an election as if it had been lost. It is meant for tests.
+
+        Report whether a block of lead had a term that was not lost yet. It does not wait for that block.
+        """
+        _line.check("the name", name, 1, _line.NAME_MAX)
+        state = self._state()
+
+        def stop() -> bool:
+            entry = state.entries.get(name)
+            if not entry or not entry.held or not entry.held.taken or entry.held.stopped:
+                return False
+            entry.held.stop()
+            return True
+
+        return state.call(stop)
+
+    def status(self, timeout: float = READY_MAX) -> Status:
+        """Return the result of ready, and the part of this process in each of its elections.
+
+        It also answers if the steward or the cluster is down, and after close.
+        """
+        return self._status(self.ready(timeout))
+
+    async def astatus(self, timeout: float = READY_MAX) -> Status:
+        """Like status, without blocking the event loop."""
+        return self._status(await self.aready(timeout))
+
+    def _status(self, readiness: Readiness) -> Status:
+        supervisor = self._supervisors.get(os.getpid())
+        if not supervisor or sys.is_finalizing():
+            return Status(readiness.ready, readiness.reason)
+        supervisor.resume()
+        state = supervisor.state
+        return Status(readiness.ready, readiness.reason, state.call(lambda: _status.elections(state)))
 
     def ready(self, timeout: float = READY_MAX) -> Readiness:
         """Tell whether this process can take part in elections, so that the next one may be replaced.
@@ -157,7 +221,7 @@ class Steward:
 
     @contextlib.contextmanager
     def _probe(self) -> Iterator[Probe]:
-        state, probe = self._state, Probe()
+        probe = Probe()
 
         def ask() -> None:
             if state.closing.is_set():
@@ -165,8 +229,10 @@ class Steward:
             else:
                 state.probes.ask(probe)
 
-        if state.forked or sys.is_finalizing():
-            yield Probe(answer=FORKED if state.forked else CLOSED)
+        try:
+            state = self._state()
+        except Closed as why:
+            yield Probe(answer=Readiness(False, str(why)))
             return
         try:
             state.call(ask)
@@ -183,30 +249,11 @@ class Steward:
         still runs, an ephemeral steward first gets up to 8 more seconds to hand its vote over.
 
         Any thread or signal handler may call it. It does not wait if the calling thread is itself in a
-        block of lead.
+        block of lead. It does not affect the parent process, or children that are already forked.
         """
-        state, thread = self._state, threading.get_ident()
-
-        def begin() -> bool:
-            state.close()
-            return any(e.line[0] == "campaign" and e.thread == thread for e in state.entries.values())
-
-        if state.forked or sys.is_finalizing() or state.call(begin) or self._await_end(timeout):
-            return
-        state.call(state.leave_groups)
-        if self._await_end(_exit.CLOSE_LINGER):
-            return
-        if self._ephemeral and state.idle.is_set() and self._ended.wait(_exit.HAND_OVER_MAX):
-            return
-        state.call(state.link.process.kill)
-        self._ended.wait()
-        raise TimeoutError(f"the steward was killed after {timeout} s")
-
-    def _await_end(self, timeout: float | None) -> bool:
-        begun = time.monotonic()
-        return self._state.idle.wait(timeout) and self._ended.wait(
-            None if timeout is None else timeout - (time.monotonic() - begun)
-        )
+        self._closed = True
+        if supervisor := self._supervisors.get(os.getpid()):
+            supervisor.close(timeout)
 
     def __enter__(self) -> Steward:
         return self
@@ -220,52 +267,14 @@ class Steward:
     async def __aexit__(self, *exception: object) -> None:
         await asyncio.to_thread(self.close)
 
-    def _serve(self) -> None:
-        self._state.calls.start()
-        if self._ephemeral:
-            _exit.running[self._state] = self._ended
-        try:
-            self._supervise()
-        finally:
-            self._state.calls.stop()
-            _exit.running.pop(self._state, None)
-            self._ended.set()
-
-    def _supervise(self) -> None:
-        """Run one process after the other. Give up only if the first one does not start."""
-        pause, failures = _RESTART_MIN, Failures()
-        while True:
-            begun = time.monotonic()
-            failure = self._run()
-            if not self._started.is_set():
-                self._failure = failure
-                self._started.set()
-                return
-            if self._state.closing.is_set():
-                return
-            if time.monotonic() - begun > _RESTART_MAX:
-                pause = _RESTART_MIN
-            with self._state.lock:
-                self._state.probes.disconnect(str(failure))
-            failures.report(begun, time.monotonic(), failure)
-            if self._state.closing.wait(pause):
-                return
-            pause = min(2 * pause, _RESTART_MAX)
-
-    def _run(self) -> Error:
-        """Run one process, and return why it ended."""
-        try:
-            process = Process(self._command, {**self._variables, "VECHE_KNOWN": self._state.known})
-        except (OSError, ValueError, TypeError) as error:
-            return Error(f"cannot start the steward (set program or VECHE_PROGRAM): {error}")
-        link = Link(self._state, process)
-        try:
-            with self._state.lock:
-                wanted = not self._state.closing.is_set()
-                if wanted:
-                    self._state.connect(link)
-            if wanted:
-                link.serve(self._started.set)
-        finally:
-            status = process.end()
-        return link.failure or Error(f"{self._command[0]} elect has ended with status {status}")
+    def _state(self) -> State:
+        """Return the state of this process. In a forked child, the first call starts a steward."""
+        supervisor = self._supervisors.get(os.getpid())
+        if not supervisor and not self._closed:
+            supervisor = Supervisor(_fork.child_command(self._command), self._variables, ephemeral=False)
+            supervisor.state.known = self._first.state.known
+            supervisor = self._supervisors.setdefault(os.getpid(), supervisor)
+        if not supervisor or self._closed or sys.is_finalizing():
+            raise Closed(CLOSED.reason)
+        supervisor.resume()
+        return supervisor.state

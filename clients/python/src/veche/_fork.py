@@ -1,0 +1,62 @@
+"""What becomes of a steward in a forked child."""
+
+from __future__ import annotations
+
+import os
+import threading
+from collections.abc import Sequence
+
+from ._errors import Closed
+
+# The flags of veche elect that only a voter takes: those with a value, and those without.
+_VOTER_FLAGS = (
+    "--peers",
+    "--join",
+    "--data-dir",
+    "--listen-client",
+    "--listen-peer",
+    "--listen-http",
+    "--advertise-client",
+    "--advertise-peer",
+    "--http-hosts",
+    "--cluster-token",
+    "--election-timeout",
+    "--heartbeat",
+)
+_VOTER_SWITCHES = ("--life-lanes", "--insecure-i-understand", "--ephemeral")
+
+
+def child_command(command: Sequence[str]) -> list[str]:
+    """Return the command of a forked child's steward, given that of its parent's.
+
+    A voter's name, port and directory exist once. So the voter stays with the parent, and the child's
+    steward is its client.
+    """
+    kept: list[str] = []
+    voter: dict[str, str] = {}
+    words = iter(command)
+    for word in words:
+        flag, equals, value = word.partition("=")
+        if flag in _VOTER_FLAGS:
+            voter[flag] = value if equals else next(words, "")
+        elif flag in _VOTER_SWITCHES:
+            voter[flag] = value
+        else:
+            kept.append(word)
+    if not voter:
+        return kept
+    if "--ephemeral" in voter:  # a client would refuse the cluster once that has begun again
+        raise Closed("the steward belongs to the parent process, and an ephemeral one cannot be shared")
+    if not voter.get("--listen-client"):
+        raise Closed("the steward belongs to the parent process; set listen_client to share its voter")
+    return [*kept, "--endpoints=" + voter["--listen-client"]]
+
+
+def stay_in(pid: int) -> None:
+    """Block forever unless this is the process pid. The package's threads call it after each wait.
+
+    Under gevent, threads are greenlets, which a fork copies. The copies must not touch the parent's
+    steward, not even in a `finally`.
+    """
+    if os.getpid() != pid:
+        threading.Event().wait()

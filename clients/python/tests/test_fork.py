@@ -1,0 +1,108 @@
+"""Tests of forked children that use their parent's Steward, with the service at ENDPOINT."""
+
+from __future__ import annotations
+
+import multiprocessing
+import os
+import re
+import subprocess
+import tempfile
+import unittest
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from test_locks import HANG, await_waiting, take
+from test_steward import await_queue, start
+
+import veche
+from veche._fork import child_command
+
+
+class Fork(unittest.TestCase):
+    def in_child(self, check: Callable[[], object]) -> None:
+        child = multiprocessing.get_context("fork").Process(target=check)
+        child.start()
+        child.join(2 * HANG)
+        child.kill()
+        self.assertEqual(child.exitcode, 0)
+
+    def voter(self, **settings: Any) -> veche.Steward:
+        data = tempfile.TemporaryDirectory()
+        self.addCleanup(data.cleanup)
+        return start(endpoints=(), name="a", peers={"a": os.environ["PEER"]}, data_dir=data.name, **settings)
+
+    def test_child_inherits_no_waiter(self) -> None:
+        """Goal: a child begins with nothing, starts one steward, and leaves the parent alone.
+
+        Method: fork while a thread waits. Threads of the child make its first call at once.
+        """
+
+        def child() -> None:
+            with ThreadPoolExecutor(8) as threads:
+                self.assertEqual(len(set(threads.map(take, [early] * 8))), 8)
+            self.assertEqual(steward.status(), veche.Status(True, "", {}))
+            self.assertEqual([len(next(iter(feed))), term.valid()], [1, False])
+            self.in_child(lambda: take(early))
+            steward.close()
+            self.assertRaises(ChildProcessError, os.waitpid, -1, os.WNOHANG)  # no second steward runs
+
+        with start(ttl=600) as steward, ThreadPoolExecutor() as pool:
+            early, feed = steward.lead("made early", timeout=HANG), steward.observe("forked")
+            with steward.lead("forked") as term:
+                waiter = pool.submit(take, steward.lead("forked"))
+                await_waiting(steward, "forked", 1)
+                self.in_child(child)
+                self.assertEqual(steward.status().elections, {"forked": veche.Election(True, term.token, 1)})
+            self.assertGreater(waiter.result(HANG), term.token)
+
+    def test_death_of_a_child_releases_its_term(self) -> None:
+        """Goal: a child's term ends with it. Method: the TTL is longer than the parent's patience."""
+        with start(ttl=600) as steward:
+            campaign = steward.lead("dying", timeout=HANG)
+            self.in_child(lambda: campaign.__enter__())
+            await_queue(steward, "dying")
+
+    def test_closed_stays_closed(self) -> None:
+        """Goal: no steward starts after close. Method: close in the child, and then before the fork."""
+
+        def child() -> None:
+            steward.close()
+            self.assertRaisesRegex(veche.Closed, "is closed", take, steward.lead("closed"))
+            self.assertRaises(ChildProcessError, os.waitpid, -1, os.WNOHANG)
+
+        with start() as steward:
+            self.in_child(child)
+            self.assertTrue(steward.ready(HANG))
+        self.in_child(lambda: self.assertRaises(veche.Closed, take, steward.lead("closed")))
+
+    def test_child_uses_the_voter(self) -> None:
+        """Goal: a child shares the parent's cluster, whatever flags the voter has. Method: it sees a term."""
+        args = ["--heartbeat", "40ms", "--life-lanes", "--cluster-token=other", "--log-level", "warn"]
+        steward = self.voter(listen_client=os.environ["CLIENT"], secret=os.urandom(32).hex(), args=args)
+        with steward, steward.lead("job") as term:
+            self.in_child(lambda: self.assertEqual(steward.master("job", HANG), (term.token, "a")))
+
+    def test_every_flag_of_a_voter_is_known(self) -> None:
+        """Goal: a child's steward gets no flag that needs --peers. Method: take them from the help."""
+        with start() as steward:
+            text = subprocess.check_output([steward._command[0], "elect", "--help"], text=True)
+        flags = re.findall(r"^ +(--\S+) (\S+)? +with --peers:", text, re.MULTILINE)
+        self.assertGreater(len(flags), 10)
+        words = [word for flag, kind in flags for word in ([flag, "x"] if kind else [flag])]
+        self.assertEqual(child_command([*words, "--ttl=1s"]), ["--ttl=1s", "--endpoints=x"])
+
+    def test_voter_that_cannot_be_shared(self) -> None:
+        """Goal: a child never starts a second voter, and is told why. Method: try both kinds."""
+
+        def child() -> None:
+            self.assertRaisesRegex(veche.Closed, why, take, steward.lead("job"))
+            self.assertRegex(steward.status().reason, why)
+
+        for why, ephemeral in {"set listen_client": False, "an ephemeral one": True}.items():
+            with self.subTest(why), self.voter(ephemeral=ephemeral, ttl=2) as steward:
+                self.in_child(child)
+
+
+if __name__ == "__main__":
+    unittest.main()
