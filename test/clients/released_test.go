@@ -54,15 +54,23 @@ func TestReleased_Packages(t *testing.T) {
 			for _, p := range old.puppets(t) {
 				p.holdTerm(t, s)
 			}
-			env := append(os.Environ(), "PYTHONPATH="+string(old)+"/python/src", "PYTHONDONTWRITEBYTECODE=1",
-				"VECHE_PROGRAM="+s.program, "ENDPOINT="+s.endpoint, "PEER="+freeAddresses(t, 1)[0])
-			runIn(t, t.TempDir(), env, python, string(old)+"/python/tests/test_steward.py")
+			old.testPython(t, s, old)
 		})
+		t.Run(r.Commit+"/today's package", func(t *testing.T) { old.testPython(t, startService(t), today) })
 	}
 }
 
 // packages is the directory clients of a tree.
 type packages string
+
+// testPython runs the Python tests of p with the package of a tree.
+func (p packages) testPython(t *testing.T, s service, with packages) {
+	source, err := filepath.Abs(string(with) + "/python/src")
+	must(t, err)
+	env := append(os.Environ(), "PYTHONPATH="+source, "PYTHONDONTWRITEBYTECODE=1",
+		"VECHE_PROGRAM="+s.program, "ENDPOINT="+s.endpoint, "PEER="+freeAddresses(t, 1)[0])
+	runIn(t, t.TempDir(), env, python, string(p)+"/python/tests/test_steward.py")
+}
 
 func (p packages) names(t *testing.T) []string {
 	env := append(os.Environ(), "PYTHONPATH="+string(p)+"/python/src", "PYTHONDONTWRITEBYTECODE=1")

@@ -12,10 +12,9 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+import veche
 from test_locks import HANG, await_waiting, take
 from test_steward import await_queue, start
-
-import veche
 from veche._fork import child_command
 
 
@@ -32,27 +31,33 @@ class Fork(unittest.TestCase):
         self.addCleanup(data.cleanup)
         return start(endpoints=(), name="a", peers={"a": os.environ["PEER"]}, data_dir=data.name, **settings)
 
-    def test_child_inherits_no_waiter(self) -> None:
+    def test_child_starts_one_steward(self) -> None:
         """Goal: a child begins with nothing, starts one steward, and leaves the parent alone.
 
-        Method: fork while a thread waits. Threads of the child make its first call at once.
+        Method: threads of the child make its first call at once.
         """
 
         def child() -> None:
             with ThreadPoolExecutor(8) as threads:
                 self.assertEqual(len(set(threads.map(take, [early] * 8))), 8)
             self.assertEqual(steward.status(), veche.Status(True, "", {}))
-            self.assertEqual([len(next(iter(feed))), term.valid()], [1, False])
+            self.assertEqual(len(next(iter(feed))), 1)
             self.in_child(lambda: take(early))
             steward.close()
             self.assertRaises(ChildProcessError, os.waitpid, -1, os.WNOHANG)  # no second steward runs
 
-        with start(ttl=600) as steward, ThreadPoolExecutor() as pool:
+        with start(ttl=600) as steward, start(ttl=600) as other, other.lead("forked"):
             early, feed = steward.lead("made early", timeout=HANG), steward.observe("forked")
+            self.in_child(child)
+            take(early)
+
+    def test_child_of_a_candidate_is_none(self) -> None:
+        """Goal: a job's child cannot lead by mistake, and the parent's waiters go on."""
+        with start(ttl=600) as steward, ThreadPoolExecutor() as pool:
             with steward.lead("forked") as term:
                 waiter = pool.submit(take, steward.lead("forked"))
                 await_waiting(steward, "forked", 1)
-                self.in_child(child)
+                self.in_child(lambda: self.assertRaisesRegex(veche.Closed, "fork", take, steward.lead("x")))
                 self.assertEqual(steward.status().elections, {"forked": veche.Election(True, term.token, 1)})
             self.assertGreater(waiter.result(HANG), term.token)
 
@@ -77,11 +82,13 @@ class Fork(unittest.TestCase):
         self.in_child(lambda: self.assertRaises(veche.Closed, take, steward.lead("closed")))
 
     def test_child_uses_the_voter(self) -> None:
-        """Goal: a child shares the parent's cluster, whatever flags the voter has. Method: it sees a term."""
+        """Goal: a child shares the parent's cluster, whatever flags the voter has. Method: it sees a key."""
         args = ["--heartbeat", "40ms", "--life-lanes", "--cluster-token=other", "--log-level", "warn"]
         steward = self.voter(listen_client=os.environ["CLIENT"], secret=os.urandom(32).hex(), args=args)
-        with steward, steward.lead("job") as term:
-            self.in_child(lambda: self.assertEqual(steward.master("job", HANG), (term.token, "a")))
+        with steward:
+            with steward.lead("job") as term:
+                term.put("shared", "yes")
+            self.in_child(lambda: self.assertEqual(next(iter(steward.follow("shared"))), "yes"))
 
     def test_every_flag_of_a_voter_is_known(self) -> None:
         """Goal: a child's steward gets no flag that needs --peers. Method: take them from the help."""

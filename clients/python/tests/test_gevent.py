@@ -8,10 +8,9 @@ import time
 import unittest
 
 import gevent
+import veche
 from gevent import monkey
 from test_steward import start
-
-import veche
 
 
 class Greenlets(unittest.TestCase):
@@ -60,7 +59,7 @@ class Greenlets(unittest.TestCase):
             if (child := os.fork()) == 0:
                 try:
                     time.sleep(0)
-                    with steward.lead("copied.own", timeout=60):
+                    with start() as own, own.lead("copied.own", timeout=60):
                         os._exit(term.valid())
                 finally:
                     os._exit(2)

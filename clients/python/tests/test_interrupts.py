@@ -121,7 +121,7 @@ class Interrupts(unittest.TestCase):
             with contextlib.suppress(veche.Closed):
                 while True:
                     with steward.lead("contended"):
-                        contended.append(steward._first.state.waiting != {})
+                        contended.append(steward._state.waiting != {})
                     turns.release()
 
         def job() -> None:

@@ -14,10 +14,9 @@ import time
 import unittest
 from collections.abc import Iterator
 
+import veche
 from test_locks import HANG, await_waiting, take
 from test_steward import await_queue, start
-
-import veche
 
 # A steward of an earlier release. It logs its arguments, refuses compete, and records those lines.
 OLD = """#!/bin/sh
@@ -129,7 +128,7 @@ class Status(unittest.TestCase):
             status = steward.status()
             self.assertEqual((bool(status), bool(status.reason), status.elections), (False, True, waiting))
             steward._command[0] = "no-such-program"
-            steward._first.state.link.process.kill()
+            steward._state.link.process.kill()
             while "cannot start" not in (status := steward.status()).reason:
                 self.assertFalse(status)
             self.assertEqual(status.elections, waiting)

@@ -153,7 +153,7 @@ class Threads(unittest.TestCase):
                 if child == 0:
                     self.assertEqual((term.valid(), term.ended.is_set()), (False, True))
                     self.assertRaises(veche.Deposed, term.put, "key", "value")
-                    self.assertRaises(TimeoutError, steward.lead("fork", timeout=0.05).__enter__)
+                    self.assertRaises(veche.Closed, steward.lead("other").__enter__)
                 else:
                     os.close(reporter)
                     self.assertEqual(os.read(report, 2), b"ok")
@@ -164,7 +164,7 @@ class Threads(unittest.TestCase):
                     await_queue(own, "fork", "a")
                 os.write(reporter, b"ok")
                 signal.pause()
-            self.assertEqual(steward._first.state.link.process._child.returncode, 0)
+            self.assertEqual(steward._state.link.process._child.returncode, 0)
         finally:
             if child == 0:
                 os._exit(1)

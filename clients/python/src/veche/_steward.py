@@ -38,8 +38,9 @@ class Steward:
     With local, the elections are held in the steward's memory, for development and tests. No other
     process takes part in them. It is refused beside endpoints, peers and join.
 
-    A forked child gets a steward of its own at its first call, and none of the parent's terms. With
-    peers, the voter stays with the parent, and children reach it at the address listen_client.
+    A forked child gets a steward of its own at its first call, unless the parent was in an election or
+    group at the fork. With peers, the voter stays with the parent, and children reach it at the address
+    listen_client.
 
     Raises Refused if the steward refuses the settings. The service need not be reachable yet.
     """
@@ -104,9 +105,10 @@ class Steward:
             secrets = secret if isinstance(secret, str) else ",".join(secret)
             self._variables.update(VECHE_SECRET=secrets, VECHE_SECRET_FILE="")
         self._local, self._closed = local, False
-        self._first = Supervisor(self._command, self._variables, ephemeral)
-        self._supervisors = {os.getpid(): self._first}  # forked children add their own
-        self._first.start()
+        first = Supervisor(self._command, self._variables, ephemeral)
+        self._state = first.state
+        self._supervisors = {os.getpid(): first}  # forked children add their own
+        first.start()
 
     def lead(
         self,
@@ -132,26 +134,26 @@ class Steward:
         like a lost one. Without both, it never gives way.
         """
         rank = _line.rank(priority, spread)
-        return Campaign(self._state, ("compete" if rank else "campaign", name, *rank), value, timeout)
+        return Campaign(self._own_state, ("compete" if rank else "campaign", name, *rank), value, timeout)
 
     def join(self, name: str, value: str | None = None, *, timeout: float | None = None) -> Membership:
         """Return a context manager within which this process is a member of a group.
 
         After a lost lease the member enters again, with a new token. value and timeout are as in lead.
         """
-        return Membership(self._state, ("join", name), value, timeout)
+        return Membership(self._own_state, ("join", name), value, timeout)
 
     def observe(self, name: str) -> Feed[list[Member]]:
         """Return the states of the queue of an election or group, oldest member first."""
         _line.check("the name", name, 1, _line.NAME_MAX)
         return Feed(
-            self._state, ("observe", name), lambda w: [Member(int(t), v) for t, v in zip(w[::2], w[1::2])]
+            self._own_state, ("observe", name), lambda w: [Member(int(t), v) for t, v in zip(w[::2], w[1::2])]
         )
 
     def follow(self, key: str) -> Feed[str | None]:
         """Return the values of a key; None while it does not exist."""
         _line.check("the key", key, 1, _line.PUT_MAX)
-        return Feed(self._state, ("follow", key), lambda words: words[0] if words else None)
+        return Feed(self._own_state, ("follow", key), lambda words: words[0] if words else None)
 
     def master(self, name: str, timeout: float | None = None) -> Member:
         """Wait until an election has a master, and return it. Raise TimeoutError after timeout seconds.
@@ -159,12 +161,12 @@ class Steward:
         The master is the first candidate of the current queue, so its job may be about to begin or to
         end. In local mode, its block has been entered and its term has not ended.
         """
-        with _master.watching(self._state(), name, self._local) as (changed, poll):
+        with _master.watching(self._own_state(), name, self._local) as (changed, poll):
             return changed.wait(poll, timeout)
 
     async def amaster(self, name: str, timeout: float | None = None) -> Member:
         """Like master, without blocking the event loop."""
-        with _master.watching(self._state(), name, self._local) as (changed, poll):
+        with _master.watching(self._own_state(), name, self._local) as (changed, poll):
             return await changed.wait_async(poll, timeout)
 
     def depose(self, name: str) -> bool:
@@ -173,7 +175,7 @@ class Steward:
         Report whether a block of lead had a term that was not lost yet. It does not wait for that block.
         """
         _line.check("the name", name, 1, _line.NAME_MAX)
-        state = self._state()
+        state = self._own_state()
 
         def stop() -> bool:
             entry = state.entries.get(name)
@@ -230,7 +232,7 @@ class Steward:
                 state.probes.ask(probe)
 
         try:
-            state = self._state()
+            state = self._own_state()
         except Closed as why:
             yield Probe(answer=Readiness(False, str(why)))
             return
@@ -267,12 +269,15 @@ class Steward:
     async def __aexit__(self, *exception: object) -> None:
         await asyncio.to_thread(self.close)
 
-    def _state(self) -> State:
+    def _own_state(self) -> State:
         """Return the state of this process. In a forked child, the first call starts a steward."""
         supervisor = self._supervisors.get(os.getpid())
         if not supervisor and not self._closed:
+            if any(s.state.entries for pid, s in list(self._supervisors.items()) if pid != os.getpid()):
+                # A child that returns into its parent's loop must not become a candidate.
+                raise Closed("the parent process was in an election at the fork; make a new Steward")
             supervisor = Supervisor(_fork.child_command(self._command), self._variables, ephemeral=False)
-            supervisor.state.known = self._first.state.known
+            supervisor.state.known = self._state.known
             supervisor = self._supervisors.setdefault(os.getpid(), supervisor)
         if not supervisor or self._closed or sys.is_finalizing():
             raise Closed(CLOSED.reason)
