@@ -22,7 +22,7 @@ command(Env, Node) ->
         Flags = [flag(K, V) || {K, V} <- maps:to_list(Visible), V =/= false],
         Args = [<<"elect">>, <<"--stdio">> | Flags] ++ maps:get(args, Settings, []),
         Variables = lists:append([variables(K, V) || {K, V} <- maps:to_list(Settings)]),
-        {ok, {program(Settings), Args, fun() -> Variables end}}
+        {ok, {veche_program:program(Settings), Args, fun() -> Variables end}}
     catch
         throw:Reason -> {error, Reason}
     end.
@@ -105,23 +105,4 @@ voter(Peers, Node) ->
     case [N || N <- [Local, Host, hd(binary:split(Host, <<".">>))], lists:member(N, Names)] of
         [Name | _] -> Name;
         [] -> throw({node_not_among_peers, Node, Names})
-    end.
-
-program(#{program := Program}) ->
-    find(unicode:characters_to_list(Program));
-program(#{}) ->
-    case os:getenv("VECHE_PROGRAM", "") of
-        "" -> find("veche");
-        Program -> find(Program)
-    end.
-
-find(Program) ->
-    Path =
-        case lists:member($/, Program) of
-            true -> filename:absname(Program);
-            false -> Program
-        end,
-    case os:find_executable(Path) of
-        false -> throw({program_not_found, Program});
-        Found -> filename:absname(Found)
     end.

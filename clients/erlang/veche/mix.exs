@@ -1,0 +1,34 @@
+# With this file, mix needs no rebar3. The application is described in src/veche.app.src.
+defmodule Veche.MixProject do
+  use Mix.Project
+
+  {:ok, [{:application, :veche, resource}]} = :file.consult(Path.join(__DIR__, "src/veche.app.src"))
+  @resource resource
+
+  def project do
+    [
+      app: :veche,
+      version: to_string(@resource[:vsn]),
+      description: to_string(@resource[:description]),
+      language: :erlang,
+      compilers: Mix.compilers() ++ [:veche_program]
+    ]
+  end
+
+  def application, do: Keyword.drop(@resource, [:vsn, :description, :modules, :licenses])
+end
+
+defmodule Mix.Tasks.Compile.VecheProgram do
+  @moduledoc false
+  use Mix.Task.Compiler
+
+  @impl true
+  def run(_args) do
+    args = ["src/build_program.escript", Path.join(Mix.Project.app_path(), "priv")]
+
+    case System.cmd("escript", args, cd: __DIR__, into: IO.stream(:stdio, :line)) do
+      {_, 0} -> {:noop, []}
+      _ -> Mix.raise("Could not provide the program veche")
+    end
+  end
+end

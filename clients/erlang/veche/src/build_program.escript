@@ -1,0 +1,159 @@
+#!/usr/bin/env escript
+%% Usage: escript src/build_program.escript PRIV
+%%
+%% Puts the program into the directory PRIV, as OS/ARCH/veche. rebar3 and mix run this script in the
+%% application's directory. A package from Hex unpacks the program, and one from git builds it with Go.
+%%
+%% If that is impossible, the script only warns, since the user may have a program elsewhere. It fails
+%% only for a platform that VECHE_PLATFORM names.
+-mode(compile).
+
+%% The top of Veche's source. In a sparse checkout only git has its files.
+-define(TOP, "../../..").
+
+-define(ADVICE,
+    "To include it, install Go 1.26 or later (https://go.dev/dl/), remove _build and compile again.\n"
+    "Or put veche on the path, or name it in VECHE_PROGRAM or the setting program, where your\n"
+    "application runs. VECHE_PLATFORM=none turns this warning off."
+).
+
+-spec main([string()]) -> ok.
+main([Directory]) ->
+    Priv = filename:absname(Directory),
+    ok = io:setopts(standard_error, [{encoding, unicode}]),
+    Wanted = os:getenv("VECHE_PLATFORM", ""),
+    try
+        case Wanted of
+            "none" -> clear(Priv);
+            "" -> provide(Priv, host());
+            _ -> provide(Priv, Wanted)
+        end
+    catch
+        throw:Why when Wanted =:= "" ->
+            clear(Priv),
+            say("warning: the application veche lacks its program, because ~ts~n~s", [Why, ?ADVICE]);
+        throw:Why ->
+            clear(Priv),
+            say("veche: VECHE_PLATFORM is ~ts, but ~ts", [Wanted, Why]),
+            halt(1)
+    end.
+
+host() ->
+    {ok, Module, Code} = compile:file("src/veche_program.erl", [binary]),
+    {module, Module} = code:load_binary(Module, "", Code),
+    Module:platform().
+
+%% The file VERSION is written last, and tells whether the program is up to date.
+provide(Priv, Platform) ->
+    re:run(Platform, "^\\w+/\\w+$", [unicode]) =/= nomatch orelse throw("a platform is written like linux/arm64."),
+    Program = filename:join([Priv, Platform, "veche"]),
+    Stamp = filename:join([Priv, Platform, "VERSION"]),
+    {Version, Make} =
+        case file:consult("programs.config") of
+            {ok, [{Packaged, Parts}]} -> {Packaged, fun() -> unpack(Parts, Platform, Priv, Program) end};
+            {error, enoent} -> from_source(Platform, Priv, Program)
+        end,
+    case is_fixed(Version) andalso file:read_file(Stamp) =:= {ok, list_to_binary(Version)} of
+        true ->
+            ok;
+        false ->
+            clear(Priv),
+            ok = filelib:ensure_dir(Program),
+            Make(),
+            ok = file:change_mode(Program, 8#755),
+            ok = file:write_file(Stamp, Version)
+    end.
+
+is_fixed(Version) ->
+    not lists:any(fun(End) -> lists:suffix(End, Version) end, ["-dirty", ".changed", "+source"]).
+
+clear(Priv) ->
+    case file:del_dir_r(Priv) of
+        ok -> ok;
+        {error, enoent} -> ok
+    end.
+
+%% Hex limits the size of a package, so the compressed program is cut into packages beside this one.
+unpack(Parts, Platform, Priv, Program) ->
+    case lists:keyfind(Platform, 1, Parts) of
+        {_, Packages} -> ok = file:write_file(Program, zlib:gunzip([part(P) || P <- Packages]));
+        false -> throw(["this package has it only for ", lists:join(", ", [P || {P, _} <- Parts]), "."])
+    end,
+    [{ok, _} = file:copy(Name, filename:join(Priv, Name)) || Name <- ["LICENSE", "THIRD-PARTY.txt"]].
+
+part(Package) ->
+    case file:read_file(filename:join(["..", Package, "program.part"])) of
+        {ok, Bytes} -> Bytes;
+        {error, _} -> throw(["the package ", Package, " is not beside this one."])
+    end.
+
+from_source(Platform, Priv, Program) ->
+    Version = version(),
+    Build = fun(Source) -> build(Source, Platform, Version, Program) end,
+    case {filelib:is_dir(?TOP ++ "/cmd/veche"), git(["cat-file", "-e", "HEAD:cmd/veche"])} of
+        {true, _} -> {Version, fun() -> Build(?TOP) end};
+        {false, {ok, _}} -> {Version, fun() -> with_export(filename:join(Priv, "source"), Build) end};
+        {false, {error, _}} -> throw("this copy of the package is not inside a checkout of Veche.")
+    end.
+
+%% The version that make would give the program.
+version() ->
+    case git(["describe", "--exact-match", "--match", "v[0-9]*", "--dirty"]) of
+        {ok, Tag} ->
+            Tag;
+        {error, _} ->
+            case git(["describe", "--always", "--exclude", "*", "--dirty=.changed"]) of
+                {ok, Commit} -> "v0.0.0-dev+" ++ Commit;
+                {error, _} -> "v0.0.0-dev+source"
+            end
+    end.
+
+%% Calls Use with a directory that has all files of the commit. The checkout stays sparse.
+with_export(Source, Use) ->
+    need_go(),
+    Archive = Source ++ ".tar",
+    succeed("git archive", git(["archive", "--output", Archive, "HEAD"])),
+    ok = erl_tar:extract(Archive, [{cwd, Source}]),
+    Use(Source),
+    clear(Archive),
+    clear(Source).
+
+build(Source, Platform, Version, Program) ->
+    need_go(),
+    say("Building the program veche ~s for ~s. The first time, this takes a few minutes.", [Version, Platform]),
+    [System, Processor] = string:split(Platform, "/"),
+    Variables = [{"GOOS", System}, {"GOARCH", Processor}, {"CGO_ENABLED", "0"}, {"GOWORK", "off"}],
+    Flags = ["-trimpath", "-buildvcs=false", "-ldflags=-s -w -X main.release=" ++ Version, "-o", Program],
+    succeed("go build", run("go", ["build" | Flags] ++ ["./cmd/veche"], [{cd, Source}, {env, Variables}])).
+
+need_go() ->
+    os:find_executable("go") =/= false orelse throw("Go is not on the path.").
+
+succeed(_Command, {ok, _}) -> ok;
+succeed(Command, {error, Output}) -> throw([Command, " has failed:\n", Output]).
+
+%% Without --git-dir, git could find the user's own repository further up. Warnings precede the answer.
+git(Args) ->
+    case run("git", ["--git-dir=.git" | Args], [{cd, ?TOP}]) of
+        {ok, Output} -> {ok, lists:last(string:split(Output, "\n", all))};
+        {error, _} = Error -> Error
+    end.
+
+run(Name, Args, Options) ->
+    case os:find_executable(Name) of
+        false ->
+            {error, Name ++ " is not on the path"};
+        Path ->
+            Port = open_port({spawn_executable, Path}, [{args, Args}, exit_status, stderr_to_stdout | Options]),
+            collect(Port, [])
+    end.
+
+collect(Port, Output) ->
+    receive
+        {Port, {data, More}} -> collect(Port, Output ++ More);
+        {Port, {exit_status, 0}} -> {ok, string:trim(Output)};
+        {Port, {exit_status, _}} -> {error, string:trim(Output)}
+    end.
+
+say(Format, Args) ->
+    io:format(standard_error, Format ++ "~n", Args).
