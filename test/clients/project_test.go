@@ -22,6 +22,7 @@ type project struct {
 }
 
 // newProject commits the Python package to a repository, and has pip install it from there.
+// The package gets no program of its own; test/install covers that.
 func newProject(t *testing.T) project {
 	p := project{service: startService(t), dir: t.TempDir()}
 	source, err := filepath.Abs("../..")
@@ -32,7 +33,7 @@ func newProject(t *testing.T) project {
 	p.run(t, `echo "$1" >venv/bin/veche && chmod +x venv/bin/veche`, `#!/bin/sh
 if [ "$1" = elect ] && [ "$TTL" ]; then shift; set -- elect --ttl "$TTL" "$@"; fi
 exec '`+p.program+`' "$@"`)
-	p.run(t, `python3 -m pip install -q --no-index --no-build-isolation --no-cache-dir "git+file://$PWD/repository#subdirectory=clients/python"`)
+	p.run(t, `VECHE_PLATFORM=none python3 -m pip install -q --no-index --no-cache-dir "git+file://$PWD/repository#subdirectory=clients/python"`)
 	return p
 }
 

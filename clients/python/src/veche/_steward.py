@@ -8,7 +8,7 @@ import os
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 
-from . import _fork, _line, _master, _status
+from . import _executable, _fork, _line, _master, _status
 from ._errors import Closed
 from ._feed import Feed, Member
 from ._queue import Campaign, Membership
@@ -27,7 +27,7 @@ class Steward:
     The arguments are the flags of veche elect, with times in seconds; args are further ones. Give
     either endpoints, the client addresses of a service, or peers, the peer addresses of all voters
     by name. With kill_overdue the steward kills this process if a job outlives its term. program
-    is the path of veche; by default the variable VECHE_PROGRAM, or else veche on the path. The
+    is the path of veche; by default the variable VECHE_PROGRAM, the package's own, or the path's. The
     voters may share a secret instead of certificates; by default the variable VECHE_SECRET. Neither
     it nor the password of user is on the steward's command line.
 
@@ -91,7 +91,7 @@ class Steward:
             "grace": None if grace is None else f"{grace:f}s",
         }
         self._command = [
-            os.fspath(program or os.environ.get("VECHE_PROGRAM") or "veche"),
+            _executable.find(program),
             "elect",
             "--stdio",
             *(f"--{flag}={text}" for flag, text in flags.items() if text is not None),
