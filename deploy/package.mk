@@ -4,13 +4,14 @@
 # The tag of a release, or else the commit.
 VERSION = $(shell git describe --exact-match --match 'v[0-9]*' --dirty 2>/dev/null || \
 	echo v0.0.0-dev+$$(git describe --always --exclude '*' --dirty=.changed 2>/dev/null || echo source))
-GOBUILD = CGO_ENABLED=0 go build -trimpath -ldflags '-X main.release=$(VERSION)'
+# Stack traces and profiles do not need the symbols. The packages for Erlang and Python build with the same flags.
+GOBUILD = CGO_ENABLED=0 go build -trimpath -ldflags '-s -w -X main.release=$(VERSION)'
 PLATFORMS = linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 LIBRARY_PLATFORMS = windows/amd64 linux/386
 # The pages, and the files to which they link.
 MANUAL = LICENSE *.md docs deploy clients examples
 # What the commands on those pages leave beside them, private keys included.
-LEFTOVERS = certs '*.key' '*.veche' 'data-*' _build __pycache__ '*.beam'
+LEFTOVERS = certs '*.key' '*.veche' 'data-*' _build priv __pycache__ '*.beam'
 NFPM = CGO_ENABLED=0 go run -trimpath github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.46.0
 
 # The first of the usual directories that is on the PATH and can be written or made.
@@ -41,11 +42,13 @@ bin/THIRD-PARTY.txt:
 			{ echo "$$name has no licence file" >&2; exit 1; }; \
 	done >$@
 
-# bin/package holds the files of one platform at a time.
+# bin/package holds the files of one platform at a time, and bin/programs the programs of all.
 ## build archives and packages into dist
 dist: build bin/THIRD-PARTY.txt
 	@echo '$(VERSION)' | grep -qE '^v?[0-9]+\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?$$' || { echo 'VERSION must be like v0.1.0' >&2; exit 2; }
-	rm -rf dist bin/package && mkdir -p dist bin/package/completions bin/package/doc
+	@command -v python3 >/dev/null || { echo 'The wheels need Python 3.9 or later: apt install python3.' >&2; exit 2; }
+	rm -rf dist bin/package bin/programs && mkdir -p dist/hex bin/package/completions bin/package/doc bin/programs
+	cp LICENSE bin/THIRD-PARTY.txt bin/programs
 	for shell in bash zsh fish; do bin/veche completion $$shell >bin/package/completions/veche.$$shell || exit; done
 	tar -cf - $(addprefix --exclude=,$(LEFTOVERS)) $(MANUAL) | tar -C bin/package/doc -xf -
 	cp bin/THIRD-PARTY.txt bin/package/doc
@@ -57,8 +60,11 @@ dist: build bin/THIRD-PARTY.txt
 		GOOS=$$os GOARCH=$$arch $(GOBUILD) -o bin/package/veche ./cmd/veche; \
 		cp -R bin/package dist/$$name; tar -C dist -czf dist/$$name.tar.gz $$name; rm -r dist/$$name; \
 		[ $$os != linux ] || ARCH=$$arch VERSION=$(VERSION) $(NFPM) package --config deploy/deb/nfpm.yaml --target dist/$$name.deb; \
+		python3 clients/python/backend/veche_wheel.py dist $(VERSION) $$p bin/package/veche LICENSE bin/THIRD-PARTY.txt; \
+		mkdir -p bin/programs/$$p; mv bin/package/veche bin/programs/$$p; \
 	done
-	cd dist && $$(command -v sha256sum || echo shasum -a 256) veche_* >SHA256SUMS && cat SHA256SUMS
+	CGO_ENABLED=0 go run -trimpath ./internal/release -hex dist/hex -version $(VERSION) -programs bin/programs
+	cd dist && $$(command -v sha256sum || echo shasum -a 256) veche* hex/* >SHA256SUMS && cat SHA256SUMS
 
 # With several packages go build compiles and does not link.
 ## compile for all platforms

@@ -26,7 +26,16 @@ const (
 func main() {
 	module := flag.String("module", "", "the path under which the repository is published")
 	version := flag.String("version", "", "the tag to make")
+	hex := flag.String("hex", "", "make no tag, but write the packages for Hex into this directory")
+	programs := flag.String("programs", "", "with -hex, the directory with the programs and their licences")
 	flag.Parse()
+	if *hex != "" {
+		if err := writeHex(*hex, *version, *programs); err != nil {
+			fmt.Fprintln(os.Stderr, "release:", err)
+			os.Exit(1)
+		}
+		return
+	}
 	if err := release(*module, *version); err != nil {
 		fmt.Fprintln(os.Stderr, "release:", err)
 		os.Exit(1)
