@@ -1,3 +1,3 @@
 // Package install tests each way of installing Veche, outside the checkout. Run it with
-// make test-install; it needs Linux, git, make, tar and dpkg-deb.
+// make test-install; it needs Linux, git, make, tar, dpkg-deb, rebar3, mix, and Debian's Python with pip.
 package install

@@ -60,7 +60,8 @@ func TestInstall(t *testing.T) {
 		must(t, os.CopyFS(filepath.Join(repo.dir, keys), fstest.MapFS{"ca.key": {}}))
 		repo.run(t, "make", "dist", "VERSION="+version, "PLATFORMS=linux/"+runtime.GOARCH)
 		dist, root, name := place{dir: filepath.Join(repo.dir, "dist")}, t.TempDir(), "veche_0.1.0_linux_"+runtime.GOARCH
-		equal(t, "checksums", dist.with("LC_ALL=C").run(t, "sha256sum", "-c", "SHA256SUMS"), name+".deb: OK\n"+name+".tar.gz: OK")
+		equal(t, "checksums", dist.with("LC_ALL=C").run(t, "sh", "-c", "sha256sum -c SHA256SUMS | sort"),
+			dist.with("LC_ALL=C").run(t, "sh", "-c", "find . -type f ! -name SHA256SUMS -printf '%P: OK\n' | sort"))
 		dist.run(t, "dpkg-deb", "--raw-extract", name+".deb", root)
 		for file, want := range map[string]string{
 			"DEBIAN/control":                                 "Version: 0.1.0\n",
@@ -89,6 +90,10 @@ func TestInstall(t *testing.T) {
 		checkLinks(t, filepath.Join(root, name, "doc"))
 		data.serve(t, filepath.Join(root, name, "veche"), version)
 	})
+	builder := newBuilder(t, repo)
+	t.Run("built packages", func(t *testing.T) { testBuiltPackages(t, builder, filepath.Join(repo.dir, "dist")) })
+	t.Run("git packages", func(t *testing.T) { testGitPackages(t, builder, repo, filepath.Join(repo.dir, "bin")) })
+	t.Run("other platforms", func(t *testing.T) { testOtherPlatforms(t, builder, repo) })
 
 	for _, left := range []string{"certs/ca.key", "n1.veche/identity", "data-a/identity"} {
 		repo.run(t, "git", "check-ignore", left)

@@ -1,0 +1,7 @@
+import os
+
+import veche
+
+with veche.Steward(name="a", peers=os.environ["PEERS"], program=os.environ.get("SETTING")) as steward:
+    with steward.lead("job"):
+        print("a is the master")
