@@ -64,6 +64,7 @@ dist: build bin/THIRD-PARTY.txt
 		mkdir -p bin/programs/$$p; mv bin/package/veche bin/programs/$$p; \
 	done
 	CGO_ENABLED=0 go run -trimpath ./internal/release -hex dist/hex -version $(VERSION) -programs bin/programs
+	rm -r bin/package bin/programs
 	cd dist && $$(command -v sha256sum || echo shasum -a 256) veche* hex/* >SHA256SUMS && cat SHA256SUMS
 
 # With several packages go build compiles and does not link.
