@@ -41,7 +41,7 @@ func TestErlang_ScriptedSteward(t *testing.T) {
 			"{error, {time_correction_is_off, _}} = application:start(veche), halt()")...)
 	})
 	t.Run("eunit", func(t *testing.T) {
-		eunit := "halt(case eunit:test([veche_tests, veche_tree_tests]) of ok -> 0; error -> 1 end)"
+		eunit := `halt(case eunit:test([list_to_atom(filename:rootname(F)) || F <- filelib:wildcard("*_tests.beam")]) of ok -> 0; error -> 1 end)`
 		out := runIn(t, ebin, append(os.Environ(), env...), append(erl, "-eval", eunit)...)
 		passed := regexp.MustCompile(`All \d+ tests passed`).FindString(out)
 		if t.Log(passed); passed == "" {
@@ -310,7 +310,7 @@ func (n *erlangShell) until(condition string) {
 	n.is("(fun Loop() -> (catch "+condition+") =:= true orelse (timer:sleep(10) =:= ok andalso Loop()) end)()", "true")
 }
 
-func runIn(t *testing.T, dir string, env []string, command ...string) string {
+func runIn(t testing.TB, dir string, env []string, command ...string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*hang)
 	defer cancel()

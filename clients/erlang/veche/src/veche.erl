@@ -4,33 +4,67 @@
 %% <em>master</em>, runs the child for a <em>term</em>. At most one term of an election is valid at
 %% any instant. `{via, veche, Name}' addresses the child from any connected node.
 %%
-%% Names, keys and values may be atoms, strings or binaries. They come back as binaries, except
-%% that a message carries the name as the caller gave it.
+%% Keys and values may be atoms, strings or binaries, and come back as binaries. Any term is a
+%% {@type name()}, and a message carries the name as the caller gave it.
 -module(veche).
 
--export([child_spec/1, child_spec/2, term/1, valid/1, token/1, resign/1, put/3]).
+-export([child_spec/1, child_spec/2, start_child/1, start_child/2, stop_child/1, with_lock/3]).
+-export([term/1, valid/1, token/1, resign/1, end_term/1, put/3, await/2, call/2, call/3]).
 -export([leader/1, members/1, subscribe/1, subscribe/2, unsubscribe/1, join/1, join/2, leave/1]).
--export([follow/1, follow/2, unfollow/1, ready/0, ready/1]).
+-export([follow/1, follow/2, unfollow/1, ready/0, ready/1, status/0, status/1]).
 -export([whereis_name/1, send/2, register_name/2, unregister_name/1]).
 
 -export_type([text/0, mandate/0, token/0, member/0, child/0, message/0, stale_message/0]).
+-export_type([name/0, options/0, status/0, mode/0, election/0]).
+
+-define(IS_MS(Ms), (is_integer(Ms) andalso Ms >= 0 andalso Ms < 1 bsl 32)).
+-define(IS_TIMEOUT(Timeout), (Timeout =:= infinity orelse ?IS_MS(Timeout))).
+%% The default crash_pause of start_child/1, whose children have no supervisor of the user to go to.
+-define(CRASH_PAUSE_MS, 1000).
 
 -type text() :: atom() | binary() | unicode:chardata().
+-type name() :: term().
+%% The name of an election or group. A {@type text()} stands for its bytes, so `job', `"job"' and
+%% `<<"job">>' are one name, and the list `[1, 2]' is a text of two bytes. Another term stands for
+%% a text such as `erlang:{shard,7}', which is the same on every node and differs from that of every other
+%% term. The text must have 1 to 1,024 bytes. A term that contains an anonymous function is refused, because
+%% that changes with the code.
 -type mandate() :: veche_term:t().
 %% A term of an election.
 -type token() :: pos_integer().
 -type member() :: {token(), Value :: binary()}.
 -type child() :: supervisor:child_spec() | module() | {module(), Arg :: term()}.
 %% A module stands for the result of its `child_spec/1', as in Elixir.
+-type options() ::
+    #{
+        name := name(),
+        child := child(),
+        value => text(),
+        priority => non_neg_integer() | undefined | nil,
+        spread => boolean() | undefined | nil,
+        crash_pause => non_neg_integer() | undefined | nil
+    }
+    | [{name | child | value | priority | spread | crash_pause, term()}].
+%% See {@link child_spec/1}.
+-type status() :: #{
+    ready := boolean(), why := binary() | undefined, mode := mode() | undefined, elections := [election()]
+}.
+%% See {@link status/1}.
+-type mode() :: local | peers | ephemeral | join | endpoints | unset.
+%% The setting that says where the elections are held.
+-type election() :: #{
+    name := name(), state := master | waiting | pausing, token := token() | undefined, pid := pid() | undefined
+}.
+%% Only a master has a token. It has no pid while its child starts or shuts down.
 -type message() ::
-    {veche, Name :: text(),
+    {veche, name(),
         {members, [member()]}
         | {joined, token()}
         | {value, binary() | undefined}
         | {error, {refused, binary()}}}.
 %% What {@link subscribe/1}, {@link join/2} and {@link follow/1} send. None follows an error.
 %% Their effects survive a restart of the steward, but not of the application.
--type stale_message() :: {veche, Name :: text(), stale}.
+-type stale_message() :: {veche, name(), stale}.
 %% What {@link subscribe/2} and {@link follow/2} send when a view ceases to be current.
 
 %% @doc Returns a specification with the id `{veche, Name}' that runs `Child' while this node is
@@ -44,30 +78,67 @@
 %% A lost term is no crash: the node queues again. If the child exits or fails to start, the next
 %% node takes over, and the supervisor sees the exit. The child's `restart' value and the
 %% supervisor's intensity then decide as usual whether this node queues again.
--spec child_spec(text(), child()) -> supervisor:child_spec().
+-spec child_spec(name(), child()) -> supervisor:child_spec().
 child_spec(Name, Child) ->
     child_spec(#{name => Name, child => Child}).
 
-%% @doc Like {@link child_spec/2}, for Elixir's `{:veche, name: :job, child: Scheduler}'. The option
-%% `value' replaces the configured value in this election.
--spec child_spec(Options) -> supervisor:child_spec() when
-    Options ::
-        #{name := text(), child := child(), value => text()}
-        | [{name | value, text()} | {child, child()}].
-child_spec(Options) when is_list(Options) ->
-    child_spec(maps:from_list(Options));
-child_spec(#{name := Name, child := Child} = Options) ->
-    case maps:keys(maps:without([name, child, value], Options)) of
-        [] -> ok;
-        Unknown -> error({unknown_options, Unknown})
-    end,
-    Entry = entry(Name, [Value || #{value := Value} <- [Options]]),
-    veche_candidate:child_spec({veche, Name}, Entry, Child).
+%% @doc Like {@link child_spec/2}, for Elixir's `{:veche, name: :job, child: Scheduler}'. The other options
+%% replace the settings of the same names in this election; `undefined' or `nil' turns one of the last three off.
+%% <dl>
+%% <dt>`value'</dt><dd>What observers see of this candidate.</dd>
+%% <dt>`priority'</dt><dd>The master gives way to a candidate with a higher one. That is no crash.</dd>
+%% <dt>`spread'</dt><dd>If true, the master gives way to a node that has fewer elections.</dd>
+%% <dt>`crash_pause'</dt><dd>If the child exits and its `restart' value asks for a restart, the supervisor sees
+%% nothing. The node logs the exit, leaves the queue for these milliseconds, and queues again.</dd>
+%% </dl>
+-spec child_spec(options()) -> supervisor:child_spec().
+child_spec(Options) ->
+    veche_candidate:child_spec(plan(Options), #{}).
+
+%% @doc Like {@link start_child/1}, without further options.
+-spec start_child(name(), child()) -> {ok, Candidate :: pid()} | {error, term()}.
+start_child(Name, Child) ->
+    start_child(#{name => Name, child => Child}).
+
+%% @doc Makes this node a candidate, under a supervisor of the application veche. Call it on every node
+%% that may run the child, and again when such a node or its application veche has restarted.
+%%
+%% It does not wait for the election, and the pid is not the child's; see {@link await/2}. If the node is
+%% a candidate already, the result is `{error, {already_started, Candidate}}'.
+%%
+%% The options are those of {@link child_spec/1}. Unless a setting says otherwise, `crash_pause' is 1000.
+%% If it is turned off, the child's exit ends this node's candidacy.
+-spec start_child(options()) -> {ok, Candidate :: pid()} | {error, term()}.
+start_child(Options) ->
+    #{entry := [Key | _]} = Plan = plan(Options),
+    veche_singletons:start_child(Key, veche_candidate:child_spec(Plan, #{crash_pause => ?CRASH_PAUSE_MS})).
+
+%% @doc Undoes {@link start_child/1} on this node, and returns when the job is gone. The next candidate
+%% takes over, so call it on every node to end the singleton.
+-spec stop_child(name()) -> ok | {error, not_found}.
+stop_child(Name) ->
+    veche_singletons:stop_child(veche_name:key(Name)).
+
+%% @doc Waits for at most `Timeout' for a term of `Name', and runs `Fun' in it. The callers of one node
+%% take turns in the order of their arrival. The lock is not reentrant.
+%%
+%% `Fun' runs in a process of its own, and gets the term if it takes an argument. Its exceptions are raised
+%% in the caller. It is killed, with all that it has spawned, if the caller exits or the term is lost; the result
+%% is then `{error, lost}'. What it has spawned is also killed when it returns.
+%%
+%% A lock ignores `priority' and `spread'. If this node has a child specification of the same name, the result is
+%% `{error, {already_started, Candidate}}'.
+-spec with_lock(name(), fun(() -> Result) | fun((mandate()) -> Result), timeout()) ->
+    {ok, Result} | {error, timeout | lost | {refused, binary()} | {already_started, pid()} | {not_started, veche}}.
+with_lock(Name, Fun, Timeout) when is_function(Fun, 0) ->
+    with_lock(Name, fun(_Term) -> Fun() end, Timeout);
+with_lock(Name, Fun, Timeout) when is_function(Fun, 1), ?IS_TIMEOUT(Timeout) ->
+    veche_lock:run(Name, veche_name:checked(Name), Fun, Timeout).
 
 %% @doc Returns the valid term that this node has, if any. It works in the child's `init'.
--spec term(text()) -> {ok, mandate()} | {error, not_master}.
+-spec term(name()) -> {ok, mandate()} | {error, not_master}.
 term(Name) ->
-    case veche_registry:lookup(veche_line:word(Name)) of
+    case veche_registry:lookup(veche_name:key(Name)) of
         {Term, _Keeper, _Holder} -> {ok, Term};
         undefined -> {error, not_master}
     end.
@@ -84,11 +155,45 @@ token(Term) ->
     veche_term:token(Term).
 
 %% @doc Ends this node's term and queues again. It does not wait, so the child may call it.
--spec resign(text()) -> ok | {error, not_master}.
+-spec resign(name()) -> ok | {error, not_master}.
 resign(Name) ->
-    case veche_registry:lookup(veche_line:word(Name)) of
-        {Term, Keeper, _Holder} -> veche_keeper:end_term(Keeper, Term);
+    case veche_registry:lookup(veche_name:key(Name)) of
+        {Term, Keeper, _Holder} -> veche_keeper:end_term(Keeper, Term, resigned);
         undefined -> {error, not_master}
+    end.
+
+%% @doc Like {@link resign/1}, but returns only when the job is gone. A following {@link await/2}
+%% therefore returns the child of a later term.
+-spec end_term(name()) -> ok | {error, not_master}.
+end_term(Name) ->
+    case veche_registry:lookup(veche_name:key(Name)) of
+        {Term, Keeper, _Holder} ->
+            veche_keeper:end_term(Keeper, Term, resigned),
+            veche_keeper:await_end(Keeper, Term);
+        undefined ->
+            {error, not_master}
+    end.
+
+%% @doc Waits until the master's child runs, on this or a connected node. That node confirms it.
+-spec await(name(), timeout()) -> {ok, pid()} | {error, timeout}.
+await(Name, Timeout) when ?IS_TIMEOUT(Timeout) ->
+    veche_search:await(veche_name:checked(Name), Timeout).
+
+%% @doc Like {@link call/3}, with a limit of five seconds.
+-spec call(name(), term()) -> term().
+call(Name, Request) ->
+    call(Name, Request, 5000).
+
+%% @doc Like `gen_server:call/3' to the master's child, but first waits for one as {@link await/2} does.
+%% `Timeout' covers both steps. A call to another node takes two round trips.
+%%
+%% The request is never delivered twice. The call exits with `{Reason, {veche, call, Args}}'. After `no_master',
+%% the request was not delivered. After another reason, such as `timeout' or that of the child's exit, it may have been.
+-spec call(name(), term(), timeout()) -> term().
+call(Name, Request, Timeout) when ?IS_TIMEOUT(Timeout) ->
+    case veche_search:call(veche_name:checked(Name), Request, Timeout) of
+        {ok, Reply} -> Reply;
+        {error, Reason} -> exit({Reason, {?MODULE, call, [Name, Request, Timeout]}})
     end.
 
 %% @doc Writes a key unless the term is over. After `unknown' the key may have been written.
@@ -98,7 +203,7 @@ put(Term, Key, Value) ->
 
 %% @doc Returns the first of {@link members/1}. The answer may lag by one TTL; only
 %% {@link valid/1} permits acting.
--spec leader(text()) -> {ok, member()} | {error, no_leader | timeout | {refused, binary()}}.
+-spec leader(name()) -> {ok, member()} | {error, no_leader | timeout | {refused, binary()}}.
 leader(Name) ->
     case members(Name) of
         {ok, [Leader | _]} -> {ok, Leader};
@@ -108,46 +213,46 @@ leader(Name) ->
 
 %% @doc Returns the candidates of an election or the members of a group, oldest first. It waits for
 %% at most five seconds for a current answer, so without a majority the result is `{error, timeout}'.
--spec members(text()) -> {ok, [member()]} | {error, timeout | {refused, binary()}}.
+-spec members(name()) -> {ok, [member()]} | {error, timeout | {refused, binary()}}.
 members(Name) ->
-    veche_service:members(name(Name), 5000).
+    veche_service:members(veche_name:checked(Name), 5000).
 
 %% @doc Sends the caller `{veche, Name, {members, Members}}' now and after changes. Intermediate
 %% states may be skipped.
 %%
 %% If no majority has confirmed the queue for one TTL, or the application stops, the caller gets an
 %% empty list. It gets the present queue when a majority answers again.
--spec subscribe(text()) -> ok.
+-spec subscribe(name()) -> ok.
 subscribe(Name) ->
     subscribe(Name, []).
 
 %% @doc Like {@link subscribe/1}. With the option `stale', a queue that is not current is told as
 %% `{veche, Name, stale}' rather than as an empty list.
--spec subscribe(text(), [stale]) -> ok.
+-spec subscribe(name(), [stale]) -> ok.
 subscribe(Name, Options) ->
-    ok = veche_service:listen(observe, [name(Name)], {Name, wants_stale(Options)}).
+    ok = veche_service:listen(observe, [veche_name:checked(Name)], {Name, wants_stale(Options)}).
 
 %% @doc Undoes {@link subscribe/1}.
--spec unsubscribe(text()) -> ok.
+-spec unsubscribe(name()) -> ok.
 unsubscribe(Name) ->
-    veche_service:unlisten(observe, veche_line:word(Name)).
+    veche_service:unlisten(observe, veche_name:key(Name)).
 
 %% @doc Like {@link join/2}, with the configured value.
--spec join(text()) -> ok | {error, already_joined}.
+-spec join(name()) -> ok | {error, already_joined}.
 join(Name) ->
     veche_service:listen(join, entry(Name, []), {Name, false}).
 
 %% @doc Makes this node a member of a group while the caller lives. The caller receives
 %% `{veche, Name, {joined, Token}}' whenever the node has entered the group. A node can be in a
 %% group once, and not if it is a candidate of the same name.
--spec join(text(), text()) -> ok | {error, already_joined}.
+-spec join(name(), text()) -> ok | {error, already_joined}.
 join(Name, Value) ->
     veche_service:listen(join, entry(Name, [Value]), {Name, false}).
 
 %% @doc Undoes the caller's {@link join/2}.
--spec leave(text()) -> ok.
+-spec leave(name()) -> ok.
 leave(Name) ->
-    veche_service:unlisten(join, veche_line:word(Name)).
+    veche_service:unlisten(join, veche_name:key(Name)).
 
 %% @doc Sends the caller `{veche, Key, {value, Value}}' now and after changes. `Value' is
 %% `undefined' if the key does not exist. Intermediate states may be skipped. Nothing is sent while no
@@ -176,19 +281,39 @@ ready() ->
 %% next one. Otherwise `Why' is a sentence, also if the application does not run or `Ms' have passed.
 %% An answer may take one TTL. While a steward that has failed is being replaced, `Why' is its last text.
 -spec ready(Ms :: non_neg_integer()) -> ok | {error, Why :: binary()}.
-ready(Ms) when is_integer(Ms), Ms >= 0, Ms < 1 bsl 32 ->
+ready(Ms) when ?IS_MS(Ms) ->
     veche_health:ready(Ms).
 
-%% @doc Returns the master's child, on this or a connected node, whose term was valid and not ending
-%% during the call. If no node says so, it waits up to a second for those that do not answer.
--spec whereis_name(text()) -> pid() | undefined.
+%% @doc Like {@link status/1}, with a limit of five seconds.
+-spec status() -> status().
+status() ->
+    status(5000).
+
+%% @doc Returns this node's health and elections, also if the steward, the cluster or the application is down.
+%% `ready' and `why' are the answer of {@link ready/1}, and only they take time. Without the application, `mode'
+%% is `undefined'.
+-spec status(Ms :: non_neg_integer()) -> status().
+status(Ms) ->
+    Health =
+        case ready(Ms) of
+            ok -> #{ready => true, why => undefined};
+            {error, Why} -> #{ready => false, why => Why}
+        end,
+    Health#{mode => veche_app:mode(), elections => veche_registry:candidates()}.
+
+%% @doc Returns the master's child, on this or a connected node. It reads a table to which the other nodes
+%% announce their masters. A master leaves that table when its term begins to end, when a later one is
+%% announced, and when its node has been silent for a second.
+%%
+%% If the table has none, the nodes that are not known to be silent are asked, for up to a second.
+-spec whereis_name(name()) -> pid() | undefined.
 whereis_name(Name) ->
-    veche_registry:find(veche_line:word(Name)).
+    veche_search:find(Name).
 
 %% @doc Sends a message to the master's child. Like `global:send/2', it exits if there is none.
--spec send(text(), term()) -> pid().
+-spec send(name(), term()) -> pid().
 send(Name, Message) ->
-    case whereis_name(Name) of
+    case veche_search:find(Name) of
         undefined ->
             exit({badarg, {Name, Message}});
         Pid ->
@@ -198,17 +323,17 @@ send(Name, Message) ->
 
 %% @doc Gives the name to `Pid' for the rest of this node's term, unless a living process has it.
 %% Thus a worker below a wrapped supervisor can start as `{via, veche, Name}'.
--spec register_name(text(), pid()) -> yes | no.
+-spec register_name(name(), pid()) -> yes | no.
 register_name(Name, Pid) when node(Pid) =:= node() ->
-    case veche_registry:lookup(veche_line:word(Name)) of
+    case veche_registry:lookup(veche_name:key(Name)) of
         {Term, Keeper, _Holder} -> veche_keeper:name(Keeper, Term, Pid);
         undefined -> no
     end.
 
 %% @doc Undoes {@link register_name/2}.
--spec unregister_name(text()) -> ok.
+-spec unregister_name(name()) -> ok.
 unregister_name(Name) ->
-    case veche_registry:lookup(veche_line:word(Name)) of
+    case veche_registry:lookup(veche_name:key(Name)) of
         {Term, Keeper, _Holder} ->
             _ = veche_keeper:name(Keeper, Term, undefined),
             ok;
@@ -220,14 +345,20 @@ wants_stale([]) -> false;
 wants_stale([stale]) -> true;
 wants_stale(Options) -> error({unknown_options, Options}).
 
-%% The limits are those of the protocol. Checking them here fails the caller, with its stack.
+plan(Options) when is_list(Options) ->
+    plan(maps:from_list(Options));
+plan(#{name := Name, child := Child} = Options) ->
+    case maps:keys(maps:without([name, child, value | veche_options:keys()], Options)) of
+        [] -> ok;
+        Unknown -> error({unknown_options, Unknown})
+    end,
+    #{
+        name => Name,
+        entry => entry(Name, [Value || #{value := Value} <- [Options]]),
+        spec => veche_candidate:complete(Child),
+        options => veche_options:given(Options),
+        once => false
+    }.
+
 entry(Name, Value) ->
-    [name(Name) | [bounded(value, veche_line:word(V), 0, 65536) || V <- Value]].
-
-name(Name) ->
-    bounded(name, veche_line:word(Name), 1, 1024).
-
-bounded(_What, Word, Min, Max) when byte_size(Word) >= Min, byte_size(Word) =< Max ->
-    Word;
-bounded(What, Word, Min, Max) ->
-    error({bad_size, What, #{bytes => byte_size(Word), min => Min, max => Max}}).
+    [veche_name:checked(Name) | [veche_line:bounded(value, veche_line:word(V), 0, 65536) || V <- Value]].

@@ -6,7 +6,7 @@
 
 -behaviour(gen_server).
 
--export([child_spec/3, start_link/2]).
+-export([child_spec/2, complete/1, start_link/2, retire/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -export_type([spec/0]).
@@ -24,18 +24,19 @@
 
 -record(state, {spec :: spec(), keeper :: pid() | undefined, child :: pid() | undefined}).
 
--spec child_spec(term(), veche_steward:entry(), veche:child()) -> supervisor:child_spec().
-child_spec(Id, Entry, Child) ->
-    Spec = complete(Child),
+%% @doc Returns the candidate's specification. `Defaults' are for the options that the environment lacks too.
+-spec child_spec(veche_keeper:plan(), Defaults :: veche_options:t()) -> supervisor:child_spec().
+child_spec(#{name := Name, spec := Spec} = Plan, Defaults) ->
     (maps:with([restart, significant], Spec))#{
-        id => Id,
-        start => {?MODULE, start_link, [Entry, Spec]},
+        id => {veche, Name},
+        start => {?MODULE, start_link, [Plan, Defaults]},
         %% The keeper enforces the child's own value.
         shutdown => infinity,
         type => supervisor,
         modules => [?MODULE]
     }.
 
+-spec complete(veche:child()) -> spec().
 complete(Module) when is_atom(Module) ->
     complete({Module, []});
 complete({Module, Arg}) when is_atom(Module) ->
@@ -57,18 +58,27 @@ complete(Spec) ->
         end,
     maps:merge(#{restart => permanent, shutdown => Shutdown, type => worker, modules => [Module]}, Spec).
 
--spec start_link(veche_steward:entry(), spec()) -> gen_server:start_ret().
-start_link(Entry, Spec) ->
-    gen_server:start_link(?MODULE, {Entry, Spec}, []).
+-spec start_link(veche_keeper:plan(), veche_options:t()) -> gen_server:start_ret().
+start_link(#{options := Given} = Plan, Defaults) ->
+    gen_server:start_link(?MODULE, Plan#{options := veche_options:complete(Given, Defaults)}, []).
 
--spec init({veche_steward:entry(), spec()}) -> {ok, #state{}} | {stop, term()}.
-init({Entry, #{start := {Module, _, _}} = Spec}) ->
+%% @doc Leaves the election, and returns when the job is gone. The candidate stays, like one whose child
+%% has returned `ignore'.
+-spec retire(pid()) -> ok.
+retire(Candidate) ->
+    try
+        gen_server:call(Candidate, retire, infinity)
+    catch
+        exit:_ -> ok
+    end.
+
+-spec init(veche_keeper:plan()) -> {ok, #state{}} | {stop, term()}.
+init(#{spec := #{start := {Module, _, _}} = Spec} = Plan) ->
     process_flag(trap_exit, true),
     %% Loading it on demand would delay the takeover.
     _ = code:ensure_loaded(Module),
-    case veche_keeper:start(Entry, Spec) of
+    case veche_keeper:start(Plan) of
         {ok, {Keeper, _Monitor}} -> {ok, #state{spec = Spec, keeper = Keeper}};
-        {error, {shutdown, Reason}} -> {stop, Reason};
         {error, Reason} -> {stop, Reason}
     end.
 
@@ -84,6 +94,14 @@ handle_call(count_children, _From, #state{spec = #{type := Type}, child = Child}
         {workers, count(Type =:= worker)}
     ],
     {reply, Counts, S};
+handle_call(retire, _From, #state{keeper = Keeper} = S) when is_pid(Keeper) ->
+    veche_keeper:leave(Keeper, ignore),
+    receive
+        {'DOWN', _, process, Keeper, Reason} -> _ = veche_keeper:outcome(Keeper, Reason)
+    end,
+    {reply, ok, S#state{keeper = undefined, child = undefined}};
+handle_call(retire, _From, S) ->
+    {reply, ok, S};
 handle_call(_Request, _From, S) ->
     {reply, {error, not_supported}, S}.
 
@@ -99,9 +117,10 @@ handle_info({child, Keeper, Child}, #state{keeper = Keeper} = S) ->
     {noreply, S#state{child = Child}};
 handle_info({'DOWN', _, process, Keeper, Reason}, #state{keeper = Keeper} = S) ->
     Idle = S#state{keeper = undefined, child = undefined},
-    case outcome(Keeper, Reason) of
+    case veche_keeper:outcome(Keeper, Reason) of
         ignore -> {noreply, Idle};
-        {exit, Why} -> {stop, Why, Idle}
+        {exit, Why} -> {stop, Why, Idle};
+        Refusal -> {stop, Refusal, Idle}
     end;
 handle_info(_Message, S) ->
     {noreply, S}.
@@ -110,13 +129,11 @@ handle_info(_Message, S) ->
 terminate(_Reason, #state{keeper = undefined}) ->
     ok;
 terminate(_Reason, #state{keeper = Keeper}) ->
-    veche_keeper:leave(Keeper),
+    veche_keeper:leave(Keeper, {exit, shutdown}),
+    %% A supervisor stops its children one at a time. If each waited for a pass over a large node, none could
+    %% share one. There the candidate exits once the child is down, and the keeper does the rest.
+    Large = veche_census:rest() > 0,
     receive
-        {'DOWN', _, process, Keeper, Reason} -> outcome(Keeper, Reason)
+        {sweeping, Keeper} when Large -> ok;
+        {'DOWN', _, process, Keeper, Reason} -> veche_keeper:outcome(Keeper, Reason)
     end.
-
-outcome(_Keeper, {shutdown, {left, Outcome}}) ->
-    Outcome;
-outcome(Keeper, Reason) ->
-    veche_sweep:kill(Keeper),
-    {exit, Reason}.

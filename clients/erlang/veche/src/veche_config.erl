@@ -3,7 +3,7 @@
 %% values; this module only checks their types.
 -module(veche_config).
 
--export([command/2]).
+-export([command/2, mode/1]).
 
 -export_type([command/0]).
 
@@ -17,8 +17,9 @@ command(Env, Node) ->
         %% Without time correction the monotonic clock stands still after the system's is set back.
         erlang:system_info(time_correction) orelse throw(time_correction_is_off),
         Given = maps:from_list([{K, setting(K, V)} || {K, V} <- Env, V =/= undefined, V =/= nil]),
+        check_local(Given),
         Settings = maps:merge(defaults(Given, Node), Given),
-        Visible = maps:without([program, args, password, secret], Settings),
+        Visible = maps:without([program, args, password, secret | veche_options:keys()], Settings),
         Flags = [flag(K, V) || {K, V} <- maps:to_list(Visible), V =/= false],
         Args = [<<"elect">>, <<"--stdio">> | Flags] ++ maps:get(args, Settings, []),
         Variables = lists:append([variables(K, V) || {K, V} <- maps:to_list(Settings)]),
@@ -26,6 +27,25 @@ command(Env, Node) ->
     catch
         throw:Reason -> {error, Reason}
     end.
+
+%% @doc Returns where the elections are held. The flags decide, since `args' may have some.
+-spec mode(command()) -> veche:mode().
+mode({_Program, Args, _Variables}) ->
+    Flags = [hd(binary:split(Arg, <<"=">>)) || Arg <- Args, not is_off(binary:split(Arg, <<"=">>))],
+    Modes = [local, ephemeral, join, peers, endpoints],
+    hd([Mode || Mode <- Modes, lists:member(<<"--", (atom_to_binary(Mode))/binary>>, Flags)] ++ [unset]).
+
+is_off([_Flag, Value]) -> Value =:= <<>> orelse Value =:= <<"false">>;
+is_off([_Flag]) -> false.
+
+%% Every node would be a master, although its settings name a cluster.
+check_local(#{local := true} = Given) ->
+    case [Key || Key <- [peers, endpoints, join, ephemeral], maps:get(Key, Given, false) =/= false] of
+        [] -> ok;
+        [Key | _] -> throw({conflicting_settings, [local, Key]})
+    end;
+check_local(#{}) ->
+    ok.
 
 setting(Key, Value) ->
     try
@@ -37,7 +57,10 @@ setting(Key, Value) ->
 
 convert(Key, Ms) when is_integer(Ms), Key =:= ttl orelse Key =:= dns_delay ->
     <<(integer_to_binary(Ms))/binary, "ms">>;
-convert(ephemeral, Value) ->
+convert(Key, Value) when Key =:= priority; Key =:= spread; Key =:= crash_pause ->
+    true = veche_options:is_valid(Key, Value),
+    Value;
+convert(Key, Value) when Key =:= ephemeral; Key =:= local ->
     true = is_boolean(Value),
     Value;
 convert(expect, Number) when is_integer(Number) ->
@@ -79,6 +102,7 @@ variable(Key, Text) ->
     end.
 
 flag(ephemeral, true) -> <<"--ephemeral">>;
+flag(local, true) -> <<"--local">>;
 flag(dns_delay, Value) -> <<"--dns-delay=", Value/binary>>;
 flag(data_dir, Value) -> <<"--data-dir=", Value/binary>>;
 flag(secret_file, Value) -> <<"--secret-file=", Value/binary>>;

@@ -1,6 +1,6 @@
 %% @private
 %% @doc Tells whether the steward is ready, and reports one that keeps failing. It is a process of its
-%% own, since the logger may make its caller wait.
+%% own, so that the steward's owner keeps no callers.
 -module(veche_health).
 
 -behaviour(gen_server).
@@ -125,14 +125,13 @@ reply(N, Answer, S) ->
 report(Why, Ms, S) when Ms > ?FAILING_LIFE_MS ->
     report(Why, 0, S#state{in_a_row = 0, logged = undefined});
 report(Why, _Ms, #state{in_a_row = N} = S) when N + 1 < ?FAILING_MIN ->
-    logger:warning("veche: restarting the steward: ~ts", [Why]),
+    veche_events:emit(steward_lost, #{reason => Why}),
     S#state{in_a_row = N + 1};
 report(Why, _Ms, #state{in_a_row = N, logged = Logged} = S) ->
     Now = veche_term:clock(),
     case Logged =:= undefined orelse Now - Logged >= ?FAILING_REPEAT_MS of
         true ->
-            Format = "veche: the steward keeps failing, so this node takes no part in elections (~b failures): ~ts",
-            logger:error(Format, [N + 1, Why]),
+            veche_events:emit(steward_failing, #{reason => Why, failures => N + 1}),
             S#state{in_a_row = N + 1, logged = Now};
         false ->
             S#state{in_a_row = N + 1}

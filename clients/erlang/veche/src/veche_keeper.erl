@@ -3,64 +3,108 @@
 %%
 %% The keeper is the job's group leader. It belongs to no supervisor and no application, so it still
 %% ends the job if the candidate or the port's owner is killed or suspended. While a job runs it
-%% waits for no other process: the child is started and shut down by a parent process. Once the job's
-%% processes are down, it waits briefly for the end of their programs.
+%% waits for no other process: the child is started and shut down by `veche_parent'. Once the child is
+%% down, it waits for the end of the job's other processes, and briefly for that of their programs.
 -module(veche_keeper).
 
 -behaviour(gen_server).
 
--export([start/2, begin_term/2, end_term/2, refuse/2, leave/1, name/3]).
--export([init/1, handle_call/3, handle_cast/2, handle_info/2, parent/2]).
+-export([start/1, outcome/2, begin_term/2, end_term/3, await_end/2, leave/2, give_up/1, name/3]).
+-export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
+
+-export_type([plan/0, outcome/0]).
 
 %% The pause between attempts to enter an election, while the application veche is away.
 -define(RETRY_MS, 50).
+%% How long a request of veche:call/3 gets to be served, before its server is shut down.
+-define(CALL_MS, 25).
+
+-type plan() :: #{
+    name := veche:name(),
+    entry := veche_steward:entry(),
+    spec := veche_candidate:spec(),
+    options := veche_options:t(),
+    %% Whether the candidate leaves after its first term.
+    once := boolean()
+}.
+%% Why the candidate has left the election.
+-type outcome() :: {exit, term()} | ignore | gave_up | {refused, binary()} | {already_started, pid()}.
 
 -record(job, {
     term :: veche_term:t(),
+    begun :: integer(),
     parent :: pid(),
     monitor :: reference(),
     child :: pid() | undefined,
     holder = starting :: veche_registry:holder(),
     %% When the child's shutdown value runs out; undefined until the job is to end.
     limit :: integer() | infinity | undefined,
+    %% Why the job is to end, and the callers that wait for that.
+    reason = exited :: atom(),
+    waiters = [] :: [gen_server:from()],
     %% Whether the port's owner has been told that the grace has begun.
     expiring = false :: boolean(),
     timer :: reference() | undefined
 }).
 
 -record(state, {
-    entry :: veche_steward:entry(),
-    spec :: veche_candidate:spec(),
+    plan :: plan(),
     candidate :: pid(),
     %% The candidate's group leader, which serves the job's I/O.
     upstream :: pid(),
     owner :: pid() | undefined,
     job :: #job{} | undefined,
+    %% The keepers of the candidates and locks that the job has started.
+    nested = #{} :: #{pid() => []},
+    %% Whether the candidate stays out of the queue after a crash.
+    paused = false :: boolean(),
     %% Set once the candidate is to leave the election.
-    outcome :: {exit, term()} | ignore | undefined
+    outcome :: outcome() | undefined
 }).
 
 -type next() :: {noreply, #state{}} | {stop, {shutdown, term()}, #state{}}.
 
-%% @doc Starts a monitored keeper for the caller. If it exits with `{shutdown, {left, Outcome}}',
-%% all processes of its job are down.
--spec start(veche_steward:entry(), veche_candidate:spec()) -> gen_server:start_mon_ret().
-start(Entry, Spec) ->
-    State = #state{entry = Entry, spec = Spec, candidate = self(), upstream = group_leader()},
-    gen_server:start_monitor(?MODULE, State, [{spawn_opt, [{priority, high}]}]).
+%% @doc Starts a monitored keeper for the caller, which passes the reason of its exit to {@link outcome/2}.
+-spec start(plan()) -> {ok, {pid(), reference()}} | {error, term()}.
+start(Plan) ->
+    State = #state{plan = Plan, candidate = self(), upstream = group_leader()},
+    case gen_server:start_monitor(?MODULE, State, [{spawn_opt, [{priority, high}]}]) of
+        {error, {shutdown, Reason}} -> {error, Reason};
+        {error, Reason} -> {error, Reason};
+        {ok, Started} -> {ok, Started}
+    end.
+
+%% @doc Returns why a keeper has exited, once all processes of its job are down.
+-spec outcome(pid(), term()) -> outcome().
+outcome(_Keeper, {shutdown, {left, Outcome}}) ->
+    Outcome;
+outcome(Keeper, Reason) ->
+    veche_registry:strike(Keeper),
+    veche_sweep:kill(Keeper),
+    {exit, Reason}.
 
 -spec begin_term(pid(), veche_term:t()) -> ok.
 begin_term(Keeper, Term) -> gen_server:cast(Keeper, {begin_term, Term}).
 
 %% @doc Shuts the job down. Call it again if the term has been revoked since.
--spec end_term(pid(), veche_term:t()) -> ok.
-end_term(Keeper, Term) -> gen_server:cast(Keeper, {end_term, Term}).
+-spec end_term(pid(), veche_term:t(), Reason :: atom()) -> ok.
+end_term(Keeper, Term, Reason) -> gen_server:cast(Keeper, {end_term, Term, Reason}).
 
--spec refuse(pid(), binary()) -> ok.
-refuse(Keeper, Text) -> gen_server:cast(Keeper, {leave, {exit, {refused, Text}}}).
+%% @doc Returns when all processes of the term's job are down.
+-spec await_end(pid(), veche_term:t()) -> ok.
+await_end(Keeper, Term) ->
+    try
+        gen_server:call(Keeper, {await_end, Term}, infinity)
+    catch
+        exit:_ -> ok
+    end.
 
--spec leave(pid()) -> ok.
-leave(Keeper) -> gen_server:cast(Keeper, {leave, {exit, shutdown}}).
+-spec leave(pid(), outcome()) -> ok.
+leave(Keeper, Outcome) -> gen_server:cast(Keeper, {leave, Outcome}).
+
+%% @doc Leaves the election, unless a job has begun.
+-spec give_up(pid()) -> ok.
+give_up(Keeper) -> gen_server:cast(Keeper, give_up).
 
 %% @doc Gives the election's name to a process, or takes it away.
 -spec name(pid(), veche_term:t(), pid() | undefined) -> yes | no.
@@ -72,17 +116,26 @@ name(Keeper, Term, Pid) ->
     end.
 
 -spec init(#state{}) -> {ok, #state{}} | {stop, {shutdown, term()}}.
-init(S) ->
+init(#state{upstream = Upstream} = S) ->
+    %% A keeper that a job starts ceases to be part of that job, so the job's keeper must know it.
+    _ = is_keeper(Upstream) andalso erlang:send(Upstream, {nested, self()}),
     %% An application that stops kills all processes that have its group leader.
     group_leader(whereis(init), self()),
     _ = monitor(process, S#state.candidate),
     case whereis(veche_sup) =/= undefined andalso enter(S) of
         false -> {stop, {shutdown, {not_started, veche}}};
         {noreply, Entered} -> {ok, Entered};
-        {stop, {shutdown, {left, {exit, Reason}}}, _} -> {stop, {shutdown, Reason}}
+        {stop, {shutdown, {left, Reason}}, _} -> {stop, {shutdown, Reason}}
     end.
 
--spec handle_call(term(), gen_server:from(), #state{}) -> {reply, yes | no, #state{}}.
+is_keeper(Pid) ->
+    node(Pid) =:= node() andalso proc_lib:translate_initial_call(Pid) =:= {?MODULE, init, 1}.
+
+-spec handle_call(term(), gen_server:from(), #state{}) -> {reply, yes | no | ok, #state{}} | {noreply, #state{}}.
+handle_call({await_end, Term}, From, #state{job = #job{term = Term, waiters = Waiters} = Job} = S) ->
+    {noreply, S#state{job = Job#job{waiters = [From | Waiters]}}};
+handle_call({await_end, _Term}, _From, S) ->
+    {reply, ok, S};
 handle_call({hold, Term, Pid}, _From, #state{job = #job{term = Term, holder = Old} = Job} = S) when
     Old =/= ending
 ->
@@ -94,15 +147,21 @@ handle_call(_Request, _From, S) ->
     {reply, no, S}.
 
 -spec handle_cast(term(), #state{}) -> next().
-handle_cast({begin_term, Term}, #state{job = undefined, spec = #{start := Start}} = S) ->
+handle_cast({begin_term, Term}, #state{job = undefined, plan = #{spec := #{start := Start}}} = S) ->
     veche_registry:insert(Term, self(), starting),
     veche_programs:watch(Term),
-    {Parent, Monitor} = proc_lib:spawn_opt(?MODULE, parent, [self(), Start], [monitor]),
-    advance(S#state{job = #job{term = Term, parent = Parent, monitor = Monitor}});
-handle_cast({end_term, Term}, #state{job = #job{term = Term}} = S) ->
-    advance(shut_down(S));
+    {Parent, Monitor} = veche_parent:start(Start),
+    emit(elected, #{token => veche_term:token(Term)}, S),
+    advance(S#state{job = #job{term = Term, begun = veche_term:clock(), parent = Parent, monitor = Monitor}});
+handle_cast({end_term, Term, Reason}, #state{job = #job{term = Term}} = S) ->
+    advance(shut_down(Reason, S));
 handle_cast({leave, Outcome}, S) ->
-    advance(shut_down(S#state{outcome = Outcome}));
+    advance(shut_down(shutdown, S#state{outcome = Outcome}));
+handle_cast(abort, #state{job = Job} = S) ->
+    _ = Job =:= undefined orelse veche_term:revoke(Job#job.term),
+    advance(shut_down(shutdown, S#state{outcome = ignore}));
+handle_cast(give_up, #state{job = undefined} = S) ->
+    advance(S#state{outcome = gave_up});
 handle_cast(_Request, S) ->
     {noreply, S}.
 
@@ -116,7 +175,8 @@ handle_info({started, Parent, Child}, #state{job = #job{parent = Parent, holder 
 handle_info({ended, Parent, Outcome}, #state{job = #job{parent = Parent} = Job} = S) ->
     %% A child that exits because its term is over has not crashed.
     case Job#job.limit =:= undefined andalso veche_term:valid(Job#job.term) of
-        true -> finish(S#state{outcome = Outcome});
+        true -> finish(exited(Outcome, S));
+        false when Job#job.limit =:= undefined -> finish(S#state{job = Job#job{reason = expired}});
         false -> finish(S)
     end;
 handle_info({'DOWN', _, process, Parent, Reason}, #state{job = #job{parent = Parent}} = S) ->
@@ -124,7 +184,15 @@ handle_info({'DOWN', _, process, Parent, Reason}, #state{job = #job{parent = Par
 handle_info({'DOWN', _, process, Candidate, _}, #state{candidate = Candidate} = S) ->
     handle_cast({leave, {exit, shutdown}}, S);
 handle_info({'DOWN', _, process, Owner, _}, #state{owner = Owner} = S) ->
-    advance(shut_down(S#state{owner = undefined}));
+    advance(shut_down(steward_lost, S#state{owner = undefined}));
+handle_info({nested, Keeper}, S) ->
+    _ = monitor(process, Keeper, [{tag, nested}]),
+    {noreply, S#state{nested = (S#state.nested)#{Keeper => []}}};
+handle_info({nested, _, process, Keeper, _}, S) ->
+    {noreply, S#state{nested = maps:remove(Keeper, S#state.nested)}};
+handle_info(resume, #state{paused = true} = S) ->
+    veche_steward:resume(S#state.owner, key(S)),
+    advance(enrol(S#state{paused = false}));
 handle_info({timeout, Timer, advance}, #state{job = #job{timer = Timer}} = S) ->
     advance(S);
 handle_info(enter, #state{job = undefined} = S) ->
@@ -139,36 +207,66 @@ handle_info(_Message, S) ->
 relay(Request, #state{upstream = Upstream}) ->
     spawn(erlang, send, [Upstream, Request]).
 
-enter(S) ->
-    case veche_steward:enter(S#state.entry, S#state.candidate) of
+enter(#state{plan = #{entry := Entry, options := Options}} = S) ->
+    case veche_steward:enter(Entry, veche_options:rank(Options), S#state.candidate) of
         {ok, Owner} ->
             _ = monitor(process, Owner),
-            {noreply, S#state{owner = Owner}};
+            {noreply, enrol(S#state{owner = Owner})};
         later ->
             _ = erlang:send_after(?RETRY_MS, self(), enter),
-            {noreply, S};
+            {noreply, enrol(S)};
         {error, Reason} ->
-            advance(S#state{outcome = {exit, Reason}})
+            advance(S#state{outcome = Reason})
     end.
 
+enrol(#state{plan = #{name := Name}, paused = Paused} = S) ->
+    Phase =
+        case Paused of
+            true -> pausing;
+            false -> waiting
+        end,
+    veche_registry:enrol(Name, key(S), Phase),
+    S.
+
+key(#state{plan = #{entry := [Key | _]}}) -> Key.
+
+emit(Event, Facts, #state{plan = #{name := Name}}) -> veche_events:emit(Event, Facts#{name => Name}).
+
+%% The pause takes the place of the restart that a supervisor would make.
+exited({exit, Reason} = Outcome, #state{plan = #{spec := #{restart := Restart}, options := Options}} = S) ->
+    case {Options, restarts(Restart, Reason)} of
+        {#{crash_pause := Ms}, true} when is_integer(Ms) ->
+            emit(crash_pause, #{reason => Reason, pause => Ms}, S),
+            _ = erlang:send_after(Ms, self(), resume),
+            enrol(S#state{paused = true});
+        _ ->
+            S#state{outcome = Outcome}
+    end;
+exited(ignore, S) ->
+    S#state{outcome = ignore}.
+
+restarts(transient, {shutdown, _}) -> false;
+restarts(transient, Reason) -> Reason =/= normal andalso Reason =/= shutdown;
+restarts(Restart, _Reason) -> Restart =:= permanent.
+
 %% Does what is due, and sets the timer for what comes next.
-advance(#state{job = undefined, outcome = undefined, owner = undefined} = S) ->
+advance(#state{job = undefined, outcome = undefined, owner = undefined, paused = false} = S) ->
     enter(S);
 advance(#state{job = undefined, outcome = undefined} = S) ->
     {noreply, S};
 advance(#state{job = undefined, outcome = Outcome} = S) ->
-    veche_steward:leave(S#state.owner, hd(S#state.entry)),
+    veche_steward:leave(S#state.owner, key(S)),
+    veche_registry:strike(self()),
     {stop, {shutdown, {left, Outcome}}, S};
 advance(#state{job = #job{term = Term, limit = Limit, expiring = Expiring} = Job} = S) ->
     Deadline = veche_term:deadline(Term),
     Grace = veche_term:grace(Term),
     Now = veche_term:clock(),
-    %% The killing begins early enough to be over at the deadline.
-    Kill = earlier(Limit, Deadline - min(Grace div 2, veche_sweep:cost())),
+    Kill = earlier(Limit, last_moment(Term)),
     if
         not Expiring, Now >= Deadline - Grace ->
             veche_steward:stopping(S#state.owner, Term),
-            advance(shut_down(S#state{job = Job#job{expiring = true}}));
+            advance(shut_down(expired, S#state{job = Job#job{expiring = true}}));
         Now >= Kill ->
             report_kill(S),
             finish(S);
@@ -178,13 +276,12 @@ advance(#state{job = #job{term = Term, limit = Limit, expiring = Expiring} = Job
             {noreply, S#state{job = wake(min(Kill, Deadline - Grace), Job)}}
     end.
 
-%% The logger may make its caller wait.
-report_kill(#state{spec = #{shutdown := brutal_kill}}) ->
-    ok;
-report_kill(#state{entry = [Name | _], spec = #{id := Id}}) ->
-    Format = "veche: killing ~0tp, which has not ended in time for the election ~0tp",
-    _ = spawn(logger, warning, [Format, [Id, Name]]),
-    ok.
+%% The killing begins early enough to be over at the deadline.
+last_moment(Term) ->
+    veche_term:deadline(Term) - min(veche_term:grace(Term) div 2, veche_sweep:cost()).
+
+report_kill(#state{plan = #{spec := #{shutdown := brutal_kill}}}) -> ok;
+report_kill(#state{plan = #{spec := #{id := Id}}} = S) -> emit(killed, #{id => Id}, S).
 
 earlier(Limit, Time) when is_integer(Limit) -> min(Limit, Time);
 earlier(_Limit, Time) -> Time.
@@ -200,69 +297,62 @@ hold(Holder, Job) ->
     veche_registry:insert(Job#job.term, self(), Holder),
     Job#job{holder = Holder}.
 
-shut_down(#state{job = #job{limit = undefined} = Running, spec = #{shutdown := Shutdown}} = S) ->
+shut_down(Reason, #state{job = #job{limit = undefined, term = Term} = Running} = S) ->
+    #{spec := #{shutdown := Shutdown}} = S#state.plan,
     Job = hold(ending, Running),
-    _ = Shutdown =:= brutal_kill orelse erlang:send(Job#job.parent, {self(), shutdown}),
-    S#state{job = Job#job{limit = limit(Shutdown)}};
-shut_down(S) ->
+    Now = veche_term:clock(),
+    Delay = max(0, veche_term:last_call(Term) + min(?CALL_MS, veche_term:grace(Term) div 4) - Now),
+    _ = Shutdown =:= brutal_kill orelse veche_parent:shut_down(Job#job.parent, Delay),
+    S#state{job = Job#job{limit = limit(Shutdown, Now + Delay), reason = Reason}};
+shut_down(_Reason, S) ->
     S.
 
-limit(brutal_kill) -> veche_term:clock();
-limit(infinity) -> infinity;
-limit(Ms) -> veche_term:clock() + Ms.
+limit(brutal_kill, From) -> From;
+limit(infinity, _From) -> infinity;
+limit(Ms, From) -> From + Ms.
 
 %% Kills what is left of the job, and only then releases the term.
-finish(#state{job = #job{term = Term} = Job} = S) ->
+finish(#state{job = #job{term = Term} = Job, candidate = Candidate} = S) ->
+    Latest = last_moment(Term) - veche_sweep:cost(),
     veche_term:revoke(Term),
     veche_registry:delete(Term),
     cancel(Job),
     demonitor(Job#job.monitor, [flush]),
     %% The parent may not have taken this group leader yet, and the child may have taken another.
-    lists:foreach(fun kill/1, [Pid || Pid <- [Job#job.child, Job#job.parent], is_pid(Pid)]),
-    veche_sweep:kill(self()),
-    S#state.candidate ! {child, self(), undefined},
-    %% A candidate that leaves releases the term with that, so as not to be elected again.
-    _ = S#state.outcome =:= undefined andalso veche_steward:done(S#state.owner, Term),
-    advance(S#state{job = undefined}).
+    Known = [Pid || Pid <- [Job#job.child, Job#job.parent], is_pid(Pid)],
+    lists:foreach(fun(Pid) -> exit(Pid, kill) end, Known),
+    veche_sweep:await(Known),
+    _ = S#state.outcome =:= {exit, shutdown} andalso erlang:send(Candidate, {sweeping, self()}),
+    %% Until it is killed, the job can start further keepers.
+    abort(maps:keys(S#state.nested)),
+    veche_sweep:kill(self(), Latest),
+    Nested = maps:keys(S#state.nested) ++ newly_nested(),
+    abort(Nested),
+    veche_sweep:await(Nested),
+    Candidate ! {child, self(), undefined},
+    Ms = veche_term:clock() - Job#job.begun,
+    emit(term_ended, #{token => veche_term:token(Term), reason => Job#job.reason, duration => Ms}, S),
+    Released = release(Term, S#state{job = undefined, nested = #{}}),
+    lists:foreach(fun(Waiter) -> gen_server:reply(Waiter, ok) end, Job#job.waiters),
+    advance(Released).
 
-kill(Pid) ->
-    Monitor = monitor(process, Pid),
-    exit(Pid, kill),
+abort(Keepers) ->
+    lists:foreach(fun(Keeper) -> gen_server:cast(Keeper, abort) end, Keepers).
+
+newly_nested() ->
     receive
-        {'DOWN', Monitor, process, _, _} -> ok
+        {nested, Keeper} -> [Keeper | newly_nested()]
+    after 0 -> []
     end.
 
-%% @doc The process that the child takes for its supervisor.
--spec parent(pid(), {module(), atom(), [term()]}) -> term().
-parent(Keeper, {Module, Function, Args}) ->
-    group_leader(Keeper, self()),
-    process_flag(trap_exit, true),
-    veche_programs:await_trace(),
-    Outcome =
-        try apply(Module, Function, Args) of
-            {ok, Child} when is_pid(Child) -> supervise(Keeper, Child);
-            {ok, Child, _Info} when is_pid(Child) -> supervise(Keeper, Child);
-            ignore -> ignore;
-            {error, Reason} -> {exit, {failed_to_start_child, Reason}};
-            Other -> {exit, {failed_to_start_child, {bad_return, Other}}}
-        catch
-            Class:Reason:Stack -> {exit, {failed_to_start_child, {Class, Reason, Stack}}}
-        end,
-    Keeper ! {ended, self(), Outcome}.
-
-supervise(Keeper, Child) ->
-    %% The start function should have linked already; without a link no exit would be noticed.
-    link(Child),
-    Keeper ! {started, self(), Child},
-    await(Keeper, Child).
-
-await(Keeper, Child) ->
-    receive
-        {'EXIT', Child, Reason} ->
-            {exit, Reason};
-        {Keeper, shutdown} ->
-            exit(Child, shutdown),
-            await(Keeper, Child);
-        _ ->
-            await(Keeper, Child)
-    end.
+%% A candidate that leaves releases the term with that, so as not to be elected again.
+release(_Term, #state{outcome = Outcome} = S) when Outcome =/= undefined ->
+    S;
+release(_Term, #state{plan = #{once := true}} = S) ->
+    S#state{outcome = ignore};
+release(Term, #state{paused = true} = S) ->
+    veche_steward:pause(S#state.owner, Term),
+    S;
+release(Term, S) ->
+    veche_steward:done(S#state.owner, Term),
+    S.

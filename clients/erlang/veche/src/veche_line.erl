@@ -2,7 +2,7 @@
 %% @doc The lines of `veche elect --stdio': percent-encoded words.
 -module(veche_line).
 
--export([word/1, encode/1, decode/1, number/1]).
+-export([word/1, bounded/4, encode/1, decode/1, number/1]).
 
 -export_type([word/0]).
 
@@ -19,6 +19,13 @@ word(Text) ->
         Word when is_binary(Word) -> Word;
         _ -> error(badarg, [Text])
     end.
+
+%% @doc Returns a word if its size is within the protocol's limits. Otherwise it fails the caller, with its stack.
+-spec bounded(atom(), binary(), non_neg_integer(), pos_integer()) -> binary().
+bounded(_What, Word, Min, Max) when byte_size(Word) >= Min, byte_size(Word) =< Max ->
+    Word;
+bounded(What, Word, Min, Max) ->
+    error({bad_size, What, #{bytes => byte_size(Word), min => Min, max => Max}}).
 
 %% @doc Returns a line with its newline.
 -spec encode([word()]) -> iolist().

@@ -1,125 +1,114 @@
 %% @private
-%% @doc The table of this node's terms, and the search for a master among the connected nodes.
-%%
-%% No pid is cached: only the master's node knows whether its term is valid, so each search asks it.
+%% @doc The tables of this node's terms and candidates, which are read without asking a process.
 -module(veche_registry).
 
--export([create/0, insert/3, delete/1, lookup/1, find/1, local/1]).
+-export([create/0, insert/3, delete/1, lookup/1, holder/1, local/1, called/1, masters/0, master/1]).
+-export([enrol/3, strike/1, candidates/0]).
 
 -export_type([holder/0]).
 
 %% The process that has the election's name. After `ending' there is none in this term.
 -type holder() :: starting | pid() | undefined | ending.
 
-%% How long the previous master is asked alone, and how long any node is awaited.
--define(HINT_MS, 20).
--define(SEARCH_MS, 1000).
+-define(CANDIDATES, veche_candidates).
 
 -spec create() -> ok.
 create() ->
     ?MODULE = ets:new(?MODULE, [named_table, public, {read_concurrency, true}]),
+    ?CANDIDATES = ets:new(?CANDIDATES, [named_table, public]),
     ok.
 
 -spec insert(veche_term:t(), pid(), holder()) -> ok.
 insert(Term, Keeper, Holder) ->
-    write({{term, veche_term:name(Term)}, Term, Keeper, Holder}).
+    _ = table(insert, [?MODULE, {veche_term:name(Term), Term, Keeper, Holder}]),
+    veche_directory:changed(veche_term:name(Term)).
 
 -spec delete(veche_term:t()) -> ok.
 delete(Term) ->
-    try ets:match_delete(?MODULE, {{term, veche_term:name(Term)}, Term, '_', '_'}) of
-        true -> ok
-    catch
-        error:badarg -> ok
-    end.
+    _ = table(match_delete, [?MODULE, {veche_term:name(Term), Term, '_', '_'}]),
+    veche_directory:changed(veche_term:name(Term)).
 
 %% @doc Returns this node's term, if it is valid.
 -spec lookup(binary()) -> {veche_term:t(), Keeper :: pid(), holder()} | undefined.
-lookup(Name) ->
-    case [{T, K, H} || {_, T, K, H} <- read({term, Name}), veche_term:valid(T)] of
+lookup(Key) ->
+    case [{T, K, H} || {_, T, K, H} <- table(lookup, [?MODULE, Key]), veche_term:valid(T)] of
         [Found] -> Found;
         [] -> undefined
     end.
 
--spec find(binary()) -> pid() | undefined.
-find(Name) ->
-    Nodes = nodes(connected),
-    case lookup(Name) of
-        {_Term, _Keeper, Holder} ->
-            living(Holder);
-        undefined ->
-            Hint = [Node || {_, Node} <- read({hint, Name}), lists:member(Node, Nodes)],
-            case ask(Hint, Name, ?HINT_MS) of
-                undefined -> remember(Name, ask(Nodes, Name, ?SEARCH_MS));
-                Pid -> Pid
+%% @doc Like {@link local/1}, but cheaper, and `none' if this node has no term. It fails without the application.
+-spec holder(binary()) -> pid() | undefined | none.
+holder(Key) ->
+    case ets:lookup(?MODULE, Key) of
+        [] ->
+            none;
+        [{_, Term, _, Holder}] ->
+            case is_pid(Holder) andalso veche_term:valid(Term) andalso is_process_alive(Holder) of
+                true -> Holder;
+                false -> undefined
             end
     end.
 
-%% @doc Answers another node's search.
+%% @doc Answers another node's search. Nodes of earlier releases call it too.
 -spec local(binary()) -> pid() | undefined.
-local(Name) ->
-    case lookup(Name) of
-        {_Term, _Keeper, Holder} -> living(Holder);
+local(Key) ->
+    case master(Key) of
+        {_Token, Pid} -> Pid;
         undefined -> undefined
     end.
 
-living(Holder) ->
-    case is_pid(Holder) andalso is_process_alive(Holder) of
-        true -> Holder;
-        false -> undefined
+%% @doc Like {@link local/1}, for a caller that is about to send a request. The term is marked first, so
+%% either the keeper sees the mark, or the caller sees that the term is ending.
+-spec called(binary()) -> pid() | undefined.
+called(Key) ->
+    _ = [veche_term:mark_call(Term) || {Term, _, _} <- [lookup(Key)]],
+    local(Key).
+
+%% @doc Returns the living process that has the name in a valid term of this node.
+-spec master(binary()) -> {veche:token(), pid()} | undefined.
+master(Key) ->
+    case lookup(Key) of
+        {Term, _Keeper, Holder} when is_pid(Holder) ->
+            case is_process_alive(Holder) of
+                true -> {veche_term:token(Term), Holder};
+                false -> undefined
+            end;
+        _ ->
+            undefined
     end.
 
-remember(_Name, undefined) ->
-    undefined;
-remember(Name, Pid) ->
-    write({{hint, Name}, node(Pid)}),
-    Pid.
+%% @doc Returns the keys of this node's terms.
+-spec masters() -> [binary()].
+masters() ->
+    [Key || {Key, _, _, _} <- table(tab2list, [?MODULE])].
 
-%% Each node is asked by a process of its own, since a full connection suspends the sender.
-ask([], _Name, _Timeout) ->
-    undefined;
-ask(Nodes, Name, Timeout) ->
-    Alias = alias(),
-    Askers = [spawn(fun() -> Alias ! {Alias, remote(Node, Name)} end) || Node <- Nodes],
-    Found = first(Alias, length(Nodes), veche_term:clock() + Timeout),
-    unalias(Alias),
-    lists:foreach(fun(Asker) -> exit(Asker, kill) end, Askers),
-    flush(Alias),
-    Found.
+%% @doc Records what the calling keeper does while it has no term.
+-spec enrol(veche:name(), binary(), waiting | pausing) -> ok.
+enrol(Name, Key, Phase) ->
+    _ = table(insert, [?CANDIDATES, {self(), Name, Key, Phase}]),
+    ok.
 
-remote(Node, Name) ->
+-spec strike(Keeper :: pid()) -> ok.
+strike(Keeper) ->
+    _ = table(delete, [?CANDIDATES, Keeper]),
+    ok.
+
+%% @doc Returns the elections of this node, in the order of their keys.
+-spec candidates() -> [veche:election()].
+candidates() ->
+    Rows = lists:keysort(3, table(tab2list, [?CANDIDATES])),
+    [election(Row) || {Keeper, _, _, _} = Row <- Rows, is_process_alive(Keeper)].
+
+election({Keeper, Name, Key, Phase}) ->
+    case lookup(Key) of
+        {Term, Keeper, _} -> #{name => Name, state => master, token => veche_term:token(Term), pid => local(Key)};
+        _ -> #{name => Name, state => Phase, token => undefined, pid => undefined}
+    end.
+
+%% The tables exist only while the application runs.
+table(Function, Args) ->
     try
-        erpc:call(Node, ?MODULE, local, [Name], ?SEARCH_MS)
-    catch
-        %% The node is gone, silent, or without this module.
-        _:_ -> undefined
-    end.
-
-first(_Alias, 0, _Deadline) ->
-    undefined;
-first(Alias, Left, Deadline) ->
-    receive
-        {Alias, undefined} -> first(Alias, Left - 1, Deadline);
-        {Alias, Pid} -> Pid
-    after max(0, Deadline - veche_term:clock()) -> undefined
-    end.
-
-flush(Alias) ->
-    receive
-        {Alias, _} -> flush(Alias)
-    after 0 -> ok
-    end.
-
-%% The table exists only while the application runs.
-read(Key) ->
-    try
-        ets:lookup(?MODULE, Key)
+        apply(ets, Function, Args)
     catch
         error:badarg -> []
-    end.
-
-write(Row) ->
-    try ets:insert(?MODULE, Row) of
-        true -> ok
-    catch
-        error:badarg -> ok
     end.

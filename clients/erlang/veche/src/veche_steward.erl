@@ -8,7 +8,8 @@
 
 -behaviour(gen_server).
 
--export([start_link/1, open/0, drain/0, enter/2, campaigns/1, program/2, stopping/2, done/2, leave/2]).
+-export([start_link/1, open/0, drain/0, enter/3, campaigns/1]).
+-export([program/2, stopping/2, done/2, pause/2, resume/2, leave/2]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -export_type([entry/0]).
@@ -36,11 +37,14 @@
 
 -record(election, {
     entry :: entry(),
+    rank :: veche_options:rank(),
     keeper :: pid(),
     candidate :: pid(),
     monitor :: reference(),
     %% Whether the present steward has the campaign.
     queued = false :: boolean(),
+    %% Whether the candidate stays out of the queue after a crash.
+    paused = false :: boolean(),
     %% A term that waits for its first promise.
     pending :: veche:token() | undefined,
     %% The term whose job runs. It is extended while running; a lost one is an earlier steward's.
@@ -89,9 +93,9 @@ drain() ->
     call(drain, ok).
 
 %% @doc Enters an election for the calling keeper.
--spec enter(entry(), pid()) -> {ok, Owner :: pid()} | later | {error, {already_started, pid()}}.
-enter(Entry, Candidate) ->
-    call({enter, Entry, Candidate}, later).
+-spec enter(entry(), veche_options:rank(), pid()) -> {ok, Owner :: pid()} | later | {error, {already_started, pid()}}.
+enter(Entry, Rank, Candidate) ->
+    call({enter, Entry, Rank, Candidate}, later).
 
 -spec campaigns(binary()) -> boolean().
 campaigns(Name) ->
@@ -108,6 +112,13 @@ stopping(Owner, Term) -> cast(Owner, {stopping, veche_term:name(Term), Term}).
 %% @doc Reports that all processes of a job are down.
 -spec done(pid() | undefined, veche_term:t()) -> ok.
 done(Owner, Term) -> cast(Owner, {done, veche_term:name(Term), Term}).
+
+%% @doc Like {@link done/2}, but the candidate leaves the queue until {@link resume/2}. It keeps its name.
+-spec pause(pid() | undefined, veche_term:t()) -> ok.
+pause(Owner, Term) -> cast(Owner, {pause, veche_term:name(Term), Term}).
+
+-spec resume(pid() | undefined, binary()) -> ok.
+resume(Owner, Name) -> cast(Owner, {resume, Name, self()}).
 
 %% @doc Reports that the calling keeper has no job and begins none.
 -spec leave(pid() | undefined, binary()) -> ok.
@@ -138,9 +149,9 @@ handle_call(open, From, S) ->
     {noreply, S#state{opener = From}};
 handle_call(drain, From, S) ->
     {noreply, drained(each(fun retire/2, S#state{drain = From}))};
-handle_call({enter, _Entry, _Candidate}, _From, S) when S#state.drain =/= undefined ->
+handle_call({enter, _Entry, _Rank, _Candidate}, _From, S) when S#state.drain =/= undefined ->
     {reply, later, S};
-handle_call({enter, [Name | _] = Entry, Candidate}, {Keeper, _}, S) ->
+handle_call({enter, [Name | _] = Entry, Rank, Candidate}, {Keeper, _}, S) ->
     case S#state.elections of
         #{Name := #election{candidate = Other}} ->
             case is_process_alive(Other) of
@@ -149,7 +160,7 @@ handle_call({enter, [Name | _] = Entry, Candidate}, {Keeper, _}, S) ->
             end;
         #{} ->
             Monitor = monitor(process, Keeper, [{tag, {keeper, Name}}]),
-            E = #election{entry = Entry, keeper = Keeper, candidate = Candidate, monitor = Monitor},
+            E = #election{entry = Entry, rank = Rank, keeper = Keeper, candidate = Candidate, monitor = Monitor},
             {reply, {ok, self()}, store(Name, campaign(E, S), S)}
     end;
 handle_call({campaigns, Name}, _From, S) ->
@@ -233,11 +244,6 @@ lost(Reason, S) ->
 orphan_ms(#state{hello = {AskMs, _}, silence = Silence}) ->
     min(max(0, ?ORPHAN_ASKS - Silence) * AskMs, ?MS_MAX).
 
-%% The logger may make its caller wait.
-warn(Format, Args) ->
-    _ = spawn(logger, warning, [Format, Args]),
-    ok.
-
 ask(#state{last_ask = Last} = S) ->
     Now = veche_term:clock(),
     write([ask, Last + 1], S),
@@ -304,7 +310,9 @@ words([Verb | _] = Words, S) when Verb =:= <<"ready">>; Verb =:= <<"unready">> -
 words([<<"error">>, _Text, <<"ready">> | _] = Words, S) ->
     veche_health:answered(Words),
     S;
-words([<<"error">>, Text, <<"campaign">>, Name | _], S) ->
+words([<<"error">>, <<"unknown line">>, <<"compete">>, Name | _], S) ->
+    update(Name, fun(E) -> refused(<<"the program veche is too old for priority and spread">>, E) end, S);
+words([<<"error">>, Text, Verb, Name | _], S) when Verb =:= <<"campaign">>; Verb =:= <<"compete">> ->
     update(Name, fun(E) -> refused(Text, E) end, S);
 words([<<"error">>, Text, Verb, Arg | _], S) when
     Verb =:= <<"join">>; Verb =:= <<"observe">>; Verb =:= <<"follow">>; Verb =:= <<"put">>
@@ -315,7 +323,7 @@ words([<<"error">>, <<"unknown line">>, <<"program">> | _], S) ->
     %% The steward is of an earlier release.
     S;
 words([<<"error">> | Words], S) ->
-    warn("veche: the steward has refused a line: ~0tp", [Words]),
+    veche_events:emit(line_refused, #{words => Words}),
     S;
 words(_Unknown, S) ->
     S.
@@ -345,8 +353,11 @@ drained(S) ->
 
 %% Changes of one election
 
-campaign(#election{queued = false, job = undefined} = E, #state{hello = {_, _}} = S) ->
-    write([campaign | E#election.entry], S),
+campaign(#election{queued = false, paused = false, job = undefined} = E, #state{hello = {_, _}} = S) ->
+    case E of
+        #election{entry = Entry, rank = []} -> write([campaign | Entry], S);
+        #election{entry = [Name | Value], rank = Rank} -> write([compete, Name | Rank ++ Value], S)
+    end,
     E#election{queued = true};
 campaign(E, _S) ->
     E.
@@ -375,7 +386,7 @@ stopped(Token, Reason, #election{job = {Phase, Term}} = E, _S) when Phase =/= lo
     case veche_term:token(Term) of
         Token ->
             _ = Reason =:= <<"deleted">> andalso veche_term:revoke(Term),
-            veche_keeper:end_term(E#election.keeper, Term),
+            veche_keeper:end_term(E#election.keeper, Term, reason(Reason)),
             E#election{job = {stopped, Term}};
         _ ->
             E
@@ -383,18 +394,21 @@ stopped(Token, Reason, #election{job = {Phase, Term}} = E, _S) when Phase =/= lo
 stopped(_Token, _Reason, E, _S) ->
     E.
 
+reason(Word) ->
+    hd([R || R <- [yielded, lapsed, silent, unfit, deleted], atom_to_binary(R) =:= Word] ++ [stopped]).
+
 refused(Text, E) ->
-    veche_keeper:refuse(E#election.keeper, Text),
+    veche_keeper:leave(E#election.keeper, {refused, Text}),
     E#election{queued = false}.
 
 orphan(#election{job = {_, Term}} = E, _S) ->
-    veche_keeper:end_term(E#election.keeper, Term),
+    veche_keeper:end_term(E#election.keeper, Term, steward_lost),
     E#election{queued = false, pending = undefined, job = {lost, Term}};
 orphan(E, _S) ->
     E#election{queued = false, pending = undefined}.
 
 retire(#election{job = {_, Term}} = E, _S) ->
-    veche_keeper:end_term(E#election.keeper, Term),
+    veche_keeper:end_term(E#election.keeper, Term, shutdown),
     E;
 retire(E, S) ->
     remove(E, S).
@@ -408,8 +422,13 @@ report(stopping, Term, #election{job = {running, Term}} = E, S) ->
 report(done, Term, #election{job = {_, Term}} = E, #state{drain = undefined} = S) ->
     release_job(E, S),
     campaign(E#election{job = undefined}, S);
-report(done, Term, #election{job = {_, Term}} = E, S) ->
+report(pause, Term, #election{job = {_, Term}} = E, #state{drain = undefined} = S) ->
+    withdraw(E, S),
+    E#election{queued = false, paused = true, pending = undefined, job = undefined};
+report(Verb, Term, #election{job = {_, Term}} = E, S) when Verb =:= done; Verb =:= pause ->
     remove(E, S);
+report(resume, Keeper, #election{keeper = Keeper} = E, S) ->
+    campaign(E#election{paused = false}, S);
 report(leave, Keeper, #election{keeper = Keeper} = E, S) ->
     remove(E, S);
 report(_Verb, _Subject, E, _S) ->
@@ -417,17 +436,25 @@ report(_Verb, _Subject, E, _S) ->
 
 %% The keeper was killed, so its job may still run.
 sweep(#election{entry = [Name | _], keeper = Keeper, job = Job} = E) ->
-    _ = Job =:= undefined orelse veche_term:revoke(element(2, Job)),
+    _ = Job =:= undefined orelse forget(element(2, Job)),
+    veche_registry:strike(Keeper),
     Options = [{priority, high}, {monitor, [{tag, {sweeper, Name}}]}],
     {_, Monitor} = spawn_opt(veche_sweep, kill, [Keeper], Options),
     E#election{monitor = Monitor}.
 
+forget(Term) ->
+    veche_term:revoke(Term),
+    veche_registry:delete(Term).
+
 remove(E, S) ->
     demonitor(E#election.monitor, [flush]),
+    withdraw(E, S),
+    gone.
+
+withdraw(E, S) ->
     _ = E#election.queued andalso write([withdraw, hd(E#election.entry)], S),
     release_job(E, S),
-    release_pending(E, S),
-    gone.
+    release_pending(E, S).
 
 release_job(#election{job = {Phase, Term}}, S) ->
     veche_term:revoke(Term),

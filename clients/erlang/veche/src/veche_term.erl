@@ -5,8 +5,11 @@
 -module(veche_term).
 
 -export([clock/0, new/4, name/1, token/1, deadline/1, grace/1, valid/1, extend/2, revoke/1]).
+-export([mark_call/1, last_call/1]).
 
 -export_type([t/0]).
+
+-compile({inline, [clock/0]}).
 
 %% Earlier than every reading of the clock, which may be negative.
 -define(OVER, -(1 bsl 58)).
@@ -15,6 +18,7 @@
     name :: binary(),
     token :: veche:token(),
     grace :: non_neg_integer(),
+    %% The deadline, and when a request was last announced.
     deadline :: atomics:atomics_ref()
 }).
 
@@ -26,8 +30,9 @@ clock() ->
 
 -spec new(binary(), veche:token(), integer(), non_neg_integer()) -> t().
 new(Name, Token, Deadline, Grace) ->
-    Cell = atomics:new(1, [{signed, true}]),
+    Cell = atomics:new(2, [{signed, true}]),
     atomics:put(Cell, 1, Deadline),
+    atomics:put(Cell, 2, ?OVER),
     #term{name = Name, token = Token, grace = Grace, deadline = Cell}.
 
 -spec name(t()) -> binary().
@@ -68,3 +73,11 @@ extend(#term{deadline = Cell, grace = Grace}, New) ->
 -spec revoke(t()) -> ok.
 revoke(#term{deadline = Cell}) ->
     atomics:put(Cell, 1, ?OVER).
+
+%% @doc Records that a request of `veche:call/3' is about to be sent.
+-spec mark_call(t()) -> ok.
+mark_call(#term{deadline = Cell}) ->
+    atomics:put(Cell, 2, clock()).
+
+-spec last_call(t()) -> integer().
+last_call(#term{deadline = Cell}) -> atomics:get(Cell, 2).

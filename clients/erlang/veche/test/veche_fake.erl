@@ -54,7 +54,7 @@ expect(Words) ->
     ?assertEqual({ok, iolist_to_binary(veche_line:encode(Words))}, gen_tcp:recv(get(steward), 0, ?HANG)).
 
 %% @doc Begins a term that is valid for Ms.
--spec elect(atom(), veche:token(), pos_integer()) -> ok.
+-spec elect(atom() | binary(), veche:token(), pos_integer()) -> ok.
 elect(Name, Token, Ms) ->
     send([elected, Name, Token]),
     [<<"ask">>, N] = next(),

@@ -27,6 +27,7 @@ settings_take_every_kind_of_text_test() ->
             {{peers, #{a => "h1:1", b => <<"h2:1">>}}, <<"--peers=a=h1:1,b=h2:1">>},
             {{peers, <<"dns://[::1]:53/app.:7000">>}, <<"--peers=dns://[::1]:53/app.:7000">>},
             {{ephemeral, true}, <<"--ephemeral">>},
+            {{local, true}, <<"--local">>},
             {{join, ["h1:1", <<"h2:1">>]}, <<"--join=h1:1,h2:1">>},
             {{expect, 5}, <<"--expect=5">>},
             {{dns_delay, 500}, <<"--dns-delay=500ms">>},
@@ -80,6 +81,41 @@ wrong_settings_are_named_test() ->
     ?assertEqual({unknown_setting, endpoint}, flags([{endpoint, "h:1"}], a@h)),
     [?assertEqual({bad_setting, K, V}, flags([{K, V}], a@h)) || {K, V} <- [{ttl, 1.5}, {args, "-v"}, {name, [0]}]],
     ?assertEqual({program_not_found, "no/veche"}, flags([{program, <<"no/veche">>}], a@h)).
+
+%% Goal: the local mode is never mixed with a cluster. Method: add each setting that names one.
+local_is_refused_beside_a_cluster_test() ->
+    [
+        ?assertEqual({conflicting_settings, [local, Key]}, flags([{local, true}, {Key, Value}], a@h))
+     || {Key, Value} <- [{peers, "b=h:1"}, {endpoints, "h:1"}, {join, "h:1"}, {ephemeral, true}]
+    ],
+    ?assertEqual([<<"--local">>], flags([{local, true}, {ephemeral, false}, {peers, nil}], nonode@nohost)),
+    ?assertEqual([<<"--endpoints=h:1">>], flags([{local, false}, {endpoints, "h:1"}], nonode@nohost)).
+
+%% Goal: the mode is what the steward is told. Method: give it as a setting and among args.
+mode_follows_the_flags_test() ->
+    [
+        ?assertEqual(Mode, veche_config:mode(element(2, veche_config:command([{program, "sh"} | Env], nonode@nohost))))
+     || {Env, Mode} <- [
+            {[], unset},
+            {[{local, false}, {endpoints, ""}, {args, ["--local=false", "--value=--peers"]}], unset},
+            {[{local, true}], local},
+            {[{args, ["--endpoints", "h:1"]}], endpoints},
+            {[{args, ["--peers=a=h:1"]}], peers},
+            {[{join, "h:1"}], join},
+            {[{peers, "dns:a:1"}, {ephemeral, true}], ephemeral}
+        ]
+    ].
+
+%% Goal: a wrong option is named, and a right one is no flag. Method: give each as a setting and to a child.
+options_are_checked_test() ->
+    ?assertEqual([], flags([{priority, 0}, {spread, true}, {crash_pause, 1}], nonode@nohost)),
+    [
+        {
+            ?assertEqual({bad_setting, K, V}, flags([{K, V}], a@h)),
+            ?assertError({bad_option, K, V}, veche:child_spec(#{name => job, child => ?MODULE, K => V}))
+        }
+     || {K, V} <- [{priority, -1}, {priority, 1 bsl 63}, {spread, 1}, {crash_pause, "1s"}, {crash_pause, 1 bsl 32}]
+    ].
 
 -spec child_spec(term()) -> supervisor:child_spec().
 child_spec(Arg) ->

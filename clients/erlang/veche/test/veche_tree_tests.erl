@@ -1,14 +1,15 @@
 %% @doc Tests the application in supervision trees, against a scripted steward.
 -module(veche_tree_tests).
 
--behaviour(supervisor).
 -behaviour(application).
 
--export([all_test_/0, init/1, start/2, stop/1, worker/2]).
+-export([all_test_/0, start/2, stop/1]).
 
 -include("veche_test.hrl").
 
 -import(veche_fake, [send/1, expect/1, elect/3, quiet/0]).
+-import(veche_trees, [tree/2, supervisor/1, candidate/1, start_candidate/1, child/2, obey/0, stubborn/0]).
+-import(veche_trees, [run/3, started/1, reason/1, left/2]).
 
 %% Long enough for a job to start on a machine that stalls.
 -define(SHORT, 3000).
@@ -35,36 +36,20 @@ all_test_() ->
         fun listeners_share_a_topic/0,
         fun busy_node_with_many_processes/0
     ],
-    [{atom_to_list(element(2, erlang:fun_info(T, name))), {spawn, {timeout, 300, isolated(T)}}} || T <- Tests].
-
-isolated(Test) ->
-    fun() ->
-        process_flag(trap_exit, true),
-        veche_fake:start(),
-        try
-            Test()
-        after
-            [exit(Tree, kill) || Tree <- [get(tree)], is_pid(Tree)],
-            [veche_sweep:kill(Pid) || Pid <- processes(), is_keeper(Pid)],
-            veche_fake:stop()
-        end
-    end.
-
-is_keeper(Pid) ->
-    proc_lib:translate_initial_call(Pid) =:= {veche_keeper, init, 1}.
+    veche_trees:suite(Tests).
 
 %% The supervisor tolerates no restart, and neither a stop nor a resignation reaches it.
 lost_term_is_no_crash() ->
-    Tree = tree(0, [veche:child_spec(job, child(a, fun obey/0))]),
+    Tree = tree(0, [veche:child_spec(job, child(a, fun veche_trees:obey/0))]),
     expect([campaign, job]),
     [{{veche, job}, Candidate, supervisor, _}] = supervisor:which_children(Tree),
-    ?assertEqual([{a, undefined, worker, [?MODULE]}], supervisor:which_children(Candidate)),
+    ?assertEqual([{a, undefined, worker, [veche_trees]}], supervisor:which_children(Candidate)),
     ?assertEqual({error, not_master}, veche:resign(job)),
     lists:foreach(
         fun({Token, End}) ->
             {Child, Term} = run(job, Token, a),
             ?assertEqual(Token, veche:token(Term)),
-            ?assertEqual([{a, Child, worker, [?MODULE]}], supervisor:which_children(Candidate)),
+            ?assertEqual([{a, Child, worker, [veche_trees]}], supervisor:which_children(Candidate)),
             ok = End(),
             expect([done, job, Token]),
             ?assertEqual(shutdown, reason(Child)),
@@ -79,7 +64,7 @@ lost_term_is_no_crash() ->
 
 %% While the last worker takes its time, the first one runs, the term is valid and the name is free.
 wrapped_supervisor_stops_in_order() ->
-    tree(0, [veche:child_spec(job, supervisor([child(a, fun obey/0), child(b, fun linger/0)]))]),
+    tree(0, [veche:child_spec(job, supervisor([child(a, fun veche_trees:obey/0), child(b, fun veche_trees:linger/0)]))]),
     expect([campaign, job]),
     elect(job, 1, ?HOUR),
     [A, B] = [started(a), started(b)],
@@ -102,14 +87,14 @@ deadline_kills_whatever_is_left() ->
         timer:sleep(infinity)
     end,
     Stray = fun() ->
-        Test ! {started, stray, spawn(fun stubborn/0)},
+        Test ! {started, stray, spawn(fun veche_trees:stubborn/0)},
         obey()
     end,
     Tree = tree(0, [
-        veche:child_spec(deaf, supervisor([(child(deaf, fun linger/0))#{shutdown => infinity}])),
+        veche:child_spec(deaf, supervisor([(child(deaf, fun veche_trees:linger/0))#{shutdown => infinity}])),
         veche:child_spec(slow, #{id => slow, start => {erlang, apply, [Hang, []]}, shutdown => infinity}),
         veche:child_spec(stray, child(a, Stray)),
-        veche:child_spec(other, child(b, fun obey/0))
+        veche:child_spec(other, child(b, fun veche_trees:obey/0))
     ]),
     [expect([campaign, Name]) || Name <- [deaf, slow, stray, other]],
     {Other, OtherTerm} = run(other, 1, b),
@@ -132,7 +117,7 @@ deadline_kills_whatever_is_left() ->
 shutdown_value_is_enforced() ->
     lists:foreach(
         fun(Shutdown) ->
-            Tree = tree(0, [veche:child_spec(job, (child(a, fun linger/0))#{shutdown => Shutdown})]),
+            Tree = tree(0, [veche:child_spec(job, (child(a, fun veche_trees:linger/0))#{shutdown => Shutdown})]),
             expect([campaign, job]),
             {Child, _} = run(job, 1, a),
             ok = gen_server:stop(Tree),
@@ -174,7 +159,7 @@ failed_start_gives_way() ->
 restart_types_apply() ->
     lists:foreach(
         fun({Restart, Reason, Again}) ->
-            Tree = tree(1, [veche:child_spec(job, (child(a, fun obey/0))#{restart => Restart})]),
+            Tree = tree(1, [veche:child_spec(job, (child(a, fun veche_trees:obey/0))#{restart => Restart})]),
             expect([campaign, job]),
             [{_, Candidate, _, _}] = supervisor:which_children(Tree),
             monitor(process, Candidate),
@@ -193,7 +178,7 @@ restart_types_apply() ->
     ).
 
 job_stops_between_its_siblings() ->
-    Tree = tree(0, [child(first, fun obey/0), veche:child_spec(job, child(a, fun linger/0)), child(last, fun obey/0)]),
+    Tree = tree(0, [child(first, fun veche_trees:obey/0), veche:child_spec(job, child(a, fun veche_trees:linger/0)), child(last, fun veche_trees:obey/0)]),
     [First, Last] = [started(first), started(last)],
     expect([campaign, job]),
     {Child, _} = run(job, 1, a),
@@ -208,7 +193,7 @@ job_stops_between_its_siblings() ->
 %% The port closes with its owner, without done. Subscriptions and the campaign go to the next
 %% steward, the latter once the job has been killed at its deadline.
 owner_crash_ends_the_job() ->
-    tree(0, [veche:child_spec(job, (child(a, fun linger/0))#{shutdown => infinity})]),
+    tree(0, [veche:child_spec(job, (child(a, fun veche_trees:linger/0))#{shutdown => infinity})]),
     expect([campaign, job]),
     ok = veche:follow(key),
     expect([follow, key]),
@@ -226,7 +211,7 @@ owner_crash_ends_the_job() ->
 
 %% The supervisor restarts the candidate at once; the new one waits for the old job.
 killed_candidate_leaves_no_process() ->
-    Tree = tree(1, [veche:child_spec(job, (child(a, fun linger/0))#{shutdown => infinity})]),
+    Tree = tree(1, [veche:child_spec(job, (child(a, fun veche_trees:linger/0))#{shutdown => infinity})]),
     expect([campaign, job]),
     {Child, _} = run(job, 1, a),
     [{_, Candidate, _, _}] = supervisor:which_children(Tree),
@@ -239,7 +224,7 @@ killed_candidate_leaves_no_process() ->
 
 %% With the candidate suspended, the port's owner alone must clean up.
 killed_keeper_leaves_no_process() ->
-    Candidate = candidate(child(a, fun stubborn/0)),
+    Candidate = candidate(child(a, fun veche_trees:stubborn/0)),
     {Child, Term} = run(job, 1, a),
     ok = sys:suspend(Candidate),
     exit(element(2, process_info(Child, group_leader)), kill),
@@ -249,7 +234,7 @@ killed_keeper_leaves_no_process() ->
     ?await({'EXIT', Candidate, killed}).
 
 application_restarts_under_the_tree() ->
-    tree(0, [veche:child_spec(job, child(a, fun obey/0))]),
+    tree(0, [veche:child_spec(job, child(a, fun veche_trees:obey/0))]),
     expect([campaign, job]),
     {Child, _} = run(job, 1, a),
     ok = application:stop(veche),
@@ -258,7 +243,7 @@ application_restarts_under_the_tree() ->
     veche_fake:closed(),
     ?assertEqual({error, not_master}, veche:term(job)),
     ?assertEqual(undefined, veche:whereis_name(job)),
-    ?assertEqual({error, {not_started, veche}}, start_candidate(child(b, fun obey/0))),
+    ?assertEqual({error, {not_started, veche}}, start_candidate(child(b, fun veche_trees:obey/0))),
     veche_fake:start_application(),
     expect([campaign, job]),
     run(job, 2, a).
@@ -315,8 +300,8 @@ worker_takes_the_name() ->
     ?assertEqual(undefined, veche:whereis_name(job)).
 
 second_candidate_is_refused() ->
-    Candidate = candidate(child(a, fun obey/0)),
-    ?assertEqual({error, {already_started, Candidate}}, start_candidate(child(b, fun obey/0))),
+    Candidate = candidate(child(a, fun veche_trees:obey/0)),
+    ?assertEqual({error, {already_started, Candidate}}, start_candidate(child(b, fun veche_trees:obey/0))),
     ?assertEqual({error, already_joined}, veche:join(job)),
     quiet().
 
@@ -348,7 +333,7 @@ busy_node_with_many_processes() ->
     Test = self(),
     Idle = [spawn(timer, sleep, [infinity]) || _ <- lists:seq(1, 100000)],
     Job = fun() ->
-        [spawn(fun stubborn/0) || _ <- lists:seq(1, 1000)],
+        [spawn(fun veche_trees:stubborn/0) || _ <- lists:seq(1, 1000)],
         spawn(fun() -> breed(10000) end),
         Test ! bred,
         obey()
@@ -375,94 +360,10 @@ breed(N) ->
     spawn(fun() -> breed(N - 1) end),
     stubborn().
 
-%% Trees and their children
-
-tree(Intensity, Children) ->
-    {ok, Tree} = supervisor:start_link(?MODULE, {Intensity, Children}),
-    put(tree, Tree),
-    Tree.
-
-supervisor(Children) ->
-    #{id => sup, start => {supervisor, start_link, [?MODULE, {1, Children}]}, type => supervisor}.
-
-candidate(Child) ->
-    {ok, Candidate} = start_candidate(Child),
-    put(tree, Candidate),
-    expect([campaign, job]),
-    Candidate.
-
-start_candidate(Child) ->
-    #{start := {M, F, A}} = veche:child_spec(job, Child),
-    apply(M, F, A).
-
--spec init({integer(), [supervisor:child_spec()]}) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
-init({Intensity, Children}) ->
-    {ok, {#{intensity => Intensity, period => 3600}, Children}}.
-
 -spec start(term(), [supervisor:child_spec()]) -> {ok, pid()}.
 start(_Type, Children) ->
-    supervisor:start_link(?MODULE, {0, Children}).
+    supervisor:start_link(veche_trees, {0, Children}).
 
 -spec stop(term()) -> ok.
 stop(_State) ->
     ok.
-
-child(Id, Body) ->
-    #{id => Id, start => {?MODULE, worker, [{self(), Id}, Body]}, shutdown => ?HOUR}.
-
--spec worker({pid(), atom()}, fun(() -> term())) -> {ok, pid()}.
-worker({Test, Id}, Body) ->
-    proc_lib:start_link(erlang, apply, [
-        fun() ->
-            process_flag(trap_exit, true),
-            put(test, Test),
-            Test ! {started, Id, self()},
-            proc_lib:init_ack({ok, self()}),
-            Body()
-        end,
-        []
-    ]).
-
-obey() ->
-    receive
-        {'EXIT', _, Reason} -> exit(Reason)
-    end.
-
-linger() ->
-    receive
-        {'EXIT', _, Reason} ->
-            get(test) ! {lingering, self()},
-            receive
-                finish -> exit(Reason)
-            end
-    end.
-
-stubborn() ->
-    process_flag(trap_exit, true),
-    timer:sleep(infinity).
-
-%% Elects the node for an hour, and returns when the child has the name.
-run(Name, Token, Id) ->
-    elect(Name, Token, ?HOUR),
-    Child = started(Id),
-    {ok, Term} = veche:term(Name),
-    await_name(Name, Child),
-    {Child, Term}.
-
-await_name(Name, Child) ->
-    case veche:whereis_name(Name) of
-        Child -> ok;
-        undefined -> await_name(Name, Child)
-    end.
-
-started(Id) ->
-    {started, Id, Pid} = ?await({started, Id, _}),
-    monitor(process, Pid),
-    Pid.
-
-reason(Pid) ->
-    element(5, ?await({'DOWN', _, process, Pid, _})).
-
-left(Name, Token) ->
-    expect([withdraw, Name]),
-    expect([done, Name, Token]).
