@@ -169,9 +169,7 @@ func TestErlang_ReadmeWithMix(t *testing.T) {
 			IO.puts("valid after the stop: #{:veche.valid(term)}")
 			System.stop()`,
 	})
-	rebar, err := exec.LookPath("rebar3")
-	must(t, err)
-	p.env = append(p.env, "MIX_REBAR3="+rebar, "HEX_OFFLINE=1", "LC_ALL=C.UTF-8")
+	p.env = append(p.env, "HEX_OFFLINE=1", "LC_ALL=C.UTF-8")
 	runIn(t, p.dir, p.env, "mix", "do", "deps.get,", "compile", "--warnings-as-errors")
 	p.shell("mix", "mix run --no-halt script.exs").printed("valid after the stop: false")
 }
@@ -216,7 +214,7 @@ func newErlangProject(t *testing.T) *erlangProject {
 	p.env = append(network.Env, "VECHE_PROGRAM=", "PATH="+filepath.Dir(testenv.Veche(t))+":"+os.Getenv("PATH"))
 	repository := filepath.Join(t.TempDir(), "veche.git")
 	must(t, os.CopyFS(filepath.Join(repository, "clients/erlang/veche/src"), os.DirFS(erlangApp+"/src")))
-	runIn(t, ".", nil, "cp", erlangApp+"/rebar.config", filepath.Join(repository, "clients/erlang/veche"))
+	runIn(t, ".", nil, "cp", erlangApp+"/rebar.config", erlangApp+"/mix.exs", filepath.Join(repository, "clients/erlang/veche"))
 	runIn(t, repository, p.env, "sh", "-c", "git init -q -b main && git add . && git -c user.name=test -c user.email=test@localhost commit -q -m test")
 	p.repository = repository
 	return p

@@ -1,0 +1,72 @@
+//go:build clients
+
+package clients
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// Goal: the guide for Elixir works as it is written, with at most ten lines up to a passing test.
+// Method: put its blocks where it says, in a new project, and run its commands.
+func TestElixir_Guide(t *testing.T) {
+	t.Parallel()
+	p := newErlangProject(t)
+	p.env = append(p.env, "HEX_OFFLINE=1", "LC_ALL=C.UTF-8", "VECHE_PLATFORM=none")
+	page, err := os.ReadFile(erlangApp + "/../elixir.md")
+	must(t, err)
+	var blocks []string
+	for _, block := range regexp.MustCompile("(?s)```\\w+\n(.*?) *```").FindAllStringSubmatch(string(page), -1) {
+		blocks = append(blocks, strings.ReplaceAll(block[1], "https://HOST/veche.git", "file://"+p.repository))
+	}
+	if len(blocks) != 11 {
+		t.Fatalf("the guide has %d blocks", len(blocks))
+	}
+	if lines := strings.Count(strings.Join(blocks[1:5], ""), "\n"); lines > 10 {
+		t.Errorf("the user must write %d lines", lines)
+	}
+	run := func(script string, want ...string) {
+		t.Helper()
+		out := runIn(t, p.dir, p.env, "sh", "-ec", script)
+		for _, part := range want {
+			if !strings.Contains(out, strings.TrimSpace(part)) {
+				t.Fatalf("%s has not printed %q:\n%s", script, part, out)
+			}
+		}
+	}
+	insert := func(file, after, text string) {
+		old, err := os.ReadFile(filepath.Join(p.dir, file))
+		must(t, err)
+		p.write(map[string]string{file: replaceOnce(t, string(old), after, after+text)})
+	}
+	run(blocks[0])
+	p.dir = filepath.Join(p.dir, "demo")
+	insert("mix.exs", "defp deps do\n    [\n", blocks[1])
+	p.write(map[string]string{"config/runtime.exs": blocks[2] + "config :veche, ttl: 300_000\n"}) // no stall ends a term
+	insert("lib/demo/application.ex", "children = [\n", blocks[3])
+	insert("test/demo_test.exs", "doctest Demo\n", blocks[4])
+	run(blocks[5], blocks[6])
+
+	build, start, _ := strings.Cut(strings.TrimSpace(blocks[7]), "\n")
+	run(build)
+	for i, address := range freeAddresses(t, 3) {
+		start = replaceOnce(t, start, fmt.Sprint("127.0.0.1:700", i+1), address)
+	}
+	var nodes []*erlangShell
+	for _, name := range []string{"a", "b", "c"} {
+		nodes = append(nodes, p.shell(name, "env "+replaceOnce(t, start, "RELEASE_NODE=a", "RELEASE_NODE="+name+"@localhost")))
+	}
+	_, err = fmt.Fprintln(nodes[0].Input, `Stream.repeatedly(fn -> Process.sleep(50); :veche.members(:counter) end) |> Enum.find(&match?({:ok, [_, _, _]}, &1)) && "all" <> " met"`)
+	must(t, err)
+	nodes[0].printed("all met")
+
+	quiet := strings.Split(blocks[10], "\n")
+	insert("config/runtime.exs", "import Config\n", quiet[0]+"\n")
+	insert("lib/demo/application.ex", "def start(_type, _args) do\n", quiet[1]+"\n")
+	p.write(map[string]string{"shards.exs": blocks[8]})
+	run(`MIX_ENV=test mix run shards.exs >out 2>&1; cat out; ! grep -i 'info' out`, blocks[9])
+}
