@@ -64,9 +64,11 @@ func TestElixir_Guide(t *testing.T) {
 	must(t, err)
 	nodes[0].printed("all met")
 
+	p.write(map[string]string{"shards.exs": blocks[8]})
+	run(`MIX_ENV=test mix run -e '{:ok, _} = :veche.start_child({:a, 1}, {Agent, fn -> 0 end}); :veche.await({:a, 1}, 60_000)
+		:sys.get_state(:veche_logger); Logger.flush()'`, "is the master of {a,1}, with the token")
 	quiet := strings.Split(blocks[10], "\n")
 	insert("config/runtime.exs", "import Config\n", quiet[0]+"\n")
 	insert("lib/demo/application.ex", "def start(_type, _args) do\n", quiet[1]+"\n")
-	p.write(map[string]string{"shards.exs": blocks[8]})
 	run(`MIX_ENV=test mix run shards.exs >out 2>&1; cat out; ! grep -i 'info' out`, blocks[9])
 }

@@ -51,23 +51,28 @@ show() ->
     ],
     ok.
 
-%% @doc Returns the readable form of a report.
+%% @doc Returns the readable form of a report. It is formatted here, since Elixir takes the line length 0
+%% literally, and would break the line at each comma.
 -spec text(logger:report()) -> {io:format(), [term()]}.
-text(#{event := elected, name := Name, token := Token}) ->
+text(Report) ->
+    {Format, Args} = format(Report),
+    {"~ts", [io_lib:format(Format, Args)]}.
+
+format(#{event := elected, name := Name, token := Token}) ->
     {"veche: this node is the master of ~0tp, with the token ~b", [Name, Token]};
-text(#{event := term_ended, name := Name, token := Token, reason := Reason, duration := Ms}) ->
+format(#{event := term_ended, name := Name, token := Token, reason := Reason, duration := Ms}) ->
     {"veche: the term ~b of ~0tp has ended after ~b ms: ~ts", [Token, Name, Ms, Reason]};
-text(#{event := killed, name := Name, id := Id}) ->
+format(#{event := killed, name := Name, id := Id}) ->
     {"veche: killing ~0tp, which has not ended in time for the election ~0tp", [Id, Name]};
-text(#{event := crash_pause, name := Name, reason := Reason, pause := Ms}) ->
+format(#{event := crash_pause, name := Name, reason := Reason, pause := Ms}) ->
     {"veche: the child of ~0tp has exited, so this node leaves the queue for ~b ms: ~0tP", [Name, Ms, Reason, 40]};
-text(#{event := steward_lost, reason := Why}) ->
+format(#{event := steward_lost, reason := Why}) ->
     {"veche: restarting the steward: ~ts", [Why]};
-text(#{event := steward_failing, reason := Why, failures := N}) ->
+format(#{event := steward_failing, reason := Why, failures := N}) ->
     {"veche: the steward keeps failing, so this node takes no part in elections (~b failures): ~ts", [N, Why]};
-text(#{event := line_refused, words := Words}) ->
+format(#{event := line_refused, words := Words}) ->
     {"veche: the steward has refused a line: ~0tp", [Words]};
-text(#{event := no_cluster_set}) ->
+format(#{event := no_cluster_set}) ->
     {
         "veche: none of the settings peers, endpoints, join and local is given, so this node uses whatever "
         "server it finds on its machine. For development and tests, set local to true.",
