@@ -30,7 +30,7 @@ type flagGroup struct {
 
 var electGroups = []flagGroup{
 	{"The candidate", "name value ttl wait once once-per"},
-	{"Choosing the master", "priority spread spread-group"},
+	{"Choosing the master", "priority spread spread-group yield-grace"},
 	{"The job", "grace crash-pause contain check check-* stdio kill-overdue"},
 	{"Using a running cluster", "endpoints cluster-id"},
 	{"Being the cluster", "peers " + strings.Join(voterFlags, " ")},

@@ -82,10 +82,11 @@ func hasKnocked(before []Candidate, c Candidate) bool {
 type yield struct {
 	election string
 	at       Time
+	priority int64 // of that candidate; -1 if it was preferred for its load
 }
 
-// givesWay reports whether a master stops its term for the second candidate. It does so only
-// YieldsMax times, so that a preferred candidate that keeps crashing cannot keep ending its terms.
+// givesWay reports whether a master stops its term for the second candidate. It does so only a few times,
+// so that a candidate that keeps crashing cannot keep ending its terms. Its mended version, with a higher priority, still takes over.
 func (s *Steward) givesWay(now Time, e *seat) bool {
 	if e.key.asked == noGround || !e.leads() || s.cfg.Firm {
 		return false
@@ -94,17 +95,23 @@ func (s *Steward) givesWay(now Time, e *seat) bool {
 		return false
 	}
 	s.yields = slices.DeleteFunc(s.yields, func(y yield) bool { return now >= y.at+YieldsPeriod })
-	earlier := 0
+	all, alike, priority := 0, 0, RankOf(e.queue[1].Key).Priority
+	if e.key.asked == byLoad {
+		priority = -1
+	}
 	for _, y := range s.yields {
-		if y.election == e.name {
-			earlier++
+		if y.election != e.name {
+			continue
+		}
+		if all++; priority >= 0 && y.priority >= priority {
+			alike++
 		}
 	}
-	if earlier >= YieldsMax {
+	if all >= YieldsMax || alike >= YieldsAlikeMax {
 		s.notify(Notice{Kind: Stayed, Election: e.name, Token: e.term.token})
 		return false
 	}
-	s.yields = append(s.yields, yield{e.name, now})
+	s.yields = append(s.yields, yield{e.name, now, priority})
 	return true
 }
 

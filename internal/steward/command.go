@@ -23,6 +23,8 @@ type Command struct {
 	Contain  string // one of Containments
 	// Wait limits each wait for a term, unless it is nil. With 0 the steward does not queue behind others.
 	Wait *time.Duration
+	// YieldGrace is the time for the command to end when it gives way.
+	YieldGrace time.Duration
 	// CrashPause, unless it is 0, is how long the steward stays out of the queue after the command has failed.
 	CrashPause time.Duration
 	// OncePer, unless it is 0, is the length of the periods in which the command runs at most once. Began selects the period.
@@ -195,6 +197,8 @@ func (c *command) notice(n election.Notice) {
 	switch {
 	case n.Kind == election.Elected:
 		c.start(n.Token)
+	case n.Kind == election.LeaseLost && c.lost: // a command that gives way must not go on under the next lease
+		c.kill()
 	case n.Kind != election.Stopped || c.killed:
 	case n.Why == election.Deleted: // a successor may be running
 		c.lost = true
@@ -205,11 +209,23 @@ func (c *command) notice(n election.Notice) {
 		c.cfg.Log.Warn("stopping the command", "election", c.Election, "why", explanations[n.Why])
 		c.lost = true
 		c.gate.Signal(syscall.SIGTERM, true)
-		c.after(min(c.cfg.Grace, time.Duration(c.rules.KillAt()-now())), func() {
-			if c.token == n.Token {
-				c.kill()
-			}
-		})
+		grace := c.cfg.Grace
+		if n.Why == election.Yielded {
+			grace = c.YieldGrace
+		}
+		c.killBy(now()+election.Time(grace), n.Token)
+	}
+}
+
+// killBy kills the command of a term at a time, or sooner if the lease is not renewed until then.
+func (c *command) killBy(limit election.Time, token int64) {
+	switch left := min(limit, c.rules.KillAt()) - now(); {
+	case c.token != token || c.killed:
+	case left > 0:
+		c.after(time.Duration(left), func() { c.killBy(limit, token) })
+	default:
+		c.kill()
+		c.cfg.Log.Warn("the command was killed, since it has not ended in time", "election", c.Election)
 	}
 }
 

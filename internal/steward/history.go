@@ -44,7 +44,7 @@ var explanations = map[election.Reason]string{
 	election.Resigned:  "the job ended",
 	election.Died:      "the application died",
 	election.Withdrawn: "the application left the election",
-	election.Stopping:  "the application's promise ran out: it or the steward was paused",
+	election.Stopping:  "the application's promise ran out: it or the steward was paused, or it has ended the term on purpose",
 	election.Silent:    "the steward read no request from the application for half the TTL: the application or the steward was paused",
 	election.Unfit:     "the health check failed",
 	election.Lapsed:    "the lease could not be renewed in time: no majority answered, or the steward was paused",
@@ -116,7 +116,7 @@ func (h *history) notice(n election.Notice) {
 		if s := h.story(n.Election); s.stayed != n.Token {
 			s.stayed = n.Token
 			log.Warn("not giving way to a preferred candidate, since this one has done so too often", "election", n.Election,
-				"times", election.YieldsMax, "within", time.Duration(election.YieldsPeriod))
+				"within", time.Duration(election.YieldsPeriod))
 		}
 	case election.Overdue:
 		log.Warn("the job has not ended in time; its term is invalid", "election", n.Election, "token", n.Token)

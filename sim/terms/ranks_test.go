@@ -14,7 +14,7 @@ import (
 // Method: simulate all faults with ranks that are drawn anew for each campaign, and with spreading of both kinds.
 func TestRanks_NeverTwo(t *testing.T) {
 	simulate(t, func(seed uint64) (Result, error) { return run(seed, false, true) }, "term", *terms,
-		"yielded", "stayed", "knock", "overdue", "expiry", "repeated", "deleted", "lapsed")
+		"yielded", "knock", "overdue", "expiry", "repeated", "deleted", "lapsed")
 }
 
 func TestRanks_NeverTwoOnRaft(t *testing.T) {
@@ -215,6 +215,34 @@ func TestPriority_YieldsOnlyToTheLiving(t *testing.T) {
 	})
 }
 
+// Goal: the mended version of a crashing candidate takes over at once, but ever higher priorities do not end terms forever.
+func TestPriority_AHigherOneGetsItsChance(t *testing.T) {
+	stories(t, 2, 1, func(s story) {
+		s.add("old", priority(1))
+		for i := range int64(2 * election.YieldsMax) {
+			next := s.add("new", priority(2+max(0, i-4)))
+			if want := i < election.YieldsAlikeMax || 4 < i && i < election.YieldsMax+2; (s.master() == "new") != want {
+				s.t.Fatalf("after %d crashes the master is %s", i, s.master())
+			}
+			s.kill(next, false)
+		}
+	})
+}
+
+// Goal: elections are spread again although one node keeps being left with all of them.
+func TestSpread_SurvivesASeriesOfFailures(t *testing.T) {
+	stories(t, 1, 12, func(s story) {
+		s.add("a", spread)
+		others := slices.Concat(s.add("b", spread), s.add("c", spread))
+		for range 10 {
+			s.kill(others, false)
+			s.revive(others)
+			s.wait(3)
+		}
+		s.expectRest(4, 4, 4)
+	})
+}
+
 // Goal: a preferred candidate that keeps crashing ends only a few terms, and still takes over once it has settled.
 func TestPriority_YieldsABoundedNumberOfTimes(t *testing.T) {
 	stories(t, 2, 1, func(s story) {
@@ -225,7 +253,7 @@ func TestPriority_YieldsABoundedNumberOfTimes(t *testing.T) {
 			s.revive(best)
 			s.wait(1)
 		}
-		if s.result["yielded"] != election.YieldsMax || s.master() != "old" {
+		if s.result["yielded"] != election.YieldsAlikeMax || s.master() != "old" {
 			s.t.Fatalf("the master is %s after %v", s.master(), s.result)
 		}
 		knocks := s.result["knock"]

@@ -49,8 +49,6 @@ func (s *steward) step() {
 			if n.Why == election.Yielded {
 				s.checkYield(n.Election)
 			}
-		case election.Stayed:
-			s.w.result["stayed"]++
 		case election.Watch, election.Unwatch:
 			s.watched[n.Election] = n.Kind == election.Watch
 			if _, seen := s.views[n.Election]; seen && s.observes {

@@ -49,6 +49,7 @@ func TestElect_RefusesBeforeAnyCampaign(t *testing.T) {
 		{"job --crash-pause 0s -- true", "positive", 2},
 		{"job --crash-pause 1s --once-per 1h -- true", "run the command again", 2},
 		{"job --once-per 1500ms -- true", "whole seconds", 2},
+		{"job --once-per 1h --peers a=127.0.0.1:1 -- true", "needs --endpoints", 2},
 		{"--stdio --once-per 1h", "is for a command", 2},
 		{"--stdio job", "--stdio takes no", 2},
 		{"--tll 1s --stdio", "unknown flag", 2},

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"veche/cluster"
+	"veche/internal/loopback"
 	"veche/internal/testenv"
 )
 
@@ -35,6 +36,30 @@ func TestStdio_GivesWayToAHigherPriority(t *testing.T) {
 	if got := c.out.await(); !strings.HasPrefix(got, "members job 3 bee") {
 		t.Errorf("the observer got %q", got)
 	}
+}
+
+// Goal: a command that gives way has longer than its lease to end, and is killed after that time, or when its lease is lost.
+func TestYield_GivesACommandTime(t *testing.T) {
+	s := newStage(t, cluster.Options{})
+	old := s.elect("job", short, "--priority=1", "--yield-grace=10m", "--", "sh", "-c", `trap 'echo ending; sleep 5; echo ended; exit' TERM; echo runs; read line`)
+	old.out.expect("runs")
+	stubborn := func(flags ...string) *proc {
+		return s.elect(append(flags, "job", "--", "sh", "-c", `trap 'echo deaf' TERM; echo runs; while :; do read line; done`)...)
+	}
+	second := stubborn("--priority=2", "--yield-grace=100ms")
+	old.out.expect("ending")
+	old.out.expect("ended")
+	second.out.expect("runs")
+
+	address, proxy := s.proxy()
+	third := stubborn("--priority=3", "--yield-grace=10m", short, "--endpoints", address)
+	second.log.await("was killed")
+	third.out.expect("runs")
+	fourth := stubborn("--priority=4")
+	third.out.expect("deaf")
+	proxy.Cut(loopback.Link{From: "client", To: "server"})
+	third.log.await("was killed")
+	fourth.out.expect("runs")
 }
 
 // Goal: commands, which each know one election, spread over machines, also after one has returned.

@@ -109,7 +109,7 @@ func (w *world) candidate(i int, flags []string) []string {
 	self, err := os.Executable()
 	w.must(err)
 	if w.priorities {
-		flags = append(flags, "--priority", strconv.Itoa(i))
+		flags = append(flags, "--priority", strconv.Itoa(i), "--yield-grace=1500ms") // longer than the TTL
 	}
 	if w.spread {
 		flags = append(flags, "--spread")
