@@ -22,7 +22,7 @@
 // This package must never use a clock, a disk, a network, randomness, a lock or a
 // goroutine, and no result may depend on the order of a map. The same commands in the
 // same order have the same results, the same Snapshot and the same Hash on every
-// replica. The package imports nothing else of this module.
+// replica. The package imports only packages that keep the same rules.
 //
 // Range, ReadTxn, Hash, WriteSnapshot and the plain getters may run in parallel with
 // each other. So may one Clone. Apply must not run in parallel with anything on the same Store.

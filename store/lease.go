@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+
+	"veche/internal/btree"
 )
 
 // An attachment is the newest version of a key that belongs to a lease.
@@ -12,8 +14,8 @@ type attachment struct {
 	kv    *KeyValue
 }
 
-func newAttached() set[attachment] {
-	return newSet(func(a, b attachment) int {
+func newAttached() btree.Set[attachment] {
+	return btree.New(func(a, b attachment) int {
 		if a.lease != b.lease {
 			return cmp.Compare(uint64(a.lease), uint64(b.lease))
 		}

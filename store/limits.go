@@ -1,5 +1,7 @@
 package store
 
+import "veche/internal/btree"
+
 const (
 	// TxnOpsMax limits each list of a Txn (compares, then, else). A nested Txn may have
 	// as many operations as its parent left unused. This is etcd's default of
@@ -108,12 +110,8 @@ const (
 	// itself, its place in a tree node, and rounding by the allocator.
 	recordOverhead = 144
 
-	// nodeMax is the length at which a node of a tree is split: its records fill 2 KiB. Two
-	// neighbours are merged if they have no more than nodeMerged together.
-	nodeMax    = 63
-	nodeMerged = nodeMax * 3 / 4
-	// nodeStep is by how many items the memory of a node grows. It is a power of two.
-	nodeStep = 16
+	// The records of a node of a tree are kept like the items of a set.
+	nodeMax, nodeMerged = btree.NodeMax, btree.NodeMerged
 
 	// deleteStep is how many keys a delete moves to the past before it removes them from the present.
 	deleteStep = 1024

@@ -6,6 +6,8 @@ import (
 	"math"
 
 	"github.com/cespare/xxhash/v2"
+
+	"veche/internal/btree"
 )
 
 // A Time is a moment on the clock of the store, in milliseconds. Only a Tick advances
@@ -65,8 +67,8 @@ func (e *session) restoreTTL(stored int64) bool {
 // sessions are all sessions and their clock. The number of a renewal counts the commands
 // that have begun or renewed sessions.
 type sessions struct {
-	byID     set[session]
-	byEnd    set[ending] // those without a deadline are last, in order of renewals
+	byID     btree.Set[session]
+	byEnd    btree.Set[ending] // those without a deadline are last, in order of renewals
 	clock    Time
 	renewals int64
 
@@ -77,8 +79,8 @@ type sessions struct {
 
 func newSessions() sessions {
 	return sessions{
-		byID: newSet(func(a, b session) int { return cmp.Compare(a.id, b.id) }),
-		byEnd: newSet(func(a, b ending) int {
+		byID: btree.New(func(a, b session) int { return cmp.Compare(a.id, b.id) }),
+		byEnd: btree.New(func(a, b ending) int {
 			return cmp.Or(cmp.Compare(a.deadline, b.deadline), cmp.Compare(a.renewal, b.renewal), cmp.Compare(a.id, b.id))
 		}),
 	}
@@ -86,7 +88,7 @@ func newSessions() sessions {
 
 func (s *sessions) clone() sessions {
 	c := *s
-	c.byID, c.byEnd = s.byID.clone(), s.byEnd.clone()
+	c.byID, c.byEnd = s.byID.Clone(), s.byEnd.Clone()
 	return c
 }
 

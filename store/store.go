@@ -1,5 +1,7 @@
 package store
 
+import "veche/internal/btree"
+
 // A Store holds keys, their revisions and their history. Create one with New or
 // Restore; the package comment says which calls may run in parallel.
 type Store struct {
@@ -8,7 +10,7 @@ type Store struct {
 	changes changeLog
 
 	sessions sessions
-	attached set[attachment] // the keys of each lease
+	attached btree.Set[attachment] // the keys of each lease
 
 	auth  *Auth
 	spill *spill // nil if all values are in memory
@@ -131,7 +133,7 @@ func (s *Store) Clone() *Store {
 	c.present = s.present.clone()
 	c.past = s.past.clone()
 	c.sessions = s.sessions.clone()
-	c.attached = s.attached.clone()
+	c.attached = s.attached.Clone()
 	c.changes = s.changes.clone()
 	return &c
 }

@@ -3,6 +3,8 @@ package store
 import (
 	"bytes"
 	"slices"
+
+	"veche/internal/btree"
 )
 
 // A tree is a B+ tree of records, in order of key and until, with a summary in each node. The
@@ -101,7 +103,7 @@ func (t *tree) insert(n *node, r record, one *summary) (old record, last bool) {
 		if found {
 			old, n.records[i] = n.records[i], r
 		} else {
-			n.records = inserted(n.records, i, r)
+			n.records = btree.Inserted(n.records, i, r)
 		}
 		n.abbreviateAt(i)
 		last = i == len(n.records)-1
@@ -151,7 +153,7 @@ func (t *tree) cut(n *node, from, to *place, all *summary) {
 		for _, r := range n.records[first:end] {
 			gone.include(r)
 		}
-		n.records = removed(n.records, first, end)
+		n.records = btree.Removed(n.records, first, end)
 	} else {
 		kept := first
 		for i := first; i < end; i++ {
@@ -183,7 +185,7 @@ func (t *tree) mergeIfSmall(n *node, i int) {
 	}
 	left := t.ownChild(n, i-1)
 	if right.children == nil {
-		left.records = joined(left.records, right.records)
+		left.records = btree.Joined(left.records, right.records)
 		left.abbreviate()
 	} else {
 		left.children = append(append(left.children, child{right.from, right.children[0].node}), right.children[1:]...)
@@ -199,7 +201,7 @@ func (t *tree) own(n *node) *node {
 	}
 	c := &node{summary: n.summary, prefix: n.prefix, owner: t.owner}
 	if n.children == nil {
-		c.records = fitted(n.records, len(n.records))
+		c.records = btree.Fitted(n.records, len(n.records))
 	} else {
 		c.children = append(make([]child, 0, min(cap(n.children), nodeMax)), n.children...)
 	}
@@ -218,12 +220,12 @@ func (t *tree) ownChild(n *node, i int) *node {
 func (n *node) split(i int, last bool) {
 	left, right := n.children[i].node, child{node: &node{owner: n.owner}}
 	if left.children == nil {
-		left.records, right.records = halves(left.records, last)
+		left.records, right.records = btree.Halves(left.records, last)
 		right.from = place{right.records[0].kv.Key, right.records[0].until}
 		left.abbreviate()
 		right.abbreviate()
 	} else {
-		left.children, right.children = halves(left.children, last)
+		left.children, right.children = btree.Halves(left.children, last)
 		right.from = right.children[0].from
 	}
 	left.summarize()

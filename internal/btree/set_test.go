@@ -1,4 +1,4 @@
-package store
+package btree
 
 import (
 	"cmp"
@@ -13,7 +13,7 @@ import (
 func TestSet_AgreesWithAMap(t *testing.T) {
 	const keys = 6000
 	type item struct{ key, value int }
-	check := func(s *set[item], want map[int]int, from int) {
+	check := func(s *Set[item], want map[int]int, from int) {
 		t.Helper()
 		var all, rest []item
 		for _, key := range slices.Sorted(maps.Keys(want)) {
@@ -29,8 +29,8 @@ func TestSet_AgreesWithAMap(t *testing.T) {
 	shuffled := r.Perm(keys)
 	orders := []func(int) int{func(i int) int { return i }, func(i int) int { return keys - 1 - i }, func(i int) int { return shuffled[i] }}
 	for n := range 9 {
-		s, want := newSet(func(a, b item) int { return cmp.Compare(a.key, b.key) }), map[int]int{}
-		clone, cloned := s.clone(), map[int]int{}
+		s, want := New(func(a, b item) int { return cmp.Compare(a.key, b.key) }), map[int]int{}
+		clone, cloned := s.Clone(), map[int]int{}
 		for i := range 3 * keys {
 			key := [...]int{orders[n/3](i % keys), r.IntN(keys), orders[n%3](i % keys)}[i/keys]
 			value, has := want[key]
@@ -49,7 +49,7 @@ func TestSet_AgreesWithAMap(t *testing.T) {
 			if i%1500 == 1499 {
 				check(&s, want, r.IntN(keys))
 				check(&clone, cloned, r.IntN(keys))
-				clone, cloned = s.clone(), maps.Clone(want)
+				clone, cloned = s.Clone(), maps.Clone(want)
 			}
 		}
 	}
