@@ -159,7 +159,7 @@ func union(list []Permission, access Access) (all []extent) {
 func (s *Store) Permit(c *Command) error {
 	r := s.auth.Rights(c.Actor)
 	switch {
-	case r.all, c.Tick != nil, c.Quota != nil, c.Raise != nil, c.Loss != nil, c.LeaseClose != nil, c.LeaseLapse != nil: // no client can send these
+	case r.all, c.Tick != nil, c.Quota != nil, c.Raise != nil, c.Loss != nil, c.LeaseClose != nil, c.LeaseLapse != nil, c.Tree != nil: // no client of etcd can send these
 		return nil
 	case c.Txn != nil && r.err != ErrInvalidToken: // as in etcd, one without keys needs no user
 		return s.permitTxn(r, c.Txn)

@@ -1,6 +1,10 @@
 package store
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"veche/internal/znode"
+)
 
 // commandVersion is the first byte of every command. A new format gets a new number;
 // old ones must stay readable as long as a log may contain them.
@@ -25,6 +29,7 @@ type Command struct {
 	LeaseKeep        *LeaseKeep
 	LeaseClose       *LeaseClose
 	LeaseLapse       *LeaseLapse
+	Tree             *znode.Command // for Veche's own packages
 
 	Actor Actor // see EncodeAs
 }
@@ -39,6 +44,7 @@ func (c *Command) Kind() Kind {
 		KindQuota: c.Quota != nil, KindLeaseGrantMillis: c.LeaseGrantMillis != nil,
 		KindAuthChange: c.AuthChange != nil, KindLoss: c.Loss != nil,
 		KindLeaseKeep: c.LeaseKeep != nil, KindLeaseClose: c.LeaseClose != nil, KindLeaseLapse: c.LeaseLapse != nil,
+		KindTreeSession: treeKind(c.Tree) == KindTreeSession, KindTreeWrite: treeKind(c.Tree) == KindTreeWrite,
 	})
 }
 
@@ -56,6 +62,9 @@ func MakesRoom(command []byte) bool {
 	case KindTxn, KindLargeTxn: // Kubernetes deletes in no other way
 		c, err := Decode(command)
 		return err == nil && c.Growth() == 0 && !c.Txn.ReadOnly()
+	case KindTreeSession, KindTreeWrite:
+		c, err := Decode(command)
+		return err == nil && c.Growth() == 0
 	}
 	return false
 }
@@ -152,7 +161,7 @@ func (d *decoder) command() (Command, error) {
 	if d.byte() != commandVersion {
 		return Command{}, ErrMalformed
 	}
-	switch Kind(d.byte()) {
+	switch kind := Kind(d.byte()); kind {
 	case KindPut:
 		c.Put = d.put()
 	case KindDeleteRange:
@@ -188,6 +197,8 @@ func (d *decoder) command() (Command, error) {
 		c.LeaseClose = &LeaseClose{IDs: d.leases(LeaseCloseMax)}
 	case KindLeaseLapse:
 		c.LeaseLapse = d.leaseLapse()
+	case KindTreeSession, KindTreeWrite:
+		c.Tree = d.tree(kind)
 	default:
 		d.fail()
 	}

@@ -46,6 +46,7 @@ func (s *Store) applyRaise(r *Raise) (CompactResult, error) {
 		return CompactResult{}, ErrRaise
 	}
 	s.revision += Revision(r.By)
+	s.znodes.Raise(r.By)
 	return s.applyCompact(&Compact{Revision: s.revision})
 }
 

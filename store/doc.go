@@ -34,6 +34,8 @@
 // Large values may be on a disk that the caller provides; see values.go and checkpoint.go. lost.go has the
 // rules for damaged ones.
 //
+// ZooKeeper's nodes are beside the keys; see znodes.go.
+//
 // Users and roles decide which commands are executed; see Auth and Store.Permit.
 //
 // Start reading with store.go, range.go and txn.go. command.go and snapshot.go have the

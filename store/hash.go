@@ -39,6 +39,9 @@ func (s *Store) Digest() uint64 {
 	if s.auth.Used() {
 		h = hashWord(h, s.auth.digest())
 	}
+	if s.znodes != nil {
+		h = hashWord(h, s.znodes.Digest())
+	}
 	if s.lost != nil {
 		h = hashWord(h, s.lost.sum)
 	}

@@ -45,12 +45,12 @@ func (s *Store) leaseKeys(id Lease) (keys [][]byte) {
 }
 
 // LeaseCount returns the number of leases.
-func (s *Store) LeaseCount() int { return s.sessions.byID.Len() }
+func (s *Store) LeaseCount() int { return s.sessions.byID.Len() - s.znodes.Sessions() }
 
 // leaseExists reports whether keys can be attached to a lease.
 func (s *Store) leaseExists(id Lease) bool {
 	_, found := s.sessions.byID.Get(session{id: id})
-	return found
+	return found && !s.isSession(id)
 }
 
 // millis returns the time to live that is granted, or one that is too long.
@@ -62,7 +62,7 @@ func (s *Store) applyGrant(id Lease, ttl Time) (LeaseResult, error) {
 		return LeaseResult{}, ErrLeaseNotFound // as in etcd, whose servers draw one before
 	case ttl > LeaseTTLMax*second:
 		return LeaseResult{}, ErrLeaseTTL
-	case s.leaseExists(id):
+	case s.leaseExists(id) || s.isSession(id):
 		return LeaseResult{}, ErrLeaseExists
 	}
 	s.sessions.renewals++
@@ -86,7 +86,7 @@ func (s *Store) applyRenew(ids []Lease, keep bool) LeaseResult {
 	res := LeaseResult{Revision: s.revision, TTLs: make([]int64, len(ids))}
 	number := s.sessions.renewals + 1
 	for i, id := range ids {
-		if e, found := s.sessions.byID.Get(session{id: id}); found {
+		if e, found := s.sessions.byID.Get(session{id: id}); found && !s.isSession(id) {
 			res.TTLs[i], s.sessions.renewals = e.seconds(), number
 			if e.renewal, e.renewed, e.deadline = number, number, never; keep {
 				e.renewal = kept
@@ -111,7 +111,7 @@ func (w *writer) endLease(id Lease) (keys int) {
 		}
 	}
 	w.s.dropSession(id)
-	return keys
+	return keys + w.s.znodes.EndSession(int64(id))
 }
 
 // A LeaseStatus describes a lease.
@@ -122,6 +122,8 @@ type LeaseStatus struct {
 	// Unset reports that no Tick has set the end yet. Then Left is the whole time to live.
 	Unset bool
 	Kept  bool // see LeaseKeep; such a lease is also Unset
+	// Session means that it times a session of ZooKeeper. Only LeaseStatus returns such a lease.
+	Session bool
 }
 
 func (s *Store) statusOf(e session) LeaseStatus {
@@ -135,6 +137,9 @@ func (s *Store) statusOf(e session) LeaseStatus {
 // exist. The keys share memory with the store.
 func (s *Store) Lease(id Lease) (LeaseStatus, [][]byte, bool) {
 	status, found := s.LeaseStatus(id)
+	if status.Session {
+		return LeaseStatus{}, nil, false
+	}
 	return status, s.leaseKeys(id), found
 }
 
@@ -144,7 +149,9 @@ func (s *Store) LeaseStatus(id Lease) (LeaseStatus, bool) {
 	if !found {
 		return LeaseStatus{}, false
 	}
-	return s.statusOf(e), true
+	status := s.statusOf(e)
+	status.Session = s.isSession(id)
+	return status, true
 }
 
 // LeaseKeys yields the keys that belong to leases, in order of the leases.
@@ -157,6 +164,7 @@ func (s *Store) LeaseKeys(yield func(*KeyValue) bool) {
 func (s *Store) Leases() []LeaseStatus {
 	all := make([]session, 0, s.sessions.byID.Len())
 	s.sessions.byID.Scan(func(e session) bool { all = append(all, e); return true })
+	all = slices.DeleteFunc(all, func(e session) bool { return s.isSession(e.id) })
 	slices.SortFunc(all, func(a, b session) int {
 		return cmp.Or(cmp.Compare(s.statusOf(a).Left, s.statusOf(b).Left), cmp.Compare(a.renewed, b.renewed), cmp.Compare(a.id, b.id))
 	})

@@ -3,6 +3,8 @@ package store
 import (
 	"cmp"
 	"slices"
+
+	"veche/internal/znode"
 )
 
 // A Quota limits the Size of the store. Beyond it, commands that may make the store larger
@@ -28,6 +30,10 @@ func (c *Command) Growth() int64 {
 		return c.Txn.growth()
 	case c.LeaseGrant != nil, c.LeaseGrantMillis != nil:
 		return sessionSize
+	case c.Tree != nil && c.Tree.Verb == znode.Open:
+		return sessionSize + c.Tree.Growth()
+	case c.Tree != nil:
+		return c.Tree.Growth()
 	}
 	return 0
 }
@@ -113,13 +119,16 @@ func (s *Store) GrowthAtMost(command []byte) (size, small int64) {
 	case kind == KindPut, kind == KindTxn, kind == KindLargeTxn:
 		small = n + (n/putBytesMin+1)*(recordOverhead+SmallValueMax)
 		return small + s.large, small
+	case kind == KindTreeSession, kind == KindTreeWrite: // an ACL can grow to any size
+		small, _ = s.GrowthBy(command)
+		return small, small
 	}
 	return 0, 0
 }
 
 // Room returns by how much the store may grow, and its quota; if that is 0, there is no
 // limit.
-func (s *Store) Room() (room, quota int64) { return s.quota - s.size, s.quota }
+func (s *Store) Room() (room, quota int64) { return s.quota - s.Size(), s.quota }
 
 // fits reports whether the quota allows a command.
 func (s *Store) fits(c *Command) bool {
@@ -127,7 +136,7 @@ func (s *Store) fits(c *Command) bool {
 		return true
 	}
 	growth := c.Growth()
-	return growth == 0 || growth <= s.quota-s.size
+	return growth == 0 || growth <= s.quota-s.Size()
 }
 
 // HistorySize returns the part of Size that a Compact at the present revision would free.

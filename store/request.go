@@ -26,6 +26,8 @@ const (
 	KindLeaseKeep
 	KindLeaseClose
 	KindLeaseLapse
+	KindTreeSession
+	KindTreeWrite
 
 	kinds // the number of kinds
 )

@@ -1,5 +1,7 @@
 package store
 
+import "veche/internal/znode"
+
 // A RangeResult is the result of a Range.
 type RangeResult struct {
 	Revision Revision   // present revision, even if the read was of the past
@@ -54,4 +56,6 @@ type Result struct {
 	Txn     TxnResult
 	Compact CompactResult
 	Lease   LeaseResult
+	// Tree, unless it is nil, is what the command has done to the Tree. It is for Veche's own packages.
+	Tree *znode.Outcome
 }

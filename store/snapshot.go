@@ -25,6 +25,7 @@ import (
 //	orders of changes           until a revision 0
 //	  each: revision, then the place of each change in the order of keys
 //	users and roles             only after authSnapshotMagic; see Auth.encode
+//	ZooKeeper's tree            only after treeMagic; see znode.Tree.Encode
 //	checksum of all before      4 bytes, CRC-32C, little endian
 //
 // and a version is key, value, create, mod, version, lease.
@@ -81,7 +82,9 @@ func (s *Store) Snapshot() []byte {
 // empty it, so that memory stays bounded, and stops the encoding if it returns false.
 func (s *Store) encode(dst []byte, enc *encoder, flush func([]byte) ([]byte, bool)) []byte {
 	more := true
-	if s.lost != nil {
+	if s.znodes != nil {
+		dst = appendFlags(append(dst, treeMagic...), s.auth.Used(), enc.checkpoint, s.lost != nil)
+	} else if s.lost != nil {
 		dst = appendFlags(append(dst, lossMagic...), s.auth.Used(), enc.checkpoint)
 	} else if enc.checkpoint {
 		dst = appendFlags(append(dst, checkpointMagic...), s.auth.Used())
@@ -123,6 +126,9 @@ func (s *Store) encode(dst []byte, enc *encoder, flush func([]byte) ([]byte, boo
 	}
 	if more && s.auth.Used() {
 		dst = s.auth.encode(dst, flush)
+	}
+	if more && s.znodes != nil {
+		dst = s.znodes.Encode(dst, flush)
 	}
 	return dst
 }
@@ -172,6 +178,9 @@ func (s *Store) restore(r io.Reader) (*Store, error) {
 	if sr.hasAuth {
 		s.auth = restoreAuth(sr)
 	}
+	if sr.hasTree {
+		s.restoreTree(sr)
+	}
 	if sr.err == nil && sr.absent != nil && !sr.probed {
 		sr.err = sr.absent
 	}
@@ -196,8 +205,10 @@ func (s *Store) restoreHead(sr *snapshotReader) error {
 		sr.checkpoint = true
 	case lossMagic:
 		sr.hasLosses = true
+	case treeMagic:
+		sr.hasTree = true
 	default:
-		if len(b) > v && string(b[:v]) == snapshotMagic[:v] && b[v] > lossMagic[v] {
+		if len(b) > v && string(b[:v]) == snapshotMagic[:v] && b[v] > treeMagic[v] {
 			return sr.finish(newerSnapshotError{})
 		}
 		return sr.finish(ErrSnapshotMalformed)
@@ -207,6 +218,9 @@ func (s *Store) restoreHead(sr *snapshotReader) error {
 	} else if sr.hasLosses {
 		flags := sr.atMost(3)
 		sr.hasAuth, sr.checkpoint = flags&1 != 0, flags&2 != 0
+	} else if sr.hasTree {
+		flags := sr.atMost(7)
+		sr.hasAuth, sr.checkpoint, sr.hasLosses = flags&1 != 0, flags&2 != 0, flags&4 != 0
 	}
 	s.revision, s.compacted, s.quota = Revision(sr.int()), Revision(sr.int())-1, sr.added()
 	if sr.bad || s.quota < 0 || s.revision < 1 || s.revision >= forever-1 || s.compacted < -1 || s.compacted > s.revision {

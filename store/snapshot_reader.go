@@ -23,7 +23,7 @@ type snapshotReader struct {
 	bad    bool
 	first  bool // the snapshot begins with firstSnapshotMagic
 
-	hasAuth, checkpoint, hasLosses bool
+	hasAuth, checkpoint, hasLosses, hasTree bool
 
 	lost   bool  // the latest value is lost
 	probed bool  // a value of the checkpoint was read

@@ -1,6 +1,9 @@
 package store
 
-import "veche/internal/btree"
+import (
+	"veche/internal/btree"
+	"veche/internal/znode"
+)
 
 // A Store holds keys, their revisions and their history. Create one with New or
 // Restore; the package comment says which calls may run in parallel.
@@ -11,6 +14,8 @@ type Store struct {
 
 	sessions sessions
 	attached btree.Set[attachment] // the keys of each lease
+
+	znodes *znode.Tree // nil until a ZooKeeper client has come
 
 	auth  *Auth
 	spill *spill // nil if all values are in memory
@@ -104,9 +109,12 @@ func (s *Store) execute(c *Command, room resultRoom, size int) Result {
 		res.Compact, res.Err = s.applyAuth(c.AuthChange)
 	case KindLoss:
 		res.Compact = s.applyLoss(c.Loss)
+	case KindTreeSession, KindTreeWrite:
+		res.Err = s.applyTree(c.Tree, room != noResult)
 	default:
 		res.Err = ErrMalformed
 	}
+	res.Tree = s.znodes.TakeOutcome()
 	s.applying = false
 	res.Omitted = room.omitted && res.Err == nil
 	return res
@@ -119,9 +127,9 @@ func (s *Store) Revision() Revision { return s.revision }
 // read; 0 if there was none.
 func (s *Store) CompactRevision() Revision { return max(s.compacted, 0) }
 
-// Size returns the approximate memory of all versions, past ones included, and of leases, in bytes. It
+// Size returns the approximate memory of all versions, past ones included, of leases and of the Tree, in bytes. It
 // depends only on the state, so it is equal on all replicas.
-func (s *Store) Size() int64 { return s.size }
+func (s *Store) Size() int64 { return s.size + s.znodes.Size() }
 
 // Keys returns the number of keys that exist now.
 func (s *Store) Keys() int { return s.present.Len() }
@@ -135,6 +143,7 @@ func (s *Store) Clone() *Store {
 	c.sessions = s.sessions.clone()
 	c.attached = s.attached.Clone()
 	c.changes = s.changes.clone()
+	c.znodes = s.znodes.Clone()
 	return &c
 }
 

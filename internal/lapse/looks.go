@@ -7,6 +7,7 @@ type record struct {
 	id    store.Lease
 	heard store.Time // no renewal that has succeeded was sent later
 	look  store.Time // when the lease may have been silent for too long
+	verb  byte       // of the notes that renew it
 	place int        // in looks
 }
 

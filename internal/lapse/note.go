@@ -11,15 +11,21 @@ import (
 //	note    verb 1, id 8
 //	answer  id 8, age 8; only for the questions about leases that the leader has heard of
 const (
-	renews, asks         = 'r', '?'
-	noteItem, answerItem = 9, 16
+	renews, renewsSession, asks = 'r', 's', '?'
+	noteItem, answerItem        = 9, 16
 )
 
 // Renewal returns the note that renews some leases.
-func Renewal(ids []store.Lease) string {
+func Renewal(ids []store.Lease) string { return renewal(renews, ids) }
+
+// SessionRenewal returns the note that renews some sessions of ZooKeeper. It has a verb of its own, since all
+// clients of ZooKeeper can see the ids, and must not keep another's session alive through etcd's port.
+func SessionRenewal(ids []store.Lease) string { return renewal(renewsSession, ids) }
+
+func renewal(verb byte, ids []store.Lease) string {
 	note := make([]byte, 0, noteItem*len(ids))
 	for _, id := range ids {
-		note = binary.LittleEndian.AppendUint64(append(note, renews), uint64(id))
+		note = binary.LittleEndian.AppendUint64(append(note, verb), uint64(id))
 	}
 	return string(note)
 }
@@ -32,6 +38,9 @@ func Renewed(s *store.Store, ids []store.Lease) []int64 {
 	ttls, some := make([]int64, len(ids)), false
 	for i, id := range ids {
 		status, found := s.LeaseStatus(id)
+		if status.Session {
+			continue
+		}
 		if found && !status.Kept {
 			return nil
 		}
@@ -68,7 +77,7 @@ func (w *Warden) Hear(note string, now store.Time) string {
 	for at := w.watch.read(now); len(note) >= noteItem; note = note[noteItem:] {
 		id := store.Lease(number(note[1:]))
 		switch r := w.records[id]; {
-		case r != nil && note[0] == renews:
+		case r != nil && note[0] == r.verb:
 			r.heard = at
 		case r != nil && note[0] == asks:
 			answer = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(answer, uint64(id)), uint64(w.age(id, at)))

@@ -151,7 +151,14 @@ func (w *Warden) Applied(s *store.Store, command []byte, term raft.Term, now sto
 	case c.LeaseKeep != nil:
 		at := w.watch.read(now)
 		for _, id := range c.LeaseKeep.IDs {
-			w.keep(s, id, term, at)
+			if status, _ := s.LeaseStatus(id); !status.Session {
+				w.keep(s, id, term, at)
+			}
+		}
+	case c.Tree != nil:
+		at := w.watch.read(now)
+		for _, id := range c.Tree.Renewed() {
+			w.keep(s, store.Lease(id), term, at)
 		}
 	}
 	return w.watch.due > now+store.TickerStep
@@ -173,7 +180,10 @@ func (w *Warden) keep(s *store.Store, id store.Lease, term raft.Term, at store.T
 		w.inherited = append(w.inherited, id)
 	default:
 		w.forget(id)
-		w.records[id] = &record{id: id, heard: at, look: silentAt(at, status.Left)}
+		w.records[id] = &record{id: id, heard: at, look: silentAt(at, status.Left), verb: renews}
+		if status.Session {
+			w.records[id].verb = renewsSession
+		}
 		heap.Push(&w.looks, w.records[id])
 	}
 }
@@ -181,7 +191,8 @@ func (w *Warden) keep(s *store.Store, id store.Lease, term raft.Term, at store.T
 // Concerns reports whether Applied must get the commands of a kind.
 func Concerns(k store.Kind) bool {
 	switch k {
-	case store.KindLeaseGrant, store.KindLeaseGrantMillis, store.KindLeaseRenew, store.KindLeaseKeep, store.KindLeaseClose, store.KindLeaseRevoke:
+	case store.KindLeaseGrant, store.KindLeaseGrantMillis, store.KindLeaseRenew, store.KindLeaseKeep, store.KindLeaseClose, store.KindLeaseRevoke,
+		store.KindTreeSession:
 		return true
 	}
 	return false

@@ -92,7 +92,9 @@ func (s *Service) Lease(ctx context.Context, id store.Lease, keys bool) (r Lease
 		}
 		var found bool
 		r.Revision = m.store.Revision()
-		if r.LeaseStatus, found = m.store.LeaseStatus(id); found && !r.Unset {
+		if r.LeaseStatus, found = m.store.LeaseStatus(id); r.Session {
+			r.LeaseStatus = store.LeaseStatus{}
+		} else if found && !r.Unset {
 			r.Left -= m.sinceTick()
 		}
 		if keys {

@@ -1,0 +1,115 @@
+package znode
+
+import (
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"veche/internal/zkwire"
+)
+
+// The schemes of identities. Super passes every ACL, and is in none.
+const (
+	SchemeIP, SchemeDigest, SchemeSuper = "ip", "digest", "super"
+	schemeCaller                        = "auth"
+)
+
+var (
+	anyone = zkwire.Identity{Scheme: "world", ID: "anyone"}
+	open   = []zkwire.ACL{{Perms: zkwire.PermAll, Identity: anyone}}
+)
+
+// An ACL is a list of ACLs as the wire has it. It is empty for the usual list, which allows everything to everybody.
+type ACL string
+
+func packACL(list []zkwire.ACL) ACL {
+	if slices.Equal(list, open) {
+		return ""
+	}
+	var w zkwire.Writer
+	w.ACLs(list)
+	return ACL(w.Bytes)
+}
+
+// List returns the entries. The caller must not change them.
+func (a ACL) List() []zkwire.ACL {
+	if a == "" {
+		return open
+	}
+	return (&zkwire.Reader{Rest: []byte(a)}).ACLs()
+}
+
+// Allows reports whether a client with some identities has one of some rights.
+func (a ACL) Allows(who []zkwire.Identity, perms zkwire.Perms) bool {
+	if a == "" || slices.ContainsFunc(who, func(id zkwire.Identity) bool { return id.Scheme == SchemeSuper }) {
+		return true
+	}
+	return slices.ContainsFunc(a.List(), func(e zkwire.ACL) bool {
+		return e.Perms&perms != 0 && (e.Identity == anyone || slices.ContainsFunc(who, func(id zkwire.Identity) bool { return means(e.Identity, id) }))
+	})
+}
+
+// means reports whether the identity in an ACL includes that of a client.
+func means(granted, id zkwire.Identity) bool {
+	if granted.Scheme != SchemeIP || id.Scheme != SchemeIP {
+		return granted == id
+	}
+	addr, err := netip.ParseAddr(id.ID)
+	return err == nil && network(granted.ID).Contains(addr)
+}
+
+// network reads ADDRESS or ADDRESS/BITS. The result is not valid after an error.
+func network(text string) netip.Prefix {
+	address, length, hasLength := strings.Cut(text, "/")
+	addr, err := netip.ParseAddr(address)
+	bits := addr.BitLen()
+	if hasLength && err == nil {
+		bits, err = strconv.Atoi(length)
+	}
+	if err != nil {
+		return netip.Prefix{}
+	}
+	return netip.PrefixFrom(addr, bits)
+}
+
+// aclBytesMax limits an ACL once the caller's identities are filled in. It is a frame, so that clients can read it.
+const aclBytesMax = zkwire.FrameMax
+
+// resolveACL checks a client's list, removes its duplicates, and replaces the scheme auth by the client's users.
+func resolveACL(list []zkwire.ACL, who []zkwire.Identity) (ACL, zkwire.Code) {
+	if slices.Equal(list, open) {
+		return "", zkwire.OK
+	}
+	var resolved []zkwire.ACL
+	seen, bytes := map[zkwire.ACL]bool{}, 0
+	for _, e := range list {
+		if seen[e] {
+			continue
+		}
+		seen[e] = true
+		ids := grantees(e.Identity, who)
+		for _, e.Identity = range ids {
+			resolved, bytes = append(resolved, e), bytes+12+len(e.Scheme)+len(e.ID)
+		}
+		if len(ids) == 0 || bytes > aclBytesMax {
+			return "", zkwire.InvalidACL
+		}
+	}
+	if len(resolved) == 0 {
+		return "", zkwire.InvalidACL
+	}
+	return packACL(resolved), zkwire.OK
+}
+
+// grantees returns whom the identity in a client's ACL stands for. If that is nobody, it is invalid.
+func grantees(id zkwire.Identity, who []zkwire.Identity) []zkwire.Identity {
+	switch {
+	case id.Scheme == schemeCaller:
+		return slices.DeleteFunc(slices.Clone(who), func(own zkwire.Identity) bool { return own.Scheme != SchemeDigest })
+	case id == anyone, id.Scheme == SchemeIP && network(id.ID).IsValid(),
+		id.Scheme == SchemeDigest && strings.Count(strings.TrimRight(id.ID, ":"), ":") == 1:
+		return []zkwire.Identity{id}
+	}
+	return nil
+}
