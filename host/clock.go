@@ -149,3 +149,9 @@ func PatientClock() func() time.Duration {
 		return time.Duration(patient)
 	}
 }
+
+// EagerClock returns a clock that is never slow, and goes on while the machine is suspended. It is exact to some microseconds.
+func EagerClock() func() time.Duration {
+	c := newClocks(true, nil)
+	return func() time.Duration { return time.Duration(c.eagerOrLater(raft.Never)) }
+}

@@ -6,6 +6,7 @@
 //
 //	service   what the service does, in no protocol's terms
 //	etcdapi   the front end for etcd's clients
+//	zkapi     the front end for ZooKeeper's clients
 //	monitor   the front end for people and monitors
 //	listen    connections, and the memory of clients
 //	auth      who may do what, and who has done what

@@ -19,6 +19,7 @@ import (
 	"veche/internal/listen"
 	"veche/internal/monitor"
 	"veche/internal/service"
+	"veche/internal/zkapi"
 	"veche/raft"
 	"veche/secure"
 )
@@ -69,6 +70,9 @@ type Config struct {
 
 	// Logins configures how etcd's users log in.
 	Logins Logins
+
+	// ZooKeeper configures the port for ZooKeeper's clients.
+	ZooKeeper ZooKeeper
 
 	// Journal is the journal in which the host records its events; if nil, an empty one
 	// is used.
@@ -177,6 +181,9 @@ type Server struct {
 	peerHTTP    *http.Server  // on Config.Peer; nil without it
 	monitorMux  *listen.Mux   // of Config.HTTP; nil without it
 
+	zooKeeper    *zkapi.Front // nil without its listener
+	zooKeeperMux *listen.Mux
+
 	stopOnce   sync.Once
 	running    context.Context // ends when Stop begins
 	endRunning context.CancelFunc
@@ -255,7 +262,7 @@ func (s *Server) connect() (err error) {
 	})
 	s.memory.Loan = s.service.Loan()
 	s.space = service.NewSpace(s.service, cfg.Quota, cfg.Compaction)
-	if err := s.serveUsers(); err != nil {
+	if err := errors.Join(s.serveUsers(), s.connectZooKeeper(panics)); err != nil {
 		return err
 	}
 	s.etcd, err = etcdapi.New(etcdapi.Config{
@@ -297,7 +304,7 @@ func (s *Server) Change(caller context.Context, q *ChangeRequest) (*ChangeReport
 // Serve serves until Stop is called, and then returns nil. If a listener fails, Serve
 // stops the server and returns that error.
 func (s *Server) Serve() error {
-	ends := make(chan error, 7) // one for each of the goroutines below
+	ends := make(chan error, 9) // one for each of the goroutines below
 	run := func(what string, serve func() error) {
 		go func() {
 			err := serve()
@@ -323,6 +330,11 @@ func (s *Server) Serve() error {
 	if s.peerHTTP != nil {
 		n++
 		run("serve members", func() error { return s.peerHTTP.Serve(s.cfg.Peer) })
+	}
+	if s.zooKeeper != nil {
+		n += 2
+		run("accept ZooKeeper's clients", s.zooKeeperMux.Serve)
+		run("serve ZooKeeper's clients", func() error { return s.zooKeeper.Serve(s.zooKeeperMux.HTTP()) })
 	}
 	s.background.Go(s.updateHealth)
 	s.background.Go(s.monitor.Run)
@@ -360,6 +372,9 @@ func (s *Server) stop(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, drainMax)
 	defer cancel()
 	s.endRunning()
+	if s.zooKeeper != nil {
+		_ = s.zooKeeperMux.Close()
+	}
 
 	var all sync.WaitGroup
 	all.Go(func() { s.etcd.Drain(ctx) })

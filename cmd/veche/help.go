@@ -50,6 +50,7 @@ var serveGroups = []flagGroup{
 	{"TLS", "tls tls-* cipher-suites self-signed-cert-validity"},
 	{"TLS for clients, with etcd's flags", "cert-file key-file client-* trusted-ca-file auto-tls"},
 	{"TLS between servers, with etcd's flags", "peer-*"},
+	{"ZooKeeper's clients", "zookeeper-*"},
 	{"Users", "auth-* bcrypt-cost"},
 	{"Logging", "log-* enable-log-rotation"},
 }

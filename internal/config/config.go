@@ -57,6 +57,7 @@ type Config struct {
 	MaxLogBytes   cli.ByteSize
 	Space         space
 	Users         userSettings
+	ZooKeeper     zooKeeperSettings
 
 	LogLevel  string
 	LogFormat string
@@ -223,6 +224,7 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.CPUProfiles, "cpu-profiles", "", "write CPU profiles into this directory, for benchmarks")
 	_ = fs.MarkHidden("cpu-profiles")
 	c.Users.flags(fs)
+	c.ZooKeeper.flags(fs)
 	acceptEtcdNames(fs)
 	if c.etcdDefaults {
 		useEtcdDefaults(fs)

@@ -20,6 +20,7 @@ import (
 // listeners are the open ports of a server. Each may join several addresses.
 type listeners struct {
 	client, peer, http net.Listener       // http is nil if it has no address
+	zooKeeper          net.Listener       // likewise
 	requests           *endpoint.Handover // those of other members, which arrive at peer
 	inside             *bufconn.Listener  // a part of client, for the program around an embedded server
 	shown              map[string]string  // for the log: the addresses by flag
@@ -49,7 +50,7 @@ func (c *setup) listen(open *closers, before *predecessor) (l listeners, err err
 		l.inside = bufconn.Listen(insideBytes)
 		ports["listen-client"] = append(ports["listen-client"], endpoint.Port{Listener: l.inside, Plain: !c.OwnKeys()})
 	}
-	for flag, into := range map[string]*net.Listener{"listen-client": &l.client, "listen-peer": &l.peer, "listen-http": &l.http} {
+	for flag, into := range map[string]*net.Listener{"listen-client": &l.client, "listen-peer": &l.peer, "listen-http": &l.http, "listen-zookeeper": &l.zooKeeper} {
 		if ports[flag] != nil {
 			*into = endpoint.Join(ports[flag]...)
 			open.add(*into)

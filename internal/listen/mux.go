@@ -74,6 +74,7 @@ type muxCounts struct {
 // first bytes, to one of two others: grpc or http.
 type Mux struct {
 	Roles bool // clients need a role, by a certificate or token; set before Serve
+	Raw   bool // the port has another protocol, and all its connections go to HTTP; likewise
 
 	listener net.Listener
 	grpc     *muxListener
@@ -149,7 +150,9 @@ func (m *Mux) route(c *Conn) {
 		var got int
 		got, err = c.Conn.Read(buf[n:])
 		n += got
-		kind = detectProtocol(buf[:n])
+		if kind = detectProtocol(buf[:n]); m.Raw && n > 0 {
+			kind = protocolHTTP
+		}
 		if !last && isTimeout(err) {
 			// In a burst of connections the bytes of an evicted one may have arrived already.
 			last, err = true, nil
@@ -311,6 +314,29 @@ func (c *Conn) Close() error {
 	c.cancel()
 	c.owner.slots.release(c)
 	return c.Conn.Close()
+}
+
+// Interrupt ends Open at once, and closes the connection soon after. Unlike Close, it takes no lock and never waits.
+func (c *Conn) Interrupt() {
+	if c.Open.Err() == nil {
+		c.cancel()
+		go c.Close() //nolint:errcheck // it may be closed
+	}
+}
+
+// CloseWrite tells the client that nothing more follows, if the socket below can.
+func (c *Conn) CloseWrite() {
+	for below := c.Conn; ; {
+		switch socket := below.(type) {
+		case interface{ CloseWrite() error }:
+			_ = socket.CloseWrite() // the client may be gone
+			return
+		case interface{ NetConn() net.Conn }:
+			below = socket.NetConn()
+		default:
+			return
+		}
+	}
 }
 
 // RemoteAddr returns the client's address, through which gRPC's handlers find the

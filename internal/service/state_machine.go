@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"veche/host"
@@ -31,6 +32,8 @@ type Machine struct {
 	halted error        // see Halted
 	memory machineMemory
 	lost   bool // the store is not whole, since a snapshot or a value could not be read
+
+	follower atomic.Pointer[TreeFollower] // nil without a port for ZooKeeper
 
 	cloning sync.Mutex // held by a reader that clones the store
 }
@@ -73,6 +76,9 @@ func (m *Machine) Apply(e host.Entry) any {
 	m.checkMemory(e, m.room.note(m.store))
 	m.auth.note(m.store)
 	m.warden.applied(m.store, e, res)
+	if f := m.follower.Load(); f != nil && res.Tree != nil {
+		(*f).Applied(res.Tree)
+	}
 	if isTick(res.Kind) {
 		m.ticked = time.Now()
 	}
@@ -152,6 +158,9 @@ func (noDisk) Lacking(state io.Reader) (replica.Borrower, error) {
 // Restore replaces the store with that of a snapshot, or leaves it unchanged if there
 // is an error.
 func (m *Machine) Restore(snapshot io.Reader) error {
+	if f := m.follower.Load(); f != nil {
+		(*f).Skipped()
+	}
 	if m.room.loan.Shares().Quota != 0 || m.disk != nil {
 		return m.restoreLimited(snapshot)
 	}

@@ -1,0 +1,44 @@
+package service
+
+import (
+	"context"
+	"time"
+
+	"veche/host"
+	"veche/internal/znode"
+	"veche/store"
+)
+
+// A TreeFollower learns what happens to ZooKeeper's tree, while nobody can read the store. Its methods must not block.
+type TreeFollower interface {
+	Applied(*znode.Outcome)
+	// Skipped is called before a snapshot replaces the store.
+	Skipped()
+}
+
+// FollowTree sets the one follower of the tree.
+func (s *Service) FollowTree(f TreeFollower) {
+	s.cfg.Node.View(func(sm host.StateMachine) { sm.(*Machine).follower.Store(&f) })
+}
+
+// ChangeTree replicates a command for the tree, and returns its outcome, which is nil if nothing has happened. The tree has ACLs of its own, so the
+// command names no user.
+func (s *Service) ChangeTree(ctx context.Context, c *znode.Command) (*znode.Outcome, error) {
+	res, _, err := s.replicate(ctx, store.EncodeTree(nil, c), s.growthOf(store.Command{Tree: c}))
+	if err != nil {
+		return nil, err
+	}
+	return res.Tree, nil
+}
+
+// ReadNoted is a linearizable read with a note for the leader; see package lapse. The Node must be a LiveNode.
+func (s *Service) ReadNoted(ctx context.Context, note string, f func(*store.Store)) error {
+	return s.runRequest(ctx, false, func(ctx context.Context) error {
+		return s.live.ReadNoted(ctx, note, func(sm host.StateMachine, _ string) { f(StoreOf(sm)) })
+	})
+}
+
+// Within is context.WithTimeout, at less cost for requests that end in time.
+func (s *Service) Within(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	return s.timers.WithTimeout(ctx, limit)
+}

@@ -1,0 +1,16 @@
+// Package zkapi is the front end for ZooKeeper's clients. It runs the rules of package zkconn with sockets,
+// a clock and the memory of clients, and reaches the cluster through package service.
+//
+// Each connection has one goroutine, which handles its requests in turn. Another one runs while there are events to send.
+//
+// It must never make the state machine wait for a client.
+//
+// Start reading with front.go and conn.go. The other files are:
+//
+//	hello.go     opening and resuming a session
+//	input.go     reading frames
+//	output.go    sending replies and events through the gate
+//	renewer.go   renewing the sessions of all connections
+//	identity.go  logins
+//	words.go     the four-letter commands
+package zkapi

@@ -1,0 +1,125 @@
+package zkapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"veche/host"
+	"veche/internal/listen"
+	"veche/internal/service"
+	"veche/internal/zkconn"
+	"veche/internal/znode"
+	"veche/raft"
+	"veche/store"
+)
+
+// Settings are those of the port.
+type Settings struct {
+	// TimeoutMin and TimeoutMax limit the session timeouts that are granted; 0 selects the default.
+	TimeoutMin, TimeoutMax time.Duration
+	// SuperDigest, unless it is empty, is the digest identity NAME:HASH that passes every ACL.
+	SuperDigest string
+	// ReapEvery replaces a minute as the time for which an emptied container stays. Tests use it.
+	ReapEvery time.Duration
+}
+
+// Config configures a Front. No field may be nil.
+type Config struct {
+	Settings
+	Service *service.Service
+	Memory  *listen.Memory
+	Panics  *service.Panics
+	// Running ends when the server begins to stop, which closes all connections.
+	Running context.Context
+	Log     *slog.Logger
+	Version string
+}
+
+// A Front serves ZooKeeper's clients. Create one with New.
+type Front struct {
+	cfg     Config
+	clock   func() time.Duration
+	hub     *zkconn.Hub
+	renewer renewer
+	address net.Addr
+
+	received, sent atomic.Uint64 // requests; replies and events
+}
+
+// New returns a front end that follows the service's tree.
+func New(cfg Config) *Front {
+	cfg.TimeoutMin, cfg.TimeoutMax = cmp.Or(cfg.TimeoutMin, DefaultTimeoutMin), cmp.Or(cfg.TimeoutMax, DefaultTimeoutMax)
+	f := &Front{cfg: cfg, clock: host.EagerClock(), hub: zkconn.NewHub(new(sync.Mutex))}
+	f.renewer = newRenewer(cfg.Service)
+	cfg.Service.FollowTree(f.hub)
+	return f
+}
+
+func (f *Front) now() zkconn.Time { return zkconn.Time(f.clock()) }
+
+// Serve serves the connections of a listen.Mux until that is closed, and returns when they have ended.
+func (f *Front) Serve(l net.Listener) error {
+	ctx, stop := context.WithCancel(f.cfg.Running)
+	var all sync.WaitGroup
+	defer all.Wait()
+	defer stop()
+	f.address = l.Addr()
+	all.Go(func() { f.renewer.run(ctx) })
+	all.Go(func() { f.reap(ctx) })
+	for {
+		accepted, err := l.Accept()
+		if err != nil {
+			return err
+		}
+		c := &conn{Front: f, socket: accepted.(*listen.Conn)}
+		all.Go(func() {
+			defer context.AfterFunc(ctx, c.close)()
+			c.serve()
+		})
+	}
+}
+
+// Counts returns the numbers of this member's connections that hold a session, and of the paths that they watch.
+func (f *Front) Counts() (connections, watches int) { return f.hub.Counts() }
+
+// reap removes the containers that have stayed empty for a whole period. Every member with the port does, since the leader may have none.
+func (f *Front) reap(ctx context.Context) {
+	every := time.NewTicker(cmp.Or(f.cfg.ReapEvery, reapEvery))
+	defer every.Stop()
+	for since := int64(0); ; {
+		select {
+		case <-every.C:
+		case <-ctx.Done():
+			return
+		}
+		var now int64
+		for due := true; due; {
+			f.cfg.Service.View(func(s *store.Store) { due, now = len(s.Tree().Emptied(since)) > 0, s.Tree().Zxid() })
+			if due {
+				_, err := f.cfg.Service.ChangeTree(ctx, &znode.Command{Verb: znode.Reap, Zxid: since})
+				due = err == nil // otherwise the next period tries again
+			}
+		}
+		since = now
+	}
+}
+
+// explain logs why a session cannot begin, unless the server has logged that.
+func (f *Front) explain(client net.Addr, err error) {
+	switch {
+	case errors.Is(err, host.ErrLevel):
+		f.cfg.Log.Warn("ZooKeeper's clients are refused until all members run this release", "client", client, "level", raft.LevelRoom)
+	case errors.Is(err, store.ErrNoSpace):
+		f.cfg.Memory.Refusals.Add(listen.LimitQuota, client)
+	case errors.Is(err, host.ErrLogFull):
+		f.cfg.Memory.Refusals.Add(listen.LimitLog, client)
+	default:
+		f.cfg.Log.Debug("a request of a ZooKeeper client has failed", "client", client, "err", err)
+	}
+}

@@ -1,0 +1,85 @@
+package zkapi
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"time"
+
+	"veche/internal/listen"
+	"veche/internal/zkconn"
+	"veche/internal/zkwire"
+	"veche/internal/znode"
+	"veche/store"
+)
+
+// greet answers the first frame, and reports whether the connection now holds a session.
+func (c *conn) greet() bool {
+	record, word, ok := c.in.first()
+	if word != "" {
+		c.sayLast([]byte(c.answerWord(word)))
+	}
+	hello, wellFormed := zkwire.ParseHello(record)
+	if !ok || !wellFormed {
+		return false
+	}
+	if !c.socket.Admit(false) {
+		c.cfg.Memory.Refusals.Add(listen.LimitConnections, c.socket.From.Addr)
+		return false
+	}
+	timeout := min(max(time.Duration(hello.Timeout)*time.Millisecond, c.cfg.TimeoutMin), c.cfg.TimeoutMax)
+	ctx, cancel := c.patience(zkconn.Time(timeout))
+	defer cancel()
+	c.out.init(zkconn.NewGate(zkconn.Time(timeout), c.now()))
+	err := c.attach(ctx, &hello, timeout)
+	var w zkwire.Writer
+	switch {
+	case errors.Is(err, store.ErrSessionGone):
+		w.Hello(zkwire.Hello{Password: make([]byte, zkwire.PasswordBytes), HasReadOnly: hello.HasReadOnly}, false)
+		c.sayLast(w.Bytes)
+	case err != nil: // the client tries another member
+		c.explain(c.socket.From.Addr, err)
+	default:
+		c.client.Outlet, c.client.Who = c, addressOf(c.socket.From.Addr)
+		w.Hello(hello, false)
+		c.queue(w.Bytes, false)
+		c.cfg.Service.View(func(s *store.Store) { ok = c.hub.Add(s.Tree(), &c.client) })
+	}
+	return ok && err == nil
+}
+
+// attach opens or resumes a session, and turns the client's hello into the answer. The command is applied on this
+// member after all that the client can have seen elsewhere.
+func (c *conn) attach(ctx context.Context, hello *zkwire.Hello, timeout time.Duration) error {
+	command := &znode.Command{Verb: znode.Attach, Timeout: timeout.Milliseconds(), Zxid: hello.Zxid}
+	if hello.Session == 0 {
+		random := make([]byte, 8+zkwire.PasswordBytes)
+		_, _ = rand.Read(random) // it never fails
+		command.Verb, hello.Session, hello.Password = znode.Open, int64(binary.BigEndian.Uint64(random)>>1|1), random[8:]
+	}
+	command.Session, command.Hash, hello.Timeout = hello.Session, sha256.Sum256(hello.Password), int32(command.Timeout)
+	if command.Verb == znode.Attach { // so that a client learns of its loss also while nothing can be written
+		if err := c.cfg.Service.Read(ctx, false, func(s *store.Store) error {
+			if !s.Tree().Resumes(command) {
+				return store.ErrSessionGone
+			}
+			return nil
+		}); err != nil {
+			return err
+		}
+	}
+	outcome, err := c.cfg.Service.ChangeTree(ctx, command)
+	if err == nil {
+		c.client.Holder = znode.Holder{Session: hello.Session, Attachment: outcome.Session.Attachment}
+	}
+	return err
+}
+
+// sayLast sends the only answer of a connection without a session.
+func (c *conn) sayLast(answer []byte) {
+	if _, err := c.socket.Write(answer); err == nil {
+		c.in.drain()
+	}
+}
