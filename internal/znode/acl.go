@@ -1,7 +1,6 @@
 package znode
 
 import (
-	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -55,22 +54,25 @@ func means(granted, id zkwire.Identity) bool {
 	if granted.Scheme != SchemeIP || id.Scheme != SchemeIP {
 		return granted == id
 	}
-	addr, err := netip.ParseAddr(id.ID)
-	return err == nil && network(granted.ID).Contains(addr)
+	first, bits, _ := network(granted.ID)
+	address, _, ok := network(id.ID)
+	return ok && (first^address)>>(32-bits) == 0
 }
 
-// network reads ADDRESS or ADDRESS/BITS. The result is not valid after an error.
-func network(text string) netip.Prefix {
-	address, length, hasLength := strings.Cut(text, "/")
-	addr, err := netip.ParseAddr(address)
-	bits := addr.BitLen()
-	if hasLength && err == nil {
-		bits, err = strconv.Atoi(length)
+// network reads ADDRESS or ADDRESS/BITS. As in ZooKeeper 3.8, that is of IPv4.
+func network(text string) (address, bits uint64, ok bool) {
+	dotted, length, hasLength := strings.Cut(text, "/")
+	if !hasLength {
+		length = "32"
 	}
-	if err != nil {
-		return netip.Prefix{}
+	bits, err := strconv.ParseUint(length, 10, 8)
+	parts := strings.Split(dotted, ".")
+	ok = err == nil && bits <= 32 && len(parts) == 4
+	for _, part := range parts {
+		n, err := strconv.ParseUint(part, 10, 8)
+		address, ok = address<<8|n, ok && err == nil
 	}
-	return netip.PrefixFrom(addr, bits)
+	return address, min(bits, 32), ok
 }
 
 // aclBytesMax limits an ACL once the caller's identities are filled in. It is a frame, so that clients can read it.
@@ -104,10 +106,10 @@ func resolveACL(list []zkwire.ACL, who []zkwire.Identity) (ACL, zkwire.Code) {
 
 // grantees returns whom the identity in a client's ACL stands for. If that is nobody, it is invalid.
 func grantees(id zkwire.Identity, who []zkwire.Identity) []zkwire.Identity {
-	switch {
+	switch _, _, isNetwork := network(id.ID); {
 	case id.Scheme == schemeCaller:
 		return slices.DeleteFunc(slices.Clone(who), func(own zkwire.Identity) bool { return own.Scheme != SchemeDigest })
-	case id == anyone, id.Scheme == SchemeIP && network(id.ID).IsValid(),
+	case id == anyone, id.Scheme == SchemeIP && isNetwork,
 		id.Scheme == SchemeDigest && strings.Count(strings.TrimRight(id.ID, ":"), ":") == 1:
 		return []zkwire.Identity{id}
 	}
