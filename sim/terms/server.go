@@ -7,6 +7,7 @@ import (
 	"veche/internal/lapse"
 	"veche/internal/lineage"
 	"veche/internal/replica"
+	"veche/internal/zkconn"
 	"veche/raft"
 	"veche/store"
 	"veche/wal"
@@ -52,11 +53,15 @@ type server struct {
 	wardAlarm Time
 	slowUntil Time                 // until when its commands are held up
 	knows     map[store.Lease]bool // the tenants' leases that the store has had
+
+	hub     *zkconn.Hub
+	sockets []*socket // that have held a session
 }
 
 // start starts a process on a machine, with its command line.
 func (c *cluster) start(m *machine, p *process, st *steward) {
 	s := &server{process: p, c: c, m: m, steward: st, began: c.w.now, loop: replica.NewLoop(), peers: map[raft.NodeID]int{}, store: store.New(), knows: map[store.Lease]bool{}}
+	s.hub = zkconn.NewHub(unlocked{})
 	var err error
 	if s.log, err = wal.Open(m.disk, m.dir, m.identity(), c.logOptions(m)); c.w.failed(err) {
 		return
@@ -368,6 +373,7 @@ func (s *server) Apply(e replica.Entry) any {
 	}
 	s.c.entries++
 	s.c.noteLeases(s)
+	s.passOn(res.Tree)
 	return res
 }
 
@@ -376,6 +382,7 @@ func (s *server) Digest() uint64 { return s.store.Digest() }
 func (s *server) Snapshot() func(io.Writer) error { return s.store.Clone().WriteSnapshot }
 
 func (s *server) Restore(r io.Reader) (err error) {
+	s.hub.Skipped()
 	if s.store, err = store.Restore(r); err == nil {
 		s.warden.Restored(s.store)
 		s.after(0, s.ward)

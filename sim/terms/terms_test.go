@@ -12,6 +12,7 @@ var (
 	terms     = flag.Int("terms", 10_000, "how many terms to simulate with the model")
 	raftTerms = flag.Int("raft-terms", 1500, "how many terms to simulate on real Raft")
 	leases    = flag.Int("leases", 5000, "how many leases to simulate on real Raft")
+	sessions  = flag.Int("sessions", 300, "how many sessions of ZooKeeper's clients to simulate on real Raft")
 	only      = flag.Uint64("seed", 0, "run only this seed")
 )
 
@@ -61,6 +62,13 @@ func TestTerms_NeverTwoOnRaft(t *testing.T) {
 // Method: simulate tenants, and require that renewals have met closes, and commands have outlived their leaders.
 func TestLeases_KeepTheirWord(t *testing.T) {
 	simulate(t, runTenants, "lease", *leases, "renewed by a read", "closed during the read", "close", "lapse", "close of a deposed leader", "storm")
+}
+
+// Goal: ZooKeeper's clients get their replies and events in order, and never trust a session that has ended.
+// Method: simulate sitters, and require that sessions have moved, lapsed and expired, and that writes have come too late.
+func TestSessions_KeepTheirWord(t *testing.T) {
+	simulate(t, runSitters, "session", *sessions, "request", "event", "master", "resumed", "told", "late write refused", "renewal overdue",
+		"session renewed by a read", "session renewed in the log")
 }
 
 func TestTerms_ASeedRepeats(t *testing.T) {
