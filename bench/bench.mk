@@ -1,7 +1,7 @@
 # The benchmarks; docs/figures.md has their results. The Makefile includes this file.
 
 ##@ Benchmarks
-.PHONY: bench bench-smoke bench-limits bench-kv bench-store bench-large bench-scrub bench-engines bench-elect bench-hashicorp
+.PHONY: bench bench-smoke bench-limits bench-kv bench-store bench-large bench-scrub bench-engines bench-elect bench-hashicorp bench-zookeeper
 BENCHMARKS = go test -timeout 60m -vet=off -run '^$$' -bench . $$(grep -rl --include='*_test.go' '^func Benchmark' . | sed 's,/[^/]*$$,,' | sort -u)
 ## run Go's benchmarks, fail-over and the speed thresholds
 bench:
@@ -36,3 +36,6 @@ bench-engines: ; VECHE_BENCH=1 CGO_ENABLED=0 $(TEST) -run '^$$' -bench 'Candidat
 bench-elect: have-erlang bin/test/veche bin/test/etcd bin/test/etcdctl ; @go run ./test/takeover bench $(ARGS)
 ## measure the library beside hashicorp/raft
 bench-hashicorp: ; cd test/hashicorp && go run . $(ARGS)
+# FACTOR multiplies the number of nodes.
+## measure the port for ZooKeeper's clients beside ZooKeeper
+bench-zookeeper: bin/test/veche ; $(PREBUILT) $(TEST) -tags zookeeper -run '^$$' -bench BesideZooKeeper/$(ARGS) -benchtime 1x ./test/zookeeper -args -bench-factor $(or $(FACTOR),1)
