@@ -20,7 +20,7 @@ PREBUILT = VECHE_PROGRAMS="$(CURDIR)/bin/test"
 TAGS = faults,browser,kubernetes,mutants,api,record,install,upgrade,older,clients,zookeeper
 MODULES = $(dir $(wildcard test/*/go.mod))
 LAB = -tags lab -overlay "$$(go run ./sim/lab/core)"
-PYTHON_CODE = --config clients/python/pyproject.toml clients/python examples/fencing
+PYTHON_CODE = --config clients/python/pyproject.toml clients/python examples/fencing test/zookeeper/testdata
 
 # A line "## text" describes the next target, and "##@ title" begins a group.
 .PHONY: help
