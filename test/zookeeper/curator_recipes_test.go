@@ -1,0 +1,41 @@
+//go:build zookeeper && linux
+
+package zookeeper
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"veche/cluster"
+	"veche/internal/testenv"
+)
+
+// Goal: CuratorCache learns what it has missed, and the queue of an InterProcessMutex stays, when a member dies.
+// Method: the client with the cache waits for the mutex, and knows only Raft's leader. That is killed, and returns after some changes.
+func TestCurator_CacheAndMutex(t *testing.T) {
+	t.Parallel()
+	java := compileJava(t, "testdata/Recipes.java")
+	s := planStage(t, cluster.Options{Nodes: 3})
+	leader := s.startAll()
+	program := startDialog(t, append(java, s.ports[(leader+1)%3], s.ports[leader])...)
+	step := func(want string, commands ...string) {
+		t.Helper()
+		for _, command := range commands {
+			program.ask(command)
+		}
+		var got string
+		if !testenv.Await(hang, 50*time.Millisecond, func() bool {
+			got = program.ask("look")
+			return got == want || strings.Contains(got, "holder true, waiter true")
+		}) || got != want {
+			t.Fatalf("after %q:\ngot  %s\nwant %s", commands, got, want)
+		}
+	}
+	step("waiter connected true, queue 2, holder true, waiter false, cache {/config=root, /config/a=1, /config/b=1}", "set /config/a 1", "set /config/b 1")
+	s.Kill(leader)
+	step("waiter connected false, queue 2, holder true, waiter false, cache {/config=root, /config/a=1, /config/b=1}", "set /config/a 2", "delete /config/b", "set /config/c 2")
+	s.startAll()
+	step("waiter connected true, queue 2, holder true, waiter false, cache {/config=root, /config/a=2, /config/c=2}")
+	step("waiter connected true, queue 1, holder false, waiter true, cache {/config=root, /config/a=2, /config/c=2, /config/c/d=3}", "set /config/c/d 3", "release")
+}
