@@ -17,16 +17,19 @@ FOR = 20m
 FAULTS = 200
 # The length of the run with little memory and disk.
 TIGHT = 20m
+# The requests that are compared with ZooKeeper, and the faults for Curator.
+COMPARED = 20000
+LATCH_FAULTS = 100
 # The numbers of members that the seeds take in turn.
 SIZES = 1,2,3,4,5,6,7
 
 ##@ Long searches
-.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms space changes large-restore properties explore lab-long fuzz compare-etcd elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys elect-scale
+.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms space changes large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys elect-scale
 # Draws a seed, unless SEED is given on the command line.
 ## run all but the last of these, with a new seed
 test-long:
 	env -u RAPID_SEED -u VECHE_TEST_SEED -u VECHE_FAULTS_SEED $(MAKE) -k search SEED=$(if $(filter file,$(origin SEED)),$(shell date +%s),$(SEED))
-search: power-cuts fixed-seeds seeds terms deploy-terms space changes large-restore properties explore lab-long fuzz compare-etcd elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys
+search: power-cuts fixed-seeds seeds terms deploy-terms space changes large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys
 ## interrupt Pebble at random moments
 power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/engine -args -power-cuts $(or $(CUTS),1000)
 ## run 1,000 fixed seeds of the simulator
@@ -55,6 +58,9 @@ lab-long: ; $(MAKE) lab FEWER_SEEDS=
 fuzz: ; go run ./test/fuzz -time $(FUZZ)
 ## compare random requests with etcd's answers
 compare-etcd: bin/test/veche bin/test/etcd bin/test/etcdctl ; $(ETCD_TEST) -run 'RandomRequests|TellsTheSame' -diff $(DIFF)
+# Needs Debian's clickhouse-server, besides what .ci/run installs.
+## test with ZooKeeper and its clients at full size; needs root
+zookeeper-long: bin/test/veche ; $(ZOOKEEPER_TEST) -compared $(COMPARED) -all-of-kazoo -latch-faults $(LATCH_FAULTS)
 ## run veche elect under faults
 elect-faults: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run Elect_NeverTwo ./test/faults -args -elect-faults $(FAULTS)
 ## fill servers in small containers

@@ -9,7 +9,7 @@ bin/test/etcdctl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdctl/v3
 bin/test/etcdutl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdutl/v3
 
 ##@ Test suites
-.PHONY: suites race mutants mutants-search lab test-faults test-browser test-etcdctl test-kubernetes test-clients test-api test-upgrade record-release
+.PHONY: suites race mutants mutants-search lab test-faults test-browser test-etcdctl test-kubernetes test-clients test-zookeeper test-api test-upgrade record-release
 ## compile all suites and their programs
 suites: bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/test/etcdutl
 	$(COMPILE) -tags $(TAGS) ./...
@@ -62,6 +62,11 @@ test-etcdctl: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $
 test-kubernetes: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(PREBUILT) $(TEST) -tags kubernetes -v ./test/kubernetes
 ## test the packages for Erlang, Python and Go
 test-clients: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 3 -tags clients -v ./test/clients
+# The tests of the files with the tag; make test runs the others.
+ZOOKEEPER_TEST = $(PREBUILT) $(TEST) -tags zookeeper -v ./test/zookeeper \
+	-run "^($$(grep -l '^//go:build zookeeper' test/zookeeper/*.go | xargs sed -n 's/^func \(Test[^(]*\).*/\1/p' | paste -sd '|'))$$"
+## test with ZooKeeper and its clients, briefly; needs root
+test-zookeeper: bin/test/veche ; $(ZOOKEEPER_TEST) -skip '^Test(Tooz|Patroni|ClickHouse)_' -compared 2000
 ## check that the exported names of the releases remain
 test-api: ; $(TEST) -tags api -run TestAPI ./test/compat
 ## roll clusters over from the latest release
