@@ -115,7 +115,7 @@ func TestRecovery_AsDocumented(t *testing.T) {
 // that has failed. Method: the program appends its machine and its token to a shared file.
 func TestElect_AsDocumented(t *testing.T) {
 	t.Parallel()
-	readme := testenv.CodeBlocks(t, "../../README.md", "sh", 5)
+	readme := testenv.CodeBlocks(t, "../../README.md", "sh", 6)
 	m, running := newMachines(t), map[int]*server{}
 	m.run(operator, readme[1])
 	for k, name := range []string{"a", "b", "c"} {

@@ -130,8 +130,10 @@ func remove(path string) zkwire.Request {
 	return zkwire.Request{Op: zkwire.OpDelete, Path: path, Number: zkwire.AnyVersion}
 }
 
-func get(path string) zkwire.Request   { return zkwire.Request{Op: zkwire.OpGet, Path: path} }
-func watch(path string) zkwire.Request { return zkwire.Request{Op: zkwire.OpExists, Path: path, Watch: true} }
+func get(path string) zkwire.Request { return zkwire.Request{Op: zkwire.OpGet, Path: path} }
+func watch(path string) zkwire.Request {
+	return zkwire.Request{Op: zkwire.OpExists, Path: path, Watch: true}
+}
 
 // children returns the sorted names below a path, as the whole cluster has them.
 func (c client) children(path string) []string {
