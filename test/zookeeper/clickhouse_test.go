@@ -5,7 +5,6 @@ package zookeeper
 import (
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -47,7 +46,7 @@ func TestClickHouse_ReplicasAgree(t *testing.T) {
 	insert()
 	dropped := 0
 	for member := range s.Nodes {
-		dropped += connectionsAt(t, s.ports[member])
+		dropped += connectionsAt(s.ports[member])
 		s.Kill(member)
 		insert()
 		s.startAll()
@@ -64,12 +63,8 @@ func TestClickHouse_ReplicasAgree(t *testing.T) {
 }
 
 // connectionsAt returns how many connections with a session a member has.
-func connectionsAt(t *testing.T, address string) (n int) {
-	c, err := net.Dial("tcp", address)
-	testenv.Check(t, err)
-	defer c.Close()
-	must(io.WriteString(c, "srvr"))
-	_, rest, _ := strings.Cut(string(must(io.ReadAll(c))), "Connections: ")
+func connectionsAt(address string) (n int) {
+	_, rest, _ := strings.Cut(srvrOf(address, hang), "Connections: ")
 	must(fmt.Sscan(rest, &n))
 	return n
 }

@@ -4,12 +4,14 @@ package zookeeper
 
 import (
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"veche/internal/testenv"
 )
@@ -51,7 +53,25 @@ func startEnsemble(t testing.TB, members int) *ensemble {
 		t.Cleanup(func() { e.kill(i) })
 		e.start(i)
 	}
+	for _, address := range e.ports { // ZooKeeper 3.8.0 neither answers nor closes a connection that comes too early
+		if !testenv.Await(hang, 50*time.Millisecond, func() bool { return strings.Contains(srvrOf(address, time.Second), "Mode: ") }) {
+			t.Fatalf("ZooKeeper does not serve at %s", address)
+		}
+	}
 	return e
+}
+
+// srvrOf returns as much of the answer to srvr as arrives in time.
+func srvrOf(address string, limit time.Duration) string {
+	c, err := net.Dial("tcp", address)
+	if err != nil {
+		return ""
+	}
+	defer c.Close()
+	_ = c.SetDeadline(time.Now().Add(limit)) // after these errors the answer is missing
+	_, _ = io.WriteString(c, "srvr")
+	answer, _ := io.ReadAll(c)
+	return string(answer)
 }
 
 func (e *ensemble) start(i int) {
