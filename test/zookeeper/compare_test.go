@@ -119,11 +119,14 @@ func (s *side) play(who int, q zkwire.Request) string {
 			slices.SortFunc(events, func(a, b zktest.Event) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 		}
 		for _, e := range events {
-			text += fmt.Sprintf(" event %d %q for %d", e.Kind, e.Path, i)
+			text += fmt.Sprintf(" event %d %q for %d", e.Kind, asUTF8(e.Path), i)
 		}
 	}
 	return text
 }
+
+// asUTF8 repairs an invalid path that a server returns. ZooKeeper encodes this character as two surrogates.
+func asUTF8(path string) string { return strings.ReplaceAll(path, "\xed\xa0\xbd\xed\xb8\x80", "😀") }
 
 // body describes the body of a reply.
 func (s *side) body(op zkwire.Op, r *zkwire.Reader) string {
@@ -135,7 +138,7 @@ func (s *side) body(op zkwire.Op, r *zkwire.Reader) string {
 	names := func() string { return fmt.Sprintf("%q", slices.Sorted(slices.Values(r.Texts()))) }
 	switch op {
 	case zkwire.OpCreate, zkwire.OpSync:
-		return r.Text()
+		return asUTF8(r.Text())
 	case zkwire.OpCreate2, zkwire.OpCreateContainer:
 		return r.Text() + stat()
 	case zkwire.OpExists, zkwire.OpSet, zkwire.OpSetACL:
