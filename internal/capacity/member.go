@@ -19,6 +19,8 @@ const (
 	// Below a part of a limit, the alarm is on although no write was refused.
 	alarmParts  = 16
 	smallestPut = 145
+	// A store that has shrunk by one of shrunkParts without a compaction is worth a snapshot, if the disk is short.
+	shrunkParts = 16
 	// The writes that are under way may have one of pendingParts of the disk.
 	pendingParts = 128
 )
@@ -54,6 +56,7 @@ type Member struct {
 	refused   int64     // see raft.Room
 	refusedAt raft.Time
 	tidied    int64 // the compaction for which Tidies was true
+	peak      int64 // the largest size since then, or since the last compaction
 }
 
 // Learn updates the limits.
@@ -199,6 +202,9 @@ func (m *Member) Takes(l *Limits, st Store, command []byte) bool {
 // measured again.
 func (m *Member) Note(u Usage) {
 	m.written += max(u.Size-m.Usage.Size, 0)
+	if m.peak = max(m.peak, u.Size); u.Compacted != m.Usage.Compacted {
+		m.peak = u.Size
+	}
 	m.Usage = u
 }
 
@@ -238,12 +244,13 @@ func (m *Member) Reserve() int64 {
 // Tight reports whether the member should free all garbage on its disk.
 func (m *Member) Tight() bool { return m.tight }
 
-// Tidies reports, once for each compaction, that a snapshot would free space which the member needs.
+// Tidies reports, once for each compaction, that a snapshot would free space which the member needs. Deleted nodes of
+// ZooKeeper need no compaction, so it also does when the store has shrunk.
 func (m *Member) Tidies() bool {
-	if !m.Tight() || m.tidied == m.Usage.Compacted {
+	if !m.Tight() || m.tidied == m.Usage.Compacted && m.peak-m.Usage.Size <= m.peak/shrunkParts {
 		return false
 	}
-	m.tidied = m.Usage.Compacted
+	m.tidied, m.peak = m.Usage.Compacted, m.Usage.Size
 	return true
 }
 

@@ -117,3 +117,17 @@ func TestAdmit_WaitsForALeaderOnlyIfSettingsDiffer(t *testing.T) {
 		}
 	}
 }
+
+// Goal: a store that shrinks without a compaction asks once for the snapshot that frees its disk.
+func TestTidies_AfterDeletesWithoutACompaction(t *testing.T) {
+	m := Member{LogMax: 1 << 30}
+	for _, c := range []struct {
+		mib  int64
+		want bool
+	}{{50, false}, {49, false}, {40, true}, {40, false}, {1, true}} {
+		m.Note(Usage{Size: c.mib << 20, Copy: c.mib << 20})
+		if m.Measure(Volume{Free: 80 << 20, Snapshot: 50 << 20}, 0); !m.Tight() || m.Tidies() != c.want {
+			t.Errorf("at %d MiB: tight %v, and a snapshot is not %v", c.mib, m.Tight(), c.want)
+		}
+	}
+}
