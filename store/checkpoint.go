@@ -95,6 +95,7 @@ func RestoreOnDisk(r io.Reader, values Values, budget int64) (*Store, error) {
 type SnapshotHead struct {
 	Checkpoint          bool
 	Revision, Compacted Revision // Compacted is 0 if there was no Compact
+	Tree                bool     // it has ZooKeeper's tree
 }
 
 // ScanSnapshot reads the head of a snapshot or a checkpoint. The function that it returns reads the rest in
@@ -104,7 +105,7 @@ func ScanSnapshot(r io.Reader) (SnapshotHead, func(yield func(ValueID)) error, e
 	if err := s.restoreHead(sr); err != nil {
 		return SnapshotHead{}, nil, err
 	}
-	return SnapshotHead{sr.checkpoint, s.revision, s.CompactRevision()}, func(yield func(ValueID)) error {
+	return SnapshotHead{sr.checkpoint, s.revision, s.CompactRevision(), sr.hasTree}, func(yield func(ValueID)) error {
 		return s.scanVersions(sr, yield)
 	}, nil
 }

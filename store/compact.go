@@ -46,7 +46,7 @@ func (s *Store) applyRaise(r *Raise) (CompactResult, error) {
 		return CompactResult{}, ErrRaise
 	}
 	s.revision += Revision(r.By)
-	s.znodes.Raise(r.By)
+	s.znodes.Raise(max(r.By, int64(s.revision)-s.znodes.Zxid())) // the revision is the date, which is beyond what an earlier restore has used
 	return s.applyCompact(&Compact{Revision: s.revision})
 }
 

@@ -30,7 +30,7 @@ func (c *Command) Growth() int64 {
 		return c.Txn.growth()
 	case c.LeaseGrant != nil, c.LeaseGrantMillis != nil:
 		return sessionSize
-	case c.Tree != nil && c.Tree.Verb == znode.Open:
+	case c.Tree != nil && c.Tree.Verb == znode.Open && !c.Tree.Spare:
 		return sessionSize + c.Tree.Growth()
 	case c.Tree != nil:
 		return c.Tree.Growth()

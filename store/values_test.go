@@ -91,7 +91,7 @@ func swapOnDisk(t *rapid.T, s, inMemory *Store) *Store {
 	}
 	same(t, "error of writing", write(&file), nil)
 	head, scan, err := ScanSnapshot(bytes.NewReader(file.Bytes()))
-	same(t, "head", fmt.Sprint(head, err), fmt.Sprint(SnapshotHead{checkpoint, s.Revision(), s.CompactRevision()}, nil))
+	same(t, "head", fmt.Sprint(head, err), fmt.Sprint(SnapshotHead{checkpoint, s.Revision(), s.CompactRevision(), false}, nil))
 	large := int64(0)
 	same(t, "error of the scan", scan(func(id ValueID) { large += int64(id.Size()) }), nil)
 	same(t, "size of the scanned values", large, s.LargeSize())

@@ -163,3 +163,30 @@ func FuzzTree(f *testing.F) {
 		}
 	})
 }
+
+// Goal: a raise takes the zxid up to the revision, which is the date, however many more keys than nodes were written. Otherwise
+// it could stay below that of an earlier restore from another backup.
+func TestTree_RaiseReachesTheRevision(t *testing.T) {
+	s, _ := withSession(t)
+	for range 10 {
+		s.Apply(EncodePut(nil, &Put{Key: []byte("k")}))
+	}
+	if s.Apply(EncodeRaise(nil, &Raise{By: 1000})); s.Tree().Zxid() != int64(s.Revision()) {
+		t.Errorf("the zxid is %d at the revision %d", s.Tree().Zxid(), s.Revision())
+	}
+}
+
+// Goal: a full store and a full log take a new session only if it is a spare one.
+func TestTree_SpareSessionInAFullStore(t *testing.T) {
+	s, _ := withSession(t)
+	s.Apply(EncodeQuota(nil, &Quota{Bytes: 1}))
+	for _, c := range []struct {
+		spare bool
+		want  error
+	}{{false, ErrNoSpace}, {true, nil}} {
+		command := EncodeTree(nil, &znode.Command{Verb: znode.Open, Holder: znode.Holder{Session: 99}, Timeout: 4000, Spare: c.spare})
+		if err := s.Apply(command).Err; err != c.want || MakesRoom(command) != c.spare {
+			t.Errorf("spare %v: %v, and it makes room: %v", c.spare, err, MakesRoom(command))
+		}
+	}
+}

@@ -11,7 +11,7 @@ type Verb int32
 
 // The verbs, and the fields that each has.
 const (
-	Open   Verb = 1 + iota // a session: Session, Timeout, Hash
+	Open   Verb = 1 + iota // a session: Session, Timeout, Hash, Spare
 	Attach                 // a new connection to one: Session, Timeout, Hash, Zxid
 	Keep                   // sessions alive: Sessions
 	Write                  // Holder, Time, Who, Requests
@@ -26,6 +26,7 @@ type Command struct {
 	Hash     [32]byte
 	Zxid     int64
 	Sessions []int64
+	Spare    bool // the session counts as no growth, so that a client can come and delete nodes of a full store
 
 	Time     int64 // on the clock of the member that has received the requests
 	Who      []zkwire.Identity
@@ -52,7 +53,9 @@ func (c *Command) Append(dst []byte) []byte {
 		w.Long(c.Session)
 		w.Long(c.Timeout)
 		w.Long(c.Zxid)
-		w.Buffer(c.Hash[:])
+		if w.Buffer(c.Hash[:]); c.Spare {
+			w.Bool(true)
+		}
 	case Keep:
 		for _, id := range c.Sessions {
 			w.Long(id)
@@ -81,6 +84,7 @@ func Decode(b []byte) *Command {
 		hash := r.Buffer()
 		copy(c.Hash[:], hash)
 		r.Bad = r.Bad || len(hash) != len(c.Hash)
+		c.Spare = c.Verb == Open && string(r.Rest) == "\x01" && r.Bool()
 	case Keep:
 		for len(r.Rest) > 0 {
 			c.Sessions = append(c.Sessions, r.Long())
@@ -107,7 +111,7 @@ func Decode(b []byte) *Command {
 
 // Growth returns the most by which a command makes a tree larger. It is 0 for deletes, and for all that keeps a session alive.
 func (c *Command) Growth() int64 {
-	if c.Verb == Open {
+	if c.Verb == Open && !c.Spare {
 		return sessionSize + fresh
 	}
 	return c.growthOf(c.Requests)
