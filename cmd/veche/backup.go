@@ -32,7 +32,7 @@ const backupLong = `Write all keys of a running cluster to FILE, with everything
 acknowledged. One member that answers is enough, and the cluster keeps working. FILE
 appears only when it is complete and its checksum is right. It contains the keys in plain
 text, so protect it as you protect the keys. Values that are damaged on every member are
-left out, and listed.
+left out, and listed. The nodes of ZooKeeper's clients are included, but not with --format etcd.
 
 With --check no cluster is asked: FILE is read as a server would read it, and its contents
 are summed up. FILE may then be compressed with gzip, as may the backup of --from.
@@ -55,6 +55,7 @@ type backupCall struct {
 	source    string // a backup to convert; empty if a cluster is asked
 
 	lost []store.ValueID // that the received backup lacks
+	tree bool            // the backup has ZooKeeper's tree
 }
 
 func backupCommand() *cobra.Command {
@@ -125,6 +126,11 @@ func (b *backupCall) save(ctx context.Context) error {
 		return cli.DiskError(err, filepath.Dir(b.file), b.file+" cannot be written")
 	}
 	fmt.Fprintf(b.out, "%s: %s\n%s", b.file, text, repair.LostText(b.lost))
+	if b.tree && b.format == "etcd" {
+		fmt.Fprintf(b.progress, "warning: %s lacks ZooKeeper's nodes and sessions, since etcd's format has no place for them; a backup without --format etcd keeps them\n", b.file)
+	} else if b.tree {
+		fmt.Fprintln(b.out, "it also has ZooKeeper's nodes, whatever their ACLs say")
+	}
 	return nil
 }
 
@@ -221,7 +227,7 @@ func (a *arriving) from(ctx context.Context, endpoint string, to io.Writer) (*se
 	if a.stream, err = pb.NewMaintenanceClient(conn).Snapshot(ctx, &pb.SnapshotRequest{}); err == nil {
 		var k *server.Backup
 		if k, err = server.OpenBackup(io.TeeReader(a, diskWriter{to, &a.disk})); err == nil {
-			if a.b.lost, err = service.LostIn(k); err == nil {
+			if a.b.lost, a.b.tree, err = service.LostIn(k); err == nil {
 				return k, nil
 			}
 		}

@@ -36,6 +36,7 @@ func (b *backupCall) convert(ctx context.Context, backup string, to *os.File) (i
 	if remove(); err != nil {
 		return 0, err
 	}
+	b.tree = st.Tree() != nil
 	snapshot, err := etcdfile.New(st, etcdfile.OriginOf(repair.ClusterOf(head), head.Members))
 	if err != nil {
 		return 0, cli.Failf("%s was not written: %v", b.file, err)

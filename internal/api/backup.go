@@ -24,4 +24,6 @@ type BackupContents struct {
 	Compact  int64 `json:"compact_revision"`
 	Keys     int   `json:"keys"`
 	Size     int64 `json:"size"` // in bytes, as the quota counts it
+	// Tree is zero unless a ZooKeeper client has had a session.
+	Tree TreeReport `json:"zookeeper,omitzero"`
 }

@@ -68,6 +68,9 @@ type StatusReport struct {
 	// Values is the state of the values on disk; null before the first scrub.
 	Values *ValuesReport `json:"values,omitempty"`
 
+	// ZooKeeper is null unless there is a tree, or this member has the port.
+	ZooKeeper *ZooKeeperReport `json:"zookeeper,omitempty"`
+
 	// Warnings say what an operator should correct in this member's settings.
 	Warnings []string `json:"warnings,omitempty"`
 

@@ -75,8 +75,12 @@ func LoadBackup(ctx context.Context, file, path string, to store.Values, progres
 
 // BackupText describes a backup.
 func BackupText(h *server.BackupHead, c *server.BackupContents) string {
+	tree := ""
+	if c.Tree.Nodes > 0 {
+		tree = "  ZooKeeper " + TreeText(c.Tree) + "; a restore expires the sessions\n"
+	}
 	return fmt.Sprintf("  made      %s, by %s (%s)\n  cluster   %s, up to entry %d of term %d\n  holds     %s keys at revision %d, %s in all\n",
-		h.Made.Format(time.RFC3339), view.NameOrID(h.From.Name, h.From.ID), cli.Printable(h.Version), cli.Printable(h.Cluster), h.Index, h.Term, cli.Grouped(uint64(c.Keys)), c.Revision, cli.SizeText(uint64(c.Size)))
+		h.Made.Format(time.RFC3339), view.NameOrID(h.From.Name, h.From.ID), cli.Printable(h.Version), cli.Printable(h.Cluster), h.Index, h.Term, cli.Grouped(uint64(c.Keys)), c.Revision, cli.SizeText(uint64(c.Size))) + tree
 }
 
 // Unusable returns the error for a backup file that could not be read.

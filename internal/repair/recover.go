@@ -70,7 +70,7 @@ func (r *Recovery) Run(ctx context.Context) error {
 	if err := r.Bump.check(r.Out, r.lastStart(log)); err != nil {
 		return err
 	}
-	r.explain(log.Salvaged())
+	r.explain(log.Salvaged(), r.snapshotHead(log).Tree || changesTree(r.disk.Entries))
 	if r.DryRun {
 		return nil
 	}
@@ -175,7 +175,7 @@ func (r *Recovery) examine(ctx context.Context, log *wal.Log) error {
 }
 
 // explain says what is kept, what may be lost, and who is dropped.
-func (r *Recovery) explain(damage error) {
+func (r *Recovery) explain(damage error, tree bool) {
 	last, term := refound.Last(&r.disk)
 	sure := max(r.disk.Snapshot.Index, r.disk.Commit)
 	say := func(what, format string, args ...any) {
@@ -188,6 +188,9 @@ func (r *Recovery) explain(damage error) {
 	}
 	if last > sure {
 		say("kept, perhaps never committed", "from entry %d on: a client may have been told of them, or of their failure", sure+1)
+	}
+	if tree {
+		say("ZooKeeper's tree", "its nodes are kept; all sessions expire, and their ephemeral nodes go after their timeouts")
 	}
 	if damage != nil {
 		say("damaged", "%v", damage)
@@ -260,18 +263,22 @@ func (r *Recovery) write(ctx context.Context, old *wal.Log, dir string) error {
 
 // revision estimates the survivor's revision without loading its data.
 func (r *Recovery) revision(log *wal.Log) store.Revision {
-	revision := lineage.Raised(r.disk.Entries, r.disk.Snapshot.Index)
-	if r.disk.Snapshot.Index == 0 || datadir.IsFormat2(r.id) { // that release has never raised it
-		return revision
+	return lineage.Raised(r.disk.Entries, r.disk.Snapshot.Index) + r.snapshotHead(log).Revision
+}
+
+// snapshotHead returns the head of the survivor's snapshot, or zero.
+func (r *Recovery) snapshotHead(log *wal.Log) (head store.SnapshotHead) {
+	if r.disk.Snapshot.Index == 0 || datadir.IsFormat2(r.id) { // that release has never raised the revision
+		return head
 	}
 	file, err := log.OpenSnapshot(datadir.Group, r.disk.Snapshot.Index)
 	if err != nil {
-		return revision // checkValues has read it, and copying it fails too
+		return head // checkValues has read it, and copying it fails too
 	}
 	defer file.Close()
 	state, _ := replica.StateIn(file)
-	head, _, _ := store.ScanSnapshot(state)
-	return revision + head.Revision
+	head, _, _ = store.ScanSnapshot(state)
+	return head
 }
 
 // Audit logs that a cluster begins again from a directory that was recovered or restored.

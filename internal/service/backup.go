@@ -262,5 +262,5 @@ func (r stateReader) Restore(snapshot io.Reader) (err error) {
 
 // Contents summarizes a store.
 func Contents(st *store.Store) api.BackupContents {
-	return api.BackupContents{Revision: int64(st.Revision()), Compact: int64(st.CompactRevision()), Keys: st.Keys(), Size: st.Size()}
+	return api.BackupContents{Revision: int64(st.Revision()), Compact: int64(st.CompactRevision()), Keys: st.Keys(), Size: st.Size(), Tree: treeReport(st)}
 }

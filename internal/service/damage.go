@@ -1,6 +1,7 @@
 package service
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -107,14 +108,19 @@ func (s *Service) checkLastCopies(q *api.ChangeRequest) error {
 }
 
 // LostIn reads the state of a backup to its end, and returns the values that it lacks since they are lost.
-func LostIn(backup io.Reader) ([]store.ValueID, error) {
+// It also reports whether it has ZooKeeper's tree.
+func LostIn(backup io.Reader) (lost []store.ValueID, tree bool, err error) {
 	state, err := replica.StateIn(backup)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	lost, err := store.ScanLost(state)
+	var begin bytes.Buffer
+	head, _, err := store.ScanSnapshot(io.TeeReader(state, &begin))
+	if err == nil {
+		lost, err = store.ScanLost(io.MultiReader(&begin, state))
+	}
 	if err == nil {
 		_, err = io.Copy(io.Discard, state)
 	}
-	return lost, err
+	return lost, head.Tree, err
 }

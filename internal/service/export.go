@@ -26,6 +26,9 @@ func (s *Service) Export(ctx context.Context, write func(*store.Store, io.Writer
 	if err != nil {
 		return err
 	}
+	if s.HasTree() { // etcd's protocol has no way to tell the client
+		s.cfg.Log.Warn("a backup in etcd's format leaves out ZooKeeper's nodes and sessions; veche backup keeps them")
+	}
 	out := bufio.NewWriterSize(pieces(send), backupPiece)
 	if err := s.writeReleasing(out, &c, hold); err != nil {
 		return s.readError(err)

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"veche/internal/api"
 	"veche/internal/capacity"
 	"veche/internal/lazy"
 	"veche/internal/memory"
@@ -41,11 +42,12 @@ type room struct {
 	freed chan struct{} // a write has released its room
 	noted lazy.Event    // the store has changed
 
-	mu       sync.Mutex // guards: member, ofLarge, leads, measured
+	mu       sync.Mutex // guards: member, ofLarge, leads, measured, tree
 	member   capacity.Member
 	ofLarge  int64 // the part of the store's memory that large values and their engine use
 	leads    bool
 	measured time.Time
+	tree     api.TreeReport
 }
 
 // WatchVolume makes a Machine keep room on a Volume, for a log of up to logMax bytes. olderQuota, unless
@@ -93,7 +95,7 @@ func (r *room) note(s *store.Store) (outgrown bool) {
 	m := r.lock()
 	defer r.mu.Unlock()
 	outgrown = u.Resident > m.Usage.Resident && m.Memory != 0 && u.Resident+ofLarge > m.Memory
-	r.ofLarge, m.Deleted = ofLarge, r.deleted
+	r.ofLarge, m.Deleted, r.tree = ofLarge, r.deleted, treeReport(s)
 	m.Note(u)
 	r.wakeIfDue()
 	r.noted.Occur()

@@ -79,6 +79,9 @@ func (m *Machine) Apply(e host.Entry) any {
 	if f := m.follower.Load(); f != nil && res.Tree != nil {
 		(*f).Applied(res.Tree)
 	}
+	if res.Tree != nil { // the tree has no history
+		m.memory.discards.Add(1)
+	}
 	if isTick(res.Kind) {
 		m.ticked = time.Now()
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"veche/host"
+	"veche/internal/api"
 	"veche/internal/znode"
 	"veche/store"
 )
@@ -29,6 +30,22 @@ func (s *Service) ChangeTree(ctx context.Context, c *znode.Command) (*znode.Outc
 		return nil, err
 	}
 	return res.Tree, nil
+}
+
+// Tree describes the tree as this member has it. It does not wait for the state machine.
+func (s *Service) Tree() api.TreeReport {
+	s.room.mu.Lock()
+	defer s.room.mu.Unlock()
+	return s.room.tree
+}
+
+// HasTree reports whether a ZooKeeper client has ever had a session, as far as this member knows.
+func (s *Service) HasTree() bool { return s.Tree().Nodes > 0 }
+
+// treeReport is zero if the store has no tree.
+func treeReport(st *store.Store) api.TreeReport {
+	t := st.Tree()
+	return api.TreeReport{Nodes: t.Nodes(), Sessions: t.Sessions(), Zxid: t.Zxid(), Size: t.Size()}
 }
 
 // ReadNoted is a linearizable read with a note for the leader; see package lapse. The Node must be a LiveNode.
