@@ -21,6 +21,7 @@ const (
 	LimitRequestMemory  Limit = "request_memory"
 	LimitRequestSize    Limit = "request_size"
 	LimitFrameSize      Limit = "zookeeper_frame_size"
+	LimitBacklog        Limit = "zookeeper_events"
 	LimitStalledRequest Limit = "stalled_request"
 	LimitAnswerMemory   Limit = "response_memory"
 	LimitAnswerSize     Limit = "response_size"
@@ -49,6 +50,7 @@ var Limits = map[Limit]string{
 	LimitRequestMemory:  "the memory for requests is full" + moreMemory,
 	LimitRequestSize:    "a request is too large; see --max-request-bytes",
 	LimitFrameSize:      "a ZooKeeper client has sent a frame of 1 MiB or more, and was disconnected",
+	LimitBacklog:        "a ZooKeeper client has left too many events unread, and was disconnected",
 	LimitStalledRequest: "a request has stopped arriving",
 	LimitAnswerMemory:   "no memory for a response became free in time" + moreMemory,
 	LimitAnswerSize:     "a response needs more memory than the server has for all; read it in parts",

@@ -21,7 +21,8 @@ type conn struct {
 	in     input
 	out    output
 
-	reply []byte // is reused for the replies to reads
+	reply     []byte // is reused for the replies to reads
+	unwatched bool   // the latest read has found no memory for a watch
 }
 
 // close closes the connection from any goroutine.
@@ -43,7 +44,7 @@ func (c *conn) serve() {
 		return
 	}
 	var requests []zkwire.Request
-	for ok := true; ok && c.flush(); {
+	for ok := true; ok && c.send(); {
 		requests, ok = c.in.requests(requests[:0], c.heard)
 		c.received.Add(uint64(len(requests)))
 		ok = c.handle(requests) && ok
@@ -51,9 +52,16 @@ func (c *conn) serve() {
 			requests = nil
 		}
 	}
-	if c.flush() {
+	if c.send() {
 		c.in.drain()
 	}
+}
+
+// send is flush for the goroutine that handles the requests. A client that stops reading does not keep the memory of those from others.
+func (c *conn) send() bool {
+	c.in.follow(c.socket)
+	defer c.in.rest()
+	return c.flush()
 }
 
 // handle handles requests in turn, and reports whether the connection goes on.
@@ -83,7 +91,7 @@ func (c *conn) handle(requests []zkwire.Request) bool {
 			return false
 		}
 		c.sent.Add(uint64(n))
-		if requests = requests[n:]; c.queued() > freeBytes/2 && !c.flush() {
+		if requests = requests[n:]; c.queued() > freeBytes/2 && !c.send() {
 			return false
 		}
 	}
@@ -97,21 +105,23 @@ func (c *conn) patience(timeout zkconn.Time) (context.Context, context.CancelFun
 
 // write replicates writes as one command, and queues their replies. Unless the error says that the store or the log is full, they may still be applied.
 func (c *conn) write(requests []zkwire.Request) error {
+	if c.queued() > 0 && !c.send() { // earlier replies need not wait
+		return errClosing
+	}
 	ctx, cancel := c.patience(c.out.gate.Timeout)
 	defer cancel()
 	closes := requests[0].Op == zkwire.OpClose
 	c.out.closing.Store(closes)
 	command := &znode.Command{Verb: znode.Write, Holder: c.client.Holder, Time: time.Now().UnixMilli(), Who: c.client.Who, Requests: requests}
-	if c.queued() > 0 { // earlier replies need not wait
-		c.flush()
-	}
 	outcome, err := c.cfg.Service.ChangeTree(ctx, command)
 	for errors.Is(err, host.ErrOverloaded) && ctx.Err() == nil {
 		time.Sleep(busyPause)
 		outcome, err = c.cfg.Service.ChangeTree(ctx, command)
 	}
-	if c.out.closing.Store(closes && err == nil); err == nil {
+	if err == nil {
 		c.queue(outcome.Replies, closes)
+	} else if closes { // it may have passed over a reason to close
+		c.close()
 	}
 	return err
 }
@@ -139,13 +149,15 @@ func (c *conn) answer(q *zkwire.Request) error {
 	for c.reply = kept(w.Bytes); err == nil && w.Excess > 0; {
 		size := (len(w.Bytes) + w.Excess) / 8 * 9 // it may grow meanwhile
 		charge := c.awaitRoom(size)
-		if charge == nil {
+		if charge == nil && q.Known != nil { // clients ignore the error, and would lose their watches
+			return errClosing
+		} else if charge == nil {
 			c.refuse(q, zkwire.SystemError)
 			return nil
 		}
 		w = zkwire.Writer{Bytes: make([]byte, 0, size), Limit: size}
 		err = c.read(q, &w)
-		c.flush()
+		c.send()
 		charge.Release()
 	}
 	return err
@@ -160,6 +172,10 @@ func (c *conn) read(q *zkwire.Request, w *zkwire.Writer) (err error) {
 			c.queue(w.Bytes, false)
 		}
 	})
+	if c.unwatched { // only now, since the log may block
+		c.unwatched = false
+		c.cfg.Memory.Refusals.Add(listen.LimitWatchers, c.socket.From.Addr)
+	}
 	return err
 }
 
@@ -190,7 +206,7 @@ func (c *conn) Charge(bytes int64) bool {
 	if bytes < 0 {
 		c.cfg.Memory.Watchers.Free(-bytes)
 	} else if !c.cfg.Memory.Watchers.Reserve(bytes) {
-		c.cfg.Memory.Refusals.Add(listen.LimitWatchers, c.socket.From.Addr)
+		c.unwatched = true
 		return false
 	}
 	return true

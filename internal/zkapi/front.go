@@ -15,7 +15,6 @@ import (
 	"veche/internal/service"
 	"veche/internal/zkconn"
 	"veche/internal/znode"
-	"veche/raft"
 	"veche/store"
 )
 
@@ -50,12 +49,17 @@ type Front struct {
 	address net.Addr
 
 	received, sent atomic.Uint64 // requests; replies and events
+
+	mu         sync.Mutex           // guards: all below
+	warned     map[string]time.Time // when each reason for a refusal was last logged
+	spares     int                  // sessions that were opened in a full store
+	sparesFrom time.Time
 }
 
 // New returns a front end that follows the service's tree.
 func New(cfg Config) *Front {
 	cfg.TimeoutMin, cfg.TimeoutMax = cmp.Or(cfg.TimeoutMin, DefaultTimeoutMin), cmp.Or(cfg.TimeoutMax, DefaultTimeoutMax)
-	f := &Front{cfg: cfg, clock: host.EagerClock(), hub: zkconn.NewHub(new(sync.Mutex))}
+	f := &Front{cfg: cfg, clock: host.EagerClock(), hub: zkconn.NewHub(new(sync.Mutex)), warned: map[string]time.Time{}}
 	f.renewer = newRenewer(cfg.Service)
 	cfg.Service.FollowTree(f.hub)
 	return f
@@ -110,11 +114,24 @@ func (f *Front) reap(ctx context.Context) {
 	}
 }
 
+// warn logs why a client is refused, unless it has done so recently. Clients try again many times a second.
+func (f *Front) warn(why string, args ...any) {
+	f.mu.Lock()
+	due := time.Since(f.warned[why]) >= warnEvery
+	if due {
+		f.warned[why] = time.Now()
+	}
+	f.mu.Unlock()
+	if due {
+		f.cfg.Log.Warn(why, args...)
+	}
+}
+
 // explain logs why a session cannot begin, unless the server has logged that.
 func (f *Front) explain(client net.Addr, err error) {
 	switch {
 	case errors.Is(err, host.ErrLevel):
-		f.cfg.Log.Warn("ZooKeeper's clients are refused until all members run this release", "client", client, "level", raft.LevelRoom)
+		f.warn("ZooKeeper's clients are refused until all members are upgraded", "client", client, "err", err)
 	case errors.Is(err, store.ErrNoSpace):
 		f.cfg.Memory.Refusals.Add(listen.LimitQuota, client)
 	case errors.Is(err, host.ErrLogFull):

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"time"
 
+	"veche/host"
 	"veche/internal/listen"
 	"veche/internal/zkconn"
 	"veche/internal/zkwire"
@@ -71,10 +72,29 @@ func (c *conn) attach(ctx context.Context, hello *zkwire.Hello, timeout time.Dur
 		}
 	}
 	outcome, err := c.cfg.Service.ChangeTree(ctx, command)
+	if (errors.Is(err, store.ErrNoSpace) || errors.Is(err, host.ErrLogFull)) && command.Verb == znode.Open && c.takeSpare() {
+		command.Spare = true
+		outcome, err = c.cfg.Service.ChangeTree(ctx, command)
+	}
 	if err == nil {
 		c.client.Holder = znode.Holder{Session: hello.Session, Attachment: outcome.Session.Attachment}
 	}
 	return err
+}
+
+// takeSpare reports whether a session may be opened although the store is full. The slots limit those that keep their connection,
+// and this limits the others.
+func (f *Front) takeSpare() bool {
+	if !f.cfg.Service.HasTree() { // there is nothing to delete
+		return false
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if time.Since(f.sparesFrom) > f.cfg.TimeoutMax {
+		f.spares, f.sparesFrom = 0, time.Now()
+	}
+	f.spares++
+	return f.spares <= spareSessions
 }
 
 // sayLast sends the only answer of a connection without a session.

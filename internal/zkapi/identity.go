@@ -32,7 +32,7 @@ func Digest(credentials string) string {
 // login adds the identity that a request proves, and reports whether its scheme is served. Every password proves some identity.
 func (c *conn) login(q *zkwire.Request) bool {
 	refuse := func(why string) bool {
-		c.cfg.Log.Warn("a ZooKeeper client is refused: "+why, "client", c.socket.From.Addr)
+		c.warn("a ZooKeeper client is refused: "+why, "client", c.socket.From.Addr)
 		return false
 	}
 	switch {

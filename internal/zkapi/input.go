@@ -26,7 +26,7 @@ type input struct {
 func (in *input) first() (record []byte, word string, ok bool) {
 	_ = in.socket.SetReadDeadline(time.Now().Add(listen.HandshakeMax)) // if this fails, so does the read
 	defer func() { _ = in.socket.SetReadDeadline(time.Time{}) }()
-	for in.buf = make([]byte, 0, idleBytes); in.fill(); {
+	for in.buf = make([]byte, 0, idleBytes); in.fill(0); {
 		switch n := zkwire.FrameLength(in.buf); {
 		case n < 0:
 			return nil, string(in.buf[:4]), false
@@ -40,16 +40,23 @@ func (in *input) first() (record []byte, word string, ok bool) {
 	return nil, "", false
 }
 
-func (in *input) fill() bool {
-	n, _ := in.socket.Read(in.buf[len(in.buf):cap(in.buf)]) // an error comes again with the next read
+// fill reads what has arrived. While others wait for memory it stops at the end of the frame, so that a large buffer becomes empty
+// and is given up. Otherwise a client that never pauses would keep it for ever.
+func (in *input) fill(frame int) bool {
+	end := cap(in.buf)
+	if in.charge != nil && in.memory.Requests.Waiting() > 0 {
+		end = max(frame, idleBytes)
+	}
+	n, _ := in.socket.Read(in.buf[len(in.buf):end]) // an error comes again with the next read
 	in.buf = in.buf[:len(in.buf)+n]
 	in.filled = len(in.buf) == cap(in.buf)
 	return n > 0
 }
 
-// requests waits for a request, and appends all that have arrived. They share the buffer until the next call. It returns
+// requests waits for a request, and appends those that have arrived. They share the buffer until the next call. It returns
 // false if the connection ends after them. It calls heard whenever bytes arrive.
 func (in *input) requests(all []zkwire.Request, heard func()) (_ []zkwire.Request, more bool) {
+	defer in.rest()
 	in.buf, in.used = in.buf[:copy(in.buf, in.buf[in.used:])], 0
 	for {
 		rest := in.buf[in.used:]
@@ -57,19 +64,15 @@ func (in *input) requests(all []zkwire.Request, heard func()) (_ []zkwire.Reques
 		case n < 0:
 			in.memory.Refusals.Add(listen.LimitFrameSize, in.socket.From.Addr)
 			return all, false
-		case n > 0 && n <= len(rest):
+		case n > 0 && n <= len(rest) && len(all) < requestsMax:
 			q, ok := zkwire.Parse(rest[4:n])
 			if !ok {
 				return all, false
 			}
 			all, in.used = append(all, q), in.used+n
 		case len(all) > 0:
-			if in.moving {
-				in.charge.Resize(in.charge.Bytes(), false)
-				in.moving = false
-			}
 			return all, true
-		case !in.resize(n) || !in.fill():
+		case !in.resize(n) || !in.fill(n):
 			return nil, false
 		default:
 			heard()
@@ -79,35 +82,68 @@ func (in *input) requests(all []zkwire.Request, heard func()) (_ []zkwire.Reques
 
 // resize gives the buffer room for a frame. It reports whether there is memory for that.
 func (in *input) resize(frame int) bool {
-	size := idleBytes
+	size, budget := idleBytes, &in.memory.Requests
 	switch {
 	case frame > idleBytes && frame <= cap(in.buf):
 		size = cap(in.buf)
 	case frame > idleBytes:
-		size = max(frame, burstBytes)
-	case in.filled && len(in.buf) > 0 && !in.memory.Requests.Crowded(): // more is on its way
+		if size = frame; in.hasPlenty() {
+			size = max(frame, burstBytes)
+		}
+	case in.filled && len(in.buf) > 0 && in.hasPlenty(): // more is on its way
 		size = burstBytes
 	}
 	if size != cap(in.buf) {
-		if in.release(); size > idleBytes && !in.await(size) {
+		if size == idleBytes {
+			in.release()
+		} else if !in.await(min(requestCopies*int64(size), budget.Limit())) {
 			return false
 		}
 		in.buf = append(make([]byte, 0, size), in.buf...)
 	}
-	if in.charge != nil && !in.moving {
-		in.charge.Begin(in.charge.Bytes(), in)
-		in.moving = true
-	}
+	in.follow(in)
 	return true
 }
 
-func (in *input) await(size int) (ok bool) {
+// hasPlenty reports whether a buffer may be larger than its frame needs.
+func (in *input) hasPlenty() bool {
+	budget := &in.memory.Requests
+	return budget.Bytes()+requestCopies*burstBytes <= budget.MajorLimit() && budget.Waiting() == 0
+}
+
+// await changes the size of the charge. The old buffer stays charged while it waits.
+func (in *input) await(bytes int64) (ok bool) {
 	ctx, cancel := context.WithTimeout(in.socket.Open, listen.BodyMax)
 	defer cancel()
-	if in.charge, ok = in.memory.Requests.Wait(ctx, int64(size)); !ok {
+	switch in.rest(); {
+	case in.charge == nil:
+		in.charge, ok = in.memory.Requests.Wait(ctx, bytes)
+	case bytes <= in.charge.Bytes():
+		in.charge.Begin(bytes, in)
+		in.moving = true
+		return true
+	default:
+		ok = in.charge.Grow(ctx, bytes)
+	}
+	if !ok && in.socket.Open.Err() == nil {
 		in.memory.Refusals.Add(listen.LimitRequestMemory, in.socket.From.Addr)
 	}
 	return ok
+}
+
+// follow opens the charge, if there is one, until rest is called. The connection is closed if the transfer stalls meanwhile.
+func (in *input) follow(t listen.Transfer) {
+	if in.charge != nil && !in.moving {
+		in.charge.Begin(in.charge.Bytes(), t)
+		in.moving = true
+	}
+}
+
+func (in *input) rest() {
+	if in.moving {
+		in.charge.Resize(in.charge.Bytes(), false)
+		in.moving = false
+	}
 }
 
 func (in *input) release() {

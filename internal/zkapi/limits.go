@@ -14,8 +14,21 @@ const (
 
 	// idleBytes is the size of the buffers that a connection keeps, and burstBytes that of its input while that fills them.
 	idleBytes, burstBytes = 4 << 10, 128 << 10
+	// requestCopies is how often a large input buffer is charged: as received, decoded, and as a command or its replies.
+	requestCopies = 3
+	// requestsMax limits the requests that are decoded at a time, since a small one takes ten times its size then.
+	requestsMax = 1024
 	// freeBytes is how much output a connection may have without a charge.
 	freeBytes = 16 << 10
+	// backlogPart is the part of the free memory for watchers that one connection's unsent events may take.
+	// So any number of stalled clients leave some of it to the others.
+	backlogPart = 4
+
+	// spareSessions is how many sessions a member opens in a full store within the longest timeout. Without a session
+	// no client could delete a node.
+	spareSessions = 256
+	// warnEvery is how often the log repeats why clients are refused, at most.
+	warnEvery = time.Minute
 
 	// busyPause is how long a write waits after the leader has had too many.
 	busyPause = 10 * time.Millisecond

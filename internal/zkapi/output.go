@@ -28,7 +28,8 @@ type output struct {
 	planned zkconn.Time // when it begins a renewal; 0 if it does not
 	limit   zkconn.Time // when it closes the connection; 0 unless a renewal is under way
 
-	events int64 // memory of Watchers for the events in bytes
+	events  int64 // memory of Watchers for the events in bytes
+	backlog int64 // the same, and that for the events that are being sent
 }
 
 func (o *output) init(gate zkconn.Gate) { o.gate, o.opened = gate, make(chan struct{}, 1) }
@@ -65,11 +66,12 @@ func (c *conn) Notify(change *znode.Change) {
 	w := zkwire.Writer{Bytes: o.bytes}
 	w.Event(change.Zxid, change.Event, change.Path)
 	if size := 2 * int64(len(w.Bytes)-len(o.bytes)); len(w.Bytes) > freeBytes { // the buffer has room to grow
-		if !c.Charge(size) {
+		if watchers := &c.cfg.Memory.Watchers; o.backlog > (watchers.Limit()-watchers.Bytes())/backlogPart || !watchers.Reserve(size) {
 			c.socket.Interrupt()
+			go c.cfg.Memory.Refusals.Add(listen.LimitBacklog, c.socket.From.Addr) // the log may block
 			return
 		}
-		o.events += size
+		o.events, o.backlog = o.events+size, o.backlog+size
 	}
 	c.sent.Add(1)
 	if o.bytes = w.Bytes; !o.sender {
@@ -84,7 +86,7 @@ func (c *conn) awaitRoom(size int) *listen.Charge {
 		c.cfg.Memory.Refusals.Add(listen.LimitAnswerSize, c.socket.From.Addr)
 		return nil
 	}
-	c.flush()
+	c.send()
 	ctx, cancel := c.patience(c.out.gate.Timeout)
 	defer cancel()
 	charge, ok := c.cfg.Memory.Large.Wait(ctx, int64(size))
@@ -106,18 +108,19 @@ func (c *conn) flush() bool {
 	o.bytes, o.spare, o.events, o.sender = o.spare, nil, 0, false
 	o.mu.Unlock()
 	for rest := bytes; len(rest) > 0 && c.awaitGate(); {
+		began := time.Now()
 		n, err := c.socket.Write(rest[:min(len(rest), listen.Piece)])
 		if rest = rest[n:]; err != nil {
 			c.close()
-		} else if len(rest) > 0 { // its pings are not read meanwhile
+		} else if len(rest) > 0 || time.Since(began) > time.Duration(o.gate.Timeout/10) { // its pings are not read meanwhile
 			c.heard()
 		}
 	}
 	o.mu.Lock()
-	o.spare = kept(bytes)
+	o.spare, o.backlog = kept(bytes), o.backlog-events
 	o.mu.Unlock()
 	if events > 0 {
-		c.Charge(-events)
+		c.cfg.Memory.Watchers.Free(events)
 	}
 	return c.socket.Open.Err() == nil
 }

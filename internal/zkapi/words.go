@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"veche/raft"
-	"veche/store"
 )
 
 // protocolVersion is the release of ZooKeeper whose behaviour is followed. Clients choose their features by it.
@@ -36,7 +35,7 @@ func (f *Front) answerWord(word string) string {
 // mode returns this member's role in ZooKeeper's words, or "" unless it serves.
 func (f *Front) mode() string {
 	switch st := f.cfg.Service.State(); {
-	case st.KnownLeader() == 0 || st.Replaying:
+	case st.KnownLeader() == 0 || st.Replaying || st.NoRoom || st.Removed || st.HaltReason() != "":
 		return ""
 	case st.Role == raft.Leader:
 		return "leader"
@@ -56,18 +55,13 @@ func (f *Front) report(word string) string {
 	case mode == "":
 		return notServing
 	}
-	var zxid, size int64
-	var nodes, sessions int
-	f.cfg.Service.View(func(s *store.Store) {
-		t := s.Tree()
-		zxid, size, nodes, sessions = t.Zxid(), t.Size(), t.Nodes(), t.Sessions()
-	})
+	t := f.cfg.Service.Tree()
 	connections, watches := f.Counts()
 	if word == "mntr" {
 		return fmt.Sprintf("zk_version\t%s\nzk_server_state\t%s\nzk_packets_received\t%d\nzk_packets_sent\t%d\nzk_num_alive_connections\t%d\n"+
 			"zk_znode_count\t%d\nzk_watch_count\t%d\nzk_approximate_data_size\t%d\nzk_global_sessions\t%d\n",
-			protocolVersion, mode, f.received.Load(), f.sent.Load(), connections, nodes, watches, size, sessions)
+			protocolVersion, mode, f.received.Load(), f.sent.Load(), connections, t.Nodes, watches, t.Size, t.Sessions)
 	}
 	return fmt.Sprintf("Zookeeper version: %s\nReceived: %d\nSent: %d\nConnections: %d\nZxid: %#x\nMode: %s\nNode count: %d\n",
-		protocolVersion, f.received.Load(), f.sent.Load(), connections, zxid, mode, nodes)
+		protocolVersion, f.received.Load(), f.sent.Load(), connections, t.Zxid, mode, t.Nodes)
 }

@@ -39,6 +39,9 @@ const (
 // watchBytes is the memory of a watched path in both maps, besides the path.
 const watchBytes = 320
 
+// removeAtOnce is how many watches of a client that has left are removed under the lock at a time.
+const removeAtOnce = 256
+
 // A Hub has the clients of a member, and their watches. Create one with NewHub.
 type Hub struct {
 	mu       Locker // guards: all below, and the clients' watches
@@ -77,7 +80,10 @@ func (h *Hub) Remove(c *Client) {
 		delete(h.clients, c.Session)
 	}
 	for path := range c.watches {
-		h.set(c, path, 0)
+		if h.set(c, path, 0); len(c.watches)%removeAtOnce == 0 { // the state machine may wait for mu
+			h.mu.Unlock()
+			h.mu.Lock() //nolint:staticcheck // it gives way
+		}
 	}
 }
 

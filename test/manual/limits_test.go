@@ -20,6 +20,9 @@ import (
 	"veche/internal/monitor"
 	"veche/internal/service"
 	"veche/internal/watch"
+	"veche/internal/zkapi"
+	"veche/internal/zkconn"
+	"veche/internal/zkwire"
 	"veche/server"
 	"veche/store"
 )
@@ -148,6 +151,8 @@ func namedLimits(t *testing.T) []namedLimit {
 			declared(t, "internal/etcdapi", "requestCopies"), declared(t, "internal/etcdapi", "gatewayCopies"))},
 		{limit: listen.LimitRequestSize, value: fmt.Sprintf("%s, at most %s; %s for requests without values, such as that for a watch",
 			size(server.DefaultRequestBytes), size(server.RequestBytesMax), size(etcdapi.SmallRequest)), setting: "`--max-request-bytes`"},
+		{limit: listen.LimitFrameSize, value: fmt.Sprintf("%d bytes in a frame of a ZooKeeper client", zkwire.FrameMax), effect: "a closed connection"},
+		{limit: listen.LimitBacklog, value: fmt.Sprintf("for the unread events of a ZooKeeper client, one part in %d of the memory for watchers that is free", declared(t, "internal/zkapi", "backlogPart")), effect: "a closed connection"},
 		{limit: listen.LimitStalledRequest, value: fmt.Sprintf("less than %s in %v", size(listen.ProgressMin), listen.BodyMax)},
 		{limit: listen.LimitAnswerMemory, value: above},
 		{limit: listen.LimitAnswerSize, value: fmt.Sprintf("the memory for larger responses, in which each key counts %d bytes more; RangeStream has no limit", declared(t, "internal/etcdapi", "recordBytes"))},
@@ -185,6 +190,10 @@ func otherLimits(t *testing.T) [][4]string {
 		{"Headers", fmt.Sprintf("%s, over HTTP within %v", size(listen.HeaderBytesMax), listen.HTTPHeaderMax), "status 431, or a reset stream or connection", ""},
 		{"Requests for `/metrics`", fmt.Sprintf("%d at a time", monitor.ScrapesMax), "status 503", ""},
 		{"Events kept for `/events`", strconv.Itoa(monitor.JournalRing), "an event `gap`", ""},
+		{"Timeout of a ZooKeeper session", fmt.Sprintf("%v to %v", zkapi.DefaultTimeoutMin, zkapi.DefaultTimeoutMax), "the nearest one is granted", "`--zookeeper-session-timeout`"},
+		{"Reply to a ZooKeeper client", size(zkconn.AnswerMax) + ", or `response_size` if that is less", "the code -1", ""},
+		{"Identities of a ZooKeeper connection", size(zkapi.IdentityBytesMax) + " in all", "the code -115 and a closed connection", ""},
+		{"New ZooKeeper sessions while the store is full", fmt.Sprintf("%d within the longest timeout", declared(t, "internal/zkapi", "spareSessions")), "a closed connection", ""},
 	}
 }
 
