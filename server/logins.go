@@ -26,7 +26,7 @@ func (s *Server) serveUsers() error {
 		return fmt.Errorf("Config.Logins.Token: %w", err)
 	}
 	s.gate.ServeUsers(auth.UsersConfig{
-		Cluster: s.service, Self: uint64(s.cfg.Self), ClientError: etcdapi.ClientError,
+		Cluster: s.service, Self: uint64(s.cfg.Self), ClientError: etcdapi.ClientError, HasTree: s.service.HasTree,
 		JWT: jwt, TokenTTL: l.TokenTTL, BcryptCost: l.BcryptCost,
 	})
 	return nil

@@ -279,9 +279,9 @@ func (s *Server) connect() (err error) {
 		Member: monitor.Member{
 			Self: cfg.Self, Name: cfg.Name, Version: cfg.Version,
 			ElectionMin: cfg.ElectionMin, ElectionMax: cfg.ElectionMax, Heartbeat: cfg.Heartbeat,
-			FastDetection: cfg.FastDetection, LeaseReads: cfg.LeaseReads, AutoTiming: cfg.AutoTiming, Realtime: cfg.Realtime,
+			FastDetection: cfg.FastDetection, LeaseReads: cfg.LeaseReads, AutoTiming: cfg.AutoTiming, Realtime: cfg.Realtime, EtcdSnapshots: cfg.EtcdSnapshots,
 		},
-		Panics: panics, Gate: s.gate, Guard: s.guard, Memory: s.memory, Load: &s.load, Client: s.mux, HTTP: s.monitorMux,
+		Panics: panics, Gate: s.gate, Guard: s.guard, Memory: s.memory, Load: &s.load, Client: s.mux, HTTP: s.monitorMux, ZooKeeper: s.zooKeeperPort(),
 		Collectors: append(s.etcd.Collectors(), cfg.Collectors...),
 	})
 	return nil

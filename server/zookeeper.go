@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"veche/internal/listen"
+	"veche/internal/monitor"
 	"veche/internal/service"
 	"veche/internal/zkapi"
 )
@@ -40,4 +41,15 @@ func (s *Server) connectZooKeeper(panics *service.Panics) error {
 		Service:  s.service, Memory: s.memory, Panics: panics, Running: s.running, Log: s.cfg.Log, Version: s.cfg.Version,
 	})
 	return nil
+}
+
+// zooKeeperPort returns nil without the port.
+func (s *Server) zooKeeperPort() monitor.ZooKeeperPort {
+	if s.zooKeeper == nil {
+		return nil
+	}
+	return func() (address string, connections, watches int) {
+		connections, watches = s.zooKeeper.Counts()
+		return s.cfg.ZooKeeper.Listener.Addr().String(), connections, watches
+	}
 }

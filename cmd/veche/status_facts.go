@@ -63,6 +63,7 @@ func (s *statusSurvey) facts() []string {
 	if len(s.clusters) > 1 {
 		say("keep the cluster that has what is needed, after veche recover if it has no majority; stop the servers of the others, move their data directories away, and let them join it: veche serve --join ADDRESS")
 	}
+	out = append(out, s.zooKeeperFacts()...)
 	out = append(out, s.upgradeFacts(time.Now())...)
 	if s.leader < 0 || s.members[s.leader].Report == nil {
 		return out

@@ -11,7 +11,7 @@ type right struct {
 	least secure.Role // if the server has keys, and the caller is no user
 	// more is the least role for requests that change something, if not all do.
 	more secure.Role
-	// hashes is set if the answer has those of passwords, with which a reader could find root's.
+	// hashes is set if the answer has those of passwords, with which a reader could find root's. It may also have ZooKeeper's tree.
 	hashes bool
 	users  need // if the caller has no role
 	// certified is set if a Certified caller needs no user. Patroni lists the members before it logs

@@ -42,6 +42,8 @@ type UsersConfig struct {
 	Self    uint64 // the id of this member
 	// ClientError returns the error of etcd's API for one of this package, the store or Cluster.
 	ClientError func(error) error
+	// HasTree, unless it is nil, reports whether this member's store has ZooKeeper's tree.
+	HasTree func() bool
 
 	JWT        *JWT          // nil selects simple tokens
 	TokenTTL   time.Duration // of simple tokens; 0 selects DefaultTokenTTL
@@ -110,11 +112,16 @@ func (g *Gate) admitRole(ctx context.Context, c *Caller, row string, changes fun
 		if len(a.Users) > 0 {
 			return store.Actor{}, g.Refuse(c, row, errHashes)
 		}
+		if g.users.HasTree != nil && g.users.HasTree() { // CurrentAuth has waited for this member to catch up
+			return store.Actor{}, g.Refuse(c, row, errTree)
+		}
 	}
 	return store.Actor{Trusted: true}, nil
 }
 
 var errHashes = status.Error(codes.PermissionDenied, "veche: a backup has the hashes of passwords once there are users, and then needs the role operator")
+
+var errTree = status.Error(codes.PermissionDenied, "veche: a backup has ZooKeeper's nodes, whatever their ACLs say, and so needs the role operator")
 
 // Refuse counts and logs the refusal of a request, and returns it. Other errors are only returned.
 func (g *Gate) Refuse(c *Caller, row string, err error) error {

@@ -6,6 +6,7 @@
 //
 //	health.go status.go    health checks, and the status of a member
 //	metrics*.go            metrics
+//	zookeeper.go           ZooKeeper's tree and port, in both
 //	journal.go events.go   the newest events, and their stream
 //	dashboard*.go          the dashboard's data: all members, polled once for all readers
 package monitor

@@ -60,6 +60,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	g.gauge("etcd_debugging_mvcc_slow_watcher_total", "Watches that read past changes, since they began there or their client is slow.", float64(n.SlowWatchers))
 	g.space(c.s.cfg.Service.Space())
 	g.values(c.s.cfg.Service.ValueHealth())
+	g.zooKeeper(c.s.zooKeeperReport())
 	c.s.cfg.Service.View(func(st *store.Store) {
 		g.gauge("etcd_mvcc_db_total_size_in_bytes", "Size of all versions of all keys, in memory and on disk.", float64(st.Size()))
 		g.gauge("veche_store_large_bytes", "The part of etcd_mvcc_db_total_size_in_bytes that is values of more than 256 bytes, which may be on disk.", float64(st.LargeSize()))

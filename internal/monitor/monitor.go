@@ -25,13 +25,14 @@ type Service interface {
 	KeepsHistory() bool
 	ValueHealth() values.Health
 	Warnings() []string
+	Tree() api.TreeReport
 	Space() service.SpaceReport
 	View(func(*store.Store))
 	ViewValues(func(*store.Store))
 	Read(ctx context.Context, local bool, f func(*store.Store) error) error
 }
 
-// Config configures a Monitor. Only Keys, DialPeer and HTTP may be nil.
+// Config configures a Monitor. Only Keys, DialPeer, HTTP and ZooKeeper may be nil.
 type Config struct {
 	Service Service
 	Journal *Journal
@@ -51,6 +52,7 @@ type Config struct {
 	Memory       *listen.Memory
 	Load         *listen.Load
 	Client, HTTP *listen.Mux
+	ZooKeeper    ZooKeeperPort
 	Collectors   []prometheus.Collector
 }
 
@@ -62,6 +64,7 @@ type Member struct {
 	ElectionMin, ElectionMax, Heartbeat raft.Duration
 	FastDetection, LeaseReads           bool
 	AutoTiming, Realtime                bool
+	EtcdSnapshots                       bool
 }
 
 // A Monitor tells people and monitors how a member and its cluster are. Create one with New.

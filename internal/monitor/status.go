@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"net/http"
+	"slices"
 	"time"
 
 	"veche/internal/api"
@@ -37,6 +38,9 @@ func (s *Monitor) statusReport(st *service.State) api.StatusReport {
 	}
 	r.Paused, r.KeepsHistory = st.NoRoom, s.cfg.Service.KeepsHistory()
 	r.Values = valuesReport(s.cfg.Service.ValueHealth())
+	if r.ZooKeeper = s.zooKeeperReport(); r.ZooKeeper != nil && r.ZooKeeper.Nodes > 0 && s.cfg.Member.EtcdSnapshots {
+		r.Warnings = append(slices.Clip(r.Warnings), etcdSnapshotsWarning)
+	}
 	r.Limits, r.Lacking = spaceReports(st, s.cfg.Service.Space())
 	if st.Role == raft.Leader {
 		r.LastContactMS = 0

@@ -1,0 +1,31 @@
+package monitor
+
+import "veche/internal/api"
+
+// A ZooKeeperPort returns the address of the port for ZooKeeper's clients, its connections that hold a session, and their watches.
+type ZooKeeperPort func() (address string, connections, watches int)
+
+const etcdSnapshotsWarning = "etcdctl snapshot save gets etcd's format from it, which leaves out ZooKeeper's nodes; use veche backup"
+
+// zooKeeperReport returns nil unless there is a tree or a port.
+func (s *Monitor) zooKeeperReport() *api.ZooKeeperReport {
+	r := api.ZooKeeperReport{TreeReport: s.cfg.Service.Tree()}
+	if s.cfg.ZooKeeper != nil {
+		r.Address, r.Connections, r.Watches = s.cfg.ZooKeeper()
+	} else if r.Nodes == 0 {
+		return nil
+	}
+	return &r
+}
+
+func (g gatherer) zooKeeper(r *api.ZooKeeperReport) {
+	if r == nil {
+		return
+	}
+	g.gauge("veche_zookeeper_nodes", "Nodes of ZooKeeper's tree.", float64(r.Nodes))
+	g.gauge("veche_zookeeper_bytes", "The part of etcd_mvcc_db_total_size_in_bytes that is ZooKeeper's tree, which is always in memory.", float64(r.Size))
+	g.gauge("veche_zookeeper_zxid", "Zxid of the newest write to ZooKeeper's tree.", float64(r.Zxid))
+	g.gauge("veche_zookeeper_sessions", "Sessions of ZooKeeper's clients in the whole cluster.", float64(r.Sessions))
+	g.gauge("veche_zookeeper_connections", "Connections of this member that hold such a session.", float64(r.Connections))
+	g.gauge("veche_zookeeper_watches", "Paths that those connections watch.", float64(r.Watches))
+}
