@@ -1,0 +1,237 @@
+package zookeeper
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"veche/cluster"
+	"veche/internal/testenv"
+	"veche/internal/zktest"
+	"veche/internal/zkwire"
+)
+
+// Goal: a session outlives its connection, its member and a restart of all, and only its newest connection counts.
+// Method: move one with an ephemeral node. One move happens while the old member is frozen, with a write in its socket.
+func TestSession_Moves(t *testing.T) {
+	s := productStage(t, cluster.Options{Nodes: 3})
+	c := s.open(0, patient)
+	c.expect(zkwire.OK, create("/mine", "", zkwire.Ephemeral))
+	testenv.Check(t, c.Close())
+
+	old := s.resumeAt(1, c)
+	s.Signal(1, syscall.SIGSTOP)
+	must(old.Send(create("/late", "", 0)))
+	c = s.resumeAt(2, old)
+	s.Signal(1, syscall.SIGCONT)
+	if codes := old.awaitHangUp(); len(codes) > 0 {
+		t.Fatalf("the old connection is answered: %v", codes)
+	}
+
+	s.Kill(2)
+	c = s.resumeAt(0, c)
+	s.startAll()
+	idle := s.open(1, patient)
+	testenv.Check(t, s.StopAll())
+	c.awaitHangUp()
+	idle.awaitHangUp()
+	s.startAll()
+	c = s.resumeAt(1, c)
+
+	h := c.Hello
+	s.mustBeExpired(0, "a wrong password", zkwire.Hello{Timeout: h.Timeout, Session: h.Session})
+	s.mustBeExpired(0, "an unknown id", zkwire.Hello{Timeout: h.Timeout, Session: h.Session ^ 2, Password: h.Password})
+	s.mustBeExpired(0, "a zxid of the future", zkwire.Hello{Timeout: h.Timeout, Session: h.Session, Password: h.Password, Zxid: h.Zxid + 1000})
+	if got := c.children("/"); !slices.Equal(got, []string{"mine", "zookeeper"}) {
+		t.Fatalf("the root has %q", got)
+	}
+	c.expect(zkwire.OK, zkwire.Request{Op: zkwire.OpClose})
+	s.mustBeExpired(2, "a closed session", h)
+	if got := s.resumeAt(2, idle).children("/"); !slices.Equal(got, []string{"zookeeper"}) {
+		t.Fatalf("after the close the root has %q", got)
+	}
+}
+
+// ephemeralAt opens a session with a short timeout and an ephemeral node, which another client watches. It returns when the
+// node was requested. On a busy machine such a session may be lost before that.
+func (s *stage) ephemeralAt(member int, timeout time.Duration, path string, watcher client) (c client, requested time.Time) {
+	s.Helper()
+	s.awaitThat("a short session has a node", func() bool {
+		c, requested = s.open(member, timeout), time.Now()
+		r, err := c.Do(create(path, "", zkwire.Ephemeral))
+		watcher.children("/")
+		watcher.Events = nil
+		return err == nil && r.Code == zkwire.OK && must(watcher.Do(zkwire.Request{Op: zkwire.OpGet, Path: path, Watch: true})).Code == zkwire.OK
+	})
+	return c, requested
+}
+
+// Goal: a silent session lasts for its whole timeout, and then its node goes and its connection is closed. The test logs how late that is.
+func TestSession_EndsAfterItsTimeout(t *testing.T) {
+	const timeout = 4 * time.Second
+	s := productStage(t, cluster.Options{Nodes: 3})
+	watcher := s.livelyAt(0)
+	c, requested := s.ephemeralAt(1, timeout, "/silent", watcher)
+	e, lasted := watcher.event(), time.Since(requested)
+	if t.Logf("the session has ended after %v", lasted); e != (zktest.Event{Kind: zkwire.Deleted, Path: "/silent"}) || lasted < timeout {
+		t.Fatalf("got %v after %v", e, lasted)
+	}
+	c.awaitHangUp()
+	s.mustBeExpired(1, "a silent client", c.Hello)
+}
+
+// Goal: a client that only pings, as seldom as Java does, adds nothing to the log, and gets an event without waiting for its next ping.
+// Method: the event comes when the last renewal is too old to let it pass. A busy machine may spoil an attempt.
+func TestSession_IdleOneWritesNothingAndGetsEvents(t *testing.T) {
+	const timeout = 3 * time.Second
+	s := productStage(t, cluster.Options{Nodes: 3})
+	leader := s.startAll()
+	writer := s.livelyAt(leader)
+	writer.expect(zkwire.OK, create("/n", "", 0))
+	s.awaitThat("an idle session writes nothing, and gets its event", func() bool {
+		c := s.open((leader+1)%3, timeout)
+		defer c.Close()
+		_, _ = c.Do(watch("/n")) // if this fails, so do the pings
+		before := s.statusOf(leader).LastIndex
+		for range 3 {
+			time.Sleep(timeout / 3)
+			if _, err := c.Do(pingRequest); err != nil {
+				return false
+			}
+		}
+		time.Sleep(timeout * 3 / 10)
+		written := s.statusOf(leader).LastIndex - before
+		writer.expect(zkwire.OK, set("/n", "new"))
+		_, err := c.Await(zkwire.EventXid)
+		_, _ = c.Do(zkwire.Request{Op: zkwire.OpClose}) // so that it does not expire during the next attempt
+		t.Logf("%d entries; the event: %v", written, err)
+		return written == 0 && err == nil
+	})
+}
+
+// Goal: a member without a majority falls silent so early that its client gives up before the session ends, and closes the connection.
+// Method: cut it off while the client pings, and compare the last answer with the event that another member reports.
+func TestSession_MemberWithoutMajorityFallsSilent(t *testing.T) {
+	const timeout = 2 * time.Second
+	s := productStage(t, cluster.Options{Nodes: 3})
+	leader := s.startAll()
+	cut := (leader + 1) % 3
+	watcher := s.livelyAt(leader)
+	c, answered := s.ephemeralAt(cut, timeout, "/master", watcher)
+	closing := s.open(cut, timeout)
+	s.Split([]int{cut})
+	_, _ = closing.Send(zkwire.Request{Op: zkwire.OpClose}) // it may have expired
+	var pinging sync.WaitGroup
+	pinging.Go(func() {
+		for range time.Tick(20 * time.Millisecond) {
+			sent := time.Now()
+			if _, err := c.Do(pingRequest); err != nil {
+				return
+			}
+			answered = sent
+		}
+	})
+	e, ended := watcher.event(), time.Now()
+	pinging.Wait()
+	if e.Kind != zkwire.Deleted || ended.Sub(answered) < timeout*2/3 {
+		t.Fatalf("got %v, %v after the last answer", e, ended.Sub(answered))
+	}
+	c.awaitHangUp()
+	if codes := closing.awaitHangUp(); len(codes) > 0 {
+		t.Fatalf("a close is answered without a majority: %v", codes)
+	}
+	s.awaitThat("it says that it does not serve", func() bool {
+		return strings.Contains(fourLetters("tcp", s.ports[cut], "srvr"), "not currently serving")
+	})
+}
+
+// countUp sets a node to rising numbers, and reads each back, with many requests in flight, until the connection ends or stop is
+// set. The node's version counts the sets, so it equals the number unless there is a hole.
+func countUp(c client, path string, rounds *atomic.Int64, stop *atomic.Bool) (dropped bool, wrong error) {
+	const batch = 50
+	r, err := c.Do(get(path))
+	if err != nil {
+		return true, nil
+	}
+	data, n := r.Text(), int(r.Stat().Version)
+	if data != strconv.Itoa(n) {
+		return false, fmt.Errorf("%s has the number %s after %d sets", path, data, n)
+	}
+	for ; !stop.Load(); rounds.Add(1) {
+		var requests []zkwire.Request
+		for i := range batch {
+			if requests = append(requests, set(path, strconv.Itoa(n+1+i))); i%5 == 0 {
+				requests = append(requests, get(path))
+			}
+		}
+		last, _ := c.Send(requests...) // if this fails, so does Await
+		for i, q := range requests {
+			r, err := c.Await(last - int32(len(requests)-1-i))
+			if err != nil && strings.Contains(err.Error(), "instead") {
+				return false, err
+			} else if err != nil {
+				return true, nil
+			}
+			if q.Op == zkwire.OpSet {
+				n++
+			}
+			if r.Code != zkwire.OK || q.Op == zkwire.OpGet && r.Text() != strconv.Itoa(n) || int(r.Stat().Version) != n {
+				return false, fmt.Errorf("%s: operation %d after %d sets has a wrong reply, with the code %d", path, q.Op, n, r.Code)
+			}
+		}
+	}
+	return false, nil
+}
+
+// Goal: pipelined writes and reads are applied in order and without holes while leaders are killed, and only the killed
+// member's client loses its connection.
+func TestSession_PipelinesThroughKilledLeaders(t *testing.T) {
+	s := productStage(t, cluster.Options{Nodes: 3})
+	var clients [3]client
+	for i := range clients {
+		clients[i] = s.open(i, patient)
+		clients[i].expect(zkwire.OK, create("/"+strconv.Itoa(i), "0", 0))
+	}
+	for kill := range 4 { // the last round only checks what the one before has left
+		leader := s.startAll()
+		var rounds [3]atomic.Int64
+		var stop atomic.Bool
+		var all sync.WaitGroup
+		for i, c := range clients {
+			all.Go(func() {
+				if dropped, wrong := countUp(c, "/"+strconv.Itoa(i), &rounds[i], &stop); wrong != nil || dropped && i != leader {
+					t.Errorf("the client of n%d, while n%d is killed: dropped %v, %v", i+1, leader+1, dropped, wrong)
+				}
+			})
+		}
+		advance := func(members ...int) {
+			for _, i := range members {
+				from := rounds[i].Load()
+				s.awaitThat("the writes go on", func() bool { return rounds[i].Load() > from+1 || t.Failed() })
+			}
+		}
+		if advance(0, 1, 2); kill < 3 {
+			s.Kill(leader)
+			advance((leader+1)%3, (leader+2)%3)
+		}
+		stop.Store(true)
+		all.Wait()
+		s.startAll()
+		clients[leader] = s.resumeAt(leader, clients[leader])
+	}
+}
+
+// Goal: a container goes after its last child, but not before it has had one.
+func TestContainer_GoesWhenEmptied(t *testing.T) {
+	c := productStage(t, cluster.Options{Serve: []string{"--zookeeper-container-delay=50ms"}}).livelyAt(0)
+	c.expectAll(create("/unused", "", zkwire.Container), create("/used", "", zkwire.Container), create("/used/child", "", 0), watch("/used"), remove("/used/child"))
+	if e, left := c.event(), c.children("/"); e != (zktest.Event{Kind: zkwire.Deleted, Path: "/used"}) || !slices.Equal(left, []string{"unused", "zookeeper"}) {
+		t.Fatalf("got %v, and the root has %q", e, left)
+	}
+}
