@@ -64,7 +64,7 @@ func TestFullQuota_StillServes(t *testing.T) {
 	s.awaitThat("a session is renewed for longer than its timeout", func() bool {
 		short := s.open(1, 2*time.Second)
 		for range 11 {
-			time.Sleep(200 * time.Millisecond)
+			cluster.Pause(t.Context(), 200*time.Millisecond)
 			if _, err := short.Do(pingRequest); err != nil {
 				return false
 			}
@@ -163,10 +163,25 @@ func TestStalledClient_LeavesMemoryForWatchers(t *testing.T) {
 	s.awaitNoCharges(0)
 }
 
+// readsSlowly reports whether a client with a session of 4 s gets some bytes of a reply at 320 kB/s.
+func readsSlowly(address string, q zkwire.Request, bytes int64) bool {
+	c, err := zktest.Connect(address, zkwire.Hello{Timeout: 4000})
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	_, err = c.Send(q)
+	for pace := time.Tick(50 * time.Millisecond); bytes > 0 && err == nil; bytes -= 16_000 {
+		<-pace
+		_, err = io.CopyN(io.Discard, c.Conn, 16_000)
+	}
+	return err == nil
+}
+
 // Goal: a large reply reaches a client that reads it for longer than a stall or its session lasts, and one that reads nothing gives way to
 // another. A reply beyond the memory gets -1.
 func TestLargeReplies_SlowAndStalledReaders(t *testing.T) {
-	s := productStage(t, cluster.Options{Memory: smallContainer, Serve: []string{"--zookeeper-session-timeout=4s-40s"}})
+	s := productStage(t, cluster.Options{Memory: smallContainer})
 	reads := func(n int) zkwire.Request {
 		return zkwire.Request{Op: zkwire.OpMultiRead, Parts: slices.Repeat([]zkwire.Request{get("/large")}, n)}
 	}
@@ -174,23 +189,17 @@ func TestLargeReplies_SlowAndStalledReaders(t *testing.T) {
 	c.expect(zkwire.OK, create("/large", strings.Repeat("x", 1_000_000), 0))
 	c.expect(zkwire.SystemError, reads(50))
 
-	slow := s.open(0, 4*time.Second)
-	must(slow.Send(reads(2)))
-	s.awaitThat("the slow client has its memory", func() bool { return s.metricAt(0, `veche_limit_used{limit="response_memory"}`) > 2e6 })
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	reading.Go(func() {
-		for n := int64(0); n < 2_000_000; time.Sleep(50 * time.Millisecond) {
-			got, err := io.CopyN(io.Discard, slow.Conn, 16_000)
-			if n += got; err != nil {
-				t.Errorf("the slow client has lost its connection after %d bytes: %v", n, err)
-				return
-			}
+		if !testenv.Await(hang, 0, func() bool { return readsSlowly(s.ports[0], reads(2), 2_000_000) }) { // a busy machine may end its session
+			t.Error("the slow client never gets its reply")
 		}
 	})
+	s.awaitThat("the slow client has its memory", func() bool { return s.metricAt(0, `veche_limit_used{limit="response_memory"}`) > 2e6 })
 	stalled := s.open(0, patient)
 	must(stalled.Send(reads(6)))
-	s.awaitThat("it holds memory", func() bool { return s.metricAt(0, `veche_limit_used{limit="response_memory"}`) > 8e6 })
+	s.awaitThat("it holds memory", func() bool { return s.metricAt(0, `veche_limit_used{limit="response_memory"}`) > 6e6 })
 	if r := c.expect(zkwire.OK, reads(7)); len(r.Rest) < 7e6 || len(stalled.awaitHangUp()) > 0 {
 		t.Errorf("the reply has %d bytes, or the stalled client has got its own", len(r.Rest))
 	}

@@ -100,12 +100,12 @@ func TestSession_IdleOneWritesNothingAndGetsEvents(t *testing.T) {
 		_, _ = c.Do(watch("/n")) // if this fails, so do the pings
 		before := s.statusOf(leader).LastIndex
 		for range 3 {
-			time.Sleep(timeout / 3)
+			cluster.Pause(t.Context(), timeout/3)
 			if _, err := c.Do(pingRequest); err != nil {
 				return false
 			}
 		}
-		time.Sleep(timeout * 3 / 10)
+		cluster.Pause(t.Context(), timeout*3/10)
 		written := s.statusOf(leader).LastIndex - before
 		writer.expect(zkwire.OK, set("/n", "new"))
 		_, err := c.Await(zkwire.EventXid)

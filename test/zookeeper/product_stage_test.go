@@ -11,6 +11,8 @@ import (
 	"os/exec"
 	"path"
 	"regexp"
+	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -26,7 +28,7 @@ import (
 
 var pingRequest = zkwire.Request{Op: zkwire.OpPing}
 
-// productStage is newStage for a parallel test. It shows the ends of the logs after a failure.
+// productStage is newStage for a parallel test. Its servers have the race detector if the test has. It shows the ends of the logs after a failure.
 func productStage(t *testing.T, opts cluster.Options) *stage {
 	t.Helper()
 	s := plannedProductStage(t, opts)
@@ -37,6 +39,11 @@ func productStage(t *testing.T, opts cluster.Options) *stage {
 func plannedProductStage(t *testing.T, opts cluster.Options) *stage {
 	t.Helper()
 	t.Parallel()
+	if info, _ := debug.ReadBuildInfo(); slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		if opts.Program = testenv.Program(t, "veche-race", ".", "-race", "veche/cmd/veche"); opts.Memory != 0 { // the detector's memory fits no such container
+			opts.Memory, opts.Starter = 0, []string{"env", fmt.Sprint("GOMEMLIMIT=", opts.Memory/10*9)}
+		}
+	}
 	s := planStage(t, opts)
 	t.Cleanup(func() {
 		for i := range s.Nodes {
