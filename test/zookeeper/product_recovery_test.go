@@ -11,7 +11,9 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"veche/cluster"
 	"veche/internal/cli"
@@ -164,6 +166,21 @@ func TestExport_SaysThatItLeavesTheTreeOut(t *testing.T) {
 		if s.vecheSays(`(?s)1 keys.*leases +0\n`, "backup", file, "--check"); bytes.Contains(must(os.ReadFile(file)), []byte("protected data")) {
 			t.Errorf("%s has a node", file)
 		}
+	}
+}
+
+// Goal: a server that sends etcd's format to etcdctl, which it cannot warn, says in its log and its status that the tree is left out.
+func TestExport_WarnsWhenCalledAsEtcd(t *testing.T) {
+	etcd := filepath.Join(t.TempDir(), "etcd")
+	testenv.Check(t, os.Symlink(testenv.Veche(t), etcd))
+	s := plannedProductStage(t, cluster.Options{Founders: 1, Etcd: true, Program: etcd})
+	testenv.Check(t, s.StartAll())
+	s.livelyAt(0)
+	ctx := metadata.AppendToOutgoingContext(t.Context(), rpctypes.MetadataClientAPIVersionKey, "3.6")
+	must(must(pb.NewMaintenanceClient(s.etcdConn(0)).Snapshot(ctx, &pb.SnapshotRequest{})).Recv())
+	s.awaitThat("the log warns", func() bool { return strings.Contains(s.Cluster.Log(0), "leaves out ZooKeeper's nodes") })
+	if warnings := s.statusOf(0).Warnings; !strings.Contains(strings.Join(warnings, " "), "leaves out ZooKeeper's nodes") {
+		t.Errorf("the status warns of %q", warnings)
 	}
 }
 

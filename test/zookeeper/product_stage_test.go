@@ -39,7 +39,7 @@ func productStage(t *testing.T, opts cluster.Options) *stage {
 func plannedProductStage(t *testing.T, opts cluster.Options) *stage {
 	t.Helper()
 	t.Parallel()
-	if info, _ := debug.ReadBuildInfo(); slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+	if info, _ := debug.ReadBuildInfo(); opts.Program == "" && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		if opts.Program = testenv.Program(t, "veche-race", ".", "-race", "veche/cmd/veche"); opts.Memory != 0 { // the detector's memory fits no such container
 			opts.Memory, opts.Starter = 0, []string{"env", fmt.Sprint("GOMEMLIMIT=", opts.Memory/10*9)}
 		}

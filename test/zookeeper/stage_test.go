@@ -21,7 +21,7 @@ const (
 // TestMain runs more tests at once than there are cores, since they mostly wait.
 func TestMain(m *testing.M) {
 	testenv.Isolate()
-	testenv.Must(flag.Set("test.parallel", "4"))
+	testenv.Must(flag.Set("test.parallel", "8"))
 	m.Run()
 }
 
