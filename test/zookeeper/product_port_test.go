@@ -49,7 +49,7 @@ func TestPort_BadFramesAndRefusals(t *testing.T) {
 		c.expect(zkwire.AuthFailed, q)
 		c.awaitHangUp()
 	}
-	if n := strings.Count(s.Cluster.Log(0), "SASL"); n != 1 {
+	if n := strings.Count(s.Log(0), "SASL"); n != 1 {
 		t.Errorf("the log has %d lines on SASL", n)
 	}
 	if answer := fourLetters("tcp", s.ports[0], "GET / HTTP/1.0\r\n\r\n"); answer != "" {

@@ -142,7 +142,7 @@ func TestRecover_KeepsTheTreeAndEndsTheSessions(t *testing.T) {
 			}
 			testenv.Check(t, s.Start(0))
 			s.mustBeginAnew(sample, c).expect(zkwire.OK, get("/master"))
-			if how == "force" && !strings.Contains(s.Cluster.Log(0), "its nodes are kept; all sessions expire") {
+			if how == "force" && !strings.Contains(s.Log(0), "its nodes are kept; all sessions expire") {
 				t.Error("the log does not mention the tree")
 			}
 		})
@@ -173,12 +173,12 @@ func TestExport_SaysThatItLeavesTheTreeOut(t *testing.T) {
 func TestExport_WarnsWhenCalledAsEtcd(t *testing.T) {
 	etcd := filepath.Join(t.TempDir(), "etcd")
 	testenv.Check(t, os.Symlink(testenv.Veche(t), etcd))
-	s := plannedProductStage(t, cluster.Options{Founders: 1, Etcd: true, Program: etcd})
+	s := plannedProductStage(t, cluster.Options{Founders: 1, Etcd: true, Program: etcd, Serve: []string{"--log-level=warn"}})
 	testenv.Check(t, s.StartAll())
 	s.livelyAt(0)
 	ctx := metadata.AppendToOutgoingContext(t.Context(), rpctypes.MetadataClientAPIVersionKey, "3.6")
 	must(must(pb.NewMaintenanceClient(s.etcdConn(0)).Snapshot(ctx, &pb.SnapshotRequest{})).Recv())
-	s.awaitThat("the log warns", func() bool { return strings.Contains(s.Cluster.Log(0), "leaves out ZooKeeper's nodes") })
+	s.awaitThat("the log warns", func() bool { return strings.Contains(s.Log(0), "leaves out ZooKeeper's nodes") })
 	if warnings := s.statusOf(0).Warnings; !strings.Contains(strings.Join(warnings, " "), "leaves out ZooKeeper's nodes") {
 		t.Errorf("the status warns of %q", warnings)
 	}

@@ -47,7 +47,7 @@ func plannedProductStage(t *testing.T, opts cluster.Options) *stage {
 	s := planStage(t, opts)
 	t.Cleanup(func() {
 		for i := range s.Nodes {
-			if log := s.Cluster.Log(i); t.Failed() || strings.Contains(log, "panic") || strings.Contains(log, "DATA RACE") {
+			if log := s.Log(i); t.Failed() || strings.Contains(log, "panic") || strings.Contains(log, "DATA RACE") {
 				t.Errorf("the log of n%d ends with:\n%s", i+1, log[max(len(log)-6000, 0):])
 			}
 		}
@@ -62,7 +62,7 @@ func (s *stage) awaitThat(what string, done func() bool) {
 	}
 }
 
-func (s *stage) keyedContext() context.Context { return s.Cluster.Context(s.T.Context()) }
+func (s *stage) keyedContext() context.Context { return s.Context(s.T.Context()) }
 
 // statusOf returns what a member reports, once it answers.
 func (s *stage) statusOf(member int) (r *api.StatusReport) {
