@@ -25,14 +25,19 @@ func TestSession_Moves(t *testing.T) {
 	c.expect(zkwire.OK, create("/mine", "", zkwire.Ephemeral))
 	testenv.Check(t, c.Close())
 
-	old := s.resumeAt(1, c)
-	s.Signal(1, syscall.SIGSTOP)
-	must(old.Send(create("/late", "", 0)))
-	c = s.resumeAt(2, old)
-	s.Signal(1, syscall.SIGCONT)
-	if codes := old.awaitHangUp(); len(codes) > 0 {
-		t.Fatalf("the old connection is answered: %v", codes)
-	}
+	s.awaitThat("a write is late", func() bool {
+		old := s.resumeAt(1, c)
+		s.Signal(1, syscall.SIGSTOP)
+		must(old.Send(create("/late", "", 0)))
+		c = s.resumeAt(2, old)
+		late := must(c.Do(remove("/late"))).Code == zkwire.NoNode // a signal takes some time to stop all threads
+		s.Signal(1, syscall.SIGCONT)
+		if codes := old.awaitHangUp(); late && len(codes) > 0 {
+			t.Fatalf("the old connection is answered: %v", codes)
+		}
+		t.Logf("the write has come after the move: %v", late)
+		return late
+	})
 
 	s.Kill(2)
 	c = s.resumeAt(0, c)
