@@ -73,7 +73,7 @@ func newStage(t *testing.T, opts cluster.Options) *stage {
 func (s *stage) startAll() int {
 	s.Helper()
 	testenv.Check(s.T, s.StartAll())
-	_, leader, err := s.AwaitAll(s.Cluster.Context(s.T.Context()), "the start")
+	_, leader, err := s.AwaitAll(s.Context(s.T.Context()), "the start")
 	testenv.Check(s.T, err)
 	return leader
 }
