@@ -113,10 +113,10 @@ func (h *history) notice(n election.Notice) {
 	case election.Stopped:
 		h.story(n.Election).unsure = h.rules.Sure()-now() < election.Time(h.cfg.TTL/2)
 	case election.Stayed:
-		if s := h.story(n.Election); s.stayed != n.Token {
+		if s := h.story(n.Election); s.stayed != n.Token && len(s.queue) > 1 {
 			s.stayed = n.Token
 			log.Warn("not giving way to a preferred candidate, since this one has done so too often", "election", n.Election,
-				"within", time.Duration(election.YieldsPeriod))
+				"next", s.queue[1].Value, "priority", election.RankOf(s.queue[1].Key).Priority, "within", time.Duration(election.YieldsPeriod))
 		}
 	case election.Overdue:
 		log.Warn("the job has not ended in time; its term is invalid", "election", n.Election, "token", n.Token)
