@@ -35,6 +35,7 @@ func (z *zooKeeperSettings) flags(fs *pflag.FlagSet) {
 func (z *zooKeeperSettings) check() error {
 	_, hash, _ := strings.Cut(z.superDigest, ":")
 	switch sum, _ := base64.StdEncoding.DecodeString(hash); { // the length tells
+	case *z == zooKeeperSettings{}: // the configuration was not read from flags, and has no port
 	case z.timeout.Min < zkapi.TimeoutFloor || z.timeout.Max > zkapi.TimeoutCeiling:
 		return cli.Usagef("--zookeeper-session-timeout is %v; it must lie within %v-%v", &z.timeout, zkapi.TimeoutFloor, zkapi.TimeoutCeiling)
 	case z.superDigest != "" && len(sum) != sha1.Size:
