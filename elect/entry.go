@@ -9,7 +9,7 @@ import (
 // entry is the wish of one call of Lead or Join for a place in a queue. Steward.mu guards it.
 //
 // A steward has one place in each queue. So one entry of a name is in Steward.entries, and is known to the
-// steward. Later ones are in Steward.waiting until it gives way, which it does only after its job has returned.
+// steward. Later ones stay in Steward.waiting until that entry is removed, which happens only after its job has returned.
 type entry struct {
 	verb  string // campaign or join
 	name  string
@@ -43,7 +43,7 @@ func (e *entry) send(l *link) {
 	l.send(e.line()...)
 }
 
-// enter gives an entry the steward's place in its queue, or has it wait for that.
+// enter registers e with the steward. If another entry has the same name, e waits in s.waiting, unless it is refused.
 func (s *Steward) enter(ctx context.Context, e *entry) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -16,8 +16,8 @@ type Option func(*entry)
 // WithValue sets what observers of this queue see, in place of Config.Value.
 func WithValue(value string) Option { return func(e *entry) { e.value = []string{value} } }
 
-// WithPriority makes the master of Lead give way to a candidate with a higher priority. Its term then
-// ends like a lost one. n must not be negative. Without WithPriority and WithSpread, a master never gives way.
+// WithPriority makes the master of Lead yield to a candidate with a higher priority. Its term then
+// ends like a lost one. n must not be negative. Without WithPriority and WithSpread, a master never yields.
 func WithPriority(n int64) Option { return func(e *entry) { e.ranked, e.priority = true, n } }
 
 // WithSpread makes the master of Lead give way so that the candidates lead about equally many

@@ -8,7 +8,7 @@ import "slices"
 //  2. Less preferred candidates that wait before it see the knock, and queue again.
 //  3. Once it is second, it knocks again. The master sees that, and stops its own term.
 //
-// Nobody acts on a knock later, and nobody touches another's key. A knock that is lost or ignored
+// A steward never defers its reaction to a knock, and never writes another's key. A knock that is lost or ignored
 // therefore costs only time, and is repeated after ever longer pauses.
 
 // ground is why a candidate may knock.

@@ -22,7 +22,7 @@ const (
 	// ValueMax bounds the value of a candidate in bytes. Every other candidate holds a copy.
 	ValueMax = 64 << 10
 
-	// A master gives way at most YieldsMax times in one election within YieldsPeriod, and YieldsAlikeMax times for one
+	// A master yields at most YieldsMax times in one election within YieldsPeriod, and YieldsAlikeMax times for one
 	// priority. The first limit is higher, since each node that returns makes spread elections move.
 	YieldsMax, YieldsAlikeMax, YieldsPeriod = 20, 3, 600_000 * Millisecond
 	// knockPauseMax bounds the pause between knocks that have no effect.
