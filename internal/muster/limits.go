@@ -12,7 +12,9 @@ const (
 	silenceMin Time = 1000
 	// gatherTime is how long a new leader waits for spare candidates before it lets the cluster shrink.
 	gatherTime Time = 300
-	// patience is how long a new cluster, or a majority that has met again, may take to serve.
+	// successorMax is how long a voter that leaves keeps its vote while a successor catches up. Its process ends after twice that.
+	successorMax Time = 2000
+	// patience is how long a new cluster, a majority that has met again, or a new member may take to serve.
 	patience Time = 10_000
 	// restTime is how long a candidate whose member has failed does not run another one.
 	restTime Time = 10_000

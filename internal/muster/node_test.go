@@ -325,6 +325,38 @@ func TestNode_ReplacesAVoterThatAils(t *testing.T) {
 	}
 }
 
+// Goal: a guest that was added and removed without its knowledge can be chosen again. Method: show it only the later View.
+func TestNode_ARemovedGuestTakesANewBadge(t *testing.T) {
+	guest, config := nodeAt("d", 100), configOf(abc...)
+	guest.Ended(1, false)
+	used := guest.Card(1).Badge
+	config.Removed = []raft.NodeID{raft.NodeID(used)}
+	guest.Hear(2, leaderOf(7, config))
+	if c := guest.Card(2); c.Badge == used || !c.Guest {
+		t.Errorf("after the removal of %d, its Card is %+v", used, c)
+	}
+}
+
+// Goal: a voter that leaves loses its vote before its process ends, although its successor has not caught up and is not silent yet.
+// Method: a learner answers all the time. The one who leaves is the leader, or another voter.
+func TestNode_RemovesALeaverInTime(t *testing.T) {
+	for _, id := range []raft.NodeID{11, 31} {
+		leader, voter := leading(nil, 500, 400, 400), voterAt("a", 11)
+		map[raft.NodeID]*Node{11: voter, 31: leader}[id].Wants(Leave)
+		for _, now := range []Time{500, 499 + successorMax, 500 + successorMax} {
+			m := leading(leader, now, now, now).member
+			m.Config.Members, m.Config.Learners = append(m.Config.Members, raft.Member{ID: 41, PeerAddr: "d"}), []raft.NodeID{41}
+			m.Peers = append(m.Peers, raft.PeerStatus{ID: 41, LastContact: m.At})
+			leader.Observe(now, m)
+			leader.Asked(now, new(voter.Card(now)), 0)
+			got := leader.Upkeep(now)
+			if removed := len(got) == 1 && got[0].Kind == raft.ChangeRemove && got[0].Member.ID == id; removed != (now == 500+successorMax) {
+				t.Errorf("%d leaves since 500; at %d the leader does %v", id, now, got)
+			}
+		}
+	}
+}
+
 // Goal: no single candidate is a voter of every founding, and an unfit one is a voter only if it is needed.
 func TestNode_ChoosesFounders(t *testing.T) {
 	replies := []Reply{{Card: Card{Answer: Answer{Badge: 1}, Able: true, Ails: true}}}

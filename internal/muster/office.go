@@ -20,6 +20,7 @@ type Local struct {
 type office struct {
 	term      raft.Term // 0 unless it leads
 	since     Time
+	leaving   Time // since when it has wanted to leave, or 0
 	reports   map[Badge]*report
 	added     map[raft.NodeID]Time // when it first saw each member
 	unreached map[string]string    // why the latest Call to an address has failed
@@ -29,6 +30,7 @@ type office struct {
 type report struct {
 	Card
 	first, last Time
+	leaving     Time // when it first wanted to leave, or 0
 	reached     bool // a Call has found it at its address
 }
 
@@ -42,6 +44,9 @@ func (o *office) note(now Time, c *Card) {
 		o.reports[c.Badge] = r
 	}
 	wish := max(r.Wish, c.Wish) // Cards may overtake each other
+	if wish == Leave {
+		r.leaving = cmp.Or(r.leaving, now)
+	}
 	r.Card, r.last = Card{Answer: c.Answer, Name: c.Name, Addr: c.Addr, Age: c.Age, Joiner: c.Joiner, Able: c.Able, Guest: c.Guest, Ails: c.Ails, Settled: c.Settled, Wish: wish}, now
 }
 
@@ -96,6 +101,9 @@ func (n *Node) Observe(now Time, m Local) {
 	}
 	if n.office.term != m.Term {
 		n.office = office{term: m.Term, since: now, reports: map[Badge]*report{}, added: map[raft.NodeID]Time{}, unreached: map[string]string{}}
+	}
+	if n.wish == Leave {
+		n.office.leaving = cmp.Or(n.office.leaving, now)
 	}
 	maps.DeleteFunc(n.office.reports, func(_ Badge, r *report) bool { return now-r.last > contactMax })
 	maps.DeleteFunc(n.office.unreached, func(addr, _ string) bool { return !n.office.knows(now, addr) })
@@ -155,19 +163,23 @@ func (n *Node) sitters(now Time) (all []sitter) {
 	for _, p := range m.Peers {
 		if _, member := m.Config.Member(p.ID); member {
 			s := sitter{id: p.ID, votes: slices.Contains(m.Config.Voters, p.ID), caughtUp: p.CaughtUp}
-			s.silent = now-max(n.office.added[p.ID], n.answered(now, p)) > max(silenceMin, 2*millis(m.ElectionMax))
+			silence := now - max(n.office.added[p.ID], n.answered(now, p))
+			s.silent = silence > max(silenceMin, 2*millis(m.ElectionMax))
+			s.overdue = !s.votes && silence > patience
 			if r := n.office.reports[Badge(p.ID)]; r != nil {
-				s.wish = wishOf(r.Wish, r.Ails)
+				s.wish, s.overdue = wishOf(r.Wish, r.Ails), s.overdue || mustGo(now, r.leaving)
 			}
 			all = append(all, s)
 		}
 	}
-	all = append(all, sitter{id: m.Self, votes: true, wish: wishOf(n.wish, n.ailment != "")})
+	all = append(all, sitter{id: m.Self, votes: true, wish: wishOf(n.wish, n.ailment != ""), overdue: mustGo(now, n.office.leaving)})
 	if at := slices.IndexFunc(all, func(s sitter) bool { return s.votes && n.joiner(s.id) }); at >= 0 && listedWaits {
 		all[at].wish = max(all[at].wish, Retire) // only listed voters can begin again
 	}
 	return all
 }
+
+func mustGo(now, leaving Time) bool { return leaving != 0 && now-leaving >= successorMax }
 
 func wishOf(w Wish, ails bool) Wish {
 	if ails {

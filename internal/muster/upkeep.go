@@ -13,6 +13,7 @@ type sitter struct {
 	votes    bool
 	caughtUp bool // a learner that may be promoted
 	silent   bool
+	overdue  bool // a learner that has been silent for patience, or a voter that has wanted to leave for successorMax
 	wish     Wish
 }
 
@@ -26,9 +27,10 @@ func (s sitter) urgency() int {
 
 // upkeep returns the next change that brings a cluster to size voters which stay, or nil. A voter is replaced by
 // one change, once its successor has caught up as a learner. Only if mayShrink is it removed without a successor.
+// A silent learner may be dead or on a slow disk. So it stays while a voter is needed, and a further one is added.
 // Safety does not rest on this rule, since Raft makes every change safe.
 func upkeep(members []sitter, spares []raft.Member, size int, mayShrink bool) []raft.Change {
-	var voters, learners, useless []sitter
+	var voters, learners, late, useless []sitter
 	staying := 0
 	for _, s := range members {
 		switch {
@@ -36,12 +38,14 @@ func upkeep(members []sitter, spares []raft.Member, size int, mayShrink bool) []
 			voters, staying = append(voters, s), staying+rank(s.urgency() == 0)
 		case s.urgency() == 0:
 			learners = append(learners, s)
+		case s.wish == Stay && !s.overdue:
+			late = append(late, s)
 		default:
 			useless = append(useless, s)
 		}
 	}
 	slices.SortStableFunc(voters, func(a, b sitter) int { return cmp.Compare(b.urgency(), a.urgency()) })
-	if len(voters) == 1 && staying+len(learners)+len(spares) < 3 {
+	if len(voters) == 1 && staying+len(learners)+len(late)+len(spares) < 3 {
 		size = 1 // of two voters, the loss of either would be fatal
 	}
 	need := max(size-staying, 0)
@@ -49,6 +53,7 @@ func upkeep(members []sitter, spares []raft.Member, size int, mayShrink bool) []
 	ready = ready[:min(need, len(ready))]
 	surplus := voters[:max(0, len(voters)+len(ready)-size)]
 	leaves := slices.ContainsFunc(voters, func(s sitter) bool { return s.wish == Leave })
+	hurries := slices.ContainsFunc(voters, func(s sitter) bool { return s.overdue })
 
 	switch {
 	case len(useless) > 0:
@@ -61,9 +66,9 @@ func upkeep(members []sitter, spares []raft.Member, size int, mayShrink bool) []
 			add = append(add, raft.Change{Kind: raft.ChangeAddLearner, Member: m})
 		}
 		return add
-	case need == 0 && len(learners) > 0:
-		return changes(raft.ChangeRemove, learners)
-	case len(learners) > 0 || !mayShrink:
+	case need == 0 && len(learners)+len(late) > 0:
+		return changes(raft.ChangeRemove, append(learners, late...))
+	case len(learners) > 0 && !hurries || !mayShrink:
 		return nil
 	case leaves && len(voters) > 1, voters[0].silent && len(voters) > 3: // of three, a silent one does no harm, and may return
 		return changes(raft.ChangeRemove, voters[:1])

@@ -58,6 +58,10 @@ func (w *world) carefulDeploy() {
 		w.checkLasts("careful switch", func() { w.switchSets(false, w.checkReady) })
 	case kind == 3 || kind == 4:
 		w.checkLasts("drain", func() { w.replace(w.shuffled()[1:], false) })
+	case kind == 5:
+		w.slowStart = second + w.upTo(second)
+		w.checkLasts("slow disks", func() { w.roll(kill, surge, w.checkReady) })
+		w.slowStart = 0
 	default:
 		w.checkLasts(fmt.Sprintf("careful deploy (kill %v, surge %v)", kill, surge), func() { w.roll(kill, surge, w.checkReady) })
 	}

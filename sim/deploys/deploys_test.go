@@ -19,7 +19,7 @@ var (
 // situations are what the runs must contain.
 var situations = []string{
 	"careful deploy (kill false, surge false)", "careful deploy (kill false, surge true)", "careful deploy (kill true, surge false)",
-	"careful deploy (kill true, surge true)", "careful scaling", "careful switch", "drain", "outage", "displaced",
+	"careful deploy (kill true, surge true)", "careful scaling", "careful switch", "drain", "slow disks", "outage", "displaced",
 	"rash deploy", "rash scaling", "rash switch", "some replaced", "all replaced", "address reused",
 	"partition", "one-way partition", "newcomers cut off", "only newcomers reach all", "noise", "card repeated", "process paused",
 	"resolver failed", "DNS failed", "ghost", "member failed", "opener failed", "disk broken",

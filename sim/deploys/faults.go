@@ -30,6 +30,7 @@ type weather struct {
 	lateUntil  Time   // faults, or the messages that they have delayed, have ended by then
 	ghost      bool   // DNS lists a dead address, before all others
 	clearUntil Time   // no fault begins before
+	slowStart  Time   // for how long a new member hears nothing, since its disk is slow
 	spell      int    // counts the changes of climate
 }
 

@@ -84,7 +84,11 @@ func startMember(c *candidate) *member {
 	if m.group, err = m.loop.Add(replica.GroupConfig{Raft: cfg, NoDigests: true}, restored, nil, m, raft.Time(c.now())); c.w.failed(err) {
 		return nil
 	}
-	c.w.members[d.seat.ID] = m
+	if c.w.slowStart == 0 {
+		c.w.members[d.seat.ID] = m
+	} else {
+		m.after(c.w.slowStart, func() { c.w.members[d.seat.ID] = m })
+	}
 	m.soon()
 	m.after(0, m.open)
 	return m
