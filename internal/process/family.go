@@ -37,6 +37,7 @@ type Start struct {
 	Files     []*os.File
 	Session   bool   // it leads a session of its own, and otherwise a process group
 	Spare     bool   // Kill and Sweep leave it and its descendants alone
+	Wakes     bool   // the kernel continues it when this process dies, in case it is stopped
 	Cgroup    string // a directory that is created for it; empty for none
 }
 
@@ -65,6 +66,9 @@ func (f *Family) Start(s Start) (*Child, error) {
 	attr := &syscall.ProcAttr{Env: s.Env, Sys: &syscall.SysProcAttr{Setsid: s.Session, Setpgid: !s.Session}}
 	for _, file := range s.Files {
 		attr.Files = append(attr.Files, file.Fd())
+	}
+	if s.Wakes {
+		wakeAtDeath(attr.Sys)
 	}
 	if s.Cgroup != "" {
 		started, err := intoCgroup(s.Cgroup, attr.Sys)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -17,6 +18,9 @@ func becomeSubreaper() error {
 	}
 	return os.NewSyscallError("prctl", unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0))
 }
+
+// wakeAtDeath has a child continued when its parent dies. The end of the thread that has started it does so too, which is harmless.
+func wakeAtDeath(attr *syscall.SysProcAttr) { attr.Pdeathsig = syscall.SIGCONT }
 
 // procIsOurs reports whether the ids in /proc are those of this PID namespace.
 func procIsOurs() bool {

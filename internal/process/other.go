@@ -29,6 +29,8 @@ func cgroupFor(Mark) string { return "" }
 
 func intoCgroup(string, *syscall.SysProcAttr) (func(), error) { return nil, errors.ErrUnsupported }
 
+func wakeAtDeath(*syscall.SysProcAttr) {}
+
 func killCgroup(string) bool { return false }
 
 func removeCgroup(string) {}

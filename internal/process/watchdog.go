@@ -127,7 +127,7 @@ func (f *Family) startWatchdog(e Enclosure, shell bool) (*Child, *os.File, error
 	s := Start{
 		Path: "/bin/sh", Args: []string{"sh", "-c", watchdogScript, "watchdog"},
 		Env:   []string{"ENCLOSURE=" + e.String(), "CGROUP=" + e.Cgroup, "SWEEP=" + SweepArg},
-		Files: []*os.File{r, null, null, program}, Session: true, Spare: true,
+		Files: []*os.File{r, null, null, program}, Session: true, Spare: true, Wakes: true,
 	}
 	if !shell {
 		s.Path, s.Args = program.Name(), []string{"sweeper", SweepArg}

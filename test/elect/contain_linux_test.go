@@ -81,10 +81,10 @@ func TestContain_NoWorkerRunsBesideTheSuccessor(t *testing.T) {
 	for name, fault := range map[string]func(*stage, victims){
 		"every veche killed": func(s *stage, v victims) { killAtOnce(s.veches(v.front)...) },
 		"both stopped":       func(_ *stage, v victims) { signalAll(syscall.SIGSTOP, v.front, v.steward) },
-		"every veche stopped": func(s *stage, v victims) {
-			all := s.veches(v.front)
+		"all stopped": func(s *stage, v victims) {
+			all := append(s.veches(v.front), v.watchdog)
 			signalAll(syscall.SIGSTOP, all...)
-			s.Cleanup(func() { signalAll(syscall.SIGCONT, all...) }) // the sweeper then ends
+			s.Cleanup(func() { signalAll(syscall.SIGCONT, all...) })
 		},
 		"front killed":      func(_ *stage, v victims) { killAtOnce(v.front) },
 		"all but the front": func(_ *stage, v victims) { killAtOnce(v.steward, v.watchdog) },
@@ -119,7 +119,7 @@ func TestContain_NoWorkerRunsBesideTheSuccessor(t *testing.T) {
 }
 
 // Goal: without a cgroup, the workers of a stopped steward are killed although no program can be started
-// in time. Method: kill the first sweeper, so that it is replaced; then stop the shell that would start the program.
+// in time. Method: kill the first sweeper, so that it is replaced; then stop every veche, and kill the shell that would start the program.
 func TestContain_TheSweeperIsReady(t *testing.T) {
 	s := newStage(t, cluster.Options{})
 	w := testenv.NewWorkers(t, s.dir)
@@ -130,8 +130,9 @@ func TestContain_TheSweeperIsReady(t *testing.T) {
 	killAtOnce(first)
 	s.awaitGone(first)
 	watchdog, sweeper := awaitChild(steward, "watchdog"), awaitChild(steward, "sweeper")
-	defer killAtOnce(watchdog)
-	signalAll(syscall.SIGSTOP, watchdog, a.Process.Pid, steward)
+	defer killAtOnce(sweeper)
+	signalAll(syscall.SIGSTOP, a.Process.Pid, steward, sweeper)
+	killAtOnce(watchdog)
 	s.succeed(w)
 	s.awaitGone(sweeper)
 }
