@@ -63,14 +63,22 @@ func TestElect_NeverTwoMasters(t *testing.T) {
 	worlds.Wait()
 }
 
-// judgeRanks requires that masters have given way, and judges the side elections.
+// judgeRanks makes a master give way, and judges the side elections. The faults before need not have done so,
+// since each of them can end a term within its grace.
 func (w *world) judgeRanks() {
-	w.await("a master has given way", func() bool {
+	gaveWay := func() bool {
 		return slices.ContainsFunc(w.candidates, func(s *site) bool {
 			logged, _ := os.ReadFile(s.logs)
 			return strings.Contains(string(logged), "it gave way")
 		})
-	})
+	}
+	if w.priorities {
+		w.await("a master gives way, or is the preferred one", func() bool { return gaveWay() || w.latest.candidate == len(w.candidates)-1 })
+	}
+	if !gaveWay() {
+		w.suffer("kill all") // it returns with a higher priority, or with fewer terms
+	}
+	w.await("a master has given way", gaveWay)
 	if !w.spread {
 		return
 	}
