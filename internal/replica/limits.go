@@ -141,7 +141,9 @@ const (
 	roomChangeEvery = 100 * raft.Millisecond
 	roomRepeatEvery = raft.Second
 	roomSilentAfter = 3 * raft.Second
-	// It also looks whenever its log has grown by roomLookBytes.
+	// A silent member gets a report after roomProbeEvery. That is well above the transport's pause between two connections.
+	roomProbeEvery = 2 * raft.Second
+	// A group also looks whenever its log has grown by roomLookBytes.
 	roomLookBytes = 1 << 20
 	// refeedAfter is how long a paused member may free garbage before it is offered a snapshot.
 	refeedAfter = 2 * raft.Second

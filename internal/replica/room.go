@@ -220,16 +220,26 @@ func (g *Group) readsRoom(m raft.Member, now raft.Time) bool {
 	return m.Level >= raft.LevelRoom || g.room.out && h.boot != 0 && now-h.heardAt <= raft.Time(roomSilentAfter)
 }
 
-// sendRoom sends a report to the members that can read it: soon if it has changed, and else now and then.
+// due reports whether a member is to get a report: soon if it has changed, and else now and then.
+// A silent member may have gone back to a release that closes a connection at each report, and drops
+// the heartbeats beside it. It needs a connection without one, to tell the leader its level.
+func (h *reporter) due(own raft.Room, now raft.Time) bool {
+	every := roomRepeatEvery
+	switch {
+	case now-h.heardAt > raft.Time(roomSilentAfter):
+		every = roomProbeEvery
+	case own.DiskNow < h.sent.DiskNow/2:
+		every = 0
+	case h.sent != own:
+		every = roomChangeEvery
+	}
+	return h.sentAt == 0 || now-h.sentAt >= raft.Time(every)
+}
+
+// sendRoom sends a report to the members that can read it.
 func (g *Group) sendRoom(config *raft.Configuration, own raft.Room, now raft.Time, out *Effects) {
 	for _, m := range config.Members {
-		h, every := g.room.heard[m.ID], roomRepeatEvery
-		if own.DiskNow < h.sent.DiskNow/2 {
-			every = 0
-		} else if h.sent != own {
-			every = roomChangeEvery
-		}
-		if m.ID != g.self && g.cfg.Raft.Level >= raft.LevelRoom && g.readsRoom(m, now) && (h.sentAt == 0 || now-h.sentAt >= raft.Time(every)) {
+		if h := g.room.heard[m.ID]; m.ID != g.self && g.cfg.Raft.Level >= raft.LevelRoom && g.readsRoom(m, now) && h.due(own, now) {
 			h.sent, h.sentAt = own, now
 			g.room.heard[m.ID] = h
 			g.send(m.ID, raft.Message{Kind: raft.KindRoom, Room: new(own)}, out)

@@ -29,6 +29,37 @@ func TestRolling_ThereAndBackWithValuesOnDisk(t *testing.T) {
 	fromEach(t, "a98f0ad", func(t *testing.T, released string) { thereAndBack(t, released, 4, "--values-in-memory=1") })
 }
 
+// Goal: a member that goes back hears the leader, although it closes its connections at each report on room.
+// Method: it is behind the log, so that no entries reach it, and heartbeats are rarer than those reports.
+func TestRolling_BackWithRareHeartbeats(t *testing.T) {
+	fromEach(t, "a98f0ad", func(t *testing.T, released string) {
+		s := start(t, current, "--heartbeat=400ms", "--election-timeout=1500ms-2s", "--snapshot-bytes=1MiB", "--max-log-bytes=8MiB")
+		s.awaitRecorded(0, current)
+		s.must(s.Stop(0))
+		client, last := s.client(s.Endpoints()[1:]...), s.report(1).LastIndex
+		var writer sync.WaitGroup
+		defer writer.Wait()
+		writing, stop := context.WithCancel(s.ctx)
+		defer stop()
+		writer.Go(func() {
+			for k := 0; writing.Err() == nil; k++ {
+				_, _ = client.Put(writing, fmt.Sprint("k", k), strings.Repeat("v", 8<<10)) // the logs are cut only if these succeed
+				<-time.After(10 * time.Millisecond)
+			}
+		})
+		s.await("the others cut their logs", func() bool { return min(s.report(1).Cut, s.report(2).Cut) > last+10 })
+		s.launch(0, released)
+		back := s.report(1).LastIndex
+		s.await("n1 knows its leader", func() bool {
+			if missed := s.report(1).LastIndex - back; missed > 3000 {
+				t.Fatalf("n1 has not heard of a leader during %d writes", missed)
+			}
+			return s.report(0).Leader.ID != 0
+		})
+		s.awaitRecorded(0, released)
+	})
+}
+
 // thereAndBack rolls servers with flags, under which their data must keep a format.
 func thereAndBack(t *testing.T, released string, format int, flags ...string) {
 	s := start(t, released, append(flags, "--snapshot-bytes", "1MiB", "--max-log-bytes", "8MiB")...)
