@@ -189,6 +189,17 @@ func (c *Conn) CommonName() (name string, ok bool) {
 	return c.ConnectionState().PeerCertificates[0].Subject.CommonName, true
 }
 
+// ClientCertificate returns the certificate of a client, or nil unless the handshake has verified one.
+func (c *Conn) ClientCertificate() *x509.Certificate {
+	if f := c.keys.files; f != nil && !f.Verifies() || !c.accepted() || !c.done.Load() {
+		return nil
+	}
+	if chain := c.ConnectionState().PeerCertificates; len(chain) > 0 {
+		return chain[0]
+	}
+	return nil
+}
+
 // OfferedHTTP1 reports whether the client has offered HTTP/1.1 in a completed handshake, which
 // clients of gRPC do not.
 func (c *Conn) OfferedHTTP1() bool { return c.done.Load() && c.http1 }

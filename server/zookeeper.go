@@ -9,16 +9,27 @@ import (
 	"veche/internal/monitor"
 	"veche/internal/service"
 	"veche/internal/zkapi"
+	"veche/internal/zkauth"
+	"veche/internal/zkwire"
+	"veche/internal/znode"
 )
 
 // ZooKeeper configures the port for ZooKeeper's clients.
 type ZooKeeper struct {
 	// Listener is the port; nil disables it. It needs a Node from FromHost. The server closes it.
+	// With Config.Keys it speaks TLS, as the client port does.
 	Listener net.Listener
 	// TimeoutMin and TimeoutMax limit the session timeouts that are granted; 0 selects 2 s and 40 s.
 	TimeoutMin, TimeoutMax time.Duration
 	// SuperDigest, unless it is empty, is the digest identity NAME:HASH that passes every ACL.
 	SuperDigest string
+	// SuperUsers of SASL, and the owner of a certificate with SuperSubject, unless that is empty, pass every ACL too.
+	SuperUsers   []string
+	SuperSubject string
+	// Users has the passwords for SASL DIGEST-MD5, by name.
+	Users map[string]string
+	// RequireAuth serves only clients that have a certificate, a login by SASL, or the password of SuperDigest.
+	RequireAuth bool
 	// ReapEvery is for how long a container stays at least after its last child has gone; 0 selects a minute.
 	ReapEvery time.Duration
 }
@@ -34,13 +45,25 @@ func (s *Server) connectZooKeeper(panics *service.Panics) error {
 	case z.TimeoutMin != 0 && z.TimeoutMin < zkapi.TimeoutFloor, z.TimeoutMax < 0, z.TimeoutMax > zkapi.TimeoutCeiling, z.ReapEvery < 0:
 		return errors.New("a time for ZooKeeper is out of range")
 	}
-	s.zooKeeperMux = listen.NewMux(z.Listener, s.slots, listen.HandshakeMax)
-	s.zooKeeperMux.Raw = true
+	s.zooKeeperMux = listen.NewMux(s.cfg.Keys.ListenClients(z.Listener), s.slots, listen.HandshakeMax)
+	s.zooKeeperMux.Raw, s.zooKeeperMux.Roles = true, z.RequireAuth
 	s.zooKeeper = zkapi.New(zkapi.Config{
-		Settings: zkapi.Settings{TimeoutMin: z.TimeoutMin, TimeoutMax: z.TimeoutMax, SuperDigest: z.SuperDigest, ReapEvery: z.ReapEvery},
+		Settings: zkapi.Settings{TimeoutMin: z.TimeoutMin, TimeoutMax: z.TimeoutMax, Logins: z.logins(), ReapEvery: z.ReapEvery},
 		Service:  s.service, Memory: s.memory, Panics: panics, Running: s.running, Log: s.cfg.Log, Version: s.cfg.Version,
 	})
 	return nil
+}
+
+func (z *ZooKeeper) logins() zkauth.Rules {
+	rules := zkauth.Rules{Required: z.RequireAuth, Users: z.Users}
+	for scheme, ids := range map[string][]string{znode.SchemeDigest: {z.SuperDigest}, znode.SchemeSASL: z.SuperUsers, znode.SchemeX509: {z.SuperSubject}} {
+		for _, id := range ids {
+			if id != "" { // a certificate may have an empty subject
+				rules.Supers = append(rules.Supers, zkwire.Identity{Scheme: scheme, ID: id})
+			}
+		}
+	}
+	return rules
 }
 
 // zooKeeperPort returns nil without the port.

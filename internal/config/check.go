@@ -26,7 +26,7 @@ func (c *Config) check() error {
 	if c.EtcdHistory && c.Space.Mode == "revision" && !c.Given["auto-compaction-retention"] {
 		c.Space.Retention = "0" // the hour of earlier releases is no number of revisions
 	}
-	return errors.Join(keys, c.checkNames(), c.checkSecret(), c.checkAddresses(), c.checkTimes(), c.checkSizes(), c.checkReads(), c.CheckLogs(), c.Space.check(), c.Users.check(), c.ZooKeeper.check())
+	return errors.Join(keys, c.checkNames(), c.checkSecret(), c.checkAddresses(), c.checkTimes(), c.checkSizes(), c.checkReads(), c.CheckLogs(), c.Space.check(), c.Users.check(), c.ZooKeeper.check(), c.checkZooKeeperLogins())
 }
 
 func (c *Config) checkAddresses() error {

@@ -152,9 +152,9 @@ type Port struct {
 func (c *Config) Ports() (all []Port, err error) {
 	for _, a := range []struct{ flag, address string }{
 		{"listen-client", c.ListenClient}, {"listen-client-http-urls", c.ListenMore}, {"listen-peer", c.ListenPeer}, {"listen-http", c.ListenHTTP},
-		{listenZooKeeper, c.ZooKeeper.listen},
+		{listenZooKeeper, c.ZooKeeper.listen}, {listenZooKeeperTLS, c.ZooKeeper.listenTLS},
 	} {
-		if c.closed(a.flag) || a.address == "" && (a.flag == "listen-http" || a.flag == "listen-client-http-urls" || a.flag == listenZooKeeper) {
+		if c.closed(a.flag) || a.address == "" && (a.flag == "listen-http" || a.flag == "listen-client-http-urls" || strings.HasPrefix(a.flag, listenZooKeeper)) {
 			continue
 		}
 		urls, e := endpoint.Parse(a.address)
@@ -162,7 +162,7 @@ func (c *Config) Ports() (all []Port, err error) {
 			err = errors.Join(err, cli.Usagef("--%s is %q: %v", a.flag, a.address, e))
 		}
 		for _, u := range urls {
-			all = append(all, Port{a.flag, u.WithScheme(c.OwnKeys() && a.flag != listenZooKeeper), "--" + a.flag + " " + u.String()})
+			all = append(all, Port{a.flag, u.WithScheme(c.OwnKeys() && a.flag != listenZooKeeper || a.flag == listenZooKeeperTLS), "--" + a.flag + " " + u.String()})
 		}
 	}
 	return all, err
@@ -187,7 +187,7 @@ func (c *Config) checkListen() error {
 func (c *Config) checkReach(p Port) error {
 	var problem, advice string
 	switch {
-	case p.Flag == listenZooKeeper:
+	case p.Flag == listenZooKeeper, p.Flag == listenZooKeeperTLS:
 		return c.checkZooKeeperReach(p)
 	case p.Flag == "listen-peer" && c.OwnKeys() && !p.IsTLS():
 		return cli.Usagef("%s has no TLS, and with --tls members must show their certificates: use https:// or unixs://", p.Text)

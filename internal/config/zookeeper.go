@@ -3,18 +3,24 @@ package config
 import (
 	"crypto/sha1" //nolint:gosec // only its size
 	"encoding/base64"
+	"errors"
+	"io"
 	"net"
+	"os"
+	"runtime"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"veche/internal/cli"
+	"veche/internal/jaas"
 	"veche/internal/zkapi"
+	"veche/internal/znode"
 	"veche/server"
 )
 
-const listenZooKeeper = "listen-zookeeper"
+const listenZooKeeper, listenZooKeeperTLS = "listen-zookeeper", "listen-zookeeper-tls"
 
 // zooKeeperSettings are those of the port for ZooKeeper's clients.
 type zooKeeperSettings struct {
@@ -22,13 +28,23 @@ type zooKeeperSettings struct {
 	timeout     cli.TimeRange
 	superDigest string
 	reapEvery   time.Duration
+
+	listenTLS, jaas          string
+	superUsers, superSubject string
+	requireAuth              bool
+	users                    *jaas.File // nil without the file
 }
 
 func (z *zooKeeperSettings) flags(fs *pflag.FlagSet) {
 	z.timeout = cli.TimeRange{Min: zkapi.DefaultTimeoutMin, Max: zkapi.DefaultTimeoutMax}
 	fs.StringVar(&z.listen, listenZooKeeper, "", "addresses for ZooKeeper's clients, as host:port, comma-separated; they have no TLS")
+	fs.StringVar(&z.listenTLS, listenZooKeeperTLS, "", "more such addresses, with TLS and the keys of the client port")
 	fs.Var(&z.timeout, "zookeeper-session-timeout", "range of the session timeouts that are granted; at least 500ms")
 	fs.StringVar(&z.superDigest, "zookeeper-super-digest", "", "digest identity that passes every ACL, as NAME:HASH")
+	fs.StringVar(&z.superUsers, "zookeeper-super-sasl", "", "users of --zookeeper-jaas that pass every ACL, comma-separated")
+	fs.StringVar(&z.superSubject, "zookeeper-super-x509", "", "subject of the certificate that passes every ACL, like CN=admin,O=prod")
+	fs.StringVar(&z.jaas, "zookeeper-jaas", "", "JAAS file whose section Server has the users for SASL DIGEST-MD5")
+	fs.BoolVar(&z.requireAuth, "zookeeper-require-auth", false, "serve only clients with a certificate, a login by SASL, or the super digest")
 	fs.DurationVar(&z.reapEvery, "zookeeper-container-delay", time.Minute, "for how long a container node stays at least after its last child has gone")
 }
 
@@ -48,16 +64,79 @@ func (z *zooKeeperSettings) check() error {
 
 // For returns the settings as a server takes them, with its listener, which may be nil.
 func (z *zooKeeperSettings) For(l net.Listener) server.ZooKeeper {
-	return server.ZooKeeper{Listener: l, TimeoutMin: z.timeout.Min, TimeoutMax: z.timeout.Max, SuperDigest: z.superDigest, ReapEvery: z.reapEvery}
+	all := server.ZooKeeper{
+		Listener: l, TimeoutMin: z.timeout.Min, TimeoutMax: z.timeout.Max, ReapEvery: z.reapEvery,
+		SuperDigest: z.superDigest, SuperUsers: cli.SplitList(z.superUsers), SuperSubject: z.superSubject, RequireAuth: z.requireAuth,
+	}
+	if z.users != nil {
+		all.Users = z.users.Users
+	}
+	return all
 }
 
-// checkZooKeeperReach is checkReach for a port that no certificate protects.
+// checkZooKeeperReach is checkReach for ZooKeeper's ports. TLS alone keeps nobody out there, since roles and etcd's users do not apply.
 func (c *Config) checkZooKeeperReach(p Port) error {
+	secured := p.Flag == listenZooKeeperTLS
 	switch {
-	case p.IsTLS():
-		return cli.Usagef("%s asks for TLS, which is not offered to ZooKeeper's clients: write host:port", p.Text)
-	case IsLocal(p.String()), c.Insecure:
+	case p.IsTLS() && !secured:
+		return cli.Usagef("%s asks for TLS: name that address with --%s", p.Text, listenZooKeeperTLS)
+	case !p.IsTLS() && secured:
+		return cli.Usagef("%s asks for no TLS: write host:port or unixs://PATH, or name that address with --%s", p.Text, listenZooKeeper)
+	case secured && !c.OwnKeys() && !c.ClientTLS.HasKeys():
+		return c.noKeys(p.Text, &c.ClientTLS)
+	case IsLocal(p.String()), c.Insecure, secured && (c.ZooKeeper.requireAuth || c.ClientTLS.Files.Verifies()):
+		return nil
+	case secured:
+		return cli.Usagef("%s can be reached from beyond this machine and serves clients without a certificate: pass --zookeeper-require-auth, or listen on 127.0.0.1", p.Text)
+	case c.OwnKeys(): // which excludes the opt-out
+		return cli.Usagef("%s can be reached from beyond this machine and has no TLS: use --%s, or listen on 127.0.0.1", p.Text, listenZooKeeperTLS)
+	}
+	return cli.Usagef("%s can be reached from beyond this machine and has no TLS: use --%s, listen on 127.0.0.1, or pass --insecure-i-understand if the network is yours alone", p.Text, listenZooKeeperTLS)
+}
+
+// checkZooKeeperLogins reads the users, and refuses settings that name somebody who cannot log in.
+func (c *Config) checkZooKeeperLogins() error {
+	z := &c.ZooKeeper
+	if err := c.readJAAS(); err != nil {
+		return cli.Usagef("--zookeeper-jaas %s: %v", z.jaas, err)
+	}
+	for _, name := range cli.SplitList(z.superUsers) {
+		if z.users == nil || z.users.Users[name] == "" {
+			return cli.Usagef("--zookeeper-super-sasl has %q, who is no user of --zookeeper-jaas", name)
+		}
+	}
+	if !znode.IsSubject(z.superSubject) {
+		return cli.Usagef("--zookeeper-super-x509 is %q; it must be a subject like CN=admin,O=prod", z.superSubject)
+	}
+	certifies := z.listenTLS != "" && (c.OwnKeys() || c.ClientTLS.Files.Verifies())
+	if z.requireAuth && z.listen+z.listenTLS != "" && !certifies && z.users == nil && z.superDigest == "" {
+		return cli.Usagef("--zookeeper-require-auth would refuse every client: name users with --zookeeper-jaas, or take certificates at --%s, with --tls or --trusted-ca-file", listenZooKeeperTLS)
+	}
+	return nil
+}
+
+func (c *Config) readJAAS() error {
+	z := &c.ZooKeeper
+	if z.jaas == "" {
 		return nil
 	}
-	return cli.Usagef("%s can be reached from beyond this machine and has no TLS: listen on 127.0.0.1, or pass --insecure-i-understand if the network is yours alone", p.Text)
+	f, err := os.Open(z.jaas)
+	if err != nil {
+		return errors.Unwrap(err) // without the path
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, jaas.FileBytesMax+1))
+	if err != nil {
+		return errors.Unwrap(err)
+	}
+	if z.users, err = jaas.Parse(text); err != nil {
+		return err
+	}
+	for _, note := range z.users.Notes {
+		c.warn("--zookeeper-jaas: "+note, "file", z.jaas)
+	}
+	if info, err := f.Stat(); err == nil && runtime.GOOS != "windows" && info.Mode().Perm()&0o007 != 0 {
+		c.warn("every user of this machine can read the passwords of --zookeeper-jaas; use chmod o= on it", "file", z.jaas)
+	}
+	return nil
 }

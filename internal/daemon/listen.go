@@ -38,7 +38,7 @@ func (c *setup) listen(open *closers, before *predecessor) (l listeners, err err
 		if err != nil {
 			return l, err
 		}
-		flag := strings.TrimSuffix(p.Flag, "-http-urls")
+		flag := strings.TrimSuffix(strings.TrimSuffix(p.Flag, "-http-urls"), "-tls") // these add to another port
 		for _, opened := range listening {
 			open.add(opened)
 			ports[flag] = append(ports[flag], endpoint.Port{Listener: socket.WrapListener(opened), Plain: !p.IsTLS()})

@@ -7,6 +7,7 @@ import (
 
 	"veche/host"
 	"veche/internal/listen"
+	"veche/internal/zkauth"
 	"veche/internal/zkconn"
 	"veche/internal/zkwire"
 	"veche/internal/znode"
@@ -18,6 +19,7 @@ type conn struct {
 	*Front
 	socket *listen.Conn
 	client zkconn.Client
+	login  zkauth.Login
 	in     input
 	out    output
 
@@ -72,7 +74,12 @@ func (c *conn) handle(requests []zkwire.Request) bool {
 			n = min(n, 1)
 		}
 		var err error
-		if n == 0 {
+		if reply, more := c.screen(&requests[0]); reply != nil { // it would treat the other writes alike
+			if c.queue(reply, false); !more {
+				return false
+			}
+			n = 1
+		} else if n == 0 {
 			n, err = 1, c.answer(&requests[0])
 		} else {
 			err = c.write(requests[:n])
@@ -130,19 +137,12 @@ var errClosing = errors.New("the connection is being closed")
 
 // answer queues the reply to a request that is no write.
 func (c *conn) answer(q *zkwire.Request) error {
-	switch q.Op {
-	case zkwire.OpAuth, zkwire.OpSASL:
-		if !c.login(q) {
-			c.refuse(q, zkwire.AuthFailed)
-			return errClosing
-		}
-	case zkwire.OpSync:
+	if q.Op == zkwire.OpSync {
 		ctx, cancel := c.patience(c.out.gate.Timeout)
 		defer cancel()
 		if err := c.cfg.Service.Read(ctx, false, func(*store.Store) error { return nil }); err != nil {
 			return err
 		}
-	default:
 	}
 	w := zkwire.Writer{Bytes: c.reply, Limit: freeBytes / 2}
 	err := c.read(q, &w)

@@ -11,6 +11,7 @@
 //	input.go     reading frames
 //	output.go    sending replies and events through the gate
 //	renewer.go   renewing the sessions of all connections
-//	identity.go  logins
+//	identity.go  logins, and what is refused without one
+//	lobby.go     a new client that must log in before it gets a session
 //	words.go     the four-letter commands
 package zkapi

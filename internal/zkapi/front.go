@@ -13,6 +13,7 @@ import (
 	"veche/host"
 	"veche/internal/listen"
 	"veche/internal/service"
+	"veche/internal/zkauth"
 	"veche/internal/zkconn"
 	"veche/internal/znode"
 	"veche/store"
@@ -22,8 +23,8 @@ import (
 type Settings struct {
 	// TimeoutMin and TimeoutMax limit the session timeouts that are granted; 0 selects the default.
 	TimeoutMin, TimeoutMax time.Duration
-	// SuperDigest, unless it is empty, is the digest identity NAME:HASH that passes every ACL.
-	SuperDigest string
+	// Logins say who can log in, and who must.
+	Logins zkauth.Rules
 	// ReapEvery replaces a minute as the time for which an emptied container stays. Tests use it.
 	ReapEvery time.Duration
 }

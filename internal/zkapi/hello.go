@@ -23,37 +23,40 @@ func (c *conn) greet() bool {
 		c.sayLast([]byte(c.answerWord(word)))
 	}
 	hello, wellFormed := zkwire.ParseHello(record)
-	if !ok || !wellFormed {
-		return false
-	}
-	if !c.socket.Admit(false) {
-		c.cfg.Memory.Refusals.Add(listen.LimitConnections, c.socket.From.Addr)
+	if !ok || !wellFormed || !c.identify() {
 		return false
 	}
 	timeout := min(max(time.Duration(hello.Timeout)*time.Millisecond, c.cfg.TimeoutMin), c.cfg.TimeoutMax)
+	command := commandFor(&hello, timeout)
+	var w zkwire.Writer
+	if command.Verb != znode.Open || !c.login.Due() {
+		w.Hello(hello, false)
+	} else if w.Bytes, ok = c.awaitLogin(hello, timeout); !ok {
+		return false
+	}
 	ctx, cancel := c.patience(zkconn.Time(timeout))
 	defer cancel()
 	c.out.init(zkconn.NewGate(zkconn.Time(timeout), c.now()))
-	err := c.attach(ctx, &hello, timeout)
-	var w zkwire.Writer
+	err := c.attach(ctx, command)
 	switch {
-	case errors.Is(err, store.ErrSessionGone):
+	case errors.Is(err, store.ErrSessionGone) && command.Verb == znode.Attach:
+		w.Bytes = nil
 		w.Hello(zkwire.Hello{Password: make([]byte, zkwire.PasswordBytes), HasReadOnly: hello.HasReadOnly}, false)
 		c.sayLast(w.Bytes)
+	case errors.Is(err, errNoSlot):
+		c.cfg.Memory.Refusals.Add(listen.LimitConnections, c.socket.From.Addr)
 	case err != nil: // the client tries another member
 		c.explain(c.socket.From.Addr, err)
 	default:
-		c.client.Outlet, c.client.Who = c, addressOf(c.socket.From.Addr)
-		w.Hello(hello, false)
+		c.client.Outlet, c.client.Who = c, c.login.Who
 		c.queue(w.Bytes, false)
 		c.cfg.Service.View(func(s *store.Store) { ok = c.hub.Add(s.Tree(), &c.client) })
 	}
 	return ok && err == nil
 }
 
-// attach opens or resumes a session, and turns the client's hello into the answer. The command is applied on this
-// member after all that the client can have seen elsewhere.
-func (c *conn) attach(ctx context.Context, hello *zkwire.Hello, timeout time.Duration) error {
+// commandFor returns the command that opens or resumes a session, and turns the client's hello into the answer.
+func commandFor(hello *zkwire.Hello, timeout time.Duration) *znode.Command {
 	command := &znode.Command{Verb: znode.Attach, Timeout: timeout.Milliseconds(), Zxid: hello.Zxid}
 	if hello.Session == 0 {
 		random := make([]byte, 8+zkwire.PasswordBytes)
@@ -61,6 +64,13 @@ func (c *conn) attach(ctx context.Context, hello *zkwire.Hello, timeout time.Dur
 		command.Verb, hello.Session, hello.Password = znode.Open, int64(binary.BigEndian.Uint64(random)>>1|1), random[8:]
 	}
 	command.Session, command.Hash, hello.Timeout = hello.Session, sha256.Sum256(hello.Password), int32(command.Timeout)
+	return command
+}
+
+var errNoSlot = errors.New("there are too many connections")
+
+// attach opens or resumes a session. The command is applied on this member after all that the client can have seen elsewhere.
+func (c *conn) attach(ctx context.Context, command *znode.Command) error {
 	if command.Verb == znode.Attach { // so that a client learns of its loss also while nothing can be written
 		if err := c.cfg.Service.Read(ctx, false, func(s *store.Store) error {
 			if !s.Tree().Resumes(command) {
@@ -71,13 +81,16 @@ func (c *conn) attach(ctx context.Context, hello *zkwire.Hello, timeout time.Dur
 			return err
 		}
 	}
+	if !c.socket.Admit(false) { // only now, so that a made-up session gets a stranger no slot
+		return errNoSlot
+	}
 	outcome, err := c.cfg.Service.ChangeTree(ctx, command)
 	if (errors.Is(err, store.ErrNoSpace) || errors.Is(err, host.ErrLogFull)) && command.Verb == znode.Open && c.takeSpare() {
 		command.Spare = true
 		outcome, err = c.cfg.Service.ChangeTree(ctx, command)
 	}
 	if err == nil {
-		c.client.Holder = znode.Holder{Session: hello.Session, Attachment: outcome.Session.Attachment}
+		c.client.Holder = znode.Holder{Session: command.Session, Attachment: outcome.Session.Attachment}
 	}
 	return err
 }

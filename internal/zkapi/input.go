@@ -40,6 +40,27 @@ func (in *input) first() (record []byte, word string, ok bool) {
 	return nil, "", false
 }
 
+// small reads a request without more memory. Of one that is too large for that, it returns enough to refuse it.
+func (in *input) small() (q zkwire.Request, ok bool) {
+	in.buf, in.used = in.buf[:copy(in.buf, in.buf[in.used:])], 0
+	for {
+		switch n := zkwire.FrameLength(in.buf); {
+		case n > 0 && n <= len(in.buf):
+			in.used = n
+			return zkwire.Parse(in.buf[4:n])
+		case n > 0 && len(in.buf) == cap(in.buf):
+			r := zkwire.Reader{Rest: in.buf[4:]}
+			if q.Xid, q.Op = r.Int(), zkwire.Op(r.Int()); q.Op != zkwire.OpSASL {
+				q.Op = zkwire.OpUnserved
+			}
+			q.Data = r.Rest[4:5] // the first byte of a token tells its mechanism
+			return q, true
+		case n < 0 || !in.fill(0):
+			return q, false
+		}
+	}
+}
+
 // fill reads what has arrived. While others wait for memory it stops at the end of the frame, so that a large buffer becomes empty
 // and is given up. Otherwise a client that never pauses would keep it for ever.
 func (in *input) fill(frame int) bool {

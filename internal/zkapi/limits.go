@@ -9,8 +9,6 @@ const (
 
 	// helloBytesMax limits the first frame, which comes before any memory is charged.
 	helloBytesMax = 1 << 10
-	// IdentityBytesMax limits the identities of a connection. Each of its writes carries them through the log.
-	IdentityBytesMax = 16 << 10
 
 	// idleBytes is the size of the buffers that a connection keeps, and burstBytes that of its input while that fills them.
 	idleBytes, burstBytes = 4 << 10, 128 << 10

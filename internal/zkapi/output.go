@@ -1,6 +1,7 @@
 package zkapi
 
 import (
+	"encoding/binary"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -9,11 +10,13 @@ import (
 	"veche/internal/zkconn"
 	"veche/internal/zkwire"
 	"veche/internal/znode"
+	"veche/secure"
 )
 
 // output is the replies and events of a connection, and the gate through which they leave.
 type output struct {
 	sending sync.Mutex    // held by the goroutine that writes to the socket
+	inFrame int           // what remains of the frame that it writes with TLS
 	opened  chan struct{} // receives a value when the gate may have opened, or a renewal may be due
 	closing atomic.Bool   // a command that closes the session is under way, or applied
 
@@ -109,7 +112,7 @@ func (c *conn) flush() bool {
 	o.mu.Unlock()
 	for rest := bytes; len(rest) > 0 && c.awaitGate(); {
 		began := time.Now()
-		n, err := c.socket.Write(rest[:min(len(rest), listen.Piece)])
+		n, err := c.socket.Write(c.piece(rest))
 		if rest = rest[n:]; err != nil {
 			c.close()
 		} else if len(rest) > 0 || time.Since(began) > time.Duration(o.gate.Timeout/10) { // its pings are not read meanwhile
@@ -123,6 +126,20 @@ func (c *conn) flush() bool {
 		c.cfg.Memory.Watchers.Free(events)
 	}
 	return c.socket.Open.Err() == nil
+}
+
+// piece returns the bytes of the next write. With TLS they are of one frame: kazoo reads a frame when its socket is readable, and so would
+// miss a second one in the same record. The caller holds sending.
+func (c *conn) piece(rest []byte) []byte {
+	n := min(len(rest), listen.Piece)
+	if _, secured := c.socket.Conn.(*secure.Conn); secured {
+		if c.out.inFrame == 0 {
+			c.out.inFrame = 4 + int(binary.BigEndian.Uint32(rest))
+		}
+		n = min(n, c.out.inFrame)
+		c.out.inFrame -= n
+	}
+	return rest[:n]
 }
 
 // awaitGate returns true when bytes may leave, and false when the connection is closed.

@@ -94,11 +94,11 @@ func (h *Hub) Counts() (clients, watches int) {
 	return len(h.clients), h.count
 }
 
-// Identify gives a client a further identity.
-func (h *Hub) Identify(c *Client, id zkwire.Identity) {
+// Identify gives a client its identities.
+func (h *Hub) Identify(c *Client, who []zkwire.Identity) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	c.Who = append(c.Who, id)
+	c.Who = who
 }
 
 // set replaces a client's watches of a path, and reports whether there was memory for that. The caller holds mu.

@@ -38,16 +38,20 @@ func newMember() *member {
 }
 
 func (m *member) do(q zkwire.Request) zkwire.Code {
+	return zkwire.Code((&zkwire.Reader{Rest: m.reply(q)[16:]}).Int())
+}
+
+func (m *member) reply(q zkwire.Request) []byte {
 	var w zkwire.Writer
 	if q.Op.Writes() {
-		m.tree.Write(&znode.Command{Holder: m.client.Holder, Requests: []zkwire.Request{q}}, true)
+		m.tree.Write(&znode.Command{Holder: m.client.Holder, Who: m.client.Who, Requests: []zkwire.Request{q}}, true)
 		o := m.tree.TakeOutcome()
 		m.Applied(o)
 		w.Bytes = o.Replies
 	} else {
 		m.Answer(m.tree, &m.client, &q, &w)
 	}
-	return zkwire.Code((&zkwire.Reader{Rest: w.Bytes[16:]}).Int())
+	return w.Bytes
 }
 
 func (m *member) create(path string, perms zkwire.Perms) {

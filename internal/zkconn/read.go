@@ -76,7 +76,7 @@ func (h *Hub) read(t *znode.Tree, c *Client, q *zkwire.Request, w *zkwire.Writer
 		return readNode(t, c, q, w)
 	case zkwire.OpMultiRead:
 		return readParts(t, c, q, w)
-	case zkwire.OpPing, zkwire.OpAuth:
+	case zkwire.OpPing:
 	case zkwire.OpSync:
 		w.Text(q.Path)
 	case zkwire.OpEphemerals:

@@ -55,7 +55,12 @@ func Connect(address string, hello zkwire.Hello) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{Conn: conn, in: bufio.NewReader(conn)}
+	return Greet(conn, hello)
+}
+
+// Greet is Connect for a connection that is open. It closes that after an error.
+func Greet(conn net.Conn, hello zkwire.Hello) (c *Client, err error) {
+	c = &Client{Conn: conn, in: bufio.NewReader(conn)}
 	if hello.Password == nil {
 		hello.Password = make([]byte, zkwire.PasswordBytes)
 	}
@@ -89,7 +94,7 @@ func (c *Client) record() ([]byte, error) {
 }
 
 // The xids that the protocol prescribes.
-var fixedXids = map[zkwire.Op]int32{zkwire.OpPing: -2, zkwire.OpAuth: -4, zkwire.OpSetWatches: -8, zkwire.OpSetWatches2: -8}
+var fixedXids = map[zkwire.Op]int32{zkwire.OpPing: -2, zkwire.OpAuth: zkwire.AuthXid, zkwire.OpSetWatches: -8, zkwire.OpSetWatches2: -8}
 
 // Send sends requests by one write, and returns the xid of the last.
 func (c *Client) Send(requests ...zkwire.Request) (xid int32, err error) {

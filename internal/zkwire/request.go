@@ -54,7 +54,9 @@ func (q *Request) parseBody(r *Reader) {
 		if q.Known = (&KnownWatches{Zxid: r.Long(), Data: r.Texts(), Absent: r.Texts(), Children: r.Texts()}); q.Op == OpSetWatches2 {
 			q.Known.Persistent, q.Known.Recursive = r.Texts(), r.Texts()
 		}
-	case OpPing, OpClose, OpWhoAmI, OpSASL:
+	case OpSASL:
+		q.Data = r.Buffer()
+	case OpPing, OpClose, OpWhoAmI:
 	default:
 		q.Op = OpUnserved
 	}
@@ -115,6 +117,8 @@ func (w *Writer) body(q *Request) {
 	case OpAuth:
 		w.Int(q.Number)
 		w.Text(q.Path)
+		w.Buffer(q.Data)
+	case OpSASL:
 		w.Buffer(q.Data)
 	case OpMulti, OpMultiRead:
 		for i := range q.Parts {

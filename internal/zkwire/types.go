@@ -74,6 +74,7 @@ const (
 	InvalidACL              Code = -114
 	AuthFailed              Code = -115
 	NoWatcher               Code = -121
+	AuthRequired            Code = -124 // SessionClosedRequireAuth
 )
 
 // The flags of a create. Container is a value, and the higher ones are for nodes with a TTL.

@@ -151,8 +151,8 @@ func (w *Writer) EndParts() {
 	w.Int(-1)
 }
 
-// EventXid is the xid of an event.
-const EventXid = -1
+// EventXid is the xid of an event, and AuthXid that of an OpAuth.
+const EventXid, AuthXid = -1, -4
 
 // Event appends the frame of an event.
 func (w *Writer) Event(zxid int64, e Event, path string) {

@@ -11,6 +11,7 @@ import (
 // The schemes of identities. Super passes every ACL, and is in none.
 const (
 	SchemeIP, SchemeDigest, SchemeSuper = "ip", "digest", "super"
+	SchemeSASL, SchemeX509              = "sasl", "x509"
 	schemeCaller                        = "auth"
 )
 
@@ -49,10 +50,18 @@ func (a ACL) Allows(who []zkwire.Identity, perms zkwire.Perms) bool {
 	})
 }
 
+// saslSuper is the user whom every entry of the scheme sasl includes, as in ZooKeeper.
+const saslSuper = "super"
+
 // means reports whether the identity in an ACL includes that of a client.
 func means(granted, id zkwire.Identity) bool {
-	if granted.Scheme != SchemeIP || id.Scheme != SchemeIP {
-		return granted == id
+	switch {
+	case granted.Scheme != id.Scheme:
+		return false
+	case id.Scheme == SchemeSASL && id.ID == saslSuper:
+		return true
+	case id.Scheme != SchemeIP:
+		return granted.ID == id.ID
 	}
 	first, bits, _ := network(granted.ID)
 	address, _, ok := network(id.ID)
@@ -108,10 +117,45 @@ func resolveACL(list []zkwire.ACL, who []zkwire.Identity) (ACL, zkwire.Code) {
 func grantees(id zkwire.Identity, who []zkwire.Identity) []zkwire.Identity {
 	switch _, _, isNetwork := network(id.ID); {
 	case id.Scheme == schemeCaller:
-		return slices.DeleteFunc(slices.Clone(who), func(own zkwire.Identity) bool { return own.Scheme != SchemeDigest })
-	case id == anyone, id.Scheme == SchemeIP && isNetwork,
+		return slices.DeleteFunc(slices.Clone(who), func(own zkwire.Identity) bool { return own.Scheme == SchemeIP || own.Scheme == SchemeSuper })
+	case id == anyone, id.Scheme == SchemeIP && isNetwork, id.Scheme == SchemeSASL && isPrincipal(id.ID), id.Scheme == SchemeX509 && IsSubject(id.ID),
 		id.Scheme == SchemeDigest && strings.Count(strings.TrimRight(id.ID, ":"), ":") == 1:
 		return []zkwire.Identity{id}
 	}
 	return nil
+}
+
+// isPrincipal reports whether a name has no realm, or has the form NAME[/HOST]@REALM.
+func isPrincipal(text string) bool {
+	name, realm, hasRealm := strings.Cut(text, "@")
+	return !hasRealm || strings.Count(name, "/") <= 1 && !strings.ContainsAny(realm, "/@")
+}
+
+// subjectKeywords are the names of attributes that Java reads.
+var subjectKeywords = strings.Fields("CN C L S ST O OU T IP STREET DC DNQUALIFIER DNQ SURNAME GIVENNAME INITIALS GENERATION EMAIL EMAILADDRESS UID SERIALNUMBER")
+
+// IsSubject reports whether a text has the form of a certificate's subject, KEYWORD=VALUE with separators. Unlike Java, it does not look into the values.
+func IsSubject(text string) bool {
+	start, quoted := 0, false
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			quoted = !quoted
+		case !quoted && (c == ',' || c == ';' || c == '+'):
+			if !isAttribute(text[start:i]) {
+				return false
+			}
+			start = i + 1
+		}
+	}
+	return text == "" || !quoted && isAttribute(text[start:])
+}
+
+func isAttribute(text string) bool {
+	keyword, _, found := strings.Cut(text, "=")
+	keyword = strings.ToUpper(strings.Trim(keyword, " \n"))
+	number := strings.TrimPrefix(keyword, "OID.")
+	return found && (slices.Contains(subjectKeywords, keyword) || strings.Contains(number, ".") && strings.Trim(number, "0123456789.") == "")
 }

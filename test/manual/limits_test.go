@@ -21,6 +21,7 @@ import (
 	"veche/internal/service"
 	"veche/internal/watch"
 	"veche/internal/zkapi"
+	"veche/internal/zkauth"
 	"veche/internal/zkconn"
 	"veche/internal/zkwire"
 	"veche/server"
@@ -192,7 +193,7 @@ func otherLimits(t *testing.T) [][4]string {
 		{"Events kept for `/events`", strconv.Itoa(monitor.JournalRing), "an event `gap`", ""},
 		{"Timeout of a ZooKeeper session", fmt.Sprintf("%v to %v", zkapi.DefaultTimeoutMin, zkapi.DefaultTimeoutMax), "the nearest one is granted", "`--zookeeper-session-timeout`"},
 		{"Reply to a ZooKeeper client", size(zkconn.AnswerMax) + ", or `response_size` if that is less", "the code -1", ""},
-		{"Identities of a ZooKeeper connection", size(zkapi.IdentityBytesMax) + " in all", "the code -115 and a closed connection", ""},
+		{"Identities of a ZooKeeper connection", size(zkauth.IdentityBytesMax) + " in all", "the code -115 and a closed connection", ""},
 		{"New ZooKeeper sessions while the store is full", fmt.Sprintf("%d within the longest timeout", declared(t, "internal/zkapi", "spareSessions")), "a closed connection", ""},
 	}
 }

@@ -143,7 +143,7 @@ func TestTidy_ImportsAsArchitectureListsThem(t *testing.T) {
 }
 
 // pureRooms have no clock, disk, net, lock or goroutine of their own.
-var pureRooms = []string{"raft", "store", "sim", "internal/replica", "internal/capacity", "internal/refound", "internal/lineage", "internal/regroup", "internal/muster", "internal/election", "internal/trust", "internal/lapse", "internal/btree", "internal/zkwire", "internal/znode", "internal/zkconn", "wal"}
+var pureRooms = []string{"raft", "store", "sim", "internal/replica", "internal/capacity", "internal/refound", "internal/lineage", "internal/regroup", "internal/muster", "internal/election", "internal/trust", "internal/lapse", "internal/btree", "internal/zkwire", "internal/znode", "internal/zkconn", "internal/zkauth", "wal"}
 
 // machineFiles of the pure rooms meet the machine; their build tag keeps them
 // out of the browser.

@@ -15,6 +15,7 @@ import (
 	"veche/internal/api"
 	"veche/internal/testenv"
 	"veche/internal/zkapi"
+	"veche/internal/zkauth"
 	"veche/internal/zkwire"
 )
 
@@ -44,7 +45,7 @@ func TestPort_BadFramesAndRefusals(t *testing.T) {
 	for _, q := range []zkwire.Request{{Op: reconfig}, {Op: createTTL}, {Op: 999}, create("/ttl", "", flagTTL), create("/zookeeper/quota/q", "", 0)} {
 		bystander.expect(zkwire.Unimplemented, q)
 	}
-	for _, q := range []zkwire.Request{{Op: zkwire.OpSASL}, {Op: zkwire.OpSASL}, {Op: zkwire.OpAuth, Path: "kerberos"}, {Op: zkwire.OpAuth, Path: "digest", Data: make([]byte, zkapi.IdentityBytesMax)}} {
+	for _, q := range []zkwire.Request{{Op: zkwire.OpSASL}, {Op: zkwire.OpSASL}, {Op: zkwire.OpAuth, Path: "kerberos"}, {Op: zkwire.OpAuth, Path: "digest", Data: make([]byte, zkauth.IdentityBytesMax)}} {
 		c := s.open(0, patient)
 		c.expect(zkwire.AuthFailed, q)
 		c.awaitHangUp()
