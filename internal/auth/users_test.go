@@ -189,6 +189,24 @@ func TestAdmit_BesideRoles(t *testing.T) {
 	}
 }
 
+// Goal: a backup passes the ACLs of ZooKeeper's nodes, so only an operator gets one once there is a tree.
+func TestAdmit_ABackupOfTheTree(t *testing.T) {
+	g, hasTree := NewGate(&secure.Keys{}, "", slog.New(slog.DiscardHandler)), false
+	g.ServeUsers(UsersConfig{Cluster: withoutUsers{newCluster(t)}, HasTree: func() bool { return hasTree }, BcryptCost: bcrypt.MinCost})
+	backup := func(role secure.Role) error {
+		_, err := g.Admit(t.Context(), &Caller{Identity: secure.Identity{Role: role}}, "/etcdserverpb.Maintenance/Snapshot", nil)
+		return err
+	}
+	before := backup(secure.Reader)
+	if hasTree = true; before != nil || backup(secure.Writer) != errTree || backup(secure.Operator) != nil {
+		t.Errorf("a reader before: %v; a writer: %v; an operator: %v", before, backup(secure.Writer), backup(secure.Operator))
+	}
+}
+
+type withoutUsers struct{ *fakeCluster }
+
+func (withoutUsers) CurrentAuth(context.Context) (*store.Auth, error) { return new(store.Auth), nil }
+
 // Goal: a simple token works on a member that is behind, after restarts, and while it is used. It ends
 // after its time, and with its signer's member.
 func TestSimpleToken_Lifetime(t *testing.T) {

@@ -102,7 +102,7 @@ func TestParse_Refuses(t *testing.T) {
 }
 
 // Goal: no file crashes or hangs the reader, and the users of one that is read can be written and read again.
-func FuzzParse(f *testing.F) {
+func FuzzJAAS(f *testing.F) {
 	f.Add(sample)
 	f.Add("A{b optional c='\\101';}/**/Server{d required user_e=f}//")
 	f.Fuzz(func(t *testing.T, text string) {

@@ -124,7 +124,7 @@ func nameOf(sets ...attributeSET) []byte {
 	return der
 }
 
-// Goal: subjects are printed as by Java. TestJava_ReadsAlike in test/zookeeper compares random ones with Java itself.
+// Goal: subjects are printed as by Java. TestJava_Logins in test/zookeeper compares random ones with Java itself.
 func TestSubject_AsInJava(t *testing.T) {
 	organization, email := asn1.ObjectIdentifier{2, 5, 4, 10}, asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 9, 1}
 	ann := text(commonName, asn1.TagPrintableString, "ann")

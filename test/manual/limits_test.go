@@ -15,6 +15,7 @@ import (
 	"veche/internal/capacity"
 	"veche/internal/cli"
 	"veche/internal/etcdapi"
+	"veche/internal/jaas"
 	"veche/internal/listen"
 	"veche/internal/memory"
 	"veche/internal/monitor"
@@ -194,6 +195,8 @@ func otherLimits(t *testing.T) [][4]string {
 		{"Timeout of a ZooKeeper session", fmt.Sprintf("%v to %v", zkapi.DefaultTimeoutMin, zkapi.DefaultTimeoutMax), "the nearest one is granted", "`--zookeeper-session-timeout`"},
 		{"Reply to a ZooKeeper client", size(zkconn.AnswerMax) + ", or `response_size` if that is less", "the code -1", ""},
 		{"Identities of a ZooKeeper connection", size(zkauth.IdentityBytesMax) + " in all", "the code -115 and a closed connection", ""},
+		{"Login of a ZooKeeper client, if one is required", fmt.Sprintf("its session's timeout, and %v at most", listen.HandshakeMax), "a closed connection", ""},
+		{"JAAS file", size(jaas.FileBytesMax), "the server does not start", ""},
 		{"New ZooKeeper sessions while the store is full", fmt.Sprintf("%d within the longest timeout", declared(t, "internal/zkapi", "spareSessions")), "a closed connection", ""},
 	}
 }

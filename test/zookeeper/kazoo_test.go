@@ -22,40 +22,34 @@ var allOfKazoo = flag.Bool("all-of-kazoo", false, "run all of kazoo's tests, whi
 const (
 	kazooTests = "/usr/lib/python3/dist-packages/kazoo/tests"
 	// The numbers of tests in kazoo 2.8, and in kazooSample.
-	kazooCount, kazooSampleCount = 479, 151
+	kazooCount, kazooSampleCount = 479, 157
 )
 
 // kazooSample selects tests that do not sleep.
 var kazooSample = []string{
-	"test_barrier.py", "test_client.py", "test_counter.py", "test_election.py", "test_lease.py", "test_party.py", "test_queue.py",
+	"test_barrier.py", "test_client.py", "test_counter.py", "test_election.py", "test_lease.py", "test_party.py", "test_queue.py", "test_sasl.py",
 	"-k", "not test_update_host_list and not test_listener_only_called_on_real_state_change",
 }
 
 // kazooExceptions has each test that does not pass, with its outcome and the reason.
 var kazooExceptions = map[string]struct{ outcome, reason string }{
-	"test_client.py::TestReconfig::test_add_remove_observer":                   {"failed", "reconfig is refused"},
-	"test_client.py::TestReconfig::test_bad_input":                             {"failed", "reconfig is refused as unimplemented, not for its arguments"},
-	"test_client.py::TestReconfig::test_no_super_auth":                         {"failed", "reconfig is refused as unimplemented, not for lack of rights"},
-	"test_connection.py::TestReadOnlyMode::test_read_only":                     {"failed", "there is no read-only mode"},
-	"test_sasl.py::TestLegacySASLDigestAuthentication::test_connect_sasl_auth": {"failed", "SASL is refused"},
-	"test_sasl.py::TestSASLDigestAuthentication::test_connect_sasl_auth":       {"failed", "SASL is refused"},
-	"test_sasl.py::TestSASLGSSAPIAuthentication::test_connect_gssapi_auth":     {"skipped", "it needs Kerberos, also with ZooKeeper"},
-	"test_sasl.py::TestSASLGSSAPIAuthentication::test_invalid_gssapi_auth":     {"skipped", "it needs Kerberos, also with ZooKeeper"},
-	"test_build.py::TestBuildEnvironment::test_zookeeper_version":              {"skipped", "it runs only in kazoo's own CI"},
+	"test_client.py::TestReconfig::test_add_remove_observer":               {"failed", "reconfig is refused"},
+	"test_client.py::TestReconfig::test_bad_input":                         {"failed", "reconfig is refused as unimplemented, not for its arguments"},
+	"test_client.py::TestReconfig::test_no_super_auth":                     {"failed", "reconfig is refused as unimplemented, not for lack of rights"},
+	"test_connection.py::TestReadOnlyMode::test_read_only":                 {"failed", "there is no read-only mode"},
+	"test_sasl.py::TestSASLGSSAPIAuthentication::test_connect_gssapi_auth": {"skipped", "it needs Kerberos, also with ZooKeeper"},
+	"test_sasl.py::TestSASLGSSAPIAuthentication::test_invalid_gssapi_auth": {"skipped", "it needs Kerberos, also with ZooKeeper"},
+	"test_build.py::TestBuildEnvironment::test_zookeeper_version":          {"skipped", "it runs only in kazoo's own CI"},
 }
 
-// kazooRacing ends the names of two tests that may fail. They expect AuthFailedError from start, which reports
-// a timeout instead if the connection's thread has handled the refusal before the caller's thread wakes.
-const kazooRacing = "DigestAuthentication::test_invalid_sasl_auth"
-
 // Goal: kazoo works with Veche as with ZooKeeper. Method: its own tests run against three members, which they may
-// kill and start. All pass but those of kazooExceptions, and perhaps of kazooRacing.
+// kill and start. All pass but those of kazooExceptions.
 func TestKazoo_ItsOwnTests(t *testing.T) {
 	t.Parallel()
 	if !inOwnNetwork(t) { // some of the tests dial fixed addresses and names
 		return
 	}
-	s := newStage(t, cluster.Options{Nodes: 3, Serve: []string{"--zookeeper-super-digest", superDigest}})
+	s := newStage(t, cluster.Options{Nodes: 3, Serve: []string{"--zookeeper-super-digest", superDigest, "--zookeeper-jaas", jaasFile(t, `user_jaasuser="jaas_password"`)}})
 	selected, want := kazooSample, kazooSampleCount
 	if *allOfKazoo {
 		selected, want = nil, kazooCount
@@ -67,8 +61,6 @@ func TestKazoo_ItsOwnTests(t *testing.T) {
 		switch exception, listed := kazooExceptions[name]; {
 		case listed && outcome == exception.outcome:
 			t.Logf("%s %s: %s", outcome, name, exception.reason)
-		case strings.HasSuffix(name, kazooRacing) && outcome == "failed":
-			t.Logf("%s %s: it has lost a race within kazoo", outcome, name)
 		case listed || outcome != "passed":
 			t.Errorf("%s has unexpectedly %s", name, outcome)
 		}

@@ -120,8 +120,8 @@ func TestPort_SettingsInAFileAndVariables(t *testing.T) {
 func TestPort_WrongSettingsAreRefused(t *testing.T) {
 	s := plannedProductStage(t, cluster.Options{Founders: 1, TLS: true})
 	for setting, want := range map[string]string{
-		"--listen-zookeeper=0.0.0.0:2181":           "pass --insecure-i-understand",
-		"--listen-zookeeper=https://127.0.0.1:2181": "not offered to ZooKeeper's clients",
+		"--listen-zookeeper=0.0.0.0:2181":           "has no TLS: use --listen-zookeeper-tls",
+		"--listen-zookeeper=https://127.0.0.1:2181": "asks for TLS",
 		"--listen-zookeeper=" + s.Nodes[0].Client:   "--listen-zookeeper",
 		"--zookeeper-session-timeout=100ms-1s":      "must lie within 500ms",
 		"--zookeeper-super-digest=root:secret":      "must be NAME:HASH",

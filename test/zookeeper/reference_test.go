@@ -18,7 +18,7 @@ import (
 
 // classPath has Debian's ZooKeeper, Curator and what they need.
 var classPath = "/usr/share/java/" + strings.Join([]string{
-	"zookeeper", "zookeeper-jute", "slf4j-api", "slf4j-nop", "metrics-core", "snappy-java", "commons-io", "netty-all",
+	"zookeeper", "zookeeper-jute", "slf4j-api", "slf4j-nop", "metrics-core", "snappy-java", "commons-io", "netty-all", "netty-codec", "netty-resolver",
 	"curator-client", "curator-framework", "curator-recipes", "guava",
 }, ".jar:/usr/share/java/") + ".jar"
 

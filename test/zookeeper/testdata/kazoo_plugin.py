@@ -6,10 +6,12 @@ and "passed NAME", "failed NAME" or "skipped NAME" for each test. MEMBERS has th
 
 import os
 import signal
+import time
 from collections.abc import Generator
 
 import kazoo.testing.harness
 import pytest
+from kazoo.protocol.connection import ConnectionHandler
 
 HANG = 120  # seconds for one test
 
@@ -44,6 +46,21 @@ class Cluster(list[Member]):
 
 cluster = Cluster(Member(*each) for each in enumerate(os.environ["MEMBERS"].split(",")))
 kazoo.testing.harness.get_global_cluster = lambda: cluster
+
+log_in = ConnectionHandler._authenticate_with_sasl
+
+
+def log_in_after_first_request(connection: ConnectionHandler, host: str, timeout: float) -> None:
+    """Fixes the order of two of kazoo's threads, with any server.
+
+    Its tests expect that start() reports a failed login. It does so only if it has queued its first request by then.
+    """
+    while not connection.client._queue and not connection.client._stopped.is_set():
+        time.sleep(0.001)
+    log_in(connection, host, timeout)
+
+
+ConnectionHandler._authenticate_with_sasl = log_in_after_first_request
 
 
 @pytest.hookimpl(hookwrapper=True)
