@@ -25,6 +25,7 @@ func errorAt(line int, format string, args ...any) error {
 
 // scan returns the tokens of a text, of which the last is its end.
 func scan(text string) (all []token, err error) {
+	marked := 0 // the line of the latest token
 	for line := 1; text != ""; {
 		n := len(text) - len(strings.TrimLeftFunc(text, inWord))
 		switch c := text[0]; {
@@ -34,7 +35,7 @@ func scan(text string) (all []token, err error) {
 			n = 1
 		case strings.IndexByte("{};=", c) >= 0:
 			all, n = append(all, token{kind: c, line: line}), 1
-		case strings.HasPrefix(text, "//"):
+		case strings.HasPrefix(text, "//"), c == '#' && line > marked: // after a token, # could be a part of a password
 			comment, _, _ := strings.Cut(text, "\n")
 			n = len(comment)
 		case strings.HasPrefix(text, "/*"):
@@ -51,13 +52,12 @@ func scan(text string) (all []token, err error) {
 		default:
 			return nil, errorAt(line, "%s", advice(text))
 		}
+		if len(all) > 0 {
+			marked = all[len(all)-1].line
+		}
 		line, text = line+strings.Count(text[:n], "\n"), text[n:]
 	}
-	last := token{kind: end, line: 1}
-	if len(all) > 0 {
-		last.line = all[len(all)-1].line
-	}
-	return append(all, last), nil
+	return append(all, token{kind: end, line: marked}), nil
 }
 
 func inWord(r rune) bool {
@@ -68,7 +68,7 @@ func inWord(r rune) bool {
 func advice(text string) string {
 	switch r, _ := utf8.DecodeRuneInString(text); {
 	case r == '#':
-		return "a comment begins with //, and a name or value with special characters needs quotes"
+		return "a comment within a line begins with //, and a name or value with special characters needs quotes"
 	case r == utf8.RuneError || r == 0:
 		return "this is not UTF-8; save the file in that encoding"
 	case unicode.In(r, unicode.Pi, unicode.Pf) || r == '„':

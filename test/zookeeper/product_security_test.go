@@ -177,6 +177,7 @@ func TestSASL_SessionMovesAndPasswordsStay(t *testing.T) {
 }
 
 // Goal: with Veche's own certificates a client has its subject as an identity, a reader changes nothing, and a revocation ends a connection.
+// Each reply has a record of its own, as kazoo needs.
 func TestTLS_OwnCertificates(t *testing.T) {
 	s := plannedProductStage(t, cluster.Options{Founders: 1, TLS: true})
 	secured, certs := s.addTLSPort("--zookeeper-require-auth"), filepath.Join(s.Dir, "certs")
@@ -191,6 +192,12 @@ func TestTLS_OwnCertificates(t *testing.T) {
 		t.Errorf("the writer is %s", who)
 	}
 	writer.expectAll(ownNode("/own", 0), create("/large", strings.Repeat("x", 100_000), 0), get("/large"), get("/own"))
+	must(writer.Send(pingRequest, pingRequest))
+	for range 2 {
+		if n := must(writer.Read(make([]byte, 100))); n != 20 { // a read returns one record
+			t.Fatalf("a record has %d bytes, and not one reply", n)
+		}
+	}
 	codes := must(reader.codesOf(get("/own"), remove("/large"), set("/large", ""), get("/large"), zkwire.Request{Op: zkwire.OpClose}))
 	if !slices.Equal(codes, []zkwire.Code{zkwire.NoAuth, zkwire.NoAuth, zkwire.NoAuth, zkwire.OK, zkwire.OK}) {
 		t.Errorf("the reader gets %v", codes)

@@ -53,7 +53,8 @@ log_in = ConnectionHandler._authenticate_with_sasl
 def log_in_after_first_request(connection: ConnectionHandler, host: str, timeout: float) -> None:
     """Fixes the order of two of kazoo's threads, with any server.
 
-    Its tests expect that start() reports a failed login. It does so only if it has queued its first request by then.
+    Its tests expect that start() reports a failed login. It does so only if it has queued
+    its first request by then.
     """
     while not connection.client._queue and not connection.client._stopped.is_set():
         time.sleep(0.001)

@@ -1,4 +1,4 @@
-"""Prints what kazoo gets with a certificate, with SASL, and with neither. The arguments are two addresses and three files."""
+"""Prints what kazoo gets with a certificate, with SASL, and with neither."""
 
 import logging
 import sys
@@ -19,8 +19,13 @@ def identity(client: KazooClient) -> str:
 
 certified = KazooClient(secured, timeout=600, use_ssl=True, ca=ca, certfile=cert, keyfile=key)
 print(identity(certified))
-print(len([each.get() for each in [certified.create_async("/n", sequence=True) for _ in range(200)]]), "replies")
-print(identity(KazooClient(plain, timeout=600, sasl_options={"mechanism": "DIGEST-MD5", "username": "bob", "password": "süß"})))
+names = set()
+for _ in range(20):
+    under_way = [certified.create_async("/n", sequence=True) for _ in range(10)]
+    names.update(each.get() for each in under_way)
+print(len(names), "replies")
+bob = {"mechanism": "DIGEST-MD5", "username": "bob", "password": "süß"}
+print(identity(KazooClient(plain, timeout=600, sasl_options=bob)))
 try:
     identity(KazooClient(plain, timeout=600))
 except KazooException as e:
