@@ -165,6 +165,11 @@ func TestSASL_SessionMovesAndPasswordsStay(t *testing.T) {
 		}
 	}
 	s.Kill(0)
+	s.Kill(1)
+	s.awaitThat("a member without a majority answers no hello, so that its client tries another one", func() bool {
+		c, err := zktest.Connect(s.ports[2], zkwire.Hello{})
+		return err != nil || c.Close() != nil
+	})
 	testenv.Check(t, filepath.WalkDir(s.Nodes[0].Dir, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.Type().IsRegular() {
 			told += string(bytes.TrimRight(must(os.ReadFile(path)), "\x00"))
