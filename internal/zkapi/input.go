@@ -8,6 +8,7 @@ import (
 
 	"veche/internal/listen"
 	"veche/internal/zkwire"
+	"veche/secure"
 )
 
 // input reads the frames of a connection. Its buffer is small, unless a frame is large or many arrive at once.
@@ -74,6 +75,20 @@ func (in *input) fill(frame int) bool {
 	return n > 0
 }
 
+// topUp reads a further record that TLS has received, and reports whether there was one. It does not wait.
+// A read returns only one record, so without this each write of a client would have a command and a commit of its own.
+func (in *input) topUp() bool {
+	if _, secured := in.socket.Conn.(*secure.Conn); !secured || len(in.buf) == cap(in.buf) || in.memory.Requests.Waiting() > 0 {
+		return false
+	}
+	_ = in.socket.SetReadDeadline(time.Unix(1, 0)) // if this fails, so does the read
+	defer func() { _ = in.socket.SetReadDeadline(time.Time{}) }()
+	n, _ := in.socket.Read(in.buf[len(in.buf):cap(in.buf)]) // TLS goes on after a timeout, and any other error comes again
+	in.buf = in.buf[:len(in.buf)+n]
+	in.filled = len(in.buf) == cap(in.buf)
+	return n > 0
+}
+
 // requests waits for a request, and appends those that have arrived. They share the buffer until the next call. It returns
 // false if the connection ends after them. It calls heard whenever bytes arrive.
 func (in *input) requests(all []zkwire.Request, heard func()) (_ []zkwire.Request, more bool) {
@@ -92,7 +107,9 @@ func (in *input) requests(all []zkwire.Request, heard func()) (_ []zkwire.Reques
 			}
 			all, in.used = append(all, q), in.used+n
 		case len(all) > 0:
-			return all, true
+			if len(all) == requestsMax || !all[len(all)-1].Op.Writes() || !in.topUp() {
+				return all, true
+			}
 		case !in.resize(n) || !in.fill(n):
 			return nil, false
 		default:

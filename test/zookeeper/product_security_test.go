@@ -243,3 +243,44 @@ func TestTLS_CertificatesOfOthers(t *testing.T) {
 		}
 	}
 }
+
+// heldConn keeps what is written while held is not nil.
+type heldConn struct {
+	net.Conn
+	held *bytes.Buffer
+}
+
+func (c *heldConn) Write(p []byte) (int, error) {
+	if c.held != nil {
+		return c.held.Write(p)
+	}
+	return c.Conn.Write(p)
+}
+
+// Goal: writes that arrive together share commands also if each has a record of its own, and a record may arrive in two parts.
+func TestTLS_WritesShareCommands(t *testing.T) {
+	const writes = 200
+	s := plannedProductStage(t, cluster.Options{Founders: 1, TLS: true})
+	secured := s.addTLSPort()
+	s.startAll()
+	raw := &heldConn{Conn: must(net.Dial("tcp", secured))}
+	defer raw.Close()
+	c := client{must(zktest.Greet(tls.Client(raw, &tls.Config{InsecureSkipVerify: true}), zkwire.Hello{Timeout: 40_000})), t} //nolint:gosec // the server's side is tested
+	before := s.statusOf(0).Commit
+	raw.held = new(bytes.Buffer)
+	for range writes {
+		must(c.Send(create("/n", "", zkwire.Sequential)))
+	}
+	must(raw.Conn.Write(raw.held.Next(raw.held.Len() - 1)))
+	for xid := range int32(writes) {
+		if xid == writes-1 {
+			must(raw.Conn.Write(raw.held.Bytes()))
+		}
+		if r := must(c.Await(xid + 1)); r.Code != zkwire.OK {
+			t.Fatalf("write %d gets the code %d", xid, r.Code)
+		}
+	}
+	if entries := s.statusOf(0).Commit - before; entries > writes/2 {
+		t.Errorf("%d writes have taken %d entries", writes, entries)
+	}
+}
