@@ -29,7 +29,7 @@ func treeKind(c *znode.Command) Kind {
 	switch {
 	case c == nil:
 		return KindNone
-	case c.Verb == znode.Write || c.Verb == znode.Reap:
+	case c.Verb == znode.Write || c.Verb == znode.Reap || c.Verb == znode.Expire:
 		return KindTreeWrite
 	}
 	return KindTreeSession
@@ -60,6 +60,8 @@ func (s *Store) applyTree(c *znode.Command, answer bool) error {
 		}
 	case znode.Reap:
 		s.znodes.Reap(c.Zxid)
+	case znode.Expire:
+		s.znodes.Expire(c)
 	case znode.Keep:
 		for _, id := range c.Sessions {
 			if e, _ := s.sessions.byID.Get(session{id: Lease(id)}); s.isSession(Lease(id)) {

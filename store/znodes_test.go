@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -43,7 +44,9 @@ func randomNodeRequest(r *rand.Rand, part bool) zkwire.Request {
 		q.ACL = []zkwire.ACL{{Perms: zkwire.PermAll, Identity: zkwire.Identity{Scheme: "auth"}}}
 	}
 	switch kind := r.IntN(100); {
+	case kind < 35:
 	case kind < 50:
+		q.Op, q.Number, q.TTL = zkwire.OpCreateTTL, zkwire.WithTTL, 1<<r.IntN(41)
 	case kind < 75:
 		q.Op, q.Number = zkwire.OpDelete, zkwire.AnyVersion
 	case kind < 85 || part:
@@ -62,7 +65,8 @@ func randomNodeRequest(r *rand.Rand, part bool) zkwire.Request {
 // exceeds its growth or changes a clone, and etcd's revision stays. Method: random commands, among them failing multis.
 func TestTree_ReplicasAgree(t *testing.T) {
 	r, s, replica := rand.New(rand.NewPCG(1, 2)), New(), New()
-	events := map[zkwire.Event]int{}
+	events, expiries := map[zkwire.Event]int{}, 0
+	overdue := func(s *Store) *znode.Command { return new(znode.Sweeper).Overdue(s.Tree(), 1<<30, 0) }
 	for i := range 3000 {
 		id := 1 + r.Int64N(3)
 		session, exists := s.Tree().Session(id)
@@ -72,6 +76,8 @@ func TestTree_ReplicasAgree(t *testing.T) {
 			command = sessionCommand(znode.Open, id)
 		case i%50 == 0:
 			command = EncodeTree(nil, &znode.Command{Verb: znode.Reap, Zxid: s.Tree().Zxid()})
+		case i%25 == 0 && overdue(s) != nil:
+			command, expiries = EncodeTree(nil, overdue(s)), expiries+1
 		case i%70 == 0:
 			command = sessionCommand(znode.Attach, id)
 		}
@@ -91,13 +97,13 @@ func TestTree_ReplicasAgree(t *testing.T) {
 		if i%10 == 0 {
 			replica, err = Restore(bytes.NewReader(replica.Snapshot()))
 		}
-		if err != nil || replica.Hash() != s.Hash() || replica.Digest() != s.Digest() || replica.Size() != s.Size() ||
+		if err != nil || replica.Hash() != s.Hash() || replica.Digest() != s.Digest() || replica.Size() != s.Size() || !reflect.DeepEqual(overdue(replica), overdue(s)) ||
 			!slices.Equal(replica.Tree().Emptied(1<<62), s.Tree().Emptied(1<<62)) || (s.Hash() != before) != (s.Digest() != clone.Digest()) {
 			t.Fatalf("the replicas differ after command %d: %v", i, err)
 		}
 	}
-	if len(events) != 4 || s.Revision() != 1 {
-		t.Errorf("the events were %v, and the revision is %d", events, s.Revision())
+	if len(events) != 4 || expiries == 0 || s.Revision() != 1 {
+		t.Errorf("the events were %v with %d expiries, and the revision is %d", events, expiries, s.Revision())
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 	"veche/internal/service"
 	"veche/internal/zkauth"
 	"veche/internal/zkconn"
-	"veche/internal/znode"
 	"veche/store"
 )
 
@@ -60,6 +59,7 @@ type Front struct {
 // New returns a front end that follows the service's tree.
 func New(cfg Config) *Front {
 	cfg.TimeoutMin, cfg.TimeoutMax = cmp.Or(cfg.TimeoutMin, DefaultTimeoutMin), cmp.Or(cfg.TimeoutMax, DefaultTimeoutMax)
+	cfg.ReapEvery = cmp.Or(cfg.ReapEvery, reapEvery)
 	f := &Front{cfg: cfg, clock: host.EagerClock(), hub: zkconn.NewHub(new(sync.Mutex)), warned: map[string]time.Time{}}
 	f.renewer = newRenewer(cfg.Service)
 	cfg.Service.FollowTree(f.hub)
@@ -77,6 +77,7 @@ func (f *Front) Serve(l net.Listener) error {
 	f.address = l.Addr()
 	all.Go(func() { f.renewer.run(ctx) })
 	all.Go(func() { f.reap(ctx) })
+	all.Go(func() { f.expire(ctx) })
 	for {
 		accepted, err := l.Accept()
 		if err != nil {
@@ -92,28 +93,6 @@ func (f *Front) Serve(l net.Listener) error {
 
 // Counts returns the numbers of this member's connections that hold a session, and of the paths that they watch.
 func (f *Front) Counts() (connections, watches int) { return f.hub.Counts() }
-
-// reap removes the containers that have stayed empty for a whole period. Every member with the port does, since the leader may have none.
-func (f *Front) reap(ctx context.Context) {
-	every := time.NewTicker(cmp.Or(f.cfg.ReapEvery, reapEvery))
-	defer every.Stop()
-	for since := int64(0); ; {
-		select {
-		case <-every.C:
-		case <-ctx.Done():
-			return
-		}
-		var now int64
-		for due := true; due; {
-			f.cfg.Service.View(func(s *store.Store) { due, now = len(s.Tree().Emptied(since)) > 0, s.Tree().Zxid() })
-			if due {
-				_, err := f.cfg.Service.ChangeTree(ctx, &znode.Command{Verb: znode.Reap, Zxid: since})
-				due = err == nil // otherwise the next period tries again
-			}
-		}
-		since = now
-	}
-}
 
 // warn logs why a client is refused, unless it has done so recently. Clients try again many times a second.
 func (f *Front) warn(why string, args ...any) {

@@ -32,4 +32,6 @@ const (
 	busyPause = 10 * time.Millisecond
 	// reapEvery is for how long an emptied container stays at least, as in ZooKeeper.
 	reapEvery = time.Minute
+	// expireEvery is how often a member looks for nodes whose TTL has ended.
+	expireEvery = time.Second
 )

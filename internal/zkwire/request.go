@@ -8,6 +8,7 @@ type Request struct {
 	Op     Op
 	Number int32 // the flags of a create, a version, or a kind of watch
 	Watch  bool
+	TTL    int64  // of an OpCreateTTL, in milliseconds
 	Path   string // the scheme of an OpAuth
 	Data   []byte // nil if it is null; it shares memory with the frame
 	ACL    []ACL
@@ -32,9 +33,9 @@ func Parse(record []byte) (q Request, ok bool) {
 
 func (q *Request) parseBody(r *Reader) {
 	switch q.Op {
-	case OpCreate, OpCreate2, OpCreateContainer:
-		if q.Path, q.Data, q.ACL, q.Number = r.Text(), r.Buffer(), r.ACLs(), r.Int(); flagsWithTTL <= q.Number && q.Number <= flagsMax {
-			q.Op = OpUnserved
+	case OpCreate, OpCreate2, OpCreateContainer, OpCreateTTL:
+		if q.Path, q.Data, q.ACL, q.Number = r.Text(), r.Buffer(), r.ACLs(), r.Int(); q.Op == OpCreateTTL {
+			q.TTL = r.Long()
 		}
 	case OpDelete, OpCheck, OpCheckWatches, OpRemoveWatches, OpAddWatch:
 		q.Path, q.Number = r.Text(), r.Int()
@@ -93,11 +94,13 @@ func (w *Writer) Request(q *Request) {
 
 func (w *Writer) body(q *Request) {
 	switch q.Op {
-	case OpCreate, OpCreate2, OpCreateContainer:
+	case OpCreate, OpCreate2, OpCreateContainer, OpCreateTTL:
 		w.Text(q.Path)
 		w.Buffer(q.Data)
 		w.ACLs(q.ACL)
-		w.Int(q.Number)
+		if w.Int(q.Number); q.Op == OpCreateTTL {
+			w.Long(q.TTL)
+		}
 	case OpDelete, OpCheck, OpCheckWatches, OpRemoveWatches, OpAddWatch:
 		w.Text(q.Path)
 		w.Int(q.Number)

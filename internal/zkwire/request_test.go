@@ -18,6 +18,7 @@ var samples = []Request{
 	{Op: OpMulti, Parts: []Request{{Op: OpCheck, Path: "/a"}, {Op: OpCreateContainer, Path: "/b", ACL: anyone, Number: Container}}},
 	{Op: OpMultiRead, Parts: []Request{{Op: OpGet, Path: "/a"}}},
 	{Op: OpSetWatches2, Known: &KnownWatches{Zxid: -1 << 40, Data: []string{"/a", "/b"}, Recursive: []string{"/"}}},
+	{Op: OpCreateTTL, Path: "/a", ACL: anyone, Number: WithTTL, TTL: 1 << 39},
 	{Op: OpClose},
 }
 
@@ -44,9 +45,8 @@ func TestParse_KeepsRequestsAndRefusesTheirPrefixes(t *testing.T) {
 
 // Goal: what needs a feature that is not served never reaches the log, where a later release would give it another effect.
 func TestParse_KnowsWhatIsNotServed(t *testing.T) {
-	withTTL := Request{Op: OpCreate, Path: "/a", ACL: anyone, Number: 5}
 	for _, q := range []Request{
-		{Op: 16}, {Op: 21}, withTTL, {Op: OpMulti, Parts: []Request{samples[0], withTTL}},
+		{Op: 16}, {Op: OpMulti, Parts: []Request{samples[0], {Op: 16}}},
 		{Op: OpMulti, Parts: []Request{{Op: OpGet}}}, {Op: OpMulti, Parts: []Request{{Op: OpMulti}}}, {Op: OpMultiRead, Parts: samples[:1]},
 	} {
 		if got, ok := Parse(record(&q)); !ok || got.Op != OpUnserved || got.Op.Writes() {

@@ -25,6 +25,7 @@ const (
 	OpCheckWatches    Op = 17
 	OpRemoveWatches   Op = 18
 	OpCreateContainer Op = 19
+	OpCreateTTL       Op = 21
 	OpMultiRead       Op = 22
 	OpAuth            Op = 100
 	OpSetWatches      Op = 101
@@ -43,7 +44,9 @@ const (
 )
 
 // Creates reports whether an operation creates a node.
-func (op Op) Creates() bool { return op == OpCreate || op == OpCreate2 || op == OpCreateContainer }
+func (op Op) Creates() bool {
+	return op == OpCreate || op == OpCreate2 || op == OpCreateContainer || op == OpCreateTTL
+}
 
 // Writes reports whether an operation goes through the log.
 func (op Op) Writes() bool {
@@ -77,10 +80,10 @@ const (
 	AuthRequired            Code = -124 // SessionClosedRequireAuth
 )
 
-// The flags of a create. Container is a value, and the higher ones are for nodes with a TTL.
+// The flags of a create. The first two are bits, and the others are values.
 const (
 	Ephemeral, Sequential, Container = 1, 2, 4
-	flagsWithTTL, flagsMax           = 5, 6
+	WithTTL, SequentialWithTTL       = 5, 6
 )
 
 // AnyVersion is the version of a request without a condition.

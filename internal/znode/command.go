@@ -16,6 +16,7 @@ const (
 	Keep                   // sessions alive: Sessions
 	Write                  // Holder, Time, Who, Requests
 	Reap                   // containers: Zxid
+	Expire                 // nodes with a TTL: Zxid, Paths
 )
 
 // A Command is a replicated command for the tree. It is encoded like a record of the wire, with its verb first.
@@ -26,6 +27,7 @@ type Command struct {
 	Hash     [32]byte
 	Zxid     int64
 	Sessions []int64
+	Paths    []string
 	Spare    bool // the session counts as no growth, so that a client can come and delete nodes of a full store
 
 	Time     int64 // on the clock of the member that has received the requests
@@ -70,6 +72,9 @@ func (c *Command) Append(dst []byte) []byte {
 		}
 	case Reap:
 		w.Long(c.Zxid)
+	case Expire:
+		w.Long(c.Zxid)
+		w.Texts(slices.Values(c.Paths))
 	}
 	return w.Bytes
 }
@@ -100,6 +105,8 @@ func Decode(b []byte) *Command {
 		}
 	case Reap:
 		c.Zxid = r.Long()
+	case Expire:
+		c.Zxid, c.Paths = r.Long(), r.Texts()
 	default:
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 //	sessions   count
 //	  each: id, attachment, hash, in order of ids
 //	nodes      count
-//	  each: path, data, ACL, flags, czxid, mzxid, pzxid, ctime, mtime, owner, version, aversion, creates, in order of parents and names
+//	  each: path, data, ACL, flags and TTL, czxid, mzxid, pzxid, ctime, mtime, owner, version, aversion, creates, in order of parents and names
 
 // Encode appends the tree to dst, and passes dst to flush after each item. flush may empty it, and stops the encoding if it returns false.
 func (t *Tree) Encode(dst []byte, flush func([]byte) ([]byte, bool)) []byte {
@@ -80,10 +80,8 @@ func Restore(in Source, timed func(session int64) bool) *Tree {
 			return nil
 		}
 		if i > 0 {
-			if parent.emptied() {
-				t.owned.Delete(ownership{0, parent.path})
-			}
-			parent.children++ // in place, since the tree has no clone yet
+			t.index(parent.path, parent.Node, -1) // no index has a node with children
+			parent.children++                     // in place, since the tree has no clone yet
 		}
 	}
 	if t.at(configPath) == nil || t.at(quotaPath) == nil {
@@ -96,6 +94,7 @@ func (t *Tree) restoreNode(in Source) (e entry, ok bool) {
 	path, n := in.Text(), &Node{data: in.Text(), ACL: ACL(in.Text())}
 	flags := in.Number()
 	n.null, n.container, n.hash = flags&nullFlag != 0, flags&containerFlag != 0, xxhash.Sum64String(n.data)
+	n.setTTL(flags >> ttlShift)
 	for _, v := range [...]*int64{&n.czxid, &n.mzxid, &n.pzxid, &n.ctime, &n.mtime, &n.owner} {
 		*v = in.Number()
 	}
@@ -108,5 +107,6 @@ func (t *Tree) restoreNode(in Source) (e entry, ok bool) {
 	}
 	_, owned := t.Session(n.owner)
 	fixed := path == "" || path == ownPath || path == quotaPath || path == configPath
+	ok = ok && (n.TTL() == 0 || n.owner == 0 && !n.container && !fixed)
 	return entryAt(path, n), ok && (n.owner == 0 || owned && !n.container) && (!fixed || n.owner == 0 && !n.container)
 }

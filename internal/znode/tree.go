@@ -16,9 +16,10 @@ const nodeSize, indexSize, sessionSize = 208, 40, 192
 
 // A Tree holds nodes and sessions. Reads may run in parallel with each other, and with one Clone.
 type Tree struct {
-	nodes    btree.Set[entry]
-	owned    btree.Set[ownership] // the ephemeral nodes, and under the owner 0 the containers that have become empty
-	sessions btree.Set[Session]
+	nodes     btree.Set[entry]
+	owned     btree.Set[ownership] // the ephemeral nodes, and under the owner 0 the containers that have become empty
+	deadlines btree.Set[deadline]  // of the nodes with a TTL and without children
+	sessions  btree.Set[Session]
 
 	zxid int64 // of the latest write
 	size int64
@@ -37,6 +38,8 @@ type Node struct {
 	hash                              uint64 // of data
 	ACL                               ACL
 	null, container                   bool
+	ttlHigh                           uint8 // a TTL has 40 bits, and so fits into what would be padding
+	ttlLow                            uint32
 }
 
 // An entry is a node and its path. That of the root is empty.
@@ -73,7 +76,8 @@ func empty() *Tree {
 		owned: btree.New(func(a, b ownership) int {
 			return cmp.Or(cmp.Compare(a.owner, b.owner), strings.Compare(a.path, b.path))
 		}),
-		sessions: btree.New(func(a, b Session) int { return cmp.Compare(a.ID, b.ID) }),
+		deadlines: btree.New(compareDeadlines),
+		sessions:  btree.New(func(a, b Session) int { return cmp.Compare(a.ID, b.ID) }),
 	}
 }
 
@@ -95,7 +99,7 @@ func (t *Tree) Clone() *Tree {
 		return nil
 	}
 	c := *t
-	c.nodes, c.owned, c.sessions = t.nodes.Clone(), t.owned.Clone(), t.sessions.Clone()
+	c.nodes, c.owned, c.deadlines, c.sessions = t.nodes.Clone(), t.owned.Clone(), t.deadlines.Clone(), t.sessions.Clone()
 	return &c
 }
 
@@ -173,17 +177,25 @@ func (t *Tree) put(path string, n *Node) {
 	t.account(path, n, 1)
 }
 
-// account adds a node to the sums and the index, or with the sign -1 takes it out.
+// account adds a node to the sums and the indexes, or with the sign -1 takes it out.
 func (t *Tree) account(path string, n *Node, sign int64) {
 	size := int64(nodeSize + len(path) + len(n.data) + len(n.ACL))
-	if n.owner != 0 || n.container {
+	if n.owner != 0 || n.container || n.TTL() != 0 {
 		size += indexSize
 	}
 	t.size += sign * size
 	t.sum += uint64(sign) * hashOf(xxhash.Sum64String(path), n.hash, xxhash.Sum64String(string(n.ACL)), n.flags(),
 		uint64(n.czxid), uint64(n.mzxid), uint64(n.pzxid), uint64(n.ctime), uint64(n.mtime), uint64(n.owner),
 		uint64(n.version), uint64(n.aversion), uint64(n.creates))
+	t.index(path, n, sign)
+}
+
+func (t *Tree) index(path string, n *Node, sign int64) {
 	switch {
+	case n.mayExpire() && sign > 0:
+		t.deadlines.Set(deadline{n.mtime + n.TTL(), path})
+	case n.mayExpire():
+		t.deadlines.Delete(deadline{n.mtime + n.TTL(), path})
 	case n.owner == 0 && !n.emptied():
 	case sign > 0:
 		t.owned.Set(ownership{n.owner, path})
@@ -203,7 +215,8 @@ func hashOf(words ...uint64) uint64 {
 // emptied reports whether a node is a container whose children have all gone.
 func (n *Node) emptied() bool { return n.container && n.children == 0 && n.creates != 0 }
 
-const nullFlag, containerFlag = 1, 2
+// The flags of a node in snapshots and digests. Its TTL is in the bits above them.
+const nullFlag, containerFlag, ttlShift = 1, 2, 8
 
 func (n *Node) flags() (flags uint64) {
 	if n.null {
@@ -212,7 +225,7 @@ func (n *Node) flags() (flags uint64) {
 	if n.container {
 		flags |= containerFlag
 	}
-	return flags
+	return flags | uint64(n.TTL())<<ttlShift
 }
 
 func (n *Node) setData(data []byte) {

@@ -94,7 +94,7 @@ func (t *Tree) multi(c *Command, q *zkwire.Request, w *zkwire.Writer) {
 	}
 	for i := range q.Parts {
 		part := &q.Parts[i]
-		if part.Op == zkwire.OpCreateContainer {
+		if part.Op == zkwire.OpCreateContainer || part.Op == zkwire.OpCreateTTL {
 			w.Part(zkwire.OpCreate2, zkwire.OK)
 		} else {
 			w.Part(part.Op, zkwire.OK)
@@ -176,7 +176,7 @@ func next(version int32) int32 {
 
 func (t *Tree) create(c *Command, q *zkwire.Request, w *zkwire.Writer) zkwire.Code {
 	path, cut := q.Path, strings.LastIndexByte(q.Path, '/')
-	if q.Number < 0 || q.Number > zkwire.Container || cut < 0 || strings.Contains(path, "\x00") {
+	if !validMode(q) || cut < 0 || strings.Contains(path, "\x00") {
 		return zkwire.BadArguments
 	}
 	acl, code := resolveACL(q.ACL, c.Who)
@@ -202,7 +202,9 @@ func (t *Tree) create(c *Command, q *zkwire.Request, w *zkwire.Writer) zkwire.Co
 		return zkwire.Unimplemented // nothing would enforce it
 	}
 	n := &Node{czxid: t.zxid, mzxid: t.zxid, pzxid: t.zxid, ctime: c.Time, mtime: c.Time, ACL: acl}
-	if n.container = q.Op == zkwire.OpCreateContainer || q.Number == zkwire.Container; !n.container && q.Number&zkwire.Ephemeral != 0 {
+	if q.Op == zkwire.OpCreateTTL {
+		n.setTTL(q.TTL)
+	} else if n.container = q.Op == zkwire.OpCreateContainer || q.Number == zkwire.Container; !n.container && q.Number&zkwire.Ephemeral != 0 {
 		n.owner = c.Session
 	}
 	n.setData(q.Data)
@@ -213,6 +215,14 @@ func (t *Tree) create(c *Command, q *zkwire.Request, w *zkwire.Writer) zkwire.Co
 		w.Stat(n.Stat())
 	}
 	return zkwire.OK
+}
+
+// validMode reports whether the flags and the TTL of a create suit its operation.
+func validMode(q *zkwire.Request) bool {
+	if q.Op == zkwire.OpCreateTTL {
+		return (q.Number == zkwire.WithTTL || q.Number == zkwire.SequentialWithTTL) && 0 < q.TTL && q.TTL <= TTLMax
+	}
+	return 0 <= q.Number && q.Number <= zkwire.Container
 }
 
 // sequence returns a number as Java's %010d does.
@@ -261,7 +271,7 @@ func (t *Tree) countChild(path string, n Node, children int32) {
 	t.changed(zkwire.ChildrenChanged, path, &n)
 }
 
-// reapMax limits the containers that one command removes.
+// reapMax limits the nodes that one command removes.
 const reapMax = 10_000
 
 // Emptied returns some containers that have had children, and none since a zxid.

@@ -5,6 +5,7 @@ package zookeeper
 import (
 	"flag"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"veche/internal/zkapi"
 	"veche/internal/zktest"
 	"veche/internal/zkwire"
+	"veche/internal/znode"
 )
 
 var compared = flag.Int("compared", 5000, "how many random requests go to both Veche and ZooKeeper")
@@ -44,6 +46,11 @@ func TestCompare_WithZooKeeper(t *testing.T) {
 	for _, code := range []int{0, -8, -101, -102, -103, -108, -110, -111, -114, -121} {
 		if seen[fmt.Sprint("code ", code)] == 0 {
 			t.Errorf("no reply had the code %d", code)
+		}
+	}
+	for _, code := range []zkwire.Code{zkwire.OK, zkwire.BadArguments} {
+		if seen[fmt.Sprint("operation ", zkwire.OpCreateTTL, " code ", code)] == 0 {
+			t.Errorf("no create with a TTL had the code %d", code)
 		}
 	}
 	t.Logf("%d requests, of which %d succeeded and %d caused events", *compared, seen["code 0"], seen["event"])
@@ -139,7 +146,7 @@ func (s *side) body(op zkwire.Op, r *zkwire.Reader) string {
 	switch op {
 	case zkwire.OpCreate, zkwire.OpSync:
 		return asUTF8(r.Text())
-	case zkwire.OpCreate2, zkwire.OpCreateContainer:
+	case zkwire.OpCreate2, zkwire.OpCreateContainer, zkwire.OpCreateTTL:
 		return r.Text() + stat()
 	case zkwire.OpExists, zkwire.OpSet, zkwire.OpSetACL:
 		return stat()
@@ -172,7 +179,7 @@ func (s *side) body(op zkwire.Op, r *zkwire.Reader) string {
 }
 
 func describe(q zkwire.Request) string {
-	text := fmt.Sprintf("operation %d %q number %d watch %v data %q acl %v", q.Op, q.Path, q.Number, q.Watch, q.Data, q.ACL)
+	text := fmt.Sprintf("operation %d %q number %d TTL %d watch %v data %q acl %v", q.Op, q.Path, q.Number, q.TTL, q.Watch, q.Data, q.ACL)
 	for _, part := range q.Parts {
 		text += "\n  + " + describe(part)
 	}
@@ -225,15 +232,29 @@ func (g *generator) write(inMulti bool) zkwire.Request {
 	case q.Op == zkwire.OpSetACL:
 		q.ACL = g.acl(q.Path)
 	case q.Op.Creates():
-		if q.ACL, q.Number = g.acl(q.Path), pick[int32](g, 0, 0, 0, 0, 0, 0, 1, 1, 3, 4); q.Number == zkwire.Container {
+		if q.ACL, q.Number = g.acl(q.Path), pick[int32](g, 0, 0, 0, 0, 0, 0, 1, 1, 3, 4, 5); q.Number == zkwire.Container {
 			q.Op = zkwire.OpCreateContainer
+		} else if q.Number == zkwire.WithTTL {
+			g.addTTL(&q, inMulti)
 		} else if inMulti {
 			q.Op = zkwire.OpCreate
 		} else if g.IntN(50) == 0 {
-			q.Number = pick[int32](g, 2, 5, 7, -1)
+			q.Number = pick[int32](g, 2, 5, 6, 7, -1)
 		}
 	}
 	return q
+}
+
+// addTTL draws a TTL that outlasts the test, or an invalid one. It leaves out a negative TTL with other flags, which
+// ZooKeeper logs and then cannot apply.
+func (g *generator) addTTL(q *zkwire.Request, inMulti bool) {
+	const day = 24 * 3600 * 1000
+	q.Op, q.TTL = zkwire.OpCreateTTL, pick[int64](g, day, day, day, znode.TTLMax, pick[int64](g, 0, -1, znode.TTLMax+1, math.MinInt64))
+	if g.IntN(8) == 0 {
+		q.Number = zkwire.SequentialWithTTL
+	} else if !inMulti && q.TTL >= 0 && g.IntN(8) == 0 {
+		q.Number = pick[int32](g, 0, 1, 4, 7)
+	}
 }
 
 func (g *generator) watchable() string {

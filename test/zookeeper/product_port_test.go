@@ -41,8 +41,8 @@ func TestPort_BadFramesAndRefusals(t *testing.T) {
 		}
 		s.resumeAt(0, c).expect(zkwire.OK, get("/"+name))
 	}
-	const reconfig, createTTL, flagTTL = 16, 21, 5
-	for _, q := range []zkwire.Request{{Op: reconfig}, {Op: createTTL}, {Op: 999}, create("/ttl", "", flagTTL), create("/zookeeper/quota/q", "", 0)} {
+	const reconfig = 16
+	for _, q := range []zkwire.Request{{Op: reconfig}, {Op: 999}, create("/zookeeper/quota/q", "", 0)} {
 		bystander.expect(zkwire.Unimplemented, q)
 	}
 	for _, q := range []zkwire.Request{{Op: zkwire.OpSASL}, {Op: zkwire.OpSASL}, {Op: zkwire.OpAuth, Path: "kerberos"}, {Op: zkwire.OpAuth, Path: "digest", Data: make([]byte, zkauth.IdentityBytesMax)}} {

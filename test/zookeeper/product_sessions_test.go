@@ -240,3 +240,25 @@ func TestContainer_GoesWhenEmptied(t *testing.T) {
 		t.Fatalf("got %v, and the root has %q", e, left)
 	}
 }
+
+// Goal: a node with a TTL goes after its last child and no sooner than its TTL, also from a member that was restarted, and
+// its watchers learn of that. It outlives its session.
+func TestTTL_EndsAfterTheLastChild(t *testing.T) {
+	s := productStage(t, cluster.Options{Nodes: 1, Serve: []string{"--zookeeper-container-delay=50ms"}})
+	withTTL := func(path string, ttl time.Duration) zkwire.Request {
+		return zkwire.Request{Op: zkwire.OpCreateTTL, Path: path, ACL: zktest.Open, Number: zkwire.WithTTL, TTL: ttl.Milliseconds()}
+	}
+	s.open(0, patient).expectAll(withTTL("/long", time.Hour),
+		zkwire.Request{Op: zkwire.OpMulti, Parts: []zkwire.Request{withTTL("/parent", time.Millisecond), create("/parent/child", "", 0)}}, zkwire.Request{Op: zkwire.OpClose})
+	s.Kill(0)
+	s.startAll()
+	c, began := s.livelyAt(0), time.Now()
+	c.expectAll(watch("/parent"), zkwire.Request{Op: zkwire.OpAddWatch, Path: "/short"}, withTTL("/short", 300*time.Millisecond))
+	if events := []zktest.Event{c.event(), c.event()}; events[1] != (zktest.Event{Kind: zkwire.Deleted, Path: "/short"}) || time.Since(began) < 300*time.Millisecond {
+		t.Fatalf("got %v after %v", events, time.Since(began))
+	}
+	c.expectAll(remove("/parent/child"))
+	if e, left := c.event(), c.children("/"); e != (zktest.Event{Kind: zkwire.Deleted, Path: "/parent"}) || !slices.Equal(left, []string{"long", "zookeeper"}) {
+		t.Fatalf("got %v, and the root has %q", e, left)
+	}
+}

@@ -76,7 +76,7 @@ func srvrOf(address string, limit time.Duration) string {
 
 func (e *ensemble) start(i int) {
 	cmd := exec.Command("java", "-cp", classPath, "-Dzookeeper.jmx.log4j.disable=true", "-Dzookeeper.DigestAuthenticationProvider.superDigest="+superDigest,
-		"-Dznode.container.checkIntervalMs=86400000", "org.apache.zookeeper.server.quorum.QuorumPeerMain", "./zoo.cfg")
+		"-Dznode.container.checkIntervalMs=86400000", "-Dzookeeper.extendedTypesEnabled=true", "org.apache.zookeeper.server.quorum.QuorumPeerMain", "./zoo.cfg")
 	cmd.Dir, cmd.Stdout, cmd.Stderr = e.dirs[i], e.t.Output(), e.t.Output()
 	testenv.Check(e.t, cmd.Start())
 	e.running[i] = cmd
