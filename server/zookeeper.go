@@ -67,12 +67,9 @@ func (z *ZooKeeper) logins() zkauth.Rules {
 }
 
 // zooKeeperPort returns nil without the port.
-func (s *Server) zooKeeperPort() monitor.ZooKeeperPort {
+func (s *Server) zooKeeperPort() *monitor.ZooKeeperPort {
 	if s.zooKeeper == nil {
 		return nil
 	}
-	return func() (address string, connections, watches int) {
-		connections, watches = s.zooKeeper.Counts()
-		return s.cfg.ZooKeeper.Listener.Addr().String(), connections, watches
-	}
+	return &monitor.ZooKeeperPort{Address: s.cfg.ZooKeeper.Listener.Addr().String(), Counts: s.zooKeeper.Counts, Figures: s.zooKeeper.Figures}
 }

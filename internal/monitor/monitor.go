@@ -52,7 +52,7 @@ type Config struct {
 	Memory       *listen.Memory
 	Load         *listen.Load
 	Client, HTTP *listen.Mux
-	ZooKeeper    ZooKeeperPort
+	ZooKeeper    *ZooKeeperPort
 	Collectors   []prometheus.Collector
 }
 

@@ -2,16 +2,22 @@ package monitor
 
 import "veche/internal/api"
 
-// A ZooKeeperPort returns the address of the port for ZooKeeper's clients, its connections that hold a session, and their watches.
-type ZooKeeperPort func() (address string, connections, watches int)
+// A ZooKeeperPort describes the port for ZooKeeper's clients.
+type ZooKeeperPort struct {
+	Address string
+	// Counts returns the numbers of its connections that hold a session, and of their watches.
+	Counts  func() (connections, watches int)
+	Figures func() []api.Figure
+}
 
 const etcdSnapshotsWarning = "etcdctl snapshot save gets etcd's format from it, which leaves out ZooKeeper's nodes; use veche backup"
 
 // zooKeeperReport returns nil unless there is a tree or a port.
 func (s *Monitor) zooKeeperReport() *api.ZooKeeperReport {
 	r := api.ZooKeeperReport{TreeReport: s.cfg.Service.Tree()}
-	if s.cfg.ZooKeeper != nil {
-		r.Address, r.Connections, r.Watches = s.cfg.ZooKeeper()
+	if port := s.cfg.ZooKeeper; port != nil {
+		r.Address = port.Address
+		r.Connections, r.Watches = port.Counts()
 	} else if r.Nodes == 0 {
 		return nil
 	}
@@ -28,4 +34,18 @@ func (g gatherer) zooKeeper(r *api.ZooKeeperReport) {
 	g.gauge("veche_zookeeper_sessions", "Sessions of ZooKeeper's clients in the whole cluster.", float64(r.Sessions))
 	g.gauge("veche_zookeeper_connections", "Connections of this member that hold such a session.", float64(r.Connections))
 	g.gauge("veche_zookeeper_watches", "Paths that those connections watch.", float64(r.Watches))
+}
+
+// zooKeeperPort sends the metrics that ZooKeeper's own dashboards and alerts read. Their names have no prefix.
+func (g gatherer) zooKeeperPort(port *ZooKeeperPort) {
+	if port == nil {
+		return
+	}
+	for _, f := range port.Figures() {
+		if f.Counter {
+			g.counter(f.Name, f.Help, f.Value)
+		} else {
+			g.gauge(f.Name, f.Help, f.Value)
+		}
+	}
 }

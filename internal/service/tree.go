@@ -45,7 +45,7 @@ func (s *Service) HasTree() bool { return s.Tree().Nodes > 0 }
 // treeReport is zero if the store has no tree.
 func treeReport(st *store.Store) api.TreeReport {
 	t := st.Tree()
-	return api.TreeReport{Nodes: t.Nodes(), Sessions: t.Sessions(), Zxid: t.Zxid(), Size: t.Size()}
+	return api.TreeReport{Nodes: t.Nodes(), Sessions: t.Sessions(), Zxid: t.Zxid(), Size: t.Size(), Ephemerals: t.Ephemerals(), DataSize: t.DataSize()}
 }
 
 // ReadNoted is a linearizable read with a note for the leader; see package lapse. The Node must be a LiveNode.

@@ -48,7 +48,6 @@ func (c *conn) serve() {
 	var requests []zkwire.Request
 	for ok := true; ok && c.send(); {
 		requests, ok = c.in.requests(requests[:0], c.heard)
-		c.received.Add(uint64(len(requests)))
 		ok = c.handle(requests) && ok
 		if clear(requests); cap(requests) > 16 {
 			requests = nil
@@ -68,6 +67,13 @@ func (c *conn) send() bool {
 
 // handle handles requests in turn, and reports whether the connection goes on.
 func (c *conn) handle(requests []zkwire.Request) bool {
+	arrived := time.Now()
+	c.traffic.received.Add(int64(len(requests)))
+	defer func() {
+		if len(requests) > 0 {
+			c.traffic.settled.Add(int64(len(requests)))
+		}
+	}()
 	for together := true; len(requests) > 0; {
 		n := zkconn.Writes(requests)
 		if !together {
@@ -94,11 +100,10 @@ func (c *conn) handle(requests []zkwire.Request) bool {
 		case err != nil:
 			c.explain(c.socket.From.Addr, err)
 			return false
-		case requests[0].Op == zkwire.OpClose:
-			return false
 		}
-		c.sent.Add(uint64(n))
-		if requests = requests[n:]; c.queued() > freeBytes/2 && !c.send() {
+		closed := requests[0].Op == zkwire.OpClose
+		c.traffic.answer(n, time.Since(arrived))
+		if requests = requests[n:]; closed || c.queued() > freeBytes/2 && !c.send() {
 			return false
 		}
 	}
@@ -138,6 +143,8 @@ var errClosing = errors.New("the connection is being closed")
 // answer queues the reply to a request that is no write.
 func (c *conn) answer(q *zkwire.Request) error {
 	if q.Op == zkwire.OpSync {
+		c.traffic.syncs.Add(1)
+		defer c.traffic.syncs.Add(-1)
 		ctx, cancel := c.patience(c.out.gate.Timeout)
 		defer cancel()
 		if err := c.cfg.Service.Read(ctx, false, func(*store.Store) error { return nil }); err != nil {

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"veche/host"
@@ -48,7 +47,8 @@ type Front struct {
 	renewer renewer
 	address net.Addr
 
-	received, sent atomic.Uint64 // requests; replies and events
+	started time.Time
+	traffic traffic
 
 	mu         sync.Mutex           // guards: all below
 	warned     map[string]time.Time // when each reason for a refusal was last logged
@@ -60,7 +60,7 @@ type Front struct {
 func New(cfg Config) *Front {
 	cfg.TimeoutMin, cfg.TimeoutMax = cmp.Or(cfg.TimeoutMin, DefaultTimeoutMin), cmp.Or(cfg.TimeoutMax, DefaultTimeoutMax)
 	cfg.ReapEvery = cmp.Or(cfg.ReapEvery, reapEvery)
-	f := &Front{cfg: cfg, clock: host.EagerClock(), hub: zkconn.NewHub(new(sync.Mutex)), warned: map[string]time.Time{}}
+	f := &Front{cfg: cfg, started: time.Now(), clock: host.EagerClock(), hub: zkconn.NewHub(new(sync.Mutex)), warned: map[string]time.Time{}}
 	f.renewer = newRenewer(cfg.Service)
 	cfg.Service.FollowTree(f.hub)
 	return f

@@ -1,6 +1,10 @@
 package zkapi
 
-import "time"
+import (
+	"time"
+
+	"veche/raft"
+)
 
 const (
 	// DefaultTimeoutMin and DefaultTimeoutMax are the range of session timeouts that is granted. No range begins below TimeoutFloor.
@@ -27,6 +31,9 @@ const (
 	spareSessions = 256
 	// warnEvery is how often the log repeats why clients are refused, at most.
 	warnEvery = time.Minute
+
+	// peerSilenceMax is for how long a silent member counts as a follower in mntr, unless the election timeout is longer.
+	peerSilenceMax = 2 * raft.Second
 
 	// busyPause is how long a write waits after the leader has had too many.
 	busyPause = 10 * time.Millisecond

@@ -76,7 +76,7 @@ func (c *conn) Notify(change *znode.Change) {
 		}
 		o.events, o.backlog = o.events+size, o.backlog+size
 	}
-	c.sent.Add(1)
+	c.traffic.sent.Add(1)
 	if o.bytes = w.Bytes; !o.sender {
 		o.sender = true
 		go c.flush()

@@ -3,6 +3,7 @@ package zkapi
 import (
 	"fmt"
 	"net"
+	"strconv"
 	"strings"
 
 	"veche/raft"
@@ -55,13 +56,25 @@ func (f *Front) report(word string) string {
 	case mode == "":
 		return notServing
 	}
-	t := f.cfg.Service.Tree()
-	connections, watches := f.Counts()
-	if word == "mntr" {
-		return fmt.Sprintf("zk_version\t%s\nzk_server_state\t%s\nzk_packets_received\t%d\nzk_packets_sent\t%d\nzk_num_alive_connections\t%d\n"+
-			"zk_znode_count\t%d\nzk_watch_count\t%d\nzk_approximate_data_size\t%d\nzk_global_sessions\t%d\n",
-			protocolVersion, mode, f.received.Load(), f.sent.Load(), connections, t.Nodes, watches, t.Size, t.Sessions)
+	if word != "mntr" {
+		return f.summary(word, mode)
 	}
-	return fmt.Sprintf("Zookeeper version: %s\nReceived: %d\nSent: %d\nConnections: %d\nZxid: %#x\nMode: %s\nNode count: %d\n",
-		protocolVersion, f.received.Load(), f.sent.Load(), connections, t.Zxid, mode, t.Nodes)
+	text := fmt.Appendf(nil, "zk_version\t%s\nzk_server_state\t%s\n", protocolVersion, mode)
+	for _, figure := range f.Figures() {
+		text = fmt.Appendf(text, "zk_%s\t%s\n", figure.Name, strconv.FormatFloat(figure.Value, 'f', -1, 64))
+	}
+	return string(text)
+}
+
+// summary answers srvr and stat. Monitors take the lines by their position. The list of clients is empty, since anybody may ask.
+func (f *Front) summary(word, mode string) string {
+	clients := ""
+	if word == "stat" {
+		clients = "Clients:\n\n"
+	}
+	t := f.cfg.Service.Tree()
+	connections, _ := f.Counts()
+	least, mean, most := f.traffic.latencies()
+	return fmt.Sprintf("Zookeeper version: %s\n%sLatency min/avg/max: %d/%.3f/%d\nReceived: %d\nSent: %d\nConnections: %d\nOutstanding: %d\nZxid: %#x\nMode: %s\nNode count: %d\n",
+		protocolVersion, clients, least, mean, most, f.traffic.received.Load(), f.traffic.sent.Load(), connections, f.traffic.outstanding(), t.Zxid, mode, t.Nodes)
 }

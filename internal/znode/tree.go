@@ -25,6 +25,9 @@ type Tree struct {
 	size int64
 	sum  uint64
 
+	ephemerals int
+	dataSize   int64
+
 	out *Outcome // of the command that is being applied; no part of the state
 }
 
@@ -115,6 +118,12 @@ func (t *Tree) Nodes() int { return t.orEmpty().nodes.Len() }
 // Sessions returns the number of sessions.
 func (t *Tree) Sessions() int { return t.orEmpty().sessions.Len() }
 
+// Ephemerals returns the number of ephemeral nodes.
+func (t *Tree) Ephemerals() int { return t.orEmpty().ephemerals }
+
+// DataSize returns the bytes in all paths and data.
+func (t *Tree) DataSize() int64 { return t.orEmpty().dataSize }
+
 // Digest returns a sum over the state.
 func (t *Tree) Digest() uint64 { return hashOf(t.orEmpty().sum, uint64(t.Zxid())) }
 
@@ -183,7 +192,10 @@ func (t *Tree) account(path string, n *Node, sign int64) {
 	if n.owner != 0 || n.container || n.TTL() != 0 {
 		size += indexSize
 	}
-	t.size += sign * size
+	if n.owner != 0 {
+		t.ephemerals += int(sign)
+	}
+	t.size, t.dataSize = t.size+sign*size, t.dataSize+sign*int64(len(path)+len(n.data))
 	t.sum += uint64(sign) * hashOf(xxhash.Sum64String(path), n.hash, xxhash.Sum64String(string(n.ACL)), n.flags(),
 		uint64(n.czxid), uint64(n.mzxid), uint64(n.pzxid), uint64(n.ctime), uint64(n.mtime), uint64(n.owner),
 		uint64(n.version), uint64(n.aversion), uint64(n.creates))
