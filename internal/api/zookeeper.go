@@ -24,3 +24,53 @@ type Figure struct {
 	Value      float64
 	Counter    bool // it never falls
 }
+
+// A NodePage describes a node and some of its children, as far as a client without an identity may read them.
+type NodePage struct {
+	Protected bool `json:"protected,omitempty"` // then all else is empty
+	NodeSummary
+	Version  int32    `json:"version"`
+	Created  int64    `json:"created"` // in milliseconds since 1970
+	Modified int64    `json:"modified"`
+	ACL      []string `json:"acl,omitempty"` // the first entries as SCHEME:ID:RIGHTS, without the hashes of passwords
+	ACLCut   bool     `json:"acl_cut,omitempty"`
+	// Data are the first bytes, as text or else in hexadecimal.
+	Data    string `json:"data"`
+	Hex     bool   `json:"hex,omitempty"`
+	DataCut bool   `json:"data_cut,omitempty"`
+
+	Rows []ChildRow `json:"rows,omitempty"`
+	Next string     `json:"next,omitempty"` // the parameter from of the next page, if there is one
+}
+
+// A NodeSummary has the size and the kind of a node.
+type NodeSummary struct {
+	Bytes     int32  `json:"bytes"`
+	Children  int32  `json:"children"`
+	Session   string `json:"session,omitempty"` // of an ephemeral node, in hexadecimal
+	TTLMS     int64  `json:"ttl_ms,omitempty"`
+	Container bool   `json:"container,omitempty"`
+}
+
+// A ChildRow is a child in a NodePage.
+type ChildRow struct {
+	Name      string `json:"name"`
+	Cut       bool   `json:"cut,omitempty"`       // the name is longer
+	Protected bool   `json:"protected,omitempty"` // then the summary is empty
+	NodeSummary
+}
+
+// A SessionPage lists some of ZooKeeper's sessions.
+type SessionPage struct {
+	Rows []SessionRow `json:"rows,omitempty"`
+	Next string       `json:"next,omitempty"` // as in a NodePage
+}
+
+// A SessionRow is a session.
+type SessionRow struct {
+	ID       string `json:"id"`        // in hexadecimal
+	TimeoutS int64  `json:"timeout_s"` // rounded up
+	// Nodes are its first ephemeral nodes that a client without an identity finds from the root.
+	Nodes []string `json:"nodes,omitempty"`
+	More  bool     `json:"more,omitempty"` // it has further ones that such a client finds
+}

@@ -167,6 +167,10 @@ var rights = map[string]right{
 	"GET /model/{$}":   forReaders.and(open),
 	"GET /web/":        forReaders.and(open),
 	"GET /built/":      forReaders.and(open),
+
+	// As for a backup of the tree. A reader may be kept from ZooKeeper's port, and so from the nodes that have no ACL.
+	"GET /zookeeper/nodes":    forOperators,
+	"GET /zookeeper/sessions": forOperators,
 }
 
 // Rights returns the least role for each method of gRPC and each path of HTTP.

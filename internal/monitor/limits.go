@@ -35,6 +35,10 @@ const (
 	LookCommandMax = 64 << 10
 	KeyShown       = 40
 	keyBytesShown  = 4 * KeyShown
+	// TreeRows limits the children, entries of an ACL and sessions in a page of ZooKeeper's tree, and the ephemeral nodes among
+	// which treeOwnedShown are searched for a session. TreeNameShown and TreeDataShown limit a name and a node's data, in bytes.
+	TreeRows, treeOwnedShown     = 100, 5
+	TreeNameShown, TreeDataShown = 1 << 10, 4 << 10
 )
 
 // Limits of health checks, metrics and events.

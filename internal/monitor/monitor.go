@@ -28,6 +28,7 @@ type Service interface {
 	Tree() api.TreeReport
 	Space() service.SpaceReport
 	View(func(*store.Store))
+	ViewClone(func(*store.Store))
 	ViewValues(func(*store.Store))
 	Read(ctx context.Context, local bool, f func(*store.Store) error) error
 }

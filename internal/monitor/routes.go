@@ -21,6 +21,8 @@ func (s *Monitor) Routes() map[string]http.Handler {
 	routes["GET /status"] = http.HandlerFunc(s.serveStatus)
 	routes["GET /events"] = http.HandlerFunc(s.serveEvents)
 	routes["GET /cluster"] = s.dashboard
+	routes["GET /zookeeper/nodes"] = http.HandlerFunc(s.serveNodes)
+	routes["GET /zookeeper/sessions"] = http.HandlerFunc(s.serveSessions)
 	pages := page.Handler()
 	for _, path := range []string{"/{$}", "/replay.html", "/model", "/model/{$}", "/web/", "/built/"} {
 		routes["GET "+path] = pages

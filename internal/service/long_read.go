@@ -69,6 +69,11 @@ func (s *Service) viewStore(reach func(*store.Store) int64, f func(*store.Store)
 	}
 }
 
+// ViewClone is View for a function that may take long. It must not wait for a client.
+func (s *Service) ViewClone(f func(*store.Store)) {
+	s.viewStore(func(*store.Store) int64 { return lockedReadMax + 1 }, f)
+}
+
 // clone returns a clone of the store for a reader. It keeps all that is overwritten meanwhile, so it
 // must not be held while waiting for a client.
 func (m *Machine) clone() *store.Store {

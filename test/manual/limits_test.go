@@ -25,6 +25,7 @@ import (
 	"veche/internal/zkauth"
 	"veche/internal/zkconn"
 	"veche/internal/zkwire"
+	"veche/internal/znode"
 	"veche/server"
 	"veche/store"
 )
@@ -192,6 +193,8 @@ func otherLimits(t *testing.T) [][4]string {
 		{"Headers", fmt.Sprintf("%s, over HTTP within %v", size(listen.HeaderBytesMax), listen.HTTPHeaderMax), "status 431, or a reset stream or connection", ""},
 		{"Requests for `/metrics`", fmt.Sprintf("%d at a time", monitor.ScrapesMax), "status 503", ""},
 		{"Events kept for `/events`", strconv.Itoa(monitor.JournalRing), "an event `gap`", ""},
+		{"A page of ZooKeeper's tree in the dashboard", fmt.Sprintf("%d rows, %s of a name, %s of data", monitor.TreeRows, size(monitor.TreeNameShown), size(monitor.TreeDataShown)), "a next page; names and data are cut", ""},
+		{"TTL of a ZooKeeper node", fmt.Sprintf("%d ms, almost 35 years", znode.TTLMax), "the code -8", ""},
 		{"Timeout of a ZooKeeper session", fmt.Sprintf("%v to %v", zkapi.DefaultTimeoutMin, zkapi.DefaultTimeoutMax), "the nearest one is granted", "`--zookeeper-session-timeout`"},
 		{"Reply to a ZooKeeper client", size(zkconn.AnswerMax) + ", or `response_size` if that is less", "the code -1", ""},
 		{"Identities of a ZooKeeper connection", size(zkauth.IdentityBytesMax) + " in all", "the code -115 and a closed connection", ""},

@@ -58,6 +58,8 @@ var purposes = map[string]string{
 	"/veche/v1/transfer":        "Transfers leadership, for `veche transfer`.",
 	"/version":                  "The versions of the server and of etcd's API.",
 	"/web/":                     "Scripts and styles of the pages.",
+	"/zookeeper/nodes":          "A node of ZooKeeper's tree at `?path=`, and a page of its children from the name `&from=` on, as the dashboard reads them.",
+	"/zookeeper/sessions":       "A page of ZooKeeper's sessions from the id `?from=` on, as the dashboard reads it.",
 }
 
 // requests replace the empty request for methods that would not answer it.

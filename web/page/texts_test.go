@@ -64,7 +64,7 @@ func TestTexts_BothLanguagesSayTheSame(t *testing.T) {
 func TestTexts_OfTheDashboardAreUsed(t *testing.T) {
 	said := texts(t, "web/text/live.en.json")
 	var code strings.Builder
-	for _, name := range []string{"live.html", "live.js", "health.js", "console.js", "matrix.js", "faults.js", "recording.js"} {
+	for _, name := range []string{"live.html", "live.js", "health.js", "console.js", "tree.js", "matrix.js", "faults.js", "recording.js"} {
 		b, err := fs.ReadFile(content, "web/"+name)
 		if err != nil {
 			t.Fatal(err)

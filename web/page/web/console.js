@@ -66,7 +66,7 @@ export function showSpace(limits) {
 }
 
 /** Returns a size for people: "512 B", "1.5 MiB". @param {number} bytes */
-function size(bytes) {
+export function size(bytes) {
   const units = t("live.space.units").split(" ");
   let k = 0;
   for (; bytes >= 1024 && k < units.length - 1; k++) bytes /= 1024;

@@ -15,6 +15,7 @@ import { build } from "./files.js";
 import { addTraffic } from "./traffic.js";
 import { bestInformed, condition, health, unknownHealth } from "./health.js";
 import { showHealth, showSpace } from "./console.js";
+import { drawTree, listenToTree, showTree } from "./tree.js";
 
 const { t, say, setLang, has } = words;
 /** @typedef {import("./types.js").Server} Server */
@@ -105,6 +106,7 @@ function show() {
   const informed = bestInformed(reel.frame(at).members);
   leases(informed?.look, !!leader(merged));
   showSpace(informed?.look.status.limits ?? []);
+  showTree(informed?.look.status.zookeeper, !page.recording && !!here());
   showHealth(
     silence(at) || $("badge").dataset.as === "lost"
       ? unknownHealth()
@@ -610,6 +612,7 @@ async function speak(/** @type {string} */ l) {
   $("lang").title = t("live.lang");
   for (const id of ["cluster", "logs", "figure4", "figure5", "matrix"]) $(id).words = words;
   faults.localize();
+  drawTree();
   show();
 }
 
@@ -746,7 +749,7 @@ function listen() {
       )?.click();
     if (
       /** @type {HTMLElement} */ (e.target).closest(
-        "input, select, textarea, v-cluster, v-figure5",
+        "input, select, textarea, #p-tree, v-cluster, v-figure5",
       ) ||
       e.ctrlKey ||
       e.metaKey ||
@@ -807,6 +810,7 @@ function tick() {
 
 dress();
 listen();
+listenToTree();
 await speak(kept.get("lang") || (navigator.language.startsWith("ru") ? "ru" : "en"));
 if (alone) {
   $("own").hidden = true;
