@@ -81,3 +81,10 @@ const (
 	largeRateMax        = 1_000_000
 	largeMemoryMin      = 64 << 20 // below which an empty server hardly runs
 )
+
+// Limits of veche bench zookeeper.
+const (
+	zooKeeperNodesMax = 1_000_000 // in a turn
+	zooKeeperSizeMax  = 1_000_000 // which leaves room for the path in a frame
+	zooKeeperBytesMax = 1 << 30   // in a turn; an ensemble has them in memory
+)

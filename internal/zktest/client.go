@@ -16,6 +16,9 @@ import (
 // Hang is how long a client waits for something that must happen.
 const Hang = time.Minute
 
+// recordMax is Veche's limit for a reply. The first bytes of HTTP and TLS claim more.
+const recordMax = 256 << 20
+
 // ErrExpired means that the server says that the session is gone.
 var ErrExpired = errors.New("the session has expired")
 
@@ -88,7 +91,11 @@ func (c *Client) record() ([]byte, error) {
 	if _, err := io.ReadFull(c.in, length[:]); err != nil {
 		return nil, err
 	}
-	record := make([]byte, binary.BigEndian.Uint32(length[:]))
+	size := binary.BigEndian.Uint32(length[:])
+	if size > recordMax {
+		return nil, fmt.Errorf("the answer begins with %q, which is not ZooKeeper's protocol", length)
+	}
+	record := make([]byte, size)
 	_, err := io.ReadFull(c.in, record)
 	return record, err
 }

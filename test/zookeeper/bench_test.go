@@ -10,7 +10,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -72,19 +71,10 @@ func (c contender) measure() {
 	c.fill(200_000**benchFactor, value)
 	c.report(c.memory(), "MiB/member")
 	c.restart()
-	for _, round := range []string{"warm", "timed"} { // Java compiles in the first
-		for _, op := range []struct {
-			name    string
-			request func(path string) zkwire.Request
-		}{
-			{"create", func(path string) zkwire.Request { return create(path, value, 0) }},
-			{"set", func(path string) zkwire.Request { return set(path, value) }},
-			{"get", get},
-		} {
-			if cpu := c.load("/"+round, op.request); round == "timed" {
-				c.report(cpu, "cpu-µs/"+op.name)
-			}
-		}
+	load := zktest.Load{Members: c.ports, Clients: benchClients, Each: benchRequests / benchClients, Size: len(value), Root: zktest.NewRoot(), CPU: c.cpu}
+	must(load.Run(c.b.Context())) // Java compiles in the first round
+	for k, cost := range must(load.Run(c.b.Context())) {
+		c.report(cost.CPU.Seconds()*1e6, "cpu-µs/"+zktest.LoadNames[k])
 	}
 	c.failOver()
 	c.silence()
@@ -133,37 +123,13 @@ func (c contender) restart() {
 	c.report(time.Since(began).Seconds(), "s/restart")
 }
 
-func (c contender) cpu() (sum time.Duration) {
-	for member := range 3 {
+func (c contender) cpu() (sum time.Duration, err error) {
+	for member := 0; member < 3 && err == nil; member++ {
 		var t unix.Timespec
-		testenv.Check(c.b, unix.ClockGettime(int32(^c.pid(member)<<3|2), &t)) // the process's CPU clock
+		err = unix.ClockGettime(int32(^c.pid(member)<<3|2), &t) // the process's CPU clock
 		sum += time.Duration(t.Nano())
 	}
-	return sum
-}
-
-// load returns the CPU time of all members for one request, in microseconds. Each client has one request in flight.
-func (c contender) load(prefix string, request func(path string) zkwire.Request) float64 {
-	var clients []client
-	for i := range benchClients {
-		clients = append(clients, c.open(i, patient))
-		clients[i].KeepAlive(100 * time.Millisecond) // ZooKeeper 3.8.0 may hold a reply until the next request
-		defer clients[i].Close()
-	}
-	var all sync.WaitGroup
-	before := c.cpu()
-	for i, client := range clients {
-		all.Go(func() {
-			for n := range benchRequests / benchClients {
-				if r, err := client.Do(request(fmt.Sprint(prefix, i, "-", n))); err != nil || r.Code != zkwire.OK {
-					c.b.Errorf("the code %d: %v", r.Code, err)
-					return
-				}
-			}
-		})
-	}
-	all.Wait()
-	return float64((c.cpu() - before).Microseconds()) / benchRequests
+	return sum, err
 }
 
 // leader waits until all members serve, and returns the leader.
