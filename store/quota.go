@@ -119,8 +119,11 @@ func (s *Store) GrowthAtMost(command []byte) (size, small int64) {
 	case kind == KindPut, kind == KindTxn, kind == KindLargeTxn:
 		small = n + (n/putBytesMin+1)*(recordOverhead+SmallValueMax)
 		return small + s.large, small
-	case kind == KindTreeSession, kind == KindTreeWrite: // an ACL can grow to any size
-		small, _ = s.GrowthBy(command)
+	case kind == KindTreeSession, kind == KindTreeWrite:
+		small, bounded := znode.GrowthAtMost(command)
+		if !bounded || kind == KindTreeSession {
+			small, _ = s.GrowthBy(command)
+		}
 		return small, small
 	}
 	return 0, 0

@@ -82,7 +82,10 @@ func TestTree_ReplicasAgree(t *testing.T) {
 			command = sessionCommand(znode.Attach, id)
 		}
 		clone, size := s.Clone(), s.Size()
-		growth, _ := s.GrowthAtMost(command)
+		growth, _ := s.GrowthBy(command)
+		if bound, _ := s.GrowthAtMost(command); bound < growth {
+			t.Fatalf("command %d may grow by %d, above its bound of %d", i, growth, bound)
+		}
 		before := clone.Hash()
 		res := s.Apply(command)
 		if replica.Replay(command); res.Err != nil || s.Size() > size+growth || clone.Hash() != before || MakesRoom(command) != (growth == 0) {
@@ -162,7 +165,11 @@ func FuzzTree(f *testing.F) {
 	f.Fuzz(func(t *testing.T, command []byte) {
 		s, _ := withSession(t)
 		for _, kind := range []Kind{KindTreeSession, KindTreeWrite} {
-			s.Apply(append([]byte{commandVersion, byte(kind)}, command...))
+			whole, size := append([]byte{commandVersion, byte(kind)}, command...), s.Size()
+			bound, _ := s.GrowthAtMost(whole)
+			if s.Apply(whole); s.Size() > size+bound {
+				t.Fatalf("it has grown by %d, above its bound of %d", s.Size()-size, bound)
+			}
 		}
 		if restored, err := Restore(bytes.NewReader(s.Snapshot())); err != nil || restored.Digest() != s.Digest() {
 			t.Fatalf("the state does not come back: %v", err)

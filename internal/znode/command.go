@@ -1,6 +1,7 @@
 package znode
 
 import (
+	"bytes"
 	"slices"
 
 	"veche/internal/zkwire"
@@ -122,6 +123,14 @@ func (c *Command) Growth() int64 {
 		return sessionSize + fresh
 	}
 	return c.growthOf(c.Requests)
+}
+
+// GrowthAtMost returns an upper bound of the Growth of an encoded Write, Reap or Expire without decoding it. It fails if the
+// command may have an ACL that stands for the caller's identities, since that can grow to any size.
+func GrowthAtMost(encoded []byte) (growth int64, ok bool) {
+	const createBytesMin = 25
+	n := int64(len(encoded))
+	return n + n/createBytesMin*(nodeSize+indexSize+int64(len("-2147483648"))), !bytes.Contains(encoded, []byte(schemeCaller))
 }
 
 // fresh is the size of a new tree, which the first Open makes.
