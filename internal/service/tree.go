@@ -55,6 +55,12 @@ func (s *Service) ReadNoted(ctx context.Context, note string, f func(*store.Stor
 	})
 }
 
+// ViewTreeClone calls f with a clone of the store's tree, while that cannot change. The clone may outlast the call,
+// but must not be held while waiting for a client.
+func (s *Service) ViewTreeClone(f func(*znode.Tree)) {
+	s.cfg.Node.View(func(sm host.StateMachine) { f(sm.(*Machine).clone().Tree()) })
+}
+
 // Within is context.WithTimeout, at less cost for requests that end in time.
 func (s *Service) Within(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	return s.timers.WithTimeout(ctx, limit)

@@ -172,18 +172,47 @@ func (c *conn) answer(q *zkwire.Request) error {
 
 // read queues the reply to a read, unless that exceeds the limit of w.
 func (c *conn) read(q *zkwire.Request, w *zkwire.Writer) (err error) {
+	lengthy := false
 	c.cfg.Service.View(func(s *store.Store) {
-		if c.socket.Open.Err() != nil || !c.hub.Answer(s.Tree(), &c.client, q, w) { // a snapshot closes it first
+		switch {
+		case c.socket.Open.Err() != nil: // a snapshot closes it first
 			err = errClosing
-		} else if w.Excess == 0 {
+		case zkconn.Lengthy(s.Tree(), q):
+			lengthy = true
+		case !c.hub.Answer(s.Tree(), &c.client, q, w):
+			err = errClosing
+		case w.Excess == 0:
 			c.queue(w.Bytes, false)
 		}
 	})
+	if lengthy {
+		err = c.readClone(q, w)
+	}
 	if c.unwatched { // only now, since the log may block
 		c.unwatched = false
 		c.cfg.Memory.Refusals.Add(listen.LimitWatchers, c.socket.From.Addr)
 	}
 	return err
+}
+
+// readClone is read for a lengthy request. The events of commands that are applied meanwhile wait for its reply.
+func (c *conn) readClone(q *zkwire.Request, w *zkwire.Writer) error {
+	c.out.sending.Lock()
+	defer c.out.sending.Unlock()
+	var finish func()
+	var place int
+	c.cfg.Service.ViewTreeClone(func(clone *znode.Tree) {
+		if c.socket.Open.Err() == nil {
+			finish, place = c.hub.Begin(clone, &c.client, *q, w), c.queued()
+		}
+	})
+	if finish == nil {
+		return errClosing
+	}
+	if finish(); w.Excess == 0 {
+		c.queueAt(place, w.Bytes)
+	}
+	return nil
 }
 
 // kept returns an empty buffer with the memory of another, unless that is large.

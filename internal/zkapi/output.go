@@ -2,6 +2,7 @@ package zkapi
 
 import (
 	"encoding/binary"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -50,6 +51,19 @@ func (c *conn) queue(replies []byte, last bool) {
 	if o.gate.Answered(c.now()); last || o.waiting {
 		signal(o.opened)
 	}
+}
+
+// queueAt is queue for a reply that precedes what was queued after a place. The caller has held sending since then.
+func (c *conn) queueAt(place int, reply []byte) {
+	o := &c.out
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if place == 0 && len(reply) > freeBytes/2 {
+		o.bytes = append(reply, o.bytes...)
+	} else {
+		o.bytes = slices.Insert(o.bytes, place, reply...)
+	}
+	o.gate.Answered(c.now())
 }
 
 func (c *conn) queued() int {

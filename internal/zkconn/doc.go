@@ -7,6 +7,7 @@
 //
 // Reads are answered from this member's tree. Their replies and all events are queued while the tree cannot change,
 // so an event follows the reply that has set its watch, and precedes every reply that shows its change.
+// A lengthy reply gets its place in the queue then, and is filled in later; see lengthy.go.
 //
 // It must never let a byte reach a client that would make it trust its session for longer than that lasts; see gate.go.
 //

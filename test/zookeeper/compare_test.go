@@ -33,6 +33,9 @@ func TestCompare_WithZooKeeper(t *testing.T) {
 	seen, history := map[string]int{}, []string{}
 	for i := range *compared {
 		who, q := g.IntN(sessions), g.request()
+		if ttls := []int64{znode.TTLMax + 1, 0, znode.TTLMax}; i < len(ttls) { // a short run may not draw them
+			q = zkwire.Request{Op: zkwire.OpCreateTTL, Path: "/a", ACL: zktest.Open, Number: zkwire.WithTTL, TTL: ttls[i]}
+		}
 		want, got := sides[0].play(who, q), sides[1].play(who, q)
 		if history = append(history, fmt.Sprintf("session %d: %s\n\t%s", who, describe(q), want)); got != want {
 			t.Fatalf("request %d differs, after\n%s\nVeche says\n\t%s", i, strings.Join(history[max(0, i-12):], "\n"), got)

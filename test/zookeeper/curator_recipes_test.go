@@ -39,3 +39,14 @@ func TestCurator_CacheAndMutex(t *testing.T) {
 	step("waiter connected true, queue 2, holder true, waiter false, cache {/config=root, /config/a=2, /config/c=2}")
 	step("waiter connected true, queue 1, holder false, waiter true, cache {/config=root, /config/a=2, /config/c=2, /config/c/d=3}", "set /config/c/d 3", "release")
 }
+
+// Goal: Curator's PersistentTtlNode outlasts its TTL while its owner refreshes it, and goes afterwards.
+func TestCurator_PersistentTtlNode(t *testing.T) {
+	t.Parallel()
+	java := compileJava(t, "testdata/Ttl.java")
+	s := newStage(t, cluster.Options{Serve: []string{"--zookeeper-container-delay=50ms"}})
+	program := startDialog(t, append(java, s.ports[0])...)
+	if kept, left := program.next(), program.next(); kept != "kept up" || left != "left [zookeeper]" {
+		t.Errorf("the program says %q and %q", kept, left)
+	}
+}

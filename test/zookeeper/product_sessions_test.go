@@ -262,3 +262,36 @@ func TestTTL_EndsAfterTheLastChild(t *testing.T) {
 		t.Fatalf("got %v, and the root has %q", e, left)
 	}
 }
+
+// Goal: a reply that is built from a clone keeps its place among the events, and its watch reports the next change.
+// Method: one client lists thousands of children again and again, while another adds some.
+func TestLengthyRead_KeepsItsPlaceAmongEvents(t *testing.T) {
+	s := productStage(t, cluster.Options{})
+	reader, writer := s.open(0, patient), s.livelyAt(0)
+	child := create("/many/child-", "", zkwire.Sequential)
+	writer.expectAll(create("/many", "", 0), zkwire.Request{Op: zkwire.OpMulti, Parts: slices.Repeat([]zkwire.Request{child}, 10_000)})
+	var stop atomic.Bool
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	defer stop.Store(true)
+	writing.Go(func() {
+		for !stop.Load() {
+			if _, err := writer.Do(child); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	for range 100 {
+		r := reader.expect(zkwire.OK, zkwire.Request{Op: zkwire.OpChildren2, Path: "/many", Watch: true})
+		if names, stat := r.Texts(), r.Stat(); len(reader.Events) > 0 || len(names) != int(stat.Children) || stat.Pzxid != r.Zxid {
+			t.Fatalf("%d names and %+v come at the zxid %d, after the events %v", len(names), stat, r.Zxid, reader.Events)
+		}
+		if e := must(reader.Await(zkwire.EventXid)); e.Zxid != r.Zxid+1 {
+			t.Fatalf("after a reply at the zxid %d, the watch reports the change %d", r.Zxid, e.Zxid)
+		}
+	}
+	if r := reader.expect(zkwire.OK, zkwire.Request{Op: zkwire.OpDescendants, Path: "/many"}); r.Int() < 10_100 {
+		t.Error("the descendants are not counted")
+	}
+}
