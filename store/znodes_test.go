@@ -203,3 +203,17 @@ func TestTree_SpareSessionInAFullStore(t *testing.T) {
 		}
 	}
 }
+
+// Goal: the bound of a command's growth holds also if each of its nodes gets a copy of a long identity.
+func TestTree_BoundCoversTheCallersIdentities(t *testing.T) {
+	s, h := withSession(t)
+	q := createNode("/a", zkwire.Sequential)
+	q.ACL = []zkwire.ACL{{Perms: zkwire.PermAll, Identity: zkwire.Identity{Scheme: "auth"}}}
+	c := znode.Decode(treeWrite(h, slices.Repeat([]zkwire.Request{q}, 100)...)[2:])
+	c.Who[0].ID += string(make([]byte, 10_000))
+	command, size := EncodeTree(nil, c), s.Size()
+	bound, _ := s.GrowthAtMost(command)
+	if s.Apply(command); s.Size()-size < 1_000_000 || s.Size()-size > bound {
+		t.Errorf("it has grown by %d, with a bound of %d", s.Size()-size, bound)
+	}
+}
