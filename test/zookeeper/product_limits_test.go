@@ -213,7 +213,7 @@ func TestCrowd_IsLimitedByMemory(t *testing.T) {
 	c := s.livelyAt(0)
 	crowd := make([]client, 200)
 	for i := range crowd {
-		crowd[i] = s.open(0, patient)
+		crowd[i] = s.livelyAt(0)
 		crowd[i].expect(zkwire.NoNode, watch("/signal"))
 	}
 	greedy, long := s.livelyAt(0), strings.Repeat("x", 1000)
