@@ -41,6 +41,9 @@ veche restore starts a new cluster from FILE. With --format etcd, FILE is a snap
 etcdutl snapshot restore, with the same revisions, history, leases, users and roles; that
 needs twice the size of FILE beside it for a while. --from converts a backup instead of asking a cluster.
 
+With --format zookeeper, FILE is a new directory: a dataDir with all nodes, from which
+ZooKeeper starts. It lacks the keys.
+
 etcdctl snapshot save receives etcd's format from a server that was called as etcd, and
 otherwise Veche's.`
 
@@ -68,10 +71,12 @@ func backupCommand() *cobra.Command {
 				return cli.Usagef("-o is %q; it must be text or json", b.output)
 			}
 			switch {
-			case b.format != "veche" && b.format != "etcd":
-				return cli.Usagef("--format is %q; it must be veche or etcd", b.format)
-			case b.source != "" && (b.format != "etcd" || b.check):
-				return cli.Usagef("--from converts a backup to etcd's format; use it with --format etcd, and without --check")
+			case b.format != "veche" && b.format != "etcd" && b.format != "zookeeper":
+				return cli.Usagef("--format is %q; it must be veche, etcd or zookeeper", b.format)
+			case b.source != "" && (b.format == "veche" || b.check):
+				return cli.Usagef("--from converts a backup to another format; use it with --format etcd or zookeeper, and without --check")
+			case b.format == "zookeeper" && (b.overwrite || b.check):
+				return cli.Usagef("--format zookeeper makes a new directory; use it without --overwrite and --check")
 			}
 			ctx, stop := interruptible(cmd)
 			defer stop()
@@ -79,7 +84,11 @@ func backupCommand() *cobra.Command {
 			if b.check {
 				return b.show(ctx)
 			}
-			err := b.save(ctx)
+			save := b.save
+			if b.format == "zookeeper" {
+				save = b.saveTree
+			}
+			err := save(ctx)
 			if ctx.Err() != nil && cmd.Context().Err() == nil {
 				return cli.Failf("interrupted; %s was not written", b.file)
 			}
@@ -89,8 +98,8 @@ func backupCommand() *cobra.Command {
 	b.flags(cmd)
 	cmd.Flags().BoolVar(&b.overwrite, "overwrite", false, "replace FILE if it exists")
 	cmd.Flags().BoolVar(&b.check, "check", false, "read FILE, and show what it contains")
-	cmd.Flags().StringVar(&b.format, "format", "veche", "of FILE: veche, or etcd for etcdutl snapshot restore")
-	cmd.Flags().StringVar(&b.source, "from", "", "with --format etcd: a backup to convert")
+	cmd.Flags().StringVar(&b.format, "format", "veche", "of FILE: veche, etcd for etcdutl snapshot restore, or zookeeper")
+	cmd.Flags().StringVar(&b.source, "from", "", "with --format etcd or zookeeper: a backup to convert")
 	cmd.Flags().StringVarP(&b.output, "output", "o", "text", "with --check: text or json")
 	return cmd
 }

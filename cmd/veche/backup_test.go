@@ -113,7 +113,7 @@ func TestBackup_MistakesAreTold(t *testing.T) {
 		{"backup " + dir + "/file --endpoints " + deadEndpoint(t), "no member answers", cli.Failed},
 		{"backup " + dir + "/file --endpoints " + alone, "no backup was written", cli.Failed},
 		{"restore " + text + " --name n1 --data-dir " + dir + "/n1", "not a backup made by", cli.Failed},
-		{"backup " + dir + "/file --format bolt", "it must be veche or etcd", cli.Usage},
+		{"backup " + dir + "/file --format bolt", "it must be veche, etcd or zookeeper", cli.Usage},
 		{"backup " + dir + "/file --from " + text, "use it with --format etcd", cli.Usage},
 		{"backup " + dir + "/file --format etcd --from " + text, "not a backup made by", cli.Failed},
 		{"backup " + dir + "/text --format etcd --from " + text, "would be overwritten", cli.Usage},

@@ -15,12 +15,16 @@ import (
 	"veche/internal/etcdimport"
 	"veche/internal/memory"
 	"veche/internal/repair"
+	"veche/internal/zkfile"
 	"veche/server"
 )
 
 const restoreLong = `Make a data directory from a backup: a new cluster, with its own id. FILE is from
 veche backup or etcdctl snapshot save, or is member/snap/db of a stopped etcd 3.4 to 3.7.
 It may be compressed with gzip, and may be the only file in the data directory.
+
+FILE may also be the dataDir of a stopped ZooKeeper. Its nodes, ACLs and sessions are
+kept, and zxids go on. A member that lags behind one of --zookeeper-other is refused.
 
 For several servers, run the same command on each machine, with its own --name and with
 --keep-members or --initial-cluster. Then start them with the command lines that they
@@ -41,12 +45,13 @@ type restoreCall struct {
 	repair.Restoration
 	skipHash, markCompacted bool
 	byEtcdutl               bool // it has checked the hash, and removed it
+	zookeeper               repair.Ensemble
 }
 
 func restoreCommand() *cobra.Command {
 	var r restoreCall
 	cmd := &cobra.Command{
-		Use: "restore FILE", Short: "Start a new cluster from a backup, or from a snapshot of etcd", Long: restoreLong, Args: namedArgs,
+		Use: "restore FILE", Short: "Start a new cluster from a backup, or from the data of etcd or ZooKeeper", Long: restoreLong, Args: namedArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r.File, r.Out = args[0], cmd.OutOrStdout()
 			switch {
@@ -55,8 +60,9 @@ func restoreCommand() *cobra.Command {
 			case cmd.Flags().Changed("mark-compacted") && r.markCompacted != (r.Bump != 0):
 				return cli.Usagef("--mark-compacted goes with --bump-revision, which always compacts the history")
 			}
-			if info, err := os.Stat(r.File); err == nil && info.IsDir() {
-				return cli.Usagef("%s is a directory; name a backup, or the file member/snap/db in a data directory of etcd", r.File)
+			tree, err := r.isZooKeeper()
+			if err != nil {
+				return err
 			}
 			r.Dir = filepath.Clean(cmp.Or(r.Dir, r.Name+".veche"))
 			ctx, stop := interruptible(cmd)
@@ -69,6 +75,9 @@ func restoreCommand() *cobra.Command {
 			defer end()
 			if err != nil {
 				return err
+			}
+			if r.zookeeper.SkipDigest = r.skipHash; tree {
+				return r.ImportTree(ctx, r.zookeeper)
 			}
 			remove, err := r.Unpack(ctx)
 			defer remove()
@@ -89,13 +98,31 @@ func restoreCommand() *cobra.Command {
 	fs.StringVar(&r.Cluster, "initial-cluster", "", "the members of the new cluster: name=address,…")
 	fs.BoolVar(&r.KeepMembers, "keep-members", false, "take the members' names and peer addresses from FILE")
 	fs.StringVar(&r.PeerURLs, "initial-advertise-peer-urls", "", "where the other members dial this one")
-	fs.BoolVar(&r.skipHash, "skip-hash-check", false, "take a snapshot of etcd although its hash is wrong")
+	fs.BoolVar(&r.skipHash, "skip-hash-check", false, "take a snapshot of etcd, or a tree of ZooKeeper, although its hash is wrong")
+	fs.StringVar(&r.zookeeper.LogDir, "zookeeper-log-dir", "", "ZooKeeper's dataLogDir (default: the logs are in FILE)")
+	fs.StringArrayVar(&r.zookeeper.Others, "zookeeper-other", nil, "another member of ZooKeeper, as DATADIR or DATADIR:LOGDIR, which must not be ahead; may be repeated")
 	fs.BoolVar(&r.markCompacted, "mark-compacted", false, "as in etcdutl; --bump-revision implies it")
 	fs.Var(&r.ServerMemory, "server-memory", "memory of the server's container or machine, like 2GiB (default: the limits of this command)")
 	fs.BoolVar(&r.SkipDiskCheck, "skip-disk-check", false, "begin although too little space seems free, as on a file system that compresses")
 	r.Bump.AddFlag(fs)
 	fs.Lookup("bump-revision").Usage += "; for a snapshot that etcd wrote, by exactly this much (default 0)"
 	return cmd
+}
+
+// isZooKeeper reports whether File is a directory of ZooKeeper. It refuses any other directory, and flags that do not suit File.
+func (r *restoreCall) isZooKeeper() (bool, error) {
+	switch info, err := os.Stat(r.File); {
+	case err != nil: // the reader reports it
+	case info.IsDir() && zkfile.Holds(r.File):
+		return true, nil
+	case info.IsDir():
+		return false, cli.Usagef("%s is a directory without files of ZooKeeper that can be read; name a backup, ZooKeeper's dataDir, or the file member/snap/db in a data directory of etcd", r.File)
+	case zkfile.IsFile(r.File) && filepath.Base(filepath.Dir(r.File)) == zkfile.Folder:
+		return false, cli.Usagef("%s is only a part of ZooKeeper's data; name its directory", r.File)
+	case r.zookeeper.LogDir != "" || len(r.zookeeper.Others) > 0:
+		return false, cli.Usagef("--zookeeper-log-dir and --zookeeper-other go with a directory of ZooKeeper, and %s is a file", r.File)
+	}
+	return false, nil
 }
 
 // fromEtcd restores a snapshot in etcd's format. With keep, not even Veche's own is raised.

@@ -60,6 +60,7 @@ func startMember(ctx context.Context, cfg *setup, log *slog.Logger) (*member, er
 	for _, step := range []func() error{
 		s.settleRestore,
 		s.refuseEtcdData,
+		func() error { return datadir.RefuseZooKeeperData(s.cfg.DataDir, s.cfg.Name) },
 		s.openPorts,
 		s.takeEtcdRestore,
 		s.prepareDataDir,

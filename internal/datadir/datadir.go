@@ -63,7 +63,7 @@ func Check(dir string) error {
 	case HalfRecovered(dir):
 		return cli.Usagef("a recovery of the data directory %s was interrupted; finish it first: veche recover --data-dir %s", dir, cli.Word(dir))
 	}
-	return nil
+	return RefuseZooKeeperData(dir, "")
 }
 
 // ExitCode: a directory that is someone else's or in use is a mistake of the

@@ -1,5 +1,5 @@
 // Package repair makes the data directory of a new cluster while no server runs: a Recovery from
-// the directory of a survivor, and a Restoration from a backup or from the data of etcd.
+// the directory of a survivor, and a Restoration from a backup or from the data of etcd or ZooKeeper.
 //
 // After a restore for several members, the first start completes the directory: see restore_state.go.
 //

@@ -55,6 +55,7 @@ type source struct {
 	verify   func(*wal.Log) error // nil if write does
 	text     string               // describes the data
 	warnings string               // of limits that the data exceed
+	tree     bool                 // the data come from ZooKeeper
 }
 
 // Run makes the data directory from a backup of Veche.
@@ -118,7 +119,7 @@ func (r *Restoration) make(p *restorePlan, from *source, disk restoreDisk) error
 		if err != nil {
 			return err
 		}
-		if err := datadir.MarkRestored(r.Dir, from.base.Index == ImportBase.Index); err != nil {
+		if err := datadir.MarkRestored(r.Dir, from.base.Index == ImportBase.Index && !from.tree); err != nil {
 			from.warnings += fmt.Sprintf("warning: %v; called as etcd, the server may keep only an hour of history unless --auto-compaction-retention is set\n", err)
 		}
 		return r.unmark()

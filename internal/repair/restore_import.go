@@ -21,7 +21,7 @@ import (
 	"veche/wal"
 )
 
-// ImportBase is where the log of a cluster begins whose data come from etcd.
+// ImportBase is where the log of a cluster begins whose data come from etcd or ZooKeeper.
 var ImportBase = raft.Base{Index: 1, Term: 1}
 
 // An Import is the data of etcd.
@@ -92,13 +92,13 @@ func (r *Restoration) Import(ctx context.Context, data Import, of Provenance) er
 	}
 	from.verify = func(l *wal.Log) error {
 		runtime.GC() // so that only one store is in memory
-		return r.verifyImport(ctx, l, data)
+		return r.verifyImport(ctx, l, data.Verify)
 	}
 	return r.make(p, from, disk)
 }
 
 // verifyImport reads the snapshot of a log as a server would, and compares it with its source.
-func (r *Restoration) verifyImport(ctx context.Context, l *wal.Log, data Import) error {
+func (r *Restoration) verifyImport(ctx context.Context, l *wal.Log, compare func(context.Context, *store.Store) error) error {
 	state, err := l.OpenSnapshot(datadir.Group, ImportBase.Index)
 	if err != nil {
 		return err
@@ -107,7 +107,7 @@ func (r *Restoration) verifyImport(ctx context.Context, l *wal.Log, data Import)
 	in := &datadir.MeteredReader{Reader: state, Total: int64(state.Data()), Report: r.Progress.Of(ctx, "reading the result")}
 	st, err := service.ReadState(ImportBase, in, scratch.None{})
 	if err == nil {
-		err = data.Verify(ctx, st)
+		err = compare(ctx, st)
 	}
 	if err != nil {
 		return fmt.Errorf("the result is not the same as the source: %w", err)

@@ -66,11 +66,16 @@ func (r *Restoration) checkImportDisk(ctx context.Context, d restoreDisk, data I
 	if err != nil {
 		return Unusable(r.File, err)
 	}
+	return r.checkSnapshotFits(ctx, d, st, large.put)
+}
+
+// checkSnapshotFits is checkDisk for the snapshot of a store, and some more bytes.
+func (r *Restoration) checkSnapshotFits(ctx context.Context, d restoreDisk, st *store.Store, more int64) error {
 	snapshot := &Counted{Context: ctx, To: io.Discard, Progress: func(n int64) { r.Progress("measuring", n, 0) }}
 	if err := st.WriteSnapshot(snapshot); err != nil {
 		return Unusable(r.File, err)
 	}
-	return r.checkDisk(d, large.put+snapshot.n)
+	return r.checkDisk(d, more+snapshot.n)
 }
 
 // blankValues count the bytes that are put, and return zeros. They serve to measure a snapshot.

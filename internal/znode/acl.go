@@ -63,9 +63,9 @@ func means(granted, id zkwire.Identity) bool {
 	case id.Scheme != SchemeIP:
 		return granted.ID == id.ID
 	}
-	first, bits, _ := network(granted.ID)
+	first, bits, valid := network(granted.ID) // an imported one may be of IPv6
 	address, _, ok := network(id.ID)
-	return ok && (first^address)>>(32-bits) == 0
+	return valid && ok && (first^address)>>(32-bits) == 0
 }
 
 // network reads ADDRESS or ADDRESS/BITS. As in ZooKeeper 3.8, that is of IPv4.

@@ -6,5 +6,5 @@
 //
 // Where two errors apply to a request, it must return the one that ZooKeeper returns.
 //
-// Start reading with tree.go and write.go. command.go and snapshot.go have the two byte formats.
+// Start reading with tree.go and write.go. command.go and snapshot.go have the two byte formats, and draft.go builds a tree from ZooKeeper's files.
 package znode

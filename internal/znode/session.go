@@ -8,7 +8,7 @@ import (
 
 // A Session is a client that may move from one connection to another.
 type Session struct {
-	ID int64 // positive
+	ID int64 // positive, unless it was imported
 	// Attachment counts the connections that have held the session. Only the latest may write and be answered.
 	Attachment int64
 	// Hash is that of the password. It is zero if the session cannot be resumed.

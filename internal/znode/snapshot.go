@@ -2,6 +2,7 @@ package znode
 
 import (
 	"encoding/binary"
+	"math"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -57,11 +58,11 @@ type Source interface {
 // Restore reads what Encode has written. It returns nil for a tree that no commands can have made, or whose
 // sessions the store does not time.
 func Restore(in Source, timed func(session int64) bool) *Tree {
-	t, last := empty(), int64(0)
+	t, last := empty(), int64(math.MinInt64)
 	t.zxid = in.Number()
 	for n := in.Number(); n > 0; n-- {
 		s, hash := Session{ID: in.Number(), Attachment: in.Number()}, in.Text()
-		if copy(s.Hash[:], hash); s.ID <= last || len(hash) != len(s.Hash) || !timed(s.ID) {
+		if copy(s.Hash[:], hash); s.ID <= last || s.ID == 0 || len(hash) != len(s.Hash) || !timed(s.ID) {
 			return nil
 		}
 		last = s.ID

@@ -1,0 +1,87 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"veche/internal/cli"
+	"veche/internal/etcdimport"
+	"veche/internal/repair"
+	"veche/internal/scratch"
+	"veche/internal/service"
+	"veche/internal/zkfile"
+	"veche/store"
+)
+
+// saveTree writes a dataDir of ZooKeeper under a temporary name, and renames it once it is whole.
+func (b *backupCall) saveTree(ctx context.Context) error {
+	b.file = filepath.Clean(b.file)
+	parent := filepath.Dir(b.file)
+	if _, err := os.Lstat(b.file); err == nil {
+		return cli.Usagef("%s exists; with --format zookeeper, name a new directory", b.file)
+	}
+	part, err := os.MkdirTemp(parent, filepath.Base(b.file)+".part-")
+	if err != nil {
+		return cli.DiskError(cli.PlainPathError(err), parent, b.file+" cannot be written")
+	}
+	defer os.RemoveAll(part) // unless it has another name by then
+	steps := newStepLine(&b.memberCall, b.file)
+	defer steps.end()
+	st, err := b.loadForTree(ctx, part, steps)
+	if err != nil {
+		return err
+	}
+	if st.Tree() == nil {
+		return cli.Failf("%s was not written: there are no nodes, since no client of ZooKeeper has ever had a session", b.file)
+	}
+	size, err := repair.ExportTree(ctx, st, part, steps.step)
+	if err == nil {
+		err = errors.Join(os.Rename(part, b.file), cli.SyncDir(parent))
+	}
+	if steps.end(); err != nil {
+		return cli.DiskError(err, parent, b.file+" was not written")
+	}
+	fmt.Fprintf(b.out, "%s: %s, a dataDir for ZooKeeper with all nodes, whatever their ACLs say\n  holds     %s\n  zxids     go on above %#x\n",
+		b.file, cli.SizeText(uint64(size)), repair.TreeText(service.Contents(st).Tree), zkfile.ExportZxid(st.Tree()))
+	if st.Keys() > 0 {
+		fmt.Fprintf(b.progress, "warning: %s lacks the keys of etcd's clients (%s); a backup without --format keeps them\n", b.file, cli.Grouped(uint64(st.Keys())))
+	}
+	for r := range st.Tree().Records {
+		if r.TTL != 0 {
+			fmt.Fprintf(b.progress, "warning: nodes such as %q have a TTL. ZooKeeper deletes them at its start, unless it has extendedTypesEnabled=true\n", r.Path)
+			break
+		}
+	}
+	return nil
+}
+
+// loadForTree returns the store of the backup to convert, or of one that it receives into dir. It leaves dir empty.
+func (b *backupCall) loadForTree(ctx context.Context, dir string, steps *stepLine) (*store.Store, error) {
+	name, path := b.source, filepath.Join(dir, "backup")
+	if b.source == "" {
+		f, err := os.Create(path)
+		if err != nil {
+			return nil, cli.DiskError(cli.PlainPathError(err), dir, b.file+" cannot be written")
+		}
+		defer os.Remove(path)
+		defer f.Close()
+		if _, _, err := b.receive(ctx, f); err != nil {
+			return nil, err
+		}
+		name = "the backup"
+	} else {
+		unpacked, remove, err := repair.Unpack(ctx, b.source, steps.step, dir)
+		defer remove()
+		if path = unpacked; err != nil {
+			return nil, err
+		}
+		if etcdimport.Is(path) {
+			return nil, cli.Usagef("%s has etcd's format, which has no nodes of ZooKeeper", b.source)
+		}
+	}
+	st, _, err := repair.LoadBackup(ctx, name, path, scratch.None{}, steps.step)
+	return st, err
+}

@@ -1,0 +1,182 @@
+package zkfile
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Folder is where ZooKeeper has its files, within its dataDir and its dataLogDir.
+const Folder = "version-2"
+
+const currentEpochName, acceptedEpochName = "currentEpoch", "acceptedEpoch"
+
+var fileName = regexp.MustCompile(`^(?:snapshot\.([0-9a-f]{1,16})(?:\.gz|\.snappy)?|log\.([0-9a-f]{1,16}))$`)
+
+// A file is a snapshot or a log.
+type file struct {
+	path    string
+	zxid    int64 // in its name: the last before a snapshot began, or the first of a log
+	size    int64
+	changed time.Time
+}
+
+// A Member is the files of one ZooKeeper.
+type Member struct {
+	dir, logDir     string
+	snapshots, logs []file // in order of zxids
+	epoch           int64  // of the last leader that it has followed; 0 if it has run alone
+}
+
+// IsFile reports whether a path has the name of a snapshot or a log.
+func IsFile(path string) bool { return fileName.MatchString(filepath.Base(path)) }
+
+// Holds reports whether a directory, or its Folder, has snapshots or logs.
+func Holds(dir string) bool {
+	snapshots, logs, _ := list(folderOf(dir)) // whoever uses the directory reports the error
+	return len(snapshots)+len(logs) > 0
+}
+
+func folderOf(dir string) string {
+	if _, err := os.Stat(filepath.Join(dir, Folder)); err == nil {
+		return filepath.Join(dir, Folder)
+	}
+	return dir
+}
+
+func list(dir string) (snapshots, logs []file, _ error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, e := range entries {
+		name := fileName.FindStringSubmatch(e.Name())
+		if name == nil {
+			continue
+		}
+		f := file{path: filepath.Join(dir, e.Name())}
+		info, err := os.Stat(f.path)
+		if err != nil {
+			return nil, nil, err
+		}
+		if f.zxid, err = strconv.ParseInt(name[1]+name[2], 16, 64); err != nil {
+			return nil, nil, fmt.Errorf("%s has no zxid in its name", f.path)
+		}
+		if f.size, f.changed = info.Size(), info.ModTime(); name[1] != "" {
+			snapshots = append(snapshots, f)
+		} else {
+			logs = append(logs, f)
+		}
+	}
+	for _, files := range [][]file{snapshots, logs} {
+		slices.SortStableFunc(files, func(a, b file) int { return cmp.Compare(a.zxid, b.zxid) })
+	}
+	return snapshots, logs, nil
+}
+
+// ErrNoLog means that a member's logs may be in another directory. Without them its latest writes would be lost.
+var ErrNoLog = errors.New("has no transaction log")
+
+// Open lists the files of a member. Each directory may also be given as its Folder. If logDir is empty, the logs are in dir.
+// A member without logs is refused, unless logDir says that they would be in dir.
+func Open(dir, logDir string) (m *Member, err error) {
+	m = &Member{dir: folderOf(dir), logDir: folderOf(cmp.Or(logDir, dir))}
+	if m.snapshots, m.logs, err = list(m.dir); err != nil {
+		return nil, err
+	}
+	together := sameDir(m.dir, m.logDir)
+	if !together {
+		if len(m.logs) > 0 {
+			return nil, fmt.Errorf("%s has transaction logs itself, so those in %s are not its own", m.dir, m.logDir)
+		}
+		if _, m.logs, err = list(m.logDir); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case len(m.logs) == 0 && (logDir == "" || !together):
+		return nil, fmt.Errorf("%s %w", m.logDir, ErrNoLog)
+	case len(m.snapshots) == 0 && (len(m.logs) == 0 || m.logs[0].zxid != 1 && m.logs[0].zxid != 1<<32|1):
+		return nil, fmt.Errorf("%s has no snapshot, and no log from the first transaction on; name ZooKeeper's dataDir", m.dir)
+	}
+	path := filepath.Join(m.dir, currentEpochName)
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return m, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	epoch, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 31)
+	if err != nil {
+		return nil, fmt.Errorf("%s is damaged: it has no epoch", path)
+	}
+	m.epoch = int64(epoch)
+	return m, nil
+}
+
+func sameDir(a, b string) bool {
+	x, errX := os.Stat(a)
+	y, errY := os.Stat(b)
+	return errX == nil && errY == nil && os.SameFile(x, y)
+}
+
+// unchanged returns an error if ZooKeeper has written since Open.
+func (m *Member) unchanged() error {
+	snapshots, _, errSnapshots := list(m.dir)
+	_, logs, errLogs := list(m.logDir)
+	same := func(a, b file) bool { return a.path == b.path && a.size == b.size && a.changed.Equal(b.changed) }
+	if errSnapshots != nil || errLogs != nil || !slices.EqualFunc(snapshots, m.snapshots, same) || !slices.EqualFunc(logs, m.logs, same) {
+		return errors.New("its files have changed while they were read; stop ZooKeeper first")
+	}
+	return nil
+}
+
+// A Position says how far a member has come.
+type Position struct {
+	Epoch int64 // of the last leader that it has followed
+	Last  int64 // the zxid of its last transaction
+}
+
+func (m *Member) positionAt(last int64) Position { return Position{max(m.epoch, epochOf(last)), last} }
+
+// Before reports whether ZooKeeper would rather elect the member at q, which may have committed writes that p lacks.
+func (p Position) Before(q Position) bool {
+	return cmp.Or(cmp.Compare(p.Epoch, q.Epoch), cmp.Compare(p.Last, q.Last)) < 0
+}
+
+// Zxid returns the highest zxid that a client can have seen. A new leader shows its epoch before it has written anything.
+func (p Position) Zxid() int64 { return max(p.Last, p.Epoch<<32) }
+
+func (p Position) String() string {
+	if p.Epoch == epochOf(p.Last) {
+		return fmt.Sprintf("zxid %#x", p.Last)
+	}
+	return fmt.Sprintf("zxid %#x, in the epoch %d", p.Last, p.Epoch)
+}
+
+// Position reads only the newest log that has a transaction, and the name of the newest snapshot.
+func (m *Member) Position(watch Watcher) (Position, error) {
+	var last int64
+	for i := len(m.logs) - 1; i >= 0 && last == 0; i-- {
+		_, err := m.readLog(i, watch, func(t *txn) error {
+			last = max(last, t.zxid)
+			return nil
+		})
+		if err != nil {
+			return Position{}, err
+		}
+	}
+	if n := len(m.snapshots); n > 0 {
+		last = max(last, m.snapshots[n-1].zxid)
+	}
+	return m.positionAt(last), m.unchanged()
+}
