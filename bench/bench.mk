@@ -1,7 +1,7 @@
 # The benchmarks; docs/figures.md has their results. The Makefile includes this file.
 
 ##@ Benchmarks
-.PHONY: bench bench-smoke bench-limits bench-kv bench-store bench-large bench-scrub bench-engines bench-elect bench-hashicorp bench-zookeeper
+.PHONY: bench bench-smoke bench-limits bench-kv bench-store bench-large bench-scrub bench-engines bench-elect bench-hashicorp bench-zookeeper bench-import
 BENCHMARKS = go test -timeout 60m -vet=off -run '^$$' -bench . $$(grep -rl --include='*_test.go' '^func Benchmark' . | sed 's,/[^/]*$$,,' | sort -u)
 ## run Go's benchmarks, fail-over and the speed thresholds
 bench:
@@ -39,3 +39,5 @@ bench-hashicorp: ; cd test/hashicorp && go run . $(ARGS)
 # FACTOR multiplies the number of nodes.
 ## measure the port for ZooKeeper's clients beside ZooKeeper
 bench-zookeeper: bin/test/veche ; $(PREBUILT) $(TEST) -tags zookeeper -run '^$$' -bench BesideZooKeeper/$(ARGS) -benchtime 1x ./test/zookeeper -args -bench-factor $(or $(FACTOR),1)
+## measure the import of a million nodes from ZooKeeper
+bench-import: bin/test/veche ; $(PREBUILT) $(TEST) -tags zookeeper -run '^$$' -bench Import -benchtime 1x ./test/zookeeper

@@ -66,7 +66,7 @@ test-clients: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 3 -tags clients -v 
 ZOOKEEPER_TEST = $(PREBUILT) $(TEST) -tags zookeeper -v ./test/zookeeper \
 	-run "^($$(grep -l '^//go:build zookeeper' test/zookeeper/*.go | xargs sed -n 's/^func \(Test[^(]*\).*/\1/p' | paste -sd '|'))$$"
 ## test with ZooKeeper and its clients, briefly; needs root
-test-zookeeper: bin/test/veche ; $(ZOOKEEPER_TEST) -skip '^Test(Tooz|Patroni|ClickHouse|Original|SecurityPage)_' -compared 2000
+test-zookeeper: bin/test/veche ; $(ZOOKEEPER_TEST) -skip '^Test(Tooz|Patroni|ClickHouse|Original|SecurityPage|MoveLong)_' -compared 2000
 ## check that the exported names of the releases remain
 test-api: ; $(TEST) -tags api -run TestAPI ./test/compat
 ## roll clusters over from the latest release

@@ -34,7 +34,6 @@ func Password(session int64) (password []byte) {
 func (c *Contents) adopt(p *replay) (err error) {
 	c.clearConfig(p.draft)
 	c.countQuotas(p.draft)
-	delete(p.timeouts, 0)
 	var sessions []znode.Session
 	for id := range p.timeouts {
 		sessions = append(sessions, znode.Session{ID: id, Attachment: 1, Hash: sha256.Sum256(Password(id))})

@@ -1,7 +1,9 @@
 package znode
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -97,11 +99,14 @@ func (d Draft) Finish(zxid int64, sessions []Session) (t *Tree, err error) {
 	t = d.tree
 	t.zxid = zxid
 	for _, s := range sessions {
+		if s.ID == 0 || s.ID == math.MinInt64 {
+			return nil, fmt.Errorf("%#x is not the id of a session", s.ID)
+		}
 		t.putSession(s)
 	}
 	for _, path := range []string{"", ownPath, quotaPath, configPath} {
 		if n := t.at(path); n == nil || n.owner != 0 || n.container || n.TTL() != 0 {
-			return nil, fmt.Errorf("the node %q is missing, or not persistent", path+"/")
+			return nil, fmt.Errorf("the node %q is missing, or not persistent", cmp.Or(path, "/"))
 		}
 	}
 	var parent entry

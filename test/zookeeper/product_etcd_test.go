@@ -81,10 +81,13 @@ func TestEtcd_TLSAndUsersBesideTheTree(t *testing.T) {
 		s.vecheSays(pattern, "backup", file, "--overwrite", endpoints, "--tls", filepath.Join(certs, name))
 	}
 	backupAs("viewer", "all keys")
+	s.vecheSays("there are no nodes", "backup", file+".zk", "--format=zookeeper", endpoints, "--tls", filepath.Join(certs, "viewer"))
 	before := s.livelyAt(0)
 	sample := before.plantSample()
 	backupAs("viewer", "a backup has ZooKeeper's nodes, .* needs the role operator")
 	backupAs("admin", "all keys")
+	s.vecheSays("needs the role operator", "backup", file+".zk", "--format=zookeeper", endpoints, "--tls", filepath.Join(certs, "viewer"))
+	s.vecheSays("a dataDir for ZooKeeper", "backup", file+".zk", "--format=zookeeper", endpoints, "--tls", filepath.Join(certs, "admin"))
 
 	users, ctx := pb.NewAuthClient(s.etcdConn(0)), t.Context()
 	must(users.UserAdd(ctx, &pb.AuthUserAddRequest{Name: "root", Password: "secret"}))

@@ -34,12 +34,17 @@ type ensemble struct {
 }
 
 func startEnsemble(t testing.TB, members int) *ensemble {
+	return planEnsemble(t, members, 1).startAll()
+}
+
+// planEnsemble returns an ensemble that does not run yet, whose ids begin at a number.
+func planEnsemble(t testing.TB, members, firstID int) *ensemble {
 	addresses := freeAddresses(t, 3*members)
 	e := &ensemble{t: t, ports: addresses[:members], running: make([]*exec.Cmd, members)}
 	peers := ""
 	for i := 0; i < members && members > 1; i++ {
 		_, votes, _ := net.SplitHostPort(addresses[2*members+i])
-		peers += fmt.Sprintf("server.%d=%s:%s\n", i+1, addresses[members+i], votes)
+		peers += fmt.Sprintf("server.%d=%s:%s\n", firstID+i, addresses[members+i], votes)
 	}
 	for i, address := range e.ports {
 		dir := t.TempDir()
@@ -48,17 +53,36 @@ func startEnsemble(t testing.TB, members int) *ensemble {
 			"admin.enableServer=false\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n%s", host, port, peers)
 		testenv.Check(t, os.WriteFile(filepath.Join(dir, "zoo.cfg"), []byte(settings), 0o600))
 		testenv.Check(t, os.Mkdir(filepath.Join(dir, "data"), 0o700))
-		testenv.Check(t, os.WriteFile(filepath.Join(dir, "data", "myid"), fmt.Append(nil, i+1), 0o600))
+		testenv.Check(t, os.WriteFile(filepath.Join(dir, "data", "myid"), fmt.Append(nil, firstID+i), 0o600))
 		e.dirs = append(e.dirs, dir)
 		t.Cleanup(func() { e.kill(i) })
-		e.start(i)
-	}
-	for _, address := range e.ports { // ZooKeeper 3.8.0 neither answers nor closes a connection that comes too early
-		if !testenv.Await(hang, 50*time.Millisecond, func() bool { return strings.Contains(srvrOf(address, time.Second), "Mode: ") }) {
-			t.Fatalf("ZooKeeper does not serve at %s", address)
-		}
 	}
 	return e
+}
+
+// configure adds lines to the zoo.cfg of a member.
+func (e *ensemble) configure(i int, lines ...string) {
+	path := filepath.Join(e.dirs[i], "zoo.cfg")
+	testenv.Check(e.t, os.WriteFile(path, append(must(os.ReadFile(path)), strings.Join(lines, "\n")+"\n"...), 0o600))
+}
+
+func (e *ensemble) dataDir(i int) string { return filepath.Join(e.dirs[i], "data") }
+
+func (e *ensemble) startAll() *ensemble {
+	for i := range e.ports {
+		e.start(i)
+	}
+	for i := range e.ports {
+		e.await(i)
+	}
+	return e
+}
+
+// await waits until a member serves. ZooKeeper 3.8.0 neither answers nor closes a connection that comes too early.
+func (e *ensemble) await(i int) {
+	if !testenv.Await(hang, 50*time.Millisecond, func() bool { return strings.Contains(srvrOf(e.ports[i], time.Second), "Mode: ") }) {
+		e.t.Fatalf("ZooKeeper does not serve at %s", e.ports[i])
+	}
 }
 
 // srvrOf returns as much of the answer to srvr as arrives in time.

@@ -1,0 +1,48 @@
+//go:build zookeeper && linux
+
+package zookeeper
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"veche/internal/testenv"
+	"veche/internal/zkwire"
+)
+
+// BenchmarkImport imports a million nodes of 100 bytes that a real ZooKeeper has written: first from its log, and then from the
+// snapshot that it takes at its next start. Run it by make bench-import.
+func BenchmarkImport(b *testing.B) {
+	const parents, children = 1000, 1000
+	e := planEnsemble(b, 1, 1)
+	e.configure(0, longSessions)
+	c := must(connect(b, e.startAll().ports[0], zkwire.Hello{Timeout: int32(longSession.Milliseconds())}))
+	c.KeepAlive(20 * time.Millisecond)
+	for i := range parents {
+		parent := fmt.Sprint("/parent-", i)
+		parts := numbered(children-1, func(name string) zkwire.Request { return create(parent+"/child-"+name, strings.Repeat("x", 100), 0) })
+		c.expectAll(create(parent, "", 0), zkwire.Request{Op: zkwire.OpMulti, Parts: parts})
+	}
+	e.kill(0)
+	measure := func(b *testing.B) {
+		for b.Loop() {
+			cmd := exec.Command(testenv.Veche(b), "restore", e.dataDir(0), "--name=n1", "--data-dir", filepath.Join(b.TempDir(), "data"))
+			out, err := cmd.CombinedOutput()
+			if err != nil || !strings.Contains(string(out), "1,000,004 nodes") || !strings.Contains(string(out), "has ZooKeeper's digest") {
+				b.Fatalf("%v\n%s", err, out)
+			}
+			b.Logf("%s", out)
+			b.ReportMetric((cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), "CPU-s")
+			b.ReportMetric(float64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss>>10), "peak-MiB")
+		}
+	}
+	b.Run("log", measure)
+	superAt(b, e.startAll().ports[0]).expect(zkwire.OK, set("/", ""))
+	e.kill(0)
+	b.Run("snapshot", measure)
+}

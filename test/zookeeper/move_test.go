@@ -1,0 +1,237 @@
+//go:build zookeeper && linux
+
+package zookeeper
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"veche/internal/testenv"
+	"veche/internal/zktest"
+	"veche/internal/zkwire"
+)
+
+// churn sends random writes to a few nodes, in batches, until its connection breaks. Each batch ends by setting a node
+// to its number, and acknowledged is the last number that was answered.
+func (c client) churn(random *rand.Rand, counter string, acknowledged *atomic.Int64) {
+	path := func() string {
+		return fmt.Sprintf("/churn/%d/%d/%d", random.IntN(4), random.IntN(3), random.IntN(3))[:len("/churn")+2*(1+random.IntN(3))]
+	}
+	write := func() zkwire.Request {
+		switch random.IntN(6) {
+		case 0, 1:
+			return remove(path())
+		case 2:
+			return set(path(), fmt.Sprint(random.Int()))
+		case 3: // a new ACL is in no snapshot's table
+			acl := append([]zkwire.ACL{{Perms: zkwire.PermRead, Identity: zkwire.Identity{Scheme: "digest", ID: fmt.Sprint(random.Int(), ":x")}}}, zktest.Open...)
+			return zkwire.Request{Op: zkwire.OpCreate, Path: path(), ACL: acl}
+		}
+		return create(path(), "", 0)
+	}
+	for n := int64(1); ; n++ {
+		batch := numbered(30, func(string) zkwire.Request { return write() })
+		batch = append(batch, zkwire.Request{Op: zkwire.OpMulti, Parts: []zkwire.Request{write(), write()}}, create(counter+"/", "", zkwire.Sequential), set(counter, fmt.Sprint(n)))
+		if _, err := c.codesOf(batch...); err != nil {
+			return
+		}
+		acknowledged.Store(n)
+	}
+}
+
+// Goal: an ensemble that is killed under writes is imported with all that it has acknowledged, every Stat is ZooKeeper's, and
+// a master keeps its session. Method: Veche takes over the ports. A ZooKeeper that starts from the same files tells the truth.
+func TestMove_InUnderWrites(t *testing.T) {
+	t.Parallel()
+	java, e := compileJava(t, "testdata/Steadfast.java"), planEnsemble(t, 3, 1)
+	for i, method := range []string{"", "snappy", "gz"} {
+		e.configure(i, longSessions, "snapCount=300", "preAllocSize=64", "snapshot.compression.method="+method)
+	}
+	e.startAll()
+	master := startDialog(t, append(java, fmt.Sprint(longSession.Milliseconds()), strings.Join(e.ports, ","))...)
+	before := master.ask()
+	var writing sync.WaitGroup
+	acknowledged, seed := make([]atomic.Int64, len(e.ports)), testenv.Seed(t)
+	superAt(t, e.ports[0]).expectAll(create("/churn", "", 0), create("/0", "0", 0), create("/1", "0", 0), create("/2", "0", 0))
+	for i, port := range e.ports {
+		c := superAt(t, port)
+		writing.Go(func() { c.churn(rand.New(rand.NewPCG(seed, uint64(i))), fmt.Sprint("/", i), &acknowledged[i]) })
+	}
+	awaitClient(t, "writes at each member", func() bool { return min(acknowledged[0].Load(), acknowledged[1].Load(), acknowledged[2].Load()) >= 15 })
+	for _, cmd := range e.running {
+		testenv.Check(t, cmd.Process.Kill())
+	}
+	for i := range e.ports {
+		e.kill(i)
+	}
+	writing.Wait()
+
+	s := planStage(t, movedOptions(3))
+	newest, said := e.newest(s)
+	if t.Log(said); !regexp.MustCompile(`(?s)read +snapshot\.1\w{8}.*the tree has ZooKeeper's digest`).MatchString(said) {
+		t.Fatal("the import has not begun with a snapshot that was taken under writes, or has not checked the digest")
+	}
+	for i, n := range s.Nodes {
+		if n.Args, s.ports[i] = []string{"--listen-zookeeper", e.ports[i]}, e.ports[i]; i > 0 {
+			s.importAt(i, e.dataDir(newest))
+		}
+	}
+	s.startAll()
+	awaitClient(t, "the master to be back: "+before, func() bool { return master.ask() == strings.Replace(before, "returned=false", "returned=true", 1) })
+	if !strings.HasSuffix(before, "master=true returned=false") {
+		t.Errorf("before the move the master was %s", before)
+	}
+
+	truth := planEnsemble(t, 1, 1)
+	truth.configure(0, longSessions)
+	truth.adopt(e.dataDir(newest))
+	want := treeText(t, truth.startAll().ports[0])
+	for i, port := range s.ports {
+		mustHaveTree(t, port, want)
+		if version := int64(statOf(superAt(t, port), fmt.Sprint("/", i)).Version); version < acknowledged[i].Load() {
+			t.Errorf("the writer %d had %d batches acknowledged, and %d are there", i, acknowledged[i].Load(), version)
+		}
+	}
+}
+
+func statOf(c client, path string) zkwire.Stat {
+	return c.expect(zkwire.OK, zkwire.Request{Op: zkwire.OpExists, Path: path}).Stat()
+}
+
+// newest imports for the first member of a stage the first ZooKeeper that is not refused as behind, and returns what that says.
+func (e *ensemble) newest(s *stage) (member int, said string) {
+	flags := []string{"--name=n1", "--data-dir", filepath.Join(e.t.TempDir(), "trial")}
+	for i := range e.dirs {
+		flags = append(flags, "--zookeeper-other", e.dataDir(i))
+	}
+	for i := range e.dirs {
+		if said = s.vecheSays("lags behind|died before it had logged|none is ahead", append([]string{"restore", e.dataDir(i)}, flags...)...); strings.Contains(said, "none is ahead") {
+			return i, s.importAt(0, e.dataDir(i))
+		}
+	}
+	s.Fatalf("all members are refused: %s", said)
+	return 0, ""
+}
+
+// adopt gives each member a copy of the files in a dataDir.
+func (e *ensemble) adopt(dataDir string) {
+	for i := range e.dirs {
+		testenv.Check(e.t, os.CopyFS(filepath.Join(e.dataDir(i), "version-2"), os.DirFS(filepath.Join(dataDir, "version-2"))))
+	}
+}
+
+// Goal: a single ZooKeeper starts from an export with the same tree.
+func TestMove_Out(t *testing.T) { moveOut(t, 1) }
+
+// Goal: so does an ensemble.
+func TestMoveLong_OutToAnEnsemble(t *testing.T) { moveOut(t, 3) }
+
+// moveOut also checks that ZooKeeper goes on counting, and tells a client of Veche that its session has expired, although that has
+// seen later writes than the export has.
+func moveOut(t *testing.T, members int) {
+	s, dir := plannedProductStage(t, movedOptions(1)), filepath.Join(t.TempDir(), "export")
+	s.importAt(0, filepath.Join(recorded, "gzip"))
+	s.startAll()
+	old := s.open(0, longSession)
+	old.expectAll(create("/mine", "", zkwire.Ephemeral), create("/app/box/n", "", zkwire.Sequential), protectedNode("/protected"))
+	want := treeText(t, s.ports[0])
+	s.vecheSays("a dataDir for ZooKeeper", "backup", dir, "--format=zookeeper", "--endpoints", s.Nodes[0].Client)
+	old.expectAll(numbered(100, func(name string) zkwire.Request { return set("/mine", name) })...)
+
+	e := planEnsemble(t, members, 1)
+	e.adopt(dir)
+	for _, port := range e.startAll().ports {
+		mustHaveTree(t, port, want)
+	}
+	if _, err := connect(t, e.ports[0], old.Hello); err != zktest.ErrExpired {
+		t.Errorf("a client of Veche is not told that its session has expired: %v", err)
+	}
+	r := superAt(t, e.ports[0]).expect(zkwire.OK, create("/app/box/n", "", zkwire.Sequential))
+	if name := r.Text(); name != "/app/box/n0000000003" || r.Zxid <= old.Hello.Zxid {
+		t.Errorf("the next node is %s, at the zxid %#x after %#x", name, r.Zxid, old.Hello.Zxid)
+	}
+	want = treeText(t, e.ports[0])
+	for i := range e.ports {
+		e.kill(i)
+	}
+	testenv.Check(t, s.StopAll())
+	testenv.Check(t, os.RemoveAll(s.Nodes[0].Dir))
+	if _, said := e.newest(s); !strings.Contains(said, "the tree has ZooKeeper's digest") {
+		t.Errorf("the second import says:\n%s", said)
+	}
+	s.startAll()
+	mustHaveTree(t, s.ports[0], want)
+}
+
+// Goal: the procedures of docs/zookeeper-move.md carry a tree in and out again, and print what it shows, apart from numbers.
+// Method: the test stops and starts the ZooKeepers and Veche where the page tells the reader to.
+func TestMoveLong_Page(t *testing.T) {
+	t.Parallel()
+	if !inOwnNetwork(t) { // the page has fixed ports
+		return
+	}
+	const page = "../../docs/zookeeper-move.md"
+	commands, shown := testenv.CodeBlocks(t, page, "sh", 6), testenv.CodeBlocks(t, page, "text", 3)
+	dir, numbers := t.TempDir(), regexp.MustCompile(`(0x|\.)?\d[\da-f.,]*( (B|KiB))?`)
+	run := func(script, want string) {
+		t.Helper()
+		out := must(os.Create(filepath.Join(t.TempDir(), "out"))) // the servers would hold a pipe open
+		defer out.Close()
+		cmd := exec.Command("timeout", "--foreground", "3m", "bash", "-ec", script)
+		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(testenv.Veche(t))+":"+os.Getenv("PATH"))
+		cmd.Dir, cmd.Stdout, cmd.Stderr = dir, out, out
+		err := cmd.Run()
+		if got := string(must(os.ReadFile(out.Name()))); err != nil || !strings.Contains(numbers.ReplaceAllString(got, "N"), numbers.ReplaceAllString(want, "N")) {
+			t.Fatalf("%s\nprints\n%s\nand the page shows\n%s\n%v", script, got, want, err)
+		}
+	}
+	e := planEnsemble(t, 3, 1)
+	for i := range e.ports {
+		e.ports[i] = fmt.Sprint("127.0.0.1:218", i+1)
+		e.configure(i, fmt.Sprint("clientPort=218", i+1), fmt.Sprint("dataDir=", dir, "/zk", i+1))
+		testenv.Check(t, os.Rename(e.dataDir(i), fmt.Sprint(dir, "/zk", i+1)))
+	}
+	owner := must(connect(t, e.startAll().ports[0], zkwire.Hello{Timeout: int32(patient.Milliseconds())}))
+	owner.KeepAlive(20 * time.Millisecond)
+	want := owner.plantSample()
+	hasSample := func() {
+		for _, port := range e.ports {
+			c := must(connect(t, port, zkwire.Hello{Timeout: int32(patient.Milliseconds())}))
+			c.KeepAlive(20 * time.Millisecond)
+			if c.expect(zkwire.OK, digestLogin(ownerCredentials)); c.subtreeText("/app") != want {
+				t.Fatalf("%s has\n%s\nin place of\n%s", port, c.subtreeText("/app"), want)
+			}
+		}
+	}
+	hasSample()
+	run(commands[0], "cluster of one")
+	for i := range e.ports {
+		e.kill(i)
+	}
+	run(commands[1], shown[0])
+	run(commands[1][:strings.Index(commands[1], "\n")+1]+commands[2]+"jobs -p >pids", "")
+	must(connect(t, e.ports[1], owner.Hello)).expect(zkwire.OK, set("/app", "written in Veche"))
+	c := must(connect(t, e.ports[1], owner.Hello))
+	c.expect(zkwire.OK, digestLogin(ownerCredentials))
+	want = c.subtreeText("/app")
+	hasSample()
+	run(commands[3], shown[1])
+	run(commands[4], shown[2])
+	run("kill -KILL $(cat pids)", "")
+	awaitClient(t, "Veche to end", func() bool {
+		return !slices.ContainsFunc(e.ports, func(port string) bool { return srvrOf(port, hang) != "" })
+	})
+	run(commands[5], "")
+	e.startAll()
+	hasSample()
+}
