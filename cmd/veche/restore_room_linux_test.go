@@ -15,6 +15,9 @@ import (
 
 	"veche/cluster"
 	"veche/internal/cli"
+	"veche/internal/repair"
+	"veche/internal/znode"
+	"veche/store"
 )
 
 // bothBackups returns a backup of the first server in each format, in a directory of their own.
@@ -24,6 +27,23 @@ func (w *town) bothBackups() []string {
 	w.must(0, "backup", own)
 	w.must(0, "backup", etcd, "--format=etcd")
 	return []string{own, etcd}
+}
+
+// zooKeeperFiles returns a dataDir of ZooKeeper with some nodes of 200 bytes.
+func (w *town) zooKeeperFiles(nodes int) string {
+	draft, dir := znode.NewDraft(), w.t.TempDir()
+	for r := range znode.New(0).Records {
+		draft.Put(&r)
+	}
+	for i := range nodes {
+		draft.Put(&znode.Record{Path: "/" + strconv.Itoa(i), Data: strings.Repeat("x", 200)})
+	}
+	nodesTree, err := draft.Finish(1, nil)
+	w.check(err)
+	_, err = repair.ExportTree(w.ctx, store.FromTree(nodesTree, nil), dir, func(string, int64, int64) {})
+	w.check(err)
+	w.check(os.WriteFile(filepath.Join(dir, "version-2", "log.1"), nil, 0o600))
+	return dir
 }
 
 // runs runs a command line that must end with a code, and returns the matches of a pattern in its output.
@@ -51,7 +71,7 @@ func TestRestore_ChecksMemory(t *testing.T) {
 	before := tree(t, filepath.Dir(files[0]))
 	var enough string
 	var restore []string
-	for _, file := range files {
+	for _, file := range append([]string{w.zooKeeperFiles(100_000)}, files...) {
 		w.check(os.RemoveAll(dir))
 		restore = []string{buildVeche(t), "restore", file, "--name=n1", "--data-dir", dir, "--cluster-token", cluster.Token}
 		enough = runs(t, cli.Failed, `cannot load .* --server-memory=(\d+)MiB`, append(restore, "--server-memory=32MiB")...)[1]
@@ -95,7 +115,7 @@ func TestRestore_ChecksDisk(t *testing.T) {
 	w := newTown(t, 1, 1)
 	w.putNumbered("large", 100, 100<<10)
 	w.putNumbered("small", 10_000, 100)
-	for _, file := range w.bothBackups() {
+	for _, file := range append(w.bothBackups(), w.zooKeeperFiles(50_000)) {
 		restore := []string{buildVeche(t), "restore", file, "--name=n1", "--data-dir", filepath.Join(dir, "new", "data")}
 		found := runs(t, cli.Failed, `needs (\d+) bytes .* 4194304 bytes .* nothing was written.*left: \.`, onDisk(4<<20, restore...)...)
 		need, _ := strconv.ParseInt(found[1], 10, 64)

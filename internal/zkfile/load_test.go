@@ -241,7 +241,7 @@ func TestLoad_ToleratesOrRefuses(t *testing.T) {
 		"an unknown transaction":  {"gzip", later(txnOf(next, 77, func(w *zkwire.Writer) { w.Text("/a") })), `error: .*of the type 77`},
 		"an unknown scheme":       {"gzip", later(createOf(next, "/a", nil, false, other)), `note: .*"ldap".*grant nothing \(\d, such as "/a"\)`},
 		"a node without an ACL":   {"gzip", later(createOf(next, "/a", nil, false)), `error: the ACL of the node "/a" is in no file`},
-		"an invalid path":         {"gzip", later(createOf(next, "/\x1b", nil, false, open)), `error: "/\\x1b" is not a valid path`},
+		"an invalid path":         {"gzip", later(createOf(next, "/\x1b", nil, false, open)), `error: the node "/\\x1b" has an invalid path`},
 		"a node without session":  {"gzip", later(createOf(next, "/a", nil, true, open)), `note: ephemeral nodes whose session has ended`},
 		"a child of an ephemeral": {"gzip", later(createOf(next, "/master/a", nil, false, open)), `error: .*has an ephemeral parent`},
 		"a large value":           {"gzip", later(createOf(next, "/a", make([]byte, 2<<20), false, open)), `note: values of 1 MiB or more are kept`},

@@ -2,9 +2,10 @@ package znode
 
 import (
 	"cmp"
-	"fmt"
+	"errors"
 	"math"
 	"slices"
+	"strconv"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -100,13 +101,13 @@ func (d Draft) Finish(zxid int64, sessions []Session) (t *Tree, err error) {
 	t.zxid = zxid
 	for _, s := range sessions {
 		if s.ID == 0 || s.ID == math.MinInt64 {
-			return nil, fmt.Errorf("%#x is not the id of a session", s.ID)
+			return nil, errors.New("a session has the id that stands for a persistent node or a container")
 		}
 		t.putSession(s)
 	}
 	for _, path := range []string{"", ownPath, quotaPath, configPath} {
 		if n := t.at(path); n == nil || n.owner != 0 || n.container || n.TTL() != 0 {
-			return nil, fmt.Errorf("the node %q is missing, or not persistent", cmp.Or(path, "/"))
+			return nil, nodeError(path, "is missing, or not persistent")
 		}
 	}
 	var parent entry
@@ -119,13 +120,13 @@ func (d Draft) Finish(zxid int64, sessions []Session) (t *Tree, err error) {
 		}
 		switch _, owned := t.Session(e.owner); {
 		case e.path == "/" || !validPath(e.path):
-			err = fmt.Errorf("%.200q is not a valid path", e.path)
+			err = nodeError(e.path, "has an invalid path")
 		case parent.Node == nil:
-			err = fmt.Errorf("the node %.200q has no parent", e.path)
+			err = nodeError(e.path, "has no parent")
 		case parent.owner != 0:
-			err = fmt.Errorf("the node %.200q has an ephemeral parent", e.path)
+			err = nodeError(e.path, "has an ephemeral parent")
 		case e.owner != 0 && !owned:
-			err = fmt.Errorf("the node %.200q has no session", e.path)
+			err = nodeError(e.path, "has no session")
 		default:
 			t.index(parent.path, parent.Node, -1) // no index has a node with children
 			parent.children++                     // in place, since the tree has no clone yet
@@ -136,4 +137,9 @@ func (d Draft) Finish(zxid int64, sessions []Session) (t *Tree, err error) {
 		return nil, err
 	}
 	return t, nil
+}
+
+func nodeError(path, fault string) error {
+	const shownMax = 200
+	return errors.New("the node " + strconv.Quote(cmp.Or(path[:min(len(path), shownMax)], "/")) + " " + fault)
 }

@@ -24,6 +24,7 @@ import (
 	"veche/internal/zkapi"
 	"veche/internal/zkauth"
 	"veche/internal/zkconn"
+	"veche/internal/zkfile"
 	"veche/internal/zkwire"
 	"veche/internal/znode"
 	"veche/server"
@@ -200,6 +201,7 @@ func otherLimits(t *testing.T) [][4]string {
 		{"Identities of a ZooKeeper connection", size(zkauth.IdentityBytesMax) + " in all", "the code -115 and a closed connection", ""},
 		{"Login of a ZooKeeper client, if one is required", fmt.Sprintf("its session's timeout, and %v at most", listen.HandshakeMax), "a closed connection", ""},
 		{"JAAS file", size(jaas.FileBytesMax), "the server does not start", ""},
+		{"Transaction or value in the files of a ZooKeeper", size(zkfile.FieldMax), "the import is refused", ""},
 		{"New ZooKeeper sessions while the store is full", fmt.Sprintf("%d within the longest timeout", declared(t, "internal/zkapi", "spareSessions")), "a closed connection", ""},
 	}
 }

@@ -33,7 +33,7 @@ func BenchmarkImport(b *testing.B) {
 		for b.Loop() {
 			cmd := exec.Command(testenv.Veche(b), "restore", e.dataDir(0), "--name=n1", "--data-dir", filepath.Join(b.TempDir(), "data"))
 			out, err := cmd.CombinedOutput()
-			if err != nil || !strings.Contains(string(out), "1,000,004 nodes") || !strings.Contains(string(out), "has ZooKeeper's digest") {
+			if err != nil || !strings.Contains(string(out), "1_000_004 nodes") || !strings.Contains(string(out), "has ZooKeeper's digest") {
 				b.Fatalf("%v\n%s", err, out)
 			}
 			b.Logf("%s", out)

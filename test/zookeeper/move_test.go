@@ -21,6 +21,9 @@ import (
 	"veche/internal/zkwire"
 )
 
+// longSessions lets a session outlast any test.
+const longSessions, longSession = "maxSessionTimeout=600000", 10 * time.Minute
+
 // churn sends random writes to a few nodes, in batches, until its connection breaks. Each batch ends by setting a node
 // to its number, and acknowledged is the last number that was answered.
 func (c client) churn(random *rand.Rand, counter string, acknowledged *atomic.Int64) {
@@ -182,9 +185,10 @@ func TestMoveLong_Page(t *testing.T) {
 	}
 	const page = "../../docs/zookeeper-move.md"
 	commands, shown := testenv.CodeBlocks(t, page, "sh", 6), testenv.CodeBlocks(t, page, "text", 3)
-	dir, numbers := t.TempDir(), regexp.MustCompile(`(0x|\.)?\d[\da-f.,]*( (B|KiB))?`)
+	dir, numbers := t.TempDir(), regexp.MustCompile(`(0x|\.)?\d[\da-f._]*( (B|KiB))?`)
 	run := func(script, want string) {
 		t.Helper()
+		want = regexp.MustCompile(`(?m)^   `).ReplaceAllString(want, "") // the blocks are in lists
 		out := must(os.Create(filepath.Join(t.TempDir(), "out"))) // the servers would hold a pipe open
 		defer out.Close()
 		cmd := exec.Command("timeout", "--foreground", "3m", "bash", "-ec", script)

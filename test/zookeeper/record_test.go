@@ -1,10 +1,9 @@
-//go:build zookeeper && linux
+//go:build zookeeper && record && linux
 
 package zookeeper
 
 import (
 	"encoding/json"
-	"flag"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,16 +15,8 @@ import (
 	"veche/internal/znode"
 )
 
-var record = flag.Bool("record", false, "replace the files of ZooKeeper in internal/zkfile/testdata")
-
-// longSessions lets a session outlast any test.
-const longSessions, longSession = "maxSessionTimeout=600000", 10 * time.Minute
-
-// Goal: make test has files that a real ZooKeeper has written, without needing Java. It runs only with -record.
+// Goal: make test has files that a real ZooKeeper has written, without needing Java. It replaces those in internal/zkfile/testdata.
 func TestRecord_Files(t *testing.T) {
-	if !*record {
-		t.Skip("it needs -record")
-	}
 	t.Setenv("_JAVA_OPTIONS", "-Dznode.container.checkIntervalMs=100")
 	small := []string{longSessions, "snapCount=30", "preAllocSize=1", "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider"}
 	keep := func(name, dir string) {
