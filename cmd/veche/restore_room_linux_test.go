@@ -16,6 +16,7 @@ import (
 	"veche/cluster"
 	"veche/internal/cli"
 	"veche/internal/repair"
+	"veche/internal/testenv"
 	"veche/internal/znode"
 	"veche/store"
 )
@@ -39,10 +40,10 @@ func (w *town) zooKeeperFiles(nodes int) string {
 		draft.Put(&znode.Record{Path: "/" + strconv.Itoa(i), Data: strings.Repeat("x", 200)})
 	}
 	nodesTree, err := draft.Finish(1, nil)
-	w.check(err)
+	testenv.Check(w.t, err)
 	_, err = repair.ExportTree(w.ctx, store.FromTree(nodesTree, nil), dir, func(string, int64, int64) {})
-	w.check(err)
-	w.check(os.WriteFile(filepath.Join(dir, "version-2", "log.1"), nil, 0o600))
+	testenv.Check(w.t, err)
+	testenv.Check(w.t, os.WriteFile(filepath.Join(dir, "version-2", "log.1"), nil, 0o600))
 	return dir
 }
 

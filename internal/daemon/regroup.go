@@ -248,7 +248,7 @@ func obstacleText(m *regroup.Member, latest map[raft.NodeID]hearing) string {
 			name(o.Serving.ID), o.Serving.Cluster[:])
 	case o.Unrelated != nil:
 		for _, x := range o.Unrelated {
-			list = append(list, fmt.Sprintf("%s has %s of cluster %016x", name(x.ID), reachOf(x.File), x.File.Origin))
+			list = append(list, fmt.Sprintf("%s has %s of cluster %016x", name(x.ID), reachOf(x), x.File.Origin))
 		}
 		return "the restored members refuse to serve, since none of their files is known to have all that the others have: " + strings.Join(list, ", ") +
 			". Choose one file. Stop each server that has another, restore the chosen file there, and start it again"
@@ -288,13 +288,13 @@ func (m *member) unadoptedWarning() string {
 	}
 	return fmt.Sprintf("this server was restored from %s, at %s, which may have writes that the cluster lacks: the others had begun without it, at %s. "+
 		"Its data are kept in %s, and are not served. To use them instead, and lose all writes since the restore, stop all servers and restore that file on each. "+
-		"If the file is gone, that folder is the only copy, and veche recover takes it. To end this warning, move that folder elsewhere", r.Path, reachOf(r.Offer.File), reachOf(r.Plan.Source.File), r.Unadopted(m.cfg.DataDir))
+		"If the file is gone, that folder is the only copy, and veche recover takes it. To end this warning, move that folder elsewhere", r.Path, reachOf(&r.Offer), reachOf(&r.Plan.Source), r.Unadopted(m.cfg.DataDir))
 }
 
 // reachOf says how far the data of a restored file go.
-func reachOf(f regroup.File) string {
-	if f.Tree {
-		return fmt.Sprintf("zxid %#x", f.Index)
+func reachOf(o *regroup.Offer) string {
+	if o.Tree {
+		return fmt.Sprintf("zxid %#x", o.File.Index)
 	}
-	return fmt.Sprintf("revision %d", f.Revision)
+	return fmt.Sprintf("revision %d", o.File.Revision)
 }

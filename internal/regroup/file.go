@@ -12,7 +12,6 @@ type File struct {
 	Revision store.Revision
 	Index    uint64 // of the last entry of that cluster's log in the data; 0 if it is not known
 	Digest   uint64 // of the store
-	Tree     bool   `json:",omitzero"` // the data come from ZooKeeper, and Index is their zxid
 }
 
 // An Order says how one file relates to another.

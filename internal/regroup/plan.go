@@ -20,6 +20,7 @@ type Offer struct {
 	File File
 	Base raft.Base // of the snapshot; its configuration lists the members, without disks
 	Sum  string    // a hash of the snapshot's bytes
+	Tree bool      `json:",omitzero"` // the data come from ZooKeeper, and the Index of File is their zxid
 
 	Term  raft.Term    // the least to begin in
 	Saved lineage.Date // of data whose revision is to rise to the date; otherwise 0

@@ -177,7 +177,7 @@ func (s *source) fill(l *wal.Log, p *restorePlan) (*regroup.Offer, error) {
 		err = s.verify(l)
 	}
 	return &regroup.Offer{Seat: regroup.Seat{ID: self.ID, Disk: self.Incarnation}, Boot: l.Boot(), File: s.file, Base: base,
-		Sum: hex.EncodeToString(sum.Sum(nil)), Term: s.term, Saved: s.saved}, err
+		Sum: hex.EncodeToString(sum.Sum(nil)), Term: s.term, Saved: s.saved, Tree: s.tree}, err
 }
 
 // vacant refuses a directory that has data. One that a server has made and waits with is to be

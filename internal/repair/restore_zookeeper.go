@@ -101,14 +101,14 @@ func (r *Restoration) loadTree(ctx context.Context, from Ensemble) (*store.Store
 		return nil, nil, cli.Failf("%s lags behind %s, and may lack writes that were acknowledged: it ends at %v, and the other at %v. Nothing was written; import that one instead",
 			r.File, newest, c.Position, at)
 	case c.Digest == zkfile.OtherDigest && !from.SkipDigest:
-		return nil, nil, cli.Failf("%s cannot be used: its tree does not have the digest that ZooKeeper has recorded for it, so a log is missing or this member had diverged. "+
+		return nil, nil, cli.Failf("%s cannot be used: its tree does not have the digest that ZooKeeper has recorded for it, so a log is missing or is another ensemble's, or this member had diverged. "+
 			"Nothing was written. Import another member, or accept the tree with --skip-hash-check", r.File)
 	}
 	st := store.FromTree(c.Tree, c.Timeouts)
 	s := &source{base: ImportBase, term: ImportBase.Term, tree: true, text: importText(st, c, len(from.Others))}
 	s.base.Config.Floor = raft.LevelRoom
 	// Members that have each imported their own directory begin with the newest, as ZooKeeper's would have.
-	s.file = regroup.File{Origin: c.Origin, Revision: st.Revision(), Index: uint64(c.Position.Zxid()), Digest: st.Digest(), Tree: true}
+	s.file = regroup.File{Origin: c.Origin, Revision: st.Revision(), Index: uint64(c.Position.Zxid()), Digest: st.Digest()}
 	return st, s, nil
 }
 
@@ -144,7 +144,10 @@ func importText(st *store.Store, c *zkfile.Contents, others int) string {
 		read = c.Snapshot + ", and " + read + " after it"
 	}
 	digest := map[zkfile.Verdict]string{
-		zkfile.NoDigest: "the files have no digest of ZooKeeper's", zkfile.SameDigest: "the tree has ZooKeeper's digest", zkfile.OtherDigest: "the tree does NOT have ZooKeeper's digest",
+		zkfile.NoDigest:      "the files have no digest of ZooKeeper's",
+		zkfile.SameDigest:    "the tree has ZooKeeper's digest",
+		zkfile.EarlierDigest: fmt.Sprintf("the tree had ZooKeeper's digest at the zxid %#x, and no later one confirms it", c.Confirmed),
+		zkfile.OtherDigest:   "the tree does NOT have ZooKeeper's digest",
 	}[c.Digest]
 	compared := "with no other member"
 	if others > 0 {

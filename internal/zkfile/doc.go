@@ -8,5 +8,6 @@
 //	snapshot.go  the format of a snapshot, and export.go writes one
 //	log.go       the format of a log, and txn.go has that of a transaction
 //	replay.go    the pure rules by which transactions change a snapshot
+//	digest.go    the comparison with ZooKeeper's own sums
 //	adopt.go     what a tree of Veche has in another way
 package zkfile

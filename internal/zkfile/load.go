@@ -30,18 +30,9 @@ type Contents struct {
 	Snapshot     string // the name of the one that was read; empty if there is none
 	Transactions int    // that were applied to it
 	Digest       Verdict
+	Confirmed    int64    // the last zxid at which the tree had ZooKeeper's digest
 	Notes        []string // of what was tolerated, or has another meaning from now on
 }
-
-// A Verdict is the result of comparing a tree with ZooKeeper's digest.
-type Verdict int
-
-// The verdicts.
-const (
-	NoDigest Verdict = iota
-	SameDigest
-	OtherDigest
-)
 
 // Load returns the state that the member had last. The caller must look at its Digest.
 func (m *Member) Load(watch Watcher) (*Contents, error) {
@@ -56,13 +47,7 @@ func (m *Member) Load(watch Watcher) (*Contents, error) {
 	if err := m.checkReach(p); err != nil {
 		return nil, err
 	}
-	switch {
-	case p.digest.zxid == 0:
-	case p.digest.sum == digestOf(p.draft.Records):
-		c.Digest = SameDigest
-	default:
-		c.Digest = OtherDigest
-	}
+	c.Digest, c.Confirmed = p.audit.verdict(), p.audit.confirmed.zxid
 	c.Position, c.Transactions = m.positionAt(p.last), p.applied
 	return c, c.adopt(p)
 }
@@ -76,17 +61,16 @@ func (m *Member) loadSnapshot(c *Contents, watch Watcher) (*replay, error) {
 	for _, f := range slices.Backward(m.snapshots) {
 		p := &replay{draft: znode.NewDraft(), start: f.zxid, last: f.zxid}
 		var err error
-		p.timeouts, p.digest, err = f.readSnapshot(watch, func(r *znode.Record) error {
-			p.draft.Put(r)
+		p.timeouts, p.audit.snapshot, err = f.readSnapshot(watch, func(r *znode.Record) error {
+			p.put(r)
 			return watch.Keep(len(r.Path) + len(r.Data))
 		})
 		if errors.Is(err, io.ErrUnexpectedEOF) {
 			c.notef("%s was not finished, and is passed over", filepath.Base(f.path))
 			continue
 		}
-		if c.Snapshot = filepath.Base(f.path); p.digest.zxid < f.zxid { // ZooKeeper does not trust such a digest either
-			p.digest = digest{}
-		}
+		c.Snapshot = filepath.Base(f.path)
+		p.audit.reach(f.zxid, digest{})
 		return p, err
 	}
 	if len(m.snapshots) > 0 {
@@ -94,7 +78,7 @@ func (m *Member) loadSnapshot(c *Contents, watch Watcher) (*replay, error) {
 	}
 	p := &replay{draft: znode.NewDraft(), timeouts: map[int64]int32{}} // ZooKeeper 3.4 has no snapshot at first
 	for r := range znode.New(0).Records {
-		p.draft.Put(&r)
+		p.put(&r)
 	}
 	return p, nil
 }
@@ -193,7 +177,7 @@ func (m *Member) replayLogs(c *Contents, p *replay, watch Watcher) error {
 
 // checkReach returns an error if a file shows a later write than the logs have. The tree is then from no single moment, or outdated.
 func (m *Member) checkReach(p *replay) error {
-	seen := p.digest.zxid
+	seen := p.audit.snapshot.zxid
 	for r := range p.draft.Records {
 		if r.Path != configPath { // each member writes that by itself
 			seen = max(seen, r.Czxid, r.Mzxid, r.Pzxid)

@@ -208,6 +208,12 @@ func TestLoad_ToleratesOrRefuses(t *testing.T) {
 		return func(c copied) { write(c, "log.300000001", logOf(txns...)) }
 	}
 	open, other := znode.ACL("").List()[0], zkwire.ACL{Perms: zkwire.PermAll, Identity: zkwire.Identity{Scheme: "ldap", ID: "staff"}}
+	wrong := func(zxid int64) []byte { // its digest is 1
+		return append(createOf(zxid, "/a", nil, false, open), 0, 0, 0, digestVersion, 0, 0, 0, 0, 0, 0, 0, 1)
+	}
+	appendTo := func(c copied, txn []byte) {
+		c.edit(lastOf(c.logs), func(b []byte) []byte { return append(bytes.TrimRight(b, "\x00"), logOf(txn)[16:]...) })
+	}
 	for name, test := range map[string]struct {
 		member string
 		damage func(copied)
@@ -228,7 +234,13 @@ func TestLoad_ToleratesOrRefuses(t *testing.T) {
 		"a missing log":          {"alone", func(c copied) { c.remove(c.snapshots[1:]...); c.remove(c.logs[1]) }, `error: .*there is a gap`},
 		"a missing first record": {"gzip", later(createOf(next+1, "/a", nil, false, open)), `error: .*gap: the transaction 0x300000002 follows 0x2`},
 		"a lost end of an epoch": {"gzip", func(c copied) { c.remove(c.snapshots[1:]...); c.remove(c.logs[1 : len(c.logs)-1]...) }, `digest: other`},
-		"a snapshot beyond":      {"gzip", func(c copied) { write(c, "snapshot.300000005", nil) }, `error: the logs end at .* went on to 0x300000005`},
+		"a wrong prediction":     {"gzip", func(c copied) { appendTo(c, wrong(must(c.Position(unwatched)).Last+1)) }, `digest: earlier`},
+		"a wrong epoch":          {"gzip", later(wrong(next)), `digest: other`},
+		"another ensemble's log": {"gzip", func(c copied) {
+			c.remove(c.snapshots...)
+			write(c, "snapshot.100000000", must(os.ReadFile(lastOf(copyOf(t, "alone").snapshots).path)))
+		}, `digest: other`},
+		"a snapshot beyond": {"gzip", func(c copied) { write(c, "snapshot.300000005", nil) }, `error: the logs end at .* went on to 0x300000005`},
 		"a fuzzy snapshot alone": {"alone", func(c copied) {
 			write(c, "snapshot.1", must(os.ReadFile(lastOf(c.snapshots).path)))
 			c.remove(c.logs...)
@@ -258,7 +270,7 @@ func describe(c *Contents, err error) string {
 	if err != nil {
 		return "error: " + err.Error()
 	}
-	return fmt.Sprintf("digest: %s\nzxid: %#x\nnote: %s", []string{"none", "same", "other"}[c.Digest], c.Tree.Zxid(), strings.Join(c.Notes, "\nnote: "))
+	return fmt.Sprintf("digest: %s\nzxid: %#x\nnote: %s", []string{"none", "same", "earlier", "other"}[c.Digest], c.Tree.Zxid(), strings.Join(c.Notes, "\nnote: "))
 }
 
 // Goal: the files of a ZooKeeper that still writes are refused, and the error of a Watcher ends the work.

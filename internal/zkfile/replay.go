@@ -22,7 +22,7 @@ type replay struct {
 	timeouts map[int64]int32 // of the sessions
 	start    int64           // the zxid in the name of the snapshot
 	last     int64           // of the transactions, or else start
-	digest   digest          // that the tree must have unless a later transaction changes it
+	audit    audit
 
 	applied, repeated int
 }
@@ -34,7 +34,7 @@ func follows(zxid, last int64) bool {
 	return zxid == last+1 || epochOf(zxid) > epochOf(last) && uint32(zxid) == 1
 }
 
-// apply applies the next transaction of the logs, unless the snapshot precedes it.
+// apply applies the next transaction of the logs, unless it precedes the snapshot.
 func (p *replay) apply(t *txn) error {
 	switch {
 	case t.zxid <= p.start && p.applied == 0:
@@ -60,10 +60,17 @@ func (p *replay) apply(t *txn) error {
 		}
 	default:
 	}
-	if (len(t.changes) > 0 || t.kind == zkwire.OpClose) && t.zxid > p.digest.zxid {
-		p.digest = t.digest
-	}
+	p.audit.reach(t.zxid, t.digest)
 	return nil
+}
+
+// put adds or replaces a node.
+func (p *replay) put(r *znode.Record) {
+	if old, found := p.draft.Get(r.Path); found {
+		p.audit.count(&old, -1)
+	}
+	p.draft.Put(r)
+	p.audit.count(r, 1)
 }
 
 func (p *replay) change(c *change, zxid int64) {
@@ -82,7 +89,7 @@ func (p *replay) change(c *change, zxid int64) {
 		} else {
 			n.ACL, n.Aversion = to.ACL, to.Aversion
 		}
-		p.draft.Put(&n)
+		p.put(&n)
 	}
 }
 
@@ -100,15 +107,18 @@ func (p *replay) create(c *change, zxid int64) {
 	}
 	if c.creates > parent.Creates {
 		parent.Creates, parent.Pzxid = c.creates, zxid
-		p.draft.Put(&parent)
+		p.put(&parent)
 	}
-	p.draft.Put(&c.node)
+	p.put(&c.node)
 }
 
 func (p *replay) remove(path string, zxid int64) {
 	if parent, found := p.parentOf(path); found && zxid > parent.Pzxid {
 		parent.Pzxid = zxid
-		p.draft.Put(&parent)
+		p.put(&parent)
 	}
-	p.draft.Remove(path)
+	if old, found := p.draft.Get(path); found {
+		p.audit.count(&old, -1)
+		p.draft.Remove(path)
+	}
 }

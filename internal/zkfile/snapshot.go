@@ -3,10 +3,8 @@ package zkfile
 import (
 	"encoding/binary"
 	"errors"
-	"hash/crc32"
 	"io"
 	"math"
-	"strings"
 
 	"veche/internal/zkwire"
 	"veche/internal/znode"
@@ -56,32 +54,6 @@ func ownerOf(r *znode.Record) int64 {
 
 // missingACL stands for an ACL that was first used after the table was written. Replay replaces it.
 var missingACL = znode.ACLOf(nil)
-
-// A digest is ZooKeeper's sum over a tree as of a zxid. That is 0 if there is none.
-type digest struct{ zxid, sum int64 }
-
-// digestVersion is the only way to compute a digest that ZooKeeper has released.
-const digestVersion = 2
-
-// digestOf returns the sum of a digest. It covers no ACL, and no node below /zookeeper.
-func digestOf(records func(func(znode.Record) bool)) (sum int64) {
-	var w zkwire.Writer
-	for r := range records {
-		if strings.HasPrefix(r.Path, ownPath+"/") {
-			continue
-		}
-		w.Bytes = append(append(w.Bytes[:0], r.Path...), r.Data...)
-		for _, v := range [...]int64{r.Czxid, r.Mzxid, r.Pzxid, r.Ctime, r.Mtime} {
-			w.Long(v)
-		}
-		for _, v := range [...]int32{r.Version, r.Creates, r.Aversion} {
-			w.Int(v)
-		}
-		w.Long(ownerOf(&r))
-		sum += int64(crc32.ChecksumIEEE(w.Bytes))
-	}
-	return sum
-}
 
 // readSnapshot passes the nodes of a snapshot to put, and returns the timeouts of its sessions and its digest.
 // The error of one that was not finished is io.ErrUnexpectedEOF.

@@ -81,7 +81,7 @@ func TestMove_InUnderWrites(t *testing.T) {
 
 	s := planStage(t, movedOptions(3))
 	newest, said := e.newest(s)
-	if t.Log(said); !regexp.MustCompile(`(?s)read +snapshot\.1\w{8}.*the tree has ZooKeeper's digest`).MatchString(said) {
+	if t.Log(said); !regexp.MustCompile(`(?s)read +snapshot\.1\w{8}.*the tree ha[sd] ZooKeeper's digest`).MatchString(said) {
 		t.Fatal("the import has not begun with a snapshot that was taken under writes, or has not checked the digest")
 	}
 	for i, n := range s.Nodes {
@@ -195,8 +195,9 @@ func TestMoveLong_Page(t *testing.T) {
 		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(testenv.Veche(t))+":"+os.Getenv("PATH"))
 		cmd.Dir, cmd.Stdout, cmd.Stderr = dir, out, out
 		err := cmd.Run()
-		if got := string(must(os.ReadFile(out.Name()))); err != nil || !strings.Contains(numbers.ReplaceAllString(got, "N"), numbers.ReplaceAllString(want, "N")) {
-			t.Fatalf("%s\nprints\n%s\nand the page shows\n%s\n%v", script, got, want, err)
+		got := string(must(os.ReadFile(out.Name())))
+		if t.Log(got); err != nil || !strings.Contains(numbers.ReplaceAllString(got, "N"), numbers.ReplaceAllString(want, "N")) {
+			t.Fatalf("%s\nprints that, and the page shows\n%s\n%v", script, want, err)
 		}
 	}
 	e := planEnsemble(t, 3, 1)
