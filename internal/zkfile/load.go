@@ -135,23 +135,29 @@ func (w *watchedFile) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// readLog reads one of the logs. Stray bytes in the newest may be committed writes, whose loss no gap would show.
-func (m *Member) readLog(i int, watch Watcher, apply func(*txn) error) (end logEnd, err error) {
-	err = m.logs[i].read(watch, func(_ *os.File, r io.Reader) (err error) {
-		if end, err = readLog(r, apply); err == nil && end.stray && i == len(m.logs)-1 {
-			return fmt.Errorf("it is damaged: the record at byte %d is not whole, and more follows it", end.at)
-		}
+func (f file) readLog(watch Watcher, apply func(*txn) error) (end logEnd, err error) {
+	err = f.read(watch, func(_ *os.File, r io.Reader) (err error) {
+		end, err = readLog(r, apply)
 		return err
 	})
 	return end, err
 }
 
+// strayError is for stray bytes that no transaction follows. They may be committed writes, whose loss no gap would show.
+func (f file) strayError(end logEnd) error {
+	return fmt.Errorf("%s: it is damaged: the record at byte %d is not whole, and more follows it", f.path, end.at)
+}
+
 func (m *Member) replayLogs(c *Contents, p *replay, watch Watcher) error {
+	var stray error
 	for i, f := range m.logs {
 		if i+1 < len(m.logs) && m.logs[i+1].zxid <= p.start+1 {
 			continue // the snapshot has all of it
 		}
-		end, err := m.readLog(i, watch, func(t *txn) error {
+		end, err := f.readLog(watch, func(t *txn) error {
+			if t.zxid > p.last {
+				stray = nil
+			}
 			for k := range t.changes {
 				n := &t.changes[k].node
 				if err := watch.Keep(len(n.Path) + len(n.Data) + len(n.ACL)); err != nil {
@@ -164,6 +170,7 @@ func (m *Member) replayLogs(c *Contents, p *replay, watch Watcher) error {
 		case err != nil:
 			return err
 		case end.stray:
+			stray = f.strayError(end)
 			c.notef("%s cannot be read from byte %d on; like ZooKeeper, the import goes on with the next log", filepath.Base(f.path), end.at)
 		case end.torn:
 			c.notef("the last record of %s is torn, and is left out as ZooKeeper would leave it out", filepath.Base(f.path))
@@ -172,7 +179,7 @@ func (m *Member) replayLogs(c *Contents, p *replay, watch Watcher) error {
 	if p.repeated > 0 {
 		c.notef("transactions that the logs repeat were applied once (%d)", p.repeated)
 	}
-	return nil
+	return stray
 }
 
 // checkReach returns an error if a file shows a later write than the logs have. The tree is then from no single moment, or outdated.

@@ -107,6 +107,14 @@ func TestLoad_FromEverySnapshot(t *testing.T) {
 	}
 }
 
+// Goal: a deposed leader is behind those that have followed a later one, although it has logged more than they have.
+func TestPosition_EpochComesFirst(t *testing.T) {
+	deposed, follower := Position{1, 1<<32 | 9}, Position{2, 1<<32 | 8}
+	if !deposed.Before(follower) || follower.Before(deposed) || deposed.Zxid() >= follower.Zxid() || !follower.Before(Position{2, 2<<32 | 1}) {
+		t.Errorf("%v is not behind %v", deposed, follower)
+	}
+}
+
 // Goal: a session has the password that ZooKeeper has given to its client, whatever the sign of its id.
 func TestPassword_IsZooKeepers(t *testing.T) {
 	for _, name := range []string{"alone", "ensemble"} {
@@ -219,26 +227,31 @@ func TestLoad_ToleratesOrRefuses(t *testing.T) {
 		damage func(copied)
 		says   string // "note: " or "error: " precedes it
 	}{
-		"half a snapshot":        {"lagging", unfinished, `note: snapshot.\w+ was not finished`},
-		"half of gzip's":         {"gzip", unfinished, `note: .*gz was not finished`},
-		"half of Snappy's":       {"snappy", unfinished, `note: .*snappy was not finished`},
-		"an empty snapshot":      {"gzip", func(c copied) { c.edit(lastOf(c.snapshots), func([]byte) []byte { return nil }) }, `note: .* was not finished`},
-		"a snapshot of zeroes":   {"lagging", func(c copied) { c.edit(lastOf(c.snapshots), func(b []byte) []byte { return make([]byte, len(b)) }) }, `note: .* was not finished`},
-		"no finished snapshot":   {"lagging", func(c copied) { c.remove(c.snapshots[:len(c.snapshots)-1]...); unfinished(c) }, `error: no snapshot .* was finished`},
-		"a damaged snapshot":     {"lagging", func(c copied) { c.edit(lastOf(c.snapshots), flip(20)) }, `error: .*snapshot.*checksum is wrong`},
-		"a damaged record":       {"gzip", func(c copied) { c.edit(lastOf(c.logs), flip(30)) }, `error: .*log.*checksum of the record at byte 16 is wrong`},
-		"a longer record":        {"gzip", func(c copied) { c.edit(lastOf(c.logs), flip(25)) }, `error: .*byte 16 is not whole, and more follows`},
-		"a hole":                 {"gzip", func(c copied) { c.edit(lastOf(c.logs), func(b []byte) []byte { clear(b[16:100]); return b }) }, `error: .*more follows`},
-		"junk in an older log":   {"gzip", func(c copied) { c.edit(lastOf(c.logs), flip(5000)); later()(c) }, `note: log.\w+ cannot be read from byte`},
-		"an empty last log":      {"gzip", func(c copied) { write(c, "log.300000001", nil) }, `digest: same`},
-		"a missing log":          {"alone", func(c copied) { c.remove(c.snapshots[1:]...); c.remove(c.logs[1]) }, `error: .*there is a gap`},
-		"a missing first record": {"gzip", later(createOf(next+1, "/a", nil, false, open)), `error: .*gap: the transaction 0x300000002 follows 0x2`},
-		"a lost end of an epoch": {"gzip", func(c copied) { c.remove(c.snapshots[1:]...); c.remove(c.logs[1 : len(c.logs)-1]...) }, `digest: other`},
-		"a wrong prediction":     {"gzip", func(c copied) { appendTo(c, wrong(must(c.Position(unwatched)).Last+1)) }, `digest: earlier`},
-		"a wrong epoch":          {"gzip", later(wrong(next)), `digest: other`},
+		"half a snapshot":          {"lagging", unfinished, `note: snapshot.\w+ was not finished`},
+		"half of gzip's":           {"gzip", unfinished, `note: .*gz was not finished`},
+		"half of Snappy's":         {"snappy", unfinished, `note: .*snappy was not finished`},
+		"an empty snapshot":        {"gzip", func(c copied) { c.edit(lastOf(c.snapshots), func([]byte) []byte { return nil }) }, `note: .* was not finished`},
+		"a snapshot of zeroes":     {"lagging", func(c copied) { c.edit(lastOf(c.snapshots), func(b []byte) []byte { return make([]byte, len(b)) }) }, `note: .* was not finished`},
+		"no finished snapshot":     {"lagging", func(c copied) { c.remove(c.snapshots[:len(c.snapshots)-1]...); unfinished(c) }, `error: no snapshot .* was finished`},
+		"a damaged snapshot":       {"lagging", func(c copied) { c.edit(lastOf(c.snapshots), flip(20)) }, `error: .*snapshot.*checksum is wrong`},
+		"a damaged record":         {"gzip", func(c copied) { c.edit(lastOf(c.logs), flip(30)) }, `error: .*log.*checksum of the record at byte 16 is wrong`},
+		"a longer record":          {"gzip", func(c copied) { c.edit(lastOf(c.logs), flip(25)) }, `error: .*byte 16 is not whole, and more follows`},
+		"a hole":                   {"gzip", func(c copied) { c.edit(lastOf(c.logs), func(b []byte) []byte { clear(b[16:100]); return b }) }, `error: .*more follows`},
+		"junk in an older log":     {"gzip", func(c copied) { c.edit(lastOf(c.logs), flip(5000)); later(createOf(next, "/a", nil, false, open))(c) }, `note: log.\w+ cannot be read from byte`},
+		"junk before an empty log": {"gzip", func(c copied) { c.edit(lastOf(c.logs), flip(5000)); later()(c) }, `error: .*more follows`},
+		"an empty last log":        {"gzip", func(c copied) { write(c, "log.300000001", nil) }, `digest: same`},
+		"a missing log":            {"alone", func(c copied) { c.remove(c.snapshots[1:]...); c.remove(c.logs[1]) }, `error: .*there is a gap`},
+		"a missing first record":   {"gzip", later(createOf(next+1, "/a", nil, false, open)), `error: .*gap: the transaction 0x300000002 follows 0x2`},
+		"a lost end of an epoch":   {"gzip", func(c copied) { c.remove(c.snapshots[1:]...); c.remove(c.logs[1 : len(c.logs)-1]...) }, `digest: other`},
+		"a wrong prediction":       {"gzip", func(c copied) { appendTo(c, wrong(must(c.Position(unwatched)).Last+1)) }, `digest: earlier`},
+		"a wrong epoch":            {"gzip", later(wrong(next)), `digest: other`},
 		"another ensemble's log": {"gzip", func(c copied) {
-			c.remove(c.snapshots...)
-			write(c, "snapshot.100000000", must(os.ReadFile(lastOf(copyOf(t, "alone").snapshots).path)))
+			c.remove(c.logs...)
+			var txns [][]byte
+			for i := range int64(20) {
+				txns = append(txns, wrong(lastOf(c.snapshots).zxid+1+i))
+			}
+			write(c, "log.100000001", logOf(txns...))
 		}, `digest: other`},
 		"a snapshot beyond": {"gzip", func(c copied) { write(c, "snapshot.300000005", nil) }, `error: the logs end at .* went on to 0x300000005`},
 		"a fuzzy snapshot alone": {"alone", func(c copied) {

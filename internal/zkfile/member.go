@@ -167,10 +167,13 @@ func (p Position) String() string {
 func (m *Member) Position(watch Watcher) (Position, error) {
 	var last int64
 	for i := len(m.logs) - 1; i >= 0 && last == 0; i-- {
-		_, err := m.readLog(i, watch, func(t *txn) error {
+		end, err := m.logs[i].readLog(watch, func(t *txn) error {
 			last = max(last, t.zxid)
 			return nil
 		})
+		if err == nil && end.stray {
+			err = m.logs[i].strayError(end)
+		}
 		if err != nil {
 			return Position{}, err
 		}
