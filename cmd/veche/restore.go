@@ -117,7 +117,7 @@ func (r *restoreCall) isZooKeeper() (bool, error) {
 		return true, nil
 	case info.IsDir():
 		return false, cli.Usagef("%s is a directory without files of ZooKeeper that can be read; name a backup, ZooKeeper's dataDir, or the file member/snap/db in a data directory of etcd", r.File)
-	case zkfile.IsFile(r.File) && filepath.Base(filepath.Dir(r.File)) == zkfile.Folder:
+	case zkfile.IsFile(r.File):
 		return false, cli.Usagef("%s is only a part of ZooKeeper's data; name its directory", r.File)
 	case r.zookeeper.LogDir != "" || len(r.zookeeper.Others) > 0:
 		return false, cli.Usagef("--zookeeper-log-dir and --zookeeper-other go with a directory of ZooKeeper, and %s is a file", r.File)

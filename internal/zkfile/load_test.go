@@ -115,6 +115,18 @@ func TestPosition_EpochComesFirst(t *testing.T) {
 	}
 }
 
+// Goal: a directory of any name is known by its contents, so that etcd's snapshot.db does not make it one of ZooKeeper.
+func TestHolds_LooksAtTheContents(t *testing.T) {
+	c := copyOf(t, "gzip")
+	testenv.Check(t, os.WriteFile(filepath.Join(c.dir, "snapshot.db"), []byte("of etcd"), 0o600))
+	if c.remove(c.logs...); !Holds(c.dir) {
+		t.Error("compressed snapshots are not recognized")
+	}
+	if c.remove(c.snapshots...); Holds(c.dir) {
+		t.Error("snapshot.db is taken for a file of ZooKeeper")
+	}
+}
+
 // Goal: a session has the password that ZooKeeper has given to its client, whatever the sign of its id.
 func TestPassword_IsZooKeepers(t *testing.T) {
 	for _, name := range []string{"alone", "ensemble"} {

@@ -36,13 +36,29 @@ type Member struct {
 	epoch           int64  // of the last leader that it has followed; 0 if it has run alone
 }
 
-// IsFile reports whether a path has the name of a snapshot or a log.
-func IsFile(path string) bool { return fileName.MatchString(filepath.Base(path)) }
+// IsFile reports whether a regular file begins as a snapshot or a log does. A name would not tell: db in snapshot.db is a zxid too.
+func IsFile(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // reading would take bytes from a pipe
+		return false
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	contents, err := decompress(path, f)
+	if err != nil {
+		return false
+	}
+	magic := string(newInput(contents).take(len(snapshotMagic)))
+	return magic == snapshotMagic || magic == logMagic
+}
 
 // Holds reports whether a directory, or its Folder, has snapshots or logs.
 func Holds(dir string) bool {
-	snapshots, logs, _ := list(folderOf(dir)) // whoever uses the directory reports the error
-	return len(snapshots)+len(logs) > 0
+	dir = folderOf(dir)
+	snapshots, logs, _ := list(dir) // whoever uses the directory reports the error
+	return slices.ContainsFunc(append(snapshots, logs...), func(f file) bool { return filepath.Base(dir) == Folder || IsFile(f.path) })
 }
 
 func folderOf(dir string) string {
