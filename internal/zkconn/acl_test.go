@@ -65,8 +65,10 @@ func TestACL_EachOperationNeedsItsPermission(t *testing.T) {
 	get, children := at(zkwire.OpGet, "/a", zkwire.PermRead), at(zkwire.OpChildren, "/a", zkwire.PermRead)
 	setACL := at(zkwire.OpSetACL, "/a", zkwire.PermAdmin)
 	setACL.Number = zkwire.AnyVersion
+	expiring := at(zkwire.OpCreateTTL, "/a/new", zkwire.PermCreate)
+	expiring.Number, expiring.TTL = zkwire.WithTTL, 1000
 	for _, n := range []need{
-		create, remove, set, check, get, children, setACL,
+		create, expiring, within(zkwire.OpMulti, expiring), remove, set, check, get, children, setACL,
 		at(zkwire.OpCreate2, "/a/new", zkwire.PermCreate), at(zkwire.OpCreateContainer, "/a/new", zkwire.PermCreate),
 		at(zkwire.OpExists, "/a", zkwire.PermRead), at(zkwire.OpChildren2, "/a", zkwire.PermRead), at(zkwire.OpDescendants, "/a", zkwire.PermRead),
 		at(zkwire.OpGetACL, "/a", zkwire.PermRead|zkwire.PermAdmin),
