@@ -154,7 +154,9 @@ func (l *latches) inflict(f latchFault) string {
 			l.Fatalf("Raft's leader was not replaced: %v", err)
 		}
 	}
-	l.Heal()
+	if l.Heal(); f.brief { // a connection or session that the cut has doomed may still look alive, and must not count against the next fault
+		cluster.Pause(l.T.Context(), latchSession)
+	}
 	after, now, _ := l.settle()
 	for i, c := range before {
 		if !f.own && !f.cut && c.Member != l.ports[victim] && after[i] != c && (i == master || after[i].Drops != c.Drops) {
