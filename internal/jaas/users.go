@@ -109,6 +109,9 @@ func (p *parser) section() {
 func (p *parser) module(used bool) {
 	class := p.need(word, "the class of a login module, or }")
 	const flags = "required, requisite, sufficient or optional"
+	if p.rest[0].kind == '=' {
+		p.fail(class.line, "an option follows a semicolon; only the last option of a login module ends with one")
+	}
 	if flag := p.need(word, flags); !slices.Contains([]string{"required", "requisite", "sufficient", "optional"}, strings.ToLower(flag.text)) {
 		p.fail(flag.line, "%s must follow the class of a login module; only its last option ends with a semicolon", flags)
 	}
@@ -135,8 +138,10 @@ var property = regexp.MustCompile(`(?s)\$\{.*\}`)
 
 func (p *parser) option(name token, value string) {
 	switch user, isUser := strings.CutPrefix(name.text, "user_"); {
-	case !isUser:
+	case name.text == "username", name.text == "password", name.text == "debug":
 		p.note(name.line, "the option %q is not used", name.text)
+	case !isUser: // its name may be the rest of a password that lacks its quotes
+		p.note(name.line, "an option is not used, since its name does not begin with user_")
 	case !utf8.ValidString(user) || !utf8.ValidString(value):
 		p.fail(name.line, "this is not UTF-8; save the file in that encoding")
 	case user == "" || value == "":

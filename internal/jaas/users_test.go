@@ -82,7 +82,7 @@ func TestParse_Refuses(t *testing.T) {
 		sample + "/* \n":             "line 6: the comment has no end",
 		head + "user_a=hush#hush;};": "line 3: a comment within a line begins with //",
 		sample + "};":                "line 6: the name of a section must",
-		head + "user_a=\"hush\";\nuser_b=\"hush\";}": "line 4: required, requisite",
+		head + "user_a=\"hush\";\nuser_b=\"hush\";}": "line 4: an option follows a semicolon",
 		head + "user_a=\"hush;\nuser_b=\"hush\";};":  "line 3: a quote is not closed",
 		head + `user_a="hush\";};`:                   "line 3: a quote is not closed",
 		head + `user_a=hush hush;};`:                 "line 3: an option must be written",
@@ -125,4 +125,12 @@ func FuzzJAAS(f *testing.F) {
 			t.Errorf("%s is read as %+v, %v", strconv.Quote(written), again, err)
 		}
 	})
+}
+
+// Goal: no note shows a part of a password that lacks its quotes.
+func TestParse_NotesShowNoPassword(t *testing.T) {
+	f, err := Parse([]byte(head + `user_a=my hush=x;};`))
+	if err != nil || len(f.Notes) != 1 || strings.Contains(f.Notes[0], "hush") {
+		t.Errorf("got %+v, %v", f, err)
+	}
 }
