@@ -16,7 +16,7 @@ const (
 	errOtherHost         = reason("the certificate does not cover the host that was dialed: add the host to it, or correct the address")
 	errNotAllowed        = reason("the certificate has none of the allowed names")
 	errOtherSource       = reason("the certificate does not cover the address that the member connects from: add the address to it, or set --peer-skip-client-san-verification")
-	errNothingInCommon   = reason("the handshake has failed: compare the versions of TLS and the cipher suites of both sides")
+	errNothingInCommon   = reason("the handshake has failed: compare the versions of TLS (--tls-min-version) and the cipher suites of both sides")
 )
 
 // configure changes the configuration of a connection to what f says.

@@ -84,7 +84,7 @@ type scanner struct {
 // newline.
 func (s *scanner) scan(line string) error {
 	if control.MatchString(line) {
-		return fmt.Errorf("line %d has binary data: save the file as UTF-8, or convert DER with openssl's -inform DER", s.line)
+		return fmt.Errorf("line %d has binary data: save the file as UTF-8, convert DER with openssl's -inform DER, or export the contents of a key store as PEM", s.line)
 	}
 	if s.label == "" && strings.HasPrefix(line, "#") {
 		return nil
