@@ -335,6 +335,7 @@ func (s *Server) Serve() error {
 		n += 2
 		run("accept ZooKeeper's clients", s.zooKeeperMux.Serve)
 		run("serve ZooKeeper's clients", func() error { return s.zooKeeper.Serve(s.zooKeeperMux.HTTP()) })
+		s.background.Go(s.warnOfOpenTree)
 	}
 	s.background.Go(s.updateHealth)
 	s.background.Go(s.monitor.Run)

@@ -19,6 +19,8 @@ type ZooKeeper struct {
 	// Listener is the port; nil disables it. It needs a Node from FromHost. The server closes it.
 	// With Config.Keys it speaks TLS, as the client port does.
 	Listener net.Listener
+	// Address and TLSAddress are the addresses of Listener without and with TLS, for reports. If both are empty, Listener is asked.
+	Address, TLSAddress string
 	// TimeoutMin and TimeoutMax limit the session timeouts that are granted; 0 selects 2 s and 40 s.
 	TimeoutMin, TimeoutMax time.Duration
 	// SuperDigest, unless it is empty, is the digest identity NAME:HASH that passes every ACL.
@@ -71,5 +73,32 @@ func (s *Server) zooKeeperPort() *monitor.ZooKeeperPort {
 	if s.zooKeeper == nil {
 		return nil
 	}
-	return &monitor.ZooKeeperPort{Address: s.cfg.ZooKeeper.Listener.Addr().String(), Counts: s.zooKeeper.Counts, Figures: s.zooKeeper.Figures}
+	z := &s.cfg.ZooKeeper
+	port := &monitor.ZooKeeperPort{Address: z.Address, TLSAddress: z.TLSAddress, Required: z.RequireAuth, Counts: s.zooKeeper.Counts, Figures: s.zooKeeper.Figures}
+	switch {
+	case z.Address != "" || z.TLSAddress != "":
+	case s.cfg.Keys == nil:
+		port.Address = z.Listener.Addr().String()
+	default:
+		port.TLSAddress = z.Listener.Addr().String()
+	}
+	port.Logins = z.RequireAuth || len(z.Users) > 0 || port.TLSAddress != ""
+	return port
+}
+
+// warnOfOpenTree logs it once if etcd's port is a way around the logins. Only a leader knows whether users are enabled.
+func (s *Server) warnOfOpenTree() {
+	for s.monitor.OpenTreeWarning() != "" {
+		if _, err := s.service.CurrentAuth(s.running); err == nil {
+			if text := s.monitor.OpenTreeWarning(); text != "" {
+				s.cfg.Log.Warn(text)
+			}
+			return
+		}
+		select {
+		case <-time.After(time.Second):
+		case <-s.running.Done():
+			return
+		}
+	}
 }

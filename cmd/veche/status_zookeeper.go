@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 
 	"veche/internal/api"
 	"veche/internal/cli"
@@ -19,8 +20,16 @@ func (s *statusSurvey) zooKeeperFacts() (out []string) {
 		if newest == nil || v.Report.Applied > newest.Applied {
 			newest = v.Report
 		}
-		if z := v.Report.ZooKeeper; z.Address != "" {
-			ports = append(ports, fmt.Sprintf("%s serves ZooKeeper's clients at %s (connections: %d, watches: %d)", v.Label(), cli.Printable(z.Address), z.Connections, z.Watches))
+		var at []string
+		z := v.Report.ZooKeeper
+		if z.Address != "" {
+			at = append(at, "at "+z.Address)
+		}
+		if z.TLSAddress != "" {
+			at = append(at, "with TLS at "+z.TLSAddress)
+		}
+		if at != nil {
+			ports = append(ports, fmt.Sprintf("%s serves ZooKeeper's clients %s (connections: %d, watches: %d)", v.Label(), cli.Printable(strings.Join(at, " and ")), z.Connections, z.Watches))
 		}
 	}
 	if newest != nil && newest.ZooKeeper.Nodes > 0 && len(s.clusters) == 1 {

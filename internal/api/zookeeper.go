@@ -13,8 +13,9 @@ type TreeReport struct {
 // ZooKeeperReport describes the tree as a member has it, and that member's port for ZooKeeper's clients.
 type ZooKeeperReport struct {
 	TreeReport
-	Address     string `json:"address,omitempty"` // the first of the port; empty without one
-	Connections int    `json:"connections"`       // that hold a session
+	Address     string `json:"address,omitempty"` // those without TLS, comma-separated
+	TLSAddress  string `json:"tls_address,omitempty"`
+	Connections int    `json:"connections"` // that hold a session
 	Watches     int    `json:"watches"`
 }
 

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"regexp"
 	"runtime"
 	"strings"
 	"time"
@@ -62,10 +63,11 @@ func (z *zooKeeperSettings) check() error {
 	return nil
 }
 
-// For returns the settings as a server takes them, with its listener, which may be nil.
-func (z *zooKeeperSettings) For(l net.Listener) server.ZooKeeper {
+// For returns the settings as a server takes them, with its listener, which may be nil, and the open addresses by flag.
+func (z *zooKeeperSettings) For(l net.Listener, addresses map[string]string) server.ZooKeeper {
 	all := server.ZooKeeper{
-		Listener: l, TimeoutMin: z.timeout.Min, TimeoutMax: z.timeout.Max, ReapEvery: z.reapEvery,
+		Listener: l, Address: addresses[listenZooKeeper], TLSAddress: addresses[listenZooKeeperTLS],
+		TimeoutMin: z.timeout.Min, TimeoutMax: z.timeout.Max, ReapEvery: z.reapEvery,
 		SuperDigest: z.superDigest, SuperUsers: cli.SplitList(z.superUsers), SuperSubject: z.superSubject, RequireAuth: z.requireAuth,
 	}
 	if z.users != nil {
@@ -94,6 +96,9 @@ func (c *Config) checkZooKeeperReach(p Port) error {
 	return cli.Usagef("%s can be reached from beyond this machine and has no TLS: use --%s, listen on 127.0.0.1, or pass --insecure-i-understand if the network is yours alone", p.Text, listenZooKeeperTLS)
 }
 
+// spacedSubject finds a space beside a keyword, as keytool and openssl print it. No identity has one there.
+var spacedSubject = regexp.MustCompile(`(^|[^\\][,+])( +[\w.]+ *=|[\w.]+( +=|= ))`)
+
 // checkZooKeeperLogins reads the users, and refuses settings that name somebody who cannot log in.
 func (c *Config) checkZooKeeperLogins() error {
 	z := &c.ZooKeeper
@@ -105,10 +110,13 @@ func (c *Config) checkZooKeeperLogins() error {
 			return cli.Usagef("--zookeeper-super-sasl has %q, who is no user of --zookeeper-jaas", name)
 		}
 	}
-	if !znode.IsSubject(z.superSubject) {
-		return cli.Usagef("--zookeeper-super-x509 is %q; it must be a subject like CN=admin,O=prod", z.superSubject)
+	if !znode.IsSubject(z.superSubject) || spacedSubject.MatchString(z.superSubject) {
+		return cli.Usagef("--zookeeper-super-x509 is %q; it must be a subject like CN=admin,O=prod, as whoami shows it: with no space around a comma or =", z.superSubject)
 	}
 	certifies := z.listenTLS != "" && (c.OwnKeys() || c.ClientTLS.Files.Verifies())
+	if z.superSubject != "" && z.listen+z.listenTLS != "" && !certifies {
+		c.warn("--zookeeper-super-x509 names nobody on this server, which takes no certificates at --" + listenZooKeeperTLS)
+	}
 	if z.requireAuth && z.listen+z.listenTLS != "" && !certifies && z.users == nil && z.superDigest == "" {
 		return cli.Usagef("--zookeeper-require-auth would refuse every client: name users with --zookeeper-jaas, or take certificates at --%s, with --tls or --trusted-ca-file", listenZooKeeperTLS)
 	}

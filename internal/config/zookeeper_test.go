@@ -47,14 +47,21 @@ func TestZooKeeperSettings_RefusedOrNoted(t *testing.T) {
 		"JAAS":                                          "is a directory",
 		"JAAS/good --zookeeper-super-sasl=ann,bob":      `"bob", who is no user`,
 		"--zookeeper-super-x509=admin":                  "must be a subject like",
+		"--zookeeper-super-x509=CN=admin,·O=p":          "no space around",
+		"--zookeeper-super-x509=CN·=·admin":             "no space around",
+		`--zookeeper-super-x509=CN=a·b,O=Acme\,·Inc.`:   "",
 		"JAAS/good --zookeeper-super-x509=CN=admin,O=p": "",
 	} {
-		cfg, err := read(&Config{}, strings.Fields("--name=n1 "+fill.Replace(args)), nil)
+		words := strings.Fields("--name=n1 " + fill.Replace(args))
+		for i := range words {
+			words[i] = strings.ReplaceAll(words[i], "·", " ")
+		}
+		cfg, err := read(&Config{}, words, nil)
 		switch {
 		case (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want):
 			t.Errorf("%s: got %v, want %q", args, err, want)
 		case err == nil && strings.Contains(args, "JAAS"):
-			if notes := noted(cfg); !strings.Contains(notes, "line 2: the section") || strings.Contains(notes, "hush") || cfg.ZooKeeper.For(nil).Users["ann"] != "hush" {
+			if notes := noted(cfg); !strings.Contains(notes, "line 2: the section") || strings.Contains(notes, "hush") || cfg.ZooKeeper.For(nil, nil).Users["ann"] != "hush" {
 				t.Errorf("%s: the notes are %s", args, notes)
 			}
 		}

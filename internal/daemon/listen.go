@@ -43,7 +43,11 @@ func (c *setup) listen(open *closers, before *predecessor) (l listeners, err err
 			open.add(opened)
 			ports[flag] = append(ports[flag], endpoint.Port{Listener: socket.WrapListener(opened), Plain: !p.IsTLS()})
 			p.Addr = opened.Addr().String()
-			l.shown[flag] = strings.TrimPrefix(l.shown[flag]+","+endpoint.Record([]endpoint.URL{p.URL}, c.OwnKeys()), ",")
+			under, bareIsTLS := flag, c.OwnKeys()
+			if flag == "listen-zookeeper" { // its flags tell whether it has TLS
+				under, bareIsTLS = p.Flag, p.IsTLS()
+			}
+			l.shown[under] = strings.TrimPrefix(l.shown[under]+","+endpoint.Record([]endpoint.URL{p.URL}, bareIsTLS), ",")
 		}
 	}
 	if c.Embedded {

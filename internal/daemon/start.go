@@ -263,7 +263,7 @@ func (s *start) startServer() (err error) {
 		FastDetection: s.cfg.FastDetection, LeaseReads: s.cfg.LeaseReads, AutoTiming: s.cfg.AutoTiming, Realtime: s.cfg.realtime,
 		WatchProgress: s.cfg.WatchProgress, RenewalsInLog: s.cfg.RenewalsInLog, TxnOps: int(min(s.cfg.TxnOps, math.MaxInt32)),
 		Quota: s.quota, Compaction: s.compaction(), EtcdSnapshots: s.cfg.EtcdSnapshots,
-		Logins: s.cfg.Users.Logins(), ZooKeeper: s.cfg.ZooKeeper.For(s.listeners.zooKeeper),
+		Logins: s.cfg.Users.Logins(), ZooKeeper: s.cfg.ZooKeeper.For(s.listeners.zooKeeper, s.listeners.shown),
 		ConnStreams: s.cfg.Streams.PerConn, PingMin: s.cfg.Streams.PingMin, PingEvery: s.cfg.Streams.PingEvery, PingWait: s.cfg.Streams.PingWait,
 		Version:    s.cfg.Version,
 		Log:        s.log,
@@ -310,7 +310,7 @@ func (s *start) announce() {
 		"http", s.listeners.addrOf("listen-http"), "data", s.cfg.DataDir, "boot", uint64(s.wal.Boot()),
 		"realtime", s.cfg.realtime)
 	if s.listeners.zooKeeper != nil {
-		s.log.Info("serving ZooKeeper's clients", "address", s.listeners.addrOf("listen-zookeeper"))
+		s.log.Info("serving ZooKeeper's clients", "address", s.listeners.addrOf("listen-zookeeper"), "tls", s.listeners.addrOf("listen-zookeeper-tls"))
 	}
 	if s.cfg.Embedded {
 		return // systemd waits for the program around it

@@ -25,6 +25,7 @@ type Service interface {
 	KeepsHistory() bool
 	ValueHealth() values.Health
 	Warnings() []string
+	Auth() *store.Auth
 	Tree() api.TreeReport
 	Space() service.SpaceReport
 	View(func(*store.Store))

@@ -41,6 +41,9 @@ func (s *Monitor) statusReport(st *service.State) api.StatusReport {
 	if r.ZooKeeper = s.zooKeeperReport(); r.ZooKeeper != nil && r.ZooKeeper.Nodes > 0 && s.cfg.Member.EtcdSnapshots {
 		r.Warnings = append(slices.Clip(r.Warnings), etcdSnapshotsWarning)
 	}
+	if text := s.OpenTreeWarning(); text != "" && !st.Replaying {
+		r.Warnings = append(slices.Clip(r.Warnings), text)
+	}
 	r.Limits, r.Lacking = spaceReports(st, s.cfg.Service.Space())
 	if st.Role == raft.Leader {
 		r.LastContactMS = 0

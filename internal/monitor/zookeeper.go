@@ -4,7 +4,9 @@ import "veche/internal/api"
 
 // A ZooKeeperPort describes the port for ZooKeeper's clients.
 type ZooKeeperPort struct {
-	Address string
+	Address, TLSAddress string
+	// Logins is set if its clients can prove identities, and Required if they must.
+	Logins, Required bool
 	// Counts returns the numbers of its connections that hold a session, and of their watches.
 	Counts  func() (connections, watches int)
 	Figures func() []api.Figure
@@ -12,11 +14,25 @@ type ZooKeeperPort struct {
 
 const etcdSnapshotsWarning = "etcdctl snapshot save gets etcd's format from it, which leaves out ZooKeeper's nodes; use veche backup"
 
+const openTreeWarning = "ZooKeeper's clients log in, but each client of etcd's port can make a backup with all their nodes, and change the members. " +
+	"Enable users for that port, or use --tls"
+
+// trustsAll reports whether the other ports give each of their clients all rights.
+func (s *Monitor) trustsAll() bool { return !s.cfg.Keys.HasRoles() && !s.cfg.Service.Auth().Enabled }
+
+// OpenTreeWarning says so if etcd's port is a way around the logins of ZooKeeper's clients. Otherwise it returns "".
+func (s *Monitor) OpenTreeWarning() string {
+	if port := s.cfg.ZooKeeper; port != nil && port.Logins && s.trustsAll() {
+		return openTreeWarning
+	}
+	return ""
+}
+
 // zooKeeperReport returns nil unless there is a tree or a port.
 func (s *Monitor) zooKeeperReport() *api.ZooKeeperReport {
 	r := api.ZooKeeperReport{TreeReport: s.cfg.Service.Tree()}
 	if port := s.cfg.ZooKeeper; port != nil {
-		r.Address = port.Address
+		r.Address, r.TLSAddress = port.Address, port.TLSAddress
 		r.Connections, r.Watches = port.Counts()
 	} else if r.Nodes == 0 {
 		return nil

@@ -43,6 +43,11 @@ func (s *Monitor) servePage(w http.ResponseWriter, read func(*store.Store) (page
 		api.WriteJSON(w, http.StatusServiceUnavailable, api.NewErrorBody(uint32(codes.Unavailable), "this member is replaying its log"))
 		return
 	}
+	if port := s.cfg.ZooKeeper; port != nil && port.Required && s.trustsAll() { // a client without an identity reads nothing then
+		api.WriteJSON(w, http.StatusForbidden, api.NewErrorBody(uint32(codes.PermissionDenied),
+			"with --zookeeper-require-auth, only an operator sees the tree; enable users, or use --tls"))
+		return
+	}
 	var page any
 	var found bool
 	s.cfg.Service.ViewClone(func(st *store.Store) {

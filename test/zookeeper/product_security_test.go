@@ -4,13 +4,17 @@ import (
 	"bytes"
 	"crypto/tls"
 	"fmt"
+	"io"
 	"io/fs"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/cluster"
 	"veche/internal/testenv"
@@ -231,6 +235,7 @@ func TestTLS_CertificatesOfOthers(t *testing.T) {
 	if who := must(greetByTLS(t, secured, root.TLS)).whoAmI(); who != "[{ip 127.0.0.1}]" {
 		t.Errorf("without an authority the client is %s", who)
 	}
+	s.vecheSays("clients at "+s.ports[0]+" and with TLS at "+secured, "status", "--endpoints=http://"+s.Nodes[0].Client)
 	s.Kill(0)
 	s.Nodes[0].Args = append(s.Nodes[0].Args, "--trusted-ca-file", ca.File)
 	s.startAll()
@@ -241,6 +246,40 @@ func TestTLS_CertificatesOfOthers(t *testing.T) {
 		if _, err := greetByTLS(t, secured, shown); err == nil {
 			t.Errorf("a client with %s certificate is served", name)
 		}
+	}
+}
+
+// Goal: if etcd's port is a way around the logins, the member says so, and its dashboard shows no node. Users close that way.
+func TestRequireAuth_EtcdsPortNeedsUsers(t *testing.T) {
+	const warning = "each client of etcd's port can make a backup"
+	s := productStage(t, cluster.Options{Serve: []string{"--zookeeper-require-auth", "--zookeeper-jaas", jaasFile(t, "")}})
+	s.open(0, patient).logIn(zkwire.OK, "ann", annsPassword).expect(zkwire.OK, create("/open", "for members", 0))
+	page := func(user string) string {
+		q := must(http.NewRequest(http.MethodGet, "http://"+s.Nodes[0].HTTP+"/zookeeper/nodes?path=/open", nil))
+		if user != "" {
+			q.SetBasicAuth(user, "secret")
+		}
+		res := must(http.DefaultClient.Do(q))
+		defer res.Body.Close()
+		return string(must(io.ReadAll(res.Body)))
+	}
+	endpoints, file := "--endpoints="+s.Nodes[0].Client, filepath.Join(t.TempDir(), "backup")
+	s.awaitLog(0, warning)
+	s.vecheSays(warning, "status", endpoints)
+	if got := page(""); !strings.Contains(got, "only an operator") || strings.Contains(got, "for members") {
+		t.Errorf("without users the page is %s", got)
+	}
+
+	users, ctx := pb.NewAuthClient(s.etcdConn(0)), t.Context()
+	must(users.UserAdd(ctx, &pb.AuthUserAddRequest{Name: "root", Password: "secret"}))
+	must(users.UserGrantRole(ctx, &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"}))
+	must(users.AuthEnable(ctx, &pb.AuthEnableRequest{}))
+	s.vecheSays("user", "backup", file, endpoints)
+	if _, err := os.Stat(file); err == nil || strings.Contains(page(""), "for members") || !strings.Contains(page("root"), "for members") {
+		t.Errorf("with users, a stranger's backup has the error %v; the page is %s, and for root %s", err, page(""), page("root"))
+	}
+	if got := s.vecheSays("serves ZooKeeper's clients", "status", endpoints, "--user=root:secret"); strings.Contains(got, warning) {
+		t.Errorf("with users the status is %s", got)
 	}
 }
 

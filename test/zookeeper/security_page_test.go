@@ -33,6 +33,7 @@ func TestSecurityPage_ExampleRuns(t *testing.T) {
 		keytool -importkeystore -srckeystore "$1.old" -srcstorepass:env STOREPASS -destkeystore "$1" -deststoretype JKS -deststorepass:env STOREPASS
 	}
 	store keystore.jks "$2" "$3"; store client.jks "$4" "$5"; cp "$4" client.crt; cp "$5" client.key
+	for alias in a caroot z; do keytool -importcert -noprompt -alias $alias -file "$1" -keystore keystore.jks -storepass:env STOREPASS; done # as in Kafka's guide
 	keytool -importcert -noprompt -file "$1" -keystore truststore.jks -storetype JKS -storepass:env STOREPASS
 	`
 	const awaitServer = "until echo srvr | openssl s_client -quiet -cert client.crt -cert_chain client.crt -key client.key -connect 127.0.0.1:2281 | grep -q Mode; do sleep 0.1; done\n"

@@ -94,7 +94,9 @@ export function drawTree() {
     place.path ? trail(place.path) : "",
     ...body,
     pager(place, page),
-    el("p", { className: "hint" }, t("live.zk.hint", { time: at.toLocaleTimeString(lang) })),
+    page
+      ? el("p", { className: "hint" }, t("live.zk.hint", { time: at.toLocaleTimeString(lang) }))
+      : "",
   );
 }
 
