@@ -252,6 +252,15 @@ func obstacleText(m *regroup.Member, latest map[raft.NodeID]hearing) string {
 		}
 		return "the restored members refuse to serve, since none of their files is known to have all that the others have: " + strings.Join(list, ", ") +
 			". Choose one file. Stop each server that has another, restore the chosen file there, and start it again"
+	case o.Repeated != nil:
+		for _, x := range o.Repeated {
+			if x.MyID != "" {
+				list = append(list, fmt.Sprintf("%s has myid %s", name(x.ID), cli.Printable(x.MyID)))
+			}
+		}
+		return fmt.Sprintf("this server waits for the data of %d different members of ZooKeeper, since fewer may lack writes that were acknowledged: %s. "+
+			"Start the other voters, if they have imported other members. Otherwise stop the servers, and run veche restore again on each: "+
+			"with its own member's directory, or with the other members as --zookeeper-other", len(config.Voters)/2+1, strings.Join(list, ", "))
 	case o.Absent != nil:
 		for _, id := range o.Absent {
 			x, _ := config.Member(id)

@@ -189,7 +189,7 @@ func (m *Member) prepare(voters []*State, now raft.Time) bool {
 	if len(voters) < len(m.Offer.Base.Config.Voters) {
 		wait += Grace
 	}
-	if now < m.since+raft.Time(wait) || m.inherited(voters) == nil && newest(offersOf(voters)) == nil {
+	if now < m.since+raft.Time(wait) || m.inherited(voters) == nil && sourceOf(offersOf(voters)) == nil {
 		return false
 	}
 	m.Promised = Ballot{m.Promised.Round + 1, m.Offer.Disk}
@@ -205,7 +205,7 @@ func (m *Member) propose(voters []*State, date lineage.Date, fresh raft.ClusterI
 	p := m.inherited(promised)
 	if p == nil {
 		offers := offersOf(voters)
-		source := newest(offers)
+		source := sourceOf(offers)
 		if source == nil {
 			return false
 		}
@@ -237,6 +237,7 @@ func offersOf(states []*State) (offers []*Offer) {
 type Obstacle struct {
 	Serving   *Report       // a listed server whose cluster has a leader, and no seat for this disk
 	Unrelated []*Offer      // the offers of a majority, of which none is the newest
+	Repeated  []*Offer      // the offers of a majority, which come from too few members of ZooKeeper
 	Absent    []raft.NodeID // the voters that do not wait with the same members, if a majority needs them
 }
 
@@ -252,6 +253,8 @@ func (m *Member) Obstacle() (o Obstacle) {
 		})
 	case m.inherited(voters) == nil && newest(offers) == nil:
 		o.Unrelated = offers
+	case m.inherited(voters) == nil && sourceOf(offers) == nil:
+		o.Repeated = offers
 	}
 	return o
 }

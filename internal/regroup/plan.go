@@ -21,6 +21,8 @@ type Offer struct {
 	Base raft.Base // of the snapshot; its configuration lists the members, without disks
 	Sum  string    // a hash of the snapshot's bytes
 	Tree bool      `json:",omitzero"` // the data come from ZooKeeper, and the Index of File is their zxid
+	// MyID names the member of ZooKeeper that had the data. It is empty unless another member may have more.
+	MyID string `json:",omitzero"`
 
 	Term  raft.Term    // the least to begin in
 	Saved lineage.Date // of data whose revision is to rise to the date; otherwise 0
@@ -60,6 +62,25 @@ func newest(offers []*Offer) *Offer {
 		if !slices.ContainsFunc(offers, func(other *Offer) bool { return !other.File.Within(o.File) }) {
 			return o
 		}
+	}
+	return nil
+}
+
+// witnesses returns for how many old members the offers speak. A write that ZooKeeper has acknowledged is
+// known only to a majority of its members, so the imports of one member count once.
+func witnesses(offers []*Offer) (n int) {
+	for k, o := range offers {
+		if o.MyID == "" || !slices.ContainsFunc(offers[:k], func(earlier *Offer) bool { return earlier.MyID == o.MyID }) {
+			n++
+		}
+	}
+	return n
+}
+
+// sourceOf returns the offer that a new plan begins with, or nil if there may be no such plan.
+func sourceOf(offers []*Offer) *Offer {
+	if o := newest(offers); o != nil && witnesses(offers) >= o.majority() {
+		return o
 	}
 	return nil
 }

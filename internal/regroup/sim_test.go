@@ -1,6 +1,8 @@
 package regroup
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -349,6 +351,32 @@ func TestSim_Refuses(t *testing.T) {
 		if o := w.machines[0].member.Obstacle(); len(w.clusters) > 0 || !c.says(o) {
 			t.Errorf("%s: %d clusters, and the obstacle %+v", name, len(w.clusters), o)
 		}
+	}
+}
+
+// Goal: two imports of one lagging ZooKeeper are no majority, and begin with the data of the third once that runs.
+// Method: two of three machines start first. Imports of different members, or compared ones, do not wait.
+func TestSim_CountsAZooKeeperOnce(t *testing.T) {
+	for ids, waits := range map[[3]string]bool{{"1", "1", "3"}: true, {"1", "2", "3"}: false, {"1", "", "1"}: false, {"", "", ""}: false} {
+		w := newWorld(t, 0, 1, 1, 2)
+		for k, id := range ids {
+			w.machines[k].disk.Offer.MyID = id
+		}
+		w.start(0)
+		w.start(1)
+		w.run(600)
+		w.must((len(w.clusters) == 0) == waits, "%q have begun %d clusters", ids, len(w.clusters))
+		w.must(!waits || len(w.machines[0].member.Obstacle().Repeated) == 2, "%q wait without a reason", ids)
+		w.start(2)
+		w.run(600)
+		w.must(w.voting() == 3 && (w.clusters[0].plan.Source.File.Revision == 2) == waits, "%q serve the wrong file, or none", ids)
+	}
+}
+
+// Goal: the offer of a backup is encoded as earlier releases encode it.
+func TestOffer_OmitsWhatOnlyImportsHave(t *testing.T) {
+	if b, err := json.Marshal(Offer{}); err != nil || bytes.Contains(b, []byte("MyID")) || bytes.Contains(b, []byte("Tree")) {
+		t.Errorf("got %s, %v", b, err)
 	}
 }
 

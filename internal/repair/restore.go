@@ -54,8 +54,9 @@ type source struct {
 	write    func(state io.Writer) error
 	verify   func(*wal.Log) error // nil if write does
 	text     string               // describes the data
-	warnings string               // of limits that the data exceed
+	warnings string               // of what the data may lack, and of limits that they exceed
 	tree     bool                 // the data come from ZooKeeper
+	myID     string               // see regroup.Offer
 }
 
 // Run makes the data directory from a backup of Veche.
@@ -177,7 +178,7 @@ func (s *source) fill(l *wal.Log, p *restorePlan) (*regroup.Offer, error) {
 		err = s.verify(l)
 	}
 	return &regroup.Offer{Seat: regroup.Seat{ID: self.ID, Disk: self.Incarnation}, Boot: l.Boot(), File: s.file, Base: base,
-		Sum: hex.EncodeToString(sum.Sum(nil)), Term: s.term, Saved: s.saved, Tree: s.tree}, err
+		Sum: hex.EncodeToString(sum.Sum(nil)), Term: s.term, Saved: s.saved, Tree: s.tree, MyID: s.myID}, err
 }
 
 // vacant refuses a directory that has data. One that a server has made and waits with is to be

@@ -102,7 +102,7 @@ func (r *Restoration) serverLimit() memory.Limit {
 	return memory.Find()
 }
 
-// checkServer refuses a store that the server could not load, and sets from.warnings. The store must be
+// checkServer refuses a store that the server could not load, and adds to from.warnings. The store must be
 // the only one in this process, whose memory stands for the server's.
 func (r *Restoration) checkServer(st *store.Store, from *source, d restoreDisk) error {
 	defer runtime.KeepAlive(st)
@@ -120,7 +120,7 @@ func (r *Restoration) checkServer(st *store.Store, from *source, d restoreDisk) 
 	if from.raise > 0 { // that compacts the history at the first start
 		data = restoredSize{all: data.all - data.history, large: data.large - st.LargeHistorySize()}
 	}
-	from.warnings = diskWarning(st.Size(), d) + data.warnings(limit)
+	from.warnings += diskWarning(st.Size(), d) + data.warnings(limit)
 	return nil
 }
 

@@ -42,7 +42,7 @@ func (r *Restoration) ImportTree(ctx context.Context, from Ensemble) error {
 		return err
 	}
 	disk := r.measureDisk()
-	st, s, err := r.loadTree(ctx, from)
+	st, s, err := r.loadTree(ctx, from, len(p.config.Voters))
 	if err != nil {
 		return err
 	}
@@ -77,7 +77,8 @@ func (r *Restoration) ImportTree(ctx context.Context, from Ensemble) error {
 }
 
 // loadTree returns the store with a member's tree, and its description. It refuses a member that lags.
-func (r *Restoration) loadTree(ctx context.Context, from Ensemble) (*store.Store, *source, error) {
+// voters is the number of those in the new cluster.
+func (r *Restoration) loadTree(ctx context.Context, from Ensemble, voters int) (*store.Store, *source, error) {
 	watch := &treeWatcher{ctx: ctx, progress: r.Progress, load: memory.Find().Begin()}
 	member, err := zkfile.Open(r.File, from.LogDir)
 	if errors.Is(err, zkfile.ErrNoLog) {
@@ -87,7 +88,7 @@ func (r *Restoration) loadTree(ctx context.Context, from Ensemble) (*store.Store
 	if err != nil {
 		return nil, nil, Unusable(r.File, err)
 	}
-	newest, at, err := newestOf(from.Others, watch)
+	others, err := compare(member, from.Others, watch)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -97,44 +98,20 @@ func (r *Restoration) loadTree(ctx context.Context, from Ensemble) (*store.Store
 		return nil, nil, Unusable(r.File, err)
 	case err != nil:
 		return nil, nil, cli.Failf("%s cannot be used: %v. Nothing was written; the directory of another member may do", r.File, err)
-	case c.Position.Before(at):
+	case c.Position.Before(others.at):
 		return nil, nil, cli.Failf("%s lags behind %s, and may lack writes that were acknowledged: it ends at %v, and the other at %v. Nothing was written; import that one instead",
-			r.File, newest, c.Position, at)
+			r.File, others.newest, c.Position, others.at)
 	case c.Digest == zkfile.OtherDigest && !from.SkipDigest:
 		return nil, nil, cli.Failf("%s cannot be used: its tree does not have the digest that ZooKeeper has recorded for it, so a log is missing or is another ensemble's, or this member had diverged. "+
 			"Nothing was written. Import another member, or accept the tree with --skip-hash-check", r.File)
 	}
 	st := store.FromTree(c.Tree, c.Timeouts)
-	s := &source{base: ImportBase, term: ImportBase.Term, tree: true, text: importText(st, c, len(from.Others))}
+	s := &source{base: ImportBase, term: ImportBase.Term, tree: true, text: importText(st, c, len(others.members))}
+	s.myID, s.warnings = coverage(member, others.members, c, voters)
 	s.base.Config.Floor = raft.LevelRoom
 	// Members that have each imported their own directory begin with the newest, as ZooKeeper's would have.
 	s.file = regroup.File{Origin: c.Origin, Revision: st.Revision(), Index: uint64(c.Position.Zxid()), Digest: st.Digest()}
 	return st, s, nil
-}
-
-// newestOf returns the member that has come furthest, and its position.
-func newestOf(members []string, watch zkfile.Watcher) (newest string, at zkfile.Position, _ error) {
-	for _, given := range members {
-		dirs := append(filepath.SplitList(given), "")
-		if len(dirs) < 2 || len(dirs) > 3 {
-			return "", at, cli.Usagef("--zookeeper-other is %q; it must be DATADIR, or DATADIR%cLOGDIR", given, filepath.ListSeparator)
-		}
-		m, err := zkfile.Open(dirs[0], dirs[1])
-		if errors.Is(err, zkfile.ErrNoLog) {
-			return "", at, cli.Usagef("%v; name that member as --zookeeper-other DATADIR%cLOGDIR", err, filepath.ListSeparator)
-		}
-		var position zkfile.Position
-		if err == nil {
-			position, err = m.Position(watch)
-		}
-		if err != nil {
-			return "", at, Unusable("--zookeeper-other "+given, err)
-		}
-		if at.Before(position) {
-			newest, at = given, position
-		}
-	}
-	return newest, at, nil
 }
 
 // importText describes what was read of ZooKeeper's files.

@@ -102,6 +102,12 @@ func (c *Contents) clearConfig(d znode.Draft) {
 			}
 		}
 	}
+	for line := range strings.Lines(config.Data) {
+		key, addresses, _ := strings.Cut(line, "=")
+		if id, ok := strings.CutPrefix(key, "server."); ok && !strings.Contains(addresses, ":observer") {
+			c.Voters = append(c.Voters, id)
+		}
+	}
 	if config.Data != "" {
 		c.notef("%s is emptied, so that no client is sent to ZooKeeper's addresses", configPath)
 	}

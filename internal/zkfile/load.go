@@ -26,6 +26,7 @@ type Contents struct {
 	Position Position
 	// Origin is the same for the members of an ensemble, unless one of them lacks the deletion of its oldest node.
 	Origin uint64
+	Voters []string // the myids that /zookeeper/config had; none before ZooKeeper 3.5, or without an ensemble
 
 	Snapshot     string // the name of the one that was read; empty if there is none
 	Transactions int    // that were applied to it

@@ -115,6 +115,26 @@ func TestPosition_EpochComesFirst(t *testing.T) {
 	}
 }
 
+// Goal: a member is known by its myid, however its directory is named, and observers are no voters.
+func TestOpen_KnowsTheMember(t *testing.T) {
+	dir := t.TempDir()
+	testenv.Check(t, os.CopyFS(dir, os.DirFS("testdata/gzip")))
+	testenv.Check(t, os.WriteFile(filepath.Join(dir, "myid"), []byte("007\r\n"), 0o600))
+	whole, folder, other := must(Open(dir, "")), must(Open(filepath.Join(dir, Folder), "")), copyOf(t, "gzip")
+	if whole.ID != "7" || folder.ID != "7" || !whole.Is(folder) || whole.Is(other.Member) || !other.Is(other.Member) || other.Is(copyOf(t, "gzip").Member) {
+		t.Errorf("the ids are %q, %q and %q, or the members are confused", whole.ID, folder.ID, other.ID)
+	}
+	testenv.Check(t, os.WriteFile(filepath.Join(dir, "myid"), []byte("x"), 0o600))
+	if _, err := Open(dir, ""); err == nil || !strings.Contains(err.Error(), "myid is damaged") {
+		t.Errorf("got %v", err)
+	}
+	c, d := new(Contents), znode.NewDraft()
+	d.Put(&znode.Record{Path: configPath, Data: "server.1=a:1:2:participant;0.0.0.0:3\nserver.2=b:1:2:observer\nserver.0=c:1:2:participant\nversion=0"})
+	if c.clearConfig(d); !slices.Equal(c.Voters, []string{"1", "0"}) {
+		t.Errorf("the voters are %q", c.Voters)
+	}
+}
+
 // Goal: a directory of any name is known by its contents, so that etcd's snapshot.db does not make it one of ZooKeeper.
 func TestHolds_LooksAtTheContents(t *testing.T) {
 	c := copyOf(t, "gzip")

@@ -31,6 +31,8 @@ type file struct {
 
 // A Member is the files of one ZooKeeper.
 type Member struct {
+	ID string // the number in its file myid; empty if there is none
+
 	dir, logDir     string
 	snapshots, logs []file // in order of zxids
 	epoch           int64  // of the last leader that it has followed; 0 if it has run alone
@@ -123,6 +125,9 @@ func Open(dir, logDir string) (m *Member, err error) {
 	case len(m.snapshots) == 0 && (len(m.logs) == 0 || m.logs[0].zxid != 1 && m.logs[0].zxid != 1<<32|1):
 		return nil, fmt.Errorf("%s has no snapshot, and no log from the first transaction on; name ZooKeeper's dataDir", m.dir)
 	}
+	if m.ID, err = readID(m.dir); err != nil {
+		return nil, err
+	}
 	path := filepath.Join(m.dir, currentEpochName)
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -137,6 +142,32 @@ func Open(dir, logDir string) (m *Member, err error) {
 	}
 	m.epoch = int64(epoch)
 	return m, nil
+}
+
+// readID returns the myid that belongs to the directory with a member's snapshots, or "".
+func readID(dir string) (string, error) {
+	if abs, err := filepath.Abs(dir); err == nil && filepath.Base(abs) == Folder {
+		dir = filepath.Join(dir, "..")
+	}
+	path := filepath.Join(dir, "myid")
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	line, _, _ := strings.Cut(string(text), "\n")
+	id, err := strconv.ParseInt(strings.TrimSpace(line), 10, 64)
+	if err != nil {
+		return "", fmt.Errorf("%s is damaged: it has no number", path)
+	}
+	return strconv.FormatInt(id, 10), nil
+}
+
+// Is reports whether two directories are the same, or have the same myid.
+func (m *Member) Is(other *Member) bool {
+	return sameDir(m.dir, other.dir) || m.ID != "" && m.ID == other.ID
 }
 
 func sameDir(a, b string) bool {

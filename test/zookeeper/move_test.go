@@ -86,7 +86,7 @@ func TestMove_InUnderWrites(t *testing.T) {
 	}
 	for i, n := range s.Nodes {
 		if n.Args, s.ports[i] = []string{"--listen-zookeeper", e.ports[i]}, e.ports[i]; i > 0 {
-			s.importAt(i, e.dataDir(newest))
+			s.importAt(i, e.dataDir(newest), e.othersThan(newest)...)
 		}
 	}
 	s.startAll()
@@ -115,15 +115,22 @@ func statOf(c client, path string) zkwire.Stat {
 func (e *ensemble) newest(s *stage) (member int, said string) {
 	flags := []string{"--name=n1", "--data-dir", filepath.Join(e.t.TempDir(), "trial")}
 	for i := range e.dirs {
-		flags = append(flags, "--zookeeper-other", e.dataDir(i))
-	}
-	for i := range e.dirs {
-		if said = s.vecheSays("lags behind|died before it had logged|none is ahead", append([]string{"restore", e.dataDir(i)}, flags...)...); strings.Contains(said, "none is ahead") {
-			return i, s.importAt(0, e.dataDir(i))
+		if said = s.vecheSays("lags behind|died before it had logged|cluster of one", slices.Concat([]string{"restore", e.dataDir(i)}, flags, e.othersThan(i))...); strings.Contains(said, "cluster of one") {
+			return i, s.importAt(0, e.dataDir(i), e.othersThan(i)...)
 		}
 	}
 	s.Fatalf("all members are refused: %s", said)
 	return 0, ""
+}
+
+// othersThan returns the flags that compare the import of a member with all others.
+func (e *ensemble) othersThan(member int) (flags []string) {
+	for i := range e.dirs {
+		if i != member {
+			flags = append(flags, "--zookeeper-other", e.dataDir(i))
+		}
+	}
+	return flags
 }
 
 // adopt gives each member a copy of the files in a dataDir.
@@ -189,7 +196,7 @@ func TestMoveLong_Page(t *testing.T) {
 	run := func(script, want string) {
 		t.Helper()
 		want = regexp.MustCompile(`(?m)^   `).ReplaceAllString(want, "") // the blocks are in lists
-		out := must(os.Create(filepath.Join(t.TempDir(), "out"))) // the servers would hold a pipe open
+		out := must(os.Create(filepath.Join(t.TempDir(), "out")))        // the servers would hold a pipe open
 		defer out.Close()
 		cmd := exec.Command("timeout", "--foreground", "3m", "bash", "-ec", script)
 		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(testenv.Veche(t))+":"+os.Getenv("PATH"))

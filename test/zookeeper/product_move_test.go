@@ -118,6 +118,33 @@ func TestImport_EachMemberItsOwn(t *testing.T) {
 	}
 }
 
+// memberCopy returns a copy of a recorded dataDir, with a myid.
+func memberCopy(t *testing.T, name string, myID int) string {
+	dir := t.TempDir()
+	testenv.Check(t, os.CopyFS(dir, os.DirFS(filepath.Join(recorded, name))))
+	testenv.Check(t, os.WriteFile(filepath.Join(dir, "myid"), fmt.Appendln(nil, myID), 0o600))
+	return dir
+}
+
+// Goal: two members that have imported the same lagging ZooKeeper wait and say why, so that no write is lost.
+func TestImport_CountsAMemberOnce(t *testing.T) {
+	s, lagging := plannedProductStage(t, movedOptions(3)), memberCopy(t, "lagging", 201)
+	s.vecheSays("may be LOST: ZooKeeper had 3 voters, and the new cluster has 1", "restore", lagging, "--name=trial", "--data-dir", t.TempDir())
+	for i, dir := range []string{lagging, lagging, memberCopy(t, "gzip", 203)} {
+		if out := s.importAt(i, dir); strings.Contains(out, "may be LOST") {
+			t.Errorf("the import says:\n%s", out)
+		}
+	}
+	testenv.Check(t, s.Start(0))
+	testenv.Check(t, s.Start(1))
+	s.awaitThat("a member says why it waits", func() bool {
+		return regexp.MustCompile(`2 different members of ZooKeeper.*n2 has myid 201.*--zookeeper-other`).MatchString(s.Log(0))
+	})
+	testenv.Check(t, s.StopAll())
+	s.startAll()
+	mustHaveTree(t, s.ports[0], recordingOf("ensemble").Tree)
+}
+
 // Goal: members that were given the trees of two ZooKeepers refuse to serve, and say why.
 func TestImport_RefusesToMixEnsembles(t *testing.T) {
 	s := plannedProductStage(t, movedOptions(2))
@@ -134,7 +161,9 @@ func TestImport_Refusals(t *testing.T) {
 	at, before := func(name string) string { return filepath.Join(zk, name) }, filesIn(zk)
 	both := at("alone") + string(filepath.ListSeparator) + at("alone-logs")
 	for says, args := range map[string][]string{
-		"lagging lags behind .*gzip.* it ends at zxid 0x":    {at("lagging"), "--zookeeper-other", at("lagging"), "--zookeeper-other", at("gzip")},
+		"lagging lags behind .*gzip.* it ends at zxid 0x":    {at("lagging"), "--zookeeper-other", at("gzip")},
+		"version-2 is the member that is imported":           {at("gzip"), "--zookeeper-other", at("gzip/version-2")},
+		"is the member that is imported, by":                 {memberCopy(t, "gzip", 203), "--zookeeper-other", memberCopy(t, "gzip", 203)},
 		"no transaction log.*--zookeeper-log-dir":            {at("alone")},
 		"no transaction log; name that member as":            {at("gzip"), "--zookeeper-other", at("alone")},
 		"has transaction logs itself":                        {at("gzip"), "--zookeeper-log-dir", at("snappy")},

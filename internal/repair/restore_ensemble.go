@@ -1,0 +1,80 @@
+package repair
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"veche/internal/cli"
+	"veche/internal/zkfile"
+)
+
+// A write that ZooKeeper has acknowledged is only sure to be in the newest directory among a majority of its voters.
+// Either the import compares so many, or the members of Veche do when they meet.
+
+// A comparison is what the other members of an ensemble have.
+type comparison struct {
+	members []*zkfile.Member // each once
+	newest  string           // the one that has come furthest, as it was given
+	at      zkfile.Position  // of newest
+}
+
+// compare reads the positions of the members that --zookeeper-other names.
+func compare(source *zkfile.Member, others []string, watch zkfile.Watcher) (c comparison, _ error) {
+	for _, given := range others {
+		dirs := append(filepath.SplitList(given), "")
+		if len(dirs) < 2 || len(dirs) > 3 {
+			return c, cli.Usagef("--zookeeper-other is %q; it must be DATADIR, or DATADIR%cLOGDIR", given, filepath.ListSeparator)
+		}
+		m, err := zkfile.Open(dirs[0], dirs[1])
+		if errors.Is(err, zkfile.ErrNoLog) {
+			return c, cli.Usagef("%v; name that member as --zookeeper-other DATADIR%cLOGDIR", err, filepath.ListSeparator)
+		}
+		var position zkfile.Position
+		if err == nil {
+			position, err = m.Position(watch)
+		}
+		if err != nil {
+			return c, Unusable("--zookeeper-other "+given, err)
+		}
+		if m.Is(source) {
+			return c, cli.Usagef("--zookeeper-other %s is the member that is imported, by its directory or its myid; name only the other members", given)
+		}
+		if !slices.ContainsFunc(c.members, m.Is) {
+			c.members = append(c.members, m)
+		}
+		if c.at.Before(position) {
+			c.newest, c.at = given, position
+		}
+	}
+	return c, nil
+}
+
+// coverage returns the MyID for the offer of an import, and a warning if no comparison covers a majority of ZooKeeper's voters.
+// voters is the number of those in the new cluster. The list in ZooKeeper's files may be outdated, so nothing is refused.
+func coverage(source *zkfile.Member, others []*zkfile.Member, c *zkfile.Contents, voters int) (myID, warning string) {
+	if len(c.Voters) == 0 {
+		if len(others) > 0 || c.Position.Epoch == 0 { // only an ensemble has epochs
+			return "", ""
+		}
+		return source.ID, ""
+	}
+	observes := func(m *zkfile.Member) bool { return m.ID != "" && !slices.Contains(c.Voters, m.ID) }
+	missing := len(c.Voters)/2 + 1 - len(slices.DeleteFunc(append(slices.Clone(others), source), observes))
+	var cause string
+	switch {
+	case missing <= 0:
+		return "", ""
+	case voters != len(c.Voters):
+		cause = fmt.Sprintf("ZooKeeper had %d voters, and the new cluster has %d", len(c.Voters), voters)
+	case observes(source):
+		cause = fmt.Sprintf("the member with the myid %s was no voter of ZooKeeper", source.ID)
+	case source.ID == "":
+		cause = "the directory has no file myid, so the servers cannot tell whether each has imported another member"
+	default:
+		return source.ID, ""
+	}
+	return source.ID, fmt.Sprintf("warning: writes that ZooKeeper has acknowledged may be LOST: %s.\n"+
+		"Unless this is a rehearsal, import again into an empty directory, and name the other voters with --zookeeper-other (at least %d more).\n", cause, missing)
+}
