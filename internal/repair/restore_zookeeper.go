@@ -108,6 +108,12 @@ func (r *Restoration) loadTree(ctx context.Context, from Ensemble, voters int) (
 	st := store.FromTree(c.Tree, c.Timeouts)
 	s := &source{base: ImportBase, term: ImportBase.Term, tree: true, text: importText(st, c, len(others.members))}
 	s.myID, s.warnings = coverage(member, others.members, c, voters)
+	for _, m := range append(others.members, member) {
+		for _, path := range m.Cut {
+			s.warnings += fmt.Sprintf("warning: %s ends within a record, without the zeroes that ZooKeeper writes in advance. It is most likely an interrupted copy,\n"+
+				"which lacks any number of later transactions. Compare its size with the original's; if they differ, copy it again, and repeat the import.\n", path)
+		}
+	}
 	s.base.Config.Floor = raft.LevelRoom
 	// Members that have each imported their own directory begin with the newest, as ZooKeeper's would have.
 	s.file = regroup.File{Origin: c.Origin, Revision: st.Revision(), Index: uint64(c.Position.Zxid()), Digest: st.Digest()}

@@ -136,11 +136,14 @@ func (w *watchedFile) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (f file) readLog(watch Watcher, apply func(*txn) error) (end logEnd, err error) {
+func (m *Member) readLog(f file, watch Watcher, apply func(*txn) error) (end logEnd, err error) {
 	err = f.read(watch, func(_ *os.File, r io.Reader) (err error) {
 		end, err = readLog(r, apply)
 		return err
 	})
+	if end.cut {
+		m.Cut = append(m.Cut, f.path)
+	}
 	return end, err
 }
 
@@ -155,7 +158,7 @@ func (m *Member) replayLogs(c *Contents, p *replay, watch Watcher) error {
 		if i+1 < len(m.logs) && m.logs[i+1].zxid <= p.start+1 {
 			continue // the snapshot has all of it
 		}
-		end, err := f.readLog(watch, func(t *txn) error {
+		end, err := m.readLog(f, watch, func(t *txn) error {
 			if t.zxid > p.last {
 				stray = nil
 			}
@@ -173,7 +176,7 @@ func (m *Member) replayLogs(c *Contents, p *replay, watch Watcher) error {
 		case end.stray:
 			stray = f.strayError(end)
 			c.notef("%s cannot be read from byte %d on; like ZooKeeper, the import goes on with the next log", filepath.Base(f.path), end.at)
-		case end.torn:
+		case end.torn && !end.cut:
 			c.notef("the last record of %s is torn, and is left out as ZooKeeper would leave it out", filepath.Base(f.path))
 		}
 	}

@@ -158,7 +158,7 @@ func TestPassword_IsZooKeepers(t *testing.T) {
 	}
 }
 
-// Goal: a last record that is cut at any byte is left out, with zeroes after it or without.
+// Goal: a last record that is cut at any byte is left out, with zeroes after it or without. Without, the file counts as cut short.
 func TestLoad_ToleratesATornRecord(t *testing.T) {
 	c := copyOf(t, "gzip")
 	want, log := must(c.load()).Position.Last-1, must(os.ReadFile(lastOf(c.logs).path))
@@ -166,12 +166,14 @@ func TestLoad_ToleratesATornRecord(t *testing.T) {
 	for cut := at[len(at)-2]; cut < at[len(at)-1]; cut++ {
 		for _, zeroes := range []int{0, 1000} {
 			c.edit(lastOf(c.logs), func([]byte) []byte { return append(log[:cut:cut], make([]byte, zeroes)...) })
-			got, err := c.load()
+			m := must(Open(c.dir, ""))
+			got, err := m.Load(unwatched)
 			if err != nil || got.Position.Last != want || got.Digest != SameDigest {
 				t.Fatalf("cut at %d, with %d zeroes: %+v, %v", cut, zeroes, got, err)
 			}
-			if cut > at[len(at)-2]+12 && !strings.Contains(got.Notes[0], "is torn") {
-				t.Fatalf("cut at %d, the notes are %q", cut, got.Notes)
+			short := zeroes == 0 && cut > at[len(at)-2]
+			if (len(m.Cut) > 0) != short || cut > at[len(at)-2]+12 && strings.Contains(got.Notes[0], "is torn") == short {
+				t.Fatalf("cut at %d, with %d zeroes, the notes are %q, and %q are cut short", cut, zeroes, got.Notes, m.Cut)
 			}
 		}
 	}

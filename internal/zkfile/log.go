@@ -22,6 +22,7 @@ const (
 type logEnd struct {
 	at    int64
 	torn  bool // a part of a record
+	cut   bool // the file ends within a record
 	stray bool // bytes that no interrupted write explains
 }
 
@@ -36,12 +37,12 @@ func readLog(r io.Reader, apply func(*txn) error) (logEnd, error) {
 		end := logEnd{at: in.at}
 		sum, size := in.long(), in.int()
 		if end.torn = sum != 0 || size != 0; size <= 0 || size > FieldMax {
-			end.stray = size != 0
+			end.stray, end.cut = size != 0, in.err != nil && in.at > end.at
 			return in.endOfLog(end)
 		}
 		record := in.take(int(size) + 1)
 		if in.err != nil || record[size] != recordEnd {
-			end.stray = beginsWithRecord(record, sum)
+			end.stray, end.cut = beginsWithRecord(record, sum), in.err != nil
 			return in.endOfLog(end)
 		}
 		if sum != int64(adler32.Checksum(record[:size])) {

@@ -32,6 +32,9 @@ type file struct {
 // A Member is the files of one ZooKeeper.
 type Member struct {
 	ID string // the number in its file myid; empty if there is none
+	// Cut has the paths of the logs that Load or Position has found to end within a record. ZooKeeper fills
+	// a log with zeroes in advance, so a crash rarely leaves such a file.
+	Cut []string
 
 	dir, logDir     string
 	snapshots, logs []file // in order of zxids
@@ -214,7 +217,7 @@ func (p Position) String() string {
 func (m *Member) Position(watch Watcher) (Position, error) {
 	var last int64
 	for i := len(m.logs) - 1; i >= 0 && last == 0; i-- {
-		end, err := m.logs[i].readLog(watch, func(t *txn) error {
+		end, err := m.readLog(m.logs[i], watch, func(t *txn) error {
 			last = max(last, t.zxid)
 			return nil
 		})

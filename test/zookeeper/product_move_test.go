@@ -145,6 +145,15 @@ func TestImport_CountsAMemberOnce(t *testing.T) {
 	mustHaveTree(t, s.ports[0], recordingOf("ensemble").Tree)
 }
 
+// Goal: a log that was cut short is imported with a warning, and so is a comparison with it.
+func TestImport_WarnsOfAnInterruptedCopy(t *testing.T) {
+	s, cut := plannedProductStage(t, cluster.Options{}), memberCopy(t, "gzip", 203)
+	testenv.Check(t, os.Truncate(filepath.Join(cut, "version-2", "log.200000001"), 40))
+	for _, args := range [][]string{{cut}, {memberCopy(t, "snappy", 202), "--zookeeper-other", cut}} {
+		s.vecheSays(`(?s)cluster of one.*warning: \S+log.200000001 ends within a record.*interrupted copy`, append([]string{"restore", "--name=n1", "--data-dir", t.TempDir()}, args...)...)
+	}
+}
+
 // Goal: members that were given the trees of two ZooKeepers refuse to serve, and say why.
 func TestImport_RefusesToMixEnsembles(t *testing.T) {
 	s := plannedProductStage(t, movedOptions(2))
