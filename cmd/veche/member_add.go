@@ -231,6 +231,9 @@ func (m *memberCall) begin(ctx context.Context, a *addition) (*server.MemberRepo
 	}
 	fmt.Fprintf(m.out, "added %s as a learner with the id %x; if its server does not run yet, start it there:\n  veche %s --name %s%s --listen-peer %s --join %s%s\n",
 		a.peer, uint64(x.ID), command, name, keys, a.peer, strings.Join(m.asked, ","), job)
+	if !m.keys.Secret.IsSet() {
+		fmt.Fprintln(m.out, "it needs its other settings too, such as --listen-client and --listen-zookeeper")
+	}
 	return x, nil
 }
 

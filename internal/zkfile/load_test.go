@@ -330,6 +330,12 @@ func TestLoad_Stops(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "stop ZooKeeper first") {
 		t.Errorf("got %v", err)
 	}
+	logs := t.TempDir()
+	testenv.Check(t, os.CopyFS(logs, os.DirFS(filepath.Join("testdata", "alone-logs", Folder))))
+	_, err = must(Open("testdata/alone", logs)).Load(onRead(func() error { return os.WriteFile(filepath.Join(logs, "log.99"), nil, 0o600) }))
+	if err == nil || !strings.Contains(err.Error(), logs+" have changed") {
+		t.Errorf("with a dataLogDir, got %v", err)
+	}
 }
 
 // Goal: the end of a session is understood with and without its list and its digest, also where both have the same length.

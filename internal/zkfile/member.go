@@ -184,8 +184,12 @@ func (m *Member) unchanged() error {
 	snapshots, _, errSnapshots := list(m.dir)
 	_, logs, errLogs := list(m.logDir)
 	same := func(a, b file) bool { return a.path == b.path && a.size == b.size && a.changed.Equal(b.changed) }
-	if errSnapshots != nil || errLogs != nil || !slices.EqualFunc(snapshots, m.snapshots, same) || !slices.EqualFunc(logs, m.logs, same) {
-		return errors.New("its files have changed while they were read; stop ZooKeeper first")
+	const changed = "the files in %s have changed while they were read; stop ZooKeeper first, or import a copy of them"
+	switch {
+	case errSnapshots != nil || !slices.EqualFunc(snapshots, m.snapshots, same):
+		return fmt.Errorf(changed, m.dir)
+	case errLogs != nil || !slices.EqualFunc(logs, m.logs, same):
+		return fmt.Errorf(changed, m.logDir)
 	}
 	return nil
 }

@@ -256,7 +256,7 @@ func TestSnapshots_FillAWipedMember(t *testing.T) {
 	})
 	s.Kill(2)
 	testenv.Check(t, os.RemoveAll(s.Nodes[2].Dir))
-	s.vecheSays("n3", "member", "replace", "n3", "--detach", "--endpoints", strings.Join(s.Endpoints()[:2], ","))
+	s.vecheSays("(?s)n3.*other settings too.*--listen-zookeeper", "member", "replace", "n3", "--detach", "--endpoints", strings.Join(s.Endpoints()[:2], ","))
 	s.Opts.Founders = 2 // so it joins
 	testenv.Check(t, s.Start(2))
 	s.resumeAt(2, c).expect(zkwire.OK, get("/mine"))
