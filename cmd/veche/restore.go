@@ -65,6 +65,11 @@ func restoreCommand() *cobra.Command {
 				return err
 			}
 			r.Dir = filepath.Clean(cmp.Or(r.Dir, r.Name+".veche"))
+			if tree {
+				if err := r.CheckApart(r.zookeeper); err != nil {
+					return err
+				}
+			}
 			ctx, stop := interruptible(cmd)
 			defer stop()
 			memory.Enforce()

@@ -8,9 +8,21 @@ import (
 	"veche/internal/cli"
 )
 
+// shownFlags returns the flags that this server has, for a message. A digest stays out of logs, since its password can be guessed from it.
+func (c *setup) shownFlags() []string {
+	const digest = "--zookeeper-super-digest="
+	flags := slices.Clone(c.Said)
+	for k, flag := range flags {
+		if strings.HasPrefix(flag, digest) {
+			flags[k] = digest + "NAME:HASH"
+		}
+	}
+	return flags
+}
+
 // againCommand is the command line that this server has, but to start a cluster that was founded.
 func (c *setup) againCommand() string {
-	parts := append([]string{"veche", "serve"}, c.Said...)
+	parts := append([]string{"veche", "serve"}, c.shownFlags()...)
 	if !c.Given["data-dir"] {
 		parts = append(parts, cli.FlagText("data-dir", c.DataDir))
 	}
@@ -24,7 +36,7 @@ func (c *setup) joinCommand(endpoints string) string {
 			cli.FlagText("join", endpoints) + " instead of --peers; all members need --listen-client for that"
 	}
 	parts := []string{"veche", "serve"}
-	for _, flag := range c.Said {
+	for _, flag := range c.shownFlags() {
 		if !strings.HasPrefix(flag, "--initial-cluster") && !strings.HasPrefix(flag, "--join=") {
 			parts = append(parts, flag)
 		}

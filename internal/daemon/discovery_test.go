@@ -164,7 +164,7 @@ func TestDiscovery_RefusesAnImportOfOneAmongSeveral(t *testing.T) {
 			t.Fatal(err)
 		}
 		err = c.checkImported(t.Context(), imported)
-		if (err != nil) != (len(peers) > 1) || err != nil && !strings.Contains(err.Error(), "also names host1.example.test:2") {
+		if (err != nil) != (len(peers) > 1) || err != nil && (!strings.Contains(err.Error(), "also names host1.example.test:2") || strings.Contains(err.Error(), "--keep-members")) { // ZooKeeper's data name no members
 			t.Errorf("%d records: %v", len(peers), err)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"veche/raft"
 )
 
-// checkImported refuses the first start of data from etcd if the command line names other
+// checkImported refuses the first start of data from etcd or ZooKeeper if the command line names other
 // servers, and the restore named none. Each may have been restored alone, and would take writes alone.
 func (c *setup) checkImported(ctx context.Context, disk *raft.Restored) error {
 	if disk.Snapshot.Index != repair.ImportBase.Index || disk.Hard.Term != repair.ImportBase.Term { // the first start holds an election
@@ -23,7 +23,7 @@ func (c *setup) checkImported(ctx context.Context, disk *raft.Restored) error {
 	for _, p := range c.Peers {
 		if !c.isListedAs(p) {
 			return cli.Usagef("the data directory %s was restored as a cluster of one, but %s also names %s. On each machine, run veche restore again, into an empty directory, "+
-				"with --keep-members or with that list as --initial-cluster. Or start this server without the others in the list, and let them join", c.DataDir, c.PeersFlag(), cmp.Or(p.Name, p.Addr))
+				"with that list as --initial-cluster. Or start this server without the others in the list, and let them join", c.DataDir, c.PeersFlag(), cmp.Or(p.Name, p.Addr))
 		}
 	}
 	return nil

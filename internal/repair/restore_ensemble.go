@@ -36,7 +36,7 @@ func compare(source *zkfile.Member, others []string, watch zkfile.Watcher) (c co
 			position, err = m.Position(watch)
 		}
 		if err != nil {
-			return c, Unusable("--zookeeper-other "+given, err)
+			return c, unusableMember("--zookeeper-other "+given, err)
 		}
 		if m.Is(source) {
 			return c, cli.Usagef("--zookeeper-other %s is the member that is imported, by its directory or its myid; name only the other members", given)

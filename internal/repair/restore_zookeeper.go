@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"runtime"
 	"time"
@@ -86,7 +88,7 @@ func (r *Restoration) loadTree(ctx context.Context, from Ensemble, voters int) (
 			"If nothing was written after the snapshot, give that flag %s itself", err, r.File)
 	}
 	if err != nil {
-		return nil, nil, Unusable(r.File, err)
+		return nil, nil, unusableMember(r.File, err)
 	}
 	others, err := compare(member, from.Others, watch)
 	if err != nil {
@@ -118,6 +120,51 @@ func (r *Restoration) loadTree(ctx context.Context, from Ensemble, voters int) (
 	// Members that have each imported their own directory begin with the newest, as ZooKeeper's would have.
 	s.file = regroup.File{Origin: c.Origin, Revision: st.Revision(), Index: uint64(c.Position.Zxid()), Digest: st.Digest()}
 	return st, s, nil
+}
+
+// unusableMember is Unusable for a member of ZooKeeper, which has many paths. It names the one that has failed.
+func unusableMember(member string, err error) error {
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		return cli.Failf("%s cannot be used: cannot read %s: %v", member, failed.Path, failed.Err)
+	}
+	return Unusable(member, err)
+}
+
+// CheckApart refuses a data directory within one of ZooKeeper, which an import never changes. It must precede Begin.
+func (r *Restoration) CheckApart(from Ensemble) error {
+	if err := r.vacant(); err != nil { // it has more to say about ZooKeeper's directory itself
+		return err
+	}
+	sources := []string{r.File, from.LogDir}
+	for _, other := range from.Others {
+		sources = append(sources, filepath.SplitList(other)...)
+	}
+	for _, source := range sources {
+		if source != "" && (within(r.Dir, source) || within(r.Dir, filepath.Join(source, zkfile.Folder))) { // that may be a link
+			return cli.Usagef("the data directory %s is within ZooKeeper's directory %s, which the import never changes; name another place with --data-dir", r.Dir, source)
+		}
+	}
+	return nil
+}
+
+// within reports whether a path, which need not exist, is a directory or lies below it.
+func within(path, dir string) bool {
+	outer, err := os.Stat(dir)
+	if err != nil { // its reader reports that
+		return false
+	}
+	if missing := firstMissing(path); missing != "" {
+		path = filepath.Dir(missing)
+	}
+	for below := fs.FileInfo(nil); ; path += string(filepath.Separator) + ".." { // not cleaned, so that links are followed
+		info, err := os.Stat(path)
+		if err != nil || os.SameFile(info, below) {
+			return false
+		}
+		if below = info; os.SameFile(info, outer) {
+			return true
+		}
+	}
 }
 
 // importText describes what was read of ZooKeeper's files.

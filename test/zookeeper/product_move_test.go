@@ -169,6 +169,8 @@ func TestImport_Refusals(t *testing.T) {
 	testenv.Check(t, os.CopyFS(zk, os.DirFS(recorded)))
 	at, before := func(name string) string { return filepath.Join(zk, name) }, filesIn(zk)
 	both := at("alone") + string(filepath.ListSeparator) + at("alone-logs")
+	link := filepath.Join(t.TempDir(), "link")
+	testenv.Check(t, os.Symlink(at("alone-logs/version-2"), link))
 	for says, args := range map[string][]string{
 		"lagging lags behind .*gzip.* it ends at zxid 0x":    {at("lagging"), "--zookeeper-other", at("gzip")},
 		"version-2 is the member that is imported":           {at("gzip"), "--zookeeper-other", at("gzip/version-2")},
@@ -177,6 +179,10 @@ func TestImport_Refusals(t *testing.T) {
 		"no transaction log; name that member as":            {at("gzip"), "--zookeeper-other", at("alone")},
 		"has transaction logs itself":                        {at("gzip"), "--zookeeper-log-dir", at("snappy")},
 		"--zookeeper-other .*missing cannot be used":         {at("gzip"), "--zookeeper-other", at("missing")},
+		"cannot read .*nope: no such file":                   {at("alone"), "--zookeeper-log-dir", at("nope")},
+		"cannot read .*gone: no such file":                   {at("gzip"), "--zookeeper-other", at("alone") + string(filepath.ListSeparator) + at("gone")},
+		"within ZooKeeper's directory .*gzip,":               {at("gzip"), "--data-dir", at("gzip/new/n1")},
+		"within ZooKeeper's directory .*alone-logs,":         {at("alone"), "--zookeeper-log-dir", at("alone-logs"), "--data-dir", filepath.Join(link, "n1")},
 		"only a part of ZooKeeper's data":                    {at("alone/version-2/snapshot.0")},
 		"would end ZooKeeper's sessions":                     {at("gzip"), "--bump-revision=5"},
 		"names no members":                                   {at("gzip"), "--keep-members"},
