@@ -131,7 +131,7 @@ func TestImport_CountsAMemberOnce(t *testing.T) {
 	s, lagging := plannedProductStage(t, movedOptions(3)), memberCopy(t, "lagging", 201)
 	s.vecheSays("may be LOST: ZooKeeper had 3 voters, and the new cluster has 1", "restore", lagging, "--name=trial", "--data-dir", t.TempDir())
 	for i, dir := range []string{lagging, lagging, memberCopy(t, "gzip", 203)} {
-		if out := s.importAt(i, dir); strings.Contains(out, "may be LOST") {
+		if out := s.importAt(i, dir); strings.Contains(out, "may be LOST") != (dir != lagging) { // a later reconfig has left two voters
 			t.Errorf("the import says:\n%s", out)
 		}
 	}
