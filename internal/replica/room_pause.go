@@ -69,9 +69,10 @@ func (g *Group) refuseRequests(out *Effects) {
 // refuseUnfitting gives up a snapshot whose rest does not fit on the disk. The leader then offers its newest one.
 func (l *Loop) refuseUnfitting(g *Group, now raft.Time, out *Effects) {
 	f := &g.fetch
+	f.spare = max(f.spare, g.room.spare)
 	switch {
 	case g.cfg.Quarters == nil:
-	case f.state == fetchAsking && f.total > f.next && f.total-f.next > uint64(max(g.room.spare, 0)):
+	case f.state == fetchAsking && f.exceeds(g.room.spare):
 		g.pauseFetch(errUnfitting, now)
 		f.due, g.room.unfitAt = now+raft.Time(refeedAfter), now
 	case f.state == fetchResting && f.err == errUnfitting && now >= f.due:
@@ -79,6 +80,12 @@ func (l *Loop) refuseUnfitting(g *Group, now raft.Time, out *Effects) {
 		f.state, f.annex = fetchIdle, nil
 		l.step(g, now, raft.Input{Kind: raft.InputInstalled, Index: f.want.Index}, out)
 	}
+}
+
+// exceeds reports whether the rest of a snapshot is too large for the spare room. That is measured only now and then,
+// and so does not show the latest chunks. Therefore all that this fetch brings must also fit the most that it has been.
+func (f *fetching) exceeds(spare int64) bool {
+	return f.total > f.next && (f.total-f.next > uint64(max(spare, 0)) || f.total-f.first > uint64(f.spare))
 }
 
 // unfitting returns the next entry of a member that needs a snapshot for which it has no room, or 0.

@@ -23,6 +23,7 @@ type fetching struct {
 	next   uint64
 	annex  Borrower // what follows the file, once that is complete; or nil
 	start  uint64   // of the annex
+	spare  int64    // the most room that the disk has had during this fetch
 	slots  []slot
 	writes int // chunks that the Keeper is writing
 	window int // how many chunks may be requested at a time
