@@ -306,12 +306,18 @@ func (w *world) replaceData() {
 		w.empty()
 		return
 	}
-	most := min(small.member.Room().Disk, 100<<20) - 10<<20 // which also fits the settings
+	limit := min(small.member.Room().Disk, 100<<20) // which also fits the settings
 	small.member.kill()
 	w.run(5*raft.Second, nil)
 	w.empty()
 	l := w.leader()
-	w.putUntil(100, func() bool { return l.rules.Usage.Size >= most })
+	w.putUntil(100, func() bool { return l.rules.Usage.Size >= limit-10<<20 })
+	for key := w.keys; w.leader().rules.Usage.Size > limit-2*requestMax; key-- { // the puts under way may have filled the store
+		w.must("a delete", w.leader, func(*member) []byte {
+			return store.EncodeDeleteRange(nil, &store.DeleteRange{Key: fmt.Appendf(nil, "%06d", key)})
+		})
+		w.must("a compaction", w.leader, func(m *member) []byte { return store.EncodeCompact(nil, &store.Compact{Revision: m.store.Revision()}) })
+	}
 	w.start(small)
 	w.run(30*raft.Second, nil)
 	w.count["all data replaced"]++
