@@ -37,7 +37,7 @@ func TestSpace_FetchOutrunsTheMeasurement(t *testing.T) {
 func TestSpace_LargeOfferIsReplaced(t *testing.T) {
 	text := runSeed(1, func() {
 		w := emptyWorld(1, map[string]int{})
-		for i, volume := range []int64{300, 1000, 1000} {
+		for i, volume := range []int64{320, 1000, 1000} {
 			w.add(&machine{id: raft.NodeID(i + 1), files: wal.NewMemFS(), volume: volume << 20, memory: 400 << 20})
 		}
 		for _, m := range w.machines {
