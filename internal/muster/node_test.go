@@ -357,6 +357,26 @@ func TestNode_RemovesALeaverInTime(t *testing.T) {
 	}
 }
 
+// Goal: a silent learner stays while it may be starting, but not once its candidate has given it up. Method: a voter is silent too, so that one is needed.
+func TestNode_DropsALearnerThatHasFailed(t *testing.T) {
+	leader, failed := leading(nil, 500, 400, 400), nodeAt("d", 100)
+	failed.Ended(600, true)
+	for _, now := range []Time{500, 2000, 2100} {
+		m := leader.member
+		m.Config = configOf(abc...)
+		m.Config.Members, m.Config.Learners = append(m.Config.Members, raft.Member{ID: 41, PeerAddr: "d"}), []raft.NodeID{41}
+		m.At = raft.Time(now) * raft.Time(raft.Millisecond)
+		m.Peers = []raft.PeerStatus{{ID: 11}, {ID: 21, LastContact: m.At}, {ID: 41}}
+		if leader.Observe(now, m); now == 2100 {
+			leader.Asked(now, new(failed.Card(now)), 0)
+		}
+		got := leader.Upkeep(now)
+		if removed := len(got) == 1 && got[0].Kind == raft.ChangeRemove && got[0].Member.ID == 41; now > 500 && removed != (now == 2100) {
+			t.Errorf("at %d the leader does %v", now, got)
+		}
+	}
+}
+
 // Goal: no single candidate is a voter of every founding, and an unfit one is a voter only if it is needed.
 func TestNode_ChoosesFounders(t *testing.T) {
 	replies := []Reply{{Card: Card{Answer: Answer{Badge: 1}, Able: true, Ails: true}}}

@@ -60,6 +60,16 @@ func (o *office) knows(now Time, addr string) bool {
 	return false
 }
 
+// succeeded reports whether another Badge has appeared at a member's address. That member will not start then.
+func (o *office) succeeded(m raft.Member) bool {
+	for _, r := range o.reports {
+		if r.Addr == m.PeerAddr && raft.NodeID(r.Badge) != m.ID && r.first > o.added[m.ID] {
+			return true
+		}
+	}
+	return false
+}
+
 // newcomers returns the addresses of some candidates that report, but are not known to accept connections.
 func (o *office) newcomers() (addrs []string) {
 	for _, r := range o.reports {
@@ -161,11 +171,11 @@ func (n *Node) sitters(now Time) (all []sitter) {
 	listedWaits := slices.ContainsFunc(n.spares(), func(x raft.Member) bool { return !n.joiner(x.ID) }) ||
 		slices.ContainsFunc(m.Config.Learners, func(id raft.NodeID) bool { return !n.joiner(id) })
 	for _, p := range m.Peers {
-		if _, member := m.Config.Member(p.ID); member {
+		if x, member := m.Config.Member(p.ID); member {
 			s := sitter{id: p.ID, votes: slices.Contains(m.Config.Voters, p.ID), caughtUp: p.CaughtUp}
 			silence := now - max(n.office.added[p.ID], n.answered(now, p))
 			s.silent = silence > max(silenceMin, 2*millis(m.ElectionMax))
-			s.overdue = !s.votes && silence > patience
+			s.overdue = !s.votes && (silence > patience || n.office.succeeded(x))
 			if r := n.office.reports[Badge(p.ID)]; r != nil {
 				s.wish, s.overdue = wishOf(r.Wish, r.Ails), s.overdue || mustGo(now, r.leaving)
 			}

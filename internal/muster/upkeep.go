@@ -13,7 +13,7 @@ type sitter struct {
 	votes    bool
 	caughtUp bool // a learner that may be promoted
 	silent   bool
-	overdue  bool // a learner that has been silent for patience, or a voter that has wanted to leave for successorMax
+	overdue  bool // a learner that cannot be starting any more, or a voter that has wanted to leave for successorMax
 	wish     Wish
 }
 
