@@ -76,7 +76,7 @@ func (z *zooKeeperSettings) For(l net.Listener, addresses map[string]string) ser
 	return all
 }
 
-// checkZooKeeperReach is checkReach for ZooKeeper's ports. TLS alone keeps nobody out there, since roles and etcd's users do not apply.
+// checkZooKeeperReach is checkReach for ZooKeeper's ports. Roles and etcd's users do not apply to them, so TLS alone does not restrict clients.
 func (c *Config) checkZooKeeperReach(p Port) error {
 	secured := p.Flag == listenZooKeeperTLS
 	switch {
@@ -99,7 +99,7 @@ func (c *Config) checkZooKeeperReach(p Port) error {
 // spacedSubject finds a space beside a keyword, as keytool and openssl print it. No identity has one there.
 var spacedSubject = regexp.MustCompile(`(^|[^\\][,+])( +[\w.]+ *=|[\w.]+( +=|= ))`)
 
-// checkZooKeeperLogins reads the users, and refuses settings that name somebody who cannot log in.
+// checkZooKeeperLogins reads the JAAS file, and checks that the login settings are consistent with it and with the keys.
 func (c *Config) checkZooKeeperLogins() error {
 	z := &c.ZooKeeper
 	if err := c.readJAAS(); err != nil {

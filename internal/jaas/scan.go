@@ -64,7 +64,7 @@ func inWord(r rune) bool {
 	return unicode.In(r, unicode.Letter, unicode.Digit, unicode.Mark) || strings.ContainsRune("._-$*", r)
 }
 
-// advice says what is wrong with the first character of a text. It does not show it, since it may be one of a password.
+// advice returns the error message for the first character of text. It omits the character, which may be part of a password.
 func advice(text string) string {
 	switch r, _ := utf8.DecodeRuneInString(text); {
 	case r == '#':

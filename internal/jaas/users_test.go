@@ -14,7 +14,7 @@ const (
 	sample = head + "  user_ann=\"hush 1\"\n  user_bob=\"hush2\";\n};\n"
 )
 
-// Goal: a file gives the same users however it was typed or saved.
+// Goal: Parse returns the same users for every quoting, encoding and line ending.
 func TestParse_AsPeopleSaveIt(t *testing.T) {
 	var wide []byte
 	for _, unit := range utf16.Encode([]rune("\ufeff" + sample)) {
@@ -52,7 +52,7 @@ func TestParse_Escapes(t *testing.T) {
 	}
 }
 
-// Goal: each part that is not used has a note, and gives nobody a login.
+// Goal: each unused part of a file is reported in Notes, and adds no user.
 func TestParse_NotesWhatIsNotUsed(t *testing.T) {
 	f, err := Parse([]byte(`QuorumServer { ` + digestModule + ` required user_peer="hush"; };
 Server { org.apache.kafka.common.security.plain.PlainLoginModule required
