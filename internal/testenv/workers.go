@@ -87,6 +87,6 @@ func (w Workers) Overlap(want ...string) {
 	}
 	got := slices.Compact(slices.Sorted(slices.Values(steps[at+1:])))
 	if fmt.Sprint(got) != fmt.Sprint(slices.Sorted(slices.Values(want))) {
-		w.t.Errorf("the workers %q ran beside the successor, want %q", got, want)
+		w.t.Errorf("the workers %q took %d steps beside the successor, want %q", got, len(steps[at+1:]), want)
 	}
 }

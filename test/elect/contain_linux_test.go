@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -46,6 +47,21 @@ func awaitChild(pid int, text string) int {
 		}
 	}
 	panic("the process has ended without the child " + text)
+}
+
+// awaitSweeper waits until a steward's sweeper has got through its start, after which it ignores SIGTERM.
+// One that is stopped earlier would have to finish its start when it is needed.
+func awaitSweeper(steward int) int {
+	sweeper := awaitChild(steward, "sweeper")
+	ignored := regexp.MustCompile(`SigIgn:\s*(\w+)`)
+	ready := func() bool {
+		mask := ignored.FindSubmatch(must(os.ReadFile(fmt.Sprintf("/proc/%d/status", sweeper))))[1]
+		return must(strconv.ParseUint(string(mask), 16, 64))>>(syscall.SIGTERM-1)&1 == 1
+	}
+	if !testenv.Await(time.Minute, time.Millisecond, ready) {
+		panic("the sweeper does not get ready")
+	}
+	return sweeper
 }
 
 func signalAll(sig syscall.Signal, pids ...int) {
@@ -107,6 +123,9 @@ func TestContain_NoWorkerRunsBesideTheSuccessor(t *testing.T) {
 				if _, err := os.Stat(cgroup); (err == nil) != (cgroup != "") || (cgroup != "" && contain == "mark") {
 					t.Fatalf("the cgroup is %q: %v", cgroup, err)
 				}
+				if cgroup == "" {
+					awaitSweeper(steward)
+				}
 				fault(s, v)
 				s.succeed(w)
 				s.awaitGone(v.watchdog)
@@ -129,7 +148,7 @@ func TestContain_TheSweeperIsReady(t *testing.T) {
 	first := awaitChild(steward, "sweeper")
 	killAtOnce(first)
 	s.awaitGone(first)
-	watchdog, sweeper := awaitChild(steward, "watchdog"), awaitChild(steward, "sweeper")
+	watchdog, sweeper := awaitChild(steward, "watchdog"), awaitSweeper(steward)
 	defer killAtOnce(sweeper)
 	signalAll(syscall.SIGSTOP, a.Process.Pid, steward, sweeper)
 	killAtOnce(watchdog)
