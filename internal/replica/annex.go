@@ -21,11 +21,16 @@ type Annex interface {
 	Due(floor raft.Level) bool
 
 	// Lacking reads the state in a received file. It returns nil if that does not refer to an Annex. It
-	// is called by the Keeper, like Lend.
+	// is called by the Keeper, like Lend. Its error is an Overflow if the disk is too full to restore the state.
 	Lacking(state io.Reader) (Borrower, error)
 	// Lend keeps all that the existing files refer to, until the Lender is released or has kept it for too long.
 	Lend() Lender
 }
+
+// An Overflow is how many bytes a restore would move from a file to an Annex that has no room for them.
+type Overflow int64
+
+func (o Overflow) Error() string { return errUnfitting.Error() }
 
 // A Borrower receives what an Annex lacks, as a stream of bytes.
 type Borrower interface {

@@ -44,11 +44,18 @@ type room struct {
 	paused   raft.Index // the entry before which the Applier waits, or 0
 	retry    bool       // it is to try that entry again
 	unfitAt  raft.Time  // when a snapshot last did not fit, or 0
+	overflow overflow   // of the latest snapshot that had one
 	lacks    bool       // this member is in lacking
 	out      bool       // it lacks room, or is paused
 	told     raft.Index // paused, as the core knows it
 	logBytes int        // the limit of the log for a small disk, or 0
 	spare    int64      // what may be written to the disk
+}
+
+// An overflow is the room that a snapshot needs beside its file. It is known only once that has been fetched.
+type overflow struct {
+	index raft.Index
+	bytes Overflow
 }
 
 // A reporter is what is known about the exchange of reports with another member.

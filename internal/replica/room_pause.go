@@ -68,11 +68,18 @@ func (g *Group) refuseRequests(out *Effects) {
 
 // refuseUnfitting gives up a snapshot whose rest does not fit on the disk. The leader then offers its newest one.
 func (l *Loop) refuseUnfitting(g *Group, now raft.Time, out *Effects) {
-	f := &g.fetch
-	f.spare = max(f.spare, g.room.spare)
+	f, spare := &g.fetch, g.room.spare
+	bytes, overflows := f.err.(Overflow)
+	if overflows {
+		g.room.overflow = overflow{f.want.Index, bytes}
+	}
+	if g.room.overflow.index == f.want.Index { // it is not fetched again in vain
+		spare -= int64(g.room.overflow.bytes)
+	}
+	f.spare = max(f.spare, spare)
 	switch {
 	case g.cfg.Quarters == nil:
-	case f.state == fetchAsking && f.exceeds(g.room.spare):
+	case overflows, f.state == fetchAsking && f.exceeds(spare):
 		g.pauseFetch(errUnfitting, now)
 		f.due, g.room.unfitAt = now+raft.Time(refeedAfter), now
 	case f.state == fetchResting && f.err == errUnfitting && now >= f.due:

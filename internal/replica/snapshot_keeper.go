@@ -233,6 +233,8 @@ func (k *Keeper) finish(w *SnapshotWork) {
 		w.err = errIncomplete
 		k.closeReceiver(w, (*wal.SnapshotReceiver).Discard)
 	case k.lacks(a, w):
+	case errors.As(w.err, new(Overflow)):
+		k.closeReceiver(w, (*wal.SnapshotReceiver).Discard)
 	default:
 		if w.err == nil && a.annex != nil {
 			w.err = a.annex.Finish()

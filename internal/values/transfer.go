@@ -37,12 +37,15 @@ const (
 // Lacking implements replica.Annex. If many values are lacking, the Borrower has only the oldest.
 func (d *Disk) Lacking(state io.Reader) (replica.Borrower, error) {
 	head, scan, err := store.ScanSnapshot(state)
-	if err != nil || !head.Checkpoint {
+	if err != nil || !head.Checkpoint && d.spare == nil {
 		return nil, nil //nolint:nilerr // restoring it reports the error
 	}
 	have, err := d.stored()
 	if err != nil {
 		return nil, err
+	}
+	if !head.Checkpoint {
+		return nil, d.overflow(scan, have)
 	}
 	b, named := &borrower{d: d, head: head}, newIDSet()
 	lacking := oldestIDs{most: max(d.listed/listPart, listMin)}
@@ -65,6 +68,21 @@ func (d *Disk) Lacking(state io.Reader) (replica.Borrower, error) {
 	}
 	named.sort()
 	return b, d.dropAbandoned(named)
+}
+
+// overflow returns an error unless the disk has room for what Restore takes out of a snapshot with all
+// values: those beyond the budget, which may be smaller here than where the snapshot was written.
+func (d *Disk) overflow(scan func(func(store.ValueID)) error, have *idSet) error {
+	var large, puts int64
+	_ = scan(func(id store.ValueID) { // restoring it reports the error
+		if large += int64(id.Size()); large > d.budget && !have.has(id) {
+			puts += int64(len(id) + id.Size())
+		}
+	})
+	if puts > 0 && d.RoomFor(puts) != nil {
+		return replica.Overflow(puts)
+	}
+	return nil
 }
 
 // oldestIDs keeps the lowest of the ids that are added, in about most bytes.

@@ -65,6 +65,48 @@ func TestSpace_LargeOfferIsReplaced(t *testing.T) {
 	}
 }
 
+// Goal: a member with little memory neither overfills its disk with the values inside a snapshot, nor fetches
+// that again and again. Method: it is needed, and its disk holds the file, but not the values beside it.
+func TestSpace_ValuesInsideASnapshotNeedRoom(t *testing.T) {
+	text := runSeed(1, func() {
+		w := emptyWorld(1, map[string]int{})
+		for i, memory := range []int64{40, 400, 400} {
+			w.add(&machine{id: raft.NodeID(i + 1), files: wal.NewMemFS(), volume: 1000 << 20, memory: memory << 20})
+		}
+		for _, m := range w.machines {
+			w.start(m)
+		}
+		w.run(raft.Second, nil)
+		small := w.machines[0]
+		small.member.kill()
+		l := w.leader()
+		w.putUntil(100, func() bool { return l.rules.Usage.Size >= 45<<20 })
+		file := l.measure().Snapshot
+		if file < 20<<20 {
+			w.failf("the snapshot has %d bytes, and so no values", file)
+		}
+		other := w.machines[5-l.id-1]
+		other.member.kill()
+		small.foreign = small.volume - small.used() - file/2*3
+		w.count["bytes sent"] = 0
+		w.start(small)
+		w.run(60*raft.Second, nil)
+		if sent := int64(w.count["bytes sent"]) * scale; sent < file || sent > 3*file || l.group.Rooms()[small.id].Paused == 0 {
+			w.failf("%d bytes were sent for a snapshot of %d, or the member has not paused", sent, file)
+		}
+		if kept := small.measure().Temporary; kept > file/2 {
+			w.failf("the member keeps %d bytes of a snapshot that it cannot use", kept)
+		}
+		small.foreign = 0
+		w.start(other)
+		w.run(5*raft.Second, nil)
+		w.comeBack()
+	})
+	if text != "" {
+		t.Fatal(text)
+	}
+}
+
 // runSeeds runs a scenario for each seed, and checks that some things have occurred.
 func runSeeds(t *testing.T, scenario func(seed uint64, count map[string]int), occurs ...string) {
 	count := map[string]int{}

@@ -110,6 +110,9 @@ func (w *world) latency() raft.Duration {
 // send delivers the messages of a link in order.
 func (w *world) send(m *raft.Message) {
 	data, link := raft.AppendMessage(nil, m), [2]raft.NodeID{m.From, m.To}
+	if m.Chunk != nil {
+		w.count["bytes sent"] += len(m.Chunk.Data)
+	}
 	w.arrives[link] = max(w.arrives[link], w.now+raft.Time(w.latency()))
 	w.after(raft.Duration(w.arrives[link]-w.now), func() {
 		if to := w.machines[link[1]-1].member; to != nil {
