@@ -51,30 +51,42 @@ func compare(source *zkfile.Member, others []string, watch zkfile.Watcher) (c co
 	return c, nil
 }
 
+// assumedVoters is the least number of voters that is assumed of an ensemble whose files do not list them.
+const assumedVoters = 3
+
 // coverage returns the MyID for the offer of an import, and a warning if no comparison covers a majority of ZooKeeper's voters.
 // voters is the number of those in the new cluster. The list in ZooKeeper's files may be outdated, so nothing is refused.
 func coverage(source *zkfile.Member, others []*zkfile.Member, c *zkfile.Contents, voters int) (myID, warning string) {
-	if len(c.Voters) == 0 {
-		if len(others) > 0 || c.Position.Epoch == 0 { // only an ensemble has epochs
-			return "", ""
-		}
-		return source.ID, ""
+	had, all := len(c.Voters), append(slices.Clone(others), source)
+	if had == 0 && c.Position.Epoch == 0 { // only an ensemble has epochs
+		return "", ""
 	}
-	observes := func(m *zkfile.Member) bool { return m.ID != "" && !slices.Contains(c.Voters, m.ID) }
-	missing := len(c.Voters)/2 + 1 - len(slices.DeleteFunc(append(slices.Clone(others), source), observes))
+	if had == 0 {
+		had = max(voters, len(all), assumedVoters)
+		warning = fmt.Sprintf("warning: ZooKeeper's files do not list its voters, so %d are assumed. If it had more, name them all with --zookeeper-other.\n", had)
+	}
+	observes := func(m *zkfile.Member) bool {
+		return m.ID != "" && len(c.Voters) > 0 && !slices.Contains(c.Voters, m.ID)
+	}
+	nameless := func(m *zkfile.Member) bool { return m.ID == "" } // it may be a copy of any other
+	all = slices.DeleteFunc(all, observes)
+	compared := max(len(slices.DeleteFunc(slices.Clone(all), nameless)), min(len(all), 1))
+	missing := had/2 + 1 - compared
 	var cause string
 	switch {
 	case missing <= 0:
-		return "", ""
-	case voters != len(c.Voters):
-		cause = fmt.Sprintf("ZooKeeper had %d voters, and the new cluster has %d", len(c.Voters), voters)
+		return "", warning
+	case compared < len(all) && (source.ID == "" || voters != had):
+		cause = "a directory has no file myid, so it may be a copy of another one"
+	case voters != had:
+		cause = fmt.Sprintf("ZooKeeper had %d voters, and the new cluster has %d", had, voters)
 	case observes(source):
 		cause = fmt.Sprintf("the member with the myid %s was no voter of ZooKeeper", source.ID)
 	case source.ID == "":
 		cause = "the directory has no file myid, so the servers cannot tell whether each has imported another member"
 	default:
-		return source.ID, ""
+		return source.ID, warning
 	}
-	return source.ID, fmt.Sprintf("warning: writes that ZooKeeper has acknowledged may be LOST: %s.\n"+
-		"Unless this is a rehearsal, import again into an empty directory, and name the other voters with --zookeeper-other (at least %d more).\n", cause, missing)
+	return source.ID, warning + fmt.Sprintf("warning: writes that ZooKeeper has acknowledged may be LOST: %s.\n"+
+		"Unless this is a rehearsal, import again into an empty directory, and name the other voters with --zookeeper-other (at least %d more), each with its myid.\n", cause, missing)
 }
