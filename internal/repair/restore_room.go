@@ -106,7 +106,7 @@ func (r *Restoration) serverLimit() memory.Limit {
 // the only one in this process, whose memory stands for the server's.
 func (r *Restoration) checkServer(st *store.Store, from *source, d restoreDisk) error {
 	defer runtime.KeepAlive(st)
-	limit, data := r.serverLimit(), restoredSize{all: st.Size(), large: st.LargeSize(), history: st.HistorySize()}
+	limit, data := r.serverLimit(), restoredSize{all: st.Size(), large: st.LargeSize(), history: st.HistorySize(), imported: from.tree}
 	if !limit.Holds(max(min(data.large, capacity.Divide(limit.Bytes).Values)-scratch.Budget, 0)) {
 		return cli.Failf("a server with %d MiB of memory cannot load the data in %s, and needs about %d MiB to load them and take puts; nothing was written. "+
 			"If the server will have more memory than that, or runs on another machine, say how much: --server-memory=%[3]dMiB",
@@ -125,7 +125,10 @@ func (r *Restoration) checkServer(st *store.Store, from *source, d restoreDisk) 
 }
 
 // A restoredSize is the size of a store, and two of its parts.
-type restoredSize struct{ all, large, history int64 }
+type restoredSize struct {
+	all, large, history int64
+	imported            bool // it is ZooKeeper's tree
+}
 
 // residentRoom returns by how much the store may grow in the memory of a server.
 func (s restoredSize) residentRoom(limit memory.Limit) int64 {
@@ -154,6 +157,8 @@ func (s restoredSize) warnings(limit memory.Limit) (text string) {
 	}
 	switch {
 	case text == "":
+	case s.imported:
+		text += "  Or delete nodes once the server runs.\n"
 	case s.history > 0:
 		text += fmt.Sprintf("  Or make the store smaller once the server runs: veche compact frees %s, and more after veche del.\n", sizeText(s.history))
 	default:
