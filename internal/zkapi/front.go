@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"veche/host"
@@ -47,8 +48,9 @@ type Front struct {
 	renewer renewer
 	address net.Addr
 
-	started time.Time
-	traffic traffic
+	started  time.Time
+	traffic  traffic
+	caughtUp atomic.Bool // it has been level with a leader since its start
 
 	mu         sync.Mutex           // guards: all below
 	warned     map[string]time.Time // when each reason for a refusal was last logged

@@ -20,7 +20,7 @@ import (
 func (c *conn) greet() bool {
 	record, word, ok := c.in.first()
 	if word != "" {
-		c.sayLast([]byte(c.answerWord(word)))
+		c.sayLast([]byte(c.answerWord(c.socket.Open, word)))
 	}
 	hello, wellFormed := zkwire.ParseHello(record)
 	if !ok || !wellFormed || !c.identify() {
@@ -48,6 +48,7 @@ func (c *conn) greet() bool {
 	case err != nil: // the client tries another member
 		c.explain(c.socket.From.Addr, err)
 	default:
+		c.caughtUp.Store(true)
 		c.client.Outlet, c.client.Who = c, c.login.Who
 		c.queue(w.Bytes, false)
 		c.cfg.Service.View(func(s *store.Store) { ok = c.hub.Add(s.Tree(), &c.client) })

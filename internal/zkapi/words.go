@@ -1,12 +1,14 @@
 package zkapi
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"strconv"
 	"strings"
 
 	"veche/raft"
+	"veche/store"
 )
 
 // protocolVersion is the release of ZooKeeper whose behaviour is followed. Clients choose their features by it.
@@ -15,7 +17,7 @@ const protocolVersion = "3.9.0-veche"
 const notServing = "This ZooKeeper instance is not currently serving requests\n" // scripts look for these words
 
 // answerWord returns the answer to a four-letter command, or nothing for bytes that are none.
-func (f *Front) answerWord(word string) string {
+func (f *Front) answerWord(ctx context.Context, word string) string {
 	switch word {
 	case "ruok":
 		return "imok"
@@ -25,7 +27,7 @@ func (f *Front) answerWord(word string) string {
 		_, port, _ := net.SplitHostPort(f.address.String()) // a unix socket has none
 		return fmt.Sprintf("clientPort=%s\nminSessionTimeout=%d\nmaxSessionTimeout=%d\n", port, f.cfg.TimeoutMin.Milliseconds(), f.cfg.TimeoutMax.Milliseconds())
 	case "isro", "srvr", "stat", "mntr":
-		return f.report(word)
+		return f.report(ctx, word)
 	}
 	if strings.Trim(word, "abcdefghijklmnopqrstuvwxyz") != "" {
 		return ""
@@ -46,8 +48,21 @@ func (f *Front) mode() string {
 	return "follower"
 }
 
-func (f *Front) report(word string) string {
+// hasCaughtUp reports whether this member has the tree. One that has just started knows its leader before that, so a read waits for it.
+// Later no read is made, since monitors must get their figures also while requests are stuck.
+func (f *Front) hasCaughtUp(ctx context.Context) bool {
+	if !f.caughtUp.Load() && f.cfg.Service.Read(ctx, false, func(*store.Store) error { return nil }) == nil {
+		f.caughtUp.Store(true)
+	}
+	st := f.cfg.Service.State()
+	return f.caughtUp.Load() && st.Receiving == nil && st.Loading == nil
+}
+
+func (f *Front) report(ctx context.Context, word string) string {
 	mode := f.mode()
+	if mode != "" && !f.hasCaughtUp(ctx) {
+		mode = ""
+	}
 	switch {
 	case word == "isro" && mode == "":
 		return "null"

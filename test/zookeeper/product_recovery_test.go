@@ -244,7 +244,7 @@ func TestSnapshots_CarryTheTreeBesideValuesOnDisk(t *testing.T) {
 	})
 }
 
-// Goal: a member that has lost its disk gets the tree and the sessions by a snapshot.
+// Goal: a member that has lost its disk gets the tree and the sessions by a snapshot, and passes no probe before that.
 func TestSnapshots_FillAWipedMember(t *testing.T) {
 	s := productStage(t, cluster.Options{Nodes: 3, Founders: 3, Serve: []string{"--snapshot-bytes=256KiB", "--max-log-bytes=8MiB"}})
 	c := s.livelyAt(2)
@@ -258,7 +258,19 @@ func TestSnapshots_FillAWipedMember(t *testing.T) {
 	testenv.Check(t, os.RemoveAll(s.Nodes[2].Dir))
 	s.vecheSays("(?s)n3.*other settings too.*--listen-zookeeper", "member", "replace", "n3", "--detach", "--endpoints", strings.Join(s.Endpoints()[:2], ","))
 	s.Opts.Founders = 2 // so it joins
+	probed := make(chan string, 1)
+	go func() {
+		var answer string
+		testenv.Await(hang, time.Millisecond, func() bool {
+			answer = fourLetters("tcp", s.ports[2], "srvr")
+			return strings.Contains(answer, "Mode: ")
+		})
+		probed <- answer
+	}()
 	testenv.Check(t, s.Start(2))
+	if answer := <-probed; !strings.Contains(answer, "Mode: ") || strings.Contains(answer, "Node count: 0\n") {
+		t.Errorf("the member first serves with\n%s", answer)
+	}
 	s.resumeAt(2, c).expect(zkwire.OK, get("/mine"))
 	s.mustHaveSample(2, sample)
 }
