@@ -57,7 +57,7 @@ func (w *World) member(i int) bool {
 func (w *World) wasMember(i int) bool {
 	id := w.nodes[i].id
 	_, ok := w.witness.disk[i].config().config.Member(id)
-	return ok || slices.Contains(w.settled().Removed, id)
+	return ok || slices.Contains(w.settled().Removed, id) || slices.Contains(w.witness.removed, id)
 }
 
 // changeRandomly asks the leader for a random change of the membership, and reports whether

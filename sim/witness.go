@@ -37,6 +37,7 @@ type witness struct {
 	answers []answer           // by index: the result where it was applied first
 	cluster raft.ClusterID     // the current one
 	anew    raft.Term          // the first term of a recovered cluster
+	removed []raft.NodeID      // from the clusters before it, whose members may still tell them so
 }
 
 type answer struct {
@@ -365,6 +366,7 @@ func (w *witness) wiped(node int) {
 // loses.
 func (w *witness) recovered(node int) (agree raft.Index, lost []uint64) {
 	m := &w.disk[node]
+	w.removed = append(w.removed, w.configs[len(w.configs)-1].config.Removed...)
 	agree, lost = w.loses(m)
 	for i := agree + 1; i <= m.last(); i++ {
 		w.commits = append(w.commits, commitment{m.prefix[i], m.terms[i], m.hard.Term})
