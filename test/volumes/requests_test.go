@@ -204,19 +204,48 @@ func (r *run) stall(ctx context.Context, rng *rand.Rand) {
 
 func (c client) send(ctx context.Context, txn *pb.TxnRequest) error {
 	res, err := pb.NewKVClient(c.conn).Txn(ctx, txn)
-	if err == nil {
-		c.changed(res.Header.Revision, changesOf(res))
+	if err != nil {
+		return err
 	}
-	return err
+	var w writes
+	if w.add(txn, res); !w.overlap() {
+		c.changed(res.Header.Revision, w.deleted+int64(len(w.puts)))
+	}
+	return nil
 }
 
-func changesOf(res *pb.TxnResponse) (n int64) {
-	for _, op := range res.GetResponses() {
-		if n += op.GetResponseDeleteRange().GetDeleted() + changesOf(op.GetResponseTxn()); op.GetResponsePut() != nil {
-			n++
+// writes are what a transaction has done.
+type writes struct {
+	puts    []string
+	deletes []*pb.DeleteRangeRequest
+	deleted int64
+}
+
+func (w *writes) add(txn *pb.TxnRequest, res *pb.TxnResponse) {
+	ops := txn.Failure
+	if res.Succeeded {
+		ops = txn.Success
+	}
+	for i, op := range ops {
+		switch done := res.Responses[i]; {
+		case op.GetRequestPut() != nil:
+			w.puts = append(w.puts, string(op.GetRequestPut().Key))
+		case op.GetRequestDeleteRange() != nil:
+			w.deletes = append(w.deletes, op.GetRequestDeleteRange())
+			w.deleted += done.GetResponseDeleteRange().Deleted
+		case op.GetRequestTxn() != nil:
+			w.add(op.GetRequestTxn(), done.GetResponseTxn())
 		}
 	}
-	return n
+}
+
+// overlap reports whether a key was both put and in the range of a delete. It has one event at most, so the
+// response does not tell the number of events.
+func (w *writes) overlap() bool {
+	return slices.ContainsFunc(w.deletes, func(d *pb.DeleteRangeRequest) bool {
+		from, end := string(d.Key), string(d.RangeEnd)
+		return slices.ContainsFunc(w.puts, func(key string) bool { return key == from || key > from && (key < end || end == "\x00") })
+	})
 }
 
 func (c client) oneIn(n int) bool { return c.IntN(n) == 0 }
