@@ -160,6 +160,18 @@ func drawCommand(t *rapid.T, s *Store) Command {
 }
 
 func encode(c *Command) []byte {
+	switch {
+	case c.Actor != Actor{}:
+		plain := *c
+		plain.Actor = Actor{}
+		return EncodeAs(c.Actor, encode(&plain))
+	case c.Tree != nil:
+		return EncodeTree(nil, c.Tree)
+	case c.AuthChange != nil:
+		return EncodeAuthChange(nil, c.AuthChange)
+	case c.Loss != nil:
+		return EncodeLoss(nil, c.Loss)
+	}
 	switch c.Kind() {
 	case KindPut:
 		return EncodePut(nil, c.Put)
