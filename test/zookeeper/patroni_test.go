@@ -86,12 +86,12 @@ func startPatroni(s *stage, name string) patroni {
 	return patroni{startDialog(s.T, slices.Concat(contained, user, []string{"sh", "-c", "/usr/bin/patroni patroni.yml >&2"})...), addresses[1]}
 }
 
-// await repeats a statement until psql prints a text.
+// await repeats a statement until psql prints a text. Beside the other tests, initdb alone can take over a minute.
 func (p patroni) await(statement, want string) {
 	p.t.Helper()
 	host, port, _ := net.SplitHostPort(p.address)
 	var got []byte
-	if !testenv.Await(hang, 250*time.Millisecond, func() bool {
+	if !testenv.Await(5*hang, 250*time.Millisecond, func() bool {
 		got, _ = exec.Command("psql", "-XAt", "-h", host, "-p", port, "-U", "test", "-d", "postgres", "-c", statement).CombinedOutput() // it prints its error
 		return strings.TrimSpace(string(got)) == want
 	}) {

@@ -14,6 +14,7 @@ import org.apache.zookeeper.ZooDefs;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.client.ZKClientConfig;
 import org.apache.zookeeper.data.ACL;
+import org.apache.zookeeper.data.ClientInfo;
 import org.apache.zookeeper.data.Id;
 
 /** Answers each line of input, whose words are separated by bars, with a line: what ZooKeeper's client gets, or what Java reads. */
@@ -51,7 +52,11 @@ public final class Logins {
                 return client.getACL(words[1], null).stream().map(e -> e.getId().getScheme() + ":" + e.getId().getId()).sorted().toList();
             }
             case "who" -> {
-                return client.whoAmI().stream().map(e -> e.getAuthScheme() + ":" + e.getUser()).sorted().toList();
+                List<ClientInfo> who = client.whoAmI();
+                while (who == null && client.getState().isAlive()) { // a slow first handshake has cost the connection
+                    who = client.whoAmI();
+                }
+                return who.stream().map(e -> e.getAuthScheme() + ":" + e.getUser()).sorted().toList();
             }
             case "subject" -> {
                 return hex(new X500Principal(HexFormat.of().parseHex(words[1])).getName());
