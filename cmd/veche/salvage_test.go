@@ -1,8 +1,6 @@
 package main
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -19,11 +17,13 @@ func TestServe_DamagedLogIsMadeWholeByTheOthers(t *testing.T) {
 		w.put(1, key)
 		// One by one: a server that lags writes all at once, and the change would hit the last write, which may be torn.
 		w.until("all have it", func(v []view.Member) bool {
-			return view.AgreedLeader(v, 3) >= 0 && v[0].Applied == v[1].Applied && v[0].Applied == v[2].Applied
+			return view.AgreedLeader(v, 3) >= 0 && v[0].Applied == v[1].Applied && v[0].Applied == v[2].Applied &&
+				v[2].Persisted >= v[2].Applied // a follower applies an entry before its own sync has ended
 		})
 	}
 	w.Kill(2)
-	rot(t, w.Nodes[2].Dir)
+	_, _, writes := firstSegment(t, w.Nodes[2].Dir)
+	rotWrite(t, w.Nodes[2].Dir, len(writes)*2/3) // a byte at a fixed share of the file may be padding
 	w.put(1, "meanwhile")
 	w.launch(2)
 	v := w.until("all have it again", func(v []view.Member) bool {
@@ -45,24 +45,3 @@ func TestServe_DamagedLogIsMadeWholeByTheOthers(t *testing.T) {
 
 // said says whether a node's log has a text.
 func (w *town) said(i int, text string) bool { return strings.Contains(w.Log(i), text) }
-
-// rot changes a byte in the middle of what the first segment of a log holds.
-func rot(t *testing.T, dir string) {
-	t.Helper()
-	names, err := filepath.Glob(filepath.Join(dir, "*.wal"))
-	if err != nil || len(names) == 0 {
-		t.Fatal("there is no log", err)
-	}
-	b, err := os.ReadFile(names[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	end := len(b)
-	for end > 0 && b[end-1] == 0 {
-		end--
-	}
-	b[end*2/3] ^= 8
-	if err := os.WriteFile(names[0], b, 0o600); err != nil {
-		t.Fatal(err)
-	}
-}

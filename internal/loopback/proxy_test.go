@@ -275,8 +275,8 @@ func TestProxy_SlowLink(t *testing.T) {
 	x := newProxyPair(t)
 	const by = 60 * time.Millisecond
 	x.p.Slow(Link{"a", "b"}, by)
-	mustWrite(t, x.a, "-") // the read that is under way learns of it with this byte
 	began := time.Now()
+	mustWrite(t, x.a, "-") // the read that is under way learns of it with this byte
 	mustRead(t, x.b, "-")
 	mustWrite(t, x.a, "slowly")
 	mustRead(t, x.b, "slowly")
