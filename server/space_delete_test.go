@@ -14,7 +14,7 @@ import (
 // Neither the quota nor a full log refuses a request that only deletes. The store is filled,
 // and then gets a quota far below its size.
 func TestSpace_DeletesBeyondTheQuota(t *testing.T) {
-	r := newRig(t, func(*Config) {})
+	r := newRig(t, func(c *Config) { c.Node.(*fakeNode).status.Role = raft.Follower }) // a leader would set its own quota
 	ctx, leases := r.context(), pb.NewLeaseClient(r.conn)
 	if _, err := leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: 7, TTL: 3600}); err != nil {
 		t.Fatal(err)
@@ -24,7 +24,6 @@ func TestSpace_DeletesBeyondTheQuota(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	r.node.change(func(n *fakeNode) { n.status.Role = raft.Follower }) // a leader would set its own quota
 	if _, err := r.node.Propose(ctx, store.EncodeQuota(nil, &store.Quota{Bytes: 1000})); err != nil {
 		t.Fatal(err)
 	}
