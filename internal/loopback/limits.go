@@ -2,9 +2,10 @@ package loopback
 
 import "time"
 
-// The ports of HoldPorts are below those that the kernel gives to outgoing connections.
+// The ports of HoldPorts are below those that the kernel gives to outgoing connections, and above
+// those that are stored in the fixtures of test/compat.
 const (
-	demoPortMin = 20000
+	demoPortMin = 23000
 	demoPortMax = 32000
 )
 
