@@ -31,8 +31,11 @@ func TestErlang_ScriptedSteward(t *testing.T) {
 	must(t, err)
 	must(t, beam.Compile(ebin, erlangApp, tests...))
 	env := []string{"TMPDIR=" + ebin, "ERL_CRASH_DUMP_SECONDS=0"}
-	erl := []string{"erl", "-noinput", "-pa", ebin, "+sbwt", "none", "+C", "multi_time_warp",
-		"-kernel", "logger", "[{handler, default, logger_std_h, #{config => #{type => standard_error}}}]"}
+	loggingTo := func(destination string) []string {
+		return []string{"erl", "-noinput", "-pa", ebin, "+sbwt", "none", "+C", "multi_time_warp",
+			"-kernel", "logger", "[{handler, default, logger_std_h, #{config => #{" + destination + "}}}]"}
+	}
+	erl := loggingTo("type => standard_error")
 	t.Run("transcripts", func(t *testing.T) {
 		playTranscripts(t, env, append(erl, "-s", "veche_puppet", "main")...)
 	})
@@ -42,7 +45,8 @@ func TestErlang_ScriptedSteward(t *testing.T) {
 	})
 	t.Run("eunit", func(t *testing.T) {
 		eunit := `halt(case eunit:test([list_to_atom(filename:rootname(F)) || F <- filelib:wildcard("*_tests.beam")]) of ok -> 0; error -> 1 end)`
-		out := runIn(t, ebin, append(os.Environ(), env...), append(erl, "-eval", eunit)...)
+		// The tests crash many processes on purpose, and the reports of that would bury a failure.
+		out := runIn(t, ebin, append(os.Environ(), env...), append(loggingTo(`file => "log"`), "-eval", eunit)...)
 		passed := regexp.MustCompile(`All \d+ tests passed`).FindString(out)
 		if t.Log(passed); passed == "" {
 			t.Fatalf("no test has run:\n%s", out)

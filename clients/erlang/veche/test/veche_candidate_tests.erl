@@ -296,8 +296,12 @@ lock_ends_with_the_term_around_it() ->
     until(fun() -> lists:member({process, Keeper}, element(2, process_info(Outer, monitors)) -- [{process, Keeper}]) end),
     quiet(),
     ok = sys:resume(Keeper),
-    expect([stopping, inner, 2]),
-    left(inner, 2),
+    %% The lock's keeper says stopping only if it hears from the job's keeper before it hears of its caller's death.
+    case veche_fake:next() of
+        [<<"stopping">>, <<"inner">>, <<"2">>] -> expect([withdraw, inner]);
+        Line -> ?assertEqual([<<"withdraw">>, <<"inner">>], Line)
+    end,
+    expect([done, inner, 2]),
     expect([done, job, 1]),
     ?assertNot(is_process_alive(Inner)).
 
