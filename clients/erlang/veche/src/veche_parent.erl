@@ -36,7 +36,9 @@ run(Keeper, {Module, Function, Args}) ->
 
 supervise(Keeper, Child) ->
     %% The start function should have linked already; without a link no exit would be noticed.
-    link(Child),
+    %% A second link to a child that is exiting would report noproc before the child's own reason.
+    {links, Links} = process_info(self(), links),
+    _ = lists:member(Child, Links) orelse link(Child),
     Keeper ! {started, self(), Child},
     await(Keeper, Child).
 

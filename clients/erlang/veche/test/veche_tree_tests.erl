@@ -24,6 +24,7 @@ all_test_() ->
         fun crash_loop_exhausts_the_intensity/0,
         fun failed_start_gives_way/0,
         fun restart_types_apply/0,
+        fun early_exit_keeps_its_reason/0,
         fun job_stops_between_its_siblings/0,
         fun owner_crash_ends_the_job/0,
         fun killed_candidate_leaves_no_process/0,
@@ -176,6 +177,25 @@ restart_types_apply() ->
         end,
         [{permanent, normal, true}, {transient, boom, true}, {transient, normal, false}, {temporary, boom, false}]
     ).
+
+%% The start function returns while the child is exiting. A large table delays the child's exit signal.
+early_exit_keeps_its_reason() ->
+    Start = fun() ->
+        Child = spawn_link(fun() ->
+            ets:insert(ets:new(ballast, []), [{N} || N <- lists:seq(1, 500000)]),
+            receive
+                go -> exit({shutdown, done})
+            end
+        end),
+        register(early, Child),
+        Child ! go,
+        (fun Await() -> whereis(early) =:= undefined orelse Await() end)(),
+        {ok, Child}
+    end,
+    Candidate = candidate(#{id => a, start => {erlang, apply, [Start, []]}}),
+    elect(job, 1, ?HOUR),
+    left(job, 1),
+    ?assertEqual({'EXIT', Candidate, {shutdown, done}}, ?await({'EXIT', Candidate, _})).
 
 job_stops_between_its_siblings() ->
     Tree = tree(0, [child(first, fun veche_trees:obey/0), veche:child_spec(job, child(a, fun veche_trees:linger/0)), child(last, fun veche_trees:obey/0)]),
