@@ -46,7 +46,7 @@ func (s *statusSurvey) spaceFacts() (out []string) {
 		}
 		if used[limit.Name] = limit.Used; limit.Full {
 			explained = true
-			text += "; no space for puts: " + remedyFor(name, by)
+			text += "; no space for puts: " + remedyFor(l, name, by)
 		}
 		out = append(out, text)
 	}
@@ -54,7 +54,7 @@ func (s *statusSurvey) spaceFacts() (out []string) {
 	for _, r := range l.Lacking {
 		name := view.NameOrID(r.Member.Name, r.Member.ID)
 		short = slices.DeleteFunc(short, func(other string) bool { return other == name })
-		out = append(out, lackText(name, r, used))
+		out = append(out, lackText(l, name, r, used))
 	}
 	if len(l.Lacking) > 0 && !l.Paused {
 		out = append(out, s.toleranceText(l))
@@ -89,15 +89,19 @@ func limitText(bytes int64) string {
 	return cli.SizeText(uint64(bytes))
 }
 
-func remedyFor(limit, member string) string {
-	if limit == "quota" {
-		return "run veche del and veche compact, or raise --quota-backend-bytes"
+func remedyFor(l *api.StatusReport, limit, member string) string {
+	shrink := "run veche del and veche compact"
+	if l.ZooKeeper != nil && l.ZooKeeper.Nodes > 0 {
+		shrink = "delete ZooKeeper's nodes with one of its clients, or keys with veche del and veche compact"
 	}
-	return fmt.Sprintf("run veche del and veche compact, or give %s more %s", member, limit)
+	if limit == "quota" {
+		return shrink + ", or raise --quota-backend-bytes"
+	}
+	return fmt.Sprintf("%s, or give %s more %s", shrink, member, limit)
 }
 
 // lackText returns the reason why a member has paused. used has the use of each limit.
-func lackText(name string, r api.RoomReport, used map[string]int64) string {
+func lackText(l *api.StatusReport, name string, r api.RoomReport, used map[string]int64) string {
 	limit, allowed := "disk", r.Disk
 	if r.Memory != 0 && used["memory"] > r.Memory {
 		limit, allowed = "memory", r.Memory
@@ -106,7 +110,7 @@ func lackText(name string, r api.RoomReport, used map[string]int64) string {
 		return name + " has paused for lack of room, and continues by itself when a snapshot fits; if very long keys were deleted, put any key and run veche compact again"
 	}
 	return fmt.Sprintf("%s lacks room and has paused: its %s allows %s, and the store needs %s; to bring it back, %s",
-		name, limit, limitText(allowed), cli.SizeText(uint64(used[limit])), remedyFor(limit, name))
+		name, limit, limitText(allowed), cli.SizeText(uint64(used[limit])), remedyFor(l, limit, name))
 }
 
 // toleranceText returns a line with the number of failures that the cluster still tolerates.

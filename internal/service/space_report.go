@@ -6,6 +6,7 @@ import (
 
 	"veche/internal/capacity"
 	"veche/raft"
+	"veche/store"
 )
 
 // A SpaceReport is what this member knows about the limits of the store.
@@ -82,6 +83,17 @@ func originOf(st *State, b capacity.Bound) string {
 	return "the " + string(b.Kind) + " of " + st.Named(b.Member).Name
 }
 
+// contents names for the log what can be deleted from the store.
+func (s *Service) contents() string {
+	what := "keys"
+	s.View(func(st *store.Store) {
+		if st.Tree().Nodes() > 0 {
+			what = "ZooKeeper's nodes or keys"
+		}
+	})
+	return what
+}
+
 // spaceLog is what the log has been told about space.
 type spaceLog struct {
 	warned    int    // how many of spaceWarnings the store has passed
@@ -111,7 +123,7 @@ func (t *spaceLog) update(s *Service, st *State) {
 	switch b := r.Nearest; {
 	case passed > t.warned:
 		t.warned = passed
-		log.Warn(fmt.Sprintf("the store has reached %d %% of its quota, beyond which puts are refused: delete keys, compact the history, or raise the limit", spaceWarnings[passed-1]),
+		log.Warn(fmt.Sprintf("the store has reached %d %% of its quota, beyond which puts are refused: delete %s, compact the history, or raise the limit", spaceWarnings[passed-1], s.contents()),
 			"bytes", b.Used, "limit", b.Bytes, "origin", originOf(st, b))
 	case passed == 0 && t.warned > 0: // and not before, since the size may rise and fall around a mark
 		t.warned = 0
@@ -121,7 +133,7 @@ func (t *spaceLog) update(s *Service, st *State) {
 		switch room, now := r.Rooms[m.ID], slices.Contains(r.Lacking, m.ID); {
 		case now == slices.Contains(t.lacking, m.ID):
 		case now:
-			log.Warn("a member lacks room for the store and has paused; it continues once you delete keys and compact, or give it more disk or memory",
+			log.Warn("a member lacks room for the store and has paused; it continues once you delete "+s.contents()+" and compact, or give it more disk or memory",
 				"member", m.Name, "disk_limit", room.Disk, "memory_limit", room.Memory)
 		default:
 			log.Info("a member has room for the store again", "member", m.Name)
@@ -129,7 +141,7 @@ func (t *spaceLog) update(s *Service, st *State) {
 	}
 	switch limit := s.memory.limit; {
 	case r.Exhausted && !t.exhausted:
-		log.Warn("the memory is used up before the quota, so puts are refused: delete keys and compact, or restart this server", "limit", limit.Bytes, "origin", limit.Origin)
+		log.Warn("the memory is used up before the quota, so puts are refused: delete "+s.contents()+" and compact, or restart this server", "limit", limit.Bytes, "origin", limit.Origin)
 	case t.exhausted && !r.Exhausted:
 		log.Info("there is memory for puts again")
 	}

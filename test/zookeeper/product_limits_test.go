@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -61,6 +62,11 @@ func TestFullQuota_StillServes(t *testing.T) {
 	large := must(c.fillWith("/large", 10_000))
 	must(c.fillWith("/", 0))
 	s.awaitThat("the alarm is on", func() bool { return s.statusOf(1).NoSpace })
+	s.awaitThat("the log advises to delete nodes", func() bool { return strings.Contains(s.Log(1), "delete ZooKeeper's nodes") })
+	s.awaitThat("veche status advises to delete nodes", func() bool {
+		out, _ := exec.Command(testenv.Veche(t), "status", "--endpoints", s.Endpoints()[1]).Output() // it fails, since the store is full
+		return strings.Contains(string(out), "no space for puts: delete ZooKeeper's nodes")
+	})
 	s.awaitThat("a session is renewed for longer than its timeout", func() bool {
 		short := s.open(1, 2*time.Second)
 		for range 11 {
