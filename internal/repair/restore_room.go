@@ -97,7 +97,9 @@ func (b *blankValues) Get(id store.ValueID) ([]byte, error) { return b.zeros[:id
 // serverLimit returns the memory that the server will have.
 func (r *Restoration) serverLimit() memory.Limit {
 	if r.ServerMemory > 0 {
-		return memory.OfContainer(int64(r.ServerMemory))
+		limit := memory.OfContainer(int64(r.ServerMemory))
+		limit.Origin = "--server-memory"
+		return limit
 	}
 	return memory.Find()
 }
