@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -74,9 +75,10 @@ func (s *start) regroup() error {
 		return cli.Usagef("the data directory %s is in use by another process: %v", s.cfg.DataDir, err)
 	}
 	defer lock.Close()
-	s.listeners.client.Close() // so that clients try another member
-	if s.listeners.http != nil {
-		s.listeners.http.Close()
+	for _, l := range []net.Listener{s.listeners.client, s.listeners.http, s.listeners.zooKeeper} {
+		if l != nil {
+			l.Close() // so that clients try another member
+		}
 	}
 	s.log.Info("this server was restored, and compares its file with those of the other members", "revision", int64(s.restored.Offer.File.Revision))
 	if !s.cfg.Embedded {
@@ -254,7 +256,9 @@ func obstacleText(m *regroup.Member, latest map[raft.NodeID]hearing) string {
 			". Choose one file. Stop each server that has another, restore the chosen file there, and start it again"
 	case o.Repeated != nil:
 		for _, x := range o.Repeated {
-			if x.MyID != "" {
+			if x.MyID == regroup.UnknownID {
+				list = append(list, name(x.ID)+" has no myid")
+			} else if x.MyID != "" {
 				list = append(list, fmt.Sprintf("%s has myid %s", name(x.ID), cli.Printable(x.MyID)))
 			}
 		}

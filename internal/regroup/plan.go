@@ -13,6 +13,9 @@ type Seat struct {
 	Disk raft.Incarnation // 0 if the seat is vacant
 }
 
+// UnknownID is the MyID of data whose directory had none.
+const UnknownID = "?"
+
 // An Offer is what a restore has written into a data directory.
 type Offer struct {
 	Seat
@@ -67,10 +70,15 @@ func newest(offers []*Offer) *Offer {
 }
 
 // witnesses returns for how many old members the offers speak. A write that ZooKeeper has acknowledged is
-// known only to a majority of its members, so the imports of one member count once.
+// known only to a majority of its members, so the imports of one member count once. An import of an
+// unknown member may repeat any other, so it counts only if no voter is left to wait for.
 func witnesses(offers []*Offer) (n int) {
 	for k, o := range offers {
-		if o.MyID == "" || !slices.ContainsFunc(offers[:k], func(earlier *Offer) bool { return earlier.MyID == o.MyID }) {
+		repeats := slices.ContainsFunc(offers[:k], func(earlier *Offer) bool { return earlier.MyID == o.MyID })
+		if o.MyID == UnknownID {
+			repeats = len(offers) < len(o.Base.Config.Voters)
+		}
+		if o.MyID == "" || !repeats {
 			n++
 		}
 	}

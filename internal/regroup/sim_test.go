@@ -356,8 +356,10 @@ func TestSim_Refuses(t *testing.T) {
 
 // Goal: two imports of one lagging ZooKeeper are no majority, and begin with the data of the third once that runs.
 // Method: two of three machines start first. Imports of different members, or compared ones, do not wait.
+// An import of an unknown member waits for all voters.
 func TestSim_CountsAZooKeeperOnce(t *testing.T) {
-	for ids, waits := range map[[3]string]bool{{"1", "1", "3"}: true, {"1", "2", "3"}: false, {"1", "", "1"}: false, {"", "", ""}: false} {
+	for ids, waits := range map[[3]string]bool{{"1", "1", "3"}: true, {"1", "2", "3"}: false, {"1", "", "1"}: false, {"", "", ""}: false,
+		{"1", UnknownID, "3"}: true, {UnknownID, UnknownID, UnknownID}: true} {
 		w := newWorld(t, 0, 1, 1, 2)
 		for k, id := range ids {
 			w.machines[k].disk.Offer.MyID = id

@@ -1,12 +1,14 @@
 package repair
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 
 	"veche/internal/cli"
+	"veche/internal/regroup"
 	"veche/internal/zkfile"
 )
 
@@ -78,6 +80,8 @@ func coverage(source *zkfile.Member, others []*zkfile.Member, c *zkfile.Contents
 		return "", warning
 	case compared < len(all) && (source.ID == "" || voters != had):
 		cause = "a directory has no file myid, so it may be a copy of another one"
+	case voters != had && len(c.Voters) == 0:
+		cause = fmt.Sprintf("ZooKeeper may have had %d voters, and the new cluster has %d", had, voters)
 	case voters != had:
 		cause = fmt.Sprintf("ZooKeeper had %d voters, and the new cluster has %d", had, voters)
 	case observes(source):
@@ -87,6 +91,6 @@ func coverage(source *zkfile.Member, others []*zkfile.Member, c *zkfile.Contents
 	default:
 		return source.ID, warning
 	}
-	return source.ID, warning + fmt.Sprintf("warning: writes that ZooKeeper has acknowledged may be LOST: %s.\n"+
+	return cmp.Or(source.ID, regroup.UnknownID), warning + fmt.Sprintf("warning: writes that ZooKeeper has acknowledged may be LOST: %s.\n"+
 		"Unless this is a rehearsal, import again into an empty directory, and name the other voters with --zookeeper-other (at least %d more), each with its myid.\n", cause, missing)
 }

@@ -20,16 +20,16 @@ func TestCoverage(t *testing.T) {
 		"compared with too few":     {"1", "2", "12345", 1, 3, "1", "had 5 voters, and the new cluster has 3"},
 		"compared with an observer": {"1", "4", "123", 1, 1, "1", "at least 1 more"},
 		"an observer":               {"4", "", "123", 1, 3, "4", "was no voter"},
-		"without myid":              {"", "", "123", 1, 3, "", "no file myid"},
+		"without myid":              {"", "", "123", 1, 3, "?", "no file myid"},
 		"an ensemble of one":        {"1", "", "1", 1, 3, "", ""},
 		"no ensemble":               {"1", "", "", 0, 3, "", ""},
 		"a copy without myid":       {"1", "?", "123", 1, 1, "1", "LOST: a directory has no file myid"},
-		"all without myid":          {"", "??", "123", 1, 3, "", "LOST: a directory has no file myid"},
+		"all without myid":          {"", "??", "123", 1, 3, "?", "LOST: a directory has no file myid"},
 		"enough with myid":          {"1", "2?", "123", 1, 1, "", ""},
 		"no list":                   {"1", "", "", 1, 5, "1", "5 are assumed"},
 		"no list, compared":         {"1", "2", "", 1, 3, "", "3 are assumed"},
-		"no list, into one":         {"1", "", "", 1, 1, "1", "LOST: ZooKeeper had 3 voters"},
-		"only logs":                 {"", "", "", 1, 3, "", "LOST: the directory has no file myid"},
+		"no list, into one":         {"1", "", "", 1, 1, "1", "LOST: ZooKeeper may have had 3 voters"},
+		"only logs":                 {"", "", "", 1, 3, "?", "LOST: the directory has no file myid"},
 	} {
 		var others []*zkfile.Member
 		for _, id := range c.others {

@@ -124,8 +124,13 @@ func (p *restorePlan) advice(dir string, from *source) string {
 		return fmt.Sprintf("%s is a cluster of one now, with ZooKeeper's data in %s\n%sStart the server: veche serve --name %s --data-dir %s, with --listen-zookeeper. Other members can join it.\n",
 			name, dir, from.text, name, cli.Word(dir))
 	case from.tree:
-		return fmt.Sprintf("%s has ZooKeeper's data in %s\n%sRun this command on each of %s, and start them with --listen-zookeeper.\nThey serve once %d of the %d voters run, with the newest data among those.\n",
-			name, dir, from.text, all, len(p.config.Voters)/2+1, len(p.config.Voters))
+		which := "the same directory"
+		if from.myID != "" {
+			which = "the directory of a different member of ZooKeeper"
+		}
+		return fmt.Sprintf("%s has ZooKeeper's data in %s\n%sRun this command on each of %s, each time with %s, and start them with --listen-zookeeper.\n"+
+			"They serve once %d of the %d voters run, with the newest data among those.\n",
+			name, dir, from.text, all, which, len(p.config.Voters)/2+1, len(p.config.Voters))
 	case !p.alone():
 		return fmt.Sprintf("%s has the backup in %s\n%sRun this command on each of %s, and start them with the command lines that they had.\nThey serve once %d of the %d voters run, with the newest file among those.\n",
 			name, dir, from.text, all, len(p.config.Voters)/2+1, len(p.config.Voters))

@@ -127,22 +127,32 @@ func memberCopy(t *testing.T, name string, myID int) string {
 }
 
 // Goal: two members that have imported the same lagging ZooKeeper wait and say why, so that no write is lost.
+// Meanwhile they turn clients away. Method: the second import has the same myid, or none.
 func TestImport_CountsAMemberOnce(t *testing.T) {
-	s, lagging := plannedProductStage(t, movedOptions(3)), memberCopy(t, "lagging", 201)
-	s.vecheSays("may be LOST: ZooKeeper had 3 voters, and the new cluster has 1", "restore", lagging, "--name=trial", "--data-dir", t.TempDir())
-	for i, dir := range []string{lagging, lagging, memberCopy(t, "gzip", 203)} {
-		if out := s.importAt(i, dir); strings.Contains(out, "may be LOST") != (dir != lagging) { // a later reconfig has left two voters
-			t.Errorf("the import says:\n%s", out)
-		}
+	lagging, nameless := memberCopy(t, "lagging", 201), memberCopy(t, "lagging", 201)
+	testenv.Check(t, os.Remove(filepath.Join(nameless, "myid")))
+	for reason, second := range map[string]string{"n2 has myid 201": lagging, "n2 has no myid": nameless} {
+		t.Run(reason, func(t *testing.T) {
+			s := plannedProductStage(t, movedOptions(3))
+			s.vecheSays("may be LOST: ZooKeeper had 3 voters, and the new cluster has 1", "restore", lagging, "--name=trial", "--data-dir", t.TempDir())
+			for i, dir := range []string{lagging, second, memberCopy(t, "gzip", 203)} { // in the last, a reconfig has left two voters
+				if out := s.importAt(i, dir); strings.Contains(out, "may be LOST") != (dir != lagging) || !strings.Contains(out, "a different member") {
+					t.Errorf("the import says:\n%s", out)
+				}
+			}
+			testenv.Check(t, s.Start(0))
+			testenv.Check(t, s.Start(1))
+			s.awaitThat("a member says why it waits", func() bool {
+				return regexp.MustCompile(`2 different members of ZooKeeper.*` + reason + `.*--zookeeper-other`).MatchString(s.Log(0))
+			})
+			if answer := fourLetters("tcp", s.ports[0], "ruok"); !strings.Contains(answer, "connection refused") {
+				t.Errorf("a member that waits answers %q", answer)
+			}
+			testenv.Check(t, s.StopAll())
+			s.startAll()
+			mustHaveTree(t, s.ports[0], recordingOf("ensemble").Tree)
+		})
 	}
-	testenv.Check(t, s.Start(0))
-	testenv.Check(t, s.Start(1))
-	s.awaitThat("a member says why it waits", func() bool {
-		return regexp.MustCompile(`2 different members of ZooKeeper.*n2 has myid 201.*--zookeeper-other`).MatchString(s.Log(0))
-	})
-	testenv.Check(t, s.StopAll())
-	s.startAll()
-	mustHaveTree(t, s.ports[0], recordingOf("ensemble").Tree)
 }
 
 // Goal: a log that was cut short is imported with a warning, and so is a comparison with it.
