@@ -72,11 +72,11 @@ func coverage(source *zkfile.Member, others []*zkfile.Member, c *zkfile.Contents
 	}
 	nameless := func(m *zkfile.Member) bool { return m.ID == "" } // it may be a copy of any other
 	all = slices.DeleteFunc(all, observes)
-	compared := max(len(slices.DeleteFunc(slices.Clone(all), nameless)), min(len(all), 1))
-	missing := had/2 + 1 - compared
+	named := len(slices.DeleteFunc(slices.Clone(all), nameless))
+	compared, majority := max(named, min(len(all), 1)), had/2+1
 	var cause string
 	switch {
-	case missing <= 0:
+	case compared >= majority:
 		return "", warning
 	case compared < len(all) && (source.ID == "" || voters != had):
 		cause = "a directory has no file myid, so it may be a copy of another one"
@@ -92,5 +92,5 @@ func coverage(source *zkfile.Member, others []*zkfile.Member, c *zkfile.Contents
 		return source.ID, warning
 	}
 	return cmp.Or(source.ID, regroup.UnknownID), warning + fmt.Sprintf("warning: writes that ZooKeeper has acknowledged may be LOST: %s.\n"+
-		"Unless this is a rehearsal, import again into an empty directory, and name the other voters with --zookeeper-other (at least %d more), each with its myid.\n", cause, missing)
+		"Unless this is a rehearsal, import again into an empty directory, and name the other voters with --zookeeper-other (at least %d more), each with its myid.\n", cause, majority-named)
 }

@@ -21,6 +21,8 @@ func TestCoverage(t *testing.T) {
 		"compared with an observer": {"1", "4", "123", 1, 1, "1", "at least 1 more"},
 		"an observer":               {"4", "", "123", 1, 3, "4", "was no voter"},
 		"without myid":              {"", "", "123", 1, 3, "?", "no file myid"},
+		"the advice without myid":   {"", "", "123", 1, 3, "?", "at least 2 more"},
+		"the advice is followed":    {"", "23", "123", 1, 3, "", ""},
 		"an ensemble of one":        {"1", "", "1", 1, 3, "", ""},
 		"no ensemble":               {"1", "", "", 0, 3, "", ""},
 		"a copy without myid":       {"1", "?", "123", 1, 1, "1", "LOST: a directory has no file myid"},

@@ -9,6 +9,7 @@ import (
 	"veche/internal/cli"
 	"veche/internal/config"
 	"veche/internal/endpoint"
+	"veche/internal/regroup"
 	"veche/raft"
 	"veche/server"
 )
@@ -124,13 +125,16 @@ func (p *restorePlan) advice(dir string, from *source) string {
 		return fmt.Sprintf("%s is a cluster of one now, with ZooKeeper's data in %s\n%sStart the server: veche serve --name %s --data-dir %s, with --listen-zookeeper. Other members can join it.\n",
 			name, dir, from.text, name, cli.Word(dir))
 	case from.tree:
-		which := "the same directory"
+		which, wait := "the same directory", ""
 		if from.myID != "" {
 			which = "the directory of a different member of ZooKeeper"
 		}
+		if from.myID == regroup.UnknownID {
+			wait = "Without the file myid, " + name + " counts only once all voters run.\n"
+		}
 		return fmt.Sprintf("%s has ZooKeeper's data in %s\n%sRun this command on each of %s, each time with %s, and start them with --listen-zookeeper.\n"+
-			"They serve once %d of the %d voters run, with the newest data among those.\n",
-			name, dir, from.text, all, which, len(p.config.Voters)/2+1, len(p.config.Voters))
+			"They serve once %d of the %d voters run, with the newest data among those.\n%s",
+			name, dir, from.text, all, which, len(p.config.Voters)/2+1, len(p.config.Voters), wait)
 	case !p.alone():
 		return fmt.Sprintf("%s has the backup in %s\n%sRun this command on each of %s, and start them with the command lines that they had.\nThey serve once %d of the %d voters run, with the newest file among those.\n",
 			name, dir, from.text, all, len(p.config.Voters)/2+1, len(p.config.Voters))

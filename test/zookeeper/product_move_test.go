@@ -136,7 +136,8 @@ func TestImport_CountsAMemberOnce(t *testing.T) {
 			s := plannedProductStage(t, movedOptions(3))
 			s.vecheSays("may be LOST: ZooKeeper had 3 voters, and the new cluster has 1", "restore", lagging, "--name=trial", "--data-dir", t.TempDir())
 			for i, dir := range []string{lagging, second, memberCopy(t, "gzip", 203)} { // in the last, a reconfig has left two voters
-				if out := s.importAt(i, dir); strings.Contains(out, "may be LOST") != (dir != lagging) || !strings.Contains(out, "a different member") {
+				if out := s.importAt(i, dir); strings.Contains(out, "may be LOST") != (dir != lagging) || !strings.Contains(out, "a different member") ||
+					strings.Contains(out, "only once all voters run") != (dir == nameless) {
 					t.Errorf("the import says:\n%s", out)
 				}
 			}
