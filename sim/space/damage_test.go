@@ -21,6 +21,36 @@ func TestDamage_IsRepairedOrLostAlike(t *testing.T) {
 		"skipped", "return by snapshot", "last copy was down", "crash", "restart after a waiver")
 }
 
+// Goal: a member starts and is repaired although damage has taken every value of its checkpoint.
+func TestDamage_TakesAllValuesOfACheckpoint(t *testing.T) {
+	text := runSeed(1, func() {
+		w := emptyWorld(1, map[string]int{})
+		for i := range 3 {
+			w.add(&machine{id: raft.NodeID(i + 1), files: wal.NewMemFS(), volume: 4 << 30, memory: 4 << 30, budget: 1, scrubEvery: 2 * raft.Second})
+		}
+		for _, m := range w.machines {
+			w.start(m)
+		}
+		w.work(func() { w.run(3*raft.Second, nil) })
+		w.awaitRepairs()
+		victim := w.machines[0]
+		victim.member.kill()
+		var ids []store.ValueID
+		w.check(victim.engine.IDs(func(id store.ValueID) error { ids = append(ids, bytes.Clone(id)); return nil }))
+		for _, id := range ids {
+			victim.engine.damage(id, true)
+		}
+		w.start(victim)
+		w.awaitRepairs()
+		if len(ids) == 0 || victim.member.disk.Health().Repaired == 0 {
+			w.failf("none of %d values was repaired", len(ids))
+		}
+	})
+	if text != "" {
+		t.Fatal(text)
+	}
+}
+
 func rotAndRepair(seed uint64, count map[string]int) {
 	w := newRottingWorld(seed, count)
 	switch kind := seed % 4; {
@@ -156,7 +186,7 @@ func idsOf(s *store.Store) (ids []store.ValueID) {
 // rot damages or removes a value on some machines.
 func (w *world) rot(id store.ValueID, on ...*machine) {
 	for _, m := range on {
-		if m.engine.Damage(id, w.rand.IntN(8) == 0 && m.engine.Len() > 10) {
+		if m.engine.damage(id, w.rand.IntN(8) == 0 && m.engine.Len() > 10) {
 			w.count["rot"]++
 		}
 	}

@@ -32,11 +32,25 @@ type machine struct {
 	member                  *member // nil while it is down
 }
 
-// engine counts the bytes of its values.
+// engine counts the bytes of its values. Like a real one, it knows whether damage has ever taken a value away.
 type engine struct {
 	values.Memory
-	bytes int64
+	bytes   int64
+	damaged bool
 }
+
+func (e *engine) damage(id store.ValueID, remove bool) bool {
+	hit := e.Damage(id, remove)
+	e.damaged = e.damaged || hit && remove
+	return hit
+}
+
+// These make it a values.Medium that has no files.
+func (e *engine) WasDamaged() bool    { return e.damaged }
+func (e *engine) Faults() uint64      { return 0 }
+func (e *engine) BeginScrub()         {}
+func (e *engine) EndScrub() bool      { return false }
+func (e *engine) DropSetAside() error { return nil }
 
 func (e *engine) Put(id store.ValueID, value []byte) error {
 	if _, err := e.Get(id); err != nil {
