@@ -28,3 +28,18 @@ func TestRoom_LeavesASilentMemberAlone(t *testing.T) {
 	}
 	t.Error("no connection has lasted")
 }
+
+// Goal: a member does not fetch a snapshot that fits only because its latest chunks have not been measured yet.
+// Method: the room was 100 bytes when the fetch began, and 30 bytes have arrived since.
+func TestRoom_FetchOutrunsTheMeasurement(t *testing.T) {
+	for _, c := range []struct {
+		total    uint64
+		measured int64
+		exceeds  bool
+	}{{100, 100, false}, {101, 100, true}, {100, 70, false}, {100, 69, true}} {
+		f := fetching{total: c.total, next: 30, spare: 100}
+		if got := f.exceeds(c.measured); got != c.exceeds {
+			t.Errorf("%+v gives %v", c, got)
+		}
+	}
+}

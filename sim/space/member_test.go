@@ -181,9 +181,7 @@ func (m *member) takeTurn() {
 	m.loop.Turn(m.w.now, 0, e)
 	if n := len(e.Records); n > 0 {
 		m.w.check(m.log.Append(e.Records))
-		if m.used()+m.foreign+m.reserve > m.volume { // the write has needed the reserve
-			m.rules.Measure(m.measure(), m.w.now)
-		}
+		m.wrote()
 		seq := e.Records[n-1].Write.Seq
 		m.queue(0, func() { m.w.check(m.log.Sync()); m.loop.Persisted(group, seq); m.w.check(m.log.Prepare()) })
 	}
@@ -265,6 +263,14 @@ func (m *member) writeSnapshot(write func()) {
 	m.files.SetSpace(max((m.volume-m.foreign-capacity.DivideDisk(m.volume-m.foreign).Reserve/2)/scale-m.engine.bytes, 1))
 	write()
 	m.files.SetSpace(0)
+	m.wrote()
+}
+
+// wrote measures the volume if a write has needed the reserve, as package reserve has a member do.
+func (m *member) wrote() {
+	if m.used()+m.foreign+m.reserve > m.volume {
+		m.rules.Measure(m.measure(), m.w.now)
+	}
 }
 
 func (m *member) collect() {

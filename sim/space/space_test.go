@@ -23,15 +23,6 @@ func TestSpace_HoldsOnUnequalMembers(t *testing.T) {
 		"leader without room", "crash", "stalled reader gives way", "full volume", "delete on a full store", "all data replaced")
 }
 
-// Goal: a member does not fetch a snapshot that fits only because its latest chunks have not been measured yet.
-// Method: in this seed the values of a snapshot become known just after its file has arrived.
-func TestSpace_FetchOutrunsTheMeasurement(t *testing.T) {
-	const seed = 17985311007
-	if text := runSeed(seed, func() { fillAndEmpty(seed, map[string]int{}) }); text != "" {
-		t.Fatal(text)
-	}
-}
-
 // Goal: a member that was offered a snapshot beyond its limit comes back with a smaller one. Method: it is down
 // while the others lose room, so that the cluster needs it, and then replace all data.
 func TestSpace_LargeOfferIsReplaced(t *testing.T) {
