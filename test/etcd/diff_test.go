@@ -16,6 +16,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -155,7 +156,8 @@ type diffSide struct {
 	maintenance pb.MaintenanceClient
 	watch       *side
 	rev         int64 // the present revision
-	events      int   // that its watches got
+	compacted   int64
+	events      int // that its watches got
 }
 
 // send sends a request, and returns the answer as text.
@@ -177,7 +179,9 @@ func (s *diffSide) send(ctx context.Context, q proto.Message, g *requests) strin
 	case *pb.TxnRequest:
 		m, err = s.kv.Txn(ctx, q)
 	case *pb.CompactionRequest:
-		m, err = s.kv.Compact(ctx, q)
+		if m, err = s.kv.Compact(ctx, q); err == nil {
+			s.compacted = q.Revision
+		}
 	case *pb.LeaseGrantRequest:
 		m, err = s.lease.LeaseGrant(ctx, q)
 	case *pb.LeaseRevokeRequest:
@@ -200,6 +204,9 @@ func (s *diffSide) send(ctx context.Context, q proto.Message, g *requests) strin
 	case *pb.HashKVRequest:
 		var r *pb.HashKVResponse
 		if r, err = s.maintenance.HashKV(ctx, q); err == nil {
+			if max(r.HashRevision, r.CompactRevision) < s.compacted { // etcd keeps the hashes of its last ten compactions
+				err = rpctypes.ErrGRPCCompacted
+			}
 			r.Hash, r.CompactRevision = 0, 0 // etcd keeps some answers, with what was compacted then
 		}
 		m = r
