@@ -54,6 +54,7 @@ func TestCurator_LeaderLatch(t *testing.T) {
 	t.Parallel()
 	java := compileJava(t, "testdata/Latches.java")
 	s := newStage(t, cluster.Options{Nodes: latchBound})
+	s.showLogsOnFailure()
 	l := &latches{stage: s, random: rand.New(rand.NewPCG(testenv.Seed(t), 0))}
 	l.program = startDialog(t, slices.Concat(java, []string{fmt.Sprint(latchSession.Milliseconds())}, s.ports, slices.Repeat([]string{strings.Join(s.ports, ",")}, latchFree))...)
 	outcomes := map[string]int{}

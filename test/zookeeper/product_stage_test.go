@@ -45,14 +45,19 @@ func plannedProductStage(t *testing.T, opts cluster.Options) *stage {
 		}
 	}
 	s := planStage(t, opts)
-	t.Cleanup(func() {
+	s.showLogsOnFailure()
+	return s
+}
+
+// showLogsOnFailure shows the ends of the logs if the test fails, or a server has panicked.
+func (s *stage) showLogsOnFailure() {
+	s.Cleanup(func() {
 		for i := range s.Nodes {
-			if log := s.Log(i); t.Failed() || strings.Contains(log, "panic") || strings.Contains(log, "DATA RACE") {
-				t.Errorf("the log of n%d ends with:\n%s", i+1, log[max(len(log)-6000, 0):])
+			if log := s.Log(i); s.Failed() || strings.Contains(log, "panic") || strings.Contains(log, "DATA RACE") {
+				s.Errorf("the log of n%d ends with:\n%s", i+1, log[max(len(log)-6000, 0):])
 			}
 		}
 	})
-	return s
 }
 
 func (s *stage) awaitThat(what string, done func() bool) {
