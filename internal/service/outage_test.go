@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -97,6 +98,25 @@ func TestOutage_OnlyAFailOverIsHiddenFromWhoRequiresALeader(t *testing.T) {
 			<-time.After(x.asked)
 			if err := s.RequireLeader(t.Context()); err != x.want || time.Since(begin) != x.answered {
 				t.Errorf("%+v: %v after %v", x, err, time.Since(begin))
+			}
+		})
+	}
+}
+
+// Goal: a client that has not canceled is not told so, since it would not try another member.
+// Method: the wait for a leader ends before the request has reached the host, which then reports only its context.
+func TestOutage_IsNoCancellation(t *testing.T) {
+	for _, format := range []string{"%w", "%w: nothing was done"} {
+		testenv.Bubble(t, func(t *testing.T) {
+			s := loseLeader(t, 300*time.Millisecond, time.Hour)
+			err := s.runRequest(t.Context(), false, func(ctx context.Context) error {
+				if <-ctx.Done(); ctx.Err() != context.Canceled {
+					t.Errorf("the request was not given up: %v", ctx.Err())
+				}
+				return fmt.Errorf(format, ctx.Err())
+			})
+			if err != ErrTimeout {
+				t.Errorf("%q gives %v", format, err)
 			}
 		})
 	}

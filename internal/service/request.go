@@ -44,6 +44,9 @@ func (s *Service) runRequest(caller context.Context, reads bool, try func(contex
 		s.outage.end()
 		return nil
 	}
+	if errors.Is(err, context.Canceled) && caller.Err() == nil && !errors.Is(err, host.ErrNoLeader) {
+		return ErrTimeout // giveUp has canceled it, and clients do not repeat what they seem to have canceled
+	}
 	err = s.requestError(caller, err)
 	if deadline, ok := caller.Deadline(); ok && reads && errors.Is(err, host.ErrNoLeader) && time.Until(deadline) <= answerMargin {
 		return ErrNoLeaderInTime
