@@ -41,11 +41,12 @@ type refusal string
 func (r refusal) Error() string { return string(r) }
 
 // open returns a lane that a server has accepted, and the socket below it. The lane is not armed.
-func open(ctx context.Context, servers Servers, address string, lease int64) (conn net.Conn, tcp *net.TCPConn, err error) {
+func open(ctx context.Context, servers Servers, address string, lease int64) (net.Conn, *net.TCPConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, silenceMax)
 	defer cancel()
+	var tcp *net.TCPConn
 	var signs direct.Signs
-	conn, err = servers.Dial(direct.WithDial(ctx, func(ctx context.Context, network, addr string) (_ net.Conn, err error) {
+	conn, err := servers.Dial(direct.WithDial(ctx, func(ctx context.Context, network, addr string) (_ net.Conn, err error) {
 		tcp, signs, err = dialTCP(ctx, network, addr)
 		return tcp, err
 	}), address)

@@ -344,3 +344,46 @@ func TestTidy_TestsAreIsolated(t *testing.T) {
 		}
 	}
 }
+
+// Goal: a return statement cannot change what a goroutine or a timer works on, as `return nil, err`
+// does to a named result. Method: look for the names of results in the functions that those run.
+func TestTidy_LateFunctionsUseNoResults(t *testing.T) {
+	for _, f := range sources(t) {
+		ast.PreorderStack(f.ast, nil, func(n ast.Node, around []ast.Node) bool {
+			if id, ok := n.(*ast.Ident); ok && !f.test && isResultOutside(id, around) {
+				t.Errorf("%s: %s is a named result, and this function may run after the return", f.set.Position(id.Pos()), id.Name)
+			}
+			return true
+		})
+	}
+}
+
+// isResultOutside reports whether a go statement or an AfterFunc lies between a name and the function
+// whose result it is. The nodes around the name begin with the outermost.
+func isResultOutside(id *ast.Ident, around []ast.Node) bool {
+	if id.Obj == nil { //nolint:staticcheck // the parser's resolution is right for local variables
+		return false
+	}
+	field, _ := id.Obj.Decl.(*ast.Field) //nolint:staticcheck // as above
+	late := false
+	for i, n := range slices.Backward(around) {
+		var signature *ast.FuncType
+		switch n := n.(type) {
+		case *ast.FuncDecl:
+			signature = n.Type
+		case *ast.FuncLit:
+			signature = n.Type
+		default:
+			continue
+		}
+		if signature.Results != nil && slices.Contains(signature.Results.List, field) {
+			return late
+		}
+		if call, ok := around[i-1].(*ast.CallExpr); ok {
+			_, started := around[i-2].(*ast.GoStmt)
+			name, _ := call.Fun.(*ast.SelectorExpr)
+			late = late || started || name != nil && name.Sel.Name == "AfterFunc"
+		}
+	}
+	return false
+}
