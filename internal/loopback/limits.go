@@ -2,8 +2,8 @@ package loopback
 
 import "time"
 
-// The ports of HoldPorts are below those that the kernel gives to outgoing connections, and above
-// those that are stored in the fixtures of test/compat.
+// HoldPorts draws from this range. The kernel gives higher ports to outgoing connections, and the
+// fixtures of test/compat have lower ones.
 const (
 	demoPortMin = 23000
 	demoPortMax = 32000

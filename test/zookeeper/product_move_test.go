@@ -210,6 +210,8 @@ func TestImport_Refusals(t *testing.T) {
 	n := s.Nodes[0]
 	s.vecheSays(`is one of ZooKeeper; nothing was changed.*\n  veche restore .*gzip.* --name n1 --data-dir .*gzip.veche`,
 		"serve", "--name=n1", "--data-dir", at("gzip"), "--listen-client", n.Client, "--listen-peer", n.Peer, "--listen-http", n.HTTP)
+	s.vecheSays("each time with the same directory", "restore", memberCopy(t, "gzip", 203), "--zookeeper-other", memberCopy(t, "snappy", 202), "--name=n1", "--data-dir", t.TempDir(),
+		"--initial-cluster=n1=127.0.0.1:1,n2=127.0.0.1:2")
 	if out := s.importAt(0, at("gzip/version-2"), "--zookeeper-other", at("lagging"), "--zookeeper-other", at("snappy"), "--zookeeper-other", both); !strings.Contains(out, "none is ahead") {
 		t.Errorf("the import says:\n%s", out)
 	}
