@@ -155,7 +155,7 @@ func (l *latches) inflict(f latchFault) string {
 			l.Fatalf("Raft's leader was not replaced: %v", err)
 		}
 	}
-	if l.Heal(); f.brief { // a connection or session that the cut has doomed may still look alive, and must not count against the next fault
+	if l.Heal(); f.cut { // a connection or session that the cut has doomed may still look alive, and must not count against the next fault
 		cluster.Pause(l.T.Context(), latchSession)
 	}
 	after, now, _ := l.settle()
