@@ -92,6 +92,7 @@ func (c *Configuration) add(x *Change, at int, found bool) error {
 	}
 	m := x.Member
 	m.Incarnation, m.Level = 0, 0 // the new server reports them itself
+	m.Priority = min(m.Priority, PriorityMax)
 	c.Members = slices.Insert(c.Members, at, m)
 	if x.Kind == ChangeAddVoter && x.Force {
 		c.Voters = with(c.Voters, id)
@@ -113,7 +114,7 @@ func (c *Configuration) update(at int, to *Member) {
 			*p.have = *p.want
 		}
 	}
-	m.Priority = to.Priority
+	m.Priority = min(to.Priority, PriorityMax)
 }
 
 // removeMember removes Members[at], and adds its id to Removed.

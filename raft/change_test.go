@@ -647,3 +647,14 @@ func TestChange_UncommittedJointConfigurationStaysInTheLog(t *testing.T) {
 		t.Errorf("the snapshot is %+v", saved)
 	}
 }
+
+// Goal: no change records a priority that earlier releases cannot decode.
+func TestChange_LimitsThePriority(t *testing.T) {
+	c := Configuration{Members: []Member{{ID: 1}}, Voters: []NodeID{1}}
+	for asked, want := range map[uint8]uint8{253: 253, 254: 254, 255: 254} {
+		next, err := c.With([]Change{{Kind: ChangeUpdate, Member: Member{ID: 1, Priority: asked}}, {Kind: ChangeAddLearner, Member: Member{ID: 2, Priority: asked}}})
+		if err != nil || next.Members[0].Priority != want || next.Members[1].Priority != want {
+			t.Errorf("the priority %d gives %+v, %v", asked, next.Members, err)
+		}
+	}
+}

@@ -519,8 +519,8 @@ func (c *coder) configuration(x *Configuration) {
 		c.string(&m.Name, "a member's name")
 		c.string(&m.PeerAddr, "a member's peer address")
 		c.string(&m.ClientAddr, "a member's client address")
-		small(c, &m.Priority, 255, "a member's priority")
-		small(c, &m.Level, 255, "a member's feature level")
+		octet(c, &m.Priority, "a member's priority")
+		octet(c, &m.Level, "a member's feature level")
 		c.bool(&m.Promote, "a member's promotion flag")
 	}
 	numbers(c, &x.Voters, "the voters")
@@ -679,20 +679,23 @@ func (c *coder) cluster(p *ClusterID, field string) {
 
 // small codes a value below bound as one byte.
 func small[T ~uint8](c *coder, p *T, bound T, field string) {
-	if !c.reading {
-		c.b = append(c.b, byte(*p))
-		return
-	}
-	if len(c.b) == 0 {
-		c.fail(field, faultShort)
-		return
-	}
-	x := T(c.b[0])
-	if x >= bound {
+	if c.reading && len(c.b) > 0 && T(c.b[0]) >= bound {
 		c.fail(field, faultRange)
 		return
 	}
-	*p, c.b = x, c.b[1:]
+	octet(c, p, field)
+}
+
+// octet codes any value as one byte.
+func octet[T ~uint8](c *coder, p *T, field string) {
+	switch {
+	case !c.reading:
+		c.b = append(c.b, byte(*p))
+	case len(c.b) == 0:
+		c.fail(field, faultShort)
+	default:
+		*p, c.b = T(c.b[0]), c.b[1:]
+	}
 }
 
 func (c *coder) bool(p *bool, field string) {

@@ -683,7 +683,7 @@ func genConfiguration(t *rapid.T) Configuration {
 	for i := range n {
 		id += 1 + NodeID(genID(t, "gap")>>5) // nine of these do not overflow
 		c.Members = append(c.Members, Member{id, Incarnation(genID(t, "incarnation")), genName(t), genName(t), genName(t),
-			rapid.Uint8Range(0, 254).Draw(t, "priority"), Level(rapid.Uint8Range(0, 254).Draw(t, "level")), rapid.Bool().Draw(t, "promote")})
+			rapid.Uint8().Draw(t, "priority"), Level(rapid.Uint8().Draw(t, "level")), rapid.Bool().Draw(t, "promote")})
 		role := rapid.IntRange(0, 3).Draw(t, "role")
 		if i == 0 || role == 1 {
 			c.Voters = append(c.Voters, id)

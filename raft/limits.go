@@ -1,5 +1,9 @@
 package raft
 
+// PriorityMax is what a Change records for the priority 255. Programs below LevelRoom stop at a
+// configuration with 255.
+const PriorityMax = 254
+
 const (
 	// fastTriesMax is how often a candidate doubles its pause after the leader's
 	// process ended. The pause is then longer than any election timeout.

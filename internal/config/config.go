@@ -12,6 +12,7 @@ import (
 	"veche/internal/cli"
 	"veche/internal/secret"
 	"veche/internal/values"
+	"veche/raft"
 	"veche/server"
 )
 
@@ -167,7 +168,7 @@ func (p *Priority) Set(s string) error {
 	if err != nil {
 		return fmt.Errorf("it must be a number from 0 to 255")
 	}
-	p.value, p.set = uint8(v), true
+	p.value, p.set = min(uint8(v), raft.PriorityMax), true // the leader may be of an earlier release
 	return nil
 }
 

@@ -31,7 +31,7 @@ func changesOf(q *api.ChangeRequest) ([]raft.Change, error) {
 			ID: raft.NodeID(m.ID), Name: m.Name, PeerAddr: m.Peer, ClientAddr: m.Client, Promote: m.Promote,
 		}}
 		if m.Priority != nil {
-			out[k].Member.Priority = *m.Priority
+			out[k].Member.Priority = min(*m.Priority, raft.PriorityMax)
 		}
 	}
 	return out, nil
