@@ -340,6 +340,13 @@ func FuzzRestore(f *testing.F) {
 		if n := allocated(func() { s, _ = restore(b) }); n > 256*uint64(len(b))+1<<17 {
 			t.Fatalf("%d bytes took %d bytes of memory", len(b), n)
 		}
+		if s != nil && bytes.HasPrefix(b, []byte(firstSnapshotMagic)) { // it is converted, and the result must open
+			var err error
+			b = s.Snapshot()
+			if s, err = restore(b); err != nil {
+				t.Fatal(err)
+			}
+		}
 		if s != nil && !bytes.Equal(s.Snapshot(), b) {
 			t.Fatal("the restored store has another snapshot")
 		}
