@@ -88,6 +88,24 @@ func TestViews_AreStaleWithoutAMajority(t *testing.T) {
 	}
 }
 
+// awaitIdleLog waits until a period passes without a new entry, and returns the leader. A leader writes
+// the quota after its election and when the free space changes, so a period may be spoiled.
+func (s *stage) awaitIdleLog(period time.Duration) int {
+	_, before, err := s.AwaitLeader(s.T.Context())
+	must(0, err)
+	for range hang / period {
+		<-time.After(period)
+		leader, after, err := s.AwaitLeader(s.T.Context())
+		if must(0, err); after.Commit == before.Commit {
+			return leader
+		}
+		s.Logf("the log has grown from %d to %d", before.Commit, after.Commit)
+		before = after
+	}
+	s.Fatalf("the log has grown in every period of %v", period)
+	return -1
+}
+
 // Goal: views stay current while a majority can be reached, and cost no write. Method: for more than a
 // TTL each, the cluster is idle, and then changes another key while its old leader is cut off.
 func TestViews_StayCurrentWithAMajority(t *testing.T) {
@@ -97,13 +115,7 @@ func TestViews_StayCurrentWithAMajority(t *testing.T) {
 	a := s.application(short)
 	a.say("follow key")
 	a.out.expect("value key old")
-	leader, before, err := s.AwaitLeader(t.Context())
-	must(0, err)
-	<-time.After(longer)
-	_, after, err := s.AwaitLeader(t.Context())
-	if must(0, err); after.Term == before.Term && after.Commit != before.Commit {
-		t.Errorf("with an idle observer, the log has grown from %d to %d", before.Commit, after.Commit)
-	}
+	leader := s.awaitIdleLog(longer)
 
 	s.Split([]int{leader})
 	rest := slices.Delete(s.Endpoints(), leader, leader+1)

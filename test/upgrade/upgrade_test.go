@@ -180,6 +180,7 @@ func wentBackMeanwhile(t *testing.T, released string) {
 	s.must(s.Stop(2))
 	before := s.report(0).LastIndex
 	s.must(s.put(1, "new/key"))
+	before = max(before, s.report(0).LastIndex-2) // the leader may have written the quota before the floor and the key
 	s.launch(2, released)
 	s.must(s.put(1, "new/other"))
 	if levelOf(released) > 3 {
