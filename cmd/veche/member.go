@@ -231,7 +231,7 @@ func (m *memberCall) updateCommand() *cobra.Command {
 	cmd.Flags().StringVar(&name, "name", "", "its name")
 	cmd.Flags().StringVar(&peer, "peer", "", "its address for the other servers, host:port")
 	cmd.Flags().StringVar(&client, "client", "", "its address for clients, host:port; a running server sets this itself")
-	cmd.Flags().Var(&prio, "priority", "0 to 255: a higher one is preferred as the leader")
+	cmd.Flags().Var(&prio, "priority", "0 to 254, and 255 counts as 254: a higher one is preferred as the leader")
 	return cmd
 }
 
