@@ -60,6 +60,9 @@ func restoreCommand() *cobra.Command {
 			case cmd.Flags().Changed("mark-compacted") && r.markCompacted != (r.Bump != 0):
 				return cli.Usagef("--mark-compacted goes with --bump-revision, which always compacts the history")
 			}
+			if err := config.CheckToken(r.Token); err != nil {
+				return err
+			}
 			tree, err := r.isZooKeeper()
 			if err != nil {
 				return err

@@ -198,6 +198,8 @@ func TestRestore_FailureLeavesNothing(t *testing.T) {
 		{"not one of the members n2", cli.Usage, []string{file, "--initial-cluster", "n2=127.0.0.1:1"}},
 		{"names no members", cli.Usage, []string{file, "--keep-members"}},
 		{"make them equal", cli.Usage, []string{file, "--initial-cluster", "n1=127.0.0.1:1", "--initial-advertise-peer-urls", "http://127.0.0.1:2"}},
+		{"token has 257 bytes; at most 256", cli.Usage, []string{file, "--cluster-token", strings.Repeat("t", 257)}},
+		{"has 260 bytes; at most 259", cli.Usage, []string{file, "--initial-advertise-peer-urls", strings.Repeat("a.", 127) + "a:2380"}},
 		{"goes with --bump-revision", cli.Usage, []string{file, "--mark-compacted"}},
 		{"it must be from 0", cli.Usage, []string{file, "--bump-revision", "-1"}},
 	} {

@@ -66,10 +66,15 @@ func (c *Config) checkNames() error {
 	if !slices.Contains([]string{"", "new", "existing"}, c.ClusterState) {
 		problems = append(problems, cli.Usagef("--initial-cluster-state is %q; it must be new or existing", c.ClusterState))
 	}
-	if len(c.ClusterToken) > maxTokenBytes {
-		problems = append(problems, cli.Usagef("the cluster token has %d bytes; at most %d are allowed", len(c.ClusterToken), maxTokenBytes))
+	return errors.Join(append(problems, CheckToken(c.ClusterToken))...)
+}
+
+// CheckToken refuses a cluster token with which no server starts.
+func CheckToken(token string) error {
+	if len(token) > maxTokenBytes {
+		return cli.Usagef("the cluster token has %d bytes; at most %d are allowed", len(token), maxTokenBytes)
 	}
-	return errors.Join(problems...)
+	return nil
 }
 
 // GoodName: what can stand in a list, a file name, a log line and a metric.

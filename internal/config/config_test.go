@@ -105,6 +105,7 @@ func TestConfig_RefusesInOneSentence(t *testing.T) {
 		{"a name beyond this machine", "--name n1 --listen-peer example.org:2380", "", "--insecure-i-understand"},
 		{"twice in the cluster", "--name n1 --initial-cluster n1=127.0.0.1:1,n1=127.0.0.1:2", "", `"n1" stands there twice`},
 		{"one address twice", "--name n1 --initial-cluster n1=127.0.0.1:1,n2=127.0.0.1:1", "", "n1 and n2 have the same address"},
+		{"long address", "--name n1 --initial-cluster n1=127.0.0.1:1,n2=" + strings.Repeat("a.", 127) + "a:2380", "", "n2 has 260 bytes; at most 259"},
 		{"malformed cluster", "--name n1 --initial-cluster n1", "", "name=host:port"},
 		{"empty parts", "--name n1 --initial-cluster ,,", "", "name=host:port"},
 		{"port 0 in the cluster", "--name n1 --initial-cluster n1=127.0.0.1:0", "", "port 0"},
