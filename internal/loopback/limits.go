@@ -2,8 +2,8 @@ package loopback
 
 import "time"
 
-// HoldPorts draws from this range. The kernel gives higher ports to outgoing connections, and the
-// fixtures of test/compat have lower ones.
+// The range of ports from which HoldPorts chooses. The kernel uses higher ports for outgoing
+// connections, and the fixtures of test/compat use lower ones.
 const (
 	demoPortMin = 23000
 	demoPortMax = 32000
