@@ -242,7 +242,7 @@ func memberAddr(ctx context.Context, what, s string) (string, error) {
 	}
 	peers, err := config.ParsePeers("x="+s, secure.FromContext(ctx).HasRoles())
 	if err != nil {
-		return "", cli.Usagef("%s %q is not an address that others can dial; it must have the form host:port", what, s)
+		return "", cli.Usagef("%s %q is not an address that others can dial; it must have the form host:port, and at most %d bytes", what, s, config.MaxAddressBytes)
 	}
 	return peers[0].Addr, nil
 }

@@ -331,6 +331,7 @@ func TestMember_ListUpdateAndMistakes(t *testing.T) {
 		{"member remove nobody", `no member is called "nobody"; there are `, cli.Usage},
 		{"member remove n1", "too few of the voters", cli.Failed},
 		{"member add 127.0.0.1", "host:port", cli.Usage},
+		{"member add 127.0.0.1:" + strings.Repeat("0", 249) + "1", "at most 259 bytes", cli.Usage},
 		{"member add 0.0.0.0:1", "host:port", cli.Usage},
 		{"member add 127.0.0.1:8 --name n/1", "cannot be used", cli.Usage},
 		{"member update n1", "there is nothing to change", cli.Usage},

@@ -200,6 +200,7 @@ func TestRestore_FailureLeavesNothing(t *testing.T) {
 		{"make them equal", cli.Usage, []string{file, "--initial-cluster", "n1=127.0.0.1:1", "--initial-advertise-peer-urls", "http://127.0.0.1:2"}},
 		{"token has 257 bytes; at most 256", cli.Usage, []string{file, "--cluster-token", strings.Repeat("t", 257)}},
 		{"has 260 bytes; at most 259", cli.Usage, []string{file, "--initial-advertise-peer-urls", strings.Repeat("a.", 127) + "a:2380"}},
+		{"--initial-cluster cannot be used: the address of n2 has 260 bytes", cli.Usage, []string{file, "--initial-cluster", "n1=127.0.0.1:1,n2=" + strings.Repeat("a.", 127) + "a:2380"}},
 		{"goes with --bump-revision", cli.Usage, []string{file, "--mark-compacted"}},
 		{"it must be from 0", cli.Usage, []string{file, "--bump-revision", "-1"}},
 	} {

@@ -194,7 +194,7 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	fs.BoolVar(&c.ForceNew, "force-new-cluster", false, "drop all other members, as veche recover does; it acts once, until the server has started without it")
 	fs.StringVar(&c.Join, "join", "", "join the running cluster with these client or peer addresses of members, comma-separated")
 	fs.BoolVar(&c.Learner, "learner", false, "with --join: remain a learner instead of becoming a voter")
-	fs.StringVar(&c.ClusterToken, "cluster-token", "veche", "a name for the cluster, which its founders must share")
+	fs.StringVar(&c.ClusterToken, "cluster-token", "veche", "a name for the cluster, which its founders must share; at most 256 bytes")
 	fs.Var(timeoutRange{&c.ElectionTimeout}, "election-timeout", "range from which a follower draws how long it waits for its leader; unless it is set, it grows while the network or a server is slow")
 	fs.Var(interval{(*duration)(&c.Heartbeat)}, "heartbeat", "time between two heartbeats of a leader")
 	fs.BoolVar(&c.FastDetection, "fast-detection", true, "start an election when the leader's process has ended, without waiting for the election timeout")

@@ -7,7 +7,7 @@ const (
 	selfSignedYearsMax = 200
 	MaxNameBytes       = 249         // so that NAME.veche can be a directory; full host names fit
 	maxTokenBytes      = 256         // only told apart, never shown
-	maxAddressBytes    = 259         // the longest DNS name with a port; package transport advertises no more
+	MaxAddressBytes    = 259         // the longest DNS name with a port; package transport advertises no more
 	maxConfigBytes     = 1 << 20     // a configuration is a page, not a database
 	maxElectionTimeout = time.Minute // a typing error, not a wish
 	maxDrift           = 200_000     // parts per million: what raft takes

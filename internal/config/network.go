@@ -35,7 +35,7 @@ func (c *Config) networkFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.ListenHTTP, "listen-http", http, "address for dashboard, metrics and /leader; if clients have TLS, an http:// one has only metrics and probes")
 	fs.StringVar(&c.ListenMore, "listen-client-http-urls", "", "further addresses for clients")
 	fs.StringVar(&c.AdvertiseClient, "advertise-client", "", "address that clients are given (default: --listen-client)")
-	fs.StringVar(&c.AdvertisePeer, "advertise-peer", "", "address that the other servers use (default: the one in --initial-cluster, or the one that the cluster knows)")
+	fs.StringVar(&c.AdvertisePeer, "advertise-peer", "", "address that the other servers use, of at most 259 bytes (default: the one in --initial-cluster, or the one that the cluster knows)")
 	fs.BoolVar(&c.Insecure, "insecure-i-understand", false, "listen beyond this machine without TLS: everybody who can reach a port can read and write everything")
 	fs.StringVar(&c.HTTPHosts, "http-hosts", "", "host names under which HTTP is served besides addresses, advertised names and those in the certificate, comma-separated; *.example.com is every name below example.com, and * every name")
 	fs.StringVar(&c.Origins, "cors", "", "web sites whose pages may use this server, comma-separated, like https://ui.example.com; * is every site")

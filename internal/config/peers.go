@@ -59,8 +59,8 @@ func parsePeers(s string, ownKeys, anyHost bool) ([]Peer, error) {
 	for k := range peers {
 		p := &peers[k]
 		p.Addr = endpoint.Record(urls[p.Name], ownKeys)
-		if n := len(endpoint.First(p.Addr)); n > maxAddressBytes {
-			return nil, fmt.Errorf("the address of %s has %d bytes; at most %d are allowed", p.Name, n, maxAddressBytes)
+		if n := len(endpoint.First(p.Addr)); n > MaxAddressBytes {
+			return nil, fmt.Errorf("the address of %s has %d bytes; at most %d are allowed", p.Name, n, MaxAddressBytes)
 		}
 		if at := slices.IndexFunc(peers[:k], func(q Peer) bool { return endpoint.Overlap(q.Addr, p.Addr) }); at >= 0 {
 			return nil, fmt.Errorf("%s and %s have the same address %s", peers[at].Name, p.Name, p.Addr)

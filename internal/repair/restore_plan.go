@@ -58,12 +58,12 @@ func (r *Restoration) plan(old []server.MemberReport) (*restorePlan, error) {
 
 // members returns the members of the new cluster in order of ids. Those that are to vote have Promote set.
 func (r *Restoration) members(old []server.MemberReport) ([]raft.Member, error) {
-	list, flag := r.Cluster, "--initial-cluster"
+	list := r.Cluster
 	switch {
 	case r.KeepMembers && list != "":
 		return nil, cli.Usagef("--keep-members and --initial-cluster both name the members; give one of them")
 	case r.KeepMembers:
-		if list, flag = memberList(old), "the list of members in "+r.File; list == "" {
+		if list = memberList(old); list == "" {
 			return nil, cli.Usagef("%s names no members; give them with --initial-cluster instead of --keep-members", r.File)
 		}
 	case list == "":
@@ -78,8 +78,11 @@ func (r *Restoration) members(old []server.MemberReport) ([]raft.Member, error) 
 		return []raft.Member{self}, err
 	}
 	peers, err := config.ParseRestoredPeers(list)
-	if err != nil {
-		return nil, cli.Usagef("%s cannot be used: %v; give the members with --initial-cluster", flag, err)
+	switch {
+	case err != nil && r.KeepMembers:
+		return nil, cli.Usagef("the list of members in %s cannot be used: %v; give the members with --initial-cluster", r.File, err)
+	case err != nil:
+		return nil, cli.Usagef("--initial-cluster cannot be used: %v", err)
 	}
 	members := config.Founders(peers).Members
 	for k := range members {
