@@ -19,6 +19,20 @@ func (s *Store) VersionOf(id ValueID) (found *KeyValue) {
 	return found
 }
 
+// SourceOf returns the version that has the bytes of a value elsewhere than on disk under id, or nil. That is
+// the version itself if it is in memory, or else the latest one before it, which a put may have kept.
+// memory has the bytes, unless they are on disk.
+func (s *Store) SourceOf(id ValueID) (source ValueID, memory []byte) {
+	kv := s.VersionOf(id)
+	if (kv == nil || kv.OnDisk()) && id.Revision() > 0 {
+		kv = s.versionAt(id.Key(), min(id.Revision()-1, s.revision))
+	}
+	if kv == nil || kv.ValueSize() != id.Size() || kv.valueHash() != id.Hash() {
+		return nil, nil
+	}
+	return kv.id(), kv.Value
+}
+
 // A ValueCursor is a place among the versions of a store. The zero value is the beginning.
 type ValueCursor struct {
 	past bool

@@ -239,6 +239,38 @@ func TestServe_WaitsForTheLastCopy(t *testing.T) {
 	}
 }
 
+// Goal: the last copy counts although it belongs to an older version. Method: while the third member is down, keep
+// the value in a put, compact the history, cut the logs, and damage the value on the others.
+func TestServe_TakesTheLastCopyFromAnOlderVersion(t *testing.T) {
+	testenv.Parallel(t)
+	w := newTown(t, 3, 3, unscrubbed...)
+	w.putLarge(0, 0, 3)
+	w.awaitCheckpoint(2)
+	w.stop(2)
+	w.eventually("the value is kept, and the old version compacted", func() bool {
+		r, err := w.clients.KV[0].Put(w.ctx, &pb.PutRequest{Key: []byte("k1"), IgnoreValue: true})
+		if err == nil {
+			_, err = w.clients.KV[0].Compact(w.ctx, &pb.CompactionRequest{Revision: r.Header.Revision})
+		}
+		return err == nil
+	})
+	w.putLarge(0, 3, 80) // more than a log holds
+	for i := range 2 {
+		w.awaitCheckpoint(i)
+	}
+	w.stop(0, 1)
+	for i := range 2 {
+		w.damageValue(i, 1)
+		w.launch(i)
+	}
+	w.launch(2)
+	w.says(2, "loads the snapshot")
+	w.until("it has caught up", func(v []view.Member) bool { return view.AllFollow(v) && v[2].Applied >= v[0].Commit })
+	for i := range 3 {
+		w.mustHold(i, 0, 3)
+	}
+}
+
 // Goal: a member that replays an entry without the value that it needs takes the state of another, also if the majority
 // needs it. Method: it is down while a value is compared by order. Then that is damaged on the only other one that runs.
 func TestServe_PassesAnEntryWhoseValueIsGone(t *testing.T) {

@@ -131,8 +131,9 @@ func (d *Disk) Flush() error { return d.check(d.engine.Flush()) }
 // copy, or is another one. That is no reason to count all values as lost.
 var ErrNoValues = fmt.Errorf("%w: the snapshot refers to values, and none of them is there", ErrDamaged)
 
-// NewStore returns the member's first store, which is empty.
+// NewStore returns an empty store, which replaces the member's.
 func (d *Disk) NewStore() *store.Store {
+	d.saveLastCopies()
 	d.store = store.NewOnDisk(d, d.budget)
 	return d.store
 }

@@ -96,10 +96,7 @@ type local struct {
 // lookUp searches the disk and the store for a value.
 func (m *Mender) lookUp(id store.ValueID) (l local) {
 	m.in.View(func() { // first, since an entry that is applied later may put the value
-		kv := m.d.store.VersionOf(id)
-		if l = (local{needed: kv != nil, unknown: m.d.store.Revision() < id.Revision()}); kv != nil && id.Matches(kv.Value) {
-			l.value = kv.Value
-		}
+		l = local{value: m.d.otherCopy(id), needed: m.d.store.VersionOf(id) != nil, unknown: m.d.store.Revision() < id.Revision()}
 	})
 	if value, err := m.d.read(id); err == nil {
 		l.value, l.onDisk = value, true
@@ -208,7 +205,7 @@ func (m *Mender) ask(w *want, waiting blocked) bool {
 		return false
 	case l.value != nil:
 		dm.with(func() { dm.health.Found++ })
-		m.repair(w.id, l.value, "memory")
+		m.repair(w.id, l.value, "this member")
 		return false
 	case !l.needed && !l.unknown && w.since != 0 && m.in.Now >= w.since+raft.Time(Patience):
 		dm.end(w.id, false)
