@@ -58,8 +58,8 @@ func (n *node) open(ctx context.Context) {
 		if err == nil && !unopened {
 			break
 		}
-		if err == nil && (opener == "" || opener == n.m.self.String()) {
-			err = n.claim(ctx)
+		if err == nil {
+			err = n.claim(ctx, opener)
 		}
 		if wait < openingPauseMax && 2*wait >= openingPauseMax && ctx.Err() == nil && n.m.cfg.seat == nil {
 			n.warnUnopened(opener, err)
@@ -75,8 +75,13 @@ func (n *node) open(ctx context.Context) {
 }
 
 // claim opens the cluster, unless another voter is doing so.
-func (n *node) claim(ctx context.Context) error {
-	res, err := n.execute(ctx, lineage.Claim(n.m.self))
+func (n *node) claim(ctx context.Context, opener string) error {
+	config := n.Status().Config
+	claim := lineage.Claim(n.m.self, opener, &config)
+	if claim == nil {
+		return nil
+	}
+	res, err := n.execute(ctx, claim)
 	if err != nil {
 		return err
 	}

@@ -278,13 +278,17 @@ func (m *member) open() {
 		}
 	}
 	m.read("", func(ok bool) {
-		switch unopened, opener := lineage.Unopened(m.store); {
+		unopened, opener := lineage.Unopened(m.store)
+		config := m.group.Core().Status().Config
+		switch claim := lineage.Claim(self, opener, &config); {
 		case ok && !unopened:
 			m.opened = true
 			m.c.wakeUp()
 			m.after(0, m.ward)
-		case ok && (opener == "" || opener == self.String()):
-			m.propose(lineage.Claim(self), func(res *store.Result, _ raft.Term) {
+		case ok && claim != nil && opener != "" && opener != self.String():
+			m.c.w.failf("%s takes over from the opener %s of its own cluster", m.c, opener)
+		case ok && claim != nil:
+			m.propose(claim, func(res *store.Result, _ raft.Term) {
 				if res == nil {
 					again()
 				} else {

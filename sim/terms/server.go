@@ -337,14 +337,19 @@ func (s *server) open() {
 		})
 	}
 	s.submit(nil, func(res *store.Result) {
-		switch unopened, opener := lineage.Unopened(s.store); {
+		unopened, opener := lineage.Unopened(s.store)
+		config := s.group.Core().Status().Config
+		switch claim := lineage.Claim(s.self.ID, opener, &config); {
 		case res != nil && !unopened:
 			s.opened = true
 			for _, write := range s.held {
 				write()
 			}
-		case res != nil && (opener == "" || opener == s.self.ID.String()):
-			s.submit(lineage.Claim(s.self.ID), func(res *store.Result) {
+		case res != nil && claim != nil:
+			if opener != "" && opener != s.self.ID.String() {
+				s.w.result["opener left behind"]++
+			}
+			s.submit(claim, func(res *store.Result) {
 				if res == nil {
 					again()
 				} else {

@@ -58,6 +58,13 @@ func TestTerms_NeverTwoOnRaft(t *testing.T) {
 		"sought", "second cluster", "gave way", "followed", "foreign", "behind", "rival", "stale", "lapsed", "repeated", "renewed by a read", "lapse")
 }
 
+// Goal: a recovered cluster opens although its log ends while another voter was opening the old one.
+func TestTerms_RecoveryLeavesTheOpenerBehind(t *testing.T) {
+	if r, err := runOnRaft(1885949551182877); err != nil || r["opener left behind"] == 0 {
+		t.Errorf("got %v, after %v", err, r)
+	}
+}
+
 // Goal: leases that are renewed outside the log never end early, end in time, and add no entries at rest.
 // Method: simulate tenants, and require that renewals have met closes, and commands have outlived their leaders.
 func TestLeases_KeepTheirWord(t *testing.T) {

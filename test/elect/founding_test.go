@@ -126,6 +126,20 @@ func TestFounding_RecoveryIsDeliberate(t *testing.T) {
 	s.run("put", "--endpoints", at[3], "still", "running")
 }
 
+// Goal: a voter sets the first token if a voter of another cluster had begun that, as after a recovery.
+// Method: a server writes the claim of that one into a new store.
+func TestFounding_GoesOnWithoutAForeignOpener(t *testing.T) {
+	s, at := emptyStage(t, 2)
+	server := s.start(s.veche, "found", "--name=a", "--initial-cluster=a="+at[0], "--listen-peer", at[0], "--listen-client", at[1], "--listen-http=")
+	server.log.await("msg=serving")
+	s.run("put", "--endpoints", at[1], "/veche/opener", "b2")
+	server.leave()
+	before := time.Now().UnixMicro()
+	if token := s.voter("a", "--peers=a="+at[0], "--listen-client", at[1]).token(); token < before || token > time.Now().UnixMicro() {
+		t.Errorf("the first token is %d, and the date was %d", token, before)
+	}
+}
+
 func tokenIn(log string) (token int64, err error) {
 	_, err = fmt.Sscanf(regexp.MustCompile(`msg=elected.*`).FindString(log), "msg=elected candidate=a election=job token=%d", &token)
 	return token, err
