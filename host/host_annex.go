@@ -26,6 +26,9 @@ func annexOf(sm StateMachine) replica.Annex {
 	return nil
 }
 
+// betweenEntries calls a function while no entry is being applied.
+func (h *Host) betweenEntries(f func()) { h.View(func(StateMachine) { f() }) }
+
 // runCollector lets the annex free its garbage, from the end of the replay until the Host stops.
 func (h *Host) runCollector() {
 	c, ok := h.annex.(collector)

@@ -67,7 +67,6 @@ func (h *Host) runMender() {
 	helpers.Go(func() { h.verifySnapshots(ctx, annex) })
 	mender, timer := annex.NewMender(), time.NewTimer(0)
 	defer timer.Stop()
-	view := func(f func()) { h.View(func(StateMachine) { f() }) }
 	for {
 		var received []raft.Message
 		select {
@@ -82,7 +81,7 @@ func (h *Host) runMender() {
 			received = append(received, <-h.mending.received)
 		}
 		status := h.latest()
-		out := mender.Mend(replica.MendInput{Now: h.now(), Status: &status.Status, Received: received, View: view})
+		out := mender.Mend(replica.MendInput{Now: h.now(), Status: &status.Status, Received: received, View: h.betweenEntries})
 		h.carryOutMending(ctx, &out, &helpers)
 		timer.Reset(time.Duration(out.Wake - h.now()))
 	}

@@ -11,7 +11,7 @@ import (
 // runKeeper reads and writes snapshot files for the groups.
 func (h *Host) runKeeper() {
 	k := replica.NewKeeper(h.cfg.Log)
-	k.Annex = h.annex
+	k.Annex, k.View = h.annex, h.betweenEntries
 	defer k.Close()
 	logged := ""
 	for range h.wakeKeeper { // closed when the loop has ended

@@ -269,6 +269,9 @@ func TestServe_TakesTheLastCopyFromAnOlderVersion(t *testing.T) {
 	for i := range 3 {
 		w.mustHold(i, 0, 3)
 	}
+	if w.said(2, "damaged or missing") {
+		t.Error("the member with the last copy reports damage on its own disk")
+	}
 }
 
 // Goal: a member that replays an entry without the value that it needs takes the state of another, also if the majority

@@ -316,8 +316,8 @@ func (a annex) Collect(ctx context.Context, state io.Reader) error {
 	return a.Disk.Collect(ctx, state)
 }
 
-func (a annex) Lacking(state io.Reader) (replica.Borrower, error) {
-	b, err := a.Disk.Lacking(state)
+func (a annex) Lacking(state io.Reader, own replica.Outgoing) (replica.Borrower, error) {
+	b, err := a.Disk.Lacking(state, own)
 	if b == nil || b.Size() == 0 {
 		return b, err
 	}

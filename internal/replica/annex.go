@@ -22,9 +22,18 @@ type Annex interface {
 
 	// Lacking reads the state in a received file. It returns nil if that does not refer to an Annex. It
 	// is called by the Keeper, like Lend. Its error is an Overflow if the disk is too full to restore the state.
-	Lacking(state io.Reader) (Borrower, error)
+	Lacking(state io.Reader, own Outgoing) (Borrower, error)
 	// Lend keeps all that the existing files refer to, until the Lender is released or has kept it for too long.
 	Lend() Lender
+}
+
+// Outgoing is the state of a member that a received file will replace. It may have data that are damaged on the
+// sender. An Annex must save those before its Borrower finishes.
+type Outgoing struct {
+	// View calls a function while no entry is being applied.
+	View func(func())
+	// Commands returns those in the log. The state machine has applied all earlier ones.
+	Commands func() []raft.Entry
 }
 
 // An Overflow is how many bytes a restore would move from a file to an Annex that has no room for them.
@@ -61,7 +70,7 @@ func StateIn(file io.Reader) (io.Reader, error) {
 }
 
 // lacking returns what an Annex lacks for a file that has arrived completely, or nil.
-func lacking(a Annex, r *wal.SnapshotReceiver) (Borrower, error) {
+func lacking(a Annex, r *wal.SnapshotReceiver, own Outgoing) (Borrower, error) {
 	file, err := r.Open()
 	if err != nil {
 		return nil, err
@@ -71,5 +80,5 @@ func lacking(a Annex, r *wal.SnapshotReceiver) (Borrower, error) {
 	if err != nil {
 		return nil, nil //nolint:nilerr // restoring it reports the error
 	}
-	return a.Lacking(state)
+	return a.Lacking(state, own)
 }

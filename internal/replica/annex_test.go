@@ -14,10 +14,10 @@ type refusingAnnex struct{}
 
 var errNoAnnex = errors.New("there is no annex")
 
-func (refusingAnnex) Checkpoint(raft.Level) func(io.Writer) error { return new(tally).Snapshot() }
-func (refusingAnnex) Due(raft.Level) bool                         { return false }
-func (refusingAnnex) Lacking(io.Reader) (Borrower, error)         { return nil, errNoAnnex }
-func (refusingAnnex) Lend() Lender                                { return nil }
+func (refusingAnnex) Checkpoint(raft.Level) func(io.Writer) error   { return new(tally).Snapshot() }
+func (refusingAnnex) Due(raft.Level) bool                           { return false }
+func (refusingAnnex) Lacking(io.Reader, Outgoing) (Borrower, error) { return nil, errNoAnnex }
+func (refusingAnnex) Lend() Lender                                  { return nil }
 
 // Goal: a file that the Annex refuses does not become a snapshot, so the member can still start.
 // Method: a laggard with such an Annex tries several times, and then restarts without it.
@@ -47,8 +47,10 @@ type roundsAnnex struct {
 	written, finished int
 }
 
-func (a *roundsAnnex) Lacking(io.Reader) (Borrower, error) { return round{a, a.finished < 2}, nil }
-func (a *roundsAnnex) Lend() Lender                        { return round{} }
+func (a *roundsAnnex) Lacking(io.Reader, Outgoing) (Borrower, error) {
+	return round{a, a.finished < 2}, nil
+}
+func (a *roundsAnnex) Lend() Lender { return round{} }
 
 type round struct {
 	a       *roundsAnnex

@@ -79,7 +79,8 @@ func (l *Loop) deliverMended(out *Effects) {
 		switch g := l.group(m.Group); {
 		case g == nil:
 		case m.To == g.self:
-			out.Values = append(out.Values, raft.Message{From: g.self, Append: raft.Append{Entries: g.commands()}})
+			_, _, entries := g.core.Log()
+			out.Values = append(out.Values, raft.Message{From: g.self, Append: raft.Append{Entries: commandsIn(entries)}})
 		case g.cfg.Raft.Level >= raft.LevelRoom:
 			g.send(m.To, m, out)
 		}
@@ -91,9 +92,8 @@ func (l *Loop) deliverMended(out *Effects) {
 	}
 }
 
-// commands returns the commands in the log, without their stamps.
-func (g *Group) commands() (commands []raft.Entry) {
-	_, _, entries := g.core.Log()
+// commandsIn returns the commands among some entries, without their stamps.
+func commandsIn(entries []raft.Entry) (commands []raft.Entry) {
 	for _, e := range entries {
 		if _, command, err := splitStamp(e.Data); e.Kind == raft.EntryCommand && err == nil {
 			commands = append(commands, raft.Entry{Data: command})

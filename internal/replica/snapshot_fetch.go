@@ -120,8 +120,8 @@ func (g *Group) fetchDone(w *SnapshotWork, now raft.Time, out *Effects) (done *r
 	case w.err != nil:
 		g.pauseFetch(w.err, now)
 	case w.kind == workOpen && w.complete:
-		f.state, f.next, f.first, f.began = fetchFinishing, w.offset, w.offset, now
-		g.keeperWork(workFinish, out)
+		f.next, f.first, f.began = w.offset, w.offset, now
+		g.finishFetch(out)
 	case w.kind == workOpen:
 		f.state, f.next, f.first, f.began, f.due = fetchAsking, w.offset, w.offset, now, now
 	case w.annex != nil:
@@ -222,9 +222,15 @@ func (g *Group) askChunks(now raft.Time, out *Effects) {
 		f.due = now + raft.Time(f.retry)
 	}
 	if f.total != 0 && f.next == f.total && len(f.slots) == 0 && f.writes == 0 {
-		f.state = fetchFinishing
-		g.keeperWork(workFinish, out)
+		g.finishFetch(out)
 	}
+}
+
+// finishFetch has the Keeper make the file a snapshot, or find what the Annex lacks for that.
+func (g *Group) finishFetch(out *Effects) {
+	g.fetch.state = fetchFinishing
+	w := g.keeperWork(workFinish, out)
+	_, _, w.log = g.core.Log()
 }
 
 // end returns the offset after the last slot.

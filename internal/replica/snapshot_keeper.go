@@ -15,6 +15,8 @@ import (
 type Keeper struct {
 	// Annex, if not nil, is that of the only group. Set it before the first work.
 	Annex Annex
+	// View calls a function while no entry is being applied. Set it with Annex, if the Applier has another goroutine.
+	View func(func())
 
 	log       *wal.Log
 	sending   []*sendingSnapshot // open files that peers fetch
@@ -60,7 +62,7 @@ var (
 )
 
 // NewKeeper returns a Keeper of the snapshots of a log.
-func NewKeeper(log *wal.Log) *Keeper { return &Keeper{log: log} }
+func NewKeeper(log *wal.Log) *Keeper { return &Keeper{log: log, View: func(f func()) { f() }} }
 
 // Do carries out w and stores the result in it, for Loop.Kept. It takes as long as the disk
 // takes for the bytes of w; resuming a file takes as long as reading what was received of
@@ -256,7 +258,8 @@ func (k *Keeper) lacks(a *receivingSnapshot, w *SnapshotWork) bool {
 			return false
 		}
 	}
-	if a.annex, w.err = lacking(k.Annex, a.r); w.err != nil || a.annex == nil || a.annex.Size() == 0 {
+	own := Outgoing{View: k.View, Commands: func() []raft.Entry { return commandsIn(w.log) }}
+	if a.annex, w.err = lacking(k.Annex, a.r, own); w.err != nil || a.annex == nil || a.annex.Size() == 0 {
 		return false
 	}
 	w.annex = a.annex
@@ -289,6 +292,7 @@ type SnapshotWork struct {
 	request *raft.SnapshotAnnex // workRead: nil for the file itself
 	data    []byte              // workWrite; the result of workRead
 	sum     uint32              // the CRC-32C of data
+	log     []raft.Entry        // workFinish: the entries that the file will replace
 
 	// Results; workRead also sets data and sum, and workOpen offset.
 	total    uint64    // workRead: the size of the file

@@ -151,7 +151,7 @@ func (n noDisk) Checkpoint(raft.Level) func(io.Writer) error { return n.m.Snapsh
 func (noDisk) Due(raft.Level) bool                           { return false }
 func (noDisk) Lend() replica.Lender                          { return nil }
 
-func (noDisk) Lacking(state io.Reader) (replica.Borrower, error) {
+func (noDisk) Lacking(state io.Reader, _ replica.Outgoing) (replica.Borrower, error) {
 	if head, _, _ := store.ScanSnapshot(state); head.Checkpoint { // Restore reports other errors
 		return nil, store.ErrCheckpoint
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"veche/host"
+	"veche/internal/replica"
 	"veche/internal/testenv"
 	"veche/internal/values"
 	"veche/raft"
@@ -26,7 +27,7 @@ func TestMachine_WithoutADiskRefusesACheckpoint(t *testing.T) {
 			t.Fatal(err)
 		}
 		other := NewMachine()
-		if b, err := other.Annex().Lacking(bytes.NewReader(file.Bytes())); b != nil || !errors.Is(err, want) {
+		if b, err := other.Annex().Lacking(bytes.NewReader(file.Bytes()), replica.Outgoing{}); b != nil || !errors.Is(err, want) {
 			t.Errorf("floor %d: it lacks %v, %v", floor, b, err)
 		}
 		if err := other.Restore(&file); !errors.Is(err, want) || (other.Digest() == m.Digest()) != (want == nil) {

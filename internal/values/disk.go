@@ -133,7 +133,6 @@ var ErrNoValues = fmt.Errorf("%w: the snapshot refers to values, and none of the
 
 // NewStore returns an empty store, which replaces the member's.
 func (d *Disk) NewStore() *store.Store {
-	d.saveLastCopies()
 	d.store = store.NewOnDisk(d, d.budget)
 	return d.store
 }

@@ -16,6 +16,7 @@ type member struct {
 	*Disk
 	t       testing.TB
 	engine  *Memory
+	log     []raft.Entry // the commands that a transfer may search
 	stopped error
 }
 

@@ -1,6 +1,7 @@
 package values
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"testing"
@@ -38,40 +39,52 @@ func withLastCopy(t *testing.T, test func(t *testing.T, m, peer *member, id stor
 	}
 }
 
-// Goal: a snapshot does not replace the last copy of a value. Method: the Mender never runs, and the
-// power fails after the restore.
+// Goal: a snapshot does not replace the last copy of a value. Method: the Mender never runs, and the power
+// fails before the restore.
 func TestLastCopy_OutlastsASnapshot(t *testing.T) {
 	withLastCopy(t, func(t *testing.T, m, peer *member, id store.ValueID) {
 		file := peer.checkpoint()
-		m.fetch(peer, file, 500, -1)
-		if _, err := m.read(id); err != errMismatch { //nolint:errorlint // read wraps nothing
-			t.Fatalf("the transfer has left no placeholder: %v", err)
+		if m.fetch(peer, file, 500, -1); m.Health() != (Health{}) {
+			t.Errorf("the member counts the peer's damage as its own: %+v", m.Health())
 		}
-		m.NewStore() // as a server does, to free the memory
-		m.restore(file)
 		if value, err := m.restart(file).Get(id); err != nil || string(value) != strings.Repeat("a", 1000) {
 			t.Errorf("it reads %d bytes, %v", len(value), err)
 		}
 	})
 }
 
-// Goal: the number of last copies has no limit. Method: their ids fill several lists.
-func TestLastCopy_OfMoreValuesThanAreListed(t *testing.T) {
+// Goal: the log supplies any number of last copies, each for its own key. Method: the member has applied nothing.
+// Its log lacks the first put, whose bytes are the same as those of the others.
+func TestLastCopy_IsTakenFromTheLog(t *testing.T) {
 	m, peer := newMember(t), newMember(t)
-	m.budget = 1 << 30
-	m.NewStore()
 	const count = wantsMax + 1000
 	for k := range count {
-		key := fmt.Sprintf("%02000d", k)
-		m.put(key)
-		peer.put(key)
+		put := &store.Put{Key: fmt.Append(nil, k), Value: bytes.Repeat([]byte{1}, store.SmallValueMax+1)}
+		if peer.apply(store.Command{Put: put}); k > 0 {
+			m.log = append(m.log, raft.Entry{Data: store.EncodeTxn(nil, &store.Txn{Then: []store.Op{{Put: put}}})})
+		}
 	}
-	m.ok(peer.engine.IDs(func(id store.ValueID) error { return m.Disk.put(id, []byte(store.Placeholder)) }))
-	if m.copiedFrom(store.ValueID{}).limit == nil {
-		t.Fatal("one list has them all")
+	file := peer.checkpoint()
+	m.ok(peer.engine.IDs(func(id store.ValueID) error {
+		peer.engine.Damage(id, false)
+		return nil
+	}))
+	if m.fetch(peer, file, 64<<10, -1); m.engine.Len() != count || m.Health().Damaged != 1 {
+		t.Errorf("%d values; %+v", m.engine.Len(), m.Health())
 	}
-	if m.restore(peer.checkpoint()); m.state() != peer.state() || m.Health().Damaged != 0 {
-		t.Errorf("another state; %+v", m.Health())
+}
+
+// Goal: a placeholder does not overwrite a value that the member has put since the transfer began.
+func TestLastCopy_IsPutDuringTheTransfer(t *testing.T) {
+	m, peer := newMember(t), newMember(t)
+	peer.put("a")
+	file, id := peer.checkpoint(), peer.anID()
+	b := m.lacking(file)
+	m.put("a")
+	m.ok(b.Write(append(bytes.Clone(id), make([]byte, id.Size())...)))
+	m.ok(b.Finish())
+	if _, err := m.restart(file).Get(id); err != nil {
+		t.Error(err)
 	}
 }
 

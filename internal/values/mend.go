@@ -85,30 +85,9 @@ func (m *Mender) Mend(in replica.MendInput) replica.Mending {
 	return out
 }
 
-// A local is what a member has of a value.
-type local struct {
-	value   []byte // nil if there is no intact copy
-	onDisk  bool   // value is from there
-	needed  bool   // the member's store has the version
-	unknown bool   // the member may yet get or find the value
-}
-
-// lookUp searches the disk and the store for a value.
-func (m *Mender) lookUp(id store.ValueID) (l local) {
-	m.in.View(func() { // first, since an entry that is applied later may put the value
-		l = local{value: m.d.otherCopy(id), needed: m.d.store.VersionOf(id) != nil, unknown: m.d.store.Revision() < id.Revision()}
-	})
-	if value, err := m.d.read(id); err == nil {
-		l.value, l.onDisk = value, true
-	} else if err != errMismatch && err != ErrMissing {
-		l.unknown = true
-	}
-	return l
-}
-
 // answer answers a member's request.
 func (m *Mender) answer(to raft.NodeID, id store.ValueID) {
-	l, dm := m.lookUp(id), &m.d.damage
+	l, dm := m.d.lookUp(id, m.in.View), &m.d.damage
 	if l.value == nil && l.unknown {
 		return
 	}
@@ -196,7 +175,7 @@ func (w *want) dueAt() raft.Time { return w.askedAt + w.every() }
 
 // ask looks for a value here once more, and then asks the others. It reports whether the value is still wanted.
 func (m *Mender) ask(w *want, waiting blocked) bool {
-	l, dm := m.lookUp(w.id), &m.d.damage
+	l, dm := m.d.lookUp(w.id, m.in.View), &m.d.damage
 	switch {
 	case waiting.stuck:
 		w.found = l.value != nil
@@ -272,7 +251,7 @@ func (m *Mender) followLosses() {
 	for _, id := range lost.IDs() {
 		if was.Has(id) {
 			kept++
-		} else if m.lookUp(id).value != nil && fits(&found) {
+		} else if m.d.lookUp(id, m.in.View).value != nil && fits(&found) {
 			found.IDs = append(found.IDs, id)
 		} else {
 			m.note(true, "a value is lost, since it is damaged on the disk of every member; requests that need it fail "+

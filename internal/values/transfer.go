@@ -35,7 +35,7 @@ const (
 )
 
 // Lacking implements replica.Annex. If many values are lacking, the Borrower has only the oldest.
-func (d *Disk) Lacking(state io.Reader) (replica.Borrower, error) {
+func (d *Disk) Lacking(state io.Reader, own replica.Outgoing) (replica.Borrower, error) {
 	head, scan, err := store.ScanSnapshot(state)
 	if err != nil || !head.Checkpoint && d.spare == nil {
 		return nil, nil //nolint:nilerr // restoring it reports the error
@@ -47,7 +47,7 @@ func (d *Disk) Lacking(state io.Reader) (replica.Borrower, error) {
 	if !head.Checkpoint {
 		return nil, d.overflow(scan, have)
 	}
-	b, named := &borrower{d: d, head: head}, newIDSet()
+	b, named := &borrower{d: d, own: ownCopies{Outgoing: own}, head: head}, newIDSet()
 	lacking := oldestIDs{most: max(d.listed/listPart, listMin)}
 	d.listed = 0
 	err = scan(func(id store.ValueID) {
@@ -114,6 +114,7 @@ func (o *oldestIDs) trim() {
 // A borrower receives the values that a member lacks.
 type borrower struct {
 	d       *Disk
+	own     ownCopies
 	head    store.SnapshotHead // of the file
 	partial bool               // more than ids are lacking
 	ids     []store.ValueID
@@ -151,7 +152,7 @@ func (b *borrower) Write(data []byte) error {
 		}
 		value := b.part[len(id):]
 		if !id.Matches(value) { // the lender has no intact copy; the chunk has a checksum of its own
-			value = []byte(store.Placeholder)
+			value = b.own.find(b.d, id)
 		}
 		if err := b.d.put(id, value); err != nil {
 			return err

@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"veche/internal/replica"
+	"veche/raft"
 	"veche/store"
 )
 
 func (m *member) lacking(file []byte) replica.Borrower {
 	m.t.Helper()
-	b, err := m.Lacking(bytes.NewReader(file))
+	b, err := m.Lacking(bytes.NewReader(file), replica.Outgoing{View: func(f func()) { f() }, Commands: func() []raft.Entry { return m.log }})
 	m.ok(err)
 	return b
 }

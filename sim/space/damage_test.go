@@ -51,52 +51,6 @@ func TestDamage_TakesAllValuesOfACheckpoint(t *testing.T) {
 	}
 }
 
-// Goal: a value survives whose last copy is on a member that returns by a snapshot, though the others have
-// only later versions that keep it. Method: the member is down during the damage, the puts and a compaction.
-func TestDamage_LastCopyIsOfAnOlderVersion(t *testing.T) {
-	text := runSeed(1, func() {
-		w := emptyWorld(1, map[string]int{})
-		w.results = map[raft.Index]string{}
-		for i := range 3 {
-			w.add(&machine{id: raft.NodeID(i + 1), files: wal.NewMemFS(), volume: 4 << 30, memory: 4 << 30, budget: 1, scrubEvery: 2 * raft.Second})
-		}
-		for _, m := range w.machines {
-			w.start(m)
-		}
-		w.run(raft.Second, nil)
-		do := func(command []byte) {
-			w.leader().submit(command, func(replica.Result) {})
-			w.run(20*raft.Millisecond, nil)
-		}
-		cutLog := func() {
-			for range 200 {
-				do(store.EncodePut(nil, &store.Put{Key: []byte("other"), Value: someValue(w)}))
-			}
-		}
-		do(store.EncodePut(nil, &store.Put{Key: []byte("kept"), Value: bytes.Repeat([]byte("k"), 1000)}))
-		first := idsOf(w.leader().store)[0]
-		cutLog()
-		keeper := w.machines[0]
-		left := keeper.member.group.Applier().Index()
-		keeper.member.kill()
-		w.run(2*raft.Second, nil)
-		w.rot(first, w.machines[1:]...)
-		do(store.EncodePut(nil, &store.Put{Key: []byte("kept"), IgnoreValue: true}))
-		do(store.EncodeCompact(nil, &store.Compact{Revision: w.leader().store.Revision()}))
-		cutLog()
-		cutLog()
-		l := w.leader()
-		if cut, _, _ := l.group.Core().Log(); cut <= left || l.store.VersionOf(first) != nil || l.disk.Health().Damaged == 0 {
-			w.failf("the log is cut at %d, the member left at %d, and the leader has %+v", cut, left, l.disk.Health())
-		}
-		w.start(keeper)
-		w.awaitRepairs()
-	})
-	if text != "" {
-		t.Fatal(text)
-	}
-}
-
 func rotAndRepair(seed uint64, count map[string]int) {
 	w := newRottingWorld(seed, count)
 	switch kind := seed % 4; {
