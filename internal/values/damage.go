@@ -55,6 +55,7 @@ type want struct {
 
 	// These belong to the Mender.
 	since, askedAt, proposedAt raft.Time
+	round                      int // how often it was asked for
 	answers                    map[raft.NodeID]answer
 	unknown                    bool // this member may yet get or find the value
 	searched                   bool // it is not in this member's log

@@ -23,7 +23,7 @@ const (
 	// At most askedMax values are asked for at a time, and no further one beyond askedBytes.
 	askedMax   = 64
 	askedBytes = 4 << 20
-	// An answer counts for answerRounds requests.
+	// An answer counts for answerRounds intervals. Its member is awaited again after as many unanswered requests.
 	answerRounds = 4
 	// settleAfter is how long a member tries to read a value again before there is a verdict.
 	settleAfter = 500 * raft.Millisecond
@@ -111,9 +111,9 @@ func (m *Mender) receive(from raft.NodeID, v *raft.Value) {
 	switch sender, _ := m.in.Status.Config.Member(from); {
 	case w == nil:
 	case len(v.Data) == 0:
-		w.answers[from] = answer{at: m.in.Now, stuck: v.Stuck}
+		w.answers[from] = answer{at: m.in.Now, round: w.round, stuck: v.Stuck}
 	case waiting.stuck && waiting.on == string(v.ID):
-		w.answers[from] = answer{at: m.in.Now, stuck: v.Stuck, has: true}
+		w.answers[from] = answer{at: m.in.Now, round: w.round, stuck: v.Stuck, has: true}
 	case w.id.Matches(v.Data):
 		m.repair(w.id, v.Data, nameOf(sender))
 	}
@@ -173,6 +173,18 @@ func (w *want) every() raft.Time {
 
 func (w *want) dueAt() raft.Time { return w.askedAt + w.every() }
 
+// ageAnswers marks the answers that no longer count, and forgets those of members that have fallen silent. The
+// two differ if so many values are damaged that each has to wait for its turn.
+func (w *want) ageAnswers(now raft.Time) {
+	for from, a := range w.answers {
+		if a.old = now > a.at+answerRounds*w.every(); a.old && w.round >= a.round+answerRounds {
+			delete(w.answers, from)
+		} else {
+			w.answers[from] = a
+		}
+	}
+}
+
 // ask looks for a value here once more, and then asks the others. It reports whether the value is still wanted.
 func (m *Mender) ask(w *want, waiting blocked) bool {
 	l, dm := m.d.lookUp(w.id, m.in.View), &m.d.damage
@@ -199,7 +211,7 @@ func (m *Mender) ask(w *want, waiting blocked) bool {
 		m.note(false, "a value on this member's disk is damaged or missing; asking the other members for it", "value", w.id.String())
 	}
 	dm.with(func() { w.needed = l.needed })
-	w.askedAt, w.unknown = max(m.in.Now, 1), l.unknown
+	w.askedAt, w.round, w.unknown = max(m.in.Now, 1), w.round+1, l.unknown
 	for _, peer := range m.in.Status.Config.Members {
 		if peer.ID != m.in.Status.Self && canBeAsked(peer) {
 			m.out.Send = append(m.out.Send, raft.Message{To: peer.ID, Value: &raft.Value{ID: w.id}})
@@ -214,7 +226,7 @@ func (m *Mender) conclude(w *want, waiting blocked) bool {
 	if w.since == 0 || now < w.since+raft.Time(settleAfter) {
 		return false
 	}
-	maps.DeleteFunc(w.answers, func(_ raft.NodeID, a answer) bool { return now > a.at+answerRounds*w.every() })
+	w.ageAnswers(now)
 	v, unheard := judge(&s.Config, s.Self, waiting, w.answers)
 	if _, member := s.Config.Member(s.Self); w.unknown || !w.searched || !member {
 		v = verdict{}

@@ -2,10 +2,13 @@ package values
 
 import (
 	"bytes"
+	"fmt"
+	"strconv"
 	"testing"
 
 	"veche/internal/replica"
 	"veche/raft"
+	"veche/store"
 )
 
 // Goal: only a copy that matches the id repairs a value. Method: answer with a wrong copy, then with the right one.
@@ -32,5 +35,40 @@ func TestMend_TakesOnlyAnIntactCopy(t *testing.T) {
 	}
 	if got, err := m.Get(id); err != nil || !bytes.Equal(got, intact) {
 		t.Errorf("it reads %d bytes, %v", len(got), err)
+	}
+}
+
+// Goal: only the members that do not answer are awaited, however many values are damaged. Method: there are so
+// many that each is asked for only every four seconds. Member 3 is down, and later member 2.
+func TestMend_AwaitsOnlyTheSilent(t *testing.T) {
+	m := newMember(t)
+	for k := range 16 * askedMax {
+		m.put(strconv.Itoa(k))
+	}
+	m.ok(m.engine.IDs(func(id store.ValueID) error { return m.Put(id, []byte(store.Placeholder)) }))
+	status := raft.Status{Self: 1, Config: raft.Configuration{Voters: []raft.NodeID{1, 2, 3}}}
+	for _, id := range status.Config.Voters {
+		status.Config.Members = append(status.Config.Members, raft.Member{ID: id, Name: fmt.Sprint("n", uint64(id)), Level: raft.LevelNow})
+	}
+	mender, in := m.NewMender(), replica.MendInput{Now: 1, Status: &status, View: func(f func()) { f() }}
+	step := func(answering raft.NodeID) string {
+		sent := mender.Mend(in).Send
+		in.Now, in.Received = in.Now+raft.Time(askEvery/2), nil
+		for _, request := range sent {
+			if request.To == answering {
+				in.Received = append(in.Received, raft.Message{From: answering, Value: &raft.Value{ID: request.Value.ID, Reply: true}})
+			}
+		}
+		return m.Health().Awaited
+	}
+	for in.Now < raft.Time(20*raft.Second) {
+		if got := step(2); got != "n3" && in.Now > raft.Time(raft.Second) {
+			t.Fatalf("after %d ms it waits for %q", in.Now/raft.Time(raft.Millisecond), got)
+		}
+	}
+	for step(0) != "n2, n3" {
+		if in.Now > raft.Time(40*raft.Second) {
+			t.Fatal("it does not wait for a member that has stopped answering")
+		}
 	}
 }

@@ -9,6 +9,8 @@ import (
 // An answer is a member's report on a value that this one could not use: mostly, that it has no intact copy.
 type answer struct {
 	at    raft.Time  // when it arrived
+	round int        // of the want, at that time
+	old   bool       // it is too old for a verdict
 	stuck raft.Index // the entry that it has given up, or 0
 	has   bool       // it has a copy, but this member has given up the entry that waits for it
 }
@@ -24,8 +26,8 @@ type verdict struct {
 	stuck bool
 }
 
-// judge returns the verdict of a member that lacks a value, and the members that may still have it. answers
-// are the recent ones, and waiting is the entry that needs the value, if any.
+// judge returns the verdict of a member that lacks a value, and the members that may still have it. waiting
+// is the entry that needs the value, if any.
 //
 // Silence is no answer: a member that is down may have the last copy. Neither is a member of an earlier
 // release, which cannot be asked, known to lack it.
@@ -35,6 +37,8 @@ func judge(c *raft.Configuration, self raft.NodeID, waiting blocked, answers map
 		a, answered := answers[m.ID]
 		switch {
 		case m.ID == self, m.Incarnation == 0 && slices.Contains(c.Learners, m.ID): // that one has never started
+		case a.old:
+			v = verdict{}
 		case answered:
 			v.noCopy, v.lost = v.noCopy && !a.has, v.lost && !a.has
 			v.stuck = v.stuck && a.stuck == waiting.index

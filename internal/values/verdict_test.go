@@ -32,3 +32,12 @@ func TestJudge_NeedsEveryMember(t *testing.T) {
 		}
 	}
 }
+
+// Goal: an old answer permits no verdict, though its member is not awaited.
+func TestJudge_NeedsRecentAnswers(t *testing.T) {
+	config := raft.Configuration{Members: []raft.Member{{ID: 1}, {ID: 2, Level: raft.LevelNow}}, Voters: []raft.NodeID{1, 2}}
+	got, unheard := judge(&config, 1, blocked{index: 7, stuck: true}, map[raft.NodeID]answer{2: {old: true, stuck: 7}})
+	if got != (verdict{}) || len(unheard) != 0 {
+		t.Errorf("%+v, waiting for %v", got, unheard)
+	}
+}
