@@ -2,11 +2,14 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"veche/cluster"
 	"veche/internal/cli"
 	"veche/internal/view"
 	"veche/wal"
@@ -165,5 +168,19 @@ func TestRecover_RefusesWhatNeedsNone(t *testing.T) {
 	}
 	if code, text := w.recover("", "--yes"); code != cli.Usage || !strings.Contains(text, "--data-dir") {
 		t.Errorf("nothing said: %d %s", code, text)
+	}
+}
+
+// Goal: a founder that has met nobody is told what to do instead. Method: start one of three, and kill it.
+func TestRecover_RefusesAFounderWithoutData(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	w := &town{Cluster: testCluster(t, cluster.Options{Nodes: 3, Founders: 3}), t: t, ctx: ctx}
+	w.launch(0)
+	w.says(0, "has not answered: start it")
+	w.Kill(0)
+	if code, text := w.recover("", "--yes", "--data-dir", w.Nodes[0].Dir); code == 0 || !strings.Contains(text, "found a new cluster") {
+		t.Errorf("%d %s", code, text)
 	}
 }

@@ -150,7 +150,8 @@ func (r *Recovery) examine(ctx context.Context, log *wal.Log) error {
 		if err := log.Salvaged(); err != nil {
 			why = "nothing can be read of it: " + err.Error()
 		}
-		return cli.Failf("%s has nothing to begin with, since %s; recover another member, or restore a backup: veche restore", r.Dir, why)
+		return cli.Failf("%s has nothing to begin with, since %s; recover another member, or restore a backup: veche restore. "+
+			"If there is neither, found a new cluster in empty directories", r.Dir, why)
 	}
 	if refound.Embedded(r.id.Token, &r.disk) {
 		return cli.Usagef("%s belongs to a program that embeds the library; call veche.Recover there, or restore a backup into a new cluster", r.Dir)
