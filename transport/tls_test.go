@@ -70,10 +70,13 @@ func TestTLS_RefusesTheKeysOfAnotherMember(t *testing.T) {
 		t.Run(fmt.Sprint(dials, " dials"), func(t *testing.T) {
 			c := securetest.New(t)
 			var log1, log3 journal
-			n := map[raft.NodeID]*node{1: startNode(t, 1, "", withKeys(t, c, 1, &log1)), 3: startNode(t, 3, "", withKeys(t, c, 2, &log3))}
-			for _, x := range n {
-				x.cfg.Advertise = "" // or the other would dial as well
+			start := func(id, keysOf raft.NodeID, log *journal) *node {
+				return startNode(t, id, "", func(cfg *Config) {
+					withKeys(t, c, keysOf, log)(cfg)
+					cfg.Advertise = "" // or the other would dial as well
+				})
 			}
+			n := map[raft.NodeID]*node{1: start(1, 1, &log1), 3: start(3, 2, &log3)}
 			n[dials].SetPeer(4-dials, n[4-dials].addr)
 			n[dials].Send([]raft.Message{heartbeat(dials, 4-dials, 1)})
 			const want = "give each member its own keys, or correct the address (it is that of member n2, and not of n3)"
