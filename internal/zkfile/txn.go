@@ -101,7 +101,7 @@ func (t *txn) parseChange(kind zkwire.Op, r *zkwire.Reader) {
 		data()
 		c.kind, n.ACL, n.Czxid, n.Pzxid, n.Ctime = zkwire.OpCreate, znode.ACLOf(r.ACLs()), t.zxid, t.zxid, t.time
 		if (kind == zkwire.OpCreate || kind == zkwire.OpCreate2) && r.Bool() {
-			n.Owner = t.session
+			setOwner(n, t.session) // as in a snapshot, where a few ids mean a container or a TTL
 		}
 		if c.creates, n.Container = r.Int(), kind == zkwire.OpCreateContainer; kind == zkwire.OpCreateTTL {
 			n.TTL = r.Long()
