@@ -171,7 +171,7 @@ func TestRecover_RefusesWhatNeedsNone(t *testing.T) {
 	}
 }
 
-// Goal: a founder that has met nobody is told what to do instead. Method: start one of three, and kill it.
+// Goal: recover refuses a founder without data, and names the alternative. Method: start one of three, and kill it.
 func TestRecover_RefusesAFounderWithoutData(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
