@@ -24,6 +24,7 @@ type endpoint struct {
 	keys     bool
 	roams    bool                     // see AmongVoters
 	inside   bool                     // the server is in this process
+	dialed   atomic.Bool              // conn has tried to connect
 	socket   atomic.Pointer[socket]   // the latest; nil if conn is not ours
 	refusal  atomic.Pointer[error]    // why TLS has failed; nil once the other side has sent data
 	renewals atomic.Pointer[renewals] // a stream that is not in use; may be nil
@@ -40,6 +41,7 @@ func dialEndpoint(ctx context.Context, addr string) (*endpoint, error) {
 	dial := keys.URLDialer((&net.Dialer{}).DialContext, "h2")
 	var err error
 	e.conn, err = cli.DialBy(addr, func(ctx context.Context, network, _ string) (net.Conn, error) {
+		e.dialed.Store(true) // before the address is read, so that moveTo sees this or the attempt sees the move
 		addr := e.name()
 		if addr == "" {
 			return nil, errVacant

@@ -77,7 +77,10 @@ func (e *endpoint) moveTo(addr string) {
 	if s := e.socket.Load(); s != nil {
 		s.Close()
 	}
-	e.conn.ResetConnectBackoff()
+	// gRPC reads a map here without its lock, which can end the process. It writes that map only before its first attempt.
+	if e.dialed.Load() {
+		e.conn.ResetConnectBackoff()
+	}
 }
 
 // vacant reports whether no endpoint has an address.

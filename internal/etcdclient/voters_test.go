@@ -2,7 +2,9 @@ package etcdclient
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"net"
 	"slices"
 	"testing"
 	"time"
@@ -30,5 +32,24 @@ func TestVoters_LeavesAClosedConnection(t *testing.T) {
 			t.Errorf("the endpoint %d has answered, and %d is current, want %d: %v", a.Value, c.current, want, err)
 		}
 		c.endpoints[0].socket.Load().closed.Store(true)
+	}
+}
+
+// Goal: voters may change while a client makes its first connections, and it reaches the last one.
+// Method: the race detector reports it if gRPC's map of connections is read while it is written.
+func TestVoters_ChangeDuringTheFirstConnection(t *testing.T) {
+	for range 50 {
+		c, err := AmongVoters(t.Context(), time.Hour, slog.New(slog.DiscardHandler))
+		testenv.Check(t, err)
+		voter, err := net.Listen("tcp", "127.0.0.1:0")
+		testenv.Check(t, err)
+		testenv.Check(t, voter.(*net.TCPListener).SetDeadline(time.Now().Add(time.Minute)))
+		go c.endpoints[0].conn.Connect()
+		c.SetVoters(1, []string{"127.0.0.1:1"})
+		c.SetVoters(1, []string{voter.Addr().String()})
+		conn, err := voter.Accept()
+		testenv.Check(t, err)
+		c.Close()
+		testenv.Check(t, errors.Join(conn.Close(), voter.Close()))
 	}
 }
