@@ -215,7 +215,8 @@ func TestLargeReplies_SlowAndStalledReaders(t *testing.T) {
 
 // Goal: connections and watches beyond a small container's memory are refused, those before keep working, and all memory is returned.
 func TestCrowd_IsLimitedByMemory(t *testing.T) {
-	s := productStage(t, cluster.Options{Memory: smallContainer})
+	s := plannedLoneStage(t, cluster.Options{Memory: smallContainer})
+	s.startAll()
 	c := s.livelyAt(0)
 	crowd := make([]client, 200)
 	for i := range crowd {

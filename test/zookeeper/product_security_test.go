@@ -120,7 +120,7 @@ func TestRequireAuth_AStrangerLeavesNoTrace(t *testing.T) {
 
 // Goal: strangers who wait before their login, or within a handshake, give way to clients when connections are scarce.
 func TestRequireAuth_StrangersKeepOutNobody(t *testing.T) {
-	s := plannedProductStage(t, cluster.Options{Founders: 1, TLS: true, Starter: []string{"prlimit", "--nofile=320"},
+	s := plannedLoneStage(t, cluster.Options{Founders: 1, TLS: true, Starter: []string{"prlimit", "--nofile=320"},
 		Serve: []string{"--zookeeper-require-auth", "--zookeeper-jaas", jaasFile(t, "")}})
 	secured := s.addTLSPort()
 	s.startAll()

@@ -39,6 +39,13 @@ func productStage(t *testing.T, opts cluster.Options) *stage {
 func plannedProductStage(t *testing.T, opts cluster.Options) *stage {
 	t.Helper()
 	t.Parallel()
+	return plannedLoneStage(t, opts)
+}
+
+// plannedLoneStage is plannedProductStage for a test with hundreds of connections, which runs beside no other.
+// A cluster of three takes about 100 of this process's files, of which there may be only 1,024.
+func plannedLoneStage(t *testing.T, opts cluster.Options) *stage {
+	t.Helper()
 	if info, _ := debug.ReadBuildInfo(); opts.Program == "" && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		if opts.Program = testenv.Program(t, "veche-race", ".", "-race", "veche/cmd/veche"); opts.Memory != 0 { // the detector's memory fits no such container
 			opts.Memory, opts.Starter = 0, []string{"env", fmt.Sprint("GOMEMLIMIT=", opts.Memory/10*9)}
