@@ -151,7 +151,7 @@ func (r *Recovery) examine(ctx context.Context, log *wal.Log) error {
 			why = "nothing can be read of it: " + err.Error()
 		}
 		return cli.Failf("%s has nothing to begin with, since %s; recover another member, or restore a backup: veche restore. "+
-			"If there is neither, found a new cluster in empty directories", r.Dir, why)
+			"If there is neither, keep the old directories, and found a new cluster in empty ones", r.Dir, why)
 	}
 	if refound.Embedded(r.id.Token, &r.disk) {
 		return cli.Usagef("%s belongs to a program that embeds the library; call veche.Recover there, or restore a backup into a new cluster", r.Dir)
