@@ -17,6 +17,8 @@ import (
 const (
 	group = 1
 	dir   = "/data"
+
+	collectEvery = 250 * raft.Millisecond
 )
 
 // A machine outlives its member's process. Its sizes are those that the rules see.
@@ -141,7 +143,7 @@ func (w *world) start(on *machine) {
 	m.turn()
 	m.mendAt(w.now)
 	m.every(100*raft.Millisecond, m.keep)
-	m.every(250*raft.Millisecond, m.collect)
+	m.every(collectEvery, m.collect)
 }
 
 func (m *member) kill() {
@@ -274,6 +276,7 @@ func (m *member) wrote() {
 }
 
 func (m *member) collect() {
+	m.disk.Review(int64(collectEvery / raft.Millisecond))
 	if file, _ := m.log.OpenOldestSnapshot(group); file != nil && m.disk.Untidy() {
 		state, err := replica.StateIn(file)
 		m.w.check(err)

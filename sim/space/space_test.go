@@ -98,6 +98,37 @@ func TestSpace_ValuesInsideASnapshotNeedRoom(t *testing.T) {
 	}
 }
 
+// Goal: a leader that is short of room frees the garbage which it keeps for a peer that has stopped fetching.
+// Method: the peer is killed within a transfer, and then all keys are deleted.
+func TestSpace_StoppedTransferGivesWay(t *testing.T) {
+	text := runSeed(1, func() {
+		w := emptyWorld(1, map[string]int{})
+		for i := range 3 {
+			w.add(&machine{id: raft.NodeID(i + 1), files: wal.NewMemFS(), volume: 160 << 20, memory: 20 << 20})
+		}
+		for _, m := range w.machines {
+			w.start(m)
+		}
+		l := w.leader()
+		peer := w.machines[l.id%3]
+		peer.member.kill()
+		w.putUntil(100, func() bool { return l.rules.Usage.Size >= 40<<20 })
+		w.start(peer)
+		w.run(10*raft.Second, func() bool { return w.count["bytes sent"] > 0 })
+		peer.member.kill()
+		w.deleteAll()
+		if w.run(raft.Second/2, nil); l.measure().Values < 30<<20 {
+			w.failf("the transfer keeps no garbage")
+		}
+		if w.run(2*raft.Second, nil); l.measure().Values != 0 {
+			w.failf("the transfer still keeps garbage")
+		}
+	})
+	if text != "" {
+		t.Fatal(text)
+	}
+}
+
 // runSeeds runs a scenario for each seed, and checks that some things have occurred.
 func runSeeds(t *testing.T, scenario func(seed uint64, count map[string]int), occurs ...string) {
 	count := map[string]int{}
@@ -307,15 +338,20 @@ func (w *world) empty() {
 		}
 		w.run(6*raft.Second, nil)
 	}
-	w.must("a delete", w.leader, func(*member) []byte {
-		return store.EncodeDeleteRange(nil, &store.DeleteRange{Key: []byte{0}, End: []byte{0}})
-	})
-	w.must("a compaction", w.leader, func(m *member) []byte { return store.EncodeCompact(nil, &store.Compact{Revision: m.store.Revision()}) })
+	w.deleteAll()
 	w.run(10*raft.Second, nil)
 	for _, m := range w.machines {
 		m.foreign = 0
 	}
 	w.run(10*raft.Second, nil)
+}
+
+// deleteAll deletes all keys, and compacts.
+func (w *world) deleteAll() {
+	w.must("a delete", w.leader, func(*member) []byte {
+		return store.EncodeDeleteRange(nil, &store.DeleteRange{Key: []byte{0}, End: []byte{0}})
+	})
+	w.must("a compaction", w.leader, func(m *member) []byte { return store.EncodeCompact(nil, &store.Compact{Revision: m.store.Revision()}) })
 }
 
 // putUntil puts new keys until that is refused, or enough is true. A percentage of the values is large.
