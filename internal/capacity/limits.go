@@ -44,6 +44,8 @@ type Limits struct {
 	othersNow Limit
 	// dispensable means that the other voters are a majority.
 	dispensable bool
+	// leads means that this member is the leader.
+	leads bool
 }
 
 // A Cluster is what a member knows about all members.
@@ -80,6 +82,7 @@ func (c *Cluster) Limits(quota int64) Limits {
 		DiskNow:        c.majority(func(r raft.Room) (int64, bool) { return r.DiskNow, !r.Silent }),
 		majorityMemory: c.majority(func(r raft.Room) (int64, bool) { return r.Memory, true }),
 		dispensable:    c.Config.Majority(func(id raft.NodeID) bool { return id != c.Self }),
+		leads:          c.Leader == c.Self,
 	}
 	others := *c
 	others.Own = raft.Room{DiskNow: 1}

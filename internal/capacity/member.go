@@ -193,6 +193,8 @@ func (m *Member) Takes(l *Limits, st Store, command []byte) bool {
 		return true
 	case l.othersNow.Left(u.Size) >= size:
 		return false
+	case m.led && !l.leads && m.Spare(true) <= 0: // only a pause keeps the leader's further entries out of the log
+		return false
 	default: // the values are in the log as well
 		return large <= u.Headroom || m.written+2*large <= m.Spare(true)
 	}

@@ -64,6 +64,20 @@ func TestTakes_FullDiskPausesAStoreInMemory(t *testing.T) {
 	}
 }
 
+// Goal: only a follower pauses for the room of its log while it is needed. A leader refuses puts itself, and a member
+// that has just started only applies what its log has.
+func TestTakes_NeededFollowerKeepsRoomForItsLog(t *testing.T) {
+	for leader, want := range map[raft.NodeID]bool{0: true, 1: true, 2: false} {
+		m := Member{LogMax: 1 << 30, Usage: Usage{Size: 1 << 20, Copy: 1 << 20, Headroom: 4 << 20}}
+		m.Measure(Volume{Free: 4 << 20, Log: 20 << 20}, 0)
+		c := clusterOf(m.Room(0), disk(300<<20), disk(1))
+		c.Leader = leader
+		if m.Learn(c); m.Takes(&m.Limits, grows(1<<20), nil) != want {
+			t.Errorf("with the leader %d, member 1 takes the put: %v", leader, !want)
+		}
+	}
+}
+
 // Goal: a member pauses an eighth beyond its own limit, although its disk still has room. Method: the others are larger.
 func TestTakes_PausesBeyondItsLimit(t *testing.T) {
 	m := Member{LogMax: 1 << 30}
