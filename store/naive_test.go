@@ -196,7 +196,12 @@ func (n *naiveStore) lease(c *Command) (res LeaseResult, err error) {
 				l.deadline = n.clock + Time(l.ttl)
 				n.leases[id] = l
 			}
-			if l.deadline != 0 && l.deadline <= n.clock {
+		}
+		byEnd := func(a, b Lease) int {
+			return cmp.Or(cmp.Compare(n.leases[a].deadline, n.leases[b].deadline), cmp.Compare(a, b))
+		}
+		for _, id := range slices.SortedFunc(maps.Keys(n.leases), byEnd) { // the order of the events
+			if l := n.leases[id]; l.deadline != 0 && l.deadline <= n.clock {
 				n.end(id, begin)
 			}
 		}
