@@ -56,7 +56,7 @@ func (s *statusSurvey) spaceFacts() (out []string) {
 		short = slices.DeleteFunc(short, func(other string) bool { return other == name })
 		out = append(out, lackText(l, name, r, used))
 	}
-	if len(l.Lacking) > 0 && !l.Paused {
+	if !l.Paused && slices.ContainsFunc(l.Members, func(m api.MemberReport) bool { return lacksRoom(l, m.ID) }) {
 		out = append(out, s.toleranceText(l))
 	}
 	if len(short) > 0 && !explained {
@@ -113,6 +113,16 @@ func lackText(l *api.StatusReport, name string, r api.RoomReport, used map[strin
 		name, limit, limitText(allowed), cli.SizeText(uint64(used[limit])), remedyFor(l, limit, name))
 }
 
+// lacksRoom reports whether a member has paused, or is behind with a disk that the store exceeds. The second one
+// does not pause while it is needed, but its log is full.
+func lacksRoom(l *api.StatusReport, id api.ID) bool {
+	paused := slices.ContainsFunc(l.Lacking, func(r api.RoomReport) bool { return r.Member.ID == id })
+	behind := slices.ContainsFunc(l.Peers, func(p api.PeerReport) bool { return p.ID == id && p.Match < l.Commit })
+	return paused || behind && slices.ContainsFunc(l.Limits, func(r api.LimitReport) bool {
+		return r.Name == "disk" && r.Member.ID == id && r.Used > r.Max
+	})
+}
+
 // toleranceText returns a line with the number of failures that the cluster still tolerates.
 func (s *statusSurvey) toleranceText(l *api.StatusReport) string {
 	voters, working := 0, 0
@@ -121,15 +131,14 @@ func (s *statusSurvey) toleranceText(l *api.StatusReport) string {
 			continue
 		}
 		voters++
-		lacks := slices.ContainsFunc(l.Lacking, func(r api.RoomReport) bool { return r.Member.ID == m.ID })
 		down := slices.ContainsFunc(s.members, func(v view.Member) bool { return v.Err != "" && v.Label() == view.NameOrID(m.Name, m.ID) })
-		if !lacks && !down {
+		if !lacksRoom(l, m.ID) && !down {
 			working++
 		}
 	}
 	majority := voters/2 + 1
 	if working < majority {
-		return fmt.Sprintf("only %d of %d voters work, so nothing can be committed, not even a delete: first start a member that is down, or give a paused one more room", working, voters)
+		return fmt.Sprintf("only %d of %d voters work, so nothing can be committed, not even a delete: first start a member that is down, or make room on one that is full", working, voters)
 	}
 	return fmt.Sprintf("fault tolerance: %d of %d voters work, so the cluster tolerates %d more failures instead of %d", working, voters, max(working-majority, 0), voters-majority)
 }

@@ -7,10 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -121,6 +124,42 @@ func TestPaused_InMixedCluster(t *testing.T) {
 			w.must("read on n3", func(ctx context.Context) error {
 				r, err := w.kv(2).Range(ctx, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, CountOnly: true})
 				if err == nil && r.Count != 20 {
+					t.Fatalf("n3 has %d keys", r.Count)
+				}
+				return err
+			})
+		})
+	}
+}
+
+// Goal: a needed follower on a full volume waits for room and loses nothing, and veche status says why no write succeeds.
+// Method: it misses more puts than its reserve can hold. Then its volume is filled, and the other follower fails.
+func TestPaused_NeededOnAFullVolume(t *testing.T) {
+	const count, size = 400, 100_000
+	for name, serve := range map[string][]string{"in memory": nil, "on disk": {"--values-in-memory=1"}} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, cluster.Options{Serve: serve}, disk{"tmpfs", 2000}, disk{"tmpfs", 2000}, disk{"tmpfs", 160})
+			w.check(w.StartAll())
+			w.statusSays()
+			w.prints("n1", "transfer", "--to", "n1")
+			w.Signal(2, syscall.SIGSTOP)
+			w.putAll(count, size)
+			w.check(w.fillVolume(2))
+			w.Kill(1)
+			w.Signal(2, syscall.SIGCONT)
+			w.statusSays("of 0 bytes used, set by n3")
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+			defer cancel()
+			if _, err := w.kv(0).DeleteRange(ctx, &pb.DeleteRangeRequest{Key: keyOf(count)}); err == nil {
+				t.Fatal("n3 has caught up on a full volume")
+			}
+			w.statusSays("of 0 bytes used, set by n3", "only 1 of 3 voters work, so nothing can be committed")
+
+			w.check(os.Remove(w.otherFile(2)))
+			w.prints("", "put", "after", "the pause")
+			w.must("read on n3", func(ctx context.Context) error {
+				r, err := w.kv(2).Range(ctx, &pb.RangeRequest{Key: []byte("0"), RangeEnd: []byte("2"), CountOnly: true})
+				if err == nil && r.Count != count {
 					t.Fatalf("n3 has %d keys", r.Count)
 				}
 				return err
