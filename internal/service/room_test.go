@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"sync"
+	"strings"
 	"testing"
 	"time"
 
@@ -132,6 +133,22 @@ func TestRoom_CountsOnlyWhatIsInMemory(t *testing.T) {
 	}
 	if log := r.log.String(); u.Quota != 20<<20+memory || r.s.Quota() > u.Size/100*101 || !regexp.MustCompile(`95 % of its quota.*the memory of b`).MatchString(log) {
 		t.Errorf("the quota is %d, and shown as %d:\n%s", u.Quota, r.s.Quota(), log)
+	}
+}
+
+// Goal: a pause is not logged as room in a store that is still full.
+func TestRoom_PauseFreesNothing(t *testing.T) {
+	r := newSpaceRig(t, 64<<20, 0)
+	r.limitMemory(1 << 20)
+	for r.putOf(4<<10, 0) == nil {
+		r.keep()
+	}
+	told, st := spaceLog{}, r.s.State()
+	for _, st.NoRoom = range []bool{false, true} {
+		told.update(r.s, &st)
+	}
+	if log := r.log.String(); told.warned == 0 || strings.Contains(log, "has room again") {
+		t.Errorf("%d warnings are in force:\n%s", told.warned, log)
 	}
 }
 

@@ -116,14 +116,15 @@ func (t *spaceLog) update(s *Service, st *State) {
 	r, log := s.Space(), s.cfg.Log
 	passed := 0
 	for _, percent := range spaceWarnings {
-		if b := r.Nearest; b.Bytes > 0 && b.Used >= b.Bytes/100*percent && !st.NoRoom {
+		if b := r.Nearest; b.Bytes > 0 && b.Used >= b.Bytes/100*percent {
 			passed++
 		}
 	}
 	switch b := r.Nearest; {
+	case st.NoRoom: // the store of a paused member is outdated
 	case passed > t.warned:
 		t.warned = passed
-		log.Warn(fmt.Sprintf("the store has reached %d %% of its quota, beyond which puts are refused: delete %s, compact the history, or raise the limit", spaceWarnings[passed-1], s.contents()),
+		log.Warn(fmt.Sprintf("the store has reached %d %% of its quota, and puts are refused at 100 %%: delete %s, compact the history, or raise the limit", spaceWarnings[passed-1], s.contents()),
 			"bytes", b.Used, "limit", b.Bytes, "origin", originOf(st, b))
 	case passed == 0 && t.warned > 0: // and not before, since the size may rise and fall around a mark
 		t.warned = 0
@@ -136,7 +137,7 @@ func (t *spaceLog) update(s *Service, st *State) {
 			log.Warn("a member lacks room for the store and has paused; it continues once you delete "+s.contents()+" and compact, or give it more disk or memory",
 				"member", m.Name, "disk_limit", room.Disk, "memory_limit", room.Memory)
 		default:
-			log.Info("a member has room for the store again", "member", m.Name)
+			log.Info("a member continues after its pause, since it has room or the majority needs it", "member", m.Name)
 		}
 	}
 	switch limit := s.memory.limit; {

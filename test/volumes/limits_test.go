@@ -164,7 +164,7 @@ func TestLimit_SmallDiskCostsOneMember(t *testing.T) {
 		}
 		return err
 	})
-	if log := w.Log(2); !strings.Contains(log, "snapshot") || !strings.Contains(log, "has room for the store again") {
+	if log := w.Log(2); !strings.Contains(log, "snapshot") || !strings.Contains(log, "continues after its pause") {
 		t.Error("n3 has not come back by a snapshot")
 	}
 }
