@@ -47,6 +47,9 @@ func (s *statusSurvey) spaceFacts() (out []string) {
 		if used[limit.Name] = limit.Used; limit.Full {
 			explained = true
 			text += "; no space for puts: " + remedyFor(l, name, by)
+			if name == "disk" && slices.ContainsFunc(s.members, func(v view.Member) bool { return v.Err != "" }) {
+				text += "; the disk of a member that is down does not count until you start it"
+			}
 		}
 		out = append(out, text)
 	}
