@@ -14,10 +14,12 @@ else helps: a majority of the members is lost for good, or the only server of a
 cluster has a damaged log.
 
 The command shows what is kept and what may be lost, asks for confirmation, and
-replaces the old data, which is kept in a folder next to it. The new cluster has its own
-id, so no old member can talk to it. Its revisions start above all that the old cluster
-may have used: clients that watch are told to read again. Start the server with the same
-command line as before. The others join with empty data directories: veche serve --join.
+replaces the old data. That is kept in the folder before-recovery, inside the data directory.
+
+The new cluster has its own id, so no old member can talk to it. Its revisions start above
+all that the old cluster may have used: clients that watch are told to read again. Start the
+server with the same command line as before. The others join with empty data directories:
+veche serve --join.
 
 If several members survive, look at each one with --dry-run, and recover the one
 whose last entry has the highest term, and among those the highest index. Never
