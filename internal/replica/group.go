@@ -99,7 +99,8 @@ type Group struct {
 	room       room
 	fetch      fetching
 	serving    []serving
-	serves     int // chunks that the Keeper is reading for peers
+	serves     int       // chunks that the Keeper is reading for peers
+	servesDue  raft.Time // the next look of closeInstalledFiles
 }
 
 // ofStamped turns a predicate on commands, which may be nil, into one on the data of entries.

@@ -120,6 +120,9 @@ const (
 	// serveIdle is how long a file is kept open for a peer that requests nothing.
 	serveIdle = 10 * raft.Second
 
+	// serveLookEvery is how often a leader looks whether its peers have installed their files.
+	serveLookEvery = 200 * raft.Millisecond
+
 	// snapshotRest is the pause after a snapshot that could not be saved: a full disk does
 	// not get room in a moment, and another attempt may cost as much as the snapshot.
 	snapshotRest = 10 * raft.Second

@@ -134,6 +134,7 @@ func (l *Loop) Turn(now, eager raft.Time, out *Effects) {
 		l.handOverIfFull(g, now, out)
 		l.refuseUnfitting(g, now, out)
 		g.continueFetch(now, out)
+		g.closeInstalledFiles(now, out)
 		g.closeIdleFiles(now, out)
 		g.compareDigests(now, out)
 		g.retryCapture(now)

@@ -100,7 +100,7 @@ func TestFetch_LaggardGetsTheSnapshot(t *testing.T) {
 				t.Errorf("behind the snapshot: %+v", r)
 			}
 			w.once("after")
-			if !w.run(30*raft.Second, func() bool { return len(w.leader().group.serving) == 0 }) {
+			if !w.run(serveIdle/4, func() bool { return len(w.leader().group.serving) == 0 }) {
 				t.Errorf("the file is still held for peers: %+v", w.leader().group.serving)
 			}
 		})

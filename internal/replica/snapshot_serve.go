@@ -14,6 +14,7 @@ type serving struct {
 	reading int       // chunks that the Keeper is reading
 	last    raft.Time // when the peer last requested a chunk
 	silent  bool      // for serveIdle or longer
+	offered bool      // by the core, so the peer is done once its log matches up to the file's entry
 
 	began   raft.Time // for SnapshotProgress: the first request, and its offset
 	first   uint64
@@ -24,7 +25,7 @@ type serving struct {
 // pinSnapshot keeps open a snapshot that the core offers to a peer, so that it can be
 // fetched completely even if a newer one replaces it meanwhile.
 func (g *Group) pinSnapshot(e *raft.Event, now raft.Time, out *Effects) {
-	g.servingOf(e.Peer, snapshotFile{index: e.Index}, now, out)
+	g.servingOf(e.Peer, snapshotFile{index: e.Index}, now, out).offered = true
 }
 
 // servingOf returns the row of a peer, for a file. If the peer fetched another file before,
@@ -108,6 +109,30 @@ func (g *Group) chunkRead(w *SnapshotWork, out *Effects) {
 	g.send(w.peer, raft.Message{Kind: raft.KindSnapshotChunk, Chunk: c}, out)
 }
 
+// closeInstalledFiles releases the files that their peers have installed. A file that a newer one has replaced
+// takes space as long as it is open, which lowers the limit of a small disk.
+func (g *Group) closeInstalledFiles(now raft.Time, out *Effects) {
+	if len(g.serving) == 0 || now < g.servesDue {
+		return
+	}
+	g.servesDue = now + raft.Time(serveLookEvery)
+	for _, p := range g.core.Status().Peers {
+		k := slices.IndexFunc(g.serving, func(s serving) bool {
+			return s.peer == p.ID && s.offered && s.reading == 0 && p.Match >= s.file.index
+		})
+		if k >= 0 {
+			g.stopServing(k, out)
+		}
+	}
+}
+
+// stopServing deletes a row, and releases its file.
+func (g *Group) stopServing(k int, out *Effects) {
+	old := g.serving[k].file.index
+	g.serving = slices.Delete(g.serving, k, k+1)
+	g.release(old, out)
+}
+
 // closeIdleFiles releases the files of peers that have requested nothing for a while,
 // unless the core still offers them the snapshot. Even then the Annex may free what the file refers
 // to, or it would keep all garbage while a member is down.
@@ -128,9 +153,7 @@ func (g *Group) closeIdleFiles(now raft.Time, out *Effects) {
 			}
 			continue
 		}
-		old := s.file.index
-		g.serving = slices.Delete(g.serving, k, k+1)
-		g.release(old, out)
+		g.stopServing(k, out)
 		k--
 	}
 }
