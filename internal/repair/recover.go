@@ -19,6 +19,7 @@ import (
 	"veche/host"
 	"veche/internal/cli"
 	"veche/internal/datadir"
+	"veche/internal/engine"
 	"veche/internal/lineage"
 	"veche/internal/refound"
 	"veche/internal/replica"
@@ -80,14 +81,16 @@ func (r *Recovery) Run(ctx context.Context) error {
 	fresh := cmp.Or(r.To, filepath.Join(r.Dir, datadir.FreshName))
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt) // not before the question, which it would not end
 	defer stop()
+	held := reserve.SizeIn(r.Dir)
 	if err := r.write(ctx, log, fresh); err != nil {
 		if r.To == "" {
 			_ = os.RemoveAll(fresh) // or the next attempt does
+			reserve.Replace(r.Dir, held, func() int64 { free, _ := engine.Space(r.Dir); return free })
 		}
 		if ctx.Err() != nil {
 			return ErrInterrupted
 		}
-		return cli.DiskError(err, fresh, "the new data directory cannot be written, and the old one is as it was; --to writes it elsewhere")
+		return cli.DiskError(err, cmp.Or(r.To, r.Dir), "the new data directory cannot be written, and the old one is as it was; --to writes it elsewhere")
 	}
 	if r.To != "" {
 		if err := datadir.Inherit(r.To, r.Dir); err != nil {

@@ -54,6 +54,14 @@ func SizeIn(dir string) int64 {
 	return Allocated(info)
 }
 
+// Replace gives a directory a reserve of that size again, as far as the free space allows. The caller holds the directory's lock.
+func Replace(dir string, bytes int64, free func() int64) {
+	f := New(dir, free)
+	f.adopt()
+	defer f.leave()
+	f.Keep(bytes)
+}
+
 // Size returns the bytes that the reserve holds.
 func (f *File) Size() int64 { return f.size.Load() }
 

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 
 	"veche/cluster"
 	"veche/internal/reserve"
+	"veche/internal/testenv"
 )
 
 // must repeats a call until it succeeds. The only server must keep running.
@@ -125,6 +127,26 @@ func (w *world) freeHalf(data int64) {
 		}
 		return nil
 	})
+}
+
+// Goal: a recovery that finds no room leaves the reserve, without which the server could not start on its full volume.
+func TestFull_FailedRecoveryKeepsTheReserve(t *testing.T) {
+	const before = 12 << 20 // as if the server had used the rest
+	w := newWorld(t, cluster.Options{}, disk{"tmpfs", 160}, disk{"tmpfs", 160})
+	w.check(w.StartAll())
+	w.putAll(300, 100_000)
+	w.check(w.Stop(0))
+	w.check(errors.Join(os.Truncate(filepath.Join(w.Nodes[0].Dir, reserve.Name), before), w.fillVolume(0)))
+	out, err := exec.Command(testenv.Veche(t), "recover", "--data-dir", w.Nodes[0].Dir, "--yes").CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "free space on "+w.Nodes[0].Dir+",") {
+		t.Errorf("%v: %s", err, out)
+	}
+	if _, after := w.files(0, reserve.Name); after < before-1<<20 {
+		t.Fatalf("the reserve had %d bytes, and has %d", before, after)
+	}
+	w.check(w.fillVolume(0))
+	w.restart()
+	w.prints(string(valueOf(0, 100_000)), "get", string(keyOf(0)))
 }
 
 // Goal: only a new directory needs a volume of 160 MiB. Method: start on smaller ones, and move a directory there.
