@@ -46,7 +46,7 @@ func (s *statusSurvey) spaceFacts() (out []string) {
 		}
 		if used[limit.Name] = limit.Used; limit.Full {
 			explained = true
-			text += "; no space for puts: " + remedyFor(l, name, by)
+			text += "; no space for puts: " + remedyFor(l, name, by, limit.Max)
 			if name == "disk" && slices.ContainsFunc(s.members, func(v view.Member) bool { return v.Err != "" }) {
 				text += "; the disk of a member that is down does not count until you start it"
 			}
@@ -92,7 +92,10 @@ func limitText(bytes int64) string {
 	return cli.SizeText(uint64(bytes))
 }
 
-func remedyFor(l *api.StatusReport, limit, member string) string {
+func remedyFor(l *api.StatusReport, limit, member string, allowed int64) string {
+	if limit == "disk" && allowed == 1 { // not even an empty store fits, so deleting would not help
+		return "remove other files from the disk of " + member + ", or enlarge it"
+	}
 	shrink := "run veche del and veche compact"
 	if l.ZooKeeper != nil && l.ZooKeeper.Nodes > 0 {
 		shrink = "delete ZooKeeper's nodes with one of its clients, or keys with veche del and veche compact"
@@ -113,7 +116,7 @@ func lackText(l *api.StatusReport, name string, r api.RoomReport, used map[strin
 		return name + " has paused for lack of room, and continues by itself when a snapshot fits; if very long keys were deleted, put any key and run veche compact again"
 	}
 	return fmt.Sprintf("%s lacks room and has paused: its %s allows %s, and the store needs %s; to bring it back, %s",
-		name, limit, limitText(allowed), cli.SizeText(uint64(used[limit])), remedyFor(l, limit, name))
+		name, limit, limitText(allowed), cli.SizeText(uint64(used[limit])), remedyFor(l, limit, name, allowed))
 }
 
 // lacksRoom reports whether a member has paused, or is behind with a disk that the store exceeds. The second one

@@ -147,7 +147,7 @@ func TestPaused_NeededOnAFullVolume(t *testing.T) {
 			w.check(w.fillVolume(2))
 			w.Kill(1)
 			w.Signal(2, syscall.SIGCONT)
-			w.statusSays("of 0 bytes used, set by n3", "the disk of a member that is down does not count")
+			w.statusSays("of 0 bytes used, set by n3; no space for puts: remove other files", "the disk of a member that is down does not count")
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 			defer cancel()
 			if _, err := w.kv(0).DeleteRange(ctx, &pb.DeleteRangeRequest{Key: keyOf(count)}); err == nil {
