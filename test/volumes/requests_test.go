@@ -239,6 +239,21 @@ func (w *writes) add(txn *pb.TxnRequest, res *pb.TxnResponse) {
 	}
 }
 
+// addPossible adds what operations may write in any of their branches.
+func (w *writes) addPossible(ops []*pb.RequestOp) *writes {
+	for _, op := range ops {
+		switch inner := op.GetRequestTxn(); {
+		case op.GetRequestPut() != nil:
+			w.puts = append(w.puts, string(op.GetRequestPut().Key))
+		case op.GetRequestDeleteRange() != nil:
+			w.deletes = append(w.deletes, op.GetRequestDeleteRange())
+		case inner != nil:
+			w.addPossible(inner.Success).addPossible(inner.Failure)
+		}
+	}
+	return w
+}
+
 // overlap reports whether a key was both put and in the range of a delete. It has one event at most, so the
 // response does not tell the number of events.
 func (w *writes) overlap() bool {
@@ -336,6 +351,10 @@ func (c client) txn(depth int, unused *[]int) *pb.TxnRequest {
 				op.Request = &pb.RequestOp_RequestTxn{RequestTxn: c.txn(depth+1, unused)}
 			}
 			*ops = append(*ops, op)
+		}
+		// A key that is created and deleted again has no event, and the watchers expect one in each revision.
+		if all := new(writes); depth == 0 && all.addPossible(*ops).overlap() {
+			*ops = append(*ops, putOp(&pb.PutRequest{Key: []byte("witness")}))
 		}
 	}
 	return txn

@@ -30,6 +30,13 @@ func (r *run) changed(revision, events int64) {
 	r.revision.Store(max(r.revision.Load(), revision))
 }
 
+// eventsIn returns the number of events that was recorded for a revision, or 0.
+func (r *run) eventsIn(revision int64) int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.events[revision]
+}
+
 // watch watches all keys until ctx ends. After an error it continues where it was, or at an earlier revision.
 func (r *run) watch(ctx context.Context, n int, rng *rand.Rand) {
 	for next := int64(2); ctx.Err() == nil; cluster.Pause(ctx, 100*time.Millisecond) {
@@ -81,7 +88,7 @@ func (c client) follow(ctx context.Context, n int, next int64) int64 {
 				complete()
 			}
 			if events++; e.Kv.ModRevision != next {
-				c.fail(fmt.Errorf("watcher %d waits for revision %d, and gets %d", n, next, e.Kv.ModRevision))
+				c.fail(fmt.Errorf("watcher %d waits for revision %d, and gets %d; others know of %d events in the first", n, next, e.Kv.ModRevision, c.eventsIn(next)))
 			}
 		}
 		if len(res.Events) > 0 && res.Events[0].PrevKv != nil {
