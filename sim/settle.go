@@ -60,6 +60,9 @@ func (w *World) settle() {
 	if w.awaitsSnapshot() {
 		deadline += raft.Time(snapshotRetry)
 	}
+	if w.appendBytes != 0 && w.inflight != 0 && w.awaitsNewVoter() { // it may get one entry per round trip
+		deadline += raft.Time(levelWhole)
+	}
 	if !w.tryOperation(OpPut, deadline) || !w.tryOperation(OpGet, deadline) || !w.leasesEnd() || !w.removeLost() || !w.level() || !w.restartRemoved() || !w.level() {
 		return
 	}
@@ -86,6 +89,21 @@ func (w *World) within(most raft.Duration) raft.Duration {
 func (w *World) awaitsSnapshot() bool {
 	l := w.leader()
 	return l >= 0 && w.nodes[l].group.SnapshotFailed() && w.nodes[l].group.Core().Status().LogFull
+}
+
+// awaitsNewVoter reports whether the majority of a configuration lacks committed entries. That is the price of
+// forcing a change: nothing more is committed until a new voter has caught up.
+func (w *World) awaitsNewVoter() bool {
+	current := func(id raft.NodeID) bool {
+		i := slices.IndexFunc(w.nodes, func(n node) bool { return n.id == id })
+		return i >= 0 && w.witness.mem[i].last() >= w.witness.commit()
+	}
+	for c := range w.inForce() {
+		if !c.Majority(current) {
+			return true
+		}
+	}
+	return false
 }
 
 func (w *World) startAll() {
