@@ -90,7 +90,7 @@ func compareRandomRequests(t *testing.T, veche *cluster, count int, padding stri
 		go func() { first <- f(sides[0]) }()
 		b := f(sides[1])
 		a := <-first
-		g.rev = max(g.rev, sides[0].rev)
+		g.answered(what, sides[0].rev)
 		if a != b {
 			for line, rest, more := strings.Cut(a, "\n"); more && strings.HasPrefix(b, line+"\n"); line, rest, more = strings.Cut(a, "\n") {
 				a, b = rest, b[len(line)+1:]
@@ -320,6 +320,16 @@ type requests struct {
 	rev     int64 // the present revision
 	stream  bool  // the last Range is sent as a RangeStream
 	padding string
+	// recreated are the revisions in which a key may have been deleted and put again.
+	recreated []int64
+}
+
+// answered notes the revision after a request.
+func (g *requests) answered(q any, revision int64) {
+	if txn, is := q.(*pb.TxnRequest); is && revision > g.rev && deletesAll(txn) {
+		g.recreated = append(g.recreated, revision)
+	}
+	g.rev = max(g.rev, revision)
 }
 
 // oneIn returns true once in n times.
@@ -345,6 +355,16 @@ func (g *requests) value() []byte {
 
 func (g *requests) revision() int64 { return g.rev + 1 - g.Int64N(30) }
 
+// compactable returns a revision for a compaction. etcd 3.7 loses a key that was deleted and put again in that
+// very revision, and exits when the key is read.
+func (g *requests) compactable() int64 {
+	revision := g.rev + 1 - g.Int64N(80)
+	for slices.Contains(g.recreated, revision) {
+		revision--
+	}
+	return revision
+}
+
 func (g *requests) leaseID() int64 { return 1 + g.Int64N(6) }
 
 func (g *requests) request() proto.Message {
@@ -364,7 +384,7 @@ func (g *requests) request() proto.Message {
 	case n < 84:
 		return g.txn(0)
 	case n < 85:
-		return &pb.CompactionRequest{Revision: g.rev + 1 - g.Int64N(80), Physical: g.oneIn(2)}
+		return &pb.CompactionRequest{Revision: g.compactable(), Physical: g.oneIn(2)}
 	case n < 90:
 		ttl := int64(diffTTL)
 		if g.oneIn(10) {

@@ -96,7 +96,7 @@ func (d *usersDiff) both(user string, q proto.Message) string {
 	go func() { first <- d.sides[0].sendAs(d.ctx, user, q, d.g) }()
 	want := d.sides[1].sendAs(d.ctx, user, q, d.g)
 	got := <-first
-	d.g.rev = max(d.g.rev, d.sides[0].rev)
+	d.g.answered(q, d.sides[0].rev)
 	if d.sent++; got != want {
 		d.t.Errorf("seed %d, request %d of %q: %T %v\nveche: %s\netcd:  %s", d.seed, d.sent, user, q, q, got, want)
 		if d.differences++; d.differences == 10 {
