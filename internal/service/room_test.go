@@ -8,8 +8,8 @@ import (
 	"log/slog"
 	"regexp"
 	"slices"
-	"sync"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
