@@ -18,11 +18,12 @@ const Successor = `echo successor >>steps; sleep 0.3`
 // until the directory is removed. Each process of the chain starts the next one in a new session, and exits.
 //
 // An application's program is marked a moment after its start, which can be long on a busy machine. So
-// the script waits for that, and with an argument does nothing else.
+// the script waits for that. With the argument "orphan" it then is one worker, and with another it does nothing else.
 const workersScript = `
 until grep -q 'file locks  *[0-9]' /proc/$$/limits; do [ -e workers ] && sleep 0.01 || exit; done
-[ -z "$1" ] || exit 0
 work='while echo $0 >>steps; do sleep 0.05; done'
+[ "$1" != orphan ] || exec sh -c "$work" orphan
+[ -z "$1" ] || exit 0
 chain='echo chain >>steps || exit; sleep 0.02; setsid sh -c "$0" "$0" &'
 (setsid sh -c "$work" daemon &)
 sh -c "$work" child &

@@ -11,7 +11,7 @@ with veche.Steward(endpoints=sys.argv[1], ttl=4) as steward:
     with steward.lead("job") as term:
         term.popen(["sh", "workers"])
         term.popen(
-            "setsid sh -c 'while echo orphan >>steps; do sleep 0.05; done' &",
+            "setsid sh workers orphan &",
             shell=True,
         ).wait()
         subprocess.Popen(OUTSIDER, shell=True)
