@@ -6,13 +6,11 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -31,9 +29,9 @@ const childMemory = "VECHE_TEST_MEMORY"
 func useMemory() {
 	switch os.Getenv(childEnd) {
 	case "container":
-		forbid(unix.SYS_UNSHARE, unix.SECCOMP_RET_ERRNO|uint32(unix.EPERM))
+		testenv.Forbid(unix.SYS_UNSHARE, unix.SECCOMP_RET_ERRNO|uint32(unix.EPERM))
 	case olderKernel:
-		forbid(unix.SYS_CLOSE_RANGE, unix.SECCOMP_RET_ERRNO|uint32(unix.ENOSYS))
+		testenv.Forbid(unix.SYS_CLOSE_RANGE, unix.SECCOMP_RET_ERRNO|uint32(unix.ENOSYS))
 	}
 	mib, _ := strconv.Atoi(os.Getenv(childMemory))
 	if mib == 0 {
@@ -86,7 +84,7 @@ func endChild(t *Transport) {
 		}
 		unix.Kill(os.Getpid(), unix.SIGKILL)
 	case "thread":
-		forbid(unix.SYS_PPOLL, unix.SECCOMP_RET_KILL_THREAD) // only the thread with the life lanes polls
+		testenv.Forbid(unix.SYS_PPOLL, unix.SECCOMP_RET_KILL_THREAD) // only the thread with the life lanes polls
 		threads, _ := os.ReadDir("/proc/self/task")
 		for _, f := range threads {
 			tid, _ := strconv.Atoi(f.Name())
@@ -95,25 +93,6 @@ func endChild(t *Transport) {
 		for range time.Tick(10 * time.Millisecond) {
 			t.Send([]raft.Message{heartbeat(2, 1, 1)})
 		}
-	}
-}
-
-// forbid makes the kernel do something else instead of a system call, on all threads.
-func forbid(call, instead uint32) {
-	filter := []unix.SockFilter{
-		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}, // the number of the system call
-		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: call, Jf: 1},
-		{Code: unix.BPF_RET | unix.BPF_K, K: instead},
-		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW},
-	}
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
-		panic(err)
-	}
-	if _, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC,
-		uintptr(unsafe.Pointer(&unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}))); errno != 0 {
-		panic(errno)
 	}
 }
 
