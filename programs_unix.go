@@ -21,17 +21,18 @@ type termPrograms struct {
 
 func (p *termPrograms) start(cmd *exec.Cmd) error {
 	before := process.Now()
-	err := p.groups.Start(cmd, func(program pgroup.Program) {
+	err := p.groups.Start(cmd, func(program pgroup.Program) error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if !process.Guarded {
-			return
+			return nil
 		}
 		if p.marked == nil {
 			p.marked = &process.Programs{Mark: process.NewMark(), Since: before}
 		}
 		_ = p.marked.Add(program) // without a mark, its group is still killed
 		time.AfterFunc(process.ReviewEvery, p.review)
+		return nil
 	})
 	if err == pgroup.ErrKilled {
 		return ErrDeposed

@@ -2,5 +2,5 @@
 //
 // Package elect links it, so it must import only the standard library.
 //
-// Start reading with groups.go.
+// Start reading with groups.go, then tie_linux.go and hold_linux.go.
 package pgroup

@@ -3,6 +3,7 @@ package pgroup
 import (
 	"crypto/rand"
 	"errors"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -17,6 +18,8 @@ const TagVariable = "VECHE_PROGRAM_TAG"
 type Program struct {
 	PID int
 	Tag string // its value of TagVariable; empty if it has none
+	// Unheld, unless nil, is why the program is running already, on a system that could have held it.
+	Unheld error
 }
 
 // ErrKilled is returned by Groups.Start after Kill.
@@ -25,9 +28,13 @@ var ErrKilled = errors.New("the programs have been killed")
 // Groups starts the programs of a term in an application, each in a process group of its own. On Linux
 // the kernel kills those groups when the application dies. The zero value is ready for use.
 type Groups struct {
-	mu     sync.Mutex // guards: groups, killed; held while a program is started
-	groups []group
-	killed bool
+	// AlsoTie, unless nil, is called like Tie for each group, before its program runs.
+	AlsoTie func(group int) (kill func(), err error)
+
+	mu      sync.Mutex // guards: all below; held while a program is started
+	starter starter
+	groups  []group
+	killed  bool
 }
 
 type group struct {
@@ -36,7 +43,10 @@ type group struct {
 }
 
 // Start starts a command with a tag, and calls started before Kill can return. The caller must wait for the command.
-func (g *Groups) Start(cmd *exec.Cmd, started func(Program)) error {
+//
+// On Linux the program runs its first instruction only after started has returned, unless Program.Unheld
+// says otherwise. If started returns an error, the program is killed, and Start returns that error.
+func (g *Groups) Start(cmd *exec.Cmd, started func(Program) error) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.killed {
@@ -52,19 +62,34 @@ func (g *Groups) Start(cmd *exec.Cmd, started func(Program)) error {
 		env = slices.DeleteFunc(env, isSecret)
 	}
 	cmd.SysProcAttr, cmd.Env = &attr, append(env, TagVariable+"="+tag)
-	if err := cmd.Start(); err != nil {
-		return err
+	// The caller may use these attributes for another command.
+	defer func(given syscall.SysProcAttr) { attr = given }(attr)
+	earlier := cmd.Process
+	err := g.starter.start(cmd, func(unheld error) error {
+		if err := g.add(cmd.Process); err != nil {
+			return err
+		}
+		return started(Program{cmd.Process.Pid, tag, unheld})
+	})
+	if err != nil && cmd.Process != earlier {
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // the id is not reused before Wait
+		_ = cmd.Wait()                                      // it reports the signal
 	}
-	id := cmd.Process.Pid
-	kill, err := tieProgram(cmd.Process)
-	if err != nil {
-		_ = syscall.Kill(-id, syscall.SIGKILL) // the id is not reused before Wait
-		_ = cmd.Wait()                         // it reports the signal
-		return err
+	return err
+}
+
+// add ties the group of a child to this process.
+func (g *Groups) add(child *os.Process) error {
+	g.groups = slices.DeleteFunc(g.groups, group.releaseIfEmpty)
+	kill, err := tieProgram(child)
+	if err == nil && g.AlsoTie != nil {
+		g.groups = append(g.groups, group{child.Pid, kill})
+		kill, err = g.AlsoTie(child.Pid)
 	}
-	started(Program{id, tag})
-	g.groups = append(slices.DeleteFunc(g.groups, group.releaseIfEmpty), group{id, kill})
-	return nil
+	if err == nil {
+		g.groups = append(g.groups, group{child.Pid, kill})
+	}
+	return err
 }
 
 // isSecret reports whether a variable gives away the secret of a cluster.
@@ -88,5 +113,6 @@ func (g *Groups) Kill() {
 	for _, group := range g.groups {
 		group.kill()
 	}
+	g.starter.close()
 	g.groups, g.killed = nil, true
 }

@@ -23,7 +23,7 @@ func TestGroups_KeepTheSecret(t *testing.T) {
 		var out strings.Builder
 		cmd := exec.Command("env")
 		cmd.Env, cmd.Stdout = env, &out
-		if err := groups.Start(cmd, func(Program) {}); err != nil {
+		if err := groups.Start(cmd, func(Program) error { return nil }); err != nil {
 			t.Fatal(err)
 		}
 		err := cmd.Wait()

@@ -42,7 +42,7 @@ var roles = map[string]func(){
 	"application": func() {
 		cmd := exec.Command("sh", "-c", os.Args[2])
 		cmd.Stdout = os.Stdout
-		check(new(pgroup.Groups).Start(cmd, func(pgroup.Program) {}))
+		check(new(pgroup.Groups).Start(cmd, func(pgroup.Program) error { return nil }))
 		fmt.Println("started")
 	},
 	"steward of a daemon": func() {
