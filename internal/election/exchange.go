@@ -55,6 +55,7 @@ const (
 	Unwatch                     // and no longer
 	LeaseLost                   // requests for Lease, except Revoke, need no answer
 	Stayed                      // a master has given way too often, and does not
+	Clear                       // a guarded term is over, and its processes must be killed
 )
 
 // Notice is a decision of a Steward.

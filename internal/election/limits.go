@@ -13,6 +13,12 @@ const (
 // HoldVariable is set in the environment of a steward whose application knows the line hold.
 const HoldVariable = "VECHE_HOLD"
 
+// BindVariable is set in the environment of a steward whose application knows the line bind.
+const BindVariable = "VECHE_BIND"
+
+// EndsItselfVariable is set in the environment of a steward whose application ends its own process if a job is overdue.
+const EndsItselfVariable = "VECHE_ENDS_ITSELF"
+
 const (
 	// LineMax bounds a line in bytes. The service's default limit for a request fits three times,
 	// even if every byte is escaped.

@@ -119,9 +119,17 @@ func (s *Steward) Stopping(name string, token int64) { s.term(name, token).stop(
 // Done records that the job of a term has ended.
 func (s *Steward) Done(name string, token int64) { s.term(name, token).finish(Resigned) }
 
-// KeyOf returns the key of a term that is not released.
+// Guard records whether processes of a term may run. Such a term gets the notice Clear when it is over. It
+// is released once they are seen to have ended, or else after one TTL, as if its machine were lost.
+func (s *Steward) Guard(name string, token int64, running bool) {
+	if t := s.term(name, token); t != nil {
+		t.guarded = running
+	}
+}
+
+// KeyOf returns the key of a term that is not over.
 func (s *Steward) KeyOf(name string, token int64) (key string, ok bool) {
-	if t := s.term(name, token); t != nil && !t.released && !t.done {
+	if t := s.term(name, token); t != nil && !t.released && !t.done && t.clearBy == 0 {
 		return t.key, true
 	}
 	return "", false

@@ -123,3 +123,30 @@ func TestSteward_GivesUpItsLeaseInARestoredCluster(t *testing.T) {
 	s.SetCluster(2)
 	expect(t, s.Step(101*ms), []NoticeKind{LeaseLost, Stopped}, Grant)
 }
+
+// Goal: neither done nor the application's death releases a term whose processes were not seen to end.
+func TestGuard_DelaysTheReleaseUntilTheProcessesHaveEnded(t *testing.T) {
+	for _, end := range []func(*Steward){(*Steward).Died, func(s *Steward) { s.Done("job", 5) }} {
+		s := elected(t, false)
+		s.Guard("job", 5, true)
+		end(s)
+		expect(t, s.Step(100*ms), []NoticeKind{Clear})
+		expect(t, s.Step(200*ms), nil)
+		s.Guard("job", 5, false)
+		expect(t, s.Step(200*ms), []NoticeKind{Released}, Remove)
+	}
+}
+
+// Goal: a process that cannot be killed delays the successor by one TTL, in which the term takes no more programs or writes.
+func TestGuard_DelaysTheReleaseByAtMostOneTTL(t *testing.T) {
+	s := elected(t, false)
+	s.Guard("job", 5, true)
+	s.Ask(100 * ms)
+	expect(t, s.Step(1100*ms), []NoticeKind{Stopped, Overdue, Clear})
+	if _, held := s.KeyOf("job", 5); held {
+		t.Error("a term that is being cleared still has its key")
+	}
+	s.Answered(1500*ms, Answer{Request: Request{Kind: Renew, Lease: 1}, Sent: 1500 * ms})
+	expect(t, s.Step(3100*ms-1), nil)
+	expect(t, s.Step(3100*ms), []NoticeKind{Released}, Remove)
+}

@@ -18,6 +18,9 @@ type term struct {
 	done     bool // its job has ended
 	overdue  bool // that was not in time
 	released bool
+
+	guarded bool // processes of it may run, whose end the caller has not seen
+	clearBy Time // until when that delays the release; 0 before the notice Clear
 }
 
 // stop records why a term ends, unless that is known. Deleted replaces other reasons, since it
@@ -70,11 +73,16 @@ func (s *Steward) stepTerm(now Time, e *seat, away Reason) {
 			notify(Overdue)
 		}
 		// A mere preference is no reason to start a job beside one that still runs.
-		if t.released = t.done || t.why != Yielded || away != "" || t.lease != s.lease.id; t.released {
+		over := t.done || t.why != Yielded || away != "" || t.lease != s.lease.id
+		if over && t.guarded && t.clearBy == 0 {
+			t.clearBy = now + s.cfg.TTL
+			notify(Clear)
+		}
+		if t.released = over && (!t.guarded || s.due(now, t.clearBy)); t.released {
 			notify(Released)
 		}
 	}
-	if t.done || (t.released && s.closed) {
+	if t.released && (t.done || s.closed) {
 		e.term = nil
 	}
 }
