@@ -69,7 +69,7 @@ ZOOKEEPER_TEST = $(PREBUILT) $(TEST) -tags zookeeper -v ./test/zookeeper \
 test-zookeeper: bin/test/veche ; $(ZOOKEEPER_TEST) -skip '^Test(Tooz|Patroni|ClickHouse|Original|SecurityPage|MoveLong)_' -compared 2000
 ## check that the exported names of the releases remain
 test-api: ; $(TEST) -tags api -run TestAPI ./test/compat
-## roll clusters over from the latest release
+## roll clusters over from the latest releases
 test-upgrade: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 4 -tags upgrade -v ./test/upgrade
 # Records the releases that have no fixtures. RELEASE names one to record again.
 ## record a release's data as fixtures

@@ -145,6 +145,7 @@ const (
 	clientPort = iota
 	peerPort
 	httpPort
+	treePort
 )
 
 func address(name string, port int) string {

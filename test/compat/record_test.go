@@ -5,6 +5,7 @@ package compat
 import (
 	"archive/zip"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -24,6 +25,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"veche/internal/api"
+	"veche/internal/zktest"
+	"veche/internal/zkwire"
 	"veche/test/internal/releases"
 )
 
@@ -49,7 +52,7 @@ func TestRecord(t *testing.T) {
 			check(t, os.CopyFS(dir+"/program", os.DirFS("internal")))
 			_, err := run(".", "cp", "-R", fixtures+"/program", dir)
 			check(t, err)
-			_, err = run(dir, "go", "build", "-buildvcs=false", "-o", "bin/", "./cmd/veche", "./program")
+			_, err = run(dir, "go", "build", "-buildvcs=false", "-trimpath", "-o", "bin/", "./cmd/veche", "./program")
 			check(t, err)
 			r := recorder{release, dir, dir + "/bin/veche", dir + "/bin/program"}
 			t.Run("library", func(t *testing.T) {
@@ -65,6 +68,10 @@ func TestRecord(t *testing.T) {
 				t.Run("users", r.users)
 				t.Run("voters", r.voters)
 				t.Run("stdio", func(t *testing.T) { r.alone(t).converse(release) })
+			}
+			if r.Has("70d586e7") {
+				t.Run("tree", r.tree)
+				t.Run("restored", r.restored)
 			}
 		})
 	}
@@ -157,6 +164,73 @@ func (r recorder) users(t *testing.T) {
 	r.save(s, "service-users")
 }
 
+// tree records a single server with ZooKeeper's nodes and sessions and with kept leases, and its backup.
+func (r recorder) tree(t *testing.T) {
+	s := r.alone(t, "--snapshot-bytes 16384 --zookeeper-session-timeout 2s-1h --zookeeper-container-delay 10ms --listen-zookeeper", address("a", treePort))
+	c := s.dial("a")
+	s.plant(0)
+	for k := 0; s.snapshot("a") == ""; k++ {
+		s.txn(c, &pb.TxnRequest{Success: ops(put("filler", strings.Repeat(fmt.Sprint(k%10), 2000)))})
+	}
+	snapshot := s.snapshot("a")
+	s.plant(1)
+	s.write("tree.txt", s.tree())
+	s.do("backup backup --endpoints " + address("a", clientPort))
+	s.finish("a")
+	equal(t, "the snapshot", s.snapshot("a"), snapshot)
+	r.save(s, "service-tree")
+}
+
+// plant makes one of branches, with a node of each kind, a session and a kept lease.
+func (s *site) plant(i int) {
+	top, z := branches[i], s.session(zkwire.Hello{})
+	private := []zkwire.ACL{
+		{Perms: zkwire.PermAll, Identity: zkwire.Identity{Scheme: "auth"}},
+		{Perms: zkwire.PermRead, Identity: zkwire.Identity{Scheme: "ip", ID: "192.0.2.0/24"}},
+	}
+	for _, q := range []zkwire.Request{
+		{}, {Path: "/private", Data: []byte{}}, {Path: "/gone"},
+		{Op: zkwire.OpSetACL, Path: "/private", ACL: private},
+		{Op: zkwire.OpSet, Path: "/private", Data: []byte("changed")},
+		{Op: zkwire.OpDelete, Path: "/gone"},
+		{Path: "/item-", Number: zkwire.Sequential},
+		{Path: "/lock-", Number: zkwire.Sequential | zkwire.Ephemeral},
+		{Path: "/ephemeral", Number: zkwire.Ephemeral},
+		{Op: zkwire.OpCreateContainer, Path: "/container", Number: zkwire.Container}, {Path: "/container/child", Number: zkwire.Ephemeral},
+		{Op: zkwire.OpCreateTTL, Path: "/brief", Number: zkwire.WithTTL, TTL: 2000}, {Path: "/brief/child", Number: zkwire.Ephemeral},
+		{Op: zkwire.OpCreateTTL, Path: "/lasting", Number: zkwire.WithTTL, TTL: 1<<40 - 1},
+	} {
+		if q.Op, q.Path = cmp.Or(q.Op, zkwire.OpCreate), top+q.Path; q.ACL == nil {
+			q.ACL = zktest.Open
+		}
+		s.ask(z, q)
+	}
+	hello, err := json.Marshal(z.Hello)
+	check(s.t, err)
+	s.write(top[1:]+".session", string(hello))
+
+	c, id := s.dial("a"), int64(firstLease+i)
+	_, err = pb.NewLeaseClient(c).LeaseGrant(s.t.Context(), &pb.LeaseGrantRequest{ID: id, TTL: leaseTTL})
+	check(s.t, err)
+	_, err = pb.NewKVClient(c).Put(s.t.Context(), &pb.PutRequest{Key: []byte(top), Lease: id})
+	check(s.t, err)
+	s.renew(id)
+}
+
+// restored records two members that were restored from one backup, and have not met yet.
+func (r recorder) restored(t *testing.T) {
+	s := newSite(t, r.server)
+	for _, name := range []string{"backup", "present.txt"} {
+		s.write(name, text(t, fixture(t, r.Commit+"/service-one"), name))
+	}
+	members := fmt.Sprintf("--initial-cluster a=%s,b=%s", address("a", peerPort), address("b", peerPort))
+	for _, name := range []string{"a", "b"} {
+		s.configure(name, members)
+		s.do("restore backup --name " + name + " " + members)
+	}
+	r.save(s, "service-restored")
+}
+
 // voters records three voters of veche elect after several terms.
 func (r recorder) voters(t *testing.T) {
 	s := newSite(t, r.server)
@@ -242,6 +316,11 @@ func (s *site) finish(names ...string) {
 }
 
 func (r recorder) save(s *site, name string) {
+	reserves, err := filepath.Glob(filepath.Join(s.dir, "*", "reserve.tmp"))
+	check(s.t, err)
+	for _, file := range reserves {
+		check(s.t, os.Truncate(file, 4096)) // it only holds space
+	}
 	f, err := os.Create(filepath.Join("testdata", r.Commit, name+".zip"))
 	check(s.t, err)
 	z := zip.NewWriter(f)
@@ -249,7 +328,7 @@ func (r recorder) save(s *site, name string) {
 }
 
 // surface records the commands and flags, and which routes the release serves of all that
-// its package server or etcd's API names.
+// its packages or etcd's API name.
 func (r recorder) surface(t *testing.T) {
 	var routes []string
 	var named string
@@ -264,8 +343,12 @@ func (r recorder) surface(t *testing.T) {
 		}
 		return true
 	})
-	files, err := filepath.Glob(r.sources + "/server/*.go")
-	check(t, err)
+	var files []string
+	for _, p := range []string{"server", "internal/api", "internal/etcdapi", "internal/monitor"} {
+		more, err := filepath.Glob(filepath.Join(r.sources, p, "*.go"))
+		check(t, err)
+		files = append(files, more...)
+	}
 	for _, name := range files {
 		if !strings.HasSuffix(name, "_test.go") {
 			named += text(t, os.DirFS(filepath.Dir(name)), filepath.Base(name))

@@ -145,6 +145,18 @@ func TestRestore_KeepsTheKeys(t *testing.T) {
 	}
 }
 
+// Members that a release has restored, and never started, meet and have the keys.
+func TestRestore_MembersOfAReleaseMeet(t *testing.T) {
+	for _, r := range releases.Since("70d586e7") {
+		t.Run(r.Commit, func(t *testing.T) {
+			s := storedSite(t, r.Commit+"/service-restored")
+			s.start("serve", "a", "b")
+			equal(t, "a", s.present("a"), s.read("present.txt"))
+			equal(t, "b", s.present("b"), s.read("present.txt"))
+		})
+	}
+}
+
 func (s *site) refuses(args, words string) {
 	s.t.Helper()
 	if _, err := s.try(args); err == nil || !strings.Contains(err.Error(), words) {

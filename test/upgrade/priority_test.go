@@ -40,6 +40,9 @@ func TestPriority_HighestInAMixedCluster(t *testing.T) {
 // Goal: a directory in which a release has recorded the priority 255, and which it cannot open, serves again.
 func TestPriority_UpgradeOpensWhatAReleaseCannot(t *testing.T) {
 	fromEach(t, "a1b0932", func(t *testing.T, released string) {
+		if levelOf(released) > 4 {
+			return // it never records that priority
+		}
 		t.Parallel()
 		c, err := cluster.New(cluster.Options{Nodes: 1, Founders: 1, Program: released})
 		testenv.Check(t, err)

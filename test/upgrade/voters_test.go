@@ -39,6 +39,7 @@ func TestRolling_Voters(t *testing.T) {
 type voters struct {
 	t          *testing.T
 	dir, peers string
+	inLog      bool // renewals stay in the log
 	programs   [3]string
 	running    [3]*exec.Cmd
 }
@@ -49,7 +50,7 @@ func startVoters(t *testing.T, program string) *voters {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := &voters{t: t, dir: t.TempDir(), programs: [3]string{program, program, program},
+	v := &voters{t: t, dir: t.TempDir(), inLog: levelOf(program) < 5, programs: [3]string{program, program, program},
 		peers: fmt.Sprintf("v0=%s,v1=%s,v2=%s", held[0].Addr(), held[1].Addr(), held[2].Addr())}
 	for i := range 3 {
 		_ = held[i].Close()
@@ -63,7 +64,7 @@ func (v *voters) start(i int) {
 	cmd := exec.Command(v.programs[i], "elect", "job", "--name", fmt.Sprint("v", i), "--peers", v.peers, "--ttl=4s",
 		"--log-level=warn", "--", "sh", "-c", job, fmt.Sprint(i))
 	cmd.Dir, cmd.Stderr = v.dir, v.t.Output()
-	cmd.Env = append(os.Environ(), "VECHE_RENEWALS_IN_LOG=true") // as the manual says for a way back
+	cmd.Env = append(os.Environ(), fmt.Sprint("VECHE_RENEWALS_IN_LOG=", v.inLog)) // as the manual says for a way back
 	if err := cmd.Start(); err != nil {
 		v.t.Fatal(err)
 	}

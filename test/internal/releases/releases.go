@@ -26,10 +26,8 @@ var All = []Release{
 	{"0ad6395", 2},
 	{"a1b0932", 3},
 	{"a98f0ad", 4},
+	{"70d586e7", 5},
 }
-
-// Latest returns the newest release.
-func Latest() Release { return All[len(All)-1] }
 
 // Since returns a release and all later ones.
 func Since(commit string) []Release {
