@@ -75,6 +75,7 @@ func (c *jobContext) end(cause error) {
 
 // run runs job while the lease lasts, and reports whether it ended because of the lease.
 func (n *Node) run(t Term, job func(context.Context, Term) error) (deposed bool, err error) {
+	t.job.programs.prepare(n)
 	ended, watched := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(watched)
@@ -88,11 +89,22 @@ func (n *Node) run(t Term, job func(context.Context, Term) error) (deposed bool,
 	defer func() { // also if job panics or ends its goroutine
 		t.job.end(nil)
 		close(ended)
-		t.job.programs.kill(t.job.grace)
+		n.endPrograms(t)
 		<-watched
 	}()
 	err = job(t.job, t)
 	return context.Cause(t.job) == ErrDeposed, err
+}
+
+// programsEndMax is how long a member keeps its leadership for programs that it has killed. A process
+// that takes longer is stuck in the kernel, and will run no further instruction.
+const programsEndMax = 10 * time.Second
+
+// endPrograms kills the programs of a job that has returned, and waits until it has seen them end.
+func (n *Node) endPrograms(t Term) {
+	if !t.job.programs.kill(programsEndMax) {
+		n.cfg.Logger.Error("programs of a job have not ended, although they were sent SIGKILL", "token", t.token, "waited", programsEndMax)
+	}
 }
 
 // awaitDeposition returns true StopGrace before the lease ends, or false once the job has ended.

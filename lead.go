@@ -59,8 +59,9 @@ func (t Term) Token() uint64 { return t.token }
 // job returns, or when half of Config.StopGrace is left. On Linux so are all its descendants; on other
 // systems, those in its process group. Start returns ErrDeposed if the term is not valid.
 //
-// If this process dies on Linux, the kernel kills the program's process group. The program outlives the
-// term if this process is frozen; package elect, which has a second process, covers that too.
+// If this process dies on Linux, the kernel kills the program's process group before the next job begins.
+// Descendants that have left the group survive then. The program also outlives the term if this process
+// is frozen. Package elect, which has a second process, covers both cases.
 //
 // The program leads a process group of its own. The caller waits for it as usual. With
 // exec.CommandContext and the job's context, it is told to end together with the job.

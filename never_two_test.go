@@ -2,6 +2,7 @@ package veche
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
 	"flag"
@@ -10,7 +11,9 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"syscall"
 	"testing"
@@ -41,7 +44,11 @@ type memberSettings struct {
 	Name, Dir, Listen string
 	Peers             map[string]string
 	Heartbeat         time.Duration
-	Busy              int // goroutines of a job that never waits
+	Busy              int    // goroutines of a job that never waits
+	Steps             string // a file in which a program of each job notes its steps
+	HeapMiB           int
+	Timeout           time.Duration
+	NoLifeLanes       bool
 }
 
 // sight is what a member tells of its terms: that one was valid at some moment from From to
@@ -59,16 +66,26 @@ func beMember(text string) error {
 	if err := json.Unmarshal([]byte(text), &s); err != nil {
 		return err
 	}
-	n, err := Open(s.Dir, s.Name, s.Peers, nil, Config{Listen: s.Listen, Heartbeat: s.Heartbeat})
+	defer runtime.KeepAlive(bytes.Repeat([]byte{1}, s.HeapMiB<<20))
+	n, err := Open(s.Dir, s.Name, s.Peers, nil, Config{Listen: s.Listen, Heartbeat: s.Heartbeat, ElectionTimeout: s.Timeout, NoLifeLanes: s.NoLifeLanes})
 	if err != nil {
 		return err
 	}
 	if s.Busy > 0 {
 		return beBusy(n, s.Name, s.Busy)
 	}
+	if s.Steps != "" {
+		go noteConnected(n, s)
+	}
+	bug := make(chan os.Signal, 1)
+	signal.Notify(bug, syscall.SIGUSR1)
+	go func() { panic(<-bug) }()
 	out := json.NewEncoder(os.Stdout)
 	return n.Lead(context.Background(), func(ctx context.Context, t Term) error {
 		began := time.Now().UnixNano()
+		if s.Steps != "" {
+			go runStepper(t, s.Steps)
+		}
 		for looked := time.NewTicker(time.Millisecond); ; {
 			from := time.Now().UnixNano()
 			if t.Valid() {
@@ -82,6 +99,28 @@ func beMember(text string) error {
 			}
 		}
 	})
+}
+
+// noteConnected creates a file once a member hears both others, on life lanes if it has those.
+func noteConnected(n *Node, s memberSettings) {
+	testenv.Await(time.Hour, 10*time.Millisecond, func() bool {
+		heard := 0
+		for _, p := range n.transport.Stats().Peers {
+			if p.Direct || s.NoLifeLanes && len(p.Heard) > 0 {
+				heard++
+			}
+		}
+		return heard == 2
+	})
+	testenv.Must(os.WriteFile(fmt.Sprint(s.Steps, os.Getpid()), nil, 0o600))
+}
+
+// runStepper runs a program whose child keeps appending the term's token to a file.
+func runStepper(t Term, file string) {
+	cmd := exec.Command("sh", "-c", `while echo $0 >>"$1"; do sleep 0.001; done & wait`, fmt.Sprint(t.Token()), file)
+	if t.Start(cmd) == nil {
+		_ = cmd.Wait() // it is killed
+	}
 }
 
 var rounds = flag.Int("rounds", 12, "leaders that TestLead_NeverTwo cuts off, freezes or kills")
@@ -117,7 +156,7 @@ const (
 )
 
 func disturbLeaders(t *testing.T, heartbeat time.Duration, direct bool, events []event) {
-	c := startRealCluster(t, heartbeat, direct)
+	c := startRealCluster(t, memberSettings{Heartbeat: heartbeat}, direct)
 	paused := map[uint64]bool{}
 	random := rand.New(rand.NewPCG(testenv.Seed(t), 1))
 	leads := c.next(0)
@@ -171,10 +210,11 @@ type realCluster struct {
 	latest sight // of a valid term
 }
 
-func startRealCluster(t *testing.T, heartbeat time.Duration, direct bool) *realCluster {
+func startRealCluster(t *testing.T, settings memberSettings, direct bool) *realCluster {
 	names := []string{"a", "b", "c"}
 	c := &realCluster{t: t, listen: freePeers(t, names...), procs: map[string]*exec.Cmd{}}
-	c.settings = memberSettings{Dir: t.TempDir(), Heartbeat: heartbeat, Peers: map[string]string{}}
+	c.settings = settings
+	c.settings.Dir, c.settings.Peers = t.TempDir(), map[string]string{}
 	c.network = loopback.NewProxy(func(r io.Reader) (string, []byte, error) {
 		hello, raw, err := transport.PeekHello(r)
 		for _, name := range names {

@@ -36,6 +36,8 @@ type Node struct {
 	serving sync.WaitGroup
 	results relay.Queue // calls of Submit's done
 
+	transport *transport.Transport // nil with Config.Test
+
 	leading atomic.Bool // Lead is running
 
 	observer *observer
@@ -295,7 +297,8 @@ func (n *Node) connect(r host.Receiver, advertise string, peers map[string]strin
 			hints[m.ID] = []string{addr}
 		}
 	}
-	return transport.New(transport.Config{
+	var err error
+	n.transport, err = transport.New(transport.Config{
 		Self: n.self, Boot: n.log.Boot(), Incarnation: n.log.Incarnation(),
 		Listener: listener, Advertise: advertise, Hints: hints, Keys: n.keys, Sought: n.sought(r),
 		Receive: r.Receive, PeerDown: r.PeerDown, PeerDied: r.PeerDied, NoLifeLanes: n.cfg.NoLifeLanes, Logger: n.cfg.Logger,
@@ -306,6 +309,7 @@ func (n *Node) connect(r host.Receiver, advertise string, peers map[string]strin
 			}
 		},
 	})
+	return n.transport, err
 }
 
 // nameOf returns a member's name, or "" if it is unknown.

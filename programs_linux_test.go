@@ -3,7 +3,13 @@ package veche
 import (
 	"context"
 	"errors"
+	"flag"
+	"fmt"
+	"os"
 	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -56,4 +62,82 @@ func TestTermStart_ProgramEndsWithTheLease(t *testing.T) {
 			return nil
 		})
 	})
+}
+
+// Goal: a program has its mark from its first instruction.
+func TestTermStart_MarksBeforeTheProgramRuns(t *testing.T) {
+	n := openSole(t, t.TempDir(), freePeers(t, "a"), Config{})
+	succeed(t, n.Lead(t.Context(), func(_ context.Context, term Term) error {
+		for range 20 {
+			cmd := exec.Command("grep", "-q", "file locks  *[0-9]", "/proc/self/limits")
+			succeed(t, term.Start(cmd), cmd.Wait())
+		}
+		return nil
+	}))
+}
+
+// Goal: even without life lanes, the two threads whose files close early kill a program, and keep no file
+// of it afterwards. Method: count their sockets. Each has one for its orders.
+func TestTermStart_TiesProgramsToBothThreads(t *testing.T) {
+	awaitNoLifeThreads(t)
+	n := openSole(t, t.TempDir(), freePeers(t, "a"), Config{NoLifeLanes: true})
+	sockets := func() (counts []int) {
+		for _, thread := range lifeThreads(t) {
+			counts = append(counts, strings.Count(fmt.Sprint(openFiles(t, thread+"/fd/*")), "socket:"))
+		}
+		return counts
+	}
+	cmd := exec.Command("sleep", "600")
+	succeed(t, n.Lead(t.Context(), func(_ context.Context, term Term) error {
+		if err := term.Start(cmd); !slices.Equal(sockets(), []int{3, 3}) {
+			return fmt.Errorf("the threads have %v sockets; Start: %v", sockets(), err)
+		}
+		return nil
+	}))
+	_ = cmd.Wait()
+	if !testenv.Await(time.Minute, time.Millisecond, func() bool { return slices.Equal(sockets(), []int{1, 1}) }) {
+		t.Errorf("after the term, the threads have %v sockets", sockets())
+	}
+}
+
+var (
+	deaths       = flag.Int("deaths", 2, "leaders that TestTermStart_ProgramDiesWithItsLeader ends")
+	deathHeap    = flag.Int("death-heap-mib", 256, "their memory")
+	deathTimeout = flag.Duration("death-timeout", time.Second, "their election timeout, which a busy machine must not pause them for")
+	deathNoLanes = flag.Bool("death-no-lanes", false, "whether they have NoLifeLanes")
+)
+
+// Goal: no step of a dead leader's program follows one of the next leader's, however long its memory
+// takes to free. Method: leaders with a large heap are killed and panic in turn. All programs append to one file.
+func TestTermStart_ProgramDiesWithItsLeader(t *testing.T) {
+	t.Setenv("GODEBUG", "disablethp=1") // huge pages are freed sooner
+	file := t.TempDir() + "/steps"
+	c := startRealCluster(t, memberSettings{Steps: file, HeapMiB: *deathHeap, Timeout: *deathTimeout, NoLifeLanes: *deathNoLanes}, true)
+	turns := func() []string { // the tokens, once for each run of steps
+		text, _ := os.ReadFile(file) // the first step creates it
+		return slices.Compact(strings.Fields(string(text)))
+	}
+	await := func(what string, done func() bool) {
+		if !testenv.Await(time.Minute, 10*time.Millisecond, done) {
+			t.Fatal("no", what)
+		}
+	}
+	var leads sight
+	works := func() bool { leads = c.next(0); return slices.Contains(turns(), fmt.Sprint(leads.Token)) }
+	for round := range *deaths {
+		for _, p := range c.procs {
+			await("connections", func() bool { _, err := os.Stat(fmt.Sprint(file, p.Process.Pid)); return err == nil })
+		}
+		await("program", works)
+		p, at := c.procs[leads.Name], time.Now()
+		succeed(t, p.Process.Signal([]syscall.Signal{syscall.SIGKILL, syscall.SIGUSR1}[round%2]))
+		c.next(leads.Token)
+		takeover, end := time.Since(at), p.Wait()
+		t.Logf("%d: %v; the next job began after %v, and the process was gone after %v", round+1, end, takeover, time.Since(at))
+		c.start(leads.Name)
+	}
+	await("last program", works)
+	if all := turns(); len(all) <= *deaths || len(slices.Compact(slices.Sorted(slices.Values(all)))) != len(all) {
+		t.Errorf("the programs took their steps in this order: %v", all)
+	}
 }

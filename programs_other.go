@@ -10,6 +10,8 @@ import (
 
 type termPrograms struct{}
 
+func (*termPrograms) prepare(*Node) {}
+
 func (*termPrograms) start(*exec.Cmd) error { return errors.ErrUnsupported }
 
-func (*termPrograms) kill(time.Duration) {}
+func (*termPrograms) kill(time.Duration) bool { return true }

@@ -3,6 +3,8 @@
 package veche
 
 import (
+	"cmp"
+	"errors"
 	"os/exec"
 	"sync"
 	"time"
@@ -13,10 +15,29 @@ import (
 
 // termPrograms are those that Term.Start has started.
 type termPrograms struct {
+	node   *Node
 	groups pgroup.Groups
+	warned sync.Once
 
 	mu     sync.Mutex        // guards: marked
 	marked *process.Programs // nil until the first start, and after the end
+}
+
+// prepare must precede the first start.
+func (p *termPrograms) prepare(n *Node) {
+	p.node = n
+	if n.transport == nil || !process.Guarded {
+		return
+	}
+	// The tie of pgroup acts only when the memory of this process has been freed, and the next leader does not wait for that.
+	p.groups.AlsoTie = func(group int) (func(), error) {
+		kill, err := n.transport.Tie(group)
+		if errors.Is(err, errors.ErrUnsupported) {
+			p.warn(err)
+			return func() {}, nil
+		}
+		return kill, err
+	}
 }
 
 func (p *termPrograms) start(cmd *exec.Cmd) error {
@@ -25,12 +46,15 @@ func (p *termPrograms) start(cmd *exec.Cmd) error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if !process.Guarded {
+			p.warn(errors.New("only Linux kills it if this process dies"))
 			return nil
 		}
 		if p.marked == nil {
 			p.marked = &process.Programs{Mark: process.NewMark(), Since: before}
 		}
-		_ = p.marked.Add(program) // without a mark, its group is still killed
+		if err := cmp.Or(p.marked.Add(program), program.Unheld); err != nil {
+			p.warn(err) // its group is still killed
+		}
 		time.AfterFunc(process.ReviewEvery, p.review)
 		return nil
 	})
@@ -38,6 +62,11 @@ func (p *termPrograms) start(cmd *exec.Cmd) error {
 		return ErrDeposed
 	}
 	return err
+}
+
+// warn logs the first reason in a term why a program is not fully guarded.
+func (p *termPrograms) warn(why error) {
+	p.warned.Do(func() { p.node.cfg.Logger.Warn("a program may outlive its term", "err", why) })
 }
 
 func (p *termPrograms) review() {
@@ -48,13 +77,13 @@ func (p *termPrograms) review() {
 	}
 }
 
-// kill kills the programs and their descendants, and waits for at most some time until they have ended.
-func (p *termPrograms) kill(within time.Duration) {
+// kill kills the programs and their descendants, and reports whether they have ended within a time.
+func (p *termPrograms) kill(within time.Duration) bool {
 	p.groups.Kill()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.marked != nil {
-		p.marked.Kill(within) // a process that takes longer is stuck in the kernel, and will not run again
+	if p.marked != nil && p.marked.Kill(within) {
 		p.marked = nil
 	}
+	return p.marked == nil
 }

@@ -25,12 +25,12 @@ LATCH_FAULTS = 100
 SIZES = 1,2,3,4,5,6,7
 
 ##@ Long searches
-.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms space changes large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys elect-scale
+.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys elect-scale
 # Draws a seed, unless SEED is given on the command line.
 ## run all but the last of these, with a new seed
 test-long:
 	env -u RAPID_SEED -u VECHE_TEST_SEED -u VECHE_FAULTS_SEED $(MAKE) -k search SEED=$(if $(filter file,$(origin SEED)),$(shell date +%s),$(SEED))
-search: power-cuts fixed-seeds seeds terms deploy-terms space changes large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys
+search: power-cuts fixed-seeds seeds terms deploy-terms space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys
 ## interrupt Pebble at random moments
 power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/engine -args -power-cuts $(or $(CUTS),1000)
 ## run 1,000 fixed seeds of the simulator
@@ -45,6 +45,9 @@ deploy-terms: ; $(TEST) -v -run NeverTwo ./sim/deploys -args -terms $(DEPLOY_TER
 space: ; $(LAZY_GC) $(TEST) -v ./sim/space -args -seeds $(SPACE_SEEDS) -first $(SEED)0001
 ## change the leader while its timing moves
 changes: ; $(TEST) -v -run TimingMoves . -args -changes $(CHANGES)
+LEADER_DEATHS = $(TEST) -v -run DiesWithItsLeader . -args -death-heap-mib 1024 -death-timeout 0
+## kill leaders of the library that have 1 GiB and a program
+leader-deaths: ; $(LEADER_DEATHS) -deaths 100 && $(LEADER_DEATHS) -deaths 20 -death-no-lanes
 ## restore a large backup of the library
 large-restore: ; $(TEST) -v -run InBoundedMemory . -args -backup-mib 1024 -backup-log-mib 0
 ## run more cases of the property tests

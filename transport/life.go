@@ -51,7 +51,9 @@ type lifeHolder interface {
 	hold(conn net.Conn) (*heldConn, error)
 	// reset closes the socket of a connection with a reset.
 	reset(c *heldConn) error
-	// close resets all connections, and ends the holder.
+	// tie makes the end of the holder kill a process group before any lane ends in good order.
+	tie(group int) (kill func(), err error)
+	// close kills the tied groups, resets all connections, and ends the holder.
 	close()
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net"
 	"os"
-	"slices"
 	"strconv"
 	"sync"
 
@@ -15,14 +14,17 @@ import (
 //
 // It must not end before the process while it holds connections. The loop has no return then, and
 // a panic ends the process. A seccomp filter could end a thread alone for a system call, but
-// this one has made all its calls before it holds the first connection, except close, which all
-// threads need.
+// this one has made all its calls before it holds the first connection, except close, fcntl and
+// socketpair, which other threads have made.
 type lifeThread struct {
-	conns chan *heldConn // one for each message on out
+	orders chan order // one for each message on out
 
-	mu  sync.Mutex // guards: out, and sending on conns
+	mu  sync.Mutex // guards: out, and sending on orders
 	out int        // a socket to the thread; -1 once it is closed
 }
+
+// order is what the thread does for a message. fd is the file in the message, or -1.
+type order func(files *lifeFiles, fd int)
 
 // newLifeHolder starts the thread. It is that of a goroutine which run starts.
 func newLifeHolder(run func(func())) (lifeHolder, error) {
@@ -34,7 +36,7 @@ func newLifeHolder(run func(func())) (lifeHolder, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &lifeThread{conns: make(chan *heldConn), out: pair[0]}
+	h := &lifeThread{orders: make(chan order), out: pair[0]}
 	started := make(chan error)
 	err = onSpareThread(run, spareThreadTries, func() {
 		err := isolateThread(append(keep, pair[1]))
@@ -86,23 +88,41 @@ func (h *lifeThread) hold(conn net.Conn) (*heldConn, error) {
 		return nil, err
 	}
 	c := newHeldConn(conn, h)
-	if e := raw.Control(func(fd uintptr) { err = h.tell(c, unix.UnixRights(int(fd))) }); e != nil {
+	hold := func(files *lifeFiles, fd int) { files.hold(c, fd) }
+	if e := raw.Control(func(fd uintptr) { err = h.tell(hold, unix.UnixRights(int(fd))) }); e != nil {
 		return nil, e
 	}
 	return c, err
 }
 
-func (h *lifeThread) reset(c *heldConn) error { return h.tell(c, nil) }
+func (h *lifeThread) reset(c *heldConn) error {
+	return h.tell(func(files *lifeFiles, _ int) { files.drop(c) }, nil)
+}
 
-// tell passes c to the thread, which holds it if there are rights to its socket, and resets it
-// otherwise.
-func (h *lifeThread) tell(c *heldConn, rights []byte) error {
+func (h *lifeThread) tie(group int) (func(), error) {
+	var made *tieFiles
+	result := make(chan error, 1)
+	err := h.tell(func(files *lifeFiles, _ int) {
+		t, err := files.tie(group)
+		made = t
+		result <- err
+	}, nil)
+	if err != nil {
+		return nil, err
+	}
+	return func() {
+		_ = h.tell(func(files *lifeFiles, _ int) { files.kill(made) }, nil) // a thread that has ended has done that
+	}, <-result
+}
+
+// tell passes an order to the thread, with the rights to a file or nil.
+func (h *lifeThread) tell(o order, rights []byte) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if err := unix.Sendmsg(h.out, []byte{0}, rights, nil, 0); err != nil {
 		return err
 	}
-	h.conns <- c
+	h.orders <- o
 	return nil
 }
 
@@ -117,25 +137,17 @@ func (h *lifeThread) close() {
 // loop holds connections until the other end of in is closed. It must not return, nor close a
 // connection, without a reset.
 func (h *lifeThread) loop(in int) {
-	files := []unix.PollFd{{Fd: int32(in), Events: unix.POLLIN}}
-	conns := []*heldConn{nil} // their sockets are in files at the same index
-	drop := func(i int) {
-		fd := int(files[i].Fd)
-		unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
-		unix.Close(fd)
-		conns[i].end()
-		files, conns = slices.Delete(files, i, i+1), slices.Delete(conns, i, i+1)
-	}
+	files := &lifeFiles{polled: []unix.PollFd{{Fd: int32(in), Events: unix.POLLIN}}, conns: []*heldConn{nil}}
 	for {
-		if _, err := unix.Poll(files, -1); err != nil {
+		if _, err := unix.Poll(files.polled, -1); err != nil {
 			continue // a signal
 		}
-		for i := len(files) - 1; i > 0; i-- {
-			if files[i].Revents != 0 {
-				drop(i) // the other side has closed it, since it never writes
+		for i := len(files.polled) - 1; i > 0; i-- {
+			if files.polled[i].Revents != 0 {
+				files.drop(files.conns[i]) // the other side has closed it, since it never writes
 			}
 		}
-		if files[0].Revents == 0 {
+		if files.polled[0].Revents == 0 {
 			continue
 		}
 		n, fd, err := receiveFile(in)
@@ -145,24 +157,9 @@ func (h *lifeThread) loop(in int) {
 		if n == 0 {
 			break
 		}
-		c := <-h.conns
-		i := slices.Index(conns, c)
-		switch {
-		case fd >= 0:
-			// Until now each end was a reset.
-			unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{})
-			files = append(files, unix.PollFd{Fd: int32(fd), Events: unix.POLLIN | unix.POLLRDHUP})
-			conns = append(conns, c)
-		case i > 0:
-			drop(i)
-		default:
-			c.end() // it has ended, or its socket found no room in this table
-		}
+		(<-h.orders)(files, fd)
 	}
-	for len(files) > 1 {
-		drop(1)
-	}
-	unix.Close(in)
+	files.close()
 }
 
 // receiveFile reads a message. It returns its length, and the file in it or -1.

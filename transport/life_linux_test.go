@@ -68,6 +68,8 @@ func endChild(t *Transport) {
 		panic(err)
 	}
 	switch how {
+	case "tied":
+		tieAndDie(t)
 	case "container":
 		unix.Kill(os.Getpid(), unix.SIGKILL)
 	case "exec":

@@ -112,7 +112,7 @@ type Transport struct {
 	totals     totals
 	logLimiter logLimiter
 	began      time.Time
-	life       [lanesBound]lifeHolder // of the life lanes; nil if this node makes none
+	life       [lanesBound]lifeHolder // of the life lanes and ties, or nil; guarded by mu with NoLifeLanes
 
 	mu       sync.Mutex              // guards: all below, and the fields of peer, link and lane that name it
 	cluster  raft.ClusterID          // sent in new hellos
@@ -334,7 +334,7 @@ func (t *Transport) connect(p *peer) {
 		return
 	}
 	for lane := LaneControl; lane < lanesBound; lane++ {
-		if lane.isLife() && t.life[lane] == nil {
+		if lane.isLife() && (t.cfg.NoLifeLanes || t.life[lane] == nil) {
 			continue
 		}
 		l := newLane(t, p, lane)
