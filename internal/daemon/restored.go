@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"veche/internal/cli"
+	"veche/internal/lineage"
 	"veche/internal/refound"
 	"veche/internal/repair"
 	"veche/raft"
@@ -14,7 +15,8 @@ import (
 // checkImported refuses the first start of data from etcd or ZooKeeper if the command line names other
 // servers, and the restore named none. Each may have been restored alone, and would take writes alone.
 func (c *setup) checkImported(ctx context.Context, disk *raft.Restored) error {
-	if disk.Snapshot.Index != repair.ImportBase.Index || disk.Hard.Term != repair.ImportBase.Term { // the first start holds an election
+	unstarted := disk.Hard.Term == repair.ImportBase.Term || disk.Hard.Term == lineage.SuccessorTerm // the first start holds an election
+	if disk.Snapshot.Index != repair.ImportBase.Index || !unstarted {
 		return nil
 	}
 	if err := c.discover(ctx); err != nil {

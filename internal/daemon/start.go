@@ -287,6 +287,7 @@ func (s *start) startTasks() {
 		m.settled.Go(func() { node.open(settling) })
 	}
 	m.settled.Go(func() { m.noteReady(settling) })
+	m.settled.Go(func() { node.age.keep(settling, m.host) })
 	m.settled.Go(func() { m.watchRestored(settling) })
 	m.settled.Go(func() { m.keepFilesFitting(settling) })
 	if cfg.listedVoter() {

@@ -17,11 +17,12 @@ type node struct {
 	service.LiveNode
 	m      *member
 	opened chan struct{} // closed once writes are taken
+	age    *clusterAge
 }
 
 // newNode returns the node of a member. That of a voter with a list or a seat takes writes only after open.
 func (m *member) newNode() *node {
-	n := &node{service.FromHost(m.host), m, make(chan struct{})}
+	n := &node{service.FromHost(m.host), m, make(chan struct{}), loadAge(m.cfg.DataDir, m.host.Status().Cluster)}
 	if !m.cfg.listedVoter() && m.cfg.seat == nil {
 		close(n.opened)
 	}
@@ -33,6 +34,7 @@ func (c *setup) listedVoter() bool { return c.Embedded && c.InitialCluster != ""
 
 // Propose waits until the cluster is opened, so that no token is given out before.
 func (n *node) Propose(ctx context.Context, command []byte) (host.Result, error) {
+	n.age.noteCommand()
 	select {
 	case <-n.opened:
 		return n.LiveNode.Propose(ctx, command)

@@ -49,10 +49,13 @@ const (
 // PeersName is the file that says by which certificates the other members are known.
 const PeersName = "member-subjects"
 
+// AgeName is the file that says for how long a restored or recovered cluster has served.
+const AgeName = "age"
+
 // LogFileName matches segments, snapshots and temporary files, but no backup with a name like etcd.snap.
 var LogFileName = regexp.MustCompile(`^[0-9a-f]{16}(-[0-9a-f]{16})*\.(wal|snap|part)$|\.tmp$`)
 
 // OwnFile reports whether a file of a data directory is part of its log.
 func OwnFile(name string) bool {
-	return name == "identity" || name == "unfinished" || name == "applying" || name == "origin" || name == RestoredName || name == ForcedName || name == PeersName || name == ClaimedName || name == ValuesName || name == NotesName || LogFileName.MatchString(name)
+	return name == "identity" || name == "unfinished" || name == "applying" || name == "origin" || name == RestoredName || name == ForcedName || name == AgeName || name == PeersName || name == ClaimedName || name == ValuesName || name == NotesName || LogFileName.MatchString(name)
 }

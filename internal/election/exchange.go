@@ -39,6 +39,9 @@ type Answer struct {
 	Sent     Time // before the attempt that was answered was sent
 	NoLease  bool // the lease does not exist
 	Repeated bool // another attempt may still take effect
+
+	Successor bool // of a Grant: the cluster was restored or recovered
+	Age       Time // for how long it had then served, at least
 }
 
 // NoticeKind is what a Steward has decided.
@@ -55,6 +58,7 @@ const (
 	Unwatch                     // and no longer
 	LeaseLost                   // requests for Lease, except Revoke, need no answer
 	Stayed                      // a master has given way too often, and does not
+	Postponed                   // no candidate enters a queue before Steward.Opens
 	Clear                       // a guarded term is over, and its processes must be killed
 )
 

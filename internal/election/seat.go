@@ -71,7 +71,7 @@ func (s *Steward) stepKey(now Time, e *seat, wanted bool) {
 	switch seen := token == k.seen.Token; {
 	case s.lease.id == 0 || e.term.holds(s.lease.id):
 	case token == 0:
-		if wanted && e.term == nil && !k.busy && s.lease.proven {
+		if wanted && e.term == nil && !k.busy && s.lease.proven && s.mayEnter(now, e) {
 			k.busy = true
 			s.request(Request{Kind: Enter, Lease: s.lease.id, Election: e.name, Value: e.value, Rank: e.rank})
 		}

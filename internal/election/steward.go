@@ -28,12 +28,14 @@ func (c Config) AskEvery() Time { return c.TTL / 20 }
 // Steward is the half of the protocol that holds the lease and the keys. Its methods record what
 // has happened; Step must follow, and decides. All times are on one clock.
 type Steward struct {
-	cfg     Config
-	cluster uint64
-	lease   lease
-	former  []int64 // leases that are to be revoked once their terms are released
-	leaves  int     // revocations under way
-	lapsed  bool    // the latest lease that was lost could not be renewed
+	cfg      Config
+	cluster  uint64
+	followed bool // the cluster has become a restored one since the latest step
+	opens    Time // see succession.go
+	lease    lease
+	former   []int64 // leases that are to be revoked once their terms are released
+	leaves   int     // revocations under way
+	lapsed   bool    // the latest lease that was lost could not be renewed
 
 	seats   []*seat
 	byName  map[string]*seat
@@ -52,7 +54,7 @@ type Steward struct {
 
 // NewSteward returns a steward whose application has just said hello.
 func NewSteward(now Time, cfg Config) *Steward {
-	return &Steward{cfg: cfg, byName: map[string]*seat{}, asked: now}
+	return &Steward{cfg: cfg, byName: map[string]*seat{}, asked: now, opens: now}
 }
 
 // Campaign enters a queue as a candidate.
@@ -151,6 +153,7 @@ func (s *Steward) SetFit(fit bool) { s.unfit = !fit }
 func (s *Steward) SetCluster(cluster uint64) {
 	if s.cluster != 0 && s.cluster != cluster {
 		s.lease.gone = true
+		s.followed = related(s.cluster, cluster)
 	}
 	s.cluster = cluster
 }
@@ -187,6 +190,9 @@ func (s *Steward) Answered(now Time, a Answer) {
 		s.lease = lease{id: a.Lease}
 		s.lease.extend(now, a.Sent, s.cfg.TTL)
 		s.lease.proven = s.lease.proven && !s.lapsed // after an outage, the grant may only have beaten the crowd
+		if a.Successor {
+			s.outwait(now, a.Age)
+		}
 	case a.Lease != s.lease.id || now >= s.lease.sure: // a lapse is final
 	case a.NoLease:
 		s.lease.gone = true
@@ -221,6 +227,10 @@ func (s *Steward) Seen(name string, revision int64, queue []Candidate) {
 func (s *Steward) Step(now Time) Output {
 	s.out.Wake = Never
 	s.checkLease(now)
+	if s.followed { // servers of earlier releases do not tell their age
+		s.followed = false
+		s.outwait(now, 0)
+	}
 	away := s.away(now)
 	needed := false
 	s.seats = slices.DeleteFunc(s.seats, func(e *seat) bool {

@@ -27,6 +27,9 @@ type leaseService struct {
 // milliseconds. The header of the answer has it too if that time was granted.
 const ttlMillisKey = "veche-ttl-ms"
 
+// ageKey is the metadata with which the answer to a LeaseGrant tells service.Grant.Age.
+const ageKey = "veche-restored-ms"
+
 // LeaseGrant creates a lease, and draws its id if the client has none.
 func (l *leaseService) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	millis, err := ttlMillis(ctx, r.GetTTL())
@@ -40,6 +43,9 @@ func (l *leaseService) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) 
 	if g.Exact {
 		// If this fails, the client has gone.
 		_ = grpc.SetHeader(ctx, metadata.Pairs(ttlMillisKey, strconv.FormatInt(int64(millis), 10)))
+	}
+	if g.Successor {
+		_ = grpc.SetHeader(ctx, metadata.Pairs(ageKey, strconv.FormatInt(g.Age.Milliseconds(), 10))) // as above
 	}
 	return &pb.LeaseGrantResponse{Header: fromHeader(g.Header), ID: int64(g.ID), TTL: g.TTL}, nil
 }

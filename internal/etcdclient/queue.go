@@ -17,6 +17,10 @@ import (
 // ttlHeader asks Veche for a lease in milliseconds. Other servers ignore it and grant a longer one.
 const ttlHeader = "veche-ttl-ms"
 
+// ageHeader is in the answer to a grant if the cluster was restored or recovered. It has the milliseconds for which
+// that cluster has served.
+const ageHeader = "veche-restored-ms"
+
 // Result is the answer to a request of a steward.
 type Result struct {
 	election.Answer
@@ -60,6 +64,10 @@ func (res *Result) grant(ctx context.Context, conn Conn, ttl time.Duration) erro
 	res.Lease, res.Granted = r.GetID(), time.Duration(r.GetTTL())*time.Second
 	if len(header.Get(ttlHeader)) > 0 {
 		res.Granted = ttl
+	}
+	for _, text := range header.Get(ageHeader) {
+		age, _ := time.ParseDuration(text + "ms") // 0 is always safe
+		res.Successor, res.Age = true, election.Time(max(age, 0))
 	}
 	return err
 }

@@ -29,3 +29,10 @@ func SelfFounded(self raft.Member, cluster raft.ClusterID, term raft.Term) bool 
 	alone, _ := raft.FoundAlone(self, 0, nil)
 	return cluster == alone.Cluster && term < leastTerms // earlier releases restore without Inherit
 }
+
+// SuccessorTerm is the least term of a cluster that was restored or recovered, also from etcd's format.
+const SuccessorTerm raft.Term = leastTerms
+
+// IsSuccessor reports whether a cluster in a term has replaced another one. Every member knows the term,
+// also one that has joined later. A cluster that gets there by elections is merely taken for a successor.
+func IsSuccessor(term raft.Term) bool { return term >= SuccessorTerm }

@@ -54,7 +54,7 @@ func (r *Restoration) Import(ctx context.Context, data Import, of Provenance) er
 	if err := r.vacant(); err != nil {
 		return err
 	}
-	from := &source{base: ImportBase, term: ImportBase.Term, raise: int64(r.Bump)}
+	from := &source{base: ImportBase, term: lineage.SuccessorTerm, raise: int64(r.Bump)}
 	if p.listed {
 		from.term++ // the first start has nothing to warn of
 	}

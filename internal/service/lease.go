@@ -9,6 +9,7 @@ import (
 
 	"veche/host"
 	"veche/internal/lapse"
+	"veche/raft"
 	"veche/store"
 )
 
@@ -18,6 +19,9 @@ type Grant struct {
 	ID     store.Lease
 	TTL    int64 // in seconds, rounded up
 	Exact  bool  // it has the milliseconds that were asked for
+
+	Successor bool          // the cluster was restored or recovered
+	Age       time.Duration // for how long it has served since, at least
 }
 
 // Grant creates a lease, and draws its id if that is 0. It lasts millis unless that is 0 or
@@ -48,7 +52,13 @@ func (s *Service) Grant(ctx context.Context, id store.Lease, seconds int64, mill
 	if err != nil {
 		return Grant{}, err
 	}
-	return Grant{s.Header(res.Lease.Revision, term), id, res.Lease.TTL, exact}, nil
+	g := Grant{Header: s.Header(res.Lease.Revision, term), ID: id, TTL: res.Lease.TTL, Exact: exact}
+	if n, knows := s.cfg.Node.(interface {
+		AgeIn(raft.Term) (time.Duration, bool)
+	}); knows {
+		g.Age, g.Successor = n.AgeIn(term)
+	}
+	return g, nil
 }
 
 // Revoke ends a lease and deletes its keys.

@@ -53,6 +53,8 @@ var explanations = map[election.Reason]string{
 	election.Deleted:   "another client deleted the key or revoked the lease, or the cluster was restored",
 }
 
+const postponed = "the cluster was restored or recovered, and a master of the old cluster may still run"
+
 func span(t election.Time) time.Duration { return time.Duration(t).Round(100 * time.Microsecond) }
 
 func (h *history) story(name string) *story {
@@ -103,6 +105,8 @@ func (h *history) notice(n election.Notice) {
 	switch n.Kind {
 	case election.LeaseLost:
 		log.Warn("lost the lease, and with it the place in all queues", "why", explanations[n.Why])
+	case election.Postponed:
+		log.Info("beginning no term yet", "why", postponed, "for", span(h.rules.Opens()-now()))
 	case election.Unwatch:
 		delete(h.queues, n.Election)
 	case election.Joined:
@@ -164,6 +168,9 @@ func (h *history) elected(n election.Notice, s *story) {
 func (h *history) standing(name string) string {
 	if s := h.queues[name]; s != nil && len(s.queue) > 0 && s.queue[0].Lease != h.lease.id {
 		return fmt.Sprintf("the master is %q", s.queue[0].Value)
+	}
+	if now() < h.rules.Opens() {
+		return postponed
 	}
 	if h.candidate != nil {
 		if ready, why := h.candidate.Ready(); !ready {

@@ -33,7 +33,9 @@ func (w *world) checkTerms() {
 		if at := slices.IndexFunc(valid[:i], func(other *job) bool { return other.Election == j.Election }); at >= 0 {
 			w.failf("terms %d and %d are both valid", valid[at].Token, j.Token)
 		}
-		if queue := w.service.queue(j.Election); len(queue) == 0 || queue[0].Token != j.Token {
+		if j.Token <= w.replaced {
+			w.result["outlived its cluster"]++
+		} else if queue := w.service.queue(j.Election); len(queue) == 0 || queue[0].Token != j.Token {
 			w.failf("term %d is valid, but its key is not the oldest of %v", j.Token, queue)
 		}
 	}

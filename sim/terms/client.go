@@ -171,6 +171,8 @@ func (k *client) send(r election.Request) {
 				return
 			case res.Err != nil:
 				a.NoLease = res.Err == store.ErrLeaseNotFound
+			case r.Kind == election.Grant:
+				a.Successor, a.Age = lineage.IsSuccessor(s.group.Core().Status().Term), s.w.now-s.c.moved
 			case r.Kind == election.Enter:
 				kv := res.Txn.Responses[len(res.Txn.Responses)-1].Range.KVs[0]
 				a.Token, a.Rank = int64(kv.CreateRevision), election.RankOf(string(kv.Key))

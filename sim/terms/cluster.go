@@ -31,6 +31,7 @@ type cluster struct {
 	machines []*machine // one for each application, and then a spare one that all endpoints name
 
 	home   raft.ClusterID // the cluster that the operator means; zero while it is being founded
+	moved  Time           // when it became that
 	latest view           // of home
 	first  election.Known // what --cluster-id says
 	lastID raft.NodeID
@@ -93,7 +94,7 @@ func (w *world) newCluster() *cluster {
 func (w *world) foundCluster(l layout) *cluster {
 	c := &cluster{w: w, layout: l, lastID: machines + 1}
 	for at := range machines + 1 {
-		m := &machine{at: at, dir: "data", skew: lineage.Date(w.upTo(10) / 1000), dates: c.layout != separate}
+		m := &machine{at: at, dir: "data", skew: lineage.Date(w.upTo(skewPercent) / 1000), dates: c.layout != separate}
 		switch {
 		case at == machines || c.layout == grown && at == 0:
 			m.list = listOf(at)
@@ -183,6 +184,7 @@ func (c *cluster) observe(s *server) {
 }
 
 func (c *cluster) moveHome(id raft.ClusterID) {
+	c.moved, c.w.replaced = c.w.now, max(c.w.replaced, c.latest.revision)
 	if c.home, c.latest = id, (view{}); c.first.Cluster == 0 {
 		c.first.Cluster = lineage.Number(id)
 	}

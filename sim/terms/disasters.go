@@ -14,7 +14,11 @@ import (
 )
 
 // Disasters come one at a time, beside the other faults. The operator keeps to the manual: a cluster
-// is down for a TTL before another one replaces it.
+// is down for a TTL before a new one replaces it. A restore or a recovery needs no such wait.
+
+// skewPercent is by how much of the TTL the dates of the machines differ. A restore takes that long, since
+// its date must not be behind that of the data.
+const skewPercent = 10
 
 // backup is the data of a cluster at a date.
 type backup struct {
@@ -62,12 +66,12 @@ func (c *cluster) backUp(s *server) {
 	}
 }
 
-// shutDown stops all members, and calls then once they have been down for a TTL.
-func (c *cluster) shutDown(then func()) {
+// shutDown stops all members, and calls then once they have been down for some hundredths of the TTL.
+func (c *cluster) shutDown(percent Time, then func()) {
 	for _, m := range c.members() {
 		c.powerOff(m)
 	}
-	c.afterTTLs(1, then)
+	c.w.at(c.w.now+percent*c.w.cfg.TTL*10/slowest, then)
 }
 
 // loseDisk starts a member's old command line on an empty disk.
@@ -88,7 +92,7 @@ func (c *cluster) loseFounder(done func()) {
 
 // foundAgain starts all voters' old command lines on empty disks.
 func (c *cluster) foundAgain(done func()) {
-	c.shutDown(func() {
+	c.shutDown(100, func() {
 		c.w.result["founded again"]++
 		c.home = raft.ClusterID{}
 		for _, m := range c.members() {
@@ -100,7 +104,7 @@ func (c *cluster) foundAgain(done func()) {
 
 // restore replaces the cluster by any of its backups. One old member may run on for a while.
 func (c *cluster) restore(done func()) {
-	c.shutDown(func() {
+	c.shutDown(skewPercent, func() {
 		c.w.result["restored"]++
 		at := c.w.rand.IntN(machines)
 		c.moveHome(c.restoreAt(c.machines[at]))
@@ -136,7 +140,7 @@ func (c *cluster) restoreAt(m *machine) (id raft.ClusterID) {
 
 // recover makes one member a cluster of its own, as veche recover does.
 func (c *cluster) recover(done func()) {
-	c.shutDown(func() {
+	c.shutDown(skewPercent, func() {
 		m := c.members()[c.w.rand.IntN(machines)]
 		log, err := wal.Read(m.disk, m.dir)
 		if c.w.failed(err) {
@@ -214,7 +218,7 @@ func (c *cluster) replaceWithNew(done func()) {
 // setBack starts the servers on old copies of their disks: the same cluster, at a lower revision.
 // Only a steward that has seen a later one can tell, until the operator restores a backup.
 func (c *cluster) setBack(done func()) {
-	c.shutDown(func() {
+	c.shutDown(100, func() {
 		c.w.result["set back"]++
 		c.latest, c.w.setBack = view{}, true
 		for at, m := range c.members() {

@@ -3,8 +3,12 @@ package terms
 import (
 	"flag"
 	"maps"
+	"slices"
+	"strconv"
 	"testing"
 
+	"veche/internal/election"
+	"veche/internal/lineage"
 	"veche/internal/testenv"
 )
 
@@ -54,14 +58,39 @@ func TestTerms_NeverTwo(t *testing.T) {
 // Goal: that holds on real Raft, and no token falls, whatever is wiped or restored. Method: simulate
 // a cluster, and require every disaster and every verdict on an answer.
 func TestTerms_NeverTwoOnRaft(t *testing.T) {
-	simulate(t, runOnRaft, "term", *raftTerms, "disk lost", "refused disk", "founded again", "opener killed", "restored", "recovered", "set back",
+	simulate(t, runOnRaft, "term", *raftTerms, "disk lost", "refused disk", "founded again", "opener killed", "restored", "recovered", "set back", "outlived its cluster",
 		"sought", "second cluster", "gave way", "followed", "foreign", "behind", "rival", "stale", "lapsed", "repeated", "renewed by a read", "lapse")
 }
 
 // Goal: a recovered cluster opens although its log ends while another voter was opening the old one.
+// Method: recover as soon as a voter has seen the claim. The survivor may be the opener itself, so try several seeds.
 func TestTerms_RecoveryLeavesTheOpenerBehind(t *testing.T) {
-	if r, err := runOnRaft(1885949551182877); err != nil || r["opener left behind"] == 0 {
-		t.Errorf("got %v, after %v", err, r)
+	claimed := func(m *machine) bool {
+		if m.server == nil {
+			return false
+		}
+		_, opener := lineage.Unopened(m.server.store)
+		return opener != ""
+	}
+	leftBehind := 0
+	for seed := range uint64(8) {
+		w := newWorld(seed)
+		w.cfg = election.Config{TTL: 1000 * millisecond, Grace: 100 * millisecond}
+		c := w.foundCluster(listed)
+		for m := range machines {
+			w.addMachine(profile{value: "m" + strconv.Itoa(m)})
+		}
+		for w.now < faultTTLs*w.cfg.TTL && !slices.ContainsFunc(c.members(), claimed) {
+			w.runUntil(w.now + millisecond)
+		}
+		c.recover(func() {})
+		w.runUntil(w.now + calmTTLs*w.cfg.TTL)
+		if leftBehind += w.result["opener left behind"]; w.err != nil || w.result["term"] == 0 {
+			t.Errorf("seed %d: got %v, after %v", seed, w.err, w.result)
+		}
+	}
+	if leftBehind == 0 {
+		t.Error("no opener was left behind")
 	}
 }
 

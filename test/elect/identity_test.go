@@ -113,7 +113,7 @@ func TestIdentity_OnlyASuccessorIsFollowed(t *testing.T) {
 		}
 		token = next
 	}
-	s.elect("other", "--cluster-id", id, "--", "true").exits(0)
+	s.elect("other", short, "--cluster-id", id, "--", "true").exits(0)
 
 	server.kill()
 	s.server("found", "new", at)
