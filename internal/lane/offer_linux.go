@@ -2,7 +2,6 @@ package lane
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
 	"net"
 	"os"
@@ -10,11 +9,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Offer hands the token to the process pid. It calls announce with the name of an abstract unix socket,
-// at which that process must receive the token and confirm that with a byte. Offer then returns a
-// function that waits until the token is closed and reports true, or false once ctx has ended.
-func (l *Lanes) Offer(ctx context.Context, pid int, announce func(name string)) (awaitClose func() bool, err error) {
-	conn, err := acceptFrom(ctx, pid, announce)
+// Offer hands the token to the first process that connects to a unix socket, which must confirm that with
+// a byte. Offer closes the listener, and returns a function that waits until the token is closed and
+// reports true, or false once ctx has ended.
+func (l *Lanes) Offer(ctx context.Context, listener net.Listener) (awaitClose func() bool, err error) {
+	defer listener.Close()
+	defer context.AfterFunc(ctx, func() { listener.Close() })()
+	conn, err := listener.Accept()
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +36,7 @@ func (l *Lanes) Offer(ctx context.Context, pid int, announce func(name string)) 
 	if err := control(other, func(fd int) error { return sendFiles(fd, pockets...) }); err != nil {
 		return nil, err
 	}
-	if _, _, err := conn.WriteMsgUnix([]byte{0}, unix.UnixRights(token), nil); err != nil {
+	if _, _, err := conn.(*net.UnixConn).WriteMsgUnix([]byte{0}, unix.UnixRights(token), nil); err != nil {
 		return nil, err
 	}
 	if _, err := conn.Read(make([]byte, 1)); err != nil {
@@ -45,31 +46,4 @@ func (l *Lanes) Offer(ctx context.Context, pid int, announce func(name string)) 
 		_, _ = other.Read(make([]byte, 1)) // an application that writes to the token has lost track of it too
 		return ctx.Err() == nil
 	}, nil
-}
-
-// acceptFrom returns the first connection of a process. Any other may connect too, and is ignored.
-func acceptFrom(ctx context.Context, pid int, announce func(name string)) (*net.UnixConn, error) {
-	name := "veche-" + rand.Text()
-	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: "@" + name})
-	if err != nil {
-		return nil, err
-	}
-	defer listener.Close()
-	defer context.AfterFunc(ctx, func() { listener.Close() })()
-	announce(name)
-	for {
-		conn, err := listener.AcceptUnix()
-		if err != nil {
-			return nil, err
-		}
-		var peer *unix.Ucred
-		err = control(conn, func(fd int) (err error) {
-			peer, err = unix.GetsockoptUcred(fd, unix.SOL_SOCKET, unix.SO_PEERCRED)
-			return err
-		})
-		if err == nil && int(peer.Pid) == pid {
-			return conn, nil
-		}
-		conn.Close()
-	}
 }

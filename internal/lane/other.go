@@ -18,6 +18,6 @@ func (*pocket) empty()                 {}
 func closedByPeer(*net.TCPConn) bool   { return false }
 
 // Offer returns an error.
-func (*Lanes) Offer(context.Context, int, func(string)) (func() bool, error) {
+func (*Lanes) Offer(context.Context, net.Listener) (func() bool, error) {
 	return nil, errors.ErrUnsupported
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -25,7 +26,11 @@ const (
 	settleTime = 500 * time.Microsecond
 	// looksMax is how often the threads are looked at after a sentinel has ended.
 	looksMax = 40
+	// largeBytes take about 25 ms to free, which is half of what the shortest lease leaves to a watchdog.
+	largeBytes = 64 << 20
 )
+
+var errFirstProcess = errors.New("it is process 1, which ignores a SIGKILL from within its PID namespace")
 
 // Ancestor is a process above this one.
 type Ancestor struct{ pid, pidfd int }
@@ -90,9 +95,34 @@ func (a *Ancestor) AwaitDeath(ctx context.Context, urgent func() bool) bool {
 	return false
 }
 
-// Kill kills the process.
+// Killable returns why Kill cannot work, or nil.
+func (a *Ancestor) Killable() error {
+	if a.pid == 1 {
+		return errFirstProcess
+	}
+	return a.signal(0)
+}
+
+// Kill sends SIGKILL to the process, unless that cannot work. Only AwaitDeath tells that it has worked.
 func (a *Ancestor) Kill() error {
-	return os.NewSyscallError("pidfd_send_signal", unix.PidfdSendSignal(a.pidfd, unix.SIGKILL, nil, 0))
+	if err := a.Killable(); err != nil {
+		return err
+	}
+	return a.signal(unix.SIGKILL)
+}
+
+// Continue lets the process run if it is stopped. That works for process 1 too.
+func (a *Ancestor) Continue() error { return a.signal(unix.SIGCONT) }
+
+func (a *Ancestor) signal(sig unix.Signal) error {
+	return os.NewSyscallError("pidfd_send_signal", unix.PidfdSendSignal(a.pidfd, sig, nil, 0))
+}
+
+// large reports whether a process has so much memory that its death closes its files noticeably late.
+func large(pid int) bool {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid)) // it may have ended
+	pages := numbers(strings.Fields(string(text)))
+	return len(pages) > 2 && pages[1]-pages[2] > largeBytes/os.Getpagesize() // resident, and not shared
 }
 
 // openThreads returns pidfds of the oldest threads after the first.

@@ -54,6 +54,13 @@ func ParseEnclosure(text string) (Enclosure, bool) {
 // Remove removes the cgroup, and kills what is left in it.
 func (e Enclosure) Remove() { removeCgroup(e.Cgroup) }
 
+// Chase kills the processes of a command that have forked while Family.Kill read their lists. It does not wait for their end.
+func (e Enclosure) Chase() {
+	if !killCgroup(e.Cgroup) {
+		killMarked(e.Mark, e.Mark, Now())
+	}
+}
+
 // Sweep kills all processes in the enclosure, waits until none can run again, and removes the cgroup.
 func (e Enclosure) Sweep() {
 	killCgroup(e.Cgroup)

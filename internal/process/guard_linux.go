@@ -29,6 +29,9 @@ type Deadline struct{ timer int32 }
 
 // NewDeadline returns a deadline that is not set.
 func NewDeadline() (*Deadline, error) {
+	if os.Getpid() == 1 {
+		return nil, errFirstProcess
+	}
 	const sigevSignal = 0
 	event := struct { // struct sigevent, which has 64 bytes
 		value          uintptr

@@ -5,6 +5,7 @@ package process
 import (
 	"context"
 	"errors"
+	"net"
 	"os"
 	"syscall"
 	"time"
@@ -56,6 +57,17 @@ func NewDeadline() (*Deadline, error) { return new(Deadline), nil }
 // Set does nothing on this system.
 func (*Deadline) Set(time.Duration) error { return nil }
 
+func large(int) bool { return false }
+
+// Roots are not followed on this system.
+type Roots struct{}
+
+// Add does nothing on this system.
+func (*Roots) Add(int) {}
+
+// Foreign returns nil on this system.
+func (*Roots) Foreign() []int { return nil }
+
 // Ancestor cannot be watched on this system.
 type Ancestor struct{}
 
@@ -63,6 +75,15 @@ type Ancestor struct{}
 func OpenAncestor(int) (*Ancestor, error) {
 	return nil, errors.New("only Linux proves the death of a process")
 }
+
+// Killable returns an error on this system.
+func (*Ancestor) Killable() error { return errors.ErrUnsupported }
+
+// Continue returns an error on this system.
+func (*Ancestor) Continue() error { return errors.ErrUnsupported }
+
+// Listen returns an error on this system.
+func (*Ancestor) Listen() (net.Listener, error) { return nil, errors.ErrUnsupported }
 
 // Kill returns an error on this system.
 func (*Ancestor) Kill() error { return errors.ErrUnsupported }

@@ -50,6 +50,8 @@ var roles = map[string]func(){
 		must(must(NewFamily()).NewWatchdog(e))
 		fmt.Println(e.Mark)
 	},
+	"large steward": largeSteward,
+	"large writer":  largeWriter,
 	"deadline": func() {
 		d := must(NewDeadline())
 		check(d.Set(Now() + time.Hour))

@@ -1,9 +1,11 @@
 package process
 
 import (
+	"context"
 	"io"
 	"os"
 	"os/signal"
+	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -35,6 +37,7 @@ type Watchdog struct {
 	enclosure Enclosure
 	dismissed chan struct{}
 	keepers   sync.WaitGroup
+	sweeper   bool // AddSweeper has been called
 }
 
 // NewWatchdog starts a watchdog.
@@ -53,11 +56,15 @@ func (f *Family) NewWatchdog(e Enclosure) (*Watchdog, error) {
 // AddSweeper adds a process of this program that waits beside the shell, and sweeps at once. The shell
 // has to start the program first, which on a busy machine can take longer than a lease has left.
 func (w *Watchdog) AddSweeper() error {
+	w.sweeper = true
 	if !w.Shell {
 		return nil // the watchdog is such a process
 	}
 	return w.start(false)
 }
+
+// Outgrown reports whether there is no sweeper, although this process has become so large that the shell would learn of its death late.
+func (w *Watchdog) Outgrown() bool { return !w.sweeper && large(os.Getpid()) }
 
 // Dismiss ends the watchdog without a sweep, and waits for that.
 func (w *Watchdog) Dismiss() {
@@ -131,6 +138,7 @@ func (f *Family) startWatchdog(e Enclosure, shell bool) (*Child, *os.File, error
 	}
 	if !shell {
 		s.Path, s.Args = program.Name(), []string{"sweeper", SweepArg}
+		s.Env = append(s.Env, "STEWARD="+strconv.Itoa(os.Getpid()))
 	}
 	child, err := f.Start(s)
 	if err != nil {
@@ -148,7 +156,30 @@ func SweepAfterInput() int {
 		return 2
 	}
 	signal.Ignore(syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM)
-	_, _ = io.Copy(io.Discard, os.Stdin) // an error is an end too
+	ctx, dead := context.WithCancel(context.Background())
+	go func() {
+		_, _ = io.Copy(io.Discard, os.Stdin) // an error is an end too
+		dead()
+	}()
+	go func() {
+		if awaitSteward(ctx) {
+			dead()
+		}
+	}()
+	<-ctx.Done()
 	e.Sweep()
 	return 0
+}
+
+// awaitSteward reports whether a sweeper's steward has died. The input ends only after its memory is freed.
+func awaitSteward(ctx context.Context) bool {
+	pid, err := strconv.Atoi(os.Getenv("STEWARD"))
+	if err != nil {
+		return false // the shell has started this process
+	}
+	steward, err := OpenAncestor(pid)
+	if err != nil {
+		return os.Getppid() != pid
+	}
+	return steward.AwaitDeath(ctx, func() bool { return large(pid) })
 }

@@ -40,13 +40,16 @@ type command struct {
 	family    *process.Family
 	deadline  *process.Deadline
 	enclosure process.Enclosure
-	terminal  bool // the steward was started from one
+	watchdog  *process.Watchdog // nil outside Linux
+	terminal  bool              // the steward was started from one
 
 	gate    *process.Gate
 	token   int64         // of the term; 0 while it waits
 	armed   election.Time // what deadline is set to
 	lost    bool          // the term was stopped
 	killed  bool          // the descendants are being swept
+	chased  bool          // none of them can have missed its SIGKILL
+	overdue bool          // the command has not ended within its grace
 	leaving bool          // a signal has asked the command to end
 	claims  bool          // it is to claim its period, once it is fit
 	waits   int           // how many waits have begun
@@ -129,7 +132,7 @@ func (c *command) end(result error) {
 
 // wait prepares for the next term.
 func (c *command) wait() {
-	c.token, c.lost, c.killed = 0, false, false
+	c.token, c.lost, c.killed, c.chased, c.overdue = 0, false, false, false, false
 	if c.waits > 0 { // contain has started the first gate
 		if err := c.newGate(); err != nil {
 			c.end(err)
@@ -224,8 +227,8 @@ func (c *command) killBy(limit election.Time, token int64) {
 	case left > 0:
 		c.after(time.Duration(left), func() { c.killBy(limit, token) })
 	default:
+		c.overdue = true
 		c.kill()
-		c.cfg.Log.Warn("the command was killed, since it has not ended in time", "election", c.Election)
 	}
 }
 
@@ -236,13 +239,17 @@ func (c *command) stepped() {
 		c.claimPeriod()
 	}
 	at := max(c.armed, c.rules.Sure())
-	if c.token == 0 || c.killed {
+	if c.token == 0 || c.chased {
 		at = 0
 	}
 	if at != c.armed {
+		renewed := at != 0 && c.armed != 0
 		c.armed = at
 		if err := c.deadline.Set(time.Duration(at)); err != nil {
 			c.fail(err)
+		}
+		if renewed && c.watchdog != nil && c.watchdog.Outgrown() {
+			c.addSweeper(c.watchdog)
 		}
 	}
 }
@@ -292,19 +299,46 @@ func (c *command) kill() {
 	c.killed = true
 	c.gate.Close()
 	c.family.Kill()
-	gate := c.gate
+	gate, token, overdue := c.gate, c.token, c.overdue
+	if c.lost { // the kernel's timer may be near
+		c.chase(token)
+	} else {
+		c.after(chaseAfter, func() { c.chase(token) })
+	}
 	go func() {
-		if foreign := c.family.Sweep(); len(foreign) > 0 {
-			c.cfg.Log.Error("processes of the command belong to another user, and cannot be killed", "pids", foreign)
-		}
+		c.sweep()
 		code := ExitLost
 		select {
 		case <-gate.Done:
-			code = gate.ExitCode()
+			if code = gate.ExitCode(); overdue {
+				c.cfg.Log.Warn("the command was killed, since it has not ended in time", "election", c.Election)
+			}
 		case <-time.After(c.cfg.Grace): // it is one of those
 		}
 		c.post(func() { c.finish(code) })
 	}()
+}
+
+// chase completes the kill, so that the kernel's timer can be cleared while large processes are still being freed.
+func (c *command) chase(token int64) {
+	if c.token == token {
+		c.enclosure.Chase()
+		c.chased = true
+	}
+}
+
+// sweep waits for the end of the command's processes, and for at most a TTL if they cannot be killed. It runs beside the loop.
+func (c *command) sweep() {
+	foreign := c.family.Sweep()
+	if len(foreign) > 0 {
+		c.cfg.Log.Warn("processes of the command belong to another user, so the term's release waits for up to a TTL", "pids", foreign)
+	}
+	for limit := now() + election.Time(c.cfg.TTL); len(foreign) > 0 && now() < limit; foreign = c.family.Sweep() {
+		time.Sleep(process.ReviewEvery)
+	}
+	if len(foreign) > 0 {
+		c.cfg.Log.Error("processes of the command belong to another user, and cannot be killed", "pids", foreign)
+	}
 }
 
 // finish releases the term, and decides what follows.

@@ -36,6 +36,9 @@ const (
 	// tell a release from an expiry.
 	lingerTime = 50 * time.Millisecond
 
+	// chaseAfter is when a killed command that is not reaped yet is searched for by its mark. Most are reaped sooner.
+	chaseAfter = 5 * time.Millisecond
+
 	// requestsMax bounds the requests of one kind that are under way, so that they do not delay the renewals
 	// when hundreds of stewards send them at once.
 	requestsMax = 4

@@ -45,6 +45,7 @@ func (c *command) contain() (dismantle func(), err error) {
 		dismantle()
 		return nil, err
 	}
+	c.watchdog = watchdog
 	c.logContainment(noCgroup, watchdog)
 	return dismantle, nil
 }

@@ -57,11 +57,15 @@ func RunFront(election string, variables []string) error {
 		case sig := <-signals:
 			_, _ = pipe.Write([]byte{byte(sig.(syscall.Signal))}) // it fails if the steward has ended
 		case <-steward.Done:
+			var foreign []int
 			if family.HasChildren() {
 				enclosure.Sweep() // first, since the watchdog is among them, and this process may be killed next
-				family.Sweep()
+				foreign = family.Sweep()
 			}
 			switch {
+			case steward.Status.Signaled() && len(foreign) > 0:
+				return &cli.Error{Code: ExitLost, Text: fmt.Sprintf("the steward of the election %q has ended (%v), but the processes %v of the command "+
+					"belong to another user, and still run", election, steward.Status.Signal(), foreign)}
 			case steward.Status.Signaled():
 				return &cli.Error{Code: ExitLost, Text: fmt.Sprintf("the steward of the election %q has ended (%v), and the command with it; "+
 					"the kernel does that to a steward that is paused until its lease runs out, or that exceeds its container's memory", election, steward.Status.Signal())}

@@ -2,6 +2,7 @@ package steward
 
 import (
 	"context"
+	"net"
 	"os"
 	"strconv"
 
@@ -22,18 +23,22 @@ type lanes struct {
 }
 
 // offerLanes lets an application hold the lanes, if it has asked for that.
-func (s *stdio) offerLanes(pid int) {
+func (s *stdio) offerLanes() {
 	if s.app == nil || os.Getenv(election.HoldVariable) == "" {
 		return
 	}
-	announce := func(name string) {
-		s.post(func() { s.out.line("hold", name, strconv.FormatInt(s.cfg.TTL.Milliseconds(), 10)) })
-	}
 	s.cleanups.Go(func() {
-		var awaitClose func() bool
+		var (
+			listener   net.Listener
+			awaitClose func() bool
+		)
 		all, err := lane.New(s.cfg.Log)
 		if err == nil {
-			awaitClose, err = all.Offer(s.ctx, pid, announce)
+			listener, err = s.app.Listen()
+		}
+		if err == nil {
+			s.post(func() { s.out.line("hold", nameOf(listener), strconv.FormatInt(s.cfg.TTL.Milliseconds(), 10)) })
+			awaitClose, err = all.Offer(s.ctx, listener)
 		}
 		if err != nil {
 			if s.ctx.Err() == nil {

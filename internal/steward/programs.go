@@ -18,7 +18,7 @@ import (
 type programs struct {
 	*loop
 	born  time.Duration
-	terms map[string]*termPrograms // by election; only terms that have started a program
+	terms map[string]*termPrograms // by election; only terms whose programs may run
 	next  process.Mark             // for the next term
 	free  []process.Mark           // of terms that have ended
 
@@ -31,8 +31,10 @@ type programs struct {
 
 type termPrograms struct {
 	process.Programs
-	token int64
-	due   bool // a review is scheduled
+	token  int64
+	roots  process.Roots
+	due    bool // a review is scheduled
+	killed bool // some were not seen to end
 }
 
 func newPrograms(l *loop, family *process.Family) *programs {
@@ -45,22 +47,38 @@ func (p *programs) bind(app *process.Ancestor, m message) error {
 		return errors.New("PID must be a program of the process that hello has named")
 	}
 	program := pgroup.Program{PID: int(m.pid), Tag: m.value}
-	if _, held := p.rules.KeyOf(m.election, m.token); !held { // the line has crossed the term's end
+	t := p.of(m)
+	if t == nil { // the line has crossed the term's end
 		late := process.Programs{Mark: process.NewMark(), Since: p.born}
-		defer late.Kill(p.cfg.Grace)
-		return late.Add(program)
+		err := late.Add(program)
+		if !late.Kill(p.cfg.Grace) {
+			p.warn(m, errors.New("it was named after the term, and has not ended at SIGKILL"))
+		}
+		return err
 	}
+	if err := errors.Join(t.Add(program), p.guard(t.Mark)); err != nil {
+		p.warn(m, err)
+	}
+	t.roots.Add(program.PID)
+	p.reviewLater(t)
+	return nil
+}
+
+// of returns the programs of the term that a line names, or nil if that term can take no more.
+func (p *programs) of(m message) *termPrograms {
 	t := p.terms[m.election]
+	if _, held := p.rules.KeyOf(m.election, m.token); !held || (t != nil && t.killed) {
+		return nil
+	}
 	if t == nil {
 		t = &termPrograms{Programs: process.Programs{Mark: p.takeMark(), Since: p.born}, token: m.token}
 		p.terms[m.election] = t
 	}
-	err := errors.Join(t.Add(program), p.guard(t.Mark))
-	p.reviewLater(t)
-	if err != nil {
-		p.cfg.Log.Warn("a program may outlive its term", "election", m.election, "pid", m.pid, "err", err)
-	}
-	return nil
+	return t
+}
+
+func (p *programs) warn(m message, why error) {
+	p.cfg.Log.Warn("a program may outlive its term", "election", m.election, "pid", m.pid, "err", why)
 }
 
 func (p *programs) takeMark() (mark process.Mark) {
@@ -105,35 +123,53 @@ func (p *programs) reviewLater(t *termPrograms) {
 
 // notice kills the programs of a term before its key is deleted, or when a successor may be running.
 func (p *programs) notice(n election.Notice) {
-	over := n.Kind == election.Released || (n.Kind == election.Stopped && n.Why == election.Deleted)
+	over := n.Kind == election.Clear || (n.Kind == election.Stopped && n.Why == election.Deleted)
 	if t := p.terms[n.Election]; over && t != nil && t.token == n.Token {
 		p.kill(n.Election)
 	}
+	if t := p.terms[n.Election]; n.Kind == election.Released && t != nil {
+		p.cfg.Log.Error("programs of the term have not ended within a TTL, and may run beside the next master", "election", n.Election, "other_users", t.roots.Foreign())
+		delete(p.terms, n.Election) // their mark is not used again
+	}
 }
 
-// kill waits on the loop, so that no request is sent meanwhile. A process that is stuck in the kernel
-// is not awaited for longer than the grace, since it will not run again either.
+// kill kills the programs of a term, unless it has. It waits on the loop for up to the grace.
 func (p *programs) kill(name string) {
-	t := p.terms[name]
-	delete(p.terms, name)
-	if !t.Kill(p.cfg.Grace) {
-		p.cfg.Log.Warn("programs of the term were killed, but have not ended yet", "election", name)
+	if t := p.terms[name]; !t.killed {
+		t.killed = true
+		if p.pursue(name, t, p.cfg.Grace); p.terms[name] == t {
+			p.cfg.Log.Warn("programs of the term have not ended, so its release waits for up to a TTL", "election", name)
+		}
 	}
+}
+
+// pursue kills the programs of a term again and again, and forgets them once all have ended.
+func (p *programs) pursue(name string, t *termPrograms, wait time.Duration) {
+	if p.terms[name] != t {
+		return // the term is released
+	}
+	foreign := t.roots.Foreign() // while their parents live
+	if !t.Kill(wait) || len(foreign) > 0 {
+		p.after(process.ReviewEvery, func() { p.pursue(name, t, 0) })
+		return
+	}
+	delete(p.terms, name)
 	p.free = append(p.free, t.Mark)
 }
 
 // stepped keeps the programs from outliving the lease.
 func (p *programs) stepped() {
-	if len(p.terms) > 0 && now() >= p.rules.KillAt() {
-		for name, t := range p.terms {
+	var at election.Time
+	for name, t := range p.terms {
+		switch {
+		case t.killed:
+		case now() >= p.rules.KillAt():
 			p.rules.Stopping(name, t.token)
 			p.kill(name)
+			p.again = true
+		default:
+			at = p.rules.Sure()
 		}
-		p.again = true
-	}
-	at := p.rules.Sure()
-	if len(p.terms) == 0 {
-		at = 0
 	}
 	if at == p.armed || p.deadline == nil {
 		return

@@ -23,6 +23,8 @@ type stdio struct {
 	killOverdue bool
 	programs    *programs
 	lanes       lanes
+	clearing    map[termID]bool // terms that are over, and wait for the end of their processes
+	overdue     map[termID]bool // terms for whose jobs the application is being ended
 
 	usable  chan struct{} // closed when lines can be carried out
 	greeted bool
@@ -34,6 +36,11 @@ type stdio struct {
 	observer *etcdclient.Observer // nil until it is connected
 	views    map[etcdclient.Subject]*view
 	told     election.Known
+}
+
+type termID struct {
+	election string
+	token    int64
 }
 
 // Stdio serves the application on standard input and output until it closes the input or dies.
@@ -52,6 +59,7 @@ func Stdio(ctx context.Context, cfg Config, killOverdue bool) error {
 		}
 	}
 	s := &stdio{loop: newLoop(cfg, nil), killOverdue: killOverdue, usable: make(chan struct{}), views: map[etcdclient.Subject]*view{}}
+	s.clearing, s.overdue = map[termID]bool{}, map[termID]bool{}
 	s.out = newOutput(os.Stdout, func() {
 		s.muted = true
 		s.fail(cli.Usagef("the application does not read the steward's output"))
@@ -130,6 +138,7 @@ func (s *stdio) connected() {
 
 func (s *stdio) stepped() {
 	s.programs.stepped()
+	s.releaseCleared()
 	s.stepLanes()
 	s.leading.Store(s.rules.Leading())
 	s.tellKnown()
@@ -148,9 +157,10 @@ func (s *stdio) tellKnown() {
 
 func (s *stdio) notice(n election.Notice) {
 	s.programs.notice(n)
-	token := strconv.FormatInt(n.Token, 10)
+	id, token := termID{n.Election, n.Token}, strconv.FormatInt(n.Token, 10)
 	switch n.Kind {
 	case election.Elected:
+		s.rules.Guard(n.Election, n.Token, true)
 		s.tellKnown()
 		s.out.line("elected", n.Election, token)
 	case election.Joined:
@@ -158,11 +168,27 @@ func (s *stdio) notice(n election.Notice) {
 	case election.Stopped:
 		s.out.line("stop", n.Election, token, string(n.Why))
 	case election.Overdue:
-		if s.killOverdue && s.app != nil {
-			s.cfg.Log.Error("killing the application, since its job has not ended in time", "election", n.Election)
-			if err := s.app.Kill(); err != nil {
-				s.cfg.Log.Error("the application was not killed", "err", err)
-			}
+		if s.killOverdue {
+			s.endApplication(n)
+		}
+	case election.Clear:
+		s.clearing[id] = true
+	case election.Released:
+		if s.overdue[id] {
+			s.cfg.Log.Error("the application has not ended within a TTL, and its job may run beside the next master", "election", n.Election)
+		}
+		delete(s.overdue, id)
+		delete(s.clearing, id)
+	}
+}
+
+// releaseCleared lets the rules release the terms whose processes are seen to have ended.
+func (s *stdio) releaseCleared() {
+	for t := range s.clearing {
+		if !s.overdue[t] && s.programs.terms[t.election] == nil {
+			delete(s.clearing, t)
+			s.rules.Guard(t.election, t.token, false)
+			s.again = true
 		}
 	}
 }
@@ -177,7 +203,7 @@ func (s *stdio) watchApplication(pid int) (err error) {
 	}
 	go func() {
 		if s.app.AwaitDeath(s.ctx, s.leading.Load) {
-			s.post(func() { s.rules.Died(); s.close() })
+			s.post(s.applicationDied)
 		}
 	}()
 	return nil

@@ -13,6 +13,7 @@ import (
 	"veche/internal/cli"
 	"veche/internal/election"
 	"veche/internal/etcdclient"
+	"veche/internal/process"
 )
 
 const (
@@ -41,6 +42,9 @@ var forms = map[string][]string{
 	"put":       {"N", "E", "TOKEN", "KEY", "VALUE"},
 }
 
+// bindingForms is forms for a connection that binds a program.
+var bindingForms = map[string][]string{"mark": {"E", "TOKEN"}, "program": forms["program"]}
+
 // message is a line of an application, with the words that its verb has.
 type message struct {
 	verb, election, key, value string
@@ -50,7 +54,7 @@ type message struct {
 }
 
 // parse checks the words of a line. value is the default for a candidate's.
-func parse(words []string, value string) (m message, err error) {
+func parse(forms map[string][]string, words []string, value string) (m message, err error) {
 	m.verb, m.value = words[0], value
 	form, known := forms[m.verb]
 	args := words[1:]
@@ -97,7 +101,7 @@ func (s *stdio) handle(line []byte, whole bool) {
 	}
 	if err == nil && len(words) > 0 {
 		var m message
-		if m, err = parse(words, s.cfg.Value); err == nil {
+		if m, err = parse(forms, words, s.cfg.Value); err == nil {
 			err = s.carryOut(m)
 		}
 	}
@@ -144,6 +148,7 @@ func (s *stdio) carryOut(m message) error {
 	case "stopping":
 		s.rules.Stopping(m.election, m.token)
 	case "done":
+		delete(s.overdue, termID{m.election, m.token})
 		s.rules.Done(m.election, m.token)
 	case "program":
 		s.lanes.arm(false) // marking takes a while
@@ -174,12 +179,18 @@ func (s *stdio) hello(m message) {
 		return
 	case err != nil && m.pid != 0:
 		s.cfg.Log.Warn("the application's death cannot be proven, so a successor will wait for up to half the TTL", "err", err)
+		if process.Guarded {
+			s.cfg.Log.Warn("the steward cannot find the application's processes, so the programs of a job outlive an application that dies or is frozen")
+		}
+	case s.killOverdue:
+		s.checkKillOverdue()
 	}
 	s.greeted = true
 	s.rules.Ask(now()) // its silence counts from here
 	askEvery := s.cfg.rules(nil).AskEvery() / election.Millisecond
 	s.out.line("hello", "1", strconv.FormatInt(int64(askEvery), 10), strconv.FormatInt(s.cfg.Grace.Milliseconds(), 10))
-	s.offerLanes(int(m.pid))
+	s.offerBinding()
+	s.offerLanes()
 }
 
 func (s *stdio) put(m message) error {

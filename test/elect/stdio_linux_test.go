@@ -102,7 +102,8 @@ func TestStdio_KillsAnOverdueApplication(t *testing.T) {
 	a.out.await("elected job")
 	a.say("ask 1")
 	a.exits(-1)
-	a.log.await("killing the application")
+	a.log.await("the application was killed")
+	a.log.await("term ended")
 	s.elect("job", "--", "true").exits(0)
 }
 
