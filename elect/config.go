@@ -52,7 +52,7 @@ type Config struct {
 	TTL time.Duration
 	// StopGrace is how long before the end of its term the context of a job ends; by default TTL/10.
 	StopGrace time.Duration
-	// Args are further flags.
+	// Args are further flags. With "--kill-overdue", this process is ended if a job outlasts its term.
 	Args []string
 
 	// Program is the path of veche; by default the variable VECHE_PROGRAM, or else veche on the path.

@@ -22,6 +22,8 @@ const (
 	// failingMin stewards in a row, none of which has lived for failingLife, are logged as an error, and
 	// again after failingRepeat. A single end is routine.
 	failingMin, failingLife, failingRepeat = 3, 5 * time.Minute, 30 * time.Second
+	// logWait bounds the wait for the line that tells why Config.Overdue is called, since the logger may be blocked.
+	logWait = 5 * time.Millisecond
 	// stderrWait bounds the wait for descendants of a steward that keep its standard error open.
 	stderrWait = time.Second
 )

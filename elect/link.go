@@ -1,6 +1,7 @@
 package elect
 
 import (
+	"context"
 	"errors"
 	"strconv"
 	"time"
@@ -23,6 +24,7 @@ type link struct {
 	askDue     bool          // a term was elected since the latest ask
 	failure    error         // why the process ends, if that is known
 	lost       bool          // it has ended
+	binder     string        // the address in the line bind
 
 	puts    map[string]chan<- error // the unanswered ones, by number
 	lastPut int64
@@ -84,6 +86,8 @@ func (l *link) handle(verb string, args []string) {
 		s.known = args[0]
 	case verb == "hold" && n >= 2 && number(args[1]) > 0:
 		l.hold(args[0], time.Duration(number(args[1]))*time.Millisecond)
+	case verb == "bind" && n >= 1:
+		l.binder = args[0]
 	case verb == "ok" && n >= 1:
 		l.answer(args[0], nil)
 	case verb == "deposed" && n >= 1:
@@ -149,6 +153,7 @@ func (l *link) elected(name string, token int64) {
 		l.send("done", name, strconv.FormatInt(token, 10))
 	case e.term == nil:
 		e.term = &term{entry: e, link: l, held: l.holder.Elected(name, token)}
+		e.term.starts, e.term.endStarts = context.WithCancel(context.Background())
 		l.askDue = true
 	}
 }
@@ -158,7 +163,7 @@ func (l *link) promised(n uint64, ms int64) {
 	started := l.holder.Promised(l.steward.clock.now(), n, ms)
 	for _, e := range l.steward.entries {
 		if e.term != nil {
-			e.term.publish()
+			e.term.extend(ms)
 		}
 	}
 	for _, held := range started {

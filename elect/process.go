@@ -25,7 +25,10 @@ type process struct {
 
 func startProcess(program string, args []string, cfg Config, known string) (*process, error) {
 	cmd := exec.Command(program, args...)
-	cmd.Env = append(cmd.Environ(), election.KnownVariable+"="+known, election.HoldVariable+"=1")
+	cmd.Env = append(cmd.Environ(), election.KnownVariable+"="+known, election.HoldVariable+"=1", election.BindVariable+"=1")
+	if cfg.killsOverdue() {
+		cmd.Env = append(cmd.Env, election.EndsItselfVariable+"=1")
+	}
 	if cfg.Password != "" {
 		cmd.Env = append(cmd.Environ(), "VECHE_PASSWORD="+cfg.Password)
 	}

@@ -12,4 +12,4 @@ type programs struct{}
 // Kill does nothing on this system.
 func (*programs) Kill() {}
 
-func (*term) startProgram(*exec.Cmd) error { return errors.ErrUnsupported }
+func (*term) startProgram(*exec.Cmd, string) error { return errors.ErrUnsupported }

@@ -29,22 +29,23 @@ func (t Term) Token() uint64 {
 // Start starts a command, like cmd.Start, and binds it to the term. The program and its descendants
 // are killed before the term is released, also if this process dies or is frozen. On systems other than
 // Linux, only its process group is. Start returns ErrDeposed if the term is not valid, or its steward has ended.
+// On Linux the program runs only once the steward has marked it, and Start waits for that.
 //
 // The program leads a process group of its own. The caller waits for it as usual. With
 // exec.CommandContext and the job's context, it is told to end together with the job. Unless cmd.Env is
 // set, it inherits all variables except VECHE_SECRET and VECHE_SECRET_FILE.
 func (t Term) Start(cmd *exec.Cmd) error {
-	if !t.Valid() || t.t.orphaned() {
+	if !t.Valid() {
 		return ErrDeposed
 	}
-	return t.t.startProgram(cmd)
-}
-
-// orphaned reports whether the term's steward has ended, and so could not kill a program. It takes the lock.
-func (t *term) orphaned() bool {
-	t.link.steward.mu.Lock()
-	defer t.link.steward.mu.Unlock()
-	return t.link.lost
+	l := t.t.link
+	l.steward.mu.Lock()
+	lost, binder := l.lost, l.binder
+	l.steward.mu.Unlock()
+	if lost {
+		return ErrDeposed // no steward could kill the program
+	}
+	return t.t.startProgram(cmd, binder)
 }
 
 // term is the state of a Term from elected to done. Steward.mu guards it, and all methods but valid
@@ -57,10 +58,13 @@ type term struct {
 
 	ctx     context.Context // the job's; nil until the first promise
 	cancel  context.CancelCauseFunc
-	taken   bool        // the job has been called
-	overdue *time.Timer // nil until the term is deposed
+	taken   bool          // the job has been called
+	overdue *time.Timer   // nil until the term is deposed
+	limit   election.Time // when --kill-overdue ends this process
 
-	programs programs
+	programs  programs
+	starts    context.Context // ends the wait of programs for their marks
+	endStarts context.CancelFunc
 }
 
 func (t *term) valid() bool {
@@ -99,14 +103,10 @@ func (t *term) depose() {
 	t.cancel(ErrDeposed)
 	t.publish()
 	if s := t.link.steward; t.overdue == nil {
-		t.overdue = time.AfterFunc(time.Duration(max(t.held.Deadline-s.clock.now(), t.link.holder.Grace)), func() {
-			t.programs.Kill()
-			s.cfg.Logger.Error("a job is still running although its term has ended; it must return when its context ends",
-				"election", t.held.Election, "token", t.held.Token)
-			if s.cfg.Overdue != nil {
-				s.cfg.Overdue()
-			}
-		})
+		t.overdue = time.AfterFunc(time.Duration(max(t.held.Deadline-s.clock.now(), t.link.holder.Grace)), t.reportOverdue)
+		if s.cfg.killsOverdue() {
+			t.enforce()
+		}
 	}
 }
 
@@ -120,9 +120,15 @@ func (t *term) release() {
 	}
 	t.link.holder.Done(t.held)
 	t.publish()
-	t.programs.Kill()
+	t.killPrograms()
 	t.entry.term = nil
 	t.link.send("done", t.held.Election, strconv.FormatInt(t.held.Token, 10))
+}
+
+// killPrograms needs no lock.
+func (t *term) killPrograms() {
+	t.endStarts()
+	t.programs.Kill()
 }
 
 // jobKey marks the contexts that derive from that of a term's job.

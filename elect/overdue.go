@@ -1,0 +1,69 @@
+package elect
+
+import (
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"veche/internal/election"
+)
+
+// exitLost is the exit code of a process 1 that ends itself. It is that of veche elect for a lost term.
+const exitLost = 75
+
+// killsOverdue reports whether the steward gets the flag --kill-overdue.
+func (c Config) killsOverdue() (on bool) {
+	for _, arg := range c.Args {
+		if flag, value, valued := strings.Cut(arg, "="); flag == "--kill-overdue" {
+			on = !valued || value == "true"
+		}
+	}
+	return on
+}
+
+// reportOverdue kills the programs of a job that has outlasted its term, and tells the application. It needs no lock.
+func (t *term) reportOverdue() {
+	t.killPrograms()
+	cfg, logged := &t.link.steward.cfg, make(chan struct{})
+	go func() {
+		defer close(logged)
+		cfg.Logger.Error("a job is still running although its term has ended; it must return when its context ends",
+			"election", t.held.Election, "token", t.held.Token)
+	}()
+	select {
+	case <-logged:
+	case <-time.After(logWait):
+	}
+	if cfg.Overdue != nil {
+		cfg.Overdue()
+	}
+}
+
+// enforce ends this process at t.limit, unless the term is released by then. The steward may be dead or
+// stopped, or lack the permission to do so. And process 1 ignores its SIGKILL.
+func (t *term) enforce() {
+	s := t.link.steward
+	if left := time.Duration(t.limit - s.clock.now()); left > 0 {
+		time.AfterFunc(min(left, t.link.period), func() { // timers stand still in a suspend
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			if t.entry.term == t {
+				t.enforce()
+			}
+		})
+		return
+	}
+	if self, err := os.FindProcess(os.Getpid()); err == nil {
+		_ = self.Kill() // if it returns, it has failed
+	}
+	syscall.Exit(exitLost)
+}
+
+// extend records the deadline after a promise of ms. The limit is just after the steward would kill, and log why.
+func (t *term) extend(ms int64) {
+	if int64(t.held.Deadline) > t.deadline.Load() {
+		t.limit = t.held.Deadline + election.Time(ms)*election.Millisecond/7
+	}
+	t.publish()
+}
