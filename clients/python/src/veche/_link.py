@@ -9,6 +9,8 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
+from . import _overdue
+from ._bind import Binding
 from ._errors import Deposed, Error, OutcomeUnknown, Refused
 from ._hold import Holder
 from ._process import Process
@@ -47,12 +49,27 @@ class Held:
     taken: bool = False  # a job has begun
     stopped: bool = False  # the deadline is never extended
     ended: Flag = field(default_factory=Flag)
+    timer: _overdue.Timer | None = None  # ends this process if the job is overdue
 
     def __post_init__(self) -> None:
         self.programs = Programs(lambda pid, tag: self.send("program", str(pid), tag))
 
     def send(self, verb: str, *more: str) -> None:
         self.link.process.send(verb, self.entry.line[1], str(self.token), *more)
+
+    def binding(self) -> Binding | None:
+        """Return how a program is bound before it runs, if the steward offers that. It needs no lock."""
+        if not self.link.binder:
+            return None
+        return Binding(self.link.binder, (self.entry.line[1], str(self.token)), max(0, self.deadline - now()))
+
+    def extend(self, deadline: float, overdue: float) -> None:
+        if self.link.ends_itself and not self.deadline:
+            self.timer = _overdue.new_timer()
+        if deadline > self.deadline:
+            if self.timer:
+                self.timer.set(overdue)
+            self.deadline = deadline
 
     def depose(self) -> None:
         """Tell the job to end. A term without a job is released at once."""
@@ -72,6 +89,8 @@ class Held:
         self.ended.set()
         self.stopped, self.deadline, self.entry.held = True, 0.0, None
         del self.link.terms[self.entry.line[1]]
+        if self.timer:
+            self.timer.close()
         self.programs.kill()
         self.send("done")
 
@@ -92,8 +111,9 @@ class Link:
     seen to have ended is not extended with an earlier reading.
     """
 
-    def __init__(self, state: State, process: Process) -> None:
-        self.state, self.process = state, process
+    def __init__(self, state: State, process: Process, ends_itself: bool) -> None:
+        self.state, self.process, self.ends_itself = state, process, ends_itself
+        self.binder = ""  # the address in the line bind
         self.terms: dict[str, Held] = {}
         self.failure: Error | None = None  # why the process ends, if that is known
         self.lost = False
@@ -149,6 +169,8 @@ class Link:
             self.state.known = args[0]
         elif verb == "hold" and not self._holder:
             self._holder = Holder(args[0], int(args[1]) / 1000)
+        elif verb == "bind":
+            self.binder = args[0]
         elif verb == "ok":
             self._answer(args[0], None)
         elif verb == "deposed":
@@ -211,13 +233,14 @@ class Link:
         while self._asked and self._asked[0][0] <= number:
             self._asked.popleft()
         deadline, horizon = asked + ms / 1000, now() + self._grace
+        overdue = deadline + ms / 7000  # just after the steward would kill, and log why
         for held in list(self.terms.values()):
             if held.stopped:
                 continue
             if horizon < held.deadline:
-                held.deadline = max(held.deadline, deadline)
+                held.extend(deadline, overdue)
             elif not held.deadline and horizon < deadline:
-                held.deadline = deadline
+                held.extend(deadline, overdue)
                 held.entry.changed.notify()
 
     def expire(self) -> float:

@@ -53,7 +53,7 @@ class Process:
             self._output, stdout = os.pipe()
             theirs.callback(os.close, stdout)
             ours.callback(os.close, self._output)
-            environment = {**os.environ, **variables, "VECHE_HOLD": "1"}
+            environment = {**os.environ, **variables, "VECHE_HOLD": "1", "VECHE_BIND": "1"}
             # A session of its own keeps a terminal's signals from the steward.
             self._child = subprocess.Popen(
                 command, stdin=stdin, stdout=stdout, env=environment, start_new_session=True

@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import contextlib
+import logging
 import os
 import secrets
 import signal
 import subprocess
 from collections.abc import Callable, Sequence
 from typing import Any, Union
+
+from ._bind import Binding, Unavailable
+
+_log = logging.getLogger("veche")
 
 Args = Union[str, bytes, "os.PathLike[Any]", Sequence[Union[str, bytes, "os.PathLike[Any]"]]]
 
@@ -28,15 +33,22 @@ class Programs:
         self._report = report
         self._running: set[subprocess.Popen[Any]] = set()
 
-    def start(self, args: Args, options: dict[str, Any]) -> subprocess.Popen[Any]:
+    def start(self, args: Args, options: dict[str, Any], binding: Binding | None) -> subprocess.Popen[Any]:
         tag, given = secrets.token_hex(16), options.get("env")
         if given is None:
             given = {name: value for name, value in os.environ.items() if name not in _HIDDEN}
         env = {**given, _TAG: tag}
         own_group = options.get("process_group") == 0
         options = {**options, "env": env, "start_new_session": not own_group}
-        child: subprocess.Popen[Any] = subprocess.Popen(args, **options)
-        self._report(child.pid, tag)
+        child: subprocess.Popen[Any] | None = None
+        try:
+            if binding:
+                child = binding.start(args, options, tag)
+        except Unavailable as error:
+            _log.warning("a program will be marked only after its start: %s", error)
+        if not child:
+            child = subprocess.Popen(args, **options)
+            self._report(child.pid, tag)
         self._running.add(child)
         self._running.difference_update([p for p in list(self._running) if p.poll() is not None])
         return child

@@ -26,7 +26,7 @@ class Steward:
 
     The arguments are the flags of veche elect, with times in seconds; args are further ones. Give
     either endpoints, the client addresses of a service, or peers, the peer addresses of all voters
-    by name. With kill_overdue the steward kills this process if a job outlives its term. program
+    by name. With kill_overdue this process is ended if a job outlives its term. program
     is the path of veche; by default the variable VECHE_PROGRAM, the package's own, or the path's. The
     voters may share a secret instead of certificates; by default the variable VECHE_SECRET. Neither
     it nor the password of user is on the steward's command line.

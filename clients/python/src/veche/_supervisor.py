@@ -7,7 +7,7 @@ import threading
 import time
 from collections.abc import Mapping, Sequence
 
-from . import _exit
+from . import _exit, _overdue
 from ._errors import Error
 from ._fork import stay_in
 from ._link import Link
@@ -25,7 +25,8 @@ class Supervisor:
 
     def __init__(self, command: Sequence[str], variables: Mapping[str, str], ephemeral: bool) -> None:
         self.state = State()
-        self._command, self._variables, self._ephemeral = command, variables, ephemeral
+        self._command, self._ephemeral, self._ends_itself = command, ephemeral, _overdue.wanted(command)
+        self._variables = {**variables, "VECHE_ENDS_ITSELF": "1" if self._ends_itself else ""}
         self._claim = threading.Lock()  # held for good by the thread that serves
         self._started, self._ended = Flag(), Flag()
         self._failure: Error | None = None  # why the first process did not start
@@ -126,7 +127,7 @@ class Supervisor:
             process = Process(self._command, {**self._variables, "VECHE_KNOWN": self.state.known})
         except (OSError, ValueError, TypeError) as error:
             return Error(f"cannot start the steward (set program or VECHE_PROGRAM): {error}")
-        link = Link(self.state, process)
+        link = Link(self.state, process, self._ends_itself)
         try:
             with self.state.lock:
                 wanted = not self.state.closing.is_set()

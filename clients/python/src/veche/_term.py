@@ -66,10 +66,13 @@ class Term:
         The program and its descendants are killed before the term is released, also if this process
         dies or is frozen. On macOS only its process group is. It leads a session of its own, unless
         process_group is 0. Raises Deposed if the term is not valid, or its steward has ended.
+
+        On Linux the program runs only once the steward has marked it. It waits for that in a preexec_fn,
+        so the functions of os.register_at_fork are called.
         """
         if not self.valid() or self._held.link.lost:  # no steward could kill the program
             raise Deposed("the term has ended, and the program was not started")
-        child = self._held.programs.start(args, options)
+        child = self._held.programs.start(args, options, self._held.binding())
         if not self.valid():
             self._held.programs.kill()
         return child
