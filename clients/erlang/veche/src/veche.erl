@@ -313,7 +313,13 @@ whereis_name(Name) ->
 %% @doc Sends a message to the master's child. Like `global:send/2', it exits if there is none.
 -spec send(name(), term()) -> pid().
 send(Name, Message) ->
-    case veche_search:find(Name) of
+    %% To ask the directory first saves a call in the usual case.
+    Found =
+        case veche_directory:lookup(Name) of
+            Listed when is_pid(Listed) -> Listed;
+            _Key -> veche_search:find(Name)
+        end,
+    case Found of
         undefined ->
             exit({badarg, {Name, Message}});
         Pid ->

@@ -58,6 +58,7 @@ init({top, Command}) ->
         #{id => veche_logger, start => {veche_events, start_link, [veche_logger]}, shutdown => 1000},
         #{id => veche_telemetry, start => {veche_events, start_link, [veche_telemetry]}, shutdown => 1000},
         #{id => veche_census, start => {veche_census, start_link, []}, modules => []},
+        #{id => veche_overdue, start => {veche_overdue, start_link, [Command]}, modules => []},
         #{id => veche_directory, start => {veche_directory, start_link, []}},
         #{id => veche_turns, start => {veche_turns, start_link, []}},
         %% If this supervisor gives up, the application ends.

@@ -18,6 +18,8 @@
 -define(RETRY_MS, 50).
 %% How long a request of veche:call/3 gets to be served, before its server is shut down.
 -define(CALL_MS, 25).
+%% The longest time between two looks at the clock, since timers stand still in a suspend.
+-define(LOOK_MS, 1000).
 
 -type plan() :: #{
     name := veche:name(),
@@ -288,7 +290,7 @@ earlier(_Limit, Time) -> Time.
 
 wake(Time, Job) ->
     cancel(Job),
-    Job#job{timer = erlang:start_timer(Time, self(), advance, [{abs, true}])}.
+    Job#job{timer = erlang:start_timer(max(0, min(Time - veche_term:clock(), ?LOOK_MS)), self(), advance)}.
 
 cancel(#job{timer = undefined}) -> ok;
 cancel(#job{timer = Timer}) -> ok = erlang:cancel_timer(Timer, [{async, true}, {info, false}]).

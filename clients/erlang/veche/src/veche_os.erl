@@ -2,7 +2,7 @@
 %% @doc The operating system's processes behind ports, as /proc shows them. Without /proc there are none.
 -module(veche_os).
 
--export([forker/0, children/1, identify/1, exists/1, gone/1, kill/1]).
+-export([forker/0, children/1, identify/1, exists/1, gone/1, kill/1, uptime/0]).
 
 -export_type([id/0, program/0]).
 
@@ -54,6 +54,15 @@ kill(Programs) ->
     Port = open_port({spawn_executable, "/bin/sh"}, [{args, Args}, in, exit_status]),
     receive
         {Port, {exit_status, _}} -> ok
+    end.
+
+%% @doc Returns the milliseconds since the machine's start, including those in suspend.
+-spec uptime() -> integer() | unknown.
+uptime() ->
+    try
+        round(1000 * binary_to_float(hd(binary:split(read("/proc/uptime"), <<" ">>))))
+    catch
+        error:badarg -> unknown
     end.
 
 path(Id, Name) -> "/proc/" ++ integer_to_list(Id) ++ "/" ++ Name.

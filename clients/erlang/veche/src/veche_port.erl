@@ -7,10 +7,11 @@
 %% @doc Starts a steward. Its port never suspends a writer, even if the pipe is full; the queue is
 %% bounded since a steward that does not read is killed.
 -spec open(veche_config:command(), Known :: binary()) -> {ok, port()} | {error, term()}.
-open({Program, Args, Variables}, Known) ->
+open({Program, Args, Variables} = Command, Known) ->
+    EndsItself = {"VECHE_ENDS_ITSELF", veche_overdue:wanted(Command) andalso "1"},
     Options = [
         {args, Args},
-        {env, [{"VECHE_KNOWN", binary_to_list(Known)}, {"VECHE_HOLD", "1"} | Variables()]},
+        {env, [{"VECHE_KNOWN", binary_to_list(Known)}, {"VECHE_HOLD", "1"}, EndsItself | Variables()]},
         {line, 65536},
         {busy_limits_port, disabled},
         {busy_limits_msgq, disabled},

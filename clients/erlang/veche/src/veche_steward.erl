@@ -207,6 +207,7 @@ timeout(greet, #state{port = Port} = S) ->
     veche_port:write(Port, [hello, 1, list_to_binary(os:getpid())]),
     after_ms(?HELLO_MS, silent, S);
 timeout(tick, #state{hello = {AskMs, _}, silence = Silence} = S) when Silence < ?SILENT_ASKS ->
+    maps:foreach(fun(_, E) -> expire(E) end, S#state.elections),
     after_ms(AskMs, tick, ask(S#state{silence = Silence + 1}));
 timeout(_Silent, #state{port = Port} = S) ->
     veche_port:kill(Port),
@@ -298,7 +299,7 @@ words([<<"valid">>, Ask, Ms | _], S) ->
     case lists:splitwith(fun({Number, _}) -> Number =/= N end, S#state.asks) of
         {Newer, [{N, Sent} | _]} ->
             Deadline = Sent + ms(Ms),
-            each(fun(E, _) -> promised(Deadline, E, S) end, S#state{asks = Newer, silence = 0});
+            each(fun(E, _) -> guard(Deadline + ms(Ms) div 7, promised(Deadline, E, S)) end, S#state{asks = Newer, silence = 0});
         {_, []} ->
             S
     end;
@@ -379,6 +380,22 @@ promised(Deadline, #election{job = undefined, pending = Token} = E, #state{hello
 promised(_Deadline, E, _S) ->
     E.
 
+%% The node halts just after the end of the promise, when the steward would kill it and log why.
+-spec guard(integer(), #election{}) -> #election{}.
+guard(Limit, #election{job = {running, Term}} = E) ->
+    _ = veche_term:valid(Term) andalso veche_overdue:arm(Term, Limit),
+    E;
+guard(_Limit, E) ->
+    E.
+
+%% After a suspend, the keeper's timer is late.
+-spec expire(#election{}) -> ok.
+expire(#election{job = {_, Term}, keeper = Keeper}) ->
+    _ = veche_term:valid(Term) orelse veche_keeper:end_term(Keeper, Term, expired),
+    ok;
+expire(#election{job = undefined}) ->
+    ok.
+
 stopped(Token, _Reason, #election{pending = Token} = E, S) ->
     release_pending(E, S),
     E#election{pending = undefined};
@@ -458,6 +475,7 @@ withdraw(E, S) ->
 
 release_job(#election{job = {Phase, Term}}, S) ->
     veche_term:revoke(Term),
+    veche_overdue:disarm(Term),
     _ = Phase =:= lost orelse write([done, veche_term:name(Term), veche_term:token(Term)], S),
     ok;
 release_job(#election{job = undefined}, _S) ->

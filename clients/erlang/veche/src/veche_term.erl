@@ -1,7 +1,7 @@
 %% @private
 %% @doc A term and its deadline, which all processes of the node share through an atomic.
 %%
-%% Times are milliseconds of Erlang's monotonic clock, which time warps do not move.
+%% Times are milliseconds of `veche_clock', which counts a suspend, and which time warps do not move.
 -module(veche_term).
 
 -export([clock/0, new/4, name/1, token/1, deadline/1, grace/1, valid/1, extend/2, revoke/1]).
@@ -26,7 +26,7 @@
 
 -spec clock() -> integer().
 clock() ->
-    erlang:monotonic_time(millisecond).
+    veche_clock:read().
 
 -spec new(binary(), veche:token(), integer(), non_neg_integer()) -> t().
 new(Name, Token, Deadline, Grace) ->

@@ -1,0 +1,54 @@
+%% @private
+%% @doc Halts the node if a job outlasts its term, and the steward has the flag --kill-overdue.
+%%
+%% The steward may be dead or stopped, or lack the permission to kill the node. And process 1 ignores its
+%% SIGKILL. This is no `gen_server', because `sys:suspend/1' must not disarm it.
+-module(veche_overdue).
+
+-export([wanted/1, start_link/1, arm/2, disarm/1, loop/1]).
+
+%% The exit code of veche elect for a lost term.
+-define(EXIT_LOST, 75).
+%% The longest time between two looks at the clock, since timers stand still in a suspend.
+-define(LOOK_MS, 100).
+
+-spec wanted(veche_config:command()) -> boolean().
+wanted({_Program, Args, _Variables}) ->
+    Values = [Value || <<"--kill-overdue", Value/binary>> <- Args],
+    lists:member(lists:last([absent | Values]), [<<>>, <<"=true">>]).
+
+-spec start_link(veche_config:command()) -> {ok, pid()} | ignore.
+start_link(Command) ->
+    case wanted(Command) of
+        true ->
+            Pid = proc_lib:spawn_opt(?MODULE, loop, [#{}], [link, {priority, high}]),
+            true = register(?MODULE, Pid),
+            {ok, Pid};
+        false ->
+            ignore
+    end.
+
+%% @doc Sets the time by which a term's job must have ended.
+-spec arm(veche_term:t(), integer()) -> ok.
+arm(Term, Limit) -> tell({arm, Term, Limit}).
+
+-spec disarm(veche_term:t()) -> ok.
+disarm(Term) -> tell({disarm, Term}).
+
+-spec tell(tuple()) -> ok.
+tell(Message) ->
+    _ = [Pid ! Message || Pid <- [whereis(?MODULE)], is_pid(Pid)],
+    ok.
+
+-spec loop(#{veche_term:t() => integer()}) -> no_return().
+loop(Limits) ->
+    Now = veche_term:clock(),
+    Left = lists:min([Now + ?LOOK_MS | maps:values(Limits)]) - Now,
+    receive
+        {arm, Term, Limit} -> ?MODULE:loop(Limits#{Term => max(Limit, maps:get(Term, Limits, Limit))});
+        {disarm, Term} -> ?MODULE:loop(maps:remove(Term, Limits))
+    after max(0, Left) ->
+        %% A flush would wait for a blocked output.
+        _ = Left > 0 orelse erlang:halt(?EXIT_LOST, [{flush, false}]),
+        ?MODULE:loop(Limits)
+    end.
