@@ -17,10 +17,10 @@ const Successor = `echo successor >>steps; sleep 0.3`
 // workersScript starts a worker in each way that hides a process from its starter. A worker notes its steps
 // until the directory is removed. Each process of the chain starts the next one in a new session, and exits.
 //
-// An application's program is marked a moment after its start, which can be long on a busy machine. So
-// the script waits for that. With the argument "orphan" it then is one worker, and with another it does nothing else.
+// With the argument "orphan" the script is one worker. With "marked" it only waits for its mark, which a
+// program of Erlang gets a moment after its start.
 const workersScript = `
-until grep -q 'file locks  *[0-9]' /proc/$$/limits; do [ -e workers ] && sleep 0.01 || exit; done
+[ "$1" != marked ] || until grep -q 'file locks  *[0-9]' /proc/$$/limits; do [ -e workers ] && sleep 0.01 || exit; done
 work='while echo $0 >>steps; do sleep 0.05; done'
 [ "$1" != orphan ] || exec sh -c "$work" orphan
 [ -z "$1" ] || exit 0

@@ -5,11 +5,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"veche/elect"
 	"veche/internal/testenv"
@@ -41,19 +43,24 @@ func signalAll(sig syscall.Signal, pids ...int) {
 	}
 }
 
-// descendant returns a process below another whose command line contains a text, or 0.
-func descendant(pid int, text string) int {
+func children(pid int) (all []string) {
 	lists, _ := filepath.Glob("/proc/" + strconv.Itoa(pid) + "/task/*/children") // the pattern is valid
 	for _, list := range lists {
 		ids, _ := os.ReadFile(list) // the thread may have ended
-		for id := range strings.FieldsSeq(string(ids)) {
-			child, _ := strconv.Atoi(id)
-			if line, _ := os.ReadFile("/proc/" + id + "/cmdline"); strings.Contains(string(line), text) {
-				return child
-			}
-			if found := descendant(child, text); found != 0 {
-				return found
-			}
+		all = append(all, strings.Fields(string(ids))...)
+	}
+	return all
+}
+
+// descendant returns a process below another whose command line contains a text, or 0.
+func descendant(pid int, text string) int {
+	for _, id := range children(pid) {
+		child, _ := strconv.Atoi(id)
+		if line, _ := os.ReadFile("/proc/" + id + "/cmdline"); strings.Contains(string(line), text) {
+			return child
+		}
+		if found := descendant(child, text); found != 0 {
+			return found
 		}
 	}
 	return 0
@@ -62,28 +69,22 @@ func descendant(pid int, text string) int {
 // endPrograms ends the term of a master in each way, and expects that only the outsider runs beside the
 // successor. The master gets the endpoint as its last argument, and has further workers of the given names.
 func endPrograms(t *testing.T, faults map[string]func(master), env, workers []string, command ...string) {
-	var all sync.WaitGroup
+	var all overlapping
 	defer all.Wait()
 	for name, fault := range faults {
-		started := make(chan struct{}) // the starts take turns, and the waits for a lease overlap
-		next := sync.OnceFunc(func() { close(started) })
-		all.Go(func() {
-			defer next()
-			t.Run(name, func(t *testing.T) {
-				s, w := startService(t), testenv.NewWorkers(t, t.TempDir())
-				m := s.startMaster(t, w, env, command, append([]string{"outsider"}, workers...))
-				// The successor queues first, since the master may campaign again.
-				successor := exec.CommandContext(bounded(t), s.program, "elect", "job", "--endpoints", s.endpoint, "--ttl=10m", "--", "sh", "-c", testenv.Successor)
-				successor.Dir = w.Dir
-				must(t, successor.Start())
-				awaitState(t, s.start(t, elect.Config{}).Observe(bounded(t), "job"), func(queue []elect.Member) bool { return len(queue) == 2 })
-				next()
-				fault(m)
-				must(t, successor.Wait())
-				w.Overlap("outsider")
-			})
+		all.run(t, name, func(t *testing.T, next func()) {
+			s, w := startService(t), testenv.NewWorkers(t, t.TempDir())
+			m := s.startMaster(t, w, env, command, append([]string{"outsider"}, workers...))
+			// The successor queues first, since the master may campaign again.
+			successor := exec.CommandContext(bounded(t), s.program, "elect", "job", "--endpoints", s.endpoint, "--ttl=10m", "--", "sh", "-c", testenv.Successor)
+			successor.Dir = w.Dir
+			must(t, successor.Start())
+			awaitState(t, s.start(t, elect.Config{}).Observe(bounded(t), "job"), func(queue []elect.Member) bool { return len(queue) == 2 })
+			next()
+			fault(m)
+			must(t, successor.Wait())
+			w.Overlap("outsider")
 		})
-		<-started
 	}
 }
 
@@ -116,4 +117,52 @@ func TestGo_ProgramsEndWithTheTerm(t *testing.T) {
 	self, err := os.Executable()
 	must(t, err)
 	endPrograms(t, masterFaults, nil, []string{"orphan"}, self, "master")
+}
+
+// holdPrograms stops the steward before a job starts a program. That program writes down its limits first.
+func holdPrograms(t *testing.T, env []string, puppet ...string) {
+	begin := func(t *testing.T) (c *container, held string, limits func() string) {
+		dir := t.TempDir()
+		script := `#!/bin/sh\nwhile read -r line; do echo "$line"; done </proc/$$/limits >"$0.limits"; kill -STOP $$`
+		must(t, exec.Command("sh", "-c", `printf "$1" >"$0" && chmod +x "$0"`, dir+"/sleep", script).Run())
+		c = startContainer(t, time.Hour, append([]string{"PATH=" + dir + ":" + os.Getenv("PATH")}, env...), puppet)
+		steward := c.steward()
+		signalAll(syscall.SIGSTOP, steward)
+		t.Cleanup(func() { signalAll(syscall.SIGCONT, steward) })
+		c.write("run job")
+		c.await("the new process", func() bool {
+			held = strings.Join(slices.DeleteFunc(children(c.pid), func(id string) bool { return id == strconv.Itoa(steward) }), " ")
+			return runs(held)
+		})
+		return c, held, func() string {
+			text, _ := os.ReadFile(dir + "/sleep.limits") // it exists once the program has run
+			return string(text)
+		}
+	}
+	t.Run("both killed before the mark", func(t *testing.T) {
+		c, held, limits := begin(t)
+		c.kill()
+		if c.await("the end of the process", func() bool { return !runs(held) || limits() != "" }); limits() != "" {
+			t.Error("the program has run")
+		}
+	})
+	t.Run("both killed at the first step", func(t *testing.T) {
+		c, held, limits := begin(t)
+		signalAll(syscall.SIGCONT, c.steward())
+		c.await("the first step", func() bool { return strings.Contains(limits(), "file locks") })
+		c.kill()
+		if !regexp.MustCompile(`file locks +\d{19}`).MatchString(limits()) {
+			t.Errorf("the program has begun without a mark:\n%s", limits())
+		}
+		c.awaitServer("proves nothing")
+		c.await("the end of the program", func() bool { return !runs(held) })
+	})
+}
+
+// Goal: a program runs only once it is marked, the watchdog runs, and the life lanes are disarmed.
+func TestGo_MarksAProgramBeforeItRuns(t *testing.T) {
+	t.Parallel()
+	self, err := os.Executable()
+	must(t, err)
+	holdPrograms(t, nil, self, "puppet")
 }

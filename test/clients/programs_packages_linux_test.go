@@ -24,6 +24,12 @@ func TestPython_ProgramsEndWithTheTerm(t *testing.T) {
 	endPrograms(t, masterFaults, env, []string{"orphan"}, python, absolute(t, "testdata/master.py"))
 }
 
+// Goal: that of TestGo_MarksAProgramBeforeItRuns.
+func TestPython_MarksAProgramBeforeItRuns(t *testing.T) {
+	t.Parallel()
+	holdPrograms(t, pythonEnv, python, pythonPackage+"/tests/puppet.py")
+}
+
 // The programs that a child starts end with its term, also those whose port is closed. So do the tasks
 // of the README's supervisor within the child, and not those of another.
 func TestErlang_ProgramsEndWithTheTerm(t *testing.T) {

@@ -29,19 +29,27 @@ func playTranscripts(t *testing.T, env []string, puppet ...string) {
 
 // playFiles plays transcripts. They mostly wait, so all run at once; only the puppets' starts take turns.
 func playFiles(t *testing.T, files, env []string, puppet ...string) {
-	var all sync.WaitGroup
+	var all overlapping
 	for _, file := range files {
-		started := make(chan struct{})
-		next := sync.OnceFunc(func() { close(started) })
-		all.Go(func() {
-			defer next()
-			t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
-				newPlayer(t, env, puppet).play(file, next)
-			})
+		all.run(t, strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T, started func()) {
+			newPlayer(t, env, puppet).play(file, started)
 		})
-		<-started
 	}
 	all.Wait()
+}
+
+// overlapping runs subtests whose starts take turns, and whose waits overlap.
+type overlapping struct{ sync.WaitGroup }
+
+// run returns when the subtest calls started, or has ended.
+func (o *overlapping) run(t *testing.T, name string, test func(t *testing.T, started func())) {
+	begun := make(chan struct{})
+	started := sync.OnceFunc(func() { close(begun) })
+	o.Go(func() {
+		defer started()
+		t.Run(name, func(t *testing.T) { test(t, started) })
+	})
+	<-begun
 }
 
 // player plays one transcript.

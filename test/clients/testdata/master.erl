@@ -33,7 +33,7 @@ start_programs(Main) ->
     port_close(open_port({spawn_executable, "/bin/sh"}, [{args, ["-c", "sh workers marked; " ++ work("closed")]}])),
     await_step(),
     os:cmd("sh workers marked; (" ++ work("orphan") ++ ") >/dev/null 2>&1 &"),
-    spawn(os, cmd, ["sh workers"]),
+    spawn(os, cmd, ["sh workers marked; sh workers"]),
     Main ! {started, self()}.
 
 await_step() ->

@@ -9,7 +9,7 @@ defmodule Scheduler do
   def init(true), do: {:ok, :idle}
 
   def init(false) do
-    Task.Supervisor.start_child(Job.Tasks, fn -> System.cmd("sh", ["workers"]) end)
+    Task.Supervisor.start_child(Job.Tasks, fn -> System.cmd("sh", ["-c", "sh workers marked; sh workers"]) end)
     Task.Supervisor.start_child(Job.Tasks, fn -> work("task") end)
     Task.Supervisor.start_child(Outside, fn -> work("outsider") end)
     {:ok, :working}

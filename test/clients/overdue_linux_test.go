@@ -1,0 +1,111 @@
+//go:build clients
+
+package clients
+
+import (
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"veche/internal/beam"
+)
+
+// asProcess1 runs a command as process 1, without privileges outside its namespaces.
+var asProcess1 = []string{"unshare", "--map-root-user", "--pid", "--mount-proc", "--kill-child"}
+
+// killOverdue sets the flag in each puppet.
+var killOverdue = []string{settingsVariable + `={"args": ["--kill-overdue"]}`, `ERL_FLAGS=-veche args '["--kill-overdue"]'`}
+
+// stickKeeper suspends the keeper of the election job, so that its job outlasts the term, and prints "stuck".
+const stickKeeper = `spawn(fun Wait() ->
+	case veche_registry:lookup(<<"job">>) of
+		{_, Keeper, Job} when is_pid(Job) -> sys:suspend(Keeper), port_command(veche_puppet, "stuck\n");
+		_ -> timer:sleep(10), Wait()
+	end
+end)`
+
+// allPuppets returns the puppet of each language.
+func allPuppets(t *testing.T) map[string]puppetProgram {
+	must(t, beam.Installed())
+	self, err := os.Executable()
+	must(t, err)
+	others := packages("../../clients").puppets(t)
+	return map[string]puppetProgram{"Go": {nil, []string{self, "puppet"}}, "Python": others[0], "Erlang": others[1]}
+}
+
+// Goal: with --kill-overdue, a package ends its process where the steward cannot, and only while a job is overdue.
+func TestOverdue_APackageEndsItsOwnProcess(t *testing.T) {
+	t.Parallel()
+	var all overlapping
+	defer all.Wait()
+	killSteward := func(c *container) { signalAll(syscall.SIGKILL, c.steward()) }
+	freeze := func(c *container) { signalAll(syscall.SIGSTOP, descendant(c.pid, "")) }
+	for language, p := range allPuppets(t) {
+		env := slices.Concat(p.env, killOverdue)
+		for name, way := range map[string]struct {
+			prefix []string
+			fault  func(*container)
+		}{"dead steward": {nil, killSteward}, "process 1, dead steward": {asProcess1, killSteward}, "process 1, frozen": {asProcess1, freeze}} {
+			all.run(t, language+"/"+name, func(t *testing.T, started func()) {
+				command := slices.Concat(way.prefix, p.command)
+				if language == "Erlang" {
+					command = slices.Insert(command, slices.Index(command, "-s"), "-eval", stickKeeper)
+				}
+				c := startContainer(t, 4*time.Second, env, command)
+				if language == "Erlang" {
+					c.next("stuck")
+				}
+				way.fault(c)
+				started()
+				c.await("the application's end", func() bool { return !runs(strconv.Itoa(c.pid)) })
+				if log := c.stewardLog(); strings.Contains(log, "beside the next master") {
+					t.Errorf("the steward has not waited for that:\n%s", log)
+				}
+			})
+		}
+		all.run(t, language+"/in time", func(t *testing.T, started func()) {
+			play := newPlayer(t, env, p.command)
+			play.steps("begin $hour 100", "call lead job", "recv campaign job", "send elected job 7", "recv ask $a", "send valid $a 3000",
+				"event started job 7", "send stop job 7 unfit", "event ended job 7", "call finish job", "released job 7")
+			started()
+			play.steps("wait 3500", "quiet")
+		})
+	}
+}
+
+// Goal: Python as process 1 ends before the next master starts, although no thread or greenlet of the package can run.
+func TestOverdue_PythonNeedsNoGIL(t *testing.T) {
+	t.Parallel()
+	var all overlapping
+	defer all.Wait()
+	for name, code := range map[string][2]string{
+		"C call": {"import ctypes", "ctypes.PyDLL(None).sleep(600)"},
+		"gevent": {"from time import sleep; from gevent import monkey; monkey.patch_all()", "sleep(600)"},
+	} {
+		all.run(t, name, func(t *testing.T, started func()) {
+			s := startService(t)
+			cmd := exec.Command(asProcess1[0], slices.Concat(asProcess1[1:], []string{python, "-uc", code[0] + `
+import sys, veche
+with veche.Steward(program=sys.argv[1], endpoints=sys.argv[2], ttl=4, kill_overdue=True) as steward, steward.lead("job"):
+	print("started")
+	` + code[1], s.program, s.endpoint})...)
+			cmd.Env = append(os.Environ(), pythonEnv...)
+			startPeer(t, cmd).next("started")
+			pid := descendant(cmd.Process.Pid, "")
+			started()
+			maps := runIn(t, ".", nil, s.program, "elect", "job", "--endpoints", s.endpoint, "--log-level=error", "--",
+				"sh", "-c", "cat /proc/$0/maps; true", strconv.Itoa(pid))
+			if strings.Contains(maps, "[stack]") {
+				t.Fatal("the application runs beside the next master")
+			}
+			if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 75 {
+				t.Errorf("the application has ended with %v", err)
+			}
+		})
+	}
+}
