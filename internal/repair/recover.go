@@ -118,7 +118,7 @@ func (r *Recovery) open(ctx context.Context) (*wal.Log, error) {
 	if r.id = id; datadir.IsFormat2(id) {
 		r.id.Token = datadir.UnknownToken
 	}
-	r.fs = &datadir.MeteredFS{FS: datadir.WithValues(wal.OS()), Report: r.Progress.Of(ctx, "checking the snapshot")}
+	r.fs = &datadir.MeteredFS{FS: hiding{datadir.WithValues(wal.OS()), spared}, Report: r.Progress.Of(ctx, "checking the snapshot")}
 	log, err := wal.Read(r.fs, r.Dir)
 	if err != nil {
 		return nil, &cli.Error{Code: datadir.ExitCode(err), Text: err.Error()}

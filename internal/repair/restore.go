@@ -114,8 +114,8 @@ func (r *Restoration) make(p *restorePlan, from *source, disk restoreDisk) error
 		offer, err := from.fill(l, p)
 		if err == nil && !p.alone() {
 			offer.Bump = int64(r.Bump)
-			path, _ := filepath.Abs(r.File) // only for messages
-			err = (&Restored{State: regroup.State{Offer: *offer}, Path: path, Identity: id, Segment: disk.segment()}).Save(r.Dir)
+			path, _ := filepath.Abs(r.File) // without it, no later restore replaces this one
+			err = (&Restored{State: regroup.State{Offer: *offer}, Path: path, Stamp: stampOf(path), Identity: id, Segment: disk.segment()}).Save(r.Dir)
 		}
 		if err != nil {
 			return err

@@ -2,6 +2,7 @@ package repair
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -80,6 +81,9 @@ func (r *Restoration) giveUpLog() error {
 	if k := slices.IndexFunc(names, func(name string) bool { return !datadir.OwnFile(name) && name != "LOCK" && name != "lost+found" }); k >= 0 {
 		return cli.Usagef("%s is not this server's; a backup is restored into an empty directory", filepath.Join(r.Dir, names[k]))
 	}
+	if earlier, _ := ReadRestored(r.Dir); err == nil && r.replaces && earlier != nil && earlier.Stamp != stampOf(earlier.Path) {
+		return r.setAside(earlier.Path)
+	}
 	if err == nil {
 		err = datadir.Mark(r.Dir, "unfinished")
 	}
@@ -89,6 +93,16 @@ func (r *Restoration) giveUpLog() error {
 	if err != nil {
 		return cli.DiskError(err, r.Dir, "nothing was restored")
 	}
+	return nil
+}
+
+// setAside keeps the data of an earlier restore, whose file may have been overwritten.
+func (r *Restoration) setAside(file string) error {
+	kept, err := datadir.SetAside(r.Dir, os.Rename)
+	if err != nil {
+		return cli.DiskError(err, r.Dir, "nothing was restored")
+	}
+	fmt.Fprintf(r.Out, "warning: %s may have changed since it was restored here, so those data are kept in %s; remove them when you no longer need them\n", file, kept)
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -82,10 +83,23 @@ func (r *Restoration) isFile(name string) bool {
 	return err == nil && missing == nil && os.SameFile(file, there) && !datadir.OwnFile(name) // a server would remove one of those
 }
 
-// files returns the file system in which a directory with only the input counts as empty. wal.Make
-// removes all that it sees beside its mark, so then it sees only the files of a server.
+// files returns the file system in which a directory with only the input counts as empty.
 func (r *Restoration) files() wal.FS {
 	return hiding{datadir.BesideEtcd(datadir.WithValues(wal.OS())), func(name string, all []string) bool {
-		return r.isInput(name) || slices.Contains(all, "unfinished") && !datadir.OwnFile(name)
+		return r.isInput(name) || spared(name, all)
 	}}
+}
+
+// spared reports whether one of all files in a directory must be hidden from wal.Make, which removes all that it sees beside its mark.
+func spared(name string, all []string) bool {
+	return slices.Contains(all, "unfinished") && !datadir.OwnFile(name)
+}
+
+// stampOf returns what tells a file from a later one of the same name, or "" if there is none.
+func stampOf(path string) string {
+	info, err := os.Stat(path)
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprint(info.Size(), info.ModTime().UnixNano())
 }

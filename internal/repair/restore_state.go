@@ -22,6 +22,7 @@ import (
 type Restored struct {
 	regroup.State
 	Path     string // of the file that was restored
+	Stamp    string // of that file; see stampOf
 	Identity wal.Identity
 	Segment  int64 // the size of the log's first file
 	Settled  bool  // the log is that of the cluster of Plan

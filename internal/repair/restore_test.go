@@ -92,3 +92,15 @@ func TestRestore_AfterAnInterruptionKeepsOtherFiles(t *testing.T) {
 		t.Errorf("the restore: %v; the file stays: %v", err, datadir.Exists(r.Dir, "etcd.db"))
 	}
 }
+
+// Goal: a second restore keeps the first one's data exactly if another file has taken the name of theirs.
+func TestRestore_KeepsDataWhoseFileIsOverwritten(t *testing.T) {
+	r := restorationOf(t, "n1")
+	restore := func() error { return r.Import(t.Context(), puts(1), Provenance{}) }
+	if err := errors.Join(restore(), restore()); err != nil || datadir.Exists(r.Dir, "set-aside") {
+		t.Fatalf("a repeated restore fails, or keeps a copy: %v", err)
+	}
+	if err := errors.Join(os.WriteFile(r.File, []byte("another"), 0o600), restore()); err != nil || !datadir.Exists(r.Dir, "set-aside", "identity") {
+		t.Errorf("the earlier data are not kept: %v", err)
+	}
+}
