@@ -18,7 +18,7 @@ import (
 
 // etcd's runbooks act on the folder member of a data directory: they remove it before a member is replaced,
 // and put there what etcdutl has restored. A server in etcd's place keeps its data beside that folder, so it
-// does the rest at its next start. Its files are deleted only if its own cluster has replaced it, and lacks no value.
+// does the rest at its next start. Its files are deleted only if its own cluster has replaced it, and each other member says that it lacks no value.
 
 // etcdRestored returns what etcdutl has written, if this server is to start on that.
 func (c *setup) etcdRestored() *datadir.EtcdRestored {
@@ -110,18 +110,18 @@ func (s *start) yieldToSuccessor() error {
 		return nil
 	}
 	id, _, unreadable := wal.ReadIdentity(wal.OS(), c.DataDir)
-	cluster, lacksValues := s.awaitingSuccessor(id.Member) // the successor may have another name
-	if cluster == "" && unreadable == nil && !c.mayOwn(id) {
+	fate := s.askFate(id.Member) // the successor may have another name
+	if fate == filesUsed && unreadable == nil && !c.mayOwn(id) {
 		return nil // identify refuses it
 	}
-	if cluster == "" {
+	if fate == filesUsed {
 		s.log.Warn("the folder member was removed, but this server's data are beside it, and it starts with them. It gives them up only with "+
 			"--initial-cluster-state=existing, after etcdctl member remove and member add. Do not empty the directory instead: "+
 			"the cluster would refuse this server until it is replaced, and could lose its majority. "+
 			"To end this warning, remove the file member-removed", "dir", c.DataDir)
 		return nil
 	}
-	outdated := !lacksValues && cluster == clusterIn(c.DataDir)
+	outdated := fate == filesDeleted
 	kept, err := s.setAside()
 	if err != nil {
 		return err
@@ -137,19 +137,45 @@ func (s *start) yieldToSuccessor() error {
 	return nil
 }
 
-// awaitingSuccessor returns the id of the cluster that no longer has the member old, and waits for a new
-// one at this server's address; or "". It also reports whether a member has damaged or lost values.
-func (s *start) awaitingSuccessor(old raft.NodeID) (cluster string, lacksValues bool) {
+// A fate is what becomes of the files of a server whose folder member was removed.
+type fate int
+
+const (
+	filesUsed fate = iota
+	filesSetAside
+	filesDeleted
+)
+
+// askFate asks the servers of the list whether they have replaced the member old.
+func (s *start) askFate(old raft.NodeID) fate {
 	c := *s.cfg // seedFromPeers changes it
 	if !c.wasAdded() || c.seedFromPeers(s.ctx) != nil {
-		return "", false
+		return filesUsed
 	}
 	answers := c.askSeeds(s.ctx)
 	newest := newestReport(answers)
 	if newest == nil || view.OneCluster(answers) != nil || !awaitsSuccessor(newest.Members, old, c.isOwn) {
-		return "", false
+		return filesUsed
 	}
-	return newest.Cluster, slices.ContainsFunc(answers, func(a view.Answer) bool { return a.Report != nil && a.Report.Values.Lacks() })
+	cluster, commit := reachIn(c.DataDir)
+	return fateBeside(answers, cluster, commit)
+}
+
+// fateBeside returns the fate of a log of a cluster, which is committed up to an index, if the answers await a successor.
+func fateBeside(answers []view.Answer, cluster string, commit raft.Index) fate {
+	newest := newestReport(answers)
+	mayLackValues := func(m server.MemberReport) bool {
+		return m.Started && !slices.ContainsFunc(answers, func(a view.Answer) bool { return a.Report != nil && a.Report.ID == m.ID && !a.Report.Values.Lacks() })
+	}
+	switch {
+	case newest.Cluster != cluster:
+		return filesSetAside
+	case newest.LastIndex < uint64(commit):
+		return filesUsed // its list of members may be from before this one was added
+	case slices.ContainsFunc(newest.Members, mayLackValues):
+		return filesSetAside
+	}
+	return filesDeleted
 }
 
 // awaitsSuccessor reports whether members lack old, and have at this server's address only one that has never started.
@@ -164,15 +190,15 @@ func awaitsSuccessor(members []server.MemberReport, old raft.NodeID, isOwn func(
 	return awaited
 }
 
-// clusterIn returns the id of the cluster whose log is in dir, or "" if that cannot be read.
-func clusterIn(dir string) string {
+// reachIn returns the cluster of the log in dir and its commit index, or "" if that cannot be read.
+func reachIn(dir string) (cluster string, commit raft.Index) {
 	log, err := wal.Read(wal.OS(), dir)
 	if err != nil {
-		return ""
+		return "", 0
 	}
 	defer log.Close()
-	cluster := log.Restored(datadir.Group).Hard.Cluster
-	return hex.EncodeToString(cluster[:])
+	disk := log.Restored(datadir.Group)
+	return hex.EncodeToString(disk.Hard.Cluster[:]), disk.Commit
 }
 
 func (s *start) setAside() (string, error) {

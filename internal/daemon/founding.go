@@ -118,6 +118,10 @@ func (m *member) discardNew() {
 	if !m.made && (!m.cfg.Found || !m.cfg.foundsUnasked()) {
 		return
 	}
+	if m.hadValues {
+		m.log.Warn("the data directory is kept, since its values are those of an earlier log, and may be the last copy; move it away", "dir", m.cfg.DataDir)
+		return
+	}
 	if err := datadir.Empty(m.cfg.DataDir); err != nil {
 		m.log.Warn("the new data directory is of no use, and cannot be removed", "dir", m.cfg.DataDir, "err", err)
 	}

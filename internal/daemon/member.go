@@ -18,18 +18,19 @@ import (
 
 // member is everything of one running server.
 type member struct {
-	log     *slog.Logger
-	wal     *wal.Log
-	values  *diskValues
-	volume  volume
-	host    *host.Host
-	guard   *peerguard.Guard
-	server  *server.Server
-	served  chan error // what ended the serving of clients
-	cfg     *setup
-	self    raft.NodeID
-	made    bool // this process made the data directory
-	removed bool // the data directory knew at the start that this server is no member
+	log       *slog.Logger
+	wal       *wal.Log
+	values    *diskValues
+	volume    volume
+	host      *host.Host
+	guard     *peerguard.Guard
+	server    *server.Server
+	served    chan error // what ended the serving of clients
+	cfg       *setup
+	self      raft.NodeID
+	made      bool // this process made the data directory
+	hadValues bool // the data directory had a folder of values before this process
+	removed   bool // the data directory knew at the start that this server is no member
 
 	restored    *repair.Restored // nil unless a restore for several members has made the data directory
 	hasRestored atomic.Bool      // the store has the data that the restored cluster began with

@@ -9,10 +9,12 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"veche/internal/capacity"
+	"veche/internal/config"
 	"veche/internal/datadir"
 	"veche/internal/engine"
 	"veche/internal/repair"
@@ -75,10 +77,14 @@ func TestRecover_CarriesTheValuesOver(t *testing.T) {
 	to := &survivor{t: t, dir: filepath.Join(t.TempDir(), "to")}
 	s.must(os.MkdirAll(filepath.Join(to.dir, datadir.ValuesName, "left"), 0o700))
 	s.must(datadir.Mark(to.dir, "unfinished"))
+	s.must(datadir.Mark(to.dir, "backup"))
 	s.must(os.WriteFile(filepath.Join(s.dir, datadir.NotesName), []byte("notes"), 0o600))
 	s.must((&repair.Recovery{Dir: s.dir, To: to.dir, Yes: true, Out: io.Discard}).Run(t.Context()))
 	if b, err := os.ReadFile(filepath.Join(to.dir, datadir.NotesName)); string(b) != "notes" {
 		t.Errorf("the notes on comparisons are %q: %v", b, err)
+	}
+	if !datadir.Exists(to.dir, "backup") {
+		t.Error("a file of the operator is deleted")
 	}
 	old, err := os.Stat(s.valueFiles()[0])
 	s.must(err)
@@ -230,5 +236,22 @@ func TestEmptyDir_RemovesTheValues(t *testing.T) {
 	s.valueFiles()
 	if err := datadir.Empty(s.dir); err != nil || datadir.Exists(s.dir) {
 		t.Errorf("the directory stays: %v", err)
+	}
+}
+
+// Goal: a server that has lost only its log, and is refused for that, keeps the values of that log.
+func TestDiscardNew_KeepsEarlierValues(t *testing.T) {
+	for _, earlier := range []bool{true, false} {
+		dir := t.TempDir()
+		cfg := newSetup(&config.Config{DataDir: dir, Name: "n1", Peers: []config.Peer{{Name: "n1", Addr: "127.0.0.1:1"}}})
+		s := &start{ctx: t.Context(), member: &member{cfg: cfg, log: slog.New(slog.DiscardHandler), made: true}}
+		steps := []func() error{s.identify, func() error { return os.Mkdir(filepath.Join(dir, datadir.ValuesName), 0o700) }}
+		if earlier {
+			slices.Reverse(steps)
+		}
+		err := errors.Join(steps[0](), steps[1]())
+		if s.discardNew(); err != nil || datadir.Exists(dir, datadir.ValuesName) != earlier {
+			t.Errorf("values from before the start: %v; error: %v", earlier, err)
+		}
 	}
 }

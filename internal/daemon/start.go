@@ -143,7 +143,7 @@ func (s *start) identify() (err error) {
 	if err != nil {
 		return err
 	}
-	s.self = s.origin.id.Member
+	s.self, s.hadValues = s.origin.id.Member, datadir.Exists(s.cfg.DataDir, datadir.ValuesName)
 	return nil
 }
 
