@@ -126,6 +126,8 @@ func (m *machine) openDisk(l *wal.Log, cfg *host.Config) (err error) {
 		d.addRun(d.label.Run)
 		err = d.dir.keep(runsName, func(w io.Writer) error { return json.NewEncoder(w).Encode(d.runs) })
 	}
+	l.Protect(runsName)
+	l.Protect(emptyName)
 	d.current = log.Snapshot.Index > 0 && d.has >= log.Snapshot.Index
 	if err != nil || !d.marked {
 		return err

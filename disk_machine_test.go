@@ -434,6 +434,23 @@ func TestDisk_OutlastsADamagedLog(t *testing.T) {
 	})
 }
 
+// Goal: a scrub repairs the log of a lone member, and the file that says which data belong to it.
+func TestDisk_ScrubRepairsItsFiles(t *testing.T) {
+	withLedgers(t, "a", func(t *testing.T, w *ledgers) {
+		w.add("a", "x", "y")
+		for _, name := range []string{runsName, emptyName, "0000000000000001.wal"} {
+			if !w.disk("a").Rot("data/"+name, 1, 1) {
+				t.Fatalf("there is no %s", name)
+			}
+		}
+		<-time.After(time.Minute + time.Second)
+		w.close("a")
+		w.open("a")
+		w.expectCalls("a", 0, 0)
+		w.ok(directory{w.disk("a"), "data"}.read(emptyName, func(io.Reader) error { return nil }))
+	})
+}
+
 // Goal: a crash at any step of a restore leaves the member with the state of the others. Method: one
 // run for each step, until the restore ends without a crash.
 func TestDisk_CrashInARestore(t *testing.T) {

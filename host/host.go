@@ -101,8 +101,9 @@ type Receiver interface {
 //	keeper     reads snapshot files for peers, and writes received ones
 //	collector  frees what a state machine keeps on disk and no longer needs
 //	mender     finds and repairs damage in that
+//	scrubber   finds and repairs damage in the log and the snapshot
 //
-// None waits for one that is listed before it, and all their queues are bounded. So
+// None but the last waits for one that is listed before it, and all their queues are bounded. So
 // heartbeats and votes are sent whatever the disk and the state machine do.
 type Host struct {
 	cfg     Config
@@ -114,12 +115,13 @@ type Host struct {
 	applier *replica.Applier
 	annex   replica.Annex // may be nil
 	// Used by the applier goroutine, and by run after that has ended.
-	attempts attempts
-	network  Network
-	replay   replay
-	stall    stall
-	mending  mending
-	written  written // used by the loop goroutine only
+	attempts  attempts
+	network   Network
+	replay    replay
+	stall     stall
+	mending   mending
+	scrubbing scrubbing
+	written   written // used by the loop goroutine only
 
 	mu           sync.Mutex // guards: in, wantApply, closed, turns, snapshotWork
 	in           replica.Inbox
@@ -199,7 +201,7 @@ func Start(cfg Config) (*Host, error) {
 		batches: make(chan *replica.ApplyBatch, replica.ApplyAhead), captures: make(chan *replica.Capture, 1),
 		wakeKeeper: make(chan struct{}, 1), mayPrepare: make(chan struct{}, 1),
 		stop: make(chan struct{}), done: make(chan struct{}),
-		published: &published{}, outdated: &published{}, changed: make(chan struct{}), mending: newMending(),
+		published: &published{}, outdated: &published{}, changed: make(chan struct{}), mending: newMending(), scrubbing: newScrubbing(),
 	}
 	h.calls.New = func() any { return &call{done: make(chan replica.Result, 1)} }
 	if err := h.addGroup(); err != nil {
@@ -293,6 +295,7 @@ func (h *Host) run() {
 	workers.Go(h.runKeeper)
 	workers.Go(h.runCollector)
 	workers.Go(h.runMender)
+	workers.Go(h.runScrubber)
 	workers.Go(h.logLeaderless)
 	h.goroutines.Go(func() {
 		h.runLoop()
@@ -365,6 +368,7 @@ func (h *Host) runLoop() {
 		h.publish(now, out.Changed)
 		h.watchMachine(now, &out)
 		h.carryOut(&out)
+		h.queueRenewal()
 		h.limitReplay()
 		for _, a := range asked {
 			close(a)

@@ -2,8 +2,10 @@ package host
 
 import (
 	"fmt"
+	"slices"
 
 	"veche/internal/replica"
+	"veche/raft"
 	"veche/wal"
 )
 
@@ -27,6 +29,13 @@ func (h *Host) runWriter() {
 // write appends and syncs records, and reports them to the loop. It returns false if the
 // log has failed.
 func (h *Host) write(rs []wal.Record) bool {
+	if k := slices.IndexFunc(rs, func(r wal.Record) bool { return r.Group == renewal }); k >= 0 {
+		if !h.write(rs[:k]) {
+			return false
+		}
+		h.scrubbing.renewed <- h.cfg.Log.Renew(map[raft.GroupID][]raft.Entry{h.group: rs[k].Write.Entries})
+		rs = rs[k+1:] // if the log is dead, Append says so
+	}
 	err := h.cfg.Log.Append(rs)
 	if err == nil {
 		err = h.cfg.Log.Sync()

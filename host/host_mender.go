@@ -2,16 +2,12 @@ package host
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"log/slog"
 	"sync"
 	"time"
 
 	"veche/internal/replica"
 	"veche/raft"
-	"veche/wal"
 )
 
 const (
@@ -19,9 +15,6 @@ const (
 	mendQueue = 1024
 	// mendTimeout ends a proposal of the mender, which repeats it if it is still needed.
 	mendTimeout = 5 * time.Second
-	// A snapshot is verified in pieces of verifyPiece, with verifyRest after each.
-	verifyPiece = 1 << 20
-	verifyRest  = 200 * time.Millisecond
 )
 
 // A mendable Annex finds and repairs its damage.
@@ -29,19 +22,18 @@ type mendable interface {
 	NewMender() replica.Mender
 	// Woken returns a channel that receives a value when the Mender has work.
 	Woken() <-chan struct{}
-	// SnapshotDamaged counts a snapshot file that has failed its check.
-	SnapshotDamaged()
+	// FileDamaged counts a finding of the scrubber.
+	FileDamaged()
 }
 
 // mending connects the mender with the other goroutines of a Host.
 type mending struct {
 	received chan raft.Message
 	retry    chan struct{} // signals that a blocked batch is to be applied again
-	verify   chan struct{} // signals that the latest snapshot is to be verified
 }
 
 func newMending() mending {
-	return mending{make(chan raft.Message, mendQueue), make(chan struct{}, 1), make(chan struct{}, 1)}
+	return mending{make(chan raft.Message, mendQueue), make(chan struct{}, 1)}
 }
 
 // pass passes messages to the mender, without waiting.
@@ -64,7 +56,6 @@ func (h *Host) runMender() {
 	defer helpers.Wait()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	helpers.Go(func() { h.verifySnapshots(ctx, annex) })
 	mender, timer := annex.NewMender(), time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -115,7 +106,7 @@ func (h *Host) carryOutMending(ctx context.Context, out *replica.Mending, helper
 		signal(h.mending.retry)
 	}
 	if out.Snapshot {
-		signal(h.mending.verify)
+		signal(h.scrubbing.due)
 	}
 }
 
@@ -127,49 +118,4 @@ func (h *Host) awaitMending() bool {
 	case <-h.stop:
 		return false
 	}
-}
-
-// verifySnapshots reads the latest snapshot whenever the mender asks for that, and has a damaged one replaced.
-func (h *Host) verifySnapshots(ctx context.Context, annex mendable) {
-	for {
-		select {
-		case <-h.mending.verify:
-		case <-ctx.Done():
-			return
-		}
-		index := h.latest().Snapshot
-		if index == 0 {
-			continue
-		}
-		if err := h.verifySnapshot(ctx, index); err != nil && h.latest().Snapshot == index {
-			annex.SnapshotDamaged()
-			if d, ok := errors.AsType[*wal.DamageError](err); ok { // its advice is for a start
-				err = fmt.Errorf("%s at offset %d: %s", d.File, d.Offset, d.What)
-			}
-			h.log.Warn("the latest snapshot is damaged; it is written again from memory", "group", h.group, "index", uint64(index), "err", err)
-			h.deliver(func(in *replica.Inbox) { in.SnapshotDamaged(h.group) })
-		}
-	}
-}
-
-// verifySnapshot reads a snapshot slowly, until its end or until a newer one replaces it.
-func (h *Host) verifySnapshot(ctx context.Context, index raft.Index) error {
-	file, err := h.cfg.Log.OpenSnapshot(h.group, index)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	for h.latest().Snapshot == index { // an open file would keep its space
-		if _, err := io.CopyN(io.Discard, file, verifyPiece); err == io.EOF {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		select {
-		case <-time.After(verifyRest):
-		case <-ctx.Done():
-			return nil
-		}
-	}
-	return nil
 }

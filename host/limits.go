@@ -56,3 +56,12 @@ const (
 	transferQuiet    = raft.Second
 	transferLogEvery = 5 * raft.Second
 )
+
+const (
+	// scrubFirst is the time from the start, or from a scrub that has failed, to the next. scrubEvery is the usual one.
+	scrubFirst = time.Minute
+	scrubEvery = 6 * time.Hour
+	// A scrub reads pieces of scrubPiece, with scrubRest after each, so that it takes under 1 % of a core.
+	scrubPiece = 1 << 20
+	scrubRest  = 200 * time.Millisecond
+)

@@ -10,7 +10,7 @@ package raft
 //     the bound that is durable when the reply leaves.
 //  3. The bound is lowered only when no promise has more than the new bound left.
 //  4. After a start, whatever the settings are now, the voter acts as if it had just promised
-//     the bound.
+//     the bound. A disk that has lost the bound returns one that is no shorter.
 //
 // A promise ends earlier only by the proven death of the leader's process, or because that
 // leader asks for the election. Once the voter follows the leader of a later term, its earlier

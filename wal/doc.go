@@ -14,6 +14,7 @@
 //	<group>-<index>.snap                snapshots of state machines
 //	<group>-<index>-<term>.part         a snapshot that is arriving from a peer
 //	<group>.promise                     how long a restarted voter must not vote
+//	<group>-<nanoseconds>.ceiling       an empty file; how long, if that one is lost
 //	unfinished                          while Rewrite makes the directory out of another
 //	*.converted                         new files, while a directory of format 2 is converted
 //	*.tmp                               unfinished work, removed by the next Open
@@ -47,6 +48,7 @@
 // in decisions until its log is whole again (raft.Damaged).
 //
 // Where to start reading: log.go, then recover.go for what happens at start and
-// salvage.go for what is saved from damage; frame.go and snapshot.go for the
+// salvage.go for what is saved from damage; scrub.go and renew.go for damage while the log
+// is open; frame.go and snapshot.go for the
 // bytes; memfs.go and memfault.go for the disk of the simulator.
 package wal

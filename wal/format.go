@@ -24,8 +24,8 @@ func (l *Log) raiseFormat(floor raft.Level) error {
 	if int(floor) <= l.Format() {
 		return nil
 	}
-	l.formatMu.Lock()
-	defer l.formatMu.Unlock()
+	l.smallMu.Lock()
+	defer l.smallMu.Unlock()
 	if int(floor) <= l.Format() {
 		return nil
 	}
@@ -34,6 +34,7 @@ func (l *Log) raiseFormat(floor raft.Level) error {
 		if err := replace(l.fs, l.dir, identityName, d.encode()); err != nil {
 			return err
 		}
+		l.small[identityName] = d.encode()
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

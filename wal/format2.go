@@ -115,7 +115,7 @@ func (l *Log) stage(staged stagedFS, old *Log, c Conversion) error {
 			return err
 		}
 	}
-	n := &Log{fs: staged, dir: l.dir, id: l.id, size: l.size, incarnation: old.incarnation, boot: max(old.lastBoot, 1),
+	n := &Log{fs: staged, dir: l.dir, id: l.id, size: l.size, incarnation: old.incarnation, boot: max(old.lastBoot, 1), small: map[string][]byte{},
 		groups: map[raft.GroupID]*group{}, recorded: map[raft.GroupID]raft.Index{}}
 	defer n.forget()
 	nothing := func(raft.GroupID, *raft.Restored, raft.Incarnation) raft.Write { return raft.Write{} }

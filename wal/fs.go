@@ -5,6 +5,7 @@ import "io"
 // FS is the file system below the log: the machine's in production, a faulty one in memory
 // in the simulator. Names are paths as the log was given them, joined with '/'. Errors that
 // mean "there is no such file" satisfy errors.Is(err, io/fs.ErrNotExist).
+// One that wraps OS needs a method Unwrap() FS, or Log.Scrub reads the kernel's cache.
 type FS interface {
 	// MkdirAll makes the directory and its parents, readable by the owner only.
 	MkdirAll(dir string) error

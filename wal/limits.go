@@ -46,6 +46,9 @@ const (
 	identityBytesMax = 4096
 	nameBytesMax     = 1024
 
+	// smallBytesMax limits a file of which Protect keeps a copy in memory.
+	smallBytesMax = 1 << 20
+
 	// snapshotHeadMax limits the head of a snapshot file: a configuration of 64 members
 	// with the longest names and addresses.
 	snapshotHeadMax = 256 << 10

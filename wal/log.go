@@ -88,6 +88,7 @@ type Log struct {
 	sealed    []sealed // by number
 	file      File     // the current segment
 	number    uint64
+	oldest    uint64 // as in its head
 	fileSize  int64
 	tail      int64 // position of the next frame
 	synced    int64 // the current segment is durable up to here
@@ -110,8 +111,10 @@ type Log struct {
 	older    olderFormat // nil unless the files are of format 2; then they are only read
 
 	prepareMu sync.Mutex // held while a segment is made, recycled or removed
-	formatMu  sync.Mutex // held while the format is raised
 	making    bool       // Make is at work, and there is no identity yet
+
+	smallMu sync.Mutex        // guards: small; held while such a file is written or scrubbed
+	small   map[string][]byte // the contents of the small files, by name
 
 	mu        sync.Mutex // guards what follows
 	dead      error
@@ -121,6 +124,7 @@ type Log struct {
 	readySize int64  // its size
 	next      uint64 // the number of the segment to be prepared
 	released  []uint64
+	durable   extent
 	most      int                         // segments in use at a time since a snapshot was recorded
 	usual     int                         // the same before that, so the log will need as many again
 	saving    bool                        // no free segment is kept
@@ -154,7 +158,7 @@ func Open(fs FS, dir string, id Identity, opt Options) (*Log, error) {
 	l := &Log{
 		fs: fs, dir: dir, id: id, size: size, lock: lock, clock: opt.Clock, loaded: opt.Loaded,
 		groups: map[raft.GroupID]*group{}, restored: map[raft.GroupID]raft.Restored{},
-		recorded: map[raft.GroupID]raft.Index{},
+		recorded: map[raft.GroupID]raft.Index{}, small: map[string][]byte{},
 	}
 	if err := l.start(&opt); err != nil {
 		l.release()
@@ -465,6 +469,7 @@ func (l *Log) mark() error {
 func (l *Log) afterSync() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	defer l.noteExtent()
 	l.stats.Syncs++
 	if l.recording {
 		l.recording = false

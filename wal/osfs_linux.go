@@ -4,6 +4,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"veche/internal/uncached"
 )
 
 // Sync leaves out the file's times: a journal commit less for a file whose size
@@ -29,3 +31,16 @@ func (f osFile) Sync() error {
 	}
 	return nil
 }
+
+// uncachedFile is a File that can only be read.
+type uncachedFile struct{ *uncached.File }
+
+func (osFS) openUncached(name string) (File, error) {
+	f, err := uncached.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	return uncachedFile{f}, nil
+}
+
+func (f uncachedFile) Size() (int64, error) { return osFile{f.File.File}.Size() }

@@ -122,6 +122,9 @@ func (l *Log) unrelease() (uint64, bool) {
 func (l *Log) recycle(old, number uint64, size int64) (File, int64, error) {
 	from := l.dir + "/" + segmentName(old)
 	f, err := l.fs.Open(from)
+	if missing(err) {
+		return nil, 0, nil // nothing in it was needed
+	}
 	if err != nil {
 		return nil, 0, l.die(wrap("open the free segment "+from, err))
 	}
@@ -149,7 +152,7 @@ func (l *Log) recycle(old, number uint64, size int64) (File, int64, error) {
 func (l *Log) remove(old uint64) error {
 	name := l.dir + "/" + segmentName(old)
 	err := l.fs.Remove(name)
-	if err == nil {
+	if err == nil || missing(err) {
 		err = l.fs.SyncDir(l.dir)
 	}
 	if err != nil {

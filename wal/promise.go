@@ -3,7 +3,9 @@ package wal
 import (
 	"encoding/binary"
 	"hash/crc32"
+	"maps"
 	"slices"
+	"strings"
 
 	"veche/raft"
 )
@@ -12,7 +14,11 @@ import (
 // over. It holds two copies in different blocks, each 8 bytes of nanoseconds and their checksum.
 // They are overwritten in place, which works on a full disk, and one after the other, so that a
 // power cut tears only one.
+//
+// If both copies are damaged or the file is missing, the bound is its ceiling, whatever the settings are now.
+// That is in the name of an empty file. It changes only with a bound above those of the adaptive timeout.
 const (
+	ceilingSuffix = ".ceiling"
 	promiseSuffix = ".promise"
 	promiseBytes  = 8 + 4
 	promiseSecond = 4096 // the offset of the second copy
@@ -25,8 +31,47 @@ func encodePromise(bound raft.Duration) []byte {
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// writePromise durably stores a group's bound.
+func ceilingName(g raft.GroupID, ceiling raft.Duration) string {
+	return hex(uint64(g)) + "-" + hex(uint64(ceiling)) + ceilingSuffix
+}
+
+// ceilingAmong returns the highest ceiling of a group that the files name, or 0.
+func ceilingAmong(names []string, g raft.GroupID) (ceiling raft.Duration) {
+	prefix := hex(uint64(g)) + "-"
+	for _, name := range names {
+		if n, ok := unhex(strings.TrimSuffix(strings.TrimPrefix(name, prefix), ceilingSuffix)); ok && name == ceilingName(g, raft.Duration(n)) {
+			ceiling = max(ceiling, raft.Duration(n))
+		}
+	}
+	return ceiling
+}
+
+// writePromise durably stores a group's bound, and then its ceiling. No promise relies on either before it returns.
 func (l *Log) writePromise(g raft.GroupID, bound raft.Duration) error {
+	l.smallMu.Lock()
+	defer l.smallMu.Unlock()
+	if err := l.writeCopies(g, bound); err != nil {
+		return err
+	}
+	return l.keepPromise(g, bound, ceilingAmong(slices.Collect(maps.Keys(l.small)), g))
+}
+
+// keepPromise replaces the old ceiling, which may be 0, by that of a stored bound, and passes both files to Scrub.
+func (l *Log) keepPromise(g raft.GroupID, bound, old raft.Duration) error {
+	ceiling, b := max(bound, raft.DefaultTimeoutLimit), encodePromise(bound)
+	delete(l.small, ceilingName(g, old))
+	l.small[promiseName(g)], l.small[ceilingName(g, ceiling)] = slices.Concat(b, make([]byte, promiseSecond-promiseBytes), b), nil
+	if ceiling == old {
+		return nil
+	}
+	err := replace(l.fs, l.dir, ceilingName(g, ceiling))
+	if err == nil && old != 0 {
+		_ = l.fs.Remove(l.dir + "/" + ceilingName(g, old)) // if it stays, the higher one counts
+	}
+	return err
+}
+
+func (l *Log) writeCopies(g raft.GroupID, bound raft.Duration) error {
 	name, b := l.dir+"/"+promiseName(g), encodePromise(bound)
 	f, err := l.fs.Open(name)
 	if missing(err) {
@@ -58,12 +103,19 @@ func overwrite(f File, b []byte, offsets ...int64) error {
 // restorePromises adds the bounds to what Restored returns. names lists the directory.
 func (l *Log) restorePromises(names []string) error {
 	for _, g := range l.Groups() {
-		if !slices.Contains(names, promiseName(g)) {
+		ceiling := ceilingAmong(names, g)
+		if ceiling == 0 && !slices.Contains(names, promiseName(g)) {
 			continue
 		}
 		r, name := l.restored[g], l.dir+"/"+promiseName(g)
 		var err error
-		if r.Promise, err = recoverPromise(l.fs, name); err != nil {
+		if r.Promise, err = recoverPromise(l.fs, name, max(ceiling, raft.DefaultTimeoutLimit)); missing(err) {
+			r.Promise, err = ceiling, l.writeCopies(g, ceiling)
+		}
+		if err == nil {
+			err = l.keepPromise(g, r.Promise, ceiling)
+		}
+		if err != nil {
 			return wrap("recover "+name, err)
 		}
 		l.restored[g] = r
@@ -71,9 +123,9 @@ func (l *Log) restorePromises(names []string) error {
 	return nil
 }
 
-// recoverPromise returns the larger of the intact copies in a file, or the longest usual bound
+// recoverPromise returns the larger of the intact copies in a file, or the ceiling
 // if there is none. Afterwards both copies hold it durably.
-func recoverPromise(fs FS, name string) (raft.Duration, error) {
+func recoverPromise(fs FS, name string, ceiling raft.Duration) (raft.Duration, error) {
 	f, err := fs.Open(name)
 	if err != nil {
 		return 0, err
@@ -89,7 +141,7 @@ func recoverPromise(fs FS, name string) (raft.Duration, error) {
 	first, second := decodePromise(b), decodePromise(b[min(len(b), promiseSecond):])
 	switch {
 	case first < 0 && second < 0:
-		return raft.DefaultTimeoutLimit, overwrite(f, encodePromise(raft.DefaultTimeoutLimit), 0, promiseSecond)
+		return ceiling, overwrite(f, encodePromise(ceiling), 0, promiseSecond)
 	case first < second:
 		return second, overwrite(f, encodePromise(second), 0)
 	case second < first:

@@ -56,3 +56,43 @@ func TestPromise_IsRestored(t *testing.T) {
 		}
 	}
 }
+
+// Goal: a bound that is lost counts as no less than it was, also at the start after that. Method: damage both
+// copies or remove the file, after the bound has moved, also in a directory of a release that names no ceiling.
+func TestPromise_LostOneIsNoShorter(t *testing.T) {
+	const usual, long = raft.DefaultTimeoutLimit, 4 * raft.DefaultTimeoutLimit
+	for kind, lose := range map[string]func(*MemFS){
+		"damaged": func(fs *MemFS) { change(t, fs, promiseName(1), 1, make([]byte, promiseSecond+promiseBytes-1)) },
+		"removed": func(fs *MemFS) { ok(t, fs.Remove("data/"+promiseName(1))) },
+	} {
+		for _, tc := range []struct {
+			bounds   []raft.Duration
+			upgraded bool
+			want     raft.Duration
+		}{
+			{[]raft.Duration{raft.Second}, false, usual},
+			{[]raft.Duration{raft.Second, long}, false, long},
+			{[]raft.Duration{long, raft.Second}, false, usual},
+			{[]raft.Duration{long}, true, long},
+		} {
+			fs := NewMemFS()
+			l := mustOpen(t, fs, 2048)
+			for _, bound := range tc.bounds {
+				ok(t, l.Append([]Record{{Group: 1, Write: raft.Write{PromiseChanged: true, Promise: bound}}}))
+			}
+			ok(t, l.Close())
+			if tc.upgraded {
+				ok(t, fs.Remove("data/"+ceilingName(1, long)))
+				ok(t, mustOpen(t, fs, 2048).Close())
+			}
+			lose(fs)
+			ok(t, fs.SyncDir("data"))
+			for range 2 {
+				fs.Crash(nil)
+				if got := mustOpen(t, fs, 2048).Restored(1).Promise; got != tc.want {
+					t.Errorf("%s after %v: the bound is %d", kind, tc, got)
+				}
+			}
+		}
+	}
+}

@@ -64,6 +64,7 @@ func (l *Log) start(opt *Options) error {
 	// The new boot is durable before any frame of it is written.
 	l.boot = l.nextBoot(opt)
 	d.boot = l.boot
+	l.small[identityName] = d.encode()
 	if err := replace(l.fs, l.dir, identityName, d.encode()); err != nil {
 		return err
 	}
@@ -233,6 +234,8 @@ func (l *Log) recover(numbers []uint64) (full bool, err error) {
 	l.stats.Segments = len(l.sealed) + 1
 	l.usual = l.stats.Segments + len(free)
 	l.stale = true
+	l.oldest = h.oldest
+	l.noteExtent()
 	if err := l.repair(w, later); err != nil {
 		return false, err
 	}

@@ -46,7 +46,7 @@ func Make(fs FS, dir string, id Identity, opt Options, fill func(*Log) error) er
 		return wrap("lock data directory "+dir, err)
 	}
 	n := &Log{fs: fs, dir: dir, id: id, size: size, lock: lock, boot: max(opt.Boot, 1), making: true,
-		groups: map[raft.GroupID]*group{}, recorded: map[raft.GroupID]raft.Index{}}
+		groups: map[raft.GroupID]*group{}, recorded: map[raft.GroupID]raft.Index{}, small: map[string][]byte{}}
 	for n.incarnation == 0 {
 		n.incarnation = raft.Incarnation(opt.Random())
 	}

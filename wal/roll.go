@@ -70,6 +70,7 @@ func (l *Log) begin(f File, size int64, h *head) error {
 	}
 	h.size, h.previous = size, l.tail
 	l.file, l.fileSize, l.number = f, size, l.number+1
+	l.oldest = h.oldest
 	l.seed = bind(l.incarnation, l.number)
 	b := h.append(make([]byte, frameHeaderSize))
 	n := len(b) - frameHeaderSize

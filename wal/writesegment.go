@@ -7,33 +7,41 @@ import (
 // writeSegment writes a segment that holds the groups completely, in place of all segments
 // before it. It takes effect when the file gets its name.
 func (l *Log) writeSegment(number uint64, boot raft.Boot, groups []*group) error {
-	name := segmentName(number)
-	tmp := l.dir + "/" + name + tmpSuffix
-	if err := l.fs.Remove(tmp); err != nil && !missing(err) {
-		return wrap("remove what is left of "+tmp, err)
+	name := l.path(number)
+	if _, err := l.stageSegment(name+tmpSuffix, number, boot, groups); err != nil {
+		return err
 	}
-	f, err := l.fs.Create(tmp)
-	if err != nil {
-		return wrap("create segment "+tmp, err)
-	}
-	p := segmentWriter{file: f, seed: bind(l.incarnation, number), boot: uint32(boot)}
-	if err = p.segment(l.size, number, groups); err == nil {
-		err = f.Sync()
-	}
-	if e := f.Close(); err == nil {
-		err = e
-	}
-	if err == nil {
-		err = l.fs.Rename(tmp, l.dir+"/"+name)
-	}
-	if err != nil {
-		_ = l.fs.Remove(tmp)
-		return wrap("write segment "+l.dir+"/"+name, err)
+	if err := l.fs.Rename(name+tmpSuffix, name); err != nil {
+		_ = l.fs.Remove(name + tmpSuffix)
+		return wrap("write segment "+name, err)
 	}
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return wrap("sync directory "+l.dir, err)
 	}
 	return nil
+}
+
+// stageSegment writes and syncs such a segment under the name tmp, and returns the position after its frames.
+func (l *Log) stageSegment(tmp string, number uint64, boot raft.Boot, groups []*group) (int64, error) {
+	if err := l.fs.Remove(tmp); err != nil && !missing(err) {
+		return 0, wrap("remove what is left of "+tmp, err)
+	}
+	f, err := l.fs.Create(tmp)
+	if err != nil {
+		return 0, wrap("create segment "+tmp, err)
+	}
+	p := segmentWriter{file: f, seed: bind(l.incarnation, number), boot: uint32(boot)}
+	if err = p.segment(l.segmentBytes(), number, groups); err == nil {
+		err = f.Sync()
+	}
+	if e := f.Close(); err == nil {
+		err = e
+	}
+	if err != nil {
+		_ = l.fs.Remove(tmp)
+		return 0, wrap("write segment "+l.path(number), err)
+	}
+	return p.end, nil
 }
 
 // segmentWriter writes one segment from its beginning to its end.
@@ -42,6 +50,7 @@ type segmentWriter struct {
 	seed    uint32
 	boot    uint32
 	off     int64
+	end     int64 // of the frames, once they are written
 	buf     []byte
 	scratch [32]byte
 }
@@ -57,17 +66,17 @@ func (p *segmentWriter) segment(size int64, number uint64, groups []*group) erro
 	for _, g := range groups {
 		for es := g.entries; len(es) > 0; {
 			n := portion(es)
-			if err := p.frame(&frame{kind: frameWrite, group: g.id}, raft.AppendWrite(nil, &raft.Write{Entries: es[:n]})); err != nil {
+			if err := p.frame(&frame{kind: frameWrite, group: g.id}, raft.AppendWrite(nil, &raft.Write{Entries: es[:n], Commit: g.commit})); err != nil {
 				return err
 			}
 			es = es[n:]
 		}
 	}
-	end := p.off
-	if err := p.frame(&frame{kind: frameMark, synced: uint32(end)}, nil); err != nil {
+	p.end = p.off
+	if err := p.frame(&frame{kind: frameMark, synced: uint32(p.end)}, nil); err != nil {
 		return err
 	}
-	h.size = max(size, end+sealSize)
+	h.size = max(size, p.end+sealSize)
 	if err := fill(p.file, p.off, h.size); err != nil {
 		return err
 	}

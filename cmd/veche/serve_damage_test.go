@@ -569,13 +569,12 @@ func TestServe_ReplacesADamagedSnapshot(t *testing.T) {
 		found := w.valuesOf(0).DamagedSnapshots
 		w.eventually("it has found the damage", func() bool {
 			names, _ := filepath.Glob(filepath.Join(w.Nodes[0].Dir, "*.snap"))
-			if info, err := os.Stat(names[len(names)-1]); err == nil {
-				_ = flipBit(names[len(names)-1], info.Size()-30, 0) // a newer one may replace it
+			name := names[len(names)-1]
+			if info, err := os.Stat(name); err == nil && flipBit(name, info.Size()-30, 0) == nil { // a newer one may replace it
+				w.eventually("the file is replaced", func() bool { now, _ := os.Stat(name); return !os.SameFile(info, now) })
 			}
-			w.awaitScrub(0)
 			return w.valuesOf(0).DamagedSnapshots > found
 		})
-		w.awaitScrub(0)
 	}
 	w.Kill(0)
 	w.launch(0)

@@ -27,7 +27,7 @@ func (s *statusSurvey) valueFacts() (out []string) {
 			say("%s is scrubbing its values: %s of %s read", v.Label(), cli.SizeText(uint64(r.ScrubDone)), cli.SizeText(uint64(r.ScrubTotal)))
 		}
 		if r.Faults+r.Repaired+r.DamagedSnapshots > 0 {
-			say("%s has found damage since its start, so check its disk (places in files: %d, values repaired: %d, snapshots written again: %d)",
+			say("%s has found damage since its start, so check its disk (places in files: %d, values repaired: %d, snapshots and log files: %d)",
 				v.Label(), r.Faults, r.Repaired, r.DamagedSnapshots)
 		}
 		if r.Awaited != "" {

@@ -216,7 +216,7 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.etcdFile, "config-file", "", "etcd's YAML file; as in etcd, its flags and ETCD_ variables are then ignored")
 	fs.Var(&c.ValuesInMemory, "values-in-memory", "how much of the values above 256 bytes stays in memory before further ones go to disk; 1 sends all to disk. "+
 		"At most half of the store's memory (default: an eighth of that, at most 64MiB)")
-	fs.DurationVar(&c.ScrubEvery, "scrub-every", time.Duration(values.ScrubEvery), "how often the values on disk and the latest snapshot are read in the background, to find damage; "+
+	fs.DurationVar(&c.ScrubEvery, "scrub-every", time.Duration(values.ScrubEvery), "how often the values on disk, the log and the latest snapshot are read in the background, to find damage; "+
 		"with 0, only after damage was found")
 	fs.Uint8Var(&c.Level, "level", 0, "act as a program of that feature level, for tests; 0 is this program's own")
 	_ = fs.MarkHidden("level")

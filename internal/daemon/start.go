@@ -173,6 +173,7 @@ func (s *start) openLog() error {
 		return &cli.Error{Code: datadir.ExitCode(err), Text: err.Error()}
 	}
 	s.open.add(s.wal)
+	s.wal.Protect(datadir.RestoredName)
 	s.volume.reserve.Keep(max(s.volume.reserve.Size(), sizes.Reserve))
 	if err := s.cfg.rejoin(s.ctx, s.origin, s.wal, s.log); err != nil {
 		return err

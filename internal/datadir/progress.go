@@ -57,6 +57,9 @@ func (m *MeteredFS) ReportTo(report func(done, total int64) error) {
 	m.Report = report
 }
 
+// Unwrap lets a scrub read the disk.
+func (m *MeteredFS) Unwrap() wal.FS { return m.FS }
+
 // Open opens a file, whose reads are reported if it is a snapshot.
 func (m *MeteredFS) Open(name string) (wal.File, error) {
 	f, err := m.FS.Open(name)

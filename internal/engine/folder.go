@@ -18,7 +18,7 @@ import (
 	"veche/store"
 )
 
-// A Folder is an Engine that outlasts damage. It implements values.Engine, values.Medium and values.Notebook.
+// A Folder is an Engine that outlasts damage. It implements values.Engine, values.Medium, values.Cached and values.Notebook.
 //
 // If the Engine is damaged, the Folder flushes it, sets its blob files aside, and begins an empty one. A value
 // that the new Engine lacks is read from those files, and moved if the disk has room. A scrub reads all
@@ -246,7 +246,6 @@ func (f *Folder) BeginScrub() {
 		f.scrubbed.Store(f.aside.Load())
 		return e.use(func(*pebble.DB) error {
 			e.cache.Reserve(int(min(e.cfg.Memory, math.MaxInt32)))() // which evicts all blocks
-			uncache(e.cfg.FS, e.cfg.Dir)
 			return e.relink()
 		})
 	})

@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"veche/internal/uncached"
 )
 
 // Pebble keeps files open, so it does not notice if another program removes one. Its values would be gone after
@@ -28,6 +30,9 @@ func (o *openFiles) open(from vfs.FS, name string, opts ...vfs.OpenOption) (vfs.
 	file, err := from.Open(name, opts...)
 	if err != nil {
 		return nil, err
+	}
+	if fd := file.Fd(); fd != vfs.InvalidFd {
+		uncached.KeepAccessTime(fd)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -25,7 +25,7 @@ func (g gatherer) values(h values.Health) {
 	g.counter("veche_values_damaged_total", "Values that were found damaged or missing on this member.", float64(h.Found))
 	g.counter("veche_values_repaired_total", "Damaged values that were replaced with an intact copy.", float64(h.Repaired))
 	g.counter("veche_values_file_faults_total", "Damaged places in the files of the values, including those that harm no value.", float64(h.Faults))
-	g.counter("veche_scrub_damaged_snapshots_total", "Snapshots that a scrub has found damaged, and that were written again.", float64(h.DamagedSnapshots))
+	g.counter("veche_scrub_damaged_snapshots_total", "Snapshots and files of the log that a scrub has found damaged. They are written again.", float64(h.DamagedSnapshots))
 	g.counter("veche_scrub_passes_total", "Scrubs that have read all values.", float64(h.Scrubs))
 	g.counter("veche_scrub_read_bytes_total", "Size of the values that scrubs have read.", float64(h.Scrubbed))
 	progress := 1.0

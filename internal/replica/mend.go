@@ -46,7 +46,7 @@ type Mending struct {
 	Commands [][]byte       // to be proposed; the Mender repeats them if they have no effect
 	Skip     raft.Index     // if not 0, an entry that no member can apply; see SkipBlocked
 	Retry    bool           // a blocked batch is to be applied again
-	Snapshot bool           // the latest snapshot file is to be verified
+	Snapshot bool           // the log and the latest snapshot are to be scrubbed
 	Notes    []MendNote
 	Wake     raft.Time // when to call Mend again, if nothing happens before
 }

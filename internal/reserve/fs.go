@@ -16,6 +16,9 @@ type logFS struct {
 	reserve *File
 }
 
+// Unwrap lets a scrub read the disk.
+func (l logFS) Unwrap() wal.FS { return l.FS }
+
 // Lock also gives the reserve to this process.
 func (l logFS) Lock(name string) (io.Closer, error) {
 	held, err := l.FS.Lock(name)
@@ -78,8 +81,9 @@ type logFile struct {
 	snapshot bool
 }
 
+// isSnapshot reports whether a file is a snapshot that is being written, or a copy of the log, which may fail alike.
 func isSnapshot(name string) bool {
-	return strings.HasSuffix(name, ".snap.tmp") || strings.HasSuffix(name, ".part")
+	return strings.HasSuffix(name, ".snap.tmp") || strings.HasSuffix(name, ".part") || strings.HasSuffix(name, "/renewal.tmp")
 }
 
 func (f logFile) WriteAt(p []byte, off int64) (n int, err error) {

@@ -35,7 +35,7 @@ type Medium interface {
 	Faults() uint64
 	// WasDamaged reports whether it has ever set files aside, also before a restart.
 	WasDamaged() bool
-	// BeginScrub makes the next Get of each value read the disk.
+	// BeginScrub makes the next Get of each value read its file.
 	BeginScrub()
 	// EndScrub reports whether there are files that were set aside before BeginScrub, and all values that
 	// were read from them since have been moved.
@@ -44,11 +44,19 @@ type Medium interface {
 	DropSetAside() error
 }
 
+// A Cached Engine has files in the kernel's cache, which would hide damage on the disk. A scrub first drops them from it.
+type Cached interface {
+	Files() []string
+	// Uncache drops one of the Files, unless the cache has its last intact copy. It returns how many bytes it has read.
+	Uncache(name string) int64
+}
+
 // scrub is the state of a Mender's scrubs.
 type scrub struct {
 	begun    bool // there was a call of Mend
 	running  bool
 	hurried  bool
+	cached   []string // the files that are still to be dropped from the cache
 	cursor   store.ValueCursor
 	restores int       // of the Disk, when it began
 	nextAt   raft.Time // of the next regular one
@@ -62,8 +70,8 @@ type scrub struct {
 // ScrubEvery sets the time between two scrubs. With 0 they only follow findings. Call it before the Disk is used.
 func (d *Disk) ScrubEvery(every raft.Duration) { d.scrubEvery = every }
 
-// SnapshotDamaged counts a snapshot file that has failed the check of replica.Mending.Snapshot.
-func (d *Disk) SnapshotDamaged() { d.damage.with(func() { d.damage.health.DamagedSnapshots++ }) }
+// FileDamaged counts a file that has failed the check of replica.Mending.Snapshot.
+func (d *Disk) FileDamaged() { d.damage.with(func() { d.damage.health.DamagedSnapshots++ }) }
 
 // continueScrub begins a scrub or takes a step, if that is due.
 func (m *Mender) continueScrub() {
@@ -78,7 +86,7 @@ func (m *Mender) continueScrub() {
 	if !s.running && (now >= s.nextAt || suspect && now >= s.stepAt) {
 		m.beginScrub(suspect)
 	}
-	if s.running && now >= s.stepAt {
+	if s.running && now >= s.stepAt && !m.uncache() {
 		m.step()
 	}
 	if m.dropSetAside(); s.running || suspect {
@@ -121,6 +129,31 @@ func (m *Mender) beginScrub(hurried bool) {
 	if medium, ok := m.d.engine.(Medium); ok {
 		medium.BeginScrub()
 	}
+	if engine, ok := m.d.engine.(Cached); ok {
+		s.cached = engine.Files()
+	}
+}
+
+// uncache drops the next files from the cache, and reports whether that has taken a whole step.
+func (m *Mender) uncache() bool {
+	s, read := &m.scrub, int64(0)
+	for ; len(s.cached) > 0 && read < stepBytes; s.cached = s.cached[1:] {
+		read += m.d.engine.(Cached).Uncache(s.cached[0])
+	}
+	if read < stepBytes {
+		return false
+	}
+	m.rest(mibPrice * raft.Duration(read>>20))
+	return true
+}
+
+// rest puts the next step off by the price of the last one.
+func (m *Mender) rest(price raft.Duration) {
+	s := &m.scrub
+	if s.hurried {
+		price /= hurriedPart
+	}
+	s.stepAt = m.in.Now + raft.Time(price)
 }
 
 // A sample is a value that a step reads.
@@ -155,11 +188,8 @@ func (m *Mender) step() {
 		}
 	}
 	m.propose(&found)
-	price := stepPrice + valuePrice*raft.Duration(len(samples)) + mibPrice*raft.Duration(size)>>20
-	if s.hurried {
-		price /= hurriedPart
-	}
-	s.cursor, s.stepAt = cursor, m.in.Now+raft.Time(price)
+	m.rest(stepPrice + valuePrice*raft.Duration(len(samples)) + mibPrice*raft.Duration(size)>>20)
+	s.cursor = cursor
 	d.damage.with(func() {
 		h := &d.damage.health
 		h.Scrubbed, h.ScrubDone = h.Scrubbed+uint64(size), h.ScrubDone+int64(size)

@@ -87,3 +87,31 @@ func TestTransfer_PassesADamagedValueAsSuch(t *testing.T) {
 		t.Errorf("it reads %d bytes, %v; %+v", len(value), err, m.Health())
 	}
 }
+
+// cachedFiles is an Engine with three files of 50 MiB.
+type cachedFiles struct {
+	*Memory
+	dropped string
+}
+
+func (*cachedFiles) Files() []string { return []string{"a", "b", "c"} }
+
+func (c *cachedFiles) Uncache(name string) int64 {
+	c.dropped += name
+	return 50 << 20
+}
+
+// Goal: a scrub drops each file from the cache, at its pace, before it reads a value.
+func TestScrub_UncachesFirst(t *testing.T) {
+	m := newMember(t)
+	files := &cachedFiles{Memory: m.engine}
+	m.Disk.engine = files
+	m.put("k")
+	mender := m.NewMender()
+	if m.alone(mender, 1, scrubFirst+15*raft.Second); files.dropped != "ab" || m.Health().Scrubbed != 0 {
+		t.Errorf("after 15 s, %q are dropped: %+v", files.dropped, m.Health())
+	}
+	if m.alone(mender, scrubFirst+15*raft.Second, 2*scrubFirst); files.dropped != "abc" || m.Health().Scrubs != 1 {
+		t.Errorf("in the end, %q are dropped: %+v", files.dropped, m.Health())
+	}
+}

@@ -28,19 +28,8 @@ func TestFull_DamagedFilesWaitForRoom(t *testing.T) {
 		w.check(os.Remove(name))
 	}
 	w.check(w.fillVolume(0))
-	readAll := func() {
-		for n := range count {
-			w.must("read", func(ctx context.Context) error {
-				r, err := w.kv(0).Range(ctx, &pb.RangeRequest{Key: keyOf(n)})
-				if err == nil && (len(r.Kvs) != 1 || !bytes.Equal(r.Kvs[0].Value, valueOf(n, size))) {
-					t.Fatalf("value %d is wrong", n)
-				}
-				return err
-			})
-		}
-	}
 	w.restart()
-	readAll()
+	w.readAll(count, size)
 	if _, aside := w.files(0, "values/*.aside"); aside < count*size/2 || strings.Contains(w.Log(0), "a value is lost") {
 		t.Fatalf("%d bytes are set aside, or a value is lost", aside)
 	}
@@ -52,5 +41,18 @@ func TestFull_DamagedFilesWaitForRoom(t *testing.T) {
 		return nil
 	})
 	w.restart()
-	readAll()
+	w.readAll(count, size)
+}
+
+// readAll checks the values of putAll.
+func (w *world) readAll(count, size int) {
+	for n := range count {
+		w.must("read", func(ctx context.Context) error {
+			r, err := w.kv(0).Range(ctx, &pb.RangeRequest{Key: keyOf(n)})
+			if err == nil && (len(r.Kvs) != 1 || !bytes.Equal(r.Kvs[0].Value, valueOf(n, size))) {
+				w.t.Fatalf("value %d is wrong", n)
+			}
+			return err
+		})
+	}
 }

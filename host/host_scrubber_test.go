@@ -1,0 +1,108 @@
+package host
+
+import (
+	"fmt"
+	"path"
+	"sync"
+	"testing"
+	"time"
+
+	"veche/internal/testenv"
+	"veche/raft"
+	"veche/wal"
+)
+
+// Goal: members repair all their files by themselves, amid writes, and once a full disk has room. Method: the
+// same damage on every member, so that none can help another after the restart.
+func TestScrubber_RepairsEveryFile(t *testing.T) {
+	for _, tc := range []struct {
+		name             string
+		members, writers int
+		full             bool
+	}{{"idle", 1, 0, false}, {"busy", 3, 4, false}, {"full", 1, 0, true}} {
+		t.Run(tc.name, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
+				v := newTown(t, tc.members, func(c *Config) { withLeases(c); c.SnapshotBytes = 1 << 10 })
+				v.startAll()
+				began := time.Now()
+				write := func(prefix int) {
+					for k := range 50 {
+						if _, err := v.seats[0].h.Propose(t.Context(), fmt.Append(nil, prefix, k)); err != nil {
+							t.Error(err)
+						}
+					}
+				}
+				write(0)
+				<-time.After(time.Second)
+				for _, s := range v.seats {
+					if fs := rotAll(t, s); tc.full {
+						fs.SetSpace(fs.Used() + 1<<16)
+						time.AfterFunc(scrubFirst, func() { fs.SetSpace(1 << 30) })
+					}
+				}
+				var writers sync.WaitGroup
+				for k := range tc.writers {
+					writers.Go(func() { <-time.After(scrubFirst - time.Since(began)); write(k + 1) })
+				}
+				writers.Wait()
+				<-time.After(2*scrubFirst + 10*time.Second - time.Since(began))
+				for _, s := range v.seats {
+					v.stop(s)
+				}
+				v.tweak = func(c *Config) {
+					if bound := c.Log.Restored(1).Promise; bound == raft.DefaultTimeoutLimit {
+						t.Error("the bound on promises is lost")
+					}
+				}
+				v.startAll()
+				write(-1)
+				for k := range (tc.writers + 1) * 50 {
+					if n := times(v.seats[0].h, fmt.Sprint(k/50, k%50)); n != 1 {
+						t.Fatalf("command %d is there %d times", k, n)
+					}
+				}
+			})
+		})
+	}
+}
+
+// Goal: members that have lost their promises wait for as long as those were, although their timeout is short now.
+func TestHost_KeepsALostPromise(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		const long = 3 * raft.DefaultTimeoutLimit
+		v := newTown(t, 3, func(c *Config) { withLeases(c); c.Raft.ElectionMin, c.Raft.ElectionMax = long, 2*long })
+		v.startAll()
+		v.leader(t.Context())
+		<-time.After(time.Second)
+		for _, s := range v.seats {
+			v.stop(s)
+			testenv.Check(t, s.fs.Remove(s.dir+"/0000000000000001.promise"))
+		}
+		began := time.Now()
+		v.tweak = nil
+		v.startAll()
+		if v.leader(t.Context()); time.Since(began) < time.Duration(long) {
+			t.Errorf("there is a leader after %v", time.Since(began))
+		}
+	})
+}
+
+// withLeases turns on promises, which would otherwise use the machine's clocks even in virtual time.
+func withLeases(c *Config) {
+	began := time.Now()
+	c.Raft.LeaseReads, c.Clock = true, func() time.Duration { return time.Since(began) }
+}
+
+// rotAll damages the first two blocks of each file of a member, which must have a snapshot.
+func rotAll(t *testing.T, s *seat) *wal.MemFS {
+	fs, kinds := s.fs.(*wal.MemFS), map[string]bool{}
+	names, err := fs.List(s.dir)
+	for _, name := range names {
+		kinds[path.Ext(name)] = fs.Rot(s.dir+"/"+name, 1, 1)
+		fs.Rot(s.dir+"/"+name, 4097, 1)
+	}
+	if !kinds[".snap"] || !kinds[".wal"] || !kinds[".promise"] {
+		t.Fatalf("the files are %v: %v", names, err)
+	}
+	return fs
+}
