@@ -328,3 +328,18 @@ func TestDamage_WhatIsProvenIsNeverTakenForATornEnd(t *testing.T) {
 		t.Fatalf("only %d were refused", refused)
 	}
 }
+
+// Goal: an identity that says that the directory is new deletes no log. Method: put back the first one that was written.
+func TestDamage_FirstIdentityDeletesNoLog(t *testing.T) {
+	for _, batches := range []int{1, 60} {
+		fs, want := smallLog(t, batches)
+		d, _, err := readIdentity(fs, "data")
+		first := d
+		first.boot = 0
+		ok(t, errors.Join(err, replace(fs, "data", identityName, first.encode())))
+		refused := whole(t, fs, want)
+		if ok(t, replace(fs, "data", identityName, d.encode())); !refused || whole(t, fs, want) {
+			t.Errorf("a log of %d batches is not kept", batches)
+		}
+	}
+}

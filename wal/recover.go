@@ -139,6 +139,9 @@ func (l *Log) newIdentity(names []string, random func() uint64) (identity, error
 // makeFirst makes the first segment. Existing segments come from an Open that was
 // interrupted.
 func (l *Log) makeFirst(numbers []uint64) error {
+	if err := l.checkUnused(numbers); err != nil {
+		return err
+	}
 	for _, n := range numbers {
 		if err := l.fs.Remove(l.dir + "/" + segmentName(n)); err != nil {
 			return wrap("remove the unfinished "+l.dir+"/"+segmentName(n), err)
@@ -154,6 +157,25 @@ func (l *Log) makeFirst(numbers []uint64) error {
 		return err
 	}
 	return l.commitHead()
+}
+
+// checkUnused returns an error unless the segments confirm an identity by which the log was never used. An
+// interrupted Open leaves only the first segment, with no frame after its head.
+func (l *Log) checkUnused(numbers []uint64) error {
+	for _, n := range numbers {
+		w, err := l.walk(n)
+		if err != nil {
+			return err
+		}
+		proof, err := w.search()
+		if _ = w.file.Close(); err != nil {
+			return err
+		}
+		if n != 1 || proof > 0 {
+			return &DamageError{File: l.dir + "/" + identityName, What: "it is older than the log: it is that of a new directory, and " + segmentName(n) + " has been in use"}
+		}
+	}
+	return nil
 }
 
 // beginFull begins the next segment if the last one was sealed when the process ended.
