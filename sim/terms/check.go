@@ -47,6 +47,9 @@ func (w *world) checkStart(j *job) {
 	if w.service.excused(j) {
 		return
 	}
+	if j.Token > w.replaced && w.now < w.replacedUntil {
+		w.failf("term %d starts within a TTL of the end of the cluster before", j.Token)
+	}
 	own, last := j.link.app.tokens, w.started[j.Election]
 	if w.setBack {
 		last = own[j.Election]

@@ -30,11 +30,12 @@ type cluster struct {
 	layout   layout
 	machines []*machine // one for each application, and then a spare one that all endpoints name
 
-	home   raft.ClusterID // the cluster that the operator means; zero while it is being founded
-	moved  Time           // when it became that
-	latest view           // of home
-	first  election.Known // what --cluster-id says
-	lastID raft.NodeID
+	home    raft.ClusterID // the cluster that the operator means; zero while it is being founded
+	moved   Time           // when it became that
+	stopped Time           // when all members were last shut down; 0 before
+	latest  view           // of home
+	first   election.Known // what --cluster-id says
+	lastID  raft.NodeID
 
 	backups []backup
 	image   []*machine // copies of the machines, to which they can be set back
@@ -185,6 +186,9 @@ func (c *cluster) observe(s *server) {
 
 func (c *cluster) moveHome(id raft.ClusterID) {
 	c.moved, c.w.replaced = c.w.now, max(c.w.replaced, c.latest.revision)
+	if c.stopped != 0 {
+		c.w.replacedUntil = c.stopped + c.w.cfg.TTL
+	}
 	if c.home, c.latest = id, (view{}); c.first.Cluster == 0 {
 		c.first.Cluster = lineage.Number(id)
 	}

@@ -71,6 +71,7 @@ func (c *cluster) shutDown(percent Time, then func()) {
 	for _, m := range c.members() {
 		c.powerOff(m)
 	}
+	c.stopped = c.w.now
 	c.w.at(c.w.now+percent*c.w.cfg.TTL*10/slowest, then)
 }
 
@@ -109,8 +110,20 @@ func (c *cluster) restore(done func()) {
 		at := c.w.rand.IntN(machines)
 		c.moveHome(c.restoreAt(c.machines[at]))
 		c.machines[(at+1)%machines].held = c.w.rand.IntN(2) == 0 || c.machines[(at+1)%machines].lone()
+		c.followAtOnce()
 		c.later(400, done)
 	})
+}
+
+// followAtOnce lets some stewards take a restored cluster without waiting for silent endpoints, as those with one endpoint do.
+func (c *cluster) followAtOnce() {
+	for _, a := range c.w.apps {
+		if a.link != nil && !a.dead && c.w.rand.IntN(2) == 0 {
+			id := &a.link.steward.client.identity
+			id.Wait = 0
+			c.afterTTLs(1, func() { id.Wait = c.w.cfg.TTL })
+		}
+	}
 }
 
 // restoreAt does what veche restore does, and returns the id of the new cluster.

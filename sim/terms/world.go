@@ -40,15 +40,16 @@ type service interface {
 
 // world is one run.
 type world struct {
-	rand     *rand.Rand
-	cfg      election.Config
-	now      Time
-	events   events
-	seq      int
-	calm     bool  // there are no faults for now
-	over     bool  // there are none any more
-	replaced int64 // the last revision of the clusters that others have replaced
-	setBack  bool  // the cluster has gone back, so tokens rise only for each application
+	rand          *rand.Rand
+	cfg           election.Config
+	now           Time
+	events        events
+	seq           int
+	calm          bool  // there are no faults for now
+	over          bool  // there are none any more
+	replaced      int64 // the last revision of the clusters that others have replaced
+	replacedUntil Time  // until when their terms could be valid
+	setBack       bool  // the cluster has gone back, so tokens rise only for each application
 
 	service  service
 	names    []string // of the elections
