@@ -19,6 +19,9 @@ const execLooks = 10
 
 // Add gives the mark to a program, and to what it has started so far. Review must follow.
 func (p *Programs) Add(program pgroup.Program) error {
+	if !procIsOurs() {
+		return errors.New("only its process group will be killed, since /proc is missing or belongs to another PID namespace")
+	}
 	p.pending = append(p.pending, program)
 	return p.mark(program)
 }
