@@ -141,15 +141,17 @@ func TestClose_SparesThreadsWithChildren(t *testing.T) {
 	if idle.Wait(); t.Failed() {
 		return
 	}
-	awaitNoLifeThreads(t)
-	n := openSole(t, t.TempDir(), freePeers(t, "a"), quiet())
-	life := lifeThreads(t)
-	if err := n.Close(t.Context()); err != nil || len(life) != 2 {
-		t.Errorf("Close: %v, after life lanes on the threads %v", err, life)
-	}
-	for _, thread := range life {
-		for _, err := os.Stat(thread); err == nil; _, err = os.Stat(thread) {
-			runtime.Gosched() // it ends a moment after its goroutine
+	for range 5 { // on a busy machine Go has started further threads, of which each round uses up two
+		awaitNoLifeThreads(t)
+		n := openSole(t, t.TempDir(), freePeers(t, "a"), quiet())
+		life := lifeThreads(t)
+		if err := n.Close(t.Context()); err != nil || len(life) != 2 {
+			t.Errorf("Close: %v, after life lanes on the threads %v", err, life)
+		}
+		for _, thread := range life {
+			for _, err := os.Stat(thread); err == nil; _, err = os.Stat(thread) {
+				runtime.Gosched() // it ends a moment after its goroutine
+			}
 		}
 	}
 	for _, child := range children {
