@@ -48,6 +48,7 @@ type memberSettings struct {
 	Steps             string // a file in which a program of each job notes its steps
 	HeapMiB           int
 	Timeout           time.Duration
+	prepare           func(*exec.Cmd) // changes how its process is started; may be nil
 	NoLifeLanes       bool
 }
 
@@ -112,7 +113,7 @@ func noteConnected(n *Node, s memberSettings) {
 		}
 		return heard == 2
 	})
-	testenv.Must(os.WriteFile(fmt.Sprint(s.Steps, os.Getpid()), nil, 0o600))
+	testenv.Must(os.WriteFile(s.Steps+s.Name, nil, 0o600))
 }
 
 // runStepper runs a program whose child keeps appending the term's token to a file.
@@ -254,6 +255,9 @@ func (c *realCluster) start(name string) {
 	}
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), memberVariable+"="+string(text))
+	if s.prepare != nil {
+		s.prepare(cmd)
+	}
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()

@@ -105,14 +105,24 @@ var (
 	deathHeap    = flag.Int("death-heap-mib", 256, "their memory")
 	deathTimeout = flag.Duration("death-timeout", time.Second, "their election timeout, which a busy machine must not pause them for")
 	deathNoLanes = flag.Bool("death-no-lanes", false, "whether they have NoLifeLanes")
+	deathFirst   = flag.Bool("death-as-process-1", false, "whether each has a PID namespace, which needs root")
 )
+
+// asProcessOne gives a command a PID namespace and its /proc, if the flag says so.
+func asProcessOne(cmd *exec.Cmd) {
+	if *deathFirst {
+		cmd.Path, cmd.Err = exec.LookPath("unshare")
+		cmd.Args = append([]string{"unshare", "--mount-proc"}, cmd.Args...)
+		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID}
+	}
+}
 
 // Goal: no step of a dead leader's program follows one of the next leader's, however long its memory
 // takes to free. Method: leaders with a large heap are killed and panic in turn. All programs append to one file.
 func TestTermStart_ProgramDiesWithItsLeader(t *testing.T) {
 	t.Setenv("GODEBUG", "disablethp=1") // huge pages are freed sooner
 	file := t.TempDir() + "/steps"
-	c := startRealCluster(t, memberSettings{Steps: file, HeapMiB: *deathHeap, Timeout: *deathTimeout, NoLifeLanes: *deathNoLanes}, true)
+	c := startRealCluster(t, memberSettings{Steps: file, HeapMiB: *deathHeap, Timeout: *deathTimeout, NoLifeLanes: *deathNoLanes, prepare: asProcessOne}, true)
 	turns := func() []string { // the tokens, once for each run of steps
 		text, _ := os.ReadFile(file) // the first step creates it
 		return slices.Compact(strings.Fields(string(text)))
@@ -125,8 +135,8 @@ func TestTermStart_ProgramDiesWithItsLeader(t *testing.T) {
 	var leads sight
 	works := func() bool { leads = c.next(0); return slices.Contains(turns(), fmt.Sprint(leads.Token)) }
 	for round := range *deaths {
-		for _, p := range c.procs {
-			await("connections", func() bool { _, err := os.Stat(fmt.Sprint(file, p.Process.Pid)); return err == nil })
+		for name := range c.procs {
+			await("connections", func() bool { _, err := os.Stat(file + name); return err == nil })
 		}
 		await("program", works)
 		p, at := c.procs[leads.Name], time.Now()
@@ -134,6 +144,7 @@ func TestTermStart_ProgramDiesWithItsLeader(t *testing.T) {
 		c.next(leads.Token)
 		takeover, end := time.Since(at), p.Wait()
 		t.Logf("%d: %v; the next job began after %v, and the process was gone after %v", round+1, end, takeover, time.Since(at))
+		succeed(t, os.Remove(file+leads.Name))
 		c.start(leads.Name)
 	}
 	await("last program", works)
