@@ -23,8 +23,11 @@ func TestRolling_CalledAsEtcd(t *testing.T) {
 			s.awaitRecorded(0, program)
 			s.has(0, "early")
 		}
-		log := s.Log(0)
-		if _, err := os.Stat(s.Nodes[0].Dir + "/member/snap"); err != nil || strings.Count(log, "discarded after an hour") != 2 || strings.Contains(log, "member was removed") {
+		log, told := s.Log(0), 2
+		if levelOf(released) > 4 {
+			told = 4 // the release says it too
+		}
+		if _, err := os.Stat(s.Nodes[0].Dir + "/member/snap"); err != nil || strings.Count(log, "discarded after an hour") != told || strings.Contains(log, "member was removed") {
 			t.Errorf("the guard: %v", err)
 		}
 	})

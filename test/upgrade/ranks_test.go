@@ -17,6 +17,9 @@ import (
 	"veche/internal/testenv"
 )
 
+// rank matches what releases after a98f0ad print behind a name.
+var rank = regexp.MustCompile(` \(priority \d+\)`)
+
 // Goal: priorities work on the server of a release, and beside its stewards. Those read the queue
 // rightly, keep their place, and get no term from a master that gives way.
 func TestRanks_BesideARelease(t *testing.T) {
@@ -32,7 +35,7 @@ func TestRanks_BesideARelease(t *testing.T) {
 			var out []byte
 			if !testenv.Await(hangs, 20*time.Millisecond, func() bool {
 				out, _ = exec.Command(released, "elections", "job", endpoints).Output() // the table tells
-				return regexp.MustCompile(`(?m)^job +` + want + ` *$`).Match(out)
+				return regexp.MustCompile(`(?m)^job +` + want + ` *$`).Match(rank.ReplaceAll(out, nil))
 			}) {
 				t.Fatalf("the queue is not %q:\n%s", want, out)
 			}
