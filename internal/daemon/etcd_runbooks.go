@@ -153,6 +153,11 @@ func (s *start) askFate(old raft.NodeID) fate {
 		return filesUsed
 	}
 	answers := c.askSeeds(s.ctx)
+	for k, a := range answers {
+		if a.Report == nil && newestReport(answers) != nil { // it had only a moment after the first answer
+			answers[k] = view.AskAll(s.ctx, []string{a.Endpoint}, joinAskMax)[0]
+		}
+	}
 	newest := newestReport(answers)
 	if newest == nil || view.OneCluster(answers) != nil || !awaitsSuccessor(newest.Members, old, c.isOwn) {
 		return filesUsed
