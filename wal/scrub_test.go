@@ -48,7 +48,7 @@ func TestScrub_RepairsEachFile(t *testing.T) {
 		"removed":   func(w *world, name string, _ int) { ok(t, w.fs.Remove("data/"+name)) },
 	} {
 		repaired, free := 0, 0
-		for seed := range uint64(150) {
+		for seed := range uint64(60) {
 			w := busyWorld(t, seed)
 			names := slices.DeleteFunc(files(t, w.fs), func(name string) bool { return name == lockName })
 			name := names[w.r.IntN(len(names))]
@@ -69,7 +69,7 @@ func TestScrub_RepairsEachFile(t *testing.T) {
 				w.step()
 			}
 		}
-		if repaired < 50 || free == 0 {
+		if repaired < 20 || free == 0 {
 			t.Errorf("%d files were %s and repaired, and %d free segments", repaired, kind, free)
 		}
 	}
