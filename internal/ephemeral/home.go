@@ -1,6 +1,7 @@
 package ephemeral
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,10 +12,17 @@ import (
 	"veche/internal/daemon"
 )
 
-const homePrefix = "veche-ephemeral-"
+const (
+	homePrefix = "veche-ephemeral-"
+	// A directory is a home only if it has this note, which is written once the locks are held.
+	noteName, noteText = "README", "A candidate of veche elect --ephemeral keeps its data here while it runs.\n"
+)
 
 // A home is the directory of one process. It is locked while that process lives, so a later one can remove it after a kill.
-type home struct{ *os.File }
+type home struct {
+	*os.File          // release 70d586e7 knows only this lock
+	note     *os.File // NFS shows other machines only the locks of regular files
+}
 
 // makeHome makes a home in --data-dir, or else among the temporary files. It removes the abandoned homes there, and touches nothing else.
 func makeHome(c *config.Config) (*home, error) {
@@ -47,27 +55,49 @@ func newHome(parent string) (*home, error) {
 	if err != nil {
 		return nil, err
 	}
-	dir, err := os.Open(name)
-	if err != nil {
+	h := &home{}
+	if h.File, err = os.Open(name); err != nil {
 		return nil, err
 	}
-	_ = syscall.Flock(int(dir.Fd()), syscall.LOCK_EX) // where there are no locks, no home is taken for abandoned
-	return &home{dir}, os.WriteFile(filepath.Join(name, "README"), []byte("A candidate of veche elect --ephemeral keeps its data here while it runs.\n"), 0o600)
+	locked := lock(h.File)
+	if h.note, err = os.OpenFile(filepath.Join(name, noteName), os.O_RDWR|os.O_CREATE, 0o600); err == nil && locked && lock(h.note) {
+		_, err = h.note.WriteString(noteText)
+	}
+	if err != nil {
+		h.remove()
+		return nil, err
+	}
+	return h, nil
 }
 
-// removeAbandoned removes a home that has a file and is not locked. An empty one may be about to be locked.
+func lock(f *os.File) bool { return syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil }
+
+// removeAbandoned removes a directory if it has the note, and neither is locked.
 func removeAbandoned(name string) {
-	dir, err := os.Open(name)
-	if err != nil {
+	path := filepath.Join(name, noteName)
+	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() || info.Size() != int64(len(noteText)) {
 		return
 	}
-	defer dir.Close()
-	if data, _ := dir.Readdirnames(1); len(data) > 0 && syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil {
-		_ = os.RemoveAll(name) // the next start tries again
+	h := &home{}
+	defer h.close()
+	h.File, _ = os.Open(name) // a nil file can be neither read nor locked
+	h.note, _ = os.OpenFile(path, os.O_RDWR, 0)
+	if text, _ := io.ReadAll(h.note); string(text) == noteText && lock(h.File) && lock(h.note) {
+		h.remove()
 	}
 }
 
+// remove removes the note last, so that the next start can finish what fails here.
 func (h *home) remove() {
-	_ = os.RemoveAll(h.Name()) // the next start tries again
-	_ = h.Close()
+	defer h.close()
+	files, _ := os.ReadDir(h.Name())
+	for _, f := range files {
+		if f.Name() != noteName && os.RemoveAll(filepath.Join(h.Name(), f.Name())) != nil {
+			return
+		}
+	}
+	_ = h.note.Close() // NFS keeps a file that is open
+	_ = os.RemoveAll(h.Name())
 }
+
+func (h *home) close() { _, _ = h.note.Close(), h.Close() }
