@@ -54,8 +54,8 @@ func (c *setup) lookUpMembers(ctx context.Context) ([]string, error) {
 	for _, kind := range []struct{ service, scheme string }{{"etcd-server-ssl", endpoint.HTTPS}, {"etcd-server", endpoint.HTTP}} {
 		service := strings.TrimSuffix(kind.service+"-"+c.SRV.Suffix, "-")
 		names = append(names, "_"+service+"._tcp."+c.SRV.Domain)
-		_, records, err := net.DefaultResolver.LookupSRV(ctx, service, "tcp", c.SRV.Domain)
-		if e, ok := errors.AsType[*net.DNSError](err); err != nil && (!ok || !e.IsNotFound) {
+		records, err := lookUpService(ctx, service, c.SRV.Domain)
+		if err != nil {
 			return nil, err
 		}
 		for _, r := range records {
@@ -69,6 +69,18 @@ func (c *setup) lookUpMembers(ctx context.Context) ([]string, error) {
 	}
 	slices.Sort(addresses)
 	return slices.Compact(addresses), nil
+}
+
+// lookUpService returns the records of a service, or none if DNS says that there are none. After an error, Go's
+// resolver goes on through the search list, and reports only the last result. So the domain itself must confirm an absence.
+func lookUpService(ctx context.Context, service, domain string) ([]*net.SRV, error) {
+	for _, name := range []string{domain, strings.TrimSuffix(domain, ".") + "."} {
+		_, records, err := net.DefaultResolver.LookupSRV(ctx, service, "tcp", name)
+		if e, ok := errors.AsType[*net.DNSError](err); !ok || !e.IsNotFound {
+			return records, err
+		}
+	}
+	return nil, nil
 }
 
 // samePlace reports whether two addresses have a port in common, if need be after resolving their hosts.

@@ -17,6 +17,7 @@ import (
 
 	"veche/cluster"
 	"veche/internal/config"
+	"veche/internal/dnstest"
 	"veche/internal/repair"
 	"veche/internal/testenv"
 	"veche/raft"
@@ -38,44 +39,21 @@ func TestMain(m *testing.M) {
 // and so on at those addresses. While down is set, it fails.
 func serveDNS(t *testing.T, name string, targets []string, down *atomic.Bool) {
 	t.Helper()
-	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { dnsServer.Store(""); conn.Close() })
-	answer := func(m *dnsmessage.Message) {
-		q := m.Questions[0]
-		head := dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class}
-		m.Response, m.Authoritative, m.Additionals = true, true, nil
+	t.Cleanup(func() { dnsServer.Store("") })
+	dnsServer.Store(dnstest.Serve(t, func(r *dnstest.Reply) {
 		switch {
 		case down.Load():
-			m.RCode = dnsmessage.RCodeServerFailure
-		case q.Type == dnsmessage.TypeSRV && q.Name.String() == name:
+			r.RCode = dnsmessage.RCodeServerFailure
+		case r.Type != dnsmessage.TypeSRV:
+			r.List("127.0.0.1")
+		case r.Name != name:
+			r.RCode = dnsmessage.RCodeNameError
+		default:
 			for k, at := range targets {
-				target := dnsmessage.MustNewName(fmt.Sprintf("host%d.example.test.", k))
-				m.Answers = append(m.Answers, dnsmessage.Resource{Header: head, Body: &dnsmessage.SRVResource{Target: target, Port: netip.MustParseAddrPort(at).Port()}})
-			}
-		case q.Type == dnsmessage.TypeSRV:
-			m.RCode = dnsmessage.RCodeNameError
-		case q.Type == dnsmessage.TypeA:
-			m.Answers = append(m.Answers, dnsmessage.Resource{Header: head, Body: &dnsmessage.AResource{A: [4]byte{127, 0, 0, 1}}})
-		}
-	}
-	go func() {
-		for b := make([]byte, 1500); ; {
-			n, from, err := conn.ReadFrom(b)
-			if err != nil {
-				return
-			}
-			var m dnsmessage.Message
-			if m.Unpack(b[:n]) == nil {
-				answer(&m)
-				reply, _ := m.Pack()
-				_, _ = conn.WriteTo(reply, from) // the resolver asks again
+				r.Add(&dnsmessage.SRVResource{Target: dnsmessage.MustNewName(fmt.Sprintf("host%d.example.test.", k)), Port: netip.MustParseAddrPort(at).Port()})
 			}
 		}
-	}()
-	dnsServer.Store(conn.LocalAddr().String())
+	}))
 }
 
 // Goal: servers that know only a domain found one cluster under their own names, and restart
