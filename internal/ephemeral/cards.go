@@ -76,7 +76,7 @@ func (n *Node) ask(ctx context.Context, addr string, q request) muster.Reply {
 	} else if err := n.post(ctx, addr, &q, &r.Card); err != nil {
 		return muster.Reply{Addr: addr, Error: n.explain(err)}
 	}
-	n.step(func(now muster.Time) { n.rules.Hear(now, &r.Card) })
+	n.step(func(now muster.Time) { r = n.rules.Replied(now, addr, &r.Card) })
 	return r
 }
 

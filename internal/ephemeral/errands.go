@@ -23,7 +23,7 @@ func (n *Node) runErrands() {
 		}
 		asked = errand.To
 		if errand.Purpose == muster.Muster {
-			n.muster(ctx, errand.Pledge)
+			n.muster(ctx)
 		} else if replies := n.askAll(ctx, errand.To, request{Holds: errand.Purpose == muster.Follow}); ctx.Err() == nil {
 			n.step(func(muster.Time) { n.rules.Done(errand, replies) })
 			led = errand.Purpose == muster.Follow && replies[0].Card.Leads
@@ -71,11 +71,13 @@ func (n *Node) watchStamp() (muster.Stamp, <-chan struct{}) {
 }
 
 // muster makes one round of a Roll.
-func (n *Node) muster(ctx context.Context, pledge muster.RollID) {
-	asked, addrs, ok := n.query(ctx)
+func (n *Node) muster(ctx context.Context) {
+	asked, addrs, ok := n.query(ctx, n.byHosts.Load())
 	if !ok {
 		return
 	}
+	var pledge muster.RollID
+	n.step(func(muster.Time) { pledge = n.rules.Pledge(addrs) })
 	if replies := n.askAll(ctx, addrs, request{Pledge: pledge, patient: true}); ctx.Err() == nil {
 		n.step(func(now muster.Time) { n.rules.Round(asked, now, replies) })
 	}

@@ -2,14 +2,15 @@ package ephemeral
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net"
 	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 
-	"veche/internal/config"
 	"veche/internal/endpoint"
+	"veche/internal/lookup"
 	"veche/internal/muster"
 )
 
@@ -17,86 +18,115 @@ import (
 type listing struct {
 	asked muster.Time
 	addrs []string
-	own   string // "" if it is not among them
+	own   string   // "" if it is not among them
+	local []string // all that lead to this candidate; nil without DNS
 }
 
 // list tells the rules who the candidates are, and this one's address. With DNS it goes on until the candidate ends.
 func (n *Node) list() {
 	e := n.cfg.Ephemeral
 	if e.DNS.Name == "" {
-		for _, _, ok := n.query(n.ctx); !ok && n.pause(queryEveryMax, nil); {
-			_, _, ok = n.query(n.ctx)
+		for _, _, ok := n.query(n.ctx, false); !ok && n.pause(queryEveryMax, nil); {
+			_, _, ok = n.query(n.ctx, false)
 		}
 		return
 	}
 	for more := true; more; more = n.pause(min(n.spread(min(e.Delay/queriesPerDelay, queryEveryMax)), e.Delay/spareQueriesPerDelay), nil) {
-		n.tasks.Go(func() { n.query(n.ctx) }) // a lost packet must not delay the next query
+		n.tasks.Go(func() { n.query(n.ctx, false) }) // a lost packet must not delay the next query
 	}
 }
 
 // query returns the present listing, and the time before it was asked for. The next step records both in the rules.
-func (n *Node) query(ctx context.Context) (asked muster.Time, addrs []string, ok bool) {
+// A founder that uses the hosts file sets skipDNS, since a silent server would delay each round. list goes on asking.
+func (n *Node) query(ctx context.Context, skipDNS bool) (asked muster.Time, addrs []string, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, queryMax)
 	defer cancel()
-	asked, own := now(), n.cfg.AdvertisePeer
+	l := &listing{asked: now(), own: n.cfg.AdvertisePeer}
 	var err error
-	switch name := n.cfg.Ephemeral.DNS; {
-	case name.Name != "":
-		if addrs, err = resolve(ctx, name); err == nil {
-			own, err = n.ownAmong(addrs)
-		}
-	case n.cfg.Seeds != nil && own == "":
-		own, err = n.ownTowards(ctx, n.cfg.Seeds)
+	switch {
+	case n.cfg.Ephemeral.DNS.Name != "":
+		err = n.resolve(ctx, l, skipDNS)
+	case n.cfg.Seeds != nil && l.own == "":
+		l.own, err = n.ownTowards(ctx, n.cfg.Seeds)
 	default:
 		for _, p := range n.cfg.Peers {
-			addrs = append(addrs, p.Addr)
+			l.addrs = append(l.addrs, p.Addr)
 		}
 	}
 	if err == nil {
-		n.listed.Store(&listing{asked, addrs, own})
+		n.listed.Store(l)
 	}
 	n.step(func(muster.Time) { n.dnsError = err })
-	return asked, addrs, err == nil
+	return l.asked, l.addrs, err == nil
 }
 
-// resolve returns the addresses of a name, in order.
-func resolve(ctx context.Context, name config.DNSName) (addrs []string, err error) {
-	// A resolver would let this query share the answer of an earlier one, so each has its own. Without
-	// StrictErrors, the answer could lack one family of addresses.
-	r, host := &net.Resolver{PreferGo: true, StrictErrors: true}, name.Name
-	if name.Server != "" {
-		host = strings.TrimSuffix(host, ".") + "."
-		r.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, network, name.Server)
+func (n *Node) newResolver(files lookup.Files) *lookup.Resolver {
+	return &lookup.Resolver{Files: files, Name: n.cfg.Ephemeral.DNS.Name, Server: n.cfg.Ephemeral.DNS.Server, IsOwn: n.leadsHere}
+}
+
+// resolve fills in a listing from the candidates' name.
+func (n *Node) resolve(ctx context.Context, l *listing, skipDNS bool) error {
+	var ips []netip.Addr
+	err := errHostsOutdated
+	if !skipDNS {
+		ips, err = n.names.FromDNS(ctx)
+	}
+	if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
+		var unfit error
+		l.asked = now()
+		if ips, unfit = n.names.FromHosts(); unfit != nil {
+			err = fmt.Errorf("%w; %w", err, unfit)
 		}
 	}
-	ips, err := r.LookupNetIP(ctx, "ip", host)
-	if failed, ok := err.(*net.DNSError); ok && name.Server != "" { //nolint:errorlint // it is not wrapped
-		failed.Server = name.Server
+	if byHosts := err != nil && ips != nil; n.byHosts.Swap(byHosts) != byHosts && byHosts {
+		n.log.Warn("DNS has given no address, so the hosts file must list all candidates", "file", n.names.Hosts, "err", err)
 	}
+	if ips == nil {
+		return err
+	}
+	own, err := n.listable()
+	l.addrs, l.local, l.own = n.withPort(ips), n.withPort(own), ""
+	if at := slices.IndexFunc(l.addrs, func(addr string) bool { return slices.Contains(l.local, addr) }); at >= 0 {
+		l.own = l.addrs[at]
+	}
+	return err
+}
+
+var errHostsOutdated = errors.New("the hosts file no longer stands in for DNS")
+
+// withPort returns the peer addresses at some IP addresses, in order.
+func (n *Node) withPort(ips []netip.Addr) (addrs []string) {
 	for _, ip := range ips {
-		addrs = append(addrs, netip.AddrPortFrom(ip.Unmap(), name.Port).String())
+		addrs = append(addrs, netip.AddrPortFrom(ip, n.cfg.Ephemeral.DNS.Port).String())
 	}
 	slices.Sort(addrs)
-	return slices.Compact(addrs), err
+	return slices.Compact(addrs)
 }
 
-// ownAmong returns the first of some addresses that is this candidate's, or "".
-func (n *Node) ownAmong(addrs []string) (_ string, err error) {
-	own := []netip.Addr{n.ports.address().Addr()}
+// listable returns the addresses under which this candidate looks for itself in a listing.
+func (n *Node) listable() ([]netip.Addr, error) {
 	if advertised, err := netip.ParseAddrPort(n.cfg.AdvertisePeer); err == nil {
-		own[0] = advertised.Addr().Unmap()
-	} else if own[0].IsUnspecified() {
-		if own, err = ownAddresses(); err != nil {
-			return "", err
+		return []netip.Addr{advertised.Addr().Unmap()}, nil
+	}
+	if bound := n.ports.address().Addr(); !bound.IsUnspecified() {
+		return []netip.Addr{bound}, nil
+	}
+	return ownAddresses()
+}
+
+// leadsHere reports whether this candidate may reach itself at an address.
+func (n *Node) leadsHere(ip netip.Addr) bool {
+	ip = ip.WithZone("")
+	own, err := ownAddresses()
+	local := err != nil || ip.IsLoopback() || slices.Contains(own, ip)
+	for l, port := range n.ports.all {
+		bound := l.Addr().(*net.TCPAddr).AddrPort().Addr().Unmap().WithZone("")
+		if port.Flag == "listen-peer" && (bound == ip || bound.IsUnspecified() && local) {
+			return true
 		}
 	}
-	for _, addr := range addrs {
-		if slices.Contains(own, netip.MustParseAddrPort(addr).Addr()) {
-			return addr, nil
-		}
-	}
-	return "", nil
+	advertised, _ := netip.ParseAddrPort(n.cfg.AdvertisePeer) // it may be empty
+	return ip.IsUnspecified() || ip == advertised.Addr().Unmap()
 }
 
 // ownAddresses returns the addresses of this machine.

@@ -2,113 +2,78 @@ package ephemeral
 
 import (
 	"context"
+	"fmt"
+	"log/slog"
 	"net"
 	"net/netip"
-	"slices"
-	"sync/atomic"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/net/dns/dnsmessage"
 
 	"veche/internal/config"
+	"veche/internal/dnstest"
+	"veche/internal/lookup"
 	"veche/internal/muster"
 	"veche/internal/testenv"
 )
 
-// serveDNS answers queries on loopback, and returns the name that asks there.
-func serveDNS(t *testing.T, answer func(dnsmessage.Type) ([]string, dnsmessage.RCode)) config.DNSName {
-	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
-	testenv.Check(t, err)
-	t.Cleanup(func() { conn.Close() })
-	reply := func(m dnsmessage.Message, to net.Addr) {
-		q := m.Questions[0]
-		addrs, code := answer(q.Type)
-		m.Response, m.Authoritative, m.Additionals, m.RCode = true, true, nil, code
-		for _, addr := range addrs {
-			r := dnsmessage.Resource{Header: dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class}}
-			if ip := netip.MustParseAddr(addr); ip.Is4() {
-				r.Body = &dnsmessage.AResource{A: ip.As4()}
-			} else {
-				r.Body = &dnsmessage.AAAAResource{AAAA: ip.As16()}
-			}
-			m.Answers = append(m.Answers, r)
-		}
-		packed, _ := m.Pack()
-		_, _ = conn.WriteTo(packed, to)
+const delay = 400
+
+// nodeOf returns a candidate that seems to listen on all addresses, with its own hosts file and DNS server.
+func nodeOf(t *testing.T, hosts string, fill func(*dnstest.Reply)) *Node {
+	dir, peer := t.TempDir(), newOutlet(&net.TCPAddr{IP: net.IPv4zero})
+	files := lookup.Files{Conf: filepath.Join(dir, "conf"), Hosts: filepath.Join(dir, "hosts"), Port: netip.MustParseAddrPort(dnstest.Serve(t, fill)).Port()}
+	testenv.Check(t, os.WriteFile(files.Conf, []byte("nameserver 127.0.0.1"), 0o600))
+	testenv.Check(t, os.WriteFile(files.Hosts, []byte(hosts), 0o600))
+	n := &Node{
+		cfg:   &config.Config{Ephemeral: &config.Ephemeral{DNS: config.DNSName{Name: "app", Port: 7}, Delay: delay * time.Millisecond}},
+		ports: &ports{peer: peer, all: map[net.Listener]config.Port{peer: {Flag: "listen-peer"}}}, log: slog.New(slog.DiscardHandler),
+		rules: muster.NewNode(muster.Settings{Config: muster.Config{Delay: delay}}, 1, now()), voters: func(uint64, []string) {}, changed: make(chan struct{}),
 	}
-	go func() {
-		for b := make([]byte, 1500); ; {
-			n, from, err := conn.ReadFrom(b)
-			if err != nil {
-				return
-			}
-			if m := (dnsmessage.Message{}); m.Unpack(b[:n]) == nil {
-				go reply(m, from)
-			}
-		}
-	}()
-	return config.DNSName{Name: "app.test", Port: 7000, Server: conn.LocalAddr().String()}
+	n.names = n.newResolver(files)
+	return n
 }
 
-// Goal: a listing has the addresses of both families, or is an error. Half of it would let a founder overlook voters.
-func TestResolve_IsWholeOrFails(t *testing.T) {
-	var failing atomic.Bool
-	name := serveDNS(t, func(kind dnsmessage.Type) ([]string, dnsmessage.RCode) {
-		switch {
-		case kind == dnsmessage.TypeA:
-			return []string{"127.0.0.3", "127.0.0.2", "127.0.0.3"}, dnsmessage.RCodeSuccess
-		case failing.Load():
-			return nil, dnsmessage.RCodeServerFailure
+// Goal: DNS comes before the hosts file, and that counts only if it has an address that does not lead to this candidate.
+func TestResolve_PrefersDNS(t *testing.T) {
+	const own, other = "127.0.1.1 app\n::1 app\n0.0.0.0 app\n203.0.113.1 app", "203.0.113.2 app"
+	unknown := func(r *dnstest.Reply) { r.RCode = dnsmessage.RCodeNameError }
+	for name, c := range map[string]struct {
+		hosts string
+		dns   func(*dnstest.Reply)
+		want  string
+	}{
+		"in both":            {other, func(r *dnstest.Reply) { r.List("127.0.0.3", "::1", "127.0.0.2", "127.0.0.3") }, "[127.0.0.2:7 127.0.0.3:7 [::1]:7] <nil>"},
+		"only in the file":   {other, unknown, "[203.0.113.2:7] <nil>"},
+		"only own addresses": {own, unknown, "has only this candidate"},
+	} {
+		n, l := nodeOf(t, c.hosts, c.dns), &listing{}
+		n.cfg.AdvertisePeer = "203.0.113.1:7"
+		if err := n.resolve(t.Context(), l, false); !strings.Contains(fmt.Sprint(l.addrs, err), c.want) {
+			t.Errorf("%s: got %v, %v", name, l.addrs, err)
 		}
-		return []string{"::1"}, dnsmessage.RCodeSuccess
-	})
-	if got, err := resolve(t.Context(), name); err != nil || !slices.Equal(got, []string{"127.0.0.2:7000", "127.0.0.3:7000", "[::1]:7000"}) {
-		t.Errorf("got %v, %v", got, err)
-	}
-	failing.Store(true)
-	if got, err := resolve(t.Context(), name); err == nil {
-		t.Errorf("the query for IPv6 has failed, and the listing is %v", got)
 	}
 }
 
-// Goal: no query gets the answer to one that was sent before it. Method: the first one is answered only after the second.
-func TestResolve_SharesNoAnswer(t *testing.T) {
-	var queries atomic.Int32
-	arrived, release := make(chan struct{}), make(chan struct{})
-	name := serveDNS(t, func(kind dnsmessage.Type) ([]string, dnsmessage.RCode) {
-		switch {
-		case kind != dnsmessage.TypeA:
-			return nil, dnsmessage.RCodeSuccess
-		case queries.Add(1) > 1:
-			return []string{"127.0.0.2"}, dnsmessage.RCodeSuccess
-		}
-		close(arrived)
-		<-release
-		return []string{"127.0.0.1"}, dnsmessage.RCodeSuccess
-	})
-	go func() { _, _ = resolve(t.Context(), name) }()
-	<-arrived
-	defer close(release)
-	if got, err := resolve(t.Context(), name); err != nil || !slices.Equal(got, []string{"127.0.0.2:7000"}) {
-		t.Errorf("got %v, %v", got, err)
+// Goal: on a machine without DNS, the wait for a server does not count towards the age of the hosts file's listing.
+func TestResolve_OutlastsASilentServer(t *testing.T) {
+	n, began := nodeOf(t, "203.0.113.2 app", func(r *dnstest.Reply) { r.Drop = true }), now()
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	defer cancel()
+	l := &listing{asked: began}
+	if err := n.resolve(ctx, l, false); err != nil || l.asked == began || !n.byHosts.Load() {
+		t.Errorf("got %+v, %v", l, err)
 	}
 }
 
 // Goal: a server that takes longer than the delay to start does not make its candidate lose the right to vote.
 // Method: hold the lock as that start does, until DNS has answered a query from after the delay. The next step must know that.
 func TestList_GoesOnWhileAServerStarts(t *testing.T) {
-	const delay = 400
-	name := serveDNS(t, func(kind dnsmessage.Type) ([]string, dnsmessage.RCode) {
-		return map[dnsmessage.Type][]string{dnsmessage.TypeA: {"127.0.0.1"}}[kind], dnsmessage.RCodeSuccess
-	})
-	peer, err := net.Listen("tcp", "127.0.0.1:0")
-	testenv.Check(t, err)
-	defer peer.Close()
-	n := &Node{
-		cfg: &config.Config{Ephemeral: &config.Ephemeral{DNS: name, Delay: delay * time.Millisecond}}, ports: &ports{peer: peer},
-		rules: muster.NewNode(muster.Settings{Config: muster.Config{Delay: delay}}, 1, now()), voters: func(uint64, []string) {}, changed: make(chan struct{}),
-	}
+	n := nodeOf(t, "", func(r *dnstest.Reply) { r.List("127.0.0.1") })
 	n.ctx, n.stop = context.WithTimeout(t.Context(), time.Minute)
 	defer n.tasks.Wait()
 	defer n.stop()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"veche/internal/config"
+	"veche/internal/lookup"
 	"veche/internal/muster"
 	"veche/internal/process"
 	"veche/secure"
@@ -24,6 +25,7 @@ type Node struct {
 	voters func(cluster uint64, addrs []string)
 	ports  *ports
 	client *http.Client // for Cards
+	names  *lookup.Resolver
 
 	ctx   context.Context // ends with Leave
 	stop  context.CancelFunc
@@ -32,8 +34,9 @@ type Node struct {
 	unfit atomic.Bool   // the job's health check fails
 
 	// Queries go on while mu is held. Otherwise a server that takes longer than the delay to start would be stopped at once.
-	listed atomic.Pointer[listing] // the latest, until a step has recorded it
-	crowd  atomic.Int64            // countCrowd, as of the latest step
+	listed  atomic.Pointer[listing] // the latest, until a step has recorded it
+	byHosts atomic.Bool             // the latest one has come from the hosts file
+	crowd   atomic.Int64            // countCrowd, as of the latest step
 
 	mu       sync.Mutex // guards: the rest; it is held while a server starts or stops
 	rules    *muster.Node
@@ -63,7 +66,7 @@ func Start(ctx context.Context, settings *config.Config, voters func(cluster uin
 		Config: muster.Config{Delay: muster.Time(e.Delay.Milliseconds()), TTLMax: muster.TTLMax, Expect: max(e.Expect, 1)},
 		Name:   settings.Name, Seeds: settings.Seeds,
 	}, 1+rand.Uint64N(1<<63), now())
-	n.client = newCardClient(n.keys)
+	n.client, n.names = newCardClient(n.keys), n.newResolver(lookup.System())
 	n.ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
 	log.Info("listening for the other candidates", "peer", n.ports.peer.Addr().String(), "data", n.seat.home.Name())
 	for _, task := range []func(){n.list, n.serve, n.runErrands, n.tend} {
@@ -79,6 +82,7 @@ func (n *Node) step(f func(now muster.Time)) {
 	n.observe()
 	if l := n.listed.Swap(nil); l != nil {
 		n.rules.Listed(l.asked, l.addrs, l.own)
+		n.rules.Owns(l.local)
 	}
 	f(now())
 	reseated := n.reconcile()

@@ -29,6 +29,9 @@ type Card struct {
 	Settled bool // it has been ready
 	Wish    Wish
 
+	Listing  []string // its recent one; nil if it has none, and between a leader and those that follow it
+	Compares bool     // false in release 70d586e7, which never sends a Listing
+
 	Voters   []raft.NodeID // of its member's latest configuration; nil if it has no member
 	Outgoing []raft.NodeID // the same, while that configuration is joint
 	Outgrown bool          // its cluster has members that its list does not name

@@ -18,6 +18,8 @@ const (
 	patience Time = 10_000
 	// restTime is how long a candidate whose member has failed does not run another one.
 	restTime Time = 10_000
+	// steadyMax is for how long DNS must repeat an answer before a cluster is given up on it, unless the delay is shorter.
+	steadyMax Time = 3000
 
 	// revisionMargin lies between the highest known revision and a new cluster's, since the last ones may be unknown.
 	revisionMargin = 1_000_000

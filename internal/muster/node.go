@@ -29,6 +29,7 @@ type Node struct {
 	started   Time
 	addr      string
 	listing   []string // in order
+	answers   answers
 	wish      Wish
 	restUntil Time
 	ailment   string
@@ -43,6 +44,7 @@ type Node struct {
 	followed  bool   // its member follows that leader, as of an Observe since the latest Done
 	heard     Time   // when the leader's latest Card arrived
 	crowd     int    // in that Card
+	leaderAt  string // in that Card
 	unreached string // in the latest answer of the leader
 	revision  int64
 	settled   bool // it has voted, or was a spare of a whole cluster
@@ -59,23 +61,6 @@ func NewNode(s Settings, random uint64, now Time) *Node {
 		Settings: s, candidate: NewCandidate(s.Config, Badge(random), now), started: now,
 		search: search{roll: NewRoll(s.Config, RollID(random)), turn: int(random >> 40)},
 	}
-}
-
-// Listed records the answer to a query that was sent at the time asked. own is the candidate's address
-// among them, or empty. A fixed list is recorded once. A joiner records only its address.
-func (n *Node) Listed(asked Time, addrs []string, own string) {
-	first := n.listing == nil
-	if n.listing = slices.Compact(slices.Sorted(slices.Values(addrs))); first {
-		n.noteMembers(&n.view.Config, n.view.Index, true) // a View may have come before the list
-	}
-	if own == "" {
-		return
-	}
-	if own != n.addr && n.seat != nil {
-		n.unseat() // the cluster knows its member at the other address
-	}
-	n.addr = own
-	n.candidate.Listed(asked)
 }
 
 // Wants records that the candidate is about to end.
@@ -113,7 +98,10 @@ func (n *Node) Card(now Time) Card {
 	c := Card{
 		Answer: n.candidate.Answer(0, n.live(now)), Name: n.Name, Addr: n.addr, Age: now - n.started,
 		Joiner: n.Seeds != nil, Able: n.able(now), Guest: n.guest, Ails: n.ailment != "", Settled: n.settled, Wish: n.wish, Outgrown: n.outgrown(), Revision: n.revision,
-		View: n.view, Leads: n.leads(now), Crowd: len(n.office.reports), Finding: n.search.finding,
+		View: n.view, Leads: n.leads(now), Crowd: len(n.office.reports), Finding: n.search.finding, Compares: true,
+	}
+	if c.Leads || !n.led(now) {
+		c.Listing = n.shown(now)
 	}
 	if n.seat != nil {
 		if c.Voters, c.Outgoing = n.member.Config.Voters, n.member.Config.Outgoing; c.Voters == nil {
@@ -149,7 +137,12 @@ func (n *Node) noteMembers(c *raft.Configuration, index raft.Index, committed bo
 // Asked records the Card of a candidate that asks, and pledges this one to a Roll unless that is 0.
 // A founder must know the latest View, or a late request from before a founding could take a voter from the new cluster.
 func (n *Node) Asked(now Time, c *Card, pledge RollID) {
-	n.Hear(now, c)
+	if n.Delay == 0 && n.shown(now) == nil && n.view.Term == 0 {
+		return // it has nothing to compare, and so believes only those that it has asked
+	}
+	if n.Hear(now, c); pledge == 0 || !n.obeys(now, c) {
+		return
+	}
 	before := n.candidate.Badge()
 	if n.candidate.Answer(pledge, n.live(now) || n.outgrown() || n.view.after(&c.View)).Badge != before {
 		n.seat, n.member, n.office, n.guest = nil, Local{}, office{}, false
@@ -158,12 +151,15 @@ func (n *Node) Asked(now Time, c *Card, pledge RollID) {
 
 // Holds reports whether the answer to a Card may wait, since it has no news. A candidate becomes a guest only by an answer.
 func (n *Node) Holds(now Time, c *Card) bool {
-	return n.leads(now) && !n.view.after(&c.View) && (c.Guest || c.Voters != nil)
+	return n.leads(now) && n.shares(&c.View) && !n.view.after(&c.View) && (c.Guest || c.Voters != nil)
 }
 
 // Answer returns the answer to a Card that Asked has recorded.
 func (n *Node) Answer(now Time, c *Card) Card {
 	a := n.Card(now)
+	if a.Listing = nil; c.View.Term == 0 || c.View.Cluster != n.view.Cluster {
+		a.Listing = n.shown(now)
+	}
 	a.Spare, a.Unreached = a.Leads && n.wholeWithout(now, c.Badge), n.office.unreached[c.Addr]
 	return a
 }
@@ -171,21 +167,25 @@ func (n *Node) Answer(now Time, c *Card) Card {
 // Hear records the Card of another candidate, whether it has asked or answered.
 func (n *Node) Hear(now Time, c *Card) {
 	n.revision = max(n.revision, c.Revision)
-	if f := c.Founding; f != nil && n.candidate.Begin(f.Plan) {
+	if f := c.Founding; f != nil && n.lists(c.Addr) && n.candidate.Begin(f.Plan) {
 		n.seat, n.begun = &Seat{ID: raft.NodeID(n.candidate.Badge()), Config: f.Config, Floor: f.Floor}, now
 		n.unlistedAt, n.listedAt = 0, 0
 	}
-	if c.View.after(&n.view) {
+	if later := c.View.after(&n.view); later && n.kin(now, c) {
 		n.adopt(&c.View)
+	} else if later {
+		n.search.hint = addressOf(&c.View.Config, c.View.Leader)
 	}
 	if c.Leads && !n.view.after(&c.View) && c.View.Cluster == n.view.Cluster {
 		n.heard, n.leader, n.settled = now, c.Addr, n.settled || c.Spare && n.able(now)
-		n.crowd = c.Crowd
+		n.crowd, n.leaderAt = c.Crowd, c.Addr
 		if n.search.rest(); n.seat == nil && !n.guest {
 			n.unseat()
 		}
 	}
-	n.office.note(now, c)
+	if n.shares(&c.View) || c.View.Term == 0 && !n.foreign(now, c) {
+		n.office.note(now, c)
+	}
 }
 
 // adopt takes a later View, and the Seat that it gives or takes.
@@ -193,9 +193,7 @@ func (n *Node) adopt(v *View) {
 	if v.Cluster != n.view.Cluster {
 		n.unlistedAt, n.listedAt = 0, 0
 	}
-	n.view = *v
-	leader, _ := v.Config.Member(v.Leader)
-	n.leader = leader.PeerAddr
+	n.view, n.leader, n.answers.astray = *v, addressOf(&v.Config, v.Leader), 0
 
 	id := raft.NodeID(n.candidate.Badge())
 	_, member := v.Config.Member(id)

@@ -90,7 +90,9 @@ func TestNode_PledgesUnlessOutgrown(t *testing.T) {
 // Goal: a member runs only as long as its Seat is valid, and its candidate is listed. Method: give a voter without a leader each reason to stop.
 func TestNode_Duty(t *testing.T) {
 	foreign := func(revision int64) func(*Node) {
-		return func(n *Node) { n.Hear(2, &Card{View: View{Cluster: raft.ClusterID{2}, Term: 1, Revision: revision}}) }
+		return func(n *Node) {
+			n.Hear(2, &Card{View: View{Cluster: raft.ClusterID{2}, Term: 1, Revision: revision, List: abc}})
+		}
 	}
 	without := leaderOf(6, configOf(abc...))
 	without.View.Config.Members, without.View.Config.Voters = without.View.Config.Members[1:], without.View.Config.Voters[1:]
@@ -98,15 +100,16 @@ func TestNode_Duty(t *testing.T) {
 		event        func(*Node)
 		seated, runs bool
 	}{
-		"nothing":            {func(*Node) {}, true, true},
-		"a pledge":           {func(n *Node) { n.Asked(2, &Card{View: n.view}, 7) }, false, false},
-		"a late pledge":      {func(n *Node) { n.Asked(2, &Card{}, 7) }, true, true},
-		"its removal":        {func(n *Node) { n.Hear(2, without) }, false, false},
-		"a later cluster":    {foreign(2000), false, false},
-		"an earlier cluster": {foreign(500), true, true},
-		"another address":    {func(n *Node) { n.Listed(2, abc, "b") }, false, false},
-		"a failure":          {func(n *Node) { n.Ended(2, true) }, false, false},
-		"an old listing":     {func(n *Node) { n.candidate.cfg.Delay = 1000 }, true, false},
+		"nothing":             {func(*Node) {}, true, true},
+		"a pledge":            {func(n *Node) { n.Asked(2, &Card{View: n.view}, 7) }, false, false},
+		"a late pledge":       {func(n *Node) { n.Asked(2, &Card{}, 7) }, true, true},
+		"a much later pledge": {func(n *Node) { n.Asked(4000, &Card{}, 7) }, true, true},
+		"its removal":         {func(n *Node) { n.Hear(2, without) }, false, false},
+		"a later cluster":     {foreign(2000), false, false},
+		"an earlier cluster":  {foreign(500), true, true},
+		"another address":     {func(n *Node) { n.Listed(2, abc, "b") }, true, true},
+		"a failure":           {func(n *Node) { n.Ended(2, true) }, false, false},
+		"an old listing":      {func(n *Node) { n.candidate.cfg.Delay = 1000 }, true, false},
 	} {
 		n := voterAt("a", 11)
 		n.member.Leader = 0
@@ -120,7 +123,7 @@ func TestNode_Duty(t *testing.T) {
 // Goal: no steward is led back to a cluster that was replaced. Method: show a candidate its View, at a higher term and index.
 func TestNode_IgnoresAnEarlierCluster(t *testing.T) {
 	n := voterAt("a", 11)
-	if n.Hear(2, &Card{View: View{Cluster: raft.ClusterID{2}, Term: 9, Index: 99, Revision: 500}}); n.View().Cluster != cluster {
+	if n.Hear(2, &Card{View: View{Cluster: raft.ClusterID{2}, Term: 9, Index: 99, Revision: 500, List: abc}}); n.View().Cluster != cluster {
 		t.Errorf("its View is %+v", n.View())
 	}
 }
@@ -232,6 +235,7 @@ func TestNode_CallsASpareOnlyAfterAllHaveAnswered(t *testing.T) {
 // Goal: State tells ready from starting and stuck, with the reason. Method: lead candidates of a DNS name into each case.
 func TestNode_State(t *testing.T) {
 	leader := leaderOf(5, configOf(abc...))
+	leader.Age, leader.Listing, leader.Compares = 60_000, abc, true
 	spare := *leader
 	spare.Spare = true
 	// led has a candidate see itself listed and hear a leader.

@@ -133,7 +133,7 @@ func (n *Node) Observe(now Time, m Local) {
 		}
 	}
 	if n.leads(now) {
-		n.heard = now
+		n.heard, n.leaderAt = now, n.addr
 		n.search.rest()
 	}
 }
@@ -225,7 +225,7 @@ func (n *Node) spares() (spares []raft.Member) {
 		_, member := n.member.Config.Member(raft.NodeID(r.Badge))
 		used := member || slices.Contains(n.member.Config.Removed, raft.NodeID(r.Badge))
 		twice := slices.ContainsFunc(spares, func(m raft.Member) bool { return m.PeerAddr == r.Addr })
-		fit := r.Able && !r.Ails && n.office.unreached[r.Addr] == ""
+		fit := r.Able && !r.Ails && n.lists(r.Addr) && n.office.unreached[r.Addr] == ""
 		if fit && r.Guest && r.Wish == Stay && !used && !twice && r.Addr != n.addr && len(spares) < votersMax {
 			spares = append(spares, r.member())
 		}

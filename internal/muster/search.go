@@ -15,9 +15,12 @@ type search struct {
 	trouble   string // why it has found no leader
 	founding  *Founding
 	foundedAt Time
-	left      string // a leader that has lost its Seat; its address may fall silent, and would delay each Search
-	lonely    bool   // the founder has not answered
-	turn      int    // the next address of the listing to try
+	left      string   // a leader that has lost its Seat; its address may fall silent, and would delay each Search
+	lonely    bool     // the founder has not answered
+	turn      int      // the next address of the listing to try
+	hint      string   // the leader of a View that was passed on without enough evidence
+	surveyed  []string // the addresses of its latest round
+	seats     bool     // a candidate has had a Seat in that round
 }
 
 // rest ends a search, since there is a leader.
@@ -33,14 +36,13 @@ const (
 	Follow Purpose = iota // ask the leader, which may wait for Hold
 	Call                  // as the leader, ask new candidates, and listed ones that have not reported
 	Search                // ask a few candidates for a leader
-	Muster                // resolve the name, ask every listed address, and call Round
+	Muster                // resolve the name, ask every listed address for Pledge, and call Round
 )
 
-// An Errand is whom a candidate asks next. It passes each answer to Hear as it arrives, and then all to Done or Round.
+// An Errand is whom a candidate asks next. It passes each answer to Replied as it arrives, and then all to Done or Round.
 type Errand struct {
 	Purpose Purpose
 	To      []string // nil for Muster
-	Pledge  RollID
 }
 
 // A Stamp changes when an Errand is outdated, and when answers that wait must be sent.
@@ -94,10 +96,10 @@ func (n *Node) Errand(now Time) Errand {
 	}
 	if n.heard == 0 || now-n.heard > contactMax { // until then, the voters are probably electing a leader
 		if n.founds() {
-			return Errand{Purpose: Muster, Pledge: n.search.roll.Pledge()}
+			return Errand{Purpose: Muster}
 		}
 		if to = slices.Concat(to, n.Seeds, n.view.List, n.listing[:min(1, len(n.listing))]); n.search.lonely {
-			to = append(to, n.strangers(n.listing)...)
+			to = slices.Concat(to, n.strangers(n.listing), common([]string{n.search.hint}, n.listing))
 		}
 	}
 	slices.Sort(to)
@@ -146,12 +148,23 @@ func (n *Node) Done(e Errand, replies []Reply) {
 	n.followed = false // a member that has stopped is not observed
 }
 
+// Pledge returns what a round over some addresses asks for, or 0. A pledge discards a member's data. So the
+// previous round must have found these same addresses without a majority, and DNS must have repeated them.
+func (n *Node) Pledge(addrs []string) RollID {
+	if s := &n.search; !slices.Equal(addrs, s.surveyed) || s.seats && (!n.steady(n.answers.same) || len(common(n.listing, addrs)) < len(n.listing)) {
+		return 0
+	}
+	return n.search.roll.Pledge()
+}
+
 // Round records the replies of all addresses that a query has listed, which was sent at the time asked.
 func (n *Node) Round(asked, now Time, replies []Reply) {
 	s := &n.search
 	var answers []Answer
+	s.surveyed, s.seats = nil, false
 	for _, r := range replies {
 		answers = append(answers, r.Card.Answer)
+		s.surveyed, s.seats = append(s.surveyed, r.Addr), s.seats || r.Card.Voters != nil
 	}
 	outgrown := slices.ContainsFunc(replies, func(r Reply) bool { return r.Card.Outgrown })
 	if n.mayServe(now, replies) || outgrown {
@@ -172,6 +185,8 @@ func (n *Node) Round(asked, now Time, replies []Reply) {
 func (n *Node) mayServe(now Time, replies []Reply) bool {
 	agreed := hasMajority(replies, func(own, c *Card) bool {
 		_, served := n.view.Config.Member(raft.NodeID(own.Badge))
+		_, shown := own.View.Config.Member(raft.NodeID(own.Badge))
+		served = served || shown && own.View.after(&n.view) // the founder may not have adopted that View yet
 		return served && slices.Equal(c.Voters, own.Voters) && slices.Equal(c.Outgoing, own.Outgoing)
 	})
 	stuck := !agreed && hasMajority(replies, func(_, c *Card) bool { return c.Able }) &&

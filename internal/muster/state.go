@@ -21,7 +21,7 @@ const (
 // State returns whether an orchestrator may go on to replace the next candidate, and otherwise why not.
 // A candidate that has been ready stays so while other voters fail, as long as there is a leader.
 func (n *Node) State(now Time) (s State, why string) {
-	led := n.heard != 0 && now-n.heard <= contactMax
+	led := n.led(now)
 	confirmed := n.Delay == 0 || n.candidate.listed != 0 && now-n.candidate.listed <= n.Delay
 	young := now-n.started < stretch(n.Delay)
 	switch {
@@ -37,6 +37,8 @@ func (n *Node) State(now Time) (s State, why string) {
 		return Starting, cmp.Or(n.search.trouble, "looking for the other candidates")
 	case !led:
 		return Stuck, cmp.Or(n.search.trouble, "the cluster has no leader")
+	case n.answers.astray != 0 && n.answers.latest-n.answers.astray > n.Delay:
+		return Stuck, "DNS lists no voter of this candidate's cluster, which may belong to another deployment; restart this candidate"
 	case n.unreached != "" && n.seat == nil:
 		return Stuck, "the leader cannot connect to this candidate at " + n.addr + ", so it cannot vote: " + n.unreached
 	case young:

@@ -84,9 +84,11 @@ func (w *world) joins(addr string) bool { return w.list != nil && !slices.Contai
 
 // at returns the candidate that runs at an address, or nil.
 func (w *world) at(addr string) *candidate {
-	for _, c := range w.running {
-		if c.addr == addr {
-			return c
+	for _, d := range w.deployments {
+		for _, c := range d.running {
+			if c.addr == addr {
+				return c
+			}
 		}
 	}
 	return nil
@@ -117,6 +119,7 @@ func (c *candidate) step(f func(now muster.Time)) {
 	if v := c.rules.View(); c.w.trace != nil {
 		c.w.logf("%s follows %q; view %.2x/%d/%d with %v, badge %x, member %v", c, stamp.Leader, v.Cluster[:], v.Term, v.Index, v.Voters(), c.card(now).Badge, c.member != nil)
 	}
+	c.checkOwner(c.rules.View())
 	c.w.checkView(c.rules.View())
 	c.steward.follow(c.rules.View())
 	c.checkErrand()

@@ -23,8 +23,12 @@ func (w *world) firstStart() {
 	w.checkRecovery()
 }
 
-// episode is a careful deploy, an outage, or some deploys in a storm.
+// episode is a careful deploy, an outage, a trade of addresses, or some deploys in a storm.
 func (w *world) episode() {
+	if w.neighbour != nil && w.oneIn(2) {
+		w.trade()
+		return
+	}
 	switch w.rand.IntN(8) {
 	case 0, 1, 2:
 		w.carefulDeploy()
@@ -217,8 +221,12 @@ func (w *world) free(old string) string {
 	if slices.Contains(w.list, old) {
 		return old
 	}
+	taken := 0
+	for _, d := range w.deployments {
+		taken += len(d.running)
+	}
 	for {
-		if addr := fmt.Sprint("a", w.rand.IntN(max(w.addresses, len(w.running)+2))); w.at(addr) == nil {
+		if addr := fmt.Sprint("a", w.rand.IntN(max(w.addresses, taken+2))); w.at(addr) == nil {
 			return addr
 		}
 	}

@@ -3,6 +3,7 @@
 //
 // Candidates find each other by DNS, by a list, or by a list and --join. An orchestrator replaces them one by one, in sets or
 // all at once (deploys.go), while the network, DNS and the processes fail within the assumptions (faults.go).
+// DNS also gives partial answers for moments, and a second deployment may trade addresses with the first (neighbour.go).
 //
 // It checks that at most one term is valid, that tokens rise, and that the candidates recover once the faults end. A
 // cluster must also outlast every careful deploy, and every outage in which no candidate ends (check.go).

@@ -11,6 +11,7 @@ type errand struct {
 	muster.Errand
 	stamp    muster.Stamp
 	began    Time
+	pledge   muster.RollID
 	answered bool
 }
 
@@ -42,7 +43,10 @@ func (c *candidate) query(done func(asked muster.Time, addrs []string)) {
 		c.after(w.upTo(queryMax), func() { done(0, nil) })
 		return
 	default:
-		if addrs = w.resolve(oneOf(w, c.lag, c.lag, w.upTo(c.lag))); !slices.Contains(addrs, own) {
+		if addrs = w.resolve(oneOf(w, c.lag, c.lag, w.upTo(c.lag))); w.now < w.partialUntil {
+			addrs = slices.DeleteFunc(addrs, func(addr string) bool { return addr != c.addr && !w.oneIn(4) })
+		}
+		if !slices.Contains(addrs, own) {
 			own = ""
 		}
 	}
@@ -95,6 +99,7 @@ func (c *candidate) muster(e *errand, asked muster.Time, addrs []string) {
 		c.rest(e, false)
 		return
 	}
+	e.pledge = c.rules.Pledge(addrs)
 	c.askAll(e, addrs, musterMax, func(replies []muster.Reply) {
 		c.step(func(now muster.Time) {
 			before := c.card(now)
@@ -155,13 +160,12 @@ func (c *candidate) askAll(e *errand, addrs []string, limit Time, done func([]mu
 		if replies[k] = (muster.Reply{Addr: addr, Error: "no answer"}); c.errand != e {
 			return
 		}
-		c.ask(addr, e.Pledge, e.Purpose == muster.Follow, func(card *muster.Card) {
+		c.ask(addr, e.pledge, e.Purpose == muster.Follow, func(card *muster.Card) {
 			if c.errand != e || e.answered {
 				return
 			}
 			if card != nil {
-				replies[k].Card, replies[k].Error = *card, ""
-				c.step(func(now muster.Time) { c.rules.Hear(now, card) })
+				c.step(func(now muster.Time) { replies[k] = c.rules.Replied(now, addr, card) })
 			}
 			if missing--; missing == 0 {
 				finish()

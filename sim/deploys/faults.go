@@ -22,16 +22,17 @@ const (
 
 // weather is the state of the faults.
 type weather struct {
-	climate    climate
-	splitUntil Time
-	oneWay     bool   // what the east sends still arrives
-	newcomers  []side // where new candidates may be
-	noisyUntil Time   // messages are lost, delayed and repeated
-	lateUntil  Time   // faults, or the messages that they have delayed, have ended by then
-	ghost      bool   // DNS lists a dead address, before all others
-	clearUntil Time   // no fault begins before
-	slowStart  Time   // for how long a new member hears nothing, since its disk is slow
-	spell      int    // counts the changes of climate
+	climate      climate
+	splitUntil   Time
+	oneWay       bool   // what the east sends still arrives
+	newcomers    []side // where new candidates may be
+	noisyUntil   Time   // messages are lost, delayed and repeated
+	lateUntil    Time   // faults, or the messages that they have delayed, have ended by then
+	partialUntil Time   // answers of DNS lack most other candidates
+	ghost        bool   // DNS lists a dead address, before all others
+	clearUntil   Time   // no fault begins before
+	slowStart    Time   // for how long a new member hears nothing, since its disk is slow
+	spell        int    // counts the changes of climate
 }
 
 // faultTime returns how long a fault lasts. Some outlast the wait of a founder.
@@ -93,7 +94,7 @@ func (w *world) fault() {
 		return
 	}
 	c, until := oneOf(w, w.running...), w.now+w.faultTime()
-	switch kind := w.rand.IntN(9); {
+	switch kind := w.rand.IntN(10); {
 	case kind < 3:
 		w.split(until, anywhere, anywhere)
 	case kind == 3:
@@ -116,6 +117,9 @@ func (w *world) fault() {
 	case kind == 8 && w.climate == storm:
 		w.note("disk broken", c, until)
 		c.broken = until
+	case kind == 9 && w.discovery == byDNS && w.now > w.partialUntil+2*fromMillis(w.cfg.Delay):
+		w.partialUntil = w.now + min(fromMillis(w.cfg.Delay)/2, 2*second)
+		w.note("partial answers", "all", w.partialUntil)
 	}
 }
 

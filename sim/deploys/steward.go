@@ -134,7 +134,7 @@ func (s *steward) call(op operation, wanted func() bool, done func(result any, f
 		attempts++
 		c.after(min(w.ttl/10*Time(attempts/3+1), second), attempt)
 		to, sent, least := w.at(addr), c.now(), s.identity.Revision
-		if to == nil || to.member == nil || !to.member.opened {
+		if to == nil || to.w != w || to.member == nil || !to.member.opened { // the client verifies each connection's cluster
 			return
 		}
 		m := to.member

@@ -31,26 +31,33 @@ const (
 	byJoin // a list, and further candidates with --join
 )
 
-// world is one run.
-type world struct {
+// site is what the deployments of one run share.
+type site struct {
 	rand   *rand.Rand
 	now    Time
 	events events
 	trace  func(format string, args ...any) // may be nil
 
+	deployments []*world
+	owners      map[raft.ClusterID]*world
+	members     map[raft.NodeID]*member
+	envelopes   [][]raft.Message // that are not in use
+
+	result Result
+	err    error
+}
+
+// world is one deployment.
+type world struct {
+	*site
 	setup
 	weather
 	ledger
 
-	all     []*candidate // that have ever run
-	running []*candidate
-	wanted  []*candidate // those that the orchestrator has not told to end
-	members map[raft.NodeID]*member
-
-	envelopes [][]raft.Message // that are not in use
-
-	result Result
-	err    error
+	all       []*candidate // that have ever run
+	running   []*candidate
+	wanted    []*candidate // those that the orchestrator has not told to end
+	neighbour *world       // may be nil
 }
 
 // setup is how the application is deployed.
@@ -68,16 +75,27 @@ type setup struct {
 
 // Run simulates one seed, and returns the first broken promise. trace, if not nil, is told what happens.
 func Run(seed uint64, trace func(format string, args ...any)) (Result, error) {
-	w := &world{rand: rand.New(rand.NewPCG(seed, 0)), trace: trace, members: map[raft.NodeID]*member{}, result: Result{}}
-	w.setup, w.seated = w.newSetup(), map[raft.NodeID]bool{}
-	w.newcomers = anywhere
+	w := newWorld(&site{rand: rand.New(rand.NewPCG(seed, 0)), trace: trace, owners: map[raft.ClusterID]*world{}, members: map[raft.NodeID]*member{}, result: Result{}})
+	w.setup = w.newSetup()
 	w.logf("%+v", w.setup)
-	w.firstStart()
+	shared := w.discovery == byDNS && w.oneIn(3)
+	if shared && w.oneIn(2) {
+		w.addNeighbour()
+	}
+	if w.firstStart(); shared && w.neighbour == nil {
+		w.addNeighbour()
+	}
 	for k := 0; k < episodes && w.err == nil; k++ {
 		w.episode()
 	}
 	w.result["second"] = int(w.now / second)
 	return w.result, w.err
+}
+
+func newWorld(s *site) *world {
+	w := &world{site: s, weather: weather{newcomers: anywhere}, ledger: ledger{seated: map[raft.NodeID]bool{}}}
+	s.deployments = append(s.deployments, w)
+	return w
 }
 
 func (w *world) newSetup() setup {

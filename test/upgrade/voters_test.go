@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -39,7 +40,8 @@ func TestRolling_Voters(t *testing.T) {
 type voters struct {
 	t          *testing.T
 	dir, peers string
-	inLog      bool // renewals stay in the log
+	inLog      bool     // renewals stay in the log
+	flags      []string // further ones for the next start
 	programs   [3]string
 	running    [3]*exec.Cmd
 }
@@ -63,6 +65,7 @@ func startVoters(t *testing.T, program string) *voters {
 func (v *voters) start(i int) {
 	cmd := exec.Command(v.programs[i], "elect", "job", "--name", fmt.Sprint("v", i), "--peers", v.peers, "--ttl=4s",
 		"--log-level=warn", "--", "sh", "-c", job, fmt.Sprint(i))
+	cmd.Args = slices.Insert(cmd.Args, 3, v.flags...)
 	cmd.Dir, cmd.Stderr = v.dir, v.t.Output()
 	cmd.Env = append(os.Environ(), fmt.Sprint("VECHE_RENEWALS_IN_LOG=", v.inLog)) // as the manual says for a way back
 	if err := cmd.Start(); err != nil {
