@@ -87,10 +87,16 @@ func (h *lifeThread) hold(conn net.Conn) (*heldConn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := newHeldConn(conn, h)
-	hold := func(files *lifeFiles, fd int) { files.hold(c, fd) }
+	c, armed := newHeldConn(conn, h), make(chan struct{})
+	hold := func(files *lifeFiles, fd int) {
+		files.hold(c, fd)
+		close(armed)
+	}
 	if e := raw.Control(func(fd uintptr) { err = h.tell(hold, unix.UnixRights(int(fd))) }); e != nil {
 		return nil, e
+	}
+	if err == nil {
+		<-armed // until then a death resets the lane, so the peer must not count on it
 	}
 	return c, err
 }

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"flag"
 	"net"
 	"os"
 	"os/exec"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -62,6 +64,9 @@ func endChild(t *Transport) {
 	}
 	now := make(chan os.Signal, 1)
 	signal.Notify(now, unix.SIGUSR1)
+	if file := os.Getenv(childSteps); file != "" {
+		go takeSteps(file)
+	}
 	<-now
 	sleep, err := exec.LookPath("sleep")
 	if err != nil {
@@ -72,6 +77,8 @@ func endChild(t *Transport) {
 		tieAndDie(t)
 	case "container":
 		unix.Kill(os.Getpid(), unix.SIGKILL)
+	case "exit":
+		os.Exit(0)
 	case "exec":
 		panic(unix.Exec(sleep, []string{sleep, "60"}, nil))
 	case "child":
@@ -112,6 +119,60 @@ func TestLife_OtherEnds(t *testing.T) {
 			said := ""
 			if how == "thread" {
 				eventually(t, "an error", func() bool { said += strings.Join(log.take(), ""); return strings.Contains(said, "ERROR") })
+			}
+		})
+	}
+}
+
+// childSteps is a file to which the child process keeps appending, a byte at a time.
+const childSteps = "VECHE_TEST_STEPS"
+
+func takeSteps(file string) {
+	f, err := os.Create(file)
+	for err == nil {
+		_, err = f.WriteString(".")
+	}
+	panic(err)
+}
+
+var childIsProcess1 = flag.Bool("child-as-process-1", false, "whether each child process has a PID namespace, which needs root")
+
+// childAttributes returns how the child process is started.
+func childAttributes() *syscall.SysProcAttr {
+	if *childIsProcess1 {
+		return &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID}
+	}
+	return nil
+}
+
+// Goal: once its death is proven, a process completes at most the system call that it has begun, although its
+// memory is still to be freed. Method: another thread of a large process writes all the time.
+func TestLife_TheDeadTakeNoStep(t *testing.T) {
+	for how, sig := range map[string]os.Signal{"killed": unix.SIGKILL, "exit": unix.SIGUSR1, "exec": unix.SIGUSR1} {
+		t.Run(how, func(t *testing.T) {
+			file := filepath.Join(t.TempDir(), "steps")
+			steps := func() int64 {
+				if info, err := os.Stat(file); err == nil {
+					return info.Size()
+				}
+				return 0
+			}
+			atDeath := make(chan int64, 1)
+			a := startNode(t, 1, "", func(c *Config) { c.PeerDied = func(raft.NodeID, raft.Boot) { atDeath <- steps() } })
+			child := startChild(t, a, childEnd+"="+how, childMemory+"=128", childSteps+"="+file)
+			eventually(t, "a step", func() bool { return steps() > 0 })
+			testenv.Check(t, child.Process.Signal(sig))
+			eventually(t, "its death", func() bool { return len(atDeath) > 0 })
+			if how == "exec" {
+				eventually(t, "the other program", func() bool {
+					name, _ := os.ReadFile("/proc/" + strconv.Itoa(child.Process.Pid) + "/comm")
+					return string(name) == "sleep\n"
+				})
+				testenv.Check(t, child.Process.Kill())
+			}
+			_ = child.Wait() // it may report the signal
+			if late := steps() - <-atDeath; late > 1 {
+				t.Errorf("the process has taken %d steps after its death", late)
 			}
 		})
 	}

@@ -230,7 +230,7 @@ func startChild(t *testing.T, a *node, env ...string) *exec.Cmd {
 	a.SetPeer(2, "") // nothing proves the death of a stranger
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(append(os.Environ(), childPeer+"="+a.addr), env...)
-	cmd.Stderr = os.Stderr
+	cmd.Stderr, cmd.SysProcAttr = os.Stderr, childAttributes()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
