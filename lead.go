@@ -60,8 +60,10 @@ func (t Term) Token() uint64 { return t.token }
 // systems, those in its process group. Start returns ErrDeposed if the term is not valid.
 //
 // If this process dies on Linux, the kernel kills the program's process group before the next job begins.
-// Descendants that have left the group survive then. The program also outlives the term if this process
-// is frozen. Package elect, which has a second process, covers both cases.
+// Descendants that have left the group survive then. So may process 1 of a PID namespace, and processes of
+// another user unless this one is the machine's root; Start logs a warning if the program itself is such a process.
+// The program also outlives the term if this process is frozen. Package elect, which has a second process,
+// covers these cases.
 //
 // The program leads a process group of its own. The caller waits for it as usual. With
 // exec.CommandContext and the job's context, it is told to end together with the job.

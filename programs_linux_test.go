@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"veche/internal/testenv"
+	"veche/secure/securetest"
 )
 
 func inDir(dir string, args ...string) *exec.Cmd {
@@ -74,6 +75,24 @@ func TestTermStart_MarksBeforeTheProgramRuns(t *testing.T) {
 		}
 		return nil
 	}))
+}
+
+// Goal: Start warns of a program that the death of this process may not kill.
+func TestTermStart_WarnsOfProcess1(t *testing.T) {
+	var log securetest.Log
+	n := openSole(t, t.TempDir(), freePeers(t, "a"), Config{Logger: log.Logger()})
+	cmd := exec.Command("sleep", "600")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWUSER | syscall.CLONE_NEWPID}
+	if err := n.Lead(t.Context(), func(_ context.Context, term Term) error { return term.Start(cmd) }); cmd.Process == nil {
+		t.Log("this user may create no namespaces:", err)
+		return
+	}
+	if err := cmd.Wait(); fmt.Sprint(err) != "signal: killed" {
+		t.Errorf("the program has ended with %v", err)
+	}
+	if !testenv.Await(time.Minute, time.Millisecond, func() bool { return strings.Contains(log.String(), "process 1 of a PID namespace") }) {
+		t.Errorf("the log has no warning:\n%s", log.String())
+	}
 }
 
 // Goal: even without life lanes, the two threads whose files close early kill a program, and keep no file

@@ -52,8 +52,8 @@ func (p *termPrograms) start(cmd *exec.Cmd) error {
 		if p.marked == nil {
 			p.marked = &process.Programs{Mark: process.NewMark(), Since: before}
 		}
-		if err := cmp.Or(p.marked.Add(program), program.Unheld); err != nil {
-			p.warn(err) // its group is still killed
+		if err := cmp.Or(p.marked.Add(program), program.Unheld, pgroup.CheckTie(program.PID)); err != nil {
+			p.warn(err) // the end of the term still kills its group
 		}
 		time.AfterFunc(process.ReviewEvery, p.review)
 		return nil

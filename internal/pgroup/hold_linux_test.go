@@ -131,3 +131,36 @@ func TestStarter_ProgramDiesWithTheApplication(t *testing.T) {
 		t.Errorf("%v: %s", err, out)
 	}
 }
+
+// Goal: a tie kills a program unless CheckTie says why not. Method: a program that was sent SIGKILL echoes nothing.
+// test/clients also runs this test as a user who may change users and kill all processes, but is not root.
+func TestTie_KillsUnlessTheCheckFails(t *testing.T) {
+	for name, attr := range map[string]*syscall.SysProcAttr{
+		"ordinary":     {},
+		"process 1":    {Cloneflags: syscall.CLONE_NEWUSER | syscall.CLONE_NEWPID},
+		"another user": {Credential: &syscall.Credential{Uid: 65533, Gid: uint32(os.Getgid()), NoSetGroups: true}},
+	} {
+		cmd := exec.Command("cat")
+		attr.Setpgid, cmd.SysProcAttr = true, attr
+		in, inErr := cmd.StdinPipe()
+		out, outErr := cmd.StdoutPipe()
+		testenv.Check(t, errors.Join(inErr, outErr))
+		if err := cmd.Start(); err != nil && name != "ordinary" {
+			t.Logf("%s is not available here: %v", name, err)
+			continue
+		}
+		echoes := func() bool {
+			_, _ = in.Write([]byte{0}) // it fails if the program has ended
+			n, _ := out.Read(make([]byte, 1))
+			return n == 1
+		}
+		before, why := echoes(), CheckTie(cmd.Process.Pid)
+		kill, err := Tie(cmd.Process.Pid)
+		testenv.Check(t, err)
+		if kill(); !before || echoes() != (why != nil) {
+			t.Errorf("%s: the program has run: %v, and the tie contradicts the check: %v", name, before, why)
+		}
+		t.Logf("%s: %v", name, why)
+		_, _ = in.Close(), cmd.Wait() // it may report the signal
+	}
+}

@@ -2,7 +2,11 @@ package pgroup
 
 import (
 	"errors"
+	"fmt"
 	"os"
+	"slices"
+	"strconv"
+	"strings"
 	"syscall"
 )
 
@@ -46,4 +50,29 @@ func TieFiles(group int) (pair [2]int, err error) {
 		cut(pair)
 	}
 	return pair, err
+}
+
+// CheckTie returns why a tie of this process would not kill a program, or nil if no reason can be seen. The kernel
+// discards that signal without an error, also where it would deliver one from kill(2).
+func CheckTie(pid int) error {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // the program may have ended
+	row := func(name string) []string {
+		_, rest, _ := strings.Cut(string(status), "\n"+name+":")
+		line, _, _ := strings.Cut(rest, "\n")
+		return strings.Fields(line)
+	}
+	if ids := row("NSpid"); len(ids) > 1 && ids[len(ids)-1] == "1" {
+		return errors.New("it is process 1 of a PID namespace, so the death of this process may not kill it in time")
+	}
+	own := func(user string) bool { return user == strconv.Itoa(os.Getuid()) || user == strconv.Itoa(os.Geteuid()) }
+	if users := row("Uid"); len(users) > 2 && !own(users[0]) && !own(users[2]) && !isMachineRoot() { // the real and the saved one
+		return errors.New("it runs as another user, so the death of this process does not kill its process group")
+	}
+	return nil
+}
+
+// isMachineRoot reports whether this process is root outside any user namespace. Capabilities do not count for a tie.
+func isMachineRoot() bool {
+	users, err := os.ReadFile("/proc/self/uid_map") // the kernel may have no user namespaces
+	return os.Geteuid() == 0 && (err != nil || slices.Equal(strings.Fields(string(users)), []string{"0", "0", "4294967295"}))
 }

@@ -20,3 +20,6 @@ func tieProgram(child *os.Process) (kill func(), err error) {
 		}
 	}, nil
 }
+
+// CheckTie returns nil, since on this system a tie sends an ordinary signal.
+func CheckTie(int) error { return nil }
