@@ -9,7 +9,7 @@ import (
 	"veche/internal/testenv"
 )
 
-// Goal: a lease is measured on the clock that counts suspends, which /proc/uptime shows. make test-assumptions
+// Goal: a lease is measured on the clock that counts suspends, which /proc/uptime shows. test/clients also
 // runs this in a time namespace in which that clock is far ahead of the others, as after a suspend.
 func TestClocks_CountASuspend(t *testing.T) {
 	_, before, ok := rawAndBoot()

@@ -129,3 +129,62 @@ func TestGuards_ACommandBelowProcess1(t *testing.T) {
 	runIn(t, w.Dir, nil, c.program, "elect", "job", "--endpoints", c.endpoint, "--", "sh", "-c", testenv.Successor)
 	w.Overlap()
 }
+
+// Goal: a cgroup kills a process that neither a signal nor a search for the mark would reach. Method: it is another user's.
+func TestGuards_ACgroupKillsAnyUser(t *testing.T) {
+	t.Parallel()
+	c := startScript(t, nil, "1h", withoutKill+`"$@" job --contain=cgroup -- sh -c "`+asNobody+`setsid sh -c 'echo pid is \$\$; exec sleep 600' & read line"`)
+	if c.awaitSteward("cgroup"); strings.Contains(c.stewardLog(), "cannot work") {
+		t.Log("this machine gives no cgroup:", c.stewardLog())
+		return
+	}
+	pid := c.next("pid", "is")[2]
+	if !runs(pid) {
+		t.Fatal("the process has ended by itself")
+	}
+	c.write("end")
+	if c.awaitSteward("term ended"); runs(pid) {
+		t.Errorf("the process has outlived its term:\n%s", c.stewardLog())
+	}
+}
+
+// Goal: what the guarantees expect of Linux also holds without privileges, and for process 1. Method: the tests
+// of other packages that ask the kernel run again in those conditions. Their programs are where any user can run them.
+func TestGuards_HoldUnprivilegedAndAsProcess1(t *testing.T) {
+	t.Parallel()
+	dir, err := os.MkdirTemp("/tmp", "guards")
+	must(t, err)
+	defer os.RemoveAll(dir)
+	runIn(t, ".", nil, "go", "test", "-c", "-vet=off", "-o", dir, "veche", "veche/transport", "veche/internal/process", "veche/internal/pgroup", "veche/test/elect")
+	self, err := os.Executable()
+	must(t, err)
+	runIn(t, dir, nil, "sh", "-c", `cp "$0" clients.test && cp "$1" veche && chmod 755 . *`, self, testenv.Veche(t))
+
+	unprivileged := strings.Fields(asNobody + "--regid=65534 --clear-groups")
+	withCapabilities := slices.Concat(unprivileged, []string{"--inh-caps=+setuid,+setgid,+kill", "--ambient-caps=+setuid,+setgid,+kill"})
+	namespaceRoot := slices.Concat(unprivileged, []string{"unshare", "--map-root-user"})
+	process1 := slices.Concat(unprivileged, asProcess1)
+	for _, c := range []struct {
+		name          string
+		prefix        []string
+		command, want string
+	}{
+		{"lanes of members", unprivileged, "transport.test -test.run=^Test(Life_TheDead|Tie_Kills|Direct_WhatProves)", "PASS: TestTie_Kills"},
+		{"lanes of stewards", unprivileged, "clients.test -test.run=^TestGo_HoldsTheLanes/(both_killed$|steward_killed)", "PASS: TestGo_HoldsTheLanes/steward"},
+		{"processes", unprivileged, "process.test", "PASS: TestDeadline_Kills"},
+		{"programs", unprivileged, "pgroup.test", "PASS: TestGroups_Hold"},
+		{"commands", unprivileged, "elect.test -test.run=^TestContain_NoWorker/(every_veche_killed|all_stopped),_auto", "PASS: TestContain_NoWorkerRunsBesideTheSuccessor/all"},
+		{"ties with capabilities", withCapabilities, "pgroup.test -test.run=^TestTie_", "it runs as another user"},
+		{"lanes of process 1", namespaceRoot, "transport.test -test.run=^TestLife_TheDead -child-as-process-1", "PASS: TestLife_TheDead"},
+		{"leader as process 1", namespaceRoot, "veche.test -test.run=^TestTermStart_ProgramDies -death-as-process-1", "PASS: TestTermStart_ProgramDies"},
+		{"marks of process 1", process1, "process.test -test.run=^Test(Enclosure|Programs)_", "PASS: TestEnclosure_Sweeps"},
+		{"programs of process 1", process1, "pgroup.test -test.run=^Test(Groups_Hold|Tie_)", "PASS: TestGroups_Hold"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			env := append(os.Environ(), "TMPDIR=/tmp", "VECHE_PROGRAMS="+dir)
+			if out := runIn(t, dir, env, slices.Concat(c.prefix, strings.Fields(dir+"/"+c.command+" -test.v"))...); !strings.Contains(out, c.want) {
+				t.Errorf("want %q in:\n%s", c.want, out)
+			}
+		})
+	}
+}
