@@ -61,3 +61,28 @@ func TestArchitecture_NamesEveryPackage(t *testing.T) {
 		}
 	}
 }
+
+// Goal: each test that a page names exists. Method: look for its function in the tests of Go and Erlang.
+func TestPages_TestsExist(t *testing.T) {
+	var tests strings.Builder
+	for _, suffix := range []string{"_test.go", "_tests.erl"} {
+		for _, file := range Files(t, suffix) {
+			tests.WriteString(Read(t, file))
+		}
+	}
+	named := regexp.MustCompile(`^(Test[A-Z]\w*_\w+)$|^\w+_tests:(\w+)$`)
+	found := 0
+	for _, p := range Pages(t) {
+		for _, piece := range p.Code {
+			if m := named.FindStringSubmatch(piece.Text); m != nil && piece.Inline {
+				found++
+				if name := m[1] + m[2] + "("; !strings.Contains(tests.String(), "\nfunc "+name) && !strings.Contains(tests.String(), "\n"+name) {
+					t.Errorf("%s:%d names the test %s, which does not exist", p.Path, piece.Line, piece.Text)
+				}
+			}
+		}
+	}
+	if found == 0 {
+		t.Error("no page names a test")
+	}
+}
