@@ -76,7 +76,7 @@ func (v volume) fileShares() (shares capacity.DiskShares, room int64) {
 // fitFiles adapts the files of the log and of the engine to the disk.
 func (m *member) fitFiles() {
 	shares, room := m.volume.fileShares()
-	m.wal.SetSegmentBytes(shares.Segment)
+	m.wal.SetSegmentBytes(m.cfg.segmentBytes(shares))
 	m.values.engine.Fit(shares.Engine, room)
 	if room < 2*shares.Reserve {
 		m.wal.SaveSpace()

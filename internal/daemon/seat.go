@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"veche/host"
+	"veche/internal/capacity"
 	"veche/internal/config"
 	"veche/internal/endpoint"
 	"veche/internal/muster"
@@ -17,8 +18,13 @@ import (
 	"veche/wal"
 )
 
-// seatDrainMax is how long the requests at a seat's server may take to end. Their clients move to another voter.
-const seatDrainMax = 100 * time.Millisecond
+const (
+	// seatDrainMax is how long the requests at a seat's server may take to end. Their clients move to another voter.
+	seatDrainMax = 100 * time.Millisecond
+	// seatSegmentMax limits the segments of a seat's log. A server fills two of them with zeros at its start, and a
+	// voter that leaves waits only a few seconds for its successor.
+	seatSegmentMax = 1 << 20
+)
 
 // A Seat holds the identity and listeners of a server that an ephemeral candidate runs. That server neither
 // joins nor opens ports by itself.
@@ -50,6 +56,14 @@ func (s *Seat) wake() {
 	case s.Changed <- struct{}{}:
 	default:
 	}
+}
+
+// segmentBytes returns the size of new segments of the log.
+func (c *setup) segmentBytes(shares capacity.DiskShares) int64 {
+	if c.seat != nil {
+		return min(shares.Segment, seatSegmentMax)
+	}
+	return shares.Segment
 }
 
 // seatOrigin is whoAmI for a server with a Seat.

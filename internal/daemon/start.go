@@ -163,7 +163,7 @@ func (s *start) openLog() error {
 	sizes, _ := s.volume.fileShares()
 	s.fs = &datadir.MeteredFS{FS: s.volume.reserve.FS(wal.OS()), Report: s.progress.Of(s.ctx, "checking the snapshot")}
 	err := s.before.await(func() (err error) {
-		s.wal, err = s.cfg.openLog(s.fs, s.origin, wal.Options{SegmentBytes: sizes.Segment, Random: datadir.Random64, Boot: datadir.BootNow(), Salvage: true, Clock: sinceNow(), Loaded: loadLog(s.limit, s.cfg.DataDir)}, s.log)
+		s.wal, err = s.cfg.openLog(s.fs, s.origin, wal.Options{SegmentBytes: s.cfg.segmentBytes(sizes), Random: datadir.Random64, Boot: datadir.BootNow(), Salvage: true, Clock: sinceNow(), Loaded: loadLog(s.limit, s.cfg.DataDir)}, s.log)
 		return err
 	})
 	switch {

@@ -291,7 +291,8 @@ func TestEphemeral_DiskFails(t *testing.T) {
 	c.awaitVoters(0, "a,b,j3")
 }
 
-// Goal: a second candidate does not make a lone voter depend on it, and yet takes over its vote.
+// Goal: a second candidate does not make a lone voter depend on it, and yet takes over its vote. It has little to write
+// for that, since the voter waits only briefly.
 func TestEphemeral_OneReplica(t *testing.T) {
 	c := newCrew(t, 3)
 	a := c.candidate("a", "--peers=a="+c.addrs[0])
@@ -305,6 +306,13 @@ func TestEphemeral_OneReplica(t *testing.T) {
 	c.awaitReady(2)
 	a.quit()
 	c.awaitVoters(2, "j2")
+	var written int64
+	for _, name := range must(filepath.Glob(filepath.Join(c.dir, "j2", "*", "*", "*.wal"))) {
+		written += must(os.Stat(name)).Size()
+	}
+	if written == 0 || written > 2<<20 {
+		t.Errorf("the new voter has written a log of %d bytes", written)
+	}
 	if next := c.token(2); next > first+1000 {
 		t.Errorf("the token has jumped from %d to %d, so the cluster is another one", first, next)
 	}
