@@ -18,7 +18,7 @@ suites: bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/te
 # These packages have only such tests, or the recipe selects their others.
 NOT_RACING = internal/capacity internal/election internal/format2 internal/format2/service internal/lineage internal/trust \
 	test/compat test/manual test/tree test/walkthrough
-RACING = $(filter-out veche/examples/% $(NOT_RACING:%=veche/%),$(WAITING)) ./web/page
+RACING = $(filter-out veche/examples/% veche/test/elect $(NOT_RACING:%=veche/%),$(WAITING)) ./web/page
 # These tests run in one goroutine, or enumerate disk faults.
 SEQUENTIAL = StoreMemory_ Page_RealFilesFit Restore_(FullDisk|NoRoom|Waits)
 # These tests of cmd/veche call none of its code. They only start servers, and send them requests.
@@ -29,13 +29,15 @@ DRIVING = Tools_ Memory_(Container|Crowd|Directory|Filled|Puts|SmallKeys|TakesMo
 # The detector clears its records of a large allocation in place, which is cheaper than mapping new pages.
 RACE = GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=67108864" $(TEST) -race
 # The examples use synctest as users do, so they get their one processor from -cpu; see testenv.Bubble.
+# test/elect runs alone. Its dozens of processes all have the detector, and their handshakes and hand-overs have deadlines.
 ## run the tests with the race detector
 race: bin/test/veche bin/test/veche-race
-	$(COMPILE) -race $(RACING) ./examples/... ./store ./wal ./test/compat
+	$(COMPILE) -race $(RACING) ./examples/... ./store ./wal ./test/compat ./test/elect
 	$(RACE) -short -skip "^Test(Crash|Damage|Fault|Read|Receive|Salvage)_" ./wal
 	$(RACE) -run "^Test(Host|Node|DiskMachine)_" ./test/compat
 	$(RACE) -short -run "Parallel|Pebble" ./store
 	$(PREBUILT) $(RACE) -short -cpu 1 ./examples/...
+	$(PREBUILT) $(RACE) -short ./test/elect
 	$(PREBUILT) $(RACE) -p 3 -short -skip "^Test($$(echo '$(SEQUENTIAL) $(DRIVING)' | tr ' ' '|'))" $(RACING)
 # A part of the names of the mutants to run.
 NAME = all
