@@ -158,12 +158,15 @@ func TestGuards_HoldUnprivilegedAndAsProcess1(t *testing.T) {
 	runIn(t, ".", nil, "go", "test", "-c", "-vet=off", "-o", dir, "veche", "veche/transport", "veche/internal/process", "veche/internal/pgroup", "veche/test/elect")
 	self, err := os.Executable()
 	must(t, err)
-	runIn(t, dir, nil, "sh", "-c", `cp "$0" clients.test && cp "$1" veche && chmod 755 . *`, self, testenv.Veche(t))
+	here := filepath.Join(dir, "test", "clients")
+	runIn(t, ".", nil, "sh", "-c", `mkdir -p "$2" && cp -R testdata "$2" && cp -R ../../clients "$3" && cd "$3" && cp "$0" clients.test && cp "$1" veche && chmod -R a+rX .`,
+		self, testenv.Veche(t), here, dir)
 
 	unprivileged := strings.Fields(asNobody + "--regid=65534 --clear-groups")
 	withCapabilities := slices.Concat(unprivileged, []string{"--inh-caps=+setuid,+setgid,+kill", "--ambient-caps=+setuid,+setgid,+kill"})
 	namespaceRoot := slices.Concat(unprivileged, []string{"unshare", "--map-root-user"})
 	process1 := slices.Concat(unprivileged, asProcess1)
+	large := slices.Concat(unprivileged, []string{"env", "HOME=/tmp", "MASTER_MIB=256"})
 	for _, c := range []struct {
 		name          string
 		prefix        []string
@@ -171,6 +174,8 @@ func TestGuards_HoldUnprivilegedAndAsProcess1(t *testing.T) {
 	}{
 		{"lanes of members", unprivileged, "transport.test -test.run=^Test(Life_TheDead|Tie_Kills|Direct_WhatProves)", "PASS: TestTie_Kills"},
 		{"lanes of stewards", unprivileged, "clients.test -test.run=^TestGo_HoldsTheLanes/(both_killed$|steward_killed)", "PASS: TestGo_HoldsTheLanes/steward"},
+		{"lanes and marks of Python", unprivileged, "clients.test -test.run=^TestPython_(HoldsTheLanes|MarksAProgram)/^both_killed", "PASS: TestPython_MarksAProgramBeforeItRuns/both"},
+		{"large applications", large, "clients.test -test.run=^Test(Go|Python|Erlang)_ProgramsEnd/killed", "PASS: TestErlang_ProgramsEndWithTheTerm/both_killed"},
 		{"processes", unprivileged, "process.test", "PASS: TestDeadline_Kills"},
 		{"programs", unprivileged, "pgroup.test", "PASS: TestGroups_Hold"},
 		{"commands", unprivileged, "elect.test -test.run=^TestContain_NoWorker/(every_veche_killed|all_stopped),_auto", "PASS: TestContain_NoWorkerRunsBesideTheSuccessor/all"},
@@ -182,7 +187,7 @@ func TestGuards_HoldUnprivilegedAndAsProcess1(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			env := append(os.Environ(), "TMPDIR=/tmp", "VECHE_PROGRAMS="+dir)
-			if out := runIn(t, dir, env, slices.Concat(c.prefix, strings.Fields(dir+"/"+c.command+" -test.v"))...); !strings.Contains(out, c.want) {
+			if out := runIn(t, here, env, slices.Concat(c.prefix, strings.Fields(dir+"/"+c.command+" -test.v"))...); !strings.Contains(out, c.want) {
 				t.Errorf("want %q in:\n%s", c.want, out)
 			}
 		})

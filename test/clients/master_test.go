@@ -2,19 +2,29 @@ package clients
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"io"
 	"log"
 	"os"
 	"os/exec"
+	"runtime"
+	"strconv"
 	"time"
 
 	"veche/elect"
 )
 
+// masterMiB returns how much memory the master of each language fills.
+func masterMiB() int {
+	mib, _ := strconv.Atoi(os.Getenv("MASTER_MIB")) // usually none
+	return mib
+}
+
 // runMaster is a master whose job starts the workers. A line on its input ends the job.
 func runMaster(endpoint string) {
+	defer runtime.KeepAlive(bytes.Repeat([]byte{1}, masterMiB()<<20))
 	s, err := elect.Start(elect.Config{Endpoints: []string{endpoint}, TTL: 4 * time.Second})
 	if err != nil {
 		log.Fatal(err)

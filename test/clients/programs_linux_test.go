@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -107,6 +108,11 @@ func (s service) startMaster(t *testing.T, w testenv.Workers, env, command, work
 	m := master{input, cmd.Process.Pid, descendant(cmd.Process.Pid, "--stdio")}
 	if m.steward == 0 {
 		t.Fatal("the master has no steward")
+	}
+	var size, resident int
+	sizes, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", m.pid)) // without it, the scan fails
+	if _, err := fmt.Sscan(string(sizes), &size, &resident); err != nil || resident*os.Getpagesize() < masterMiB()<<20 {
+		t.Fatalf("the master has only %d pages: %v", resident, err)
 	}
 	return m
 }

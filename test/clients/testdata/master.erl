@@ -5,6 +5,7 @@
 
 -spec main([string()]) -> no_return().
 main([Endpoint]) ->
+    persistent_term:put(heap, binary:copy(binary:copy(<<1>>, 1 bsl 20), list_to_integer(os:getenv("MASTER_MIB", "0")))),
     ok = application:set_env([{veche, [{endpoints, Endpoint}, {ttl, 4000}]}]),
     {ok, _} = application:ensure_all_started(veche),
     process_flag(trap_exit, true),

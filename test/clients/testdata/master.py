@@ -1,11 +1,13 @@
 """A master whose job starts the workers. A line on its input ends the job."""
 
+import os
 import subprocess
 import sys
 
 import veche
 
 OUTSIDER = "while echo outsider >>steps; do sleep 0.05; done"
+HEAP = b"x" * (int(os.environ.get("MASTER_MIB", "0")) << 20)
 
 with veche.Steward(endpoints=sys.argv[1], ttl=4) as steward:
     with steward.lead("job") as term:
