@@ -63,7 +63,7 @@ func (t Term) Token() uint64 { return t.token }
 // Descendants that have left the group survive then. So may process 1 of a PID namespace, and processes of
 // another user unless this one is the machine's root; Start logs a warning if the program itself is such a process.
 // The program also outlives the term if this process is frozen. Package elect, which has a second process,
-// covers these cases.
+// covers these cases unless that process may not kill the program.
 //
 // The program leads a process group of its own. The caller waits for it as usual. With
 // exec.CommandContext and the job's context, it is told to end together with the job.

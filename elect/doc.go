@@ -5,9 +5,9 @@
 // few milliseconds after a crash. For programs that want no second process there is package veche.
 //
 // At most one term of an election is valid at any instant, provided that the rates of clocks differ
-// by less than 10 % and that no other client deletes the master's key or lease. A term must never
-// be released while its job runs, or become valid again. Observers may lag by one TTL before
-// they say so; only [Term.Valid] permits acting.
+// by less than 10 % and that no other client deletes the master's key or lease; docs/guarantees.md
+// lists all exceptions. A term must never be released while its job runs, or become valid again.
+// Observers may lag by one TTL before they say so; only [Term.Valid] permits acting.
 //
 // Containers that change their names and lose their disks set [Config.Ephemeral] and [Config.PeersDNS];
 // see docs/ephemeral.md. Let their readiness probe call [Steward.Ready]. At SIGTERM, call [Steward.Close]
