@@ -2,6 +2,7 @@ package lookup
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/netip"
 	"os"
@@ -101,9 +102,14 @@ func (f Files) readHosts(name string) (addrs []netip.Addr, err error) {
 	}
 	lines, err := readWords(f.Hosts)
 	for _, words := range lines {
-		if ip, err := netip.ParseAddr(words[0]); err == nil && slices.ContainsFunc(words[1:], same) {
-			addrs = append(addrs, ip.Unmap())
+		if !slices.ContainsFunc(words[1:], same) {
+			continue
 		}
+		ip, err := netip.ParseAddr(words[0])
+		if err != nil { // the other lines would be a part of the listing
+			return nil, fmt.Errorf("%s has %q for the name %s, which is no IP address", f.Hosts, words[0], name)
+		}
+		addrs = append(addrs, ip.Unmap())
 	}
 	return addrs, err
 }
@@ -114,7 +120,7 @@ func readWords(path string) (lines [][]string, err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
 		return nil, err
 	}
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.FieldsFuncSeq(strings.TrimPrefix(string(text), "\ufeff"), func(r rune) bool { return r == '\n' || r == '\r' }) {
 		if at := strings.IndexAny(line, "#;"); at >= 0 {
 			line = line[:at]
 		}

@@ -196,3 +196,19 @@ func TestFromHosts_NeedsAnotherCandidate(t *testing.T) {
 		}
 	}
 }
+
+// Goal: the hosts file gives all its addresses for the name or none, however it was saved.
+func TestFromHosts_IsWholeOrFails(t *testing.T) {
+	const whole = "[10.0.0.1 10.0.0.2]"
+	for hosts, want := range map[string]string{
+		"\ufeff10.0.0.1 app\r\n10.0.0.2 app\r\n":     whole,
+		"10.0.0.1 app # one\r10.0.0.2 app\r":         whole,
+		"10.0.0.1 app\n10.0.0 other\n10.0.0.2 app\n": whole,
+		"10.0.0.1 app\n10.0.0.02 app\n":              `"10.0.0.02" for the name app`,
+	} {
+		addrs, err := resolverOf(t, "app", "", hosts, code(dns.RCodeNameError)).FromHosts()
+		if got := text(addrs, err); !strings.Contains(got, want) || err != nil && addrs != nil {
+			t.Errorf("%q gives %v, %v", hosts, addrs, err)
+		}
+	}
+}
