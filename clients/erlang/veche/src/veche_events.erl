@@ -17,7 +17,8 @@
 
 -type sink() :: veche_logger | veche_telemetry.
 -type event() ::
-    elected | term_ended | killed | crash_pause | steward_lost | steward_failing | no_cluster_set | line_refused.
+    elected | term_ended | killed | native_call | crash_pause
+    | steward_lost | steward_failing | no_cluster_set | line_refused.
 %% The time of the latest warning of a lost term.
 -type state() :: {sink(), Warned :: integer() | undefined}.
 
@@ -64,6 +65,12 @@ format(#{event := term_ended, name := Name, token := Token, reason := Reason, du
     {"veche: the term ~b of ~0tp has ended after ~b ms: ~ts", [Token, Name, Ms, Reason]};
 format(#{event := killed, name := Name, id := Id}) ->
     {"veche: killing ~0tp, which has not ended in time for the election ~0tp", [Id, Name]};
+format(#{event := native_call, name := Name, token := Token}) ->
+    {
+        "veche: a killed process still runs a dirty NIF, so the term ~b of ~0tp may overlap the next one; "
+        "--kill-overdue would end this node",
+        [Token, Name]
+    };
 format(#{event := crash_pause, name := Name, reason := Reason, pause := Ms}) ->
     {"veche: the child of ~0tp has exited, so this node leaves the queue for ~b ms: ~0tP", [Name, Ms, Reason, 40]};
 format(#{event := steward_lost, reason := Why}) ->
@@ -125,7 +132,7 @@ level(#{event := term_ended, reason := Reason}) ->
         true -> info;
         false -> warning
     end;
-level(#{event := Event}) when Event =:= crash_pause; Event =:= steward_failing ->
+level(#{event := Event}) when Event =:= native_call; Event =:= crash_pause; Event =:= steward_failing ->
     error;
 level(#{}) ->
     warning.

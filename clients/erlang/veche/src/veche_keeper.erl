@@ -35,6 +35,8 @@
 -record(job, {
     term :: veche_term:t(),
     begun :: integer(),
+    %% How many killed processes were in native code before the job began.
+    native :: non_neg_integer(),
     parent :: pid(),
     monitor :: reference(),
     child :: pid() | undefined,
@@ -152,9 +154,11 @@ handle_call(_Request, _From, S) ->
 handle_cast({begin_term, Term}, #state{job = undefined, plan = #{spec := #{start := Start}}} = S) ->
     veche_registry:insert(Term, self(), starting),
     veche_programs:watch(Term),
+    Native = veche_native:count(),
     {Parent, Monitor} = veche_parent:start(Start),
     emit(elected, #{token => veche_term:token(Term)}, S),
-    advance(S#state{job = #job{term = Term, begun = veche_term:clock(), parent = Parent, monitor = Monitor}});
+    Job = #job{term = Term, begun = veche_term:clock(), native = Native, parent = Parent, monitor = Monitor},
+    advance(S#state{job = Job});
 handle_cast({end_term, Term, Reason}, #state{job = #job{term = Term}} = S) ->
     advance(shut_down(Reason, S));
 handle_cast({leave, Outcome}, S) ->
@@ -316,6 +320,7 @@ limit(Ms, From) -> From + Ms.
 %% Kills what is left of the job, and only then releases the term.
 finish(#state{job = #job{term = Term} = Job, candidate = Candidate} = S) ->
     Latest = last_moment(Term) - veche_sweep:cost(),
+    Deadline = veche_term:deadline(Term),
     veche_term:revoke(Term),
     veche_registry:delete(Term),
     cancel(Job),
@@ -331,12 +336,23 @@ finish(#state{job = #job{term = Term} = Job, candidate = Candidate} = S) ->
     Nested = maps:keys(S#state.nested) ++ newly_nested(),
     abort(Nested),
     veche_sweep:await(Nested),
+    await_native(Deadline, S),
     Candidate ! {child, self(), undefined},
     Ms = veche_term:clock() - Job#job.begun,
     emit(term_ended, #{token => veche_term:token(Term), reason => Job#job.reason, duration => Ms}, S),
     Released = release(Term, S#state{job = undefined, nested = #{}}),
     lists:foreach(fun(Waiter) -> gen_server:reply(Waiter, ok) end, Job#job.waiters),
     advance(Released).
+
+%% A kill does not stop a dirty NIF.
+await_native(Deadline, #state{job = #job{term = Term, native = Usual}} = S) ->
+    case veche_native:await(Usual, max(Deadline, veche_term:clock()) + veche_term:grace(Term)) of
+        true ->
+            ok;
+        false ->
+            veche_overdue:enforce(),
+            emit(native_call, #{token => veche_term:token(Term)}, S)
+    end.
 
 abort(Keepers) ->
     lists:foreach(fun(Keeper) -> gen_server:cast(Keeper, abort) end, Keepers).

@@ -5,7 +5,7 @@
 %% SIGKILL. This is no `gen_server', because `sys:suspend/1' must not disarm it.
 -module(veche_overdue).
 
--export([wanted/1, start_link/1, arm/2, disarm/1, loop/1]).
+-export([wanted/1, start_link/1, arm/2, disarm/1, enforce/0, loop/1]).
 
 %% The exit code of veche elect for a lost term.
 -define(EXIT_LOST, 75).
@@ -35,6 +35,16 @@ arm(Term, Limit) -> tell({arm, Term, Limit}).
 -spec disarm(veche_term:t()) -> ok.
 disarm(Term) -> tell({disarm, Term}).
 
+%% @doc Halts the node now, if the steward has the flag.
+-spec enforce() -> ok.
+enforce() ->
+    _ = whereis(?MODULE) =:= undefined orelse halt_node(),
+    ok.
+
+%% A flush would wait for a blocked output.
+-spec halt_node() -> no_return().
+halt_node() -> erlang:halt(?EXIT_LOST, [{flush, false}]).
+
 -spec tell(tuple()) -> ok.
 tell(Message) ->
     _ = [Pid ! Message || Pid <- [whereis(?MODULE)], is_pid(Pid)],
@@ -48,7 +58,6 @@ loop(Limits) ->
         {arm, Term, Limit} -> ?MODULE:loop(Limits#{Term => max(Limit, maps:get(Term, Limits, Limit))});
         {disarm, Term} -> ?MODULE:loop(maps:remove(Term, Limits))
     after max(0, Left) ->
-        %% A flush would wait for a blocked output.
-        _ = Left > 0 orelse erlang:halt(?EXIT_LOST, [{flush, false}]),
+        _ = Left > 0 orelse halt_node(),
         ?MODULE:loop(Limits)
     end.
