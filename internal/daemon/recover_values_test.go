@@ -255,3 +255,33 @@ func TestDiscardNew_KeepsEarlierValues(t *testing.T) {
 		}
 	}
 }
+
+// Goal: a recovery deletes no folder for its name. Method: under each name that it works with, there is a file of the operator,
+// or a data directory that has served.
+func TestRecover_DeletesOnlyItsLeftovers(t *testing.T) {
+	for _, name := range []string{datadir.FreshName, datadir.ReadyName} {
+		s := newSurvivor(t)
+		s.snapshot(true, 3, 1000)
+		folder := &survivor{t: t, dir: filepath.Join(s.dir, name)}
+		refuses := func(to, why string) {
+			t.Helper()
+			if err := (&repair.Recovery{Dir: s.dir, To: to, Yes: true, Out: io.Discard, Rename: os.Rename}).Run(t.Context()); !strings.Contains(fmt.Sprint(err), why) {
+				t.Fatalf("%s: the recovery ends with %v, want %q", name, err, why)
+			}
+		}
+		refuses(folder.dir+"/", "choose another name")
+
+		s.must(os.Mkdir(folder.dir, 0o700))
+		s.must(datadir.Mark(folder.dir, "notes.txt"))
+		refuses("", "has other data")
+		s.must(os.Remove(filepath.Join(folder.dir, "notes.txt")))
+		s.must(os.Remove(folder.dir))
+
+		elsewhere := &survivor{t: t, dir: filepath.Join(t.TempDir(), "to")}
+		s.must((&repair.Recovery{Dir: s.dir, To: elsewhere.dir, Yes: true, Out: io.Discard}).Run(t.Context()))
+		elsewhere.serves("v0")
+		s.must(os.Rename(elsewhere.dir, folder.dir))
+		refuses("", "has other data")
+		folder.serves("v0", "v2")
+	}
+}

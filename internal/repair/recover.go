@@ -68,6 +68,9 @@ func (r *Recovery) Run(ctx context.Context) error {
 	if err := r.examine(ctx, log); err != nil {
 		return err
 	}
+	if err := r.checkWorkFolders(); err != nil {
+		return err
+	}
 	if err := r.Bump.check(r.Out, r.lastStart(log)); err != nil {
 		return err
 	}
@@ -286,18 +289,23 @@ func (r *Recovery) snapshotHead(log *wal.Log) (head store.SnapshotHead) {
 }
 
 // Audit logs that a cluster begins again from a directory that was recovered or restored.
-// No server has run there yet if the log ends with the command that raises the revision.
 func Audit(entries []raft.Entry, log *slog.Logger) {
+	if isUnserved(entries) {
+		log.Info("audit", "who", "a user of this machine", "role", secure.Operator.String(), "from", "", "what", "veche recover or veche restore", "outcome", "done")
+	}
+}
+
+// isUnserved reports whether a log ends with the command that raises the revision. No server has run there yet if so.
+func isUnserved(entries []raft.Entry) bool {
 	if len(entries) == 0 || entries[len(entries)-1].Kind != raft.EntryCommand {
-		return
+		return false
 	}
 	command, err := host.Command(entries[len(entries)-1].Data)
 	if err != nil {
-		return
+		return false
 	}
-	if c, err := store.Decode(command); err == nil && c.Raise != nil {
-		log.Info("audit", "who", "a user of this machine", "role", secure.Operator.String(), "from", "", "what", "veche recover or veche restore", "outcome", "done")
-	}
+	c, err := store.Decode(command)
+	return err == nil && c.Raise != nil
 }
 
 // resume finishes a recovery that was cut off while the files changed places.
@@ -310,7 +318,7 @@ func (r *Recovery) resume() (bool, error) {
 		return false, cli.Usagef("%s is in use by another process: %v", r.Dir, err)
 	}
 	defer lock.Close()
-	for _, name := range []string{datadir.FreshName, datadir.ReadyName} {
+	for _, name := range workFolders {
 		if id, found, err := wal.ReadIdentity(wal.OS(), filepath.Join(r.Dir, name)); err == nil && found {
 			r.id = id
 		}

@@ -81,7 +81,7 @@ func (r *Restoration) giveUpLog() error {
 	if k := slices.IndexFunc(names, func(name string) bool { return !datadir.OwnFile(name) && name != "LOCK" && name != "lost+found" }); k >= 0 {
 		return cli.Usagef("%s is not this server's; a backup is restored into an empty directory", filepath.Join(r.Dir, names[k]))
 	}
-	if earlier, _ := ReadRestored(r.Dir); err == nil && r.replaces && earlier != nil && earlier.Stamp != stampOf(earlier.Path) {
+	if earlier, _ := ReadRestored(r.Dir); err == nil && r.replaces && earlier != nil && (earlier.Stamp == "" || earlier.Stamp != stampOf(earlier.Path)) {
 		return r.setAside(earlier.Path)
 	}
 	if err == nil {

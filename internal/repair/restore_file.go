@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cespare/xxhash/v2"
+
 	"veche/internal/cli"
 	"veche/internal/datadir"
 	"veche/wal"
@@ -78,9 +80,7 @@ func (r *Restoration) isInput(name string) bool {
 
 // isFile reports whether a file of the data directory is File.
 func (r *Restoration) isFile(name string) bool {
-	file, err := os.Stat(r.File)
-	there, missing := os.Stat(filepath.Join(r.Dir, name))
-	return err == nil && missing == nil && os.SameFile(file, there) && !datadir.OwnFile(name) // a server would remove one of those
+	return isSameFile(r.File, filepath.Join(r.Dir, name)) && !datadir.OwnFile(name) // a server would remove one of those
 }
 
 // files returns the file system in which a directory with only the input counts as empty.
@@ -95,11 +95,20 @@ func spared(name string, all []string) bool {
 	return slices.Contains(all, "unfinished") && !datadir.OwnFile(name)
 }
 
-// stampOf returns what tells a file from a later one of the same name, or "" if there is none.
+// stampOf returns the size and checksum of a regular file, or "" if it is none or cannot be read.
 func stampOf(path string) string {
-	info, err := os.Stat(path)
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // to open a pipe would block
+		return ""
+	}
+	f, err := os.Open(path)
 	if err != nil {
 		return ""
 	}
-	return fmt.Sprint(info.Size(), info.ModTime().UnixNano())
+	defer f.Close()
+	sum := xxhash.New()
+	size, err := io.Copy(sum, f)
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%d %x", size, sum.Sum64())
 }

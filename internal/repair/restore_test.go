@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"veche/internal/datadir"
 	"veche/store"
@@ -93,14 +94,17 @@ func TestRestore_AfterAnInterruptionKeepsOtherFiles(t *testing.T) {
 	}
 }
 
-// Goal: a second restore keeps the first one's data exactly if another file has taken the name of theirs.
+// Goal: a second restore keeps the first one's data exactly if their file has changed. Method: it keeps its size and date, as on a failing disk.
 func TestRestore_KeepsDataWhoseFileIsOverwritten(t *testing.T) {
 	r := restorationOf(t, "n1")
+	write := func(text string) error {
+		return errors.Join(os.WriteFile(r.File, []byte(text), 0o600), os.Chtimes(r.File, time.Time{}, time.Unix(1, 0)))
+	}
 	restore := func() error { return r.Import(t.Context(), puts(1), Provenance{}) }
-	if err := errors.Join(restore(), restore()); err != nil || datadir.Exists(r.Dir, "set-aside") {
+	if err := errors.Join(write("sound"), restore(), restore()); err != nil || datadir.Exists(r.Dir, "set-aside") {
 		t.Fatalf("a repeated restore fails, or keeps a copy: %v", err)
 	}
-	if err := errors.Join(os.WriteFile(r.File, []byte("another"), 0o600), restore()); err != nil || !datadir.Exists(r.Dir, "set-aside", "identity") {
+	if err := errors.Join(write("sOund"), restore()); err != nil || !datadir.Exists(r.Dir, "set-aside", "identity") {
 		t.Errorf("the earlier data are not kept: %v", err)
 	}
 }
