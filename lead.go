@@ -65,8 +65,8 @@ func (t Term) Token() uint64 { return t.token }
 // The program also outlives the term if this process is frozen. Package elect, which has a second process,
 // covers these cases unless that process may not kill the program.
 //
-// The program leads a process group of its own. The caller waits for it as usual. With
-// exec.CommandContext and the job's context, it is told to end together with the job.
+// The program leads a process group of its own, and has the further variable VECHE_PROGRAM_TAG. The caller waits for it as usual.
+// With exec.CommandContext and the job's context, it is told to end together with the job.
 func (t Term) Start(cmd *exec.Cmd) error {
 	if t.job == nil || !t.Valid() {
 		return ErrDeposed

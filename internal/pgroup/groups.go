@@ -75,6 +75,11 @@ func (g *Groups) Start(cmd *exec.Cmd, started func(Program) error) error {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // the id is not reused before Wait
 		_ = cmd.Wait()                                      // it reports the signal
 	}
+	if errors.Is(err, syscall.ENOENT) && cmd.Dir != "" && attr.Chroot == "" { // with attributes, Go blames the program
+		if _, missing := os.Stat(cmd.Dir); missing != nil {
+			return &os.PathError{Op: "chdir", Path: cmd.Dir, Err: errors.Unwrap(missing)}
+		}
+	}
 	return err
 }
 

@@ -66,6 +66,11 @@ func TestGroups_FailedStarts(t *testing.T) {
 	if err := groups.Start(exec.Command("/no/such/program"), refuse); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a missing program: %v", err)
 	}
+	astray := exec.Command("true")
+	astray.Dir = "/no/such/directory"
+	if err := groups.Start(astray, refuse); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "chdir "+astray.Dir) {
+		t.Errorf("a missing directory: %v", err)
+	}
 	var out strings.Builder
 	cmd := exec.Command("echo", "ran")
 	cmd.Stdout = &out
