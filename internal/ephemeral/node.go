@@ -153,6 +153,11 @@ func (n *Node) Leave() {
 		}
 		n.step(func(now muster.Time) { released = n.rules.Released(now) })
 	}
+	n.step(func(now muster.Time) {
+		if n.rules.Strands(now) {
+			n.log.Warn("this is the last voter, and no other candidate is ready to vote; the cluster ends with its stored values, and the others must found a new one")
+		}
+	})
 	n.stop()
 	n.ports.close()
 	n.step(func(muster.Time) {}) // it ends the server

@@ -1,6 +1,7 @@
 package muster
 
 import (
+	"maps"
 	"slices"
 
 	"veche/raft"
@@ -217,4 +218,10 @@ func (n *Node) adopt(v *View) {
 func (n *Node) Released(now Time) bool {
 	_, runs := n.Duty(now)
 	return !runs || n.leads(now) && len(n.member.Config.Members) == 1 && n.gathered(now) && len(n.spares()) == 0
+}
+
+// Strands reports whether the candidate is the last voter, while others want to stay. Its end is then that of their cluster.
+func (n *Node) Strands(now Time) bool {
+	stays := func(r *report) bool { return r.Wish == Stay }
+	return n.leads(now) && len(n.member.Config.Voters) == 1 && slices.ContainsFunc(slices.Collect(maps.Values(n.office.reports)), stays)
 }

@@ -292,9 +292,9 @@ func TestEphemeral_DiskFails(t *testing.T) {
 }
 
 // Goal: a second candidate does not make a lone voter depend on it, and yet takes over its vote. It has little to write
-// for that, since the voter waits only briefly.
+// for that, since the voter waits only briefly. A last voter warns if it leaves behind a candidate that cannot vote.
 func TestEphemeral_OneReplica(t *testing.T) {
-	c := newCrew(t, 3)
+	c := newCrew(t, 5)
 	a := c.candidate("a", "--peers=a="+c.addrs[0])
 	c.awaitReady(0)
 	first := c.token(0)
@@ -302,7 +302,7 @@ func TestEphemeral_OneReplica(t *testing.T) {
 	c.awaitReady(1)
 	second.kill()
 	c.awaitVoters(0, "a")
-	c.joiner(2, 0)
+	last := c.joiner(2, 0)
 	c.awaitReady(2)
 	a.quit()
 	c.awaitVoters(2, "j2")
@@ -315,6 +315,13 @@ func TestEphemeral_OneReplica(t *testing.T) {
 	}
 	if next := c.token(2); next > first+1000 {
 		t.Errorf("the token has jumped from %d to %d, so the cluster is another one", first, next)
+	}
+
+	const warning = "this is the last voter"
+	c.candidate("u", "--join="+c.addrs[2], "--listen-peer="+c.addrs[3], "--advertise-peer="+c.addrs[4]).awaitUnready("the leader cannot connect")
+	last.quit()
+	if last.log.await("WARN", warning); strings.Contains(a.log.String(), warning) {
+		t.Error("a voter has warned although it had a successor")
 	}
 }
 
