@@ -35,8 +35,8 @@
 -record(job, {
     term :: veche_term:t(),
     begun :: integer(),
-    %% How many killed processes were in native code before the job began.
-    native :: non_neg_integer(),
+    %% How many killed processes were in native code when the job began; a reference until that is known.
+    native :: non_neg_integer() | reference(),
     parent :: pid(),
     monitor :: reference(),
     child :: pid() | undefined,
@@ -154,7 +154,7 @@ handle_call(_Request, _From, S) ->
 handle_cast({begin_term, Term}, #state{job = undefined, plan = #{spec := #{start := Start}}} = S) ->
     veche_registry:insert(Term, self(), starting),
     veche_programs:watch(Term),
-    Native = veche_native:count(),
+    Native = veche_native:begin_count(),
     {Parent, Monitor} = veche_parent:start(Start),
     emit(elected, #{token => veche_term:token(Term)}, S),
     Job = #job{term = Term, begun = veche_term:clock(), native = Native, parent = Parent, monitor = Monitor},
@@ -191,6 +191,8 @@ handle_info({'DOWN', _, process, Candidate, _}, #state{candidate = Candidate} = 
     handle_cast({leave, {exit, shutdown}}, S);
 handle_info({'DOWN', _, process, Owner, _}, #state{owner = Owner} = S) ->
     advance(shut_down(steward_lost, S#state{owner = undefined}));
+handle_info({native, Ref, Count}, #state{job = #job{native = Ref} = Job} = S) ->
+    {noreply, S#state{job = Job#job{native = Count}}};
 handle_info({nested, Keeper}, S) ->
     _ = monitor(process, Keeper, [{tag, nested}]),
     {noreply, S#state{nested = (S#state.nested)#{Keeper => []}}};
@@ -345,6 +347,10 @@ finish(#state{job = #job{term = Term} = Job, candidate = Candidate} = S) ->
     advance(Released).
 
 %% A kill does not stop a dirty NIF.
+await_native(Deadline, #state{job = #job{native = Ref} = Job} = S) when is_reference(Ref) ->
+    receive
+        {native, Ref, Count} -> await_native(Deadline, S#state{job = Job#job{native = Count}})
+    end;
 await_native(Deadline, #state{job = #job{term = Term, native = Usual}} = S) ->
     case veche_native:await(Usual, max(Deadline, veche_term:clock()) + veche_term:grace(Term)) of
         true ->

@@ -8,7 +8,7 @@
 %% one, and so do calls that have lasted across a reading. If short calls never pause, most looks decide.
 -module(veche_native).
 
--export([count/0, await/2]).
+-export([begin_count/0, count/0, await/2]).
 
 %% By how many the looks that account for all tasks must outnumber the others.
 -define(LEAD, 10).
@@ -18,68 +18,105 @@
 %% A living process in native code, and its reductions, which stay the same during a call.
 -type call() :: {pid(), non_neg_integer()}.
 
--record(wait, {
+-record(look, {
     usual :: non_neg_integer(),
-    until :: integer(),
-    %% The fewest tasks so far, beyond the usual ones.
+    %% The tasks beyond the usual ones when the look began, less the calls that have lasted since the previous look.
+    rest = 0 :: integer(),
+    %% The least that this has ever been. There are no more dead ones than that.
     fewest :: integer(),
-    %% The processes that have made a call, and the calls in the previous look.
-    callers = [] :: ordsets:ordset(pid()),
+    before = [] :: [call()],
     calls = [] :: [call()],
+    %% How many of the calls are new.
+    new = 0 :: non_neg_integer()
+}).
+
+-record(wait, {
+    until :: integer(),
+    %% The processes that have made a call.
+    callers = [] :: ordsets:ordset(pid()),
     lead = 0 :: non_neg_integer(),
     looks = 1 :: pos_integer(),
     late = 0 :: non_neg_integer()
 }).
 
-%% @doc Returns at least the number of such processes. While no dirty scheduler works, it looks at no process.
+%% @doc Returns 0 if no dirty scheduler works. Otherwise the caller gets `{native, Ref, Count}' later.
+-spec begin_count() -> 0 | reference().
+begin_count() ->
+    case tasks() of
+        0 ->
+            0;
+        _ ->
+            {Caller, Ref} = {self(), make_ref()},
+            _ = spawn_opt(fun() -> Caller ! {native, Ref, count()} end, [link, {priority, high}]),
+            Ref
+    end.
+
+%% @doc Returns the number of such processes.
 -spec count() -> non_neg_integer().
-count() ->
-    {Fewest, Calls} = look([], true, 0, tasks()),
-    max(0, min(Fewest, tasks()) - length([Call || {Pid, _} = Call <- Calls, call_of(Pid) =:= [Call]])).
+count() -> count(0).
+
+-spec count(non_neg_integer()) -> non_neg_integer().
+count(Least) ->
+    case await(Least, veche_term:clock()) of
+        true -> Least;
+        false -> count(Least + 1)
+    end.
 
 %% @doc Waits until at most `Usual' are left, and returns false if there are still more at `Until'.
 -spec await(Usual :: non_neg_integer(), Until :: integer()) -> boolean().
 await(Usual, Until) ->
-    await(#wait{usual = Usual, until = Until, fewest = tasks() - Usual}).
+    watch(#look{usual = Usual, fewest = tasks() - Usual}, #wait{until = Until}).
 
 %% A search of all processes is costly, so it is made ever more rarely, and at the end.
--spec await(#wait{}) -> boolean().
-await(#wait{usual = Usual, callers = Callers, looks = Looks} = W) ->
-    Tasks = tasks() - Usual,
+-spec watch(#look{}, #wait{}) -> boolean().
+watch(Previous, #wait{callers = Callers, looks = Looks} = W) ->
     Late = veche_term:clock() >= W#wait.until,
-    {Fewest, Calls} = look(Callers, Late orelse Looks band (Looks - 1) =:= 0, Usual, min(Tasks, W#wait.fewest)),
-    Lasting = [Call || Call <- Calls, lists:member(Call, W#wait.calls)],
+    L = look(Callers, Late orelse Looks band (Looks - 1) =:= 0, Previous),
     Lead =
-        case length(Calls) >= Fewest of
+        case accounts(L) of
             true -> W#wait.lead + 1;
             false -> max(0, W#wait.lead - 1)
         end,
     Failed = W#wait.late + length([late || Late, Lead =:= 0]),
     if
-        Fewest =< 0; length(Lasting) >= Tasks; Lead >= ?LEAD ->
+        L#look.fewest =< 0; Lead >= ?LEAD ->
             true;
         Failed >= ?LAST_LOOKS ->
             false;
         true ->
             timer:sleep(1),
-            Known = ordsets:union(Callers, lists:usort([Pid || {Pid, _} <- Calls])),
-            await(W#wait{fewest = Fewest, callers = Known, calls = Calls, lead = Lead, looks = Looks + 1, late = Failed})
+            Known = ordsets:union(Callers, lists:usort([Pid || {Pid, _} <- L#look.calls])),
+            watch(L, W#wait{callers = Known, lead = Lead, looks = Looks + 1, late = Failed})
     end.
 
-%% Collects calls until they account for the fewest tasks. It asks the known callers first.
--spec look([pid()], Search :: boolean(), non_neg_integer(), integer()) -> {integer(), [call()]}.
-look(Callers, Search, Usual, Tasks) ->
-    case collect(Callers, Usual, Tasks, []) of
-        {Fewest, Calls} when Search, length(Calls) < Fewest -> collect(processes() -- Callers, Usual, Fewest, Calls);
-        Found -> Found
+%% Collects calls until they account for the tasks. It asks the known callers first.
+-spec look([pid()], Search :: boolean(), Previous :: #look{}) -> #look{}.
+look(Callers, Search, #look{usual = Usual, fewest = Fewest, calls = Before}) ->
+    Rest = tasks() - Usual,
+    L = lists:foldl(fun ask/2, #look{usual = Usual, rest = Rest, fewest = min(Fewest, Rest), before = Before}, Callers),
+    case Search andalso not accounts(L) of
+        true -> search(processes() -- Callers, L);
+        false -> L
     end.
 
--spec collect([pid()], non_neg_integer(), integer(), [call()]) -> {integer(), [call()]}.
-collect(Pids, _Usual, Fewest, Calls) when Pids =:= []; length(Calls) >= Fewest ->
-    {Fewest, Calls};
-collect([Pid | Pids], Usual, Fewest, Calls) ->
-    Found = call_of(Pid) ++ Calls,
-    collect(Pids, Usual, min(Fewest, tasks() - Usual), Found).
+-spec search([pid()], #look{}) -> #look{}.
+search([Pid | Pids], L) ->
+    case accounts(L) of
+        true -> L;
+        false -> search(Pids, ask(Pid, L))
+    end;
+search([], L) ->
+    L.
+
+-spec ask(pid(), #look{}) -> #look{}.
+ask(Pid, #look{rest = Rest, calls = Calls} = L) ->
+    Found = call_of(Pid),
+    Lasting = length([Call || Call <- Found, lists:member(Call, L#look.before)]),
+    Fewest = lists:min([L#look.fewest, Rest - Lasting, tasks() - L#look.usual]),
+    L#look{rest = Rest - Lasting, fewest = Fewest, calls = Found ++ Calls, new = L#look.new + length(Found) - Lasting}.
+
+-spec accounts(#look{}) -> boolean().
+accounts(#look{new = New, fewest = Fewest}) -> New >= Fewest.
 
 %% The last two run queues are those of the dirty schedulers.
 -spec tasks() -> non_neg_integer().
