@@ -281,6 +281,14 @@ func TestRecover_DeletesOnlyItsLeftovers(t *testing.T) {
 		s.must((&repair.Recovery{Dir: s.dir, To: elsewhere.dir, Yes: true, Out: io.Discard}).Run(t.Context()))
 		elsewhere.serves("v0")
 		s.must(os.Rename(elsewhere.dir, folder.dir))
+		if extras := datadir.Extras(folder.dir); len(extras) > 0 {
+			t.Errorf("an operator would be told that a server does not need %v", extras)
+		}
+		pledges, _ := filepath.Glob(filepath.Join(folder.dir, "*.[pc][re]*")) // without them, only the log shows its use
+		if len(pledges) != 2 {
+			t.Fatalf("the files of pledges are %v", pledges)
+		}
+		s.must(errors.Join(os.Remove(pledges[0]), os.Remove(pledges[1])))
 		refuses("", "has other data")
 		folder.serves("v0", "v2")
 	}

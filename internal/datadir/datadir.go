@@ -115,7 +115,7 @@ func Empty(dir string) error {
 func Extras(dir string) []string {
 	names, _ := wal.OS().List(dir) // they are only for a message
 	return slices.DeleteFunc(names, func(name string) bool {
-		return OwnFile(name) || name == "LOCK" || name == FixturesName || name == "lost+found" || standIn(name) && !strings.HasPrefix(name, asideName)
+		return OwnFile(name) || pledgeFileName.MatchString(name) || name == "LOCK" || name == FixturesName || name == "lost+found" || standIn(name) && !strings.HasPrefix(name, asideName)
 	})
 }
 

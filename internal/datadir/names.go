@@ -55,6 +55,9 @@ const AgeName = "age"
 // LogFileName matches segments, snapshots and temporary files, but no backup with a name like etcd.snap.
 var LogFileName = regexp.MustCompile(`^[0-9a-f]{16}(-[0-9a-f]{16})*\.(wal|snap|part)$|\.tmp$`)
 
+// pledgeFileName matches the files that tell a restarted voter for how long it must not vote.
+var pledgeFileName = regexp.MustCompile(`^[0-9a-f]{16}(\.promise|-[0-9a-f]{16}\.ceiling)$`)
+
 // OwnFile reports whether a file of a data directory is part of its log.
 func OwnFile(name string) bool {
 	return name == "identity" || name == "unfinished" || name == "applying" || name == "origin" || name == RestoredName || name == ForcedName || name == AgeName || name == PeersName || name == ClaimedName || name == ValuesName || name == NotesName || LogFileName.MatchString(name)
