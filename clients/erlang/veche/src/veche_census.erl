@@ -115,6 +115,7 @@ scan([Pid | Pids], Known, Others, Pass) ->
 inspect(Pid, Pids, Known, Others, #pass{killed = Killed} = Pass) ->
     case process_info(Pid, group_leader) of
         {group_leader, Leader} when is_map_key(Leader, Killed) ->
+            veche_native:note(Pid, Leader),
             exit(Pid, kill),
             scan(Pids, Known, Others, Pass#pass{killed = Killed#{Leader := [Pid | maps:get(Leader, Killed)]}});
         {group_leader, Leader} ->

@@ -67,8 +67,8 @@ format(#{event := killed, name := Name, id := Id}) ->
     {"veche: killing ~0tp, which has not ended in time for the election ~0tp", [Id, Name]};
 format(#{event := native_call, name := Name, token := Token}) ->
     {
-        "veche: a killed process still runs a dirty NIF, so the term ~b of ~0tp may overlap the next one; "
-        "--kill-overdue would end this node",
+        "veche: a killed process of the term ~b of ~0tp still runs a dirty NIF; if that outlasts the term, "
+        "it runs beside the next master, unless --kill-overdue ends this node",
         [Token, Name]
     };
 format(#{event := crash_pause, name := Name, reason := Reason, pause := Ms}) ->
@@ -132,7 +132,7 @@ level(#{event := term_ended, reason := Reason}) ->
         true -> info;
         false -> warning
     end;
-level(#{event := Event}) when Event =:= native_call; Event =:= crash_pause; Event =:= steward_failing ->
+level(#{event := Event}) when Event =:= crash_pause; Event =:= steward_failing ->
     error;
 level(#{}) ->
     warning.

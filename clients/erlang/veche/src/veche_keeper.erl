@@ -20,6 +20,8 @@
 -define(CALL_MS, 25).
 %% The longest time between two looks at the clock, since timers stand still in a suspend.
 -define(LOOK_MS, 1000).
+%% How long the release waits for a dirty NIF before that is reported.
+-define(NATIVE_MS, 20).
 
 -type plan() :: #{
     name := veche:name(),
@@ -35,8 +37,6 @@
 -record(job, {
     term :: veche_term:t(),
     begun :: integer(),
-    %% How many killed processes were in native code when the job began; a reference until that is known.
-    native :: non_neg_integer() | reference(),
     parent :: pid(),
     monitor :: reference(),
     child :: pid() | undefined,
@@ -48,6 +48,8 @@
     waiters = [] :: [gen_server:from()],
     %% Whether the port's owner has been told that the grace has begun.
     expiring = false :: boolean(),
+    %% The dirty tasks of the node when the child was ended inside one, or 0.
+    native = 0 :: non_neg_integer(),
     timer :: reference() | undefined
 }).
 
@@ -154,11 +156,9 @@ handle_call(_Request, _From, S) ->
 handle_cast({begin_term, Term}, #state{job = undefined, plan = #{spec := #{start := Start}}} = S) ->
     veche_registry:insert(Term, self(), starting),
     veche_programs:watch(Term),
-    Native = veche_native:begin_count(),
     {Parent, Monitor} = veche_parent:start(Start),
     emit(elected, #{token => veche_term:token(Term)}, S),
-    Job = #job{term = Term, begun = veche_term:clock(), native = Native, parent = Parent, monitor = Monitor},
-    advance(S#state{job = Job});
+    advance(S#state{job = #job{term = Term, begun = veche_term:clock(), parent = Parent, monitor = Monitor}});
 handle_cast({end_term, Term, Reason}, #state{job = #job{term = Term}} = S) ->
     advance(shut_down(Reason, S));
 handle_cast({leave, Outcome}, S) ->
@@ -191,8 +191,8 @@ handle_info({'DOWN', _, process, Candidate, _}, #state{candidate = Candidate} = 
     handle_cast({leave, {exit, shutdown}}, S);
 handle_info({'DOWN', _, process, Owner, _}, #state{owner = Owner} = S) ->
     advance(shut_down(steward_lost, S#state{owner = undefined}));
-handle_info({native, Ref, Count}, #state{job = #job{native = Ref} = Job} = S) ->
-    {noreply, S#state{job = Job#job{native = Count}}};
+handle_info({native, Tasks}, #state{job = #job{} = Job} = S) ->
+    {noreply, S#state{job = Job#job{native = Tasks}}};
 handle_info({nested, Keeper}, S) ->
     _ = monitor(process, Keeper, [{tag, nested}]),
     {noreply, S#state{nested = (S#state.nested)#{Keeper => []}}};
@@ -329,6 +329,7 @@ finish(#state{job = #job{term = Term} = Job, candidate = Candidate} = S) ->
     demonitor(Job#job.monitor, [flush]),
     %% The parent may not have taken this group leader yet, and the child may have taken another.
     Known = [Pid || Pid <- [Job#job.child, Job#job.parent], is_pid(Pid)],
+    lists:foreach(fun(Pid) -> veche_native:note(Pid, self()) end, Known),
     lists:foreach(fun(Pid) -> exit(Pid, kill) end, Known),
     veche_sweep:await(Known),
     _ = S#state.outcome =:= {exit, shutdown} andalso erlang:send(Candidate, {sweeping, self()}),
@@ -338,7 +339,7 @@ finish(#state{job = #job{term = Term} = Job, candidate = Candidate} = S) ->
     Nested = maps:keys(S#state.nested) ++ newly_nested(),
     abort(Nested),
     veche_sweep:await(Nested),
-    await_native(Deadline, S),
+    await_native(most_tasks(Job#job.native), Deadline, S),
     Candidate ! {child, self(), undefined},
     Ms = veche_term:clock() - Job#job.begun,
     emit(term_ended, #{token => veche_term:token(Term), reason => Job#job.reason, duration => Ms}, S),
@@ -346,18 +347,23 @@ finish(#state{job = #job{term = Term} = Job, candidate = Candidate} = S) ->
     lists:foreach(fun(Waiter) -> gen_server:reply(Waiter, ok) end, Job#job.waiters),
     advance(Released).
 
-%% A kill does not stop a dirty NIF.
-await_native(Deadline, #state{job = #job{native = Ref} = Job} = S) when is_reference(Ref) ->
+most_tasks(Most) ->
     receive
-        {native, Ref, Count} -> await_native(Deadline, S#state{job = Job#job{native = Count}})
-    end;
-await_native(Deadline, #state{job = #job{term = Term, native = Usual}} = S) ->
-    case veche_native:await(Usual, max(Deadline, veche_term:clock()) + veche_term:grace(Term)) of
+        {native, Tasks} -> most_tasks(max(Most, Tasks))
+    after 0 -> Most
+    end.
+
+await_native(0, _Deadline, _S) ->
+    ok;
+await_native(Tasks, Deadline, #state{job = #job{term = Term}} = S) ->
+    Now = veche_term:clock(),
+    case veche_native:await(Tasks, Now + ?NATIVE_MS) of
         true ->
             ok;
         false ->
-            veche_overdue:enforce(),
-            emit(native_call, #{token => veche_term:token(Term)}, S)
+            emit(native_call, #{token => veche_term:token(Term)}, S),
+            _ = veche_native:await(Tasks, max(Deadline, Now) + veche_term:grace(Term)) orelse veche_overdue:enforce(),
+            ok
     end.
 
 abort(Keepers) ->

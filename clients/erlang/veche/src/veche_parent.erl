@@ -48,8 +48,12 @@ await(Keeper, Child) ->
             {exit, Reason};
         {Keeper, shutdown, Ms} ->
             _ = Ms =:= 0 orelse timer:sleep(Ms),
+            _ = ends_at_once(Child) andalso veche_native:note(Child, Keeper),
             exit(Child, shutdown),
             await(Keeper, Child);
         _ ->
             await(Keeper, Child)
     end.
+
+ends_at_once(Child) ->
+    node(Child) =:= node() andalso process_info(Child, trap_exit) =:= {trap_exit, false}.

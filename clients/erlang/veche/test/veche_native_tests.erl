@@ -7,7 +7,7 @@
 -include("veche_test.hrl").
 
 -import(veche_fake, [send/1, expect/1, elect/3, quiet/0]).
--import(veche_trees, [candidate/1, child/2, run/3, started/1, reason/1, until/1]).
+-import(veche_trees, [candidate/1, child/2, run/3, started/1]).
 
 -spec all_test_() -> [tuple()].
 all_test_() ->
@@ -17,48 +17,71 @@ all_test_() ->
         fun other_calls_delay_nothing/0
     ]).
 
-%% The child's exit kills a linked process, so the keeper never sees that one alive. That happens after
-%% the keeper's first count, for which it has a linked process.
+%% The call is made by a child that the signal shutdown ends, and by a process that the sweep kills.
 release_waits_for_a_killed_call() ->
-    with_pipe(fun(Pipe) ->
-        candidate(writer(Pipe)),
-        {Child, _} = run(job, 1, a),
-        {group_leader, Keeper} = process_info(Child, group_leader),
-        Caller = in_call(started(caller), Pipe),
-        until(fun() -> process_info(Keeper, links) =:= {links, []} end),
-        send([stop, job, 1, lapsed]),
-        ?assertEqual(shutdown, reason(Caller)),
-        ?assertNot(lists:member(Caller, processes())),
-        until(fun() -> process_info(Keeper, current_function) =:= {current_function, {timer, sleep, 1}} end),
-        quiet()
-    end),
-    expect([done, job, 1]).
+    Test = self(),
+    Direct = fun(Pipe) ->
+        process_flag(trap_exit, false),
+        Test ! {started, caller, self()},
+        write(Pipe)
+    end,
+    Stray = fun(Pipe) ->
+        Test ! {started, caller, spawn(fun() -> write(Pipe) end)},
+        veche_trees:obey()
+    end,
+    candidate(child(a, fun() -> receive {Body, Pipe} -> Body(Pipe) end end)),
+    Round = fun({Token, Body}) ->
+        with_pipe(fun(Pipe) ->
+            {Child, _} = run(job, Token, a),
+            Child ! {Body, Pipe},
+            Caller = in_call(started(caller), Pipe),
+            send([stop, job, Token, lapsed]),
+            ?await(#{event := native_call, name := job, token := Token}),
+            ?assertNot(lists:member(Caller, processes())),
+            quiet()
+        end),
+        expect([done, job, Token])
+    end,
+    logged(fun() -> lists:foreach(Round, [{1, Direct}, {2, Stray}]) end).
 
+%% The child traps exits, so the keeper kills it at the deadline.
 wait_ends_after_the_deadline() ->
     with_pipe(fun(Pipe) ->
-        ok = logger:add_handler(?MODULE, ?MODULE, #{level => error, config => self()}),
-        candidate(writer(Pipe)),
-        elect(job, 1, 3000),
-        in_call(started(caller), Pipe),
-        expect([stopping, job, 1]),
-        expect([done, job, 1]),
-        ?await(#{event := native_call, name := job, token := 1}),
-        ok = logger:remove_handler(?MODULE)
+        candidate(child(a, fun() -> write(Pipe) end)),
+        logged(fun() ->
+            elect(job, 1, 3000),
+            in_call(started(a), Pipe),
+            expect([stopping, job, 1]),
+            expect([done, job, 1]),
+            ?await(#{event := native_call, name := job, token := 1})
+        end)
     end).
 
-%% One process was killed before the term, and another one lives. A wait would last for an hour.
+%% Of two processes outside the job, one is killed during the term, and one lives. A wait would last for an hour.
 other_calls_delay_nothing() ->
+    candidate(child(a, fun veche_trees:obey/0)),
+    run(job, 1, a),
     with_pipe(fun(First) ->
         exit(in_call(spawn(fun() -> write(First) end), First), kill),
-        until(fun() -> veche_native:count() =:= 1 end),
-        candidate(child(a, fun veche_trees:obey/0)),
-        run(job, 1, a),
         with_pipe(fun(Second) ->
             in_call(spawn(fun() -> write(Second) end), Second),
             send([stop, job, 1, lapsed]),
             expect([done, job, 1])
         end)
     end).
+
+%% Passes the reports to the test. The other handler is silenced, since its writes to a file are dirty calls too.
+logged(Test) ->
+    {ok, #{level := Level}} = logger:get_handler_config(default),
+    ok = logger:set_handler_config(default, level, none),
+    _ = logger_std_h:filesync(default),
+    ok = logger:add_handler(?MODULE, ?MODULE, #{config => self()}),
+    try
+        Test()
+    after
+        ok = logger:remove_handler(?MODULE),
+        ok = logger:set_handler_config(default, level, Level)
+    end.
 
 %% To open both ends of a pipe never blocks.
 with_pipe(Test) ->
@@ -67,21 +90,12 @@ with_pipe(Test) ->
     true = os:putenv("PIPE", Path),
     "" = os:cmd("mkfifo \"$PIPE\""),
     {ok, Reader} = file:open(Path, [raw, read, write]),
-    Before = veche_native:count(),
     try
         Test({Path, Reader})
     after
         ok = file:close(Reader),
-        ok = file:delete(Path),
-        until(fun() -> veche_native:count() =< Before end)
+        ok = file:delete(Path)
     end.
-
-writer(Pipe) ->
-    Test = self(),
-    child(a, fun() ->
-        Test ! {started, caller, spawn_link(fun() -> write(Pipe) end)},
-        veche_trees:obey()
-    end).
 
 write({Path, _Reader}) ->
     {ok, File} = file:open(Path, [raw, append]),
