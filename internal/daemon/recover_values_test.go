@@ -291,5 +291,11 @@ func TestRecover_DeletesOnlyItsLeftovers(t *testing.T) {
 		s.must(errors.Join(os.Remove(pledges[0]), os.Remove(pledges[1])))
 		refuses("", "has other data")
 		folder.serves("v0", "v2")
+
+		s.must(errors.Join(os.RemoveAll(folder.dir), os.Mkdir(folder.dir, 0o700)))
+		s.must(errors.Join(datadir.Mark(folder.dir, "LOCK"), datadir.Mark(folder.dir, "unfinished.tmp"))) // of a kill at the first step
+		if s.recover(); datadir.Exists(s.dir, datadir.FreshName) || datadir.Exists(s.dir, datadir.ReadyName) {
+			t.Errorf("%s: a folder is left", name)
+		}
 	}
 }

@@ -344,7 +344,8 @@ func (r *Recovery) swap() error {
 		err = r.move(ready, r.Dir, "", "identity")
 	}
 	if err == nil {
-		err = errors.Join(os.RemoveAll(ready), cli.SyncDir(r.Dir))
+		_, _ = os.Remove(filepath.Join(ready, "LOCK")), os.Remove(ready) // it stays if it has other files
+		err = cli.SyncDir(r.Dir)
 	}
 	if err != nil {
 		return cli.DiskError(err, r.Dir, "the recovery is not complete; run the same command once more")

@@ -35,7 +35,7 @@ func isLeftover(folder string) bool {
 	if err != nil {
 		return errors.Is(err, os.ErrNotExist)
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return name == "LOCK" })
+	names = slices.DeleteFunc(names, func(name string) bool { return name == "LOCK" || name == "unfinished.tmp" })
 	if slices.ContainsFunc(names, func(name string) bool { return !datadir.OwnFile(name) }) {
 		return false
 	}
