@@ -197,7 +197,7 @@ func TestFromHosts_NeedsAnotherCandidate(t *testing.T) {
 	}
 }
 
-// Goal: the hosts file gives all its addresses for the name or none, however it was saved.
+// Goal: FromHosts returns all addresses of the name or none, however the file was saved.
 func TestFromHosts_IsWholeOrFails(t *testing.T) {
 	const whole = "[10.0.0.1 10.0.0.2]"
 	for hosts, want := range map[string]string{
