@@ -9,7 +9,7 @@ export RAPID_SEED ?= $(SEED)
 export VECHE_TEST_SEED ?= $(SEED)
 export VECHE_FAULTS_SEED ?= $(SEED)
 # Packages whose tests only compute. Their heaps are small, so Go collects too often by default.
-COMPUTING = ./web/... ./raft/... ./internal/replica ./internal/regroup ./internal/muster ./sim/... ./store ./wal
+COMPUTING = ./web/... ./raft/... ./internal/consensus/replica ./internal/rules/founding/restored ./internal/rules/founding/diskless ./sim/... ./store ./wal
 # The others, with those first that take longest.
 WAITING = $(filter-out $(shell go list $(COMPUTING)),$(shell go list ./cmd/veche ./server ./test/elect ./test/walkthrough ./transport ./test/compat ./...))
 LAZY_GC = GOGC=400
@@ -92,7 +92,7 @@ types-erlang: have-erlang
 .PHONY: reference picture model site figures figure16 links image
 ## write docs/reference from the code
 reference: bin/test/veche
-	$(PREBUILT) $(TEST) -run '^TestReference_' ./cmd/veche ./internal/config ./test/manual -args -write-reference
+	$(PREBUILT) $(TEST) -run '^TestReference_' ./cmd/veche ./internal/daemon/config ./test/manual -args -write-reference
 ## draw the pictures of the manual
 picture: bin/test/veche
 	go run ./web/figures -picture docs/model.png

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // beBusy leads with a job of so many goroutines that never wait. It writes when each job began,

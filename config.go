@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"veche/internal/relay"
+	"veche/internal/sys/relay"
 	"veche/raft"
 	"veche/vechetest"
 	"veche/wal"

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"veche/host"
-	"veche/internal/refound"
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
+	"veche/internal/consensus/survivor"
 	"veche/raft"
 	"veche/wal"
 )
@@ -160,13 +160,13 @@ func (d *onDisk) locate(log *raft.Restored) error {
 		return d.mark()
 	}
 	has := raft.Index(p.Index - l.Offset)
-	last, _ := refound.Last(log)
+	last, _ := survivor.Last(log)
 	damaged := log.Damaged || log.Hard.Standing == raft.Damaged // the leader sends the rest again
 	if has > max(last, log.Snapshot.Index) && !damaged ||
 		has > log.Cut.Index && has <= last && log.Entries[has-log.Cut.Index-1].Term > l.Term {
 		return errAhead
 	}
-	config, _ := refound.Configuration(log)
+	config, _ := survivor.Configuration(log)
 	for _, i := range config.Skipped {
 		switch {
 		case i <= log.Snapshot.Index || i > has:

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/replica"
-	"veche/internal/testenv"
+	"veche/internal/consensus/replica"
+	"veche/internal/dev/testenv"
 	"veche/vechetest"
 	"veche/wal"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/vechetest"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"veche/internal/relay"
+	"veche/internal/sys/relay"
 )
 
 // jobContext is the context of a job, and the state of its Term. Its methods look at the lease

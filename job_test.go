@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/vechetest"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/relay"
+	"veche/internal/sys/relay"
 	"veche/raft"
 )
 

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/loopback"
+	"veche/internal/dev/loopback"
 )
 
 // list is a state machine: all commands, in order.

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 
 	"veche/host"
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 )
 

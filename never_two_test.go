@@ -19,8 +19,8 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/loopback"
-	"veche/internal/testenv"
+	"veche/internal/dev/loopback"
+	"veche/internal/dev/testenv"
 	"veche/transport"
 )
 

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/relay"
+	"veche/internal/sys/relay"
 	"veche/raft"
 	"veche/secure"
 	"veche/transport"

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"veche/internal/pgroup"
-	"veche/internal/process"
+	"veche/internal/sys/pgroup"
+	"veche/internal/sys/process"
 )
 
 // termPrograms are those that Term.Start has started.

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 
 	"veche/host"
-	"veche/internal/refound"
+	"veche/internal/consensus/survivor"
 	"veche/raft"
 	"veche/wal"
 )
@@ -64,25 +64,25 @@ func recoverAlone(dir string, config []Config) error {
 // foundAgain appends the beginning of a new cluster to a log, in one atomic record.
 func foundAgain(log *wal.Log, logger *slog.Logger) error {
 	d, id := log.Restored(1), log.Identity()
-	if !refound.Embedded(id.Token, &d) {
+	if !survivor.Embedded(id.Token, &d) {
 		return errServerDir
 	}
-	last, lastTerm := refound.Last(&d)
+	last, lastTerm := survivor.Last(&d)
 	if last == 0 {
 		return errors.New("the member has received nothing of its cluster; recover another one, or restore a backup")
 	}
-	term := refound.Term(&d)
-	if term > refound.ForgedTerm {
+	term := survivor.Term(&d)
+	if term > survivor.ForgedTerm {
 		return fmt.Errorf("the log has entries of the forged term %d; restore a backup instead", term)
 	}
-	old, _ := refound.Configuration(&d)
+	old, _ := survivor.Configuration(&d)
 	self, member := old.Member(id.Member)
 	if !member {
 		logger.Warn("this member was removed from its cluster or had not caught up, and may lack much", "name", id.Name)
 		self = raft.Member{ID: id.Member, Name: id.Name}
 	}
 	self.Incarnation, self.Level = log.Incarnation(), raft.LevelNow
-	w := refound.Found(&d, self, term+1, host.FirstCommand(self.ID, log.Boot(), raiseCommand(entryRaise)), raft.LevelFloor)
+	w := survivor.Found(&d, self, term+1, host.FirstCommand(self.ID, log.Boot(), raiseCommand(entryRaise)), raft.LevelFloor)
 	// The directory stays the same, and may have founded the old cluster alone under that id.
 	another, _ := raft.FoundAlone(raft.Member{ID: self.ID, Incarnation: raft.Incarnation(randomID())}, 0, nil)
 	w.Hard.Cluster, w.Commit = another.Cluster, last+raft.Index(len(w.Entries))

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/vechetest"
 )

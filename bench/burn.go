@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // BurnCommand returns veche burn, which keeps one core busy for a while. It is the load of

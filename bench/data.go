@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc"
 
 	"veche/cluster"
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // A dataSet is the keys from kvKey(0) on. Their values are computed, so the client keeps none.

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // needSpace returns an error unless the disk of dir has room for so many bytes of data, their

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"veche/cluster"
-	"veche/internal/cli"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
 	"veche/raft"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/cli"
-	"veche/internal/testenv"
+	"veche/internal/daemon/cli"
+	"veche/internal/dev/testenv"
 )
 
 func TestBenchElection_MeasuresTimesWithoutALeader(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"veche/cluster"
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 const failoverLong = `Make the leader of real processes fail again and again, and measure how long a client

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/api"
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
+	"veche/internal/service/api"
 )
 
 // failoverSteps are what happens between the failure of a leader and the first answer, in order.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // kvOptions are the settings of veche bench kv.

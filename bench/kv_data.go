@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/backoff"
 
 	"veche/cluster"
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // measureData fills new clusters and measures what the data costs on disk, in memory and at a

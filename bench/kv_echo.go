@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // kvEcho answers puts and reads as etcd's service does, with nothing behind it. It is the

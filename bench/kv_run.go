@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"veche/cluster"
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // kvValue is the value of every put but those that fill. It cannot be compressed.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // A kvShape is a kind of request whose cost might grow with what the store holds.

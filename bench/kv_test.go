@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: processor time, memory and bytes to the disk are the kernel's. Method: files as Linux writes them,

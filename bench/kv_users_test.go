@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // BenchmarkPut_WithAuthentication reports the processor time that three servers take for a put of 64

@@ -8,7 +8,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // kvCrowd is many watchers of one key, on streams with a connection each.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 const largeLong = `Measure fail-over after kill -9 of the leader of three empty servers. Then fill two servers, let a

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/api"
-	"veche/internal/cli"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/service/api"
 )
 
 // joiner is the position of the server that joins.

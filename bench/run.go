@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // run runs a benchmark with checked options until it ends, or a signal asks for that. The benchmark

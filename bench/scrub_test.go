@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/testenv"
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testenv"
 )
 
 const (

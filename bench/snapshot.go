@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"veche/cluster"
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 	"veche/raft"
 )
 

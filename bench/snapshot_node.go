@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"veche/host"
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 	"veche/raft"
 	"veche/server"
 	"veche/store"

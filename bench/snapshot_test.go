@@ -6,7 +6,7 @@ import (
 	"io"
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 func TestBenchSnapshot_MeasuresTheLeadersMemory(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"veche/cluster"
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 const storeLong = `Fill a server with values that cannot be compressed, by single puts of 256 clients in random

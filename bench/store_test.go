@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: ratios are taken round by round, and have an interval if the rounds suffice. Method: ten

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"veche/cluster"
-	"veche/internal/cli"
-	"veche/internal/zktest"
+	"veche/internal/daemon/cli"
+	"veche/internal/dev/zktest"
 )
 
 // zooKeeperOptions are the settings of veche bench zookeeper.

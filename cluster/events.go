@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"veche/internal/api"
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
+	"veche/internal/service/api"
 	"veche/secure"
 )
 

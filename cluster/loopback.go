@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"veche/internal/loopback"
+	"veche/internal/dev/loopback"
 )
 
 // Link is one direction between two servers.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
 )
 
 // Referee watches all members, and records what must never be: two leaders in one term, or

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
 )
 
 // leading is a member that leads in a term.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
 )
 
 // Views asks all nodes for their status, all at once.

@@ -14,7 +14,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // Clients are gRPC connections to the members of a cluster.

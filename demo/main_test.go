@@ -3,7 +3,7 @@ package demo
 import (
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 func TestMain(m *testing.M) {

@@ -10,7 +10,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"veche/cluster"
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
 )
 
 // action is something that the user can have the demo do.

@@ -11,7 +11,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"veche/cluster"
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
 )
 
 // fakeStage notes what was asked of it.

@@ -7,7 +7,7 @@ import (
 
 	"charm.land/lipgloss/v2"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // scriptTable returns the reports as a table: one row a situation, and

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"veche/cluster"
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
 )
 
 func TestScriptTable_ShowsFailures(t *testing.T) {

@@ -27,7 +27,7 @@ install: build
 	@[ -n "$(DESTDIR)" ] || [ "$$(command -v veche)" = "$(BINDIR)/veche" ] || echo 'To run it as veche: export PATH="$(BINDIR):$$PATH"'
 
 ## give the module its public path for a release
-release: ; @go run ./internal/release -module '$(MODULE)' -version '$(VERSION)'
+release: ; @go run ./internal/dev/release -module '$(MODULE)' -version '$(VERSION)'
 
 # The licences and notices of all that the program links, which must accompany it. Some
 # distributions of Go lack its licence; x/sys has the same.
@@ -63,7 +63,7 @@ dist: build bin/THIRD-PARTY.txt
 		python3 clients/python/backend/veche_wheel.py dist $(VERSION) $$p bin/package/veche LICENSE bin/THIRD-PARTY.txt; \
 		mkdir -p bin/programs/$$p; mv bin/package/veche bin/programs/$$p; \
 	done
-	CGO_ENABLED=0 go run -trimpath ./internal/release -hex dist/hex -version $(VERSION) -programs bin/programs
+	CGO_ENABLED=0 go run -trimpath ./internal/dev/release -hex dist/hex -version $(VERSION) -programs bin/programs
 	rm -r bin/package bin/programs
 	cd dist && $$(command -v sha256sum || echo shasum -a 256) veche* hex/* >SHA256SUMS && cat SHA256SUMS
 

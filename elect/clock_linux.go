@@ -4,7 +4,7 @@ import (
 	"syscall"
 	"unsafe"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // clock is CLOCK_BOOTTIME, which unlike Go's clock runs while the machine is suspended.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: the clock counts a suspend. Method: test/clients also runs this test in a time namespace.

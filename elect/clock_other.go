@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // clock is Go's monotonic clock plus the forward jumps of the wall clock, which show a suspend.

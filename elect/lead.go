@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"sync"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // Option changes how Lead or Join enters a queue.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // link is the state of the protocol with one process. Steward.mu guards it, and all methods but

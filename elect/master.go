@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // AwaitMaster waits until an election has a master, and returns it. Otherwise it returns the error of

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // exitLost is the exit code of a process 1 that ends itself. It is that of veche elect for a lost term.

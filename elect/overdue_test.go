@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // electedTerm returns a term of a steward without a process.

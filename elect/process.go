@@ -6,7 +6,7 @@ import (
 	"os/exec"
 	"sync"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // process is one run of veche elect --stdio.

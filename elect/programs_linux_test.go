@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: a program runs only after the steward's answer. Method: the test is the steward.

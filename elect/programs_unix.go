@@ -13,8 +13,8 @@ import (
 	"strconv"
 	"syscall"
 
-	"veche/internal/election"
-	"veche/internal/pgroup"
+	"veche/internal/rules/election"
+	"veche/internal/sys/pgroup"
 )
 
 // programs are those that Term.Start has started. They have a lock of their own.

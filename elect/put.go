@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // PutIn writes a key for the job of term t: the write takes effect before any later term begins, or

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 var (

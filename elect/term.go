@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // Term is the time during which one job is the master of an election. The zero Term is not valid.

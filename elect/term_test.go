@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // Goal: a term that was seen invalid stays so, and its context has ended, without any timer.

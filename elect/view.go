@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"iter"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // View is the state of a queue or key, as far as this process knows it.

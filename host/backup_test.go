@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 	"veche/wal"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: a lease is measured on the clock that counts suspends, which /proc/uptime shows. test/clients also

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 

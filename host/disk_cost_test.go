@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/wal"
 )
 

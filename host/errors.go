@@ -3,7 +3,7 @@ package host
 import (
 	"errors"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 )
 

@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 )
 
 // An annexed state machine may keep data beside its snapshots. Annex returns nil if it does not.

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"veche/internal/relay"
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
+	"veche/internal/sys/relay"
 	"veche/raft"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 )
 
 // errExited is the error of a call into the state machine that ended its goroutine.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 	"veche/wal"
 )

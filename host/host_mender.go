@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 )
 
 // Goal: both members log a long transfer now and then, but no short one, and none to a peer that has gone.

@@ -3,7 +3,7 @@ package host
 import (
 	"io"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 )
 

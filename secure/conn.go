@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"veche/internal/endpoint"
+	"veche/internal/sys/endpoint"
 )
 
 // Conn is a TLS connection to a member or a client. Its handshake begins with the first Read or

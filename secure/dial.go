@@ -7,7 +7,7 @@ import (
 	"net"
 	"slices"
 
-	"veche/internal/endpoint"
+	"veche/internal/sys/endpoint"
 )
 
 // URLDialer is Dialer for addresses that are host:port or lists of URLs, which are tried in turn.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"veche/internal/keyfile"
+	"veche/internal/sys/keyfile"
 )
 
 // Files name certificates without a veche:// URI, and say whom to trust, as etcd's settings do.

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
-	"veche/internal/testpki"
+	"veche/internal/dev/testenv"
+	"veche/internal/dev/testpki"
 )
 
 func filesOf(ca *testpki.Authority, p testpki.Pair) Files {

@@ -20,7 +20,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"veche/internal/keyfile"
+	"veche/internal/sys/keyfile"
 )
 
 // The files of a directory.

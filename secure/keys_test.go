@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/keyfile"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
+	"veche/internal/sys/keyfile"
 )
 
 // revoke returns the file ca.crl with the certificates of pairs.

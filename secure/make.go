@@ -17,7 +17,7 @@ import (
 	"slices"
 	"time"
 
-	"veche/internal/keyfile"
+	"veche/internal/sys/keyfile"
 )
 
 // Authority signs the certificates of a cluster.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"veche/internal/secret"
+	"veche/internal/sys/secret"
 )
 
 const (

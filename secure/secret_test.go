@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/secret"
+	"veche/internal/sys/secret"
 )
 
 // withSecret returns keys from a file that has some secrets.

@@ -6,7 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 
-	"veche/internal/keyfile"
+	"veche/internal/sys/keyfile"
 )
 
 // NewToken returns a new secret for a client without a certificate, and the line for the file

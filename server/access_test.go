@@ -32,9 +32,9 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"veche/host"
-	"veche/internal/api"
-	"veche/internal/auth"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
+	"veche/internal/service/api"
+	"veche/internal/service/auth"
 	"veche/raft"
 	"veche/secure"
 	"veche/store"

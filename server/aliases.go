@@ -6,11 +6,11 @@ import (
 	"net/http"
 
 	"veche/host"
-	"veche/internal/api"
-	"veche/internal/etcdapi"
-	"veche/internal/listen"
-	"veche/internal/monitor"
+	"veche/internal/protocols/etcdapi"
 	"veche/internal/service"
+	"veche/internal/service/api"
+	"veche/internal/service/listen"
+	"veche/internal/service/monitor"
 	"veche/raft"
 )
 

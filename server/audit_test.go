@@ -19,7 +19,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/metadata"
 
-	"veche/internal/api"
+	"veche/internal/service/api"
 	"veche/secure"
 )
 

@@ -12,7 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"veche/internal/listen"
+	"veche/internal/service/listen"
 )
 
 func load(b []byte) (*Backup, BackupContents, error) {

@@ -25,9 +25,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"veche/host"
-	"veche/internal/api"
+	"veche/internal/dev/testenv"
 	"veche/internal/service"
-	"veche/internal/testenv"
+	"veche/internal/service/api"
 	"veche/raft"
 	"veche/transport"
 	"veche/wal"

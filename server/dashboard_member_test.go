@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"veche/host"
-	"veche/internal/api"
-	"veche/internal/election"
-	"veche/internal/monitor"
+	"veche/internal/rules/election"
 	"veche/internal/service"
+	"veche/internal/service/api"
+	"veche/internal/service/monitor"
 	"veche/raft"
 	"veche/store"
 )

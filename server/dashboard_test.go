@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"veche/internal/api"
-	"veche/internal/monitor"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
+	"veche/internal/service/api"
+	"veche/internal/service/monitor"
 	"veche/raft"
 )
 

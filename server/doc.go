@@ -2,7 +2,7 @@
 // HTTP, and the dashboard, metrics and health checks. One port serves clients, and a second one
 // people and monitors.
 //
-// server.go connects the parts, starts and stops them. They are below internal:
+// server.go connects the parts, starts and stops them. They are below internal/service and internal/protocols:
 //
 //	service   what the service does, in no protocol's terms
 //	etcdapi   the front end for etcd's clients

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/monitor"
+	"veche/internal/service/monitor"
 	"veche/raft"
 )
 

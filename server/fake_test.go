@@ -21,7 +21,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"veche/host"
-	"veche/internal/api"
+	"veche/internal/service/api"
 	"veche/raft"
 	"veche/secure"
 )

@@ -14,8 +14,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"veche/internal/listen"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
+	"veche/internal/service/listen"
 	"veche/secure"
 )
 

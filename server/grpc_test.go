@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"veche/internal/etcdapi"
-	"veche/internal/listen"
+	"veche/internal/protocols/etcdapi"
+	"veche/internal/service/listen"
 	"veche/raft"
 )
 

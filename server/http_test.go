@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/listen"
+	"veche/internal/service/listen"
 	"veche/raft"
 )
 

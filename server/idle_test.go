@@ -13,7 +13,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/secure"
 )
 

@@ -13,9 +13,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"veche/host"
-	"veche/internal/listen"
 	"veche/internal/service"
-	"veche/internal/values"
+	"veche/internal/service/listen"
+	"veche/internal/state/values"
 	"veche/store"
 )
 

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"net/http"
 
-	"veche/internal/api"
-	"veche/internal/auth"
-	"veche/internal/lane"
 	"veche/internal/service"
+	"veche/internal/service/api"
+	"veche/internal/service/auth"
+	"veche/internal/service/lifelane"
 	"veche/store"
 )
 
@@ -29,7 +29,7 @@ func (s *Server) serveLane(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context()) // it ends if the client's token is removed
 	defer cancel()
 	defer context.AfterFunc(s.running, cancel)()
-	lease, died := lane.Await(ctx, w, r)
+	lease, died := lifelane.Await(ctx, w, r)
 	log := s.cfg.Log.With("lease", fmt.Sprintf("%x", lease), "from", r.RemoteAddr)
 	if !died {
 		log.Debug("a steward's life lane has ended, and proves nothing")

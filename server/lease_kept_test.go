@@ -10,8 +10,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"veche/host"
+	"veche/internal/dev/testenv"
 	"veche/internal/service"
-	"veche/internal/testenv"
 	"veche/raft"
 	"veche/store"
 )

@@ -19,8 +19,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"veche/host"
+	"veche/internal/dev/testenv"
 	"veche/internal/service"
-	"veche/internal/testenv"
 	"veche/raft"
 	"veche/store"
 )

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
-	"veche/internal/listen"
+	"veche/internal/service/listen"
 )
 
 // newcomer returns the rig with clients that have no connection yet.

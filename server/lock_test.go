@@ -22,9 +22,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"veche/host"
-	"veche/internal/etcdapi"
-	"veche/internal/listen"
+	"veche/internal/protocols/etcdapi"
 	"veche/internal/service"
+	"veche/internal/service/listen"
 	"veche/store"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"veche/internal/auth"
-	"veche/internal/etcdapi"
+	"veche/internal/protocols/etcdapi"
+	"veche/internal/service/auth"
 )
 
 // Logins configures how etcd's users log in. The zero value has etcd's defaults.

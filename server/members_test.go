@@ -18,8 +18,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"veche/host"
-	"veche/internal/api"
 	"veche/internal/service"
+	"veche/internal/service/api"
 	"veche/raft"
 )
 

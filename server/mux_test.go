@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/listen"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
+	"veche/internal/service/listen"
 	"veche/secure"
 )
 

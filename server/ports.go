@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"strings"
 
-	"veche/internal/api"
-	"veche/internal/listen"
+	"veche/internal/service/api"
+	"veche/internal/service/listen"
 )
 
 // peerRoutes returns what members ask each other at the peer port.

@@ -14,12 +14,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"veche/internal/auth"
-	"veche/internal/etcdapi"
-	"veche/internal/listen"
-	"veche/internal/monitor"
+	"veche/internal/protocols/etcdapi"
+	"veche/internal/protocols/zkapi"
 	"veche/internal/service"
-	"veche/internal/zkapi"
+	"veche/internal/service/auth"
+	"veche/internal/service/listen"
+	"veche/internal/service/monitor"
 	"veche/raft"
 	"veche/secure"
 )

@@ -23,8 +23,8 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"veche/host"
-	"veche/internal/listen"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
+	"veche/internal/service/listen"
 )
 
 // The data of a lineRig: keys k00 to k15, in revisions 2 to 17.

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"veche/host"
-	"veche/internal/api"
+	"veche/internal/service/api"
 	"veche/secure"
 )
 

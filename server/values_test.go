@@ -19,9 +19,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"veche/host"
-	"veche/internal/api"
 	"veche/internal/service"
-	"veche/internal/values"
+	"veche/internal/service/api"
+	"veche/internal/state/values"
 	"veche/raft"
 	"veche/store"
 )

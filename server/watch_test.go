@@ -21,9 +21,9 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"veche/host"
+	"veche/internal/dev/testenv"
 	"veche/internal/service"
-	"veche/internal/testenv"
-	"veche/internal/watch"
+	"veche/internal/service/watch"
 	"veche/raft"
 	"veche/store"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/coder/websocket"
 
-	"veche/internal/listen"
+	"veche/internal/service/listen"
 )
 
 // Goal: a watch works over WebSocket, ends with its client, and is refused to pages of other

@@ -5,13 +5,13 @@ import (
 	"net"
 	"time"
 
-	"veche/internal/listen"
-	"veche/internal/monitor"
+	"veche/internal/protocols/zkapi"
+	"veche/internal/protocols/zkauth"
 	"veche/internal/service"
-	"veche/internal/zkapi"
-	"veche/internal/zkauth"
-	"veche/internal/zkwire"
-	"veche/internal/znode"
+	"veche/internal/service/listen"
+	"veche/internal/service/monitor"
+	"veche/internal/state/zkwire"
+	"veche/internal/state/znode"
 )
 
 // ZooKeeper configures the port for ZooKeeper's clients.

@@ -3,7 +3,7 @@ package sim
 import (
 	"errors"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 	"veche/raft/explain"
 	"veche/wal"

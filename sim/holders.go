@@ -1,7 +1,7 @@
 package sim
 
 import (
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 	"veche/store"
 )

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 	"veche/store"
 )

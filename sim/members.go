@@ -4,7 +4,7 @@ import (
 	"iter"
 	"slices"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 )
 

@@ -3,7 +3,7 @@ package sim
 import (
 	"io"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 	"veche/store"
 	"veche/wal"

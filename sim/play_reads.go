@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 )
 

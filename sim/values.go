@@ -8,8 +8,8 @@ import (
 	"context"
 	"io"
 
-	"veche/internal/replica"
-	"veche/internal/values"
+	"veche/internal/consensus/replica"
+	"veche/internal/state/values"
 	"veche/raft"
 	"veche/store"
 	"veche/wal"

@@ -1,6 +1,6 @@
 package sim
 
-import "veche/internal/replica"
+import "veche/internal/consensus/replica"
 
 // The browser runs no seeds, and must not link what package values imports.
 

@@ -3,7 +3,7 @@ package store
 import (
 	"encoding/binary"
 
-	"veche/internal/znode"
+	"veche/internal/state/znode"
 )
 
 // commandVersion is the first byte of every command. A new format gets a new number;

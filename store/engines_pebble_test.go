@@ -9,8 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
 
-	"veche/internal/engine"
-	"veche/internal/values"
+	"veche/internal/state/values"
+	"veche/internal/state/values/engine"
 )
 
 // Goal: the properties hold with a server's engine. Method: a new one in memory for each run. Mutants

@@ -5,7 +5,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"veche/internal/values"
+	"veche/internal/state/values"
 	"veche/store"
 )
 

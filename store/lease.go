@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"slices"
 
-	"veche/internal/btree"
+	"veche/internal/state/btree"
 )
 
 // An attachment is the newest version of a key that belongs to a lease.

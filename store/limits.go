@@ -1,6 +1,6 @@
 package store
 
-import "veche/internal/btree"
+import "veche/internal/state/btree"
 
 const (
 	// TxnOpsMax limits each list of a Txn (compares, then, else). A nested Txn may have

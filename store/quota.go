@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"veche/internal/znode"
+	"veche/internal/state/znode"
 )
 
 // A Quota limits the Size of the store. Beyond it, commands that may make the store larger

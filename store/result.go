@@ -1,6 +1,6 @@
 package store
 
-import "veche/internal/znode"
+import "veche/internal/state/znode"
 
 // A RangeResult is the result of a Range.
 type RangeResult struct {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"veche/internal/btree"
+	"veche/internal/state/btree"
 )
 
 // A Time is a moment on the clock of the store, in milliseconds. Only a Tick advances

@@ -1,8 +1,8 @@
 package store
 
 import (
-	"veche/internal/btree"
-	"veche/internal/znode"
+	"veche/internal/state/btree"
+	"veche/internal/state/znode"
 )
 
 // A Store holds keys, their revisions and their history. Create one with New or

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"veche/internal/btree"
+	"veche/internal/state/btree"
 )
 
 // A tree is a B+ tree of records, in order of key and until, with a summary in each node. The

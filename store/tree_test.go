@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // checkTree checks the order, the shape and the summaries of a tree, and returns its height.

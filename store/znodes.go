@@ -3,7 +3,7 @@ package store
 import (
 	"errors"
 
-	"veche/internal/znode"
+	"veche/internal/state/znode"
 )
 
 // The store also holds the tree of ZooKeeper's clients, from their first session on. Each session is timed by a lease

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"veche/internal/znode"
+	"veche/internal/state/znode"
 )
 
 // FromTree returns a store with nothing but a tree. timeouts has those of all its sessions, in milliseconds.

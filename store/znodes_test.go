@@ -8,8 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"veche/internal/zkwire"
-	"veche/internal/znode"
+	"veche/internal/state/zkwire"
+	"veche/internal/state/znode"
 )
 
 func sessionCommand(verb znode.Verb, id int64) []byte {

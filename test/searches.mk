@@ -32,7 +32,7 @@ test-long:
 	env -u RAPID_SEED -u VECHE_TEST_SEED -u VECHE_FAULTS_SEED $(MAKE) -k search SEED=$(if $(filter file,$(origin SEED)),$(shell date +%s),$(SEED))
 search: power-cuts fixed-seeds seeds terms deploy-terms space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys
 ## interrupt Pebble at random moments
-power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/engine -args -power-cuts $(or $(CUTS),1000)
+power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/state/values/engine -args -power-cuts $(or $(CUTS),1000)
 ## run 1,000 fixed seeds of the simulator
 fixed-seeds: ; $(LAZY_GC) $(TEST) -v -run HoldInvariants ./sim/check -args -seeds 1000
 ## run random seeds of the simulator
@@ -51,11 +51,11 @@ leader-deaths: ; $(LEADER_DEATHS) -deaths 100 && $(LEADER_DEATHS) -deaths 20 -de
 ## restore a large backup of the library
 large-restore: ; $(TEST) -v -run InBoundedMemory . -args -backup-mib 1024 -backup-log-mib 0
 ## run more cases of the property tests
-properties: ; RAPID_CHECKS=$(CHECKS) $(TEST) . ./raft ./internal/replica ./store ./internal/watch ./internal/service ./internal/etcdapi ./internal/monitor
+properties: ; RAPID_CHECKS=$(CHECKS) $(TEST) . ./raft ./internal/consensus/replica ./store ./internal/service/watch ./internal/service ./internal/protocols/etcdapi ./internal/service/monitor
 ## visit all states of a few cores, and of a few founders
 explore:
 	$(VECHE) sim explore $(if $(STATES),--states $(STATES))
-	$(TEST) -v -run Explore ./internal/muster -args -larger
+	$(TEST) -v -run Explore ./internal/rules/founding/diskless -args -larger
 ## run make lab with all its seeds
 lab-long: ; $(MAKE) lab FEWER_SEEDS=
 ## run each fuzz target

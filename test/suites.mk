@@ -16,7 +16,7 @@ suites: bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/te
 	cd test/etcd && $(COMPILE) .
 # The detector learns nothing from code that runs in one goroutine, or from a program that is built without it.
 # These packages have only such tests, or the recipe selects their others.
-NOT_RACING = internal/capacity internal/election internal/format2 internal/format2/service internal/lineage internal/trust \
+NOT_RACING = internal/consensus/capacity internal/rules/election internal/consensus/format2 internal/daemon/datadir/format2/service internal/rules/founding/successor internal/rules/trust \
 	test/compat test/manual test/tree test/walkthrough
 RACING = $(filter-out veche/examples/% veche/test/elect $(NOT_RACING:%=veche/%),$(WAITING)) ./web/page
 # These tests run in one goroutine, or enumerate disk faults.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/direct"
+	"veche/internal/sys/direct"
 	"veche/secure"
 	"veche/secure/securetest"
 )

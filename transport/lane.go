@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"veche/internal/direct"
+	"veche/internal/sys/direct"
 	"veche/secure"
 )
 

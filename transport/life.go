@@ -8,8 +8,8 @@ import (
 	"net"
 	"time"
 
-	"veche/internal/direct"
-	"veche/internal/socket"
+	"veche/internal/sys/direct"
+	"veche/internal/sys/socket"
 	"veche/secure"
 )
 
@@ -31,7 +31,7 @@ import (
 //     stops all its threads before it closes the files of the first. At most a system call that
 //     has begun is completed, and what was written before is still sent.
 //   - The thread with the life lanes does not end alone; see lifeThread.
-//   - The connection is direct; see package internal/direct.
+//   - The connection is direct; see package internal/sys/direct.
 //   - Nothing forges its end, which is not signed, with or without TLS. Where others can write
 //     packets into the network, Config.NoLifeLanes must be set on all nodes.
 //

@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"veche/internal/pgroup"
+	"veche/internal/sys/pgroup"
 )
 
 // A lifeThread numbers its files in three ranges: one end of each tie, the lanes, and the other ends.

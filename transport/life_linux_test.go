@@ -16,9 +16,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"veche/internal/direct"
-	"veche/internal/testenv"
-	"veche/internal/testpki"
+	"veche/internal/dev/testenv"
+	"veche/internal/dev/testpki"
+	"veche/internal/sys/direct"
 	"veche/raft"
 	"veche/secure"
 	"veche/secure/securetest"

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"veche/internal/direct"
+	"veche/internal/sys/direct"
 	"veche/raft"
 	"veche/secure"
 )

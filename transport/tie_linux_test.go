@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/secure"
 	"veche/secure/securetest"

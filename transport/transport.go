@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"veche/internal/direct"
-	"veche/internal/socket"
+	"veche/internal/sys/direct"
+	"veche/internal/sys/socket"
 	"veche/raft"
 	"veche/secure"
 )

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/secure"
 	"veche/secure/securetest"

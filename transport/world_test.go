@@ -13,7 +13,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 

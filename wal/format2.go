@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"veche/internal/format2"
+	"veche/internal/consensus/format2"
 	"veche/raft"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"veche/internal/uncached"
+	"veche/internal/sys/uncached"
 )
 
 // Sync leaves out the file's times: a journal commit less for a file whose size

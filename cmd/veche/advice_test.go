@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/cli"
 	"veche/internal/daemon"
-	"veche/internal/datadir"
-	"veche/internal/testenv"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon/datadir"
+	"veche/internal/dev/testenv"
 	"veche/server"
 )
 

@@ -18,12 +18,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"veche/internal/cli"
-	"veche/internal/etcdimport"
-	"veche/internal/memory"
-	"veche/internal/repair"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon/repair"
+	"veche/internal/protocols/etcdimport"
 	"veche/internal/service"
-	"veche/internal/view"
+	"veche/internal/service/memory"
 	"veche/server"
 	"veche/store"
 )

@@ -8,12 +8,12 @@ import (
 	"os"
 	"path/filepath"
 
-	"veche/internal/cli"
-	"veche/internal/etcdfile"
-	"veche/internal/etcdimport"
-	"veche/internal/repair"
-	"veche/internal/scratch"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/repair"
+	"veche/internal/protocols/etcdfile"
+	"veche/internal/protocols/etcdimport"
 	"veche/internal/service"
+	"veche/internal/state/values/scratch"
 )
 
 // convert replaces the contents of a file by a backup in etcd's format, compares the two, and

@@ -7,12 +7,12 @@ import (
 	"os"
 	"path/filepath"
 
-	"veche/internal/cli"
-	"veche/internal/etcdimport"
-	"veche/internal/repair"
-	"veche/internal/scratch"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/repair"
+	"veche/internal/protocols/etcdimport"
+	"veche/internal/protocols/zkfile"
 	"veche/internal/service"
-	"veche/internal/zkfile"
+	"veche/internal/state/values/scratch"
 	"veche/store"
 )
 

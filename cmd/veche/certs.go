@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"veche/internal/certstore"
-	"veche/internal/cli"
-	"veche/internal/config"
+	"veche/internal/daemon/certstore"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
 	"veche/secure"
 )
 

@@ -16,15 +16,15 @@ import (
 	"github.com/spf13/pflag"
 	"google.golang.org/grpc"
 
-	"veche/internal/api"
-	"veche/internal/cli"
-	"veche/internal/config"
 	"veche/internal/daemon"
-	"veche/internal/election"
-	"veche/internal/process"
-	"veche/internal/relay"
-	"veche/internal/secret"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
+	"veche/internal/rules/election"
+	"veche/internal/service/api"
 	"veche/internal/steward"
+	"veche/internal/sys/process"
+	"veche/internal/sys/relay"
+	"veche/internal/sys/secret"
 	"veche/secure"
 )
 

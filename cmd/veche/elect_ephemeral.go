@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"veche/internal/cli"
-	"veche/internal/config"
-	"veche/internal/ephemeral"
-	"veche/internal/muster"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
+	"veche/internal/rules/founding/diskless"
 	"veche/internal/steward"
+	"veche/internal/steward/ephemeral"
 )
 
 // ephemeralFlags are the flags of veche elect for candidates that come and go.
@@ -28,7 +28,7 @@ func (f *ephemeralFlags) declare(fs *pflag.FlagSet) {
 // checkEphemeral checks the flags of ephemeral candidates, and copies them into the voter's settings.
 func (e *electCall) checkEphemeral(fs *pflag.FlagSet) (err error) {
 	f, byDNS := &e.ephemeral, config.IsDNSName(e.peers)
-	ttlMax := time.Duration(muster.TTLMax) * time.Millisecond
+	ttlMax := time.Duration(diskless.TTLMax) * time.Millisecond
 	switch {
 	case !f.on && byDNS:
 		return cli.Usagef("--peers %s needs --ephemeral; candidates that keep their disks need a list, as name=host:port,…", e.peers)

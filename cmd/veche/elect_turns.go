@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"veche/internal/cli"
-	"veche/internal/election"
+	"veche/internal/daemon/cli"
+	"veche/internal/rules/election"
 )
 
 // declareTurns declares the flags that say when it is a candidate's turn.

@@ -14,10 +14,10 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
-	"veche/internal/cli"
-	"veche/internal/election"
-	"veche/internal/etcdclient"
+	"veche/internal/daemon/cli"
+	"veche/internal/rules/election"
 	"veche/internal/steward"
+	"veche/internal/steward/etcdclient"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/cli"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
 	"veche/server"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"veche/internal/api"
-	"veche/internal/cli"
-	"veche/internal/config"
-	"veche/internal/repair"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
+	"veche/internal/daemon/repair"
+	"veche/internal/service/api"
 )
 
 const etcdLong = `Run one server with etcd's settings and defaults. The program does the same if it is

@@ -28,7 +28,7 @@ import (
 	"google.golang.org/grpc/backoff"
 
 	"veche/cluster"
-	"veche/internal/testpki"
+	"veche/internal/dev/testpki"
 )
 
 // machineIP stands for a machine's address in its network, beside 127.0.0.1.

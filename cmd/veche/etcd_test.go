@@ -17,9 +17,9 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"veche/internal/cli"
-	"veche/internal/testenv"
-	"veche/internal/testpki"
+	"veche/internal/daemon/cli"
+	"veche/internal/dev/testenv"
+	"veche/internal/dev/testpki"
 )
 
 // Goal: twelve set-ups for etcd start unchanged, take a write, and have it after a restart. Method:

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/cli"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
 )
 
 // says waits until a node has logged a text.

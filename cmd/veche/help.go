@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // addGroup adds commands to root, which lists them under a title.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // Goal: no command is left out of the groups. Method: look at the group of each.

@@ -12,7 +12,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 func putCommand() *cobra.Command {

@@ -10,7 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 const compactLong = `Discard the history before a revision, by default the current one. That frees the space

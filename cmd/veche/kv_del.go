@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 const delLong = `Delete a key, or all keys with a prefix, and print how many there were. A full store

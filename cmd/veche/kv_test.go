@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // putNumbered puts the keys prefix00000 and following, with values of a size.

@@ -19,9 +19,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/cluster"
-	"veche/internal/cli"
-	"veche/internal/testenv"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testenv"
 )
 
 var largeTools = flag.Bool("large-tools", false, "pass 1 GiB through each command, in 256 MiB of memory")

@@ -11,8 +11,8 @@ import (
 
 	"veche/bench"
 	"veche/demo"
-	"veche/internal/cli"
-	"veche/internal/process"
+	"veche/internal/daemon/cli"
+	"veche/internal/sys/process"
 )
 
 func main() {

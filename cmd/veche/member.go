@@ -18,11 +18,11 @@ import (
 	"github.com/spf13/cobra"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"veche/internal/cli"
-	"veche/internal/config"
-	"veche/internal/datadir"
-	"veche/internal/endpoint"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon/config"
+	"veche/internal/daemon/datadir"
+	"veche/internal/sys/endpoint"
 	"veche/secure"
 	"veche/server"
 )

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"veche/internal/cli"
-	"veche/internal/config"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon/config"
 	"veche/secure"
 	"veche/server"
 )

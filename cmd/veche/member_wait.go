@@ -10,9 +10,9 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"veche/internal/api"
-	"veche/internal/cli"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/service/api"
 )
 
 // catchUp is how far a newcomer is, as the leader and itself tell.

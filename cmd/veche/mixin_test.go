@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
 )
 
 // mixinSeries are the series that etcd's published alerts and dashboards (contrib/mixin, and the

@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 	"veche/server"
 	"veche/web/page"
 )

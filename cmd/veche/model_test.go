@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 	"veche/web/page"
 )
 

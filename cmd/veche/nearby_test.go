@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // Goal: the first commands work without addresses. Method: run a server and look for it as

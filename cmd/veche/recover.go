@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"veche/internal/cli"
-	"veche/internal/repair"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/repair"
 )
 
 const recoverLong = `Make a new cluster of one server from the contents of a data directory, when nothing

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/cli"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
 	"veche/wal"
 )
 

@@ -10,12 +10,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"veche/internal/cli"
-	"veche/internal/config"
-	"veche/internal/etcdimport"
-	"veche/internal/memory"
-	"veche/internal/repair"
-	"veche/internal/zkfile"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
+	"veche/internal/daemon/repair"
+	"veche/internal/protocols/etcdimport"
+	"veche/internal/protocols/zkfile"
+	"veche/internal/service/memory"
 	"veche/server"
 )
 

@@ -14,11 +14,11 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/cluster"
-	"veche/internal/cli"
-	"veche/internal/etcdfile"
-	"veche/internal/regroup"
-	"veche/internal/repair"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon/repair"
+	"veche/internal/protocols/etcdfile"
+	"veche/internal/rules/founding/restored"
 	"veche/raft"
 	"veche/store"
 )
@@ -216,7 +216,7 @@ func TestRestore_ServesNoEmptyStore(t *testing.T) {
 		records = append(records, r)
 	}
 	own, source := records[0], records[1].Offer
-	own.Begun, own.Plan = true, &regroup.Plan{Cluster: raft.ClusterID{1}, Source: source, Holders: []regroup.Seat{source.Seat}, Receivers: []regroup.Seat{own.Offer.Seat}, Term: 2}
+	own.Begun, own.Plan = true, &restored.Plan{Cluster: raft.ClusterID{1}, Source: source, Holders: []restored.Seat{source.Seat}, Receivers: []restored.Seat{own.Offer.Seat}, Term: 2}
 	if err := own.Save(w.Nodes[0].Dir); err != nil {
 		t.Fatal(err)
 	}

@@ -14,10 +14,10 @@ import (
 	"testing"
 
 	"veche/cluster"
-	"veche/internal/cli"
-	"veche/internal/repair"
-	"veche/internal/testenv"
-	"veche/internal/znode"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/repair"
+	"veche/internal/dev/testenv"
+	"veche/internal/state/znode"
 	"veche/store"
 )
 

@@ -20,10 +20,10 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/cluster"
-	"veche/internal/cli"
-	"veche/internal/etcdfile"
-	"veche/internal/testenv"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testenv"
+	"veche/internal/protocols/etcdfile"
 	"veche/store"
 )
 
@@ -216,7 +216,7 @@ func TestRestore_FailureLeavesNothing(t *testing.T) {
 // Goal: on etcd's data a server changes nothing, and prints commands that move them. Method: start
 // it on each part of a directory whose name a shell would take apart, and run the commands in a shell.
 func TestServe_PrintsTheMoveFromEtcd(t *testing.T) {
-	data, err := os.ReadFile("../../internal/etcdimport/testdata/etcd-3.4.db")
+	data, err := os.ReadFile("../../internal/protocols/etcdimport/testdata/etcd-3.4.db")
 	if err != nil {
 		t.Fatal(err)
 	}

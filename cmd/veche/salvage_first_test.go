@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/cli"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
 	"veche/raft"
 )
 

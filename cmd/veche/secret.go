@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"veche/internal/cli"
-	"veche/internal/secret"
+	"veche/internal/daemon/cli"
+	"veche/internal/sys/secret"
 )
 
 const secretLong = `Print a new random secret of 256 bits. Candidates of veche elect --peers that share it

@@ -7,11 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"veche/internal/api"
-	"veche/internal/cli"
-	"veche/internal/config"
 	"veche/internal/daemon"
-	"veche/internal/relay"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
+	"veche/internal/service/api"
+	"veche/internal/sys/relay"
 )
 
 const serveLong = `Run one server of a cluster. Every setting is a flag, an environment variable

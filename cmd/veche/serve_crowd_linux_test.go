@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc"
 
 	"veche/cluster"
-	"veche/internal/cli"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
 )
 
 // A server with little data admits a crowd with the memory of its store, and has a lower quota until

@@ -20,10 +20,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"veche/internal/api"
-	"veche/internal/cli"
-	"veche/internal/testenv"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testenv"
+	"veche/internal/service/api"
 )
 
 // scrubbing are the flags of a server with values on disk that scrubs without a pause, and unscrubbed those of

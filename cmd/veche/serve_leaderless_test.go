@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
 )
 
 func TestServe_SaysWhoKeepsItWithoutALeader(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // largeValue returns the key and the value with a number. Values have from 300 bytes to the most that a

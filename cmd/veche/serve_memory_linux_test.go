@@ -21,9 +21,9 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"veche/cluster"
-	"veche/internal/capacity"
-	"veche/internal/cli"
-	"veche/internal/view"
+	"veche/internal/consensus/capacity"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
 	"veche/secure"
 )
 

@@ -14,7 +14,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/cluster"
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
 )
 
 // A server that tells systemd that it is ready has all that it acknowledged, and has not counted

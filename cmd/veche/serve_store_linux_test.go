@@ -12,7 +12,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
 )
 
 func putsOf(from, to int, put func(k int) *pb.PutRequest) *pb.TxnRequest {

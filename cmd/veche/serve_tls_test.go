@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/cli"
-	"veche/internal/testpki"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testpki"
 	"veche/secure"
 	"veche/secure/securetest"
 )

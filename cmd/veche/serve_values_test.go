@@ -13,7 +13,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // valuesOnDisk are the flags of a server that moves all large values to disk, and soon cuts its log.

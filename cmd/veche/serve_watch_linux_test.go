@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // watchLarge opens a watch of the keys of putLarge on its own connection, and waits until it is created. The

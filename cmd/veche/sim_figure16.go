@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"veche/bench"
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 	"veche/raft"
 	"veche/sim"
 	"veche/sim/lab"

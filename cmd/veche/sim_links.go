@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 	"veche/raft"
 	"veche/sim"
 	"veche/sim/lab"

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"veche/internal/api"
-	"veche/internal/cli"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/service/api"
 )
 
 // facts are sentences about a cluster that no table has room for: what is under

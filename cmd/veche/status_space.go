@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"veche/internal/api"
-	"veche/internal/cli"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/service/api"
 )
 
 // withoutSpace returns the members that refuse puts.

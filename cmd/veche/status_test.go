@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/api"
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/service/api"
 	"veche/server"
 )
 

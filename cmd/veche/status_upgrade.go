@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
 	"veche/raft"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/api"
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/service/api"
 )
 
 // Goal: status names a release only if the cluster runs it and it can open the data.

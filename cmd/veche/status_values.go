@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"veche/internal/cli"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
 )
 
 // lacksValues reports whether a member has damaged or lost values.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 
-	"veche/internal/api"
-	"veche/internal/cli"
-	"veche/internal/repair"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/repair"
+	"veche/internal/service/api"
 )
 
 // zooKeeperFacts returns sentences on ZooKeeper's tree, as the most advanced member has it, and on the members' ports for its clients.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // A stepLine shows the steps of work on a file, and how far each is.

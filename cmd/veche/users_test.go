@@ -7,7 +7,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // Goal: each command tells a wrong password from silence, and the status warns of a peer port that

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"veche/host"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // TestMain lets this test's binary be one of the three processes.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // TestMain lets this test's binary be one of the three processes.

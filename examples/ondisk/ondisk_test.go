@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"veche"
-	"veche/internal/loopback"
-	"veche/internal/testenv"
+	"veche/internal/dev/loopback"
+	"veche/internal/dev/testenv"
 	"veche/vechetest"
 )
 

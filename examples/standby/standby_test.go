@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // settings is what a process of the test is told.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // shownFlags returns the flags that this server has, for a message. A digest stays out of logs, since its password can be guessed from it.

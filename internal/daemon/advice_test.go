@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/config"
+	"veche/internal/daemon/config"
 )
 
 // Goal: the command lines in messages name the flag of the super digest, and not its value.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/datadir"
-	"veche/internal/lineage"
+	"veche/internal/daemon/datadir"
+	"veche/internal/rules/founding/successor"
 	"veche/raft"
 )
 
@@ -45,8 +45,8 @@ func loadAge(dir string, id raft.ClusterID) *clusterAge {
 }
 
 // AgeIn reports whether the cluster that has reached a term was restored or recovered, and returns its age if so.
-func (n *node) AgeIn(term raft.Term) (age time.Duration, successor bool) {
-	return n.age.read(), lineage.IsSuccessor(term)
+func (n *node) AgeIn(term raft.Term) (age time.Duration, isSuccessor bool) {
+	return n.age.read(), successor.IsSuccessor(term)
 }
 
 func (a *clusterAge) read() time.Duration {
@@ -76,7 +76,7 @@ func (a *clusterAge) keep(ctx context.Context, h *host.Host) {
 		}
 	}
 	s := h.Status()
-	if !lineage.IsSuccessor(s.Term) {
+	if !successor.IsSuccessor(s.Term) {
 		return
 	}
 	a.since.Store(new(time.Now()))

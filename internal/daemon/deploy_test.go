@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
-	"veche/internal/config"
+	"veche/internal/daemon/config"
 )
 
 // Goal: the settings in deploy/ are those of this program. Method: read them as servers do: the

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"veche/internal/cli"
-	"veche/internal/config"
-	"veche/internal/endpoint"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
+	"veche/internal/sys/endpoint"
 )
 
 // discover sets the peers and this server's address from the records, if --discovery-srv is set.

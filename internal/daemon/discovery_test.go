@@ -16,10 +16,10 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 
 	"veche/cluster"
-	"veche/internal/config"
-	"veche/internal/dnstest"
-	"veche/internal/repair"
-	"veche/internal/testenv"
+	"veche/internal/daemon/config"
+	"veche/internal/daemon/repair"
+	"veche/internal/dev/dnstest"
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 

@@ -7,11 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"veche/internal/capacity"
-	"veche/internal/cli"
-	"veche/internal/datadir"
-	"veche/internal/engine"
-	"veche/internal/reserve"
+	"veche/internal/consensus/capacity"
+	"veche/internal/consensus/reserve"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/datadir"
+	"veche/internal/state/values/engine"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc"
 
 	"veche/host"
-	"veche/internal/cli"
-	"veche/internal/config"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
 )
 
 // Embedded is a server inside a program that is its client. It leaves signals, systemd and the

@@ -5,10 +5,10 @@ import (
 	"net"
 	"strings"
 
-	"veche/internal/api"
+	"veche/internal/service/api"
 )
 
-// Addresses returns the peer ports of the other members. With Dial it implements lane.Servers.
+// Addresses returns the peer ports of the other members. With Dial it implements lifelane.Servers.
 func (e *Embedded) Addresses() (addresses []string) {
 	m := e.member.Load()
 	for _, other := range m.host.Status().Config.Members {

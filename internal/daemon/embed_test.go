@@ -17,8 +17,8 @@ import (
 
 	"veche/cluster"
 	"veche/host"
-	"veche/internal/cli"
-	"veche/internal/config"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
 	"veche/raft"
 	"veche/secure"
 	"veche/secure/securetest"

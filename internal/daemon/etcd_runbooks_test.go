@@ -3,8 +3,8 @@ package daemon
 import (
 	"testing"
 
-	"veche/internal/api"
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/service/api"
 	"veche/server"
 )
 

@@ -3,9 +3,9 @@ package daemon
 import (
 	"log/slog"
 
-	"veche/internal/cli"
-	"veche/internal/engine"
-	"veche/internal/listen"
+	"veche/internal/daemon/cli"
+	"veche/internal/service/listen"
+	"veche/internal/state/values/engine"
 )
 
 // fileShares are the connections that each port may hold, and the open files of the values on disk.

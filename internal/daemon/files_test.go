@@ -3,8 +3,8 @@ package daemon
 import (
 	"testing"
 
-	"veche/internal/cli"
-	"veche/internal/engine"
+	"veche/internal/daemon/cli"
+	"veche/internal/state/values/engine"
 )
 
 func TestPartFiles_LeavesRoomForTheLog(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"veche/internal/cli"
-	"veche/internal/datadir"
-	"veche/internal/repair"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/repair"
 	"veche/wal"
 )
 

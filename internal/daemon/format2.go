@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"veche/internal/cli"
-	"veche/internal/datadir"
-	"veche/internal/format2/service"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/datadir/format2/service"
 	"veche/wal"
 )
 

@@ -3,8 +3,8 @@ package daemon
 import (
 	"testing"
 
-	"veche/internal/config"
-	"veche/internal/datadir"
+	"veche/internal/daemon/config"
+	"veche/internal/daemon/datadir"
 	"veche/raft"
 	"veche/wal"
 )

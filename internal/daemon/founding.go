@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"veche/host"
-	"veche/internal/cli"
-	"veche/internal/datadir"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon/datadir"
 	"veche/raft"
 	"veche/server"
 )

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/cli"
-	"veche/internal/datadir"
-	"veche/internal/endpoint"
-	"veche/internal/lineage"
-	"veche/internal/refound"
+	"veche/internal/consensus/survivor"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/datadir"
+	"veche/internal/rules/founding/successor"
+	"veche/internal/sys/endpoint"
 	"veche/raft"
 	"veche/wal"
 )
@@ -36,7 +36,7 @@ func (c *setup) foundsUnasked() bool {
 
 // decideFounding sets Found to whether this start founds a cluster of one.
 func (c *setup) decideFounding(o *origin, disk *raft.Restored, self raft.Member, log *slog.Logger) error {
-	first, recorded := refound.Configuration(disk)
+	first, recorded := survivor.Configuration(disk)
 	if !recorded {
 		first = o.initial
 	}
@@ -45,7 +45,7 @@ func (c *setup) decideFounding(o *origin, disk *raft.Restored, self raft.Member,
 	switch alone := unfounded && o.cluster == (raft.ClusterID{}) && listed && len(first.Members) == 1; {
 	case !alone && c.Found && o.known && !c.Embedded:
 		return c.foundedError(o.id.Name)
-	case !alone && c.claimed() && lineage.SelfFounded(self, disk.Hard.Cluster, disk.Hard.Term):
+	case !alone && c.claimed() && successor.SelfFounded(self, disk.Hard.Cluster, disk.Hard.Term):
 		return c.secondError()
 	case !alone:
 		c.Found = false
@@ -101,7 +101,7 @@ func (m *member) dialedByAnother() {
 		return
 	}
 	s := h.Status()
-	if !lineage.SelfFounded(m.own(), s.Cluster, s.Term) || m.cfg.FoundsAlone && len(s.Config.Voters) > 1 {
+	if !successor.SelfFounded(m.own(), s.Cluster, s.Term) || m.cfg.FoundsAlone && len(s.Config.Voters) > 1 {
 		return
 	}
 	m.yield.Do(func() {

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"veche/host"
-	"veche/internal/config"
-	"veche/internal/peerguard"
+	"veche/internal/daemon/config"
+	"veche/internal/daemon/peerguard"
 	"veche/internal/service"
 	"veche/raft"
 	"veche/server"

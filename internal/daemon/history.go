@@ -3,8 +3,8 @@ package daemon
 import (
 	"slices"
 
-	"veche/internal/datadir"
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon/datadir"
 	"veche/server"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"veche/host"
-	"veche/internal/config"
-	"veche/internal/endpoint"
-	"veche/internal/refound"
+	"veche/internal/consensus/survivor"
+	"veche/internal/daemon/config"
+	"veche/internal/sys/endpoint"
 	"veche/raft"
 	"veche/server"
 	"veche/store"
@@ -17,7 +17,7 @@ import (
 
 // raft returns the core's configuration for what the disk holds.
 func (c *setup) raft(o *origin, disk *raft.Restored) raft.Config {
-	known, _ := refound.Configuration(disk)
+	known, _ := survivor.Configuration(disk)
 	recorded, member := known.Member(o.id.Member)
 	initial := o.initial
 	if _, listed := initial.Member(o.id.Member); member && !listed && disk.Hard.Cluster == (raft.ClusterID{}) {
@@ -58,7 +58,7 @@ func (c *setup) raft(o *origin, disk *raft.Restored) raft.Config {
 func (m *member) connectPeers(o *origin, disk *raft.Restored, advertise string, ports listeners, limits transport.Limits, metrics *peerMetrics) func(host.Receiver) (host.Network, error) {
 	c, l, log := m.cfg, m.wal, m.log
 	cluster, members := disk.Hard.Cluster, o.initial.Members
-	if known, found := refound.Configuration(disk); found {
+	if known, found := survivor.Configuration(disk); found {
 		members = known.Members
 	}
 	switch {

@@ -6,11 +6,11 @@ import (
 	"log/slog"
 	"slices"
 
-	"veche/internal/cli"
-	"veche/internal/config"
-	"veche/internal/datadir"
-	"veche/internal/format2/service"
-	"veche/internal/refound"
+	"veche/internal/consensus/survivor"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
+	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/datadir/format2/service"
 	"veche/raft"
 	"veche/wal"
 )
@@ -91,7 +91,7 @@ func (c *setup) emptyAlone() string {
 // of the answer.
 func (c *setup) rejoin(ctx context.Context, o *origin, l *wal.Log, log *slog.Logger) error {
 	disk := l.Restored(datadir.Group)
-	_, recorded := refound.Configuration(&disk)
+	_, recorded := survivor.Configuration(&disk)
 	switch {
 	case !o.known || c.seat != nil || disk.Hard.Standing != raft.Fresh || disk.Hard.Cluster != (raft.ClusterID{}), recorded && c.Join == "":
 		return nil

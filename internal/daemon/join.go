@@ -16,9 +16,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"veche/host"
-	"veche/internal/api"
-	"veche/internal/cli"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/service/api"
 	"veche/raft"
 	"veche/secure"
 	"veche/server"

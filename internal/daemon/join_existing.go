@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 
-	"veche/internal/api"
-	"veche/internal/cli"
-	"veche/internal/config"
-	"veche/internal/endpoint"
-	"veche/internal/view"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon/config"
+	"veche/internal/service/api"
+	"veche/internal/sys/endpoint"
 	"veche/server"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"veche/host"
-	"veche/internal/config"
+	"veche/internal/daemon/config"
 	"veche/raft"
 	"veche/wal"
 )

@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"veche/internal/cli"
-	"veche/internal/config"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
 	"veche/server"
 )
 

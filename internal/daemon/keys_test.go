@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: with keys, a server needs no addresses on its command line, and those that are there

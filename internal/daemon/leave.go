@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/cli"
-	"veche/internal/datadir"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/datadir"
 	"veche/raft"
 )
 

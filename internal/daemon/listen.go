@@ -10,10 +10,10 @@ import (
 
 	"google.golang.org/grpc/test/bufconn"
 
-	"veche/internal/cli"
-	"veche/internal/config"
-	"veche/internal/endpoint"
-	"veche/internal/socket"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
+	"veche/internal/sys/endpoint"
+	"veche/internal/sys/socket"
 	"veche/transport"
 )
 

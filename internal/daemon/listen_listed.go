@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"veche/internal/config"
-	"veche/internal/endpoint"
+	"veche/internal/daemon/config"
+	"veche/internal/sys/endpoint"
 )
 
 // Without --listen-peer, a server listens at the port that --initial-cluster has for it. It keeps

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"veche/host"
-	"veche/internal/cli"
-	"veche/internal/datadir"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/datadir"
 	"veche/raft"
 	"veche/server"
 	"veche/wal"
@@ -73,7 +73,7 @@ func (l *Local) Leave() error {
 	return l.host.Stop(context.Background())
 }
 
-// Addresses returns no other members. With Dial it implements lane.Servers.
+// Addresses returns no other members. With Dial it implements lifelane.Servers.
 func (*Local) Addresses() []string { return nil }
 
 // Dial fails.

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 
 	"veche/host"
-	"veche/internal/peerguard"
-	"veche/internal/repair"
+	"veche/internal/daemon/peerguard"
+	"veche/internal/daemon/repair"
 	"veche/raft"
 	"veche/server"
 	"veche/wal"

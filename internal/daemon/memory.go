@@ -9,12 +9,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"veche/host"
-	"veche/internal/capacity"
-	"veche/internal/cli"
-	"veche/internal/datadir"
-	"veche/internal/memory"
-	"veche/internal/reserve"
+	"veche/internal/consensus/capacity"
+	"veche/internal/consensus/reserve"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/datadir"
 	"veche/internal/service"
+	"veche/internal/service/memory"
 	"veche/raft"
 	"veche/server"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // The log gets no more than its share, whatever was set, and snapshots come early enough for that.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/datadir"
+	"veche/internal/daemon/datadir"
 )
 
 // readyPause is the time between two looks at whether this member has caught up.

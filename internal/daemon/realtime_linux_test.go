@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/testenv"
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testenv"
 )
 
 // chrt starts a program at real-time priority.

@@ -12,19 +12,19 @@ import (
 
 	"veche/cluster"
 	"veche/host"
-	"veche/internal/cli"
-	"veche/internal/config"
-	"veche/internal/datadir"
-	"veche/internal/lineage"
-	"veche/internal/repair"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
+	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/repair"
+	"veche/internal/rules/founding/successor"
 	"veche/raft"
 	"veche/server"
 	"veche/store"
 	"veche/wal"
 )
 
-// survivor is the data directory of n1, written without a server.
-type survivor struct {
+// lastMember is the data directory of n1, written without a server.
+type lastMember struct {
 	t     *testing.T
 	dir   string
 	last  raft.Index
@@ -36,8 +36,8 @@ type survivor struct {
 var survivorID = wal.Identity{Member: server.FounderID("n1"), Name: "n1", Token: "veche"}
 
 // newSurvivor makes a member of a cluster of three, with some puts.
-func newSurvivor(t *testing.T) *survivor {
-	s := &survivor{t: t, dir: filepath.Join(t.TempDir(), "n1"), term: 1}
+func newSurvivor(t *testing.T) *lastMember {
+	s := &lastMember{t: t, dir: filepath.Join(t.TempDir(), "n1"), term: 1}
 	s.run(func(l *wal.Log) {
 		s.members(l, "n1", "n2", "n3")
 		s.put(l, "a", "b", "c")
@@ -46,7 +46,7 @@ func newSurvivor(t *testing.T) *survivor {
 }
 
 // run opens the directory as one process does.
-func (s *survivor) run(work func(*wal.Log)) {
+func (s *lastMember) run(work func(*wal.Log)) {
 	s.t.Helper()
 	l, err := wal.Open(wal.OS(), s.dir, survivorID, wal.Options{Random: datadir.Random64, SegmentBytes: 64 << 10})
 	if err != nil {
@@ -59,7 +59,7 @@ func (s *survivor) run(work func(*wal.Log)) {
 	}
 }
 
-func (s *survivor) write(l *wal.Log, w raft.Write) {
+func (s *lastMember) write(l *wal.Log, w raft.Write) {
 	s.t.Helper()
 	if err := errors.Join(l.Append([]wal.Record{{Group: datadir.Group, Write: w}}), l.Sync()); err != nil {
 		s.t.Fatal(err)
@@ -67,7 +67,7 @@ func (s *survivor) write(l *wal.Log, w raft.Write) {
 }
 
 // members appends a configuration with these voters.
-func (s *survivor) members(l *wal.Log, names ...string) {
+func (s *lastMember) members(l *wal.Log, names ...string) {
 	var peers []config.Peer
 	for _, name := range names {
 		peers = append(peers, config.Peer{Name: name, Addr: "127.0.0.1:1"})
@@ -82,7 +82,7 @@ func (s *survivor) members(l *wal.Log, names ...string) {
 }
 
 // put appends puts of n2, each as the first command of another boot.
-func (s *survivor) put(l *wal.Log, keys ...string) {
+func (s *lastMember) put(l *wal.Log, keys ...string) {
 	for _, key := range keys {
 		s.last++
 		s.puts = append(s.puts, key)
@@ -92,7 +92,7 @@ func (s *survivor) put(l *wal.Log, keys ...string) {
 }
 
 // recover runs the subcommand, and returns its output.
-func (s *survivor) recover() string {
+func (s *lastMember) recover() string {
 	s.t.Helper()
 	var out bytes.Buffer
 	r := repair.Recovery{Dir: s.dir, Yes: true, Out: &out, Rename: os.Rename}
@@ -103,7 +103,7 @@ func (s *survivor) recover() string {
 }
 
 // config returns the settings of the server.
-func (s *survivor) config() *setup {
+func (s *lastMember) config() *setup {
 	s.t.Helper()
 	ports, claims, err := cluster.HoldPorts(3)
 	if err != nil {
@@ -124,7 +124,7 @@ func (s *survivor) config() *setup {
 
 // serves starts the server in this process, and wants all keys, and a write that is
 // taken at once. It returns the revision of the write and the cluster's id.
-func (s *survivor) serves(keys ...string) (store.Revision, raft.ClusterID) {
+func (s *lastMember) serves(keys ...string) (store.Revision, raft.ClusterID) {
 	s.t.Helper()
 	cfg := s.config()
 	m, err := startMember(s.t.Context(), cfg, config.NewLogger(cfg.Config, os.Stderr))
@@ -153,17 +153,17 @@ func (s *survivor) serves(keys ...string) (store.Revision, raft.ClusterID) {
 func TestRecover_EveryPastOfASurvivor(t *testing.T) {
 	for _, x := range []struct {
 		name string
-		past func(*survivor)
+		past func(*lastMember)
 		want string // in what recover says
 		keys []string
 	}{
-		{"restarted a hundred times", func(s *survivor) {
+		{"restarted a hundred times", func(s *lastMember) {
 			for range 100 {
 				s.run(func(*wal.Log) {})
 			}
 			s.run(func(l *wal.Log) { s.put(l, "late") })
 		}, "from entry 1 on", []string{"a", "late"}},
-		{"recovered three times", func(s *survivor) {
+		{"recovered three times", func(s *lastMember) {
 			for range 2 {
 				s.recover()
 				s.run(func(l *wal.Log) { // others join, and are lost again
@@ -173,7 +173,7 @@ func TestRecover_EveryPastOfASurvivor(t *testing.T) {
 				})
 			}
 		}, "n4 (", []string{"a", "b", "c"}},
-		{"a learner", func(s *survivor) {
+		{"a learner", func(s *lastMember) {
 			s.run(func(l *wal.Log) {
 				c := config.Founders([]config.Peer{{Name: "n1", Addr: "127.0.0.1:1"}, {Name: "n2", Addr: "127.0.0.1:2"}})
 				c.Voters, c.Learners = []raft.NodeID{server.FounderID("n2")}, []raft.NodeID{server.FounderID("n1")}
@@ -181,27 +181,27 @@ func TestRecover_EveryPastOfASurvivor(t *testing.T) {
 				s.write(l, raft.Write{Entries: []raft.Entry{{Index: s.last, Term: 1, Kind: raft.EntryConfig, Data: raft.AppendConfiguration(nil, &c)}}})
 			})
 		}, "n1 was a learner", []string{"a", "b", "c"}},
-		{"removed", func(s *survivor) {
+		{"removed", func(s *lastMember) {
 			s.run(func(l *wal.Log) {
 				s.members(l, "n2", "n3")
 				s.write(l, raft.Write{HardChanged: true, Hard: raft.HardState{Term: 1, Standing: raft.Removed, Cluster: raft.ClusterID{1}}})
 			})
 		}, "n1 had been removed", []string{"a", "b", "c"}},
-		{"damaged where it voted last", func(s *survivor) {
+		{"damaged where it voted last", func(s *lastMember) {
 			s.run(func(l *wal.Log) {
 				s.put(l, "d")
 				s.write(l, raft.Write{HardChanged: true, Hard: raft.HardState{Term: 7, Vote: 2, Standing: raft.Admitted, Cluster: raft.ClusterID{1}}})
 			})
 			rotAt(s.t, s.dir, "d")
 		}, "entries from 5 on may be lost", []string{"a", "b", "c"}},
-		{"the only voter, and damaged", func(s *survivor) {
+		{"the only voter, and damaged", func(s *lastMember) {
 			s.run(func(l *wal.Log) { s.members(l, "n1"); s.put(l, "d", "e") })
 			rotAt(s.t, s.dir, "d")
 			if _, err := wal.Open(wal.OS(), s.dir, survivorID, wal.Options{Random: datadir.Random64, Salvage: true}); err == nil || !strings.Contains(err.Error(), "veche recover --data-dir "+s.dir) {
 				s.t.Errorf("serve is told %v", err)
 			}
 		}, "the entries from 6 to 7 are lost", []string{"a", "b", "c"}},
-		{"sent a term that no election reaches", func(s *survivor) {
+		{"sent a term that no election reaches", func(s *lastMember) {
 			s.run(func(l *wal.Log) {
 				s.write(l, raft.Write{HardChanged: true, Hard: raft.HardState{Term: 1 << 62, Standing: raft.Admitted, Cluster: raft.ClusterID{1}}})
 			})
@@ -213,7 +213,7 @@ func TestRecover_EveryPastOfASurvivor(t *testing.T) {
 			if text := s.recover(); !strings.Contains(text, x.want) {
 				t.Errorf("it did not say %q:\n%s", x.want, text)
 			}
-			if revision, cluster := s.serves(x.keys...); revision < lineage.LeastRevisions || cluster == (raft.ClusterID{1}) {
+			if revision, cluster := s.serves(x.keys...); revision < successor.LeastRevisions || cluster == (raft.ClusterID{1}) {
 				t.Errorf("it goes on at revision %d, in cluster %x", revision, cluster)
 			}
 		})

@@ -13,13 +13,13 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/capacity"
-	"veche/internal/config"
-	"veche/internal/datadir"
-	"veche/internal/engine"
-	"veche/internal/repair"
-	"veche/internal/replica"
-	"veche/internal/values"
+	"veche/internal/consensus/capacity"
+	"veche/internal/consensus/replica"
+	"veche/internal/daemon/config"
+	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/repair"
+	"veche/internal/state/values"
+	"veche/internal/state/values/engine"
 	"veche/raft"
 	"veche/store"
 	"veche/wal"
@@ -27,7 +27,7 @@ import (
 
 // snapshot writes a snapshot for the survivor, with the keys v0, v1… and values of a size. It is a checkpoint, or
 // has the values.
-func (s *survivor) snapshot(checkpoint bool, keys, size int) {
+func (s *lastMember) snapshot(checkpoint bool, keys, size int) {
 	s.t.Helper()
 	e, err := engine.Open(engine.Config{Dir: filepath.Join(s.dir, datadir.ValuesName), Memory: capacity.Divide(0).Engine, Log: slog.New(slog.DiscardHandler)})
 	s.must(err)
@@ -51,7 +51,7 @@ func (s *survivor) snapshot(checkpoint bool, keys, size int) {
 	})
 }
 
-func (s *survivor) must(err error) {
+func (s *lastMember) must(err error) {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
@@ -59,7 +59,7 @@ func (s *survivor) must(err error) {
 }
 
 // valueFiles returns the files that have the survivor's values.
-func (s *survivor) valueFiles() []string {
+func (s *lastMember) valueFiles() []string {
 	s.t.Helper()
 	names, _ := filepath.Glob(filepath.Join(s.dir, datadir.ValuesName, "*.blob"))
 	if len(names) == 0 {
@@ -74,7 +74,7 @@ func (s *survivor) valueFiles() []string {
 func TestRecover_CarriesTheValuesOver(t *testing.T) {
 	s := newSurvivor(t)
 	s.snapshot(true, 3, 1000)
-	to := &survivor{t: t, dir: filepath.Join(t.TempDir(), "to")}
+	to := &lastMember{t: t, dir: filepath.Join(t.TempDir(), "to")}
 	s.must(os.MkdirAll(filepath.Join(to.dir, datadir.ValuesName, "left"), 0o700))
 	s.must(datadir.Mark(to.dir, "unfinished"))
 	s.must(datadir.Mark(to.dir, "backup"))
@@ -111,7 +111,7 @@ func TestRecover_CarriesTheValuesOver(t *testing.T) {
 		t.Errorf("only these were moved: %v", failed)
 	}
 	s.serves("v0", "v2")
-	kept := &survivor{t: t, dir: filepath.Join(s.dir, datadir.KeptName)}
+	kept := &lastMember{t: t, dir: filepath.Join(s.dir, datadir.KeptName)}
 	s.must(os.RemoveAll(filepath.Join(s.dir, datadir.ValuesName)))
 	kept.recover()
 	kept.serves("v0", "v2")
@@ -119,12 +119,12 @@ func TestRecover_CarriesTheValuesOver(t *testing.T) {
 
 // Goal: a survivor that lacks all values is refused, also by a dry run. Method: damage its folder in each way.
 func TestRecover_RefusesMissingValues(t *testing.T) {
-	for name, damage := range map[string]func(*survivor) error{
-		"no folder": func(s *survivor) error { return os.RemoveAll(filepath.Join(s.dir, datadir.ValuesName)) },
-		"empty folder": func(s *survivor) error {
+	for name, damage := range map[string]func(*lastMember) error{
+		"no folder": func(s *lastMember) error { return os.RemoveAll(filepath.Join(s.dir, datadir.ValuesName)) },
+		"empty folder": func(s *lastMember) error {
 			return errors.Join(os.RemoveAll(filepath.Join(s.dir, datadir.ValuesName)), os.Mkdir(filepath.Join(s.dir, datadir.ValuesName), 0o700))
 		},
-		"values of another store": func(s *survivor) error {
+		"values of another store": func(s *lastMember) error {
 			other := newSurvivor(s.t)
 			other.snapshot(true, 2, 1001)
 			return errors.Join(os.RemoveAll(filepath.Join(s.dir, datadir.ValuesName)), os.Rename(filepath.Join(other.dir, datadir.ValuesName), filepath.Join(s.dir, datadir.ValuesName)))
@@ -262,7 +262,7 @@ func TestRecover_DeletesOnlyItsLeftovers(t *testing.T) {
 	for _, name := range []string{datadir.FreshName, datadir.ReadyName} {
 		s := newSurvivor(t)
 		s.snapshot(true, 3, 1000)
-		folder := &survivor{t: t, dir: filepath.Join(s.dir, name)}
+		folder := &lastMember{t: t, dir: filepath.Join(s.dir, name)}
 		refuses := func(to, why string) {
 			t.Helper()
 			if err := (&repair.Recovery{Dir: s.dir, To: to, Yes: true, Out: io.Discard, Rename: os.Rename}).Run(t.Context()); !strings.Contains(fmt.Sprint(err), why) {
@@ -277,7 +277,7 @@ func TestRecover_DeletesOnlyItsLeftovers(t *testing.T) {
 		s.must(os.Remove(filepath.Join(folder.dir, "notes.txt")))
 		s.must(os.Remove(folder.dir))
 
-		elsewhere := &survivor{t: t, dir: filepath.Join(t.TempDir(), "to")}
+		elsewhere := &lastMember{t: t, dir: filepath.Join(t.TempDir(), "to")}
 		s.must((&repair.Recovery{Dir: s.dir, To: elsewhere.dir, Yes: true, Out: io.Discard}).Run(t.Context()))
 		elsewhere.serves("v0")
 		s.must(os.Rename(elsewhere.dir, folder.dir))

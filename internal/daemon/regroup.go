@@ -16,17 +16,17 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/cli"
-	"veche/internal/datadir"
-	"veche/internal/regroup"
-	"veche/internal/repair"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/repair"
+	"veche/internal/rules/founding/restored"
 	"veche/raft"
 	"veche/transport"
 	"veche/wal"
 )
 
 // A member that was restored with a list of members has no cluster yet. Its first start opens only
-// the peer port, where its regroup.Report is the notice, and reads the notices of the others. Once it
+// the peer port, where its restored.Report is the notice, and reads the notices of the others. Once it
 // has begun a plan, the start begins anew, as it would after a crash.
 
 var (
@@ -104,15 +104,15 @@ func (s *start) checkRestored() error {
 // A hearing is the answer of a listed member, or why there is none.
 type hearing struct {
 	from   raft.NodeID
-	report *regroup.Report
+	report *restored.Report
 	err    error
 }
 
-// agree runs the rules of package regroup until this member has begun a plan.
+// agree runs the rules of package restored until this member has begun a plan.
 func (s *start) agree() error {
 	r := s.restored
 	var notice atomic.Pointer[[]byte]
-	publish := func() { notice.Store(new(encodeReport(&regroup.Report{Seat: r.Offer.Seat, State: &r.State}))) }
+	publish := func() { notice.Store(new(encodeReport(&restored.Report{Seat: r.Offer.Seat, State: &r.State}))) }
 	publish()
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
@@ -128,7 +128,7 @@ func (s *start) agree() error {
 			tasks.Go(func() { s.keepAsking(ctx, other, hearings) })
 		}
 	}
-	m, began, latest := regroup.Member{State: r.State}, time.Now(), map[raft.NodeID]hearing{}
+	m, began, latest := restored.Member{State: r.State}, time.Now(), map[raft.NodeID]hearing{}
 	tick := time.NewTicker(regroupPause)
 	defer tick.Stop()
 	for told, toldAt := "", began; !r.Begun; {
@@ -186,24 +186,24 @@ func (s *start) keepAsking(ctx context.Context, other raft.Member, hearings chan
 
 // ask returns the report of a member. An earlier release refuses the question. It counts as serving,
 // since its restore made one member the only voter.
-func (m *member) ask(ctx context.Context, addr string, other raft.Member) (*regroup.Report, error) {
+func (m *member) ask(ctx context.Context, addr string, other raft.Member) (*restored.Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, regroupAskMax)
 	defer cancel()
 	notice, err := transport.ReadNotice(ctx, m.cfg.peerKeys, m.self, addr, other.Name)
 	if refused, ok := errors.AsType[*transport.RefusedError](err); ok && refused.Refusal == transport.RefusedReceiver {
-		return &regroup.Report{Seat: regroup.Seat{ID: other.ID}, Led: true}, nil
+		return &restored.Report{Seat: restored.Seat{ID: other.ID}, Led: true}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	r := new(regroup.Report)
+	r := new(restored.Report)
 	if err := json.Unmarshal(notice, r); err != nil {
 		return nil, fmt.Errorf("its answer cannot be read: %w", err)
 	}
 	return r, r.Check()
 }
 
-func encodeReport(r *regroup.Report) []byte {
+func encodeReport(r *restored.Report) []byte {
 	b, _ := json.Marshal(r) // it has only numbers and strings
 	return b
 }
@@ -211,12 +211,12 @@ func encodeReport(r *regroup.Report) []byte {
 // notice returns the report of a running member.
 func (m *member) notice(h *host.Host) []byte {
 	s := h.Status()
-	r := regroup.Report{Seat: regroup.Seat{ID: m.self, Disk: m.wal.Incarnation()}, Cluster: s.Cluster, Led: s.Leader != 0}
+	r := restored.Report{Seat: restored.Seat{ID: m.self, Disk: m.wal.Incarnation()}, Cluster: s.Cluster, Led: s.Leader != 0}
 	if m.restored != nil {
 		r.State = &m.restored.State
 	}
 	for _, x := range s.Config.Members {
-		r.Seats = append(r.Seats, regroup.Seat{ID: x.ID, Disk: x.Incarnation})
+		r.Seats = append(r.Seats, restored.Seat{ID: x.ID, Disk: x.Incarnation})
 	}
 	return encodeReport(&r)
 }
@@ -235,7 +235,7 @@ func (n *node) Brief() host.Brief {
 }
 
 // obstacleText returns what keeps a restored member waiting, and what to do; or "" if nothing does.
-func obstacleText(m *regroup.Member, latest map[raft.NodeID]hearing) string {
+func obstacleText(m *restored.Member, latest map[raft.NodeID]hearing) string {
 	config := &m.Offer.Base.Config
 	name := func(id raft.NodeID) string { x, _ := config.Member(id); return x.Name }
 	var list []string
@@ -256,7 +256,7 @@ func obstacleText(m *regroup.Member, latest map[raft.NodeID]hearing) string {
 			". Choose one file. Stop each server that has another, restore the chosen file there, and start it again"
 	case o.Repeated != nil:
 		for _, x := range o.Repeated {
-			if x.MyID == regroup.UnknownID {
+			if x.MyID == restored.UnknownID {
 				list = append(list, name(x.ID)+" has no myid")
 			} else if x.MyID != "" {
 				list = append(list, fmt.Sprintf("%s has myid %s", name(x.ID), cli.Printable(x.MyID)))
@@ -305,7 +305,7 @@ func (m *member) unadoptedWarning() string {
 }
 
 // reachOf says how far the data of a restored file go.
-func reachOf(o *regroup.Offer) string {
+func reachOf(o *restored.Offer) string {
 	if o.Tree {
 		return fmt.Sprintf("zxid %#x", o.File.Index)
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/datadir"
+	"veche/internal/daemon/datadir"
 	"veche/raft"
 )
 

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/capacity"
-	"veche/internal/config"
-	"veche/internal/endpoint"
-	"veche/internal/muster"
+	"veche/internal/consensus/capacity"
+	"veche/internal/daemon/config"
+	"veche/internal/rules/founding/diskless"
 	"veche/internal/service"
+	"veche/internal/sys/endpoint"
 	"veche/raft"
 	"veche/secure"
 	"veche/wal"
@@ -29,7 +29,7 @@ const (
 // A Seat holds the identity and listeners of a server that an ephemeral candidate runs. That server neither
 // joins nor opens ports by itself.
 type Seat struct {
-	muster.Seat
+	diskless.Seat
 	Dir  string
 	Addr string // for peers and clients
 	Keys *secure.Keys
@@ -76,7 +76,7 @@ func (n *node) LeaseMax() time.Duration {
 	if n.m.cfg.seat == nil {
 		return 0
 	}
-	return time.Duration(muster.TTLMax) * time.Millisecond
+	return time.Duration(diskless.TTLMax) * time.Millisecond
 }
 
 // Seated is the server of a Seat.
@@ -98,9 +98,9 @@ func TakeSeat(ctx context.Context, settings *config.Config, seat Seat, log *slog
 }
 
 // State returns the state of the member.
-func (s *Seated) State() muster.Local {
+func (s *Seated) State() diskless.Local {
 	status := s.m.host.Status()
-	l := muster.Local{Status: status.Status, At: status.At}
+	l := diskless.Local{Status: status.Status, At: status.At}
 	select {
 	case <-s.m.opened:
 		l.Opened = true

@@ -11,9 +11,9 @@ import (
 	"syscall"
 
 	"veche/host"
-	"veche/internal/cli"
-	"veche/internal/config"
-	"veche/internal/relay"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
+	"veche/internal/sys/relay"
 )
 
 // Serve runs a server until a signal, the end of ctx, or a fault that ends it.

@@ -1,8 +1,8 @@
 package daemon
 
 import (
-	"veche/internal/cli"
-	"veche/internal/config"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
 	"veche/secure"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"veche/internal/config"
+	"veche/internal/daemon/config"
 	"veche/raft"
 )
 

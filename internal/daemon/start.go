@@ -14,14 +14,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"veche/host"
-	"veche/internal/cli"
-	"veche/internal/config"
-	"veche/internal/datadir"
-	"veche/internal/endpoint"
-	"veche/internal/memory"
-	"veche/internal/refound"
-	"veche/internal/repair"
+	"veche/internal/consensus/survivor"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
+	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/repair"
 	"veche/internal/service"
+	"veche/internal/service/memory"
+	"veche/internal/sys/endpoint"
 	"veche/raft"
 	"veche/server"
 	"veche/transport"
@@ -182,7 +182,7 @@ func (s *start) openLog() error {
 		s.log.Error("the disk has lost confirmed entries; this server does not count towards a majority until it has fetched them from the others", "err", err)
 	}
 	s.disk = s.wal.Restored(datadir.Group)
-	s.known, _ = refound.Configuration(&s.disk)
+	s.known, _ = survivor.Configuration(&s.disk)
 	return nil
 }
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/cli"
-	"veche/internal/config"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
 )
 
 func TestServe_RefusesDataOfAnotherAndDataInUse(t *testing.T) {

@@ -12,14 +12,14 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/capacity"
-	"veche/internal/cli"
-	"veche/internal/datadir"
-	"veche/internal/engine"
-	"veche/internal/memory"
-	"veche/internal/repair"
+	"veche/internal/consensus/capacity"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/repair"
 	"veche/internal/service"
-	"veche/internal/values"
+	"veche/internal/service/memory"
+	"veche/internal/state/values"
+	"veche/internal/state/values/engine"
 	"veche/raft"
 )
 

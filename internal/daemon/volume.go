@@ -9,12 +9,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"veche/internal/capacity"
-	"veche/internal/config"
-	"veche/internal/datadir"
-	"veche/internal/engine"
-	"veche/internal/reserve"
+	"veche/internal/consensus/capacity"
+	"veche/internal/consensus/reserve"
+	"veche/internal/daemon/config"
+	"veche/internal/daemon/datadir"
 	"veche/internal/service"
+	"veche/internal/state/values/engine"
 	"veche/server"
 )
 

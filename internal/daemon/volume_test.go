@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"veche/internal/datadir"
+	"veche/internal/daemon/datadir"
 )
 
 func TestVolume_MeasuresTheDataDirectory(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"veche/internal/cli"
-	"veche/internal/config"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
 	"veche/raft"
 )
 

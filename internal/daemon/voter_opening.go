@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/datadir"
-	"veche/internal/lineage"
+	"veche/internal/daemon/datadir"
+	"veche/internal/rules/founding/successor"
 	"veche/internal/service"
 	"veche/store"
 )
@@ -53,7 +53,7 @@ func (n *node) Propose(ctx context.Context, command []byte) (host.Result, error)
 func (n *node) open(ctx context.Context) {
 	var unopened bool
 	var opener string
-	look := func(sm host.StateMachine) { unopened, opener = lineage.Unopened(service.StoreOf(sm)) }
+	look := func(sm host.StateMachine) { unopened, opener = successor.Unopened(service.StoreOf(sm)) }
 	n.View(look)
 	for wait := time.Millisecond; unopened; wait = min(2*wait, openingPauseMax) {
 		err := n.Read(ctx, look)
@@ -79,7 +79,7 @@ func (n *node) open(ctx context.Context) {
 // claim opens the cluster, unless another voter is doing so.
 func (n *node) claim(ctx context.Context, opener string) error {
 	config := n.Status().Config
-	claim := lineage.Claim(n.m.self, opener, &config)
+	claim := successor.Claim(n.m.self, opener, &config)
 	if claim == nil {
 		return nil
 	}
@@ -89,9 +89,9 @@ func (n *node) claim(ctx context.Context, opener string) error {
 	}
 	first := datadir.DateOf(time.Now())
 	if seat := n.m.cfg.seat; seat != nil {
-		first = max(first, lineage.Date(seat.Floor))
+		first = max(first, successor.Date(seat.Floor))
 	}
-	for _, command := range lineage.Opening(n.m.self, &res.Txn, first) {
+	for _, command := range successor.Opening(n.m.self, &res.Txn, first) {
 		if _, err := n.execute(ctx, command); err != nil {
 			return err
 		}

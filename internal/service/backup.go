@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/api"
-	"veche/internal/memory"
-	"veche/internal/scratch"
+	"veche/internal/service/api"
+	"veche/internal/service/memory"
+	"veche/internal/state/values/scratch"
 	"veche/raft"
 	"veche/store"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/values"
+	"veche/internal/state/values"
 )
 
 // errBackupMemory ends a backup whose state has become too expensive to keep.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"veche/internal/api"
+	"veche/internal/service/api"
 	"veche/raft"
 )
 

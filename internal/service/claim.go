@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/watch"
+	"veche/internal/service/watch"
 	"veche/store"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"veche/internal/testenv"
-	"veche/internal/watch"
+	"veche/internal/dev/testenv"
+	"veche/internal/service/watch"
 	"veche/store"
 )
 

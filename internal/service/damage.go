@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/api"
-	"veche/internal/replica"
-	"veche/internal/values"
+	"veche/internal/consensus/replica"
+	"veche/internal/service/api"
+	"veche/internal/state/values"
 	"veche/store"
 )
 

@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"context"
 
-	"veche/internal/watch"
+	"veche/internal/service/watch"
 	"veche/store"
 )
 

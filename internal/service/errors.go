@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"veche/host"
-	"veche/internal/values"
+	"veche/internal/state/values"
 	"veche/store"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/lapse"
+	"veche/internal/rules/leases"
 	"veche/raft"
 	"veche/store"
 )
@@ -117,7 +117,7 @@ func (s *Service) Lease(ctx context.Context, id store.Lease, keys bool) (r Lease
 	}
 	if err == nil && r.Kept && s.live != nil { // only the leader knows when it was renewed
 		err = s.runRequest(ctx, true, func(ctx context.Context) error {
-			return s.live.ReadNoted(ctx, lapse.Question(id), func(_ host.StateMachine, answer string) { r.Left -= lapse.Age(answer, id) })
+			return s.live.ReadNoted(ctx, leases.Question(id), func(_ host.StateMachine, answer string) { r.Left -= leases.Age(answer, id) })
 		})
 	}
 	return r, err

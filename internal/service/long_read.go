@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"veche/host"
-	"veche/internal/values"
+	"veche/internal/state/values"
 	"veche/store"
 )
 

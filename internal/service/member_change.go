@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/api"
+	"veche/internal/service/api"
 	"veche/raft"
 )
 

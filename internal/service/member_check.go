@@ -3,8 +3,8 @@ package service
 import (
 	"slices"
 
-	"veche/internal/api"
-	"veche/internal/endpoint"
+	"veche/internal/service/api"
+	"veche/internal/sys/endpoint"
 	"veche/raft"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"veche/internal/api"
+	"veche/internal/service/api"
 	"veche/raft"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"veche/host"
-	"veche/internal/api"
+	"veche/internal/service/api"
 	"veche/raft"
 )
 

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"sync"
 
-	"veche/internal/watch"
+	"veche/internal/service/watch"
 	"veche/store"
 )
 

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/capacity"
-	"veche/internal/memory"
-	"veche/internal/testenv"
+	"veche/internal/consensus/capacity"
+	"veche/internal/dev/testenv"
+	"veche/internal/service/memory"
 	"veche/raft"
 	"veche/store"
 )

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/lapse"
+	"veche/internal/rules/leases"
 	"veche/raft"
 	"veche/store"
 )
 
 // Every member renews the sessions of its clients, many at a time: by a read if they are kept, and
-// otherwise by a command. Package lapse has the rules, and warden.go the leader's part.
+// otherwise by a command. Package leases has the rules, and warden.go the leader's part.
 
 // A Renewal is one read or command that renews the sessions of many clients.
 type Renewal struct {
@@ -168,7 +168,7 @@ func (s *Service) carryOut(r *Renewal) {
 func (s *Service) renew(r *Renewal) error {
 	var kept bool
 	if s.live != nil && !s.cfg.RenewalsInLog {
-		s.View(func(st *store.Store) { kept = lapse.Renewed(st, r.ids) != nil })
+		s.View(func(st *store.Store) { kept = leases.Renewed(st, r.ids) != nil })
 	}
 	if kept {
 		if err := s.renewByRead(r); err != nil || r.ttls != nil {
@@ -197,8 +197,8 @@ func (s *Service) renew(r *Renewal) error {
 func (s *Service) renewByRead(r *Renewal) error {
 	var revision store.Revision
 	err := s.runRequest(s.cfg.Running, false, func(ctx context.Context) error {
-		return s.live.ReadNoted(ctx, lapse.Renewal(r.ids), func(sm host.StateMachine, _ string) {
-			r.ttls, revision = lapse.Renewed(StoreOf(sm), r.ids), StoreOf(sm).Revision()
+		return s.live.ReadNoted(ctx, leases.Renewal(r.ids), func(sm host.StateMachine, _ string) {
+			r.ttls, revision = leases.Renewed(StoreOf(sm), r.ids), StoreOf(sm).Revision()
 		})
 	})
 	r.header = s.Header(revision, 0)
@@ -219,7 +219,7 @@ func (s *Service) mayKeep() bool {
 func (s *Service) roomToKeep() (fits bool) {
 	memory := s.room.current().Limits.Memory.Bytes
 	s.View(func(st *store.Store) {
-		fits = memory == 0 || int64(st.LeaseCount())*lapse.RecordBytes <= memory/recordParts
+		fits = memory == 0 || int64(st.LeaseCount())*leases.RecordBytes <= memory/recordParts
 	})
 	return fits
 }

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/store"
 )
 

@@ -6,7 +6,7 @@ import (
 	"weak"
 
 	"veche/host"
-	"veche/internal/values"
+	"veche/internal/state/values"
 	"veche/store"
 )
 

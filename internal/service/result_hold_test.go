@@ -5,7 +5,7 @@ import (
 	"context"
 	"testing"
 
-	"veche/internal/values"
+	"veche/internal/state/values"
 	"veche/raft"
 	"veche/store"
 )

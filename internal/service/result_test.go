@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"veche/host"
-	"veche/internal/capacity"
-	"veche/internal/memory"
+	"veche/internal/consensus/capacity"
+	"veche/internal/service/memory"
 	"veche/store"
 )
 

@@ -4,11 +4,11 @@ import (
 	"sync"
 	"time"
 
-	"veche/internal/api"
-	"veche/internal/capacity"
-	"veche/internal/lazy"
-	"veche/internal/memory"
-	"veche/internal/values"
+	"veche/internal/consensus/capacity"
+	"veche/internal/service/api"
+	"veche/internal/service/memory"
+	"veche/internal/state/values"
+	"veche/internal/sys/lazytimer"
 	"veche/raft"
 	"veche/store"
 )
@@ -38,9 +38,9 @@ type room struct {
 	compacted int64 // as note has last seen it
 	deleted   int64 // the store's DeletedSize then
 
-	wake  chan struct{} // asks Space.Run to look now
-	freed chan struct{} // a write has released its room
-	noted lazy.Event    // the store has changed
+	wake  chan struct{}   // asks Space.Run to look now
+	freed chan struct{}   // a write has released its room
+	noted lazytimer.Event // the store has changed
 
 	mu       sync.Mutex // guards: member, ofLarge, leads, measured, tree
 	member   capacity.Member

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/capacity"
-	"veche/internal/lapse"
-	"veche/internal/memory"
-	"veche/internal/testenv"
-	"veche/internal/values"
+	"veche/internal/consensus/capacity"
+	"veche/internal/dev/testenv"
+	"veche/internal/rules/leases"
+	"veche/internal/service/memory"
+	"veche/internal/state/values"
 	"veche/raft"
 	"veche/store"
 )
@@ -359,7 +359,7 @@ func TestRoom_FullDiskIsMeasuredAtOnce(t *testing.T) {
 func TestRoom_LimitsKeptLeases(t *testing.T) {
 	const most = 100
 	r := newSpaceRig(t, 0, 0)
-	r.limitMemory(most * lapse.RecordBytes * recordParts)
+	r.limitMemory(most * leases.RecordBytes * recordParts)
 	for id := range store.Lease(most + 1) {
 		r.apply(store.EncodeLeaseGrant(nil, &store.LeaseGrant{ID: id + 1, TTL: 60}))
 		if got := r.s.roomToKeep(); got != (id < most) || r.machine.store.LeaseCount() != int(id)+1 {

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"veche/host"
-	"veche/internal/lazy"
-	"veche/internal/values"
-	"veche/internal/watch"
+	"veche/internal/service/watch"
+	"veche/internal/state/values"
+	"veche/internal/sys/lazytimer"
 	"veche/raft"
 	"veche/store"
 )
@@ -71,7 +71,7 @@ type Service struct {
 	operations *operations // of the state machine
 	outage     *outage
 	memory     *machineMemory
-	timers     lazy.Queue
+	timers     lazytimer.Queue
 	renewals   renewals
 	warden     *warden
 	watches    *watch.Hub

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"veche/host"
-	"veche/internal/listen"
+	"veche/internal/service/listen"
 	"veche/raft"
 	"veche/store"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"veche/internal/capacity"
+	"veche/internal/consensus/capacity"
 	"veche/raft"
 	"veche/store"
 )

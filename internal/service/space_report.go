@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"veche/internal/capacity"
+	"veche/internal/consensus/capacity"
 	"veche/raft"
 	"veche/store"
 )

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/memory"
-	"veche/internal/replica"
-	"veche/internal/values"
-	"veche/internal/watch"
+	"veche/internal/consensus/replica"
+	"veche/internal/service/memory"
+	"veche/internal/service/watch"
+	"veche/internal/state/values"
 	"veche/raft"
 	"veche/store"
 )

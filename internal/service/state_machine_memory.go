@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 
 	"veche/host"
-	"veche/internal/capacity"
-	"veche/internal/memory"
-	"veche/internal/values"
+	"veche/internal/consensus/capacity"
+	"veche/internal/service/memory"
+	"veche/internal/state/values"
 	"veche/store"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/api"
-	"veche/internal/znode"
+	"veche/internal/service/api"
+	"veche/internal/state/znode"
 	"veche/store"
 )
 
@@ -48,7 +48,7 @@ func treeReport(st *store.Store) api.TreeReport {
 	return api.TreeReport{Nodes: t.Nodes(), Sessions: t.Sessions(), Zxid: t.Zxid(), Size: t.Size(), Ephemerals: t.Ephemerals(), DataSize: t.DataSize()}
 }
 
-// ReadNoted is a linearizable read with a note for the leader; see package lapse. The Node must be a LiveNode.
+// ReadNoted is a linearizable read with a note for the leader; see package leases. The Node must be a LiveNode.
 func (s *Service) ReadNoted(ctx context.Context, note string, f func(*store.Store)) error {
 	return s.runRequest(ctx, false, func(ctx context.Context) error {
 		return s.live.ReadNoted(ctx, note, func(sm host.StateMachine, _ string) { f(StoreOf(sm)) })

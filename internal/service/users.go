@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"veche/host"
-	"veche/internal/capacity"
+	"veche/internal/consensus/capacity"
 	"veche/raft"
 	"veche/store"
 )

@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 
 	"veche/host"
-	"veche/internal/api"
-	"veche/internal/testenv"
-	"veche/internal/watch"
+	"veche/internal/dev/testenv"
+	"veche/internal/service/api"
+	"veche/internal/service/watch"
 	"veche/store"
 )
 

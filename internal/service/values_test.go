@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/replica"
-	"veche/internal/testenv"
-	"veche/internal/values"
+	"veche/internal/consensus/replica"
+	"veche/internal/dev/testenv"
+	"veche/internal/state/values"
 	"veche/raft"
 	"veche/store"
 )

@@ -5,23 +5,23 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/lapse"
+	"veche/internal/rules/leases"
 	"veche/raft"
 	"veche/store"
 )
 
-// A warden is a lapse.Warden with a clock. The host's loop gives it notes, the applier gives it
+// A warden is a leases.Warden with a clock. The host's loop gives it notes, the applier gives it
 // commands, and runWarden asks it what to propose.
 type warden struct {
 	mu    sync.Mutex // guards: rules; the clock is read under it, so that times arrive in order
-	rules lapse.Warden
+	rules leases.Warden
 	clock func() time.Duration
 	wake  chan struct{}
 }
 
 func newWarden() *warden { return &warden{clock: host.PatientClock(), wake: make(chan struct{}, 1)} }
 
-func (w *warden) with(f func(rules *lapse.Warden, now store.Time)) {
+func (w *warden) with(f func(rules *leases.Warden, now store.Time)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	f(&w.rules, 1+store.Time(w.clock()/time.Millisecond))
@@ -29,16 +29,16 @@ func (w *warden) with(f func(rules *lapse.Warden, now store.Time)) {
 
 // Hear implements host.Hearer.
 func (m *Machine) Hear(notes string) (answer string) {
-	m.warden.with(func(rules *lapse.Warden, now store.Time) { answer = rules.Hear(notes, now) })
+	m.warden.with(func(rules *leases.Warden, now store.Time) { answer = rules.Hear(notes, now) })
 	return answer
 }
 
 // applied records a command that st has just applied.
 func (w *warden) applied(st *store.Store, e host.Entry, res *store.Result) {
-	if res.Err != nil || !lapse.Concerns(res.Kind) {
+	if res.Err != nil || !leases.Concerns(res.Kind) {
 		return
 	}
-	w.with(func(rules *lapse.Warden, now store.Time) {
+	w.with(func(rules *leases.Warden, now store.Time) {
 		if rules.Applied(st, e.Data, e.Term, now) {
 			notify(w.wake)
 		}
@@ -47,7 +47,7 @@ func (w *warden) applied(st *store.Store, e host.Entry, res *store.Result) {
 
 // restored records that st has replaced the store.
 func (w *warden) restored(st *store.Store) {
-	w.with(func(rules *lapse.Warden, _ store.Time) { rules.Restored(st) })
+	w.with(func(rules *leases.Warden, _ store.Time) { rules.Restored(st) })
 	notify(w.wake)
 }
 
@@ -56,7 +56,7 @@ func (s *Service) runWarden() {
 	for {
 		changed := s.Changed()
 		var due <-chan time.Time
-		if wait := s.ward(); wait != lapse.Forever {
+		if wait := s.ward(); wait != leases.Forever {
 			due = time.After(time.Duration(wait) * time.Millisecond)
 		}
 		select {
@@ -78,7 +78,7 @@ func (s *Service) ward() (wait store.Time) {
 		}
 		var command []byte
 		next := func(st *store.Store) {
-			s.warden.with(func(rules *lapse.Warden, now store.Time) { command, wait = rules.Next(st, leads, now) })
+			s.warden.with(func(rules *leases.Warden, now store.Time) { command, wait = rules.Next(st, leads, now) })
 		}
 		if leads == 0 {
 			next(nil)
@@ -89,7 +89,7 @@ func (s *Service) ward() (wait store.Time) {
 			return wait
 		}
 		res, term, err := s.proposeOwn(command)
-		if s.warden.with(func(rules *lapse.Warden, _ store.Time) { rules.Done(res, term) }); err != nil {
+		if s.warden.with(func(rules *leases.Warden, _ store.Time) { rules.Done(res, term) }); err != nil {
 			return store.TickerStep
 		}
 	}

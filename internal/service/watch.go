@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"veche/host"
-	"veche/internal/watch"
+	"veche/internal/service/watch"
 	"veche/store"
 )
 

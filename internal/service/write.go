@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/capacity"
+	"veche/internal/consensus/capacity"
 	"veche/raft"
 	"veche/store"
 )

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"veche/internal/process"
+	"veche/internal/sys/process"
 )
 
 // runChecks runs the health check every TTL until the loop ends. env returns further variables, and

@@ -8,10 +8,10 @@ import (
 	"syscall"
 	"time"
 
-	"veche/internal/cli"
-	"veche/internal/election"
-	"veche/internal/etcdclient"
-	"veche/internal/process"
+	"veche/internal/daemon/cli"
+	"veche/internal/rules/election"
+	"veche/internal/steward/etcdclient"
+	"veche/internal/sys/process"
 )
 
 // Command is what to run while this steward is master.

@@ -8,9 +8,9 @@ import (
 
 	"google.golang.org/grpc"
 
-	"veche/internal/cli"
-	"veche/internal/election"
-	"veche/internal/lane"
+	"veche/internal/daemon/cli"
+	"veche/internal/rules/election"
+	"veche/internal/service/lifelane"
 )
 
 // Exit codes of veche elect, besides the command's own and cli.Usage.
@@ -77,7 +77,7 @@ type Config struct {
 type Voter interface {
 	Done() <-chan struct{}
 	Leave() error
-	lane.Servers // the other members
+	lifelane.Servers // the other members
 }
 
 // Candidate is what an ephemeral candidate does besides its elections: it finds the cluster, and at times votes in it.

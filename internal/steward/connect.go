@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"veche/internal/cli"
-	"veche/internal/election"
-	"veche/internal/etcdclient"
-	"veche/internal/lane"
+	"veche/internal/daemon/cli"
+	"veche/internal/rules/election"
+	"veche/internal/service/lifelane"
+	"veche/internal/steward/etcdclient"
 	"veche/secure"
 )
 
@@ -29,7 +29,7 @@ func (l *loop) connect() {
 			if keys := secure.FromContext(l.ctx); keys != nil {
 				go keys.Watch(l.ctx)
 			}
-			l.servers = lane.ClientPorts(c.Addresses)
+			l.servers = lifelane.ClientPorts(c.Addresses)
 			connected(c)
 			err = c.Probe(l.ctx, l.cfg.TTL/2)
 		}
@@ -74,7 +74,7 @@ func (l *loop) roam(patience time.Duration, connected func(*etcdclient.Client)) 
 	others := func() []string { // its own voter dies with the steward
 		return slices.DeleteFunc(c.Addresses(), func(addr string) bool { return addr == candidate.Address() })
 	}
-	l.post(func() { l.candidate, l.servers = candidate, lane.ClientPorts(others); l.setFit(l.fit) })
+	l.post(func() { l.candidate, l.servers = candidate, lifelane.ClientPorts(others); l.setFit(l.fit) })
 	connected(c)
 	return c.Probe(l.ctx, l.cfg.TTL/2)
 }

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"veche/internal/cli"
-	"veche/internal/process"
+	"veche/internal/daemon/cli"
+	"veche/internal/sys/process"
 )
 
 // The values of Command.Contain. A command with a cgroup has a mark too.

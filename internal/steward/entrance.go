@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // An entrance has the requests of one lease that wait to enter their queues. They go several at a time,

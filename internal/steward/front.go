@@ -7,8 +7,8 @@ import (
 	"slices"
 	"syscall"
 
-	"veche/internal/cli"
-	"veche/internal/process"
+	"veche/internal/daemon/cli"
+	"veche/internal/sys/process"
 )
 
 // frontVariable tells a steward that file 3 is the pipe from its front. Its value is the enclosure.

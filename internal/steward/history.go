@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // history logs who is master, why a term has ended, and how long there was no master.

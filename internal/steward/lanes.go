@@ -6,19 +6,19 @@ import (
 	"os"
 	"strconv"
 
-	"veche/internal/election"
-	"veche/internal/lane"
+	"veche/internal/rules/election"
+	"veche/internal/service/lifelane"
 )
 
 // lanes has the servers revoke the lease at once if the steward dies together with its application;
-// see package lane. The loop owns it.
+// see package lifelane. The loop owns it.
 //
 // A command has no such lanes, and they are disarmed while a term has programs. Those processes may
 // outlive all holders of a lane for a moment, and nothing can make them hold it themselves.
 type lanes struct {
-	all   *lane.Lanes // nil until the application holds them
-	held  bool        // it still does, or has died
-	lease int64       // that they are kept for
+	all   *lifelane.Lanes // nil until the application holds them
+	held  bool            // it still does, or has died
+	lease int64           // that they are kept for
 	stop  context.CancelFunc
 }
 
@@ -32,7 +32,7 @@ func (s *stdio) offerLanes() {
 			listener   net.Listener
 			awaitClose func() bool
 		)
-		all, err := lane.New(s.cfg.Log)
+		all, err := lifelane.New(s.cfg.Log)
 		if err == nil {
 			listener, err = s.app.Listen()
 		}

@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
-	"veche/internal/cli"
-	"veche/internal/election"
-	"veche/internal/etcdclient"
-	"veche/internal/lane"
-	"veche/internal/process"
+	"veche/internal/daemon/cli"
+	"veche/internal/rules/election"
+	"veche/internal/service/lifelane"
+	"veche/internal/steward/etcdclient"
+	"veche/internal/sys/process"
 )
 
 // job is what a steward serves. Its methods are called by the loop.
@@ -38,7 +38,7 @@ type loop struct {
 
 	client    *etcdclient.Client // nil until the job is connected
 	candidate Candidate          // nil unless it is ephemeral, and connected
-	servers   lane.Servers       // set before client
+	servers   lifelane.Servers   // set before client
 	lease     leaseRequests
 	pace      election.Pace
 	removes   slots

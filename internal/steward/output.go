@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"veche/internal/election"
-	"veche/internal/etcdclient"
+	"veche/internal/rules/election"
+	"veche/internal/steward/etcdclient"
 )
 
 const (

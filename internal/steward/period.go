@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // A claim on a period is the value of a key without a lease. It begins with the time at which the

@@ -6,9 +6,9 @@ import (
 	"math"
 	"time"
 
-	"veche/internal/election"
-	"veche/internal/pgroup"
-	"veche/internal/process"
+	"veche/internal/rules/election"
+	"veche/internal/sys/pgroup"
+	"veche/internal/sys/process"
 )
 
 // programs ends the programs that an application has started for its terms. The loop owns it.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"veche/internal/election"
-	"veche/internal/etcdclient"
+	"veche/internal/rules/election"
+	"veche/internal/steward/etcdclient"
 )
 
 // leaseRequests is the context of all requests under the current lease.

@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"veche/internal/cli"
-	"veche/internal/election"
-	"veche/internal/etcdclient"
-	"veche/internal/process"
+	"veche/internal/daemon/cli"
+	"veche/internal/rules/election"
+	"veche/internal/steward/etcdclient"
+	"veche/internal/sys/process"
 )
 
 // stdio serves an application by the protocol of docs/elect-protocol.md.

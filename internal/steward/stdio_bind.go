@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // acceptPause follows a failure to accept a connection, as when no descriptor is left.

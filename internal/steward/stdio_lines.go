@@ -10,10 +10,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"veche/internal/cli"
-	"veche/internal/election"
-	"veche/internal/etcdclient"
-	"veche/internal/process"
+	"veche/internal/daemon/cli"
+	"veche/internal/rules/election"
+	"veche/internal/steward/etcdclient"
+	"veche/internal/sys/process"
 )
 
 const (

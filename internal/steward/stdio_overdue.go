@@ -3,7 +3,7 @@ package steward
 import (
 	"os"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // endsItself reports whether the application ends its own process when a job is overdue.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strconv"
 
-	"veche/internal/election"
-	"veche/internal/etcdclient"
+	"veche/internal/rules/election"
+	"veche/internal/steward/etcdclient"
 )
 
 // view is a queue that the application observes, or a key that it follows.

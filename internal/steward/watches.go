@@ -3,7 +3,7 @@ package steward
 import (
 	"context"
 
-	"veche/internal/etcdclient"
+	"veche/internal/steward/etcdclient"
 )
 
 // user is who needs a watch.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"veche/internal/lineage"
-	"veche/internal/muster"
+	"veche/internal/rules/founding/diskless"
+	"veche/internal/rules/founding/successor"
 	"veche/raft"
 )
 
@@ -19,13 +19,13 @@ const (
 )
 
 // epoch is the date at which a run begins.
-const epoch lineage.Date = 1_800_000_000_000_000
+const epoch successor.Date = 1_800_000_000_000_000
 
 // candidate is a process of veche elect --ephemeral. Its methods follow those of ephemeral.Node.
 type candidate struct {
 	process
 	machine
-	rules   *muster.Node
+	rules   *diskless.Node
 	steward *steward
 
 	disk     *disk   // nil unless it has a Seat
@@ -33,7 +33,7 @@ type candidate struct {
 	changing bool
 	tending  bool // tend is planned
 
-	stamp   muster.Stamp
+	stamp   diskless.Stamp
 	errand  *errand // nil between two
 	pause   Time    // after the next errand that finds no leader
 	waiting []*question
@@ -45,7 +45,7 @@ type candidate struct {
 // machine is the surroundings of a candidate.
 type machine struct {
 	addr   string
-	skew   lineage.Date
+	skew   successor.Date
 	side   side
 	lag    Time // of its resolver, at most
 	blind  Time // until when its resolver fails
@@ -59,18 +59,18 @@ func (w *world) start(addr string) *candidate {
 	delay := fromMillis(w.cfg.Delay)
 	c.machine = machine{addr: addr, side: oneOf(w, w.newcomers...), lag: oneOf(w, 0, w.upTo(delay), delay), linger: oneOf(w, 0, 0, 0, w.upTo(15*second))}
 	if w.wrongDates && w.oneIn(2) {
-		c.skew = lineage.Date(w.upTo(7200*second)-3600*second) / 1000
+		c.skew = successor.Date(w.upTo(7200*second)-3600*second) / 1000
 	}
-	settings := muster.Settings{Config: w.cfg, Name: fmt.Sprint("c", len(w.all))}
+	settings := diskless.Settings{Config: w.cfg, Name: fmt.Sprint("c", len(w.all))}
 	if w.joins(addr) {
-		settings.Config, settings.Seeds = muster.Config{TTLMax: muster.TTLMax, Expect: 1}, w.list[:1+w.rand.IntN(len(w.list))]
+		settings.Config, settings.Seeds = diskless.Config{TTLMax: diskless.TTLMax, Expect: 1}, w.list[:1+w.rand.IntN(len(w.list))]
 	} else if w.discovery == byJoin {
 		w.letReach()
 	}
 	if w.discovery == byDNS && slices.ContainsFunc(w.all, func(old *candidate) bool { return old.addr == addr }) {
 		w.count("address reused")
 	}
-	c.rules = muster.NewNode(settings, 1+w.rand.Uint64N(1<<63), c.millis())
+	c.rules = diskless.NewNode(settings, 1+w.rand.Uint64N(1<<63), c.millis())
 	w.all, w.running, w.wanted = append(w.all, c), append(w.running, c), append(w.wanted, c)
 	w.logf("%s starts, %+v", c, c.machine)
 	c.steward = newSteward(c)
@@ -96,12 +96,12 @@ func (w *world) at(addr string) *candidate {
 
 func (c *candidate) String() string { return c.rules.Name + "@" + c.addr }
 
-func (c *candidate) millis() muster.Time { return 1 + muster.Time(c.now()/millisecond) }
+func (c *candidate) millis() diskless.Time { return 1 + diskless.Time(c.now()/millisecond) }
 
-func (c *candidate) date() lineage.Date { return epoch + c.skew + lineage.Date(c.w.now/1000) }
+func (c *candidate) date() successor.Date { return epoch + c.skew + successor.Date(c.w.now/1000) }
 
 // step calls f with the rules, and then does what follows from them.
-func (c *candidate) step(f func(now muster.Time)) {
+func (c *candidate) step(f func(now diskless.Time)) {
 	now := c.millis()
 	if m := c.member; m != nil && m.stopped {
 		c.member = nil
@@ -131,7 +131,7 @@ func (c *candidate) step(f func(now muster.Time)) {
 }
 
 // reconcile starts and stops the member as the rules say, and reports whether it has done either.
-func (c *candidate) reconcile(now muster.Time) bool {
+func (c *candidate) reconcile(now diskless.Time) bool {
 	disk, running := c.disk, c.member
 	seat, runs := c.rules.Duty(now)
 	if c.member != nil && (seat != c.disk.seat || !runs) {
@@ -175,7 +175,7 @@ func (c *candidate) wakeUp() {
 
 // tend lets time pass for the rules, and has a leader change the members.
 func (c *candidate) tend() {
-	c.step(func(now muster.Time) {
+	c.step(func(now diskless.Time) {
 		if changes := c.rules.Upkeep(now); changes != nil && !c.changing && c.member != nil {
 			c.change(changes)
 		}
@@ -194,17 +194,17 @@ func (c *candidate) change(changes []raft.Change) {
 }
 
 // state returns what the candidate tells the orchestrator.
-func (c *candidate) state() (s muster.State, why string) {
+func (c *candidate) state() (s diskless.State, why string) {
 	if c.ended != 0 || c.w.now < c.pausedUntil {
-		return muster.Stuck, "it does not answer"
+		return diskless.Stuck, "it does not answer"
 	}
-	c.step(func(now muster.Time) { s, why = c.rules.State(now) })
+	c.step(func(now diskless.Time) { s, why = c.rules.State(now) })
 	return s, why
 }
 
 func (c *candidate) ready() bool {
 	s, _ := c.state()
-	return s == muster.Ready
+	return s == diskless.Ready
 }
 
 // terminate is SIGTERM. The vote is handed over while the job ends.
@@ -214,18 +214,18 @@ func (c *candidate) terminate() {
 		if c.member != nil {
 			c.w.count("voter terminated")
 		}
-		c.step(func(muster.Time) { c.rules.Wants(muster.Retire) })
+		c.step(func(diskless.Time) { c.rules.Wants(diskless.Retire) })
 		c.steward.close(c.leave)
 	})
 }
 
 // leave gives up the vote, and ends the candidate.
 func (c *candidate) leave() {
-	var next muster.Errand
-	c.step(func(now muster.Time) { c.rules.Wants(muster.Leave); next = c.rules.Errand(now) })
+	var next diskless.Errand
+	c.step(func(now diskless.Time) { c.rules.Wants(diskless.Leave); next = c.rules.Errand(now) })
 	if c.member == nil {
-		if next.Purpose == muster.Follow {
-			c.ask(next.To[0], 0, false, func(*muster.Card) { c.end(false) })
+		if next.Purpose == diskless.Follow {
+			c.ask(next.To[0], 0, false, func(*diskless.Card) { c.end(false) })
 		}
 		c.after(farewellMax, func() { c.end(false) })
 		return
@@ -234,7 +234,7 @@ func (c *candidate) leave() {
 	var look func()
 	look = func() {
 		var released bool
-		switch c.step(func(now muster.Time) { released = c.rules.Released(now) }); {
+		switch c.step(func(now diskless.Time) { released = c.rules.Released(now) }); {
 		case released:
 			c.end(false)
 		case c.now() > limit:

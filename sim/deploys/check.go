@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"veche/internal/lineage"
-	"veche/internal/muster"
+	"veche/internal/rules/founding/diskless"
+	"veche/internal/rules/founding/successor"
 	"veche/raft"
 )
 
@@ -21,7 +21,7 @@ const (
 type ledger struct {
 	token   int64  // of the latest term
 	cluster uint64 // that gave it out
-	view    muster.View
+	view    diskless.View
 	plans   int
 	seated  map[raft.NodeID]bool // the ids that members have had
 	// amnesia means that a Plan was made without any candidate that knew of the latest cluster. Then only the dates keep tokens from falling.
@@ -53,11 +53,11 @@ func (w *world) checkTerm(c *candidate, token int64) {
 }
 
 // notePlan records that a Roll has ended with some replies.
-func (w *world) notePlan(f *muster.Founding, replies []muster.Reply) {
+func (w *world) notePlan(f *diskless.Founding, replies []diskless.Reply) {
 	w.count("plan")
 	w.logf("plan %+v", f.Config.Members)
 	w.plans++
-	if w.cluster != 0 && !slices.ContainsFunc(replies, func(r muster.Reply) bool { return lineage.Number(r.Card.View.Cluster) == w.cluster }) {
+	if w.cluster != 0 && !slices.ContainsFunc(replies, func(r diskless.Reply) bool { return successor.Number(r.Card.View.Cluster) == w.cluster }) {
 		w.amnesia = true
 	} else if w.cluster != 0 && f.Floor > int64(epoch)+int64(w.now/1000)+1_000_000 {
 		w.count("floor above the date")
@@ -65,7 +65,7 @@ func (w *world) notePlan(f *muster.Founding, replies []muster.Reply) {
 }
 
 // checkSeat checks that a member with an empty disk has a new id.
-func (w *world) checkSeat(seat *muster.Seat) {
+func (w *world) checkSeat(seat *diskless.Seat) {
 	if w.seated[seat.ID] {
 		w.failf("the id %v is used for a second disk", seat.ID)
 	}
@@ -73,7 +73,7 @@ func (w *world) checkSeat(seat *muster.Seat) {
 }
 
 // checkView counts what a later View shows.
-func (w *world) checkView(v *muster.View) {
+func (w *world) checkView(v *diskless.View) {
 	old := &w.view
 	if v.Cluster == old.Cluster && v.Index <= old.Index || v.Cluster != old.Cluster && v.Revision <= old.Revision {
 		return
@@ -153,7 +153,7 @@ func (w *world) recovered() bool {
 			leader = c.member
 		}
 	}
-	if leader == nil || len(w.running) != len(w.wanted) || w.cluster != lineage.Number(leader.status.Cluster) ||
+	if leader == nil || len(w.running) != len(w.wanted) || w.cluster != successor.Number(leader.status.Cluster) ||
 		slices.ContainsFunc(w.running, func(c *candidate) bool { return !c.ready() || !c.knows(leader.c.rules.View()) }) {
 		return false
 	}
@@ -163,7 +163,7 @@ func (w *world) recovered() bool {
 		slices.ContainsFunc(w.running, func(c *candidate) bool { return c.steward.masters() })
 }
 
-func (c *candidate) knows(v *muster.View) bool {
+func (c *candidate) knows(v *diskless.View) bool {
 	own := c.rules.View()
 	return own.Cluster == v.Cluster && own.Term == v.Term && own.Index == v.Index
 }

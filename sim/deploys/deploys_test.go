@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 var (

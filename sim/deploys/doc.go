@@ -1,4 +1,4 @@
-// Package deploys simulates veche elect --ephemeral in virtual time. Each candidate runs the real rules of package muster,
+// Package deploys simulates veche elect --ephemeral in virtual time. Each candidate runs the real rules of package diskless,
 // driven as package ephemeral drives them, and a real steward. Voters run the real loop, store, leases and opening.
 //
 // Candidates find each other by DNS, by a list, or by a list and --join. An orchestrator replaces them one by one, in sets or

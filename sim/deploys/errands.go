@@ -3,36 +3,36 @@ package deploys
 import (
 	"slices"
 
-	"veche/internal/muster"
+	"veche/internal/rules/founding/diskless"
 )
 
-// errand is a muster.Errand that is under way, or the pause after it.
+// errand is a diskless.Errand that is under way, or the pause after it.
 type errand struct {
-	muster.Errand
-	stamp    muster.Stamp
+	diskless.Errand
+	stamp    diskless.Stamp
 	began    Time
-	pledge   muster.RollID
+	pledge   diskless.RollID
 	answered bool
 }
 
 // question is a Card that has reached a candidate.
 type question struct {
-	card     muster.Card
-	pledge   muster.RollID
+	card     diskless.Card
+	pledge   diskless.RollID
 	holds    bool
 	answered bool
-	reply    func(*muster.Card) // with nil if the connection is closed
+	reply    func(*diskless.Card) // with nil if the connection is closed
 }
 
 // list tells the rules who the candidates are, again and again if that can change.
 func (c *candidate) list() {
-	if c.query(func(muster.Time, []string) {}); c.w.discovery == byDNS {
+	if c.query(func(diskless.Time, []string) {}); c.w.discovery == byDNS {
 		c.after(min(fromMillis(c.w.cfg.Delay)/8, second), c.list)
 	}
 }
 
 // query gives the present listing to the rules, and then to done. That gets no time if the query has failed.
-func (c *candidate) query(done func(asked muster.Time, addrs []string)) {
+func (c *candidate) query(done func(asked diskless.Time, addrs []string)) {
 	w, asked := c.w, c.millis()
 	addrs, own, takes := w.list, c.addr, w.latency()
 	switch {
@@ -51,7 +51,7 @@ func (c *candidate) query(done func(asked muster.Time, addrs []string)) {
 		}
 	}
 	c.after(takes, func() {
-		c.step(func(muster.Time) { c.rules.Listed(asked, addrs, own) })
+		c.step(func(diskless.Time) { c.rules.Listed(asked, addrs, own) })
 		done(asked, addrs)
 	})
 }
@@ -74,34 +74,34 @@ func (w *world) resolve(lag Time) (addrs []string) {
 // runErrand asks whom the rules name.
 func (c *candidate) runErrand() {
 	e := &errand{began: c.now()}
-	c.step(func(now muster.Time) { e.Errand, e.stamp = c.rules.Errand(now), c.rules.Stamp(now) })
+	c.step(func(now diskless.Time) { e.Errand, e.stamp = c.rules.Errand(now), c.rules.Stamp(now) })
 	c.errand = e
 	c.checkPace()
 	switch c.checkErrand(); e.Purpose {
-	case muster.Muster:
-		c.query(func(asked muster.Time, addrs []string) { c.muster(e, asked, addrs) })
-	case muster.Follow:
-		c.askAll(e, e.To, askMax+fromMillis(muster.Hold), func(replies []muster.Reply) {
-			c.step(func(muster.Time) { c.rules.Done(e.Errand, replies) })
+	case diskless.Muster:
+		c.query(func(asked diskless.Time, addrs []string) { c.muster(e, asked, addrs) })
+	case diskless.Follow:
+		c.askAll(e, e.To, askMax+fromMillis(diskless.Hold), func(replies []diskless.Reply) {
+			c.step(func(diskless.Time) { c.rules.Done(e.Errand, replies) })
 			c.rest(e, replies[0].Card.Leads)
 		})
-	case muster.Call, muster.Search:
-		c.askAll(e, e.To, askMax, func(replies []muster.Reply) {
-			c.step(func(muster.Time) { c.rules.Done(e.Errand, replies) })
+	case diskless.Call, diskless.Search:
+		c.askAll(e, e.To, askMax, func(replies []diskless.Reply) {
+			c.step(func(diskless.Time) { c.rules.Done(e.Errand, replies) })
 			c.rest(e, false)
 		})
 	}
 }
 
 // muster makes one round of a Roll.
-func (c *candidate) muster(e *errand, asked muster.Time, addrs []string) {
+func (c *candidate) muster(e *errand, asked diskless.Time, addrs []string) {
 	if asked == 0 {
 		c.rest(e, false)
 		return
 	}
 	e.pledge = c.rules.Pledge(addrs)
-	c.askAll(e, addrs, musterMax, func(replies []muster.Reply) {
-		c.step(func(now muster.Time) {
+	c.askAll(e, addrs, musterMax, func(replies []diskless.Reply) {
+		c.step(func(now diskless.Time) {
 			before := c.card(now)
 			c.rules.Round(asked, now, replies)
 			after := c.card(now)
@@ -120,7 +120,7 @@ func (c *candidate) muster(e *errand, asked muster.Time, addrs []string) {
 func (c *candidate) rest(e *errand, led bool) {
 	var pause Time
 	switch {
-	case e.Purpose == muster.Call:
+	case e.Purpose == diskless.Call:
 		pause = callEvery - (c.now() - e.began)
 	case led || e.stamp.Leader != "" && c.errand != e:
 		c.pause = errandPauseMin
@@ -148,8 +148,8 @@ func (c *candidate) giveUp(e *errand) {
 }
 
 // askAll asks some candidates at once, and calls done unless the errand is given up.
-func (c *candidate) askAll(e *errand, addrs []string, limit Time, done func([]muster.Reply)) {
-	replies, missing := make([]muster.Reply, len(addrs)), len(addrs)
+func (c *candidate) askAll(e *errand, addrs []string, limit Time, done func([]diskless.Reply)) {
+	replies, missing := make([]diskless.Reply, len(addrs)), len(addrs)
 	finish := func() {
 		if c.errand == e && !e.answered {
 			e.answered = true
@@ -157,15 +157,15 @@ func (c *candidate) askAll(e *errand, addrs []string, limit Time, done func([]mu
 		}
 	}
 	for k, addr := range addrs {
-		if replies[k] = (muster.Reply{Addr: addr, Error: "no answer"}); c.errand != e {
+		if replies[k] = (diskless.Reply{Addr: addr, Error: "no answer"}); c.errand != e {
 			return
 		}
-		c.ask(addr, e.pledge, e.Purpose == muster.Follow, func(card *muster.Card) {
+		c.ask(addr, e.pledge, e.Purpose == diskless.Follow, func(card *diskless.Card) {
 			if c.errand != e || e.answered {
 				return
 			}
 			if card != nil {
-				c.step(func(now muster.Time) { replies[k] = c.rules.Replied(now, addr, card) })
+				c.step(func(now diskless.Time) { replies[k] = c.rules.Replied(now, addr, card) })
 			}
 			if missing--; missing == 0 {
 				finish()
@@ -179,7 +179,7 @@ func (c *candidate) askAll(e *errand, addrs []string, limit Time, done func([]mu
 }
 
 // ask exchanges Cards with the candidate at an address. done gets nil if that fails, or is never called.
-func (c *candidate) ask(addr string, pledge muster.RollID, holds bool, done func(*muster.Card)) {
+func (c *candidate) ask(addr string, pledge diskless.RollID, holds bool, done func(*diskless.Card)) {
 	w, to := c.w, c.w.at(addr)
 	if to == nil {
 		if w.refuses {
@@ -187,20 +187,20 @@ func (c *candidate) ask(addr string, pledge muster.RollID, holds bool, done func
 		}
 		return
 	}
-	q := &question{pledge: pledge, holds: holds, reply: func(card *muster.Card) { w.carry(to, c, func() { done(card) }) }}
-	c.step(func(now muster.Time) { q.card = c.card(now) })
+	q := &question{pledge: pledge, holds: holds, reply: func(card *diskless.Card) { w.carry(to, c, func() { done(card) }) }}
+	c.step(func(now diskless.Time) { q.card = c.card(now) })
 	w.carry(c, to, func() { to.asked(q) })
 	if w.noise(20) {
 		w.count("card repeated")
-		again := &question{card: q.card, pledge: pledge, reply: func(*muster.Card) {}}
+		again := &question{card: q.card, pledge: pledge, reply: func(*diskless.Card) {}}
 		to.after(w.upTo(oneOf(w, second, 30*second)), func() { to.asked(again) })
 	}
 }
 
 // card returns the candidate's Card, without the memory that the next state of its member overwrites.
-func (c *candidate) card(now muster.Time) muster.Card { return detached(c.rules.Card(now)) }
+func (c *candidate) card(now diskless.Time) diskless.Card { return detached(c.rules.Card(now)) }
 
-func detached(card muster.Card) muster.Card {
+func detached(card diskless.Card) diskless.Card {
 	card.Voters, card.Outgoing = slices.Clone(card.Voters), slices.Clone(card.Outgoing)
 	return card
 }
@@ -208,7 +208,7 @@ func detached(card muster.Card) muster.Card {
 // asked records a question, and answers it now or once there is news.
 func (c *candidate) asked(q *question) {
 	var holds bool
-	c.step(func(now muster.Time) {
+	c.step(func(now diskless.Time) {
 		c.rules.Asked(now, &q.card, q.pledge)
 		if holds = q.holds && c.rules.Holds(now, &q.card); holds {
 			c.waiting = append(c.waiting, q)
@@ -218,7 +218,7 @@ func (c *candidate) asked(q *question) {
 		}
 	})
 	if holds {
-		c.after(fromMillis(muster.Hold), func() { c.answer(q) })
+		c.after(fromMillis(diskless.Hold), func() { c.answer(q) })
 	} else {
 		c.answer(q)
 	}
@@ -229,7 +229,7 @@ func (c *candidate) answer(q *question) {
 		return
 	}
 	q.answered, c.waiting = true, slices.DeleteFunc(c.waiting, func(other *question) bool { return other == q })
-	var card muster.Card
-	c.step(func(now muster.Time) { card = detached(c.rules.Answer(now, &q.card)) })
+	var card diskless.Card
+	c.step(func(now diskless.Time) { card = detached(c.rules.Answer(now, &q.card)) })
 	q.reply(&card)
 }

@@ -1,6 +1,6 @@
 package deploys
 
-import "veche/internal/election"
+import "veche/internal/rules/election"
 
 // An event is something that happens at a time.
 type event struct {

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"io"
 
-	"veche/internal/lapse"
-	"veche/internal/lineage"
-	"veche/internal/muster"
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
+	"veche/internal/rules/founding/diskless"
+	"veche/internal/rules/founding/successor"
+	"veche/internal/rules/leases"
 	"veche/raft"
 	"veche/store"
 )
@@ -19,12 +19,12 @@ var errStopped = errors.New("the member has stopped")
 // disk is the data of a Seat. It is never read after a crash, so all that was written is there.
 type disk struct {
 	raft.Restored
-	seat        *muster.Seat
+	seat        *diskless.Seat
 	incarnation raft.Incarnation
 	boot        raft.Boot
 }
 
-func newDisk(w *world, seat *muster.Seat) *disk {
+func newDisk(w *world, seat *diskless.Seat) *disk {
 	return &disk{seat: seat, incarnation: raft.Incarnation(w.rand.Uint64() | 1)}
 }
 
@@ -47,7 +47,7 @@ func (d *disk) write(x *raft.Write) {
 // member is the server of a Seat, as package daemon assembles it.
 type member struct {
 	c               *candidate
-	seat            *muster.Seat
+	seat            *diskless.Seat
 	boot            raft.Boot
 	stopped, failed bool
 
@@ -63,7 +63,7 @@ type member struct {
 	shown    store.Revision
 	watchers []*steward
 
-	warden    lapse.Warden
+	warden    leases.Warden
 	warding   bool // its command is under way
 	wardAlarm Time
 }
@@ -95,11 +95,11 @@ func startMember(c *candidate) *member {
 }
 
 // state returns what daemon.Seated.State does. Its memory is used again.
-func (m *member) state() muster.Local {
+func (m *member) state() diskless.Local {
 	core, now := m.group.Core(), raft.Time(m.c.now())
 	core.FillStatus(&m.status)
 	m.status.Confirmed = core.ConfirmedAt(now)
-	return muster.Local{Status: m.status, At: now, Opened: m.opened, Revision: int64(m.store.Revision())}
+	return diskless.Local{Status: m.status, At: now, Opened: m.opened, Revision: int64(m.store.Revision())}
 }
 
 // stop ends the member. Its connections are closed, unless its machine is lost.
@@ -278,9 +278,9 @@ func (m *member) open() {
 		}
 	}
 	m.read("", func(ok bool) {
-		unopened, opener := lineage.Unopened(m.store)
+		unopened, opener := successor.Unopened(m.store)
 		config := m.group.Core().Status().Config
-		switch claim := lineage.Claim(self, opener, &config); {
+		switch claim := successor.Claim(self, opener, &config); {
 		case ok && !unopened:
 			m.opened = true
 			m.c.wakeUp()
@@ -292,7 +292,7 @@ func (m *member) open() {
 				if res == nil {
 					again()
 				} else {
-					raise(lineage.Opening(self, &res.Txn, max(m.c.date(), lineage.Date(m.seat.Floor))))
+					raise(successor.Opening(self, &res.Txn, max(m.c.date(), successor.Date(m.seat.Floor))))
 				}
 			})
 		default:
@@ -312,7 +312,7 @@ func (m *member) ward() {
 	}
 	command, wait := m.warden.Next(m.store, leads, store.Time(m.c.millis()))
 	if command == nil {
-		if wait != lapse.Forever {
+		if wait != leases.Forever {
 			m.c.wakeAt(&m.wardAlarm, m.c.now()+Time(max(wait, 1))*millisecond, m.ward)
 		}
 		return
@@ -330,7 +330,7 @@ func (m *member) ward() {
 // Apply implements replica.StateMachine, as do the next three.
 func (m *member) Apply(e replica.Entry) any {
 	res := m.store.Apply(e.Data)
-	if res.Err == nil && lapse.Concerns(res.Kind) && m.warden.Applied(m.store, e.Data, e.Term, store.Time(m.c.millis())) && m.opened {
+	if res.Err == nil && leases.Concerns(res.Kind) && m.warden.Applied(m.store, e.Data, e.Term, store.Time(m.c.millis())) && m.opened {
 		m.after(0, m.ward)
 	}
 	return res

@@ -1,7 +1,7 @@
 package deploys
 
 import (
-	"veche/internal/muster"
+	"veche/internal/rules/founding/diskless"
 )
 
 // addNeighbour starts another deployment with the same settings and its own DNS. It may have one replica.
@@ -51,7 +51,7 @@ func (w *world) trade() {
 }
 
 // checkOwner checks that a candidate uses no cluster of the other deployment, and that its cluster has no member there.
-func (c *candidate) checkOwner(v *muster.View) {
+func (c *candidate) checkOwner(v *diskless.View) {
 	w := c.w
 	if v.Term == 0 {
 		return
@@ -61,7 +61,7 @@ func (c *candidate) checkOwner(v *muster.View) {
 	}
 	w.owners[v.Cluster] = w
 	for _, m := range v.Config.Members {
-		if other := w.at(m.PeerAddr); other != nil && other.w != w && other.rules.Card(other.millis()).Badge == muster.Badge(m.ID) {
+		if other := w.at(m.PeerAddr); other != nil && other.w != w && other.rules.Card(other.millis()).Badge == diskless.Badge(m.ID) {
 			w.failf("the cluster of %s has added %s of the other deployment", c, other)
 		}
 	}

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"veche/internal/election"
-	"veche/internal/lapse"
-	"veche/internal/lineage"
-	"veche/internal/muster"
+	"veche/internal/rules/election"
+	"veche/internal/rules/founding/diskless"
+	"veche/internal/rules/founding/successor"
+	"veche/internal/rules/leases"
 	"veche/raft"
 	"veche/store"
 )
@@ -109,8 +109,8 @@ func (s *steward) finish() {
 }
 
 // follow is etcdclient.Client.SetVoters.
-func (s *steward) follow(v *muster.View) {
-	if s.identity.Cluster, s.voters = lineage.Number(v.Cluster), v.Voters(); s.watched != nil && !slices.Contains(s.voters, s.watched.c.addr) {
+func (s *steward) follow(v *diskless.View) {
+	if s.identity.Cluster, s.voters = successor.Number(v.Cluster), v.Voters(); s.watched != nil && !slices.Contains(s.voters, s.watched.c.addr) {
 		s.unwatched(s.watched)
 	}
 }
@@ -154,7 +154,7 @@ func (s *steward) call(op operation, wanted func() bool, done func(result any, f
 }
 
 func (m *member) header(least int64) election.Header {
-	return election.Header{Cluster: lineage.Number(m.status.Cluster), Revision: int64(m.store.Revision()), Least: least}
+	return election.Header{Cluster: successor.Number(m.status.Cluster), Revision: int64(m.store.Revision()), Least: least}
 }
 
 // probe reads the queue from time to time, since a watch can fall silent.
@@ -245,12 +245,12 @@ func (m *member) serve(r election.Request, answer func(any)) {
 		})
 	}
 	ids := []store.Lease{store.Lease(r.Lease)}
-	if r.Kind != election.Renew || lapse.Renewed(m.store, ids) == nil {
+	if r.Kind != election.Renew || leases.Renewed(m.store, ids) == nil {
 		inLog()
 		return
 	}
-	m.read(lapse.Renewal(ids), func(ok bool) {
-		if ok && lapse.Renewed(m.store, ids) != nil {
+	m.read(leases.Renewal(ids), func(ok bool) {
+		if ok && leases.Renewed(m.store, ids) != nil {
 			answer(a)
 		} else if ok {
 			inLog()

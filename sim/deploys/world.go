@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"veche/internal/election"
-	"veche/internal/muster"
+	"veche/internal/rules/election"
+	"veche/internal/rules/founding/diskless"
 	"veche/raft"
 )
 
@@ -63,7 +63,7 @@ type world struct {
 // setup is how the application is deployed.
 type setup struct {
 	discovery  discovery
-	cfg        muster.Config
+	cfg        diskless.Config
 	ttl        Time
 	heartbeat  raft.Duration
 	size       int      // how many voters there are to be
@@ -103,12 +103,12 @@ func (w *world) newSetup() setup {
 		discovery: oneOf(w, byDNS, byDNS, byDNS, byList, byJoin), size: oneOf(w, 3, 3, 5), ttl: oneOf(w, 2*second, 2*second, 10*second),
 		addresses: oneOf(w, 8, 1000), refuses: w.oneIn(2), wrongDates: w.oneIn(3), heartbeat: oneOf(w, 1, 3, 3, raft.Duration(3)) * raft.DefaultHeartbeat,
 	}
-	s.cfg = muster.Config{TTLMax: muster.TTLMax, Expect: s.size}
+	s.cfg = diskless.Config{TTLMax: diskless.TTLMax, Expect: s.size}
 	if s.size == 3 {
 		s.cfg.Expect = oneOf(w, 1, 2, 3, 3, 3, 3)
 	}
 	if s.discovery == byDNS {
-		s.cfg.Delay = oneOf[muster.Time](w, 1000, 3000, 10_000)
+		s.cfg.Delay = oneOf[diskless.Time](w, 1000, 3000, 10_000)
 		return s
 	}
 	for k := range s.size + w.rand.IntN(2) {
@@ -181,4 +181,4 @@ func (w *world) oneIn(n int) bool { return w.rand.IntN(n) == 0 }
 
 func oneOf[T any](w *world, choices ...T) T { return choices[w.rand.IntN(len(choices))] }
 
-func fromMillis(t muster.Time) Time { return Time(t) * millisecond }
+func fromMillis(t diskless.Time) Time { return Time(t) * millisecond }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 	"veche/store"
 	"veche/wal"

@@ -1,4 +1,4 @@
-// Package space simulates the rules of internal/capacity in virtual time. Members with unequal memory and
+// Package space simulates the rules of internal/consensus/capacity in virtual time. Members with unequal memory and
 // disks run the real loop, log, store and values. Clients fill and empty the store, readers stall, other
 // files fill volumes, and members crash and hand over leadership.
 //

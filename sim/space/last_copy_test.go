@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 	"veche/store"
 	"veche/wal"

@@ -6,9 +6,9 @@ import (
 	"io"
 	"strings"
 
-	"veche/internal/capacity"
-	"veche/internal/replica"
-	"veche/internal/values"
+	"veche/internal/consensus/capacity"
+	"veche/internal/consensus/replica"
+	"veche/internal/state/values"
 	"veche/raft"
 	"veche/store"
 	"veche/wal"

@@ -3,7 +3,7 @@ package space
 import (
 	"slices"
 
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 )
 

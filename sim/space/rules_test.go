@@ -4,8 +4,8 @@ import (
 	"errors"
 	"slices"
 
-	"veche/internal/capacity"
-	"veche/internal/replica"
+	"veche/internal/consensus/capacity"
+	"veche/internal/consensus/replica"
 	"veche/raft"
 	"veche/store"
 )

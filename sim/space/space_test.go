@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"veche/internal/capacity"
+	"veche/internal/consensus/capacity"
 	"veche/raft"
 	"veche/store"
 	"veche/wal"

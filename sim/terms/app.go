@@ -3,7 +3,7 @@ package terms
 import (
 	"slices"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // app is an application that does its duties of docs/elect-protocol.md, but whose jobs may be slow to end.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // checkTerms checks all terms. It is called wherever one can become valid or lose its key. A

@@ -3,8 +3,8 @@ package terms
 import (
 	"slices"
 
-	"veche/internal/election"
-	"veche/internal/lineage"
+	"veche/internal/rules/election"
+	"veche/internal/rules/founding/successor"
 	"veche/store"
 )
 
@@ -62,7 +62,7 @@ func (k *client) try(at int, op operation, done func(result any, from *server)) 
 		}
 		s.after(k.way(s), func() {
 			op.execute(s, func(revision store.Revision, result any) {
-				h := election.Header{Endpoint: at, Cluster: lineage.Number(s.status.Cluster), Revision: int64(revision), Least: least}
+				h := election.Header{Endpoint: at, Cluster: successor.Number(s.status.Cluster), Revision: int64(revision), Least: least}
 				st.run(st.w.now+k.way(s), func() {
 					if k.check(s, h) {
 						then(result)
@@ -137,7 +137,7 @@ func (k *client) push(s *server) {
 		return
 	}
 	v := viewOf(s.store)
-	h := election.Header{Endpoint: slices.Index(k.endpoints, s.m), Cluster: lineage.Number(s.status.Cluster), Revision: v.revision}
+	h := election.Header{Endpoint: slices.Index(k.endpoints, s.m), Cluster: successor.Number(s.status.Cluster), Revision: v.revision}
 	k.steward.watch.send(k.way(s)+s.w.delay(), func() {
 		if k.watched == s && v.revision > k.steward.views[s.w.names[0]].revision && k.check(s, h) {
 			k.fresh.Reached(v.revision)
@@ -172,7 +172,7 @@ func (k *client) send(r election.Request) {
 			case res.Err != nil:
 				a.NoLease = res.Err == store.ErrLeaseNotFound
 			case r.Kind == election.Grant:
-				a.Successor, a.Age = lineage.IsSuccessor(s.group.Core().Status().Term), s.w.now-s.c.moved
+				a.Successor, a.Age = successor.IsSuccessor(s.group.Core().Status().Term), s.w.now-s.c.moved
 			case r.Kind == election.Enter:
 				kv := res.Txn.Responses[len(res.Txn.Responses)-1].Range.KVs[0]
 				a.Token, a.Rank = int64(kv.CreateRevision), election.RankOf(string(kv.Key))

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strconv"
 
-	"veche/internal/election"
-	"veche/internal/lineage"
+	"veche/internal/rules/election"
+	"veche/internal/rules/founding/successor"
 	"veche/raft"
 	"veche/store"
 	"veche/wal"
@@ -22,7 +22,7 @@ const (
 )
 
 // epoch is the date at which a run begins.
-const epoch lineage.Date = 1_800_000_000_000_000
+const epoch successor.Date = 1_800_000_000_000_000
 
 // cluster is a service of real servers.
 type cluster struct {
@@ -51,7 +51,7 @@ type cluster struct {
 // machine is an address, a disk and a command line.
 type machine struct {
 	at     int
-	skew   lineage.Date
+	skew   successor.Date
 	cutOff Time    // until when it is out of reach
 	server *server // nil unless one runs
 
@@ -95,7 +95,7 @@ func (w *world) newCluster() *cluster {
 func (w *world) foundCluster(l layout) *cluster {
 	c := &cluster{w: w, layout: l, lastID: machines + 1}
 	for at := range machines + 1 {
-		m := &machine{at: at, dir: "data", skew: lineage.Date(w.upTo(skewPercent) / 1000), dates: c.layout != separate}
+		m := &machine{at: at, dir: "data", skew: successor.Date(w.upTo(skewPercent) / 1000), dates: c.layout != separate}
 		switch {
 		case at == machines || c.layout == grown && at == 0:
 			m.list = listOf(at)
@@ -145,7 +145,9 @@ func (c *cluster) supervise() {
 	c.w.at(c.w.now+c.w.upTo(100), c.supervise)
 }
 
-func (c *cluster) date(m *machine) lineage.Date { return epoch + m.skew + lineage.Date(c.w.now/1000) }
+func (c *cluster) date(m *machine) successor.Date {
+	return epoch + m.skew + successor.Date(c.w.now/1000)
+}
 
 func (c *cluster) logOptions(m *machine) wal.Options {
 	return wal.Options{SegmentBytes: 16 << 10, Boot: raft.Boot(c.date(m) / 1000), Random: func() uint64 { return c.w.rand.Uint64() | 1 }}
@@ -174,7 +176,7 @@ func (c *cluster) observe(s *server) {
 		c.moveHome(id)
 	case id == c.home && int64(s.store.Revision()) > c.latest.revision:
 		c.latest = viewOf(s.store)
-		if ahead := lineage.Date(c.latest.revision) - c.date(s.m); ahead > lineage.Date(c.w.cfg.TTL/1000) {
+		if ahead := successor.Date(c.latest.revision) - c.date(s.m); ahead > successor.Date(c.w.cfg.TTL/1000) {
 			c.w.failf("the revision is %d µs ahead of the date, so the next cluster's tokens could fall", ahead)
 		}
 		c.w.checkTerms()
@@ -190,7 +192,7 @@ func (c *cluster) moveHome(id raft.ClusterID) {
 		c.w.replacedUntil = c.stopped + c.w.cfg.TTL
 	}
 	if c.home, c.latest = id, (view{}); c.first.Cluster == 0 {
-		c.first.Cluster = lineage.Number(id)
+		c.first.Cluster = successor.Number(id)
 	}
 }
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strconv"
 
-	"veche/internal/lineage"
-	"veche/internal/refound"
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
+	"veche/internal/consensus/survivor"
+	"veche/internal/rules/founding/successor"
 	"veche/raft"
 	"veche/store"
 	"veche/wal"
@@ -26,7 +26,7 @@ type backup struct {
 	data     []byte
 	revision store.Revision
 	cluster  raft.ClusterID
-	made     lineage.Date
+	made     successor.Date
 }
 
 // disaster takes a backup, lets a disaster happen a while later, and has it mended.
@@ -130,11 +130,11 @@ func (c *cluster) followAtOnce() {
 func (c *cluster) restoreAt(m *machine) (id raft.ClusterID) {
 	c.wipe(m)
 	b, self := c.backups[c.w.rand.IntN(len(c.backups))], listOf(m.at).Members[0]
-	terms, revisions := lineage.Ahead(b.revision, b.made, c.date(m))
+	terms, revisions := successor.Ahead(b.revision, b.made, c.date(m))
 	c.w.failed(wal.Make(m.disk, m.dir, m.identity(), c.logOptions(m), func(l *wal.Log) error {
 		self.Incarnation = l.Incarnation()
 		hard, config := raft.FoundAlone(self, b.base.Term+terms, nil)
-		hard.Cluster, config.Floor = lineage.Inherit(hard.Cluster, lineage.Number(b.cluster)), b.base.Config.Floor
+		hard.Cluster, config.Floor = successor.Inherit(hard.Cluster, successor.Number(b.cluster)), b.base.Config.Floor
 		id, b.base.Config = hard.Cluster, config
 		file, err := l.CreateSnapshot(group, b.base)
 		if err != nil {
@@ -145,7 +145,7 @@ func (c *cluster) restoreAt(m *machine) (id raft.ClusterID) {
 		c.w.failed(file.Commit())
 		return l.Append([]wal.Record{
 			{Group: group, Write: raft.Write{HardChanged: true, Hard: hard, Snapshot: &b.base, Cut: &b.base}},
-			{Group: group, Write: raft.Write{Entries: lineage.Raising(revisions, b.base.Index, hard.Term, self.ID, l.Boot())}}})
+			{Group: group, Write: raft.Write{Entries: successor.Raising(revisions, b.base.Index, hard.Term, self.ID, l.Boot())}}})
 	}))
 	m.held = false
 	return id
@@ -160,15 +160,15 @@ func (c *cluster) recover(done func()) {
 			return
 		}
 		d, fresh := log.Restored(group), m.dir+"+"
-		revision := lineage.Raised(d.Entries, d.Snapshot.Index)
+		revision := successor.Raised(d.Entries, d.Snapshot.Index)
 		if d.Snapshot.Index > 0 {
 			revision += c.snapshotRevision(log, d.Snapshot.Index)
 		}
-		terms, revisions := lineage.Ahead(revision, lineage.Date(log.Boot())*1000, c.date(m))
+		terms, revisions := successor.Ahead(revision, successor.Date(log.Boot())*1000, c.date(m))
 		self, opt := listOf(m.at).Members[0], c.logOptions(m)
 		c.w.failed(log.Rewrite(fresh, m.identity(), opt, func(_ raft.GroupID, _ *raft.Restored, disk raft.Incarnation) raft.Write {
 			self.ID, self.Incarnation = m.id, disk
-			write := lineage.Recovered(&d, self, refound.Term(&d)+terms, max(opt.Boot, log.Boot()), revisions)
+			write := successor.Recovered(&d, self, survivor.Term(&d)+terms, max(opt.Boot, log.Boot()), revisions)
 			c.moveHome(write.Hard.Cluster)
 			return write
 		}))

@@ -1,6 +1,6 @@
 package terms
 
-import "veche/internal/election"
+import "veche/internal/rules/election"
 
 // fault injects one fault at a random machine, and plans the next.
 func (w *world) fault() {

@@ -3,7 +3,7 @@ package terms
 import (
 	"slices"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // model is a service without servers: leases, queues and watches.

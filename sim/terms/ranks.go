@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // board is the group by which the stewards of commands spread.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"testing"
 
-	"veche/internal/election"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
+	"veche/internal/rules/election"
 )
 
 // Goal: priorities and spreading break no guarantee, and a master gives way only as the rules allow.

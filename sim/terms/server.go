@@ -4,10 +4,10 @@ import (
 	"io"
 	"strconv"
 
-	"veche/internal/lapse"
-	"veche/internal/lineage"
-	"veche/internal/replica"
-	"veche/internal/zkconn"
+	"veche/internal/consensus/replica"
+	"veche/internal/protocols/zkconn"
+	"veche/internal/rules/founding/successor"
+	"veche/internal/rules/leases"
 	"veche/raft"
 	"veche/store"
 	"veche/wal"
@@ -48,7 +48,7 @@ type server struct {
 	shown   store.Revision
 	clients []*client // that watch
 
-	warden    lapse.Warden
+	warden    leases.Warden
 	warding   bool // its command is under way
 	wardAlarm Time
 	slowUntil Time                 // until when its commands are held up
@@ -264,7 +264,7 @@ func (s *server) accept(theirs raft.ClusterID) bool {
 	case mine == none && s.m.invited == nil:
 		s.w.result["sought"]++
 		s.refuse()
-	case lineage.SelfFounded(s.self, mine, s.status.Term):
+	case successor.SelfFounded(s.self, mine, s.status.Term):
 		s.w.result["gave way"]++
 		s.refuse()
 	}
@@ -337,9 +337,9 @@ func (s *server) open() {
 		})
 	}
 	s.submit(nil, func(res *store.Result) {
-		unopened, opener := lineage.Unopened(s.store)
+		unopened, opener := successor.Unopened(s.store)
 		config := s.group.Core().Status().Config
-		switch claim := lineage.Claim(s.self.ID, opener, &config); {
+		switch claim := successor.Claim(s.self.ID, opener, &config); {
 		case res != nil && !unopened:
 			s.opened = true
 			for _, write := range s.held {
@@ -353,7 +353,7 @@ func (s *server) open() {
 				if res == nil {
 					again()
 				} else {
-					propose(lineage.Opening(s.self.ID, &res.Txn, s.c.date(s.m)))
+					propose(successor.Opening(s.self.ID, &res.Txn, s.c.date(s.m)))
 				}
 			})
 		default:
@@ -373,7 +373,7 @@ func (s *server) kill() {
 // Apply implements replica.StateMachine, as do the next three.
 func (s *server) Apply(e replica.Entry) any {
 	res := s.store.Apply(e.Data)
-	if res.Err == nil && lapse.Concerns(res.Kind) && s.warden.Applied(s.store, e.Data, e.Term, s.millis()) {
+	if res.Err == nil && leases.Concerns(res.Kind) && s.warden.Applied(s.store, e.Data, e.Term, s.millis()) {
 		s.after(0, s.ward)
 	}
 	s.c.entries++

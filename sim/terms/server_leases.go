@@ -1,8 +1,8 @@
 package terms
 
 import (
-	"veche/internal/lapse"
-	"veche/internal/replica"
+	"veche/internal/consensus/replica"
+	"veche/internal/rules/leases"
 	"veche/raft"
 	"veche/store"
 )
@@ -23,7 +23,7 @@ func (s *server) ward() {
 	}
 	command, wait := s.warden.Next(s.store, leads, s.millis())
 	if command == nil {
-		if wait != lapse.Forever {
+		if wait != leases.Forever {
 			s.wakeBy(&s.wardAlarm, s.now()+Time(max(wait, 1))*millisecond, func() { s.after(0, s.ward) })
 		}
 		return
@@ -68,14 +68,14 @@ func (s *server) renew(lease store.Lease, done func(exists bool)) {
 			}
 		})
 	}
-	if lapse.Renewed(s.store, ids) == nil {
+	if leases.Renewed(s.store, ids) == nil {
 		inLog()
 		return
 	}
-	s.loop.Read(group, &replica.Request{Note: lapse.Renewal(ids), Waiter: waiter(func(r replica.Result) {
+	s.loop.Read(group, &replica.Request{Note: leases.Renewal(ids), Waiter: waiter(func(r replica.Result) {
 		switch {
 		case r.Err != nil:
-		case lapse.Renewed(s.store, ids) != nil:
+		case leases.Renewed(s.store, ids) != nil:
 			s.w.result["renewed by a read"]++
 			done(true)
 		default:

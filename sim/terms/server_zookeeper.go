@@ -3,11 +3,11 @@ package terms
 import (
 	"slices"
 
-	"veche/internal/lapse"
-	"veche/internal/replica"
-	"veche/internal/zkconn"
-	"veche/internal/zkwire"
-	"veche/internal/znode"
+	"veche/internal/consensus/replica"
+	"veche/internal/protocols/zkconn"
+	"veche/internal/rules/leases"
+	"veche/internal/state/zkwire"
+	"veche/internal/state/znode"
 	"veche/store"
 )
 
@@ -135,7 +135,7 @@ func (k *socket) renew(limit zkconn.Time) {
 		k.gate.Confirm()
 		s.after(0, k.pump)
 	}
-	s.loop.Read(group, &replica.Request{Note: lapse.SessionRenewal([]store.Lease{store.Lease(k.Session)}), Waiter: waiter(func(r replica.Result) {
+	s.loop.Read(group, &replica.Request{Note: leases.SessionRenewal([]store.Lease{store.Lease(k.Session)}), Waiter: waiter(func(r replica.Result) {
 		switch standing := zkconn.StandingOf(s.store, k.Holder); {
 		case r.Err != nil:
 		case standing == zkconn.Kept:

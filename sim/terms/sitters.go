@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strconv"
 
-	"veche/internal/zkwire"
-	"veche/internal/znode"
+	"veche/internal/state/zkwire"
+	"veche/internal/state/znode"
 )
 
 // Sitters are clients of ZooKeeper's protocol. They keep time as Java's does: they ping after a third of the

@@ -1,6 +1,6 @@
 package terms
 
-import "veche/internal/election"
+import "veche/internal/rules/election"
 
 // steward is the process that runs an election.Steward.
 type steward struct {

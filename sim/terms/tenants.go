@@ -1,7 +1,7 @@
 package terms
 
 import (
-	"veche/internal/election"
+	"veche/internal/rules/election"
 	"veche/store"
 )
 

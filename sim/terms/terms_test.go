@@ -7,17 +7,17 @@ import (
 	"strconv"
 	"testing"
 
-	"veche/internal/election"
-	"veche/internal/lineage"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
+	"veche/internal/rules/election"
+	"veche/internal/rules/founding/successor"
 )
 
 var (
-	terms     = flag.Int("terms", 10_000, "how many terms to simulate with the model")
-	raftTerms = flag.Int("raft-terms", 1500, "how many terms to simulate on real Raft")
-	leases    = flag.Int("leases", 5000, "how many leases to simulate on real Raft")
-	sessions  = flag.Int("sessions", 300, "how many sessions of ZooKeeper's clients to simulate on real Raft")
-	only      = flag.Uint64("seed", 0, "run only this seed")
+	terms      = flag.Int("terms", 10_000, "how many terms to simulate with the model")
+	raftTerms  = flag.Int("raft-terms", 1500, "how many terms to simulate on real Raft")
+	leaseCount = flag.Int("leases", 5000, "how many leases to simulate on real Raft")
+	sessions   = flag.Int("sessions", 300, "how many sessions of ZooKeeper's clients to simulate on real Raft")
+	only       = flag.Uint64("seed", 0, "run only this seed")
 )
 
 func runOnRaft(seed uint64) (Result, error) { return run(seed, true, false) }
@@ -69,7 +69,7 @@ func TestTerms_RecoveryLeavesTheOpenerBehind(t *testing.T) {
 		if m.server == nil {
 			return false
 		}
-		_, opener := lineage.Unopened(m.server.store)
+		_, opener := successor.Unopened(m.server.store)
 		return opener != ""
 	}
 	leftBehind := 0
@@ -97,7 +97,7 @@ func TestTerms_RecoveryLeavesTheOpenerBehind(t *testing.T) {
 // Goal: leases that are renewed outside the log never end early, end in time, and add no entries at rest.
 // Method: simulate tenants, and require that renewals have met closes, and commands have outlived their leaders.
 func TestLeases_KeepTheirWord(t *testing.T) {
-	simulate(t, runTenants, "lease", *leases, "renewed by a read", "closed during the read", "close", "lapse", "close of a deposed leader", "storm")
+	simulate(t, runTenants, "lease", *leaseCount, "renewed by a read", "closed during the read", "close", "lapse", "close of a deposed leader", "storm")
 }
 
 // Goal: ZooKeeper's clients get their replies and events in order, and never trust a session that has ended.

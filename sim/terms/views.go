@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 	"veche/store"
 )
 

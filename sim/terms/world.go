@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // Time is virtual time, or the reading of a process's clock.

@@ -10,8 +10,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/cluster"
-	"veche/internal/testenv"
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testenv"
 )
 
 const (

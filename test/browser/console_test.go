@@ -10,8 +10,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/cluster"
-	"veche/internal/api"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
+	"veche/internal/service/api"
 	"veche/server"
 )
 

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: in a browser one can harm the demo's servers and watch them cope, and the

@@ -10,7 +10,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/web/model/scenes"
 )
 

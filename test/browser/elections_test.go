@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"veche/cluster"
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // etcdClient returns a client of c, which is closed when the test ends.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/server"
 	"veche/web/page"
 )

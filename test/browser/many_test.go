@@ -14,7 +14,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // manyMax is how long many runs may take on a machine that does something else.

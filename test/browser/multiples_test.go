@@ -12,7 +12,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // besides awaits so many rings that stand side by side.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/chromedp/chromedp/kb"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/web/page"
 )
 

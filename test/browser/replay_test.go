@@ -16,7 +16,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/server"
 )
 

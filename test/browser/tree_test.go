@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"veche/cluster"
-	"veche/internal/testenv"
-	"veche/internal/zktest"
-	"veche/internal/zkwire"
+	"veche/internal/dev/testenv"
+	"veche/internal/dev/zktest"
+	"veche/internal/state/zkwire"
 )
 
 // shows waits until the texts of the elements of a selector have some parts.

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // scriptSyntax is what only a story's commands have, or a key or parameter of a text.

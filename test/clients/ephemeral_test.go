@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: with the real program, each package goes from unready to ready, and its orderly shutdown hands the

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"veche/internal/beam"
-	"veche/internal/testenv"
+	"veche/internal/dev/beam"
+	"veche/internal/dev/testenv"
 	"veche/test/internal/releases"
 )
 

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"veche/elect"
-	"veche/internal/beam"
-	"veche/internal/testenv"
+	"veche/internal/dev/beam"
+	"veche/internal/dev/testenv"
 )
 
 const erlangApp = "../../clients/erlang/veche"

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/beam"
+	"veche/internal/dev/beam"
 )
 
 // ephemeralPuppets returns, for each language, a function that gives its puppet the setting ephemeral. If a

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 const (
@@ -155,7 +155,7 @@ func TestGuards_HoldUnprivilegedAndAsProcess1(t *testing.T) {
 	dir, err := os.MkdirTemp("/tmp", "guards")
 	must(t, err)
 	defer os.RemoveAll(dir)
-	runIn(t, ".", nil, "go", "test", "-c", "-vet=off", "-o", dir, "veche", "veche/transport", "veche/internal/process", "veche/internal/pgroup", "veche/test/elect")
+	runIn(t, ".", nil, "go", "test", "-c", "-vet=off", "-o", dir, "veche", "veche/transport", "veche/internal/sys/process", "veche/internal/sys/pgroup", "veche/test/elect")
 	self, err := os.Executable()
 	must(t, err)
 	here := filepath.Join(dir, "test", "clients")

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"veche/elect"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // container is a puppet that is the master of "job" through a real steward, whose life lane is open.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"veche/elect"
-	"veche/internal/beam"
+	"veche/internal/dev/beam"
 )
 
 // Goal and method: those of TestGo_HoldsTheLanes.

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // TestMain lets the test binary play the programs that the tests start.

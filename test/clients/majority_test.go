@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
-	"veche/internal/beam"
-	"veche/internal/testenv"
+	"veche/internal/dev/beam"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: every package tells that it has lost the majority, and what holds when that is back. Method: a

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/beam"
+	"veche/internal/dev/beam"
 )
 
 // asProcess1 runs a command as process 1, without privileges outside its namespaces.

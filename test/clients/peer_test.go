@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // hang is how long a test waits for something that must happen.

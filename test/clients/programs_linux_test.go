@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"veche/elect"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // master is an application whose job has started the workers, and which has started the worker

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"veche/internal/beam"
-	"veche/internal/testenv"
+	"veche/internal/dev/beam"
+	"veche/internal/dev/testenv"
 )
 
 func absolute(t *testing.T, path string) string {

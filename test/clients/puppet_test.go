@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"veche/elect"
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // settingsVariable has the settings of a puppet in Go or Python, as JSON.

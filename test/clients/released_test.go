@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/beam"
+	"veche/internal/dev/beam"
 	"veche/test/internal/releases"
 )
 

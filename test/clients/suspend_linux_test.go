@@ -66,5 +66,5 @@ func TestClocks_CountASuspend(t *testing.T) {
 		}
 	}
 	in("go", "test", "-count=1", "-vet=off", "-run", "^Test(Clock_IsTheUptime|Clocks_CountASuspend|Deadline_KillsAStoppedProcess)$",
-		"veche/elect", "veche/host", "veche/internal/process")
+		"veche/elect", "veche/host", "veche/internal/sys/process")
 }

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/election"
+	"veche/internal/rules/election"
 )
 
 // playTranscripts plays every transcript with a puppet of its own, which has the additional

@@ -16,14 +16,21 @@ import (
 // moved are the packages of each release whose types are now aliases of those in another one.
 // apidiff reports such an alias as a change, so they are compared with that package instead.
 var moved = map[string]map[string]string{
-	"0ad6395": {"explore": "sim/explore", "model": "web/model", "host": "internal/replica"},
+	"0ad6395": {"explore": "sim/explore", "model": "web/model", "host": "internal/consensus/replica"},
 }
 
 // split are the packages among which the types of server are divided since a98f0ad. renamed
 // has those that also have another name there than in release 0ad6395.
 var (
-	split   = []string{"internal/api", "internal/monitor", "internal/service"}
+	split   = []string{"internal/service/api", "internal/service/monitor", "internal/service"}
 	renamed = strings.NewReplacer("Picture", "Status", "SightReport", "FrameMember", "Watched", "DashboardMember", "WatchConfig", "WatchConfig", "Watch", "Dashboard")
+)
+
+// intoWings turns the paths that internal packages have in releases up to 70d586e7 into today's.
+var intoWings = strings.NewReplacer(
+	"veche/internal/api.", "veche/internal/service/api.",
+	"veche/internal/monitor.", "veche/internal/service/monitor.",
+	"veche/internal/replica.", "veche/internal/consensus/replica.",
 )
 
 // withinSplit returns those changes from server to a package of split that are within a type that
@@ -39,6 +46,7 @@ func withinSplit(changes, report, to string) (kept string) {
 
 // onlyMoved reports whether a change is that of types to their aliases.
 func onlyMoved(change string, moved map[string]string) bool {
+	change = intoWings.Replace(change)
 	for from, to := range moved {
 		change = strings.NewReplacer("veche/"+from+".", "", "veche/"+to+".", "").Replace(change)
 	}

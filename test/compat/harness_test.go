@@ -26,9 +26,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"veche/cluster"
-	"veche/internal/api"
-	"veche/internal/cli"
-	"veche/internal/testenv"
+	"veche/internal/daemon/cli"
+	"veche/internal/dev/testenv"
+	"veche/internal/service/api"
 )
 
 // patience only catches what hangs.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"veche"
-	"veche/internal/format2"
-	"veche/internal/testenv"
+	"veche/internal/consensus/format2"
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/test/compat/internal/journal"
 	"veche/test/compat/internal/ledger"

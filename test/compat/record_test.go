@@ -24,9 +24,9 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"veche/internal/api"
-	"veche/internal/zktest"
-	"veche/internal/zkwire"
+	"veche/internal/dev/zktest"
+	"veche/internal/service/api"
+	"veche/internal/state/zkwire"
 	"veche/test/internal/releases"
 )
 
@@ -344,7 +344,7 @@ func (r recorder) surface(t *testing.T) {
 		return true
 	})
 	var files []string
-	for _, p := range []string{"server", "internal/api", "internal/etcdapi", "internal/monitor"} {
+	for _, p := range []string{"server", "internal/api", "internal/etcdapi", "internal/monitor", "internal/*/api", "internal/*/etcdapi", "internal/*/monitor"} {
 		more, err := filepath.Glob(filepath.Join(r.sources, p, "*.go"))
 		check(t, err)
 		files = append(files, more...)

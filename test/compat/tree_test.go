@@ -11,8 +11,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/internal/zktest"
-	"veche/internal/zkwire"
+	"veche/internal/dev/zktest"
+	"veche/internal/state/zkwire"
 	"veche/test/internal/releases"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/internal/api"
+	"veche/internal/service/api"
 	"veche/test/internal/releases"
 )
 

@@ -13,9 +13,9 @@ import (
 	"google.golang.org/grpc"
 
 	"veche/cluster"
-	"veche/internal/cli"
-	rules "veche/internal/election"
-	"veche/internal/etcdclient"
+	"veche/internal/daemon/cli"
+	rules "veche/internal/rules/election"
+	"veche/internal/steward/etcdclient"
 )
 
 // Goal: repeated requests do on a real server what the simulator assumes of them.

@@ -15,8 +15,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/cluster"
-	"veche/internal/cli"
-	"veche/internal/loopback"
+	"veche/internal/daemon/cli"
+	"veche/internal/dev/loopback"
 )
 
 // job is a command that says which processes of earlier jobs still run, and its steward's process id.

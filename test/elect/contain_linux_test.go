@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // veches returns a process and those below it that run veche, or have its words in their command line.

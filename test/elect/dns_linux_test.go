@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/dnstest"
-	"veche/internal/testenv"
+	"veche/internal/dev/dnstest"
+	"veche/internal/dev/testenv"
 )
 
 // A deployment is candidates of a crew that have their own DNS. The crew's addresses differ only in their hosts.

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // A crew is ephemeral candidates with one secret. The list has a, b and c, at the first three addresses.

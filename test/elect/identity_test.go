@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"veche/internal/loopback"
+	"veche/internal/dev/loopback"
 )
 
 // reportsToken is a command that prints its token, and runs until it is ended.

@@ -15,9 +15,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/cluster"
-	"veche/internal/api"
-	"veche/internal/cli"
-	"veche/internal/testenv"
+	"veche/internal/daemon/cli"
+	"veche/internal/dev/testenv"
+	"veche/internal/service/api"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/cluster"
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
 )
 
 // Goal: a steward enters many queues by few transactions, and also if the server takes only small ones.

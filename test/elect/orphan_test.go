@@ -13,7 +13,7 @@ import (
 
 	"veche/cluster"
 	"veche/elect"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: a term that is still valid starts no program once its steward has died, since nothing would kill that program.

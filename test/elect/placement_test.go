@@ -11,7 +11,7 @@ import (
 
 	"veche/cluster"
 	"veche/elect"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // node is an application that takes part in some elections.

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/loopback"
-	"veche/internal/testenv"
+	"veche/internal/dev/loopback"
+	"veche/internal/dev/testenv"
 )
 
 const (

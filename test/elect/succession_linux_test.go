@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: after each kind of restore, a steward that has never seen the old cluster begins its term only when the old

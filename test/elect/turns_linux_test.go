@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/loopback"
-	"veche/internal/testenv"
+	"veche/internal/dev/loopback"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: a master gives way through stop and done, and observers see no knock.

@@ -13,8 +13,8 @@ import (
 
 	"veche/cluster"
 	"veche/elect"
-	"veche/internal/api"
-	"veche/internal/cli"
+	"veche/internal/daemon/cli"
+	"veche/internal/service/api"
 )
 
 // Goal: the commands and the package work as a user, whose password reaches no job, and a term outlasts

@@ -10,8 +10,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/cluster"
-	"veche/internal/loopback"
-	"veche/internal/testenv"
+	"veche/internal/dev/loopback"
+	"veche/internal/dev/testenv"
 )
 
 // expectBoth fails unless the next two lines are a and b, in any order.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // get requests a path of a member, and returns the status code and the body.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: the commands of docs/clients.md work. Method: run its blocks in order against a cluster,

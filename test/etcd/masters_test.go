@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/beam"
+	"veche/internal/dev/beam"
 )
 
 const (

@@ -21,7 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"veche/host"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/transport"
 )

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: stewards that come back do not overload slow servers so much that new terms end. Method: 5,000

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"veche/elect"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // TestMain lets the test binary play the programs that compete in elections.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 var electScale = flag.Duration("elect-scale", 0, "give TestElect_Scale 10,000 elections in 100 processes, with this TTL")

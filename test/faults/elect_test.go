@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 var electFaults = flag.Int("elect-faults", 0, "how many faults TestElect_NeverTwoMasters draws; 0 plays each kind once")

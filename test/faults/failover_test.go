@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: a leader with much memory is replaced as soon as one with little, although the kernel

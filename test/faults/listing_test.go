@@ -15,8 +15,8 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 	"golang.org/x/sys/unix"
 
-	"veche/internal/dnstest"
-	"veche/internal/testenv"
+	"veche/internal/dev/dnstest"
+	"veche/internal/dev/testenv"
 )
 
 // container is a machine with its own files for names.

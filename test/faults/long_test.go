@@ -18,7 +18,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/sys/unix"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 var longFor = flag.Duration("for", 3*time.Minute, "how long TestFaults_LongRun lasts")

@@ -22,8 +22,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"veche/host"
-	"veche/internal/reserve"
-	"veche/internal/testenv"
+	"veche/internal/consensus/reserve"
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 

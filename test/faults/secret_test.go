@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: docs/secret.md works as it stands there, beyond loopback. Method: run its commands on three machines,

@@ -12,7 +12,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // scenario is one way in which the world may fail.

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 

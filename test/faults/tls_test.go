@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: docs/tls.md works as it stands there, with etcdctl, curl, OpenSSL and a Go program.

@@ -5,7 +5,7 @@ package install
 import (
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 func TestMain(m *testing.M) {

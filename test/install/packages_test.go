@@ -120,7 +120,7 @@ func testOtherPlatforms(t *testing.T, user builder, repo place) {
 	programs, tarballs, priv := t.TempDir(), t.TempDir(), t.TempDir()
 	must(t, os.CopyFS(programs, fstest.MapFS{"LICENSE": {}, "THIRD-PARTY.txt": {},
 		platform + "/veche": {Data: []byte(platform)}, "darwin/arm64/veche": {Data: []byte("darwin/arm64")}}))
-	repo.run(t, "go", "run", "./internal/release", "-hex", tarballs, "-version", "v0.0.0-dev+0123456.changed", "-programs", programs)
+	repo.run(t, "go", "run", "./internal/dev/release", "-hex", tarballs, "-version", "v0.0.0-dev+0123456.changed", "-programs", programs)
 	user.dir = filepath.Join(user.hexRepository(t, tarballs), "unpacked/veche")
 	for _, c := range []struct{ wanted, got, failure string }{
 		{wanted: "", got: platform},

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/loopback"
+	"veche/internal/dev/loopback"
 )
 
 // dataDir is the data of a cluster of one server.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 const (

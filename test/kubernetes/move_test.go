@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/testenv"
-	"veche/internal/testpki"
+	"veche/internal/dev/testenv"
+	"veche/internal/dev/testpki"
 )
 
 // kinds are the objects that the test changes. The API server caches the first; it reads and

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"veche"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/vechetest"
 )
 

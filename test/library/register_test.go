@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"veche"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 func TestMain(m *testing.M) {

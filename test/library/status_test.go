@@ -210,7 +210,7 @@ func TestStatus_WhileApplyHangs(t *testing.T) {
 // Goal: the handler works under any prefix, names stay text, and metrics have the service's
 // names. Method: members whose names need escaping; the service's source.
 func TestHandler_Routes(t *testing.T) {
-	service, err := os.ReadFile("../../internal/monitor/metrics.go")
+	service, err := os.ReadFile("../../internal/service/monitor/metrics.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,21 +12,21 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/capacity"
-	"veche/internal/cli"
-	"veche/internal/etcdapi"
-	"veche/internal/jaas"
-	"veche/internal/listen"
-	"veche/internal/memory"
-	"veche/internal/monitor"
+	"veche/internal/consensus/capacity"
+	"veche/internal/daemon/cli"
+	"veche/internal/protocols/etcdapi"
+	"veche/internal/protocols/jaas"
+	"veche/internal/protocols/zkapi"
+	"veche/internal/protocols/zkauth"
+	"veche/internal/protocols/zkconn"
+	"veche/internal/protocols/zkfile"
 	"veche/internal/service"
-	"veche/internal/watch"
-	"veche/internal/zkapi"
-	"veche/internal/zkauth"
-	"veche/internal/zkconn"
-	"veche/internal/zkfile"
-	"veche/internal/zkwire"
-	"veche/internal/znode"
+	"veche/internal/service/listen"
+	"veche/internal/service/memory"
+	"veche/internal/service/monitor"
+	"veche/internal/service/watch"
+	"veche/internal/state/zkwire"
+	"veche/internal/state/znode"
 	"veche/server"
 	"veche/store"
 )
@@ -69,12 +69,12 @@ func TestLimits_ProseHasTheProgramsNumbers(t *testing.T) {
 	page := strings.Join(strings.Fields(Read(t, ReferenceDir+"/limits.md")), " ")
 	seconds := func(dir, name string) float64 { return time.Duration(declared(t, dir, name)).Seconds() }
 	for _, phrase := range []string{
-		fmt.Sprintf("once in %g s", seconds("internal/listen", "refusalsEvery")),
+		fmt.Sprintf("once in %g s", seconds("internal/service/listen", "refusalsEvery")),
 		"renewals | " + size(listen.ConnBytes),
 		"without TLS | " + size(listen.PlainBytes+listen.StreamBytes),
 		"A stream | " + size(listen.StreamBytes),
-		"A watcher | " + size(declared(t, "internal/watch", "watcherBytes")),
-		fmt.Sprintf("again within %g s", 3*seconds("internal/listen", "repayEvery")),
+		"A watcher | " + size(declared(t, "internal/service/watch", "watcherBytes")),
+		fmt.Sprintf("again within %g s", 3*seconds("internal/service/listen", "repayEvery")),
 		fmt.Sprintf("one in %d connections", listen.ReservePart),
 		fmt.Sprintf("up to %g h", etcdapi.RoomWait.Hours()),
 		fmt.Sprintf("less than %s in %g s", size(listen.ProgressMin), listen.StallMax.Seconds()),
@@ -96,7 +96,7 @@ func machineTable(t *testing.T, r *Reference) {
 	}
 	r.Table(header...)
 	about := func(n int64) string { return fmt.Sprintf("%d MiB", n>>20) }
-	watcher := declared(t, "internal/watch", "watcherBytes")
+	watcher := declared(t, "internal/service/watch", "watcherBytes")
 	// span returns how many things of a size fit into bytes, without and with the loan.
 	span := func(m *listen.Memory, bytes, each int64) string {
 		return fmt.Sprintf("%d–%d", bytes/each, (bytes+m.Loan.Max())/each)
@@ -118,11 +118,11 @@ func machineTable(t *testing.T, r *Reference) {
 		{"Watch streams", func(m *listen.Memory, _ int64) any { return span(m, m.Streams.Max, listen.StreamBytes) }},
 		{"Watchers", func(m *listen.Memory, _ int64) any { return span(m, m.Watchers.Max, watcher) }},
 		{"Lock waiters", func(m *listen.Memory, _ int64) any {
-			return span(m, m.Waiters.Max, listen.StreamBytes+declared(t, "internal/etcdapi", "requestOverhead"))
+			return span(m, m.Waiters.Max, listen.StreamBytes+declared(t, "internal/protocols/etcdapi", "requestOverhead"))
 		}},
 		{"Requests for keys in progress", func(m *listen.Memory, _ int64) any { return m.RequestsMax }},
 		{"Memory for requests", func(m *listen.Memory, _ int64) any { return about(m.Requests.Max) }},
-		{"Memory for responses up to " + size(declared(t, "internal/etcdapi", "smallAnswer")), func(m *listen.Memory, _ int64) any { return about(m.Answers.Max) }},
+		{"Memory for responses up to " + size(declared(t, "internal/protocols/etcdapi", "smallAnswer")), func(m *listen.Memory, _ int64) any { return about(m.Answers.Max) }},
 		{"Memory for larger responses", func(m *listen.Memory, _ int64) any { return about(m.Large.Max) }},
 		{"The store without its large values", func(_ *listen.Memory, all int64) any { return about(capacity.Divide(all).Quota) }},
 		{"The same once those are on disk", func(_ *listen.Memory, all int64) any {
@@ -150,20 +150,20 @@ func namedLimits(t *testing.T) []namedLimit {
 		{limit: listen.LimitWatchers, value: above},
 		{limit: listen.LimitWaiters, value: above},
 		{limit: listen.LimitRequests, value: fmt.Sprintf("%s; and %d writes of %s in all, or %d reads, that wait for a majority", above,
-			declared(t, "internal/replica", "pendingMax"), size(declared(t, "internal/replica", "pendingBytesMax")), declared(t, "internal/replica", "readsMax"))},
+			declared(t, "internal/consensus/replica", "pendingMax"), size(declared(t, "internal/consensus/replica", "pendingBytesMax")), declared(t, "internal/consensus/replica", "readsMax"))},
 		{limit: listen.LimitRequestMemory, value: fmt.Sprintf("%s; a request counts %d times, in JSON %d times, and may be half as large as that memory", above,
-			declared(t, "internal/etcdapi", "requestCopies"), declared(t, "internal/etcdapi", "gatewayCopies"))},
+			declared(t, "internal/protocols/etcdapi", "requestCopies"), declared(t, "internal/protocols/etcdapi", "gatewayCopies"))},
 		{limit: listen.LimitRequestSize, value: fmt.Sprintf("%s, at most %s; %s for requests without values, such as that for a watch",
 			size(server.DefaultRequestBytes), size(server.RequestBytesMax), size(etcdapi.SmallRequest)), setting: "`--max-request-bytes`"},
 		{limit: listen.LimitFrameSize, value: fmt.Sprintf("%d bytes in a frame of a ZooKeeper client", zkwire.FrameMax), effect: "a closed connection"},
-		{limit: listen.LimitBacklog, value: fmt.Sprintf("for the unread events of a ZooKeeper client, one part in %d of the memory for watchers that is free", declared(t, "internal/zkapi", "backlogPart")), effect: "a closed connection"},
+		{limit: listen.LimitBacklog, value: fmt.Sprintf("for the unread events of a ZooKeeper client, one part in %d of the memory for watchers that is free", declared(t, "internal/protocols/zkapi", "backlogPart")), effect: "a closed connection"},
 		{limit: listen.LimitStalledRequest, value: fmt.Sprintf("less than %s in %v", size(listen.ProgressMin), listen.BodyMax)},
 		{limit: listen.LimitAnswerMemory, value: above},
-		{limit: listen.LimitAnswerSize, value: fmt.Sprintf("the memory for larger responses, in which each key counts %d bytes more; RangeStream has no limit", declared(t, "internal/etcdapi", "recordBytes"))},
+		{limit: listen.LimitAnswerSize, value: fmt.Sprintf("the memory for larger responses, in which each key counts %d bytes more; RangeStream has no limit", declared(t, "internal/protocols/etcdapi", "recordBytes"))},
 		{limit: listen.LimitStalledAnswer, value: fmt.Sprintf("a stall while others wait; over HTTP also %s without progress", whole(listen.HTTPWriteMax)), effect: "a closed connection"},
 		{limit: listen.LimitBackups, value: fmt.Sprintf("%d at a time; one that has stalled gives way, and a slow one ends if the store needs its memory or its disk space", listen.BackupsMax)},
 		{limit: listen.LimitDashboards, value: fmt.Sprintf("%d open pages", monitor.DashboardReadersMax), effect: "status 503"},
-		{limit: listen.LimitLogins, value: fmt.Sprintf("%d that wait for the hash of a password", declared(t, "internal/auth", "loginsMax")), setting: "`--bcrypt-cost`"},
+		{limit: listen.LimitLogins, value: fmt.Sprintf("%d that wait for the hash of a password", declared(t, "internal/service/auth", "loginsMax")), setting: "`--bcrypt-cost`"},
 		{limit: listen.LimitTxnOps, value: fmt.Sprintf("%d in each list, at most %d", store.TxnOpsMax, store.LargeTxnOpsMax), setting: "`--max-txn-ops`"},
 		{limit: listen.LimitTxnCost, value: fmt.Sprintf("the size of the store and %s, of what is returned or compared; only %[1]s while a member runs an older release", size(store.TxnCostMax))},
 		{limit: listen.LimitLeaseTTL, value: fmt.Sprintf("%d s", store.LeaseTTLMax)},
@@ -184,7 +184,7 @@ func otherLimits(t *testing.T) [][4]string {
 		{"Users and roles", size(store.AuthSizeMax) + " in all", "the change is refused", ""},
 		{"Keys that one request deletes", "as many as the free memory allows, on a server whose store is above its quota", "an error with the memory needed; delete in parts", ""},
 		{"Open files of the process", fmt.Sprintf("at least %d", declared(t, "internal/daemon", "leastOpen")), "the server does not start", "`ulimit -n`"},
-		{"Password", fmt.Sprintf("%d bytes", declared(t, "internal/auth", "passwordBytesMax")), "an error, as in etcd", ""},
+		{"Password", fmt.Sprintf("%d bytes", declared(t, "internal/service/auth", "passwordBytesMax")), "an error, as in etcd", ""},
 		{"Members", fmt.Sprintf("%d at the founding; %d changes in one request", cli.MaxMembers, declared(t, "internal/service", "changesMax")), "an error", ""},
 		{"Requests and streams of one gRPC connection", "more than the server admits", "they wait at the client; all requests in JSON count as one connection", "`--max-concurrent-streams`"},
 		{"Requests of one connection that offers both h2 and http/1.1, as proxies do", strconv.Itoa(listen.HTTP2StreamsMax), "the proxy opens another connection", ""},
@@ -202,7 +202,7 @@ func otherLimits(t *testing.T) [][4]string {
 		{"Login of a ZooKeeper client, if one is required", fmt.Sprintf("its session's timeout, and %v at most", listen.HandshakeMax), "a closed connection", ""},
 		{"JAAS file", size(jaas.FileBytesMax), "the server does not start", ""},
 		{"Transaction or value in the files of a ZooKeeper", size(zkfile.FieldMax), "the import is refused", ""},
-		{"New ZooKeeper sessions while the store is full", fmt.Sprintf("%d within the longest timeout", declared(t, "internal/zkapi", "spareSessions")), "a closed connection", ""},
+		{"New ZooKeeper sessions while the store is full", fmt.Sprintf("%d within the longest timeout", declared(t, "internal/protocols/zkapi", "spareSessions")), "a closed connection", ""},
 	}
 }
 

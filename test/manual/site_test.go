@@ -20,8 +20,8 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"veche/cluster"
-	"veche/internal/testenv"
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testenv"
 	"veche/secure"
 	"veche/secure/securetest"
 )

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/beam"
-	"veche/internal/election"
+	"veche/internal/dev/beam"
+	"veche/internal/rules/election"
 )
 
 // kind is what the candidates are.

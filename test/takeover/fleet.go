@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/beam"
+	"veche/internal/dev/beam"
 )
 
 // A site gives each node of a fleet a name and an address that no earlier one had.

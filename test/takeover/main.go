@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"veche/internal/beam"
+	"veche/internal/dev/beam"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"syscall"
 	"time"
 
-	"veche/internal/beam"
+	"veche/internal/dev/beam"
 )
 
 // fault prepares an event for a master, and returns the function that causes it.

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"veche/internal/beam"
+	"veche/internal/dev/beam"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"veche/internal/beam"
-	"veche/internal/loopback"
+	"veche/internal/dev/beam"
+	"veche/internal/dev/loopback"
 )
 
 // loopbackSite needs no privileges and no DNS. Its first nodes have a list, and each later one joins those that run.

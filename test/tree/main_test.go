@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 func TestMain(m *testing.M) {

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/loopback"
-	"veche/internal/testenv"
+	"veche/internal/dev/loopback"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: the README's program works as it stands there, in a module of its own: one of three

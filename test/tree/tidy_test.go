@@ -143,7 +143,7 @@ func TestTidy_ImportsAsArchitectureListsThem(t *testing.T) {
 }
 
 // pureRooms have no clock, disk, net, lock or goroutine of their own.
-var pureRooms = []string{"raft", "store", "sim", "internal/replica", "internal/capacity", "internal/refound", "internal/lineage", "internal/regroup", "internal/muster", "internal/election", "internal/trust", "internal/lapse", "internal/btree", "internal/zkwire", "internal/znode", "internal/zkconn", "internal/zkauth", "wal"}
+var pureRooms = []string{"raft", "store", "sim", "internal/consensus/replica", "internal/consensus/capacity", "internal/consensus/survivor", "internal/rules/founding/successor", "internal/rules/founding/restored", "internal/rules/founding/diskless", "internal/rules/election", "internal/rules/trust", "internal/rules/leases", "internal/state/btree", "internal/state/zkwire", "internal/state/znode", "internal/protocols/zkconn", "internal/protocols/zkauth", "wal"}
 
 // machineFiles of the pure rooms meet the machine; their build tag keeps them
 // out of the browser.
@@ -320,7 +320,7 @@ func TestTidy_NoSleepNoSkipNoInit(t *testing.T) {
 func TestTidy_BubblesComeFromTestenv(t *testing.T) {
 	direct := regexp.MustCompile(`(?m)^[^/\n]*synctest\.Test\(`)
 	for _, f := range sources(t) {
-		if is := direct.MatchString(f.text); is != (f.path == "internal/testenv/bubble.go") && !strings.HasPrefix(f.path, "examples/") {
+		if is := direct.MatchString(f.text); is != (f.path == "internal/dev/testenv/bubble.go") && !strings.HasPrefix(f.path, "examples/") {
 			t.Errorf("%s: only testenv.Bubble may call synctest.Test, and it must", f.path)
 		}
 	}
@@ -329,7 +329,7 @@ func TestTidy_BubblesComeFromTestenv(t *testing.T) {
 // Goal: no verdict depends on how the tests were started. Method: a package that starts processes
 // or reads settings from the environment must call testenv.Isolate. The simulator starts only go.
 func TestTidy_TestsAreIsolated(t *testing.T) {
-	exposing := []string{"os/exec", "veche/cluster", "veche/elect", "veche/internal/cli", "veche/internal/config", "veche/internal/daemon", "veche/internal/steward"}
+	exposing := []string{"os/exec", "veche/cluster", "veche/elect", "veche/internal/daemon/cli", "veche/internal/daemon/config", "veche/internal/daemon", "veche/internal/steward"}
 	tested, exposed, isolated := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, f := range sources(t) {
 		tested[f.dir] = tested[f.dir] || f.test && !strings.HasPrefix(f.path, "sim/")

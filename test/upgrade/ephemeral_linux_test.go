@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/dnstest"
-	"veche/internal/testenv"
+	"veche/internal/dev/dnstest"
+	"veche/internal/dev/testenv"
 )
 
 // Ephemeral candidates that DNS lists roll from a release to this tree and back, and keep their cluster.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // varying matches the ids, and who leads in which term.

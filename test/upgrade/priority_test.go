@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/server"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // rank matches what releases after a98f0ad print behind a name.

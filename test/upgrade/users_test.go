@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"veche/cluster"
-	"veche/internal/testpki"
+	"veche/internal/dev/testpki"
 )
 
 // Goal: a cluster with users and one authority for clients and members is upgraded and taken back,

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"veche/cluster"
-	"veche/internal/zktest"
-	"veche/internal/zkwire"
+	"veche/internal/dev/zktest"
+	"veche/internal/state/zkwire"
 	"veche/raft"
 )
 

@@ -17,8 +17,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/cluster"
-	"veche/internal/reserve"
-	"veche/internal/testenv"
+	"veche/internal/consensus/reserve"
+	"veche/internal/dev/testenv"
 )
 
 // must repeats a call until it succeeds. The only server must keep running.

@@ -19,7 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // veche runs a command against all members, and returns its output and whether it has succeeded.

@@ -22,7 +22,7 @@ import (
 	"google.golang.org/grpc"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 var runFor = flag.Duration("for", 20*time.Minute, "length of TestVolumes_LongRun")

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: a restored member whose disk cannot hold the newest file stops neither the others nor itself.

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"veche/cluster"
-	"veche/internal/uncached"
+	"veche/internal/sys/uncached"
 )
 
 // rot flips a bit of a file on the first ext4 volume's device, below the kernel's cache, which keeps the intact file.

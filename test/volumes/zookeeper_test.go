@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"veche/cluster"
-	"veche/internal/zktest"
-	"veche/internal/zkwire"
+	"veche/internal/dev/zktest"
+	"veche/internal/state/zkwire"
 )
 
 // Goal: on a full disk ZooKeeper's clients get -1, and still get sessions, deletes and closes. A store that only they use has its

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"veche/cluster"
-	"veche/internal/testenv"
-	"veche/internal/view"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: the Go program of docs/elect.md prints what the page shows, and writes its key. Method:

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/loopback"
-	"veche/internal/testenv"
+	"veche/internal/dev/loopback"
+	"veche/internal/dev/testenv"
 )
 
 const (

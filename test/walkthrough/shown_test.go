@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // blocks returns the n shell blocks of a page.

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/loopback"
-	"veche/internal/testenv"
+	"veche/internal/dev/loopback"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: a reader of docs/tutorial.md sees the output that the page shows. Method: type its blocks

@@ -17,9 +17,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"veche/cluster"
-	"veche/internal/testenv"
-	"veche/internal/zktest"
-	"veche/internal/zkwire"
+	"veche/internal/dev/testenv"
+	"veche/internal/dev/zktest"
+	"veche/internal/state/zkwire"
 )
 
 var benchFactor = flag.Int("bench-factor", 1, "multiplies the 200,000 nodes of BenchmarkBesideZooKeeper")

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: two replicas of a ClickHouse table agree, also while members die. Method: both insert rows, before any kill and while each

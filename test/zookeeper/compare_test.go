@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/testenv"
-	"veche/internal/zkapi"
-	"veche/internal/zktest"
-	"veche/internal/zkwire"
-	"veche/internal/znode"
+	"veche/internal/dev/testenv"
+	"veche/internal/dev/zktest"
+	"veche/internal/protocols/zkapi"
+	"veche/internal/state/zkwire"
+	"veche/internal/state/znode"
 )
 
 var compared = flag.Int("compared", 5000, "how many random requests go to both Veche and ZooKeeper")

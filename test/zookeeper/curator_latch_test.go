@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 var latchFaults = flag.Int("latch-faults", 4, "how many faults Curator's LeaderLatch goes through")

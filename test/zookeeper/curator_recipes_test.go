@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: CuratorCache learns what it has missed, and the queue of an InterProcessMutex stays, when a member dies.

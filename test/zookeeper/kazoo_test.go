@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"veche/cluster"
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 var allOfKazoo = flag.Bool("all-of-kazoo", false, "run all of kazoo's tests, which takes minutes")

@@ -20,10 +20,10 @@ import (
 	"unicode/utf16"
 
 	"veche/cluster"
-	"veche/internal/jaas"
-	"veche/internal/testenv"
-	"veche/internal/testpki"
-	"veche/internal/zkauth"
+	"veche/internal/dev/testenv"
+	"veche/internal/dev/testpki"
+	"veche/internal/protocols/jaas"
+	"veche/internal/protocols/zkauth"
 )
 
 // logins has the keys and passwords of a server and its clients.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
-	"veche/internal/zkwire"
+	"veche/internal/dev/testenv"
+	"veche/internal/state/zkwire"
 )
 
 // BenchmarkImport imports a million nodes of 100 bytes that a real ZooKeeper has written: first from its log, and then from the

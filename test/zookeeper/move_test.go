@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
-	"veche/internal/zktest"
-	"veche/internal/zkwire"
+	"veche/internal/dev/testenv"
+	"veche/internal/dev/zktest"
+	"veche/internal/state/zkwire"
 )
 
 // longSessions lets a session outlast any test.

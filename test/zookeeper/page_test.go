@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: the examples of docs/zookeeper.md print what it shows, and the README's server takes the same program.

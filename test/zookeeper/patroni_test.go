@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/testenv"
-	"veche/internal/zkwire"
+	"veche/internal/dev/testenv"
+	"veche/internal/state/zkwire"
 )
 
 // patroniTTL is Patroni's session timeout.

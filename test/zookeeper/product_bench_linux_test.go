@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"veche/cluster"
-	"veche/internal/testenv"
-	"veche/internal/zktest"
-	"veche/internal/zkwire"
+	"veche/internal/dev/testenv"
+	"veche/internal/dev/zktest"
+	"veche/internal/state/zkwire"
 )
 
 // Goal: veche bench zookeeper measures an ensemble beside its own servers, and leaves no node, session or file, also after Ctrl-C.

@@ -14,9 +14,9 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"veche/cluster"
-	"veche/internal/api"
-	"veche/internal/testenv"
-	"veche/internal/zkwire"
+	"veche/internal/dev/testenv"
+	"veche/internal/service/api"
+	"veche/internal/state/zkwire"
 )
 
 // Goal: neither protocol sees or uses the other's data, sessions or leases. Method: use a session's id as that of a lease, and the other

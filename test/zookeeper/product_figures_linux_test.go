@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/testenv"
-	"veche/internal/zkwire"
+	"veche/internal/dev/testenv"
+	"veche/internal/state/zkwire"
 )
 
 // mntrOf returns the numbers that mntr has, or none if the member does not serve.

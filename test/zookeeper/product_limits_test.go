@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/testenv"
-	"veche/internal/zktest"
-	"veche/internal/zkwire"
+	"veche/internal/dev/testenv"
+	"veche/internal/dev/zktest"
+	"veche/internal/state/zkwire"
 )
 
 const smallContainer = 128 << 20

@@ -14,13 +14,13 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/cluster"
-	"veche/internal/testenv"
-	"veche/internal/zkapi"
-	"veche/internal/zkwire"
+	"veche/internal/dev/testenv"
+	"veche/internal/protocols/zkapi"
+	"veche/internal/state/zkwire"
 )
 
 // recorded has what TestRecord_Files has kept of real ZooKeepers.
-const recorded = "../../internal/zkfile/testdata"
+const recorded = "../../internal/protocols/zkfile/testdata"
 
 // A recording is what a client has seen of such a ZooKeeper.
 type recording struct {

@@ -12,11 +12,11 @@ import (
 	"testing"
 
 	"veche/cluster"
-	"veche/internal/api"
-	"veche/internal/testenv"
-	"veche/internal/zkapi"
-	"veche/internal/zkauth"
-	"veche/internal/zkwire"
+	"veche/internal/dev/testenv"
+	"veche/internal/protocols/zkapi"
+	"veche/internal/protocols/zkauth"
+	"veche/internal/service/api"
+	"veche/internal/state/zkwire"
 )
 
 // Goal: a frame that cannot be read closes only its connection, after the replies to the requests before it. What is not served gets

@@ -16,10 +16,10 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"veche/cluster"
-	"veche/internal/cli"
-	"veche/internal/testenv"
-	"veche/internal/zktest"
-	"veche/internal/zkwire"
+	"veche/internal/daemon/cli"
+	"veche/internal/dev/testenv"
+	"veche/internal/dev/zktest"
+	"veche/internal/state/zkwire"
 )
 
 // plantSample creates nodes of all lasting kinds below /app, and returns their text.

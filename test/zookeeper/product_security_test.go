@@ -17,11 +17,11 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/cluster"
-	"veche/internal/testenv"
-	"veche/internal/testpki"
-	"veche/internal/zkapi"
-	"veche/internal/zktest"
-	"veche/internal/zkwire"
+	"veche/internal/dev/testenv"
+	"veche/internal/dev/testpki"
+	"veche/internal/dev/zktest"
+	"veche/internal/protocols/zkapi"
+	"veche/internal/state/zkwire"
 )
 
 const annsPassword = "password of ann"

@@ -19,11 +19,11 @@ import (
 	"time"
 
 	"veche/cluster"
-	"veche/internal/api"
-	"veche/internal/testenv"
-	"veche/internal/view"
-	"veche/internal/zktest"
-	"veche/internal/zkwire"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testenv"
+	"veche/internal/dev/zktest"
+	"veche/internal/service/api"
+	"veche/internal/state/zkwire"
 )
 
 var pingRequest = zkwire.Request{Op: zkwire.OpPing}

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
+	"veche/internal/dev/testenv"
 )
 
 // debianPython is the interpreter that sees Debian's packages.

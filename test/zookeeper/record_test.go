@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/testenv"
-	"veche/internal/zkwire"
-	"veche/internal/znode"
+	"veche/internal/dev/testenv"
+	"veche/internal/state/zkwire"
+	"veche/internal/state/znode"
 )
 
-// Goal: make test has files that a real ZooKeeper has written, without needing Java. It replaces those in internal/zkfile/testdata.
+// Goal: make test has files that a real ZooKeeper has written, without needing Java. It replaces those in internal/protocols/zkfile/testdata.
 func TestRecord_Files(t *testing.T) {
 	t.Setenv("_JAVA_OPTIONS", "-Dznode.container.checkIntervalMs=100")
 	small := []string{longSessions, "snapCount=30", "preAllocSize=1", "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider"}

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/testenv"
-	"veche/internal/testpki"
+	"veche/internal/dev/testenv"
+	"veche/internal/dev/testpki"
 )
 
 // Goal: the example of docs/zookeeper-security.md prints what it shows. Method: one shell makes the stores that a team with

@@ -1,0 +1,150 @@
+package config
+
+import (
+	"crypto/sha1" //nolint:gosec // only its size
+	"encoding/base64"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"regexp"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"veche/internal/daemon/cli"
+	"veche/internal/protocols/jaas"
+	"veche/internal/protocols/zkapi"
+	"veche/internal/state/znode"
+	"veche/server"
+)
+
+const listenZooKeeper, listenZooKeeperTLS = "listen-zookeeper", "listen-zookeeper-tls"
+
+// zooKeeperSettings are those of the port for ZooKeeper's clients.
+type zooKeeperSettings struct {
+	listen      string
+	timeout     cli.TimeRange
+	superDigest string
+	reapEvery   time.Duration
+
+	listenTLS, jaas          string
+	superUsers, superSubject string
+	requireAuth              bool
+	users                    *jaas.File // nil without the file
+}
+
+func (z *zooKeeperSettings) flags(fs *pflag.FlagSet) {
+	z.timeout = cli.TimeRange{Min: zkapi.DefaultTimeoutMin, Max: zkapi.DefaultTimeoutMax}
+	fs.StringVar(&z.listen, listenZooKeeper, "", "addresses for ZooKeeper's clients, as host:port, comma-separated; they have no TLS")
+	fs.StringVar(&z.listenTLS, listenZooKeeperTLS, "", "more such addresses, with TLS and the keys of the client port")
+	fs.Var(&z.timeout, "zookeeper-session-timeout", "range of the session timeouts that are granted; at least 500ms")
+	fs.StringVar(&z.superDigest, "zookeeper-super-digest", "", "digest identity that passes every ACL, as NAME:HASH")
+	fs.StringVar(&z.superUsers, "zookeeper-super-sasl", "", "users of --zookeeper-jaas that pass every ACL, comma-separated")
+	fs.StringVar(&z.superSubject, "zookeeper-super-x509", "", "subject of the certificate that passes every ACL, like CN=admin,O=prod")
+	fs.StringVar(&z.jaas, "zookeeper-jaas", "", "JAAS file whose section Server has the users for SASL DIGEST-MD5")
+	fs.BoolVar(&z.requireAuth, "zookeeper-require-auth", false, "serve only clients with a certificate, a login by SASL, or the super digest")
+	fs.DurationVar(&z.reapEvery, "zookeeper-container-delay", time.Minute, "for how long a container node stays at least after its last child has gone, and a node with a TTL after this member's start")
+}
+
+func (z *zooKeeperSettings) check() error {
+	_, hash, _ := strings.Cut(z.superDigest, ":")
+	switch sum, _ := base64.StdEncoding.DecodeString(hash); { // the length tells
+	case *z == zooKeeperSettings{}: // the configuration was not read from flags, and has no port
+	case z.timeout.Min < zkapi.TimeoutFloor || z.timeout.Max > zkapi.TimeoutCeiling:
+		return cli.Usagef("--zookeeper-session-timeout is %v; it must lie within %v-%v", &z.timeout, zkapi.TimeoutFloor, zkapi.TimeoutCeiling)
+	case z.superDigest != "" && len(sum) != sha1.Size:
+		return cli.Usagef("--zookeeper-super-digest must be NAME:HASH, where HASH is the output of: printf NAME:PASSWORD | openssl sha1 -binary | base64")
+	case z.reapEvery <= 0:
+		return cli.Usagef("--zookeeper-container-delay must be a positive time, like 1m")
+	}
+	return nil
+}
+
+// For returns the settings as a server takes them, with its listener, which may be nil, and the open addresses by flag.
+func (z *zooKeeperSettings) For(l net.Listener, addresses map[string]string) server.ZooKeeper {
+	all := server.ZooKeeper{
+		Listener: l, Address: addresses[listenZooKeeper], TLSAddress: addresses[listenZooKeeperTLS],
+		TimeoutMin: z.timeout.Min, TimeoutMax: z.timeout.Max, ReapEvery: z.reapEvery,
+		SuperDigest: z.superDigest, SuperUsers: cli.SplitList(z.superUsers), SuperSubject: z.superSubject, RequireAuth: z.requireAuth,
+	}
+	if z.users != nil {
+		all.Users = z.users.Users
+	}
+	return all
+}
+
+// checkZooKeeperReach is checkReach for ZooKeeper's ports. Roles and etcd's users do not apply to them, so TLS alone does not restrict clients.
+func (c *Config) checkZooKeeperReach(p Port) error {
+	secured := p.Flag == listenZooKeeperTLS
+	switch {
+	case p.IsTLS() && !secured:
+		return cli.Usagef("%s asks for TLS: name that address with --%s", p.Text, listenZooKeeperTLS)
+	case !p.IsTLS() && secured:
+		return cli.Usagef("%s asks for no TLS: write host:port or unixs://PATH, or name that address with --%s", p.Text, listenZooKeeper)
+	case secured && !c.OwnKeys() && !c.ClientTLS.HasKeys():
+		return c.noKeys(p.Text, &c.ClientTLS)
+	case IsLocal(p.String()), c.Insecure, secured && (c.ZooKeeper.requireAuth || c.ClientTLS.Files.Verifies()):
+		return nil
+	case secured:
+		return cli.Usagef("%s can be reached from beyond this machine and serves clients without a certificate: pass --zookeeper-require-auth, or listen on 127.0.0.1", p.Text)
+	case c.OwnKeys(): // which excludes the opt-out
+		return cli.Usagef("%s can be reached from beyond this machine and has no TLS: use --%s, or listen on 127.0.0.1", p.Text, listenZooKeeperTLS)
+	}
+	return cli.Usagef("%s can be reached from beyond this machine and has no TLS: use --%s, listen on 127.0.0.1, or pass --insecure-i-understand if the network is yours alone", p.Text, listenZooKeeperTLS)
+}
+
+// spacedSubject finds a space beside a keyword, as keytool and openssl print it. No identity has one there.
+var spacedSubject = regexp.MustCompile(`(^|[^\\][,+])( +[\w.]+ *=|[\w.]+( +=|= ))`)
+
+// checkZooKeeperLogins reads the JAAS file, and checks that the login settings are consistent with it and with the keys.
+func (c *Config) checkZooKeeperLogins() error {
+	z := &c.ZooKeeper
+	if err := c.readJAAS(); err != nil {
+		return cli.Usagef("--zookeeper-jaas %s: %v", z.jaas, err)
+	}
+	for _, name := range cli.SplitList(z.superUsers) {
+		if z.users == nil || z.users.Users[name] == "" {
+			return cli.Usagef("--zookeeper-super-sasl has %q, who is no user of --zookeeper-jaas", name)
+		}
+	}
+	if !znode.IsSubject(z.superSubject) || spacedSubject.MatchString(z.superSubject) {
+		return cli.Usagef("--zookeeper-super-x509 is %q; it must be a subject like CN=admin,O=prod, as whoami shows it: with no space around a comma or =", z.superSubject)
+	}
+	certifies := z.listenTLS != "" && (c.OwnKeys() || c.ClientTLS.Files.Verifies())
+	if z.superSubject != "" && z.listen+z.listenTLS != "" && !certifies {
+		c.warn("--zookeeper-super-x509 names nobody on this server, which takes no certificates at --" + listenZooKeeperTLS)
+	}
+	if z.requireAuth && z.listen+z.listenTLS != "" && !certifies && z.users == nil && z.superDigest == "" {
+		return cli.Usagef("--zookeeper-require-auth would refuse every client: name users with --zookeeper-jaas, or take certificates at --%s, with --tls or --trusted-ca-file", listenZooKeeperTLS)
+	}
+	return nil
+}
+
+func (c *Config) readJAAS() error {
+	z := &c.ZooKeeper
+	if z.jaas == "" {
+		return nil
+	}
+	f, err := os.Open(z.jaas)
+	if err != nil {
+		return errors.Unwrap(err) // without the path
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, jaas.FileBytesMax+1))
+	if err != nil {
+		return errors.Unwrap(err)
+	}
+	if z.users, err = jaas.Parse(text); err != nil {
+		return err
+	}
+	for _, note := range z.users.Notes {
+		c.warn("--zookeeper-jaas: "+note, "file", z.jaas)
+	}
+	if info, err := f.Stat(); err == nil && runtime.GOOS != "windows" && info.Mode().Perm()&0o007 != 0 {
+		c.warn("every user of this machine can read the passwords of --zookeeper-jaas; use chmod o= on it", "file", z.jaas)
+	}
+	return nil
+}

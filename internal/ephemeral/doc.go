@@ -1,8 +1,0 @@
-// Package ephemeral runs a candidate of veche elect --ephemeral on a machine. Package muster decides
-// everything; this one provides DNS, a port, a clock and a server.
-//
-// A candidate has one port for its whole life. Other candidates exchange Cards with it there, an orchestrator asks
-// for /readyz, and while it has a seat, its server's peers and clients connect there too.
-//
-// Start reading with node.go. errands.go asks the other candidates, and cards.go answers them.
-package ephemeral

@@ -1,0 +1,182 @@
+package zkconn
+
+import (
+	"strings"
+
+	"veche/internal/state/zkwire"
+	"veche/internal/state/znode"
+)
+
+// A Client is a connection that holds a session.
+type Client struct {
+	znode.Holder
+	Outlet
+	Who []zkwire.Identity // changed only by Hub.Identify
+
+	watches map[string]kinds // by path
+}
+
+// An Outlet is how the rules reach a connection. Its methods must not block, nor call the Hub.
+type Outlet interface {
+	// Notify queues an event.
+	Notify(*znode.Change)
+	// Detach closes the connection, which no longer holds its session, or has missed events.
+	Detach()
+	// Charge holds memory for watches, and reports whether there is enough. A negative size frees it.
+	Charge(bytes int64) bool
+}
+
+// kinds is a set of kinds of watches. The first two report only one event.
+type kinds uint8
+
+const (
+	onData kinds = 1 << iota
+	onChildren
+	persistent
+	recursive
+)
+
+// watchBytes is the memory of a watched path in both maps, besides the path.
+const watchBytes = 320
+
+// removeAtOnce is how many watches of a client that has left are removed under the lock at a time.
+const removeAtOnce = 256
+
+// A Hub has the clients of a member, and their watches. Create one with NewHub.
+type Hub struct {
+	mu       Locker // guards: all below, and the clients' watches
+	clients  map[int64]*Client
+	watchers map[string]map[*Client]struct{}
+	count    int // of the watched paths of all clients
+}
+
+// A Locker is a mutex, or does nothing if there is only one goroutine.
+type Locker interface {
+	Lock()
+	Unlock()
+}
+
+// NewHub returns a hub without clients.
+func NewHub(mu Locker) *Hub {
+	return &Hub{mu: mu, clients: map[int64]*Client{}, watchers: map[string]map[*Client]struct{}{}}
+}
+
+// Add adds a client if it still holds its session, and reports whether it does. The tree must not change meanwhile.
+func (h *Hub) Add(t *znode.Tree, c *Client) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	holds := t.Holds(c.Holder)
+	if holds {
+		h.clients[c.Session], c.watches = c, map[string]kinds{}
+	}
+	return holds
+}
+
+// Remove removes a client and its watches. Its session goes on, since it may be moving to another member.
+func (h *Hub) Remove(c *Client) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.clients[c.Session] == c {
+		delete(h.clients, c.Session)
+	}
+	for path := range c.watches {
+		if h.set(c, path, 0); len(c.watches)%removeAtOnce == 0 { // the state machine may wait for mu
+			h.mu.Unlock()
+			h.mu.Lock() //nolint:staticcheck // it gives way
+		}
+	}
+}
+
+// Counts returns the numbers of clients and of their watched paths.
+func (h *Hub) Counts() (clients, watches int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.clients), h.count
+}
+
+// Identify gives a client its identities.
+func (h *Hub) Identify(c *Client, who []zkwire.Identity) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	c.Who = who
+}
+
+// set replaces a client's watches of a path, and reports whether there was memory for that. The caller holds mu.
+func (h *Hub) set(c *Client, path string, k kinds) bool {
+	_, had := c.watches[path]
+	switch size := int64(watchBytes + len(path)); {
+	case k != 0 && !had:
+		if !c.Charge(size) {
+			return false
+		}
+		if h.watchers[path] == nil {
+			h.watchers[path] = map[*Client]struct{}{}
+		}
+		h.watchers[path][c] = struct{}{}
+		h.count++
+	case k == 0 && had:
+		c.Charge(-size)
+		h.count--
+		if delete(h.watchers[path], c); len(h.watchers[path]) == 0 {
+			delete(h.watchers, path)
+		}
+	}
+	if c.watches[path] = k; k == 0 {
+		delete(c.watches, path)
+	}
+	return true
+}
+
+// Applied passes on what a command has done, before anybody can read the tree again.
+func (h *Hub) Applied(o *znode.Outcome) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for i := 0; i < len(o.Changes) && h.count > 0; i++ {
+		h.announce(&o.Changes[i])
+	}
+	for _, id := range o.Detached {
+		if c := h.clients[id]; c != nil {
+			c.Detach()
+		}
+	}
+}
+
+// Skipped closes all connections, since a snapshot replaces the tree. Their clients then ask what they have missed.
+func (h *Hub) Skipped() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, c := range h.clients {
+		c.Detach()
+	}
+}
+
+// reportedBy has the kinds of watches of a path that report an event there.
+var reportedBy = [...]kinds{
+	zkwire.Created:         onData | persistent | recursive,
+	zkwire.DataChanged:     onData | persistent | recursive,
+	zkwire.Deleted:         onData | onChildren | persistent | recursive,
+	zkwire.ChildrenChanged: onChildren | persistent,
+}
+
+// announce gives each client that watches a change one event, however many of its watches report it.
+func (h *Hub) announce(change *znode.Change) {
+	var told map[*Client]bool
+	for path, by := change.Path, reportedBy[change.Event]; by != 0; path, by = path[:max(strings.LastIndexByte(path, '/'), 1)], by&recursive {
+		for c := range h.watchers[path] {
+			if c.watches[path]&by == 0 {
+				continue
+			}
+			h.set(c, path, c.watches[path]&^(by&(onData|onChildren)))
+			if told == nil {
+				told = map[*Client]bool{}
+			}
+			if !told[c] && change.ACL.Allows(c.Who, zkwire.PermRead) {
+				told[c] = true
+				c.Notify(change)
+			}
+		}
+		if path == "/" {
+			return
+		}
+	}
+}

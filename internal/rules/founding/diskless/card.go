@@ -1,0 +1,97 @@
+package diskless
+
+import (
+	"slices"
+
+	"veche/raft"
+)
+
+// A Wish says whether a candidate wants to be a voter.
+type Wish uint8
+
+// The wishes. A candidate's Wish only grows.
+const (
+	Stay   Wish = iota
+	Retire      // it is about to end, and gives up its vote if another candidate can take it
+	Leave       // it gives up its vote in any case
+)
+
+// A Card is what a candidate says of itself. Candidates talk only by exchanging Cards.
+type Card struct {
+	Answer
+	Name    string
+	Addr    string // of its peer port; empty while it has none that is listed
+	Age     Time
+	Joiner  bool // it knows no listing, only some candidates
+	Able    bool // it may run a member now
+	Guest   bool // its Badge may become a member's id
+	Ails    bool // it lacks room, and so votes only if no other candidate can
+	Settled bool // it has been ready
+	Wish    Wish
+
+	Listing  []string // its recent one; nil if it has none, and between a leader and those that follow it
+	Compares bool     // false in release 70d586e7, which never sends a Listing
+
+	Voters   []raft.NodeID // of its member's latest configuration; nil if it has no member
+	Outgoing []raft.NodeID // the same, while that configuration is joint
+	Outgrown bool          // its cluster has members that its list does not name
+	Revision int64         // the highest that it knows of
+
+	View      View
+	Leads     bool   // it is the leader of View, and a majority follows it
+	Crowd     int    // from a leader: how many candidates report to it
+	Spare     bool   // from a leader: the cluster has all its voters without the candidate that has asked
+	Unreached string // from a leader: why it could not connect to that candidate
+
+	Finding  string    // from a founder: what it waits for
+	Founding *Founding // from a founder: the result of its Roll
+}
+
+// A View is a committed configuration of a cluster that gives out tokens. Only leaders make Views, and all pass them on.
+type View struct {
+	Cluster  raft.ClusterID
+	Term     raft.Term
+	Index    raft.Index
+	Leader   raft.NodeID
+	Config   raft.Configuration
+	Revision int64    // of the store, when the View was made
+	Size     int      // how many voters the cluster wants
+	List     []string // of the founders, if it is fixed
+}
+
+// after reports whether v replaces old. A later cluster begins above the revisions of all earlier ones.
+func (v *View) after(old *View) bool {
+	if v.Cluster != old.Cluster {
+		return v.Revision > old.Revision
+	}
+	return v.Term > old.Term || v.Term == old.Term && v.Index > old.Index
+}
+
+// Voters returns the addresses of the voters.
+func (v *View) Voters() (addrs []string) {
+	for _, m := range v.Config.Members {
+		if slices.Contains(v.Config.Voters, m.ID) {
+			addrs = append(addrs, m.PeerAddr)
+		}
+	}
+	return addrs
+}
+
+// A Founding is a Plan, with what its voters need to start.
+type Founding struct {
+	Plan
+	Config raft.Configuration
+	Floor  int64 // the least revision at which the cluster may begin
+}
+
+// A Reply is the result of asking one address.
+type Reply struct {
+	Addr  string
+	Card  Card   // its Badge is 0 if there was no answer
+	Error string // why there was none
+}
+
+// member returns the candidate of a Card as a member of a cluster.
+func (c *Card) member() raft.Member {
+	return raft.Member{ID: raft.NodeID(c.Badge), Name: c.Name, PeerAddr: c.Addr, ClientAddr: c.Addr}
+}

@@ -1,0 +1,20 @@
+package diskless
+
+// A Time is a number of milliseconds. As a moment it is above 0, on a clock of the caller.
+type Time int64
+
+// Config is what all candidates must agree on.
+type Config struct {
+	Delay  Time // by which the listing may lag; 0 for a fixed list
+	TTLMax Time // of any master's term, also in earlier clusters
+	Expect int  // how many candidates a new cluster needs; at least 1
+}
+
+// votersMax limits the voters of a new cluster.
+const votersMax = 5
+
+// stretch returns how long to wait so that d has passed on every clock, and for real. Clocks may differ by a tenth.
+func stretch(d Time) Time { return d + d/4 }
+
+// Wait returns for how long the same candidates must have been pledged before they found a cluster.
+func (c Config) Wait() Time { return stretch(2*c.Delay + c.TTLMax) }

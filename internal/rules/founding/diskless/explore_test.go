@@ -1,0 +1,83 @@
+package diskless
+
+import (
+	"flag"
+	"hash/maphash"
+	"slices"
+	"testing"
+)
+
+var larger = flag.Bool("larger", false, "explore scopes with millions of states")
+
+// explore visits every state of a scope, breadth first, and fails with the shortest way to two masters. It returns the number of
+// states, and whether each Plan's cluster has had a master. States are known by 64-bit hashes.
+func explore(t *testing.T, s scope) (states int, served [2]bool) {
+	type trail struct {
+		from int32
+		by   step
+	}
+	seed, start := maphash.MakeSeed(), s.begin()
+	seen, trails := map[uint64]struct{}{maphash.Comparable(seed, start): {}}, []trail{{}}
+	for level, at := []world{start}, int32(0); len(level) > 0; {
+		var next []world
+		for k := range level {
+			s.steps(&level[k], func(by step, w *world) {
+				key := maphash.Comparable(seed, *w)
+				if _, old := seen[key]; old {
+					return
+				}
+				seen[key], trails, next = struct{}{}, append(trails, trail{at, by}), append(next, *w)
+				served[0], served[1] = served[0] || w.terms[first+1] > 0, served[1] || w.terms[first+2] > 0
+				if w.masters() > 1 {
+					var way []step
+					for n := int32(len(trails) - 1); n > 0; n = trails[n].from {
+						way = append(way, trails[n].by)
+					}
+					slices.Reverse(way)
+					t.Fatalf("two clusters may have a master after %q", way)
+				}
+				if len(trails)%5_000_000 == 0 {
+					t.Logf("%d states", len(trails))
+				}
+			})
+			at++
+		}
+		level = next
+	}
+	return len(trails), served
+}
+
+// check explores the usual scope, or the large one. In it, each Roll must be able to found a cluster.
+func check(t *testing.T, s, large scope) {
+	if *larger {
+		s = large
+	}
+	states, served := explore(t, s)
+	if t.Logf("%+v: %d states", s, states); !served[0] || served[1] != (s.rolls == 2) {
+		t.Errorf("the clusters of the Plans have served: %v", served)
+	}
+}
+
+// Goal: a founder never begins beside a cluster, even one whose voters are replaced faster than the listing follows.
+func TestExplore_BesideACluster(t *testing.T) {
+	check(t, scope{addresses: 2, rolls: 1, expect: 1, running: true, starts: 3, joins: 2, turns: 4},
+		scope{addresses: 3, rolls: 1, expect: 1, running: true, starts: 3, joins: 2, turns: 3})
+}
+
+// Goal: two founders never both succeed at once, however their questions and Plans cross.
+func TestExplore_Rivals(t *testing.T) {
+	check(t, scope{addresses: 2, rolls: 2, expect: 1, starts: 2, turns: 3, brief: true},
+		scope{addresses: 2, rolls: 2, expect: 1, starts: 2, joins: 1, turns: 4})
+}
+
+// Goal: that holds for a fixed list, with no delay.
+func TestExplore_FixedList(t *testing.T) {
+	check(t, scope{addresses: 2, rolls: 1, expect: 2, running: true, starts: 3, joins: 2, turns: 4, fixed: true},
+		scope{addresses: 2, rolls: 2, expect: 2, running: true, starts: 2, joins: 1, turns: 4, fixed: true})
+}
+
+// Goal: voters that the listing drops have stopped before the next cluster begins.
+func TestExplore_Dropped(t *testing.T) {
+	check(t, scope{addresses: 2, rolls: 1, expect: 1, running: true, starts: 2, joins: 1, drops: 2, turns: 3},
+		scope{addresses: 3, rolls: 1, expect: 1, running: true, starts: 2, joins: 1, drops: 2, turns: 3})
+}

@@ -1,0 +1,121 @@
+package diskless
+
+import (
+	"slices"
+
+	"veche/raft"
+)
+
+// Two deployments may share a secret and a name, and one may get an address that the other still lists. So neither an
+// address nor an answer there identifies a deployment. The id of a cluster does. Candidates that have no cluster in
+// common compare their listings. Within one deployment these agree after the delay, since each has all that run.
+
+// Why a Reply does not count.
+const (
+	otherListing = "it lists other candidates than this one does, so it may belong to another deployment"
+	otherCluster = "it leads a cluster that is not known to be this deployment's latest"
+)
+
+// shares reports whether a View is of the cluster that this candidate uses, or has founded.
+func (n *Node) shares(v *View) bool {
+	if v.Term == 0 {
+		return false
+	}
+	if n.seat != nil {
+		if _, member := v.Config.Member(n.seat.ID); member || slices.Contains(v.Config.Removed, n.seat.ID) {
+			return true
+		}
+	}
+	return v.Cluster == n.view.Cluster
+}
+
+// foreign reports whether a Card contradicts this candidate's listing.
+func (n *Node) foreign(now Time, c *Card) bool {
+	own, other := n.shown(now), c.Listing
+	if other == nil {
+		other = c.View.List
+	}
+	switch {
+	case n.shares(&c.View), own == nil, slices.Equal(own, other):
+		return false
+	case n.Delay == 0: // a list may be changed step by step
+		return 2*len(common(own, other)) < min(len(own), len(other))
+	case other == nil:
+		return c.Addr != "" && !slices.Contains(own, c.Addr)
+	}
+	return !covers(own, other, c.Addr, &c.View) || !covers(other, own, n.addr, &n.view)
+}
+
+// covers reports whether a listing has a candidate's address, most of that candidate's listing, and all voters in the latter.
+func covers(listing, other []string, addr string, v *View) bool {
+	voters := common(v.Voters(), other)
+	return slices.Contains(listing, addr) && hasMost(listing, other) && len(common(voters, listing)) == len(voters)
+}
+
+// kin reports whether a Card is shown to come from this deployment. Only then may it change the candidate's cluster.
+// A Card may be neither kin nor foreign.
+func (n *Node) kin(now Time, c *Card) bool {
+	switch {
+	case n.shares(&c.View), c.Badge == n.candidate.Badge():
+		return true
+	case n.foreign(now, c):
+		return false
+	case n.Delay == 0:
+		return !n.led(now) || n.splitFrom(now, &c.View)
+	case !slices.Contains(n.shown(now), c.Addr):
+		return false
+	case c.Age-(now-n.answers.latest) < stretch(n.Delay):
+		return false // the answer may have meant the previous owner of that address
+	case n.addr == "" && n.answers.latest-n.started < stretch(n.Delay):
+		return false // until this candidate is listed, the whole answer may be of others
+	case n.bound(now) && !n.steady(n.answers.since[c.Addr]):
+		return false
+	case c.Compares:
+		return c.Listing != nil
+	}
+	return hasMost(n.listing, c.View.Voters()) || !n.bound(now) && !c.Live
+}
+
+// splitFrom reports whether a cluster may have come of this candidate's list while its own cluster serves. The two
+// cannot have their majorities at the same addresses, unless those are names that mean other machines there.
+func (n *Node) splitFrom(now Time, v *View) bool {
+	own := n.shown(now)
+	return !hasMost(v.Voters(), n.view.Voters()) && hasMost(v.List, own) && hasMost(own, v.List)
+}
+
+// bound reports whether the candidate has a cluster to lose.
+func (n *Node) bound(now Time) bool { return n.led(now) || n.seat != nil && n.view.Term != 0 }
+
+// led reports whether the candidate has recently heard from its leader, or leads.
+func (n *Node) led(now Time) bool { return n.heard != 0 && now-n.heard <= contactMax }
+
+// obeys reports whether the founder with a Card may ask for a pledge.
+func (n *Node) obeys(now Time, c *Card) bool {
+	return !n.foreign(now, c) && (!n.bound(now) || n.kin(now, c))
+}
+
+// Replied records the Card with which an address has answered, and returns the Reply for Done or Round.
+// A candidate of another deployment counts as silent. To pass over it would be unsafe, since the comparison can err.
+func (n *Node) Replied(now Time, addr string, c *Card) Reply {
+	switch n.Hear(now, c); {
+	case n.foreign(now, c):
+		return Reply{Addr: addr, Error: otherListing}
+	case c.Leads && !n.shares(&c.View):
+		return Reply{Addr: addr, Error: otherCluster}
+	}
+	return Reply{Addr: addr, Card: *c}
+}
+
+// addressOf returns the address of a member, or "".
+func addressOf(c *raft.Configuration, id raft.NodeID) string {
+	m, _ := c.Member(id)
+	return m.PeerAddr
+}
+
+// common returns those of some addresses that a listing has.
+func common(addrs, listing []string) []string {
+	return slices.DeleteFunc(slices.Clone(addrs), func(addr string) bool { return !slices.Contains(listing, addr) })
+}
+
+// hasMost reports whether a listing has more than half of some addresses.
+func hasMost(listing, addrs []string) bool { return 2*len(common(addrs, listing)) > len(addrs) }

@@ -1,0 +1,218 @@
+package diskless
+
+import (
+	"strings"
+	"testing"
+
+	"veche/raft"
+)
+
+// In these tests each letter is an address, and the candidate under test is at a.
+
+const present Time = 60_000
+
+func letters(s string) []string { return strings.Split(s, "") }
+
+// sees gives a candidate the same answer in each second of a period.
+func sees(n *Node, listing string, from, to Time) *Node {
+	for at := from; at <= to; at += 1000 {
+		n.Listed(at, letters(listing), map[bool]string{true: "a"}[strings.Contains(listing, "a")])
+	}
+	return n
+}
+
+// newcomer returns a candidate of a DNS name that has just had its first answer.
+func newcomer(listing string) *Node {
+	return sees(NewNode(Settings{Config: usual}, 100, present), listing, present, present)
+}
+
+// byDNS turns a candidate of the list into one of a DNS name, which has long had a listing.
+func byDNS(n *Node, listing string) *Node {
+	n.Config, n.candidate.cfg = usual, usual
+	return sees(n, listing, 1000, present)
+}
+
+// veteran returns a voter of the cluster abc, which has no leader.
+func veteran(listing string) *Node {
+	n := byDNS(voterAt("a", 11), listing)
+	n.member.Leader = 0
+	return n
+}
+
+// rival returns the Card of the leader of a later cluster, which is at the first of its voters' addresses.
+func rival(voters, listing string, changes ...func(*Card)) *Card {
+	v := View{Cluster: raft.ClusterID{2}, Term: 1, Leader: 500, Revision: 2000}
+	for k, addr := range letters(voters) {
+		id := raft.NodeID(500 + k)
+		v.Config.Members, v.Config.Voters = append(v.Config.Members, raft.Member{ID: id, PeerAddr: addr}), append(v.Config.Voters, id)
+	}
+	c := &Card{Answer: Answer{Badge: 500, Live: true}, Addr: voters[:1], Age: present, Listing: letters(listing), Compares: true, View: v, Leads: true}
+	for _, change := range changes {
+		change(c)
+	}
+	return c
+}
+
+func young(c *Card)    { c.Age = usual.Delay }
+func blind(c *Card)    { c.Listing = nil }
+func released(c *Card) { c.Listing, c.Compares = nil, false }
+func fixed(c *Card)    { c.View.List = c.Listing }
+func spareAt(addr string) func(*Card) {
+	return func(c *Card) { c.Addr, c.Badge, c.Leads, c.Live, c.Guest, c.Able = addr, 600, false, false, true, true }
+}
+
+// Goal: a candidate enters a later cluster of its own deployment, and none of another. Method: show it one Card.
+func TestKin_DecidesWhichClusterIsEntered(t *testing.T) {
+	led := func(n *Node) *Node { n.heard = present; return n }
+	for name, c := range map[string]struct {
+		n      *Node
+		card   *Card
+		enters bool
+	}{
+		"two clusters meet":             {led(veteran("abcxyz")), rival("xyz", "abcxyz"), true},
+		"they meet amid a deploy":       {sees(veteran("abcxyz"), "abcdxyz", present, present), rival("xyz", "abcexyz"), true},
+		"they meet in one answer":       {sees(veteran("abc"), "abcxyz", present, present), rival("xyz", "abcxyz"), false},
+		"an address is reused":          {veteran("abc"), rival("xyz", "cxyz", spareAt("c")), false},
+		"by a lone replica":             {veteran("abc"), rival("c", "c"), false},
+		"by all of the others":          {veteran("abcxyz"), rival("xyz", "xyz"), false},
+		"all but one voter are traded":  {veteran("abcxy"), rival("xyz", "abcxyz"), false},
+		"the others lack one own voter": {veteran("abcxyz"), rival("xyz", "abxyz"), false},
+		"the other has no answer":       {veteran("abc"), rival("c", "", blind), false},
+		"a newcomer":                    {newcomer("axyz"), rival("xyz", "axyz"), true},
+		"beside a dead voter":           {newcomer("axy"), rival("xyz", "axy"), true},
+		"after the loss of all voters":  {newcomer("abs"), rival("xyz", "abs", spareAt("s")), true},
+		"not listed by the others":      {newcomer("axyz"), rival("xyz", "xyz"), false},
+		"not listed at all":             {newcomer("x"), rival("x", "x"), false},
+		"never listed":                  {sees(NewNode(Settings{Config: usual}, 100, 1), "x", present, present), rival("x", "x"), true},
+		"traded with a lone replica":    {newcomer("abcx"), rival("x", "ax"), false},
+		"traded within the delay":       {newcomer("as"), rival("x", "as", spareAt("s"), young), false},
+		"an old answer":                 {sees(NewNode(Settings{Config: usual}, 100, 1), "ax", 40_000, 40_000), rival("x", "ax"), false},
+		"a released leader":             {newcomer("axyz"), rival("xyz", "", released), true},
+		"a released survivor":           {newcomer("abs"), rival("xyz", "", released, spareAt("s")), true},
+		"a released stranger":           {veteran("abc"), rival("xyz", "", released, spareAt("c")), false},
+		"the same list":                 {voterAt("a", 11), rival("bc", "abc", fixed), true},
+		"a changed list":                {nodeAt("a", 100), rival("bcd", "bcd", fixed), true},
+		"a list that has grown":         {nodeAt("a", 100), rival("b", "b", fixed), true},
+		"another list":                  {nodeAt("a", 100), rival("cxy", "cxy", fixed, released), false},
+		"a shorter list serves too":     {led(voterAt("a", 11)), rival("c", "c", fixed), false},
+		"a longer list serves too":      {led(voterAt("a", 11)), rival("xyz", "bcxyz", fixed), false},
+		"the same names serve twice":    {led(voterAt("a", 11)), rival("cab", "abc", fixed), false},
+	} {
+		seat := c.n.seat
+		r := c.n.Replied(present, c.card.Addr, c.card)
+		if (c.n.view.Cluster == c.card.View.Cluster) != c.enters || !c.enters && (c.n.seat != seat || r.Card.Leads) {
+			t.Errorf("%s: its cluster is %.1x, its Seat %v, and the error %q", name, c.n.view.Cluster[:], c.n.seat, r.Error)
+		}
+	}
+}
+
+// Goal: a joiner takes its first cluster from a candidate that it has asked, and not from one that dials its address.
+func TestKin_AJoinerBelievesOnlyAnswers(t *testing.T) {
+	n := NewNode(Settings{Config: listed.Config, Seeds: abc}, 100, 1)
+	n.Asked(1, rival("xyz", "xyz", fixed), 0)
+	if n.Replied(1, "c", leaderOf(5, configOf(abc...))); n.view.Cluster != cluster {
+		t.Errorf("its View is %+v", n.view)
+	}
+}
+
+// Goal: a founder gets neither a pledge, nor an answer that counts, nor a voter from another deployment.
+func TestKin_LimitsAFounder(t *testing.T) {
+	for name, c := range map[string]struct {
+		n       *Node
+		founder *Card
+		pledges bool
+	}{
+		"its own":              {newcomer("abc"), rival("x", "abc", spareAt("b"), young), true},
+		"without any answer":   {NewNode(Settings{Config: usual}, 100, 1), rival("x", "abc", spareAt("b")), true},
+		"foreign":              {newcomer("abc"), rival("x", "axy", spareAt("y")), false},
+		"doubtful, to a voter": {veteran("abc"), rival("x", "abc", spareAt("b"), young), false},
+	} {
+		if c.n.Asked(present, c.founder, 7); (c.n.Card(present).Pledged == 7) != c.pledges {
+			t.Errorf("%s: its Card is %+v", name, c.n.Card(present))
+		}
+	}
+	n, other := newcomer("abc"), rival("x", "axy", spareAt("y"))
+	other.Founding = &Founding{Plan: Plan{7, []Badge{n.candidate.Answer(7, false).Badge}}}
+	if r := n.Replied(present, "y", other); r.Card.Badge != 0 || n.seat != nil {
+		t.Errorf("the Reply is %+v, and the Seat %v", r, n.seat)
+	}
+}
+
+// Goal: a leader adds only a candidate that uses its cluster, and that DNS lists.
+func TestKin_LimitsTheSpares(t *testing.T) {
+	ours := func(c *Card) { c.View = leaderOf(5, configOf(abc...)).View }
+	for card, want := range map[*Card]int{
+		rival("x", "", spareAt("d"), blind, ours): 1, rival("x", "", spareAt("e"), blind, ours): 0, rival("x", "", spareAt("d"), blind): 0,
+	} {
+		n := leading(byDNS(voterAt("c", 31), "abcd"), present)
+		if n.Asked(present, card, 0); len(n.spares()) != want {
+			t.Errorf("after %+v, the spares are %v", card, n.spares())
+		}
+	}
+}
+
+// Goal: a newcomer that cannot believe a young candidate asks that one's leader.
+func TestKin_LeavesAHint(t *testing.T) {
+	n := newcomer("abcdefx")
+	n.Done(Errand{Purpose: Search}, []Reply{n.Replied(present, "b", rival("x", "abcdefx", spareAt("b"), young))})
+	if n.addr = "f"; len(common(n.Errand(present).To, letters("x"))) == 0 {
+		t.Error("it does not ask the leader")
+	}
+}
+
+// Goal: a wrong answer makes a founder ask for no voter's pledge. Method: DNS lists only the founder for a while, which expects one candidate.
+func TestPledge_NeedsRepeatedAnswers(t *testing.T) {
+	for name, c := range map[string]struct {
+		n       *Node
+		lasts   Time
+		next    string
+		pledges bool
+	}{
+		"for a moment":            {veteran("abc"), steadyMax - 1000, "a", false},
+		"for good":                {veteran("abc"), steadyMax, "a", true},
+		"with nothing to lose":    {newcomer("abc"), 0, "a", true},
+		"before the whole answer": {newcomer("abc"), 0, "abc", false},
+	} {
+		now := present + c.lasts
+		c.n.search.roll.cfg.Expect = 1
+		sees(c.n, "a", present, now).Round(now, now, []Reply{{Addr: "a", Card: c.n.Card(now)}})
+		if got := sees(c.n, c.next, now, now).Pledge(letters(c.next)); (got != 0) != c.pledges {
+			t.Errorf("%s: it asks for %d", name, got)
+		}
+	}
+}
+
+// Goal: a founder leaves a majority alone whose View it has not adopted. Method: those voters agree, and have no leader for a minute.
+func TestPledge_SparesAnUnknownMajority(t *testing.T) {
+	n, voter := newcomer("ax"), rival("x", "ax", func(c *Card) { c.Live, c.Able, c.Voters = false, true, c.View.Config.Voters })
+	for _, now := range []Time{present, 2 * present} {
+		if !n.mayServe(now, []Reply{{Card: *voter}}) {
+			t.Errorf("it gives up at %d", now)
+		}
+	}
+}
+
+// Goal: a voter that DNS lists at another address keeps its Seat, until its machine has lacked the old address for the delay.
+func TestOwns_EndsOnlyASeatThatHasMoved(t *testing.T) {
+	for machine, moves := range map[string]bool{"ax": false, "x": true, "": false} {
+		n := veteran("abc")
+		for now := present; now < 2*present; now += 1000 {
+			n.Listed(now, letters("xyz"), "x")
+			n.Owns(letters(machine))
+			if _, runs := n.Duty(now); runs == (moves && now > present+usual.Delay) {
+				t.Fatalf("with the addresses %q, its member runs at %d: %v", machine, now, runs)
+			}
+		}
+	}
+}
+
+// Goal: a candidate is not ready in a cluster of which DNS has listed no voter for the delay.
+func TestState_IsStuckAmongStrangers(t *testing.T) {
+	n, leader := sees(NewNode(Settings{Config: usual}, 100, 1), "ax", present, present), rival("x", "ax", func(c *Card) { c.Spare = true })
+	for now := present; now < 2*present; now += 1000 {
+		n.Hear(now, leader)
+		if state, why := sees(n, "a", now, now).State(now); (state == Ready) != (now <= present+usual.Delay) {
+			t.Fatalf("at %d its state is %d: %s", now, state, why)
+		}
+	}
+}

@@ -1,0 +1,30 @@
+package diskless
+
+const (
+	// TTLMax is the longest TTL of a master's term. Founders wait it out, so it cannot be a setting.
+	TTLMax Time = 10_000
+	// Hold is how long a leader may wait with its answer if the candidate that asks has the latest View.
+	Hold Time = 1000
+
+	// contactMax is for how long a Card counts as present.
+	contactMax = 3 * Hold
+	// silenceMin is after how long a member that does not answer is replaced, unless the election timeout is long.
+	silenceMin Time = 1000
+	// gatherTime is how long a new leader waits for spare candidates before it lets the cluster shrink.
+	gatherTime Time = 300
+	// successorMax is how long a voter that leaves keeps its vote while a successor catches up. Its process ends after twice that.
+	successorMax Time = 2000
+	// patience is how long a new cluster, a majority that has met again, or a new member may take to serve.
+	patience Time = 10_000
+	// restTime is how long a candidate whose member has failed does not run another one.
+	restTime Time = 10_000
+	// steadyMax is for how long DNS must repeat an answer before a cluster is given up on it, unless the delay is shorter.
+	steadyMax Time = 3000
+
+	// revisionMargin lies between the highest known revision and a new cluster's, since the last ones may be unknown.
+	revisionMargin = 1_000_000
+	// strangersMax is how many candidates are asked at once, beyond the voters and the founder.
+	strangersMax = 3
+	// newcomersMax is how many new candidates a leader calls at once, to learn whether it can connect to them.
+	newcomersMax = 20
+)

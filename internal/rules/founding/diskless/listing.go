@@ -1,0 +1,74 @@
+package diskless
+
+import (
+	"cmp"
+	"slices"
+)
+
+// answers are the times at which some queries were sent whose answers have arrived. Each is 0 if there is no such query.
+type answers struct {
+	latest Time
+	same   Time            // the first of those in a row that have had the present listing
+	since  map[string]Time // the same, of those that have had an address
+	moved  Time            // the same, of those at which the machine has lacked the Seat's address
+	astray Time            // the same, of those that have had neither the leader nor another voter
+}
+
+// Listed records the answer to a query that was sent at the time asked. own is the candidate's address
+// among them, or empty. A fixed list is recorded once. A joiner records only its address.
+func (n *Node) Listed(asked Time, addrs []string, own string) {
+	a, before := &n.answers, n.listing
+	if asked < a.latest {
+		return
+	}
+	first := n.listing == nil
+	if n.listing = slices.Compact(slices.Sorted(slices.Values(addrs))); first {
+		n.noteMembers(&n.view.Config, n.view.Index, true) // a View may have come before the list
+	}
+	if asked-a.latest > n.Delay {
+		before, a.since = nil, nil // an outage confirms nothing
+	}
+	if old := a.since; !slices.Equal(before, n.listing) {
+		a.same, a.since = asked, map[string]Time{}
+		for _, addr := range addrs {
+			a.since[addr] = cmp.Or(old[addr], asked)
+		}
+	}
+	if a.latest, a.astray = asked, cmp.Or(a.astray, asked); n.view.Term == 0 || slices.ContainsFunc(append(n.view.Voters(), n.leaderAt), n.lists) {
+		a.astray = 0
+	}
+	if own != "" {
+		n.addr = own
+		n.candidate.Listed(asked)
+	}
+}
+
+// Owns records which addresses lead to this candidate, after each call of Listed with an answer of DNS.
+//
+// The cluster knows a member at one address for good. The Seat is given up once the machine has lacked
+// that address for the delay, while DNS has listed another one. An answer alone shows nothing.
+func (n *Node) Owns(addrs []string) {
+	a := &n.answers
+	if n.seat == nil || !slices.Contains(addrs, n.addr) || slices.Contains(addrs, addressOf(&n.seat.Config, n.seat.ID)) {
+		a.moved = 0
+	} else if a.moved = cmp.Or(a.moved, a.latest); a.latest-a.moved > n.Delay {
+		n.unseat()
+	}
+}
+
+// shown returns the listing that the candidate compares with those of others, or nil if it has no recent one.
+func (n *Node) shown(now Time) []string {
+	switch {
+	case n.Seeds != nil, n.Delay == 0 && n.addr == "": // its settings only say where to ask
+		return n.view.List
+	case n.Delay != 0 && now-n.answers.latest > n.Delay:
+		return nil
+	}
+	return n.listing
+}
+
+// lists reports whether the latest answer has an address. Without DNS, any address may be a joiner's.
+func (n *Node) lists(addr string) bool { return n.Delay == 0 || slices.Contains(n.listing, addr) }
+
+// steady reports whether enough answers have followed the one from some time.
+func (n *Node) steady(since Time) bool { return n.answers.latest-since >= min(n.Delay, steadyMax) }

@@ -1,0 +1,227 @@
+package diskless
+
+import (
+	"maps"
+	"slices"
+
+	"veche/raft"
+)
+
+// Settings describe one candidate.
+type Settings struct {
+	Config
+	Name  string
+	Seeds []string // if not nil, it joins the cluster of these candidates, and never founds one
+}
+
+// A Seat is a candidate's place in a cluster, for which it runs a member. The member begins with an empty disk.
+type Seat struct {
+	ID      raft.NodeID
+	Cluster raft.ClusterID     // zero for a founder
+	Config  raft.Configuration // that the member begins with
+	Floor   int64              // the cluster gives out no token below this revision
+}
+
+// A Node is all that one candidate decides. Its methods record what has happened. After each of them
+// the caller must make its member agree with Duty, before it sends a Card.
+type Node struct {
+	Settings
+	candidate Candidate
+	started   Time
+	addr      string
+	listing   []string // in order
+	answers   answers
+	wish      Wish
+	restUntil Time
+	ailment   string
+
+	guest  bool  // the Badge is from Join, and no member has had it
+	seat   *Seat // nil unless it is a member
+	begun  Time  // when it took the Seat as a founder
+	member Local // the latest state of its member
+
+	view      View
+	leader    string // the address that is taken for the leader's
+	followed  bool   // its member follows that leader, as of an Observe since the latest Done
+	heard     Time   // when the leader's latest Card arrived
+	crowd     int    // in that Card
+	leaderAt  string // in that Card
+	unreached string // in the latest answer of the leader
+	revision  int64
+	settled   bool // it has voted, or was a spare of a whole cluster
+	// The index of the latest configuration with an unlisted member, and of the latest committed one without.
+	unlistedAt, listedAt raft.Index
+
+	search search
+	office office
+}
+
+// NewNode returns a candidate that has just begun to listen. random must not be 0.
+func NewNode(s Settings, random uint64, now Time) *Node {
+	return &Node{
+		Settings: s, candidate: NewCandidate(s.Config, Badge(random), now), started: now,
+		search: search{roll: NewRoll(s.Config, RollID(random)), turn: int(random >> 40)},
+	}
+}
+
+// Wants records that the candidate is about to end.
+func (n *Node) Wants(w Wish) { n.wish = max(n.wish, w) }
+
+// Ails records why the candidate would be a poor voter at present, or "".
+func (n *Node) Ails(why string) { n.ailment = why }
+
+// Duty returns the candidate's Seat, or nil, and whether its member is to run now. A member whose Seat is
+// gone must end, and its data be discarded. One that is not to run keeps its data.
+func (n *Node) Duty(now Time) (seat *Seat, runs bool) { return n.seat, n.seat != nil && n.able(now) }
+
+func (n *Node) able(now Time) bool {
+	return n.addr != "" && n.candidate.MayVote(now) && now >= n.restUntil
+}
+
+// Ended records that the member has stopped by itself: because it was removed, or has failed.
+func (n *Node) Ended(now Time, failed bool) {
+	if n.unseat(); failed {
+		n.restUntil = now + restTime
+	}
+}
+
+// unseat gives up the Seat or the pledge, and takes a Badge that a leader may add.
+func (n *Node) unseat() {
+	n.candidate.Join()
+	n.seat, n.member, n.office, n.guest = nil, Local{}, office{}, true
+}
+
+// View returns the latest View that the candidate knows. Its steward is to use that cluster.
+func (n *Node) View() *View { return &n.view }
+
+// Card returns what the candidate tells others when it asks them.
+func (n *Node) Card(now Time) Card {
+	c := Card{
+		Answer: n.candidate.Answer(0, n.live(now)), Name: n.Name, Addr: n.addr, Age: now - n.started,
+		Joiner: n.Seeds != nil, Able: n.able(now), Guest: n.guest, Ails: n.ailment != "", Settled: n.settled, Wish: n.wish, Outgrown: n.outgrown(), Revision: n.revision,
+		View: n.view, Leads: n.leads(now), Crowd: len(n.office.reports), Finding: n.search.finding, Compares: true,
+	}
+	if c.Leads || !n.led(now) {
+		c.Listing = n.shown(now)
+	}
+	if n.seat != nil {
+		if c.Voters, c.Outgoing = n.member.Config.Voters, n.member.Config.Outgoing; c.Voters == nil {
+			c.Voters = n.seat.Config.Voters
+		}
+	}
+	if now < n.search.foundedAt+patience {
+		c.Founding = n.search.founding
+	}
+	return c
+}
+
+// live reports whether the candidate's cluster serves, or has just been founded.
+func (n *Node) live(now Time) bool {
+	_, runs := n.Duty(now)
+	return runs && (n.member.Leader != 0 && n.member.Opened || !n.member.Opened && n.begun != 0 && now < n.begun+patience)
+}
+
+// outgrown reports whether voters may exist that a Roll over a fixed list would not ask. Whenever such
+// voters become a majority, a listed voter has seen a configuration with them.
+func (n *Node) outgrown() bool { return n.unlistedAt > n.listedAt }
+
+func (n *Node) noteMembers(c *raft.Configuration, index raft.Index, committed bool) {
+	switch unlisted := func(m raft.Member) bool { return !slices.Contains(n.listing, m.PeerAddr) }; {
+	case n.Delay != 0 || n.Seeds != nil:
+	case slices.ContainsFunc(c.Members, unlisted):
+		n.unlistedAt = max(n.unlistedAt, index+1)
+	case committed:
+		n.listedAt = max(n.listedAt, index+1)
+	}
+}
+
+// Asked records the Card of a candidate that asks, and pledges this one to a Roll unless that is 0.
+// A founder must know the latest View, or a late request from before a founding could take a voter from the new cluster.
+func (n *Node) Asked(now Time, c *Card, pledge RollID) {
+	if n.Delay == 0 && n.shown(now) == nil && n.view.Term == 0 {
+		return // it has nothing to compare, and so believes only those that it has asked
+	}
+	if n.Hear(now, c); pledge == 0 || !n.obeys(now, c) {
+		return
+	}
+	before := n.candidate.Badge()
+	if n.candidate.Answer(pledge, n.live(now) || n.outgrown() || n.view.after(&c.View)).Badge != before {
+		n.seat, n.member, n.office, n.guest = nil, Local{}, office{}, false
+	}
+}
+
+// Holds reports whether the answer to a Card may wait, since it has no news. A candidate becomes a guest only by an answer.
+func (n *Node) Holds(now Time, c *Card) bool {
+	return n.leads(now) && n.shares(&c.View) && !n.view.after(&c.View) && (c.Guest || c.Voters != nil)
+}
+
+// Answer returns the answer to a Card that Asked has recorded.
+func (n *Node) Answer(now Time, c *Card) Card {
+	a := n.Card(now)
+	if a.Listing = nil; c.View.Term == 0 || c.View.Cluster != n.view.Cluster {
+		a.Listing = n.shown(now)
+	}
+	a.Spare, a.Unreached = a.Leads && n.wholeWithout(now, c.Badge), n.office.unreached[c.Addr]
+	return a
+}
+
+// Hear records the Card of another candidate, whether it has asked or answered.
+func (n *Node) Hear(now Time, c *Card) {
+	n.revision = max(n.revision, c.Revision)
+	if f := c.Founding; f != nil && n.lists(c.Addr) && n.candidate.Begin(f.Plan) {
+		n.seat, n.begun = &Seat{ID: raft.NodeID(n.candidate.Badge()), Config: f.Config, Floor: f.Floor}, now
+		n.unlistedAt, n.listedAt = 0, 0
+	}
+	if later := c.View.after(&n.view); later && n.kin(now, c) {
+		n.adopt(&c.View)
+	} else if later {
+		n.search.hint = addressOf(&c.View.Config, c.View.Leader)
+	}
+	if c.Leads && !n.view.after(&c.View) && c.View.Cluster == n.view.Cluster {
+		n.heard, n.leader, n.settled = now, c.Addr, n.settled || c.Spare && n.able(now)
+		n.crowd, n.leaderAt = c.Crowd, c.Addr
+		if n.search.rest(); n.seat == nil && !n.guest {
+			n.unseat()
+		}
+	}
+	if n.shares(&c.View) || c.View.Term == 0 && !n.foreign(now, c) {
+		n.office.note(now, c)
+	}
+}
+
+// adopt takes a later View, and the Seat that it gives or takes.
+func (n *Node) adopt(v *View) {
+	if v.Cluster != n.view.Cluster {
+		n.unlistedAt, n.listedAt = 0, 0
+	}
+	n.view, n.leader, n.answers.astray = *v, addressOf(&v.Config, v.Leader), 0
+
+	id := raft.NodeID(n.candidate.Badge())
+	_, member := v.Config.Member(id)
+	n.settled = n.settled || slices.Contains(v.Config.Voters, id)
+	switch {
+	case member && n.guest:
+		n.seat, n.begun, n.guest = &Seat{ID: id, Cluster: v.Cluster, Config: v.Config, Floor: v.Revision}, 0, false
+	case member:
+	case n.seat != nil && (v.Cluster == n.seat.Cluster || v.Revision >= n.seat.Floor): // removed, or its cluster is replaced
+		n.settled = n.settled && n.member.Commit != 0 // otherwise the leader may be unable to connect, and is to find out
+		n.unseat()
+	case n.guest && slices.Contains(v.Config.Removed, id):
+		n.unseat()
+	}
+	if member || n.seat == nil { // otherwise v is of an earlier cluster
+		n.noteMembers(&v.Config, v.Index, true)
+	}
+}
+
+// Released reports whether the candidate can end without harm: it has no vote, or nobody can take it.
+func (n *Node) Released(now Time) bool {
+	_, runs := n.Duty(now)
+	return !runs || n.leads(now) && len(n.member.Config.Members) == 1 && n.gathered(now) && len(n.spares()) == 0
+}
+
+// Strands reports whether the candidate is the last voter, while others want to stay. Its end is then that of their cluster.
+func (n *Node) Strands(now Time) bool {
+	stays := func(r *report) bool { return r.Wish == Stay }
+	return n.leads(now) && len(n.member.Config.Voters) == 1 && slices.ContainsFunc(slices.Collect(maps.Values(n.office.reports)), stays)
+}

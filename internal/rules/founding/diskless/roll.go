@@ -1,0 +1,104 @@
+package diskless
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// A RollID names one attempt to found a cluster. It must be random, and not 0.
+type RollID uint64
+
+// A Plan is a new cluster. It may reach its voters at any later time.
+type Plan struct {
+	Roll   RollID
+	Voters []Badge
+}
+
+// A Verdict is what follows from a round.
+type Verdict uint8
+
+// The verdicts. All but Founded and Over ask for another round.
+const (
+	Silent  Verdict = iota // a listed address has not answered
+	Live                   // a cluster lives, and is to be joined
+	Few                    // fewer candidates have answered than are expected
+	Waiting                // for pledges, or for Config.Wait to pass
+	Founded                // there is a Plan
+	Over                   // there was one; another attempt needs another Roll
+)
+
+// A Roll is one founder's attempt. Any number of them may run at once, but they delay each other.
+type Roll struct {
+	cfg     Config
+	id      RollID
+	pledges bool   // are asked for
+	badges  string // that were all pledged in the last round; empty otherwise
+	since   Time   // when the query of the second round with these Badges was sent; 0 before
+	over    bool
+}
+
+// NewRoll returns a Roll before its first round.
+func NewRoll(cfg Config, id RollID) Roll { return Roll{cfg: cfg, id: id} }
+
+// Pledge returns the argument of Candidate.Answer for the next round.
+func (r *Roll) Pledge() RollID {
+	if r.pledges {
+		return r.id
+	}
+	return 0
+}
+
+// Round takes one Answer for each address that a query has listed. The query was sent at the time asked,
+// after the previous round had ended, and the candidates were asked after its answer had arrived.
+func (r *Roll) Round(asked Time, answers []Answer) (Verdict, Plan) {
+	if r.over {
+		return Over, Plan{}
+	}
+	badges := badgesOf(answers)
+	verdict, before := r.survey(answers, len(badges)), *r
+	*r = Roll{cfg: r.cfg, id: r.id, pledges: verdict == Waiting}
+	if verdict != Waiting || slices.ContainsFunc(answers, func(a Answer) bool { return a.Pledged != r.id }) {
+		return verdict, Plan{}
+	}
+	switch r.badges = pack(badges); {
+	case r.badges != before.badges: // they were pledged only after the query, so others may have been voters then
+	case before.since == 0:
+		r.since = asked
+	case asked-before.since <= r.cfg.Wait():
+		r.since = before.since
+	default:
+		*r = Roll{cfg: r.cfg, over: true}
+		return Founded, Plan{before.id, badges[:min(r.cfg.Expect, votersMax)]}
+	}
+	return Waiting, Plan{}
+}
+
+// survey returns what keeps some candidates from founding a cluster, or Waiting.
+func (r *Roll) survey(answers []Answer, candidates int) Verdict {
+	switch {
+	case slices.ContainsFunc(answers, func(a Answer) bool { return a.Live }):
+		return Live
+	case slices.ContainsFunc(answers, func(a Answer) bool { return a.Badge == 0 }):
+		return Silent
+	case candidates < r.cfg.Expect:
+		return Few
+	}
+	return Waiting
+}
+
+// badgesOf returns the Badges in order. A candidate with two addresses counts once.
+func badgesOf(answers []Answer) (badges []Badge) {
+	for _, a := range answers {
+		badges = append(badges, a.Badge)
+	}
+	slices.Sort(badges)
+	return slices.Compact(badges)
+}
+
+func pack(badges []Badge) string {
+	var b []byte
+	for _, badge := range badges {
+		b = binary.AppendUvarint(b, uint64(badge))
+	}
+	return string(b)
+}

@@ -1,0 +1,237 @@
+package diskless
+
+import (
+	"cmp"
+	"slices"
+
+	"veche/raft"
+)
+
+// search is the state of a candidate that knows no leader.
+type search struct {
+	roll      Roll
+	met       Time   // since when all have answered, with a running majority that does not serve; 0 otherwise
+	finding   string // of its own latest round
+	trouble   string // why it has found no leader
+	founding  *Founding
+	foundedAt Time
+	left      string   // a leader that has lost its Seat; its address may fall silent, and would delay each Search
+	lonely    bool     // the founder has not answered
+	turn      int      // the next address of the listing to try
+	hint      string   // the leader of a View that was passed on without enough evidence
+	surveyed  []string // the addresses of its latest round
+	seats     bool     // a candidate has had a Seat in that round
+}
+
+// rest ends a search, since there is a leader.
+func (s *search) rest() {
+	s.roll, s.met, s.finding, s.trouble, s.left = NewRoll(s.roll.cfg, s.roll.id), 0, "", "", ""
+}
+
+// A Purpose is why a candidate asks others.
+type Purpose uint8
+
+// The purposes.
+const (
+	Follow Purpose = iota // ask the leader, which may wait for Hold
+	Call                  // as the leader, ask new candidates, and listed ones that have not reported
+	Search                // ask a few candidates for a leader
+	Muster                // resolve the name, ask every listed address for Pledge, and call Round
+)
+
+// An Errand is whom a candidate asks next. It passes each answer to Replied as it arrives, and then all to Done or Round.
+type Errand struct {
+	Purpose Purpose
+	To      []string // nil for Muster
+}
+
+// A Stamp changes when an Errand is outdated, and when answers that wait must be sent.
+type Stamp struct {
+	Leader  string
+	leads   bool
+	cluster raft.ClusterID
+	term    raft.Term
+	index   raft.Index
+	badge   Badge
+	wish    Wish
+	able    bool
+	founds  bool
+}
+
+// Outdated reports whether an Errand that began at s is to be given up at a later Stamp.
+func (s Stamp) Outdated(p Purpose, later Stamp) bool {
+	if p == Muster { // which changes the founder's own Badge
+		return later.Leader != ""
+	}
+	if p == Call { // a candidate that it cannot reach makes the leader change the members, before the Call has failed
+		return !later.leads
+	}
+	return later != s
+}
+
+// Stamp returns the present Stamp.
+func (n *Node) Stamp(now Time) Stamp {
+	return Stamp{n.leader, n.leads(now), n.view.Cluster, n.view.Term, n.view.Index, n.candidate.Badge(), n.wish, n.able(now), n.founds()}
+}
+
+// Errand returns whom to ask next.
+func (n *Node) Errand(now Time) Errand {
+	switch {
+	case n.leads(now):
+		listing := n.listing
+		if n.Seeds != nil {
+			listing = n.view.List
+		}
+		silent := slices.DeleteFunc(slices.Clone(listing), func(addr string) bool { return n.office.knows(now, addr) })
+		return Errand{Purpose: Call, To: append(n.office.newcomers(), n.strangers(silent)...)}
+	case n.leader != "" && n.leader != n.addr:
+		return Errand{Purpose: Follow, To: []string{n.leader}}
+	}
+	n.leader = ""
+	var to []string
+	for _, m := range n.view.Config.Members { // the learners may have replaced all voters
+		if m.PeerAddr != n.search.left {
+			to = append(to, m.PeerAddr)
+		}
+	}
+	if n.heard == 0 || now-n.heard > contactMax { // until then, the voters are probably electing a leader
+		if n.founds() {
+			return Errand{Purpose: Muster}
+		}
+		if to = slices.Concat(to, n.Seeds, n.view.List, n.listing[:min(1, len(n.listing))]); n.search.lonely {
+			to = slices.Concat(to, n.strangers(n.listing), common([]string{n.search.hint}, n.listing))
+		}
+	}
+	slices.Sort(to)
+	return Errand{Purpose: Search, To: slices.DeleteFunc(slices.Compact(to), func(addr string) bool { return addr == n.addr })}
+}
+
+// founds reports whether this candidate calls the Rolls. Only the first one that is listed does, since rivals delay each other.
+func (n *Node) founds() bool { return len(n.listing) > 0 && n.listing[0] == n.addr }
+
+// Crowd returns about how many candidates there are.
+func (n *Node) Crowd() int { return max(len(n.listing), n.crowd) }
+
+// strangers returns a few of some addresses, and others the next time.
+func (n *Node) strangers(addrs []string) (few []string) {
+	for range min(strangersMax, len(addrs)) {
+		if n.search.turn++; addrs[n.search.turn%len(addrs)] != n.addr {
+			few = append(few, addrs[n.search.turn%len(addrs)])
+		}
+	}
+	return few
+}
+
+// Done records the replies to an Errand other than Muster, unless it was outdated.
+func (n *Node) Done(e Errand, replies []Reply) {
+	switch e.Purpose {
+	case Follow:
+		n.unreached = replies[0].Card.Unreached
+		n.settled = n.settled && (n.unreached == "" || n.seat != nil)            // the next leader must try too
+		if r := replies[0]; n.leader == r.Addr && !r.Card.Leads && !n.followed { // otherwise it is asked again, after a pause
+			n.leader, n.search.trouble = "", silence(replies)
+			if r.Card.Badge != 0 && r.Card.Voters == nil {
+				n.search.left = r.Addr
+			}
+		}
+	case Search:
+		founder := slices.IndexFunc(replies, func(r Reply) bool { return r.Card.Finding != "" })
+		if n.search.lonely, n.search.finding, n.search.trouble = founder < 0, "", silence(replies); founder >= 0 {
+			n.search.trouble = replies[founder].Card.Finding
+		}
+	case Call:
+		for _, r := range replies {
+			n.office.called(r)
+		}
+	case Muster:
+	}
+	n.followed = false // a member that has stopped is not observed
+}
+
+// Pledge returns what a round over some addresses asks for, or 0. A pledge discards a member's data. So the
+// previous round must have found these same addresses without a majority, and DNS must have repeated them.
+func (n *Node) Pledge(addrs []string) RollID {
+	if s := &n.search; !slices.Equal(addrs, s.surveyed) || s.seats && (!n.steady(n.answers.same) || len(common(n.listing, addrs)) < len(n.listing)) {
+		return 0
+	}
+	return n.search.roll.Pledge()
+}
+
+// Round records the replies of all addresses that a query has listed, which was sent at the time asked.
+func (n *Node) Round(asked, now Time, replies []Reply) {
+	s := &n.search
+	var answers []Answer
+	s.surveyed, s.seats = nil, false
+	for _, r := range replies {
+		answers = append(answers, r.Card.Answer)
+		s.surveyed, s.seats = append(s.surveyed, r.Addr), s.seats || r.Card.Voters != nil
+	}
+	outgrown := slices.ContainsFunc(replies, func(r Reply) bool { return r.Card.Outgrown })
+	if n.mayServe(now, replies) || outgrown {
+		answers = append(answers, Answer{Live: true})
+	}
+	verdict, plan := s.roll.Round(asked, answers)
+	if verdict == Founded {
+		s.founding, s.foundedAt, s.roll = n.foundingOf(plan, replies), now, NewRoll(n.Config, s.roll.id+1)
+	}
+	s.finding = n.describe(verdict, outgrown, now, replies)
+	s.trouble = s.finding
+}
+
+// mayServe reports whether a majority of some cluster has answered, and is to be given time to elect a leader.
+//
+// If that majority agrees on the voters of a cluster that has served, it elects one as soon as its members reach each other.
+// Otherwise it may never do so, since a founder, the opener or the voters of a later configuration are lost. Then patience ends the wait.
+func (n *Node) mayServe(now Time, replies []Reply) bool {
+	agreed := hasMajority(replies, func(own, c *Card) bool {
+		_, served := n.view.Config.Member(raft.NodeID(own.Badge))
+		_, shown := own.View.Config.Member(raft.NodeID(own.Badge))
+		served = served || shown && own.View.after(&n.view) // the founder may not have adopted that View yet
+		return served && slices.Equal(c.Voters, own.Voters) && slices.Equal(c.Outgoing, own.Outgoing)
+	})
+	stuck := !agreed && hasMajority(replies, func(_, c *Card) bool { return c.Able }) &&
+		!slices.ContainsFunc(replies, func(r Reply) bool { return r.Card.Badge == 0 || r.Card.Live })
+	if !stuck {
+		n.search.met = 0
+		return hasMajority(replies, func(_, _ *Card) bool { return true })
+	}
+	n.search.met = cmp.Or(n.search.met, now)
+	return now-n.search.met < patience
+}
+
+// hasMajority reports whether some candidate's own configuration has a majority of members that have answered, and that count.
+func hasMajority(replies []Reply, counts func(own, c *Card) bool) bool {
+	return slices.ContainsFunc(replies, func(r Reply) bool {
+		config := raft.Configuration{Voters: r.Card.Voters, Outgoing: r.Card.Outgoing}
+		return config.Voters != nil && config.Majority(func(id raft.NodeID) bool {
+			return slices.ContainsFunc(replies, func(o Reply) bool {
+				return raft.NodeID(o.Card.Badge) == id && o.Card.Voters != nil && counts(&r.Card, &o.Card)
+			})
+		})
+	})
+}
+
+// foundingOf chooses the voters of a Plan. Any of the pledged candidates will do, so it takes those that can run a member,
+// and others at each Roll: a founding needs all its voters, and one of them may be broken for good.
+func (n *Node) foundingOf(p Plan, replies []Reply) *Founding {
+	var cards []Card
+	for _, r := range replies {
+		if !slices.ContainsFunc(cards, func(c Card) bool { return c.Badge == r.Card.Badge }) {
+			r.Card.Addr = cmp.Or(r.Card.Addr, r.Addr)
+			cards = append(cards, r.Card)
+		}
+	}
+	byBadge := func(a, b Card) int { return cmp.Compare(a.Badge, b.Badge) }
+	slices.SortFunc(cards, byBadge)
+	turn := int(uint64(p.Roll) % uint64(len(cards)))
+	cards = slices.Concat(cards[turn:], cards[:turn])
+	unfit := func(c Card) int { return rank(!c.Able || c.Ails || c.Wish != Stay) }
+	slices.SortStableFunc(cards, func(a, b Card) int { return cmp.Compare(unfit(a), unfit(b)) })
+
+	f := &Founding{Plan: Plan{Roll: p.Roll}, Floor: n.revision + revisionMargin}
+	for _, c := range slices.SortedFunc(slices.Values(cards[:len(p.Voters)]), byBadge) {
+		f.Voters = append(f.Voters, c.Badge)
+		f.Config.Members, f.Config.Voters = append(f.Config.Members, c.member()), append(f.Config.Voters, raft.NodeID(c.Badge))
+	}
+	return f
+}

@@ -1,0 +1,87 @@
+package leases
+
+import (
+	"encoding/binary"
+
+	"veche/store"
+)
+
+// A note is a list of items, so that the notes of several reads can be joined. So is an answer:
+//
+//	note    verb 1, id 8
+//	answer  id 8, age 8; only for the questions about leases that the leader has heard of
+const (
+	renews, renewsSession, asks = 'r', 's', '?'
+	noteItem, answerItem        = 9, 16
+)
+
+// Renewal returns the note that renews some leases.
+func Renewal(ids []store.Lease) string { return renewal(renews, ids) }
+
+// SessionRenewal returns the note that renews some sessions of ZooKeeper. It has a verb of its own, since all
+// clients of ZooKeeper can see the ids, and must not keep another's session alive through etcd's port.
+func SessionRenewal(ids []store.Lease) string { return renewal(renewsSession, ids) }
+
+func renewal(verb byte, ids []store.Lease) string {
+	note := make([]byte, 0, noteItem*len(ids))
+	for _, id := range ids {
+		note = binary.LittleEndian.AppendUint64(append(note, verb), uint64(id))
+	}
+	return string(note)
+}
+
+// Renewed returns the times to live of some leases in seconds, with 0 for those that do not exist. It
+// returns nil unless all others are kept, and there is one: the renewal must then go through the log.
+//
+// A renewal has succeeded if s is the state at a read with its note. Any other state only predicts that.
+func Renewed(s *store.Store, ids []store.Lease) []int64 {
+	ttls, some := make([]int64, len(ids)), false
+	for i, id := range ids {
+		status, found := s.LeaseStatus(id)
+		if status.Session {
+			continue
+		}
+		if found && !status.Kept {
+			return nil
+		}
+		ttls[i], some = status.TTL, some || found
+	}
+	if !some {
+		return nil // members that cannot read notes may remain as long as no lease was kept
+	}
+	return ttls
+}
+
+// Question returns the note that asks for how long a lease has been silent. It renews nothing. It is
+// padded to the length of its answer, so that the limit for notes holds for answers too.
+func Question(id store.Lease) string {
+	return string(append(binary.LittleEndian.AppendUint64([]byte{asks}, uint64(id)), make([]byte, noteItem)...))
+}
+
+// Age returns for how long a lease has been silent by an answer, or 0 if that does not tell.
+func Age(answer string, id store.Lease) store.Time {
+	for ; len(answer) >= answerItem; answer = answer[answerItem:] {
+		if store.Lease(number(answer)) == id {
+			return store.Time(number(answer[8:]))
+		}
+	}
+	return 0
+}
+
+func number(item string) uint64 { return binary.LittleEndian.Uint64([]byte(item[:8])) }
+
+// Hear records a note, and returns its answer. It ignores the leases that it has not seen become
+// kept, since Applied records those later, or they are about to be closed.
+func (w *Warden) Hear(note string, now store.Time) string {
+	var answer []byte
+	for at := w.watch.read(now); len(note) >= noteItem; note = note[noteItem:] {
+		id := store.Lease(number(note[1:]))
+		switch r := w.records[id]; {
+		case r != nil && note[0] == r.verb:
+			r.heard = at
+		case r != nil && note[0] == asks:
+			answer = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(answer, uint64(id)), uint64(w.age(id, at)))
+		}
+	}
+	return string(answer)
+}

@@ -1,0 +1,43 @@
+package monitor
+
+import (
+	"slices"
+
+	"veche/internal/consensus/capacity"
+	"veche/internal/service"
+	"veche/internal/service/api"
+)
+
+// spaceReports returns the limits of the store and the members that lack room, for /status.
+func spaceReports(st *service.State, r service.SpaceReport) (limits []api.LimitReport, lacking []api.RoomReport) {
+	for _, b := range r.Bounds {
+		if b.Bytes != 0 {
+			limits = append(limits, api.LimitReport{Name: string(b.Kind), Used: b.Used, Max: b.Bytes, Member: st.Named(b.Member), Full: r.Full && b == r.Nearest})
+		}
+	}
+	for _, id := range r.Lacking {
+		lacking = append(lacking, api.RoomReport{Member: st.Named(id), Memory: r.Rooms[id].Memory, Disk: r.Rooms[id].Disk})
+	}
+	return limits, lacking
+}
+
+// space has the limits of the store, and the room of each member.
+func (g gatherer) space(r service.SpaceReport) {
+	g.gauge("etcd_server_quota_backend_bytes", "The etcd_mvcc_db_total_size_in_bytes at which puts are refused; 0 if there is none. Once half of veche_store_resident_bytes_max is used, it is at most the size at which all will be.", float64(r.SizeLimit))
+	for _, b := range r.Bounds {
+		if b.Kind == capacity.Memory {
+			g.gauge("veche_store_resident_bytes", "The part of etcd_mvcc_db_total_size_in_bytes that is always in memory: all but the large values.", float64(b.Used))
+			g.gauge("veche_store_resident_bytes_max", "The limit of veche_store_resident_bytes, which follows from the memory; 0 if there is none.", float64(b.Bytes))
+		}
+		g.gauge("veche_store_limit_used_bytes", "The part of the store that counts against a limit: quota, memory or disk.", float64(b.Used), "limit", string(b.Kind))
+		g.gauge("veche_store_limit_bytes", "A limit of the store, with the member that sets it; 0 if there is none.", float64(b.Bytes), "limit", string(b.Kind), "member", api.ID(b.Member).String())
+	}
+	for id, room := range r.Rooms {
+		member, lacks := api.ID(id).String(), 0.0
+		if slices.Contains(r.Lacking, id) {
+			lacks = 1
+		}
+		g.gauge("veche_member_disk_capacity_bytes", "The size of the store that a member's disk allows; 0 if that is not known.", float64(room.Disk), "member", member)
+		g.gauge("veche_member_lacks_room", "1 while a member lacks room for the store. It counts for no majority then.", lacks, "member", member)
+	}
+}

@@ -1,0 +1,164 @@
+package ephemeral
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"veche/internal/daemon/cli"
+	"veche/internal/rules/founding/diskless"
+	"veche/internal/sys/endpoint"
+	"veche/secure"
+)
+
+// cardsPreface begins a connection for Cards. TLS follows if there are keys, and then HTTP with JSON.
+const cardsPreface = "MUSTER1\n"
+
+// A request is one half of an exchange of Cards. The answer is a diskless.Card, or an error as text.
+type request struct {
+	Scope  string // of the candidate that asks
+	Card   diskless.Card
+	Pledge diskless.RollID
+	Holds  bool // a leader may wait with its answer
+
+	patient bool
+}
+
+// scope returns what candidates must have in common. Addresses are reused, so one that was dialed may belong to another application.
+func (n *Node) scope() string {
+	listing := "a list"
+	if name := n.cfg.Ephemeral.DNS.Name; name != "" {
+		listing = "the name " + strings.TrimSuffix(name, ".")
+	}
+	return fmt.Sprintf("%s in --peers and the --cluster-token %q", listing, n.cfg.ClusterToken)
+}
+
+func newCardClient(keys *secure.Keys) *http.Client {
+	dial := keys.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := (&net.Dialer{Timeout: musterMax}).DialContext(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := io.WriteString(conn, cardsPreface); err != nil {
+			return nil, errors.Join(err, conn.Close())
+		}
+		return conn, nil
+	})
+	return &http.Client{Transport: &http.Transport{DialContext: dial, IdleConnTimeout: idleMax / 2, DisableCompression: true}}
+}
+
+// ask exchanges Cards with the candidate at an address.
+func (n *Node) ask(ctx context.Context, addr string, q request) diskless.Reply {
+	q.Scope = n.scope()
+	n.step(func(now diskless.Time) { q.Card = n.rules.Card(now) })
+	limit := askMax
+	if q.Holds {
+		limit += time.Duration(diskless.Hold) * time.Millisecond
+	} else if q.patient {
+		limit = musterMax
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	r := diskless.Reply{Addr: addr}
+	if addr == q.Card.Addr { // a NAT may not lead back
+		r.Card = n.answer(ctx, &q)
+	} else if err := n.post(ctx, addr, &q, &r.Card); err != nil {
+		return diskless.Reply{Addr: addr, Error: n.explain(err)}
+	}
+	n.step(func(now diskless.Time) { r = n.rules.Replied(now, addr, &r.Card) })
+	return r
+}
+
+func (n *Node) post(ctx context.Context, addr string, q *request, answer *diskless.Card) error {
+	urls, err := endpoint.Parse(addr)
+	if err != nil {
+		return err
+	}
+	body, err := json.Marshal(q)
+	if err != nil {
+		return err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, (&url.URL{Scheme: "http", Host: urls[0].Addr, Path: "/"}).String(), bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.Header["Idempotency-Key"] = nil // it may be repeated if an idle connection has closed
+	res, err := n.client.Do(req)
+	if err != nil {
+		return errors.Unwrap(err)
+	}
+	defer res.Body.Close()
+	if body, err = io.ReadAll(io.LimitReader(res.Body, cardMax)); err != nil {
+		return err
+	}
+	if res.StatusCode == http.StatusConflict {
+		return fmt.Errorf("it has %.300s, and this candidate has %s", cli.Printable(strings.TrimSpace(string(body))), q.Scope)
+	}
+	if res.StatusCode != http.StatusOK || json.Unmarshal(body, answer) != nil || answer.Badge == 0 {
+		return errNoCandidate
+	}
+	return nil
+}
+
+var errNoCandidate = errors.New("it does not answer as a candidate with --ephemeral")
+
+// explain returns why an address has not answered, for a person.
+func (n *Node) explain(err error) string {
+	failed, isSystem := errors.AsType[*os.SyscallError](err)
+	switch {
+	case errors.Is(err, context.DeadlineExceeded) || os.IsTimeout(err):
+		return "no answer in time"
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), strings.Contains(err.Error(), "malformed HTTP"):
+		return "it closes the connection: it is ending, or has no --ephemeral, or only one of the two has a secret"
+	case isSystem:
+		return failed.Err.Error()
+	}
+	return err.Error()
+}
+
+// serveCards answers another candidate.
+func (n *Node) serveCards(w http.ResponseWriter, r *http.Request) {
+	var q request
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, cardMax)).Decode(&q); err != nil || q.Card.Badge == 0 {
+		http.Error(w, cmp.Or(err, errNoCandidate).Error(), http.StatusBadRequest)
+		return
+	}
+	if q.Scope != n.scope() {
+		http.Error(w, n.scope(), http.StatusConflict)
+		return
+	}
+	_ = json.NewEncoder(w).Encode(n.answer(r.Context(), &q)) // the other side asks again
+}
+
+// answer returns this candidate's Card. A pledge has ended its server before that.
+func (n *Node) answer(ctx context.Context, q *request) (card diskless.Card) {
+	var holds bool
+	var changed <-chan struct{}
+	n.step(func(now diskless.Time) {
+		n.rules.Asked(now, &q.Card, q.Pledge)
+		holds, changed = q.Holds && n.rules.Holds(now, &q.Card), n.changed
+		if n.rules.Upkeep(now) != nil {
+			n.wakeUp()
+		}
+	})
+	if holds {
+		select {
+		case <-changed:
+		case <-time.After(time.Duration(diskless.Hold) * time.Millisecond):
+		case <-ctx.Done():
+		}
+	}
+	n.step(func(now diskless.Time) { card = n.rules.Answer(now, &q.Card) })
+	return card
+}

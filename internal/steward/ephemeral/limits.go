@@ -1,0 +1,51 @@
+package ephemeral
+
+import "time"
+
+const (
+	// tendEvery is how often the rules look at the clock and the member, unless something wakes them.
+	tendEvery = 200 * time.Millisecond
+	// changeMax limits a change of members, and changePause follows one that Raft has refused.
+	changeMax, changePause = 2 * time.Second, 20 * time.Millisecond
+	// leaveMax is how long a voter that ends waits for its vote to be taken over. After another voter's pause, Raft refuses that for 3 s.
+	leaveMax = 4 * time.Second
+	// farewellMax is how long a spare candidate that ends tries to tell the leader.
+	farewellMax = 200 * time.Millisecond
+	// predecessorMax is how long a port may remain with an earlier process, which a restart has overtaken.
+	predecessorMax = 2 * leaveMax
+
+	// roomMin is the free disk space below which a candidate takes no seat.
+	roomMin = 64 << 20
+
+	// askMax limits an exchange of Cards, beyond diskless.Hold. A Muster has more, since it asks all candidates at once, and one timeout undoes its wait.
+	askMax, musterMax = 1500 * time.Millisecond, 5 * time.Second
+	// The pause between two errands that find no leader doubles from errandPauseMin to errandPauseMax.
+	errandPauseMin, errandPauseMax = 10 * time.Millisecond, 300 * time.Millisecond
+	// crowdSize is how many listed candidates ask at that pace. More of them ask less often, so that together they ask no more.
+	crowdSize = 20
+	// staggerEach is the time between two candidates of a crowd that connect to the same voter.
+	staggerEach = 4 * time.Millisecond
+	// callEvery is how often a leader asks listed candidates that have not reported.
+	callEvery = time.Second
+	// cardMax limits the bytes of a request or answer.
+	cardMax = 256 << 10
+	// idleMax is how long a connection for Cards stays open without use.
+	idleMax = 10 * time.Second
+
+	// A voter sends queriesPerDelay queries within the delay, and another candidate at least spareQueriesPerDelay.
+	queriesPerDelay, spareQueriesPerDelay = 8, 3
+	// queryEveryMax and queryMax limit the time between two queries, and that of one.
+	queryEveryMax, queryMax = time.Second, 5 * time.Second
+
+	// greetingMax is how long a new connection may take to show its kind, and greetingBytes how much it may send for that.
+	greetingMax, greetingBytes = 5 * time.Second, 32 << 10
+	// strangersMax limits the connections that have not shown who they are. A further one closes the oldest.
+	strangersMax = 512
+	// forwardsMax limits the clients that a candidate without a seat connects with the leader.
+	forwardsMax = 64
+
+	// A candidate that is not ready says so every reportEvery. That is an error once it has been stuck for alarmAfter.
+	reportEvery, alarmAfter = 5 * time.Second, 15 * time.Second
+	// reportAfter hides a Raft election.
+	reportAfter = time.Second
+)

@@ -1,0 +1,177 @@
+package ephemeral
+
+import (
+	"context"
+	"encoding/binary"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"veche/internal/daemon/config"
+	"veche/internal/rules/founding/diskless"
+	"veche/internal/sys/lookup"
+	"veche/internal/sys/process"
+	"veche/secure"
+)
+
+// A Node is a running candidate.
+type Node struct {
+	cfg    *config.Config
+	log    *slog.Logger
+	keys   *secure.Keys
+	voters func(cluster uint64, addrs []string)
+	ports  *ports
+	client *http.Client // for Cards
+	names  *lookup.Resolver
+
+	ctx   context.Context // ends with Leave
+	stop  context.CancelFunc
+	tasks sync.WaitGroup
+	wake  chan struct{} // of tend
+	unfit atomic.Bool   // the job's health check fails
+
+	// Queries go on while mu is held. Otherwise a server that takes longer than the delay to start would be stopped at once.
+	listed  atomic.Pointer[listing] // the latest, until a step has recorded it
+	byHosts atomic.Bool             // the latest one has come from the hosts file
+	crowd   atomic.Int64            // countCrowd, as of the latest step
+
+	mu       sync.Mutex // guards: the rest; it is held while a server starts or stops
+	rules    *diskless.Node
+	seat     seat
+	stamp    diskless.Stamp
+	changed  chan struct{} // closed when stamp changes, or the seat
+	dnsError error         // of the latest query
+	report   report
+}
+
+func now() diskless.Time { return 1 + diskless.Time(process.Now().Milliseconds()) }
+
+// Start starts a candidate with the keys of ctx. settings must have Ephemeral set and be checked. voters is called
+// with the cluster that the candidate's steward is to use, and the addresses of its voters, whenever these may have changed.
+func Start(ctx context.Context, settings *config.Config, voters func(cluster uint64, addrs []string), log *slog.Logger) (_ *Node, err error) {
+	settings.LogNotes(log)
+	n := &Node{cfg: settings, log: log, keys: secure.FromContext(ctx), voters: voters, wake: make(chan struct{}, 1), changed: make(chan struct{})}
+	if n.ports, err = listen(ctx, settings, log); err != nil {
+		return nil, err
+	}
+	if n.seat.home, err = makeHome(settings); err != nil {
+		n.ports.close()
+		return nil, err
+	}
+	e := settings.Ephemeral
+	n.rules = diskless.NewNode(diskless.Settings{
+		Config: diskless.Config{Delay: diskless.Time(e.Delay.Milliseconds()), TTLMax: diskless.TTLMax, Expect: max(e.Expect, 1)},
+		Name:   settings.Name, Seeds: settings.Seeds,
+	}, 1+rand.Uint64N(1<<63), now())
+	n.client, n.names = newCardClient(n.keys), n.newResolver(lookup.System())
+	n.ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
+	log.Info("listening for the other candidates", "peer", n.ports.peer.Addr().String(), "data", n.seat.home.Name())
+	for _, task := range []func(){n.list, n.serve, n.runErrands, n.tend} {
+		n.tasks.Go(task)
+	}
+	return n, nil
+}
+
+// step calls f with the rules, and then does what follows from them.
+func (n *Node) step(f func(now diskless.Time)) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.observe()
+	if l := n.listed.Swap(nil); l != nil {
+		n.rules.Listed(l.asked, l.addrs, l.own)
+		n.rules.Owns(l.local)
+	}
+	f(now())
+	reseated := n.reconcile()
+	n.crowd.Store(int64(n.countCrowd()))
+	if stamp := n.rules.Stamp(now()); stamp != n.stamp || reseated {
+		n.stamp = stamp
+		close(n.changed)
+		n.changed = make(chan struct{})
+		v := n.rules.View()
+		n.voters(binary.BigEndian.Uint64(v.Cluster[:]), v.Voters())
+		n.wakeUp()
+	}
+}
+
+func (n *Node) wakeUp() {
+	select {
+	case n.wake <- struct{}{}:
+	default:
+	}
+}
+
+// tend lets time pass for the rules, and has a leader change the members.
+func (n *Node) tend() {
+	for tick := time.Tick(tendEvery); ; {
+		n.step(func(now diskless.Time) {
+			n.rules.Ails(n.ailment())
+			n.keepVoters(now)
+			n.logState(now)
+		})
+		select {
+		case <-tick:
+		case <-n.wake:
+		case <-n.ctx.Done():
+			return
+		}
+	}
+}
+
+// Address returns where the other candidates reach this one, or "" while that is unknown.
+func (n *Node) Address() string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.rules.Card(now()).Addr
+}
+
+// Retire has another candidate take over this one's vote, if there is one. It does not wait.
+func (n *Node) Retire() {
+	go n.step(func(diskless.Time) { n.rules.Wants(diskless.Retire) })
+}
+
+// Leave waits up to leaveMax for another candidate to take over the vote, and then ends this one.
+func (n *Node) Leave() {
+	began, voted := time.Now(), false
+	var errand diskless.Errand
+	n.step(func(now diskless.Time) {
+		n.rules.Wants(diskless.Leave)
+		voted, errand = n.seat.server != nil, n.rules.Errand(now)
+	})
+	if !voted && errand.Purpose == diskless.Follow { // or the leader might still choose it
+		ctx, cancel := context.WithTimeout(n.ctx, farewellMax)
+		n.ask(ctx, errand.To[0], request{})
+		cancel()
+	}
+	for released := !voted; !released; time.Sleep(changePause / 4) {
+		if time.Since(began) > leaveMax {
+			n.log.Warn("no other candidate has taken over the vote; the cluster takes this voter for failed", "waited", leaveMax)
+			break
+		}
+		n.step(func(now diskless.Time) { released = n.rules.Released(now) })
+	}
+	n.step(func(now diskless.Time) {
+		if n.rules.Strands(now) {
+			n.log.Warn("this is the last voter, and no other candidate is ready to vote; the cluster ends with its stored values, and the others must found a new one")
+		}
+	})
+	n.stop()
+	n.ports.close()
+	n.step(func(diskless.Time) {}) // it ends the server
+	n.tasks.Wait()
+	n.client.CloseIdleConnections()
+	n.seat.home.remove()
+}
+
+// pause waits, and reports false if the candidate has ended.
+func (n *Node) pause(d time.Duration, until <-chan struct{}) bool {
+	select {
+	case <-time.After(d):
+	case <-until:
+	case <-n.ctx.Done():
+	}
+	return n.ctx.Err() == nil
+}

@@ -1,0 +1,145 @@
+package ephemeral
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"veche/internal/daemon"
+	"veche/internal/rules/founding/diskless"
+	"veche/internal/state/values/engine"
+	"veche/raft"
+)
+
+// seat is the server of a candidate, and its data.
+type seat struct {
+	home     *home
+	taken    *diskless.Seat // whose data are in home; may be nil
+	server   *daemon.Seated
+	changing bool // a change of members is under way
+}
+
+func (s *seat) dir() string {
+	return filepath.Join(s.home.Name(), fmt.Sprintf("%x", uint64(s.taken.ID)))
+}
+
+// observe gives the rules the state of the server.
+func (n *Node) observe() {
+	server := n.seat.server
+	if server == nil {
+		return
+	}
+	select {
+	case <-server.Done():
+		n.rules.Ended(now(), n.stopServer())
+	default:
+		n.rules.Observe(now(), server.State())
+	}
+}
+
+// ailment returns why the candidate would be a poor voter, or "".
+func (n *Node) ailment() string {
+	if server := n.seat.server; server != nil && server.LacksRoom() {
+		return "the voter of this candidate lacks memory or disk space, and has paused"
+	} else if server != nil {
+		return ""
+	}
+	if free, total := engine.Space(n.seat.home.Name()); total != 0 && free < roomMin {
+		return fmt.Sprintf("the file system of %s has %d MiB free, and a voter needs %d MiB", n.seat.home.Name(), free>>20, roomMin>>20)
+	}
+	return ""
+}
+
+// reconcile starts and stops the server as the rules say, and reports whether it has done either.
+func (n *Node) reconcile() bool {
+	s, before := &n.seat, n.seat
+	duty, runs := n.rules.Duty(now())
+	if n.ctx.Err() != nil {
+		duty, runs = nil, false
+	}
+	if s.server != nil && (duty != s.taken || !runs) {
+		if n.stopServer(); duty == s.taken {
+			n.log.Warn("this voter stops serving until DNS lists it again", "dns_delay", n.cfg.Ephemeral.Delay)
+		}
+	}
+	if s.taken != nil && duty != s.taken {
+		n.log.Info("this candidate is no longer a voter")
+		if err := os.RemoveAll(s.dir()); err != nil {
+			n.log.Warn("the data of the voter were not removed", "err", err)
+		}
+		s.taken = nil
+	}
+	if runs && s.server == nil {
+		if s.taken == nil && duty.Cluster == (raft.ClusterID{}) {
+			n.log.Info("founding a cluster", "voters", names(&duty.Config, duty.Config.Voters), "replaces_another", n.rules.View().Term != 0)
+		}
+		if s.taken = duty; !n.startServer() {
+			n.rules.Ended(now(), true)
+		}
+	}
+	return s.server != before.server || s.taken != before.taken
+}
+
+func (n *Node) startServer() bool {
+	s := &n.seat
+	self, _ := s.taken.Config.Member(s.taken.ID)
+	given := daemon.Seat{Seat: *s.taken, Dir: s.dir(), Addr: self.PeerAddr, Keys: n.keys, Changed: n.wake}
+	n.ports.openOutlets(&given)
+	server, err := daemon.TakeSeat(n.ctx, n.cfg, given, slog.New(routine{n.log.Handler()}))
+	if err != nil {
+		n.ports.closeOutlets()
+		n.log.Error("this candidate cannot run a voter", "err", err)
+		return false
+	}
+	s.server = server
+	n.tasks.Go(func() { <-server.Done(); n.wakeUp() })
+	return true
+}
+
+// stopServer stops the server, and reports whether it had failed.
+func (n *Node) stopServer() (failed bool) {
+	n.ports.closeOutlets()
+	err := n.seat.server.Stop()
+	if n.seat.server = nil; err != nil {
+		n.log.Error("the voter of this candidate has failed; another one takes its place", "err", err)
+	}
+	return err != nil
+}
+
+// keepVoters begins the change of members that the rules ask for, unless one is under way.
+func (n *Node) keepVoters(now diskless.Time) {
+	server, changes := n.seat.server, n.rules.Upkeep(now)
+	if changes == nil || n.seat.changing || server == nil {
+		return
+	}
+	n.seat.changing = true
+	before := n.rules.View().Config
+	n.tasks.Go(func() {
+		ctx, cancel := context.WithTimeout(n.ctx, changeMax)
+		defer cancel()
+		if err := server.Change(ctx, changes); err != nil {
+			n.log.Debug("the members were not changed", "err", err)
+			time.Sleep(changePause)
+		} else if after, err := before.With(changes); err == nil && !slices.Equal(before.Voters, after.Voters) {
+			n.log.Info("changed the voters", "from", names(&before, before.Voters), "to", names(&after, after.Voters))
+		}
+		n.step(func(diskless.Time) { n.seat.changing = false })
+		n.wakeUp()
+	})
+}
+
+// names returns the names of some members, for the log.
+func names(c *raft.Configuration, ids []raft.NodeID) string {
+	var all []string
+	for _, id := range ids {
+		m, _ := c.Member(id)
+		all = append(all, m.Name)
+	}
+	slices.Sort(all)
+	return strings.Join(all, ",")
+}

@@ -1,0 +1,229 @@
+package etcdclient
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+
+	"veche/internal/daemon/cli"
+	"veche/internal/rules/election"
+)
+
+// PatiencesInTTL is the ratio of a steward's TTL to its client's patience.
+const PatiencesInTTL = 10
+
+// Client sends requests to the endpoints of one cluster.
+type Client struct {
+	endpoints []*endpoint
+	patience  time.Duration // after which the next endpoint is asked too
+	log       *slog.Logger
+	ctx       context.Context // ends with Close
+	cancel    context.CancelFunc
+	began     time.Time
+	roams     bool // see AmongVoters
+
+	mu       sync.Mutex // guards: the rest
+	identity election.Identity
+	current  int
+	answered time.Time     // the latest answer of any endpoint
+	warned   time.Time     // the latest warning that none answers; zero after an answer
+	failed   time.Time     // the latest warning that a request fails while others succeed
+	resumed  time.Time     // the first answer after the latest such warning
+	trouble  string        // the cause in the latest warning
+	reads    []read        // that wait; the first ones are under way
+	pace     election.Pace // of reads
+	watches  *watchStream  // to the current endpoint; may be nil
+}
+
+func newClient(endpoints []*endpoint, patience time.Duration, log *slog.Logger) *Client {
+	c := &Client{endpoints: endpoints, patience: patience, log: log, began: time.Now()}
+	c.pace.TTL = election.Time(PatiencesInTTL * patience)
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	return c
+}
+
+// Over returns a client of a server in this process.
+func Over(name string, conn *grpc.ClientConn, patience time.Duration, log *slog.Logger) *Client {
+	e := &endpoint{conn: conn, inside: true}
+	e.addr.Store(&name)
+	return newClient([]*endpoint{e}, patience, log)
+}
+
+// Dial returns a client of some addresses, with the keys of ctx. It succeeds if none answers. Unless
+// id knows the cluster, it refuses addresses that answer for different clusters within patience of
+// each other.
+func Dial(ctx context.Context, addrs []string, id election.Identity, patience time.Duration, log *slog.Logger) (*Client, error) {
+	c := newClient(nil, patience, log)
+	c.identity, c.identity.Endpoints = id, len(addrs)
+	for _, addr := range addrs {
+		e, err := dialEndpoint(ctx, addr)
+		if err != nil {
+			c.Close()
+			return nil, err
+		}
+		c.endpoints = append(c.endpoints, e)
+	}
+	if err := c.survey(ctx); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// survey asks all endpoints for their cluster, and makes the quickest one current.
+func (c *Client) survey(ctx context.Context) error {
+	if len(c.endpoints) == 1 || c.identity.Cluster != 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, attemptMin)
+	defer cancel()
+	type answer struct {
+		at      int
+		cluster uint64 // 0 if it is not known
+	}
+	answers := make(chan answer, len(c.endpoints))
+	for i, e := range c.endpoints {
+		go func() {
+			r, _ := pb.NewClusterClient(e.conn).MemberList(ctx, &pb.MemberListRequest{}) // Call reports errors
+			answers <- answer{i, r.GetHeader().GetClusterId()}
+		}()
+	}
+	var first answer
+	for range c.endpoints {
+		switch a := <-answers; {
+		case a.cluster == 0:
+		case first.cluster == 0:
+			first, c.current = a, a.at
+			defer time.AfterFunc(c.patience, cancel).Stop()
+		case a.cluster != first.cluster:
+			return cli.Usagef("the endpoints %s and %s belong to different clusters, which would each elect a master; name those of one",
+				c.endpoints[first.at].name(), c.endpoints[a.at].name())
+		}
+	}
+	return nil
+}
+
+// Close closes the connections.
+func (c *Client) Close() {
+	c.cancel()
+	for _, e := range c.endpoints {
+		e.conn.Close()
+	}
+}
+
+// Conn returns the connection to the current endpoint, for a request that must not be repeated.
+func (c *Client) Conn() Conn {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return checked{c, c.current}
+}
+
+// Probe asks the cluster whenever nothing was answered for a while, so that watches leave an
+// endpoint that is lost or cut off. It returns when ctx ends or the service refuses.
+func (c *Client) Probe(ctx context.Context, quiet time.Duration) error {
+	for pause(ctx, quiet) {
+		c.mu.Lock()
+		due := time.Since(c.answered) >= quiet
+		c.mu.Unlock()
+		if !due {
+			continue
+		}
+		if err := c.Confirm(ctx); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// Confirm returns once a majority of the cluster has answered.
+func (c *Client) Confirm(ctx context.Context) error {
+	_, err := Call(ctx, c, func(ctx context.Context, conn Conn) (*pb.MemberListResponse, error) {
+		return pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
+	})
+	return err
+}
+
+// note records an attempt at an endpoint, or its failure.
+func (c *Client) note(at int, failed bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := &c.endpoints[at].standing
+	s.asked(time.Now())
+	s.failed = s.failed || failed
+}
+
+// noteAnswer makes an endpoint current if the current one yields.
+func (c *Client) noteAnswer(at int, began time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.answered = time.Now()
+	c.pace.RoundTrip(election.Time(c.answered.Sub(began)))
+	c.endpoints[at].standing.answers(began, c.answered)
+	if at != c.current && c.endpoints[c.current].standing.yields(began, c.answered, c.patience) {
+		if from := c.endpoints[c.current].name(); from != "" {
+			c.log.Info("moved to another endpoint", "from", from, "to", c.endpoints[at].name())
+		}
+		c.current = at
+		if c.watches != nil {
+			c.watches.cancel()
+		}
+	}
+	if !c.warned.IsZero() {
+		c.log.Info("the service answers again", "endpoint", c.endpoints[at].name())
+		c.warned, c.trouble, c.resumed = time.Time{}, "", c.answered
+	}
+}
+
+// noteSilence warns of a request that has not succeeded since a time, at most every warnEvery. An
+// outage that is over does not count.
+func (c *Client) noteSilence(since time.Time, errs []error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if since.Before(c.resumed) {
+		since = c.resumed
+	}
+	text, warned := "the service does not answer", &c.warned
+	if c.answered.After(since) && time.Since(c.answered) < max(warnAfter, 4*c.patience) {
+		text, warned = "a request keeps failing", &c.failed
+	}
+	if time.Since(since) < warnAfter || time.Since(*warned) < warnEvery || c.vacant() { // then the candidate says why
+		return
+	}
+	*warned, c.trouble = time.Now(), text+": "+c.describe(errs)
+	c.log.Warn(text+"; trying again", "for", time.Since(since).Round(time.Millisecond), "err", c.describe(errs))
+}
+
+// Trouble returns why a request has recently failed for long, or "".
+func (c *Client) Trouble() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.trouble
+}
+
+// describe returns what went wrong at each endpoint.
+func (c *Client) describe(errs []error) string {
+	var parts []string
+	for i, e := range c.endpoints {
+		if e.name() != "" {
+			parts = append(parts, fmt.Sprintf("%s: %s", e.name(), e.explain(errs[i])))
+		}
+	}
+	return cmp.Or(strings.Join(parts, "; "), errVacant.Error())
+}
+
+// pause waits, and reports false if ctx ends first.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

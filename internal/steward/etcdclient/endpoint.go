@@ -1,0 +1,141 @@
+package etcdclient
+
+import (
+	"context"
+	"net"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"veche/internal/daemon/cli"
+	"veche/internal/rules/election"
+	"veche/secure"
+)
+
+// endpoint is the client address of a member.
+type endpoint struct {
+	addr     atomic.Pointer[string] // empty if it is vacant; see SetVoters
+	conn     *grpc.ClientConn
+	keys     bool
+	roams    bool                     // see AmongVoters
+	inside   bool                     // the server is in this process
+	dialed   atomic.Bool              // conn has tried to connect
+	socket   atomic.Pointer[socket]   // the latest; nil if conn is not ours
+	refusal  atomic.Pointer[error]    // why TLS has failed; nil once the other side has sent data
+	renewals atomic.Pointer[renewals] // a stream that is not in use; may be nil
+	standing standing                 // guarded by Client.mu
+	verdict  election.Verdict         // on its latest answer; guarded by Client.mu
+}
+
+func (e *endpoint) name() string { return *e.addr.Load() }
+
+func dialEndpoint(ctx context.Context, addr string) (*endpoint, error) {
+	keys := secure.FromContext(ctx)
+	e := &endpoint{keys: keys != nil}
+	e.addr.Store(&addr)
+	dial := keys.URLDialer((&net.Dialer{}).DialContext, "h2")
+	var err error
+	e.conn, err = cli.DialBy(addr, func(ctx context.Context, network, _ string) (net.Conn, error) {
+		e.dialed.Store(true) // before the address is read, so that moveTo sees this or the attempt sees the move
+		addr := e.name()
+		if addr == "" {
+			return nil, errVacant
+		}
+		conn, err := dial(ctx, network, addr)
+		if err != nil {
+			e.refusal.Store(nil)
+			return nil, err
+		}
+		s := &socket{Conn: conn, endpoint: e}
+		if e.socket.Store(s); e.name() != addr {
+			s.Close()
+		}
+		return s, nil
+	}, append(cli.Login(ctx), grpc.WithIdleTimeout(0), grpc.WithConnectParams(grpc.ConnectParams{
+		// Hundreds of stewards may have lost the same server, and must not load its machine or their own.
+		Backoff:           backoff.Config{BaseDelay: 4 * retryMin, Multiplier: 1.4, Jitter: 0.2, MaxDelay: retryMax},
+		MinConnectTimeout: attemptMin,
+	}))...)
+	return e, err
+}
+
+// hangUpIfSilent closes a connection on which nothing has arrived since a time. After a long
+// partition TCP would wait up to minutes for its next retransmission; a new connection does not.
+func (e *endpoint) hangUpIfSilent(since time.Time) {
+	if s := e.socket.Load(); s != nil {
+		if heard := s.heard.Load(); heard != nil && heard.Before(since) {
+			s.Close()
+		}
+	}
+}
+
+// refuses reports whether an error will come again until an operator acts.
+func (e *endpoint) refuses(err error) bool {
+	switch status.Code(err) {
+	case codes.PermissionDenied, codes.Unauthenticated, codes.InvalidArgument, codes.OutOfRange, codes.Unimplemented:
+		return true
+	case codes.Unavailable:
+		return e.refusal.Load() != nil
+	}
+	return false
+}
+
+// explain returns the cause of an error for a person; nil means that there is no answer yet.
+func (e *endpoint) explain(err error) string {
+	if refusal := e.refusal.Load(); refusal != nil {
+		return (*refusal).Error()
+	}
+	text := status.Convert(err).Message()
+	switch {
+	case err == nil || status.Code(err) == codes.DeadlineExceeded:
+		return "no answer in time"
+	case strings.Contains(text, "connection refused"):
+		return "connection refused"
+	case e.roams && strings.Contains(text, " preface"):
+		return "it runs no voter at present"
+	case !e.keys && strings.Contains(text, " preface"):
+		return "it closes the connection: it is no client port, or it needs this client's keys with --tls"
+	case strings.Contains(text, " preface"):
+		return "it closes the connection: it is no client port, or it does not speak TLS"
+	}
+	return strings.TrimPrefix(text, "veche: ")
+}
+
+// socket is a connection that notes what gRPC would report only as text.
+type socket struct {
+	net.Conn
+	endpoint *endpoint
+	heard    atomic.Pointer[time.Time]
+	cluster  atomic.Uint64 // for which it is verified; 0 if it is not
+	closed   atomic.Bool
+}
+
+func (s *socket) Close() error {
+	s.closed.Store(true)
+	return s.Conn.Close()
+}
+
+func (s *socket) Read(p []byte) (int, error) {
+	n, err := s.Conn.Read(p)
+	if n > 0 && s.heard.Swap(new(time.Now())) == nil {
+		s.endpoint.refusal.Store(nil)
+	}
+	return n, s.note(err)
+}
+
+func (s *socket) Write(p []byte) (int, error) {
+	n, err := s.Conn.Write(p)
+	return n, s.note(err)
+}
+
+func (s *socket) note(err error) error {
+	if secure.IsRefusal(err) {
+		s.endpoint.refusal.Store(&err)
+	}
+	return err
+}

@@ -1,0 +1,100 @@
+package etcdclient
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+
+	"veche/internal/rules/election"
+)
+
+// ttlHeader asks Veche for a lease in milliseconds. Other servers ignore it and grant a longer one.
+const ttlHeader = "veche-ttl-ms"
+
+// ageHeader is in the answer to a grant if the cluster was restored or recovered. It has the milliseconds for which
+// that cluster has served.
+const ageHeader = "veche-restored-ms"
+
+// Result is the answer to a request of a steward.
+type Result struct {
+	election.Answer
+	Granted time.Duration // the TTL of a Grant
+}
+
+// Do carries out a request of a steward, whose leases have a TTL and whose clock is now. See Enter for the requests of that kind.
+func (c *Client) Do(ctx context.Context, r election.Request, ttl time.Duration, now func() election.Time) (Result, error) {
+	a, err := Call(ctx, c, func(ctx context.Context, conn Conn) (res Result, err error) {
+		res.Request, res.Sent = r, now()
+		switch r.Kind {
+		case election.Grant:
+			err = res.grant(ctx, conn, ttl)
+		case election.Renew:
+			res.NoLease, err = conn.(checked).renew(ctx, r.Lease)
+		case election.Revoke:
+			_, err = pb.NewLeaseClient(conn).LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: r.Lease})
+		case election.Remove:
+			key := []byte(r.Key())
+			_, err = ifCreated(ctx, conn, key, r.Token, &pb.RequestOp{
+				Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: key}},
+			})
+		case election.Knock:
+			_, err = ifCreated(ctx, conn, []byte(r.Key()), r.Token, put([]byte(r.Key()), r.Value, r.Lease))
+		}
+		if errors.Is(err, rpctypes.ErrGRPCLeaseNotFound) {
+			res.NoLease, err = true, nil
+		}
+		return res, err
+	})
+	a.Value.Repeated = a.Repeated
+	return a.Value, err
+}
+
+func (res *Result) grant(ctx context.Context, conn Conn, ttl time.Duration) error {
+	if ttl%time.Second != 0 || ttl < 2*time.Second {
+		ctx = metadata.AppendToOutgoingContext(ctx, ttlHeader, strconv.FormatInt(ttl.Milliseconds(), 10))
+	}
+	var header metadata.MD
+	r, err := pb.NewLeaseClient(conn).LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64((ttl + time.Second - 1) / time.Second)}, grpc.Header(&header))
+	res.Lease, res.Granted = r.GetID(), time.Duration(r.GetTTL())*time.Second
+	if len(header.Get(ttlHeader)) > 0 {
+		res.Granted = ttl
+	}
+	for _, text := range header.Get(ageHeader) {
+		age, _ := time.ParseDuration(text + "ms") // 0 is always safe
+		res.Successor, res.Age = true, election.Time(max(age, 0))
+	}
+	return err
+}
+
+// PutIf writes a key if a candidate's key still has its token, and reports whether it did. It makes
+// one attempt, since a repeated put could land after a later one.
+func (c *Client) PutIf(ctx context.Context, candidate string, token int64, key, value string) (bool, error) {
+	return ifCreated(ctx, c.Conn(), []byte(candidate), token, put([]byte(key), value, 0))
+}
+
+func put(key []byte, value string, lease int64) *pb.RequestOp {
+	return &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: key, Value: []byte(value), Lease: lease}}}
+}
+
+// ifCreated carries out an operation if a key has a create revision, and reports whether it has.
+func ifCreated(ctx context.Context, conn Conn, key []byte, revision int64, op *pb.RequestOp) (bool, error) {
+	r, err := pb.NewKVClient(conn).Txn(ctx, &pb.TxnRequest{
+		Compare: []*pb.Compare{{Key: key, Target: pb.Compare_CREATE, TargetUnion: &pb.Compare_CreateRevision{CreateRevision: revision}}},
+		Success: []*pb.RequestOp{op},
+	})
+	return r.GetSucceeded(), err
+}
+
+// Lease returns what the service knows of a lease. Its TTL is negative if it does not exist.
+func (c *Client) Lease(ctx context.Context, id int64, keys bool) (*pb.LeaseTimeToLiveResponse, error) {
+	a, err := callInBulk(ctx, c, func(ctx context.Context, conn Conn) (*pb.LeaseTimeToLiveResponse, error) {
+		return pb.NewLeaseClient(conn).LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: id, Keys: keys})
+	})
+	return a.Value, err
+}
