@@ -77,13 +77,15 @@ func Parse(name, text string) (*Mutant, error) {
 	return m, nil
 }
 
-// Load reads all patches of a directory, sorted by name.
+// Load reads all patches of a directory and of the folders in it, sorted by name.
 func Load(dir string) ([]*Mutant, error) {
 	names, err := filepath.Glob(filepath.Join(dir, "*.patch"))
 	if err != nil {
 		return nil, err
 	}
-	slices.Sort(names)
+	below, _ := filepath.Glob(filepath.Join(dir, "*", "*.patch")) // only dir can make a pattern bad
+	names = append(names, below...)
+	slices.SortFunc(names, func(a, b string) int { return strings.Compare(filepath.Base(a), filepath.Base(b)) })
 	var all []*Mutant
 	for _, name := range names {
 		text, err := os.ReadFile(name)

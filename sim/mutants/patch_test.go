@@ -56,7 +56,10 @@ func TestPatches_HaveTheirPlace(t *testing.T) {
 	if len(all) < promised {
 		t.Fatalf("there are %d planted faults; %d were promised", len(all), promised)
 	}
-	for _, m := range all {
+	for k, m := range all {
+		if k > 0 && all[k-1].Name == m.Name {
+			t.Errorf("two mutants are called %s", m.Name)
+		}
 		if _, err := parseCheck(m.FoundBy); err != nil {
 			t.Errorf("%s: %v; make mutants-search NAME=%[1]s prints the line", m.Name, err)
 		}
