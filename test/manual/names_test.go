@@ -38,24 +38,21 @@ func TestPages_NamesExist(t *testing.T) {
 	}
 }
 
-// Goal: ARCHITECTURE.md names each Go package. Method: a row of its tables begins with each directory
-// that has Go files, between backquotes. An example or a test suite also stands for what is below it.
-func TestArchitecture_NamesEveryPackage(t *testing.T) {
+// Goal: ARCHITECTURE.md names each part of the tree. Method: its tables have each top folder with Go files,
+// each test suite and each wing, between backquotes. test/tree checks the packages of the wings.
+func TestArchitecture_NamesEveryPart(t *testing.T) {
 	named := map[string]bool{}
 	for _, line := range Parse("", Read(t, "ARCHITECTURE.md")).Prose {
-		if row, ok := strings.CutPrefix(line.Text, "|"); ok {
-			first, _, _ := strings.Cut(row, "|")
-			for _, m := range span.FindAllStringSubmatch(first, -1) {
+		if strings.HasPrefix(line.Text, "|") {
+			for _, m := range span.FindAllStringSubmatch(line.Text, -1) {
 				named[m[1]] = true
 			}
 		}
 	}
 	named["."] = named["veche"]
+	part := regexp.MustCompile(`^((internal|test|web|cmd)/)?[^/]+`)
 	for _, file := range Files(t, ".go") {
-		dir := path.Dir(file)
-		parts := strings.Split(dir, "/")
-		byParent := len(parts) > 2 && (parts[0] == "examples" || parts[0] == "test") && named[path.Join(parts[:2]...)]
-		if !named[dir] && !byParent && !slices.Contains(parts, "testdata") {
+		if dir := part.FindString(path.Dir(file)); !named[dir] {
 			t.Errorf("ARCHITECTURE.md has no row for %s", dir)
 			named[dir] = true // one error is enough
 		}

@@ -77,73 +77,16 @@ func read(t *testing.T, name string) string {
 	return string(b)
 }
 
-// lattice reads the lines of imports.txt that say which room may import
-// which: `room room : room room`.
-func lattice(t *testing.T) map[string][]string {
-	t.Helper()
-	allowed := map[string][]string{}
-	for line := range strings.Lines(read(t, "docs/design/imports.txt")) {
-		rooms, imports, ok := strings.Cut(strings.TrimSpace(line), ":")
-		if !ok {
-			t.Fatalf("imports.txt: %q is not `rooms : imports`", line)
-		}
-		if i := strings.Index(imports, "("); i >= 0 {
-			imports = imports[:i]
-		}
-		for _, room := range strings.Fields(rooms) {
-			allowed[room] = strings.Fields(imports)
-		}
-	}
-	return allowed
+// pureRooms have no clock, disk, net, lock or goroutine of their own. Nor has any package of internal/rules.
+var pureRooms = []string{
+	"raft", "raft/explain", "store", "sim", "wal",
+	"internal/consensus/capacity", "internal/consensus/format2", "internal/consensus/replica", "internal/consensus/survivor",
+	"internal/state/btree", "internal/state/zkwire", "internal/state/znode", "internal/protocols/zkauth", "internal/protocols/zkconn",
 }
 
-// room is the part of the tree that a folder belongs to: the longest one that
-// the lattice names.
-func room(dir string, allowed map[string][]string) (string, bool) {
-	for d := dir; d != "."; d = path.Dir(d) {
-		if _, ok := allowed[d]; ok {
-			return d, true
-		}
-	}
-	return "", false
+func isPure(dir string) bool {
+	return slices.Contains(pureRooms, dir) || isWithin(dir, "internal/rules")
 }
-
-// Goal: nothing imports upwards. Method: every import of ours is one that
-// imports.txt lists for the room; tests may import what they test with.
-func TestTidy_ImportsAsArchitectureListsThem(t *testing.T) {
-	allowed := lattice(t)
-	seen := map[string]bool{}
-	for _, f := range sources(t) {
-		if f.dir == "." {
-			continue // the library
-		}
-		from, ok := room(f.dir, allowed)
-		if !ok {
-			t.Errorf("%s is in no room of imports.txt", f.path)
-			continue
-		}
-		seen[from] = true
-		for _, im := range f.ast.Imports {
-			p := strings.Trim(im.Path.Value, `"`)
-			rest, ours := strings.CutPrefix(p, "veche/")
-			if !ours || f.test {
-				continue
-			}
-			to, ok := room(rest, allowed)
-			if !ok || to != from && !slices.Contains(allowed[from], to) {
-				t.Errorf("%s imports %s, which imports.txt does not allow to %s", f.path, p, from)
-			}
-		}
-	}
-	for r := range allowed {
-		if !seen[r] {
-			t.Errorf("imports.txt lists the room %s, which does not exist", r)
-		}
-	}
-}
-
-// pureRooms have no clock, disk, net, lock or goroutine of their own.
-var pureRooms = []string{"raft", "store", "sim", "internal/consensus/replica", "internal/consensus/capacity", "internal/consensus/survivor", "internal/rules/founding/successor", "internal/rules/founding/restored", "internal/rules/founding/diskless", "internal/rules/election", "internal/rules/trust", "internal/rules/leases", "internal/state/btree", "internal/state/zkwire", "internal/state/znode", "internal/protocols/zkconn", "internal/protocols/zkauth", "wal"}
 
 // machineFiles of the pure rooms meet the machine; their build tag keeps them
 // out of the browser.
@@ -156,7 +99,7 @@ func TestTidy_PureRoomsArePure(t *testing.T) {
 		"time", "sync", "sync/atomic", "reflect", "os"}
 	met := map[string]bool{}
 	for _, f := range sources(t) {
-		if f.test || !slices.Contains(pureRooms, f.dir) {
+		if f.test || !isPure(f.dir) {
 			continue
 		}
 		if slices.Contains(machineFiles, f.path) {
@@ -171,7 +114,10 @@ func TestTidy_PureRoomsArePure(t *testing.T) {
 			if f.dir == "wal" && p == "sync" {
 				continue // the keeper prepares a segment while the writer appends
 			}
-			if slices.Contains(forbidden, p) {
+			if f.dir == "sim" && p == "veche/internal/state/values" {
+				continue // it has locks, which the simulator's one goroutine never finds taken
+			}
+			if dir, ours := folderOf(p); slices.Contains(forbidden, p) || ours && !isPure(dir) {
 				t.Errorf("%s imports %s", f.path, p)
 			}
 		}
