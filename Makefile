@@ -1,5 +1,8 @@
 # Two commands are enough to begin: make demo, make test. Both need only Go.
 VECHE = go run ./cmd/veche
+# All targets compile as a release does, so that they share Go's build cache and test what users get.
+export CGO_ENABLED = 0
+export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 # Go's own limit is 10 minutes for each package, which a slow or busy machine reaches.
 GOTEST ?= go test -timeout 60m
 TEST = $(GOTEST) -count=1 -vet=off
@@ -34,10 +37,9 @@ help:
 ## run five servers, kill the leader and cut the network
 demo:
 	@echo 'Compiling the demo. The first time, this takes a minute or two.'
-	@all=$$(go list -deps ./cmd/veche | wc -l); go build -v ./cmd/veche ./raft 2>&1 | while read -r line; do \
+	@all=$$(go list -deps ./cmd/veche | wc -l); $(LAZY_GC) go build -v ./cmd/veche ./raft 2>&1 | while read -r line; do \
 		n=$$((n + 1)); case "$$line" in *[\ :]*) echo "$$line" ;; *) printf '\r%d of %d packages ' $$n $$all ;; esac; done
-	@echo; echo 'Compiling the model for the browser.'; go run ./web/model/build
-	@$(VECHE) demo
+	@echo; $(VECHE) demo
 # The seeds come first, since they need few packages. go vet -v names what it compiles, and vets for all tests.
 ## run the tests that need only Go
 test:
@@ -51,7 +53,7 @@ test:
 test-computing: ; $(LAZY_GC) $(TEST) -p 1 $$(go list $(COMPUTING) | grep -v sim/check)
 test-waiting: ; $(PREBUILT) $(TEST) -p 4 $(WAITING)
 ## build bin/veche
-build: model ; $(GOBUILD) -o bin/veche ./cmd/veche
+build: model ; $(LAZY_GC) $(GOBUILD) -o bin/veche ./cmd/veche
 ## show a master among three Erlang nodes
 demo-erlang: have-erlang bin/test/veche ; @go run ./test/takeover demo $(ARGS)
 

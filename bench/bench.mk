@@ -30,9 +30,9 @@ bench-store: $(if $(OTHER),,bin/test/etcd) ; $(VECHE) bench store $(if $(OTHER),
 bench-large: ; $(VECHE) bench large $(ARGS)
 ## measure what the scrub costs
 bench-scrub: bin/test/veche ; VECHE_BENCH=1 $(PREBUILT) $(TEST) -v -run '^$$' -bench 'Scrub/$(ARGS)' -benchtime 1x ./bench
-# Needs 6 GiB of disk. Without cgo, as in a release.
+# Needs 6 GiB of disk.
 ## compare engines for the values on disk
-bench-engines: ; VECHE_BENCH=1 CGO_ENABLED=0 $(TEST) -run '^$$' -bench 'Candidates/$(ARGS)' ./internal/state/values/engine
+bench-engines: ; VECHE_BENCH=1 $(TEST) -run '^$$' -bench 'Candidates/$(ARGS)' ./internal/state/values/engine
 ## measure a master's takeover beside its peers
 bench-elect: have-erlang bin/test/veche bin/test/etcd bin/test/etcdctl ; @go run ./test/takeover bench $(ARGS)
 ## measure the library beside hashicorp/raft

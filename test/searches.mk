@@ -67,8 +67,11 @@ compare-etcd: bin/test/veche bin/test/etcd bin/test/etcdctl ; $(ETCD_TEST) -run 
 zookeeper-long: bin/test/veche ; $(ZOOKEEPER_TEST) -compared $(COMPARED) -all-of-kazoo -latch-faults $(LATCH_FAULTS)
 ## run veche elect under faults
 elect-faults: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run Elect_NeverTwo ./test/faults -args -elect-faults $(FAULTS)
+# The second run builds the program as go install does. Pebble then takes its memory from malloc.
 ## fill servers in small containers
-memory-limits: bin/test/veche ; $(PREBUILT) $(TEST) -v -run '^TestMemory_' ./cmd/veche -args -memory-matrix
+memory-limits: bin/test/veche
+	$(PREBUILT) $(TEST) -v -run '^TestMemory_' ./cmd/veche -args -memory-matrix
+	CGO_ENABLED=1 $(TEST) -v -run '^TestMemory_' ./cmd/veche -args -memory-matrix
 ## run the tools on a large store
 large-tools: bin/test/veche ; $(PREBUILT) $(TEST) -v -run '^TestTools_' ./cmd/veche -args -large-tools
 ## roll clusters over from earlier releases

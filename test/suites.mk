@@ -3,7 +3,7 @@
 .PHONY: bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/test/etcdutl
 # The programs that tests start. go build leaves a file alone that is up to date.
 bin/test/veche: model ; go build -buildvcs=false -o $@ ./cmd/veche
-bin/test/veche-race: model ; go build -buildvcs=false -race -o $@ ./cmd/veche
+bin/test/veche-race: model ; CGO_ENABLED=1 go build -buildvcs=false -race -o $@ ./cmd/veche
 bin/test/etcd: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/server/v3
 bin/test/etcdctl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdctl/v3
 bin/test/etcdutl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdutl/v3
@@ -27,12 +27,13 @@ DRIVING = Tools_ Memory_(Container|Crowd|Directory|Filled|Puts|SmallKeys|TakesMo
 	Serve_(AllHaveLost|DamagedLog|FetchesALost|FoundsAndGrows|JoinedMember|NamesALost|NeedsOnly|OlderCopy|PassesAnEntry) \
 	Serve_(ReadyOnlyAfter|RepairsFromItsLog|ReplacesADamaged|ReplaysAComparison|ReturnsSpace|SaysWhoKeeps|StalledWatcher|WipedDisk)
 # The detector clears its records of a large allocation in place, which is cheaper than mapping new pages.
-RACE = GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=67108864" $(TEST) -race
+# It needs cgo, which the programs that the tests build do not.
+RACE = GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=67108864" CGO_ENABLED=1 $(TEST) -race -exec 'env CGO_ENABLED=0'
 # The examples use synctest as users do, so they get their one processor from -cpu; see testenv.Bubble.
 # test/elect runs alone. Its dozens of processes all have the detector, and their handshakes and hand-overs have deadlines.
 ## run the tests with the race detector
 race: bin/test/veche bin/test/veche-race
-	$(COMPILE) -race $(RACING) ./examples/... ./store ./wal ./test/compat ./test/elect
+	CGO_ENABLED=1 $(COMPILE) -race $(RACING) ./examples/... ./store ./wal ./test/compat ./test/elect
 	$(RACE) -short -skip "^Test(Crash|Damage|Fault|Read|Receive|Salvage)_" ./wal
 	$(RACE) -run "^Test(Host|Node|DiskMachine)_" ./test/compat
 	$(RACE) -short -run "Parallel|Pebble" ./store

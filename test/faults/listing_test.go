@@ -41,7 +41,8 @@ func startContainer(t *testing.T, w *wire, n byte, hosts string) *container {
 	c := newContainer(t, w, n, hosts)
 	log, err := os.Create(filepath.Join(c.dir, "log"))
 	testenv.Check(t, err)
-	cmd := exec.Command(testenv.Veche(t), "elect", "job", "--ephemeral", "--peers=dns:app:7000", "--expect=1", "--dns-delay=2s",
+	withCgo := testenv.Program(t, "veche-race", ".", "-race", "veche/cmd/veche") // only that build has the C library's resolver
+	cmd := exec.Command(withCgo, "elect", "job", "--ephemeral", "--peers=dns:app:7000", "--expect=1", "--dns-delay=2s",
 		"--insecure-i-understand", "--data-dir="+c.dir, "--", "sleep", "600")
 	cmd.Stderr, cmd.Env = log, append(os.Environ(), "GODEBUG=netdns=cgo")
 	testenv.Check(t, errors.Join(c.start(cmd), log.Close()))
