@@ -26,12 +26,8 @@ var (
 	renamed = strings.NewReplacer("Picture", "Status", "SightReport", "FrameMember", "Watched", "DashboardMember", "WatchConfig", "WatchConfig", "Watch", "Dashboard")
 )
 
-// intoWings turns the paths that internal packages have in releases up to 70d586e7 into today's.
-var intoWings = strings.NewReplacer(
-	"veche/internal/api.", "veche/internal/service/api.",
-	"veche/internal/monitor.", "veche/internal/service/monitor.",
-	"veche/internal/replica.", "veche/internal/consensus/replica.",
-)
+// wingPath matches the folders above an internal package. Programs cannot import such a package, so it may move.
+var wingPath = regexp.MustCompile(`internal/(\w+/)+`)
 
 // withinSplit returns those changes from server to a package of split that are within a type that
 // has moved there, as changes of server. report has the changes of the whole module.
@@ -46,12 +42,13 @@ func withinSplit(changes, report, to string) (kept string) {
 
 // onlyMoved reports whether a change is that of types to their aliases.
 func onlyMoved(change string, moved map[string]string) bool {
-	change = intoWings.Replace(change)
+	flat := func(s string) string { return wingPath.ReplaceAllString(s, "internal/") }
+	change = flat(change)
 	for from, to := range moved {
-		change = strings.NewReplacer("veche/"+from+".", "", "veche/"+to+".", "").Replace(change)
+		change = strings.NewReplacer("veche/"+from+".", "", "veche/"+flat(to)+".", "").Replace(change)
 	}
 	for _, p := range append([]string{"server"}, split...) {
-		change = strings.ReplaceAll(change, "veche/"+p+".", "")
+		change = strings.ReplaceAll(change, "veche/"+flat(p)+".", "")
 	}
 	_, types, _ := strings.Cut(strings.TrimSpace(change), ": changed from ")
 	before, after, ok := strings.Cut(types, " to ")
