@@ -82,7 +82,7 @@ func HalfRecovered(dir string) bool {
 		_, err := os.Lstat(filepath.Join(append([]string{dir}, name...)...))
 		return err == nil
 	}
-	return !there("identity") && (there(ReadyName) || there(FreshName, "identity"))
+	return !there("identity") && (there(ReadyName, "identity") || there(FreshName, "identity"))
 }
 
 // Empty removes what a server makes in a new data directory, and the directory
