@@ -31,7 +31,7 @@ func (c *setup) forceNewCluster(ctx context.Context, log *slog.Logger) error {
 	var report strings.Builder
 	r := repair.Recovery{Dir: c.DataDir, Yes: true, Out: &report, Progress: logProgress(log), Rename: os.Rename, Force: true}
 	log.Warn("--force-new-cluster: making this server the only member of a new cluster", "dir", c.DataDir)
-	if err := r.Run(ctx); err != nil && !r.Whole {
+	if err := r.Run(ctx); err != nil {
 		return err
 	}
 	for line := range strings.Lines(report.String()) {

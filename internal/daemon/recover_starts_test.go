@@ -147,6 +147,24 @@ func (s *lastMember) serves(keys ...string) (store.Revision, raft.ClusterID) {
 	return put("new").Put.Revision, m.host.Status().Cluster
 }
 
+// Goal: --force-new-cluster raises the revision of a lone voter too. Method: force an old copy of its directory,
+// after the original has taken more writes.
+func TestForce_RaisesAnOldCopyOfALoneVoter(t *testing.T) {
+	s := newSurvivor(t)
+	s.recover()
+	s.serves()
+	old := &lastMember{t: t, dir: filepath.Join(t.TempDir(), "n1")}
+	s.must(os.CopyFS(old.dir, os.DirFS(s.dir)))
+	latest, before := s.serves("new")
+
+	cfg := old.config()
+	cfg.ForceNew = true
+	s.must(cfg.forceNewCluster(t.Context(), config.NewLogger(cfg.Config, os.Stderr)))
+	if revision, after := old.serves("new"); revision <= latest || after == before {
+		t.Errorf("after revision %d of cluster %x comes %d of %x", latest, before, revision, after)
+	}
+}
+
 // Goal: a cluster of one comes out of every past of a survivor, takes writes at once,
 // and hands out no revision again. Method: directories written by hand for each past,
 // recovered by the command, and served.

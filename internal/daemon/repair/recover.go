@@ -43,12 +43,11 @@ type Recovery struct {
 
 	Rename func(from, to string) error // os.Rename, but in tests
 
-	Force  bool // learners are reason enough
+	Force  bool // it recovers even a lone voter whose data are whole, since they may be an old copy
 	id     wal.Identity
 	disk   raft.Restored
 	config raft.Configuration // the latest of the log
 	self   raft.Member
-	Whole  bool // there is nothing to recover
 
 	fs     *datadir.MeteredFS
 	values values.Verified // that the snapshot refers to
@@ -93,7 +92,11 @@ func (r *Recovery) Run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ErrInterrupted
 		}
-		return cli.DiskError(err, cmp.Or(r.To, r.Dir), "the new data directory cannot be written, and the old one is as it was; --to writes it elsewhere")
+		what := "the new data directory cannot be written, and the old one is as it was"
+		if r.To == "" {
+			what += "; veche recover --to writes it elsewhere"
+		}
+		return cli.DiskError(err, cmp.Or(r.To, r.Dir), what)
 	}
 	if r.To != "" {
 		if err := datadir.Inherit(r.To, r.Dir); err != nil {
@@ -170,13 +173,14 @@ func (r *Recovery) examine(ctx context.Context, log *wal.Log) error {
 		r.self = raft.Member{ID: r.id.Member, Name: r.id.Name}
 	}
 	alone := member && len(r.config.Voters) == 1 && r.config.Voters[0] == r.self.ID && len(r.config.Outgoing) == 0
-	r.Whole = alone && log.Salvaged() == nil && r.disk.Hard.Standing == raft.Admitted && (!r.Force || len(r.config.Members) == 1)
-	if v := &r.values; r.Whole && v.Damaged > 0 {
+	whole := alone && log.Salvaged() == nil && r.disk.Hard.Standing == raft.Admitted && !r.Force
+	if v := &r.values; whole && v.Damaged > 0 {
 		return cli.Usagef("%s is the only voter of its cluster, and its log is whole, so there is nothing to recover. These values are damaged:\n%s"+
 			"Start it with veche serve. It serves all other keys, and these once they are put again.", r.self.Name, listValues(v.First, v.Damaged))
 	}
-	if r.Whole {
-		return cli.Usagef("%s is the only voter of its cluster, and its data is whole, so there is nothing to recover; start it with veche serve", r.self.Name)
+	if whole {
+		return cli.Usagef("%s is the only voter of its cluster, and its data is whole, so there is nothing to recover; start it with veche serve. "+
+			"If the directory is an old copy, add --force-new-cluster, so that revisions and tokens do not fall", r.self.Name)
 	}
 	return nil
 }
