@@ -26,7 +26,7 @@ func (w *world) firstStart() {
 // episode is a careful deploy, an outage, a trade of addresses, or some deploys in a storm.
 func (w *world) episode() {
 	if w.neighbour != nil && w.oneIn(2) {
-		w.trade()
+		oneOf(w, w.trade, w.trade, w.tradeInTurns)()
 		return
 	}
 	switch w.rand.IntN(8) {

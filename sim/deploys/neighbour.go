@@ -50,6 +50,38 @@ func (w *world) trade() {
 	}
 }
 
+// tradeInTurns moves the neighbour to addresses that this deployment has left, and goes on listing. Then a candidate
+// starts at the address that the neighbour has left last. Only a cache of the neighbour still lists that one.
+func (w *world) tradeInTurns() {
+	other := w.neighbour
+	other.checkRecovery()
+	w.wait(max(0, other.lateUntil+aftermath-w.now))
+	w.checkLasts("traded in turns", func() {
+		left, last := w.add(len(other.wanted), w.checkReady), ""
+		for k, old := range other.shuffled() {
+			w.stopFor(left[k], 20*killAfter)
+			other.checkReady(other.start(left[k].addr))
+			other.stopFor(old, 0)
+			last = old.addr
+		}
+		c := w.start(last)
+		w.checkReady(c)
+		w.stopFor(c, 0)
+		for _, c := range left {
+			c.linger = w.now - c.ended
+		}
+		w.wait(fromMillis(w.cfg.Delay))
+	})
+}
+
+// stopFor ends a candidate in good order, and lets DNS list it for some more time.
+func (w *world) stopFor(c *candidate, linger Time) {
+	c.linger = linger
+	w.stop(c, false)
+	w.await(2*killAfter, func() bool { return c.ended != 0 })
+	w.wait(10 * millisecond)
+}
+
 // checkOwner checks that a candidate uses no cluster of the other deployment, and that its cluster has no member there.
 func (c *candidate) checkOwner(v *diskless.View) {
 	w := c.w

@@ -29,8 +29,9 @@ type Card struct {
 	Settled bool // it has been ready
 	Wish    Wish
 
-	Listing  []string // its recent one; nil if it has none, and between a leader and those that follow it
-	Compares bool     // false in release 70d586e7, which never sends a Listing
+	Listing    []string // its recent one; nil if it has none, and between a leader and those that follow it
+	ListingAge Time     // how long ago the query for Listing was sent
+	Compares   bool     // false in release 70d586e7, which never sends a Listing
 
 	Voters   []raft.NodeID // of its member's latest configuration; nil if it has no member
 	Outgoing []raft.NodeID // the same, while that configuration is joint
@@ -89,6 +90,12 @@ type Reply struct {
 	Addr  string
 	Card  Card   // its Badge is 0 if there was no answer
 	Error string // why there was none
+}
+
+// isMember reports whether the candidate of a Card is a member of the cluster that it uses.
+func (c *Card) isMember() bool {
+	_, member := c.View.Config.Member(raft.NodeID(c.Badge))
+	return member
 }
 
 // member returns the candidate of a Card as a member of a cluster.

@@ -70,6 +70,10 @@ func (n *Node) kin(now Time, c *Card) bool {
 		return false // until this candidate is listed, the whole answer may be of others
 	case n.bound(now) && !n.steady(n.answers.since[c.Addr]):
 		return false
+	case n.led(now) && !c.isMember():
+		return false // a spare may have entered that cluster by mistake
+	case c.Listing != nil && now-c.ListingAge-n.started < stretch(n.Delay):
+		return len(common(n.listing, c.Listing)) == len(n.listing) // the other may list the previous owner of this address
 	case c.Compares:
 		return c.Listing != nil
 	}

@@ -26,6 +26,11 @@ func newcomer(listing string) *Node {
 	return sees(NewNode(Settings{Config: usual}, 100, present), listing, present, present)
 }
 
+// adult returns a candidate without a cluster that has run for two delays.
+func adult(listing string) *Node {
+	return sees(NewNode(Settings{Config: usual}, 100, present-2*usual.Delay), listing, present, present)
+}
+
 // byDNS turns a candidate of the list into one of a DNS name, which has long had a listing.
 func byDNS(n *Node, listing string) *Node {
 	n.Config, n.candidate.cfg = usual, usual
@@ -85,6 +90,11 @@ func TestKin_DecidesWhichClusterIsEntered(t *testing.T) {
 		"not listed at all":             {newcomer("x"), rival("x", "x"), false},
 		"never listed":                  {sees(NewNode(Settings{Config: usual}, 100, 1), "x", present, present), rival("x", "x"), true},
 		"traded with a lone replica":    {newcomer("abcx"), rival("x", "ax"), false},
+		"traded beside an own voter":    {newcomer("abx"), rival("x", "ax"), false},
+		"a dead address in one cache":   {adult("abx"), rival("x", "ax"), true},
+		"listed before it has started":  {adult("abx"), rival("x", "ax", func(c *Card) { c.ListingAge = usual.Delay }), false},
+		"an own spare has strayed":      {led(veteran("abcsx")), rival("x", "abcsx", spareAt("s")), false},
+		"a spare knows the successor":   {veteran("abcsx"), rival("x", "abcsx", spareAt("s")), true},
 		"traded within the delay":       {newcomer("as"), rival("x", "as", spareAt("s"), young), false},
 		"an old answer":                 {sees(NewNode(Settings{Config: usual}, 100, 1), "ax", 40_000, 40_000), rival("x", "ax"), false},
 		"a released leader":             {newcomer("axyz"), rival("xyz", "", released), true},
@@ -157,6 +167,27 @@ func TestKin_LeavesAHint(t *testing.T) {
 	n.Done(Errand{Purpose: Search}, []Reply{n.Replied(present, "b", rival("x", "abcdefx", spareAt("b"), young))})
 	if n.addr = "f"; len(common(n.Errand(present).To, letters("x"))) == 0 {
 		t.Error("it does not ask the leader")
+	}
+}
+
+// Goal: a leader that hears of a later cluster from one of many spares calls that cluster's leader next.
+func TestKin_ALeaderFollowsTheHint(t *testing.T) {
+	const listing = "abcdefghijx"
+	n := leading(byDNS(voterAt("c", 31), listing), present)
+	n.Replied(present, "d", rival("x", listing, spareAt("d")))
+	if e := n.Errand(present); e.Purpose != Call || len(common(e.To, letters("x"))) != 1 {
+		t.Errorf("its Errand is %+v", e)
+	}
+}
+
+// Goal: a lone voter reports the end of its cluster only while the vote is still its own.
+func TestStrands_EndsWithTheHandOver(t *testing.T) {
+	for voter, want := range map[raft.NodeID]bool{31: true, 11: false} {
+		n := leading(nil, present)
+		n.office.note(present, &Card{Answer: Answer{Badge: 11}})
+		if n.member.Config.Voters = []raft.NodeID{voter}; n.Strands(present) != want {
+			t.Errorf("with the voter %d, Strands is not %v", voter, want)
+		}
 	}
 }
 

@@ -99,7 +99,7 @@ func (n *Node) Card(now Time) Card {
 	c := Card{
 		Answer: n.candidate.Answer(0, n.live(now)), Name: n.Name, Addr: n.addr, Age: now - n.started,
 		Joiner: n.Seeds != nil, Able: n.able(now), Guest: n.guest, Ails: n.ailment != "", Settled: n.settled, Wish: n.wish, Outgrown: n.outgrown(), Revision: n.revision,
-		View: n.view, Leads: n.leads(now), Crowd: len(n.office.reports), Finding: n.search.finding, Compares: true,
+		View: n.view, Leads: n.leads(now), Crowd: len(n.office.reports), Finding: n.search.finding, ListingAge: now - n.answers.latest, Compares: true,
 	}
 	if c.Leads || !n.led(now) {
 		c.Listing = n.shown(now)
@@ -223,5 +223,5 @@ func (n *Node) Released(now Time) bool {
 // Strands reports whether the candidate is the last voter, while others want to stay. Its end is then that of their cluster.
 func (n *Node) Strands(now Time) bool {
 	stays := func(r *report) bool { return r.Wish == Stay }
-	return n.leads(now) && len(n.member.Config.Voters) == 1 && slices.ContainsFunc(slices.Collect(maps.Values(n.office.reports)), stays)
+	return n.leads(now) && slices.Equal(n.member.Config.Voters, []raft.NodeID{n.member.Self}) && slices.ContainsFunc(slices.Collect(maps.Values(n.office.reports)), stays)
 }

@@ -83,7 +83,11 @@ func (n *Node) Errand(now Time) Errand {
 			listing = n.view.List
 		}
 		silent := slices.DeleteFunc(slices.Clone(listing), func(addr string) bool { return n.office.knows(now, addr) })
-		return Errand{Purpose: Call, To: append(n.office.newcomers(), n.strangers(silent)...)}
+		to := append(n.office.newcomers(), n.strangers(silent)...)
+		if hint := n.search.hint; hint != n.addr && slices.Contains(silent, hint) && !slices.Contains(to, hint) {
+			to = append(to, hint)
+		}
+		return Errand{Purpose: Call, To: to}
 	case n.leader != "" && n.leader != n.addr:
 		return Errand{Purpose: Follow, To: []string{n.leader}}
 	}
