@@ -149,7 +149,7 @@ const (
 // askFate asks the servers of the list whether they have replaced the member old.
 func (s *start) askFate(old raft.NodeID) fate {
 	c := *s.cfg // seedFromPeers changes it
-	if !c.wasAdded() || c.seedFromPeers(s.ctx) != nil {
+	if !c.mode().Added() || c.seedFromPeers(s.ctx) != nil {
 		return filesUsed
 	}
 	answers := c.askSeeds(s.ctx)

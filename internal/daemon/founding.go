@@ -5,6 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -12,9 +15,63 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
 	"veche/internal/daemon/datadir"
+	"veche/internal/rules/founding"
 	"veche/raft"
 	"veche/server"
+	"veche/wal"
 )
+
+// mode returns the settings that bear on founding.
+func (c *setup) mode() founding.Settings {
+	s := founding.Settings{Found: c.Found, Join: c.Join != "", Existing: c.ClusterState == "existing", Listed: len(c.Peers)}
+	switch {
+	case c.seat != nil:
+		s.Kind = founding.Seat
+	case c.Embedded:
+		s.Kind = founding.Voter
+	case c.FoundsAlone:
+		s.Kind = founding.Etcd
+	}
+	return s
+}
+
+// checkClaimed refuses a start on an empty directory before anything is written to it.
+func (c *setup) checkClaimed() error {
+	if _, known, _ := wal.ReadIdentity(wal.OS(), c.DataDir); known {
+		return nil
+	}
+	return c.refusal(founding.Decide(c.mode(), founding.Disk{Claimed: c.claimed()}).Reason, c.Name)
+}
+
+// decideFounding makes the decision with which the host starts.
+func (c *setup) decideFounding(o *origin, disk *raft.Restored, self raft.Member, log *slog.Logger) error {
+	d := founding.Read(disk, self, o.initial, o.cluster)
+	d.Known, d.Claimed = o.known, c.claimed()
+	c.decision = founding.Decide(c.mode(), d)
+	c.Found = c.decision.Action == founding.FoundAlone
+	switch c.decision.Action {
+	case founding.Resume, founding.MeetFounders:
+		_ = os.Remove(filepath.Join(c.DataDir, datadir.ClaimedName)) // there is rarely one
+	case founding.AwaitOperator:
+		log.Warn(c.emptyAlone())
+	}
+	return c.refusal(c.decision.Reason, o.id.Name)
+}
+
+// refusal returns the error for a reason, or nil if there is none. owner is the name in the data directory.
+func (c *setup) refusal(why founding.Reason, owner string) error {
+	claim := filepath.Join(c.DataDir, datadir.ClaimedName)
+	switch why {
+	case founding.Exists:
+		return cli.Usagef("the data directory %s belongs to %s already; the cluster already exists, so start the server with: %s", c.DataDir, owner, c.againCommand())
+	case founding.Sought:
+		return cli.Failf("%v, so it founds no other. %s. If that cluster is gone for good, remove %s", errSought, c.rejoinAdvice(), claim)
+	case founding.Second:
+		return cli.Failf("%v, and has ended for good. Move the data directory %s away. %s. If the other cluster is the one to give up, stop its members and remove %s",
+			errSecond, c.DataDir, c.rejoinAdvice(), claim)
+	}
+	return nil
+}
 
 // foundingHint returns what to do while a first start waits for the servers awaited.
 func (c *setup) foundingHint(standing raft.Standing, awaited string) string {
@@ -52,15 +109,14 @@ var errRemoved = errors.New("this server was removed from the cluster")
 // refused returns what to do with a server whose data directory the cluster does not take.
 func (m *member) refused(why error) error {
 	s := m.host.Status()
-	unasked := m.cfg.Found && m.cfg.foundsUnasked()
 	m.discardNew()
 	if errors.Is(why, host.ErrRemoved) {
 		why = errRemoved
 	}
-	if unasked {
+	if m.cfg.decision.Wary {
 		m.claim()
 	}
-	if unasked || m.cfg.AdvisesEtcdctl {
+	if m.cfg.decision.Wary || m.cfg.AdvisesEtcdctl {
 		return cli.Failf("%v. %s", why, m.cfg.rejoinAdvice())
 	}
 	at := m.otherClients(s.Config.Members)
@@ -115,7 +171,7 @@ func (m *member) lostAsSuccessor() error {
 
 // discardNew removes the data directory of a refused server if this process has made it: nothing is in it.
 func (m *member) discardNew() {
-	if !m.made && (!m.cfg.Found || !m.cfg.foundsUnasked()) {
+	if !m.made && !m.cfg.decision.Wary {
 		return
 	}
 	if m.hadValues {

@@ -6,11 +6,11 @@ import (
 	"log/slog"
 	"slices"
 
-	"veche/internal/consensus/survivor"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
 	"veche/internal/daemon/datadir"
 	"veche/internal/daemon/datadir/format2/service"
+	"veche/internal/rules/founding"
 	"veche/raft"
 	"veche/wal"
 )
@@ -37,9 +37,10 @@ func (c *setup) whoAmI(ctx context.Context, join func(context.Context) (*origin,
 		return c.seatOrigin(known), nil
 	case known && !c.mayOwn(id):
 		return nil, cli.Usagef("the data directory %s belongs to %s, and this is %s; name the right directory with --data-dir", c.DataDir, id.Name, c.Name)
-	case known && c.Found && !c.Embedded && datadir.IsFormat2(id):
-		return nil, c.foundedError(id.Name)
 	case datadir.IsFormat2(id):
+		if d := founding.Decide(c.mode(), founding.Disk{Known: known, Stage: founding.Member}); d.Action == founding.Refuse {
+			return nil, c.refusal(d.Reason, id.Name) // before the directory is converted
+		}
 		return c.format2Origin(id)
 	case known && !c.IgnoresToken && c.Given["cluster-token"] && c.ClusterToken != id.Token && id.Token != datadir.UnknownToken:
 		return nil, cli.Usagef("the data directory %s belongs to a cluster with the token %q, and --cluster-token is %q; name the right directory with --data-dir", c.DataDir, id.Token, c.ClusterToken)
@@ -48,7 +49,7 @@ func (c *setup) whoAmI(ctx context.Context, join func(context.Context) (*origin,
 		return &origin{id: id, known: true, initial: config.Founders(c.Peers)}, nil
 	case c.Name == "":
 		return nil, cli.Usagef("this server has no name, and the data directory %s is empty; give it a name with --name", c.DataDir)
-	case c.Join != "" || c.wasAdded():
+	case c.mode().Joins():
 		return join(ctx)
 	}
 	return c.founderOrigin(ctx)
@@ -90,18 +91,21 @@ func (c *setup) emptyAlone() string {
 // rejoin asks the cluster, or DNS, once more if the process ended before the log knew
 // of the answer.
 func (c *setup) rejoin(ctx context.Context, o *origin, l *wal.Log, log *slog.Logger) error {
-	disk := l.Restored(datadir.Group)
-	_, recorded := survivor.Configuration(&disk)
-	switch {
-	case !o.known || c.seat != nil || disk.Hard.Standing != raft.Fresh || disk.Hard.Cluster != (raft.ClusterID{}), recorded && c.Join == "":
-		return nil
-	case c.Join == "" && !c.wasAdded():
+	d := founding.Read(new(l.Restored(datadir.Group)), raft.Member{ID: o.id.Member, Incarnation: l.Incarnation()}, o.initial, o.cluster)
+	switch d.Known = o.known; {
+	case !d.Known: // whoAmI has just asked
+	case founding.Decide(c.mode(), d).Action == founding.Join:
+		return c.joinAgain(ctx, o, log)
+	case d.Stage == founding.Empty && c.SRV.Domain != "":
 		err := c.discover(ctx)
-		if c.SRV.Domain != "" {
-			o.initial = config.Founders(c.Peers)
-		}
+		o.initial = config.Founders(c.Peers)
 		return err
 	}
+	return nil
+}
+
+// joinAgain asks the cluster for the rest of an origin that has only its identity.
+func (c *setup) joinAgain(ctx context.Context, o *origin, log *slog.Logger) error {
 	again, err := c.join(ctx, log)
 	switch {
 	case err != nil:

@@ -32,7 +32,7 @@ var errRefused = errors.New("the cluster refuses this server")
 // and keeps in the data directory who it is. It can be interrupted anywhere and
 // run again.
 func (c *setup) join(ctx context.Context, log *slog.Logger) (*origin, error) {
-	if c.wasAdded() {
+	if c.mode().Added() {
 		if err := c.seedFromPeers(ctx); err != nil {
 			return nil, err
 		}
@@ -197,7 +197,7 @@ func (c *setup) joinRequest(r *server.StatusReport) (q server.MemberChange, mine
 			q.Replaces = old.ID
 		}
 		return q, old != nil || added.Client == c.AdvertiseClient, nil
-	case c.wasAdded():
+	case c.mode().Added():
 		return q, false, c.notAdded(r, old)
 	case old != nil:
 		return q, false, cli.Failf("the member %s at %s has started before, with another data directory than %s: start it with that one. If it is lost, replace the member, and start this command again:\n  %s",

@@ -18,9 +18,6 @@ import (
 // knows only the peer addresses of the others. It asks there, so it needs no password and no
 // certificate for clients, and it never adds itself.
 
-// wasAdded reports whether this server joins in that way.
-func (c *setup) wasAdded() bool { return c.ClusterState == "existing" && c.Join == "" }
-
 // seedFromPeers makes the other servers of the list the ones to ask.
 func (c *setup) seedFromPeers(ctx context.Context) error {
 	if err := c.discover(ctx); err != nil {

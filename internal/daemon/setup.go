@@ -3,6 +3,7 @@ package daemon
 import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
+	"veche/internal/rules/founding"
 	"veche/secure"
 )
 
@@ -18,6 +19,8 @@ type setup struct {
 	Seeds         []string      // the other servers of the list, for one that was added
 
 	MaxLogBytes, SnapshotBytes, ValuesInMemory cli.ByteSize // within the memory of the process
+
+	decision founding.Decision // of decideFounding
 
 	clusterDiscards bool // this server has joined a cluster that discards history without a setting
 

@@ -93,7 +93,7 @@ func (s *start) refuseEtcdData() error {
 	if s.cfg.etcdRestored() != nil {
 		return nil
 	}
-	return datadir.RefuseEtcdData(s.cfg.DataDir, s.cfg.Name, s.cfg.EtcdWALDir, s.cfg.Join != "" || s.cfg.wasAdded())
+	return datadir.RefuseEtcdData(s.cfg.DataDir, s.cfg.Name, s.cfg.EtcdWALDir, s.cfg.mode().Joins())
 }
 
 func (s *start) openPorts() (err error) {
@@ -284,15 +284,15 @@ func (s *start) startTasks() {
 	settling, m.unsettle = context.WithCancel(context.Background())
 	if cfg.seat == nil {
 		m.settled.Go(func() { m.settle(settling, cfg, o) })
-	} else {
+	}
+	if cfg.mode().Opens() {
 		m.settled.Go(func() { node.open(settling) })
 	}
 	m.settled.Go(func() { m.noteReady(settling) })
 	m.settled.Go(func() { node.age.keep(settling, m.host) })
 	m.settled.Go(func() { m.watchRestored(settling) })
 	m.settled.Go(func() { m.keepFilesFitting(settling) })
-	if cfg.listedVoter() {
-		m.settled.Go(func() { node.open(settling) })
+	if cfg.mode().ListedVoter() {
 		m.settled.Go(func() { m.watchList(settling) })
 	}
 	cfg.watchKeys(settling, &m.settled)

@@ -42,7 +42,7 @@ func (m *member) watchList(ctx context.Context) {
 
 // listWarning returns what to do if the list differs from a configuration, and otherwise "".
 func (c *setup) listWarning(cluster raft.Configuration) string {
-	if !c.listedVoter() {
+	if !c.mode().ListedVoter() {
 		return ""
 	}
 	var missing, all []string

@@ -23,14 +23,11 @@ type node struct {
 // newNode returns the node of a member. That of a voter with a list or a seat takes writes only after open.
 func (m *member) newNode() *node {
 	n := &node{service.FromHost(m.host), m, make(chan struct{}), loadAge(m.cfg.DataDir, m.host.Status().Cluster)}
-	if !m.cfg.listedVoter() && m.cfg.seat == nil {
+	if !m.cfg.mode().Opens() {
 		close(n.opened)
 	}
 	return n
 }
-
-// listedVoter reports whether this is a voter of veche elect that would found a cluster on an empty disk.
-func (c *setup) listedVoter() bool { return c.Embedded && c.InitialCluster != "" && c.seat == nil }
 
 // Propose waits until the cluster is opened, so that no token is given out before.
 func (n *node) Propose(ctx context.Context, command []byte) (host.Result, error) {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"veche/internal/rules/election"
+	"veche/internal/rules/founding"
 	"veche/internal/rules/founding/successor"
 	"veche/raft"
 	"veche/store"
@@ -73,8 +74,15 @@ func (m *machine) identity() wal.Identity {
 	return wal.Identity{Member: m.id, Name: strconv.Itoa(m.at)}
 }
 
-// lone reports whether the machine founds a cluster by itself if its disk is empty.
-func (m *machine) lone() bool { return m.dates && len(m.list.Members) == 1 }
+// mode returns what the machine's command line says about founding.
+func (m *machine) mode() founding.Settings {
+	n := len(m.list.Members)
+	s := founding.Settings{Found: n == 1, Join: n == 0, Listed: n}
+	if m.dates {
+		s.Kind = founding.Voter
+	}
+	return s
+}
 
 // listOf returns the configuration that some machines found.
 func listOf(ats ...int) (c raft.Configuration) {
@@ -180,7 +188,7 @@ func (c *cluster) observe(s *server) {
 			c.w.failf("the revision is %d µs ahead of the date, so the next cluster's tokens could fall", ahead)
 		}
 		c.w.checkTerms()
-	case id != c.home && s.m.lone() && !s.m.second && s.m.invited == nil && c.w.now >= s.began+rest:
+	case id != c.home && s.m.mode().Lone() && !s.m.second && s.m.invited == nil && c.w.now >= s.began+rest:
 		c.w.result["second cluster"]++
 		s.m.excusedUntil, s.m.second = election.Never, true
 	}

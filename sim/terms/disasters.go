@@ -109,7 +109,7 @@ func (c *cluster) restore(done func()) {
 		c.w.result["restored"]++
 		at := c.w.rand.IntN(machines)
 		c.moveHome(c.restoreAt(c.machines[at]))
-		c.machines[(at+1)%machines].held = c.w.rand.IntN(2) == 0 || c.machines[(at+1)%machines].lone()
+		c.machines[(at+1)%machines].held = c.w.rand.IntN(2) == 0 || c.machines[(at+1)%machines].mode().Lone()
 		c.followAtOnce()
 		c.later(400, done)
 	})

@@ -5,7 +5,7 @@
 // There are two kinds of service. A cluster (cluster.go) runs the real loop, log and store, as
 // separate servers or inside the stewards. Its machines lose their disks and start their old command
 // lines, other clusters take its addresses, and it is restored, recovered and founded again by the
-// rules of package successor (disasters.go). The model (model.go) ends a lease at the earliest moment
+// rules of packages founding and successor (disasters.go). The model (model.go) ends a lease at the earliest moment
 // that it may. A cluster is later by a tick or an election, which would hide a missing margin.
 //
 // It checks that at most one term of an election is valid, that a valid term has its key, that an

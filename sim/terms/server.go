@@ -6,6 +6,7 @@ import (
 
 	"veche/internal/consensus/replica"
 	"veche/internal/protocols/zkconn"
+	"veche/internal/rules/founding"
 	"veche/internal/rules/founding/successor"
 	"veche/internal/rules/leases"
 	"veche/raft"
@@ -27,6 +28,7 @@ type server struct {
 	m        *machine
 	self     raft.Member
 	steward  *steward // nil unless it is a voter
+	decision founding.Decision
 	stopped  bool
 	began    Time
 	alarm    Time
@@ -75,12 +77,15 @@ func (c *cluster) start(m *machine, p *process, st *steward) {
 		}
 	}
 	cfg := raft.Config{Group: group, Self: m.id, Boot: s.log.Boot(), LastBoot: s.log.LastBoot(), Incarnation: s.self.Incarnation,
-		Initial: m.list.Clone(), Found: len(m.list.Members) == 1, QuickStart: true, Seed: c.w.rand.Uint64(),
+		Initial: m.list.Clone(), QuickStart: true, Seed: c.w.rand.Uint64(),
 		Hear: func(note string) string { return s.warden.Hear(note, s.millis()) }}
 	if m.invited != nil {
-		cfg.Initial, cfg.Cluster, cfg.Found = m.invited.Config.Clone(), m.invited.Cluster, false
+		cfg.Initial, cfg.Cluster = m.invited.Config.Clone(), m.invited.Cluster
 	}
-	if s.opened = !m.dates || m.invited != nil && len(m.list.Members) == 0; m.dates {
+	// No start is refused: a claimed machine is held, and the operator says veche found only once.
+	s.decision = founding.Decide(m.mode(), founding.Read(&disk, s.self, cfg.Initial, cfg.Cluster))
+	cfg.Found, s.opened = s.decision.Action == founding.FoundAlone, !m.dates || m.invited != nil && len(m.list.Members) == 0
+	if s.decision.Listens || m.dates && !cfg.Found { // package host lets several founders rest, too
 		cfg.FoundingRest = raft.Duration(rest)
 	}
 	s.group, err = s.loop.Add(replica.GroupConfig{Raft: cfg, SnapshotBytes: 4 << 10}, disk, snapshot, s, raft.Time(s.now()))
@@ -256,15 +261,12 @@ func (s *server) accept(theirs raft.ClusterID) bool {
 	if theirs == mine || theirs == none {
 		return true
 	}
-	if !s.m.lone() {
-		return mine == none
-	}
 	s.m.excusedUntil = min(s.m.excusedUntil, s.w.now+s.w.cfg.TTL)
 	switch {
-	case mine == none && s.m.invited == nil:
+	case mine == none && s.decision.Wary:
 		s.w.result["sought"]++
 		s.refuse()
-	case successor.SelfFounded(s.self, mine, s.status.Term):
+	case founding.GivesWay(s.m.mode(), s.self, &s.status):
 		s.w.result["gave way"]++
 		s.refuse()
 	}
