@@ -54,6 +54,9 @@ func (c *setup) decideFounding(o *origin, disk *raft.Restored, self raft.Member,
 		_ = os.Remove(filepath.Join(c.DataDir, datadir.ClaimedName)) // there is rarely one
 	case founding.AwaitOperator:
 		log.Warn(c.emptyAlone())
+		if hint := c.ignoredListHint(disk.Cut.Config); d.Stage == founding.Pledged && hint != "" {
+			log.Warn(hint)
+		}
 	}
 	return c.refusal(c.decision.Reason, o.id.Name)
 }

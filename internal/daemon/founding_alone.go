@@ -28,7 +28,7 @@ var (
 // foundingRest returns how long this server listens for an earlier cluster before it founds one. A
 // long election timeout stands for a slow network.
 func (c *setup) foundingRest() time.Duration {
-	if !c.decision.Listens {
+	if !c.decision.Wary {
 		return 0
 	}
 	var rest time.Duration

@@ -32,9 +32,7 @@ const (
 type Decision struct {
 	Action Action
 	Reason Reason // with Refuse
-	// Listens is set with FoundAlone if the server first listens for an earlier cluster.
-	Listens bool
-	// Wary is set with FoundAlone if the server stops when it is dialed before it has founded.
+	// Wary is set with FoundAlone if the server first listens for an earlier cluster, and stops if it is dialed.
 	Wary bool
 }
 
@@ -46,8 +44,8 @@ func Decide(s Settings, d Disk) Decision {
 		return Decision{Action: Join}
 	case d.Claimed && s.Lone() && (d.Alone || !d.Known):
 		return Decision{Action: Refuse, Reason: Sought}
-	case d.Alone && (s.Found || s.Kind == Etcd && !s.Existing):
-		return Decision{Action: FoundAlone, Listens: s.unattended(), Wary: s.Lone()}
+	case d.Alone && (s.Found || s.Kind == Etcd && s.Lone()):
+		return Decision{Action: FoundAlone, Wary: s.Lone()}
 	case d.Alone:
 		return Decision{Action: AwaitOperator}
 	case d.Known && s.Found && s.Kind == Server:

@@ -27,13 +27,12 @@ func (s Settings) Joins() bool { return s.Join || s.Existing }
 func (s Settings) Added() bool { return s.Existing && !s.Join }
 
 // Lone reports whether it founds a cluster of one without an operator's command, if its disk is empty.
-func (s Settings) Lone() bool { return s.unattended() && !s.Joins() && s.Listed <= 1 }
+func (s Settings) Lone() bool {
+	return (s.Kind == Etcd || s.Kind == Voter) && !s.Joins() && s.Listed <= 1
+}
 
 // ListedVoter reports whether it is a Voter that founds a cluster of any size, if its disk is empty.
 func (s Settings) ListedVoter() bool { return s.Kind == Voter && !s.Join }
 
 // Opens reports whether it takes writes only after the revision has been raised to the date; see package successor.
 func (s Settings) Opens() bool { return s.ListedVoter() || s.Kind == Seat }
-
-// unattended reports whether nothing tells the server a first start from a lost disk.
-func (s Settings) unattended() bool { return s.Kind == Etcd || s.Kind == Voter }
