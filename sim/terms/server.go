@@ -84,7 +84,7 @@ func (c *cluster) start(m *machine, p *process, st *steward) {
 	}
 	// No start is refused: a claimed machine is held, and the operator says veche found only once.
 	s.decision = founding.Decide(m.mode(), founding.Read(&disk, s.self, cfg.Initial, cfg.Cluster))
-	cfg.Found, s.opened = s.decision.Action == founding.FoundAlone, !m.dates || m.invited != nil && len(m.list.Members) == 0
+	cfg.Found, s.opened = s.decision.Action == founding.FoundAlone, !m.mode().Opens()
 	if s.decision.Wary || m.dates && !cfg.Found { // package host lets several founders rest, too
 		cfg.FoundingRest = raft.Duration(rest)
 	}
