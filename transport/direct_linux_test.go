@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/sys/direct"
+	"veche/internal/sys/network"
 	"veche/secure"
 	"veche/secure/securetest"
 )
@@ -54,12 +54,12 @@ func startProxy(t testing.TB, to string, copies bool) *proxy {
 func (p *proxy) carry(near *net.TCPConn, to string, copies bool) {
 	defer near.Close()
 	var segment uint16
-	if headers, _ := direct.SavedSYN(near); copies {
-		if _, segment, _, _ = direct.ReadSYN(headers); segment > math.MaxInt16 {
+	if headers, _ := network.SavedSYN(near); copies {
+		if _, segment, _, _ = network.ReadSYN(headers); segment > math.MaxInt16 {
 			segment = 0 // the kernel takes none above
 		}
 	}
-	conn, err := direct.NewDialer(patience, segment).DialContext(context.Background(), "tcp", to)
+	conn, err := network.NewDialer(patience, segment).DialContext(context.Background(), "tcp", to)
 	if err != nil {
 		return
 	}
@@ -139,15 +139,15 @@ func TestDirect_ProxiesProveNothing(t *testing.T) {
 }
 
 // dialLife connects a life lane to n and writes its signs, which change may falsify.
-func dialLife(t testing.TB, n *node, h Hello, keys *secure.Keys, change func(*direct.Signs)) net.Conn {
+func dialLife(t testing.TB, n *node, h Hello, keys *secure.Keys, change func(*network.Signs)) net.Conn {
 	t.Helper()
-	began, segment := time.Now(), direct.DrawSegment()
-	conn, err := overTLS(keys, direct.NewDialer(patience, segment).DialContext)(t.Context(), n.addr)
+	began, segment := time.Now(), network.DrawSegment()
+	conn, err := overTLS(keys, network.NewDialer(patience, segment).DialContext)(t.Context(), n.addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	s := direct.SignsOf(below(conn).(*net.TCPConn), segment, time.Since(began))
+	s := network.SignsOf(below(conn).(*net.TCPConn), segment, time.Since(began))
 	if change != nil {
 		change(&s)
 	}
@@ -168,7 +168,7 @@ func TestDirect_WhatProvesADeath(t *testing.T) {
 	tests := []struct {
 		name   string
 		tls    bool
-		change func(*direct.Signs)
+		change func(*network.Signs)
 		end    func(net.Conn)
 		died   bool
 	}{
@@ -177,11 +177,11 @@ func TestDirect_WhatProvesADeath(t *testing.T) {
 		{"a reset", false, nil, func(c net.Conn) { c.(*net.TCPConn).SetLinger(0); c.Close() }, false},
 		{"a reset after a goodbye of TLS", true, nil, func(c net.Conn) { below(c).(*net.TCPConn).SetLinger(0); c.(*secure.Conn).Conn.Close() }, false},
 		{"a byte", false, nil, func(c net.Conn) { c.Write([]byte{0}); c.Close() }, false},
-		{"another segment size", false, func(s *direct.Signs) { s.Segment++ }, nil, false},
-		{"another port", false, func(s *direct.Signs) { s.Port++ }, nil, false},
-		{"an earlier time stamp", false, func(s *direct.Signs) { s.Since, s.Until = s.Since-1e9, s.Since }, nil, false},
-		{"a later time stamp", false, func(s *direct.Signs) { s.Since, s.Until = s.Until+1, s.Until+1e9 }, nil, false},
-		{"no signs", false, func(s *direct.Signs) { *s = direct.Signs{} }, nil, false},
+		{"another segment size", false, func(s *network.Signs) { s.Segment++ }, nil, false},
+		{"another port", false, func(s *network.Signs) { s.Port++ }, nil, false},
+		{"an earlier time stamp", false, func(s *network.Signs) { s.Since, s.Until = s.Since-1e9, s.Since }, nil, false},
+		{"a later time stamp", false, func(s *network.Signs) { s.Since, s.Until = s.Until+1, s.Until+1e9 }, nil, false},
+		{"no signs", false, func(s *network.Signs) { *s = network.Signs{} }, nil, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -269,7 +269,7 @@ func TestDirect_IncompleteHeaders(t *testing.T) {
 			continue
 		}
 		defer l.Close()
-		conn, err := direct.NewDialer(patience, 700).DialContext(t.Context(), "tcp", l.Addr().String())
+		conn, err := network.NewDialer(patience, 700).DialContext(t.Context(), "tcp", l.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -279,16 +279,16 @@ func TestDirect_IncompleteHeaders(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer accepted.Close()
-		headers, err := direct.SavedSYN(accepted)
+		headers, err := network.SavedSYN(accepted)
 		if err != nil {
 			t.Fatal(err)
 		}
-		port, segment, _, err := direct.ReadSYN(headers)
+		port, segment, _, err := network.ReadSYN(headers)
 		if err != nil || segment != 700 || int(port) != conn.LocalAddr().(*net.TCPAddr).Port {
 			t.Errorf("port %d, segment size %d, %v", port, segment, err)
 		}
 		for n := range headers {
-			s := direct.Signs{Port: port, Segment: segment, Until: 1<<32 - 1}
+			s := network.Signs{Port: port, Segment: segment, Until: 1<<32 - 1}
 			if err := s.Match(headers[:n]); err == nil {
 				t.Errorf("%d of %d bytes were enough", n, len(headers))
 			}

@@ -29,7 +29,7 @@
 //
 // The kernel of a killed process frees its memory before it closes its sockets. On Linux there
 // are therefore life lanes, one of which ends before that and closes the others; see life.go. If
-// no proxy is in between, its end proves that the process has died; see package internal/sys/direct.
+// no proxy is in between, its end proves that the process has died; see package internal/sys/network.
 //
 // A node of another cluster, or one that asks for another member, is refused before any
 // message is decoded. That check catches wrong addresses, and its error says on both sides

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"veche/internal/sys/direct"
+	"veche/internal/sys/network"
 	"veche/secure"
 )
 
@@ -229,8 +229,8 @@ func (l *lane) dial(ctx context.Context, addr string) (*link, error) {
 	l.t.mu.Unlock()
 	dial, segment := l.t.cfg.Dial, uint16(0)
 	if l.id.isLife() {
-		segment = direct.DrawSegment()
-		dial = overTLS(l.t.cfg.Keys, onlyTCP(direct.NewDialer(l.t.limits.HandshakeTimeout, segment)))
+		segment = network.DrawSegment()
+		dial = overTLS(l.t.cfg.Keys, onlyTCP(network.NewDialer(l.t.limits.HandshakeTimeout, segment)))
 	}
 	began := time.Now()
 	conn, err := l.connect(ctx, addr, dial)
@@ -245,11 +245,11 @@ func (l *lane) dial(ctx context.Context, addr string) (*link, error) {
 		conn.Close()
 		return nil, errDialCanceled
 	}
-	var signs direct.Signs
+	var signs network.Signs
 	if l.id.isLife() {
 		tcp := below(conn).(*net.TCPConn)
 		if tcp.SetLinger(0) == nil { // only the holder may end it in good order
-			signs = direct.SignsOf(tcp, segment, time.Since(began))
+			signs = network.SignsOf(tcp, segment, time.Since(began))
 		}
 	}
 	start := time.Now()

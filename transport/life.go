@@ -8,8 +8,7 @@ import (
 	"net"
 	"time"
 
-	"veche/internal/sys/direct"
-	"veche/internal/sys/socket"
+	"veche/internal/sys/network"
 	"veche/secure"
 )
 
@@ -31,7 +30,7 @@ import (
 //     stops all its threads before it closes the files of the first. At most a system call that
 //     has begun is completed, and what was written before is still sent.
 //   - The thread with the life lanes does not end alone; see lifeThread.
-//   - The connection is direct; see package internal/sys/direct.
+//   - The connection is direct; see package internal/sys/network.
 //   - Nothing forges its end, which is not signed, with or without TLS. Where others can write
 //     packets into the network, Config.NoLifeLanes must be set on all nodes.
 //
@@ -97,11 +96,11 @@ func below(conn net.Conn) net.Conn {
 	if c, ok := conn.(*secure.Conn); ok {
 		conn = c.NetConn()
 	}
-	return socket.Unwrap(conn)
+	return network.Unwrap(conn)
 }
 
 // holdLife moves the connection of a life lane to the holder, and then writes its signs.
-func (t *Transport) holdLife(lane Lane, k *link, s direct.Signs) error {
+func (t *Transport) holdLife(lane Lane, k *link, s network.Signs) error {
 	defer t.closeConn(k.conn)
 	held, err := t.life[lane].hold(k.conn)
 	if err != nil {
@@ -121,11 +120,11 @@ func (t *Transport) holdLife(lane Lane, k *link, s direct.Signs) error {
 
 // readLife reads an accepted life lane until it ends.
 func (t *Transport) readLife(k *link, p *peer) error {
-	var b [direct.SignsBytes]byte
+	var b [network.SignsBytes]byte
 	if _, err := io.ReadFull(k.conn, b[:]); err != nil {
 		return err
 	}
-	indirect := direct.Check(below(k.conn), direct.DecodeSigns(b[:]))
+	indirect := network.Check(below(k.conn), network.DecodeSigns(b[:]))
 	believed := indirect == nil && !t.cfg.NoLifeLanes
 	t.mu.Lock()
 	k.direct = believed

@@ -18,7 +18,7 @@ import (
 
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/testpki"
-	"veche/internal/sys/direct"
+	"veche/internal/sys/network"
 	"veche/raft"
 	"veche/secure"
 	"veche/secure/securetest"
@@ -294,7 +294,7 @@ func TestLife_WhatItsEndMeans(t *testing.T) {
 		control = rawJoin(t, n, h)
 		h.Lane = LaneLife
 		life = rawJoin(t, n, h)
-		_, _ = life.Write(make([]byte, direct.SignsBytes))
+		_, _ = life.Write(make([]byte, network.SignsBytes))
 		eventually(t, "both lanes alone", func() bool { return len(n.peerStats(9).Heard) == 2 && n.open(run{9, 5}) == 1 })
 		return control, life
 	}

@@ -14,8 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"veche/internal/sys/direct"
-	"veche/internal/sys/socket"
+	"veche/internal/sys/network"
 	"veche/raft"
 	"veche/secure"
 )
@@ -206,7 +205,7 @@ func New(cfg Config) (*Transport, error) {
 		dial := cfg.Keys.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) { return given(ctx, addr) })
 		cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) }
 	} else {
-		cfg.Dial = overTLS(cfg.Keys, socket.WrapDial(direct.NewDialer(limits.HandshakeTimeout, 0).DialContext))
+		cfg.Dial = overTLS(cfg.Keys, network.WrapDial(network.NewDialer(limits.HandshakeTimeout, 0).DialContext))
 	}
 	cfg.Listener = cfg.Keys.ListenMembers(cfg.Listener)
 	for cfg.Process == 0 {

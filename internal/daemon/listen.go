@@ -13,7 +13,7 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
 	"veche/internal/sys/endpoint"
-	"veche/internal/sys/socket"
+	"veche/internal/sys/network"
 	"veche/transport"
 )
 
@@ -41,7 +41,7 @@ func (c *setup) listen(open *closers, before *predecessor) (l listeners, err err
 		flag := strings.TrimSuffix(strings.TrimSuffix(p.Flag, "-http-urls"), "-tls") // these add to another port
 		for _, opened := range listening {
 			open.add(opened)
-			ports[flag] = append(ports[flag], endpoint.Port{Listener: socket.WrapListener(opened), Plain: !p.IsTLS()})
+			ports[flag] = append(ports[flag], endpoint.Port{Listener: network.WrapListener(opened), Plain: !p.IsTLS()})
 			p.Addr = opened.Addr().String()
 			under, bareIsTLS := flag, c.OwnKeys()
 			if flag == "listen-zookeeper" { // its flags tell whether it has TLS

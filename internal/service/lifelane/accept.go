@@ -11,9 +11,8 @@ import (
 	"strconv"
 
 	"veche/internal/service/listen"
-	"veche/internal/sys/direct"
 	"veche/internal/sys/endpoint"
-	"veche/internal/sys/socket"
+	"veche/internal/sys/network"
 )
 
 // Await serves the request that opens a lane, until the lane or ctx ends. It returns the lane's lease,
@@ -22,7 +21,7 @@ func Await(ctx context.Context, w http.ResponseWriter, r *http.Request) (lease i
 	query := r.URL.Query()
 	lease, err := strconv.ParseInt(query.Get("lease"), 16, 64)
 	signs, _ := hex.DecodeString(query.Get("signs")) // the length tells
-	if err != nil || len(signs) != direct.SignsBytes {
+	if err != nil || len(signs) != network.SignsBytes {
 		http.Error(w, "a life lane needs a lease and its signs", http.StatusBadRequest)
 		return 0, false
 	}
@@ -33,7 +32,7 @@ func Await(ctx context.Context, w http.ResponseWriter, r *http.Request) (lease i
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	tcp, err := directBelow(conn, direct.DecodeSigns(signs))
+	tcp, err := directBelow(conn, network.DecodeSigns(signs))
 	if err != nil {
 		_, _ = fmt.Fprintf(conn, "HTTP/1.1 409 Conflict\r\nConnection: close\r\n\r\nthe connection is not direct, as far as can be seen: %v", err)
 		return 0, false
@@ -54,10 +53,10 @@ func awaitEnd(tcp *net.TCPConn) bool {
 }
 
 // directBelow returns the socket below an accepted connection, if it has the signs of its dialer.
-func directBelow(conn net.Conn, signs direct.Signs) (*net.TCPConn, error) {
-	switch c := socket.Unwrap(conn).(type) {
+func directBelow(conn net.Conn, signs network.Signs) (*net.TCPConn, error) {
+	switch c := network.Unwrap(conn).(type) {
 	case *net.TCPConn:
-		return c, direct.Check(c, signs)
+		return c, network.Check(c, signs)
 	case *listen.Conn:
 		return directBelow(c.Conn, signs)
 	case *endpoint.Lent:

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"veche/internal/service/api"
-	"veche/internal/sys/direct"
+	"veche/internal/sys/network"
 	"veche/secure"
 )
 
@@ -20,7 +20,7 @@ import (
 type Servers interface {
 	// Addresses returns the present ones, for Dial. Those of peer ports come from api.AtPeerPort.
 	Addresses() []string
-	// Dial connects to the HTTP of a server. It makes the socket with direct.Dial.
+	// Dial connects to the HTTP of a server. It makes the socket with network.Dial.
 	Dial(ctx context.Context, address string) (net.Conn, error)
 }
 
@@ -32,7 +32,7 @@ func (c ClientPorts) Addresses() []string { return c() }
 
 // Dial implements Servers.
 func (ClientPorts) Dial(ctx context.Context, address string) (net.Conn, error) {
-	return secure.FromContext(ctx).URLDialer(direct.Dial, "http/1.1")(ctx, "tcp", address)
+	return secure.FromContext(ctx).URLDialer(network.Dial, "http/1.1")(ctx, "tcp", address)
 }
 
 // refusal is the answer of a server that takes no lane.
@@ -45,9 +45,9 @@ func open(ctx context.Context, servers Servers, address string, lease int64) (ne
 	ctx, cancel := context.WithTimeout(ctx, silenceMax)
 	defer cancel()
 	var tcp *net.TCPConn
-	var signs direct.Signs
-	conn, err := servers.Dial(direct.WithDial(ctx, func(ctx context.Context, network, addr string) (_ net.Conn, err error) {
-		tcp, signs, err = dialTCP(ctx, network, addr)
+	var signs network.Signs
+	conn, err := servers.Dial(network.WithDial(ctx, func(ctx context.Context, kind, addr string) (_ net.Conn, err error) {
+		tcp, signs, err = dialTCP(ctx, kind, addr)
 		return tcp, err
 	}), address)
 	if err != nil {
@@ -65,21 +65,21 @@ func open(ctx context.Context, servers Servers, address string, lease int64) (ne
 }
 
 // dialTCP returns a socket that ends with a reset.
-func dialTCP(ctx context.Context, network, addr string) (*net.TCPConn, direct.Signs, error) {
-	if network != "tcp" {
-		return nil, direct.Signs{}, refusal(errNotTCP.Error())
+func dialTCP(ctx context.Context, kind, addr string) (*net.TCPConn, network.Signs, error) {
+	if kind != "tcp" {
+		return nil, network.Signs{}, refusal(errNotTCP.Error())
 	}
-	began, segment := time.Now(), direct.DrawSegment()
-	conn, err := direct.NewDialer(silenceMax, segment).DialContext(ctx, network, addr)
+	began, segment := time.Now(), network.DrawSegment()
+	conn, err := network.NewDialer(silenceMax, segment).DialContext(ctx, kind, addr)
 	if err != nil {
-		return nil, direct.Signs{}, err
+		return nil, network.Signs{}, err
 	}
 	tcp := conn.(*net.TCPConn)
 	if err := tcp.SetLinger(0); err != nil {
 		tcp.Close()
-		return nil, direct.Signs{}, err
+		return nil, network.Signs{}, err
 	}
-	return tcp, direct.SignsOf(tcp, segment, time.Since(began)), nil
+	return tcp, network.SignsOf(tcp, segment, time.Since(began)), nil
 }
 
 // request asks the server to take a connection as a lane.

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"veche/internal/dev/testenv"
-	"veche/internal/sys/direct"
+	"veche/internal/sys/network"
 	"veche/transport"
 )
 
@@ -55,7 +55,7 @@ func TestLanes_OnlyArmedOnesProveADeath(t *testing.T) {
 type elsewhere struct{ ClientPorts }
 
 func (elsewhere) Dial(ctx context.Context, address string) (net.Conn, error) {
-	first, err := direct.Dial(ctx, "tcp", address)
+	first, err := network.Dial(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}

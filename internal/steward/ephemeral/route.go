@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"veche/internal/sys/endpoint"
-	"veche/internal/sys/socket"
+	"veche/internal/sys/network"
 )
 
 // A kind is what a connection is for.
@@ -58,7 +58,7 @@ func (c *greeted) Read(p []byte) (int, error) {
 }
 
 // NetConn returns the connection that the port has accepted.
-func (c *greeted) NetConn() net.Conn { return socket.Unwrap(c.Conn) }
+func (c *greeted) NetConn() net.Conn { return network.Unwrap(c.Conn) }
 
 // CloseWrite lets the other side read why TLS has failed.
 func (c *greeted) CloseWrite() error { return c.NetConn().(*net.TCPConn).CloseWrite() }
@@ -115,7 +115,7 @@ func (r *router) accept(l net.Listener) {
 			r.pause(time.Second, nil)
 			continue
 		}
-		go r.route(r.admit(socket.Wrap(conn)), l)
+		go r.route(r.admit(network.Wrap(conn)), l)
 	}
 }
 

@@ -1,4 +1,4 @@
-package socket
+package network
 
 import (
 	"context"
@@ -31,11 +31,8 @@ func (l listener) Accept() (net.Conn, error) {
 	return Wrap(conn), err
 }
 
-// A Dial makes a connection, as net.Dialer.DialContext does.
-type Dial = func(ctx context.Context, network, addr string) (net.Conn, error)
-
-// WrapDial returns a Dial whose connections are wrapped.
-func WrapDial(dial Dial) Dial {
+// WrapDial returns a DialFunc whose connections are wrapped.
+func WrapDial(dial DialFunc) DialFunc {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := dial(ctx, network, addr)
 		return Wrap(conn), err

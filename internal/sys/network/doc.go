@@ -1,4 +1,16 @@
-// Package direct tells whether a TCP connection ends in the kernel of the process that has dialed it.
+// Package network has what Veche needs of sockets beyond package net.
+//
+// # Calls that wake no thread
+//
+// A connection from Wrap reads and writes TCP without waking other threads.
+//
+// Go treats each system call as one that may block. In a process that was idle, the first call wakes the runtime's
+// monitor thread, which then polls for a while. That costs more than a small message does. The sockets of
+// package net never block, so their calls need no monitor. Files do block, and must never be used this way.
+//
+// # Direct connections
+//
+// Signs tell whether a TCP connection ends in the kernel of the process that has dialed it.
 //
 // An orderly end of a life lane proves that a process has ended only if the connection is
 // direct: whatever ends TCP in between (a proxy, a load balancer, the network of a rootless
@@ -16,6 +28,4 @@
 //
 // All three are required. If one is missing, or a network changes it without ending TCP, the
 // end proves nothing, and a promise lasts to its end.
-//
-// Start reading with signs.go.
-package direct
+package network
