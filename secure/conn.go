@@ -9,11 +9,11 @@ import (
 	"io"
 	"net"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"veche/internal/sys/endpoint"
+	"veche/internal/sys/longlock"
 )
 
 // Conn is a TLS connection to a member or a client. Its handshake begins with the first Read or
@@ -82,7 +82,7 @@ func (k *Keys) connTo(host string, raw net.Conn, usage x509.ExtKeyUsage, least R
 		k.files.configure(config, c, set)
 	}
 	c.Conn = open(c.raw, config)
-	c.handshake = sync.OnceValue(c.shake)
+	c.handshake = longlock.OnceValue(c.shake)
 	return c
 }
 

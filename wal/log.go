@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"veche/internal/sys/longlock"
 	"veche/raft"
 )
 
@@ -110,10 +111,10 @@ type Log struct {
 	trail    bootTrail
 	older    olderFormat // nil unless the files are of format 2; then they are only read
 
-	prepareMu sync.Mutex // held while a segment is made, recycled or removed
-	making    bool       // Make is at work, and there is no identity yet
+	prepareMu longlock.Mutex // held while a segment is made, recycled or removed
+	making    bool           // Make is at work, and there is no identity yet
 
-	smallMu sync.Mutex        // guards: small; held while such a file is written or scrubbed
+	smallMu longlock.Mutex    // guards: small; held while such a file is written or scrubbed
 	small   map[string][]byte // the contents of the small files, by name
 
 	mu        sync.Mutex // guards what follows

@@ -111,7 +111,7 @@ func TestTidy_PureRoomsArePure(t *testing.T) {
 		}
 		for _, im := range f.ast.Imports {
 			p := strings.Trim(im.Path.Value, `"`)
-			if f.dir == "wal" && p == "sync" {
+			if f.dir == "wal" && (p == "sync" || p == "veche/internal/sys/longlock") {
 				continue // the keeper prepares a segment while the writer appends
 			}
 			if f.dir == "sim" && p == "veche/internal/state/values" {
