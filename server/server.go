@@ -20,6 +20,7 @@ import (
 	"veche/internal/service/auth"
 	"veche/internal/service/listen"
 	"veche/internal/service/monitor"
+	"veche/internal/sys/network"
 	"veche/raft"
 	"veche/secure"
 )
@@ -248,9 +249,20 @@ func New(cfg Config) (*Server, error) {
 	return s, nil
 }
 
+// platformOf returns the dial function and the clock that a node was given. Each is nil on the real machine.
+func platformOf(node Node) (network.DialFunc, func() time.Duration) {
+	if n, ok := node.(interface {
+		Platform() (network.DialFunc, func() time.Duration)
+	}); ok {
+		return n.Platform()
+	}
+	return nil, nil
+}
+
 // connect makes the service and its front ends, and gives each what it needs.
 func (s *Server) connect() (err error) {
 	cfg := &s.cfg
+	dial, clock := platformOf(cfg.Node)
 	panics := service.NewPanics(cfg.Log)
 	s.gate = auth.NewGate(cfg.Keys, cfg.Name, cfg.Log)
 	s.guard = &listen.Guard{HostNames: cfg.HostNames, Origins: cfg.Origins, Keys: cfg.Keys, Gate: s.gate, Log: cfg.Log, Panicked: panics.Log}
@@ -258,11 +270,11 @@ func (s *Server) connect() (err error) {
 		Node: cfg.Node, Self: cfg.Self, Running: s.running, Log: cfg.Log, Panics: panics,
 		RequestBytes: cfg.RequestBytes, RequestTimeout: cfg.RequestTimeout, LeaderWait: cfg.LeaderWait,
 		WatchProgress: cfg.WatchProgress, ElectionMax: cfg.ElectionMax, FixedNames: cfg.Keys.HasRoles(), RenewalsInLog: cfg.RenewalsInLog,
-		Watchers: &s.memory.Watchers, EventBytes: s.memory.Events, Protocol: etcdapi.Protocol{Keys: cfg.Keys, Peers: cfg.DialPeer},
+		Watchers: &s.memory.Watchers, EventBytes: s.memory.Events, Protocol: etcdapi.Protocol{Keys: cfg.Keys, Peers: cfg.DialPeer, Dial: dial},
 	})
 	s.memory.Loan = s.service.Loan()
 	s.space = service.NewSpace(s.service, cfg.Quota, cfg.Compaction)
-	if err := errors.Join(s.serveUsers(), s.connectZooKeeper(panics)); err != nil {
+	if err := errors.Join(s.serveUsers(), s.connectZooKeeper(panics, clock)); err != nil {
 		return err
 	}
 	s.etcd, err = etcdapi.New(etcdapi.Config{
@@ -275,7 +287,7 @@ func (s *Server) connect() (err error) {
 		return err
 	}
 	s.monitor = monitor.New(monitor.Config{
-		Service: s.service, Journal: cfg.Journal, Running: s.running, Keys: cfg.Keys, DialPeer: cfg.DialPeer, ErrorText: etcdapi.ErrorText,
+		Service: s.service, Journal: cfg.Journal, Running: s.running, Keys: cfg.Keys, DialPeer: cfg.DialPeer, Dial: dial, ErrorText: etcdapi.ErrorText,
 		Member: monitor.Member{
 			Self: cfg.Self, Name: cfg.Name, Version: cfg.Version,
 			ElectionMin: cfg.ElectionMin, ElectionMax: cfg.ElectionMax, Heartbeat: cfg.Heartbeat,

@@ -37,7 +37,7 @@ type ZooKeeper struct {
 }
 
 // connectZooKeeper makes the front end for ZooKeeper's clients, if it has a port. They share the slots and the memory of etcd's.
-func (s *Server) connectZooKeeper(panics *service.Panics) error {
+func (s *Server) connectZooKeeper(panics *service.Panics, clock func() time.Duration) error {
 	z := s.cfg.ZooKeeper
 	switch _, live := s.cfg.Node.(service.LiveNode); {
 	case z.Listener == nil:
@@ -51,7 +51,7 @@ func (s *Server) connectZooKeeper(panics *service.Panics) error {
 	s.zooKeeperMux.Raw, s.zooKeeperMux.Roles = true, z.RequireAuth
 	s.zooKeeper = zkapi.New(zkapi.Config{
 		Settings: zkapi.Settings{TimeoutMin: z.TimeoutMin, TimeoutMax: z.TimeoutMax, Logins: z.logins(), ReapEvery: z.ReapEvery},
-		Service:  s.service, Memory: s.memory, Panics: panics, Running: s.running, Log: s.cfg.Log, Version: s.cfg.Version,
+		Service:  s.service, Memory: s.memory, Panics: panics, Clock: clock, Running: s.running, Log: s.cfg.Log, Version: s.cfg.Version,
 	})
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"veche/internal/sys/network"
 	"veche/raft"
 	"veche/secure"
 )
@@ -22,7 +23,7 @@ const laneNotice Lane = 129
 // ReadNotice returns the notice of the node at addr: see Config.Notice and ServeNotice. If the keys
 // have roles, the node must have the certificate of the member with that name. from is the reader.
 func ReadNotice(ctx context.Context, keys *secure.Keys, from raft.NodeID, addr, name string) ([]byte, error) {
-	conn, err := keys.URLDialer((&net.Dialer{}).DialContext)(ctx, "tcp", addr)
+	conn, err := keys.URLDialer(network.Dial)(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}

@@ -204,6 +204,9 @@ func New(cfg Config) (*Transport, error) {
 	if given := cfg.Dial; given != nil { // its addresses may have any form
 		dial := cfg.Keys.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) { return given(ctx, addr) })
 		cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) }
+	} else if port, ok := cfg.Listener.(network.Port); ok {
+		cfg.Listener, ownDial = port.Listener, false
+		cfg.Dial = overTLS(cfg.Keys, port.Network.Dialer(limits.HandshakeTimeout))
 	} else {
 		cfg.Dial = overTLS(cfg.Keys, network.WrapDial(network.NewDialer(limits.HandshakeTimeout, 0).DialContext))
 	}

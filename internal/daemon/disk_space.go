@@ -11,7 +11,7 @@ import (
 	"veche/internal/consensus/reserve"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/datadir"
-	"veche/internal/state/values/engine"
+	"veche/internal/daemon/platform"
 )
 
 const (
@@ -28,7 +28,7 @@ const (
 )
 
 // CheckVolume refuses to begin a data directory on a volume that is too small.
-func CheckVolume(dir string) error {
+func CheckVolume(on *platform.Platform, dir string) error {
 	if datadir.Exists(dir, "identity") {
 		return nil
 	}
@@ -37,7 +37,7 @@ func CheckVolume(dir string) error {
 	if reserve.HasOverhead(at) {
 		least -= volumeOverhead
 	}
-	if _, total := engine.Space(at); total > 0 && total < least {
+	if _, total := on.Space(at); total > 0 && total < least {
 		return cli.Usagef("the data directory %s is on a file system of %d MiB, and a server needs a volume of at least %d MiB; enlarge the volume, or name another directory with --data-dir",
 			dir, total>>20, volumeMin>>20)
 	}
@@ -55,13 +55,13 @@ func nearestExisting(dir string) string {
 }
 
 // newVolume returns the volume of a data directory. Its reserve works while the log is open.
-func newVolume(dir string) volume {
-	return volume{dir: dir, last: new(atomic.Pointer[measurement]), reserve: reserve.New(dir, func() int64 { free, _ := engine.Space(dir); return free })}
+func newVolume(on *platform.Platform, dir string) volume {
+	return volume{on: on, dir: dir, last: new(atomic.Pointer[measurement]), reserve: reserve.New(dir, func() int64 { free, _ := on.Space(dir); return free })}
 }
 
 // fileShares returns the shares by which new files are sized, and how much the member can still write.
 func (v volume) fileShares() (shares capacity.DiskShares, room int64) {
-	free, total := engine.Space(nearestExisting(v.dir))
+	free, total := v.on.Space(nearestExisting(v.dir))
 	if total == 0 { // unknown
 		free = roomyBytes
 	}

@@ -37,7 +37,7 @@ func (m *member) newGuard(o *origin, machine *server.Machine) *peerguard.Guard {
 		Status: status,
 		Auth:   func() (*store.Auth, context.Context) { return service.FollowAuthOf(machine) },
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
-			return transport.DialRequests(ctx, c.peerKeys, status().Cluster, m.self, address)
+			return transport.DialRequests(c.Platform.Context(ctx), c.peerKeys, status().Cluster, m.self, address)
 		},
 		Log: m.log,
 	})

@@ -78,7 +78,7 @@ func (m *member) connectPeers(o *origin, disk *raft.Restored, advertise string, 
 		}
 		t, err := transport.New(transport.Config{
 			Cluster: cluster, Self: o.id.Member, Boot: l.Boot(), Incarnation: l.Incarnation(),
-			Listener: ports.peer, Requests: ports.requests.Serve, Keys: c.peerKeys, Admit: m.guard.Admit, Advertise: endpoint.First(advertise), Peers: addrs, Hints: hints,
+			Listener: c.Platform.Port(ports.peer), Requests: ports.requests.Serve, Keys: c.peerKeys, Admit: m.guard.Admit, Advertise: endpoint.First(advertise), Peers: addrs, Hints: hints,
 			Receive: r.Receive, PeerDown: r.PeerDown, PeerDied: r.PeerDied, NoLifeLanes: !c.LifeLanes || c.seat != nil, Limits: limits, Logger: log, Name: nameIn(r),
 			Notice:  func() []byte { return m.notice(r.(*host.Host)) },
 			Sought:  func(transport.Hello) { c.dialed(r) },

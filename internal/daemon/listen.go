@@ -69,17 +69,17 @@ func (c *setup) listenAt(p config.Port, before *predecessor) (l net.Listener, er
 	err = before.await(func() (err error) {
 		switch {
 		case p.IsSocket():
-			l, err = endpoint.ListenSocket(p.Addr)
+			l, err = c.Platform.Listen(p.Addr, endpoint.ListenSocket)
 		case p.Flag == "listen-peer", p.Flag == "listen-client": // both have life lanes
-			l, err = transport.Listen(p.Addr)
+			l, err = c.Platform.Listen(p.Addr, transport.Listen)
 		default:
-			l, err = net.Listen("tcp", p.Addr)
+			l, err = c.Platform.Listen(p.Addr, listenTCP)
 		}
 		return err
 	})
 	if errors.Is(err, syscall.EADDRINUSE) && p.Flag == "listen-http" && !c.Given[p.Flag] {
 		host, _ := p.HostPort()
-		l, err = net.Listen("tcp", net.JoinHostPort(host, "0")) // for another server on this machine
+		l, err = c.Platform.Listen(net.JoinHostPort(host, "0"), listenTCP) // for another server on this machine
 	}
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
@@ -89,6 +89,8 @@ func (c *setup) listenAt(p config.Port, before *predecessor) (l net.Listener, er
 	}
 	return l, nil
 }
+
+func listenTCP(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
 
 func plainListenError(err error) error {
 	if e, ok := errors.AsType[*os.SyscallError](err); ok {

@@ -22,7 +22,10 @@ import (
 // limitMemory finds the memory of the process, and lowers the settings that need more. The
 // leader does that for the quota, since all members count.
 func (c *setup) limitMemory(log *slog.Logger) memory.Limit {
-	limit := memory.Enforce()
+	limit := memory.Shared(c.Platform.Memory)
+	if c.Platform.Memory == 0 {
+		limit = memory.Enforce()
+	}
 	shares := capacity.Divide(limit.Bytes)
 	if asked := c.MaxLogBytes; c.limitLog(shares.Log) && c.Given["max-log-bytes"] {
 		log.Warn("--max-log-bytes is more than the memory allows", "asked", int64(asked), "allowed", int64(c.MaxLogBytes))

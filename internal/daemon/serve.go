@@ -30,6 +30,17 @@ func Serve(ctx context.Context, settings *config.Config, log *slog.Logger, logs 
 		defer stop()
 		go profileCPU(profiling, cfg.CPUProfiles, log)
 	}
+	return serve(ctx, cfg, log, logs, signals)
+}
+
+// Run is Serve for a server that shares its process. It takes no signals, and leaves the priority as it is.
+func Run(ctx context.Context, settings *config.Config, log *slog.Logger) error {
+	settings.LogNotes(log)
+	return serve(ctx, newSetup(settings), log, io.Discard, nil)
+}
+
+// serve starts the server again after host.ErrSpoiled. signals may be nil.
+func serve(ctx context.Context, cfg *setup, log *slog.Logger, logs io.Writer, signals chan os.Signal) error {
 	for {
 		if err := serveOnce(ctx, cfg, log, logs, signals); !errors.Is(err, host.ErrSpoiled) {
 			return err
@@ -57,7 +68,10 @@ Meanwhile, in another terminal:
 }
 
 func serveOnce(ctx context.Context, cfg *setup, log *slog.Logger, logs io.Writer, signals chan os.Signal) error {
-	starting, started := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
+	starting, started := ctx, func() {}
+	if signals != nil {
+		starting, started = signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
+	}
 	s, err := startMember(starting, cfg, log)
 	interrupted := starting.Err() != nil
 	started()

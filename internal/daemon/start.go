@@ -56,7 +56,7 @@ type start struct {
 // error is a sentence about what to change; then nothing is left open.
 func startMember(ctx context.Context, cfg *setup, log *slog.Logger) (*member, error) {
 	m := &member{cfg: cfg, log: log, served: make(chan error, 1), reconfigured: make(chan struct{}, 1), announced: io.NopCloser(nil)}
-	s := &start{member: m, ctx: ctx, progress: logProgress(log), journal: server.NewJournal(), peers: new(peerMetrics)}
+	s := &start{member: m, ctx: cfg.Platform.Context(ctx), progress: logProgress(log), journal: server.NewJournal(), peers: new(peerMetrics)}
 	for _, step := range []func() error{
 		s.settleRestore,
 		s.refuseEtcdData,
@@ -115,7 +115,7 @@ func (s *start) prepareDataDir() error {
 	if err := s.cfg.forceNewCluster(s.ctx, s.log); err != nil {
 		return err
 	}
-	if err := cmp.Or(datadir.Check(s.cfg.DataDir), s.cfg.checkClaimed(), CheckVolume(s.cfg.DataDir)); err != nil {
+	if err := cmp.Or(datadir.Check(s.cfg.DataDir), s.cfg.checkClaimed(), CheckVolume(&s.cfg.Platform, s.cfg.DataDir)); err != nil {
 		return err
 	}
 	datadir.CloseToOthers(s.cfg.DataDir, s.log)
@@ -159,9 +159,9 @@ func (s *start) divideResources() (err error) {
 
 // openLog locks the data directory and reads its log.
 func (s *start) openLog() error {
-	s.volume = newVolume(s.cfg.DataDir)
+	s.volume = newVolume(&s.cfg.Platform, s.cfg.DataDir)
 	sizes, _ := s.volume.fileShares()
-	s.fs = &datadir.MeteredFS{FS: s.volume.reserve.FS(wal.OS()), Report: s.progress.Of(s.ctx, "checking the snapshot")}
+	s.fs = &datadir.MeteredFS{FS: s.volume.reserve.FS(s.cfg.Platform.LogFS()), Report: s.progress.Of(s.ctx, "checking the snapshot")}
 	err := s.before.await(func() (err error) {
 		s.wal, err = s.cfg.openLog(s.fs, s.origin, wal.Options{SegmentBytes: s.cfg.segmentBytes(sizes), Random: datadir.Random64, Boot: datadir.BootNow(), Salvage: true, Clock: sinceNow(), Loaded: loadLog(s.limit, s.cfg.DataDir)}, s.log)
 		return err
@@ -211,6 +211,7 @@ func (s *start) startHost() (err error) {
 	machine := newMachine(s.limit, &s.disk)
 	s.last = s.disk.Cut.Index + raft.Index(len(s.disk.Entries))
 	machine.CountAfter(s.last)
+	service.UseClock(machine, s.cfg.Platform.Clock)
 	service.KeepOnDisk(machine, s.values.Disk)
 	s.quota = s.cfg.limitDisk(machine, s.volume, s.log)
 	s.fs.ReportTo(s.progress.Of(s.ctx, "loading the snapshot"))
@@ -226,6 +227,7 @@ func (s *start) startHost() (err error) {
 		Network:          s.connectPeers(s.origin, &s.disk, s.raftConfig.PeerAddr, s.listeners, transport.Limits{Accepted: s.shares.peers}, s.peers),
 		StateMachine:     machine,
 		Logger:           s.log,
+		Clock:            s.cfg.Platform.Clock,
 		FoundingHint:     m.waitingHint(&s.disk),
 		TimeoutSetting:   "--election-timeout",
 		Events: func(events []raft.Event) {
@@ -242,7 +244,9 @@ func (s *start) startHost() (err error) {
 		return cli.Failf("%v", err)
 	}
 	go s.values.stopAtError(s.host)
-	go s.values.saveMemory(s.host, machine)
+	if s.cfg.Platform.Memory == 0 {
+		go s.values.saveMemory(s.host, machine)
+	}
 	s.wal.Release() // what it held at start lives in the core now
 	s.awaitFounding(s.ctx)
 	s.ready = s.awaitReplay(s.ctx, s.last)
@@ -257,7 +261,7 @@ func (s *start) startServer() (err error) {
 		Node: s.node,
 		Self: s.self, Name: s.cfg.Name, Client: s.listeners.client, HTTP: s.listeners.http, ProbesOnly: s.cfg.ProbesOnly(), Keys: s.cfg.clientKeys,
 		Peer: s.listeners.requests, DialPeer: s.guard.Dial, PermitPeer: s.guard.Permit, NoLifeLanes: !s.cfg.LifeLanes,
-		ClientConns: s.shares.clients, HTTPConns: s.shares.http, RequestBytes: int(s.cfg.RequestBytes),
+		ClientConns: s.shares.clients, HTTPConns: s.shares.http, RequestBytes: int(s.cfg.RequestBytes), Memory: s.cfg.Platform.Memory,
 		HostNames: s.cfg.hostNames(), Origins: config.SplitNames(s.cfg.Origins),
 		Journal:     s.journal,
 		ElectionMin: s.raftConfig.ElectionMin, ElectionMax: s.raftConfig.ElectionMax, Heartbeat: s.raftConfig.Heartbeat,
@@ -281,7 +285,7 @@ func (s *start) startServer() (err error) {
 func (s *start) startTasks() {
 	m, cfg, o, node, limit, log := s.member, s.cfg, s.origin, s.node, s.limit, s.log // they must not keep s
 	var settling context.Context
-	settling, m.unsettle = context.WithCancel(context.Background())
+	settling, m.unsettle = context.WithCancel(cfg.Platform.Context(context.Background()))
 	if cfg.seat == nil {
 		m.settled.Go(func() { m.settle(settling, cfg, o) })
 	}
@@ -296,12 +300,14 @@ func (s *start) startTasks() {
 		m.settled.Go(func() { m.watchList(settling) })
 	}
 	cfg.watchKeys(settling, &m.settled)
-	m.settled.Go(func() { followMemory(settling, limit, log) })
+	if cfg.Platform.Memory == 0 {
+		m.settled.Go(func() { followMemory(settling, limit, log) })
+	}
 }
 
 // announce tells commands on this machine, the log and systemd that the member serves.
 func (s *start) announce() {
-	if s.cfg.AdvertiseClient != "" && s.cfg.seat == nil {
+	if s.cfg.AdvertiseClient != "" && s.cfg.seat == nil && s.cfg.Platform.Network == nil {
 		s.announced = cli.Announce(endpoint.First(s.cfg.AdvertiseClient))
 	}
 	if !s.ready || s.host.Err() != nil {
@@ -314,7 +320,7 @@ func (s *start) announce() {
 	if s.listeners.zooKeeper != nil {
 		s.log.Info("serving ZooKeeper's clients", "address", s.listeners.addrOf("listen-zookeeper"), "tls", s.listeners.addrOf("listen-zookeeper-tls"))
 	}
-	if s.cfg.Embedded {
+	if s.cfg.Embedded || s.cfg.Platform.Network != nil {
 		return // systemd waits for the program around it
 	}
 	if err := notifyReady(); err != nil {

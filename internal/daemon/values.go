@@ -35,7 +35,7 @@ func (c *setup) openValues(limit memory.Limit, files int, reserve engine.Reserve
 	shares := capacity.Divide(limit.Bytes)
 	e, err := engine.OpenFolder(engine.Config{
 		Dir: filepath.Join(c.DataDir, datadir.ValuesName), Notes: filepath.Join(c.DataDir, datadir.NotesName),
-		Memory: shares.Engine, Files: files, Reserve: reserve, Log: log,
+		FS: c.Platform.Values, Memory: shares.Engine, Files: files, Reserve: reserve, Log: log,
 	})
 	if err != nil {
 		return nil, err

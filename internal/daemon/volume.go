@@ -13,13 +13,14 @@ import (
 	"veche/internal/consensus/reserve"
 	"veche/internal/daemon/config"
 	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/platform"
 	"veche/internal/service"
-	"veche/internal/state/values/engine"
 	"veche/server"
 )
 
 // A volume is the file system of a data directory. It implements service.Volume, and shows itself on /metrics.
 type volume struct {
+	on      *platform.Platform
 	dir     string
 	reserve *reserve.File
 	last    *atomic.Pointer[measurement]
@@ -41,7 +42,7 @@ const (
 // Measure implements service.Volume. While there is plenty of room, it repeats a recent result, since
 // a large store has thousands of files.
 func (v volume) Measure() capacity.Volume {
-	free, total := engine.Space(v.dir)
+	free, total := v.on.Space(v.dir)
 	if total == 0 {
 		return capacity.Volume{}
 	}
@@ -52,7 +53,7 @@ func (v volume) Measure() capacity.Volume {
 	for range measureTries { // a file that is removed meanwhile would count twice, or not at all
 		before, held := free, v.reserve.Size()
 		m = v.files()
-		free, _ = engine.Space(v.dir)
+		free, _ = v.on.Space(v.dir)
 		m.Free = free + v.reserve.Size()
 		if moved := m.Free - before - held; max(moved, -moved) < m.Available()/measureParts {
 			break
@@ -99,7 +100,7 @@ func (v volume) Collect(out chan<- prometheus.Metric) {
 	}
 	values := datadir.SizeOf(filepath.Join(v.dir, datadir.ValuesName))
 	all := values + datadir.SizeOf(v.dir)
-	free, _ := engine.Space(v.dir)
+	free, _ := v.on.Space(v.dir)
 	gauge("veche_disk_data_bytes", "Size of the files in the data directory.", all)
 	gauge("veche_disk_values_bytes", "The part of veche_disk_data_bytes that has the large values, with those that are not freed yet.", values)
 	gauge("veche_disk_free_bytes", "Free space on the file system of the data directory.", free)
@@ -107,7 +108,7 @@ func (v volume) Collect(out chan<- prometheus.Metric) {
 
 // limitDisk has a machine watch the file system, and returns the quota: the setting, or its default.
 func (c *setup) limitDisk(m *server.Machine, v volume, log *slog.Logger) int64 {
-	free, total := engine.Space(v.dir)
+	free, total := v.on.Space(v.dir)
 	quota, older := int64(c.Space.Quota), int64(0)
 	if c.Space.Quota == config.DefaultQuota {
 		if quota, older = 0, server.DefaultQuota; c.FixedQuota || total == 0 {

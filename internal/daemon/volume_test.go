@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/platform"
 )
 
 func TestVolume_MeasuresTheDataDirectory(t *testing.T) {
@@ -25,7 +26,7 @@ func TestVolume_MeasuresTheDataDirectory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if v := newVolume(dir).Measure(); v.Log/unit != 5 || v.Values/unit != 7 || v.Snapshot/unit != 13 || v.Temporary/unit != 28 || v.Free == 0 {
+	if v := newVolume(&platform.Platform{}, dir).Measure(); v.Log/unit != 5 || v.Values/unit != 7 || v.Snapshot/unit != 13 || v.Temporary/unit != 28 || v.Free == 0 {
 		t.Errorf("%+v", v)
 	}
 }

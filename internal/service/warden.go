@@ -21,6 +21,13 @@ type warden struct {
 
 func newWarden() *warden { return &warden{clock: host.PatientClock(), wake: make(chan struct{}, 1)} }
 
+// UseClock has a new machine measure its leases on another clock than the kernel's, unless that is nil.
+func UseClock(m *Machine, clock func() time.Duration) {
+	if clock != nil {
+		m.warden.clock = clock
+	}
+}
+
 func (w *warden) with(f func(rules *leases.Warden, now store.Time)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

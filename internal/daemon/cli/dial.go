@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"veche/internal/sys/endpoint"
+	"veche/internal/sys/network"
 	"veche/secure"
 )
 
@@ -20,10 +21,10 @@ const (
 	redialMax    = 50 * time.Millisecond
 )
 
-// Dial prepares a connection to a member's client address, with the keys and the user of ctx;
+// Dial prepares a connection to a member's client address, with the network, keys and user of ctx;
 // none is made before it is needed.
 func Dial(ctx context.Context, address string) (*grpc.ClientConn, error) {
-	return DialBy(address, secure.FromContext(ctx).URLDialer((&net.Dialer{}).DialContext, "h2"), Login(ctx)...)
+	return DialBy(address, secure.FromContext(ctx).URLDialer(network.DialOf(ctx), "h2"), Login(ctx)...)
 }
 
 // DialBy is Dial with a function that makes the connections, with TLS if there is any. Options

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"veche/internal/daemon/cli"
+	"veche/internal/daemon/platform"
 	"veche/internal/state/values"
 	"veche/internal/sys/secret"
 	"veche/raft"
@@ -83,6 +84,8 @@ type Config struct {
 	Ephemeral *Ephemeral
 	// Secret gives an embedded server its keys, instead of TLS.
 	Secret secret.Source
+	// Platform is what the server runs on. No flag sets it, and the zero value is the real machine.
+	Platform platform.Platform
 	// RestoreEtcd lets a server start on what etcdutl has restored. It may be nil.
 	RestoreEtcd EtcdRestorer
 	// VoterCommand returns the command line of an embedded server with another --peers flag. It may be nil.

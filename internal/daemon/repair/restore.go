@@ -14,6 +14,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/platform"
 	"veche/internal/rules/founding/restored"
 	"veche/internal/rules/founding/successor"
 	"veche/internal/service"
@@ -37,7 +38,8 @@ type Restoration struct {
 	ServerMemory  cli.ByteSize
 	SkipDiskCheck bool
 	Out           io.Writer
-	Progress      datadir.Progress // Import needs one
+	Progress      datadir.Progress  // Import needs one
+	Platform      platform.Platform // only for the free space
 
 	mark     io.Closer // the lock on datadir.RestoringName; nil unless Begin has taken it
 	unpacked string    // see Unpack

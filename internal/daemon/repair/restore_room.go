@@ -13,7 +13,6 @@ import (
 	"veche/internal/daemon/config"
 	"veche/internal/daemon/datadir"
 	"veche/internal/service/memory"
-	"veche/internal/state/values/engine"
 	"veche/internal/state/values/scratch"
 	"veche/server"
 	"veche/store"
@@ -33,7 +32,7 @@ func (r *Restoration) measureDisk() restoreDisk {
 	if missing := firstMissing(r.Dir); missing != "" {
 		d.near = filepath.Dir(missing)
 	}
-	if d.free, d.total = engine.Space(d.near); datadir.Unfinished(r.Dir) {
+	if d.free, d.total = r.Platform.Space(d.near); datadir.Unfinished(r.Dir) {
 		d.free += datadir.SizeOf(r.Dir) // the restore removes these files first
 	}
 	return d

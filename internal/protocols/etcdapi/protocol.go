@@ -10,14 +10,16 @@ import (
 
 	"veche/internal/service"
 	"veche/internal/service/api"
+	"veche/internal/sys/network"
 	"veche/raft"
 	"veche/secure"
 )
 
 // Protocol is etcd's protocol as service.Protocol.
 type Protocol struct {
-	Keys  *secure.Keys   // of this member; nil without TLS
-	Peers api.PeerDialer // nil if members are asked at their client ports
+	Keys  *secure.Keys     // of this member; nil without TLS
+	Peers api.PeerDialer   // nil if members are asked at their client ports
+	Dial  network.DialFunc // for client ports; nil for the kernel's network
 }
 
 // EncodeHeader returns a header as the field of a WatchResponse.
@@ -31,7 +33,7 @@ func (p Protocol) AddressOf(m *raft.Member) string { return api.AddressOf(m, p.P
 
 // Forward sends a request to the leader.
 func (p Protocol) Forward(ctx context.Context, addr, path string, request, into any) error {
-	err := post(api.WithPeerDialer(secure.NewContext(ctx, p.Keys), p.Peers), addr, path, request, into)
+	err := post(api.WithPeerDialer(secure.NewContext(network.WithDial(ctx, p.Dial), p.Keys), p.Peers), addr, path, request, into)
 	return forwardError(err)
 }
 

@@ -38,6 +38,8 @@ type Config struct {
 	Running context.Context
 	Log     *slog.Logger
 	Version string
+	// Clock, if not nil, replaces that of the machine.
+	Clock func() time.Duration
 }
 
 // A Front serves ZooKeeper's clients. Create one with New.
@@ -62,7 +64,10 @@ type Front struct {
 func New(cfg Config) *Front {
 	cfg.TimeoutMin, cfg.TimeoutMax = cmp.Or(cfg.TimeoutMin, DefaultTimeoutMin), cmp.Or(cfg.TimeoutMax, DefaultTimeoutMax)
 	cfg.ReapEvery = cmp.Or(cfg.ReapEvery, reapEvery)
-	f := &Front{cfg: cfg, started: time.Now(), clock: host.EagerClock(), hub: zkconn.NewHub(new(sync.Mutex)), warned: map[string]time.Time{}}
+	if cfg.Clock == nil {
+		cfg.Clock = host.EagerClock()
+	}
+	f := &Front{cfg: cfg, started: time.Now(), clock: cfg.Clock, hub: zkconn.NewHub(new(sync.Mutex)), warned: map[string]time.Time{}}
 	f.renewer = newRenewer(cfg.Service)
 	cfg.Service.FollowTree(f.hub)
 	return f

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strings"
 
+	"veche/internal/sys/network"
 	"veche/raft"
 	"veche/secure"
 )
@@ -58,7 +59,7 @@ func NewRequest(ctx context.Context, method, address, path string, body io.Reade
 // MemberTransport returns a transport for requests to members, with keys for their client ports. It
 // uses no proxy from the environment: the addresses are in the cluster.
 func MemberTransport(keys *secure.Keys) *http.Transport {
-	dial := keys.URLDialer((&net.Dialer{}).DialContext, "http/1.1")
+	dial := keys.URLDialer(network.Dial, "http/1.1")
 	return &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 		if encoded, ok := strings.CutSuffix(address, encodedSuffix+":80"); ok {
 			decoded, _ := hex.DecodeString(encoded) // by NewRequest

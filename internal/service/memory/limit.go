@@ -27,6 +27,7 @@ const (
 	FromGroup    = "cgroup"
 	FromMachine  = "machine"
 	FromNothing  = "none"
+	fromSharing  = "shared"
 )
 
 // A Limit is the memory that the process may use. The zero value means that it is not known.
@@ -70,6 +71,10 @@ func enforce(root fs.FS) Limit {
 	l.tellRuntime(0)
 	return l
 }
+
+// Shared returns the limit of a member that shares its process. It is divided like any other, but is
+// neither enforced nor compared with the heap.
+func Shared(bytes int64) Limit { return Limit{Bytes: bytes, Origin: fromSharing} }
 
 // Find returns the limit.
 func Find() Limit {

@@ -90,7 +90,7 @@ func (r loadReader) Read(p []byte) (int, error) {
 // with a fragmented heap.
 func (l Limit) Exceeded() bool {
 	l = l.Now()
-	over := func() bool { return l.Bytes > 0 && inUse()-l.Bytes > l.Bytes/64 }
+	over := func() bool { return l.Bytes > 0 && l.Origin != fromSharing && inUse()-l.Bytes > l.Bytes/64 }
 	if !over() {
 		return false
 	}
@@ -103,7 +103,7 @@ func (l Limit) Tight() bool {
 	l = l.Now()
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
-	return l.Bytes > 0 && int64(live[0].Value.Uint64()) > l.Bytes/3*2
+	return l.Bytes > 0 && l.Origin != fromSharing && int64(live[0].Value.Uint64()) > l.Bytes/3*2
 }
 
 // inUse returns the memory that the Go runtime has from the system, garbage included.

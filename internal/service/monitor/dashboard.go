@@ -11,6 +11,7 @@ import (
 
 	"veche/internal/service/api"
 	"veche/internal/service/listen"
+	"veche/internal/sys/network"
 	"veche/secure"
 )
 
@@ -52,7 +53,8 @@ type Dashboard struct {
 	cfg       DashboardConfig
 	started   time.Time
 	transport *http.Transport
-	protected func() bool // reports whether authentication is enabled on this member; may be nil
+	dial      network.DialFunc // nil for the kernel's network
+	protected func() bool      // reports whether authentication is enabled on this member; may be nil
 
 	mu        sync.Mutex // guards: all below
 	readers   int
@@ -118,6 +120,7 @@ func (s *Monitor) newDashboard() *Dashboard {
 		},
 	})
 	d.protected = s.protected
+	d.dial = s.cfg.Dial
 	return d
 }
 
@@ -238,7 +241,7 @@ func (d *Dashboard) poll(ctx context.Context, q pollRequest) {
 	if q.member.ID == d.cfg.Self && d.cfg.Local != nil {
 		r = d.cfg.Local(q.after)
 	} else {
-		r, err = fetchLook(api.WithPeerDialer(ctx, d.cfg.DialPeer), d.transport, &q.member, q.after)
+		r, err = fetchLook(api.WithPeerDialer(network.WithDial(ctx, d.dial), d.cfg.DialPeer), d.transport, &q.member, q.after)
 	}
 	if err == nil && r.Protected && d.protected != nil && !d.protected() {
 		hideKeys(r) // this member is behind, and has not asked its readers who they are

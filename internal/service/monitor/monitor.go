@@ -11,6 +11,7 @@ import (
 	"veche/internal/service/auth"
 	"veche/internal/service/listen"
 	"veche/internal/state/values"
+	"veche/internal/sys/network"
 	"veche/raft"
 	"veche/secure"
 	"veche/store"
@@ -34,14 +35,15 @@ type Service interface {
 	Read(ctx context.Context, local bool, f func(*store.Store) error) error
 }
 
-// Config configures a Monitor. Only Keys, DialPeer, HTTP and ZooKeeper may be nil.
+// Config configures a Monitor. Only Keys, Dial, DialPeer, HTTP and ZooKeeper may be nil.
 type Config struct {
 	Service Service
 	Journal *Journal
 	// Running ends when the server begins to stop.
 	Running context.Context
-	// Keys and DialPeer are those with which other members are asked.
+	// Keys, Dial and DialPeer are those with which other members are asked.
 	Keys     *secure.Keys
+	Dial     network.DialFunc
 	DialPeer api.PeerDialer
 	// ErrorText returns the text that clients get for an error, which health checks repeat.
 	ErrorText func(error) string

@@ -40,7 +40,7 @@ func makeHome(c *config.Config) (*home, error) {
 			removeAbandoned(filepath.Join(parent, f.Name()))
 		}
 	}
-	if err := daemon.CheckVolume(h.Name()); err != nil {
+	if err := daemon.CheckVolume(&c.Platform, h.Name()); err != nil {
 		h.remove()
 		return nil, err
 	}

@@ -1,5 +1,7 @@
 // Package network has what Veche needs of sockets beyond package net.
 //
+// Servers and stewards connect with Dial, so that a test can give them another Network.
+//
 // # Calls that wake no thread
 //
 // A connection from Wrap reads and writes TCP without waking other threads.

@@ -1,0 +1,79 @@
+// Package platform is what a server or a steward is given of its machine: network, clock, disk and memory.
+//
+// The program leaves all of them to the kernel. Package testbed gives each member its own, so that many run in
+// one process and in virtual time. A part takes what it needs when it starts, so no request passes through here.
+package platform
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"veche/internal/state/values/engine"
+	"veche/internal/sys/lookup"
+	"veche/internal/sys/network"
+	"veche/wal"
+)
+
+// A Platform replaces parts of the real machine. The zero value of a field replaces nothing.
+type Platform struct {
+	Network network.Network
+	// Names are the settings for DNS of an ephemeral candidate.
+	Names lookup.Files
+	// Clock returns the time since some moment. Elections, leases and sessions are measured on it. Timers stay Go's.
+	Clock func() time.Duration
+	// Log and Values are the file systems of the log and of the large values. Values also tells the free space.
+	// Both must lead to the real files, which other code reads through package os.
+	Log    wal.FS
+	Values vfs.FS
+	// Memory is the limit of a member that shares its process. Such a member leaves the garbage collector alone.
+	Memory int64
+}
+
+// Dial returns the function that connects, or nil for the kernel's network.
+func (p *Platform) Dial() network.DialFunc {
+	if p.Network == nil {
+		return nil
+	}
+	return p.Network.Dialer(0)
+}
+
+// Context returns a context in which network.Dial uses the platform's network.
+func (p *Platform) Context(ctx context.Context) context.Context {
+	return network.WithDial(ctx, p.Dial())
+}
+
+// Listen opens a port. On the kernel's network it calls kernel for that.
+func (p *Platform) Listen(addr string, kernel func(addr string) (net.Listener, error)) (net.Listener, error) {
+	if p.Network == nil {
+		return kernel(addr)
+	}
+	return p.Network.Listen(addr)
+}
+
+// Port returns the listener for a transport, which then dials on the platform's network.
+func (p *Platform) Port(l net.Listener) net.Listener {
+	if p.Network == nil {
+		return l
+	}
+	return network.Port{Listener: l, Network: p.Network}
+}
+
+// InterfaceAddrs returns the addresses of the machine.
+func (p *Platform) InterfaceAddrs() ([]net.Addr, error) {
+	if p.Network == nil {
+		return net.InterfaceAddrs()
+	}
+	return p.Network.InterfaceAddrs()
+}
+
+// LogFS returns the file system of the log.
+func (p *Platform) LogFS() wal.FS { return cmp.Or(p.Log, wal.OS()) }
+
+// Space returns the free and the total bytes of a directory's volume, or zeros if they are not known.
+func (p *Platform) Space(dir string) (free, total int64) {
+	return engine.SpaceOn(cmp.Or(p.Values, vfs.Default), dir)
+}
