@@ -1,0 +1,94 @@
+package testbed
+
+import (
+	"fmt"
+	"io/fs"
+	"sync"
+	"syscall"
+	"testing/synctest"
+	"time"
+
+	"veche/wal"
+)
+
+// A disk is the size and the faults of a member's volume. They outlast its processes.
+type disk struct {
+	bytes int64
+
+	mu      sync.Mutex // guards: the rest
+	changed *sync.Cond
+	foreign int64 // the bytes of another program
+	delay   time.Duration
+	hung    bool
+}
+
+func newDisk(bytes int64) *disk {
+	d := &disk{bytes: bytes}
+	d.changed = sync.NewCond(&d.mu)
+	return d
+}
+
+// SlowDisk makes each sync take some time.
+func (m *Member) SlowDisk(d time.Duration) {
+	m.c.Notef("slow the disk of %s to %v", m, d)
+	m.disk.change(func() { m.disk.delay = d })
+}
+
+// HangDisk makes each sync wait for HealDisk.
+func (m *Member) HangDisk() {
+	m.c.Notef("hang the disk of %s", m)
+	m.disk.change(func() { m.disk.hung = true })
+}
+
+// FillDisk has another program take all free space but some bytes. What the member frees later stays free.
+func (m *Member) FillDisk(left int64) {
+	synctest.Wait()
+	m.c.Notef("fill the disk of %s but for %d bytes", m, left)
+	m.disk.change(func() { m.disk.foreign = max(m.disk.bytes-sizeOf(m.root)-left, 0) })
+}
+
+// HealDisk ends all faults of the disk.
+func (m *Member) HealDisk() {
+	m.c.Notef("heal the disk of %s", m)
+	m.disk.change(func() { m.disk.foreign, m.disk.delay, m.disk.hung = 0, 0, false })
+}
+
+// change calls f, and has the syncs that wait look again.
+func (d *disk) change(f func()) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	f()
+	d.changed.Broadcast()
+}
+
+// sync takes the time of a sync. The real one is left out, since the bed has no power cuts.
+func (p *process) sync() error {
+	d := p.m.disk
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if delay := d.delay; delay > 0 {
+		d.mu.Unlock()
+		time.Sleep(delay)
+		d.mu.Lock()
+	}
+	for (d.hung || p.isPaused()) && p.alive.Err() == nil {
+		d.changed.Wait()
+	}
+	return nil
+}
+
+// free returns the free space of the volume.
+func (p *process) free() int64 {
+	d, used := p.m.disk, sizeOf(p.root)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return max(d.bytes-d.foreign-used, 0)
+}
+
+// admit returns the error of a full disk unless a file can grow by some bytes.
+func (p *process) admit(name string, bytes int64) error {
+	if bytes <= 0 || bytes <= p.free() {
+		return nil
+	}
+	return &fs.PathError{Op: "write", Path: name, Err: fmt.Errorf("%w: %w", syscall.ENOSPC, wal.ErrNoSpace)}
+}

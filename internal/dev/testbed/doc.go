@@ -1,0 +1,37 @@
+// Package testbed runs real servers in one process and in virtual time, and gives them faults.
+//
+//	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+//		old, other := c.Leader(), c.Follower()
+//		other.Put("k", "v", other.Grant(10*time.Second))
+//		old.Kill()
+//		c.Pass(9 * time.Second)
+//		other.MustHave("k", "v")
+//	})
+//
+// A Member is a machine with an address and a disk. Its process reads real flags, and has real files, Pebble, gRPC
+// and TLS. Only its platform.Platform is the bed's. A test sees what an operator would: ports, logs, files and exits.
+//
+// Time passes only while every goroutine waits, so a busy machine changes no timeout. The order of goroutines
+// still varies, and no seed replays a run. So a failure prints all logs and faults on one time line.
+//
+// Only the test's goroutine may call the methods. Any goroutine may use the connections and contexts that they return.
+//
+// # What differs from a real machine
+//
+//   - Goroutines cannot be killed. Kill cuts them off, and the member goes on with a copy of its files.
+//   - Nor can they be stopped. Pause stops their clock, sockets and syncs, but Go's timers still fire.
+//   - There are no power cuts: a kill keeps all that was written.
+//   - A slow or hung disk delays the syncs of the log and of snapshots, but not Pebble's.
+//   - A full disk refuses the writes of the log, of snapshots and of Pebble, but not those of small files.
+//   - The limit of memory sizes quotas and buffers. The heap is not measured, since all members share it.
+//   - There are no life lanes, unix sockets or host names; see package memnet.
+//   - Go's resolver is not replaced. The bed refuses --discovery-srv, and a test must give no certificate
+//     with host names to --peer-cert-file.
+//
+// # If a test hangs
+//
+// Virtual time stands still while a goroutine waits for a sync.Mutex. If the holder waits for time, the test
+// hangs, and go test -timeout shows both. Such a mutex must be one of package longlock.
+//
+// Start reading with cluster.go and member.go.
+package testbed
