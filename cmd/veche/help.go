@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"veche/internal/daemon/cli"
+	"veche/internal/steward/electcmd"
 )
 
 // addGroup adds commands to root, which lists them under a title.
@@ -33,7 +34,7 @@ var electGroups = []flagGroup{
 	{"Choosing the master", "priority spread spread-group yield-grace"},
 	{"The job", "grace crash-pause contain check check-* stdio kill-overdue"},
 	{"Using a running cluster", "endpoints cluster-id"},
-	{"Being the cluster", "peers " + strings.Join(voterFlags, " ")},
+	{"Being the cluster", "peers " + strings.Join(electcmd.VoterFlags, " ")},
 	{"Candidates that come and go", "ephemeral expect dns-delay"},
 	{"Without a cluster", "local"},
 	{"TLS and users", "secret-file tls cacert cert key insecure-skip-tls-verify user password"},

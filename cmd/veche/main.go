@@ -12,6 +12,7 @@ import (
 	"veche/bench"
 	"veche/demo"
 	"veche/internal/daemon/cli"
+	"veche/internal/steward/electcmd"
 	"veche/internal/sys/process"
 )
 
@@ -60,7 +61,9 @@ func rootCommand() *cobra.Command {
 		Version:       versionLine(),
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
-	addGroup(root, "Elect a master", electCommand(), electionsCommand(), secretCommand())
+	elect := electcmd.New(root.Version)
+	groupFlags(elect, electGroups)
+	addGroup(root, "Elect a master", elect, electionsCommand(), secretCommand())
 	addGroup(root, "Run a cluster", foundCommand(), serveCommand(), etcdCommand(), certsCommand(), statusCommand(), memberCommand(), transferCommand(), backupCommand())
 	addGroup(root, "Read and write keys", putCommand(), getCommand(), delCommand(), compactCommand())
 	addGroup(root, "Repair", recoverCommand(), restoreCommand(), skipCommand())

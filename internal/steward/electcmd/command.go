@@ -1,4 +1,4 @@
-package main
+package electcmd
 
 import (
 	"cmp"
@@ -51,8 +51,8 @@ const electExample = `  veche elect job --name a --peers a=h1:7000,b=h2:7000,c=h
   veche elect backup --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once --wait 1m -- ./backup
   veche elect report --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once-per 24h -- ./report`
 
-// voterFlags are the settings of veche serve that veche elect offers with --peers.
-var voterFlags = []string{
+// VoterFlags are the settings of veche serve that veche elect offers with --peers.
+var VoterFlags = []string{
 	"data-dir", "listen-client", "listen-peer", "listen-http", "advertise-client", "advertise-peer", "http-hosts", "join", "cluster-token",
 	"election-timeout", "heartbeat", "life-lanes", "insecure-i-understand",
 }
@@ -75,8 +75,9 @@ type electCall struct {
 	settings  *pflag.FlagSet // of the voter
 }
 
-func electCommand() *cobra.Command {
-	e := &electCall{voter: config.Config{Embedded: true}, settings: pflag.NewFlagSet("voter", pflag.ContinueOnError)}
+// New returns the command. version is that of the program.
+func New(version string) *cobra.Command {
+	e := &electCall{voter: config.Config{Embedded: true, Version: version}, settings: pflag.NewFlagSet("voter", pflag.ContinueOnError)}
 	cmd := &cobra.Command{
 		Use: "elect NAME [flags] -- COMMAND [ARG...]", Short: "Run a command on exactly one machine", Long: electLong, Example: electExample,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -107,7 +108,7 @@ func electCommand() *cobra.Command {
 	fs.BoolVar(&e.stdio, "stdio", false, "serve the program that started this one, over standard input and output")
 	fs.BoolVar(&e.killOverdue, "kill-overdue", false, "with --stdio: kill the program if a job outlasts its term")
 	e.voter.Flags(e.settings)
-	for _, name := range voterFlags {
+	for _, name := range VoterFlags {
 		f := e.settings.Lookup(name)
 		f.Usage = "with --peers: " + f.Usage
 		if strings.HasPrefix(name, "listen-") {
@@ -120,7 +121,6 @@ func electCommand() *cobra.Command {
 	fs.Lookup("listen-peer").Usage += " (default: the one in --peers)"
 	fs.AddFlag(e.settings.Lookup("log-level"))
 	fs.AddFlag(e.settings.Lookup("log-format"))
-	groupFlags(cmd, electGroups)
 	return cmd
 }
 
@@ -277,8 +277,8 @@ func (e *electCall) explainService() {
 }
 
 func (e *electCall) checkEndpoints(fs *pflag.FlagSet) (err error) {
-	if at := slices.IndexFunc(voterFlags, fs.Changed); at >= 0 {
-		return cli.Usagef("--%s is a setting of a voter, and needs --peers", voterFlags[at])
+	if at := slices.IndexFunc(VoterFlags, fs.Changed); at >= 0 {
+		return cli.Usagef("--%s is a setting of a voter, and needs --peers", VoterFlags[at])
 	}
 	if e.keys.Text() == "" && !e.keys.Secret.IsSet() && strings.Contains(strings.ToLower(e.endpoints), "https://") {
 		return cli.Usagef("--endpoints asks for TLS; name the directory of this client's keys with --tls, or their files with --cacert, --cert and --key")
@@ -336,7 +336,7 @@ func (e *electCall) checkVoter(fs *pflag.FlagSet) (err error) {
 	if err := cmp.Or(err, e.voter.Load(e.settings, voterVariable)); err != nil {
 		return err
 	}
-	e.voter.Version, e.voter.Found = versionLine(), e.peers != "" && !strings.Contains(strings.Trim(e.peers, ", "), ",")
+	e.voter.Found = e.peers != "" && !strings.Contains(strings.Trim(e.peers, ", "), ",")
 	e.voter.TimeoutLimit = e.TTL / 4 // timeouts are drawn up to twice that, and longer ones would end every term
 	if err := e.voter.Check(); err != nil {
 		return err
