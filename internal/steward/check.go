@@ -16,7 +16,7 @@ func (l *loop) runChecks(family *process.Family, env func() []string) {
 	defer every.Stop()
 	failing := false // owned by the loop
 	for {
-		more, began := make(chan []string, 1), now()
+		more, began := make(chan []string, 1), l.now()
 		l.post(func() { more <- env() })
 		var err error
 		select {

@@ -216,13 +216,13 @@ func (c *command) notice(n election.Notice) {
 		if n.Why == election.Yielded {
 			grace = c.YieldGrace
 		}
-		c.killBy(now()+election.Time(grace), n.Token)
+		c.killBy(c.now()+election.Time(grace), n.Token)
 	}
 }
 
 // killBy kills the command of a term at a time, or sooner if the lease is not renewed until then.
 func (c *command) killBy(limit election.Time, token int64) {
-	switch left := min(limit, c.rules.KillAt()) - now(); {
+	switch left := min(limit, c.rules.KillAt()) - c.now(); {
 	case c.token != token || c.killed:
 	case left > 0:
 		c.after(time.Duration(left), func() { c.killBy(limit, token) })
@@ -333,7 +333,7 @@ func (c *command) sweep() {
 	if len(foreign) > 0 {
 		c.cfg.Log.Warn("processes of the command belong to another user, so the term's release waits for up to a TTL", "pids", foreign)
 	}
-	for limit := now() + election.Time(c.cfg.TTL); len(foreign) > 0 && now() < limit; foreign = c.family.Sweep() {
+	for limit := c.now() + election.Time(c.cfg.TTL); len(foreign) > 0 && c.now() < limit; foreign = c.family.Sweep() {
 		time.Sleep(process.ReviewEvery)
 	}
 	if len(foreign) > 0 {

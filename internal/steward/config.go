@@ -71,6 +71,8 @@ type Config struct {
 	Ephemeral func(ctx context.Context, voters func(cluster uint64, addrs []string)) (Candidate, error)
 
 	Log *slog.Logger // must not block
+	// Clock, if not nil, replaces process.Now. It is only for Serve, since watchdogs read the kernel's clock.
+	Clock func() time.Duration
 }
 
 // Voter is a server in this process.

@@ -24,10 +24,10 @@ func (l *loop) enter() {
 	for bytes := 0; n < min(len(e.waiting), l.pace.Size()) && bytes < enterBytes; n++ {
 		bytes += len(e.waiting[n].Election) + len(e.waiting[n].Value)
 	}
-	batch, began := e.waiting[:n:n], now()
+	batch, began := e.waiting[:n:n], l.now()
 	e.busy = true
 	go func() {
-		answers, err := l.client.Enter(ctx, batch, now)
+		answers, err := l.client.Enter(ctx, batch, l.now)
 		if err != nil {
 			l.failUnlessEnded(ctx, err)
 			return
@@ -37,7 +37,7 @@ func (l *loop) enter() {
 			for _, a := range answers {
 				l.answered(a)
 			}
-			if pause := l.pace.Answered(now() - began); pause > 0 && len(e.waiting) > 0 {
+			if pause := l.pace.Answered(l.now() - began); pause > 0 && len(e.waiting) > 0 {
 				l.after(rand.N(time.Duration(pause)), func() { e.busy = false })
 			} else {
 				e.busy = false

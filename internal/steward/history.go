@@ -67,7 +67,7 @@ func (h *history) story(name string) *story {
 func (h *history) seen(name string, queue []election.Candidate) {
 	s := h.story(name)
 	if len(s.queue) > 0 && (len(queue) == 0 || queue[0].Token != s.queue[0].Token) {
-		s.previous, s.vacant = s.queue[0], now()
+		s.previous, s.vacant = s.queue[0], h.now()
 	}
 	s.queue = queue
 	place := slices.IndexFunc(queue, func(c election.Candidate) bool { return c.Lease == h.lease.id })
@@ -106,7 +106,7 @@ func (h *history) notice(n election.Notice) {
 	case election.LeaseLost:
 		log.Warn("lost the lease, and with it the place in all queues", "why", explanations[n.Why])
 	case election.Postponed:
-		log.Info("beginning no term yet", "why", postponed, "for", span(h.rules.Opens()-now()))
+		log.Info("beginning no term yet", "why", postponed, "for", span(h.rules.Opens()-h.now()))
 	case election.Unwatch:
 		delete(h.queues, n.Election)
 	case election.Joined:
@@ -115,7 +115,7 @@ func (h *history) notice(n election.Notice) {
 	case election.Elected:
 		h.elected(n, h.story(n.Election))
 	case election.Stopped:
-		h.story(n.Election).unsure = h.rules.Sure()-now() < election.Time(h.cfg.TTL/2)
+		h.story(n.Election).unsure = h.rules.Sure()-h.now() < election.Time(h.cfg.TTL/2)
 	case election.Stayed:
 		if s := h.story(n.Election); s.stayed != n.Token && len(s.queue) > 1 {
 			s.stayed = n.Token
@@ -126,7 +126,7 @@ func (h *history) notice(n election.Notice) {
 		log.Warn("the job has not ended in time; its term is invalid", "election", n.Election, "token", n.Token)
 	case election.Released:
 		s := h.story(n.Election)
-		if s.ended, s.successor = now(), ""; n.Why == election.Silent {
+		if s.ended, s.successor = h.now(), ""; n.Why == election.Silent {
 			s.ended = max(s.began, h.asked) // the job's last sign of life
 		}
 		if n.Why == election.Stopping && s.unsure {
@@ -143,7 +143,7 @@ func (h *history) notice(n election.Notice) {
 // elected logs a new term, and then how the one before has ended.
 func (h *history) elected(n election.Notice, s *story) {
 	log, previous, own, ended := h.cfg.Log.With("election", n.Election), s.previous, s.token, s.ended
-	s.token, s.began, s.member = n.Token, now(), false
+	s.token, s.began, s.member = n.Token, h.now(), false
 	log.Info("elected", "token", n.Token)
 	gap, ttl := span(s.began-s.vacant+h.roundTrip), h.lease.granted
 	if previous.Lease == h.aheadLease && h.aheadTTL != 0 && h.aheadTTL != (ttl+time.Second-1).Truncate(time.Second) {
@@ -169,7 +169,7 @@ func (h *history) standing(name string) string {
 	if s := h.queues[name]; s != nil && len(s.queue) > 0 && s.queue[0].Lease != h.lease.id {
 		return fmt.Sprintf("the master is %q", s.queue[0].Value)
 	}
-	if now() < h.rules.Opens() {
+	if h.now() < h.rules.Opens() {
 		return postponed
 	}
 	if h.candidate != nil {
@@ -189,7 +189,7 @@ func (h *history) standing(name string) string {
 // removed logs that the key of a released term is deleted, which elects the successor.
 func (h *history) removed(name string, token int64) {
 	if s := h.queues[name]; s != nil && s.token == token && s.successor != "" {
-		h.handedOver = now()
-		h.cfg.Log.Info("handed over", "election", name, "to", s.successor, "without_master", span(now()-s.ended))
+		h.handedOver = h.now()
+		h.cfg.Log.Info("handed over", "election", name, "to", s.successor, "without_master", span(h.now()-s.ended))
 	}
 }

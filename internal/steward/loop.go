@@ -54,11 +54,14 @@ type loop struct {
 	err     error         // the first failure
 }
 
-func now() election.Time { return election.Time(process.Now()) }
+func (l *loop) now() election.Time { return election.Time(l.cfg.Clock()) }
 
 func newLoop(cfg Config, cmd *Command) *loop {
+	if cfg.Clock == nil {
+		cfg.Clock = process.Now
+	}
 	l := &loop{
-		cfg: cfg, rules: election.NewSteward(now(), cfg.rules(cmd)), inbox: make(chan func(), inboxMax),
+		cfg: cfg, rules: election.NewSteward(election.Time(cfg.Clock()), cfg.rules(cmd)), inbox: make(chan func(), inboxMax),
 		pace: election.Pace{TTL: election.Time(cfg.TTL)}, removes: make(slots, 4*requestsMax), lookups: make(slots, requestsMax),
 		knocks: make(slots, requestsMax), watches: map[etcdclient.Subject]*watch{},
 	}
@@ -82,14 +85,14 @@ func (l *loop) run(ctx context.Context, j job, start func()) error {
 		wake := l.step()
 		if l.closed && !l.rules.Leading() {
 			if l.leaveBy == 0 {
-				l.leaveBy = now() + election.Time(leaveMax)
+				l.leaveBy = l.now() + election.Time(leaveMax)
 			}
-			if l.rules.Finished() || now() >= l.leaveBy {
+			if l.rules.Finished() || l.now() >= l.leaveBy {
 				return l.err
 			}
 			wake = min(wake, l.leaveBy)
 		}
-		timer.Reset(time.Duration(wake - now()))
+		timer.Reset(time.Duration(wake - l.now()))
 		select {
 		case f := <-l.inbox:
 			f()
@@ -108,7 +111,7 @@ func (l *loop) step() (wake election.Time) {
 		if l.client != nil { // it learns of a cluster before the loop gets that cluster's answers
 			l.rules.SetCluster(l.client.Known().Cluster)
 		}
-		out := l.rules.Step(now())
+		out := l.rules.Step(l.now())
 		for _, n := range out.Notices {
 			l.job.notice(n)
 			l.history.notice(n)
@@ -118,7 +121,7 @@ func (l *loop) step() (wake election.Time) {
 			case election.Unwatch:
 				l.unwatch(queue, forRules)
 			case election.Elected:
-				l.excused = now() + election.Time(l.cfg.CheckStart)
+				l.excused = l.now() + election.Time(l.cfg.CheckStart)
 			case election.LeaseLost:
 				l.lease.cancel()
 			}

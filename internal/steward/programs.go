@@ -163,7 +163,7 @@ func (p *programs) stepped() {
 	for name, t := range p.terms {
 		switch {
 		case t.killed:
-		case now() >= p.rules.KillAt():
+		case p.now() >= p.rules.KillAt():
 			p.rules.Stopping(name, t.token)
 			p.kill(name)
 			p.again = true
@@ -182,7 +182,7 @@ func (p *programs) stepped() {
 		p.alarm.Stop()
 	}
 	if at != 0 {
-		p.alarm = time.AfterFunc(time.Duration(p.rules.KillAt()-now()), func() { p.post(func() {}) })
+		p.alarm = time.AfterFunc(time.Duration(p.rules.KillAt()-p.now()), func() { p.post(func() {}) })
 	}
 }
 

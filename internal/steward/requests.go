@@ -41,14 +41,14 @@ func (l *loop) send(r election.Request) {
 		go l.knock(ctx, r)
 		return
 	case election.Revoke:
-		ctx, linger = l.ctx, time.Duration(l.history.handedOver-now())+lingerTime
+		ctx, linger = l.ctx, time.Duration(l.history.handedOver-l.now())+lingerTime
 	}
 	go func() {
 		time.Sleep(linger)
 		if r.Kind == election.Remove {
 			defer l.removes.take()()
 		}
-		res, err := l.client.Do(ctx, r, l.cfg.TTL, now)
+		res, err := l.client.Do(ctx, r, l.cfg.TTL, l.now)
 		if err != nil {
 			l.failUnlessEnded(ctx, err)
 			return
@@ -67,10 +67,10 @@ func (l *loop) knock(ctx context.Context, r election.Request) {
 	defer l.knocks.take()()
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.TTL/2)
 	defer cancel()
-	if _, err := l.client.Do(ctx, r, l.cfg.TTL, now); err != nil {
+	if _, err := l.client.Do(ctx, r, l.cfg.TTL, l.now); err != nil {
 		l.cfg.Log.Debug("a knock has failed", "election", r.Election, "err", err)
 	}
-	l.post(func() { l.rules.Answered(now(), election.Answer{Request: r}) })
+	l.post(func() { l.rules.Answered(l.now(), election.Answer{Request: r}) })
 }
 
 func (l *loop) granted(res etcdclient.Result) {
@@ -84,7 +84,7 @@ func (l *loop) answered(a election.Answer) {
 	if a.Kind == election.Remove {
 		l.history.removed(a.Election, a.Token)
 	}
-	l.history.roundTrip = now() - a.Sent
-	l.pace.RoundTrip(now() - a.Sent)
-	l.rules.Answered(now(), a)
+	l.history.roundTrip = l.now() - a.Sent
+	l.pace.RoundTrip(l.now() - a.Sent)
+	l.rules.Answered(l.now(), a)
 }

@@ -58,17 +58,33 @@ func Stdio(ctx context.Context, cfg Config, killOverdue bool) error {
 			return cli.Usagef("--check: %v", err)
 		}
 	}
-	s := &stdio{loop: newLoop(cfg, nil), killOverdue: killOverdue, usable: make(chan struct{}), views: map[etcdclient.Subject]*view{}}
+	s := newStdio(cfg, os.Stdout)
+	s.killOverdue = killOverdue
+	return s.serve(ctx, input(), family)
+}
+
+// Serve is Stdio for a steward that shares its process with the application. It has no health check.
+func Serve(ctx context.Context, cfg Config, in io.Reader, out io.Writer) error {
+	return newStdio(cfg, out).serve(ctx, in, nil)
+}
+
+func newStdio(cfg Config, out io.Writer) *stdio {
+	s := &stdio{loop: newLoop(cfg, nil), usable: make(chan struct{}), views: map[etcdclient.Subject]*view{}}
 	s.clearing, s.overdue = map[termID]bool{}, map[termID]bool{}
-	s.out = newOutput(os.Stdout, func() {
+	s.out = newOutput(out, func() {
 		s.muted = true
 		s.fail(cli.Usagef("the application does not read the steward's output"))
 	})
+	return s
+}
+
+// serve runs the loop. family is nil without a health check.
+func (s *stdio) serve(ctx context.Context, in io.Reader, family *process.Family) error {
 	defer s.out.close()
 	s.programs = newPrograms(s.loop, family)
 	defer s.programs.dismantle()
 	return s.run(ctx, s, func() {
-		go s.read(input())
+		go s.read(in)
 		if family != nil {
 			s.cleanups.Go(func() { s.runChecks(family, func() []string { return nil }) })
 		}
@@ -104,7 +120,11 @@ func (s *stdio) read(in io.Reader) {
 			lines <- func() { s.handle(line, whole) }
 		}
 	}()
-	<-s.usable
+	select {
+	case <-s.usable:
+	case <-s.ctx.Done():
+		return
+	}
 	for f := range lines {
 		s.post(f)
 	}

@@ -140,8 +140,8 @@ func (s *stdio) carryOut(m message) error {
 	case "withdraw":
 		s.rules.Withdraw(m.election)
 	case "ask":
-		if s.history.asked = now(); !s.muted {
-			s.out.line("valid", m.n, strconv.FormatInt(s.rules.Ask(now()), 10))
+		if s.history.asked = s.now(); !s.muted {
+			s.out.line("valid", m.n, strconv.FormatInt(s.rules.Ask(s.now()), 10))
 		}
 	case "ready":
 		s.ready(m.n)
@@ -186,7 +186,7 @@ func (s *stdio) hello(m message) {
 		s.checkKillOverdue()
 	}
 	s.greeted = true
-	s.rules.Ask(now()) // its silence counts from here
+	s.rules.Ask(s.now()) // its silence counts from here
 	askEvery := s.cfg.rules(nil).AskEvery() / election.Millisecond
 	s.out.line("hello", "1", strconv.FormatInt(int64(askEvery), 10), strconv.FormatInt(s.cfg.Grace.Milliseconds(), 10))
 	s.offerBinding()

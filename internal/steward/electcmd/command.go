@@ -77,7 +77,12 @@ type electCall struct {
 
 // New returns the command. version is that of the program.
 func New(version string) *cobra.Command {
-	e := &electCall{voter: config.Config{Embedded: true, Version: version}, settings: pflag.NewFlagSet("voter", pflag.ContinueOnError)}
+	return (&electCall{voter: config.Config{Embedded: true, Version: version}}).declare()
+}
+
+// declare returns the command whose flags fill in e.
+func (e *electCall) declare() *cobra.Command {
+	e.settings = pflag.NewFlagSet("voter", pflag.ContinueOnError)
 	cmd := &cobra.Command{
 		Use: "elect NAME [flags] -- COMMAND [ARG...]", Short: "Run a command on exactly one machine", Long: electLong, Example: electExample,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -155,7 +160,7 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	secrets := secret.TakeVariables()
-	if err := cmp.Or(e.checkJob(cmd, args), e.checkTurns(cmd.Flags()), e.checkService(cmd.Flags()), e.CheckSettings()); err != nil {
+	if err := e.check(cmd, args); err != nil {
 		return err
 	}
 	prompt := cmd.ErrOrStderr()
@@ -171,18 +176,9 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 	}
 	e.Log = relay.Logger(config.NewLogger(&e.voter, cmd.ErrOrStderr()).With("candidate", e.name))
 	defer relay.Flush(e.Log, relay.FlushMax)
-	e.explainService()
-	ctx := api.WithUser(cmd.Context(), user)
-	if e.Voter == nil {
-		open := e.keys.Open
-		if e.Ephemeral != nil {
-			open = e.voter.OpenOwnKeys
-		}
-		keys, err := open(e.Log)
-		if err != nil {
-			return err
-		}
-		ctx = secure.NewContext(ctx, keys)
+	ctx, err := e.prepare(cmd.Context(), user)
+	if err != nil {
+		return err
 	}
 	if serves := e.Voter != nil && e.voter.ListenClient != ""; !serves && os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(1) // a second thread would wake for each ask and heartbeat, and find no work
@@ -191,6 +187,29 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 		return steward.Stdio(ctx, e.Config, e.killOverdue)
 	}
 	return steward.RunCommand(ctx, e.Config, e.command, front)
+}
+
+// check checks the whole command line.
+func (e *electCall) check(cmd *cobra.Command, args []string) error {
+	return cmp.Or(e.checkJob(cmd, args), e.checkTurns(cmd.Flags()), e.checkService(cmd.Flags()), e.CheckSettings())
+}
+
+// prepare returns the context of the steward, with its user and keys. It needs the log.
+func (e *electCall) prepare(ctx context.Context, user *api.User) (context.Context, error) {
+	e.explainService()
+	ctx = api.WithUser(ctx, user)
+	if e.Voter == nil {
+		open := e.keys.Open
+		if e.Ephemeral != nil {
+			open = e.voter.OpenOwnKeys
+		}
+		keys, err := open(e.Log)
+		if err != nil {
+			return nil, err
+		}
+		ctx = secure.NewContext(ctx, keys)
+	}
+	return ctx, nil
 }
 
 // checkJob checks the arguments, and the flags that depend on the kind of job.

@@ -19,6 +19,7 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/sys/endpoint"
+	"veche/internal/sys/network"
 	"veche/secure"
 )
 
@@ -45,8 +46,8 @@ func (n *Node) scope() string {
 }
 
 func newCardClient(keys *secure.Keys) *http.Client {
-	dial := keys.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := (&net.Dialer{Timeout: musterMax}).DialContext(ctx, network, addr)
+	dial := keys.Dialer(func(ctx context.Context, kind, addr string) (net.Conn, error) {
+		conn, err := network.DialWithin(ctx, musterMax, kind, addr)
 		if err != nil {
 			return nil, err
 		}

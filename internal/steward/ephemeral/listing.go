@@ -12,6 +12,7 @@ import (
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/sys/endpoint"
 	"veche/internal/sys/lookup"
+	"veche/internal/sys/network"
 )
 
 // A listing is the answer to a query.
@@ -41,7 +42,7 @@ func (n *Node) list() {
 func (n *Node) query(ctx context.Context, skipDNS bool) (asked diskless.Time, addrs []string, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, queryMax)
 	defer cancel()
-	l := &listing{asked: now(), own: n.cfg.AdvertisePeer}
+	l := &listing{asked: n.now(), own: n.cfg.AdvertisePeer}
 	var err error
 	switch {
 	case n.cfg.Ephemeral.DNS.Name != "":
@@ -73,7 +74,7 @@ func (n *Node) resolve(ctx context.Context, l *listing, skipDNS bool) error {
 	}
 	if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
 		var unfit error
-		l.asked = now()
+		l.asked = n.now()
 		if ips, unfit = n.names.FromHosts(); unfit != nil {
 			err = fmt.Errorf("%w; %w", err, unfit)
 		}
@@ -111,13 +112,13 @@ func (n *Node) listable() ([]netip.Addr, error) {
 	if bound := n.ports.address().Addr(); !bound.IsUnspecified() {
 		return []netip.Addr{bound}, nil
 	}
-	return ownAddresses()
+	return n.ownAddresses()
 }
 
 // leadsHere reports whether this candidate may reach itself at an address.
 func (n *Node) leadsHere(ip netip.Addr) bool {
 	ip = ip.WithZone("")
-	own, err := ownAddresses()
+	own, err := n.ownAddresses()
 	local := err != nil || ip.IsLoopback() || slices.Contains(own, ip)
 	for l, port := range n.ports.all {
 		bound := l.Addr().(*net.TCPAddr).AddrPort().Addr().Unmap().WithZone("")
@@ -130,8 +131,8 @@ func (n *Node) leadsHere(ip netip.Addr) bool {
 }
 
 // ownAddresses returns the addresses of this machine.
-func ownAddresses() (own []netip.Addr, err error) {
-	all, err := net.InterfaceAddrs()
+func (n *Node) ownAddresses() (own []netip.Addr, err error) {
+	all, err := n.cfg.Platform.InterfaceAddrs()
 	for _, a := range all {
 		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
 			own = append(own, prefix.Addr())
@@ -149,7 +150,7 @@ func (n *Node) ownTowards(ctx context.Context, seeds []string) (own string, err 
 	for _, seed := range seeds {
 		urls, _ := endpoint.Parse(seed) // checked
 		var route net.Conn
-		if route, err = (&net.Dialer{}).DialContext(ctx, "udp", urls[0].Addr); err == nil { // it sends nothing
+		if route, err = network.Dial(ctx, "udp", urls[0].Addr); err == nil { // it sends nothing
 			return net.JoinHostPort(route.LocalAddr().(*net.UDPAddr).IP.String(), strconv.Itoa(int(port.Port()))), route.Close()
 		}
 	}

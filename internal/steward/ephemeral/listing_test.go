@@ -32,8 +32,9 @@ func nodeOf(t *testing.T, hosts string, fill func(*dnstest.Reply)) *Node {
 	n := &Node{
 		cfg:   &config.Config{Ephemeral: &config.Ephemeral{DNS: config.DNSName{Name: "app", Port: 7}, Delay: delay * time.Millisecond}},
 		ports: &ports{peer: peer, all: map[net.Listener]config.Port{peer: {Flag: "listen-peer"}}}, log: slog.New(slog.DiscardHandler),
-		rules: diskless.NewNode(diskless.Settings{Config: diskless.Config{Delay: delay}}, 1, now()), voters: func(uint64, []string) {}, changed: make(chan struct{}),
+		voters: func(uint64, []string) {}, changed: make(chan struct{}),
 	}
+	n.rules = diskless.NewNode(diskless.Settings{Config: diskless.Config{Delay: delay}}, 1, n.now())
 	n.names = n.newResolver(files)
 	return n
 }
@@ -61,7 +62,8 @@ func TestResolve_PrefersDNS(t *testing.T) {
 
 // Goal: on a machine without DNS, the wait for a server does not count towards the age of the hosts file's listing.
 func TestResolve_OutlastsASilentServer(t *testing.T) {
-	n, began := nodeOf(t, "203.0.113.2 app", func(r *dnstest.Reply) { r.Drop = true }), now()
+	n := nodeOf(t, "203.0.113.2 app", func(r *dnstest.Reply) { r.Drop = true })
+	began := n.now()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	l := &listing{asked: began}
@@ -78,7 +80,7 @@ func TestList_GoesOnWhileAServerStarts(t *testing.T) {
 	defer n.tasks.Wait()
 	defer n.stop()
 	n.mu.Lock()
-	late := now() + 2*delay
+	late := n.now() + 2*delay
 	n.tasks.Go(n.list)
 	for l := (*listing)(nil); (l == nil || l.asked < late) && n.pause(time.Millisecond, nil); {
 		l = n.listed.Load()

@@ -1,6 +1,7 @@
 package ephemeral
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 
 	"veche/internal/daemon/config"
 	"veche/internal/rules/founding/diskless"
+	"veche/internal/sys/longlock"
 	"veche/internal/sys/lookup"
 	"veche/internal/sys/process"
 	"veche/secure"
@@ -38,7 +40,7 @@ type Node struct {
 	byHosts atomic.Bool             // the latest one has come from the hosts file
 	crowd   atomic.Int64            // countCrowd, as of the latest step
 
-	mu       sync.Mutex // guards: the rest; it is held while a server starts or stops
+	mu       longlock.Mutex // guards: the rest; it is held while a server starts or stops
 	rules    *diskless.Node
 	seat     seat
 	stamp    diskless.Stamp
@@ -47,9 +49,15 @@ type Node struct {
 	report   report
 }
 
-func now() diskless.Time { return 1 + diskless.Time(process.Now().Milliseconds()) }
+func (n *Node) now() diskless.Time {
+	clock := n.cfg.Platform.Clock
+	if clock == nil {
+		clock = process.Now
+	}
+	return 1 + diskless.Time(clock().Milliseconds())
+}
 
-// Start starts a candidate with the keys of ctx. settings must have Ephemeral set and be checked. voters is called
+// Start starts a candidate with the network and keys of ctx. settings must have Ephemeral set and be checked. voters is called
 // with the cluster that the candidate's steward is to use, and the addresses of its voters, whenever these may have changed.
 func Start(ctx context.Context, settings *config.Config, voters func(cluster uint64, addrs []string), log *slog.Logger) (_ *Node, err error) {
 	settings.LogNotes(log)
@@ -65,8 +73,8 @@ func Start(ctx context.Context, settings *config.Config, voters func(cluster uin
 	n.rules = diskless.NewNode(diskless.Settings{
 		Config: diskless.Config{Delay: diskless.Time(e.Delay.Milliseconds()), TTLMax: diskless.TTLMax, Expect: max(e.Expect, 1)},
 		Name:   settings.Name, Seeds: settings.Seeds,
-	}, 1+rand.Uint64N(1<<63), now())
-	n.client, n.names = newCardClient(n.keys), n.newResolver(lookup.System())
+	}, 1+rand.Uint64N(1<<63), n.now())
+	n.client, n.names = newCardClient(n.keys), n.newResolver(cmp.Or(settings.Platform.Names, lookup.System()))
 	n.ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
 	log.Info("listening for the other candidates", "peer", n.ports.peer.Addr().String(), "data", n.seat.home.Name())
 	for _, task := range []func(){n.list, n.serve, n.runErrands, n.tend} {
@@ -84,10 +92,10 @@ func (n *Node) step(f func(now diskless.Time)) {
 		n.rules.Listed(l.asked, l.addrs, l.own)
 		n.rules.Owns(l.local)
 	}
-	f(now())
+	f(n.now())
 	reseated := n.reconcile()
 	n.crowd.Store(int64(n.countCrowd()))
-	if stamp := n.rules.Stamp(now()); stamp != n.stamp || reseated {
+	if stamp := n.rules.Stamp(n.now()); stamp != n.stamp || reseated {
 		n.stamp = stamp
 		close(n.changed)
 		n.changed = make(chan struct{})
@@ -125,7 +133,7 @@ func (n *Node) tend() {
 func (n *Node) Address() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.rules.Card(now()).Addr
+	return n.rules.Card(n.now()).Addr
 }
 
 // Retire has another candidate take over this one's vote, if there is one. It does not wait.

@@ -39,13 +39,13 @@ func listen(ctx context.Context, c *config.Config, log *slog.Logger) (*ports, er
 	}
 	p, began := &ports{all: map[net.Listener]config.Port{}}, time.Now()
 	for _, port := range all {
-		l, err := transport.Listen(port.Addr)
+		l, err := c.Platform.Listen(port.Addr, transport.Listen)
 		if errors.Is(err, syscall.EADDRINUSE) {
 			log.Info("waiting for the previous process to leave", "err", err, "limit", predecessorMax)
 		}
 		for errors.Is(err, syscall.EADDRINUSE) && time.Since(began) < predecessorMax && ctx.Err() == nil {
 			time.Sleep(changePause)
-			l, err = transport.Listen(port.Addr)
+			l, err = c.Platform.Listen(port.Addr, transport.Listen)
 		}
 		if err != nil {
 			p.close()

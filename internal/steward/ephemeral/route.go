@@ -61,7 +61,9 @@ func (c *greeted) Read(p []byte) (int, error) {
 func (c *greeted) NetConn() net.Conn { return network.Unwrap(c.Conn) }
 
 // CloseWrite lets the other side read why TLS has failed.
-func (c *greeted) CloseWrite() error { return c.NetConn().(*net.TCPConn).CloseWrite() }
+func (c *greeted) CloseWrite() error {
+	return c.NetConn().(interface{ CloseWrite() error }).CloseWrite()
+}
 
 // serve accepts connections until the ports are closed.
 func (n *Node) serve() {
@@ -228,7 +230,7 @@ func (r *router) forward(conn *greeted) bool {
 	if err != nil {
 		return false
 	}
-	leader, err := (&net.Dialer{Timeout: askMax}).DialContext(r.ctx, "tcp", urls[0].Addr)
+	leader, err := network.DialWithin(r.ctx, askMax, "tcp", urls[0].Addr)
 	if err != nil {
 		return false
 	}

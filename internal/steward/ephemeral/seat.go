@@ -12,7 +12,6 @@ import (
 
 	"veche/internal/daemon"
 	"veche/internal/rules/founding/diskless"
-	"veche/internal/state/values/engine"
 	"veche/raft"
 )
 
@@ -36,9 +35,9 @@ func (n *Node) observe() {
 	}
 	select {
 	case <-server.Done():
-		n.rules.Ended(now(), n.stopServer())
+		n.rules.Ended(n.now(), n.stopServer())
 	default:
-		n.rules.Observe(now(), server.State())
+		n.rules.Observe(n.now(), server.State())
 	}
 }
 
@@ -49,7 +48,7 @@ func (n *Node) ailment() string {
 	} else if server != nil {
 		return ""
 	}
-	if free, total := engine.Space(n.seat.home.Name()); total != 0 && free < roomMin {
+	if free, total := n.cfg.Platform.Space(n.seat.home.Name()); total != 0 && free < roomMin {
 		return fmt.Sprintf("the file system of %s has %d MiB free, and a voter needs %d MiB", n.seat.home.Name(), free>>20, roomMin>>20)
 	}
 	return ""
@@ -58,7 +57,7 @@ func (n *Node) ailment() string {
 // reconcile starts and stops the server as the rules say, and reports whether it has done either.
 func (n *Node) reconcile() bool {
 	s, before := &n.seat, n.seat
-	duty, runs := n.rules.Duty(now())
+	duty, runs := n.rules.Duty(n.now())
 	if n.ctx.Err() != nil {
 		duty, runs = nil, false
 	}
@@ -79,7 +78,7 @@ func (n *Node) reconcile() bool {
 			n.log.Info("founding a cluster", "voters", names(&duty.Config, duty.Config.Voters), "replaces_another", n.rules.View().Term != 0)
 		}
 		if s.taken = duty; !n.startServer() {
-			n.rules.Ended(now(), true)
+			n.rules.Ended(n.now(), true)
 		}
 	}
 	return s.server != before.server || s.taken != before.taken

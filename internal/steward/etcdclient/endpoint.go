@@ -14,6 +14,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/rules/election"
+	"veche/internal/sys/network"
 	"veche/secure"
 )
 
@@ -38,7 +39,7 @@ func dialEndpoint(ctx context.Context, addr string) (*endpoint, error) {
 	keys := secure.FromContext(ctx)
 	e := &endpoint{keys: keys != nil}
 	e.addr.Store(&addr)
-	dial := keys.URLDialer((&net.Dialer{}).DialContext, "h2")
+	dial := keys.URLDialer(network.DialOf(ctx), "h2")
 	var err error
 	e.conn, err = cli.DialBy(addr, func(ctx context.Context, network, _ string) (net.Conn, error) {
 		e.dialed.Store(true) // before the address is read, so that moveTo sees this or the attempt sees the move

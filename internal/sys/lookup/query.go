@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/net/dns/dnsmessage"
+
+	"veche/internal/sys/network"
 )
 
 // askBoth asks for the IPv4 and IPv6 addresses of a full name.
@@ -71,21 +73,21 @@ func isName(name string) bool {
 }
 
 // exchange sends a query over a connection of its own.
-func (c *conf) exchange(ctx context.Context, network, server string, query *dnsmessage.Message) half {
+func (c *conf) exchange(ctx context.Context, kind, server string, query *dnsmessage.Message) half {
 	packet, err := query.Pack()
 	if err != nil {
 		return half{err: err}
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	conn, err := (&net.Dialer{}).DialContext(ctx, network, server)
+	conn, err := network.Dial(ctx, kind, server)
 	if err != nil {
 		return half{err: err}
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })()
 	receive := receivePacket
-	if network == "tcp" {
+	if kind == "tcp" {
 		packet, receive = append(binary.BigEndian.AppendUint16(nil, uint16(len(packet))), packet...), receiveFrame
 	}
 	if _, err := conn.Write(packet); err != nil {

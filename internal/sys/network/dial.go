@@ -3,6 +3,7 @@ package network
 import (
 	"context"
 	"net"
+	"time"
 )
 
 // A DialFunc makes a connection, as net.Dialer.DialContext does.
@@ -22,6 +23,13 @@ func WithDial(ctx context.Context, dial DialFunc) context.Context {
 // Dial connects with the function of WithDial, or in the ordinary way if ctx has none.
 func Dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	return DialOf(ctx)(ctx, network, addr)
+}
+
+// DialWithin is Dial with a limit of time.
+func DialWithin(ctx context.Context, limit time.Duration, network, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return Dial(ctx, network, addr)
 }
 
 // DialOf returns the function that Dial calls in ctx. It is for gRPC, which dials in a context of its own.
