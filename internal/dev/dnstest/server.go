@@ -68,7 +68,7 @@ func ServeAt(t testing.TB, addr string, fill func(*Reply)) (string, error) {
 			if err != nil {
 				return
 			}
-			go answer(query[:n], &Reply{}, fill, func(reply []byte) { _, _ = packets.WriteTo(reply, from) })
+			go Answer(query[:n], &Reply{}, fill, func(reply []byte) { _, _ = packets.WriteTo(reply, from) })
 		}
 	}()
 	go func() {
@@ -76,7 +76,7 @@ func ServeAt(t testing.TB, addr string, fill func(*Reply)) (string, error) {
 			var size uint16
 			_ = binary.Read(conn, binary.BigEndian, &size) // a broken query gets no reply
 			query, _ := io.ReadAll(io.LimitReader(conn, int64(size)))
-			answer(query, &Reply{TCP: true}, fill, func(reply []byte) {
+			Answer(query, &Reply{TCP: true}, fill, func(reply []byte) {
 				_, _ = conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(reply))), reply...))
 			})
 			_ = conn.Close()
@@ -85,7 +85,8 @@ func ServeAt(t testing.TB, addr string, fill func(*Reply)) (string, error) {
 	return streams.Addr().String(), nil
 }
 
-func answer(query []byte, r *Reply, fill func(*Reply), send func([]byte)) {
+// Answer has fill complete r for a query, and sends it.
+func Answer(query []byte, r *Reply, fill func(*Reply), send func([]byte)) {
 	if r.Unpack(query) != nil || len(r.Questions) != 1 {
 		return
 	}

@@ -17,6 +17,7 @@ import (
 	"veche/internal/dev/memnet"
 	"veche/internal/dev/testenv"
 	"veche/internal/service/api"
+	"veche/internal/sys/lookup"
 	"veche/internal/sys/network"
 	"veche/secure"
 	"veche/secure/securetest"
@@ -26,6 +27,7 @@ import (
 type Options struct {
 	Flags        []string // of each server
 	TLS          bool     // the members and the test have certificates of one authority
+	Secret       bool     // instead, the stewards and the test share a secret
 	Disk, Memory int64    // the bytes of each member
 }
 
@@ -42,6 +44,9 @@ type Cluster struct {
 	client    *memnet.Process // the test's own, whose links are always healthy
 	authority *securetest.Cluster
 	keys      *secure.Keys // the test's own
+	secret    string       // its file
+	names     lookup.Files
+	machines  int // how many have an address
 	history   *timeline
 	tasks     sync.WaitGroup
 }
@@ -60,11 +65,12 @@ func (o Options) Virtual(t *testing.T, servers int, test func(*Cluster)) {
 		// A bubble begins in 2000, but terms and revisions are derived from dates since the first release.
 		time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)))
 		c := &Cluster{T: t, options: o, net: memnet.New(), history: &timeline{began: time.Now()}}
-		c.client = c.net.Start(ipOf(0))
+		c.client = c.net.Start(c.newIP())
 		t.TempDir() // the first call arranges the removal of all, which must follow the end
 		t.Cleanup(c.end)
 		defer c.report() // a goroutine that does not end would prevent it later
 		c.makeKeys()
+		c.writeNames()
 		for k := range servers {
 			c.Add(fmt.Sprint("n", k+1))
 		}
@@ -182,8 +188,10 @@ func viewsOf(ctx context.Context, members []*Member) []view.Member {
 	return view.FetchAll(ctx, addrs, statusMax)
 }
 
-// ipOf returns the address of a machine. That of the test has the number 0.
-func ipOf(number int) netip.Addr {
+// newIP returns the address of a further machine. The test has the number 0.
+func (c *Cluster) newIP() netip.Addr {
+	number := c.machines
+	c.machines++
 	return netip.AddrFrom4([4]byte{127, 77, byte(number >> 8), byte(number)})
 }
 

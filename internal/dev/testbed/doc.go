@@ -1,4 +1,4 @@
-// Package testbed runs real servers in one process and in virtual time, and gives them faults.
+// Package testbed runs real servers and stewards in one process and in virtual time, and gives them faults.
 //
 //	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
 //		old, other := c.Leader(), c.Follower()
@@ -14,7 +14,8 @@
 // Time passes only while every goroutine waits, so a busy machine changes no timeout. The order of goroutines
 // still varies, and no seed replays a run. So a failure prints all logs and faults on one time line.
 //
-// Only the test's goroutine may call the methods. Any goroutine may use the connections and contexts that they return.
+// Only the test's goroutine may call the methods. Any goroutine may use the connections and contexts that they
+// return, and play an Application.
 //
 // # What differs from a real machine
 //
@@ -24,9 +25,10 @@
 //   - A slow or hung disk delays the syncs of the log and of snapshots, but not Pebble's.
 //   - A full disk refuses the writes of the log, of snapshots and of Pebble, but not those of small files.
 //   - The limit of memory sizes quotas and buffers. The heap is not measured, since all members share it.
+//   - A steward serves --stdio. It runs no command and no health check, and cannot see its application die.
 //   - There are no life lanes, unix sockets or host names; see package memnet.
-//   - Go's resolver is not replaced. The bed refuses --discovery-srv, and a test must give no certificate
-//     with host names to --peer-cert-file.
+//   - Only ephemeral candidates ask a DNS of the bed. Go's resolver is not replaced, so the bed refuses
+//     --discovery-srv, and a test must give no certificate with host names to --peer-cert-file.
 //
 // # If a test hangs
 //

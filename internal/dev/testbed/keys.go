@@ -1,17 +1,25 @@
 package testbed
 
 import (
+	"os"
+	"path/filepath"
+
 	"veche/internal/dev/testenv"
+	"veche/internal/sys/secret"
 	"veche/secure"
 	"veche/secure/securetest"
 )
 
-// makeKeys makes the authority and the test's keys, if the options ask for them.
+// makeKeys makes the authority or the secret, and the test's keys, if the options ask for them.
 func (c *Cluster) makeKeys() {
 	var err error
 	if c.options.TLS {
 		c.authority = securetest.New(c)
 		c.keys, err = secure.Open(c.authority.Dir(secure.Operator, "test"), nil)
+	} else if c.options.Secret {
+		c.secret = filepath.Join(c.TempDir(), "secret")
+		testenv.Check(c, os.WriteFile(c.secret, []byte(secret.New()), 0o600))
+		c.keys, err = secure.OpenSecret(secret.Source{Setting: "--secret-file", File: c.secret}, secure.Identity{Cluster: "veche", Role: secure.Operator, Name: "test"}, nil)
 	}
 	testenv.Check(c, err)
 }
@@ -20,6 +28,9 @@ func (c *Cluster) makeKeys() {
 func (c *Cluster) keyFlags(name string) []string {
 	if c.options.TLS {
 		return []string{"--tls=" + c.authority.Dir(secure.Member, name)}
+	}
+	if c.options.Secret {
+		return []string{"--secret-file=" + c.secret}
 	}
 	return nil
 }

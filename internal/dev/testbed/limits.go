@@ -10,6 +10,9 @@ const (
 	// statusMax is how long a member may take to report its status.
 	statusMax = 2 * time.Second
 
+	// linesMax is how many lines of a steward may be unread before its pipe fills.
+	linesMax = 1024
+
 	// diskBytes is the smallest disk that a server accepts. It has the smallest segments, which are the cheapest to fill.
 	diskBytes = 160 << 20
 	// memoryBytes is the usual memory of a member.
@@ -22,4 +25,5 @@ const (
 	peerPort
 	httpPort
 	zooKeeperPort
+	dnsPort
 )

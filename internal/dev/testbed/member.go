@@ -34,15 +34,20 @@ type Member struct {
 
 // Add adds a machine on which nothing runs yet.
 func (c *Cluster) Add(name string) *Member {
-	m := &Member{Name: name, IP: ipOf(len(c.Members) + 1), c: c, keys: c.keyFlags(name), disk: newDisk(c.options.Disk), root: c.TempDir()}
+	m := &Member{Name: name, IP: c.newIP(), c: c, keys: c.keyFlags(name), disk: newDisk(c.options.Disk), root: c.TempDir()}
 	c.Members = append(c.Members, m)
 	return m
 }
 
 func (m *Member) String() string { return m.Name }
 
-// ClientAddr returns the address for etcd's clients.
-func (m *Member) ClientAddr() string { return m.addr(clientPort) }
+// ClientAddr returns the address for etcd's clients. An ephemeral candidate serves them at its peer port.
+func (m *Member) ClientAddr() string {
+	if m.process != nil && m.process.ephemeral {
+		return m.PeerAddr()
+	}
+	return m.addr(clientPort)
+}
 
 // PeerAddr returns the address for other members.
 func (m *Member) PeerAddr() string { return m.addr(peerPort) }
@@ -139,15 +144,10 @@ func (m *Member) MustExit(parts ...string) {
 func (m *Member) Log() string { return m.process.log.String() }
 
 // MustLog waits for a line with all parts in that log, after the one that it has returned last.
-func (m *Member) MustLog(parts ...string) string {
-	m.c.Helper()
-	return m.awaitLine(m.process.log, parts)
-}
-
-func (m *Member) awaitLine(o *output, parts []string) (line string) {
+func (m *Member) MustLog(parts ...string) (line string) {
 	m.c.Helper()
 	m.c.Await(func(context.Context) error {
-		if line = o.next(parts); line == "" {
+		if line = m.process.log.next(parts); line == "" {
 			return fmt.Errorf("%s has written no line with %q", m, parts)
 		}
 		return nil
@@ -174,7 +174,7 @@ func (m *Member) serve(found bool, flags []string) {
 	if m.c.options.TLS {
 		zooKeeper = "--listen-zookeeper-tls="
 	}
-	ports := []string{"--listen-client=" + m.ClientAddr(), "--listen-peer=" + m.PeerAddr(), "--listen-http=" + m.HTTPAddr(), zooKeeper + m.ZooKeeperAddr()}
+	ports := []string{"--listen-client=" + m.addr(clientPort), "--listen-peer=" + m.PeerAddr(), "--listen-http=" + m.HTTPAddr(), zooKeeper + m.ZooKeeperAddr()}
 	args := slices.Concat([]string{"--name=" + m.Name, "--data-dir=" + m.Dir()}, ports, m.keys, m.c.options.Flags, flags)
 	p := m.newProcess(flags)
 	p.run(func(ctx context.Context) error {

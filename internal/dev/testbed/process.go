@@ -24,6 +24,9 @@ type process struct {
 	log      *output
 	pausedAt atomic.Pointer[time.Time] // nil unless it is paused
 
+	app       *Application // nil for a server
+	ephemeral bool
+
 	alive context.Context // ends when it exits or is killed
 	die   func()
 	leave func()        // asks it to exit
@@ -39,7 +42,7 @@ func (m *Member) newProcess(flags []string) *process {
 	p.alive, p.die = context.WithCancel(context.Background())
 	p.log = &output{history: m.c.history, name: m.Name}
 	p.platform = platform.Platform{
-		Network: p.sockets, Clock: p.clock, Memory: m.c.options.Memory,
+		Network: p.sockets, Names: m.c.names, Clock: p.clock, Memory: m.c.options.Memory,
 		Log: logFS{wal.OS(), p}, Values: valuesFS{vfs.Default, p},
 	}
 	m.c.history.add(m.Name, "flags: "+strings.Join(flags, " "))

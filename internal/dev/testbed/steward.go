@@ -1,0 +1,151 @@
+package testbed
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"veche/internal/dev/testenv"
+	"veche/internal/steward/electcmd"
+	"veche/internal/sys/network"
+)
+
+// An Application is the program that a steward serves, by docs/elect-protocol.md. The test plays it, and no fault stops it.
+type Application struct {
+	// Lines has what the steward writes, and is closed when that has ended.
+	Lines <-chan string
+
+	m    *Member
+	pipe net.Conn
+}
+
+// Elect starts veche elect --stdio and says hello. It does not wait for the answer. The bed sets the name and
+// the keys before the flags, and a voter's directory. Stop closes the input.
+func (m *Member) Elect(flags ...string) *Application {
+	m.c.Helper()
+	m.again = func() { m.Elect(flags...) }
+	args := append([]string{"--name=" + m.Name}, m.keys...)
+	if slices.ContainsFunc(flags, func(f string) bool { return strings.HasPrefix(f, "--peers") || strings.HasPrefix(f, "--join") }) {
+		args = append(args, "--data-dir="+m.Dir())
+	}
+	p, lines := m.newProcess(flags), make(chan string, linesMax)
+	near, far := m.c.client.Pipe(p.sockets)
+	p.app, p.ephemeral = &Application{Lines: lines, m: m, pipe: near}, slices.Contains(flags, "--ephemeral")
+	p.run(func(ctx context.Context) error {
+		context.AfterFunc(ctx, func() { _ = near.(interface{ CloseWrite() error }).CloseWrite() }) // the test may have ended
+		guest := electcmd.Guest{Platform: p.platform, Stdio: far, Log: p.log}
+		return guest.Run(context.WithoutCancel(ctx), append(args, flags...))
+	})
+	m.c.tasks.Go(func() { p.app.read(lines) })
+	p.app.Say("hello 1 0")
+	return p.app
+}
+
+// App returns the application of the latest process.
+func (m *Member) App() *Application { return m.process.app }
+
+// AwaitReady waits until /readyz of each member's client address answers 200. It asks without TLS, as a probe does.
+func (c *Cluster) AwaitReady(members ...*Member) {
+	c.Helper()
+	for _, m := range members {
+		c.Await(func(ctx context.Context) error {
+			req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+m.ClientAddr()+"/readyz", nil)
+			testenv.Check(c, err)
+			res, err := (&http.Transport{DialContext: network.Dial, DisableKeepAlives: true}).RoundTrip(req)
+			if err != nil {
+				return err
+			}
+			defer res.Body.Close()
+			if body, _ := io.ReadAll(res.Body); res.StatusCode != http.StatusOK || strings.TrimSpace(string(body)) != "ok" {
+				return fmt.Errorf("%s answers %s: %s", m, res.Status, body)
+			}
+			return nil
+		})
+	}
+}
+
+// Say writes a line to the steward. Any goroutine may call it.
+func (a *Application) Say(format string, args ...any) {
+	line := fmt.Sprintf(format, args...)
+	a.note("is told", line)
+	_, _ = io.WriteString(a.pipe, line+"\n") // the end of the steward shows in Lines
+}
+
+// MustHear returns the next of Lines that has all parts.
+func (a *Application) MustHear(parts ...string) string {
+	a.m.c.Helper()
+	for limit := time.After(patience); ; {
+		select {
+		case line, more := <-a.Lines:
+			if !more {
+				a.m.c.Fatalf("%s has ended without saying %q", a.m, parts)
+			} else if hasAll(line, parts) {
+				return line
+			}
+		case <-limit:
+			a.m.c.Fatalf("%s does not say %q", a.m, parts)
+		}
+	}
+}
+
+// Win campaigns, waits until it is elected, and returns its token. It does not ask for a promise afterwards.
+func (a *Application) Win(election string) int64 {
+	a.m.c.Helper()
+	a.Say("campaign %s", election)
+	elected := make(chan struct{})
+	defer close(elected)
+	a.m.c.tasks.Go(func() { // a silent application is no candidate
+		for tick := time.Tick(pollMax); ; a.Say("ask 0") {
+			select {
+			case <-tick:
+			case <-elected:
+				return
+			}
+		}
+	})
+	token, err := strconv.ParseInt(strings.Fields(a.MustHear("elected " + election + " "))[2], 10, 64)
+	testenv.Check(a.m.c, err)
+	return token
+}
+
+// AwaitUnready asks the steward whether it is ready, until it gives a reason with all parts.
+func (a *Application) AwaitUnready(parts ...string) {
+	a.m.c.Helper()
+	a.m.c.Await(func(context.Context) error {
+		a.Say("ready 0")
+		if got := strings.ReplaceAll(a.MustHear("ready 0"), "%20", " "); !strings.HasPrefix(got, "unready") || !hasAll(got, parts) {
+			return fmt.Errorf("%s says %q, want the reason %q", a.m, got, parts)
+		}
+		return nil
+	})
+}
+
+func (a *Application) read(lines chan<- string) {
+	defer close(lines)
+	for in := bufio.NewReader(a.pipe); ; {
+		line, err := in.ReadString('\n')
+		if err != nil {
+			return
+		}
+		line = strings.TrimSuffix(line, "\n")
+		a.note("says", line)
+		select {
+		case lines <- line:
+		case <-a.m.c.T.Context().Done():
+		}
+	}
+}
+
+// note adds a line to the time line, unless it is of a kind that is repeated all the time.
+func (a *Application) note(verb, line string) {
+	if first, _, _ := strings.Cut(line, " "); !slices.Contains([]string{"ask", "valid", "ready", "unready"}, first) {
+		a.m.c.history.add(a.m.Name, verb+": "+line)
+	}
+}
