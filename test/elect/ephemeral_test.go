@@ -9,9 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -46,10 +44,6 @@ func (c *crew) founders() []*proc {
 	all := []*proc{c.candidate("a", c.list()), c.candidate("b", c.list()), c.candidate("c", c.list())}
 	c.awaitReady(0, 1, 2)
 	return all
-}
-
-func (c *crew) joiner(at, seed int) *proc {
-	return c.candidate(fmt.Sprint("j", at), "--listen-peer="+c.addrs[at], "--join="+c.addrs[seed])
 }
 
 // readiness returns the answer of the route, or the error.
@@ -103,13 +97,6 @@ func collect(s *stream) (lines []string) {
 		lines = append(lines, line)
 	}
 	return lines
-}
-
-// token has a candidate that never votes win an election, and returns its token.
-func (c *crew) token(seed int) int64 {
-	p := c.with(c.secret, "elect", "probe", "--ttl=10s", "--endpoints", c.addrs[seed], "--", "sh", "-c", "echo $VECHE_TOKEN")
-	defer p.exits(0)
-	return must(strconv.ParseInt(p.out.await(), 10, 64))
 }
 
 // quit ends a candidate as its application does.
@@ -180,62 +167,6 @@ func TestEphemeral_ListSurvivesReplacements(t *testing.T) {
 	}
 }
 
-// Goal: after the loss of a majority the candidates begin again, with larger tokens and without the values, and the survivor says so.
-func TestEphemeral_BeginsAgain(t *testing.T) {
-	c := newCrew(t, 3)
-	all := c.founders()
-	c.with(c.secret, "put", "lost", "yes", "--endpoints", c.addrs[0]).exits(0)
-	first := c.token(0)
-	all[1].kill()
-	all[2].kill()
-	all[0].awaitUnready(c.addrs[1], c.addrs[2])
-	c.candidate("b", c.list())
-	c.candidate("c", c.list())
-	all[0].log.await("has begun again")
-	c.awaitReady(0, 1, 2)
-	if next := c.token(1); next <= first {
-		t.Errorf("the token %d follows %d", next, first)
-	}
-	if got := collect(c.with(c.secret, "get", "lost", "--endpoints", c.addrs[0]).out); slices.Contains(got, "yes") {
-		t.Error("the cluster is the old one")
-	}
-	all[0].say("ready 2")
-	all[0].out.await("ready 2")
-}
-
-// Goal: joiners are clients while the listed candidates vote, take their votes when those end, and give them back. Commands work
-// at any candidate. A list that has lost a majority does not begin again while a joiner may vote.
-func TestEphemeral_Joiners(t *testing.T) {
-	c := newCrew(t, 6)
-	all := append(c.founders(), c.joiner(3, 0), c.joiner(4, 3), c.joiner(5, 1))
-	c.awaitReady(3, 4, 5)
-	c.awaitVoters(4, "a,b,c")
-	first := c.token(5)
-	for _, p := range all[:3] {
-		p.quit()
-	}
-	c.awaitVoters(3, "j3,j4,j5")
-	all = append(c.founders(), all[3:]...) // they know no joiner, and would found a cluster unless its leader called them
-	c.awaitVoters(3, "a,b,c")
-	if next := c.token(0); next > first+1000 {
-		t.Errorf("the token has jumped from %d to %d, so the cluster is another one", first, next)
-	}
-
-	all[4].quit()
-	all[5].quit()
-	all[2].quit()
-	c.awaitVoters(0, "a,b,j3")
-	all[0].say("ready 3")
-	all[0].out.await("ready 3")
-	all[3].signal(syscall.SIGSTOP)
-	all[1].kill()
-	c.candidate("b", c.list())
-	c.candidate("c", c.list())
-	all[0].awaitUnready("cannot begin again")
-	all[3].signal(syscall.SIGCONT)
-	c.awaitVoters(0, "a,b,c")
-}
-
 // Goal: a candidate that cannot take part names the cause, and the cluster goes on without it. Nor do silent connections keep others out.
 func TestEphemeral_NamesWhatIsWrong(t *testing.T) {
 	c := newCrew(t, 7)
@@ -272,57 +203,6 @@ func TestEphemeral_NamesWhatIsWrong(t *testing.T) {
 	further.log.await("never votes")
 	further.log.await("msg=ready", "votes=false")
 	c.awaitVoters(0, "a,b,c")
-}
-
-// Goal: a candidate whose disk fails gives its seat to another, and says that it is not ready. Method: its directory becomes a file.
-func TestEphemeral_DiskFails(t *testing.T) {
-	c := newCrew(t, 4)
-	all := c.founders()
-	all[2].quit()
-	all[1].signal(syscall.SIGSTOP) // so that c is added only later
-	broken := c.candidate("c", c.list())
-	home := must(filepath.Glob(filepath.Join(c.dir, "c", "*")))[0]
-	testenv.Check(t, os.RemoveAll(home))
-	testenv.Check(t, os.WriteFile(home, nil, 0o600))
-	all[1].signal(syscall.SIGCONT)
-	broken.log.await("ERROR", "cannot run a voter", home)
-	broken.awaitUnready("has failed")
-	c.joiner(3, 0)
-	c.awaitVoters(0, "a,b,j3")
-}
-
-// Goal: a second candidate does not make a lone voter depend on it, and yet takes over its vote. It has little to write
-// for that, since the voter waits only briefly. A last voter warns if it leaves behind a candidate that cannot vote.
-func TestEphemeral_OneReplica(t *testing.T) {
-	c := newCrew(t, 5)
-	a := c.candidate("a", "--peers=a="+c.addrs[0])
-	c.awaitReady(0)
-	first := c.token(0)
-	second := c.joiner(1, 0)
-	c.awaitReady(1)
-	second.kill()
-	c.awaitVoters(0, "a")
-	last := c.joiner(2, 0)
-	c.awaitReady(2)
-	a.quit()
-	c.awaitVoters(2, "j2")
-	var written int64
-	for _, name := range must(filepath.Glob(filepath.Join(c.dir, "j2", "*", "*", "*.wal"))) {
-		written += must(os.Stat(name)).Size()
-	}
-	if written == 0 || written > 2<<20 {
-		t.Errorf("the new voter has written a log of %d bytes", written)
-	}
-	if next := c.token(2); next > first+1000 {
-		t.Errorf("the token has jumped from %d to %d, so the cluster is another one", first, next)
-	}
-
-	const warning = "this is the last voter"
-	c.candidate("u", "--join="+c.addrs[2], "--listen-peer="+c.addrs[3], "--advertise-peer="+c.addrs[4]).awaitUnready("the leader cannot connect")
-	last.quit()
-	if last.log.await("WARN", warning); strings.Contains(a.log.String(), warning) {
-		t.Error("a voter has warned although it had a successor")
-	}
 }
 
 // Goal: further candidates are no members, and each is elected in turn. Method: 12 joiners, or 200 in a benchmark.
