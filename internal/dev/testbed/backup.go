@@ -35,11 +35,11 @@ func (m *Member) Backup() string {
 }
 
 // Restore makes the data directory from a backup, as veche restore does, for a cluster of some members
-// or else of this one. It sees the free space, but no other fault of the disk.
+// or else of those in the backup. It sees the free space, but no other fault of the disk.
 func (m *Member) Restore(backup string, members ...*Member) {
 	m.c.Helper()
 	m.must(false, "restore")
-	r := &repair.Restoration{File: backup, Dir: m.Dir(), Name: m.Name, Cluster: List(members...), Out: &output{history: m.c.history, name: m.Name}}
+	r := &repair.Restoration{File: backup, Dir: m.Dir(), Name: m.Name, Cluster: List(members...), KeepMembers: len(members) == 0, Out: &output{history: m.c.history, name: m.Name}}
 	r.Platform.Values = valuesFS{vfs.Default, &process{m: m, root: m.root}}
 	end, err := r.Begin()
 	defer end()

@@ -16,6 +16,7 @@ import (
 	"veche/internal/service/api"
 	"veche/internal/state/zkwire"
 	"veche/internal/sys/network"
+	"veche/secure"
 )
 
 // client is the test's connection to a member.
@@ -23,16 +24,17 @@ type client struct {
 	conn *grpc.ClientConn
 	addr string
 	user *api.User
+	keys *secure.Keys
 }
 
 // Conn returns a connection to the member's client address. It outlasts the member's processes.
 func (m *Member) Conn() *grpc.ClientConn {
 	m.c.Helper()
-	if m.client.addr != m.ClientAddr() || m.client.user != m.c.User {
+	if m.client.addr != m.ClientAddr() || m.client.user != m.c.User || m.client.keys != m.c.Keys {
 		conn, err := cli.Dial(m.c.Context(), m.ClientAddr())
 		testenv.Check(m.c, err)
 		m.c.Cleanup(func() { conn.Close() })
-		m.client = client{conn, m.ClientAddr(), m.c.User}
+		m.client = client{conn, m.ClientAddr(), m.c.User, m.c.Keys}
 	}
 	return m.client.conn
 }
@@ -98,7 +100,7 @@ func (m *Member) AwaitVoters(voters ...*Member) (ids map[string]api.ID) {
 func (m *Member) ZooKeeper(timeout time.Duration) (session *zktest.Client) {
 	m.c.Helper()
 	m.c.Await(func(ctx context.Context) error {
-		conn, err := m.c.keys.Dialer(network.Dial)(ctx, "tcp", m.ZooKeeperAddr())
+		conn, err := m.c.Keys.Dialer(network.Dial)(ctx, "tcp", m.ZooKeeperAddr())
 		if err == nil {
 			session, err = zktest.Greet(conn, zkwire.Hello{Timeout: int32(timeout.Milliseconds())})
 		}

@@ -36,15 +36,15 @@ type Cluster struct {
 	*testing.T // that of the bubble
 	// Members are all machines, in the order of Add.
 	Members []*Member
-	// User is who the test is in later connections and contexts. It may be nil.
+	// User and Keys are who the test is in later connections and contexts. Each may be nil.
 	User *api.User
+	Keys *secure.Keys
 
 	options   Options
 	net       *memnet.Net
 	client    *memnet.Process // the test's own, whose links are always healthy
 	authority *securetest.Cluster
-	keys      *secure.Keys // the test's own
-	secret    string       // its file
+	secret    string // its file
 	names     lookup.Files
 	machines  int // how many have an address
 	history   *timeline
@@ -154,7 +154,7 @@ func (c *Cluster) Await(try func(context.Context) error) {
 
 // Context returns a context with the test's network, keys and user, as the packages cli and view need it.
 func (c *Cluster) Context() context.Context {
-	return api.WithUser(secure.NewContext(network.WithDial(c.T.Context(), c.client.Dialer(0)), c.keys), c.User)
+	return api.WithUser(secure.NewContext(network.WithDial(c.T.Context(), c.client.Dialer(0)), c.Keys), c.User)
 }
 
 // Notef adds a line to the time line. Any goroutine may call it.

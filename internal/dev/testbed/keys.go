@@ -15,11 +15,11 @@ func (c *Cluster) makeKeys() {
 	var err error
 	if c.options.TLS {
 		c.authority = securetest.New(c)
-		c.keys, err = secure.Open(c.authority.Dir(secure.Operator, "test"), nil)
+		c.Keys, err = secure.Open(c.authority.Dir(secure.Operator, "test"), nil)
 	} else if c.options.Secret {
 		c.secret = filepath.Join(c.TempDir(), "secret")
 		testenv.Check(c, os.WriteFile(c.secret, []byte(secret.New()), 0o600))
-		c.keys, err = secure.OpenSecret(secret.Source{Setting: "--secret-file", File: c.secret}, secure.Identity{Cluster: "veche", Role: secure.Operator, Name: "test"}, nil)
+		c.Keys, err = secure.OpenSecret(secret.Source{Setting: "--secret-file", File: c.secret}, secure.Identity{Cluster: "veche", Role: secure.Operator, Name: "test"}, nil)
 	}
 	testenv.Check(c, err)
 }

@@ -15,6 +15,7 @@ import (
 
 	"veche/internal/daemon"
 	"veche/internal/daemon/config"
+	"veche/internal/dev/memnet"
 	"veche/internal/dev/testenv"
 )
 
@@ -22,9 +23,10 @@ import (
 type Member struct {
 	Name string
 	IP   netip.Addr
+	// Flags are given to each of its processes. At first they name the keys that the options ask for.
+	Flags []string
 
 	c       *Cluster
-	keys    []string // flags
 	disk    *disk
 	root    string   // of its files
 	process *process // the latest; nil before the first
@@ -34,7 +36,7 @@ type Member struct {
 
 // Add adds a machine on which nothing runs yet.
 func (c *Cluster) Add(name string) *Member {
-	m := &Member{Name: name, IP: c.newIP(), c: c, keys: c.keyFlags(name), disk: newDisk(c.options.Disk), root: c.TempDir()}
+	m := &Member{Name: name, IP: c.newIP(), c: c, Flags: c.keyFlags(name), disk: newDisk(c.options.Disk), root: c.TempDir()}
 	c.Members = append(c.Members, m)
 	return m
 }
@@ -61,13 +63,26 @@ func (m *Member) ZooKeeperAddr() string { return m.addr(zooKeeperPort) }
 // Dir returns the data directory. Kill changes its path.
 func (m *Member) Dir() string { return filepath.Join(m.root, "data") }
 
-// Serve starts veche serve, and does not wait for it. The bed sets the name, directory, ports and keys before the flags.
+// Serve starts veche serve, and does not wait for it. The bed sets the name, directory, ports and Flags before the flags.
 func (m *Member) Serve(flags ...string) {
 	m.c.Helper()
 	m.serve(false, flags)
 }
 
-// Start starts the latest command again.
+// Found is Serve for veche found.
+func (m *Member) Found(flags ...string) {
+	m.c.Helper()
+	m.serve(true, flags)
+}
+
+// Sockets returns the network for a part of the test that runs on the member's machine, and so has its links.
+func (m *Member) Sockets() *memnet.Process {
+	p := m.c.net.Start(m.IP)
+	m.c.Cleanup(p.End)
+	return p
+}
+
+// Start starts the latest command again, or veche serve after veche found.
 func (m *Member) Start() {
 	m.c.Helper()
 	m.again()
@@ -175,7 +190,7 @@ func (m *Member) serve(found bool, flags []string) {
 		zooKeeper = "--listen-zookeeper-tls="
 	}
 	ports := []string{"--listen-client=" + m.addr(clientPort), "--listen-peer=" + m.PeerAddr(), "--listen-http=" + m.HTTPAddr(), zooKeeper + m.ZooKeeperAddr()}
-	args := slices.Concat([]string{"--name=" + m.Name, "--data-dir=" + m.Dir()}, ports, m.keys, m.c.options.Flags, flags)
+	args := slices.Concat([]string{"--name=" + m.Name, "--data-dir=" + m.Dir()}, ports, m.c.options.Flags, m.Flags, flags)
 	p := m.newProcess(flags)
 	p.run(func(ctx context.Context) error {
 		settings, fs := &config.Config{Found: found, Platform: p.platform}, pflag.NewFlagSet("serve", pflag.ContinueOnError)

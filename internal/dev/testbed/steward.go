@@ -27,11 +27,11 @@ type Application struct {
 }
 
 // Elect starts veche elect --stdio and says hello. It does not wait for the answer. The bed sets the name and
-// the keys before the flags, and a voter's directory. Stop closes the input.
+// Flags before the flags, and a voter's directory. Stop closes the input.
 func (m *Member) Elect(flags ...string) *Application {
 	m.c.Helper()
 	m.again = func() { m.Elect(flags...) }
-	args := append([]string{"--name=" + m.Name}, m.keys...)
+	args := append([]string{"--name=" + m.Name}, m.Flags...)
 	if slices.ContainsFunc(flags, func(f string) bool { return strings.HasPrefix(f, "--peers") || strings.HasPrefix(f, "--join") }) {
 		args = append(args, "--data-dir="+m.Dir())
 	}
