@@ -53,10 +53,11 @@ func (c *setup) decideFounding(o *origin, disk *raft.Restored, self raft.Member,
 	case founding.Resume, founding.MeetFounders:
 		_ = os.Remove(filepath.Join(c.DataDir, datadir.ClaimedName)) // there is rarely one
 	case founding.AwaitOperator:
-		log.Warn(c.emptyAlone())
-		if hint := c.ignoredListHint(disk.Cut.Config); d.Stage == founding.Pledged && hint != "" {
-			log.Warn(hint)
+		hint := ""
+		if d.Stage == founding.Pledged {
+			hint = c.ignoredListHint(disk.Cut.Config)
 		}
+		log.Warn(cmp.Or(hint, c.emptyAlone()))
 	}
 	return c.refusal(c.decision.Reason, o.id.Name)
 }
@@ -83,11 +84,12 @@ func (c *setup) foundingHint(standing raft.Standing, awaited string) string {
 			"It may have heard from all founders already, so to leave it out, "+
 			"first move away the data directories of the founders that remain; their logs are still empty", awaited, c.PeersFlag())
 	}
+	const sameToken = "If it runs, check that all had the same --cluster-token when their data directories were made"
 	if c.Embedded || len(c.Peers) <= 2 { // a shorter list could found a second cluster after it has grown
-		return fmt.Sprintf("the cluster is founded once all of %s have met, and %s has not answered: start it", c.PeersFlag(), awaited)
+		return fmt.Sprintf("the cluster is founded once all of %s have met, and %s has not answered: start it. %s", c.PeersFlag(), awaited, sameToken)
 	}
 	return fmt.Sprintf("the cluster is founded once all of %s have met, and %s has not answered: start it. "+
-		"Only if it has no data, you may found an empty cluster without it: start all others without it in the list, and let it --join later", c.PeersFlag(), awaited)
+		"Only if it has no data, you may found an empty cluster without it: start all others without it in the list, and let it --join later. %s", c.PeersFlag(), awaited, sameToken)
 }
 
 // ignoredListHint returns what to do if the list of founders differs from the one on the disk, and otherwise "".
@@ -100,11 +102,14 @@ func (c *setup) ignoredListHint(recorded raft.Configuration) string {
 		now = append(now, p.Name)
 	}
 	slices.Sort(was)
-	if slices.Sort(now); len(now) == 0 || slices.Equal(was, now) || slices.Contains(now, "") {
+	ignored := "the other list in " + c.PeersFlag()
+	if slices.Sort(now); c.Join != "" && len(was) == 1 {
+		ignored = "--join"
+	} else if len(now) == 0 || slices.Equal(was, now) || slices.Contains(now, "") {
 		return ""
 	}
-	return fmt.Sprintf("this server has recorded the founders %s, and ignores the other list in %s. If the cluster has never served, "+
-		"stop this server, move its data directory %s away, and start it again; its log is still empty", strings.Join(was, ", "), c.PeersFlag(), c.DataDir)
+	return fmt.Sprintf("this server has recorded the founders %s, and ignores %s. If the cluster has never served, "+
+		"stop this server, move its data directory %s away, and start it again; its log is still empty", strings.Join(was, ", "), ignored, c.DataDir)
 }
 
 var errRemoved = errors.New("this server was removed from the cluster")

@@ -146,7 +146,7 @@ func (b *beginnings) outcome(command, disk string, claimed bool) string {
 		return err.Error()
 	}
 	letters := letterIf(asked, "J") + letterIf(core.Found, "F") + letterIf(core.Found && core.FoundingRest > 0, "L") +
-		letterIf(strings.Contains(logged.String(), "names no other server"), "W") + letterIf(strings.Contains(logged.String(), "ignores the other list"), "H") +
+		letterIf(strings.Contains(logged.String(), "names no other server"), "W") + letterIf(strings.Contains(logged.String(), ", and ignores "), "H") +
 		letterIf(datadir.Exists(claim), "K")
 	return cmp.Or(letters+b.dial(m, core), "-")
 }
