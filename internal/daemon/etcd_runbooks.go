@@ -74,6 +74,7 @@ func (s *start) takeEtcdRestore() error {
 		}
 	}
 	s.log.Info("etcdutl's files are restored, and may be removed once the cluster serves", "file", r.File)
+	s.imported = true
 	return nil
 }
 

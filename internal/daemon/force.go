@@ -28,6 +28,10 @@ func (c *setup) forceNewCluster(ctx context.Context, log *slog.Logger) error {
 		log.Warn("--force-new-cluster is ignored, since the last start had it too; leave it out, or remove the file to force a new cluster once more", "file", mark)
 		return nil
 	}
+	if r, _ := repair.ReadRestored(c.DataDir); r != nil && !r.Settled { // the others may serve without this one
+		log.Warn("--force-new-cluster is ignored, since this server was restored together with other members; to begin alone, restore it without a list of members")
+		return c.recordForce() // the start begins anew once they have met
+	}
 	var report strings.Builder
 	r := repair.Recovery{Dir: c.DataDir, Yes: true, Out: &report, Progress: logProgress(log), Rename: os.Rename, Force: true}
 	log.Warn("--force-new-cluster: making this server the only member of a new cluster", "dir", c.DataDir)
@@ -42,7 +46,7 @@ func (c *setup) forceNewCluster(ctx context.Context, log *slog.Logger) error {
 	return nil
 }
 
-// recordForce records in the data directory, which is locked, whether this start has the flag.
+// recordForce records in the data directory whether this start has the flag.
 func (c *setup) recordForce() error {
 	var err error
 	if c.ForceNew {

@@ -48,6 +48,7 @@ type start struct {
 	journal    *server.Journal
 	quota      int64
 	peers      *peerMetrics
+	imported   bool // it has restored etcdutl's files, which has carried out --force-new-cluster too
 	ready      bool // the log is replayed, and the member is not to stop
 	node       *node
 }
@@ -112,8 +113,10 @@ func (s *start) prepareDataDir() error {
 		return cli.Usagef("the data directory %s is not complete, since veche restore is at work there or was interrupted; let it finish, or run it again. "+
 			"To start without the backup, remove the file %s", s.cfg.DataDir, mark)
 	}
-	if err := s.cfg.forceNewCluster(s.ctx, s.log); err != nil {
-		return err
+	if !s.imported {
+		if err := s.cfg.forceNewCluster(s.ctx, s.log); err != nil {
+			return err
+		}
 	}
 	if err := cmp.Or(datadir.Check(s.cfg.DataDir), s.cfg.checkClaimed(), CheckVolume(&s.cfg.Platform, s.cfg.DataDir)); err != nil {
 		return err

@@ -180,7 +180,7 @@ func (r *Recovery) examine(ctx context.Context, log *wal.Log) error {
 	}
 	if whole {
 		return cli.Usagef("%s is the only voter of its cluster, and its data is whole, so there is nothing to recover; start it with veche serve. "+
-			"If the directory is an old copy, add --force-new-cluster, so that revisions and tokens do not fall", r.self.Name)
+			"If the directory is an old copy, add --force-new-cluster and remove any file called %s there, so that revisions and tokens do not fall", r.self.Name, datadir.ForcedName)
 	}
 	return nil
 }
