@@ -11,15 +11,16 @@ import (
 	"veche/internal/service/listen"
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
+	"veche/internal/sys/longlock"
 	"veche/secure"
 )
 
 // output is the replies and events of a connection, and the gate through which they leave.
 type output struct {
-	sending sync.Mutex    // held by the goroutine that writes to the socket
-	inFrame int           // what remains of the frame that it writes with TLS
-	opened  chan struct{} // receives a value when the gate may have opened, or a renewal may be due
-	closing atomic.Bool   // a command that closes the session is under way, or applied
+	sending longlock.Mutex // held by the goroutine that writes to the socket
+	inFrame int            // what remains of the frame that it writes with TLS
+	opened  chan struct{}  // receives a value when the gate may have opened, or a renewal may be due
+	closing atomic.Bool    // a command that closes the session is under way, or applied
 
 	mu      sync.Mutex // guards: all below, except the gate's Timeout
 	gate    zkconn.Gate
