@@ -21,16 +21,18 @@ TIGHT = 20m
 # The requests that are compared with ZooKeeper, and the faults for Curator.
 COMPARED = 20000
 LATCH_FAULTS = 100
+# The runs of the whole product on the test bed.
+RUNS = 300
 # The numbers of members that the seeds take in turn.
 SIZES = 1,2,3,4,5,6,7
 
 ##@ Long searches
-.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys elect-scale
+.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms whole space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys elect-scale
 # Draws a seed, unless SEED is given on the command line.
 ## run all but the last of these, with a new seed
 test-long:
 	env -u RAPID_SEED -u VECHE_TEST_SEED -u VECHE_FAULTS_SEED $(MAKE) -k search SEED=$(if $(filter file,$(origin SEED)),$(shell date +%s),$(SEED))
-search: power-cuts fixed-seeds seeds terms deploy-terms space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys
+search: power-cuts fixed-seeds seeds terms deploy-terms whole space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement soak tight deploys
 ## interrupt Pebble at random moments
 power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/state/values/engine -args -power-cuts $(or $(CUTS),1000)
 ## run 1,000 fixed seeds of the simulator
@@ -41,6 +43,8 @@ seeds: ; $(LAZY_GC) $(VECHE) sim run --seeds $(SEEDS) --first $(SEED)0001 --size
 terms: ; $(LAZY_GC) $(TEST) -v -run 'NeverTwo|KeepTheirWord' ./sim/terms -args -terms $(TERMS) -raft-terms $(RAFT_TERMS) -leases $(LEASES) -sessions $(SESSIONS)
 ## simulate deploys of ephemeral candidates
 deploy-terms: ; $(TEST) -v -run NeverTwo ./sim/deploys -args -terms $(DEPLOY_TERMS)
+## run the whole product with random features and faults
+whole: ; $(LAZY_GC) $(TEST) -timeout 2h -v -run Whole_ ./test/whole -args -runs $(RUNS) -first $(SEED)0001
 ## simulate full and damaged disks
 space: ; $(LAZY_GC) $(TEST) -v ./sim/space -args -seeds $(SPACE_SEEDS) -first $(SEED)0001
 ## change the leader while its timing moves

@@ -1,0 +1,123 @@
+package whole
+
+import (
+	"slices"
+	"time"
+
+	"golang.org/x/net/dns/dnsmessage"
+
+	"veche/internal/dev/testbed"
+)
+
+// A group is the machines of one cluster and of its stewards.
+type group struct {
+	*run
+	machines []*testbed.Member
+	masters  *masters
+	dns      *testbed.DNS // nil for a service
+}
+
+// A fault strikes a running machine of a group, and returns what ends it.
+type fault func(g *group, m *testbed.Member) (end func())
+
+var machineFaults = []fault{
+	func(g *group, m *testbed.Member) func() { m.Kill(); return func() { g.start(m) } },
+	func(g *group, m *testbed.Member) func() { m.Stop(); return func() { g.start(m) } },
+	func(_ *group, m *testbed.Member) func() { m.Pause(); return m.Resume },
+	func(g *group, m *testbed.Member) func() { m.Cut(g.Others(m)...); return g.Heal },
+	func(g *group, m *testbed.Member) func() { m.Cut(g.someBut(m)...); return g.Heal },
+	func(g *group, m *testbed.Member) func() { m.CutTo(g.someBut(m)...); return g.Heal },
+	func(g *group, m *testbed.Member) func() { m.LoseLarge(1400, g.someBut(m)...); return g.Heal },
+	func(g *group, m *testbed.Member) func() {
+		m.Delay(upTo(g.draws, 400*time.Millisecond), g.Others(m)...)
+		return g.Heal
+	},
+	func(g *group, m *testbed.Member) func() {
+		m.SlowDisk(upTo(g.draws, 400*time.Millisecond))
+		return m.HealDisk
+	},
+	func(_ *group, m *testbed.Member) func() { m.HangDisk(); return m.HealDisk },
+	func(g *group, m *testbed.Member) func() {
+		m.FillDisk(pick[int64](g.draws, 0, 1<<20))
+		return m.HealDisk
+	},
+}
+
+// failDNS makes the answers late, halves them or drops them. It omits no candidate, since the guarantees assume that.
+func failDNS(g *group, _ *testbed.Member) func() {
+	pick(g.draws,
+		func() { g.dns.Delay(upTo(g.draws, 2*dnsDelay)) },
+		func() { g.dns.Drop(dnsmessage.TypeAAAA) },
+		func() { g.dns.Drop(dnsmessage.TypeA, dnsmessage.TypeAAAA) },
+	)()
+	return func() { g.dns.Delay(0); g.dns.Drop() }
+}
+
+// blackout kills all machines of a group, and so needs a round of its own.
+func blackout(g *group, _ *testbed.Member) func() {
+	for _, m := range g.machines {
+		m.Kill()
+	}
+	return func() {
+		for _, m := range g.machines {
+			g.start(m)
+		}
+	}
+}
+
+// deal deals faults into rounds of up to three. Half of the runs also get a blackout.
+func (r *run) deal(faults []fault) (rounds [][]fault) {
+	deck := slices.Clone(faults)
+	r.draws.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
+	for len(deck) > 0 {
+		n := min(pick(r.draws, 1, 2, 3, 3), len(deck))
+		rounds, deck = append(rounds, deck[:n]), deck[n:]
+	}
+	if oneIn(r.draws, 2) {
+		rounds = append(rounds, []fault{blackout})
+	}
+	return rounds
+}
+
+// suffer lets the faults of a round overlap in each group, on different machines. It ends them, but awaits no recovery.
+func (r *run) suffer(round []fault, groups []*group) {
+	var ends []func()
+	for _, g := range groups {
+		victims := r.draws.Perm(len(g.machines))
+		for k, strike := range round {
+			g.Pass(upTo(r.draws, 400*time.Millisecond))
+			ends = append(ends, strike(g, g.machines[victims[k]]))
+		}
+	}
+	r.Pass(upTo(r.draws, 2*ttl))
+	for _, k := range r.draws.Perm(len(ends)) {
+		ends[k]()
+	}
+	r.Pass(upTo(r.draws, ttl))
+	for _, g := range groups {
+		g.mustRun()
+	}
+}
+
+// someBut draws at least one of the group's other machines.
+func (g *group) someBut(m *testbed.Member) []*testbed.Member {
+	others := slices.DeleteFunc(slices.Clone(g.machines), func(other *testbed.Member) bool { return other == m })
+	g.draws.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	return others[:1+g.draws.IntN(len(others))]
+}
+
+// start starts the process of a machine again, and its application if it has one.
+func (g *group) start(m *testbed.Member) {
+	if m.Start(); m.App() != nil {
+		g.masters.campaign(m)
+	}
+}
+
+// mustRun ends the test if a process has exited by itself.
+func (g *group) mustRun() {
+	for _, m := range g.machines {
+		if !m.Runs() {
+			g.Fatalf("%s has exited: %v", m, m.Exit())
+		}
+	}
+}

@@ -1,0 +1,132 @@
+package whole
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
+)
+
+var (
+	runs  = flag.Uint64("runs", 0, "run that many seeds instead of the fixed ones")
+	first = flag.Uint64("first", 1, "the first seed of -runs")
+)
+
+// fixedSeeds have a service with all features, simpler ones, and deployments. With -short, only the first one runs.
+var fixedSeeds = []uint64{1, 5, 9, 10}
+
+func TestMain(m *testing.M) {
+	testenv.Isolate()
+	m.Run()
+}
+
+// features are what a run consists of.
+type features struct {
+	servers int // of the service; 0 for two ephemeral deployments instead
+	tls     bool
+
+	users, valuesOnDisk, leaseReads bool // settings of the service
+	wipe, restore                   bool // what happens to it, besides the faults
+}
+
+func drawFeatures(seed uint64) features {
+	d := rand.New(rand.NewPCG(seed, 0))
+	f := features{servers: pick(d, 0, 0, 1, 3, 3, 3, 3, 5), tls: oneIn(d, 2)}
+	if f.servers > 0 {
+		f.users, f.valuesOnDisk, f.leaseReads = oneIn(d, 2), oneIn(d, 2), oneIn(d, 2)
+		f.wipe, f.restore = f.servers > 1 && oneIn(d, 2), oneIn(d, 2)
+	}
+	return f
+}
+
+// Goal: a change to the draws takes no feature away from the fixed seeds.
+func TestFixedSeeds_HaveEveryFeature(t *testing.T) {
+	all := features{servers: 3, tls: true, users: true, valuesOnDisk: true, leaseReads: true, wipe: true, restore: true}
+	if f := drawFeatures(fixedSeeds[0]); f != all {
+		t.Errorf("the first seed has only %+v", f)
+	}
+	if !slices.ContainsFunc(fixedSeeds, func(seed uint64) bool { return drawFeatures(seed).servers == 0 }) {
+		t.Error("no seed has deployments")
+	}
+}
+
+// Goal: all guarantees hold together. Method: see the package's comment.
+func TestWhole_KeepsItsPromises(t *testing.T) {
+	seeds := fixedSeeds
+	if *runs > 0 {
+		seeds = nil
+		for k := range *runs {
+			seeds = append(seeds, *first+k)
+		}
+	} else if testing.Short() {
+		seeds = seeds[:1]
+	}
+	for _, seed := range seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			f := drawFeatures(seed)
+			t.Logf("%+v; draw the same with: go test ./test/whole -run Whole_ -count 10 -args -runs 1 -first %d", f, seed)
+			testbed.Options{TLS: f.tls}.Virtual(t, 0, func(c *testbed.Cluster) {
+				r := newRun(c, seed)
+				c.Cleanup(func() { c.Log(r.counts) })
+				if f.servers > 0 {
+					r.playService(f)
+				} else {
+					r.playDeployments()
+				}
+			})
+		})
+	}
+}
+
+func (r *run) playService(f features) {
+	s := r.serve(f)
+	s.addSteward()
+	s.addSteward()
+	s.startClients()
+	s.awaitRecovery()
+	var operations []func()
+	if f.wipe {
+		operations = append(operations, s.replace)
+	}
+	if f.restore {
+		operations = append(operations, s.goBack)
+	}
+	r.endure(r.deal(machineFaults), operations, &s.group)
+	s.awaitRecovery()
+	s.masters.awaitTerm()
+	s.finish()
+	if *runs == 0 { // the faults of another seed may all miss the clients
+		r.mustHaveSeen(sawFailure, sawDeposed)
+	}
+}
+
+func (r *run) playDeployments() {
+	blue, green := r.deploy("blue", 3), r.deploy("green", 3)
+	blue.awaitRecovery()
+	green.awaitRecovery()
+	rounds := r.deal(append([]fault{failDNS}, machineFaults...))
+	r.endure(rounds, []func(){func() { blue.giveAddressTo(green) }}, &blue.group, &green.group)
+	for _, d := range []*deployment{blue, green} {
+		d.awaitRecovery()
+		d.masters.awaitTerm()
+	}
+}
+
+// endure goes through rounds of faults, with an operator's work at any place between them. From now on masters take turns.
+func (r *run) endure(rounds [][]fault, operations []func(), groups ...*group) {
+	for _, g := range groups {
+		g.masters.tenure.Store(int64(3 * time.Second))
+	}
+	for _, k := range r.draws.Perm(len(rounds) + len(operations)) {
+		if k < len(rounds) {
+			r.suffer(rounds[k], groups)
+		} else {
+			operations[k-len(rounds)]()
+		}
+	}
+}
