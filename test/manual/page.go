@@ -14,6 +14,14 @@ import (
 // Root is the top of the tree, seen from the tests of a package two levels below it.
 const Root = "../.."
 
+// top returns the top of the tree, also for a package that lies one level deeper.
+func top() string {
+	if _, err := os.Stat(filepath.Join(Root, "go.mod")); err != nil {
+		return Root + "/.."
+	}
+	return Root
+}
+
 // A Page is a Markdown file.
 type Page struct {
 	Path  string // from Root, with slashes
@@ -33,7 +41,7 @@ type Piece struct {
 // Files returns the paths from Root of the files with a suffix, without what tools leave there.
 func Files(t testing.TB, suffix string) (paths []string) {
 	t.Helper()
-	err := fs.WalkDir(os.DirFS(Root), ".", func(path string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(top()), ".", func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil || path == ".":
 			return err
@@ -55,7 +63,7 @@ func Files(t testing.TB, suffix string) (paths []string) {
 // Read returns the text of a file, whose path begins at Root.
 func Read(t testing.TB, path string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(Root, path))
+	text, err := os.ReadFile(filepath.Join(top(), path))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -68,7 +68,7 @@ func CheckTables(t testing.TB, name string, tables ...*Reference) {
 func settle(t testing.TB, name, want string) {
 	t.Helper()
 	if *write {
-		if err := os.WriteFile(filepath.Join(Root, name), []byte(want), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(top(), name), []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
