@@ -81,8 +81,11 @@ func (r *Recovery) Run(ctx context.Context) error {
 		return err
 	}
 	fresh := cmp.Or(r.To, filepath.Join(r.Dir, datadir.FreshName))
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt) // not before the question, which it would not end
-	defer stop()
+	if !r.Force { // a server takes the signals itself
+		var stop func()
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt) // not before the question, which it would not end
+		defer stop()
+	}
 	held := reserve.SizeIn(r.Dir)
 	if err := r.write(ctx, log, fresh); err != nil {
 		if r.To == "" {
