@@ -90,6 +90,7 @@ func TestKin_DecidesWhichClusterIsEntered(t *testing.T) {
 		"not listed at all":             {newcomer("x"), rival("x", "x"), false},
 		"never listed":                  {sees(NewNode(Settings{Config: usual}, 100, 1), "x", present, present), rival("x", "x"), true},
 		"traded with a lone replica":    {newcomer("abcx"), rival("x", "ax"), false},
+		"and listed there for long":     {adult("abcx"), rival("x", "ax"), false},
 		"traded beside an own voter":    {newcomer("abx"), rival("x", "ax"), false},
 		"a dead address in one cache":   {adult("abx"), rival("x", "ax"), true},
 		"listed before it has started":  {adult("abx"), rival("x", "ax", func(c *Card) { c.ListingAge = usual.Delay }), false},
@@ -209,6 +210,22 @@ func TestPledge_NeedsRepeatedAnswers(t *testing.T) {
 		sees(c.n, "a", present, now).Round(now, now, []Reply{{Addr: "a", Card: c.n.Card(now)}})
 		if got := sees(c.n, c.next, now, now).Pledge(letters(c.next)); (got != 0) != c.pledges {
 			t.Errorf("%s: it asks for %d", name, got)
+		}
+	}
+}
+
+// Goal: a founder asks for pledges only if no majority of its cluster answers. Method: none has a leader, and b is a voter or has started anew.
+func TestPledge_SparesAMajorityWithoutALeader(t *testing.T) {
+	for _, votes := range []bool{true, false} {
+		n := veteran("abc")
+		own := n.Card(present)
+		b, c := own, own
+		if b.Badge, c.Badge, c.Voters = 21, 700, nil; !votes {
+			b.Badge, b.Voters = 600, nil
+		}
+		n.Round(present, present, []Reply{{Addr: "a", Card: own}, {Addr: "b", Card: b}, {Addr: "c", Card: c}})
+		if got := n.Pledge(abc); (got == 0) != votes {
+			t.Errorf("b votes: %v; the founder asks for %d", votes, got)
 		}
 	}
 }
