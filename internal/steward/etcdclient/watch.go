@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"veche/internal/rules/election"
+	"veche/internal/sys/longlock"
 )
 
 // Subject is what is watched: one key, or the queue of an election.
@@ -101,7 +102,7 @@ type watchStream struct {
 	cancel context.CancelFunc
 	open   func() (pb.Watch_WatchClient, error) // once
 
-	sending sync.Mutex
+	sending longlock.Mutex
 	mu      sync.Mutex // guards: last, watches
 	last    int64
 	watches map[int64]*watch
