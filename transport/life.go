@@ -125,6 +125,9 @@ func (t *Transport) readLife(k *link, p *peer) error {
 		return err
 	}
 	indirect := network.Check(below(k.conn), network.DecodeSigns(b[:]))
+	if errors.Is(indirect, net.ErrClosed) {
+		return indirect // the end of the other life lane closes this one, which is no sign of a proxy
+	}
 	believed := indirect == nil && !t.cfg.NoLifeLanes
 	t.mu.Lock()
 	k.direct = believed
