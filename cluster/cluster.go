@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"veche/internal/dev/cgroup"
 	"veche/raft"
 	"veche/secure"
 	"veche/server"
@@ -58,7 +59,7 @@ type Cluster struct {
 	mu      sync.Mutex // guards: all below, and every node's proc
 	side    []int      // of each node; nil while the network is whole
 	burners []*Process
-	group   *memoryGroup // nil until a server has a limit
+	group   *cgroup.Group // nil until a server has a limit
 }
 
 // Node is one server of a cluster.
@@ -223,7 +224,7 @@ func (c *Cluster) Start(i int) error {
 	defer logs.Close()
 	var limit []string
 	if c.Opts.Memory > 0 {
-		if limit, err = c.memoryGroup().starter(c.Opts.Memory); err != nil {
+		if limit, err = c.memoryGroup().Starter(c.Opts.Memory); err != nil {
 			return fmt.Errorf("limit the memory of %s: %w", n.Name, err)
 		}
 	}
@@ -359,7 +360,7 @@ func (c *Cluster) Close() {
 		c.mu.Lock()
 		burners := c.burners
 		if c.group != nil {
-			c.group.remove()
+			c.group.Remove()
 		}
 		c.mu.Unlock()
 		for _, b := range burners {

@@ -1,93 +1,26 @@
 package cluster
 
-import (
-	"fmt"
-	"os"
-	"path/filepath"
-	"regexp"
-)
-
-// memoryGroup is a control group for memory, within which each run of a server gets its own.
-// The zero value means that this process may not make one.
-type memoryGroup struct {
-	dir  string
-	file string // the name of the file for the limit
-}
-
-// makeMemoryGroup makes a group of version 1 or 2 within that of this process, if it may.
-func makeMemoryGroup() memoryGroup {
-	own, _ := os.ReadFile("/proc/self/cgroup") // without the file there are no groups
-	for _, v := range []struct{ line, root, file string }{
-		{`:memory:(.*)`, "/sys/fs/cgroup/memory", "memory.limit_in_bytes"},
-		{`0::(.*)`, "/sys/fs/cgroup", "memory.max"},
-	} {
-		at := regexp.MustCompile(v.line).FindSubmatch(own)
-		if at == nil {
-			continue
-		}
-		parent := filepath.Join(v.root, string(at[1]))
-		if _, err := os.Stat(filepath.Join(parent, "cgroup.procs")); err != nil {
-			continue
-		}
-		dir, err := os.MkdirTemp(parent, "veche-")
-		if err != nil {
-			continue
-		}
-		_ = os.WriteFile(filepath.Join(dir, "cgroup.subtree_control"), []byte("+memory"), 0o600) // version 2 only
-		if _, err := os.Stat(filepath.Join(dir, v.file)); err == nil {
-			return memoryGroup{dir, v.file}
-		}
-		os.Remove(dir)
-	}
-	return memoryGroup{}
-}
-
-// starter returns a command that runs its arguments with a limit of memory.
-func (g memoryGroup) starter(limit int64) ([]string, error) {
-	if g.dir == "" {
-		return []string{"env", fmt.Sprint("GOMEMLIMIT=", limit/10*9)}, nil // what a server sets in a container
-	}
-	dir, err := os.MkdirTemp(g.dir, "server")
-	if err != nil {
-		return nil, err
-	}
-	return []string{"sh", "-c", `unset GOMEMLIMIT; echo $$ > "$0/cgroup.procs" && exec "$@"`, dir},
-		os.WriteFile(filepath.Join(dir, g.file), fmt.Append(nil, limit), 0o600)
-}
-
-// remove removes the group, in which nothing may run any more.
-func (g memoryGroup) remove() {
-	if g.dir == "" {
-		return
-	}
-	inner, _ := filepath.Glob(filepath.Join(g.dir, "server*"))
-	for _, dir := range append(inner, g.dir) {
-		os.Remove(dir)
-	}
-}
+import "veche/internal/dev/cgroup"
 
 // MemoryLimiter returns what enforces Options.Memory: "cgroup", or "GOMEMLIMIT" if this process
 // may not make control groups. GOMEMLIMIT kills no server and does not limit the page cache.
 func (c *Cluster) MemoryLimiter() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.memoryGroup().dir == "" {
-		return "GOMEMLIMIT"
-	}
-	return "cgroup"
+	return c.memoryGroup().Limiter()
 }
 
 // MemoryStarter returns the words that precede a command to limit its memory, as Options.Memory does.
 func (c *Cluster) MemoryStarter(limit int64) ([]string, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.memoryGroup().starter(limit)
+	return c.memoryGroup().Starter(limit)
 }
 
 // memoryGroup returns the cluster's group, which it makes at the first call. The caller holds c.mu.
-func (c *Cluster) memoryGroup() memoryGroup {
+func (c *Cluster) memoryGroup() cgroup.Group {
 	if c.group == nil {
-		c.group = new(makeMemoryGroup())
+		c.group = new(cgroup.Make())
 	}
 	return *c.group
 }
