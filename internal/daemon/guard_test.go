@@ -40,7 +40,7 @@ type shared struct {
 
 // withShared runs a test with the machines n1, n2 and so on, whose certificates have some common names.
 func withShared(t *testing.T, commonNames []string, test func(*shared)) {
-	testbed.Options{Flags: []string{"--bcrypt-cost=4", "--listen-http=", "--listen-zookeeper="}}.Virtual(t, 0, func(c *testbed.Cluster) {
+	testbed.Options{Flags: []string{"--bcrypt-cost=4", "--listen-http="}}.Virtual(t, 0, func(c *testbed.Cluster) {
 		s := &shared{Cluster: c, ca: testpki.New(c.T, testpki.Cfssl), certs: map[*testbed.Member]testpki.Pair{}}
 		for k := range commonNames {
 			s.hosts = append(s.hosts, c.Add(fmt.Sprint("n", k+1)).IP.String())

@@ -108,7 +108,7 @@ func (r *trial) build(c check, own map[string]string) (string, error) {
 	}
 	program, args := filepath.Join(dir, "check"), []string{"build"}
 	if c.layer == Unit {
-		args = []string{"test", "-c", "-vet=off", "-tags=mutants"} // which leaves out tests that are slow to link
+		args = []string{"test", "-c", "-vet=off", "-tags=mutants,system"} // the first leaves out tests that are slow to link
 	}
 	cmd := exec.Command("go", append(args, "-trimpath", "-buildvcs=false", "-gcflags=./...=-dwarf=false", "-ldflags=-s -w",
 		"-overlay", overlay, "-o", program, "./"+c.program)...)

@@ -17,7 +17,7 @@ import (
 
 // onService runs a scenario on a service without clients, and checks its history.
 func onService(t *testing.T, f features, scenario func(s *service, leader, other node)) {
-	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+	testbed.Options{ZooKeeper: true}.Virtual(t, 0, func(c *testbed.Cluster) {
 		s := newRun(c, 1).serve(f)
 		c.Pass(time.Second)
 		at := slices.Index(s.machines, c.Leader())

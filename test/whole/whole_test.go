@@ -70,7 +70,7 @@ func TestWhole_KeepsItsPromises(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			f := drawFeatures(seed)
 			t.Logf("%+v; draw the same with: go test ./test/whole -run Whole_ -count 10 -args -runs 1 -first %d", f, seed)
-			testbed.Options{TLS: f.tls}.Virtual(t, 0, func(c *testbed.Cluster) {
+			testbed.Options{TLS: f.tls, ZooKeeper: true}.Virtual(t, 0, func(c *testbed.Cluster) {
 				r := newRun(c, seed)
 				c.Cleanup(func() { c.Log(r.counts) })
 				if f.servers > 0 {

@@ -39,8 +39,10 @@ func (m *Member) Backup() string {
 func (m *Member) Restore(backup string, members ...*Member) {
 	m.c.Helper()
 	m.must(false, "restore")
-	r := &repair.Restoration{File: backup, Dir: m.Dir(), Name: m.Name, Cluster: List(members...), KeepMembers: len(members) == 0, Out: &output{history: m.c.history, name: m.Name}}
-	r.Platform.Values = valuesFS{vfs.Default, &process{m: m, root: m.root}}
+	r := &repair.Restoration{File: backup, Dir: m.Dir(), Name: m.Name, Cluster: List(members...), KeepMembers: len(members) == 0, Out: m.c.history.Lines(m.Name)}
+	if m.c.isVirtual() {
+		r.Platform.Values = valuesFS{vfs.Default, &guest{m: m, root: m.root}}
+	}
 	end, err := r.Begin()
 	defer end()
 	testenv.Check(m.c, err)

@@ -5,19 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"veche/internal/daemon/cli/view"
-	"veche/internal/dev/memnet"
-	"veche/internal/dev/testenv"
+	"veche/internal/dev/child"
 	"veche/internal/service/api"
-	"veche/internal/sys/lookup"
 	"veche/internal/sys/network"
 	"veche/secure"
 	"veche/secure/securetest"
@@ -25,15 +21,24 @@ import (
 
 // Options are the settings of all members. The zero value works.
 type Options struct {
-	Flags        []string // of each server
-	TLS          bool     // the members and the test have certificates of one authority
-	Secret       bool     // instead, the stewards and the test share a secret
-	Disk, Memory int64    // the bytes of each member
+	Flags     []string // of each server
+	ZooKeeper bool     // the servers have a port for ZooKeeper's clients
+	TLS       bool     // the members and the test have certificates of one authority
+	Secret    bool     // instead, the stewards and the test share a secret
+	Memory    int64    // the bytes of each member
+
+	// For Virtual only:
+	Disk int64 // the bytes of each member
+
+	// For Processes only:
+	Program string   // the veche to run, if not that of this tree
+	Starter []string // a command that starts each process, such as chrt
+	Proxied bool     // the founders dial each other through a proxy, which Cut and Delay need; it excludes TLS
 }
 
 // A Cluster is the machines of a test and their network. They may belong to several deployments.
 type Cluster struct {
-	*testing.T // that of the bubble
+	*testing.T // in virtual time, that of the bubble
 	// Members are all machines, in the order of Add.
 	Members []*Member
 	// User and Keys are who the test is in later connections and contexts. Each may be nil.
@@ -41,44 +46,26 @@ type Cluster struct {
 	Keys *secure.Keys
 
 	options   Options
-	net       *memnet.Net
-	client    *memnet.Process // the test's own, whose links are always healthy
+	patience  time.Duration // how long the bed waits for anything
 	authority *securetest.Cluster
 	secret    string // its file
-	names     lookup.Files
-	machines  int // how many have an address
-	history   *timeline
+	history   *child.Timeline
 	tasks     sync.WaitGroup
+
+	virtual       // zero with processes
+	host    *host // nil in virtual time
 }
 
-// Virtual runs a test in virtual time, with a cluster of that many servers: n1, n2 and so on. There may be none.
-func Virtual(t *testing.T, servers int, test func(*Cluster)) {
-	t.Helper()
-	Options{}.Virtual(t, servers, test)
-}
-
-// Virtual is the function Virtual with options.
-func (o Options) Virtual(t *testing.T, servers int, test func(*Cluster)) {
-	t.Helper()
-	o.Disk, o.Memory = cmp.Or(o.Disk, diskBytes), cmp.Or(o.Memory, memoryBytes)
-	testenv.Bubble(t, func(t *testing.T) {
-		// A bubble begins in 2000, but terms and revisions are derived from dates since the first release.
-		time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)))
-		c := &Cluster{T: t, options: o, net: memnet.New(), history: &timeline{began: time.Now()}}
-		c.client = c.net.Start(c.newIP())
-		t.TempDir() // the first call arranges the removal of all, which must follow the end
-		t.Cleanup(c.end)
-		defer c.report() // a goroutine that does not end would prevent it later
-		c.makeKeys()
-		c.writeNames()
-		for k := range servers {
-			c.Add(fmt.Sprint("n", k+1))
-		}
-		if servers > 0 {
-			c.Found(c.Members...)
-		}
-		test(c)
-	})
+// begin makes the keys, and founds a cluster of some servers.
+func (c *Cluster) begin(servers int) {
+	c.Helper()
+	c.makeKeys()
+	for k := range servers {
+		c.Add(fmt.Sprint("n", k+1))
+	}
+	if servers > 0 {
+		c.Found(c.Members...)
+	}
 }
 
 // Found starts servers as the founders of a cluster, and waits until each may vote.
@@ -99,16 +86,42 @@ func List(members ...*Member) string {
 	return strings.Join(all, ",")
 }
 
-// Settle waits until some members follow one of them, and each may vote.
-func (c *Cluster) Settle(members ...*Member) {
+// Endpoints returns the client addresses of members, as --endpoints and --join name them.
+func Endpoints(members ...*Member) string { return strings.Join(ClientAddrs(members...), ",") }
+
+// ClientAddrs returns the client addresses of members.
+func ClientAddrs(members ...*Member) (addrs []string) {
+	for _, m := range members {
+		addrs = append(addrs, m.ClientAddr())
+	}
+	return addrs
+}
+
+// Settle waits until some members, or else all, follow one of them, may vote, and have applied what was committed
+// when they first did so. It returns the leader.
+func (c *Cluster) Settle(members ...*Member) (leader *Member) {
 	c.Helper()
+	if len(members) == 0 {
+		members = c.Members
+	}
+	var committed uint64
 	c.Await(func(ctx context.Context) error {
-		if !view.AllFollow(viewsOf(ctx, members)) {
+		views := viewsOf(ctx, members)
+		if !view.AllFollow(views) {
 			return fmt.Errorf("%v do not all follow one leader", members)
+		}
+		k := view.AgreedLeader(views, len(views))
+		leader, committed = members[k], cmp.Or(committed, views[k].Commit)
+		if slices.ContainsFunc(views, func(v view.Member) bool { return v.Applied < committed }) {
+			return fmt.Errorf("%v have not all applied entry %d", members, committed)
 		}
 		return nil
 	})
+	return leader
 }
+
+// Views returns the status of all members, as veche status sees it.
+func (c *Cluster) Views() []view.Member { return viewsOf(c.Context(), c.Members) }
 
 // Leader waits for a leader that a majority confirms, among some members or else among all.
 func (c *Cluster) Leader(among ...*Member) *Member {
@@ -130,16 +143,21 @@ func (c *Cluster) Others(but ...*Member) []*Member {
 	return slices.DeleteFunc(slices.Clone(c.Members), func(m *Member) bool { return slices.Contains(but, m) })
 }
 
-// Pass lets time pass, and returns once every goroutine rests.
-func (c *Cluster) Pass(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+// Until waits until done returns true. The text says what that means.
+func (c *Cluster) Until(what string, done func() bool) {
+	c.Helper()
+	c.Await(func(context.Context) error {
+		if !done() {
+			return errors.New("waited in vain until " + what)
+		}
+		return nil
+	})
 }
 
-// Await calls try until it succeeds. After a minute it ends the test with the error.
+// Await calls try until it succeeds. After a virtual minute, or two real ones, it ends the test with the error.
 func (c *Cluster) Await(try func(context.Context) error) {
 	c.Helper()
-	ctx, cancel := context.WithTimeout(c.Context(), patience)
+	ctx, cancel := context.WithTimeout(c.Context(), c.patience)
 	defer cancel()
 	for pause := pollMin; ; pause = min(2*pause, pollMax) {
 		err := try(ctx)
@@ -147,19 +165,23 @@ func (c *Cluster) Await(try func(context.Context) error) {
 			return
 		}
 		if time.Sleep(pause); ctx.Err() != nil {
-			c.Fatalf("after %v: %v", patience, err)
+			c.Fatalf("after %v: %v", c.patience, err)
 		}
 	}
 }
 
 // Context returns a context with the test's network, keys and user, as the packages cli and view need it.
 func (c *Cluster) Context() context.Context {
-	return api.WithUser(secure.NewContext(network.WithDial(c.T.Context(), c.client.Dialer(0)), c.Keys), c.User)
+	ctx := api.WithUser(secure.NewContext(c.T.Context(), c.Keys), c.User)
+	if c.isVirtual() {
+		return network.WithDial(ctx, c.client.Dialer(0))
+	}
+	return ctx
 }
 
 // Notef adds a line to the time line. Any goroutine may call it.
 func (c *Cluster) Notef(format string, args ...any) {
-	c.history.add("TEST", fmt.Sprintf(format, args...))
+	c.history.Add("TEST", fmt.Sprintf(format, args...))
 }
 
 // find waits until choose returns the position of a member. It asks only those that can answer.
@@ -181,34 +203,5 @@ func (c *Cluster) find(among []*Member, choose func([]view.Member) int) (found *
 }
 
 func viewsOf(ctx context.Context, members []*Member) []view.Member {
-	var addrs []string
-	for _, m := range members {
-		addrs = append(addrs, m.ClientAddr())
-	}
-	return view.FetchAll(ctx, addrs, statusMax)
-}
-
-// newIP returns the address of a further machine. The test has the number 0.
-func (c *Cluster) newIP() netip.Addr {
-	number := c.machines
-	c.machines++
-	return netip.AddrFrom4([4]byte{127, 77, byte(number >> 8), byte(number)})
-}
-
-func (c *Cluster) report() {
-	if c.Failed() {
-		c.Logf("the time line:\n%s", c.history)
-	}
-}
-
-// end ends all processes. The bubble fails the test if they leave a goroutine behind.
-func (c *Cluster) end() {
-	for _, m := range c.Members {
-		if m.process != nil {
-			m.process.cutOff()
-		}
-	}
-	c.client.End()
-	c.tasks.Wait()
-	time.Sleep(patience) // for goroutines that only wait for a timer
+	return view.FetchAll(ctx, ClientAddrs(members...), statusMax)
 }

@@ -30,26 +30,26 @@ func newDisk(bytes int64) *disk {
 
 // SlowDisk makes each sync take some time.
 func (m *Member) SlowDisk(d time.Duration) {
-	m.c.Notef("slow the disk of %s to %v", m, d)
+	m.c.virtualFault("slow the disk of %s to %v", m, d)
 	m.disk.change(func() { m.disk.delay = d })
 }
 
 // HangDisk makes each sync wait for HealDisk.
 func (m *Member) HangDisk() {
-	m.c.Notef("hang the disk of %s", m)
+	m.c.virtualFault("hang the disk of %s", m)
 	m.disk.change(func() { m.disk.hung = true })
 }
 
 // FillDisk has another program take all free space but some bytes. What the member frees later stays free.
 func (m *Member) FillDisk(left int64) {
 	synctest.Wait()
-	m.c.Notef("fill the disk of %s but for %d bytes", m, left)
+	m.c.virtualFault("fill the disk of %s but for %d bytes", m, left)
 	m.disk.change(func() { m.disk.foreign = max(m.disk.bytes-sizeOf(m.root)-left, 0) })
 }
 
 // HealDisk ends all faults of the disk.
 func (m *Member) HealDisk() {
-	m.c.Notef("heal the disk of %s", m)
+	m.c.virtualFault("heal the disk of %s", m)
 	m.disk.change(func() { m.disk.foreign, m.disk.delay, m.disk.hung = 0, 0, false })
 }
 
@@ -62,7 +62,7 @@ func (d *disk) change(f func()) {
 }
 
 // sync takes the time of a sync. The real one is left out, since the bed has no power cuts.
-func (p *process) sync() error {
+func (p *guest) sync() error {
 	d := p.m.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -78,7 +78,7 @@ func (p *process) sync() error {
 }
 
 // free returns the free space of the volume.
-func (p *process) free() int64 {
+func (p *guest) free() int64 {
 	d, used := p.m.disk, sizeOf(p.root)
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -86,7 +86,7 @@ func (p *process) free() int64 {
 }
 
 // admit returns the error of a full disk unless a file can grow by some bytes.
-func (p *process) admit(name string, bytes int64) error {
+func (p *guest) admit(name string, bytes int64) error {
 	if bytes <= 0 || bytes <= p.free() {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 // logFS puts the real files of a log on the member's disk.
 type logFS struct {
 	wal.FS
-	p *process
+	p *guest
 }
 
 func (l logFS) Create(name string) (wal.File, error) { return l.wrap(l.FS.Create(name)) }
@@ -37,7 +37,7 @@ type osFile interface {
 
 type logFile struct {
 	osFile
-	p *process
+	p *guest
 }
 
 func (f logFile) Sync() error { return f.p.sync() }
@@ -58,7 +58,7 @@ func (f logFile) WriteAt(p []byte, off int64) (int, error) {
 // may wait for them while it holds a sync.RWMutex.
 type valuesFS struct {
 	vfs.FS
-	p *process
+	p *guest
 }
 
 func (v valuesFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
@@ -77,7 +77,7 @@ func (v valuesFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 type valuesFile struct {
 	vfs.File
 	name string
-	p    *process
+	p    *guest
 }
 
 func (valuesFile) Sync() error     { return nil }

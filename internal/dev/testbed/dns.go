@@ -31,6 +31,7 @@ type DNS struct {
 // AddDNS starts a name server that lists some members.
 func (c *Cluster) AddDNS(listed ...*Member) *DNS {
 	c.Helper()
+	c.virtualFault("add a name server")
 	ip := c.newIP()
 	d, sockets := &DNS{c: c, addr: netip.AddrPortFrom(ip, dnsPort).String()}, c.net.Start(ip)
 	d.List(listed...)

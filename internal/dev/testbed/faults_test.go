@@ -130,8 +130,8 @@ func TestFillDisk_RefusesPuts(t *testing.T) {
 	Virtual(t, 1, func(c *Cluster) {
 		m := c.Leader()
 		m.Put("k", "v", 0)
-		segment, logErr := m.process.platform.Log.Create(filepath.Join(m.root, "segment"))
-		table, valuesErr := m.process.platform.Values.Create(filepath.Join(m.root, "table"), vfs.WriteCategoryUnspecified)
+		segment, logErr := m.process.(*guest).platform.Log.Create(filepath.Join(m.root, "segment"))
+		table, valuesErr := m.process.(*guest).platform.Values.Create(filepath.Join(m.root, "table"), vfs.WriteCategoryUnspecified)
 		testenv.Check(c, errors.Join(logErr, valuesErr))
 		defer segment.Close()
 		defer table.Close()

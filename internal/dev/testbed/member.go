@@ -1,42 +1,70 @@
 package testbed
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
-	"testing/synctest"
+	"strings"
 	"time"
 
-	"github.com/spf13/pflag"
-
-	"veche/internal/daemon"
-	"veche/internal/daemon/config"
+	"veche/internal/daemon/cli"
+	"veche/internal/dev/child"
 	"veche/internal/dev/memnet"
 	"veche/internal/dev/testenv"
 )
 
-// A Member is a machine, which runs one process at a time.
+// A Member is a machine, which runs one process at a time. A change of its fields applies to the next process.
 type Member struct {
 	Name string
 	IP   netip.Addr
 	// Flags are given to each of its processes. At first they name the keys that the options ask for.
 	Flags []string
+	// Env has further variables, as NAME=value. A virtual steward gets none.
+	Env []string
+	// Memory, Program and Starter are those of the Options at first.
+	Memory  int64
+	Program string
+	Starter []string
 
-	c       *Cluster
-	disk    *disk
-	root    string   // of its files
-	process *process // the latest; nil before the first
-	again   func()   // starts the like of it
-	client  client
+	c      *Cluster
+	ports  ports
+	disk   *disk
+	root   string // of its files
+	client client
+
+	process   process        // the latest; nil before the first
+	logs      []*child.Lines // of each process
+	again     func()         // starts the like of the latest
+	app       *Application   // nil for a server
+	ephemeral bool
+}
+
+// ports are those of a member. The others dial front, which is peer unless a proxy is between them.
+type ports struct{ client, peer, front, http, zooKeeper uint16 }
+
+// A process is one run of a command: a guest or a program.
+type process interface {
+	runs() bool
+	isPaused() bool
+	pause(paused bool)
+	leave()
+	kill()
+	ended() <-chan struct{}
+	result() error // once it has ended
 }
 
 // Add adds a machine on which nothing runs yet.
 func (c *Cluster) Add(name string) *Member {
-	m := &Member{Name: name, IP: c.newIP(), c: c, Flags: c.keyFlags(name), disk: newDisk(c.options.Disk), root: c.TempDir()}
+	c.Helper()
+	o := c.options
+	m := &Member{Name: name, Flags: c.keyFlags(name), Memory: o.Memory, Program: o.Program, Starter: o.Starter, c: c, disk: newDisk(o.Disk), root: c.TempDir()}
+	if c.isVirtual() {
+		m.IP, m.ports = c.newIP(), ports{clientPort, peerPort, peerPort, httpPort, zooKeeperPort}
+	} else {
+		c.host.place(m)
+	}
 	c.Members = append(c.Members, m)
 	return m
 }
@@ -45,22 +73,22 @@ func (m *Member) String() string { return m.Name }
 
 // ClientAddr returns the address for etcd's clients. An ephemeral candidate serves them at its peer port.
 func (m *Member) ClientAddr() string {
-	if m.process != nil && m.process.ephemeral {
+	if m.ephemeral {
 		return m.PeerAddr()
 	}
-	return m.addr(clientPort)
+	return m.addr(m.ports.client)
 }
 
 // PeerAddr returns the address for other members.
-func (m *Member) PeerAddr() string { return m.addr(peerPort) }
+func (m *Member) PeerAddr() string { return m.addr(m.ports.front) }
 
 // HTTPAddr returns the address of the dashboard and the metrics.
-func (m *Member) HTTPAddr() string { return m.addr(httpPort) }
+func (m *Member) HTTPAddr() string { return m.addr(m.ports.http) }
 
 // ZooKeeperAddr returns the address for ZooKeeper's clients.
-func (m *Member) ZooKeeperAddr() string { return m.addr(zooKeeperPort) }
+func (m *Member) ZooKeeperAddr() string { return m.addr(m.ports.zooKeeper) }
 
-// Dir returns the data directory. Kill changes its path.
+// Dir returns the data directory. In virtual time, Kill changes its path.
 func (m *Member) Dir() string { return filepath.Join(m.root, "data") }
 
 // Serve starts veche serve, and does not wait for it. The bed sets the name, directory, ports and Flags before the flags.
@@ -77,6 +105,7 @@ func (m *Member) Found(flags ...string) {
 
 // Sockets returns the network for a part of the test that runs on the member's machine, and so has its links.
 func (m *Member) Sockets() *memnet.Process {
+	m.c.virtualFault("open sockets at %s", m)
 	p := m.c.net.Start(m.IP)
 	m.c.Cleanup(p.End)
 	return p
@@ -89,7 +118,7 @@ func (m *Member) Start() {
 }
 
 // Runs reports whether the member has a process, which may be paused.
-func (m *Member) Runs() bool { return m.process != nil && m.process.alive.Err() == nil }
+func (m *Member) Runs() bool { return m.process != nil && m.process.runs() }
 
 // Stop asks the process to leave, and fails the test unless it does so without an error.
 func (m *Member) Stop() {
@@ -101,18 +130,11 @@ func (m *Member) Stop() {
 	}
 }
 
-// Kill ends the process at once. Its connections are closed, unless its links are cut. No time passes.
+// Kill ends the process at once. Its connections are closed, unless its links are cut. No virtual time passes.
 func (m *Member) Kill() {
 	m.c.Helper()
 	m.must(true, "kill")
-	p, old := m.process, m.root
-	m.root = m.c.TempDir()
-	testenv.Check(m.c, copyFiles(old, m.root))
-	p.cutOff()
-	m.c.tasks.Go(func() {
-		<-p.ended
-		_ = os.RemoveAll(old) // it only takes room until the test ends
-	})
+	m.process.kill()
 }
 
 // Pause stops the process, as SIGSTOP does.
@@ -136,38 +158,60 @@ func (m *Member) Wipe() {
 	testenv.Check(m.c, os.RemoveAll(m.Dir()))
 }
 
-// Exit waits for a process that was not killed to end, and returns its error.
+// Exit waits for a process that was not killed to end, and returns its error. That of a real process has
+// the message that it has printed last.
 func (m *Member) Exit() error {
 	m.c.Helper()
 	select {
-	case <-m.process.ended:
-	case <-time.After(patience):
+	case <-m.process.ended():
+	case <-time.After(m.c.patience):
 		m.c.Fatalf("%s does not exit", m)
 	}
-	return m.process.err
+	return m.process.result()
 }
 
 // MustExit fails the test unless the process ends with an error that has all parts.
 func (m *Member) MustExit(parts ...string) {
 	m.c.Helper()
-	if err := m.Exit(); err == nil || !hasAll(err.Error(), parts) {
+	if err := m.Exit(); err == nil || !child.HasAll(err.Error(), parts...) {
 		m.c.Fatalf("%s has exited with %v, want %q", m, err, parts)
 	}
 }
 
-// Log returns what the latest process has logged.
-func (m *Member) Log() string { return m.process.log.String() }
-
-// MustLog waits for a line with all parts in that log, after the one that it has returned last.
-func (m *Member) MustLog(parts ...string) (line string) {
+// MustExitWith is MustExit, and also checks the exit code.
+func (m *Member) MustExitWith(code int, parts ...string) {
 	m.c.Helper()
-	m.c.Await(func(context.Context) error {
-		if line = m.process.log.next(parts); line == "" {
-			return fmt.Errorf("%s has written no line with %q", m, parts)
-		}
-		return nil
-	})
-	return line
+	m.MustExit(parts...)
+	got := cli.Usage // as in cmd/veche
+	if e, ok := errors.AsType[*cli.Error](m.Exit()); ok {
+		got = e.Code
+	}
+	if got != code {
+		m.c.Fatalf("%s has exited with the code %d, want %d", m, got, code)
+	}
+}
+
+// Log returns what the latest process has logged.
+func (m *Member) Log() string { return m.logs[len(m.logs)-1].String() }
+
+// Logs returns what all its processes have logged.
+func (m *Member) Logs() string {
+	var all strings.Builder
+	for _, log := range m.logs {
+		all.WriteString(log.String())
+	}
+	return all.String()
+}
+
+// MustLog waits for a line of the latest process that has all parts, after the line that it has returned last.
+func (m *Member) MustLog(parts ...string) string {
+	m.c.Helper()
+	return m.logs[len(m.logs)-1].Await(parts...)
+}
+
+// begin makes a process the latest.
+func (m *Member) begin(p process, log *child.Lines) {
+	m.process, m.logs, m.app, m.ephemeral = p, append(m.logs, log), nil, false
 }
 
 func (m *Member) addr(port uint16) string { return netip.AddrPortFrom(m.IP, port).String() }
@@ -175,7 +219,7 @@ func (m *Member) addr(port uint16) string { return netip.AddrPortFrom(m.IP, port
 // must notes an action once every goroutine rests, and ends the test unless the member is in the state for it.
 func (m *Member) must(run bool, action string) {
 	m.c.Helper()
-	if synctest.Wait(); m.Runs() != run {
+	if m.c.rest(); m.Runs() != run {
 		m.c.Fatalf("cannot %s %s; it has a process: %v", action, m, !run)
 	}
 	m.c.Notef("%s %s", action, m)
@@ -185,22 +229,26 @@ func (m *Member) must(run bool, action string) {
 func (m *Member) serve(found bool, flags []string) {
 	m.c.Helper()
 	m.again = func() { m.Serve(flags...) }
-	zooKeeper := "--listen-zookeeper="
-	if m.c.options.TLS {
-		zooKeeper = "--listen-zookeeper-tls="
+	args := slices.Concat([]string{"--name=" + m.Name, "--data-dir=" + m.Dir()}, m.portFlags(), m.c.options.Flags, m.Flags, flags)
+	switch {
+	case m.c.isVirtual():
+		m.newGuest(args).serve(found, args)
+	case found:
+		m.exec(append([]string{m.Program, "found"}, args...))
+	default:
+		m.exec(append([]string{m.Program, "serve"}, args...))
 	}
-	ports := []string{"--listen-client=" + m.addr(clientPort), "--listen-peer=" + m.PeerAddr(), "--listen-http=" + m.HTTPAddr(), zooKeeper + m.ZooKeeperAddr()}
-	args := slices.Concat([]string{"--name=" + m.Name, "--data-dir=" + m.Dir()}, ports, m.c.options.Flags, m.Flags, flags)
-	p := m.newProcess(flags)
-	p.run(func(ctx context.Context) error {
-		settings, fs := &config.Config{Found: found, Platform: p.platform}, pflag.NewFlagSet("serve", pflag.ContinueOnError)
-		settings.Flags(fs)
-		if err := settings.Read(fs, args, func(string) (string, bool) { return "", false }); err != nil {
-			return err
-		}
-		if fs.Changed("discovery-srv") {
-			return errors.New("--discovery-srv would ask the DNS of the real machine")
-		}
-		return daemon.Run(ctx, settings, config.NewLogger(settings, p.log))
-	})
+}
+
+func (m *Member) portFlags() []string {
+	flags := []string{"--listen-client=" + m.addr(m.ports.client), "--listen-peer=" + m.addr(m.ports.peer), "--listen-http=" + m.HTTPAddr()}
+	if m.ports.front != m.ports.peer {
+		flags = append(flags, "--advertise-peer="+m.PeerAddr())
+	}
+	if o := m.c.options; o.ZooKeeper && o.TLS {
+		flags = append(flags, "--listen-zookeeper-tls="+m.ZooKeeperAddr())
+	} else if o.ZooKeeper {
+		flags = append(flags, "--listen-zookeeper="+m.ZooKeeperAddr())
+	}
+	return flags
 }

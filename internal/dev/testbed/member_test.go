@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 // lease and a session end on time.
 func TestVirtual_RunsWholeServers(t *testing.T) {
 	for _, tls := range []bool{false, true} {
-		Options{TLS: tls, Flags: []string{"--values-in-memory=1"}}.Virtual(t, 2, func(c *Cluster) {
+		Options{TLS: tls, ZooKeeper: true, Flags: []string{"--values-in-memory=1"}}.Virtual(t, 2, func(c *Cluster) {
 			old, joiner, large := c.Follower(), c.Add("j"), strings.Repeat("v", 100_000)
 			old.Put("large", large, 0)
 			joiner.Serve("--join=" + old.ClientAddr())
@@ -135,7 +135,7 @@ func TestOptions_LimitAServer(t *testing.T) {
 // Goal: the time line has the lines of all members and the faults, in their order and with their times.
 func TestTimeline_HasAllInOrder(t *testing.T) {
 	Virtual(t, 2, func(c *Cluster) {
-		c.Pass(time.Until(c.history.began.Add(5 * time.Second)))
+		c.Pass(time.Until(c.history.Began.Add(5 * time.Second)))
 		c.Members[0].Kill()
 		c.Members[1].Stop()
 		if !regexp.MustCompile(`(?s) n1 +level=INFO msg=serving.* 5\.0000 TEST +kill n1\n.* n2 +level=INFO msg=left`).MatchString(c.history.String()) {

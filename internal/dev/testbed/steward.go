@@ -5,13 +5,13 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"veche/internal/dev/child"
 	"veche/internal/dev/testenv"
 	"veche/internal/steward/electcmd"
 	"veche/internal/sys/network"
@@ -22,8 +22,8 @@ type Application struct {
 	// Lines has what the steward writes, and is closed when that has ended.
 	Lines <-chan string
 
-	m    *Member
-	pipe net.Conn
+	m  *Member
+	in io.Writer
 }
 
 // Elect starts veche elect --stdio and says hello. It does not wait for the answer. The bed sets the name and
@@ -35,21 +35,33 @@ func (m *Member) Elect(flags ...string) *Application {
 	if slices.ContainsFunc(flags, func(f string) bool { return strings.HasPrefix(f, "--peers") || strings.HasPrefix(f, "--join") }) {
 		args = append(args, "--data-dir="+m.Dir())
 	}
-	p, lines := m.newProcess(flags), make(chan string, linesMax)
-	near, far := m.c.client.Pipe(p.sockets)
-	p.app, p.ephemeral = &Application{Lines: lines, m: m, pipe: near}, slices.Contains(flags, "--ephemeral")
+	args, lines := append(args, flags...), make(chan string, linesMax)
+	app := &Application{Lines: lines, m: m}
+	var out io.Reader
+	if m.c.isVirtual() {
+		app.in, out = m.newGuest(args).elect(args)
+	} else {
+		app.in, out = m.execSteward(args)
+	}
+	m.app, m.ephemeral = app, slices.Contains(flags, "--ephemeral")
+	m.c.tasks.Go(func() { app.read(out, lines) })
+	app.Say("hello 1 0")
+	return app
+}
+
+// elect runs veche elect --stdio, and returns its input and output.
+func (p *guest) elect(args []string) (io.Writer, io.Reader) {
+	near, far := p.m.c.client.Pipe(p.sockets)
 	p.run(func(ctx context.Context) error {
 		context.AfterFunc(ctx, func() { _ = near.(interface{ CloseWrite() error }).CloseWrite() }) // the test may have ended
-		guest := electcmd.Guest{Platform: p.platform, Stdio: far, Log: p.log}
-		return guest.Run(context.WithoutCancel(ctx), append(args, flags...))
+		command := electcmd.Guest{Platform: p.platform, Stdio: far, Log: p.log}
+		return command.Run(context.WithoutCancel(ctx), args)
 	})
-	m.c.tasks.Go(func() { p.app.read(lines) })
-	p.app.Say("hello 1 0")
-	return p.app
+	return near, near
 }
 
 // App returns the application of the latest process.
-func (m *Member) App() *Application { return m.process.app }
+func (m *Member) App() *Application { return m.app }
 
 // AwaitReady waits until /readyz of each member's client address answers 200. It asks without TLS, as a probe does.
 func (c *Cluster) AwaitReady(members ...*Member) {
@@ -75,18 +87,18 @@ func (c *Cluster) AwaitReady(members ...*Member) {
 func (a *Application) Say(format string, args ...any) {
 	line := fmt.Sprintf(format, args...)
 	a.note("is told", line)
-	_, _ = io.WriteString(a.pipe, line+"\n") // the end of the steward shows in Lines
+	_, _ = io.WriteString(a.in, line+"\n") // the end of the steward shows in Lines
 }
 
 // MustHear returns the next of Lines that has all parts.
 func (a *Application) MustHear(parts ...string) string {
 	a.m.c.Helper()
-	for limit := time.After(patience); ; {
+	for limit := time.After(a.m.c.patience); ; {
 		select {
 		case line, more := <-a.Lines:
 			if !more {
 				a.m.c.Fatalf("%s has ended without saying %q", a.m, parts)
-			} else if hasAll(line, parts) {
+			} else if child.HasAll(line, parts...) {
 				return line
 			}
 		case <-limit:
@@ -120,16 +132,16 @@ func (a *Application) AwaitUnready(parts ...string) {
 	a.m.c.Helper()
 	a.m.c.Await(func(context.Context) error {
 		a.Say("ready 0")
-		if got := strings.ReplaceAll(a.MustHear("ready 0"), "%20", " "); !strings.HasPrefix(got, "unready") || !hasAll(got, parts) {
+		if got := strings.ReplaceAll(a.MustHear("ready 0"), "%20", " "); !strings.HasPrefix(got, "unready") || !child.HasAll(got, parts...) {
 			return fmt.Errorf("%s says %q, want the reason %q", a.m, got, parts)
 		}
 		return nil
 	})
 }
 
-func (a *Application) read(lines chan<- string) {
+func (a *Application) read(out io.Reader, lines chan<- string) {
 	defer close(lines)
-	for in := bufio.NewReader(a.pipe); ; {
+	for in := bufio.NewReader(out); ; {
 		line, err := in.ReadString('\n')
 		if err != nil {
 			return
@@ -146,6 +158,6 @@ func (a *Application) read(lines chan<- string) {
 // note adds a line to the time line, unless it is of a kind that is repeated all the time.
 func (a *Application) note(verb, line string) {
 	if first, _, _ := strings.Cut(line, " "); !slices.Contains([]string{"ask", "valid", "ready", "unready"}, first) {
-		a.m.c.history.add(a.m.Name, verb+": "+line)
+		a.m.c.history.Add(a.m.Name, verb+": "+line)
 	}
 }

@@ -1,0 +1,92 @@
+package testbed
+
+import (
+	"errors"
+	"io"
+	"net"
+	"net/netip"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"veche/internal/dev/cgroup"
+	"veche/internal/dev/child"
+	"veche/internal/dev/loopback"
+	"veche/internal/dev/testenv"
+	"veche/server"
+	"veche/transport"
+)
+
+// host is the real machine, on whose loopback interface all members are.
+type host struct {
+	proxy    *loopback.Proxy
+	founders sync.Map      // from the id that a member would have as a founder to its name
+	group    *cgroup.Group // nil until a process has a limit of memory
+}
+
+// Processes returns a cluster of that many servers, which are real processes: n1, n2 and so on. There may be none.
+func Processes(t *testing.T, servers int) *Cluster {
+	t.Helper()
+	return Options{}.Processes(t, servers)
+}
+
+// Processes is the function Processes with options.
+func (o Options) Processes(t *testing.T, servers int) *Cluster {
+	t.Helper()
+	if o.Program == "" {
+		o.Program = testenv.Veche(t)
+	}
+	c := &Cluster{T: t, options: o, patience: child.Patience, history: child.NewTimeline(t), host: &host{}}
+	c.host.proxy = loopback.NewProxy(c.host.identify)
+	t.TempDir() // the first call arranges the removal of all, which must follow the end
+	t.Cleanup(c.host.proxy.Close)
+	c.begin(servers)
+	return c
+}
+
+// Spawn starts a process that is no member, such as a client. Its lines appear on the time line.
+func (c *Cluster) Spawn(cmd *exec.Cmd) *child.Process {
+	c.Helper()
+	return c.history.Start(filepath.Base(cmd.Path), cmd)
+}
+
+// Veche runs the program to its end, and returns its exit code and its output, which its messages follow.
+func (c *Cluster) Veche(args ...string) (code int, text string) {
+	c.Helper()
+	p := c.Spawn(exec.Command(c.options.Program, args...))
+	p.In.Close()
+	return p.Exit(), p.Out.String() + p.Log.String()
+}
+
+// MemoryGroup returns what limits the memory of processes.
+func (c *Cluster) MemoryGroup() cgroup.Group {
+	if c.host.group == nil {
+		c.host.group = new(cgroup.Make())
+		c.Cleanup(c.host.group.Remove)
+	}
+	return *c.host.group
+}
+
+// place gives a member its ports.
+func (h *host) place(m *Member) {
+	port := func() uint16 { return netip.MustParseAddrPort(testenv.FreeAddr(m.c)).Port() }
+	m.IP = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	m.ports = ports{client: port(), peer: port(), http: port(), zooKeeper: port()}
+	m.ports.front = m.ports.peer
+	if m.c.options.Proxied {
+		l := testenv.Listen(m.c)
+		m.ports.front = l.Addr().(*net.TCPAddr).AddrPort().Port()
+		h.founders.Store(server.FounderID(m.Name), m.Name)
+		h.proxy.Serve(l, m.Name, m.addr(m.ports.peer))
+	}
+}
+
+// identify reads a peer's hello, and returns the name of its sender.
+func (h *host) identify(r io.Reader) (string, []byte, error) {
+	hello, raw, err := transport.PeekHello(r)
+	if name, known := h.founders.Load(hello.From); known {
+		return name.(string), raw, err
+	}
+	return "", raw, errors.New("the connection comes from no founder")
+}
