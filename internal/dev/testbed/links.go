@@ -46,6 +46,12 @@ func (c *Cluster) Heal() {
 	}
 }
 
+// HangUp has the proxy of Options.Proxied end all connections in good order.
+func (c *Cluster) HangUp() {
+	c.Notef("hang up")
+	c.host.proxy.HangUp()
+}
+
 func cut(l *memnet.Link) { l.Cut = true }
 
 func (m *Member) bothWays(action string, others []*Member, change func(*memnet.Link)) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -27,6 +28,8 @@ type Member struct {
 	Memory  int64
 	Program string
 	Starter []string
+	// Prepare, if not nil, changes the command of each real process before it starts.
+	Prepare func(*exec.Cmd)
 
 	c      *Cluster
 	ports  ports
@@ -81,6 +84,9 @@ func (m *Member) ClientAddr() string {
 
 // PeerAddr returns the address for other members.
 func (m *Member) PeerAddr() string { return m.addr(m.ports.front) }
+
+// ListenPeerAddr returns where the member listens for them, which differs if a proxy is between them.
+func (m *Member) ListenPeerAddr() string { return m.addr(m.ports.peer) }
 
 // HTTPAddr returns the address of the dashboard and the metrics.
 func (m *Member) HTTPAddr() string { return m.addr(m.ports.http) }

@@ -67,6 +67,9 @@ func (m *Member) command(words []string) *exec.Cmd {
 func (m *Member) start(cmd *exec.Cmd) *program {
 	m.c.Helper()
 	m.must(false, "start")
+	if m.Prepare != nil {
+		m.Prepare(cmd)
+	}
 	p := &program{Process: m.c.history.Start(m.Name, cmd)}
 	m.begin(p, p.Log)
 	return p

@@ -88,6 +88,14 @@ func Veche(t testing.TB) string {
 	return Program(t, "veche", ".", "veche/cmd/veche")
 }
 
+// Self returns the path of the test's own program.
+func Self(t testing.TB) string {
+	t.Helper()
+	path, err := os.Executable()
+	Check(t, err)
+	return path
+}
+
 // CodeBlocks returns the contents of the fenced code blocks of a Markdown page, in order. It fails
 // the test unless there are n in the language, so that a new example cannot go untested.
 func CodeBlocks(t testing.TB, page, language string, n int) []string {
