@@ -94,6 +94,19 @@ func (l *Lines) Expect(want string) {
 	}
 }
 
+// AwaitEnd reads to the end of the output, which comes when the descendants of a process have closed it too.
+func (l *Lines) AwaitEnd() {
+	l.t.Helper()
+	for late, more := time.After(Patience), true; more; {
+		_, more = l.Next(late)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.closed {
+		l.t.Errorf("the output of %s does not end", l.name)
+	}
+}
+
 // HasAll reports whether a text has all parts.
 func HasAll(text string, parts ...string) bool {
 	return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(text, part) })

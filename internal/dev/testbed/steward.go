@@ -107,6 +107,17 @@ func (a *Application) MustHear(parts ...string) string {
 	}
 }
 
+// Expect ends the test unless the next of Lines is want.
+func (a *Application) Expect(want string) {
+	a.m.c.Helper()
+	if got := a.MustHear(); got != want {
+		a.m.c.Fatalf("%s says %.200q, want %.200q", a.m, got, want)
+	}
+}
+
+// Member returns the machine of the application and its steward.
+func (a *Application) Member() *Member { return a.m }
+
 // Win campaigns, waits until it is elected, and returns its token. It does not ask for a promise afterwards.
 func (a *Application) Win(election string) int64 {
 	a.m.c.Helper()

@@ -96,6 +96,15 @@ func Self(t testing.TB) string {
 	return path
 }
 
+// RacingVeche is Veche, but the program has the race detector if the test has.
+func RacingVeche(t testing.TB) string {
+	t.Helper()
+	if racing {
+		return Program(t, "veche-race", ".", "-race", "veche/cmd/veche")
+	}
+	return Veche(t)
+}
+
 // CodeBlocks returns the contents of the fenced code blocks of a Markdown page, in order. It fails
 // the test unless there are n in the language, so that a new example cannot go untested.
 func CodeBlocks(t testing.TB, page, language string, n int) []string {

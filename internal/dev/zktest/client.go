@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"sync"
 	"time"
 
 	"veche/internal/state/zkwire"
+	"veche/internal/sys/longlock"
 )
 
 // Hang is how long a client waits for something that must happen.
@@ -34,7 +34,7 @@ type Client struct {
 	Events []Event
 
 	in      *bufio.Reader
-	sending sync.Mutex // guards: xid
+	sending longlock.Mutex // guards: xid
 	xid     int32
 }
 
