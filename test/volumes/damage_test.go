@@ -12,35 +12,36 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
 )
 
 // Goal: a server whose files are damaged serves all values on a full volume, and replaces the files once it has
 // room. Method: remove Pebble's tables, fill the volume, and free it later.
 func TestFull_DamagedFilesWaitForRoom(t *testing.T) {
 	const count, size = 240, 100_000
-	w := newWorld(t, cluster.Options{Serve: []string{"--values-in-memory=1", "--snapshot-bytes=1MiB", "--max-log-bytes=8MiB", "--scrub-every=1s"}}, disk{"tmpfs", 160})
-	w.restart()
+	w := newWorld(t, testbed.Options{Flags: []string{"--values-in-memory=1", "--snapshot-bytes=1MiB", "--max-log-bytes=8MiB", "--scrub-every=1s"}}, disk{"tmpfs", 160})
+	w.Found(w.n1)
 	w.putAll(count, size)
-	w.Kill(0)
-	tables, _ := w.files(0, "values/*.sst")
+	w.n1.Kill()
+	tables, _ := w.files(w.n1, "values/*.sst")
 	for _, name := range tables {
 		w.check(os.Remove(name))
 	}
-	w.check(w.fillVolume(0))
-	w.restart()
+	w.check(w.fillVolume(w.n1))
+	w.comesBack()
 	w.readAll(count, size)
-	if _, aside := w.files(0, "values/*.aside"); aside < count*size/2 || strings.Contains(w.Log(0), "a value is lost") {
+	if _, aside := w.files(w.n1, "values/*.aside"); aside < count*size/2 || strings.Contains(w.n1.Logs(), "a value is lost") {
 		t.Fatalf("%d bytes are set aside, or a value is lost", aside)
 	}
-	w.check(os.Remove(w.otherFile(0)))
+	w.check(os.Remove(w.otherFile(w.n1)))
 	w.must("remove the damaged files", func(context.Context) error {
-		if left, _ := w.files(0, "values/*.aside"); len(left) > 0 {
+		if left, _ := w.files(w.n1, "values/*.aside"); len(left) > 0 {
 			return fmt.Errorf("%d are left", len(left))
 		}
 		return nil
 	})
-	w.restart()
+	w.n1.Kill()
+	w.comesBack()
 	w.readAll(count, size)
 }
 
@@ -48,9 +49,9 @@ func TestFull_DamagedFilesWaitForRoom(t *testing.T) {
 func (w *world) readAll(count, size int) {
 	for n := range count {
 		w.must("read", func(ctx context.Context) error {
-			r, err := w.kv(0).Range(ctx, &pb.RangeRequest{Key: keyOf(n)})
+			r, err := w.kv(w.n1).Range(ctx, &pb.RangeRequest{Key: keyOf(n)})
 			if err == nil && (len(r.Kvs) != 1 || !bytes.Equal(r.Kvs[0].Value, valueOf(n, size))) {
-				w.t.Fatalf("value %d is wrong", n)
+				w.Fatalf("value %d is wrong", n)
 			}
 			return err
 		})

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -18,24 +17,20 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"veche/cluster"
-	"veche/internal/dev/testenv"
+	"veche/internal/dev/testbed"
 )
 
 // veche runs a command against all members, and returns its output and whether it has succeeded.
 func (w *world) veche(args ...string) (string, bool) {
-	var endpoints []string
-	for _, n := range w.Nodes {
-		endpoints = append(endpoints, n.Client)
-	}
+	endpoints := testbed.ClientAddrs(w.asked...)
 	slices.Reverse(endpoints) // the smallest member is asked first
-	out, err := exec.Command(testenv.Veche(w.t), append(args, "--endpoints", strings.Join(endpoints, ","))...).CombinedOutput()
-	return string(out), err == nil
+	code, out := w.Veche(append(args, "--endpoints", strings.Join(endpoints, ","))...)
+	return out, code == 0
 }
 
 // statusSays waits until veche status has all the texts. Without any, it waits until all is well.
 func (w *world) statusSays(texts ...string) {
-	w.t.Helper()
+	w.Helper()
 	w.must("status", func(context.Context) error {
 		out, ok := w.veche("status")
 		if ok != (len(texts) == 0) || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(out, text) }) {
@@ -47,14 +42,14 @@ func (w *world) statusSays(texts ...string) {
 
 // putUntilRefused puts keys below a prefix until the store is full, and returns their bytes.
 func (w *world) putUntilRefused(prefix string, size int) (bytes int) {
-	w.t.Helper()
+	w.Helper()
 	for full := false; !full; {
 		txn := &pb.TxnRequest{}
 		for n := range min(128, 500_000/size) {
 			txn.Success = append(txn.Success, putOp(&pb.PutRequest{Key: fmt.Appendf(nil, "%s%d/%d", prefix, bytes, n), Value: valueOf(bytes+n, size)}))
 		}
 		w.must("put", func(ctx context.Context) error {
-			_, err := w.kv(0).Txn(ctx, txn)
+			_, err := w.kv(w.n1).Txn(ctx, txn)
 			if full = errors.Is(err, rpctypes.ErrGRPCNoSpace); full {
 				return nil
 			}
@@ -66,9 +61,9 @@ func (w *world) putUntilRefused(prefix string, size int) (bytes int) {
 }
 
 func (w *world) mustRun(args ...string) {
-	w.t.Helper()
+	w.Helper()
 	if out, ok := w.veche(args...); !ok {
-		w.t.Fatalf("veche %s: %s", args, out)
+		w.Fatalf("veche %s: %s", args, out)
 	}
 }
 
@@ -80,13 +75,14 @@ func TestLimit_LeavesRoomToDelete(t *testing.T) {
 		memory string // for large values
 	}{{200, "1"}, {100_000, "1"}, {100_000, "64MiB"}} {
 		t.Run(fmt.Sprint(c.size, "/", c.memory), func(t *testing.T) {
-			w := newWorld(t, cluster.Options{Serve: []string{"--values-in-memory=" + c.memory}}, disk{"ext4", 160})
-			w.restart()
+			w := newWorld(t, testbed.Options{Flags: []string{"--values-in-memory=" + c.memory}}, disk{"ext4", 160})
+			w.Found(w.n1)
 			for _, prefix := range []string{"a/", "b/"} {
 				if bytes := w.putUntilRefused(prefix, c.size); bytes < 30<<20 {
 					t.Fatalf("%s is refused after %d bytes", prefix, bytes)
 				}
-				w.restart()
+				w.n1.Kill()
+				w.comesBack()
 				w.statusSays("disk limit: ", "no space for puts")
 				w.mustRun("del", "--prefix", prefix)
 				w.mustRun("compact")
@@ -99,13 +95,11 @@ func TestLimit_LeavesRoomToDelete(t *testing.T) {
 // Goal: a small disk costs only its member, which comes back by itself. Method: let that member lead, and fill the
 // others through etcd's client. Then restart it, and replace all data.
 func TestLimit_SmallDiskCostsOneMember(t *testing.T) {
-	w := newWorld(t, cluster.Options{Serve: []string{"--values-in-memory=1"}}, disk{"tmpfs", 400}, disk{"tmpfs", 420}, disk{"ext4", 160})
-	for i := range w.Nodes {
-		w.check(w.Start(i))
-	}
+	w := newWorld(t, testbed.Options{Flags: []string{"--values-in-memory=1"}}, disk{"tmpfs", 400}, disk{"tmpfs", 420}, disk{"ext4", 160})
+	w.Found(w.Members...)
 	w.statusSays()
-	w.mustRun("transfer", "--to", w.Nodes[2].Name)
-	watch, err := pb.NewWatchClient(w.conns[2]).Watch(t.Context())
+	w.mustRun("transfer", "--to", w.n3.Name)
+	watch, err := pb.NewWatchClient(w.conns[w.n3]).Watch(t.Context())
 	w.check(err)
 	if bytes := w.putUntilRefused("a/", 100_000); bytes < 110<<20 {
 		t.Fatalf("puts are refused after %d bytes", bytes)
@@ -116,17 +110,17 @@ func TestLimit_SmallDiskCostsOneMember(t *testing.T) {
 	w.statusSays("n3 lacks room and has paused: its disk allows", "tolerates 0 more failures instead of 1", "set by n1; no space for puts")
 
 	w.mustRun("del", "--prefix", "a/1", "--compact") // the store still has more than n3 can hold
-	w.Kill(2)
-	w.check(w.Start(2))
+	w.n3.Kill()
+	w.n3.Start()
 	w.must("the alarm", func(ctx context.Context) error {
-		small, err := pb.NewMaintenanceClient(w.conns[2]).Status(ctx, &pb.StatusRequest{})
-		alarms, other := pb.NewMaintenanceClient(w.conns[1]).Alarm(ctx, &pb.AlarmRequest{})
+		small, err := pb.NewMaintenanceClient(w.conns[w.n3]).Status(ctx, &pb.StatusRequest{})
+		alarms, other := pb.NewMaintenanceClient(w.conns[w.n2]).Alarm(ctx, &pb.AlarmRequest{})
 		if err = errors.Join(err, other); err == nil && (len(alarms.Alarms) != 1 || alarms.Alarms[0].MemberID != small.Header.MemberId || len(small.Errors) == 0) {
 			return fmt.Errorf("%v, and on n3 %v", alarms.Alarms, small.Errors)
 		}
 		return err
 	})
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{w.Nodes[0].Client, w.Nodes[1].Client, w.Nodes[2].Client}, Logger: zap.NewNop()})
+	client, err := clientv3.New(clientv3.Config{Endpoints: testbed.ClientAddrs(w.Members...), Logger: zap.NewNop()})
 	w.check(err)
 	defer client.Close()
 	for range 30 { // it asks the members in turn
@@ -136,10 +130,10 @@ func TestLimit_SmallDiskCostsOneMember(t *testing.T) {
 		w.check(err)
 	}
 
-	if _, err := w.kv(2).Range(t.Context(), &pb.RangeRequest{Key: []byte("key"), Serializable: true}); status.Code(err) != codes.Unavailable {
+	if _, err := w.kv(w.n3).Range(t.Context(), &pb.RangeRequest{Key: []byte("key"), Serializable: true}); status.Code(err) != codes.Unavailable {
 		t.Errorf("n3 answers a serializable read with %v", err)
 	}
-	if out, ok := w.veche("member", "remove", w.Nodes[1].Name); ok || !strings.Contains(out, "have room for the store") {
+	if out, ok := w.veche("member", "remove", w.n2.Name); ok || !strings.Contains(out, "have room for the store") {
 		t.Fatalf("a removal that would leave no majority with room: %s", out)
 	}
 
@@ -151,35 +145,33 @@ func TestLimit_SmallDiskCostsOneMember(t *testing.T) {
 
 	for n := range 100 {
 		w.must("put", func(ctx context.Context) error {
-			_, err := w.kv(0).Put(ctx, &pb.PutRequest{Key: keyOf(n), Value: valueOf(n, 100_000)})
+			_, err := w.kv(w.n1).Put(ctx, &pb.PutRequest{Key: keyOf(n), Value: valueOf(n, 100_000)})
 			return err
 		})
 	}
 	w.mustRun("del", "--prefix", "a/", "--compact")
 	w.statusSays()
 	w.must("read on n3", func(ctx context.Context) error {
-		r, err := w.kv(2).Range(ctx, &pb.RangeRequest{Key: keyOf(99)})
+		r, err := w.kv(w.n3).Range(ctx, &pb.RangeRequest{Key: keyOf(99)})
 		if err == nil && (len(r.Kvs) != 1 || string(r.Kvs[0].Value) != string(valueOf(99, 100_000))) {
 			t.Fatalf("n3 has %.40v", r.Kvs)
 		}
 		return err
 	})
-	if log := w.Log(2); !strings.Contains(log, "snapshot") || !strings.Contains(log, "continues after its pause") {
+	if log := w.n3.Logs(); !strings.Contains(log, "snapshot") || !strings.Contains(log, "continues after its pause") {
 		t.Error("n3 has not come back by a snapshot")
 	}
 }
 
 // Goal: a paused member uses its whole disk when the majority needs it. Method: outgrow it a little, and kill another.
 func TestLimit_PausedMemberRescuesTheMajority(t *testing.T) {
-	w := newWorld(t, cluster.Options{}, disk{"tmpfs", 400}, disk{"tmpfs", 400}, disk{"tmpfs", 160})
-	for i := range w.Nodes {
-		w.check(w.Start(i))
-	}
+	w := newWorld(t, testbed.Options{}, disk{"tmpfs", 400}, disk{"tmpfs", 400}, disk{"tmpfs", 160})
+	w.Found(w.Members...)
 	w.putAll(720, 100_000)
 	w.statusSays("n3 lacks room")
-	w.Kill(1)
+	w.n2.Kill()
 	w.must("delete", func(ctx context.Context) error {
-		_, err := w.kv(0).DeleteRange(ctx, &pb.DeleteRangeRequest{Key: []byte{0}, RangeEnd: []byte{0}})
+		_, err := w.kv(w.n1).DeleteRange(ctx, &pb.DeleteRangeRequest{Key: []byte{0}, RangeEnd: []byte{0}})
 		return err
 	})
 	w.mustRun("compact")

@@ -19,10 +19,11 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc"
 
 	"veche/cluster"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/server"
 )
 
 var runFor = flag.Duration("for", 20*time.Minute, "length of TestVolumes_LongRun")
@@ -47,7 +48,7 @@ const (
 var situations = []string{sawRefusal, sawNoRoom, sawValues, sawManyKeys, sawEmptied, sawFilled, sawRestart, sawTransfer,
 	sawStall, sawWatchStall, sawWatchEnd, sawFragment, sawPrevKV}
 
-// A run is the state of the long test. Any goroutine may call its methods.
+// A run is the state of the long test. Any goroutine may call its methods, but only the test's may crash a member.
 type run struct {
 	*world
 	seed     uint64
@@ -65,15 +66,15 @@ type run struct {
 // Goal: no request, client or disk takes a member down. Method: send random requests to three servers with little
 // memory and disk, fill and empty their store, stall clients, and disturb one member at a time.
 func TestVolumes_LongRun(t *testing.T) {
-	w := newWorld(t, cluster.Options{Memory: 256 << 20}, disk{"ext4", 160}, disk{"ext4", 320}, disk{"ext4", 640})
-	if w.MemoryLimiter() != "cgroup" {
+	w := newWorld(t, testbed.Options{Memory: 256 << 20}, disk{"ext4", 160}, disk{"ext4", 320}, disk{"ext4", 640})
+	if w.MemoryGroup().Limiter() != "cgroup" {
 		t.Fatal("this process may not make control groups")
 	}
 	ctx, fail := context.WithCancelCause(t.Context())
 	r := &run{world: w, seed: testenv.Seed(t), fail: fail, counts: map[string]int{}, events: map[int64]int64{}}
 	t.Logf("seed %d, for %v", r.seed, *runFor)
 	r.phase.Store(&resting)
-	w.check(w.StartAll())
+	w.Found(w.Members...)
 	w.check(r.putsResume(ctx))
 	var observers, load sync.WaitGroup
 	observers.Go(func() { r.supervise(ctx) })
@@ -86,7 +87,7 @@ func TestVolumes_LongRun(t *testing.T) {
 		load.Go(func() { job(loading, r.random(watchers+n)) })
 	}
 	load.Go(func() { r.report(r.cycle(ctx, loading, r.random(100))) })
-	load.Go(func() { r.report(r.disturb(ctx, loading, r.random(101))) })
+	r.report(r.disturb(ctx, loading, r.random(101)))
 	load.Wait()
 	r.report(r.conclude(ctx))
 	failure := context.Cause(ctx)
@@ -102,6 +103,8 @@ func TestVolumes_LongRun(t *testing.T) {
 }
 
 func (r *run) random(n int) *rand.Rand { return rand.New(rand.NewPCG(r.seed, uint64(n))) }
+
+func (r *run) draw(rng *rand.Rand) *testbed.Member { return r.Members[rng.IntN(len(r.Members))] }
 
 // report ends the run unless err is nil.
 func (r *run) report(err error) {
@@ -139,17 +142,17 @@ func (r *run) tally(shown func(string) bool, between string) string {
 func (r *run) supervise(ctx context.Context) {
 	for began, n := time.Now(), 1; ctx.Err() == nil; n++ {
 		r.killing.Lock()
-		for i, node := range r.Nodes {
-			if !r.Up(i) {
-				r.fail(fmt.Errorf("%s has ended; if its log gives no reason, it was killed for its memory", node.Name))
+		for _, m := range r.Members {
+			if !m.Runs() {
+				r.fail(fmt.Errorf("%s has ended; if its log gives no reason, it was killed for its memory", m.Name))
 			}
-			if blobs, _ := r.files(i, "values/*.blob"); len(blobs) > 0 && r.count(sawValues) == 0 {
+			if blobs, _ := r.files(m, "values/*.blob"); len(blobs) > 0 && r.count(sawValues) == 0 {
 				r.note(sawValues)
 			}
 		}
 		r.killing.Unlock()
 		if cluster.Pause(ctx, 100*time.Millisecond); n%300 == 0 {
-			r.t.Logf("%v, %s, revision %d; %s", time.Since(began).Round(time.Second), r.phase.Load().name, r.revision.Load(),
+			r.Logf("%v, %s, revision %d; %s", time.Since(began).Round(time.Second), r.phase.Load().name, r.revision.Load(),
 				r.tally(func(name string) bool { return slices.Contains(situations, name) }, ", "))
 		}
 	}
@@ -179,9 +182,9 @@ func (r *run) cycle(ctx, loading context.Context, rng *rand.Rand) error {
 }
 
 func (r *run) countKeys(ctx context.Context) {
-	for i := range r.Nodes {
+	for _, m := range r.Members {
 		once, cancel := context.WithTimeout(ctx, requestMax)
-		res, _ := r.kv(i).Range(once, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, CountOnly: true, Serializable: true})
+		res, _ := r.kv(m).Range(once, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, CountOnly: true, Serializable: true})
 		if cancel(); res.GetCount() >= 50_000 {
 			r.note(sawManyKeys)
 			return
@@ -190,8 +193,8 @@ func (r *run) countKeys(ctx context.Context) {
 }
 
 // anyMember returns a call that goes to another member each time.
-func (r *run) anyMember(rng *rand.Rand, call func(context.Context, int) error) func(context.Context) error {
-	return func(ctx context.Context) error { return call(ctx, rng.IntN(len(r.Nodes))) }
+func (r *run) anyMember(rng *rand.Rand, call func(context.Context, *testbed.Member) error) func(context.Context) error {
+	return func(ctx context.Context) error { return call(ctx, r.draw(rng)) }
 }
 
 // empty deletes all keys, at once or by prefix, and compacts. That must succeed in the end, since no volume stays
@@ -202,14 +205,14 @@ func (r *run) empty(ctx context.Context, rng *rand.Rand) error {
 		ends = []string{"2", "4", "8", "\x00"}
 	}
 	for _, end := range ends {
-		err := insist(ctx, "delete and compact", r.anyMember(rng, func(ctx context.Context, i int) error {
-			res, err := r.kv(i).DeleteRange(ctx, &pb.DeleteRangeRequest{Key: []byte{0}, RangeEnd: []byte(end)})
+		err := insist(ctx, "delete and compact", r.anyMember(rng, func(ctx context.Context, m *testbed.Member) error {
+			res, err := r.kv(m).DeleteRange(ctx, &pb.DeleteRangeRequest{Key: []byte{0}, RangeEnd: []byte(end)})
 			if err == nil {
 				r.changed(res.Header.Revision, res.Deleted)
-				err = r.compact(ctx, i, res.Header.Revision)
+				err = r.compact(ctx, m, res.Header.Revision)
 			}
-			if errors.Is(err, rpctypes.ErrGRPCNoSpace) && r.roomAround(ctx, i) {
-				r.fail(fmt.Errorf("%s and a majority have room, and it refuses to delete or compact: %w", r.Nodes[i].Name, err))
+			if errors.Is(err, rpctypes.ErrGRPCNoSpace) && r.roomAround(ctx, m) {
+				r.fail(fmt.Errorf("%s and a majority have room, and it refuses to delete or compact: %w", m.Name, err))
 			}
 			return err
 		}))
@@ -222,8 +225,8 @@ func (r *run) empty(ctx context.Context, rng *rand.Rand) error {
 }
 
 // probe puts a value that goes to disk.
-func (r *run) probe(ctx context.Context, i int) error {
-	res, err := r.kv(i).Put(ctx, &pb.PutRequest{Key: fmt.Appendf(nil, "probe/%d", i), Value: make([]byte, 500_000)})
+func (r *run) probe(ctx context.Context, m *testbed.Member) error {
+	res, err := r.kv(m).Put(ctx, &pb.PutRequest{Key: fmt.Appendf(nil, "probe/%s", m), Value: make([]byte, 500_000)})
 	if err == nil {
 		r.changed(res.Header.Revision, 1)
 	}
@@ -231,8 +234,8 @@ func (r *run) probe(ctx context.Context, i int) error {
 }
 
 func (r *run) putsResume(ctx context.Context) error {
-	for i, node := range r.Nodes {
-		if err := insist(ctx, "put through "+node.Name, func(ctx context.Context) error { return r.probe(ctx, i) }); err != nil {
+	for _, m := range r.Members {
+		if err := insist(ctx, "put through "+m.Name, func(ctx context.Context) error { return r.probe(ctx, m) }); err != nil {
 			return err
 		}
 	}
@@ -245,28 +248,25 @@ func (r *run) disturb(ctx, loading context.Context, rng *rand.Rand) (err error) 
 		if cluster.Pause(loading, time.Duration(3+rng.IntN(15))*time.Second); loading.Err() != nil {
 			return nil
 		}
-		i := rng.IntN(len(r.Nodes))
+		m := r.draw(rng)
 		switch n % 3 {
 		case 0:
-			r.transfer(ctx, i)
+			r.transfer(ctx, m)
 		case 1:
-			err = r.crash(ctx, i, rng)
+			err = r.crash(ctx, m, rng)
 		default:
-			err = r.crowdOut(ctx, loading, i, rng)
+			err = r.crowdOut(ctx, loading, m, rng)
 		}
 	}
 	return err
 }
 
 // transfer asks all members to hand over to one.
-func (r *run) transfer(ctx context.Context, to int) {
+func (r *run) transfer(ctx context.Context, to *testbed.Member) {
 	ctx, cancel := context.WithTimeout(ctx, requestMax)
 	defer cancel()
-	for i, conn := range r.conns {
-		if i == to {
-			continue
-		}
-		if _, err := pb.NewMaintenanceClient(conn).MoveLeader(ctx, &pb.MoveLeaderRequest{TargetID: uint64(r.Nodes[to].ID)}); err == nil {
+	for _, m := range r.Others(to) {
+		if _, err := pb.NewMaintenanceClient(r.conns[m]).MoveLeader(ctx, &pb.MoveLeaderRequest{TargetID: uint64(server.FounderID(to.Name))}); err == nil {
 			r.note(sawTransfer)
 			return
 		}
@@ -274,78 +274,78 @@ func (r *run) transfer(ctx context.Context, to int) {
 }
 
 // crash kills a member, and starts it again after a while.
-func (r *run) crash(ctx context.Context, i int, rng *rand.Rand) error {
+func (r *run) crash(ctx context.Context, m *testbed.Member, rng *rand.Rand) error {
 	r.killing.Lock()
-	ran := r.Up(i)
-	r.Kill(i)
-	r.t.Logf("%s is killed", r.Nodes[i].Name)
+	ran := m.Runs()
+	m.Process().Kill()
+	r.Logf("%s is killed", m.Name)
 	cluster.Pause(ctx, time.Duration(rng.IntN(8000))*time.Millisecond)
-	err := r.Start(i)
+	m.Start()
 	r.killing.Unlock()
-	if !ran || err != nil {
-		return errors.Join(fmt.Errorf("%s had ended, or cannot be started", r.Nodes[i].Name), err)
+	if !ran {
+		return fmt.Errorf("%s had ended", m.Name)
 	}
 	r.note(sawRestart)
-	return insist(ctx, "restart "+r.Nodes[i].Name, func(ctx context.Context) error {
-		_, err := pb.NewMaintenanceClient(r.conns[i]).Status(ctx, &pb.StatusRequest{})
+	return insist(ctx, "restart "+m.Name, func(ctx context.Context) error {
+		_, err := pb.NewMaintenanceClient(r.conns[m]).Status(ctx, &pb.StatusRequest{})
 		return err
 	})
 }
 
 // crowdOut keeps a member's volume full for a while, and sometimes restarts the member meanwhile. Then it waits
 // until the member follows again.
-func (r *run) crowdOut(ctx, loading context.Context, i int, rng *rand.Rand) error {
+func (r *run) crowdOut(ctx, loading context.Context, m *testbed.Member, rng *rand.Rand) error {
 	r.note(sawFilled)
-	r.t.Logf("the volume of %s is filled", r.Nodes[i].Name)
+	r.Logf("the volume of %s is filled", m.Name)
 	alarmed := false
 	for left, crashAt := 10+rng.IntN(20), rng.IntN(30); left > 0 && loading.Err() == nil; left-- {
-		err := r.fillVolume(i)
+		err := r.fillVolume(m)
 		if err == nil && left == crashAt {
-			err = r.crash(ctx, i, rng)
+			err = r.crash(ctx, m, rng)
 		}
 		if err != nil {
 			return err
 		}
-		if cluster.Pause(loading, time.Second); !alarmed && r.hasAlarm(ctx, i) {
+		if cluster.Pause(loading, time.Second); !alarmed && r.hasAlarm(ctx, m) {
 			alarmed = true
 			r.note(sawNoRoom)
 		}
 	}
-	if err := os.RemoveAll(r.otherFile(i)); err != nil {
+	if err := os.RemoveAll(r.otherFile(m)); err != nil {
 		return err
 	}
-	r.t.Logf("the volume of %s is freed", r.Nodes[i].Name)
+	r.Logf("the volume of %s is freed", m.Name)
 	emptied := r.count(sawEmptied) // the smallest volume may have no room before the store is emptied again
-	for loading.Err() == nil && r.count(sawEmptied) < emptied+2 && r.follows(ctx, i) != nil {
+	for loading.Err() == nil && r.count(sawEmptied) < emptied+2 && r.follows(ctx, m) != nil {
 		cluster.Pause(loading, time.Second)
 	}
 	if loading.Err() != nil {
 		return nil // conclude checks it
 	}
-	return insist(ctx, r.Nodes[i].Name+" comes back", func(ctx context.Context) error { return r.follows(ctx, i) })
+	return insist(ctx, m.Name+" comes back", func(ctx context.Context) error { return r.follows(ctx, m) })
 }
 
 // follows returns nil if a member has applied all that is committed.
-func (r *run) follows(ctx context.Context, i int) error {
+func (r *run) follows(ctx context.Context, m *testbed.Member) error {
 	ctx, cancel := context.WithTimeout(ctx, requestMax)
 	defer cancel()
-	_, err := r.kv(i).Range(ctx, &pb.RangeRequest{Key: []byte{0}})
+	_, err := r.kv(m).Range(ctx, &pb.RangeRequest{Key: []byte{0}})
 	return err
 }
 
 // roomAround reports whether a member has room, and another one too.
-func (r *run) roomAround(ctx context.Context, i int) bool {
-	return !r.hasAlarm(ctx, i) && (!r.hasAlarm(ctx, (i+1)%3) || !r.hasAlarm(ctx, (i+2)%3))
+func (r *run) roomAround(ctx context.Context, m *testbed.Member) bool {
+	return !r.hasAlarm(ctx, m) && slices.ContainsFunc(r.Others(m), func(other *testbed.Member) bool { return !r.hasAlarm(ctx, other) })
 }
 
 // hasAlarm reports whether any member says that one has no space.
-func (r *run) hasAlarm(ctx context.Context, i int) bool {
-	return slices.ContainsFunc(r.conns, func(conn *grpc.ClientConn) bool {
+func (r *run) hasAlarm(ctx context.Context, m *testbed.Member) bool {
+	return slices.ContainsFunc(r.Members, func(asked *testbed.Member) bool {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		res, _ := pb.NewMaintenanceClient(conn).Alarm(ctx, &pb.AlarmRequest{})
+		res, _ := pb.NewMaintenanceClient(r.conns[asked]).Alarm(ctx, &pb.AlarmRequest{})
 		return slices.ContainsFunc(res.GetAlarms(), func(a *pb.AlarmMember) bool {
-			return a.Alarm == pb.AlarmType_NOSPACE && a.MemberID == uint64(r.Nodes[i].ID)
+			return a.Alarm == pb.AlarmType_NOSPACE && a.MemberID == uint64(server.FounderID(m.Name))
 		})
 	})
 }

@@ -11,22 +11,20 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/cluster"
-	"veche/internal/dev/testenv"
+	"veche/internal/dev/testbed"
 	"veche/test/internal/releases"
 )
 
 // answers waits until a route of a member answers with a status code.
-func (w *world) answers(i int, route string, code int) {
-	w.t.Helper()
+func (w *world) answers(m *testbed.Member, route string, code int) {
+	w.Helper()
 	w.must(route, func(ctx context.Context) error {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+w.Nodes[i].HTTP+route, nil)
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+m.HTTPAddr()+route, nil)
 		w.check(err)
 		res, err := http.DefaultClient.Do(req)
 		if err != nil {
@@ -34,7 +32,7 @@ func (w *world) answers(i int, route string, code int) {
 		}
 		defer res.Body.Close()
 		if res.StatusCode != code {
-			return fmt.Errorf("%s answers %s", w.Nodes[i].Name, res.Status)
+			return fmt.Errorf("%s answers %s", m.Name, res.Status)
 		}
 		return nil
 	})
@@ -42,7 +40,7 @@ func (w *world) answers(i int, route string, code int) {
 
 // prints repeats a command until it succeeds and its output has a text.
 func (w *world) prints(text string, args ...string) {
-	w.t.Helper()
+	w.Helper()
 	w.must(args[0], func(context.Context) error {
 		if out, ok := w.veche(args...); !ok || !strings.Contains(out, text) {
 			return fmt.Errorf("%.500s", out)
@@ -54,18 +52,15 @@ func (w *world) prints(text string, args ...string) {
 // Goal: with users and a paused member, an operator can take a backup and replace that member by a larger server.
 // Method: enable users after the pause, so that the paused member, which is asked first, knows none.
 func TestPaused_ReplacedWithUsers(t *testing.T) {
-	w := newWorld(t, cluster.Options{Founders: 3}, disk{"tmpfs", 400}, disk{"tmpfs", 400}, disk{"tmpfs", 160}, disk{"tmpfs", 400})
-	all := w.Nodes // commands ask w.Nodes
-	defer func() { w.Nodes = all }()
-	w.Nodes = all[:3]
-	w.check(w.StartAll())
+	w := newWorld(t, testbed.Options{}, disk{"tmpfs", 400}, disk{"tmpfs", 400}, disk{"tmpfs", 160})
+	w.Found(w.Members...)
 	w.putAll(720, 100_000)
 	w.statusSays("n3 lacks room")
-	w.answers(2, "/readyz", http.StatusServiceUnavailable)
-	w.answers(2, "/livez", http.StatusOK)
-	w.answers(0, "/readyz", http.StatusOK)
+	w.answers(w.n3, "/readyz", http.StatusServiceUnavailable)
+	w.answers(w.n3, "/livez", http.StatusOK)
+	w.answers(w.n1, "/readyz", http.StatusOK)
 
-	users := pb.NewAuthClient(w.conns[0])
+	users := pb.NewAuthClient(w.conns[w.n1])
 	_, added := users.UserAdd(t.Context(), &pb.AuthUserAddRequest{Name: "root", Password: "secret"})
 	_, granted := users.UserGrantRole(t.Context(), &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"})
 	_, enabled := users.AuthEnable(t.Context(), &pb.AuthEnableRequest{})
@@ -81,13 +76,13 @@ func TestPaused_ReplacedWithUsers(t *testing.T) {
 		t.Errorf("the backup is not of the present store: %s", out)
 	}
 
-	w.Nodes = all
-	w.check(w.Start(3))
+	n4 := w.addVolume(disk{"tmpfs", 400})
+	n4.Serve("--join=" + testbed.Endpoints(w.n1, w.n2, w.n3))
 	w.prints("n4", "member", "list")
-	w.mustRun("member", "replace", "n3", all[3].Peer)
-	w.Nodes = []*cluster.Node{all[0], all[1], all[3]}
+	w.mustRun("member", "replace", "n3", n4.PeerAddr())
+	w.asked = w.Others(w.n3)
 	w.statusSays()
-	w.Kill(1) // n4 is now needed
+	w.n2.Kill() // n4 is now needed
 	w.prints("", "put", "after", "the replacement")
 	w.prints(string(valueOf(0, 100_000)), "get", string(keyOf(0)))
 }
@@ -99,30 +94,30 @@ func TestPaused_InMixedCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, upgraded := range [][]int{{2}, {1, 2}} {
+	for _, upgraded := range [][]string{{"n3"}, {"n2", "n3"}} {
 		t.Run(fmt.Sprint(len(upgraded), " upgraded"), func(t *testing.T) {
-			w := newWorld(t, cluster.Options{Serve: []string{"--values-in-memory=1"}}, disk{"tmpfs", 700}, disk{"tmpfs", 700}, disk{"tmpfs", 160})
-			for i := range w.Nodes {
-				if w.Opts.Program = released; slices.Contains(upgraded, i) {
-					w.Opts.Program = testenv.Veche(t)
+			w := newWorld(t, testbed.Options{Flags: []string{"--values-in-memory=1"}}, disk{"tmpfs", 700}, disk{"tmpfs", 700}, disk{"tmpfs", 160})
+			for _, m := range w.Members {
+				if !slices.Contains(upgraded, m.Name) {
+					m.Program = released
 				}
-				w.check(w.Start(i))
 			}
+			w.Found(w.Members...)
 			w.statusSays()
 			w.prints("n1", "transfer", "--to", "n1")
 			w.putAll(1800, 100_000) // more than the whole volume of n3
-			w.answers(2, "/readyz", http.StatusServiceUnavailable)
+			w.answers(w.n3, "/readyz", http.StatusServiceUnavailable)
 
 			w.mustRun("del", "--all", "--compact")
 			w.putAll(20, 100_000)
-			if !slices.Contains(upgraded, 1) {
-				w.check(w.Stop(1))
-				w.Opts.Program = testenv.Veche(t)
-				w.check(w.Start(1))
+			if w.n2.Program == released {
+				w.n2.Stop()
+				w.n2.Program = w.n3.Program
+				w.n2.Start()
 			}
 			w.prints("n2", "transfer", "--to", "n2")
 			w.must("read on n3", func(ctx context.Context) error {
-				r, err := w.kv(2).Range(ctx, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, CountOnly: true})
+				r, err := w.kv(w.n3).Range(ctx, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, CountOnly: true})
 				if err == nil && r.Count != 20 {
 					t.Fatalf("n3 has %d keys", r.Count)
 				}
@@ -138,27 +133,27 @@ func TestPaused_NeededOnAFullVolume(t *testing.T) {
 	const count, size = 400, 100_000
 	for name, serve := range map[string][]string{"in memory": nil, "on disk": {"--values-in-memory=1"}} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, cluster.Options{Serve: serve}, disk{"tmpfs", 2000}, disk{"tmpfs", 2000}, disk{"tmpfs", 160})
-			w.check(w.StartAll())
+			w := newWorld(t, testbed.Options{Flags: serve}, disk{"tmpfs", 2000}, disk{"tmpfs", 2000}, disk{"tmpfs", 160})
+			w.Found(w.Members...)
 			w.statusSays()
 			w.prints("n1", "transfer", "--to", "n1")
-			w.Signal(2, syscall.SIGSTOP)
+			w.n3.Pause()
 			w.putAll(count, size)
-			w.check(w.fillVolume(2))
-			w.Kill(1)
-			w.Signal(2, syscall.SIGCONT)
+			w.check(w.fillVolume(w.n3))
+			w.n2.Kill()
+			w.n3.Resume()
 			w.statusSays("of 0 bytes used, set by n3; no space for puts: remove other files", "the disk of a member that is down does not count")
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 			defer cancel()
-			if _, err := w.kv(0).DeleteRange(ctx, &pb.DeleteRangeRequest{Key: keyOf(count)}); err == nil {
+			if _, err := w.kv(w.n1).DeleteRange(ctx, &pb.DeleteRangeRequest{Key: keyOf(count)}); err == nil {
 				t.Fatal("n3 has caught up on a full volume")
 			}
 			w.statusSays("of 0 bytes used, set by n3", "only 1 of 3 voters work, so nothing can be committed")
 
-			w.check(os.Remove(w.otherFile(2)))
+			w.check(os.Remove(w.otherFile(w.n3)))
 			w.prints("", "put", "after", "the pause")
 			w.must("read on n3", func(ctx context.Context) error {
-				r, err := w.kv(2).Range(ctx, &pb.RangeRequest{Key: []byte("0"), RangeEnd: []byte("2"), CountOnly: true})
+				r, err := w.kv(w.n3).Range(ctx, &pb.RangeRequest{Key: []byte("0"), RangeEnd: []byte("2"), CountOnly: true})
 				if err == nil && r.Count != count {
 					t.Fatalf("n3 has %d keys", r.Count)
 				}

@@ -135,7 +135,7 @@ func drain[T any](stream grpc.ServerStreamingClient[T], err error) error {
 func (r *run) attempt(ctx context.Context, rng *rand.Rand, kind string, request func(client, context.Context) error) {
 	once, cancel := context.WithTimeout(ctx, requestMax)
 	defer cancel()
-	err := request(client{r, rng, r.conns[rng.IntN(len(r.conns))]}, once)
+	err := request(client{r, rng, r.conns[r.draw(rng)]}, once)
 	if err == nil {
 		r.note(kind)
 		return
@@ -178,7 +178,7 @@ func (r *run) write(ctx context.Context, rng *rand.Rand) {
 // stall begins backups and streams of all keys, and stops reading them for a while, until ctx ends.
 func (r *run) stall(ctx context.Context, rng *rand.Rand) {
 	for ; ctx.Err() == nil; cluster.Pause(ctx, time.Second) {
-		conn, pause := r.dial(rng.IntN(len(r.Nodes))), time.Duration(1+rng.IntN(60))*time.Second
+		conn, pause := dial(r.draw(rng)), time.Duration(1+rng.IntN(60))*time.Second
 		var stream grpc.ClientStream
 		var first any = new(pb.SnapshotResponse)
 		var err error

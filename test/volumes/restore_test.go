@@ -4,39 +4,39 @@ package volumes
 
 import (
 	"context"
-	"os"
-	"os/exec"
 	"path/filepath"
+	"syscall"
 	"testing"
 
-	"veche/cluster"
-	"veche/internal/dev/testenv"
+	"veche/internal/dev/testbed"
 )
 
 // Goal: a restored member whose disk cannot hold the newest file stops neither the others nor itself.
 // Method: the small member has an early backup, and comes late to a cluster that began with a large one.
 func TestPaused_AfterARestore(t *testing.T) {
-	w := newWorld(t, cluster.Options{Founders: 3}, disk{"tmpfs", 400}, disk{"tmpfs", 400}, disk{"tmpfs", 160})
+	w := newWorld(t, testbed.Options{}, disk{"tmpfs", 400}, disk{"tmpfs", 400}, disk{"tmpfs", 160})
 	early, late := filepath.Join(t.TempDir(), "early"), filepath.Join(t.TempDir(), "late")
-	w.check(w.StartAll())
+	w.Found(w.Members...)
 	w.putAll(1, 100)
 	w.mustRun("backup", early)
 	w.putAll(720, 100_000)
 	w.statusSays("n3 lacks room")
 	w.mustRun("backup", late)
-	w.check(w.StopAll())
-	for i, file := range []string{late, late, early} {
-		n := w.Nodes[i]
-		w.check(os.RemoveAll(n.Dir))
-		if out, err := exec.Command(testenv.Veche(t), "restore", file, "--name", n.Name, "--data-dir", n.Dir, "--keep-members").CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
+	for _, m := range w.Members { // all at once
+		m.Process().Signal(syscall.SIGTERM)
+	}
+	for m, file := range map[*testbed.Member]string{w.n1: late, w.n2: late, w.n3: early} {
+		w.check(m.Exit())
+		m.Wipe()
+		if code, out := w.Veche("restore", file, "--name", m.Name, "--data-dir", m.Dir(), "--keep-members"); code != 0 {
+			t.Fatalf("exit code %d: %s", code, out)
 		}
 	}
-	w.check(w.Start(0))
-	w.check(w.Start(1))
+	w.n1.Start()
+	w.n2.Start()
 	w.putAll(1, 100)
-	w.check(w.Start(2))
+	w.n3.Start()
 	w.statusSays("n3 lacks room")
 	w.putAll(2, 100)
-	w.must("the others serve", func(ctx context.Context) error { return w.serves(ctx, 1) })
+	w.must("the others serve", func(ctx context.Context) error { return w.serves(ctx, w.n2) })
 }

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
 	"veche/internal/sys/uncached"
 )
 
@@ -32,9 +32,9 @@ func (w *world) rot(name string, off int64) {
 	w.check(f.Sync())
 	block := int32(off / blockBytes)
 	if _, _, errno := unix.Syscall(unix.SYS_IOCTL, f.Fd(), fibmap, uintptr(unsafe.Pointer(&block))); errno != 0 || block == 0 {
-		w.t.Fatalf("%s has no block at %d: %v", name, off, errno)
+		w.Fatalf("%s has no block at %d: %v", name, off, errno)
 	}
-	device, err := os.OpenFile(w.volumes[0]+".image", os.O_WRONLY, 0)
+	device, err := os.OpenFile(volumeOf(w.n1)+".image", os.O_WRONLY, 0)
 	w.check(err)
 	_, err = device.WriteAt([]byte{intact[off] ^ 1}, int64(block)*blockBytes+off%blockBytes)
 	w.check(errors.Join(err, device.Close()))
@@ -54,15 +54,17 @@ func (w *world) pin(name string) (unpin func()) {
 
 // reboot kills the first server, and mounts its volume again, which empties the cache.
 func (w *world) reboot(options string) {
-	w.Kill(0)
-	w.check(insist(w.t.Context(), "unmount", func(context.Context) error { return unix.Unmount(w.volumes[0], 0) }))
-	if said, err := exec.Command("mount", "-o", "loop,"+options, w.volumes[0]+".image", w.volumes[0]).CombinedOutput(); err != nil {
-		w.t.Fatalf("%v: %s", err, said)
+	if w.n1.Runs() {
+		w.n1.Process().Kill() // after a cut it may end by itself at any time
+	}
+	w.check(insist(w.Context(), "unmount", func(context.Context) error { return unix.Unmount(volumeOf(w.n1), 0) }))
+	if said, err := exec.Command("mount", "-o", "loop,"+options, volumeOf(w.n1)+".image", volumeOf(w.n1)).CombinedOutput(); err != nil {
+		w.Fatalf("%v: %s", err, said)
 	}
 }
 
 func (w *world) until(what string, holds func() bool) {
-	w.t.Helper()
+	w.Helper()
 	w.must(what, func(context.Context) error {
 		if !holds() {
 			return errors.New("it does not happen")
@@ -84,13 +86,13 @@ func TestScrub_RepairsWhatTheCacheHides(t *testing.T) {
 		"values":   {"--snapshot-bytes=1MiB --values-in-memory=1", "values/*.blob", 50_000},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, cluster.Options{Serve: strings.Fields(tc.flags + " --scrub-every=1s")}, disk{"ext4", 400})
-			w.restart()
+			w := newWorld(t, testbed.Options{Flags: strings.Fields(tc.flags + " --scrub-every=1s")}, disk{"ext4", 400})
+			w.Found(w.n1)
 			w.putAll(count, size)
 			var files []string
 			w.until("the files are written", func() bool {
-				_, saved := w.files(0, "*.snap")
-				files, _ = w.files(0, tc.files)
+				_, saved := w.files(w.n1, "*.snap")
+				files, _ = w.files(w.n1, tc.files)
 				return len(files) > 0 && (saved > 0) == (tc.flags != "")
 			})
 			before, err := os.Stat(files[0])
@@ -99,12 +101,12 @@ func TestScrub_RepairsWhatTheCacheHides(t *testing.T) {
 			w.rot(files[0], tc.off)
 			w.until("the file is replaced", func() bool {
 				now, _ := os.Stat(files[0])
-				aside, _ := w.files(0, "values/*.aside")
-				return !os.SameFile(before, now) && len(aside) == 0 && strings.Contains(w.Log(0), "damaged")
+				aside, _ := w.files(w.n1, "values/*.aside")
+				return !os.SameFile(before, now) && len(aside) == 0 && strings.Contains(w.n1.Logs(), "damaged")
 			})
 			unpin()
 			w.reboot("defaults")
-			w.restart()
+			w.comesBack()
 			w.readAll(count, size)
 		})
 	}
@@ -113,9 +115,9 @@ func TestScrub_RepairsWhatTheCacheHides(t *testing.T) {
 // Goal: what package uncached expects of Linux holds. It reads the device, up to a file's last partial page, and
 // changes no access time. With O_DIRECT the cache keeps its intact copy. Method: ext4 has no O_DIRECT with data=journal.
 func TestUncached_ReadsTheDevice(t *testing.T) {
-	w, intact := newWorld(t, cluster.Options{}, disk{"ext4", 160}), valueOf(1, 300_010)
+	w, intact := newWorld(t, testbed.Options{}, disk{"ext4", 160}), valueOf(1, 300_010)
 	for mode, direct := range map[string]bool{"ordered": true, "journal": false} {
-		name := filepath.Join(w.volumes[0], mode)
+		name := filepath.Join(volumeOf(w.n1), mode)
 		w.check(os.WriteFile(name, intact, 0o600))
 		if _, differs := uncached.Drop(name); differs {
 			t.Errorf("%s: a file that is not synced differs", mode)

@@ -40,7 +40,7 @@ func (r *run) eventsIn(revision int64) int64 {
 // watch watches all keys until ctx ends. After an error it continues where it was, or at an earlier revision.
 func (r *run) watch(ctx context.Context, n int, rng *rand.Rand) {
 	for next := int64(2); ctx.Err() == nil; cluster.Pause(ctx, 100*time.Millisecond) {
-		c := client{r, rng, r.dial(rng.IntN(len(r.Nodes)))}
+		c := client{r, rng, dial(r.draw(rng))}
 		if c.oneIn(4) {
 			next = max(min(next, c.oldRevision()), 2)
 		}

@@ -3,7 +3,6 @@
 package volumes
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -25,6 +23,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"veche/cluster"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -60,42 +59,37 @@ type disk struct {
 
 // A world is a cluster whose members have a volume each.
 type world struct {
-	*cluster.Cluster
-	t       *testing.T
-	conns   []*grpc.ClientConn
-	volumes []string // where they are mounted
+	*testbed.Cluster
+	n1, n2, n3 *testbed.Member   // nil if there are fewer
+	asked      []*testbed.Member // by commands
+	conns      map[*testbed.Member]*grpc.ClientConn
 }
 
-func newWorld(t *testing.T, opts cluster.Options, disks ...disk) *world {
-	opts.Nodes, opts.Founders, opts.Dir, opts.Program = len(disks), cmp.Or(opts.Founders, len(disks)), t.TempDir(), testenv.Veche(t)
-	opts.Serve = append(opts.Serve, "--auto-compaction-retention=0")
-	c, err := cluster.New(opts)
-	if err != nil {
-		t.Fatal(err)
+// newWorld returns a member for each disk. None runs yet.
+func newWorld(t *testing.T, opts testbed.Options, disks ...disk) *world {
+	opts.Flags = append(opts.Flags, "--auto-compaction-retention=0")
+	w := &world{Cluster: opts.Processes(t, 0), conns: map[*testbed.Member]*grpc.ClientConn{}}
+	var all [3]*testbed.Member
+	for k, d := range disks {
+		all[k] = w.addVolume(d)
 	}
-	w := &world{Cluster: c, t: t}
-	t.Cleanup(c.Close)
-	for i, d := range disks {
-		volume := c.Nodes[i].Dir
-		w.check(mount(volume, d))
-		c.Nodes[i].Dir = filepath.Join(volume, "data")
-		w.conns, w.volumes = append(w.conns, w.dial(i)), append(w.volumes, volume)
-		t.Cleanup(func() {
-			c.Kill(i)
-			if t.Failed() {
-				lines := strings.Split(c.Log(i), "\n")
-				t.Logf("the end of the log of %s:\n%s", c.Nodes[i].Name, strings.Join(lines[max(len(lines)-80, 0):], "\n"))
-			}
-			w.check(errors.Join(w.conns[i].Close(), unix.Unmount(volume, unix.MNT_DETACH)))
-		})
-	}
+	w.n1, w.n2, w.n3 = all[0], all[1], all[2]
 	return w
 }
 
+// addVolume adds a member whose data directory is on a new volume.
+func (w *world) addVolume(d disk) *testbed.Member {
+	m := w.Add(fmt.Sprint("n", len(w.Members)+1))
+	w.check(mount(volumeOf(m), d))
+	w.asked, w.conns[m] = append(w.asked, m), dial(m)
+	w.Cleanup(func() { w.check(errors.Join(w.conns[m].Close(), unix.Unmount(volumeOf(m), unix.MNT_DETACH))) })
+	return m
+}
+
+// volumeOf returns where a member's volume is mounted.
+func volumeOf(m *testbed.Member) string { return filepath.Dir(m.Dir()) }
+
 func mount(dir string, d disk) error {
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return err
-	}
 	if d.kind == "tmpfs" {
 		return unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%dm", d.mib))
 	}
@@ -112,8 +106,8 @@ func mount(dir string, d disk) error {
 }
 
 // dial returns a connection with small windows, so that a client that stops reading holds up the server.
-func (w *world) dial(i int) *grpc.ClientConn {
-	conn, err := grpc.NewClient("passthrough:///"+w.Nodes[i].Client, grpc.WithTransportCredentials(insecure.NewCredentials()),
+func dial(m *testbed.Member) *grpc.ClientConn {
+	conn, err := grpc.NewClient("passthrough:///"+m.ClientAddr(), grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithInitialWindowSize(256<<10), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1, MaxDelay: time.Second}, MinConnectTimeout: requestMax}))
 	if err != nil {
@@ -122,13 +116,11 @@ func (w *world) dial(i int) *grpc.ClientConn {
 	return conn
 }
 
-func (w *world) kv(i int) pb.KVClient { return pb.NewKVClient(w.conns[i]) }
+func (w *world) kv(m *testbed.Member) pb.KVClient { return pb.NewKVClient(w.conns[m]) }
 
 func (w *world) check(err error) {
-	w.t.Helper()
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	w.Helper()
+	testenv.Check(w, err)
 }
 
 // insist repeats a call until it succeeds, ctx ends or the patience is used up.
@@ -146,14 +138,14 @@ func insist(ctx context.Context, what string, call func(context.Context) error) 
 }
 
 // serves returns nil if a member answers from its own store.
-func (w *world) serves(ctx context.Context, i int) error {
-	_, err := w.kv(i).Range(ctx, &pb.RangeRequest{Key: []byte{0}, Serializable: true})
+func (w *world) serves(ctx context.Context, m *testbed.Member) error {
+	_, err := w.kv(m).Range(ctx, &pb.RangeRequest{Key: []byte{0}, Serializable: true})
 	return err
 }
 
 // compact discards the history before a revision.
-func (w *world) compact(ctx context.Context, i int, revision int64) error {
-	_, err := w.kv(i).Compact(ctx, &pb.CompactionRequest{Revision: revision})
+func (w *world) compact(ctx context.Context, m *testbed.Member, revision int64) error {
+	_, err := w.kv(m).Compact(ctx, &pb.CompactionRequest{Revision: revision})
 	if errors.Is(err, rpctypes.ErrGRPCCompacted) {
 		return nil
 	}
@@ -161,8 +153,8 @@ func (w *world) compact(ctx context.Context, i int, revision int64) error {
 }
 
 // files returns the paths in a member's data directory that match a pattern, and their size.
-func (w *world) files(i int, pattern string) (paths []string, bytes int64) {
-	paths, _ = filepath.Glob(filepath.Join(w.Nodes[i].Dir, pattern)) // the patterns are well formed
+func (w *world) files(m *testbed.Member, pattern string) (paths []string, bytes int64) {
+	paths, _ = filepath.Glob(filepath.Join(m.Dir(), pattern)) // the patterns are well formed
 	for _, path := range paths {
 		if info, err := os.Stat(path); err == nil {
 			bytes += info.Size()
@@ -171,11 +163,11 @@ func (w *world) files(i int, pattern string) (paths []string, bytes int64) {
 	return paths, bytes
 }
 
-func (w *world) otherFile(i int) string { return filepath.Join(w.volumes[i], "other") }
+func (w *world) otherFile(m *testbed.Member) string { return filepath.Join(volumeOf(m), "other") }
 
 // fillVolume lets another file take all free space of a member's volume.
-func (w *world) fillVolume(i int) error {
-	f, err := os.OpenFile(w.otherFile(i), os.O_CREATE|os.O_WRONLY, 0o600)
+func (w *world) fillVolume(m *testbed.Member) error {
+	f, err := os.OpenFile(w.otherFile(m), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}

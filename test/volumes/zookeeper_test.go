@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"testing"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/zktest"
 	"veche/internal/state/zkwire"
 )
@@ -15,18 +15,12 @@ import (
 // Goal: on a full disk ZooKeeper's clients get -1, and still get sessions, deletes and closes. A store that only they use has its
 // room again after deletes, although nothing compacts it. Method: the tree fills the volume, and later another file does.
 func TestFull_TreeGetsItsRoomBack(t *testing.T) {
-	w := newWorld(t, cluster.Options{}, disk{"tmpfs", 160})
-	held, claims, err := cluster.HoldPorts(1)
-	w.check(err)
-	defer claims[0].Close()
-	w.check(held[0].Close())
-	port := held[0].Addr().String()
-	w.Nodes[0].Args = []string{"--listen-zookeeper", port}
-	w.restart()
+	w := newWorld(t, testbed.Options{ZooKeeper: true}, disk{"tmpfs", 160})
+	w.Found(w.n1)
 
 	var c *zktest.Client
 	connect := func(hello zkwire.Hello) {
-		w.must("connect", func(context.Context) (err error) { c, err = zktest.Connect(port, hello); return err })
+		w.must("connect", func(context.Context) (err error) { c, err = zktest.Connect(w.n1.ZooKeeperAddr(), hello); return err })
 		conn := c.Conn
 		t.Cleanup(func() { _ = conn.Close() })
 	}
@@ -74,8 +68,9 @@ func TestFull_TreeGetsItsRoomBack(t *testing.T) {
 	empty(most)
 	nodes := refill(most)
 
-	w.check(w.fillVolume(0))
-	w.restart()
+	w.check(w.fillVolume(w.n1))
+	w.n1.Kill()
+	w.comesBack()
 	connect(c.Hello)
 	empty(fill(nodes))
 	refill(most / 8) // in the space of the old snapshot
