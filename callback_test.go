@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log/slog"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -67,8 +66,8 @@ func TestCallbacks_CallTheNode(t *testing.T) {
 		"done":   func(w *programs, f func()) { w.a.Submit(w.ctx, nil, func(any, error) { f() }) },
 		"Overdue": func(w *programs, f func()) {
 			ctx, cancel := context.WithCancel(w.ctx)
-			w.a.overdue.once(func() { cancel(); w.leading.Wait(); f() })
-			w.leading.Go(func() {
+			w.a.overdue.once(func() { cancel(); w.Tasks.Wait(); f() })
+			w.Tasks.Go(func() {
 				_ = w.a.Lead(ctx, func(context.Context, Term) error { _ = w.b.Transfer(ctx, "b"); <-ctx.Done(); return nil })
 			})
 		},
@@ -287,27 +286,4 @@ func panicOf(f func() error) (v any) {
 		}
 	}()
 	return f()
-}
-
-// Goal: if Restore panics in Open, the directory and the port are free again.
-func TestOpen_RestorePanics(t *testing.T) {
-	dir, peers, p := t.TempDir(), freePeers(t, "a"), new(program)
-	open := func() (err error) {
-		p.Node, err = Open(dir, "a", peers, p, Config{Found: true, Logger: slog.New(p)})
-		return err
-	}
-	succeed(t, open())
-	_, err := p.Propose(t.Context(), make([]byte, snapshotBytesMin))
-	succeed(t, err)
-	for p.host.Status().Snapshot == 0 {
-		_, err := p.Propose(t.Context(), nil)
-		succeed(t, err)
-	}
-	succeed(t, p.Close(t.Context()))
-	p.restore.once(func() { panic("a bug") })
-	if got := panicOf(open); got != "a bug" {
-		t.Fatalf("recovered %v", got)
-	}
-	succeed(t, open())
-	succeed(t, p.Close(t.Context()))
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -18,7 +19,6 @@ import (
 	"veche/host"
 	"veche/internal/consensus/replica"
 	"veche/internal/dev/testenv"
-	"veche/vechetest"
 	"veche/wal"
 )
 
@@ -110,24 +110,21 @@ func (l *ledger) SetApplied(p Position) (err error) {
 // inMemory is a ledger as a plain StateMachine, with the same snapshots.
 type inMemory struct{ StateMachine }
 
-// ledgers are members in virtual time.
+// ledgers is a cluster whose members have a ledger each, and disks that can fail.
 type ledgers struct {
-	*vechetest.World
-	t     *testing.T
-	dir   string
-	cfg   Config
-	nodes map[string]*Node
-	l     map[string]*ledger
-	want  []string
+	*cluster
+	dir  string
+	cfg  Config
+	l    map[string]*ledger
+	want []string
 
 	mu   sync.Mutex // guards: fail
 	fail func(member string, op wal.Op, file string) error
 }
 
 func withLedgers(t *testing.T, names string, f func(*testing.T, *ledgers)) {
-	testenv.Bubble(t, func(t *testing.T) {
-		w := &ledgers{World: vechetest.New(strings.Fields(names)...), t: t, dir: "data", cfg: quiet(), nodes: map[string]*Node{}, l: map[string]*ledger{}}
-		defer w.close(strings.Fields(names)...)
+	bed.Virtual(t, names, func(t *testing.T, c *cluster) {
+		w := &ledgers{cluster: c, dir: "data", cfg: Config{Found: len(c.Peers) == 1}, l: map[string]*ledger{}}
 		for name := range strings.FieldsSeq(names) {
 			w.disk(name).Fail = func(op wal.Op, file string, _ int64) error {
 				w.mu.Lock()
@@ -164,48 +161,31 @@ func (w *ledgers) noRoomFor(part string, names ...string) {
 	})
 }
 
-func (w *ledgers) close(names ...string) {
-	for _, name := range names {
-		if n := w.nodes[name]; n != nil {
-			_ = n.Close(context.Background())
-		}
-	}
-}
-
 // tryOpen closes a member and opens it with a machine. The counts of its ledger begin again.
 func (w *ledgers) tryOpen(name string, sm StateMachine) (err error) {
-	w.close(name)
+	w.Close(name)
 	l := w.l[name]
 	l.with(func() { l.applies, l.restores, l.captures = 0, 0, 0 })
-	cfg := w.cfg
-	cfg.Found, cfg.Test = len(w.Peers()) == 1, w.Member(name)
-	w.nodes[name], err = Open(w.dir, name, w.Peers(), sm, cfg)
+	_, err = w.TryOpen(w.dir, name, w.Peers, sm, w.cfg)
 	return err
 }
 
 func (w *ledgers) open(name string) {
-	w.t.Helper()
-	w.ok(w.tryOpen(name, w.l[name]))
+	w.T.Helper()
+	succeed(w.T, w.tryOpen(name, w.l[name]))
 }
 
 func (w *ledgers) openInMemory(name string) {
-	w.t.Helper()
+	w.T.Helper()
 	w.l[name] = &ledger{}
-	w.ok(w.tryOpen(name, inMemory{w.l[name]}))
-}
-
-func (w *ledgers) ok(err error) {
-	w.t.Helper()
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	succeed(w.T, w.tryOpen(name, inMemory{w.l[name]}))
 }
 
 func (w *ledgers) add(name string, commands ...string) {
-	w.t.Helper()
+	w.T.Helper()
 	for _, c := range commands {
-		_, err := w.nodes[name].Propose(w.t.Context(), []byte(c))
-		w.ok(err)
+		_, err := w.Nodes[name].Propose(w.T.Context(), []byte(c))
+		succeed(w.T, err)
 		if word, _, _ := strings.Cut(c, " "); word[0] != '-' {
 			w.want = append(w.want, word)
 		}
@@ -230,38 +210,38 @@ func (w *ledgers) leaveBehind() {
 }
 
 func (w *ledgers) read(name string) (words []string, err error) {
-	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(w.T.Context(), time.Minute)
 	defer cancel()
-	err = w.nodes[name].Read(ctx, func() { words = w.l[name].Words })
+	err = w.Nodes[name].Read(ctx, func() { words = w.l[name].Words })
 	return words, err
 }
 
 // expect checks the state of members.
 func (w *ledgers) expect(names ...string) {
-	w.t.Helper()
+	w.T.Helper()
 	for _, name := range names {
 		if got, err := w.read(name); !slices.Equal(got, w.want) || err != nil {
-			w.t.Fatalf("%s reads %.20q, %v; want %.20q", name, got, err, w.want)
+			w.T.Fatalf("%s reads %.20q, %v; want %.20q", name, got, err, w.want)
 		}
 	}
 }
 
 // expectCalls checks the state of a member, and how it got there since it was opened.
 func (w *ledgers) expectCalls(name string, applies, restores int) {
-	w.t.Helper()
+	w.T.Helper()
 	w.expect(name)
 	if l := w.l[name]; l.applies != applies || l.restores != restores {
-		w.t.Errorf("%s has applied %d commands and restored %d times, want %d and %d", name, l.applies, l.restores, applies, restores)
+		w.T.Errorf("%s has applied %d commands and restored %d times, want %d and %d", name, l.applies, l.restores, applies, restores)
 	}
 }
 
 // backup returns a backup, and a function that restores it on a member.
 func (w *ledgers) backup() (file []byte, restore func(name string) error) {
 	var b bytes.Buffer
-	w.ok(w.nodes["a"].Snapshot(w.t.Context(), &b))
+	succeed(w.T, w.Nodes["a"].Snapshot(w.T.Context(), &b))
 	words := slices.Clone(w.want)
 	return b.Bytes(), func(name string) error {
-		err := w.nodes[name].Restore(w.t.Context(), bytes.NewReader(b.Bytes()))
+		err := w.Nodes[name].Restore(w.T.Context(), bytes.NewReader(b.Bytes()))
 		if err == nil {
 			w.want = slices.Clone(words)
 		}
@@ -295,20 +275,20 @@ func TestDisk_ReplaysOnlyTheRest(t *testing.T) {
 		w.open("c")
 		w.expectCalls("c", 0, 0)
 
-		token := tokenOf(t, w.nodes["c"])
+		token := tokenOf(t, w.Nodes["c"])
 		w.add("c", "y", "-", "z")
 		w.Member("c").Kill()
 		w.add("a", "missed", "too")
 		w.open("c")
 		w.expectCalls("c", 2, 0)
-		if next := tokenOf(t, w.nodes["c"]); next <= token || w.nodes["c"].machine.Token != next {
+		if next := tokenOf(t, w.Nodes["c"]); next <= token || w.Nodes["c"].machine.Token != next {
 			t.Errorf("the token %d follows %d", next, token)
 		}
 
 		w.add("c", "synced")
-		w.ok(w.nodes["c"].Snapshot(t.Context(), io.Discard))
+		succeed(t, w.Nodes["c"].Snapshot(t.Context(), io.Discard))
 		w.add("c", "lost", "tail")
-		w.close("c")
+		w.Close("c")
 		w.l["c"].pages = w.l["c"].synced
 		w.open("c")
 		w.expectCalls("c", 2, 0)
@@ -325,13 +305,13 @@ func TestDisk_AfterRestoreAndRecover(t *testing.T) {
 		_, restore := w.backup()
 		w.add("a", "dropped")
 		old := w.l["a"].pages
-		w.ok(restore("a"))
+		succeed(t, restore("a"))
 		w.open("a")
 		w.expectCalls("a", 0, 0)
 		w.add("a", "x")
-		w.close("a")
+		w.Close("a")
 		<-time.After(time.Second)
-		w.ok(Recover("data", Config{Test: w.Member("a"), Logger: quiet().Logger}))
+		succeed(t, Recover("data", Config{Test: w.Member("a"), Logger: slog.New(slog.DiscardHandler)}))
 		w.open("a")
 		w.add("a", "y")
 		w.expectCalls("a", 1, 0)
@@ -351,12 +331,12 @@ func TestDisk_AfterRestoreAndRecover(t *testing.T) {
 func (w *ledgers) copyDir(dir string) {
 	disk := w.disk("a")
 	names, _ := disk.List(w.dir)
-	w.ok(disk.MkdirAll(dir))
+	succeed(w.T, disk.MkdirAll(dir))
 	for _, name := range names {
 		from, _ := disk.Open(w.dir + "/" + name)
 		to, _ := disk.Create(dir + "/" + name)
 		_, err := io.Copy(io.NewOffsetWriter(to, 0), io.NewSectionReader(from, 0, 1<<30))
-		w.ok(err)
+		succeed(w.T, err)
 	}
 }
 
@@ -364,7 +344,7 @@ func (w *ledgers) copyDir(dir string) {
 // another cluster's, and two earlier copies, before and after each has got a longer log.
 func TestDisk_RefusesOtherData(t *testing.T) {
 	withLedgers(t, "a", func(t *testing.T, w *ledgers) {
-		w.close("a")
+		w.Close("a")
 		w.copyDir("closed")
 		w.open("a")
 		<-time.After(time.Second)
@@ -397,7 +377,7 @@ func TestDisk_RefusesOtherData(t *testing.T) {
 // while the others commit.
 func TestDisk_WaitsForItsLog(t *testing.T) {
 	withLedgers(t, "a b c", func(t *testing.T, w *ledgers) {
-		w.ok(w.nodes["a"].Transfer(t.Context(), "a"))
+		succeed(t, w.Nodes["a"].Transfer(t.Context(), "a"))
 		w.expect("c")
 		cut := make(chan struct{})
 		w.failWith(func(member string, op wal.Op, _ string) error {
@@ -419,14 +399,14 @@ func TestDisk_WaitsForItsLog(t *testing.T) {
 func TestDisk_OutlastsADamagedLog(t *testing.T) {
 	withLedgers(t, "a b c", func(t *testing.T, w *ledgers) {
 		w.add("c", "rots", "x", "y")
-		w.close("c")
+		w.Close("c")
 		const segment = "data/0000000000000001.wal"
 		f, err := w.disk("c").Open(segment)
-		w.ok(err)
+		succeed(t, err)
 		all, _ := io.ReadAll(io.NewSectionReader(f, 0, 1<<30))
 		w.disk("c").Rot(segment, int64(bytes.Index(all, []byte("rots"))), 1)
 		w.open("c")
-		if w.nodes["c"].log.Salvaged() == nil {
+		if w.Nodes["c"].log.Salvaged() == nil {
 			t.Fatal("the log is intact")
 		}
 		w.add("a", "z")
@@ -444,10 +424,10 @@ func TestDisk_ScrubRepairsItsFiles(t *testing.T) {
 			}
 		}
 		<-time.After(time.Minute + time.Second)
-		w.close("a")
+		w.Close("a")
 		w.open("a")
 		w.expectCalls("a", 0, 0)
-		w.ok(directory{w.disk("a"), "data"}.read(emptyName, func(io.Reader) error { return nil }))
+		succeed(t, directory{w.disk("a"), "data"}.read(emptyName, func(io.Reader) error { return nil }))
 	})
 }
 
@@ -470,7 +450,7 @@ func TestDisk_CrashInARestore(t *testing.T) {
 		"another's backup": {5, backup("a")},
 		"the leader's snapshot": {5, func(w *ledgers, arm func()) {
 			w.expect("c")
-			w.close("c")
+			w.Close("c")
 			w.add("a", "missed")
 			w.leaveBehind()
 			arm()
@@ -501,26 +481,26 @@ func TestDisk_CrashInARestore(t *testing.T) {
 func TestDisk_NoSnapshotWhileAhead(t *testing.T) {
 	withLedgers(t, "a b c", func(t *testing.T, w *ledgers) {
 		w.expect("c")
-		w.close("c")
+		w.Close("c")
 		w.noRoomFor(".snap", "a")
 		for k := range 8 {
 			w.add("a", large(fmt.Sprint(k)))
 		}
 		// A hand-over could tell a's disk that all is committed, and its replay would not stop in the middle.
 		w.failWith(func(string, wal.Op, string) error { return wal.ErrIO })
-		w.close("a", "b")
+		w.Close("a", "b")
 		w.failWith(nil)
 		w.open("a")
 		<-time.After(time.Second)
 		if l := w.l["a"]; l.unreleased != 0 {
 			t.Errorf("%d abandoned captures were not released", l.unreleased)
 		}
-		if s := w.nodes["a"].host.Status(); s.Snapshot != 0 || !s.SnapshotFailed {
+		if s := w.Nodes["a"].host.Status(); s.Snapshot != 0 || !s.SnapshotFailed {
 			t.Errorf("the snapshot is at %d, and one was put off: %v", s.Snapshot, s.SnapshotFailed)
 		}
 		w.open("b")
 		<-time.After(15 * time.Second)
-		w.close("b")
+		w.Close("b")
 		w.openInMemory("c")
 		w.expectCalls("c", 1, 1) // "first" is in its own log
 	})
@@ -531,7 +511,7 @@ func TestDisk_ReplacesAMachineInMemory(t *testing.T) {
 	withLedgers(t, "a b c", func(t *testing.T, w *ledgers) {
 		w.expect("c")
 		stale := w.l["c"]
-		for name := range w.Peers() {
+		for name := range w.Peers {
 			w.openInMemory(name)
 		}
 		w.add("c", large("x"))
@@ -553,7 +533,7 @@ func TestDisk_ReplacesAMachineInMemory(t *testing.T) {
 func TestDisk_ErrorStopsTheMember(t *testing.T) {
 	for _, failing := range []string{"apply x", "set"} {
 		withLedgers(t, "a", func(t *testing.T, w *ledgers) {
-			w.close("a")
+			w.Close("a")
 			w.l["a"].step = func(step string) error {
 				if step == failing {
 					return fmt.Errorf("%w: %w", ErrDisk, errNoRoom)
@@ -563,12 +543,12 @@ func TestDisk_ErrorStopsTheMember(t *testing.T) {
 			for start := range 5 {
 				w.open("a")
 				if start == 0 {
-					if _, err := w.nodes["a"].Propose(t.Context(), []byte("x")); !errors.Is(err, ErrUnknown) {
+					if _, err := w.Nodes["a"].Propose(t.Context(), []byte("x")); !errors.Is(err, ErrUnknown) {
 						t.Errorf("%s: Propose returns %v", failing, err)
 					}
 				}
-				<-w.nodes["a"].Done()
-				if err := w.nodes["a"].Close(t.Context()); !errors.Is(err, errNoRoom) {
+				<-w.Nodes["a"].Done()
+				if err := w.Nodes["a"].Close(t.Context()); !errors.Is(err, errNoRoom) {
 					t.Errorf("%s: the member has stopped with %v", failing, err)
 				}
 			}
@@ -596,9 +576,9 @@ func TestDisk_SkippedCommand(t *testing.T) {
 					}
 				})
 			}
-			w.ok(w.nodes["c"].Transfer(t.Context(), "c"))
-			_, err := w.nodes["c"].Propose(t.Context(), []byte("poison"))
-			w.ok(err)
+			succeed(t, w.Nodes["c"].Transfer(t.Context(), "c"))
+			_, err := w.Nodes["c"].Propose(t.Context(), []byte("poison"))
+			succeed(t, err)
 			held := new(HeldError)
 			for _, name := range []string{"a", "b"} {
 				for starts := 0; starts == 0 || !errors.As(err, &held); starts++ {
@@ -610,18 +590,18 @@ func TestDisk_SkippedCommand(t *testing.T) {
 				}
 			}
 			if <-time.After(time.Second); down {
-				w.close("c")
-			} else if w.nodes["c"].Leader() == "c" { // only a member that waits can skip
-				w.ok(w.nodes["c"].host.Transfer(t.Context(), memberID("a")))
+				w.Close("c")
+			} else if w.Nodes["c"].Leader() == "c" { // only a member that waits can skip
+				succeed(t, w.Nodes["c"].host.Transfer(t.Context(), memberID("a")))
 			}
 			<-time.After(time.Second)
-			w.ok(w.nodes[w.nodes["a"].Leader()].Skip(t.Context(), uint64(held.Index)))
+			succeed(t, w.Nodes[w.Nodes["a"].Leader()].Skip(t.Context(), uint64(held.Index)))
 			w.add("a", "x")
 			if down {
 				w.open("c")
 			}
-			<-w.nodes["c"].Done()
-			if err := w.nodes["c"].Close(t.Context()); !errors.Is(err, host.ErrSpoiled) {
+			<-w.Nodes["c"].Done()
+			if err := w.Nodes["c"].Close(t.Context()); !errors.Is(err, host.ErrSpoiled) {
 				t.Errorf("c has stopped with %v", err)
 			}
 			w.open("c")
@@ -642,14 +622,14 @@ func TestDisk_RejectedBackupOfAnOlderRelease(t *testing.T) {
 		file = bytes.Replace(file[:len(file)-4], []byte(`{"Words"`), []byte("no JSON"), 1)
 		_, _ = s.Write(file)
 		file = binary.LittleEndian.AppendUint32(file, s.sum)
-		if _, err := w.nodes["a"].apply(t.Context(), backupPart(1, 0, file, partRestore)); !errors.Is(err, errNotRestored) {
+		if _, err := w.Nodes["a"].apply(t.Context(), backupPart(1, 0, file, partRestore)); !errors.Is(err, errNotRestored) {
 			t.Fatal(err)
 		}
-		_, _ = w.nodes["a"].apply(t.Context(), backupPart(1, 0, nil, partMore))
+		_, _ = w.Nodes["a"].apply(t.Context(), backupPart(1, 0, nil, partMore))
 		w.add("a", "x")
 		w.open("a")
-		if w.expect("a"); w.nodes["a"].machine.Offset != 0 {
-			t.Errorf("the offset is %d", w.nodes["a"].machine.Offset)
+		if w.expect("a"); w.Nodes["a"].machine.Offset != 0 {
+			t.Errorf("the offset is %d", w.Nodes["a"].machine.Offset)
 		}
 	})
 }
@@ -679,7 +659,7 @@ func TestDisk_Random(t *testing.T) {
 			case 0, 1:
 				w.add("a", large("large"))
 			case 2, 3:
-				w.ok(restore("a"))
+				succeed(t, restore("a"))
 			case 4:
 				_, restore = w.backup()
 			}
@@ -687,7 +667,7 @@ func TestDisk_Random(t *testing.T) {
 			if !crashed() {
 				continue
 			}
-			switch w.close(name); random.IntN(4) {
+			switch w.Close(name); random.IntN(4) {
 			case 0:
 				w.l[name] = &ledger{}
 			case 1, 2:

@@ -5,41 +5,25 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/dev/testenv"
 	"veche/vechetest"
 )
-
-// startLeading starts members in virtual time that call Lead, and closes them after the test.
-func startLeading(t *testing.T, names ...string) *virtualCluster {
-	c := &virtualCluster{t: t, ctx: t.Context(), world: vechetest.New(names...), nodes: map[string]*Node{}}
-	c.world.SetLatency(time.Millisecond)
-	for _, name := range names {
-		c.open(name)
-	}
-	t.Cleanup(func() {
-		for _, n := range c.nodes {
-			_ = n.Close(context.Background())
-		}
-		c.leading.Wait()
-	})
-	return c
-}
 
 // Goal: a leader that is closed with a context that has ended hands over as fast as with any other.
 // Method: in virtual time, compare how long the next job takes to begin.
 func TestClose_HandsOverWithAnEndedContext(t *testing.T) {
 	gap := func(ended bool) (d time.Duration) {
-		testenv.Bubble(t, func(t *testing.T) {
+		bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			if ended {
 				cancel()
 			}
-			c := startLeading(t, "a", "b", "c")
+			w.SetLatency(time.Millisecond)
+			c := newContest(w, Config{})
 			at := c.awaitJob()
 			<-time.After(time.Second)
 			began := time.Now()
-			if err := c.nodes[at].Close(ctx); err != nil {
+			if err := w.Nodes[at].Close(ctx); err != nil {
 				t.Error(err)
 			}
 			c.awaitOther(at)
@@ -56,20 +40,21 @@ func TestClose_HandsOverWithAnEndedContext(t *testing.T) {
 // Goal: no member names a leader for long without a majority, and all name one when it is back.
 // Method: in virtual time, cut off three of five members, so that the leader keeps one follower.
 func TestLeader_IsUnknownWithoutAMajority(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
-		c := startLeading(t, "a", "b", "c", "d", "e")
+	bed.Virtual(t, "a b c d e", func(t *testing.T, w *cluster) {
+		w.SetLatency(time.Millisecond)
+		c := newContest(w, Config{})
 		at := c.awaitJob()
 		<-time.After(time.Second)
 		var cut []*vechetest.Member
-		for name := range c.nodes {
+		for name := range w.Nodes {
 			if name != at && len(cut) < 3 {
-				cut = append(cut, c.world.Member(name))
-				c.world.Member(name).Cut()
+				cut = append(cut, w.Member(name))
+				w.Member(name).Cut()
 			}
 		}
 		wantKnown := func(want bool) {
 			t.Helper()
-			for name, n := range c.nodes {
+			for name, n := range w.Nodes {
 				for l := range n.LeaderChanges(t.Context()) {
 					if s := n.Status(); (l.Leader != "") != want || s.Leader != l.Leader || n.Leader() != l.Leader || (s.Problem == "") != want {
 						t.Errorf("%s names %q, %q and %q, with the problem %q", name, l.Leader, s.Leader, n.Leader(), s.Problem)
@@ -78,7 +63,7 @@ func TestLeader_IsUnknownWithoutAMajority(t *testing.T) {
 				}
 			}
 		}
-		<-time.After(5 * c.nodes[at].Status().ElectionTimeout)
+		<-time.After(5 * w.Nodes[at].Status().ElectionTimeout)
 		wantKnown(false)
 		for _, m := range cut {
 			m.Heal()

@@ -12,9 +12,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"veche/internal/dev/testenv"
-	"veche/vechetest"
 )
 
 // hook runs a function of the test, if there is one, in a call that a member makes.
@@ -66,26 +63,20 @@ func (p *program) logged(text string) int {
 
 // programs are three members in virtual time, of which a leads at first.
 type programs struct {
-	*vechetest.World
+	*cluster
 	a, b, c *program
 	ctx     context.Context // ends after ten minutes, or with the test
-	leading sync.WaitGroup
 }
 
 func withPrograms(t *testing.T, cfg Config, test func(*testing.T, *programs)) {
-	testenv.Bubble(t, func(t *testing.T) {
+	bed.Virtual(t, "a b c", func(t *testing.T, c *cluster) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
-		w := &programs{World: vechetest.New("a", "b", "c"), a: new(program), b: new(program), c: new(program), ctx: ctx}
-		defer w.leading.Wait()
-		for name, p := range map[string]*program{"a": w.a, "b": w.b, "c": w.c} {
-			cfg.Test, cfg.Logger, cfg.Overdue = w.Member(name), slog.New(p), p.overdue.call
-			var err error
-			if p.Node, err = Open("data", name, w.Peers(), p, cfg); err != nil {
-				t.Fatal(err)
-			}
-			defer p.Close(context.Background())
-		}
 		defer cancel()
+		w := &programs{cluster: c, a: new(program), b: new(program), c: new(program), ctx: ctx}
+		for name, p := range map[string]*program{"a": w.a, "b": w.b, "c": w.c} {
+			cfg.Logger, cfg.Overdue = slog.New(p), p.overdue.call
+			p.Node = w.Open(name, p, cfg)
+		}
 		for _, p := range []*program{w.a, w.b, w.c} {
 			succeed(t, p.Read(ctx, func() {}))
 		}
@@ -95,19 +86,12 @@ func withPrograms(t *testing.T, cfg Config, test func(*testing.T, *programs)) {
 	})
 }
 
-func succeed(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // hang blocks until the test ends.
 func (w *programs) hang() { <-w.ctx.Done() }
 
 // keepLeading has p run jobs until the test ends, and counts them.
 func (w *programs) keepLeading(p *program, jobs *atomic.Int64) {
-	w.leading.Go(func() {
+	w.Tasks.Go(func() {
 		_ = p.Lead(w.ctx, func(ctx context.Context, _ Term) error { jobs.Add(1); <-ctx.Done(); return nil })
 	})
 }
@@ -194,7 +178,7 @@ func TestLead_NextJobFollowsAnyEnd(t *testing.T) {
 				var first Term
 				var firstCtx context.Context
 				var recovered any
-				w.leading.Go(func() {
+				w.Tasks.Go(func() {
 					defer func() { recovered = recover() }()
 					_ = w.a.Lead(w.ctx, func(ctx context.Context, term Term) error {
 						first, firstCtx = term, ctx
@@ -202,7 +186,7 @@ func TestLead_NextJobFollowsAnyEnd(t *testing.T) {
 						return nil
 					})
 				})
-				w.leading.Wait()
+				w.Tasks.Wait()
 				if (recovered == "a bug") != (name == "panic") || firstCtx.Err() == nil || first.Valid() {
 					t.Errorf("recovered %v; the context's error is %v; valid: %v", recovered, firstCtx.Err(), first.Valid())
 				}

@@ -3,24 +3,16 @@ package veche
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
 
-	"veche/internal/dev/testenv"
 	"veche/raft"
-	"veche/vechetest"
 )
 
 // A backup or a request of a later release is refused, and its command stops the member.
 func TestNode_MeetsALaterRelease(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
-		w := vechetest.New("a")
-		n, err := Open("data", "a", w.Peers(), nil, Config{Test: w.Member("a"), Found: true, Logger: slog.New(slog.DiscardHandler)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _ = n.Close(t.Context()) }()
+	bed.Virtual(t, "a", func(t *testing.T, w *cluster) {
+		n := w.Open("a", nil, Config{Found: true})
 		if err := n.Restore(t.Context(), strings.NewReader("veche backup 2\n"+strings.Repeat("x", 100))); !errors.Is(err, raft.ErrNewer) {
 			t.Errorf("the backup: %v", err)
 		}

@@ -1,3 +1,5 @@
+//go:build system
+
 package veche
 
 import (
@@ -19,6 +21,7 @@ import (
 	"go.uber.org/goleak"
 	"golang.org/x/sys/unix"
 
+	"veche/internal/dev/testenv"
 	"veche/secure"
 	"veche/secure/securetest"
 )
@@ -26,17 +29,12 @@ import (
 // A member and the rest of its process do not disturb each other.
 
 // openSole opens the only member of a cluster.
-func openSole(t *testing.T, dir string, peers map[string]string, cfg Config) *Node {
-	t.Helper()
+func openSole(w *cluster, cfg Config) *Node {
+	w.T.Helper()
 	cfg.Found = true
-	n, err := Open(dir, "a", peers, &list{}, cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = n.Close(context.Background()) })
-	if _, err := n.Propose(t.Context(), []byte("x")); err != nil {
-		t.Fatal(err)
-	}
+	n := w.Open("a", &list{}, cfg)
+	_, err := n.Propose(w.T.Context(), []byte("x"))
+	succeed(w.T, err)
 	return n
 }
 
@@ -67,7 +65,11 @@ func TestOpen_RelativePathsSurviveChdir(t *testing.T) {
 	}
 	t.Chdir(elsewhere + "/link")
 	var log securetest.Log
-	n := openSole(t, "../data", freePeers(t, "a"), Config{TLS: "../keys", Logger: log.Logger()})
+	n, err := Open("../data", "a", map[string]string{"a": testenv.FreeAddr(t)}, &list{}, Config{Found: true, TLS: "../keys", Logger: log.Logger()})
+	succeed(t, err)
+	defer n.Close(t.Context())
+	_, err = n.Propose(t.Context(), []byte("x"))
+	succeed(t, err)
 	t.Chdir(elsewhere + "/work")
 	if _, err := secure.Open(n.cfg.TLS, nil); err != nil {
 		t.Error(err)
@@ -90,8 +92,8 @@ func TestOpen_RelativePathsSurviveChdir(t *testing.T) {
 // Goal: Close frees the directory and the port, although a child process has copies of all files
 // until its exec. Method: the test makes such copies.
 func TestOpen_AgainWhileFilesAreCopied(t *testing.T) {
-	dir, peers := t.TempDir(), freePeers(t, "a")
-	n := openSole(t, dir, peers, quiet())
+	w := bed.Real(t, "a")
+	n := openSole(w, Config{})
 	lock, listener := false, false
 	for link, target := range openFiles(t, "/proc/self/fd/*") {
 		var fd int
@@ -112,7 +114,7 @@ func TestOpen_AgainWhileFilesAreCopied(t *testing.T) {
 	if err := n.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	openSole(t, dir, peers, quiet())
+	openSole(w, Config{})
 }
 
 // Goal: Close ends no thread that has started a child, which would get its Pdeathsig. Method: as
@@ -143,7 +145,7 @@ func TestClose_SparesThreadsWithChildren(t *testing.T) {
 	}
 	for range 5 { // on a busy machine Go has started further threads, of which each round uses up two
 		awaitNoLifeThreads(t)
-		n := openSole(t, t.TempDir(), freePeers(t, "a"), quiet())
+		n := openSole(bed.Real(t, "a"), Config{})
 		life := lifeThreads(t)
 		if err := n.Close(t.Context()); err != nil || len(life) != 2 {
 			t.Errorf("Close: %v, after life lanes on the threads %v", err, life)
@@ -188,7 +190,7 @@ func lifeThreads(t *testing.T) (dirs []string) {
 // its logs; a child inherits no file of a member; and Close leaves no file or goroutine. Method:
 // look into /proc.
 func TestOpen_KeepsFilesApart(t *testing.T) {
-	dir, peers := t.TempDir(), freePeers(t, "a")
+	w := bed.Real(t, "a")
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
 	inherited := func() string {
 		out, err := exec.Command("ls", "/proc/self/fd").Output()
@@ -199,7 +201,7 @@ func TestOpen_KeepsFilesApart(t *testing.T) {
 	}
 	childBefore, before := inherited(), slices.Collect(maps.Values(openFiles(t, "/proc/self/fd/*")))
 	awaitNoLifeThreads(t)
-	n := openSole(t, dir, peers, quiet())
+	n := openSole(w, Config{})
 	life := lifeThreads(t)
 	if len(life) != 2 {
 		t.Errorf("the threads without the program's output are %v", life)

@@ -1,11 +1,11 @@
+//go:build system
+
 package veche
 
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"veche/internal/dev/child"
 	"veche/internal/dev/testenv"
-	"veche/secure/securetest"
 )
 
 func inDir(dir string, args ...string) *exec.Cmd {
@@ -25,13 +25,13 @@ func inDir(dir string, args ...string) *exec.Cmd {
 
 // Goal: the programs of Term.Start end with the job, however they hide, and no other program does.
 func TestTermStart_ProgramsEndWithTheJob(t *testing.T) {
-	n, w := openSole(t, t.TempDir(), freePeers(t, "a"), Config{}), testenv.NewWorkers(t, t.TempDir())
+	n, w := openSole(bed.Real(t, "a"), Config{}), testenv.NewWorkers(t, t.TempDir())
 	workers, outsider := inDir(w.Dir, "workers"), inDir(w.Dir, "-c", "while echo outsider >>steps; do sleep 0.05; done")
 	var ended Term
 	succeed(t, n.Lead(t.Context(), func(_ context.Context, term Term) error {
 		ended = term
-		succeed(t, term.Start(workers), outsider.Start())
-		t.Cleanup(func() { _, _ = outsider.Process.Kill(), outsider.Wait() })
+		succeed(t, term.Start(workers))
+		child.Start(t, outsider)
 		w.Await("outsider")
 		return nil
 	}))
@@ -67,7 +67,7 @@ func TestTermStart_ProgramEndsWithTheLease(t *testing.T) {
 
 // Goal: a program has its mark from its first instruction.
 func TestTermStart_MarksBeforeTheProgramRuns(t *testing.T) {
-	n := openSole(t, t.TempDir(), freePeers(t, "a"), Config{})
+	n := openSole(bed.Real(t, "a"), Config{})
 	succeed(t, n.Lead(t.Context(), func(_ context.Context, term Term) error {
 		for range 20 {
 			cmd := exec.Command("grep", "-q", "file locks  *[0-9]", "/proc/self/limits")
@@ -79,8 +79,8 @@ func TestTermStart_MarksBeforeTheProgramRuns(t *testing.T) {
 
 // Goal: Start warns of a program that the death of this process may not kill.
 func TestTermStart_WarnsOfProcess1(t *testing.T) {
-	var log securetest.Log
-	n := openSole(t, t.TempDir(), freePeers(t, "a"), Config{Logger: log.Logger()})
+	w := bed.Real(t, "a")
+	n := openSole(w, Config{})
 	cmd := exec.Command("sleep", "600")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWUSER | syscall.CLONE_NEWPID}
 	if err := n.Lead(t.Context(), func(_ context.Context, term Term) error { return term.Start(cmd) }); cmd.Process == nil {
@@ -90,16 +90,14 @@ func TestTermStart_WarnsOfProcess1(t *testing.T) {
 	if err := cmd.Wait(); fmt.Sprint(err) != "signal: killed" {
 		t.Errorf("the program has ended with %v", err)
 	}
-	if !testenv.Await(time.Minute, time.Millisecond, func() bool { return strings.Contains(log.String(), "process 1 of a PID namespace") }) {
-		t.Errorf("the log has no warning:\n%s", log.String())
-	}
+	w.Log("a").Await("process 1 of a PID namespace")
 }
 
 // Goal: even without life lanes, the two threads whose files close early kill a program, and keep no file
 // of it afterwards. Method: count their sockets. Each has one for its orders.
 func TestTermStart_TiesProgramsToBothThreads(t *testing.T) {
 	awaitNoLifeThreads(t)
-	n := openSole(t, t.TempDir(), freePeers(t, "a"), Config{NoLifeLanes: true})
+	n := openSole(bed.Real(t, "a"), Config{NoLifeLanes: true})
 	sockets := func() (counts []int) {
 		for _, thread := range lifeThreads(t) {
 			counts = append(counts, strings.Count(fmt.Sprint(openFiles(t, thread+"/fd/*")), "socket:"))
@@ -116,58 +114,5 @@ func TestTermStart_TiesProgramsToBothThreads(t *testing.T) {
 	_ = cmd.Wait()
 	if !testenv.Await(time.Minute, time.Millisecond, func() bool { return slices.Equal(sockets(), []int{1, 1}) }) {
 		t.Errorf("after the term, the threads have %v sockets", sockets())
-	}
-}
-
-var (
-	deaths       = flag.Int("deaths", 2, "leaders that TestTermStart_ProgramDiesWithItsLeader ends")
-	deathHeap    = flag.Int("death-heap-mib", 256, "their memory")
-	deathTimeout = flag.Duration("death-timeout", time.Second, "their election timeout, which a busy machine must not pause them for")
-	deathNoLanes = flag.Bool("death-no-lanes", false, "whether they have NoLifeLanes")
-	deathFirst   = flag.Bool("death-as-process-1", false, "whether each has a PID namespace, which needs root")
-)
-
-// asProcessOne gives a command a PID namespace and its /proc, if the flag says so.
-func asProcessOne(cmd *exec.Cmd) {
-	if *deathFirst {
-		cmd.Path, cmd.Err = exec.LookPath("unshare")
-		cmd.Args = append([]string{"unshare", "--mount-proc"}, cmd.Args...)
-		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID}
-	}
-}
-
-// Goal: no step of a dead leader's program follows one of the next leader's, however long its memory
-// takes to free. Method: leaders with a large heap are killed and panic in turn. All programs append to one file.
-func TestTermStart_ProgramDiesWithItsLeader(t *testing.T) {
-	t.Setenv("GODEBUG", "disablethp=1") // huge pages are freed sooner
-	file := t.TempDir() + "/steps"
-	c := startRealCluster(t, memberSettings{Steps: file, HeapMiB: *deathHeap, Timeout: *deathTimeout, NoLifeLanes: *deathNoLanes, prepare: asProcessOne}, true)
-	turns := func() []string { // the tokens, once for each run of steps
-		text, _ := os.ReadFile(file) // the first step creates it
-		return slices.Compact(strings.Fields(string(text)))
-	}
-	await := func(what string, done func() bool) {
-		if !testenv.Await(time.Minute, 10*time.Millisecond, done) {
-			t.Fatal("no", what)
-		}
-	}
-	var leads sight
-	works := func() bool { leads = c.next(0); return slices.Contains(turns(), fmt.Sprint(leads.Token)) }
-	for round := range *deaths {
-		for name := range c.procs {
-			await("connections", func() bool { _, err := os.Stat(file + name); return err == nil })
-		}
-		await("program", works)
-		p, at := c.procs[leads.Name], time.Now()
-		succeed(t, p.Process.Signal([]syscall.Signal{syscall.SIGKILL, syscall.SIGUSR1}[round%2]))
-		c.next(leads.Token)
-		takeover, end := time.Since(at), p.Wait()
-		t.Logf("%d: %v; the next job began after %v, and the process was gone after %v", round+1, end, takeover, time.Since(at))
-		succeed(t, os.Remove(file+leads.Name))
-		c.start(leads.Name)
-	}
-	await("last program", works)
-	if all := turns(); len(all) <= *deaths || len(slices.Compact(slices.Sorted(slices.Values(all)))) != len(all) {
-		t.Errorf("the programs took their steps in this order: %v", all)
 	}
 }

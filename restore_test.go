@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/vechetest"
 )
@@ -35,32 +35,21 @@ const always = 1000 // calls of Restore that succeed
 
 // restorers are members in virtual time, with the state "kept later" and a backup of "kept".
 type restorers struct {
-	*vechetest.World
-	t      *testing.T
-	nodes  map[string]*Node
+	*cluster
 	lists  map[string]*choosy
 	backup []byte
 }
 
 // withBackup runs f with a member for each name, whose Restore succeeds that many times.
 func withBackup(t *testing.T, restores map[string]int64, f func(*testing.T, *restorers)) {
-	testenv.Bubble(t, func(t *testing.T) {
-		var names []string
-		for name := range restores {
-			names = append(names, name)
-		}
-		w := &restorers{World: vechetest.New(names...), t: t, nodes: map[string]*Node{}, lists: map[string]*choosy{}}
-		defer func() {
-			for _, n := range w.nodes {
-				_ = n.Close(context.Background())
-			}
-		}()
+	bed.Virtual(t, strings.Join(slices.Collect(maps.Keys(restores)), " "), func(t *testing.T, c *cluster) {
+		w := &restorers{cluster: c, lists: map[string]*choosy{}}
 		for name, times := range restores {
 			w.open(name, times)
 		}
 		w.propose("kept")
 		var file bytes.Buffer
-		if err := w.nodes["a"].Snapshot(t.Context(), &file); err != nil {
+		if err := w.Nodes["a"].Snapshot(t.Context(), &file); err != nil {
 			t.Fatal(err)
 		}
 		w.backup = file.Bytes()
@@ -69,64 +58,57 @@ func withBackup(t *testing.T, restores map[string]int64, f func(*testing.T, *res
 	})
 }
 
-// open opens a member, after closing it if it is open.
+// open opens a member with a new list, whose Restore succeeds that many times.
 func (w *restorers) open(name string, restores int64) {
-	if n := w.nodes[name]; n != nil {
-		_ = n.Close(w.t.Context())
-	}
 	w.lists[name] = &choosy{}
 	w.lists[name].left.Store(restores)
-	n, err := Open("data", name, w.Peers(), w.lists[name], Config{Found: len(w.Peers()) == 1, Logger: quiet().Logger, Test: w.Member(name)})
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	w.nodes[name] = n
+	w.Open(name, w.lists[name], Config{Found: len(w.Peers) == 1})
 }
 
 func (w *restorers) propose(text string) {
-	w.t.Helper()
-	if _, err := w.nodes["a"].Propose(w.t.Context(), []byte(text)); err != nil {
-		w.t.Fatal(err)
+	w.T.Helper()
+	if _, err := w.Nodes["a"].Propose(w.T.Context(), []byte(text)); err != nil {
+		w.T.Fatal(err)
 	}
 }
 
 func (w *restorers) restore() error {
-	return w.nodes["a"].Restore(w.t.Context(), bytes.NewReader(w.backup))
+	return w.Nodes["a"].Restore(w.T.Context(), bytes.NewReader(w.backup))
 }
 
 func (w *restorers) read(name string) (state string, err error) {
-	ctx, cancel := context.WithTimeout(w.t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(w.T.Context(), 5*time.Second)
 	defer cancel()
-	err = w.nodes[name].Read(ctx, func() { state = strings.Join(w.lists[name].all, " ") })
+	err = w.Nodes[name].Read(ctx, func() { state = strings.Join(w.lists[name].all, " ") })
 	return state, err
 }
 
 // expect checks what members read.
 func (w *restorers) expect(want string, names ...string) {
-	w.t.Helper()
+	w.T.Helper()
 	for _, name := range names {
 		if got, err := w.read(name); got != want || err != nil {
-			w.t.Errorf("%s reads %q, %v; want %q", name, got, err, want)
+			w.T.Errorf("%s reads %q, %v; want %q", name, got, err, want)
 		}
 	}
 }
 
 // expectStop checks that a member serves nothing, and stops with the error of its Restore.
 func (w *restorers) expectStop(name string) {
-	w.t.Helper()
-	n := w.nodes[name]
+	w.T.Helper()
+	n := w.Nodes[name]
 	if got, err := w.read(name); err == nil {
-		w.t.Fatalf("%s reads %q", name, got)
+		w.T.Fatalf("%s reads %q", name, got)
 	}
-	if err := n.Snapshot(w.t.Context(), io.Discard); err == nil {
-		w.t.Errorf("%s makes a backup", name)
+	if err := n.Snapshot(w.T.Context(), io.Discard); err == nil {
+		w.T.Errorf("%s makes a backup", name)
 	}
-	if got, err := n.Propose(w.t.Context(), []byte("probe")); err == nil {
-		w.t.Errorf("a command on %s returns %v", name, got)
+	if got, err := n.Propose(w.T.Context(), []byte("probe")); err == nil {
+		w.T.Errorf("a command on %s returns %v", name, got)
 	}
 	<-time.After(2 * doubtLife)
-	if err := n.Close(w.t.Context()); !errors.Is(err, errNoRoom) {
-		w.t.Errorf("%s has stopped with %v", name, err)
+	if err := n.Close(w.T.Context()); !errors.Is(err, errNoRoom) {
+		w.T.Errorf("%s has stopped with %v", name, err)
 	}
 }
 
@@ -155,7 +137,7 @@ func TestRestore_RejectedBackupChangesNothing(t *testing.T) {
 		}
 		w.open("a", 0)
 		w.expect("kept later", "a", "b", "c")
-		if format := w.nodes["b"].log.Format(); format != 3 {
+		if format := w.Nodes["b"].log.Format(); format != 3 {
 			t.Errorf("the format is %d", format)
 		}
 	})
@@ -166,7 +148,7 @@ func TestRestore_RejectedBackupChangesNothing(t *testing.T) {
 func TestRestore_TrialIsUndone(t *testing.T) {
 	withBackup(t, map[string]int64{"a": 3}, func(t *testing.T, w *restorers) {
 		try := func() {
-			if _, err := w.nodes["a"].apply(t.Context(), backupPart(1, 0, w.backup, partTry)); err != nil {
+			if _, err := w.Nodes["a"].apply(t.Context(), backupPart(1, 0, w.backup, partTry)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -192,7 +174,7 @@ func TestRestore_CanBeSkipped(t *testing.T) {
 			_, err = w.read("a")
 		}
 		<-time.After(time.Second) // it leads
-		if err := w.nodes["a"].Skip(t.Context(), uint64(held.Index)); err != nil {
+		if err := w.Nodes["a"].Skip(t.Context(), uint64(held.Index)); err != nil {
 			t.Fatal(err)
 		}
 		w.expect("kept later", "a")
@@ -203,20 +185,20 @@ func TestRestore_CanBeSkipped(t *testing.T) {
 // member that fails at them goes on only if the proposer has failed. Method: they are proposed here.
 func TestRestore_ProposedByAnOlderRelease(t *testing.T) {
 	withBackup(t, map[string]int64{"a": always, "b": always, "c": 0}, func(t *testing.T, w *restorers) {
-		if _, err := w.nodes["a"].apply(t.Context(), backupPart(1, 0, w.backup, partRestore)); err != nil {
+		if _, err := w.Nodes["a"].apply(t.Context(), backupPart(1, 0, w.backup, partRestore)); err != nil {
 			t.Fatal(err)
 		}
 		w.expect("kept", "a", "b")
 		w.expectStop("c")
 		w.open("c", 0)
 		w.expectStop("c")
-		if token := tokenOf(t, w.nodes["a"]); token > 100 {
+		if token := tokenOf(t, w.Nodes["a"]); token > 100 {
 			t.Errorf("the token is %d, which an older member would not compute", token)
 		}
 	})
 	withBackup(t, map[string]int64{"a": 0}, func(t *testing.T, w *restorers) {
 		for _, entry := range [][]byte{backupPart(1, 0, w.backup, partRestore), {entryCommand, 'x'}, backupPart(1, 0, nil, partMore)} {
-			_, _ = w.nodes["a"].apply(t.Context(), entry)
+			_, _ = w.Nodes["a"].apply(t.Context(), entry)
 		}
 		w.open("a", 0)
 		<-time.After(2 * doubtLife)
@@ -248,13 +230,13 @@ func TestRestore_TokensExceedThoseOfLostClusters(t *testing.T) {
 				}
 			}
 			for range 10 {
-				tokens = append(tokens, tokenOf(t, w.nodes["a"]))
+				tokens = append(tokens, tokenOf(t, w.Nodes["a"]))
 			}
 		}
 		if !slices.IsSorted(tokens) || len(slices.Compact(slices.Clone(tokens))) != 30 {
 			t.Errorf("the tokens are %v", tokens)
 		}
-		if format := w.nodes["a"].log.Format(); format != int(raft.LevelFloor) {
+		if format := w.Nodes["a"].log.Format(); format != int(raft.LevelFloor) {
 			t.Errorf("the format is %d, so an older member could have computed other tokens", format)
 		}
 	})
@@ -273,7 +255,7 @@ func TestRaise_WithAClockThatIsBehind(t *testing.T) {
 // restores it, with its own context.
 func TestRestore_EndsTheJob(t *testing.T) {
 	withBackup(t, map[string]int64{"a": always, "b": always, "c": always}, func(t *testing.T, w *restorers) {
-		n := w.nodes["a"]
+		n := w.Nodes["a"]
 		var tokens []uint64
 		err := n.Lead(t.Context(), func(ctx context.Context, term Term) error {
 			if tokens = append(tokens, term.Token()); len(tokens) > 1 {

@@ -1,42 +1,20 @@
 package veche
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"veche/host"
 	"veche/internal/dev/testenv"
 	"veche/raft"
-	"veche/vechetest"
 )
 
-// startVirtual opens three members that all want to lead, and closes them after the test.
-func startVirtual(t *testing.T, cfg Config, trip time.Duration) *virtualCluster {
-	ctx, cancel := context.WithCancel(t.Context())
-	c := &virtualCluster{t: t, ctx: ctx, world: vechetest.New("a", "b", "c"), nodes: map[string]*Node{}}
-	c.world.SetLatency(trip / 2)
-	for _, name := range []string{"a", "b", "c"} {
-		c.openWith(name, cfg)
-	}
-	t.Cleanup(func() {
-		cancel()
-		for _, n := range c.nodes {
-			_ = n.Close(context.Background())
-		}
-		c.leading.Wait()
-	})
-	return c
-}
-
-func (c *virtualCluster) jobsBegun() int {
+func (c *contest) jobsBegun() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.tokens)
@@ -49,11 +27,12 @@ func TestLead_OneJobAtAnyDistance(t *testing.T) {
 		trip := ms * time.Millisecond
 		t.Run(trip.String(), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(testenv.Seed(t), 2))
-			testenv.Bubble(t, func(t *testing.T) {
-				c := startVirtual(t, quiet(), trip)
+			bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+				w.SetLatency(trip / 2)
+				c := newContest(w, Config{})
 				jitter := func(d time.Duration) { // by a quarter either way
 					for end := time.Now().Add(d); time.Now().Before(end); <-time.After(170 * time.Millisecond) {
-						c.world.SetLatency(time.Duration(float64(trip/2) * (0.75 + random.Float64()/2)))
+						w.SetLatency(time.Duration(float64(trip/2) * (0.75 + random.Float64()/2)))
 					}
 				}
 				jitter(10 * time.Second)
@@ -66,14 +45,14 @@ func TestLead_OneJobAtAnyDistance(t *testing.T) {
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), 20*trip+time.Second)
 				defer cancel()
-				for name, n := range c.nodes {
+				for name, n := range w.Nodes {
 					if _, err := n.Propose(ctx, nil); err != nil || n.Read(ctx, func() {}) != nil || n.Leader() != leader[0] {
 						t.Fatalf("%s names the leader %q; Propose: %v; time: %v", name, n.Leader(), err, ctx.Err())
 					}
 				}
-				c.world.SetLatency(time.Millisecond)
+				w.SetLatency(time.Millisecond)
 				<-time.After(25 * time.Second)
-				if got := time.Duration(c.nodes["a"].host.Status().ElectionMin); got != 150*time.Millisecond || c.jobsBegun() != jobs {
+				if got := time.Duration(w.Nodes["a"].host.Status().ElectionMin); got != 150*time.Millisecond || c.jobsBegun() != jobs {
 					t.Fatalf("the timeout has come down to %v, and %d further jobs began", got, c.jobsBegun()-jobs)
 				}
 			})
@@ -81,30 +60,16 @@ func TestLead_OneJobAtAnyDistance(t *testing.T) {
 	}
 }
 
-// lockedBuffer is a log that members share.
-type lockedBuffer struct {
-	sync.Mutex
-	bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.Lock()
-	defer b.Unlock()
-	return b.Buffer.Write(p)
-}
-
 // A timeout that was set is kept. The log names the setting if it is too short, and only then.
 func TestConfig_ShortElectionTimeoutIsNamed(t *testing.T) {
 	for trip, named := range map[time.Duration]bool{20 * time.Millisecond: false, 120 * time.Millisecond: true, 400 * time.Millisecond: true} {
-		testenv.Bubble(t, func(t *testing.T) {
-			var log lockedBuffer
-			c := startVirtual(t, Config{ElectionTimeout: 150 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))}, trip)
+		bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+			w.SetLatency(trip / 2)
+			newContest(w, Config{ElectionTimeout: 150 * time.Millisecond})
 			<-time.After(20 * time.Second)
-			log.Lock()
-			defer log.Unlock()
-			lines := strings.Count(log.String(), "set Config.ElectionTimeout to")
-			if got := time.Duration(c.nodes["a"].host.Status().ElectionMin); got != 150*time.Millisecond || lines > 0 != named || lines > 3 {
-				t.Errorf("round trip %v: the timeout is %v, and the log is\n%s", trip, got, log.String())
+			lines := strings.Count(w.Logs(), "set Config.ElectionTimeout to")
+			if got := time.Duration(w.Nodes["a"].host.Status().ElectionMin); got != 150*time.Millisecond || lines > 0 != named || lines > 3 {
+				t.Errorf("round trip %v: the timeout is %v, and %d lines name it", trip, got, lines)
 			}
 		})
 	}
@@ -120,28 +85,27 @@ func TestLead_NeverTwoWhileTimingMoves(t *testing.T) {
 }
 
 func moveTiming(t *testing.T, random *rand.Rand, rounds int) {
-	testenv.Bubble(t, func(t *testing.T) {
-		c := startVirtual(t, quiet(), time.Millisecond)
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+		c := newContest(w, Config{})
 		names := []string{"a", "b", "c"}
 		for k, name := range names {
-			c.world.Member(name).SetClockRate([]float64{0.995, 1, 1.005}[k])
+			w.Member(name).SetClockRate([]float64{0.995, 1, 1.005}[k])
 		}
 		restart := func(name string, timeout time.Duration) {
-			m, cfg := c.world.Member(name), quiet()
+			m, cfg := w.Member(name), Config{}
 			[]func(){m.Kill, m.Crash}[random.IntN(2)]()
-			_ = c.nodes[name].Close(c.ctx)
 			if timeout != 0 { // these must suit the shortest timeout of any member
 				cfg.ElectionTimeout, cfg.Heartbeat, cfg.StopGrace = timeout, 20*time.Millisecond, 10*time.Millisecond
 			}
-			c.openWith(name, cfg)
+			c.enter(name, cfg)
 		}
 		outlived := 0 // rounds in which a lease was longer than a restarted voter's new timeout
 		for range rounds {
-			c.world.SetLatency([]time.Duration{1, 30, 80}[random.IntN(3)] * time.Millisecond)
+			w.SetLatency([]time.Duration{1, 30, 80}[random.IntN(3)] * time.Millisecond)
 			<-time.After(time.Duration(random.IntN(1500)) * time.Millisecond)
 			at := c.awaitJob()
-			c.world.Member(at).Cut()
-			c.world.SetLatency(time.Millisecond)
+			w.Member(at).Cut()
+			w.SetLatency(time.Millisecond)
 			var fixed []string
 			for _, name := range names {
 				if name != at && random.IntN(4) > 0 {
@@ -149,11 +113,11 @@ func moveTiming(t *testing.T, random *rand.Rand, rounds int) {
 					fixed = append(fixed, name)
 				}
 			}
-			if l := c.nodes[at].host.Lease(); l != nil && len(fixed) == 2 && l.Left() > 2*c.nodes[fixed[0]].cfg.ElectionTimeout {
+			if l := w.Nodes[at].host.Lease(); l != nil && len(fixed) == 2 && l.Left() > 2*w.Nodes[fixed[0]].cfg.ElectionTimeout {
 				outlived++
 			}
 			c.awaitOther(at)
-			c.world.Member(at).Heal()
+			w.Member(at).Heal()
 			for _, name := range fixed {
 				restart(name, 0)
 			}
@@ -170,26 +134,8 @@ func moveTiming(t *testing.T, random *rand.Rand, rounds int) {
 // random timeout may end just in time to reveal the cluster.
 func TestFound_BesideAGrownTimeout(t *testing.T) {
 	for _, others := range slices.Repeat([][]string{{"b", "c"}, {"b"}}, 5) {
-		testenv.Bubble(t, func(t *testing.T) {
-			w, ctx := vechetest.New("a"), t.Context()
-			open := func(dir, name string, cfg Config) *Node {
-				cfg.Test, cfg.Logger = w.Member(name), quiet().Logger
-				n, err := Open(dir, name, w.Peers(), nil, cfg)
-				if err != nil {
-					t.Fatal(err)
-				}
-				t.Cleanup(func() { _ = n.Close(context.Background()) })
-				return n
-			}
-			a := open("data", "a", Config{Found: true})
-			var other *Node
-			for _, name := range others {
-				invitation, err := a.Add(ctx, name, name+":1")
-				if err != nil {
-					t.Fatal(err)
-				}
-				other = open("data", name, Config{Invitation: invitation})
-			}
+		bed.Virtual(t, "a", func(t *testing.T, w *cluster) {
+			grow(w, others)
 			<-time.After(5 * time.Second)
 			for _, ms := range []time.Duration{60, 250, 700} {
 				w.SetLatency(ms * time.Millisecond)
@@ -197,15 +143,14 @@ func TestFound_BesideAGrownTimeout(t *testing.T) {
 			}
 			w.SetLatency(0)
 			<-time.After(3 * time.Second)
-			s := other.Status()
+			s := w.Nodes[others[len(others)-1]].Status()
 			if s.ElectionTimeout < 2*time.Second || len(others) > 1 && s.Leader == "" {
 				t.Fatalf("the status is %+v", s)
 			}
 			w.Member("a").Crash()
-			_ = a.Close(ctx)
-			a = open("empty", "a", Config{Found: true})
+			a := w.OpenIn("empty", "a", w.Peers, nil, Config{Found: true})
 			ran := errors.New("a job runs in a second cluster")
-			if err := a.Lead(ctx, func(context.Context, Term) error { return ran }); err == ran {
+			if err := a.Lead(t.Context(), func(context.Context, Term) error { return ran }); err == ran {
 				t.Errorf("beside %v, with a timeout of %v: %v", others, s.ElectionTimeout, err)
 			}
 		})
@@ -214,17 +159,17 @@ func TestFound_BesideAGrownTimeout(t *testing.T) {
 
 // After a delay has ended a job and raised the timeout, the next job begins with a longer lease.
 func TestLead_NextJobWaitsForTheLongerLease(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
-		c := startVirtual(t, quiet(), time.Millisecond)
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+		c := newContest(w, Config{})
 		at := c.awaitJob()
 		<-time.After(time.Second)
-		n, jobs := c.nodes[at], c.jobsBegun()
+		n, jobs := w.Nodes[at], c.jobsBegun()
 		for n.host.Lease().Left() < 140*time.Millisecond { // so the others have just heard it
 			<-time.After(time.Millisecond)
 		}
-		c.world.Member(at).Freeze()
+		w.Member(at).Freeze()
 		<-time.After(125 * time.Millisecond)
-		c.world.Member(at).Thaw()
+		w.Member(at).Thaw()
 		for c.jobsBegun() == jobs {
 			<-time.After(time.Millisecond)
 		}

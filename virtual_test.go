@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/dev/testenv"
 	"veche/vechetest"
 )
 
@@ -24,13 +23,10 @@ var changes = flag.Int("changes", 100, "changes of leadership in the tests in vi
 // clocks run at 0.995, 1 and 1.005; the leader is cut off, frozen, crashed, killed, or told to hand
 // over, and after each millisecond of virtual time all terms are compared.
 func TestLead_NeverTwoInVirtualTime(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
-		ctx, cancel := context.WithCancel(t.Context())
-		w := vechetest.New("a", "b", "c")
-		c := &virtualCluster{t: t, ctx: ctx, world: w, nodes: map[string]*Node{}}
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+		c := newContest(w, Config{})
 		for k, name := range []string{"a", "b", "c"} {
 			w.Member(name).SetClockRate([]float64{0.995, 1, 1.005}[k])
-			c.open(name)
 		}
 		random := rand.New(rand.NewPCG(1, 2))
 		done := map[string]int{}
@@ -53,26 +49,21 @@ func TestLead_NeverTwoInVirtualTime(t *testing.T) {
 				done["frozen"]++
 			case 2:
 				m.Crash()
-				_ = c.nodes[at].Close(ctx)
-				c.open(at)
+				c.enter(at, Config{})
 				done["crashed"]++
 			case 3:
 				m.Kill()
-				_ = c.nodes[at].Close(ctx)
-				c.open(at)
+				c.enter(at, Config{})
 				done["killed"]++
 			case 4:
-				if err := c.nodes[at].Transfer(ctx, ""); err != nil {
+				if err := w.Nodes[at].Transfer(t.Context(), ""); err != nil {
 					t.Errorf("transfer from %s: %v", at, err)
 				}
 				done["handed over"]++
 			}
 		}
-		cancel()
-		for _, n := range c.nodes {
-			_ = n.Close(context.Background())
-		}
-		c.leading.Wait()
+		w.CloseAll()
+		w.Tasks.Wait()
 		t.Logf("%d jobs; leaders %v; %d moments compared", len(c.tokens), done, c.looks)
 		if !slices.IsSorted(c.tokens) || len(slices.Compact(slices.Clone(c.tokens))) != len(c.tokens) {
 			t.Errorf("the tokens are %v", c.tokens)
@@ -80,15 +71,11 @@ func TestLead_NeverTwoInVirtualTime(t *testing.T) {
 	})
 }
 
-// virtualCluster is a cluster whose members all lead if they can.
-type virtualCluster struct {
-	t       *testing.T
-	ctx     context.Context
-	world   *vechetest.World
-	nodes   map[string]*Node
-	leading sync.WaitGroup
-	frozen  atomic.Pointer[string]
-	looks   int
+// contest is a cluster whose members all lead if they can. It fails the test if two do so at once.
+type contest struct {
+	*cluster
+	frozen atomic.Pointer[string]
+	looks  int
 
 	mu     sync.Mutex // guards: all below
 	terms  map[string]Term
@@ -96,26 +83,25 @@ type virtualCluster struct {
 	tokens []uint64
 }
 
-func (c *virtualCluster) open(name string) { c.openWith(name, quiet()) }
-
-func (c *virtualCluster) openWith(name string, cfg Config) {
-	cfg.Test = c.world.Member(name)
-	n, err := Open("data", name, c.world.Peers(), &list{}, cfg)
-	if err != nil {
-		c.t.Fatal(err)
+func newContest(w *cluster, cfg Config) *contest {
+	c := &contest{cluster: w, terms: map[string]Term{}}
+	for name := range w.Peers {
+		c.enter(name, cfg)
 	}
-	c.nodes[name] = n
-	c.leading.Go(func() {
-		_ = n.Lead(c.ctx, func(ctx context.Context, term Term) error { return c.job(ctx, name, term) })
+	return c
+}
+
+// enter opens a member, and has it call Lead.
+func (c *contest) enter(name string, cfg Config) {
+	n, ctx := c.Open(name, &list{}, cfg), c.T.Context()
+	c.Tasks.Go(func() {
+		_ = n.Lead(ctx, func(ctx context.Context, term Term) error { return c.job(ctx, name, term) })
 	})
 }
 
 // job notes that it runs until its context ends.
-func (c *virtualCluster) job(ctx context.Context, name string, term Term) error {
+func (c *contest) job(ctx context.Context, name string, term Term) error {
 	c.mu.Lock()
-	if c.terms == nil {
-		c.terms = map[string]Term{}
-	}
 	c.terms[name] = term
 	c.tokens = append(c.tokens, term.Token())
 	others := slices.DeleteFunc(slices.Clone(c.jobs), func(o string) bool {
@@ -123,7 +109,7 @@ func (c *virtualCluster) job(ctx context.Context, name string, term Term) error 
 		return f != nil && o == *f // it cannot know
 	})
 	if len(others) > 0 {
-		c.t.Errorf("the job of %s begins while that of %v runs", name, others)
+		c.T.Errorf("the job of %s begins while that of %v runs", name, others)
 	}
 	c.jobs = append(c.jobs, name)
 	c.mu.Unlock()
@@ -136,7 +122,7 @@ func (c *virtualCluster) job(ctx context.Context, name string, term Term) error 
 
 // valid returns the members whose terms are valid now. Those of a frozen one are not asked: it
 // could not act upon the answer.
-func (c *virtualCluster) valid() (names []string) {
+func (c *contest) valid() (names []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, term := range c.terms {
@@ -145,43 +131,39 @@ func (c *virtualCluster) valid() (names []string) {
 		}
 	}
 	if c.looks++; len(names) > 1 {
-		c.t.Errorf("the terms of %v are valid at once", names)
+		c.T.Errorf("the terms of %v are valid at once", names)
 	}
 	return names
 }
 
 // awaitJob waits for a valid term, and returns whose it is.
-func (c *virtualCluster) awaitJob() string { return c.awaitOther("") }
+func (c *contest) awaitJob() string { return c.awaitOther("") }
 
 // awaitOther waits for a valid term of another member.
-func (c *virtualCluster) awaitOther(than string) string {
+func (c *contest) awaitOther(than string) string {
 	for range 60_000 {
 		if v := c.valid(); len(v) == 1 && v[0] != than {
 			return v[0]
 		}
 		<-time.After(time.Millisecond)
 	}
-	c.t.Fatal("no member leads for a minute")
+	c.T.Fatal("no member leads for a minute")
 	return ""
 }
 
 // Goal: a backup replaces the state on all members, whichever is asked, also in another
 // cluster; tokens still grow; and what is no backup changes nothing.
 func TestNode_RestoresBackups(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
 		ctx := t.Context()
 		var file bytes.Buffer
 		var tokens []uint64
 		for round := range 2 {
-			w := vechetest.New("a", "b", "c")
-			lists, nodes := map[string]*list{}, map[string]*Node{}
-			for name := range w.Peers() {
+			w.World = vechetest.New("a", "b", "c")
+			lists, nodes := map[string]*list{}, w.Nodes
+			for name := range w.Peers {
 				lists[name] = &list{}
-				n, err := Open("data", name, w.Peers(), lists[name], Config{Logger: quiet().Logger, Test: w.Member(name)})
-				if err != nil {
-					t.Fatal(err)
-				}
-				nodes[name] = n
+				w.Open(name, lists[name], Config{})
 			}
 			lead := func() {
 				job, cancel := context.WithCancel(ctx)
@@ -256,13 +238,9 @@ func (l *slowList) Apply(e Entry) (any, error) {
 // Goal: Propose, Submit and Read return when their contexts end, although the state machine is
 // busy, and Submit needs no goroutine. Method: a machine that takes a minute for a command.
 func TestNode_KeepsDeadlines(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
-		w := vechetest.New("a")
+	bed.Virtual(t, "a", func(t *testing.T, w *cluster) {
 		l := &slowList{}
-		n, err := Open("data", "a", w.Peers(), l, Config{Found: true, Logger: quiet().Logger, Test: w.Member("a")})
-		if err != nil {
-			t.Fatal(err)
-		}
+		n := w.Open("a", l, Config{Found: true})
 		results := make(chan string, 200)
 		for k := range 100 {
 			n.Submit(t.Context(), fmt.Append(nil, k), func(v any, err error) { results <- fmt.Sprint(v, err) })
@@ -315,17 +293,10 @@ func TestLead_NextJobSoonAfterADeath(t *testing.T) {
 		{"dead without life lanes", (*vechetest.Member).Kill, true, 100 * time.Millisecond, time.Second},
 		{"cut off", (*vechetest.Member).Cut, false, 100 * time.Millisecond, time.Second},
 	} {
-		testenv.Bubble(t, func(t *testing.T) {
-			w := vechetest.New("a", "b", "c")
-			ctx, cancel := context.WithCancel(t.Context())
+		bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
 			leads := make(chan string)
-			var nodes []*Node
-			for name := range w.Peers() {
-				n, err := Open("data", name, w.Peers(), nil, Config{NoLifeLanes: tc.noLifeLanes, Logger: quiet().Logger, Test: w.Member(name)})
-				if err != nil {
-					t.Fatal(err)
-				}
-				nodes = append(nodes, n)
+			for name := range w.Peers {
+				n, ctx := w.Open(name, nil, Config{NoLifeLanes: tc.noLifeLanes}), t.Context()
 				go n.Lead(ctx, func(ctx context.Context, _ Term) error {
 					leads <- name
 					<-ctx.Done()
@@ -340,30 +311,19 @@ func TestLead_NextJobSoonAfterADeath(t *testing.T) {
 			if took := time.Since(began); next == first || took < tc.least || took > tc.most {
 				t.Errorf("%s: %s leads %v after %s was; want %v to %v", tc.name, next, took, first, tc.least, tc.most)
 			}
-			cancel()
-			for _, n := range nodes {
-				_ = n.Close(context.Background())
-			}
 		})
 	}
 }
 
 // Goal: a job that ignores the end of its context is reported when another member may lead.
 func TestLead_ReportsOverdueJobs(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
-		w := vechetest.New("a", "b", "c")
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
 		var overdue atomic.Int64
-		nodes := map[string]*Node{}
-		for name := range w.Peers() {
-			n, err := Open("data", name, w.Peers(), nil, Config{
-				Logger: quiet().Logger, Test: w.Member(name), Overdue: func() { overdue.Store(time.Now().UnixNano()) }})
-			if err != nil {
-				t.Fatal(err)
-			}
-			nodes[name] = n
+		for name := range w.Peers {
+			w.Open(name, nil, Config{Overdue: func() { overdue.Store(time.Now().UnixNano()) }})
 		}
 		ctx, cancel := context.WithCancel(t.Context())
-		err := nodes["a"].Lead(ctx, func(job context.Context, term Term) error {
+		err := w.Nodes["a"].Lead(ctx, func(job context.Context, term Term) error {
 			w.Member("a").Cut()
 			<-job.Done()
 			if context.Cause(job) != ErrDeposed || !term.Valid() {
@@ -380,9 +340,6 @@ func TestLead_ReportsOverdueJobs(t *testing.T) {
 		})
 		if err != context.Canceled {
 			t.Error(err)
-		}
-		for _, n := range nodes {
-			_ = n.Close(context.Background())
 		}
 	})
 }
@@ -404,20 +361,16 @@ func (f *fragile) Apply(e Entry) (any, error) {
 // Goal: a command that kills the process is skipped on request, and the rest remains. Method:
 // one member, whose process dies at each start until it waits.
 func TestNode_SkipsWhatKills(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	bed.Virtual(t, "a", func(t *testing.T, w *cluster) {
 		ctx := t.Context()
-		w := vechetest.New("a")
 		for start := range 10 {
 			f := &fragile{die: w.Member("a").Kill}
-			n, err := Open("data", "a", w.Peers(), f, Config{Found: true, Logger: quiet().Logger, Test: w.Member("a")})
-			if err != nil {
-				t.Fatal(err)
-			}
+			n := w.Open("a", f, Config{Found: true})
 			if start == 0 {
 				_, _ = n.Propose(ctx, []byte("before"))
 				_, _ = n.Propose(ctx, []byte("poison"))
 			}
-			_, err = n.Propose(ctx, []byte("after"))
+			_, err := n.Propose(ctx, []byte("after"))
 			if held := new(HeldError); errors.As(err, &held) {
 				for err = errors.New(""); err != nil; { // until it leads
 					err = n.Skip(ctx, uint64(held.Index))
@@ -432,7 +385,6 @@ func TestNode_SkipsWhatKills(t *testing.T) {
 				t.Logf("it waited after %d starts", start)
 				return
 			}
-			_ = n.Close(ctx)
 		}
 		t.Error("it never waits before the command")
 	})

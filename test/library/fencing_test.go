@@ -3,7 +3,6 @@ package library
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"testing"
 	"time"
 
@@ -11,14 +10,8 @@ import (
 )
 
 // alone opens the member a as a cluster of one.
-func (w *trio) alone(t *testing.T) *veche.Node {
-	n, err := veche.Open("data", "a", map[string]string{"a": "a:1"}, &register{},
-		veche.Config{Found: true, Test: w.Member("a"), Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	w.n["a"] = n
-	return n
+func alone(w *cluster) *veche.Node {
+	return w.OpenIn("data", "a", map[string]string{"a": "a:1"}, &register{}, veche.Config{Found: true})
 }
 
 // runJob runs job on n, and returns its term.
@@ -36,8 +29,8 @@ func runJob(t *testing.T, n *veche.Node, job func(veche.Term)) (term veche.Term)
 // Goal: a job is fenced off by the next one even if the leader stays the same. Method: two jobs
 // in a cluster of one, whose lease never ends.
 func TestLead_FencesAnEarlierJobOfTheSameLeader(t *testing.T) {
-	virtual(t, func(t *testing.T, w *trio) {
-		n := w.alone(t)
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+		n := alone(w)
 		first := runJob(t, n, func(veche.Term) {})
 		runJob(t, n, func(second veche.Term) {
 			if first.Valid() || !second.Valid() {
@@ -59,14 +52,14 @@ func TestLead_FencesAnEarlierJobOfTheSameLeader(t *testing.T) {
 // Goal: a term ends with the lease even if its job keeps running. Method: the leader is cut off,
 // and its job waits until another member runs one.
 func TestLead_TermOfAnOverdueJobIsInvalid(t *testing.T) {
-	virtual(t, func(t *testing.T, w *trio) {
-		w.all(t)
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+		found(w)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		err := w.n["a"].Lead(ctx, func(_ context.Context, old veche.Term) error {
+		err := w.Nodes["a"].Lead(ctx, func(_ context.Context, old veche.Term) error {
 			defer cancel()
 			w.Member("a").Cut()
-			runJob(t, w.n["b"], func(next veche.Term) {
+			runJob(t, w.Nodes["b"], func(next veche.Term) {
 				if old.Valid() || !next.Valid() {
 					t.Errorf("the old term is valid: %v, the next: %v", old.Valid(), next.Valid())
 				}
@@ -82,16 +75,16 @@ func TestLead_TermOfAnOverdueJobIsInvalid(t *testing.T) {
 // Goal: Read never shows a state that lacks an acknowledged command. Method: a member is cut off
 // while the others commit one.
 func TestNode_ReadIsNeverStale(t *testing.T) {
-	virtual(t, func(t *testing.T, w *trio) {
-		w.all(t)
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+		found(w)
 		<-time.After(time.Second) // all three have joined
 		w.Member("c").Cut()
-		if _, err := w.n["a"].Propose(t.Context(), []byte("y")); err != nil {
+		if _, err := w.Nodes["a"].Propose(t.Context(), []byte("y")); err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := w.n["c"].Read(ctx, func() { t.Error("the stale state is read") }); !errors.Is(err, context.DeadlineExceeded) {
+		if err := w.Nodes["c"].Read(ctx, func() { t.Error("the stale state is read") }); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("Read returns %v", err)
 		}
 	})

@@ -50,50 +50,48 @@ func ExampleRecover() {
 	// 1 <nil>
 }
 
-// recover recovers the directory of a member.
-func (w *trio) recover(name string) error {
+// recoverDir recovers the directory of a member.
+func recoverDir(w *cluster, name string) error {
 	return veche.Recover("data", veche.Config{Test: w.Member(name), Logger: slog.New(slog.DiscardHandler)})
 }
 
 // Goal: a survivor continues with its data and larger tokens, takes new members, and does not mix
 // with old ones. Method: a misses the last jobs of b and c, which return after its recovery.
 func TestRecover_MakesAClusterOfASurvivor(t *testing.T) {
-	virtual(t, func(t *testing.T, w *trio) {
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
 		ctx := t.Context()
-		w.all(t)
-		if err := w.recover("a"); !errors.Is(err, wal.ErrLocked) {
+		found(w)
+		if err := recoverDir(w, "a"); !errors.Is(err, wal.ErrLocked) {
 			t.Errorf("a directory in use: %v", err)
 		}
 		<-time.After(time.Second) // all three have joined
 		w.Member("a").Crash()
 		var lost veche.Term
 		for range 5 {
-			lost = runJob(t, w.n["b"], func(veche.Term) {})
+			lost = runJob(t, w.Nodes["b"], func(veche.Term) {})
 		}
-		propose(t, w.n["b"], "lost")
-		for _, n := range w.n {
-			_ = n.Close(ctx)
-		}
-		if err := w.recover("a"); err != nil {
+		propose(t, w.Nodes["b"], "lost")
+		w.CloseAll()
+		if err := recoverDir(w, "a"); err != nil {
 			t.Fatal(err)
 		}
-		for name := range w.Peers() {
-			w.open(t, name, w.Peers(), &register{})
+		for name := range w.Peers {
+			w.Open(name, &register{}, veche.Config{})
 		}
-		if next := runJob(t, w.n["a"], func(veche.Term) {}); next.Token() <= lost.Token() {
+		if next := runJob(t, w.Nodes["a"], func(veche.Term) {}); next.Token() <= lost.Token() {
 			t.Errorf("token %d follows %d", next.Token(), lost.Token())
 		}
-		invitation, err := w.n["a"].Add(ctx, "d", "d:1")
+		invitation, err := w.Nodes["a"].Add(ctx, "d", "d:1")
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.openWith(t, "data", "d", nil, &register{}, veche.Config{Invitation: invitation})
-		if old, recovered := propose(t, w.n["b"], "old"), propose(t, w.n["d"], "new"); old != "lost" || recovered != "x" {
+		w.OpenIn("data", "d", nil, &register{}, veche.Config{Invitation: invitation})
+		if old, recovered := propose(t, w.Nodes["b"], "old"), propose(t, w.Nodes["d"], "new"); old != "lost" || recovered != "x" {
 			t.Errorf("the old cluster had %q, and the new one %q", old, recovered)
 		}
 		<-time.After(time.Second)
-		if got := propose(t, w.n["a"], ""); got != "new" || len(w.n["a"].Members()) != 2 || !strings.Contains(w.log.String(), "another cluster") {
-			t.Errorf("a has %q and the members %v; the log:\n%s", got, w.n["a"].Members(), &w.log)
+		if got := propose(t, w.Nodes["a"], ""); got != "new" || len(w.Nodes["a"].Members()) != 2 || !strings.Contains(w.Logs(), "another cluster") {
+			t.Errorf("a has %q and the members %v, or no log names another cluster", got, w.Nodes["a"].Members())
 		}
 	})
 }
@@ -101,21 +99,21 @@ func TestRecover_MakesAClusterOfASurvivor(t *testing.T) {
 // Goal: the new cluster has another id even if the survivor founded the old one alone. Method: the
 // member that it had added returns, and must learn nothing.
 func TestRecover_OfTheFounder(t *testing.T) {
-	virtual(t, func(t *testing.T, w *trio) {
-		invitation, err := w.alone(t).Add(t.Context(), "b", "b:1")
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+		invitation, err := alone(w).Add(t.Context(), "b", "b:1")
 		if err != nil {
 			t.Fatal(err)
 		}
-		propose(t, w.openWith(t, "data", "b", nil, &register{}, veche.Config{Invitation: invitation}), "x")
+		propose(t, w.OpenIn("data", "b", nil, &register{}, veche.Config{Invitation: invitation}), "x")
 		<-time.After(5 * time.Second) // b votes
-		_ = w.n["a"].Close(t.Context())
-		if err := w.recover("a"); err != nil {
+		w.Close("a")
+		if err := recoverDir(w, "a"); err != nil {
 			t.Fatal(err)
 		}
-		propose(t, w.alone(t), "y")
+		propose(t, alone(w), "y")
 		<-time.After(time.Second)
-		if !strings.Contains(w.log.String(), "another cluster") {
-			t.Errorf("b does not refuse a:\n%s", &w.log)
+		if !strings.Contains(w.Log("b").String(), "another cluster") {
+			t.Error("b does not refuse a")
 		}
 	})
 }
@@ -123,11 +121,9 @@ func TestRecover_OfTheFounder(t *testing.T) {
 // Goal: a power cut leaves a member of the old cluster or a recovered one, and Recover can be
 // repeated. Method: the power fails one change of the disk later each time, until Recover succeeds.
 func TestRecover_SurvivesPowerCuts(t *testing.T) {
-	virtual(t, func(t *testing.T, w *trio) {
-		w.all(t)
-		for _, n := range w.n {
-			_ = n.Close(t.Context())
-		}
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+		found(w)
+		w.CloseAll()
 		disk, members := w.Member("a").Disk().(*wal.MemFS), map[int]bool{}
 		for at, format := 0, 3; ; at++ {
 			changes := 0
@@ -140,18 +136,18 @@ func TestRecover_SurvivesPowerCuts(t *testing.T) {
 				}
 				return nil
 			}
-			err := w.recover("a")
+			err := recoverDir(w, "a")
 			disk.Fail = nil
 			disk.Crash(func(op int) bool { return (op+at)%2 == 0 })
-			w.open(t, "a", w.Peers(), &register{})
+			w.Open("a", &register{}, veche.Config{})
 			if err == nil {
 				break
 			}
 			if changes <= at {
 				t.Fatal(err)
 			}
-			members[len(w.n["a"].Members())] = true
-			_ = w.n["a"].Close(t.Context())
+			members[len(w.Nodes["a"].Members())] = true
+			w.Close("a")
 			log, err := wal.Read(disk, "data")
 			if err != nil {
 				t.Fatal(err)
@@ -164,7 +160,7 @@ func TestRecover_SurvivesPowerCuts(t *testing.T) {
 		if len(members) != 2 || !members[1] || !members[3] {
 			t.Errorf("the numbers of members after a power cut were %v", members)
 		}
-		if got := propose(t, w.n["a"], "y"); got != "x" {
+		if got := propose(t, w.Nodes["a"], "y"); got != "x" {
 			t.Errorf("the state is %q", got)
 		}
 	})
@@ -173,14 +169,12 @@ func TestRecover_SurvivesPowerCuts(t *testing.T) {
 // Goal: a survivor with a damaged log continues with what precedes the damage. Method: a bit of
 // one command flips on its disk.
 func TestRecover_OfADamagedLog(t *testing.T) {
-	virtual(t, func(t *testing.T, w *trio) {
-		w.all(t)
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+		found(w)
 		for _, command := range []string{"needle", "y", "z"} {
-			propose(t, w.n["a"], command)
+			propose(t, w.Nodes["a"], command)
 		}
-		for _, n := range w.n {
-			_ = n.Close(t.Context())
-		}
+		w.CloseAll()
 		disk := w.Member("a").Disk().(*wal.MemFS)
 		names, _ := disk.List("data")
 		for _, name := range names {
@@ -194,11 +188,11 @@ func TestRecover_OfADamagedLog(t *testing.T) {
 				disk.Rot("data/"+name, int64(at), 1)
 			}
 		}
-		if err := w.recover("a"); err != nil {
+		if err := recoverDir(w, "a"); err != nil {
 			t.Fatal(err)
 		}
-		w.open(t, "a", w.Peers(), &register{})
-		if got := propose(t, w.n["a"], ""); got != "x" {
+		w.Open("a", &register{}, veche.Config{})
+		if got := propose(t, w.Nodes["a"], ""); got != "x" {
 			t.Errorf("the state is %q", got)
 		}
 	})
@@ -206,13 +200,13 @@ func TestRecover_OfADamagedLog(t *testing.T) {
 
 // Goal: Recover makes no cluster of nothing.
 func TestRecover_RefusesEmptyDirectories(t *testing.T) {
-	virtual(t, func(t *testing.T, w *trio) {
-		if err := w.recover("a"); err == nil || !strings.Contains(err.Error(), "not the directory of a member") {
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+		if err := recoverDir(w, "a"); err == nil || !strings.Contains(err.Error(), "not the directory of a member") {
 			t.Errorf("no directory: %v", err)
 		}
-		w.open(t, "a", w.Peers(), nil)
-		_ = w.n["a"].Close(t.Context())
-		if err := w.recover("a"); err == nil || !strings.Contains(err.Error(), "received nothing") {
+		w.Open("a", nil, veche.Config{})
+		w.Close("a")
+		if err := recoverDir(w, "a"); err == nil || !strings.Contains(err.Error(), "received nothing") {
 			t.Errorf("a member that never met the others: %v", err)
 		}
 	})

@@ -2,18 +2,10 @@ package library
 
 import (
 	"io"
-	"os"
 	"strings"
-	"testing"
 
 	"veche"
-	"veche/internal/dev/testenv"
 )
-
-func TestMain(m *testing.M) {
-	testenv.Isolate()
-	os.Exit(m.Run())
-}
 
 // register is a state machine with one value. A command replaces it, and returns the previous one.
 type register struct{ value string }
@@ -33,4 +25,15 @@ func (r *register) Restore(in io.Reader) error {
 	_, err := io.Copy(&value, in)
 	r.value = value.String()
 	return err
+}
+
+// slowRegister calls wait before each command.
+type slowRegister struct {
+	register
+	wait func()
+}
+
+func (r *slowRegister) Apply(e veche.Entry) (any, error) {
+	r.wait()
+	return r.register.Apply(e)
 }

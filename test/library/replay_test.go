@@ -1,33 +1,21 @@
+//go:build system
+
 package library
 
 import (
-	"log/slog"
-	"sync"
 	"testing"
 	"time"
 
 	"veche"
 )
 
-// slowRegister calls wait before each command.
-type slowRegister struct {
-	register
-	wait func()
-}
-
-func (r *slowRegister) Apply(e veche.Entry) (any, error) {
-	r.wait()
-	return r.register.Apply(e)
-}
-
 // Open returns with all that the member had acknowledged. It also returns if Apply waits for that.
+// The member is a real one, since Open does not wait with Config.Test.
 func TestOpen_ReplaysBeforeItReturns(t *testing.T) {
-	dir := t.TempDir()
+	w := bed.Real(t, "a")
+	w.Peers["a"] = "127.0.0.1:0" // so Open waits for nothing else
 	with := func(sm veche.StateMachine, use func(*veche.Node)) {
-		n, err := veche.Open(dir, "a", map[string]string{"a": "127.0.0.1:0"}, sm, veche.Config{Found: true, Logger: slog.New(slog.DiscardHandler)})
-		if err != nil {
-			t.Fatal(err)
-		}
+		n := w.Open("a", sm, veche.Config{Found: true})
 		use(n)
 		if err := n.Close(t.Context()); err != nil {
 			t.Fatal(err)
@@ -48,21 +36,4 @@ func TestOpen_ReplaysBeforeItReturns(t *testing.T) {
 	})
 	opened := make(chan struct{})
 	with(&slowRegister{wait: func() { <-opened }}, func(*veche.Node) { close(opened) })
-}
-
-// In virtual time, a program may call Open with the mutex that its Apply takes.
-func TestOpen_HoldingTheMutexOfApply(t *testing.T) {
-	virtual(t, func(t *testing.T, w *trio) {
-		w.all(t)
-		if err := w.n["a"].Close(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		var mu sync.Mutex
-		mu.Lock()
-		w.open(t, "a", w.Peers(), &slowRegister{wait: func() { mu.Lock(); defer mu.Unlock() }})
-		mu.Unlock()
-		if before, err := w.n["a"].Propose(t.Context(), []byte("y")); err != nil || before != "x" {
-			t.Errorf("the state was %q: %v", before, err)
-		}
-	})
 }

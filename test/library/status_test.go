@@ -19,11 +19,11 @@ import (
 )
 
 // settle lets virtual time pass, and returns the leader and the other members.
-func (w *trio) settle(t *testing.T) (leader string, others []string) {
+func settle(t *testing.T, w *cluster) (leader string, others []string) {
 	t.Helper()
 	<-time.After(3 * time.Second)
-	for _, name := range slices.Sorted(maps.Keys(w.n)) {
-		if s := w.n[name].Status(); s.Leader == name {
+	for _, name := range slices.Sorted(maps.Keys(w.Nodes)) {
+		if s := w.Nodes[name].Status(); s.Leader == name {
 			leader = name
 		} else {
 			others = append(others, name)
@@ -45,17 +45,17 @@ func get(n *veche.Node, path string) (code int, body string) {
 // Goal: the leader knows each member's lag, and a follower claims to know none. Method: one member
 // is cut off during five commands.
 func TestStatus_Lag(t *testing.T) {
-	virtual(t, func(t *testing.T, w *trio) {
-		w.all(t)
-		leader, others := w.settle(t)
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+		found(w)
+		leader, others := settle(t, w)
 		w.Member(others[0]).Cut()
 		for range 5 {
-			if _, err := w.n[leader].Propose(t.Context(), []byte("x")); err != nil {
+			if _, err := w.Nodes[leader].Propose(t.Context(), []byte("x")); err != nil {
 				t.Fatal(err)
 			}
 		}
-		w.settle(t)
-		s := w.n[leader].Status()
+		settle(t, w)
+		s := w.Nodes[leader].Status()
 		if s.Name != leader || s.Role != veche.RoleLeader || s.Problem != "" || s.Term == 0 || s.Applied != s.Committed || s.Applied < 6 ||
 			s.Heartbeat <= 0 || s.ElectionTimeout <= s.Heartbeat || len(s.Members) != 3 {
 			t.Errorf("the leader's status is %+v", s)
@@ -66,11 +66,11 @@ func TestStatus_Lag(t *testing.T) {
 				t.Errorf("%s is cut off, and the leader reports %+v", others[0], m)
 			}
 		}
-		s = w.n[others[1]].Status()
+		s = w.Nodes[others[1]].Status()
 		if s.Role != veche.RoleFollower || s.Leader != leader || s.Problem != "" || slices.ContainsFunc(s.Members, func(m veche.MemberStatus) bool { return m.LagKnown }) {
 			t.Errorf("a follower's status is %+v", s)
 		}
-		if s := w.n[others[0]].Status(); s.Leader != "" || !strings.Contains(s.Problem, leader+" was silent") {
+		if s := w.Nodes[others[0]].Status(); s.Leader != "" || !strings.Contains(s.Problem, leader+" was silent") {
 			t.Errorf("the status of the member that is cut off is %+v", s)
 		}
 	})
@@ -79,29 +79,29 @@ func TestStatus_Lag(t *testing.T) {
 // Goal: both other members say why the leader has changed. Method: each way to end a leader.
 func TestStatus_WhyTheLeaderChanged(t *testing.T) {
 	for _, c := range []struct {
-		end         func(w *trio, leader string)
+		end         func(w *cluster, leader string)
 		others, own string
 	}{
-		{func(w *trio, l string) { w.Member(l).Kill() }, "died", ""},
-		{func(w *trio, l string) { w.Member(l).Cut() }, "was silent for an election timeout", "no longer heard a majority"},
-		{func(w *trio, l string) { _ = w.n[l].Close(context.Background()) }, "handed over", "this member has stopped"},
+		{func(w *cluster, l string) { w.Member(l).Kill() }, "died", ""},
+		{func(w *cluster, l string) { w.Member(l).Cut() }, "was silent for an election timeout", "no longer heard a majority"},
+		{func(w *cluster, l string) { w.Close(l) }, "handed over", "this member has stopped"},
 	} {
-		virtual(t, func(t *testing.T, w *trio) {
-			w.all(t)
-			old, others := w.settle(t)
-			before := w.n[others[0]].Status()
+		bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+			found(w)
+			old, others := settle(t, w)
+			before := w.Nodes[others[0]].Status()
 			c.end(w, old)
-			leader, _ := w.settle(t)
+			leader, _ := settle(t, w)
 			for _, name := range others {
-				s := w.n[name].Status()
+				s := w.Nodes[name].Status()
 				if want := fmt.Sprintf("%s leads term %d, after %s %s", leader, s.Term, old, c.others); s.Reason != want {
 					t.Errorf("%s says %q; want %q", name, s.Reason, want)
 				}
 			}
-			if seen := w.n[others[0]].Status().LeadersSeen; seen != before.LeadersSeen+1 {
+			if seen := w.Nodes[others[0]].Status().LeadersSeen; seen != before.LeadersSeen+1 {
 				t.Errorf("%d leaders were seen, and then %d", before.LeadersSeen, seen)
 			}
-			if s := w.n[old].Status(); s.Leader != "" || !strings.HasSuffix(s.Reason, c.own) {
+			if s := w.Nodes[old].Status(); s.Leader != "" || !strings.HasSuffix(s.Reason, c.own) {
 				t.Errorf("the former leader reports %+v; want %q", s.Leadership, c.own)
 			}
 		})
@@ -111,14 +111,14 @@ func TestStatus_WhyTheLeaderChanged(t *testing.T) {
 // Goal: a quick loop sees each leader; a slow one delays nothing and gets the latest; loops end
 // with their context and with Close. Method: three transfers while one loop does not receive.
 func TestLeaderChanges_QuickAndSlow(t *testing.T) {
-	virtual(t, func(t *testing.T, w *trio) {
-		w.all(t)
-		first, others := w.settle(t)
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+		found(w)
+		first, others := settle(t, w)
 		follow := func(ctx context.Context, room int) chan veche.Leadership {
 			c := make(chan veche.Leadership, room)
 			go func() {
 				defer close(c)
-				for l := range w.n[first].LeaderChanges(ctx) {
+				for l := range w.Nodes[first].LeaderChanges(ctx) {
 					c <- l
 				}
 			}()
@@ -129,10 +129,10 @@ func TestLeaderChanges_QuickAndSlow(t *testing.T) {
 		synctest.Wait()
 		want := []string{first, others[0], first, others[1]}
 		for _, to := range want[1:] {
-			if err := w.n[first].Transfer(t.Context(), to); err != nil {
+			if err := w.Nodes[first].Transfer(t.Context(), to); err != nil {
 				t.Fatal(err)
 			}
-			w.settle(t)
+			settle(t, w)
 		}
 		cancel()
 		var seen []string
@@ -144,10 +144,10 @@ func TestLeaderChanges_QuickAndSlow(t *testing.T) {
 		if !slices.Equal(seen, want) {
 			t.Errorf("the quick loop saw %v; want %v", seen, want)
 		}
-		if a, b := <-slow, <-slow; a.Leader != first || b != w.n[first].Status().Leadership || b.Leader != others[1] {
+		if a, b := <-slow, <-slow; a.Leader != first || b != w.Nodes[first].Status().Leadership || b.Leader != others[1] {
 			t.Errorf("the slow loop saw %+v and %+v", a, b)
 		}
-		_ = w.n[first].Close(t.Context())
+		w.Close(first)
 		if l, more := <-slow; more {
 			t.Errorf("after Close it saw %+v", l)
 		}
@@ -165,21 +165,21 @@ func (s *stuck) Apply(veche.Entry) (any, error) { <-s.until; return nil, nil }
 // Goal: while Apply hangs, the status, the handler and the iterator work, and health says so.
 // Method: a follower's Apply returns only after Close has given up.
 func TestStatus_WhileApplyHangs(t *testing.T) {
-	virtual(t, func(t *testing.T, w *trio) {
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
 		sm := &stuck{until: make(chan struct{})}
 		defer close(sm.until)
-		w.open(t, "a", w.Peers(), &register{})
-		w.open(t, "b", w.Peers(), &register{})
-		w.open(t, "c", w.Peers(), sm)
-		if err := w.n["a"].Transfer(t.Context(), "a"); err != nil {
+		w.Open("a", &register{}, veche.Config{})
+		w.Open("b", &register{}, veche.Config{})
+		w.Open("c", sm, veche.Config{})
+		if err := w.Nodes["a"].Transfer(t.Context(), "a"); err != nil {
 			t.Fatal(err)
 		}
-		n := w.n["c"]
+		n := w.Nodes["c"]
 		<-time.After(10 * time.Second)
 		if code, body := get(n, "/health"); code != http.StatusOK {
 			t.Errorf("an idle member answers %d %s", code, body)
 		}
-		if _, err := w.n["a"].Propose(t.Context(), []byte("x")); err != nil {
+		if _, err := w.Nodes["a"].Propose(t.Context(), []byte("x")); err != nil {
 			t.Fatal(err)
 		}
 		<-time.After(10 * time.Second)
@@ -214,14 +214,15 @@ func TestHandler_Routes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	virtual(t, func(t *testing.T, w *trio) {
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
 		escaped := map[string]string{`a"} 1`: `a\"} 1`, "b\nup 1": `b\nup 1`, `<ц>\`: `<ц>\\`}
 		w.World = vechetest.New(slices.Collect(maps.Keys(escaped))...)
+		w.Peers = w.World.Peers()
 		for name := range escaped {
-			w.open(t, name, w.Peers(), nil)
+			w.Open(name, nil, veche.Config{})
 		}
-		leader, others := w.settle(t)
-		n := w.n[leader]
+		leader, others := settle(t, w)
+		n := w.Nodes[leader]
 		for path, want := range map[string]int{"/health": 200, "/a/b/health/": 200, "/metrics/livez": 200, "/": 404, "/health/x": 404} {
 			if code, body := get(n, path); code != want {
 				t.Errorf("%s answers %d %s", path, code, body)

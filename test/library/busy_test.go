@@ -1,7 +1,8 @@
-package veche
+//go:build system
+
+package library
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"os"
@@ -11,14 +12,16 @@ import (
 	"testing"
 	"time"
 
+	"veche"
+	"veche/internal/dev/child"
 	"veche/internal/dev/testenv"
 )
 
 // beBusy leads with a job of so many goroutines that never wait. It writes when each job began,
 // and when its context was last seen alive.
-func beBusy(n *Node, name string, goroutines int) error {
+func beBusy(n *veche.Node, name string, goroutines int) error {
 	out := json.NewEncoder(os.Stdout)
-	return n.Lead(context.Background(), func(ctx context.Context, t Term) error {
+	return n.Lead(context.Background(), func(ctx context.Context, t veche.Term) error {
 		began, alive := time.Now().UnixNano(), make([]int64, goroutines)
 		_ = out.Encode(sight{name, t.Token(), false, began, began})
 		var working sync.WaitGroup
@@ -40,47 +43,30 @@ func beBusy(n *Node, name string, goroutines int) error {
 // counts the jobs of the first 12 s and of the following minute. Outside make bench it runs for 3 s.
 func BenchmarkLead_BusyJob(b *testing.B) {
 	first, rest := testenv.Pick(2*time.Second, 12*time.Second), testenv.Pick(time.Second, time.Minute)
-	peers, sights := freePeers(b, "a", "b", "c"), make(chan sight, 1000)
+	peers, seen := map[string]string{"a": testenv.FreeAddr(b), "b": testenv.FreeAddr(b), "c": testenv.FreeAddr(b)}, newSights(b)
+	var members []*child.Process
 	for name := range peers {
-		text, _ := json.Marshal(memberSettings{Name: name, Dir: b.TempDir(), Peers: peers, Busy: 32})
 		cmd := exec.Command(os.Args[0])
-		cmd.Env = append(os.Environ(), "GOMAXPROCS=2", memberVariable+"="+string(text))
-		out, err := cmd.StdoutPipe()
-		if err == nil {
-			err = cmd.Start()
-		}
-		if err != nil {
-			b.Fatal(err)
-		}
-		defer func() { _, _ = cmd.Process.Kill(), cmd.Wait() }()
-		go func() {
-			for lines, s := bufio.NewScanner(out), (sight{}); lines.Scan() && json.Unmarshal(lines.Bytes(), &s) == nil; {
-				sights <- s
-			}
-		}()
+		cmd.Env = append(os.Environ(), "GOMAXPROCS=2", memberSettings{Name: name, Dir: b.TempDir(), Peers: peers, Busy: 32}.variable())
+		cmd.Stdout = seen.out
+		members = append(members, child.Start(b, cmd))
 	}
-	var all []sight
-	select {
-	case s := <-sights:
-		all = append(all, s)
-	case <-time.After(time.Minute):
-		b.Fatal("no job begins")
-	}
-	var early, late int
+	seen.next(0)
+	measure := sync.OnceFunc(func() { <-time.After(first + rest) }) // one run is the measurement
 	for b.Loop() {
-		if early > 0 {
-			continue // one run is the measurement
-		}
-		<-time.After(first + rest)
-		for len(sights) > 0 {
-			all = append(all, <-sights)
-		}
-		for _, s := range all {
-			if !s.Job && s.From-all[0].From <= int64(first) {
-				early++
-			} else if !s.Job {
-				late++
-			}
+		measure()
+	}
+	over := time.Now().UnixNano()
+	for _, p := range members {
+		p.Kill()
+	}
+	all := slices.DeleteFunc(seen.end(), func(s sight) bool { return s.From > over }) // the kills begin further jobs
+	var early, late int
+	for _, s := range all {
+		if !s.Job && s.From-all[0].From <= int64(first) {
+			early++
+		} else if !s.Job {
+			late++
 		}
 	}
 	compareSights(b, all, nil)
