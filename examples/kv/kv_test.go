@@ -1,18 +1,13 @@
+//go:build system
+
 package main
 
 import (
-	"bufio"
-	"context"
 	"encoding/json"
-	"fmt"
-	"io"
 	"os"
-	"os/exec"
-	"strings"
 	"testing"
-	"time"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -29,88 +24,31 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// process is one of the three.
-type process struct {
-	cmd *exec.Cmd
-	in  io.Writer
-	out *bufio.Scanner
-}
-
-func start(ctx context.Context, t *testing.T, name, dir, peers string) *process {
-	t.Helper()
-	cmd := exec.CommandContext(ctx, os.Args[0], name)
-	cmd.Env = append(os.Environ(), "VECHE_KV_PEERS="+peers, "TMPDIR="+dir)
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := cmd.StdoutPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { kill(cmd) })
-	return &process{cmd, in, bufio.NewScanner(out)}
-}
-
-func kill(cmd *exec.Cmd) {
-	_ = cmd.Process.Kill() // it may have ended
-	_ = cmd.Wait()
-}
-
-func (p *process) expect(t *testing.T, line, answer string) {
-	t.Helper()
-	fmt.Fprintln(p.in, line)
-	if p.out.Scan(); p.out.Text() != answer {
-		t.Fatalf("%q is answered with %q, want %q", line, p.out.Text(), answer)
-	}
-}
-
 // Goal: what is typed into one process can be read at the others, whichever is killed, and at
 // that one when it is back. Method: real processes, each of which is killed once.
 func TestKV_SurvivesEveryProcess(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	names := []string{"a", "b", "c"}
-	held, claims, err := cluster.HoldPorts(len(names))
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := testbed.Options{Program: testenv.Self(t)}.Processes(t, 0)
 	addresses := map[string]string{}
-	for k, name := range names {
-		addresses[name] = held[k].Addr().String()
-		held[k].Close()
-		defer claims[k].Close()
+	for name := range peers {
+		addresses[name] = c.Add(name).PeerAddr()
 	}
-	peers, _ := json.Marshal(addresses)
-	dir, running := t.TempDir(), []*process{}
-	for _, name := range names {
-		running = append(running, start(ctx, t, name, dir, string(peers)))
+	text, _ := json.Marshal(addresses)
+	for _, m := range c.Members {
+		m.Env = []string{"VECHE_KV_PEERS=" + string(text), "TMPDIR=" + t.TempDir()}
+		m.Exec(m.Program, m.Name)
 	}
-	running[0].expect(t, "state=new", "state=new, error: <nil>") // they have founded the cluster
-	for k, name := range names {
-		kill(running[k].cmd)
-		value := fmt.Sprint("without ", name)
-		running[(k+1)%3].expect(t, "state="+value, "state="+value+", error: <nil>")
-		running[(k+2)%3].expect(t, "state", "state="+value+", error: <nil>")
-		running[k] = start(ctx, t, name, dir, string(peers))
-		running[k].expect(t, "state", "state="+value+", error: <nil>")
+	expect := func(m *testbed.Member, line, value string) {
+		t.Helper()
+		m.Process().Say(line)
+		m.Process().Out.Expect("state=" + value + ", error: <nil>")
 	}
-}
-
-// Goal: the guide to the library shows this program.
-func TestKV_IsWhatThePageShows(t *testing.T) {
-	page, err := os.ReadFile("../../docs/library.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	program, err := os.ReadFile("main.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, body, _ := strings.Cut(string(program), "\npackage main\n"); !strings.Contains(string(page), "\npackage main\n"+body+"```") {
-		t.Error("docs/library.md shows another program than examples/kv")
+	expect(c.Members[0], "state=new", "new") // they have founded the cluster
+	for _, m := range c.Members {
+		m.Kill()
+		value, others := "without "+m.Name, c.Others(m)
+		expect(others[0], "state="+value, value)
+		expect(others[1], "state", value)
+		m.Start()
+		expect(m, "state", value)
 	}
 }

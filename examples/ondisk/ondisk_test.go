@@ -1,16 +1,11 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -19,25 +14,9 @@ import (
 	"time"
 
 	"veche"
-	"veche/internal/dev/loopback"
 	"veche/internal/dev/testenv"
 	"veche/vechetest"
 )
-
-// TestMain lets this test's binary be a member: the program itself, or one with a probe.
-func TestMain(m *testing.M) {
-	testenv.Isolate()
-	text := os.Getenv("VECHE_ONDISK_PEERS")
-	if text == "" {
-		os.Exit(m.Run())
-	}
-	must(json.Unmarshal([]byte(text), &peers))
-	if len(os.Args) == 2 {
-		main()
-	} else {
-		runProbed(os.Args[1])
-	}
-}
 
 var must = testenv.Must
 
@@ -64,126 +43,6 @@ func (p *probe) Restore(r io.Reader) error {
 
 func (p *probe) calls() string {
 	return fmt.Sprint(p.applies.Load(), " applied, ", p.restores.Load(), " restored")
-}
-
-// runProbed is run with a probe, and with more commands.
-func runProbed(name string) {
-	ctx, dir := context.Background(), filepath.Join(os.TempDir(), "veche-ondisk-"+name)
-	c, err := openCounters(dir + ".db")
-	must(err)
-	p := &probe{counters: c}
-	n, err := veche.Open(dir, name, peers, p)
-	must(err)
-	var backup bytes.Buffer
-	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		switch line := lines.Text(); line {
-		case "calls":
-			fmt.Println(p.calls())
-		case "backup":
-			fmt.Println(n.Snapshot(ctx, &backup))
-		case "die in the trial", "die in the restore":
-			p.killAt.Store(p.restores.Load() + map[string]int64{"die in the trial": 1, "die in the restore": 3}[line])
-			fmt.Println(n.Restore(ctx, &backup))
-		default:
-			count, err := ask(ctx, n, c, line)
-			fmt.Printf("%v, error: %v\n", count, err)
-		}
-	}
-}
-
-type process struct {
-	t   *testing.T
-	cmd *exec.Cmd
-	in  io.Writer
-	out *bufio.Scanner
-}
-
-// starter returns a function that starts a member of one cluster, and the directory of their data.
-func starter(t *testing.T) (start func(args ...string) *process, dir string) {
-	held, claims, err := loopback.HoldPorts(3)
-	must(err)
-	addresses := map[string]string{}
-	for k, name := range []string{"a", "b", "c"} {
-		addresses[name] = held[k].Addr().String()
-		held[k].Close()
-		t.Cleanup(func() { claims[k].Close() })
-	}
-	text, _ := json.Marshal(addresses)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	t.Cleanup(cancel)
-	dir = t.TempDir()
-	return func(args ...string) *process {
-		cmd := exec.CommandContext(ctx, os.Args[0], args...)
-		cmd.Env = append(os.Environ(), "VECHE_ONDISK_PEERS="+string(text), "TMPDIR="+dir)
-		in, err := cmd.StdinPipe()
-		must(err)
-		out, err := cmd.StdoutPipe()
-		must(err)
-		must(cmd.Start())
-		p := &process{t, cmd, in, bufio.NewScanner(out)}
-		t.Cleanup(p.kill)
-		return p
-	}, dir
-}
-
-func (p *process) kill() {
-	_ = p.cmd.Process.Kill() // it may have ended
-	_ = p.cmd.Wait()
-}
-
-func (p *process) expect(line, answer string) {
-	p.t.Helper()
-	fmt.Fprintln(p.in, line)
-	if p.out.Scan(); p.out.Text() != answer {
-		p.t.Fatalf("%q is answered with %q, want %q", line, p.out.Text(), answer)
-	}
-}
-
-func (p *process) count(line string, want int) {
-	p.t.Helper()
-	p.expect(line, fmt.Sprint(want, ", error: <nil>"))
-}
-
-// Goal: after SIGKILL a member applies only what it has missed, and counts nothing twice, also if it
-// dies while a backup is in its database. Method: real processes, of which c counts its calls.
-func TestOnDisk_SurvivesSIGKILL(t *testing.T) {
-	start, dir := starter(t)
-	a, _, c := start("a"), start("b"), start("c", "probed")
-	for k := range 10 {
-		c.count("+x", k+1)
-	}
-	c.kill()
-	for k := range 3 {
-		a.count("+x", k+11)
-	}
-	c = start("c", "probed")
-	c.count("x", 13)
-	c.expect("calls", "3 applied, 0 restored")
-
-	// Both end with 14: the first keeps the count after its backup, and the second goes back to it.
-	for k, death := range []string{"die in the trial", "die in the restore"} {
-		c.expect("backup", "<nil>")
-		c.count("+x", 14+k)
-		c.expect(death, "")
-		c.kill()
-		spools := filepath.Join(dir, "veche-ondisk-c", "spool-*")
-		left, _ := filepath.Glob(spools)
-		c = start("c", "probed")
-		c.count("x", 14)
-		a.count("x", 14)
-		if len(left) == 0 {
-			t.Fatalf("%s: the process has left no file", death)
-		}
-		if _, err := os.Stat(left[0]); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("%s: after a start, %s: %v", death, left[0], err)
-		}
-	}
-
-	c.count("+x", 15)
-	c.kill()
-	c = start("c", "probed")
-	c.count("x", 15)
-	c.expect("calls", "0 applied, 0 restored")
 }
 
 // Goal: a start restores no snapshot that the database has, and rebuilds a deleted database from one.

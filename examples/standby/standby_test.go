@@ -1,3 +1,5 @@
+//go:build system
+
 package main
 
 import (
@@ -6,11 +8,10 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"testing"
 	"time"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -61,47 +62,26 @@ func number(t *testing.T, service string) (token, n uint64) {
 // Goal: whichever process is killed, another one serves, and numbers grow. Method: real
 // processes, each of which is killed once, so that at least one of them serves when it is.
 func TestStandby_TakesOver(t *testing.T) {
-	names := []string{"a", "b", "c"}
-	held, claims, err := cluster.HoldPorts(len(names) + 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := settings{Service: held[3].Addr().String(), Peers: map[string]string{}}
-	for k := range held {
-		if k < 3 {
-			s.Peers[names[k]] = held[k].Addr().String()
-		}
-		held[k].Close()
-		defer claims[k].Close()
+	c := testbed.Options{Program: testenv.Self(t)}.Processes(t, 0)
+	s := settings{Service: testenv.FreeAddr(t), Peers: map[string]string{}}
+	for name := range peers {
+		s.Peers[name] = c.Add(name).PeerAddr()
 	}
 	text, _ := json.Marshal(s)
-	dir, running := t.TempDir(), map[string]*exec.Cmd{}
-	start := func(name string) {
-		cmd := exec.CommandContext(t.Context(), os.Args[0], name)
-		cmd.Env, cmd.Stderr = append(os.Environ(), "VECHE_STANDBY="+string(text), "TMPDIR="+dir), t.Output()
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		running[name] = cmd
-	}
-	kill := func(name string) {
-		_ = running[name].Process.Kill()
-		_ = running[name].Wait()
-	}
-	for _, name := range names {
-		start(name)
-		defer kill(name)
+	for _, m := range c.Members {
+		m.Env = []string{"VECHE_STANDBY=" + string(text), "TMPDIR=" + t.TempDir()}
+		m.Exec(m.Program, m.Name)
 	}
 	first, n := number(t, s.Service)
 	token := first
-	for _, name := range names {
-		kill(name)
+	for _, m := range c.Members {
+		m.Kill()
 		nextToken, next := number(t, s.Service)
 		if nextToken < token || nextToken == token && next <= n {
 			t.Errorf("after %d.%d comes %d.%d", token, n, nextToken, next)
 		}
 		token, n = nextToken, next
-		start(name)
+		m.Start()
 	}
 	if token == first {
 		t.Error("no other process has taken over")
