@@ -11,16 +11,6 @@ import (
 	"veche/raft"
 )
 
-// suspend advances the eager clock alone.
-func (c *clocks) suspend(d raft.Duration) {
-	for {
-		last := c.mark.Load()
-		if c.mark.CompareAndSwap(last, &mark{last.kernel, last.patient, last.eager + int64(d)}) {
-			return
-		}
-	}
-}
-
 // Goal: the patient clock is never ahead of the slowest clock, nor the eager one behind the
 // fastest. Method: steps of the kernel's clocks, and the expected results.
 func TestClocks_PatientAndEager(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build system
+
 package host
 
 import (
@@ -10,7 +12,7 @@ import (
 // once within the reading function.
 func TestHost_ReadLooksAgainWhenTheLeaseIsOver(t *testing.T) {
 	ctx := timeLimit(t)
-	v := newTown(t, 3, func(c *Config) { c.Raft.LeaseReads = true })
+	v := newTown(t, 3, func(c *Config) { c.Raft.LeaseReads, c.Clock = true, nil }) // with the kernel's clocks
 	v.startAll()
 	l := v.leader(ctx)
 	if _, err := l.h.Propose(ctx, []byte("x")); err != nil {
@@ -29,6 +31,16 @@ func TestHost_ReadLooksAgainWhenTheLeaseIsOver(t *testing.T) {
 		}
 		if looks > 2 {
 			t.Fatalf("a read looked %d times", looks)
+		}
+	}
+}
+
+// suspend advances the eager clock alone.
+func (c *clocks) suspend(d raft.Duration) {
+	for {
+		last := c.mark.Load()
+		if c.mark.CompareAndSwap(last, &mark{last.kernel, last.patient, last.eager + int64(d)}) {
+			return
 		}
 	}
 }

@@ -2,7 +2,6 @@ package host
 
 import (
 	"testing"
-	"time"
 
 	"veche/internal/dev/testenv"
 	"veche/wal"
@@ -16,10 +15,7 @@ func TestReplayed_WithoutOtherMembers(t *testing.T) {
 		held             bool
 	}{{1, 1, false}, {3, 1, false}, {1, 0, true}, {3, 0, true}} {
 		testenv.Bubble(t, func(t *testing.T) {
-			v := newTown(t, c.members, func(c *Config) {
-				began := time.Now()
-				c.Clock = func() time.Duration { return time.Since(began) }
-			})
+			v := newTown(t, c.members, nil)
 			v.startAll()
 			s := v.leader(t.Context())
 			r, err := s.h.Propose(t.Context(), []byte("last"))

@@ -22,7 +22,7 @@ func TestScrubber_RepairsEveryFile(t *testing.T) {
 	}{{"idle", 1, 0, false}, {"busy", 3, 4, false}, {"full", 1, 0, true}} {
 		t.Run(tc.name, func(t *testing.T) {
 			testenv.Bubble(t, func(t *testing.T) {
-				v := newTown(t, tc.members, func(c *Config) { withLeases(c); c.SnapshotBytes = 1 << 10 })
+				v := newTown(t, tc.members, func(c *Config) { c.Raft.LeaseReads, c.SnapshotBytes = true, 1<<10 })
 				v.startAll()
 				began := time.Now()
 				write := func(prefix int) {
@@ -70,7 +70,7 @@ func TestScrubber_RepairsEveryFile(t *testing.T) {
 func TestHost_KeepsALostPromise(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		const long = 3 * raft.DefaultTimeoutLimit
-		v := newTown(t, 3, func(c *Config) { withLeases(c); c.Raft.ElectionMin, c.Raft.ElectionMax = long, 2*long })
+		v := newTown(t, 3, func(c *Config) { c.Raft.LeaseReads, c.Raft.ElectionMin, c.Raft.ElectionMax = true, long, 2*long })
 		v.startAll()
 		v.leader(t.Context())
 		<-time.After(time.Second)
@@ -85,12 +85,6 @@ func TestHost_KeepsALostPromise(t *testing.T) {
 			t.Errorf("there is a leader after %v", time.Since(began))
 		}
 	})
-}
-
-// withLeases turns on promises, which would otherwise use the machine's clocks even in virtual time.
-func withLeases(c *Config) {
-	began := time.Now()
-	c.Raft.LeaseReads, c.Clock = true, func() time.Duration { return time.Since(began) }
 }
 
 // rotAll damages the first two blocks of each file of a member, which must have a snapshot.

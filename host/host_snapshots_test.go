@@ -1,9 +1,11 @@
 package host
 
 import (
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/internal/dev/testenv"
@@ -53,6 +55,90 @@ func TestHost_FailedSnapshotWaitsForWhatShrinks(t *testing.T) {
 		room.Store(true)
 		if propose("compact"); h.Status().Snapshot == 0 {
 			t.Error("no snapshot follows the command that makes room for it")
+		}
+	})
+}
+
+// Goal: if a snapshot does not fit on the disk, commands continue, and the next one that
+// fits is saved. Method: a disk that refuses snapshots for a while.
+func TestHost_SnapshotThatDoesNotFitIsMadeLater(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		ctx := timeLimit(t)
+		var full atomic.Bool
+		refused := make(chan struct{}, 1)
+		v := newTown(t, 1, func(c *Config) { c.SnapshotBytes = 1000 })
+		fs := wal.NewMemFS()
+		fs.Fail = func(op wal.Op, name string, _ int64) error {
+			if full.Load() && op == wal.OpWrite && strings.HasSuffix(name, ".snap.tmp") {
+				select {
+				case refused <- struct{}{}:
+				default:
+				}
+				return wal.ErrNoSpace
+			}
+			return nil
+		}
+		v.seats[0].fs = fs
+		full.Store(true)
+		v.startAll()
+		h := v.seats[0].h
+		propose := func(k int) {
+			if _, err := h.Propose(ctx, fmt.Append(nil, "x", k)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		k := 0
+		for waiting := true; waiting; k++ {
+			propose(k)
+			synctest.Wait()
+			select {
+			case <-refused:
+				waiting = false
+			default:
+			}
+		}
+		if s := h.Status(); s.Snapshot != 0 {
+			t.Fatalf("there is a snapshot at %d, and none was saved", s.Snapshot)
+		}
+		full.Store(false)
+		for ; h.Status().Snapshot == 0; k++ {
+			propose(k)
+			<-time.After(10 * time.Millisecond)
+		}
+		v.stop(v.seats[0])
+		v.start(v.seats[0])
+		h = v.seats[0].h
+		if err := h.Read(ctx, func(sm StateMachine) {
+			if n := len(sm.(*tally).list); n != k {
+				t.Errorf("%d commands after the restart, want %d", n, k)
+			}
+		}); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
+// Goal: the log stays small beside a small state, but a large state is not written again after
+// every few commands. Method: with a state that keeps all commands, see when the next snapshot is
+// due.
+func TestSnapshots_AreAsRareAsTheStateIsLarge(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		v := newTown(t, 1, func(c *Config) { c.SnapshotBytesMin, c.SnapshotBytes = 1000, 1<<20 })
+		v.startAll()
+		ctx := timeLimit(t)
+		h := v.leader(ctx).h
+		for h.Status().Snapshot < 200 {
+			if _, err := h.Propose(ctx, make([]byte, 100)); err != nil {
+				t.Fatal(err)
+			}
+			<-time.After(time.Millisecond)
+		}
+		v.stop(v.seats[0])
+		v.start(v.seats[0])
+		again := v.seats[0].h
+		v.stop(v.seats[0])
+		if n, later := h.core.SnapshotEvery(), again.core.SnapshotEvery(); n < 19_000 || n != later {
+			t.Errorf("the next snapshot is due after %d bytes, and after a restart after %d", n, later)
 		}
 	})
 }

@@ -3,6 +3,7 @@ package host
 import (
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -40,25 +41,27 @@ func TestStatus_ConfirmedIsJudgedWhenRead(t *testing.T) {
 // Goal: an idle Host allocates nothing for its status, and does not change one that it has
 // returned. Method: publish with and without a caller, on a leader whose loop has ended.
 func TestStatus_MemoryIsUsedAgainUnlessReturned(t *testing.T) {
-	v := newTown(t, 1, nil)
-	v.startAll()
-	h := v.leader(timeLimit(t)).h
-	v.stop(v.seats[0])
-	publish := func() { h.publish(h.now(), false) }
-	publish()
-	publish()
-	if n := testing.AllocsPerRun(100, publish); n != 0 {
-		t.Errorf("%v allocations", n)
-	}
-	s := h.Status()
-	s.Config.Members[0].Name = "returned"
-	for range 3 {
+	testenv.Bubble(t, func(t *testing.T) {
+		v := newTown(t, 1, nil)
+		v.startAll()
+		h := v.leader(timeLimit(t)).h
+		v.stop(v.seats[0])
+		publish := func() { h.publish(h.now(), false) }
 		publish()
-		if name := h.Status().Config.Members[0].Name; name != "n1" {
-			t.Errorf("the status has the memory of one that was returned: the name is %q", name)
+		publish()
+		if n := testing.AllocsPerRun(100, publish); n != 0 {
+			t.Errorf("%v allocations", n)
 		}
-	}
-	if s.Config.Members[0].Name != "returned" {
-		t.Error("the returned status has changed")
-	}
+		s := h.Status()
+		s.Config.Members[0].Name = "returned"
+		for range 3 {
+			publish()
+			if name := h.Status().Config.Members[0].Name; name != "n1" {
+				t.Errorf("the status has the memory of one that was returned: the name is %q", name)
+			}
+		}
+		if s.Config.Members[0].Name != "returned" {
+			t.Error("the returned status has changed")
+		}
+	})
 }

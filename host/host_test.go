@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"reflect"
 	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -69,76 +69,6 @@ func (t *tally) times(command string) int {
 	return n
 }
 
-// wires is an in-memory network between Hosts that delivers everything at once.
-type wires struct {
-	mu  sync.Mutex // guards: all below
-	at  map[raft.NodeID]Receiver
-	cut map[raft.NodeID]bool
-
-	removed [][2]raft.NodeID // calls of RemovePeer: by whom, and for whom
-
-	lost chan struct{} // signals that the partition has dropped something
-}
-
-// plug is the Network of one Host.
-type plug struct {
-	w    *wires
-	self raft.NodeID
-	boot raft.Boot
-	set  atomic.Int32
-}
-
-func newWires() *wires {
-	return &wires{at: map[raft.NodeID]Receiver{}, cut: map[raft.NodeID]bool{}, lost: make(chan struct{}, 1)}
-}
-
-func (p *plug) Send(ms []raft.Message) {
-	for k := range ms {
-		p.w.mu.Lock()
-		to := p.w.at[ms[k].To]
-		lost := p.w.cut[p.self] || p.w.cut[ms[k].To]
-		p.w.mu.Unlock()
-		switch {
-		case lost:
-			select {
-			case p.w.lost <- struct{}{}:
-			default:
-			}
-		case to != nil:
-			to.Receive(ms[k : k+1])
-		}
-	}
-}
-
-func (p *plug) SetPeer(raft.NodeID, string) { p.set.Add(1) }
-func (p *plug) SetCluster(raft.ClusterID)   {}
-
-func (p *plug) RemovePeer(id raft.NodeID) {
-	p.w.mu.Lock()
-	defer p.w.mu.Unlock()
-	p.w.removed = append(p.w.removed, [2]raft.NodeID{p.self, id})
-}
-
-func (p *plug) Close() error {
-	p.w.mu.Lock()
-	delete(p.w.at, p.self)
-	var others []Receiver
-	for _, r := range p.w.at {
-		others = append(others, r)
-	}
-	p.w.mu.Unlock()
-	for _, r := range others {
-		r.PeerDown(p.self, p.boot)
-	}
-	return nil
-}
-
-func (w *wires) setCut(id raft.NodeID, cut bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.cut[id] = cut
-}
-
 // times returns how often a Host has applied a command.
 func times(h *Host, command string) int {
 	n := 0
@@ -146,338 +76,233 @@ func times(h *Host, command string) int {
 	return n
 }
 
-// seat is a member: its Host, and its disk, which outlives the Host.
-type seat struct {
-	id  raft.NodeID
-	fs  wal.FS
-	dir string
-	log *wal.Log
-	h   *Host
-}
-
-// town is a cluster of Hosts in one process.
-type town struct {
-	t     testing.TB
-	w     *wires
-	seats []*seat
-	conf  raft.Configuration
-	tweak func(*Config)
-}
-
-func newTown(t testing.TB, n int, tweak func(*Config)) *town {
-	v := &town{t: t, w: newWires(), tweak: tweak}
-	for k := range n {
-		id := raft.NodeID(k + 1)
-		v.conf.Members = append(v.conf.Members, raft.Member{ID: id, Name: fmt.Sprint("n", id), PeerAddr: fmt.Sprint("p", id)})
-		v.conf.Voters = append(v.conf.Voters, id)
-		v.seats = append(v.seats, &seat{id: id, fs: wal.NewMemFS(), dir: "data"})
-	}
-	return v
-}
-
-func (v *town) start(s *seat) {
-	v.t.Helper()
-	log, err := wal.Open(s.fs, s.dir, wal.Identity{Member: s.id, Name: fmt.Sprint("n", s.id)},
-		wal.Options{SegmentBytes: 1 << 20, Random: func() uint64 { return uint64(s.id) * 7919 }})
-	if err != nil {
-		v.t.Fatal(err)
-	}
-	s.log = log
-	cfg := Config{
-		Raft: raft.Config{Self: s.id, Initial: v.conf, Found: len(v.conf.Voters) == 1}, Log: log, StateMachine: &tally{},
-		Network: func(r Receiver) (Network, error) {
-			v.w.mu.Lock()
-			defer v.w.mu.Unlock()
-			v.w.at[s.id] = r
-			return &plug{w: v.w, self: s.id, boot: log.Boot()}, nil
-		},
-	}
-	if v.tweak != nil {
-		v.tweak(&cfg)
-	}
-	if s.h, err = Start(cfg); err != nil {
-		v.t.Fatal(err)
-	}
-}
-
-// stop stops a Host without a transfer, as a crash would, and closes its log.
-func (v *town) stop(s *seat) {
-	s.h.stopOnce.Do(func() { close(s.h.stop) })
-	<-s.h.Done()
-	_ = s.log.Close()
-	s.h = nil
-}
-
-func (v *town) startAll() {
-	for _, s := range v.seats {
-		v.start(s)
-	}
-	v.t.Cleanup(func() {
-		for _, s := range v.seats {
-			if s.h != nil {
-				v.stop(s)
-			}
-		}
-	})
-}
-
-// leader waits until all running Hosts are admitted and know the same leader.
-func (v *town) leader(ctx context.Context) *seat {
-	v.t.Helper()
-	for {
-		var changed []reflect.SelectCase
-		var lead raft.NodeID
-		agreed := true
-		for _, s := range v.seats {
-			if s.h == nil {
-				continue
-			}
-			changed = append(changed, reflect.SelectCase{Dir: reflect.SelectRecv, Chan: reflect.ValueOf(s.h.Changed())})
-			status := s.h.Status()
-			l := status.Leader
-			agreed = agreed && status.Standing == raft.Admitted && l != 0 && (lead == 0 || l == lead) && v.seats[l-1].h != nil
-			lead = l
-		}
-		if agreed {
-			return v.seats[lead-1]
-		}
-		changed = append(changed, reflect.SelectCase{Dir: reflect.SelectRecv, Chan: reflect.ValueOf(ctx.Done())})
-		if k, _, _ := reflect.Select(changed); k == len(changed)-1 {
-			v.t.Fatal("no leader in time")
-		}
-	}
-}
-
-func (v *town) follower(ctx context.Context) *seat {
-	l := v.leader(ctx)
-	for _, s := range v.seats {
-		if s != l && s.h != nil {
-			return s
-		}
-	}
-	v.t.Fatal("there is no follower")
-	return nil
-}
-
-func timeLimit(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	t.Cleanup(cancel)
-	return ctx
-}
-
 // Goal: Hosts elect a leader, replicate, and read on any member. Method: three of them with
 // logs in memory.
 func TestHost_ProposesAndReadsThroughAnyMember(t *testing.T) {
-	ctx := timeLimit(t)
-	v := newTown(t, 3, nil)
-	v.startAll()
-	for k, s := range v.seats {
-		command := fmt.Sprint("x", k)
-		r, err := s.h.Propose(ctx, []byte(command))
-		if err != nil || r.Value != k+1 || r.Index == 0 || r.Term == 0 {
-			t.Fatalf("member %d: %+v, %v", s.id, r, err)
-		}
-		for _, o := range v.seats {
-			n := 0
-			if err := o.h.Read(ctx, func(sm StateMachine) { n = sm.(*tally).times(command) }); err != nil || n != 1 {
-				t.Fatalf("member %d reads %d of %q, %v", o.id, n, command, err)
+	testenv.Bubble(t, func(t *testing.T) {
+		ctx := timeLimit(t)
+		v := newTown(t, 3, nil)
+		v.startAll()
+		for k, s := range v.seats {
+			command := fmt.Sprint("x", k)
+			r, err := s.h.Propose(ctx, []byte(command))
+			if err != nil || r.Value != k+1 || r.Index == 0 || r.Term == 0 {
+				t.Fatalf("member %d: %+v, %v", s.id, r, err)
+			}
+			for _, o := range v.seats {
+				n := 0
+				if err := o.h.Read(ctx, func(sm StateMachine) { n = sm.(*tally).times(command) }); err != nil || n != 1 {
+					t.Fatalf("member %d reads %d of %q, %v", o.id, n, command, err)
+				}
 			}
 		}
-	}
-	s := v.seats[0].h.Status()
-	if s.Applied == 0 || s.Boot != 1 || s.Incarnation == 0 || s.Syncs == 0 || s.Err != nil {
-		t.Fatalf("%+v", s)
-	}
+		s := v.seats[0].h.Status()
+		if s.Applied == 0 || s.Boot != 1 || s.Incarnation == 0 || s.Syncs == 0 || s.Err != nil {
+			t.Fatalf("%+v", s)
+		}
+	})
 }
 
 // Goal: requests that arrive together share a turn, and so messages and syncs. Method: on one
 // processor, many goroutines propose at once, and the turns are counted.
 func TestHost_RequestsShareATurn(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	ctx := timeLimit(t)
-	v := newTown(t, 1, nil)
-	v.startAll()
-	h := v.leader(ctx).h
-	const requests = 200
-	before := h.counters.turns.Load()
-	var all sync.WaitGroup
-	for k := range requests {
-		all.Go(func() {
-			if _, err := h.Propose(ctx, fmt.Append(nil, k)); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	all.Wait()
-	if turns := h.counters.turns.Load() - before; turns > requests/4 {
-		t.Errorf("%d requests took %d turns", requests, turns)
-	}
+	testenv.Bubble(t, func(t *testing.T) {
+		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+		ctx := timeLimit(t)
+		v := newTown(t, 1, nil)
+		v.startAll()
+		h := v.leader(ctx).h
+		const requests = 200
+		before := h.counters.turns.Load()
+		var all sync.WaitGroup
+		for k := range requests {
+			all.Go(func() {
+				if _, err := h.Propose(ctx, fmt.Append(nil, k)); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		all.Wait()
+		if turns := h.counters.turns.Load() - before; turns > requests/4 {
+			t.Errorf("%d requests took %d turns", requests, turns)
+		}
+	})
 }
 
 // Goal: commands in flight when the leader crashes are applied exactly once. Method: many
 // callers at all members, the leader stopped meanwhile.
 func TestHost_LeaderDiesUnderLoad(t *testing.T) {
-	ctx := timeLimit(t)
-	v := newTown(t, 3, nil)
-	v.startAll()
-	l := v.leader(ctx)
-	const callers, each = 8, 40
-	var wg sync.WaitGroup
-	var acked atomic.Int64
-	for c := range callers {
-		for _, s := range v.seats {
-			if s == l || c == 0 {
-				continue
-			}
-			h := s.h
-			wg.Go(func() {
-				for k := range each {
-					if _, err := h.Propose(ctx, fmt.Appendf(nil, "%d.%d.%d", s.id, c, k)); err != nil {
-						t.Errorf("member %d: %v", s.id, err)
+	testenv.Bubble(t, func(t *testing.T) {
+		ctx := timeLimit(t)
+		v := newTown(t, 3, nil)
+		v.startAll()
+		l := v.leader(ctx)
+		const callers, each = 8, 40
+		var wg sync.WaitGroup
+		var acked atomic.Int64
+		for c := range callers {
+			for _, s := range v.seats {
+				if s == l || c == 0 {
+					continue
+				}
+				h := s.h
+				wg.Go(func() {
+					for k := range each {
+						if _, err := h.Propose(ctx, fmt.Appendf(nil, "%d.%d.%d", s.id, c, k)); err != nil {
+							t.Errorf("member %d: %v", s.id, err)
+						}
+						acked.Add(1)
 					}
-					acked.Add(1)
-				}
-			})
+				})
+			}
 		}
-	}
-	for acked.Load() < callers*each/2 {
-		if _, err := l.h.Propose(ctx, []byte("from the leader")); err != nil {
-			t.Error(err)
+		for acked.Load() < callers*each/2 {
+			if _, err := l.h.Propose(ctx, []byte("from the leader")); err != nil {
+				t.Error(err)
+			}
 		}
-	}
-	v.stop(l)
-	wg.Wait()
-	n := v.leader(ctx)
-	if err := n.h.Read(ctx, func(StateMachine) {}); err != nil {
-		t.Fatal(err)
-	}
-	for c := 1; c < callers; c++ {
-		for _, s := range v.seats {
-			for k := range each {
-				if command := fmt.Sprintf("%d.%d.%d", s.id, c, k); s != l && times(n.h, command) != 1 {
-					t.Errorf("%s was applied %d times", command, times(n.h, command))
+		v.stop(l)
+		wg.Wait()
+		n := v.leader(ctx)
+		if err := n.h.Read(ctx, func(StateMachine) {}); err != nil {
+			t.Fatal(err)
+		}
+		for c := 1; c < callers; c++ {
+			for _, s := range v.seats {
+				for k := range each {
+					if command := fmt.Sprintf("%d.%d.%d", s.id, c, k); s != l && times(n.h, command) != 1 {
+						t.Errorf("%s was applied %d times", command, times(n.h, command))
+					}
 				}
 			}
 		}
-	}
+	})
 }
 
 // Goal: a Host that stops first transfers leadership, and the next leader accepts commands
 // at once. Method: stop the leader, and look at the terms.
 func TestHost_StopHandsOver(t *testing.T) {
-	ctx := timeLimit(t)
-	v := newTown(t, 3, func(c *Config) { c.Raft.NoFastDetection = true }) // only a transfer can be fast
-	v.startAll()
-	l := v.leader(ctx)
-	if _, err := l.h.Propose(ctx, []byte("x")); err != nil {
-		t.Fatal(err)
-	}
-	term := l.h.Status().Term
-	if err := l.h.Stop(ctx); err != nil {
-		t.Fatal(err)
-	}
-	if s := l.h.Status(); s.Role == raft.Leader || s.Leader == l.id || s.Leader == 0 || s.Term != term+1 {
-		t.Fatalf("role %d, leader %d, term %d after %d", s.Role, s.Leader, s.Term, term)
-	}
-	_ = l.log.Close()
-	l.h = nil
-	if _, err := v.leader(ctx).h.Propose(ctx, []byte("y")); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Bubble(t, func(t *testing.T) {
+		ctx := timeLimit(t)
+		v := newTown(t, 3, func(c *Config) { c.Raft.NoFastDetection = true }) // only a transfer can be fast
+		v.startAll()
+		l := v.leader(ctx)
+		if _, err := l.h.Propose(ctx, []byte("x")); err != nil {
+			t.Fatal(err)
+		}
+		term := l.h.Status().Term
+		if err := l.h.Stop(ctx); err != nil {
+			t.Fatal(err)
+		}
+		if s := l.h.Status(); s.Role == raft.Leader || s.Leader == l.id || s.Leader == 0 || s.Term != term+1 {
+			t.Fatalf("role %d, leader %d, term %d after %d", s.Role, s.Leader, s.Term, term)
+		}
+		_ = l.log.Close()
+		l.h = nil
+		if _, err := v.leader(ctx).h.Propose(ctx, []byte("y")); err != nil {
+			t.Fatal(err)
+		}
+	})
 }
 
 // Goal: Transfer makes the named member lead, and fails at one that does not lead.
 func TestHost_TransferNamesTheNextLeader(t *testing.T) {
-	ctx := timeLimit(t)
-	v := newTown(t, 3, nil)
-	v.startAll()
-	f := v.follower(ctx)
-	if err := f.h.Transfer(ctx, 0); err == nil {
-		t.Fatal("a follower handed over")
-	}
-	if err := v.leader(ctx).h.Transfer(ctx, f.id); err != nil {
-		t.Fatal(err)
-	}
-	if l := v.leader(ctx); l != f {
-		t.Fatalf("member %d leads, want %d", l.id, f.id)
-	}
-	if err := f.h.Transfer(ctx, 99); err == nil {
-		t.Fatal("a stranger took over")
-	}
-	other := v.seats[f.id%3]
-	v.w.setCut(other.id, true)
-	if err := f.h.Transfer(ctx, other.id); err == nil || ctx.Err() != nil {
-		t.Fatalf("a member that hears nothing took over, or was waited for without end: %v", err)
-	}
+	testenv.Bubble(t, func(t *testing.T) {
+		ctx := timeLimit(t)
+		v := newTown(t, 3, nil)
+		v.startAll()
+		f := v.follower(ctx)
+		if err := f.h.Transfer(ctx, 0); err == nil {
+			t.Fatal("a follower handed over")
+		}
+		if err := v.leader(ctx).h.Transfer(ctx, f.id); err != nil {
+			t.Fatal(err)
+		}
+		if l := v.leader(ctx); l != f {
+			t.Fatalf("member %d leads, want %d", l.id, f.id)
+		}
+		if err := f.h.Transfer(ctx, 99); err == nil {
+			t.Fatal("a stranger took over")
+		}
+		other := v.seats[f.id%3]
+		v.w.setCut(other.id, true)
+		if err := f.h.Transfer(ctx, other.id); err == nil || ctx.Err() != nil {
+			t.Fatalf("a member that hears nothing took over, or was waited for without end: %v", err)
+		}
+	})
 }
 
 // Goal: without a majority a request ends within its deadline, with ErrNoLeader.
 func TestHost_WithoutAMajorityRequestsEndInTime(t *testing.T) {
-	v := newTown(t, 3, nil)
-	v.startAll()
-	f := v.follower(timeLimit(t))
-	for _, s := range v.seats {
-		if s != f {
-			v.stop(s)
+	testenv.Bubble(t, func(t *testing.T) {
+		v := newTown(t, 3, nil)
+		v.startAll()
+		f := v.follower(timeLimit(t))
+		for _, s := range v.seats {
+			if s != f {
+				v.stop(s)
+			}
 		}
-	}
-	for f.h.Status().Leader != 0 {
-		changed := f.h.Changed()
-		if f.h.Status().Leader == 0 {
-			break
+		for f.h.Status().Leader != 0 {
+			changed := f.h.Changed()
+			if f.h.Status().Leader == 0 {
+				break
+			}
+			<-changed
 		}
-		<-changed
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
-	defer cancel()
-	start := time.Now()
-	if _, err := f.h.Propose(ctx, []byte("x")); !errors.Is(err, ErrNoLeader) || !errors.Is(err, context.DeadlineExceeded) {
-		t.Fatalf("propose: %v", err)
-	}
-	if took := time.Since(start); took > 2*time.Second {
-		testenv.TooSlow(t, "it took %v", took)
-	}
-	ctx2, cancel2 := context.WithTimeout(context.Background(), 50*time.Millisecond)
-	defer cancel2()
-	if err := f.h.Read(ctx2, func(StateMachine) {}); !errors.Is(err, ErrNoLeader) {
-		t.Fatalf("read: %v", err)
-	}
-	f.h.View(func(StateMachine) {})
+		ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
+		defer cancel()
+		start := time.Now()
+		if _, err := f.h.Propose(ctx, []byte("x")); !errors.Is(err, ErrNoLeader) || !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatalf("propose: %v", err)
+		}
+		if took := time.Since(start); took > 2*time.Second {
+			t.Errorf("it took %v", took)
+		}
+		ctx2, cancel2 := context.WithTimeout(context.Background(), 50*time.Millisecond)
+		defer cancel2()
+		if err := f.h.Read(ctx2, func(StateMachine) {}); !errors.Is(err, ErrNoLeader) {
+			t.Fatalf("read: %v", err)
+		}
+		f.h.View(func(StateMachine) {})
+	})
 }
 
 // Goal: a failed sync stops the Host with the error, and no request is acknowledged after
 // it. Method: a single voter whose disk fails on demand.
 func TestHost_FailedSyncIsFinal(t *testing.T) {
-	ctx := timeLimit(t)
-	var broken atomic.Bool
-	v := newTown(t, 1, nil)
-	fs := wal.NewMemFS()
-	fs.Fail = func(op wal.Op, _ string, _ int64) error {
-		if broken.Load() && op == wal.OpSync {
-			return wal.ErrIO
+	testenv.Bubble(t, func(t *testing.T) {
+		ctx := timeLimit(t)
+		var broken atomic.Bool
+		v := newTown(t, 1, nil)
+		fs := wal.NewMemFS()
+		fs.Fail = func(op wal.Op, _ string, _ int64) error {
+			if broken.Load() && op == wal.OpSync {
+				return wal.ErrIO
+			}
+			return nil
 		}
-		return nil
-	}
-	v.seats[0].fs = fs
-	v.startAll()
-	h := v.seats[0].h
-	if _, err := h.Propose(ctx, []byte("x")); err != nil {
-		t.Fatal(err)
-	}
-	broken.Store(true)
-	if _, err := h.Propose(ctx, []byte("y")); !errors.Is(err, ErrUnknown) && !errors.Is(err, ErrStopped) {
-		t.Fatalf("propose: %v", err) // stopped: a write of the core's own came first
-	}
-	<-h.Done()
-	if err := h.Err(); !errors.Is(err, wal.ErrIO) || !errors.Is(h.Status().Err, wal.ErrIO) {
-		t.Fatalf("err: %v", err)
-	}
-	if _, err := h.Propose(ctx, []byte("z")); !errors.Is(err, ErrStopped) {
-		t.Fatalf("propose afterwards: %v", err)
-	}
-	if n := times(h, "y"); n != 0 {
-		t.Fatal("a command was applied that is not durable")
-	}
+		v.seats[0].fs = fs
+		v.startAll()
+		h := v.seats[0].h
+		if _, err := h.Propose(ctx, []byte("x")); err != nil {
+			t.Fatal(err)
+		}
+		broken.Store(true)
+		if _, err := h.Propose(ctx, []byte("y")); !errors.Is(err, ErrUnknown) && !errors.Is(err, ErrStopped) {
+			t.Fatalf("propose: %v", err) // stopped: a write of the core's own came first
+		}
+		<-h.Done()
+		if err := h.Err(); !errors.Is(err, wal.ErrIO) || !errors.Is(h.Status().Err, wal.ErrIO) {
+			t.Fatalf("err: %v", err)
+		}
+		if _, err := h.Propose(ctx, []byte("z")); !errors.Is(err, ErrStopped) {
+			t.Fatalf("propose afterwards: %v", err)
+		}
+		if n := times(h, "y"); n != 0 {
+			t.Fatal("a command was applied that is not durable")
+		}
+	})
 }
 
 // Goal: the log does not try to allocate a segment on a full disk after every write. What
@@ -485,89 +310,96 @@ func TestHost_FailedSyncIsFinal(t *testing.T) {
 // then. Method: a disk without room for a second segment, many commands, and the attempts
 // counted.
 func TestHost_FullDiskIsLeftInPeace(t *testing.T) {
-	ctx := timeLimit(t)
-	var attempts atomic.Int64
-	v := newTown(t, 1, nil)
-	fs := wal.NewMemFS()
-	fs.Fail = func(op wal.Op, name string, _ int64) error {
-		if op == wal.OpWrite && strings.HasSuffix(name, "2.wal.tmp") {
-			attempts.Add(1)
-			return wal.ErrNoSpace
+	testenv.Bubble(t, func(t *testing.T) {
+		ctx := timeLimit(t)
+		var attempts atomic.Int64
+		v := newTown(t, 1, nil)
+		fs := wal.NewMemFS()
+		fs.Fail = func(op wal.Op, name string, _ int64) error {
+			if op == wal.OpWrite && strings.HasSuffix(name, "2.wal.tmp") {
+				attempts.Add(1)
+				return wal.ErrNoSpace
+			}
+			return nil
 		}
-		return nil
-	}
-	v.seats[0].fs = fs
-	began := time.Now()
-	v.startAll()
-	for k := range 200 {
-		if _, err := v.seats[0].h.Propose(ctx, fmt.Append(nil, "x", k)); err != nil {
-			t.Fatal(err)
+		v.seats[0].fs = fs
+		began := time.Now()
+		v.startAll()
+		for k := range 200 {
+			if _, err := v.seats[0].h.Propose(ctx, fmt.Append(nil, "x", k)); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	v.stop(v.seats[0])
-	if n, allowed := attempts.Load(), 1+int64(time.Since(began)/time.Duration(prepareRest)); n == 0 || n > allowed {
-		t.Fatalf("the next segment was tried for %d times, allowed are 1 to %d", n, allowed)
-	}
+		synctest.Wait()
+		v.stop(v.seats[0])
+		if n, allowed := attempts.Load(), 1+int64(time.Since(began)/time.Duration(prepareRest)); n == 0 || n > allowed {
+			t.Fatalf("the next segment was tried for %d times, allowed are 1 to %d", n, allowed)
+		}
+	})
 }
 
 // Goal: a restart keeps what was acknowledged, in the snapshot and in the log. Method:
 // small snapshots, many commands, all Hosts stopped and started.
 func TestHost_RestartKeepsWhatWasAcknowledged(t *testing.T) {
-	ctx := timeLimit(t)
-	v := newTown(t, 3, func(c *Config) { c.SnapshotBytes = 4000 })
-	v.startAll()
-	const n = 300
-	for k := range n {
-		if _, err := v.seats[k%3].h.Propose(ctx, fmt.Append(nil, "x", k)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for _, s := range v.seats {
-		v.stop(s)
-	}
-	for _, s := range v.seats {
-		v.start(s)
-		if st := s.h.Status(); st.Snapshot == 0 || st.Applied < st.Snapshot || st.Boot != 2 {
-			t.Fatalf("member %d: snapshot %d, applied %d, boot %d", s.id, st.Snapshot, st.Applied, st.Boot)
-		}
-	}
-	for _, s := range v.seats {
-		if err := s.h.Read(ctx, func(sm StateMachine) {
-			for k := range n {
-				if c := sm.(*tally).times(fmt.Sprint("x", k)); c != 1 {
-					t.Errorf("member %d has x%d %d times", s.id, k, c)
-				}
+	testenv.Bubble(t, func(t *testing.T) {
+		ctx := timeLimit(t)
+		v := newTown(t, 3, func(c *Config) { c.SnapshotBytes = 4000 })
+		v.startAll()
+		const n = 300
+		for k := range n {
+			if _, err := v.seats[k%3].h.Propose(ctx, fmt.Append(nil, "x", k)); err != nil {
+				t.Fatal(err)
 			}
-		}); err != nil {
-			t.Fatal(err)
 		}
-	}
+		for _, s := range v.seats {
+			v.stop(s)
+		}
+		for _, s := range v.seats {
+			v.start(s)
+			if st := s.h.Status(); st.Snapshot == 0 || st.Applied < st.Snapshot || st.Boot != 2 {
+				t.Fatalf("member %d: snapshot %d, applied %d, boot %d", s.id, st.Snapshot, st.Applied, st.Boot)
+			}
+		}
+		for _, s := range v.seats {
+			if err := s.h.Read(ctx, func(sm StateMachine) {
+				for k := range n {
+					if c := sm.(*tally).times(fmt.Sprint("x", k)); c != 1 {
+						t.Errorf("member %d has x%d %d times", s.id, k, c)
+					}
+				}
+			}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
 }
 
 // Goal: a member catches up after a network partition, and its own clients' commands
 // succeed.
 func TestHost_CutMemberCatchesUp(t *testing.T) {
-	ctx := timeLimit(t)
-	v := newTown(t, 3, nil)
-	v.startAll()
-	f := v.follower(ctx)
-	v.w.setCut(f.id, true)
-	if _, err := v.leader(ctx).h.Propose(ctx, []byte("x")); err != nil {
-		t.Fatal(err)
-	}
-	done := make(chan error, 1)
-	go func() {
-		_, err := f.h.Propose(ctx, []byte("y"))
-		done <- err
-	}()
-	<-v.w.lost
-	v.w.setCut(f.id, false)
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
-	if times(f.h, "x") != 1 || times(f.h, "y") != 1 {
-		t.Fatal("the cut member lacks a command, or has it twice")
-	}
+	testenv.Bubble(t, func(t *testing.T) {
+		ctx := timeLimit(t)
+		v := newTown(t, 3, nil)
+		v.startAll()
+		f := v.follower(ctx)
+		v.w.setCut(f.id, true)
+		if _, err := v.leader(ctx).h.Propose(ctx, []byte("x")); err != nil {
+			t.Fatal(err)
+		}
+		done := make(chan error, 1)
+		go func() {
+			_, err := f.h.Propose(ctx, []byte("y"))
+			done <- err
+		}()
+		<-v.w.lost
+		v.w.setCut(f.id, false)
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+		if times(f.h, "x") != 1 || times(f.h, "y") != 1 {
+			t.Fatal("the cut member lacks a command, or has it twice")
+		}
+	})
 }
 
 // Goal: Start refuses a configuration that cannot work, and leaves nothing running.
@@ -639,49 +471,91 @@ func benchPropose(b *testing.B, n, callers int) {
 // Goal: a Host whose process the peers refuse stops with their reason. Method: call Refused
 // on one of three.
 func TestHost_StopsWhenItIsRefused(t *testing.T) {
-	ctx := timeLimit(t)
-	v := newTown(t, 3, nil)
-	v.startAll()
-	f := v.follower(ctx)
-	why := errors.New("stop this one")
-	f.h.Refused(why)
-	f.h.Refused(errors.New("a second member says so too"))
-	select {
-	case <-f.h.Done():
-	case <-ctx.Done():
-		t.Fatal("it runs on")
-	}
-	if err := f.h.Err(); err != why {
-		t.Fatalf("it stopped for %v", err)
-	}
+	testenv.Bubble(t, func(t *testing.T) {
+		ctx := timeLimit(t)
+		v := newTown(t, 3, nil)
+		v.startAll()
+		f := v.follower(ctx)
+		why := errors.New("stop this one")
+		f.h.Refused(why)
+		f.h.Refused(errors.New("a second member says so too"))
+		select {
+		case <-f.h.Done():
+		case <-ctx.Done():
+			t.Fatal("it runs on")
+		}
+		if err := f.h.Err(); err != why {
+			t.Fatalf("it stopped for %v", err)
+		}
+	})
 }
 
 // Goal: forged commands in the name of a member do not end that member's writes. Method:
 // the leader gets one of another process of a follower, with boots up to the greatest there
 // is; then the follower writes, restarts, and writes again.
 func TestHost_StampsOfTheFutureEndNothing(t *testing.T) {
-	ctx := timeLimit(t)
-	v := newTown(t, 3, nil)
-	v.startAll()
-	f := v.follower(ctx)
-	write := func(command string) {
-		t.Helper()
-		if _, err := f.h.Propose(ctx, []byte(command)); err != nil {
-			t.Fatalf("%q: %v", command, err)
+	testenv.Bubble(t, func(t *testing.T) {
+		ctx := timeLimit(t)
+		v := newTown(t, 3, nil)
+		v.startAll()
+		f := v.follower(ctx)
+		write := func(command string) {
+			t.Helper()
+			if _, err := f.h.Propose(ctx, []byte(command)); err != nil {
+				t.Fatalf("%q: %v", command, err)
+			}
+			if n := times(f.h, command); n != 1 {
+				t.Fatalf("%q was applied %d times", command, n)
+			}
 		}
-		if n := times(f.h, command); n != 1 {
-			t.Fatalf("%q was applied %d times", command, n)
+		write("first")
+		for k, boot := range []raft.Boot{f.log.Boot() + 1, 1 << 41, 1 << 62, 1 << 63, 1<<63 + 1000, ^raft.Boot(0)} {
+			l := v.leader(ctx)
+			forged := FirstCommand(f.id, boot, nil)
+			l.h.Receive([]raft.Message{{Group: 1, Cluster: l.h.Status().Cluster, Kind: raft.KindPropose, From: f.id, To: l.id, Boot: boot,
+				Term: l.h.Status().Term, Propose: raft.Propose{Batch: 1 << 62, Entries: []raft.Entry{{Kind: raft.EntryCommand, Data: forged}}}}})
+			write(fmt.Sprint("behind it ", k))
+			v.stop(f)
+			v.start(f)
+			write(fmt.Sprint("after a restart ", k))
 		}
-	}
-	write("first")
-	for k, boot := range []raft.Boot{f.log.Boot() + 1, 1 << 41, 1 << 62, 1 << 63, 1<<63 + 1000, ^raft.Boot(0)} {
-		l := v.leader(ctx)
-		forged := FirstCommand(f.id, boot, nil)
-		l.h.Receive([]raft.Message{{Group: 1, Cluster: l.h.Status().Cluster, Kind: raft.KindPropose, From: f.id, To: l.id, Boot: boot,
-			Term: l.h.Status().Term, Propose: raft.Propose{Batch: 1 << 62, Entries: []raft.Entry{{Kind: raft.EntryCommand, Data: forged}}}}})
-		write(fmt.Sprint("behind it ", k))
-		v.stop(f)
-		v.start(f)
-		write(fmt.Sprint("after a restart ", k))
-	}
+	})
+}
+
+// Goal: a Host whose data differ stops with an error that says what to do, and the others
+// continue and report it. Method: three Hosts; one applies a command as another one.
+func TestHost_OutvotedStops(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		ctx := timeLimit(t)
+		v := newTown(t, 3, func(c *Config) {
+			if c.Raft.Self == 3 {
+				c.StateMachine.(*tally).faulty = "x"
+			}
+		})
+		v.startAll()
+		v.leader(ctx)
+		if _, err := v.seats[0].h.Propose(ctx, []byte("x")); err != nil {
+			t.Fatal(err)
+		}
+		odd := v.seats[2]
+		select {
+		case <-odd.h.Done():
+		case <-ctx.Done():
+			t.Fatal("it serves on")
+		}
+		if err := odd.h.Err(); !errors.Is(err, ErrOutvoted) || !strings.Contains(err.Error(), "replace this member: its data differ from the majority's at entry ") {
+			t.Errorf("it stopped: %v", err)
+		}
+		for _, s := range v.seats[:2] {
+			for len(s.h.Status().Differences) == 0 && ctx.Err() == nil {
+				if _, err := s.h.Propose(ctx, []byte("more")); err != nil {
+					t.Fatal(err)
+				}
+				<-time.After(10 * time.Millisecond)
+			}
+			if d := s.h.Status().Differences; len(d) != 1 || d[0].Member != 3 || d[0].From != 0 || d[0].Log {
+				t.Errorf("member %d knows %+v", s.id, d)
+			}
+		}
+	})
 }

@@ -13,10 +13,7 @@ import (
 // withLease runs f in virtual time with three Hosts whose leader has a valid lease.
 func withLease(t *testing.T, f func(t *testing.T, v *town, leader *seat)) {
 	testenv.Bubble(t, func(t *testing.T) {
-		began := time.Now()
-		v := newTown(t, 3, func(c *Config) {
-			c.Raft.LeaseReads, c.Clock = true, func() time.Duration { return time.Since(began) }
-		})
+		v := newTown(t, 3, func(c *Config) { c.Raft.LeaseReads = true })
 		v.startAll()
 		v.leader(timeLimit(t))
 		<-time.After(time.Second)

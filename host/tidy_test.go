@@ -2,6 +2,8 @@ package host
 
 import (
 	"testing"
+
+	"veche/internal/dev/testenv"
 )
 
 // untidy is a state machine with work for later.
@@ -29,16 +31,18 @@ func (u *untidy) Tidy() bool {
 // Goal: a state machine gets to do what it has put off, although no command follows. Method:
 // one command that leaves a hundred pieces of work.
 func TestHost_LetsTheMachineTidyUp(t *testing.T) {
-	ctx := timeLimit(t)
-	u := &untidy{done: make(chan struct{})}
-	v := newTown(t, 1, func(c *Config) { c.StateMachine = u })
-	v.startAll()
-	if _, err := v.leader(ctx).h.Propose(ctx, nil); err != nil {
-		t.Fatal(err)
-	}
-	select {
-	case <-u.done:
-	case <-ctx.Done():
-		t.Fatal("there is work left")
-	}
+	testenv.Bubble(t, func(t *testing.T) {
+		ctx := timeLimit(t)
+		u := &untidy{done: make(chan struct{})}
+		v := newTown(t, 1, func(c *Config) { c.StateMachine = u })
+		v.startAll()
+		if _, err := v.leader(ctx).h.Propose(ctx, nil); err != nil {
+			t.Fatal(err)
+		}
+		select {
+		case <-u.done:
+		case <-ctx.Done():
+			t.Fatal("there is work left")
+		}
+	})
 }
