@@ -248,3 +248,25 @@ func TestAddresses_SomethingElseAtTheRecordedOne(t *testing.T) {
 		})
 	}
 }
+
+// Goal: a new address does not close connections that work, and is dialed when they have
+// closed. Method: two nodes that are both member 2, and the record changes from one to the
+// other.
+func TestSetPeer_NewAddressCutsNothing(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		w := newWires(t)
+		a, b := w.start(1, "a:1", nil), w.start(2, "b:1", nil)
+		a.SetPeer(2, "b:1")
+		a.reaches(b)
+		c := w.start(2, "c:1", func(c *Config) { c.Boot, c.Incarnation = 2, 201 })
+		a.SetPeer(2, "c:1")
+		<-time.After(10 * homeEvery)
+		b.forget()
+		a.reaches(b)
+		if s := a.laneStats(2, LaneControl); s.Connects != 1 || w.dialed("c:1") != 0 {
+			t.Errorf("the connection did not stay: %+v", s)
+		}
+		b.Close()
+		a.reaches(c)
+	})
+}

@@ -1,14 +1,10 @@
 package transport
 
 import (
-	"errors"
-	"net"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"veche/internal/dev/testenv"
-	"veche/raft"
 )
 
 // Goal: a dialer refuses an answer that does not match, keeps trying, and counts malformed
@@ -67,29 +63,6 @@ func TestDialer_ClosesWhenTheAcceptorGoesOnTalking(t *testing.T) {
 			t.Fatalf("events %v, stats %+v", e, n.Stats())
 		}
 	})
-}
-
-// flakyListener fails its first Accept.
-type flakyListener struct {
-	net.Listener
-	failed atomic.Bool
-}
-
-func (l *flakyListener) Accept() (net.Conn, error) {
-	if l.failed.CompareAndSwap(false, true) {
-		return nil, errors.New("too many open files")
-	}
-	return l.Listener.Accept()
-}
-
-// Goal: a failed accept does not end accepting. Method: a listener whose first Accept
-// fails.
-func TestAccept_GoesOnAfterAnError(t *testing.T) {
-	b := startNode(t, 2, "", func(c *Config) { c.Listener = &flakyListener{Listener: c.Listener} })
-	a := startNode(t, 1, "", nil)
-	a.SetPeer(2, b.addr)
-	a.Send([]raft.Message{heartbeat(1, 2, 1)})
-	b.awaitMessages(1)
 }
 
 // Goal: when the network works again a peer is reached at once, however long it was down.

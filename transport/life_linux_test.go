@@ -1,3 +1,5 @@
+//go:build system
+
 package transport
 
 import (
@@ -170,7 +172,7 @@ func TestLife_TheDeadTakeNoStep(t *testing.T) {
 				})
 				testenv.Check(t, child.Process.Kill())
 			}
-			_ = child.Wait() // it may report the signal
+			child.Exit()
 			if late := steps() - <-atDeath; late > 1 {
 				t.Errorf("the process has taken %d steps after its death", late)
 			}

@@ -1,8 +1,10 @@
-//go:build !linux
+//go:build !linux && system
 
 package transport
 
-import "syscall"
+import (
+	"syscall"
+)
 
 // useMemory does nothing: there are no life lanes to test.
 func useMemory() {}

@@ -39,9 +39,6 @@ func (j *journal) warnings() *slog.Logger {
 	return slog.New(slog.NewTextHandler(j, &slog.HandlerOptions{Level: slog.LevelWarn}))
 }
 
-// all returns a logger for all but debugging.
-func (j *journal) all() *slog.Logger { return slog.New(slog.NewTextHandler(j, nil)) }
-
 // Goal: a refusal is logged once on both sides, with both clusters and what to do, and then
 // only counted. Once the right member listens at the address, it is reached at once if it
 // dials this node, and within two seconds if it does not. Method: the address of member 2

@@ -1,3 +1,5 @@
+//go:build system
+
 package transport
 
 import (
@@ -16,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"veche/internal/dev/child"
 	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/secure"
@@ -209,12 +212,10 @@ func TestTLS_KilledProcess(t *testing.T) {
 // returns how long a took to notice that.
 func killChild(t *testing.T, a *node, down <-chan time.Time, env ...string) time.Duration {
 	t.Helper()
-	cmd := startChild(t, a, env...)
-	defer cmd.Wait() // its memory is free then
+	p := startChild(t, a, env...)
+	defer p.Exit() // its memory is free then
 	killed := time.Now()
-	if err := cmd.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	p.Signal(os.Kill)
 	select {
 	case at := <-down:
 		return at.Sub(killed)
@@ -225,24 +226,18 @@ func killChild(t *testing.T, a *node, down <-chan time.Time, env ...string) time
 }
 
 // startChild starts node 2 in another process, and waits until all lanes are connected.
-func startChild(t *testing.T, a *node, env ...string) *exec.Cmd {
+func startChild(t *testing.T, a *node, env ...string) *child.Process {
 	t.Helper()
 	a.SetPeer(2, "") // nothing proves the death of a stranger
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(append(os.Environ(), childPeer+"="+a.addr), env...)
-	cmd.Stderr, cmd.SysProcAttr = os.Stderr, childAttributes()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-	})
+	cmd.SysProcAttr = childAttributes()
+	p := child.Start(t, cmd)
 	a.awaitOpen(run{2, 1}, 6)
 	if a.life[LaneLife] != nil && !slices.Contains(env, childNoLife) && !slices.ContainsFunc(env, func(s string) bool { return strings.HasPrefix(s, childPeer) }) {
 		eventually(t, "a direct life lane", func() bool { return a.peerStats(2).Direct })
 	}
-	return cmd
+	return p
 }
 
 // The variables of the child process.
@@ -259,8 +254,8 @@ func openFiles(files []string) (*secure.Keys, error) {
 	return secure.OpenFiles(secure.Files{Cert: files[0], Key: files[1], Authorities: files[2], MaxVersion: tls.VersionTLS12}, nil)
 }
 
-// child is node 2, which never ends.
-func child() {
+// beChild is node 2, which never ends.
+func beChild() {
 	useMemory()
 	var keys *secure.Keys
 	var err error

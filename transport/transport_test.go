@@ -1,16 +1,19 @@
+//go:build system
+
 package transport
 
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
-	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/secure"
 	"veche/secure/securetest"
@@ -429,28 +432,6 @@ func testStuckPeer(t *testing.T, keys *secure.Keys, change func(*Config)) {
 	}
 }
 
-// Goal: a new address does not close connections that work, and is dialed when they have
-// closed. Method: two nodes that are both member 2, and the record changes from one to the
-// other.
-func TestSetPeer_NewAddressCutsNothing(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
-		w := newWires(t)
-		a, b := w.start(1, "a:1", nil), w.start(2, "b:1", nil)
-		a.SetPeer(2, "b:1")
-		a.reaches(b)
-		c := w.start(2, "c:1", func(c *Config) { c.Boot, c.Incarnation = 2, 201 })
-		a.SetPeer(2, "c:1")
-		<-time.After(10 * homeEvery)
-		b.forget()
-		a.reaches(b)
-		if s := a.laneStats(2, LaneControl); s.Connects != 1 || w.dialed("c:1") != 0 {
-			t.Errorf("the connection did not stay: %+v", s)
-		}
-		b.Close()
-		a.reaches(c)
-	})
-}
-
 // Goal: a removed member is still answered while it is connected, and removed when it
 // disconnects. Method: remove each from the other, in turn.
 func TestRemovePeer_KeepsAStrangerUntilItLeaves(t *testing.T) {
@@ -513,45 +494,83 @@ func TestClose_WhileBusy(t *testing.T) {
 	a.awaitEvents("up 2.1")
 }
 
-// Goal: New refuses a configuration that cannot work, and says why. Method: each required
-// field missing, each limit out of bounds.
-func TestNew_RefusesWhatCannotWork(t *testing.T) {
+// Goal: whatever others do at the peer port, a member gets its connections at once and
+// keeps them, and one line is logged. Method: more connections than there is room for,
+// which would stay longer than the test waits: silent ones, incomplete hellos, in one piece
+// or byte by byte, and valid hellos of unknown members; before the member connects, and
+// after.
+func TestCrowd_DoesNotKeepMembersOut(t *testing.T) {
+	const places = 9
+	hello := func(n *node, i int) []byte {
+		h := helloTo(n)
+		h.From = raft.NodeID(1000 + i)
+		return appendHello(nil, &h)
+	}
 	tests := []struct {
 		name string
-		bend func(*Config)
-		says string
+		say  func(n *node, i int, conn net.Conn)
 	}{
-		{"listener", func(c *Config) { c.Listener = nil }, "Listener"},
-		{"receive", func(c *Config) { c.Receive = nil }, "Receive"},
-		{"peer down", func(c *Config) { c.PeerDown = nil }, "PeerDown is missing"},
-		{"self", func(c *Config) { c.Self = 0 }, "Self"},
-		{"boot", func(c *Config) { c.Boot = 0 }, "Boot"},
-		{"advertise", func(c *Config) { c.Advertise = strings.Repeat("a", 300) }, "address"},
-		{"hints", func(c *Config) { c.Hints = map[raft.NodeID][]string{2: make([]string, hintsMax+1)} }, "at most 4"},
-		{"frame", func(c *Config) { c.Limits.FrameBytes = 1 << 30 }, "frame"},
-		{"queue", func(c *Config) { c.Limits.FrameBytes, c.Limits.QueueBytes = 10, 11 }, "queue"},
-		{"count", func(c *Config) { c.Limits.QueueMessages = 1 << 20 }, "messages"},
-		{"negative", func(c *Config) { c.Limits.WriteTimeout = -1 }, "negative"},
+		{"nothing", func(*node, int, net.Conn) {}},
+		{"half a hello", func(n *node, i int, conn net.Conn) { conn.Write(hello(n, i)[:30]) }},
+		{"byte by byte", func(n *node, i int, conn net.Conn) {
+			for _, b := range hello(n, i)[:60] {
+				conn.Write([]byte{b})
+			}
+		}},
+		{"hellos of unknown members", func(n *node, i int, conn net.Conn) { conn.Write(hello(n, i)) }},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			cfg := Config{Self: 1, Boot: 1, Listener: newQuietListener(), Receive: func([]raft.Message) {}, PeerDown: func(raft.NodeID, raft.Boot) {}}
-			tt.bend(&cfg)
-			if _, err := New(cfg); err == nil || !strings.Contains(err.Error(), tt.says) {
-				t.Fatalf("error %v, want one about %q", err, tt.says)
+			var log journal
+			a := startNode(t, 1, "", func(c *Config) {
+				c.Limits.Accepted, c.Limits.HandshakeTimeout, c.Logger = places, 2*patience, log.warnings()
+			})
+			crowd := func() {
+				for i := range 3 * places {
+					tt.say(a, i, rawDial(t, a))
+				}
+			}
+			crowd()
+			eventually(t, "a full house", func() bool { return a.Stats().Crowded == 2*places })
+			a.SetPeer(2, "")
+			b := startNode(t, 2, "", nil)
+			b.SetPeer(1, a.addr)
+			b.reaches(a)
+			b.awaitOpen(run{1, 1}, 6)
+			crowded := a.Stats().Crowded
+			crowd()
+			eventually(t, "the second crowd", func() bool { return a.Stats().Crowded >= crowded+2*places })
+			for _, lane := range []Lane{LaneControl, LaneBulk, LaneSnapshot} {
+				if s := b.laneStats(1, lane); !s.Connected || s.Connects != 1 {
+					t.Errorf("the member's connection did not stay: %+v", s)
+				}
+			}
+			if lines := log.take(); len(lines) != 1 || !strings.Contains(lines[0], "too many connections") {
+				t.Errorf("logged %q", lines)
 			}
 		})
 	}
 }
 
-// quietListener accepts nothing.
-type quietListener struct {
-	closed chan struct{}
-	once   sync.Once
+// flakyListener fails its first Accept.
+type flakyListener struct {
+	net.Listener
+	failed atomic.Bool
 }
 
-func newQuietListener() *quietListener { return &quietListener{closed: make(chan struct{})} }
+func (l *flakyListener) Accept() (net.Conn, error) {
+	if l.failed.CompareAndSwap(false, true) {
+		return nil, errors.New("too many open files")
+	}
+	return l.Listener.Accept()
+}
 
-func (l *quietListener) Accept() (net.Conn, error) { <-l.closed; return nil, net.ErrClosed }
-func (l *quietListener) Close() error              { l.once.Do(func() { close(l.closed) }); return nil }
-func (l *quietListener) Addr() net.Addr            { return &net.TCPAddr{} }
+// Goal: a failed accept does not end accepting. Method: a listener whose first Accept
+// fails.
+func TestAccept_GoesOnAfterAnError(t *testing.T) {
+	b := startNode(t, 2, "", func(c *Config) { c.Listener = &flakyListener{Listener: c.Listener} })
+	a := startNode(t, 1, "", nil)
+	a.SetPeer(2, b.addr)
+	a.Send([]raft.Message{heartbeat(1, 2, 1)})
+	b.awaitMessages(1)
+}

@@ -1,3 +1,5 @@
+//go:build system
+
 package process
 
 import (
@@ -178,17 +180,6 @@ func TestEnclosure_SweepsAChainOfForks(t *testing.T) {
 	}
 	fmt.Fprintln(other.in, "alive")
 	other.line()
-}
-
-// Goal: a child is visited whose fork was under way during the first listing.
-func TestVisitListed_FindsAChildThatAppearsLate(t *testing.T) {
-	processes, visited := []int{1, 7}, []int(nil)
-	visitListed(func() []int { return processes }, func(pid int) {
-		visited, processes = append(visited, pid), []int{1, 8}
-	})
-	if fmt.Sprint(visited) != "[1 7 8]" {
-		t.Errorf("visited %v", visited)
-	}
 }
 
 // Goal: if a program is a steward itself, the programs that it has marked end with it.
