@@ -155,7 +155,7 @@ func TestGuards_HoldUnprivilegedAndAsProcess1(t *testing.T) {
 	dir, err := os.MkdirTemp("/tmp", "guards")
 	must(t, err)
 	defer os.RemoveAll(dir)
-	runIn(t, ".", nil, "go", "test", "-c", "-vet=off", "-o", dir, "veche", "veche/transport", "veche/internal/sys/process", "veche/internal/sys/pgroup", "veche/test/elect")
+	runIn(t, ".", nil, "go", "test", "-c", "-vet=off", "-tags=system", "-o", dir, "veche/test/library", "veche/transport", "veche/internal/sys/process", "veche/internal/sys/pgroup", "veche/test/elect")
 	self, err := os.Executable()
 	must(t, err)
 	here := filepath.Join(dir, "test", "clients")
@@ -181,7 +181,7 @@ func TestGuards_HoldUnprivilegedAndAsProcess1(t *testing.T) {
 		{"commands", unprivileged, "elect.test -test.run=^TestContain_NoWorker/(every_veche_killed|all_stopped),_auto", "PASS: TestContain_NoWorkerRunsBesideTheSuccessor/all"},
 		{"ties with capabilities", withCapabilities, "pgroup.test -test.run=^TestTie_", "it runs as another user"},
 		{"lanes of process 1", namespaceRoot, "transport.test -test.run=^TestLife_TheDead -child-as-process-1", "PASS: TestLife_TheDead"},
-		{"leader as process 1", namespaceRoot, "veche.test -test.run=^TestTermStart_ProgramDies -death-as-process-1", "PASS: TestTermStart_ProgramDies"},
+		{"leader as process 1", namespaceRoot, "library.test -test.run=^TestTermStart_ProgramDies -death-as-process-1", "PASS: TestTermStart_ProgramDies"},
 		{"marks of process 1", process1, "process.test -test.run=^Test(Enclosure|Programs)_", "PASS: TestEnclosure_Sweeps"},
 		{"programs of process 1", process1, "pgroup.test -test.run=^Test(Groups_Hold|Tie_)", "PASS: TestGroups_Hold"},
 	} {

@@ -65,6 +65,6 @@ func TestClocks_CountASuspend(t *testing.T) {
 			t.Errorf("the clock of %s is ahead of the monotonic one by %q", language, text)
 		}
 	}
-	in("go", "test", "-count=1", "-vet=off", "-run", "^Test(Clock_IsTheUptime|Clocks_CountASuspend|Deadline_KillsAStoppedProcess)$",
+	in("go", "test", "-count=1", "-vet=off", "-tags=system", "-run", "^Test(Clock_IsTheUptime|Clocks_CountASuspend|Deadline_KillsAStoppedProcess)$",
 		"veche/elect", "veche/host", "veche/internal/sys/process")
 }
