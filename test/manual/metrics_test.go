@@ -24,7 +24,8 @@ var metricName = regexp.MustCompile(`\b(veche|etcd|grpc)_[a-z_]+[a-z]\b`)
 // metrics exist only at times, and compare them with what a running server shows.
 func TestReference_Metrics(t *testing.T) {
 	service, library := declaredMetrics(t, inService), declaredMetrics(t, inLibrary)
-	_, text := startSite(t).request(secure.Reader, "GET", "client", "/metrics", true)
+	var text string
+	visitSite(t, func(s *site) { _, text = s.request(secure.Reader, "GET", "client", "/metrics", true) })
 	shown := scrapedMetrics(text)
 	if len(shown) < 60 || len(library) < 20 {
 		t.Fatalf("found only %d metrics of a server and %d of the library", len(shown), len(library))

@@ -78,13 +78,14 @@ var changing = map[string]struct{ request, what string }{
 // Goal: the reference has every route with its port, method and right. Method: send a real server
 // a request of each role for each path that its source names and each method of etcd's API.
 func TestReference_Routes(t *testing.T) {
-	s := startSite(t)
 	var r Reference
-	r.Printf("%s\n## HTTP\n", routesIntro)
-	s.httpTable(&r)
-	r.Printf("\n## gRPC and JSON\n\nThese are on the client port. A method's path takes the same request as JSON, by POST or over a\n" +
-		"WebSocket, and needs the same right.\n")
-	s.grpcTable(&r)
+	visitSite(t, func(s *site) {
+		r.Printf("%s\n## HTTP\n", routesIntro)
+		s.httpTable(&r)
+		r.Printf("\n## gRPC and JSON\n\nThese are on the client port. A method's path takes the same request as JSON, by POST or over a\n" +
+			"WebSocket, and needs the same right.\n")
+		s.grpcTable(&r)
+	})
 	r.Check(t, "routes.md")
 }
 

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -19,9 +20,9 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 
-	"veche/cluster"
-	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/internal/sys/network"
 	"veche/secure"
 	"veche/secure/securetest"
 )
@@ -37,32 +38,33 @@ type site struct {
 
 var check = testenv.Check
 
-// startSite returns when the server leads.
-func startSite(t *testing.T) *site {
-	authority := securetest.New(t)
-	dir := authority.Dir(secure.Member, "n1")
-	c, err := cluster.New(cluster.Options{Nodes: 1, Founders: 1, Dir: t.TempDir(), Program: testenv.Veche(t), Serve: []string{"--tls", dir}})
-	check(t, err)
-	t.Cleanup(c.Close)
-	check(t, c.StartAll())
+// visitSite runs a test on a site in virtual time.
+func visitSite(t *testing.T, test func(*site)) {
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) { test(newSite(c)) })
+}
+
+func newSite(c *testbed.Cluster) *site {
+	t, m, authority := c.T, c.Add("n1"), securetest.New(c)
+	dir := authority.Dir(secure.Member, m.Name)
 	keys, err := secure.Open(dir, nil)
 	check(t, err)
+	c.Keys, m.Flags = keys, []string{"--tls", dir}
+	c.Found(m)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	t.Cleanup(cancel)
-	_, err = c.Await(secure.NewContext(ctx, keys), "it leads", view.AllFollow)
-	check(t, err)
 
-	s := &site{t: t, ctx: ctx, ports: map[string]string{"client": c.Nodes[0].Client, "HTTP": c.Nodes[0].HTTP}}
+	s, dial := &site{t: t, ctx: ctx, ports: map[string]string{"client": m.ClientAddr(), "HTTP": m.HTTPAddr()}}, network.DialOf(c.Context())
 	ca, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
 	check(t, err)
 	for role := range secure.Member + 1 {
-		config := &tls.Config{RootCAs: x509.NewCertPool()}
+		config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "127.0.0.1"}
 		config.RootCAs.AppendCertsFromPEM(ca)
 		if role != secure.Nobody {
 			config.Certificates = []tls.Certificate{authority.Issue(role, "n2", nil)}
 		}
-		s.http[role] = &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}
-		s.grpc[role], err = grpc.NewClient("passthrough:///"+s.ports["client"], grpc.WithTransportCredentials(credentials.NewTLS(config)))
+		s.http[role] = &http.Transport{DialContext: dial, TLSClientConfig: config, DisableKeepAlives: true}
+		s.grpc[role], err = grpc.NewClient("passthrough:///"+s.ports["client"], grpc.WithTransportCredentials(credentials.NewTLS(config)),
+			grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) }))
 		check(t, err)
 		t.Cleanup(func() { _ = s.grpc[role].Close() })
 	}
