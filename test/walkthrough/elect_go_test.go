@@ -1,3 +1,5 @@
+//go:build system
+
 package walkthrough
 
 import (
@@ -9,8 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/cluster"
-	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -19,11 +20,8 @@ import (
 func TestElect_GoProgramAsDocumented(t *testing.T) {
 	t.Parallel()
 	const page = "../../docs/elect.md"
-	veche, dir := testenv.Veche(t), t.TempDir()
-	c, err := cluster.New(cluster.Options{Nodes: 1, Founders: 1, Dir: t.TempDir(), Program: veche})
-	must(t, err)
-	t.Cleanup(c.Close)
-	endpoint := c.Nodes[0].Client
+	server := testbed.Processes(t, 1).Members[0]
+	veche, endpoint, dir := server.Program, server.ClientAddr(), t.TempDir()
 
 	source, program := filepath.Join(dir, "main.go"), filepath.Join(dir, "example")
 	// With this TTL a stall of the machine does not end the term.
@@ -36,9 +34,6 @@ func TestElect_GoProgramAsDocumented(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), 2*hang)
 	defer cancel()
-	must(t, c.StartAll())
-	_, err = c.Await(ctx, "it leads", view.AllFollow)
-	must(t, err)
 	var log strings.Builder
 	cmd := exec.CommandContext(ctx, program)
 	cmd.Env, cmd.Stderr, cmd.WaitDelay = append(os.Environ(), "VECHE_PROGRAM="+veche), &log, hang

@@ -1,3 +1,5 @@
+//go:build system
+
 package walkthrough
 
 import (
@@ -7,148 +9,133 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"veche/internal/dev/loopback"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
-const (
-	hang     = time.Minute
-	operator = 0 // the machine that runs no server
-	servers  = 4 // the machines 10.0.0.1 to 10.0.0.4
-)
+const hang = time.Minute
 
 // certified matches an address in an argument of veche certs.
 var certified = regexp.MustCompile(`=10\.0\.0\.\d`)
 
-// machines stand in for those of the manual. Each has a home directory and three ports on
-// loopback, and scp copies between the directories.
+// machines stand in for those of the manual, which are 10.0.0.1 to 10.0.0.4 and the operator's. Each has a
+// home directory, and scp copies between those.
 type machines struct {
-	t         *testing.T
-	dir       string
-	addresses *strings.Replacer
-	env       [servers + 1][]string
+	*testbed.Cluster
+	operator, n1, n2, n3, n4 *testbed.Member
+	founders                 []*testbed.Member // the first three
+	dir                      string
+	addresses                *strings.Replacer
 }
 
 func newMachines(t *testing.T) *machines {
-	m := &machines{t: t, dir: t.TempDir()}
-	held, claims, err := loopback.HoldPorts(3 * servers)
-	must(t, err)
-	for k := range held {
-		must(t, held[k].Close())
-		t.Cleanup(func() { claims[k].Close() })
-	}
-	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
-		return strings.HasPrefix(v, "VECHE_") || strings.HasPrefix(v, "ETCD_")
-	})
-	env = append(env, "PATH="+filepath.Dir(testenv.Veche(t))+":"+os.Getenv("PATH"))
-	m.env[operator] = env
-	must(t, os.Mkdir(m.home(operator), 0o700))
-	var pairs []string
-	for n := 1; n <= servers; n++ {
+	m := &machines{Cluster: testbed.Processes(t, 0), dir: t.TempDir()}
+	m.n1, m.n2, m.n3, m.n4, m.operator = m.Add("n1"), m.Add("n2"), m.Add("n3"), m.Add("n4"), m.Add("operator")
+	m.founders = m.Members[:3]
+	for _, n := range m.Members {
 		must(t, os.Mkdir(m.home(n), 0o700))
+		n.Env = []string{"PATH=" + filepath.Dir(n.Program) + ":" + os.Getenv("PATH")}
+	}
+	var pairs []string
+	for k, n := range m.Others(m.operator) {
 		// With this timeout a stall of the machine causes no election in the middle of a command.
-		m.env[n] = append(slices.Clone(env), "VECHE_ELECTION_TIMEOUT=2s-2500ms")
-		for k, port := range []string{"CLIENT", "PEER", "HTTP"} {
-			address := held[3*(n-1)+k].Addr().String()
-			pairs = append(pairs, fmt.Sprintf("10.0.0.%d:%d", n, 2379+k), address)
-			m.env[n] = append(m.env[n], "VECHE_LISTEN_"+port+"="+address)
-		}
-		pairs = append(pairs, fmt.Sprintf("10.0.0.%d:7000", n), held[3*(n-1)].Addr().String()) // of veche elect
+		n.Env = append(n.Env, "VECHE_ELECTION_TIMEOUT=2s-2500ms",
+			"VECHE_LISTEN_CLIENT="+n.ClientAddr(), "VECHE_LISTEN_PEER="+n.PeerAddr(), "VECHE_LISTEN_HTTP="+n.HTTPAddr())
+		ip := fmt.Sprint("10.0.0.", k+1)
+		pairs = append(pairs, ip+":2379", n.ClientAddr(), ip+":2380", n.PeerAddr(), ip+":2381", n.HTTPAddr(),
+			ip+":7000", n.ClientAddr()) // of veche elect
 	}
 	m.addresses = strings.NewReplacer(pairs...)
 	return m
 }
 
-func (m *machines) home(n int) string { return filepath.Join(m.dir, fmt.Sprintf("10.0.0.%d", n)) }
+func (m *machines) home(n *testbed.Member) string { return filepath.Join(m.dir, n.Name) }
 
-func (m *machines) command(ctx context.Context, n int, script string) *exec.Cmd {
-	script = certified.ReplaceAllString(m.addresses.Replace(script), "=127.0.0.1")
-	cmd := exec.CommandContext(ctx, "sh", "-ec", `scp() { cp -R "$2" "../${3%:}"; }`+"\n"+script)
-	cmd.Dir, cmd.Env, cmd.WaitDelay = m.home(n), m.env[n], hang
-	return cmd
+// local returns a script of the manual as it runs on machine n.
+func (m *machines) local(n *testbed.Member, script string) string {
+	const scp = `scp() { to=${3%:}; cp -R "$2" "../n${to#10.0.0.}"; }`
+	return "cd '" + m.home(n) + "'\n" + scp + "\n" + certified.ReplaceAllString(m.addresses.Replace(script), "=127.0.0.1")
 }
 
 // try runs a script on machine n, and returns its output.
-func (m *machines) try(n int, script string) (string, error) {
-	ctx, cancel := context.WithTimeout(m.t.Context(), hang)
+func (m *machines) try(n *testbed.Member, script string) (string, error) {
+	ctx, cancel := context.WithTimeout(m.Context(), hang)
 	defer cancel()
-	out, err := m.command(ctx, n, script).CombinedOutput()
+	cmd := exec.CommandContext(ctx, "sh", "-ec", m.local(n, script))
+	cmd.Env, cmd.WaitDelay = append(os.Environ(), n.Env...), hang
+	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
 
 // run is try for a script that must succeed.
-func (m *machines) run(n int, script string) string {
-	m.t.Helper()
+func (m *machines) run(n *testbed.Member, script string) string {
+	m.Helper()
 	out, err := m.try(n, script)
 	if err != nil {
-		m.t.Fatalf("%s\n%v\n%s", script, err, out)
+		m.Fatalf("%s\n%v\n%s", script, err, out)
 	}
 	return out
 }
 
 // await waits until a script of the operator succeeds with want in its output, which it returns.
-func (m *machines) await(script, want string) string {
-	m.t.Helper()
-	for deadline := time.Now().Add(hang); ; <-time.After(50 * time.Millisecond) {
-		out, err := m.try(operator, script)
-		if err == nil && strings.Contains(out, want) {
-			return out
+func (m *machines) await(script, want string) (out string) {
+	m.Helper()
+	m.Await(func(context.Context) (err error) {
+		if out, err = m.try(m.operator, script); err != nil || !strings.Contains(out, want) {
+			return fmt.Errorf("%s\n%v, want %q in:\n%s", script, err, want, out)
 		}
-		if time.Now().After(deadline) {
-			m.t.Fatalf("%s\n%v, want %q in:\n%s", script, err, want, out)
-		}
-	}
-}
-
-// server is a running script whose last line has started a server.
-type server struct {
-	cancel context.CancelFunc
-	done   chan struct{}
-	output strings.Builder // complete when done is closed
-}
-
-// start runs a script on machine n in the background.
-func (m *machines) start(n int, script string) *server {
-	m.t.Helper()
-	ctx, cancel := context.WithCancel(m.t.Context())
-	s := &server{cancel: cancel, done: make(chan struct{})}
-	last := strings.LastIndex(strings.TrimSpace(script), "\n") + 1
-	cmd := m.command(ctx, n, script[:last]+"exec "+script[last:])
-	cmd.Stdout, cmd.Stderr = &s.output, &s.output
-	must(m.t, cmd.Start())
-	go func() {
-		_ = cmd.Wait() // servers are killed or refused
-		close(s.done)
-	}()
-	m.t.Cleanup(func() {
-		if s.kill(); m.t.Failed() {
-			m.t.Logf("on machine %d: %s%s", n, script, &s.output)
-		}
+		return nil
 	})
-	return s
+	return out
 }
 
-func (s *server) kill() {
-	s.cancel()
-	<-s.done
+// start makes the last line of a script the process of machine n.
+func (m *machines) start(n *testbed.Member, script string) {
+	m.Helper()
+	last := strings.LastIndex(strings.TrimSpace(script), "\n") + 1
+	p := n.Exec("sh", "-ec", m.local(n, script[:last]+"exec "+script[last:]))
+	m.Cleanup(func() { p.Kill(); p.Log.AwaitEnd() }) // a steward outlives its parent, and still writes files
 }
 
-// awaitExit waits until the server ends by itself, and checks that it has printed want.
-func (s *server) awaitExit(t *testing.T, want string) {
+// shows checks that a command has printed what the page shows.
+func (m *machines) shows(got, shown string) {
+	m.Helper()
+	if line := missingLine(got, shown); line != "" {
+		m.Fatalf("the page shows\n%sbut the output is\n%s", line, got)
+	}
+}
+
+// awaitShown repeats a script on machine n until it prints what the page shows, whatever its exit code.
+func (m *machines) awaitShown(n *testbed.Member, script, shown string) {
+	m.Helper()
+	m.Await(func(context.Context) error {
+		got, _ := m.try(n, script)
+		if line := missingLine(got, shown); line != "" {
+			return fmt.Errorf("the page shows\n%sbut the output is\n%s", line, got)
+		}
+		return nil
+	})
+}
+
+// blocks returns the n shell blocks of a page.
+func blocks(t *testing.T, page string, n int) []string { return unindented(t, page, "sh", n) }
+
+// outputs returns the n blocks of a page that show what is printed.
+func outputs(t *testing.T, page string, n int) []string { return unindented(t, page, "text", n) }
+
+// unindented returns blocks without the indentation that they have in a numbered step.
+func unindented(t *testing.T, page, language string, n int) []string {
 	t.Helper()
-	select {
-	case <-s.done:
-	case <-time.After(hang):
-		t.Fatal("the server keeps running")
+	all := testenv.CodeBlocks(t, "../../docs/"+page, language, n)
+	for k, block := range all {
+		indent := block[strings.LastIndex(block, "\n"):] // of the closing fence
+		all[k] = strings.ReplaceAll("\n"+block, indent, "\n")[1:]
 	}
-	if !strings.Contains(s.output.String(), want) {
-		t.Fatalf("the server has ended without printing %q", want)
-	}
+	return all
 }
 
 var must = testenv.Check

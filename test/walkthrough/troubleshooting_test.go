@@ -1,14 +1,18 @@
+//go:build system
+
 package walkthrough
 
 import (
-	"fmt"
+	"os"
 	"strings"
 	"testing"
+
+	"veche/internal/dev/testbed"
 )
 
 // named returns the command of n1 for server n.
-func named(command string, n int) string {
-	return strings.Replace(command, "--tls n1", fmt.Sprintf("--tls n%d", n), 1)
+func named(command string, n *testbed.Member) string {
+	return strings.Replace(command, "--tls n1", "--tls "+n.Name, 1)
 }
 
 // Goal: docs/troubleshooting.md leads out of a wait for founders, a lost majority, a refused
@@ -18,54 +22,54 @@ func TestTroubleshooting_AsDocumented(t *testing.T) {
 	t.Parallel()
 	tls := blocks(t, "tls.md", 7)
 	page, shown := blocks(t, "troubleshooting.md", 10), outputs(t, "troubleshooting.md", 10)
-	m, running := newMachines(t), map[int]*server{}
-	m.run(operator, tls[0])
-	for n := 1; n <= 3; n++ {
+	m := newMachines(t)
+	m.run(m.operator, tls[0])
+	for _, n := range m.founders {
 		// Without a retention, the servers do not compact before the operator does.
-		m.env[n] = append(m.env[n], "VECHE_QUOTA_BACKEND_BYTES=1048576", "VECHE_AUTO_COMPACTION_RETENTION=0")
+		n.Env = append(n.Env, "VECHE_QUOTA_BACKEND_BYTES=1048576", "VECHE_AUTO_COMPACTION_RETENTION=0")
 	}
 
 	// The third founder is missing.
-	for n := 1; n <= 2; n++ {
-		running[n] = m.start(n, "exec 2>log\n"+named(tls[1], n))
+	for _, n := range m.founders[:2] {
+		m.start(n, named(tls[1], n))
 	}
-	m.awaitShown(1, "cat log", shown[1])
-	for n := 1; n <= 2; n++ {
-		running[n].kill()
+	m.Until("n1 logs\n"+shown[1], func() bool { return missingLine(m.n1.Log(), shown[1]) == "" })
+	for _, n := range m.founders[:2] {
+		n.Kill()
 	}
-	for n := 1; n <= 2; n++ {
-		running[n] = m.start(n, named(page[1], n))
+	for _, n := range m.founders[:2] {
+		m.start(n, named(page[1], n))
 	}
 	m.await(status, "2 of 2 members answer")
-	running[3] = m.start(3, page[2])
+	m.start(m.n3, page[2])
 	m.await("veche member list"+first+" | grep 'n3 .* voter '", "n3")
 	m.await(status, "3 of 3 members answer")
 
 	// Two of three servers are down.
-	running[2].kill()
-	running[3].kill()
-	m.awaitShown(operator, admin+page[0], shown[0])
-	m.start(2, named(page[1], 2))
-	m.start(3, page[2])
+	m.n2.Kill()
+	m.n3.Kill()
+	m.awaitShown(m.operator, admin+page[0], shown[0])
+	m.start(m.n2, named(page[1], m.n2))
+	m.start(m.n3, page[2])
 	m.await(status, "3 of 3 members answer")
 
 	// A client has keys of another authority.
-	m.run(operator, "veche certs --dir other n1=10.0.0.1; veche certs --dir other --role writer job")
-	m.awaitShown(operator, strings.Replace(page[5], "certs/job", "other/job", 1), shown[2])
-	m.shows(m.run(operator, page[3]), shown[3])
-	m.run(operator, page[4]+page[5])
+	m.run(m.operator, "veche certs --dir other n1=10.0.0.1; veche certs --dir other --role writer job")
+	m.awaitShown(m.operator, strings.Replace(page[5], "certs/job", "other/job", 1), shown[2])
+	m.shows(m.run(m.operator, page[3]), shown[3])
+	m.run(m.operator, page[4]+page[5])
 	m.expect("greeting", "hello")
 
 	// Ten values fill the store, and the eleventh is refused.
 	put := "veche put /logs/$i $(printf %0100000d 0)" + first
-	got, _ := m.try(operator, "for i in 1 2 3 4 5 6 7 8 9 10 11; do "+put+"; done")
+	got, _ := m.try(m.operator, "for i in 1 2 3 4 5 6 7 8 9 10 11; do "+put+"; done")
 	m.shows(got, shown[4])
-	m.awaitShown(operator, admin+page[6], shown[5])
+	m.awaitShown(m.operator, admin+page[6], shown[5])
 	for k := 7; k <= 9; k++ {
-		m.shows(m.run(operator, admin+page[k]), shown[k-1])
+		m.shows(m.run(m.operator, admin+page[k]), shown[k-1])
 	}
 	m.await(status, "3 of 3 members answer")
-	m.run(operator, "i=11; "+put)
+	m.run(m.operator, "i=11; "+put)
 }
 
 // Goal: docs/troubleshooting.md leads out of lists of founders that differ. Method: n2 first gets a list
@@ -74,18 +78,18 @@ func TestTroubleshooting_FounderWithAnotherList(t *testing.T) {
 	t.Parallel()
 	tls, page := blocks(t, "tls.md", 7), blocks(t, "troubleshooting.md", 10)
 	m := newMachines(t)
-	m.run(operator, tls[0])
-	m.env[2] = append(m.env[2], "VECHE_DATA_DIR=data")
-	m.start(1, named(tls[1], 1))
-	m.start(3, named(tls[1], 3))
-	wrong := m.start(2, "exec 2>log\n"+named(page[1], 2))
-	m.awaitShown(2, "grep -om1 'has the same --initial-cluster' log", "has the same --initial-cluster\n")
-	wrong.kill()
-	recorded := m.start(2, "exec 2>log\n"+named(tls[1], 2))
-	m.awaitShown(2, "grep -om1 'founders n1, n2, and ignores the other list' log", "founders n1, n2, and ignores the other list\n")
-	recorded.kill()
-	m.run(2, "mv data data.old")
-	m.start(2, named(tls[1], 2))
+	m.run(m.operator, tls[0])
+	m.n2.Env = append(m.n2.Env, "VECHE_DATA_DIR=data")
+	m.start(m.n1, named(tls[1], m.n1))
+	m.start(m.n3, named(tls[1], m.n3))
+	m.start(m.n2, named(page[1], m.n2))
+	m.n2.MustLog("has the same --initial-cluster")
+	m.n2.Kill()
+	m.start(m.n2, named(tls[1], m.n2))
+	m.n2.MustLog("founders n1, n2, and ignores the other list")
+	m.n2.Kill()
+	m.run(m.n2, "mv data data.old")
+	m.start(m.n2, named(tls[1], m.n2))
 	m.await(status, "3 of 3 members answer")
 }
 
@@ -94,15 +98,18 @@ func TestTroubleshooting_FounderWithAnotherList(t *testing.T) {
 func TestMonitoring_AsDocumented(t *testing.T) {
 	t.Parallel()
 	page, shown := blocks(t, "monitoring.md", 3), outputs(t, "monitoring.md", 3)
-	m, _, _ := threeServers(t)
-	m.awaitShown(operator, admin+page[0], shown[0])
+	m, _ := threeServers(t)
+	m.awaitShown(m.operator, admin+page[0], shown[0])
 	for _, name := range []string{"a", "b"} {
-		m.start(operator, "veche elect job --ttl 60s --name "+name+first+" -- sleep 600")
+		n := m.Add(name)
+		n.Env = m.operator.Env
+		must(t, os.Symlink(m.home(m.operator), m.home(n)))
+		m.start(n, "veche elect job --ttl 60s --name "+name+first+" -- sleep 600")
 		m.await(admin+strings.TrimSpace(page[1])+" | grep ^job", " "+name)
 	}
-	m.awaitShown(operator, admin+page[1], shown[1])
-	m.run(operator, page[2])
-	if token := m.run(operator, "cat prometheus.token"); len(strings.Fields(token)) != 1 {
+	m.awaitShown(m.operator, admin+page[1], shown[1])
+	m.run(m.operator, page[2])
+	if token := m.run(m.operator, "cat prometheus.token"); len(strings.Fields(token)) != 1 {
 		t.Errorf("the file of the token has %q", token)
 	}
 }

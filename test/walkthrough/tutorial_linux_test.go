@@ -1,10 +1,9 @@
+//go:build system
+
 package walkthrough
 
 import (
-	"bufio"
 	"fmt"
-	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/dev/loopback"
+	"veche/internal/dev/child"
 	"veche/internal/dev/testenv"
 )
 
@@ -72,69 +71,44 @@ func tutorialShape(output string) []string {
 
 // tutorialPorts replaces the page's ports by free ones.
 func tutorialPorts(t *testing.T) *strings.Replacer {
-	held, claims, err := loopback.HoldPorts(6)
-	must(t, err)
 	var pairs []string
-	for k, port := range []string{"7001", "7002", "7003", "7101", "7102", "7103"} {
-		_, free, err := net.SplitHostPort(held[k].Addr().String())
-		must(t, err)
-		must(t, held[k].Close())
-		t.Cleanup(func() { claims[k].Close() })
+	for _, port := range []string{"7001", "7002", "7003", "7101", "7102", "7103"} {
+		_, free, _ := strings.Cut(testenv.FreeAddr(t), ":")
 		pairs = append(pairs, ":"+port, ":"+free, "="+port, "="+free)
 	}
 	return strings.NewReplacer(pairs...)
 }
 
 // A terminal is one shell in an empty directory, which keeps its variables between blocks.
-type terminal struct {
-	t      *testing.T
-	input  io.Writer
-	output *os.File
-	lines  *bufio.Scanner
-}
+type terminal struct{ *child.Process }
 
-func newTerminal(t *testing.T) *terminal {
-	output, w, err := os.Pipe()
-	must(t, err)
-	defer w.Close()
-	var complaints strings.Builder
+func newTerminal(t *testing.T) terminal {
 	shell := exec.Command("sh")
-	shell.Dir, shell.Stdout, shell.Stderr, shell.WaitDelay = t.TempDir(), w, &complaints, hang
+	shell.Dir = t.TempDir()
 	shell.Env = append(os.Environ(), "PATH="+filepath.Dir(testenv.Veche(t))+":"+os.Getenv("PATH"))
 	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	input, err := shell.StdinPipe()
-	must(t, err)
-	must(t, shell.Start())
+	p := child.Start(t, shell)
 	t.Cleanup(func() {
 		if t.Failed() {
 			// A steward leaves once its parent is killed, but only if it is not frozen.
 			_ = exec.Command("sh", "-c", `cd "$0"; for f in *.pid; do pkill -KILL -P $(cat $f); done`, shell.Dir).Run()
 		}
 		_ = syscall.Kill(-shell.Process.Pid, syscall.SIGKILL)
-		_ = shell.Wait() // it was killed
-		_ = output.Close()
+		p.Log.AwaitEnd()
 		if t.Failed() {
 			logs, _ := exec.Command("sh", "-c", `tail -n 40 "$0"/*.log`, shell.Dir).CombinedOutput()
-			t.Logf("%s%s", &complaints, logs)
+			t.Logf("%s", logs)
 		}
 	})
-	return &terminal{t, input, output, bufio.NewScanner(output)}
+	return terminal{p}
 }
 
 // enter runs a script, and returns its standard output.
-func (term *terminal) enter(script string) string {
-	term.t.Helper()
+func (term terminal) enter(script string) (out string) {
 	const prompt = "-- the block has ended --"
-	_, err := fmt.Fprintf(term.input, "%s\necho '%s'\n", script, prompt)
-	must(term.t, err)
-	must(term.t, term.output.SetReadDeadline(time.Now().Add(hang)))
-	var out strings.Builder
-	for term.lines.Scan() {
-		if term.lines.Text() == prompt {
-			return out.String()
-		}
-		fmt.Fprintln(&out, term.lines.Text())
+	term.Say(script + "\necho '" + prompt + "'")
+	for line := term.Out.Await(); line != prompt; line = term.Out.Await() {
+		out += line + "\n"
 	}
-	term.t.Fatalf("%sdoes not end: %v\n%s", script, term.lines.Err(), &out)
-	return ""
+	return out
 }

@@ -1,3 +1,5 @@
+//go:build system
+
 package walkthrough
 
 import (
@@ -7,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -18,25 +21,25 @@ const (
 	first = " --tls certs/admin --endpoints 10.0.0.1:2379"
 )
 
-// threeServers follows docs/tls.md. It returns the servers by their machines, and the command of n3.
-func threeServers(t *testing.T) (*machines, map[int]*server, string) {
+// threeServers follows docs/tls.md. It also returns the command of n3.
+func threeServers(t *testing.T) (*machines, string) {
 	tls, shown := blocks(t, "tls.md", 7), outputs(t, "tls.md", 2)
-	m, running := newMachines(t), map[int]*server{}
-	m.shows(m.run(operator, tls[0]), shown[0])
+	m := newMachines(t)
+	m.shows(m.run(m.operator, tls[0]), shown[0])
 	var serve string
-	for n := 1; n <= 3; n++ {
+	for _, n := range m.founders {
 		serve = named(tls[1], n)
-		running[n] = m.start(n, serve)
+		m.start(n, serve)
 	}
 	m.shows(m.await(tls[2], "3 of 3 members answer"), shown[1])
 	m.expect("greeting", "hello")
-	return m, running, serve
+	return m, serve
 }
 
 func (m *machines) expect(key, value string) {
-	m.t.Helper()
-	if got := m.run(operator, "veche get "+key+first); got != value+"\n" {
-		m.t.Fatalf("%s is %q, want %q", key, got, value)
+	m.Helper()
+	if got := m.run(m.operator, "veche get "+key+first); got != value+"\n" {
+		m.Fatalf("%s is %q, want %q", key, got, value)
 	}
 }
 
@@ -45,17 +48,18 @@ func (m *machines) expect(key, value string) {
 func TestOperations_AsDocumented(t *testing.T) {
 	t.Parallel()
 	page, shown := blocks(t, "operations.md", 7), outputs(t, "operations.md", 3)
-	m, _, _ := threeServers(t)
+	m, _ := threeServers(t)
 	m.shows(m.await(page[0], "3 of 3 members answer"), shown[0])
 
-	m.run(operator, admin+page[1])
-	n4 := m.start(4, page[2])
+	m.run(m.operator, admin+page[1])
+	m.start(m.n4, page[2])
 	m.await("veche member list"+first+" | grep 'n4 .* voter '", "n4")
 	m.await(status, "4 of 4 members answer")
-	m.shows(m.run(operator, admin+page[3]), shown[1])
+	m.shows(m.run(m.operator, admin+page[3]), shown[1])
 
-	m.shows(m.run(operator, admin+page[4]+page[5]+page[6]), shown[2])
-	n4.awaitExit(t, "removed")
+	m.shows(m.run(m.operator, admin+page[4]+page[5]+page[6]), shown[2])
+	m.n4.Process().Exit()
+	m.n4.MustLog("removed")
 	if out := m.await(status, "3 of 3 members answer"); !strings.Contains(out, "n1 leads") {
 		t.Errorf("leadership has not moved to n1:\n%s", out)
 	}
@@ -67,47 +71,47 @@ func TestRecovery_AsDocumented(t *testing.T) {
 	t.Parallel()
 	page, shown := blocks(t, "recovery.md", 9), outputs(t, "recovery.md", 6)
 	backup, replace, join, dryRun, recovery, serve, restoreEach, restore := page[0]+page[1], page[2], page[3], page[4], page[5], page[6], page[7], page[8]
-	m, running, serveN3 := threeServers(t)
-	lose := func(n int) {
-		running[n].kill()
-		m.run(n, fmt.Sprintf("rm -r n%d.veche", n))
+	m, serveN3 := threeServers(t)
+	lose := func(n *testbed.Member) {
+		n.Kill()
+		m.run(n, "rm -r "+n.Name+".veche")
 	}
-	m.shows(m.run(operator, admin+backup), shown[0]+shown[1])
-	m.run(operator, "veche put greeting later"+first)
+	m.shows(m.run(m.operator, admin+backup), shown[0]+shown[1])
+	m.run(m.operator, "veche put greeting later"+first)
 
-	lose(3)
-	m.start(3, serveN3).awaitExit(t, "veche member replace n3 --detach")
+	lose(m.n3)
+	m.start(m.n3, serveN3)
+	m.n3.MustExit("veche member replace n3 --detach")
 	m.await("veche get greeting"+first, "later") // n3 may have been the leader
-	m.shows(m.run(operator, admin+replace), shown[2])
-	running[3] = m.start(3, join)
+	m.shows(m.run(m.operator, admin+replace), shown[2])
+	m.start(m.n3, join)
 	m.await(status, "3 of 3 members answer")
 
-	lose(2)
-	lose(3)
-	running[1].kill()
-	m.shows(m.run(1, dryRun), shown[3])
-	m.shows(m.run(1, recovery), shown[4])
-	running[1] = m.start(1, serve)
+	lose(m.n2)
+	lose(m.n3)
+	m.n1.Kill()
+	m.shows(m.run(m.n1, dryRun), shown[3])
+	m.shows(m.run(m.n1, recovery), shown[4])
+	m.start(m.n1, serve)
 	m.await(status, "1 of 1 members answer")
 	m.expect("greeting", "later")
 
-	lose(1)
-	for n := 1; n <= 3; n++ {
-		name := fmt.Sprint("n", n)
-		m.run(operator, fmt.Sprintf("scp -r monday.backup 10.0.0.%d:", n))
-		m.shows(m.run(n, strings.ReplaceAll(restoreEach, "n1", name)), shown[5])
-		running[n] = m.start(n, strings.Replace(serveN3, "--tls n3", "--tls "+name, 1))
+	lose(m.n1)
+	for k, n := range m.founders {
+		m.run(m.operator, fmt.Sprintf("scp -r monday.backup 10.0.0.%d:", k+1))
+		m.shows(m.run(n, strings.ReplaceAll(restoreEach, "n1", n.Name)), shown[5])
+		m.start(n, strings.Replace(serveN3, "--tls n3", "--tls "+n.Name, 1))
 	}
 	m.await(status, "3 of 3 members answer")
 	m.expect("greeting", "hello")
 
-	for n := 1; n <= 3; n++ {
+	for _, n := range m.founders {
 		lose(n)
 	}
-	m.start(1, restore)
+	m.start(m.n1, restore)
 	m.await(status, "1 of 1 members answer")
 	m.expect("greeting", "hello")
-	m.start(3, join)
+	m.start(m.n3, join)
 	m.await(status, "2 of 2 members answer")
 }
 
@@ -116,21 +120,21 @@ func TestRecovery_AsDocumented(t *testing.T) {
 func TestElect_AsDocumented(t *testing.T) {
 	t.Parallel()
 	readme := testenv.CodeBlocks(t, "../../README.md", "sh", 6)
-	m, running := newMachines(t), map[int]*server{}
-	m.run(operator, readme[1])
+	m := newMachines(t)
+	m.run(m.operator, readme[1])
 	for k, name := range []string{"a", "b", "c"} {
-		n := k + 1
-		m.env[n] = m.env[operator] // without the settings of servers
-		m.run(n, "mkdir certs; cp -R ../10.0.0.0/certs/"+name+" certs")
-		program := fmt.Sprintf("#!/bin/sh\necho machine %d $VECHE_TOKEN >>../terms\nexec sleep 600\n", n)
+		n := m.founders[k]
+		n.Env = m.operator.Env // without the settings of servers
+		m.run(n, "mkdir certs; cp -R ../operator/certs/"+name+" certs")
+		program := fmt.Sprintf("#!/bin/sh\necho machine %d $VECHE_TOKEN >>../terms\nexec sleep 600\n", k)
 		must(t, os.WriteFile(filepath.Join(m.home(n), "scheduler.txt"), []byte(program), 0o600))
 		m.run(n, "install scheduler.txt scheduler") // a file that this process has open cannot be run
-		running[n] = m.start(n, strings.Replace(readme[2], "certs/a", "certs/"+name, 1))
+		m.start(n, strings.Replace(readme[2], "certs/a", "certs/"+name, 1))
 	}
 	var master, token, next, nextToken int
 	_, err := fmt.Sscanf(m.await("cat ../terms", "\n"), "machine %d %d", &master, &token)
 	must(t, err)
-	running[master].kill()
+	m.founders[master].Kill()
 	_, err = fmt.Sscanf(m.await(fmt.Sprintf("grep -v 'machine %d' ../terms", master), "\n"), "machine %d %d", &next, &nextToken)
 	must(t, err)
 	if nextToken <= token {
