@@ -1,9 +1,6 @@
 package etcd
 
 import (
-	"bufio"
-	"bytes"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,43 +16,24 @@ const clientMax = 3 * time.Minute
 // passed. Whenever it asks for that, the leader is killed, and started again.
 func runClient(t *testing.T, c *cluster, cmd *exec.Cmd) int {
 	t.Helper()
-	var errs bytes.Buffer
-	cmd.Stderr = &errs
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer time.AfterFunc(clientMax, func() { _ = cmd.Process.Kill() }).Stop()
-	passed := 0
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		if name, ok := strings.CutPrefix(lines.Text(), "passed: "); ok {
+	p, late, passed := c.Spawn(cmd), time.After(clientMax), 0
+	for line, more := p.Out.Next(late); more; line, more = p.Out.Next(late) {
+		if name, ok := strings.CutPrefix(line, "passed: "); ok {
 			passed++
 			cases.Add(1)
 			t.Log(name)
 			continue
 		}
-		if lines.Text() != "kill" {
-			t.Errorf("the program printed %q", lines.Text())
+		if line != "kill" {
+			t.Errorf("the program printed %q", line)
 			continue
 		}
-		c.awaitReady(t)
-		leader := c.leader(t)
-		c.kill(leader)
-		if _, err := io.WriteString(in, "killed\n"); err != nil {
-			t.Error(err)
-		}
-		c.run(t, leader)
+		leader := c.Settle()
+		leader.Kill()
+		p.Say("killed")
+		leader.Start()
 	}
-	if err := cmd.Wait(); err != nil {
-		t.Errorf("after %d cases: %v\n%s", passed, err, &errs)
-	}
+	p.MustExit(0)
 	return passed
 }
 
@@ -116,7 +94,7 @@ func TestClients_Tooz(t *testing.T) {
 	t.Parallel()
 	hasModule(t, "tooz, etcd3gw, fixtures, testtools", "python3-tooz python3-fixtures python3-testtools")
 	c := start(t, "veche")
-	if passed := runClient(t, c, exec.Command(debians, "testdata/tooz.py", c.endpoints[c.leader(t)])); passed != 50 {
+	if passed := runClient(t, c, exec.Command(debians, "testdata/tooz.py", c.Leader().ClientAddr())); passed != 50 {
 		t.Errorf("%d tests have passed, not 50", passed)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"slices"
 	"strconv"
 	"sync"
@@ -30,6 +29,8 @@ import (
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
+
+	"veche/internal/dev/testenv"
 )
 
 // config is how etcd's client finds all members.
@@ -49,16 +50,13 @@ func (c *cluster) client(t *testing.T) *clientv3.Client {
 }
 
 // withoutLeader kills the leader, calls do, and starts the old leader again.
-func (c *cluster) withoutLeader(t *testing.T, do func()) {
-	t.Helper()
-	c.awaitReady(t)
-	leader := c.leader(t)
-	c.kill(leader)
-	defer func() {
-		c.run(t, leader)
-		c.awaitReady(t)
-	}()
+func (c *cluster) withoutLeader(do func()) {
+	c.Helper()
+	leader := c.Settle()
+	leader.Kill()
 	do()
+	leader.Start()
+	c.healthy()
 }
 
 // again repeats what may be done twice while its connection breaks: etcd's client does so only
@@ -79,7 +77,6 @@ func again(ctx context.Context, do func() error) error {
 // Goal: the packages of etcd's client that build on its requests need no change. Method: each
 // does what it is for, while the leader is killed.
 func TestClientv3_ItsPackages(t *testing.T) {
-	c := start(t, "veche")
 	for _, tc := range []struct {
 		name string
 		run  func(context.Context, *testing.T, *cluster)
@@ -92,6 +89,7 @@ func TestClientv3_ItsPackages(t *testing.T) {
 		{"namespace: keys, leases and watches stay inside", namespaceIsClosed},
 	} {
 		passed := t.Run(tc.name, func(t *testing.T) {
+			c := start(t, "veche")
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			tc.run(ctx, t, c)
@@ -149,7 +147,7 @@ func stmKeepsSum(ctx context.Context, t *testing.T, c *cluster) {
 		}
 	}
 	work()
-	c.withoutLeader(t, func() {
+	c.withoutLeader(func() {
 		work()
 		for range 20 {
 			seen := 0
@@ -226,7 +224,7 @@ func leasingReadsAreFresh(ctx context.Context, t *testing.T, c *cluster) {
 		}
 	}
 	round()
-	c.withoutLeader(t, round)
+	c.withoutLeader(round)
 	r, err := kvs[0].Txn(ctx).If(clientv3.Compare(clientv3.Value("cached"), "=", fmt.Sprint(2*writes))).
 		Then(clientv3.OpDelete("cached")).Commit()
 	if err != nil || !r.Succeeded {
@@ -283,7 +281,7 @@ func mirrorIsTheSame(ctx context.Context, t *testing.T, c *cluster) {
 		}
 	}
 	change()
-	c.withoutLeader(t, change)
+	c.withoutLeader(change)
 	if _, err := cli.Put(ctx, "mirror/last", "x"); err != nil {
 		t.Fatal(err)
 	}
@@ -327,10 +325,7 @@ func namesAreResolved(ctx context.Context, t *testing.T, c *cluster) {
 	var addresses []string
 	var calls [2]atomic.Int64
 	for i := range calls {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		l := testenv.Listen(t)
 		s := grpc.NewServer(grpc.UnaryInterceptor(func(ctx context.Context, q any, _ *grpc.UnaryServerInfo, h grpc.UnaryHandler) (any, error) {
 			calls[i].Add(1)
 			return h(ctx, q)
@@ -365,7 +360,7 @@ func namesAreResolved(ctx context.Context, t *testing.T, c *cluster) {
 		}
 	}
 	await(0)
-	c.withoutLeader(t, func() {
+	c.withoutLeader(func() {
 		add := func() error {
 			return manager.AddEndpoint(ctx, "service/1", endpoints.Endpoint{Addr: addresses[1]})
 		}
@@ -410,7 +405,7 @@ func readsNeverGoBack(ctx context.Context, t *testing.T, c *cluster) {
 		}
 	}
 	round()
-	c.withoutLeader(t, round)
+	c.withoutLeader(round)
 	round()
 	t.Logf("%d reads, %d more at members that were behind", n, older)
 }
@@ -434,7 +429,7 @@ func namespaceIsClosed(ctx context.Context, t *testing.T, c *cluster) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.withoutLeader(t, func() {
+	c.withoutLeader(func() {
 		err := again(ctx, func() error {
 			r, err := kv.Txn(ctx).If(clientv3.Compare(clientv3.Version("b"), "=", 0)).
 				Then(clientv3.OpPut("b", "2", clientv3.WithLease(lease.ID))).Else(clientv3.OpGet("b")).Commit()

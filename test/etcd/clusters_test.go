@@ -13,12 +13,17 @@ import (
 	"testing"
 	"time"
 
-	launcher "veche/cluster"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 const (
 	members    = 3
-	readyMax   = 30 * time.Second // of a cluster that starts on two busy cores
+	readyMax   = 30 * time.Second // of a client on two busy cores
 	commandMax = 15 * time.Second // of one etcdctl; its own timeout is 5 s
 )
 
@@ -87,13 +92,14 @@ func built(t *testing.T) programs {
 	return p
 }
 
-// cluster is three servers of one kind on loopback.
+// cluster is three servers of one kind, and the programs that are used on them.
 type cluster struct {
-	kind      string // veche or etcd
-	etcdctl   string
-	endpoints []string          // of clients, host:port
-	servers   *launcher.Cluster // with a spare one, which add starts
-	lease     string            // that was granted last
+	*testbed.Cluster
+	programs
+	kind       string // veche or etcd
+	n1, n2, n3 *testbed.Member
+	endpoints  []string // of those three
+	lease      string   // that was granted last
 }
 
 // granted keeps the id of a lease that an etcdctl has been granted.
@@ -103,63 +109,85 @@ func (c *cluster) granted(a answer) {
 	}
 }
 
-// start runs a cluster of a kind with its defaults, but for the given flags, and waits until
-// every member serves.
-func start(t *testing.T, kind string, flags ...string) *cluster {
+// newCluster returns three machines with a program, on which nothing runs yet.
+func newCluster(t *testing.T, kind, program string, flags []string) *cluster {
 	t.Helper()
-	p := built(t)
-	opts := launcher.Options{Nodes: members + 1, Founders: members, Dir: t.TempDir(), Program: p.veche, Serve: flags}
-	if kind == "etcd" {
-		opts.Program, opts.Etcd = p.etcd, true
-		if !bench { // only its answers count, and no test cuts its power
-			opts.Serve = append([]string{"--unsafe-no-fsync"}, flags...)
-		}
-	}
-	servers, err := launcher.New(opts)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(servers.Close)
-	c := &cluster{kind: kind, etcdctl: p.etcdctl, servers: servers, endpoints: servers.Endpoints()[:members]}
-	for i, n := range servers.Nodes[:members] {
-		if kind == "veche" { // etcd's flags work too
-			n.Args = []string{"--listen-client-urls", "http://" + n.Client, "--advertise-client-urls", "http://" + n.Client, "--listen-metrics-urls", "http://" + n.HTTP,
-				"--listen-peer-urls", "http://" + n.Peer, "--initial-advertise-peer-urls", "http://" + n.Peer, "--initial-cluster-state", "new"}
-			if !bench { // tests run side by side, and must not cause each other's elections
-				n.Args = append(n.Args, "--election-timeout", "600ms-1200ms")
-			}
-		}
-		c.run(t, i)
-	}
-	c.awaitReady(t)
+	c := &cluster{Cluster: testbed.Options{Program: program, Flags: flags}.Processes(t, 0), programs: built(t), kind: kind}
+	c.n1, c.n2, c.n3 = c.Add("n1"), c.Add("n2"), c.Add("n3")
+	c.endpoints = testbed.ClientAddrs(c.Members...)
 	return c
 }
 
-// run starts member i; it goes on with what it has on disk.
-func (c *cluster) run(t *testing.T, i int) {
+// start returns a healthy cluster of a kind with its defaults, but for the given flags.
+func start(t *testing.T, kind string, flags ...string) *cluster {
 	t.Helper()
-	if err := c.servers.Start(i); err != nil {
-		t.Fatal(err)
+	if kind == "etcd" {
+		if !bench { // only its answers count, and no test cuts its power
+			flags = append([]string{"--unsafe-no-fsync"}, flags...)
+		}
+		return newCluster(t, kind, built(t).etcd, append(flags, "--log-level=error")).foundAsEtcd()
 	}
-}
-
-// awaitReady waits until a write works at every member.
-func (c *cluster) awaitReady(t *testing.T) {
-	t.Helper()
-	late := time.After(readyMax)
-	for i := range members {
-		for a := c.ctl(i, "", "endpoint", "health"); a.code != 0; a = c.ctl(i, "", "endpoint", "health") {
-			select {
-			case <-late:
-				t.Fatalf("%s did not serve at %s within %v: %s%s\nIts log:\n%s", c.kind, c.endpoints[i], readyMax, a.out, a.err, c.servers.Log(i))
-			case <-time.After(50 * time.Millisecond):
-			}
+	c := newCluster(t, kind, built(t).veche, flags)
+	for _, m := range c.Members { // etcd's flags work too
+		client, peer := "http://"+m.ClientAddr(), "http://"+m.PeerAddr()
+		m.Flags = []string{"--listen-client-urls", client, "--advertise-client-urls", client, "--listen-metrics-urls", "http://" + m.HTTPAddr(),
+			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster-state", "new"}
+		if !bench { // tests run side by side, and must not cause each other's elections
+			m.Flags = append(m.Flags, "--election-timeout", "600ms-1200ms")
 		}
 	}
+	c.Found(c.Members...)
+	return c.healthy()
 }
 
-// kill ends member i with SIGKILL.
-func (c *cluster) kill(i int) { c.servers.Kill(i) }
+// foundAsEtcd gives all members etcd's command line.
+func (c *cluster) foundAsEtcd() *cluster {
+	c.Helper()
+	for _, m := range c.Members {
+		m.ServeAsEtcd(c.Members...)
+	}
+	return c.healthy()
+}
+
+// healthy returns the cluster once etcdctl calls each member so.
+func (c *cluster) healthy() *cluster {
+	c.Helper()
+	for _, m := range c.Members {
+		c.says(m, "", "endpoint", "health")
+	}
+	return c
+}
+
+// linkAsEtcd returns a link to veche whose name is etcd.
+func linkAsEtcd(t *testing.T) string {
+	link := filepath.Join(t.TempDir(), "etcd")
+	testenv.Check(t, os.Symlink(built(t).veche, link))
+	return link
+}
+
+// statusLeader is Leader for either kind, by etcd's request Status.
+func (c *cluster) statusLeader() (leader *testbed.Member) {
+	c.Helper()
+	c.Await(func(ctx context.Context) error {
+		for _, leader = range c.Members[:members] {
+			s, err := pb.NewMaintenanceClient(leader.Conn()).Status(ctx, &pb.StatusRequest{})
+			if err == nil && s.Leader == s.Header.MemberId {
+				return nil
+			}
+		}
+		return fmt.Errorf("%s: no member leads", c.kind)
+	})
+	return leader
+}
+
+// dial returns a further connection to a member, with gRPC's defaults but for some options.
+func (c *cluster) dial(m *testbed.Member, options ...grpc.DialOption) *grpc.ClientConn {
+	c.Helper()
+	conn, err := grpc.NewClient("passthrough:///"+m.ClientAddr(), append(options, grpc.WithTransportCredentials(insecure.NewCredentials()))...)
+	testenv.Check(c, err)
+	c.Cleanup(func() { conn.Close() })
+	return conn
+}
 
 // answer is what one etcdctl printed.
 type answer struct {
@@ -169,10 +197,10 @@ type answer struct {
 }
 
 // ctl runs etcdctl against one member, with stdin.
-func (c *cluster) ctl(member int, stdin string, args ...string) answer {
+func (c *cluster) ctl(m *testbed.Member, stdin string, args ...string) answer {
 	ctx, cancel := context.WithTimeout(context.Background(), commandMax)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, c.etcdctl, append([]string{"--endpoints", c.endpoints[member]}, args...)...)
+	cmd := exec.CommandContext(ctx, c.etcdctl, append([]string{"--endpoints", m.ClientAddr()}, args...)...)
 	var out, errs bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &out, &errs
 	begin := time.Now()
@@ -182,4 +210,20 @@ func (c *cluster) ctl(member int, stdin string, args ...string) answer {
 		a.code = cmd.ProcessState.ExitCode() // -1 when it was ended
 	}
 	return a
+}
+
+// says runs etcdctl until it succeeds, and returns its output, which must have a text.
+func (c *cluster) says(m *testbed.Member, want string, args ...string) string {
+	c.Helper()
+	var a answer
+	c.Await(func(context.Context) error {
+		if a = c.ctl(m, "", args...); a.code != 0 {
+			return fmt.Errorf("%s, %s: etcdctl %q: %s%s", c.kind, m, args, a.out, a.err)
+		}
+		return nil
+	})
+	if !strings.Contains(a.out, want) {
+		c.Fatalf("%s: etcdctl %q says %q; want %q", m, args, a.out, want)
+	}
+	return a.out
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -19,6 +20,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
+
+	"veche/internal/dev/testbed"
 )
 
 var (
@@ -64,16 +67,10 @@ func TestCrowd_OutlastsTheLeader(t *testing.T) {
 		}
 		t.Logf("%s after %v", what, time.Since(began).Round(time.Millisecond))
 	}
-	own := make([]pb.KVClient, members)
-	for i := range own {
-		conn := w.dial(i)
-		defer conn.Close()
-		own[i] = pb.NewKVClient(conn)
-	}
 	// change brings the key to a version, once, also if the outcome of an attempt is unknown.
-	change := func(at int, from, to int64) {
+	change := func(at pb.KVClient, from, to int64) {
 		for version := from; version <= to && ctx.Err() == nil; {
-			_, err := own[at].Txn(ctx, &pb.TxnRequest{
+			_, err := at.Txn(ctx, &pb.TxnRequest{
 				Compare: []*pb.Compare{{Key: []byte("news"), Target: pb.Compare_VERSION, TargetUnion: &pb.Compare_Version{Version: version - 1}}},
 				Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte("news")}}}},
 			})
@@ -94,33 +91,34 @@ func TestCrowd_OutlastsTheLeader(t *testing.T) {
 		}
 	}
 
-	change(0, 1, 1)
+	change(pb.NewKVClient(c.n1.Conn()), 1, 1)
 	joining := make(chan struct{}, leaseWorkers)
 	for id := range *crowdSize {
 		joining <- struct{}{}
 		clients.Go(func() { w.run(ctx, id, sync.OnceFunc(func() { <-joining })) })
 	}
-	change(0, 2, crowdEvents/3)
+	change(pb.NewKVClient(c.n1.Conn()), 2, crowdEvents/3)
 	await("all have joined", allSee(crowdEvents/3))
-	leader := c.leader(t)
-	survivor := (leader + 1) % members
+	leader := c.Leader()
+	survivor := c.Others(leader)[0]
+	kv := pb.NewKVClient(survivor.Conn())
 	if n := c.metric(t, leader, "veche_client_connections"); n < float64(*crowdSize/members/2) { // an election moves some
 		t.Fatalf("the leader has only %v connections", n)
 	}
-	clients.Go(func() { change(survivor, crowdEvents/3+1, crowdEvents) })
-	await("the changes continue", func() bool { return w.seen[leader].Load() > crowdEvents/3 })
-	c.kill(leader)
+	clients.Go(func() { change(kv, crowdEvents/3+1, crowdEvents) })
+	await("the changes continue", func() bool { return w.seen[slices.Index(c.Members, leader)].Load() > crowdEvents/3 })
+	leader.Kill()
 	w.killed.Store(true)
 	outlasted := time.After(*crowdTTL + time.Second)
 	await("all have renewed", func() bool { return w.renewed.Load() == int64(*crowdSize) })
 	await("all have all events", allSee(crowdEvents))
 	<-outlasted
-	res, err := own[survivor].Range(ctx, &pb.RangeRequest{Key: []byte("alive/"), RangeEnd: []byte("alive0"), CountOnly: true})
+	res, err := kv.Range(ctx, &pb.RangeRequest{Key: []byte("alive/"), RangeEnd: []byte("alive0"), CountOnly: true})
 	if res.GetCount() != int64(*crowdSize) || w.moved.Load() < int64(*crowdSize/members) {
 		t.Errorf("%d of %d keys are left (%v), and %d clients have moved", res.GetCount(), *crowdSize, err, w.moved.Load())
 	}
 	if n := c.logged("limit reached"); n > 0 {
-		t.Errorf("the servers have reported a limit %d times:\n%s", n, regexp.MustCompile(`.*limit reached.*`).FindAllString(c.servers.Log(0)+c.servers.Log(1)+c.servers.Log(2), 5))
+		t.Errorf("the servers have reported a limit %d times", n)
 	}
 	t.Logf("%d clients with leases of %v, of which %d have moved", *crowdSize, *crowdTTL, w.moved.Load())
 	for _, name := range []string{"veche_client_connections", "veche_client_open_bytes", "process_resident_memory_bytes", "go_memstats_stack_inuse_bytes", "go_memstats_next_gc_bytes", "go_goroutines"} {
@@ -240,9 +238,9 @@ func (w *multitude) watch(ctx context.Context, me *crowdClient, conn *grpc.Clien
 }
 
 // metric returns a metric of a member that has no labels.
-func (c *cluster) metric(t *testing.T, member int, name string) float64 {
+func (c *cluster) metric(t *testing.T, m *testbed.Member, name string) float64 {
 	t.Helper()
-	res, err := http.Get("http://" + c.endpoints[member] + "/metrics")
+	res, err := http.Get("http://" + m.ClientAddr() + "/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}

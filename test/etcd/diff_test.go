@@ -59,8 +59,8 @@ func TestRandomRequests_WithValuesOnDisk(t *testing.T) {
 	}
 	veche := start(t, "veche", "--values-in-memory", "1")
 	compareRandomRequests(t, veche, count, strings.Repeat("v", 256))
-	for _, n := range veche.servers.Nodes[:members] {
-		if files, err := os.ReadDir(filepath.Join(n.Dir, "values")); len(files) == 0 { // it is made for the first one
+	for _, n := range veche.Members {
+		if files, err := os.ReadDir(filepath.Join(n.Dir(), "values")); len(files) == 0 { // it is made for the first one
 			t.Errorf("%s has no values on disk: %v", n.Name, err)
 		}
 	}
@@ -74,7 +74,7 @@ func compareRandomRequests(t *testing.T, veche *cluster, count int, padding stri
 	defer cancel()
 	var sides [2]*diffSide
 	for i, c := range []*cluster{veche, start(t, "etcd")} {
-		conn := c.dial(t)[0]
+		conn := c.dial(c.n1)
 		stream, err := pb.NewWatchClient(conn).Watch(ctx)
 		if err != nil {
 			t.Fatal(err)

@@ -34,7 +34,7 @@ func TestDifferences_AsListed(t *testing.T) {
 		for c, want := range map[*cluster]string{p.veche: "", p.etcd: step.etcd} {
 			words := strings.Fields(step.command)
 			words[2] = c.id(t, words[2]) // a name that no member has stays
-			if a := c.ctl(0, "", words...); (a.code == 0) != (want == "") || !strings.Contains(a.err, want) {
+			if a := c.ctl(c.n1, "", words...); (a.code == 0) != (want == "") || !strings.Contains(a.err, want) {
 				t.Errorf("%s: %s: %q; want %q", c.kind, step.command, a.err, want)
 			}
 		}
@@ -49,7 +49,7 @@ func (c *cluster) batches(t *testing.T, keys int) (events, parts []int) {
 			t.Fatal(err)
 		}
 	}
-	conn, ctx, all := c.dial(t)[0], t.Context(), []byte{0}
+	conn, ctx, all := c.dial(c.n1), t.Context(), []byte{0}
 	errs := make(chan error, keys)
 	const writers = 20
 	for w := range writers {

@@ -142,7 +142,7 @@ func TestEtcdctl_SeesTheSameAsWithEtcd(t *testing.T) {
 	for m := range members {
 		for i, s := range script {
 			stdin := s.fill(s.stdin, m)
-			a, b := veche.ctl(m, stdin, s.words(m, veche.lease)...), etcd.ctl(m, stdin, s.words(m, etcd.lease)...)
+			a, b := veche.ctl(veche.Members[m], stdin, s.words(m, veche.lease)...), etcd.ctl(etcd.Members[m], stdin, s.words(m, etcd.lease)...)
 			veche.granted(a)
 			etcd.granted(b)
 			if differ := compare(a, b, s.anyOrder); differ != "" {
@@ -168,15 +168,15 @@ func TestEtcdctl_SeesTheSameAsWithEtcd(t *testing.T) {
 func TestEtcdctl_HearsWhatIsNotBuilt(t *testing.T) {
 	t.Parallel()
 	c := start(t, "veche")
-	for m := range members {
+	for _, m := range c.Members {
 		for _, s := range notYet {
-			a := c.ctl(m, "", s.words(m, "")...)
+			a := c.ctl(m, "", strings.Fields(s.args)...)
 			all := a.out + a.err
 			switch {
 			case a.code == -1: // it hung, and was killed
-				t.Errorf("member %d: etcdctl %s took %v", m+1, s.args, a.took)
+				t.Errorf("%s: etcdctl %s took %v", m, s.args, a.took)
 			case !strings.Contains(all, "not implemented yet"):
-				t.Errorf("member %d: etcdctl %s ended with %d and said %q", m+1, s.args, a.code, all)
+				t.Errorf("%s: etcdctl %s ended with %d and said %q", m, s.args, a.code, all)
 			}
 		}
 	}
@@ -187,16 +187,16 @@ func TestEtcdctl_HearsWhatIsNotBuilt(t *testing.T) {
 func TestEtcdctl_SavesABackup(t *testing.T) {
 	t.Parallel()
 	c := start(t, "veche")
-	c.ctl(0, "", "put", "a", "one")
-	for m := range members {
+	c.ctl(c.n1, "", "put", "a", "one")
+	for _, m := range c.Members {
 		file := filepath.Join(t.TempDir(), "saved")
 		a := c.ctl(m, "", "snapshot", "save", file)
 		b, err := os.ReadFile(file)
 		if a.code != 0 || err != nil || len(b) <= sha256.Size {
-			t.Fatalf("member %d: etcdctl snapshot save ended with %d: %s%s (%v)", m+1, a.code, a.out, a.err, err)
+			t.Fatalf("%s: etcdctl snapshot save ended with %d: %s%s (%v)", m, a.code, a.out, a.err, err)
 		}
 		if sum := sha256.Sum256(b[:len(b)-sha256.Size]); !bytes.HasSuffix(b, sum[:]) {
-			t.Errorf("member %d: the sum of the file is wrong", m+1)
+			t.Errorf("%s: the sum of the file is wrong", m)
 		}
 	}
 }
@@ -336,7 +336,7 @@ func sorted(s string) string {
 func TestEtcdctl_StatusNamesOneLeader(t *testing.T) {
 	t.Parallel()
 	c := start(t, "veche")
-	for m := range members {
+	for _, m := range c.Members {
 		var all []struct {
 			Status struct {
 				Header struct {
@@ -347,19 +347,19 @@ func TestEtcdctl_StatusNamesOneLeader(t *testing.T) {
 		}
 		a := c.ctl(m, "", "endpoint", "status", "--cluster", "-w", "json")
 		if err := json.Unmarshal([]byte(a.out), &all); err != nil || len(all) != members {
-			t.Fatalf("member %d: %v in %q, %q", m+1, err, a.out, a.err)
+			t.Fatalf("%s: %v in %q, %q", m, err, a.out, a.err)
 		}
 		leaders := 0
 		for _, x := range all {
 			if x.Status.Leader != all[0].Status.Leader {
-				t.Errorf("member %d: two leaders in %s", m+1, a.out)
+				t.Errorf("%s: two leaders in %s", m, a.out)
 			}
 			if x.Status.Header.MemberID == x.Status.Leader {
 				leaders++
 			}
 		}
 		if leaders != 1 {
-			t.Errorf("member %d: %d members lead in %s", m+1, leaders, a.out)
+			t.Errorf("%s: %d members lead in %s", m, leaders, a.out)
 		}
 	}
 }

@@ -2,21 +2,18 @@ package etcd
 
 import (
 	"context"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"text/tabwriter"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 )
 
 const (
@@ -76,53 +73,22 @@ func TestFailover_SoonerThanEtcd(t *testing.T) {
 
 // logged returns how often a text occurs in the members' logs.
 func (c *cluster) logged(text string) (n int) {
-	for i := range members {
-		n += strings.Count(c.servers.Log(i), text)
+	for _, m := range c.Members {
+		n += strings.Count(m.Logs(), text)
 	}
 	return n
 }
 
 func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-// leader gives the member that leads.
-func (c *cluster) leader(t *testing.T) int {
-	t.Helper()
-	for i := range members {
-		var all []struct {
-			Status struct {
-				Header struct {
-					MemberID uint64 `json:"member_id"`
-				} `json:"header"`
-				Leader uint64 `json:"leader"`
-			} `json:"Status"`
-		}
-		a := c.ctl(i, "", "endpoint", "status", "-w", "json")
-		if err := json.Unmarshal([]byte(a.out), &all); err != nil || len(all) != 1 {
-			t.Fatalf("%s, member %d: %v in %q, %q", c.kind, i+1, err, a.out, a.err)
-		}
-		if all[0].Status.Header.MemberID == all[0].Status.Leader {
-			return i
-		}
-	}
-	t.Fatalf("%s: no member leads", c.kind)
-	return -1
-}
-
 // failOver kills or freezes the leader, measures until the first write that was begun
 // after that is acknowledged by one of the others, and starts it again.
 func (c *cluster) failOver(t *testing.T) time.Duration {
 	t.Helper()
-	c.awaitReady(t)
-	leader := c.leader(t)
+	leader := c.healthy().statusLeader()
 	var kvs []pb.KVClient
-	for i := range members {
-		if i == leader {
-			continue
-		}
-		conn, err := grpc.NewClient("passthrough:///"+c.endpoints[i], grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDisableRetry())
-		if err != nil {
-			t.Fatal(err)
-		}
+	for _, m := range c.Others(leader) {
+		conn := c.dial(m, grpc.WithDisableRetry())
 		defer conn.Close()
 		kvs = append(kvs, pb.NewKVClient(conn))
 	}
@@ -142,9 +108,9 @@ func (c *cluster) failOver(t *testing.T) time.Duration {
 	acked := make(chan time.Time, inflight)
 	at := time.Now()
 	if *frozen {
-		c.servers.Signal(leader, syscall.SIGSTOP)
+		leader.Pause()
 	} else {
-		c.kill(leader)
+		leader.Kill()
 	}
 	every := time.NewTicker(writeEvery)
 	defer every.Stop()
@@ -159,8 +125,10 @@ func (c *cluster) failOver(t *testing.T) time.Duration {
 		}
 		select {
 		case first := <-acked:
-			c.kill(leader) // if it is only frozen
-			c.run(t, leader)
+			if *frozen {
+				leader.Kill()
+			}
+			leader.Start()
 			return first.Sub(at)
 		case <-late:
 			t.Fatalf("%s acknowledged nothing within %v of the kill", c.kind, failMax)

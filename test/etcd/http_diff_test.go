@@ -11,13 +11,13 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"veche/internal/dev/testenv"
+	"veche/internal/dev/testbed"
 )
 
 // get requests a path of a member, and returns the status code and the body.
-func (c *cluster) get(t *testing.T, member int, path string) (int, string) {
+func (c *cluster) get(t *testing.T, m *testbed.Member, path string) (int, string) {
 	t.Helper()
-	res, err := http.Get("http://" + c.endpoints[member] + path)
+	res, err := http.Get("http://" + m.ClientAddr() + path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,14 +27,6 @@ func (c *cluster) get(t *testing.T, member int, path string) (int, string) {
 		t.Fatal(err)
 	}
 	return res.StatusCode, string(body)
-}
-
-// await waits until done returns true.
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	if !testenv.Await(readyMax, 50*time.Millisecond, done) {
-		t.Fatalf("not within %v: %s", readyMax, what)
-	}
 }
 
 // alerted are the metrics in the alerts that etcd brings (contrib/mixin).
@@ -65,8 +57,8 @@ func TestHTTP_SameAsEtcd(t *testing.T) {
 			"/readyz/data_corruption", "/readyz/serializable_read", "/readyz/linearizable_read?verbose", "/readyz/non_learner", "/readyz/nothing",
 			"/version", "/nothing",
 		} {
-			code, body := veche.get(t, m, path)
-			wantCode, want := etcd.get(t, m, path)
+			code, body := veche.get(t, veche.Members[m], path)
+			wantCode, want := etcd.get(t, etcd.Members[m], path)
 			if code != wantCode || !slices.Equal(lines(body), lines(want)) {
 				t.Errorf("n%d: %s answers %d %q, and etcd %d %q", m+1, path, code, body, wantCode, want)
 			}
@@ -74,7 +66,7 @@ func TestHTTP_SameAsEtcd(t *testing.T) {
 	}
 	types := regexp.MustCompile(`(?m)^# TYPE (\S+ \S+)$`)
 	kinds := func(c *cluster) (all []string) {
-		for m := range members {
+		for _, m := range c.Members {
 			_, text := c.get(t, m, "/metrics")
 			for _, found := range types.FindAllStringSubmatch(text, -1) {
 				all = append(all, found[1])
@@ -84,7 +76,7 @@ func TestHTTP_SameAsEtcd(t *testing.T) {
 		return slices.Compact(all)
 	}
 	for _, name := range alerted {
-		await(t, "both have "+name, func() bool { // round trips are observed now and then
+		veche.Until("both have "+name, func() bool { // round trips are observed now and then
 			ours, theirs := kinds(veche), kinds(etcd)
 			at := slices.IndexFunc(theirs, func(kind string) bool { return strings.HasPrefix(kind, name+" ") })
 			return at >= 0 && slices.Contains(ours, theirs[at])
@@ -104,10 +96,10 @@ func TestHTTP_SameAsEtcd(t *testing.T) {
 	t.Logf("%d metrics exist in both, of %d that etcd has", both, len(theirs))
 
 	for _, c := range []*cluster{veche, etcd} {
-		c.kill(1)
-		c.kill(2)
-		await(t, c.kind+" misses its leader", func() bool { code, _ := c.get(t, 0, "/health"); return code != http.StatusOK })
-		if _, text := c.get(t, 0, "/metrics"); !strings.Contains(text, "etcd_network_peer_sent_failures_total{") {
+		c.n2.Kill()
+		c.n3.Kill()
+		c.Until(c.kind+" misses its leader", func() bool { code, _ := c.get(t, c.n1, "/health"); return code != http.StatusOK })
+		if _, text := c.get(t, c.n1, "/metrics"); !strings.Contains(text, "etcd_network_peer_sent_failures_total{") {
 			t.Errorf("%s counts no messages that could not be sent", c.kind)
 		}
 	}
@@ -115,8 +107,8 @@ func TestHTTP_SameAsEtcd(t *testing.T) {
 		"/health", "/health?serializable=true", "/livez", "/livez/serializable_read", "/readyz", "/readyz?exclude=linearizable_read&verbose",
 		"/readyz/serializable_read", "/readyz/linearizable_read", "/readyz/non_learner",
 	} {
-		code, body := veche.get(t, 0, path)
-		wantCode, want := etcd.get(t, 0, path)
+		code, body := veche.get(t, veche.n1, path)
+		wantCode, want := etcd.get(t, etcd.n1, path)
 		for _, text := range []*string{&body, &want} { // etcd learns only from a timeout that there is no leader
 			*text = strings.NewReplacer("etcdserver: no leader", "…", "etcdserver: request timed out", "…").Replace(*text)
 		}
@@ -155,7 +147,7 @@ func TestWebSocket_SameAsEtcd(t *testing.T) {
 			if path == "/v3/watch" {
 				say(`{"create_request":{"key":"YQ=="}}`)
 				hear()
-				c.ctl(0, "", "put", "a", "1")
+				c.ctl(c.n1, "", "put", "a", "1")
 				hear()
 				say(`{"cancel_request":{"watch_id":"0"}}`)
 			} else {

@@ -12,6 +12,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/kubernetes"
+
+	"veche/internal/dev/testbed"
 )
 
 // pods is the prefix of what the API server stores of one kind.
@@ -22,7 +24,7 @@ const pods = "/registry/pods/"
 type apiServer struct {
 	*kubernetes.Client
 	cluster *cluster
-	leader  int             // the member that was killed
+	leader  *testbed.Member // the member that was killed
 	stream  context.Context // of the watch and its requests for progress
 	events  clientv3.WatchChan
 	lease   clientv3.LeaseID
@@ -188,9 +190,9 @@ func (a *apiServer) compact(ctx context.Context, known, rev int64) string {
 }
 
 // kill kills the leader, and waits until a read shows that there is another one.
-func (a *apiServer) kill(ctx context.Context, t *testing.T) string {
-	a.leader = a.cluster.leader(t)
-	a.cluster.kill(a.leader)
+func (a *apiServer) kill(ctx context.Context) string {
+	a.leader = a.cluster.statusLeader()
+	a.leader.Kill()
 	for {
 		r, err := a.KV.Get(ctx, "/registry/health")
 		if err == nil {
@@ -230,10 +232,10 @@ func TestKubernetes_GetsTheSameAsFromEtcd(t *testing.T) {
 		return a.list(ctx, kubernetes.ListOptions{Revision: a.listed, Limit: 2, Continue: a.last + "\x00"})
 	}
 	fresh := func(ctx context.Context, a *apiServer) string { return a.fresh(ctx) }
-	kill := func(ctx context.Context, a *apiServer) string { return a.kill(ctx, t) }
+	kill := func(ctx context.Context, a *apiServer) string { return a.kill(ctx) }
 	back := func(_ context.Context, a *apiServer) string {
-		a.cluster.run(t, a.leader)
-		a.cluster.awaitReady(t)
+		a.leader.Start()
+		a.cluster.healthy()
 		return ""
 	}
 	none, failure := kubernetes.PutOptions{}, kubernetes.PutOptions{GetOnFailure: true}

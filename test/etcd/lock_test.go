@@ -97,11 +97,15 @@ func TestLock_AnswersAsEtcd(t *testing.T) {
 func TestLock_OutlivesTheLeader(t *testing.T) {
 	const clients, turns = 3 * members, 40
 	c := start(t, "veche")
-	conns := c.dial(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	victim := c.leader(t)
-	var mu sync.Mutex // guards: holder, last, taken, gaveUp
+	victim := c.Leader()
+	conns := []*grpc.ClientConn{c.dial(victim)}
+	for _, m := range c.Others(victim) {
+		conns = append(conns, c.dial(m))
+	}
+	kill := victim.Process().Kill // which any goroutine may call
+	var mu sync.Mutex             // guards: holder, last, taken, gaveUp
 	holder, last, taken, gaveUp := -1, int64(0), 0, 0
 	killed := make(chan struct{})
 	begin := func(client int, revision int64) {
@@ -112,7 +116,7 @@ func TestLock_OutlivesTheLeader(t *testing.T) {
 		}
 		holder, last = client, revision
 		if taken++; taken == clients*turns/2 {
-			go func() { defer close(killed); c.kill(victim) }()
+			go func() { defer close(killed); kill() }()
 		}
 	}
 	run := func(client int) error {
@@ -137,7 +141,7 @@ func TestLock_OutlivesTheLeader(t *testing.T) {
 		case 1:
 			patience = 20 * time.Millisecond
 		case 2: // at a member that stays: else its key keeps the others out until its lease ends
-			at, lease = victim+1+client%2, 0
+			at, lease = 1+client%2, 0
 		}
 		if lease != 0 {
 			if err := ask(time.Minute, func(ctx context.Context, conn grpc.ClientConnInterface) error {
@@ -194,7 +198,7 @@ func TestLock_OutlivesTheLeader(t *testing.T) {
 	<-killed
 	t.Logf("%d turns of %d clients, who gave up %d times", taken, clients, gaveUp)
 	for { // what was given up is removed in the background
-		res, err := pb.NewKVClient(conns[(victim+1)%members]).Range(ctx, &pb.RangeRequest{Key: []byte("lock/"), RangeEnd: []byte("lock0")})
+		res, err := pb.NewKVClient(conns[1]).Range(ctx, &pb.RangeRequest{Key: []byte("lock/"), RangeEnd: []byte("lock0")})
 		if err != nil {
 			t.Fatalf("%d keys are left: %v", len(res.GetKvs()), err)
 		}
@@ -211,11 +215,11 @@ func TestLock_OutlivesTheLeader(t *testing.T) {
 func TestElection_OutlivesTheLeader(t *testing.T) {
 	t.Parallel()
 	c := start(t, "veche")
-	victim := c.leader(t)
+	victim := c.Leader()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	conns := c.dial(t)
-	watcher := conns[(victim+1)%members]
+	stay := c.Others(victim)
+	watcher := stay[0].Conn()
 	stream, err := v3electionpb.NewElectionClient(watcher).Observe(ctx, &v3electionpb.LeaderRequest{Name: []byte("e")})
 	if err != nil {
 		t.Fatal(err)
@@ -223,8 +227,7 @@ func TestElection_OutlivesTheLeader(t *testing.T) {
 	const candidates = 12
 	won := make(chan *v3electionpb.LeaderKey, candidates)
 	for i := range candidates {
-		member := (victim + 1 + i%2) % members // those that stay
-		client := v3electionpb.NewElectionClient(conns[member])
+		client := v3electionpb.NewElectionClient(stay[i%2].Conn())
 		go func() {
 			res, err := client.Campaign(ctx, &v3electionpb.CampaignRequest{Name: []byte("e"), Value: fmt.Append(nil, i)})
 			if err != nil {
@@ -242,7 +245,7 @@ func TestElection_OutlivesTheLeader(t *testing.T) {
 		}
 		last = leader.Rev
 		if i == candidates/2 {
-			c.kill(victim)
+			victim.Kill()
 		}
 		for {
 			_, err := v3electionpb.NewElectionClient(watcher).Resign(ctx, &v3electionpb.ResignRequest{Leader: leader})

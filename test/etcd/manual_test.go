@@ -2,13 +2,13 @@ package etcd
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"veche/internal/dev/testenv"
 )
@@ -65,19 +65,8 @@ func TestUsers_EnablingAsDocumented(t *testing.T) {
 func TestUsers_LostRootPasswordAsDocumented(t *testing.T) {
 	testenv.Parallel(t)
 	c := start(t, "veche")
-	ctl := func(member int, args string) string {
-		t.Helper()
-		a := c.ctl(member, "", strings.Fields(args)...)
-		for late := time.Now().Add(readyMax); a.code != 0 && time.Now().Before(late); {
-			a = c.ctl(member, "", strings.Fields(args)...) // it waits for a member that starts
-		}
-		if a.code != 0 {
-			t.Fatalf("etcdctl %s: %s\n%s", args, a.err, c.servers.Log(member))
-		}
-		return a.out
-	}
 	for _, args := range []string{"put key kept", "user add root:lost", "user grant-role root root", "auth enable"} {
-		ctl(0, args)
+		c.says(c.n1, "", strings.Fields(args)...)
 	}
 	const page = "../../docs/users.md"
 	dir, blocks := t.TempDir(), testenv.CodeBlocks(t, page, "sh", 3)
@@ -89,32 +78,29 @@ func TestUsers_LostRootPasswordAsDocumented(t *testing.T) {
 		return string(out), err
 	}
 	restart := func(args []string) {
-		c.kill(0)
-		c.servers.Nodes[0].Args = args
-		c.run(t, 0)
+		c.n1.Kill()
+		c.n1.Flags = args
+		c.n1.Start()
 	}
 	if out, err := run(blocks[1]); err != nil {
 		t.Fatal(err, out)
 	}
-	usual := c.servers.Nodes[0].Args
+	usual := c.n1.Flags
 	rescue := slices.Clone(usual)
 	for flag := range strings.FieldsSeq(testenv.CodeBlocks(t, page, "text", 2)[1]) {
 		rescue = append(rescue, strings.NewReplacer("127.0.0.1:2379", c.endpoints[0], "=rescue/", "="+dir+"/rescue/").Replace(flag))
 	}
 	restart(rescue)
-	for late := time.Now().Add(readyMax); ; {
-		out, err := run(blocks[2])
-		if err == nil && strings.Contains(out, "Password updated") {
-			break
+	c.Await(func(context.Context) error {
+		if out, err := run(blocks[2]); err != nil || !strings.Contains(out, "Password updated") {
+			return fmt.Errorf("%v: %s", err, out)
 		}
-		if time.Now().After(late) {
-			t.Fatalf("%v: %s\n%s", err, out, c.servers.Log(0))
-		}
-	}
+		return nil
+	})
 	restart(usual)
-	for member := range members {
-		if out := ctl(member, "--user root:found get key"); out != "key\nkept\n" || c.ctl(member, "", "--user", "root:lost", "get", "key").code == 0 {
-			t.Errorf("member %d answers %q, or takes the old password", member, out)
+	for _, member := range c.Members {
+		if out := c.says(member, "", "--user", "root:found", "get", "key"); out != "key\nkept\n" || c.ctl(member, "", "--user", "root:lost", "get", "key").code == 0 {
+			t.Errorf("%s answers %q, or takes the old password", member, out)
 		}
 	}
 }

@@ -12,8 +12,6 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 )
 
 var leases = flag.Int("leases", 10_000, "how many leases end at once")
@@ -40,8 +38,8 @@ func TestLeases_ManyEndAtOnce(t *testing.T) {
 		late[kind], writes = c.endLeases(t)
 		slices.Sort(writes)
 		fmt.Fprintf(w, "%s\t%d\t%.0f\t%.1f\t%.1f\n", kind, *leases, ms(late[kind]), ms(writes[len(writes)/2]), ms(writes[len(writes)-1]))
-		for i := range members {
-			c.kill(i)
+		for _, n := range c.Members {
+			n.Kill()
 		}
 	}
 	w.Flush()
@@ -56,11 +54,7 @@ func (c *cluster) endLeases(t *testing.T) (late time.Duration, writes []time.Dur
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	conn, err := grpc.NewClient("passthrough:///"+c.endpoints[c.leader(t)], grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
+	conn := c.dial(c.statusLeader())
 	kv, lease := pb.NewKVClient(conn), pb.NewLeaseClient(conn)
 	var all sync.WaitGroup
 	for worker := range leaseWorkers {

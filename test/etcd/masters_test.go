@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"veche/internal/dev/beam"
+	"veche/internal/dev/child"
+	"veche/internal/dev/testenv"
 )
 
 const (
@@ -33,11 +35,7 @@ type wire struct {
 func newWire(t *testing.T, servers []string) *wire {
 	w := &wire{}
 	for _, server := range servers {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { l.Close() })
+		l := testenv.Listen(t)
 		w.endpoints = append(w.endpoints, l.Addr().String())
 		go func() {
 			for {
@@ -80,34 +78,20 @@ type masters struct {
 	kind    string
 	command func(name string, endpoints []string) *exec.Cmd
 	lines   string // the file
-	errors  string // the file of what they complain about
 	wires   map[string]*wire
-	procs   map[string]*exec.Cmd
+	procs   map[string]*child.Process
 }
 
 // run starts a process, or starts it again if it has ended.
-func (m *masters) run(t *testing.T, name string) {
-	t.Helper()
-	open := func(file string) *os.File {
-		f, err := os.OpenFile(file, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return f
-	}
-	out, errs := open(m.lines), open(m.errors)
+func (m *masters) run(c *cluster, name string) {
+	c.Helper()
+	out, err := os.OpenFile(m.lines, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	testenv.Check(c, err)
 	defer out.Close()
-	defer errs.Close()
-	p := m.command(name, m.wires[name].endpoints)
-	p.Stdout, p.Stderr, p.SysProcAttr = out, errs, &syscall.SysProcAttr{Setpgid: true}
-	if err := p.Start(); err != nil {
-		t.Fatal(err)
-	}
-	m.procs[name] = p
-	t.Cleanup(func() {
-		_ = syscall.Kill(-p.Process.Pid, syscall.SIGKILL) // also what a script has left behind
-		_ = p.Wait()
-	})
+	cmd := m.command(name, m.wires[name].endpoints)
+	cmd.Stdout, cmd.SysProcAttr = out, &syscall.SysProcAttr{Setpgid: true}
+	m.procs[name] = c.Spawn(cmd)
+	c.Cleanup(func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }) // also what a script has left behind
 }
 
 // A claim is a line of a master.
@@ -153,8 +137,7 @@ func (m *masters) await(t *testing.T, late <-chan time.Time, n, least int) claim
 		}
 		select {
 		case <-late:
-			errs, _ := os.ReadFile(m.errors)
-			t.Fatalf("%s: no master has a token of %d or more; lines: %v\n%s", m.kind, least, all, errs)
+			t.Fatalf("%s: no master has a token of %d or more; lines: %v", m.kind, least, all)
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
@@ -202,8 +185,8 @@ func threeKinds(t *testing.T, servers []string) []*masters {
 		}},
 	}
 	for _, m := range all {
-		m.lines, m.errors = filepath.Join(dir, m.kind+".lines"), filepath.Join(dir, m.kind+".errors")
-		m.wires, m.procs = map[string]*wire{}, map[string]*exec.Cmd{}
+		m.lines = filepath.Join(dir, m.kind+".lines")
+		m.wires, m.procs = map[string]*wire{}, map[string]*child.Process{}
 		for _, name := range []string{"a", "b", "c"} {
 			m.wires[name] = newWire(t, servers)
 		}
@@ -248,28 +231,23 @@ func TestExamples_OneMasterAtATime(t *testing.T) {
 		}
 	}
 	restart := func(m *masters, name string) {
-		_ = m.procs[name].Process.Kill()
-		_ = m.procs[name].Wait()
-		m.run(t, name)
+		m.procs[name].Kill()
+		m.run(c, name)
 	}
 	signal := func(s syscall.Signal) func(*masters, string) {
-		return func(m *masters, name string) {
-			if err := m.procs[name].Process.Signal(s); err != nil {
-				t.Fatal(err)
-			}
-		}
+		return func(m *masters, name string) { m.procs[name].Signal(s) }
 	}
 
 	for _, m := range kinds {
 		for name := range m.wires {
-			m.run(t, name)
+			m.run(c, name)
 		}
 	}
 	work("at the start", 1)
-	leader := c.leader(t)
-	c.kill(leader)
+	leader := c.Leader()
+	leader.Kill()
 	work("after the death of Veche's leader", 0)
-	c.run(t, leader)
+	leader.Start()
 	each(restart)
 	work("after the death of the master", 1)
 	cut := slices.Clone(current)

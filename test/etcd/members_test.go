@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 	"text/tabwriter"
-	"time"
+
+	"veche/internal/dev/testbed"
 )
 
 // member is one of etcdctl's list.
@@ -20,10 +21,10 @@ type member struct {
 	Learner bool     `json:"isLearner"`
 }
 
-// list asks a member of a cluster for all.
-func (c *cluster) list(t *testing.T, at int) []member {
+// list asks the first member of a cluster for all.
+func (c *cluster) list(t *testing.T) []member {
 	t.Helper()
-	a := c.ctl(at, "", "member", "list", "-w", "json")
+	a := c.ctl(c.n1, "", "member", "list", "-w", "json")
 	var out struct {
 		Members []member `json:"members"`
 	}
@@ -37,39 +38,12 @@ func (c *cluster) list(t *testing.T, at int) []member {
 // clusters; the argument itself when there is none.
 func (c *cluster) id(t *testing.T, what string) string {
 	t.Helper()
-	for _, m := range c.list(t, 0) {
+	for _, m := range c.list(t) {
 		if m.Name == what || slices.Contains(m.Peers, "http://"+what) {
 			return fmt.Sprintf("%x", m.ID)
 		}
 	}
 	return what
-}
-
-// leads says which member leads.
-func (c *cluster) leads(t *testing.T) int {
-	t.Helper()
-	late := time.After(readyMax)
-	for {
-		for i := range members {
-			a := c.ctl(i, "", "endpoint", "status", "-w", "json")
-			var all []struct {
-				Status struct {
-					Header struct {
-						MemberID uint64 `json:"member_id"`
-					} `json:"header"`
-					Leader uint64 `json:"leader"`
-				} `json:"Status"`
-			}
-			if json.Unmarshal([]byte(a.out), &all) == nil && len(all) == 1 && all[0].Status.Leader != 0 && all[0].Status.Leader == all[0].Status.Header.MemberID {
-				return i
-			}
-		}
-		select {
-		case <-late:
-			t.Fatalf("%s: nobody leads", c.kind)
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
 }
 
 // initialCluster is a line whose parts stand in the order of ids.
@@ -102,11 +76,11 @@ type pair struct {
 
 // both runs one etcdctl against both clusters and compares. %NAME% stands for
 // the id of the member of that name or peer address. at gives the member to ask.
-func (p *pair) both(at func(*cluster) int, line string) {
+func (p *pair) both(at func(*cluster) *testbed.Member, line string) {
 	p.t.Helper()
 	run := func(c *cluster) answer {
 		var args []string
-		all := c.list(p.t, 0)
+		all := c.list(p.t)
 		for _, w := range strings.Fields(line) {
 			if strings.HasPrefix(w, "%") {
 				w = c.id(p.t, strings.Trim(w, "%"))
@@ -137,7 +111,10 @@ func (p *pair) print() {
 	w.Flush()
 }
 
-func fixed(i int) func(*cluster) int { return func(*cluster) int { return i } }
+// fixed chooses the same member of either cluster.
+func fixed(i int) func(*cluster) *testbed.Member {
+	return func(c *cluster) *testbed.Member { return c.Members[i] }
+}
 
 // Goal: whoever changes the members with etcdctl cannot tell the difference.
 // Method: the real etcdctl against every member of a cluster of Veche and of the
@@ -158,15 +135,8 @@ func TestEtcdctl_ChangesMembersAsWithEtcd(t *testing.T) {
 // awaitHealthy waits until etcd has seen its members for as long as it wants to
 // before it takes another one.
 func (p *pair) awaitHealthy() {
-	late := time.After(readyMax)
-	for p.etcd.ctl(0, "", "member", "add", "early", "--learner", "--peer-urls=http://127.0.0.1:9").code != 0 {
-		select {
-		case <-late:
-			p.t.Fatal("etcd takes no member")
-		case <-time.After(200 * time.Millisecond):
-		}
-	}
-	p.etcd.ctl(0, "", "member", "remove", p.etcd.id(p.t, "127.0.0.1:9"))
+	p.etcd.says(p.etcd.n1, "", "member", "add", "early", "--learner", "--peer-urls=http://127.0.0.1:9")
+	p.etcd.ctl(p.etcd.n1, "", "member", "remove", p.etcd.id(p.t, "127.0.0.1:9"))
 }
 
 // unstarted adds, changes and removes members that no server stands behind, by
@@ -207,17 +177,13 @@ func (p *pair) learner() {
 		p.both(at, line)
 	}
 	for _, c := range []*cluster{p.veche, p.etcd} {
-		late := time.After(readyMax)
-		for a := c.ctl(1, "", "member", "promote", c.id(p.t, "n4")); a.code != 0; a = c.ctl(1, "", "member", "promote", c.id(p.t, "n4")) {
-			if !strings.Contains(a.err, "in sync with leader") && !strings.Contains(a.err, "not ready") {
+		c.Until("the learner of "+c.kind+" is promoted", func() bool {
+			a := c.ctl(c.n2, "", "member", "promote", c.id(p.t, "n4"))
+			if a.code != 0 && !strings.Contains(a.err, "in sync with leader") && !strings.Contains(a.err, "not ready") {
 				p.t.Fatalf("%s: promote: %s", c.kind, a.err)
 			}
-			select {
-			case <-late:
-				p.t.Fatalf("%s: the learner was not promoted: %s", c.kind, a.err)
-			case <-time.After(100 * time.Millisecond):
-			}
-		}
+			return a.code == 0
+		})
 	}
 	for _, line := range []string{"member list -w json", "member promote %n4%", "put a b", "get a", "member list", "member remove %n4%", "member list"} {
 		p.both(fixed(0), line)
@@ -226,8 +192,8 @@ func (p *pair) learner() {
 
 // moveLeader moves it, from the leader and from elsewhere.
 func (p *pair) moveLeader() {
-	leader := func(c *cluster) int { return c.leads(p.t) }
-	other := func(c *cluster) int { return (c.leads(p.t) + 1) % members }
+	leader := (*cluster).statusLeader
+	other := func(c *cluster) *testbed.Member { return c.Others(c.statusLeader())[0] }
 	for _, line := range []string{"move-leader 1234", "move-leader", "move-leader %n1%", "move-leader %n2%", "move-leader %n3%"} {
 		p.both(leader, line)
 	}
@@ -237,33 +203,22 @@ func (p *pair) moveLeader() {
 // add adds a learner to a cluster and starts its server.
 func (c *cluster) add(t *testing.T) {
 	t.Helper()
-	const i = members
-	n := c.servers.Nodes[i]
-	if a := c.ctl(0, "", "member", "add", n.Name, "--learner", "--peer-urls=http://"+n.Peer); a.code != 0 {
+	n := c.Add("n4")
+	if a := c.ctl(c.n1, "", "member", "add", n.Name, "--learner", "--peer-urls=http://"+n.PeerAddr()); a.code != 0 {
 		t.Fatalf("%s: %s", c.kind, a.err)
 	}
 	if c.kind == "etcd" {
-		initial := []string{n.Name + "=http://" + n.Peer}
-		for _, m := range c.list(t, 0) {
-			if m.Name != "" {
-				initial = append(initial, m.Name+"="+m.Peers[0])
-			}
-		}
-		n.Args = []string{"--initial-cluster", strings.Join(initial, ","), "--initial-cluster-state", "existing"}
+		n.Flags = []string{"--initial-cluster-state", "existing"}
+		n.ServeAsEtcd(c.Members...)
+	} else {
+		n.Serve("--join", strings.Join(c.endpoints, ","))
 	}
-	c.endpoints = append(c.endpoints, n.Client)
-	c.run(t, i)
-	late := time.After(readyMax)
-	for c.ctl(i, "", "endpoint", "status").code != 0 || c.ctl(i, "", "get", "x", "--consistency=s").code != 0 || !c.named(t, "n4") {
-		select {
-		case <-late:
-			t.Fatalf("%s: the learner did not come up; its log:\n%s", c.kind, c.servers.Log(i))
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
+	c.says(n, "", "endpoint", "status")
+	c.says(n, "", "get", "x", "--consistency=s")
+	c.Until("the learner has its name", func() bool { return c.named(t, "n4") })
 }
 
 // named says whether the cluster knows a member by that name.
 func (c *cluster) named(t *testing.T, name string) bool {
-	return slices.ContainsFunc(c.list(t, 0), func(m member) bool { return m.Name == name })
+	return slices.ContainsFunc(c.list(t), func(m member) bool { return m.Name == name })
 }

@@ -14,6 +14,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/metadata"
+
+	"veche/internal/dev/testbed"
 )
 
 const (
@@ -44,11 +46,7 @@ func TestMove_ToVecheAndBack(t *testing.T) {
 	want, out := m.contents(), filepath.Join(dir, "out.db")
 	m.must("snapshot", "save", out)
 	etcdID := m.clusterID()
-	asEtcd := filepath.Join(dir, "etcd")
-	if err := os.Symlink(p.veche, asEtcd); err != nil {
-		t.Fatal(err)
-	}
-	m.move(asEtcd, func(name, data, _ string) {
+	m.move(linkAsEtcd(t), func(name, data, _ string) {
 		if err := os.Rename(filepath.Join(data, "member"), filepath.Join(data, "before-veche")); err != nil {
 			t.Fatal(err)
 		}
@@ -67,15 +65,11 @@ func TestMove_ToVecheAndBack(t *testing.T) {
 	want = m.contents()
 	back := filepath.Join(dir, "back.db")
 	m.must("snapshot", "save", back)
-	var list []string
-	for _, n := range m.servers.Nodes[:members] {
-		list = append(list, n.Name+"=http://"+n.Peer)
-	}
 	m.move(p.etcd, func(name, data, peer string) {
 		if err := os.RemoveAll(data); err != nil {
 			t.Fatal(err)
 		}
-		m.program(p.etcdutl, "snapshot", "restore", back, "--name", name, "--data-dir", data, "--initial-cluster", strings.Join(list, ","), "--initial-advertise-peer-urls", "http://"+peer)
+		m.program(p.etcdutl, "snapshot", "restore", back, "--name", name, "--data-dir", data, "--initial-cluster", testbed.URLList(m.Members...), "--initial-advertise-peer-urls", "http://"+peer)
 	})
 	m.expect("on etcd again", want)
 	m.must("put", "\xff\xff\xff", "")
@@ -119,7 +113,7 @@ func (m *mover) must(args ...string) string {
 	if m.oldest > 0 {
 		args = append(args, "--user", moveRoot)
 	}
-	a := m.ctl(0, "", args...)
+	a := m.ctl(m.n1, "", args...)
 	if a.code != 0 {
 		m.t.Fatalf("etcdctl %q: %s%s", args, a.out, a.err)
 	}
@@ -141,32 +135,25 @@ func (m *mover) program(path string, args ...string) string {
 // move kills the servers, restores each, and starts them with another program.
 func (m *mover) move(program string, restore func(name, data, peer string)) {
 	m.t.Helper()
-	for i := range members {
-		m.kill(i)
+	for _, n := range m.Members {
+		n.Kill()
 	}
-	m.servers.Opts.Program = program
-	for _, n := range m.servers.Nodes[:members] {
-		restore(n.Name, n.Dir, n.Peer)
+	for _, n := range m.Members {
+		restore(n.Name, n.Dir(), n.PeerAddr())
 	}
-	for i := range members {
-		m.run(m.t, i)
+	for _, n := range m.Members {
+		n.Program = program
+		n.Start()
 	}
-	late := time.After(readyMax)
-	for i := range members { // a learner refuses this read
-		for m.ctl(i, "", "get", "app/one", "--user", "ann:hers").code != 0 {
-			select {
-			case <-late:
-				m.t.Fatalf("%s does not serve:\n%s", program, m.servers.Log(i))
-			case <-time.After(50 * time.Millisecond):
-			}
-		}
+	for _, n := range m.Members { // a learner refuses this read
+		m.says(n, "", "get", "app/one", "--user", "ann:hers")
 	}
 }
 
 // connect returns a connection to a member, and a context of root.
-func (m *mover) connect(member int) (*diffSide, context.Context) {
+func (m *mover) connect(member *testbed.Member) (*diffSide, context.Context) {
 	m.t.Helper()
-	conn := m.dial(m.t)[member]
+	conn := m.dial(member)
 	ctx, cancel := context.WithTimeout(m.t.Context(), 5*time.Minute)
 	m.t.Cleanup(cancel)
 	name, password, _ := strings.Cut(moveRoot, ":")
@@ -187,7 +174,7 @@ func (m *mover) connect(member int) (*diffSide, context.Context) {
 // create a key again, and that change nothing in the end.
 func (m *mover) change() {
 	m.t.Helper()
-	s, ctx := m.connect(0)
+	s, ctx := m.connect(m.n1)
 	send := func(q *pb.TxnRequest) {
 		if answer := s.send(ctx, q, m.random); strings.HasPrefix(answer, "error") {
 			m.t.Fatal(answer)
@@ -221,7 +208,7 @@ func (m *mover) change() {
 // contents returns the answers of the last member about all that the cluster has.
 func (m *mover) contents() (lines []string) {
 	m.t.Helper()
-	s, ctx := m.connect(members - 1)
+	s, ctx := m.connect(m.n3)
 	for rev := m.oldest - 1; rev <= m.random.rev+1; rev++ {
 		lines = append(lines, s.send(ctx, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Revision: rev}, m.random))
 	}
@@ -242,7 +229,7 @@ func (m *mover) contents() (lines []string) {
 	for _, command := range []string{"auth status", "user list", "user get ann", "role list", "role get app"} {
 		lines = append(lines, m.must(strings.Fields(command)...))
 	}
-	return append(lines, fmt.Sprint("ann may write elsewhere: ", m.ctl(0, "", "put", "app/two", "x", "--user", "ann:hers").code == 0))
+	return append(lines, fmt.Sprint("ann may write elsewhere: ", m.ctl(m.n1, "", "put", "app/two", "x", "--user", "ann:hers").code == 0))
 }
 
 func (m *mover) expect(where string, want []string) {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +17,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+
+	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 var replacedMiB = flag.Int("replaced-mib", 16, "size of the store whose member is replaced")
@@ -30,13 +32,12 @@ const (
 
 // holders are clients that know all members. Each watches the key "tick", and keeps a key of its own alive.
 type holders struct {
-	t         *testing.T
-	ctx       context.Context
-	endpoints []string
-	admin     *clientv3.Client // knows only the members that stay
-	all       []*holder
-	ticks     int64
-	running   sync.WaitGroup
+	*cluster
+	ctx     context.Context
+	admin   *clientv3.Client // knows only the members that stay
+	all     []*holder
+	ticks   int64
+	running sync.WaitGroup
 }
 
 type holder struct {
@@ -52,40 +53,39 @@ type holder struct {
 func TestReplacement_LosesNoWatchAndNoLease(t *testing.T) {
 	t.Parallel()
 	c := start(t, "veche", "--bcrypt-cost=4", fmt.Sprintf("--snapshot-bytes=%dMiB", min(*replacedMiB/4, 64)))
-	old := c.leads(t)
-	n, spare := c.servers.Nodes[old], c.servers.Nodes[members]
-	id := c.id(t, n.Name)
+	old := c.Leader()
+	stay, spare := c.Others(old), testenv.FreeAddr(t)
+	id := c.id(t, old.Name)
 	for _, command := range []string{"user add " + moveRoot, "role add root", "user grant-role root root", "auth enable"} {
 		c.asRoot(t, old, strings.Fields(command)...)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute)
-	h := &holders{t: t, ctx: ctx, endpoints: c.endpoints}
+	h := &holders{cluster: c, ctx: ctx}
 	defer h.running.Wait()
 	defer cancel()
-	h.admin = h.connect(slices.Delete(slices.Clone(c.endpoints), old, old+1))
+	h.admin = h.connect(testbed.ClientAddrs(stay...))
 	h.fill()
 	for range 9 {
 		h.add()
 	}
 	h.tick()
 
-	c.asRoot(t, (old+1)%members, "member", "remove", id)
-	_, err := c.servers.Ended(ctx, old)
-	h.must(err)
-	h.must(os.RemoveAll(n.Dir))
-	c.asRoot(t, (old+1)%members, "member", "add", n.Name, "--peer-urls=http://"+n.Peer)
-	n.Args = append(n.Args, "--initial-cluster-state=existing", "--listen-peer-urls=http://"+spare.Peer)
-	c.run(t, old)
-	await(t, "the new member listens", func() bool { return strings.Count(c.servers.Log(old), "msg=serving") == 2 })
+	c.asRoot(t, stay[0], "member", "remove", id)
+	old.Process().Exit()
+	old.Wipe()
+	c.asRoot(t, stay[0], "member", "add", old.Name, "--peer-urls=http://"+old.PeerAddr())
+	old.Flags = append(old.Flags, "--initial-cluster-state=existing", "--listen-peer-urls=http://"+spare)
+	old.Start()
+	old.MustLog("msg=serving")
 	refused := func(method string) float64 {
 		return c.metric(t, old, `grpc_server_handled_total\{grpc_code="Unavailable",grpc_method="`+method+`".*\}`)
 	}
-	await(t, "the new member turns down both kinds of stream", func() bool {
+	c.Until("the new member turns down both kinds of stream", func() bool {
 		h.goOn()
 		return refused("Watch") > 0 && refused("LeaseKeepAlive") > 0
 	})
 	began := time.Now()
-	h.forward(n.Peer, spare.Peer)
+	h.forward(old.PeerAddr(), spare)
 	for votes := false; !votes; time.Sleep(100 * time.Millisecond) {
 		h.goOn()
 		list, err := h.admin.MemberList(ctx)
@@ -98,7 +98,7 @@ func TestReplacement_LosesNoWatchAndNoLease(t *testing.T) {
 }
 
 // asRoot runs etcdctl, which must succeed.
-func (c *cluster) asRoot(t *testing.T, member int, args ...string) {
+func (c *cluster) asRoot(t *testing.T, member *testbed.Member, args ...string) {
 	t.Helper()
 	if a := c.ctl(member, "", append(args, "--user", moveRoot)...); a.code != 0 {
 		t.Fatalf("etcdctl %q: %s", args, a.err)
@@ -106,9 +106,9 @@ func (c *cluster) asRoot(t *testing.T, member int, args ...string) {
 }
 
 func (h *holders) must(err error) {
-	h.t.Helper()
+	h.Helper()
 	if err != nil {
-		h.t.Fatal(err)
+		h.Fatal(err)
 	}
 }
 
@@ -116,7 +116,7 @@ func (h *holders) connect(endpoints []string) *clientv3.Client {
 	name, password, _ := strings.Cut(moveRoot, ":")
 	client, err := clientv3.New(clientv3.Config{Context: h.ctx, Endpoints: endpoints, Username: name, Password: password, Logger: zap.NewNop()})
 	h.must(err)
-	h.t.Cleanup(func() { client.Close() })
+	h.Cleanup(func() { client.Close() })
 	return client
 }
 
@@ -130,7 +130,7 @@ func (h *holders) fill() {
 			rand.Read(value)
 			puts = append(puts, clientv3.OpPut(fmt.Sprint("data/", mib, "/", k), string(value)))
 		}
-		await(h.t, "a write", func() bool { _, err := h.admin.Txn(h.ctx).Then(puts...).Commit(); return err == nil })
+		h.Until("a write", func() bool { _, err := h.admin.Txn(h.ctx).Then(puts...).Commit(); return err == nil })
 	}
 }
 
@@ -160,12 +160,12 @@ func (h *holders) add() {
 			last = res.Err()
 			for _, e := range res.Events {
 				if before := me.seen.Swap(e.Kv.Version); e.Kv.Version != before+1 {
-					h.t.Errorf("client %d sees version %d after %d", number, e.Kv.Version, before)
+					h.Errorf("client %d sees version %d after %d", number, e.Kv.Version, before)
 				}
 			}
 		}
 		if h.ctx.Err() == nil {
-			h.t.Errorf("client %d has lost its watch: %v", number, last)
+			h.Errorf("client %d has lost its watch: %v", number, last)
 		}
 	})
 	h.running.Go(func() {
@@ -173,14 +173,14 @@ func (h *holders) add() {
 			me.renewed.Add(1)
 		}
 		if h.ctx.Err() == nil {
-			h.t.Errorf("client %d has lost its lease", number)
+			h.Errorf("client %d has lost its lease", number)
 		}
 	})
 }
 
 // tick changes the watched key once.
 func (h *holders) tick() {
-	await(h.t, "a tick", func() bool {
+	h.Until("a tick", func() bool {
 		_, err := h.admin.Txn(h.ctx).If(clientv3.Compare(clientv3.Version("tick"), "=", h.ticks)).Then(clientv3.OpPut("tick", "")).Commit()
 		return err == nil
 	})
@@ -189,8 +189,8 @@ func (h *holders) tick() {
 
 // goOn adds a client, and changes the watched key.
 func (h *holders) goOn() {
-	if h.t.Failed() {
-		h.t.FailNow()
+	if h.Failed() {
+		h.FailNow()
 	}
 	if len(h.all) < holdersMax {
 		h.add()
@@ -204,13 +204,13 @@ func (h *holders) check() {
 	for _, me := range h.all {
 		me.renewed.Store(0)
 	}
-	await(h.t, "all clients see the last change and renew", func() bool {
-		return h.t.Failed() || !slices.ContainsFunc(h.all, func(me *holder) bool { return me.seen.Load() != h.ticks || me.renewed.Load() == 0 })
+	h.Until("all clients see the last change and renew", func() bool {
+		return h.Failed() || !slices.ContainsFunc(h.all, func(me *holder) bool { return me.seen.Load() != h.ticks || me.renewed.Load() == 0 })
 	})
 	keys, err := h.admin.Get(h.ctx, "holder/", clientv3.WithPrefix(), clientv3.WithCountOnly())
 	h.must(err)
 	if keys.Count != int64(len(h.all)) {
-		h.t.Errorf("%d of %d leases are left", keys.Count, len(h.all))
+		h.Errorf("%d of %d leases are left", keys.Count, len(h.all))
 	}
 }
 

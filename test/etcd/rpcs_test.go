@@ -27,7 +27,7 @@ func TestRPCs_AnswerAnEmptyMessageAsEtcd(t *testing.T) {
 	var conns []*grpc.ClientConn
 	for _, kind := range []string{"veche", "etcd"} {
 		c := start(t, kind)
-		conns = append(conns, c.dial(t)[c.leader(t)])
+		conns = append(conns, c.dial(c.statusLeader()))
 	}
 	var methods []protoreflect.MethodDescriptor
 	for _, file := range []protoreflect.FileDescriptor{pb.File_rpc_proto, v3electionpb.File_v3election_proto, v3lockpb.File_v3lock_proto} {

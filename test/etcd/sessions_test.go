@@ -1,11 +1,12 @@
 package etcd
 
 import (
-	"context"
 	"os/exec"
 	"strings"
 	"testing"
 	"time"
+
+	"veche/internal/dev/testbed"
 )
 
 // Goal: leases outlive their leader, and end when nobody renews them. Method: etcdctl keeps
@@ -15,7 +16,7 @@ func TestEtcdctl_KeepsALeaseOverTheLeadersDeath(t *testing.T) {
 	t.Parallel()
 	const ttl = 4 * time.Second
 	c := start(t, "veche")
-	ctl := func(member int, args ...string) string {
+	ctl := func(member *testbed.Member, args ...string) string {
 		t.Helper()
 		a := c.ctl(member, "", args...)
 		if a.code != 0 {
@@ -24,20 +25,15 @@ func TestEtcdctl_KeepsALeaseOverTheLeadersDeath(t *testing.T) {
 		c.granted(a)
 		return strings.TrimSpace(a.out)
 	}
-	ctl(0, "lease", "grant", "4")
-	ctl(0, "put", "left", "x", "--lease="+c.lease)
-	ctl(0, "lease", "grant", "4")
-	ctl(0, "put", "kept", "x", "--lease="+c.lease)
-	ctx, end := context.WithCancel(t.Context())
-	defer end()
-	keeper := exec.CommandContext(ctx, c.etcdctl, "--endpoints", strings.Join(c.endpoints, ","), "lease", "keep-alive", c.lease)
-	if err := keeper.Start(); err != nil {
-		t.Fatal(err)
-	}
-	leader := c.leader(t)
+	ctl(c.n1, "lease", "grant", "4")
+	ctl(c.n1, "put", "left", "x", "--lease="+c.lease)
+	ctl(c.n1, "lease", "grant", "4")
+	ctl(c.n1, "put", "kept", "x", "--lease="+c.lease)
+	keeper := c.Spawn(exec.Command(c.etcdctl, "--endpoints", strings.Join(c.endpoints, ","), "lease", "keep-alive", c.lease))
+	leader := c.Leader()
 	killed := time.Now()
-	c.kill(leader)
-	other := (leader + 1) % members
+	leader.Kill()
+	other := c.Others(leader)[0]
 	keys := func() string {
 		<-time.After(200 * time.Millisecond) // each look starts a process
 		return ctl(other, "get", "", "--prefix", "--keys-only")
@@ -58,8 +54,7 @@ func TestEtcdctl_KeepsALeaseOverTheLeadersDeath(t *testing.T) {
 			t.Fatalf("%v after the kill there is %q", time.Since(killed), got)
 		}
 	}
-	end()
-	keeper.Wait()
+	keeper.Kill()
 	if took := wait(""); took < ttl/2 {
 		t.Errorf("the lease ended %v after its last renewals", took)
 	}

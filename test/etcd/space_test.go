@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 )
 
 // Goal: etcd's settings of space do the same here: history goes by itself, and puts beyond the
@@ -20,13 +19,8 @@ func TestEtcdctl_SpaceAsWithEtcd(t *testing.T) {
 		// until repeats a command until it has failed, or has not.
 		until := func(fails bool, stdin string, args ...string) answer {
 			t.Helper()
-			a := c.ctl(0, stdin, args...)
-			for late := time.Now().Add(time.Minute); (a.code != 0) != fails; a = c.ctl(0, stdin, args...) {
-				if time.Now().After(late) {
-					t.Fatalf("%s: %s: %+v", kind, args, a)
-				}
-				time.Sleep(100 * time.Millisecond)
-			}
+			var a answer
+			c.Until(fmt.Sprint(kind, ": ", args, " fails: ", fails), func() bool { a = c.ctl(c.n1, stdin, args...); return (a.code != 0) == fails })
 			return a
 		}
 		for i := range 3 {
@@ -38,7 +32,7 @@ func TestEtcdctl_SpaceAsWithEtcd(t *testing.T) {
 			if i == 20 {
 				t.Fatalf("%s takes %d values of 500 kB", kind, i)
 			}
-			full = c.ctl(i%members, value, "put", fmt.Sprint("b", i))
+			full = c.ctl(c.Members[i%members], value, "put", fmt.Sprint("b", i))
 		}
 		refusals = append(refusals, errorLines(compacted.err)+errorLines(full.err))
 		if kind == "veche" {

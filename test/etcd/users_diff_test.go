@@ -42,7 +42,8 @@ func TestRandomRequestsOfUsers_AreAnsweredAsByEtcd(t *testing.T) {
 	d.ctx, cancel = context.WithTimeout(context.Background(), time.Hour)
 	defer cancel()
 	for i, kind := range []string{"veche", "etcd"} {
-		conn := start(t, kind, "--bcrypt-cost", "4", "--auth-token-ttl", "100000").dial(t)[0]
+		c := start(t, kind, "--bcrypt-cost", "4", "--auth-token-ttl", "100000")
+		conn := c.dial(c.n1)
 		d.sides[i] = &userSide{
 			conn: conn, tokens: map[string]string{"forger": "abc.1"},
 			diffSide: diffSide{kv: pb.NewKVClient(conn), lease: pb.NewLeaseClient(conn), maintenance: pb.NewMaintenanceClient(conn)},

@@ -53,7 +53,7 @@ func TestWatch_TellsTheSameAsEtcd(t *testing.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 		var sides [2]*side
 		for i, c := range []*cluster{veche, etcd} {
-			conn := c.dial(t)[0]
+			conn := c.dial(c.n1)
 			stream, err := pb.NewWatchClient(conn).Watch(ctx)
 			if err != nil {
 				t.Fatal(err)

@@ -42,11 +42,11 @@ func (c *cluster) tellCrowd(t *testing.T) (put, last, idle time.Duration) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
-	writer := pb.NewKVClient(c.dial(t)[0])
+	writer := pb.NewKVClient(c.dial(c.n1))
 	var streams []pb.Watch_WatchClient
 	var opening sync.WaitGroup
 	for range crowdStreams {
-		st, err := pb.NewWatchClient(c.dial(t)[0]).Watch(ctx)
+		st, err := pb.NewWatchClient(c.dial(c.n1)).Watch(ctx)
 		if err != nil {
 			t.Fatal(err)
 		}
