@@ -40,13 +40,13 @@ type contender struct {
 // BenchmarkBesideZooKeeper measures both systems in turn; run it by make bench-zookeeper.
 func BenchmarkBesideZooKeeper(b *testing.B) {
 	b.Run("ZooKeeper", func(b *testing.B) {
-		e := startEnsemble(b, 3)
-		contender{b, e.ports, func(i int) int { return e.running[i].Process.Pid }, e.kill, e.start}.measure()
+		e := originals(b, 3, 1)
+		contender{b, serve(e...), func(i int) int { return e[i].Cmd.Process.Pid }, func(i int) { e[i].Kill() }, func(i int) { e[i].start() }}.measure()
 	})
 	b.Run("Veche", func(b *testing.B) {
 		c := must(cluster.New(cluster.Options{Nodes: 3, Founders: 3, Program: testenv.Veche(b), Dir: b.TempDir()}))
 		b.Cleanup(c.Close)
-		ports := freeAddresses(b, 3)
+		ports := []string{testenv.FreeAddr(b), testenv.FreeAddr(b), testenv.FreeAddr(b)}
 		for i, n := range c.Nodes {
 			n.Args = append(n.Args, "--listen-zookeeper", ports[i])
 		}

@@ -7,12 +7,13 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -23,8 +24,8 @@ func TestClickHouse_ReplicasAgree(t *testing.T) {
 	if !inOwnNetwork(t) { // ClickHouse looks up the name of the machine
 		return
 	}
-	s := newStage(t, cluster.Options{Nodes: 3})
-	replicas := []clickHouse{startClickHouse(s), startClickHouse(s)}
+	bed := processes(t, 3, testbed.Options{})
+	replicas := []clickHouse{startClickHouse(bed), startClickHouse(bed)}
 	for i, r := range replicas {
 		r.await(fmt.Sprintf("CREATE TABLE t (n UInt64) ENGINE = ReplicatedMergeTree('/tables/t', 'r%d') ORDER BY n", i), "")
 	}
@@ -45,11 +46,11 @@ func TestClickHouse_ReplicasAgree(t *testing.T) {
 	}
 	insert()
 	dropped := 0
-	for member := range s.Nodes {
-		dropped += connectionsAt(s.ports[member])
-		s.Kill(member)
+	for _, m := range bed.Members {
+		dropped += connectionsAt(m.ZooKeeperAddr())
+		m.Kill()
 		insert()
-		s.startAll()
+		bed.StartAll()
 	}
 	if dropped < len(replicas) {
 		t.Errorf("the kills have ended only %d connections", dropped)
@@ -59,7 +60,7 @@ func TestClickHouse_ReplicasAgree(t *testing.T) {
 		r.await("SELECT count() FROM system.parts WHERE table = 't' AND active", "1")
 	}
 	agree()
-	t.Logf("both replicas have %d rows in one part, after %d kills that ended %d connections", rows, len(s.Nodes), dropped)
+	t.Logf("both replicas have %d rows in one part, after %d kills that ended %d connections", rows, len(bed.Members), dropped)
 }
 
 // connectionsAt returns how many connections with a session a member has.
@@ -75,15 +76,15 @@ type clickHouse struct {
 	url string
 }
 
-func startClickHouse(s *stage) clickHouse {
+func startClickHouse(bed *testbed.Cluster) clickHouse {
 	port := func(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
-	dir, addresses := s.TempDir(), freeAddresses(s.T, 3)
+	dir, addresses := bed.TempDir(), []string{testenv.FreeAddr(bed), testenv.FreeAddr(bed), testenv.FreeAddr(bed)}
 	members := "<session_timeout_ms>10000</session_timeout_ms>" // it never resumes a session, and waits for the end of its old one
-	for _, address := range s.ports {
+	for _, address := range portsOf(bed) {
 		members += "<node><host>127.0.0.1</host><port>" + port(address) + "</port></node>"
 	}
 	settings := filepath.Join(dir, "config.xml")
-	testenv.Check(s.T, os.WriteFile(settings, fmt.Appendf(nil, `<yandex>
+	testenv.Check(bed, os.WriteFile(settings, fmt.Appendf(nil, `<yandex>
 		<logger><level>fatal</level><console>1</console></logger>
 		<listen_host>127.0.0.1</listen_host><http_port>%s</http_port><tcp_port>%s</tcp_port>
 		<interserver_http_host>127.0.0.1</interserver_http_host><interserver_http_port>%s</interserver_http_port>
@@ -91,8 +92,8 @@ func startClickHouse(s *stage) clickHouse {
 		<users_config>config.xml</users_config><profiles><default/></profiles><quotas><default/></quotas>
 		<users><default><password/><networks><ip>127.0.0.1</ip></networks><profile>default</profile><quota>default</quota></default></users>
 	</yandex>`, port(addresses[0]), port(addresses[1]), port(addresses[2]), dir, members), 0o600))
-	startDialog(s.T, "/usr/sbin/clickhouse-server", "--config-file", settings)
-	return clickHouse{s.T, "http://" + addresses[0]}
+	bed.Spawn(exec.Command("/usr/sbin/clickhouse-server", "--config-file", settings))
+	return clickHouse{bed.T, "http://" + addresses[0]}
 }
 
 // await repeats a statement until it has a result. An insert may be repeated, since the table drops a block that it has.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/zktest"
 	"veche/internal/protocols/zkapi"
@@ -26,9 +26,10 @@ var compared = flag.Int("compared", 5000, "how many random requests go to both V
 // Method: three sessions send the same random requests to both, also invalid ones, and at times close or resume.
 func TestCompare_WithZooKeeper(t *testing.T) {
 	t.Parallel()
-	reference := startEnsemble(t, 1)
-	s := newStage(t, cluster.Options{Serve: []string{"--zookeeper-super-digest", superDigest, "--zookeeper-container-delay=24h"}})
-	sides := []*side{newSide(t, reference.ports[0]), newSide(t, s.ports[0])}
+	reference := serve(originals(t, 1, 1)...)[0]
+	bed := processes(t, 1, testbed.Options{Flags: []string{"--zookeeper-super-digest", superDigest, "--zookeeper-container-delay=24h"}})
+	n1 := bed.Members[0]
+	sides := []*side{newSide(t, reference), newSide(t, n1.ZooKeeperAddr())}
 	g := &generator{Rand: rand.New(rand.NewPCG(testenv.Seed(t), 0))}
 	seen, history := map[string]int{}, []string{}
 	for i := range *compared {

@@ -12,7 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"veche/cluster"
+	"veche/internal/dev/child"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -53,10 +54,9 @@ var latchFaultKinds = []latchFault{
 func TestCurator_LeaderLatch(t *testing.T) {
 	t.Parallel()
 	java := compileJava(t, "testdata/Latches.java")
-	s := newStage(t, cluster.Options{Nodes: latchBound})
-	s.showLogsOnFailure()
-	l := &latches{stage: s, random: rand.New(rand.NewPCG(testenv.Seed(t), 0))}
-	l.program = startDialog(t, slices.Concat(java, []string{fmt.Sprint(latchSession.Milliseconds())}, s.ports, slices.Repeat([]string{strings.Join(s.ports, ",")}, latchFree))...)
+	bed := processes(t, latchBound, testbed.Options{Proxied: true})
+	l := &latches{Cluster: bed, random: rand.New(rand.NewPCG(testenv.Seed(t), 0))}
+	l.program = bed.Spawn(command(slices.Concat(java, []string{fmt.Sprint(latchSession.Milliseconds())}, portsOf(bed), slices.Repeat([]string{strings.Join(portsOf(bed), ",")}, latchFree))))
 	outcomes := map[string]int{}
 	for i := range *latchFaults {
 		f := latchFaultKinds[i%len(latchFaultKinds)]
@@ -76,8 +76,8 @@ func TestCurator_LeaderLatch(t *testing.T) {
 
 // latches is a cluster and testdata/Latches.java.
 type latches struct {
-	*stage
-	program *dialog
+	*testbed.Cluster
+	program *child.Process
 	random  *rand.Rand
 	margins []time.Duration // between a master that was cut off and its successor
 }
@@ -94,20 +94,20 @@ type latchReign struct {
 }
 
 func (l *latches) reigns() (all []latchReign) {
-	testenv.Check(l.T, json.Unmarshal([]byte(l.program.ask("reigns")), &all))
+	testenv.Check(l.T, json.Unmarshal([]byte(ask(l.program, "reigns")), &all))
 	return all
 }
 
 // candidates returns the candidates, and the first that is a master, or −1.
 func (l *latches) candidates() (all []latchCandidate, master int) {
-	testenv.Check(l.T, json.Unmarshal([]byte(l.program.ask("candidates")), &all))
+	testenv.Check(l.T, json.Unmarshal([]byte(ask(l.program, "candidates")), &all))
 	return all, slices.IndexFunc(all, func(c latchCandidate) bool { return c.Master })
 }
 
 // settle waits until all members and candidates are connected, and there is a master.
-func (l *latches) settle() (all []latchCandidate, master, leader int) {
-	leader = l.startAll()
-	awaitClient(l.T, "all candidates, with a master", func() bool {
+func (l *latches) settle() (all []latchCandidate, master int, leader *testbed.Member) {
+	leader = l.StartAll()
+	l.Until("all candidates are connected, with a master", func() bool {
 		all, master = l.candidates()
 		return master >= 0 && !slices.ContainsFunc(all, func(c latchCandidate) bool { return c.Member == "" })
 	})
@@ -115,12 +115,12 @@ func (l *latches) settle() (all []latchCandidate, master, leader int) {
 }
 
 // arrange replaces masters until one suits a fault, and returns the member to hit.
-func (l *latches) arrange(f latchFault) (all []latchCandidate, master, victim int) {
-	awaitClient(l.T, "a master for: "+f.name, func() bool {
+func (l *latches) arrange(f latchFault) (all []latchCandidate, master int, victim *testbed.Member) {
+	l.Until("there is a master for: "+f.name, func() bool {
 		all, master, victim = l.settle()
-		member := slices.Index(l.ports, all[master].Member)
+		member := l.Members[slices.Index(portsOf(l.Cluster), all[master].Member)]
 		if f.role != "" && (member == victim) != (f.role == "leader") || f.own && f.bound != (master < latchBound) {
-			l.program.ask(master)
+			ask(l.program, fmt.Sprint(master))
 			return false
 		}
 		if f.own {
@@ -135,32 +135,32 @@ func (l *latches) arrange(f latchFault) (all []latchCandidate, master, victim in
 func (l *latches) inflict(f latchFault) string {
 	before, master, victim := l.arrange(f)
 	if f.cut {
-		l.Split([]int{victim})
+		victim.Cut(l.Others(victim)...)
 	} else {
-		l.Kill(victim)
+		victim.Kill()
 	}
 	switch {
 	case f.brief:
-		cluster.Pause(l.T.Context(), time.Duration(l.random.Int64N(int64(latchSession*3/2))))
+		l.Pass(time.Duration(l.random.Int64N(int64(latchSession * 3 / 2))))
 	case f.bound:
 		l.awaitSuccessor(master, f.cut)
 	case f.own:
-		awaitClient(l.T, "the master to move", func() bool {
+		l.Until("the master has moved", func() bool {
 			all, now := l.candidates()
 			return now >= 0 && all[master].Member != "" && all[master].Member != before[master].Member && all[master].Drops > before[master].Drops
 		})
 	default: // long enough for a session to end that the new leader does not renew
-		cluster.Pause(l.T.Context(), latchSession*5/4)
-		if leader, _, err := l.AwaitLeader(l.T.Context()); err != nil || leader == victim {
-			l.Fatalf("Raft's leader was not replaced: %v", err)
+		l.Pass(latchSession * 5 / 4)
+		if l.Leader() == victim {
+			l.Fatal("Raft's leader was not replaced")
 		}
 	}
 	if l.Heal(); f.cut { // a connection or session that the cut has doomed may still look alive, and must not count against the next fault
-		cluster.Pause(l.T.Context(), latchSession)
+		l.Pass(latchSession)
 	}
 	after, now, _ := l.settle()
 	for i, c := range before {
-		if !f.own && !f.cut && c.Member != l.ports[victim] && after[i] != c && (i == master || after[i].Drops != c.Drops) {
+		if !f.own && !f.cut && c.Member != victim.ZooKeeperAddr() && after[i] != c && (i == master || after[i].Drops != c.Drops) {
 			l.Errorf("a candidate on a surviving member was %+v, and is %+v", c, after[i])
 		}
 	}
@@ -175,7 +175,7 @@ func (l *latches) inflict(f latchFault) string {
 
 func (l *latches) awaitSuccessor(master int, cut bool) {
 	var reigns []latchReign
-	awaitClient(l.T, "a successor", func() bool {
+	l.Until("there is a successor", func() bool {
 		_, now := l.candidates()
 		reigns = l.reigns()
 		return now >= 0 && now != master && reigns[len(reigns)-1].Candidate == now

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -16,26 +16,26 @@ import (
 func TestCurator_CacheAndMutex(t *testing.T) {
 	t.Parallel()
 	java := compileJava(t, "testdata/Recipes.java")
-	s := planStage(t, cluster.Options{Nodes: 3})
-	leader := s.startAll()
-	program := startDialog(t, append(java, s.ports[(leader+1)%3], s.ports[leader])...)
+	bed := processes(t, 3, testbed.Options{})
+	leader := bed.Leader()
+	program := bed.Spawn(command(append(java, bed.Others(leader)[0].ZooKeeperAddr(), leader.ZooKeeperAddr())))
 	step := func(want string, commands ...string) {
 		t.Helper()
 		for _, command := range commands {
-			program.ask(command)
+			ask(program, command)
 		}
 		var got string
 		if !testenv.Await(hang, 50*time.Millisecond, func() bool {
-			got = program.ask("look")
+			got = ask(program, "look")
 			return got == want || strings.Contains(got, "holder true, waiter true")
 		}) || got != want {
 			t.Fatalf("after %q:\ngot  %s\nwant %s", commands, got, want)
 		}
 	}
 	step("waiter connected true, queue 2, holder true, waiter false, cache {/config=root, /config/a=1, /config/b=1}", "set /config/a 1", "set /config/b 1")
-	s.Kill(leader)
+	leader.Kill()
 	step("waiter connected false, queue 2, holder true, waiter false, cache {/config=root, /config/a=1, /config/b=1}", "set /config/a 2", "delete /config/b", "set /config/c 2")
-	s.startAll()
+	bed.StartAll()
 	step("waiter connected true, queue 2, holder true, waiter false, cache {/config=root, /config/a=2, /config/c=2}")
 	step("waiter connected true, queue 1, holder false, waiter true, cache {/config=root, /config/a=2, /config/c=2, /config/c/d=3}", "set /config/c/d 3", "release")
 }
@@ -44,9 +44,10 @@ func TestCurator_CacheAndMutex(t *testing.T) {
 func TestCurator_PersistentTtlNode(t *testing.T) {
 	t.Parallel()
 	java := compileJava(t, "testdata/Ttl.java")
-	s := newStage(t, cluster.Options{Serve: []string{"--zookeeper-container-delay=50ms"}})
-	program := startDialog(t, append(java, s.ports[0])...)
-	if kept, left := program.next(), program.next(); kept != "kept up" || left != "left [zookeeper]" {
+	bed := processes(t, 1, testbed.Options{Flags: []string{"--zookeeper-container-delay=50ms"}})
+	n1 := bed.Members[0]
+	program := bed.Spawn(command(append(java, n1.ZooKeeperAddr())))
+	if kept, left := program.Out.Await(), program.Out.Await(); kept != "kept up" || left != "left [zookeeper]" {
 		t.Errorf("the program says %q and %q", kept, left)
 	}
 }

@@ -1,3 +1,4 @@
-// Package zookeeper tests the port for ZooKeeper's clients with real servers. The tests that need more than Go have
-// the build tag zookeeper: they compare Veche with ZooKeeper, and run its real clients.
+// Package zookeeper tests the port for ZooKeeper's clients with whole servers. The tests without a build tag run in
+// virtual time. Those that need the kernel or the commands of veche have the tag system. Those that need more than Go
+// have the tag zookeeper: they compare Veche with ZooKeeper, and run its real clients.
 package zookeeper

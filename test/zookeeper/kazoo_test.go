@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -49,12 +49,12 @@ func TestKazoo_ItsOwnTests(t *testing.T) {
 	if !inOwnNetwork(t) { // some of the tests dial fixed addresses and names
 		return
 	}
-	s := newStage(t, cluster.Options{Nodes: 3, Serve: []string{"--zookeeper-super-digest", superDigest, "--zookeeper-jaas", jaasFile(t, `user_jaasuser="jaas_password"`)}})
+	bed := processes(t, 3, testbed.Options{Flags: []string{"--zookeeper-super-digest", superDigest, "--zookeeper-jaas", jaasFile(t, `user_jaasuser="jaas_password"`)}})
 	selected, want := kazooSample, kazooSampleCount
 	if *allOfKazoo {
 		selected, want = nil, kazooCount
 	}
-	outcomes, output := runKazoo(s, selected)
+	outcomes := runKazoo(bed, selected)
 	counts := map[string]int{}
 	for name, outcome := range outcomes {
 		counts[outcome]++
@@ -68,25 +68,21 @@ func TestKazoo_ItsOwnTests(t *testing.T) {
 	if len(outcomes) != want {
 		t.Errorf("%d tests have run, not %d", len(outcomes), want)
 	}
-	if t.Failed() {
-		t.Log(output)
-	}
 	t.Logf("of %d tests, %d passed, %d failed and %d skipped themselves", len(outcomes), counts["passed"], counts["failed"], counts["skipped"])
 }
 
 // runKazoo runs pytest, does what testdata/kazoo_plugin.py asks for, and returns the outcome of each test.
-func runKazoo(s *stage, selected []string) (outcomes map[string]string, output string) {
+func runKazoo(bed *testbed.Cluster, selected []string) (outcomes map[string]string) {
 	lines, theirLines, err := os.Pipe()
-	testenv.Check(s.T, err)
+	testenv.Check(bed, err)
 	theirAnswers, answers, err := os.Pipe()
-	testenv.Check(s.T, err)
+	testenv.Check(bed, err)
 	defer func() { _, _ = lines.Close(), answers.Close() }()
-	var out strings.Builder
-	cmd := exec.CommandContext(s.T.Context(), debianPython,
+	cmd := exec.Command(debianPython,
 		append([]string{"-B", "-m", "pytest", "-p", "kazoo_plugin", "-p", "no:cacheprovider", "--rootdir=.", "--tb=short", "--show-capture=no", "--disable-warnings", "-rs"}, selected...)...)
-	cmd.Env = append(os.Environ(), "PYTHONPATH="+must(filepath.Abs("testdata")), "MEMBERS="+strings.Join(s.ports, ","))
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = kazooTests, &out, &out, []*os.File{theirLines, theirAnswers}
-	testenv.Check(s.T, cmd.Start())
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+must(filepath.Abs("testdata")), "MEMBERS="+strings.Join(portsOf(bed), ","))
+	cmd.Dir, cmd.ExtraFiles = kazooTests, []*os.File{theirLines, theirAnswers}
+	pytest := bed.Spawn(cmd)
 	_, _ = theirLines.Close(), theirAnswers.Close()
 	outcomes = map[string]string{}
 	for scanner := bufio.NewScanner(lines); scanner.Scan(); {
@@ -95,13 +91,13 @@ func runKazoo(s *stage, selected []string) (outcomes map[string]string, output s
 			outcomes[subject] = verb // a later one is the failure of its cleanup
 			continue
 		}
-		if member := must(strconv.Atoi(subject)); verb == "stop" {
-			s.Kill(member)
-		} else if !s.Up(member) {
-			testenv.Check(s.T, s.Start(member))
+		if m := bed.Members[must(strconv.Atoi(subject))]; verb == "stop" && m.Runs() {
+			m.Kill()
+		} else if verb == "run" && !m.Runs() {
+			m.Start()
 		}
 		must(fmt.Fprintln(answers))
 	}
-	_ = cmd.Wait() // the outcomes say more than its exit code
-	return outcomes, out.String()
+	pytest.Exit() // the outcomes say more than its exit code
+	return outcomes
 }

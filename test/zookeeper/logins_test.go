@@ -19,7 +19,8 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"veche/cluster"
+	"veche/internal/dev/child"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/testpki"
 	"veche/internal/protocols/jaas"
@@ -60,20 +61,20 @@ func pemStore(t *testing.T, files ...string) string {
 }
 
 // startJava starts testdata/Logins.java with a section for each client.
-func startJava(t *testing.T) *dialog {
-	file, text := filepath.Join(t.TempDir(), "clients.conf"), ""
+func startJava(bed *testbed.Cluster) *child.Process {
+	file, text := filepath.Join(bed.TempDir(), "clients.conf"), ""
 	for section, login := range map[string][2]string{
 		"ann": {"ann", annsPassword}, "bob": {"bob", "süß"}, "ivan": {"ivan", "пароль"}, "root": {"root", "r"}, "super": {"super", "s"},
 		"wrong": {"ann", "wrong"}, "unknown": {"eve", "e"},
 	} {
 		text += fmt.Sprintf("%s { org.apache.zookeeper.server.auth.DigestLoginModule required username=%q password=%q; };\n", section, login[0], login[1])
 	}
-	testenv.Check(t, os.WriteFile(file, []byte(text), 0o600))
-	return startDialog(t, append(compileJava(t, "testdata/Logins.java"), file)...)
+	testenv.Check(bed, os.WriteFile(file, []byte(text), 0o600))
+	return bed.Spawn(command(append(compileJava(bed.T, "testdata/Logins.java"), file)))
 }
 
 // play has Java's client log in at a server that requires that, and checks each answer. It ends with a client of ann, who has the node /ann.
-func (l *logins) play(t *testing.T, java *dialog, plain, secured string) {
+func (l *logins) play(t *testing.T, java *child.Process, plain, secured string) {
 	trusted := pemStore(t, l.ca.File)
 	fill := strings.NewReplacer("PLAIN", plain, "TLS", secured, "SUBJECT", annsSubject,
 		"GOOD", pemStore(t, l.ann.Key, l.ann.Cert)+"|"+trusted, "FORGED", pemStore(t, l.forged.Key, l.forged.Cert)+"|"+trusted)
@@ -120,7 +121,7 @@ func (l *logins) play(t *testing.T, java *dialog, plain, secured string) {
 		if !fails {
 			want = "OK"
 		}
-		if got := java.ask(command); got != want {
+		if got := ask(java, command); got != want {
 			t.Errorf("%s: got %s, want %s", command, got, want)
 		}
 	}
@@ -130,32 +131,33 @@ func (l *logins) play(t *testing.T, java *dialog, plain, secured string) {
 // Veche reads subjects and passwords as Java does.
 func TestJava_Logins(t *testing.T) {
 	t.Parallel()
-	l, java, s := newLogins(t), startJava(t), planStage(t, cluster.Options{})
-	secured := s.addTLSPort("--cert-file", l.server.Cert, "--key-file", l.server.Key, "--trusted-ca-file", l.ca.File, "--tls-min-version=TLS1.2",
-		"--listen-client=http://"+s.Nodes[0].Client, "--zookeeper-jaas", l.users, "--zookeeper-super-sasl=root", "--zookeeper-require-auth")
-	s.startAll()
-	l.play(t, java, s.ports[0], secured)
-	s.awaitLog(0, "has shown no certificate") // Java keeps back one whose authority the server does not name
-	s.Kill(0)
-	s.startAll()
-	awaitClient(t, "the client to log in again", func() bool { return java.ask("get|/ann") == "OK" })
+	bed := processes(t, 0, testbed.Options{})
+	l, java, n1 := newLogins(t), startJava(bed), bed.Add("n1")
+	secured := addTLSPort(bed, n1, "--cert-file", l.server.Cert, "--key-file", l.server.Key, "--trusted-ca-file", l.ca.File, "--tls-min-version=TLS1.2",
+		"--listen-client=http://"+n1.ClientAddr(), "--zookeeper-jaas", l.users, "--zookeeper-super-sasl=root", "--zookeeper-require-auth")
+	bed.Found(n1)
+	l.play(t, java, n1.ZooKeeperAddr(), secured)
+	n1.MustLog("has shown no certificate") // Java keeps back one whose authority the server does not name
+	n1.Kill()
+	bed.StartAll()
+	bed.Until("the client logs in again", func() bool { return ask(java, "get|/ann") == "OK" })
 
 	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	tags := []int{asn1.TagUTF8String, asn1.TagPrintableString, asn1.TagIA5String, asn1.TagNumericString}
-	if java.ask("subject|300d310b300906035504031e020061") == hex.EncodeToString([]byte("CN=a")) { // Java 17 reads these two types as UTF-8
+	if ask(java, "subject|300d310b300906035504031e020061") == hex.EncodeToString([]byte("CN=a")) { // Java 17 reads these two types as UTF-8
 		tags = append(tags, asn1.TagT61String, asn1.TagBMPString)
 	}
 	t.Log("the types of strings are", tags)
 	for range 2000 {
 		der := randomSubject(random, tags)
-		if ours, theirs := must(zkauth.Subject(der)), string(must(hex.DecodeString(java.ask(fmt.Sprintf("subject|%x", der))))); ours != theirs {
+		if ours, theirs := must(zkauth.Subject(der)), string(must(hex.DecodeString(ask(java, fmt.Sprintf("subject|%x", der))))); ours != theirs {
 			t.Fatalf("%x is %q, and %q in Java", der, ours, theirs)
 		}
 	}
 	for range 200 {
 		written := randomText(random, `\\`, `\"`, `\n`, `\t`, `\u`, `\d`, `\0`, `\3`, `\4`, `\é`, "1", "7", "8", "'", "//", "/*", " ", ";", "$", "}", "я")
 		file := jaasFile(t, `user_x="x`+written+`"`)
-		if ours, theirs := must(jaas.Parse(must(os.ReadFile(file)))).Users["x"], string(must(hex.DecodeString(java.ask("password|"+file+"|user_x")))); ours != theirs {
+		if ours, theirs := must(jaas.Parse(must(os.ReadFile(file)))).Users["x"], string(must(hex.DecodeString(ask(java, "password|"+file+"|user_x")))); ours != theirs {
 			t.Fatalf("x%s is %q, and %q in Java", written, ours, theirs)
 		}
 	}
@@ -200,7 +202,8 @@ func randomSubject(random *rand.Rand, tags []int) []byte {
 // Goal: the answers that TestJava_Logins expects are ZooKeeper's.
 func TestOriginal_Logins(t *testing.T) {
 	t.Parallel()
-	l, addresses, dir := newLogins(t), freeAddresses(t, 2), t.TempDir()
+	bed := processes(t, 0, testbed.Options{})
+	l, addresses, dir := newLogins(t), []string{testenv.FreeAddr(t), testenv.FreeAddr(t)}, t.TempDir()
 	_, plain, _ := net.SplitHostPort(addresses[0])
 	_, secured, _ := net.SplitHostPort(addresses[1])
 	testenv.Check(t, os.WriteFile(filepath.Join(dir, "zoo.cfg"), []byte(strings.Join([]string{
@@ -210,13 +213,12 @@ func TestOriginal_Logins(t *testing.T) {
 		"authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider", "superUser=root",
 		"enforce.auth.enabled=true", "enforce.auth.schemes=sasl,x509",
 	}, "\n")), 0o600))
-	cmd := exec.CommandContext(t.Context(), "java", "-cp", classPath, "-Dzookeeper.jmx.log4j.disable=true", "-Djava.security.auth.login.config="+l.users,
+	cmd := exec.Command("java", "-cp", classPath, "-Dzookeeper.jmx.log4j.disable=true", "-Djava.security.auth.login.config="+l.users,
 		"org.apache.zookeeper.server.ZooKeeperServerMain", "./zoo.cfg")
-	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, t.Output(), t.Output()
-	testenv.Check(t, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() }) // it was killed
-	java := startJava(t)
-	awaitClient(t, "ZooKeeper", func() bool {
+	cmd.Dir = dir
+	bed.Spawn(cmd)
+	java := startJava(bed)
+	bed.Until("ZooKeeper serves", func() bool {
 		conn, err := net.Dial("tcp", addresses[1])
 		return err == nil && conn.Close() == nil && strings.Contains(srvrOf(addresses[0], time.Second), "Mode: ")
 	})
@@ -226,12 +228,13 @@ func TestOriginal_Logins(t *testing.T) {
 // Goal: kazoo logs in by certificate and by SASL. With TLS it gets replies that arrive together, and it does not hang when it is refused.
 func TestKazoo_Logins(t *testing.T) {
 	t.Parallel()
-	l, s := newLogins(t), planStage(t, cluster.Options{})
-	secured := s.addTLSPort("--cert-file", l.server.Cert, "--key-file", l.server.Key, "--trusted-ca-file", l.ca.File,
-		"--listen-client=http://"+s.Nodes[0].Client, "--zookeeper-jaas", l.users, "--zookeeper-require-auth", "--zookeeper-session-timeout=10m-10m")
-	s.startAll()
-	kazoo := startDialog(t, debianPython, "-uB", "testdata/logins.py", s.ports[0], secured, l.ca.File, l.ann.Cert, l.ann.Key)
-	if got := []string{kazoo.next(), kazoo.next(), kazoo.next(), kazoo.next()}; !slices.Equal(got, []string{annsSubject, "200 replies", "bob", "AuthFailedError"}) {
+	bed := processes(t, 0, testbed.Options{})
+	l, n1 := newLogins(t), bed.Add("n1")
+	secured := addTLSPort(bed, n1, "--cert-file", l.server.Cert, "--key-file", l.server.Key, "--trusted-ca-file", l.ca.File,
+		"--listen-client=http://"+n1.ClientAddr(), "--zookeeper-jaas", l.users, "--zookeeper-require-auth", "--zookeeper-session-timeout=10m-10m")
+	bed.Found(n1)
+	kazoo := bed.Spawn(exec.Command(debianPython, "-uB", "testdata/logins.py", n1.ZooKeeperAddr(), secured, l.ca.File, l.ann.Cert, l.ann.Key))
+	if got := []string{kazoo.Out.Await(), kazoo.Out.Await(), kazoo.Out.Await(), kazoo.Out.Await()}; !slices.Equal(got, []string{annsSubject, "200 replies", "bob", "AuthFailedError"}) {
 		t.Errorf("kazoo prints %q", got)
 	}
 }

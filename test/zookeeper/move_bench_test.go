@@ -19,19 +19,19 @@ import (
 // snapshot that it takes at its next start. Run it by make bench-import.
 func BenchmarkImport(b *testing.B) {
 	const parents, children = 1000, 1000
-	e := planEnsemble(b, 1, 1)
-	e.configure(0, longSessions)
-	c := must(connect(b, e.startAll().ports[0], zkwire.Hello{Timeout: int32(longSession.Milliseconds())}))
+	e := originals(b, 1, 1)
+	e[0].configure(longSessions)
+	c := must(connect(b, serve(e...)[0], zkwire.Hello{Timeout: int32(longSession.Milliseconds())}))
 	c.KeepAlive(20 * time.Millisecond)
 	for i := range parents {
 		parent := fmt.Sprint("/parent-", i)
 		parts := numbered(children-1, func(name string) zkwire.Request { return create(parent+"/child-"+name, strings.Repeat("x", 100), 0) })
 		c.expectAll(create(parent, "", 0), zkwire.Request{Op: zkwire.OpMulti, Parts: parts})
 	}
-	e.kill(0)
+	e[0].Kill()
 	measure := func(b *testing.B) {
 		for b.Loop() {
-			cmd := exec.Command(testenv.Veche(b), "restore", e.dataDir(0), "--name=n1", "--data-dir", filepath.Join(b.TempDir(), "data"))
+			cmd := exec.Command(testenv.Veche(b), "restore", e[0].dataDir(), "--name=n1", "--data-dir", filepath.Join(b.TempDir(), "data"))
 			out, err := cmd.CombinedOutput()
 			if err != nil || !strings.Contains(string(out), "1_000_004 nodes") || !strings.Contains(string(out), "has ZooKeeper's digest") {
 				b.Fatalf("%v\n%s", err, out)
@@ -42,7 +42,7 @@ func BenchmarkImport(b *testing.B) {
 		}
 	}
 	b.Run("log", measure)
-	superAt(b, e.startAll().ports[0]).expect(zkwire.OK, set("/", ""))
-	e.kill(0)
+	superAt(b, serve(e...)[0]).expect(zkwire.OK, set("/", ""))
+	e[0].Kill()
 	b.Run("snapshot", measure)
 }

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/zktest"
 	"veche/internal/state/zkwire"
@@ -46,6 +47,7 @@ func (c client) churn(random *rand.Rand, counter string, acknowledged *atomic.In
 		batch := numbered(30, func(string) zkwire.Request { return write() })
 		batch = append(batch, zkwire.Request{Op: zkwire.OpMulti, Parts: []zkwire.Request{write(), write()}}, create(counter+"/", "", zkwire.Sequential), set(counter, fmt.Sprint(n)))
 		if _, err := c.codesOf(batch...); err != nil {
+			c.t.Logf("the writer of %s ends in its batch %d: %v", counter, n, err)
 			return
 		}
 		acknowledged.Store(n)
@@ -56,50 +58,50 @@ func (c client) churn(random *rand.Rand, counter string, acknowledged *atomic.In
 // a master keeps its session. Method: Veche takes over the ports. A ZooKeeper that starts from the same files tells the truth.
 func TestMove_InUnderWrites(t *testing.T) {
 	t.Parallel()
-	java, e := compileJava(t, "testdata/Steadfast.java"), planEnsemble(t, 3, 1)
+	bed, java, e := successors(t, 3), compileJava(t, "testdata/Steadfast.java"), originals(t, 3, 1)
 	for i, method := range []string{"", "snappy", "gz"} {
-		e.configure(i, longSessions, "snapCount=300", "preAllocSize=64", "snapshot.compression.method="+method)
+		e[i].configure(longSessions, "snapCount=300", "preAllocSize=64", "initLimit=60", "syncLimit=60", "snapshot.compression.method="+method)
 	}
-	e.startAll()
-	master := startDialog(t, append(java, fmt.Sprint(longSession.Milliseconds()), strings.Join(e.ports, ","))...)
-	before := master.ask()
+	ports := serve(e...)
+	master := bed.Spawn(command(append(java, fmt.Sprint(longSession.Milliseconds()), strings.Join(ports, ","))))
+	before := ask(master, "")
 	var writing sync.WaitGroup
-	acknowledged, seed := make([]atomic.Int64, len(e.ports)), testenv.Seed(t)
-	superAt(t, e.ports[0]).expectAll(create("/churn", "", 0), create("/0", "0", 0), create("/1", "0", 0), create("/2", "0", 0))
-	for i, port := range e.ports {
+	t.Cleanup(writing.Wait) // after their connections are closed
+	acknowledged, seed := make([]atomic.Int64, len(ports)), testenv.Seed(t)
+	superAt(t, e[0].port).expectAll(create("/churn", "", 0), create("/0", "0", 0), create("/1", "0", 0), create("/2", "0", 0))
+	for i, port := range ports {
 		c := superAt(t, port)
 		writing.Go(func() { c.churn(rand.New(rand.NewPCG(seed, uint64(i))), fmt.Sprint("/", i), &acknowledged[i]) })
 	}
-	awaitClient(t, "writes at each member", func() bool { return min(acknowledged[0].Load(), acknowledged[1].Load(), acknowledged[2].Load()) >= 15 })
-	for _, cmd := range e.running {
-		testenv.Check(t, cmd.Process.Kill())
+	bed.Until("each member has writes", func() bool { return min(acknowledged[0].Load(), acknowledged[1].Load(), acknowledged[2].Load()) >= 15 })
+	for _, z := range e {
+		z.Signal(os.Kill)
 	}
-	for i := range e.ports {
-		e.kill(i)
+	for _, z := range e {
+		z.Kill()
 	}
 	writing.Wait()
 
-	s := planStage(t, movedOptions(3))
-	newest, said := e.newest(s)
+	newest, said := importNewest(bed, e)
 	if t.Log(said); !regexp.MustCompile(`(?s)read +snapshot\.1\w{8}.*the tree ha[sd] ZooKeeper's digest`).MatchString(said) {
 		t.Fatal("the import has not begun with a snapshot that was taken under writes, or has not checked the digest")
 	}
-	for i, n := range s.Nodes {
-		if n.Args, s.ports[i] = []string{"--listen-zookeeper", e.ports[i]}, e.ports[i]; i > 0 {
-			s.importAt(i, e.dataDir(newest), e.othersThan(newest)...)
+	for i, m := range bed.Members {
+		if m.Flags = []string{"--listen-zookeeper", ports[i]}; i > 0 {
+			importAt(bed, m, e[newest].dataDir(), othersThan(e, newest)...)
 		}
 	}
-	s.startAll()
-	awaitClient(t, "the master to be back: "+before, func() bool { return master.ask() == strings.Replace(before, "returned=false", "returned=true", 1) })
+	bed.Found(bed.Members...)
+	bed.Until("the master is back: "+before, func() bool { return ask(master, "") == strings.Replace(before, "returned=false", "returned=true", 1) })
 	if !strings.HasSuffix(before, "master=true returned=false") {
 		t.Errorf("before the move the master was %s", before)
 	}
 
-	truth := planEnsemble(t, 1, 1)
-	truth.configure(0, longSessions)
-	truth.adopt(e.dataDir(newest))
-	want := treeText(t, truth.startAll().ports[0])
-	for i, port := range s.ports {
+	truth := originals(t, 1, 1)[0]
+	truth.configure(longSessions)
+	adopt(e[newest].dataDir(), truth)
+	want := treeText(t, serve(truth)[0])
+	for i, port := range ports {
 		mustHaveTree(t, port, want)
 		if version := int64(statOf(superAt(t, port), fmt.Sprint("/", i)).Version); version < acknowledged[i].Load() {
 			t.Errorf("the writer %d had %d batches acknowledged, and %d are there", i, acknowledged[i].Load(), version)
@@ -111,32 +113,32 @@ func statOf(c client, path string) zkwire.Stat {
 	return c.expect(zkwire.OK, zkwire.Request{Op: zkwire.OpExists, Path: path}).Stat()
 }
 
-// newest imports for the first member of a stage the first ZooKeeper that is not refused as behind, and returns what that says.
-func (e *ensemble) newest(s *stage) (member int, said string) {
-	flags := []string{"--name=n1", "--data-dir", filepath.Join(e.t.TempDir(), "trial")}
-	for i := range e.dirs {
-		if said = s.vecheSays("lags behind|died before it had logged|cluster of one", slices.Concat([]string{"restore", e.dataDir(i)}, flags, e.othersThan(i))...); strings.Contains(said, "cluster of one") {
-			return i, s.importAt(0, e.dataDir(i), e.othersThan(i)...)
+// importNewest imports for the first member the first ZooKeeper that is not refused as behind, and returns what that says.
+func importNewest(bed *testbed.Cluster, e []*original) (member int, said string) {
+	flags := []string{"--name=n1", "--data-dir", filepath.Join(bed.TempDir(), "trial")}
+	for i := range e {
+		if said = vecheSays(bed, "lags behind|died before it had logged|cluster of one", slices.Concat([]string{"restore", e[i].dataDir()}, flags, othersThan(e, i))...); strings.Contains(said, "cluster of one") {
+			return i, importAt(bed, bed.Members[0], e[i].dataDir(), othersThan(e, i)...)
 		}
 	}
-	s.Fatalf("all members are refused: %s", said)
+	bed.Fatalf("all members are refused: %s", said)
 	return 0, ""
 }
 
 // othersThan returns the flags that compare the import of a member with all others.
-func (e *ensemble) othersThan(member int) (flags []string) {
-	for i := range e.dirs {
+func othersThan(e []*original, member int) (flags []string) {
+	for i := range e {
 		if i != member {
-			flags = append(flags, "--zookeeper-other", e.dataDir(i))
+			flags = append(flags, "--zookeeper-other", e[i].dataDir())
 		}
 	}
 	return flags
 }
 
-// adopt gives each member a copy of the files in a dataDir.
-func (e *ensemble) adopt(dataDir string) {
-	for i := range e.dirs {
-		testenv.Check(e.t, os.CopyFS(filepath.Join(e.dataDir(i), "version-2"), os.DirFS(filepath.Join(dataDir, "version-2"))))
+// adopt gives each ZooKeeper a copy of the files in a dataDir.
+func adopt(dataDir string, all ...*original) {
+	for _, z := range all {
+		testenv.Check(z.t, os.CopyFS(filepath.Join(z.dataDir(), "version-2"), os.DirFS(filepath.Join(dataDir, "version-2"))))
 	}
 }
 
@@ -149,38 +151,41 @@ func TestMoveLong_OutToAnEnsemble(t *testing.T) { moveOut(t, 3) }
 // moveOut also checks that ZooKeeper goes on counting, and tells a client of Veche that its session has expired, although that has
 // seen later writes than the export has.
 func moveOut(t *testing.T, members int) {
-	s, dir := plannedProductStage(t, movedOptions(1)), filepath.Join(t.TempDir(), "export")
-	s.importAt(0, filepath.Join(recorded, "gzip"))
-	s.startAll()
-	old := s.open(0, longSession)
+	t.Parallel()
+	bed, dir := successors(t, 1), filepath.Join(t.TempDir(), "export")
+	n1 := bed.Members[0]
+	importAt(bed, n1, filepath.Join(recorded, "gzip"))
+	n1.Serve(listOf(bed))
+	bed.Settle()
+	old := open(bed, n1, longSession)
 	old.expectAll(create("/mine", "", zkwire.Ephemeral), create("/app/box/n", "", zkwire.Sequential), protectedNode("/protected"))
-	want := treeText(t, s.ports[0])
-	s.vecheSays("a dataDir for ZooKeeper", "backup", dir, "--format=zookeeper", "--endpoints", s.Nodes[0].Client)
+	want := treeText(t, n1.ZooKeeperAddr())
+	vecheSays(bed, "a dataDir for ZooKeeper", "backup", dir, "--format=zookeeper", "--endpoints", n1.ClientAddr())
 	old.expectAll(numbered(100, func(name string) zkwire.Request { return set("/mine", name) })...)
 
-	e := planEnsemble(t, members, 1)
-	e.adopt(dir)
-	for _, port := range e.startAll().ports {
+	e := originals(t, members, 1)
+	adopt(dir, e...)
+	for _, port := range serve(e...) {
 		mustHaveTree(t, port, want)
 	}
-	if _, err := connect(t, e.ports[0], old.Hello); err != zktest.ErrExpired {
+	if _, err := connect(t, e[0].port, old.Hello); err != zktest.ErrExpired {
 		t.Errorf("a client of Veche is not told that its session has expired: %v", err)
 	}
-	r := superAt(t, e.ports[0]).expect(zkwire.OK, create("/app/box/n", "", zkwire.Sequential))
+	r := superAt(t, e[0].port).expect(zkwire.OK, create("/app/box/n", "", zkwire.Sequential))
 	if name := r.Text(); name != "/app/box/n0000000003" || r.Zxid <= old.Hello.Zxid {
 		t.Errorf("the next node is %s, at the zxid %#x after %#x", name, r.Zxid, old.Hello.Zxid)
 	}
-	want = treeText(t, e.ports[0])
-	for i := range e.ports {
-		e.kill(i)
+	want = treeText(t, e[0].port)
+	for _, z := range e {
+		z.Kill()
 	}
-	testenv.Check(t, s.StopAll())
-	testenv.Check(t, os.RemoveAll(s.Nodes[0].Dir))
-	if _, said := e.newest(s); !strings.Contains(said, "the tree has ZooKeeper's digest") {
+	bed.StopAll()
+	n1.Wipe()
+	if _, said := importNewest(bed, e); !strings.Contains(said, "the tree has ZooKeeper's digest") {
 		t.Errorf("the second import says:\n%s", said)
 	}
-	s.startAll()
-	mustHaveTree(t, s.ports[0], want)
+	bed.StartAll()
+	mustHaveTree(t, n1.ZooKeeperAddr(), want)
 }
 
 // Goal: the procedures of docs/zookeeper-move.md carry a tree in and out again, and print what it shows, apart from numbers.
@@ -207,17 +212,18 @@ func TestMoveLong_Page(t *testing.T) {
 			t.Fatalf("%s\nprints that, and the page shows\n%s\n%v", script, want, err)
 		}
 	}
-	e := planEnsemble(t, 3, 1)
-	for i := range e.ports {
-		e.ports[i] = fmt.Sprint("127.0.0.1:218", i+1)
-		e.configure(i, fmt.Sprint("clientPort=218", i+1), fmt.Sprint("dataDir=", dir, "/zk", i+1))
-		testenv.Check(t, os.Rename(e.dataDir(i), fmt.Sprint(dir, "/zk", i+1)))
+	bed, e := processes(t, 0, testbed.Options{}), originals(t, 3, 1)
+	for i := range e {
+		e[i].port = fmt.Sprint("127.0.0.1:218", i+1)
+		e[i].configure(fmt.Sprint("clientPort=218", i+1), fmt.Sprint("dataDir=", dir, "/zk", i+1))
+		testenv.Check(t, os.Rename(e[i].dataDir(), fmt.Sprint(dir, "/zk", i+1)))
 	}
-	owner := must(connect(t, e.startAll().ports[0], zkwire.Hello{Timeout: int32(patient.Milliseconds())}))
+	ports := serve(e...)
+	owner := must(connect(t, ports[0], zkwire.Hello{Timeout: int32(patient.Milliseconds())}))
 	owner.KeepAlive(20 * time.Millisecond)
 	want := owner.plantSample()
 	hasSample := func() {
-		for _, port := range e.ports {
+		for _, port := range ports {
 			c := must(connect(t, port, zkwire.Hello{Timeout: int32(patient.Milliseconds())}))
 			c.KeepAlive(20 * time.Millisecond)
 			if c.expect(zkwire.OK, digestLogin(ownerCredentials)); c.subtreeText("/app") != want {
@@ -227,23 +233,23 @@ func TestMoveLong_Page(t *testing.T) {
 	}
 	hasSample()
 	run(commands[0], "cluster of one")
-	for i := range e.ports {
-		e.kill(i)
+	for _, z := range e {
+		z.Kill()
 	}
 	run(commands[1], shown[0])
 	run(commands[1][:strings.Index(commands[1], "\n")+1]+commands[2]+"jobs -p >pids", "")
-	must(connect(t, e.ports[1], owner.Hello)).expect(zkwire.OK, set("/app", "written in Veche"))
-	c := must(connect(t, e.ports[1], owner.Hello))
+	must(connect(t, e[1].port, owner.Hello)).expect(zkwire.OK, set("/app", "written in Veche"))
+	c := must(connect(t, e[1].port, owner.Hello))
 	c.expect(zkwire.OK, digestLogin(ownerCredentials))
 	want = c.subtreeText("/app")
 	hasSample()
 	run(commands[3], shown[1])
 	run(commands[4], shown[2])
 	run("kill -KILL $(cat pids)", "")
-	awaitClient(t, "Veche to end", func() bool {
-		return !slices.ContainsFunc(e.ports, func(port string) bool { return srvrOf(port, hang) != "" })
+	bed.Until("Veche has ended", func() bool {
+		return !slices.ContainsFunc(ports, func(port string) bool { return srvrOf(port, hang) != "" })
 	})
 	run(commands[5], "")
-	e.startAll()
+	serve(e...)
 	hasSample()
 }

@@ -1,7 +1,8 @@
+//go:build system
+
 package zookeeper
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"os/exec"
@@ -9,7 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"veche/cluster"
+	"veche/internal/dev/child"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/zktest"
 	"veche/internal/state/zkwire"
@@ -18,39 +20,41 @@ import (
 // Goal: veche bench zookeeper measures an ensemble beside its own servers, and leaves no node, session or file, also after Ctrl-C.
 // It says why it cannot begin.
 func TestBench_LeavesNothingBehind(t *testing.T) {
-	s := productStage(t, cluster.Options{})
-	c, dir := s.livelyAt(0), t.TempDir()
-	var out bytes.Buffer
-	bench := func(args ...string) *exec.Cmd {
-		cmd := exec.CommandContext(t.Context(), testenv.Veche(t), append([]string{"bench", "zookeeper", "--clients=4", "--turns=1", "--ensemble", s.ports[0]}, args...)...)
-		out.Reset()
-		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "TMPDIR="+dir), &out, &out
-		return cmd
+	t.Parallel()
+	bed := processes(t, 1, testbed.Options{})
+	n1 := bed.Members[0]
+	c, dir := livelyAt(bed, n1), t.TempDir()
+	bench := func(args ...string) *child.Process {
+		cmd := exec.Command(testenv.Veche(t), append([]string{"bench", "zookeeper", "--clients=4", "--turns=1", "--ensemble", n1.ZooKeeperAddr()}, args...)...)
+		cmd.Env = append(os.Environ(), "TMPDIR="+dir)
+		return bed.Spawn(cmd)
 	}
-	ended := func(err error, wantErr bool, says string) {
+	ended := func(p *child.Process, wantErr bool, says string) string {
 		t.Helper()
+		code := p.Exit()
+		out := p.Out.String() + p.Log.String()
 		left, files := c.children("/"), must(os.ReadDir(dir))
-		if (err != nil) != wantErr || !strings.Contains(out.String(), says) || !slices.Equal(left, []string{"zookeeper"}) || len(files) > 0 || s.mntrOf(0)["global_sessions"] != 1 {
-			t.Fatalf("it ends with %v, and leaves %q, %v and %v:\n%s", err, left, files, s.mntrOf(0), &out)
+		if (code != 0) != wantErr || !strings.Contains(out, says) || !slices.Equal(left, []string{"zookeeper"}) || len(files) > 0 || mntrOf(bed, n1)["global_sessions"] != 1 {
+			t.Fatalf("it ends with %v, and leaves %q, %v and %v", code, left, files, mntrOf(bed, n1))
 		}
+		return out
 	}
-	ended(bench("--nodes=5", fmt.Sprint("--pids=", s.PID(0))).Run(), false, "RATIO")
+	out := ended(bench("--nodes=5", fmt.Sprint("--pids=", n1.Process().Process.Pid)), false, "RATIO")
 	for _, name := range zktest.LoadNames {
 		var own, other, ratio float64
-		_, row, _ := strings.Cut(out.String(), name+", CPU µs")
+		_, row, _ := strings.Cut(out, name+", CPU µs")
 		if _, err := fmt.Sscan(row, &own, &other, &ratio); err != nil || own <= 0 || other <= 0 {
-			t.Errorf("there is no cost of a %s: %v\n%s", name, err, &out)
+			t.Errorf("there is no cost of a %s: %v\n%s", name, err, out)
 		}
 	}
 
-	cmd := bench("--nodes=100000")
-	testenv.Check(t, cmd.Start())
-	s.awaitThat("the nodes need several rounds of deletes", func() bool { return s.mntrOf(0)["znode_count"] > 600 })
-	testenv.Check(t, cmd.Process.Signal(os.Interrupt))
-	ended(cmd.Wait(), true, "interrupt")
+	long := bench("--nodes=100000")
+	bed.Until("the nodes need several rounds of deletes", func() bool { return mntrOf(bed, n1)["znode_count"] > 600 })
+	long.Signal(os.Interrupt)
+	ended(long, true, "interrupt")
 
-	ended(bench("--ensemble", s.Nodes[0].HTTP).Run(), true, "open a session at "+s.Nodes[0].HTTP)
-	ended(bench("--ensemble", s.ports[0]+"/chroot").Run(), true, "no HOST:PORT")
+	ended(bench("--ensemble", n1.HTTPAddr()), true, "open a session at "+n1.HTTPAddr())
+	ended(bench("--ensemble", n1.ZooKeeperAddr()+"/chroot"), true, "no HOST:PORT")
 	c.expect(zkwire.OK, zkwire.Request{Op: zkwire.OpSetACL, Path: "/", ACL: []zkwire.ACL{{Perms: zkwire.PermRead, Identity: zktest.Open[0].Identity}}, Number: zkwire.AnyVersion})
-	ended(bench().Run(), true, "with the code -102")
+	ended(bench(), true, "with the code -102")
 }

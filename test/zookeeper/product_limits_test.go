@@ -1,7 +1,8 @@
+//go:build system
+
 package zookeeper
 
 import (
-	"encoding/binary"
 	"fmt"
 	"io"
 	"os/exec"
@@ -9,16 +10,15 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/zktest"
 	"veche/internal/state/zkwire"
 )
-
-const smallContainer = 128 << 20
 
 // fillWith creates nodes of a size, many at once, until the store refuses one. It returns their paths.
 func (c client) fillWith(prefix string, size int) (paths []string, err error) {
@@ -47,30 +47,24 @@ func removals(paths []string) (all []zkwire.Request) {
 	return all
 }
 
-// awaitNoCharges waits until ZooKeeper's clients hold nothing of a member's memory, apart from their connections.
-func (s *stage) awaitNoCharges(member int) {
-	s.Helper()
-	for _, limit := range []string{"watchers", "request_memory", "response_memory"} {
-		s.awaitThat("the memory of "+limit+" is returned", func() bool { return s.metricAt(member, `veche_limit_used{limit="`+limit+`"}`) == 0 })
-	}
-}
-
 // Goal: a full store answers -1, keeps sessions alive, and takes resumed and new ones, deletes and closes. Deletes alone end the alarm.
 func TestFullQuota_StillServes(t *testing.T) {
-	s := productStage(t, cluster.Options{Nodes: 3, Serve: []string{"--quota-backend-bytes=4MiB"}})
-	c := s.open(0, patient)
+	t.Parallel()
+	bed := processes(t, 3, testbed.Options{Flags: []string{"--quota-backend-bytes=4MiB"}})
+	n1, n2, n3 := bed.Members[0], bed.Members[1], bed.Members[2]
+	c := open(bed, n1, patient)
 	large := must(c.fillWith("/large", 10_000))
 	must(c.fillWith("/", 0))
-	s.awaitThat("the alarm is on", func() bool { return s.statusOf(1).NoSpace })
-	s.awaitThat("the log advises to delete nodes", func() bool { return strings.Contains(s.Log(1), "delete ZooKeeper's nodes") })
-	s.awaitThat("veche status advises to delete nodes", func() bool {
-		out, _ := exec.Command(testenv.Veche(t), "status", "--endpoints", s.Endpoints()[1]).Output() // it fails, since the store is full
+	bed.Until("the alarm is on", func() bool { return n2.Status().NoSpace })
+	n2.MustLog("delete ZooKeeper's nodes")
+	bed.Until("veche status advises to delete nodes", func() bool {
+		out, _ := exec.Command(testenv.Veche(t), "status", "--endpoints", n2.ClientAddr()).Output() // it fails, since the store is full
 		return strings.Contains(string(out), "no space for puts: delete ZooKeeper's nodes")
 	})
-	s.awaitThat("a session is renewed for longer than its timeout", func() bool {
-		short := s.open(1, 2*time.Second)
+	bed.Until("a session is renewed for longer than its timeout", func() bool {
+		short := open(bed, n2, 2*time.Second)
 		for range 11 {
-			cluster.Pause(t.Context(), 200*time.Millisecond)
+			bed.Pass(200 * time.Millisecond)
 			if _, err := short.Do(pingRequest); err != nil {
 				return false
 			}
@@ -78,25 +72,27 @@ func TestFullQuota_StillServes(t *testing.T) {
 		_, err := short.Do(zkwire.Request{Op: zkwire.OpClose})
 		return err == nil
 	})
-	s.resumeAt(1, c).expect(zkwire.OK, get(large[0]))
-	c = s.open(2, patient)
+	resumeAt(bed, n2, c).expect(zkwire.OK, get(large[0]))
+	c = open(bed, n3, patient)
 	more := create("/more", strings.Repeat("x", 5000), 0)
 	if codes := must(c.codesOf(more, remove(large[0]), remove(large[1]), more)); !slices.Equal(codes, []zkwire.Code{zkwire.SystemError, zkwire.OK, zkwire.OK, zkwire.OK}) {
 		t.Fatalf("a create, two deletes and a create get %v", codes)
 	}
 	c.expectAll(removals(large[2:])...)
-	s.awaitThat("the alarm is off", func() bool { return !s.statusOf(1).NoSpace && !s.statusOf(0).NoSpace })
+	bed.Until("the alarm is off", func() bool { return !n2.Status().NoSpace && !n1.Status().NoSpace })
 }
 
 // Goal: clients that fill a small container at full speed all get their turn, and then -1. The server lives, restarts, and has its room
 // again after deletes. Method: their frames together exceed the memory for requests.
 func TestSmallContainer_IsFilledAndEmptied(t *testing.T) {
-	s := productStage(t, cluster.Options{Memory: smallContainer})
+	t.Parallel()
+	bed := processes(t, 1, testbed.Options{Memory: smallContainer})
+	n1 := bed.Members[0]
 	sizes := []int{100, 5000, 5000, 100_000, 100_000, 1_000_000, 1_000_000}
 	paths := make([][]string, len(sizes))
 	var all sync.WaitGroup
 	for i, size := range sizes {
-		c := s.open(0, patient)
+		c := open(bed, n1, patient)
 		all.Go(func() {
 			var err error
 			if paths[i], err = c.fillWith(fmt.Sprint("/", i, "-"), size); err != nil || len(paths[i]) == 0 {
@@ -105,68 +101,17 @@ func TestSmallContainer_IsFilledAndEmptied(t *testing.T) {
 		})
 	}
 	all.Wait()
-	s.awaitNoCharges(0)
-	full := s.statusOf(0).ZooKeeper
-	if t.Logf("%+v, limited by %s", full.TreeReport, s.MemoryLimiter()); full.Size < smallContainer/8 || full.Size > smallContainer/2 {
+	awaitNoCharges(bed, n1)
+	full := n1.Status().ZooKeeper
+	if t.Logf("%+v, limited by %s", full.TreeReport, bed.MemoryGroup().Limiter()); full.Size < smallContainer/8 || full.Size > smallContainer/2 {
 		t.Fatalf("the tree has %d bytes", full.Size)
 	}
-	s.Kill(0)
-	s.startAll()
-	c := s.livelyAt(0)
+	n1.Kill()
+	bed.StartAll()
+	c := livelyAt(bed, n1)
 	c.expectAll(removals(slices.Concat(paths...))...)
-	s.awaitThat("the alarm is off", func() bool { return !s.statusOf(0).NoSpace })
+	bed.Until("the alarm is off", func() bool { return !n1.Status().NoSpace })
 	c.expectAll(numbered(int(full.Size/2/100_000), func(name string) zkwire.Request { return create("/"+name, strings.Repeat("x", 100_000), 0) })...)
-}
-
-// Goal: a client that stalls with memory for requests loses its connection, and others get that memory. Method: it stops
-// within a large frame, or reads no reply after one.
-func TestStalledClient_GivesUpItsRequests(t *testing.T) {
-	large := strings.Repeat("x", 1_000_000)
-	var half, whole zkwire.Writer
-	half.Bytes = append(binary.BigEndian.AppendUint32(nil, 1_000_000), large[:500_000]...)
-	whole.Request(&zkwire.Request{Xid: 1, Op: zkwire.OpMulti, Parts: slices.Repeat([]zkwire.Request{set("/", "")}, 45_000)})
-	t.Parallel()
-	for limit, sent := range map[string][]byte{"stalled_request": half.Bytes, "stalled_response": whole.Bytes} {
-		t.Run(limit, func(t *testing.T) {
-			s := productStage(t, cluster.Options{Memory: smallContainer})
-			stalled := s.open(0, patient)
-			must(stalled.Write(sent))
-			s.awaitThat("it holds memory", func() bool { return s.metricAt(0, `veche_limit_used{limit="request_memory"}`) > 1e6 })
-			s.awaitThat("a large write is served", func() bool { // it waits only for a time, and the stall begins with the reply
-				r, err := s.open(0, patient).Do(set("/", large))
-				return err == nil && r.Code == zkwire.OK
-			})
-			if s.metricAt(0, `veche_limit_reached_total{limit="`+limit+`"}`) != 1 {
-				t.Error("the stall is not counted")
-			}
-			stalled.awaitHangUp()
-			s.awaitNoCharges(0)
-		})
-	}
-}
-
-// Goal: clients that read no events lose their connections before they use up the memory for watchers, and one that reads loses no event.
-func TestStalledClient_LeavesMemoryForWatchers(t *testing.T) {
-	const stalls, batch = 3, 20
-	s := productStage(t, cluster.Options{Memory: smallContainer})
-	path, everything := "/"+strings.Repeat("x", 20_000), zkwire.Request{Op: zkwire.OpAddWatch, Path: "/", Number: 1}
-	c := s.livelyAt(0)
-	c.expectAll(create(path, "", 0), everything)
-	for range stalls {
-		s.open(0, patient).expect(zkwire.OK, everything)
-	}
-	s.awaitThat("the stalled clients are disconnected", func() bool {
-		c.Events = nil
-		if c.expectAll(slices.Repeat([]zkwire.Request{set(path, "")}, batch)...); len(c.Events) != batch {
-			t.Fatalf("got %d events for %d changes", len(c.Events), batch)
-		}
-		if used, most := s.metricAt(0, `veche_limit_used{limit="watchers"}`), s.metricAt(0, `veche_limit_max{limit="watchers"}`); used > most*3/4 {
-			t.Fatalf("they hold %v of %v bytes", used, most)
-		}
-		return s.metricAt(0, `veche_limit_reached_total{limit="zookeeper_events"}`) == stalls
-	})
-	testenv.Check(t, c.Close())
-	s.awaitNoCharges(0)
 }
 
 // readsSlowly reports whether a client with a session of 4 s gets some bytes of a reply at 320 kB/s.
@@ -187,55 +132,57 @@ func readsSlowly(address string, q zkwire.Request, bytes int64) bool {
 // Goal: a large reply reaches a client that reads it for longer than a stall or its session lasts, and one that reads nothing gives way to
 // another. A reply beyond the memory gets -1.
 func TestLargeReplies_SlowAndStalledReaders(t *testing.T) {
-	s := productStage(t, cluster.Options{Memory: smallContainer})
+	t.Parallel()
+	bed := processes(t, 1, testbed.Options{Memory: smallContainer})
+	n1 := bed.Members[0]
 	reads := func(n int) zkwire.Request {
 		return zkwire.Request{Op: zkwire.OpMultiRead, Parts: slices.Repeat([]zkwire.Request{get("/large")}, n)}
 	}
-	c := s.livelyAt(0)
+	c := livelyAt(bed, n1)
 	c.expect(zkwire.OK, create("/large", strings.Repeat("x", 1_000_000), 0))
 	c.expect(zkwire.SystemError, reads(50))
 
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	reading.Go(func() {
-		if !testenv.Await(hang, 0, func() bool { return readsSlowly(s.ports[0], reads(2), 2_000_000) }) { // a busy machine may end its session
+		if !testenv.Await(hang, 0, func() bool { return readsSlowly(n1.ZooKeeperAddr(), reads(2), 2_000_000) }) { // a busy machine may end its session
 			t.Error("the slow client never gets its reply")
 		}
 	})
-	s.awaitThat("the slow client has its memory", func() bool { return s.metricAt(0, `veche_limit_used{limit="response_memory"}`) > 2e6 })
-	stalled := s.open(0, patient)
+	bed.Until("the slow client has its memory", func() bool { return metricAt(bed, n1, `veche_limit_used{limit="response_memory"}`) > 2e6 })
+	stalled := open(bed, n1, patient)
 	must(stalled.Send(reads(6)))
-	s.awaitThat("it holds memory", func() bool { return s.metricAt(0, `veche_limit_used{limit="response_memory"}`) > 6e6 })
+	bed.Until("it holds memory", func() bool { return metricAt(bed, n1, `veche_limit_used{limit="response_memory"}`) > 6e6 })
 	if r := c.expect(zkwire.OK, reads(7)); len(r.Rest) < 7e6 || len(stalled.awaitHangUp()) > 0 {
 		t.Errorf("the reply has %d bytes, or the stalled client has got its own", len(r.Rest))
 	}
 	reading.Wait()
-	s.awaitNoCharges(0)
+	awaitNoCharges(bed, n1)
 }
 
 // Goal: connections and watches beyond a small container's memory are refused, those before keep working, and all memory is returned.
 func TestCrowd_IsLimitedByMemory(t *testing.T) {
-	s := plannedLoneStage(t, cluster.Options{Memory: smallContainer})
-	s.startAll()
-	c := s.livelyAt(0)
+	bed := processes(t, 1, testbed.Options{Memory: smallContainer}) // alone, since this process may have only 1,024 files
+	n1 := bed.Members[0]
+	c := livelyAt(bed, n1)
 	crowd := make([]client, 200)
 	for i := range crowd {
-		crowd[i] = s.livelyAt(0)
+		crowd[i] = livelyAt(bed, n1)
 		crowd[i].expect(zkwire.NoNode, watch("/signal"))
 	}
-	greedy, long := s.livelyAt(0), strings.Repeat("x", 1000)
+	greedy, long := livelyAt(bed, n1), strings.Repeat("x", 1000)
 	for round := 0; !slices.Contains(must(greedy.codesOf(numbered(2000, func(name string) zkwire.Request { return watch("/" + long + name + "-" + strconv.Itoa(round)) })...)), zkwire.SystemError); {
 		round++
 	}
-	s.awaitThat("a connection is refused", func() bool {
+	bed.Until("a connection is refused", func() bool {
 		for range 20 {
-			if extra, err := zktest.Connect(s.ports[0], zkwire.Hello{Timeout: 40_000}); err == nil {
+			if extra, err := zktest.Connect(n1.ZooKeeperAddr(), zkwire.Hello{Timeout: 40_000}); err == nil {
 				t.Cleanup(func() { _ = extra.Close() })
 			}
 		}
-		return s.metricAt(0, `veche_limit_reached_total{limit="connections"}`) > 0
+		return metricAt(bed, n1, `veche_limit_reached_total{limit="connections"}`) > 0
 	})
-	t.Logf("%+v", s.statusOf(0).ZooKeeper)
+	t.Logf("%+v", n1.Status().ZooKeeper)
 	c.expect(zkwire.OK, create("/signal", "", 0))
 	for _, member := range crowd {
 		if e := member.event(); e.Kind != zkwire.Created {
@@ -243,5 +190,40 @@ func TestCrowd_IsLimitedByMemory(t *testing.T) {
 		}
 	}
 	testenv.Check(t, greedy.Close())
-	s.awaitNoCharges(0)
+	awaitNoCharges(bed, n1)
+}
+
+// Goal: a reply that is built from a clone keeps its place among the events, and its watch reports the next change.
+// Method: one client lists thousands of children again and again, while another adds some. In virtual time no write would arrive during a reply.
+func TestLengthyRead_KeepsItsPlaceAmongEvents(t *testing.T) {
+	t.Parallel()
+	bed := processes(t, 1, testbed.Options{})
+	n1 := bed.Members[0]
+	reader, writer := open(bed, n1, patient), livelyAt(bed, n1)
+	child := create("/many/child-", "", zkwire.Sequential)
+	writer.expectAll(create("/many", "", 0), zkwire.Request{Op: zkwire.OpMulti, Parts: slices.Repeat([]zkwire.Request{child}, 10_000)})
+	var stop atomic.Bool
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	defer stop.Store(true)
+	writing.Go(func() {
+		for !stop.Load() {
+			if _, err := writer.Do(child); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	for range 100 {
+		r := reader.expect(zkwire.OK, zkwire.Request{Op: zkwire.OpChildren2, Path: "/many", Watch: true})
+		if names, stat := r.Texts(), r.Stat(); len(reader.Events) > 0 || len(names) != int(stat.Children) || stat.Pzxid != r.Zxid {
+			t.Fatalf("%d names and %+v come at the zxid %d, after the events %v", len(names), stat, r.Zxid, reader.Events)
+		}
+		if e := must(reader.Await(zkwire.EventXid)); e.Zxid != r.Zxid+1 {
+			t.Fatalf("after a reply at the zxid %d, the watch reports the change %d", r.Zxid, e.Zxid)
+		}
+	}
+	if r := reader.expect(zkwire.OK, zkwire.Request{Op: zkwire.OpDescendants, Path: "/many"}); r.Int() < 10_100 {
+		t.Error("the descendants are not counted")
+	}
 }

@@ -7,11 +7,10 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/zktest"
 	"veche/internal/state/zkwire"
@@ -20,55 +19,53 @@ import (
 // Goal: a session outlives its connection, its member and a restart of all, and only its newest connection counts.
 // Method: move one with an ephemeral node. One move happens while the old member is frozen, with a write in its socket.
 func TestSession_Moves(t *testing.T) {
-	s := productStage(t, cluster.Options{Nodes: 3})
-	c := s.open(0, patient)
-	c.expect(zkwire.OK, create("/mine", "", zkwire.Ephemeral))
-	testenv.Check(t, c.Close())
+	virtual(t, 3, testbed.Options{}, func(bed *testbed.Cluster) {
+		n1, n2, n3 := bed.Members[0], bed.Members[1], bed.Members[2]
+		c := open(bed, n1, patient)
+		c.expect(zkwire.OK, create("/mine", "", zkwire.Ephemeral))
+		testenv.Check(bed, c.Close())
 
-	s.awaitThat("a write is late", func() bool {
-		old := s.resumeAt(1, c)
-		s.Signal(1, syscall.SIGSTOP)
+		old := resumeAt(bed, n2, c)
+		n2.Pause()
 		must(old.Send(create("/late", "", 0)))
-		c = s.resumeAt(2, old)
-		late := must(c.Do(remove("/late"))).Code == zkwire.NoNode // a signal takes some time to stop all threads
-		s.Signal(1, syscall.SIGCONT)
-		if codes := old.awaitHangUp(); late && len(codes) > 0 {
-			t.Fatalf("the old connection is answered: %v", codes)
+		c = resumeAt(bed, n3, old)
+		c.expect(zkwire.NoNode, remove("/late"))
+		n2.Resume()
+		if codes := old.awaitHangUp(); len(codes) > 0 {
+			bed.Fatalf("the old connection is answered: %v", codes)
 		}
-		t.Logf("the write has come after the move: %v", late)
-		return late
+
+		n3.Kill()
+		c = resumeAt(bed, n1, c)
+		bed.StartAll()
+		idle := open(bed, n2, patient)
+		bed.StopAll()
+		c.awaitHangUp()
+		idle.awaitHangUp()
+		bed.StartAll()
+		c = resumeAt(bed, n2, c)
+
+		h := c.Hello
+		mustBeExpired(bed, n1, "a wrong password", zkwire.Hello{Timeout: h.Timeout, Session: h.Session})
+		mustBeExpired(bed, n1, "an unknown id", zkwire.Hello{Timeout: h.Timeout, Session: h.Session ^ 2, Password: h.Password})
+		mustBeExpired(bed, n1, "a zxid of the future", zkwire.Hello{Timeout: h.Timeout, Session: h.Session, Password: h.Password, Zxid: h.Zxid + 1000})
+		if got := c.children("/"); !slices.Equal(got, []string{"mine", "zookeeper"}) {
+			bed.Fatalf("the root has %q", got)
+		}
+		c.expect(zkwire.OK, zkwire.Request{Op: zkwire.OpClose})
+		mustBeExpired(bed, n3, "a closed session", h)
+		if got := resumeAt(bed, n3, idle).children("/"); !slices.Equal(got, []string{"zookeeper"}) {
+			bed.Fatalf("after the close the root has %q", got)
+		}
 	})
-
-	s.Kill(2)
-	c = s.resumeAt(0, c)
-	s.startAll()
-	idle := s.open(1, patient)
-	testenv.Check(t, s.StopAll())
-	c.awaitHangUp()
-	idle.awaitHangUp()
-	s.startAll()
-	c = s.resumeAt(1, c)
-
-	h := c.Hello
-	s.mustBeExpired(0, "a wrong password", zkwire.Hello{Timeout: h.Timeout, Session: h.Session})
-	s.mustBeExpired(0, "an unknown id", zkwire.Hello{Timeout: h.Timeout, Session: h.Session ^ 2, Password: h.Password})
-	s.mustBeExpired(0, "a zxid of the future", zkwire.Hello{Timeout: h.Timeout, Session: h.Session, Password: h.Password, Zxid: h.Zxid + 1000})
-	if got := c.children("/"); !slices.Equal(got, []string{"mine", "zookeeper"}) {
-		t.Fatalf("the root has %q", got)
-	}
-	c.expect(zkwire.OK, zkwire.Request{Op: zkwire.OpClose})
-	s.mustBeExpired(2, "a closed session", h)
-	if got := s.resumeAt(2, idle).children("/"); !slices.Equal(got, []string{"zookeeper"}) {
-		t.Fatalf("after the close the root has %q", got)
-	}
 }
 
 // ephemeralAt opens a session with a short timeout and an ephemeral node, which another client watches. It returns when the
 // node was requested. On a busy machine such a session may be lost before that.
-func (s *stage) ephemeralAt(member int, timeout time.Duration, path string, watcher client) (c client, requested time.Time) {
-	s.Helper()
-	s.awaitThat("a short session has a node", func() bool {
-		c, requested = s.open(member, timeout), time.Now()
+func ephemeralAt(bed *testbed.Cluster, m *testbed.Member, timeout time.Duration, path string, watcher client) (c client, requested time.Time) {
+	bed.Helper()
+	bed.Until("a short session has a node", func() bool {
+		c, requested = open(bed, m, timeout), time.Now()
 		r, err := c.Do(create(path, "", zkwire.Ephemeral))
 		watcher.children("/")
 		watcher.Events = nil
@@ -80,43 +77,40 @@ func (s *stage) ephemeralAt(member int, timeout time.Duration, path string, watc
 // Goal: a silent session lasts for its whole timeout, and then its node goes and its connection is closed. The test logs how late that is.
 func TestSession_EndsAfterItsTimeout(t *testing.T) {
 	const timeout = 4 * time.Second
-	s := productStage(t, cluster.Options{Nodes: 3})
-	watcher := s.livelyAt(0)
-	c, requested := s.ephemeralAt(1, timeout, "/silent", watcher)
-	e, lasted := watcher.event(), time.Since(requested)
-	if t.Logf("the session has ended after %v", lasted); e != (zktest.Event{Kind: zkwire.Deleted, Path: "/silent"}) || lasted < timeout {
-		t.Fatalf("got %v after %v", e, lasted)
-	}
-	c.awaitHangUp()
-	s.mustBeExpired(1, "a silent client", c.Hello)
+	virtual(t, 3, testbed.Options{}, func(bed *testbed.Cluster) {
+		n1, n2 := bed.Members[0], bed.Members[1]
+		watcher := livelyAt(bed, n1)
+		c, requested := ephemeralAt(bed, n2, timeout, "/silent", watcher)
+		e, lasted := watcher.event(), time.Since(requested)
+		if bed.Logf("the session has ended after %v", lasted); e != (zktest.Event{Kind: zkwire.Deleted, Path: "/silent"}) || lasted < timeout {
+			bed.Fatalf("got %v after %v", e, lasted)
+		}
+		c.awaitHangUp()
+		mustBeExpired(bed, n2, "a silent client", c.Hello)
+	})
 }
 
 // Goal: a client that only pings, as seldom as Java does, adds nothing to the log, and gets an event without waiting for its next ping.
-// Method: the event comes when the last renewal is too old to let it pass. A busy machine may spoil an attempt.
+// Method: the event comes when the last renewal is too old to let it pass.
 func TestSession_IdleOneWritesNothingAndGetsEvents(t *testing.T) {
 	const timeout = 3 * time.Second
-	s := productStage(t, cluster.Options{Nodes: 3})
-	leader := s.startAll()
-	writer := s.livelyAt(leader)
-	writer.expect(zkwire.OK, create("/n", "", 0))
-	s.awaitThat("an idle session writes nothing, and gets its event", func() bool {
-		c := s.open((leader+1)%3, timeout)
-		defer c.Close()
-		_, _ = c.Do(watch("/n")) // if this fails, so do the pings
-		before := s.statusOf(leader).LastIndex
+	virtual(t, 3, testbed.Options{}, func(bed *testbed.Cluster) {
+		leader := bed.Leader()
+		writer := livelyAt(bed, leader)
+		writer.expect(zkwire.OK, create("/n", "", 0))
+		c := open(bed, bed.Follower(), timeout)
+		c.expect(zkwire.OK, watch("/n"))
+		before := leader.Status().LastIndex
 		for range 3 {
-			cluster.Pause(t.Context(), timeout/3)
-			if _, err := c.Do(pingRequest); err != nil {
-				return false
-			}
+			bed.Pass(timeout / 3)
+			c.expect(zkwire.OK, pingRequest)
 		}
-		cluster.Pause(t.Context(), timeout*3/10)
-		written := s.statusOf(leader).LastIndex - before
+		bed.Pass(timeout * 3 / 10)
+		written := leader.Status().LastIndex - before
 		writer.expect(zkwire.OK, set("/n", "new"))
-		_, err := c.Await(zkwire.EventXid)
-		_, _ = c.Do(zkwire.Request{Op: zkwire.OpClose}) // so that it does not expire during the next attempt
-		t.Logf("%d entries; the event: %v", written, err)
-		return written == 0 && err == nil
+		if _, err := c.Await(zkwire.EventXid); written != 0 || err != nil {
+			bed.Errorf("%d entries; the event: %v", written, err)
+		}
 	})
 }
 
@@ -124,35 +118,35 @@ func TestSession_IdleOneWritesNothingAndGetsEvents(t *testing.T) {
 // Method: cut it off while the client pings, and compare the last answer with the event that another member reports.
 func TestSession_MemberWithoutMajorityFallsSilent(t *testing.T) {
 	const timeout = 2 * time.Second
-	s := productStage(t, cluster.Options{Nodes: 3})
-	leader := s.startAll()
-	cut := (leader + 1) % 3
-	watcher := s.livelyAt(leader)
-	c, answered := s.ephemeralAt(cut, timeout, "/master", watcher)
-	closing := s.open(cut, timeout)
-	s.Split([]int{cut})
-	_, _ = closing.Send(zkwire.Request{Op: zkwire.OpClose}) // it may have expired
-	var pinging sync.WaitGroup
-	pinging.Go(func() {
-		for range time.Tick(20 * time.Millisecond) {
-			sent := time.Now()
-			if _, err := c.Do(pingRequest); err != nil {
-				return
+	virtual(t, 3, testbed.Options{}, func(bed *testbed.Cluster) {
+		leader, cut := bed.Leader(), bed.Follower()
+		watcher := livelyAt(bed, leader)
+		c, answered := ephemeralAt(bed, cut, timeout, "/master", watcher)
+		closing := open(bed, cut, timeout)
+		cut.Cut(bed.Others(cut)...)
+		must(closing.Send(zkwire.Request{Op: zkwire.OpClose}))
+		var pinging sync.WaitGroup
+		pinging.Go(func() {
+			for range time.Tick(20 * time.Millisecond) {
+				sent := time.Now()
+				if _, err := c.Do(pingRequest); err != nil {
+					return
+				}
+				answered = sent
 			}
-			answered = sent
+		})
+		e, ended := watcher.event(), time.Now()
+		pinging.Wait()
+		if e.Kind != zkwire.Deleted || ended.Sub(answered) < timeout*2/3 {
+			bed.Fatalf("got %v, %v after the last answer", e, ended.Sub(answered))
 		}
-	})
-	e, ended := watcher.event(), time.Now()
-	pinging.Wait()
-	if e.Kind != zkwire.Deleted || ended.Sub(answered) < timeout*2/3 {
-		t.Fatalf("got %v, %v after the last answer", e, ended.Sub(answered))
-	}
-	c.awaitHangUp()
-	if codes := closing.awaitHangUp(); len(codes) > 0 {
-		t.Fatalf("a close is answered without a majority: %v", codes)
-	}
-	s.awaitThat("it says that it does not serve", func() bool {
-		return strings.Contains(fourLetters("tcp", s.ports[cut], "srvr"), "not currently serving")
+		c.awaitHangUp()
+		if codes := closing.awaitHangUp(); len(codes) > 0 {
+			bed.Fatalf("a close is answered without a majority: %v", codes)
+		}
+		bed.Until("it says that it does not serve", func() bool {
+			return strings.Contains(fourLetters(bed, "tcp", cut.ZooKeeperAddr(), "srvr"), "not currently serving")
+		})
 	})
 }
 
@@ -197,101 +191,74 @@ func countUp(c client, path string, rounds *atomic.Int64, stop *atomic.Bool) (dr
 // Goal: pipelined writes and reads are applied in order and without holes while leaders are killed, and only the killed
 // member's client loses its connection.
 func TestSession_PipelinesThroughKilledLeaders(t *testing.T) {
-	s := productStage(t, cluster.Options{Nodes: 3})
-	var clients [3]client
-	for i := range clients {
-		clients[i] = s.open(i, patient)
-		clients[i].expect(zkwire.OK, create("/"+strconv.Itoa(i), "0", 0))
-	}
-	for kill := range 4 { // the last round only checks what the one before has left
-		leader := s.startAll()
-		var rounds [3]atomic.Int64
-		var stop atomic.Bool
-		var all sync.WaitGroup
-		for i, c := range clients {
-			all.Go(func() {
-				if dropped, wrong := countUp(c, "/"+strconv.Itoa(i), &rounds[i], &stop); wrong != nil || dropped && i != leader {
-					t.Errorf("the client of n%d, while n%d is killed: dropped %v, %v", i+1, leader+1, dropped, wrong)
-				}
-			})
+	virtual(t, 3, testbed.Options{}, func(bed *testbed.Cluster) {
+		clients, rounds := map[*testbed.Member]client{}, map[*testbed.Member]*atomic.Int64{}
+		for _, m := range bed.Members {
+			m.Delay(2*time.Millisecond, bed.Others(m)...) // so a kill finds requests between the members
+			clients[m], rounds[m] = open(bed, m, patient), new(atomic.Int64)
+			clients[m].expect(zkwire.OK, create("/"+m.Name, "0", 0))
 		}
-		advance := func(members ...int) {
-			for _, i := range members {
-				from := rounds[i].Load()
-				s.awaitThat("the writes go on", func() bool { return rounds[i].Load() > from+1 || t.Failed() })
+		for kill := range 4 { // the last round only checks what the one before has left
+			leader := bed.Settle()
+			var stop atomic.Bool
+			var all sync.WaitGroup
+			for m, c := range clients {
+				all.Go(func() {
+					if dropped, wrong := countUp(c, "/"+m.Name, rounds[m], &stop); wrong != nil || dropped && m != leader {
+						bed.Errorf("the client of %s, while %s is killed: dropped %v, %v", m, leader, dropped, wrong)
+					}
+				})
 			}
+			advance := func(members ...*testbed.Member) {
+				for _, m := range members {
+					from := rounds[m].Load()
+					bed.Until("the writes go on", func() bool { return rounds[m].Load() > from+1 || bed.Failed() })
+				}
+			}
+			if advance(bed.Members...); kill < 3 {
+				leader.Kill()
+				advance(bed.Others(leader)...)
+			}
+			stop.Store(true)
+			all.Wait()
+			bed.StartAll()
+			clients[leader] = resumeAt(bed, leader, clients[leader])
 		}
-		if advance(0, 1, 2); kill < 3 {
-			s.Kill(leader)
-			advance((leader+1)%3, (leader+2)%3)
-		}
-		stop.Store(true)
-		all.Wait()
-		s.startAll()
-		clients[leader] = s.resumeAt(leader, clients[leader])
-	}
+	})
 }
 
 // Goal: a container goes after its last child, but not before it has had one.
 func TestContainer_GoesWhenEmptied(t *testing.T) {
-	c := productStage(t, cluster.Options{Serve: []string{"--zookeeper-container-delay=50ms"}}).livelyAt(0)
-	c.expectAll(create("/unused", "", zkwire.Container), create("/used", "", zkwire.Container), create("/used/child", "", 0), watch("/used"), remove("/used/child"))
-	if e, left := c.event(), c.children("/"); e != (zktest.Event{Kind: zkwire.Deleted, Path: "/used"}) || !slices.Equal(left, []string{"unused", "zookeeper"}) {
-		t.Fatalf("got %v, and the root has %q", e, left)
-	}
+	virtual(t, 1, testbed.Options{Flags: []string{"--zookeeper-container-delay=50ms"}}, func(bed *testbed.Cluster) {
+		n1 := bed.Members[0]
+		c := livelyAt(bed, n1)
+		c.expectAll(create("/unused", "", zkwire.Container), create("/used", "", zkwire.Container), create("/used/child", "", 0), watch("/used"), remove("/used/child"))
+		if e, left := c.event(), c.children("/"); e != (zktest.Event{Kind: zkwire.Deleted, Path: "/used"}) || !slices.Equal(left, []string{"unused", "zookeeper"}) {
+			bed.Fatalf("got %v, and the root has %q", e, left)
+		}
+	})
 }
 
 // Goal: a node with a TTL goes after its last child and no sooner than its TTL, also from a member that was restarted, and
 // its watchers learn of that. It outlives its session.
 func TestTTL_EndsAfterTheLastChild(t *testing.T) {
-	s := productStage(t, cluster.Options{Nodes: 1, Serve: []string{"--zookeeper-container-delay=50ms"}})
-	withTTL := func(path string, ttl time.Duration) zkwire.Request {
-		return zkwire.Request{Op: zkwire.OpCreateTTL, Path: path, ACL: zktest.Open, Number: zkwire.WithTTL, TTL: ttl.Milliseconds()}
-	}
-	s.open(0, patient).expectAll(withTTL("/long", time.Hour),
-		zkwire.Request{Op: zkwire.OpMulti, Parts: []zkwire.Request{withTTL("/parent", time.Millisecond), create("/parent/child", "", 0)}}, zkwire.Request{Op: zkwire.OpClose})
-	s.Kill(0)
-	s.startAll()
-	c, began := s.livelyAt(0), time.Now()
-	c.expectAll(watch("/parent"), zkwire.Request{Op: zkwire.OpAddWatch, Path: "/short"}, withTTL("/short", 300*time.Millisecond))
-	if events := []zktest.Event{c.event(), c.event()}; events[1] != (zktest.Event{Kind: zkwire.Deleted, Path: "/short"}) || time.Since(began) < 300*time.Millisecond {
-		t.Fatalf("got %v after %v", events, time.Since(began))
-	}
-	c.expectAll(remove("/parent/child"))
-	if e, left := c.event(), c.children("/"); e != (zktest.Event{Kind: zkwire.Deleted, Path: "/parent"}) || !slices.Equal(left, []string{"long", "zookeeper"}) {
-		t.Fatalf("got %v, and the root has %q", e, left)
-	}
-}
-
-// Goal: a reply that is built from a clone keeps its place among the events, and its watch reports the next change.
-// Method: one client lists thousands of children again and again, while another adds some.
-func TestLengthyRead_KeepsItsPlaceAmongEvents(t *testing.T) {
-	s := productStage(t, cluster.Options{})
-	reader, writer := s.open(0, patient), s.livelyAt(0)
-	child := create("/many/child-", "", zkwire.Sequential)
-	writer.expectAll(create("/many", "", 0), zkwire.Request{Op: zkwire.OpMulti, Parts: slices.Repeat([]zkwire.Request{child}, 10_000)})
-	var stop atomic.Bool
-	var writing sync.WaitGroup
-	defer writing.Wait()
-	defer stop.Store(true)
-	writing.Go(func() {
-		for !stop.Load() {
-			if _, err := writer.Do(child); err != nil {
-				t.Error(err)
-				return
-			}
+	virtual(t, 1, testbed.Options{Flags: []string{"--zookeeper-container-delay=50ms"}}, func(bed *testbed.Cluster) {
+		n1 := bed.Members[0]
+		withTTL := func(path string, ttl time.Duration) zkwire.Request {
+			return zkwire.Request{Op: zkwire.OpCreateTTL, Path: path, ACL: zktest.Open, Number: zkwire.WithTTL, TTL: ttl.Milliseconds()}
+		}
+		open(bed, n1, patient).expectAll(withTTL("/long", time.Hour),
+			zkwire.Request{Op: zkwire.OpMulti, Parts: []zkwire.Request{withTTL("/parent", time.Millisecond), create("/parent/child", "", 0)}}, zkwire.Request{Op: zkwire.OpClose})
+		n1.Kill()
+		bed.StartAll()
+		c, began := livelyAt(bed, n1), time.Now()
+		c.expectAll(watch("/parent"), zkwire.Request{Op: zkwire.OpAddWatch, Path: "/short"}, withTTL("/short", 300*time.Millisecond))
+		if events := []zktest.Event{c.event(), c.event()}; events[1] != (zktest.Event{Kind: zkwire.Deleted, Path: "/short"}) || time.Since(began) < 300*time.Millisecond {
+			bed.Fatalf("got %v after %v", events, time.Since(began))
+		}
+		c.expectAll(remove("/parent/child"))
+		if e, left := c.event(), c.children("/"); e != (zktest.Event{Kind: zkwire.Deleted, Path: "/parent"}) || !slices.Equal(left, []string{"long", "zookeeper"}) {
+			bed.Fatalf("got %v, and the root has %q", e, left)
 		}
 	})
-	for range 100 {
-		r := reader.expect(zkwire.OK, zkwire.Request{Op: zkwire.OpChildren2, Path: "/many", Watch: true})
-		if names, stat := r.Texts(), r.Stat(); len(reader.Events) > 0 || len(names) != int(stat.Children) || stat.Pzxid != r.Zxid {
-			t.Fatalf("%d names and %+v come at the zxid %d, after the events %v", len(names), stat, r.Zxid, reader.Events)
-		}
-		if e := must(reader.Await(zkwire.EventXid)); e.Zxid != r.Zxid+1 {
-			t.Fatalf("after a reply at the zxid %d, the watch reports the change %d", r.Zxid, e.Zxid)
-		}
-	}
-	if r := reader.expect(zkwire.OK, zkwire.Request{Op: zkwire.OpDescendants, Path: "/many"}); r.Int() < 10_100 {
-		t.Error("the descendants are not counted")
-	}
 }

@@ -3,19 +3,16 @@
 package zookeeper
 
 import (
-	"bufio"
-	"context"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	"veche/internal/dev/child"
 	"veche/internal/dev/testenv"
 )
 
@@ -58,50 +55,10 @@ func compileJava(t *testing.T, file string) []string {
 	return []string{"java", "-XX:TieredStopAtLevel=1", "-cp", dir + ":" + classPath, strings.TrimSuffix(filepath.Base(file), ".java")}
 }
 
-// A dialog is a client's program, which reads and prints lines.
-type dialog struct {
-	t     *testing.T
-	in    io.Writer
-	out   *os.File
-	lines *bufio.Reader
-	kill  func()
-}
+func command(words []string) *exec.Cmd { return exec.Command(words[0], words[1:]...) }
 
-func startDialog(t *testing.T, words ...string) *dialog {
-	t.Helper()
-	out, theirs, err := os.Pipe()
-	testenv.Check(t, err)
-	ctx, kill := context.WithCancel(t.Context())
-	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
-	cmd.Stdout, cmd.Stderr = theirs, t.Output()
-	d := &dialog{t, must(cmd.StdinPipe()), out, bufio.NewReader(out), kill}
-	testenv.Check(t, cmd.Start())
-	_ = theirs.Close()
-	t.Cleanup(func() { _, _ = cmd.Wait(), out.Close() }) // it was killed
-	return d
-}
-
-// next returns the program's next line.
-func (d *dialog) next() string {
-	d.t.Helper()
-	testenv.Check(d.t, d.out.SetReadDeadline(time.Now().Add(hang)))
-	line, err := d.lines.ReadString('\n')
-	testenv.Check(d.t, err)
-	return strings.TrimSuffix(line, "\n")
-}
-
-// ask sends a line, and returns the answer.
-func (d *dialog) ask(words ...any) string {
-	d.t.Helper()
-	_, err := fmt.Fprintln(d.in, words...)
-	testenv.Check(d.t, err)
-	return d.next()
-}
-
-// awaitClient ends the test unless a client's program reaches a state.
-func awaitClient(t *testing.T, what string, reached func() bool) {
-	t.Helper()
-	if !testenv.Await(hang, 50*time.Millisecond, reached) {
-		t.Fatalf("waited in vain for %s", what)
-	}
+// ask sends a line to a client's program, and returns the answer.
+func ask(p *child.Process, line string) string {
+	p.Say(line)
+	return p.Out.Await()
 }

@@ -28,35 +28,32 @@ func TestRecord_Files(t *testing.T) {
 		testenv.Check(t, os.WriteFile(filepath.Join(recorded, name+".json"), must(json.MarshalIndent(r, "", " ")), 0o600))
 	}
 
-	e := planEnsemble(t, 1, 1) // it writes what ZooKeeper 3.5 does
-	e.configure(0, append(small, "dataLogDir=./logs", "digest.enabled=false", "closeSessionTxn.enabled=false")...)
-	owner := plantEverything(t, e.startAll().ports[0])
-	save("alone", recording{treeText(t, e.ports[0]), owner.Hello})
-	e.kill(0)
-	keep("alone", e.dataDir(0))
-	keep("alone-logs", filepath.Join(e.dirs[0], "logs"))
+	e := originals(t, 1, 1) // it writes what ZooKeeper 3.5 does
+	e[0].configure(append(small, "dataLogDir=./logs", "digest.enabled=false", "closeSessionTxn.enabled=false")...)
+	owner := plantEverything(t, serve(e...)[0])
+	save("alone", recording{treeText(t, e[0].port), owner.Hello})
+	e[0].Kill()
+	keep("alone", e[0].dataDir())
+	keep("alone-logs", filepath.Join(e[0].dir, "logs"))
 
-	e = planEnsemble(t, 3, 201)
+	e = originals(t, 3, 201)
 	for i, method := range []string{"", "snappy", "gz"} {
-		e.configure(i, append(small, "reconfigEnabled=true", "snapshot.compression.method="+method)...)
+		e[i].configure(append(small, "reconfigEnabled=true", "snapshot.compression.method="+method)...)
 	}
-	owner = plantEverything(t, e.startAll().ports[0])
-	for i := range e.ports {
-		e.kill(i)
+	owner = plantEverything(t, serve(e...)[0])
+	for _, z := range e {
+		z.Kill()
 	}
-	e.start(1) // the first stays behind, in the old epoch
-	e.start(2)
-	e.await(1)
-	e.await(2)
-	owner = must(connect(t, e.ports[1], owner.Hello))
+	serve(e[1:]...) // the first stays behind, in the old epoch
+	owner = must(connect(t, e[1].port, owner.Hello))
 	owner.KeepAlive(20 * time.Millisecond)
 	owner.expectAll(numbered(10, func(name string) zkwire.Request { return set("/app", name) })...)
-	superAt(t, e.ports[1]).dismiss("201")
+	superAt(t, e[1].port).dismiss("201")
 	owner.expect(zkwire.OK, set("/app", "last"))
-	save("ensemble", recording{treeText(t, e.ports[2]), owner.Hello})
+	save("ensemble", recording{treeText(t, e[2].port), owner.Hello})
 	for i, name := range []string{"lagging", "snappy", "gzip"} {
-		e.kill(i)
-		keep(name, e.dataDir(i))
+		e[i].Kill()
+		keep(name, e[i].dataDir())
 	}
 }
 
@@ -97,7 +94,9 @@ func plantEverything(t *testing.T, address string) client {
 	c.expect(zkwire.NoNode, remove("/missing"))
 	box.Path = "/emptied"
 	c.expectAll(box, create("/emptied/a", "", 0), remove("/emptied/a"), create("/multi/gone", "", zkwire.Ephemeral))
-	awaitClient(t, "the container to go", func() bool { return !slices.Contains(c.children("/"), "emptied") })
+	if !testenv.Await(hang, 50*time.Millisecond, func() bool { return !slices.Contains(c.children("/"), "emptied") }) {
+		t.Fatal("the container stays")
+	}
 	c.expect(zkwire.OK, zkwire.Request{Op: zkwire.OpClose})
 	for _, q := range numbered(10, func(name string) zkwire.Request { return create("/app/"+name, name, 0) }) {
 		owner.expect(zkwire.OK, q)

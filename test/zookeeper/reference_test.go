@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"veche/internal/dev/child"
 	"veche/internal/dev/testenv"
 )
 
@@ -25,64 +26,53 @@ var classPath = "/usr/share/java/" + strings.Join([]string{
 // superDigest is the identity of super:test.
 const superDigest = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
 
-// ensemble is a real ZooKeeper on loopback.
-type ensemble struct {
-	t       testing.TB
-	ports   []string
-	dirs    []string
-	running []*exec.Cmd
+// An original is a server of the real ZooKeeper. It is no member of the test bed, which a benchmark cannot use.
+type original struct {
+	*child.Process // the latest; nil before the first
+	t              testing.TB
+	port, dir      string
 }
 
-func startEnsemble(t testing.TB, members int) *ensemble {
-	return planEnsemble(t, members, 1).startAll()
-}
-
-// planEnsemble returns an ensemble that does not run yet, whose ids begin at a number.
-func planEnsemble(t testing.TB, members, firstID int) *ensemble {
-	addresses := freeAddresses(t, 3*members)
-	e := &ensemble{t: t, ports: addresses[:members], running: make([]*exec.Cmd, members)}
+// originals writes the settings of an ensemble on loopback, whose ids begin at a number.
+func originals(t testing.TB, members, firstID int) (all []*original) {
 	peers := ""
 	for i := 0; i < members && members > 1; i++ {
-		_, votes, _ := net.SplitHostPort(addresses[2*members+i])
-		peers += fmt.Sprintf("server.%d=%s:%s\n", firstID+i, addresses[members+i], votes)
+		_, votes, _ := net.SplitHostPort(testenv.FreeAddr(t))
+		peers += fmt.Sprintf("server.%d=%s:%s\n", firstID+i, testenv.FreeAddr(t), votes)
 	}
-	for i, address := range e.ports {
-		dir := t.TempDir()
-		host, port, _ := net.SplitHostPort(address)
+	for i := range members {
+		z := &original{t: t, port: testenv.FreeAddr(t), dir: t.TempDir()}
+		host, port, _ := net.SplitHostPort(z.port)
 		settings := fmt.Sprintf("tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=./data\nclientPortAddress=%s\nclientPort=%s\n"+
 			"admin.enableServer=false\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n%s", host, port, peers)
-		testenv.Check(t, os.WriteFile(filepath.Join(dir, "zoo.cfg"), []byte(settings), 0o600))
-		testenv.Check(t, os.Mkdir(filepath.Join(dir, "data"), 0o700))
-		testenv.Check(t, os.WriteFile(filepath.Join(dir, "data", "myid"), fmt.Append(nil, firstID+i), 0o600))
-		e.dirs = append(e.dirs, dir)
-		t.Cleanup(func() { e.kill(i) })
+		testenv.Check(t, os.WriteFile(filepath.Join(z.dir, "zoo.cfg"), []byte(settings), 0o600))
+		testenv.Check(t, os.Mkdir(z.dataDir(), 0o700))
+		testenv.Check(t, os.WriteFile(filepath.Join(z.dataDir(), "myid"), fmt.Append(nil, firstID+i), 0o600))
+		all = append(all, z)
 	}
-	return e
+	return all
 }
 
-// configure adds lines to the zoo.cfg of a member.
-func (e *ensemble) configure(i int, lines ...string) {
-	path := filepath.Join(e.dirs[i], "zoo.cfg")
-	testenv.Check(e.t, os.WriteFile(path, append(must(os.ReadFile(path)), strings.Join(lines, "\n")+"\n"...), 0o600))
+// configure adds lines to its zoo.cfg.
+func (z *original) configure(lines ...string) {
+	path := filepath.Join(z.dir, "zoo.cfg")
+	testenv.Check(z.t, os.WriteFile(path, append(must(os.ReadFile(path)), strings.Join(lines, "\n")+"\n"...), 0o600))
 }
 
-func (e *ensemble) dataDir(i int) string { return filepath.Join(e.dirs[i], "data") }
+func (z *original) dataDir() string { return filepath.Join(z.dir, "data") }
 
-func (e *ensemble) startAll() *ensemble {
-	for i := range e.ports {
-		e.start(i)
+// serve starts some ZooKeepers, and returns their addresses once they serve. ZooKeeper 3.8.0 neither answers nor closes a connection that comes too early.
+func serve(all ...*original) (ports []string) {
+	for _, z := range all {
+		z.start()
 	}
-	for i := range e.ports {
-		e.await(i)
+	for _, z := range all {
+		if !testenv.Await(child.Patience, 50*time.Millisecond, func() bool { return strings.Contains(srvrOf(z.port, time.Second), "Mode: ") }) {
+			z.t.Fatalf("ZooKeeper does not serve at %s", z.port)
+		}
+		ports = append(ports, z.port)
 	}
-	return e
-}
-
-// await waits until a member serves. ZooKeeper 3.8.0 neither answers nor closes a connection that comes too early.
-func (e *ensemble) await(i int) {
-	if !testenv.Await(hang, 50*time.Millisecond, func() bool { return strings.Contains(srvrOf(e.ports[i], time.Second), "Mode: ") }) {
-		e.t.Fatalf("ZooKeeper does not serve at %s", e.ports[i])
-	}
+	return ports
 }
 
 // srvrOf returns as much of the answer to srvr as arrives in time.
@@ -98,18 +88,9 @@ func srvrOf(address string, limit time.Duration) string {
 	return string(answer)
 }
 
-func (e *ensemble) start(i int) {
+func (z *original) start() {
 	cmd := exec.Command("java", "-cp", classPath, "-Dzookeeper.jmx.log4j.disable=true", "-Dzookeeper.DigestAuthenticationProvider.superDigest="+superDigest,
 		"-Dznode.container.checkIntervalMs=86400000", "-Dzookeeper.extendedTypesEnabled=true", "org.apache.zookeeper.server.quorum.QuorumPeerMain", "./zoo.cfg")
-	cmd.Dir, cmd.Stdout, cmd.Stderr = e.dirs[i], e.t.Output(), e.t.Output()
-	testenv.Check(e.t, cmd.Start())
-	e.running[i] = cmd
-}
-
-func (e *ensemble) kill(i int) {
-	if cmd := e.running[i]; cmd != nil {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait() // it was killed
-		e.running[i] = nil
-	}
+	cmd.Dir = z.dir
+	z.Process = child.Start(z.t, cmd)
 }

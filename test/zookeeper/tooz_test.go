@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"testing"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
 )
 
 // Goal: OpenStack's tooz works with its driver for kazoo. Method: its own tests pass, or skip themselves, as on ZooKeeper.
@@ -17,10 +17,10 @@ func TestTooz_ItsOwnTests(t *testing.T) {
 	if !inOwnNetwork(t) { // some of the tests dial a fixed address
 		return
 	}
-	s := planStage(t, cluster.Options{Nodes: 3})
-	follower := (s.startAll() + 1) % 3
+	bed := processes(t, 3, testbed.Options{})
+	follower := bed.Follower()
 	cmd := exec.CommandContext(t.Context(), debianPython, "-B", "-m", "unittest", "-v", "tooz.tests.test_coordination")
-	cmd.Env = append(os.Environ(), "TOOZ_TEST_URL=kazoo://"+s.ports[follower]+"?timeout=5")
+	cmd.Env = append(os.Environ(), "TOOZ_TEST_URL=kazoo://"+follower.ZooKeeperAddr()+"?timeout=5")
 	out, err := cmd.CombinedOutput()
 	if err != nil || !regexp.MustCompile(`\nRan 76 tests in \S+\n\nOK \(skipped=8\)\n`).Match(out) {
 		t.Fatalf("want 68 tests that pass and 8 that skip: %v\n%s", err, out)
