@@ -1,3 +1,5 @@
+//go:build system
+
 package elect
 
 import (
@@ -15,12 +17,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"veche/cluster"
+	"veche/internal/dev/child"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
 // veches returns a process and those below it that run veche, or have its words in their command line.
-func (s *stage) veches(pid int) (all []int) {
+func (s *shell) veches(pid int) (all []int) {
 	program, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid)) // the process may have ended
 	if program == s.veche || regexp.MustCompile("veche|elect").MatchString(commandLine(pid)) {
 		all = append(all, pid)
@@ -76,16 +79,16 @@ func killAtOnce(pids ...int) {
 	signalAll(syscall.SIGKILL, pids...)
 }
 
-// cgroup returns the cgroup that a steward logs at its start, or "" if it has none.
-func (p *proc) cgroup() string {
-	_, dir, _ := strings.Cut(p.log.await("the command is contained"), " cgroup=")
+// cgroupOf returns the cgroup that a steward logs at its start, or "" if it has none.
+func cgroupOf(p *child.Process) string {
+	_, dir, _ := strings.Cut(p.Log.Await("the command is contained"), " cgroup=")
 	return dir
 }
 
 // succeed runs the next master of the election job, and fails if a worker runs beside it.
-func (s *stage) succeed(w testenv.Workers) {
+func (s *shell) succeed(w testenv.Workers) {
 	s.Helper()
-	s.elect("job", "--", "sh", "-c", testenv.Successor).exits(0)
+	s.elect("job", "--", "sh", "-c", testenv.Successor).MustExit(0)
 	w.Overlap()
 }
 
@@ -94,17 +97,17 @@ func (s *stage) succeed(w testenv.Workers) {
 func TestContain_NoWorkerRunsBesideTheSuccessor(t *testing.T) {
 	t.Parallel()
 	type victims struct{ front, steward, watchdog int }
-	for name, fault := range map[string]func(*stage, victims){
-		"every veche killed": func(s *stage, v victims) { killAtOnce(s.veches(v.front)...) },
-		"both stopped":       func(_ *stage, v victims) { signalAll(syscall.SIGSTOP, v.front, v.steward) },
-		"all stopped": func(s *stage, v victims) {
+	for name, fault := range map[string]func(*shell, victims){
+		"every veche killed": func(s *shell, v victims) { killAtOnce(s.veches(v.front)...) },
+		"both stopped":       func(_ *shell, v victims) { signalAll(syscall.SIGSTOP, v.front, v.steward) },
+		"all stopped": func(s *shell, v victims) {
 			all := append(s.veches(v.front), v.watchdog)
 			signalAll(syscall.SIGSTOP, all...)
 			s.Cleanup(func() { signalAll(syscall.SIGCONT, all...) })
 		},
-		"front killed":      func(_ *stage, v victims) { killAtOnce(v.front) },
-		"all but the front": func(_ *stage, v victims) { killAtOnce(v.steward, v.watchdog) },
-		"watchdog, then both": func(s *stage, v victims) {
+		"front killed":      func(_ *shell, v victims) { killAtOnce(v.front) },
+		"all but the front": func(_ *shell, v victims) { killAtOnce(v.steward, v.watchdog) },
+		"watchdog, then both": func(s *shell, v victims) {
 			killAtOnce(v.watchdog)
 			s.awaitGone(v.watchdog)
 			awaitChild(v.steward, "watchdog")
@@ -113,10 +116,10 @@ func TestContain_NoWorkerRunsBesideTheSuccessor(t *testing.T) {
 	} {
 		for _, contain := range []string{"auto", "mark"} {
 			t.Run(name+", "+contain, func(t *testing.T) {
-				s := newStage(t, cluster.Options{})
+				s := newShell(t, 1, testbed.Options{})
 				w := testenv.NewWorkers(t, s.dir)
 				a := s.elect("job", short, "--contain", contain, "--", "sh", "workers")
-				cgroup := a.cgroup()
+				cgroup := cgroupOf(a)
 				w.Await()
 				steward := children(a.Process.Pid)[0]
 				v := victims{a.Process.Pid, steward, awaitChild(steward, "watchdog")}
@@ -140,7 +143,7 @@ func TestContain_NoWorkerRunsBesideTheSuccessor(t *testing.T) {
 // Goal: without a cgroup, the workers of a stopped steward are killed although no program can be started
 // in time. Method: kill the first sweeper, so that it is replaced; then stop every veche, and kill the shell that would start the program.
 func TestContain_TheSweeperIsReady(t *testing.T) {
-	s := newStage(t, cluster.Options{})
+	s := newShell(t, 1, testbed.Options{})
 	w := testenv.NewWorkers(t, s.dir)
 	a := s.elect("job", short, "--contain=mark", "--", "sh", "workers")
 	w.Await()
@@ -158,7 +161,7 @@ func TestContain_TheSweeperIsReady(t *testing.T) {
 
 // Goal: a command of a command is killed too, although it has another steward's mark.
 func TestContain_AnElectionWithinACommand(t *testing.T) {
-	s := newStage(t, cluster.Options{})
+	s := newShell(t, 1, testbed.Options{})
 	w := testenv.NewWorkers(t, s.dir)
 	a := s.elect("job", short, "--contain=mark", "--", s.veche, "elect", "inner", "--endpoints", s.endpoints, "--contain=mark", "--", "sh", "workers")
 	w.Await()
@@ -172,30 +175,30 @@ func TestContain_AnElectionWithinACommand(t *testing.T) {
 
 // Goal: the command of another election, with its own mark and cgroup, is left alone.
 func TestContain_SparesOtherCommands(t *testing.T) {
-	s := newStage(t, cluster.Options{})
+	s := newShell(t, 1, testbed.Options{})
 	other := s.elect("other", "--", "sh", "-c", "echo runs; read line")
 	a := s.elect("job", "--", "sh", "-c", "echo runs; read line")
-	other.out.expect("runs")
-	a.out.expect("runs")
+	other.Out.Expect("runs")
+	a.Out.Expect("runs")
 	watchdog := awaitChild(children(a.Process.Pid)[0], "watchdog")
 	killAtOnce(s.veches(a.Process.Pid)...)
 	s.awaitGone(watchdog)
-	other.say("")
-	other.exits(0)
+	other.Say("")
+	other.MustExit(0)
 }
 
 // Goal: the command keeps its process id, parent, user and namespaces, and an orderly end leaves nothing.
 func TestContain_ChangesNothingForTheCommand(t *testing.T) {
-	s := newStage(t, cluster.Options{})
+	s := newShell(t, 1, testbed.Options{})
 	const namespaces = "echo $(id -u) $(readlink /proc/self/ns/pid /proc/self/ns/mnt /proc/self/ns/user)"
 	a := s.elect("job", "--", "sh", "-c", namespaces+"; echo $PPID; echo $$; exec sleep 600")
-	cgroup := a.cgroup()
-	a.out.expect(s.start("sh", "-c", namespaces).out.await())
+	cgroup := cgroupOf(a)
+	a.Out.Expect(s.start("sh", "-c", namespaces).Out.Await())
 	steward := children(a.Process.Pid)[0]
 	watchdog := awaitChild(steward, "watchdog")
-	a.out.expect(strconv.Itoa(steward))
-	signalAll(syscall.SIGTERM, must(strconv.Atoi(a.out.await())))
-	a.exits(143)
+	a.Out.Expect(strconv.Itoa(steward))
+	signalAll(syscall.SIGTERM, must(strconv.Atoi(a.Out.Await())))
+	a.MustExit(143)
 	if _, err := os.Stat(cgroup); err == nil || syscall.Kill(watchdog, 0) == nil {
 		t.Errorf("the cgroup %q or the watchdog %d is left", cgroup, watchdog)
 	}
@@ -203,29 +206,29 @@ func TestContain_ChangesNothingForTheCommand(t *testing.T) {
 
 // Goal: --contain=cgroup runs the command in a cgroup where auto finds one, and is refused elsewhere.
 func TestContain_ACgroupOrARefusal(t *testing.T) {
-	s := newStage(t, cluster.Options{})
-	s.elect("job", "--contain=jail", "--", "true").exits(2)
+	s := newShell(t, 1, testbed.Options{})
+	s.elect("job", "--contain=jail", "--", "true").MustExit(2)
 	a := s.elect("job", "--contain=cgroup", "--", "cat", "/proc/self/cgroup")
-	if line := a.log.await("cgroup"); strings.Contains(line, "cannot work") {
-		a.exits(2)
-		s.elect("job", "--", "true").log.await("level=WARN", "by=mark", "why=")
+	if line := a.Log.Await("cgroup"); strings.Contains(line, "cannot work") {
+		a.MustExit(2)
+		s.elect("job", "--", "true").Log.Await("level=WARN", "by=mark", "why=")
 	} else {
-		a.out.await("0::", filepath.Base(line))
-		a.exits(0)
+		a.Out.Await("0::", filepath.Base(line))
+		a.MustExit(0)
 	}
 }
 
 // Goal: where no mark can be set, the steward warns, and the kernel still kills the process group.
 func TestContain_WithoutAMark(t *testing.T) {
-	s := newStage(t, cluster.Options{})
+	s := newShell(t, 1, testbed.Options{})
 	a := s.start("sh", "-c", `read line; exec "$@"`, "sh", s.veche, "elect", "job", "--endpoints", s.endpoints, "--contain=mark", "--ttl=10m", "--",
 		"sh", "-c", "sleep 600 & echo $!; wait")
 	if err := unix.Prlimit(a.Process.Pid, unix.RLIMIT_LOCKS, &unix.Rlimit{Cur: 9, Max: 9}, nil); err != nil {
 		t.Fatal(err)
 	}
-	a.say("")
-	a.log.await("level=WARN", "by=group", "ulimit -x")
-	member := must(strconv.Atoi(a.out.await()))
+	a.Say("")
+	a.Log.Await("level=WARN", "by=group", "ulimit -x")
+	member := must(strconv.Atoi(a.Out.Await()))
 	killAtOnce(s.veches(a.Process.Pid)...)
 	s.awaitGone(member)
 }
@@ -233,16 +236,16 @@ func TestContain_WithoutAMark(t *testing.T) {
 // Goal: with the manual's PID namespace the workers end although the watchdog is killed too, and the next
 // steward removes the cgroup. Where there are no user namespaces, the command fails and no worker runs.
 func TestContain_APIDNamespaceNeedsNoWatchdog(t *testing.T) {
-	s := newStage(t, cluster.Options{})
+	s := newShell(t, 1, testbed.Options{})
 	w := testenv.NewWorkers(t, s.dir)
 	unshare := strings.Fields(regexp.MustCompile(`-- (unshare .*) \./scheduler`).FindStringSubmatch(string(must(os.ReadFile("../../docs/elect.md"))))[1])
 	a := s.elect(append(append([]string{"job", short, "--"}, unshare...), "sh", "workers")...)
 	if probe := exec.Command(unshare[0], append(unshare[1:], "true")...); probe.Run() != nil {
 		t.Log("this user may create no namespaces")
-		a.exits(probe.ProcessState.ExitCode())
+		a.MustExit(probe.ProcessState.ExitCode())
 		return
 	}
-	cgroup := a.cgroup()
+	cgroup := cgroupOf(a)
 	w.Await()
 	steward := children(a.Process.Pid)[0]
 	killAtOnce(a.Process.Pid, steward, awaitChild(steward, "watchdog"))
@@ -254,42 +257,42 @@ func TestContain_APIDNamespaceNeedsNoWatchdog(t *testing.T) {
 
 // Goal: a steward kills no process that its application has not started for the term.
 func TestStdio_ProgramsOfOthersAreRefused(t *testing.T) {
-	s := newStage(t, cluster.Options{})
+	s := newShell(t, 1, testbed.Options{})
 	a := s.application()
 	stranger := s.start("cat")
-	a.say("campaign job")
-	a.out.expect("elected job 2")
+	a.Say("campaign job")
+	a.Out.Expect("elected job 2")
 	for _, pid := range []int{0, 1, 1 << 40, os.Getpid(), a.Process.Pid, children(a.Process.Pid)[0], stranger.Process.Pid} {
-		a.say(fmt.Sprint("program job 2 ", pid, " %"))
-		if got := a.out.await(); !strings.HasPrefix(got, "error PID") {
+		a.Say(fmt.Sprint("program job 2 ", pid, " %"))
+		if got := a.Out.Await(); !strings.HasPrefix(got, "error PID") {
 			t.Errorf("the process %d is answered by %q", pid, got)
 		}
 	}
-	a.say("done job 2")
-	a.out.await("elected job")
-	stranger.say("alive")
-	stranger.out.expect("alive")
+	a.Say("done job 2")
+	a.Out.Await("elected job")
+	stranger.Say("alive")
+	stranger.Out.Expect("alive")
 }
 
 // Goal: the programs of a term end with that term alone, also if the line that names them comes late.
 func TestStdio_ProgramsEndWithTheirOwnTerm(t *testing.T) {
-	s := newStage(t, cluster.Options{})
+	s := newShell(t, 1, testbed.Options{})
 	a := s.start("sh", "-c", `exec 3<&0; mkfifo go; "$@" <&3 & read line <go; for _ in 1 2 3; do setsid sleep 600 & echo $! >&2; done; wait`,
 		"sh", s.veche, "elect", "--stdio", "--endpoints", s.endpoints, "--ttl=10m", "--log-level=error")
-	a.say(fmt.Sprint("hello 1 ", a.Process.Pid, "\ncampaign one"))
-	a.out.await("elected one 2")
-	a.say("campaign two")
-	a.out.await("elected two 3")
-	s.start("sh", "-c", "echo >go").exits(0)
-	one, two, late := must(strconv.Atoi(a.log.await())), must(strconv.Atoi(a.log.await())), must(strconv.Atoi(a.log.await()))
-	a.say(fmt.Sprintf("program one 2 %d %%\nprogram two 3 %d %%\ndone one 2", one, two))
-	a.out.await("elected one")
+	a.Say(fmt.Sprint("hello 1 ", a.Process.Pid, "\ncampaign one"))
+	a.Out.Await("elected one 2")
+	a.Say("campaign two")
+	a.Out.Await("elected two 3")
+	s.start("sh", "-c", "echo >go").MustExit(0)
+	one, two, late := must(strconv.Atoi(a.Log.Await())), must(strconv.Atoi(a.Log.Await())), must(strconv.Atoi(a.Log.Await()))
+	a.Say(fmt.Sprintf("program one 2 %d %%\nprogram two 3 %d %%\ndone one 2", one, two))
+	a.Out.Await("elected one")
 	if syscall.Kill(two, 0) != nil || syscall.Kill(late, 0) != nil {
 		t.Fatal("a program of another term, or of none, has ended")
 	}
 	s.awaitGone(one)
-	a.say(fmt.Sprintf("program one 2 %d %%", late))
+	a.Say(fmt.Sprintf("program one 2 %d %%", late))
 	s.awaitGone(late)
-	a.signal(syscall.SIGKILL)
+	a.Signal(syscall.SIGKILL)
 	s.awaitGone(two)
 }

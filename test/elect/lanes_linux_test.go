@@ -1,3 +1,5 @@
+//go:build system
+
 package elect
 
 import (
@@ -14,8 +16,9 @@ import (
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/cluster"
 	"veche/internal/daemon/cli"
+	"veche/internal/dev/child"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/service/api"
 )
@@ -26,33 +29,33 @@ const (
 	laneFails  = "proves nothing"
 )
 
-var debugServers = cluster.Options{Serve: []string{"--log-level=debug"}}
+var debugServers = testbed.Options{Flags: []string{"--log-level=debug"}}
 
 // holder is a steward whose application is this test. Its TTL outlasts the test.
 type holder struct {
-	*proc
+	*child.Process
 	token int // the descriptor that holds the lanes
 }
 
-// startHolder starts a steward with variables and flags. It asks for the line hold.
-func (s *stage) startHolder(env []string, flags ...string) *holder {
-	args := append(append(env, "VECHE_HOLD=1", s.veche, "elect", "--stdio", "--ttl=10m", "--log-level=debug"), flags...)
-	return &holder{proc: s.start("env", args...)}
+// startHolder starts a steward on a machine. It asks for the line hold.
+func (s *shell) startHolder(m *testbed.Member, flags ...string) *holder {
+	m.Env = append(m.Env, "VECHE_HOLD=1")
+	return &holder{Process: s.on(m, append([]string{"elect", "--stdio", "--ttl=10m", "--log-level=debug", "--name", m.Name}, flags...)...)}
 }
 
 // lead has a new steward become the master of job, with this test as the holder of its lanes.
-func (s *stage) lead(flags ...string) *holder {
-	h := s.startHolder(nil, append([]string{"--name=a", "--endpoints", s.endpoints}, flags...)...)
+func (s *shell) lead(flags ...string) *holder {
+	h := s.startHolder(s.Add("a"), append([]string{"--endpoints", s.endpoints}, flags...)...)
 	h.hold()
-	h.say("campaign job")
-	h.out.await("elected job")
+	h.Say("campaign job")
+	h.Out.Await("elected job")
 	return h
 }
 
 // hold says hello, and carries out the line hold.
 func (h *holder) hold() {
-	h.say(fmt.Sprint("hello 1 ", os.Getpid()))
-	conn := must(net.DialUnix("unix", nil, &net.UnixAddr{Name: "@" + strings.Fields(h.out.await("hold "))[1]}))
+	h.Say(fmt.Sprint("hello 1 ", os.Getpid()))
+	conn := must(net.DialUnix("unix", nil, &net.UnixAddr{Name: "@" + strings.Fields(h.Out.Await("hold "))[1]}))
 	defer conn.Close()
 	rights := make([]byte, syscall.CmsgSpace(4))
 	_, n, _, _, err := conn.ReadMsgUnix(make([]byte, 1), rights)
@@ -61,20 +64,13 @@ func (h *holder) hold() {
 	must(conn.Write([]byte{0}))
 }
 
-func (h *holder) killSteward() { h.signal(syscall.SIGKILL); h.exits(-1) }
+func (h *holder) killSteward() { h.Signal(syscall.SIGKILL); h.MustExit(-1) }
 
 // die kills the steward, and closes the token as the application's death would.
 func (h *holder) die() { h.killSteward(); syscall.Close(h.token) }
 
-func (s *stage) awaitServer(text string) {
-	s.Helper()
-	if !testenv.Await(hang, 5*time.Millisecond, func() bool { return strings.Contains(s.Log(0), text) }) {
-		s.Fatalf("the server has not logged %q:\n%s", text, s.Log(0))
-	}
-}
-
 // stillMaster fails unless the key of a is the oldest.
-func (s *stage) stillMaster() {
+func (s *shell) stillMaster() {
 	s.Helper()
 	if queue := s.elections("job")[0].Queue; len(queue) == 0 || queue[0].Value != "a" {
 		s.Fatalf("the queue is %+v", queue)
@@ -84,27 +80,27 @@ func (s *stage) stillMaster() {
 // Goal: a lane follows a server that restarts, and its first end proves nothing. Method: the server is killed
 // and started under a master, which then dies.
 func TestLanes_AreOpenedAgainAfterARestart(t *testing.T) {
-	s := newStage(t, debugServers)
+	s := newShell(t, 1, debugServers)
 	a := s.lead()
-	a.log.await(laneOpen)
-	s.Kill(0)
-	testenv.Must(s.Start(0))
-	a.log.await(laneOpen)
+	a.Log.Await(laneOpen)
+	s.Members[0].Kill()
+	s.Members[0].Start()
+	a.Log.Await(laneOpen)
 	s.stillMaster()
 	a.die()
-	s.elect("job", "--", "true").exits(0)
+	s.elect("job", "--", "true").MustExit(0)
 }
 
 // Goal: an application that closes the descriptor by mistake is not taken for dead when its steward is killed.
 // Method: the test closes it while the steward lives.
 func TestLanes_AClosedDescriptorProvesNothing(t *testing.T) {
-	s := newStage(t, debugServers)
+	s := newShell(t, 1, debugServers)
 	a := s.lead()
-	a.log.await(laneOpen)
+	a.Log.Await(laneOpen)
 	syscall.Close(a.token)
-	a.log.await("has closed the descriptor")
+	a.Log.Await("has closed the descriptor")
 	a.killSteward()
-	s.awaitServer(laneFails)
+	s.Members[0].MustLog(laneFails)
 	s.stillMaster()
 }
 
@@ -112,19 +108,19 @@ func TestLanes_AClosedDescriptorProvesNothing(t *testing.T) {
 func TestLanes_AreRefused(t *testing.T) {
 	t.Parallel()
 	t.Run("proxy", func(t *testing.T) {
-		s := newStage(t, debugServers)
+		s := newShell(t, 1, debugServers)
 		address, _ := s.proxy()
 		a := s.lead("--endpoints", address)
-		if line := a.log.await("life lane", "server="); !strings.Contains(line, "not direct") {
+		if line := a.Log.Await("life lane", "server="); !strings.Contains(line, "not direct") {
 			t.Fatal(line)
 		}
 		a.die()
 		s.stillMaster()
 	})
 	t.Run("setting", func(t *testing.T) {
-		s := newStage(t, cluster.Options{Serve: []string{"--life-lanes=false"}})
+		s := newShell(t, 1, testbed.Options{Flags: []string{"--life-lanes=false"}})
 		a := s.lead()
-		a.log.await("takes no life lane", "--life-lanes=false")
+		a.Log.Await("takes no life lane", "--life-lanes=false")
 		a.die()
 		s.stillMaster()
 	})
@@ -132,10 +128,10 @@ func TestLanes_AreRefused(t *testing.T) {
 
 // Goal: only the process that hello has named gets the token. Method: it names a shell, and the test connects.
 func TestLanes_OnlyTheApplicationMayHoldThem(t *testing.T) {
-	s := newStage(t, cluster.Options{})
+	s := newShell(t, 1, testbed.Options{})
 	a := s.start("sh", "-c", `exec 3<&0; VECHE_HOLD=1 "$@" <&3 & wait`, "sh", s.veche, "elect", "--stdio", "--endpoints", s.endpoints)
-	a.say(fmt.Sprint("hello 1 ", a.Process.Pid))
-	conn := must(net.Dial("unix", "@"+strings.Fields(a.out.await("hold "))[1]))
+	a.Say(fmt.Sprint("hello 1 ", a.Process.Pid))
+	conn := must(net.Dial("unix", "@"+strings.Fields(a.Out.Await("hold "))[1]))
 	defer conn.Close()
 	if n, _ := conn.Read(make([]byte, 1)); n != 0 {
 		t.Error("another process has got the token")
@@ -144,7 +140,7 @@ func TestLanes_OnlyTheApplicationMayHoldThem(t *testing.T) {
 
 // Goal: the lease is revoked with the rights of the steward's user. Method: a server with authentication.
 func TestLanes_AsAUser(t *testing.T) {
-	s := newStage(t, cluster.Options{Serve: []string{"--bcrypt-cost=4"}})
+	s := newShell(t, 1, testbed.Options{Flags: []string{"--bcrypt-cost=4"}})
 	ctx := t.Context()
 	conn := must(cli.Dial(api.WithUser(ctx, &api.User{Name: "root", Password: "pass"}), s.endpoints))
 	defer conn.Close()
@@ -159,43 +155,45 @@ func TestLanes_AsAUser(t *testing.T) {
 	must(auth.AuthEnable(ctx, &pb.AuthEnableRequest{}))
 
 	a := s.lead("--user=app:pass")
-	a.log.await(laneOpen)
+	a.Log.Await(laneOpen)
 	a.die()
-	s.awaitServer(laneProves)
+	s.Members[0].MustLog(laneProves)
 
 	a = s.lead("--user=app:pass")
-	a.log.await(laneOpen)
+	a.Log.Await(laneOpen)
 	must(auth.UserRevokeRole(ctx, &pb.AuthUserRevokeRoleRequest{Name: "app", Role: "app"}))
 	a.die()
-	s.awaitServer("could not be revoked")
+	s.Members[0].MustLog("could not be revoked")
 }
 
 // Goal: lanes work over TLS, at the peer port of other voters and at a client port. Method: three voters with a
 // secret, and a client of two of them; the first master is a voter, and the second is the client.
 func TestLanes_WithVotersAndTLS(t *testing.T) {
-	s, addrs := emptyStage(t, 6)
-	secret := "VECHE_SECRET=" + s.newSecret()
-	a := s.startHolder([]string{secret}, "--name=a", fmt.Sprintf("--peers=a=%s,b=%s,c=%s", addrs[0], addrs[1], addrs[2]))
-	s.secretVoter(secret, 1, addrs, "--check=false")
-	s.secretVoter(secret, 2, addrs, "--check=false")
-	client := s.startHolder([]string{secret}, "--name=d", "--endpoints="+addrs[4]+","+addrs[5])
-	for _, h := range []*holder{a, client} {
+	s := newShell(t, 0, testbed.Options{})
+	a, b, c := s.abc()
+	d, secret := s.Add("d"), "VECHE_SECRET="+s.newSecret()
+	a.Env, d.Env = []string{secret}, []string{secret}
+	voter := s.startHolder(a, peers(a, b, c))
+	s.secretVoter(secret, b, "--check=false")
+	s.secretVoter(secret, c, "--check=false")
+	client := s.startHolder(d, "--endpoints="+testbed.Endpoints(b, c))
+	for _, h := range []*holder{voter, client} {
 		h.hold()
-		h.say("campaign job")
-		h.out.await("elected job")
-		h.log.await(laneOpen)
+		h.Say("campaign job")
+		h.Out.Await("elected job")
+		h.Log.Await(laneOpen)
 		h.die()
 	}
-	s.with(secret, "elect", "job", "--endpoints="+addrs[4], "--", "true").exits(0)
+	s.with(secret, "elect", "job", "--endpoints="+b.ClientAddr(), "--", "true").MustExit(0)
 }
 
 // Goal: to show why a command has no life lane. Its descendants can outlive every process that could hold one.
 // Method: a supervisor kills one process after the other, and has not yet reached a daemon of the command.
 func TestLanes_ACommandKeepsItsTTL(t *testing.T) {
-	s := newStage(t, cluster.Options{})
+	s := newShell(t, 1, testbed.Options{})
 	a := s.start("env", "VECHE_HOLD=1", s.veche, "elect", "job", "--name=a", "--ttl=10m", "--contain=mark", "--endpoints", s.endpoints, "--",
 		"sh", "-c", `mkfifo orders; setsid sh -c 'echo runs; read line <orders; echo still runs' & wait`)
-	a.out.expect("runs")
+	a.Out.Expect("runs")
 	orders := must(os.OpenFile(s.dir+"/orders", os.O_RDWR, 0))
 	defer orders.Close()
 	steward := children(a.Process.Pid)[0]
@@ -206,40 +204,39 @@ func TestLanes_ACommandKeepsItsTTL(t *testing.T) {
 	}
 	s.stillMaster()
 	must(orders.WriteString("\n"))
-	a.out.expect("still runs")
+	a.Out.Expect("still runs")
 }
 
 // Goal: lanes work among ephemeral candidates, whose own voter dies with them. Method: three with a secret; a lease
 // there cannot outlast the test, so a voter's log tells why it has ended.
 func TestLanes_AmongEphemeralCandidates(t *testing.T) {
-	s, addrs := emptyStage(t, 3)
-	secret := "VECHE_SECRET=" + s.newSecret()
-	flags := []string{"--ephemeral", "--ttl=4s", fmt.Sprintf("--peers=a=%s,b=%s,c=%s", addrs[0], addrs[1], addrs[2])}
-	a := s.startHolder([]string{secret}, append(flags, "--name=a", "--data-dir=a")...)
-	var others []*proc
-	for _, name := range []string{"b", "c"} {
-		others = append(others, s.with(secret, slices.Concat([]string{"elect", "job", "--name", name, "--data-dir", name, "--check=false"}, flags, []string{"--", "true"})...))
+	s := newShell(t, 0, testbed.Options{})
+	a, b, c := s.abc()
+	secret := []string{"VECHE_SECRET=" + s.newSecret()}
+	a.Env, b.Env, c.Env = secret, secret, secret
+	flags := []string{"--ephemeral", "--ttl=4s", "--data-dir=data", peers(a, b, c)}
+	h := s.startHolder(a, flags...)
+	for _, m := range s.Others(a) {
+		s.on(m, slices.Concat([]string{"elect", "job", "--name", m.Name, "--check=false"}, flags, []string{"--", "true"})...)
 	}
-	a.hold()
+	h.hold()
 	go func() {
 		for range time.Tick(100 * time.Millisecond) {
-			if _, err := io.WriteString(a.in, "ask 1\n"); err != nil {
+			if _, err := io.WriteString(h.In, "ask 1\n"); err != nil {
 				return
 			}
 		}
 	}()
-	a.say("campaign job")
-	a.out.await("elected job")
+	h.Say("campaign job")
+	h.Out.Await("elected job")
 	for range 2 {
-		if line := a.log.await(laneOpen); strings.Contains(line, "server="+addrs[0]) {
+		if line := h.Log.Await(laneOpen); strings.Contains(line, "server="+a.PeerAddr()) {
 			t.Errorf("a lane leads to the steward's own voter: %s", line)
 		}
 	}
-	for _, p := range others {
-		p.log.await("not ready yet", "--check") // it votes, and nothing else is missing
+	for _, m := range s.Others(a) {
+		m.MustLog("not ready yet", "--check") // it votes, and nothing else is missing
 	}
-	a.die()
-	if !testenv.Await(hang, 5*time.Millisecond, func() bool { return strings.Contains(others[0].log.String()+others[1].log.String(), laneProves) }) {
-		t.Error("no voter has revoked the lease")
-	}
+	h.die()
+	s.Until("a voter has revoked the lease", func() bool { return strings.Contains(b.Log()+c.Log(), laneProves) })
 }

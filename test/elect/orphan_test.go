@@ -1,3 +1,5 @@
+//go:build system
+
 package elect
 
 import (
@@ -11,17 +13,17 @@ import (
 	"syscall"
 	"testing"
 
-	"veche/cluster"
 	"veche/elect"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
 // Goal: a term that is still valid starts no program once its steward has died, since nothing would kill that program.
 func TestStart_NeedsASteward(t *testing.T) {
-	s := newStage(t, cluster.Options{})
+	s := newShell(t, 1, testbed.Options{})
 	pid := filepath.Join(s.dir, "pid")
 	steward := must(elect.Start(elect.Config{
-		Program: s.veche, Endpoints: s.Endpoints(), TTL: hang, Args: []string{"--check", "echo $PPID > '" + pid + "'"},
+		Program: s.veche, Endpoints: testbed.ClientAddrs(s.Members...), TTL: hang, Args: []string{"--check", "echo $PPID > '" + pid + "'"},
 	}))
 	defer steward.Close(t.Context())
 	leading, done := context.WithCancel(t.Context())

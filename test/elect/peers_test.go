@@ -1,55 +1,43 @@
+//go:build system
+
 package elect
 
 import (
-	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
+
+	"veche/internal/dev/child"
+	"veche/internal/dev/testbed"
 )
 
 // Goal: a voter that has lost its disk comes back by the steps of docs/elect.md, and then counts.
 func TestPeers_ReplaceALostDisk(t *testing.T) {
-	s, addrs := emptyStage(t, 6)
-	peers := fmt.Sprintf("--peers=a=%s,b=%s,c=%s", addrs[0], addrs[1], addrs[2])
-	s.endpoints = strings.Join(addrs[3:], ",")
-	voter := func(i int, args ...string) *proc {
-		args = append([]string{"elect", "job", "--ttl=10m", "--name", "abc"[i : i+1], "--listen-client", addrs[3+i]}, args...)
-		p := s.start(s.veche, append(args, "--", "sh", "-c", "echo runs; read line")...)
-		t.Cleanup(func() { // the steward has the data directory until its log ends
-			_ = p.Process.Kill()
-			for range p.log.lines {
-			}
-		})
-		return p
+	s := newShell(t, 0, testbed.Options{})
+	a, b, c := s.abc()
+	list := peers(a, b, c)
+	voter := func(m *testbed.Member, args ...string) *child.Process {
+		args = append([]string{"elect", "job", "--ttl=10m", "--name", m.Name, "--listen-client", m.ClientAddr()}, args...)
+		return s.on(m, append(args, "--", "sh", "-c", "echo runs; read line")...)
 	}
-	stop := func(p *proc) { p.signal(syscall.SIGTERM); p.exits(143) }
-	a, b, c := voter(0, peers), voter(1, peers, "--check=false"), voter(2, peers, "--check=false")
-	a.out.expect("runs")
-	c.log.await("knows that the configuration")
+	master := voter(a, list)
+	voter(b, list, "--check=false")
+	voter(c, list, "--check=false")
+	master.Out.Expect("runs")
+	c.MustLog("knows that the configuration")
 	stop(c)
-	if err := os.RemoveAll(filepath.Join(s.dir, "c.veche")); err != nil {
-		t.Fatal(err)
-	}
+	s.wipe(c)
 
-	s.start(s.veche, "member", "replace", "c", "--detach", "--endpoints", addrs[3]).exits(0)
-	voter(2, "--join", addrs[3]).log.await("has a member named c", "--listen-peer")
-	c = voter(2, "--join", addrs[3], "--listen-peer", addrs[2])
-	c.log.await("msg=waiting", "master=a")
-	for table, limit := "", time.Now().Add(hang); strings.Count(table, "\n") != 4 || strings.Count(table, " voter ") != 3; {
-		if time.Now().After(limit) {
-			t.Fatalf("c has not replaced the old member:\n%s", table)
-		}
-		out, _ := exec.Command(s.veche, "member", "list", "--endpoints", addrs[3]).Output() // the table tells
-		table = string(out)
-	}
+	s.run("member", "replace", "c", "--detach", "--endpoints", a.ClientAddr())
+	voter(c, "--join", a.ClientAddr())
+	c.MustExit("has a member named c", "--listen-peer")
+	voter(c, "--join", a.ClientAddr(), "--listen-peer", c.PeerAddr()).Log.Await("msg=waiting", "master=a")
+	s.Until("c has replaced the old member", func() bool {
+		_, table := s.Veche("member", "list", "--endpoints", a.ClientAddr())
+		return strings.Count(table, "\n") == 4 && strings.Count(table, " voter ") == 3
+	})
 	stop(c)
-	c = voter(2, peers)
-	c.log.await("msg=waiting", "master=a")
+	voter(c, list).Log.Await("msg=waiting", "master=a")
 	stop(b)
 	stop(a)
-	c.log.await("msg=elected")
+	c.MustLog("msg=elected")
 }

@@ -1,3 +1,5 @@
+//go:build system
+
 package elect
 
 import (
@@ -9,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"veche/cluster"
 	"veche/elect"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -21,8 +23,8 @@ type node struct {
 }
 
 // startNode starts a node whose jobs count their terms, and fail the test if another job of the election runs.
-func (s *stage) startNode(ttl time.Duration, running []atomic.Bool, terms *atomic.Int32, option elect.Option) *node {
-	steward := must(elect.Start(elect.Config{Program: s.veche, Endpoints: s.Endpoints(), TTL: ttl, Stderr: io.Discard}))
+func (s *shell) startNode(ttl time.Duration, running []atomic.Bool, terms *atomic.Int32, option elect.Option) *node {
+	steward := must(elect.Start(elect.Config{Program: s.veche, Endpoints: testbed.ClientAddrs(s.Members...), TTL: ttl, Stderr: io.Discard}))
 	n := &node{stop: func() { _ = steward.Close(context.Background()) }} // it may be closed
 	s.Cleanup(n.stop)
 	for i := range running {
@@ -43,7 +45,7 @@ func (s *stage) startNode(ttl time.Duration, running []atomic.Bool, terms *atomi
 	return n
 }
 
-func (s *stage) awaitLeads(nodes []*node, want ...int32) {
+func (s *shell) awaitLeads(nodes []*node, want ...int32) {
 	s.Helper()
 	var got []int32
 	if !testenv.Await(2*hang, 10*time.Millisecond, func() bool {
@@ -59,7 +61,7 @@ func (s *stage) awaitLeads(nodes []*node, want ...int32) {
 
 // Goal: 60 spread elections are shared evenly by three nodes, also after one has left and returned.
 func TestSpread_SixtyElections(t *testing.T) {
-	s := newStage(t, cluster.Options{})
+	s := newShell(t, 1, testbed.Options{})
 	running, terms := make([]atomic.Bool, 60), new(atomic.Int32)
 	start := func() *node { return s.startNode(8*time.Second, running, terms, elect.WithSpread()) }
 	nodes := []*node{start()}
@@ -76,14 +78,12 @@ func TestSpread_SixtyElections(t *testing.T) {
 
 // Goal: a rolling deploy of five nodes with a higher priority moves the master once. Method: the old nodes stop in the order of their queue.
 func TestPriority_RollingDeploy(t *testing.T) {
-	s := newStage(t, cluster.Options{})
+	s := newShell(t, 1, testbed.Options{})
 	running, terms := make([]atomic.Bool, 1), new(atomic.Int32)
 	var nodes []*node
 	add := func(priority int64, queued int) {
 		nodes = append(nodes, s.startNode(10*time.Minute, running, terms, elect.WithPriority(priority)))
-		if !testenv.Await(hang, 10*time.Millisecond, func() bool { return len(s.elections("job0")[0].Queue) == queued }) {
-			t.Fatal("the node does not enter the queue")
-		}
+		s.Until("the node has entered the queue", func() bool { return len(s.elections("job0")[0].Queue) == queued })
 	}
 	for i := range 5 {
 		add(1, i+1)

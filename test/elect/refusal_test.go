@@ -1,3 +1,5 @@
+//go:build system
+
 package elect
 
 import (
@@ -6,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
 )
 
 func TestElect_RefusesBeforeAnyCampaign(t *testing.T) {
-	s := newStage(t, cluster.Options{})
+	s := newShell(t, 1, testbed.Options{})
 	for name, f := range map[string]struct {
 		text string
 		mode os.FileMode
@@ -19,7 +21,7 @@ func TestElect_RefusesBeforeAnyCampaign(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	other := s.startCluster(cluster.Options{}).Endpoints()[0]
+	other := testbed.Processes(t, 1).Members[0].ClientAddr()
 	for _, c := range []struct {
 		line, cause string
 		code        int
@@ -55,27 +57,31 @@ func TestElect_RefusesBeforeAnyCampaign(t *testing.T) {
 		{"--tll 1s --stdio", "unknown flag", 2},
 	} {
 		p := s.elect(strings.Fields(c.line)...)
-		p.exits(c.code)
-		p.log.await("veche: ", c.cause)
+		p.MustExit(c.code)
+		p.Log.Await("veche: ", c.cause)
 		if strings.Contains(c.line, "--stdio") {
-			p.out.await("fatal ", strings.ReplaceAll(c.cause, " ", "%20"))
+			p.Out.Await("fatal ", strings.ReplaceAll(c.cause, " ", "%20"))
 		}
 	}
-	if first := s.elect("job", "--", "sh", "-c", "echo $VECHE_TOKEN").out.await(); first != "2" {
+	if first := s.elect("job", "--", "sh", "-c", "echo $VECHE_TOKEN").Out.Await(); first != "2" {
 		t.Errorf("the first token is %s, so there was a campaign", first)
 	}
 }
 
 func TestElect_WithTLS(t *testing.T) {
-	s := newStage(t, cluster.Options{TLS: true})
-	certs := filepath.Join(s.Dir, "certs")
-	s.start(s.veche, "certs", "client", "--dir", certs, "--role", "reader", "viewer").exits(0)
-	s.start(s.veche, "certs", "--dir", "foreign", "n1=127.0.0.1").exits(0)
-	s.elect("job", "--tls", filepath.Join(certs, "admin"), "--", "true").exits(0)
+	s := newShell(t, 0, testbed.Options{})
+	server, certs := s.Add("n1"), filepath.Join(s.dir, "certs")
+	s.run("certs", "--dir", certs, "n1=127.0.0.1")
+	server.Found("--tls", filepath.Join(certs, "n1"))
+	server.MustLog("LEADS")
+	s.endpoints = server.ClientAddr()
+	s.run("certs", "client", "--dir", certs, "--role", "reader", "viewer")
+	s.run("certs", "--dir", "foreign", "n1=127.0.0.1")
+	s.elect("job", "--tls", filepath.Join(certs, "admin"), "--", "true").MustExit(0)
 	for keys, cause := range map[string]string{filepath.Join(certs, "viewer"): "writer", "foreign/admin": "authority"} {
 		p := s.elect("job", "--tls", keys, "--", "true")
-		p.exits(69)
-		p.log.await("veche: the service refuses", cause)
+		p.MustExit(69)
+		p.Log.Await("veche: the service refuses", cause)
 	}
-	s.elect("job", "--", "true").log.await("does not answer", "--tls")
+	s.elect("job", "--", "true").Log.Await("does not answer", "--tls")
 }

@@ -1,3 +1,5 @@
+//go:build system
+
 package elect
 
 import (
@@ -11,9 +13,9 @@ import (
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/cluster"
 	"veche/elect"
 	"veche/internal/daemon/cli"
+	"veche/internal/dev/testbed"
 	"veche/internal/service/api"
 )
 
@@ -21,9 +23,9 @@ import (
 // its token. Method: three servers with authentication; setting the same password again ends all tokens.
 func TestElect_AsAUser(t *testing.T) {
 	const password = "pass:word 7f3a"
-	s := newStage(t, cluster.Options{Nodes: 3, Serve: []string{"--bcrypt-cost=4"}})
+	s := newShell(t, 3, testbed.Options{Flags: []string{"--bcrypt-cost=4"}})
 	ctx := t.Context()
-	conn := must(cli.Dial(api.WithUser(ctx, &api.User{Name: "root", Password: password}), s.Endpoints()[0]))
+	conn := must(cli.Dial(api.WithUser(ctx, &api.User{Name: "root", Password: password}), s.Members[0].ClientAddr()))
 	defer conn.Close()
 	auth := pb.NewAuthClient(conn)
 	for _, name := range []string{"root", "app"} {
@@ -37,44 +39,44 @@ func TestElect_AsAUser(t *testing.T) {
 
 	endpoints := "--endpoints=" + s.endpoints
 	first := s.start("env", "VECHE_USER=app", "VECHE_PASSWORD="+password, s.veche, "elect", "job", endpoints, short, "--once", "--", "sh", "-c", "env; echo runs; read go; sleep 5")
-	first.out.await("runs")
+	first.Out.Await("runs")
 	must(auth.UserChangePassword(ctx, &pb.AuthUserChangePasswordRequest{Name: "app", Password: password}))
-	first.say("go") // the job now outlasts the TTL
+	first.Say("go") // the job now outlasts the TTL
 
 	for _, args := range [][]string{{"status"}, {"put", "job/a", "1"}, {"elections", "job"}, {"member", "list"}} {
-		s.start(s.veche, append(args, endpoints, "--user=app:"+password)...).exits(0)
+		s.run(append(args, endpoints, "--user=app:"+password)...)
 	}
 	backup := filepath.Join(s.dir, "backup")
-	s.start(s.veche, "backup", backup, endpoints, "--user=root", "--password", password).exits(0)
+	s.run("backup", backup, endpoints, "--user=root", "--password", password)
 	if strings.Contains(string(must(os.ReadFile(backup))), password) {
 		t.Error("the backup has the password")
 	}
-	for _, at := range s.Endpoints() { // two of them forward the change
-		s.start(s.veche, "member", "update", "n1", "--priority=1", "--endpoints="+at, "--user=root:"+password).exits(0)
+	for _, at := range testbed.ClientAddrs(s.Members...) { // two of them forward the change
+		s.run("member", "update", "n1", "--priority=1", "--endpoints="+at, "--user=root:"+password)
 	}
-	s.start(s.veche, "transfer", endpoints, "--user=app:"+password).log.await("permission denied")
-	s.start(s.veche, "get", "job/a", endpoints).log.await("--user")
-	s.elect("job", "--user=app", "--", "true").log.await("VECHE_PASSWORD")
+	s.start(s.veche, "transfer", endpoints, "--user=app:"+password).Log.Await("permission denied")
+	s.start(s.veche, "get", "job/a", endpoints).Log.Await("--user")
+	s.elect("job", "--user=app", "--", "true").Log.Await("VECHE_PASSWORD")
 	for cause, args := range map[string][]string{"permission denied": {"other", "--user=app:" + password}, "invalid user ID or password": {"job", "--user=app:wrong"}} {
 		p := s.elect(append(args, "--", "true")...)
-		p.exits(69)
-		p.log.await("the service refuses", cause)
+		p.MustExit(69)
+		p.Log.Await("the service refuses", cause)
 	}
 
 	for cause, flag := range map[string]string{"job.claimed": "--once-per=1h", "permission denied": "--spread"} { // their keys are not below job/
 		p := s.elect("job", flag, "--user=app:"+password, "--", "sleep", "600")
-		p.exits(69)
-		p.log.await("veche: ", cause)
+		p.MustExit(69)
+		p.Log.Await("veche: ", cause)
 	}
 
-	steward := must(elect.Start(elect.Config{Program: s.veche, Endpoints: s.Endpoints(), User: "app", Password: password, TTL: hang}))
+	steward := must(elect.Start(elect.Config{Program: s.veche, Endpoints: testbed.ClientAddrs(s.Members...), User: "app", Password: password, TTL: hang}))
 	defer steward.Close(ctx)
 	done := errors.New("it has led")
 	if err := steward.Lead(ctx, "job", func(context.Context, elect.Term) error { return done }); !errors.Is(err, done) {
 		t.Errorf("the package: %v", err)
 	}
-	first.exits(0)
-	if shown := first.out.String() + first.log.String(); strings.Contains(shown, password) || strings.Contains(shown, "VECHE_USER") {
+	first.MustExit(0)
+	if shown := first.Out.String() + first.Log.String(); strings.Contains(shown, password) || strings.Contains(shown, "VECHE_USER") {
 		t.Errorf("the job or the log has the user's variables:\n%s", shown)
 	}
 }
