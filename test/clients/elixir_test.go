@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"veche/internal/dev/testenv"
 )
 
 // Goal: the guide for Elixir works as it is written, with at most ten lines up to a passing test.
@@ -53,8 +55,8 @@ func TestElixir_Guide(t *testing.T) {
 
 	build, start, _ := strings.Cut(strings.TrimSpace(blocks[7]), "\n")
 	run(build)
-	for i, address := range freeAddresses(t, 3) {
-		start = replaceOnce(t, start, fmt.Sprint("127.0.0.1:700", i+1), address)
+	for i := range 3 {
+		start = replaceOnce(t, start, fmt.Sprint("127.0.0.1:700", i+1), testenv.FreeAddr(t))
 	}
 	var nodes []*erlangShell
 	for _, name := range []string{"a", "b", "c"} {

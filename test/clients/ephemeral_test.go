@@ -4,7 +4,6 @@ package clients
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -13,9 +12,9 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
-	"veche/internal/dev/testenv"
+	"veche/internal/dev/child"
+	"veche/internal/dev/testbed"
 )
 
 // Goal: with the real program, each package goes from unready to ready, and its orderly shutdown hands the
@@ -28,27 +27,27 @@ func TestEphemeral_ReadinessAndHandOver(t *testing.T) {
 	for language, program := range ephemeralPuppets(t) {
 		all.Go(func() {
 			t.Run(language, func(t *testing.T) {
-				names, peers, nodes := []string{"a", "b", "c", "d"}, map[string]string{}, map[string]*ephemeralNode{}
-				for i, address := range freeAddresses(t, len(names)) {
-					peers[names[i]] = address
+				c, peers, nodes := testbed.Processes(t, 0), map[string]string{}, map[string]*ephemeralNode{}
+				for _, name := range []string{"a", "b", "c", "d"} {
+					peers[name] = c.Add(name).PeerAddr()
 				}
-				for _, name := range names {
-					nodes[name] = startEphemeralNode(t, program(name, peers))
-					if name == "a" && nodes[name].ready() {
+				for _, m := range c.Members {
+					nodes[m.Name] = newEphemeralNode(t, m, program(m.Name, peers))
+					if m.Name == "a" && nodes[m.Name].ready() {
 						t.Fatal("the first node is ready alone")
 					}
 				}
-				voters := awaitThreeVoters(t, nodes)
-				for _, n := range nodes {
-					n.awaitReady()
+				voters := awaitThreeVoters(c, nodes)
+				for name, n := range nodes {
+					c.Until(name+" is ready", n.ready)
 				}
 				leaver, victim := nodes[voters[0]], nodes[voters[1]]
 				leaver.end(language)
 				leaver.kill()
 				victim.kill()
-				for _, n := range nodes {
+				for name, n := range nodes {
 					if n != leaver && n != victim {
-						n.awaitReady()
+						c.Until(name+" is ready", n.ready)
 					}
 				}
 			})
@@ -58,40 +57,39 @@ func TestEphemeral_ReadinessAndHandOver(t *testing.T) {
 }
 
 // awaitThreeVoters returns the names of the voters, once the four founders have dropped one.
-func awaitThreeVoters(t *testing.T, nodes map[string]*ephemeralNode) []string {
+func awaitThreeVoters(c *testbed.Cluster, nodes map[string]*ephemeralNode) []string {
 	change := regexp.MustCompile(`changed the voters.* to=(\w,\w,\w)\s`)
-	for begun := time.Now(); time.Since(begun) < 2*hang; <-time.After(100 * time.Millisecond) {
-		for _, n := range nodes {
-			if match := change.FindStringSubmatch(n.file("log")); match != nil {
-				return strings.Split(match[1], ",")
-			}
-		}
-	}
-	t.Fatal("no log names three voters")
-	return nil
+	var match []string
+	c.Until("a log names three voters", func() bool {
+		return slices.ContainsFunc(c.Members, func(m *testbed.Member) bool {
+			match = change.FindStringSubmatch(nodes[m.Name].file("log"))
+			return match != nil
+		})
+	})
+	return strings.Split(match[1], ",")
 }
 
 // ephemeralNode is a puppet with a real steward.
 type ephemeralNode struct {
-	*player
-	dir string // has the log, and the process ids of the stewards
+	t      *testing.T
+	puppet *child.Process
+	dir    string // has the log, and the process ids of the stewards
 }
 
-func startEphemeralNode(t *testing.T, puppet puppetProgram) *ephemeralNode {
-	dir := t.TempDir()
-	script := filepath.Join(dir, "veche") // if this process wrote it, a fork could keep it busy
-	runIn(t, ".", nil, "sh", "-c", `printf %s "$1" >"$0" && chmod +x "$0"`, script,
-		"#!/bin/sh\necho $$ >>\"$TMPDIR/pids\"\nexec \"$REAL_PROGRAM\" \"$@\" 2>>\"$TMPDIR/log\"\n")
-	cmd := exec.Command(puppet.command[0], puppet.command[1:]...)
-	cmd.Env = slices.Concat(os.Environ(), puppet.env, []string{"TMPDIR=" + dir, "VECHE_PROGRAM=" + script, "REAL_PROGRAM=" + testenv.Veche(t)})
-	n := &ephemeralNode{&player{t: t, puppet: startPeer(t, cmd), process: cmd.Process}, dir}
+// newEphemeralNode makes a puppet the process of a member.
+func newEphemeralNode(t *testing.T, m *testbed.Member, puppet puppetProgram) *ephemeralNode {
+	dir, script := t.TempDir(), writeScript(t, `echo $$ >>"$TMPDIR/pids"; exec "$REAL_PROGRAM" "$@" 2>>"$TMPDIR/log"`)
+	m.Env = slices.Concat(puppet.env, []string{"TMPDIR=" + dir, "VECHE_PROGRAM=" + script, "REAL_PROGRAM=" + m.Program})
+	n := &ephemeralNode{t, m.Exec(puppet.command...), dir}
 	t.Cleanup(func() {
-		n.kill()
+		if n.kill(); strings.Contains(m.Log(), "DATA RACE") {
+			t.Errorf("%s has reported a data race", m)
+		}
 		if t.Failed() {
-			t.Logf("the log of a steward:\n%s", n.file("log"))
+			t.Logf("the log of the steward of %s:\n%s", m, n.file("log"))
 		}
 	})
-	n.step("event ready")
+	n.puppet.Out.Expect("ready")
 	return n
 }
 
@@ -101,41 +99,34 @@ func (n *ephemeralNode) file(name string) string {
 }
 
 func (n *ephemeralNode) ready() bool {
-	n.step("call ready now")
-	return n.puppet.next("readiness", "now")[2] == "yes"
-}
-
-func (n *ephemeralNode) awaitReady() {
-	for begun := time.Now(); !n.ready(); <-time.After(100 * time.Millisecond) {
-		if time.Since(begun) > 2*hang {
-			n.t.Fatal("the node does not become ready")
-		}
-	}
+	n.puppet.Say("ready now")
+	return strings.Fields(n.puppet.Out.Await("readiness now "))[2] == "yes"
 }
 
 // end shuts the node down as a program in its language would at SIGTERM.
 func (n *ephemeralNode) end(language string) {
 	switch language {
 	case "Go":
-		n.steps("call close 0", "event closed")
+		n.puppet.Say("close 0")
+		n.puppet.Out.Expect("closed")
 		return
 	case "Python":
-		n.step("call quit")
+		n.puppet.Say("quit")
 	default:
-		must(n.t, n.process.Signal(syscall.SIGTERM))
+		n.puppet.Signal(syscall.SIGTERM)
 	}
-	n.step("gone " + strconv.Itoa(n.process.Pid))
+	n.puppet.Exit()
 }
 
 // kill kills the puppet and its latest steward, as the end of a container does.
 func (n *ephemeralNode) kill() {
 	pids := strings.Fields(n.file("pids"))
-	_ = os.Remove(filepath.Join(n.dir, "pids")) // the ids may be reused after this call
-	_ = n.process.Signal(syscall.SIGSTOP)       // so that neither reacts to the other's death
+	_ = os.Remove(filepath.Join(n.dir, "pids"))  // the ids may be reused after this call
+	_ = n.puppet.Process.Signal(syscall.SIGSTOP) // so that neither reacts to the other's death
 	if last := len(pids) - 1; last >= 0 && runs(pids[last]) {
 		pid, _ := strconv.Atoi(pids[last])
 		_ = syscall.Kill(pid, syscall.SIGKILL)
-		n.step("gone " + pids[last])
+		awaitGone(n.t, pids[last])
 	}
-	_ = n.process.Kill()
+	n.puppet.Kill()
 }

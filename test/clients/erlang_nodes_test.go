@@ -121,8 +121,7 @@ func TestErlang_MixedWithReleases(t *testing.T) {
 func TestErlang_CrashPauseKeepsTheMajority(t *testing.T) {
 	t.Parallel()
 	p, ebin := newErlangProject(t), compileProbe(t, erlangApp)
-	addresses := freeAddresses(t, 3)
-	settings := fmt.Sprintf(`{peers, "a=%s,b=%s,c=%s"}, {crash_pause, 50}, {ttl, 300000}`, addresses[0], addresses[1], addresses[2])
+	settings := fmt.Sprintf(`{peers, "a=%s,b=%s,c=%s"}, {crash_pause, 50}, {ttl, 300000}`, testenv.FreeAddr(t), testenv.FreeAddr(t), testenv.FreeAddr(t))
 	var nodes []*erlangShell
 	for _, name := range []string{"a", "b", "c"} {
 		n := p.node(name, ebin, settings, "-kernel logger_level critical")

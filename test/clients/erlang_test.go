@@ -64,8 +64,8 @@ func TestErlang_ReadmeWithRebar(t *testing.T) {
 	if own := strings.Count(text+command, "\n") - strings.Count(text, "%% "); own > 10 {
 		t.Errorf("the user must write %d lines", own)
 	}
-	for i, address := range freeAddresses(t, 3) {
-		text = replaceOnce(t, text, fmt.Sprint("127.0.0.1:700", i+1), address)
+	for i := range 3 {
+		text = replaceOnce(t, text, fmt.Sprint("127.0.0.1:700", i+1), testenv.FreeAddr(t))
 	}
 	for _, file := range strings.Split(text, "%% ")[1:] {
 		name, content, _ := strings.Cut(file, "\n")

@@ -5,7 +5,6 @@ package clients
 import (
 	"encoding/json"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"veche/internal/dev/beam"
+	"veche/internal/dev/testenv"
 )
 
 // ephemeralPuppets returns, for each language, a function that gives its puppet the setting ephemeral. If a
@@ -23,6 +23,7 @@ func ephemeralPuppets(t *testing.T) map[string]func(name string, peers map[strin
 	must(t, beam.Installed())
 	ebin := t.TempDir()
 	must(t, beam.Compile(ebin, erlangApp, erlangApp+"/test/veche_puppet.erl"))
+	source := absolute(t, pythonPackage) // a member runs in its own directory
 	withJSON := func(command ...string) func(string, map[string]string) puppetProgram {
 		return func(name string, peers map[string]string) puppetProgram {
 			settings := map[string]any{"ephemeral": true}
@@ -30,12 +31,12 @@ func ephemeralPuppets(t *testing.T) map[string]func(name string, peers map[strin
 				settings["name"], settings["peers"] = name, peers
 			}
 			text, _ := json.Marshal(settings) // strings and booleans cannot fail
-			return puppetProgram{slices.Concat(pythonEnv, []string{settingsVariable + "=" + string(text)}), command}
+			return puppetProgram{slices.Concat(pythonEnv, []string{"PYTHONPATH=" + source + "/src", settingsVariable + "=" + string(text)}), command}
 		}
 	}
 	return map[string]func(string, map[string]string) puppetProgram{
 		"Go":     withJSON(self, "puppet"),
-		"Python": withJSON(python, pythonPackage+"/tests/puppet.py"),
+		"Python": withJSON(python, source+"/tests/puppet.py"),
 		"Erlang": func(name string, peers map[string]string) puppetProgram {
 			command := []string{"erl", "-noinput", "-pa", ebin, "+sbwt", "none", "-s", "veche_puppet", "main", "-veche", "ephemeral", "true",
 				"-kernel", "logger", "[{handler, default, logger_std_h, #{config => #{type => standard_error}}}]"}
@@ -59,21 +60,16 @@ func TestFailingSteward_IsLoggedAsAnError(t *testing.T) {
 	for language, program := range ephemeralPuppets(t) {
 		t.Run(language, func(t *testing.T) {
 			t.Parallel()
-			puppet, log := program("", nil), filepath.Join(t.TempDir(), "log")
-			p := newPlayer(t, puppet.env, append([]string{"sh", "-c", `exec "$@" 2>"$0"`, log}, puppet.command...))
+			puppet := program("", nil)
+			p := newPlayer(t, puppet.env, puppet.command)
 			p.step("begin $hour 100")
 			for _, text := range []string{"first", "second", "third"} {
 				p.steps("send fatal the%20"+text+"%20text", "exit", "spawn")
 			}
 			want := regexp.MustCompile(`ERROR.*\n?.*keeps failing.*the third text`)
-			for begun := time.Now(); ; <-time.After(10 * time.Millisecond) {
-				text, err := os.ReadFile(log)
-				if must(t, err); want.Match(text) && strings.Count(string(text), "ERROR") == 1 {
-					return
-				}
-				if time.Since(begun) > hang {
-					t.Fatalf("the log lacks exactly one error, about the third steward:\n%s", text)
-				}
+			log := p.puppet.process.Log
+			if !testenv.Await(hang, 10*time.Millisecond, func() bool { return want.MatchString(log.String()) }) || strings.Count(log.String(), "ERROR") != 1 {
+				t.Fatal("the log lacks exactly one error, about the third steward")
 			}
 		})
 	}

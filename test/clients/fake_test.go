@@ -1,3 +1,5 @@
+//go:build system || clients
+
 package clients
 
 import (

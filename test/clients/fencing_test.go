@@ -8,7 +8,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
-	"time"
+
+	"veche/internal/dev/child"
 )
 
 // fencing pauses a master of examples/fencing between its check and its write. It gets its entry only
@@ -25,7 +26,7 @@ func (p project) fencing(t *testing.T) {
 	old.write("before the pause")
 	old.await("written")
 	stale := old.await(`master (\d+)`)
-	old.signal(syscall.SIGSTOP)
+	old.process.Signal(syscall.SIGSTOP)
 
 	successor := start()
 	newest := successor.await(`master (\d+)`)
@@ -33,7 +34,7 @@ func (p project) fencing(t *testing.T) {
 	successor.await("written")
 
 	old.write("after the pause")
-	old.signal(syscall.SIGCONT)
+	old.process.Signal(syscall.SIGCONT)
 	if got, want := old.await("(.*)"), "refused: token "+stale+" is stale, "+newest+" has written"; got != want {
 		t.Errorf("the old master says %q, want %q", got, want)
 	}
@@ -65,18 +66,11 @@ func startPostgres(t *testing.T) string {
 	if out, err := command("initdb", "-D", "data", "--no-sync", "--auth=trust", "--username=test").CombinedOutput(); err != nil {
 		t.Fatalf("initdb: %v\n%s", err, out)
 	}
-	server := command("postgres", "-D", "data", "-F", "-h", "", "-k", dir)
-	server.Stderr = t.Output()
-	must(t, server.Start())
+	server := child.Start(t, command("postgres", "-D", "data", "-F", "-h", "", "-k", dir))
 	t.Cleanup(func() {
-		must(t, server.Process.Signal(syscall.SIGINT)) // the fast shutdown
-		must(t, server.Wait())
+		server.Signal(syscall.SIGINT) // the fast shutdown
+		server.MustExit(0)
 	})
-	address := "host=" + dir + " port=5432 user=test dbname=postgres"
-	for begun := time.Now(); command("pg_isready", "-d", address).Run() != nil; <-time.After(50 * time.Millisecond) {
-		if time.Since(begun) > hang {
-			t.Fatal("PostgreSQL does not answer")
-		}
-	}
-	return address
+	server.Log.Await("ready to accept connections")
+	return "host=" + dir + " port=5432 user=test dbname=postgres"
 }

@@ -1,3 +1,5 @@
+//go:build system || clients
+
 package clients
 
 import (
@@ -17,6 +19,7 @@ import (
 	"time"
 
 	"veche/elect"
+	"veche/internal/dev/testenv"
 )
 
 // Package elect has a local mode, a status and priorities.
@@ -148,7 +151,7 @@ func (s service) status(t *testing.T) {
 // Goal: Status answers without a cluster, and without a steward. Method: take each away.
 func (s service) statusWhileDown(t *testing.T) {
 	script, pid := recording(t, s.program)
-	s.endpoint = freeAddresses(t, 1)[0]
+	s.endpoint = testenv.FreeAddr(t)
 	a, ctx := s.start(t, elect.Config{Program: script, TTL: time.Second}), bounded(t)
 	waiter(ctx, t, a, "down")
 	check := func() (reason string) {

@@ -1,3 +1,5 @@
+//go:build system || clients
+
 package clients
 
 import (
@@ -19,8 +21,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/cluster"
 	"veche/elect"
+	"veche/internal/dev/testenv"
 )
 
 // Package elect passes the transcripts.
@@ -199,17 +201,10 @@ func (s service) manyElections(t *testing.T) {
 		})
 	}
 	leads.Wait()
-	left, err := s.keys(t).Range(ctx, &pb.RangeRequest{Key: []byte("many/"), RangeEnd: []byte("many0")})
+	left, err := s.keys.Range(ctx, &pb.RangeRequest{Key: []byte("many/"), RangeEnd: []byte("many0")})
 	if must(t, err); orderly.Load() != n || left.Count != 0 {
 		t.Errorf("%d of %d jobs ended in order, and %d keys are left", orderly.Load(), n, left.Count)
 	}
-}
-
-func (s service) keys(t *testing.T) pb.KVClient {
-	clients, err := cluster.Dial(t.Context(), s.Endpoints())
-	must(t, err)
-	t.Cleanup(clients.Close)
-	return clients.KV[0]
 }
 
 // deletedKey deletes the key of a job that ignores its context. Overdue is called, and Lead continues.
@@ -221,7 +216,7 @@ func (s service) deletedKey(t *testing.T) {
 		if tokens = append(tokens, term.Token()); len(tokens) > 1 {
 			return nil
 		}
-		_, err := s.keys(t).DeleteRange(ctx, &pb.DeleteRangeRequest{Key: []byte("deleted/"), RangeEnd: []byte("deleted0")})
+		_, err := s.keys.DeleteRange(ctx, &pb.DeleteRangeRequest{Key: []byte("deleted/"), RangeEnd: []byte("deleted0")})
 		must(t, err)
 		select {
 		case <-overdue:
@@ -300,8 +295,8 @@ func (s service) closeWithEndedContext(t *testing.T) {
 // voters forms a group of three stewards that need no service.
 func (s service) voters(t *testing.T) {
 	names, peers, dir := []string{"a", "b", "c"}, map[string]string{}, t.TempDir()
-	for i, address := range freeAddresses(t, 3) {
-		peers[names[i]] = address
+	for _, name := range names {
+		peers[name] = testenv.FreeAddr(t)
 	}
 	var stewards []*elect.Steward
 	for _, name := range names {

@@ -30,8 +30,7 @@ func startScript(t *testing.T, prefix []string, ttl, script string) *container {
 	command := slices.Concat(prefix, []string{"sh", "-c", "exec 2>log 3<&0; " + script, "sh", c.program, "elect", "--endpoints", c.endpoint, "--ttl", ttl})
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Dir = c.dir
-	c.peer = startPeer(t, cmd)
-	c.pid = cmd.Process.Pid
+	c.run(t, cmd)
 	return c
 }
 
@@ -168,28 +167,43 @@ func TestGuards_HoldUnprivilegedAndAsProcess1(t *testing.T) {
 	process1 := slices.Concat(unprivileged, asProcess1)
 	large := slices.Concat(unprivileged, []string{"env", "HOME=/tmp", "MASTER_MIB=256"})
 	for _, c := range []struct {
-		name          string
-		prefix        []string
-		command, want string
+		name    string
+		prefix  []string
+		command string
+		passed  string // the beginnings of tests' names, one for each alternative of the pattern
+		says    string
 	}{
-		{"lanes of members", unprivileged, "transport.test -test.run=^Test(Life_TheDead|Tie_Kills|Direct_WhatProves)", "PASS: TestTie_Kills"},
-		{"lanes of stewards", unprivileged, "clients.test -test.run=^TestGo_HoldsTheLanes/(both_killed$|steward_killed)", "PASS: TestGo_HoldsTheLanes/steward"},
-		{"lanes and marks of Python", unprivileged, "clients.test -test.run=^TestPython_(HoldsTheLanes|MarksAProgram)/^both_killed", "PASS: TestPython_MarksAProgramBeforeItRuns/both"},
-		{"large applications", large, "clients.test -test.run=^Test(Go|Python|Erlang)_ProgramsEnd/killed", "PASS: TestErlang_ProgramsEndWithTheTerm/both_killed"},
-		{"processes", unprivileged, "process.test", "PASS: TestDeadline_Kills"},
-		{"programs", unprivileged, "pgroup.test", "PASS: TestGroups_Hold"},
-		{"commands", unprivileged, "elect.test -test.run=^TestContain_NoWorker/(every_veche_killed|all_stopped),_auto", "PASS: TestContain_NoWorkerRunsBesideTheSuccessor/all"},
-		{"ties with capabilities", withCapabilities, "pgroup.test -test.run=^TestTie_", "it runs as another user"},
-		{"lanes of process 1", namespaceRoot, "transport.test -test.run=^TestLife_TheDead -child-as-process-1", "PASS: TestLife_TheDead"},
-		{"leader as process 1", namespaceRoot, "library.test -test.run=^TestTermStart_ProgramDies -death-as-process-1", "PASS: TestTermStart_ProgramDies"},
-		{"marks of process 1", process1, "process.test -test.run=^Test(Enclosure|Programs)_", "PASS: TestEnclosure_Sweeps"},
-		{"programs of process 1", process1, "pgroup.test -test.run=^Test(Groups_Hold|Tie_)", "PASS: TestGroups_Hold"},
+		{"lanes of members", unprivileged, "transport.test -test.run=^Test(Life_TheDead|Tie_Kills|Direct_WhatProves)", "Life_TheDead Tie_Kills Direct_WhatProves", ""},
+		{"lanes of stewards", unprivileged, "clients.test -test.run=^TestGo_HoldsTheLanes/(both_killed$|steward_killed)", "Go_HoldsTheLanes/both Go_HoldsTheLanes/steward", ""},
+		{"lanes and marks of Python", unprivileged, "clients.test -test.run=^TestPython_(HoldsTheLanes|MarksAProgram)/^both_killed", "Python_HoldsTheLanes/both Python_MarksAProgramBeforeItRuns/both", ""},
+		{"large applications", large, "clients.test -test.run=^Test(Go|Python|Erlang)_ProgramsEnd/killed",
+			"Go_ProgramsEndWithTheTerm/both_killed Python_ProgramsEndWithTheTerm/both_killed Erlang_ProgramsEndWithTheTerm/both_killed", ""},
+		{"processes", unprivileged, "process.test", "Deadline_Kills", ""},
+		{"programs", unprivileged, "pgroup.test", "Groups_Hold", ""},
+		{"commands", unprivileged, "elect.test -test.run=^TestContain_NoWorker/(every_veche_killed|all_stopped),_auto",
+			"Contain_NoWorkerRunsBesideTheSuccessor/every Contain_NoWorkerRunsBesideTheSuccessor/all", ""},
+		{"ties with capabilities", withCapabilities, "pgroup.test -test.run=^TestTie_", "Tie_", "it runs as another user"},
+		{"lanes of process 1", namespaceRoot, "transport.test -test.run=^TestLife_TheDead -child-as-process-1", "Life_TheDead", ""},
+		{"leader as process 1", namespaceRoot, "library.test -test.run=^TestTermStart_ProgramDies -death-as-process-1", "TermStart_ProgramDies", ""},
+		{"marks of process 1", process1, "process.test -test.run=^Test(Enclosure|Programs)_", "Enclosure_Sweeps Programs_", ""},
+		{"programs of process 1", process1, "pgroup.test -test.run=^Test(Groups_Hold|Tie_)", "Groups_Hold Tie_", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			env := append(os.Environ(), "TMPDIR=/tmp", "VECHE_PROGRAMS="+dir)
-			if out := runIn(t, here, env, slices.Concat(c.prefix, strings.Fields(dir+"/"+c.command+" -test.v"))...); !strings.Contains(out, c.want) {
-				t.Errorf("want %q in:\n%s", c.want, out)
+			out := runIn(t, here, env, slices.Concat(c.prefix, strings.Fields(dir+"/"+c.command+" -test.v"))...)
+			if wantPassed(t, out, strings.Fields(c.passed)...); !strings.Contains(out, c.says) {
+				t.Errorf("want %q in:\n%s", c.says, out)
 			}
 		})
+	}
+}
+
+// wantPassed fails unless the output of go test -v shows a passed test for each beginning of a name, given without "Test".
+func wantPassed(t *testing.T, out string, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		if !strings.Contains(out, "--- PASS: Test"+name) {
+			t.Errorf("no Test%s has passed:\n%s", name, out)
+		}
 	}
 }

@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"veche/internal/dev/testenv"
 )
 
 const (
@@ -66,7 +68,7 @@ type site struct {
 
 func (s *site) start(t *testing.T, p project) {
 	s.dir = t.TempDir()
-	b, addresses := p.blocks(t, pythonPackage+"/gunicorn.md", 4), freeAddresses(t, 9)
+	b, voters := p.blocks(t, pythonPackage+"/gunicorn.md", 4), []string{testenv.FreeAddr(t), testenv.FreeAddr(t), testenv.FreeAddr(t)}
 	recorder, err := os.ReadFile("testdata/recorder.py")
 	must(t, err)
 	secret := p.run(t, "veche secret")
@@ -75,10 +77,10 @@ func (s *site) start(t *testing.T, p project) {
 		name, cluster, env := string(rune('a'+i)), b[0], "MACHINE="
 		if s.peers {
 			env = "VECHE_SECRET=" + secret
-			cluster = strings.NewReplacer("10.0.0.1:7000", addresses[0], "10.0.0.2:7000", addresses[1], "10.0.0.3:7000", addresses[2],
-				"127.0.0.1:7001", addresses[3+i]).Replace(b[3])
+			cluster = strings.NewReplacer("10.0.0.1:7000", voters[0], "10.0.0.2:7000", voters[1], "10.0.0.3:7000", voters[2],
+				"127.0.0.1:7001", testenv.FreeAddr(t)).Replace(b[3])
 		}
-		home := filepath.Join(s.dir, name)
+		home, address := filepath.Join(s.dir, name), testenv.FreeAddr(t)
 		must(t, os.Mkdir(home, 0o700))
 		// A request for /recycle is the worker's last one, as if it had reached --max-requests.
 		const recycle = "\ndef pre_request(worker, request):\n    if request.path == '/recycle':\n        worker.max_requests = 1\n"
@@ -86,8 +88,8 @@ func (s *site) start(t *testing.T, p project) {
 			must(t, os.WriteFile(filepath.Join(home, file), []byte(patient.Replace(text)), 0o600))
 		}
 		arbiter := p.start(t, fmt.Sprintf(`env -C "$1" "$2" MACHINE="$3" LOCKS="$4" setsid python3 -m gunicorn`+
-			` --workers %d --timeout 0 --bind "$5" %s app:app >>"$4/log" 2>&1`, workers, s.flags), home, env, name, s.dir, addresses[6+i])
-		s.arbiters, s.urls = append(s.arbiters, arbiter), append(s.urls, "http://"+addresses[6+i])
+			` --workers %d --timeout 0 --bind "$5" %s app:app >>"$4/log" 2>&1`, workers, s.flags), home, env, name, s.dir, address)
+		s.arbiters, s.urls = append(s.arbiters, arbiter), append(s.urls, "http://"+address)
 	}
 	t.Cleanup(func() { s.stop(t) })
 	s.await(t, "all workers start", func() bool {
@@ -98,7 +100,7 @@ func (s *site) start(t *testing.T, p project) {
 // stop kills the arbiters with their workers, and waits until the voters have closed their directories.
 func (s *site) stop(t *testing.T) {
 	for _, arbiter := range s.arbiters {
-		wantError(t, "kill", syscall.Kill(-arbiter.process.Pid, syscall.SIGKILL), nil)
+		wantError(t, "kill", syscall.Kill(-arbiter.process.Process.Pid, syscall.SIGKILL), nil)
 	}
 	if t.Failed() {
 		t.Log(s.read(t, "log"))
@@ -194,7 +196,7 @@ func (s *site) killMaster(t *testing.T) {
 func (s *site) reload(t *testing.T) {
 	old := s.booted(t)
 	for _, arbiter := range s.arbiters {
-		arbiter.signal(syscall.SIGHUP)
+		arbiter.process.Signal(syscall.SIGHUP)
 	}
 	s.awaitMaster(t, old...)
 }

@@ -1,3 +1,5 @@
+//go:build system || clients
+
 package clients
 
 import (
@@ -32,8 +34,7 @@ func startContainer(t *testing.T, ttl time.Duration, env, puppet []string) *cont
 	must(t, exec.Command("sh", "-c", `printf %s "$1" >"$0" && chmod +x "$0"`, c.dir+"/veche", script).Run()) // no child of this process may have it open
 	cmd := exec.Command(puppet[0], puppet[1:]...)
 	cmd.Env = slices.Concat(os.Environ(), env, []string{"VECHE_PROGRAM=" + c.dir + "/veche", "TMPDIR=" + c.dir})
-	c.peer = startPeer(t, cmd)
-	c.pid = cmd.Process.Pid
+	c.run(t, cmd)
 	c.next("ready")
 	c.write("lead job")
 	c.next("started", "job")
@@ -46,6 +47,17 @@ func startContainer(t *testing.T, ttl time.Duration, env, puppet []string) *cont
 	return c
 }
 
+// run starts the application. A failed test shows the log of its steward.
+func (c *container) run(t *testing.T, cmd *exec.Cmd) {
+	c.peer = startPeer(t, cmd)
+	c.pid = cmd.Process.Pid
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("the steward wrote:\n%s", c.stewardLog())
+		}
+	})
+}
+
 func (c *container) stewardLog() string {
 	text, _ := os.ReadFile(filepath.Join(c.dir, "log")) // it may not exist yet
 	return string(text)
@@ -54,13 +66,8 @@ func (c *container) stewardLog() string {
 func (c *container) await(what string, done func() bool) {
 	c.t.Helper()
 	if !testenv.Await(hang, 5*time.Millisecond, done) {
-		c.t.Fatalf("waited in vain for %s; the steward wrote:\n%s\nThe server wrote:\n%s", what, c.stewardLog(), c.Log(0))
+		c.t.Fatalf("waited in vain for %s", what)
 	}
-}
-
-func (c *container) awaitServer(text string) {
-	c.t.Helper()
-	c.await(text, func() bool { return strings.Contains(c.Log(0), text) })
 }
 
 func (c *container) steward() int {
@@ -99,7 +106,7 @@ func holdLanes(t *testing.T, env []string, puppet ...string) {
 	t.Run("both killed", func(t *testing.T) {
 		c := startContainer(t, time.Hour, env, puppet)
 		c.kill()
-		c.awaitServer(revoked)
+		c.server.MustLog(revoked)
 		awaitQueue(t, c.start(t, elect.Config{}), "job")
 	})
 	t.Run("steward killed, and the application later", func(t *testing.T) {
@@ -126,7 +133,7 @@ func holdLanes(t *testing.T, env []string, puppet ...string) {
 		c.write("run job")
 		c.await("the watchdog", func() bool { return descendant(c.steward(), "watchdog") != 0 })
 		c.kill()
-		c.awaitServer("proves nothing")
+		c.server.MustLog("proves nothing")
 		awaitQueue(t, c.start(t, elect.Config{}), "job", "a")
 	})
 	t.Run("both killed after a term with programs", func(t *testing.T) {
@@ -140,7 +147,7 @@ func holdLanes(t *testing.T, env []string, puppet ...string) {
 		c.write("lead other")
 		c.next("started", "other")
 		c.kill()
-		c.awaitServer(revoked)
+		c.server.MustLog(revoked)
 	})
 }
 

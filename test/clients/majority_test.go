@@ -6,14 +6,11 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
-	"strings"
-	"syscall"
 	"testing"
 
 	"veche/internal/dev/beam"
-	"veche/internal/dev/testenv"
+	"veche/internal/dev/testbed"
 )
 
 // Goal: every package tells that it has lost the majority, and what holds when that is back. Method: a
@@ -32,16 +29,11 @@ func TestViews_OfAVoterWithoutAMajority(t *testing.T) {
 	} {
 		t.Run(language, func(t *testing.T) {
 			t.Parallel()
-			p, others := startThirdVoter(t, command)
+			p, a, b := startThirdVoter(t, command)
 			await := func(words ...string) {
 				t.Helper()
 				for got := p.next(words...); got[0] != words[0] || got[len(got)-1] != words[len(words)-1]; {
 					got = p.next(words...)
-				}
-			}
-			signal := func(sig syscall.Signal) {
-				for _, other := range others {
-					must(t, other.Signal(sig))
 				}
 			}
 			p.write("observe job\nobserve group views\nfollow key views")
@@ -49,7 +41,8 @@ func TestViews_OfAVoterWithoutAMajority(t *testing.T) {
 			await("members", "group")
 			await("value", "key")
 
-			signal(syscall.SIGSTOP)
+			a.Pause()
+			b.Pause()
 			await("members", "job")
 			await("stale", "group")
 			await("stale", "key")
@@ -60,7 +53,8 @@ func TestViews_OfAVoterWithoutAMajority(t *testing.T) {
 				}
 			}
 
-			signal(syscall.SIGCONT)
+			a.Resume()
+			b.Resume()
 			await("members", "job", "a")
 			await("members", "group")
 			await("value", "key")
@@ -69,36 +63,22 @@ func TestViews_OfAVoterWithoutAMajority(t *testing.T) {
 }
 
 // startThirdVoter starts the voters a and b, of which a is a candidate of "job", and a puppet as the voter c.
-func startThirdVoter(t *testing.T, puppet []string) (*peer, []*os.Process) {
-	dir, addresses := t.TempDir(), freeAddresses(t, 3)
-	flags := func(name, ttl string) []string {
-		return []string{"--name=" + name, "--ttl=" + ttl, "--data-dir=" + filepath.Join(dir, name),
-			fmt.Sprintf("--peers=a=%s,b=%s,c=%s", addresses[0], addresses[1], addresses[2])}
-	}
-	var others []*os.Process
-	for name, line := range map[string]string{"a": "campaign job", "b": ""} {
-		cmd := exec.Command(testenv.Veche(t), append([]string{"elect", "--stdio"}, flags(name, "10m")...)...)
-		startPeer(t, cmd).write("hello 1 0\n" + line)
-		others = append(others, cmd.Process)
-	}
-	script := filepath.Join(dir, "veche")
-	words := append([]string{testenv.Veche(t), "elect", "--stdio"}, flags("c", "4s")...)
-	syscall.ForkLock.RLock() // a child of another test must not inherit the open file
-	err := os.WriteFile(script, []byte("#!/bin/sh\nexec '"+strings.Join(words, "' '")+"'\n"), 0o700)
-	syscall.ForkLock.RUnlock()
-	must(t, err)
+func startThirdVoter(t *testing.T, puppet []string) (p *peer, a, b *testbed.Member) {
+	bed := testbed.Processes(t, 0)
+	a, b, c := bed.Add("a"), bed.Add("b"), bed.Add("c")
+	peers := "--peers=" + testbed.List(a, b, c)
+	a.Elect(peers, "--ttl=10m").Say("campaign job")
+	b.Elect(peers, "--ttl=10m")
+	script := writeScript(t, fmt.Sprintf("exec '%s' elect --stdio --name=c --ttl=4s --data-dir='%s' %s", c.Program, c.Dir(), peers))
 	cmd := exec.Command(puppet[0], puppet[1:]...)
 	cmd.Env = slices.Concat(os.Environ(), pythonEnv, []string{"VECHE_PROGRAM=" + script, "ERL_CRASH_DUMP_SECONDS=0"})
-	p := startPeer(t, cmd)
+	p = startPeer(t, cmd)
 	p.next("ready")
 	t.Cleanup(func() { // its voter uses the directory
-		for _, other := range others {
-			_ = other.Signal(syscall.SIGCONT)
-		}
 		if !t.Failed() {
 			p.write("close")
 			p.next("closed")
 		}
 	})
-	return p, others
+	return p, a, b
 }

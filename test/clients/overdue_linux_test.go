@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"veche/internal/dev/beam"
+	"veche/internal/dev/child"
 )
 
 // asProcess1 runs a command as process 1, without privileges outside its namespaces.
@@ -95,7 +96,8 @@ with veche.Steward(program=sys.argv[1], endpoints=sys.argv[2], ttl=4, kill_overd
 	print("started")
 	` + code[1], s.program, s.endpoint})...)
 			cmd.Env = append(os.Environ(), pythonEnv...)
-			startPeer(t, cmd).next("started")
+			application := child.Start(t, cmd)
+			application.Out.Expect("started")
 			pid := descendant(cmd.Process.Pid, "")
 			started()
 			maps := runIn(t, ".", nil, s.program, "elect", "job", "--endpoints", s.endpoint, "--log-level=error", "--",
@@ -103,9 +105,7 @@ with veche.Steward(program=sys.argv[1], endpoints=sys.argv[2], ttl=4, kill_overd
 			if strings.Contains(maps, "[stack]") {
 				t.Fatal("the application runs beside the next master")
 			}
-			if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 75 {
-				t.Errorf("the application has ended with %v", err)
-			}
+			application.MustExit(75)
 		})
 	}
 }

@@ -1,3 +1,5 @@
+//go:build system || clients
+
 package clients
 
 import (
@@ -5,12 +7,12 @@ import (
 	"bytes"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"veche/internal/dev/child"
 	"veche/internal/rules/election"
 )
 
@@ -20,6 +22,7 @@ const hang = time.Minute
 // peer exchanges lines with another process. It reads only while it is asked for a line.
 type peer struct {
 	t        *testing.T
+	process  *child.Process // nil for a fake steward
 	from, to *os.File
 	lines    *bufio.Reader
 	pending  [][]string // read, and not yet expected
@@ -37,18 +40,14 @@ func startPeer(t *testing.T, cmd *exec.Cmd) *peer {
 	from, stdout, err := os.Pipe()
 	must(t, err)
 	defer stdout.Close()
-	stderr, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
-	must(t, err)
-	defer stderr.Close()
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, stderr
-	must(t, cmd.Start())
+	cmd.Stdin, cmd.Stdout = stdin, stdout
 	p := newPeer(t, from, to)
+	p.process = child.Start(t, cmd)
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
+		p.process.Kill() // before it sees the end of its input
 		p.close()
-		if text, _ := os.ReadFile(stderr.Name()); t.Failed() || bytes.Contains(text, []byte("DATA RACE")) {
-			t.Errorf("standard error of %s:\n%s", filepath.Base(cmd.Path), text)
+		if strings.Contains(p.process.Log.String(), "DATA RACE") {
+			t.Errorf("%s has reported a data race", cmd.Path)
 		}
 	})
 	return p

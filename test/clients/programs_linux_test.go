@@ -1,3 +1,5 @@
+//go:build system || clients
+
 package clients
 
 import (
@@ -15,6 +17,7 @@ import (
 	"time"
 
 	"veche/elect"
+	"veche/internal/dev/child"
 	"veche/internal/dev/testenv"
 )
 
@@ -77,35 +80,32 @@ func endPrograms(t *testing.T, faults map[string]func(master), env, workers []st
 			s, w := startService(t), testenv.NewWorkers(t, t.TempDir())
 			m := s.startMaster(t, w, env, command, append([]string{"outsider"}, workers...))
 			// The successor queues first, since the master may campaign again.
-			successor := exec.CommandContext(bounded(t), s.program, "elect", "job", "--endpoints", s.endpoint, "--ttl=10m", "--", "sh", "-c", testenv.Successor)
-			successor.Dir = w.Dir
-			must(t, successor.Start())
+			cmd := exec.Command(s.program, "elect", "job", "--endpoints", s.endpoint, "--ttl=10m", "--", "sh", "-c", testenv.Successor)
+			cmd.Dir = w.Dir
+			successor := child.Start(t, cmd)
 			awaitState(t, s.start(t, elect.Config{}).Observe(bounded(t), "job"), func(queue []elect.Member) bool { return len(queue) == 2 })
 			next()
 			fault(m)
-			must(t, successor.Wait())
+			successor.MustExit(0)
 			w.Overlap("outsider")
 		})
 	}
 }
 
 func (s service) startMaster(t *testing.T, w testenv.Workers, env, command, workers []string) master {
-	cmd := exec.Command(command[0], append(command[1:len(command):len(command)], s.endpoint)...)
-	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	const parent = `exec 3<&0; "$@" <&3 3<&- & echo master=$!; exec sleep 600` // it leaves a dead master as a zombie
+	cmd := exec.Command("sh", slices.Concat([]string{"-c", parent, "sh"}, command, []string{s.endpoint})...)
+	cmd.Dir, cmd.Env = w.Dir, append(append(os.Environ(), env...), "VECHE_PROGRAM="+s.program)
+	p := child.Start(t, cmd)
+	_, id, _ := strings.Cut(p.Out.Await("master="), "master=")
+	pid, err := strconv.Atoi(id)
 	must(t, err)
-	defer log.Close()
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = w.Dir, append(append(os.Environ(), env...), "VECHE_PROGRAM="+s.program), log, log
-	input, err := cmd.StdinPipe()
-	must(t, err)
-	must(t, cmd.Start())
 	t.Cleanup(func() {
-		_, _ = cmd.Process.Kill(), cmd.Wait() // it may have ended
-		if text, _ := os.ReadFile(log.Name()); t.Failed() {
-			t.Logf("the master wrote:\n%s", text)
-		}
+		signalAll(syscall.SIGKILL, pid)
+		awaitGone(t, id)
 	})
 	w.Await(workers...)
-	m := master{input, cmd.Process.Pid, descendant(cmd.Process.Pid, "--stdio")}
+	m := master{p.In, pid, descendant(pid, "--stdio")}
 	if m.steward == 0 {
 		t.Fatal("the master has no steward")
 	}
@@ -160,7 +160,7 @@ func holdPrograms(t *testing.T, env []string, puppet ...string) {
 		if !regexp.MustCompile(`file locks +\d{19}`).MatchString(limits()) {
 			t.Errorf("the program has begun without a mark:\n%s", limits())
 		}
-		c.awaitServer("proves nothing")
+		c.server.MustLog("proves nothing")
 		c.await("the end of the program", func() bool { return !runs(held) })
 	})
 }

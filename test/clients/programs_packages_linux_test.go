@@ -11,12 +11,6 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-func absolute(t *testing.T, path string) string {
-	path, err := filepath.Abs(path)
-	must(t, err)
-	return path
-}
-
 // The programs that a job starts with Term.popen end with its term.
 func TestPython_ProgramsEndWithTheTerm(t *testing.T) {
 	t.Parallel()

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -56,15 +55,11 @@ func (p project) run(t *testing.T, script string, args ...string) string {
 }
 
 // program is a running program of a project.
-type program struct {
-	*peer
-	process *os.Process
-}
+type program struct{ *peer }
 
 // start starts a script that consists of one command.
 func (p project) start(t *testing.T, script string, args ...string) program {
-	cmd := p.command("exec "+script, args...)
-	return program{startPeer(t, cmd), cmd.Process}
+	return program{startPeer(t, p.command("exec "+script, args...))}
 }
 
 func (p project) startPython(t *testing.T, code string, args ...string) program {
@@ -87,8 +82,6 @@ func (p program) await(pattern string) string {
 		skipped = append(skipped, line)
 	}
 }
-
-func (p program) signal(sig syscall.Signal) { must(p.t, p.process.Signal(sig)) }
 
 // blocks returns the code blocks of a page, with the address of the project's service.
 func (p project) blocks(t *testing.T, page string, want int) (blocks []string) {

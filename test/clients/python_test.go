@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
+
+	"veche/internal/dev/testenv"
 )
 
 const (
@@ -15,6 +17,12 @@ const (
 )
 
 var pythonEnv = []string{"PYTHONPATH=" + pythonPackage + "/src", "PYTHONDONTWRITEBYTECODE=1"}
+
+func absolute(t *testing.T, path string) string {
+	path, err := filepath.Abs(path)
+	must(t, err)
+	return path
+}
 
 // The Python package passes the transcripts with threads.
 func TestPython_Transcripts(t *testing.T) {
@@ -37,7 +45,7 @@ func TestPython_Installed(t *testing.T) {
 		tests, err := filepath.Abs(pythonPackage + "/tests/test_steward.py")
 		must(t, err)
 		p.run(t, `test -f venv/lib/python3*/site-packages/veche/py.typed`)
-		t.Log(p.run(t, `ENDPOINT="$2" PEER="$3" timeout 5m python3 -W error "$1"`, tests, p.endpoint, freeAddresses(t, 1)[0]))
+		t.Log(p.run(t, `ENDPOINT="$2" PEER="$3" timeout 5m python3 -W error "$1"`, tests, p.endpoint, testenv.FreeAddr(t)))
 	})
 	t.Run("interrupts", func(t *testing.T) {
 		tests, err := filepath.Abs(pythonPackage + "/tests/test_interrupts.py")
@@ -48,8 +56,7 @@ func TestPython_Installed(t *testing.T) {
 		t.Run(file, func(t *testing.T) {
 			tests, err := filepath.Abs(pythonPackage + "/tests/" + file)
 			must(t, err)
-			ports := freeAddresses(t, 2)
-			p.run(t, `ENDPOINT="$2" PEER="$3" CLIENT="$4" timeout 5m python3 "$1"`, tests, p.endpoint, ports[0], ports[1])
+			p.run(t, `ENDPOINT="$2" PEER="$3" CLIENT="$4" timeout 5m python3 "$1"`, tests, p.endpoint, testenv.FreeAddr(t), testenv.FreeAddr(t))
 		})
 	}
 	t.Run("unit test of the README", func(t *testing.T) {
@@ -61,7 +68,7 @@ func TestPython_Installed(t *testing.T) {
 		first := p.startPython(t, code)
 		old, _ := strconv.Atoi(first.await(`master with token (\d+)`))
 		second := p.startPython(t, code)
-		first.signal(syscall.SIGKILL)
+		first.process.Signal(syscall.SIGKILL)
 		if next, _ := strconv.Atoi(second.await(`master with token (\d+)`)); next <= old {
 			t.Errorf("the token %d follows %d", next, old)
 		}

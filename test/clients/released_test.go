@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"veche/internal/dev/beam"
+	"veche/internal/dev/testenv"
 	"veche/test/internal/releases"
 )
 
@@ -68,7 +69,7 @@ func (p packages) testPython(t *testing.T, s service, with packages) {
 	source, err := filepath.Abs(string(with) + "/python/src")
 	must(t, err)
 	env := append(os.Environ(), "PYTHONPATH="+source, "PYTHONDONTWRITEBYTECODE=1",
-		"VECHE_PROGRAM="+s.program, "ENDPOINT="+s.endpoint, "PEER="+freeAddresses(t, 1)[0])
+		"VECHE_PROGRAM="+s.program, "ENDPOINT="+s.endpoint, "PEER="+testenv.FreeAddr(t))
 	runIn(t, t.TempDir(), env, python, string(p)+"/python/tests/test_steward.py")
 }
 

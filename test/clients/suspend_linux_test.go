@@ -65,6 +65,11 @@ func TestClocks_CountASuspend(t *testing.T) {
 			t.Errorf("the clock of %s is ahead of the monotonic one by %q", language, text)
 		}
 	}
-	in("go", "test", "-count=1", "-vet=off", "-tags=system", "-run", "^Test(Clock_IsTheUptime|Clocks_CountASuspend|Deadline_KillsAStoppedProcess)$",
-		"veche/elect", "veche/host", "veche/internal/sys/process")
+	for path, names := range map[string][]string{
+		"veche/elect":                {"Clock_IsTheUptime"},
+		"veche/host":                 {"Clocks_CountASuspend"},
+		"veche/internal/sys/process": {"Clock_IsTheUptime", "Deadline_KillsAStoppedProcess"},
+	} {
+		wantPassed(t, in("go", "test", "-v", "-count=1", "-vet=off", "-tags=system", "-run", "^Test("+strings.Join(names, "|")+")$", path), names...)
+	}
 }

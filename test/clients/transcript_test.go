@@ -1,3 +1,5 @@
+//go:build system || clients
+
 package clients
 
 import (
@@ -14,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"veche/internal/dev/testenv"
 	"veche/internal/rules/election"
 )
 
@@ -166,11 +169,7 @@ func (p *player) step(line string) {
 			p.t.Fatal("the program has ended")
 		}
 	case "gone":
-		for begun := time.Now(); runs(rest); <-time.After(10 * time.Millisecond) {
-			if time.Since(begun) > hang {
-				p.t.Fatal("the program still runs")
-			}
-		}
+		awaitGone(p.t, rest)
 	case "wait":
 		<-time.After(p.milliseconds(rest))
 	case "pause":
@@ -187,6 +186,13 @@ func runs(id string) bool {
 	pid, _ := strconv.Atoi(id)
 	stat, _ := os.ReadFile("/proc/" + id + "/stat")
 	return pid > 0 && syscall.Kill(pid, 0) == nil && !strings.Contains(string(stat), ") Z ")
+}
+
+// awaitGone waits for the end of a process, which need not be a child of the test.
+func awaitGone(t *testing.T, id string) {
+	if !testenv.Await(hang, 10*time.Millisecond, func() bool { return !runs(id) }) {
+		t.Fatal("the program still runs")
+	}
 }
 
 func (p *player) expect(from *peer, line string) {
