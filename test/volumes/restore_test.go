@@ -5,7 +5,6 @@ package volumes
 import (
 	"context"
 	"path/filepath"
-	"syscall"
 	"testing"
 
 	"veche/internal/dev/testbed"
@@ -22,11 +21,8 @@ func TestPaused_AfterARestore(t *testing.T) {
 	w.putAll(720, 100_000)
 	w.statusSays("n3 lacks room")
 	w.mustRun("backup", late)
-	for _, m := range w.Members { // all at once
-		m.Process().Signal(syscall.SIGTERM)
-	}
+	w.StopAll()
 	for m, file := range map[*testbed.Member]string{w.n1: late, w.n2: late, w.n3: early} {
-		w.check(m.Exit())
 		m.Wipe()
 		if code, out := w.Veche("restore", file, "--name", m.Name, "--data-dir", m.Dir(), "--keep-members"); code != 0 {
 			t.Fatalf("exit code %d: %s", code, out)
