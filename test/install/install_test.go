@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"veche/internal/dev/testenv"
 )
 
 const (
@@ -44,7 +46,7 @@ func TestInstall(t *testing.T) {
 		app := newProgram(t, user, "elect.go.txt", module, "")
 		app.run(t, "go", "get", module+"/elect@"+version)
 		app = app.with("PATH="+bin+":"+os.Getenv("PATH"), "VECHE_PROGRAM=")
-		equal(t, "the program", app.run(t, "go", "run", ".", freeAddresses(t, 1)[0]), "a has written 42")
+		equal(t, "the program", app.run(t, "go", "run", ".", testenv.FreeAddr(t)), "a has written 42")
 		equal(t, "its modules", app.run(t, "sh", "-c", "go list -deps -f '{{with .Module}}{{.Path}}{{end}}' | sort -u"), "app\n"+module)
 	})
 	t.Run("replace", func(t *testing.T) {
@@ -133,7 +135,7 @@ func newProgram(t *testing.T, user place, source, path, more string) place {
 // useLibrary runs such a program, and checks that the service's dependencies stay out of it.
 func useLibrary(t *testing.T, app place) {
 	app.run(t, "go", "mod", "tidy")
-	equal(t, "the program", app.run(t, "go", "run", ".", freeAddresses(t, 1)[0]), "a leads and has applied put")
+	equal(t, "the program", app.run(t, "go", "run", ".", testenv.FreeAddr(t)), "a leads and has applied put")
 	var modules []string
 	for line := range strings.Lines(read(t, app.dir, "go.sum")) {
 		modules = append(modules, strings.Fields(line)[0])

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"veche/internal/dev/testenv"
 )
 
 const python = "/usr/bin/python3" // Debian's, which has pip and venv
@@ -108,7 +110,7 @@ func (a application) without(t *testing.T, dirs ...string) application {
 func (a application) start(t *testing.T, env ...string) (string, error) {
 	t.Helper()
 	must(t, os.RemoveAll(filepath.Join(a.dir, "a.veche")))
-	return a.with(env...).with("PEERS=a="+freeAddresses(t, 1)[0]).try(t, a.command[0], a.command[1:]...)
+	return a.with(env...).with("PEERS=a="+testenv.FreeAddr(t)).try(t, a.command[0], a.command[1:]...)
 }
 
 func (a application) elects(t *testing.T, env ...string) {

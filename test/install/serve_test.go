@@ -4,17 +4,17 @@ package install
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
-	"veche/internal/dev/loopback"
+	"veche/internal/dev/testbed"
 )
 
 // dataDir is the data of a cluster of one server.
@@ -26,38 +26,28 @@ type dataDir struct {
 // serve checks that a program names its version, becomes the leader, has the previous program's
 // put, takes another one, and serves the model.
 func (d *dataDir) serve(t *testing.T, program, version string) {
-	p, at := place{dir: t.TempDir()}, freeAddresses(t, 3)
+	p, c := place{dir: t.TempDir()}, testbed.Options{Program: program}.Processes(t, 0)
 	if got := p.run(t, program, "--version"); !strings.HasPrefix(got, "veche "+version) {
 		t.Errorf("--version prints %q, want %s", got, version)
 	}
-	verb := "serve"
-	if d.value == "" {
-		verb = "found"
+	m := c.Add("n1")
+	if m.Flags = []string{"--data-dir=" + d.path}; d.value == "" {
+		m.Found()
+	} else {
+		m.Serve()
 	}
-	var log bytes.Buffer
-	server := exec.Command(program, verb, "--name", "n1", "--data-dir", d.path, "--listen-client", at[0], "--listen-peer", at[1], "--listen-http", at[2])
-	server.Dir, server.Stderr = p.dir, &log
-	must(t, server.Start())
-	defer func() {
-		if err := errors.Join(server.Process.Signal(os.Interrupt), server.Wait()); err != nil || t.Failed() {
-			t.Errorf("the server ended with %v:\n%s", err, &log)
-		}
-	}()
-	for deadline := time.Now().Add(time.Minute); ; <-time.After(20 * time.Millisecond) {
-		if err := serves(at[2]+"/leader", `"here":true`); err == nil || time.Now().After(deadline) {
-			must(t, err)
-			break
-		}
-	}
+	c.Await(func(context.Context) error { return serves(m.HTTPAddr()+"/leader", `"here":true`) })
 	if d.value != "" {
-		equal(t, "the previous put", p.run(t, program, "get", "by", "--endpoints", at[0]), d.value)
+		equal(t, "the previous put", p.run(t, program, "get", "by", "--endpoints", m.ClientAddr()), d.value)
 	}
 	d.value = program
-	p.run(t, program, "put", "by", d.value, "--endpoints", at[0])
-	equal(t, "the put", p.run(t, program, "get", "by", "--endpoints", at[0]), d.value)
+	p.run(t, program, "put", "by", d.value, "--endpoints", m.ClientAddr())
+	equal(t, "the put", p.run(t, program, "get", "by", "--endpoints", m.ClientAddr()), d.value)
 	for path, want := range map[string]string{"/model": "<script", "/built/model.wasm.gz": "\x00asm", "/built/lab.wasm.gz": "\x00asm"} {
-		must(t, serves(at[2]+path, want))
+		must(t, serves(m.HTTPAddr()+path, want))
 	}
+	m.Process().Signal(os.Interrupt)
+	must(t, m.Exit())
 }
 
 // serves returns an error unless a page is there and contains want.
@@ -71,15 +61,4 @@ func serves(page, want string) error {
 		err = fmt.Errorf("%s: %s, %.100q", page, res.Status, body)
 	}
 	return errors.Join(err, res.Body.Close())
-}
-
-func freeAddresses(t *testing.T, n int) (addrs []string) {
-	held, claims, err := loopback.HoldPorts(n)
-	must(t, err)
-	for k, l := range held {
-		addrs = append(addrs, l.Addr().String())
-		must(t, l.Close())
-		t.Cleanup(func() { must(t, claims[k].Close()) })
-	}
-	return addrs
 }
