@@ -240,7 +240,7 @@ func silence(s *stage, leader int) error {
 		defer conn.Close()
 	}
 	again := s.everyone(leader)[0]
-	s.kill(again)
+	s.nodes[again].kill()
 	at := time.Now()
 	if err := s.start(again); err != nil {
 		return err

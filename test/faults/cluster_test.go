@@ -3,18 +3,13 @@
 package faults
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"math"
 	"net"
 	"net/http"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,7 +20,6 @@ import (
 
 	"veche/cluster"
 	"veche/internal/daemon/cli/view"
-	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/server"
 )
@@ -42,24 +36,6 @@ const (
 
 // clientMachine is the number of the machine on which the clients run.
 const clientMachine = 15
-
-// node is one server and its machine.
-type node struct {
-	name string
-	num  byte // of its machine, from 1
-	*machine
-	dir  string
-	logs string
-	args []string // of its own, after the cluster's
-
-	mu   sync.Mutex // guards: all below
-	away bool       // it is no member: it has not joined yet, or was removed
-	seen int64      // bytes of its log that health has looked at
-	runs int        // how often it was started
-	proc *cluster.Process
-	// asked: the test ended the process or expects its end.
-	asked bool
-}
 
 // fleet is some nodes, the wire between them, and the clients' machine.
 type fleet struct {
@@ -92,10 +68,7 @@ func newFleet(t *testing.T, binary string, n, founders int, seed uint64) *fleet 
 	}
 	var initial, seeds []string
 	for i := range n {
-		x := &node{name: "n" + strconv.Itoa(i+1), num: byte(i + 1)}
-		x.machine = newMachine(t, c.wire, x.num)
-		x.dir = filepath.Join(c.dir, x.name)
-		x.logs = x.dir + ".log"
+		x := newNode(t, c.wire, byte(i+1), c.dir)
 		c.nodes = append(c.nodes, x)
 		if x.away = i >= founders; !x.away {
 			initial, seeds = append(initial, x.name+"="+x.at(2380)), append(seeds, x.at(2379))
@@ -106,17 +79,9 @@ func newFleet(t *testing.T, binary string, n, founders int, seed uint64) *fleet 
 	return c
 }
 
-// at is an address of the node.
-func (x *node) at(port int) string { return x.addr.String() + ":" + strconv.Itoa(port) }
-
 // start runs the server of node i.
 func (c *fleet) start(i int) error {
 	x := c.nodes[i]
-	logs, err := os.OpenFile(x.logs, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	defer logs.Close()
 	args := append([]string{"serve", "--name", x.name, "--data-dir", x.dir,
 		"--listen-client", x.at(2379), "--listen-peer", x.at(2380), "--listen-http", x.at(2381), "--insecure-i-understand"}, c.args...)
 	if strings.Contains(c.initial, x.name+"=") {
@@ -124,16 +89,7 @@ func (c *fleet) start(i int) error {
 	} else {
 		args = append(args, "--join", c.seeds)
 	}
-	cmd := exec.Command(c.binary, append(args, x.args...)...)
-	cmd.Stdout, cmd.Stderr = logs, logs
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if err := x.machine.start(cmd); err != nil {
-		return fmt.Errorf("start %s: %w", x.name, err)
-	}
-	x.proc, x.asked = cluster.Started(cmd), false
-	x.runs++
-	return nil
+	return x.launch(exec.Command(c.binary, append(args, x.args...)...))
 }
 
 // isAway says whether node i is no member now.
@@ -165,7 +121,7 @@ func (c *fleet) size() (n int) {
 // startAll runs every member's server that does not run.
 func (c *fleet) startAll() error {
 	for i := range c.nodes {
-		if !c.up(i) && !c.isAway(i) {
+		if !c.nodes[i].up() && !c.isAway(i) {
 			if err := c.start(i); err != nil {
 				return err
 			}
@@ -174,42 +130,12 @@ func (c *fleet) startAll() error {
 	return nil
 }
 
-// up reports whether the server of node i runs.
-func (c *fleet) up(i int) bool {
-	x := c.nodes[i]
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return x.proc != nil && !x.proc.Ended()
-}
-
-// signal sends a signal; ends tells that the process will end of it.
-func (c *fleet) signal(i int, sig syscall.Signal, ends bool) *cluster.Process {
-	x := c.nodes[i]
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.proc == nil || x.proc.Ended() {
-		return nil
-	}
-	if ends {
-		x.asked = true
-	}
-	x.proc.Cmd.Process.Signal(sig)
-	return x.proc
-}
-
-// kill ends the server of node i with SIGKILL and waits for its end.
-func (c *fleet) kill(i int) {
-	if p := c.signal(i, syscall.SIGKILL, true); p != nil {
-		<-p.Done
-	}
-}
-
 func (c *fleet) killAll() {
-	for i := range c.nodes {
-		c.signal(i, syscall.SIGKILL, true)
+	for _, x := range c.nodes {
+		x.signal(syscall.SIGKILL, true)
 	}
-	for i := range c.nodes {
-		c.kill(i)
+	for _, x := range c.nodes {
+		x.kill()
 	}
 }
 
@@ -218,7 +144,7 @@ func (c *fleet) killAll() {
 func (c *fleet) leave() error {
 	var runs []*cluster.Process
 	for i := range c.nodes {
-		runs = append(runs, c.signal(i, syscall.SIGTERM, true))
+		runs = append(runs, c.nodes[i].signal(syscall.SIGTERM, true))
 	}
 	late := time.After(leaveMax)
 	for i, p := range runs {
@@ -237,39 +163,6 @@ func (c *fleet) leave() error {
 	return nil
 }
 
-// expectEnd waits until the server of node i ends by itself, and gives what it
-// wrote last. A good end is an error too.
-func (c *fleet) expectEnd(i int, max time.Duration) (string, error) {
-	x := c.nodes[i]
-	x.mu.Lock()
-	p := x.proc
-	x.asked = true
-	x.mu.Unlock()
-	select {
-	case <-p.Done:
-	case <-time.After(max):
-		return "", fmt.Errorf("%s should have stopped within %v", x.name, max)
-	}
-	if p.Err == nil {
-		return "", fmt.Errorf("%s stopped, but with exit code 0", x.name)
-	}
-	return x.tail(3), nil
-}
-
-// tail is the end of a node's log.
-func (x *node) tail(lines int) string {
-	b, err := os.ReadFile(x.logs)
-	if err != nil {
-		return err.Error()
-	}
-	all := strings.Split(strings.TrimRight(string(b), "\n"), "\n")
-	return strings.Join(all[max(0, len(all)-lines):], "\n")
-}
-
-// troubles are the signs in a log that something went wrong that no scenario
-// asks for.
-var troubles = []string{"panic", "DATA RACE", "broken invariant", "a bug", "fatal error"}
-
 // health gives what is wrong with the processes and their logs.
 func (c *fleet) health() error {
 	for _, x := range c.nodes {
@@ -284,38 +177,6 @@ func (c *fleet) health() error {
 		}
 	}
 	return nil
-}
-
-// readOn looks for troubles in the whole lines that the log has got since the last look.
-func (x *node) readOn() error {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	f, err := os.Open(x.logs)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil // it was never started
-	}
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.NewSectionReader(f, x.seen, math.MaxInt64-x.seen))
-	if err != nil {
-		return err
-	}
-	for _, s := range troubles {
-		if i := strings.Index(string(b), s); i >= 0 {
-			return fmt.Errorf("the log of %s speaks of %q: %.600s", x.name, s, b[i:])
-		}
-	}
-	x.seen += int64(bytes.LastIndexByte(b, '\n') + 1)
-	return nil
-}
-
-// showLogs writes the end of every log, after a failure.
-func (c *fleet) showLogs() {
-	for _, x := range c.nodes {
-		c.t.Logf("the log of %s ends with\n%s", x.name, x.tail(logTail))
-	}
 }
 
 // get reads a page of node i.
@@ -354,7 +215,7 @@ func (c *fleet) leader(except ...int) (int, uint64) {
 	var all sync.WaitGroup
 	for i := range c.nodes {
 		views[i].Err = "not asked"
-		if !slices.Contains(except, i) && c.up(i) {
+		if !slices.Contains(except, i) && c.nodes[i].up() {
 			all.Go(func() {
 				if r := c.view(i); r != nil {
 					views[i] = view.Of(c.nodes[i].name, r)
@@ -368,14 +229,6 @@ func (c *fleet) leader(except ...int) (int, uint64) {
 		return -1, 0
 	}
 	return leader, views[leader].Term
-}
-
-// await waits until ok.
-func await(what string, max time.Duration, ok func() bool) error {
-	if !testenv.Await(max, lookEvery, ok) {
-		return fmt.Errorf("waited %v in vain until %s", max, what)
-	}
-	return nil
 }
 
 // awaitLeader waits until a majority follows a leader.

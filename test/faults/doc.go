@@ -21,4 +21,5 @@
 //
 // Where to start reading: scenarios_test.go, then stage_test.go. long_test.go draws faults
 // for as long as one likes (make soak). elect_test.go plays faults against veche elect.
+// node_test.go starts, kills and awaits the servers on all machines.
 package faults

@@ -4,9 +4,7 @@ package faults
 
 import (
 	"context"
-	"errors"
 	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -14,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"veche/cluster"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -27,33 +26,25 @@ func TestElect_ScaleOnSlowServers(t *testing.T) {
 		testenv.Parallel(t)
 		processes, ttl, after = 3, 10*time.Second, 3*time.Second
 	}
-	c, err := cluster.New(cluster.Options{Nodes: 3, Founders: 3, Program: testenv.Veche(t), Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
+	c := testbed.Processes(t, 3)
+	n1, n2, n3 := c.Members[0], c.Members[1], c.Members[2]
 	var all holders
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	check(c.StartAll())
 	for i := range processes {
-		all.start(t, c, "p"+strconv.Itoa(i)+"/", strconv.Itoa(each), "--ttl", ttl.String(), "--endpoints", strings.Join(c.Endpoints(), ","))
+		all.start(c, "p"+strconv.Itoa(i)+"/", strconv.Itoa(each), "--ttl", ttl.String(), "--endpoints", testbed.Endpoints(c.Members...))
 	}
-	check(await("all elections are held", electHang, all.hold(t, processes*each)))
-	c.Kill(0)
-	c.Kill(1)
-	check(errors.Join(await("all terms have ended", electHang, all.hold(t, 0)), c.StartAll()))
+	testenv.Check(t, await("all elections are held", electHang, all.hold(t, processes*each)))
+	n1.Kill()
+	n2.Kill()
+	testenv.Check(t, await("all terms have ended", electHang, all.hold(t, 0)))
+	n1.Start()
+	n2.Start()
 
 	_, before := all.count(t)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	began, used := time.Now(), make(chan time.Duration, 1)
-	go func() { used <- throttle(ctx, share, c.PID(0), c.PID(1), c.PID(2)) }()
-	check(await("all elections are held again", 2*electHang, all.hold(t, processes*each)))
+	servers, began, used := pidsOf(n1, n2, n3), time.Now(), make(chan time.Duration, 1)
+	go func() { used <- throttle(ctx, share, servers...) }()
+	testenv.Check(t, await("all elections are held again", 2*electHang, all.hold(t, processes*each)))
 	took := time.Since(began)
 	cluster.Pause(ctx, after)
 	stop()

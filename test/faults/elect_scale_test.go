@@ -4,19 +4,17 @@ package faults
 
 import (
 	"bufio"
-	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"veche/cluster"
+	"veche/internal/dev/child"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -32,17 +30,10 @@ func TestElect_Scale(t *testing.T) {
 	if *electScale != 0 {
 		processes, ttl, quiet = 100, *electScale, 20*time.Second
 	}
-	c, err := cluster.New(cluster.Options{Nodes: 3, Founders: 3, Program: testenv.Veche(t), Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
-	if err := c.StartAll(); err != nil {
-		t.Fatal(err)
-	}
+	c := testbed.Processes(t, 3)
 	var all holders
 	for i := range processes {
-		all.start(t, c, "p"+strconv.Itoa(i)+"/", strconv.Itoa(each), "--ttl", ttl.String(), "--endpoints", strings.Join(c.Endpoints(), ","))
+		all.start(c, "p"+strconv.Itoa(i)+"/", strconv.Itoa(each), "--ttl", ttl.String(), "--endpoints", testbed.Endpoints(c.Members...))
 		var begun, ended int
 		if err := await("all elections are held", electHang, func() bool {
 			begun, ended = all.count(t)
@@ -52,18 +43,16 @@ func TestElect_Scale(t *testing.T) {
 		}
 	}
 	_, before := all.count(t)
-	leader, old, err := c.AwaitLeader(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	load := loads(t, quiet, []int{c.PID(leader)}, []int{c.PID((leader + 1) % 3)}, []int{c.PID((leader + 2) % 3)}, childrenOf(all.pids...), all.pids)
+	leader := c.Settle()
+	old, others := leader.Status().Term, c.Others(leader)
+	load := loads(t, quiet, pidsOf(leader), pidsOf(others[0]), pidsOf(others[1]), childrenOf(all.pids...), all.pids)
 	t.Logf("%d elections in %d processes, TTL %v; percent of a core at rest: leader %.1f, followers %.1f and %.1f, all stewards %.1f, all applications %.1f",
 		processes*each, processes, ttl, load[0], load[1], load[2], load[3], load[4])
 
-	c.Kill(leader)
+	leader.Kill()
 	cluster.Pause(t.Context(), ttl+ttl/10)
-	if _, next, err := c.AwaitLeader(t.Context()); err != nil || next.Term <= old.Term {
-		t.Fatalf("Raft's term is %d after %d: %v", next.Term, old.Term, err)
+	if next := c.Settle(others...).Status().Term; next <= old {
+		t.Fatalf("Raft's term is %d after %d", next, old)
 	}
 	if begun, ended := all.count(t); ended != before || begun-ended != processes*each {
 		t.Errorf("%d terms have ended, and %d are held", ended-before, begun-ended)
@@ -74,15 +63,22 @@ func TestElect_Scale(t *testing.T) {
 	if *electScale == 0 {
 		return
 	}
-	c.Kill((leader + 1) % 3)
-	if err := errors.Join(await("all terms have ended", electHang, all.hold(t, 0)), c.StartAll()); err != nil {
-		t.Fatal(err)
-	}
+	others[0].Kill()
+	testenv.Check(t, await("all terms have ended", electHang, all.hold(t, 0)))
+	leader.Start()
+	others[0].Start()
 	restarted := time.Now()
 	if err := await("all elections are held again", 2*electHang, all.hold(t, processes*each)); err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("after the loss of a majority, all are held again %v after its return", time.Since(restarted).Round(time.Second/10))
+}
+
+func pidsOf(members ...*testbed.Member) (pids []int) {
+	for _, m := range members {
+		pids = append(pids, m.Process().Process.Pid)
+	}
+	return pids
 }
 
 // loads returns the percent of a core that each group of processes uses over some time.
@@ -103,38 +99,29 @@ func loads(t *testing.T, over time.Duration, groups ...[]int) []float64 {
 
 // holders are processes that run playHolder.
 type holders struct {
-	pids    []int
-	inputs  []io.WriteCloser
-	outputs []*bufio.Reader
+	pids      []int
+	processes []*child.Process
+	outputs   []*bufio.Reader
 }
 
-func (h *holders) start(t *testing.T, c *cluster.Cluster, args ...string) {
+func (h *holders) start(c *testbed.Cluster, args ...string) {
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	logs, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer logs.Close()
+	testenv.Check(c, err)
 	cmd := exec.Command(self, append([]string{"holder"}, args...)...)
-	cmd.Env, cmd.Stderr = append(os.Environ(), "VECHE_PROGRAM="+c.Opts.Program), logs
-	input, _ := cmd.StdinPipe() // Start fails without descriptors too
-	output, _ := cmd.StdoutPipe()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	first := h.pids == nil
-	t.Cleanup(func() {
-		for _, input := range h.inputs { // all end at once
-			input.Close()
+	cmd.Env = append(os.Environ(), "VECHE_PROGRAM="+c.Members[0].Program)
+	output, w, err := os.Pipe() // the counts would flood the time line
+	testenv.Check(c, err)
+	defer w.Close()
+	cmd.Stdout = w
+	p := c.Spawn(cmd)
+	c.Cleanup(func() {
+		defer output.Close()
+		for _, other := range h.processes { // all end at once
+			other.In.Close()
 		}
-		if err := cmd.Wait(); err != nil || t.Failed() && first {
-			t.Errorf("a holder ended with %v; its log ends with\n%s", err, (&node{logs: logs.Name()}).tail(logTail))
-		}
+		p.MustExit(0)
 	})
-	h.pids, h.inputs, h.outputs = append(h.pids, cmd.Process.Pid), append(h.inputs, input), append(h.outputs, bufio.NewReader(output))
+	h.pids, h.processes, h.outputs = append(h.pids, cmd.Process.Pid), append(h.processes, p), append(h.outputs, bufio.NewReader(output))
 }
 
 // hold returns a function that reports whether the holders have a number of terms.
@@ -144,9 +131,9 @@ func (h *holders) hold(t *testing.T, terms int) func() bool {
 
 // count returns how many terms have begun and ended in all holders.
 func (h *holders) count(t *testing.T) (begun, ended int) {
-	for i, input := range h.inputs {
+	for i, p := range h.processes {
 		var b, e int
-		fmt.Fprintln(input)
+		p.Say("")
 		if _, err := fmt.Fscanln(h.outputs[i], &b, &e); err != nil {
 			t.Fatalf("holder %d: %v", i, err)
 		}

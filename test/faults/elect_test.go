@@ -67,10 +67,7 @@ func TestElect_NeverTwoMasters(t *testing.T) {
 // since each of them can end a term within its grace.
 func (w *world) judgeRanks() {
 	gaveWay := func() bool {
-		return slices.ContainsFunc(w.candidates, func(s *site) bool {
-			logged, _ := os.ReadFile(s.logs)
-			return strings.Contains(string(logged), "it gave way")
-		})
+		return slices.ContainsFunc(w.candidates, func(s *site) bool { return strings.Contains(s.log(), "it gave way") })
 	}
 	if w.priorities {
 		w.await("a master gives way, or is the preferred one", func() bool { return gaveWay() || w.latest.candidate == len(w.candidates)-1 })
@@ -157,9 +154,9 @@ func (w *world) inflict(fault string, leader *site) (old sample, begun int64) {
 		}
 		pids := w.targets(target, victim, old.pid)
 		if begun = monotonic(); len(pids) > 1 {
-			victim.signal(syscall.SIGSTOP, pids...) // so that none sees the end of another
+			victim.signalEach(syscall.SIGSTOP, pids...) // so that none sees the end of another
 		}
-		if victim.signal(map[string]syscall.Signal{"kill": syscall.SIGKILL, "stop": syscall.SIGSTOP}[verb], pids...) > 0 {
+		if victim.signalEach(map[string]syscall.Signal{"kill": syscall.SIGKILL, "stop": syscall.SIGSTOP}[verb], pids...) > 0 {
 			victim.down = true
 			return old, begun
 		}

@@ -20,8 +20,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"veche/cluster"
 )
 
 // electHang is how long a test of elections waits for something that must happen.
@@ -96,9 +94,7 @@ func newWorld(t *testing.T, s setting, veche string) *world {
 
 func (w *world) addSites() []*site {
 	for range 3 {
-		num := byte(len(w.sites) + 1)
-		name := "n" + strconv.Itoa(int(num))
-		w.sites = append(w.sites, &site{node: &node{name: name, num: num, machine: newMachine(w.t, w.wire, num), logs: filepath.Join(w.dir, name+".log")}})
+		w.sites = append(w.sites, &site{node: newNode(w.t, w.wire, byte(len(w.sites)+1), w.dir)})
 	}
 	return slices.Clone(w.sites[len(w.sites)-3:])
 }
@@ -166,18 +162,13 @@ func (w *world) pass(d time.Duration) {
 // steward (75) or of their command (137).
 func (w *world) supervise() {
 	for _, s := range w.sites {
-		if s.down || s.proc != nil && !s.proc.Ended() {
+		if s.down || s.up() {
 			continue
 		}
 		if s.proc != nil && !slices.Contains([]int{-1, 75, 137}, s.proc.Cmd.ProcessState.ExitCode()) {
 			w.t.Fatalf("%s has ended by itself: %v", s.name, s.proc.Cmd.ProcessState)
 		}
-		logs, err := os.OpenFile(s.logs, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-		w.must(err)
-		cmd := w.command(s.command[0], s.command[1:]...)
-		cmd.Stdout, cmd.Stderr = logs, logs
-		w.must(errors.Join(s.start(cmd), logs.Close()))
-		s.proc = cluster.Started(cmd)
+		w.must(s.launch(w.command(s.command[0], s.command[1:]...)))
 	}
 }
 
@@ -237,7 +228,7 @@ func (w *world) repair() {
 	w.wire.clear()
 	for _, s := range w.sites {
 		s.down = false
-		s.signal(syscall.SIGCONT, s.processes()...)
+		s.signalEach(syscall.SIGCONT, s.processes()...)
 	}
 }
 
@@ -246,7 +237,7 @@ func (w *world) end() {
 	for _, s := range w.sites {
 		w.must(await("all processes have ended", electHang, func() bool {
 			left := s.processes()
-			s.signal(syscall.SIGKILL, left...)
+			s.signalEach(syscall.SIGKILL, left...)
 			return len(left) == 0
 		}))
 	}
@@ -258,11 +249,6 @@ func (w *world) end() {
 	}
 	if err := w.read(); err != nil && !failed {
 		w.t.Error(err)
-	}
-	if w.t.Failed() {
-		for _, s := range w.sites {
-			w.t.Logf("the log of %s ends with\n%s", s.name, s.tail(logTail))
-		}
 	}
 }
 
@@ -277,8 +263,8 @@ func (s *site) processes() []int {
 	return slices.DeleteFunc(allProcesses(), func(pid int) bool { return !s.hosts(pid) })
 }
 
-// signal sends a signal to those of some processes that still run, and returns how many did.
-func (s *site) signal(sig syscall.Signal, pids ...int) (reached int) {
+// signalEach sends a signal to those of some processes that still run, and returns how many did.
+func (s *site) signalEach(sig syscall.Signal, pids ...int) (reached int) {
 	for _, pid := range pids {
 		if s.hosts(pid) && syscall.Kill(pid, sig) == nil {
 			reached++

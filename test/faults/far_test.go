@@ -13,7 +13,7 @@ import (
 func farApart(s *stage) error {
 	all := s.everyone()
 	for _, i := range all {
-		s.kill(i)
+		s.nodes[i].kill()
 	}
 	s.oneWay(all, all, link{delay: 160 * time.Millisecond, jitter: 5 * time.Millisecond})
 	began := time.Now()

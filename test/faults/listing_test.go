@@ -3,7 +3,6 @@
 package faults
 
 import (
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,15 +18,15 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// container is a machine with its own files for names.
+// container is a node with its own files for names.
 type container struct {
-	*machine
-	t   *testing.T
-	dir string
+	*node
+	t *testing.T
 }
 
 func newContainer(t *testing.T, w *wire, n byte, hosts string) *container {
-	c := &container{t: t, dir: t.TempDir(), machine: newMachine(t, w, n)}
+	c := &container{newNode(t, w, n, t.TempDir()), t}
+	testenv.Check(t, os.Mkdir(c.dir, 0o700))
 	for name, text := range map[string]string{"hosts": hosts, "resolv.conf": "nameserver 127.0.0.1\nsearch test\n", "nsswitch.conf": "hosts: files\n"} {
 		own := filepath.Join(c.dir, name)
 		testenv.Check(t, os.WriteFile(own, []byte(text), 0o600))
@@ -39,30 +38,21 @@ func newContainer(t *testing.T, w *wire, n byte, hosts string) *container {
 // startContainer also starts an ephemeral candidate, which listens on all addresses.
 func startContainer(t *testing.T, w *wire, n byte, hosts string) *container {
 	c := newContainer(t, w, n, hosts)
-	log, err := os.Create(filepath.Join(c.dir, "log"))
-	testenv.Check(t, err)
 	withCgo := testenv.Program(t, "veche-race", ".", "-race", "veche/cmd/veche") // only that build has the C library's resolver
 	cmd := exec.Command(withCgo, "elect", "job", "--ephemeral", "--peers=dns:app:7000", "--expect=1", "--dns-delay=2s",
 		"--insecure-i-understand", "--data-dir="+c.dir, "--", "sleep", "600")
-	cmd.Stderr, cmd.Env = log, append(os.Environ(), "GODEBUG=netdns=cgo")
-	testenv.Check(t, errors.Join(c.start(cmd), log.Close()))
-	t.Cleanup(func() { _ = cmd.Process.Signal(unix.SIGTERM); _ = cmd.Wait() })
+	cmd.Env = append(os.Environ(), "GODEBUG=netdns=cgo")
+	testenv.Check(t, c.launch(cmd))
+	t.Cleanup(func() { c.end(unix.SIGTERM) })
 	return c
-}
-
-func (c *container) log() string {
-	text, _ := os.ReadFile(filepath.Join(c.dir, "log"))
-	return string(text)
 }
 
 func (c *container) await(what string, done func() bool) {
 	c.t.Helper()
-	if err := await(what, 2*time.Minute, done); err != nil {
-		c.t.Fatalf("%v\n%s", err, c.log())
-	}
+	testenv.Check(c.t, await(what, 2*time.Minute, done))
 }
 
-func (c *container) logs(text string) {
+func (c *container) mustLog(text string) {
 	c.t.Helper()
 	c.await(text, func() bool { return strings.Contains(c.log(), text) })
 }
@@ -79,11 +69,10 @@ func TestListing_OfSRVRecordsFails(t *testing.T) {
 			r.RCode = dnsmessage.RCodeRefused
 		}
 	})
-	var out strings.Builder
 	cmd := exec.Command(testenv.Veche(t), "serve", "--name=a", "--discovery-srv=example", "--data-dir="+filepath.Join(c.dir, "data"))
-	cmd.Stderr = &out
-	if testenv.Check(t, c.start(cmd)); cmd.Wait() == nil || !strings.Contains(out.String(), "server misbehaving") {
-		t.Errorf("it says %s", &out)
+	testenv.Check(t, c.launch(cmd))
+	if _, err := c.expectEnd(2 * time.Minute); err != nil || !strings.Contains(c.log(), "server misbehaving") {
+		t.Errorf("it has not failed because of DNS: %v", err)
 	}
 }
 
@@ -94,7 +83,7 @@ func TestListing_FromTheMachinesFiles(t *testing.T) {
 	const pair = "10.83.0.1 app\n10.83.0.2 app\n"
 	w := &wire{}
 	a, b, c := startContainer(t, w, 1, pair), startContainer(t, w, 2, pair), startContainer(t, w, 3, "127.0.1.1 app\n10.83.0.3 app\n")
-	c.logs("/etc/hosts has only this candidate")
+	c.mustLog("/etc/hosts has only this candidate")
 
 	var code atomic.Pointer[dnsmessage.RCode] // of the answers for IPv4, which are then empty
 	var empty atomic.Int32
@@ -106,13 +95,13 @@ func TestListing_FromTheMachinesFiles(t *testing.T) {
 		}
 	})
 	for _, x := range []*container{a, b, c} {
-		x.logs("msg=ready")
+		x.mustLog("msg=ready")
 	}
 	if both := a.log() + b.log(); strings.Count(both, `msg="founding a cluster"`) != 1 {
 		t.Errorf("the pair has logged:\n%s", both)
 	}
 	code.Store(new(dnsmessage.RCodeRefused))
-	c.logs("stops serving until DNS lists it again")
+	c.mustLog("stops serving until DNS lists it again")
 	code.Store(new(dnsmessage.RCodeSuccess))
 	c.await("empty answers for two delays", func() bool { return empty.Load() > 16 })
 	code.Store(nil)

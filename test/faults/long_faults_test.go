@@ -64,14 +64,14 @@ func leaderDies(l *long) (*trouble, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.kill(leader)
+	l.nodes[leader].kill()
 	return l.dead(leader), nil
 }
 
 func minorityDies(l *long) (*trouble, error) {
 	victims := l.draw(l.room())
 	for _, i := range victims {
-		l.kill(i)
+		l.nodes[i].kill()
 	}
 	if len(victims) == 0 {
 		return nil, nil
@@ -87,10 +87,10 @@ func (l *long) fall(n int) (*trouble, error) {
 	victims := l.everyone()
 	l.rng.Shuffle(len(victims), func(i, j int) { victims[i], victims[j] = victims[j], victims[i] })
 	for _, i := range victims[:n] {
-		l.signal(i, syscall.SIGKILL, true)
+		l.nodes[i].signal(syscall.SIGKILL, true)
 	}
 	for _, i := range victims[:n] {
-		l.kill(i)
+		l.nodes[i].kill()
 	}
 	if err := l.hold(l.some(betweenMax)); err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func restarts(l *long) (*trouble, error) {
 	if victims == nil {
 		return nil, nil
 	}
-	p := l.signal(victims[0], syscall.SIGTERM, true)
+	p := l.nodes[victims[0]].signal(syscall.SIGTERM, true)
 	<-p.Done
 	if p.Err != nil {
 		return nil, fmt.Errorf("%s left with %w", l.nodes[victims[0]].name, p.Err)
@@ -116,9 +116,9 @@ func pauses(l *long) (*trouble, error) {
 	if victims == nil {
 		return nil, nil
 	}
-	l.signal(victims[0], syscall.SIGSTOP, false)
+	l.nodes[victims[0]].signal(syscall.SIGSTOP, false)
 	return &trouble{out: victims, end: func() error {
-		l.signal(victims[0], syscall.SIGCONT, false)
+		l.nodes[victims[0]].signal(syscall.SIGCONT, false)
 		return nil
 	}}, nil
 }
@@ -177,7 +177,7 @@ func diskFills(l *long) (*trouble, error) {
 		l.clients.put(others[n%len(others)], "fill/"+strconv.Itoa(n%8), value) // its outcome does not matter
 	}
 	return &trouble{out: victims, end: func() error {
-		l.signal(victims[0], syscall.SIGTERM, true)
+		l.nodes[victims[0]].signal(syscall.SIGTERM, true)
 		<-p.Done
 		if words := x.tail(3); p.Err != nil && !strings.Contains(words, "the disk is full: free space on") {
 			return fmt.Errorf("%s ended without saying that its disk is full: %w: %s", x.name, p.Err, words)
@@ -322,7 +322,7 @@ func diskLost(l *long) (*trouble, error) {
 		return nil, nil
 	}
 	x := l.nodes[victims[0]]
-	l.kill(victims[0])
+	l.nodes[victims[0]].kill()
 	stay := l.everyone(append(l.out(), victims...)...)
 	if code, said := l.change("member", "replace", x.name, "--detach", "--endpoints", l.endpoints(stay...)); code != 0 {
 		return nil, fmt.Errorf("veche member replace ended with %d: %s", code, said)

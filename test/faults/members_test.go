@@ -100,7 +100,7 @@ func (s *stage) load(leader int, members []int) (end func(), err error) {
 // gone waits until the server of a removed member has stopped, with the exit
 // code and the sentence for that.
 func (s *stage) gone(i int) error {
-	words, err := s.expectEnd(i, settleMax)
+	words, err := s.nodes[i].expectEnd(settleMax)
 	if err != nil {
 		return err
 	}
@@ -262,7 +262,7 @@ func joinByCommand(s *stage) error {
 		return fmt.Errorf("%s led in term %d; now %d leads in term %d (%v)", s.nodes[leader].name, term, now, nowTerm, err)
 	}
 	// The same command starts it again, from its own disk.
-	s.kill(fresh)
+	s.nodes[fresh].kill()
 	if err := s.start(fresh); err != nil {
 		return err
 	}
@@ -278,7 +278,7 @@ func leaderLeaves(s *stage) error {
 		}
 		stay := s.everyone(leader)
 		at := time.Now()
-		p := s.signal(leader, syscall.SIGTERM, true)
+		p := s.nodes[leader].signal(syscall.SIGTERM, true)
 		if _, err := s.clients.awaitAck(at, stay...); err != nil {
 			return err
 		}
@@ -337,7 +337,7 @@ func rollingUpgrade(s *stage) error {
 		if err := level(1); err != nil {
 			return err
 		}
-		if p := s.signal(i, syscall.SIGTERM, true); p != nil {
+		if p := s.nodes[i].signal(syscall.SIGTERM, true); p != nil {
 			<-p.Done
 		}
 		if err := s.start(i); err != nil {
@@ -366,10 +366,10 @@ func recoverSurvivor(s *stage) error {
 	}
 	endLoad()
 	for _, i := range lost {
-		s.kill(i)
+		s.nodes[i].kill()
 		s.setAway(i, true)
 	}
-	p := s.signal(leader, syscall.SIGTERM, true)
+	p := s.nodes[leader].signal(syscall.SIGTERM, true)
 	<-p.Done
 	if err := os.Rename(s.nodes[lost[1]].dir, s.nodes[lost[1]].dir+".kept"); err != nil {
 		return err

@@ -38,7 +38,7 @@ func little(s *stage) error {
 	os.Setenv("GOMEMLIMIT", strconv.Itoa(memoryMax/10*9))
 	defer os.Unsetenv("GOMEMLIMIT")
 	for _, i := range s.everyone() {
-		s.kill(i)
+		s.nodes[i].kill()
 		if err := s.start(i); err != nil {
 			return err
 		}

@@ -111,7 +111,7 @@ func killLeaders(s *stage) error {
 		}
 		before := s.events(raft.EventLeaderGone, s.everyone(leader)...)
 		at := time.Now()
-		s.kill(leader)
+		s.nodes[leader].kill()
 		d, err := s.clients.awaitAck(at, s.everyone(leader)...)
 		if err != nil {
 			return err
@@ -144,13 +144,13 @@ func killMinorityThenMajority(s *stage) error {
 	victims := s.everyone(leader)[:2]
 	at := time.Now()
 	for _, i := range victims {
-		s.kill(i)
+		s.nodes[i].kill()
 	}
 	if _, err := s.clients.awaitAck(at, s.everyone(victims...)...); err != nil {
 		return fmt.Errorf("with two of five dead: %w", err)
 	}
 	third := s.everyone(append(victims, leader)...)[0]
-	s.kill(third)
+	s.nodes[third].kill()
 	at = time.Now()
 	if err := s.hold(time.Second); err != nil {
 		return err
@@ -192,8 +192,8 @@ func stopLeader(s *stage) error {
 		return err
 	}
 	at := time.Now()
-	s.signal(leader, syscall.SIGSTOP, false)
-	defer s.signal(leader, syscall.SIGCONT, false)
+	s.nodes[leader].signal(syscall.SIGSTOP, false)
+	defer s.nodes[leader].signal(syscall.SIGCONT, false)
 	d, err := s.clients.awaitAck(at, s.everyone(leader)...)
 	if err != nil {
 		return err
@@ -203,7 +203,7 @@ func stopLeader(s *stage) error {
 		return err
 	}
 	at = time.Now()
-	s.signal(leader, syscall.SIGCONT, false)
+	s.nodes[leader].signal(syscall.SIGCONT, false)
 	_, err = s.clients.awaitAck(at, leader)
 	return err
 }
@@ -437,7 +437,7 @@ const (
 // all that is on it.
 func (s *stage) moveDisk(i int, mount func() error) error {
 	x := s.nodes[i]
-	s.kill(i)
+	s.nodes[i].kill()
 	kept := x.dir + ".kept"
 	if err := os.Rename(x.dir, kept); err != nil {
 		return err
@@ -561,7 +561,7 @@ func wipedDisk(s *stage) error {
 	}
 	victim := s.everyone(leader)[0]
 	x := s.nodes[victim]
-	s.kill(victim)
+	s.nodes[victim].kill()
 	kept := x.dir + ".kept"
 	if err := os.Rename(x.dir, kept); err != nil {
 		return err
@@ -570,7 +570,7 @@ func wipedDisk(s *stage) error {
 	if err := s.start(victim); err != nil {
 		return err
 	}
-	words, err := s.expectEnd(victim, settleMax)
+	words, err := s.nodes[victim].expectEnd(settleMax)
 	if err != nil {
 		return err
 	}
@@ -598,7 +598,7 @@ func underRaceDetector(s *stage) error {
 			return err
 		}
 		at := time.Now()
-		s.kill(leader)
+		s.nodes[leader].kill()
 		if _, err := s.clients.awaitAck(at, s.everyone(leader)...); err != nil {
 			return err
 		}

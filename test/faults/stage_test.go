@@ -57,7 +57,6 @@ func perform(t *testing.T, sc scenario, binary string, seed uint64) (r row) {
 	s := &stage{fleet: c}
 	fail := func(err error) row {
 		t.Errorf("%s: %v (seed %d: VECHE_FAULTS_SEED=%d go test -tags faults -v -run '%s' ./test/faults)", sc.name, err, seed, seed, t.Name())
-		c.showLogs()
 		return r
 	}
 	for _, x := range c.nodes {

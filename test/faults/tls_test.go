@@ -52,15 +52,13 @@ func TestTLS_AsDocumented(t *testing.T) {
 	d.run(own, clientMachine, blocks[3]) // before the servers start, so that they know the token at once
 	d.run(own, clientMachine, `veche certs --role reader --token monitor > token; for i in 1 2 3; do scp -r certs/n$i 10.83.0.$i:; done`)
 	for i := range byte(3) {
-		m := newMachine(t, w, i+1)
-		d.start(m, i+1, strings.Replace(blocks[1], "--tls n1", fmt.Sprintf("--tls n%d", i+1), 1))
+		d.start(w, i+1, strings.Replace(blocks[1], "--tls n1", fmt.Sprintf("--tls n%d", i+1), 1))
 	}
 	d.run(own, clientMachine, awaited("veche status --tls certs/admin --endpoints 10.83.0.1:2379")+blocks[2])
 	d.run(own, clientMachine, "TOKEN=$(cat token)\n"+strings.ReplaceAll(blocks[4], "curl ", "curl -sS --fail-with-body ")+"../program")
 
 	d.run(own, 5, strings.ReplaceAll(blocks[6], "10.83.0.1", "10.83.0.4")+"scp -r n1 10.83.0.4:")
-	other := newMachine(t, w, 4)
-	d.start(other, 4, "veche found --tls n1")
+	d.start(w, 4, "veche found --tls n1")
 	d.run(own, 5, awaited("etcdctl --cacert ca.crt --cert admin/tls.crt --key admin/tls.key --endpoints 10.83.0.4:2379 put greeting hello"))
 
 	d.run(own, clientMachine, blocks[7]+"etcdctl --cacert next/n1/ca.crt --cert certs/admin/tls.crt --key certs/admin/tls.key --endpoints 10.83.0.1:2379 get greeting")
@@ -102,24 +100,8 @@ func (d *documented) run(m *machine, n byte, script string) {
 	}
 }
 
-// start runs a server until the test ends.
-func (d *documented) start(m *machine, n byte, script string) {
+// start runs a server on the new machine n until the test ends.
+func (d *documented) start(w *wire, n byte, script string) {
 	d.t.Helper()
-	cmd := d.command(n, "exec "+script)
-	log, err := os.Create(filepath.Join(cmd.Dir, "log"))
-	if err == nil {
-		cmd.Stdout, cmd.Stderr = log, log
-		err = m.start(cmd)
-		log.Close()
-	}
-	if err != nil {
-		d.t.Fatal(err)
-	}
-	d.t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-		if text, err := os.ReadFile(log.Name()); err == nil && d.t.Failed() {
-			d.t.Logf("the log of server %d:\n%s", n, text)
-		}
-	})
+	testenv.Check(d.t, newNode(d.t, w, n, d.dir).launch(d.command(n, "exec "+script)))
 }

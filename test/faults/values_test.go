@@ -64,7 +64,7 @@ func filledDisk(s *stage) error {
 		if err != nil {
 			return err
 		}
-		words, err := s.expectEnd(victim, settleMax)
+		words, err := s.nodes[victim].expectEnd(settleMax)
 		if err != nil || !strings.Contains(lastLine(words), "the disk is full: free space on") {
 			return fmt.Errorf("%s did not say that its disk is full: %v %s", x.name, err, words)
 		}
