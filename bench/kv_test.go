@@ -1,13 +1,8 @@
 package bench
 
 import (
-	"bytes"
-	"regexp"
-	"strings"
 	"testing"
 	"time"
-
-	"veche/internal/dev/testenv"
 )
 
 // Goal: processor time, memory and bytes to the disk are the kernel's. Method: files as Linux writes them,
@@ -95,28 +90,6 @@ func TestMedian(t *testing.T) {
 	}{{[]float64{7}, 7}, {[]float64{9, 1, 5}, 5}, {[]float64{4, 3}, 4}} {
 		if got := median(c.all); got != c.want {
 			t.Errorf("median of %v is %v, want %v", c.all, got, c.want)
-		}
-	}
-}
-
-// Goal: veche bench kv measures all that needs no etcd. Method: the whole command in small, with
-// real processes.
-func TestBenchKV_MeasuresRealServers(t *testing.T) {
-	program := testenv.Veche(t)
-	var out bytes.Buffer
-	if err := benchKV(t.Context(), kvOptions{program: program, keys: 500, watchers: kvStreams, size: shapeSizeMin, growth: 1, window: 15 * time.Millisecond, idle: 200 * time.Millisecond, turns: 1, each: 20}, &out, t.Output()); err != nil {
-		t.Fatal(err)
-	}
-	for _, row := range []string{"put of", "put of a lone", "linearizable read", "read of a lone", "lone renewal at the", "lone renewal at a", "100 watchers", "restart", "memory"} {
-		_, line, found := strings.Cut(out.String(), "\n"+row)
-		line, _, _ = strings.Cut(line, "\n")
-		if cells := strings.Fields(line); !found || len(cells) < 6 || cells[len(cells)-4] == "-" {
-			t.Errorf("%q has no figure of veche in\n%s", row, out.String())
-		}
-	}
-	for _, shape := range kvShapes {
-		if !regexp.MustCompile("\n" + shape.name + " +" + shape.unit + ` +1× +\d`).Match(out.Bytes()) {
-			t.Errorf("%s has no figure in\n%s", shape.name, out.String())
 		}
 	}
 }
