@@ -7,12 +7,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"veche/internal/dev/memnet"
 	"veche/secure"
 )
 
@@ -38,14 +39,15 @@ func openKeys(t *testing.T, dir string) *secure.Keys {
 // seenAs returns who a client is to a server, and why it is refused.
 func seenAs(t *testing.T, server, client *secure.Keys) (secure.Identity, error) {
 	t.Helper()
-	raw, err := net.Listen("tcp", "127.0.0.1:0")
+	sockets := memnet.New().Start(netip.MustParseAddr("127.0.0.1"))
+	raw, err := sockets.Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	l := server.ListenClients(raw)
 	defer l.Close()
 	go func() {
-		if c, err := client.Dialer((&net.Dialer{}).DialContext)(context.Background(), "tcp", raw.Addr().String()); err == nil {
+		if c, err := client.Dialer(sockets.Dialer(0))(context.Background(), "tcp", raw.Addr().String()); err == nil {
 			defer c.Close()
 			if _, err = c.Write([]byte("x")); err == nil {
 				io.Copy(io.Discard, c)

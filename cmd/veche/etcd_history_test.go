@@ -1,3 +1,5 @@
+//go:build system
+
 package main
 
 import (
@@ -11,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -19,31 +22,20 @@ const (
 	hourLine  = "history is discarded after an hour"
 )
 
-// logs waits until the server has logged a text.
-func (m *machine) logs(text string) {
-	m.t.Helper()
-	m.until("log "+text, func(context.Context) error {
-		if !strings.Contains(m.log(), text) {
-			return errors.New("not yet")
-		}
-		return nil
-	})
-}
-
 // Goal: the words that test containers wait for mean that a write succeeds. Method: one of two founders
 // serves its status, and does not say them before the other has started.
 func TestEtcd_SaysWhenItIsReady(t *testing.T) {
 	testenv.Parallel(t)
-	ms := newMachines(t, 2, nil)
+	ms := newMachines(testbed.Processes(t, 0), 2, nil)
 	env := []string{"VERB=etcd", "ETCD_INITIAL_CLUSTER=n1=" + ms[0].peer + ",n2=" + ms[1].peer}
-	ms[0].start(plainServer, append(env, "ETCD_NAME=n1")...)
-	if ms[0].logs("has not answered"); strings.Contains(ms[0].log(), readyLine) {
+	ms[0].shell(plainServer, append(env, "ETCD_NAME=n1")...)
+	if ms[0].MustLog("has not answered"); strings.Contains(ms[0].Log(), readyLine) {
 		t.Error("it is ready without a majority")
 	}
-	ms[1].start(plainServer, append(env, "ETCD_NAME=n2")...)
-	ms[0].logs(readyLine)
+	ms[1].shell(plainServer, append(env, "ETCD_NAME=n2")...)
+	ms[0].MustLog(readyLine)
 	_, err := ms[0].client.Put(t.Context(), "a", "b")
-	noError(t, err)
+	testenv.Check(t, err)
 }
 
 // Goal: called as etcd, a new cluster and one with a retention refuse puts and keep their history, while a
@@ -61,17 +53,17 @@ func TestEtcd_DiscardsHistoryOnlyAsBefore(t *testing.T) {
 		{"existing with a retention", "found", "ETCD_AUTO_COMPACTION_RETENTION=1", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			ms := newMachines(t, 2, nil)
+			ms := newMachines(testbed.Processes(t, 0), 2, nil)
 			m, env := ms[0], []string{"ETCD_NAME=n1", "ETCD_QUOTA_BACKEND_BYTES=2000000", "ETCD_INITIAL_CLUSTER=n1=" + ms[0].peer}
-			m.start(plainServer, append(env, "VERB="+c.founder)...)
+			m.shell(plainServer, append(env, "VERB="+c.founder)...)
 			m.put("first")
-			m.stop()
-			m.start(plainServer, append(env, strings.Fields("VERB=etcd "+c.setting)...)...)
-			m.logs(readyLine)
-			if strings.Contains(m.log(), hourLine) != c.discards {
+			m.Stop()
+			m.shell(plainServer, append(env, strings.Fields("VERB=etcd "+c.setting)...)...)
+			m.MustLog(readyLine)
+			if strings.Contains(m.Log(), hourLine) != c.discards {
 				t.Errorf("the log tells of the hour: %v", !c.discards)
 			}
-			for full := false; !full && !strings.Contains(m.log(), "compacted automatically"); {
+			for full := false; !full && !strings.Contains(m.Log(), "compacted automatically"); {
 				m.until("fill", func(ctx context.Context) error {
 					_, err := m.client.Put(ctx, "blob", strings.Repeat("x", 100_000))
 					if full = !c.discards && errors.Is(err, rpctypes.ErrNoSpace); full {
@@ -87,9 +79,9 @@ func TestEtcd_DiscardsHistoryOnlyAsBefore(t *testing.T) {
 				return
 			}
 			_, list := m.add(ms[1], "http", false)
-			noError(t, os.MkdirAll(filepath.Join(ms[1].root, "data", "before-veche", "snap"), 0o700)) // which must not keep it from joining
-			ms[1].start(plainServer, append(printed(ms[1], list), "VERB=etcd")...)
-			if ms[1].logs(readyLine); strings.Contains(ms[1].log(), hourLine) != c.discards {
+			testenv.Check(t, os.MkdirAll(filepath.Join(ms[1].root, "data", "before-veche", "snap"), 0o700)) // which must not keep it from joining
+			ms[1].shell(plainServer, append(printed(ms[1], list), "VERB=etcd")...)
+			if ms[1].MustLog(readyLine); strings.Contains(ms[1].Log(), hourLine) != c.discards {
 				t.Errorf("a new member keeps an hour: %v", !c.discards)
 			}
 		})

@@ -1,3 +1,5 @@
+//go:build system
+
 package main
 
 import (
@@ -9,14 +11,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -27,7 +26,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 	"veche/internal/dev/testpki"
 )
 
@@ -36,15 +36,12 @@ const machineIP = "127.0.0.2"
 
 // A machine runs a set-up for etcd, with a link of that name on its PATH.
 type machine struct {
-	t      *testing.T
-	name   string
+	*testbed.Member
+	c      *testbed.Cluster
 	root   string // stands for /
 	peer   string // host:port
 	env    []string
 	client *clientv3.Client
-
-	cmd   *exec.Cmd
-	ended chan struct{}
 }
 
 // jwtKey is a key as Bitnami's chart makes it.
@@ -53,43 +50,30 @@ var jwtKey = sync.OnceValue(func() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})
 })
 
-func noError(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // newMachines returns machines named n1 and so on, with the variables that the set-ups use. With an
 // authority they have certificates from it as kubeadm makes them, and their clients use TLS.
-func newMachines(t *testing.T, n int, ca *testpki.Authority) []*machine {
-	t.Helper()
-	bin := t.TempDir()
-	noError(t, os.Symlink(buildVeche(t), filepath.Join(bin, "etcd")))
-	noError(t, os.Symlink(buildVeche(t), filepath.Join(bin, "veche")))
-	ports, claims, err := cluster.HoldPorts(4 * n)
-	noError(t, err)
-	port := func(k int) string {
-		ports[k].Close()
-		t.Cleanup(func() { claims[k].Close() })
-		return fmt.Sprint(ports[k].Addr().(*net.TCPAddr).Port)
-	}
+func newMachines(c *testbed.Cluster, n int, ca *testpki.Authority) []*machine {
+	c.Helper()
+	port := func(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
 	var all []*machine
 	var peers []string
 	for k := range n {
-		client, peer := port(4*k), port(4*k+1)
-		m := &machine{t: t, name: fmt.Sprint("n", k+1), root: t.TempDir(), peer: machineIP + ":" + peer}
-		m.env = []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "NAME=" + m.name, "ROOT=" + m.root, "PKI=" + m.root, "IP=" + machineIP,
-			"CLIENT=" + client, "PEER=" + peer, "METRICS=" + port(4*k+2), "OTHER=" + port(4*k+3)}
-		noError(t, os.WriteFile(filepath.Join(m.root, "jwt.key"), jwtKey(), 0o600))
-		config := clientv3.Config{Endpoints: []string{"127.0.0.1:" + client}, Logger: zap.NewNop(), DialOptions: redialSoon}
+		m, bin := &machine{Member: c.Add(fmt.Sprint("n", k+1)), c: c}, c.TempDir()
+		m.root, m.peer = filepath.Dir(m.Dir()), machineIP+":"+port(m.PeerAddr())
+		testenv.Check(c, os.Symlink(m.Program, filepath.Join(bin, "etcd")))
+		testenv.Check(c, os.Symlink(m.Program, filepath.Join(bin, "veche")))
+		m.env = []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "NAME=" + m.Name, "ROOT=" + m.root, "PKI=" + m.root, "IP=" + machineIP,
+			"CLIENT=" + port(m.ClientAddr()), "PEER=" + port(m.PeerAddr()), "METRICS=" + port(m.HTTPAddr()), "OTHER=" + port(m.ZooKeeperAddr())}
+		testenv.Check(c, os.WriteFile(filepath.Join(m.root, "jwt.key"), jwtKey(), 0o600))
+		config := clientv3.Config{Endpoints: []string{m.ClientAddr()}, Logger: zap.NewNop(), DialOptions: redialSoon}
 		if ca != nil {
 			m.certify(ca)
 			config.TLS = ca.Config(ca.Issue("kube-apiserver-etcd-client", testpki.Client))
 		}
+		var err error
 		m.client, err = clientv3.New(config)
-		noError(t, err)
-		t.Cleanup(m.close)
+		testenv.Check(c, err)
+		c.Cleanup(func() { m.client.Close() })
 		all, peers = append(all, m), append(peers, fmt.Sprintf("PEER%d=%s", k+1, m.peer))
 	}
 	for _, m := range all {
@@ -104,19 +88,11 @@ var redialSoon = []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{
 
 // certify issues the machine's certificates.
 func (m *machine) certify(ca *testpki.Authority) {
-	noError(m.t, os.Symlink(ca.File, filepath.Join(m.root, "ca.crt")))
+	testenv.Check(m.c, os.Symlink(ca.File, filepath.Join(m.root, "ca.crt")))
 	for _, use := range []string{"server", "peer"} {
-		p := ca.Issue(m.name, testpki.Both, "localhost", m.name, machineIP, "127.0.0.1", "::1")
-		noError(m.t, os.Symlink(p.Cert, filepath.Join(m.root, use+".crt")))
-		noError(m.t, os.Symlink(p.Key, filepath.Join(m.root, use+".key")))
-	}
-}
-
-func (m *machine) close() {
-	m.client.Close()
-	m.kill()
-	if m.t.Failed() {
-		m.t.Logf("log of %s:\n%s", m.name, m.log())
+		p := ca.Issue(m.Name, testpki.Both, "localhost", m.Name, machineIP, "127.0.0.1", "::1")
+		testenv.Check(m.c, os.Symlink(p.Cert, filepath.Join(m.root, use+".crt")))
+		testenv.Check(m.c, os.Symlink(p.Key, filepath.Join(m.root, use+".key")))
 	}
 }
 
@@ -124,87 +100,43 @@ func (m *machine) close() {
 func setUp(t *testing.T, name string) string {
 	t.Helper()
 	script, err := os.ReadFile(filepath.Join("testdata", "setups", name+".sh"))
-	noError(t, err)
+	testenv.Check(t, err)
 	return string(script)
 }
 
-// start runs a script that ends with the server, with further variables. It begins a new log.
-func (m *machine) start(script string, env ...string) {
-	m.t.Helper()
-	log, err := os.Create(filepath.Join(m.root, "output"))
-	noError(m.t, err)
-	defer log.Close()
-	cmd, ended := exec.Command("sh", "-c", script), make(chan struct{})
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = m.root, slices.Concat(m.env, env), log, log
-	noError(m.t, cmd.Start())
-	m.cmd, m.ended = cmd, ended
-	go func() { _ = cmd.Wait(); close(ended) }() // exit reports the code
+// shell runs a script that ends with the server. It gets only the machine's variables and env, and all its output is logged.
+func (m *machine) shell(script string, env ...string) {
+	m.c.Helper()
+	m.Exec(slices.Concat([]string{"env", "-i"}, m.env, env, []string{"sh", "-c", "exec >&2\n" + script})...)
 }
 
-func (m *machine) log() string {
-	text, _ := os.ReadFile(filepath.Join(m.root, "output")) // none before the first start
-	return string(text)
-}
-
-func (m *machine) kill() {
-	if m.cmd != nil {
-		_ = m.cmd.Process.Kill() // it may have ended
-		<-m.ended
-	}
-}
-
-// exits waits until the server ends with that code, and has logged a text.
-func (m *machine) exits(code int, text string) {
-	m.t.Helper()
-	select {
-	case <-m.ended:
-	case <-time.After(2 * time.Minute):
-		m.t.Fatalf("%s does not end", m.name)
-	}
-	if got := m.cmd.ProcessState.ExitCode(); got != code || !strings.Contains(m.log(), text) {
-		m.t.Fatalf("%s ended with %d; want %d and %q", m.name, got, code, text)
-	}
-}
-
-// stop ends the server as systemd and the kubelet do.
-func (m *machine) stop() {
-	m.t.Helper()
-	noError(m.t, m.cmd.Process.Signal(syscall.SIGTERM))
-	m.exits(0, "")
-}
-
-// until calls try until it succeeds, which it must before the server ends.
+// until calls try until it succeeds, and gives each attempt ten seconds.
 func (m *machine) until(what string, try func(context.Context) error) {
-	m.t.Helper()
-	for late := time.After(2 * time.Minute); ; {
-		ctx, cancel := context.WithTimeout(m.t.Context(), 10*time.Second)
+	m.c.Helper()
+	m.c.Notef("%s at %s", what, m)
+	m.c.Await(func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+		defer cancel()
 		err := try(ctx)
-		cancel()
-		if err == nil {
-			return
+		if err != nil && !m.Runs() {
+			m.c.Fatalf("%s has ended: %v", m, err)
 		}
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-m.ended:
-			m.t.Fatalf("%s: %s has ended: %v", what, m.name, err)
-		case <-late:
-			m.t.Fatalf("%s: %v", what, err)
-		}
-	}
+		return err
+	})
 }
 
 func (m *machine) put(key string) {
-	m.t.Helper()
+	m.c.Helper()
 	m.until("put "+key, func(ctx context.Context) error { _, err := m.client.Put(ctx, key, "kept"); return err })
 }
 
 // has waits until the server answers, and requires that it has the key.
 func (m *machine) has(key string) {
-	m.t.Helper()
+	m.c.Helper()
 	m.until("get "+key, func(ctx context.Context) error {
 		r, err := m.client.Get(ctx, key)
 		if err == nil && r.Count != 1 {
-			m.t.Fatalf("%s lacks %s", m.name, key)
+			m.c.Fatalf("%s lacks %s", m.Name, key)
 		}
 		return err
 	})
@@ -212,7 +144,7 @@ func (m *machine) has(key string) {
 
 // lists waits until the server lists exactly these members, and all as voters. It returns them by name.
 func (m *machine) lists(names ...string) map[string]*pb.Member {
-	m.t.Helper()
+	m.c.Helper()
 	var voters map[string]*pb.Member
 	m.until(fmt.Sprint("list ", names), func(ctx context.Context) error {
 		r, err := m.client.MemberList(ctx)
@@ -235,12 +167,12 @@ func (m *machine) lists(names ...string) map[string]*pb.Member {
 
 // add adds a machine to the cluster. It returns its id, and the list that etcdctl would print.
 func (m *machine) add(other *machine, scheme string, learner bool) (id uint64, list string) {
-	m.t.Helper()
+	m.c.Helper()
 	url, add := scheme+"://"+other.peer, m.client.MemberAdd
 	if learner {
 		add = m.client.MemberAddAsLearner
 	}
-	m.until("add "+other.name, func(ctx context.Context) error {
+	m.until("add "+other.Name, func(ctx context.Context) error {
 		_, _ = add(ctx, []string{url}) // the list shows the outcome
 		r, err := m.client.MemberList(ctx)
 		if err != nil {
@@ -249,7 +181,7 @@ func (m *machine) add(other *machine, scheme string, learner bool) (id uint64, l
 		var parts []string
 		for _, x := range r.Members {
 			if x.PeerURLs[0] == url {
-				id, x.Name = x.ID, other.name
+				id, x.Name = x.ID, other.Name
 			}
 			parts = append(parts, x.Name+"="+x.PeerURLs[0])
 		}
@@ -263,7 +195,7 @@ func (m *machine) add(other *machine, scheme string, learner bool) (id uint64, l
 
 // remove removes a member.
 func (m *machine) remove(id uint64) {
-	m.t.Helper()
+	m.c.Helper()
 	m.until("remove", func(ctx context.Context) error {
 		if _, err := m.client.MemberRemove(ctx, id); !errors.Is(err, rpctypes.ErrMemberNotFound) {
 			return err

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"regexp"
 	"strings"
 	"testing"
@@ -55,5 +56,29 @@ func TestArguments_AreNamed(t *testing.T) {
 		if code := run(t.Context(), strings.Fields(call), &out, &out); code != cli.Usage || out.String() != "veche: "+want+"\n" {
 			t.Errorf("veche %s exits with %d and says %q, want %q", call, code, &out, want)
 		}
+	}
+}
+
+func TestRun_WrongCallsAreCode2(t *testing.T) {
+	// A wrong call of any other command ends with 2 and a sentence.
+	for _, args := range []string{
+		"nonsense", "serve --nonsense", "serve extra", "demo --nodes 0 --script", "demo --nodes 4 --script", "demo -o xml",
+		"bench failover --kills 0", "bench failover --nodes 1", "bench failover --leader gone", "bench failover --compare x",
+		"bench stable --minutes 0", "bench kv --keys 0", "bench kv --etcd /no/such",
+		"bench store --keys 0", "bench store --veche /no/such", "bench store --value-bytes 2MiB", "bench large --bytes 1", "bench large --rate 0",
+		"burn --for 0s",
+	} {
+		var out, errs bytes.Buffer
+		if code := run(t.Context(), strings.Fields(args), &out, &errs); code != cli.Usage || errs.Len() == 0 {
+			t.Errorf("%s: exit code %d, %q", args, code, errs.String())
+		}
+	}
+}
+
+func TestVersion_NamesTheBuild(t *testing.T) {
+	// One line that begins with the program's name.
+	var out, errs bytes.Buffer
+	if code := run(t.Context(), []string{"version"}, &out, &errs); code != cli.OK || !strings.HasPrefix(out.String(), "veche ") {
+		t.Fatalf("exit code %d, %q", code, out.String())
 	}
 }

@@ -1,9 +1,8 @@
-//go:build !race
+//go:build system && !race
 
 package main
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"flag"
 	"fmt"
@@ -18,9 +17,9 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/cluster"
 	"veche/internal/daemon/cli"
-	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/child"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -34,53 +33,53 @@ func TestTools_DataExceedMemory(t *testing.T) {
 	if *largeTools {
 		size, limit, serverLimit = 1<<30, 256<<20, 256<<20
 	}
-	w := newTight(t, 1, 2, "--auto-compaction-retention=0", "--quota-backend-bytes=-1", "--values-in-memory=1")
-	files, first, second := t.TempDir(), w.Nodes[0].Dir, w.Nodes[1].Dir
+	w := newFiller(testbed.Options{Flags: []string{"--auto-compaction-retention=0", "--quota-backend-bytes=-1", "--values-in-memory=1"}}.Processes(t, 0), 1, 2)
+	n1, n2 := w.Members[0], w.Members[1]
+	files, first, second := t.TempDir(), n1.Dir(), n2.Dir()
 	backup, snapshot := filepath.Join(files, "backup"), filepath.Join(files, "etcd.db")
-	w.launchWith(0, serverLimit)
-	keys, want := w.putLarge(size)
-	started := func(i int) {
+	w.limit(n1, serverLimit, n1.Found)
+	keys, want := w.putRandom(size)
+	started := func(m *testbed.Member) {
 		t.Helper()
-		w.launchWith(i, serverLimit)
-		w.check(w.insist(i, func() error { _, err := w.clients.KV[i].Range(w.ctx, &pb.RangeRequest{Key: []byte("k")}); return err }))
-		w.until("no snapshot has the values", func([]view.Member) bool { return bytesIn(w.Nodes[i].Dir+"/*.snap") < size/8 })
+		w.limit(m, serverLimit, m.Serve)
+		testenv.Check(w, w.insist(m, func() error { _, err := kvOf(m).Range(w.ctx, &pb.RangeRequest{Key: []byte("k")}); return err }))
+		w.Until("no snapshot has the values", func() bool { return bytesIn(m.Dir()+"/*.snap") < size/8 })
 	}
 	restore := func(file string, steps ...string) {
 		t.Helper()
-		w.Kill(0)
-		w.check(os.RemoveAll(first))
-		w.tool(limit, steps, "restore", file, "--name", "n1", "--data-dir", first, "--cluster-token", cluster.Token)
-		w.check(os.Remove(file))
-		loads := strings.Count(w.Log(0), "loading the snapshot")
-		if started(0); strings.Count(w.Log(0), "loading the snapshot") == loads {
+		n1.Kill()
+		n1.Wipe()
+		w.tool(limit, steps, "restore", file, "--name", "n1", "--data-dir", first, "--cluster-token", clusterToken)
+		testenv.Check(w, os.Remove(file))
+		if started(n1); !strings.Contains(n1.Log(), "loading the snapshot") {
 			t.Error("the start has shown no progress")
 		}
 	}
 
-	w.tool(limit, []string{"all keys"}, "backup", backup, "--endpoints", w.Nodes[0].Client)
+	w.tool(limit, []string{"all keys"}, "backup", backup, "--endpoints", n1.ClientAddr())
 	w.tool(limit, []string{"checking", cli.Grouped(uint64(keys)) + " keys"}, "backup", "--check", backup)
 	restore(backup, "checking", "writing")
-	w.tool(limit, []string{"loading the backup", "writing", "verifying"}, "backup", snapshot, "--format=etcd", "--endpoints", w.Nodes[0].Client)
+	w.tool(limit, []string{"loading the backup", "writing", "verifying"}, "backup", snapshot, "--format=etcd", "--endpoints", n1.ClientAddr())
 	w.tool(limit, []string{"reading", "can be restored"}, "backup", "--check", snapshot)
 	restore(snapshot, "reading", "writing", "verifying")
 	if left := tree(t, files); len(left) != 1 {
 		t.Errorf("the commands have left %v", left)
 	}
 
-	started(1)
-	w.until("it votes", func(v []view.Member) bool { return votes(v[1]) })
-	w.Kill(0)
-	w.Kill(1)
-	w.check(os.RemoveAll(first))
+	started(n2)
+	n2.AwaitVoters(n1, n2)
+	n1.Kill()
+	n2.Kill()
+	n1.Wipe()
 	w.tool(limit, []string{"checking the values", "cluster of one"}, "recover", "--yes", "--data-dir", second)
-	w.check(os.RemoveAll(filepath.Join(second, "before-recovery")))
-	if started(1); w.sumOfValues(1, keys) != want {
+	testenv.Check(w, os.RemoveAll(filepath.Join(second, "before-recovery")))
+	if started(n2); w.sumOfValues(n2, keys) != want {
 		t.Error("the values differ")
 	}
 }
 
-// putLarge writes values of that size in all through the first server, and returns their number and hash.
-func (w *tight) putLarge(size int64) (keys int, hash string) {
+// putRandom writes values of that size in all through the first server, and returns their number and hash.
+func (w *filler) putRandom(size int64) (keys int, hash string) {
 	const value, batch = 16 << 10, 32
 	random, sum := rand.NewChaCha8([32]byte{}), sha256.New()
 	for ; int64(keys)*value < size; keys += batch {
@@ -91,19 +90,19 @@ func (w *tight) putLarge(size int64) (keys int, hash string) {
 			sum.Write(put.Value)
 			txn.Success = append(txn.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}})
 		}
-		w.check(w.insist(0, func() error { _, err := w.clients.KV[0].Txn(w.ctx, txn); return err }))
+		testenv.Check(w, w.insist(w.Members[0], func() error { _, err := kvOf(w.Members[0]).Txn(w.ctx, txn); return err }))
 	}
 	return keys, string(sum.Sum(nil))
 }
 
-// sumOfValues returns a hash of what putLarge has written.
-func (w *tight) sumOfValues(i, keys int) string {
-	w.t.Helper()
+// sumOfValues returns a hash of what putRandom has written.
+func (w *filler) sumOfValues(m *testbed.Member, keys int) string {
+	w.Helper()
 	const page = 64
 	sum := sha256.New()
 	for k := 0; k < keys; k += page {
-		w.check(w.insist(i, func() error {
-			res, err := w.clients.KV[i].Range(w.ctx, &pb.RangeRequest{Key: fmt.Appendf(nil, "%08d", k), RangeEnd: fmt.Appendf(nil, "%08d", k+page)})
+		testenv.Check(w, w.insist(m, func() error {
+			res, err := kvOf(m).Range(w.ctx, &pb.RangeRequest{Key: fmt.Appendf(nil, "%08d", k), RangeEnd: fmt.Appendf(nil, "%08d", k+page)})
 			for _, kv := range res.GetKvs() {
 				sum.Write(kv.Value)
 			}
@@ -114,25 +113,19 @@ func (w *tight) sumOfValues(i, keys int) string {
 }
 
 // tool runs a command with a limit of memory, of which it may use three quarters. It must say some words.
-func (w *tight) tool(limit int64, words []string, args ...string) {
-	w.t.Helper()
-	starter, err := w.MemoryStarter(limit)
-	w.check(err)
-	var out bytes.Buffer
-	cmd := exec.CommandContext(w.ctx, starter[0], slices.Concat(starter[1:], []string{testenv.Veche(w.t)}, args)...)
-	cmd.Stdout, cmd.Stderr = &out, &out
+func (w *filler) tool(limit int64, words []string, args ...string) {
+	w.Helper()
+	starter, err := w.MemoryGroup().Starter(limit)
+	testenv.Check(w, err)
+	cmd := exec.Command(starter[0], slices.Concat(starter[1:], []string{w.Members[0].Program}, args)...)
 	cmd.Env = append(os.Environ(), "GOGC=100", "TMPDIR=/nonexistent")
-	w.check(cmd.Start())
+	p := w.Spawn(cmd)
 	most := peakMemory(w.ctx, cmd.Process.Pid, 2*time.Millisecond)
-	err = cmd.Wait()
-	w.t.Logf("%s: at most %d MiB\n%s", args[0], most>>20, &out)
-	if err != nil || most > limit/4*3 {
-		w.t.Fatalf("veche %q: %v", args, err)
-	}
-	for _, word := range words {
-		if !strings.Contains(out.String(), word) {
-			w.t.Errorf("it has not said %q", word)
-		}
+	p.MustExit(cli.OK)
+	out := p.Log.String() + p.Out.String()
+	w.Logf("%s: at most %d MiB\n%s", args[0], most>>20, out)
+	if most > limit/4*3 || !child.HasAll(out, words...) {
+		w.Fatalf("veche %q has taken too much memory, or has not said %q", args, words)
 	}
 }
 

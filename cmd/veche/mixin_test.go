@@ -1,12 +1,10 @@
 package main
 
 import (
-	"io"
-	"net/http"
 	"strings"
 	"testing"
 
-	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testbed"
 )
 
 // mixinSeries are the series that etcd's published alerts and dashboards (contrib/mixin, and the
@@ -47,34 +45,27 @@ var mixinSeries = map[string]string{
 	`up `:                                        "Prometheus records it",
 }
 
-// Goal: etcd's alerts and dashboards find their series. Method: read the metrics of three real
+// Goal: etcd's alerts and dashboards find their series. Method: read the metrics of three
 // servers after a write, until one has all; round trips are measured every few seconds, by the leader.
 func TestMetrics_OfEtcdsAlertsAndDashboards(t *testing.T) {
 	t.Parallel()
-	w := newTown(t, 3, 3)
-	for i := range w.Nodes {
-		w.put(i, "a")
-	}
-	var wrong []string
-	defer func() { t.Log("missing, or present despite a reason:", wrong) }()
-	next := 0
-	w.until("a member has the series", func([]view.Member) bool {
-		next++
-		res, err := http.Get("http://" + w.Nodes[next%3].Client + "/metrics")
-		if err != nil {
-			t.Fatal(err)
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		for _, m := range c.Members {
+			m.Put("a", "1", 0)
 		}
-		defer res.Body.Close()
-		text, err := io.ReadAll(res.Body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		wrong = nil
-		for series, reason := range mixinSeries {
-			if strings.Contains(string(text), "\n"+series) != (reason == "") {
-				wrong = append(wrong, series)
+		var wrong []string
+		defer func() { c.Log("missing, or present despite a reason:", wrong) }()
+		next := 0
+		c.Until("a member has the series", func() bool {
+			next++
+			text := fetch(c, "GET", c.Members[next%3].ClientAddr()+"/metrics", "")
+			wrong = nil
+			for series, reason := range mixinSeries {
+				if strings.Contains(text, "\n"+series) != (reason == "") {
+					wrong = append(wrong, series)
+				}
 			}
-		}
-		return len(wrong) == 0
+			return len(wrong) == 0
+		})
 	})
 }

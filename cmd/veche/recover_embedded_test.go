@@ -1,3 +1,5 @@
+//go:build system
+
 package main
 
 import (
@@ -7,6 +9,7 @@ import (
 	"testing"
 
 	"veche"
+	"veche/internal/dev/testenv"
 )
 
 // The command refuses the directory of an embedded member, to whose log it would add a command
@@ -17,7 +20,7 @@ func TestRecover_RefusesAnEmbeddedMember(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.Add(t.Context(), "b", "127.0.0.1:1"); err != nil {
+	if _, err := n.Add(t.Context(), "b", testenv.FreeAddr(t)); err != nil {
 		t.Fatal(err)
 	}
 	if err := n.Close(t.Context()); err != nil {

@@ -1,4 +1,4 @@
-//go:build !race
+//go:build system && !race
 
 package main
 
@@ -13,26 +13,26 @@ import (
 	"strings"
 	"testing"
 
-	"veche/cluster"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/repair"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/state/znode"
 	"veche/store"
 )
 
-// bothBackups returns a backup of the first server in each format, in a directory of their own.
-func (w *town) bothBackups() []string {
-	dir := w.t.TempDir()
+// bothBackups returns a backup of a server in each format, in a directory of their own.
+func bothBackups(c *testbed.Cluster, m *testbed.Member) []string {
+	dir := c.TempDir()
 	own, etcd := filepath.Join(dir, "backup"), filepath.Join(dir, "etcd.db")
-	w.must(0, "backup", own)
-	w.must(0, "backup", etcd, "--format=etcd")
+	mustRunAt(c, m, "backup", own)
+	mustRunAt(c, m, "backup", etcd, "--format=etcd")
 	return []string{own, etcd}
 }
 
 // zooKeeperFiles returns a dataDir of ZooKeeper with some nodes of 200 bytes.
-func (w *town) zooKeeperFiles(nodes int) string {
-	draft, dir := znode.NewDraft(), w.t.TempDir()
+func zooKeeperFiles(c *testbed.Cluster, nodes int) string {
+	draft, dir := znode.NewDraft(), c.TempDir()
 	for r := range znode.New(0).Records {
 		draft.Put(&r)
 	}
@@ -40,10 +40,10 @@ func (w *town) zooKeeperFiles(nodes int) string {
 		draft.Put(&znode.Record{Path: "/" + strconv.Itoa(i), Data: strings.Repeat("x", 200)})
 	}
 	nodesTree, err := draft.Finish(1, nil)
-	testenv.Check(w.t, err)
-	_, err = repair.ExportTree(w.ctx, store.FromTree(nodesTree, nil), dir, func(string, int64, int64) {})
-	testenv.Check(w.t, err)
-	testenv.Check(w.t, os.WriteFile(filepath.Join(dir, "version-2", "log.1"), nil, 0o600))
+	testenv.Check(c, err)
+	_, err = repair.ExportTree(c.Context(), store.FromTree(nodesTree, nil), dir, func(string, int64, int64) {})
+	testenv.Check(c, err)
+	testenv.Check(c, os.WriteFile(filepath.Join(dir, "version-2", "log.1"), nil, 0o600))
 	return dir
 }
 
@@ -63,22 +63,23 @@ func runs(t *testing.T, code int, pattern string, words ...string) []string {
 // memory that it names, the server takes puts.
 func TestRestore_ChecksMemory(t *testing.T) {
 	t.Parallel()
-	w := newTight(t, 1, 1)
-	w.launch(0)
-	mustAgree(t, w.ctx, w.Cluster)
-	w.putNumbered("k", 100_000, 200)
-	files, dir := w.bothBackups(), w.Nodes[0].Dir
-	w.Kill(0)
+	w := newFiller(testbed.Processes(t, 0), 1, 1)
+	n1 := w.Members[0]
+	n1.Found()
+	w.Settle()
+	putNumbered(w.Cluster, n1, "k", 100_000, 200)
+	files, dir := bothBackups(w.Cluster, n1), n1.Dir()
+	n1.Kill()
 	before := tree(t, filepath.Dir(files[0]))
 	var enough string
 	var restore []string
-	for _, file := range append([]string{w.zooKeeperFiles(100_000)}, files...) {
-		w.check(os.RemoveAll(dir))
-		restore = []string{buildVeche(t), "restore", file, "--name=n1", "--data-dir", dir, "--cluster-token", cluster.Token}
+	for _, file := range append([]string{zooKeeperFiles(w.Cluster, 100_000)}, files...) {
+		testenv.Check(w, os.RemoveAll(dir))
+		restore = []string{n1.Program, "restore", file, "--name=n1", "--data-dir", dir, "--cluster-token", clusterToken}
 		enough = runs(t, cli.Failed, `cannot load .* --server-memory=(\d+)MiB`, append(restore, "--server-memory=32MiB")...)[1]
-		if w.MemoryLimiter() == "cgroup" {
-			starter, err := w.MemoryStarter(40 << 20)
-			w.check(err)
+		if w.MemoryGroup().Limiter() == "cgroup" {
+			starter, err := w.MemoryGroup().Starter(40 << 20)
+			testenv.Check(w, err)
 			runs(t, cli.Failed, `give it about \d+ MiB.* a larger machine`, slices.Concat(starter, restore)...)
 		}
 		if _, err := os.Stat(dir); err == nil {
@@ -86,7 +87,7 @@ func TestRestore_ChecksMemory(t *testing.T) {
 		}
 	}
 	runs(t, cli.OK, `refuse puts for lack of memory.*GOMEMLIMIT.* container of `+enough+` MiB`, slices.Concat([]string{"env", "GOMEMLIMIT=80MiB"}, restore)...)
-	w.check(os.RemoveAll(dir))
+	testenv.Check(w, os.RemoveAll(dir))
 	if out := runs(t, cli.OK, ".*", append(restore, "--server-memory="+enough+"MiB")...)[0]; strings.Contains(out, "warning") {
 		t.Errorf("with enough memory it says %s", out)
 	}
@@ -94,9 +95,9 @@ func TestRestore_ChecksMemory(t *testing.T) {
 		t.Error("the backups have changed")
 	}
 	mib, _ := strconv.ParseInt(enough, 10, 64)
-	w.launchWith(0, mib<<20)
-	mustAgree(t, w.ctx, w.Cluster)
-	w.put(0, "more")
+	w.limit(n1, mib<<20, n1.Serve)
+	w.Settle()
+	n1.Put("more", "1", 0)
 }
 
 // Goal: a restore that the disk cannot hold is refused before it writes, and the size that it names is
@@ -113,11 +114,12 @@ func TestRestore_ChecksDisk(t *testing.T) {
 		t.Log("not tried, since this user cannot mount a tmpfs")
 		return
 	}
-	w := newTown(t, 1, 1)
-	w.putNumbered("large", 100, 100<<10)
-	w.putNumbered("small", 10_000, 100)
-	for _, file := range append(w.bothBackups(), w.zooKeeperFiles(50_000)) {
-		restore := []string{buildVeche(t), "restore", file, "--name=n1", "--data-dir", filepath.Join(dir, "new", "data")}
+	c := testbed.Processes(t, 1)
+	n1 := c.Members[0]
+	putNumbered(c, n1, "large", 100, 100<<10)
+	putNumbered(c, n1, "small", 10_000, 100)
+	for _, file := range append(bothBackups(c, n1), zooKeeperFiles(c, 50_000)) {
+		restore := []string{n1.Program, "restore", file, "--name=n1", "--data-dir", filepath.Join(dir, "new", "data")}
 		found := runs(t, cli.Failed, `needs (\d+) bytes .* 4194304 bytes .* nothing was written.*left: \.`, onDisk(4<<20, restore...)...)
 		need, _ := strconv.ParseInt(found[1], 10, 64)
 		runs(t, cli.OK, `refuse puts for lack of disk.*left: new`, onDisk(need, restore...)...)

@@ -4,11 +4,11 @@ import (
 	"encoding/binary"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testbed"
 	"veche/raft"
 )
 
@@ -17,31 +17,29 @@ import (
 // start with a shortened list, and then all start as advised.
 func TestServe_AllHaveLostTheFirstConfiguration(t *testing.T) {
 	t.Parallel()
-	w := newTown(t, 3, 3)
-	w.killLevel()
-	for i := range 3 {
-		rotWrite(t, w.Nodes[i].Dir, 0)
-	}
-	for i := range 2 {
-		w.Nodes[i].Args = []string{"--initial-cluster", "n1=" + w.Nodes[0].Peer + ",n2=" + w.Nodes[1].Peer}
-		w.launch(i)
-	}
-	for i := range 2 {
-		w.says(i, "start all members, each with the list of all that founded the cluster")
-	}
-	for i := range 2 {
-		w.Kill(i)
-		w.Nodes[i].Args = nil
-	}
-	for i := range 3 {
-		w.launch(i)
-	}
-	w.put(0, "after the damage")
-	w.until("all are repaired", func(v []view.Member) bool {
-		return view.AllFollow(v) && !v[0].Damaged() && !v[1].Damaged() && !v[2].Damaged()
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		n1, n2 := c.Members[0], c.Members[1]
+		killLevel(c)
+		for _, m := range c.Members {
+			rotWrite(c, m.Dir(), 0)
+		}
+		for _, m := range c.Members[:2] {
+			m.Serve("--initial-cluster", testbed.List(n1, n2))
+		}
+		for _, m := range c.Members[:2] {
+			m.MustLog("start all members, each with the list of all that founded the cluster")
+		}
+		n1.Kill()
+		n2.Kill()
+		c.Found(c.Members...)
+		n1.Put("after the damage", "1", 0)
+		c.Until("all are repaired", func() bool {
+			v := c.Views()
+			return view.AllFollow(v) && !v[0].Damaged() && !v[1].Damaged() && !v[2].Damaged()
+		})
+		n1.Kill()
+		n2.Put("with two of three", "1", 0)
 	})
-	w.Kill(0)
-	w.put(1, "with two of three")
 }
 
 // Goal: a founder whose damaged log ends before the others joined does not lead alone, and each
@@ -51,26 +49,29 @@ func TestServe_DamagedFounderWaitsForThoseThatJoined(t *testing.T) {
 	for _, advice := range []string{"start", "recover"} {
 		t.Run(advice, func(t *testing.T) {
 			t.Parallel()
-			w := newTown(t, 1, 2)
-			w.launch(1)
-			w.until("n2 votes", func(v []view.Member) bool { return votes(v[1]) })
-			w.killLevel()
-			rotWrite(t, w.Nodes[0].Dir, writeAfterFirstEntry(t, w.Nodes[0].Dir))
-			w.launch(0)
-			w.says(0, "names no other member, so the server does not lead")
-			if advice == "start" {
-				w.launch(1)
-			} else {
-				w.Kill(0)
-				if code, text := w.recover("", "--data-dir", w.Nodes[0].Dir, "--yes"); code != cli.OK {
-					t.Fatalf("recover ended with %d: %s", code, text)
+			testbed.Virtual(t, 1, func(c *testbed.Cluster) {
+				n1 := c.Members[0]
+				n2 := addVoter(c, "n2", n1)
+				killLevel(c)
+				rotWrite(c, n1.Dir(), writeAfterFirstEntry(c, n1.Dir()))
+				n1.Start()
+				n1.MustLog("names no other member, so the server does not lead")
+				if advice == "start" {
+					n2.Start()
+				} else {
+					n1.Kill()
+					if code, text := runRecover(c, "", "--data-dir", n1.Dir(), "--yes"); code != cli.OK {
+						c.Fatalf("recover ended with %d: %s", code, text)
+					}
+					n1.Start()
 				}
-				w.launch(0)
-			}
-			w.put(0, "after the damage")
-			if kept := w.has(0, "before the damage"); kept != (advice == "start") {
-				t.Errorf("the key that only n2 had is there: %v", kept)
-			}
+				n1.Put("after the damage", "1", 0)
+				if advice == "start" { // only n2 had this key
+					n1.MustHave("before the damage", "1")
+				} else {
+					n1.MustLack("before the damage")
+				}
+			})
 		})
 	}
 }
@@ -78,31 +79,23 @@ func TestServe_DamagedFounderWaitsForThoseThatJoined(t *testing.T) {
 // Goal: if a member that has joined loses its log, and so its list of members, its error names the remedy.
 func TestServe_JoinedMemberHasLostTheFirstConfiguration(t *testing.T) {
 	t.Parallel()
-	w := newTown(t, 1, 2)
-	w.launch(1)
-	w.until("n2 votes", func(v []view.Member) bool { return votes(v[1]) })
-	w.killLevel()
-	rotWrite(t, w.Nodes[1].Dir, 0)
-	w.launch(1)
-	if code, last := w.ended(1); code == cli.OK || !strings.Contains(last, "replace any other member") {
-		t.Errorf("it ended with %d: %s", code, last)
-	}
+	testbed.Virtual(t, 1, func(c *testbed.Cluster) {
+		n1 := c.Members[0]
+		n2 := addVoter(c, "n2", n1)
+		killLevel(c)
+		rotWrite(c, n2.Dir(), 0)
+		n2.Start()
+		n2.MustExit("replace any other member")
+	})
 }
 
 // killLevel writes a key, and kills all nodes once they have applied it.
-func (w *town) killLevel() {
-	w.t.Helper()
-	w.put(0, "before the damage")
-	w.until("all have it", func(v []view.Member) bool {
-		for i := range v {
-			if v[i].Applied != v[0].Applied {
-				return false
-			}
-		}
-		return view.AllFollow(v)
-	})
-	for i := range w.Nodes {
-		w.Kill(i)
+func killLevel(c *testbed.Cluster) {
+	c.Helper()
+	c.Members[0].Put("before the damage", "1", 0)
+	c.Settle()
+	for _, m := range c.Members {
+		m.Kill()
 	}
 }
 
@@ -111,7 +104,7 @@ const frameHeaderBytes = 32
 
 // firstSegment returns the name and the bytes of a log's first segment, and where the payload of
 // each write begins.
-func firstSegment(t *testing.T, dir string) (name string, b []byte, writes []int) {
+func firstSegment(t testing.TB, dir string) (name string, b []byte, writes []int) {
 	t.Helper()
 	name = filepath.Join(dir, "0000000000000001.wal")
 	b, err := os.ReadFile(name)
@@ -128,7 +121,7 @@ func firstSegment(t *testing.T, dir string) (name string, b []byte, writes []int
 }
 
 // rotWrite changes a bit in a write of a log. Writes are counted from 0.
-func rotWrite(t *testing.T, dir string, write int) {
+func rotWrite(t testing.TB, dir string, write int) {
 	t.Helper()
 	name, b, writes := firstSegment(t, dir)
 	b[writes[write]] ^= 8
@@ -138,7 +131,7 @@ func rotWrite(t *testing.T, dir string, write int) {
 }
 
 // writeAfterFirstEntry returns the number of the write that follows the one with entry 1.
-func writeAfterFirstEntry(t *testing.T, dir string) int {
+func writeAfterFirstEntry(t testing.TB, dir string) int {
 	t.Helper()
 	_, b, writes := firstSegment(t, dir)
 	for k, at := range writes {

@@ -1,3 +1,5 @@
+//go:build system
+
 package main
 
 import (
@@ -12,9 +14,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"veche/cluster"
 	"veche/internal/daemon/cli"
-	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testbed"
 )
 
 // A server with little data admits a crowd with the memory of its store, and has a lower quota until
@@ -32,33 +33,34 @@ func TestMemory_CrowdAndDataShareIt(t *testing.T) {
 	}
 	for _, l := range loads {
 		t.Run(fmt.Sprintf("%dMiB", l.limit>>20), func(t *testing.T) {
-			w := newTightCluster(t, cluster.Options{Nodes: 1, Founders: 1, TLS: l.tls, Serve: []string{"--auto-compaction-retention=0"}})
-			w.launchWith(0, l.limit)
-			w.put(0, "first")
+			w := newFiller(testbed.Options{TLS: l.tls, Flags: []string{"--auto-compaction-retention=0"}}.Processes(t, 0), 1, 1)
+			n1 := w.Members[0]
+			w.limit(n1, l.limit, n1.Found)
+			n1.Put("first", "1", 0)
 			full := quotaFor(l.limit)
-			quota := func() int64 { return w.metric(0, "veche_store_resident_bytes_max") }
+			quota := func() int64 { return w.metric(n1, "veche_store_resident_bytes_max") }
 
 			admitted, leave := w.crowd(l.tls)
 			if admitted < l.clients {
 				t.Fatalf("an empty server admits %d clients, want %d", admitted, l.clients)
 			}
-			w.says(0, "use memory of the store")
+			n1.MustLog("use memory of the store")
 			lowest := full - full/8*6
-			w.until("the quota falls", func([]view.Member) bool { return quota() == lowest })
-			w.fill(0, l.shape, lowest)
+			w.Until("the quota falls", func() bool { return quota() == lowest })
+			w.fill(n1, l.shape, lowest)
 			leave()
 			if !*memoryMatrix { // the loan ends only after a while
 				return
 			}
-			w.until("the quota rises", func([]view.Member) bool { return quota() == full })
-			w.fill(0, l.shape, full)
+			w.Until("the quota rises", func() bool { return quota() == full })
+			w.fill(n1, l.shape, full)
 			fewer, leave := w.crowd(false) // a full store grants no lease
 			defer leave()
 			t.Logf("it admits %d clients when it is empty, and %d when it is full", admitted, fewer)
 			if fewer == 0 || quota() != full {
 				t.Errorf("a full server admits %d clients, and has a quota of %d", fewer, quota())
 			}
-			w.empty(0)
+			w.empty(n1)
 		})
 	}
 }
@@ -66,7 +68,7 @@ func TestMemory_CrowdAndDataShareIt(t *testing.T) {
 // crowd connects clients to the first server until it refuses them for a limit. Each has a watch
 // and, if leases is set, a lease with a stream of renewals. If the server runs out of open files
 // first, further watches use up its memory.
-func (w *tight) crowd(leases bool) (admitted int, leave func()) {
+func (w *filler) crowd(leases bool) (admitted int, leave func()) {
 	ctx, cancel := context.WithCancel(w.ctx)
 	var served atomic.Int64
 	var dialers, clients sync.WaitGroup
@@ -74,14 +76,14 @@ func (w *tight) crowd(leases bool) (admitted int, leave func()) {
 		dialers.Go(func() {
 			var conns []*grpc.ClientConn
 			for {
-				conn, err := cli.Dial(ctx, w.Nodes[0].Client)
+				conn, err := cli.Dial(ctx, w.Members[0].ClientAddr())
 				if err == nil {
 					clients.Go(func() { <-ctx.Done(); _ = conn.Close() })
 					err = watchAndRenew(ctx, conn, leases)
 				}
 				if err != nil {
 					if !strings.Contains(err.Error(), "(limit ") {
-						w.t.Errorf("a client gets %v", err)
+						w.Errorf("a client gets %v", err)
 					}
 					break
 				}

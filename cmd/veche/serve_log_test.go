@@ -1,3 +1,5 @@
+//go:build system
+
 package main
 
 import (
@@ -8,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/cluster"
+	"veche/internal/dev/testenv"
 )
 
 // fullPipe is a standard error whose reader has stopped until drained is closed.
@@ -26,20 +28,13 @@ func (p *fullPipe) Write(b []byte) (int, error) {
 // Goal: a server whose standard error blocks elects itself, takes a write, and stops.
 func TestServe_StandardErrorBlocks(t *testing.T) {
 	t.Setenv("VECHE_NO_SETTING", "1") // its warning is the first line
-	ports, claims, err := cluster.HoldPorts(3)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for k := range ports {
-		ports[k].Close()
-		defer claims[k].Close()
-	}
+	peer, dashboard := testenv.FreeAddr(t), testenv.FreeAddr(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	pipe, client, code := &fullPipe{drained: t.Context().Done()}, ports[0].Addr().String(), make(chan int)
+	pipe, client, code := &fullPipe{drained: t.Context().Done()}, testenv.FreeAddr(t), make(chan int)
 	go func() {
 		code <- run(ctx, []string{"found", "--name", "n1", "--data-dir", filepath.Join(t.TempDir(), "data"), "--listen-client", client,
-			"--listen-peer", ports[1].Addr().String(), "--listen-http", ports[2].Addr().String()}, io.Discard, pipe)
+			"--listen-peer", peer, "--listen-http", dashboard}, io.Discard, pipe)
 	}()
 	for run(ctx, []string{"put", "key", "value", "--endpoints", client}, io.Discard, io.Discard) != 0 {
 		if ctx.Err() != nil {

@@ -1,3 +1,5 @@
+//go:build system
+
 package main
 
 import (
@@ -11,6 +13,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/internal/daemon/cli"
+	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 // largeValue returns the key and the value with a number. Values have from 300 bytes to the most that a
@@ -33,17 +37,18 @@ func TestMemory_TakesMoreThanItHas(t *testing.T) {
 	if testing.Short() {
 		data = 16 << 20
 	}
-	w := newTight(t, 1, 2)
-	w.launchWith(0, limit)
-	w.put(0, "first")
+	w := newFiller(testbed.Processes(t, 0), 1, 2)
+	n1, n2 := w.Members[0], w.Members[1]
+	w.limit(n1, limit, n1.Found)
+	n1.Put("first", "1", 0)
 	var written atomic.Int64
 	var all sync.WaitGroup
 	for range clients {
 		all.Go(func() {
 			for written.Load() < data {
 				key, value := largeValue(w.keys.Add(1))
-				if err := w.insist(0, func() error {
-					_, err := w.clients.KV[0].Put(w.ctx, &pb.PutRequest{Key: key, Value: value})
+				if err := w.insist(n1, func() error {
+					_, err := kvOf(n1).Put(w.ctx, &pb.PutRequest{Key: key, Value: value})
 					return err
 				}); err != nil {
 					t.Errorf("after %d MiB: %v", written.Load()>>20, err)
@@ -54,47 +59,47 @@ func TestMemory_TakesMoreThanItHas(t *testing.T) {
 		})
 	}
 	all.Wait()
-	if large, onDisk := w.metric(0, "veche_store_large_bytes"), w.metric(0, "veche_disk_values_bytes"); t.Failed() || large < data || onDisk < data/4 {
+	if large, onDisk := w.metric(n1, "veche_store_large_bytes"), w.metric(n1, "veche_disk_values_bytes"); t.Failed() || large < data || onDisk < data/4 {
 		t.Fatalf("%d bytes of large values, %d on disk", large, onDisk)
 	}
-	w.watchesLarge(0)
-	w.Kill(0)
-	w.launchWith(0, limit)
-	w.put(0, "again")
-	w.launchWith(1, limit)
-	w.caughtUp(1)
-	w.listsLarge(1)
+	w.watchesLarge(n1)
+	n1.Kill()
+	w.limit(n1, limit, n1.Serve)
+	n1.Put("again", "1", 0)
+	w.limit(n2, limit, n2.Serve)
+	w.caughtUp(n2)
+	w.listsLarge(n2)
 	if *memoryMatrix {
-		w.listsLarge(0)
-		w.watchesLarge(1)
+		w.listsLarge(n1)
+		w.watchesLarge(n2)
 	}
 }
 
 // isLarge checks a version against largeValue, and returns its number.
-func (w *tight) isLarge(key, value []byte) (n int64) {
-	w.t.Helper()
+func (w *filler) isLarge(key, value []byte) (n int64) {
+	w.Helper()
 	_, err := fmt.Sscanf(string(key), "large/%d", &n)
 	if _, want := largeValue(n); err != nil || !bytes.Equal(value, want) {
-		w.t.Fatalf("%s has a wrong value of %d bytes: %v", key, len(value), err)
+		w.Fatalf("%s has a wrong value of %d bytes: %v", key, len(value), err)
 	}
 	return n
 }
 
 // listsLarge reads all large values from a server, in pages.
-func (w *tight) listsLarge(i int) {
-	w.t.Helper()
+func (w *filler) listsLarge(m *testbed.Member) {
+	w.Helper()
 	for next := int64(1); next <= w.keys.Load(); {
 		var page *pb.RangeResponse
-		w.check(w.insist(i, func() (err error) {
-			page, err = w.clients.KV[i].Range(w.ctx, &pb.RangeRequest{Key: fmt.Appendf(nil, "large/%08d", next), RangeEnd: []byte("large0"), Limit: 12})
+		testenv.Check(w, w.insist(m, func() (err error) {
+			page, err = kvOf(m).Range(w.ctx, &pb.RangeRequest{Key: fmt.Appendf(nil, "large/%08d", next), RangeEnd: []byte("large0"), Limit: 12})
 			return err
 		}))
 		if len(page.Kvs) == 0 {
-			w.t.Fatalf("the list ends before key %d", next)
+			w.Fatalf("the list ends before key %d", next)
 		}
 		for _, kv := range page.Kvs {
 			if n := w.isLarge(kv.Key, kv.Value); n != next {
-				w.t.Fatalf("key %d is listed, want %d", n, next)
+				w.Fatalf("key %d is listed, want %d", n, next)
 			}
 			next++
 		}
@@ -102,19 +107,19 @@ func (w *tight) listsLarge(i int) {
 }
 
 // watchesLarge reads all large values from the history of a server.
-func (w *tight) watchesLarge(i int) {
-	w.t.Helper()
-	conn, err := cli.Dial(w.ctx, w.Nodes[i].Client)
-	w.check(err)
+func (w *filler) watchesLarge(m *testbed.Member) {
+	w.Helper()
+	conn, err := cli.Dial(w.ctx, m.ClientAddr())
+	testenv.Check(w, err)
 	defer conn.Close()
 	stream, err := pb.NewWatchClient(conn).Watch(w.ctx)
-	w.check(err)
+	testenv.Check(w, err)
 	create := &pb.WatchCreateRequest{Key: []byte("large/"), RangeEnd: []byte("large0"), StartRevision: 1}
-	w.check(stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}))
+	testenv.Check(w, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}))
 	for seen := map[int64]bool{}; int64(len(seen)) < w.keys.Load(); {
 		res, err := stream.Recv()
 		if err != nil || res.Canceled {
-			w.t.Fatalf("the watch ends after %d keys: %v, %v", len(seen), res, err)
+			w.Fatalf("the watch ends after %d keys: %v, %v", len(seen), res, err)
 		}
 		for _, e := range res.Events {
 			seen[w.isLarge(e.Kv.Key, e.Kv.Value)] = true

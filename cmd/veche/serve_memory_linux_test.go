@@ -1,3 +1,5 @@
+//go:build system
+
 package main
 
 import (
@@ -5,9 +7,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
-	"net"
-	"net/http"
 	"os"
 	"regexp"
 	"strconv"
@@ -20,11 +19,11 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"veche/cluster"
 	"veche/internal/consensus/capacity"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
-	"veche/secure"
+	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 var memoryMatrix = flag.Bool("memory-matrix", false, "fill servers of 256 MiB and 1 GiB with every shape of data")
@@ -60,26 +59,28 @@ func TestMemory_FilledUntilItRefuses(t *testing.T) {
 	for _, limit := range limits {
 		for _, s := range shapes {
 			t.Run(fmt.Sprintf("%dMiB/%s", limit>>20, s.name), func(t *testing.T) {
-				w := newTight(t, 3, 3, "--quota-backend-bytes=-1", "--auto-compaction-retention=0", "--max-log-bytes=4GiB", "--snapshot-bytes=2GiB")
-				for i := range 3 {
-					w.launchWith(i, limit)
+				w := newFiller(testbed.Options{Flags: []string{"--quota-backend-bytes=-1", "--auto-compaction-retention=0", "--max-log-bytes=4GiB", "--snapshot-bytes=2GiB"}}.Processes(t, 0), 3, 3)
+				n1, n2, n3 := w.Members[0], w.Members[1], w.Members[2]
+				for _, m := range w.Members {
+					w.limit(m, limit, m.Serve)
 				}
-				w.until("all follow", view.AllFollow)
-				w.fill(0, s, quotaFor(limit))
-				w.caughtUp(2)
-				w.says(0, `the store has reached (80|95) % of its quota`)
-				w.Kill(2)
-				w.openBackup(0)
-				w.empty(0)
-				w.fill(1, s, quotaFor(limit))
-				for i := range 2 { // so that no log reaches back to the absent member
-					w.lengthenLog(i, limit/10)
+				w.Settle()
+				w.fill(n1, s, quotaFor(limit))
+				w.caughtUp(n3)
+				warning := regexp.MustCompile(`the store has reached (80|95) % of its quota`)
+				w.Until("n1 warns", func() bool { return warning.MatchString(n1.Log()) })
+				n3.Kill()
+				w.openBackup(n1)
+				w.empty(n1)
+				w.fill(n2, s, quotaFor(limit))
+				for _, m := range w.Members[:2] { // so that no log reaches back to the absent member
+					w.lengthenLog(m, limit/10)
 				}
-				w.launchWith(2, limit)
-				w.caughtUp(2)
-				w.says(2, "loads the snapshot of")
-				w.empty(2)
-				w.put(2, "again")
+				w.limit(n3, limit, n3.Serve)
+				w.caughtUp(n3)
+				n3.MustLog("loads the snapshot of")
+				w.empty(n3)
+				n3.Put("again", "1", 0)
 			})
 		}
 	}
@@ -90,39 +91,40 @@ func TestMemory_FilledUntilItRefuses(t *testing.T) {
 func TestMemory_SmallestMemberCounts(t *testing.T) {
 	t.Parallel()
 	const small, large = 96 << 20, 8 << 30
-	w := newTight(t, 1, 2, "--auto-compaction-retention=0")
-	w.Nodes[1].Args = []string{"--learner"}
-	w.launchWith(0, large)
-	w.put(0, "first")
-	w.launchWith(1, small)
-	w.until("the limit falls", func([]view.Member) bool { return w.metric(0, "veche_store_resident_bytes_max") == quotaFor(small) })
-	w.fill(0, shapes[0], quotaFor(small))
-	w.says(0, `has set the quota of the store" bytes=\d+ origin="the memory of n2"`)
-	w.caughtUp(1)
-	w.Kill(1)
-	w.lengthenLog(0, small)
-	w.launchWith(1, small)
-	w.caughtUp(1)
-	w.Kill(1)
-	w.fill(0, shapes[0], quotaFor(small))
+	w := newFiller(testbed.Options{Flags: []string{"--auto-compaction-retention=0"}}.Processes(t, 0), 1, 2)
+	n1, n2 := w.Members[0], w.Members[1]
+	n2.Flags = append(n2.Flags, "--learner")
+	w.limit(n1, large, n1.Found)
+	n1.Put("first", "1", 0)
+	w.limit(n2, small, n2.Serve)
+	w.Until("the limit falls", func() bool { return w.metric(n1, "veche_store_resident_bytes_max") == quotaFor(small) })
+	w.fill(n1, shapes[0], quotaFor(small))
+	n1.MustLog(`has set the quota of the store" bytes=`, ` origin="the memory of n2"`)
+	w.caughtUp(n2)
+	n2.Kill()
+	w.lengthenLog(n1, small)
+	w.limit(n2, small, n2.Serve)
+	w.caughtUp(n2)
+	n2.Kill()
+	w.fill(n1, shapes[0], quotaFor(small))
 
-	w.Kill(0)
-	w.launchWith(0, 3*small)
-	w.fill(0, shapes[0], quotaFor(3*small))
-	w.launchWith(1, small)
-	w.says(0, `a member lacks room for the store and has paused.*member=n2`)
-	w.empty(0) // snapshots keep the deleted keys until the next compaction, so the learner must take none yet
-	w.lengthenLog(0, small/4)
-	if w.metric(0, "veche_store_resident_bytes_max") == quotaFor(small) {
+	n1.Kill()
+	w.limit(n1, 3*small, n1.Serve)
+	w.fill(n1, shapes[0], quotaFor(3*small))
+	w.limit(n2, small, n2.Serve)
+	n1.MustLog(`a member lacks room for the store and has paused`, `member=n2`)
+	w.empty(n1) // snapshots keep the deleted keys until the next compaction, so the learner must take none yet
+	w.lengthenLog(n1, small/4)
+	if w.metric(n1, "veche_store_resident_bytes_max") == quotaFor(small) {
 		t.Fatal("the learner counts as having room")
 	}
-	w.put(0, "later")
-	w.empty(0)
-	w.caughtUp(1)
-	w.until("the limit falls again", func([]view.Member) bool { return w.metric(0, "veche_store_resident_bytes_max") == quotaFor(small) })
-	w.must(0, "member", "remove", "n2")
-	w.until("the quota rises", func([]view.Member) bool { return w.metric(0, "etcd_server_quota_backend_bytes") > quotaFor(small) })
-	w.put(0, "again")
+	n1.Put("later", "1", 0)
+	w.empty(n1)
+	w.caughtUp(n2)
+	w.Until("the limit falls again", func() bool { return w.metric(n1, "veche_store_resident_bytes_max") == quotaFor(small) })
+	mustRunAt(w.Cluster, n1, "member", "remove", "n2")
+	w.Until("the quota rises", func() bool { return w.metric(n1, "etcd_server_quota_backend_bytes") > quotaFor(small) })
+	n1.Put("again", "1", 0)
 }
 
 // A server whose data exceed its quota refuses puts, and takes the deletes that bring them back.
@@ -135,28 +137,29 @@ func TestMemory_DirectoryIsTooLarge(t *testing.T) {
 	}
 	for _, s := range shapes {
 		t.Run(s.name, func(t *testing.T) {
-			w := newTight(t, 1, 1, "--auto-compaction-retention=0")
-			w.launchWith(0, large)
-			w.fill(0, s, quotaFor(large))
-			w.Kill(0)
+			w := newFiller(testbed.Options{Flags: []string{"--auto-compaction-retention=0"}}.Processes(t, 0), 1, 1)
+			n1 := w.Members[0]
+			w.limit(n1, large, n1.Found)
+			w.fill(n1, s, quotaFor(large))
+			n1.Kill()
 			limit := large / 2
-			if w.MemoryLimiter() == "cgroup" { // GOMEMLIMIT kills no process, so it stops none
-				w.launchWith(0, large/6)
-				code, last := w.ended(0)
-				need := regexp.MustCompile(`give it about (\d+) MiB`).FindStringSubmatch(last)
-				if code != cli.Failed || need == nil {
-					t.Fatalf("it ends with %d: %s", code, last)
+			if w.MemoryGroup().Limiter() == "cgroup" { // GOMEMLIMIT kills no process, so it stops none
+				w.limit(n1, large/6, n1.Serve)
+				n1.MustExitWith(cli.Failed)
+				need := regexp.MustCompile(`give it about (\d+) MiB`).FindStringSubmatch(lastLine(n1.Exit()))
+				if need == nil {
+					t.Fatal("it does not say how much memory it needs")
 				}
 				limit, _ = strconv.ParseInt(need[1], 10, 64)
 				limit <<= 20
 			}
-			w.launchWith(0, limit)
-			w.fill(0, s, quotaFor(large))
+			w.limit(n1, limit, n1.Serve)
+			w.fill(n1, s, quotaFor(large))
 			for part := range int64(8) { // there may be no memory to delete all at once
-				w.deleteUpTo(0, fmt.Appendf(nil, "%0*x", s.key, w.keys.Load()*part/8))
+				w.deleteUpTo(n1, fmt.Appendf(nil, "%0*x", s.key, w.keys.Load()*part/8))
 			}
-			w.empty(0)
-			w.put(0, "again")
+			w.empty(n1)
+			n1.Put("again", "1", 0)
 		})
 	}
 }
@@ -164,55 +167,50 @@ func TestMemory_DirectoryIsTooLarge(t *testing.T) {
 // quotaFor returns the capacity in a container of a size.
 func quotaFor(limit int64) int64 { return capacity.Divide(limit / 10 * 9).Quota }
 
-// tight is a town whose servers have limits of memory: control groups if the test may make them,
+// fillMax ends a test that hangs. The largest ones take minutes.
+const fillMax = 15 * time.Minute
+
+// A filler fills servers that have limits of memory: control groups if the test may make them,
 // and otherwise GOMEMLIMIT.
-type tight struct {
-	*town
+type filler struct {
+	*testbed.Cluster
+	ctx    context.Context
 	keys   atomic.Int64
 	leases atomic.Int64
 }
 
-func newTight(t *testing.T, founders, nodes int, serve ...string) *tight {
-	return newTightCluster(t, cluster.Options{Nodes: nodes, Founders: founders, Serve: serve})
-}
-
-func newTightCluster(t *testing.T, opts cluster.Options) *tight {
-	c := testCluster(t, opts)
-	ctx, cancel := context.WithTimeout(c.Context(t.Context()), 15*time.Minute)
-	t.Cleanup(cancel)
-	clients, err := cluster.Dial(ctx, c.Endpoints())
-	if err != nil {
-		t.Fatal(err)
+// newFiller adds founders, and further members that join them. It starts none.
+func newFiller(c *testbed.Cluster, founders, members int) *filler {
+	join := "--join=" + testbed.Endpoints(addFounders(c, founders)...)
+	for k := founders; k < members; k++ {
+		m := c.Add(fmt.Sprint("n", k+1))
+		m.Flags = append(m.Flags, join)
 	}
-	t.Cleanup(clients.Close)
-	return &tight{town: &town{Cluster: c, t: t, ctx: ctx, clients: clients}}
+	for _, m := range c.Members {
+		m.Conn() // concurrent clients only look it up
+	}
+	ctx, cancel := context.WithTimeout(c.Context(), fillMax)
+	c.Cleanup(cancel)
+	return &filler{Cluster: c, ctx: ctx}
 }
 
-// launchWith starts a server with a limit, and checks its anonymous memory until it ends.
-func (w *tight) launchWith(i int, limit int64) {
-	t, name := w.t, w.Nodes[i].Name
-	kind := w.MemoryLimiter()
-	w.Opts.Memory = limit
-	w.launch(i)
-	pid, every, peak := w.PID(i), 2*time.Millisecond, make(chan int64)
+// limit calls Serve or Found of a member with a limit, and checks the server's anonymous memory until it ends.
+func (w *filler) limit(m *testbed.Member, limit int64, start func(...string)) {
+	kind := w.MemoryGroup().Limiter()
+	m.Memory = limit
+	start()
+	pid, every, peak := m.Process().Process.Pid, 2*time.Millisecond, make(chan int64)
 	if kind == "cgroup" { // the kernel keeps the limit at every moment
 		every = 50 * time.Millisecond
 	}
-	go func() { peak <- peakMemory(t.Context(), pid, every) }()
-	t.Cleanup(func() {
+	go func() { peak <- peakMemory(w.T.Context(), pid, every) }()
+	w.Cleanup(func() {
 		most := <-peak
-		t.Logf("%s: at most %d of %d MiB (%s)", name, most>>20, limit>>20, kind)
+		w.Logf("%s: at most %d of %d MiB (%s)", m, most>>20, limit>>20, kind)
 		if most > limit {
-			t.Errorf("%s has exceeded its limit", name)
+			w.Errorf("%s has exceeded its limit", m)
 		}
 	})
-}
-
-func (w *tight) check(err error) {
-	w.t.Helper()
-	if err != nil {
-		w.t.Fatal(err)
-	}
 }
 
 // peakMemory samples the anonymous memory of a process until it or ctx ends, and returns the most.
@@ -237,28 +235,25 @@ func peakMemory(ctx context.Context, pid int, every time.Duration) (most int64) 
 
 // insist repeats a request to a server until it succeeds or the quota refuses it, since the
 // leader may change on a busy machine. It returns the error if the server has exited.
-func (w *tight) insist(i int, request func() error) error {
+func (w *filler) insist(m *testbed.Member, request func() error) error {
 	for {
 		err := request()
-		if err == nil || errors.Is(err, rpctypes.ErrGRPCNoSpace) || w.ctx.Err() != nil || !w.Up(i) {
+		if err == nil || errors.Is(err, rpctypes.ErrGRPCNoSpace) || w.ctx.Err() != nil || !m.Runs() {
 			return err
 		}
-		cluster.Pause(w.ctx, 10*time.Millisecond)
+		<-time.After(10 * time.Millisecond)
 	}
 }
 
 // fill writes through a server with eight clients until they are refused, which must be when
 // the part in memory is near a size.
-func (w *tight) fill(i int, s shape, size int64) {
-	w.t.Helper()
+func (w *filler) fill(m *testbed.Member, s shape, size int64) {
+	w.Helper()
 	var lease int64
 	if s.leased {
-		conn, err := cli.Dial(w.ctx, w.Nodes[i].Client)
-		w.check(err)
-		defer conn.Close()
-		w.check(w.insist(i, func() error {
+		testenv.Check(w, w.insist(m, func() error {
 			lease = w.leases.Add(1)
-			_, err := pb.NewLeaseClient(conn).LeaseGrant(w.ctx, &pb.LeaseGrantRequest{ID: lease, TTL: 3600})
+			_, err := pb.NewLeaseClient(m.Conn()).LeaseGrant(w.ctx, &pb.LeaseGrantRequest{ID: lease, TTL: 3600})
 			return err
 		}))
 	}
@@ -272,33 +267,33 @@ func (w *tight) fill(i int, s shape, size int64) {
 					put := &pb.PutRequest{Key: fmt.Appendf(nil, "%0*x", s.key, w.keys.Add(1)), Value: value, Lease: lease}
 					txn.Success = append(txn.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}})
 				}
-				err = w.insist(i, func() error { _, err := w.clients.KV[i].Txn(w.ctx, txn); return err })
+				err = w.insist(m, func() error { _, err := kvOf(m).Txn(w.ctx, txn); return err })
 			}
 			if !errors.Is(err, rpctypes.ErrGRPCNoSpace) {
-				w.t.Errorf("a put ends with %v", err)
+				w.Errorf("a put ends with %v", err)
 			}
 		})
 	}
 	clients.Wait()
-	if w.metric(i, "veche_store_large_bytes") > 0 { // some of them are in memory, beside their engine
-		most := w.metric(i, "veche_store_resident_bytes_max")
+	if w.metric(m, "veche_store_large_bytes") > 0 { // some of them are in memory, beside their engine
+		most := w.metric(m, "veche_store_resident_bytes_max")
 		size = min(size, max(most, size/4*3))
 	}
-	if has := w.metric(i, "veche_store_resident_bytes"); w.t.Failed() || has > size || has < size-1<<20 {
-		w.t.Fatalf("puts are refused at %d bytes, want %d", has, size)
+	if has := w.metric(m, "veche_store_resident_bytes"); w.Failed() || has > size || has < size-1<<20 {
+		w.Fatalf("puts are refused at %d bytes, want %d", has, size)
 	}
 }
 
 // empty deletes all keys and the history.
-func (w *tight) empty(i int) { w.deleteUpTo(i, []byte{0}) }
+func (w *filler) empty(m *testbed.Member) { w.deleteUpTo(m, []byte{0}) }
 
 // deleteUpTo deletes the keys before end, and the history.
-func (w *tight) deleteUpTo(i int, end []byte) {
-	w.t.Helper()
-	w.check(w.insist(i, func() error {
-		res, err := w.clients.KV[i].DeleteRange(w.ctx, &pb.DeleteRangeRequest{Key: []byte{0}, RangeEnd: end})
+func (w *filler) deleteUpTo(m *testbed.Member, end []byte) {
+	w.Helper()
+	testenv.Check(w, w.insist(m, func() error {
+		res, err := kvOf(m).DeleteRange(w.ctx, &pb.DeleteRangeRequest{Key: []byte{0}, RangeEnd: end})
 		if err == nil {
-			_, err = w.clients.KV[i].Compact(w.ctx, &pb.CompactionRequest{Revision: res.Header.Revision})
+			_, err = kvOf(m).Compact(w.ctx, &pb.CompactionRequest{Revision: res.Header.Revision})
 		}
 		if errors.Is(err, rpctypes.ErrGRPCCompacted) { // by an earlier attempt
 			return nil
@@ -308,21 +303,21 @@ func (w *tight) deleteUpTo(i int, end []byte) {
 }
 
 // lengthenLog adds commands to the log that change nothing.
-func (w *tight) lengthenLog(i int, bytes int64) {
-	w.t.Helper()
+func (w *filler) lengthenLog(m *testbed.Member, bytes int64) {
+	w.Helper()
 	none := &pb.DeleteRangeRequest{Key: make([]byte, 256<<10)}
 	for ; bytes > 0; bytes -= int64(len(none.Key)) {
-		w.check(w.insist(i, func() error { _, err := w.clients.KV[i].DeleteRange(w.ctx, none); return err }))
+		testenv.Check(w, w.insist(m, func() error { _, err := kvOf(m).DeleteRange(w.ctx, none); return err }))
 	}
 }
 
 // openBackup begins a backup, and reads only its first piece.
-func (w *tight) openBackup(i int) {
-	w.t.Helper()
-	conn, err := cli.Dial(w.ctx, w.Nodes[i].Client)
-	w.check(err)
-	w.t.Cleanup(func() { _ = conn.Close() })
-	w.check(w.insist(i, func() error {
+func (w *filler) openBackup(m *testbed.Member) {
+	w.Helper()
+	conn, err := cli.Dial(w.ctx, m.ClientAddr())
+	testenv.Check(w, err)
+	w.Cleanup(func() { _ = conn.Close() })
+	testenv.Check(w, w.insist(m, func() error {
 		stream, err := pb.NewMaintenanceClient(conn).Snapshot(w.ctx, &pb.SnapshotRequest{})
 		if err == nil {
 			_, err = stream.Recv()
@@ -332,40 +327,26 @@ func (w *tight) openBackup(i int) {
 }
 
 // caughtUp waits until a server has applied all that is committed.
-func (w *tight) caughtUp(i int) {
-	w.t.Helper()
-	w.check(w.insist(i, func() error {
-		first, err := view.FetchReport(w.ctx, w.Nodes[0].Client)
+func (w *filler) caughtUp(m *testbed.Member) {
+	w.Helper()
+	testenv.Check(w, w.insist(m, func() error {
+		first, err := view.FetchReport(w.ctx, w.Members[0].ClientAddr())
 		if err != nil {
 			return err
 		}
-		if r, err := view.FetchReport(w.ctx, w.Nodes[i].Client); err != nil || r.Applied < first.Commit {
+		if r, err := view.FetchReport(w.ctx, m.ClientAddr()); err != nil || r.Applied < first.Commit {
 			return errors.Join(err, errors.New("it is behind"))
 		}
 		return nil
 	}))
 }
 
-// says waits for a line in the log of a server.
-func (w *tight) says(i int, pattern string) {
-	w.t.Helper()
-	line := regexp.MustCompile(pattern)
-	w.until("the log has "+pattern, func([]view.Member) bool { return line.MatchString(w.Log(i)) })
-}
-
 // metric returns the value of a metric without labels.
-func (w *tight) metric(i int, name string) int64 {
-	w.t.Helper()
-	req, err := http.NewRequestWithContext(w.ctx, http.MethodGet, "http://"+w.Nodes[i].Client+"/metrics", nil)
-	w.check(err)
-	dial := secure.FromContext(w.ctx).URLDialer((&net.Dialer{}).DialContext, "http/1.1")
-	res, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(req)
-	w.check(err)
-	text, err := io.ReadAll(res.Body)
-	w.check(errors.Join(err, res.Body.Close()))
-	_, line, _ := strings.Cut(string(text), "\n"+name+" ")
+func (w *filler) metric(m *testbed.Member, name string) int64 {
+	w.Helper()
+	_, line, _ := strings.Cut(fetch(w.Cluster, "GET", m.ClientAddr()+"/metrics", ""), "\n"+name+" ")
 	var value float64
-	_, err = fmt.Sscan(line, &value)
-	w.check(err)
+	_, err := fmt.Sscan(line, &value)
+	testenv.Check(w, err)
 	return int64(value)
 }

@@ -4,16 +4,20 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
 
+	"veche/internal/daemon/cli"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/internal/sys/network"
 )
 
 // valuesOnDisk are the flags of a server that moves all large values to disk, and soon cuts its log.
@@ -22,54 +26,41 @@ var valuesOnDisk = []string{"--values-in-memory", "1", "--snapshot-bytes", "64Ki
 func valueNumber(n int) string { return strings.Repeat(fmt.Sprintf("%7d,", n), 8<<10) }
 
 // putLarge writes values of 64 KiB under the keys from one number up to another, and returns the last revision.
-func (w *town) putLarge(i, from, to int) int64 {
-	w.t.Helper()
+func putLarge(c *testbed.Cluster, m *testbed.Member, from, to int) int64 {
+	c.Helper()
 	for n := from; n < to; n++ {
-		mustPut(w.t, w.ctx, w.clients.KV[i], fmt.Sprint("k", n), valueNumber(n))
+		m.Put(fmt.Sprint("k", n), valueNumber(n), 0)
 	}
-	r, err := w.clients.KV[i].Range(w.ctx, &pb.RangeRequest{Key: []byte("none"), Serializable: true})
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	r, err := kvOf(m).Range(c.Context(), &pb.RangeRequest{Key: []byte("none"), Serializable: true})
+	testenv.Check(c, err)
 	return r.Header.Revision
 }
 
 // awaitCheckpoint writes until a node's log no longer has the values that it has now.
-func (w *town) awaitCheckpoint(i int) {
-	w.t.Helper()
-	w.eventually("checkpoints are allowed", func() bool {
-		return slices.ContainsFunc([]int{0, 1, 2}[:len(w.Nodes)], func(k int) bool { return w.said(k, "keeps its large values on disk") })
+func awaitCheckpoint(c *testbed.Cluster, m *testbed.Member) {
+	c.Helper()
+	c.Until("checkpoints are allowed", func() bool {
+		return slices.ContainsFunc(c.Members, func(m *testbed.Member) bool { return strings.Contains(m.Logs(), "keeps its large values on disk") })
 	})
 	for range 3 {
-		before, _ := filepath.Glob(filepath.Join(w.Nodes[i].Dir, "*.snap"))
-		w.eventually("there is another snapshot", func() bool {
-			after, _ := filepath.Glob(filepath.Join(w.Nodes[i].Dir, "*.snap"))
-			return len(after) > 0 && !slices.Contains(before, after[len(after)-1]) || w.pad(i)
+		before, _ := filepath.Glob(filepath.Join(m.Dir(), "*.snap"))
+		c.Until("there is another snapshot", func() bool {
+			after, _ := filepath.Glob(filepath.Join(m.Dir(), "*.snap"))
+			return len(after) > 0 && !slices.Contains(before, after[len(after)-1]) || padLog(c, m)
 		})
 	}
 }
 
-// pad lengthens the log without changing the store. It returns false.
-func (w *town) pad(i int) bool {
-	_, _ = w.clients.KV[i].DeleteRange(w.ctx, &pb.DeleteRangeRequest{Key: make([]byte, 32<<10)}) // it is called again
+// padLog lengthens the log without changing the store. It returns false.
+func padLog(c *testbed.Cluster, m *testbed.Member) bool {
+	_, _ = kvOf(m).DeleteRange(c.Context(), &pb.DeleteRangeRequest{Key: make([]byte, 32<<10)}) // it is called again
 	return false
 }
 
-func (w *town) eventually(what string, ok func() bool) {
-	w.t.Helper()
-	for !ok() {
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-w.ctx.Done():
-			w.t.Fatalf("waiting until %s: %v", what, w.ctx.Err())
-		}
-	}
-}
-
 // blobBytes returns the size of the files with the values of a node.
-func (w *town) blobBytes(i int) int {
+func blobBytes(m *testbed.Member) int {
 	size := 0
-	for _, name := range w.valueFiles(i, "*.blob") {
+	for _, name := range valueFiles(m, "*.blob") {
 		if info, err := os.Stat(name); !errors.Is(err, fs.ErrNotExist) {
 			size += int(info.Size())
 		}
@@ -77,22 +68,20 @@ func (w *town) blobBytes(i int) int {
 	return size
 }
 
-func (w *town) valueFiles(i int, pattern string) []string {
-	names, _ := filepath.Glob(filepath.Join(w.Nodes[i].Dir, "values", pattern))
+func valueFiles(m *testbed.Member, pattern string) []string {
+	names, _ := filepath.Glob(filepath.Join(m.Dir(), "values", pattern))
 	return names
 }
 
 // harmValues changes the files of a node's values that match a pattern, in place.
-func (w *town) harmValues(i int, pattern string, harm func(name string) error) {
-	w.t.Helper()
-	names := w.valueFiles(i, pattern)
+func harmValues(c *testbed.Cluster, m *testbed.Member, pattern string, harm func(name string) error) {
+	c.Helper()
+	names := valueFiles(m, pattern)
 	for _, name := range names {
-		if err := harm(name); err != nil {
-			w.t.Fatal(err)
-		}
+		testenv.Check(c, harm(name))
 	}
 	if len(names) == 0 {
-		w.t.Fatalf("no file is like %s", pattern)
+		c.Fatalf("no file is like %s", pattern)
 	}
 }
 
@@ -110,24 +99,76 @@ func flipBytes(name string) error {
 func TestServe_ReturnsSpaceWhileIdle(t *testing.T) {
 	testenv.Parallel(t)
 	const count = 40
-	w := newTown(t, 1, 1, "--values-in-memory", "1", "--snapshot-bytes", "1MiB")
-	w.putLarge(0, 0, count)
-	w.awaitCheckpoint(0)
-	for round, left := range []int{count / 2, 0} {
-		for n := round; n < count; n += 2 {
-			if _, err := w.clients.KV[0].DeleteRange(w.ctx, &pb.DeleteRangeRequest{Key: fmt.Append(nil, "k", n)}); err != nil {
-				t.Fatal(err)
+	testbed.Options{Flags: []string{"--values-in-memory", "1", "--snapshot-bytes", "1MiB"}}.Virtual(t, 1, func(c *testbed.Cluster) {
+		n1 := c.Members[0]
+		putLarge(c, n1, 0, count)
+		awaitCheckpoint(c, n1)
+		for round, left := range []int{count / 2, 0} {
+			for n := round; n < count; n += 2 {
+				if _, err := kvOf(n1).DeleteRange(c.Context(), &pb.DeleteRangeRequest{Key: fmt.Append(nil, "k", n)}); err != nil {
+					c.Fatal(err)
+				}
+			}
+			if _, err := kvOf(n1).Compact(c.Context(), &pb.CompactionRequest{Revision: putLarge(c, n1, 0, 0)}); err != nil {
+				c.Fatal(err)
+			}
+			if left == 0 {
+				n1.Kill()
+				n1.Start()
+			}
+			c.Until("the space has returned", func() bool {
+				return blobBytes(n1) <= left*len(valueNumber(0))*115/100
+			})
+		}
+	})
+}
+
+// watchLarge opens a watch of the keys of putLarge on its own connection, and waits until it is created. The
+// client takes only a small window of what it does not read.
+func watchLarge(c *testbed.Cluster, m *testbed.Member, create *pb.WatchCreateRequest) pb.Watch_WatchClient {
+	c.Helper()
+	conn, err := cli.DialBy(m.ClientAddr(), network.DialOf(c.Context()), grpc.WithStaticStreamWindowSize(64<<10))
+	testenv.Check(c, err)
+	c.Cleanup(func() { conn.Close() })
+	stream, err := pb.NewWatchClient(conn).Watch(c.Context(), grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	if create.Key, create.RangeEnd = []byte("k"), []byte("l"); err == nil {
+		err = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}})
+	}
+	if err == nil {
+		_, err = stream.Recv()
+	}
+	testenv.Check(c, err)
+	return stream
+}
+
+// Goal: the space of compacted values returns while a watcher reads nothing, and that watcher learns what it has
+// missed. Method: overwrite and compact all keys four times.
+func TestServe_StalledWatcherKeepsNoGarbage(t *testing.T) {
+	testenv.Parallel(t)
+	const keys = 20
+	testbed.Options{Flags: []string{"--values-in-memory", "1", "--snapshot-bytes", "1MiB"}}.Virtual(t, 1, func(c *testbed.Cluster) {
+		n1 := c.Members[0]
+		putLarge(c, n1, 0, keys)
+		awaitCheckpoint(c, n1)
+		stream := watchLarge(c, n1, &pb.WatchCreateRequest{StartRevision: 1})
+		for range 4 {
+			if _, err := kvOf(n1).Compact(c.Context(), &pb.CompactionRequest{Revision: putLarge(c, n1, 0, keys)}); err != nil {
+				c.Fatal(err)
 			}
 		}
-		if _, err := w.clients.KV[0].Compact(w.ctx, &pb.CompactionRequest{Revision: w.putLarge(0, 0, 0)}); err != nil {
-			t.Fatal(err)
+		awaitCheckpoint(c, n1) // which writes all values to their files
+		c.Until("the space has returned", func() bool { return blobBytes(n1) <= 2*keys*len(valueNumber(0)) })
+		for next := int64(2); ; {
+			m, err := stream.Recv()
+			testenv.Check(c, err)
+			for _, e := range m.Events {
+				if next++; e.Kv.ModRevision != next-1 {
+					c.Fatalf("revision %d follows %d", e.Kv.ModRevision, next-2)
+				}
+			}
+			if m.CompactRevision > next {
+				return
+			}
 		}
-		if left == 0 {
-			w.Kill(0)
-			w.launch(0)
-		}
-		w.eventually("the space has returned", func() bool {
-			return w.blobBytes(0) <= left*len(valueNumber(0))*115/100
-		})
-	}
+	})
 }

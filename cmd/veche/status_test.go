@@ -2,47 +2,45 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
-	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
 	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 	"veche/internal/service/api"
 	"veche/server"
 )
 
+// fakePort serves HTTP on a further machine, and returns the address.
+func fakePort(c *testbed.Cluster, handler http.HandlerFunc) string {
+	m := c.Add("fake")
+	l, err := m.Sockets().Listen(m.ClientAddr())
+	testenv.Check(c, err)
+	go func() { _ = http.Serve(l, handler) }() // until the listener is closed
+	c.Cleanup(func() { l.Close() })
+	return m.ClientAddr()
+}
+
 // fakeMember answers as a member's client port does.
-func fakeMember(t *testing.T, r *server.StatusReport) string {
-	t.Helper()
+func fakeMember(c *testbed.Cluster, r *server.StatusReport) string {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /veche/v1/status", func(w http.ResponseWriter, _ *http.Request) {
 		json.NewEncoder(w).Encode(r)
 	})
-	s := httptest.NewServer(mux)
-	t.Cleanup(s.Close)
-	return strings.TrimPrefix(s.URL, "http://")
+	return fakePort(c, mux.ServeHTTP)
 }
 
 // deadEndpoint is an address where nobody listens.
-func deadEndpoint(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
+func deadEndpoint(c *testbed.Cluster) string { return c.Add("dead").ClientAddr() }
 
 // threeMembers are a healthy cluster of three, led by the first, and the
 // addresses where they answer. change may spoil them before they do.
-func threeMembers(t *testing.T, change func([]*server.StatusReport)) []string {
-	t.Helper()
+func threeMembers(c *testbed.Cluster, change func([]*server.StatusReport)) []string {
+	c.Helper()
 	reports := make([]*server.StatusReport, 3)
 	for i := range reports {
 		reports[i] = &server.StatusReport{Name: "n" + string(rune('1'+i)), ID: server.ID(0xa1 + i), Role: view.RoleFollower, Term: 4,
@@ -54,9 +52,9 @@ func threeMembers(t *testing.T, change func([]*server.StatusReport)) []string {
 	var endpoints []string
 	var members []server.MemberReport
 	for _, r := range reports {
-		addr := deadEndpoint(t)
+		addr := deadEndpoint(c)
 		if r.Role != "" {
-			addr = fakeMember(t, r)
+			addr = fakeMember(c, r)
 		}
 		endpoints = append(endpoints, addr)
 		members = append(members, server.MemberReport{ID: r.ID, Name: r.Name, Client: addr})
@@ -70,7 +68,7 @@ func threeMembers(t *testing.T, change func([]*server.StatusReport)) []string {
 func TestStatus_ExitCodesTellHowTheClusterIs(t *testing.T) {
 	// Each state of a cluster, played by fake members, gives its own exit code
 	// and sentence; only one endpoint is named, the others are discovered.
-	for _, c := range []struct {
+	for _, x := range []struct {
 		name   string
 		change func([]*server.StatusReport)
 		code   int
@@ -98,34 +96,36 @@ func TestStatus_ExitCodesTellHowTheClusterIs(t *testing.T) {
 		{"a leader without majority", func(r []*server.StatusReport) { r[1].Role, r[2].Role = "", "" }, statusNoLeader, "no leader"},
 		{"an unconfirmed leader", func(r []*server.StatusReport) { r[0].Confirmed = false }, statusNoLeader, "no leader"},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			endpoints := threeMembers(t, c.change)
-			var out, errs bytes.Buffer
-			code := run(t.Context(), []string{"status", "--endpoints", endpoints[0]}, &out, &errs)
-			if code != c.code || !strings.Contains(out.String(), c.want) || errs.Len() > 0 {
-				t.Fatalf("exit code %d, want %d\n%s%s", code, c.code, out.String(), errs.String())
-			}
+		t.Run(x.name, func(t *testing.T) {
+			testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+				endpoints := threeMembers(c, x.change)
+				var out, errs bytes.Buffer
+				code := run(c.Context(), []string{"status", "--endpoints", endpoints[0]}, &out, &errs)
+				if code != x.code || !strings.Contains(out.String(), x.want) || errs.Len() > 0 {
+					c.Fatalf("exit code %d, want %d\n%s%s", code, x.code, out.String(), errs.String())
+				}
+			})
 		})
 	}
 }
 
 func TestStatus_WrongCallsAndSilenceAreCode3(t *testing.T) {
 	// A script must tell "no leader" from "asked wrongly" and "nothing there".
-	notVeche := httptest.NewServer(http.NotFoundHandler())
-	t.Cleanup(notVeche.Close)
-	for _, args := range []string{
-		"status --endpoints nonsense", "status --timeout 0s", "status -o xml", "status --nonsense",
-		"status --endpoints " + deadEndpoint(t),
-		"status --endpoints " + strings.TrimPrefix(notVeche.URL, "http://"),
-	} {
-		var out, errs bytes.Buffer
-		if code := run(t.Context(), strings.Fields(args), &out, &errs); code != statusNoAnswer {
-			t.Errorf("%s: exit code %d, want %d", args, code, statusNoAnswer)
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+		for _, args := range []string{
+			"status --endpoints nonsense", "status --timeout 0s", "status -o xml", "status --nonsense",
+			"status --endpoints " + deadEndpoint(c),
+			"status --endpoints " + fakePort(c, http.NotFound),
+		} {
+			var out, errs bytes.Buffer
+			if code := run(c.Context(), strings.Fields(args), &out, &errs); code != statusNoAnswer {
+				c.Errorf("%s: exit code %d, want %d", args, code, statusNoAnswer)
+			}
+			if out.Len()+errs.Len() == 0 {
+				c.Errorf("%s: nothing was said", args)
+			}
 		}
-		if out.Len()+errs.Len() == 0 {
-			t.Errorf("%s: nothing was said", args)
-		}
-	}
+	})
 }
 
 func TestStatus_TableIsAligned(t *testing.T) {
@@ -155,58 +155,62 @@ n1 leads in term 12, and not all is well; 2 of 3 members answer
 func TestStatus_FactsThatNoTableHolds(t *testing.T) {
 	// What is under way, what is set and what is not well is said below the table,
 	// also in JSON; a damaged member is not healthy.
-	endpoints := threeMembers(t, func(r []*server.StatusReport) {
-		r[0].Level, r[0].ElectionTimeoutMS, r[0].HeartbeatMS, r[0].AutoTiming, r[0].LeaseReads, r[0].Lease = 1, [2]int64{40, 80}, 13, true, true, true
-		r[0].Peers[0].OtherTiming, r[0].Realtime, r[1].Realtime = true, true, true
-		r[0].Changing = &server.ChangingReport{Old: []server.Named{{ID: 0xa1, Name: "n1"}, {ID: 0xa2, Name: "n2"}}, New: []server.Named{{ID: 0xa1, Name: "n1"}, {ID: 0xa3}}}
-		r[1].Standing = "damaged"
-		r[2].Learner, r[2].Fetching = true, &server.FetchReport{From: server.Named{ID: 0xa1, Name: "n1"}, Bytes: 3 << 20, Total: 1 << 30}
-	})
-	var out, errs bytes.Buffer
-	if code := run(t.Context(), []string{"status", "--endpoints", endpoints[0]}, &out, &errs); code != statusDegraded {
-		t.Errorf("exit code %d", code)
-	}
-	for _, want := range []string{
-		"  learner  ", "\nn2 lost entries that its disk had confirmed", "\nn3 receives a snapshot of n1: 3.0 MiB of 1.0 GiB\n",
-		"\nthe election timeouts of n2 differ", "\nn3 has no real-time priority, unlike others", "\nthe voters change from n1, n2 to n1, a3; until",
-		"\nelection timeout 40-80 ms, heartbeat 13 ms (tuned to what is measured), real-time priority; the leader holds a lease for reads; feature level 1\n",
-	} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("%q is not in\n%s", want, out.String())
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+		endpoints := threeMembers(c, func(r []*server.StatusReport) {
+			r[0].Level, r[0].ElectionTimeoutMS, r[0].HeartbeatMS, r[0].AutoTiming, r[0].LeaseReads, r[0].Lease = 1, [2]int64{40, 80}, 13, true, true, true
+			r[0].Peers[0].OtherTiming, r[0].Realtime, r[1].Realtime = true, true, true
+			r[0].Changing = &server.ChangingReport{Old: []server.Named{{ID: 0xa1, Name: "n1"}, {ID: 0xa2, Name: "n2"}}, New: []server.Named{{ID: 0xa1, Name: "n1"}, {ID: 0xa3}}}
+			r[1].Standing = "damaged"
+			r[2].Learner, r[2].Fetching = true, &server.FetchReport{From: server.Named{ID: 0xa1, Name: "n1"}, Bytes: 3 << 20, Total: 1 << 30}
+		})
+		var out, errs bytes.Buffer
+		if code := run(c.Context(), []string{"status", "--endpoints", endpoints[0]}, &out, &errs); code != statusDegraded {
+			c.Errorf("exit code %d", code)
 		}
-	}
-	l := &server.StatusReport{Level: 1, Members: []server.MemberReport{{ID: 1, Name: "n1", Level: 2, Priority: 3}, {ID: 2, Name: "n2", Level: 1}}}
-	if got := settingsText(l); !strings.HasSuffix(got, "feature level 1, because of n2; priorities n1 3") {
-		t.Error(got)
-	}
+		for _, want := range []string{
+			"  learner  ", "\nn2 lost entries that its disk had confirmed", "\nn3 receives a snapshot of n1: 3.0 MiB of 1.0 GiB\n",
+			"\nthe election timeouts of n2 differ", "\nn3 has no real-time priority, unlike others", "\nthe voters change from n1, n2 to n1, a3; until",
+			"\nelection timeout 40-80 ms, heartbeat 13 ms (tuned to what is measured), real-time priority; the leader holds a lease for reads; feature level 1\n",
+		} {
+			if !strings.Contains(out.String(), want) {
+				c.Errorf("%q is not in\n%s", want, out.String())
+			}
+		}
+		l := &server.StatusReport{Level: 1, Members: []server.MemberReport{{ID: 1, Name: "n1", Level: 2, Priority: 3}, {ID: 2, Name: "n2", Level: 1}}}
+		if got := settingsText(l); !strings.HasSuffix(got, "feature level 1, because of n2; priorities n1 3") {
+			c.Error(got)
+		}
+	})
 }
 
 func TestStatus_JSONHasEveryMember(t *testing.T) {
 	// A script reads one object with the verdict and a row for each member.
-	endpoints := threeMembers(t, func(r []*server.StatusReport) { r[1].Role = "" })
-	var out, errs bytes.Buffer
-	code := run(t.Context(), []string{"status", "-o", "json", "--endpoints", strings.Join(endpoints, ",")}, &out, &errs)
-	var doc statusJSON
-	if err := json.Unmarshal(out.Bytes(), &doc); err != nil {
-		t.Fatal(err)
-	}
-	if code != statusDegraded || doc.Code != code || doc.Leader != "n1" || doc.Term != 4 || len(doc.Members) != 3 {
-		t.Fatalf("exit code %d, %+v", code, doc)
-	}
-	if m := doc.Members[1]; m.Name != "n2" || m.ID != "a2" || m.Error != "nobody listens there" || m.LastContactMs != -1 {
-		t.Errorf("the member that is down is shown as %+v", m)
-	}
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+		endpoints := threeMembers(c, func(r []*server.StatusReport) { r[1].Role = "" })
+		var out, errs bytes.Buffer
+		code := run(c.Context(), []string{"status", "-o", "json", "--endpoints", strings.Join(endpoints, ",")}, &out, &errs)
+		var doc statusJSON
+		testenv.Check(c, json.Unmarshal(out.Bytes(), &doc))
+		if code != statusDegraded || doc.Code != code || doc.Leader != "n1" || doc.Term != 4 || len(doc.Members) != 3 {
+			c.Fatalf("exit code %d, %+v", code, doc)
+		}
+		if m := doc.Members[1]; m.Name != "n2" || m.ID != "a2" || m.Error != "nobody listens there" || m.LastContactMs != -1 {
+			c.Errorf("the member that is down is shown as %+v", m)
+		}
+	})
 }
 
 func TestStatus_NothingOfAMemberSteersTheTerminal(t *testing.T) {
 	// A member that lies about its name may not move the cursor.
-	endpoints := threeMembers(t, func(r []*server.StatusReport) { r[1].Name = "\x1b[2Jn2\u202e" })
-	s := survey(context.Background(), endpoints[1:2], time.Second)
-	var out bytes.Buffer
-	s.writeText(&out, false)
-	if strings.ContainsAny(out.String(), "\x1b\u202e") {
-		t.Fatalf("the table holds control characters: %q", out.String())
-	}
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+		endpoints := threeMembers(c, func(r []*server.StatusReport) { r[1].Name = "\x1b[2Jn2\u202e" })
+		s := survey(c.Context(), endpoints[1:2], time.Second)
+		var out bytes.Buffer
+		s.writeText(&out, false)
+		if strings.ContainsAny(out.String(), "\x1b\u202e") {
+			c.Fatalf("the table holds control characters: %q", out.String())
+		}
+	})
 }
 
 // Goal: a rolling restart does not go on while a member catches up by a snapshot, even if its lag is small.
