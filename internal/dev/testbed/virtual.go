@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"os/signal"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -32,6 +34,9 @@ func Virtual(t *testing.T, servers int, test func(*Cluster)) {
 func (o Options) Virtual(t *testing.T, servers int, test func(*Cluster)) {
 	t.Helper()
 	o.Disk = cmp.Or(o.Disk, diskBytes)
+	// A recovery asks for signals. The first such call starts goroutines of the runtime, which must not be in a bubble.
+	_, stop := signal.NotifyContext(t.Context(), syscall.SIGWINCH)
+	stop()
 	testenv.Bubble(t, func(t *testing.T) {
 		// A bubble begins in 2000, but terms and revisions are derived from dates since the first release.
 		time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)))
