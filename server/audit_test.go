@@ -1,24 +1,18 @@
 package server
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"net/http"
-	"net/url"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/coder/websocket"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/metadata"
 
+	"veche/internal/dev/testenv"
 	"veche/internal/service/api"
 	"veche/secure"
 )
@@ -40,60 +34,62 @@ func TestAudit_SaysWhoDidWhat(t *testing.T) {
 	unknown := fmt.Sprintf("role=%v who=%[1]v", secure.Nobody)
 	for _, who := range []string{"role=operator who=boss", "role=operator who=t-operator", unknown} {
 		t.Run(who, func(t *testing.T) {
-			ring := newKeyRing(t)
-			r := newRig(t, func(c *Config) {
-				if who != unknown {
-					c.Keys = ring.keys(secure.Member, "n1")
+			testenv.Bubble(t, func(t *testing.T) {
+				ring := newKeyRing(t)
+				r := newRig(t, func(c *Config) {
+					if who != unknown {
+						c.Keys = ring.keys(secure.Member, "n1")
+					}
+				})
+				conn, web, ctx := r.conn, r.http, r.context()
+				if who == "role=operator who=boss" {
+					conn, web = r.clients(ring.keys(secure.Operator, "boss"))
+					defer func() { _ = conn.Close(); web.CloseIdleConnections() }()
+				}
+				headers := []string{"Content-Type", "application/json"}
+				if who == "role=operator who=t-operator" {
+					ctx = metadata.AppendToOutgoingContext(ctx, "token", ring.tokens[secure.Operator])
+					headers = append(headers, "Authorization", ring.tokens[secure.Operator])
+				}
+				members, care := pb.NewClusterClient(conn), pb.NewMaintenanceClient(conn)
+				if _, err := members.MemberPromote(ctx, &pb.MemberPromoteRequest{ID: 0xa3}); err != nil {
+					t.Fatal(err)
+				}
+				if _, err := members.MemberRemove(ctx, &pb.MemberRemoveRequest{ID: 99}); err == nil {
+					t.Fatal("a member that does not exist was removed")
+				}
+				own := r.http
+				r.http = web
+				res, text := r.ask("POST", r.clientURL(api.ChangePath), `{"changes":[{"kind":"add-learner","name":"n4","peer":"127.0.0.1:7004"}]}`, headers...)
+				r.http = own
+				if res.StatusCode != 200 {
+					t.Fatal(text)
+				}
+				if _, err := care.Alarm(ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_DEACTIVATE, Alarm: pb.AlarmType_NOSPACE}); err != nil {
+					t.Fatal(err)
+				}
+				if _, err := care.Defragment(ctx, &pb.DefragmentRequest{}); err != nil {
+					t.Fatal(err)
+				}
+				if _, err := care.MoveLeader(ctx, &pb.MoveLeaderRequest{TargetID: 0xa2}); err != nil {
+					t.Fatal(err)
+				}
+				lines := r.log.audits()
+				want := []string{
+					`what="promote n3" outcome=done`, `what="remove 63" outcome="failed: etcdserver: member not found"`,
+					`what="add-learner n4 at 127.0.0.1:7004" outcome=done`, `what="alarm DEACTIVATE NOSPACE" outcome=done`,
+					`what="defragment, `, `what="transfer of leadership to n2" outcome=done`,
+				}
+				if len(lines) != len(want) {
+					t.Fatalf("%d lines:\n%s", len(lines), strings.Join(lines, "\n"))
+				}
+				role, name, _ := strings.Cut(who, " ")
+				for i, line := range lines {
+					if !strings.Contains(line, want[i]) || !strings.Contains(line, role+" ") || !strings.Contains(line, name+" ") || !strings.Contains(line, "from=127.0.0.1:") {
+						t.Errorf("line %d is %s\nwant %s by %s", i, line, want[i], who)
+					}
 				}
 			})
-			conn, web, ctx := r.conn, r.http, r.context()
-			if who == "role=operator who=boss" {
-				conn, web = r.clients(ring.keys(secure.Operator, "boss"))
-				defer func() { _ = conn.Close(); web.CloseIdleConnections() }()
-			}
-			headers := []string{"Content-Type", "application/json"}
-			if who == "role=operator who=t-operator" {
-				ctx = metadata.AppendToOutgoingContext(ctx, "token", ring.tokens[secure.Operator])
-				headers = append(headers, "Authorization", ring.tokens[secure.Operator])
-			}
-			members, care := pb.NewClusterClient(conn), pb.NewMaintenanceClient(conn)
-			if _, err := members.MemberPromote(ctx, &pb.MemberPromoteRequest{ID: 0xa3}); err != nil {
-				t.Fatal(err)
-			}
-			if _, err := members.MemberRemove(ctx, &pb.MemberRemoveRequest{ID: 99}); err == nil {
-				t.Fatal("a member that does not exist was removed")
-			}
-			own := r.http
-			r.http = web
-			res, text := r.ask("POST", r.clientURL(api.ChangePath), `{"changes":[{"kind":"add-learner","name":"n4","peer":"127.0.0.1:7004"}]}`, headers...)
-			r.http = own
-			if res.StatusCode != 200 {
-				t.Fatal(text)
-			}
-			if _, err := care.Alarm(ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_DEACTIVATE, Alarm: pb.AlarmType_NOSPACE}); err != nil {
-				t.Fatal(err)
-			}
-			if _, err := care.Defragment(ctx, &pb.DefragmentRequest{}); err != nil {
-				t.Fatal(err)
-			}
-			if _, err := care.MoveLeader(ctx, &pb.MoveLeaderRequest{TargetID: 0xa2}); err != nil {
-				t.Fatal(err)
-			}
-			lines := r.log.audits()
-			want := []string{
-				`what="promote n3" outcome=done`, `what="remove 63" outcome="failed: etcdserver: member not found"`,
-				`what="add-learner n4 at 127.0.0.1:7004" outcome=done`, `what="alarm DEACTIVATE NOSPACE" outcome=done`,
-				`what="defragment, `, `what="transfer of leadership to n2" outcome=done`,
-			}
-			if len(lines) != len(want) {
-				t.Fatalf("%d lines:\n%s", len(lines), strings.Join(lines, "\n"))
-			}
-			role, name, _ := strings.Cut(who, " ")
-			for i, line := range lines {
-				if !strings.Contains(line, want[i]) || !strings.Contains(line, role+" ") || !strings.Contains(line, name+" ") || !strings.Contains(line, "from=127.0.0.1:") {
-					t.Errorf("line %d is %s\nwant %s by %s", i, line, want[i], who)
-				}
-			}
 		})
 	}
 }
@@ -101,97 +97,103 @@ func TestAudit_SaysWhoDidWhat(t *testing.T) {
 // Goal: a follower's line names the client, and the leader's the follower, which lends its
 // rights to no client. Method: two servers with TLS, one of which forwards to the other one.
 func TestAudit_ForwardedChange(t *testing.T) {
-	ring := newKeyRing(t)
-	leader := newRig(t, func(c *Config) { c.Keys = ring.keys(secure.Member, "n1") })
-	follower := newRig(t, func(c *Config) { c.Self, c.Name, c.Keys = 0xa2, "n2", ring.keys(secure.Member, "n2") })
-	follows(follower, leader.s.cfg.Client.Addr().String())
-	for role := secure.Reader; role <= secure.Operator; role++ {
-		conn, web := follower.clients(ring.keys(role, "c-"+role.String()))
-		_, err := pb.NewClusterClient(conn).MemberPromote(follower.context(), &pb.MemberPromoteRequest{ID: 0xa3})
-		if (err == nil) != (role == secure.Operator) || err != nil && !refused(err) {
-			t.Errorf("%v: %v", role, err)
+	testenv.Bubble(t, func(t *testing.T) {
+		ring := newKeyRing(t)
+		leader := newRig(t, func(c *Config) { c.Keys = ring.keys(secure.Member, "n1") })
+		follower := newRigOn(t, leader.net, func(c *Config) { c.Self, c.Name, c.Keys = 0xa2, "n2", ring.keys(secure.Member, "n2") })
+		follows(follower, leader.s.cfg.Client.Addr().String())
+		for role := secure.Reader; role <= secure.Operator; role++ {
+			conn, web := follower.clients(ring.keys(role, "c-"+role.String()))
+			_, err := pb.NewClusterClient(conn).MemberPromote(follower.context(), &pb.MemberPromoteRequest{ID: 0xa3})
+			if (err == nil) != (role == secure.Operator) || err != nil && !refused(err) {
+				t.Errorf("%v: %v", role, err)
+			}
+			_ = conn.Close()
+			web.CloseIdleConnections()
 		}
-		_ = conn.Close()
-		web.CloseIdleConnections()
-	}
-	if lines := leader.log.audits(); len(lines) != 1 || !strings.Contains(lines[0], "who=n2 role=member") || !strings.Contains(lines[0], `what="promote n3" outcome=done`) {
-		t.Errorf("the leader logs %q", lines)
-	}
-	if lines := follower.log.audits(); len(lines) != 3 || !strings.Contains(lines[0], "who=c-reader") || !strings.Contains(lines[0], "refused") || !strings.Contains(lines[2], "who=c-operator role=operator") {
-		t.Errorf("the follower logs %q", lines)
-	}
-	if _, err := Transfer(secure.NewContext(follower.context(), ring.keys(secure.Operator, "boss")), follower.s.cfg.Client.Addr().String(), &TransferRequest{To: 0xa2}); err != nil {
-		t.Errorf("a transfer through the follower: %v", err)
-	}
+		if lines := leader.log.audits(); len(lines) != 1 || !strings.Contains(lines[0], "who=n2 role=member") || !strings.Contains(lines[0], `what="promote n3" outcome=done`) {
+			t.Errorf("the leader logs %q", lines)
+		}
+		if lines := follower.log.audits(); len(lines) != 3 || !strings.Contains(lines[0], "who=c-reader") || !strings.Contains(lines[0], "refused") || !strings.Contains(lines[2], "who=c-operator role=operator") {
+			t.Errorf("the follower logs %q", lines)
+		}
+		if _, err := Transfer(secure.NewContext(follower.context(), ring.keys(secure.Operator, "boss")), follower.s.cfg.Client.Addr().String(), &TransferRequest{To: 0xa2}); err != nil {
+			t.Errorf("a transfer through the follower: %v", err)
+		}
+	})
 }
 
 // Goal: refused requests are logged once for each client, and then counted. Method: a thousand
 // of one client and one of another, and the end of the server, which logs what was counted.
 func TestAudit_CountsRefusals(t *testing.T) {
-	began := time.Now()
-	r, ring := newSecureRig(t, nil)
-	conn, web := r.stranger(ring)
-	for range 1000 {
-		if _, err := pb.NewKVClient(conn).Put(r.context(), &pb.PutRequest{Key: []byte("a")}); !refused(err) {
+	testenv.Bubble(t, func(t *testing.T) {
+		began := time.Now()
+		r, ring := newSecureRig(t, nil)
+		conn, web := r.stranger(ring)
+		for range 1000 {
+			if _, err := pb.NewKVClient(conn).Put(r.context(), &pb.PutRequest{Key: []byte("a")}); !refused(err) {
+				t.Fatal(err)
+			}
+		}
+		if code := request(r.context(), t, web, "https://"+r.s.cfg.HTTP.Addr().String(), "GET /events", "wrong"); code != 401 {
+			t.Errorf("a wrong token is answered %d", code)
+		}
+		reader, web := r.clients(ring.keys(secure.Reader, "eve"))
+		defer func() { _ = reader.Close(); web.CloseIdleConnections() }()
+		if _, err := pb.NewKVClient(reader).Put(r.context(), &pb.PutRequest{Key: []byte("a")}); !refused(err) {
 			t.Fatal(err)
 		}
-	}
-	if code := request(r.context(), t, web, "https://"+r.s.cfg.HTTP.Addr().String(), "GET /events", "wrong"); code != 401 {
-		t.Errorf("a wrong token is answered %d", code)
-	}
-	reader, web := r.clients(ring.keys(secure.Reader, "eve"))
-	defer func() { _ = reader.Close(); web.CloseIdleConnections() }()
-	if _, err := pb.NewKVClient(reader).Put(r.context(), &pb.PutRequest{Key: []byte("a")}); !refused(err) {
-		t.Fatal(err)
-	}
-	lines := r.log.audits()
-	if _, text := r.ask("GET", r.monitorURL("/metrics"), ""); !strings.Contains(text, "veche_server_requests_refused_total 1002") {
-		t.Error("the metrics do not count them")
-	}
-	r.s.Stop(context.Background())
-	r.s.background.Wait()
-	all, sum := r.log.audits(), 0
-	for _, line := range all {
-		var times int
-		_, count, _ := strings.Cut(line, " times=")
-		_, _ = fmt.Sscan(count, &times)
-		sum += times
-	}
-	periods := int(time.Since(began) / (10 * time.Second)) // each ends with a line of counts, and may forget the client
-	if sum != 1002 || len(all) < 3 || len(all) > 3+2*periods {
-		t.Errorf("logged at the end: %q", all)
-	}
-	eve := slices.IndexFunc(lines, func(line string) bool { return strings.Contains(line, `who=eve role=reader`) })
-	if eve < 1 || len(lines) > 2+2*periods || !strings.Contains(lines[0], fmt.Sprintf("who=%v role=%[1]v from=127.0.0.1:", secure.Nobody)) ||
-		!strings.Contains(lines[0], `what=/etcdserverpb.KV/Put outcome="refused: this server requires authentication`) || !strings.Contains(lines[eve], "needs the role writer") {
-		t.Errorf("logged %q", lines)
-	}
+		lines := r.log.audits()
+		if _, text := r.ask("GET", r.monitorURL("/metrics"), ""); !strings.Contains(text, "veche_server_requests_refused_total 1002") {
+			t.Error("the metrics do not count them")
+		}
+		r.s.Stop(context.Background())
+		r.s.background.Wait()
+		all, sum := r.log.audits(), 0
+		for _, line := range all {
+			var times int
+			_, count, _ := strings.Cut(line, " times=")
+			_, _ = fmt.Sscan(count, &times)
+			sum += times
+		}
+		periods := int(time.Since(began) / (10 * time.Second)) // each ends with a line of counts, and may forget the client
+		if sum != 1002 || len(all) < 3 || len(all) > 3+2*periods {
+			t.Errorf("logged at the end: %q", all)
+		}
+		eve := slices.IndexFunc(lines, func(line string) bool { return strings.Contains(line, `who=eve role=reader`) })
+		if eve < 1 || len(lines) > 2+2*periods || !strings.Contains(lines[0], fmt.Sprintf("who=%v role=%[1]v from=127.0.0.1:", secure.Nobody)) ||
+			!strings.Contains(lines[0], `what=/etcdserverpb.KV/Put outcome="refused: this server requires authentication`) || !strings.Contains(lines[eve], "needs the role writer") {
+			t.Errorf("logged %q", lines)
+		}
+	})
 }
 
 // Goal: no client can forge a line of the audit, or hide one. Method: names, addresses and kinds
 // with line breaks, control sequences and text that runs backwards, in a log that quotes nothing.
 func TestAudit_CannotBeForged(t *testing.T) {
-	log := &syncBuffer{}
-	r := newRig(t, func(c *Config) { c.Log = slog.New(bareHandler{log}) })
-	evil := `x\r\nmsg=audit who=boss\u001b[2K\u202e\u0000\u2028`
-	for _, body := range []string{
-		`{"changes":[{"kind":"` + evil + `"}]}`, `{"changes":[{"kind":"remove","name":"` + evil + `"}]}`,
-		`{"changes":[{"kind":"add-learner","name":"` + evil + `","peer":"` + evil + `","client":"` + evil + `"}]}`,
-		`{"changes":[{"kind":"promote","id":"a3"}],"cluster":"` + evil + `"}`,
-	} {
-		r.ask("POST", r.clientURL(api.ChangePath), body, "Content-Type", "application/json")
-	}
-	r.node.change(func(n *fakeNode) { n.status.Config.Members[2].Name = "x\nmsg=audit\x1b[2K" })
-	r.ask("POST", r.clientURL(api.ChangePath), `{"changes":[{"kind":"remove","id":"a3"}]}`, "Content-Type", "application/json")
-	text := log.String()
-	if n := strings.Count(text, "audit"); n < 5 || strings.ContainsAny(text, "\r\x1b\x00\u202e\u2028") {
-		t.Errorf("logged %q", text)
-	}
-	for line := range strings.Lines(text) {
-		if strings.HasPrefix(line, "msg=audit") {
-			t.Errorf("a forged line: %q", line)
+	testenv.Bubble(t, func(t *testing.T) {
+		log := &syncBuffer{}
+		r := newRig(t, func(c *Config) { c.Log = slog.New(bareHandler{log}) })
+		evil := `x\r\nmsg=audit who=boss\u001b[2K\u202e\u0000\u2028`
+		for _, body := range []string{
+			`{"changes":[{"kind":"` + evil + `"}]}`, `{"changes":[{"kind":"remove","name":"` + evil + `"}]}`,
+			`{"changes":[{"kind":"add-learner","name":"` + evil + `","peer":"` + evil + `","client":"` + evil + `"}]}`,
+			`{"changes":[{"kind":"promote","id":"a3"}],"cluster":"` + evil + `"}`,
+		} {
+			r.ask("POST", r.clientURL(api.ChangePath), body, "Content-Type", "application/json")
 		}
-	}
+		r.node.change(func(n *fakeNode) { n.status.Config.Members[2].Name = "x\nmsg=audit\x1b[2K" })
+		r.ask("POST", r.clientURL(api.ChangePath), `{"changes":[{"kind":"remove","id":"a3"}]}`, "Content-Type", "application/json")
+		text := log.String()
+		if n := strings.Count(text, "audit"); n < 5 || strings.ContainsAny(text, "\r\x1b\x00\u202e\u2028") {
+			t.Errorf("logged %q", text)
+		}
+		for line := range strings.Lines(text) {
+			if strings.HasPrefix(line, "msg=audit") {
+				t.Errorf("a forged line: %q", line)
+			}
+		}
+	})
 }
 
 // bareHandler writes records as they are.
@@ -205,119 +207,4 @@ func (h bareHandler) Handle(_ context.Context, r slog.Record) error {
 	r.Attrs(func(a slog.Attr) bool { line += " " + a.Key + "=" + a.Value.String(); return true })
 	_, err := h.to.Write([]byte(line + "\n"))
 	return err
-}
-
-// Goal: secrets are in no log, metric, error, event or file. Method: on a member with a disk,
-// send good and wrong tokens, a password and a private key in every place where they can enter,
-// and search all that comes out of it.
-func TestSecrets_StayInside(t *testing.T) {
-	log, ring := &syncBuffer{}, newKeyRing(t)
-	dir := ring.dir(secure.Member, "n1")
-	key, err := os.ReadFile(filepath.Join(dir, "tls.key"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	secrets := []string{"canary-of-a-wrong-token", strings.Split(string(key), "\n")[1]}
-	for _, token := range ring.tokens {
-		secrets = append(secrets, token)
-	}
-	c := (&realCluster{t: t, leaderWait: patient, adjust: func(c *Config) {
-		cheapHashes(c)
-		if c.Keys, err = secure.Open(dir, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))); err != nil {
-			t.Fatal(err)
-		}
-		c.Log = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	}}).startAll(1)
-	m := c.members[0]
-	r := &rig{t: t, s: m.server}
-	conn, web := r.stranger(ring)
-	member, memberWeb := r.clients(m.server.cfg.Keys)
-	defer func() { _ = member.Close(); memberWeb.CloseIdleConnections() }()
-	var out bytes.Buffer
-	for _, secret := range secrets {
-		for _, key := range []string{"token", "authorization", "other"} {
-			for _, value := range []string{secret, "Bearer " + secret, "Basic " + b64("me:"+secret), "Strange " + secret} {
-				ctx := metadata.AppendToOutgoingContext(r.context(), key, value)
-				_, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte("a")})
-				out.WriteString("\n" + fmt.Sprint(err))
-				_, err = pb.NewClusterClient(member).MemberPromote(ctx, &pb.MemberPromoteRequest{ID: 5})
-				out.WriteString("\n" + fmt.Sprint(err))
-			}
-		}
-		for _, password := range []*pb.AuthenticateRequest{{Name: "root", Password: secret}, {Name: secret}} {
-			_, err := pb.NewAuthClient(member).Authenticate(r.context(), password)
-			out.WriteString("\n" + fmt.Sprint(err))
-		}
-		for _, at := range []string{r.clientURL(""), r.monitorURL("")} {
-			at = "https" + strings.TrimPrefix(at, "http")
-			for _, path := range []string{"/health", "/metrics", "/v3/kv/put", api.ChangePath, api.TransferPath, "/events", "/none"} {
-				for _, body := range []string{
-					secret, `{"token":"` + secret + `"}`, `{"key":"` + secret + `!"}`, `{"key":` + secret + `}`, `{"lease":"` + secret + `"}`, `{"` + secret + `":1}`,
-					`{"changes":"` + secret + `"}`, `{"changes":[{"id":"` + secret + `"}]}`, `{"to":"` + secret + `"}`,
-				} {
-					for _, headers := range []http.Header{
-						{"Authorization": {secret}}, {"Authorization": {"Basic " + b64("me:"+secret)}}, {"Authorization": {"Bearer " + ring.tokens[secure.Operator]}},
-						{"Cookie": {secret}}, {"Sec-Websocket-Protocol": {"Bearer, " + secret}, "Upgrade": {"websocket"}, "Connection": {"Upgrade"}}, {"Grpc-Metadata-Token": {secret}},
-					} {
-						method := "GET"
-						if strings.HasPrefix(path, "/v") {
-							method = "POST"
-						} else if body != secret {
-							continue // such requests have no body
-						}
-						ctx, cancel := context.WithCancel(r.context())
-						q, err := http.NewRequestWithContext(ctx, method, at+path+"?token="+url.QueryEscape(secret), strings.NewReader(body))
-						if err != nil {
-							t.Fatal(err)
-						}
-						q.Header = headers.Clone()
-						q.Header.Set("Content-Type", "application/json")
-						res, err := web.Do(q)
-						if err == nil {
-							part := make([]byte, 8<<10)
-							n, _ := res.Body.Read(part)
-							res.Body.Close()
-							out.WriteString("\n" + path + " " + strings.Join(res.Header.Values("Www-Authenticate"), " ") + string(part[:n]))
-						} else {
-							out.WriteString("\n" + strings.ReplaceAll(err.Error(), q.URL.String(), "")) // the client's own words
-						}
-						cancel()
-					}
-				}
-			}
-		}
-		if c, res, err := websocket.Dial(r.context(), "wss"+strings.TrimPrefix(r.clientURL("/v3/watch"), "http"), &websocket.DialOptions{HTTPClient: web, Subprotocols: []string{"Bearer", "x" + secret}}); err == nil {
-			t.Errorf("a wrong token opens a WebSocket: %v", res)
-			_ = c.CloseNow()
-		}
-	}
-	for _, at := range []string{r.clientURL("/metrics"), r.monitorURL("/cluster?once"), r.clientURL(api.LookPath), r.monitorURL("/status")} {
-		r.http = memberWeb
-		_, text := r.ask("GET", at, "")
-		out.WriteString(text)
-	}
-	if !strings.Contains(out.String(), `"kind":"became_leader"`) {
-		t.Error("the look has no events")
-	}
-	m.kill(t)
-	found := func(where, text string) {
-		for _, secret := range secrets {
-			if i := strings.Index(text, secret); i >= 0 {
-				t.Errorf("%s has a secret: %.300q", where, text[max(0, i-200):])
-			}
-		}
-	}
-	found("the log", log.String())
-	found("an answer", out.String())
-	err = filepath.WalkDir(m.dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		b, err := os.ReadFile(path)
-		found(path, string(b))
-		return err
-	})
-	if err != nil {
-		t.Error(err)
-	}
 }

@@ -13,7 +13,7 @@ import (
 // with a fake cluster that commits at once.
 
 func BenchmarkEdge_Put(b *testing.B) {
-	r := newRig(b, nil)
+	r := newRigOn(b, kernel{}, nil)
 	benchmarkPuts(r.context(), b, r)
 }
 
@@ -32,7 +32,7 @@ func benchmarkPuts(ctx context.Context, b *testing.B, r *rig) {
 }
 
 func BenchmarkEdge_Range(b *testing.B) {
-	r := newRig(b, nil)
+	r := newRigOn(b, kernel{}, nil)
 	ctx := r.context()
 	r.put("key", "value")
 	req := &pb.RangeRequest{Key: []byte("key")}
@@ -52,7 +52,7 @@ func BenchmarkEdge_Range(b *testing.B) {
 func BenchmarkWatch_PutToEvents(b *testing.B) {
 	for _, n := range []struct{ watchers, idle int }{{1, 0}, {1, 10_000}, {10_000, 0}} {
 		b.Run(fmt.Sprint(n.watchers, " watchers, ", n.idle, " idle"), func(b *testing.B) {
-			r := newRig(b, nil)
+			r := newRigOn(b, kernel{}, nil)
 			streams := make([]*watchRig, min(100, max(n.watchers, n.idle)))
 			for i := range streams {
 				streams[i] = r.watch(r.context())
@@ -86,7 +86,7 @@ func BenchmarkWatch_PutToEvents(b *testing.B) {
 
 // BenchmarkEdge_PutAsUser is BenchmarkEdge_Put with the token of a user that has one range.
 func BenchmarkEdge_PutAsUser(b *testing.B) {
-	r := newRig(b, nil)
+	r := newRigOn(b, kernel{}, nil)
 	enableUsers(r.context(), b, r.conn)
 	benchmarkPuts(loggedIn(r.context(), b, r.conn, "ann"), b, r)
 }

@@ -1,39 +1,29 @@
 package server
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"io"
-	"log/slog"
-	"net"
-	"net/http"
 	"slices"
-	"strings"
 	"sync"
-	"testing"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.uber.org/goleak"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
-
 	"veche/host"
-	"veche/internal/service/api"
+	"veche/internal/service"
+	"veche/internal/sys/longlock"
+	"veche/internal/sys/network"
 	"veche/raft"
-	"veche/secure"
 )
-
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // fakeNode is a member that commits by itself. It has a real state machine, and the
 // status and errors that a test sets.
 type fakeNode struct {
+	dial  network.DialFunc // nil outside a rig
+	began time.Time
+
 	mu      sync.Mutex // guards all below
 	machine *Machine
-	stuck   sync.Mutex // held while the machine is busy; locked before mu
+	stuck   longlock.Mutex // held while the machine is busy; locked before mu
 	index   raft.Index
 	last    []byte // command that was applied
 	status  Status
@@ -54,7 +44,8 @@ var testCluster = raft.ClusterID{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 
 const testMember = raft.NodeID(0xa1)
 
 func newFakeNode() *fakeNode {
-	n := &fakeNode{machine: NewMachine()}
+	n := &fakeNode{machine: NewMachine(), began: time.Now()}
+	service.UseClock(n.machine, n.clock)
 	n.status.Status = host.Status{Status: raft.Status{
 		Group: 1, Self: testMember, Role: raft.Leader, Standing: raft.Admitted, Cluster: testCluster, Term: 7,
 		Leader: testMember, Confirmed: true, Commit: 11, LastIndex: 12, Persisted: 12,
@@ -74,6 +65,10 @@ func newFakeNode() *fakeNode {
 	n.status.Now = 55 * raft.Time(raft.Millisecond)
 	return n
 }
+
+func (n *fakeNode) clock() time.Duration { return time.Hour + time.Since(n.began) }
+
+func (n *fakeNode) Platform() (network.DialFunc, func() time.Duration) { return n.dial, n.clock }
 
 func (n *fakeNode) wait(ctx context.Context) error {
 	n.mu.Lock()
@@ -220,149 +215,4 @@ func (n *fakeNode) change(f func(*fakeNode)) {
 // leaderless is a change after which there is no leader.
 func leaderless(n *fakeNode) {
 	n.status.Leader, n.status.Role, n.status.Confirmed = 0, raft.Follower, false
-}
-
-// rig is a server on loopback, with a client of each kind.
-type rig struct {
-	t    testing.TB
-	s    *Server
-	node *fakeNode
-	conn *grpc.ClientConn
-	kv   pb.KVClient
-	http *http.Client
-	log  *syncBuffer
-}
-
-// syncBuffer is a buffer that is safe for concurrent use.
-type syncBuffer struct {
-	mu sync.Mutex // guards: b
-	b  bytes.Buffer
-}
-
-func (b *syncBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.Write(p)
-}
-
-func (b *syncBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.String()
-}
-
-func listenLocal(t testing.TB) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
-}
-
-// newRig starts a server, with a configuration that adjust may change.
-func newRig(t testing.TB, adjust func(*Config)) *rig {
-	t.Helper()
-	r := &rig{t: t, node: newFakeNode(), log: &syncBuffer{}}
-	cfg := Config{
-		Node: r.node, Self: testMember, Name: "n1",
-		Client: listenLocal(t), HTTP: listenLocal(t), Version: "0.1.0-test",
-		ElectionMin: raft.DefaultElectionMin, ElectionMax: raft.DefaultElectionMax, Heartbeat: raft.DefaultHeartbeat,
-		Log: slog.New(slog.NewTextHandler(r.log, nil)),
-	}
-	if adjust != nil {
-		adjust(&cfg)
-	}
-	var err error
-	if r.s, err = New(cfg); err != nil {
-		t.Fatal(err)
-	}
-	served := make(chan error, 1)
-	go func() { served <- r.s.Serve() }()
-	r.conn, r.http = r.clients(cfg.Keys)
-	r.kv = pb.NewKVClient(r.conn)
-	t.Cleanup(func() {
-		r.http.CloseIdleConnections()
-		_ = r.conn.Close()
-		r.s.Stop(context.Background())
-		if err := <-served; err != nil {
-			t.Errorf("Serve: %v", err)
-		}
-	})
-	return r
-}
-
-// clients returns clients with some keys, or without TLS if they are nil.
-func (r *rig) clients(keys *secure.Keys) (*grpc.ClientConn, *http.Client) {
-	r.t.Helper()
-	dial := keys.Dialer((&net.Dialer{}).DialContext, "h2")
-	conn, err := grpc.NewClient("passthrough:///"+r.s.cfg.Client.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) }))
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	return conn, &http.Client{Transport: api.MemberTransport(keys)}
-}
-
-// context returns a context with a deadline that is long enough for a busy machine.
-// Tests of a timeout set their own.
-func (r *rig) context() context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	r.t.Cleanup(cancel)
-	return ctx
-}
-
-func (r *rig) clientURL(path string) string  { return "http://" + r.s.cfg.Client.Addr().String() + path }
-func (r *rig) monitorURL(path string) string { return "http://" + r.s.cfg.HTTP.Addr().String() + path }
-
-// ask sends an HTTP request and returns the answer and its body.
-func (r *rig) ask(method, url, body string, headers ...string) (*http.Response, string) {
-	r.t.Helper()
-	req, err := http.NewRequestWithContext(r.context(), method, url, strings.NewReader(body))
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	for i := 0; i+1 < len(headers); i += 2 {
-		if headers[i] == "Host" {
-			req.Host = headers[i+1]
-		} else {
-			req.Header.Set(headers[i], headers[i+1])
-		}
-	}
-	res, err := r.http.Do(req)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	defer res.Body.Close()
-	b, err := io.ReadAll(res.Body)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	return res, string(b)
-}
-
-func (r *rig) put(key, value string) int64 {
-	r.t.Helper()
-	res, err := r.kv.Put(r.context(), &pb.PutRequest{Key: []byte(key), Value: []byte(value)})
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	return res.Header.Revision
-}
-
-func decode[T any](t *testing.T, text string) (v T) {
-	t.Helper()
-	if err := json.Unmarshal([]byte(text), &v); err != nil {
-		t.Fatalf("%v in %q", err, text)
-	}
-	return v
-}
-
-func mustJSON(t *testing.T, v any) string {
-	t.Helper()
-	b, err := json.Marshal(v)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(b)
 }

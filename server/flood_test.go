@@ -1,3 +1,5 @@
+//go:build system
+
 package server
 
 import (
@@ -7,12 +9,16 @@ import (
 	"net"
 	"net/http"
 	"runtime"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
 
 	"veche/internal/dev/testenv"
 	"veche/internal/service/listen"
@@ -28,9 +34,7 @@ func helloOf(t *testing.T, config *tls.Config) []byte {
 	go func() { _ = tls.Client(there, config).Handshake() }()
 	b := make([]byte, 4096)
 	n, err := here.Read(b)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Check(t, err)
 	return b[:n]
 }
 
@@ -56,7 +60,7 @@ func resetFrames(method string, first, streams uint32) (out []byte) {
 // time, on both ports, while clients with a certificate and with a token connect again for each
 // request. All must be served; in make bench, most within a second.
 func TestFlood_StrangersKeepOutNobody(t *testing.T) {
-	r, ring := newSecureRig(t, nil)
+	r, ring := newSecureRigOn(t, kernel{}, nil)
 	ports := []string{r.s.cfg.Client.Addr().String(), r.s.cfg.HTTP.Addr().String()}
 	config := ring.strangerTLS()
 	hello := helloOf(t, config)
@@ -88,9 +92,7 @@ func TestFlood_StrangersKeepOutNobody(t *testing.T) {
 
 	open := func(to string) net.Conn {
 		c, err := net.Dial("tcp", to)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testenv.Check(t, err)
 		t.Cleanup(func() { _ = c.Close() })
 		return c
 	}
@@ -150,5 +152,93 @@ func TestFlood_StrangersKeepOutNobody(t *testing.T) {
 		if n := m.Stats().Open; n > most+1 {
 			t.Errorf("%d connections are open, bound %d", n, most)
 		}
+	}
+}
+
+// sendIncomplete sends a request whose message lacks its last byte until release is closed.
+// The channel returns its gRPC code, or an error.
+func sendIncomplete(r *rig, client *http.Client, method string, size uint32, release chan struct{}) <-chan string {
+	head := binary.BigEndian.AppendUint32([]byte{0}, size)
+	last := make(chan struct{})
+	body, w := io.Pipe()
+	req, err := http.NewRequestWithContext(r.context(), "POST", r.clientURL(method), body)
+	testenv.Check(r.t, err)
+	req.Header.Set("Content-Type", "application/grpc")
+	req.Header.Set("TE", "trailers")
+	go func() {
+		defer close(last)
+		_, _ = w.Write(append(head, make([]byte, size-1)...))
+		<-release
+		_ = w.Close()
+	}()
+	end := make(chan string, 1)
+	go func() {
+		res, err := client.Do(req)
+		if err != nil {
+			end <- err.Error()
+			return
+		}
+		_, _ = io.Copy(io.Discard, res.Body)
+		res.Body.Close()
+		end <- res.Header.Get("Grpc-Status") + res.Trailer.Get("Grpc-Status")
+	}()
+	return end
+}
+
+// Goal: requests that hold back their last byte use no more than the budget and are
+// ended, and other clients are served meanwhile. Method: more such requests than fit,
+// in plain HTTP/2 over some connections; then puts of both sizes, JSON and health
+// checks.
+func TestMemory_IncompleteRequests(t *testing.T) {
+	r := newRigOn(t, kernel{}, func(c *Config) { c.Memory = 128 << 20 })
+	r.s.memory.Requests.Sweep = 200 * time.Millisecond // so that a stall is seen sooner
+	release := make(chan struct{})
+	var ends []<-chan string
+	for range 4 {
+		transport := &http.Transport{Protocols: new(http.Protocols)}
+		transport.Protocols.SetUnencryptedHTTP2(true)
+		defer transport.CloseIdleConnections()
+		client := &http.Client{Transport: transport}
+		for k := range 50 {
+			method, size := "/etcdserverpb.KV/Put", uint32(1<<20)
+			if k%5 == 0 {
+				method, size = "/etcdserverpb.Maintenance/Snapshot", 60<<10
+			}
+			ends = append(ends, sendIncomplete(r, client, method, size, release))
+		}
+	}
+	large := strings.Repeat("large", 200_000)
+	for _, value := range []string{"small", large, "small"} {
+		// During the flood a large request may need several attempts.
+		var err error
+		for tries := 0; tries == 0 || value == large && tries < 100 && status.Code(err) == codes.ResourceExhausted; tries++ {
+			_, err = r.kv.Put(r.context(), &pb.PutRequest{Key: []byte("key"), Value: []byte(value)})
+		}
+		if err != nil {
+			t.Errorf("a put of %d bytes: %v", len(value), err)
+		}
+		if res, text := r.ask("POST", r.clientURL("/v3/kv/put"), `{"key":"YQ==","value":"c21hbGw="}`); res.StatusCode != 200 {
+			t.Errorf("JSON: %d %s", res.StatusCode, text)
+		}
+		if _, err := grpc_health_v1.NewHealthClient(r.conn).Check(r.context(), &grpc_health_v1.HealthCheckRequest{}); err != nil {
+			t.Error(err)
+		}
+		if held, most := r.s.memory.Requests.Bytes(), r.s.memory.Requests.Max; held > most {
+			t.Errorf("%d bytes are held, of %d", held, most)
+		}
+	}
+	// The connection may end instead: Go's client pings after each aborted request, and
+	// gRPC closes connections that ping too often.
+	seen := map[string]int{}
+	for _, end := range ends {
+		seen[<-end]++
+	}
+	close(release)
+	if seen["8"] == 0 || seen["0"] != 0 || seen[""] != 0 {
+		t.Errorf("they ended with %v, want ResourceExhausted (8) for some and success for none", seen)
+	}
+	r.s.Stop(r.context()) // waits for the handlers
+	if held := r.s.memory.Requests.Bytes(); held != 0 {
+		t.Errorf("%d bytes are held at the end", held)
 	}
 }

@@ -1,3 +1,5 @@
+//go:build system
+
 package server
 
 import (
@@ -20,9 +22,7 @@ import (
 // streamFrames returns frames of HTTP/2 that open a stream and send one message.
 func streamFrames(t *testing.T, id uint32, method string, m proto.Message) []byte {
 	message, err := proto.Marshal(m)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Check(t, err)
 	out := resetFrames(method, id, 1)
 	out = append(out[:len(out)-13], 0, 0, byte(5+len(message)), 0, 0) // DATA in place of RST_STREAM
 	out = append(binary.BigEndian.AppendUint32(out, id), 0, 0, 0, 0, byte(len(message)))
@@ -34,16 +34,14 @@ func streamFrames(t *testing.T, id uint32, method string, m proto.Message) []byt
 // so only make bench fails.
 func TestLimits_IdleClientsAreChargedEnough(t *testing.T) {
 	t.Run("plain", func(t *testing.T) {
-		r := newRig(t, nil)
+		r := newRigOn(t, kernel{}, nil)
 		measureIdleClients(t, r, r.dial)
 	})
 	t.Run("TLS", func(t *testing.T) {
-		r, ring := newSecureRig(t, nil)
+		r, ring := newSecureRigOn(t, kernel{}, nil)
 		dir, config := ring.dir(secure.Writer, "job"), ring.strangerTLS()
 		cert, err := tls.LoadX509KeyPair(filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testenv.Check(t, err)
 		config.Certificates, config.ServerName = []tls.Certificate{cert}, "127.0.0.1"
 		measureIdleClients(t, r, func() net.Conn { return tls.Client(r.dial(), config) })
 	})

@@ -1,118 +1,116 @@
-package server
+package server_test
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"veche/host"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/internal/service"
 	"veche/raft"
-	"veche/store"
+	"veche/server"
 )
 
-// leaseAt grants a lease of an hour through a member, renews it once, and returns the client.
-func leaseAt(t *testing.T, c *realCluster, m *realMember) (*clientv3.Client, clientv3.LeaseID) {
-	t.Helper()
-	client := c.dial(m)
-	lease, err := client.Grant(t.Context(), 3600)
-	testenv.Check(t, err)
-	renewOnce(t, client, lease.ID)
-	return client, lease.ID
-}
-
-func renewOnce(t *testing.T, client *clientv3.Client, id clientv3.LeaseID) {
-	t.Helper()
-	if res, err := client.KeepAliveOnce(t.Context(), id); err != nil || res.TTL != 3600 {
-		t.Fatalf("the renewal returns %v, %v", res, err)
+// awaitLevel waits until each member knows that all have a feature level.
+func awaitLevel(c *testbed.Cluster, level raft.Level) {
+	c.Helper()
+	for _, m := range c.Members {
+		c.Until("all have reported their level", func() bool {
+			return !slices.ContainsFunc(m.Status().Members, func(other server.MemberReport) bool { return other.Level < int(level) })
+		})
 	}
 }
 
-func (m *realMember) keeps(id clientv3.LeaseID) (kept bool) {
-	m.host.View(func(sm host.StateMachine) {
-		status, _ := service.StoreOf(sm).LeaseStatus(store.Lease(id))
-		kept = status.Kept
-	})
-	return kept
+// leaseAt grants a lease of an hour through a member, renews it once, and returns the client.
+func leaseAt(c *testbed.Cluster, m *testbed.Member) (*clientv3.Client, clientv3.LeaseID) {
+	c.Helper()
+	client := dial(c, m)
+	lease, err := client.Grant(c.Context(), 3600)
+	testenv.Check(c, err)
+	renewOnce(c, client, lease.ID)
+	return client, lease.ID
+}
+
+func renewOnce(c *testbed.Cluster, client *clientv3.Client, id clientv3.LeaseID) {
+	c.Helper()
+	if res, err := client.KeepAliveOnce(c.Context(), id); err != nil || res.TTL != 3600 {
+		c.Fatalf("the renewal returns %v, %v", res, err)
+	}
 }
 
 // Goal: renewals at any member add no entries, unless they are to be in the log, which then keeps
-// its floor. Method: count the entries that 100 renewals add within one Raft term.
+// its floor. Method: count the entries that 100 renewals add.
 func TestLease_RenewalsStayOutOfTheLog(t *testing.T) {
 	for _, inLog := range []bool{false, true} {
-		c := (&realCluster{t: t, adjust: func(c *Config) { c.RenewalsInLog = inLog }}).startAll(3)
-		for _, m := range c.members {
-			m.await(t, func(s host.Status) bool { return len(s.Config.Below(raft.LevelRoom)) == 0 })
-		}
-		for _, m := range c.members {
-			client, id := leaseAt(t, c, m)
-			var before, after host.Status
-			for before.Term == 0 || before.Term != after.Term || !inLog && !m.keeps(id) { // an election closes the lease
-				renewOnce(t, client, id)
-				before = m.host.Status()
+		testbed.Options{Flags: []string{fmt.Sprint("--renewals-in-log=", inLog)}}.Virtual(t, 3, func(c *testbed.Cluster) {
+			awaitLevel(c, raft.LevelRoom)
+			for _, m := range c.Members {
+				client, id := leaseAt(c, m)
+				before := m.Status()
 				for range 100 {
-					renewOnce(t, client, id)
+					renewOnce(c, client, id)
 				}
-				after = m.host.Status()
+				after := m.Status()
+				if added := after.LastIndex - before.LastIndex; (added >= 100) != inLog || !inLog && added > 10 || (after.Floor >= int(raft.LevelRoom)) == inLog {
+					c.Errorf("in the log: %v; %s has added %d entries, and the floor is %d", inLog, m, added, after.Floor)
+				}
 			}
-			// The rest of an election may come meanwhile, and a Tick for a lease that it has closed.
-			if added := after.LastIndex - before.LastIndex; (added >= 100) != inLog || !inLog && added > 10 || after.Config.Allows(raft.LevelRoom) == inLog {
-				t.Errorf("in the log: %v; %s has added %d entries, and the floor is %d", inLog, m.name, added, after.Config.Floor)
-			}
-		}
+		})
 	}
 }
 
 // Goal: every member tells how long a kept lease has left, which only the leader knows, and asking renews
 // nothing. Method: wait until each reports that 2 s have passed, and renew the lease again.
 func TestLease_TimeToLiveOfAKeptOne(t *testing.T) {
-	c := startCluster(t, 3, 0)
-	client, id := leaseAt(t, c, c.members[0])
-	left := func(m *realMember) int64 {
-		res, err := m.server.service.Lease(t.Context(), store.Lease(id), false)
-		testenv.Check(t, err)
-		return int64(res.Left / 1000)
-	}
-	aged := testenv.Await(patient, 50*time.Millisecond, func() bool {
-		if !c.members[0].keeps(id) { // a member had not reported its level, or there was an election
-			renewOnce(t, client, id)
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		awaitLevel(c, raft.LevelRoom)
+		client, id := leaseAt(c, c.Members[0])
+		left := func(m *testbed.Member) int64 {
+			res, err := pb.NewLeaseClient(m.Conn()).LeaseTimeToLive(c.Context(), &pb.LeaseTimeToLiveRequest{ID: int64(id)})
+			testenv.Check(c, err)
+			return res.TTL
 		}
-		return left(c.members[0]) < 3598 && left(c.members[1]) < 3598 && left(c.members[2]) < 3598 && c.members[0].keeps(id)
+		c.Until("the lease has aged", func() bool { return max(left(c.Members[0]), left(c.Members[1]), left(c.Members[2])) == 3597 })
+		before := c.Members[0].Status().LastIndex
+		if renewOnce(c, client, id); c.Members[0].Status().LastIndex != before {
+			c.Error("the lease is not kept, since its renewal has added an entry")
+		}
+		for _, m := range c.Members {
+			if now := left(m); now < 3599 {
+				c.Errorf("after a renewal, %s reports %d s", m, now)
+			}
+		}
 	})
-	began := time.Now()
-	renewOnce(t, client, id)
-	for _, m := range c.members {
-		if now := left(m); !aged || now < 3599-int64(time.Since(began)/time.Second) {
-			t.Errorf("the lease has aged: %v; after a renewal, %s reports %d s", aged, m.name, now)
-		}
-	}
 }
 
 // Goal: leases end although the commands that end them exceed the limit for requests. Method: 100 kept leases
 // fall silent together.
 func TestLease_EndsWithASmallLimitForRequests(t *testing.T) {
-	c := (&realCluster{t: t, adjust: func(c *Config) { c.RequestBytes = 32 }}).startAll(1)
-	client := c.dial(c.members[0])
-	var all sync.WaitGroup
-	for range 100 {
-		all.Go(func() {
-			if lease, err := client.Grant(t.Context(), 2); err != nil {
-				t.Error(err)
-			} else if _, err := client.KeepAliveOnce(t.Context(), lease.ID); err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
-				t.Error(err)
-			}
-		})
-	}
-	all.Wait()
-	if !testenv.Await(patient, 50*time.Millisecond, func() bool {
-		left, err := client.Leases(t.Context())
-		return err == nil && len(left.Leases) == 0
-	}) {
-		t.Error("the leases do not end")
-	}
+	testbed.Options{Flags: []string{"--max-request-bytes=32"}}.Virtual(t, 1, func(c *testbed.Cluster) {
+		client := dial(c, c.Members[0])
+		var all sync.WaitGroup
+		for range 100 {
+			all.Go(func() {
+				if lease, err := client.Grant(c.Context(), 2); err != nil {
+					c.Error(err)
+				} else if _, err := client.KeepAliveOnce(c.Context(), lease.ID); err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
+					c.Error(err)
+				}
+			})
+		}
+		all.Wait()
+		if !testenv.Await(20*time.Second, 50*time.Millisecond, func() bool {
+			left, err := client.Leases(c.Context())
+			return err == nil && len(left.Leases) == 0
+		}) {
+			c.Error("the leases do not end")
+		}
+	})
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -17,11 +16,11 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
-	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"veche/host"
+	"veche/internal/dev/testenv"
 	"veche/internal/protocols/etcdapi"
 	"veche/internal/service"
 	"veche/internal/service/listen"
@@ -59,10 +58,8 @@ func (r *rig) lock(ctx context.Context, lease int64, behind int) <-chan taken {
 
 func (r *rig) await(what string, reached func() bool) {
 	r.t.Helper()
-	for ctx := r.context(); !reached(); runtime.Gosched() {
-		if ctx.Err() != nil {
-			r.t.Fatalf("never happened: %s", what)
-		}
+	if !testenv.Await(2*time.Minute, time.Millisecond, reached) {
+		r.t.Fatalf("never happened: %s", what)
 	}
 }
 
@@ -72,9 +69,7 @@ func (r *rig) keys() string {
 	res, err := r.kv.Range(r.context(), &pb.RangeRequest{
 		Key: []byte("l/"), RangeEnd: []byte("l0"), SortOrder: pb.RangeRequest_ASCEND, SortTarget: pb.RangeRequest_CREATE,
 	})
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	testenv.Check(r.t, err)
 	var keys []string
 	for _, kv := range res.Kvs {
 		keys = append(keys, string(kv.Key))
@@ -94,64 +89,61 @@ func (r *rig) idle() {
 // Goal: clients get a lock in the order in which they asked, one at a time, and each with a
 // greater revision. Method: ten wait; each lock is released when its holder is known.
 func TestLock_InOrder(t *testing.T) {
-	const clients = 10
-	r := newRig(t, nil)
-	var all []<-chan taken
-	for i := range clients {
-		r.grant(int64(i + 1))
-		all = append(all, r.lock(r.context(), int64(i+1), i))
-		r.await("the key is there", func() bool { return strings.Count(r.keys(), "/") == i+1 })
-	}
-	last := int64(0)
-	for i, c := range all {
-		a := <-c
-		if a.err != nil || string(a.Key) != fmt.Sprintf("l/%x", i+1) || a.Header.Revision <= last {
-			t.Fatalf("client %d got %v, %v after revision %d", i, a.LockResponse, a.err, last)
+	testenv.Bubble(t, func(t *testing.T) {
+		const clients = 10
+		r := newRig(t, nil)
+		var all []<-chan taken
+		for i := range clients {
+			r.grant(int64(i + 1))
+			all = append(all, r.lock(r.context(), int64(i+1), i))
+			r.await("the key is there", func() bool { return strings.Count(r.keys(), "/") == i+1 })
 		}
-		last = a.Header.Revision
-		for _, later := range all[i+1:] {
-			select {
-			case a := <-later:
-				t.Fatalf("%v has the lock as well, or %v", a.LockResponse, a.err)
-			default:
+		last := int64(0)
+		for i, c := range all {
+			a := <-c
+			if a.err != nil || string(a.Key) != fmt.Sprintf("l/%x", i+1) || a.Header.Revision <= last {
+				t.Fatalf("client %d got %v, %v after revision %d", i, a.LockResponse, a.err, last)
+			}
+			last = a.Header.Revision
+			for _, later := range all[i+1:] {
+				select {
+				case a := <-later:
+					t.Fatalf("%v has the lock as well, or %v", a.LockResponse, a.err)
+				default:
+				}
+			}
+			if _, err := v3lockpb.NewLockClient(r.conn).Unlock(r.context(), &v3lockpb.UnlockRequest{Key: a.Key}); err != nil {
+				t.Fatal(err)
 			}
 		}
-		if _, err := v3lockpb.NewLockClient(r.conn).Unlock(r.context(), &v3lockpb.UnlockRequest{Key: a.Key}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	r.idle()
+		r.idle()
+	})
 }
 
 // Goal: the service and the locks of etcd's own client exclude each other. Method: each holds a
 // lock while the other one asks for it.
 func TestLock_SharesTheQueueWithEtcdsClient(t *testing.T) {
-	r := newRig(t, nil)
-	r.grant(1)
-	cli, err := clientv3.New(clientv3.Config{Endpoints: []string{r.s.cfg.Client.Addr().String()}, Logger: zap.NewNop()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cli.Close()
-	session, err := concurrency.NewSession(cli)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer session.Close()
-	theirs := concurrency.NewMutex(session, "l")
-	if err := theirs.Lock(r.context()); err != nil {
-		t.Fatal(err)
-	}
-	ours := r.lock(r.context(), 1, 1)
-	if err := theirs.Unlock(r.context()); err != nil {
-		t.Fatal(err)
-	}
-	if a := <-ours; a.err != nil {
-		t.Fatal(a.err)
-	}
-	if err := theirs.TryLock(r.context()); err != concurrency.ErrLocked {
-		t.Errorf("both have the lock: %v", err)
-	}
+	withRig(t, nil, func(t *testing.T, r *rig) {
+		r.grant(1)
+		cli := EtcdClient(r.context(), t, clientv3.Config{Endpoints: []string{r.s.cfg.Client.Addr().String()}})
+		session, err := concurrency.NewSession(cli)
+		testenv.Check(t, err)
+		defer session.Close()
+		theirs := concurrency.NewMutex(session, "l")
+		if err := theirs.Lock(r.context()); err != nil {
+			t.Fatal(err)
+		}
+		ours := r.lock(r.context(), 1, 1)
+		if err := theirs.Unlock(r.context()); err != nil {
+			t.Fatal(err)
+		}
+		if a := <-ours; a.err != nil {
+			t.Fatal(a.err)
+		}
+		if err := theirs.TryLock(r.context()); err != concurrency.ErrLocked {
+			t.Errorf("both have the lock: %v", err)
+		}
+	})
 }
 
 // Goal: a client that stops waiting leaves no key behind, whatever the reason and also while
@@ -177,28 +169,29 @@ func TestLock_LeavesTheQueue(t *testing.T) {
 		}, codes.Unknown},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t, nil)
-			r.grant(1, 2, 3)
-			<-r.lock(r.context(), 1, 0)
-			ctx, cancel := context.WithCancel(r.context())
-			if name == "deadline" {
-				ctx, cancel = context.WithTimeout(ctx, time.Second)
-			}
-			defer cancel()
-			second := r.lock(ctx, 2, 1)
-			third := r.lock(r.context(), 3, 2)
-			c.end(r, cancel)
-			if a := <-second; status.Code(a.err) != c.want {
-				t.Errorf("%v, %v", a.LockResponse, a.err)
-			}
-			r.await("the key is gone", func() bool { return r.keys() == "l/1 l/3" })
-			if _, err := v3lockpb.NewLockClient(r.conn).Unlock(r.context(), &v3lockpb.UnlockRequest{Key: []byte("l/1")}); err != nil {
-				t.Fatal(err)
-			}
-			if a := <-third; a.err != nil {
-				t.Error(a.err)
-			}
-			r.idle()
+			withRig(t, nil, func(t *testing.T, r *rig) {
+				r.grant(1, 2, 3)
+				<-r.lock(r.context(), 1, 0)
+				ctx, cancel := context.WithCancel(r.context())
+				if name == "deadline" {
+					ctx, cancel = context.WithTimeout(ctx, time.Second)
+				}
+				defer cancel()
+				second := r.lock(ctx, 2, 1)
+				third := r.lock(r.context(), 3, 2)
+				c.end(r, cancel)
+				if a := <-second; status.Code(a.err) != c.want {
+					t.Errorf("%v, %v", a.LockResponse, a.err)
+				}
+				r.await("the key is gone", func() bool { return r.keys() == "l/1 l/3" })
+				if _, err := v3lockpb.NewLockClient(r.conn).Unlock(r.context(), &v3lockpb.UnlockRequest{Key: []byte("l/1")}); err != nil {
+					t.Fatal(err)
+				}
+				if a := <-third; a.err != nil {
+					t.Error(a.err)
+				}
+				r.idle()
+			})
 		})
 	}
 }
@@ -206,202 +199,203 @@ func TestLock_LeavesTheQueue(t *testing.T) {
 // Goal: a request that cannot wait for want of room is refused, and leaves no key behind.
 // Method: as many as may wait, and then no memory for watches.
 func TestLock_TooManyWait(t *testing.T) {
-	r := newRig(t, nil)
-	r.grant(1, 2)
-	<-r.lock(r.context(), 1, 0)
-	for limit, account := range map[listen.Limit]*listen.Account{listen.LimitWaiters: &r.s.memory.Waiters, listen.LimitWatchers: &r.s.memory.Watchers} {
-		free := r.useUp(account)
-		if a := <-r.lock(r.context(), 2, 0); rpctypes.ErrorDesc(a.err) != etcdapi.LimitError(limit) || r.s.memory.Refusals.Count(limit) != 1 {
-			t.Errorf("%s: %v, %v, counted %d times", limit, a.LockResponse, a.err, r.s.memory.Refusals.Count(limit))
+	withRig(t, nil, func(t *testing.T, r *rig) {
+		r.grant(1, 2)
+		<-r.lock(r.context(), 1, 0)
+		for limit, account := range map[listen.Limit]*listen.Account{listen.LimitWaiters: &r.s.memory.Waiters, listen.LimitWatchers: &r.s.memory.Watchers} {
+			free := r.useUp(account)
+			if a := <-r.lock(r.context(), 2, 0); rpctypes.ErrorDesc(a.err) != etcdapi.LimitError(limit) || r.s.memory.Refusals.Count(limit) != 1 {
+				t.Errorf("%s: %v, %v, counted %d times", limit, a.LockResponse, a.err, r.s.memory.Refusals.Count(limit))
+			}
+			if keys := r.keys(); keys != "l/1" {
+				t.Errorf("%s: the queue is %q", limit, keys)
+			}
+			free()
 		}
-		if keys := r.keys(); keys != "l/1" {
-			t.Errorf("%s: the queue is %q", limit, keys)
-		}
-		free()
-	}
-	r.idle()
+		r.idle()
+	})
 }
 
 // Goal: a client without a lease gets one that has its whole time left when it gets the lock,
 // and leaves none if it stops waiting. Method: let most of the time pass while it waits.
 func TestLock_WithoutALease(t *testing.T) {
-	r := newRig(t, nil)
-	r.grant(1)
-	<-r.lock(r.context(), 1, 0)
-	ctx, cancel := context.WithCancel(r.context())
-	left := r.lock(ctx, 0, 1)
-	cancel()
-	<-left
-	r.await("the lease is gone", func() bool { return r.keys() == "l/1" })
-	waits := r.lock(r.context(), 0, 1)
-	r.node.change(func(n *fakeNode) {
-		for range 25 { // 50 s
-			var k store.Ticker
-			tick, now := k.Next(service.StoreOf(n.machine), 1), store.Time(1)
-			for ; tick == nil; tick = k.Next(service.StoreOf(n.machine), now) {
-				now += store.TickerStep
+	withRig(t, nil, func(t *testing.T, r *rig) {
+		r.grant(1)
+		<-r.lock(r.context(), 1, 0)
+		ctx, cancel := context.WithCancel(r.context())
+		left := r.lock(ctx, 0, 1)
+		cancel()
+		<-left
+		r.await("the lease is gone", func() bool { return r.keys() == "l/1" })
+		waits := r.lock(r.context(), 0, 1)
+		r.node.change(func(n *fakeNode) {
+			for range 25 { // 50 s
+				var k store.Ticker
+				tick, now := k.Next(service.StoreOf(n.machine), 1), store.Time(1)
+				for ; tick == nil; tick = k.Next(service.StoreOf(n.machine), now) {
+					now += store.TickerStep
+				}
+				tick.At = tick.From + store.TickMax
+				service.StoreOf(n.machine).Execute(&store.Command{Tick: tick})
 			}
-			tick.At = tick.From + store.TickMax
-			service.StoreOf(n.machine).Execute(&store.Command{Tick: tick})
+		})
+		if _, err := v3lockpb.NewLockClient(r.conn).Unlock(r.context(), &v3lockpb.UnlockRequest{Key: []byte("l/1")}); err != nil {
+			t.Fatal(err)
 		}
-	})
-	if _, err := v3lockpb.NewLockClient(r.conn).Unlock(r.context(), &v3lockpb.UnlockRequest{Key: []byte("l/1")}); err != nil {
-		t.Fatal(err)
-	}
-	a := <-waits
-	if a.err != nil {
-		t.Fatal(a.err)
-	}
-	var lease int64
-	if _, err := fmt.Sscanf(string(a.Key), "l/%x", &lease); err != nil {
-		t.Fatal(err)
-	}
-	r.await("it is renewed", func() bool {
-		res, err := pb.NewLeaseClient(r.conn).LeaseTimeToLive(r.context(), &pb.LeaseTimeToLiveRequest{ID: lease})
-		if err != nil || res.GrantedTTL != service.ClaimTTL {
-			t.Fatal(res, err)
+		a := <-waits
+		if a.err != nil {
+			t.Fatal(a.err)
 		}
-		return res.TTL >= service.ClaimTTL-2
+		var lease int64
+		if _, err := fmt.Sscanf(string(a.Key), "l/%x", &lease); err != nil {
+			t.Fatal(err)
+		}
+		r.await("it is renewed", func() bool {
+			res, err := pb.NewLeaseClient(r.conn).LeaseTimeToLive(r.context(), &pb.LeaseTimeToLiveRequest{ID: lease})
+			if err != nil || res.GrantedTTL != service.ClaimTTL {
+				t.Fatal(res, err)
+			}
+			return res.TTL >= service.ClaimTTL-2
+		})
 	})
 }
 
 // Goal: a server that stops ends the requests that wait, and removes their keys. Method: stop
 // it while a client waits.
 func TestLock_EndsWithTheServer(t *testing.T) {
-	r := newRig(t, nil)
-	r.grant(1, 2)
-	<-r.lock(r.context(), 1, 0)
-	waits := r.lock(r.context(), 2, 1)
-	r.s.Stop(r.context())
-	if a := <-waits; status.Code(a.err) != codes.Unavailable {
-		t.Errorf("%v, %v", a.LockResponse, a.err)
-	}
-	r.node.change(func(n *fakeNode) {
-		if _, keys, _ := service.StoreOf(n.machine).Lease(1); len(keys) != 1 || service.StoreOf(n.machine).Keys() != 1 {
-			t.Errorf("%d keys are left", service.StoreOf(n.machine).Keys())
+	withRig(t, nil, func(t *testing.T, r *rig) {
+		r.grant(1, 2)
+		<-r.lock(r.context(), 1, 0)
+		waits := r.lock(r.context(), 2, 1)
+		r.s.Stop(r.context())
+		if a := <-waits; status.Code(a.err) != codes.Unavailable {
+			t.Errorf("%v, %v", a.LockResponse, a.err)
 		}
+		r.node.change(func(n *fakeNode) {
+			if _, keys, _ := service.StoreOf(n.machine).Lease(1); len(keys) != 1 || service.StoreOf(n.machine).Keys() != 1 {
+				t.Errorf("%d keys are left", service.StoreOf(n.machine).Keys())
+			}
+		})
 	})
 }
 
 // Goal: an observer sees every value of every leader in order, also those of leaders that it
 // finds when it begins. Method: two leaders in turn, with changes of their values.
 func TestElection_Observe(t *testing.T) {
-	r := newRig(t, nil)
-	r.grant(1, 2)
-	ctx, c := r.context(), v3electionpb.NewElectionClient(r.conn)
-	observe := func() v3electionpb.Election_ObserveClient {
-		st, err := c.Observe(ctx, &v3electionpb.LeaderRequest{Name: []byte("e")})
-		if err != nil {
+	withRig(t, nil, func(t *testing.T, r *rig) {
+		r.grant(1, 2)
+		ctx, c := r.context(), v3electionpb.NewElectionClient(r.conn)
+		observe := func() v3electionpb.Election_ObserveClient {
+			st, err := c.Observe(ctx, &v3electionpb.LeaderRequest{Name: []byte("e")})
+			testenv.Check(t, err)
+			return st
+		}
+		expect := func(st v3electionpb.Election_ObserveClient, want ...string) {
+			t.Helper()
+			for _, w := range want {
+				if m, err := st.Recv(); err != nil || string(m.Kv.Value) != w || m.Header.Revision < m.Kv.ModRevision {
+					t.Fatalf("%v, %v; want %s", m, err, w)
+				}
+			}
+		}
+		campaign := func(lease int64, value string) *v3electionpb.LeaderKey {
+			res, err := c.Campaign(ctx, &v3electionpb.CampaignRequest{Name: []byte("e"), Lease: lease, Value: []byte(value)})
+			if err != nil {
+				t.Error(err)
+			}
+			return res.GetLeader()
+		}
+		proclaim := func(l *v3electionpb.LeaderKey, values ...string) {
+			t.Helper()
+			for _, v := range values {
+				if _, err := c.Proclaim(ctx, &v3electionpb.ProclaimRequest{Leader: l, Value: []byte(v)}); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		early := observe()
+		r.await("it watches", func() bool { watchers := r.s.service.Stats().Watchers; return watchers == 1 })
+		first := campaign(1, "a1")
+		expect(early, "a1")
+		r.put("e/x", "not a leader")
+		var many []string
+		for i := range 100 {
+			many = append(many, fmt.Sprint("a", i+2))
+		}
+		proclaim(first, many...)
+		expect(early, many...)
+		late := observe()
+		expect(late, "a101")
+		r.delete("e/x", "")
+		second := make(chan *v3electionpb.LeaderKey)
+		go func() { second <- campaign(2, "b1") }()
+		r.await("the second one waits", func() bool { watchers := r.s.service.Stats().Watchers; return watchers == 4 })
+		if _, err := c.Resign(ctx, &v3electionpb.ResignRequest{Leader: first}); err != nil {
 			t.Fatal(err)
 		}
-		return st
-	}
-	expect := func(st v3electionpb.Election_ObserveClient, want ...string) {
-		t.Helper()
-		for _, w := range want {
-			if m, err := st.Recv(); err != nil || string(m.Kv.Value) != w || m.Header.Revision < m.Kv.ModRevision {
-				t.Fatalf("%v, %v; want %s", m, err, w)
-			}
+		next := <-second
+		if next.GetRev() <= first.Rev {
+			t.Errorf("%v leads after %v", next, first)
 		}
-	}
-	campaign := func(lease int64, value string) *v3electionpb.LeaderKey {
-		res, err := c.Campaign(ctx, &v3electionpb.CampaignRequest{Name: []byte("e"), Lease: lease, Value: []byte(value)})
-		if err != nil {
-			t.Error(err)
+		for _, st := range []v3electionpb.Election_ObserveClient{early, late} {
+			expect(st, "b1")
 		}
-		return res.GetLeader()
-	}
-	proclaim := func(l *v3electionpb.LeaderKey, values ...string) {
-		t.Helper()
-		for _, v := range values {
-			if _, err := c.Proclaim(ctx, &v3electionpb.ProclaimRequest{Leader: l, Value: []byte(v)}); err != nil {
-				t.Fatal(err)
-			}
+		proclaim(next, "b2")
+		for _, st := range []v3electionpb.Election_ObserveClient{early, late} {
+			expect(st, "b2")
 		}
-	}
-	early := observe()
-	r.await("it watches", func() bool { watchers := r.s.service.Stats().Watchers; return watchers == 1 })
-	first := campaign(1, "a1")
-	expect(early, "a1")
-	r.put("e/x", "not a leader")
-	var many []string
-	for i := range 100 {
-		many = append(many, fmt.Sprint("a", i+2))
-	}
-	proclaim(first, many...)
-	expect(early, many...)
-	late := observe()
-	expect(late, "a101")
-	r.delete("e/x", "")
-	second := make(chan *v3electionpb.LeaderKey)
-	go func() { second <- campaign(2, "b1") }()
-	r.await("the second one waits", func() bool { watchers := r.s.service.Stats().Watchers; return watchers == 4 })
-	if _, err := c.Resign(ctx, &v3electionpb.ResignRequest{Leader: first}); err != nil {
-		t.Fatal(err)
-	}
-	next := <-second
-	if next.GetRev() <= first.Rev {
-		t.Errorf("%v leads after %v", next, first)
-	}
-	for _, st := range []v3electionpb.Election_ObserveClient{early, late} {
-		expect(st, "b1")
-	}
-	proclaim(next, "b2")
-	for _, st := range []v3electionpb.Election_ObserveClient{early, late} {
-		expect(st, "b2")
-	}
-	if _, err := c.Proclaim(ctx, &v3electionpb.ProclaimRequest{Leader: first}); err == nil || status.Convert(err).Message() != "election: not leader" {
-		t.Errorf("the old leader proclaims: %v", err)
-	}
+		if _, err := c.Proclaim(ctx, &v3electionpb.ProclaimRequest{Leader: first}); err == nil || status.Convert(err).Message() != "election: not leader" {
+			t.Errorf("the old leader proclaims: %v", err)
+		}
+	})
 }
 
 // Goal: locks and elections work in JSON, also when they wait, and a client that hangs up
 // leaves the queue. Method: requests as curl sends them.
 func TestGateway_Locks(t *testing.T) {
-	r := newRig(t, nil)
-	r.grant(1, 2)
-	ask := func(path, body, want string) {
-		t.Helper()
-		res, text := r.ask("POST", r.clientURL(path), body)
-		if text = strings.ReplaceAll(text, " ", ""); res.StatusCode != 200 || !strings.Contains(text, want) {
-			t.Errorf("%s: %d %s", path, res.StatusCode, text)
+	withRig(t, nil, func(t *testing.T, r *rig) {
+		r.grant(1, 2)
+		ask := func(path, body, want string) {
+			t.Helper()
+			res, text := r.ask("POST", r.clientURL(path), body)
+			if text = strings.ReplaceAll(text, " ", ""); res.StatusCode != 200 || !strings.Contains(text, want) {
+				t.Errorf("%s: %d %s", path, res.StatusCode, text)
+			}
 		}
-	}
-	ask("/v3/lock/lock", `{"name":"`+b64("l")+`","lease":1}`, `"key":"`+b64("l/1")+`"`)
-	waits := make(chan struct{})
-	go func() {
-		defer close(waits)
-		ask("/v3/lock/lock", `{"name":"`+b64("l")+`","lease":2}`, `"key":"`+b64("l/2")+`"`)
-	}()
-	r.await("it waits", func() bool { watchers := r.s.service.Stats().Watchers; return watchers == 2 })
-	ask("/v3/lock/unlock", `{"key":"`+b64("l/1")+`"}`, `"header"`)
-	<-waits
-	ask("/v3/election/campaign", `{"name":"`+b64("e")+`","lease":1,"value":"`+b64("v")+`"}`, `"rev":"5"`)
-	ask("/v3/election/leader", `{"name":"`+b64("e")+`"}`, `"value":"`+b64("v")+`"`)
-	ctx, cancel := context.WithCancel(r.context())
-	post := func(path, body string) (*http.Response, error) {
-		req, err := http.NewRequestWithContext(ctx, "POST", r.clientURL(path), strings.NewReader(body))
-		if err != nil {
-			return nil, err
+		ask("/v3/lock/lock", `{"name":"`+b64("l")+`","lease":1}`, `"key":"`+b64("l/1")+`"`)
+		waits := make(chan struct{})
+		go func() {
+			defer close(waits)
+			ask("/v3/lock/lock", `{"name":"`+b64("l")+`","lease":2}`, `"key":"`+b64("l/2")+`"`)
+		}()
+		r.await("it waits", func() bool { watchers := r.s.service.Stats().Watchers; return watchers == 2 })
+		ask("/v3/lock/unlock", `{"key":"`+b64("l/1")+`"}`, `"header"`)
+		<-waits
+		ask("/v3/election/campaign", `{"name":"`+b64("e")+`","lease":1,"value":"`+b64("v")+`"}`, `"rev":"5"`)
+		ask("/v3/election/leader", `{"name":"`+b64("e")+`"}`, `"value":"`+b64("v")+`"`)
+		ctx, cancel := context.WithCancel(r.context())
+		post := func(path, body string) (*http.Response, error) {
+			req, err := http.NewRequestWithContext(ctx, "POST", r.clientURL(path), strings.NewReader(body))
+			if err != nil {
+				return nil, err
+			}
+			return r.http.Do(req)
 		}
-		return r.http.Do(req)
-	}
-	res, err := post("/v3/election/observe", `{"name":"`+b64("e")+`"}`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	line := make([]byte, 10)
-	if _, err := io.ReadFull(res.Body, line); err != nil || string(line) != `{"result":` {
-		t.Errorf("%s, %v", line, err)
-	}
-	go func() {
-		if res, err := post("/v3/lock/lock", `{"name":"`+b64("l")+`","lease":1}`); err == nil {
-			t.Errorf("a request that waits got %s", res.Status)
+		res, err := post("/v3/election/observe", `{"name":"`+b64("e")+`"}`)
+		testenv.Check(t, err)
+		line := make([]byte, 10)
+		if _, err := io.ReadFull(res.Body, line); err != nil || string(line) != `{"result":` {
+			t.Errorf("%s, %v", line, err)
 		}
-	}()
-	r.await("it waits", func() bool { return slices.Equal(strings.Fields(r.keys()), []string{"l/2", "l/1"}) })
-	cancel()
-	_ = res.Body.Close()
-	r.await("it has left", func() bool { return r.keys() == "l/2" })
-	r.idle()
+		go func() {
+			if res, err := post("/v3/lock/lock", `{"name":"`+b64("l")+`","lease":1}`); err == nil {
+				t.Errorf("a request that waits got %s", res.Status)
+			}
+		}()
+		r.await("it waits", func() bool { return slices.Equal(strings.Fields(r.keys()), []string{"l/2", "l/1"}) })
+		cancel()
+		_ = res.Body.Close()
+		r.await("it has left", func() bool { return r.keys() == "l/2" })
+		r.idle()
+	})
 }

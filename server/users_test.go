@@ -11,12 +11,10 @@ import (
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
-	"veche/host"
+	"veche/internal/dev/testenv"
 	"veche/internal/service/api"
 	"veche/secure"
 )
@@ -32,9 +30,7 @@ func enableUsers(ctx context.Context, t testing.TB, conn *grpc.ClientConn) {
 	c := pb.NewAuthClient(conn)
 	ok := func(_ any, err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testenv.Check(t, err)
 	}
 	for _, name := range []string{"root", "ann"} {
 		ok(c.UserAdd(ctx, &pb.AuthUserAddRequest{Name: name, Password: canary}))
@@ -50,135 +46,101 @@ func enableUsers(ctx context.Context, t testing.TB, conn *grpc.ClientConn) {
 func loggedIn(ctx context.Context, t testing.TB, conn *grpc.ClientConn, name string) context.Context {
 	t.Helper()
 	r, err := pb.NewAuthClient(conn).Authenticate(ctx, &pb.AuthenticateRequest{Name: name, Password: canary})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Check(t, err)
 	return metadata.AppendToOutgoingContext(ctx, "token", r.Token)
 }
 
 // Goal: JSON, WebSockets and the pages give a user its rights and no more, and no secret reaches the
 // log. Method: requests of a stranger, of ann with a token, and of root with a password.
 func TestUsers_OverHTTP(t *testing.T) {
-	r := newRig(t, cheapHashes)
-	enableUsers(r.context(), t, r.conn)
-	_, text := r.ask("POST", r.clientURL("/v3/auth/authenticate"), `{"name":"ann","password":"`+canary+`"}`)
-	ann := decode[struct{ Token string }](t, text).Token
-	basic := func(credentials string) string {
-		return "Basic " + base64.StdEncoding.EncodeToString([]byte(credentials))
-	}
-	for _, c := range []struct {
-		url, body           string
-		stranger, ann, root int
-	}{
-		{r.clientURL("/v3/kv/put"), `{"key":"YS8x"}`, 400, 200, 200},
-		{r.clientURL("/v3/kv/put"), `{"key":"Yg=="}`, 400, 403, 200},
-		{r.clientURL("/v3/auth/user/list"), `{}`, 400, 403, 200},
-		{r.clientURL("/v3/auth/authenticate"), `{"name":"` + canary + `","password":"ann"}`, 400, 400, 400},
-		{r.clientURL(api.TransferPath), `{}`, 401, 403, 200},
-		{r.clientURL(api.LookPath), "", 401, 403, 200},
-		{r.monitorURL("/cluster?once"), "", 401, 403, 200},
-		{r.monitorURL("/status"), "", 401, 200, 200},
-		{r.monitorURL("/metrics"), "", 200, 200, 200},
-		{r.monitorURL("/health"), "", 200, 200, 200},
-	} {
-		for token, want := range map[string]int{"": c.stranger, ann: c.ann, basic("root:" + canary): c.root} {
-			method, headers := http.MethodGet, []string{"Content-Type", "application/json"}
-			if c.body != "" {
-				method = http.MethodPost
-			}
-			if token != "" {
-				headers = append(headers, "Authorization", token)
-			}
-			if res, text := r.ask(method, c.url, c.body, headers...); res.StatusCode != want {
-				t.Errorf("%s %s with %.10q: %s %.200s, want %d", c.url, c.body, token, res.Status, text, want)
+	withRig(t, cheapHashes, func(t *testing.T, r *rig) {
+		enableUsers(r.context(), t, r.conn)
+		_, text := r.ask("POST", r.clientURL("/v3/auth/authenticate"), `{"name":"ann","password":"`+canary+`"}`)
+		ann := decode[struct{ Token string }](t, text).Token
+		basic := func(credentials string) string {
+			return "Basic " + base64.StdEncoding.EncodeToString([]byte(credentials))
+		}
+		for _, c := range []struct {
+			url, body           string
+			stranger, ann, root int
+		}{
+			{r.clientURL("/v3/kv/put"), `{"key":"YS8x"}`, 400, 200, 200},
+			{r.clientURL("/v3/kv/put"), `{"key":"Yg=="}`, 400, 403, 200},
+			{r.clientURL("/v3/auth/user/list"), `{}`, 400, 403, 200},
+			{r.clientURL("/v3/auth/authenticate"), `{"name":"` + canary + `","password":"ann"}`, 400, 400, 400},
+			{r.clientURL(api.TransferPath), `{}`, 401, 403, 200},
+			{r.clientURL(api.LookPath), "", 401, 403, 200},
+			{r.monitorURL("/cluster?once"), "", 401, 403, 200},
+			{r.monitorURL("/status"), "", 401, 200, 200},
+			{r.monitorURL("/metrics"), "", 200, 200, 200},
+			{r.monitorURL("/health"), "", 200, 200, 200},
+		} {
+			for token, want := range map[string]int{"": c.stranger, ann: c.ann, basic("root:" + canary): c.root} {
+				method, headers := http.MethodGet, []string{"Content-Type", "application/json"}
+				if c.body != "" {
+					method = http.MethodPost
+				}
+				if token != "" {
+					headers = append(headers, "Authorization", token)
+				}
+				if res, text := r.ask(method, c.url, c.body, headers...); res.StatusCode != want {
+					t.Errorf("%s %s with %.10q: %s %.200s, want %d", c.url, c.body, token, res.Status, text, want)
+				}
 			}
 		}
-	}
-	if res, _ := r.ask("GET", r.monitorURL("/events"), "", "Authorization", basic("root:wrong")); res.Header.Get("WWW-Authenticate") == "" {
-		t.Errorf("a wrong password is answered %s, and a browser asks for no other", res.Status)
-	}
-	socket, _, err := websocket.Dial(r.context(), strings.Replace(r.clientURL("/v3/watch"), "http:", "ws:", 1),
-		&websocket.DialOptions{HTTPClient: r.http, Subprotocols: []string{"Bearer", ann}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = socket.CloseNow() }()
-	for key, refused := range map[string]bool{"YS8x": false, "Yg==": true} {
-		_ = socket.Write(r.context(), websocket.MessageText, []byte(`{"create_request":{"key":"`+key+`"}}`)) // Read has the error
-		if _, text, err := socket.Read(r.context()); err != nil || strings.Contains(string(text), "permission denied") != refused {
-			t.Errorf("a watch of %s: %s, %v", key, text, err)
+		if res, _ := r.ask("GET", r.monitorURL("/events"), "", "Authorization", basic("root:wrong")); res.Header.Get("WWW-Authenticate") == "" {
+			t.Errorf("a wrong password is answered %s, and a browser asks for no other", res.Status)
 		}
-	}
-	log := r.log.String()
-	if strings.Contains(log, canary) || strings.Contains(log, ann) || strings.Contains(log, "$2a$") {
-		t.Errorf("the log has a secret:\n%s", log)
-	}
-	if !strings.Contains(log, `what="enable authentication"`) || !strings.Contains(log, "who=ann") || !strings.Contains(log, "who=root") {
-		t.Errorf("the log does not say who has done what:\n%s", log)
-	}
+		socket, _, err := websocket.Dial(r.context(), strings.Replace(r.clientURL("/v3/watch"), "http:", "ws:", 1),
+			&websocket.DialOptions{HTTPClient: r.http, Subprotocols: []string{"Bearer", ann}})
+		testenv.Check(t, err)
+		defer func() { _ = socket.CloseNow() }()
+		for key, refused := range map[string]bool{"YS8x": false, "Yg==": true} {
+			_ = socket.Write(r.context(), websocket.MessageText, []byte(`{"create_request":{"key":"`+key+`"}}`)) // Read has the error
+			if _, text, err := socket.Read(r.context()); err != nil || strings.Contains(string(text), "permission denied") != refused {
+				t.Errorf("a watch of %s: %s, %v", key, text, err)
+			}
+		}
+		log := r.log.String()
+		if strings.Contains(log, canary) || strings.Contains(log, ann) || strings.Contains(log, "$2a$") {
+			t.Errorf("the log has a secret:\n%s", log)
+		}
+		if !strings.Contains(log, `what="enable authentication"`) || !strings.Contains(log, "who=ann") || !strings.Contains(log, "who=root") {
+			t.Errorf("the log does not say who has done what:\n%s", log)
+		}
+	})
 }
 
 // Goal: on a server with Veche's keys, roles work as before and users beside them, with no certificate.
 func TestUsers_BesideRoles(t *testing.T) {
-	r, ring := newSecureRig(t, cheapHashes)
-	ctx := r.context()
-	enableUsers(ctx, t, r.conn)
-	stranger, _ := r.stranger(ring)
-	writer, _ := r.clients(ring.keys(secure.Writer, "app"))
-	defer writer.Close()
-	ann := loggedIn(ctx, t, stranger, "ann")
-	put := func(ctx context.Context, conn *grpc.ClientConn, key string) error {
-		_, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte(key)})
-		return rpctypes.Error(err)
-	}
-	withRole := metadata.AppendToOutgoingContext(ctx, "token", ring.tokens[secure.Writer])
-	if a, b, c := put(ctx, writer, "b"), put(withRole, stranger, "b"), put(ann, stranger, "a/1"); a != nil || b != nil || c != nil {
-		t.Errorf("with a certificate: %v; with the token of a role: %v; as a user: %v", a, b, c)
-	}
-	if a, b := put(ann, writer, "b"), put(ctx, stranger, "a/1"); a != rpctypes.ErrPermissionDenied || !refused(b) {
-		t.Errorf("a user beyond its range: %v; a stranger: %v", a, b)
-	}
-	if _, err := pb.NewAuthClient(r.conn).AuthDisable(ctx, &pb.AuthDisableRequest{}); err != nil {
-		t.Fatal(err)
-	}
-	if err := put(ann, stranger, "b"); err != rpctypes.ErrInvalidAuthToken {
-		t.Errorf("a user after authentication was disabled: %v", err)
-	}
-	withPassword := metadata.AppendToOutgoingContext(ctx, "authorization", api.UserScheme+" YW5uOng=")
-	if a, b := put(withPassword, writer, "b"), put(withPassword, stranger, "b"); a != nil || !refused(b) {
-		t.Errorf("a needless password with a certificate: %v; without one: %v", a, b)
-	}
-}
-
-// Goal: a token of the leader outlasts it, and the watch of etcd's client outlasts both the enabling of
-// authentication and that. Method: three members.
-func TestCluster_UsersOutlastTheLeader(t *testing.T) {
-	c := (&realCluster{t: t, leaderWait: patient, adjust: cheapHashes}).startAll(3)
-	at := max(c.members[0].host.Status().Leader, 1) - 1
-	leader, follower := c.members[at], c.members[(at+1)%3]
-	ctx := soon(t)
-	ann, err := clientv3.New(clientv3.Config{Endpoints: []string{follower.client}, Username: "ann", Password: canary, Logger: zap.NewNop()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ann.Close()
-	events := ann.Watch(ctx, "a/", clientv3.WithPrefix(), clientv3.WithCreatedNotify(), clientv3.WithRev(1))
-	<-events
-	atLeader := c.dial(leader).ActiveConnection()
-	enableUsers(ctx, t, atLeader)
-	root := loggedIn(ctx, t, atLeader, "root")
-	leader.kill(t)
-	follower.await(t, func(s host.Status) bool { return s.Leader != 0 && s.Leader != leader.id })
-	if _, err := pb.NewKVClient(c.dial(follower).ActiveConnection()).Put(root, &pb.PutRequest{Key: []byte("a/1")}); err != nil {
-		t.Fatal(err)
-	}
-	for r := range events {
-		if r.Err() != nil {
-			t.Fatal(r.Err())
+	testenv.Bubble(t, func(t *testing.T) {
+		r, ring := newSecureRig(t, cheapHashes)
+		ctx := r.context()
+		enableUsers(ctx, t, r.conn)
+		stranger, _ := r.stranger(ring)
+		writer, _ := r.clients(ring.keys(secure.Writer, "app"))
+		defer writer.Close()
+		ann := loggedIn(ctx, t, stranger, "ann")
+		put := func(ctx context.Context, conn *grpc.ClientConn, key string) error {
+			_, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte(key)})
+			return rpctypes.Error(err)
 		}
-		if len(r.Events) > 0 {
-			return
+		withRole := metadata.AppendToOutgoingContext(ctx, "token", ring.tokens[secure.Writer])
+		if a, b, c := put(ctx, writer, "b"), put(withRole, stranger, "b"), put(ann, stranger, "a/1"); a != nil || b != nil || c != nil {
+			t.Errorf("with a certificate: %v; with the token of a role: %v; as a user: %v", a, b, c)
 		}
-	}
-	t.Error("the watch has ended")
+		if a, b := put(ann, writer, "b"), put(ctx, stranger, "a/1"); a != rpctypes.ErrPermissionDenied || !refused(b) {
+			t.Errorf("a user beyond its range: %v; a stranger: %v", a, b)
+		}
+		if _, err := pb.NewAuthClient(r.conn).AuthDisable(ctx, &pb.AuthDisableRequest{}); err != nil {
+			t.Fatal(err)
+		}
+		if err := put(ann, stranger, "b"); err != rpctypes.ErrInvalidAuthToken {
+			t.Errorf("a user after authentication was disabled: %v", err)
+		}
+		withPassword := metadata.AppendToOutgoingContext(ctx, "authorization", api.UserScheme+" YW5uOng=")
+		if a, b := put(withPassword, writer, "b"), put(withPassword, stranger, "b"); a != nil || !refused(b) {
+			t.Errorf("a needless password with a certificate: %v; without one: %v", a, b)
+		}
+	})
 }

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"veche/host"
+	"veche/internal/dev/testenv"
 	"veche/internal/service"
 	"veche/internal/service/api"
 	"veche/internal/state/values"
@@ -130,16 +131,14 @@ func largeValue(name string) []byte { return []byte(name + strings.Repeat(".", s
 func (r *diskRig) fill() *v3electionpb.LeaderKey {
 	r.grant(1)
 	won, err := v3electionpb.NewElectionClient(r.conn).Campaign(r.context(), &v3electionpb.CampaignRequest{Name: []byte("e"), Lease: 1, Value: largeValue("leader")})
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	testenv.Check(r.t, err)
 	for _, kv := range []string{"a0", "a2", "b1"} {
 		r.put(kv[:1], string(largeValue(kv)))
 	}
 	return won.Leader
 }
 
-// versionsIn returns the keys of a snapshot at each revision, as text. It leaves out the store's clock, which follows real time.
+// versionsIn returns the keys of a snapshot at each revision, as text. It leaves out the store's clock.
 func versionsIn(snapshot io.Reader) (text string) {
 	s, err := store.Restore(snapshot)
 	for at := store.Revision(1); err == nil && at <= s.Revision(); at++ {
@@ -220,14 +219,16 @@ func readsOfValues() map[string]func(*diskRig) string {
 func TestValues_SlowReadsAreRight(t *testing.T) {
 	for name, request := range readsOfValues() {
 		t.Run(name, func(t *testing.T) {
-			r, twin := newDiskRig(t, true), newDiskRig(t, false)
-			r.fill()
-			twin.fill()
-			r.hostile.Store(true)
-			if got, want := request(r), request(twin); got != want || r.hostile.Load() {
-				t.Errorf("after %d reads\n got %s\nwant %s", r.reads.Load(), got, want)
-			}
-			r.awaitNoHolds()
+			testenv.Bubble(t, func(t *testing.T) {
+				r, twin := newDiskRig(t, true), newDiskRig(t, false)
+				r.fill()
+				twin.fill()
+				r.hostile.Store(true)
+				if got, want := request(r), request(twin); got != want || r.hostile.Load() {
+					t.Errorf("after %d reads\n got %s\nwant %s", r.reads.Load(), got, want)
+				}
+				r.awaitNoHolds()
+			})
 		})
 	}
 }
@@ -238,13 +239,15 @@ func TestValues_DamageIsNotServed(t *testing.T) {
 	delete(requests, "dashboard") // it shows the rest
 	for name, request := range requests {
 		t.Run(name, func(t *testing.T) {
-			r := newDiskRig(t, true)
-			r.fill()
-			r.damaged.Store(true)
-			got := request(r)
-			if !strings.Contains(got, codes.Unavailable.String()) && !strings.Contains(got, `"code":14`) && !strings.Contains(got, "is damaged on this member") {
-				t.Errorf("got %q", got)
-			}
+			testenv.Bubble(t, func(t *testing.T) {
+				r := newDiskRig(t, true)
+				r.fill()
+				r.damaged.Store(true)
+				got := request(r)
+				if !strings.Contains(got, codes.Unavailable.String()) && !strings.Contains(got, `"code":14`) && !strings.Contains(got, "is damaged on this member") {
+					t.Errorf("got %q", got)
+				}
+			})
 		})
 	}
 }
@@ -252,80 +255,86 @@ func TestValues_DamageIsNotServed(t *testing.T) {
 // Goal: a watch that is up to date gets every value, also those that a compaction discards before they
 // are read. Method: the read for its first event is overtaken.
 func TestValues_WatchIsOvertaken(t *testing.T) {
-	r := newDiskRig(t, true)
-	r.fill()
-	w := r.watch(r.context())
-	w.create(&pb.WatchCreateRequest{Key: []byte("a"), PrevKv: true})
-	w.expect("0@5 created")
-	r.hostile.Store(true)
-	r.put("a", string(largeValue("a3")))
-	w.expect("0@6 put a=a3....... c3 m6 v3 (was a=a2....... c3 m4 v2)", "0@7 put a=last..... c3 m7 v4 (was a=a3....... c3 m6 v3)",
-		"0@8 delete a= c0 m8 v0 (was a=last..... c3 m7 v4)")
-	r.awaitNoHolds()
+	testenv.Bubble(t, func(t *testing.T) {
+		r := newDiskRig(t, true)
+		r.fill()
+		w := r.watch(r.context())
+		w.create(&pb.WatchCreateRequest{Key: []byte("a"), PrevKv: true})
+		w.expect("0@5 created")
+		r.hostile.Store(true)
+		r.put("a", string(largeValue("a3")))
+		w.expect("0@6 put a=a3....... c3 m6 v3 (was a=a2....... c3 m4 v2)", "0@7 put a=last..... c3 m7 v4 (was a=a3....... c3 m6 v3)",
+			"0@8 delete a= c0 m8 v0 (was a=last..... c3 m7 v4)")
+		r.awaitNoHolds()
+	})
 }
 
 // Goal: a revision with more values than the hub loads arrives whole and once. Method: delete 3 MiB under
 // a watch that wants the previous values.
 func TestValues_WatchOfALargeRevision(t *testing.T) {
-	r := newDiskRig(t, true)
-	want := "0@5"
-	for k, key := range []string{"a", "b", "c"} {
-		r.put(key, strings.Repeat(key, 1<<20))
-		want += fmt.Sprintf(" delete %s= c0 m5 v0 (was %s=%s c%d m%d v1)", key, key, strings.Repeat(key, 9), k+2, k+2)
-	}
-	w := r.watch(r.context())
-	w.create(&pb.WatchCreateRequest{Key: []byte("a"), RangeEnd: []byte("d"), PrevKv: true})
-	w.expect("0@4 created")
-	r.delete("a", "d")
-	w.expect(want)
-	r.put("a", "1")
-	if w.expect("0@6 put a=1 c6 m6 v1"); r.behind.Load() != 3 {
-		t.Errorf("the watcher has read %d values by itself", r.behind.Load())
-	}
-	r.awaitNoHolds()
+	testenv.Bubble(t, func(t *testing.T) {
+		r := newDiskRig(t, true)
+		want := "0@5"
+		for k, key := range []string{"a", "b", "c"} {
+			r.put(key, strings.Repeat(key, 1<<20))
+			want += fmt.Sprintf(" delete %s= c0 m5 v0 (was %s=%s c%d m%d v1)", key, key, strings.Repeat(key, 9), k+2, k+2)
+		}
+		w := r.watch(r.context())
+		w.create(&pb.WatchCreateRequest{Key: []byte("a"), RangeEnd: []byte("d"), PrevKv: true})
+		w.expect("0@4 created")
+		r.delete("a", "d")
+		w.expect(want)
+		r.put("a", "1")
+		if w.expect("0@6 put a=1 c6 m6 v1"); r.behind.Load() != 3 {
+			t.Errorf("the watcher has read %d values by itself", r.behind.Load())
+		}
+		r.awaitNoHolds()
+	})
 }
 
 // Goal: an observer gets the values that a leader has on disk. Method: the present one, and the next.
 func TestValues_AreObserved(t *testing.T) {
-	r := newDiskRig(t, true)
-	leader, e := r.fill(), v3electionpb.NewElectionClient(r.conn)
-	stream, err := e.Observe(r.context(), &v3electionpb.LeaderRequest{Name: leader.Name})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range []string{"leader", "next"} {
-		if got, err := stream.Recv(); !bytes.Equal(got.GetKv().GetValue(), largeValue(name)) {
-			t.Fatalf("want %s, got %v, %v", name, got, err)
+	testenv.Bubble(t, func(t *testing.T) {
+		r := newDiskRig(t, true)
+		leader, e := r.fill(), v3electionpb.NewElectionClient(r.conn)
+		stream, err := e.Observe(r.context(), &v3electionpb.LeaderRequest{Name: leader.Name})
+		testenv.Check(t, err)
+		for _, name := range []string{"leader", "next"} {
+			if got, err := stream.Recv(); !bytes.Equal(got.GetKv().GetValue(), largeValue(name)) {
+				t.Fatalf("want %s, got %v, %v", name, got, err)
+			}
+			if _, err := e.Proclaim(r.context(), &v3electionpb.ProclaimRequest{Leader: leader, Value: largeValue("next")}); err != nil {
+				t.Fatal(err)
+			}
 		}
-		if _, err := e.Proclaim(r.context(), &v3electionpb.ProclaimRequest{Leader: leader, Value: largeValue("next")}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	r.awaitNoHolds()
+		r.awaitNoHolds()
+	})
 }
 
 // Goal: an answer that can never fit is refused before a value is loaded, and one that fits loads each
 // once. Method: count the reads of the disk.
 func TestValues_AreNotLoadedForARefusal(t *testing.T) {
-	r := newDiskRig(t, true)
-	keys := r.s.memory.Large.Max>>20 + 1
-	for k := range keys {
-		r.put(fmt.Sprint("k", k), strings.Repeat("v", 1<<20))
-	}
-	all := &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l")}
-	get := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: all}}
-	for name, request := range map[string]proto.Message{
-		"range":       all,
-		"reading txn": &pb.TxnRequest{Success: []*pb.RequestOp{get}},
-		"writing txn": &pb.TxnRequest{Success: []*pb.RequestOp{get, {Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte("a")}}}}},
-		"delete":      &pb.DeleteRangeRequest{Key: all.Key, RangeEnd: all.RangeEnd, PrevKv: true},
-	} {
-		if _, err := call(r.context(), r.kv, request); !strings.Contains(status.Convert(err).Message(), "in parts") || r.reads.Load() > 0 {
-			t.Errorf("%s: %v, after %d reads", name, err, r.reads.Swap(0))
+	testenv.Bubble(t, func(t *testing.T) {
+		r := newDiskRig(t, true)
+		keys := r.s.memory.Large.Max>>20 + 1
+		for k := range keys {
+			r.put(fmt.Sprint("k", k), strings.Repeat("v", 1<<20))
 		}
-	}
-	all.Limit = keys - 2
-	if res, err := r.kv.Range(r.context(), all, grpc.MaxCallRecvMsgSize(1<<30)); int64(len(res.GetKvs())) != all.Limit || r.reads.Load() != all.Limit {
-		t.Errorf("%d of %d keys after %d reads, %v", len(res.GetKvs()), all.Limit, r.reads.Load(), err)
-	}
+		all := &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l")}
+		get := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: all}}
+		for name, request := range map[string]proto.Message{
+			"range":       all,
+			"reading txn": &pb.TxnRequest{Success: []*pb.RequestOp{get}},
+			"writing txn": &pb.TxnRequest{Success: []*pb.RequestOp{get, {Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte("a")}}}}},
+			"delete":      &pb.DeleteRangeRequest{Key: all.Key, RangeEnd: all.RangeEnd, PrevKv: true},
+		} {
+			if _, err := call(r.context(), r.kv, request); !strings.Contains(status.Convert(err).Message(), "in parts") || r.reads.Load() > 0 {
+				t.Errorf("%s: %v, after %d reads", name, err, r.reads.Swap(0))
+			}
+		}
+		all.Limit = keys - 2
+		if res, err := r.kv.Range(r.context(), all, grpc.MaxCallRecvMsgSize(1<<30)); int64(len(res.GetKvs())) != all.Limit || r.reads.Load() != all.Limit {
+			t.Errorf("%d of %d keys after %d reads, %v", len(res.GetKvs()), all.Limit, r.reads.Load(), err)
+		}
+	})
 }
