@@ -10,7 +10,7 @@ import (
 // Goal: the command lines in messages name the flag of the super digest, and not its value.
 func TestAdvice_HidesTheSuperDigest(t *testing.T) {
 	const hash = "0bX78nEegDzJM3ju0iLBEJdWzjg="
-	c, err := readSetup(&config.Config{}, flags("--name=n1 --listen-zookeeper=127.0.0.1:1 --zookeeper-super-digest=super:"+hash), nil)
+	c, err := readSetup(&config.Config{}, strings.Fields("--name=n1 --listen-zookeeper=127.0.0.1:1 --zookeeper-super-digest=super:"+hash), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -16,27 +15,31 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
+	"veche/internal/dev/memnet"
+	"veche/internal/dev/testenv"
+	"veche/internal/sys/network"
 	"veche/server"
 )
 
 // Goal: a server that takes the place of a lost one is not sent away because a member lags
 // behind. Method: two members, of which the first does not know yet that it was added.
 func TestJoin_AsksWhoKnowsMost(t *testing.T) {
-	members := []server.MemberReport{{ID: 5, Name: "n5", Peer: "10.0.0.5:2380", Started: true}, {ID: 6, Name: "n5", Peer: "10.0.0.5:2380", Learner: true}}
-	report := func(commit uint64, known int) string {
-		mux := http.NewServeMux()
-		mux.HandleFunc("GET /veche/v1/status", func(w http.ResponseWriter, _ *http.Request) {
-			_ = json.NewEncoder(w).Encode(&server.StatusReport{Name: "n1", ID: 1, Cluster: "aaaaaaaa11", Commit: commit, Members: members[:known]})
-		})
-		s := httptest.NewServer(mux)
-		t.Cleanup(s.Close)
-		return s.Listener.Addr().String()
-	}
-	c := newSetup(&config.Config{Name: "n5", AdvertisePeer: "10.0.0.5:2380", Seeds: []string{report(8, 1), report(9, 2)}})
-	_, err := c.tryJoin(t.Context(), slog.New(slog.DiscardHandler))
-	if _, final := errors.AsType[*cli.Error](err); final || err == nil { // the second one only tells how it stands
-		t.Fatalf("it gives up: %v", err)
-	}
+	testenv.Bubble(t, func(t *testing.T) {
+		on := memnet.Loopback(t)
+		members := []server.MemberReport{{ID: 5, Name: "n5", Peer: "10.0.0.5:2380", Started: true}, {ID: 6, Name: "n5", Peer: "10.0.0.5:2380", Learner: true}}
+		report := func(commit uint64, known int) string {
+			mux := http.NewServeMux()
+			mux.HandleFunc("GET /veche/v1/status", func(w http.ResponseWriter, _ *http.Request) {
+				_ = json.NewEncoder(w).Encode(&server.StatusReport{Name: "n1", ID: 1, Cluster: "aaaaaaaa11", Commit: commit, Members: members[:known]})
+			})
+			return memnet.StartHTTP(t, on, mux).Listener.Addr().String()
+		}
+		c := newSetup(&config.Config{Name: "n5", AdvertisePeer: "10.0.0.5:2380", Seeds: []string{report(8, 1), report(9, 2)}})
+		_, err := c.tryJoin(network.WithDial(t.Context(), on.Dialer(0)), slog.New(slog.DiscardHandler))
+		if _, final := errors.AsType[*cli.Error](err); final || err == nil { // the second one only tells how it stands
+			t.Fatalf("it gives up: %v", err)
+		}
+	})
 }
 
 // Goal: the command that is printed to be copied works in a cluster with TLS. Method: join with

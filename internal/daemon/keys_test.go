@@ -1,12 +1,13 @@
 package daemon
 
 import (
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"veche/internal/daemon/certstore"
 	"veche/internal/dev/testenv"
+	"veche/secure"
 )
 
 // Goal: with keys, a server needs no addresses on its command line, and those that are there
@@ -39,9 +40,7 @@ func TestFound_SaysHowToStartAgain(t *testing.T) {
 	certs(t, dir, "n1=10.0.0.1")
 	keys := filepath.Join(dir, "n1")
 	cfg, err := configure(t, []string{"--tls", keys, "--listen-http", "10.0.0.1:80"}, nil, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Check(t, err)
 	for _, want := range []string{"  veche serve --listen-http=10.0.0.1:80 --tls=" + keys + " --data-dir=n1.veche\n", "hello --tls=" + keys + "\n"} {
 		if text := cfg.welcome(); !strings.Contains(text, want) {
 			t.Errorf("%q is not in %s", want, text)
@@ -60,10 +59,16 @@ func TestServeConfig_RefusesKeysOfClients(t *testing.T) {
 	}
 }
 
-// certs runs veche certs in dir.
-func certs(t *testing.T, dir string, args ...string) {
+// certs makes in dir what veche certs does for some servers, each given as NAME=HOST,HOST.
+func certs(t testing.TB, dir string, servers ...string) {
 	t.Helper()
-	if out, err := exec.Command(testenv.Veche(t), append([]string{"certs", "--dir", dir}, args...)...).CombinedOutput(); err != nil {
-		t.Fatalf("veche certs %q: %v: %s", args, err, out)
+	s, err := certstore.Open(dir)
+	testenv.Check(t, err)
+	testenv.Check(t, s.Found("prod"))
+	testenv.Check(t, s.Issue(secure.Identity{Cluster: "prod", Role: secure.Operator, Name: "admin"}, nil))
+	for _, server := range servers {
+		name, hosts, _ := strings.Cut(server, "=")
+		testenv.Check(t, s.Issue(secure.Identity{Cluster: "prod", Role: secure.Member, Name: name}, strings.Split(hosts, ",")))
 	}
+	testenv.Check(t, s.Share())
 }

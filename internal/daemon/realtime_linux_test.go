@@ -1,18 +1,17 @@
-package daemon
+//go:build system
+
+package daemon_test
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"runtime"
 	"strconv"
-	"strings"
 	"testing"
-	"time"
 
-	"veche/cluster"
-	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -25,13 +24,11 @@ func realtimeAllowed() bool { return exec.Command(chrt[0], append(chrt[1:], "tru
 // threadsOf returns how many threads a process has, and how many of them have real-time priority.
 func threadsOf(t *testing.T, process int) (all, prompt int) {
 	tasks, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", process))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Check(t, err)
 	for _, x := range tasks {
 		id, _ := strconv.Atoi(x.Name())
 		all++
-		if isRealtime(id) {
+		if daemon.IsRealtime(id) {
 			prompt++
 		}
 	}
@@ -55,7 +52,7 @@ func TestRealtime_AllThreadsGetIt(t *testing.T) {
 			}
 		}
 		hold()
-		for raiseThreads() {
+		for daemon.RaiseThreads() {
 		}
 		hold()
 		fmt.Println(threadsOf(t, os.Getpid()))
@@ -80,38 +77,22 @@ func TestRealtime_AllThreadsGetIt(t *testing.T) {
 // Goal: a server at real-time priority says so, and derives its timing from what it measures; one
 // without runs on with the defaults. Method: real processes; the first one only where it is allowed.
 func TestRealtime_ServersTellTheirMode(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
 	for _, starter := range [][]string{nil, chrt} {
 		prompt := starter != nil
 		if prompt && !realtimeAllowed() {
 			t.Log("real-time priority is not allowed here")
 			continue
 		}
-		c, err := cluster.New(cluster.Options{Nodes: 1, Starter: starter, Dir: t.TempDir(), Program: testenv.Veche(t)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(c.Close)
-		if err := c.StartAll(); err != nil {
-			t.Fatal(err)
-		}
-		views, err := c.Await(ctx, "it leads, with its timing", func(v []view.Member) bool {
-			logged := strings.Contains(c.Log(0), "msg=serving") // it may answer before that
-			return logged && view.AllFollow(v) && (!prompt || v[0].Report.ElectionTimeoutMS[0] < 150)
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		r := views[0].Report
+		c := testbed.Options{Starter: starter}.Processes(t, 1)
+		m := c.Members[0]
+		m.MustLog("msg=serving", fmt.Sprint("realtime=", prompt))
+		c.Until("it has its timing", func() bool { return !prompt || m.Status().ElectionTimeoutMS[0] < 150 })
+		r := m.Status()
 		if r.Realtime != prompt || r.AutoTiming != prompt || !prompt && r.ElectionTimeoutMS != [2]int64{150, 300} {
 			t.Errorf("started by %q, it says %v, %v and %d ms", starter, r.Realtime, r.AutoTiming, r.ElectionTimeoutMS)
 		}
-		if all, raised := threadsOf(t, c.PID(0)); raised != 0 && !prompt || raised != all && prompt {
+		if all, raised := threadsOf(t, m.Process().Process.Pid); raised != 0 && !prompt || raised != all && prompt {
 			t.Errorf("started by %q, %d of its %d threads have real-time priority", starter, raised, all)
-		}
-		if want := fmt.Sprint("realtime=", prompt); !strings.Contains(c.Log(0), want) {
-			t.Errorf("%s is not in its log:\n%s", want, c.Log(0))
 		}
 	}
 }

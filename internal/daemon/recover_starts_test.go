@@ -1,4 +1,4 @@
-package daemon
+package daemon_test
 
 import (
 	"bytes"
@@ -8,14 +8,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"veche/cluster"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"veche/host"
-	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
 	"veche/internal/daemon/datadir"
 	"veche/internal/daemon/repair"
+	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 	"veche/internal/rules/founding/successor"
 	"veche/raft"
 	"veche/server"
@@ -30,7 +31,8 @@ type lastMember struct {
 	last  raft.Index
 	term  raft.Term
 	puts  []string
-	boots int // how often it was opened
+	flags []string // of its server
+	boots int      // how often it was opened
 }
 
 var survivorID = wal.Identity{Member: server.FounderID("n1"), Name: "n1", Token: "veche"}
@@ -49,9 +51,7 @@ func newSurvivor(t *testing.T) *lastMember {
 func (s *lastMember) run(work func(*wal.Log)) {
 	s.t.Helper()
 	l, err := wal.Open(wal.OS(), s.dir, survivorID, wal.Options{Random: datadir.Random64, SegmentBytes: 64 << 10})
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	testenv.Check(s.t, err)
 	s.boots++
 	work(l)
 	if err := l.Close(); err != nil {
@@ -102,67 +102,44 @@ func (s *lastMember) recover() string {
 	return out.String()
 }
 
-// config returns the settings of the server.
-func (s *lastMember) config() *setup {
-	s.t.Helper()
-	ports, claims, err := cluster.HoldPorts(3)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	for k := range ports {
-		s.t.Cleanup(func() { claims[k].Close() })
-		ports[k].Close()
-	}
-	cfg := &config.Config{Name: "n1", DataDir: s.dir, ListenClient: ports[0].Addr().String(), ListenPeer: ports[1].Addr().String(), ListenHTTP: ports[2].Addr().String(),
-		ElectionTimeout: cli.TimeRange{Min: 150 * time.Millisecond, Max: 300 * time.Millisecond}, Heartbeat: 50 * time.Millisecond,
-		SnapshotBytes: 1 << 20, MaxLogBytes: 1 << 20, LogLevel: "error", LogFormat: "text"}
-	if err := cfg.Check(); err != nil {
-		s.t.Fatal(err)
-	}
-	return newSetup(cfg)
-}
-
-// serves starts the server in this process, and wants all keys, and a write that is
+// serves starts a server with the directory, and wants all keys, and a write that is
 // taken at once. It returns the revision of the write and the cluster's id.
-func (s *lastMember) serves(keys ...string) (store.Revision, raft.ClusterID) {
-	s.t.Helper()
-	cfg := s.config()
-	m, err := startMember(s.t.Context(), cfg, config.NewLogger(cfg.Config, os.Stderr))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	defer m.leave()
-	put := func(key string) *store.Result {
-		res, err := m.host.Propose(s.t.Context(), store.EncodePut(nil, &store.Put{Key: []byte(key), PrevKV: true}))
-		if err != nil {
-			s.t.Fatal(err)
-		}
-		return res.Value.(*store.Result)
+func (s *lastMember) serves(c *testbed.Cluster, keys ...string) (store.Revision, string) {
+	c.Helper()
+	m := c.Add("n1")
+	m.Serve(append(s.flags, "--data-dir="+s.dir, "--fast-detection=false", "--snapshot-bytes=1MiB", "--max-log-bytes=1MiB")...)
+	m.MustLog("msg=serving")
+	put := func(key string) *pb.PutResponse {
+		res, err := pb.NewKVClient(m.Conn()).Put(c.Context(), &pb.PutRequest{Key: []byte(key), PrevKv: true})
+		testenv.Check(c, err)
+		return res
 	}
 	for _, key := range keys {
-		if prev := put(key).Put.Prev; prev == nil || prev.Load(m.values) != nil {
-			s.t.Errorf("%s is lost", key)
+		if put(key).PrevKv == nil {
+			c.Errorf("%s is lost", key)
 		}
 	}
-	return put("new").Put.Revision, m.host.Status().Cluster
+	revision, cluster := put("new").Header.Revision, m.Status().Cluster
+	m.Stop()
+	return store.Revision(revision), cluster
 }
 
 // Goal: --force-new-cluster raises the revision of a lone voter too. Method: force an old copy of its directory,
 // after the original has taken more writes.
 func TestForce_RaisesAnOldCopyOfALoneVoter(t *testing.T) {
-	s := newSurvivor(t)
-	s.recover()
-	s.serves()
-	old := &lastMember{t: t, dir: filepath.Join(t.TempDir(), "n1")}
-	s.must(os.CopyFS(old.dir, os.DirFS(s.dir)))
-	latest, before := s.serves("new")
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+		s := newSurvivor(c.T)
+		s.recover()
+		s.serves(c)
+		old := &lastMember{t: c.T, dir: filepath.Join(c.TempDir(), "n1")}
+		s.must(os.CopyFS(old.dir, os.DirFS(s.dir)))
+		latest, before := s.serves(c, "new")
 
-	cfg := old.config()
-	cfg.ForceNew = true
-	s.must(cfg.forceNewCluster(t.Context(), config.NewLogger(cfg.Config, os.Stderr)))
-	if revision, after := old.serves("new"); revision <= latest || after == before {
-		t.Errorf("after revision %d of cluster %x comes %d of %x", latest, before, revision, after)
-	}
+		old.flags = []string{"--force-new-cluster"}
+		if revision, after := old.serves(c, "new"); revision <= latest || after == before {
+			c.Errorf("after revision %d of cluster %s comes %d of %s", latest, before, revision, after)
+		}
+	})
 }
 
 // Goal: a cluster of one comes out of every past of a survivor, takes writes at once,
@@ -226,14 +203,16 @@ func TestRecover_EveryPastOfASurvivor(t *testing.T) {
 		}, "of term 1", []string{"a", "b", "c"}},
 	} {
 		t.Run(x.name, func(t *testing.T) {
-			s := newSurvivor(t)
-			x.past(s)
-			if text := s.recover(); !strings.Contains(text, x.want) {
-				t.Errorf("it did not say %q:\n%s", x.want, text)
-			}
-			if revision, cluster := s.serves(x.keys...); revision < successor.LeastRevisions || cluster == (raft.ClusterID{1}) {
-				t.Errorf("it goes on at revision %d, in cluster %x", revision, cluster)
-			}
+			testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+				s := newSurvivor(c.T)
+				x.past(s)
+				if text := s.recover(); !strings.Contains(text, x.want) {
+					c.Errorf("it did not say %q:\n%s", x.want, text)
+				}
+				if revision, cluster := s.serves(c, x.keys...); revision < successor.LeastRevisions || cluster == "01000000000000000000000000000000" {
+					c.Errorf("it goes on at revision %d, in cluster %s", revision, cluster)
+				}
+			})
 		})
 	}
 }
@@ -242,14 +221,10 @@ func TestRecover_EveryPastOfASurvivor(t *testing.T) {
 func rotAt(t *testing.T, dir, key string) {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(dir, "*.wal"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Check(t, err)
 	for _, name := range slices.Backward(names) {
 		b, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testenv.Check(t, err)
 		if at := bytes.Index(b, store.EncodePut(nil, &store.Put{Key: []byte(key), Value: []byte("1")})); at >= 0 {
 			b[at+4] ^= 1
 			if err := os.WriteFile(name, b, 0o600); err != nil {
@@ -265,44 +240,46 @@ func rotAt(t *testing.T, dir, key string) {
 // server starts before that. Method: let each renaming fail in turn, look whether the
 // directory is refused or still the old one, and run the command again.
 func TestRecover_InterruptedAnywhere(t *testing.T) {
-	refused := 0
-	for stop := 0; ; stop++ {
-		s := newSurvivor(t)
-		left := stop
-		var out bytes.Buffer
-		r := repair.Recovery{Dir: s.dir, Yes: true, Out: &out, Rename: func(from, to string) error {
-			if left--; left < 0 {
-				return errors.New("the power is gone")
-			}
-			return os.Rename(from, to)
-		}}
-		err := r.Run(t.Context())
-		if err == nil {
-			break
-		}
-		if !strings.Contains(err.Error(), "once more") {
-			t.Fatal(err)
-		}
-		switch err := datadir.Check(s.dir); {
-		case err != nil && strings.Contains(err.Error(), "veche recover --data-dir"):
-			refused++
-		case err != nil:
-			t.Fatal(err)
-		default:
-			s.run(func(l *wal.Log) {
-				if l.Restored(datadir.Group).Hard.Cluster != (raft.ClusterID{1}) {
-					t.Fatalf("stopped at %d: neither the old directory nor a refusal", stop)
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+		refused := 0
+		for stop := 0; ; stop++ {
+			s := newSurvivor(c.T)
+			left := stop
+			var out bytes.Buffer
+			r := repair.Recovery{Dir: s.dir, Yes: true, Out: &out, Rename: func(from, to string) error {
+				if left--; left < 0 {
+					return errors.New("the power is gone")
 				}
-			})
+				return os.Rename(from, to)
+			}}
+			err := r.Run(c.Context())
+			if err == nil {
+				break
+			}
+			if !strings.Contains(err.Error(), "once more") {
+				c.Fatal(err)
+			}
+			switch err := datadir.Check(s.dir); {
+			case err != nil && strings.Contains(err.Error(), "veche recover --data-dir"):
+				refused++
+			case err != nil:
+				c.Fatal(err)
+			default:
+				s.run(func(l *wal.Log) {
+					if l.Restored(datadir.Group).Hard.Cluster != (raft.ClusterID{1}) {
+						c.Fatalf("stopped at %d: neither the old directory nor a refusal", stop)
+					}
+				})
+			}
+			s.recover()
+			s.serves(c, "a", "b", "c")
+			kept, _, err := wal.ReadIdentity(wal.OS(), filepath.Join(s.dir, datadir.KeptName))
+			if err != nil || kept != survivorID {
+				c.Fatalf("stopped at %d: what was kept is of %v, %v", stop, kept, err)
+			}
 		}
-		s.recover()
-		s.serves("a", "b", "c")
-		kept, _, err := wal.ReadIdentity(wal.OS(), filepath.Join(s.dir, datadir.KeptName))
-		if err != nil || kept != survivorID {
-			t.Fatalf("stopped at %d: what was kept is of %v, %v", stop, kept, err)
+		if refused < 3 {
+			c.Errorf("only %d times the directory was half way: the test is void", refused)
 		}
-	}
-	if refused < 3 {
-		t.Errorf("only %d times the directory was half way: the test is void", refused)
-	}
+	})
 }

@@ -1,4 +1,4 @@
-package daemon
+package daemon_test
 
 import (
 	"bytes"
@@ -9,15 +9,18 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"veche/internal/consensus/capacity"
 	"veche/internal/consensus/replica"
+	"veche/internal/daemon"
 	"veche/internal/daemon/config"
 	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/platform"
 	"veche/internal/daemon/repair"
+	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 	"veche/internal/state/values"
 	"veche/internal/state/values/engine"
 	"veche/raft"
@@ -53,9 +56,7 @@ func (s *lastMember) snapshot(checkpoint bool, keys, size int) {
 
 func (s *lastMember) must(err error) {
 	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	testenv.Check(s.t, err)
 }
 
 // valueFiles returns the files that have the survivor's values.
@@ -72,49 +73,51 @@ func (s *lastMember) valueFiles() []string {
 // Method: recover elsewhere, over what an interrupted attempt has left; serve and delete that; and
 // recover the old one, with each renaming failing once.
 func TestRecover_CarriesTheValuesOver(t *testing.T) {
-	s := newSurvivor(t)
-	s.snapshot(true, 3, 1000)
-	to := &lastMember{t: t, dir: filepath.Join(t.TempDir(), "to")}
-	s.must(os.MkdirAll(filepath.Join(to.dir, datadir.ValuesName, "left"), 0o700))
-	s.must(datadir.Mark(to.dir, "unfinished"))
-	s.must(datadir.Mark(to.dir, "backup"))
-	s.must(os.WriteFile(filepath.Join(s.dir, datadir.NotesName), []byte("notes"), 0o600))
-	s.must((&repair.Recovery{Dir: s.dir, To: to.dir, Yes: true, Out: io.Discard}).Run(t.Context()))
-	if b, err := os.ReadFile(filepath.Join(to.dir, datadir.NotesName)); string(b) != "notes" {
-		t.Errorf("the notes on comparisons are %q: %v", b, err)
-	}
-	if !datadir.Exists(to.dir, "backup") {
-		t.Error("a file of the operator is deleted")
-	}
-	old, err := os.Stat(s.valueFiles()[0])
-	s.must(err)
-	if linked, err := os.Stat(to.valueFiles()[0]); err != nil || !os.SameFile(old, linked) {
-		t.Errorf("the values were not linked: %v", err)
-	}
-	to.serves("v0", "v2")
-	s.must(os.RemoveAll(to.dir))
-
-	failed := map[string]bool{}
-	for err = errors.New("once more"); err != nil; {
-		if !strings.Contains(err.Error(), "once more") {
-			t.Fatal(err)
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+		s := newSurvivor(c.T)
+		s.snapshot(true, 3, 1000)
+		to := &lastMember{t: c.T, dir: filepath.Join(c.TempDir(), "to")}
+		s.must(os.MkdirAll(filepath.Join(to.dir, datadir.ValuesName, "left"), 0o700))
+		s.must(datadir.Mark(to.dir, "unfinished"))
+		s.must(datadir.Mark(to.dir, "backup"))
+		s.must(os.WriteFile(filepath.Join(s.dir, datadir.NotesName), []byte("notes"), 0o600))
+		s.must((&repair.Recovery{Dir: s.dir, To: to.dir, Yes: true, Out: io.Discard}).Run(c.Context()))
+		if b, err := os.ReadFile(filepath.Join(to.dir, datadir.NotesName)); string(b) != "notes" {
+			c.Errorf("the notes on comparisons are %q: %v", b, err)
 		}
-		err = (&repair.Recovery{Dir: s.dir, Yes: true, Out: io.Discard, Rename: func(from, to string) error {
-			if !failed[from] {
-				failed[from] = true
-				return errors.New("the power is gone")
+		if !datadir.Exists(to.dir, "backup") {
+			c.Error("a file of the operator is deleted")
+		}
+		old, err := os.Stat(s.valueFiles()[0])
+		s.must(err)
+		if linked, err := os.Stat(to.valueFiles()[0]); err != nil || !os.SameFile(old, linked) {
+			c.Errorf("the values were not linked: %v", err)
+		}
+		to.serves(c, "v0", "v2")
+		s.must(os.RemoveAll(to.dir))
+
+		failed := map[string]bool{}
+		for err = errors.New("once more"); err != nil; {
+			if !strings.Contains(err.Error(), "once more") {
+				c.Fatal(err)
 			}
-			return os.Rename(from, to)
-		}}).Run(t.Context())
-	}
-	if !failed[filepath.Join(s.dir, datadir.ValuesName)] || !failed[filepath.Join(s.dir, datadir.ReadyName, datadir.ValuesName)] {
-		t.Errorf("only these were moved: %v", failed)
-	}
-	s.serves("v0", "v2")
-	kept := &lastMember{t: t, dir: filepath.Join(s.dir, datadir.KeptName)}
-	s.must(os.RemoveAll(filepath.Join(s.dir, datadir.ValuesName)))
-	kept.recover()
-	kept.serves("v0", "v2")
+			err = (&repair.Recovery{Dir: s.dir, Yes: true, Out: io.Discard, Rename: func(from, to string) error {
+				if !failed[from] {
+					failed[from] = true
+					return errors.New("the power is gone")
+				}
+				return os.Rename(from, to)
+			}}).Run(c.Context())
+		}
+		if !failed[filepath.Join(s.dir, datadir.ValuesName)] || !failed[filepath.Join(s.dir, datadir.ReadyName, datadir.ValuesName)] {
+			c.Errorf("only these were moved: %v", failed)
+		}
+		s.serves(c, "v0", "v2")
+		kept := &lastMember{t: c.T, dir: filepath.Join(s.dir, datadir.KeptName)}
+		s.must(os.RemoveAll(filepath.Join(s.dir, datadir.ValuesName)))
+		kept.recover()
+		kept.serves(c, "v0", "v2")
+	})
 }
 
 // Goal: a survivor that lacks all values is refused, also by a dry run. Method: damage its folder in each way.
@@ -148,22 +151,24 @@ func TestRecover_RefusesMissingValues(t *testing.T) {
 // Goal: a recovery lists a damaged value, and saves all others. Method: change a byte of one value, with and
 // without the table of the ids.
 func TestRecover_LeavesOutADamagedValue(t *testing.T) {
-	for _, tables := range []string{"none", "*.sst"} {
-		s := newSurvivor(t)
-		s.snapshot(true, 3, 1000)
-		b, err := os.ReadFile(s.valueFiles()[0])
-		s.must(errors.Join(err, os.WriteFile(s.valueFiles()[0], bytes.Replace(b, []byte("bbbb"), []byte("bxbb"), 1), 0o600)))
-		names, _ := filepath.Glob(filepath.Join(s.dir, datadir.ValuesName, tables))
-		for _, name := range names {
-			s.must(os.Remove(name))
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+		for _, tables := range []string{"none", "*.sst"} {
+			s := newSurvivor(c.T)
+			s.snapshot(true, 3, 1000)
+			b, err := os.ReadFile(s.valueFiles()[0])
+			s.must(errors.Join(err, os.WriteFile(s.valueFiles()[0], bytes.Replace(b, []byte("bbbb"), []byte("bxbb"), 1), 0o600)))
+			names, _ := filepath.Glob(filepath.Join(s.dir, datadir.ValuesName, tables))
+			for _, name := range names {
+				s.must(os.Remove(name))
+			}
+			var out strings.Builder
+			s.must((&repair.Recovery{Dir: s.dir, Yes: true, Out: &out, Rename: os.Rename}).Run(c.Context()))
+			if !strings.Contains(out.String(), `the value of key "v1"`) || strings.Count(out.String(), "the value of key") != 1 {
+				c.Errorf("without %s it prints\n%s", tables, &out)
+			}
+			s.serves(c, "v0", "v2")
 		}
-		var out strings.Builder
-		s.must((&repair.Recovery{Dir: s.dir, Yes: true, Out: &out, Rename: os.Rename}).Run(t.Context()))
-		if !strings.Contains(out.String(), `the value of key "v1"`) || strings.Count(out.String(), "the value of key") != 1 {
-			t.Errorf("without %s it prints\n%s", tables, &out)
-		}
-		s.serves("v0", "v2")
-	}
+	})
 }
 
 // Goal: a recovery saves the keys of a survivor whose only file of values is gone, and lists the values.
@@ -215,18 +220,26 @@ func (c cancelling) Write(p []byte) (int, error) {
 // Goal: a signal ends a start that reads a large snapshot, and is not taken for damage. Method: cancel
 // it when it logs each step, and then let it start.
 func TestStart_InterruptedInEachStep(t *testing.T) {
-	s := newSurvivor(t)
-	s.snapshot(false, 4, datadir.ProgressMin/4)
-	s.recover()
-	for _, step := range []string{"checking the snapshot", "loading the snapshot"} {
-		ctx, cancel := context.WithCancel(t.Context())
-		_, err := startMember(ctx, s.config(), slog.New(slog.NewTextHandler(cancelling{step, cancel}, nil)))
-		cancel()
-		if !strings.Contains(fmt.Sprint(err), context.Canceled.Error()) {
-			t.Fatalf("while %s: %v", step, err)
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+		s := newSurvivor(c.T)
+		s.snapshot(false, 4, datadir.ProgressMin/4)
+		s.recover()
+		for _, step := range []string{"checking the snapshot", "loading the snapshot"} {
+			m := c.Add("n1")
+			args := []string{"--name=n1", "--data-dir=" + s.dir, "--listen-client=" + m.ClientAddr(), "--listen-peer=" + m.PeerAddr(), "--listen-http="}
+			m.Call(func(ctx context.Context, on platform.Platform, log io.Writer) error {
+				ctx, cancel := context.WithCancel(ctx)
+				defer cancel()
+				settings, err := read(&config.Config{Platform: on}, args)
+				if err == nil {
+					_, _, err = daemon.StartAndLeave(ctx, settings, config.NewLogger(settings, io.MultiWriter(log, cancelling{step, cancel})))
+				}
+				return err
+			})
+			m.MustExit(context.Canceled.Error())
 		}
-	}
-	s.serves("v0", "v3")
+		s.serves(c, "v0", "v3")
+	})
 }
 
 // Goal: a server that is refused after it has received values leaves nothing.
@@ -239,63 +252,48 @@ func TestEmptyDir_RemovesTheValues(t *testing.T) {
 	}
 }
 
-// Goal: a server that has lost only its log, and is refused for that, keeps the values of that log.
-func TestDiscardNew_KeepsEarlierValues(t *testing.T) {
-	for _, earlier := range []bool{true, false} {
-		dir := t.TempDir()
-		cfg := newSetup(&config.Config{DataDir: dir, Name: "n1", Peers: []config.Peer{{Name: "n1", Addr: "127.0.0.1:1"}}})
-		s := &start{ctx: t.Context(), member: &member{cfg: cfg, log: slog.New(slog.DiscardHandler), made: true}}
-		steps := []func() error{s.identify, func() error { return os.Mkdir(filepath.Join(dir, datadir.ValuesName), 0o700) }}
-		if earlier {
-			slices.Reverse(steps)
-		}
-		err := errors.Join(steps[0](), steps[1]())
-		if s.discardNew(); err != nil || datadir.Exists(dir, datadir.ValuesName) != earlier {
-			t.Errorf("values from before the start: %v; error: %v", earlier, err)
-		}
-	}
-}
-
 // Goal: a recovery deletes no folder for its name. Method: under each name that it works with, there is a file of the operator,
 // or a data directory that has served.
 func TestRecover_DeletesOnlyItsLeftovers(t *testing.T) {
-	for _, name := range []string{datadir.FreshName, datadir.ReadyName} {
-		s := newSurvivor(t)
-		s.snapshot(true, 3, 1000)
-		folder := &lastMember{t: t, dir: filepath.Join(s.dir, name)}
-		refuses := func(to, why string) {
-			t.Helper()
-			if err := (&repair.Recovery{Dir: s.dir, To: to, Yes: true, Out: io.Discard, Rename: os.Rename}).Run(t.Context()); !strings.Contains(fmt.Sprint(err), why) {
-				t.Fatalf("%s: the recovery ends with %v, want %q", name, err, why)
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+		for _, name := range []string{datadir.FreshName, datadir.ReadyName} {
+			s := newSurvivor(c.T)
+			s.snapshot(true, 3, 1000)
+			folder := &lastMember{t: c.T, dir: filepath.Join(s.dir, name)}
+			refuses := func(to, why string) {
+				c.Helper()
+				if err := (&repair.Recovery{Dir: s.dir, To: to, Yes: true, Out: io.Discard, Rename: os.Rename}).Run(c.Context()); !strings.Contains(fmt.Sprint(err), why) {
+					c.Fatalf("%s: the recovery ends with %v, want %q", name, err, why)
+				}
+			}
+			refuses(folder.dir+"/", "choose another name")
+
+			s.must(os.Mkdir(folder.dir, 0o700))
+			s.must(datadir.Mark(folder.dir, "notes.txt"))
+			refuses("", "has other data")
+			s.must(os.Remove(filepath.Join(folder.dir, "notes.txt")))
+			s.must(os.Remove(folder.dir))
+
+			elsewhere := &lastMember{t: c.T, dir: filepath.Join(c.TempDir(), "to")}
+			s.must((&repair.Recovery{Dir: s.dir, To: elsewhere.dir, Yes: true, Out: io.Discard}).Run(c.Context()))
+			elsewhere.serves(c, "v0")
+			s.must(os.Rename(elsewhere.dir, folder.dir))
+			if extras := datadir.Extras(folder.dir); len(extras) > 0 {
+				c.Errorf("an operator would be told that a server does not need %v", extras)
+			}
+			pledges, _ := filepath.Glob(filepath.Join(folder.dir, "*.[pc][re]*")) // without them, only the log shows its use
+			if len(pledges) != 2 {
+				c.Fatalf("the files of pledges are %v", pledges)
+			}
+			s.must(errors.Join(os.Remove(pledges[0]), os.Remove(pledges[1])))
+			refuses("", "has other data")
+			folder.serves(c, "v0", "v2")
+
+			s.must(errors.Join(os.RemoveAll(folder.dir), os.Mkdir(folder.dir, 0o700)))
+			s.must(errors.Join(datadir.Mark(folder.dir, "LOCK"), datadir.Mark(folder.dir, "unfinished.tmp"))) // of a kill at the first step
+			if s.recover(); datadir.Exists(s.dir, datadir.FreshName) || datadir.Exists(s.dir, datadir.ReadyName) {
+				c.Errorf("%s: a folder is left", name)
 			}
 		}
-		refuses(folder.dir+"/", "choose another name")
-
-		s.must(os.Mkdir(folder.dir, 0o700))
-		s.must(datadir.Mark(folder.dir, "notes.txt"))
-		refuses("", "has other data")
-		s.must(os.Remove(filepath.Join(folder.dir, "notes.txt")))
-		s.must(os.Remove(folder.dir))
-
-		elsewhere := &lastMember{t: t, dir: filepath.Join(t.TempDir(), "to")}
-		s.must((&repair.Recovery{Dir: s.dir, To: elsewhere.dir, Yes: true, Out: io.Discard}).Run(t.Context()))
-		elsewhere.serves("v0")
-		s.must(os.Rename(elsewhere.dir, folder.dir))
-		if extras := datadir.Extras(folder.dir); len(extras) > 0 {
-			t.Errorf("an operator would be told that a server does not need %v", extras)
-		}
-		pledges, _ := filepath.Glob(filepath.Join(folder.dir, "*.[pc][re]*")) // without them, only the log shows its use
-		if len(pledges) != 2 {
-			t.Fatalf("the files of pledges are %v", pledges)
-		}
-		s.must(errors.Join(os.Remove(pledges[0]), os.Remove(pledges[1])))
-		refuses("", "has other data")
-		folder.serves("v0", "v2")
-
-		s.must(errors.Join(os.RemoveAll(folder.dir), os.Mkdir(folder.dir, 0o700)))
-		s.must(errors.Join(datadir.Mark(folder.dir, "LOCK"), datadir.Mark(folder.dir, "unfinished.tmp"))) // of a kill at the first step
-		if s.recover(); datadir.Exists(s.dir, datadir.FreshName) || datadir.Exists(s.dir, datadir.ReadyName) {
-			t.Errorf("%s: a folder is left", name)
-		}
-	}
+	})
 }

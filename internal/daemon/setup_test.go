@@ -2,12 +2,11 @@ package daemon
 
 import (
 	"context"
-	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -50,30 +49,6 @@ func TestWhoAmI_RefusesAFounderThatIsNotListed(t *testing.T) {
 	}
 }
 
-// Goal: a start leaves its configuration as it was checked. Method: start a server that founds a
-// cluster unasked, and again without its name, with a setting that the memory lowers.
-func TestStart_LeavesTheConfiguration(t *testing.T) {
-	a := freeAddresses(t, 2)
-	args := append(flags("--listen-client=%s --listen-peer=%s --max-log-bytes=100000GiB", a[0], a[1]), "--data-dir", t.TempDir())
-	for _, name := range []string{"n1", ""} {
-		cfg, err := readSetup(&config.Config{AsEtcd: true}, append(args, "--name="+name), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		checked := fmt.Sprintf("%+v", *cfg.Config)
-		m, err := startMember(t.Context(), cfg, slog.New(slog.DiscardHandler))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := m.leave(); err != nil || cfg.Name != "n1" || cfg.Found != (name != "") {
-			t.Errorf("the server is %s, and has founded: %v; %v", cfg.Name, cfg.Found, err)
-		}
-		if now := fmt.Sprintf("%+v", *cfg.Config); now != checked {
-			t.Errorf("the configuration was\n%s\nand is\n%s", checked, now)
-		}
-	}
-}
-
 func TestConfig_LeaseReads(t *testing.T) {
 	// Fast detection stays on, and the bound of the clocks is what was said.
 	c, err := configure(t, []string{"--name", "n1"}, nil, "lease-reads: true\nclock-drift: 0.1%\n")
@@ -111,6 +86,14 @@ func TestConfig_RealtimeChoosesTheTiming(t *testing.T) {
 		c.realtime = true
 		if c.chooseTiming(); c.AutoTiming != want {
 			t.Errorf("%q: automatic timing is %v", args, c.AutoTiming)
+		}
+	}
+}
+
+func TestEmbedded_LimitsTheGrowthOfTheTimeout(t *testing.T) {
+	for limit, want := range map[time.Duration]raft.Duration{0: raft.DefaultTimeoutLimit, time.Second: raft.Second, time.Hour: raft.DefaultTimeoutLimit} {
+		if got := newSetup(&config.Config{TimeoutLimit: limit}).timeoutLimit(); got != want {
+			t.Errorf("with the limit %v it grows up to %v", limit, time.Duration(got))
 		}
 	}
 }

@@ -2,25 +2,30 @@ package view
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
+
+	"veche/internal/dev/memnet"
+	"veche/internal/dev/testenv"
+	"veche/internal/sys/network"
 )
 
 // Goal: a member answers under any name of its machine, also one that it does not know. Method:
 // look at the name in the request, which a member compares with its own ones.
 func TestFetchReport_NamesNoHost(t *testing.T) {
-	asked := make(chan string, 1)
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { asked <- r.Host }))
-	defer s.Close()
-	_, err := FetchReport(t.Context(), strings.TrimPrefix(s.URL, "http://"))
-	if err == nil {
-		t.Error("an empty answer is a status")
-	}
-	if host := <-asked; host != "localhost" {
-		t.Errorf("the host is %q", host)
-	}
+	testenv.Bubble(t, func(t *testing.T) {
+		on := memnet.Loopback(t)
+		asked := make(chan string, 1)
+		s := memnet.StartHTTP(t, on, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { asked <- r.Host }))
+		_, err := FetchReport(network.WithDial(t.Context(), on.Dialer(0)), strings.TrimPrefix(s.URL, "http://"))
+		if err == nil {
+			t.Error("an empty answer is a status")
+		}
+		if host := <-asked; host != "localhost" {
+			t.Errorf("the host is %q", host)
+		}
+	})
 }
 
 func TestAgreedLeader_NeedsConfirmationAndMajority(t *testing.T) {
@@ -63,14 +68,16 @@ func TestMajorityContact_IsTheSlowestThatAMajorityNeeds(t *testing.T) {
 // Goal: a failed TLS connection is not reported as silence. Method: the first of two endpoints wants TLS, and the
 // second returns no report.
 func TestNoReport_NamesTheFailedTLS(t *testing.T) {
-	var endpoints []string
-	for _, text := range []string{"this port needs TLS", ""} {
-		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, text, http.StatusBadRequest) }))
-		defer s.Close()
-		endpoints = append(endpoints, strings.TrimPrefix(s.URL, "http://"))
-	}
-	err := NoReport(AskAll(t.Context(), endpoints, time.Minute))
-	if want := "no secure connection to " + endpoints[0] + ": this port needs TLS"; err.Error() != want {
-		t.Errorf("it says %q", err)
-	}
+	testenv.Bubble(t, func(t *testing.T) {
+		on := memnet.Loopback(t)
+		var endpoints []string
+		for _, text := range []string{"this port needs TLS", ""} {
+			s := memnet.StartHTTP(t, on, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, text, http.StatusBadRequest) }))
+			endpoints = append(endpoints, strings.TrimPrefix(s.URL, "http://"))
+		}
+		err := NoReport(AskAll(network.WithDial(t.Context(), on.Dialer(0)), endpoints, time.Minute))
+		if want := "no secure connection to " + endpoints[0] + ": this port needs TLS"; err.Error() != want {
+			t.Errorf("it says %q", err)
+		}
+	})
 }

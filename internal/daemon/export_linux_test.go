@@ -1,0 +1,8 @@
+//go:build system
+
+package daemon
+
+var (
+	IsRealtime   = isRealtime
+	RaiseThreads = raiseThreads
+)
