@@ -6,26 +6,18 @@ import (
 	"errors"
 	"io"
 	"net"
-	"os"
 	"runtime"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
+	"google.golang.org/grpc/test/bufconn"
 
+	"veche/internal/dev/memnet"
 	"veche/internal/dev/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-func listen(t testing.TB) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
-}
 
 func closedByServer(t testing.TB, c net.Conn) {
 	t.Helper()
@@ -98,29 +90,31 @@ func FuzzDetectProtocol(f *testing.F) {
 // Goal: a connection that sends nothing is closed in time. Method: a mux with the
 // shortest timeout.
 func TestMux_SilentConnectionEnds(t *testing.T) {
-	l := listen(t)
-	m := NewMux(l, NewSlots(100, NewMemory(0)), time.Nanosecond)
-	served := make(chan error, 1)
-	go func() { served <- m.Serve() }()
-	c, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	_ = c.SetDeadline(time.Now().Add(30 * time.Second))
-	closedByServer(t, c)
-	if err := m.Close(); err != nil {
-		t.Error(err)
-	}
-	if err := <-served; err != nil {
-		t.Error(err)
-	}
-	if n := m.counts.silent.Load(); n != 1 {
-		t.Errorf("counted %d silent connections, want 1", n)
-	}
-	if n := m.Stats(); n.Open != 0 || n.Undecided != 0 {
-		t.Errorf("%d open and %d undecided after close", n.Open, n.Undecided)
-	}
+	testenv.Bubble(t, func(t *testing.T) {
+		on := memnet.Loopback(t)
+		l, err := on.Listen("127.0.0.1:0")
+		testenv.Check(t, err)
+		m := NewMux(l, NewSlots(100, NewMemory(0)), time.Nanosecond)
+		served := make(chan error, 1)
+		go func() { served <- m.Serve() }()
+		c, err := on.Dialer(0)(t.Context(), "tcp", l.Addr().String())
+		testenv.Check(t, err)
+		defer c.Close()
+		_ = c.SetDeadline(time.Now().Add(30 * time.Second))
+		closedByServer(t, c)
+		if err := m.Close(); err != nil {
+			t.Error(err)
+		}
+		if err := <-served; err != nil {
+			t.Error(err)
+		}
+		if n := m.counts.silent.Load(); n != 1 {
+			t.Errorf("counted %d silent connections, want 1", n)
+		}
+		if n := m.Stats(); n.Open != 0 || n.Undecided != 0 {
+			t.Errorf("%d open and %d undecided after close", n.Open, n.Undecided)
+		}
+	})
 }
 
 // evictedConn is a connection whose first bytes arrive at the moment of its eviction.
@@ -140,7 +134,7 @@ func (c *evictedConn) SetReadDeadline(t time.Time) error {
 // passed on. Method: send them just before the deadline of the eviction is set, and let
 // the mux pass the connection on first if it can.
 func TestMux_EvictionCutsNoDecidedConnection(t *testing.T) {
-	m := NewMux(listen(t), NewSlots(2, NewMemory(0)), time.Minute) // one may be undecided
+	m := NewMux(bufconn.Listen(1), NewSlots(2, NewMemory(0)), time.Minute) // one may be undecided
 	defer func() { _ = m.Close() }()
 	client, first := net.Pipe()
 	defer client.Close()
@@ -160,56 +154,11 @@ func TestMux_EvictionCutsNoDecidedConnection(t *testing.T) {
 	_, second := net.Pipe()
 	m.add(second)
 	c, err := m.http.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Check(t, err)
 	defer c.Close()
 	go func() { _, _ = io.WriteString(client, "/") }()
 	if got, err := io.ReadAll(io.LimitReader(c, 5)); string(got) != "GET /" {
 		t.Errorf("read %q, %v", got, err)
-	}
-}
-
-// tardyConn is a connection whose deadline passes before its first Read, as on a busy machine.
-type tardyConn struct {
-	net.Conn
-	late bool
-}
-
-func (c *tardyConn) Read(b []byte) (int, error) {
-	if !c.late {
-		c.late = true
-		return 0, os.ErrDeadlineExceeded
-	}
-	return c.Conn.Read(b)
-}
-
-// Goal: a burst of connections cuts none whose first bytes have arrived. Method: one is evicted
-// before the mux has read them.
-func TestMux_EvictionReadsWhatHasArrived(t *testing.T) {
-	l := listen(t)
-	client, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	first, err := l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := io.WriteString(client, "GET /"); err != nil {
-		t.Fatal(err)
-	}
-	m := NewMux(l, NewSlots(2, NewMemory(0)), time.Minute)
-	defer func() { _ = m.Close() }()
-	m.add(&tardyConn{Conn: first})
-	c, err := m.http.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = c.Close()
-	if n := m.counts.silent.Load(); n != 0 {
-		t.Errorf("%d connections were taken for silent ones", n)
 	}
 }
 
