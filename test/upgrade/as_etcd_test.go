@@ -14,20 +14,21 @@ import (
 func TestRolling_CalledAsEtcd(t *testing.T) {
 	fromEach(t, "a98f0ad", func(t *testing.T, released string) {
 		s := start(t, released, "--log-level=info")
-		s.must(s.put(0, "early"))
-		s.Opts.Etcd = true
+		s.must(s.put(s.n1, "early"))
 		for _, program := range []string{released, current, released, current} {
 			link := filepath.Join(t.TempDir(), "etcd")
 			s.must(os.Symlink(program, link))
-			s.launch(0, link)
-			s.awaitRecorded(0, program)
-			s.has(0, "early")
+			s.n1.Stop()
+			s.n1.Program = link
+			s.n1.ServeAsEtcd(s.Members...)
+			s.awaitRecorded(s.n1, program)
+			s.has(s.n1, "early")
 		}
-		log, told := s.Log(0), 2
+		log, told := s.n1.Logs(), 2
 		if levelOf(released) > 4 {
 			told = 4 // the release says it too
 		}
-		if _, err := os.Stat(s.Nodes[0].Dir + "/member/snap"); err != nil || strings.Count(log, "discarded after an hour") != told || strings.Contains(log, "member was removed") {
+		if _, err := os.Stat(s.n1.Dir() + "/member/snap"); err != nil || strings.Count(log, "discarded after an hour") != told || strings.Contains(log, "member was removed") {
 			t.Errorf("the guard: %v", err)
 		}
 	})

@@ -17,39 +17,39 @@ import (
 func TestDamage_WaitsForAnUpgradedMember(t *testing.T) {
 	released, value := programs["a98f0ad"], strings.Repeat("precious", 4<<10)
 	s := start(t, released, "--values-in-memory", "1", "--snapshot-bytes", "64KiB")
-	client := s.client(s.Nodes[0].Client)
-	s.await("a put is acknowledged", func() bool { _, err := client.Put(s.ctx, "key", value); return err == nil })
-	s.await("snapshots leave the value out", func() bool {
+	client := s.client(s.n1)
+	s.Until("a put is acknowledged", func() bool { _, err := client.Put(s.ctx, "key", value); return err == nil })
+	s.Until("snapshots leave the value out", func() bool {
 		_, _ = client.Delete(s.ctx, strings.Repeat("pad", 10<<10)) // it is repeated
-		names, _ := filepath.Glob(filepath.Join(s.Nodes[0].Dir, "*.snap"))
+		names, _ := filepath.Glob(filepath.Join(s.n1.Dir(), "*.snap"))
 		for _, name := range names {
 			if info, err := os.Stat(name); err != nil || info.Size() > int64(len(value)) {
 				return false
 			}
 		}
-		return len(names) > 0 && s.report(0).Floor > 0
+		return len(names) > 0 && s.n1.Status().Floor > 0
 	})
-	s.must(s.Stop(0))
-	names, _ := filepath.Glob(filepath.Join(s.Nodes[0].Dir, "values", "*.blob"))
+	s.n1.Stop()
+	names, _ := filepath.Glob(filepath.Join(s.n1.Dir(), "values", "*.blob"))
 	for _, name := range names {
 		b, err := os.ReadFile(name)
 		s.must(err)
 		s.must(os.WriteFile(name, bytes.Replace(b, []byte("precious"), []byte("Precious"), 1), 0o600))
 	}
-	s.roll(current, 0)
-	s.await("n1 names the members that may have the value", func() bool {
-		_, _ = s.client(s.Nodes[0].Client).Txn(s.ctx).If(clientv3.Compare(clientv3.Value("key"), ">", "")).Commit() // a read would be retried
-		return strings.Contains(s.Log(0), "start or upgrade those that are named")
+	s.roll(current, s.n1)
+	s.Until("n1 names the members that may have the value", func() bool {
+		_, _ = s.client(s.n1).Txn(s.ctx).If(clientv3.Compare(clientv3.Value("key"), ">", "")).Commit() // a read would be retried
+		return strings.Contains(s.n1.Logs(), "start or upgrade those that are named")
 	})
 	s.statusSays("waits for intact copies")
-	s.must(s.put(0, "other"))
+	s.must(s.put(s.n1, "other"))
 	has := func() bool {
-		res, err := s.client(s.Nodes[0].Client).Get(s.ctx, "key", clientv3.WithSerializable())
+		res, err := s.client(s.n1).Get(s.ctx, "key", clientv3.WithSerializable())
 		return err == nil && len(res.Kvs) == 1 && string(res.Kvs[0].Value) == value
 	}
-	s.roll(current, 1)
-	s.await("the value is repaired", has)
+	s.roll(current, s.n2)
+	s.Until("the value is repaired", has)
 	s.statusSays("data format 4")
-	s.roll(released, 0, 1)
-	s.await("the release reads the repaired value", has)
+	s.roll(released, s.n1, s.n2)
+	s.Until("the release reads the repaired value", has)
 }

@@ -25,8 +25,8 @@ func TestUpgrading_AsDocumented(t *testing.T) {
 	fromEach(t, "a1b0932", func(t *testing.T, released string) {
 		s, dir := start(t, released), t.TempDir()
 		var pairs []string
-		for i, n := range s.Nodes {
-			pairs = append(pairs, fmt.Sprintf("10.0.0.%d:2379", i+1), n.Client, fmt.Sprintf("10.0.0.%d:2380", i+1), n.Peer)
+		for k, n := range s.Members {
+			pairs = append(pairs, fmt.Sprintf("10.0.0.%d:2379", k+1), n.ClientAddr(), fmt.Sprintf("10.0.0.%d:2380", k+1), n.PeerAddr())
 		}
 		addresses := strings.NewReplacer(pairs...)
 		shape := func(text string) string {
@@ -36,7 +36,7 @@ func TestUpgrading_AsDocumented(t *testing.T) {
 			t.Helper()
 			var last string
 			defer func() { t.Logf("%s%s", command, last) }()
-			s.await("the command succeeds and prints\n"+want, func() bool {
+			s.Until("the command succeeds and prints\n"+want, func() bool {
 				cmd := exec.CommandContext(s.ctx, "sh", "-ec", addresses.Replace(command))
 				cmd.Dir, cmd.Env = dir, append(os.Environ(), "PATH="+filepath.Dir(current)+":"+os.Getenv("PATH"))
 				out, err := cmd.CombinedOutput()
@@ -46,15 +46,15 @@ func TestUpgrading_AsDocumented(t *testing.T) {
 				return err == nil && strings.Contains(shape(string(out)), shape(want))
 			})
 		}
-		s.await("a key is written", func() bool { return s.put(0, "kept") == nil })
+		s.Until("a key is written", func() bool { return s.put(s.n1, "kept") == nil })
 		step(commands[0], "before-upgrade.backup")
-		for i := range s.Nodes {
-			s.launch(i, current)
+		for _, m := range s.Members {
+			install(m, current)
 			step(commands[1], shown[0])
 		}
 		step(commands[2], shown[1])
-		for i := range s.Nodes {
-			s.has(i, "kept")
+		for _, m := range s.Members {
+			s.has(m, "kept")
 		}
 	})
 }

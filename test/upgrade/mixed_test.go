@@ -12,6 +12,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"veche/internal/dev/testbed"
 )
 
 // Users and large transactions are refused while a member runs a1b0932, whoever leads, and the
@@ -20,19 +22,19 @@ func TestMixed_LargeTransactionsUsersAndQuota(t *testing.T) {
 	const quota = 4 << 20
 	released := programs["a1b0932"]
 	s := start(t, released, "--quota-backend-bytes", fmt.Sprint(quota))
-	upgrade := func(i int) {
-		s.Nodes[i].Args = append(s.Nodes[i].Args, "--max-txn-ops=1000")
-		s.roll(current, i)
+	upgrade := func(m *testbed.Member) {
+		m.Flags = append(m.Flags, "--max-txn-ops=1000")
+		s.roll(current, m)
 	}
-	upgrade(0)
-	client := s.client(s.Nodes[0].Client)
+	upgrade(s.n1)
+	client := s.client(s.n1)
 	value := strings.Repeat("v", 1<<20)
 	for k := range 3 {
 		_, err := client.Put(s.ctx, fmt.Sprint("big/", k), value)
 		s.must(err)
 	}
-	s.await("the quota is in force", func() bool { // a leader of a1b0932 takes a second to set it
-		res, err := client.Status(s.ctx, s.Nodes[0].Client)
+	s.Until("the quota is in force", func() bool { // a leader of a1b0932 takes a second to set it
+		res, err := client.Status(s.ctx, s.n1.ClientAddr())
 		return err == nil && res.DbSizeQuota == quota
 	})
 	var long []clientv3.Op
@@ -50,40 +52,40 @@ func TestMixed_LargeTransactionsUsersAndQuota(t *testing.T) {
 	agree := func(keys int) {
 		t.Helper()
 		var hashes []uint32
-		for i := range 3 {
-			if got := s.keys(i); len(got) != keys {
-				t.Fatalf("n%d has %d keys; want %d", i+1, len(got), keys)
+		for _, m := range s.Members {
+			if got := s.keys(m); len(got) != keys {
+				t.Fatalf("%s has %d keys; want %d", m, len(got), keys)
 			}
-			res, err := pb.NewMaintenanceClient(s.client(s.Nodes[i].Client).ActiveConnection()).HashKV(s.ctx, &pb.HashKVRequest{})
+			res, err := pb.NewMaintenanceClient(s.client(m).ActiveConnection()).HashKV(s.ctx, &pb.HashKVRequest{})
 			s.must(err)
 			hashes = append(hashes, res.Hash)
-			if strings.Contains(s.Log(i), "DIFFER") {
-				t.Errorf("n%d has logged a difference", i+1)
+			if strings.Contains(m.Logs(), "DIFFER") {
+				t.Errorf("%s has logged a difference", m)
 			}
 		}
 		if len(slices.Compact(hashes)) != 1 {
 			t.Fatalf("the hashes differ: %v", hashes)
 		}
 	}
-	for leader := range 2 {
+	for _, leader := range s.Members[:2] {
 		s.lead(leader)
 		errLong, errCostly, errUser := try()
 		if !errors.Is(errLong, rpctypes.ErrTooManyOps) || !strings.Contains(fmt.Sprint(errCostly), "transaction") || !strings.Contains(fmt.Sprint(errUser), "n3 (level 3)") {
-			t.Fatalf("while n%d leads: %v; %v; %v", leader+1, errLong, errCostly, errUser)
+			t.Fatalf("while %s leads: %v; %v; %v", leader, errLong, errCostly, errUser)
 		}
 		_, err := client.Txn(s.ctx).Then(costly[:30]...).Commit() // no other member executes a read
 		s.must(err)
-		for i := range 2 {
-			if _, err := s.client(s.Nodes[i].Client).Put(s.ctx, "big/3", value); !errors.Is(err, rpctypes.ErrNoSpace) {
-				t.Fatalf("a put beyond the quota at n%d, while n%d leads: %v", i+1, leader+1, err)
+		for _, m := range s.Members[:2] {
+			if _, err := s.client(m).Put(s.ctx, "big/3", value); !errors.Is(err, rpctypes.ErrNoSpace) {
+				t.Fatalf("a put beyond the quota at %s, while %s leads: %v", m, leader, err)
 			}
 		}
 		agree(3)
 	}
 	s.statusLeadsBack(true)
 
-	upgrade(1)
-	upgrade(2)
+	upgrade(s.n2)
+	upgrade(s.n3)
 	s.must(errors.Join(try()))
 	agree(3 + len(long) + 1)
 	s.statusSays("below feature level 4 is no longer possible")

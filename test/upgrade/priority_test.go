@@ -3,14 +3,11 @@
 package upgrade
 
 import (
-	"context"
 	"os/exec"
 	"slices"
-	"strings"
 	"testing"
 
-	"veche/cluster"
-	"veche/internal/dev/testenv"
+	"veche/internal/dev/testbed"
 	"veche/raft"
 	"veche/server"
 )
@@ -20,18 +17,18 @@ func TestPriority_HighestInAMixedCluster(t *testing.T) {
 	fromEach(t, "a1b0932", func(t *testing.T, released string) {
 		s := start(t, released)
 		recorded := func(name string) {
-			for i := range 3 {
-				s.await("all know the priority of "+name, func() bool {
-					return slices.ContainsFunc(s.report(i).Members, func(m server.MemberReport) bool { return m.Name == name && m.Priority == raft.PriorityMax })
+			for _, m := range s.Members {
+				s.Until("all know the priority of "+name, func() bool {
+					return slices.ContainsFunc(m.Status().Members, func(r server.MemberReport) bool { return r.Name == name && r.Priority == raft.PriorityMax })
 				})
 			}
 		}
-		s.Nodes[2].Args = []string{"--priority=255"}
-		s.roll(current, 2)
+		s.n3.Flags = []string{"--priority=255"}
+		s.roll(current, s.n3)
 		recorded("n3")
-		s.lead(2)
-		s.await("the release's command succeeds", func() bool {
-			return exec.CommandContext(s.ctx, released, "member", "update", "n1", "--priority=255", "--endpoints", s.Nodes[2].Client).Run() == nil
+		s.lead(s.n3)
+		s.Until("the release's command succeeds", func() bool {
+			return exec.CommandContext(s.ctx, released, "member", "update", "n1", "--priority=255", "--endpoints", s.n3.ClientAddr()).Run() == nil
 		})
 		recorded("n1")
 	})
@@ -44,21 +41,15 @@ func TestPriority_UpgradeOpensWhatAReleaseCannot(t *testing.T) {
 			return // it never records that priority
 		}
 		t.Parallel()
-		c, err := cluster.New(cluster.Options{Nodes: 1, Founders: 1, Program: released})
-		testenv.Check(t, err)
-		t.Cleanup(c.Close)
-		ctx, cancel := context.WithTimeout(t.Context(), hangs)
-		defer cancel()
-		s, endpoints := &servers{c, t, ctx}, "--endpoints="+c.Endpoints()[0]
-		read := func() bool { return strings.Contains(s.run(current, "get", "key", endpoints), "kept") }
-		s.must(s.StartAll())
-		s.await("the key is written", func() bool { s.run(current, "put", "key", "kept", endpoints); return read() })
-		s.Nodes[0].Args = []string{"--priority=255"}
+		m := testbed.Options{Program: released}.Processes(t, 1).Members[0]
+		m.Put("key", "kept", 0)
+		m.MustHave("key", "kept")
+		m.Flags = []string{"--priority=255"}
 		for range 2 { // the first start records it
-			s.launch(0, released)
-			s.stops(0, "priority is out of range")
+			install(m, released)
+			m.MustExit("priority is out of range")
 		}
-		s.launch(0, current)
-		s.await("the key is read", read)
+		install(m, current)
+		m.MustHave("key", "kept")
 	})
 }

@@ -3,18 +3,11 @@
 package upgrade
 
 import (
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
-	"syscall"
 	"testing"
-	"time"
 
-	"veche/cluster"
-	"veche/internal/dev/testenv"
+	"veche/internal/dev/testbed"
 )
 
 // rank matches what releases after a98f0ad print behind a name.
@@ -25,46 +18,36 @@ var rank = regexp.MustCompile(` \(priority \d+\)`)
 func TestRanks_BesideARelease(t *testing.T) {
 	fromEach(t, "a98f0ad", func(t *testing.T, released string) {
 		t.Parallel()
-		c, err := cluster.New(cluster.Options{Nodes: 1, Founders: 1, Program: released})
-		testenv.Check(t, err)
-		t.Cleanup(c.Close)
-		testenv.Check(t, c.StartAll())
-		v, endpoints := &voters{t: t, dir: t.TempDir()}, "--endpoints="+c.Endpoints()[0]
+		e := newElection(t, released, 1)
+		endpoints := "--endpoints=" + e.Members[0].ClientAddr()
 		queue := func(want string) {
 			t.Helper()
-			var out []byte
-			if !testenv.Await(hangs, 20*time.Millisecond, func() bool {
-				out, _ = exec.Command(released, "elections", "job", endpoints).Output() // the table tells
-				return regexp.MustCompile(`(?m)^job +` + want + ` *$`).Match(rank.ReplaceAll(out, nil))
-			}) {
-				t.Fatalf("the queue is not %q:\n%s", want, out)
-			}
+			e.Until("the queue is "+want, func() bool {
+				_, out := e.Veche("elections", "job", endpoints) // the release's table tells
+				return regexp.MustCompile(`(?m)^job +` + want + ` *$`).MatchString(rank.ReplaceAllString(out, ""))
+			})
 		}
-		elect := func(program string, name int, flags ...string) (stop func()) {
-			args := slices.Concat([]string{"elect", "job", endpoints, "--ttl=10m", "--log-level=warn", "--name", "c" + strconv.Itoa(name)}, flags)
-			cmd := exec.Command(program, append(args, "--", "sh", "-c", job, strconv.Itoa(name))...)
-			cmd.Dir, cmd.Stderr = v.dir, t.Output()
-			testenv.Check(t, cmd.Start())
-			stop = func() { _ = cmd.Process.Signal(syscall.SIGTERM); _ = cmd.Wait() } // it may have been stopped
-			t.Cleanup(stop)
-			return stop
+		elect := func(program, name string, flags ...string) *testbed.Member {
+			m := e.Add(name)
+			m.Flags = append(flags, endpoints, "--ttl=10m")
+			e.stand(m, program)
+			return m
 		}
-		end := time.Now().Add(hangs)
-		elect(current, 1, "--priority=1", "--spread")
-		v.awaitTerm(0, end)
-		stopOld := elect(released, 0)
+		low := elect(current, "c1", "--priority=1", "--spread")
+		e.awaitTerm(0)
+		old := elect(released, "c0")
 		queue(`c1 +\d+ +c0`)
-		elect(current, 2, "--priority=2")
+		middle := elect(current, "c2", "--priority=2")
 		queue(`c1 +\d+ +c0, c2`)
-		stopBest := elect(current, 3, "--priority=3")
+		best := elect(current, "c3", "--priority=3")
 		queue(`c1 +\d+ +c0, c3, c2`)
-		stopOld()
-		v.awaitTerm(1, end)
+		e.withdraw(old)
+		e.awaitTerm(1)
 		queue(`c3 +\d+ +c2, c1`)
-		stopBest()
-		if got := v.awaitTerm(2, end); !slices.Equal(got, []int{1, 3, 2}) {
-			terms, _ := os.ReadFile(filepath.Join(v.dir, "terms"))
-			t.Fatalf("the terms are:\n%s", terms)
+		e.withdraw(best)
+		if got := e.awaitTerm(2); !slices.Equal(got, []*testbed.Member{low, best, middle}) {
+			t.Errorf("the masters are %v", got)
 		}
+		e.withdraw(low, middle)
 	})
 }

@@ -3,10 +3,10 @@
 package upgrade
 
 import (
-	"os"
 	"path/filepath"
-	"strings"
 	"testing"
+
+	"veche/internal/dev/testbed"
 )
 
 // Goal: what restore --keep-members of a98f0ad wrote opens, and a98f0ad serves nothing from what it
@@ -14,40 +14,39 @@ import (
 func TestRestore_OnEachMachineAcrossReleases(t *testing.T) {
 	released := programs["a98f0ad"]
 	s := start(t, released)
-	s.must(s.put(0, "saved"))
+	s.must(s.put(s.n1, "saved"))
 	backup := filepath.Join(t.TempDir(), "backup")
-	s.says("all keys", released, "backup", backup, "--endpoints", s.Nodes[0].Client)
+	s.says("all keys", released, "backup", backup, "--endpoints", s.n1.ClientAddr())
 	restore := func(program string) {
-		s.must(s.StopAll())
-		for _, n := range s.Nodes {
-			s.must(os.RemoveAll(n.Dir))
-			s.says("Run this command on each", program, "restore", backup, "--name", n.Name, "--data-dir", n.Dir, "--keep-members")
+		s.StopAll()
+		for _, n := range s.Members {
+			n.Wipe()
+			s.says("Run this command on each", program, "restore", backup, "--name", n.Name, "--data-dir", n.Dir(), "--keep-members")
 		}
 	}
 	serve := func() {
-		s.must(s.StopAll())
-		for _, i := range []int{2, 1, 0} {
-			s.launch(i, current)
+		s.StopAll()
+		for _, m := range []*testbed.Member{s.n3, s.n2, s.n1} {
+			install(m, current)
 		}
-		for i := range 3 {
-			s.await("the member takes a write", func() bool { return s.report(i).Standing == "admitted" && s.put(i, "later") == nil })
-			s.has(i, "saved")
+		for _, m := range s.Members {
+			s.Until("the member takes a write", func() bool { return m.Status().Standing == "admitted" && s.put(m, "later") == nil })
+			s.has(m, "saved")
 		}
 	}
 	restore(released)
 	serve()
 
 	restore(current)
-	for i := range 3 {
-		s.launch(i, released)
+	for _, m := range s.Members {
+		install(m, released)
 	}
-	for i := range 3 {
-		s.await("the release runs, and is no member", func() bool { return s.report(i).Standing == "fresh" })
+	for _, m := range s.Members {
+		s.Until("the release runs, and is no member", func() bool { return m.Status().Standing == "fresh" })
 	}
-	s.launch(1, current)
-	s.launch(2, current)
-	s.await("a majority waits for the release to stop", func() bool {
-		return strings.Contains(s.Log(1), "n1 runs an earlier release") && strings.Contains(s.Log(2), "n1 runs an earlier release")
-	})
+	install(s.n2, current)
+	install(s.n3, current)
+	s.n2.MustLog("n1 runs an earlier release")
+	s.n3.MustLog("n1 runs an earlier release")
 	serve()
 }

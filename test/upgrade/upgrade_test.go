@@ -5,7 +5,6 @@ package upgrade
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -15,7 +14,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
 )
 
 // Three servers roll from a release to this tree and back under writes. Each program leads the
@@ -34,9 +33,9 @@ func TestRolling_ThereAndBackWithValuesOnDisk(t *testing.T) {
 func TestRolling_BackWithRareHeartbeats(t *testing.T) {
 	fromEach(t, "a98f0ad", func(t *testing.T, released string) {
 		s := start(t, current, "--heartbeat=400ms", "--election-timeout=1500ms-2s", "--snapshot-bytes=1MiB", "--max-log-bytes=8MiB")
-		s.awaitRecorded(0, current)
-		s.must(s.Stop(0))
-		client, last := s.client(s.Endpoints()[1:]...), s.report(1).LastIndex
+		s.awaitRecorded(s.n1, current)
+		s.n1.Stop()
+		client, last := s.client(s.n2, s.n3), s.n2.Status().LastIndex
 		var writer sync.WaitGroup
 		defer writer.Wait()
 		writing, stop := context.WithCancel(s.ctx)
@@ -47,23 +46,23 @@ func TestRolling_BackWithRareHeartbeats(t *testing.T) {
 				<-time.After(10 * time.Millisecond)
 			}
 		})
-		s.await("the others cut their logs", func() bool { return min(s.report(1).Cut, s.report(2).Cut) > last+10 })
-		s.launch(0, released)
-		back := s.report(1).LastIndex
-		s.await("n1 knows its leader", func() bool {
-			if missed := s.report(1).LastIndex - back; missed > 3000 {
+		s.Until("the others cut their logs", func() bool { return min(s.n2.Status().Cut, s.n3.Status().Cut) > last+10 })
+		install(s.n1, released)
+		back := s.n2.Status().LastIndex
+		s.Until("n1 knows its leader", func() bool {
+			if missed := s.n2.Status().LastIndex - back; missed > 3000 {
 				t.Fatalf("n1 has not heard of a leader during %d writes", missed)
 			}
-			return s.report(0).Leader.ID != 0
+			return s.n1.Status().Leader.ID != 0
 		})
-		s.awaitRecorded(0, released)
+		s.awaitRecorded(s.n1, released)
 	})
 }
 
 // thereAndBack rolls servers with flags, under which their data must keep a format.
 func thereAndBack(t *testing.T, released string, format int, flags ...string) {
 	s := start(t, released, append(flags, "--snapshot-bytes", "1MiB", "--max-log-bytes", "8MiB")...)
-	client := s.client(s.Endpoints()...)
+	client := s.client(s.Members...)
 	lease, err := client.Grant(s.ctx, 3600)
 	s.must(err)
 	acknowledged := map[string]int64{}
@@ -83,35 +82,35 @@ func thereAndBack(t *testing.T, released string, format int, flags ...string) {
 	})
 	writes := func() {
 		goal := count.Load() + 50
-		s.await("writes are acknowledged", func() bool { return count.Load() >= goal })
+		s.Until("writes are acknowledged", func() bool { return count.Load() >= goal })
 	}
 	for _, program := range []string{current, released} {
 		writes()
-		s.must(s.Stop(0))
-		last, installed := s.report(1).LastIndex, strings.Count(s.Log(0), "loads the snapshot")
-		s.await("the others cut their logs", func() bool { return min(s.report(1).Cut, s.report(2).Cut) > last+10 })
-		s.roll(program, 0)
-		s.await("n1 has installed a snapshot", func() bool { return strings.Count(s.Log(0), "loads the snapshot") > installed })
-		s.lead(0)
+		s.n1.Stop()
+		last := s.n2.Status().LastIndex
+		s.Until("the others cut their logs", func() bool { return min(s.n2.Status().Cut, s.n3.Status().Cut) > last+10 })
+		s.roll(program, s.n1)
+		s.n1.MustLog("loads the snapshot")
+		s.lead(s.n1)
 		writes()
 		s.statusSays(fmt.Sprintf("data format %d:", format))
-		s.Kill(1)
-		s.roll(program, 1)
+		s.n2.Kill()
+		s.roll(program, s.n2)
 		writes()
-		s.roll(program, 2)
+		s.roll(program, s.n3)
 	}
 	writes()
 	stop()
 	writer.Wait()
-	for i := range 3 {
-		keys := s.keys(i)
+	for _, m := range s.Members {
+		keys := s.keys(m)
 		for key, revision := range acknowledged {
 			if keys[key] != revision {
-				t.Fatalf("n%d has %s at revision %d; it was acknowledged at %d", i+1, key, keys[key], revision)
+				t.Fatalf("%s has %s at revision %d; it was acknowledged at %d", m, key, keys[key], revision)
 			}
 		}
-		if strings.Contains(s.Log(i), "DIFFER") {
-			t.Errorf("n%d has logged a difference", i+1)
+		if strings.Contains(m.Logs(), "DIFFER") {
+			t.Errorf("%s has logged a difference", m)
 		}
 	}
 	t.Logf("%d acknowledged writes, all on each server", len(acknowledged))
@@ -123,50 +122,51 @@ func TestNewCommand_WaitsForAllAndClosesTheWayBack(t *testing.T) { fromEach(t, "
 
 func waitsForAll(t *testing.T, released string) {
 	s := start(t, released)
-	s.roll(next, 0)
-	s.roll(current, 1)
-	for leader := range 3 {
+	s.roll(next, s.n1)
+	s.roll(current, s.n2)
+	for _, leader := range s.Members {
 		s.lead(leader)
-		err := s.put(0, "new/early")
+		err := s.put(s.n1, "new/early")
 		if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("n2 (level %d)", nextLevel-1)) || !strings.Contains(err.Error(), fmt.Sprintf("n3 (level %d)", levelOf(released))) {
-			t.Fatalf("while n%d leads: %v", leader+1, err)
+			t.Fatalf("while %s leads: %v", leader, err)
 		}
 	}
-	s.roll(next, 1, 2)
+	s.roll(next, s.n2, s.n3)
 	s.statusSays("data format 3:")
-	s.must(s.put(0, "new/key"))
-	for i := range 3 {
-		if keys := s.keys(i); len(keys) != 1 || keys["new/key"] == 0 {
-			t.Fatalf("n%d has %v", i+1, keys)
+	s.must(s.put(s.n1, "new/key"))
+	for _, m := range s.Members {
+		if keys := s.keys(m); len(keys) != 1 || keys["new/key"] == 0 {
+			t.Fatalf("%s has %v", m, keys)
 		}
 	}
 	s.statusSays(fmt.Sprintf("below feature level %d is no longer possible", nextLevel))
 	backup := filepath.Join(t.TempDir(), "backup")
-	s.says("all keys", next, "backup", backup, "--endpoints", s.Nodes[0].Client)
-	s.must(s.StopAll())
+	s.says("all keys", next, "backup", backup, "--endpoints", s.n1.ClientAddr())
+	s.StopAll()
 	date := time.Now().UnixMicro()
-	s.says("cluster of one", next, "recover", "--yes", "--bump-revision=7000000000", "--data-dir", s.Nodes[1].Dir)
-	s.must(os.RemoveAll(s.Nodes[2].Dir))
-	s.says("cluster of one", next, "restore", backup, "--bump-revision=7000000000", "--name", "n3", "--data-dir", s.Nodes[2].Dir, "--cluster-token", cluster.Token)
+	s.says("cluster of one", next, "recover", "--yes", "--bump-revision=7000000000", "--data-dir", s.n2.Dir())
+	s.n3.Wipe()
+	s.says("cluster of one", next, "restore", backup, "--bump-revision=7000000000", "--name", "n3", "--data-dir", s.n3.Dir(), "--cluster-token", token)
 	for _, old := range []string{released, current} {
 		s.says("made by a newer program", old, "backup", "--check", backup)
-		for i := range 3 {
-			s.launch(i, old)
-			if message := s.stops(i, "start it with a newer program"); levelOf(old) > 3 && strings.Contains(message, "damaged") {
+		for _, m := range s.Members {
+			install(m, old)
+			m.MustExit("start it with a newer program")
+			if message := m.Exit().Error(); levelOf(old) > 3 && strings.Contains(message, "damaged") {
 				t.Error(message)
 			}
 		}
 	}
-	for _, i := range []int{1, 2} {
-		s.roll(next, i)
-		if s.has(i, "new/key"); s.report(i).Floor != nextLevel {
-			t.Errorf("n%d has the floor %d", i+1, s.report(i).Floor)
+	for _, m := range []*testbed.Member{s.n2, s.n3} {
+		s.roll(next, m)
+		if s.has(m, "new/key"); m.Status().Floor != nextLevel {
+			t.Errorf("%s has the floor %d", m, m.Status().Floor)
 		}
-		s.must(s.put(i, "new/later"))
-		if revision := s.keys(i)["new/later"]; revision < date || revision > time.Now().UnixMicro() {
-			t.Errorf("n%d continues at revision %d, and the date was %d", i+1, revision, date)
+		s.must(s.put(m, "new/later"))
+		if revision := s.keys(m)["new/later"]; revision < date || revision > time.Now().UnixMicro() {
+			t.Errorf("%s continues at revision %d, and the date was %d", m, revision, date)
 		}
-		s.must(s.Stop(i))
+		m.Stop()
 	}
 }
 
@@ -176,45 +176,45 @@ func TestNewCommand_MemberWentBackMeanwhile(t *testing.T) { fromEach(t, "a1b0932
 
 func wentBackMeanwhile(t *testing.T, released string) {
 	s := start(t, next)
-	s.lead(0)
-	s.must(s.Stop(2))
-	before := s.report(0).LastIndex
-	s.must(s.put(1, "new/key"))
-	before = max(before, s.report(0).LastIndex-2) // the leader may have written the quota before the floor and the key
-	s.launch(2, released)
-	s.must(s.put(1, "new/other"))
+	s.lead(s.n1)
+	s.n3.Stop()
+	before := s.n1.Status().LastIndex
+	s.must(s.put(s.n2, "new/key"))
+	before = max(before, s.n1.Status().LastIndex-2) // the leader may have written the quota before the floor and the key
+	install(s.n3, released)
+	s.must(s.put(s.n2, "new/other"))
 	if levelOf(released) > 3 {
-		s.stops(2, "newer release")
+		s.n3.MustExit("newer release")
 	} else { // release a1b0932 knows no floor, and falls behind
-		s.await("status names n3", func() bool {
-			return strings.Contains(s.run(current, "status", "--endpoints", s.Nodes[0].Client), "upgrade n3: ")
+		s.Until("status names n3", func() bool {
+			return strings.Contains(s.run(current, "status", "--endpoints", s.n1.ClientAddr()), "upgrade n3: ")
 		})
-		s.must(s.put(1, "new/last"))
-		if last := s.report(2).LastIndex; last == 0 || last > before {
+		s.must(s.put(s.n2, "new/last"))
+		if last := s.n3.Status().LastIndex; last == 0 || last > before {
 			t.Errorf("the log of n3 ends at %d, and the floor is after %d", last, before)
 		}
 	}
-	s.launch(2, current)
-	s.stops(2, "newer release")
-	s.roll(next, 2)
-	s.has(2, "new/other")
+	install(s.n3, current)
+	s.n3.MustExit("newer release")
+	s.roll(next, s.n3)
+	s.has(s.n3, "new/other")
 }
 
 // A command that evades the levels stops an old majority at every start. It is not skipped,
 // and the member that has applied it is not outvoted.
 func TestUnknownCommand_StopsTheOldMembers(t *testing.T) {
 	s := start(t, current)
-	s.roll(next, 0)
-	s.lead(0)
-	s.must(s.put(0, "careless/key"))
-	s.stops(1, "newer release")
-	s.stops(2, "newer release")
+	s.roll(next, s.n1)
+	s.lead(s.n1)
+	s.must(s.put(s.n1, "careless/key"))
+	s.n2.MustExit("newer release")
+	s.n3.MustExit("newer release")
 	for range 4 {
-		s.launch(1, current)
-		s.stops(1, "newer release")
+		install(s.n2, current)
+		s.n2.MustExit("newer release")
 	}
-	s.roll(next, 1, 2)
-	for i := range 3 {
-		s.has(i, "careless/key")
+	s.roll(next, s.n2, s.n3)
+	for _, m := range s.Members {
+		s.has(m, "careless/key")
 	}
 }

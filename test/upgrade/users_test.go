@@ -12,7 +12,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"veche/cluster"
 	"veche/internal/dev/testpki"
 )
 
@@ -22,34 +21,32 @@ import (
 func TestRolling_UsersAndOneAuthority(t *testing.T) { fromEach(t, "a98f0ad", usersAndOneAuthority) }
 
 func usersAndOneAuthority(t *testing.T, released string) {
-	c, err := cluster.New(cluster.Options{Nodes: 3, Founders: 3, Program: released, Dir: t.TempDir(), Serve: []string{"--election-timeout=1s-2s"}})
-	ctx, cancel := context.WithTimeout(t.Context(), hangs)
-	defer cancel()
-	s := &servers{c, t, ctx}
-	s.must(err)
-	defer c.Close()
+	s := newServers(t, released)
 	ca := testpki.New(t, testpki.KubeadmShape)
 	var root []*clientv3.Client
-	for i, p := range []testpki.Pair{ca.Kubeadm("n1").Peer, ca.Issue("two.example", testpki.Both, "127.0.0.1"), ca.Issue("", testpki.Both, "127.0.0.1")} {
-		c.Nodes[i].Args = slices.Concat(ca.Flags("", p), ca.Flags("peer-", p))
-		client, err := clientv3.New(clientv3.Config{Endpoints: []string{"https://" + c.Nodes[i].Client}, TLS: ca.Config(ca.Issue("root", testpki.Client)), Logger: zap.NewNop()})
+	for k, p := range []testpki.Pair{ca.Kubeadm("n1").Peer, ca.Issue("two.example", testpki.Both, "127.0.0.1"), ca.Issue("", testpki.Both, "127.0.0.1")} {
+		m := s.Members[k]
+		m.Flags = slices.Concat(ca.Flags("", p), ca.Flags("peer-", p))
+		client, err := clientv3.New(clientv3.Config{Endpoints: []string{"https://" + m.ClientAddr()}, TLS: ca.Config(ca.Issue("root", testpki.Client)), Logger: zap.NewNop()})
 		s.must(err)
 		defer client.Close()
 		root = append(root, client)
 	}
 	succeeds := func(what string, try func(context.Context) error) {
-		s.await(what, func() bool {
-			brief, cancel := context.WithTimeout(ctx, 5*time.Second)
+		s.Until(what, func() bool {
+			brief, cancel := context.WithTimeout(s.ctx, 5*time.Second)
 			defer cancel()
 			return try(brief) == nil
 		})
 	}
 	allWrite := func(step string) {
-		for i, client := range root {
-			succeeds(fmt.Sprintf("n%d takes a write %s", i+1, step), func(ctx context.Context) error { _, err := client.Put(ctx, "key", step); return err })
+		for k, client := range root {
+			succeeds(fmt.Sprintf("%s takes a write %s", s.Members[k], step), func(ctx context.Context) error { _, err := client.Put(ctx, "key", step); return err })
 		}
 	}
-	s.must(c.StartAll())
+	for _, m := range s.Members {
+		m.Serve(s.founding()...)
+	}
 	for _, name := range []string{"root", "two.example"} {
 		succeeds("a user is added", func(ctx context.Context) error {
 			_, _ = root[0].UserAdd(ctx, name, "x") // a repetition fails without harm
@@ -61,9 +58,9 @@ func usersAndOneAuthority(t *testing.T, released string) {
 	succeeds("users are enabled", func(ctx context.Context) error { _, err := root[0].AuthEnable(ctx); return err })
 	allWrite("at first")
 	for _, program := range []string{current, released} {
-		for i := range root {
-			s.launch(i, program)
-			allWrite(fmt.Sprintf("once n%d runs %s", i+1, program))
+		for _, m := range s.Members {
+			install(m, program)
+			allWrite(fmt.Sprintf("once %s runs %s", m, program))
 		}
 	}
 }
