@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"veche/cluster"
 	"veche/internal/dev/testenv"
 )
 
@@ -29,18 +28,12 @@ const (
 // lists pods that are unready or terminating. Method: an API server and controllers run the README's commands.
 // The test plays the kubelet, and reads the EndpointSlices from which DNS answers.
 func TestApplication_IsListedWhileItRuns(t *testing.T) {
-	p := &controlPlane{t, t.TempDir()}
-	c, err := cluster.New(cluster.Options{Nodes: 1, Founders: 1, Program: testenv.Veche(t)})
-	testenv.Check(t, err)
-	t.Cleanup(c.Close)
-	testenv.Check(t, c.StartAll())
-	port := freePort(t)
-	p.prepare(port)
-	p.startAPIServer(port, "--etcd-servers=http://"+c.Endpoints()[0])
+	p := newControlPlane(t, 1)
+	p.startAPIServer("--etcd-servers=http://" + p.Members[0].ClientAddr())
 	p.start("kube-controller-manager", "--kubeconfig=config", "--leader-elect=false", "--secure-port=0")
 
 	p.applyApplication()
-	p.await("xxx", readyMax, "-n", "scheduler", "get", "pods", "-o", `jsonpath={range .items[*]}x{end}`)
+	p.await("xxx", "-n", "scheduler", "get", "pods", "-o", `jsonpath={range .items[*]}x{end}`)
 	pods := strings.Fields(p.must("get", "pods", "-o", "name"))
 	p.checkSettings(pods[0])
 
@@ -50,7 +43,7 @@ func TestApplication_IsListedWhileItRuns(t *testing.T) {
 	}
 	listed := func(i int, want string) {
 		t.Helper()
-		p.await(want, readyMax, "-n", "scheduler", "get", "endpointslices", "-l", "kubernetes.io/service-name=scheduler-peers", "-o",
+		p.await(want, "-n", "scheduler", "get", "endpointslices", "-l", "kubernetes.io/service-name=scheduler-peers", "-o",
 			fmt.Sprintf(`jsonpath={.items[*].endpoints[?(@.addresses[0]=="192.0.2.1%d")].conditions}`, i))
 	}
 	for i := range pods {
@@ -64,21 +57,21 @@ func TestApplication_IsListedWhileItRuns(t *testing.T) {
 
 // applyApplication runs the README's commands.
 func (p *controlPlane) applyApplication() {
-	p.t.Helper()
+	p.Helper()
 	manifest, err := os.ReadFile(applicationManifest)
-	testenv.Check(p.t, err)
-	testenv.Check(p.t, os.WriteFile(filepath.Join(p.dir, "application.yaml"), manifest, 0o600))
-	commands := testenv.CodeBlocks(p.t, filepath.Join(filepath.Dir(applicationManifest), "README.md"), "sh", 3)[2]
-	p.run("sh", "-ec", `cd "$0"; PATH="$1:$PATH"; export KUBECONFIG=config KUBECACHEDIR=cache`+"\n"+commands, p.dir, filepath.Dir(testenv.Veche(p.t)))
+	testenv.Check(p, err)
+	testenv.Check(p, os.WriteFile(filepath.Join(p.dir, "application.yaml"), manifest, 0o600))
+	commands := testenv.CodeBlocks(p, filepath.Join(filepath.Dir(applicationManifest), "README.md"), "sh", 3)[2]
+	p.run("sh", "-ec", `cd "$0"; PATH="$1:$PATH"; export KUBECONFIG=config KUBECACHEDIR=cache`+"\n"+commands, p.dir, filepath.Dir(testenv.Veche(p)))
 	p.must("apply", "--validate=strict", "-f", "application.yaml")
 }
 
 // checkSettings compares the flags of a pod with the objects that they refer to, and has the real program take them.
 func (p *controlPlane) checkSettings(pod string) {
-	p.t.Helper()
+	p.Helper()
 	get := func(object, path string) string { return p.must("get", object, "-o", "jsonpath="+path) }
 	var args []string
-	testenv.Check(p.t, json.Unmarshal([]byte(get(pod, "{.spec.containers[0].args}")), &args))
+	testenv.Check(p, json.Unmarshal([]byte(get(pod, "{.spec.containers[0].args}")), &args))
 	flags := map[string]string{}
 	for _, arg := range args[:slices.Index(args, "--")] {
 		name, value, _ := strings.Cut(arg, "=")
@@ -101,11 +94,11 @@ func (p *controlPlane) checkSettings(pod string) {
 		"/tmp":           {get(pod, `{.spec.containers[0].volumeMounts[?(@.name=="tmp")].mountPath} {.spec.volumes[?(@.name=="tmp")].emptyDir}`), "/tmp {}"},
 	} {
 		if c.got != c.want {
-			p.t.Errorf("%s: got %s, want %s", what, c.got, c.want)
+			p.Errorf("%s: got %s, want %s", what, c.got, c.want)
 		}
 	}
 	if delay, err := time.ParseDuration(flags["--dns-delay"]); err != nil || delay <= dnsCacheMax {
-		p.t.Errorf("--dns-delay is %v, but an answer may be cached for %v: %v", delay, dnsCacheMax, err)
+		p.Errorf("--dns-delay is %v, but an answer may be cached for %v: %v", delay, dnsCacheMax, err)
 	}
 	p.runCandidate(args, flags)
 }
@@ -114,51 +107,42 @@ func (p *controlPlane) checkSettings(pod string) {
 // server and the peer port's address are the test's. The program must ask for the Service's name, and
 // answer the probe with 503, since it gets no answer.
 func (p *controlPlane) runCandidate(args []string, flags map[string]string) {
-	p.t.Helper()
+	p.Helper()
 	dns, err := net.ListenPacket("udp", "127.0.0.1:0")
-	testenv.Check(p.t, err)
+	testenv.Check(p, err)
 	defer dns.Close()
-	peer, name := "127.0.0.1:"+freePort(p.t), strings.TrimPrefix(flags["--peers"], "dns:")
+	peer, name := testenv.FreeAddr(p), strings.TrimPrefix(flags["--peers"], "dns:")
 	args = slices.Clone(args)
 	args[slices.Index(args, "--peers="+flags["--peers"])] = "--peers=dns://" + dns.LocalAddr().String() + "/" + name
 	args[slices.Index(args, "--secret-file="+flags["--secret-file"])] = "--secret-file=" + filepath.Base(flags["--secret-file"])
 	args[len(args)-1] = "true" // the application
-	cmd := p.start("env", slices.Concat([]string{"TMPDIR=" + p.dir, testenv.Veche(p.t)}, args[:2], []string{"--listen-peer=" + peer, "--advertise-peer=" + peer}, args[2:])...)
+	cmd := p.start("env", slices.Concat([]string{"TMPDIR=" + p.dir, testenv.Veche(p)}, args[:2], []string{"--listen-peer=" + peer, "--advertise-peer=" + peer}, args[2:])...)
 	defer func() {
-		_ = cmd.Process.Signal(syscall.SIGTERM)
-		_ = cmd.Wait()
+		cmd.Signal(syscall.SIGTERM)
+		cmd.Exit()
 	}()
 
 	query := make([]byte, 512)
-	testenv.Check(p.t, dns.SetReadDeadline(time.Now().Add(readyMax)))
+	testenv.Check(p, dns.SetReadDeadline(time.Now().Add(readyMax)))
 	_, _, err = dns.ReadFrom(query)
-	testenv.Check(p.t, err)
+	testenv.Check(p, err)
 	if want := "\x0fscheduler-peers\x09scheduler\x03svc\x07cluster\x05local\x00"; !strings.Contains(string(query), want) {
-		p.t.Errorf("the query is %.80q, and lacks %q", query, want)
+		p.Errorf("the query is %.80q, and lacks %q", query, want)
 	}
 	answer, err := (&http.Client{Timeout: readyMax}).Get("http://" + peer + "/readyz")
-	testenv.Check(p.t, err)
+	testenv.Check(p, err)
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusServiceUnavailable {
-		p.t.Errorf("the probe gets %s", answer.Status)
+		p.Errorf("the probe gets %s", answer.Status)
 	}
-}
-
-// freePort returns a port that no other test takes until this one ends.
-func freePort(t *testing.T) string {
-	held, claims, err := cluster.HoldPorts(1)
-	testenv.Check(t, err)
-	t.Cleanup(func() { claims[0].Close() })
-	defer held[0].Close()
-	return fmt.Sprint(held[0].Addr().(*net.TCPAddr).Port)
 }
 
 // must runs kubectl in the application's namespace, and returns its output.
 func (p *controlPlane) must(args ...string) string {
-	p.t.Helper()
+	p.Helper()
 	out, err := p.kubectl(append([]string{"-n", "scheduler"}, args...)...)
 	if err != nil {
-		p.t.Fatalf("kubectl %s: %v\n%s", strings.Join(args, " "), err, out)
+		p.Fatalf("kubectl %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
 	return out
 }

@@ -10,15 +10,14 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
-	"veche/cluster"
+	"veche/internal/dev/child"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/testpki"
 )
@@ -31,9 +30,9 @@ var kinds = []string{"configmaps", "secrets"}
 type node struct {
 	*controlPlane
 	storeArgs []string
-	store     *exec.Cmd
+	store     *testbed.Member
 	health    string // URL of the store
-	apiServer *exec.Cmd
+	apiServer *child.Process
 	api       string // URL of the default namespace
 	client    *http.Client
 }
@@ -43,14 +42,15 @@ type node struct {
 // is suspended during each move. Objects change before and after each; watches stay open, and
 // others begin at a resource version from before the moves.
 func TestKubernetes_MovesFromEtcdAndBack(t *testing.T) {
-	n := &node{controlPlane: &controlPlane{t, t.TempDir()}, client: &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}}
+	n := &node{controlPlane: newControlPlane(t, 0), client: &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}}
 	program := func(name, pkg string) string {
 		return testenv.Program(t, name, "../etcd", "go.etcd.io/etcd/"+pkg+"/v3")
 	}
 	etcd, etcdctl, etcdutl, veche := program("etcd", "server"), program("etcdctl", "etcdctl"), program("etcdutl", "etcdutl"), testenv.Veche(t)
-	asEtcd, data, file := filepath.Join(n.dir, "etcd"), filepath.Join(n.dir, "data"), filepath.Join(n.dir, "etcd.db")
+	n.store = n.Add("node1")
+	asEtcd, data, file := filepath.Join(n.dir, "etcd"), n.store.Dir(), filepath.Join(n.dir, "etcd.db")
 	n.must(os.Symlink(veche, asEtcd))
-	client, peer, metrics, port := n.ports()
+	client, peer, metrics := n.store.ClientAddr(), n.store.PeerAddr(), n.store.HTTPAddr()
 	ca := testpki.New(t, testpki.KubeadmShape)
 	certs := ca.Kubeadm("node1")
 	asClient := append(ca.ClientFlags(certs.Healthcheck), "--endpoints=https://"+client)
@@ -58,13 +58,12 @@ func TestKubernetes_MovesFromEtcdAndBack(t *testing.T) {
 	n.storeArgs = slices.Concat(member, ca.Flags("", certs.Server), ca.Flags("peer-", certs.Peer), []string{
 		"--advertise-client-urls=https://" + client, "--listen-client-urls=https://" + client, "--listen-peer-urls=https://" + peer, "--listen-metrics-urls=http://" + metrics,
 		"--feature-gates=InitialCorruptCheck=true", "--snapshot-count=10000", "--watch-progress-notify-interval=5s"})
-	n.health, n.api = "http://"+metrics, "https://127.0.0.1:"+port+"/api/v1/namespaces/default/"
+	n.health, n.api = "http://"+metrics, "https://"+n.addr+"/api/v1/namespaces/default/"
 
 	n.startStore(etcd, false)
-	n.prepare(port)
-	n.apiServer = n.startAPIServer(port, "--etcd-servers=https://"+client, "--etcd-cafile="+ca.File, "--etcd-certfile="+certs.APIServer.Cert, "--etcd-keyfile="+certs.APIServer.Key,
+	n.apiServer = n.startAPIServer("--etcd-servers=https://"+client, "--etcd-cafile="+ca.File, "--etcd-certfile="+certs.APIServer.Cert, "--etcd-keyfile="+certs.APIServer.Key,
 		"--watch-cache-sizes=secrets#0")
-	n.await("namespace/default\n", readyMax, "get", "namespace", "default", "-o", "name")
+	n.await("namespace/default\n", "get", "namespace", "default", "-o", "name")
 	first := n.object("POST", kinds[0], `{"metadata": {"name": "start"}}`)
 	open := []*json.Decoder{n.watch(kinds[0], first), n.watch(kinds[1], first)}
 	var history []string // of the second kind
@@ -88,89 +87,63 @@ func TestKubernetes_MovesFromEtcdAndBack(t *testing.T) {
 	change("on-veche")
 
 	n.move(asEtcd, etcd, func() { n.run(veche, append([]string{"backup", file, "--overwrite", "--format=etcd"}, asClient...)...) }, func() {
-		n.must(os.RemoveAll(data))
+		n.store.Wipe()
 		n.run(etcdutl, append([]string{"snapshot", "restore", file}, member...)...)
 	})
 	change("on-etcd-again")
 }
 
 func (n *node) must(err error) {
-	n.t.Helper()
+	n.Helper()
 	if err != nil {
-		n.t.Fatal(err)
+		n.Fatal(err)
 	}
-}
-
-// ports returns three addresses and a port that no other test takes.
-func (n *node) ports() (client, peer, metrics, api string) {
-	held, claims, err := cluster.HoldPorts(4)
-	n.must(err)
-	for _, l := range held {
-		l.Close()
-	}
-	for _, c := range claims {
-		n.t.Cleanup(func() { c.Close() })
-	}
-	_, api, _ = strings.Cut(held[3].Addr().String(), ":")
-	return held[0].Addr().String(), held[1].Addr().String(), held[2].Addr().String(), api
 }
 
 // startStore starts a program with the command line of the store, and waits until it serves.
 func (n *node) startStore(program string, isVeche bool) {
-	n.t.Helper()
-	n.store = n.start(program, n.storeArgs...)
-	for late := time.After(readyMax); ; {
-		if res, err := http.Get(n.health + "/health"); err == nil && res.Body.Close() == nil && res.StatusCode == http.StatusOK {
-			break
-		}
-		select {
-		case <-late:
-			n.t.Fatalf("%s does not serve", program)
-		case <-time.After(lookNext):
-		}
-	}
+	n.Helper()
+	n.store.Exec(append([]string{program}, n.storeArgs...)...)
+	n.Until(program+" is healthy", func() bool {
+		res, err := http.Get(n.health + "/health")
+		return err == nil && res.Body.Close() == nil && res.StatusCode == http.StatusOK
+	})
 	res, err := http.Get(n.health + "/metrics")
 	n.must(err)
 	if text := n.read(res); strings.Contains(text, "\nveche_") != isVeche {
-		n.t.Fatalf("%s is not the program that is expected", program)
+		n.Fatalf("%s is not the program that is expected", program)
 	}
-}
-
-func (n *node) killStore() {
-	n.t.Helper()
-	n.must(n.store.Process.Kill())
-	_ = n.store.Wait() // it reports the signal
 }
 
 // move replaces the program of the store while the API server is suspended, and compares all that
 // the test has stored.
 func (n *node) move(from, to string, save, restore func()) {
-	n.t.Helper()
+	n.Helper()
 	contents := func() string {
 		var list struct{ Items json.RawMessage }
 		n.must(json.Unmarshal([]byte(n.read(n.request("GET", kinds[1], ""))), &list))
 		return string(list.Items)
 	}
 	before, toVeche := contents(), filepath.Dir(to) == n.dir
-	n.must(n.apiServer.Process.Signal(syscall.SIGSTOP))
-	n.killStore() // so that no write of the API server is still under way
+	n.apiServer.Signal(syscall.SIGSTOP)
+	n.store.Kill() // so that no write of the API server is still under way
 	n.startStore(from, !toVeche)
 	save()
-	n.killStore()
+	n.store.Kill()
 	restore()
 	n.startStore(to, toVeche)
-	n.must(n.apiServer.Process.Signal(syscall.SIGCONT))
-	n.await("ok", readyMax, "get", "--raw", "/readyz")
+	n.apiServer.Signal(syscall.SIGCONT)
+	n.await("ok", "get", "--raw", "/readyz")
 	if after := contents(); after != before || !strings.Contains(before, "resourceVersion") {
-		n.t.Fatalf("before the move: %s\nafter it: %s", before, after)
+		n.Fatalf("before the move: %s\nafter it: %s", before, after)
 	}
 }
 
 // request sends a request about objects in the default namespace.
 func (n *node) request(method, path, body string) *http.Response {
-	n.t.Helper()
-	ctx, cancel := context.WithTimeout(n.t.Context(), 5*readyMax) // of a watch
-	n.t.Cleanup(cancel)
+	n.Helper()
+	ctx, cancel := context.WithTimeout(n.Context(), 5*readyMax) // of a watch
+	n.Cleanup(cancel)
 	r, err := http.NewRequestWithContext(ctx, method, n.api+path, strings.NewReader(body))
 	n.must(err)
 	r.Header.Set("Authorization", "Bearer operator")
@@ -178,13 +151,13 @@ func (n *node) request(method, path, body string) *http.Response {
 	res, err := n.client.Do(r)
 	n.must(err)
 	if res.StatusCode/100 != 2 {
-		n.t.Fatalf("%s %s: %s", method, path, n.read(res))
+		n.Fatalf("%s %s: %s", method, path, n.read(res))
 	}
 	return res
 }
 
 func (n *node) read(res *http.Response) string {
-	n.t.Helper()
+	n.Helper()
 	defer res.Body.Close()
 	text, err := io.ReadAll(res.Body)
 	n.must(err)
@@ -197,7 +170,7 @@ type object struct {
 
 // object writes an object, and returns its resource version.
 func (n *node) object(method, path, body string) string {
-	n.t.Helper()
+	n.Helper()
 	var o object
 	n.must(json.Unmarshal([]byte(n.read(n.request(method, path, body))), &o))
 	return o.Metadata.ResourceVersion
@@ -205,7 +178,7 @@ func (n *node) object(method, path, body string) string {
 
 // change creates two objects, updates one and deletes the other. It returns the events.
 func (n *node) change(kind, name string) []string {
-	n.t.Helper()
+	n.Helper()
 	body := func(name, version, value string) string {
 		return fmt.Sprintf(`{"metadata": {"name": %q, "resourceVersion": %q}, "data": {"value": %q}}`, name, version, value)
 	}
@@ -217,15 +190,15 @@ func (n *node) change(kind, name string) []string {
 }
 
 func (n *node) watch(kind, after string) *json.Decoder {
-	n.t.Helper()
+	n.Helper()
 	res := n.request("GET", kind+"?watch=true&resourceVersion="+after, "")
-	n.t.Cleanup(func() { res.Body.Close() })
+	n.Cleanup(func() { res.Body.Close() })
 	return json.NewDecoder(res.Body)
 }
 
 // expect reads the next events of a watch.
 func (n *node) expect(watch *json.Decoder, events []string) {
-	n.t.Helper()
+	n.Helper()
 	for _, want := range events {
 		var e struct {
 			Type   string
@@ -236,7 +209,7 @@ func (n *node) expect(watch *json.Decoder, events []string) {
 			e.Object.Metadata.ResourceVersion = ""
 		}
 		if got := e.Type + " " + e.Object.Metadata.Name + " " + e.Object.Metadata.ResourceVersion; err != nil || got != want {
-			n.t.Fatalf("the watch has %q (%v), not %q", got, err, want)
+			n.Fatalf("the watch has %q (%v), not %q", got, err, want)
 		}
 	}
 }
