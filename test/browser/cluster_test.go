@@ -3,14 +3,10 @@
 package browser
 
 import (
-	"context"
 	"testing"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-
-	"veche/cluster"
-	"veche/internal/daemon/cli/view"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -19,39 +15,9 @@ const (
 	readyMax = 20 * time.Second // of a cluster that starts beside a browser
 )
 
-// startCluster runs three servers until the test ends. It returns the position of their
-// leader, and what that one tells.
-func startCluster(t *testing.T, flags ...string) (c *cluster.Cluster, leader int, report view.Member) {
-	t.Helper()
-	c, err := cluster.New(cluster.Options{Nodes: members, Founders: members, Program: testenv.Veche(t), Dir: t.TempDir(),
-		Serve: append(flags, "--election-timeout", "600ms-1200ms")}) // a busy browser must not cause an election
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
-	if err := c.StartAll(); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), readyMax)
-	defer cancel()
-	views, leader, err := c.AwaitAll(ctx, "all members follow one leader")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c, leader, views[leader]
-}
-
-// put writes a key through the first member.
-func put(t *testing.T, c *cluster.Cluster, key string) {
-	t.Helper()
-	cl, err := cluster.Dial(t.Context(), c.Endpoints())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
-	if _, err := cl.KV[0].Put(t.Context(), &pb.PutRequest{Key: []byte(key), Value: []byte("x")}); err != nil {
-		t.Fatal(err)
-	}
+// steady returns options for servers with some flags, among which a busy browser causes no election.
+func steady(flags ...string) testbed.Options {
+	return testbed.Options{Flags: append(flags, "--election-timeout", "600ms-1200ms")}
 }
 
 // await waits until ok, and fails with what ok saw last. The time that a person would expect

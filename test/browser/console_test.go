@@ -9,7 +9,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/cluster"
 	"veche/internal/dev/testenv"
 	"veche/internal/service/api"
 	"veche/server"
@@ -53,18 +52,14 @@ func (b *tab) checkConsole(dir, name string) {
 // Goal: the first screen says how the cluster is, on a desk and on a phone. Method: three real
 // servers with a small quota and an election; fill the store, free it, and kill two servers in turn.
 func TestConsole_FollowsARealCluster(t *testing.T) {
-	c, leader, report := startCluster(t, "--quota-backend-bytes", "2MiB")
-	ctx, here := t.Context(), (leader+1)%members
-	client, err := cluster.Dial(ctx, c.Endpoints())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	kv := client.KV[here]
+	c := steady("--quota-backend-bytes", "2MiB").Processes(t, members)
+	leader := c.Leader()
+	here := c.Others(leader)[0]
+	ctx, kv := t.Context(), pb.NewKVClient(here.Conn())
 	for i, value := range []string{"app1", "app2", "app3"} {
 		stand(t, c, "scheduler", value, 0x694d8f2a51c07b10+int64(i))
 	}
-	b, dir, origin := open(t), artifacts(t), "http://"+c.Nodes[here].HTTP
+	b, dir, origin := open(t), artifacts(t), "http://"+here.HTTPAddr()
 	b.visit(origin + "/")
 	b.awaitHealth("good", "The cluster is healthy.", "3 of 3", "can lose 1", "app1", "app2, app3", "of 2.0 MiB", "leads term")
 	b.checkConsole(dir, "healthy")
@@ -86,20 +81,20 @@ func TestConsole_FollowsARealCluster(t *testing.T) {
 	}
 	b.awaitHealth("good")
 
-	c.Kill(leader)
-	b.awaitHealth("warn", "needs attention", report.Name+" does not answer.", "2 of 3", "One more failure stops the cluster.", "app1")
+	leader.Kill()
+	b.awaitHealth("warn", "needs attention", leader.Name+" does not answer.", "2 of 3", "One more failure stops the cluster.", "app1")
 	if n := js[int](b, `document.querySelectorAll("#members .role.leader").length`); n > 1 {
 		t.Errorf("the members have %d leaders", n)
 	}
 	b.checkConsole(dir, "member-dead")
 
-	c.Kill(members - leader - here)
+	c.Others(leader, here)[0].Kill()
 	b.awaitHealth("bad", "No majority is reachable.", "1 of 3", "app1", "last known state")
 	await(t, "the page says what to do", 3*shownMax, func() (bool, string) { f := b.facts(); return f["banner"] != "", fmt.Sprint(f) })
 	b.checkConsole(dir, "no-majority")
 	b.quiet(origin)
 
-	c.Kill(here)
+	here.Kill()
 	b.awaitHealth("unknown", "no current data")
 	t.Logf("the pictures are in %s", dir)
 }

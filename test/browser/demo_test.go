@@ -3,13 +3,13 @@
 package browser
 
 import (
-	"bufio"
 	"fmt"
 	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
 
+	"veche/internal/dev/child"
 	"veche/internal/dev/testenv"
 )
 
@@ -17,21 +17,9 @@ import (
 // page outlives every one of them. Method: real processes behind the demo's
 // proxy; kill, start, cut, heal and write by the buttons.
 func TestDemo_FaultsInTheBrowser(t *testing.T) {
-	demo := exec.Command(testenv.Veche(t), "demo", "--browser", "--nodes", "3")
-	stdout, err := demo.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := demo.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { demo.Process.Kill() })
-	lines := bufio.NewScanner(stdout)
-	url := ""
-	for url == "" && lines.Scan() {
-		if strings.HasPrefix(lines.Text(), "http://127.0.0.1:") {
-			url = lines.Text()
-		}
+	demo, url := child.Start(t, exec.Command(testenv.Veche(t), "demo", "--browser", "--nodes", "3")), ""
+	for !strings.HasPrefix(url, "http://127.0.0.1:") {
+		url = demo.Out.Await()
 	}
 	origin, _, found := strings.Cut(url, "/#key=")
 	if !found {
@@ -97,14 +85,8 @@ func TestDemo_FaultsInTheBrowser(t *testing.T) {
 		t.Errorf("numbers in Russian: %s", said)
 	}
 	b.quiet(origin)
-	if err := demo.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	end := ""
-	for lines.Scan() {
-		end = lines.Text()
-	}
-	if err := demo.Wait(); err != nil || !strings.HasSuffix(end, " 0 lost.") {
-		t.Errorf("the demo ends with %v and says %q", err, end)
+	demo.Signal(syscall.SIGTERM)
+	if demo.MustExit(0); !strings.HasSuffix(demo.Out.String(), " 0 lost.\n") {
+		t.Error("the demo does not say at its end that no write is lost")
 	}
 }

@@ -12,14 +12,14 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
 	"veche/internal/rules/election"
 )
 
 // etcdClient returns a client of c, which is closed when the test ends.
-func etcdClient(t *testing.T, c *cluster.Cluster) *clientv3.Client {
+func etcdClient(t *testing.T, c *testbed.Cluster) *clientv3.Client {
 	t.Helper()
-	client, err := clientv3.New(clientv3.Config{Endpoints: c.Endpoints(), Logger: zap.NewNop()})
+	client, err := clientv3.New(clientv3.Config{Endpoints: testbed.ClientAddrs(c.Members...), Logger: zap.NewNop()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +28,7 @@ func etcdClient(t *testing.T, c *cluster.Cluster) *clientv3.Client {
 }
 
 // stand adds a candidate with a new lease to an election.
-func stand(t *testing.T, c *cluster.Cluster, name, value string, lease int64) (token int64) {
+func stand(t *testing.T, c *testbed.Cluster, name, value string, lease int64) (token int64) {
 	t.Helper()
 	client := etcdClient(t, c)
 	_, err := pb.NewLeaseClient(client.ActiveConnection()).LeaseGrant(t.Context(), &pb.LeaseGrantRequest{ID: lease, TTL: 3600})
@@ -45,7 +45,7 @@ func stand(t *testing.T, c *cluster.Cluster, name, value string, lease int64) (t
 // Goal: the page shows the master, token and queue of each election, as text, and follows a change
 // of master. Method: candidates in a real cluster, one with markup and one with a long value.
 func TestPage_ShowsElections(t *testing.T) {
-	c, _, _ := startCluster(t)
+	c := steady().Processes(t, members)
 	const markup = `<img src=x onerror="owned=1">`
 	below := stand(t, c, "job/"+markup, strings.Repeat("узел ", 10_000), 0x77)
 	var tokens []int64
@@ -53,7 +53,7 @@ func TestPage_ShowsElections(t *testing.T) {
 		tokens = append(tokens, stand(t, c, "job", value, int64(9-i)))
 	}
 	b := open(t)
-	origin := "http://" + c.Nodes[0].HTTP
+	origin := "http://" + c.Members[0].HTTPAddr()
 	b.visit(origin + "/")
 	shows := func(job string) {
 		t.Helper()

@@ -196,30 +196,31 @@ func (b *tab) quiet(origin string) {
 // missing. Method: open a follower's page, compare it with the status, kill the
 // leader, then the other.
 func TestPage_ShowsWhoLeadsAndThatItChanges(t *testing.T) {
-	c, leader, report := startCluster(t)
+	c := steady().Processes(t, members)
+	leader := c.Leader()
 	b := open(t)
-	here := (leader + 1) % members
-	origin := "http://" + c.Nodes[here].HTTP
+	here, term := c.Others(leader)[0], leader.Status().Term
+	origin := "http://" + here.HTTPAddr()
 	b.visit(origin + "/")
 	took := await(t, "the page shows role, term and leader", shownMax, func() (bool, string) {
 		f := b.facts()
-		return f["who"] == fmt.Sprintf("n%d", here+1) && f["role"] == "follower" && f["leader"] == report.Name &&
-			f["term"] == fmt.Sprint(report.Term) && f["badge"] == "live" && f["rows"] == fmt.Sprint(members), fmt.Sprint(f)
+		return f["who"] == here.Name && f["role"] == "follower" && f["leader"] == leader.Name &&
+			f["term"] == fmt.Sprint(term) && f["badge"] == "live" && f["rows"] == fmt.Sprint(members), fmt.Sprint(f)
 	})
 	t.Logf("shown after %v", took.Round(time.Millisecond))
 	if js[bool](b, `!document.getElementById("faults").hidden || document.querySelectorAll("#faults button").length > 0`) {
 		t.Error("a server offers faults")
 	}
-	if texts := js[string](b, `[...document.querySelectorAll("#cluster, #logs, #figure4, #figure5, #matrix")].map(e => e.textContent.includes("`+report.Name+`")).join()`); strings.Contains(texts, "false") {
-		t.Errorf("of ring, logs, Figures 4 and 5 and matrix these show %s: %s", report.Name, texts)
+	if texts := js[string](b, `[...document.querySelectorAll("#cluster, #logs, #figure4, #figure5, #matrix")].map(e => e.textContent.includes("`+leader.Name+`")).join()`); strings.Contains(texts, "false") {
+		t.Errorf("of ring, logs, Figures 4 and 5 and matrix these show %s: %s", leader.Name, texts)
 	}
 	b.quiet(origin)
 
-	c.Kill(leader)
+	leader.Kill()
 	took = await(t, "the page shows the new leader and why, and that the old one is silent", 3*shownMax, func() (bool, string) {
 		f := b.facts()
-		return f["leader"] != report.Name && strings.HasPrefix(f["leader"], "n") && strings.Contains(f["elections"], f["leader"]+" leads term "+f["term"]) &&
-			strings.Contains(f["elections"], "closed its connections") && strings.Contains(f["events"], report.Name) && f["old"] == report.Name && f["banner"] == "", fmt.Sprint(f)
+		return f["leader"] != leader.Name && strings.HasPrefix(f["leader"], "n") && strings.Contains(f["elections"], f["leader"]+" leads term "+f["term"]) &&
+			strings.Contains(f["elections"], "closed its connections") && strings.Contains(f["events"], leader.Name) && f["old"] == leader.Name && f["banner"] == "", fmt.Sprint(f)
 	})
 	t.Logf("new leader shown, and the old one old, %v after it was killed", took.Round(time.Millisecond))
 	dir := artifacts(t)
@@ -231,18 +232,18 @@ func TestPage_ShowsWhoLeadsAndThatItChanges(t *testing.T) {
 	await(t, "the page shows what is now", shownMax, func() (bool, string) { f := b.facts(); return f["badge"] == "live", fmt.Sprint(f) })
 	b.quiet(origin)
 
-	other := 3 - leader - here
-	c.Kill(other)
+	other := c.Others(leader, here)[0]
+	other.Kill()
 	await(t, "the page says that the majority is gone", 3*shownMax, func() (bool, string) {
 		f := b.facts()
-		return strings.Contains(f["banner"], "Only 1 of 3 voters can be reached from here, and a leader needs 2.") && strings.Contains(f["banner"], fmt.Sprintf("n%d", other+1)) && f["answer"] == "1 of 3", fmt.Sprint(f)
+		return strings.Contains(f["banner"], "Only 1 of 3 voters can be reached from here, and a leader needs 2.") && strings.Contains(f["banner"], other.Name) && f["answer"] == "1 of 3", fmt.Sprint(f)
 	})
 	b.pictures(dir, "quorum-lost")
 	light := b.ground("light")
 	await(t, "the page is dark where the system is", shownMax, func() (bool, string) { dark := b.ground("dark"); return dark != light, dark })
 	b.quiet(origin)
 	t.Logf("the pictures are in %s", dir)
-	c.Kill(here)
+	here.Kill()
 	await(t, "the page says that its server is gone", 4*shownMax, func() (bool, string) {
 		f := b.facts()
 		return f["badge"] == "lost", fmt.Sprint(f)
@@ -302,10 +303,10 @@ const hostile = `"><img src=x onerror="window.owned=1"><script>window.owned=1</s
 // are checked elsewhere. Method: the real page behind a proxy that puts markup
 // into every name, role, address, key, and event.
 func TestPage_ShowsMarkupAsText(t *testing.T) {
-	c, _, _ := startCluster(t)
+	c := steady().Processes(t, members)
 	b := open(t)
-	put(t, c, "a-key")
-	behind := tamperingProxy(t, "http://"+c.Nodes[0].HTTP, nil, func(kind string, data any) any { return taint(data, "") })
+	c.Members[0].Put("a-key", "x", 0)
+	behind := tamperingProxy(t, "http://"+c.Members[0].HTTPAddr(), nil, func(kind string, data any) any { return taint(data, "") })
 	b.visit(behind + "/")
 	await(t, "the page shows the hostile name, key and event", shownMax, func() (bool, string) {
 		text := js[string](b, `document.body.innerText`)
@@ -331,10 +332,10 @@ func TestPage_ShowsMarkupAsText(t *testing.T) {
 // and the key does not stay in the address. Method: the real page behind a proxy
 // that offers faults, without the key and with it.
 func TestPage_FaultButtons(t *testing.T) {
-	c, _, _ := startCluster(t)
+	c := steady().Processes(t, members)
 	b := open(t)
 	asked := make(chan string, 10)
-	behind := tamperingProxy(t, "http://"+c.Nodes[0].HTTP, func(w http.ResponseWriter, r *http.Request) {
+	behind := tamperingProxy(t, "http://"+c.Members[0].HTTPAddr(), func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
 			return
@@ -373,13 +374,14 @@ func TestPage_FaultButtons(t *testing.T) {
 // Goal: a recording is opened and looked at moment by moment, and what is none is
 // refused with a sentence. Method: files made of what a cluster says.
 func TestPage_OpensARecording(t *testing.T) {
-	c, _, report := startCluster(t)
+	c := steady().Processes(t, members)
+	leader := c.Leader()
 	b := open(t)
 	dir := t.TempDir()
 	good, bad := filepath.Join(dir, "good.jsonl"), filepath.Join(dir, "bad.jsonl")
 	lines := `{"veche-recording":1,"viewer":"n9"}` + "\n"
 	for range 3 {
-		resp, err := http.Get("http://" + c.Nodes[0].HTTP + "/cluster?once")
+		resp, err := http.Get("http://" + c.Members[0].HTTPAddr() + "/cluster?once")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -395,7 +397,7 @@ func TestPage_OpensARecording(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	origin := "http://" + c.Nodes[0].HTTP
+	origin := "http://" + c.Members[0].HTTPAddr()
 	b.visit(origin + "/")
 	await(t, "the page is live", shownMax, func() (bool, string) { f := b.facts(); return f["badge"] == "live", fmt.Sprint(f) })
 	upload := func(file string) {
@@ -411,7 +413,7 @@ func TestPage_OpensARecording(t *testing.T) {
 	upload(good)
 	await(t, "the page shows the recording", shownMax, func() (bool, string) {
 		f := b.facts()
-		return f["badge"] == "rec" && strings.Contains(f["banner"], "not branched") && f["leader"] == report.Name && f["rows"] == fmt.Sprint(members), fmt.Sprint(f)
+		return f["badge"] == "rec" && strings.Contains(f["banner"], "not branched") && f["leader"] == leader.Name && f["rows"] == fmt.Sprint(members), fmt.Sprint(f)
 	})
 	b.visit(origin + "/replay.html")
 	await(t, "the page waits for a recording", shownMax, func() (bool, string) {
@@ -421,7 +423,7 @@ func TestPage_OpensARecording(t *testing.T) {
 	upload(good)
 	await(t, "the page shows the recording without a cluster", shownMax, func() (bool, string) {
 		f := b.facts()
-		return f["badge"] == "rec" && f["leader"] == report.Name, fmt.Sprint(f)
+		return f["badge"] == "rec" && f["leader"] == leader.Name, fmt.Sprint(f)
 	})
 	b.picture(artifacts(t), "recording", "light", 1200)
 	b.quiet(origin)

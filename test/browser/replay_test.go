@@ -157,22 +157,22 @@ func commitRises(t *testing.T, recording string) bool {
 // is looked at in the model moment by moment, and cannot be acted on. Method: kill
 // a leader, save, open both ways; scrub, step, jump, play; try to act; leave.
 func TestReplay_ARealRunInTheModel(t *testing.T) {
-	c, first, _ := startCluster(t)
+	c := steady().Processes(t, members)
+	first := c.Leader()
 	b := open(t)
-	here := (first + 1) % members
-	origin := "http://" + c.Nodes[here].HTTP
+	here := c.Others(first)[0]
+	origin := "http://" + here.HTTPAddr()
 	b.visit(origin + "/")
-	name := func(i int) string { return fmt.Sprintf("n%d", i+1) }
 	await(t, "the dashboard is live", readyMax, func() (bool, string) {
 		f := b.facts()
-		return f["badge"] == "live" && f["leader"] == name(first), fmt.Sprint(f)
+		return f["badge"] == "live" && f["leader"] == first.Name, fmt.Sprint(f)
 	})
-	c.Kill(first)
+	first.Kill()
 	second := ""
 	await(t, "the dashboard shows the new leader", 5*shownMax, func() (bool, string) {
 		f := b.facts()
 		second = f["leader"]
-		return strings.HasPrefix(second, "n") && second != name(first) && strings.Contains(f["elections"], second+" leads term"), fmt.Sprint(f)
+		return strings.HasPrefix(second, "n") && second != first.Name && strings.Contains(f["elections"], second+" leads term"), fmt.Sprint(f)
 	})
 	js[bool](b, `(() => {
 		const url = URL.createObjectURL;
@@ -216,8 +216,8 @@ func TestReplay_ARealRunInTheModel(t *testing.T) {
 		r := b.replay("window")
 		return r.Is && strings.Contains(r.Title, "Recording") && !r.Playing && r.Heard == 0, fmt.Sprintf("%+v", r)
 	})
-	if !js[bool](b, `veche.run.recording.reel.frames.some((f) => veche.run.recording.state(f.at).servers.some((s) => s.role === "leader" && s.name === "`+name(first)+`"))`) {
-		t.Errorf("in no frame %s leads", name(first))
+	if !js[bool](b, `veche.run.recording.reel.frames.some((f) => veche.run.recording.state(f.at).servers.some((s) => s.role === "leader" && s.name === "`+first.Name+`"))`) {
+		t.Errorf("in no frame %s leads", first.Name)
 	}
 	if texts := js[string](b, `(veche.frame(), [...document.querySelectorAll("#cluster, #logs, #figure4, #figure5")].map((e) => e.textContent.includes("`+second+`")).join())`); strings.Contains(texts, "false") {
 		t.Errorf("of ring, logs, Figures 4 and 5 these show %s: %s", second, texts)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -20,10 +19,11 @@ const patience = time.Minute
 // notes itself whatever it draws or says wrongly meanwhile.
 func TestPage_OwnSilenceTellsNothingOfTheCluster(t *testing.T) {
 	const old = 4 * time.Second
-	c, leader, report := startCluster(t)
-	here := (leader + 1) % members
+	c := steady().Processes(t, members)
+	leader := c.Leader()
+	here := c.Others(leader)[0]
 	var late atomic.Bool
-	behind := tamperingProxy(t, "http://"+c.Nodes[here].HTTP, nil, func(kind string, data any) any {
+	behind := tamperingProxy(t, "http://"+here.HTTPAddr(), nil, func(kind string, data any) any {
 		if frame, ok := data.(map[string]any); ok && kind == "frame" && late.Load() {
 			made, err := time.Parse(time.RFC3339Nano, fmt.Sprint(frame["at"]))
 			if err != nil {
@@ -40,7 +40,7 @@ func TestPage_OwnSilenceTellsNothingOfTheCluster(t *testing.T) {
 		t.Helper()
 		await(t, "the page is live and calm "+what, patience, func() (bool, string) {
 			f := b.facts()
-			return f["badge"] == "live" && f["banner"] == "" && f["answer"] == "3 of 3" && f["leader"] == report.Name, fmt.Sprint(f)
+			return f["badge"] == "live" && f["banner"] == "" && f["answer"] == "3 of 3" && f["leader"] == leader.Name, fmt.Sprint(f)
 		})
 	}
 	live("at first")
@@ -85,22 +85,17 @@ func TestPage_OwnSilenceTellsNothingOfTheCluster(t *testing.T) {
 		})
 		calm(what)
 	}
-	server := c.PID(here)
-	if err := syscall.Kill(server, syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	here.Pause()
 	silent("while its server was paused", "This page has heard nobody for")
 	b.picture(dir, "paused", "dark", 1400)
-	if err := syscall.Kill(server, syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
+	here.Resume()
 	live("after its server went on")
 	b.press("#lang")
 	await(t, "the language changes", patience, func() (bool, string) {
 		now := js[string](b, `document.documentElement.lang`)
 		return now == "ru", now
 	})
-	c.Kill(here)
+	here.Kill()
 	silent("after its server was killed", "никого не слышит")
 	b.picture(dir, "killed", "light", 1400)
 	t.Logf("the pictures are in %s", dir)

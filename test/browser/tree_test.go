@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/cluster"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/zktest"
 	"veche/internal/state/zkwire"
@@ -33,25 +33,15 @@ func (b *tab) follow(text string) {
 // Goal: a person can walk through ZooKeeper's tree and sessions, sees names and data as text, and nothing that is protected.
 // A cluster without a tree shows no panel. Method: a real member with nodes that have markup, binary and huge data, and many children.
 func TestPage_ShowsZooKeepersTree(t *testing.T) {
-	held, claims, err := cluster.HoldPorts(1)
-	testenv.Check(t, err)
-	defer claims[0].Close()
-	port := held[0].Addr().String()
-	testenv.Check(t, held[0].Close())
-	c, err := cluster.New(cluster.Options{Nodes: 1, Founders: 1, Program: testenv.Veche(t), Dir: t.TempDir(), Serve: []string{"--listen-zookeeper", port}})
-	testenv.Check(t, err)
-	t.Cleanup(c.Close)
-	testenv.Check(t, c.StartAll())
-	_, _, err = c.AwaitAll(t.Context(), "the member leads")
-	testenv.Check(t, err)
-	b, origin := open(t), "http://"+c.Nodes[0].HTTP
+	m := testbed.Options{ZooKeeper: true}.Processes(t, 1).Members[0]
+	b, origin := open(t), "http://"+m.HTTPAddr()
 	b.visit(origin + "/")
 	b.shows("#members", "leader")
 	if js[bool](b, `!document.getElementById("p-tree").hidden`) {
 		t.Error("there is a panel without a tree")
 	}
 
-	client, err := zktest.Connect(port, zkwire.Hello{Timeout: 40_000})
+	client, err := zktest.Connect(m.ZooKeeperAddr(), zkwire.Hello{Timeout: 40_000})
 	testenv.Check(t, err)
 	defer client.Close()
 	client.KeepAlive(shownMax)
@@ -120,7 +110,7 @@ func TestPage_ShowsZooKeepersTree(t *testing.T) {
 	if res.Body.Close(); res.StatusCode != http.StatusBadRequest {
 		t.Errorf("a malformed id is answered with %s", res.Status)
 	}
-	c.Kill(0)
+	m.Kill()
 	b.press("#tree-sessions")
 	b.shows("#tree-page", "does not answer")
 }
