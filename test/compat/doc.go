@@ -10,7 +10,8 @@
 //	surface.txt     its commands, flags and routes
 //	api.txt         how today's Go API may differ from it, and why
 //
-// Plain go test needs only these files, and make test-api checks the last (api_test.go).
+// The tests need only these files. Those that start programs have the tag system, and make test-api
+// checks the last (api_test.go).
 // make record-release builds from git each release that has no directory, copies testdata/next for
 // it, and records the rest (record_test.go). Package clients tests the released Erlang and Python packages.
 package compat

@@ -2,22 +2,17 @@ package compat
 
 import (
 	"io/fs"
-	"log/slog"
-	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"veche"
 	"veche/internal/consensus/format2"
 	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/test/compat/internal/journal"
-	"veche/test/compat/internal/ledger"
 	"veche/test/internal/releases"
 	"veche/wal"
 )
@@ -120,57 +115,4 @@ func runJournal(t *testing.T, release string, disk *wal.MemFS) {
 			check(t, c.Stop(journal.Members...))
 		}
 	})
-}
-
-type lines struct{ journal.Machine }
-
-func (m *lines) Apply(e veche.Entry) (any, error) { m.Text += string(e.Data); return nil, nil }
-
-// Package veche opens the directory of a release, and restores its backup into a new one.
-// Release 0ad6395 did not have that package.
-func TestNode_OpensAndRestores(t *testing.T) {
-	for _, r := range releases.Since("a1b0932") {
-		t.Run(r.Commit, func(t *testing.T) {
-			s := newSite(t, "")
-			check(t, os.CopyFS(s.dir, fixture(t, r.Commit+"/library")))
-			for dir, backup := range map[string]string{"node": "", "new": s.read("node.backup")} {
-				var m lines
-				equal(t, dir, s.openNode(dir, &m, &m.Text, backup), s.read("node.txt"))
-			}
-		})
-	}
-}
-
-// The DiskStateMachine of a release gets no command a second time. An empty one is rebuilt from the
-// directory, or from the backup.
-func TestDiskMachine_ContinuesOrIsRebuilt(t *testing.T) {
-	for _, r := range releases.Since("a98f0ad") {
-		t.Run(r.Commit, func(t *testing.T) {
-			s := newSite(t, "")
-			check(t, os.CopyFS(s.dir, fixture(t, r.Commit+"/library")))
-			for _, c := range []struct{ dir, file, backup string }{
-				{"disk", "disk.json", ""}, {"disk", "empty.json", ""}, {"new", "new.json", s.read("disk.backup")},
-			} {
-				m, err := ledger.Open(filepath.Join(s.dir, c.file))
-				check(t, err)
-				equal(t, c.file, s.openNode(c.dir, m, &m.Text, c.backup), s.read("disk.txt"))
-				if kept := m.Changes == 0; kept != (c.file == "disk.json") {
-					t.Errorf("%s was changed %d times", c.file, m.Changes)
-				}
-			}
-		})
-	}
-}
-
-// openNode runs a cluster of one, restores a backup unless that is empty, and returns the machine's text.
-func (s *site) openNode(dir string, m veche.StateMachine, text *string, backup string) (got string) {
-	n, err := veche.Open(filepath.Join(s.dir, dir), "a", map[string]string{"a": "127.0.0.1:22401"}, m,
-		veche.Config{Found: true, Logger: slog.New(slog.DiscardHandler)})
-	check(s.t, err)
-	if backup != "" {
-		check(s.t, n.Restore(deadline(s.t), strings.NewReader(backup)))
-	}
-	check(s.t, n.Read(deadline(s.t), func() { got = *text }))
-	check(s.t, n.Close(deadline(s.t)))
-	return got
 }

@@ -24,6 +24,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/zktest"
 	"veche/internal/service/api"
 	"veche/internal/state/zkwire"
@@ -82,11 +83,11 @@ func (r recorder) first() bool { return r.Release == releases.All[0] }
 
 func (r recorder) alone(t *testing.T, flags ...string) *site {
 	s := newSite(t, r.server)
-	s.configure("a", strings.Join(flags, " "))
+	s.configure(s.a, strings.Join(flags, " "))
 	if r.first() {
-		s.start("serve", "a")
+		s.start("serve", s.a)
 	} else {
-		s.start("found", "a")
+		s.start("found", s.a)
 	}
 	return s
 }
@@ -94,8 +95,8 @@ func (r recorder) alone(t *testing.T, flags ...string) *site {
 // one records a single server without a snapshot.
 func (r recorder) one(t *testing.T) {
 	s := r.alone(t)
-	s.load("a", 4)
-	if c := s.dial("a"); r.first() { // a transaction that costs more than store.TxnCostMax
+	s.load(s.a, 4)
+	if c := s.a.Conn(); r.first() { // a transaction that costs more than store.TxnCostMax
 		s.txn(c, &pb.TxnRequest{Success: ops(put("large", strings.Repeat("x", 600_000)))})
 		s.txn(c, &pb.TxnRequest{Compare: slices.Repeat(exists("large"), 120), Success: ops(put("costly", "acknowledged"), del("large", ""))})
 	} else {
@@ -103,9 +104,9 @@ func (r recorder) one(t *testing.T) {
 		check(t, err)
 		_, err = pb.NewKVClient(c).Put(t.Context(), &pb.PutRequest{Key: []byte("leased"), Lease: 77})
 		check(t, err)
-		s.do("backup backup --endpoints " + address("a", clientPort))
+		s.do("backup backup --endpoints " + s.a.ClientAddr())
 	}
-	s.finish("a")
+	s.finish(s.a)
 	r.save(s, "service-one")
 	if r.Commit == "a1b0932" {
 		_, err := run(s.dir, r.library, "a.veche")
@@ -117,18 +118,15 @@ func (r recorder) one(t *testing.T) {
 // large records a single server with large values in its snapshot, its history and its log.
 func (r recorder) large(t *testing.T) {
 	s := r.alone(t, "--snapshot-bytes 16384")
-	c := s.dial("a")
+	c := s.a.Conn()
 	for k := range 30 {
 		s.txn(c, &pb.TxnRequest{Success: ops(put(fmt.Sprint("k", k%7), strings.Repeat(fmt.Sprint(k), 250+30*k)), del(fmt.Sprint("k", (k+3)%11+7*(k%2)), ""))})
 	}
-	await(t, func() error {
-		_, err := os.Stat(filepath.Join(s.dir, "a.veche", cmp.Or(s.snapshot("a"), "none")))
-		return err
-	})
+	s.Until("there is a snapshot", func() bool { return s.snapshot(s.a) != "" })
 	if !r.first() {
-		s.do("backup backup --endpoints " + address("a", clientPort))
+		s.do("backup backup --endpoints " + s.a.ClientAddr())
 	}
-	s.finish("a")
+	s.finish(s.a)
 	r.save(s, "service-large")
 }
 
@@ -136,7 +134,7 @@ func (r recorder) large(t *testing.T) {
 // formats. Its snapshot and its log both have users and large values.
 func (r recorder) users(t *testing.T) {
 	s := r.alone(t, "--snapshot-bytes 16384 --values-in-memory 1")
-	c, ctx := s.dial("a"), deadline(t)
+	c, ctx := s.a.Conn(), deadline(t)
 	auth := pb.NewAuthClient(c)
 	ok := func(_ any, err error) { t.Helper(); check(t, err) }
 	add := func(u *api.User, role string) {
@@ -147,37 +145,37 @@ func (r recorder) users(t *testing.T) {
 	add(root, "root")
 	ok(pb.NewLeaseClient(c).LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: 77, TTL: 100_000}))
 	ok(pb.NewKVClient(c).Put(ctx, &pb.PutRequest{Key: []byte("job/1"), Lease: 77}))
-	for k := 0; k < 30 || !s.hasValuesOnDisk() || s.snapshot("a") == ""; k++ {
+	for k := 0; k < 30 || !s.hasValuesOnDisk() || s.snapshot(s.a) == ""; k++ {
 		s.txn(c, &pb.TxnRequest{Success: ops(put(fmt.Sprint("k", k%7), strings.Repeat(fmt.Sprint(k), 1000)))})
 	}
 	add(app, "jobs")
 	ok(auth.RoleGrantPermission(ctx, &pb.AuthRoleGrantPermissionRequest{Name: "jobs",
 		Perm: &authpb.Permission{PermType: authpb.READWRITE, Key: []byte("job/"), RangeEnd: []byte("job0")}}))
 	ok(auth.AuthEnable(ctx, &pb.AuthEnableRequest{}))
-	s.user = root
-	s.txn(s.dial("a"), &pb.TxnRequest{Success: ops(put("last", strings.Repeat("x", 1000)))})
+	s.User = root
+	s.txn(s.a.Conn(), &pb.TxnRequest{Success: ops(put("last", strings.Repeat("x", 1000)))})
 	for _, args := range []string{"backup", "backup.db --format etcd"} {
-		s.do("backup " + args + " --user root:" + root.Password + " --endpoints " + address("a", clientPort))
+		s.do("backup " + args + " --user root:" + root.Password + " --endpoints " + s.a.ClientAddr())
 	}
 	s.write("access.txt", s.access())
-	s.finish("a")
+	s.finish(s.a)
 	r.save(s, "service-users")
 }
 
 // tree records a single server with ZooKeeper's nodes and sessions and with kept leases, and its backup.
 func (r recorder) tree(t *testing.T) {
-	s := r.alone(t, "--snapshot-bytes 16384 --zookeeper-session-timeout 2s-1h --zookeeper-container-delay 10ms --listen-zookeeper", address("a", treePort))
-	c := s.dial("a")
+	s := r.alone(t, "--snapshot-bytes 16384 --zookeeper-session-timeout 2s-1h --zookeeper-container-delay 10ms --listen-zookeeper 127.0.0.1:22413")
+	c := s.a.Conn()
 	s.plant(0)
-	for k := 0; s.snapshot("a") == ""; k++ {
+	for k := 0; s.snapshot(s.a) == ""; k++ {
 		s.txn(c, &pb.TxnRequest{Success: ops(put("filler", strings.Repeat(fmt.Sprint(k%10), 2000)))})
 	}
-	snapshot := s.snapshot("a")
+	snapshot := s.snapshot(s.a)
 	s.plant(1)
 	s.write("tree.txt", s.tree())
-	s.do("backup backup --endpoints " + address("a", clientPort))
-	s.finish("a")
-	equal(t, "the snapshot", s.snapshot("a"), snapshot)
+	s.do("backup backup --endpoints " + s.a.ClientAddr())
+	s.finish(s.a)
+	equal(t, "the snapshot", s.snapshot(s.a), snapshot)
 	r.save(s, "service-tree")
 }
 
@@ -206,14 +204,14 @@ func (s *site) plant(i int) {
 		s.ask(z, q)
 	}
 	hello, err := json.Marshal(z.Hello)
-	check(s.t, err)
+	check(s, err)
 	s.write(top[1:]+".session", string(hello))
 
-	c, id := s.dial("a"), int64(firstLease+i)
-	_, err = pb.NewLeaseClient(c).LeaseGrant(s.t.Context(), &pb.LeaseGrantRequest{ID: id, TTL: leaseTTL})
-	check(s.t, err)
-	_, err = pb.NewKVClient(c).Put(s.t.Context(), &pb.PutRequest{Key: []byte(top), Lease: id})
-	check(s.t, err)
+	c, id := s.a.Conn(), int64(firstLease+i)
+	_, err = pb.NewLeaseClient(c).LeaseGrant(s.Context(), &pb.LeaseGrantRequest{ID: id, TTL: leaseTTL})
+	check(s, err)
+	_, err = pb.NewKVClient(c).Put(s.Context(), &pb.PutRequest{Key: []byte(top), Lease: id})
+	check(s, err)
 	s.renew(id)
 }
 
@@ -223,10 +221,10 @@ func (r recorder) restored(t *testing.T) {
 	for _, name := range []string{"backup", "present.txt"} {
 		s.write(name, text(t, fixture(t, r.Commit+"/service-one"), name))
 	}
-	members := fmt.Sprintf("--initial-cluster a=%s,b=%s", address("a", peerPort), address("b", peerPort))
-	for _, name := range []string{"a", "b"} {
-		s.configure(name, members)
-		s.do("restore backup --name " + name + " " + members)
+	members := fmt.Sprintf("--initial-cluster a=%s,b=%s", s.a.PeerAddr(), s.b.PeerAddr())
+	for _, m := range s.Members[:2] {
+		s.configure(m, members)
+		s.do("restore backup --name " + m.Name + " " + members)
 	}
 	r.save(s, "service-restored")
 }
@@ -234,11 +232,11 @@ func (r recorder) restored(t *testing.T) {
 // voters records three voters of veche elect after several terms.
 func (r recorder) voters(t *testing.T) {
 	s := newSite(t, r.server)
-	for _, name := range voters {
-		s.write(name+".flags", fmt.Sprintf("--name %s --ttl 1500ms --peers a=%s,b=%s,c=%s", name, address("a", peerPort), address("b", peerPort), address("c", peerPort)))
+	for _, m := range s.Others(s.d) {
+		s.write(m.Name+".flags", fmt.Sprintf("--name %s --ttl 1500ms --peers a=%s,b=%s,c=%s", m, s.a.PeerAddr(), s.b.PeerAddr(), s.c.PeerAddr()))
 	}
 	for range 3 {
-		s.holdTerm(voters...)
+		s.holdTerm(s.a, s.b, s.c)
 	}
 	r.save(s, "voters")
 }
@@ -247,51 +245,52 @@ func (r recorder) voters(t *testing.T) {
 // different indexes, and d lacks the last writes.
 func (r recorder) three(t *testing.T) {
 	s := newSite(t, r.server)
-	founders := fmt.Sprintf("--cluster-token stored --initial-cluster b=%s,a=%s,c=%s", address("b", peerPort), address("a", peerPort), address("c", peerPort))
-	s.configure("a", founders)
-	s.configure("b", founders+" --snapshot-bytes 4096")
-	s.configure("c", founders)
-	s.configure("d", "--snapshot-bytes 1024 --join "+address("a", clientPort))
-	s.start("serve", "a", "b", "c")
-	s.load("c", 4)
-	s.kill("c") // the process that has made a directory deletes it when it is removed
-	s.start("serve", "c", "d")
-	s.awaitVoter("d")
-	s.do("member remove c --force --endpoints " + address("a", clientPort))
-	_ = s.running["c"].Wait()
-	delete(s.running, "c")
-	_, err := pb.NewKVClient(s.dial("a")).Compact(t.Context(), &pb.CompactionRequest{Revision: compacted})
+	founders := fmt.Sprintf("--cluster-token stored --initial-cluster b=%s,a=%s,c=%s", s.b.PeerAddr(), s.a.PeerAddr(), s.c.PeerAddr())
+	s.configure(s.a, founders)
+	s.configure(s.b, founders+" --snapshot-bytes 4096")
+	s.configure(s.c, founders)
+	s.configure(s.d, "--snapshot-bytes 1024 --join "+s.a.ClientAddr())
+	s.start("serve", s.a, s.b, s.c)
+	s.load(s.c, 4)
+	s.c.Kill() // the process that has made a directory deletes it when it is removed
+	s.c.Start()
+	s.c.MustLack("k")
+	s.start("serve", s.d)
+	s.awaitVoter(s.d)
+	s.do("member remove c --force --endpoints " + s.a.ClientAddr())
+	s.c.Process().Exit()
+	_, err := pb.NewKVClient(s.a.Conn()).Compact(t.Context(), &pb.CompactionRequest{Revision: compacted})
 	check(t, err)
-	s.load("d", 4)
-	s.kill("d")
-	s.load("b", 4)
-	s.finish("a", "b")
+	s.load(s.d, 4)
+	s.d.Kill()
+	s.load(s.b, 4)
+	s.finish(s.a, s.b)
 	r.save(s, "service-three")
 }
 
 // load writes through a server: puts, deletes, and transactions that take either branch, are
 // nested, fail, or write in another order than that of their keys.
-func (s *site) load(name string, rounds int) {
-	c := s.dial(name)
+func (s *site) load(m *testbed.Member, rounds int) {
+	c := m.Conn()
 	kv := pb.NewKVClient(c)
 	for k := range rounds {
-		v := fmt.Sprint(name, k)
-		_, err := kv.Put(s.t.Context(), put("k"+v, v).GetRequestPut())
-		check(s.t, err)
+		v := fmt.Sprint(m.Name, k)
+		_, err := kv.Put(s.Context(), put("k"+v, v).GetRequestPut())
+		check(s, err)
 		inner := &pb.TxnRequest{Compare: exists("t1"), Success: ops(del("t", "u")), Failure: ops(put("t2", v), put("t1", v))}
 		s.txn(c, &pb.TxnRequest{Success: ops(put("z", v), &pb.RequestOp{Request: &pb.RequestOp_RequestTxn{RequestTxn: inner}}, put("m", v))})
 		future := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: []byte("z"), Revision: 1e6}}}
-		if _, err := kv.Txn(s.t.Context(), &pb.TxnRequest{Success: ops(put("never", v), future)}); err == nil {
-			s.t.Fatal("a read in the future succeeded")
+		if _, err := kv.Txn(s.Context(), &pb.TxnRequest{Success: ops(put("never", v), future)}); err == nil {
+			s.Fatal("a read in the future succeeded")
 		}
-		_, err = kv.DeleteRange(s.t.Context(), del("m", "").GetRequestDeleteRange())
-		check(s.t, err)
+		_, err = kv.DeleteRange(s.Context(), del("m", "").GetRequestDeleteRange())
+		check(s, err)
 	}
 }
 
 func (s *site) txn(c *grpc.ClientConn, r *pb.TxnRequest) {
-	_, err := pb.NewKVClient(c).Txn(s.t.Context(), r)
-	check(s.t, err)
+	_, err := pb.NewKVClient(c).Txn(s.Context(), r)
+	check(s, err)
 }
 
 func ops(all ...*pb.RequestOp) []*pb.RequestOp { return all }
@@ -309,22 +308,24 @@ func exists(key string) []*pb.Compare {
 }
 
 // finish writes down what the servers have, and kills them.
-func (s *site) finish(names ...string) {
-	s.write("want.txt", s.everything(names[0]))
-	s.write("present.txt", s.present(names[0]))
-	s.kill(names...)
+func (s *site) finish(servers ...*testbed.Member) {
+	s.write("want.txt", s.everything(servers[0]))
+	s.write("present.txt", s.present(servers[0]))
+	for _, m := range servers {
+		m.Kill()
+	}
 }
 
 func (r recorder) save(s *site, name string) {
 	reserves, err := filepath.Glob(filepath.Join(s.dir, "*", "reserve.tmp"))
-	check(s.t, err)
+	check(s, err)
 	for _, file := range reserves {
-		check(s.t, os.Truncate(file, 4096)) // it only holds space
+		check(s, os.Truncate(file, 4096)) // it only holds space
 	}
 	f, err := os.Create(filepath.Join("testdata", r.Commit, name+".zip"))
-	check(s.t, err)
+	check(s, err)
 	z := zip.NewWriter(f)
-	check(s.t, errors.Join(z.AddFS(os.DirFS(s.dir)), z.Close(), f.Close()))
+	check(s, errors.Join(z.AddFS(os.DirFS(s.dir)), z.Close(), f.Close()))
 }
 
 // surface records the commands and flags, and which routes the release serves of all that

@@ -1,8 +1,8 @@
+//go:build system || record
+
 package compat
 
 import (
-	"bufio"
-	"fmt"
 	"os"
 	"os/exec"
 	"slices"
@@ -17,7 +17,7 @@ func TestStdio_AnswersAsReleased(t *testing.T) {
 	for _, r := range releases.Since("a98f0ad") {
 		t.Run(r.Commit, func(t *testing.T) {
 			s := storedSite(t, r.Commit+"/service-one")
-			s.start("serve", "a")
+			s.start("serve", s.a)
 			s.converse(r)
 		})
 	}
@@ -26,16 +26,9 @@ func TestStdio_AnswersAsReleased(t *testing.T) {
 // converse plays a release's stdio.txt with a steward of server a. Like an application, it ignores
 // unknown lines and extra words.
 func (s *site) converse(r releases.Release) {
-	script := text(s.t, os.DirFS("testdata"), r.Commit+"/stdio.txt")
-	cmd := exec.CommandContext(deadline(s.t), s.program, "elect", "--stdio", "--ttl=10m", "--value=me", "--endpoints", address("a", clientPort))
-	cmd.Stderr = s.t.Output()
-	in, err := cmd.StdinPipe()
-	check(s.t, err)
-	out, err := cmd.StdoutPipe()
-	check(s.t, err)
-	check(s.t, cmd.Start())
-	defer func() { _, _ = cmd.Process.Kill(), cmd.Wait() }()
-	answers, bound := bufio.NewScanner(out), map[string]string{}
+	script := text(s, os.DirFS("testdata"), r.Commit+"/stdio.txt")
+	steward := s.Spawn(exec.Command(s.a.Program, "elect", "--stdio", "--ttl=10m", "--value=me", "--endpoints", s.a.ClientAddr()))
+	bound := map[string]string{}
 	var pending [][]string
 	for line := range strings.Lines(script) {
 		words := strings.Fields(line)
@@ -44,27 +37,24 @@ func (s *site) converse(r releases.Release) {
 				words[i] = value
 			}
 		}
+		s.Notef("%s", words)
 		switch line[0] {
 		case '>':
-			_, err := fmt.Fprintln(in, strings.Join(words[1:], " "))
-			check(s.t, err)
+			steward.Say(strings.Join(words[1:], " "))
 		case 'c':
-			check(s.t, in.Close())
+			check(s, steward.In.Close())
 		case '<':
 			matches := func(got []string) bool { return match(got, words[1:], bound) }
 			at := slices.IndexFunc(pending, matches)
 			for ; at < 0; at = slices.IndexFunc(pending, matches) {
-				if !answers.Scan() {
-					s.t.Fatalf("waiting for %q, got %q", words[1:], pending)
-				}
-				pending = append(pending, strings.Fields(answers.Text()))
+				pending = append(pending, strings.Fields(steward.Out.Await()))
 			}
 			pending = slices.Delete(pending, at, at+1)
 		}
 	}
 	for _, got := range pending {
 		if slices.Contains([]string{"elected", "stop", "ok", "deposed", "unknown", "error", "fatal"}, got[0]) {
-			s.t.Errorf("unexpected line %q", got)
+			s.Errorf("unexpected line %q", got)
 		}
 	}
 }

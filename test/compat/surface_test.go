@@ -1,3 +1,5 @@
+//go:build system || record
+
 package compat
 
 import (
@@ -23,7 +25,7 @@ import (
 // each of its routes.
 func TestSurface_NothingIsLost(t *testing.T) {
 	s := storedSite(t, "a1b0932/service-one")
-	s.start("serve", "a")
+	s.start("serve", s.a)
 	for _, route := range []string{"client gRPC /etcdserverpb.KV/Nothing", "client POST /v3/kv/nothing", "http GET /nothing", "http POST /status"} {
 		if s.serves(route) {
 			t.Fatalf("%s counts as served", route)
@@ -65,8 +67,8 @@ func (s *site) commands(path string) []string {
 	if !strings.Contains(usage, " [command]") {
 		return lines
 	}
-	below, err := run(s.dir, s.program, append(strings.Fields("__complete"+path), "")...)
-	check(s.t, err)
+	below, err := run(s.dir, s.a.Program, append(strings.Fields("__complete"+path), "")...)
+	check(s, err)
 	for _, m := range commandLine.FindAllStringSubmatch(below, -1) {
 		lines = append(lines, s.commands(path+" "+m[1])...)
 	}
@@ -80,13 +82,13 @@ func (s *site) serves(route string) bool {
 	if f[1] == "gRPC" {
 		return s.servesGRPC(f[2])
 	}
-	port := map[string]int{"client": clientPort, "http": httpPort}[f[0]]
-	req, err := http.NewRequestWithContext(deadline(s.t), f[1], "http://"+address("a", port)+f[2], strings.NewReader(map[string]string{"POST": "?"}[f[1]]))
-	check(s.t, err)
+	addr := map[string]string{"client": s.a.ClientAddr(), "http": s.a.HTTPAddr()}[f[0]]
+	req, err := http.NewRequestWithContext(deadline(s.T), f[1], "http://"+addr+f[2], strings.NewReader(map[string]string{"POST": "?"}[f[1]]))
+	check(s, err)
 	req.Close = true
 	res, err := http.DefaultClient.Do(req)
-	check(s.t, err)
-	check(s.t, res.Body.Close())
+	check(s, err)
+	check(s, res.Body.Close())
 	return !slices.Contains([]int{http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented}, res.StatusCode)
 }
 
@@ -95,8 +97,8 @@ func (s *site) servesGRPC(method string) bool {
 	if slices.Contains([]string{"Watch", "Observe", "Lock", "Campaign"}, path.Base(method)) {
 		wait = time.Second // these may stay silent if they are served
 	}
-	ctx, cancel := context.WithTimeout(s.t.Context(), wait)
+	ctx, cancel := context.WithTimeout(s.Context(), wait)
 	defer cancel()
-	err := s.dial("a").Invoke(ctx, method, &emptypb.Empty{}, &emptypb.Empty{}, grpc.WaitForReady(true))
+	err := s.a.Conn().Invoke(ctx, method, &emptypb.Empty{}, &emptypb.Empty{}, grpc.WaitForReady(true))
 	return status.Code(err) != codes.Unimplemented
 }

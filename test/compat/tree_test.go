@@ -1,6 +1,9 @@
+//go:build system || record
+
 package compat
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -34,8 +37,8 @@ func TestService_TreeSessionsAndKeptLeases(t *testing.T) {
 					check(t, os.RemoveAll(filepath.Join(s.dir, "a.veche")))
 					s.do("restore backup --name a --data-dir a.veche")
 				}
-				s.start("serve", "a")
-				equal(t, "the keys", s.present("a"), s.read("present.txt"))
+				s.start("serve", s.a)
+				equal(t, "the keys", s.present(s.a), s.read("present.txt"))
 				equal(t, "the tree", s.tree(), s.read("tree.txt"))
 				for i, top := range branches {
 					s.renew(int64(firstLease + i))
@@ -43,7 +46,7 @@ func TestService_TreeSessionsAndKeptLeases(t *testing.T) {
 					check(t, json.Unmarshal([]byte(s.read(top[1:]+".session")), &hello))
 					if source == "directory" {
 						s.continues(top, hello)
-					} else if _, err := zktest.Connect(address("a", treePort), hello); !errors.Is(err, zktest.ErrExpired) {
+					} else if _, err := zktest.Connect(s.a.ZooKeeperAddr(), hello); !errors.Is(err, zktest.ErrExpired) {
 						t.Errorf("the session of %s gets %v", top, err)
 					}
 				}
@@ -58,7 +61,7 @@ func (s *site) continues(top string, hello zkwire.Hello) {
 	owner, other := s.session(hello), s.session(zkwire.Hello{})
 	s.ask(owner, zkwire.Request{Op: zkwire.OpCreate, Path: top + "/item-", Number: zkwire.Sequential, ACL: zktest.Open})
 	s.ask(owner, zkwire.Request{Op: zkwire.OpClose})
-	await(s.t, func() error {
+	s.Await(func(context.Context) error {
 		if left := s.children(other, top); !slices.Equal(left, []string{"item-0000000002", "item-0000000008", "lasting", "private"}) {
 			return fmt.Errorf("%s has %q", top, left)
 		}
@@ -69,8 +72,8 @@ func (s *site) continues(top string, hello zkwire.Hello) {
 // session opens or resumes a session at server a, with the identity that may read all nodes.
 func (s *site) session(hello zkwire.Hello) (z *zktest.Client) {
 	hello.Timeout = 3_600_000
-	await(s.t, func() (err error) { z, err = zktest.Connect(address("a", treePort), hello); return err })
-	s.t.Cleanup(func() { check(s.t, z.Close()) })
+	s.Await(func(context.Context) (err error) { z, err = zktest.Connect(s.a.ZooKeeperAddr(), hello); return err })
+	s.Cleanup(func() { check(s, z.Close()) })
 	s.ask(z, zkwire.Request{Op: zkwire.OpAuth, Path: "digest", Data: []byte("app:secret")})
 	return z
 }
@@ -78,7 +81,7 @@ func (s *site) session(hello zkwire.Hello) (z *zktest.Client) {
 func (s *site) ask(z *zktest.Client, q zkwire.Request) *zktest.Reply {
 	r, err := z.Do(q)
 	if err != nil || r.Code != zkwire.OK {
-		s.t.Fatalf("operation %d on %s gets the code %d: %v", q.Op, q.Path, r.Code, err)
+		s.Fatalf("operation %d on %s gets the code %d: %v", q.Op, q.Path, r.Code, err)
 	}
 	return &r
 }
@@ -102,10 +105,10 @@ func (s *site) tree() (all string) {
 
 // renew renews a lease of leaseTTL at server a.
 func (s *site) renew(id int64) {
-	stream, err := pb.NewLeaseClient(s.dial("a")).LeaseKeepAlive(deadline(s.t))
-	check(s.t, err)
-	check(s.t, stream.Send(&pb.LeaseKeepAliveRequest{ID: id}))
+	stream, err := pb.NewLeaseClient(s.a.Conn()).LeaseKeepAlive(deadline(s.T))
+	check(s, err)
+	check(s, stream.Send(&pb.LeaseKeepAliveRequest{ID: id}))
 	r, err := stream.Recv()
-	check(s.t, err)
-	equal(s.t, "the TTL", fmt.Sprint(r.TTL), fmt.Sprint(leaseTTL))
+	check(s, err)
+	equal(s, "the TTL", fmt.Sprint(r.TTL), fmt.Sprint(leaseTTL))
 }

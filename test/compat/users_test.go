@@ -1,3 +1,5 @@
+//go:build system || record
+
 package compat
 
 import (
@@ -28,11 +30,11 @@ func TestService_UsersAndValuesOnDisk(t *testing.T) {
 					check(t, os.RemoveAll(filepath.Join(s.dir, "a.veche")))
 					s.do("restore " + source + " --name a --data-dir a.veche")
 				}
-				s.user = root
-				if s.start("serve", "a"); source == "directory" {
-					equal(t, "the history", s.everything("a"), s.read("want.txt"))
+				s.User = root
+				if s.start("serve", s.a); source == "directory" {
+					equal(t, "the history", s.everything(s.a), s.read("want.txt"))
 				}
-				equal(t, "the keys", s.present("a"), s.read("present.txt"))
+				equal(t, "the keys", s.present(s.a), s.read("present.txt"))
 				equal(t, "the access", s.access(), s.read("access.txt"))
 			})
 		}
@@ -42,22 +44,22 @@ func TestService_UsersAndValuesOnDisk(t *testing.T) {
 // hasValuesOnDisk reports whether server a has tables of values.
 func (s *site) hasValuesOnDisk() bool {
 	tables, err := filepath.Glob(filepath.Join(s.dir, "a.veche", "*", "*.sst"))
-	check(s.t, err)
+	check(s, err)
 	return len(tables) > 0
 }
 
 // access returns the users, roles and leases of server a, and what each user is allowed to read.
 func (s *site) access() (all string) {
-	c, ctx := s.dial("a"), deadline(s.t)
+	c, ctx := s.a.Conn(), deadline(s.T)
 	auth := pb.NewAuthClient(c)
 	users, err := auth.UserList(ctx, &pb.AuthUserListRequest{})
-	check(s.t, err)
+	check(s, err)
 	for _, name := range users.Users {
 		user, err := auth.UserGet(ctx, &pb.AuthUserGetRequest{Name: name})
-		check(s.t, err)
+		check(s, err)
 		for _, name := range user.Roles {
 			role, err := auth.RoleGet(ctx, &pb.AuthRoleGetRequest{Role: name})
-			check(s.t, err)
+			check(s, err)
 			all += fmt.Sprintf("role %s\n", name)
 			for _, p := range role.Perm {
 				all += fmt.Sprintf("  %v %q %q\n", p.PermType, p.Key, p.RangeEnd)
@@ -66,12 +68,12 @@ func (s *site) access() (all string) {
 		all += fmt.Sprintf("user %s %v\n", name, user.Roles)
 	}
 	lease, err := pb.NewLeaseClient(c).LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: 77, Keys: true})
-	check(s.t, err)
+	check(s, err)
 	all += fmt.Sprintf("lease of %d s with %q\n", lease.GrantedTTL, lease.Keys)
-	defer func(user *api.User) { s.user = user }(s.user)
+	defer func(user *api.User) { s.User = user }(s.User)
 	for i, user := range []*api.User{app, {Name: app.Name, Password: "wrong"}, nil} {
-		s.user = user
-		kv := pb.NewKVClient(s.dial("a"))
+		s.User = user
+		kv := pb.NewKVClient(s.a.Conn())
 		for _, key := range []string{"job/1", "k1"} {
 			_, err := kv.Range(ctx, &pb.RangeRequest{Key: []byte(key)})
 			all += fmt.Sprintf("client %d reads %s: %v\n", i, key, err == nil)
