@@ -21,7 +21,7 @@ const (
 	writePause   = 10 * time.Millisecond
 )
 
-// leaseTTL returns a time to live within which all leases can be granted.
+// leaseTTL returns a time to live within which all leases are usually granted.
 func leaseTTL() time.Duration { return 10*time.Second + time.Duration(*leases)*2*time.Millisecond }
 
 // Goal: leases that end together are gone soon, and writes go on meanwhile. Method: grant
@@ -71,11 +71,23 @@ func (c *cluster) endLeases(t *testing.T) (late time.Duration, writes []time.Dur
 			}
 		})
 	}
-	all.Wait()
+	granted := make(chan struct{})
+	go func() { defer close(granted); all.Wait() }()
+	for granting := true; granting; {
+		select {
+		case <-granted:
+			granting = false
+		case <-time.After(leaseTTL() / 3): // on a busy machine the first ones would end before the last are granted
+			c.renewLeases(ctx, t, lease)
+		}
+	}
 	if t.Failed() {
 		t.FailNow()
 	}
-	renewed := c.renewLeases(ctx, t, lease)
+	if missing := c.renewLeases(ctx, t, lease); missing > 0 {
+		t.Fatalf("%s: %d leases have ended early", c.kind, missing)
+	}
+	renewed := time.Now()
 	<-time.After(time.Until(renewed.Add(leaseTTL() - time.Second)))
 	for {
 		begin := time.Now()
@@ -94,8 +106,8 @@ func (c *cluster) endLeases(t *testing.T) (late time.Duration, writes []time.Dur
 	}
 }
 
-// renewLeases renews all leases, and returns when the last one was renewed.
-func (c *cluster) renewLeases(ctx context.Context, t *testing.T, lease pb.LeaseClient) time.Time {
+// renewLeases renews all leases, and returns how many do not exist.
+func (c *cluster) renewLeases(ctx context.Context, t *testing.T, lease pb.LeaseClient) (missing int) {
 	t.Helper()
 	stream, err := lease.LeaseKeepAlive(ctx)
 	if err != nil {
@@ -108,9 +120,11 @@ func (c *cluster) renewLeases(ctx context.Context, t *testing.T, lease pb.LeaseC
 		_ = stream.CloseSend()
 	}()
 	for range *leases {
-		if res, err := stream.Recv(); err != nil || res.TTL == 0 {
+		if res, err := stream.Recv(); err != nil {
 			t.Fatalf("%s: renew a lease: %v, %v", c.kind, res, err)
+		} else if res.TTL == 0 {
+			missing++
 		}
 	}
-	return time.Now()
+	return missing
 }
