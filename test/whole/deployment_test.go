@@ -19,6 +19,7 @@ type deployment struct {
 // deploy starts candidates, and does not wait for them.
 func (r *run) deploy(name string, size int, flags ...string) *deployment {
 	d := &deployment{group: group{run: r, masters: r.newMasters(name), dns: r.AddDNS()}}
+	d.recovers = d.awaitRecovery
 	d.flags = append([]string{"--ephemeral", d.dns.Peers("app.test"), fmt.Sprint("--dns-delay=", dnsDelay), fmt.Sprint("--expect=", size), fmt.Sprint("--ttl=", ttl)}, flags...)
 	for range size {
 		d.add(d.newMachine())

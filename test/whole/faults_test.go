@@ -14,7 +14,8 @@ type group struct {
 	*run
 	machines []*testbed.Member
 	masters  *masters
-	dns      *testbed.DNS // nil for a service
+	dns      *testbed.DNS // nil unless it is a deployment
+	recovers func()       // waits until all of it works
 }
 
 // A fault strikes a running machine of a group, and returns what ends it.
@@ -45,6 +46,9 @@ var machineFaults = []fault{
 
 // failDNS makes the answers late, halves them or drops them. It omits no candidate, since the guarantees assume that.
 func failDNS(g *group, _ *testbed.Member) func() {
+	if g.dns == nil {
+		return func() {}
+	}
 	pick(g.draws,
 		func() { g.dns.Delay(upTo(g.draws, 2*dnsDelay)) },
 		func() { g.dns.Drop(dnsmessage.TypeAAAA) },

@@ -29,6 +29,7 @@ type access struct {
 	write    bool
 	number   int64 // 0 for an empty register
 	at       string
+	expects  *int64 // what a write has found in the register, if it has compared that
 }
 
 // unknown is when a failed write returns, since it may take effect at any later time.
@@ -36,8 +37,11 @@ const unknown = math.MaxInt64
 
 var registerModel = porcupine.Model{
 	Init: func() any { return int64(0) },
-	Step: func(state, input, _ any) (bool, any) {
+	Step: func(state, input, failed any) (bool, any) {
 		a := input.(access)
+		if a.expects != nil && *a.expects != state {
+			return failed.(bool), state
+		}
 		return a.write || state == a.number, a.number
 	},
 }
@@ -62,7 +66,7 @@ func (h *history) numberOf(value []byte) (number int64) {
 func (h *history) write(n node, register string, send func([]byte) error) error {
 	call := h.clock.Add(1)
 	err := send(valueOf(call))
-	h.add(access{register, true, call, n.Name}, call, err)
+	h.add(access{register, true, call, n.Name, nil}, call, err)
 	return err
 }
 
@@ -70,12 +74,12 @@ func (h *history) write(n node, register string, send func([]byte) error) error 
 func (h *history) read(n node, register string, fetch func() (int64, error)) error {
 	call := h.clock.Add(1)
 	number, err := fetch()
-	h.add(access{register, false, number, n.Name}, call, err)
+	h.add(access{register, false, number, n.Name, nil}, call, err)
 	return err
 }
 
 func (h *history) add(a access, call int64, err error) {
-	op := porcupine.Operation{Input: a, Call: call, Return: h.clock.Add(1), Metadata: h.now()}
+	op := porcupine.Operation{Input: a, Output: err != nil, Call: call, Return: h.clock.Add(1), Metadata: h.now()}
 	if err != nil {
 		h.saw(sawFailure)
 		op.Return = unknown
@@ -95,7 +99,7 @@ func (h *history) add(a access, call int64, err error) {
 func (h *history) check() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	seen, registers := map[int64]bool{}, map[string][]porcupine.Operation{}
+	seen, registers := map[int64]bool{0: true}, map[string][]porcupine.Operation{}
 	for _, op := range h.ops {
 		if op.Return != unknown {
 			seen[op.Input.(access).number] = true

@@ -43,6 +43,7 @@ type node struct {
 // serve founds a service. Its logs are short, so that a member that was away often needs a snapshot.
 func (r *run) serve(f features) *service {
 	s := &service{group: group{run: r, masters: r.newMasters("service")}, features: f}
+	s.recovers = s.awaitRecovery
 	s.history, s.leases, s.sessions = &history{run: r}, r.newTenancies("lease"), r.newTenancies("session")
 	for k := range f.servers {
 		m := r.Add(fmt.Sprint("n", k+1))
@@ -85,7 +86,7 @@ func (s *service) request() (context.Context, context.CancelFunc) {
 }
 
 func (s *service) startClients() {
-	steps := []func(*rand.Rand){s.useKeys, s.useKeys, s.useKeys, s.compactSometimes, s.lookAtLeases}
+	steps := []func(*rand.Rand){s.useKeys, s.useKeys, s.useKeys, s.useCell, s.useCell, s.compactSometimes, s.lookAtLeases}
 	s.watchers = []*watcher{{service: s}, {service: s}}
 	for _, w := range s.watchers {
 		steps = append(steps, w.step, (&lessee{service: s}).step, s.newZooClient().step)
@@ -103,7 +104,7 @@ func (s *service) awaitRecovery() {
 	for _, n := range s.nodes {
 		n.Put("recovered", strings.Repeat("large", 1000), 0)
 	}
-	s.awaitMore(sawPut, sawGet, sawEvent, sawRenewal, sawZooSet, sawZooGet, sawZooEvent)
+	s.awaitMore(sawPut, sawGet, sawSwap, sawEvent, sawRenewal, sawZooSet, sawZooGet, sawZooEvent)
 	s.masters.awaitWrite()
 }
 
@@ -121,7 +122,7 @@ func (s *service) drain() {
 func (s *service) finish() {
 	s.drain()
 	for _, n := range s.nodes {
-		for _, key := range keys {
+		for _, key := range append([]string{cell}, keys...) {
 			s.Await(func(context.Context) error { return s.get(n, key, false) })
 		}
 	}
@@ -142,6 +143,17 @@ func (s *service) mustHaveValuesOnDisk() {
 			s.violated("%s has no values on disk", n)
 		}
 	}
+}
+
+// operations returns what the operator does between the faults.
+func (s *service) operations() (all []func()) {
+	if s.wipe {
+		all = append(all, s.replace)
+	}
+	if s.features.restore {
+		all = append(all, s.goBack)
+	}
+	return all
 }
 
 // replace has a server lose its disk, removes it, and has it join again. The next faults may find it still joining.

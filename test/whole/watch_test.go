@@ -13,7 +13,7 @@ import (
 
 const sawEvent, sawCompacted = "an event", "a compacted watch"
 
-// A watcher follows the keys from server to server. Each event must bring the next version of its key.
+// A watcher follows the keys from server to server. Each event must bring the next version of its key, or delete a key that exists.
 type watcher struct {
 	*service
 	revision int64            // the last one that it knows
@@ -48,7 +48,7 @@ func (w *watcher) follow(n node, d time.Duration) {
 	res, err := stream.Recv()
 	for ; err == nil && !res.Canceled; res, err = stream.Recv() {
 		for _, e := range res.Events {
-			w.take(n, e.Kv)
+			w.take(n, e)
 		}
 	}
 	w.Notef("the watch at %s ends after revision %d: %v %v", n, w.revision, res, err)
@@ -60,12 +60,17 @@ func (w *watcher) follow(n node, d time.Duration) {
 	}
 }
 
-func (w *watcher) take(n node, kv *mvccpb.KeyValue) {
-	if last := w.versions[string(kv.Key)]; kv.Version != last+1 || kv.ModRevision <= w.revision {
+func (w *watcher) take(n node, e *mvccpb.Event) {
+	kv, deleted := e.Kv, e.Type == mvccpb.Event_DELETE
+	if last := w.versions[string(kv.Key)]; deleted && last == 0 || !deleted && kv.Version != last+1 || kv.ModRevision <= w.revision {
 		w.violated("%s has sent version %d of %s at revision %d, after version %d and revision %d", n, kv.Version, kv.Key, kv.ModRevision, last, w.revision)
 	}
-	w.history.numberOf(kv.Value)
-	w.revision, w.versions[string(kv.Key)] = kv.ModRevision, kv.Version
+	if w.revision = kv.ModRevision; deleted {
+		delete(w.versions, string(kv.Key))
+	} else {
+		w.history.numberOf(kv.Value)
+		w.versions[string(kv.Key)] = kv.Version
+	}
 	w.saw(sawEvent)
 }
 

@@ -18,7 +18,7 @@ var (
 )
 
 // fixedSeeds have a service with all features, simpler ones, and deployments. With -short, only the first one runs.
-var fixedSeeds = []uint64{1, 5, 9, 10}
+var fixedSeeds = []uint64{1, 9, 10, 27}
 
 func TestMain(m *testing.M) {
 	testenv.Isolate()
@@ -27,8 +27,10 @@ func TestMain(m *testing.M) {
 
 // features are what a run consists of.
 type features struct {
-	servers int // of the service; 0 for two ephemeral deployments instead
-	tls     bool
+	servers     int  // of the service; 0 for none
+	deployments bool // two ephemeral ones run side by side
+	voters      bool // three stewards with disks are a cluster of their own
+	tls, secret bool // only stewards can have a secret
 
 	users, valuesOnDisk, leaseReads bool // settings of the service
 	wipe, restore                   bool // what happens to it, besides the faults
@@ -41,17 +43,25 @@ func drawFeatures(seed uint64) features {
 		f.users, f.valuesOnDisk, f.leaseReads = oneIn(d, 2), oneIn(d, 2), oneIn(d, 2)
 		f.wipe, f.restore = f.servers > 1 && oneIn(d, 2), oneIn(d, 2)
 	}
+	f.deployments, f.voters = f.servers == 0 || oneIn(d, 6), oneIn(d, 3)
+	f.secret = f.servers == 0 && !f.tls && oneIn(d, 2)
 	return f
 }
 
 // Goal: a change to the draws takes no feature away from the fixed seeds.
 func TestFixedSeeds_HaveEveryFeature(t *testing.T) {
-	all := features{servers: 3, tls: true, users: true, valuesOnDisk: true, leaseReads: true, wipe: true, restore: true}
+	all := features{servers: 3, voters: true, tls: true, users: true, valuesOnDisk: true, leaseReads: true, wipe: true, restore: true}
 	if f := drawFeatures(fixedSeeds[0]); f != all {
 		t.Errorf("the first seed has only %+v", f)
 	}
-	if !slices.ContainsFunc(fixedSeeds, func(seed uint64) bool { return drawFeatures(seed).servers == 0 }) {
-		t.Error("no seed has deployments")
+	for what, has := range map[string]func(features) bool{
+		"a secret":                     func(f features) bool { return f.secret },
+		"voters":                       func(f features) bool { return f.voters },
+		"deployments beside a service": func(f features) bool { return f.deployments && f.servers > 0 },
+	} {
+		if !slices.ContainsFunc(fixedSeeds, func(seed uint64) bool { return has(drawFeatures(seed)) }) {
+			t.Error("no seed has", what)
+		}
 	}
 }
 
@@ -70,50 +80,49 @@ func TestWhole_KeepsItsPromises(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			f := drawFeatures(seed)
 			t.Logf("%+v; draw the same with: go test ./test/whole -run Whole_ -count 10 -args -runs 1 -first %d", f, seed)
-			testbed.Options{TLS: f.tls, ZooKeeper: true}.Virtual(t, 0, func(c *testbed.Cluster) {
+			testbed.Options{TLS: f.tls, Secret: f.secret, ZooKeeper: true}.Virtual(t, 0, func(c *testbed.Cluster) {
 				r := newRun(c, seed)
 				c.Cleanup(func() { c.Log(r.counts) })
-				if f.servers > 0 {
-					r.playService(f)
-				} else {
-					r.playDeployments()
-				}
+				r.play(f)
 			})
 		})
 	}
 }
 
-func (r *run) playService(f features) {
-	s := r.serve(f)
-	s.addSteward()
-	s.addSteward()
-	s.startClients()
-	s.awaitRecovery()
+// play starts the clusters of a run on one network, lets them endure the faults, and checks them.
+func (r *run) play(f features) {
+	var s *service
+	var groups []*group
 	var operations []func()
-	if f.wipe {
-		operations = append(operations, s.replace)
+	faults := machineFaults
+	if f.deployments {
+		blue, green := r.deploy("blue", 3), r.deploy("green", 3)
+		groups, faults = append(groups, &blue.group, &green.group), append([]fault{failDNS}, faults...)
+		operations = append(operations, func() { blue.giveAddressTo(green) })
 	}
-	if f.restore {
-		operations = append(operations, s.goBack)
+	if f.voters {
+		groups = append(groups, r.startVoters())
 	}
-	r.endure(r.deal(machineFaults), operations, &s.group)
-	s.awaitRecovery()
-	s.masters.awaitTerm()
-	s.finish()
-	if *runs == 0 { // the faults of another seed may all miss the clients
+	if f.servers > 0 {
+		s = r.serve(f)
+		s.addSteward()
+		s.addSteward()
+		s.startClients()
+		groups, operations = append(groups, &s.group), append(operations, s.operations()...)
+	}
+	for _, g := range groups {
+		g.recovers()
+	}
+	r.endure(r.deal(faults), operations, groups...)
+	for _, g := range groups {
+		g.recovers()
+		g.masters.awaitTerm()
+	}
+	if s != nil {
+		s.finish()
+	}
+	if s != nil && *runs == 0 { // the faults of another seed may all miss the clients
 		r.mustHaveSeen(sawFailure, sawDeposed)
-	}
-}
-
-func (r *run) playDeployments() {
-	blue, green := r.deploy("blue", 3), r.deploy("green", 3)
-	blue.awaitRecovery()
-	green.awaitRecovery()
-	rounds := r.deal(append([]fault{failDNS}, machineFaults...))
-	r.endure(rounds, []func(){func() { blue.giveAddressTo(green) }}, &blue.group, &green.group)
-	for _, d := range []*deployment{blue, green} {
-		d.awaitRecovery()
-		d.masters.awaitTerm()
 	}
 }
 
