@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"veche/internal/consensus/capacity"
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/store"
 	"veche/wal"
@@ -132,7 +133,7 @@ func TestSpace_StoppedTransferGivesWay(t *testing.T) {
 // runSeeds runs a scenario for each seed, and checks that some things have occurred.
 func runSeeds(t *testing.T, scenario func(seed uint64, count map[string]int), occurs ...string) {
 	count := map[string]int{}
-	for seed := *first; seed < *first+*seeds; seed++ {
+	for seed := *first; seed < *first+testenv.Size(*seeds); seed++ {
 		if text := runSeed(seed, func() { scenario(seed, count) }); text != "" {
 			t.Fatalf("seed %d: %s", seed, text)
 		}
@@ -142,7 +143,7 @@ func runSeeds(t *testing.T, scenario func(seed uint64, count map[string]int), oc
 	}
 	t.Log(count)
 	for _, what := range occurs {
-		if count[what] == 0 && *seeds >= 30 {
+		if count[what] == 0 && testenv.Size(*seeds) >= 30 {
 			t.Errorf("no seed had: %s", what)
 		}
 	}

@@ -29,7 +29,7 @@ type story struct {
 
 // stories tells a story with several seeds, which vary the delays and the clocks.
 func stories(t *testing.T, seeds uint64, elections int, tell func(s story)) {
-	for i := range seeds {
+	for i := range testenv.Size(seeds) {
 		seed := testenv.Seed(t)<<20 + i
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			w := newWorld(seed)

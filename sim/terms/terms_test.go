@@ -25,6 +25,9 @@ func runOnRaft(seed uint64) (Result, error) { return run(seed, true, false) }
 // simulate runs seeds until there were enough terms or leases, and requires that some things have occurred.
 func simulate(t *testing.T, run func(uint64) (Result, error), unit string, wanted int, occurred ...string) {
 	total, first := Result{}, testenv.Seed(t)<<20
+	if testing.Short() { // the rare things need the full size
+		wanted, occurred = testenv.Size(wanted), nil
+	}
 	if *only != 0 {
 		first, wanted, occurred = *only, 1, nil
 	}

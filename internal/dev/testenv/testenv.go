@@ -41,6 +41,14 @@ func Pick[T any](usual, bench T) T {
 	return usual
 }
 
+// Size returns the size of a search, such as its number of seeds. With -short, as in make test, that is a fifth.
+func Size[N int | uint64](full N) N {
+	if testing.Short() {
+		return (full + 4) / 5
+	}
+	return full
+}
+
 // TooSlow reports a missed speed threshold. It fails the test in make bench. Elsewhere it only
 // logs, because the machine may be busy.
 func TooSlow(t testing.TB, format string, args ...any) {
