@@ -5,16 +5,14 @@ export CGO_ENABLED = 0
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 # Go's own limit is 10 minutes for each package, which a slow or busy machine reaches.
 GOTEST ?= go test -timeout 60m
-TEST = $(GOTEST) -count=1 -vet=off
+# A later -tags replaces this one.
+TEST = $(GOTEST) -count=1 -vet=off -tags system
 # The seed of all randomized tests; not 0, which makes rapid draw its own.
 SEED = 1
 export RAPID_SEED ?= $(SEED)
 export VECHE_TEST_SEED ?= $(SEED)
 export VECHE_FAULTS_SEED ?= $(SEED)
-# Packages whose tests only compute. Their heaps are small, so Go collects too often by default.
-COMPUTING = ./web/... ./raft/... ./internal/consensus/replica ./internal/rules/founding/restored ./internal/rules/founding/diskless ./sim/... ./store ./wal
-# The others, with those first that take longest.
-WAITING = $(filter-out $(shell go list $(COMPUTING)),$(shell go list ./cmd/veche ./server ./test/elect ./test/walkthrough ./transport ./test/compat ./...))
+# The heaps of the compiler and of most tests are small, so Go collects too often by default.
 LAZY_GC = GOGC=400
 # Compiles tests without running them, so that the compiler does not run beside real clusters.
 COMPILE = $(LAZY_GC) go list -export -test -f '{{""}}'
@@ -32,7 +30,7 @@ help:
 		text != "" { sub(/:.*/, ""); printf "  %-18s %s\n", $$0, text; text = "" }' $(MAKEFILE_LIST)
 
 ##@ Begin here
-.PHONY: demo test test-computing test-waiting build demo-erlang
+.PHONY: demo test build demo-erlang
 # With two packages go build compiles and does not link, so its output is only progress.
 ## run five servers, kill the leader and cut the network
 demo:
@@ -40,18 +38,20 @@ demo:
 	@all=$$(go list -deps ./cmd/veche | wc -l); $(LAZY_GC) go build -v ./cmd/veche ./raft 2>&1 | while read -r line; do \
 		n=$$((n + 1)); case "$$line" in *[\ :]*) echo "$$line" ;; *) printf '\r%d of %d packages ' $$n $$all ;; esac; done
 	@echo; $(VECHE) demo
-# The seeds come first, since they need few packages. go vet -v names what it compiles, and vets for all tests.
+# Go repeats only those tests of the pure and virtual tiers whose code or files have changed; ARGS=-count=1 repeats all.
+QUICK = go test -timeout 60m -vet=off -short
+# Without the flag, mawk shows nothing until its buffer is full.
+AWK = $(if $(shell command -v mawk),mawk -W interactive,awk)
 ## run the tests that need only Go
 test:
-	! gofmt -l . | grep .
-	$(LAZY_GC) $(TEST) -v ./sim/check
-	$(LAZY_GC) $(MAKE) bin/test/veche
-	$(LAZY_GC) go vet -v ./...
-	$(COMPILE) ./...
-	$(MAKE) -j 2 test-computing test-waiting
-# The first uses the processor time that the second leaves.
-test-computing: ; $(LAZY_GC) $(TEST) -p 1 $$(go list $(COMPUTING) | grep -v sim/check)
-test-waiting: ; $(PREBUILT) $(TEST) -p 4 $(WAITING)
+	@! gofmt -l . | sed 's/$$/ is not formatted; run make fix/' | grep .
+	@echo 'Testing. On two cores this takes about two minutes, and five the first time.'
+	@began=$$(date +%s); export $(LAZY_GC); packages=$$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...) || exit; \
+	{ $(QUICK) $(ARGS) $$packages; code=$$?; \
+	  go build -buildvcs=false -ldflags=-w -o bin/quick/veche ./cmd/veche && \
+	  VECHE_PROGRAMS="$(CURDIR)/bin/quick" $(QUICK) -count=1 -tags system ./test/products; \
+	  echo exit $$((code + $$?)) $$(($$(date +%s) - began)); } 2>&1 | \
+	$(AWK) -v all=$$(($$(echo $$packages | wc -w) + 1)) -f test/verdict.awk
 ## build bin/veche
 build: model ; $(LAZY_GC) $(GOBUILD) -o bin/veche ./cmd/veche
 ## show a master among three Erlang nodes

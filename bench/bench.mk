@@ -3,7 +3,7 @@
 ##@ Benchmarks
 .PHONY: bench bench-smoke bench-limits bench-kv bench-store bench-large bench-scrub bench-engines bench-elect bench-hashicorp bench-zookeeper bench-import
 # make test-api keeps the sources of releases in a hidden directory while it runs.
-BENCHMARKS = go test -timeout 60m -vet=off -run '^$$' -bench . $$(grep -rl --exclude-dir='.?*' --exclude-dir=bin --include='*_test.go' '^func Benchmark' . | sed 's,/[^/]*$$,,' | sort -u)
+BENCHMARKS = go test -timeout 60m -vet=off -tags system -run '^$$' -bench . $$(grep -rl --exclude-dir='.?*' --exclude-dir=bin --include='*_test.go' '^func Benchmark' . | sed 's,/[^/]*$$,,' | sort -u)
 ## run Go's benchmarks, fail-over and the speed thresholds
 bench:
 	$(BENCHMARKS)

@@ -49,9 +49,9 @@ whole: ; $(LAZY_GC) $(TEST) -timeout 2h -v -run Whole_ ./test/whole -args -runs 
 space: ; $(LAZY_GC) $(TEST) -v ./sim/space -args -seeds $(SPACE_SEEDS) -first $(SEED)0001
 ## change the leader while its timing moves
 changes: ; $(TEST) -v -run TimingMoves . -args -changes $(CHANGES)
-LEADER_DEATHS = $(TEST) -v -run DiesWithItsLeader . -args -death-heap-mib 1024 -death-timeout 0
+LEADER_DEATHS = $(PREBUILT) $(TEST) -v -run DiesWithItsLeader ./test/library -args -death-heap-mib 1024 -death-timeout 0
 ## kill leaders of the library that have 1 GiB and a program
-leader-deaths: ; $(LEADER_DEATHS) -deaths 100 && $(LEADER_DEATHS) -deaths 20 -death-no-lanes
+leader-deaths: bin/test/veche ; $(LEADER_DEATHS) -deaths 100 && $(LEADER_DEATHS) -deaths 20 -death-no-lanes
 ## restore a large backup of the library
 large-restore: ; $(TEST) -v -run InBoundedMemory . -args -backup-mib 1024 -backup-log-mib 0
 ## run more cases of the property tests

@@ -9,15 +9,40 @@ bin/test/etcdctl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdctl/v3
 bin/test/etcdutl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdutl/v3
 
 ##@ Test suites
-.PHONY: suites race mutants mutants-search lab test-faults test-browser test-etcdctl test-kubernetes test-clients test-zookeeper test-api test-upgrade record-release
+.PHONY: suites test-system test-sizes stress race mutants mutants-search lab test-faults test-browser test-etcdctl test-kubernetes test-clients test-zookeeper test-api test-upgrade record-release
 ## compile all suites and their programs
 suites: bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/test/etcdutl
 	$(COMPILE) -tags $(TAGS) ./...
 	cd test/etcd && $(COMPILE) .
+# files_with PATTERN lists the test files of this module that have a line, and packages_of FILES their packages.
+files_with = $(filter-out $(MODULES:%=./%%),$(shell grep -rlE --exclude-dir='.?*' --exclude-dir=bin --exclude-dir=dist --include='*_test.go' '$(1)' .))
+packages_of = $(patsubst %/,%,$(sort $(dir $(1))))
+# only FILES is the flag that selects their tests and examples.
+only = -run "^($$(sed -nE 's/^func ((Test|Example|Fuzz)[^$(OPEN)]*).*/\1/p' $(1) | paste -sd '|' -))$$"
+OPEN = (
+# make test and make test-clients run the two packages that are left out.
+SYSTEM_FILES = $(filter-out ./test/products/% ./test/clients/%,$(call files_with,^//go:build.*[^!]system))
+# The packages that take longest come first.
+LONGEST = ./cmd/veche ./test/elect ./web/model/build ./test/walkthrough ./transport
+## run the tests with real processes, ports and clocks; needs only Go
+test-system: bin/test/veche
+	@$(COMPILE) -tags system $(call packages_of,$(SYSTEM_FILES)) >/dev/null
+	@$(PREBUILT) $(TEST) -p 4 $(call only,$(SYSTEM_FILES)) $(LONGEST) $(call packages_of,$(SYSTEM_FILES))
+## run the tests that make test shortens, at full size
+test-sizes: ; $(LAZY_GC) $(TEST) -tags= $(call packages_of,$(filter-out $(call files_with,^//go:build.*[^!]system),$(call files_with,testing\.Short\b|testenv\.Size\b)))
+TIMES = 10
+## repeat the tests RUN of the package PKG beside two busy processes
+stress: bin/test/veche
+	@[ -n "$(PKG)" ] || { echo 'Name the tests, as in: make stress PKG=./cmd/veche RUN=TestServe_ TIMES=10' >&2; exit 2; }
+	@busy() { while kill -0 $$$$ 2>/dev/null; do :; done; }; busy & busy & \
+	$(PREBUILT) go test -C $(PKG) -timeout 0 -vet=off -tags system,$(TAG) -v -failfast -count $(TIMES) -run '$(value RUN)' . $(ARGS)
+# Packages whose tests only compute, and the others.
+COMPUTING = ./web/... ./raft/... ./internal/consensus/replica ./internal/rules/founding/restored ./internal/rules/founding/diskless ./sim/... ./store ./wal
+WAITING = $(filter-out $(shell go list $(COMPUTING)),$(shell go list ./cmd/veche ./server ./transport ./...))
 # The detector learns nothing from code that runs in one goroutine, or from a program that is built without it.
 # These packages have only such tests, or the recipe selects their others.
 NOT_RACING = internal/consensus/capacity internal/rules/election internal/consensus/format2 internal/daemon/datadir/format2/service internal/rules/founding/successor internal/rules/trust \
-	test/compat test/manual test/tree test/walkthrough
+	test/compat test/manual test/products test/tree test/walkthrough
 RACING = $(filter-out veche/examples/% veche/test/elect $(NOT_RACING:%=veche/%),$(WAITING)) ./web/page
 # These tests run in one goroutine, or enumerate disk faults.
 SEQUENTIAL = StoreMemory_ Page_RealFilesFit Restore_(FullDisk|NoRoom|Waits)
@@ -33,7 +58,7 @@ RACE = GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=67108864" CGO_ENABL
 # test/elect runs alone. Its dozens of processes all have the detector, and their handshakes and hand-overs have deadlines.
 ## run the tests with the race detector
 race: bin/test/veche bin/test/veche-race
-	CGO_ENABLED=1 $(COMPILE) -race $(RACING) ./examples/... ./store ./wal ./test/compat ./test/elect
+	CGO_ENABLED=1 $(COMPILE) -tags system -race $(RACING) ./examples/... ./store ./wal ./test/compat ./test/elect
 	$(RACE) -short -skip "^Test(Crash|Damage|Fault|Read|Receive|Salvage)_" ./wal
 	$(RACE) -run "^Test(Host|Node|DiskMachine)_" ./test/compat
 	$(RACE) -short -run "Parallel|Pebble" ./store
@@ -50,7 +75,7 @@ mutants-search: ; go test -tags mutants -count=1 -v -timeout 6h -run AreFound ./
 FEWER_SEEDS = -short
 ## disable Raft's rules one by one
 lab:
-	$(LAZY_GC) $(TEST) $(LAB) ./web/model/... ./sim
+	$(LAZY_GC) $(TEST) $(LAB) -tags lab,system ./web/model/... ./sim
 	$(LAZY_GC) $(TEST) $(LAB) $(FEWER_SEEDS) ./raft
 	$(LAZY_GC) $(TEST) $(LAB) $(FEWER_SEEDS) -v -run Lab ./sim/lab
 ## run servers under network and disk faults; needs root
@@ -65,9 +90,7 @@ test-etcdctl: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $
 test-kubernetes: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(PREBUILT) $(TEST) -tags kubernetes -v ./test/kubernetes
 ## test the packages for Erlang, Python and Go
 test-clients: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 3 -tags clients -v ./test/clients
-# The tests of the files with the tag; make test runs the others.
-ZOOKEEPER_TEST = $(PREBUILT) $(TEST) -tags zookeeper -v ./test/zookeeper \
-	-run "^($$(grep -l '^//go:build zookeeper' test/zookeeper/*.go | xargs sed -n 's/^func \(Test[^(]*\).*/\1/p' | paste -sd '|'))$$"
+ZOOKEEPER_TEST = $(PREBUILT) $(TEST) -tags zookeeper -v ./test/zookeeper $(call only,$(call files_with,^//go:build zookeeper))
 ## test with ZooKeeper and its clients, briefly; needs root
 test-zookeeper: bin/test/veche ; $(ZOOKEEPER_TEST) -skip '^Test(Tooz|Patroni|ClickHouse|Original|SecurityPage|MoveLong)_' -compared 2000
 ## check that the exported names of the releases remain

@@ -1,4 +1,4 @@
-// Package testbed runs real servers and stewards in one process and in virtual time, and gives them faults.
+// Package testbed runs real servers and stewards, in virtual time or as processes, and gives them faults.
 //
 //	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
 //		old, other := c.Leader(), c.Follower()
@@ -9,15 +9,28 @@
 //	})
 //
 // A Member is a machine with an address and a disk. Its process reads real flags, and has real files, Pebble, gRPC
-// and TLS. Only its platform.Platform is the bed's. A test sees what an operator would: ports, logs, files and exits.
+// and TLS. In virtual time, its platform.Platform is the bed's.
+// A test sees what an operator would: ports, logs, files and exits.
 //
-// Time passes only while every goroutine waits, so a busy machine changes no timeout. The order of goroutines
+// Virtual time passes only while every goroutine waits, so a busy machine changes no timeout. The order of goroutines
 // still varies, and no seed replays a run. So a failure prints all logs and faults on one time line.
 //
 // Only the test's goroutine may call the methods. Any goroutine may use the connections and contexts that they
 // return, and play an Application.
 //
-// # What differs from a real machine
+// # Processes
+//
+// A test that needs the kernel or another program has the build tag system, and uses the same methods:
+//
+//	c := testbed.Processes(t, 3)
+//	c.Leader().Kill()
+//	c.Leader().Put("k", "v", 0)
+//
+// All members are on 127.0.0.1. Member.Exec makes any program a member, and Cluster.Spawn starts a client.
+// Cut and Delay need Options.Proxied. LoseLarge, DNS and the faults of disks exist only in virtual time;
+// test/faults and test/volumes have the kernel's own.
+//
+// # How a virtual member differs from a real machine
 //
 //   - Goroutines cannot be killed. Kill cuts them off, and the member goes on with a copy of its files.
 //   - Nor can they be stopped. Pause stops their clock, sockets and syncs, but Go's timers still fire.
@@ -35,5 +48,6 @@
 // Virtual time stands still while a goroutine waits for a sync.Mutex. If the holder waits for time, the test
 // hangs, and go test -timeout shows both. Such a mutex must be one of package longlock.
 //
-// Start reading with cluster.go and member.go.
+// Start reading with cluster.go and member.go. virtual.go and guest.go are the one tier, and processes.go and
+// program.go are the other.
 package testbed
