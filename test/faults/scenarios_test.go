@@ -50,7 +50,7 @@ var scenarios = []scenario{
 	{name: "disk of a follower wiped", nodes: 3, gapMax: 3 * time.Second, play: wipedDisk},
 	{name: "disk of the leader stalls", nodes: 3, gapMax: 3 * time.Second, alone: true, play: stalledDisk},
 	{name: "voter replaced under load", nodes: 4, founders: 3, args: slices.Concat(smallLog, calm), gapMax: 3 * time.Second, alone: true, play: replaceVoter},
-	{name: "leader removed", nodes: 4, gapMax: 3 * time.Second, play: removeLeader},
+	{name: "leader removed", nodes: 4, args: calm, gapMax: 3 * time.Second, play: removeLeader},
 	{name: "joined with one command", nodes: 4, founders: 3, args: slices.Concat(smallLog, calm), gapMax: 3 * time.Second, alone: true, play: joinByCommand},
 	{name: "leader told to go", nodes: 3, gapMax: 3 * time.Second, play: leaderLeaves},
 	{name: "two feature levels", nodes: 4, founders: 3, args: []string{"--level", "1"}, gapMax: 5 * time.Second, play: rollingUpgrade},
