@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"veche/cluster"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/zktest"
 	"veche/internal/state/zkwire"
@@ -31,28 +32,20 @@ const (
 
 // contender is three members of either system.
 type contender struct {
-	b           *testing.B
-	ports       []string
-	pid         func(member int) int
-	kill, start func(member int)
+	b       *testing.B
+	ports   []string
+	members []*testbed.Member
 }
 
 // BenchmarkBesideZooKeeper measures both systems in turn; run it by make bench-zookeeper.
 func BenchmarkBesideZooKeeper(b *testing.B) {
 	b.Run("ZooKeeper", func(b *testing.B) {
 		e := originals(b, 3, 1)
-		contender{b, serve(e...), func(i int) int { return e[i].Cmd.Process.Pid }, func(i int) { e[i].Kill() }, func(i int) { e[i].start() }}.measure()
+		contender{b, serve(e...), []*testbed.Member{e[0].Member, e[1].Member, e[2].Member}}.measure()
 	})
 	b.Run("Veche", func(b *testing.B) {
-		c := must(cluster.New(cluster.Options{Nodes: 3, Founders: 3, Program: testenv.Veche(b), Dir: b.TempDir()}))
-		b.Cleanup(c.Close)
-		ports := []string{testenv.FreeAddr(b), testenv.FreeAddr(b), testenv.FreeAddr(b)}
-		for i, n := range c.Nodes {
-			n.Args = append(n.Args, "--listen-zookeeper", ports[i])
-		}
-		testenv.Check(b, c.StartAll())
-		kill := func(i int) { c.Kill(i); _, _ = c.Ended(b.Context(), i) } // it was killed
-		contender{b, ports, c.PID, kill, func(i int) { testenv.Check(b, c.Start(i)) }}.measure()
+		m := testbed.Options{ZooKeeper: true}.Processes(b, 3).Members
+		contender{b, []string{m[0].ZooKeeperAddr(), m[1].ZooKeeperAddr(), m[2].ZooKeeperAddr()}, m}.measure()
 	})
 }
 
@@ -100,7 +93,7 @@ func (c contender) fill(nodes int, value string) {
 // memory returns the mean anonymous memory of a member, in MiB.
 func (c contender) memory() (mean float64) {
 	for member := range 3 {
-		_, rest, _ := strings.Cut(string(must(os.ReadFile(fmt.Sprintf("/proc/%d/status", c.pid(member))))), "RssAnon:")
+		_, rest, _ := strings.Cut(string(must(os.ReadFile(fmt.Sprintf("/proc/%d/status", c.members[member].Process().Process.Pid)))), "RssAnon:")
 		var kib float64
 		must(fmt.Sscan(rest, &kib))
 		mean += kib / 1024 / 3
@@ -111,11 +104,11 @@ func (c contender) memory() (mean float64) {
 // restart measures the time from the start of all members until each has served a read.
 func (c contender) restart() {
 	for member := range 3 {
-		c.kill(member)
+		c.members[member].Kill()
 	}
 	began := time.Now()
 	for member := range 3 {
-		c.start(member)
+		c.members[member].Start()
 	}
 	for member := range 3 {
 		c.open(member, patient).expect(zkwire.OK, get("/p0/node-0"))
@@ -126,7 +119,7 @@ func (c contender) restart() {
 func (c contender) cpu() (sum time.Duration, err error) {
 	for member := 0; member < 3 && err == nil; member++ {
 		var t unix.Timespec
-		err = unix.ClockGettime(int32(^c.pid(member)<<3|2), &t) // the process's CPU clock
+		err = unix.ClockGettime(int32(^c.members[member].Process().Process.Pid<<3|2), &t) // the process's CPU clock
 		sum += time.Duration(t.Nano())
 	}
 	return sum, err
@@ -177,7 +170,7 @@ func (c contender) failOver() {
 		for range 200 {
 			write()
 		}
-		go func() { c.kill(leader); close(killed) }()
+		go func() { c.members[leader].Kill(); close(killed) }()
 		gap := time.Duration(0)
 		for last, end := time.Now(), time.Now().Add(time.Second); last.Before(end); last = time.Now() {
 			write()
@@ -191,7 +184,7 @@ func (c contender) failOver() {
 			}
 			_ = client.Close()
 		}
-		c.start(leader)
+		c.members[leader].Start()
 	}
 	slices.Sort(gaps)
 	c.report(gaps[len(gaps)/2].Seconds()*1000, "ms/fail-over")

@@ -31,7 +31,7 @@ func BenchmarkImport(b *testing.B) {
 	e[0].Kill()
 	measure := func(b *testing.B) {
 		for b.Loop() {
-			cmd := exec.Command(testenv.Veche(b), "restore", e[0].dataDir(), "--name=n1", "--data-dir", filepath.Join(b.TempDir(), "data"))
+			cmd := exec.Command(testenv.Veche(b), "restore", e[0].Dir(), "--name=n1", "--data-dir", filepath.Join(b.TempDir(), "data"))
 			out, err := cmd.CombinedOutput()
 			if err != nil || !strings.Contains(string(out), "1_000_004 nodes") || !strings.Contains(string(out), "has ZooKeeper's digest") {
 				b.Fatalf("%v\n%s", err, out)

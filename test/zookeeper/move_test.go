@@ -75,10 +75,10 @@ func TestMove_InUnderWrites(t *testing.T) {
 	}
 	bed.Until("each member has writes", func() bool { return min(acknowledged[0].Load(), acknowledged[1].Load(), acknowledged[2].Load()) >= 15 })
 	for _, z := range e {
-		z.Signal(os.Kill)
+		z.Process().Signal(os.Kill)
 	}
 	for _, z := range e {
-		z.Kill()
+		z.Process().Kill()
 	}
 	writing.Wait()
 
@@ -88,7 +88,7 @@ func TestMove_InUnderWrites(t *testing.T) {
 	}
 	for i, m := range bed.Members {
 		if m.Flags = []string{"--listen-zookeeper", ports[i]}; i > 0 {
-			importAt(bed, m, e[newest].dataDir(), othersThan(e, newest)...)
+			importAt(bed, m, e[newest].Dir(), othersThan(e, newest)...)
 		}
 	}
 	bed.Found(bed.Members...)
@@ -99,7 +99,7 @@ func TestMove_InUnderWrites(t *testing.T) {
 
 	truth := originals(t, 1, 1)[0]
 	truth.configure(longSessions)
-	adopt(e[newest].dataDir(), truth)
+	adopt(e[newest].Dir(), truth)
 	want := treeText(t, serve(truth)[0])
 	for i, port := range ports {
 		mustHaveTree(t, port, want)
@@ -117,8 +117,8 @@ func statOf(c client, path string) zkwire.Stat {
 func importNewest(bed *testbed.Cluster, e []*original) (member int, said string) {
 	flags := []string{"--name=n1", "--data-dir", filepath.Join(bed.TempDir(), "trial")}
 	for i := range e {
-		if said = vecheSays(bed, "lags behind|died before it had logged|cluster of one", slices.Concat([]string{"restore", e[i].dataDir()}, flags, othersThan(e, i))...); strings.Contains(said, "cluster of one") {
-			return i, importAt(bed, bed.Members[0], e[i].dataDir(), othersThan(e, i)...)
+		if said = vecheSays(bed, "lags behind|died before it had logged|cluster of one", slices.Concat([]string{"restore", e[i].Dir()}, flags, othersThan(e, i))...); strings.Contains(said, "cluster of one") {
+			return i, importAt(bed, bed.Members[0], e[i].Dir(), othersThan(e, i)...)
 		}
 	}
 	bed.Fatalf("all members are refused: %s", said)
@@ -129,7 +129,7 @@ func importNewest(bed *testbed.Cluster, e []*original) (member int, said string)
 func othersThan(e []*original, member int) (flags []string) {
 	for i := range e {
 		if i != member {
-			flags = append(flags, "--zookeeper-other", e[i].dataDir())
+			flags = append(flags, "--zookeeper-other", e[i].Dir())
 		}
 	}
 	return flags
@@ -138,7 +138,7 @@ func othersThan(e []*original, member int) (flags []string) {
 // adopt gives each ZooKeeper a copy of the files in a dataDir.
 func adopt(dataDir string, all ...*original) {
 	for _, z := range all {
-		testenv.Check(z.t, os.CopyFS(filepath.Join(z.dataDir(), "version-2"), os.DirFS(filepath.Join(dataDir, "version-2"))))
+		testenv.Check(z.t, os.CopyFS(filepath.Join(z.Dir(), "version-2"), os.DirFS(filepath.Join(dataDir, "version-2"))))
 	}
 }
 
@@ -216,7 +216,7 @@ func TestMoveLong_Page(t *testing.T) {
 	for i := range e {
 		e[i].port = fmt.Sprint("127.0.0.1:218", i+1)
 		e[i].configure(fmt.Sprint("clientPort=218", i+1), fmt.Sprint("dataDir=", dir, "/zk", i+1))
-		testenv.Check(t, os.Rename(e[i].dataDir(), fmt.Sprint(dir, "/zk", i+1)))
+		testenv.Check(t, os.Rename(e[i].Dir(), fmt.Sprint(dir, "/zk", i+1)))
 	}
 	ports := serve(e...)
 	owner := must(connect(t, ports[0], zkwire.Hello{Timeout: int32(patient.Milliseconds())}))

@@ -33,7 +33,7 @@ func TestRecord_Files(t *testing.T) {
 	owner := plantEverything(t, serve(e...)[0])
 	save("alone", recording{treeText(t, e[0].port), owner.Hello})
 	e[0].Kill()
-	keep("alone", e[0].dataDir())
+	keep("alone", e[0].Dir())
 	keep("alone-logs", filepath.Join(e[0].dir, "logs"))
 
 	e = originals(t, 3, 201)
@@ -52,8 +52,8 @@ func TestRecord_Files(t *testing.T) {
 	owner.expect(zkwire.OK, set("/app", "last"))
 	save("ensemble", recording{treeText(t, e[2].port), owner.Hello})
 	for i, name := range []string{"lagging", "snappy", "gzip"} {
-		e[i].Kill()
-		keep(name, e[i].dataDir())
+		e[i].Process().Kill() // the first has ended already
+		keep(name, e[i].Dir())
 	}
 }
 

@@ -7,13 +7,13 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"veche/internal/dev/child"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -26,28 +26,30 @@ var classPath = "/usr/share/java/" + strings.Join([]string{
 // superDigest is the identity of super:test.
 const superDigest = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
 
-// An original is a server of the real ZooKeeper. It is no member of the test bed, which a benchmark cannot use.
+// An original is a server of the real ZooKeeper.
 type original struct {
-	*child.Process // the latest; nil before the first
-	t              testing.TB
-	port, dir      string
+	*testbed.Member
+	t         testing.TB
+	port, dir string
 }
 
 // originals writes the settings of an ensemble on loopback, whose ids begin at a number.
 func originals(t testing.TB, members, firstID int) (all []*original) {
-	peers := ""
-	for i := 0; i < members && members > 1; i++ {
-		_, votes, _ := net.SplitHostPort(testenv.FreeAddr(t))
-		peers += fmt.Sprintf("server.%d=%s:%s\n", firstID+i, testenv.FreeAddr(t), votes)
-	}
+	bed, peers := testbed.Processes(t, 0), ""
 	for i := range members {
-		z := &original{t: t, port: testenv.FreeAddr(t), dir: t.TempDir()}
+		if m := bed.Add(fmt.Sprint("zk", firstID+i)); members > 1 {
+			_, votes, _ := net.SplitHostPort(m.HTTPAddr())
+			peers += fmt.Sprintf("server.%d=%s:%s\n", firstID+i, m.PeerAddr(), votes)
+		}
+	}
+	for i, m := range bed.Members {
+		z := &original{Member: m, t: t, port: m.ZooKeeperAddr(), dir: filepath.Dir(m.Dir())}
 		host, port, _ := net.SplitHostPort(z.port)
 		settings := fmt.Sprintf("tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=./data\nclientPortAddress=%s\nclientPort=%s\n"+
 			"admin.enableServer=false\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n%s", host, port, peers)
 		testenv.Check(t, os.WriteFile(filepath.Join(z.dir, "zoo.cfg"), []byte(settings), 0o600))
-		testenv.Check(t, os.Mkdir(z.dataDir(), 0o700))
-		testenv.Check(t, os.WriteFile(filepath.Join(z.dataDir(), "myid"), fmt.Append(nil, firstID+i), 0o600))
+		testenv.Check(t, os.Mkdir(z.Dir(), 0o700))
+		testenv.Check(t, os.WriteFile(filepath.Join(z.Dir(), "myid"), fmt.Append(nil, firstID+i), 0o600))
 		all = append(all, z)
 	}
 	return all
@@ -58,8 +60,6 @@ func (z *original) configure(lines ...string) {
 	path := filepath.Join(z.dir, "zoo.cfg")
 	testenv.Check(z.t, os.WriteFile(path, append(must(os.ReadFile(path)), strings.Join(lines, "\n")+"\n"...), 0o600))
 }
-
-func (z *original) dataDir() string { return filepath.Join(z.dir, "data") }
 
 // serve starts some ZooKeepers, and returns their addresses once they serve. ZooKeeper 3.8.0 neither answers nor closes a connection that comes too early.
 func serve(all ...*original) (ports []string) {
@@ -89,8 +89,6 @@ func srvrOf(address string, limit time.Duration) string {
 }
 
 func (z *original) start() {
-	cmd := exec.Command("java", "-cp", classPath, "-Dzookeeper.jmx.log4j.disable=true", "-Dzookeeper.DigestAuthenticationProvider.superDigest="+superDigest,
+	z.Exec("java", "-cp", classPath, "-Dzookeeper.jmx.log4j.disable=true", "-Dzookeeper.DigestAuthenticationProvider.superDigest="+superDigest,
 		"-Dznode.container.checkIntervalMs=86400000", "-Dzookeeper.extendedTypesEnabled=true", "org.apache.zookeeper.server.quorum.QuorumPeerMain", "./zoo.cfg")
-	cmd.Dir = z.dir
-	z.Process = child.Start(z.t, cmd)
 }

@@ -38,7 +38,9 @@ type Options struct {
 
 // A Cluster is the machines of a test and their network. They may belong to several deployments.
 type Cluster struct {
-	*testing.T // in virtual time, that of the bubble
+	testing.TB // in virtual time, that of the bubble
+	// T is the same, or nil in a benchmark.
+	T *testing.T
 	// Members are all machines, in the order of Add.
 	Members []*Member
 	// User and Keys are who the test is in later connections and contexts. Each may be nil.
@@ -172,7 +174,7 @@ func (c *Cluster) Await(try func(context.Context) error) {
 
 // Context returns a context with the test's network, keys and user, as the packages cli and view need it.
 func (c *Cluster) Context() context.Context {
-	ctx := api.WithUser(secure.NewContext(c.T.Context(), c.Keys), c.User)
+	ctx := api.WithUser(secure.NewContext(c.TB.Context(), c.Keys), c.User)
 	if c.isVirtual() {
 		return network.WithDial(ctx, c.client.Dialer(0))
 	}

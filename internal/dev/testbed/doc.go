@@ -39,6 +39,8 @@
 //   - A full disk refuses the writes of the log, of snapshots and of Pebble, but not those of small files.
 //   - The limit of memory sizes quotas and buffers. The heap is not measured, since all members share it.
 //   - A steward serves --stdio. It runs no command and no health check, and cannot see its application die.
+//   - A test closes the listeners of Member.Sockets itself.
+//   - There are no signals. If the code calls signal.Notify, TestMain has to call that first, outside virtual time.
 //   - There are no life lanes, unix sockets or host names; see package memnet.
 //   - Only ephemeral candidates ask a DNS of the bed. Go's resolver is not replaced, so the bed refuses
 //     --discovery-srv, and a test must give no certificate with host names to --peer-cert-file.
@@ -47,6 +49,8 @@
 //
 // Virtual time stands still while a goroutine waits for a sync.Mutex. If the holder waits for time, the test
 // hangs, and go test -timeout shows both. Such a mutex must be one of package longlock.
+// Time also stands still during a wait for a channel from outside the test. The watches of etcd's client have one,
+// which server/main_test.go removes.
 //
 // Start reading with cluster.go and member.go. virtual.go and guest.go are the one tier, and processes.go and
 // program.go are the other.

@@ -26,18 +26,19 @@ type host struct {
 }
 
 // Processes returns a cluster of that many servers, which are real processes: n1, n2 and so on. There may be none.
-func Processes(t *testing.T, servers int) *Cluster {
+func Processes(t testing.TB, servers int) *Cluster {
 	t.Helper()
 	return Options{}.Processes(t, servers)
 }
 
 // Processes is the function Processes with options.
-func (o Options) Processes(t *testing.T, servers int) *Cluster {
+func (o Options) Processes(t testing.TB, servers int) *Cluster {
 	t.Helper()
 	if o.Program == "" {
 		o.Program = testenv.Veche(t)
 	}
-	c := &Cluster{T: t, options: o, patience: child.Patience, history: child.NewTimeline(t), host: &host{}}
+	c := &Cluster{TB: t, options: o, patience: child.Patience, history: child.NewTimeline(t), host: &host{}}
+	c.T, _ = t.(*testing.T)
 	c.host.proxy = loopback.NewProxy(c.host.identify)
 	t.TempDir() // the first call arranges the removal of all, which must follow the end
 	t.Cleanup(c.host.proxy.Close)

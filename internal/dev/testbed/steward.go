@@ -161,7 +161,7 @@ func (a *Application) read(out io.Reader, lines chan<- string) {
 		a.note("says", line)
 		select {
 		case lines <- line:
-		case <-a.m.c.T.Context().Done():
+		case <-a.m.c.TB.Context().Done():
 		}
 	}
 }

@@ -40,7 +40,7 @@ func (o Options) Virtual(t *testing.T, servers int, test func(*Cluster)) {
 	testenv.Bubble(t, func(t *testing.T) {
 		// A bubble begins in 2000, but terms and revisions are derived from dates since the first release.
 		time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)))
-		c := &Cluster{T: t, options: o, patience: patience, history: child.NewTimeline(t)}
+		c := &Cluster{TB: t, T: t, options: o, patience: patience, history: child.NewTimeline(t)}
 		c.net = memnet.New()
 		c.client = c.net.Start(c.newIP())
 		t.TempDir() // the first call arranges the removal of all, which must follow the end
