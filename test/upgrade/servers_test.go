@@ -31,7 +31,7 @@ type servers struct {
 
 // newServers returns three machines, on which nothing runs yet.
 func newServers(t *testing.T, program string, flags ...string) *servers {
-	c := testbed.Options{Program: program, Flags: append(flags, "--election-timeout", "1s-2s")}.Processes(t, 0)
+	c := testbed.Options{Program: program, Flags: append([]string{"--election-timeout=1s-2s"}, flags...)}.Processes(t, 0)
 	ctx, cancel := context.WithTimeout(t.Context(), hangs)
 	t.Cleanup(cancel)
 	return &servers{c, c.Add("n1"), c.Add("n2"), c.Add("n3"), ctx}
