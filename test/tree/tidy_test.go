@@ -227,7 +227,7 @@ func TestTidy_EveryPackageHasADoc(t *testing.T) {
 	}
 }
 
-// Goal: tests neither sleep nor skip, and nothing starts at import time. Method:
+// Goal: no test skips, none sleeps outside virtual time, and nothing starts at import time. Method:
 // look for the calls.
 func TestTidy_NoSleepNoSkipNoInit(t *testing.T) {
 	for _, f := range sources(t) {
@@ -241,8 +241,8 @@ func TestTidy_NoSleepNoSkipNoInit(t *testing.T) {
 				x, _ := s.X.(*ast.Ident)
 				switch {
 				case x == nil:
-				case f.test && x.Name == "time" && s.Sel.Name == "Sleep":
-					t.Errorf("%s: a test sleeps", f.set.Position(n.Pos()))
+				case f.test && x.Name == "time" && s.Sel.Name == "Sleep" && !isVirtual(f):
+					t.Errorf("%s: a test sleeps on the real clock", f.set.Position(n.Pos()))
 				case f.test && x.Name == "t" && strings.HasPrefix(s.Sel.Name, "Skip"):
 					t.Errorf("%s: a test skips", f.set.Position(n.Pos()))
 				}
@@ -275,7 +275,7 @@ func TestTidy_BubblesComeFromTestenv(t *testing.T) {
 // Goal: no verdict depends on how the tests were started. Method: a package that starts processes
 // or reads settings from the environment must call testenv.Isolate. The simulator starts only go.
 func TestTidy_TestsAreIsolated(t *testing.T) {
-	exposing := []string{"os/exec", "veche/cluster", "veche/elect", "veche/internal/daemon/cli", "veche/internal/daemon/config", "veche/internal/daemon", "veche/internal/steward"}
+	exposing := []string{"os/exec", "veche/cluster", "veche/internal/dev/testbed", "veche/elect", "veche/internal/daemon/cli", "veche/internal/daemon/config", "veche/internal/daemon", "veche/internal/steward"}
 	tested, exposed, isolated := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, f := range sources(t) {
 		tested[f.dir] = tested[f.dir] || f.test && !strings.HasPrefix(f.path, "sim/")
