@@ -2,7 +2,9 @@
 VECHE = go run ./cmd/veche
 # All targets compile as a release does, so that they share Go's build cache and test what users get.
 export CGO_ENABLED = 0
-export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+# A release has no data for debuggers. Without those, and with one thread for each package, the compiler has less work.
+LEAN ?= '-gcflags=all=-dwarf=false -c=1'
+export GOFLAGS := $(filter-out -trimpath $(LEAN),$(shell go env GOFLAGS)) -trimpath $(LEAN)
 # Go's own limit is 10 minutes for each package, which a slow or busy machine reaches.
 GOTEST ?= go test -timeout 60m
 # A later -tags replaces this one.

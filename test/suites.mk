@@ -46,7 +46,7 @@ NOT_RACING = internal/consensus/capacity internal/rules/election internal/consen
 RACING = $(filter-out veche/examples/% veche/test/elect $(NOT_RACING:%=veche/%),$(WAITING)) ./web/page
 # These tests run in one goroutine, or enumerate disk faults.
 SEQUENTIAL = StoreMemory_ Page_RealFilesFit Restore_(FullDisk|NoRoom|Waits)
-# These tests of cmd/veche call none of its code. They only start servers, and send them requests.
+# These tests of cmd/veche only start servers, and send them requests. test/whole does that with the detector.
 DRIVING = Tools_ Memory_(Container|Crowd|Directory|Filled|Puts|SmallKeys|TakesMore|WatchOf) Metrics_OfEtcds \
 	Etcd_(Discards|ForceNew|Kubeadm|SaysWhen|SetUps) Founding_WaitsForAllAndSays Advice_SuccessorOf \
 	Serve_(AllHaveLost|DamagedLog|FetchesALost|FoundsAndGrows|JoinedMember|NamesALost|NeedsOnly|OlderCopy|PassesAnEntry) \
