@@ -5,15 +5,13 @@ package library
 import (
 	"context"
 	"encoding/json"
-	"os"
-	"os/exec"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"veche"
-	"veche/internal/dev/child"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
 
@@ -43,14 +41,8 @@ func beBusy(n *veche.Node, name string, goroutines int) error {
 // counts the jobs of the first 12 s and of the following minute. Outside make bench it runs for 3 s.
 func BenchmarkLead_BusyJob(b *testing.B) {
 	first, rest := testenv.Pick(2*time.Second, 12*time.Second), testenv.Pick(time.Second, time.Minute)
-	peers, seen := map[string]string{"a": testenv.FreeAddr(b), "b": testenv.FreeAddr(b), "c": testenv.FreeAddr(b)}, newSights(b)
-	var members []*child.Process
-	for name := range peers {
-		cmd := exec.Command(os.Args[0])
-		cmd.Env = append(os.Environ(), "GOMAXPROCS=2", memberSettings{Name: name, Dir: b.TempDir(), Peers: peers, Busy: 32}.variable())
-		cmd.Stdout = seen.out
-		members = append(members, child.Start(b, cmd))
-	}
+	c := testbed.Options{Program: testenv.Self(b), Starter: []string{"env", "GOMAXPROCS=2"}}.Processes(b, 0)
+	members, seen := watchMembers(c, memberSettings{Busy: 32}, nil)
 	seen.next(0)
 	measure := sync.OnceFunc(func() { <-time.After(first + rest) }) // one run is the measurement
 	for b.Loop() {
