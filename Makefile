@@ -41,7 +41,10 @@ demo:
 		n=$$((n + 1)); case "$$line" in *[\ :]*) echo "$$line" ;; *) printf '\r%d of %d packages ' $$n $$all ;; esac; done
 	@echo; $(VECHE) demo
 # Go repeats only those tests of the pure and virtual tiers whose code or files have changed; ARGS=-count=1 repeats all.
-QUICK = go test -timeout 60m -vet=off -short
+QUICK = go test -timeout 60m -vet=off -short -skip '^$(EXHAUSTIVE)'
+# These searches have no smaller size, and are left to make test-sizes.
+EXHAUSTIVE = Test($(shell echo Explore_Dropped Explore_Rivals Founding_ReductionsLeave Lease_PlantedMistakes Members_HundredsInOneLife \
+	Seeds_MeetDates Links_ProductionComes Renew_IsAtomic Salvage_LostSectors Salvage_FlippedByte | tr ' ' '|'))
 # Without the flag, mawk shows nothing until its buffer is full.
 AWK = $(if $(shell command -v mawk),mawk -W interactive,awk)
 ## run the tests that need only Go
@@ -51,7 +54,7 @@ test:
 	@began=$$(date +%s); export $(LAZY_GC); packages=$$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...) || exit; \
 	{ $(QUICK) $(ARGS) $$packages; code=$$?; \
 	  go build -buildvcs=false -ldflags=-w -o bin/quick/veche ./cmd/veche && \
-	  VECHE_PROGRAMS="$(CURDIR)/bin/quick" $(QUICK) -count=1 -tags system ./test/products; \
+	  VECHE_PROGRAMS="$(CURDIR)/bin/quick" $(QUICK) -count=1 -tags system -skip LibraryGuide ./test/products; \
 	  echo exit $$((code + $$?)) $$(($$(date +%s) - began)); } 2>&1 | \
 	$(AWK) -v all=$$(($$(echo $$packages | wc -w) + 1)) -f test/verdict.awk
 ## build bin/veche

@@ -20,16 +20,16 @@ packages_of = $(patsubst %/,%,$(sort $(dir $(1))))
 # only FILES is the flag that selects their tests and examples.
 only = -run "^($$(sed -nE 's/^func ((Test|Example|Fuzz)[^$(OPEN)]*).*/\1/p' $(1) | paste -sd '|' -))$$"
 OPEN = (
-# make test and make test-clients run the two packages that are left out.
-SYSTEM_FILES = $(filter-out ./test/products/% ./test/clients/%,$(call files_with,^//go:build.*[^!]system))
+# make test-clients runs the package that is left out.
+SYSTEM_FILES = $(filter-out ./test/clients/%,$(call files_with,^//go:build.*[^!]system))
 # The packages that take longest come first.
 LONGEST = ./cmd/veche ./test/elect ./web/model/build ./test/walkthrough ./transport
 ## run the tests with real processes, ports and clocks; needs only Go
 test-system: bin/test/veche
 	@$(COMPILE) -tags system $(call packages_of,$(SYSTEM_FILES)) >/dev/null
 	@$(PREBUILT) $(TEST) -p 4 $(call only,$(SYSTEM_FILES)) $(LONGEST) $(call packages_of,$(SYSTEM_FILES))
-## run the tests that make test shortens, at full size
-test-sizes: ; $(LAZY_GC) $(TEST) -tags= $(call packages_of,$(filter-out $(call files_with,^//go:build.*[^!]system),$(call files_with,testing\.Short\b|testenv\.Size\b)))
+## run the tests that make test shortens or leaves out, at full size
+test-sizes: ; $(LAZY_GC) $(TEST) -tags= $(call packages_of,$(filter-out $(call files_with,^//go:build.*[^!]system),$(call files_with,testing\.Short\b|testenv\.Size\b|^func $(EXHAUSTIVE))))
 TIMES = 10
 ## repeat the tests RUN of the package PKG beside two busy processes
 stress: bin/test/veche

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -26,11 +27,18 @@ type goFile struct {
 	text string
 }
 
-// sources parses every Go file of this module.
+// sources returns every Go file of this module.
 func sources(t *testing.T) []goFile {
 	t.Helper()
-	var all []goFile
-	err := filepath.WalkDir(".", func(p string, d fs.DirEntry, err error) error {
+	all, err := parseSources()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+var parseSources = sync.OnceValues(func() (all []goFile, err error) {
+	err = filepath.WalkDir(".", func(p string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -56,11 +64,8 @@ func sources(t *testing.T) []goFile {
 		all = append(all, goFile{path: p, dir: path.Dir(p), test: strings.HasSuffix(p, "_test.go"), set: set, ast: f, text: string(text)})
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return all
-}
+	return all, err
+})
 
 // hasModule says whether a folder is a module of its own, which this test leaves alone.
 func hasModule(dir string) bool {
