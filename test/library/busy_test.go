@@ -5,6 +5,7 @@ package library
 import (
 	"context"
 	"encoding/json"
+	"os"
 	"slices"
 	"sync"
 	"testing"
