@@ -28,8 +28,9 @@ LONGEST = ./cmd/veche ./test/elect ./web/model/build ./test/walkthrough ./transp
 test-system: bin/test/veche
 	@$(COMPILE) -tags system $(call packages_of,$(SYSTEM_FILES)) >/dev/null
 	@$(PREBUILT) $(TEST) -p 4 $(call only,$(SYSTEM_FILES)) $(LONGEST) $(call packages_of,$(SYSTEM_FILES))
+# Package rapid reads -short too: it then makes a fifth of its checks, with half of the steps.
 ## run the tests that make test shortens or leaves out, at full size
-test-sizes: ; $(LAZY_GC) $(TEST) -tags= $(call packages_of,$(filter-out $(call files_with,^//go:build.*[^!]system),$(call files_with,testing\.Short\b|testenv\.Size\b|^func $(EXHAUSTIVE))))
+test-sizes: ; $(LAZY_GC) $(TEST) -tags= $(call packages_of,$(filter-out $(call files_with,^//go:build.*[^!]system),$(call files_with,testing\.Short\b|testenv\.Size\b|rapid\.T\b|^func $(EXHAUSTIVE))))
 TIMES = 10
 ## repeat the tests RUN of the package PKG beside two busy processes
 stress: bin/test/veche
