@@ -33,7 +33,8 @@ import (
 
 // inOneDir makes a new directory the working directory of the test and its members, for short names of sockets.
 func inOneDir(t *testing.T) testbed.Options {
-	dir, program := t.TempDir(), testenv.Veche(t)
+	dir, program := t.TempDir(), testenv.RacingVeche(t)
+	t.Setenv("GORACE", "halt_on_error=1 atexit_sleep_ms=0")
 	t.Chdir(dir)
 	return testbed.Options{Program: program, Starter: []string{"sh", "-c", `cd "$0" && exec "$@"`, dir}}
 }
