@@ -76,7 +76,8 @@ func TestRunbook_ReplacesAMember(t *testing.T) {
 	n.Flags = []string{"--initial-cluster-state=existing"}
 	s.n3.Start()
 	s.says(s.n3, "kept", "get", "a")
-	if s.id(t, "n3") != id || s.has(s.n3, "set-aside") || !strings.Contains(s.n3.Log(), "the folder member was removed") {
+	s.n3.MustLog("the folder member was removed")
+	if s.id(t, "n3") != id || s.has(s.n3, "set-aside") {
 		t.Fatal("n3 has not started with its data")
 	}
 	s.n3.Kill()
@@ -250,7 +251,5 @@ func TestRunbook_EtcdutlWithDifferentFiles(t *testing.T) {
 	s.says(s.n2, "older.db", "get", "a")
 	s.n3.Start()
 	s.says(s.n3, "older.db", "get", "a")
-	if !strings.Contains(s.n3.Log(), "may have writes that the cluster lacks") {
-		t.Error("n3 does not report its newer file")
-	}
+	s.n3.MustLog("may have writes that the cluster lacks")
 }

@@ -24,6 +24,7 @@ func TestRolling_CalledAsEtcd(t *testing.T) {
 			s.awaitRecorded(s.n1, program)
 			s.has(s.n1, "early")
 		}
+		s.n1.Stop() // so that its log is complete
 		log, told := s.n1.Logs(), 2
 		if levelOf(released) > 4 {
 			told = 4 // the release says it too

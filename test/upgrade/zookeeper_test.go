@@ -31,7 +31,8 @@ func TestZooKeeper_BeginsAfterTheRollout(t *testing.T) {
 		}
 		s.must(s.put(s.n3, "key"))
 	}
-	if log := s.n1.Logs(); strings.Count(log, "ZooKeeper's clients are refused until all members are upgraded") != 1 || !strings.Contains(log, "upgrade n3") {
+	s.n1.MustLog("upgrade n3")
+	if log := s.n1.Logs(); strings.Count(log, "ZooKeeper's clients are refused until all members are upgraded") != 1 {
 		t.Fatal("the log does not say once why they are refused")
 	}
 
