@@ -170,7 +170,7 @@ func (c contender) failOver() {
 		for range 200 {
 			write()
 		}
-		go func() { c.members[leader].Kill(); close(killed) }()
+		go func() { c.members[leader].Process().Kill(); close(killed) }()
 		gap := time.Duration(0)
 		for last, end := time.Now(), time.Now().Add(time.Second); last.Before(end); last = time.Now() {
 			write()
