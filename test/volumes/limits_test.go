@@ -158,9 +158,10 @@ func TestLimit_SmallDiskCostsOneMember(t *testing.T) {
 		}
 		return err
 	})
-	if log := w.n3.Logs(); !strings.Contains(log, "snapshot") || !strings.Contains(log, "continues after its pause") {
-		t.Error("n3 has not come back by a snapshot")
-	}
+	w.Until("n3 has come back by a snapshot", func() bool {
+		log := w.n3.Logs()
+		return strings.Contains(log, "snapshot") && strings.Contains(log, "continues after its pause")
+	})
 }
 
 // Goal: a paused member uses its whole disk when the majority needs it. Method: outgrow it a little, and kill another.
