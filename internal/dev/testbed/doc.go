@@ -40,8 +40,7 @@
 //   - The limit of memory sizes quotas and buffers. The heap is not measured, since all members share it.
 //   - A steward serves --stdio. It runs no command and no health check, and cannot see its application die.
 //   - A test closes the listeners of Member.Sockets itself.
-//   - There are no signals. If the code calls signal.Notify, TestMain has to call that first, outside virtual time.
-//   - There are no life lanes, unix sockets or host names; see package memnet.
+//   - There are no signals, life lanes, unix sockets or host names; see package memnet.
 //   - Only ephemeral candidates ask a DNS of the bed. Go's resolver is not replaced, so the bed refuses
 //     --discovery-srv, and a test must give no certificate with host names to --peer-cert-file.
 //
