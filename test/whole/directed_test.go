@@ -13,6 +13,7 @@ import (
 
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/internal/service/api"
 )
 
 // onService runs a scenario on a service without clients, and checks its history.
@@ -216,6 +217,23 @@ func TestDeployment_BeginsAgainAfterTheLongestTerm(t *testing.T) {
 		if d.masters.awaitTerm(); d.now() < killed+10*time.Second {
 			c.Errorf("a term has begun after only %v", d.now()-killed)
 		}
+	})
+}
+
+// Goal: a founder that dies before the first election is replaced, although no leader has learned its feature level.
+func TestDeployment_ReplacesAFounderThatNoLeaderHasHeard(t *testing.T) {
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+		d := newRun(c, 1).deploy("blue", 3)
+		lost, other := d.machines[0], d.machines[1]
+		lost.Delay(20*time.Millisecond, c.Others(lost)...) // so that it dies before it can answer a leader
+		other.MustLog("can vote now")
+		d.dropOldest((*testbed.Member).Kill)
+		d.masters.awaitWrite()
+		if all := other.Status().Members; !slices.ContainsFunc(all, func(m api.MemberReport) bool { return m.Name == lost.Name && m.Level == 0 }) {
+			c.Fatalf("the members are %+v", all)
+		}
+		d.add(d.newMachine())
+		d.awaitRecovery()
 	})
 }
 

@@ -162,7 +162,13 @@ func (n *Node) Upkeep(now Time) []raft.Change {
 	if m := &n.member; !n.leads(now) || m.ConfigIndex > m.Commit || len(m.Config.Outgoing) > 0 {
 		return nil
 	}
-	return upkeep(n.sitters(now), n.spares(), n.size(), n.gathered(now))
+	next := upkeep(n.sitters(now), n.spares(), n.size(), n.gathered(now))
+	// Raft changes only one voter at a time while it does not know the feature level of each.
+	// It never learns that of a founder which has died before the first election.
+	if len(next) > 1 && next[0].Kind != raft.ChangeAddLearner && n.member.Config.Level() < raft.LevelJoint {
+		return next[:1]
+	}
+	return next
 }
 
 // sitters returns the members, with the leader last.
