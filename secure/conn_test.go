@@ -191,7 +191,8 @@ func TestListenClients_ExplainsTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := http.Server{}
-	go s.Serve(w.keys(Member, "n1").ListenClients(l))
+	clients := w.keys(Member, "n1").ListenClients(l)
+	go func() { _ = s.Serve(clients) }() // it ends with the test
 	defer s.Close()
 	r, err := http.Get("http://" + l.Addr().String())
 	if err != nil {

@@ -148,7 +148,7 @@ func TestDashboard_SilentMemberAges(t *testing.T) {
 		}
 		s.frame(func(f FrameReport) bool { return len(f.Members) == 2 && f.Members[1].Look != nil })
 		p.CloseClientConnections()
-		p.Server.Close()
+		p.Close()
 		first, _ := s.frame(func(f FrameReport) bool { return f.Members[1].Trouble == "no_answer" })
 		later, _ := s.frame(func(f FrameReport) bool { return f.At.After(first.At.Add(monitor.DashboardInterval)) })
 		a, b := first.Members[1], later.Members[1]

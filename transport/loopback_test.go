@@ -61,7 +61,7 @@ func rawDial(t testing.TB, n *node, bytes ...[]byte) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(patience))
+	_ = conn.SetDeadline(time.Now().Add(patience))
 	for _, b := range bytes {
 		if _, err := conn.Write(b); err != nil {
 			t.Fatal(err)

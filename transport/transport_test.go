@@ -511,13 +511,13 @@ func TestCrowd_DoesNotKeepMembersOut(t *testing.T) {
 		say  func(n *node, i int, conn net.Conn)
 	}{
 		{"nothing", func(*node, int, net.Conn) {}},
-		{"half a hello", func(n *node, i int, conn net.Conn) { conn.Write(hello(n, i)[:30]) }},
+		{"half a hello", func(n *node, i int, conn net.Conn) { _, _ = conn.Write(hello(n, i)[:30]) }},
 		{"byte by byte", func(n *node, i int, conn net.Conn) {
 			for _, b := range hello(n, i)[:60] {
-				conn.Write([]byte{b})
+				_, _ = conn.Write([]byte{b})
 			}
 		}},
-		{"hellos of unknown members", func(n *node, i int, conn net.Conn) { conn.Write(hello(n, i)) }},
+		{"hellos of unknown members", func(n *node, i int, conn net.Conn) { _, _ = conn.Write(hello(n, i)) }},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -206,7 +206,7 @@ func TestStatus_NothingOfAMemberSteersTheTerminal(t *testing.T) {
 		endpoints := threeMembers(c, func(r []*server.StatusReport) { r[1].Name = "\x1b[2Jn2\u202e" })
 		s := survey(c.Context(), endpoints[1:2], time.Second)
 		var out bytes.Buffer
-		s.writeText(&out, false)
+		testenv.Check(t, s.writeText(&out, false))
 		if strings.ContainsAny(out.String(), "\x1b\u202e") {
 			c.Fatalf("the table holds control characters: %q", out.String())
 		}

@@ -92,7 +92,7 @@ func (x *node) signal(sig syscall.Signal, ends bool) *cluster.Process {
 	if ends {
 		x.asked = true
 	}
-	x.proc.Cmd.Process.Signal(sig)
+	_ = x.proc.Cmd.Process.Signal(sig) // it may just have ended
 	return x.proc
 }
 

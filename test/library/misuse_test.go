@@ -121,7 +121,9 @@ func TestLead_FirstLeaderStays(t *testing.T) {
 		for _, name := range []string{"a", "b", "c"} {
 			w.Open(name, nil, veche.Config{})
 			n := w.Nodes[name]
-			go n.Lead(ctx, func(ctx context.Context, _ veche.Term) error { jobs.Add(1); <-ctx.Done(); return nil })
+			go func() {
+				_ = n.Lead(ctx, func(ctx context.Context, _ veche.Term) error { jobs.Add(1); <-ctx.Done(); return nil })
+			}()
 			<-time.After(time.Second) // as terminals are opened one after the other
 		}
 		<-time.After(10 * time.Second)
