@@ -48,6 +48,9 @@ func (m *Member) Put(key, value string, lease int64) {
 // Grant returns a new lease of whole seconds.
 func (m *Member) Grant(ttl time.Duration) int64 {
 	m.c.Helper()
+	if ttl < time.Second {
+		m.c.Fatalf("a lease lasts at least a second, not %v", ttl)
+	}
 	return call(m, pb.NewLeaseClient(m.Conn()).LeaseGrant, &pb.LeaseGrantRequest{TTL: int64(ttl.Seconds())}).ID
 }
 
@@ -101,9 +104,10 @@ func (m *Member) ZooKeeper(timeout time.Duration) (session *zktest.Client) {
 	m.c.Helper()
 	m.c.Await(func(ctx context.Context) error {
 		conn, err := m.c.Keys.Dialer(network.Dial)(ctx, "tcp", m.ZooKeeperAddr())
-		if err == nil {
-			session, err = zktest.Greet(conn, zkwire.Hello{Timeout: int32(timeout.Milliseconds())})
+		if err != nil {
+			return fmt.Errorf("%s opens no session, for which it needs Options.ZooKeeper: %w", m, err)
 		}
+		session, err = zktest.Greet(conn, zkwire.Hello{Timeout: int32(timeout.Milliseconds())})
 		return err
 	})
 	return session

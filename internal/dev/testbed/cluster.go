@@ -61,6 +61,7 @@ type Cluster struct {
 // begin makes the keys, and founds a cluster of some servers.
 func (c *Cluster) begin(servers int) {
 	c.Helper()
+	c.checkOptions()
 	c.makeKeys()
 	for k := range servers {
 		c.Add(fmt.Sprint("n", k+1))
@@ -100,7 +101,7 @@ func ClientAddrs(members ...*Member) (addrs []string) {
 }
 
 // Settle waits until some members, or else all, follow one of them, may vote, and have applied what was committed
-// when they first did so. It returns the leader.
+// when they first did so. It returns the leader. If there are stewards that do not vote, name the members.
 func (c *Cluster) Settle(members ...*Member) (leader *Member) {
 	c.Helper()
 	if len(members) == 0 {
@@ -167,7 +168,7 @@ func (c *Cluster) Await(try func(context.Context) error) {
 			return
 		}
 		if time.Sleep(pause); ctx.Err() != nil {
-			c.Fatalf("after %v: %v", c.patience, err)
+			c.Fatalf("after %v: %v%s", c.patience, err, c.ailments())
 		}
 	}
 }
@@ -193,6 +194,9 @@ func (c *Cluster) find(among []*Member, choose func([]view.Member) int) (found *
 		among = c.Members
 	}
 	among = slices.DeleteFunc(slices.Clone(among), func(m *Member) bool { return !m.Runs() || m.process.isPaused() })
+	if len(among) == 0 {
+		c.Fatalf("no member can answer%s", c.ailments())
+	}
 	c.Await(func(ctx context.Context) error {
 		k := choose(viewsOf(ctx, among))
 		if k < 0 {

@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"sync"
 	"syscall"
-	"testing/synctest"
 	"time"
 
 	"veche/wal"
@@ -30,25 +29,30 @@ func newDisk(bytes int64) *disk {
 
 // SlowDisk makes each sync take some time.
 func (m *Member) SlowDisk(d time.Duration) {
+	m.c.Helper()
 	m.c.virtualFault("slow the disk of %s to %v", m, d)
 	m.disk.change(func() { m.disk.delay = d })
 }
 
 // HangDisk makes each sync wait for HealDisk.
 func (m *Member) HangDisk() {
+	m.c.Helper()
 	m.c.virtualFault("hang the disk of %s", m)
 	m.disk.change(func() { m.disk.hung = true })
 }
 
 // FillDisk has another program take all free space but some bytes. What the member frees later stays free.
+// Small writes may go on for a while, since a segment of the log has its space from the start.
 func (m *Member) FillDisk(left int64) {
-	synctest.Wait()
+	m.c.Helper()
+	m.c.rest()
 	m.c.virtualFault("fill the disk of %s but for %d bytes", m, left)
 	m.disk.change(func() { m.disk.foreign = max(m.disk.bytes-sizeOf(m.root)-left, 0) })
 }
 
 // HealDisk ends all faults of the disk.
 func (m *Member) HealDisk() {
+	m.c.Helper()
 	m.c.virtualFault("heal the disk of %s", m)
 	m.disk.change(func() { m.disk.foreign, m.disk.delay, m.disk.hung = 0, 0, false })
 }

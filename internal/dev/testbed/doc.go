@@ -18,6 +18,12 @@
 // Only the test's goroutine may call the methods. Any goroutine may use the connections and contexts that they
 // return, and play an Application.
 //
+// Report failures with c.Fatal and c.Error, not with the outer t. A process that exits does not fail the test by
+// itself, so check it with Runs or MustExit.
+//
+// Cluster.Found returns once the cluster works. To strike earlier, give "--initial-cluster="+List(...) to each
+// member's Serve. steward_test.go has examples of stewards and DNS, and test/whole has a replacement and a restore.
+//
 // # Processes
 //
 // A test that needs the kernel or another program has the build tag system, and uses the same methods:

@@ -19,6 +19,7 @@ func (m *Member) Cut(others ...*Member) {
 func (m *Member) CutTo(others ...*Member) {
 	m.c.Helper()
 	m.c.Notef("cut from %s to %v", m, others)
+	m.c.needOthers(others)
 	for _, other := range others {
 		m.changeLink(other, cut)
 	}
@@ -48,6 +49,8 @@ func (c *Cluster) Heal() {
 
 // HangUp has the proxy of Options.Proxied end all connections in good order.
 func (c *Cluster) HangUp() {
+	c.Helper()
+	c.needProcesses("HangUp")
 	c.Notef("hang up")
 	c.host.proxy.HangUp()
 }
@@ -57,6 +60,7 @@ func cut(l *memnet.Link) { l.Cut = true }
 func (m *Member) bothWays(action string, others []*Member, change func(*memnet.Link)) {
 	m.c.Helper()
 	m.c.Notef("%s between %s and %v", action, m, others)
+	m.c.needOthers(others)
 	for _, other := range others {
 		m.changeLink(other, change)
 		other.changeLink(m, change)

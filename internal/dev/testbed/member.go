@@ -103,7 +103,7 @@ func (m *Member) Serve(flags ...string) {
 	m.serve(false, flags)
 }
 
-// Found is Serve for veche found.
+// Found is Serve for veche found, which founds a cluster of one.
 func (m *Member) Found(flags ...string) {
 	m.c.Helper()
 	m.serve(true, flags)
@@ -120,6 +120,7 @@ func (m *Member) Sockets() *memnet.Process {
 // Start starts the latest command again, or veche serve after veche found.
 func (m *Member) Start() {
 	m.c.Helper()
+	m.mustHaveStarted()
 	m.again()
 }
 
@@ -168,10 +169,11 @@ func (m *Member) Wipe() {
 // the message that it has printed last.
 func (m *Member) Exit() error {
 	m.c.Helper()
+	m.mustHaveStarted()
 	select {
 	case <-m.process.ended():
 	case <-time.After(m.c.patience):
-		m.c.Fatalf("%s does not exit", m)
+		m.c.Fatalf("%s does not exit; it %s", m, m.state())
 	}
 	return m.process.result()
 }
@@ -198,7 +200,11 @@ func (m *Member) MustExitWith(code int, parts ...string) {
 }
 
 // Log returns what the latest process has logged.
-func (m *Member) Log() string { return m.logs[len(m.logs)-1].String() }
+func (m *Member) Log() string {
+	m.c.Helper()
+	m.mustHaveStarted()
+	return m.logs[len(m.logs)-1].String()
+}
 
 // Logs returns what all its processes have logged.
 func (m *Member) Logs() string {
@@ -212,6 +218,7 @@ func (m *Member) Logs() string {
 // MustLog waits for a line of the latest process that has all parts, after the line that it has returned last.
 func (m *Member) MustLog(parts ...string) string {
 	m.c.Helper()
+	m.mustHaveStarted()
 	return m.logs[len(m.logs)-1].Await(parts...)
 }
 
@@ -226,7 +233,7 @@ func (m *Member) addr(port uint16) string { return netip.AddrPortFrom(m.IP, port
 func (m *Member) must(run bool, action string) {
 	m.c.Helper()
 	if m.c.rest(); m.Runs() != run {
-		m.c.Fatalf("cannot %s %s; it has a process: %v", action, m, !run)
+		m.c.Fatalf("cannot %s %s; it %s", action, m, m.state())
 	}
 	m.c.Notef("%s %s", action, m)
 }

@@ -53,8 +53,10 @@ func (c *Cluster) Spawn(cmd *exec.Cmd) *child.Process {
 }
 
 // Veche runs the program to its end, and returns its exit code and its output, which its messages follow.
+// It needs Processes. The tests of cmd/veche run its commands in virtual time, with Context.
 func (c *Cluster) Veche(args ...string) (code int, text string) {
 	c.Helper()
+	c.needProcesses("Veche")
 	p := c.Spawn(exec.Command(c.options.Program, args...))
 	p.In.Close()
 	return p.Exit(), p.Out.String() + p.Log.String()

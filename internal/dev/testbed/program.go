@@ -52,6 +52,7 @@ func (m *Member) execSteward(args []string) (io.Writer, io.Reader) {
 
 func (m *Member) command(words []string) *exec.Cmd {
 	m.c.Helper()
+	m.c.needProcesses("Exec")
 	words = slices.Concat(m.Starter, words)
 	if m.Memory > 0 {
 		limit, err := m.c.MemoryGroup().Starter(m.Memory)

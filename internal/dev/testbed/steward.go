@@ -60,7 +60,7 @@ func (p *guest) elect(args []string) (io.Writer, io.Reader) {
 	return near, near
 }
 
-// App returns the application of the latest process.
+// App returns the application of the latest process, or nil if that is no steward.
 func (m *Member) App() *Application { return m.app }
 
 // AwaitReady waits until /readyz of each member's client address answers 200. It asks without TLS, as a probe does.

@@ -2,7 +2,6 @@ package testbed
 
 import (
 	"cmp"
-	"fmt"
 	"net/netip"
 	"os/signal"
 	"syscall"
@@ -38,6 +37,7 @@ func (o Options) Virtual(t *testing.T, servers int, test func(*Cluster)) {
 	_, stop := signal.NotifyContext(t.Context(), syscall.SIGWINCH)
 	stop()
 	testenv.Bubble(t, func(t *testing.T) {
+		t.Helper()
 		// A bubble begins in 2000, but terms and revisions are derived from dates since the first release.
 		time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)))
 		c := &Cluster{TB: t, T: t, options: o, patience: patience, history: child.NewTimeline(t)}
@@ -64,14 +64,6 @@ func (c *Cluster) rest() {
 	if c.isVirtual() {
 		synctest.Wait()
 	}
-}
-
-// virtualFault notes an action that processes do not have.
-func (c *Cluster) virtualFault(format string, args ...any) {
-	if !c.isVirtual() {
-		c.Fatalf("only a test in virtual time can %s", fmt.Sprintf(format, args...))
-	}
-	c.Notef(format, args...)
 }
 
 // newIP returns the address of a further machine. The test has the number 0.
