@@ -36,7 +36,7 @@ help:
 # With two packages go build compiles and does not link, so its output is only progress.
 ## run five servers, kill the leader and cut the network
 demo:
-	@echo 'Compiling the demo. The first time, this takes a minute or two.'
+	@echo 'Compiling the demo. The first time, this takes about two minutes on two cores.'
 	@all=$$(go list -deps ./cmd/veche | wc -l); $(LAZY_GC) go build -v ./cmd/veche ./raft 2>&1 | while read -r line; do \
 		n=$$((n + 1)); case "$$line" in *[\ :]*) echo "$$line" ;; *) printf '\r%d of %d packages ' $$n $$all ;; esac; done
 	@echo; $(VECHE) demo
@@ -50,7 +50,7 @@ AWK = $(if $(shell command -v mawk),mawk -W interactive,awk)
 ## run the tests that need only Go
 test:
 	@! gofmt -l . | sed 's/$$/ is not formatted; run make fix/' | grep .
-	@echo 'Testing. On two cores this takes about two minutes, and five the first time.'
+	@echo 'Testing. On two cores this takes up to three minutes, and four to six the first time.'
 	@began=$$(date +%s); export $(LAZY_GC); packages=$$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...) || exit; \
 	{ $(QUICK) $(ARGS) $$packages; code=$$?; \
 	  go build -buildvcs=false -ldflags=-w -o bin/quick/veche ./cmd/veche && \

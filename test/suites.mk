@@ -32,11 +32,13 @@ test-system: bin/test/veche
 ## run the tests that make test shortens or leaves out, at full size
 test-sizes: ; $(LAZY_GC) $(TEST) -tags= $(call packages_of,$(filter-out $(call files_with,^//go:build.*[^!]system),$(call files_with,testing\.Short\b|testenv\.Size\b|rapid\.T\b|^func $(EXHAUSTIVE))))
 TIMES = 10
+STRESSED = $(PREBUILT) go test -C $(PKG) -timeout 60m -vet=off -tags system,$(TAG)
 ## repeat the tests RUN of the package PKG beside two busy processes
 stress: bin/test/veche
 	@[ -n "$(PKG)" ] || { echo 'Name the tests, as in: make stress PKG=./cmd/veche RUN=TestServe_ TIMES=10' >&2; exit 2; }
+	@$(STRESSED) -list '$(firstword $(subst /, ,$(or $(value RUN),.)))' . | grep -qE '^(Test|Example|Fuzz)' || { echo 'No test of $(PKG) matches RUN. Does it need a TAG?' >&2; exit 2; }
 	@busy() { while kill -0 $$$$ 2>/dev/null; do :; done; }; busy & busy & \
-	$(PREBUILT) go test -C $(PKG) -timeout 0 -vet=off -tags system,$(TAG) -v -failfast -count $(TIMES) -run '$(value RUN)' . $(ARGS)
+	$(STRESSED) -v -failfast -count $(TIMES) -run '$(value RUN)' . $(ARGS)
 # Packages whose tests only compute, and the others.
 COMPUTING = ./web/... ./raft/... ./internal/consensus/replica ./internal/rules/founding/restored ./internal/rules/founding/diskless ./sim/... ./store ./wal
 WAITING = $(filter-out $(shell go list $(COMPUTING)),$(shell go list ./cmd/veche ./server ./transport ./...))
