@@ -13,7 +13,14 @@ import (
 // Each comes with a claim, the UDP port of the same number: it keeps other clusters of this
 // package away while no server has the TCP port.
 func HoldPorts(n int) (held []net.Listener, claims []io.Closer, err error) {
-	port := demoPortMin + rand.IntN(demoPortMax-demoPortMin)
+	return HoldPortsAbove(0, n)
+}
+
+// HoldPortsAbove is HoldPorts for the next free ports above one. For 0 it draws a port that leaves room above it.
+func HoldPortsAbove(port, n int) (held []net.Listener, claims []io.Closer, err error) {
+	if port == 0 {
+		port = demoPortMin + rand.IntN((demoPortMax-demoPortMin)*9/10)
+	}
 	for range demoPortMax - demoPortMin {
 		if port++; port >= demoPortMax {
 			port = demoPortMin

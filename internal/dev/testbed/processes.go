@@ -21,6 +21,7 @@ import (
 // host is the real machine, on whose loopback interface all members are.
 type host struct {
 	proxy    *loopback.Proxy
+	lastPort int
 	founders sync.Map      // from the id that a member would have as a founder to its name
 	group    *cgroup.Group // nil until a process has a limit of memory
 }
@@ -71,9 +72,15 @@ func (c *Cluster) MemoryGroup() cgroup.Group {
 	return *c.host.group
 }
 
-// place gives a member its ports.
+// place gives a member its ports. As in virtual time, addresses rise in the order of Add, since the lowest one has
+// a role of its own among ephemeral candidates.
 func (h *host) place(m *Member) {
-	port := func() uint16 { return netip.MustParseAddrPort(testenv.FreeAddr(m.c)).Port() }
+	port := func() uint16 {
+		l := testenv.ListenAbove(m.c, h.lastPort)
+		defer l.Close()
+		h.lastPort = l.Addr().(*net.TCPAddr).Port
+		return uint16(h.lastPort)
+	}
 	m.IP = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	m.ports = ports{client: port(), peer: port(), http: port(), zooKeeper: port()}
 	m.ports.front = m.ports.peer

@@ -3,6 +3,7 @@
 package testbed
 
 import (
+	"slices"
 	"testing"
 
 	"veche/internal/daemon/cli"
@@ -12,6 +13,9 @@ import (
 func TestProcesses_ShareTheVocabulary(t *testing.T) {
 	scenario := func(c *Cluster) {
 		servers := c.Others()
+		if addrs := ClientAddrs(servers...); !slices.IsSorted(addrs) {
+			c.Errorf("the addresses %v do not rise", addrs)
+		}
 		for _, fault := range []struct{ begin, end func(*Member) }{
 			{(*Member).Kill, (*Member).Start},
 			{(*Member).Stop, (*Member).Start},

@@ -10,7 +10,13 @@ import (
 // Listen listens on a port of loopback. No other test takes the port before this one ends, even if it is closed.
 func Listen(t testing.TB) net.Listener {
 	t.Helper()
-	held, claims, err := loopback.HoldPorts(1)
+	return ListenAbove(t, 0)
+}
+
+// ListenAbove is Listen for the next free port above one, or for any if that is 0.
+func ListenAbove(t testing.TB, port int) net.Listener {
+	t.Helper()
+	held, claims, err := loopback.HoldPortsAbove(port, 1)
 	Check(t, err)
 	t.Cleanup(func() {
 		held[0].Close()
