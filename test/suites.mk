@@ -53,7 +53,7 @@ SEQUENTIAL = StoreMemory_ Page_RealFilesFit Restore_(FullDisk|NoRoom|Waits)
 DRIVING = Tools_ Memory_(Container|Crowd|Directory|Filled|Puts|SmallKeys|TakesMore|WatchOf) Metrics_OfEtcds \
 	Etcd_(Discards|ForceNew|Kubeadm|SaysWhen|SetUps) Founding_WaitsForAllAndSays Advice_SuccessorOf \
 	Serve_(AllHaveLost|DamagedLog|FetchesALost|FoundsAndGrows|JoinedMember|NamesALost|NeedsOnly|OlderCopy|PassesAnEntry) \
-	Serve_(ReadyOnlyAfter|RepairsFromItsLog|ReplacesADamaged|ReplaysAComparison|ReturnsSpace|SaysWhoKeeps|StalledWatcher|WipedDisk)
+	Serve_(ReadyOnlyAfter|RepairsFlipped|RepairsFromItsLog|ReplacesADamaged|ReplaysAComparison|ReturnsSpace|SaysWhoKeeps|StalledWatcher|WipedDisk)
 # The detector clears its records of a large allocation in place, which is cheaper than mapping new pages.
 # It needs cgo, which the programs that the tests build do not.
 RACE = GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=67108864" CGO_ENABLED=1 $(TEST) -race -exec 'env CGO_ENABLED=0'

@@ -22,11 +22,14 @@ import (
 
 // Goal: flipped bits on one member at a time cause no wrong answer and no failed write, and in the end each member
 // holds every value. Method: flip 200 bits in the files of three running servers, which clients write to and read
-// from. Then read all values from each server while the others are down.
+// from. Then read all values from each server while the others are down. It is a system test for its cost.
 func TestServe_RepairsFlippedBits(t *testing.T) {
 	testenv.Parallel(t)
+	testbed.Options{Flags: scrubbing, Disk: 8 << 30}.Virtual(t, 3, flipUnderClients)
+}
+
+func flipUnderClients(c *testbed.Cluster) {
 	const count, rounds, flips = 40, 5, 200
-	c := testbed.Options{Flags: append(scrubbing, "--election-timeout", "2s-4s")}.Processes(t, 3)
 	n1 := c.Members[0]
 	random := rand.New(rand.NewPCG(testenv.Seed(c), 0))
 	putLarge(c, n1, 0, count)
