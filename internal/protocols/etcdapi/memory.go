@@ -97,6 +97,11 @@ func (u *usage) reserve(ctx context.Context, bytes int64) error {
 	if u.hasRoom(bytes) {
 		return nil
 	}
+	return u.awaitRoom(ctx, bytes)
+}
+
+// awaitRoom is reserve for an answer that has to wait.
+func (u *usage) awaitRoom(ctx context.Context, bytes int64) error {
 	if bytes > u.s.cfg.Memory.Large.Limit() {
 		return u.refuse(listen.LimitAnswerSize, errAnswerTooLarge)
 	}

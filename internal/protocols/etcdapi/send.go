@@ -34,11 +34,14 @@ func (u *usage) encode(ctx context.Context, answer any) (any, error) {
 		u.takeRoom().Release()
 		return nil, status.Errorf(codes.Internal, "veche: the answer cannot be encoded: %v", err)
 	}
-	tracked, ok := u.track(buf)
-	if !ok {
+	if tracked, ok := u.track(buf); ok {
+		return tracked, nil
+	}
+	// Other answers have taken the room since reserve saw it. This one waits, since it would end a client that reads.
+	if u.awaitRoom(ctx, int64(size)) != nil {
 		return nil, errAnswerMemory
 	}
-	return tracked, nil
+	return u.encode(ctx, answer)
 }
 
 // send sends a message of a stream, and charges a bulk one to the client. A mem.BufferSlice for
@@ -67,12 +70,25 @@ func (u *usage) send(ctx context.Context, stream grpc.ServerStream, m any) (err 
 }
 
 // track charges an encoded answer to the client until it is sent or the connection is
-// closed. It returns false if there is no memory for it. buf must be from newAnswer, and
+// closed. It returns false if the answer has to wait; see hasRoom. buf must be from newAnswer, and
 // the request must have reserved its size.
-func (u *usage) track(buf *[]byte) (mem.BufferSlice, bool) { return u.trackAfter(0, buf) }
+func (u *usage) track(buf *[]byte) (mem.BufferSlice, bool) { return u.chargeAnswer(0, buf, true) }
 
-// trackAfter is track for the last buffer of an answer that has other bytes before it.
+// trackAfter is track for the last buffer of an answer that has other bytes before it. That answer cannot wait,
+// so false means that there is no memory for it.
 func (u *usage) trackAfter(before int64, buf *[]byte) (mem.BufferSlice, bool) {
+	tracked, ok := u.chargeAnswer(before, buf, false)
+	if !ok {
+		_ = u.refuse(listen.LimitAnswerMemory, nil)
+	}
+	return tracked, ok
+}
+
+func (u *usage) chargeAnswer(before int64, buf *[]byte, canWait bool) (mem.BufferSlice, bool) {
+	acquire := (*listen.Budget).Acquire
+	if behind := u.conn.Unsent.Add(1) > 1; behind && canWait {
+		acquire = (*listen.Budget).AcquireSpare
+	}
 	sent := &whenSent{conn: u.conn, charge: u.takeRoom()}
 	var ok bool
 	if sent.charge != nil {
@@ -80,11 +96,10 @@ func (u *usage) trackAfter(before int64, buf *[]byte) (mem.BufferSlice, bool) {
 		// gRPC does not report whether a closed connection had unsent data. A small
 		// charge then remains until it is the oldest, and is ended without harm.
 		sent.stop = context.AfterFunc(u.conn.Open, sent.charge.Release)
-	} else if sent.charge, ok = u.s.cfg.Memory.Answers.Acquire(u.held(before+int64(cap(*buf))), u.conn); !ok {
-		_ = u.refuse(listen.LimitAnswerMemory, nil)
+	} else if sent.charge, ok = acquire(&u.s.cfg.Memory.Answers, u.held(before+int64(cap(*buf))), u.conn); !ok {
+		u.conn.Unsent.Add(-1)
 		return nil, false
 	}
-	u.conn.Unsent.Add(1)
 	return mem.BufferSlice{mem.NewBuffer(buf, sent)}, true
 }
 

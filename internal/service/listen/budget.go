@@ -95,8 +95,22 @@ func (b *Budget) setLimit(bytes int64) {
 
 // Acquire returns a new open small charge, or false if there is no room.
 func (b *Budget) Acquire(bytes int64, t Transfer) (*Charge, bool) {
-	c := &Charge{budget: b}
 	b.mu.Lock()
+	return b.acquireAndUnlock(bytes, t)
+}
+
+// AcquireSpare is Acquire, but also returns false if the budget is Crowded. It checks and charges in one step.
+func (b *Budget) AcquireSpare(bytes int64, t Transfer) (*Charge, bool) {
+	b.mu.Lock()
+	if b.Crowded() {
+		b.mu.Unlock()
+		return nil, false
+	}
+	return b.acquireAndUnlock(bytes, t)
+}
+
+func (b *Budget) acquireAndUnlock(bytes int64, t Transfer) (*Charge, bool) {
+	c := &Charge{budget: b}
 	b.begin(c, t)
 	if !b.resizeAndUnlock(c, bytes, true) {
 		c.Release()
