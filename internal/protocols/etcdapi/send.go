@@ -34,8 +34,10 @@ func (u *usage) encode(ctx context.Context, answer any) (any, error) {
 		u.takeRoom().Release()
 		return nil, status.Errorf(codes.Internal, "veche: the answer cannot be encoded: %v", err)
 	}
-	if tracked, ok := u.track(buf); ok {
+	if tracked, waits := u.track(buf); tracked != nil {
 		return tracked, nil
+	} else if !waits {
+		return nil, errAnswerMemory
 	}
 	// Other answers have taken the room since reserve saw it. This one waits, since it would end a client that reads.
 	if u.awaitRoom(ctx, int64(size)) != nil {
@@ -70,23 +72,20 @@ func (u *usage) send(ctx context.Context, stream grpc.ServerStream, m any) (err 
 }
 
 // track charges an encoded answer to the client until it is sent or the connection is
-// closed. It returns false if the answer has to wait; see hasRoom. buf must be from newAnswer, and
+// closed. Without room it returns nil, and whether the answer is to wait; see hasRoom. buf must be from newAnswer, and
 // the request must have reserved its size.
 func (u *usage) track(buf *[]byte) (mem.BufferSlice, bool) { return u.chargeAnswer(0, buf, true) }
 
 // trackAfter is track for the last buffer of an answer that has other bytes before it. That answer cannot wait,
 // so false means that there is no memory for it.
 func (u *usage) trackAfter(before int64, buf *[]byte) (mem.BufferSlice, bool) {
-	tracked, ok := u.chargeAnswer(before, buf, false)
-	if !ok {
-		_ = u.refuse(listen.LimitAnswerMemory, nil)
-	}
-	return tracked, ok
+	tracked, _ := u.chargeAnswer(before, buf, false)
+	return tracked, tracked != nil
 }
 
-func (u *usage) chargeAnswer(before int64, buf *[]byte, canWait bool) (mem.BufferSlice, bool) {
+func (u *usage) chargeAnswer(before int64, buf *[]byte, canWait bool) (_ mem.BufferSlice, waits bool) {
 	acquire := (*listen.Budget).Acquire
-	if behind := u.conn.Unsent.Add(1) > 1; behind && canWait {
+	if waits = u.conn.Unsent.Add(1) > 1 && canWait; waits {
 		acquire = (*listen.Budget).AcquireSpare
 	}
 	sent := &whenSent{conn: u.conn, charge: u.takeRoom()}
@@ -97,10 +96,12 @@ func (u *usage) chargeAnswer(before int64, buf *[]byte, canWait bool) (mem.Buffe
 		// charge then remains until it is the oldest, and is ended without harm.
 		sent.stop = context.AfterFunc(u.conn.Open, sent.charge.Release)
 	} else if sent.charge, ok = acquire(&u.s.cfg.Memory.Answers, u.held(before+int64(cap(*buf))), u.conn); !ok {
-		u.conn.Unsent.Add(-1)
-		return nil, false
+		if u.conn.Unsent.Add(-1); !waits {
+			_ = u.refuse(listen.LimitAnswerMemory, nil)
+		}
+		return nil, waits
 	}
-	return mem.BufferSlice{mem.NewBuffer(buf, sent)}, true
+	return mem.BufferSlice{mem.NewBuffer(buf, sent)}, false
 }
 
 // sentAnswers are the buffers of small answers that gRPC has sent.

@@ -22,16 +22,16 @@ func TestTrack_LateAnswersWait(t *testing.T) {
 	var sent int64
 	for _, u := range all {
 		crowded := memory.Answers.Crowded()
-		if _, ok := u.track(newAnswer(size)); ok == crowded {
-			t.Fatalf("with %d bytes held, an answer is sent: %v", memory.Answers.Bytes(), ok)
-		} else if ok {
+		if tracked, waits := u.track(newAnswer(size)); waits != crowded {
+			t.Fatalf("with %d bytes held, an answer waits: %v", memory.Answers.Bytes(), waits)
+		} else if tracked != nil {
 			sent++
 		}
 	}
 	if unsent := conn.Unsent.Load(); sent == answers || unsent != sent {
 		t.Errorf("%d answers were charged, and the connection counts %d", sent, unsent)
 	}
-	if _, ok := (&usage{s: front, conn: &listen.Conn{}}).track(newAnswer(size)); !ok {
+	if tracked, _ := (&usage{s: front, conn: &listen.Conn{}}).track(newAnswer(size)); tracked == nil {
 		t.Error("the first answer of another connection has to wait")
 	}
 }
