@@ -110,7 +110,7 @@ func (m *machine) shell(script string, env ...string) {
 	m.Exec(slices.Concat([]string{"env", "-i"}, m.env, env, []string{"sh", "-c", "exec >&2\n" + script})...)
 }
 
-// until calls try until it succeeds, and gives each attempt ten seconds.
+// until calls try until it succeeds, with a timeout of ten seconds for each attempt.
 func (m *machine) until(what string, try func(context.Context) error) {
 	m.c.Helper()
 	m.c.Notef("%s at %s", what, m)

@@ -97,7 +97,7 @@ func TestSkip_EntryThatKillsItsAppliers(t *testing.T) {
 func skipPoison(c *testbed.Cluster, sturdy *testbed.Member) {
 	sturdy.Put("before", "1", 0)
 	soon, stop := context.WithTimeout(c.Context(), time.Second)
-	_, _ = kvOf(sturdy).Put(soon, &pb.PutRequest{Key: []byte("poison"), Value: []byte("1")}) // nobody knows what becomes of it
+	_, _ = kvOf(sturdy).Put(soon, &pb.PutRequest{Key: []byte("poison"), Value: []byte("1")}) // its outcome is unknown
 	stop()
 
 	var entry uint64
