@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"veche/internal/consensus/progress"
 	"veche/internal/consensus/replica"
 	"veche/internal/sys/relay"
 	"veche/raft"
@@ -119,6 +120,7 @@ type Host struct {
 	network   Network
 	replay    replay
 	stall     stall
+	judging   judging
 	mending   mending
 	scrubbing scrubbing
 	written   written // used by the loop goroutine only
@@ -202,6 +204,10 @@ func Start(cfg Config) (*Host, error) {
 		wakeKeeper: make(chan struct{}, 1), mayPrepare: make(chan struct{}, 1),
 		stop: make(chan struct{}), done: make(chan struct{}),
 		published: &published{}, outdated: &published{}, changed: make(chan struct{}), mending: newMending(), scrubbing: newScrubbing(),
+		judging: judging{
+			judge: progress.NewJudge(cfg.Raft.Self, seed(cfg.Raft.Incarnation, cfg.Raft.Boot)),
+			asked: make(chan *trial, trialsPerTurn), wakeWriter: make(chan struct{}, 1),
+		},
 	}
 	h.calls.New = func() any { return &call{done: make(chan replica.Result, 1)} }
 	if err := h.addGroup(); err != nil {
@@ -238,7 +244,7 @@ func (h *Host) addGroup() error {
 		snapshot, size = file, file.Data()
 	}
 	cfg := replica.GroupConfig{Raft: h.cfg.Raft, SnapshotBytes: h.cfg.SnapshotBytes, SnapshotBytesMin: h.cfg.SnapshotBytesMin, Capacity: h.cfg.Capacity}
-	cfg.Reached = h.cfg.Reached
+	cfg.Reached, cfg.Listener = h.cfg.Reached, h.judging.judge
 	if m, ok := h.cfg.StateMachine.(Leveler); ok {
 		cfg.Raft.Needs = m.CommandLevel
 	}
@@ -361,6 +367,7 @@ func (h *Host) runLoop() {
 		asked := h.takeInbox()
 		now, eager := h.clocks.now()
 		h.loop.Turn(now, eager, &out)
+		h.judgeProgress(now, &out)
 		h.counters.turns.Add(1)
 		// A leader that gives up leadership publishes that before it sends the message that
 		// does it.
@@ -370,6 +377,7 @@ func (h *Host) runLoop() {
 		h.carryOut(&out)
 		h.queueRenewal()
 		h.limitReplay()
+		h.judging.endTrials()
 		for _, a := range asked {
 			close(a)
 		}

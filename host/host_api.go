@@ -169,8 +169,11 @@ func Restore(sm StateMachine, base raft.Base, in io.Reader) error {
 // the new configuration is the only one. The error is a RefusedError if nothing was
 // changed; it names the leader if that is another server. If the error is ErrUnknown, or
 // wraps it with ctx's error, the change may or may not take effect: look at
-// Status().Config.
+// Status().Config. Before a change of the voters, the members test their disks; see Examine.
 func (h *Host) Change(ctx context.Context, changes []raft.Change) (raft.Index, error) {
+	if err := h.examineFor(ctx, changes); err != nil {
+		return 0, err
+	}
 	r := h.ask(ctx, question{changes: append([]raft.Change{}, changes...)})
 	var refused *RefusedError
 	if errors.As(r.Err, &refused) && refused.Leader != 0 {
@@ -384,7 +387,7 @@ func (h *Host) Brief() Brief {
 func (h *Host) Now() raft.Time { return h.now() }
 
 // Changed returns a channel that is closed when the role, the leader, the term, the target
-// of a transfer, NoRoom, Fault or Err differs from the current one. Call it before Status, so
+// of a transfer, NoRoom, Verdict.Relieved, Verdict.Away, Fault or Err differs from the current one. Call it before Status, so
 // that no change between the calls is missed.
 func (h *Host) Changed() <-chan struct{} {
 	h.statusMu.Lock()

@@ -14,16 +14,41 @@ import (
 // promise may depend on it.
 func (h *Host) runWriter() {
 	dead := false
-	for rs := range h.writes {
-		if !dead {
-			dead = !h.write(rs)
-		}
-		clear(rs)
+	for {
 		select {
-		case h.spare <- rs[:0]:
-		default:
+		case <-h.judging.wakeWriter:
+			dead = dead || !h.testDisk()
+		case rs, open := <-h.writes:
+			if !open {
+				return
+			}
+			dead = dead || !h.write(rs)
+			clear(rs)
+			select {
+			case h.spare <- rs[:0]:
+			default:
+			}
 		}
 	}
+}
+
+// testDisk carries out the tests that are due. It returns false if the log has failed.
+func (h *Host) testDisk() bool {
+	test := h.judging.test.Load()
+	if test == h.judging.tested.Load() || len(h.writes) > 0 || h.stopping() {
+		return true // a write is as good a test, and a slow disk gets no further work
+	}
+	if err := h.cfg.Log.Probe(); err != nil {
+		h.failLog(err)
+		return false
+	}
+	h.judging.tested.Store(test)
+	signal(h.signal)
+	return true
+}
+
+func (h *Host) failLog(err error) {
+	h.fail(fmt.Errorf("the log cannot be written, so this server has stopped: %w", err))
 }
 
 // write appends and syncs records, and reports them to the loop. It returns false if the
@@ -36,13 +61,17 @@ func (h *Host) write(rs []wal.Record) bool {
 		h.scrubbing.renewed <- h.cfg.Log.Renew(map[raft.GroupID][]raft.Entry{h.group: rs[k].Write.Entries})
 		rs = rs[k+1:] // if the log is dead, Append says so
 	}
+	test := h.judging.test.Load()
 	err := h.cfg.Log.Append(rs)
 	if err == nil {
 		err = h.cfg.Log.Sync()
 	}
 	if err != nil {
-		h.fail(fmt.Errorf("the log cannot be written, so this server has stopped: %w", err))
+		h.failLog(err)
 		return false
+	}
+	if h.judging.tested.Store(test); len(rs) > 0 {
+		h.judging.stored.Store(uint64(rs[len(rs)-1].Write.Seq))
 	}
 	h.counters.syncs.Add(1)
 	h.counters.records.Add(uint64(len(rs)))

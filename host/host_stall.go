@@ -26,10 +26,8 @@ type stall struct {
 	writes atomic.Uint64 // 1 plus the writes of the snapshot being saved; 0 if there is none
 	loaded atomic.Uint64 // bytes of the snapshots that the applier has read
 
-	longest  raft.Duration // of the stalls for which this member gave up leadership
-	warnAt   raft.Time     // the earliest time for the next warning
-	progress [3]uint64     // begun, Host.applied and loaded, as the loop last saw them
-	wait     wait
+	longest raft.Duration // of the stalls for which this member gave up leadership
+	wait    wait
 
 	written   uint64    // writes, as the loop last saw it
 	writtenAt raft.Time // since when
@@ -37,10 +35,10 @@ type stall struct {
 
 // wait is a time in which entries wait and the applier makes no progress.
 type wait struct {
-	since   raft.Time  // 0 if no entries wait
-	lookAt  raft.Time  // when to look at the other members again
-	asked   raft.Index // the first index that they were asked for, or 0
-	aheadAt raft.Time  // since when one is known to have applied it, or 0
+	lasted  raft.Duration // by the verdict
+	lookAt  raft.Time     // when to look at the other members again
+	asked   raft.Index    // the first index that they were asked for, or 0
+	aheadAt raft.Time     // since when one is known to have applied it, or 0
 	yielded bool
 }
 
@@ -62,27 +60,16 @@ func (h *Host) watchMachine(now raft.Time, out *replica.Effects) {
 	}
 }
 
-// watchApplier notes the progress of the applier, and acts if there is none.
+// watchApplier acts if the applier of a leader makes no progress.
 func (h *Host) watchApplier(now raft.Time, out *replica.Effects) {
-	s, w := &h.stall, &h.stall.wait
-	applied := h.applied.Load()
-	progress := [3]uint64{s.begun.Load(), applied, s.loaded.Load()}
-	if idle := h.core.Queued() <= raft.Index(applied) || h.core.NoRoom(); idle || progress != s.progress || w.since == 0 {
+	s, w, lasted := &h.stall, &h.stall.wait, h.judging.judge.MachineWaited()
+	if lasted < w.lasted {
 		if w.yielded {
-			s.longest = max(s.longest, raft.Duration(now-w.since))
+			s.longest = max(s.longest, w.lasted)
 		}
-		s.progress, *w = progress, wait{}
-		if !idle {
-			w.since, w.lookAt = now, now+raft.Time(stallMin)
-		}
-		return
+		*w = wait{}
 	}
-	if now-w.since >= raft.Time(stallWarning) && now >= s.warnAt {
-		s.warnAt = now + raft.Time(stallWarningRest)
-		h.log.Warn("the state machine applies nothing although entries wait: one of its methods or a reader is slow, blocked, or waits for this member",
-			"group", h.group, "index", max(progress[0], applied), "for", time.Duration(now-w.since))
-	}
-	if now >= w.lookAt && h.core.Core().Role() == raft.Leader {
+	if w.lasted = lasted; lasted >= stallMin && now >= w.lookAt && h.core.Core().Role() == raft.Leader {
 		h.yieldIfBehind(now, out)
 	}
 }
@@ -92,7 +79,7 @@ func (h *Host) yieldIfBehind(now raft.Time, out *replica.Effects) {
 	w, status := &h.stall.wait, h.core.Core().Status()
 	w.lookAt = now + raft.Time(status.Heartbeat)
 	patience := raft.Time(max(stallMin, stallTimeouts*status.ElectionMax, min(h.stall.longest, stallMax)))
-	if now-w.since < patience {
+	if raft.Time(w.lasted) < patience || h.judging.judge.Verdict().Blocked { // an election needs the disks of a majority
 		return
 	}
 	if w.asked == 0 {
@@ -107,7 +94,7 @@ func (h *Host) yieldIfBehind(now raft.Time, out *replica.Effects) {
 	case now-w.aheadAt >= patience:
 		w.aheadAt, w.yielded = 0, true
 		h.log.Warn("the leader gives up leadership, since its state machine applies nothing while another member's does",
-			"group", h.group, "to", h.memberName(to), "for", time.Duration(now-w.since))
+			"group", h.group, "to", h.memberName(to), "for", time.Duration(w.lasted))
 		h.deliver(func(in *replica.Inbox) { in.Transfer(h.group, to) })
 	}
 }

@@ -21,7 +21,7 @@ func (h *Host) publish(now raft.Time, changed bool) {
 		Unsettled: n.Unsettled, Reads: n.Reads, Backlog: n.Backlog,
 		Resent: n.Resent, Ignored: n.Ignored, Dropped: h.loop.Dropped(),
 		Differences: g.Differences(), Receiving: (*SnapshotProgress)(g.Receiving(now)), Tail: g.Tail(),
-		Capacities: g.Capacities(), Rooms: g.Rooms(), NoRoom: g.NoRoom(), SnapshotFailed: g.SnapshotFailed(),
+		Capacities: g.Capacities(), Rooms: g.Rooms(), NoRoom: g.NoRoom(), SnapshotFailed: g.SnapshotFailed(), Verdict: h.judging.judge.Verdict(),
 		Turns: h.counters.turns.Load(), Syncs: h.counters.syncs.Load(), Records: h.counters.records.Load(),
 	}
 	for _, s := range g.Serving(now) {
@@ -126,6 +126,8 @@ type Status struct {
 	// NoRoom means that this member has paused, and ends requests with ErrNoRoom.
 	Rooms  map[raft.NodeID]raft.Room
 	NoRoom bool
+	// Verdict names the members that make no progress. The Host itself refuses no request because of it.
+	Verdict Verdict
 }
 
 // Brief is a few fields of a Status.
@@ -140,6 +142,8 @@ type Brief struct {
 	// Joining is set while this member is a learner that will vote once it has caught up, and while its
 	// log ends before the entry that added it.
 	Joining bool
+	// Relieved and Away are those of the Verdict.
+	Relieved, Away bool
 }
 
 // Brief returns the Brief of s.
@@ -150,6 +154,7 @@ func (s *Status) Brief() Brief {
 		b.Leader = 0
 	}
 	b.Joining = !s.Removed && joining(&s.Config, s.Self)
+	b.Relieved, b.Away = s.Verdict.Relieved, s.Verdict.Away
 	return b
 }
 

@@ -27,10 +27,14 @@ const (
 	stallTimeouts = 4
 	stallMax      = 30 * raft.Second
 
-	// stallWarning is how long a state machine or its snapshot makes no progress before any
-	// member logs that, and stallWarningRest the pause between two such lines.
-	stallWarning     = 10 * raft.Second
-	stallWarningRest = 600 * raft.Second
+	// stallWarning is how long a snapshot makes no progress before it counts as failed.
+	stallWarning = 10 * raft.Second
+
+	// A finding of the verdict is logged again after verdictRepeat, and its end once that has lasted for verdictCalm.
+	verdictRepeat = 600 * raft.Second
+	verdictCalm   = 10 * raft.Second
+	// trialsPerTurn is how many calls of Examine begin in one turn.
+	trialsPerTurn = 16
 )
 
 const (

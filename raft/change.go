@@ -257,7 +257,7 @@ func (c *Core) changeRisk(next *Configuration, changes []Change) Reason {
 		if x.Force {
 			return ReasonNone
 		}
-		if p := c.peer(x.Member.ID); x.Kind == ChangePromote && (p == nil || !c.promotable(p)) {
+		if p := c.peer(x.Member.ID); x.Kind == ChangePromote && (p == nil || !c.promotable(p) || c.stuck(p.id)) {
 			return ReasonNotCaughtUp
 		}
 	}
@@ -266,7 +266,7 @@ func (c *Core) changeRisk(next *Configuration, changes []Change) Reason {
 	}
 	if !next.Majority(func(id NodeID) bool {
 		p := c.peer(id)
-		return id == c.cfg.Self || p != nil && c.healthy(p)
+		return !c.stuck(id) && (id == c.cfg.Self || p != nil && c.healthy(p))
 	}) {
 		return ReasonTooFewHealthy
 	}

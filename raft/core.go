@@ -69,6 +69,7 @@ type Core struct {
 	restoreFrom *Base   // the snapshot that replaces the state machine; see applyCommitted
 
 	backpressure backpressure
+	verdict      verdict
 
 	// Volatile state on candidates.
 	campaign campaign
@@ -228,6 +229,10 @@ func (c *Core) Step(now Time, in Input, out *Output) {
 		c.backpressure.paused, c.backpressure.diskLimit = in.Index != 0, in.LogBytes
 	case InputOffer:
 		c.offerAgain(in.Peer)
+	case InputVerdict:
+		c.verdict = verdict{slices.Clone(in.Stuck), in.Stay}
+	case InputResign:
+		c.resign()
 	}
 	c.finish()
 }
@@ -445,7 +450,7 @@ func (c *Core) approachTerm(m *Message) {
 func (c *Core) checkTerm(m *Message, credible bool) bool {
 	switch m.Kind {
 	case KindGreet, KindGreetReply, KindPropose, KindProposeReply, KindReadIndex,
-		KindSnapshotFetch, KindSnapshotChunk, KindDigest, KindRoom, KindValue:
+		KindSnapshotFetch, KindSnapshotChunk, KindDigest, KindRoom, KindValue, KindProgress, KindProbe:
 		return true // not part of the election protocol, so its term has no meaning
 	}
 	if m.Kind == KindRequestVote && m.RequestVote.Pre {

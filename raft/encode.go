@@ -226,7 +226,12 @@ func (c *coder) message(m *Message) {
 			m.Room = new(Room)
 		}
 		c.room(m.Room)
-	case KindValue:
+	case KindProgress:
+		if c.reading || m.Progress == nil {
+			m.Progress = new(Progress)
+		}
+		c.progress(m.Progress)
+	case KindValue, KindProbe:
 		if c.reading || m.Value == nil {
 			m.Value = new(Value)
 		}
@@ -364,6 +369,20 @@ func (c *coder) room(v *Room) {
 	number(c, &v.Paused, "the paused entry")
 	c.bool(&v.Damaged, "the damaged flag")
 	number(c, &v.Snapshot, "the snapshot's index")
+}
+
+func (c *coder) progress(v *Progress) {
+	octet(c, &v.Cause, "the cause")
+	c.duration(&v.Waited, "the wait")
+	c.duration(&v.Longest, "the longest wait")
+	c.bool(&v.Paused, "the paused flag")
+	number(c, &v.Last, "the last index")
+	number(c, &v.Commit, "the commit index")
+	c.bool(&v.Blocked, "the blocked flag")
+	number(c, &v.Ask, "the ask")
+	number(c, &v.Passed, "the passed ask")
+	c.bool(&v.WantsProbes, "the probes flag")
+	numbers(c, &v.Probed, "the probed members")
 }
 
 func (c *coder) value(v *Value) {

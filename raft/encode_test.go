@@ -110,6 +110,11 @@ func samples() []sample {
 	add("value", KindValue, func(m *Message) {
 		m.Value = &Value{ID: []byte("id"), Reply: true, Data: []byte("data"), Stuck: 1004}
 	}, "03130102ac02078101c10000000000000000000000000000c201ec070269640464617461")
+	add("probe", KindProbe, func(m *Message) { m.Value = &Value{Data: []byte{0, 0}} },
+		"03150102ac02078101c10000000000000000000000000000c2000000020000")
+	add("progress", KindProgress, func(m *Message) {
+		m.Progress = &Progress{Cause: 2, Waited: 3, Longest: 4, Paused: true, Last: 6, Commit: 5, Blocked: true, Ask: 7, Passed: 8, WantsProbes: true, Probed: []NodeID{9, 3}}
+	}, "03140102ac02078101c10000000000000000000000000000c202030401060501070801020903")
 	add("room", KindRoom, func(m *Message) {
 		m.Room = &Room{Quota: 1, Memory: 130, MemoryNow: 3, Disk: 4, DiskNow: 5, MajorityDisk: 9, Size: 6, Resident: 7, Refused: 8, Paused: 1003, Damaged: true, Snapshot: 5}
 	}, "03120102ac02078101c10000000000000000000000000000c201820103040509060708eb070105")
@@ -616,7 +621,9 @@ func genMessage(t *rapid.T, kind MessageKind) Message {
 		if data := rapid.SliceOfN(rapid.Byte(), 0, 40).Draw(t, "data"); len(data) > 0 {
 			m.Chunk.Data = data
 		}
-	case KindValue:
+	case KindProgress:
+		m.Progress = &Progress{uint8(u()), Duration(u() >> 20), Duration(u() >> 20), yes(), Index(u()), Index(u()), yes(), u(), u(), yes(), []NodeID{NodeID(u())}}
+	case KindValue, KindProbe:
 		m.Value = &Value{ID: []byte{1}, Reply: u()%2 == 0, Data: []byte{2, 3}, Stuck: Index(u())}
 	case KindRoom:
 		size := func() int64 { return int64(u() >> 1) }

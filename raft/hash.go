@@ -66,6 +66,12 @@ func (c *Core) Hash() uint64 {
 	d.word(uint64(c.commit))
 	d.word(uint64(c.applied))
 	d.flag(c.spoiled)
+	for _, id := range c.verdict.stuck {
+		d.word(uint64(id))
+	}
+	if c.verdict.stay {
+		d.text("stay")
+	}
 	for _, i := range c.skipped {
 		d.word(uint64(i))
 	}

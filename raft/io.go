@@ -36,6 +36,11 @@ const (
 	InputRoom InputKind = 11
 	// InputOffer makes a leader offer its newest snapshot to Peer, in place of the log or an older one.
 	InputOffer InputKind = 12
+	// InputVerdict tells which members are Stuck. A leader avoids them as successors, and a change of the voters
+	// does not rely on them. With Stay, it does not transfer its leadership because of Config.StallAfter.
+	InputVerdict InputKind = 13
+	// InputResign makes a leader step down, and leave the next election to the others.
+	InputResign InputKind = 14
 )
 
 // Input is one thing that happened. Only the fields that belong to its Kind are used.
@@ -54,6 +59,8 @@ type Input struct {
 	Died      bool       // PeerDown: the process is known to have ended
 	Index     Index      // Snapshotted, Installed, Room
 	LogBytes  int        // Room
+	Stuck     []NodeID   // Verdict; not kept
+	Stay      bool       // Verdict
 
 	// Eager is the time on the host's eager clock, which never runs slower than the
 	// clock of now; see clocks.go. If it is 0, both clocks have advanced equally since
@@ -280,6 +287,7 @@ type Status struct {
 	LastIndex    Index
 	LastTerm     Term
 	Persisted    Index
+	Received     Index // up to here a follower's log is known to equal its leader's
 	Cut          Index
 	Snapshot     Index
 	LogBytes     int

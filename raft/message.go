@@ -29,8 +29,12 @@ const (
 	// KindRoom tells how large a state the sender has room for. It is handled by hosts.
 	KindRoom MessageKind = 18
 	// KindValue asks for a copy of damaged data, or answers that. It is handled by hosts.
-	KindValue         MessageKind = 19
-	messageKindsBound MessageKind = 20
+	KindValue MessageKind = 19
+	// KindProgress tells how long work waits at the sender. KindProbe tests whether a link passes large
+	// messages, with a Value that has no meaning. Both are handled by hosts.
+	KindProgress      MessageKind = 20
+	KindProbe         MessageKind = 21
+	messageKindsBound MessageKind = 22
 )
 
 // Message is an envelope with one body, which Kind determines; the other bodies are
@@ -64,7 +68,8 @@ type Message struct {
 	Chunk          *SnapshotChunk // with KindSnapshotChunk
 	Digest         *Digest        // with KindDigest
 	Room           *Room          // with KindRoom
-	Value          *Value         // with KindValue
+	Value          *Value         // with KindValue and KindProbe
+	Progress       *Progress      // with KindProgress
 }
 
 // RequestVote asks for a vote in the sender's term (§5.2). With Pre, it asks whether
@@ -384,7 +389,8 @@ const (
 	ReasonOtherState      Reason = 49 // the state machines differ although the logs are equal
 	ReasonUnheardTerm     Reason = 50 // the term is not credible; see termIsCredible
 	ReasonNotHeld         Reason = 51 // the leader is not held at the entry to be skipped
-	reasonsBound          Reason = 52
+	ReasonNoProgress      Reason = 52 // the leader's entries reach no majority
+	reasonsBound          Reason = 53
 )
 
 // Value asks for a part of a state machine's data that the sender cannot read, or is the Reply.

@@ -62,5 +62,6 @@ var reasons = [reasonsBound]string{
 	ReasonOtherLog:        "the logs differ",
 	ReasonOtherState:      "the same log has led to another state",
 	ReasonUnheardTerm:     "the term is far above that of any majority",
+	ReasonNoProgress:      "its entries reach no majority",
 	ReasonNotHeld:         "the leader does not wait before that entry",
 }

@@ -17,7 +17,7 @@ func (c *Core) FillStatus(s *Status) {
 		Group: c.cfg.Group, Self: c.cfg.Self, Role: c.role, Standing: c.hard.Standing, Cluster: c.cluster(),
 		Term: c.hard.Term, Vote: c.hard.Vote, Leader: c.leader,
 		Commit: c.commit, LastIndex: c.log.last(), LastTerm: c.log.lastTerm(),
-		Persisted: c.disk.persisted, Cut: c.log.base, Snapshot: c.snap.Index,
+		Persisted: c.disk.persisted, Received: c.verified, Cut: c.log.base, Snapshot: c.snap.Index,
 		LogBytes: c.log.bytes, LogBytesMax: c.logLimit(), LogFull: c.lead.logFull,
 		Uncommitted: c.lead.uncommitted, Elections: c.elections,
 		Deadline: c.timer.deadline, TimeoutDrawn: c.timer.timeout, Transferee: c.lead.transfer.to,

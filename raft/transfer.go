@@ -81,12 +81,18 @@ func (c *Core) transferRefusal(to NodeID) Reason {
 }
 
 // bestSuccessor returns the voter with the longest log among those that answer, or 0.
-// If several logs are equally long, the priority decides.
+// If several logs are equally long, the priority decides. A stuck voter comes last.
 func (c *Core) bestSuccessor() NodeID {
 	var best *peer
 	for k := range c.lead.peers {
 		p := &c.lead.peers[k]
 		if c.transferRefusal(p.id) != ReasonNone || !p.answered || c.now-p.contactAt > Time(c.waitMin()) {
+			continue
+		}
+		if best != nil && c.stuck(best.id) != c.stuck(p.id) {
+			if c.stuck(best.id) {
+				best = p
+			}
 			continue
 		}
 		if best == nil || p.match > best.match || p.match == best.match && c.priority(p.id) > c.priority(best.id) {
@@ -181,6 +187,9 @@ func (c *Core) diskStalled() bool {
 // yieldFromStalledDisk starts a transfer to a voter that has on disk what this server's
 // disk has not confirmed.
 func (c *Core) yieldFromStalledDisk() {
+	if c.verdict.stay {
+		return
+	}
 	to := c.bestSuccessor()
 	if c.now < c.yield.stallAt || to == 0 || c.peer(to).match < max(c.disk.persisted, c.disk.writes[0].last) {
 		return
@@ -197,6 +206,8 @@ func (c *Core) noteKeepingUp() {
 		switch {
 		case c.transferRefusal(p.id) != ReasonNone || !p.answered || c.now-p.contactAt > Time(c.waitMin()) ||
 			p.probing || p.match < c.yield.lastCommit || p.link.loss >= lossyFrom:
+			p.keepsUp = false
+		case c.stuck(p.id):
 			p.keepsUp = false
 		case !p.keepsUp:
 			p.keepsUp, p.keptUpAt = true, c.now

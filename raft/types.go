@@ -110,8 +110,10 @@ const (
 	LevelFloor Level = 4
 	// LevelRoom reads messages of KindRoom and KindValue, and the notes of reads.
 	LevelRoom Level = 5
+	// LevelProgress reads messages of KindProgress and KindProbe. No stored data need it.
+	LevelProgress Level = 6
 	// LevelNow is the level of this program.
-	LevelNow = LevelRoom
+	LevelNow = LevelProgress
 )
 
 // Configuration is the set of members of a cluster and their roles (§6). Members lists

@@ -128,6 +128,7 @@ var reasonWords = [reasonsBound]string{
 	ReasonOtherState:      "other_state",
 	ReasonUnheardTerm:     "unheard_term",
 	ReasonNotHeld:         "not_held",
+	ReasonNoProgress:      "no_progress",
 }
 
 var messageWords = [messageKindsBound]string{
@@ -150,4 +151,6 @@ var messageWords = [messageKindsBound]string{
 	KindDigest:          "digest",
 	KindRoom:            "room",
 	KindValue:           "value",
+	KindProgress:        "progress",
+	KindProbe:           "probe",
 }

@@ -170,6 +170,8 @@ var messageNames = [...]string{
 	raft.KindDigest:          "Digest",
 	raft.KindRoom:            "Room",
 	raft.KindValue:           "Value",
+	raft.KindProgress:        "Progress",
+	raft.KindProbe:           "Probe",
 }
 
 // Server returns the name of a node in traces and stories: S1, S2 …, or "-" for 0. All ids

@@ -57,7 +57,7 @@ func laneOf(k raft.MessageKind) Lane {
 	switch k {
 	case raft.KindAppend, raft.KindPropose, raft.KindSnapshotFetch, raft.KindValue:
 		return LaneBulk
-	case raft.KindSnapshotChunk:
+	case raft.KindSnapshotChunk, raft.KindProbe: // a probe that is lost must hold up no entries
 		return LaneSnapshot
 	}
 	return LaneControl

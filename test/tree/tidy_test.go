@@ -85,7 +85,7 @@ func read(t *testing.T, name string) string {
 // pureRooms have no clock, disk, net, lock or goroutine of their own. Nor has any package of internal/rules.
 var pureRooms = []string{
 	"raft", "raft/explain", "store", "sim", "wal",
-	"internal/consensus/capacity", "internal/consensus/format2", "internal/consensus/replica", "internal/consensus/survivor",
+	"internal/consensus/capacity", "internal/consensus/format2", "internal/consensus/progress", "internal/consensus/replica", "internal/consensus/survivor",
 	"internal/state/btree", "internal/state/zkwire", "internal/state/znode", "internal/protocols/zkauth", "internal/protocols/zkconn",
 }
 

@@ -149,6 +149,7 @@ func (g *Group) handEntry(b *ApplyBatch, at int, e *raft.Entry, now raft.Time) {
 			}
 			g.split = g.split && g.makesRoom(r)
 			r.state = requestApplying
+			g.committed++
 			b.waiting = append(b.waiting, waiting{at: at, request: r})
 		}
 	}

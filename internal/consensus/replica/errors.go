@@ -47,7 +47,7 @@ var (
 	ErrBadChange     = errors.New("the configuration does not allow this change: look at the list of members")
 	ErrNewcomer      = errors.New("without the new members there would be no majority; add them as learners first")
 	ErrNotCaughtUp   = errors.New("the learner's log is too far behind to vote; wait until it has caught up")
-	ErrTooFewHealthy = errors.New("too few voters of the new configuration answer; start them first, or force it")
+	ErrTooFewHealthy = errors.New("too few voters of the new configuration answer and make progress; start or repair them first, or force it")
 	ErrLevel         = errors.New("a member's program is too old for this change; upgrade it first")
 	ErrNotHeld       = errors.New("the leader is not held at that entry, so it cannot make the cluster skip it")
 	ErrRefused       = errors.New("the request was refused")

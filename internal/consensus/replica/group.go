@@ -35,6 +35,8 @@ type GroupConfig struct {
 	Annex Annex
 	// Quarters, if not nil, limits the size of the state machine.
 	Quarters Quarters
+	// Listener may be nil.
+	Listener Listener
 }
 
 // Group is one replica of a group: its core, the requests of this member's clients, and the
@@ -71,6 +73,7 @@ type Group struct {
 	due           []*Request      // returned by dueCommands; reused
 	proposed      []raft.Proposal // returned by proposalsOf; reused
 	resent        uint64          // how many times a command was sent again
+	committed     uint64          // how many were handed to the Applier
 
 	batches   []latestBatch // the latest batches that other members forwarded to this one
 	peerStats []Heard

@@ -226,6 +226,9 @@ func (l *Loop) deliver(now raft.Time, out *Effects) {
 	for _, d := range in.downs {
 		for _, g := range l.groups {
 			l.step(g, now, raft.Input{Kind: raft.InputPeerDown, Peer: d.peer, Boot: d.boot, Died: d.died}, out)
+			if g.cfg.Listener != nil {
+				g.cfg.Listener.Gone(d.peer, d.boot)
+			}
 		}
 	}
 	for _, t := range in.transfers {
@@ -239,6 +242,12 @@ func (l *Loop) deliver(now raft.Time, out *Effects) {
 
 // receive passes a message to the core, or to the part of the group that handles its kind.
 func (l *Loop) receive(g *Group, m *raft.Message, now raft.Time, out *Effects) {
+	if m.Kind == raft.KindProgress || m.Kind == raft.KindProbe {
+		if g.cfg.Listener != nil && m.Cluster == g.cluster {
+			g.cfg.Listener.Hear(m)
+		}
+		return
+	}
 	g.countMessage(m, now)
 	switch {
 	case m.Cluster != g.cluster: // the core knows what to answer

@@ -12,7 +12,7 @@ import (
 // fails until it knows the new ones.
 const (
 	lastKind   = raft.EventSpoiled
-	lastReason = raft.ReasonNotHeld
+	lastReason = raft.ReasonNoProgress
 )
 
 // Goal: every event and every reason has a sentence and a word of its own. Method: go

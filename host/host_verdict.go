@@ -1,0 +1,136 @@
+package host
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"veche/internal/consensus/progress"
+	"veche/internal/consensus/replica"
+	"veche/raft"
+)
+
+// Verdict says at which members work has waited too long, and why. docs/monitoring.md explains it.
+type Verdict = progress.Verdict
+
+// judging connects a progress.Judge to the Host.
+type judging struct {
+	// Used by the loop only.
+	judge  *progress.Judge
+	status raft.Status // reused
+	told   raft.Input  // the latest raft.InputVerdict
+	trials []*trial
+	log    verdictLog
+
+	asked chan *trial
+
+	stored       atomic.Uint64 // the latest raft.Seq that is durable
+	test, tested atomic.Uint64 // the writer tests the disk while they differ
+	wakeWriter   chan struct{}
+}
+
+// A trial is a test of all disks that a caller waits for.
+type trial struct {
+	progress.Trial
+	ctx    context.Context
+	enough *raft.Configuration // if not nil, it also ends when a majority of these voters has passed
+	over   chan struct{}
+}
+
+// Examine has all members test their disks, which an idle cluster does not use. It returns when each has passed, is
+// silent, or is named in Status.Verdict. For a hung disk that takes about two seconds.
+func (h *Host) Examine(ctx context.Context) error { return h.examine(ctx, nil) }
+
+func (h *Host) examine(ctx context.Context, enough *raft.Configuration) error {
+	t := &trial{ctx: ctx, enough: enough, over: make(chan struct{})}
+	for asked := h.judging.asked; ; asked = nil {
+		select {
+		case asked <- t:
+			signal(h.signal)
+		case <-t.over:
+			return nil
+		case <-h.stop:
+			return h.withReason(ErrStopped)
+		case <-ctx.Done():
+			return fmt.Errorf("wait for the members to test their disks: %w", ctx.Err())
+		}
+	}
+}
+
+// examineFor tests the disks if changes need other majorities. The core then refuses them if too many voters are stuck.
+func (h *Host) examineFor(ctx context.Context, changes []raft.Change) error {
+	s := h.latest()
+	next, err := s.Config.With(changes)
+	if err != nil || s.Role != raft.Leader || slices.Equal(next.Voters, s.Config.Voters) ||
+		slices.ContainsFunc(changes, func(c raft.Change) bool { return c.Force }) {
+		return nil
+	}
+	return h.examine(ctx, &next)
+}
+
+// judgeProgress is called by the loop after each turn. It may add to out.
+func (h *Host) judgeProgress(now raft.Time, out *replica.Effects) {
+	j := &h.judging
+	for range len(j.asked) {
+		t := <-j.asked
+		t.Trial, j.trials = j.judge.Try(), append(j.trials, t)
+	}
+	if j.judge.Due(now, j.tested.Load()) {
+		was, facts := j.judge.Verdict(), h.facts(now)
+		h.obey(j.judge.Look(now, &facts), now, out)
+		v := j.judge.Verdict()
+		out.Changed = out.Changed || v.Away != was.Away || v.Relieved != was.Relieved
+		h.logVerdict(now, &was, &v)
+	}
+	out.Wake = min(out.Wake, j.judge.Wake())
+}
+
+func (h *Host) facts(now raft.Time) progress.Facts {
+	j, applied, cfg := &h.judging, h.applied.Load(), h.cfg.Raft.WithDefaults()
+	h.core.Core().FillStatus(&j.status)
+	f := progress.Facts{
+		Status: &j.status, Patience: progress.Patience(cfg.ElectionMax, j.status.ElectionMax),
+		Reports: cfg.Level >= raft.LevelProgress && !j.status.Standing.Blank(), Paused: h.core.NoRoom() || j.status.Held != 0,
+		Stored: progress.Work{Given: uint64(h.written.seq), Done: j.stored.Load()}, Tested: j.tested.Load(),
+		Machine:   progress.Step(h.stall.begun.Load()+applied+h.stall.loaded.Load(), h.core.Queued() > raft.Index(applied)),
+		Restoring: h.core.Restoring(), Applied: raft.Index(applied), Forwarded: progress.Step(h.core.Forwarded()),
+	}
+	if snapshot := h.core.Receiving(now); snapshot != nil {
+		f.Fetched = snapshot.Bytes
+	}
+	return f
+}
+
+func (h *Host) obey(o progress.Orders, now raft.Time, out *replica.Effects) {
+	j := &h.judging
+	for _, m := range o.Send {
+		h.core.Send(m, out)
+	}
+	if j.test.Swap(o.Test) != o.Test {
+		signal(j.wakeWriter)
+	}
+	in := raft.Input{Kind: raft.InputVerdict, Stay: o.Stay}
+	for _, f := range j.judge.Verdict().Findings {
+		in.Stuck = append(in.Stuck, f.Member)
+	}
+	if in.Stay != j.told.Stay || !slices.Equal(in.Stuck, j.told.Stuck) {
+		j.told = in
+		h.loop.Tell(h.core, now, in, out)
+	}
+	if o.Resign {
+		h.loop.Tell(h.core, now, raft.Input{Kind: raft.InputResign}, out)
+	}
+}
+
+// endTrials is called by the loop once it has published the verdict.
+func (j *judging) endTrials() {
+	j.trials = slices.DeleteFunc(j.trials, func(t *trial) bool {
+		passed := func(id raft.NodeID) bool { return j.judge.Passed(t.Trial, id) }
+		over := j.judge.Over(t.Trial) || t.enough != nil && t.enough.Majority(passed)
+		if over {
+			close(t.over)
+		}
+		return over || t.ctx.Err() != nil
+	})
+}

@@ -1,0 +1,23 @@
+// Package progress judges the members of a cluster by how long work has waited at them. It is pure: package host
+// gives a Judge the Facts of its member, and exchanges its reports with the others.
+//
+// All times are parts of the patience, which is two seconds unless elections take long.
+//
+//  1. A member is stuck once work has waited for the patience: for its disk, for its state machine, or for a link that
+//     loses large messages. It is behind once a committed entry has waited twice as long for any other reason.
+//     Either ends when work takes less than half of the patience.
+//  2. After a quarter of the patience, a member asks all to test their disks, since an idle one knows nothing of its own.
+//     If the work waits for messages, they also send each other large probes.
+//  3. A stuck member is relieved if a majority without it has passed that test, and works four times as fast.
+//     If only its state machine is stuck, its log still counts, and one such voter is enough.
+//     So if all are slow, none is relieved.
+//  4. A relieved member is not ready, and sends its clients away. It keeps them while only its disk is stuck,
+//     and it still applies what the others commit.
+//  5. A leader gives way for its disk only if it is relieved. It resigns for its link only if probes pass among a
+//     majority without it.
+//
+// A member that has paused, for room or before an entry, says so by other means. It is neither stuck nor a relief.
+// Nor is a member that is silent, or whose program is below raft.LevelProgress.
+//
+// Start reading with verdict.go and rules.go. meter.go measures, and reports.go has the exchange.
+package progress

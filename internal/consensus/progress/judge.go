@@ -1,0 +1,111 @@
+package progress
+
+import "veche/raft"
+
+// Facts are what a member knows of its own work.
+type Facts struct {
+	*raft.Status
+	Patience raft.Duration
+	Reports  bool // its program sends reports
+	Paused   bool // it applies nothing, for lack of room or before an entry
+	Deleted  bool // its data directory is gone
+
+	Stored    Work       // writes to the log
+	Tested    uint64     // the latest Orders.Test that its disk has passed
+	Machine   Work       // steps of the state machine
+	Restoring bool       // that is loading a snapshot
+	Applied   raft.Index // its last entry
+	Fetched   uint64     // bytes of a snapshot that is arriving
+	Forwarded Work       // commands of its own clients
+}
+
+// Orders are what the host is to do after a look.
+type Orders struct {
+	// Send has messages with only their Kind, To and body. It is valid until the next look.
+	Send []raft.Message
+	// Test rises when the disk is to be tested.
+	Test uint64
+	// Stay is raft.Input.Stay. Resign asks for a raft.InputResign.
+	Stay, Resign bool
+}
+
+// A Judge reaches the Verdict of one member.
+type Judge struct {
+	self     raft.NodeID
+	lookedAt raft.Time     // on the host's clock
+	now      raft.Duration // the time that has counted so far
+	urgent   bool          // the next look is due at once
+	patience raft.Duration
+	verdict  Verdict
+
+	disk, machine, behind meter
+	longest               peak // of those three
+	// These wait for messages, and begin anew with each leader.
+	receive, forward, commit meter
+	leader                   raft.NodeID
+	committed, applied       raft.Index // the first by the leader's word
+
+	exchange
+}
+
+// NewJudge returns the Judge of a member. The seed must differ between its processes.
+func NewJudge(self raft.NodeID, seed uint64) *Judge {
+	return &Judge{self: self, urgent: true, patience: patienceMin, exchange: exchange{askBase: seed >> 2}}
+}
+
+// Verdict returns that of the latest look.
+func (j *Judge) Verdict() Verdict { return j.verdict }
+
+// MachineWaited returns for how long the state machine has made no progress although entries wait.
+func (j *Judge) MachineWaited() raft.Duration { return j.machine.age }
+
+// Due reports whether it is time to Look. tested is Facts.Tested.
+func (j *Judge) Due(now raft.Time, tested uint64) bool {
+	return j.urgent || tested != j.tested || now-j.lookedAt >= raft.Time(lookEvery)
+}
+
+// Wake returns the latest time for the next Look.
+func (j *Judge) Wake() raft.Time { return j.lookedAt + raft.Time(lookLatest) }
+
+// Look updates the verdict.
+func (j *Judge) Look(now raft.Time, f *Facts) Orders {
+	passed := min(raft.Duration(now-j.lookedAt), lookLatest)
+	j.lookedAt, j.now, j.patience, j.tested = now, j.now+passed, f.Patience, f.Tested
+	j.follow(&f.Config)
+	j.measure(f, passed)
+	j.verdict = j.decide(f, passed)
+	j.askIfInDoubt()
+	j.urgent = false
+	return Orders{Send: j.messages(f), Test: j.test, Stay: j.stays(f), Resign: j.resigns(f)}
+}
+
+func (j *Judge) measure(f *Facts, passed raft.Duration) {
+	var offered raft.Index
+	j.committed, j.applied = f.Commit, f.Applied
+	if l := j.heard(f.Leader); l != nil && l.term == f.Term {
+		j.committed, offered = max(f.Commit, l.report.Commit), l.report.Last
+	}
+	j.disk.measure(Work{f.Stored.Given + j.test, f.Stored.Done + f.Tested}, passed)
+	j.machine.measure(f.Machine, passed)
+	j.behind.measure(Work{uint64(j.committed), uint64(f.Applied)}, passed)
+	if f.Role == raft.Leader {
+		j.commit.measure(Work{uint64(f.LastIndex), uint64(f.Commit)}, passed)
+	} else {
+		j.receive.measure(Step(uint64(f.Received)+f.Fetched, offered > f.Received), passed)
+		j.forward.measure(f.Forwarded, passed)
+	}
+	if f.Paused {
+		j.machine, j.behind, j.committed = meter{}, meter{}, 0
+	}
+	if f.Paused || f.Leader != j.leader || f.Leader == 0 {
+		j.receive, j.forward, j.commit, j.leader = meter{}, meter{}, meter{}, f.Leader
+	}
+	j.longest.note(j.localWait(), passed, j.patience)
+}
+
+// localWait returns how long work waits for this member itself, and messageWait how long for others.
+func (j *Judge) localWait() raft.Duration {
+	return max(j.disk.latest(), j.machine.waited(), j.behind.waited())
+}
+
+func (j *Judge) messageWait() raft.Duration { return max(j.receive.age, j.forward.age, j.commit.age) }

@@ -1,0 +1,36 @@
+package progress
+
+import "veche/raft"
+
+const (
+	// patienceMin is above the syncs of a busy disk, and leaves a lease of 10 s the time to be renewed elsewhere.
+	patienceMin = 2 * raft.Second
+	// faster is how many times shorter the waits of a member must be for it to relieve another.
+	faster = 4
+
+	// A Judge looks at a turn that comes lookEvery after its last look, and asks for one after lookLatest. No more than
+	// that counts between two looks, so work does not age while the process is suspended.
+	lookEvery  = 90 * raft.Millisecond
+	lookLatest = 300 * raft.Millisecond
+
+	// While work waits, disks are tested after testEvery, and links after probeEvery.
+	testEvery  = 500 * raft.Millisecond
+	probeEvery = 500 * raft.Millisecond
+	// probeBytes is more than a jumbo frame holds.
+	probeBytes = 9 << 10
+
+	// A changed report is sent after changeEvery, and the same one after repeatEvery.
+	changeEvery = 200 * raft.Millisecond
+	repeatEvery = raft.Second
+	// A silent member gets one after silentEvery. It may have gone back to a release that closes a connection at
+	// each report, and needs a connection without one to tell its level.
+	silentEvery = 3 * raft.Second
+
+	// reportedMax is the longest wait that a message can hold.
+	reportedMax = 100_000 * raft.Second
+)
+
+// Patience returns how long work may wait, given the longest election timeout as it is configured and as it is in force.
+func Patience(configured, inForce raft.Duration) raft.Duration {
+	return max(patienceMin, 2*configured, inForce)
+}

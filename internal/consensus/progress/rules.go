@@ -1,0 +1,110 @@
+package progress
+
+import (
+	"slices"
+
+	"veche/raft"
+)
+
+func (j *Judge) decide(f *Facts, passed raft.Duration) Verdict {
+	v := Verdict{Own: Finding{Member: j.self}}
+	v.Own.Cause, v.Own.Waited = j.cause(f, passed)
+	for _, m := range f.Config.Members {
+		finding := v.Own
+		if m.ID != j.self {
+			finding = j.heard(m.ID).finding()
+		}
+		if finding.Cause != None {
+			v.Findings = append(v.Findings, finding)
+		}
+	}
+	v.Blocked = j.blocked(f, v.Findings)
+	if v.Own.Cause != None && !v.Blocked {
+		better := j.doesBetter(v.Own.Waited)
+		v.Relieved = f.Config.Majority(better) || v.Own.Cause == Machine && slices.ContainsFunc(f.Config.Voters, better)
+	}
+	serves := v.Own.Cause == Disk && !j.verdict.Away && j.behind.waited() < j.patience/4
+	v.Away = v.Relieved && !serves
+	return v
+}
+
+// cause is rule 1.
+func (j *Judge) cause(f *Facts, passed raft.Duration) (Cause, raft.Duration) {
+	was := j.verdict.Own
+	exceeds := func(c Cause, waited, limit raft.Duration) bool {
+		return waited >= limit || was.Cause == c && waited >= j.patience/2
+	}
+	switch {
+	case f.Deleted:
+		return Deleted, j.disk.latest()
+	case exceeds(Disk, j.disk.latest(), j.patience):
+		return Disk, j.disk.latest()
+	case exceeds(Machine, j.machine.waited(), j.patience) && !f.Restoring:
+		return Machine, j.machine.waited()
+	case was.Cause == Link && (f.Leader == 0 || j.losesProbes(f)): // small entries may pass meanwhile
+		return Link, was.Waited + passed
+	case j.messageWait() >= j.patience && j.losesProbes(f):
+		return Link, j.messageWait()
+	case exceeds(Behind, j.behind.waited(), 2*j.patience):
+		return Behind, j.behind.waited()
+	}
+	return None, 0
+}
+
+// losesProbes reports whether probes fail between this member and its leader, or a majority if it leads. Entries may
+// also wait because they are large, or because their receiver is busy.
+func (j *Judge) losesProbes(f *Facts) bool {
+	passes := func(id raft.NodeID) bool {
+		p := j.heard(id)
+		return p == nil || j.probed(p) && slices.Contains(p.report.Probed, j.self)
+	}
+	if f.Role == raft.Leader {
+		return !f.Config.Majority(passes)
+	}
+	return !passes(f.Leader)
+}
+
+// blocked reports whether commits wait too long, or would if there were writes.
+func (j *Judge) blocked(f *Facts, findings []Finding) bool {
+	if l := j.heard(f.Leader); j.commitsLate() || l != nil && l.report.Blocked {
+		return true
+	}
+	stores := func(id raft.NodeID) bool {
+		return !slices.ContainsFunc(findings, func(x Finding) bool { return x.Member == id && x.Cause.stopsLog() }) &&
+			(id == j.self || j.heard(id) != nil || !reports(f, id))
+	}
+	return slices.ContainsFunc(findings, func(x Finding) bool { return x.Cause.stopsLog() }) && !f.Config.Majority(stores)
+}
+
+func (j *Judge) commitsLate() bool { return j.commit.waited() >= j.patience }
+
+// doesBetter returns whether a member can relieve this one, at which work has waited that long.
+func (j *Judge) doesBetter(waited raft.Duration) func(raft.NodeID) bool {
+	return func(id raft.NodeID) bool {
+		p := j.heard(id)
+		return j.stores(p) && p.finding().Cause == None && faster*p.report.Longest <= waited
+	}
+}
+
+// stores reports whether another member's disk has worked since this one began to doubt.
+func (j *Judge) stores(p *peer) bool {
+	cause := p.finding().Cause
+	return j.doubt != 0 && j.passed(p, j.doubt) && !p.report.Paused && cause != Disk && cause != Deleted
+}
+
+// stays reports whether a leader is to lead on although its disk has stalled. An election needs the disks of a majority,
+// and without a leader no lease is renewed. If a voter sends no reports, the core decides alone.
+func (j *Judge) stays(f *Facts) bool {
+	unknown := slices.ContainsFunc(f.Config.Voters, func(id raft.NodeID) bool { return !reports(f, id) })
+	return !unknown && !f.Config.Majority(j.doesBetter(j.disk.latest()))
+}
+
+// resigns reports whether this member leads in vain, while another voter reaches a majority.
+func (j *Judge) resigns(f *Facts) bool {
+	return f.Role == raft.Leader && j.verdict.Own.Cause == Link && slices.ContainsFunc(f.Config.Voters, func(next raft.NodeID) bool {
+		return j.stores(j.heard(next)) && f.Config.Majority(func(id raft.NodeID) bool {
+			p := j.heard(id)
+			return j.stores(p) && (id == next || slices.Contains(p.report.Probed, next))
+		})
+	})
+}

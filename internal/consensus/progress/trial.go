@@ -1,0 +1,56 @@
+package progress
+
+import "veche/raft"
+
+// A Trial is a test of all disks.
+type Trial struct {
+	ask, test uint64
+	committed raft.Index
+}
+
+// Try begins a Trial.
+func (j *Judge) Try() Trial {
+	j.ask, j.test, j.askedAt, j.urgent = max(j.ask, j.askBase)+1, j.test+1, j.now, true
+	return Trial{j.ask, j.test, j.committed}
+}
+
+// Passed reports whether a member's disk has passed a Trial, and the member has no cause.
+func (j *Judge) Passed(t Trial, id raft.NodeID) bool {
+	if id == j.self {
+		return j.tested >= t.test && j.verdict.Own.Cause == None
+	}
+	p := j.heard(id)
+	return j.passed(p, t.ask) && p.finding().Cause == None
+}
+
+// Over reports whether each member has passed a Trial, has a cause, or is silent. To pass, this member must also
+// have applied what was committed before.
+func (j *Judge) Over(t Trial) bool {
+	for _, p := range j.peers {
+		if j.heard(p.id) != nil && p.finding().Cause == None && !j.passed(p, t.ask) {
+			return false
+		}
+	}
+	return j.verdict.Own.Cause != None || j.tested >= t.test && j.applied >= min(t.committed, j.committed)
+}
+
+// passed reports whether p has tested its disk for that ask of this process, or for a later one.
+func (j *Judge) passed(p *peer, ask uint64) bool {
+	return p != nil && ask <= p.report.Passed && p.report.Passed <= j.ask
+}
+
+// askIfInDoubt is rule 2.
+func (j *Judge) askIfInDoubt() {
+	switch doubts := j.verdict.Own.Cause != None || max(j.localWait(), j.messageWait()) >= j.patience/4; {
+	case !doubts:
+		j.doubt = 0
+	case j.doubt == 0:
+		j.doubt = j.Try().ask
+	case j.now-j.askedAt >= testEvery:
+		j.Try()
+	}
+}
+
+func (j *Judge) wantsProbes() bool {
+	return j.verdict.Own.Cause == Link || j.messageWait() >= j.patience/4
+}

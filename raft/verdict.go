@@ -1,0 +1,45 @@
+package raft
+
+import "slices"
+
+// A member can answer heartbeats and yet store or apply nothing. The core cannot see all of that, so its host may tell
+// it (InputVerdict). Safety does not depend on what it tells.
+
+// resignRest is how long a leader that has resigned does not campaign, in election timeouts. Its log is the longest, so it would win.
+const resignRest = 8
+
+// verdict is the latest InputVerdict.
+type verdict struct {
+	stuck []NodeID // replaced, but never changed in place
+	stay  bool
+}
+
+// stuck reports whether the host has found that a member makes no progress.
+func (c *Core) stuck(id NodeID) bool { return slices.Contains(c.verdict.stuck, id) }
+
+// resign ends a leadership that cannot be transferred, since no voter gets the whole log.
+func (c *Core) resign() {
+	if c.role == Leader {
+		c.becomeFollower(c.hard.Term, 0, ReasonNoProgress)
+		c.timer.deadline += Time(resignRest * c.AnswerTimeout())
+	}
+}
+
+// Progress is what a member tells each other one about its work.
+type Progress struct {
+	// Cause is what work has waited for too long, in the hosts' numbering, or 0. Waited is for how long.
+	Cause  uint8
+	Waited Duration
+	// Longest is the longest recent wait of any work.
+	Longest Duration
+	// Paused means that it applies nothing on purpose.
+	Paused bool
+	// Only a leader sends its last index, its commit index, and whether commits wait too long.
+	Last, Commit Index
+	Blocked      bool
+	// A new Ask makes the receiver test its disk. Passed is the receiver's latest Ask that the sender's disk has passed.
+	Ask, Passed uint64
+	// WantsProbes asks all members to send each other messages of KindProbe. Probed lists those whose probes have arrived lately.
+	WantsProbes bool
+	Probed      []NodeID
+}
