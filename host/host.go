@@ -11,6 +11,7 @@ import (
 
 	"veche/internal/consensus/progress"
 	"veche/internal/consensus/replica"
+	"veche/internal/sys/longlock"
 	"veche/internal/sys/relay"
 	"veche/raft"
 	"veche/wal"
@@ -132,7 +133,7 @@ type Host struct {
 	signal       chan struct{}
 	turns        []chan struct{} // closed after the next turn
 	calls        sync.Pool
-	machine      sync.RWMutex // guards: cfg.StateMachine; readers hold it for reading
+	machine      longlock.RWMutex // guards: cfg.StateMachine; readers hold it for reading
 	applied      atomic.Uint64
 	repeats      atomic.Uint64
 	statusMu     sync.Mutex                       // guards: published, changed

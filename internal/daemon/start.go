@@ -231,6 +231,7 @@ func (s *start) startHost() (err error) {
 		StateMachine:     machine,
 		Logger:           s.log,
 		Clock:            s.cfg.Platform.Clock,
+		Reached:          s.cfg.Platform.Applied,
 		FoundingHint:     m.waitingHint(&s.disk),
 		TimeoutSetting:   "--election-timeout",
 		Events: func(events []raft.Event) {

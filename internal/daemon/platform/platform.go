@@ -15,6 +15,7 @@ import (
 	"veche/internal/state/values/engine"
 	"veche/internal/sys/lookup"
 	"veche/internal/sys/network"
+	"veche/raft"
 	"veche/wal"
 )
 
@@ -31,6 +32,8 @@ type Platform struct {
 	Values vfs.FS
 	// Memory is the limit of a member that shares its process. Such a member leaves the garbage collector alone.
 	Memory int64
+	// Applied is host.Config.Reached. The state machine takes as long as it does.
+	Applied func(raft.Index, raft.Term, bool)
 }
 
 // Dial returns the function that connects, or nil for the kernel's network.

@@ -19,6 +19,8 @@ type disk struct {
 	foreign int64 // the bytes of another program
 	delay   time.Duration
 	hung    bool
+
+	hungMachine bool // it waits as a sync does; see HangMachine
 }
 
 func newDisk(bytes int64) *disk {
