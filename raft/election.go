@@ -381,6 +381,10 @@ func (c *Core) refuseVote(m *Message, why Reason) {
 	if why == ReasonStaleLog && m.RequestVote.All {
 		c.askAll = true // perhaps only this server's log is complete enough to win
 	}
+	if why == ReasonStaleLog && m.RequestVote.Transfer && c.fastPhase() {
+		// The leader's last choice may lose, and its term has ended this server's own campaign.
+		c.timer.deadline = min(c.timer.deadline, c.now+Time(FastRetry+c.fastDelay()))
+	}
 	kind := EventVoteRefused
 	if m.RequestVote.Pre {
 		kind = EventPreVoteRefused
