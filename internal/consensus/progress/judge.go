@@ -94,6 +94,9 @@ func (j *Judge) measure(f *Facts, passed raft.Duration) {
 		j.receive.measure(Step(uint64(f.Received)+f.Fetched, offered > f.Received), passed)
 		j.forward.measure(f.Forwarded, passed)
 	}
+	if f.Restoring { // a snapshot has long steps, so it only makes the member behind
+		j.machine = meter{}
+	}
 	if f.Paused {
 		j.machine, j.behind, j.committed = meter{}, meter{}, 0
 	}

@@ -39,7 +39,7 @@ func (j *Judge) cause(f *Facts, passed raft.Duration) (Cause, raft.Duration) {
 		return Deleted, j.disk.latest()
 	case exceeds(Disk, j.disk.latest(), j.patience):
 		return Disk, j.disk.latest()
-	case exceeds(Machine, j.machine.waited(), j.patience) && !f.Restoring:
+	case exceeds(Machine, j.machine.waited(), j.patience):
 		return Machine, j.machine.waited()
 	case was.Cause == Link && (f.Leader == 0 || j.losesProbes(f)): // small entries may pass meanwhile
 		return Link, was.Waited + passed

@@ -142,7 +142,7 @@ func (x *liar) note(v reflect.Value) {
 
 // bodies are the names of the fields of Message, by kind.
 var bodies = []string{"", "RequestVote", "VoteReply", "Append", "AppendReply", "Heartbeat", "HeartbeatReply", "", "ReadIndex", "ReadIndexReply",
-	"Propose", "ProposeReply", "Greet", "GreetReply", "Install", "Fetch", "Chunk", "Digest", "Room", "Value"}
+	"Propose", "ProposeReply", "Greet", "GreetReply", "Install", "Fetch", "Chunk", "Digest", "Room", "Value", "Progress", "Value"}
 
 // lie sends a message, as a receiver decodes it.
 func (x *liar) lie() {

@@ -1,0 +1,247 @@
+package progress
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"veche/raft"
+)
+
+const tick, never = 50 * raft.Millisecond, 1000 * raft.Second
+
+// A member is a Judge with facts that a test sets. Only its disk works by itself.
+type member struct {
+	*Judge
+	Facts
+	orders     Orders
+	sync       raft.Duration // how long one takes
+	syncing    raft.Duration
+	losesLarge bool
+	silent     bool
+	ever       string // the marks of show, from all looks
+}
+
+// A panel is some members, of which the first leads.
+type panel struct {
+	t   *testing.T
+	now raft.Time
+	m   []*member
+}
+
+func newPanel(t *testing.T, n int) *panel {
+	p, config := &panel{t: t}, raft.Configuration{}
+	for id := range raft.NodeID(n) {
+		config.Members, config.Voters = append(config.Members, raft.Member{ID: id + 1, Level: raft.LevelProgress}), append(config.Voters, id+1)
+	}
+	for _, id := range config.Voters {
+		status := &raft.Status{Role: raft.Follower, Leader: 1, Config: config}
+		p.m = append(p.m, &member{Judge: NewJudge(id, 400), Facts: Facts{Status: status, Patience: patienceMin, Reports: true}})
+	}
+	p.m[0].Role = raft.Leader
+	p.pass(2)
+	return p
+}
+
+func (p *panel) pass(seconds float64) {
+	for end := p.now + raft.Time(seconds*1e9); p.now < end; p.now += raft.Time(tick) {
+		for _, m := range p.m {
+			m.syncing += tick
+			if m.syncing >= m.sync || m.Stored.Done == m.Stored.Given && m.Tested == m.orders.Test {
+				m.Stored.Done, m.Tested, m.syncing = m.Stored.Given, m.orders.Test, 0
+			}
+			if !m.silent && m.Due(p.now, m.Tested) {
+				p.look(m)
+			}
+		}
+	}
+}
+
+func (p *panel) look(m *member) {
+	m.orders = m.Look(p.now, &m.Facts)
+	m.ever += m.show()
+	for _, message := range m.orders.Send {
+		if to := p.m[message.To-1]; message.Kind != raft.KindProbe || !m.losesLarge && !to.losesLarge {
+			message.From = m.self
+			to.Hear(&message)
+		}
+	}
+}
+
+func (m *member) show() string {
+	v := m.Verdict()
+	text := v.Own.Cause.String()
+	for k, holds := range []bool{v.Relieved, v.Away, v.Blocked, m.orders.Resign, !m.orders.Stay && m.Role == raft.Leader && v.Own.Cause == Disk} {
+		if holds {
+			text += "+" + []string{"relieved", "away", "blocked", "resigns", "yields"}[k]
+		}
+	}
+	return text
+}
+
+func (p *panel) after(seconds float64, want ...string) {
+	p.t.Helper()
+	p.pass(seconds)
+	for k, w := range want {
+		if got := p.m[k].show(); got != w {
+			p.t.Errorf("at %d ms member %d has %q, want %q", p.now/1e6, k+1, got, w)
+		}
+	}
+}
+
+func (p *panel) neverHad(marks ...string) {
+	p.t.Helper()
+	for _, m := range p.m {
+		for _, mark := range marks {
+			if strings.Contains(m.ever, mark) {
+				p.t.Errorf("member %d has had %q", m.self, mark)
+			}
+		}
+	}
+}
+
+// commit has the leader commit an entry that some members receive and apply.
+func (p *panel) commit(at ...int) {
+	p.m[0].LastIndex++
+	p.m[0].Commit++
+	for _, k := range at {
+		p.m[k].Received, p.m[k].Applied = p.m[0].Commit, p.m[0].Commit
+	}
+}
+
+func TestJudge_IdleDisksAreTestedOnlyWhenAsked(t *testing.T) {
+	p := newPanel(t, 3)
+	p.m[1].sync = never
+	if p.after(60, "", "", ""); p.m[0].orders.Test+p.m[1].orders.Test != 0 {
+		t.Fatal("an idle member has tested its disk")
+	}
+	l := p.m[0]
+	trial := l.Try()
+	if p.pass(1.5); l.Over(trial) || l.Passed(trial, 2) || !l.Passed(trial, 1) || !l.Passed(trial, 3) {
+		t.Fatal("the trial does not wait for just the hung disk")
+	}
+	if p.after(1, "", "disk+relieved", ""); !l.Over(trial) || len(l.Verdict().Findings) != 1 || l.Verdict().Findings[0].Member != 2 {
+		t.Fatalf("the leader has %+v", l.Verdict())
+	}
+	p.m[1].sync = 0
+	p.after(1.5, "", "", "")
+	tests := l.orders.Test
+	if p.pass(60); l.orders.Test != tests {
+		t.Error("the tests go on")
+	}
+}
+
+func TestJudge_HungDiskKeepsClientsWhileItApplies(t *testing.T) {
+	p := newPanel(t, 3)
+	p.m[1].sync, p.m[1].Stored.Given = never, 1
+	p.commit(0, 1, 2)
+	p.after(5, "", "disk+relieved", "")
+	p.commit(0, 2)
+	p.after(1.5, "", "disk+relieved+away", "")
+}
+
+// Goal: it makes no difference which disk had work first, and which resumes last.
+func TestJudge_NoReliefIfAllAreSlow(t *testing.T) {
+	for _, ms := range [][]raft.Duration{{1e6, 1e6, 1e6}, {1e6, 1e6, 0}, {3000, 3000, 3000}, {2400, 1500, 1000}, {1e6}} {
+		t.Run(fmt.Sprint(ms), func(t *testing.T) {
+			p := newPanel(t, len(ms))
+			for k, m := range p.m {
+				m.sync = ms[k] * raft.Millisecond
+			}
+			p.m[0].Stored.Given++
+			if p.pass(30); p.m[0].Verdict().Own.Cause != Disk || p.m[0].Verdict().Blocked != (ms[0] != 2400) {
+				t.Errorf("the leader has %q", p.m[0].show())
+			}
+			for _, m := range p.m[1:] {
+				m.sync = 0
+			}
+			p.pass(0.8)
+			p.m[0].sync = 0
+			p.after(5, "")
+			p.neverHad("relieved", "yields")
+		})
+	}
+}
+
+func TestJudge_ReliefNeedsAMajorityThatWorks(t *testing.T) {
+	for want, third := range map[string]func(*member){
+		"disk+relieved+yields": func(*member) {},
+		"disk+blocked":         func(m *member) { m.silent = true },
+		"disk":                 func(m *member) { m.Paused = true },
+		"disk+yields":          func(m *member) { m.Reports, m.Config.Members[2].Level = false, raft.LevelRoom }, // as the core decides
+	} {
+		p := newPanel(t, 3)
+		third(p.m[2])
+		p.m[0].sync, p.m[0].Stored.Given = never, 1
+		if p.after(4, want); !strings.Contains(want, "relieved") {
+			p.neverHad("relieved")
+		}
+	}
+}
+
+// Goal: a leader does not give way to members whose reports are from before the fault.
+func TestJudge_ReliefNeedsATest(t *testing.T) {
+	p := newPanel(t, 3)
+	p.m[0].sync, p.m[0].Stored.Given, p.m[2].silent = never, 1, true
+	if p.pass(1.2); !p.m[0].orders.Stay || p.m[0].heard(3) == nil {
+		t.Error("the leader relies on an old report, or has none")
+	}
+}
+
+func TestJudge_StateMachines(t *testing.T) {
+	p := newPanel(t, 3)
+	for _, m := range p.m {
+		m.Machine = Step(0, true)
+	}
+	p.after(1.5, "", "", "")
+	p.after(9, "state_machine", "state_machine", "state_machine")
+	p.m[2].Machine = Step(1, false)
+	p.after(1, "state_machine", "state_machine", "")
+	p.after(2, "state_machine+relieved+away", "state_machine+relieved+away", "")
+}
+
+func TestJudge_LeaderResignsOnlyIfOthersCould(t *testing.T) {
+	for lossy, want := range []string{"+blocked", "link+blocked+resigns", "link+blocked", "link+blocked"} {
+		p := newPanel(t, 3)
+		for _, m := range p.m[:lossy] {
+			m.losesLarge = true
+		}
+		p.m[0].LastIndex++
+		if p.after(2.5, want); lossy != 1 {
+			p.after(30, want)
+			p.neverHad("resigns", "relieved")
+		}
+	}
+}
+
+// Goal: clients do not come back to a link that only small entries pass.
+func TestJudge_LinkIsStuckUntilProbesPass(t *testing.T) {
+	p := newPanel(t, 3)
+	p.m[1].losesLarge, p.m[1].Forwarded = true, Step(0, true)
+	p.after(2.5, "", "link+relieved+away", "")
+	p.m[1].Forwarded = Step(0, false)
+	p.after(20, "", "link+relieved+away", "")
+	p.m[1].losesLarge = false
+	p.after(1, "", "", "")
+}
+
+func TestJudge_CatchingUpIsNotStuck(t *testing.T) {
+	p := newPanel(t, 3)
+	p.commit(0, 2)
+	p.m[1].Restoring, p.m[1].Machine = true, Step(0, true)
+	p.after(3.5, "", "", "")
+	p.after(60, "", "behind+relieved+away", "")
+	p.m[1].Restoring, p.m[1].Machine = false, Step(1, true) // the entries after the snapshot
+	p.commit(0, 1, 2)
+	p.after(0.5, "", "", "")
+	p.neverHad("link", "state_machine", "disk")
+}
+
+func TestJudge_SuspensionIsNoWait(t *testing.T) {
+	p := newPanel(t, 1)
+	p.m[0].Machine = Step(0, true)
+	p.pass(0.2)
+	p.now += raft.Time(never)
+	p.after(1, "")
+	p.after(1, "state_machine")
+}

@@ -1,0 +1,52 @@
+package raft
+
+import "testing"
+
+// Goal: a change of the voters relies on no stuck member, be it the leader, and such a member can be removed.
+func TestVerdict_GuardsChanges(t *testing.T) {
+	c, l := withLevel(t, 3, LevelNow)
+	a, b := l.id%3+1, (l.id+1)%3+1
+	for k, stuck := range []NodeID{l.id, a} {
+		c.step(l, Input{Kind: InputVerdict, Stuck: []NodeID{stuck}})
+		c.refused(l, uint64(k+1), ReasonTooFewHealthy, Change{Kind: ChangeRemove, Member: Member{ID: b}})
+	}
+	c.mustChange(l, 3, Change{Kind: ChangeRemove, Member: Member{ID: a}})
+}
+
+// Goal: a stuck voter is neither the heir nor the successor, although it has the whole log.
+func TestVerdict_AvoidsAStuckSuccessor(t *testing.T) {
+	c, l := withLevel(t, 3, LevelNow)
+	for _, stuck := range []NodeID{l.id%3 + 1, (l.id+1)%3 + 1} {
+		c.step(l, Input{Kind: InputVerdict, Stuck: []NodeID{stuck}})
+		if c.pass(200); c.heirOf(l).id == stuck || l.core.bestSuccessor() != l.core.heir {
+			t.Errorf("%d is stuck, %d is the heir, and %d the successor", stuck, l.core.heir, l.core.bestSuccessor())
+		}
+	}
+}
+
+func TestVerdict_KeepsALeaderWithAStalledDisk(t *testing.T) {
+	c, l := withLevel(t, 3, LevelNow)
+	c.step(l, Input{Kind: InputVerdict, Stay: true})
+	l.diskSlow = true
+	c.propose(l, 1, "x")
+	if c.pass(3000); c.leader() != l {
+		t.Fatal("the leader has given way")
+	}
+	c.step(l, Input{Kind: InputVerdict})
+	c.until("another leader", 200, func() bool { return c.leader() != nil && c.leader() != l })
+}
+
+// Goal: a leader that has resigned leaves the election to the others, but stands again if they cannot hold one.
+func TestResign_LeavesTheElectionToOthers(t *testing.T) {
+	c, l := withLevel(t, 3, LevelNow)
+	for range 20 {
+		old := l
+		c.step(old, Input{Kind: InputResign})
+		if l = c.rest(); l == old {
+			t.Fatal("it was elected again")
+		}
+	}
+	c.drop = func(m *Message) bool { return m.Kind == KindRequestVote && m.From != l.id }
+	c.step(l, Input{Kind: InputResign})
+	c.until("its return", 5000, func() bool { return c.leader() == l })
+}
