@@ -407,8 +407,8 @@ func TestKV_BusyStateMachineKeepsDeadlines(t *testing.T) {
 				_, err := r.kv.Range(ctx, &pb.RangeRequest{Key: []byte("a"), Serializable: true})
 				return err
 			},
-			"status": func(ctx context.Context) error {
-				_, err := pb.NewMaintenanceClient(r.conn).Status(ctx, &pb.StatusRequest{})
+			"hash": func(ctx context.Context) error {
+				_, err := pb.NewMaintenanceClient(r.conn).Hash(ctx, &pb.HashRequest{})
 				return err
 			},
 		} {

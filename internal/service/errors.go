@@ -57,7 +57,8 @@ func (e RefusedError) Error() string { return string(e) }
 func temporary(err error) bool {
 	_, held := errors.AsType[*host.HeldError](err)
 	_, damaged := errors.AsType[*values.DamageError](err)
-	return held || damaged || slices.ContainsFunc(temporaryErrors, func(e error) bool { return errors.Is(err, e) })
+	_, away := errors.AsType[*AwayError](err)
+	return held || away || damaged || slices.ContainsFunc(temporaryErrors, func(e error) bool { return errors.Is(err, e) })
 }
 
 var temporaryErrors = []error{

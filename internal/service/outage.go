@@ -24,7 +24,6 @@ type outage struct {
 	over  chan struct{} // closed at its end
 
 	brief, long alarm
-	paused      alarm // rings at once if this member lacks room
 }
 
 // An alarm has a context that ends when an outage has lasted for some time.
@@ -44,7 +43,6 @@ func newOutage() *outage {
 	o := &outage{}
 	o.brief.reset()
 	o.long.reset()
-	o.paused.reset()
 	return o
 }
 
@@ -89,7 +87,7 @@ func (o *outage) ring(brief, long time.Duration) {
 // CheckLeader reports whether a leader is known. It must be called after each change (see Changed), and
 // several times a second while there is none, so that requests and streams learn for how long.
 func (s *Service) CheckLeader() bool {
-	s.WhileRoom()
+	s.WhileServing()
 	if !s.leaderless() {
 		s.outage.end()
 		return true
@@ -98,21 +96,6 @@ func (s *Service) CheckLeader() bool {
 	s.outage.ring(max(briefOutage, s.electionsTake()), max(s.patience(), s.electionsTake()))
 	return false
 }
-
-// WhileRoom returns a context that ends when this member lacks room. It may have ended already.
-func (s *Service) WhileRoom() context.Context {
-	s.outage.mu.Lock()
-	defer s.outage.mu.Unlock()
-	if s.NoRoom() {
-		s.outage.paused.ring()
-	} else {
-		s.outage.paused.reset()
-	}
-	return s.outage.paused.ctx
-}
-
-// NoRoom reports whether this member lacks room, so that its data and its users may be long outdated.
-func (s *Service) NoRoom() bool { return s.cfg.Node.Brief().NoRoom }
 
 // LeaderLost returns contexts that end when this member has been without a leader for longer than
 // an election takes, and for longer than clients are kept waiting.
@@ -160,8 +143,8 @@ func (s *Service) electionsTake() time.Duration {
 	return leaderLossElections * time.Duration(max(s.cfg.ElectionMax, s.cfg.Node.Brief().ElectionMax))
 }
 
-// leaderless reports whether no leader is known. A member without room is as cut off for its clients.
+// leaderless reports whether no leader is known. A member with a Refusal is as cut off for its clients.
 func (s *Service) leaderless() bool {
 	brief := s.cfg.Node.Brief()
-	return brief.Leader == 0 || brief.NoRoom
+	return brief.Leader == 0 || brief.NoRoom || brief.Away
 }

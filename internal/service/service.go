@@ -70,6 +70,7 @@ type Service struct {
 	auth       *authFeed
 	operations *operations // of the state machine
 	outage     *outage
+	serving    serving
 	memory     *machineMemory
 	timers     lazytimer.Queue
 	renewals   renewals
@@ -108,7 +109,7 @@ func (s *Service) Run() {
 // State returns the newest status of this member, without waiting.
 func (s *Service) State() State { return State(s.cfg.Node.Status()) }
 
-// Changed returns a channel that is closed when the role, the leader, the term or NoRoom may have changed. Call it before State.
+// Changed returns a channel that is closed when the role, the leader, the term or the Refusal may have changed. Call it before State.
 func (s *Service) Changed() <-chan struct{} {
 	if s.live != nil {
 		return s.live.Changed()

@@ -79,9 +79,11 @@ func (s *Service) CurrentAuth(ctx context.Context) (a *store.Auth, err error) {
 	if a = s.Auth(); a.Enabled && s.leaderless() {
 		return a, nil
 	}
-	err = s.Read(ctx, false, func(st *store.Store) error {
-		a = st.Auth()
-		return nil
+	err = s.unlessRefused(ctx, func(ctx context.Context) error {
+		return s.Read(ctx, false, func(st *store.Store) error {
+			a = st.Auth()
+			return nil
+		})
 	})
 	return a, err
 }
@@ -124,8 +126,10 @@ func (s *Service) ChangeAuth(ctx context.Context, c *store.AuthChange) (Header, 
 
 // AddSigner publishes a key with which this member signs tokens, regardless of the actor of ctx.
 func (s *Service) AddSigner(ctx context.Context, key []byte) error {
-	_, err := s.ChangeAuth(WithActor(ctx, store.Actor{Trusted: true}), &store.AuthChange{Verb: store.AuthAddSigner, Signer: key})
-	return err
+	return s.unlessRefused(ctx, func(ctx context.Context) error {
+		_, err := s.ChangeAuth(WithActor(ctx, store.Actor{Trusted: true}), &store.AuthChange{Verb: store.AuthAddSigner, Signer: key})
+		return err
+	})
 }
 
 // IsMember reports whether the configuration has a member.
@@ -193,7 +197,13 @@ func (s *Service) permitOperation(ctx context.Context) error {
 	if who.Trusted {
 		return nil
 	}
-	err := s.cfg.Node.Read(ctx, func(host.StateMachine) {})
+	catchUp := func(ctx context.Context) error { return s.cfg.Node.Read(ctx, func(host.StateMachine) {}) }
+	var err error
+	if s.cfg.Node.Brief().Leader == s.cfg.Self { // no other member could do it
+		err = catchUp(ctx)
+	} else {
+		err = s.unlessRefused(ctx, catchUp)
+	}
 	if _, held := errors.AsType[*host.HeldError](err); err != nil && !held && !errors.Is(err, host.ErrNoRoom) {
 		return err
 	}

@@ -69,7 +69,7 @@ var clientErrors = []struct{ from, to error }{
 	// etcd has no error for these. Its "database space exceeded" would ask operators to
 	// compact and disarm, which does not help here.
 	{host.ErrLogFull, status.Error(codes.ResourceExhausted, "veche: "+host.ErrLogFull.Error())},
-	{host.ErrNoRoom, errNoRoom},
+	{host.ErrNoRoom, referral{host.ErrNoRoom}},
 	{host.ErrFresh, status.Error(codes.Unavailable, "veche: "+host.ErrFresh.Error())},
 	{host.ErrSkipped, status.Error(codes.Aborted, "veche: "+host.ErrSkipped.Error())},
 	{service.ErrCanceled, rpctypes.ErrGRPCCanceled},
@@ -132,6 +132,9 @@ func clientError(err error) error {
 		if errors.Is(err, f.from) {
 			return f.to
 		}
+	}
+	if away, ok := errors.AsType[*service.AwayError](err); ok {
+		return referral{away}
 	}
 	if errors.Is(err, store.ErrLost) {
 		return status.Error(codes.DataLoss, "veche: "+err.Error())

@@ -20,7 +20,6 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
-	"veche/internal/service"
 	"veche/internal/service/auth"
 	"veche/internal/service/listen"
 )
@@ -88,10 +87,8 @@ func (s *Front) limitRequests(ctx context.Context, req any, method string, handl
 	}
 	defer s.cfg.Load.Requests.Add(-1)
 	defer u.handlerDone()
-	if deadline, ok := ctx.Deadline(); ok {
-		s.timers.At(&u.timer, service.BusyAt(deadline), func() { answerBusy(ctx) })
-		defer s.timers.End(&u.timer)
-	}
+	u.pending.watch(ctx, &s.timers)
+	defer s.timers.End(&u.pending.task)
 	res, err := handle(ctx, req)
 	if err != nil {
 		return nil, err
@@ -100,13 +97,6 @@ func (s *Front) limitRequests(ctx context.Context, req any, method string, handl
 		return nil, errAnswerDropped // it may have changed something
 	}
 	return res, err
-}
-
-// answerBusy answers a request whose handler is blocked. gRPC drops what the handler returns later.
-func answerBusy(ctx context.Context) {
-	if stream, ok := grpc.ServerTransportStreamFromContext(ctx).(interface{ WriteStatus(*status.Status) error }); ok {
-		_ = stream.WriteStatus(status.Convert(clientError(service.ErrBusy))) // fails if the client has gone
-	}
 }
 
 // countRequest adds a request to those in progress, unless it returns an error.
@@ -152,7 +142,7 @@ func (s *Front) measureStream(srv any, stream grpc.ServerStream, info *grpc.Stre
 	defer cancel()
 	defer context.AfterFunc(s.cfg.Running, cancel)()
 	defer s.cfg.Gate.WhileAllowed(ctx, u.from, cancel)()
-	return s.whileRoom(info.FullMethod, cancel, func() error {
+	return s.whileServing(ctx, info.FullMethod, cancel, func() error {
 		return s.whileLeader(ctx, info.FullMethod, cancel, func() error {
 			return handle(srv, &endingStream{ServerStream: stream, ctx: ctx, s: s, many: info.IsClientStream})
 		})

@@ -5,9 +5,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health/grpc_health_v1"
-	"google.golang.org/grpc/status"
 
 	"veche/internal/service"
 )
@@ -15,9 +13,6 @@ import (
 // A new voter is a learner until it has caught up, which may take minutes. Clients take etcd's error for
 // learners as final, and their leases would end if they waited. So it sends them to another member. It does
 // that before it looks at their rights, since it may not know the users yet.
-
-// errJoining ends its requests. None of them was executed.
-var errJoining = status.Error(codes.Unavailable, "veche: "+service.ErrJoining.Error())
 
 // servedWhileJoining reports whether a method tells of the member itself.
 func servedWhileJoining(method string) bool {
@@ -29,7 +24,7 @@ func servedWhileJoining(method string) bool {
 	return false
 }
 
-// awaitJoined returns errJoining if a request is to go to another member, and still is after joiningWait.
+// awaitJoined returns an error if a request is to go to another member, and still is after joiningWait.
 func awaitJoined(ctx context.Context, method string, joining func() bool) error {
 	if !joining() || servedWhileJoining(method) {
 		return nil
@@ -41,7 +36,7 @@ func awaitJoined(ctx context.Context, method string, joining func() bool) error 
 	case <-ctx.Done():
 	}
 	if joining() {
-		return elsewhere(ctx, method, errJoining)
+		return elsewhere(ctx, method, referral{service.ErrJoining})
 	}
 	return nil
 }

@@ -92,3 +92,13 @@ const (
 	// hold it make progress, so it is long.
 	RoomWait = time.Hour
 )
+
+// Limits of a member that sends its clients to the others.
+const (
+	// handlerGrace is how long a handler has to end its request itself. It may know the outcome.
+	handlerGrace = 50 * time.Millisecond
+	// returnsMax is how long a client may come back with a refused watch, each time within returnGap, before it is taken
+	// to know no other member. etcd's Go client tries ten times a second, and etcd ends such a watch after 3 to 5 s.
+	returnsMax = 4 * time.Second
+	returnGap  = time.Second
+)

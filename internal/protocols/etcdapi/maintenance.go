@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"veche/internal/consensus/progress"
 	"veche/internal/protocols/etcdfile"
 	"veche/internal/service"
 	"veche/internal/service/api"
@@ -28,11 +29,7 @@ type maintenanceService struct {
 // Status returns the status of this member, without asking another one.
 func (m *maintenanceService) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
 	s, st := m.s, m.s.cfg.Service.State()
-	var rev store.Revision
-	var size int64
-	s.cfg.Service.View(func(st *store.Store) {
-		rev, size = st.Revision(), st.Size()
-	})
+	rev, size := s.cfg.Service.Extent()
 	size = max(size, 1) // never 0, since etcdctl divides by it
 	return &pb.StatusResponse{
 		Header:           s.header(rev, st.Term),
@@ -59,8 +56,7 @@ func (m *maintenanceService) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb
 	if r.GetAction() != pb.AlarmRequest_GET {
 		s.cfg.Gate.Audit(callerOf(ctx), "alarm "+r.GetAction().String()+" "+r.GetAlarm().String(), nil)
 	}
-	var rev store.Revision
-	s.cfg.Service.View(func(st *store.Store) { rev = st.Revision() })
+	rev, _ := s.cfg.Service.Extent()
 	res := &pb.AlarmResponse{Header: s.header(rev, st.Term)}
 	switch {
 	case r.GetAction() == pb.AlarmRequest_ACTIVATE && r.GetAlarm() != pb.AlarmType_NONE:
@@ -104,6 +100,9 @@ func (s *Front) statusErrors(st *service.State) []string {
 	}
 	if why := st.HaltReason(); why != "" {
 		t = append(t, "veche: this member has halted: "+why)
+	}
+	if own := st.Verdict.Own; own.Cause != progress.None {
+		t = append(t, "veche: "+own.Text("this member"))
 	}
 	for _, a := range s.alarms(st) {
 		t = append(t, fmt.Sprintf("memberID:%d alarm:%v", a.MemberID, a.Alarm))

@@ -12,7 +12,6 @@ import (
 	"veche/internal/service"
 	"veche/internal/service/auth"
 	"veche/internal/service/listen"
-	"veche/internal/sys/lazytimer"
 	"veche/secure"
 	"veche/store"
 )
@@ -28,7 +27,7 @@ type usage struct {
 	request *listen.Charge
 	borrows bool           // request is of the reserve, although its method has no right to that
 	backup  *listen.Charge // of a backup that has sent nothing yet
-	timer   lazytimer.Task
+	pending pending
 	records int64           // the size of a read's records; see answerInTurn
 	writing context.Context // of a write that returns its result to the client; else nil
 

@@ -33,13 +33,12 @@ func (r registrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 	own.Methods = slices.Clone(d.Methods)
 	for i, m := range d.Methods {
 		name := "/" + d.ServiceName + "/" + m.MethodName
-		whilePaused := servedWhilePaused(name)
 		own.Methods[i].Handler = func(impl any, ctx context.Context, _ func(any) error, in grpc.UnaryServerInterceptor) (any, error) {
 			growStack(false)
 			u := usageOf(ctx)
 			defer u.returned()
-			if !whilePaused && r.s.cfg.Service.NoRoom() {
-				return nil, elsewhere(ctx, name, errNoRoom)
+			if err := r.s.refer(ctx, name); err != nil {
+				return nil, err
 			}
 			if err := awaitJoined(ctx, name, r.s.cfg.Service.Joining); err != nil {
 				return nil, err
@@ -68,8 +67,8 @@ func (r registrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 		name := "/" + d.ServiceName + "/" + m.StreamName
 		own.Streams[i].Handler = func(impl any, stream grpc.ServerStream) error {
 			u := usageOf(stream.Context())
-			if !servedWhilePaused(name) && r.s.cfg.Service.NoRoom() {
-				return elsewhere(stream.Context(), name, errNoRoom)
+			if err := r.s.refer(stream.Context(), name); err != nil {
+				return err
 			}
 			if err := u.authorize(stream.Context(), name, nil); err != nil {
 				return err

@@ -69,8 +69,7 @@ func (a *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 	if err != nil {
 		return nil, clientError(err)
 	}
-	var rev store.Revision
-	a.s.cfg.Service.View(func(st *store.Store) { rev = st.Revision() })
+	rev, _ := a.s.cfg.Service.Extent()
 	return &pb.AuthenticateResponse{Header: a.s.header(rev, 0), Token: token}, nil
 }
 

@@ -42,6 +42,8 @@ type slot struct {
 	bytes    int64 // of Memory.Conns, once it is admitted
 	// Renewing is set while the stream that bytes include is in use, and always if they include none.
 	Renewing atomic.Bool
+	// Referred has the first and the last time in a run of watches that were sent to other members.
+	Referred atomic.Pointer[[2]time.Time]
 }
 
 // NewSlots returns slots for at most conns connections, or as many as memory allows.

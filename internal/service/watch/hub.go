@@ -1,9 +1,9 @@
 package watch
 
 import (
-	"sync"
 	"sync/atomic"
 
+	"veche/internal/sys/longlock"
 	"veche/store"
 )
 
@@ -17,7 +17,7 @@ type Hub struct {
 	streams atomic.Int64
 	events  atomic.Uint64 // sent to clients
 
-	mu    sync.Mutex // guards all below, and the watchers; locked before the machine
+	mu    longlock.Mutex // guards all below, and the watchers; locked before the machine
 	index index
 	count int // of watchers
 	slow  int // of those that are behind

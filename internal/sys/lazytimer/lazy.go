@@ -22,17 +22,27 @@ type Queue struct {
 // A Task is what a request has to do only if it is slow.
 type Task struct {
 	prev, next *Task
-	old        bool                      // it has seen a sweep
-	begin      func() (stop func() bool) // nil unless it is in the queue
+	old        bool // it has seen a sweep
+	work       Work // nil unless it is in the queue
 	stop       func() bool
 }
 
+// Work is the argument of Add as an interface, which a pointer can implement without an allocation.
+type Work interface{ Begin() (stop func() bool) }
+
+type workFunc func() (stop func() bool)
+
+func (f workFunc) Begin() func() bool { return f() }
+
 // Add arranges that begin is called unless End is called for t within some milliseconds. begin must
 // not block or use q. End calls the function that it returns.
-func (q *Queue) Add(t *Task, begin func() (stop func() bool)) {
+func (q *Queue) Add(t *Task, begin func() (stop func() bool)) { q.AddWork(t, workFunc(begin)) }
+
+// AddWork is Add for w.Begin.
+func (q *Queue) AddWork(t *Task, w Work) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	*t = Task{next: q.first, begin: begin}
+	*t = Task{next: q.first, work: w}
 	switch {
 	case q.first != nil:
 		q.first.prev = t
@@ -47,7 +57,7 @@ func (q *Queue) Add(t *Task, begin func() (stop func() bool)) {
 // End removes a task, or stops what it has begun. It may be called again.
 func (q *Queue) End(t *Task) {
 	q.mu.Lock()
-	if t.begin != nil {
+	if t.work != nil {
 		q.remove(t)
 	}
 	stop := t.stop
@@ -67,7 +77,7 @@ func (q *Queue) remove(t *Task) {
 	} else if q.first = t.next; q.first == nil {
 		q.sweep.Stop()
 	}
-	t.prev, t.next, t.begin = nil, nil, nil
+	t.prev, t.next, t.work = nil, nil, nil
 }
 
 // beginOld begins the tasks that were in the queue at the last sweep.
@@ -77,7 +87,7 @@ func (q *Queue) beginOld() {
 	for next := q.first; next != nil; {
 		t := next
 		if next = t.next; t.old {
-			t.stop = t.begin()
+			t.stop = t.work.Begin()
 			q.remove(t)
 		}
 		t.old = true

@@ -1,0 +1,119 @@
+package etcdapi
+
+import (
+	"context"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"veche/host"
+	"veche/internal/service"
+)
+
+// A member that lacks room or is stuck may stay so for days. It sends its clients elsewhere, since
+// its keys and its users are outdated; see service.Service.Refusal.
+
+// A referral is the error of a request that was not executed, and that another member can serve.
+type referral struct{ why error }
+
+func (r referral) Error() string { return r.GRPCStatus().String() }
+
+func (r referral) GRPCStatus() *status.Status {
+	return status.New(codes.Unavailable, "veche: "+r.why.Error())
+}
+
+// errElsewhere is the only text after which etcd's Go client sends a write to its next endpoint.
+var errElsewhere = status.Error(codes.Unavailable, "there is no connection available")
+
+// aboutMember reports whether a method tells of the member itself, or is needed to ask for that.
+func aboutMember(method string) bool {
+	switch method {
+	case pb.Maintenance_Status_FullMethodName, pb.Maintenance_Alarm_FullMethodName, pb.Auth_Authenticate_FullMethodName,
+		grpc_health_v1.Health_Check_FullMethodName, grpc_health_v1.Health_List_FullMethodName, grpc_health_v1.Health_Watch_FullMethodName:
+		return true
+	}
+	return false
+}
+
+// refer returns the error of a new request that is to go to another member, or nil.
+func (s *Front) refer(ctx context.Context, method string) error {
+	why := s.cfg.Service.Refusal()
+	switch {
+	case why == nil:
+		return nil
+	case method == pb.Maintenance_Snapshot_FullMethodName:
+		if service.ServesBackup(why) {
+			return nil
+		}
+	case outlasts(method, why):
+		return nil
+	case method == pb.Watch_Watch_FullMethodName && requiresLeader(ctx) && usageOf(ctx).knowsNoOther():
+		return rpctypes.ErrGRPCNoLeader // etcd's Go client hides any other refusal from the application
+	}
+	return elsewhere(ctx, method, referral{why})
+}
+
+// outlasts reports whether a request that has begun continues despite a refusal. A backup has captured its state, and
+// only this member can give up its leadership.
+func outlasts(method string, why error) bool {
+	return aboutMember(method) ||
+		why != host.ErrNoRoom && (method == pb.Maintenance_Snapshot_FullMethodName || method == pb.Maintenance_MoveLeader_FullMethodName)
+}
+
+// knowsNoOther records that a watch is refused, and reports whether its client has kept coming back for returnsMax.
+func (u *usage) knowsNoOther() bool {
+	if u.conn == nil {
+		return false
+	}
+	now := time.Now()
+	run := [2]time.Time{now, now}
+	if before := u.conn.Referred.Load(); before != nil && now.Sub(before[1]) < returnGap {
+		run[0] = before[0]
+	}
+	u.conn.Referred.Store(&run)
+	return now.Sub(run[0]) >= returnsMax
+}
+
+// elsewhere returns the error of a request in the form after which its client asks another member.
+func elsewhere(ctx context.Context, method string, err error) error {
+	if _, referred := err.(referral); !referred || len(metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataClientAPIVersionKey)) == 0 {
+		return err
+	}
+	switch method {
+	case pb.KV_Range_FullMethodName:
+		return err
+	case pb.Maintenance_Snapshot_FullMethodName: // etcdctl has one endpoint for that, and would ask it forever
+		return status.Error(codes.FailedPrecondition, status.Convert(err).Message())
+	}
+	return errElsewhere
+}
+
+// whileServing calls serve, which serves a stream until cancel is called. The stream ends if clients are sent away.
+func (s *Front) whileServing(ctx context.Context, method string, cancel func(), serve func() error) error {
+	serves := s.cfg.Service.WhileServing()
+	stop := context.AfterFunc(serves, func() {
+		if why := context.Cause(serves); !outlasts(method, why) {
+			cancel()
+			time.AfterFunc(handlerGrace, func() { answerBlocked(ctx, referral{why}) })
+		}
+	})
+	err := serve()
+	if !stop() && err != nil && !outlasts(method, context.Cause(serves)) {
+		return referral{context.Cause(serves)}
+	}
+	return err
+}
+
+// answerBlocked ends a request, unless its handler has done so. That may be waiting for the state machine.
+// gRPC cancels its context, and drops what it returns later.
+func answerBlocked(ctx context.Context, err error) {
+	if stream, ok := grpc.ServerTransportStreamFromContext(ctx).(interface{ WriteStatus(*status.Status) error }); ok {
+		_ = stream.WriteStatus(status.Convert(err)) // fails if the client has gone
+	}
+}

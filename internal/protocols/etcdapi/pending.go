@@ -1,0 +1,55 @@
+package etcdapi
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"veche/internal/service"
+	"veche/internal/sys/lazytimer"
+)
+
+// A pending is a unary request in progress. It is answered in its handler's place just before its deadline, or when
+// clients are sent away.
+type pending struct {
+	ctx  context.Context
+	task lazytimer.Task
+}
+
+// watch must be followed by timers.End for p.task.
+func (p *pending) watch(ctx context.Context, timers *lazytimer.Queue) {
+	p.ctx = ctx
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 2*lazytimer.Soon {
+		timers.At(&p.task, service.BusyAt(deadline), p.answerBusy)
+		return
+	}
+	timers.AddWork(&p.task, p)
+}
+
+// Begin implements lazytimer.Work.
+func (p *pending) Begin() (stop func() bool) {
+	serves := usageOf(p.ctx).s.cfg.Service.WhileServing()
+	unwatch := context.AfterFunc(serves, func() { p.dismiss(context.Cause(serves)) })
+	deadline, ok := p.ctx.Deadline()
+	if !ok {
+		return unwatch
+	}
+	busy := time.AfterFunc(time.Until(service.BusyAt(deadline)), p.answerBusy)
+	return func() bool {
+		busy.Stop()
+		return unwatch()
+	}
+}
+
+func (p *pending) answerBusy() { answerBlocked(p.ctx, clientError(service.ErrBusy)) }
+
+// dismiss ends the request. Its error is no referral, since the others may have committed a write.
+func (p *pending) dismiss(why error) {
+	if method, _ := grpc.Method(p.ctx); !outlasts(method, why) {
+		err := status.Errorf(codes.Unavailable, "veche: the outcome of the request is unknown: %v", why)
+		time.AfterFunc(handlerGrace, func() { answerBlocked(p.ctx, err) })
+	}
+}

@@ -1,0 +1,80 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"veche/host"
+	"veche/internal/consensus/progress"
+)
+
+// A member sends its clients to the others while it lacks room, and while it is away (see progress.Verdict).
+// Each front end does that with Refusal and WhileServing, which wait neither for the state machine nor for the disk.
+// The Service of a member that is away still tries reads and writes, since a leader's duties need them.
+
+// An AwayError refuses a request because this member is stuck or behind, and others are not.
+type AwayError struct{ progress.Finding }
+
+func (e *AwayError) Error() string { return e.Text("this member") + "; ask another member" }
+
+// serving has the context of WhileServing.
+type serving struct {
+	mu  sync.Mutex // guards all below
+	ctx context.Context
+	end context.CancelCauseFunc
+}
+
+// Refusal returns why clients are to go to another member: host.ErrNoRoom or an *AwayError. It is nil if they may stay.
+func (s *Service) Refusal() error {
+	switch brief := s.cfg.Node.Brief(); {
+	case brief.NoRoom:
+		return host.ErrNoRoom
+	case brief.Away:
+		if v := s.State().Verdict; v.Away {
+			return &AwayError{v.Own}
+		}
+	}
+	return nil
+}
+
+// WhileServing returns a context that ends when there is a Refusal, which is its cause. It may have ended already.
+func (s *Service) WhileServing() context.Context {
+	v := &s.serving
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.ctx == nil || v.ctx.Err() != nil {
+		v.ctx, v.end = context.WithCancelCause(context.Background())
+	}
+	if err := s.Refusal(); err != nil {
+		v.end(err)
+	}
+	return v.ctx
+}
+
+// NoRoom reports whether this member lacks room, so that its data and its users may be long outdated.
+func (s *Service) NoRoom() bool { return s.cfg.Node.Brief().NoRoom }
+
+// ServesBackup reports whether a member with that Refusal still begins a backup. It may hold the only copy of the data.
+func ServesBackup(refusal error) bool {
+	away, ok := errors.AsType[*AwayError](refusal)
+	return ok && away.Cause == progress.Deleted
+}
+
+// unlessRefused calls try, and ends it with the Refusal if one arises. It must be harmless to repeat try elsewhere.
+func (s *Service) unlessRefused(ctx context.Context, try func(context.Context) error) error {
+	serves := s.WhileServing()
+	if err := context.Cause(serves); ServesBackup(err) {
+		return try(ctx) // a backup may need a login
+	} else if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stop := context.AfterFunc(serves, cancel)
+	err := try(ctx)
+	if !stop() && err != nil {
+		return context.Cause(serves)
+	}
+	return err
+}

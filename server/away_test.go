@@ -1,0 +1,135 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+	"google.golang.org/grpc/codes"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"veche/internal/consensus/progress"
+	"veche/internal/dev/testenv"
+	"veche/raft"
+)
+
+// away returns a change after which the member sends its clients to the others.
+func away(cause progress.Cause) func(*fakeNode) {
+	return func(n *fakeNode) {
+		own := progress.Finding{Member: testMember, Cause: cause, Waited: 3 * raft.Second}
+		n.status.Verdict = progress.Verdict{Own: own, Findings: []progress.Finding{own}, Relieved: true, Away: true}
+	}
+}
+
+func errorOf[T any](_ T, err error) error { return err }
+
+// endOf returns the error with which a stream ends.
+func endOf[T any](stream interface{ Recv() (T, error) }, err error) error {
+	for err == nil {
+		_, err = stream.Recv()
+	}
+	return err
+}
+
+// everyKind returns a request of each kind that can wait at a member.
+func everyKind(ctx context.Context, r *rig) map[string]func() error {
+	key := []byte("k")
+	return map[string]func() error{
+		"put":       func() error { return errorOf(r.kv.Put(ctx, &pb.PutRequest{Key: key})) },
+		"get":       func() error { return errorOf(r.kv.Range(ctx, &pb.RangeRequest{Key: key})) },
+		"local get": func() error { return errorOf(r.kv.Range(ctx, &pb.RangeRequest{Key: key, Serializable: true})) },
+		"lock": func() error {
+			return errorOf(v3lockpb.NewLockClient(r.conn).Lock(ctx, &v3lockpb.LockRequest{Name: key}))
+		},
+		"observer": func() error {
+			return endOf(v3electionpb.NewElectionClient(r.conn).Observe(ctx, &v3electionpb.LeaderRequest{Name: key}))
+		},
+		"watch": func() error {
+			stream, err := pb.NewWatchClient(r.conn).Watch(withLeader(ctx))
+			if err == nil { // Recv reports a failure
+				_ = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: key}}})
+			}
+			return endOf(stream, err)
+		},
+		"renewal": func() error {
+			stream, err := pb.NewLeaseClient(r.conn).LeaseKeepAlive(ctx)
+			if err == nil { // as above
+				_ = stream.Send(&pb.LeaseKeepAliveRequest{ID: 1})
+			}
+			return endOf(stream, err)
+		},
+	}
+}
+
+const hungMachine = "this member is stuck: its state machine has made no progress for 3 s"
+
+// Goal: what waits for a hung state machine ends with the verdict, and etcd's Go client does not take a write as not executed.
+func TestAway_EndsWhatIsPending(t *testing.T) {
+	for kind := range everyKind(t.Context(), nil) {
+		withRig(t, nil, func(t *testing.T, r *rig) {
+			r.put("k", "v")
+			r.node.stuck.Lock()
+			defer r.node.stuck.Unlock()
+			began := time.Now()
+			time.AfterFunc(time.Second, func() { r.node.change(away(progress.Machine)) })
+			err := everyKind(metadata.AppendToOutgoingContext(r.context(), rpctypes.MetadataClientAPIVersionKey, "3.7"), r)[kind]()
+			if took := time.Since(began); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), hungMachine) ||
+				kind == "put" && !strings.Contains(err.Error(), "unknown") || took > 1200*time.Millisecond {
+				t.Errorf("%s ends after %v with %v", kind, took, err)
+			}
+		})
+	}
+}
+
+// Goal: a member refuses new requests, and tells of itself, without its state machine.
+func TestAway_RefusesAllButQuestionsAboutItself(t *testing.T) {
+	withRig(t, nil, func(t *testing.T, r *rig) {
+		revision, ctx := r.put("k", "v"), r.context()
+		r.node.stuck.Lock()
+		r.node.change(away(progress.Machine))
+		<-time.After(time.Second)
+		kinds, maintenance := everyKind(ctx, r), pb.NewMaintenanceClient(r.conn)
+		kinds["login"] = func() error { return errorOf(pb.NewAuthClient(r.conn).Authenticate(ctx, &pb.AuthenticateRequest{})) }
+		kinds["backup"] = func() error { return endOf(maintenance.Snapshot(ctx, &pb.SnapshotRequest{})) }
+		for kind, ask := range kinds {
+			if err := ask(); status.Code(err) != codes.Unavailable || rpctypes.ErrorDesc(err) != "veche: "+hungMachine+"; ask another member" {
+				t.Errorf("%s: %v", kind, err)
+			}
+		}
+		st, err1 := maintenance.Status(ctx, &pb.StatusRequest{})
+		health, err2 := healthpb.NewHealthClient(r.conn).Check(ctx, &healthpb.HealthCheckRequest{})
+		_, err3 := maintenance.Alarm(ctx, &pb.AlarmRequest{})
+		r.node.stuck.Unlock()
+		testenv.Check(t, errors.Join(err1, err2, err3))
+		if st.Header.Revision != revision || strings.Join(st.Errors, "") != "veche: "+hungMachine || health.Status != healthpb.HealthCheckResponse_NOT_SERVING {
+			t.Errorf("the status is %v, and the health %v", st, health)
+		}
+		r.node.change(away(progress.Deleted))
+		if err := kinds["backup"](); err.Error() != "EOF" {
+			t.Errorf("the backup of a deleted directory ends with %v", err)
+		}
+		r.node.change(func(n *fakeNode) { n.status.Verdict = progress.Verdict{} })
+		r.put("k", "again")
+	})
+}
+
+// Goal: a leader that is away ends client leases until it has given way, and lets an operator move its leadership.
+func TestAway_LeaderDoesItsDuties(t *testing.T) {
+	withRig(t, nil, func(t *testing.T, r *rig) {
+		testenv.Check(t, errorOf(pb.NewLeaseClient(r.conn).LeaseGrant(r.context(), &pb.LeaseGrantRequest{TTL: 2})))
+		r.node.change(away(progress.Disk))
+		<-time.After(4 * time.Second)
+		if n := r.s.service.Stats().Expired; n != 1 {
+			t.Errorf("%d leases have expired", n)
+		}
+		testenv.Check(t, errorOf(pb.NewMaintenanceClient(r.conn).MoveLeader(r.context(), &pb.MoveLeaderRequest{TargetID: 0xa2})))
+	})
+}
