@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"veche/host"
+	"veche/internal/sys/keyfile"
 	"veche/raft"
 )
 
@@ -50,6 +51,7 @@ func (n *Node) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		var m metrics
 		m.member(&s, &status)
 		m.peers(&status)
+		m.certificates(n.keys.Validities())
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 		_, _ = m.WriteTo(w) // fails only if the client has gone
 	default:
@@ -128,12 +130,28 @@ func (m *metrics) peers(status *Status) {
 	}
 }
 
-// gauge writes a sample. label is empty, or a name and a value.
-func (m *metrics) gauge(name, help string, v float64, label ...string) {
+// certificates writes the dates of the certificates.
+func (m *metrics) certificates(all []keyfile.Validity) {
+	for _, v := range all {
+		m.gauge("veche_certificate_expiry_timestamp_seconds", "When a certificate that this member depends on expires, in seconds since 1970.",
+			float64(v.Expiry.Unix()), "file", v.File, "kind", string(v.Place), "subject", v.Subject)
+	}
+	for _, v := range all {
+		m.gauge("veche_certificate_start_timestamp_seconds", "When a certificate that this member depends on became valid, in seconds since 1970.",
+			float64(v.Start.Unix()), "file", v.File, "kind", string(v.Place), "subject", v.Subject)
+	}
+}
+
+// gauge writes a sample. labels are pairs of a name and a value.
+func (m *metrics) gauge(name, help string, v float64, labels ...string) {
 	m.describe(name, help, "gauge")
-	if len(label) > 0 {
+	var pairs []string
+	for ; len(labels) > 0; labels = labels[2:] {
 		escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
-		name += "{" + label[0] + `="` + escape.Replace(strings.ToValidUTF8(label[1], "\uFFFD")) + `"}`
+		pairs = append(pairs, labels[0]+`="`+escape.Replace(strings.ToValidUTF8(labels[1], "\uFFFD"))+`"`)
+	}
+	if len(pairs) > 0 {
+		name += "{" + strings.Join(pairs, ",") + "}"
 	}
 	fmt.Fprintln(m, name, strconv.FormatFloat(v, 'f', -1, 64))
 }

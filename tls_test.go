@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -51,6 +52,12 @@ func TestTLS_Cluster(t *testing.T) {
 	}
 	keys.Refuses(t, securetest.Port{Addr: at, Members: true, Log: w.Logs})
 	w.Log("a").Await("uses newer keys")
+	page := httptest.NewRecorder()
+	a.Handler().ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
+	want := fmt.Sprintf(`ca.crt",kind="authority",subject="CN=authority,O=prod"} %d`, a.keys.Expires().Unix())
+	if text := page.Body.String(); !strings.Contains(text, want) || strings.Count(text, "\nveche_certificate_") != 4 {
+		t.Errorf("the metrics lack certificates: %s", text)
+	}
 }
 
 // Goal: without keys a member listens only where no other machine can reach it, unless its program

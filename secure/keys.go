@@ -64,6 +64,7 @@ type keySet struct {
 	self        Identity
 	derived     bool      // from a secret
 	until       time.Time // when cert or its authority expires
+	dates       dates
 	cert        tls.Certificate
 	dialing     tls.Certificate // shown instead of cert by dialers with Files
 	authorities []*x509.Certificate
@@ -248,14 +249,19 @@ func sameFiles(a, b *[fileCount][]byte) bool {
 }
 
 // parse returns the set that was read last.
-func (k *Keys) parse() (*keySet, error) {
-	if k.files != nil {
-		return parseFiles(k.latest, &k.paths)
-	}
-	if k.shared != nil {
+func (k *Keys) parse() (s *keySet, err error) {
+	switch {
+	case k.shared != nil:
 		return k.shared.parse(k.latest)
+	case k.files != nil:
+		s, err = parseFiles(k.latest, &k.paths)
+	default:
+		s, err = parseDirectory(k.latest)
 	}
-	return parseDirectory(k.latest)
+	if err == nil {
+		s.dates = k.datesOf(s)
+	}
+	return s, err
 }
 
 // parseDirectory returns the set that the files of a directory hold.
@@ -362,14 +368,16 @@ func (s *keySet) parseRevoked() error {
 
 // warn logs once a day what will soon go wrong with a set.
 func (k *Keys) warn(s *keySet) {
-	file := k.paths[certFile]
-	if file != "" && time.Until(s.until) < expiresSoon && k.due("expires", "", warnEvery) {
-		k.log.Warn("the certificate expires, or its authority; put a newer one in its place", "file", file, "expires", s.until)
+	now := time.Now()
+	for _, v := range s.dates.at(now) {
+		if text := v.Warning(now); text != "" && k.due(text, "", warnEvery) {
+			k.log.Warn(text, "file", v.File, "expires", v.Expiry)
+		}
 	}
 	if s.emptyList() && k.due("empty", "", warnEvery) {
 		k.log.Warn("the revocation list is empty, so no certificate is revoked; copy it again, or remove it", "file", k.paths[revokedFile])
 	}
-	file = k.paths[keyFile]
+	file := k.paths[keyFile]
 	if f, err := os.Stat(file); err == nil && runtime.GOOS != "windows" && f.Mode().Perm()&0o007 != 0 && k.due("readable", "", warnEvery) {
 		k.log.Warn("every user of this machine can read the key; use chmod o= on it", "file", file)
 	}

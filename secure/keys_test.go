@@ -244,11 +244,13 @@ func TestWatch_WarnsBeforeTheEnd(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)
 		dir := t.TempDir()
-		w.write(dir, w.issue(w.authority, Identity{"prod", Member, "n1"}, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(30 * 24 * time.Hour) }), w.ca)
+		w.write(dir, w.issue(w.authority, Identity{"prod", Member, "n1"}, func(c *x509.Certificate) {
+			c.NotBefore, c.NotAfter = time.Now().AddDate(-1, 0, 0), time.Now().Add(30*24*time.Hour)
+		}), w.ca)
 		k := w.open(dir)
 		var warned []string
 		for day := range 30 {
-			if k.reread(); strings.Contains(w.log.take(), "the certificate expires") {
+			if k.reread(); strings.Contains(w.log.take(), "tls.crt expires at") {
 				warned = append(warned, fmt.Sprint(day))
 			}
 			<-time.After(24 * time.Hour)

@@ -13,8 +13,8 @@ const (
 	// quietMax limits the lines that are remembered for that. Beyond it, strangers at any
 	// number of addresses cause one line a minute for each of some ten reasons.
 	quietMax = 64
-	// expiresSoon is when the log begins to say that a certificate expires.
-	expiresSoon = 14 * 24 * time.Hour
+	// trustedShown limits the authorities of others in the status and the metrics, since a file may have hundreds.
+	trustedShown = 8
 	// fileMax limits the size of a file: hundreds of authorities, or some 20,000 revoked
 	// certificates.
 	fileMax = 1 << 20

@@ -97,7 +97,7 @@ func lastExpiry(chains [][]*x509.Certificate) (until time.Time) {
 
 // expiry returns when the first certificate of a chain expires.
 func expiry(chain []*x509.Certificate) time.Time {
-	return slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter
+	return slices.MinFunc(chain, compareExpiry).NotAfter
 }
 
 // isRevoked reports whether a chain has a revoked certificate.

@@ -45,6 +45,8 @@ type Config struct {
 	// certificate or token allows. If nil, there is no TLS, and everybody may do all.
 	// Keys from secure.OpenFiles have no roles.
 	Keys *secure.Keys
+	// PeerKeys are those of the peer port, whose expiry the status and the metrics show. They may be nil.
+	PeerKeys *secure.Keys
 	// Peer is the listener for requests of other members, and DialPeer connects to theirs. Every
 	// request at Peer has a member's rights, unless PermitPeer refuses it. Without them, members are asked at
 	// their client ports. The server closes Peer.
@@ -294,7 +296,7 @@ func (s *Server) connect() (err error) {
 			FastDetection: cfg.FastDetection, LeaseReads: cfg.LeaseReads, AutoTiming: cfg.AutoTiming, Realtime: cfg.Realtime, EtcdSnapshots: cfg.EtcdSnapshots,
 		},
 		Panics: panics, Gate: s.gate, Guard: s.guard, Memory: s.memory, Load: &s.load, Client: s.mux, HTTP: s.monitorMux, ZooKeeper: s.zooKeeperPort(),
-		Collectors: append(s.etcd.Collectors(), cfg.Collectors...),
+		Collectors: append(s.etcd.Collectors(), cfg.Collectors...), PeerKeys: cfg.PeerKeys,
 	})
 	return nil
 }

@@ -35,7 +35,8 @@ of other members that a leader hears.
 
 Exit codes, for scripts:
   0  a majority agrees on one confirmed leader, and every member answers
-  1  there is such a leader, but a member is down, lags, waits, disagrees or refuses puts
+  1  there is such a leader, but a member is down, lags, waits, disagrees or refuses puts,
+     or a certificate is near its end
   2  there is no leader that a majority agrees on, or several clusters answered
   3  no member answered, or the command line was wrong`
 
@@ -196,7 +197,7 @@ func (s *statusSurvey) exitCode() int {
 		return statusNoLeader
 	}
 	leader := s.members[s.leader]
-	if len(s.differences()) > 0 || len(s.withoutSpace()) > 0 || s.lacksValues() || leader.Report != nil && len(leader.Report.Lacking) > 0 {
+	if len(s.differences()) > 0 || len(s.withoutSpace()) > 0 || s.lacksValues() || s.certificateDue() || leader.Report != nil && len(leader.Report.Lacking) > 0 {
 		return statusDegraded
 	}
 	for _, v := range s.members {

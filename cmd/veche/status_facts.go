@@ -49,6 +49,7 @@ func (s *statusSurvey) facts() []string {
 			say("%s waits for a snapshot of %s", v.Label(), view.NameOrID(f.From.Name, f.From.ID))
 		}
 	}
+	out = append(out, s.certificateFact(time.Now()))
 	out = append(append(out, s.spaceFacts()...), s.valueFacts()...)
 	for _, text := range s.differences() {
 		say("%s", text)

@@ -264,7 +264,7 @@ func (s *start) startServer() (err error) {
 	s.server, err = server.New(server.Config{
 		Node: s.node,
 		Self: s.self, Name: s.cfg.Name, Client: s.listeners.client, HTTP: s.listeners.http, ProbesOnly: s.cfg.ProbesOnly(), Keys: s.cfg.clientKeys,
-		Peer: s.listeners.requests, DialPeer: s.guard.Dial, PermitPeer: s.guard.Permit, NoLifeLanes: !s.cfg.LifeLanes,
+		Peer: s.listeners.requests, PeerKeys: s.cfg.peerKeys, DialPeer: s.guard.Dial, PermitPeer: s.guard.Permit, NoLifeLanes: !s.cfg.LifeLanes,
 		ClientConns: s.shares.clients, HTTPConns: s.shares.http, RequestBytes: int(s.cfg.RequestBytes), Memory: s.cfg.Platform.Memory,
 		HostNames: s.cfg.hostNames(), Origins: config.SplitNames(s.cfg.Origins),
 		Journal:     s.journal,

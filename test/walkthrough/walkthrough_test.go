@@ -23,7 +23,7 @@ const (
 
 // threeServers follows docs/tls.md. It also returns the command of n3.
 func threeServers(t *testing.T) (*machines, string) {
-	tls, shown := blocks(t, "tls.md", 7), outputs(t, "tls.md", 2)
+	tls, shown := blocks(t, "tls.md", 7), outputs(t, "tls.md", 3)
 	m := newMachines(t)
 	m.shows(m.run(m.operator, tls[0]), shown[0])
 	var serve string

@@ -162,7 +162,7 @@ func (s *Store) Issue(i secure.Identity, hosts []string) error {
 	if err := s.needSigner(); err != nil {
 		return err
 	}
-	p, err := s.signer.Issue(i, hosts, min(certValid, time.Until(s.signer.Expires())))
+	p, err := s.signer.Issue(i, hosts, s.lifetime(i))
 	if err != nil {
 		return cli.Failf("make a certificate for %s: %v", i, err)
 	}
@@ -342,4 +342,16 @@ func (s *Store) DropTokens(name string) {
 const (
 	authorityValid = 10 * 365 * 24 * time.Hour
 	certValid      = 2 * 365 * 24 * time.Hour // browsers refuse certificates for more than 825 days
+	serversApart   = 7 * 24 * time.Hour       // time to notice that a server has dropped out
 )
+
+// lifetime returns how long a new certificate is valid. Those of servers end on different days, so that
+// a cluster whose warnings go unread loses one member before it loses its majority.
+func (s *Store) lifetime(i secure.Identity) time.Duration {
+	valid := min(certValid, time.Until(s.signer.Expires()))
+	coincides := func(c *Cert) bool { return c.Owner != i && (time.Until(c.Cert.NotAfter)-valid).Abs() < serversApart/2 }
+	for i.Role == secure.Member && valid > certValid/2 && slices.ContainsFunc(s.Servers(), coincides) {
+		valid -= serversApart
+	}
+	return valid
+}

@@ -71,6 +71,9 @@ type StatusReport struct {
 	// ZooKeeper is null unless there is a tree, or this member has the port.
 	ZooKeeper *ZooKeeperReport `json:"zookeeper,omitempty"`
 
+	// Certificates are those that this member depends on, with the first to expire first.
+	Certificates []CertificateReport `json:"certificates,omitempty"`
+
 	// Warnings say what an operator should correct in this member's settings.
 	Warnings []string `json:"warnings,omitempty"`
 

@@ -61,6 +61,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	g.space(c.s.cfg.Service.Space())
 	g.values(c.s.cfg.Service.ValueHealth())
 	g.zooKeeper(c.s.zooKeeperReport())
+	g.certificates(c.s.validities())
 	g.zooKeeperPort(c.s.cfg.ZooKeeper)
 	c.s.cfg.Service.View(func(st *store.Store) {
 		g.gauge("etcd_mvcc_db_total_size_in_bytes", "Size of all versions of all keys, in memory and on disk.", float64(st.Size()))

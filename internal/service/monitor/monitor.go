@@ -35,7 +35,7 @@ type Service interface {
 	Read(ctx context.Context, local bool, f func(*store.Store) error) error
 }
 
-// Config configures a Monitor. Only Keys, Dial, DialPeer, HTTP and ZooKeeper may be nil.
+// Config configures a Monitor. Only Keys, PeerKeys, Dial, DialPeer, HTTP and ZooKeeper may be nil.
 type Config struct {
 	Service Service
 	Journal *Journal
@@ -50,6 +50,7 @@ type Config struct {
 	Member    Member
 
 	// The sources of further metrics.
+	PeerKeys     *secure.Keys
 	Panics       *service.Panics
 	Gate         *auth.Gate
 	Guard        *listen.Guard

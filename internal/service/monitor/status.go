@@ -44,6 +44,7 @@ func (s *Monitor) statusReport(st *service.State) api.StatusReport {
 	if text := s.OpenTreeWarning(); text != "" && !st.Replaying {
 		r.Warnings = append(slices.Clip(r.Warnings), text)
 	}
+	s.addCertificates(&r)
 	r.Limits, r.Lacking = spaceReports(st, s.cfg.Service.Space())
 	if st.Role == raft.Leader {
 		r.LastContactMS = 0
