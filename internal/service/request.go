@@ -10,7 +10,7 @@ import (
 )
 
 // runRequest calls try with a context that respects the caller's deadline,
-// RequestTimeout and LeaderWait.
+// and RequestTimeout and LeaderWait unless the caller is Patient.
 //
 // Without a leader the host holds a request until there is one, since an election takes
 // only a moment and etcd's clients do not repeat writes by themselves. LeaderWait
@@ -18,6 +18,9 @@ import (
 // writes fail at once. A read waits until its deadline: etcd's clients would repeat it
 // a hundred times, and log each attempt.
 func (s *Service) runRequest(caller context.Context, reads bool, try func(context.Context) error) error {
+	if p, ok := caller.(patient); ok {
+		return try(p.Context)
+	}
 	ctx, cancel := s.timers.WithTimeout(caller, requestTime(caller, s.cfg.RequestTimeout))
 	defer cancel()
 	switch brief := s.cfg.Node.Brief(); {

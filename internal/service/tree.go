@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"time"
 
 	"veche/host"
 	"veche/internal/service/api"
@@ -59,9 +58,4 @@ func (s *Service) ReadNoted(ctx context.Context, note string, f func(*store.Stor
 // but must not be held while waiting for a client.
 func (s *Service) ViewTreeClone(f func(*znode.Tree)) {
 	s.cfg.Node.View(func(sm host.StateMachine) { f(sm.(*Machine).clone().Tree()) })
-}
-
-// Within is context.WithTimeout, at less cost for requests that end in time.
-func (s *Service) Within(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
-	return s.timers.WithTimeout(ctx, limit)
 }

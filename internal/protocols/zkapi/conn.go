@@ -22,6 +22,7 @@ type conn struct {
 	login  zkauth.Login
 	in     input
 	out    output
+	stay   func() bool // undoes closeIfRefused; nil before that
 
 	reply     []byte // is reused for the replies to reads
 	unwatched bool   // the latest read has found no memory for a watch

@@ -8,6 +8,7 @@
 // Start reading with front.go and conn.go. The other files are:
 //
 //	hello.go     opening and resuming a session
+//	elsewhere.go sending clients to other members
 //	input.go     reading frames
 //	output.go    sending replies and events through the gate
 //	renewer.go   renewing the sessions of all connections

@@ -23,10 +23,15 @@ func (c *conn) greet() bool {
 		c.sayLast([]byte(c.answerWord(c.socket.Open, word)))
 	}
 	hello, wellFormed := zkwire.ParseHello(record)
-	if !ok || !wellFormed || !c.identify() {
+	if !ok || !wellFormed || !c.closeIfRefused() || !c.identify() {
 		return false
 	}
 	timeout := min(max(time.Duration(hello.Timeout)*time.Millisecond, c.cfg.TimeoutMin), c.cfg.TimeoutMax)
+	stop, ok := c.closeIfCutOff(timeout)
+	if !ok {
+		return false
+	}
+	defer stop()
 	command := commandFor(&hello, timeout)
 	var w zkwire.Writer
 	if command.Verb != znode.Open || !c.login.Due() {

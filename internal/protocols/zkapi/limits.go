@@ -35,6 +35,9 @@ const (
 	// peerSilenceMax is for how long a silent member counts as a follower in mntr, unless the election timeout is longer.
 	peerSilenceMax = 2 * raft.Second
 
+	// A hello waits for a majority for cutOffMin to cutOffMax, counted from the loss of that.
+	cutOffMin, cutOffMax = time.Second, 4 * time.Second
+
 	// busyPause is how long a write waits after the leader has had too many.
 	busyPause = 10 * time.Millisecond
 	// reapEvery is for how long an emptied container stays at least, as in ZooKeeper.

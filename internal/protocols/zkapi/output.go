@@ -243,6 +243,9 @@ func (c *conn) renewed(confirmed bool) {
 
 // release closes the connection, and frees the memory of its output.
 func (c *conn) release() {
+	if c.stay != nil {
+		c.stay()
+	}
 	c.close()
 	c.flush()
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"veche/host"
@@ -25,6 +26,7 @@ type queue struct {
 	mu    sync.Mutex // guards: conns
 	conns []*conn
 	wake  chan struct{}
+	began atomic.Pointer[time.Time] // of the renewal that is under way, or nil
 }
 
 func newRenewer(s *service.Service) renewer {
@@ -33,6 +35,14 @@ func newRenewer(s *service.Service) renewer {
 
 // add has the session of a connection renewed, and then its method renewed called.
 func (r *renewer) add(c *conn) { r.byRead.add(c) }
+
+// readWaited returns for how long a renewal has waited that needs no disk, or 0 if none does.
+func (r *renewer) readWaited() time.Duration {
+	if began := r.byRead.began.Load(); began != nil {
+		return time.Since(*began)
+	}
+	return 0
+}
 
 func (q *queue) add(conns ...*conn) {
 	q.mu.Lock()
@@ -61,7 +71,9 @@ func (q *queue) run(ctx context.Context, renew func(context.Context, []*conn) er
 		if n == 0 {
 			continue
 		}
-		if err := renew(ctx, batch); err != nil && !errors.Is(err, host.ErrStopped) {
+		q.began.Store(new(time.Now()))
+		err := renew(service.Patient(ctx), batch) // each connection has its own limit
+		if q.began.Store(nil); err != nil && !errors.Is(err, host.ErrStopped) {
 			time.Sleep(busyPause)
 			for _, c := range batch {
 				if c.socket.Open.Err() == nil {

@@ -38,7 +38,7 @@ func (f *Front) answerWord(ctx context.Context, word string) string {
 // mode returns this member's role in ZooKeeper's words, or "" unless it serves.
 func (f *Front) mode() string {
 	switch st := f.cfg.Service.State(); {
-	case st.KnownLeader() == 0 || st.Replaying || st.NoRoom || st.Removed || st.HaltReason() != "":
+	case st.KnownLeader() == 0 || st.Replaying || st.NoRoom || st.Verdict.Away || st.Removed || st.HaltReason() != "":
 		return ""
 	case st.Role == raft.Leader:
 		return "leader"

@@ -1,0 +1,46 @@
+package zkapi
+
+import (
+	"context"
+	"time"
+)
+
+// A client's timeout runs while it looks for a member that serves. So one that cannot closes the connection early.
+// Nothing here waits for the state machine.
+
+// cutOffFor returns for how long this member has not reached a majority, as far as it knows. If only its own messages are
+// lost, it still knows a leader.
+func (f *Front) cutOffFor() time.Duration {
+	return max(f.cfg.Service.LeaderlessFor(), f.renewer.readWaited())
+}
+
+// closeIfCutOff closes the connection once the member has been cut off for a quarter of a session's timeout, until stop is called.
+// So a hello waits for an election, but not in a long outage. ok is false if the connection is closed already.
+func (c *conn) closeIfCutOff(timeout time.Duration) (stop func(), ok bool) {
+	left := func() time.Duration { return min(max(timeout/4, cutOffMin), cutOffMax) - c.cutOffFor() }
+	if left() <= 0 {
+		c.close()
+		return nil, false
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for wait := left(); wait > 0; wait = left() {
+			select {
+			case <-time.After(wait):
+			case <-ctx.Done():
+				return
+			}
+		}
+		c.close()
+	}()
+	return func() { cancel(); <-done }, true
+}
+
+// closeIfRefused closes the connection when the member sends its clients to the others. It returns false if it does so now.
+func (c *conn) closeIfRefused() bool {
+	serves := c.cfg.Service.WhileServing()
+	c.stay = context.AfterFunc(serves, c.close)
+	return serves.Err() == nil
+}
