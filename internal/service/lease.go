@@ -78,6 +78,13 @@ func (s *Service) Renew(ctx context.Context, id store.Lease) (*Renewal, error) {
 	return s.renewals.add(ctx, id)
 }
 
+// Keep begins the first renewal of a new lease, so that those of its client need no disk. It does not wait.
+func (s *Service) Keep(id store.Lease) {
+	if s.mayKeep() {
+		s.inLog.add([]store.Lease{id}, map[store.Lease]*Renewal{})
+	}
+}
+
 // HurryRenewals makes the next Renewal wait for no further leases.
 func (s *Service) HurryRenewals() { notify(s.renewals.ready) }
 

@@ -71,7 +71,7 @@ const (
 	renewEvery = 20 * time.Millisecond
 	renewRun   = 32
 	renewGain  = 3
-	// renewalsMax limits the commands with renewals that are under way: those of an election.
+	// renewalsMax limits the reads with renewals that are under way, and the commands: those of an election.
 	renewalsMax = 16
 	// renewTries limits how often one is proposed while the leader is overloaded, with pauses of
 	// renewRetry: for about a second, half of etcd's shortest time to live.

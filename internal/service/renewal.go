@@ -14,20 +14,24 @@ import (
 )
 
 // Every member renews the sessions of its clients, many at a time: by a read if they are kept, and
-// otherwise by a command. Package leases has the rules, and warden.go the leader's part.
+// otherwise by a command; see renewal_log.go. Package leases has the rules, and warden.go the leader's part.
 
 // A Renewal is one read or command that renews the sessions of many clients.
 type Renewal struct {
 	ids  []store.Lease // sorted once the renewal has begun
 	done chan struct{} // closed when the rest is set
 
-	ttls   []int64 // for each of ids; 0 if there is no such session
+	inLog  map[store.Lease]*Renewal // for the leases that were passed on, which are no longer in ids
+	ttls   []int64                  // for each of ids; 0 if there is no such session
 	header Header
 	err    error
 }
 
-// Done returns a channel that is closed when there is a Result.
+// Done returns a channel that is closed when each lease has a Result, or is InLog.
 func (r *Renewal) Done() <-chan struct{} { return r.done }
+
+// InLog returns the Renewal that has taken a lease over since that needs the disks, or nil.
+func (r *Renewal) InLog(id store.Lease) *Renewal { return r.inLog[id] }
 
 // Result returns the time to live of a renewed session, or 0 if it does not exist.
 func (r *Renewal) Result(id store.Lease) (ttl int64, h Header, err error) {
@@ -36,6 +40,11 @@ func (r *Renewal) Result(id store.Lease) (ttl int64, h Header, err error) {
 	}
 	at, _ := slices.BinarySearch(r.ids, id)
 	return r.ttls[at], r.header, nil
+}
+
+func (r *Renewal) sort() {
+	slices.Sort(r.ids)
+	r.ids = slices.Compact(r.ids)
 }
 
 // renewals collects the sessions to renew.
@@ -151,75 +160,58 @@ func (l *renewalLoad) note(sessions int) {
 	}
 }
 
-// carryOut executes a renewal, and retries briefly while the leader is overloaded: an
-// error would end the streams of all clients that wait for it.
+// carryOut executes a renewal by a read, and passes on the leases that need a command.
 func (s *Service) carryOut(r *Renewal) {
-	slices.Sort(r.ids)
-	r.ids = slices.Compact(r.ids)
-	r.err = s.renew(r)
-	for tries := 1; errors.Is(r.err, host.ErrOverloaded) && tries < renewTries; tries++ {
-		pauseFor(s.cfg.Running, renewRetry)
-		r.err = s.renew(r)
+	if s.live == nil || s.cfg.RenewalsInLog || s.State().Config.Floor < raft.LevelRoom { // older members cannot read notes
+		s.carryOutInLog(r)
+		return
 	}
-	close(r.done)
-}
-
-// renew makes one attempt at a renewal, and sets its results.
-func (s *Service) renew(r *Renewal) error {
-	var kept bool
-	if s.live != nil && !s.cfg.RenewalsInLog {
-		s.View(func(st *store.Store) { kept = leases.Renewed(st, r.ids) != nil })
+	defer close(r.done)
+	paced := time.After(renewEvery)
+	r.sort()
+	r.inLog = map[store.Lease]*Renewal{}
+	if s.View(func(st *store.Store) { s.divide(r, st) }); len(r.ids) > 0 {
+		r.err = s.despiteOverload(func() error { return s.renewByRead(r) })
 	}
-	if kept {
-		if err := s.renewByRead(r); err != nil || r.ttls != nil {
-			return err
+	for _, command := range r.inLog { // so that the next leases share a command too
+		select {
+		case <-command.done:
+		case <-paced:
+			return
 		}
 	}
-	var res *store.Result
-	term, err := raft.Term(0), host.ErrLevel
-	if s.mayKeep() {
-		raises := s.State().Config.Floor < raft.LevelRoom
-		if res, term, err = s.proposeOwn(store.EncodeLeaseKeep(nil, &store.LeaseKeep{IDs: r.ids})); err == nil && raises {
-			s.cfg.Log.Info("client leases are renewed outside the log from now on, so earlier releases cannot read the data", "level", raft.LevelRoom)
-		}
-	}
-	if errors.Is(err, host.ErrLevel) {
-		res, term, err = s.proposeOwn(store.EncodeLeaseRenew(nil, &store.LeaseRenew{IDs: r.ids}))
-	}
-	if err == nil {
-		r.ttls, r.header = res.Lease.TTLs, s.Header(res.Lease.Revision, term)
-	}
-	return err
 }
 
-// renewByRead sets the results of a renewal, unless a lease turns out not to be kept. Without a leader it waits as
-// long as a write, so that its clients get the same errors.
+// divide passes on the leases that a read of st does not renew, and sets the times to live of the others.
+func (s *Service) divide(r *Renewal, st *store.Store) {
+	var rest []store.Lease
+	r.ids, r.ttls, rest = leases.Divide(st, r.ids)
+	s.inLog.add(rest, r.inLog)
+}
+
+// renewByRead sets the results of a renewal. Without a leader it waits as long as a write, so that its clients get the same errors.
 func (s *Service) renewByRead(r *Renewal) error {
 	var revision store.Revision
 	err := s.runRequest(s.cfg.Running, false, func(ctx context.Context) error {
 		return s.live.ReadNoted(ctx, leases.Renewal(r.ids), func(sm host.StateMachine, _ string) {
-			r.ttls, revision = leases.Renewed(StoreOf(sm), r.ids), StoreOf(sm).Revision()
+			s.divide(r, StoreOf(sm))
+			revision = StoreOf(sm).Revision()
 		})
 	})
-	r.header = s.Header(revision, 0)
-	s.operations.countRenewed(r.ttls)
+	if err == nil {
+		r.header = s.Header(revision, 0)
+		s.operations.countRenewed(r.ttls)
+	}
 	return err
 }
 
-// mayKeep reports whether this member is to keep leases, and every member seems able to.
-func (s *Service) mayKeep() bool {
-	if s.live == nil || s.cfg.RenewalsInLog || !s.roomToKeep() {
-		return false
+// despiteOverload repeats a renewal briefly while the leader is overloaded: an error would end the streams of all
+// clients that wait for it.
+func (s *Service) despiteOverload(renew func() error) error {
+	err := renew()
+	for tries := 1; errors.Is(err, host.ErrOverloaded) && tries < renewTries; tries++ {
+		pauseFor(s.cfg.Running, renewRetry)
+		err = renew()
 	}
-	c := s.State().Config
-	return c.Allows(raft.LevelRoom) || len(c.Below(raft.LevelRoom)) == 0
-}
-
-// roomToKeep reports whether the smallest member could lead with a record of every lease. The size of the store does not count those.
-func (s *Service) roomToKeep() (fits bool) {
-	memory := s.room.current().Limits.Memory.Bytes
-	s.View(func(st *store.Store) {
-		fits = memory == 0 || int64(st.LeaseCount())*leases.RecordBytes <= memory/recordParts
-	})
-	return fits
+	return err
 }

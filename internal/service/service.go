@@ -74,6 +74,7 @@ type Service struct {
 	memory     *machineMemory
 	timers     lazytimer.Queue
 	renewals   renewals
+	inLog      logRenewals
 	warden     *warden
 	watches    *watch.Hub
 	pages      pageCounts
@@ -92,6 +93,7 @@ func New(cfg Config) *Service {
 	cfg.Node.View(func(sm host.StateMachine) { s.room, s.operations = &sm.(*Machine).room, &sm.(*Machine).operations })
 	cfg.Node.View(func(sm host.StateMachine) { s.memory, s.disk = &sm.(*Machine).memory, sm.(*Machine).disk })
 	cfg.Node.View(func(sm host.StateMachine) { s.auth, s.warden = &sm.(*Machine).auth, sm.(*Machine).warden })
+	s.inLog.wake = make(chan struct{}, 1)
 	s.live, _ = cfg.Node.(LiveNode)
 	s.watches = newWatchHub(s)
 	return s
@@ -102,6 +104,7 @@ func (s *Service) Run() {
 	var all sync.WaitGroup
 	all.Go(s.runWarden)
 	all.Go(func() { s.renewals.run(s.cfg.Running, s.carryOut) })
+	all.Go(func() { s.inLog.run(s.cfg.Running, s.carryOutInLog) })
 	all.Go(s.watches.Run)
 	all.Wait()
 }

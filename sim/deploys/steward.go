@@ -245,12 +245,12 @@ func (m *member) serve(r election.Request, answer func(any)) {
 		})
 	}
 	ids := []store.Lease{store.Lease(r.Lease)}
-	if r.Kind != election.Renew || leases.Renewed(m.store, ids) == nil {
+	if r.Kind != election.Renew || !leases.Renewed(m.store, ids[0]) {
 		inLog()
 		return
 	}
 	m.read(leases.Renewal(ids), func(ok bool) {
-		if ok && leases.Renewed(m.store, ids) != nil {
+		if ok && leases.Renewed(m.store, ids[0]) {
 			answer(a)
 		} else if ok {
 			inLog()

@@ -68,14 +68,14 @@ func (s *server) renew(lease store.Lease, done func(exists bool)) {
 			}
 		})
 	}
-	if leases.Renewed(s.store, ids) == nil {
+	if !leases.Renewed(s.store, lease) {
 		inLog()
 		return
 	}
 	s.loop.Read(group, &replica.Request{Note: leases.Renewal(ids), Waiter: waiter(func(r replica.Result) {
 		switch {
 		case r.Err != nil:
-		case leases.Renewed(s.store, ids) != nil:
+		case leases.Renewed(s.store, lease):
 			s.w.result["renewed by a read"]++
 			done(true)
 		default:

@@ -3,7 +3,6 @@ package etcdapi
 import (
 	"context"
 	"fmt"
-	"io"
 	"strconv"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -13,7 +12,6 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"veche/internal/service"
 	"veche/store"
 )
 
@@ -27,6 +25,9 @@ type leaseService struct {
 // milliseconds. The header of the answer has it too if that time was granted.
 const ttlMillisKey = "veche-ttl-ms"
 
+// keepKey is the metadata with which a LeaseGrant says that its client will renew the lease; see service.Service.Keep.
+const keepKey = "veche-keep"
+
 // ageKey is the metadata with which the answer to a LeaseGrant tells service.Grant.Age.
 const ageKey = "veche-restored-ms"
 
@@ -39,6 +40,9 @@ func (l *leaseService) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) 
 	g, err := l.s.cfg.Service.Grant(ctx, store.Lease(r.GetID()), r.GetTTL(), millis)
 	if err != nil {
 		return nil, clientError(err)
+	}
+	if len(metadata.ValueFromIncomingContext(ctx, keepKey)) > 0 {
+		l.s.cfg.Service.Keep(g.ID)
 	}
 	if g.Exact {
 		// If this fails, the client has gone.
@@ -81,83 +85,6 @@ func (l *leaseService) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest
 		return nil, clientError(err)
 	}
 	return &pb.LeaseRevokeResponse{Header: fromHeader(h)}, nil
-}
-
-// LeaseKeepAlive renews a lease for each message, and answers in the same order. One that
-// does not exist has the TTL 0.
-func (l *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
-	if l.s.cfg.Service.Learner() {
-		return rpctypes.ErrGRPCNotSupportedForLearner
-	}
-	type asked struct {
-		id store.Lease
-		*service.Renewal
-		next chan asked
-	}
-	ctx := stream.Context()
-	hasty := requiresLeader(ctx)
-	// The queue is a chain of channels, so that an idle stream holds no buffer.
-	head, queued := make(chan asked, 1), make(chan struct{}, keepAlivesMax)
-	var end error // of what the client sends; set when the tail is closed
-	go func(tail chan asked) {
-		defer func() { close(tail) }()
-		for {
-			r, err := stream.Recv()
-			if err == io.EOF {
-				return
-			}
-			a := asked{id: store.Lease(r.GetID()), next: make(chan asked, 1)}
-			if err == nil {
-				a.Renewal, err = l.s.cfg.Service.Renew(ctx, a.id)
-				err = clientError(err)
-			}
-			if err != nil {
-				end = err
-				return
-			}
-			if len(queued) == cap(queued) {
-				l.s.cfg.Service.HurryRenewals() // a client with many leases waits for no others
-			}
-			select {
-			case queued <- struct{}{}:
-				tail <- a
-				tail = a.next
-			case <-ctx.Done():
-				return
-			}
-		}
-	}(head)
-	for {
-		select {
-		case a, more := <-head:
-			if !more {
-				return end
-			}
-			<-queued
-			head = a.next
-			var elsewhere <-chan struct{} // another member may have a leader before the lease ends
-			if hasty {
-				brief, _ := l.s.cfg.Service.LeaderLost()
-				elsewhere = brief.Done()
-			}
-			select {
-			case <-a.Done():
-			case <-elsewhere:
-				return rpctypes.ErrGRPCLeaderChanged
-			case <-ctx.Done():
-				return l.s.streamEnded()
-			}
-			ttl, h, err := a.Result(a.id)
-			if err != nil {
-				return clientError(err)
-			}
-			if err := stream.Send(&pb.LeaseKeepAliveResponse{Header: fromHeader(h), ID: int64(a.id), TTL: ttl}); err != nil {
-				return err
-			}
-		case <-ctx.Done():
-			return l.s.streamEnded()
-		}
-	}
 }
 
 // streamEnded returns the error of a stream whose context has ended: the server stops, or

@@ -35,6 +35,10 @@ const (
 	joiningWait = 50 * time.Millisecond
 	// keepAlivesMax limits the renewals that one stream has under way.
 	keepAlivesMax = 256
+	// A renewal that needs the log holds up the later ones of its stream for overtakeAfter: longer than a commit, and a
+	// tenth of the shortest TTL. asideMax limits those that are overtaken, which take about 200 bytes each.
+	overtakeAfter = 50 * time.Millisecond
+	asideMax      = 4096
 )
 
 // Memory for requests and answers; see listen.Memory.

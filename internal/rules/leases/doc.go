@@ -1,7 +1,7 @@
 // Package leases has the rules by which client leases are renewed without the log, and still end in time.
 //
 // A client's first renewal is a store.LeaseKeep. After that, a renewal is a linearizable read whose note
-// tells the leader the lease's id. It succeeds if the read finds the lease kept; see Renewed. The
+// tells the leader the lease's id. It succeeds if the read finds the lease kept; see Divide. The
 // leader's Warden ends the leases that have fallen silent:
 //
 //  1. After half a TTL without a note, it commits a LeaseClose. Further renewals go through the log.

@@ -30,26 +30,30 @@ func renewal(verb byte, ids []store.Lease) string {
 	return string(note)
 }
 
-// Renewed returns the times to live of some leases in seconds, with 0 for those that do not exist. It
-// returns nil unless all others are kept, and there is one: the renewal must then go through the log.
+// Divide returns the leases that a read answers, with their times to live in seconds: the kept ones, and with 0 those
+// that do not exist. The others must be renewed through the log. Both keep their order.
 //
 // A renewal has succeeded if s is the state at a read with its note. Any other state only predicts that.
-func Renewed(s *store.Store, ids []store.Lease) []int64 {
-	ttls, some := make([]int64, len(ids)), false
-	for i, id := range ids {
+func Divide(s *store.Store, ids []store.Lease) (read []store.Lease, ttls []int64, inLog []store.Lease) {
+	read, ttls = make([]store.Lease, 0, len(ids)), make([]int64, 0, len(ids))
+	for _, id := range ids {
 		status, found := s.LeaseStatus(id)
 		if status.Session {
-			continue
+			status, found = store.LeaseStatus{}, false
 		}
 		if found && !status.Kept {
-			return nil
+			inLog = append(inLog, id)
+		} else {
+			read, ttls = append(read, id), append(ttls, status.TTL)
 		}
-		ttls[i], some = status.TTL, some || found
 	}
-	if !some {
-		return nil // members that cannot read notes may remain as long as no lease was kept
-	}
-	return ttls
+	return read, ttls, inLog
+}
+
+// Renewed reports whether a lease exists, and Divide leaves it to a read.
+func Renewed(s *store.Store, id store.Lease) bool {
+	_, ttls, _ := Divide(s, []store.Lease{id})
+	return len(ttls) > 0 && ttls[0] > 0
 }
 
 // Question returns the note that asks for how long a lease has been silent. It renews nothing. It is

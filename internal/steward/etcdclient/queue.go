@@ -17,6 +17,9 @@ import (
 // ttlHeader asks Veche for a lease in milliseconds. Other servers ignore it and grant a longer one.
 const ttlHeader = "veche-ttl-ms"
 
+// keepHeader has a Veche server make the first renewal of a lease at once. Only that one needs the disks, which may pause later.
+const keepHeader = "veche-keep"
+
 // ageHeader is in the answer to a grant if the cluster was restored or recovered. It has the milliseconds for which
 // that cluster has served.
 const ageHeader = "veche-restored-ms"
@@ -56,6 +59,7 @@ func (c *Client) Do(ctx context.Context, r election.Request, ttl time.Duration, 
 }
 
 func (res *Result) grant(ctx context.Context, conn Conn, ttl time.Duration) error {
+	ctx = metadata.AppendToOutgoingContext(ctx, keepHeader, "1")
 	if ttl%time.Second != 0 || ttl < 2*time.Second {
 		ctx = metadata.AppendToOutgoingContext(ctx, ttlHeader, strconv.FormatInt(ttl.Milliseconds(), 10))
 	}
