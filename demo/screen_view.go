@@ -143,7 +143,7 @@ func (m screen) serverRow(i int, v view.Member, highest uint64) []cli.Cell {
 		leader.Style = &tint
 	}
 	lag := highest - min(highest, v.Commit)
-	bar := barStyle(lag)
+	bar := barStyle(v, lag)
 	return []cli.Cell{
 		name,
 		{Text: roleText, Style: &role},
@@ -178,6 +178,8 @@ func (m screen) state(i int, v view.Member) (string, lipgloss.Style) {
 		return "✗ down", s.Foreground(lipgloss.Color("9"))
 	case v.Fault != "":
 		return "✗ halted", s.Foreground(lipgloss.Color("9"))
+	case v.Finding(nil) != nil:
+		return "✗ " + view.FindingWord(v.Finding(nil)), s.Foreground(lipgloss.Color("9"))
 	case m.last.sides != nil && m.last.sides[i] == 0:
 		return "side A", s.Foreground(lipgloss.Color("14"))
 	case m.last.sides != nil:
@@ -196,10 +198,10 @@ func barText(lag uint64) string {
 	return strings.Repeat("█", have) + strings.Repeat("░", full-have)
 }
 
-func barStyle(lag uint64) lipgloss.Style {
+func barStyle(v view.Member, lag uint64) lipgloss.Style {
 	colour := "10"
 	switch {
-	case lag > view.MaxHealthyLag:
+	case v.Finding(nil) != nil:
 		colour = "9"
 	case lag > 16:
 		colour = "11"

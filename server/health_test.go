@@ -64,7 +64,7 @@ func TestHealth_ReflectsTheStatus(t *testing.T) {
 // parameters, of members that differ, learn and have no leader.
 func TestHealth_Checks(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		const all = "[+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\n"
+		const all = "[+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\n[+]progress ok\n"
 		r := newRig(t, nil)
 		for _, c := range []struct {
 			change func(*fakeNode)

@@ -168,7 +168,7 @@ func TestGuard_PanicEndsOneRequest(t *testing.T) {
 			t.Errorf("a panic is answered %d", res.StatusCode)
 		}
 		r.node.change(func(n *fakeNode) { n.panics, n.status.Role = true, raft.Follower }) // a leader asks by itself
-		if res, text := r.ask("GET", r.monitorURL("/health?serializable=true"), ""); res.StatusCode != 503 || !strings.Contains(text, "hit a bug") {
+		if res, text := r.ask("GET", r.monitorURL("/health"), ""); res.StatusCode != 503 || !strings.Contains(text, "hit a bug") {
 			t.Errorf("a panic below a health check is answered %d %s", res.StatusCode, text)
 		}
 		r.node.change(func(n *fakeNode) { n.panics = false })

@@ -9,6 +9,7 @@ import (
 
 	"veche/host"
 	"veche/internal/dev/testenv"
+	"veche/internal/service/api"
 )
 
 // Goal: the StatusReport matches the status, is the same at both addresses, and can be
@@ -30,7 +31,8 @@ func TestStatus_Report(t *testing.T) {
 		}
 		got.Peers, got.Members = nil, nil
 		want := StatusReport{
-			Name: "n1", ID: 0xa1, Cluster: "0102030405060708090a0b0c0d0e0f10", Role: "leader", Standing: "admitted", Version: "0.1.0-test",
+			Progress: &api.ProgressReport{Findings: []api.FindingReport{}},
+			Name:     "n1", ID: 0xa1, Cluster: "0102030405060708090a0b0c0d0e0f10", Role: "leader", Standing: "admitted", Version: "0.1.0-test",
 			Term: 7, Leader: Named{ID: 0xa1, Name: "n1"}, Confirmed: true, Commit: 11, Applied: 10, Persisted: 12, LastIndex: 12, Lag: 1,
 			FastDetection: true, ElectionTimeoutMS: [2]int64{150, 300}, HeartbeatMS: 50,
 		}

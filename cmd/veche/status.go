@@ -21,13 +21,13 @@ import (
 // Exit codes of veche status.
 const (
 	statusHealthy  = 0 // a majority agrees on one confirmed leader and every member answers
-	statusDegraded = 1 // the same, but a member is down, behind, waits or disagrees
-	statusNoLeader = 2 // no leader that a majority agrees on
+	statusDegraded = 1 // the same, but a member is down, stuck, behind, waits or disagrees
+	statusNoLeader = 2 // no leader that a majority agrees on, or one that cannot commit
 	statusNoAnswer = 3 // a wrong call, or nothing answered
 )
 
 const statusLong = `Ask the members for their state, and show it in a table. Members that the answers
-name are asked too.
+name are asked too. Each member tests its disk, which takes a few seconds if one hangs.
 
 LAG is the number of committed entries that a member has not applied yet. LAST-CONTACT
 is how long ago a follower heard its leader, or a leader a majority. SEES is the number
@@ -35,9 +35,9 @@ of other members that a leader hears.
 
 Exit codes, for scripts:
   0  a majority agrees on one confirmed leader, and every member answers
-  1  there is such a leader, but a member is down, lags, waits, disagrees or refuses puts,
+  1  there is such a leader, but a member is down, stuck or behind, disagrees or refuses puts,
      or a certificate is near its end
-  2  there is no leader that a majority agrees on, or several clusters answered
+  2  there is no such leader, no majority stores writes in time, or several clusters answered
   3  no member answered, or the command line was wrong`
 
 func statusCommand() *cobra.Command {
@@ -63,9 +63,8 @@ func statusCommand() *cobra.Command {
 			if err := cli.UseKeys(cmd, &keys); err != nil {
 				return &cli.Error{Code: statusNoAnswer, Text: err.Error()}
 			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), 2*timeout)
-			defer cancel()
-			s := survey(ctx, asked, timeout)
+			s := survey(cmd.Context(), asked, timeout)
+			s.examine(cmd.Context(), timeout)
 			out := cmd.OutOrStdout()
 			if output == "json" {
 				err = s.writeJSON(out)
@@ -100,6 +99,8 @@ type statusSurvey struct {
 
 // survey asks the endpoints, then the members that their answers name.
 func survey(ctx context.Context, endpoints []string, timeout time.Duration) *statusSurvey {
+	ctx, cancel := context.WithTimeout(ctx, 2*timeout)
+	defer cancel()
 	views := view.FetchAll(ctx, endpoints, timeout)
 	if at := slices.IndexFunc(views, func(v view.Member) bool { return v.Paused() }); at >= 0 && !slices.ContainsFunc(views, isCurrent) {
 		if e, r := view.CurrentReport(ctx, views[at].Report, nil, timeout); r != nil {
@@ -144,6 +145,12 @@ func survey(ctx context.Context, endpoints []string, timeout time.Duration) *sta
 	}
 	s.addUnreachable()
 	slices.SortStableFunc(s.members, func(a, b view.Member) int { return strings.Compare(a.Label(), b.Label()) })
+	s.findLeader()
+	return s
+}
+
+// findLeader sets leader and clusters.
+func (s *statusSurvey) findLeader() {
 	var answers []view.Answer
 	for _, v := range s.members {
 		answers = append(answers, view.Answer{Endpoint: v.Endpoint, Report: v.Report})
@@ -152,7 +159,6 @@ func survey(ctx context.Context, endpoints []string, timeout time.Duration) *sta
 	if len(s.clusters) > 1 {
 		s.leader = -1
 	}
-	return s
 }
 
 // addUnreachable adds the members that nobody told an address of.
@@ -193,7 +199,7 @@ func (s *statusSurvey) exitCode() int {
 	switch {
 	case answered == 0:
 		return statusNoAnswer
-	case s.leader < 0:
+	case s.leader < 0, s.blocked():
 		return statusNoLeader
 	}
 	leader := s.members[s.leader]
@@ -201,7 +207,7 @@ func (s *statusSurvey) exitCode() int {
 		return statusDegraded
 	}
 	for _, v := range s.members {
-		if v.Err != "" || v.Fault != "" || v.Damaged() || v.Waits() || v.LeaderID != leader.ID || v.Term != leader.Term || s.lag(v) > view.MaxHealthyLag ||
+		if v.Err != "" || v.Fault != "" || v.Damaged() || v.Waits() || v.LeaderID != leader.ID || v.Term != leader.Term || s.late(v) ||
 			v.CatchesUp() {
 			return statusDegraded
 		}
@@ -253,7 +259,7 @@ func (s *statusSurvey) row(v view.Member) []cli.Cell {
 	role := view.RoleStyle(v.Role)
 	tint := view.TermStyle(v.Term)
 	lag := cli.Cell{Text: strconv.FormatUint(s.lag(v), 10)}
-	if s.lag(v) > view.MaxHealthyLag {
+	if s.late(v) {
 		lag.Style = &bad
 	}
 	roleText := v.Role
@@ -334,6 +340,8 @@ func (s *statusSurvey) summary() string {
 		return "the candidates have no cluster with a leader yet"
 	case code == statusNoAnswer:
 		return "nothing answered: check the endpoints, and that a server listens there"
+	case s.leader >= 0 && s.progressSummary() != "":
+		return fmt.Sprintf("%s leads in term %d, but %s; %s", s.members[s.leader].Label(), s.members[s.leader].Term, s.progressSummary(), all)
 	case code == statusNoLeader:
 		return "there is no leader that a majority agrees on; " + all
 	case code == statusDegraded:

@@ -77,6 +77,18 @@ func TestStatus_ExitCodesTellHowTheClusterIs(t *testing.T) {
 		{"healthy", func([]*server.StatusReport) {}, statusHealthy, "n1 leads in term 4; 3 of 3 members answer"},
 		{"one down", func(r []*server.StatusReport) { r[2].Role = "" }, statusDegraded, "not all is well; 2 of 3"},
 		{"one lags", func(r []*server.StatusReport) { r[0].Commit, r[0].Applied = 5000, 5000 }, statusDegraded, "not all is well"},
+		{"a lag that does not last", func(r []*server.StatusReport) {
+			r[0].Commit, r[0].Progress, r[1].Progress, r[2].Progress = 5000, &api.ProgressReport{}, &api.ProgressReport{}, &api.ProgressReport{}
+		}, statusHealthy, "n1 leads in term 4; 3 of 3"},
+		{"a lag behind an older leader", func(r []*server.StatusReport) {
+			r[0].Commit, r[0].Applied, r[1].Progress, r[2].Progress = 5000, 5000, &api.ProgressReport{}, &api.ProgressReport{}
+		}, statusDegraded, "not all is well"},
+		{"one is stuck and cut off", func(r []*server.StatusReport) {
+			r[2].Leader, r[2].Progress = server.Named{}, &api.ProgressReport{Blocked: true, Findings: []api.FindingReport{{Member: api.Named{ID: 0xa3}}}}
+		}, statusDegraded, "in term 4, but n3 is stuck; 3 of 3"},
+		{"only the leader hears one", func(r []*server.StatusReport) {
+			r[2].Role, r[0].Progress = "", &api.ProgressReport{Findings: []api.FindingReport{{Member: api.Named{ID: 0xa3}, Cause: "behind"}}}
+		}, statusDegraded, "but n3 is behind; 2 of 3"},
 		{"one halted", func(r []*server.StatusReport) { r[2].Fault = "commit is beyond the log" }, statusDegraded, "not all is well"},
 		{"one waits", func(r []*server.StatusReport) { r[2].Held, r[2].Applied = 98, 97 }, statusDegraded, "n3 waits before entry 98"},
 		{"two refuse puts", func(r []*server.StatusReport) { r[0].NoSpace, r[2].NoSpace = true, true }, statusDegraded, "no space for puts on n1, n3:"},

@@ -28,7 +28,7 @@ func (s *start) compaction() server.Compaction {
 // KeepsHistory reports whether a member that joins should discard no history without a setting.
 func (n *node) KeepsHistory() bool {
 	c := n.m.cfg
-	return c.Space.Compaction == server.Compaction{} || c.EtcdHistory && datadir.KeepsHistory(c.DataDir)
+	return c.Space.Compaction == server.Compaction{} || c.EtcdHistory && n.keepsHistory
 }
 
 // noneKeepsHistory reports whether all members that have answered discard history without a setting.

@@ -15,10 +15,11 @@ import (
 	"veche/internal/daemon/datadir"
 	"veche/internal/daemon/platform"
 	"veche/internal/service"
+	"veche/internal/sys/recent"
 	"veche/server"
 )
 
-// A volume is the file system of a data directory. It implements service.Volume, and shows itself on /metrics.
+// A volume is the file system of a data directory. It implements service.Volume.
 type volume struct {
 	on      *platform.Platform
 	dir     string
@@ -90,20 +91,31 @@ func (v volume) Reserve(bytes int64) { v.reserve.Keep(bytes) }
 // WhenFull implements service.Volume.
 func (v volume) WhenFull(call func()) { v.reserve.WhenUsed(call) }
 
+// volumeMetrics shows a volume on /metrics. It repeats the last sizes while the file system does not answer.
+type volumeMetrics struct{ sizes *recent.Value[volumeSizes] }
+
+type volumeSizes struct{ all, values, free int64 }
+
+func (v volume) metrics() volumeMetrics { return volumeMetrics{recent.New(v.sizes(), v.sizes)} }
+
+func (v volume) sizes() volumeSizes {
+	values := datadir.SizeOf(filepath.Join(v.dir, datadir.ValuesName))
+	free, _ := v.on.Space(v.dir)
+	return volumeSizes{values + datadir.SizeOf(v.dir), values, free}
+}
+
 // Describe describes nothing, as the other collectors.
-func (volume) Describe(chan<- *prometheus.Desc) {}
+func (volumeMetrics) Describe(chan<- *prometheus.Desc) {}
 
 // Collect lists the files.
-func (v volume) Collect(out chan<- prometheus.Metric) {
+func (m volumeMetrics) Collect(out chan<- prometheus.Metric) {
 	gauge := func(name, help string, bytes int64) {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, nil), prometheus.GaugeValue, float64(bytes))
 	}
-	values := datadir.SizeOf(filepath.Join(v.dir, datadir.ValuesName))
-	all := values + datadir.SizeOf(v.dir)
-	free, _ := v.on.Space(v.dir)
-	gauge("veche_disk_data_bytes", "Size of the files in the data directory.", all)
-	gauge("veche_disk_values_bytes", "The part of veche_disk_data_bytes that has the large values, with those that are not freed yet.", values)
-	gauge("veche_disk_free_bytes", "Free space on the file system of the data directory.", free)
+	s, _ := m.sizes.Get()
+	gauge("veche_disk_data_bytes", "Size of the files in the data directory.", s.all)
+	gauge("veche_disk_values_bytes", "The part of veche_disk_data_bytes that has the large values, with those that are not freed yet.", s.values)
+	gauge("veche_disk_free_bytes", "Free space on the file system of the data directory.", s.free)
 }
 
 // limitDisk has a machine watch the file system, and returns the quota: the setting, or its default.

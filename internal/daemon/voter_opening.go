@@ -9,6 +9,7 @@ import (
 	"veche/internal/daemon/datadir"
 	"veche/internal/rules/founding/successor"
 	"veche/internal/service"
+	"veche/internal/sys/recent"
 	"veche/store"
 )
 
@@ -18,16 +19,24 @@ type node struct {
 	m      *member
 	opened chan struct{} // closed once writes are taken
 	age    *clusterAge
+
+	// The status has these from the data directory, and must not wait for it.
+	keepsHistory bool
+	unadopted    *recent.Value[string]
 }
 
 // newNode returns the node of a member. That of a voter with a list or a seat takes writes only after open.
 func (m *member) newNode() *node {
-	n := &node{service.FromHost(m.host), m, make(chan struct{}), loadAge(m.cfg.DataDir, m.host.Status().Cluster)}
+	n := &node{LiveNode: service.FromHost(m.host), m: m, opened: make(chan struct{}), age: loadAge(m.cfg.DataDir, m.host.Status().Cluster),
+		keepsHistory: datadir.KeepsHistory(m.cfg.DataDir), unadopted: recent.New(m.unadoptedWarning(), m.unadoptedWarning)}
 	if !m.cfg.mode().Opens() {
 		close(n.opened)
 	}
 	return n
 }
+
+// Examine has the members test their disks, for veche status.
+func (n *node) Examine(ctx context.Context) error { return n.m.host.Examine(ctx) }
 
 // Propose waits until the cluster is opened, so that no token is given out before.
 func (n *node) Propose(ctx context.Context, command []byte) (host.Result, error) {

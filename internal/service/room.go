@@ -42,13 +42,13 @@ type room struct {
 	freed chan struct{}   // a write has released its room
 	noted lazytimer.Event // the store has changed
 
-	mu       sync.Mutex // guards: member, ofLarge, leads, measured, tree, revision
+	mu       sync.Mutex // guards: member, ofLarge, leads, measured, tree, figures
 	member   capacity.Member
 	ofLarge  int64 // the part of the store's memory that large values and their engine use
 	leads    bool
 	measured time.Time
 	tree     api.TreeReport
-	revision store.Revision
+	figures  StoreFigures
 }
 
 // WatchVolume makes a Machine keep room on a Volume, for a log of up to logMax bytes. olderQuota, unless
@@ -96,8 +96,7 @@ func (r *room) note(s *store.Store) (outgrown bool) {
 	m := r.lock()
 	defer r.mu.Unlock()
 	outgrown = u.Resident > m.Usage.Resident && m.Memory != 0 && u.Resident+ofLarge > m.Memory
-	r.ofLarge, m.Deleted, r.tree = ofLarge, r.deleted, treeReport(s)
-	r.revision = s.Revision()
+	r.ofLarge, m.Deleted, r.tree, r.figures = ofLarge, r.deleted, treeReport(s), figuresOf(s)
 	m.Note(u)
 	r.wakeIfDue()
 	r.noted.Occur()
@@ -196,13 +195,6 @@ func (s *Service) learn() capacity.Member {
 	m.Learn(&c)
 	s.room.leads = c.Leader == c.Self
 	return *m
-}
-
-// Extent returns the revision and the size of this member's store. It does not wait for the state machine.
-func (s *Service) Extent() (store.Revision, int64) {
-	s.room.mu.Lock()
-	defer s.room.mu.Unlock()
-	return s.room.revision, s.room.member.Usage.Size
 }
 
 // Loan returns the memory that the store lends to clients.

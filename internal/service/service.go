@@ -130,6 +130,13 @@ func (s *Service) Warnings() []string {
 	return nil
 }
 
+// Examine has the members test their disks, if its Node can. It returns when State has the result, or ctx ends.
+func (s *Service) Examine(ctx context.Context) {
+	if n, ok := s.cfg.Node.(interface{ Examine(context.Context) error }); ok {
+		_ = n.Examine(ctx) // State also shows if this member has stopped
+	}
+}
+
 // Learner reports whether this member is a learner, at less cost than State.
 func (s *Service) Learner() bool { return s.cfg.Node.Brief().Learner }
 

@@ -32,6 +32,25 @@ func (s *Service) Stats() Stats {
 	}
 }
 
+// StoreFigures are the numbers of a store.
+type StoreFigures struct {
+	Size, LargeSize, HistorySize int64
+	Revision, CompactRevision    store.Revision
+	Keys, Leases                 int
+}
+
+func figuresOf(st *store.Store) StoreFigures {
+	return StoreFigures{Size: st.Size(), LargeSize: st.LargeSize(), HistorySize: st.HistorySize(),
+		Revision: st.Revision(), CompactRevision: st.CompactRevision(), Keys: st.Keys(), Leases: st.LeaseCount()}
+}
+
+// StoreFigures returns those of this member's store. It does not wait for the state machine.
+func (s *Service) StoreFigures() StoreFigures {
+	s.room.mu.Lock()
+	defer s.room.mu.Unlock()
+	return s.room.figures
+}
+
 // operations counts what the state machine has executed, with the meaning of etcd's
 // counters: each member counts the writes of all clients, and the reads of its own.
 type operations struct {

@@ -29,10 +29,10 @@ type maintenanceService struct {
 // Status returns the status of this member, without asking another one.
 func (m *maintenanceService) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
 	s, st := m.s, m.s.cfg.Service.State()
-	rev, size := s.cfg.Service.Extent()
-	size = max(size, 1) // never 0, since etcdctl divides by it
+	f := s.cfg.Service.StoreFigures()
+	size := max(f.Size, 1) // never 0, since etcdctl divides by it
 	return &pb.StatusResponse{
-		Header:           s.header(rev, st.Term),
+		Header:           s.header(f.Revision, st.Term),
 		Version:          api.EtcdVersion,
 		StorageVersion:   api.EtcdClusterVersion,
 		DbSize:           size,
@@ -56,7 +56,7 @@ func (m *maintenanceService) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb
 	if r.GetAction() != pb.AlarmRequest_GET {
 		s.cfg.Gate.Audit(callerOf(ctx), "alarm "+r.GetAction().String()+" "+r.GetAlarm().String(), nil)
 	}
-	rev, _ := s.cfg.Service.Extent()
+	rev := s.cfg.Service.StoreFigures().Revision
 	res := &pb.AlarmResponse{Header: s.header(rev, st.Term)}
 	switch {
 	case r.GetAction() == pb.AlarmRequest_ACTIVATE && r.GetAlarm() != pb.AlarmType_NONE:

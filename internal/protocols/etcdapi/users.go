@@ -69,7 +69,7 @@ func (a *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 	if err != nil {
 		return nil, clientError(err)
 	}
-	rev, _ := a.s.cfg.Service.Extent()
+	rev := a.s.cfg.Service.StoreFigures().Revision
 	return &pb.AuthenticateResponse{Header: a.s.header(rev, 0), Token: token}, nil
 }
 

@@ -55,6 +55,9 @@ type StatusReport struct {
 	// waits before it.
 	Held uint64 `json:"held,omitempty"`
 
+	// Progress names the members that are stuck or behind. Members of earlier releases report none.
+	Progress *ProgressReport `json:"progress,omitempty"`
+
 	// NoSpace means that this member refuses puts because of the quota, its memory, its disk or a full log.
 	NoSpace bool `json:"no_space,omitempty"`
 	// Paused means that this member lacks room for the store, or waits for a damaged value. Its list of members may be outdated.

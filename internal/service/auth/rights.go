@@ -141,6 +141,7 @@ var rights = map[string]right{
 	"GET /readyz/serializable_read": forAll,
 	"GET /readyz/linearizable_read": forAll,
 	"GET /readyz/non_learner":       forAll,
+	"GET /readyz/progress":          forAll,
 	"GET /version":                  forAll,
 
 	"GET /veche/v1/status":     forReaders.and(anyUser),

@@ -10,6 +10,17 @@ import (
 	"veche/store"
 )
 
+// readLeases waits for the state machine, and may wait for the disk.
+func (s *Monitor) readLeases() (r api.LeasesReport) {
+	defer func() {
+		if p := recover(); p != nil {
+			s.cfg.Panics.Log("path", api.LookPath, p)
+		}
+	}()
+	s.cfg.Service.ViewValues(func(st *store.Store) { r = leasesReport(st) })
+	return r
+}
+
 // leasesReport returns the locks and elections with the first names. It leaves out a queue that
 // it cannot read to its end, since any key may be the oldest.
 func leasesReport(s *store.Store) api.LeasesReport {

@@ -38,19 +38,18 @@ func (s *Monitor) look(after string) *api.LookReport {
 	for _, b := range st.Ballots {
 		r.Ballots = append(r.Ballots, api.BallotReport{ID: api.ID(b.ID), Verdict: verdictName(b.Verdict), Reason: b.Reason.Word()})
 	}
-	s.cfg.Service.ViewValues(func(st *store.Store) { r.LeasesReport = leasesReport(st) })
-	if r.Protected = s.protected(); st.Replaying { // the rest of the log may enable it
+	var fresh bool
+	r.LeasesReport, fresh = s.leases.Get()
+	if r.Protected = s.protected(); st.Replaying || !fresh { // the rest of the log may enable it
 		hideKeys(r)
 	}
+	r.QueuesCut = r.QueuesCut || !fresh
 	s.addEvents(r, st.Names(), after)
 	return r
 }
 
 // protected reports whether authentication is enabled on this member.
-func (s *Monitor) protected() (enabled bool) {
-	s.cfg.Service.View(func(st *store.Store) { enabled = st.Auth().Enabled })
-	return enabled
-}
+func (s *Monitor) protected() bool { return s.cfg.Service.Auth().Enabled }
 
 // hideKeys removes the keys and values from a look.
 func hideKeys(r *api.LookReport) {

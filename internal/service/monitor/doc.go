@@ -5,6 +5,7 @@
 // Start reading with monitor.go and routes.go. The other files are:
 //
 //	health.go status.go    health checks, and the status of a member
+//	progress.go            the verdict on progress, in the status and the metrics
 //	metrics*.go            metrics
 //	zookeeper.go           ZooKeeper's tree and port, in both
 //	journal.go events.go   the newest events, and their stream

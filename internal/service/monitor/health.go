@@ -11,76 +11,110 @@ import (
 	"time"
 
 	"veche/host"
+	"veche/internal/consensus/progress"
 	"veche/internal/service"
 	"veche/internal/service/api"
 	"veche/store"
 )
 
-// failure returns why this member cannot read keys; empty if it can. With local set, it
-// need not reach the leader.
-func (s *Monitor) failure(ctx context.Context, local bool) string {
-	st := s.cfg.Service.State()
+// dead returns why this member needs a restart, or "". It does not try the store, which may be locked by a long
+// command, by the load of a snapshot or because of a hung disk.
+func (s *Monitor) dead(st *service.State) string {
 	switch {
 	case st.HaltReason() != "":
 		return "veche: this member has halted" // /status has the reason
 	case s.cfg.Running.Err() != nil:
 		return s.cfg.ErrorText(host.ErrStopped)
-	case !local && st.KnownLeader() == 0:
+	case progress.NeedsRestart(&st.Verdict, &st.Status.Status) && !st.Replaying && s.cfg.Service.ValueHealth().Blocked == 0:
+		return "veche: " + progress.Tell(st.Verdict.Own, &st.Config)
+	}
+	return ""
+}
+
+// failure returns why a linearizable read fails, or "". If the read waits, judge may give the result instead.
+func (s *Monitor) failure(ctx context.Context, judge func(*service.State) (why string, final bool)) string {
+	st := s.cfg.Service.State()
+	switch why := s.dead(&st); {
+	case why != "":
+		return why
+	case st.KnownLeader() == 0:
 		return s.cfg.ErrorText(host.ErrNoLeader)
-	case !local && st.Brief().Joining:
+	case st.Brief().Joining:
 		return "veche: " + service.ErrJoining.Error()
 	}
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
 	probed := make(chan error, 1)
-	go func() { probed <- s.probe(ctx, local) }() // a busy state machine may block it
+	go func() { probed <- s.probe(ctx) }() // a busy state machine may block it
 	deadline, _ := ctx.Deadline()
-	err := service.ErrBusy
-	select {
-	case err = <-probed:
-	case <-time.After(time.Until(service.BusyAt(deadline))):
+	for busy := time.After(time.Until(service.BusyAt(deadline))); ; {
+		select {
+		case err := <-probed:
+			if err != nil {
+				return s.cfg.ErrorText(err)
+			}
+			return ""
+		case <-busy:
+			return s.cfg.ErrorText(service.ErrBusy)
+		case <-time.After(verdictEvery):
+			if why, final := judge(new(s.cfg.Service.State())); final {
+				return why
+			}
+		}
 	}
-	if err != nil {
-		return s.cfg.ErrorText(err)
-	}
-	return ""
+}
+
+// unhealthy is the judge of /health.
+func unhealthy(st *service.State) (why string, final bool) {
+	why = progress.Unhealthy(&st.Verdict, &st.Config)
+	return why, why != ""
+}
+
+// unready is the judge of /readyz. A slow read passes if it is slow everywhere, so that a load balancer keeps some member.
+func unready(st *service.State) (why string, final bool) {
+	why = progress.Unready(&st.Verdict, &st.Config)
+	serves := st.KnownLeader() != 0 && !st.Replaying && st.Receiving == nil && st.Loading == nil
+	return why, why != "" || serves && progress.AllWait(&st.Verdict, st.Leader)
 }
 
 // probe reads from the store.
-func (s *Monitor) probe(ctx context.Context, local bool) (err error) {
+func (s *Monitor) probe(ctx context.Context) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = s.cfg.Panics.Recovered("health", p)
 		}
 	}()
-	if local { // also before the end of the replay: a restart would only begin it again
-		s.cfg.Service.View(func(*store.Store) {})
-		return nil
-	}
 	return s.cfg.Service.Read(ctx, false, func(*store.Store) error { return nil })
 }
 
-// serveHealth is etcd's /health: 200 if a linearizable read works and there is no alarm,
-// except those of ?exclude=, and 503 otherwise. With ?serializable=true a local read is
-// enough, in spite of alarms: liveness probes use it, and a restart helps against neither.
-func (s *Monitor) serveHealth(w http.ResponseWriter, r *http.Request) {
-	query, st, why := r.URL.Query(), s.cfg.Service.State(), ""
-	local := query.Get("serializable") == "true"
-	alarm := func(name string, raised bool) bool {
-		return raised && !local && !slices.Contains(query["exclude"], name)
-	}
-	switch {
+// healthReason returns why /health fails, or "".
+func (s *Monitor) healthReason(r *http.Request) (why string) {
+	query, st := r.URL.Query(), s.cfg.Service.State()
+	alarm := func(name string, raised bool) bool { return raised && !slices.Contains(query["exclude"], name) }
+	switch finding, found := unhealthy(&st); {
+	case query.Get("serializable") == "true":
+		why = s.dead(&st)
 	case alarm("NOSPACE", st.LogFull || s.cfg.Service.SpaceShort()): // an event says what the log waits for
-		why = "ALARM NOSPACE"
+		return "ALARM NOSPACE"
 	case alarm("CORRUPT", st.Corrupt(s.cfg.Member.Self)):
-		why = "ALARM CORRUPT"
-	case !local && st.KnownLeader() == 0:
-		why = "RAFT NO LEADER"
+		return "ALARM CORRUPT"
+	case st.KnownLeader() == 0:
+		return "RAFT NO LEADER"
+	case found:
+		return finding
 	default:
-		if why = s.failure(r.Context(), local); why != "" {
-			why = "RANGE ERROR:" + why
-		}
+		why = s.failure(r.Context(), unhealthy)
 	}
+	if why != "" {
+		why = "RANGE ERROR:" + why
+	}
+	return why
+}
+
+// serveHealth is etcd's /health: 200 if this member and the writes make progress, a linearizable read works, and there is
+// no alarm except those of ?exclude=. With ?serializable=true it fails only if /livez does, since liveness probes use that.
+func (s *Monitor) serveHealth(w http.ResponseWriter, r *http.Request) {
+	why := s.healthReason(r)
 	code, counter := http.StatusOK, s.metrics.healthy
 	if why != "" {
 		code, counter = http.StatusServiceUnavailable, s.metrics.unhealthy
@@ -99,9 +133,9 @@ type check struct {
 	run  func(*Monitor, context.Context) string
 }
 
-// checks are etcd's checks of /readyz. That of /livez is checkLive alone.
+// checks are those of /readyz: etcd's, and progress. That of /livez is checkLive alone.
 var (
-	checkLive = check{"serializable_read", func(s *Monitor, ctx context.Context) string { return s.failure(ctx, true) }}
+	checkLive = check{"serializable_read", func(s *Monitor, _ context.Context) string { return s.dead(new(s.cfg.Service.State())) }}
 	checks    = []check{
 		{"data_corruption", func(s *Monitor, _ context.Context) string {
 			if st := s.cfg.Service.State(); st.Corrupt(s.cfg.Member.Self) {
@@ -110,12 +144,16 @@ var (
 			return ""
 		}},
 		checkLive,
-		{"linearizable_read", func(s *Monitor, ctx context.Context) string { return s.failure(ctx, false) }},
+		{"linearizable_read", func(s *Monitor, ctx context.Context) string { return s.failure(ctx, unready) }},
 		{"non_learner", func(s *Monitor, _ context.Context) string {
 			if st := s.cfg.Service.State(); st.IsLearner(s.cfg.Member.Self) {
 				return "not supported for learner"
 			}
 			return ""
+		}},
+		{"progress", func(s *Monitor, _ context.Context) string {
+			st := s.cfg.Service.State()
+			return progress.Unready(&st.Verdict, &st.Config)
 		}},
 	}
 )

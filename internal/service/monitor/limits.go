@@ -45,9 +45,11 @@ const (
 const (
 	// roundTripEvery is how often the round trips to the peers are observed.
 	roundTripEvery = 5 * time.Second
-	healthTimeout  = 5 * time.Second  // for the read of /health, as in etcd
-	ScrapesMax     = 16               // requests for /metrics at a time
-	streamPing     = 15 * time.Second // interval of comments on an idle event stream
-	JournalRing    = 1000             // events that a Journal keeps
-	StreamBatch    = 128              // events that are read from a Journal at a time
+	// verdictEvery is how often a probe looks at the verdict while its read waits. Kubernetes gives it a second.
+	verdictEvery  = 250 * time.Millisecond
+	healthTimeout = 5 * time.Second  // for the read of /health, as in etcd
+	ScrapesMax    = 16               // requests for /metrics at a time
+	streamPing    = 15 * time.Second // interval of comments on an idle event stream
+	JournalRing   = 1000             // events that a Journal keeps
+	StreamBatch   = 128              // events that are read from a Journal at a time
 )

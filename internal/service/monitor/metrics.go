@@ -11,7 +11,6 @@ import (
 
 	"veche/internal/service"
 	"veche/raft"
-	"veche/store"
 )
 
 // metrics are those that the server counts itself. The collector reads all others when
@@ -47,6 +46,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	st := c.s.cfg.Service.State()
 	g.member(&st)
 	g.leader(&st)
+	g.progress(&st)
 	g.journal(c.s.cfg.Journal)
 	g.ports(c.s)
 	g.limits(c.s)
@@ -63,16 +63,15 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	g.zooKeeper(c.s.zooKeeperReport())
 	g.certificates(c.s.validities())
 	g.zooKeeperPort(c.s.cfg.ZooKeeper)
-	c.s.cfg.Service.View(func(st *store.Store) {
-		g.gauge("etcd_mvcc_db_total_size_in_bytes", "Size of all versions of all keys, in memory and on disk.", float64(st.Size()))
-		g.gauge("veche_store_large_bytes", "The part of etcd_mvcc_db_total_size_in_bytes that is values of more than 256 bytes, which may be on disk.", float64(st.LargeSize()))
-		g.gauge("etcd_debugging_mvcc_current_revision", "Revision of the newest change.", float64(st.Revision()))
-		g.gauge("etcd_debugging_mvcc_compact_revision", "Oldest revision that can be read.", float64(st.CompactRevision()))
-		g.gauge("veche_store_history_bytes", "The part of etcd_mvcc_db_total_size_in_bytes that a compaction would free.", float64(st.HistorySize()))
-		g.gauge("veche_store_keys", "Keys that exist.", float64(st.Keys()))
-		g.gauge("veche_store_leases", "Leases that exist.", float64(st.LeaseCount()))
-		g.etcd(c.s, st, &n)
-	})
+	f := c.s.cfg.Service.StoreFigures()
+	g.gauge("etcd_mvcc_db_total_size_in_bytes", "Size of all versions of all keys, in memory and on disk.", float64(f.Size))
+	g.gauge("veche_store_large_bytes", "The part of etcd_mvcc_db_total_size_in_bytes that is values of more than 256 bytes, which may be on disk.", float64(f.LargeSize))
+	g.gauge("etcd_debugging_mvcc_current_revision", "Revision of the newest change.", float64(f.Revision))
+	g.gauge("etcd_debugging_mvcc_compact_revision", "Oldest revision that can be read.", float64(f.CompactRevision))
+	g.gauge("veche_store_history_bytes", "The part of etcd_mvcc_db_total_size_in_bytes that a compaction would free.", float64(f.HistorySize))
+	g.gauge("veche_store_keys", "Keys that exist.", float64(f.Keys))
+	g.gauge("veche_store_leases", "Leases that exist.", float64(f.Leases))
+	g.etcd(c.s, &f, &n)
 }
 
 type gatherer struct{ out chan<- prometheus.Metric }

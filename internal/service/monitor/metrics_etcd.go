@@ -9,7 +9,6 @@ import (
 
 	"veche/internal/service"
 	"veche/internal/service/api"
-	"veche/store"
 )
 
 // Metrics that exist for etcd's dashboards and alerts, and would not otherwise. There is no
@@ -81,13 +80,13 @@ func (s *Monitor) Run() {
 }
 
 // etcd sends the metrics of the store and of this member that only etcd's dashboards need.
-func (g gatherer) etcd(s *Monitor, st *store.Store, o *service.Stats) {
+func (g gatherer) etcd(s *Monitor, f *service.StoreFigures, o *service.Stats) {
 	g.gauge("etcd_server_id", "1 for this member's id.", 1, "server_id", api.ID(s.cfg.Member.Self).String())
 	g.gauge("etcd_server_version", "1 for the version of etcd's API that this server has.", 1, "server_version", api.EtcdVersion)
 	g.gauge("etcd_cluster_version", "1 for the version of etcd's API that the cluster has.", 1, "cluster_version", strings.TrimSuffix(api.EtcdClusterVersion, ".0"))
-	g.gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The same as etcd_mvcc_db_total_size_in_bytes: nothing is allocated in advance.", float64(st.Size()))
-	g.gauge("etcd_debugging_auth_revision", "Number of changes of users and roles, from 1 on.", float64(st.Auth().Revision))
-	g.gauge("etcd_debugging_mvcc_keys_total", "Keys that exist.", float64(st.Keys()))
+	g.gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The same as etcd_mvcc_db_total_size_in_bytes: nothing is allocated in advance.", float64(f.Size))
+	g.gauge("etcd_debugging_auth_revision", "Number of changes of users and roles, from 1 on.", float64(s.cfg.Service.Auth().Revision))
+	g.gauge("etcd_debugging_mvcc_keys_total", "Keys that exist.", float64(f.Keys))
 	for _, c := range []struct {
 		name, help string
 		n          uint64

@@ -12,6 +12,7 @@ import (
 	"veche/internal/service/listen"
 	"veche/internal/state/values"
 	"veche/internal/sys/network"
+	"veche/internal/sys/recent"
 	"veche/raft"
 	"veche/secure"
 	"veche/store"
@@ -29,7 +30,8 @@ type Service interface {
 	Auth() *store.Auth
 	Tree() api.TreeReport
 	Space() service.SpaceReport
-	View(func(*store.Store))
+	StoreFigures() service.StoreFigures
+	Examine(context.Context)
 	ViewClone(func(*store.Store))
 	ViewValues(func(*store.Store))
 	Read(ctx context.Context, local bool, f func(*store.Store) error) error
@@ -78,11 +80,13 @@ type Monitor struct {
 	started   time.Time
 	metrics   *metrics
 	dashboard *Dashboard
+	leases    *recent.Value[api.LeasesReport]
 }
 
 // New returns a Monitor, which needs Run for some of its metrics. Close it after use.
 func New(cfg Config) *Monitor {
 	s := &Monitor{cfg: cfg, started: time.Now()}
+	s.leases = recent.New(api.LeasesReport{}, s.readLeases)
 	s.metrics = newMetrics(s)
 	s.dashboard = s.newDashboard()
 	s.dashboard.refusals = &cfg.Memory.Refusals

@@ -37,6 +37,7 @@ func (s *Monitor) statusReport(st *service.State) api.StatusReport {
 		Lease:             st.Lease != 0,
 	}
 	r.Paused, r.KeepsHistory = st.NoRoom, s.cfg.Service.KeepsHistory()
+	r.Progress = progressReport(st)
 	r.Values = valuesReport(s.cfg.Service.ValueHealth())
 	if r.ZooKeeper = s.zooKeeperReport(); r.ZooKeeper != nil && r.ZooKeeper.Nodes > 0 && s.cfg.Member.EtcdSnapshots {
 		r.Warnings = append(slices.Clip(r.Warnings), etcdSnapshotsWarning)
@@ -149,7 +150,10 @@ func standingName(s raft.Standing) string {
 	return "fresh"
 }
 
-func (s *Monitor) serveStatus(w http.ResponseWriter, _ *http.Request) {
+func (s *Monitor) serveStatus(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Query().Has(api.ExamineQuery) {
+		s.examine(r.Context())
+	}
 	st := s.cfg.Service.State()
 	api.WriteJSON(w, http.StatusOK, s.statusReport(&st))
 }

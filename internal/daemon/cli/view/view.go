@@ -20,10 +20,6 @@ import (
 	"veche/secure"
 )
 
-// MaxHealthyLag is how many committed entries a healthy member may have left to
-// apply: what is under way at 50,000 writes a second over 20 ms.
-const MaxHealthyLag = 1000
-
 // maxStatusBytes bounds the answer of a member that is asked how it stands.
 const maxStatusBytes = 1 << 20
 
@@ -135,7 +131,11 @@ func FetchAll(ctx context.Context, endpoints []string, timeout time.Duration) []
 }
 
 func FetchReport(ctx context.Context, endpoint string) (*api.StatusReport, error) {
-	req, err := api.NewRequest(ctx, http.MethodGet, endpoint, "/veche/v1/status", nil)
+	return fetchReport(ctx, endpoint, "")
+}
+
+func fetchReport(ctx context.Context, endpoint, query string) (*api.StatusReport, error) {
+	req, err := api.NewRequest(ctx, http.MethodGet, endpoint, "/veche/v1/status"+query, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"veche/internal/consensus/progress"
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+)
+
+const (
+	// olderLagMax is how many committed entries a member may have left to apply if no verdict covers it: what is
+	// under way at 50,000 writes a second over 20 ms.
+	olderLagMax = 1000
+	// A leader may give way because of the test of its disk. The members are then asked again, up to handoverLooks times.
+	handoverLooks = 4
+	handoverPause = 200 * time.Millisecond
+)
+
+// examine has the disks tested, which an idle cluster does not use, and updates the survey.
+func (s *statusSurvey) examine(ctx context.Context, timeout time.Duration) {
+	if !view.Examine(ctx, s.members, timeout) {
+		return
+	}
+	for led, looks := s.leader >= 0, 0; ; looks++ {
+		view.Refresh(ctx, s.members, timeout)
+		forgetOutdatedMembers(s.members)
+		if s.findLeader(); s.leader >= 0 || !led || looks == handoverLooks || ctx.Err() != nil {
+			return
+		}
+		time.Sleep(handoverPause)
+	}
+}
+
+// late reports whether a member is stuck or behind. Its verdict needs the reports of its leader, so its lag decides if
+// either is of an earlier release.
+func (s *statusSurvey) late(v view.Member) bool {
+	judged := v.Judges() && (s.leader < 0 || s.members[s.leader].Judges())
+	return v.Finding(s.members) != nil || !judged && s.lag(v) > olderLagMax
+}
+
+// blocked reports whether writes wait although there is a leader. A member that is cut off cannot tell.
+func (s *statusSurvey) blocked() bool { return s.leader >= 0 && s.members[s.leader].Blocked() }
+
+// progressFacts returns a sentence for each member that is stuck or behind.
+func (s *statusSurvey) progressFacts() (out []string) {
+	for _, v := range s.members {
+		if f := v.Finding(s.members); f != nil {
+			out = append(out, cli.Printable(f.Text)+"; "+cli.Printable(f.Advice))
+		}
+		if v.Judges() && v.Report.Progress.Away {
+			out = append(out, v.Label()+" sends its clients to the other members")
+		}
+	}
+	return out
+}
+
+// progressSummary returns the verdict for the last line, or "" if it has found nothing.
+func (s *statusSurvey) progressSummary() string {
+	var parts []string
+	for _, v := range s.members {
+		if f := v.Finding(s.members); f != nil {
+			parts = append(parts, v.Label()+" is "+view.FindingWord(f))
+		}
+	}
+	if s.blocked() {
+		parts = slices.Insert(parts, 0, progress.BlockedText)
+	}
+	return strings.Join(parts, "; ")
+}
