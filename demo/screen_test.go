@@ -12,6 +12,7 @@ import (
 
 	"veche/cluster"
 	"veche/internal/daemon/cli/view"
+	"veche/internal/service/api"
 )
 
 // fakeStage notes what was asked of it.
@@ -223,6 +224,21 @@ func TestScreen_BarLosesAStepWithEveryOtherDoubling(t *testing.T) {
 	for lag, want := range map[uint64]string{0: "████████", 1: "████████", 3: "███████░", 1 << 20: "░░░░░░░░", 1<<64 - 1: "░░░░░░░░"} {
 		if got := barText(lag); got != want {
 			t.Errorf("lag %d: %s, want %s", lag, got, want)
+		}
+	}
+}
+
+// Goal: a server that makes no progress is not shown as up.
+func TestScreen_ShowsTheVerdict(t *testing.T) {
+	m := shownScreen(&fakeStage{}, 100, 30)
+	for want, p := range map[string]api.ProgressReport{
+		"✓ up":     {},
+		"✗ waits":  {Blocked: true},
+		"✗ stuck":  {Findings: []api.FindingReport{{Member: api.Named{ID: 1}, Cause: "disk"}}},
+		"✗ behind": {Findings: []api.FindingReport{{Member: api.Named{ID: 1}, Cause: "behind"}}},
+	} {
+		if got, _ := m.state(0, view.Of("", &api.StatusReport{ID: 1, Role: view.RoleLeader, Progress: &p})); got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

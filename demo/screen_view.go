@@ -180,6 +180,8 @@ func (m screen) state(i int, v view.Member) (string, lipgloss.Style) {
 		return "✗ halted", s.Foreground(lipgloss.Color("9"))
 	case v.Finding(nil) != nil:
 		return "✗ " + view.FindingWord(v.Finding(nil)), s.Foreground(lipgloss.Color("9"))
+	case v.Role == view.RoleLeader && v.Blocked():
+		return "✗ waits", s.Foreground(lipgloss.Color("9"))
 	case m.last.sides != nil && m.last.sides[i] == 0:
 		return "side A", s.Foreground(lipgloss.Color("14"))
 	case m.last.sides != nil:

@@ -9,8 +9,10 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"veche/internal/consensus/progress"
 	"veche/internal/dev/testenv"
 	"veche/internal/service/api"
+	"veche/raft"
 	"veche/server"
 )
 
@@ -149,5 +151,40 @@ func TestConsole_NoTroubleIsGreen(t *testing.T) {
 	}
 	b.press("#lang")
 	b.awaitHealth("good", "Кластер исправен.")
+	b.quiet(url)
+}
+
+// Goal: the page names each member and cause of the verdict, in both languages. Method: stage them.
+func TestConsole_ShowsTheVerdict(t *testing.T) {
+	testenv.Parallel(t)
+	url, show := stagedPage(t)
+	b, dir := open(t), artifacts(t)
+	b.visit(url + "/")
+	// stage gives causes to the followers, from n2 on.
+	stage := func(blocked bool, causes ...string) {
+		show(scene(func(m []server.FrameMember) {
+			p := &api.ProgressReport{Blocked: blocked}
+			for k, cause := range causes {
+				p.Findings = append(p.Findings, api.FindingReport{Member: api.Named{ID: m[k+1].ID}, Cause: cause, WaitedMS: 27700})
+			}
+			for k := range m {
+				m[k].Look.Status.Progress = p
+			}
+		}))
+	}
+	for _, cause := range progress.Causes {
+		stage(false, cause.String())
+		b.awaitHealth("warn", progress.Finding{Cause: cause, Waited: 27 * raft.Second}.Text("n2"), cause.Advice()[1:], "4 of 5")
+	}
+	stage(false, "disk")
+	b.awaitHealth("warn", "n2 is stuck")
+	b.picture(dir, "console-stuck", "light", 1280)
+	stage(true, "disk", "disk", "link")
+	b.awaitHealth("bad", "Writes wait", "n3 is stuck", "2 of 5")
+	b.press("#lang")
+	b.awaitHealth("bad", "Запись стоит", "n3 завис")
+	b.picture(dir, "console-blocked", "light", 1280)
+	stage(false)
+	b.awaitHealth("good")
 	b.quiet(url)
 }

@@ -6,11 +6,13 @@ import { t, has } from "./words.js";
 /** @typedef {import("./recording.js").Reel} Reel */
 /** @typedef {{id: string, name: string}} Named */
 /** @typedef {{name: string, used: number, max: number, member: Named, full?: boolean}} Limit */
+/** @typedef {{member: Named, cause: string, waited_ms: number}} Wait work that has waited too long */
 /**
  * The fields of /status that the console reads. Older members and recordings lack the optional ones.
  * @typedef {{role: string, standing: string, term: number, applied: number, leader: Named,
  *   removed?: boolean, fault?: string, held?: number, paused?: boolean, no_space?: boolean,
  *   fetching?: object, loading?: object, warnings?: string[], limits?: Limit[],
+ *   progress?: {findings: Wait[], away: boolean, blocked: boolean},
  *   lacking?: {member: Named}[], values?: {damaged: number, lost: number, awaited?: string}}} Status
  */
 /** @typedef {{id: string, name: string, trouble?: string, look?: {status: Status}}} Member a member in a frame */
@@ -47,7 +49,19 @@ export function bestInformed(members) {
 }
 
 /**
+ * Returns why a member makes no progress. If it does not answer, the others may know.
+ * @param {Member} m
+ * @param {Member[]} members all of the frame
+ * @returns {Wait|undefined}
+ */
+const waitOf = (m, members) =>
+  (current(m) ? [m] : members)
+    .flatMap((x) => current(x)?.progress?.findings ?? [])
+    .find((wait) => wait.member.id === m.id);
+
+/**
  * Returns the condition of a member, as the last word of the texts live.is.* and live.why.*.
+ * The reasons for "stuck" and "late" are live.cause.* instead.
  * @param {Member} m
  * @param {Member[]} members all of the frame
  * @returns {string}
@@ -60,9 +74,12 @@ export function condition(m, members) {
   if (s.held) return "held";
   if (s.paused || bestInformed(members)?.look?.status.lacking?.some((r) => r.member.id === m.id))
     return s.values?.damaged ? "blocked" : "paused";
+  const wait = waitOf(m, members);
+  if (wait && wait.cause !== "behind") return "stuck";
   if (s.standing === "damaged") return "damaged";
   if (s.standing !== "admitted") return "fresh";
   if (s.fetching || s.loading) return "behind";
+  if (wait) return "late";
   if (!s.leader?.name && members.some((x) => current(x)?.role === "leader")) return "apart";
   return s.values?.damaged ? "repairs" : "works";
 }
@@ -129,6 +146,7 @@ export function health(reel, state, quorums, unled) {
     [new Set(leaders.map((s) => s.term)).size < leaders.length, "bad", "live.health.leaders"],
     [spare < 0 && !led, "bad", "live.health.noMajority"],
     [unled, "bad", "live.health.noLeader"],
+    [leaders.some((s) => s.progress?.blocked), "bad", "live.health.blocked"],
     [reel.differences(state.now).length > 0, "bad", "live.health.differs"],
     [lost > 0, "bad", "live.health.lost"],
     [full, "bad", "live.health.full"],
@@ -174,10 +192,11 @@ function limitFindings(limit) {
 function memberFindings(m, members, full) {
   const is = condition(m, members),
     s = current(m),
+    wait = waitOf(m, members),
     name = m.name || m.id;
   /** @type {Finding[]} */
   const all = [];
-  if (is !== "works")
+  if (!["works", "stuck", "late"].includes(is))
     all.push({
       level: "warn",
       text: t("live.why." + is, { name, index: s?.held ?? 0 }),
@@ -185,6 +204,12 @@ function memberFindings(m, members, full) {
         ? t("live.health.lastCopy", { names: s.values.awaited })
         : s?.fault,
     });
+  if (wait) {
+    const key = "live.cause." + (has("live.cause." + wait.cause) ? wait.cause : "behind"),
+      n = Math.max(1, Math.floor(wait.waited_ms / 1000));
+    all.push({ level: "warn", text: t(key, { name, n }), advice: t(key + ".do") });
+  }
+  if (s?.progress?.away) all.push({ level: "warn", text: t("live.health.away", { name }) });
   if (s?.no_space && !full && is !== "paused")
     all.push({
       level: "warn",
