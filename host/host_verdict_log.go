@@ -47,7 +47,7 @@ func (h *Host) logVerdict(now raft.Time, was, v *Verdict) {
 	}
 	if v.Blocked {
 		if !l.blocked {
-			h.log.Warn("writes wait, since no majority of the voters stores them in time", "group", h.group)
+			h.log.Warn(progress.BlockedText, "group", h.group)
 		}
 		l.blocked, l.blockedAt = true, now
 	}

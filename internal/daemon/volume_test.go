@@ -6,8 +6,12 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/prometheus/client_golang/prometheus"
+
 	"veche/internal/daemon/datadir"
 	"veche/internal/daemon/platform"
+	"veche/internal/dev/testenv"
 )
 
 func TestVolume_MeasuresTheDataDirectory(t *testing.T) {
@@ -29,4 +33,27 @@ func TestVolume_MeasuresTheDataDirectory(t *testing.T) {
 	if v := newVolume(&platform.Platform{}, dir).Measure(); v.Log/unit != 5 || v.Values/unit != 7 || v.Snapshot/unit != 13 || v.Temporary/unit != 28 || v.Free == 0 {
 		t.Errorf("%+v", v)
 	}
+}
+
+// hungFS tells its free space once for each value in a channel.
+type hungFS struct {
+	vfs.FS
+	free chan uint64
+}
+
+func (f hungFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	return vfs.DiskUsage{AvailBytes: <-f.free, TotalBytes: 1 << 30}, nil
+}
+
+// Goal: the metrics repeat the last sizes while the file system hangs.
+func TestVolume_MetricsOutlastAHungFileSystem(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		fs, registry := hungFS{vfs.Default, make(chan uint64, 1)}, prometheus.NewRegistry()
+		defer close(fs.free)
+		fs.free <- 77
+		registry.MustRegister(volume{on: &platform.Platform{Values: fs}, dir: t.TempDir()}.metrics())
+		if all, err := registry.Gather(); err != nil || len(all) != 3 || all[1].GetMetric()[0].GetGauge().GetValue() != 77 {
+			t.Errorf("got %v, %v", all, err)
+		}
+	})
 }

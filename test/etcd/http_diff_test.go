@@ -45,6 +45,7 @@ func TestHTTP_SameAsEtcd(t *testing.T) {
 	t.Parallel()
 	veche, etcd := start(t, "veche"), start(t, "etcd")
 	lines := func(body string) []string {
+		body = strings.Replace(body, "[+]progress ok\n", "", 1) // etcd lacks this check
 		l := strings.Split(strings.TrimSpace(storage.ReplaceAllString(body, "")), "\n")
 		slices.Sort(l)
 		return l

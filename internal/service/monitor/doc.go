@@ -1,6 +1,6 @@
 // Package monitor is the front end for people and monitors: health checks, the status, metrics,
 // events and the dashboard. It must never change the state of the cluster, or import another
-// front end.
+// front end. Its status, metrics and probes must answer while the state machine or the disk hangs.
 //
 // Start reading with monitor.go and routes.go. The other files are:
 //
