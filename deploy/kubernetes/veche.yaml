@@ -108,8 +108,8 @@ spec:
             - {name: client, containerPort: 2379}
             - {name: peer, containerPort: 2380}
             - {name: http, containerPort: 2381}
-          # Ready is a server that reaches a leader and votes. A restart helps against neither,
-          # so the other two probes only read what the server has.
+          # Ready is a server that reaches a leader, votes, and keeps up with the others.
+          # The other two probes fail only if a restart can help.
           readinessProbe:
             httpGet: {path: /readyz, port: http, scheme: HTTPS}
             periodSeconds: 2

@@ -39,24 +39,36 @@ func TestReference_Metrics(t *testing.T) {
 	CheckTables(t, "metrics.md", metricsTable(service), metricsTable(library))
 }
 
-// Goal: the alerts of the manual can fire. Method: each metric in a condition must be a server's.
-func TestPages_AlertsUseRealMetrics(t *testing.T) {
+// Goal: the shipped alerts can fire, and lead to help. Method: each metric and label in a rule must be a server's,
+// and each section that it names must exist.
+func TestAlerts_UseRealMetrics(t *testing.T) {
 	service := declaredMetrics(t, inService)
-	for _, page := range []string{ReferenceDir + "/metrics.md", "docs/monitoring.md"} {
-		alerts := 0
-		for _, code := range Parse(page, Read(t, page)).Code {
-			if !code.Inline || !strings.ContainsAny(code.Text, "<=>") {
-				continue
-			}
-			for _, name := range metricName.FindAllString(code.Text, -1) {
-				alerts++
-				if service[strings.TrimSuffix(name, "_bucket")].help == "" {
-					t.Errorf("%s:%d: an alert uses %s, which does not exist", page, code.Line, name)
-				}
+	rules := strings.Split(Read(t, "deploy/prometheus/alerts.yaml"), "- alert: ")[1:]
+	if len(rules) < 15 {
+		t.Fatalf("found only %d rules", len(rules))
+	}
+	usedLabel, section := regexp.MustCompile(`\$labels\.(\w+)|(\w+)!?="`), regexp.MustCompile(`(docs/\S+)#([a-z-]+)`)
+	for _, rule := range rules {
+		alert, _, _ := strings.Cut(rule, "\n")
+		names, labels := metricName.FindAllString(rule, -1), []string{"instance"}
+		if len(names) == 0 {
+			t.Errorf("%s uses no metric", alert)
+		}
+		for _, name := range names {
+			m, exists := service[strings.TrimSuffix(name, "_bucket")]
+			if labels = append(labels, m.labels...); !exists {
+				t.Errorf("%s uses %s, which does not exist", alert, name)
 			}
 		}
-		if alerts == 0 {
-			t.Errorf("%s has no alert", page)
+		for _, l := range usedLabel.FindAllStringSubmatch(rule, -1) {
+			if !slices.Contains(labels, l[1]+l[2]) {
+				t.Errorf("%s uses the label %s, which its metrics lack", alert, l[1]+l[2])
+			}
+		}
+		for _, s := range section.FindAllStringSubmatch(rule, -1) {
+			if !strings.Contains(strings.ToLower(Read(t, s[1])), "# "+strings.ReplaceAll(s[2], "-", " ")+"\n") {
+				t.Errorf("%s names %s, which does not exist", alert, s[0])
+			}
 		}
 	}
 }
