@@ -176,7 +176,7 @@ func TestLead_SlowApplyIsNoCircle(t *testing.T) {
 	}
 }
 
-// Goal: if Apply hangs on all members, each says so once, and the job continues.
+// Goal: if Apply hangs on all members, each says so once and stays ready, and the job continues.
 func TestApply_HangsEverywhere(t *testing.T) {
 	withPrograms(t, Config{}, func(t *testing.T, w *programs) {
 		succeed(t, w.a.Lead(w.ctx, func(ctx context.Context, _ Term) error {
@@ -187,8 +187,11 @@ func TestApply_HangsEverywhere(t *testing.T) {
 			}
 			w.b.Submit(w.ctx, nil, func(any, error) {})
 			<-time.After(25 * time.Second)
-			if a, b := w.a.logged("applies nothing"), w.b.logged("applies nothing"); a != 1 || b != 1 || ctx.Err() != nil {
+			if a, b := w.a.logged("a is stuck: its state machine"), w.b.logged("b is stuck: its state machine"); a != 1 || b != 1 || ctx.Err() != nil {
 				t.Errorf("%d and %d warnings; the job's context: %v", a, b, ctx.Err())
+			}
+			if s, status := w.b.host.Status(), w.b.Status(); status.Problem == "" || unready(&s, &status) != "" {
+				t.Errorf("b has the problem %q, and is unready for %q", status.Problem, unready(&s, &status))
 			}
 			return nil
 		}))

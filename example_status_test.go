@@ -37,7 +37,7 @@ func ExampleNode_Status() {
 	fmt.Println(s.Name, "is", s.Role, "of", len(s.Members))
 
 	mux := http.NewServeMux()
-	mux.Handle("/veche/", n.Handler()) // also /veche/metrics, /veche/status and /veche/livez
+	mux.Handle("/veche/", n.Handler()) // also /veche/metrics, /veche/status, /veche/readyz and /veche/livez
 	answer := httptest.NewRecorder()
 	mux.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "/veche/health", nil))
 	fmt.Println(answer.Code, answer.Body)

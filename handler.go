@@ -18,7 +18,8 @@ import (
 // Handler returns a handler for monitoring this member. It looks only at the last element of a
 // request's path, so it can be mounted under any prefix:
 //
-//	health   200 if Status.Problem is empty, else 503; for readiness probes
+//	health   200 if Status.Problem is empty, else 503; for monitors
+//	readyz   like health, but a slow member fails only if others do better; for readiness probes
 //	livez    200 until the member stops, then 503; for liveness probes
 //	status   Status as JSON
 //	metrics  metrics in Prometheus's text format
@@ -40,6 +41,8 @@ func (n *Node) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	switch path.Base(r.URL.Path) {
 	case "health":
 		writeHealth(w, status.Problem)
+	case "readyz":
+		writeHealth(w, unready(&s, &status))
 	case "livez":
 		if status.Role != RoleStopped {
 			status.Problem = "" // a restart brings no leader back, and begins a replay again
@@ -51,11 +54,12 @@ func (n *Node) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		var m metrics
 		m.member(&s, &status)
 		m.peers(&status)
+		m.verdict(&s)
 		m.certificates(n.keys.Validities())
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 		_, _ = m.WriteTo(w) // fails only if the client has gone
 	default:
-		http.Error(w, "not found; the path must end in health, livez, status or metrics", http.StatusNotFound)
+		http.Error(w, "not found; the path must end in health, readyz, livez, status or metrics", http.StatusNotFound)
 	}
 }
 
@@ -104,6 +108,18 @@ func (m *metrics) member(s *host.Status, status *Status) {
 	m.gauge("veche_host_apply_backlog", "Entries that are committed and not handed to the state machine.", float64(s.Backlog))
 	m.counter("veche_wal_syncs_total", "Syncs of the log.", s.Syncs)
 	m.counter("veche_wal_records_total", "Records written to the log.", s.Records)
+}
+
+// verdict writes which members make no progress.
+func (m *metrics) verdict(s *host.Status) {
+	v := &s.Verdict
+	m.gauge("veche_writes_blocked", "1 while writes wait, since no majority of the voters stores them in time.", bit(v.Blocked))
+	m.gauge("veche_progress_relieved", "1 while this member is not ready, since it is stuck or behind and others do better.", bit(v.Relieved))
+	for _, f := range v.Findings {
+		member, _ := s.Config.Member(f.Member)
+		m.gauge("veche_member_waited_seconds", "How long work has waited at a member that is stuck or behind. The cause is deleted, disk, state_machine, link or behind.",
+			time.Duration(f.Waited).Seconds(), "member", strconv.FormatUint(uint64(f.Member), 16), "name", member.Name, "cause", f.Cause.String())
+	}
 }
 
 // peers writes what is known of the other members. The samples of a metric must be together.

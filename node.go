@@ -128,7 +128,6 @@ func open(dir, name string, peers map[string]string, sm StateMachine, config []C
 	}
 	n.log.Release() // the host has taken what it needs
 	n.serving.Go(n.serve)
-	n.serving.Go(n.watchProgress)
 	if start.Found {
 		n.awaitFounding(start.FoundingRest)
 	}

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"veche/host"
+	verdicts "veche/internal/consensus/progress"
 	"veche/raft"
 )
 
@@ -41,7 +41,8 @@ type Status struct {
 	Name string `json:"name"`
 	Role Role   `json:"role"`
 	Leadership
-	// Problem says why this member cannot serve Propose and Read, or is "" if it knows no reason.
+	// Problem says why this member cannot serve Propose and Read in time, or is "" if it knows no reason.
+	// It is also set while this member has a Cause, and while no majority stores commands.
 	Problem string `json:"problem"`
 	// LeadersSeen is the number of terms whose leader this member has known since Open.
 	LeadersSeen uint64 `json:"leaders_seen"`
@@ -57,8 +58,8 @@ type Status struct {
 	Members []MemberStatus `json:"members"`
 }
 
-// MemberStatus is what a member knows of another one, or of itself. Followers talk only to the
-// leader, so only the leader's Status has the lag of members.
+// MemberStatus is what a member knows of another one, or of itself. Only the leader's Status
+// has the lag of members.
 type MemberStatus struct {
 	Name    string `json:"name"`
 	Address string `json:"address"`
@@ -74,6 +75,11 @@ type MemberStatus struct {
 	// LastHeard is when the member's latest message arrived. It is zero if none did, and for the
 	// member that reports.
 	LastHeard time.Time `json:"last_heard,omitzero"`
+	// Cause is what work has waited too long for at the member: "disk", "state_machine", "link", "deleted" (its
+	// directory) or "behind" (anything else). It is "" if the member makes progress, is silent, or runs an
+	// earlier release. Waited is for how long.
+	Cause  string        `json:"cause,omitempty"`
+	Waited time.Duration `json:"waited_ns,omitempty"`
 }
 
 // Status returns the state of this member. It waits neither for other members nor for the disk or
@@ -121,44 +127,13 @@ func (n *Node) LeaderChanges(ctx context.Context) iter.Seq[Leadership] {
 	}
 }
 
-const (
-	// stallMax is how long the state machine may make no progress before that is a Problem. It is far
-	// longer than a pause that a healthy process has.
-	stallMax = 5 * time.Second
-	// stallLook is how often its progress is checked.
-	stallLook = time.Second
-)
-
 // observer is what a Node keeps for Status, beside the host's own.
 type observer struct {
 	history leaderHistory
-	stalled atomic.Int64  // for how long committed entries have waited without progress, as a time.Duration
 	closing chan struct{} // closed when Close is called; the host may stop much later
 }
 
 func newObserver() *observer { return &observer{closing: make(chan struct{})} }
-
-// watchProgress measures for how long the state machine has been stalled, until the member stops.
-func (n *Node) watchProgress() {
-	tick := time.NewTicker(stallLook)
-	defer tick.Stop()
-	var applied raft.Index
-	var begun uint64
-	for waited := false; ; {
-		select {
-		case <-tick.C:
-		case <-n.host.Done():
-			return
-		}
-		s, b := n.host.Status(), n.machine.begun.Load()
-		if waited && s.Applied == applied && b == begun {
-			n.observer.stalled.Add(int64(stallLook))
-		} else {
-			n.observer.stalled.Store(0)
-		}
-		waited, applied, begun = s.Commit > s.Applied, s.Applied, b
-	}
-}
 
 // stopped reports whether this member has stopped or is about to. Done is closed only once the
 // state machine has returned.
@@ -186,10 +161,13 @@ func (n *Node) statusOf(s *host.Status) Status {
 	case s.Role != raft.Follower:
 		status.Role = RoleCandidate
 	}
-	status.Problem = n.problem(s, &status)
+	status.Problem = problem(s, &status)
 	started := time.Now().Add(-time.Duration(n.host.Now())) // when the host's clock showed 0
 	for _, m := range s.Config.Members {
 		ms := MemberStatus{Name: m.Name, Address: m.PeerAddr, Voter: isVoter(s, m.ID), LagKnown: status.Role == RoleLeader}
+		if f := verdicts.Of(&s.Verdict, m.ID); status.Role != RoleStopped {
+			ms.Cause, ms.Waited = f.Cause.String(), time.Duration(f.Waited)
+		}
 		if ms.LagKnown {
 			ms.Lag, ms.RoundTrip = lagOf(s, m.ID)
 		}
@@ -203,20 +181,38 @@ func (n *Node) statusOf(s *host.Status) Status {
 }
 
 // problem returns Status.Problem, given the role and the leader in status.
-func (n *Node) problem(s *host.Status, status *Status) string {
-	switch stalled := time.Duration(n.observer.stalled.Load()); {
+func problem(s *host.Status, status *Status) string {
+	why := obstacle(s, status, verdicts.Unhealthy(&s.Verdict, &s.Config))
+	if why == "" && s.LogFull {
+		return "the log has reached its size limit"
+	}
+	return why
+}
+
+// unready returns why requests should go to other members, or "".
+func unready(s *host.Status, status *Status) string {
+	switch why := obstacle(s, status, verdicts.Unready(&s.Verdict, &s.Config)); {
+	case why != "":
+		return why
+	case s.Receiving != nil, s.Loading != nil, !isVoter(s, s.Self):
+		return "this member is still catching up"
+	}
+	return ""
+}
+
+// obstacle returns the first reason that makes a member both unhealthy and unready. finding is that of the verdict, or "".
+func obstacle(s *host.Status, status *Status, finding string) string {
+	switch {
 	case s.Err != nil:
 		return "this member has stopped: " + s.Err.Error()
 	case status.Role == RoleStopped:
 		return "this member was closed"
 	case s.Held != 0:
 		return fmt.Sprintf("this member waits before entry %d, since it crashed each time it applied it", s.Held)
-	case stalled >= stallMax:
-		return fmt.Sprintf("the state machine has made no progress for %v", stalled)
+	case finding != "":
+		return finding
 	case status.Leader == "":
 		return status.Reason
-	case s.LogFull:
-		return "the log has reached its size limit"
 	case s.Replaying:
 		return "the state machine is still applying the log of earlier runs"
 	}

@@ -189,6 +189,15 @@ func TestStatus_WhileApplyHangs(t *testing.T) {
 		if _, body := get(n, "/metrics"); !strings.Contains(body, "\nveche_healthy 0\n") {
 			t.Errorf("the metrics are %s", body)
 		}
+		if code, body := get(n, "/readyz"); code != http.StatusServiceUnavailable || !strings.Contains(body, "c is stuck") {
+			t.Errorf("readyz answers %d %s", code, body)
+		}
+		if s := w.Nodes["b"].Status(); s.Problem != "" || s.Members[1].Cause != "" || s.Members[2].Cause != "state_machine" || s.Members[2].Waited < 8*time.Second {
+			t.Errorf("another member has the status %+v", s)
+		}
+		if _, body := get(w.Nodes["b"], "/metrics"); !strings.Contains(body, `name="c",cause="state_machine"} `) {
+			t.Errorf("another member has the metrics %s", body)
+		}
 		if code, body := get(n, "/livez"); code != http.StatusOK {
 			t.Errorf("livez answers %d %s", code, body)
 		}
@@ -210,9 +219,13 @@ func TestStatus_WhileApplyHangs(t *testing.T) {
 // Goal: the handler works under any prefix, names stay text, and metrics have the service's
 // names. Method: members whose names need escaping; the service's source.
 func TestHandler_Routes(t *testing.T) {
-	service, err := os.ReadFile("../../internal/service/monitor/metrics.go")
-	if err != nil {
-		t.Fatal(err)
+	var service []byte
+	for _, name := range []string{"metrics.go", "progress.go"} {
+		source, err := os.ReadFile("../../internal/service/monitor/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		service = append(service, source...)
 	}
 	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
 		escaped := map[string]string{`a"} 1`: `a\"} 1`, "b\nup 1": `b\nup 1`, `<ц>\`: `<ц>\\`}
@@ -223,7 +236,7 @@ func TestHandler_Routes(t *testing.T) {
 		}
 		leader, others := settle(t, w)
 		n := w.Nodes[leader]
-		for path, want := range map[string]int{"/health": 200, "/a/b/health/": 200, "/metrics/livez": 200, "/": 404, "/health/x": 404} {
+		for path, want := range map[string]int{"/health": 200, "/readyz": 200, "/a/b/health/": 200, "/metrics/livez": 200, "/": 404, "/health/x": 404} {
 			if code, body := get(n, path); code != want {
 				t.Errorf("%s answers %d %s", path, code, body)
 			}
