@@ -110,11 +110,11 @@ func (h *Host) obey(o progress.Orders, now raft.Time, out *replica.Effects) {
 	if j.test.Swap(o.Test) != o.Test {
 		signal(j.wakeWriter)
 	}
-	in := raft.Input{Kind: raft.InputVerdict, Stay: o.Stay}
+	in := raft.Input{Kind: raft.InputVerdict, Stay: o.Stay, Abstain: o.Abstain}
 	for _, f := range j.judge.Verdict().Findings {
 		in.Stuck = append(in.Stuck, f.Member)
 	}
-	if in.Stay != j.told.Stay || !slices.Equal(in.Stuck, j.told.Stuck) {
+	if in.Stay != j.told.Stay || in.Abstain != j.told.Abstain || !slices.Equal(in.Stuck, j.told.Stuck) {
 		j.told = in
 		h.loop.Tell(h.core, now, in, out)
 	}

@@ -83,6 +83,10 @@ func (c *Core) electionTimeout() {
 		c.setLeader(0) // it has not sent anything for an election timeout
 		return
 	}
+	if c.abstains() {
+		c.setLeader(0)
+		return
+	}
 	c.startPreVote(why)
 }
 

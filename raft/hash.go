@@ -69,8 +69,9 @@ func (c *Core) Hash() uint64 {
 	for _, id := range c.verdict.stuck {
 		d.word(uint64(id))
 	}
-	if c.verdict.stay {
-		d.text("stay")
+	if v := &c.verdict; v.stay || v.abstain {
+		d.flag(v.stay)
+		d.flag(v.abstain)
 	}
 	for _, i := range c.skipped {
 		d.word(uint64(i))

@@ -38,6 +38,7 @@ const (
 	InputOffer InputKind = 12
 	// InputVerdict tells which members are Stuck. A leader avoids them as successors, and a change of the voters
 	// does not rely on them. With Stay, it does not transfer its leadership because of Config.StallAfter.
+	// With Abstain, a follower that has lost its leader does not campaign for a few election timeouts.
 	InputVerdict InputKind = 13
 	// InputResign makes a leader step down, and leave the next election to the others.
 	InputResign InputKind = 14
@@ -61,6 +62,7 @@ type Input struct {
 	LogBytes  int        // Room
 	Stuck     []NodeID   // Verdict; not kept
 	Stay      bool       // Verdict
+	Abstain   bool       // Verdict
 
 	// Eager is the time on the host's eager clock, which never runs slower than the
 	// clock of now; see clocks.go. If it is 0, both clocks have advanced equally since

@@ -5,17 +5,22 @@ import "slices"
 // A member can answer heartbeats and yet store or apply nothing. The core cannot see all of that, so its host may tell
 // it (InputVerdict). Safety does not depend on what it tells.
 
-// resignRest is how long a leader that has resigned does not campaign, in election timeouts. Its log is the longest, so it would win.
+// resignRest is how long a server leaves an election to the others, in election timeouts. After that they may need its log.
 const resignRest = 8
 
 // verdict is the latest InputVerdict.
 type verdict struct {
-	stuck []NodeID // replaced, but never changed in place
-	stay  bool
+	stuck         []NodeID // replaced, but never changed in place
+	stay, abstain bool
 }
 
 // stuck reports whether the host has found that a member makes no progress.
 func (c *Core) stuck(id NodeID) bool { return slices.Contains(c.verdict.stuck, id) }
+
+// abstains reports whether this server lets its election timeout pass.
+func (c *Core) abstains() bool {
+	return c.verdict.abstain && c.now-c.heard.at < Time(resignRest*c.AnswerTimeout())
+}
 
 // resign ends a leadership that cannot be transferred, since no voter gets the whole log.
 func (c *Core) resign() {

@@ -50,3 +50,16 @@ func TestResign_LeavesTheElectionToOthers(t *testing.T) {
 	c.step(l, Input{Kind: InputResign})
 	c.until("its return", 5000, func() bool { return c.leader() == l })
 }
+
+// Goal: no verdict prevents an election for good.
+func TestVerdict_AbstainsForAWhile(t *testing.T) {
+	c, l := withLevel(t, 3, LevelNow)
+	for _, n := range c.nodes {
+		c.step(n, Input{Kind: InputVerdict, Abstain: true})
+	}
+	c.crash(l.id)
+	if c.pass(2000); c.leader() != nil {
+		t.Fatal("a server has campaigned")
+	}
+	c.until("a leader", 2000, func() bool { return c.leader() != nil })
+}

@@ -14,7 +14,7 @@
 //  4. A relieved member is not ready, and sends its clients away. It keeps them while only its disk is stuck,
 //     and it still applies what the others commit.
 //  5. A leader gives way for its disk only if it is relieved. It resigns for its link only if probes pass among a
-//     majority without it.
+//     majority without it. A member that would have to give way leaves elections to the others.
 //
 // A member that has paused, for room or before an entry, says so by other means. It is neither stuck nor a relief.
 // Nor is a member that is silent, or whose program is below raft.LevelProgress.

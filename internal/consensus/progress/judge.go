@@ -25,8 +25,8 @@ type Orders struct {
 	Send []raft.Message
 	// Test rises when the disk is to be tested.
 	Test uint64
-	// Stay is raft.Input.Stay. Resign asks for a raft.InputResign.
-	Stay, Resign bool
+	// Stay and Abstain are those of a raft.InputVerdict. Resign asks for a raft.InputResign.
+	Stay, Abstain, Resign bool
 }
 
 // A Judge reaches the Verdict of one member.
@@ -76,7 +76,7 @@ func (j *Judge) Look(now raft.Time, f *Facts) Orders {
 	j.verdict = j.decide(f, passed)
 	j.askIfInDoubt()
 	j.urgent = false
-	return Orders{Send: j.messages(f), Test: j.test, Stay: j.stays(f), Resign: j.resigns(f)}
+	return Orders{Send: j.messages(f), Test: j.test, Stay: j.stays(f), Abstain: j.abstains(f), Resign: j.resigns(f)}
 }
 
 func (j *Judge) measure(f *Facts, passed raft.Duration) {

@@ -214,6 +214,17 @@ func TestJudge_LeaderResignsOnlyIfOthersCould(t *testing.T) {
 	}
 }
 
+func TestJudge_SecondBadLinkAbstains(t *testing.T) {
+	p := newPanel(t, 5)
+	p.m[0].losesLarge, p.m[1].losesLarge, p.m[0].LastIndex = true, true, 1
+	p.pass(1.5)
+	for _, m := range p.m {
+		if m.orders.Abstain != m.losesLarge {
+			t.Errorf("member %d abstains: %v", m.self, m.orders.Abstain)
+		}
+	}
+}
+
 // Goal: clients do not come back to a link that only small entries pass.
 func TestJudge_LinkIsStuckUntilProbesPass(t *testing.T) {
 	p := newPanel(t, 3)

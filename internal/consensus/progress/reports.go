@@ -73,6 +73,9 @@ func (j *Judge) heard(id raft.NodeID) *peer {
 
 func (j *Judge) probed(p *peer) bool { return j.now < p.probedUntil }
 
+// probedBy reports whether the probes of a member arrive at p, which may be nil.
+func (p *peer) probedBy(id raft.NodeID) bool { return p != nil && slices.Contains(p.report.Probed, id) }
+
 // finding returns what a member says of itself. p may be nil. A cause of a later release counts as Behind.
 func (p *peer) finding() Finding {
 	if p == nil {

@@ -56,7 +56,7 @@ func (j *Judge) cause(f *Facts, passed raft.Duration) (Cause, raft.Duration) {
 func (j *Judge) losesProbes(f *Facts) bool {
 	passes := func(id raft.NodeID) bool {
 		p := j.heard(id)
-		return p == nil || j.probed(p) && slices.Contains(p.report.Probed, j.self)
+		return p == nil || j.probed(p) && p.probedBy(j.self)
 	}
 	if f.Role == raft.Leader {
 		return !f.Config.Majority(passes)
@@ -101,10 +101,20 @@ func (j *Judge) stays(f *Facts) bool {
 
 // resigns reports whether this member leads in vain, while another voter reaches a majority.
 func (j *Judge) resigns(f *Facts) bool {
-	return f.Role == raft.Leader && j.verdict.Own.Cause == Link && slices.ContainsFunc(f.Config.Voters, func(next raft.NodeID) bool {
-		return j.stores(j.heard(next)) && f.Config.Majority(func(id raft.NodeID) bool {
-			p := j.heard(id)
-			return j.stores(p) && (id == next || slices.Contains(p.report.Probed, next))
+	return f.Role == raft.Leader && j.verdict.Own.Cause == Link && j.anotherReaches(f, j.stores)
+}
+
+// abstains reports whether this member is to leave an election to others, since it would soon have to give way.
+func (j *Judge) abstains(f *Facts) bool {
+	reaches := f.Config.Majority(func(id raft.NodeID) bool { return id == j.self || j.heard(id).probedBy(j.self) })
+	return j.verdict.Relieved || !reaches && j.anotherReaches(f, func(p *peer) bool { return p != nil })
+}
+
+// anotherReaches reports whether the probes of another voter arrive at a majority of fit members.
+func (j *Judge) anotherReaches(f *Facts, fit func(*peer) bool) bool {
+	return slices.ContainsFunc(f.Config.Voters, func(next raft.NodeID) bool {
+		return fit(j.heard(next)) && f.Config.Majority(func(id raft.NodeID) bool {
+			return fit(j.heard(id)) && (id == next || j.heard(id).probedBy(next))
 		})
 	})
 }
