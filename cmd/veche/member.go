@@ -303,11 +303,14 @@ func (m *memberCall) change(ctx context.Context, changes ...server.MemberChange)
 	var last error
 	begun := false // an attempt had no answer, so it may still succeed
 	for _, e := range m.asked {
-		ctx, cancel := context.WithTimeout(ctx, m.timeout)
-		r, err := server.Change(ctx, e, &server.ChangeRequest{Changes: changes, Again: last != nil || len(changes) > 1, Cluster: m.cluster})
+		attempt, cancel := context.WithTimeout(ctx, m.timeout)
+		r, err := server.Change(attempt, e, &server.ChangeRequest{Changes: changes, Again: last != nil || len(changes) > 1, Cluster: m.cluster})
 		cancel()
 		if err == nil {
 			return r, nil
+		}
+		if errors.Is(err, rpctypes.ErrGRPCUnhealthy) {
+			return nil, fmt.Errorf("%w%s", &changeError{err, begun}, m.findingsAt(ctx, e))
 		}
 		if last = err; isVerdict(err) {
 			break
@@ -315,6 +318,18 @@ func (m *memberCall) change(ctx context.Context, changes ...server.MemberChange)
 		begun = begun || !errors.Is(err, syscall.ECONNREFUSED)
 	}
 	return nil, &changeError{last, begun}
+}
+
+// findingsAt returns a further line for each member that an endpoint finds stuck or behind.
+func (m *memberCall) findingsAt(ctx context.Context, endpoint string) (lines string) {
+	ctx, cancel := context.WithTimeout(ctx, m.timeout)
+	defer cancel()
+	if v := view.Fetch(ctx, endpoint); v.Judges() {
+		for _, f := range v.Report.Progress.Findings {
+			lines += "\n" + cli.Printable(f.Text)
+		}
+	}
+	return lines
 }
 
 // isVerdict says whether an error is the cluster's word, and no other member
@@ -338,7 +353,7 @@ var verdicts = map[error]string{
 	rpctypes.ErrGRPCLearnerNotReady:        "it has not caught up with the leader; wait, or pass --force to let it vote at once",
 	rpctypes.ErrGRPCTooManyLearners:        "there are too many learners; promote or remove one first",
 	rpctypes.ErrGRPCMemberNotEnoughStarted: "after this change, too few of the voters would ever have been started; start them first, or add them as learners",
-	rpctypes.ErrGRPCUnhealthy:              "after this change, too few of the voters would answer the leader and have room for the store; start them or make room first, or pass --force",
+	rpctypes.ErrGRPCUnhealthy:              "after this change, too few of the voters would answer the leader, make progress and have room for the store; start or repair them first, or pass --force",
 }
 
 // changeError is a change that was refused, in words for a person.

@@ -53,6 +53,13 @@ func (s *statusSurvey) spaceFacts() (out []string) {
 		}
 		out = append(out, text)
 	}
+	var full []string
+	for _, m := range l.FullDisks {
+		full = append(full, view.NameOrID(m.Name, m.ID))
+	}
+	if slices.Sort(full); len(full) > 1 {
+		out = append(out, strings.Join(full, ", ")+" have full disks; puts need room on a majority of the voters")
+	}
 	short := s.withoutSpace()
 	for _, r := range l.Lacking {
 		name := view.NameOrID(r.Member.Name, r.Member.ID)

@@ -67,6 +67,8 @@ type StatusReport struct {
 	// Limits are the limits of the store that are set, and Lacking the members that lack room for it.
 	Limits  []LimitReport `json:"limits,omitempty"`
 	Lacking []RoomReport  `json:"lacking,omitempty"`
+	// FullDisks has all members whose disks are full while that limit refuses puts.
+	FullDisks []Named `json:"full_disks,omitempty"`
 
 	// Values is the state of the values on disk; null before the first scrub.
 	Values *ValuesReport `json:"values,omitempty"`

@@ -21,6 +21,16 @@ func spaceReports(st *service.State, r service.SpaceReport) (limits []api.LimitR
 	return limits, lacking
 }
 
+// fullDisks returns the members whose disks are full, if puts are refused because of that.
+func fullDisks(st *service.State, r service.SpaceReport) (full []api.Named) {
+	for _, m := range st.Config.Members {
+		if room := r.Rooms[m.ID]; r.Full && r.Nearest.Kind == capacity.Disk && !room.Silent && room.Disk != 0 && room.Disk <= max(r.Nearest.Bytes, r.Nearest.Used) {
+			full = append(full, st.Named(m.ID))
+		}
+	}
+	return full
+}
+
 // space has the limits of the store, and the room of each member.
 func (g gatherer) space(r service.SpaceReport) {
 	g.gauge("etcd_server_quota_backend_bytes", "The etcd_mvcc_db_total_size_in_bytes at which puts are refused; 0 if there is none. Once half of veche_store_resident_bytes_max is used, it is at most the size at which all will be.", float64(r.SizeLimit))

@@ -47,6 +47,7 @@ func (s *Monitor) statusReport(st *service.State) api.StatusReport {
 	}
 	s.addCertificates(&r)
 	r.Limits, r.Lacking = spaceReports(st, s.cfg.Service.Space())
+	r.FullDisks = fullDisks(st, s.cfg.Service.Space())
 	if st.Role == raft.Leader {
 		r.LastContactMS = 0
 	}
