@@ -27,12 +27,12 @@ RUNS = 300
 SIZES = 1,2,3,4,5,6,7
 
 ##@ Long searches
-.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms whole space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement alerts soak tight deploys elect-scale
+.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms whole space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement full-load alerts soak tight deploys elect-scale
 # Draws a seed, unless SEED is given on the command line.
 ## run all but the last of these, with a new seed
 test-long:
 	env -u RAPID_SEED -u VECHE_TEST_SEED -u VECHE_FAULTS_SEED $(MAKE) -k search SEED=$(if $(filter file,$(origin SEED)),$(shell date +%s),$(SEED))
-search: power-cuts fixed-seeds seeds terms deploy-terms whole space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement alerts soak tight deploys
+search: power-cuts fixed-seeds seeds terms deploy-terms whole space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement full-load alerts soak tight deploys
 ## interrupt Pebble at random moments
 power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/state/values/engine -args -power-cuts $(or $(CUTS),1000)
 ## run 1,000 fixed seeds of the simulator
@@ -88,6 +88,8 @@ crowd: bin/test/veche bin/test/etcdctl ; $(ETCD_TEST) -run Crowd_ -crowd 15000 -
 large-replacement: bin/test/veche bin/test/etcdctl ; $(ETCD_TEST) -run Replacement_ -replaced-mib 1024
 ## let Prometheus fire the shipped alerts; needs root
 alerts: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run Prometheus_ ./test/volumes
+## check that busy servers are not taken for stuck
+full-load: bin/test/veche ; $(PREBUILT) $(TEST) -timeout 0 -v -run LoadIsNoAilment ./cmd/veche -args -load-for $(or $(LOAD),20m)
 ## run servers under faults for a long time
 soak: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run LongRun ./test/faults -args -for $(FOR)
 ## replace containers that are found by DNS; needs root

@@ -93,6 +93,12 @@ func TestReplacement_LosesNoWatchAndNoLease(t *testing.T) {
 	}
 	took := time.Since(began)
 	h.check()
+	for _, m := range c.Members {
+		// The small run shares its disk with other tests, which can really stall it.
+		if log := m.Log(); *replacedMiB >= 1024 && strings.Contains(log, " is stuck") {
+			t.Errorf("%s has taken a member for stuck", m)
+		}
+	}
 	t.Logf("%d MiB: the new member caught up in %v, and turned down %v watches and %v streams of renewals; %d clients saw %d changes",
 		*replacedMiB, took.Round(time.Millisecond), refused("Watch"), refused("LeaseKeepAlive"), len(h.all), h.ticks)
 }

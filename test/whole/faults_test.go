@@ -34,10 +34,11 @@ var machineFaults = []fault{
 		return g.Heal
 	},
 	func(g *group, m *testbed.Member) func() {
-		m.SlowDisk(upTo(g.draws, 400*time.Millisecond))
+		m.SlowDisk(upTo(g.draws, pick(g.draws, 400*time.Millisecond, 3*time.Second)))
 		return m.HealDisk
 	},
 	func(_ *group, m *testbed.Member) func() { m.HangDisk(); return m.HealDisk },
+	func(_ *group, m *testbed.Member) func() { m.HangMachine(); return m.HealMachine },
 	func(g *group, m *testbed.Member) func() {
 		m.FillDisk(pick[int64](g.draws, 0, 1<<20))
 		return m.HealDisk
@@ -69,7 +70,24 @@ func blackout(g *group, _ *testbed.Member) func() {
 	}
 }
 
-// deal deals faults into rounds of up to three. Half of the runs also get a blackout.
+// epidemic leaves one, some or all machines half alive in the same way, for long enough that they act on it.
+func epidemic(g *group, m *testbed.Member) func() {
+	strike := pick(g.draws, (*testbed.Member).HangDisk, (*testbed.Member).HangMachine, func(m *testbed.Member) { m.LoseLarge(1400, g.Others(m)...) })
+	victims := append(pick(g.draws, nil, g.someBut(m)), m)
+	for _, m := range victims {
+		strike(m)
+	}
+	g.Pass(ttl)
+	return func() {
+		g.Heal()
+		for _, m := range victims {
+			m.HealDisk()
+			m.HealMachine()
+		}
+	}
+}
+
+// deal deals faults into rounds of up to three, and adds an epidemic. Half of the runs also get a blackout.
 func (r *run) deal(faults []fault) (rounds [][]fault) {
 	deck := slices.Clone(faults)
 	r.draws.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
@@ -80,7 +98,7 @@ func (r *run) deal(faults []fault) (rounds [][]fault) {
 	if oneIn(r.draws, 2) {
 		rounds = append(rounds, []fault{blackout})
 	}
-	return rounds
+	return append(rounds, []fault{epidemic})
 }
 
 // suffer lets the faults of a round overlap in each group, on different machines. It ends them, but awaits no recovery.

@@ -1,0 +1,164 @@
+package main
+
+import (
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"veche/internal/dev/testbed"
+)
+
+// An ailment leaves a member half alive.
+type ailment struct {
+	name   string
+	strike func(c *testbed.Cluster, m *testbed.Member)
+	told   string // matches what veche status says after the member's name
+	link   bool   // it needs other members
+	steady bool   // without a sound majority, leadership and clients stay where they are
+	renews bool   // and leases are still renewed
+}
+
+var ailments = []ailment{
+	{name: "hung disk", strike: func(_ *testbed.Cluster, m *testbed.Member) { m.HangDisk() }, told: " is stuck: .* disk", steady: true, renews: true},
+	{name: "slow disk", strike: func(_ *testbed.Cluster, m *testbed.Member) { m.SlowDisk(3 * time.Second) }, told: " is stuck: .* disk", steady: true, renews: true},
+	{name: "full disk", strike: func(_ *testbed.Cluster, m *testbed.Member) { m.FillDisk(0) }, told: ".* disk"},
+	{name: "hung state machine", strike: func(_ *testbed.Cluster, m *testbed.Member) { m.HangMachine() }, told: " is stuck: its state machine"},
+	{name: "link only inwards", strike: func(c *testbed.Cluster, m *testbed.Member) { m.CutTo(c.Others(m)...) }, told: " .* nobody ", link: true},
+	{name: "link only outwards", told: " .* nobody ", link: true, strike: func(c *testbed.Cluster, m *testbed.Member) {
+		for _, other := range c.Others(m) {
+			other.CutTo(m)
+		}
+	}},
+	{name: "lost large packets", strike: func(c *testbed.Cluster, m *testbed.Member) { m.LoseLarge(1400, c.Others(m)...) }, told: " is stuck: its link", link: true, steady: true},
+}
+
+// Goal: veche status tells the truth about members that are half alive. Clients go on wherever a sound majority
+// exists, and nothing moves where none does. Method: each ailment strikes each set of members, under clients at all.
+func TestHalfAlive_Matrix(t *testing.T) {
+	t.Parallel()
+	places := []struct {
+		name              string
+		servers, from, to int // the victims, in a list that begins with the leader
+	}{{"leader", 3, 0, 1}, {"all", 3, 0, 3}, {"follower", 3, 1, 2}, {"leader and follower", 3, 0, 2}, {"both followers", 3, 1, 3}, {"lone", 1, 0, 1}, {"two of five", 5, 0, 2}}
+	if testing.Short() {
+		places = places[:2]
+	}
+	for _, a := range ailments {
+		for _, p := range places {
+			if a.link && p.servers == 1 {
+				continue
+			}
+			t.Run(a.name+"/"+p.name, func(t *testing.T) {
+				testbed.Options{ZooKeeper: true}.Virtual(t, p.servers, func(c *testbed.Cluster) {
+					leader := c.Leader()
+					a.try(c, append([]*testbed.Member{leader}, c.Others(leader)...)[p.from:p.to])
+				})
+			})
+		}
+	}
+}
+
+func (a ailment) try(c *testbed.Cluster, victims []*testbed.Member) {
+	var tenants []*tenant
+	for k := range c.Members {
+		tenants = append(tenants, newTenant(c, k))
+	}
+	c.Pass(tenantTTL/2 + rand.N(tenantTTL/3)) // at any time between two renewals
+	mustRunAt(c, victims[0], "status")
+	term, began, sound := victims[0].Status().Term, time.Now(), 2*len(victims) < len(c.Members)
+	for _, m := range victims {
+		a.strike(c, m)
+	}
+	c.Pass(5 * time.Second)
+	if a.mustBeTold(c, victims, sound); time.Since(began) > 10*time.Second {
+		c.Errorf("veche status has ended %v after the fault", time.Since(began))
+	}
+	c.Pass(tenantTTL)
+	revision := int64(0)
+	for _, x := range tenants {
+		revision = max(revision, x.watched.Load())
+	}
+	c.Pass(2 * time.Second)
+	a.mustBeTold(c, victims, sound)
+	steady := !sound && a.steady || len(victims) == len(c.Members) && a.name == "hung state machine"
+	for k, x := range tenants {
+		if gap := x.longestGap(); sound && (gap > 5*time.Second || x.watched.Load() <= revision) {
+			c.Errorf("%s could not write for %v, and has watched up to revision %d, want more than %d", x, gap, x.watched.Load(), revision)
+		} else if sound {
+			c.Logf("%s could not write for %v", x, gap)
+		}
+		if now := c.Members[k].Status().Term; steady && (x.moved.Load() || now != term) || sound && now > term+3 {
+			c.Errorf("the term has risen from %d to %d; %s was sent away: %v", term, now, x, x.moved.Load())
+		}
+	}
+	c.Heal()
+	for _, m := range victims {
+		m.HealDisk()
+		m.HealMachine()
+	}
+	c.Until("veche status exits with 0", func() bool { code, _ := runAt(c, victims[0], "status"); return code == 0 })
+	c.Pass(tenantTTL / 2)
+	for _, x := range tenants {
+		if lost := x.lost.Load(); lost != nil && (sound || a.renews) {
+			c.Errorf("%s has lost %s", x, *lost)
+		}
+	}
+}
+
+// mustBeTold checks that veche status names the victims, and calls no other member stuck.
+func (a ailment) mustBeTold(c *testbed.Cluster, victims []*testbed.Member, sound bool) {
+	c.Helper()
+	code, text := runAt(c, victims[0], "status")
+	right := code == 1 && (sound || !a.steady && !a.link) || code == 2 && !sound
+	for _, m := range c.Members {
+		if slices.Contains(victims, m) {
+			right = right && regexp.MustCompile(m.Name+a.told).MatchString(text)
+		} else if sound || !a.link { // otherwise all its links are bad too
+			right = right && !strings.Contains(text, m.Name+" is stuck") && !strings.Contains(text, m.Name+" is behind")
+		}
+	}
+	if !right {
+		c.Errorf("with %s at %v, veche status exits with %d:\n%s", a.name, victims, code, text)
+	}
+}
+
+// Goal: a change of the members does not rely on a hung disk, although an idle cluster has not noticed it.
+func TestHalfAlive_ChangeTestsTheDisks(t *testing.T) {
+	t.Parallel()
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		leader := c.Leader()
+		hung, other := c.Others(leader)[0], c.Others(leader)[1]
+		c.Pass(5 * time.Second)
+		hung.HangDisk()
+		if c.Pass(10 * time.Second); strings.Contains(leader.Log(), "stuck") {
+			c.Fatal("the idle cluster has written")
+		}
+		if code, text := runAt(c, leader, "member", "remove", other.Name); code == 0 || !strings.Contains(text, hung.Name+" is stuck") {
+			c.Fatalf("the removal ends with %d: %s", code, text)
+		}
+		leader.MustLog("level=WARN", hung.Name+" is stuck", "disk")
+		mustRunAt(c, leader, "member", "remove", hung.Name)
+		other.Put("k", "v", 0)
+		hung.HealDisk()
+	})
+}
+
+// Goal: leadership does not circle among disks that are slow, but too fast for a finding.
+func TestHalfAlive_SlowDisksKeepTheLeader(t *testing.T) {
+	t.Parallel()
+	testbed.Options{ZooKeeper: true}.Virtual(t, 3, func(c *testbed.Cluster) {
+		leader := c.Leader()
+		term := leader.Status().Term
+		for k, m := range append(c.Others(leader), leader) {
+			newTenant(c, k)
+			m.SlowDisk(time.Duration(700+100*k) * time.Millisecond)
+		}
+		c.Pass(20 * time.Second)
+		if leader.MustLog("level=WARN", "disk"); leader.Status().Term != term {
+			c.Error("the leader has given way")
+		}
+	})
+}
