@@ -1,7 +1,3 @@
-// Package longlock has a mutex for holders that wait for a disk, the network or a timer.
-//
-// The virtual time of testing/synctest stands still while a goroutine waits for a sync.Mutex. So the wait of
-// such a holder would never end.
 package longlock
 
 import (
