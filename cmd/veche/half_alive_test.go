@@ -113,6 +113,9 @@ func (a ailment) mustBeTold(c *testbed.Cluster, victims []*testbed.Member, sound
 	c.Helper()
 	code, text := runAt(c, victims[0], "status")
 	right := code == 1 && (sound || !a.steady && !a.link) || code == 2 && !sound
+	if a.name == "hung state machine" { // the log still works, so one sound member can serve
+		right = code == 1+len(victims)/len(c.Members)
+	}
 	for _, m := range c.Members {
 		if slices.Contains(victims, m) {
 			right = right && regexp.MustCompile(m.Name+a.told).MatchString(text)

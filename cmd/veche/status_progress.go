@@ -45,6 +45,13 @@ func (s *statusSurvey) late(v view.Member) bool {
 // blocked reports whether writes wait although there is a leader. A member that is cut off cannot tell.
 func (s *statusSurvey) blocked() bool { return s.leader >= 0 && s.members[s.leader].Blocked() }
 
+// noneApplies reports whether the state machines of all members that answer are stuck, so that no write is answered.
+func (s *statusSurvey) noneApplies() bool {
+	return !slices.ContainsFunc(s.members, func(v view.Member) bool {
+		return v.Err == "" && (!v.Judges() || v.Report.Progress.Cause != progress.Machine.String())
+	})
+}
+
 // progressFacts returns a sentence for each member that is stuck or behind.
 func (s *statusSurvey) progressFacts() (out []string) {
 	for _, v := range s.members {
