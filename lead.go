@@ -26,6 +26,9 @@ var (
 	// ErrOvertaken means that a submitted command was not applied, since a later one of the
 	// same member was applied first. It can be submitted again.
 	ErrOvertaken = host.ErrOvertaken
+	// ErrDeleted means that a command was refused, since files of this member's directory were deleted
+	// or replaced. Call Node.Snapshot before you close the member.
+	ErrDeleted = host.ErrDeleted
 	// ErrTooLarge means that a command has more than 4 MiB.
 	ErrTooLarge = host.ErrTooLarge
 	// ErrUnknown means that a command may or may not have been applied: this member stopped,

@@ -22,6 +22,9 @@ var (
 	ErrSkipped    = replica.ErrSkipped    // the command crashed the servers that applied it
 )
 
+// ErrDeleted refuses a command or a change, which was not applied. The Host still serves reads and Backup.
+var ErrDeleted = errors.New("this member takes no writes, since files of its data directory were deleted or replaced; take a backup before you stop it")
+
 // Errors that stop a Host, as Host.Err returns them.
 var (
 	ErrRemoved  = replica.ErrRemoved // from the cluster

@@ -122,6 +122,7 @@ type Host struct {
 	replay    replay
 	stall     stall
 	judging   judging
+	directory directory
 	mending   mending
 	scrubbing scrubbing
 	written   written // used by the loop goroutine only

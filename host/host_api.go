@@ -139,8 +139,13 @@ func (h *Host) ReadNoted(ctx context.Context, note string, fn func(sm StateMachi
 // The capture's base has only the floor of the configuration, since a restored backup is another cluster.
 // Backup can be called on any member. Until the capture is dropped, memory is kept for
 // everything that changes.
+//
+// If so many voters have lost their data directories that no leader can be elected, such a member
+// captures what it has applied, which may lack the latest commands.
 func (h *Host) Backup(ctx context.Context) (*Capture, error) {
-	if err := h.Read(ctx, func(StateMachine) {}); err != nil {
+	if h.stranded() {
+		h.log.Warn("this backup may lack the latest writes, since no leader can be elected without data directories", "group", h.group)
+	} else if err := h.Read(ctx, func(StateMachine) {}); err != nil {
 		return nil, err
 	}
 	if err := lockInTime(ctx, h.machine.TryLock, h.machine.Lock, h.machine.Unlock); err != nil {
@@ -268,6 +273,9 @@ func (h *Host) post(q question, r *replica.Request) error {
 	case h.closed:
 		h.mu.Unlock()
 		return ErrStopped
+	case !q.read && h.directory.deleted.Load():
+		h.mu.Unlock()
+		return ErrDeleted
 	case h.in.Full():
 		h.mu.Unlock()
 		return ErrOverloaded

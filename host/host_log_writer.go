@@ -3,6 +3,7 @@ package host
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"veche/internal/consensus/replica"
 	"veche/raft"
@@ -14,15 +15,22 @@ import (
 // promise may depend on it.
 func (h *Host) runWriter() {
 	dead := false
+	look := time.NewTicker(directoryEvery)
+	defer look.Stop()
+	h.lacksFiles(true) // from now on the log checks its directory
 	for {
 		select {
+		case <-look.C:
+			if !h.stopping() && !h.watchDirectory() {
+				dead = true
+			}
 		case <-h.judging.wakeWriter:
 			dead = dead || !h.testDisk()
 		case rs, open := <-h.writes:
 			if !open {
 				return
 			}
-			dead = dead || !h.write(rs)
+			dead = dead || !h.writeOrHold(rs)
 			clear(rs)
 			select {
 			case h.spare <- rs[:0]:
@@ -38,6 +46,9 @@ func (h *Host) testDisk() bool {
 	if test == h.judging.tested.Load() || len(h.writes) > 0 || h.stopping() {
 		return true // a write is as good a test, and a slow disk gets no further work
 	}
+	if h.lacksFiles(true) {
+		return true
+	}
 	if err := h.cfg.Log.Probe(); err != nil {
 		h.failLog(err)
 		return false
@@ -47,7 +58,12 @@ func (h *Host) testDisk() bool {
 	return true
 }
 
+// failLog stops the Host, unless its directory has lost files.
 func (h *Host) failLog(err error) {
+	if h.lacksFiles(true) {
+		h.directory.failure = err
+		return
+	}
 	h.fail(fmt.Errorf("the log cannot be written, so this server has stopped: %w", err))
 }
 
@@ -69,6 +85,12 @@ func (h *Host) write(rs []wal.Record) bool {
 	if err != nil {
 		h.failLog(err)
 		return false
+	}
+	if h.lacksFiles(false) {
+		if len(rs) > 0 {
+			h.directory.synced = rs[len(rs)-1].Write.Seq
+		}
+		return true
 	}
 	if h.judging.tested.Store(test); len(rs) > 0 {
 		h.judging.stored.Store(uint64(rs[len(rs)-1].Write.Seq))

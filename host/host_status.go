@@ -126,7 +126,7 @@ type Status struct {
 	// NoRoom means that this member has paused, and ends requests with ErrNoRoom.
 	Rooms  map[raft.NodeID]raft.Room
 	NoRoom bool
-	// Verdict names the members that make no progress. The Host itself refuses no request because of it.
+	// Verdict names the members that make no progress. The Host itself refuses no request because of it, but see ErrDeleted.
 	Verdict Verdict
 }
 

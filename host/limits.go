@@ -49,6 +49,13 @@ const (
 	clockReuse = 100 * time.Microsecond
 )
 
+// The files that a restart needs are looked for every directoryEvery. Missing ones are written again only after
+// repairLooks, since another program may still be deleting the rest.
+const (
+	directoryEvery = time.Second
+	repairLooks    = 10
+)
+
 // collectEvery is how often an annex is asked for garbage, and collectRest the pause after an error.
 const (
 	collectEvery = time.Second

@@ -49,6 +49,6 @@
 //
 // Where to start reading: log.go, then recover.go for what happens at start and
 // salvage.go for what is saved from damage; scrub.go and renew.go for damage while the log
-// is open; frame.go and snapshot.go for the
+// is open, and place.go for deleted files; frame.go and snapshot.go for the
 // bytes; memfs.go and memfault.go for the disk of the simulator.
 package wal

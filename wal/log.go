@@ -36,6 +36,8 @@ type Options struct {
 	// Beside, if not nil, is called by Make and Rewrite to add other files durably, before the directory
 	// is complete. The FS must be able to remove them.
 	Beside func() error
+	// Disposable says that no later process needs the directory, so that Missing reports nothing.
+	Disposable bool
 }
 
 // Record is one write of one group.
@@ -126,6 +128,7 @@ type Log struct {
 	next      uint64 // the number of the segment to be prepared
 	released  []uint64
 	durable   extent
+	place     place
 	most      int                         // segments in use at a time since a snapshot was recorded
 	usual     int                         // the same before that, so the log will need as many again
 	saving    bool                        // no free segment is kept
@@ -164,6 +167,9 @@ func Open(fs FS, dir string, id Identity, opt Options) (*Log, error) {
 	if err := l.start(&opt); err != nil {
 		l.release()
 		return nil, err
+	}
+	if !opt.Disposable {
+		l.findPlace()
 	}
 	return l, nil
 }

@@ -32,6 +32,22 @@ func (f osFile) Sync() error {
 	return nil
 }
 
+// findQuickly is find for a path that exists. It asks for no times, for which NFS would write the file out.
+func (f osFile) findQuickly(path string) finding {
+	var there, own unix.Statx_t
+	conn, err := f.SyscallConn()
+	if err != nil || unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO, &there) != nil {
+		return foundUnknown
+	}
+	switch closed := conn.Control(func(fd uintptr) { err = unix.Statx(int(fd), "", unix.AT_EMPTY_PATH, unix.STATX_INO, &own) }); {
+	case closed != nil || err != nil:
+		return foundUnknown
+	case own.Ino == there.Ino && own.Dev_major == there.Dev_major && own.Dev_minor == there.Dev_minor:
+		return foundSame
+	}
+	return foundOther
+}
+
 // uncachedFile is a File that can only be read.
 type uncachedFile struct{ *uncached.File }
 

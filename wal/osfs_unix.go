@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 
 	"golang.org/x/sys/unix"
 )
@@ -82,4 +83,32 @@ func full(err error) error {
 		return &fullError{err}
 	}
 	return err
+}
+
+// find implements finder, as does anchor. It examines the file after the path: a segment is closed before it is recycled.
+func (f osFile) find(path string) finding {
+	if quick, ok := any(f).(interface{ findQuickly(string) finding }); ok {
+		if found := quick.findQuickly(path); found != foundUnknown {
+			return found
+		}
+	}
+	there, err := os.Stat(path)
+	switch own, failed := f.Stat(); {
+	case failed != nil:
+		return foundUnknown
+	case errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ENOTDIR):
+		return foundNothing
+	case err != nil:
+		return foundUnknown
+	case os.SameFile(own, there):
+		return foundSame
+	}
+	return foundOther
+}
+
+func (osFile) anchor(path string) string {
+	if dir, err := os.Getwd(); err == nil && !filepath.IsAbs(path) {
+		return dir + "/" + path // Join would drop a ".." that follows a link
+	}
+	return path
 }

@@ -6,7 +6,7 @@ import "veche/raft"
 // is no longer needed: free segments beyond those that the log will need again, and snapshots older than the one that is
 // recorded. It may take as long as writing a segment full of zeros, and is meant for a
 // goroutine other than the writer's; it may be called from any, at any time. If there is
-// nothing to do, it costs two locks.
+// nothing to do, it costs a few locks.
 //
 // After an error other than ErrDead, such as for a full disk, the log is as it was, and
 // Prepare may be called again.
@@ -15,6 +15,9 @@ func (l *Log) Prepare() error {
 	defer l.prepareMu.Unlock()
 	if err := l.alive(); err != nil {
 		return err
+	}
+	if l.Unprepared() && l.Gone() { // a failure to recycle a segment would end the log
+		return nil
 	}
 	if err := l.removeSnapshots(); err != nil { // comes first, since it makes room on a full disk
 		return err

@@ -42,6 +42,9 @@ func (l *Log) Scrub(s Scrubber) error {
 	if err := l.alive(); err != nil {
 		return err
 	}
+	if err := l.inPlace(); err != nil {
+		return err
+	}
 	var errs []error
 	mend := func(err error, repair func() error) {
 		if d, ok := errors.AsType[*DamageError](err); ok {
@@ -134,6 +137,7 @@ func (l *Log) renewSmall(name string) error {
 // noteExtent tells Scrub what is durable. The caller is the writer, and holds mu.
 func (l *Log) noteExtent() {
 	l.durable = extent{oldest: l.oldest, needed: l.number - uint64(len(l.sealed)), last: l.number, synced: l.synced}
+	l.notePlace()
 }
 
 // durableExtent also returns the first segment that Open would read now. That rises before a file is recycled.

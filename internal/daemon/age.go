@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"veche/host"
+	"veche/internal/consensus/progress"
 	"veche/internal/daemon/datadir"
 	"veche/internal/rules/founding/successor"
 	"veche/raft"
@@ -85,6 +86,9 @@ func (a *clusterAge) keep(ctx context.Context, h *host.Host) {
 		case <-a.due:
 		case <-ctx.Done():
 			ended = true
+		}
+		if h.Status().Verdict.Own.Cause == progress.Deleted {
+			continue
 		}
 		age := a.read()
 		a.saveAt.Store(int64(age + max(age/8, ageStepMin)))

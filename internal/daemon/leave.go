@@ -9,6 +9,7 @@ import (
 	"veche/host"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/datadir"
+	"veche/internal/state/values/engine"
 	"veche/raft"
 )
 
@@ -24,6 +25,8 @@ const (
 func (m *member) leave() error {
 	ctx, cancel := context.WithTimeout(context.Background(), drainMax)
 	defer cancel()
+	failure := m.host.Err()
+	m.values.engine.Abandon()
 	m.endTasks()
 	// Requests find the new leader while they are drained.
 	if s := m.host.Status(); s.Role == raft.Leader && len(s.Config.Members) > 1 {
@@ -34,6 +37,10 @@ func (m *member) leave() error {
 		cancel()
 	}
 	err := m.close(ctx)
+	abandoned := errors.Is(m.values.Err(), engine.ErrGone)
+	if abandoned {
+		err = failure
+	}
 	blank := m.host.Status().LastIndex == 0
 	if blank && (errors.Is(err, host.ErrRemoved) || errors.Is(err, host.ErrNotMember)) {
 		if lost := m.lostAsSuccessor(); lost != nil {
@@ -41,7 +48,7 @@ func (m *member) leave() error {
 		}
 	}
 	switch {
-	case m.values.Err() != nil:
+	case m.values.Err() != nil && !abandoned:
 		return m.valuesError(m.values.Err(), new(m.host.Status().Config))
 	case err == nil:
 		m.log.Info("left")

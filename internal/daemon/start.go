@@ -166,7 +166,7 @@ func (s *start) openLog() error {
 	sizes, _ := s.volume.fileShares()
 	s.fs = &datadir.MeteredFS{FS: s.volume.reserve.FS(s.cfg.Platform.LogFS()), Report: s.progress.Of(s.ctx, "checking the snapshot")}
 	err := s.before.await(func() (err error) {
-		s.wal, err = s.cfg.openLog(s.fs, s.origin, wal.Options{SegmentBytes: s.cfg.segmentBytes(sizes), Random: datadir.Random64, Boot: datadir.BootNow(), Salvage: true, Clock: sinceNow(), Loaded: loadLog(s.limit, s.cfg.DataDir)}, s.log)
+		s.wal, err = s.cfg.openLog(s.fs, s.origin, wal.Options{SegmentBytes: s.cfg.segmentBytes(sizes), Random: datadir.Random64, Boot: datadir.BootNow(), Salvage: true, Clock: sinceNow(), Loaded: loadLog(s.limit, s.cfg.DataDir), Disposable: s.cfg.seat != nil}, s.log)
 		return err
 	})
 	switch {
@@ -190,7 +190,7 @@ func (s *start) openLog() error {
 }
 
 func (s *start) openValues() (err error) {
-	if s.values, err = s.cfg.openValues(s.limit, s.shares.values, s.volume.reserve, s.log); err != nil {
+	if s.values, err = s.newValues(); err != nil {
 		return s.valuesError(err, &s.known)
 	}
 	s.open.add(s.values)
@@ -279,6 +279,7 @@ func (s *start) startServer() (err error) {
 		Collectors: []prometheus.Collector{s.peers, diskMetrics{s.wal}, memoryMetrics{s.limit, s.host}, s.volume.metrics()},
 	})
 	if err != nil {
+		s.values.engine.Abandon()
 		_ = s.host.Stop(context.Background())
 		return cli.Failf("%v", err)
 	}

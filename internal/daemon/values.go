@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -17,7 +16,6 @@ import (
 	"veche/internal/daemon/datadir"
 	"veche/internal/daemon/repair"
 	"veche/internal/service"
-	"veche/internal/service/memory"
 	"veche/internal/state/values"
 	"veche/internal/state/values/engine"
 	"veche/raft"
@@ -30,12 +28,13 @@ type diskValues struct {
 	failed chan struct{} // closed at the first error of the Disk
 }
 
-// openValues opens the large values in the data directory, which must be locked.
-func (c *setup) openValues(limit memory.Limit, files int, reserve engine.Reserve, log *slog.Logger) (*diskValues, error) {
-	shares := capacity.Divide(limit.Bytes)
+// newValues opens the large values in the data directory, which must be locked.
+func (s *start) newValues() (*diskValues, error) {
+	c, shares := s.cfg, capacity.Divide(s.limit.Bytes)
+	s.wal.Require(datadir.ValuesName)
 	e, err := engine.OpenFolder(engine.Config{
 		Dir: filepath.Join(c.DataDir, datadir.ValuesName), Notes: filepath.Join(c.DataDir, datadir.NotesName),
-		FS: c.Platform.Values, Memory: shares.Engine, Files: files, Reserve: reserve, Log: log,
+		FS: c.Platform.Values, Memory: shares.Engine, Files: s.shares.values, Reserve: s.volume.reserve, Log: s.log, Gone: s.wal.Gone,
 	})
 	if err != nil {
 		return nil, err
@@ -51,13 +50,18 @@ func (v *diskValues) Err() error { return cmp.Or(v.Disk.Err(), v.engine.Err()) }
 
 // stopAtError waits for the end of a host, which it stops at the first error of the values.
 func (v *diskValues) stopAtError(h *host.Host) {
-	select {
-	case <-v.failed:
-	case <-v.engine.Failed():
-	case <-h.Done():
-		return
+	defer v.engine.Abandon() // a host that has failed waits for the engine
+	for changed := h.Changed(); h.Err() == nil; changed = h.Changed() {
+		select {
+		case <-changed:
+			continue
+		case <-v.failed:
+		case <-v.engine.Failed():
+		case <-h.Done():
+			return
+		}
+		h.Refused(v.Err())
 	}
-	h.Refused(v.Err())
 }
 
 // saveMemory sets the garbage collector's target once values are on disk, until the host ends.

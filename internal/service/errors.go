@@ -64,4 +64,5 @@ func temporary(err error) bool {
 var temporaryErrors = []error{
 	ErrTimeout, context.DeadlineExceeded, store.ErrNoSpace,
 	host.ErrNoLeader, host.ErrOverloaded, host.ErrStopped, host.ErrRemoved, host.ErrUnknown, host.ErrLogFull, host.ErrFresh, host.ErrNoRoom,
+	host.ErrDeleted,
 }

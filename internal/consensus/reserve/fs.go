@@ -81,6 +81,9 @@ type logFile struct {
 	snapshot bool
 }
 
+// Unwrap lets the log notice that the file was deleted.
+func (f logFile) Unwrap() wal.File { return f.File }
+
 // isSnapshot reports whether a file is a snapshot that is being written, or a copy of the log, which may fail alike.
 func isSnapshot(name string) bool {
 	return strings.HasSuffix(name, ".snap.tmp") || strings.HasSuffix(name, ".part") || strings.HasSuffix(name, "/renewal.tmp")

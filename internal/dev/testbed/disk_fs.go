@@ -40,7 +40,8 @@ type logFile struct {
 	p *guest
 }
 
-func (f logFile) Sync() error { return f.p.sync() }
+func (f logFile) Unwrap() wal.File { return f.osFile }
+func (f logFile) Sync() error      { return f.p.sync() }
 
 // WriteAt needs space from the first hole on. The end of a file counts as one.
 func (f logFile) WriteAt(p []byte, off int64) (int, error) {

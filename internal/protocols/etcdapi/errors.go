@@ -70,6 +70,7 @@ var clientErrors = []struct{ from, to error }{
 	// compact and disarm, which does not help here.
 	{host.ErrLogFull, status.Error(codes.ResourceExhausted, "veche: "+host.ErrLogFull.Error())},
 	{host.ErrNoRoom, referral{host.ErrNoRoom}},
+	{host.ErrDeleted, status.Error(codes.Unavailable, "veche: "+host.ErrDeleted.Error())},
 	{host.ErrFresh, status.Error(codes.Unavailable, "veche: "+host.ErrFresh.Error())},
 	{host.ErrSkipped, status.Error(codes.Aborted, "veche: "+host.ErrSkipped.Error())},
 	{service.ErrCanceled, rpctypes.ErrGRPCCanceled},

@@ -95,9 +95,10 @@ func (c *conn) handle(requests []zkwire.Request) bool {
 		case full && n > 1: // its deletes may still be taken
 			together = false
 			continue
-		case full && requests[0].Op != zkwire.OpClose:
+		case (full || errors.Is(err, host.ErrDeleted)) && requests[0].Op != zkwire.OpClose:
 			c.explain(c.socket.From.Addr, err)
 			c.refuse(&requests[0], zkwire.SystemError)
+			n = 1
 		case err != nil:
 			c.explain(c.socket.From.Addr, err)
 			return false

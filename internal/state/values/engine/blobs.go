@@ -31,7 +31,7 @@ func (f *files) blobPath(number fmt.Stringer) string {
 
 // openBlob opens a blob file and reads its footer. Closing the file also ends the reader.
 func (f *files) openBlob(name string, opts ...vfs.OpenOption) (vfs.File, *blob.FileReader, error) {
-	file, err := f.opened.open(f.FS, name, opts...)
+	file, err := f.openOrPinned(name, opts...)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -30,8 +30,11 @@ type Config struct {
 	Reserve Reserve
 	// ReadOnly leaves the files as they are. Only Get, IDs and Close may be called then.
 	ReadOnly bool
+	// Gone may be nil. It reports whether the data directory of a Folder was deleted or replaced.
+	Gone func() bool
 
-	faults *faults // may be nil
+	faults    *faults         // may be nil
+	abandoned <-chan struct{} // see Folder.Abandon
 }
 
 // An Engine implements values.Engine. It makes its directory and takes its memory at the first Put.
@@ -222,5 +225,6 @@ func (e *Engine) Close() (err error) {
 		}
 	}
 	e.closed = true
+	e.files.pins.dropAll()
 	return cmp.Or(e.Err(), err)
 }

@@ -18,6 +18,7 @@ type files struct {
 	e         *Engine
 	readers   *readers
 	opened    openFiles
+	pins      pins
 	rewriting atomic.Value                 // the path of the blob file that Pebble has last begun to rewrite
 	manifest  atomic.Pointer[manifestPart] // what is synced of the newest MANIFEST; nil if that is not known
 }
@@ -55,10 +56,11 @@ func (f *files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, e
 		f.syncDir() // the marker must not survive a power cut without its MANIFEST
 	}
 	var made vfs.File
-	if err := f.grow(0, func() (err error) { made, err = f.FS.Create(name, category); return err }); err != nil {
+	if err := f.name(func() (err error) { made, err = f.FS.Create(name, category); return err }); err != nil {
 		return nil, err
 	}
 	restrict(f.FS, name)
+	f.pin(name)
 	if number, ok := strings.CutPrefix(f.PathBase(name), manifestPrefix); ok {
 		made = &manifestFile{File: made, written: manifestPart{number: number}, synced: &f.manifest}
 	}
@@ -86,17 +88,17 @@ func restrict(fs vfs.FS, name string) {
 }
 
 func (f *files) Lock(name string) (lock io.Closer, err error) {
-	err = f.grow(0, func() error { lock, err = f.FS.Lock(name); return err })
+	err = f.name(func() error { lock, err = f.FS.Lock(name); return err })
 	restrict(f.FS, name)
 	return lock, err
 }
 
 func (f *files) MkdirAll(dir string, _ os.FileMode) error {
-	return f.grow(0, func() error { return f.FS.MkdirAll(dir, 0o700) })
+	return f.name(func() error { return f.FS.MkdirAll(dir, 0o700) })
 }
 
 func (f *files) Rename(from, to string) error {
-	return f.grow(0, func() error { return f.FS.Rename(from, to) })
+	return f.name(func() error { return f.FS.Rename(from, to) })
 }
 
 // Remove keeps all files after a failure, since the MANIFEST on disk may differ from Pebble's state.
@@ -105,6 +107,9 @@ func (f *files) Remove(name string) error {
 		return err
 	}
 	f.opened.forget(name)
+	if f.pins.drop(name); f.e.cfg.isGone() {
+		return nil // if the directory comes back, the next start removes the file
+	}
 	err := f.FS.Remove(name)
 	if r := f.e.cfg.Reserve; err == nil && r != nil {
 		r.Refill()
@@ -117,7 +122,7 @@ func (f *files) Open(name string, opts ...vfs.OpenOption) (file vfs.File, err er
 		file, _, err = f.openBlob(name, opts...)
 		err = f.e.explain(err)
 	} else {
-		file, err = f.opened.open(f.FS, name, opts...)
+		file, err = f.openOrPinned(name, opts...)
 	}
 	if err != nil {
 		return nil, err
@@ -135,6 +140,7 @@ func (f *files) OpenDir(name string) (vfs.File, error) {
 
 // syncDir syncs the Engine's directory, or makes the Engine fail.
 func (f *files) syncDir() {
+	_ = f.change(f.e.cfg.awaitDirectory)
 	_ = f.change(func() error { return syncDir(f.FS, f.e.cfg.Dir) })
 }
 

@@ -27,6 +27,7 @@ type Folder struct {
 	cfg     Config
 	working context.Context // ends with the first failure
 	fail    context.CancelCauseFunc
+	abandon func()
 	used    atomic.Bool // it was damaged, at any time
 
 	mu     sync.RWMutex // held for reading during each call of the Engine; guards: closed, changes of engine
@@ -44,7 +45,9 @@ type Folder struct {
 // searches the files of a damaged Engine before it returns.
 func OpenFolder(cfg Config) (*Folder, error) {
 	cfg.FS, cfg.faults = cmp.Or(cfg.FS, vfs.Default), &faults{known: map[string]struct{}{}}
-	f := &Folder{cfg: cfg}
+	wanted, abandon := context.WithCancel(context.Background())
+	cfg.abandoned = wanted.Done()
+	f := &Folder{cfg: cfg, abandon: abandon}
 	f.working, f.fail = context.WithCancelCause(context.Background())
 	f.room.Store(math.MaxInt64)
 	f.mu.Lock()
@@ -112,7 +115,11 @@ func (f *Folder) begin(e *Engine, renewed bool) error {
 			<-a.searched
 		}
 	}
-	context.AfterFunc(e.sound, func() { f.replace(e, context.Cause(e.sound)) })
+	context.AfterFunc(e.sound, func() {
+		if e.Err() != nil || f.cfg.awaitDirectory() == nil {
+			f.replace(e, context.Cause(e.sound))
+		}
+	})
 	return nil
 }
 
@@ -124,6 +131,9 @@ func (f *Folder) replace(e *Engine, cause error) {
 		return
 	}
 	e.harm(cause) // which ends a Shrink
+	if f.cfg.isGone() {
+		return // the open files are the last copies
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed || f.engine.Load() != e || f.Err() != nil {
@@ -263,6 +273,9 @@ func (f *Folder) EndScrub() bool {
 
 // DropSetAside implements values.Medium.
 func (f *Folder) DropSetAside() error {
+	if f.cfg.isGone() {
+		return nil
+	}
 	return f.use(func(e *Engine) error {
 		if err := e.Flush(); err != nil {
 			return err
@@ -278,6 +291,7 @@ func (f *Folder) DropSetAside() error {
 
 // Close is Engine.Close.
 func (f *Folder) Close() error {
+	f.Abandon()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.closed = true

@@ -1,5 +1,7 @@
 package engine
 
+import "time"
+
 const (
 	// entryOverhead is what an entry takes in a buffer besides its id and value, with room to spare.
 	entryOverhead = 128
@@ -31,6 +33,9 @@ const (
 	// checkedBlockMin is the size of a block in which Pebble would search for a flipped bit for 0.2 s.
 	checkedBlockMin = 16 << 10
 
+	// gonePause is how often a directory that is gone is looked for. One of pinsPart of the open files keeps values readable then.
+	gonePause = time.Second
+	pinsPart  = 4
 	// renewalsMax is how often one call may meet damage, before the disk counts as broken.
 	renewalsMax = 3
 	// faultsMax is the most damaged blocks that are told apart.

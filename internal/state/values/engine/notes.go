@@ -11,6 +11,9 @@ import (
 
 // AppendNote implements values.Notebook. It overwrites a record that is not whole.
 func (f *Folder) AppendNote(record []byte) {
+	if f.cfg.isGone() {
+		return
+	}
 	file, err := f.cfg.FS.OpenReadWrite(f.cfg.Notes, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return
@@ -28,6 +31,9 @@ func (f *Folder) AppendNote(record []byte) {
 
 // SyncNotes implements values.Notebook.
 func (f *Folder) SyncNotes() {
+	if f.cfg.isGone() {
+		return
+	}
 	if file, err := f.cfg.FS.OpenReadWrite(f.cfg.Notes, vfs.WriteCategoryUnspecified); err == nil {
 		_ = errors.Join(file.Sync(), file.Close(), syncDir(f.cfg.FS, f.cfg.FS.PathDir(f.cfg.Notes)))
 	}
@@ -46,6 +52,9 @@ func (f *Folder) ReadNotes() []byte {
 
 // ReplaceNotes implements values.Notebook. After an error the old ones remain.
 func (f *Folder) ReplaceNotes(records []byte) {
+	if f.cfg.isGone() {
+		return
+	}
 	next := f.cfg.Notes + ".tmp"
 	if writeFile(f.cfg.FS, next, func(w io.Writer) error { _, err := w.Write(records); return err }) == nil {
 		_ = f.cfg.FS.Rename(next, f.cfg.Notes)

@@ -23,8 +23,12 @@ func Open(cfg Config) (*Engine, error) {
 	e := newEngine(cfg)
 	e.working, e.fail = context.WithCancelCause(context.Background())
 	e.sound, e.harm = context.WithCancelCause(e.working)
-	e.files = &files{FS: cfg.FS, e: e, readers: newReaders(cfg.Files - ownFiles), opened: openFiles{names: map[*openFile]string{}}}
+	e.files = &files{FS: cfg.FS, e: e, readers: newReaders(cfg.Files - ownFiles - cfg.pinsMax()), opened: openFiles{names: map[*openFile]string{}}}
+	e.files.pins.files = map[string]vfs.File{}
 	names, err := cfg.FS.List(cfg.Dir)
+	for _, name := range names {
+		e.files.pin(cfg.FS.PathJoin(cfg.Dir, name))
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	} else if slices.ContainsFunc(names, showsUse) {
@@ -85,6 +89,9 @@ func sequence(db *pebble.DB) uint64 {
 // create makes the database, in place of what an interrupted attempt has left. Pebble syncs the
 // directory's entry in its parent.
 func (e *Engine) create() error {
+	if err := e.files.change(e.cfg.awaitDirectory); err != nil {
+		return err
+	}
 	e.removeAll("marker.*")
 	e.removeAll("OPTIONS-*")
 	if err := e.start(); err != nil {

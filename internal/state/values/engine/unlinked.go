@@ -58,6 +58,9 @@ func (o *openFiles) forget(name string) {
 // relink writes the tables and blob files again that are open and have no name. It returns an ErrDamaged if there
 // were any, so that they are closed. If one cannot be written, it returns nil, and they stay open.
 func (e *Engine) relink() (found error) {
+	if e.cfg.isGone() {
+		return nil
+	}
 	o := &e.files.opened
 	o.mu.Lock()
 	defer o.mu.Unlock()
