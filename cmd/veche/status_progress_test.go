@@ -120,7 +120,7 @@ func TestStatus_AnswersBesideHungMachines(t *testing.T) {
 				routeSays(c, m, path, 200, "")
 			}
 		}
-		statusSays(c, statusDegraded, ", but n1 is stuck; n2 is stuck; n3 is stuck")
+		statusSays(c, statusNoLeader, ", but n1 is stuck; n2 is stuck; n3 is stuck")
 		for _, m := range c.Members {
 			m.HealMachine()
 		}
