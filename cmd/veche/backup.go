@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,6 +45,9 @@ needs twice the size of FILE beside it for a while. --from converts a backup ins
 With --format zookeeper, FILE is a new directory: a dataDir with all nodes, from which
 ZooKeeper starts. It lacks the keys.
 
+FILE and the backup of --from may be pipes, or - for standard output and input. Messages
+then go to standard error. A pipe gets ZooKeeper's directory as a tar archive.
+
 etcdctl snapshot save receives etcd's format from a server that was called as etcd, and
 otherwise Veche's.`
 
@@ -57,8 +61,9 @@ type backupCall struct {
 	format    string
 	source    string // a backup to convert; empty if a cluster is asked
 
-	lost []store.ValueID // that the received backup lacks
-	tree bool            // the backup has ZooKeeper's tree
+	scratch string          // the directory of the files that are being written; empty if there are none
+	lost    []store.ValueID // that the received backup lacks
+	tree    bool            // the backup has ZooKeeper's tree
 }
 
 func backupCommand() *cobra.Command {
@@ -66,7 +71,7 @@ func backupCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "backup FILE", Short: "Write the keys of a running cluster to a file, or check such a file", Long: backupLong, Args: namedArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			b.file = args[0]
+			b.file, b.source = cli.DashAs(cli.Stdout, args[0]), cli.DashAs(cli.Stdin, b.source)
 			if b.output != "text" && b.output != "json" {
 				return cli.Usagef("-o is %q; it must be text or json", b.output)
 			}
@@ -82,15 +87,18 @@ func backupCommand() *cobra.Command {
 			defer stop()
 			memory.Enforce()
 			if b.check {
+				b.file = cli.DashAs(cli.Stdin, args[0])
 				return b.show(ctx)
 			}
-			save := b.save
-			if b.format == "zookeeper" {
+			save, outcome := b.save, "was not written"
+			if cli.IsStream(b.file) {
+				save, outcome = b.send, "has not got the whole backup"
+			} else if b.format == "zookeeper" {
 				save = b.saveTree
 			}
 			err := save(ctx)
 			if ctx.Err() != nil && cmd.Context().Err() == nil {
-				return cli.Failf("interrupted; %s was not written", b.file)
+				return cli.Failf("interrupted; %s %s", b.file, outcome)
 			}
 			return err
 		},
@@ -109,7 +117,12 @@ func (b *backupCall) save(ctx context.Context) error {
 	if err := b.vacant(); err != nil {
 		return err
 	}
-	part := b.file + ".part"
+	target := cli.FollowLinks(b.file)
+	part := target + ".part"
+	b.scratch = filepath.Dir(target)
+	if info, err := os.Lstat(part); err == nil && !info.Mode().IsRegular() {
+		return cli.Usagef("%s is not a plain file, and its name is needed while %s is written; name another file", part, b.file)
+	}
 	if source, err := os.Stat(b.source); err == nil {
 		if other, err := os.Stat(part); err == nil && os.SameFile(source, other) {
 			return cli.Usagef("%s would be overwritten while %s is written; name another file", b.source, b.file)
@@ -117,7 +130,7 @@ func (b *backupCall) save(ctx context.Context) error {
 	}
 	f, err := os.OpenFile(part, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
-		return cli.DiskError(cli.PlainPathError(err), filepath.Dir(b.file), fmt.Sprintf("%s cannot be written", part))
+		return cli.DiskError(cli.PlainPathError(err), b.scratch, fmt.Sprintf("%s cannot be written", part))
 	}
 	defer os.Remove(part) // unless it has another name by then
 	defer f.Close()
@@ -129,18 +142,23 @@ func (b *backupCall) save(ctx context.Context) error {
 		if err := b.vacant(); err != nil { // it may have come meanwhile
 			return err
 		}
-		err = errors.Join(os.Rename(part, b.file), cli.SyncDir(filepath.Dir(b.file)))
+		err = errors.Join(os.Rename(part, target), cli.SyncDir(b.scratch))
 	}
 	if err != nil {
-		return cli.DiskError(err, filepath.Dir(b.file), b.file+" cannot be written")
+		return cli.DiskError(err, b.scratch, b.file+" cannot be written")
 	}
+	b.report(text)
+	return nil
+}
+
+// report prints the description of a backup that was written, and what it lacks.
+func (b *backupCall) report(text string) {
 	fmt.Fprintf(b.out, "%s: %s\n%s", b.file, text, repair.LostText(b.lost))
 	if b.tree && b.format == "etcd" {
 		fmt.Fprintf(b.progress, "warning: %s lacks ZooKeeper's nodes and sessions, since etcd's format has no place for them; a backup without --format etcd keeps them\n", b.file)
 	} else if b.tree {
 		fmt.Fprintln(b.out, "it also has ZooKeeper's nodes, whatever their ACLs say")
 	}
-	return nil
 }
 
 // fill writes the backup to f, and describes it.
@@ -149,14 +167,18 @@ func (b *backupCall) fill(ctx context.Context, f *os.File) (string, error) {
 		size, err := b.convert(ctx, b.source, f)
 		return fmt.Sprintf("%s, all keys of %s", cli.SizeText(uint64(size)), b.source), err
 	}
-	k, size, err := b.receive(ctx, f)
+	k, size, err := b.receiveFile(ctx, f)
 	if err == nil && b.format == "etcd" {
 		size, err = b.convert(ctx, f.Name(), f)
 	}
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%s, all keys of cluster %s up to entry %d, from %s", cli.SizeText(uint64(size)), k.Cluster, k.Index, view.NameOrID(k.From.Name, k.From.ID)), nil
+	return receivedText(k, size), nil
+}
+
+func receivedText(k *server.Backup, size int64) string {
+	return fmt.Sprintf("%s, all keys of cluster %s up to entry %d, from %s", cli.SizeText(uint64(size)), k.Cluster, k.Index, view.NameOrID(k.From.Name, k.From.ID))
 }
 
 // vacant refuses a file that exists.
@@ -168,14 +190,22 @@ func (b *backupCall) vacant() error {
 		return cli.Usagef("%s cannot be looked at: %v", b.file, cli.PlainPathError(err))
 	case info.IsDir():
 		return cli.Usagef("%s is a directory; name a file in it", b.file)
+	case !info.Mode().IsRegular():
+		return cli.Usagef("%s is no longer a plain file", b.file)
 	case !b.overwrite:
 		return cli.Usagef("%s exists; name another file, or pass --overwrite", b.file)
 	}
 	return nil
 }
 
-// receive asks one member after the other for a backup, and checks it on its way.
-func (b *backupCall) receive(ctx context.Context, to *os.File) (*server.Backup, int64, error) {
+// receiveFile is receive for an empty file.
+func (b *backupCall) receiveFile(ctx context.Context, to *os.File) (*server.Backup, int64, error) {
+	return b.receive(ctx, to, func(error) error { return errors.Join(to.Truncate(0), seekStart(to)) })
+}
+
+// receive asks one member after the other for a backup, and checks it on its way. After each failure
+// it calls undo, which takes back what was written, or ends the attempts with an error.
+func (b *backupCall) receive(ctx context.Context, to io.Writer, undo func(cause error) error) (*server.Backup, int64, error) {
 	if _, err := b.look(ctx); err != nil { // also that all are of one cluster
 		return nil, 0, err
 	}
@@ -186,10 +216,10 @@ func (b *backupCall) receive(ctx context.Context, to *os.File) (*server.Backup, 
 		k, err := r.from(ctx, endpoint, to)
 		r.line.end()
 		switch {
-		case err == nil:
+		case err == nil && r.disk == nil:
 			return k, r.size, nil
 		case ctx.Err() != nil, r.disk != nil:
-			return nil, 0, cli.DiskError(err, filepath.Dir(b.file), b.file+" was not written")
+			return nil, 0, b.unwritten(cmp.Or(r.disk, err))
 		}
 		cause := endpoint + ": " + view.ChangeText(err)
 		if errors.Is(err, rpctypes.ErrGRPCNoLeader) {
@@ -201,7 +231,7 @@ func (b *backupCall) receive(ctx context.Context, to *os.File) (*server.Backup, 
 				left = append(left, endpoint)
 			}
 		}
-		if err := errors.Join(to.Truncate(0), seekStart(to)); err != nil {
+		if err := undo(errors.New(cause)); err != nil {
 			return nil, 0, err
 		}
 	}
@@ -266,11 +296,12 @@ func (d diskWriter) Write(p []byte) (int, error) {
 // Read returns what the member sends, and shows how much it is if it takes long.
 func (a *arriving) Read(p []byte) (int, error) {
 	for len(a.rest) == 0 {
+		a.idle.Reset(a.b.timeout)
 		r, err := a.stream.Recv()
+		a.idle.Stop() // a slow reader or disk is not the member's silence
 		if err != nil {
 			return 0, err
 		}
-		a.idle.Reset(a.b.timeout)
 		a.rest = r.GetBlob()
 		a.size += int64(len(a.rest))
 		if took := time.Since(a.began); took > backupQuiet {
@@ -285,13 +316,20 @@ func (a *arriving) Read(p []byte) (int, error) {
 // show checks a backup and prints what it holds.
 func (b *backupCall) show(ctx context.Context) error {
 	steps := newStepLine(&b.memberCall, b.file)
-	path, remove, err := repair.Unpack(ctx, b.file, steps.step, filepath.Dir(b.file), os.TempDir())
+	dirs := []string{filepath.Dir(b.file), os.TempDir()}
+	if cli.IsStream(b.file) {
+		dirs = dirs[1:]
+	}
+	path, remove, err := repair.Unpack(ctx, b.file, steps.step, dirs...)
 	defer remove()
 	if steps.end(); err != nil {
 		return err
 	}
 	if etcdimport.Is(path) {
 		return b.showEtcd(ctx, path)
+	}
+	if repair.IsArchive(path) {
+		return cli.Usagef("%s is a tar archive; to check ZooKeeper's files, restore them into a spare directory", b.file)
 	}
 	steps = newStepLine(&b.memberCall, b.file)
 	head, c, lost, err := repair.CheckBackup(ctx, b.file, path, steps.step)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/repair"
@@ -16,12 +15,15 @@ import (
 	"veche/internal/state/values/scratch"
 )
 
+// unhashedStream begins the refusal of a snapshot without a hash from a pipe. Pipes are often cut at the end of a page.
+const unhashedStream = "%s cannot be used: it ends without etcd's hash, so it may have been cut. If it is a copy of member/snap/db, "
+
 // convert replaces the contents of a file by a backup in etcd's format, compares the two, and
 // returns the size. The backup may be in the same file.
 func (b *backupCall) convert(ctx context.Context, backup string, to *os.File) (int64, error) {
 	steps := newStepLine(&b.memberCall, b.file)
 	defer steps.end()
-	path, remove, err := repair.Unpack(ctx, backup, steps.step, filepath.Dir(b.file))
+	path, remove, err := repair.Unpack(ctx, backup, steps.step, b.scratch)
 	defer remove()
 	if err != nil {
 		return 0, err
@@ -30,7 +32,7 @@ func (b *backupCall) convert(ctx context.Context, backup string, to *os.File) (i
 		return 0, cli.Usagef("%s has etcd's format already", backup)
 	}
 	steps.step("loading the backup", 0, 0)
-	large := scratch.New(filepath.Dir(b.file))
+	large := scratch.New(b.scratch)
 	defer large.Close()
 	st, head, err := repair.LoadBackup(ctx, backup, path, large, steps.step)
 	if remove(); err != nil {
@@ -49,7 +51,7 @@ func (b *backupCall) convert(ctx context.Context, backup string, to *os.File) (i
 		err = out.Flush()
 	}
 	if err != nil {
-		return 0, cli.DiskError(err, filepath.Dir(b.file), b.file+" was not written")
+		return 0, b.unwritten(err)
 	}
 	large.Close()
 	written, err := etcdimport.Open(ctx, to.Name(), etcdimport.Options{Progress: steps.step})
@@ -72,6 +74,9 @@ func (b *backupCall) showEtcd(ctx context.Context, path string) error {
 		return repair.Unusable(b.file, err)
 	}
 	defer f.Close()
+	if !f.Hashed && cli.IsStream(b.file) {
+		return cli.Failf(unhashedStream+"check it as a file", b.file)
+	}
 	st, err := f.Load(ctx, scratch.None{})
 	if err != nil {
 		return repair.Unusable(b.file, err)

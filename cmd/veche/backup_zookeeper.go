@@ -1,9 +1,11 @@
 package main
 
 import (
+	"archive/tar"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -19,31 +21,62 @@ import (
 // saveTree writes a dataDir of ZooKeeper under a temporary name, and renames it once it is whole.
 func (b *backupCall) saveTree(ctx context.Context) error {
 	b.file = filepath.Clean(b.file)
-	parent := filepath.Dir(b.file)
+	b.scratch = filepath.Dir(b.file)
 	if _, err := os.Lstat(b.file); err == nil {
 		return cli.Usagef("%s exists; with --format zookeeper, name a new directory", b.file)
 	}
-	part, err := os.MkdirTemp(parent, filepath.Base(b.file)+".part-")
+	part, err := os.MkdirTemp(b.scratch, filepath.Base(b.file)+".part-")
 	if err != nil {
-		return cli.DiskError(cli.PlainPathError(err), parent, b.file+" cannot be written")
+		return cli.DiskError(cli.PlainPathError(err), b.scratch, b.file+" cannot be written")
 	}
 	defer os.RemoveAll(part) // unless it has another name by then
-	steps := newStepLine(&b.memberCall, b.file)
-	defer steps.end()
-	st, err := b.loadForTree(ctx, part, steps)
+	report, err := b.exportTree(ctx, part)
 	if err != nil {
 		return err
 	}
+	if err := errors.Join(os.Rename(part, b.file), cli.SyncDir(b.scratch)); err != nil {
+		return b.unwritten(err)
+	}
+	report()
+	return nil
+}
+
+// archiveTree is exportTree for a tar archive.
+func (b *backupCall) archiveTree(ctx context.Context, to io.Writer) (report func(), err error) {
+	dir, err := os.MkdirTemp(b.scratch, "")
+	if err != nil {
+		return nil, b.unwritten(err)
+	}
+	if report, err = b.exportTree(ctx, dir); err != nil {
+		return nil, err
+	}
+	archive := tar.NewWriter(to)
+	if err := errors.Join(archive.AddFS(os.DirFS(dir)), archive.Close()); err != nil {
+		return nil, b.unwritten(err)
+	}
+	return report, nil
+}
+
+// exportTree makes an empty directory a dataDir, and returns a function that describes it.
+func (b *backupCall) exportTree(ctx context.Context, dir string) (report func(), err error) {
+	steps := newStepLine(&b.memberCall, b.file)
+	defer steps.end()
+	st, err := b.loadForTree(ctx, dir, steps)
+	if err != nil {
+		return nil, err
+	}
 	if st.Tree() == nil {
-		return cli.Failf("%s was not written: there are no nodes, since no client of ZooKeeper has ever had a session", b.file)
+		return nil, cli.Failf("%s was not written: there are no nodes, since no client of ZooKeeper has ever had a session", b.file)
 	}
-	size, err := repair.ExportTree(ctx, st, part, steps.step)
-	if err == nil {
-		err = errors.Join(os.Rename(part, b.file), cli.SyncDir(parent))
+	size, err := repair.ExportTree(ctx, st, dir, steps.step)
+	if err != nil {
+		return nil, b.unwritten(err)
 	}
-	if steps.end(); err != nil {
-		return cli.DiskError(err, parent, b.file+" was not written")
-	}
+	return func() { b.reportTree(st, size) }, nil
+}
+
+// reportTree prints the description of an export, and what it lacks.
+func (b *backupCall) reportTree(st *store.Store, size int64) {
 	fmt.Fprintf(b.out, "%s: %s, a dataDir for ZooKeeper with all nodes, whatever their ACLs say\n  holds     %s\n  zxids     go on above %#x\n",
 		b.file, cli.SizeText(uint64(size)), repair.TreeText(service.Contents(st).Tree), zkfile.ExportZxid(st.Tree()))
 	if st.Keys() > 0 {
@@ -55,7 +88,6 @@ func (b *backupCall) saveTree(ctx context.Context) error {
 			break
 		}
 	}
-	return nil
 }
 
 // loadForTree returns the store of the backup to convert, or of one that it receives into dir. It leaves dir empty.
@@ -68,7 +100,7 @@ func (b *backupCall) loadForTree(ctx context.Context, dir string, steps *stepLin
 		}
 		defer os.Remove(path)
 		defer f.Close()
-		if _, _, err := b.receive(ctx, f); err != nil {
+		if _, _, err := b.receiveFile(ctx, f); err != nil {
 			return nil, err
 		}
 		name = "the backup"

@@ -22,9 +22,11 @@ import (
 const restoreLong = `Make a data directory from a backup: a new cluster, with its own id. FILE is from
 veche backup or etcdctl snapshot save, or is member/snap/db of a stopped etcd 3.4 to 3.7.
 It may be compressed with gzip, and may be the only file in the data directory.
+It may be a pipe, or - for standard input.
 
 FILE may also be the dataDir of a stopped ZooKeeper. Its nodes, ACLs and sessions are
 kept, and zxids go on. A member that lags behind one of --zookeeper-other is refused.
+A tar archive of the directory works too.
 
 For several servers, run the same command on each machine, with its own --name and with
 --keep-members or --initial-cluster. Then start them with the command lines that they
@@ -53,7 +55,7 @@ func restoreCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "restore FILE", Short: "Start a new cluster from a backup, or from the data of etcd or ZooKeeper", Long: restoreLong, Args: namedArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r.File, r.Out = args[0], cmd.OutOrStdout()
+			r.File, r.Out = cli.DashAs(cli.Stdin, args[0]), cmd.OutOrStdout()
 			switch {
 			case !config.GoodName(r.Name):
 				return cli.Usagef("say with --name what the server is called; a name has 1 to %d letters, digits, dots, dashes or underscores", config.MaxNameBytes)
@@ -68,7 +70,7 @@ func restoreCommand() *cobra.Command {
 				return err
 			}
 			r.Dir = filepath.Clean(cmp.Or(r.Dir, r.Name+".veche"))
-			if tree {
+			if tree || r.namesEnsemble() {
 				if err := r.CheckApart(r.zookeeper); err != nil {
 					return err
 				}
@@ -92,10 +94,7 @@ func restoreCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if etcdimport.Is(r.Path()) {
-				return r.fromEtcd(ctx, cmd.Flags().Changed("bump-revision") && r.Bump == 0)
-			}
-			return r.Run(ctx)
+			return r.fromFile(ctx, cmd.Flags().Changed("bump-revision") && r.Bump == 0)
 		},
 	}
 	fs := cmd.Flags()
@@ -117,20 +116,36 @@ func restoreCommand() *cobra.Command {
 	return cmd
 }
 
-// isZooKeeper reports whether File is a directory of ZooKeeper. It refuses any other directory, and flags that do not suit File.
+// isZooKeeper reports whether File is a directory of ZooKeeper. It refuses any other directory.
 func (r *restoreCall) isZooKeeper() (bool, error) {
 	switch info, err := os.Stat(r.File); {
-	case err != nil: // the reader reports it
+	case err != nil, cli.IsStream(r.File): // the reader reports what is wrong
 	case info.IsDir() && zkfile.Holds(r.File):
 		return true, nil
 	case info.IsDir():
 		return false, cli.Usagef("%s is a directory without files of ZooKeeper that can be read; name a backup, ZooKeeper's dataDir, or the file member/snap/db in a data directory of etcd", r.File)
 	case zkfile.IsFile(r.File):
 		return false, cli.Usagef("%s is only a part of ZooKeeper's data; name its directory", r.File)
-	case r.zookeeper.LogDir != "" || len(r.zookeeper.Others) > 0:
-		return false, cli.Usagef("--zookeeper-log-dir and --zookeeper-other go with a directory of ZooKeeper, and %s is a file", r.File)
 	}
 	return false, nil
+}
+
+// namesEnsemble reports whether flags name further directories of ZooKeeper.
+func (r *restoreCall) namesEnsemble() bool {
+	return r.zookeeper.LogDir != "" || len(r.zookeeper.Others) > 0
+}
+
+// fromFile restores a file that is unpacked, in any format. keep is that of fromEtcd.
+func (r *restoreCall) fromFile(ctx context.Context, keep bool) error {
+	switch {
+	case repair.IsArchive(r.Path()):
+		return r.ImportArchive(ctx, r.zookeeper)
+	case r.namesEnsemble():
+		return cli.Usagef("--zookeeper-log-dir and --zookeeper-other go with a directory of ZooKeeper, and %s is a file", r.File)
+	case etcdimport.Is(r.Path()):
+		return r.fromEtcd(ctx, keep)
+	}
+	return r.Run(ctx)
 }
 
 // fromEtcd restores a snapshot in etcd's format. With keep, not even Veche's own is raised.
@@ -141,6 +156,9 @@ func (r *restoreCall) fromEtcd(ctx context.Context, keep bool) error {
 	}
 	defer f.Close()
 	f.Hashed = f.Hashed || r.byEtcdutl
+	if !f.Hashed && !r.skipHash && cli.IsStream(r.File) {
+		return cli.Failf(unhashedStream+"add --skip-hash-check", r.File)
+	}
 	fmt.Fprint(r.Out, etcdWarnings(r.File, &f.Facts))
 	var members []server.MemberReport
 	for _, m := range f.Members {
@@ -153,7 +171,11 @@ func (r *restoreCall) fromEtcd(ctx context.Context, keep bool) error {
 	if !r.KeepMembers {
 		members = nil // a cluster of one takes the address that it is started with
 	}
-	info, err := os.Stat(r.File)
+	dated := r.File
+	if cli.IsStream(dated) {
+		dated = r.Path() // a stream has no date but that of its arrival
+	}
+	info, err := os.Stat(dated)
 	if err != nil {
 		return repair.Unusable(r.File, err)
 	}

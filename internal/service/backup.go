@@ -176,6 +176,9 @@ func OpenBackup(r io.Reader) (*Backup, error) {
 	return b, nil
 }
 
+// BeginsBackup reports whether head is the beginning of a backup.
+func BeginsBackup(head []byte) bool { return bytes.HasPrefix(head, []byte(backupMagic)) }
+
 // take reads len(p) bytes and hashes them.
 func (b *Backup) take(p []byte) error {
 	_, err := io.ReadFull(b.in, p)

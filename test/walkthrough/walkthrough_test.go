@@ -69,7 +69,7 @@ func TestOperations_AsDocumented(t *testing.T) {
 // Method: cause each loss in turn, run the page's commands, and read what was written before.
 func TestRecovery_AsDocumented(t *testing.T) {
 	t.Parallel()
-	page, shown := blocks(t, "recovery.md", 9), outputs(t, "recovery.md", 6)
+	page, shown := blocks(t, "recovery.md", 10), outputs(t, "recovery.md", 7)
 	backup, replace, join, dryRun, recovery, serve, restoreEach, restore := page[0]+page[1], page[2], page[3], page[4], page[5], page[6], page[7], page[8]
 	m, serveN3 := threeServers(t)
 	lose := func(n *testbed.Member) {
@@ -77,6 +77,7 @@ func TestRecovery_AsDocumented(t *testing.T) {
 		m.run(n, "rm -r "+n.Name+".veche")
 	}
 	m.shows(m.run(m.operator, admin+backup), shown[0]+shown[1])
+	m.shows(m.run(m.operator, admin+page[9]), shown[6])
 	m.run(m.operator, "veche put greeting later"+first)
 
 	lose(m.n3)

@@ -52,8 +52,8 @@ func (r *Restoration) Begin() (end func(), err error) {
 	}
 	names, _ := wal.OS().List(r.Dir) // wal.Make reports the error
 	for _, name := range names {
-		if strings.HasPrefix(name, unpackedPrefix) && !r.isFile(name) {
-			_ = os.Remove(filepath.Join(r.Dir, name)) // a restore ignores one that stays
+		if strings.HasPrefix(name, unpackedPrefix) && !r.isFile(name) && !within(filepath.Dir(r.File), filepath.Join(r.Dir, name)) {
+			_ = os.RemoveAll(filepath.Join(r.Dir, name)) // a restore ignores one that stays
 		}
 	}
 	return end, nil

@@ -82,7 +82,7 @@ func (r *Restoration) ImportTree(ctx context.Context, from Ensemble) error {
 // voters is the number of those in the new cluster.
 func (r *Restoration) loadTree(ctx context.Context, from Ensemble, voters int) (*store.Store, *source, error) {
 	watch := &treeWatcher{ctx: ctx, progress: r.Progress, load: memory.Find().Begin()}
-	member, err := zkfile.Open(r.File, from.LogDir)
+	member, err := zkfile.Open(r.Path(), from.LogDir)
 	if errors.Is(err, zkfile.ErrNoLog) {
 		return nil, nil, cli.Usagef("%v, so the latest writes would be lost. Name ZooKeeper's dataLogDir with --zookeeper-log-dir. "+
 			"If nothing was written after the snapshot, give that flag %s itself", err, r.File)
