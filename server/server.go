@@ -274,6 +274,7 @@ func (s *Server) connect() (err error) {
 		WatchProgress: cfg.WatchProgress, ElectionMax: cfg.ElectionMax, FixedNames: cfg.Keys.HasRoles(), RenewalsInLog: cfg.RenewalsInLog,
 		Watchers: &s.memory.Watchers, EventBytes: s.memory.Events, Protocol: etcdapi.Protocol{Keys: cfg.Keys, Peers: cfg.DialPeer, Dial: dial},
 	})
+	s.memory.Refusals.Scarcest = func() listen.Limit { return listen.Limit(s.service.Scarcest()) }
 	s.memory.Loan = s.service.Loan()
 	s.space = service.NewSpace(s.service, cfg.Quota, cfg.Compaction)
 	if err := errors.Join(s.serveUsers(), s.connectZooKeeper(panics, clock)); err != nil {

@@ -36,7 +36,7 @@ func TestSpace_RefusesPutsBeyondTheQuota(t *testing.T) {
 		}
 		for n := 1; ; n++ {
 			err := put()
-			if warned := strings.Contains(r.log.String(), "80 % of its quota"); warned != (n >= 16) {
+			if warned := strings.Contains(r.log.String(), "82 % of its quota"); warned != (n >= 16) {
 				t.Fatalf("after %d puts of 5 %% the log has warned: %v", n, warned)
 			}
 			if err != nil {

@@ -16,7 +16,7 @@ var (
 	ErrInvalidSortOption = errors.New("the sort order or the sort target is unknown")
 	ErrCompacted         = errors.New("the revision has been compacted away")
 	ErrFutureRevision    = errors.New("the revision is in the future")
-	ErrNoSpace           = errors.New("the store has reached its quota: delete keys, and compact the history")
+	ErrNoSpace           = errors.New("the store has reached the limit of its size")
 )
 
 // The errors of etcd's Auth service, and of requests without the right.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"veche/internal/consensus/capacity"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
 	"veche/internal/service/api"
@@ -69,8 +70,14 @@ func (s *statusSurvey) spaceFacts() (out []string) {
 	if !l.Paused && slices.ContainsFunc(l.Members, func(m api.MemberReport) bool { return lacksRoom(l, m.ID) }) {
 		out = append(out, s.toleranceText(l))
 	}
+	for _, v := range s.members {
+		if v.Report != nil && v.Report.NoSpaceCause != "" {
+			short = slices.DeleteFunc(short, func(other string) bool { return other == v.Label() })
+			out = append(out, "no space for puts on "+v.Label()+": "+cli.Printable(v.Report.NoSpaceCause))
+		}
+	}
 	if len(short) > 0 && !explained {
-		out = append(out, "no space for puts on "+strings.Join(short, ", ")+": delete keys and compact, or add what is short; their logs name the quota, the memory or a disk")
+		out = append(out, "no space for puts on "+strings.Join(short, ", ")+": their logs name the limit")
 	}
 	return out
 }
@@ -100,30 +107,21 @@ func limitText(bytes int64) string {
 }
 
 func remedyFor(l *api.StatusReport, limit, member string, allowed int64) string {
-	if limit == "disk" && allowed == 1 { // not even an empty store fits, so deleting would not help
-		return "remove other files from the disk of " + member + ", or enlarge it"
-	}
-	shrink := "run veche del and veche compact"
-	if l.ZooKeeper != nil && l.ZooKeeper.Nodes > 0 {
-		shrink = "delete ZooKeeper's nodes with one of its clients, or keys with veche del and veche compact"
-	}
-	if limit == "quota" {
-		return shrink + ", or raise --quota-backend-bytes"
-	}
-	return fmt.Sprintf("%s, or give %s more %s", shrink, member, limit)
+	b := capacity.Bound{Kind: capacity.Kind(limit), Limit: capacity.Limit{Bytes: allowed}}
+	return b.Remedy(member, l.ZooKeeper != nil && l.ZooKeeper.Nodes > 0)
 }
 
 // lackText returns the reason why a member has paused. used has the use of each limit.
 func lackText(l *api.StatusReport, name string, r api.RoomReport, used map[string]int64) string {
-	limit, allowed := "disk", r.Disk
-	if r.Memory != 0 && used["memory"] > r.Memory {
-		limit, allowed = "memory", r.Memory
+	var causes []string
+	for _, b := range capacity.Outgrown(r.Memory, r.Disk, capacity.Usage{Size: used["disk"], Resident: used["memory"]}) {
+		causes = append(causes, fmt.Sprintf("its %s allows %s, and the store needs %s; to bring it back, %s",
+			b.Kind, limitText(b.Bytes), cli.SizeText(uint64(b.Used)), remedyFor(l, string(b.Kind), name, b.Bytes)))
 	}
-	if allowed == 0 || used[limit] <= allowed {
+	if len(causes) == 0 {
 		return name + " has paused for lack of room, and continues by itself when a snapshot fits; if very long keys were deleted, put any key and run veche compact again"
 	}
-	return fmt.Sprintf("%s lacks room and has paused: its %s allows %s, and the store needs %s; to bring it back, %s",
-		name, limit, limitText(allowed), cli.SizeText(uint64(used[limit])), remedyFor(l, limit, name, allowed))
+	return name + " lacks room and has paused: " + strings.Join(causes, "; ")
 }
 
 // lacksRoom reports whether a member has paused, or is behind with a disk that the store exceeds. The second one

@@ -92,6 +92,7 @@ func TestStatus_ExitCodesTellHowTheClusterIs(t *testing.T) {
 		{"one halted", func(r []*server.StatusReport) { r[2].Fault = "commit is beyond the log" }, statusDegraded, "not all is well"},
 		{"one waits", func(r []*server.StatusReport) { r[2].Held, r[2].Applied = 98, 97 }, statusDegraded, "n3 waits before entry 98"},
 		{"two refuse puts", func(r []*server.StatusReport) { r[0].NoSpace, r[2].NoSpace = true, true }, statusDegraded, "no space for puts on n1, n3:"},
+		{"one says why it refuses puts", func(r []*server.StatusReport) { r[0].NoSpace, r[0].NoSpaceCause = true, "a full log" }, statusDegraded, "no space for puts on n1: a full log\n"},
 		{"one is of an older term", func(r []*server.StatusReport) { r[2].Term = 3 }, statusDegraded, "not all is well"},
 		{"one has other data", func(r []*server.StatusReport) {
 			r[0].Differences = []server.DifferenceReport{{Member: server.Named{ID: 0xa3, Name: "n3"}, Index: 99, Part: "state"}}

@@ -120,5 +120,5 @@ const (
 	revisionsEvery = 5 * time.Minute
 )
 
-// spaceWarnings are the parts of the quota at which the log warns, in percent.
+// spaceWarnings are the parts of a limit at which the log warns, in percent.
 var spaceWarnings = [...]int64{80, 95}

@@ -131,7 +131,7 @@ func TestRoom_CountsOnlyWhatIsInMemory(t *testing.T) {
 	if u.Resident > memory || u.Resident < memory-5<<10 || !slices.Equal(r.s.Alarms(), []raft.NodeID{2}) {
 		t.Errorf("refused at %+v, with alarms for %v", u, r.s.Alarms())
 	}
-	if log := r.log.String(); u.Quota != 20<<20+memory || r.s.Quota() > u.Size/100*101 || !regexp.MustCompile(`95 % of its quota.*the memory of b`).MatchString(log) {
+	if log := r.log.String(); u.Quota != 20<<20+memory || r.s.Quota() > u.Size/100*101 || !regexp.MustCompile(`95 % of its memory limit.*give b more memory.*the memory of b`).MatchString(log) {
 		t.Errorf("the quota is %d, and shown as %d:\n%s", u.Quota, r.s.Quota(), log)
 	}
 }
@@ -147,7 +147,7 @@ func TestRoom_PauseFreesNothing(t *testing.T) {
 	for _, st.NoRoom = range []bool{false, true} {
 		told.update(r.s, &st)
 	}
-	if log := r.log.String(); told.warned == 0 || strings.Contains(log, "has room again") {
+	if log := r.log.String(); told.warned == [3]int{} || strings.Contains(log, "has room again") {
 		t.Errorf("%d warnings are in force:\n%s", told.warned, log)
 	}
 }

@@ -99,7 +99,7 @@ func (sp *Space) Keep(now time.Duration) {
 	}
 	if middle > due && !sp.compactor.Strict && now >= sp.rest && m.Limits.Hurries(m.Usage) {
 		due = middle
-		s.cfg.Log.Warn("space is short, so older history goes earlier than --auto-compaction-retention says", "revision", due, "bytes", m.Usage.Size, "quota", m.Limits.SizeLimit(m.Usage))
+		s.cfg.Log.Warn("space is short, so older history goes earlier than --auto-compaction-retention says", "revision", due, "bytes", m.Usage.Size, "limit", m.Limits.SizeLimit(m.Usage))
 	}
 	if due > 0 {
 		sp.compact(due, now)

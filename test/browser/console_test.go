@@ -140,6 +140,9 @@ func TestConsole_NoTroubleIsGreen(t *testing.T) {
 		{"good", "89.0 MiB of 100.0 MiB (89%)", limit("memory", 89, false)},
 		{"warn", "give n3 more memory", limit("memory", 90, false)},
 		{"bad", "give n3 more disk space", limit("disk", 99, true)},
+		{"bad", "Remove other files from the disk of n3", func(m frame) {
+			m[0].Look.Status.Limits = []api.LimitReport{{Name: "disk", Used: 6 << 20, Max: 1, Member: n3, Full: true, Cramped: true}}
+		}},
 		{"warn", "n4 does not hear n1.", func(m frame) { m[3].Look.Heard[0].AgoMS = 9000 }},
 		{"bad", "two leaders", func(m frame) { lead(m, 2, 4) }},
 		{"bad", "data of the members differ", func(m frame) { m[0].Look.Status.Differences = []api.DifferenceReport{{Member: n3}} }},

@@ -12,7 +12,7 @@ import (
 var (
 	ErrNoLeader   = errors.New("no leader: no majority of the members answers; try again")
 	ErrOverloaded = errors.New("too many commands wait for a majority; try again later")
-	ErrLogFull    = errors.New("the log is full, and cannot be cut because no newer snapshot could be saved: compact the history, delete keys, or free space on the disk")
+	ErrLogFull    = errors.New("the log is full, and cannot be cut because no newer snapshot could be saved; try again, and if this lasts, remove the cause that the leader logs")
 	ErrTooLarge   = errors.New("the command is too large")
 	ErrUnknown    = errors.New("the outcome is unknown: the command may or may not be applied; read the data before you try again")
 	ErrStopped    = errors.New("the server has stopped")

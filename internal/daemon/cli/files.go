@@ -21,6 +21,9 @@ func PlainPathError(err error) error {
 // DiskError is the end of a command that could not do something with a directory. A full
 // disk is told first, since nothing else helps then.
 func DiskError(err error, dir, what string) error {
+	if errors.Is(err, syscall.EDQUOT) {
+		return Failf("the file system's quota is used up: raise it for %s, or remove files that count against it, and try again; %s", dir, what)
+	}
 	if IsFull(err) {
 		return Failf("the disk is full: free space on %s, and try again; %s", dir, what)
 	}

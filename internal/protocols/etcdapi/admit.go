@@ -183,6 +183,8 @@ func LimitError(limit listen.Limit) string {
 	switch limit {
 	case listen.LimitConnections, listen.LimitStreams, listen.LimitWaiters:
 		err = tooMany(limit)
+	case listen.LimitMemory, listen.LimitDisk:
+		err = limitErrors[listen.LimitQuota]
 	case listen.LimitRequestMemory:
 		err = errMemoryFull
 	case listen.LimitStalledRequest:

@@ -60,6 +60,8 @@ type StatusReport struct {
 
 	// NoSpace means that this member refuses puts because of the quota, its memory, its disk or a full log.
 	NoSpace bool `json:"no_space,omitempty"`
+	// NoSpaceCause has the cause and its remedy, if that is none of Limits.
+	NoSpaceCause string `json:"no_space_cause,omitempty"`
 	// Paused means that this member lacks room for the store, or waits for a damaged value. Its list of members may be outdated.
 	Paused bool `json:"paused,omitempty"`
 	// KeepsHistory means that a member which joins as etcd discards no history without a setting.
@@ -124,6 +126,8 @@ type LimitReport struct {
 	Max    int64  `json:"max"`
 	Member Named  `json:"member"`         // that sets it
 	Full   bool   `json:"full,omitempty"` // it refuses puts, or is about to
+	// Cramped means that a disk allows so little that only more space helps.
+	Cramped bool `json:"cramped,omitempty"`
 }
 
 // RoomReport is what the memory and the disk of one member allow, in bytes; 0 is no limit.

@@ -45,7 +45,7 @@ func (s *Slots) KeepLoan(ctx context.Context, log *slog.Logger) {
 		}
 		lent := m.Loan.Lent()
 		if lent > logged {
-			log.Info("connections and streams use memory of the store, so this member allows a lower quota", "bytes", lent, "capacity", m.Loan.Capacity())
+			log.Info("connections and streams use memory of the store, so its memory limit falls", "bytes", lent, "capacity", m.Loan.Capacity())
 		} else if lent < logged {
 			log.Info("connections and streams have returned memory to the store", "bytes", logged-lent, "capacity", m.Loan.Capacity())
 		}

@@ -33,6 +33,8 @@ const (
 	LimitTxnCost        Limit = "txn_cost"
 	LimitLeaseTTL       Limit = "lease_ttl"
 	LimitQuota          Limit = "quota"
+	LimitMemory         Limit = "memory"
+	LimitDisk           Limit = "disk"
 	LimitLog            Limit = "log"
 	LimitLearners       Limit = "learners"
 )
@@ -61,7 +63,9 @@ var Limits = map[Limit]string{
 	LimitTxnOps:         "a transaction has too many operations; see --max-txn-ops",
 	LimitTxnCost:        "a transaction reads or compares too much",
 	LimitLeaseTTL:       "the time to live of a lease is too long",
-	LimitQuota:          "the quota, the memory or a disk leaves no space for puts",
+	LimitQuota:          "the quota leaves no space for puts; see --quota-backend-bytes",
+	LimitMemory:         "the memory of a member leaves no space for puts; veche status says what helps",
+	LimitDisk:           "the disk of a member leaves no space for puts; veche status says what helps",
 	LimitLog:            "the log is full",
 	LimitLearners:       "the cluster has too many learners",
 }
@@ -69,6 +73,8 @@ var Limits = map[Limit]string{
 // Refusals count and log how often each limit was reached.
 type Refusals struct {
 	Log *slog.Logger // may be nil
+	// Scarcest, if not nil, returns the limit that LimitQuota stands for, since the three limits of the store share one error.
+	Scarcest func() Limit
 
 	mu     sync.Mutex // guards: counts, logged
 	counts map[Limit]uint64
@@ -77,6 +83,9 @@ type Refusals struct {
 
 // Add counts a refusal, and logs it unless one of that limit was logged recently. client may be nil.
 func (r *Refusals) Add(limit Limit, client net.Addr) {
+	if limit == LimitQuota && r.Scarcest != nil {
+		limit = r.Scarcest()
+	}
 	r.mu.Lock()
 	if r.counts == nil {
 		r.counts, r.logged = map[Limit]uint64{}, map[Limit]time.Time{}

@@ -12,7 +12,7 @@ import (
 func spaceReports(st *service.State, r service.SpaceReport) (limits []api.LimitReport, lacking []api.RoomReport) {
 	for _, b := range r.Bounds {
 		if b.Bytes != 0 {
-			limits = append(limits, api.LimitReport{Name: string(b.Kind), Used: b.Used, Max: b.Bytes, Member: st.Named(b.Member), Full: r.Full && b == r.Nearest})
+			limits = append(limits, api.LimitReport{Name: string(b.Kind), Used: b.Used, Max: b.Bytes, Member: st.Named(b.Member), Full: r.Full && b == r.Nearest, Cramped: b.Cramped()})
 		}
 	}
 	for _, id := range r.Lacking {
@@ -29,6 +29,19 @@ func fullDisks(st *service.State, r service.SpaceReport) (full []api.Named) {
 		}
 	}
 	return full
+}
+
+// noSpaceCause returns why this member refuses puts that the limits of the store allow, or "".
+func noSpaceCause(st *service.State, r service.SpaceReport) string {
+	switch {
+	case st.LogFull && st.SnapshotFailed:
+		return "its Raft log is full, since it cannot save a snapshot: remove the cause that it logs"
+	case st.LogFull:
+		return "its Raft log is full until the next snapshot is saved: wait, or write more slowly"
+	case r.Exhausted:
+		return service.ExhaustedText
+	}
+	return ""
 }
 
 // space has the limits of the store, and the room of each member.

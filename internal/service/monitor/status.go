@@ -46,8 +46,10 @@ func (s *Monitor) statusReport(st *service.State) api.StatusReport {
 		r.Warnings = append(slices.Clip(r.Warnings), text)
 	}
 	s.addCertificates(&r)
-	r.Limits, r.Lacking = spaceReports(st, s.cfg.Service.Space())
-	r.FullDisks = fullDisks(st, s.cfg.Service.Space())
+	space := s.cfg.Service.Space()
+	r.Limits, r.Lacking = spaceReports(st, space)
+	r.NoSpaceCause = noSpaceCause(st, space)
+	r.FullDisks = fullDisks(st, space)
 	if st.Role == raft.Leader {
 		r.LastContactMS = 0
 	}

@@ -5,13 +5,13 @@ import { t, has } from "./words.js";
 /** @typedef {import("./recording.js").LiveState} LiveState */
 /** @typedef {import("./recording.js").Reel} Reel */
 /** @typedef {{id: string, name: string}} Named */
-/** @typedef {{name: string, used: number, max: number, member: Named, full?: boolean}} Limit */
+/** @typedef {{name: string, used: number, max: number, member: Named, full?: boolean, cramped?: boolean}} Limit */
 /** @typedef {{member: Named, cause: string, waited_ms: number}} Wait work that has waited too long */
 /**
  * The fields of /status that the console reads. Older members and recordings lack the optional ones.
  * @typedef {{role: string, standing: string, term: number, applied: number, leader: Named,
  *   removed?: boolean, fault?: string, held?: number, paused?: boolean, no_space?: boolean,
- *   fetching?: object, loading?: object, warnings?: string[], limits?: Limit[],
+ *   fetching?: object, loading?: object, warnings?: string[], limits?: Limit[], no_space_cause?: string,
  *   progress?: {findings: Wait[], away: boolean, blocked: boolean},
  *   lacking?: {member: Named}[], values?: {damaged: number, lost: number, awaited?: string}}} Status
  */
@@ -178,7 +178,9 @@ function limitFindings(limit) {
     {
       level,
       text: t(limit.full ? "live.health.reached" : "live.health.near", params),
-      advice: t("live.health.free") + (has(remedy) ? " " + t(remedy, params) : ""),
+      advice: limit.cramped
+        ? t("live.remedy.cramped", params)
+        : t("live.health.free") + (has(remedy) ? " " + t(remedy, params) : ""),
     },
   ];
 }
@@ -214,7 +216,7 @@ function memberFindings(m, members, full) {
     all.push({
       level: "warn",
       text: t("live.health.noSpace", { name }),
-      advice: t("live.health.noSpace.do"),
+      advice: s.no_space_cause ?? t("live.health.noSpace.do"),
     });
   for (const text of s?.warnings ?? [])
     all.push({ level: "warn", text: t("live.health.warning", { name }), advice: text });
