@@ -23,15 +23,21 @@ type compactor struct {
 	last    time.Duration    // when a compaction was due
 }
 
-// interval returns the time between two samples.
-func (c *compactor) interval() time.Duration { return c.every() / 10 }
+// interval returns the time between two samples, which is also how far the history exceeds its Period.
+// It divides the Period, and is at most an hour.
+func (c *compactor) interval() time.Duration {
+	if c.Period == 0 {
+		return revisionsEvery / periodParts
+	}
+	return c.Period / max(periodParts, (c.Period-1)/time.Hour+1)
+}
 
 // every returns the time between two compactions.
 func (c *compactor) every() time.Duration {
 	if c.Period == 0 {
 		return revisionsEvery
 	}
-	return min(c.Period, time.Hour)
+	return max(c.interval(), min(c.Period, time.Second))
 }
 
 // next returns the revision to compact at, or 0. now is the time since the server has

@@ -118,6 +118,8 @@ const (
 	// revisionsEvery is how often the history is compacted to a number of revisions, as in
 	// etcd.
 	revisionsEvery = 5 * time.Minute
+	// periodParts is how often the history is compacted within its period, so that it takes a tenth more space.
+	periodParts = 10
 )
 
 // spaceWarnings are the parts of a limit at which the log warns, in percent.

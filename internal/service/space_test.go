@@ -7,17 +7,20 @@ import (
 	"veche/store"
 )
 
-// Goal: the history of the last period stays, and little more, as in etcd, also after a change of leader.
+// Goal: the history of the last period stays, and never more than a tenth beyond it, also after a change of leader.
 // Method: a store with one revision a second, and two members that lead in turn, in virtual
 // time.
 func TestCompactor_KeepsThePeriod(t *testing.T) {
-	for _, period := range []time.Duration{10 * time.Second, 5 * time.Minute, time.Hour, 24 * time.Hour} {
+	for _, period := range []time.Duration{10 * time.Second, 5 * time.Minute, time.Hour, 65 * time.Minute, 24 * time.Hour} {
 		members := [2]compactor{{Compaction: Compaction{Period: period}}, {Compaction: Compaction{Period: period}}}
-		every, tick := min(period, time.Hour), min(time.Second, period/10)
+		every, tick := min(period/10, time.Hour), min(time.Second, period/10)
 		compacted, last := store.Revision(0), time.Duration(0)
 		for now := time.Duration(0); now < 4*period; now += tick {
 			revision := store.Revision(now/time.Second) + 1
 			leader := int(now/(3*every)) % 2
+			if held := time.Duration(revision-max(compacted, 1)) * time.Second; held > period+every {
+				t.Fatalf("%v: at %v, the history has %v", period, now, held)
+			}
 			for i := range members {
 				at := members[i].next(now, revision, compacted)
 				if i != leader || at == 0 {
