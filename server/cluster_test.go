@@ -323,7 +323,7 @@ func TestCluster_WithoutQuorum(t *testing.T) {
 			short, cancel := context.WithTimeout(ctx, 3*time.Second)
 			text := server.DescribeError(do(short))
 			cancel()
-			if text != "etcdserver: no leader" && text != "etcdserver: request timed out" {
+			if text != "etcdserver: no leader" && text != "etcdserver: request timed out" && (name != "range" || text != "veche: there was no leader before the deadline") {
 				c.Errorf("%s ends in %v", name, text)
 			}
 		}
@@ -336,7 +336,7 @@ func TestCluster_WithoutQuorum(t *testing.T) {
 		loud := server.EtcdClient(ctx, c, clientv3.Config{Endpoints: []string{left.ClientAddr()}, Logger: zap.New(core)})
 		short, cancel := context.WithTimeout(ctx, 2*time.Second)
 		defer cancel()
-		if _, err := loud.Get(short, "a"); !errors.Is(err, rpctypes.ErrNoLeader) || said.Len() != 1 {
+		if _, err := loud.Get(short, "a"); err != context.DeadlineExceeded || said.Len() != 2 { // it tries again in the last 100 ms
 			c.Fatalf("etcd's client, linearizable: %v, and it logged %v", err, said.All())
 		}
 		if _, err := cli.Put(clientv3.WithRequireLeader(ctx), "a", "2"); !errors.Is(err, rpctypes.ErrNoLeader) {

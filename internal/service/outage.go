@@ -143,6 +143,9 @@ func (s *Service) electionsTake() time.Duration {
 	return leaderLossElections * time.Duration(max(s.cfg.ElectionMax, s.cfg.Node.Brief().ElectionMax))
 }
 
+// Led reports whether a leader is known, and there is no Refusal.
+func (s *Service) Led() bool { return !s.leaderless() }
+
 // leaderless reports whether no leader is known. A member with a Refusal is as cut off for its clients.
 func (s *Service) leaderless() bool {
 	brief := s.cfg.Node.Brief()

@@ -86,7 +86,7 @@ func elsewhere(ctx context.Context, method string, err error) error {
 		return err
 	}
 	switch method {
-	case pb.KV_Range_FullMethodName:
+	case pb.KV_Range_FullMethodName, pb.Watch_Watch_FullMethodName, pb.Lease_LeaseKeepAlive_FullMethodName:
 		return err
 	case pb.Maintenance_Snapshot_FullMethodName: // etcdctl has one endpoint for that, and would ask it forever
 		return status.Error(codes.FailedPrecondition, status.Convert(err).Message())

@@ -87,7 +87,8 @@ var clientErrors = []struct{ from, to error }{
 	{service.ErrBadTransferee, rpctypes.ErrGRPCBadLeaderTransferee},
 	{service.ErrConnectionLost, rpctypes.ErrGRPCTimeoutDueToConnectionLost},
 	{service.ErrJointLevel, ErrLevel},
-	{service.ErrNoLeaderInTime, errNoLeaderInTime},
+	// etcd lets such a read time out. This has the same code, and tells the cause.
+	{service.ErrNoLeaderInTime, status.Error(codes.DeadlineExceeded, "veche: "+service.ErrNoLeaderInTime.Error())},
 	{service.ErrBusy, status.Error(codes.DeadlineExceeded, "veche: "+service.ErrBusy.Error())},
 	{service.ErrPanic, status.Error(codes.Internal, "veche: "+service.ErrPanic.Error())},
 	{context.Canceled, rpctypes.ErrGRPCCanceled},
@@ -118,10 +119,6 @@ var (
 // ErrLevel refuses a joint change; etcd has no such error. `veche member replace` then
 // takes two steps.
 var ErrLevel = status.Error(codes.FailedPrecondition, "veche: "+service.ErrJointLevel.Error())
-
-// errNoLeaderInTime is etcd's "no leader" with a code after which its clients do not
-// repeat a read: they have no time left, and would report only that.
-var errNoLeaderInTime = status.Error(codes.FailedPrecondition, rpctypes.ErrorDesc(rpctypes.ErrGRPCNoLeader))
 
 // clientError returns the error for the client that corresponds to an error of service,
 // host or store.

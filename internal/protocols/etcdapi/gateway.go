@@ -229,10 +229,10 @@ func (s *Front) newGateway() (http.Handler, error) {
 			}},
 		}),
 		runtime.WithErrorHandler(func(ctx context.Context, mux *runtime.ServeMux, m runtime.Marshaler, w http.ResponseWriter, r *http.Request, err error) {
-			runtime.DefaultHTTPErrorHandler(ctx, mux, m, w, r, endError(ctx, err))
+			runtime.DefaultHTTPErrorHandler(ctx, mux, m, w, r, usageOf(ctx).failJSON(endError(ctx, err)))
 		}),
 		runtime.WithStreamErrorHandler(func(ctx context.Context, err error) *status.Status {
-			return status.Convert(endError(ctx, err))
+			return status.Convert(usageOf(ctx).failJSON(endError(ctx, err)))
 		}),
 		runtime.WithDisablePathLengthFallback(), // forms are not accepted as requests
 		runtime.WithMetadata(usageMetadata),

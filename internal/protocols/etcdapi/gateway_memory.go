@@ -27,6 +27,8 @@ type jsonUsage struct {
 	http.ResponseWriter
 	conn     *listen.Conn // nil if it is of no Mux
 	number   string
+	request  *http.Request
+	ending   ending
 	cancel   context.CancelCauseFunc // of the request
 	received atomic.Uint64           // bytes of the body
 	answer   proto.Message           // a bulk answer that bypasses gRPC; see handOver
@@ -44,24 +46,32 @@ type jsonUsage struct {
 // reason as its cause.
 func (s *Front) chargeJSON(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithCancelCause(r.Context())
-		defer cancel(nil)
 		j := &jsonUsage{
-			ResponseWriter: w, conn: listen.ConnOfRequest(r), cancel: cancel,
+			ResponseWriter: w, request: r, conn: listen.ConnOfRequest(r),
 			number: strconv.FormatUint(s.numbers.Add(1), 10), flush: make(chan struct{}, 1),
 		}
-		u := &usage{s: s, json: j, from: callerOf(ctx)}
-		var ok bool
-		if u.request, ok = s.cfg.Memory.ForRequest(isReservedPath(r.URL.Path)).Acquire(requestOverhead+gatewayCopies*jsonStart, u); !ok {
-			writeError(w, http.StatusTooManyRequests, u.refuse(listen.LimitRequestMemory, errMemoryFull))
-			return
-		}
-		defer j.end()
-		defer u.releaseAll()
-		s.usages.Store(j.number, u)
-		defer s.usages.Delete(j.number)
-		next.ServeHTTP(j, r.WithContext(context.WithValue(ctx, usageKey{}, u)))
+		began := time.Now()
+		s.serveCharged(j, next)
+		s.endJSON(j, began) // it may wait, and needs no memory
 	})
+}
+
+func (s *Front) serveCharged(j *jsonUsage, next http.Handler) {
+	r := j.request
+	ctx, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
+	j.cancel = cancel
+	u := &usage{s: s, json: j, from: callerOf(ctx)}
+	var ok bool
+	if u.request, ok = s.cfg.Memory.ForRequest(isReservedPath(r.URL.Path)).Acquire(requestOverhead+gatewayCopies*jsonStart, u); !ok {
+		writeError(j.ResponseWriter, http.StatusTooManyRequests, u.failJSON(u.refuse(listen.LimitRequestMemory, errMemoryFull)))
+		return
+	}
+	defer j.end()
+	defer u.releaseAll()
+	s.usages.Store(j.number, u)
+	defer s.usages.Delete(j.number)
+	next.ServeHTTP(j, r.WithContext(context.WithValue(ctx, usageKey{}, u)))
 }
 
 func usageMetadata(ctx context.Context, _ *http.Request) metadata.MD {
@@ -98,6 +108,9 @@ func (j *jsonUsage) setReadDeadline(t time.Time) {
 // Write ends the request if it fails, like FlushError. The gateway would write each error to
 // standard error.
 func (j *jsonUsage) Write(b []byte) (int, error) {
+	if j.ending == endsLate && string(b) == "\n" {
+		return 1, nil // endJSON writes it, since a client may read only one line
+	}
 	if _, err := j.ResponseWriter.Write(b); err != nil {
 		j.cancel(err)
 	}

@@ -135,6 +135,9 @@ func (s *Front) measureStream(srv any, stream grpc.ServerStream, info *grpc.Stre
 		answered(status.Code(err))
 	}()
 	defer u.handlerDone()
+	if err := s.refer(stream.Context(), info.FullMethod); err != nil {
+		return err
+	}
 	if err := awaitJoined(stream.Context(), info.FullMethod, s.cfg.Service.MayBeJoining); err != nil {
 		return err // before "no leader", which ends a watch too
 	}

@@ -67,9 +67,6 @@ func (r registrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 		name := "/" + d.ServiceName + "/" + m.StreamName
 		own.Streams[i].Handler = func(impl any, stream grpc.ServerStream) error {
 			u := usageOf(stream.Context())
-			if err := r.s.refer(stream.Context(), name); err != nil {
-				return err
-			}
 			if err := u.authorize(stream.Context(), name, nil); err != nil {
 				return err
 			}
