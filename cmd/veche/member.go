@@ -247,10 +247,10 @@ func memberAddr(ctx context.Context, what, s string) (string, error) {
 	return peers[0].Addr, nil
 }
 
-// look is firstReport, except that it turns from a paused member to one that knows the present members.
+// look is firstReport, except that it turns from a paused or stuck member to one that knows the present members.
 func (m *memberCall) look(ctx context.Context) (*server.StatusReport, error) {
 	r, err := m.firstReport(ctx)
-	if err != nil || !r.Paused {
+	if err != nil || !view.Outdated(r) {
 		return r, err
 	}
 	e, current := view.CurrentReport(ctx, r, m.asked, m.timeout)

@@ -80,7 +80,10 @@ func (n *node) LeaseMax() time.Duration {
 }
 
 // Seated is the server of a Seat.
-type Seated struct{ m *member }
+type Seated struct {
+	m       *member
+	machine *service.Machine
+}
 
 // TakeSeat starts a server. settings must have Ephemeral set and be checked.
 func TakeSeat(ctx context.Context, settings *config.Config, seat Seat, log *slog.Logger) (*Seated, error) {
@@ -94,10 +97,12 @@ func TakeSeat(ctx context.Context, settings *config.Config, seat Seat, log *slog
 	if err != nil {
 		return nil, err
 	}
-	return &Seated{m}, nil
+	s := &Seated{m: m}
+	m.host.View(func(sm host.StateMachine) { s.machine = sm.(*service.Machine) })
+	return s, nil
 }
 
-// State returns the state of the member.
+// State returns the state of the member. It does not wait for the state machine.
 func (s *Seated) State() diskless.Local {
 	status := s.m.host.Status()
 	l := diskless.Local{Status: status.Status, At: status.At}
@@ -106,12 +111,22 @@ func (s *Seated) State() diskless.Local {
 		l.Opened = true
 	default:
 	}
-	s.m.host.View(func(sm host.StateMachine) { l.Revision = int64(service.StoreOf(sm).Revision()) })
+	l.Revision = service.RevisionOf(s.machine)
 	return l
 }
 
 // LacksRoom reports whether the member has paused, since the store is too large for its memory or disk.
 func (s *Seated) LacksRoom() bool { return s.m.host.Brief().NoRoom }
+
+// Lag returns why work waits at this voter while others do better, or "". A learner may take its time to catch up.
+func (s *Seated) Lag(name string) string {
+	if brief := s.m.host.Brief(); brief.Relieved && !brief.Learner && !brief.Joining {
+		if v := s.m.host.Status().Verdict; v.Relieved {
+			return v.Own.Text(name)
+		}
+	}
+	return ""
+}
 
 // Change changes the members, if this one leads.
 func (s *Seated) Change(ctx context.Context, changes []raft.Change) error {

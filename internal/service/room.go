@@ -197,5 +197,12 @@ func (s *Service) learn() capacity.Member {
 	return *m
 }
 
+// RevisionOf returns the revision of a Machine's store, also while that is busy.
+func RevisionOf(m *Machine) int64 {
+	m.room.mu.Lock()
+	defer m.room.mu.Unlock()
+	return int64(m.room.figures.Revision)
+}
+
 // Loan returns the memory that the store lends to clients.
 func (s *Service) Loan() *memory.Loan { return s.room.loan }

@@ -49,3 +49,6 @@ const (
 	// reportAfter hides a Raft election.
 	reportAfter = time.Second
 )
+
+// stopMax is how long a candidate waits for its server to end. One that is stuck must not keep it from following the voters.
+const stopMax = 5 * time.Second

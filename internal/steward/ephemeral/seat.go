@@ -20,8 +20,12 @@ type seat struct {
 	home     *home
 	taken    *diskless.Seat // whose data are in home; may be nil
 	server   *daemon.Seated
-	changing bool // a change of members is under way
+	changing bool       // a change of members is under way
+	stopped  chan error // of a server that has outlasted stopMax; else nil
 }
+
+// hangs reports whether a server that serves no more still waits for its disk or its state machine.
+func (s *seat) hangs() bool { return s.stopped != nil && len(s.stopped) == 0 }
 
 func (s *seat) dir() string {
 	return filepath.Join(s.home.Name(), fmt.Sprintf("%x", uint64(s.taken.ID)))
@@ -46,7 +50,9 @@ func (n *Node) ailment() string {
 	if server := n.seat.server; server != nil && server.LacksRoom() {
 		return "the voter of this candidate lacks memory or disk space, and has paused"
 	} else if server != nil {
-		return ""
+		return server.Lag("the voter of this candidate")
+	} else if n.seat.hangs() {
+		return "the former voter of this candidate is stuck, and has not ended"
 	}
 	if free, total := n.cfg.Platform.Space(n.seat.home.Name()); total != 0 && free < roomMin {
 		return fmt.Sprintf("the file system of %s has %d MiB free, and a voter needs %d MiB", n.seat.home.Name(), free>>20, roomMin>>20)
@@ -65,6 +71,12 @@ func (n *Node) reconcile() bool {
 		if n.stopServer(); duty == s.taken {
 			n.log.Warn("this voter stops serving until DNS lists it again", "dns_delay", n.cfg.Ephemeral.Delay)
 		}
+	}
+	if s.hangs() { // so might any use of the disk
+		if runs {
+			n.rules.Ended(n.now(), true)
+		}
+		return s.server != before.server
 	}
 	if s.taken != nil && duty != s.taken {
 		n.log.Info("this candidate is no longer a voter")
@@ -103,7 +115,14 @@ func (n *Node) startServer() bool {
 // stopServer stops the server, and reports whether it had failed.
 func (n *Node) stopServer() (failed bool) {
 	n.ports.closeOutlets()
-	err := n.seat.server.Stop()
+	server, stopped := n.seat.server, make(chan error, 1)
+	n.tasks.Go(func() { stopped <- server.Stop() })
+	var err error
+	select {
+	case err = <-stopped:
+	case <-time.After(stopMax):
+		n.seat.stopped = stopped
+	}
 	if n.seat.server = nil; err != nil {
 		n.log.Error("the voter of this candidate has failed; another one takes its place", "err", err)
 	}

@@ -11,8 +11,11 @@ import (
 // Paused reports whether the member has paused for lack of room. It then learns of no changes of the members.
 func (v *Member) Paused() bool { return v.Report != nil && v.Report.Paused }
 
-// CurrentReport asks some endpoints, and the members that a paused one lists. It returns the endpoint and the report of one that
-// has not paused, or nil.
+// Outdated reports whether a member sends its clients to the others, since it has paused or is stuck.
+func Outdated(r *api.StatusReport) bool { return r.Paused || r.Progress != nil && r.Progress.Away }
+
+// CurrentReport asks some endpoints, and the members that an outdated one lists. It returns the endpoint and the report of one that
+// is not Outdated, or nil.
 func CurrentReport(ctx context.Context, paused *api.StatusReport, endpoints []string, timeout time.Duration) (string, *api.StatusReport) {
 	endpoints = slices.Clone(endpoints)
 	for _, m := range paused.Members {
@@ -21,7 +24,7 @@ func CurrentReport(ctx context.Context, paused *api.StatusReport, endpoints []st
 		}
 	}
 	for _, a := range AskAll(ctx, endpoints, timeout) {
-		if r := a.Report; r != nil && !r.Paused && !r.Removed && r.Cluster == paused.Cluster {
+		if r := a.Report; r != nil && !Outdated(r) && !r.Removed && r.Cluster == paused.Cluster {
 			return a.Endpoint, r
 		}
 	}

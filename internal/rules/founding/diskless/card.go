@@ -25,7 +25,7 @@ type Card struct {
 	Joiner  bool // it knows no listing, only some candidates
 	Able    bool // it may run a member now
 	Guest   bool // its Badge may become a member's id
-	Ails    bool // it lacks room, and so votes only if no other candidate can
+	Ails    bool // it lacks room or is stuck, and so votes only if no other candidate can
 	Settled bool // it has been ready
 	Wish    Wish
 
