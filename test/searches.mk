@@ -27,12 +27,12 @@ RUNS = 300
 SIZES = 1,2,3,4,5,6,7
 
 ##@ Long searches
-.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms whole space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement full-load alerts soak tight deploys elect-scale
+.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms whole space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long patroni elect-faults memory-limits large-tools older-upgrades crowd large-replacement full-load alerts soak tight deploys elect-scale
 # Draws a seed, unless SEED is given on the command line.
 ## run all but the last of these, with a new seed
 test-long:
 	env -u RAPID_SEED -u VECHE_TEST_SEED -u VECHE_FAULTS_SEED $(MAKE) -k search SEED=$(if $(filter file,$(origin SEED)),$(shell date +%s),$(SEED))
-search: power-cuts fixed-seeds seeds terms deploy-terms whole space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long elect-faults memory-limits large-tools older-upgrades crowd large-replacement full-load alerts soak tight deploys
+search: power-cuts fixed-seeds seeds terms deploy-terms whole space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long patroni elect-faults memory-limits large-tools older-upgrades crowd large-replacement full-load alerts soak tight deploys
 ## interrupt Pebble at random moments
 power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/state/values/engine -args -power-cuts $(or $(CUTS),1000)
 ## run 1,000 fixed seeds of the simulator
@@ -69,6 +69,9 @@ compare-etcd: bin/test/veche bin/test/etcd bin/test/etcdctl ; $(ETCD_TEST) -run 
 # Needs Debian's clickhouse-server, besides what .ci/run installs.
 ## test with ZooKeeper and its clients at full size; needs root
 zookeeper-long: bin/test/veche ; $(ZOOKEEPER_TEST) -compared $(COMPARED) -all-of-kazoo -latch-faults $(LATCH_FAULTS)
+# Patroni's timeouts are real, so this needs a machine that is not overloaded.
+## run Patroni and PostgreSQL under faults; needs root
+patroni: bin/test/veche ; $(PREBUILT) $(TEST) -timeout 30m -parallel 6 -tags faults -v -run Patroni_ ./test/faults
 ## run veche elect under faults
 elect-faults: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run Elect_NeverTwo ./test/faults -args -elect-faults $(FAULTS)
 # The second run builds the program as go install does. Pebble then takes its memory from malloc.

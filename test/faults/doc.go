@@ -21,5 +21,6 @@
 //
 // Where to start reading: scenarios_test.go, then stage_test.go. long_test.go draws faults
 // for as long as one likes (make soak). elect_test.go plays faults against veche elect.
+// patroni_test.go plays them against Debian's Patroni and PostgreSQL (make patroni).
 // node_test.go starts, kills and awaits the servers on all machines.
 package faults

@@ -213,7 +213,7 @@ func diskStalls(l *long) (*trouble, error) {
 		return nil, nil
 	}
 	x := l.nodes[victims[0]]
-	endInsurance, err := x.insure()
+	endInsurance, err := x.insure(settleMax)
 	if err != nil {
 		return nil, err
 	}

@@ -72,8 +72,8 @@ func (x *node) stall(request uint) error {
 
 // insure thaws the node's disk after a while in any case: a process that waits
 // for a frozen disk cannot be killed, also if this test is. It gives what ends it.
-func (x *node) insure() (end func(), err error) {
-	cmd := exec.Command("sh", "-c", `sleep "$1"; exec fsfreeze --unfreeze "$2"`, "sh", strconv.Itoa(int(settleMax.Seconds())+5), x.dir)
+func (x *node) insure(after time.Duration) (end func(), err error) {
+	cmd := exec.Command("sh", "-c", `sleep "$1"; exec fsfreeze --unfreeze "$2"`, "sh", strconv.Itoa(int(after.Seconds())+5), x.dir)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // it outlives us
 	if err := x.do(cmd.Start); err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func stalledDisk(s *stage) error {
 	if code, said := s.veche("transfer", "--to", x.name, "--endpoints", s.endpoints(others...)); code != 0 {
 		return fmt.Errorf("veche transfer ended with %d: %s", code, said)
 	}
-	endInsurance, err := x.insure()
+	endInsurance, err := x.insure(settleMax)
 	if err != nil {
 		return err
 	}

@@ -21,6 +21,7 @@ const (
 // link is what happens to packets from one machine to another.
 type link struct {
 	cut    bool
+	mtu    int     // larger packets are dropped, unless it is 0
 	loss   float64 // part of the packets that is dropped
 	reset  float64 // part of the TCP segments that becomes a reset
 	delay  time.Duration
@@ -83,7 +84,7 @@ func (w *wire) carry(from byte, p []byte, rng *rand.Rand) {
 	case l == nil:
 		w.deliver(to, p)
 		return
-	case l.cut || rng.Float64() < l.loss:
+	case l.cut || l.mtu != 0 && len(p) > l.mtu || rng.Float64() < l.loss:
 		w.lost.Add(1)
 		return
 	}
