@@ -149,6 +149,18 @@ func TestHalfAlive_ChangeTestsTheDisks(t *testing.T) {
 	})
 }
 
+// Goal: a leader gives way although its link loses only the writes that a follower forwards.
+func TestHalfAlive_ForwardedWriteMovesTheLeader(t *testing.T) {
+	t.Parallel()
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		leader, other := c.Leader(), c.Follower()
+		c.Pass(5 * time.Second)
+		leader.LoseLarge(1400, c.Others(leader)...)
+		mustRunAt(c, other, "put", "k", strings.Repeat("v", 3000))
+		leader.MustLog("its entries reach no majority")
+	})
+}
+
 // Goal: leadership does not circle among disks that are slow, but too fast for a finding.
 func TestHalfAlive_SlowDisksKeepTheLeader(t *testing.T) {
 	t.Parallel()

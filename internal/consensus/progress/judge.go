@@ -90,6 +90,7 @@ func (j *Judge) measure(f *Facts, passed raft.Duration) {
 	j.behind.measure(Work{uint64(j.committed), uint64(f.Applied)}, passed)
 	if f.Role == raft.Leader {
 		j.commit.measure(Work{uint64(f.LastIndex), uint64(f.Commit)}, passed)
+		j.receive.measure(Step(0, j.othersWantProbes() && j.losesProbes(f)), passed) // it cannot see a command that is lost on its way here
 	} else {
 		j.receive.measure(Step(uint64(f.Received)+f.Fetched, offered > f.Received), passed)
 		j.forward.measure(f.Forwarded, passed)

@@ -214,6 +214,14 @@ func TestJudge_LeaderResignsOnlyIfOthersCould(t *testing.T) {
 	}
 }
 
+// Goal: the leader gets the blame for its link, although the large write waits at a follower.
+func TestJudge_LostForwardShowsTheLeadersLink(t *testing.T) {
+	p := newPanel(t, 3)
+	p.m[0].losesLarge, p.m[1].Forwarded = true, Step(0, true)
+	p.after(3, "link+blocked+resigns")
+	p.neverHad("away")
+}
+
 func TestJudge_SecondBadLinkAbstains(t *testing.T) {
 	p := newPanel(t, 5)
 	p.m[0].losesLarge, p.m[1].losesLarge, p.m[0].LastIndex = true, true, 1

@@ -115,8 +115,7 @@ func urgentNews(a, b *raft.Progress) bool {
 // messages returns the reports and probes that are due.
 func (j *Judge) messages(f *Facts) []raft.Message {
 	own := j.report(f)
-	probes := j.now >= j.probeAt &&
-		(own.WantsProbes || slices.ContainsFunc(j.peers, func(p *peer) bool { return j.heard(p.id) != nil && p.report.WantsProbes }))
+	probes := j.now >= j.probeAt && (own.WantsProbes || j.othersWantProbes())
 	if probes {
 		j.probeAt = j.now + probeEvery
 	}

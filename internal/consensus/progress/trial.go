@@ -1,6 +1,10 @@
 package progress
 
-import "veche/raft"
+import (
+	"slices"
+
+	"veche/raft"
+)
 
 // A Trial is a test of all disks.
 type Trial struct {
@@ -53,4 +57,8 @@ func (j *Judge) askIfInDoubt() {
 
 func (j *Judge) wantsProbes() bool {
 	return j.verdict.Own.Cause == Link || j.messageWait() >= j.patience/4
+}
+
+func (j *Judge) othersWantProbes() bool {
+	return slices.ContainsFunc(j.peers, func(p *peer) bool { return j.heard(p.id) != nil && p.report.WantsProbes })
 }
