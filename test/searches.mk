@@ -92,7 +92,7 @@ large-replacement: bin/test/veche bin/test/etcdctl ; $(ETCD_TEST) -run Replaceme
 ## let Prometheus fire the shipped alerts; needs root
 alerts: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run Prometheus_ ./test/volumes
 ## check that busy servers are not taken for stuck
-full-load: bin/test/veche ; $(PREBUILT) $(TEST) -timeout 0 -v -run LoadIsNoAilment ./cmd/veche -args -load-for $(or $(LOAD),20m)
+full-load: bin/test/veche ; $(PREBUILT) $(TEST) -timeout 0 -tags faults -v -run FullLoad_ ./test/faults -args -load-for $(or $(LOAD),20m)
 ## run servers under faults for a long time
 soak: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run LongRun ./test/faults -args -for $(FOR)
 ## replace containers that are found by DNS; needs root

@@ -1,6 +1,6 @@
-//go:build system
+//go:build faults && linux
 
-package main
+package faults
 
 import (
 	"context"
@@ -18,14 +18,11 @@ import (
 	"veche/internal/dev/testbed"
 )
 
-var loadFor = flag.Duration("load-for", 0, "how long TestHalfAlive_LoadIsNoAilment runs")
+var loadFor = flag.Duration("load-for", 20*time.Second, "how long TestFullLoad_GetsNoFinding runs")
 
 // Goal: members that are merely busy get no finding. Method: 96 clients write and read without a pause, beside two
 // busy processes. Each finding would be in the logs.
-func TestHalfAlive_LoadIsNoAilment(t *testing.T) {
-	if *loadFor == 0 {
-		t.Skip("make full-load runs this")
-	}
+func TestFullLoad_GetsNoFinding(t *testing.T) {
 	c := testbed.Options{Flags: []string{"--auto-compaction-retention=30s"}}.Processes(t, 3)
 	for range 2 {
 		c.Spawn(exec.Command("sh", "-c", "while :; do :; done"))
@@ -36,7 +33,7 @@ func TestHalfAlive_LoadIsNoAilment(t *testing.T) {
 	defer cancel()
 	var puts atomic.Int64
 	for k := range 96 {
-		kv, value := kvOf(c.Members[k%3]), make([]byte, 16<<(k%10))
+		kv, value := pb.NewKVClient(c.Members[k%3].Conn()), make([]byte, 16<<(k%10))
 		clients.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
 				key := fmt.Append(nil, k, "/", n%1000)
@@ -49,7 +46,7 @@ func TestHalfAlive_LoadIsNoAilment(t *testing.T) {
 	finding := regexp.MustCompile(`.*( is stuck| is behind|writes wait).*`)
 	for began, before := time.Now(), int64(0); ctx.Err() == nil; before = puts.Load() {
 		<-time.After(10 * time.Second)
-		if code, text := runAt(c, c.Members[0], "status"); code != 0 || puts.Load() == before && ctx.Err() == nil {
+		if code, text := c.Veche("status", "--endpoints", c.Members[0].ClientAddr()); code != 0 || puts.Load() == before && ctx.Err() == nil {
 			t.Errorf("after %d more puts, veche status exits with %d:\n%s", puts.Load()-before, code, text)
 		}
 		t.Logf("%v: %d puts", time.Since(began).Round(time.Second), puts.Load())
