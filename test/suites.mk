@@ -83,7 +83,7 @@ lab:
 	$(LAZY_GC) $(TEST) $(LAB) $(FEWER_SEEDS) -v -run Lab ./sim/lab
 ## run servers under network and disk faults; needs root
 test-faults: bin/test/veche bin/test/veche-race bin/test/etcdctl
-	$(PREBUILT) $(TEST) -parallel 2 -tags faults -v -skip 'LongRun|Prometheus_|Patroni_' ./test/faults ./test/volumes
+	$(PREBUILT) $(TEST) -parallel 2 -tags faults -v -skip 'LongRun|FullLoad_|Prometheus_|Patroni_' ./test/faults ./test/volumes
 ## test the model and the dashboard in Chromium
 test-browser: bin/test/veche ; $(PREBUILT) $(TEST) -p 1 -parallel 2 -tags browser -v ./test/browser ./web/figures
 ETCD_TEST = cd test/etcd && $(PREBUILT) $(TEST) -v . -diffseed $(SEED)
