@@ -161,18 +161,19 @@ func TestHalfAlive_ForwardedWriteMovesTheLeader(t *testing.T) {
 	})
 }
 
-// Goal: leadership does not circle among disks that are slow, but too fast for a finding.
+// Goal: leadership does not circle among disks that are all slow, although the leader's is the slowest.
 func TestHalfAlive_SlowDisksKeepTheLeader(t *testing.T) {
 	t.Parallel()
 	testbed.Options{ZooKeeper: true}.Virtual(t, 3, func(c *testbed.Cluster) {
 		leader := c.Leader()
 		term := leader.Status().Term
+		newTenant(c, 0)
+		c.Pass(time.Second)
 		for k, m := range append(c.Others(leader), leader) {
-			newTenant(c, k)
-			m.SlowDisk(time.Duration(700+100*k) * time.Millisecond)
+			m.SlowDisk(time.Duration(900+200*k) * time.Millisecond)
 		}
 		c.Pass(20 * time.Second)
-		if leader.MustLog("level=WARN", "disk"); leader.Status().Term != term {
+		if leader.MustLog("waits for its disk"); leader.Status().Term != term {
 			c.Error("the leader has given way")
 		}
 	})
