@@ -334,10 +334,13 @@ func (h *Host) deliverAndWait(add func(*replica.Inbox)) bool {
 
 // Transfer transfers leadership to a member, or to the best one if to is 0, and waits until
 // another member leads. It fails if this member does not lead, if the target does not take
-// over in time, or if ctx ends.
+// over in time, or if ctx ends. It is refused if the target is stuck, or no majority could store its votes.
 func (h *Host) Transfer(ctx context.Context, to raft.NodeID) error {
 	if h.Status().Role != raft.Leader {
 		return errors.New("this member does not lead; send the request to the leader")
+	}
+	if err := h.checkTransfer(ctx, to); err != nil {
+		return err
 	}
 	if !h.deliverAndWait(func(in *replica.Inbox) { in.Transfer(h.group, to) }) {
 		return ErrStopped

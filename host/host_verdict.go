@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -34,15 +35,18 @@ type judging struct {
 type trial struct {
 	progress.Trial
 	ctx    context.Context
-	enough *raft.Configuration // if not nil, it also ends when a majority of these voters has passed
+	enough quorum // if not nil, it also ends when these members have passed
 	over   chan struct{}
 }
+
+// A quorum reports whether something holds for enough members.
+type quorum func(holds func(raft.NodeID) bool) bool
 
 // Examine has all members test their disks, which an idle cluster does not use. It returns when each has passed, is
 // silent, or is named in Status.Verdict. For a hung disk that takes about two seconds.
 func (h *Host) Examine(ctx context.Context) error { return h.examine(ctx, nil) }
 
-func (h *Host) examine(ctx context.Context, enough *raft.Configuration) error {
+func (h *Host) examine(ctx context.Context, enough quorum) error {
 	t := &trial{ctx: ctx, enough: enough, over: make(chan struct{})}
 	for asked := h.judging.asked; ; asked = nil {
 		select {
@@ -66,7 +70,22 @@ func (h *Host) examineFor(ctx context.Context, changes []raft.Change) error {
 		slices.ContainsFunc(changes, func(c raft.Change) bool { return c.Force }) {
 		return nil
 	}
-	return h.examine(ctx, &next)
+	return h.examine(ctx, next.Majority)
+}
+
+// checkTransfer returns why a transfer would leave the cluster without a leader that works. It tests the disks only for
+// a named successor, since a member that stops must not wait.
+func (h *Host) checkTransfer(ctx context.Context, to raft.NodeID) error {
+	if config := h.latest().Config; to != 0 {
+		if err := h.examine(ctx, func(passed func(raft.NodeID) bool) bool { return passed(to) && config.Majority(passed) }); err != nil {
+			return err
+		}
+	}
+	s := h.latest()
+	if why := progress.KeepsLeader(&s.Verdict, &s.Config, to); why != "" {
+		return errors.New(why)
+	}
+	return nil
 }
 
 // judgeProgress is called by the loop after each turn. It may add to out.
@@ -128,7 +147,7 @@ func (h *Host) obey(o progress.Orders, now raft.Time, out *replica.Effects) {
 func (j *judging) endTrials() {
 	j.trials = slices.DeleteFunc(j.trials, func(t *trial) bool {
 		passed := func(id raft.NodeID) bool { return j.judge.Passed(t.Trial, id) }
-		over := j.judge.Over(t.Trial) || t.enough != nil && t.enough.Majority(passed)
+		over := j.judge.Over(t.Trial) || t.enough != nil && t.enough(passed)
 		if over {
 			close(t.over)
 		}

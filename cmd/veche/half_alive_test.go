@@ -178,3 +178,22 @@ func TestHalfAlive_SlowDisksKeepTheLeader(t *testing.T) {
 		}
 	})
 }
+
+// Goal: a transfer that cannot succeed is refused, and costs no election. Method: the disks hang while nothing is written.
+func TestHalfAlive_TransferTestsTheDisks(t *testing.T) {
+	t.Parallel()
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		leader := c.Leader()
+		term, others := leader.Status().Term, c.Others(leader)
+		for k, args := range [][]string{{"transfer", others[0].Name}, {"transfer"}} {
+			c.Pass(5 * time.Second)
+			for _, m := range others[:k+1] {
+				m.HangDisk()
+			}
+			if code, text := runAt(c, leader, args...); code == 0 || !strings.Contains(text, others[0].Name+" is stuck") || leader.Status().Term != term {
+				c.Fatalf("%q ends with %d: %s", args, code, text)
+			}
+			others[0].HealDisk()
+		}
+	})
+}

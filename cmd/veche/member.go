@@ -309,7 +309,7 @@ func (m *memberCall) change(ctx context.Context, changes ...server.MemberChange)
 		if err == nil {
 			return r, nil
 		}
-		if errors.Is(err, rpctypes.ErrGRPCUnhealthy) {
+		if errors.Is(err, rpctypes.ErrGRPCUnhealthy) || errors.Is(err, rpctypes.ErrGRPCLearnerNotReady) {
 			return nil, fmt.Errorf("%w%s", &changeError{err, begun}, m.findingsAt(ctx, e))
 		}
 		if last = err; isVerdict(err) {

@@ -254,6 +254,9 @@ func (s *Service) transferAsLeader(ctx context.Context, q *api.TransferRequest) 
 			return nil, ErrBadTransferee
 		}
 	}
+	if to == 0 {
+		s.Examine(ctx) // for a named successor, the host does that
+	}
 	if to != s.cfg.Self {
 		if err := s.cfg.Node.Transfer(ctx, to); err != nil {
 			if ctx.Err() != nil {

@@ -7,7 +7,7 @@ import (
 	"veche/raft"
 )
 
-// This file says what a Verdict means for the probes of the service and of the library.
+// This file says what a Verdict means for the probes of the service and of the library, and for a transfer.
 
 // hungAlone is how long the state machine of an only voter may make no progress before it counts as hung. No other
 // member shows whether the command is merely slow.
@@ -58,6 +58,17 @@ func Unready(v *Verdict, c *raft.Configuration) string {
 		return ""
 	}
 	return Tell(v.Own, c)
+}
+
+// KeepsLeader returns why leadership must not be transferred to a member, or to any if that is 0. Otherwise it returns "".
+func KeepsLeader(v *Verdict, c *raft.Configuration, to raft.NodeID) string {
+	if v.Blocked {
+		return Unhealthy(v, c)
+	}
+	if f := Of(v, to); f.Cause != None {
+		return Tell(f, c)
+	}
+	return ""
 }
 
 // AllWait reports whether a request that waits at this member would also wait at the leader.
