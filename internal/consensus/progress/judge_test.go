@@ -264,3 +264,11 @@ func TestJudge_SuspensionIsNoWait(t *testing.T) {
 	p.after(1, "")
 	p.after(1, "state_machine")
 }
+
+func TestPatience_IsTwoSecondsWithEtcdsTimingToo(t *testing.T) {
+	for _, ms := range [][3]raft.Duration{{300, 300, 2000}, {2000, 2000, 2000}, {10_000, 10_000, 5000}, {300, 6000, 6000}} {
+		if got := Patience(ms[0]*raft.Millisecond, ms[1]*raft.Millisecond); got != ms[2]*raft.Millisecond {
+			t.Error(ms, got)
+		}
+	}
+}

@@ -31,6 +31,10 @@ const (
 )
 
 // Patience returns how long work may wait, given the longest election timeout as it is configured and as it is in force.
+// A timeout that has grown shows real delays, while a configured one is mostly a margin.
 func Patience(configured, inForce raft.Duration) raft.Duration {
-	return max(patienceMin, 2*configured, inForce)
+	if inForce > configured {
+		return max(patienceMin, inForce)
+	}
+	return max(patienceMin, configured/2)
 }
