@@ -140,7 +140,7 @@ func (h *Host) ReadNoted(ctx context.Context, note string, fn func(sm StateMachi
 // Backup can be called on any member. Until the capture is dropped, memory is kept for
 // everything that changes.
 //
-// If so many voters have lost their data directories that no leader can be elected, such a member
+// A member without a data directory may have the only copy. If it hears no majority that could elect a leader, it
 // captures what it has applied, which may lack the latest commands.
 func (h *Host) Backup(ctx context.Context) (*Capture, error) {
 	if h.stranded() {

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"slices"
 	"sync/atomic"
 
 	"veche/internal/consensus/progress"
@@ -88,10 +87,8 @@ func (h *Host) regainDirectory() bool {
 	return h.writeOrHold(nil)
 }
 
-// stranded reports whether this member has lost its directory and its leader, and too few voters have one to elect another.
+// stranded reports whether this member has lost its directory and its leader, and hears too few sound voters to elect another.
 func (h *Host) stranded() bool {
 	s := h.latest()
-	return s.Verdict.Own.Cause == progress.Deleted && s.Leader == 0 && !s.Config.Majority(func(id raft.NodeID) bool {
-		return !slices.ContainsFunc(s.Verdict.Findings, func(f progress.Finding) bool { return f.Member == id && f.Cause == progress.Deleted })
-	})
+	return s.Verdict.Own.Cause == progress.Deleted && s.Leader == 0 && s.Verdict.Blocked
 }

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"veche/internal/consensus/progress"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
 	"veche/internal/daemon/repair"
@@ -203,6 +204,15 @@ func (b *backupCall) receiveFile(ctx context.Context, to *os.File) (*server.Back
 	return b.receive(ctx, to, func(error) error { return errors.Join(to.Truncate(0), seekStart(to)) })
 }
 
+// warnIfStranded says so if a backup is from a member that has neither a data directory nor a leader.
+func (b *backupCall) warnIfStranded(ctx context.Context, endpoint string) {
+	ctx, cancel := context.WithTimeout(ctx, b.timeout)
+	defer cancel()
+	if v := view.Fetch(ctx, endpoint); v.Judges() && v.LeaderID == "" && v.Report.Progress.Cause == progress.Deleted.String() {
+		fmt.Fprintf(b.progress, "%s knows no leader, so this backup may lack the latest writes; take one from each member that still runs\n", v.Label())
+	}
+}
+
 // receive asks one member after the other for a backup, and checks it on its way. After each failure
 // it calls undo, which takes back what was written, or ends the attempts with an error.
 func (b *backupCall) receive(ctx context.Context, to io.Writer, undo func(cause error) error) (*server.Backup, int64, error) {
@@ -217,6 +227,7 @@ func (b *backupCall) receive(ctx context.Context, to io.Writer, undo func(cause 
 		r.line.end()
 		switch {
 		case err == nil && r.disk == nil:
+			b.warnIfStranded(ctx, endpoint)
 			return k, r.size, nil
 		case ctx.Err() != nil, r.disk != nil:
 			return nil, 0, b.unwritten(cmp.Or(r.disk, err))
@@ -224,7 +235,7 @@ func (b *backupCall) receive(ctx context.Context, to io.Writer, undo func(cause 
 		cause := endpoint + ": " + view.ChangeText(err)
 		if errors.Is(err, rpctypes.ErrGRPCNoLeader) {
 			cause = "no member leads, so it is not certain what the cluster has acknowledged; start the missing members. " +
-				"If a majority is lost for good, the data directory of each survivor is a copy: veche recover"
+				"If a majority is lost for good, the data directory of each survivor is a copy: veche recover" + b.findingsAt(ctx, endpoint)
 		}
 		if !slices.Contains(causes, cause) {
 			if causes = append(causes, cause); status.Code(err) == codes.DataLoss { // the next backup records that loss

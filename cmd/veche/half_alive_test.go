@@ -2,6 +2,8 @@ package main
 
 import (
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,6 +11,7 @@ import (
 	"time"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 // An ailment leaves a member half alive.
@@ -194,6 +197,27 @@ func TestHalfAlive_TransferTestsTheDisks(t *testing.T) {
 				c.Fatalf("%q ends with %d: %s", args, code, text)
 			}
 			others[0].HealDisk()
+		}
+	})
+}
+
+// Goal: the last copy can be saved, although the first login at a member usually needs a write.
+func TestHalfAlive_UserSavesTheLastCopy(t *testing.T) {
+	t.Parallel()
+	testbed.Options{Flags: []string{"--bcrypt-cost=4"}}.Virtual(t, 3, func(c *testbed.Cluster) {
+		last, file := c.Follower(), filepath.Join(c.TempDir(), "rescue")
+		enableUsers(c, last)
+		c.Pass(2 * time.Second)
+		testenv.Check(c, os.RemoveAll(last.Dir()))
+		for _, m := range c.Others(last) {
+			m.Kill()
+		}
+		c.Pass(5 * time.Second)
+		if code, text := runAt(c, last, "backup", file, "--user=root:wrong"); code == 0 {
+			c.Fatal(text)
+		}
+		if text := mustRunAt(c, last, "backup", file, "--user=root:secret"); !strings.Contains(text, "may lack the latest writes") {
+			c.Error(text)
 		}
 	})
 }

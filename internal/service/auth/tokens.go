@@ -72,7 +72,7 @@ func (t *tokens) issue(ctx context.Context, user string, revision uint64) (strin
 	return jwt.NewWithClaims(t.jwt.method, c).SignedString(t.jwt.private)
 }
 
-// sign returns a simple token. The first one publishes the signer.
+// sign returns a simple token. The first one publishes the signer. While that is not possible, a token is valid only at this member.
 func (t *tokens) sign(ctx context.Context, c *claims) (string, error) {
 	if !t.cluster.Auth().HasSigner(t.signer) {
 		if err := t.cluster.AddSigner(ctx, t.signer); err != nil {
@@ -83,7 +83,11 @@ func (t *tokens) sign(ctx context.Context, c *claims) (string, error) {
 	c.ExpiresAt = jwt.NewNumericDate(time.Now().Add(t.ttl + time.Second)) // it is rounded down
 	token := jwt.NewWithClaims(jwt.SigningMethodEdDSA, c)
 	token.Header[signerField] = base64.RawURLEncoding.EncodeToString(t.signer)
-	return token.SignedString(t.private)
+	signed, err := token.SignedString(t.private)
+	if err == nil && !t.cluster.Auth().HasSigner(t.signer) {
+		t.use(signed, &login{actor: store.Actor{User: c.Username, Issued: uint64(c.Revision)}, slides: true})
+	}
+	return signed, err
 }
 
 // isUserToken reports whether a secret has the form of a JWT, which those of veche certs do not.
