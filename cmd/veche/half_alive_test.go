@@ -188,7 +188,7 @@ func TestHalfAlive_TransferTestsTheDisks(t *testing.T) {
 	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
 		leader := c.Leader()
 		term, others := leader.Status().Term, c.Others(leader)
-		for k, args := range [][]string{{"transfer", others[0].Name}, {"transfer"}} {
+		for k, args := range [][]string{{"transfer", "--to", others[0].Name}, {"transfer"}} {
 			c.Pass(5 * time.Second)
 			for _, m := range others[:k+1] {
 				m.HangDisk()
