@@ -295,6 +295,8 @@ const MESSAGES = [
   "digest",
   "room",
   "value",
+  "progress",
+  "probe",
 ];
 
 /** Reads one thing after another. */
