@@ -71,6 +71,10 @@ func (h *Host) runMender() {
 		for range len(h.mending.received) {
 			received = append(received, <-h.mending.received)
 		}
+		if h.directory.deleted.Load() { // a scrub would take each file that is not open for damaged
+			timer.Reset(directoryEvery)
+			continue
+		}
 		status := h.latest()
 		out := mender.Mend(replica.MendInput{Now: h.now(), Status: &status.Status, Received: received, View: h.betweenEntries})
 		h.carryOutMending(ctx, &out, &helpers)

@@ -34,7 +34,7 @@ func TestDeleted_ServersStillServeABackup(t *testing.T) {
 		folder  string
 	}{{1, ""}, {1, "values"}, {3, ""}} {
 		valuesOnDisk.Virtual(t, tc.servers, func(c *testbed.Cluster) {
-			const count = 14
+			const count = 7 // a server with a limit of 1,024 open files keeps only five files of values open
 			m := c.Members[0]
 			session := m.ZooKeeper(40 * time.Second)
 			putLarge(m, count)

@@ -161,6 +161,9 @@ func (f *Folder) use(op func(*Engine) error) error {
 		if !errors.Is(err, values.ErrDamaged) || tries == renewalsMax || f.Err() != nil {
 			return cmp.Or(f.Err(), err)
 		}
+		if err := f.cfg.awaitDirectory(); err != nil { // a failure would end the process, which may have the only copy of other data
+			return err
+		}
 		f.replace(e, err)
 	}
 }
