@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
@@ -195,6 +197,10 @@ func TestHalfAlive_TransferTestsTheDisks(t *testing.T) {
 			}
 			if code, text := runAt(c, leader, args...); code == 0 || !strings.Contains(text, others[0].Name+" is stuck") || leader.Status().Term != term {
 				c.Fatalf("%q ends with %d: %s", args, code, text)
+			}
+			move := &pb.MoveLeaderRequest{TargetID: uint64(leader.AwaitVoters(c.Members...)[others[0].Name])}
+			if _, err := pb.NewMaintenanceClient(leader.Conn()).MoveLeader(c.Context(), move); err == nil || !strings.Contains(err.Error(), " is stuck") {
+				c.Fatal("etcd's client gets", err)
 			}
 			others[0].HealDisk()
 		}

@@ -126,6 +126,9 @@ func (m *maintenanceService) MoveLeader(ctx context.Context, r *pb.MoveLeaderReq
 	case errors.Is(err, rpctypes.ErrGRPCBadLeaderTransferee), errors.Is(err, rpctypes.ErrGRPCNotLeader), errors.Is(err, rpctypes.ErrGRPCCanceled):
 		return nil, err
 	}
+	if st := m.s.cfg.Service.State(); progress.KeepsLeader(&st.Verdict, &st.Config, raft.NodeID(r.GetTargetID())) != "" {
+		return nil, err // it names the stuck member, and etcd has no such refusal
+	}
 	return nil, errNoTransfer
 }
 
