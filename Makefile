@@ -50,7 +50,7 @@ AWK = $(if $(shell command -v mawk),mawk -W interactive,awk)
 ## run the tests that need only Go
 test:
 	@! gofmt -l . | sed 's/$$/ is not formatted; run make fix/' | grep .
-	@echo 'Testing. On two cores this takes about two minutes, and three to five the first time.'
+	@echo 'Testing. On two cores this takes two to three minutes, and three to five the first time.'
 	@began=$$(date +%s); export $(LAZY_GC); packages=$$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...) || exit; \
 	{ $(QUICK) $(ARGS) $$packages; code=$$?; \
 	  go build -buildvcs=false -ldflags=-w -o bin/quick/veche ./cmd/veche && \
