@@ -10,7 +10,7 @@ import (
 )
 
 // While a file is missing that a restart needs, the writer confirms nothing, as if its disk hung. So the member
-// acknowledges no entry and gives no vote. It keeps running, since its memory may have the only copy of the data.
+// acknowledges no entry and does not vote. It keeps running, since its memory may have the only copy of the data.
 // It goes on if the files are put back, or if the scrubber can write them again.
 
 // directory is what the writer knows about the data directory.
@@ -64,7 +64,7 @@ func (h *Host) watchDirectory() bool {
 	} else if d.looks++; d.looks == repairLooks {
 		signal(h.scrubbing.due)
 	}
-	if s := h.latest(); s.Role == raft.Leader && s.Verdict.Relieved { // the core gives way only if a write waits
+	if s := h.latest(); s.Role == raft.Leader && s.Verdict.Relieved { // the core transfers leadership only if a write waits
 		h.deliver(func(in *replica.Inbox) { in.Transfer(h.group, 0) })
 	}
 	return true

@@ -154,7 +154,7 @@ func TestHalfAlive_ChangeTestsTheDisks(t *testing.T) {
 	})
 }
 
-// Goal: a leader gives way although its link loses only the writes that a follower forwards.
+// Goal: a leader resigns although its link loses only the writes that a follower forwards.
 func TestHalfAlive_ForwardedWriteMovesTheLeader(t *testing.T) {
 	t.Parallel()
 	testbed.Virtual(t, 3, func(c *testbed.Cluster) {

@@ -48,7 +48,7 @@ func statusSays(c *testbed.Cluster, code int, want string, flags ...string) time
 	return time.Since(began)
 }
 
-// putAndWait gives the members work, and the time to judge it.
+// putAndWait sends a put, and waits until the members have judged it.
 func putAndWait(c *testbed.Cluster, m *testbed.Member) {
 	ctx, cancel := context.WithTimeout(c.Context(), time.Second)
 	defer cancel()

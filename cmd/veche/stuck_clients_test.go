@@ -63,7 +63,7 @@ func TestStuckMember_StewardMovesOn(t *testing.T) {
 	})
 }
 
-// Goal: a steward that votes has no other server. It outlasts a follower's hung disk, and gives way if its voter applies nothing.
+// Goal: a steward that votes has no other server. It outlasts a follower's hung disk, and ends its term if its voter applies nothing.
 func TestStuckMember_VotingSteward(t *testing.T) {
 	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
 		all := []*testbed.Member{c.Add("a"), c.Add("b"), c.Add("c")}
