@@ -19,6 +19,7 @@ type files struct {
 	readers   *readers
 	opened    openFiles
 	pins      pins
+	blobs     blobSizes
 	rewriting atomic.Value                 // the path of the blob file that Pebble has last begun to rewrite
 	manifest  atomic.Pointer[manifestPart] // what is synced of the newest MANIFEST; nil if that is not known
 }
@@ -64,7 +65,7 @@ func (f *files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, e
 	if number, ok := strings.CutPrefix(f.PathBase(name), manifestPrefix); ok {
 		made = &manifestFile{File: made, written: manifestPart{number: number}, synced: &f.manifest}
 	}
-	return file{made, f, hasData(name)}, nil
+	return file{made, f, name, hasData(name)}, nil
 }
 
 // writeFile makes a private file, and syncs it. After an error it leaves none.
@@ -107,6 +108,7 @@ func (f *files) Remove(name string) error {
 		return err
 	}
 	f.opened.forget(name)
+	f.blobs.forget(name)
 	if f.pins.drop(name); f.e.cfg.isGone() {
 		return nil // if the directory comes back, the next start removes the file
 	}
@@ -135,7 +137,7 @@ func (f *files) OpenDir(name string) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return file{dir, f, true}, nil
+	return file{dir, f, name, true}, nil
 }
 
 // syncDir syncs the Engine's directory, or makes the Engine fail.
@@ -148,6 +150,7 @@ func (f *files) syncDir() {
 type file struct {
 	vfs.File
 	files *files
+	name  string
 	// Pebble panics if a directory or a blob file cannot be synced, so only the Engine learns of errors
 	// if silent is set. Pebble's work then fails at the MANIFEST.
 	silent bool
@@ -161,6 +164,7 @@ func (f file) change(do func() error) error {
 }
 
 func (f file) Write(p []byte) (int, error) {
+	f.files.blobs.add(f.name, int64(len(p)))
 	rest := p
 	err := f.files.grow(len(p), func() error {
 		n, err := f.File.Write(rest)

@@ -21,7 +21,7 @@ func (e *Engine) Fit(working, room int64) {
 	e.flushBytes.Store(min(int64(e.cfg.bufferBytes()), working/4))
 	_ = e.use(func(db *pebble.DB) error {
 		m := db.Metrics()
-		allowed := garbageAllowed(db, m, room)
+		allowed := garbageAllowed(m, e.files.blobs.largest(), room)
 		before := math.Float64frombits(e.garbage.Swap(math.Float64bits(allowed)))
 		if has := 1 - float64(m.BlobFiles.ReferencedValueSize)/float64(m.BlobFiles.ValueSize); allowed < has && has <= before {
 			_, _ = db.AsyncFlush() // Pebble looks for rewrites after a flush, and reports a failure itself
@@ -32,14 +32,10 @@ func (e *Engine) Fit(working, room int64) {
 
 // garbageAllowed returns the part of the blob files that may be dropped values. It is 1, which stops rewrites,
 // if there may be no room for one: a rewrite that failed would fail again after each restart.
-func garbageAllowed(db *pebble.DB, m *pebble.Metrics, room int64) float64 {
+func garbageAllowed(m *pebble.Metrics, largest, room int64) float64 {
 	blobs := m.BlobFiles
 	if uint64(room)/garbageRoomPart > blobs.LiveSize || blobs.ValueSize == 0 {
 		return garbageRatio
-	}
-	var largest uint64
-	for b := range db.DebugCurrentVersion().BlobFiles.All() {
-		largest = max(largest, b.Physical.Size)
 	}
 	// Pebble takes the emptiest file, which is no fuller than the average.
 	if all := float64(blobs.ValueSize); float64(largest)*float64(blobs.ReferencedValueSize)/all <= float64(room) {

@@ -2,6 +2,8 @@ package engine
 
 import (
 	"errors"
+	"math"
+	"runtime"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -61,7 +63,7 @@ func TestFit_RewritesWithinTheRoom(t *testing.T) {
 	}
 	db := e.db.Load()
 	for room, want := range map[int64]float64{1 << 30: garbageRatio, working / 2: garbageRatioMin, working / 8: 1} {
-		if got := garbageAllowed(db, db.Metrics(), room); got != want {
+		if got := garbageAllowed(db.Metrics(), e.files.blobs.largest(), room); got != want {
 			t.Errorf("with room for %d bytes the garbage may be %v, want %v", room, got, want)
 		}
 	}
@@ -84,4 +86,31 @@ func TestPut_AfterARestartWritesOnlyWhatIsMissing(t *testing.T) {
 		t.Errorf("110 values take %d bytes", size)
 	}
 	mustHave(t, e, 110, func(int) bool { return false })
+}
+
+// Goal: no rewrite is allowed without room, whatever Pebble does meanwhile. Method: call Fit without a pause beside
+// flushes and compactions. The race detector sees if that reads what they release.
+func TestFit_BesideCompactions(t *testing.T) {
+	cfg := testConfig(vfs.NewMem())
+	cfg.Reserve = new(endless)
+	e := open(t, cfg)
+	check(errors.Join(fill(e, 0, 10), e.Flush(), e.Close()))
+	e = open(t, cfg)
+	mustRefuse := func() {
+		if e.Fit(1<<20, 1); e.garbage.Load() != math.Float64bits(1) {
+			t.Error("a rewrite is allowed without room")
+		}
+	}
+	mustRefuse()
+	var done atomic.Bool
+	go func() {
+		defer done.Store(true)
+		for n := 10; n < 200; n++ {
+			check(errors.Join(fill(e, n, n+1), e.Shrink(t.Context())))
+		}
+	}()
+	for !done.Load() {
+		mustRefuse()
+		runtime.Gosched()
+	}
 }

@@ -24,7 +24,7 @@ func Open(cfg Config) (*Engine, error) {
 	e.working, e.fail = context.WithCancelCause(context.Background())
 	e.sound, e.harm = context.WithCancelCause(e.working)
 	e.files = &files{FS: cfg.FS, e: e, readers: newReaders(cfg.Files - ownFiles - cfg.pinsMax()), opened: openFiles{names: map[*openFile]string{}}}
-	e.files.pins.files = map[string]vfs.File{}
+	e.files.pins.files, e.files.blobs.bytes = map[string]vfs.File{}, map[string]int64{}
 	names, err := cfg.FS.List(cfg.Dir)
 	for _, name := range names {
 		e.files.pin(cfg.FS.PathJoin(cfg.Dir, name))
@@ -68,8 +68,9 @@ func (e *Engine) check() error {
 	if err := e.checkManifest(db); err != nil {
 		return err
 	}
-	for b := range db.DebugCurrentVersion().BlobFiles.All() {
+	for b := range db.DebugCurrentVersion().BlobFiles.All() { // nothing replaces the version of a read-only database
 		name := e.files.blobPath(b.Physical.FileNum)
+		e.files.blobs.add(name, int64(b.Physical.Size))
 		if info, err := e.cfg.FS.Stat(name); err != nil {
 			return err
 		} else if uint64(info.Size()) != b.Physical.Size {
