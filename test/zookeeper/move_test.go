@@ -55,7 +55,7 @@ func (c client) churn(random *rand.Rand, counter string, acknowledged *atomic.In
 }
 
 // Goal: an ensemble that is killed under writes is imported with all that it has acknowledged, every Stat is ZooKeeper's, and
-// a master keeps its session. Method: Veche takes over the ports. A ZooKeeper that starts from the same files tells the truth.
+// a master keeps its session. Method: Veche takes over the ports. A ZooKeeper that starts from the same logs tells the truth.
 func TestMove_InUnderWrites(t *testing.T) {
 	t.Parallel()
 	bed, java, e := successors(t, 3), compileJava(t, "testdata/Steadfast.java"), originals(t, 3, 1)
@@ -100,6 +100,7 @@ func TestMove_InUnderWrites(t *testing.T) {
 	truth := originals(t, 1, 1)[0]
 	truth.configure(longSessions)
 	adopt(e[newest].Dir(), truth)
+	truth.keepWhatItCanRead()
 	want := treeText(t, serve(truth)[0])
 	for i, port := range ports {
 		mustHaveTree(t, port, want)
@@ -139,6 +140,18 @@ func othersThan(e []*original, member int) (flags []string) {
 func adopt(dataDir string, all ...*original) {
 	for _, z := range all {
 		testenv.Check(z.t, os.CopyFS(filepath.Join(z.Dir(), "version-2"), os.DirFS(filepath.Join(dataDir, "version-2"))))
+	}
+}
+
+// keepWhatItCanRead removes the files of a killed member at which ZooKeeper's own start may fail. Those are a log that
+// has no record yet, and the snapshots that were taken under writes, since their tables can lack an ACL.
+func (z *original) keepWhatItCanRead() {
+	const logHeaderBytes = 16
+	for _, file := range must(filepath.Glob(filepath.Join(z.Dir(), "version-2", "*.*"))) {
+		parts := strings.Split(filepath.Base(file), ".")
+		if parts[0] == "snapshot" && parts[1] != "0" || parts[0] == "log" && must(os.Stat(file)).Size() <= logHeaderBytes {
+			testenv.Check(z.t, os.Remove(file))
+		}
 	}
 }
 

@@ -67,8 +67,9 @@ func serve(all ...*original) (ports []string) {
 		z.start()
 	}
 	for _, z := range all {
-		if !testenv.Await(child.Patience, 50*time.Millisecond, func() bool { return strings.Contains(srvrOf(z.port, time.Second), "Mode: ") }) {
-			z.t.Fatalf("ZooKeeper does not serve at %s", z.port)
+		settled := func() bool { return !z.Process().Runs() || strings.Contains(srvrOf(z.port, time.Second), "Mode: ") }
+		if !testenv.Await(child.Patience, 50*time.Millisecond, settled) || !z.Process().Runs() {
+			z.t.Fatalf("ZooKeeper does not serve at %s: %.600q", z.port, z.Process().Log.String())
 		}
 		ports = append(ports, z.port)
 	}
@@ -89,6 +90,8 @@ func srvrOf(address string, limit time.Duration) string {
 }
 
 func (z *original) start() {
-	z.Exec("java", "-cp", classPath, "-Dzookeeper.jmx.log4j.disable=true", "-Dzookeeper.DigestAuthenticationProvider.superDigest="+superDigest,
+	logging := strings.Replace(classPath, "slf4j-nop", "slf4j-simple", 1)
+	z.Exec("java", "-cp", logging, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
+		"-Dzookeeper.jmx.log4j.disable=true", "-Dzookeeper.DigestAuthenticationProvider.superDigest="+superDigest,
 		"-Dznode.container.checkIntervalMs=86400000", "-Dzookeeper.extendedTypesEnabled=true", "org.apache.zookeeper.server.quorum.QuorumPeerMain", "./zoo.cfg")
 }
