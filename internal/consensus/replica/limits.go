@@ -57,7 +57,7 @@ const (
 	fetchWindow = 8
 
 	// serveMax limits the chunks that are read for one peer at a time, servesMax those for
-	// all: a peer requests fetchWindow, and some of them again.
+	// all: a peer requests fetchWindow, and may begin anew meanwhile.
 	serveMax  = 2 * fetchWindow
 	servesMax = 4 * serveMax
 

@@ -162,12 +162,15 @@ func TestServe_IsBoundedAndForMembersOnly(t *testing.T) {
 		t.Fatalf("a stranger is served: %+v", out.Snapshots[0])
 	}
 	for k := range 3 * serveMax {
-		l.loop.Receive([]raft.Message{ask(f.id, uint64(k))})
+		l.loop.Receive([]raft.Message{ask(f.id, uint64(k)), ask(f.id, uint64(k))})
 	}
 	l.loop.Turn(w.now, w.now, &out)
 	reads := 0
 	for _, k := range out.Snapshots {
 		if k.kind == workRead {
+			if k.offset != uint64(reads) {
+				t.Fatalf("the chunk at %d is read again before it was sent", k.offset)
+			}
 			reads++
 			if k.length > chunkBytes {
 				t.Errorf("a chunk of %d bytes is read", k.length)

@@ -29,7 +29,7 @@ func (g *Group) Serving(now raft.Time) []SnapshotProgress {
 	var all []SnapshotProgress
 	for k := range g.serving {
 		s := &g.serving[k]
-		if s.began == 0 || s.total != 0 && s.reached == s.total && s.reading == 0 {
+		if s.began == 0 || s.total != 0 && s.reached == s.total && len(s.reading) == 0 {
 			continue // not begun, or complete
 		}
 		all = append(all, SnapshotProgress{Peer: s.peer, Index: s.file.index, Bytes: s.reached, Total: s.total,

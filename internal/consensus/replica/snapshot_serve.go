@@ -11,7 +11,7 @@ import (
 type serving struct {
 	peer    raft.NodeID
 	file    snapshotFile
-	reading int       // chunks that the Keeper is reading
+	reading []chunkID // chunks that the Keeper is reading
 	last    raft.Time // when the peer last requested a chunk
 	silent  bool      // for serveIdle or longer
 	offered bool      // by the core, so the peer is done once its log matches up to the file's entry
@@ -20,6 +20,12 @@ type serving struct {
 	first   uint64
 	reached uint64 // the end of the furthest chunk that was sent
 	total   uint64
+}
+
+// chunkID identifies a chunk of a snapshot.
+type chunkID struct {
+	file   snapshotFile
+	offset uint64
 }
 
 // pinSnapshot keeps open a snapshot that the core offers to a peer, so that it can be
@@ -66,11 +72,16 @@ func (g *Group) serve(m *raft.Message, now raft.Time, out *Effects) {
 		s.began, s.first, s.reached = now, q.Offset, q.Offset
 	}
 	s.last, s.silent = now, false
-	if s.reading >= serveMax || g.serves >= servesMax {
+	if len(s.reading) >= serveMax || g.serves >= servesMax {
 		g.ignored++
 		return
 	}
-	s.reading++
+	// A slow disk makes peers repeat their requests. Those reads would delay each workPin until its file is replaced.
+	chunk := chunkID{snapshotFile{q.Index, q.Term}, q.Offset}
+	if slices.Contains(s.reading, chunk) {
+		return
+	}
+	s.reading = append(s.reading, chunk)
 	g.serves++
 	out.Snapshots = append(out.Snapshots, &SnapshotWork{Group: g.id, kind: workRead, file: snapshotFile{q.Index, q.Term},
 		peer: m.From, offset: q.Offset, length: int(min(q.Length, chunkBytes)), request: m.Annex})
@@ -95,7 +106,7 @@ func (g *Group) chunkRead(w *SnapshotWork, out *Effects) {
 		return // the peer's row was deleted meanwhile
 	}
 	s := &g.serving[k]
-	s.reading--
+	s.reading = slices.DeleteFunc(s.reading, func(c chunkID) bool { return c == chunkID{w.file, w.offset} })
 	if w.err != nil && w.file.index == g.core.Status().Snapshot {
 		g.SnapshotSoon() // this member's newest file is damaged: replace it
 	}
@@ -118,7 +129,7 @@ func (g *Group) closeInstalledFiles(now raft.Time, out *Effects) {
 	g.servesDue = now + raft.Time(serveLookEvery)
 	for _, p := range g.core.Status().Peers {
 		k := slices.IndexFunc(g.serving, func(s serving) bool {
-			return s.peer == p.ID && s.offered && s.reading == 0 && p.Match >= s.file.index
+			return s.peer == p.ID && s.offered && len(s.reading) == 0 && p.Match >= s.file.index
 		})
 		if k >= 0 {
 			g.stopServing(k, out)
@@ -143,7 +154,7 @@ func (g *Group) closeIdleFiles(now raft.Time, out *Effects) {
 	status := g.core.Status()
 	for k := 0; k < len(g.serving); k++ {
 		s := &g.serving[k]
-		if now < s.last+raft.Time(serveIdle) || s.reading > 0 {
+		if now < s.last+raft.Time(serveIdle) || len(s.reading) > 0 {
 			continue
 		}
 		if slices.ContainsFunc(status.Peers, func(p raft.PeerStatus) bool { return p.ID == s.peer && p.Snapshot == s.file.index }) {
@@ -162,7 +173,7 @@ func (g *Group) closeIdleFiles(now raft.Time, out *Effects) {
 func (g *Group) serveWake() raft.Time {
 	w := raft.Never
 	for k := range g.serving {
-		if s := &g.serving[k]; s.reading == 0 { // otherwise the Keeper's answer will cause a turn
+		if s := &g.serving[k]; len(s.reading) == 0 { // otherwise the Keeper's answer will cause a turn
 			w = min(w, s.last+raft.Time(serveIdle))
 		}
 	}
