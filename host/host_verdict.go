@@ -138,6 +138,9 @@ func (h *Host) obey(o progress.Orders, now raft.Time, out *replica.Effects) {
 		j.told = in
 		h.loop.Tell(h.core, now, in, out)
 	}
+	for _, f := range o.Feeds {
+		h.loop.Tell(h.core, now, raft.Input{Kind: raft.InputFeed, Peer: f.To, Index: f.After}, out)
+	}
 	if o.Resign {
 		h.loop.Tell(h.core, now, raft.Input{Kind: raft.InputResign}, out)
 	}

@@ -233,6 +233,8 @@ func (c *Core) Step(now Time, in Input, out *Output) {
 		c.verdict = verdict{slices.Clone(in.Stuck), in.Stay, in.Abstain}
 	case InputResign:
 		c.resign()
+	case InputFeed:
+		c.feed(in.Peer, in.Index)
 	}
 	c.finish()
 }

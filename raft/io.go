@@ -42,6 +42,8 @@ const (
 	InputVerdict InputKind = 13
 	// InputResign makes a leader step down, and leave the next election to the others.
 	InputResign InputKind = 14
+	// InputFeed makes a leader send Peer some entries after Index, whatever that has acknowledged.
+	InputFeed InputKind = 15
 )
 
 // Input is one thing that happened. Only the fields that belong to its Kind are used.
@@ -55,10 +57,10 @@ type Input struct {
 	Note      string     // Read: see Config.Hear; with a note, a lease is never sufficient
 	Changes   []Change   // Change; not kept
 	Base      *Base      // Installed; not kept
-	Peer      NodeID     // Transfer, PeerDown, Offer
+	Peer      NodeID     // Transfer, PeerDown, Offer, Feed
 	Boot      Boot       // PeerDown
 	Died      bool       // PeerDown: the process is known to have ended
-	Index     Index      // Snapshotted, Installed, Room
+	Index     Index      // Snapshotted, Installed, Room, Feed
 	LogBytes  int        // Room
 	Stuck     []NodeID   // Verdict; not kept
 	Stay      bool       // Verdict

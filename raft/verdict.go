@@ -8,6 +8,9 @@ import "slices"
 // resignRest is how long a server leaves an election to the others, in election timeouts. After that they may need its log.
 const resignRest = 8
 
+// feedBytes limits the entries of an InputFeed.
+const feedBytes = 256 << 10
+
 // verdict is the latest InputVerdict.
 type verdict struct {
 	stuck         []NodeID // replaced, but never changed in place
@@ -30,6 +33,16 @@ func (c *Core) resign() {
 	}
 }
 
+// feed sends an AppendEntries outside the window of a peer. To Raft it is like one that the network has reordered.
+func (c *Core) feed(id NodeID, after Index) {
+	p := c.peer(id)
+	if c.role != Leader || p == nil || after < c.log.base || after >= c.log.last() {
+		return
+	}
+	aside := peer{id: id, session: p.session, next: after + 1}
+	c.sendAppend(&aside, c.log.batch(aside.next, min(feedBytes, c.cfg.MaxAppendBytes)))
+}
+
 // Progress is what a member tells each other one about its work.
 type Progress struct {
 	// Cause is what work has waited for too long, in the hosts' numbering, or 0. Waited is for how long.
@@ -39,7 +52,8 @@ type Progress struct {
 	Longest Duration
 	// Paused means that it applies nothing on purpose.
 	Paused bool
-	// Only a leader sends its last index, its commit index, and whether commits wait too long.
+	// A leader sends its last index, its commit index, and whether commits wait too long.
+	// A follower sends its commit index only to ask for an InputFeed.
 	Last, Commit Index
 	Blocked      bool
 	// A new Ask makes the receiver test its disk. Passed is the receiver's latest Ask that the sender's disk has passed.

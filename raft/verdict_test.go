@@ -63,3 +63,22 @@ func TestVerdict_AbstainsForAWhile(t *testing.T) {
 	}
 	c.until("a leader", 2000, func() bool { return c.leader() != nil })
 }
+
+// Goal: a follower that cannot even store its term learns what is committed, and counts for nothing.
+func TestFeed_ReachesAFollowerWithoutADisk(t *testing.T) {
+	c, old := withLevel(t, 3, LevelNow)
+	old.diskSlow = true
+	c.propose(old, 1, "x")
+	c.until("another leader", 3000, func() bool { return c.leader() != nil && c.leader() != old })
+	l := c.leader()
+	c.propose(l, 2, "y")
+	c.pass(200)
+	had := old.core.commit
+	for _, after := range []Index{l.core.commit + 1, l.core.commit, had} {
+		c.step(l, Input{Kind: InputFeed, Peer: old.id, Index: after})
+		c.step(old, Input{Kind: InputFeed, Peer: l.id, Index: after})
+	}
+	if c.pass(10); had == l.core.commit || old.core.commit != l.core.commit || l.core.peer(old.id).answered {
+		t.Errorf("its commit index has gone from %d to %d of %d, or it has answered", had, old.core.commit, l.core.commit)
+	}
+}

@@ -15,6 +15,8 @@
 //     and it still applies what the others commit.
 //  5. A leader gives way for its disk only if it is relieved. It resigns for its link only if probes pass among a
 //     majority without it. A member that would have to give way leaves elections to the others.
+//  6. A follower whose disk waits acknowledges nothing, so Raft soon sends it nothing. While it keeps its clients,
+//     the leader feeds it the committed entries all the same.
 //
 // A member that has paused, for room or before an entry, says so by other means. It is neither stuck nor a relief.
 // Nor is a member that is silent, or whose program is below raft.LevelProgress.

@@ -27,6 +27,7 @@ type Orders struct {
 	Test uint64
 	// Stay and Abstain are those of a raft.InputVerdict. Resign asks for a raft.InputResign.
 	Stay, Abstain, Resign bool
+	Feeds                 []Feed
 }
 
 // A Judge reaches the Verdict of one member.
@@ -44,6 +45,8 @@ type Judge struct {
 	receive, forward, commit meter
 	leader                   raft.NodeID
 	committed, applied       raft.Index // the first by the leader's word
+
+	followed raft.NodeID // the latest other member that has led
 
 	exchange
 }
@@ -76,7 +79,7 @@ func (j *Judge) Look(now raft.Time, f *Facts) Orders {
 	j.verdict = j.decide(f, passed)
 	j.askIfInDoubt()
 	j.urgent = false
-	return Orders{Send: j.messages(f), Test: j.test, Stay: j.stays(f), Abstain: j.abstains(f), Resign: j.resigns(f)}
+	return Orders{Send: j.messages(f), Test: j.test, Stay: j.stays(f), Abstain: j.abstains(f), Resign: j.resigns(f), Feeds: j.feeds(f)}
 }
 
 func (j *Judge) measure(f *Facts, passed raft.Duration) {
@@ -103,6 +106,9 @@ func (j *Judge) measure(f *Facts, passed raft.Duration) {
 	}
 	if f.Paused || f.Leader != j.leader || f.Leader == 0 {
 		j.receive, j.forward, j.commit, j.leader = meter{}, meter{}, meter{}, f.Leader
+	}
+	if f.Leader != 0 && f.Leader != j.self {
+		j.followed = f.Leader
 	}
 	j.longest.note(j.localWait(), passed, j.patience)
 }

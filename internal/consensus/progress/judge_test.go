@@ -272,3 +272,51 @@ func TestPatience_IsTwoSecondsWithEtcdsTimingToo(t *testing.T) {
 		}
 	}
 }
+
+// Goal: only a follower whose disk waits is fed, once for each report, and only while few of its writes wait.
+func TestJudge_FeedsAFollowerWhoseDiskWaits(t *testing.T) {
+	p := newPanel(t, 3)
+	feeds := func() (n int) {
+		for range raft.Second / tick {
+			p.m[0].orders.Feeds = nil
+			p.commit(0, 1, 2)
+			p.pass(0.05)
+			for _, f := range p.m[0].orders.Feeds {
+				if n++; f != (Feed{2, 1}) {
+					t.Errorf("the leader feeds %+v", f)
+				}
+			}
+		}
+		return n
+	}
+	hung := p.m[1]
+	hung.Commit, p.m[2].Commit = 1, 1
+	before := feeds()
+	hung.sync, hung.Stored.Given = never, 1
+	p.pass(1)
+	during := feeds()
+	hung.Stored.Given = unstoredMax
+	p.pass(1)
+	if after := feeds(); before != 0 || during < 3 || during > 6 || after != 0 {
+		t.Errorf("%d, %d and %d feeds in a second", before, during, after)
+	}
+}
+
+func TestJudge_IsWaryWhileWorkWaitsAtTheFormerLeader(t *testing.T) {
+	p := newPanel(t, 3)
+	former, next := p.m[0], p.m[1]
+	expect := func(wary bool) {
+		t.Helper()
+		if p.pass(4); next.Verdict().Wary != wary {
+			t.Errorf("want wary: %v", wary)
+		}
+	}
+	p.m[2].sync, p.m[2].Stored.Given = never, 1
+	expect(false)
+	former.sync, former.Stored.Given = never, 1
+	expect(true)
+	former.Role, next.Role, next.Leader = raft.Follower, raft.Leader, 2
+	expect(true)
+	former.sync = 0
+	expect(false)
+}

@@ -26,6 +26,9 @@ const (
 	// each report, and needs a connection without one to tell its level.
 	silentEvery = 3 * raft.Second
 
+	// unstoredMax is how many writes may wait for the disk of a member that is fed. Its core holds a reply for each.
+	unstoredMax = 1024
+
 	// reportedMax is the longest wait that a message can hold.
 	reportedMax = 100_000 * raft.Second
 )

@@ -33,6 +33,7 @@ type peer struct {
 	sent   raft.Progress
 	sentAt raft.Duration
 	owed   bool // it needs a report at once
+	fed    bool // since its latest report
 }
 
 var padding = make([]byte, probeBytes)
@@ -93,6 +94,7 @@ func (j *Judge) Hear(m *raft.Message) {
 		p.probedUntil = j.now + j.patience*3/4
 	case m.Progress != nil:
 		r := m.Progress
+		p.fed = false
 		p.owed = p.owed || p.boot != m.Boot || j.heard(p.id) == nil
 		j.urgent = j.urgent || p.owed || urgentNews(&p.report, r)
 		p.boot, p.term, p.report, p.heardUntil = m.Boot, m.Term, *r, j.now+repeatEvery+j.patience*3/4
@@ -143,6 +145,8 @@ func (j *Judge) report(f *Facts) raft.Progress {
 	}
 	if f.Role == raft.Leader {
 		r.Last, r.Commit, r.Blocked = f.LastIndex, f.Commit, j.commitsLate()
+	} else if j.wantsFeed(f) {
+		r.Commit = f.Commit
 	}
 	for _, p := range j.peers {
 		if j.probed(p) {

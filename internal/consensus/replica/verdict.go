@@ -19,7 +19,7 @@ func (g *Group) Restoring() bool { return g.restoring }
 // Send adds a message of the host to the effects of a turn, with the group's envelope.
 func (g *Group) Send(m raft.Message, out *Effects) { g.send(m.To, m, out) }
 
-// Tell passes a raft.InputVerdict or a raft.InputResign to a core, after a Turn and with its time and effects.
+// Tell passes an input of raft/verdict.go to a core, after a Turn and with its time and effects.
 func (l *Loop) Tell(g *Group, now raft.Time, in raft.Input, out *Effects) {
 	l.step(g, now, in, out)
 	out.Wake = min(out.Wake, g.nextWake())
