@@ -80,12 +80,16 @@ func (s *Service) runWarden() {
 func (s *Service) ward() (wait store.Time) {
 	for {
 		var leads raft.Term
-		if st := s.State(); st.Role == raft.Leader && st.HaltReason() == "" {
-			leads = st.Term
+		state := s.State()
+		if state.Role == raft.Leader && state.HaltReason() == "" {
+			leads = state.Term
 		}
 		var command []byte
 		next := func(st *store.Store) {
-			s.warden.with(func(rules *leases.Warden, now store.Time) { command, wait = rules.Next(st, leads, now) })
+			s.warden.with(func(rules *leases.Warden, now store.Time) {
+				rules.Wary = state.Verdict.Wary
+				command, wait = rules.Next(st, leads, now)
+			})
 		}
 		if leads == 0 {
 			next(nil)

@@ -218,3 +218,28 @@ func TestWarden_EndsALeaseUnderShortTerms(t *testing.T) {
 		}
 	}
 }
+
+// Goal: a wary leader needs no command for the leases that are renewed, ends the others in time, and closes the rest
+// once it is no longer wary.
+func TestWarden_SparesLeasesWhileWary(t *testing.T) {
+	l := newLeader()
+	for id := range store.Lease(2 * looksMax) {
+		l.grant(id+2, ttl)
+	}
+	l.leads, l.logTerm, l.Wary = 2, 2, true
+	for quarter := range 8 {
+		l.run(ttl / 4)
+		if l.Hear(Renewal([]store.Lease{1}), l.now); !Renewed(l.s, 1) {
+			t.Fatal("the renewal needs the log")
+		}
+		if n := l.s.LeaseCount(); quarter < 4 && n != 1+2*looksMax || quarter >= 4 && n != 1 {
+			t.Fatalf("after %d quarters of the TTL there are %d leases", quarter+1, n)
+		}
+	}
+	renewed := l.now
+	l.Wary = false
+	if l.run(1); Renewed(l.s, 1) {
+		t.Error("further elections could keep the lease alive")
+	}
+	l.expectEnd(t, renewed+ttl, punctual)
+}

@@ -1,0 +1,86 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"veche/internal/dev/testbed"
+)
+
+// Goal: disks that pause end no lease and no session, also if one pauses first. If that is the leader's, it has given
+// way by then, and cannot store its successor's term. Method: clients at all members, and writes beyond a probe's size.
+func TestPausedDisks_OneAfterTheOther(t *testing.T) {
+	t.Parallel()
+	for _, leads := range []bool{true, false} {
+		for _, lead := range []time.Duration{500 * time.Millisecond, 1800 * time.Millisecond, 4 * time.Second} {
+			t.Run(fmt.Sprint("leader=", leads, ",", lead), func(t *testing.T) {
+				testbed.Options{ZooKeeper: true}.Virtual(t, 3, func(c *testbed.Cluster) {
+					leader, first := c.Leader(), c.Follower()
+					if leads {
+						first = leader
+					}
+					tenants := []*tenant{newTenant(c, 0), newTenant(c, 1), newTenant(c, 2)}
+					c.Pass(tenantTTL/2 + rand.N(tenantTTL/3))
+					first.HangDisk()
+					for range lead / (100 * time.Millisecond) {
+						c.Others(first)[0].Put("load", strings.Repeat("v", 10_000), 0)
+						c.Pass(100 * time.Millisecond)
+					}
+					if gaveWay := c.Leader() != leader; gaveWay != (leads && lead > time.Second) {
+						c.Errorf("the leader has given way: %v", gaveWay)
+					}
+					for _, m := range c.Others(first) {
+						m.HangDisk()
+					}
+					c.Pass(3 * tenantTTL / 2)
+					for _, m := range c.Members {
+						m.HealDisk()
+						c.Pass(time.Second)
+					}
+					for _, x := range tenants {
+						if lost := x.lost.Load(); lost != nil {
+							c.Errorf("%s has lost %s", x, *lost)
+						} else if x.moved.Load() {
+							c.Errorf("%s was sent away", x)
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+// Goal: a steward that votes keeps a term of the default TTL if its voter leads with a hung disk, and if the other
+// disks then pause too.
+func TestPausedDisks_VotingStewardThatLeads(t *testing.T) {
+	t.Parallel()
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+		all := []*testbed.Member{c.Add("a"), c.Add("b"), c.Add("c")}
+		for _, m := range all {
+			m.Elect("--peers=" + testbed.List(all...))
+		}
+		all[0].App().Win("first")
+		c.Pass(3 * time.Second)
+		leads := func(m *testbed.Member) bool { return strings.Contains(m.Log(), "LEADS") }
+		master := all[slices.IndexFunc(all, leads)]
+		app, others := master.App(), c.Others(master)
+		app.Win("job")
+		master.HangDisk()
+		defer master.HealDisk()
+		others[0].App().Win("another")
+		if !keepsTerm(c, app, 5*time.Second) || !slices.ContainsFunc(others, leads) {
+			c.Fatal("the term has ended, or the voter has not given way")
+		}
+		for _, m := range others {
+			m.HangDisk()
+			defer m.HealDisk()
+		}
+		if !keepsTerm(c, app, 10*time.Second) {
+			c.Fatal("the pause of all disks has ended the term")
+		}
+	})
+}
