@@ -47,7 +47,8 @@ func TestHalfAlive_Matrix(t *testing.T) {
 	places := []struct {
 		name              string
 		servers, from, to int // the victims, in a list that begins with the leader
-	}{{"leader", 3, 0, 1}, {"all", 3, 0, 3}, {"follower", 3, 1, 2}, {"leader and follower", 3, 0, 2}, {"both followers", 3, 1, 3}, {"lone", 1, 0, 1}, {"two of five", 5, 0, 2}}
+	}{{"leader", 3, 0, 1}, {"all", 3, 0, 3}, {"follower", 3, 1, 2}, {"leader and follower", 3, 0, 2}, {"both followers", 3, 1, 3}, {"lone", 1, 0, 1}, {"two of five", 5, 0, 2},
+		{"far leader", 3, 0, 1}, {"far follower", 3, 1, 2}}
 	if testing.Short() {
 		places = places[:2]
 	}
@@ -58,6 +59,12 @@ func TestHalfAlive_Matrix(t *testing.T) {
 			}
 			t.Run(a.name+"/"+p.name, func(t *testing.T) {
 				testbed.Options{ZooKeeper: true}.Virtual(t, p.servers, func(c *testbed.Cluster) {
+					if strings.HasPrefix(p.name, "far") {
+						for _, m := range c.Members {
+							m.Delay(30*time.Millisecond, c.Others(m)...)
+						}
+						c.Pass(5 * time.Second)
+					}
 					leader := c.Leader()
 					a.try(c, append([]*testbed.Member{leader}, c.Others(leader)...)[p.from:p.to])
 				})
