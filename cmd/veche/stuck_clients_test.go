@@ -1,12 +1,14 @@
 package main
 
 import (
+	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"veche/internal/daemon/cli"
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: commands pass over a stuck member, and name the cause if there is no leader.
@@ -71,7 +73,7 @@ func TestStuckMember_VotingSteward(t *testing.T) {
 			m.Elect("--peers="+testbed.List(all...), "--ttl=10s")
 		}
 		all[0].App().Win("first")
-		if strings.Contains(all[0].Log(), "LEADS") { // it could not store the next term
+		if strings.Contains(all[0].Log(), "LEADS") { // see TestPausedDisks_VotingStewardThatLeads
 			all[0], all[1] = all[1], all[0]
 		}
 		master, app := all[0], all[0].App()
@@ -91,6 +93,25 @@ func TestStuckMember_VotingSteward(t *testing.T) {
 		}
 		app.AwaitUnready("its state machine")
 		all[2].App().Win("job")
+		master.MustLog("its own voter is stuck")
+	})
+}
+
+// Goal: a steward whose directory is deleted says so, and the election goes on without it.
+func TestStuckMember_StewardWithoutDirectory(t *testing.T) {
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+		all := []*testbed.Member{c.Add("a"), c.Add("b"), c.Add("c")}
+		for _, m := range all {
+			m.Elect("--peers=" + testbed.List(all...))
+		}
+		all[0].App().Win("job")
+		c.Pass(time.Second / 2)
+		testenv.Check(c, os.RemoveAll(all[0].Dir()))
+		if keepsTerm(c, all[0].App(), 10*time.Second) {
+			c.Fatal("the voter still serves its steward")
+		}
+		all[0].App().AwaitUnready("deleted")
+		all[1].App().Win("job")
 	})
 }
 

@@ -53,6 +53,14 @@ var explanations = map[election.Reason]string{
 	election.Deleted:   "another client deleted the key or revoked the lease, or the cluster was restored",
 }
 
+// explain returns the explanation of a reason. A steward that votes renews its lease through its own voter alone.
+func (h *history) explain(why election.Reason) string {
+	if why == election.Lapsed && h.cfg.Voter != nil {
+		return "the lease could not be renewed in time: no majority answered, the steward was paused, or its own voter is stuck"
+	}
+	return explanations[why]
+}
+
 const postponed = "the cluster was restored or recovered, and a master of the old cluster may still run"
 
 func span(t election.Time) time.Duration { return time.Duration(t).Round(100 * time.Microsecond) }
@@ -104,7 +112,7 @@ func (h *history) notice(n election.Notice) {
 	log := h.cfg.Log
 	switch n.Kind {
 	case election.LeaseLost:
-		log.Warn("lost the lease, and with it the place in all queues", "why", explanations[n.Why])
+		log.Warn("lost the lease, and with it the place in all queues", "why", h.explain(n.Why))
 	case election.Postponed:
 		log.Info("beginning no term yet", "why", postponed, "for", span(h.rules.Opens()-h.now()))
 	case election.Unwatch:
@@ -135,7 +143,7 @@ func (h *history) notice(n election.Notice) {
 		if len(s.queue) > 1 && s.queue[0].Token == n.Token {
 			s.successor = s.queue[1].Value
 		}
-		log.Info("term ended", "election", n.Election, "token", n.Token, "why", cmp.Or(h.cause, explanations[n.Why]), "lasted", span(s.ended-s.began))
+		log.Info("term ended", "election", n.Election, "token", n.Token, "why", cmp.Or(h.cause, h.explain(n.Why)), "lasted", span(s.ended-s.began))
 		h.cause = ""
 	}
 }
