@@ -142,6 +142,7 @@ func (f *Folder) replace(e *Engine, cause error) {
 	var err error
 	if !f.cfg.ReadOnly {
 		err = e.Flush()
+		_ = e.relink() // Close would free the last copy of a removed file
 	}
 	if _ = e.Close(); err == nil { // its files are given up, whatever Pebble reports
 		err = f.renew(cause)

@@ -61,7 +61,7 @@ func (f *files) pin(name string) {
 	if !hasData(name) || len(f.pins.files) >= f.e.cfg.pinsMax() || f.pins.files[name] != nil {
 		return
 	}
-	if file, err := f.FS.Open(name); err == nil {
+	if file, err := f.opened.open(f.FS, name); err == nil {
 		f.pins.files[name] = file
 	}
 }

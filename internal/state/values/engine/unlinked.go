@@ -14,6 +14,7 @@ import (
 
 // Pebble keeps files open, so it does not notice if another program removes one. Its values would be gone after
 // the next restart. A scrub therefore looks for such files, and writes them again while it still can.
+// So does a Folder before it closes a damaged Engine.
 
 // openFiles are the files that are open for reading.
 type openFiles struct {
