@@ -87,7 +87,7 @@ func (s *Service) ward() (wait store.Time) {
 		var command []byte
 		next := func(st *store.Store) {
 			s.warden.with(func(rules *leases.Warden, now store.Time) {
-				rules.Wary = state.Verdict.Wary
+				rules.StalledReign = store.Time(state.Verdict.StalledReign / raft.Millisecond)
 				command, wait = rules.Next(st, leads, now)
 			})
 		}

@@ -21,7 +21,9 @@ func (s *server) ward() {
 	if s.status.Role == raft.Leader {
 		leads = s.status.Term
 	}
-	s.warden.Wary = leads%3 == 2 && s.now()/s.w.cfg.TTL%4 != 0 // no lease may end early, whenever this is set
+	if s.warden.StalledReign = 0; leads%3 == 2 { // no lease may end early, whenever this is set
+		s.warden.StalledReign = leases.Forever
+	}
 	command, wait := s.warden.Next(s.store, leads, s.millis())
 	if command == nil {
 		if wait != leases.Forever {

@@ -46,7 +46,7 @@ type Judge struct {
 	leader                   raft.NodeID
 	committed, applied       raft.Index // the first by the leader's word
 
-	followed raft.NodeID // the latest other member that has led
+	reigns reigns
 
 	exchange
 }
@@ -107,9 +107,7 @@ func (j *Judge) measure(f *Facts, passed raft.Duration) {
 	if f.Paused || f.Leader != j.leader || f.Leader == 0 {
 		j.receive, j.forward, j.commit, j.leader = meter{}, meter{}, meter{}, f.Leader
 	}
-	if f.Leader != 0 && f.Leader != j.self {
-		j.followed = f.Leader
-	}
+	j.reigns.note(f, passed)
 	j.longest.note(j.localWait(), passed, j.patience)
 }
 

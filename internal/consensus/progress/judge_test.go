@@ -302,21 +302,23 @@ func TestJudge_FeedsAFollowerWhoseDiskWaits(t *testing.T) {
 	}
 }
 
-func TestJudge_IsWaryWhileWorkWaitsAtTheFormerLeader(t *testing.T) {
+func TestJudge_TellsOfAStalledPredecessor(t *testing.T) {
 	p := newPanel(t, 3)
 	former, next := p.m[0], p.m[1]
-	expect := func(wary bool) {
+	expect := func(seconds raft.Duration) {
 		t.Helper()
-		if p.pass(4); next.Verdict().Wary != wary {
-			t.Errorf("want wary: %v", wary)
+		if p.pass(4); (next.Verdict().StalledReign+raft.Second/2)/raft.Second != seconds {
+			t.Errorf("the reign has lasted %d ns, want %d s", next.Verdict().StalledReign, seconds)
 		}
 	}
 	p.m[2].sync, p.m[2].Stored.Given = never, 1
-	expect(false)
+	expect(0)
 	former.sync, former.Stored.Given = never, 1
-	expect(true)
+	expect(10)
 	former.Role, next.Role, next.Leader = raft.Follower, raft.Leader, 2
-	expect(true)
+	expect(10)
 	former.sync = 0
-	expect(false)
+	expect(0)
+	former.sync, former.Stored.Given, next.Term = never, 2, next.Term+1 // it follows itself
+	expect(0)
 }

@@ -25,9 +25,7 @@ func (j *Judge) decide(f *Facts, passed raft.Duration) Verdict {
 	}
 	serves := v.Own.Cause == Disk && !j.verdict.Away && j.behind.waited() < j.patience/4
 	v.Away = v.Relieved && !serves
-	if p := j.heard(j.followed); p != nil {
-		v.Wary = p.report.Longest >= j.patience/4
-	}
+	v.StalledReign = j.stalledReign(f)
 	return v
 }
 

@@ -84,7 +84,7 @@ type Verdict struct {
 	Away bool
 	// Blocked means that writes wait too long on every member, since no majority stores them.
 	Blocked bool
-	// Wary means that work waits at the leader that this member has followed last. If that is a pause of
-	// shared storage, the other disks may be next.
-	Wary bool
+	// StalledReign is 0 unless work waits at this member's leader, or at its predecessor if it leads itself.
+	// Then it is the length of that leader's term.
+	StalledReign raft.Duration
 }

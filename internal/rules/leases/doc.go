@@ -14,8 +14,8 @@
 // and a new leader closes all kept leases at once. Elections thus lengthen an abandoned lease once, by
 // about half its TTL. They cannot keep it alive, since a new leader advances the store's clock at once, and then at doubling intervals.
 //
-// A closed lease needs the disks for its next renewal. So while work waits at its predecessor, a new leader is wary,
-// and closes only the leases that fall silent.
+// A closed lease needs the disks for its next renewal, and disks often pause one after the other. So if work waits
+// at its predecessor, a new leader spares the leases whose TTL that one's term has exceeded. Then two elections can lengthen a lease.
 //
 // The package has no clock, lock or goroutine. Package sim/terms runs it on real Raft.
 //

@@ -4,12 +4,11 @@ import "veche/store"
 
 // A record is what a leader knows of a kept lease. Its times are on the stopwatch.
 type record struct {
-	id     store.Lease
-	heard  store.Time // no renewal that has succeeded was sent later
-	look   store.Time // when the lease may have been silent for too long
-	verb   byte       // of the notes that renew it
-	spared bool       // it became kept in an earlier term
-	place  int        // in looks
+	id    store.Lease
+	heard store.Time // no renewal that has succeeded was sent later
+	look  store.Time // when the lease may have been silent for too long
+	verb  byte       // of the notes that renew it
+	place int        // in looks
 }
 
 // looks is a heap of records, with the earliest look first. A note does not move its record, so that it costs little.

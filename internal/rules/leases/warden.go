@@ -11,8 +11,8 @@ import (
 // A Warden decides which commands end the leases of a store while its member leads. Its zero value
 // is ready. All times are milliseconds above 0 on one clock that never runs too fast.
 type Warden struct {
-	// Wary says that the disks may be about to pause. Set it before Next.
-	Wary bool
+	// StalledReign is how long the previous leader has led if work waits at it now, and otherwise 0. Set it before Next.
+	StalledReign store.Time
 
 	term   raft.Term  // that this member leads, or 0
 	since  store.Time // when it began to lead
@@ -22,7 +22,6 @@ type Warden struct {
 	records   map[store.Lease]*record
 	looks     looks         // the same records
 	inherited []store.Lease // kept in earlier terms, and not closed yet
-	spared    []store.Lease // the same, but timed from the beginning of this term while the Warden is wary
 
 	closing []store.Lease // of the LeaseClose that is under way, or that awaits its LeaseLapse
 	closed  int64         // the number of that LeaseClose once it is applied in this term
@@ -35,7 +34,7 @@ type Warden struct {
 // and may be nil if leads is 0.
 func (w *Warden) Next(s *store.Store, leads raft.Term, now store.Time) (command []byte, wait store.Time) {
 	if leads != w.term {
-		if *w = (Warden{Wary: w.Wary, term: leads, since: now}); leads != 0 {
+		if *w = (Warden{StalledReign: w.StalledReign, term: leads, since: now}); leads != 0 {
 			w.records, w.inherited = map[store.Lease]*record{}, s.KeptLeases()
 		}
 	}
@@ -61,7 +60,7 @@ func (w *Warden) Next(s *store.Store, leads raft.Term, now store.Time) (command 
 	if len(w.looks) > 0 && w.closed == 0 {
 		wait = min(wait, max(0, w.looks[0].look-at), restMax)
 	}
-	if w.Wary && len(w.inherited) > 0 && w.closed == 0 {
+	if len(w.inherited) > 0 && w.closed == 0 {
 		wait = 0
 	}
 	w.watch.due = now + wait
@@ -79,13 +78,8 @@ func (w *Warden) awaitsLapse(s *store.Store) bool {
 // silent returns the next leases to close, in increasing order. They are looked at again later,
 // in case the command fails.
 func (w *Warden) silent(s *store.Store, at store.Time) (ids []store.Lease) {
-	w.spare(s, at)
-	for !w.Wary && len(w.inherited) > 0 {
-		next := w.inherited[:min(len(w.inherited), store.LeaseCloseMax)]
-		if slices.ContainsFunc(next, func(id store.Lease) bool { return w.isInherited(s, id) }) {
-			return slices.Compact(slices.Sorted(slices.Values(next)))
-		}
-		w.inherited = w.inherited[len(next):]
+	if ids = w.inheritance(s, at); len(ids) > 0 {
+		return ids
 	}
 	for n := 0; n < looksMax && len(w.looks) > 0 && w.looks[0].look <= at; n++ {
 		r := w.looks[0]
@@ -101,29 +95,6 @@ func (w *Warden) silent(s *store.Store, at store.Time) (ids []store.Lease) {
 	}
 	slices.Sort(ids)
 	return ids
-}
-
-// spare times the next inherited leases as if they were renewed now, which is after all renewals of earlier terms.
-// Once the Warden is no longer wary, they count as inherited again.
-func (w *Warden) spare(s *store.Store, at store.Time) {
-	if !w.Wary {
-		w.inherited, w.spared = append(w.inherited, w.spared...), nil
-		return
-	}
-	n := min(len(w.inherited), looksMax)
-	for _, id := range w.inherited[:n] {
-		if w.isInherited(s, id) {
-			w.keep(s, id, w.term, at)
-			w.records[id].spared, w.spared = true, append(w.spared, id)
-		}
-	}
-	w.inherited = w.inherited[n:]
-}
-
-// isInherited reports whether a lease is kept, and was not renewed through the log in this term.
-func (w *Warden) isInherited(s *store.Store, id store.Lease) bool {
-	status, _ := s.LeaseStatus(id)
-	return status.Kept && (w.records[id] == nil || w.records[id].spared)
 }
 
 func (w *Warden) forget(id store.Lease) {

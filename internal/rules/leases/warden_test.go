@@ -219,14 +219,13 @@ func TestWarden_EndsALeaseUnderShortTerms(t *testing.T) {
 	}
 }
 
-// Goal: a wary leader needs no command for the leases that are renewed, ends the others in time, and closes the rest
-// once it is no longer wary.
-func TestWarden_SparesLeasesWhileWary(t *testing.T) {
+// Goal: after a stalled leader, the leases that are renewed need no command, and the others end in time.
+func TestWarden_SparesLeasesAfterAStall(t *testing.T) {
 	l := newLeader()
 	for id := range store.Lease(2 * looksMax) {
 		l.grant(id+2, ttl)
 	}
-	l.leads, l.logTerm, l.Wary = 2, 2, true
+	l.leads, l.logTerm, l.StalledReign = 2, 2, ttl
 	for quarter := range 8 {
 		l.run(ttl / 4)
 		if l.Hear(Renewal([]store.Lease{1}), l.now); !Renewed(l.s, 1) {
@@ -236,10 +235,20 @@ func TestWarden_SparesLeasesWhileWary(t *testing.T) {
 			t.Fatalf("after %d quarters of the TTL there are %d leases", quarter+1, n)
 		}
 	}
-	renewed := l.now
-	l.Wary = false
-	if l.run(1); Renewed(l.s, 1) {
-		t.Error("further elections could keep the lease alive")
+	l.expectEnd(t, l.now+ttl, punctual)
+}
+
+// Goal: leaders that all stall keep no abandoned lease alive. Method: one long term, and then terms of each length.
+func TestWarden_EndsALeaseUnderStalledLeaders(t *testing.T) {
+	for reign := ttl / 20; reign < 2*ttl; reign += reign / 7 {
+		l := newLeader()
+		renewed := l.now
+		for l.StalledReign = Forever; l.s.LeaseCount() > 0 && l.now < 100*ttl; l.StalledReign = reign {
+			l.leads, l.logTerm = l.leads+1, l.logTerm+1
+			l.run(reign)
+		}
+		if took := l.now - renewed; took < ttl || took > 2*(ttl+reign)+punctual {
+			t.Errorf("with terms of %d ms, the lease lasts %d ms", reign, took)
+		}
 	}
-	l.expectEnd(t, renewed+ttl, punctual)
 }
