@@ -97,6 +97,16 @@ func (s *Service) CheckLeader() bool {
 	return false
 }
 
+// noteOutage is outage.note for a request that has found no leader. CheckLeader may have seen a new one since, and
+// would not end the outage then.
+func (s *Service) noteOutage() (time.Duration, <-chan struct{}) {
+	lasted, over := s.outage.note()
+	if !s.leaderless() {
+		s.outage.end()
+	}
+	return lasted, over
+}
+
 // LeaderLost returns contexts that end when this member has been without a leader for longer than
 // an election takes, and for longer than clients are kept waiting.
 func (s *Service) LeaderLost() (brief, long context.Context) {
@@ -115,7 +125,7 @@ func (s *Service) RequireLeader(ctx context.Context) error {
 	if !s.leaderless() || !s.cfg.Protocol.RequiresLeader(ctx) {
 		return nil
 	}
-	lasted, over := s.outage.note()
+	lasted, over := s.noteOutage()
 	if left := min(electionGrace, s.patience()) - lasted; left > 0 {
 		grace, cancel := RequestContext(ctx, left)
 		defer cancel()

@@ -121,3 +121,16 @@ func TestOutage_IsNoCancellation(t *testing.T) {
 		})
 	}
 }
+
+// Goal: a request that has found no leader just before an election has ended leaves no outage behind.
+func TestOutage_IsNotBegunLate(t *testing.T) {
+	s, n := newService(t)
+	n.leader.Store(2)
+	s.CheckLeader()
+	_, over := s.noteOutage()
+	select {
+	case <-over:
+	default:
+		t.Error("the next election would count as a long outage")
+	}
+}

@@ -23,6 +23,6 @@ func (s *Service) LeaderlessFor() time.Duration {
 	if !s.leaderless() {
 		return 0
 	}
-	lasted, _ := s.outage.note()
+	lasted, _ := s.noteOutage()
 	return lasted
 }

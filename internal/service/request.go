@@ -27,7 +27,7 @@ func (s *Service) runRequest(caller context.Context, reads bool, try func(contex
 	case brief.NoRoom:
 		return host.ErrNoRoom
 	case brief.Leader == 0:
-		lasted, _ := s.outage.note()
+		lasted, _ := s.noteOutage()
 		left := s.patience() - lasted
 		if reads && s.cfg.LeaderWait >= 0 {
 			left = s.cfg.RequestTimeout
