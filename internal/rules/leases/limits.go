@@ -16,6 +16,8 @@ const (
 	firstTick store.Time = 10
 	// Leases whose silence ends within a grainsPerTTL-th of their TTL are closed by one command.
 	grainsPerTTL = 20
+	// jitter is how late a renewal may be. etcd's client renews a lease of 2 or 3 s after just half of its TTL.
+	jitter store.Time = 150
 	// looksMax limits the leases that one call of Next looks at: about a millisecond, for which notes wait.
 	looksMax = store.LeaseCloseMax
 )

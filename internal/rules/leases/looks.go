@@ -36,5 +36,5 @@ func (l *looks) Pop() any {
 // silentAt returns when a lease is to be closed unless it is renewed again.
 func silentAt(heard, ttl store.Time) store.Time {
 	grain := min(ttl/grainsPerTTL, restMax)
-	return (heard + ttl/2 + grain) / grain * grain
+	return (heard + ttl/2 + min(grain, jitter) + grain) / grain * grain
 }

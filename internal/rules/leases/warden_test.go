@@ -252,3 +252,20 @@ func TestWarden_EndsALeaseUnderStalledLeaders(t *testing.T) {
 		}
 	}
 }
+
+// Goal: the renewals of etcd's client need no command. It looks twice a second whether a third of the TTL has passed.
+func TestWarden_KeepsTheLeasesOfEtcdsClient(t *testing.T) {
+	const look, late = 500, 73
+	for seconds := store.Time(2); seconds <= 10; seconds++ {
+		l := newLeader()
+		l.apply(store.EncodeLeaseRevoke(nil, &store.LeaseRevoke{ID: 1}))
+		l.grant(1, 1000*seconds)
+		for range 50 {
+			l.run((1000*seconds/3/look+1)*look + late)
+			l.Hear(Renewal([]store.Lease{1}), l.now)
+		}
+		if l.commands != 0 {
+			t.Errorf("a lease of %d s has needed %d commands", seconds, l.commands)
+		}
+	}
+}
