@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"veche/internal/consensus/progress"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
@@ -93,10 +95,11 @@ func TestReplacement_LosesNoWatchAndNoLease(t *testing.T) {
 	}
 	took := time.Since(began)
 	h.check()
+	verdicts := regexp.MustCompile(".*( is stuck| is behind|" + progress.BlockedText + ").*")
 	for _, m := range c.Members {
 		// The small run shares its disk with other tests, which can really stall it.
-		if log := m.Log(); *replacedMiB >= 1024 && strings.Contains(log, " is stuck") {
-			t.Errorf("%s has taken a member for stuck", m)
+		if wrong := verdicts.FindString(strings.ReplaceAll(m.Log(), old.Name+" is behind", "")); *replacedMiB >= 1024 && wrong != "" {
+			t.Errorf("%s has logged: %s", m, wrong)
 		}
 	}
 	t.Logf("%d MiB: the new member caught up in %v, and turned down %v watches and %v streams of renewals; %d clients saw %d changes",
