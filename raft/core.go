@@ -230,7 +230,7 @@ func (c *Core) Step(now Time, in Input, out *Output) {
 	case InputOffer:
 		c.offerAgain(in.Peer)
 	case InputVerdict:
-		c.verdict = verdict{slices.Clone(in.Stuck), in.Stay, in.Abstain}
+		c.takeVerdict(verdict{slices.Clone(in.Stuck), in.Stay, in.Abstain})
 	case InputResign:
 		c.resign()
 	case InputFeed:

@@ -17,6 +17,13 @@ type verdict struct {
 	stay, abstain bool
 }
 
+// takeVerdict acts at once, since the host may let a leader go only for a moment.
+func (c *Core) takeVerdict(v verdict) {
+	if c.verdict = v; c.role == Leader && c.diskStalled() {
+		c.yieldIfNeeded()
+	}
+}
+
 // stuck reports whether the host has found that a member makes no progress.
 func (c *Core) stuck(id NodeID) bool { return slices.Contains(c.verdict.stuck, id) }
 

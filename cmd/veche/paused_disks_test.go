@@ -84,3 +84,36 @@ func TestPausedDisks_VotingStewardThatLeads(t *testing.T) {
 		}
 	})
 }
+
+// Goal: a leader does not give way to disks that have paused since their latest test. Method: a single write waits at
+// the leader, so only tests use the other disks. Those pause between two tests, or after they have resumed briefly.
+func TestPausedDisks_LeaderTrustsNoOldTest(t *testing.T) {
+	t.Parallel()
+	for name, pausedBefore := range map[string]bool{"between two tests": false, "again": true} {
+		t.Run(name, func(t *testing.T) {
+			testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+				leader := c.Leader()
+				others := func(do func(*testbed.Member), then time.Duration) {
+					for _, m := range c.Others(leader) {
+						do(m)
+					}
+					c.Pass(then)
+				}
+				c.Pass(5 * time.Second)
+				term := leader.Status().Term
+				leader.HangDisk()
+				defer leader.HealDisk()
+				if leader.Put("k", "v", 0); pausedBefore {
+					others((*testbed.Member).HangDisk, 4*time.Second)
+					others((*testbed.Member).HealDisk, 0)
+				}
+				c.Pass(850 * time.Millisecond)
+				if others((*testbed.Member).HangDisk, 6*time.Second); leader.Status().Term != term {
+					c.Error("the leader has given way")
+				}
+				others((*testbed.Member).HealDisk, 0)
+				c.Until("it gives way to disks that work", func() bool { return leader.Status().Term > term })
+			})
+		})
+	}
+}

@@ -79,7 +79,7 @@ func (j *Judge) Look(now raft.Time, f *Facts) Orders {
 	j.verdict = j.decide(f, passed)
 	j.askIfInDoubt()
 	j.urgent = false
-	return Orders{Send: j.messages(f), Test: j.test, Stay: j.stays(f), Abstain: j.abstains(f), Resign: j.resigns(f), Feeds: j.feeds(f)}
+	return Orders{Send: j.messages(f), Test: j.test, Stay: j.stays(f, j.notePasses(f)), Abstain: j.abstains(f), Resign: j.resigns(f), Feeds: j.feeds(f)}
 }
 
 func (j *Judge) measure(f *Facts, passed raft.Duration) {

@@ -19,7 +19,8 @@ type member struct {
 	syncing    raft.Duration
 	losesLarge bool
 	silent     bool
-	ever       string // the marks of show, from all looks
+	freeUntil  raft.Duration // two tests after the last order without Stay
+	ever       string        // the marks of show, from all looks
 }
 
 // A panel is some members, of which the first leads.
@@ -59,6 +60,9 @@ func (p *panel) pass(seconds float64) {
 
 func (p *panel) look(m *member) {
 	m.orders = m.Look(p.now, &m.Facts)
+	if !m.orders.Stay {
+		m.freeUntil = m.now + 2*testEvery
+	}
 	m.ever += m.show()
 	for _, message := range m.orders.Send {
 		if to := p.m[message.To-1]; message.Kind != raft.KindProbe || !m.losesLarge && !to.losesLarge {
@@ -71,7 +75,7 @@ func (p *panel) look(m *member) {
 func (m *member) show() string {
 	v := m.Verdict()
 	text := v.Own.Cause.String()
-	for k, holds := range []bool{v.Relieved, v.Away, v.Blocked, m.orders.Resign, !m.orders.Stay && m.Role == raft.Leader && v.Own.Cause == Disk} {
+	for k, holds := range []bool{v.Relieved, v.Away, v.Blocked, m.orders.Resign, m.now < m.freeUntil && m.Role == raft.Leader && v.Own.Cause == Disk} {
 		if holds {
 			text += "+" + []string{"relieved", "away", "blocked", "resigns", "yields"}[k]
 		}
@@ -321,4 +325,17 @@ func TestJudge_TellsOfAStalledPredecessor(t *testing.T) {
 	expect(0)
 	former.sync, former.Stored.Given, next.Term = never, 2, next.Term+1 // it follows itself
 	expect(0)
+}
+
+// Goal: a leader stays once the other disks have paused, although they have passed their latest test.
+func TestJudge_LetsALeaderGoOnlyAfterATest(t *testing.T) {
+	p := newPanel(t, 3)
+	l := p.m[0]
+	l.sync, l.Stored.Given = never, 1
+	p.pass(0.8)
+	free := l.freeUntil
+	p.m[1].sync = never
+	if p.pass(5); free == 0 || l.freeUntil != free {
+		t.Errorf("it was free to go until %d ns, and then until %d", free, l.freeUntil)
+	}
 }

@@ -14,6 +14,7 @@ type exchange struct {
 	askBase      uint64 // the asks of this process are above it
 	ask          uint64 // its latest, or 0
 	doubt        uint64 // its first since work began to wait, or 0 if none waits
+	proven       uint64 // its latest that a majority of other members has passed
 	askedAt      raft.Duration
 	test, tested uint64 // of its own disk
 	probeAt      raft.Duration

@@ -94,10 +94,12 @@ func (j *Judge) stores(p *peer) bool {
 }
 
 // stays reports whether a leader is to lead on although its disk has stalled. An election needs the disks of a majority,
-// and without a leader no lease is renewed. If a voter sends no reports, the core decides alone.
-func (j *Judge) stays(f *Facts) bool {
+// and without a leader no lease is renewed. So it goes only when those have just passed a test.
+// If a voter sends no reports, the core decides alone.
+func (j *Judge) stays(f *Facts, justPassed bool) bool {
 	unknown := slices.ContainsFunc(f.Config.Voters, func(id raft.NodeID) bool { return !reports(f, id) })
-	return !unknown && !f.Config.Majority(j.doesBetter(j.disk.latest()))
+	relieved := f.Config.Majority(j.doesBetter(j.disk.latest()))
+	return !unknown && (!relieved || !justPassed)
 }
 
 // resigns reports whether this member leads in vain, while another voter reaches a majority.

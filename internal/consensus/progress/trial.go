@@ -43,6 +43,17 @@ func (j *Judge) passed(p *peer, ask uint64) bool {
 	return p != nil && ask <= p.report.Passed && p.report.Passed <= j.ask
 }
 
+// notePasses reports whether a majority of other members has passed a further ask since the last look.
+func (j *Judge) notePasses(f *Facts) bool {
+	was := j.proven
+	for _, p := range j.peers {
+		if ask := p.report.Passed; ask > j.proven && f.Config.Majority(func(id raft.NodeID) bool { return j.passed(j.heard(id), ask) }) {
+			j.proven = ask
+		}
+	}
+	return j.proven != was
+}
+
 // askIfInDoubt is rule 2.
 func (j *Judge) askIfInDoubt() {
 	switch doubts := j.verdict.Own.Cause != None || max(j.localWait(), j.messageWait()) >= j.patience/4; {
