@@ -44,6 +44,11 @@ var calm = []string{"--election-timeout", "600ms-1200ms"}
 // attacked has the leader of servers with little memory attacked in one way after another.
 // Meanwhile all members answer health checks and writes, and nobody else is elected.
 func attacked(s *stage) error {
+	for i, x := range s.nodes { // other tests can stall the machine's disk, and /health would rightly fail then
+		if err := s.moveDisk(i, func() error { return x.tmpfs(x.dir, largeDisk) }); err != nil {
+			return err
+		}
+	}
 	if err := little(s); err != nil {
 		return err
 	}

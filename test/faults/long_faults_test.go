@@ -240,18 +240,8 @@ func heavyWrites(l *long) (*trouble, error) {
 	return &trouble{end: func() error { end(); return nil }}, nil
 }
 
-// handsOver asks again while the leader stays: without the members that are out, each vote
-// counts, and a bad network may lose one.
 func handsOver(l *long) (*trouble, error) {
-	var code int
-	var said string
-	if err := await("another member leads", settleMax, func() bool {
-		code, said = l.veche("transfer", "--endpoints", l.endpoints(l.well()...))
-		return code == 0 || !strings.Contains(said, "still leads")
-	}); err != nil || code != 0 {
-		return nil, fmt.Errorf("veche transfer ended with %d: %s", code, said)
-	}
-	return &trouble{}, nil
+	return &trouble{}, l.transfer("--endpoints", l.endpoints(l.well()...))
 }
 
 // spare returns a machine that is no member, -1 if there is none.

@@ -9,10 +9,12 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
 
+	"veche/internal/consensus/progress"
 	"veche/raft"
 	"veche/server"
 )
@@ -63,6 +65,22 @@ func (s *stage) change(args ...string) (code int, said string) {
 		return code == 0 || !begun && !strings.Contains(said, "nothing was changed")
 	})
 	return code, said
+}
+
+// notHandedOver matches a transfer that has missed its deadline, or that the verdict has refused.
+var notHandedOver = regexp.MustCompile("still leads| is stuck: | is behind: |" + progress.BlockedText)
+
+// transfer runs veche transfer, and asks again while a lost vote or a slow member prevents it.
+func (s *stage) transfer(args ...string) error {
+	var code int
+	var said string
+	if err := await("another member leads", settleMax, func() bool {
+		code, said = s.veche(append([]string{"transfer"}, args...)...)
+		return code == 0 || !notHandedOver.MatchString(said)
+	}); err != nil || code != 0 {
+		return fmt.Errorf("veche transfer ended with %d: %s", code, said)
+	}
+	return nil
 }
 
 // endpoints are the client addresses of some members.
@@ -218,7 +236,7 @@ func removeLeader(s *stage) error {
 	}
 	stay := s.everyone(leader)
 	at := time.Now()
-	if code, said := s.veche("member", "remove", s.nodes[leader].name, "--endpoints", s.endpoints(stay...)); code != 0 {
+	if code, said := s.change("member", "remove", s.nodes[leader].name, "--endpoints", s.endpoints(stay...)); code != 0 {
 		return fmt.Errorf("veche member remove ended with %d: %s", code, said)
 	}
 	if err := s.gone(leader); err != nil {

@@ -48,7 +48,7 @@ var scenarios = []scenario{
 	{name: "disk filled beside the values", nodes: 3, args: valuesOnDisk, gapMax: 3 * time.Second, play: filledDisk},
 	{name: "disk too small for a snapshot", nodes: 3, args: slices.Concat(smallLog, []string{"--auto-compaction-retention=0"}), gapMax: 8 * time.Second, alone: true, play: shrunkDisks},
 	{name: "disk of a follower wiped", nodes: 3, gapMax: 3 * time.Second, play: wipedDisk},
-	{name: "disk of the leader stalls", nodes: 3, gapMax: 3 * time.Second, alone: true, play: stalledDisk},
+	{name: "disk of the leader stalls", nodes: 3, args: calm, gapMax: 3 * time.Second, alone: true, play: stalledDisk},
 	{name: "voter replaced under load", nodes: 4, founders: 3, args: slices.Concat(smallLog, calm), gapMax: 3 * time.Second, alone: true, play: replaceVoter},
 	{name: "leader removed", nodes: 4, args: calm, gapMax: 3 * time.Second, play: removeLeader},
 	{name: "joined with one command", nodes: 4, founders: 3, args: slices.Concat(smallLog, calm), gapMax: 3 * time.Second, alone: true, play: joinByCommand},

@@ -100,8 +100,8 @@ func stalledDisk(s *stage) error {
 	if err := s.allServe(); err != nil {
 		return err
 	}
-	if code, said := s.veche("transfer", "--to", x.name, "--endpoints", s.endpoints(others...)); code != 0 {
-		return fmt.Errorf("veche transfer ended with %d: %s", code, said)
+	if err := s.transfer("--to", x.name, "--endpoints", s.endpoints(others...)); err != nil {
+		return err
 	}
 	endInsurance, err := x.insure(settleMax)
 	if err != nil {

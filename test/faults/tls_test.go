@@ -103,5 +103,7 @@ func (d *documented) run(m *machine, n byte, script string) {
 // start runs a server on the new machine n until the test ends.
 func (d *documented) start(w *wire, n byte, script string) {
 	d.t.Helper()
-	testenv.Check(d.t, newNode(d.t, w, n, d.dir).launch(d.command(n, "exec "+script)))
+	cmd := d.command(n, "exec "+script)
+	cmd.Env = append(cmd.Env, "VECHE_ELECTION_TIMEOUT=2s-2500ms") // so that a busy machine causes no election during veche status
+	testenv.Check(d.t, newNode(d.t, w, n, d.dir).launch(cmd))
 }
