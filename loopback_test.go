@@ -66,7 +66,9 @@ func TestNode_ChangesMembersFromAnywhere(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	w := bed.Real(t, "a b c")
-	first := w.OpenIn("data", "a", map[string]string{"a": w.Peers["a"]}, &list{}, Config{Found: true})
+	// The deadlines of a transfer and of a change follow from this timeout, and both wait for syncs.
+	const timeout = time.Second
+	first := w.OpenIn("data", "a", map[string]string{"a": w.Peers["a"]}, &list{}, Config{Found: true, ElectionTimeout: timeout})
 	if _, err := first.Propose(ctx, []byte("early")); err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +82,7 @@ func TestNode_ChangesMembersFromAnywhere(t *testing.T) {
 			t.Error("an invitation for another member is taken")
 		}
 		l := &list{}
-		asked = w.OpenIn("data", name, nil, l, Config{Invitation: ticket})
+		asked = w.OpenIn("data", name, nil, l, Config{Invitation: ticket, ElectionTimeout: timeout})
 		if err := asked.Read(ctx, func() {
 			if len(l.all) != 1 {
 				t.Errorf("%s begins with %v", name, l.all)

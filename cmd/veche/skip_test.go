@@ -10,8 +10,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -96,12 +96,15 @@ func TestSkip_EntryThatKillsItsAppliers(t *testing.T) {
 
 func skipPoison(c *testbed.Cluster, sturdy *testbed.Member) {
 	sturdy.Put("before", "1", 0)
-	soon, stop := context.WithTimeout(c.Context(), time.Second)
-	_, _ = kvOf(sturdy).Put(soon, &pb.PutRequest{Key: []byte("poison"), Value: []byte("1")}) // its outcome is unknown
+	frail, long, kv := c.Others(sturdy), strings.Repeat("x", 100_000), kvOf(sturdy)
+	var putting sync.WaitGroup
+	ctx, stop := context.WithCancel(c.Context())
+	putting.Go(func() { _, _ = kv.Put(ctx, &pb.PutRequest{Key: []byte("poison"), Value: []byte("1")}) }) // its outcome is unknown
+	c.Until("the entry has killed a member", func() bool { return !frail[0].Runs() || !frail[1].Runs() })
 	stop()
+	putting.Wait()
 
 	var entry uint64
-	frail, long := c.Others(sturdy), strings.Repeat("x", 100_000)
 	for _, m := range frail {
 		c.Until(m.Name+" waits before the entry", func() bool {
 			if !m.Runs() {

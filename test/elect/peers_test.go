@@ -27,7 +27,7 @@ func TestPeers_ReplaceALostDisk(t *testing.T) {
 	stop(c)
 	s.wipe(c)
 
-	s.run("member", "replace", "c", "--detach", "--endpoints", a.ClientAddr())
+	s.ChangeVoters(s.veche, "member", "replace", "c", "--detach", "--endpoints", a.ClientAddr())
 	voter(c, "--join", a.ClientAddr())
 	c.MustExit("has a member named c", "--listen-peer")
 	voter(c, "--join", a.ClientAddr(), "--listen-peer", c.PeerAddr()).Log.Await("msg=waiting", "master=a")

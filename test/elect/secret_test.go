@@ -55,7 +55,12 @@ func TestSecret_StandsForCertificates(t *testing.T) {
 	s.with("NO_SECRET=", "get", "x", at).Log.Await("speaks TLS", "VECHE_SECRET")
 	refused := s.with(wrong, "elect", "other", at, "--", "true")
 	refused.Log.Await("has another secret")
-	for _, args := range [][]string{{"status"}, {"put", "x", "1"}, {"elections", "job"}, {"backup", "backup"}} {
+	s.Until("the status is healthy", func() bool {
+		p := s.with(right, "status", at)
+		all = append(all, p)
+		return p.Exit() == 0
+	})
+	for _, args := range [][]string{{"put", "x", "1"}, {"elections", "job"}, {"backup", "backup"}} {
 		p := s.with(right, append(args, at)...)
 		p.MustExit(0)
 		all = append(all, p)
@@ -67,7 +72,7 @@ func TestSecret_StandsForCertificates(t *testing.T) {
 	}
 
 	stop(c)
-	s.with(right, "member", "replace", "c", "--detach", at).MustExit(0)
+	s.ChangeVoters("env", right, s.veche, "member", "replace", "c", "--detach", at)
 	again := s.secretVoter(right, c, "--join", a.ClientAddr(), "--data-dir=new")
 	again.Log.Await("msg=waiting", "master=a")
 

@@ -38,14 +38,16 @@ func TestElect_AsAUser(t *testing.T) {
 	must(auth.AuthEnable(ctx, &pb.AuthEnableRequest{}))
 
 	endpoints := "--endpoints=" + s.endpoints
-	first := s.start("env", "VECHE_USER=app", "VECHE_PASSWORD="+password, s.veche, "elect", "job", endpoints, short, "--once", "--", "sh", "-c", "env; echo runs; read go; sleep 5")
+	first := s.start("env", "VECHE_USER=app", "VECHE_PASSWORD="+password, s.veche, "elect", "job", endpoints, short, "--once", "--", "sh", "-c", "env; echo runs; read go; sleep 5; read end")
 	first.Out.Await("runs")
 	must(auth.UserChangePassword(ctx, &pb.AuthUserChangePasswordRequest{Name: "app", Password: password}))
 	first.Say("go") // the job now outlasts the TTL
 
-	for _, args := range [][]string{{"status"}, {"put", "job/a", "1"}, {"elections", "job"}, {"member", "list"}} {
+	s.Until("the status is healthy", func() bool { return s.start(s.veche, "status", endpoints, "--user=app:"+password).Exit() == 0 })
+	for _, args := range [][]string{{"put", "job/a", "1"}, {"elections", "job"}, {"member", "list"}} {
 		s.run(append(args, endpoints, "--user=app:"+password)...)
 	}
+	first.Say("end") // only now, since veche elections fails without a master
 	backup := filepath.Join(s.dir, "backup")
 	s.run("backup", backup, endpoints, "--user=root", "--password", password)
 	if strings.Contains(string(must(os.ReadFile(backup))), password) {

@@ -72,7 +72,13 @@ func TestReplacement_LosesNoWatchAndNoLease(t *testing.T) {
 	}
 	h.tick()
 
-	c.asRoot(t, stay[0], "member", "remove", id)
+	c.Until("the others count as healthy", func() bool { // the writes may have delayed one
+		a := c.ctl(stay[0], "", "member", "remove", id, "--user", moveRoot)
+		if a.code != 0 && !strings.Contains(a.err, "unhealthy cluster") {
+			t.Fatalf("remove %s: %s", old, a.err)
+		}
+		return a.code == 0
+	})
 	old.Process().Exit()
 	old.Wipe()
 	c.asRoot(t, stay[0], "member", "add", old.Name, "--peer-urls=http://"+old.PeerAddr())

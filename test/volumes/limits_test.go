@@ -98,7 +98,7 @@ func TestLimit_SmallDiskCostsOneMember(t *testing.T) {
 	w := newWorld(t, testbed.Options{Flags: []string{"--values-in-memory=1"}}, disk{"tmpfs", 400}, disk{"tmpfs", 420}, disk{"ext4", 160})
 	w.Found(w.Members...)
 	w.statusSays()
-	w.mustRun("transfer", "--to", w.n3.Name)
+	w.prints(w.n3.Name, "transfer", "--to", w.n3.Name)
 	watch, err := pb.NewWatchClient(w.conns[w.n3]).Watch(t.Context())
 	w.check(err)
 	if bytes := w.putUntilRefused("a/", 100_000); bytes < 110<<20 {

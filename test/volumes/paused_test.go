@@ -79,7 +79,7 @@ func TestPaused_ReplacedWithUsers(t *testing.T) {
 	n4 := w.addVolume(disk{"tmpfs", 400})
 	n4.Serve("--join=" + testbed.Endpoints(w.n1, w.n2, w.n3))
 	w.prints("n4", "member", "list")
-	w.mustRun("member", "replace", "n3", n4.PeerAddr())
+	w.ChangeVoters(n4.Program, "member", "replace", "n3", n4.PeerAddr(), "--endpoints", testbed.Endpoints(n4, w.n3, w.n2, w.n1))
 	w.asked = w.Others(w.n3)
 	w.statusSays()
 	w.n2.Kill() // n4 is now needed

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -175,7 +176,11 @@ func TestSnapshots_FillAWipedMember(t *testing.T) {
 	})
 	n3.Kill()
 	n3.Wipe()
-	vecheSays(bed, "(?s)n3.*other settings too.*--listen-zookeeper", "member", "replace", "n3", "--detach", "--endpoints", testbed.Endpoints(n1, n2))
+	bed.Settle(n1, n2) // n3 may have been the leader
+	said := bed.ChangeVoters(n1.Program, "member", "replace", "n3", "--detach", "--endpoints", testbed.Endpoints(n1, n2))
+	if !regexp.MustCompile("(?s)n3.*other settings too.*--listen-zookeeper").MatchString(said) {
+		t.Fatalf("the advice lacks the port:\n%s", said)
+	}
 	probed := make(chan string, 1)
 	go func() {
 		var answer string

@@ -1,12 +1,14 @@
 package testbed
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
 	"net/netip"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -61,6 +63,23 @@ func (c *Cluster) Veche(args ...string) (code int, text string) {
 	p := c.Spawn(exec.Command(c.options.Program, args...))
 	p.In.Close()
 	return p.Exit(), p.Out.String() + p.Log.String()
+}
+
+// ChangeVoters runs a command line that must succeed, and returns its output. It asks again only while the leader finds
+// too few voters healthy, as it does for some seconds after a busy machine has delayed one.
+func (c *Cluster) ChangeVoters(program string, args ...string) string {
+	c.Helper()
+	c.needProcesses("ChangeVoters")
+	var p *child.Process
+	c.Await(func(context.Context) error {
+		p = c.Spawn(exec.Command(program, args...))
+		if p.Exit() != 0 && strings.Contains(p.Log.String(), "nothing was changed: after this change, too few of the voters would answer") {
+			return errors.New(p.Log.String())
+		}
+		return nil
+	})
+	p.MustExit(0)
+	return p.Out.String()
 }
 
 // MemoryGroup returns what limits the memory of processes.
