@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"veche/host"
+	verdicts "veche/internal/consensus/progress"
 	"veche/raft"
 )
 
@@ -153,6 +154,7 @@ func (n *Node) serve() {
 	if n.keys != nil {
 		n.serving.Go(func() { n.keys.Watch(ctx) })
 	}
+	var given []answer // the latest, since a sender repeats a request that takes long
 	for {
 		select {
 		case q := <-n.machine.requests:
@@ -160,13 +162,15 @@ func (n *Node) serve() {
 			if s.Role != raft.Leader || s.Term != q.Term || q.Idle && (q.Give == n.self || n.leading.Load() || n.jobRuns(s.Term)) {
 				continue // another leader was addressed, or a job runs
 			}
-			a, err := answer{ID: q.ID}, n.carryOut(ctx, &q)
-			if err == errPassedOn {
+			a := answer{ID: q.ID}
+			if k := slices.IndexFunc(given, func(old answer) bool { return old.ID == q.ID }); k >= 0 && !q.Idle {
+				a = given[k]
+			} else if err := n.carryOut(ctx, &q); err == errPassedOn {
 				continue
-			}
-			if err != nil {
+			} else if err != nil {
 				a.Error = err.Error()
 			}
+			given = append(given[max(0, len(given)-2*cap(n.machine.requests)):], a)
 			if err := n.propose(ctx, entryAnswer, a); err != nil {
 				n.cfg.Logger.Warn("a request was carried out, but its answer was lost", "err", err)
 			}
@@ -187,7 +191,9 @@ func (n *Node) serve() {
 var errPassedOn = errors.New("passed on")
 
 func (n *Node) carryOut(ctx context.Context, q *request) error {
-	ctx, cancel := context.WithTimeout(ctx, n.patience())
+	retryUntil, timeout := time.Now().Add(n.patience()), n.host.Status().ElectionMax
+	diskTest := 2 * time.Duration(verdicts.Patience(timeout, timeout)) // by then a hung disk has a verdict
+	ctx, cancel := context.WithTimeout(ctx, diskTest+n.patience())
 	defer cancel()
 	change := raft.Change{Kind: raft.ChangeRemove, Member: raft.Member{ID: q.Remove}}
 	switch {
@@ -225,7 +231,7 @@ func (n *Node) carryOut(ctx context.Context, q *request) error {
 	for {
 		_, err := n.host.Change(ctx, []raft.Change{change})
 		passing := []error{host.ErrChangePending, host.ErrNotReady, host.ErrNewcomer, host.ErrTooFewHealthy}
-		if !slices.ContainsFunc(passing, func(p error) bool { return errors.Is(err, p) }) {
+		if time.Now().After(retryUntil) || !slices.ContainsFunc(passing, func(p error) bool { return errors.Is(err, p) }) {
 			return err
 		}
 		select {
