@@ -383,6 +383,7 @@ func (c *coder) progress(v *Progress) {
 	number(c, &v.Passed, "the passed ask")
 	c.bool(&v.WantsProbes, "the probes flag")
 	numbers(c, &v.Probed, "the probed members")
+	number(c, &v.Calm, "the calm term")
 }
 
 func (c *coder) value(v *Value) {

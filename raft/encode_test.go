@@ -113,8 +113,8 @@ func samples() []sample {
 	add("probe", KindProbe, func(m *Message) { m.Value = &Value{Data: []byte{0, 0}} },
 		"03150102ac02078101c10000000000000000000000000000c2000000020000")
 	add("progress", KindProgress, func(m *Message) {
-		m.Progress = &Progress{Cause: 2, Waited: 3, Longest: 4, Paused: true, Last: 6, Commit: 5, Blocked: true, Ask: 7, Passed: 8, WantsProbes: true, Probed: []NodeID{9, 3}}
-	}, "03140102ac02078101c10000000000000000000000000000c202030401060501070801020903")
+		m.Progress = &Progress{Cause: 2, Waited: 3, Longest: 4, Paused: true, Last: 6, Commit: 5, Blocked: true, Ask: 7, Passed: 8, WantsProbes: true, Probed: []NodeID{9, 3}, Calm: 10}
+	}, "03140102ac02078101c10000000000000000000000000000c2020304010605010708010209030a")
 	add("room", KindRoom, func(m *Message) {
 		m.Room = &Room{Quota: 1, Memory: 130, MemoryNow: 3, Disk: 4, DiskNow: 5, MajorityDisk: 9, Size: 6, Resident: 7, Refused: 8, Paused: 1003, Damaged: true, Snapshot: 5}
 	}, "03120102ac02078101c10000000000000000000000000000c201820103040509060708eb070105")

@@ -68,4 +68,6 @@ type Progress struct {
 	// WantsProbes asks all members to send each other messages of KindProbe. Probed lists those whose probes have arrived lately.
 	WantsProbes bool
 	Probed      []NodeID
+	// Calm is the latest term that it has led, or 0 if work has waited at its predecessor during that term.
+	Calm Term
 }

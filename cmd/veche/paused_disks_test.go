@@ -24,7 +24,7 @@ func TestPausedDisks_OneAfterTheOther(t *testing.T) {
 						first = leader
 					}
 					tenants := []*tenant{newTenant(c, 0), newTenant(c, 1), newTenant(c, 2)}
-					c.Pass(tenantTTL + rand.N(tenantTTL/3))
+					c.Pass(time.Second + rand.N(tenantTTL/3))
 					first.HangDisk()
 					for range lead / (100 * time.Millisecond) {
 						c.Others(first)[0].Put("load", strings.Repeat("v", 10_000), 0)

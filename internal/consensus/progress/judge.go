@@ -107,7 +107,7 @@ func (j *Judge) measure(f *Facts, passed raft.Duration) {
 	if f.Paused || f.Leader != j.leader || f.Leader == 0 {
 		j.receive, j.forward, j.commit, j.leader = meter{}, meter{}, meter{}, f.Leader
 	}
-	j.reigns.note(f, passed)
+	j.noteReign(f, passed)
 	j.longest.note(j.localWait(), passed, j.patience)
 }
 

@@ -308,23 +308,26 @@ func TestJudge_FeedsAFollowerWhoseDiskWaits(t *testing.T) {
 
 func TestJudge_TellsOfAStalledPredecessor(t *testing.T) {
 	p := newPanel(t, 3)
-	former, next := p.m[0], p.m[1]
-	expect := func(seconds raft.Duration) {
+	elect := func(k int, want raft.Duration) {
 		t.Helper()
-		if p.pass(4); (next.Verdict().StalledReign+raft.Second/2)/raft.Second != seconds {
-			t.Errorf("the reign has lasted %d ns, want %d s", next.Verdict().StalledReign, seconds)
+		for _, m := range p.m {
+			m.Role, m.Leader, m.Term = raft.Follower, p.m[k].self, m.Term+1
+		}
+		p.m[k].Role = raft.Leader
+		if p.pass(4); (p.m[k].Verdict().StalledReign+raft.Second/2)/raft.Second != want/raft.Second {
+			t.Errorf("the reign has lasted %d ns, want %d", p.m[k].Verdict().StalledReign, want)
 		}
 	}
-	p.m[2].sync, p.m[2].Stored.Given = never, 1
-	expect(0)
-	former.sync, former.Stored.Given = never, 1
-	expect(10)
-	former.Role, next.Role, next.Leader = raft.Follower, raft.Leader, 2
-	expect(10)
-	former.sync = 0
-	expect(0)
-	former.sync, former.Stored.Given, next.Term = never, 2, next.Term+1 // it follows itself
-	expect(0)
+	stall := func(k int) {
+		p.m[k].sync, p.m[k].Stored.Given = never, 1
+		p.pass(1)
+	}
+	elect(1, 0)
+	stall(1)
+	elect(2, reportedMax)
+	stall(2)
+	elect(0, 5*raft.Second)
+	elect(0, 0) // it follows itself
 }
 
 // Goal: a leader stays once the other disks have paused, although they have passed their latest test.

@@ -10,15 +10,24 @@ type reign struct {
 }
 
 // reigns has the latest reign and the one before.
-type reigns struct{ latest, former reign }
+type reigns struct {
+	latest, former reign
+	calm           raft.Term // see raft.Progress
+}
 
-func (r *reigns) note(f *Facts, passed raft.Duration) {
+func (j *Judge) noteReign(f *Facts, passed raft.Duration) {
+	r, leads := &j.reigns, f.Leader == j.self
 	switch {
 	case f.Leader == 0:
 	case f.Leader == r.latest.leader && f.Term == r.latest.term:
 		r.latest.lasted += passed
 	default:
-		r.former, r.latest = r.latest, reign{leader: f.Leader, term: f.Term}
+		if r.former, r.latest = r.latest, (reign{leader: f.Leader, term: f.Term}); leads {
+			r.calm = f.Term
+		}
+	}
+	if leads && (j.verdict.StalledReign != 0 || j.stalledReign(f) != 0) {
+		r.calm = 0
 	}
 }
 
@@ -28,8 +37,11 @@ func (j *Judge) stalledReign(f *Facts) raft.Duration {
 	if f.Leader == j.self {
 		r = j.reigns.former
 	}
-	if p := j.heard(r.leader); p != nil && p.report.Longest >= j.patience/4 {
-		return r.lasted
+	switch p := j.heard(r.leader); {
+	case p == nil || p.report.Longest < j.patience/4:
+		return 0
+	case p.report.Calm == r.term:
+		return reportedMax
 	}
-	return 0
+	return r.lasted
 }

@@ -85,6 +85,6 @@ type Verdict struct {
 	// Blocked means that writes wait too long on every member, since no majority stores them.
 	Blocked bool
 	// StalledReign is 0 unless work waits at this member's leader, or at its predecessor if it leads itself.
-	// Then it is the length of that leader's term.
+	// Then it is the length of that leader's term. It is more than a day if that leader has itself followed no stall.
 	StalledReign raft.Duration
 }

@@ -15,7 +15,8 @@
 // about half its TTL. They cannot keep it alive, since a new leader advances the store's clock at once, and then at doubling intervals.
 //
 // A closed lease needs the disks for its next renewal, and disks often pause one after the other. So if work waits
-// at its predecessor, a new leader spares the leases whose TTL that one's term has exceeded. Then two elections can lengthen a lease.
+// at its predecessor, a new leader spares the kept leases. It does not if that one has spared them too, less than a TTL
+// ago. So at most two elections lengthen a lease.
 //
 // The package has no clock, lock or goroutine. Package sim/terms runs it on real Raft.
 //

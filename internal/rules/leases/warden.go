@@ -11,7 +11,8 @@ import (
 // A Warden decides which commands end the leases of a store while its member leads. Its zero value
 // is ready. All times are milliseconds above 0 on one clock that never runs too fast.
 type Warden struct {
-	// StalledReign is how long the previous leader has led if work waits at it now, and otherwise 0. Set it before Next.
+	// StalledReign is how long the previous leader has led if work waits at it now, and otherwise 0.
+	// It may be any longer time if that leader has spared no lease. Set it before Next.
 	StalledReign store.Time
 
 	term   raft.Term  // that this member leads, or 0
