@@ -622,7 +622,7 @@ func genMessage(t *rapid.T, kind MessageKind) Message {
 			m.Chunk.Data = data
 		}
 	case KindProgress:
-		m.Progress = &Progress{uint8(u()), Duration(u() >> 20), Duration(u() >> 20), yes(), Index(u()), Index(u()), yes(), u(), u(), yes(), []NodeID{NodeID(u())}}
+		m.Progress = &Progress{uint8(u()), Duration(u() >> 20), Duration(u() >> 20), yes(), Index(u()), Index(u()), yes(), u(), u(), yes(), []NodeID{NodeID(u())}, Term(u())}
 	case KindValue, KindProbe:
 		m.Value = &Value{ID: []byte{1}, Reply: u()%2 == 0, Data: []byte{2, 3}, Stuck: Index(u())}
 	case KindRoom:
