@@ -186,10 +186,13 @@ func TestJudge_ReliefNeedsAMajorityThatWorks(t *testing.T) {
 // Goal: a leader does not give way to members whose reports are from before the fault.
 func TestJudge_ReliefNeedsATest(t *testing.T) {
 	p := newPanel(t, 3)
-	p.m[0].sync, p.m[0].Stored.Given, p.m[2].silent = never, 1, true
-	if p.pass(1.2); !p.m[0].orders.Stay || p.m[0].heard(3) == nil {
-		t.Error("the leader relies on an old report, or has none")
+	p.m[0].sync, p.m[0].Stored.Given = never, 1
+	p.pass(0.4)
+	p.m[2].silent = true
+	if p.after(1.8, "disk"); p.m[0].heard(3) == nil {
+		t.Error("the leader has no old report")
 	}
+	p.neverHad("relieved", "yields")
 }
 
 func TestJudge_StateMachines(t *testing.T) {
