@@ -13,7 +13,8 @@
 //     So if all are slow, none is relieved.
 //  4. A relieved member is not ready, and sends its clients away. It keeps them while only its disk is stuck,
 //     and it still applies what the others commit.
-//  5. A leader gives way for its disk only if it is relieved, and just after a test. It resigns for its link only if
+//  5. A leader whose disk waits transfers leadership only if it is relieved, and only just after the other disks have
+//     passed a test. It resigns for its link only if
 //     probes pass among a majority without it. A member that would have to give way leaves elections to the others.
 //  6. A follower whose disk waits acknowledges nothing, so Raft soon sends it nothing. While it keeps its clients,
 //     the leader feeds it the committed entries all the same.
