@@ -140,11 +140,31 @@ func (l *link) ask() {
 }
 
 func (l *link) notice(n election.Notice) {
-	if n.Kind == election.Elected {
+	switch n.Kind {
+	case election.Elected:
 		l.app.jobs = append(l.app.jobs, &job{Held: l.holder.Elected(n.Election, n.Token), link: l})
 		l.ask()
-	} else {
+	case election.Yielding:
+		l.yield(n)
+	default:
 		l.app.end(l.holder.Stop(l.app.now(), n.Election, n.Token, n.Why))
+	}
+}
+
+// yield lets a job take its time to end.
+func (l *link) yield(n election.Notice) {
+	a := l.app
+	for _, j := range a.jobs {
+		if j.link != l || j.Election != n.Election || j.Token != n.Token {
+			continue
+		}
+		promised := j.Deadline
+		a.run(a.w.now+a.slowYield, func() {
+			if a.now() > promised && j.Valid(a.now()) {
+				a.w.result["slow yield"]++
+			}
+			a.end(j.Held)
+		})
 	}
 }
 

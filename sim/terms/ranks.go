@@ -12,11 +12,13 @@ const board = "board"
 
 // profile is what the application of a place in world.apps asks for.
 type profile struct {
-	value   string
-	names   []string
-	rank    election.Rank
-	fickle  bool // it draws a new rank for each campaign
-	onBoard bool // it has one election, like a command
+	value      string
+	names      []string
+	rank       election.Rank
+	fickle     bool // it draws a new rank for each campaign
+	onBoard    bool // it has one election, like a command
+	yieldGrace Time // 0 if it does not know the line yield
+	slowYield  Time // how much longer its jobs take to end when they give way
 }
 
 var spread = election.Rank{Ranked: true, Spread: true}

@@ -14,7 +14,7 @@ import (
 // Method: simulate all faults with ranks that are drawn anew for each campaign, and with spreading of both kinds.
 func TestRanks_NeverTwo(t *testing.T) {
 	simulate(t, func(seed uint64) (Result, error) { return run(seed, false, true) }, "term", *terms,
-		"yielded", "knock", "overdue", "expiry", "repeated", "deleted", "lapsed")
+		"yielded", "slow yield", "knock", "overdue", "expiry", "repeated", "deleted", "lapsed")
 }
 
 func TestRanks_NeverTwoOnRaft(t *testing.T) {
@@ -126,6 +126,41 @@ func TestSpread_EvensOut(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Goal: jobs that take ten TTLs to end keep their terms meanwhile, and no more of them move than must.
+func TestSpread_CountsSlowMoves(t *testing.T) {
+	stories(t, 3, 12, func(s story) {
+		for _, value := range []string{"a", "b", "c"} {
+			s.addMachine(profile{value: value, rank: spread, yieldGrace: election.Never, slowYield: 10 * s.cfg.TTL})
+			s.wait(20)
+		}
+		if s.expectRest(4, 4, 4); s.result["yielded"] != 6+4 || s.result["slow yield"] != 6+4 {
+			s.t.Fatalf("got %v", s.result)
+		}
+	})
+}
+
+// Goal: a pause of half the TTL ends no term, whenever it begins. Method: pause the application, its steward or both.
+func TestTerms_OutlastAPause(t *testing.T) {
+	stories(t, 6, 1, func(s story) {
+		a := s.apps[s.add("a", election.Rank{})[0]]
+		s.add("b", election.Rank{})
+		for i := range 150 {
+			s.runUntil(s.now + s.upTo(20))
+			for _, p := range [][]*process{{&a.process}, {&a.link.steward.process}, {&a.process, &a.link.steward.process}}[i%3] {
+				p.until = s.now + s.cfg.TTL/2
+			}
+			s.wait(1)
+		}
+		if s.expectRest(0, 1); s.result["term"] != 1 {
+			s.t.Fatalf("got %v", s.result)
+		}
+		a.until = election.Never
+		if s.wait(1); s.master() != "b" {
+			s.t.Fatal("a frozen application is still the master after a TTL")
+		}
+	})
 }
 
 func TestRanks_AnOddLoadRests(t *testing.T) {

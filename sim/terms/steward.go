@@ -23,6 +23,7 @@ func (w *world) startSteward(l *link) *steward {
 	s := &steward{process: process{w: w, clock: w.newClock()}, link: l, watched: map[string]bool{}, views: map[string]view{}, lost: map[int64]bool{}}
 	s.input.to, s.watch.to = &s.process, &s.process
 	cfg := w.cfg
+	cfg.YieldGrace = l.app.yieldGrace
 	if l.app.onBoard {
 		cfg.Board, cfg.Machine = board, l.app.value
 	}
@@ -44,9 +45,9 @@ func (s *steward) step() {
 	out := s.rules.Step(s.now())
 	for _, n := range out.Notices {
 		switch n.Kind {
-		case election.Elected, election.Stopped:
+		case election.Elected, election.Yielding, election.Stopped:
 			s.link.write(func() { s.link.notice(n) })
-			if n.Why == election.Yielded {
+			if n.Kind == election.Yielding || (n.Why == election.Yielded && s.link.app.yieldGrace == 0) {
 				s.checkYield(n.Election)
 			}
 		case election.Watch, election.Unwatch:

@@ -86,6 +86,9 @@ func run(seed uint64, onRaft, ranked bool) (Result, error) {
 	}
 	for m := range machines {
 		p.value = "m" + strconv.Itoa(m)
+		if ranked && !p.onBoard {
+			p.yieldGrace, p.slowYield = []Time{0, ttl, election.Never}[w.rand.IntN(3)], w.upTo(200)
+		}
 		w.addMachine(p)
 	}
 	w.fault()

@@ -60,6 +60,8 @@ const (
 	Stayed                      // a master has given way too often, and does not
 	Postponed                   // no candidate enters a queue before Steward.Opens
 	Clear                       // a guarded term is over, and its processes must be killed
+	Yielding                    // a job is to end for a preferred candidate, while its term stays valid
+	Measured                    // Margin is the least that any term has had for a TTL; see margin.go
 )
 
 // Notice is a decision of a Steward.
@@ -68,6 +70,7 @@ type Notice struct {
 	Election     string
 	Token, Lease int64
 	Why          Reason // of Stopped, Overdue, Released and LeaseLost
+	Margin       Time   // of Measured, and of Released if the term has had one
 }
 
 // Output is what the caller of Steward.Step must do, the notices first.

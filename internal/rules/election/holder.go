@@ -9,7 +9,7 @@ type Reason string
 const (
 	Withdrawn Reason = "withdrawn" // the application has left the queue
 	Stopping  Reason = "stopping"  // the application's deadline is near
-	Silent    Reason = "silent"    // the application has not asked for half the TTL
+	Silent    Reason = "silent"    // the application has not asked for half the TTL, and its promise has run out
 	Unfit     Reason = "unfit"     // the health check fails
 	Lapsed    Reason = "lapsed"    // the lease was not renewed in time
 	Closed    Reason = "closed"    // the pipe is closed

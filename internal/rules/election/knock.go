@@ -55,6 +55,7 @@ func (e *seat) hear(queue []Candidate, at int) {
 	if len(before) < 2 || len(queue) < 2 || before[1].Token != queue[1].Token {
 		k.asked = noGround
 	}
+	k.hearMove(before, queue)
 	e.queue, k.place, k.ground = queue, max(at, 0), noGround
 	if at < 0 || !e.rank.Ranked {
 		return

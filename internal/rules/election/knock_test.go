@@ -48,18 +48,40 @@ func TestYield_WaitsForDoneBeyondThePromise(t *testing.T) {
 	s := knocked(t, false)
 	expect(t, s.Step(100*ms), []NoticeKind{Stopped})
 	s.Ask(1000 * ms)
-	expect(t, s.Step(1100*ms), []NoticeKind{Overdue})
-	expect(t, s.Step(1200*ms), nil)
+	expect(t, s.Step(bound), []NoticeKind{Overdue})
+	expect(t, s.Step(bound+ms), nil)
 	s.Done("job", 5)
-	expect(t, s.Step(1300*ms), []NoticeKind{Released}, Remove)
+	expect(t, s.Step(bound+2*ms), []NoticeKind{Released}, Remove)
 }
 
 func TestYield_DoesNotWaitForAFrozenApplication(t *testing.T) {
 	s := knocked(t, false)
 	expect(t, s.Step(100*ms), []NoticeKind{Stopped})
-	expect(t, s.Step(1100*ms), []NoticeKind{Overdue, Released}, Remove)
+	expect(t, s.Step(bound), []NoticeKind{Overdue, Released}, Remove)
 }
 
 func TestYield_NeverEndsALock(t *testing.T) {
 	expect(t, knocked(t, true).Step(100*ms), nil)
+}
+
+// Goal: a term that gives way gets promises until its grace is over, and is then stopped.
+func TestYield_KeepsTheTermForItsGrace(t *testing.T) {
+	s := knocked(t, false)
+	s.cfg.YieldGrace = 30_000 * ms
+	expect(t, s.Step(100*ms), []NoticeKind{Yielding})
+	for now := 200 * ms; now < 30_100*ms; now += 100 * ms {
+		renewed(s, now)
+		s.Ask(now)
+		expect(t, s.Step(now), nil)
+	}
+	expect(t, s.Step(30_100*ms), []NoticeKind{Stopped})
+	s.Done("job", 5)
+	expect(t, s.Step(30_100*ms), []NoticeKind{Released}, Remove)
+}
+
+func TestYield_WithoutALimitEndsWithTheApplicationsPromise(t *testing.T) {
+	s := knocked(t, false)
+	s.cfg.YieldGrace = Never
+	expect(t, s.Step(100*ms), []NoticeKind{Yielding})
+	expect(t, s.Step(bound), []NoticeKind{Stopped, Overdue, Released}, Remove)
 }

@@ -72,6 +72,15 @@ func (s *Steward) mayRevoke() bool {
 	return !s.Leading() && (keys == 0 || keys > removesMax)
 }
 
+// renewAt returns when the next renewal is due. A master renews twice as often as a candidate that waits,
+// since the age of the last renewal counts against the pause that its term survives.
+func (s *Steward) renewAt() Time {
+	if s.Leading() {
+		return s.lease.renewAt - s.cfg.TTL/10
+	}
+	return s.lease.renewAt
+}
+
 // stepLease grants, renews and revokes leases.
 func (s *Steward) stepLease(now Time, needed bool) {
 	switch l := &s.lease; {
@@ -82,7 +91,7 @@ func (s *Steward) stepLease(now Time, needed bool) {
 	case l.id == 0 && needed:
 		l.busy = true
 		s.request(Request{Kind: Grant})
-	case l.id != 0 && s.due(now, l.renewAt):
+	case l.id != 0 && s.due(now, s.renewAt()):
 		l.busy = true
 		s.request(Request{Kind: Renew, Lease: l.id})
 	}

@@ -19,6 +19,13 @@ const BindVariable = "VECHE_BIND"
 // EndsItselfVariable is set in the environment of a steward whose application ends its own process if a job is overdue.
 const EndsItselfVariable = "VECHE_ENDS_ITSELF"
 
+// YieldVariable is set in the environment of a steward whose application knows the line yield. With the
+// value YieldOwn, the application itself limits how long a job may take to end.
+const YieldVariable, YieldOwn = "VECHE_YIELD", "own"
+
+// LogVariable has the value LogLines in the environment of a steward whose application wants the lines log.
+const LogVariable, LogLines = "VECHE_LOG", "lines"
+
 const (
 	// LineMax bounds a line in bytes. The service's default limit for a request fits three times,
 	// even if every byte is escaped.

@@ -27,6 +27,7 @@ type key struct {
 	seen     Candidate // the key in that queue; zero if it is not in it
 	oldest   bool
 	standing
+	move
 
 	entered int64 // the token in the latest answer to Enter
 	rank    Rank  // in that answer
@@ -88,6 +89,7 @@ func (s *Steward) stepKey(now Time, e *seat, wanted bool) {
 		k.spent, e.term = token, &term{token: token, lease: s.lease.id, key: k.seen.Key}
 		if s.cfg.Command {
 			e.term.bound = Never
+			s.postponeCommands(now)
 		}
 		s.notify(Notice{Kind: Elected, Election: e.name, Token: token, Lease: s.lease.id})
 	}

@@ -7,7 +7,7 @@ type loads map[int64]int
 // uneven reports whether moving a term from one lease to another makes their loads more alike.
 func (l loads) uneven(from, to int64) bool { return l[from] >= l[to]+2 }
 
-// loads counts a term that this steward is giving up for its successor.
+// loads counts a term that is being given up for its successor.
 func (s *Steward) loads() loads {
 	l := loads{}
 	for _, e := range s.seats {
@@ -15,7 +15,7 @@ func (s *Steward) loads() loads {
 			continue
 		}
 		leader := e.queue[0]
-		if leader.Lease == s.lease.id && !e.leads() && !e.waits() && len(e.queue) > 1 {
+		if own := leader.Lease == s.lease.id; len(e.queue) > 1 && ((own && !e.leads() && !e.waits()) || (!own && e.key.moving())) {
 			leader = e.queue[1]
 		}
 		l[leader.Lease]++
@@ -24,7 +24,7 @@ func (s *Steward) loads() loads {
 }
 
 // leads reports whether a seat has a term that is not to end.
-func (e *seat) leads() bool { return e.term != nil && e.term.why == "" }
+func (e *seat) leads() bool { return e.term != nil && e.term.why == "" && !e.term.yielding() }
 
 // claim is a steward's attempt to take over a term of a busier one. It makes one at a time.
 type claim struct {
@@ -52,7 +52,7 @@ func (s *Steward) beginClaim(now Time, e *seat) {
 // pursueClaim knocks for the claim, and reports whether that is still open.
 func (s *Steward) pursueClaim(now Time) bool {
 	c := &s.claim
-	if e := c.seat; e == nil || e.key.ground != byLoad || !e.waits() || e.queue[0].Token != c.from || s.due(now, c.until) {
+	if e := c.seat; e == nil || e.key.ground != byLoad || !e.waits() || e.queue[0].Token != c.from || e.key.moving() || s.due(now, c.until) {
 		c.seat = nil
 		return false
 	}
@@ -74,7 +74,7 @@ func (s *Steward) stepSpread(now Time, spreads bool) {
 	l, uneven := s.loads(), false
 	for i := range s.seats { // stewards begin at different seats, so that they seldom claim the same one
 		switch e := s.seats[(uint64(i)+uint64(s.lease.id))%uint64(len(s.seats))]; {
-		case e.key.ground != byLoad || !e.waits():
+		case e.key.ground != byLoad || !e.waits() || e.key.moving():
 		case !l.uneven(e.queue[0].Lease, s.lease.id):
 			e.key.pause, e.key.next = 0, 0
 		default:

@@ -17,6 +17,9 @@ type Config struct {
 	Command bool
 	// Firm means that no term gives way to a preferred candidate.
 	Firm bool
+	// YieldGrace is for how long a term that gives way still gets promises, so that its job can end in good
+	// order. It may be Never. With 0, such a term is stopped at once.
+	YieldGrace Time
 	// Board, unless empty, is the group by which the one election of this steward spreads over machines,
 	// and Machine is the name of its own.
 	Board, Machine string
@@ -48,6 +51,7 @@ type Steward struct {
 
 	asked         Time // the latest ask
 	unfit, closed bool
+	margins       margins
 
 	out Output
 }
@@ -106,13 +110,28 @@ func (s *Steward) Withdraw(name string) {
 // the application may take them for valid. The rest is a margin for the drift between their clocks.
 func (s *Steward) Ask(now Time) (ms int64) {
 	s.asked = now
-	promise := max(0, min(s.cfg.TTL/2, s.lease.sure-now))
+	promise := s.promise(now)
+	valid := promise / 10 * 9
 	for _, e := range s.seats {
 		if t := e.term; t != nil && !t.stopped {
 			t.bound = max(t.bound, now+promise)
+			s.postpone(now, t, now+valid-s.cfg.Grace)
 		}
 	}
-	return int64(promise / 10 * 9 / Millisecond)
+	return int64(valid / Millisecond)
+}
+
+// promise returns nearly all the time for which the lease is sure. An overdue application ends itself after
+// 36/35 of a promise. A long promise is shortened so that this is never more than TTL/70 after that time.
+func (s *Steward) promise(now Time) Time {
+	left := max(0, s.lease.sure-now)
+	return left - max(0, left-s.cfg.TTL/2)/36
+}
+
+// Behind reports whether a candidate is known to wait behind another key.
+func (s *Steward) Behind(name string) bool {
+	e := s.byName[name]
+	return e != nil && e.waits() && e.key.place > 0
 }
 
 // Stopping records that the application no longer extends a term.
@@ -198,6 +217,7 @@ func (s *Steward) Answered(now Time, a Answer) {
 		s.lease.gone = true
 	case a.Kind == Renew:
 		s.lease.extend(now, a.Sent, s.cfg.TTL)
+		s.postponeCommands(now)
 	case a.Kind == Knock:
 		if e := s.byName[a.Election]; e != nil {
 			e.key.knocking = false
@@ -235,6 +255,7 @@ func (s *Steward) Step(now Time) Output {
 	needed := false
 	s.seats = slices.DeleteFunc(s.seats, func(e *seat) bool {
 		s.stepTerm(now, e, away)
+		s.stepMove(now, e)
 		e.key.asked = noGround
 		if e == s.board {
 			s.stepBoard(now, away)

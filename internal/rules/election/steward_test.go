@@ -9,6 +9,9 @@ import (
 
 const ms = Millisecond
 
+// bound is the end of the promise for an ask at 100 ms, if the lease is sure until 1800 ms.
+const bound = 1800*ms - 700*ms/36
+
 // elected returns a steward with a TTL of 2 s that has sent its grant at 0, and holds token 5 of "job".
 func elected(t *testing.T, command bool) *Steward {
 	t.Helper()
@@ -26,9 +29,15 @@ func elected(t *testing.T, command bool) *Steward {
 	return s
 }
 
-// expect compares the notices, and the requests other than renewals.
+// renewed records a renewal that was answered at once.
+func renewed(s *Steward, at Time) {
+	s.Answered(at, Answer{Request: Request{Kind: Renew, Lease: 1}, Sent: at})
+}
+
+// expect compares the notices other than margins, and the requests other than renewals.
 func expect(t *testing.T, out Output, notices []NoticeKind, requests ...RequestKind) {
 	t.Helper()
+	out.Notices = slices.DeleteFunc(out.Notices, func(n Notice) bool { return n.Kind == Measured })
 	out.Requests = slices.DeleteFunc(out.Requests, func(r Request) bool { return r.Kind == Renew })
 	if !slices.EqualFunc(out.Notices, notices, func(n Notice, k NoticeKind) bool { return n.Kind == k }) ||
 		!slices.EqualFunc(out.Requests, requests, func(r Request, k RequestKind) bool { return r.Kind == k }) {
@@ -36,9 +45,9 @@ func expect(t *testing.T, out Output, notices []NoticeKind, requests ...RequestK
 	}
 }
 
-func TestAsk_PromisesHalfTheTTLOrWhatIsSure(t *testing.T) {
+func TestAsk_PromisesWhatIsSure(t *testing.T) {
 	s := elected(t, false)
-	if early, late, lapsed := s.Ask(100*ms), s.Ask(1600*ms), s.Ask(1800*ms); early != 900 || late != 180 || lapsed != 0 {
+	if early, late, lapsed := s.Ask(100*ms), s.Ask(1600*ms), s.Ask(1800*ms); early != 1512 || late != 180 || lapsed != 0 {
 		t.Errorf("promised %d, %d and %d ms", early, late, lapsed)
 	}
 }
@@ -49,12 +58,12 @@ func TestSteward_QueuesAgainOnlyAfterDone(t *testing.T) {
 	s.Stopping("job", 5)
 	expect(t, s.Step(200*ms), []NoticeKind{Stopped})
 	s.Ask(1000 * ms) // which no longer covers the term
-	expect(t, s.Step(1100*ms-1), nil)
-	expect(t, s.Step(1100*ms), []NoticeKind{Overdue, Released}, Remove)
-	s.Answered(1101*ms, Answer{Request: Request{Kind: Remove, Lease: 1, Election: "job", Token: 5}})
-	expect(t, s.Step(1101*ms), nil)
+	expect(t, s.Step(bound-1), nil)
+	expect(t, s.Step(bound), []NoticeKind{Overdue, Released}, Remove)
+	s.Answered(bound+ms, Answer{Request: Request{Kind: Remove, Lease: 1, Election: "job", Token: 5}})
+	expect(t, s.Step(bound+ms), nil)
 	s.Done("job", 5)
-	expect(t, s.Step(1102*ms), nil, Enter)
+	expect(t, s.Step(bound+2*ms), nil, Enter)
 }
 
 func TestSteward_StopsACommandBeforeTheLapseAndReleasesItOnlyWhenDone(t *testing.T) {
@@ -142,11 +151,56 @@ func TestGuard_DelaysTheReleaseByAtMostOneTTL(t *testing.T) {
 	s := elected(t, false)
 	s.Guard("job", 5, true)
 	s.Ask(100 * ms)
-	expect(t, s.Step(1100*ms), []NoticeKind{Stopped, Overdue, Clear})
+	expect(t, s.Step(bound), []NoticeKind{Stopped, Overdue, Clear})
 	if _, held := s.KeyOf("job", 5); held {
 		t.Error("a term that is being cleared still has its key")
 	}
-	s.Answered(1500*ms, Answer{Request: Request{Kind: Renew, Lease: 1}, Sent: 1500 * ms})
-	expect(t, s.Step(3100*ms-1), nil)
-	expect(t, s.Step(3100*ms), []NoticeKind{Released}, Remove)
+	renewed(s, bound)
+	renewed(s, 3000*ms)
+	expect(t, s.Step(bound+2000*ms-1), nil)
+	expect(t, s.Step(bound+2000*ms), []NoticeKind{Released}, Remove)
+}
+
+// Goal: however long a promise is, an application that ends itself does so at most TTL/70 after the lease was sure.
+func TestAsk_LeavesTimeForAnApplicationToEndItself(t *testing.T) {
+	s := elected(t, false)
+	for now := 2 * ms; now < s.Sure(); now += ms {
+		if valid := Time(s.Ask(now)) * ms; now+valid+valid/7 > s.Sure()+2000*ms/70 {
+			t.Fatalf("at %d ms, the term is valid for %d ms", now/ms, valid/ms)
+		}
+	}
+}
+
+// Goal: a silent application leaves its other queues after half the TTL, and loses its term only with its promise.
+func TestSilence_SparesATermUntilItsPromiseEnds(t *testing.T) {
+	s := elected(t, false)
+	if err := s.Join("group", ""); err != nil {
+		t.Fatal(err)
+	}
+	s.Seen("group", 6, []Candidate{{Key: "group/1", Token: 6, Lease: 1}})
+	s.Ask(100 * ms)
+	expect(t, s.Step(1100*ms-1), []NoticeKind{Watch, Joined})
+	expect(t, s.Step(1100*ms), nil, Remove)
+	expect(t, s.Step(bound-1), nil)
+	expect(t, s.Step(bound), []NoticeKind{Stopped, Overdue, Released}, Remove)
+}
+
+// Goal: the margin is by how much a pause could have been longer. A command is stopped at 1500 ms, and this application at 1412.5 ms.
+func TestMargin_IsWhatAPauseHasLeft(t *testing.T) {
+	for command, want := range map[bool]Time{true: 300, false: 212} {
+		s := elected(t, command)
+		if !command {
+			s.Ask(100 * ms)
+		}
+		for now := 1200 * ms; now <= 3200*ms; now += 200 * ms {
+			if renewed(s, now); !command {
+				s.Ask(now)
+			}
+		}
+		s.Done("job", 5)
+		got := s.Step(3200 * ms).Notices
+		if len(got) != 2 || got[0].Kind != Measured || got[0].Margin/ms != want || got[1].Margin/ms != want {
+			t.Errorf("command %v: got %+v, want %d ms", command, got, want)
+		}
+	}
 }

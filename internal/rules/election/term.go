@@ -12,6 +12,9 @@ type term struct {
 	key          string
 	bound        Time   // until when the steward has promised not to release it
 	why          Reason // it ends; "" while it does not
+	yieldBy      Time   // when it is stopped, if it gives way; otherwise 0
+	endsAt       Time   // when its job is told to end, unless that is postponed; 0 before the job can start
+	margin       Time   // the least that it has had; 0 before the first
 
 	stopped  bool // the application was sent stop
 	warned   bool // with the reason Deleted
@@ -26,6 +29,9 @@ type term struct {
 // stop records why a term ends, unless that is known. Deleted replaces other reasons, since it
 // ends the validity at once.
 func (t *term) stop(why Reason) {
+	if t.yielding() && why == Withdrawn {
+		why = Yielded
+	}
 	if t != nil && (t.why == "" || (why == Deleted && !t.done)) {
 		t.why = why
 	}
@@ -36,11 +42,17 @@ func (t *term) finish(why Reason) {
 	if t == nil {
 		return
 	}
+	if t.yielding() && why == Resigned {
+		why = Yielded
+	}
 	if t.why == "" || (why == Died && t.why == Closed) {
 		t.why = why
 	}
 	t.done = true
 }
+
+// yielding reports whether a term gives way, and still gets promises.
+func (t *term) yielding() bool { return t != nil && t.yieldBy != 0 && t.why == "" }
 
 // holds reports whether the term forbids deleting its key and revoking a lease.
 func (t *term) holds(lease int64) bool { return t != nil && !t.released && t.lease == lease }
@@ -54,14 +66,21 @@ func (s *Steward) stepTerm(now Time, e *seat, away Reason) {
 	switch {
 	case t.holds(s.lease.id) && e.key.seen.Token != t.token:
 		t.stop(Deleted)
+	case away == Silent && !s.due(now, t.bound): // the application may only be paused
 	case away != "":
 		t.stop(away)
 	case s.cfg.Command && s.ending(now):
 		t.stop(Lapsed)
 	case s.givesWay(now, e):
+		t.yieldBy, e.key.signalAt = min(now+s.cfg.YieldGrace, Never), now+s.cfg.TTL/4
+		if s.cfg.YieldGrace > 0 {
+			s.notify(Notice{Kind: Yielding, Election: e.name, Token: t.token, Lease: t.lease})
+		}
+	}
+	if t.yielding() && s.due(now, t.yieldBy) {
 		t.stop(Yielded)
 	}
-	notice := Notice{Election: e.name, Token: t.token, Lease: t.lease, Why: t.why}
+	notice := Notice{Election: e.name, Token: t.token, Lease: t.lease, Why: t.why, Margin: t.margin}
 	notify := func(kind NoticeKind) { notice.Kind = kind; s.notify(notice) }
 	if t.why != "" && !t.done && (!t.stopped || (t.why == Deleted && !t.warned)) {
 		t.stopped, t.warned = true, t.why == Deleted
