@@ -23,8 +23,6 @@ type Command struct {
 	Contain  string // one of Containments
 	// Wait limits each wait for a term, unless it is nil. With 0 the steward does not queue behind others.
 	Wait *time.Duration
-	// YieldGrace is the time for the command to end when it gives way.
-	YieldGrace time.Duration
 	// CrashPause, unless it is 0, is how long the steward stays out of the queue after the command has failed.
 	CrashPause time.Duration
 	// OncePer, unless it is 0, is the length of the periods in which the command runs at most once. Began selects the period.
@@ -214,7 +212,7 @@ func (c *command) notice(n election.Notice) {
 		c.gate.Signal(syscall.SIGTERM, true)
 		grace := c.cfg.Grace
 		if n.Why == election.Yielded {
-			grace = c.YieldGrace
+			grace = c.cfg.YieldGrace
 		}
 		c.killBy(c.now()+election.Time(grace), n.Token)
 	}

@@ -55,6 +55,9 @@ type Config struct {
 	TTL   time.Duration // of the lease
 	Grace time.Duration // for a job to end; 0 means a tenth of the TTL
 
+	// YieldGrace is the time for a job to end when it gives way. It is 0 for an application that does not know the line yield.
+	YieldGrace time.Duration
+
 	Rank  election.Rank // of a command, or of an application's lines campaign
 	Board string        // the group by which commands spread
 
@@ -71,6 +74,8 @@ type Config struct {
 	Ephemeral func(ctx context.Context, voters func(cluster uint64, addrs []string)) (Candidate, error)
 
 	Log *slog.Logger // must not block
+	// LogLines, if not nil, is where Log ends up. It passes the records to the application.
+	LogLines *LogLines
 	// Clock, if not nil, replaces process.Now. It is only for Serve, since watchdogs read the kernel's clock.
 	Clock func() time.Duration
 }
@@ -114,6 +119,8 @@ func (c *Config) rules(cmd *Command) election.Config {
 	r := election.Config{TTL: election.Time(c.TTL), Grace: election.Time(c.Grace)}
 	if cmd != nil {
 		r.Command, r.Firm, r.Board, r.Machine = true, cmd.Once, c.Board, c.Name
+	} else {
+		r.YieldGrace = min(election.Time(c.YieldGrace), election.Never)
 	}
 	return r
 }

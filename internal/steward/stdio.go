@@ -31,7 +31,8 @@ type stdio struct {
 	muted   bool              // an answer was dropped
 	app     *process.Ancestor // nil without proof of its death
 	leading atomic.Bool
-	puts    int // under way
+	puts    int               // and gets, under way
+	tries   map[string]string // the numbers of the unanswered lines try, by election
 
 	observer *etcdclient.Observer // nil until it is connected
 	views    map[etcdclient.Subject]*view
@@ -43,8 +44,8 @@ type termID struct {
 	token    int64
 }
 
-// Stdio serves the application on standard input and output until it closes the input or dies.
-func Stdio(ctx context.Context, cfg Config, killOverdue bool) error {
+// Stdio serves the application on standard input and out until it closes the input or dies.
+func Stdio(ctx context.Context, cfg Config, out io.Writer, killOverdue bool) error {
 	// The application decides when its jobs end. A signal to its process group, or to all processes of
 	// its service, must leave the steward to renew their terms meanwhile, and to release them.
 	ignoreSignals()
@@ -58,7 +59,7 @@ func Stdio(ctx context.Context, cfg Config, killOverdue bool) error {
 			return cli.Usagef("--check: %v", err)
 		}
 	}
-	s := newStdio(cfg, os.Stdout)
+	s := newStdio(cfg, out)
 	s.killOverdue = killOverdue
 	return s.serve(ctx, input(), family)
 }
@@ -70,7 +71,7 @@ func Serve(ctx context.Context, cfg Config, in io.Reader, out io.Writer) error {
 
 func newStdio(cfg Config, out io.Writer) *stdio {
 	s := &stdio{loop: newLoop(cfg, nil), usable: make(chan struct{}), views: map[etcdclient.Subject]*view{}}
-	s.clearing, s.overdue = map[termID]bool{}, map[termID]bool{}
+	s.clearing, s.overdue, s.tries = map[termID]bool{}, map[termID]bool{}, map[string]string{}
 	s.out = newOutput(out, func() {
 		s.muted = true
 		s.fail(cli.Usagef("the application does not read the steward's output"))
@@ -160,8 +161,19 @@ func (s *stdio) stepped() {
 	s.programs.stepped()
 	s.releaseCleared()
 	s.stepLanes()
+	s.answerTries()
 	s.leading.Store(s.rules.Leading())
 	s.tellKnown()
+}
+
+// answerTries tells the application where it would have to wait.
+func (s *stdio) answerTries() {
+	for name, n := range s.tries {
+		if s.rules.Behind(name) {
+			delete(s.tries, name)
+			s.out.line("busy", n)
+		}
+	}
 }
 
 // tellKnown tells the application what its next steward must know, if that has changed.
@@ -180,11 +192,14 @@ func (s *stdio) notice(n election.Notice) {
 	id, token := termID{n.Election, n.Token}, strconv.FormatInt(n.Token, 10)
 	switch n.Kind {
 	case election.Elected:
+		delete(s.tries, n.Election)
 		s.rules.Guard(n.Election, n.Token, true)
 		s.tellKnown()
 		s.out.line("elected", n.Election, token)
 	case election.Joined:
 		s.out.line("joined", n.Election, token)
+	case election.Yielding:
+		s.out.line("yield", n.Election, token)
 	case election.Stopped:
 		s.out.line("stop", n.Election, token, string(n.Why))
 	case election.Overdue:

@@ -1,14 +1,9 @@
 package steward
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strconv"
-	"time"
-
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"veche/internal/daemon/cli"
 	"veche/internal/rules/election"
@@ -16,12 +11,8 @@ import (
 	"veche/internal/sys/process"
 )
 
-const (
-	// putsMax is how many puts may be under way, and putMax how long each may take.
-	putsMax, putMax = 4096, time.Minute
-	// keyMax bounds a followed key, and the words that an error repeats.
-	keyMax = 64 << 10
-)
+// keyMax bounds a key, and the words that an error repeats.
+const keyMax = 64 << 10
 
 // forms has the words of each line of an application. Those in brackets may be left out.
 var forms = map[string][]string{
@@ -30,6 +21,8 @@ var forms = map[string][]string{
 	"compete":   {"E", "PRIORITY", "SPREAD", "[VALUE]"},
 	"join":      {"E", "[VALUE]"},
 	"withdraw":  {"E"},
+	"try":       {"N", "E"},
+	"get":       {"N", "KEY"},
 	"ask":       {"N"},
 	"ready":     {"N"},
 	"stopping":  {"E", "TOKEN"},
@@ -138,7 +131,10 @@ func (s *stdio) carryOut(m message) error {
 		}
 		s.history.story(m.election).member = true
 	case "withdraw":
+		delete(s.tries, m.election)
 		s.rules.Withdraw(m.election)
+	case "try":
+		s.tries[m.election] = m.n
 	case "ask":
 		if s.history.asked = s.now(); !s.muted {
 			s.out.line("valid", m.n, strconv.FormatInt(s.rules.Ask(s.now()), 10))
@@ -160,6 +156,8 @@ func (s *stdio) carryOut(m message) error {
 		s.out.state(subject, nil)
 	case "put":
 		return s.put(m)
+	case "get":
+		return s.get(m)
 	}
 	return nil
 }
@@ -178,7 +176,7 @@ func (s *stdio) hello(m message) {
 		s.fail(cli.Usagef("--kill-overdue cannot work: %v", err))
 		return
 	case err != nil && m.pid != 0:
-		s.cfg.Log.Warn("the application's death cannot be proven, so a successor will wait for up to half the TTL", "err", err)
+		s.cfg.Log.Warn("the application's death cannot be proven, so a successor will wait for up to the TTL", "err", err)
 		if process.Guarded {
 			s.cfg.Log.Warn("the steward cannot find the application's processes, so the programs of a job outlive an application that dies or is frozen")
 		}
@@ -191,32 +189,4 @@ func (s *stdio) hello(m message) {
 	s.out.line("hello", "1", strconv.FormatInt(int64(askEvery), 10), strconv.FormatInt(s.cfg.Grace.Milliseconds(), 10))
 	s.offerBinding()
 	s.offerLanes()
-}
-
-func (s *stdio) put(m message) error {
-	candidate, held := s.rules.KeyOf(m.election, m.token)
-	switch {
-	case !held:
-		s.out.line("deposed", m.n)
-		return nil
-	case s.puts == putsMax:
-		return fmt.Errorf("%d puts are under way", putsMax)
-	}
-	s.puts++
-	go func() {
-		ctx, cancel := context.WithTimeout(s.ctx, putMax)
-		defer cancel()
-		written, err := s.client.PutIf(ctx, candidate, m.token, m.key, m.value)
-		answer := []string{"unknown", m.n}
-		switch code := status.Code(err); {
-		case written:
-			answer[0] = "ok"
-		case err == nil:
-			answer[0] = "deposed"
-		case code == codes.InvalidArgument || code == codes.PermissionDenied || code == codes.ResourceExhausted:
-			answer = []string{"error", status.Convert(err).Message(), "put", m.n}
-		}
-		s.post(func() { s.puts--; s.out.line(answer...) })
-	}()
-	return nil
 }

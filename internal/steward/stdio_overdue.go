@@ -21,6 +21,7 @@ func (s *stdio) checkKillOverdue() {
 func (s *stdio) endApplication(n election.Notice) {
 	switch err := s.app.Kill(); {
 	case err == nil:
+		s.cfg.LogLines.abandon()
 	case endsItself():
 		_ = s.app.Continue() // otherwise it ends when something else continues it
 		s.cfg.Log.Error("waiting for the application to end itself, since its job has not ended in time", "election", n.Election)
@@ -33,6 +34,7 @@ func (s *stdio) endApplication(n election.Notice) {
 
 // applicationDied ends all terms.
 func (s *stdio) applicationDied() {
+	s.cfg.LogLines.abandon()
 	for t := range s.overdue {
 		s.cfg.Log.Error("the application was killed, since its job has not ended in time", "election", t.election)
 	}

@@ -52,9 +52,14 @@ func (m *Member) Elect(flags ...string) *Application {
 // elect runs veche elect --stdio, and returns its input and output.
 func (p *guest) elect(args []string) (io.Writer, io.Reader) {
 	near, far := p.m.c.client.Pipe(p.sockets)
+	env := slices.Clone(p.m.Env)
+	getenv := func(name string) string {
+		value, _ := lookUp(env, name)
+		return value
+	}
 	p.run(func(ctx context.Context) error {
 		context.AfterFunc(ctx, func() { _ = near.(interface{ CloseWrite() error }).CloseWrite() }) // the test may have ended
-		command := electcmd.Guest{Platform: p.platform, Stdio: far, Log: p.log}
+		command := electcmd.Guest{Platform: p.platform, Stdio: far, Log: p.log, Getenv: getenv}
 		return command.Run(context.WithoutCancel(ctx), args)
 	})
 	return near, near

@@ -138,9 +138,17 @@ func reportFailure(cmd *cobra.Command, stdio bool, err error) error {
 		return err
 	}
 	var writes sync.WaitGroup // side by side, since either pipe may be full
-	writes.Go(func() { fmt.Fprintf(cmd.ErrOrStderr(), "veche: %v\n", err) })
+	complain := func() { fmt.Fprintf(cmd.ErrOrStderr(), "veche: %v\n", err) }
+	logged := stdio && wantsLog(cmd.Flags(), os.Getenv)
+	if !logged {
+		writes.Go(complain)
+	}
 	if stdio {
-		writes.Go(func() { _, _ = cmd.OutOrStdout().Write(election.AppendLine(nil, "fatal", err.Error())) }) // the application may be gone
+		writes.Go(func() {
+			if _, gone := cmd.OutOrStdout().Write(election.AppendLine(nil, "fatal", err.Error())); gone != nil && logged {
+				complain()
+			}
+		})
 	}
 	printed := make(chan struct{})
 	go func() { writes.Wait(); close(printed) }()
@@ -174,7 +182,9 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 	if !e.stdio && front == nil {
 		return steward.RunFront(e.command.Election, append(secrets, cli.UserVariables(user)...))
 	}
-	e.Log = relay.Logger(config.NewLogger(&e.voter, cmd.ErrOrStderr()).With("candidate", e.name))
+	e.suitApplication(cmd.Flags(), os.Getenv)
+	log, out := e.newLogger(wantsLog(cmd.Flags(), os.Getenv), os.Stdout, cmd.ErrOrStderr())
+	e.Log = relay.Logger(log.With("candidate", e.name))
 	defer relay.Flush(e.Log, relay.FlushMax)
 	ctx, err := e.prepare(cmd.Context(), user)
 	if err != nil {
@@ -184,7 +194,7 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 		runtime.GOMAXPROCS(1) // a second thread would wake for each ask and heartbeat, and find no work
 	}
 	if e.stdio {
-		return steward.Stdio(ctx, e.Config, e.killOverdue)
+		return steward.Stdio(ctx, e.Config, out, e.killOverdue)
 	}
 	return steward.RunCommand(ctx, e.Config, e.command, front)
 }

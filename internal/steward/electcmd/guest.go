@@ -16,6 +16,7 @@ type Guest struct {
 	Platform platform.Platform
 	Stdio    io.ReadWriter
 	Log      io.Writer // must not block
+	Getenv   func(string) string
 }
 
 // Run runs a steward with some flags until its input ends. ctx must outlast it.
@@ -35,6 +36,7 @@ func (g *Guest) Run(ctx context.Context, flags []string) error {
 	if err != nil {
 		return err
 	}
+	e.suitApplication(cmd.Flags(), g.Getenv)
 	e.Log, e.Clock = config.NewLogger(&e.voter, g.Log), g.Platform.Clock
 	if ctx, err = e.prepare(g.Platform.Context(ctx), user); err != nil {
 		return err

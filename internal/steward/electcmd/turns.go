@@ -15,13 +15,13 @@ func (e *electCall) declareTurns(fs *pflag.FlagSet) {
 	fs.Int64Var(&e.Rank.Priority, "priority", 0, "pass candidates with a lower --priority, and give way to those with a higher one; 0 or more (default: keep the place in the queue)")
 	fs.BoolVar(&e.Rank.Spread, "spread", false, "among candidates with this flag and equal priority, give way to one whose --name leads fewer elections")
 	fs.StringVar(&e.Board, "spread-group", "veche-spread", "with --spread: the group in which the masters of commands are counted")
-	fs.DurationVar(&e.command.YieldGrace, "yield-grace", 10*time.Second, "time for a command to end when it gives way to a preferred candidate")
+	fs.DurationVar(&e.YieldGrace, "yield-grace", 30*time.Second, "time for a job to end when it gives way to a preferred candidate; its term stays valid meanwhile")
 	fs.DurationVar(&e.command.CrashPause, "crash-pause", 0, "if the command fails, leave the queue for this time instead of exiting")
 	fs.DurationVar(&e.command.OncePer, "once-per", 0, "like --once, but exit with 0 if any machine has claimed the present period of this length, such as 24h; for cron")
 }
 
 func (e *electCall) checkTurns(fs *pflag.FlagSet) error {
-	c, forCommands := &e.command, []string{"spread-group", "yield-grace", "crash-pause", "once-per"}
+	c, forCommands := &e.command, []string{"spread-group", "crash-pause", "once-per"}
 	c.Once, c.Began = c.Once || c.OncePer != 0, time.Now()
 	e.Rank.Ranked = e.Rank.Spread || fs.Changed("priority")
 	switch at := slices.IndexFunc(forCommands, fs.Changed); {
@@ -29,7 +29,7 @@ func (e *electCall) checkTurns(fs *pflag.FlagSet) error {
 		return cli.Usagef("--%s is for a command, and cannot be combined with --stdio", forCommands[at])
 	case e.Rank.Priority < 0:
 		return cli.Usagef("--priority is %d; it must be 0 or more", e.Rank.Priority)
-	case fs.Changed("crash-pause") && c.CrashPause <= 0, c.YieldGrace <= 0:
+	case fs.Changed("crash-pause") && c.CrashPause <= 0, e.YieldGrace <= 0:
 		return cli.Usagef("--crash-pause and --yield-grace must be positive times, like 5s")
 	case fs.Changed("once-per") && (c.OncePer < time.Second || c.OncePer%time.Second != 0):
 		return cli.Usagef("--once-per is %v; it must be whole seconds, like 1m or 24h", c.OncePer)

@@ -37,6 +37,17 @@ func (c *Client) Read(ctx context.Context, s Subject) (View, error) {
 	}
 }
 
+// Get returns the present value of a key. Unlike Read it has a request of its own, so a refusal concerns no other read.
+func (c *Client) Get(ctx context.Context, key string) (value string, exists bool, err error) {
+	a, err := callInBulk(ctx, c, func(ctx context.Context, conn Conn) (*pb.RangeResponse, error) {
+		return pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte(key)})
+	})
+	if err != nil || len(a.Value.GetKvs()) == 0 {
+		return "", false, err
+	}
+	return string(a.Value.Kvs[0].Value), true, nil
+}
+
 // readOnce returns the zero View if the service has no memory for the answer.
 func (c *Client) readOnce(ctx context.Context, s Subject) (View, error) {
 	type result struct {

@@ -1,0 +1,38 @@
+package electcmd
+
+import (
+	"io"
+	"log/slog"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"veche/internal/daemon/config"
+	"veche/internal/rules/election"
+	"veche/internal/steward"
+)
+
+// suitApplication applies the variables by which an application says which lines it knows.
+func (e *electCall) suitApplication(fs *pflag.FlagSet, getenv func(string) string) {
+	switch yield := getenv(election.YieldVariable); {
+	case !e.stdio:
+	case yield == "":
+		e.YieldGrace = 0
+	case yield == election.YieldOwn && !fs.Changed("yield-grace"):
+		e.YieldGrace = time.Duration(election.Never)
+	}
+}
+
+// wantsLog reports whether the application takes the log. Whoever has chosen a format keeps standard error.
+func wantsLog(fs *pflag.FlagSet, getenv func(string) string) bool {
+	return getenv(election.LogVariable) == election.LogLines && !fs.Changed("log-format")
+}
+
+// newLogger returns the log, which may block, and the writer for the lines of the protocol.
+func (e *electCall) newLogger(asLines bool, stdout, stderr io.Writer) (*slog.Logger, io.Writer) {
+	if !e.stdio || !asLines {
+		return config.NewLogger(&e.voter, stderr), stdout
+	}
+	e.LogLines = steward.NewLogLines(stdout)
+	return e.LogLines.Logger(config.NewLogger(&e.voter, steward.AtLeftMargin(stderr))), e.LogLines
+}

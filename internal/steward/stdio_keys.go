@@ -1,0 +1,68 @@
+package steward
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"veche/internal/steward/etcdclient"
+)
+
+// putsMax is how many puts and gets may be under way, and putMax how long each may take.
+const putsMax, putMax = 4096, time.Minute
+
+// put carries out the line of that name.
+func (s *stdio) put(m message) error {
+	candidate, held := s.rules.KeyOf(m.election, m.token)
+	if !held {
+		s.out.line("deposed", m.n)
+		return nil
+	}
+	return s.answerLater(func(ctx context.Context) []string {
+		written, err := s.client.PutIf(ctx, candidate, m.token, m.key, m.value)
+		answer := []string{"unknown", m.n}
+		switch code := status.Code(err); {
+		case written:
+			answer[0] = "ok"
+		case err == nil:
+			answer[0] = "deposed"
+		case code == codes.InvalidArgument || code == codes.PermissionDenied || code == codes.ResourceExhausted:
+			answer = []string{"error", status.Convert(err).Message(), "put", m.n}
+		}
+		return answer
+	})
+}
+
+// get carries out the line of that name.
+func (s *stdio) get(m message) error {
+	return s.answerLater(func(ctx context.Context) []string {
+		switch value, exists, err := s.client.Get(ctx, m.key); {
+		case errors.Is(err, etcdclient.ErrRefused):
+			return []string{"error", err.Error(), "get", m.n}
+		case err != nil:
+			return []string{"unknown", m.n}
+		case exists:
+			return []string{"got", m.n, value}
+		}
+		return []string{"got", m.n}
+	})
+}
+
+// answerLater calls request beside the loop, and writes the line that it returns.
+func (s *stdio) answerLater(request func(context.Context) []string) error {
+	if s.puts == putsMax {
+		return fmt.Errorf("%d puts are under way", putsMax)
+	}
+	s.puts++
+	go func() {
+		ctx, cancel := context.WithTimeout(s.ctx, putMax)
+		defer cancel()
+		answer := request(ctx)
+		s.post(func() { s.puts--; s.out.line(answer...) })
+	}()
+	return nil
+}
