@@ -64,6 +64,7 @@ func TestPausedDisks_VotingStewardThatLeads(t *testing.T) {
 			m.Elect("--peers=" + testbed.List(all...))
 		}
 		all[0].App().Win("first")
+		all[0].App().Say("withdraw first") // or its voter might step aside
 		c.Pass(3 * time.Second)
 		leads := func(m *testbed.Member) bool { return strings.Contains(m.Log(), "LEADS") }
 		master := all[slices.IndexFunc(all, leads)]
@@ -72,8 +73,8 @@ func TestPausedDisks_VotingStewardThatLeads(t *testing.T) {
 		master.HangDisk()
 		defer master.HealDisk()
 		others[0].App().Win("another")
-		if !keepsTerm(c, app, 5*time.Second) || !slices.ContainsFunc(others, leads) {
-			c.Fatal("the term has ended, or the voter has not given way")
+		if !keepsTerm(c, app, 5*time.Second) || !slices.ContainsFunc(others, leads) || strings.Contains(master.Log(), movedAside) {
+			c.Fatal("the term has ended, or the voter has not given way for its disk")
 		}
 		for _, m := range others {
 			m.HangDisk()

@@ -83,7 +83,7 @@ func (m *member) connectPeers(o *origin, disk *raft.Restored, advertise string, 
 			Notice:  func() []byte { return m.notice(r.(*host.Host)) },
 			Sought:  func(transport.Hello) { c.dialed(r) },
 			Foreign: func(transport.Hello) { m.dialedByAnother() },
-			PeerUp:  func(raft.NodeID, raft.Boot) { c.dialed(r) },
+			PeerUp:  func(id raft.NodeID, _ raft.Boot) { c.dialed(r); m.accession.peerUp(id) },
 			Refused: func(_ raft.NodeID, why transport.Refusal, sentence string) {
 				if why == transport.RefusedCopy {
 					r.Refused(errors.New(sentence))
@@ -117,6 +117,7 @@ func nameIn(r host.Receiver) func(raft.NodeID) string {
 func (m *member) noteEvent(e raft.Event) {
 	if e.Kind != raft.EventCommitted {
 		m.cfg.seat.wake()
+		m.accession.note(e)
 	}
 	switch e.Kind {
 	case raft.EventForeign: // its connection was accepted before this server had a cluster

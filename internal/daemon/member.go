@@ -43,6 +43,8 @@ type member struct {
 	opened       <-chan struct{}           // closed once writes are taken
 	reconfigured chan struct{}             // has a value after the members have changed
 
+	accession accession
+
 	announced io.Closer // to commands on this machine
 	ballast   []byte
 	// dial connects to an embedded server from within the process.

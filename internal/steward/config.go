@@ -80,7 +80,7 @@ type Config struct {
 	Clock func() time.Duration
 }
 
-// Voter is a server in this process.
+// Voter is a server in this process. One that has peers is also a Leader.
 type Voter interface {
 	Done() <-chan struct{}
 	Leave() error
@@ -89,6 +89,7 @@ type Voter interface {
 
 // Candidate is what an ephemeral candidate does besides its elections: it finds the cluster, and at times votes in it.
 type Candidate interface {
+	Leader
 	Ready() (ready bool, why string)
 	SetFit(fit bool)
 	Address() string // of its peer port; empty while it is unknown

@@ -44,6 +44,7 @@ func (l *loop) connect() {
 	c := etcdclient.Over("this voter", conn, patience, l.cfg.Log)
 	defer c.Close()
 	l.servers = voter
+	l.post(func() { l.leader, _ = voter.(Leader) })
 	connected(c)
 	select {
 	case <-voter.Done():
@@ -75,6 +76,7 @@ func (l *loop) roam(patience time.Duration, connected func(*etcdclient.Client)) 
 		return slices.DeleteFunc(c.Addresses(), func(addr string) bool { return addr == candidate.Address() })
 	}
 	l.post(func() { l.candidate, l.servers = candidate, lifelane.ClientPorts(others); l.setFit(l.fit) })
+	l.post(func() { l.leader = candidate })
 	connected(c)
 	return c.Probe(l.ctx, l.cfg.TTL/2)
 }

@@ -39,6 +39,8 @@ type loop struct {
 	client    *etcdclient.Client // nil until the job is connected
 	candidate Candidate          // nil unless it is ephemeral, and connected
 	servers   lifelane.Servers   // set before client
+	leader    Leader             // nil unless this process may vote
+	aside     election.Aside
 	lease     leaseRequests
 	pace      election.Pace
 	removes   slots
@@ -111,10 +113,12 @@ func (l *loop) step() (wake election.Time) {
 		if l.client != nil { // it learns of a cluster before the loop gets that cluster's answers
 			l.rules.SetCluster(l.client.Known().Cluster)
 		}
-		out := l.rules.Step(l.now())
+		now := l.now()
+		out := l.rules.Step(now)
 		for _, n := range out.Notices {
 			l.job.notice(n)
 			l.history.notice(n)
+			l.aside.Notice(now, n)
 			switch queue := (etcdclient.Subject{Name: n.Election, Queue: true}); n.Kind {
 			case election.Watch:
 				l.watch(queue, forRules)
@@ -131,6 +135,7 @@ func (l *loop) step() (wake election.Time) {
 		}
 		l.enter()
 		l.job.stepped()
+		l.stepAside(now)
 		wake = out.Wake
 	}
 	return wake

@@ -49,7 +49,7 @@ func TestElect_NeverTwoMasters(t *testing.T) {
 				w, faults := newWorld(t, c.setting, veche), c.draw(rand.New(rand.NewPCG(seed, uint64(i))), (*electFaults+i)/6)
 				for _, fault := range faults {
 					for !w.suffer(fault) {
-						t.Logf("%s: the busy machine had just ended that term; this fault does not count", fault)
+						t.Logf("%s: that term or leadership had just ended; this fault does not count", fault)
 					}
 				}
 				w.master(0)
@@ -113,10 +113,12 @@ func (s setting) draw(random *rand.Rand, n int) (faults []string) {
 }
 
 // suffer plays a fault against the present master or Raft's leader, awaits its consequence, and repairs it.
-// It reports whether the fault began before the next term did.
+// It reports whether the fault began before the next term did, and before that leader stepped aside.
 func (w *world) suffer(fault string) (hit bool) {
+	moves := w.movesAside()
 	leader := w.raftLeader()
 	old, begun := w.inflict(fault, leader)
+	missed := strings.HasSuffix(fault, "leader") && w.movesAside() != moves
 	switch {
 	case strings.HasSuffix(fault, "leader"):
 		w.raftLeader(leader)
@@ -135,7 +137,15 @@ func (w *world) suffer(fault string) (hit bool) {
 	}
 	w.repair()
 	w.pass(w.ttl / 5) // for a job that wakes up, and takes itself for the master
-	return next == old.token || after > 0
+	return !missed && (next == old.token || after > 0)
+}
+
+// movesAside returns how often the voter of a master has given Raft's leadership away.
+func (w *world) movesAside() (n int) {
+	for _, s := range w.voters {
+		n += strings.Count(s.log(), "moved Raft's leadership")
+	}
+	return n
 }
 
 // inflict begins a fault, and returns the master and the time. If a busy machine has just ended that

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"veche/internal/daemon"
 	"veche/internal/daemon/config"
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/sys/longlock"
@@ -34,6 +35,8 @@ type Node struct {
 	tasks sync.WaitGroup
 	wake  chan struct{} // of tend
 	unfit atomic.Bool   // the job's health check fails
+
+	serving atomic.Pointer[daemon.Seated] // seat.server, for the steward, which must not wait for mu
 
 	// Queries go on while mu is held. Otherwise a server that takes longer than the delay to start would be stopped at once.
 	listed  atomic.Pointer[listing] // the latest, until a step has recorded it

@@ -108,12 +108,14 @@ func (n *Node) startServer() bool {
 		return false
 	}
 	s.server = server
+	n.serving.Store(server)
 	n.tasks.Go(func() { <-server.Done(); n.wakeUp() })
 	return true
 }
 
 // stopServer stops the server, and reports whether it had failed.
 func (n *Node) stopServer() (failed bool) {
+	n.serving.Store(nil)
 	n.ports.closeOutlets()
 	server, stopped := n.seat.server, make(chan error, 1)
 	n.tasks.Go(func() { stopped <- server.Stop() })
