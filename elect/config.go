@@ -52,6 +52,8 @@ type Config struct {
 	TTL time.Duration
 	// StopGrace is how long before the end of its term the context of a job ends; by default TTL/10.
 	StopGrace time.Duration
+	// YieldGrace is for how long the term of a job that gives way stays valid after its context has ended; by default 30 seconds.
+	YieldGrace time.Duration
 	// Args are further flags. With "--kill-overdue", this process is ended if a job outlasts its term.
 	Args []string
 
@@ -109,6 +111,9 @@ func (c Config) args() []string {
 	}
 	if c.StopGrace != 0 {
 		add("grace", c.StopGrace.String())
+	}
+	if c.YieldGrace != 0 {
+		add("yield-grace", c.YieldGrace.String())
 	}
 	return append(args, c.Args...)
 }

@@ -19,6 +19,9 @@ type entry struct {
 	priority int64
 	spread   bool
 
+	tries   bool   // it does not wait behind others
+	attempt string // the number of its latest line try
+
 	ctx    context.Context // also ends at Close, and if the steward refuses the entry
 	cancel context.CancelCauseFunc
 	ready  chan struct{} // signals that term has started, or that the group is joined
@@ -40,7 +43,11 @@ func (e *entry) line() []string {
 
 func (e *entry) send(l *link) {
 	e.link = l
-	l.send(e.line()...)
+	if l.send(e.line()...); e.tries {
+		l.lastPut++
+		e.attempt = strconv.FormatInt(l.lastPut, 10)
+		l.send("try", e.attempt, e.name)
+	}
 }
 
 // enter registers e with the steward. If another entry has the same name, e waits in s.waiting, unless it is refused.
@@ -55,6 +62,8 @@ func (s *Steward) enter(ctx context.Context, e *entry) error {
 		return ErrEntered
 	case first != nil && first.term != nil && ctx.Value(jobKey{first.term}) != nil:
 		return ErrEntered // the job would wait for itself
+	case first != nil && e.tries:
+		return ErrBusy
 	case e.verb == "campaign":
 		s.leads++
 	}

@@ -16,12 +16,13 @@ type Option func(*entry)
 // WithValue sets what observers of this queue see, in place of Config.Value.
 func WithValue(value string) Option { return func(e *entry) { e.value = []string{value} } }
 
-// WithPriority makes the master of Lead yield to a candidate with a higher priority. Its term then
-// ends like a lost one. n must not be negative. Without WithPriority and WithSpread, a master never yields.
+// WithPriority makes the master of Lead yield to a candidate with a higher priority. The context of its job
+// then ends with the cause ErrDeposed, but the term stays valid until the job returns, for up to Config.YieldGrace.
+// n must not be negative. Without WithPriority and WithSpread, a master never yields.
 func WithPriority(n int64) Option { return func(e *entry) { e.ranked, e.priority = true, n } }
 
 // WithSpread makes the master of Lead give way so that the candidates lead about equally many
-// elections. Its term then ends like a lost one.
+// elections. It does so as described for WithPriority.
 func WithSpread() Option { return func(e *entry) { e.ranked, e.spread = true, true } }
 
 // Lead waits until this process is the master of an election, and runs job. If the term is lost, it

@@ -22,6 +22,10 @@ const (
 	// failingMin stewards in a row, none of which has lived for failingLife, are logged as an error, and
 	// again after failingRepeat. A single end is routine.
 	failingMin, failingLife, failingRepeat = 3, 5 * time.Minute, 30 * time.Second
+	// attemptMin is the least time that TryLead waits for the cluster's answer.
+	attemptMin = 5 * time.Second
+	// repeatPause is how long Once waits before it repeats a request whose outcome is unknown.
+	repeatPause = 50 * time.Millisecond
 	// logWait bounds the wait for the line that tells why Config.Overdue is called, since the logger may be blocked.
 	logWait = 5 * time.Millisecond
 	// stderrWait bounds the wait for descendants of a steward that keep its standard error open.

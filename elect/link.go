@@ -26,8 +26,8 @@ type link struct {
 	lost       bool          // it has ended
 	binder     string        // the address in the line bind
 
-	puts    map[string]chan<- error // the unanswered ones, by number
-	lastPut int64
+	puts    map[string]chan<- error // the unanswered puts and gets, by number
+	lastPut int64                   // also numbers the lines try
 
 	probes    map[string]chan<- error // the unanswered lines ready, by number
 	lastProbe int64
@@ -72,6 +72,18 @@ func (l *link) handle(verb string, args []string) {
 		l.elected(args[0], number(args[1]))
 	case verb == "stop" && n >= 3:
 		l.stop(args[0], number(args[1]), election.Reason(args[2]))
+	case verb == "yield" && n >= 2:
+		l.yield(args[0], number(args[1]))
+	case verb == "busy" && n >= 1:
+		l.refuseTry(args[0], ErrBusy)
+	case verb == "error" && n >= 3 && args[1] == "try":
+		l.refuseTry(args[2], StewardError("the program veche is too old for TryLead"))
+	case verb == "got" && n == 1:
+		l.answer(args[0], errAbsent)
+	case verb == "got" && n >= 2:
+		l.answer(args[0], nil)
+	case verb == "error" && n >= 3 && args[0] == "unknown line" && args[1] == "get":
+		l.answer(args[2], StewardError("the program veche is too old for Once"))
 	case verb == "joined" && n >= 2:
 		if e := s.entries[args[0]]; e != nil && e.verb == "join" {
 			wake(e.ready)
@@ -154,6 +166,7 @@ func (l *link) elected(name string, token int64) {
 	case e.term == nil:
 		e.term = &term{entry: e, link: l, held: l.holder.Elected(name, token)}
 		e.term.starts, e.term.endStarts = context.WithCancel(context.Background())
+		e.term.kept, e.term.lose = context.WithCancel(context.Background())
 		l.askDue = true
 	}
 }
@@ -192,13 +205,24 @@ func (l *link) stop(name string, token int64, why election.Reason) {
 	}
 }
 
+// yield tells a job to end, while its term goes on.
+func (l *link) yield(name string, token int64) {
+	switch e := l.steward.entries[name]; {
+	case e == nil || e.term == nil || e.term.link != l || e.term.held.Token != token:
+	case e.term.ctx == nil:
+		e.term.release()
+	default:
+		e.term.cancel(ErrDeposed)
+	}
+}
+
 func (l *link) refused(verb, arg string, why error) {
 	s := l.steward
 	if e := s.entries[arg]; e != nil && e.line()[0] == verb {
 		e.link = nil // there is nothing to withdraw
 		e.cancel(why)
 	}
-	if verb == "put" {
+	if verb == "put" || verb == "get" {
 		l.answer(arg, why)
 	}
 	s.refuseFeed(topic{verb, arg}, why)

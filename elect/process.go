@@ -25,7 +25,8 @@ type process struct {
 
 func startProcess(program string, args []string, cfg Config, known string) (*process, error) {
 	cmd := exec.Command(program, args...)
-	cmd.Env = append(cmd.Environ(), election.KnownVariable+"="+known, election.HoldVariable+"=1", election.BindVariable+"=1")
+	cmd.Env = append(cmd.Environ(), election.KnownVariable+"="+known, election.HoldVariable+"=1", election.BindVariable+"=1",
+		election.YieldVariable+"=1", election.LogVariable+"=")
 	if cfg.killsOverdue() {
 		cmd.Env = append(cmd.Env, election.EndsItselfVariable+"=1")
 	}

@@ -22,6 +22,11 @@ func (s *Steward) PutIn(ctx context.Context, t Term, key, value string) error {
 	if err := checkKey(key, value); err != nil {
 		return err
 	}
+	return s.exchange(ctx, t, "put", t.t.held.Election, strconv.FormatInt(t.t.held.Token, 10), key, value)
+}
+
+// exchange sends a numbered line to the steward of a term, and waits for the answer.
+func (s *Steward) exchange(ctx context.Context, t Term, verb string, args ...string) error {
 	l, answer := t.t.link, make(chan error, 1)
 	s.mu.Lock()
 	if l.lost || t.t.entry.term != t.t {
@@ -31,7 +36,7 @@ func (s *Steward) PutIn(ctx context.Context, t Term, key, value string) error {
 	l.lastPut++
 	n := strconv.FormatInt(l.lastPut, 10)
 	l.puts[n] = answer
-	l.send("put", n, t.t.held.Election, strconv.FormatInt(t.t.held.Token, 10), key, value)
+	l.send(append([]string{verb, n}, args...)...)
 	s.mu.Unlock()
 	select {
 	case err := <-answer:

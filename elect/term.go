@@ -58,6 +58,8 @@ type term struct {
 
 	ctx     context.Context // the job's; nil until the first promise
 	cancel  context.CancelCauseFunc
+	kept    context.Context // ends when the term is lost, but not when it gives way
+	lose    context.CancelFunc
 	taken   bool          // the job has been called
 	overdue *time.Timer   // nil until the term is deposed
 	limit   election.Time // when --kill-overdue ends this process
@@ -101,6 +103,7 @@ func (t *term) depose() {
 		return
 	}
 	t.cancel(ErrDeposed)
+	t.lose()
 	t.publish()
 	if s := t.link.steward; t.overdue == nil {
 		t.overdue = time.AfterFunc(time.Duration(max(t.held.Deadline-s.clock.now(), t.link.holder.Grace)), t.reportOverdue)

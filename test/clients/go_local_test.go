@@ -31,6 +31,8 @@ func TestGo_LocalStatusAndRanks(t *testing.T) {
 	t.Run("status", s.status)
 	t.Run("status while down", s.statusWhileDown)
 	t.Run("ranks", s.ranks)
+	t.Run("try", s.tryLead)
+	t.Run("once", s.once)
 	t.Run("wrong ranks", s.wrongRanks)
 	t.Run("old program", oldProgram)
 }

@@ -1,0 +1,60 @@
+package elect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// errAbsent is the answer to a line get whose key does not exist.
+var errAbsent = errors.New("elect: the key does not exist")
+
+// Once is Lead for work that one candidate must finish, and none may then repeat. It returns nil when the
+// work is finished, in this process or another, and otherwise an error as Lead does.
+//
+// job must return nil only if it has finished the work. If it stops for its context, it must return an error.
+// Once records the completion in the key name+".done", by a write that needs the term. So the work runs again if it
+// fails, if its master is lost before that write, or if the key is deleted or lost with the cluster.
+func (s *Steward) Once(ctx context.Context, name string, job func(context.Context, Term) error, options ...Option) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	key, finished, recorded := name+".done", false, false
+	err := s.Lead(ctx, name, func(ctx context.Context, t Term) error {
+		err := insist(ctx, func() error { return s.exchange(ctx, t, "get", key) })
+		if err == errAbsent {
+			if !finished {
+				if err := job(ctx, t); err != nil {
+					return err
+				}
+			}
+			finished = true
+			err = insist(t.t.kept, func() error { return s.PutIn(t.t.kept, t, key, fmt.Sprint("in term ", t.Token())) })
+		}
+		if err != nil {
+			return fmt.Errorf("elect: the record of completion, %q: %w", key, err)
+		}
+		recorded = true
+		cancel() // or Lead would follow a term that has given way with another
+		return nil
+	}, options...)
+	if recorded {
+		return nil
+	}
+	return err
+}
+
+// insist repeats a request of a term until it has an outcome, or ctx ends. After ErrDeposed, ctx is about to end.
+func insist(ctx context.Context, request func() error) error {
+	for {
+		err := request()
+		if !errors.Is(err, ErrUnknown) && !errors.Is(err, ErrDeposed) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(repeatPause):
+		}
+	}
+}

@@ -1,0 +1,50 @@
+package elect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// ErrBusy means that TryLead has found another candidate before it.
+var ErrBusy = errors.New("elect: another candidate is ahead")
+
+// TryLead is a lock with a timeout of 0. It runs job like Lead if the election has no other candidate, and
+// otherwise returns ErrBusy. It calls job at most once, and returns ErrDeposed if the term was lost.
+//
+// It waits for the cluster's answer for 5 seconds, or for Config.TTL if that is longer. The error is then context.DeadlineExceeded.
+func (s *Steward) TryLead(ctx context.Context, name string, job func(context.Context, Term) error, options ...Option) error {
+	e, err := s.request(ctx, "campaign", name, append(slices.Clip(options), func(e *entry) { e.tries = true }))
+	if err != nil {
+		return err
+	}
+	defer s.leave(e)
+	select {
+	case <-e.ready:
+	case <-e.ctx.Done():
+		return cmp.Or(ctx.Err(), context.Cause(e.ctx))
+	case <-time.After(max(attemptMin, s.cfg.TTL)):
+		return fmt.Errorf("elect: the cluster has not answered: %w", context.DeadlineExceeded)
+	}
+	t := e.term
+	if jobCtx := (jobContext{t.ctx, t}); jobCtx.Err() == nil {
+		s.take(t)
+		err = job(jobCtx, Term{t})
+	}
+	if context.Cause(t.ctx) == ErrDeposed {
+		return ErrDeposed
+	}
+	return cmp.Or(err, ctx.Err(), context.Cause(e.ctx))
+}
+
+// refuseTry ends the wait of the entry whose line try has a number.
+func (l *link) refuseTry(n string, why error) {
+	for _, e := range l.steward.entries {
+		if e.tries && e.link == l && e.attempt == n && e.term == nil {
+			e.cancel(why)
+		}
+	}
+}
