@@ -38,7 +38,7 @@ var electGroups = []flagGroup{
 	{"Candidates that come and go", "ephemeral expect dns-delay"},
 	{"Without a cluster", "local"},
 	{"TLS and users", "secret-file tls cacert cert key insecure-skip-tls-verify user password"},
-	{"Logging", "log-*"},
+	{"Logging and metrics", "log-* listen-metrics"},
 }
 
 var serveGroups = []flagGroup{

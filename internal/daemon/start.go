@@ -276,7 +276,7 @@ func (s *start) startServer() (err error) {
 		ConnStreams: s.cfg.Streams.PerConn, PingMin: s.cfg.Streams.PingMin, PingEvery: s.cfg.Streams.PingEvery, PingWait: s.cfg.Streams.PingWait,
 		Version:    s.cfg.Version,
 		Log:        s.log,
-		Collectors: []prometheus.Collector{s.peers, diskMetrics{s.wal}, memoryMetrics{s.limit, s.host}, s.volume.metrics()},
+		Collectors: append([]prometheus.Collector{s.peers, diskMetrics{s.wal}, memoryMetrics{s.limit, s.host}, s.volume.metrics()}, s.cfg.Collectors...),
 	})
 	if err != nil {
 		s.values.engine.Abandon()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"net"
 	"time"
 
 	"google.golang.org/grpc"
@@ -72,6 +73,10 @@ type Config struct {
 	Voter func(context.Context) (Voter, *grpc.ClientConn, error)
 	// Ephemeral, if not nil, starts a candidate in this process, which calls voters with the cluster to use instead.
 	Ephemeral func(ctx context.Context, voters func(cluster uint64, addrs []string)) (Candidate, error)
+
+	Metrics *Metrics
+	// ListenMetrics, if not nil, opens a port for them.
+	ListenMetrics func() (net.Listener, error)
 
 	Log *slog.Logger // must not block
 	// LogLines, if not nil, is where Log ends up. It passes the records to the application.

@@ -19,6 +19,11 @@ type history struct {
 	asked election.Time // when the application asked last
 	cause string        // why a command's term ends, if the rules do not know; otherwise ""
 
+	warnedAt, warnedOf election.Time // when the log last warned of a margin, and of which
+
+	lapsed    bool          // the lease before the present one could not be renewed
+	grantedAt election.Time // of the present one
+
 	// The TTL of the lease that was last seen next before this steward's.
 	aheadLease int64
 	aheadTTL   time.Duration
@@ -35,7 +40,7 @@ type story struct {
 
 	token        int64 // of this steward's latest term
 	began, ended election.Time
-	unsure       bool   // when that term was stopped, the lease limited its promise
+	unsure       bool   // when that term was stopped, a renewal was overdue
 	successor    string // when that term was released; "" if there was none
 }
 
@@ -45,7 +50,7 @@ var explanations = map[election.Reason]string{
 	election.Died:      "the application died",
 	election.Withdrawn: "the application left the election",
 	election.Stopping:  "the application's promise ran out: it or the steward was paused, or it has ended the term on purpose",
-	election.Silent:    "the steward read no request from the application for half the TTL: the application or the steward was paused",
+	election.Silent:    "the steward read no request from the application until its promise ran out: the application or the steward was paused",
 	election.Unfit:     "the health check failed",
 	election.Lapsed:    "the lease could not be renewed in time: no majority answered, or the steward was paused",
 	election.Closed:    "the steward was closed before the job had ended",
@@ -110,8 +115,17 @@ func (h *history) lookUp(lease int64, then func(ttl time.Duration)) {
 
 func (h *history) notice(n election.Notice) {
 	log := h.cfg.Log
+	if n.Kind == election.Released && n.Why == election.Stopping && h.story(n.Election).unsure {
+		n.Why = election.Lapsed
+	}
+	h.cfg.Metrics.notice(n)
 	switch n.Kind {
+	case election.Measured:
+		h.measured(n.Margin)
+	case election.Yielding:
+		log.Info("giving way to a preferred candidate; the term stays valid while the job ends", "election", n.Election, "token", n.Token)
 	case election.LeaseLost:
+		h.lapsed = n.Why == election.Lapsed
 		log.Warn("lost the lease, and with it the place in all queues", "why", h.explain(n.Why))
 	case election.Postponed:
 		log.Info("beginning no term yet", "why", postponed, "for", span(h.rules.Opens()-h.now()))
@@ -137,14 +151,24 @@ func (h *history) notice(n election.Notice) {
 		if s.ended, s.successor = h.now(), ""; n.Why == election.Silent {
 			s.ended = max(s.began, h.asked) // the job's last sign of life
 		}
-		if n.Why == election.Stopping && s.unsure {
-			n.Why = election.Lapsed
-		}
 		if len(s.queue) > 1 && s.queue[0].Token == n.Token {
 			s.successor = s.queue[1].Value
 		}
-		log.Info("term ended", "election", n.Election, "token", n.Token, "why", cmp.Or(h.cause, h.explain(n.Why)), "lasted", span(s.ended-s.began))
+		facts := []any{"election", n.Election, "token", n.Token, "why", cmp.Or(h.cause, h.explain(n.Why)), "lasted", span(s.ended - s.began)}
+		if ranOut := n.Why == election.Lapsed || n.Why == election.Silent || n.Why == election.Stopping; n.Margin != 0 && !ranOut {
+			facts = append(facts, "least_margin", span(n.Margin))
+		}
+		log.Info("term ended", facts...)
 		h.cause = ""
+	}
+}
+
+// measured warns of a margin below a quarter of the TTL. Within a minute it does so again only for one that is half as large.
+func (h *history) measured(margin election.Time) {
+	repeats := h.warnedOf != 0 && margin > h.warnedOf/2 && h.now() < h.warnedAt+election.Time(time.Minute)
+	if margin < election.Time(h.cfg.TTL/4) && !repeats {
+		h.warnedAt, h.warnedOf = h.now(), margin
+		h.cfg.Log.Warn("a pause or a slow renewal came close to ending a term; a longer TTL leaves more room", "margin", span(margin), "ttl", h.cfg.TTL)
 	}
 }
 
@@ -157,6 +181,10 @@ func (h *history) elected(n election.Notice, s *story) {
 	if previous.Lease == h.aheadLease && h.aheadTTL != 0 && h.aheadTTL != (ttl+time.Second-1).Truncate(time.Second) {
 		ttl = h.aheadTTL // in whole seconds, so this steward's own is the better guess if it agrees
 	}
+	vacancy := "up to " + span(election.Time(ttl+gap)).String()
+	if h.lapsed && s.began < h.grantedAt+2*election.Time(ttl) { // leases do not expire during an outage
+		vacancy = "unknown, since this candidate has lost its lease too"
+	}
 	switch previous.Token {
 	case 0:
 	case own:
@@ -166,7 +194,7 @@ func (h *history) elected(n election.Notice, s *story) {
 			if left > 0 {
 				log.Info("took over", "from", previous.Value, "why", "it released the term; its log says why", "without_master", "at least "+gap.String())
 			} else {
-				log.Info("took over", "from", previous.Value, "why", "its lease expired or was revoked", "without_master", "up to "+span(election.Time(ttl+gap)).String())
+				log.Info("took over", "from", previous.Value, "why", "its lease expired or was revoked", "without_master", vacancy)
 			}
 		})
 	}

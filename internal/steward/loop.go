@@ -79,6 +79,9 @@ func (l *loop) run(ctx context.Context, j job, start func()) error {
 	l.ctx, l.job = ctx, j
 	l.cleanups.Go(l.connect)
 	defer func() { stop(); l.cleanups.Wait() }()
+	if l.cfg.ListenMetrics != nil {
+		l.cleanups.Go(l.serveMetrics)
+	}
 	start()
 
 	timer := time.NewTimer(0)

@@ -77,7 +77,7 @@ func (l *loop) granted(res etcdclient.Result) {
 	if res.Granted > l.cfg.TTL && res.Granted != l.lease.granted {
 		l.cfg.Log.Warn("the service grants a longer lease; a lost machine takes that long to replace", "ttl", l.cfg.TTL, "granted", res.Granted)
 	}
-	l.lease.id, l.lease.granted = res.Lease, res.Granted
+	l.lease.id, l.lease.granted, l.history.grantedAt = res.Lease, res.Granted, l.now()
 }
 
 func (l *loop) answered(a election.Answer) {

@@ -18,6 +18,14 @@ func application(bed *testbed.Cluster, name string, flags ...string) *testbed.Ap
 	return app
 }
 
+// expectLine is Expect for a line whose last digits may be left open by dots. A promise depends on the age of the last renewal.
+func expectLine(bed *testbed.Cluster, app *testbed.Application, want string) {
+	bed.Helper()
+	if got := app.MustHear(); len(got) != len(want) || !strings.HasPrefix(got, strings.TrimRight(want, ".")) {
+		bed.Fatalf("got %.200q, want %.200q", got, want)
+	}
+}
+
 func TestStdio_EveryLine(t *testing.T) {
 	t.Parallel()
 	testbed.Virtual(t, 1, func(bed *testbed.Cluster) {
@@ -27,7 +35,7 @@ func TestStdio_EveryLine(t *testing.T) {
 			{"observe job", "members job"},
 			{"follow %D0%BA%20", "value %D0%BA%20"},
 			{"unobserve job\ncampaign job", "elected job 2"},
-			{"ask 1", "valid 1 270000"},
+			{"ask 1", "valid 1 479..."},
 			{"put 1 job 3 x y", "deposed 1"},
 			{"unfollow %D0%BA%20\nput 2 job 2 к%20 %", "ok 2"},
 			{"follow к%20", "value %D0%BA%20 %"},
@@ -38,7 +46,7 @@ func TestStdio_EveryLine(t *testing.T) {
 			{"observe group", "members group 5 a%0Ab"},
 			{"withdraw group", "members group"},
 			{"done job 2", "elected job 8"},
-			{"done job 2\nask 2", "valid 2 270000"},
+			{"done job 2\nask 2", "valid 2 479..."},
 			{"withdraw job", "stop job 8 withdrawn"},
 			{"observe job", "members job 8 a"},
 			{"done job 8", "members job"},
@@ -73,7 +81,7 @@ func TestStdio_RefusesBadLinesAndContinues(t *testing.T) {
 			}
 		}
 		a.Say("ask 1")
-		a.Expect("valid 1 270000")
+		expectLine(bed, a, "valid 1 479...")
 	})
 }
 

@@ -36,7 +36,9 @@ func TestReference_Metrics(t *testing.T) {
 		}
 	}
 
-	CheckTables(t, "metrics.md", metricsTable(service), metricsTable(library))
+	steward := declaredMetrics(t, func(file string) bool { return strings.HasPrefix(file, "internal/steward/") })
+	maps.DeleteFunc(service, func(name string, _ metric) bool { return steward[name].help != "" })
+	CheckTables(t, "metrics.md", metricsTable(service), metricsTable(steward), metricsTable(library))
 }
 
 // Goal: the shipped alerts can fire, and lead to help. Method: each metric and label in a rule must be a server's,

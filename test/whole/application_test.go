@@ -24,11 +24,12 @@ type application struct {
 	machine string
 	steward *testbed.Application
 
-	rules election.Holder
-	held  *election.Held // nil between terms
-	since time.Duration  // when the last job began
-	token int64          // of that job
-	late  []bool         // for each put, whether a later term had begun before it
+	rules   election.Holder
+	held    *election.Held // nil between terms
+	since   time.Duration  // when the last job began
+	token   int64          // of that job
+	yieldBy time.Duration  // when a job that gives way has ended; otherwise 0
+	late    []bool         // for each put, whether a later term had begun before it
 }
 
 // campaign plays the application of a steward that has just started, until that ends.
@@ -94,6 +95,8 @@ func (a *application) hear(words []string) {
 		}
 	case "stop": // no client deletes a master's key, so not even "deleted" excuses an overlap
 		a.rules.Stop(a.clock(), job, number(2), election.Lapsed)
+	case "yield":
+		a.yieldBy = a.now() + ttl
 	case "ok":
 		if a.saw("a master's put in " + a.name); a.late[number(1)] {
 			a.violated("the put %s of %s has succeeded after a later term had begun", words[1], a.machine)
@@ -114,6 +117,9 @@ func (a *application) review() {
 	}
 	switch tenure := time.Duration(a.tenure.Load()); {
 	case a.held == nil:
+	case a.held.Phase == election.Running && a.yieldBy != 0 && a.now() > a.yieldBy:
+		a.saw("a term that stayed valid while it gave way")
+		a.done()
 	case a.held.Phase == election.Ending && !a.held.Valid(a.clock()),
 		a.held.Phase == election.Running && tenure != 0 && a.now() > a.since+tenure:
 		a.done()
@@ -126,5 +132,5 @@ func (a *application) done() {
 	a.rules.Done(a.held)
 	a.update(term{a, a.held.Token, 0})
 	a.steward.Say("done %s %d", job, a.held.Token)
-	a.held = nil
+	a.held, a.yieldBy = nil, 0
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/pflag"
 
 	"veche/internal/daemon/cli"
@@ -90,6 +91,8 @@ type Config struct {
 	RestoreEtcd EtcdRestorer
 	// VoterCommand returns the command line of an embedded server with another --peers flag. It may be nil.
 	VoterCommand func(peers string) string
+	// Collectors are the metrics of the program that embeds the server.
+	Collectors []prometheus.Collector
 	Version      string // of the program
 	// TimeoutLimit is up to where the election timeout grows; 0 means raft.DefaultTimeoutLimit.
 	TimeoutLimit time.Duration

@@ -67,6 +67,7 @@ type electCall struct {
 	wait    time.Duration
 
 	name, endpoints, peers, clusterID string
+	listenMetrics                     string
 	keys                              cli.Keys
 	stdio, killOverdue, local         bool
 
@@ -112,6 +113,7 @@ func (e *electCall) declare() *cobra.Command {
 	fs.DurationVar(&e.CheckStart, "check-start", 0, "for how long after an election --check may fail, while the job starts")
 	fs.BoolVar(&e.stdio, "stdio", false, "serve the program that started this one, over standard input and output")
 	fs.BoolVar(&e.killOverdue, "kill-overdue", false, "with --stdio: kill the program if a job outlasts its term")
+	fs.StringVar(&e.listenMetrics, "listen-metrics", "", "open this address for /metrics of this candidate's terms, without TLS or a password")
 	e.voter.Flags(e.settings)
 	for _, name := range VoterFlags {
 		f := e.settings.Lookup(name)
@@ -201,12 +203,13 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 
 // check checks the whole command line.
 func (e *electCall) check(cmd *cobra.Command, args []string) error {
-	return cmp.Or(e.checkJob(cmd, args), e.checkTurns(cmd.Flags()), e.checkService(cmd.Flags()), e.CheckSettings())
+	return cmp.Or(e.checkJob(cmd, args), e.checkTurns(cmd.Flags()), e.checkService(cmd.Flags()), e.checkMetrics(), e.CheckSettings())
 }
 
 // prepare returns the context of the steward, with its user and keys. It needs the log.
 func (e *electCall) prepare(ctx context.Context, user *api.User) (context.Context, error) {
 	e.explainService()
+	e.prepareMetrics()
 	ctx = api.WithUser(ctx, user)
 	if e.Voter == nil {
 		open := e.keys.Open

@@ -1,0 +1,89 @@
+package steward
+
+import (
+	"errors"
+	"net/http"
+	"syscall"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/net/netutil"
+
+	"veche/internal/daemon/cli"
+	"veche/internal/rules/election"
+)
+
+// scrapersMax is how many connections --listen-metrics serves at once, and scrapeMax how long each may be silent.
+const scrapersMax, scrapeMax = 64, time.Minute
+
+// Metrics are the figures of a steward's terms. They name no election, since --listen-metrics shows them to anyone.
+type Metrics struct {
+	*prometheus.Registry
+	terms   prometheus.Gauge
+	ended   *prometheus.CounterVec
+	margins prometheus.Histogram
+}
+
+// NewMetrics returns the metrics for a steward with a TTL.
+func NewMetrics(ttl time.Duration) *Metrics {
+	var buckets []float64
+	for step := ttl / 20; len(buckets) < 14; {
+		buckets = append(buckets, float64(step*time.Duration(len(buckets)+1))/float64(time.Second))
+	}
+	m := &Metrics{
+		Registry: prometheus.NewRegistry(),
+		terms:    prometheus.NewGauge(prometheus.GaugeOpts{Name: "veche_elect_terms", Help: "Elections in which this candidate is the master."}),
+		ended: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "veche_elect_terms_ended_total", Help: "Terms of this candidate that have ended, by reason.",
+		}, []string{"reason"}),
+		margins: prometheus.NewHistogram(prometheus.HistogramOpts{
+			Name: "veche_elect_margin_seconds", Buckets: buckets,
+			Help: "By how much a pause could have been longer without ending a term. A master records the least margin of each TTL.",
+		}),
+	}
+	setting := prometheus.NewGauge(prometheus.GaugeOpts{Name: "veche_elect_ttl_seconds", Help: "The TTL of this candidate."})
+	setting.Set(ttl.Seconds())
+	for why := range explanations { // or Prometheus would miss the first increase
+		m.ended.WithLabelValues(string(why))
+	}
+	m.MustRegister(m.terms, m.ended, m.margins, setting)
+	return m
+}
+
+func (m *Metrics) notice(n election.Notice) {
+	switch n.Kind {
+	case election.Elected:
+		m.terms.Inc()
+	case election.Released:
+		m.terms.Dec()
+		m.ended.WithLabelValues(string(n.Why)).Inc()
+	case election.Measured:
+		m.margins.Observe(time.Duration(n.Margin).Seconds())
+	}
+}
+
+// serveMetrics serves the metrics until the loop ends. It waits for a port that is taken, as by another worker of the application.
+func (l *loop) serveMetrics() {
+	port, err := l.cfg.ListenMetrics()
+	if errors.Is(err, syscall.EADDRINUSE) {
+		l.cfg.Log.Warn("this candidate serves no metrics until the port of --listen-metrics is free", "err", err)
+	}
+	for ; errors.Is(err, syscall.EADDRINUSE); port, err = l.cfg.ListenMetrics() {
+		select {
+		case <-time.After(time.Second):
+		case <-l.ctx.Done():
+			return
+		}
+	}
+	if err != nil {
+		l.failUnlessEnded(l.ctx, cli.Usagef("--listen-metrics: %v", err))
+		return
+	}
+	routes := http.NewServeMux()
+	routes.Handle("GET /metrics", promhttp.HandlerFor(l.cfg.Metrics, promhttp.HandlerOpts{}))
+	server := &http.Server{Handler: routes, ReadTimeout: scrapeMax, WriteTimeout: scrapeMax}
+	defer server.Close()
+	l.cleanups.Go(func() { _ = server.Serve(netutil.LimitListener(port, scrapersMax)) }) // it ends with Close
+	<-l.ctx.Done()
+}
