@@ -52,7 +52,7 @@ func TestStdio_EveryLine(t *testing.T) {
 			{"done job 8", "members job"},
 		} {
 			a.Say("%s", step[0])
-			a.Expect(step[1])
+			expectLine(bed, a, step[1])
 		}
 	})
 }
