@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"veche/internal/consensus/replica"
+	"veche/internal/sys/lazytimer"
 )
 
 // An annexed state machine may keep data beside its snapshots. Annex returns nil if it does not.
@@ -52,7 +53,7 @@ func (h *Host) runCollector() {
 			return
 		}
 		c.Review(pause.Milliseconds())
-		if pause = collectEvery; !c.Untidy() {
+		if pause = lazytimer.UntilBeat(collectEvery); !c.Untidy() {
 			continue
 		}
 		if err := h.collect(ctx, c); err != nil && !h.stopping() {

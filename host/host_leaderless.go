@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"veche/internal/sys/lazytimer"
 	"veche/raft"
 )
 
@@ -24,11 +25,9 @@ func (h *Host) logLeaderless() {
 	logged := ""
 	var timing timingLog
 	var transfers transferLog
-	t := time.NewTicker(leaderPause)
-	defer t.Stop()
 	for {
 		select {
-		case <-t.C:
+		case <-time.After(lazytimer.UntilBeat(leaderPause)):
 		case <-h.stop:
 			return
 		}

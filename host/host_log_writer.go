@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"veche/internal/consensus/replica"
+	"veche/internal/sys/lazytimer"
 	"veche/raft"
 	"veche/wal"
 )
@@ -15,12 +16,13 @@ import (
 // promise may depend on it.
 func (h *Host) runWriter() {
 	dead := false
-	look := time.NewTicker(directoryEvery)
+	look := time.NewTimer(directoryEvery)
 	defer look.Stop()
 	h.lacksFiles(true) // from now on the log checks its directory
 	for {
 		select {
 		case <-look.C:
+			look.Reset(lazytimer.UntilBeat(directoryEvery))
 			if !h.stopping() && !h.watchDirectory() {
 				dead = true
 			}

@@ -12,6 +12,7 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/datadir"
 	"veche/internal/daemon/platform"
+	"veche/internal/sys/lazytimer"
 )
 
 const (
@@ -86,9 +87,9 @@ func (m *member) fitFiles() {
 
 // keepFilesFitting calls fitFiles until ctx ends.
 func (m *member) keepFilesFitting(ctx context.Context) {
-	for t := time.Tick(fitEvery); ; m.fitFiles() {
+	for ; ; m.fitFiles() {
 		select {
-		case <-t:
+		case <-time.After(lazytimer.UntilBeat(fitEvery)):
 		case <-ctx.Done():
 			return
 		}

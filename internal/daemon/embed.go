@@ -41,7 +41,7 @@ func Embed(ctx context.Context, settings *config.Config, log *slog.Logger) (*Emb
 	e.member.Store(m)
 	e.Conn, err = cli.DialBy("embedded", func(ctx context.Context, network, addr string) (net.Conn, error) {
 		return e.member.Load().dial(ctx, network, addr)
-	}, cli.Login(ctx)...)
+	}, cli.Lasting(ctx)...)
 	if err != nil {
 		return nil, errors.Join(err, m.leave())
 	}

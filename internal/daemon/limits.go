@@ -46,6 +46,8 @@ const ballastBytes = 16 << 20
 const (
 	gcPercentPerGiB = 30
 	saveMemoryEvery = 250 * time.Millisecond
+	// followEvery is how often the limit of memory is read. The voter of a steward stores little, and must be cheap at rest.
+	followEvery, followEmbeddedEvery = time.Second, 10 * time.Second
 )
 
 // leastLogBytes is what the log may have however little memory there is: two large requests.

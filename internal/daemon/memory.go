@@ -41,8 +41,12 @@ func (c *setup) limitMemory(log *slog.Logger) memory.Limit {
 
 // followMemory keeps to the memory of the process when that changes, until ctx ends. The store's capacity
 // and the limits of clients follow it. The limits of the log and of large values in memory stay.
-func followMemory(ctx context.Context, limit memory.Limit, log *slog.Logger) {
-	limit.Follow(ctx, func(now memory.Limit) {
+func followMemory(ctx context.Context, limit memory.Limit, embedded bool, log *slog.Logger) {
+	every := followEvery
+	if embedded {
+		every = followEmbeddedEvery
+	}
+	limit.Follow(ctx, every, func(now memory.Limit) {
 		shares := capacity.Divide(now.Bytes)
 		log.Info("the limit of memory has changed", "bytes", now.Bytes, "origin", now.Origin, "store", shares.Quota, "clients", shares.Clients)
 	})

@@ -306,7 +306,7 @@ func (s *start) startTasks() {
 	}
 	cfg.watchKeys(settling, &m.settled)
 	if cfg.Platform.Memory == 0 {
-		m.settled.Go(func() { followMemory(settling, limit, log) })
+		m.settled.Go(func() { followMemory(settling, limit, cfg.Embedded, log) })
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"veche/internal/consensus/capacity"
+	"veche/internal/sys/lazytimer"
 	"veche/raft"
 	"veche/store"
 )
@@ -39,7 +40,7 @@ func (sp *Space) Run() {
 		sp.Keep(time.Since(started))
 		var rousing <-chan struct{}
 		if t.Reset(spaceEvery); time.Since(active) > spaceRestAfter && !sp.s.NoRoom() {
-			t.Reset(spaceRest)
+			t.Reset(lazytimer.UntilBeat(spaceRest))
 			rousing = applied
 		}
 		select {

@@ -44,6 +44,7 @@ type command struct {
 	gate    *process.Gate
 	token   int64         // of the term; 0 while it waits
 	armed   election.Time // what deadline is set to
+	weighAt election.Time // the value of armed from which the size of this process is read again
 	lost    bool          // the term was stopped
 	killed  bool          // the descendants are being swept
 	chased  bool          // none of them can have missed its SIGKILL
@@ -246,8 +247,10 @@ func (c *command) stepped() {
 		if err := c.deadline.Set(time.Duration(at)); err != nil {
 			c.fail(err)
 		}
-		if renewed && c.watchdog != nil && c.watchdog.Outgrown() {
-			c.addSweeper(c.watchdog)
+		if renewed && c.watchdog != nil && at >= c.weighAt {
+			if c.weighAt = at + election.Time(weighEvery); c.watchdog.Outgrown() {
+				c.addSweeper(c.watchdog)
+			}
 		}
 	}
 }

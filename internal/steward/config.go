@@ -39,6 +39,8 @@ const (
 
 	// chaseAfter is when a killed command that is not reaped yet is searched for by its mark. Most are reaped sooner.
 	chaseAfter = 5 * time.Millisecond
+	// weighEvery is how often a master checks whether it has outgrown its watchdog.
+	weighEvery = 2 * time.Second
 
 	// requestsMax bounds the requests of one kind that are under way, so that they do not delay the renewals
 	// when hundreds of stewards send them at once.

@@ -45,6 +45,13 @@ func DialBy(address string, dial func(ctx context.Context, network, addr string)
 	return conn, nil
 }
 
+// Lasting returns the options of a connection that mostly carries renewals, with the login of ctx. Its windows are
+// fixed, since gRPC would otherwise follow each answer with a ping to measure the link.
+func Lasting(ctx context.Context) []grpc.DialOption {
+	const windowBytes = 4 << 20 // 20 MiB a second across the world
+	return append(Login(ctx), grpc.WithStaticStreamWindowSize(windowBytes), grpc.WithStaticConnWindowSize(windowBytes))
+}
+
 // authority returns the host and port that requests to an address name.
 func authority(address string) string {
 	if urls, err := endpoint.Parse(address); err == nil && !urls[0].IsSocket() {

@@ -12,11 +12,10 @@ import (
 	"time"
 
 	"veche/internal/consensus/capacity"
+	"veche/internal/sys/lazytimer"
 )
 
 const (
-	// followEvery is how often the limit is read again.
-	followEvery = time.Second
 	// A limit that changes by less than one of changeParts is kept, since the memory of a virtual machine varies.
 	changeParts = 100
 )
@@ -93,14 +92,13 @@ func (l Limit) Now() Limit {
 
 // Follow enforces the limit anew whenever it changes, as that of a container can, and then calls changed.
 // It returns when ctx ends. l must be from Enforce.
-func (l Limit) Follow(ctx context.Context, changed func(now Limit)) {
-	root, every := os.DirFS("/"), time.NewTicker(followEvery)
-	defer every.Stop()
+func (l Limit) Follow(ctx context.Context, every time.Duration, changed func(now Limit)) {
+	root := os.DirFS("/")
 	for mounts, counted := groupMounts(root), int64(0); ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-every.C:
+		case <-time.After(lazytimer.UntilBeat(every)):
 			if l.refresh(root, mounts) {
 				changed(l.Now())
 				counted = 0

@@ -14,6 +14,7 @@ import (
 	"veche/internal/daemon"
 	"veche/internal/daemon/config"
 	"veche/internal/rules/founding/diskless"
+	"veche/internal/sys/lazytimer"
 	"veche/internal/sys/longlock"
 	"veche/internal/sys/lookup"
 	"veche/internal/sys/process"
@@ -117,14 +118,14 @@ func (n *Node) wakeUp() {
 
 // tend lets time pass for the rules, and has a leader change the members.
 func (n *Node) tend() {
-	for tick := time.Tick(tendEvery); ; {
+	for {
 		n.step(func(now diskless.Time) {
 			n.rules.Ails(n.ailment())
 			n.keepVoters(now)
 			n.logState(now)
 		})
 		select {
-		case <-tick:
+		case <-time.After(lazytimer.UntilBeat(tendEvery)):
 		case <-n.wake:
 		case <-n.ctx.Done():
 			return

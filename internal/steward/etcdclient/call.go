@@ -106,6 +106,10 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 // try makes one attempt.
 func try[T any](ctx context.Context, c *Client, at int, limit time.Duration, send func(context.Context, Conn) (T, error)) attempt[T] {
 	e, a := c.endpoints[at], attempt[T]{at: at, began: time.Now()}
+	if e.name() == "" { // after one request, gRPC would dial it for good
+		a.err = errVacant
+		return a
+	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if a.value, a.err = send(ctx, checked{c, at}); a.err != nil && time.Since(a.began) >= limit {

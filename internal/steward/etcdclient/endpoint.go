@@ -57,7 +57,7 @@ func dialEndpoint(ctx context.Context, addr string) (*endpoint, error) {
 			s.Close()
 		}
 		return s, nil
-	}, append(cli.Login(ctx), grpc.WithIdleTimeout(0), grpc.WithConnectParams(grpc.ConnectParams{
+	}, append(cli.Lasting(ctx), grpc.WithIdleTimeout(0), grpc.WithConnectParams(grpc.ConnectParams{
 		// Hundreds of stewards may have lost the same server, and must not load its machine or their own.
 		Backoff:           backoff.Config{BaseDelay: 4 * retryMin, Multiplier: 1.4, Jitter: 0.2, MaxDelay: retryMax},
 		MinConnectTimeout: attemptMin,

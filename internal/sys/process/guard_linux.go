@@ -20,7 +20,8 @@ func openSelf() (*os.File, error) { return os.OpenFile("/proc/self/exe", unix.O_
 // Now returns the time on the clock of a Deadline, which runs while the machine is suspended.
 func Now() time.Duration {
 	var t unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &t) // NewDeadline fails without this clock
+	// unix.ClockGettime would wake the monitor thread of Go's scheduler, although the call cannot block.
+	_, _, _ = unix.RawSyscall(unix.SYS_CLOCK_GETTIME, unix.CLOCK_BOOTTIME, uintptr(unsafe.Pointer(&t)), 0) // NewDeadline fails without this clock
 	return time.Duration(t.Nano())
 }
 
