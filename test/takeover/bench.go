@@ -20,8 +20,12 @@ import (
 const (
 	// settle is the least time between a complete queue and the next fault.
 	settle = 150 * time.Millisecond
-	// earlyMax is how many samples a row may drop for errEndedEarly.
-	earlyMax = 20
+	// rest replaces settle where Raft's leadership moves. A master steps aside within it, and all leases are renewed at a new leader.
+	rest = 1500 * time.Millisecond
+	// renewalsApart is the longest time between two renewals, which is that of etcdctl.
+	renewalsApart = time.Second
+	// droppedMax is how many samples a row may drop.
+	droppedMax = 20
 )
 
 var errEndedEarly = errors.New("the term ended before the fault, which means that the machine is too busy")
@@ -39,7 +43,8 @@ type result struct {
 	row
 	times      []time.Duration // from each fault to the next job's first step
 	busy       []float64       // percent of a core, for each steward
-	early      int             // samples that were dropped for errEndedEarly
+	pause      time.Duration   // the longest one that was survived
+	dropped    int             // samples
 	terms      int
 	violations []string
 }
@@ -122,6 +127,10 @@ func (r *result) measure(ctx context.Context, t tools, begun time.Time) error {
 		fmt.Fprintf(os.Stderr, "%4.0f s  %s: %s\n", time.Since(begun).Seconds(), r.name(), fmt.Sprintf(format, args...))
 	}
 	history, err := run(ctx, t, r.setup, func(f *field) (err error) {
+		if r.pauses {
+			r.pause, err = longestPause(ctx, f, r, progress)
+			return err
+		}
 		if r.fault == nil {
 			progress("%d s", r.samples)
 			r.busy, err = idle(ctx, f, time.Duration(r.samples)*time.Second)
@@ -129,8 +138,7 @@ func (r *result) measure(ctx context.Context, t tools, begun time.Time) error {
 		}
 		for len(r.times) < r.samples {
 			switch took, err := sample(ctx, f, r.row); {
-			case errors.Is(err, errEndedEarly) && r.early < earlyMax:
-				r.early++
+			case r.drops(err):
 				progress("%v", err)
 			case err != nil:
 				return err
@@ -145,23 +153,41 @@ func (r *result) measure(ctx context.Context, t tools, begun time.Time) error {
 	return err
 }
 
+// drops reports whether an error spoils only its sample, and counts it if so.
+func (r *result) drops(err error) bool {
+	if r.dropped < droppedMax && (errors.Is(err, errEndedEarly) || errors.Is(err, errOtherCase)) {
+		r.dropped++
+		return true
+	}
+	return false
+}
+
+// prepare returns the master when it is time for a fault. One that ends by a timeout falls at any point between two renewals.
+func prepare(ctx context.Context, f *field, r row) (term, error) {
+	master, err := f.fill(ctx)
+	if err != nil {
+		return master, err
+	}
+	err = errors.Join(f.candidates[master.node].Survey(), f.placeLeader(ctx, master.node))
+	least, spread := settle, settle
+	if f.peers || f.leader != anywhere {
+		least = rest
+	}
+	if r.waits {
+		spread = renewalsApart
+	}
+	cluster.Pause(ctx, least+rand.N(spread))
+	return master, err
+}
+
 // sample returns the time from one fault to the next job's first step.
 func sample(ctx context.Context, f *field, r row) (time.Duration, error) {
-	master, err := f.fill(ctx)
+	master, err := prepare(ctx, f, r)
 	if err != nil {
 		return 0, err
 	}
-	victim := f.candidates[master.node]
-	if err := victim.Survey(); err != nil {
-		return 0, err
-	}
-	// The fault falls at any point between two renewals; etcdctl has the fewest, three in a TTL.
-	spread := settle
-	if r.waits {
-		spread = f.ttl / 3
-	}
-	cluster.Pause(ctx, settle+rand.N(spread))
-	cause, err := r.fault(victim, master)
+	prove := f.beginProof(ctx, master.node)
+	cause, err := r.fault(f, master)
 	at := time.Now()
 	if err == nil {
 		err = cause()
@@ -174,15 +200,14 @@ func sample(ctx context.Context, f *field, r row) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	patience := release
-	if !r.ours() {
-		cluster.Pause(ctx, settle) // in which an old job that still runs shows itself
-		patience = 0
+	proof := prove()
+	if err := f.clearAway(ctx, master.node); err != nil {
+		return 0, err
 	}
-	if err = f.end(master.node, patience); err == nil && (missed || next.first.Before(at)) {
-		err = errEndedEarly
+	if missed || next.first.Before(at) {
+		return 0, errEndedEarly
 	}
-	return next.first.Sub(at), err
+	return next.first.Sub(at), proof
 }
 
 // idle returns the percent of a core that each steward takes during a window.
@@ -201,7 +226,7 @@ func idle(ctx context.Context, f *field, window time.Duration) ([]float64, error
 		}
 		pids = append(pids, steward.Pid)
 	}
-	cluster.Pause(ctx, settle)
+	cluster.Pause(ctx, 3*rest) // servers stay watchful for a while after a change of leader
 	before, err := cpuTimes(pids)
 	if err != nil {
 		return nil, err

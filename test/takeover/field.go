@@ -41,6 +41,7 @@ type setup struct {
 	peers     bool // the candidates are the voters; otherwise they use a service of as many servers
 	ephemeral bool // with peers: they keep nothing across a restart
 	proxied   bool // with peers: the voters talk through proxies
+	leader    place
 	ttl       time.Duration
 	mib       int // memory that each Erlang node fills
 }
@@ -96,6 +97,17 @@ func (f *field) open() (err error) {
 }
 
 func (f *field) close() error {
+	err := f.endAll()
+	if f.network != nil {
+		f.network.Close()
+	}
+	if f.cluster != nil {
+		f.cluster.Close()
+	}
+	return err
+}
+
+func (f *field) endAll() error {
 	// All are stopped first, so that none takes over from one that is killed.
 	var err error
 	for _, c := range f.candidates {
@@ -105,12 +117,6 @@ func (f *field) close() error {
 	}
 	for i := range f.candidates {
 		err = errors.Join(err, f.end(i, 0))
-	}
-	if f.network != nil {
-		f.network.Close()
-	}
-	if f.cluster != nil {
-		f.cluster.Close()
 	}
 	return err
 }
@@ -199,8 +205,12 @@ func (f *field) command(node int) (*exec.Cmd, error) {
 	case command:
 		return exec.Command(veche, append(append([]string{"elect", "job", "--name=" + n.Name}, flags...), "--", "bash", "-c", script)...), nil
 	default:
-		ttl := fmt.Sprint("--ttl=", f.ttl.Seconds())
-		return exec.Command(filepath.Join(f.programs, "etcdctl"), endpoints, "lock", ttl, "job", "--", "bash", "-c", script), nil
+		lock := []string{filepath.Join(f.programs, "etcdctl"), endpoints, "lock", fmt.Sprint("--ttl=", f.ttl.Seconds()), "job", "--", "bash", "-c", script}
+		if f.besideServers() { // Like a steward that votes, it uses its machine's server, and enters the queue again if its lease ends.
+			lock[1] = "--endpoints=" + n.Client
+			lock = append([]string{"bash", "-c", `until "$@"; do sleep 0.01; done`, "bash"}, lock...)
+		}
+		return exec.Command(lock[0], lock[1:]...), nil
 	}
 }
 
@@ -257,22 +267,29 @@ func queueLength(ctx context.Context, server string) (int, error) {
 	start, end := election.Range("job")
 	encode := func(key string) string { return base64.StdEncoding.EncodeToString([]byte(key)) }
 	body := fmt.Sprintf(`{"key": %q, "range_end": %q, "count_only": true}`, encode(start), encode(end))
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+server+"/v3/kv/range", strings.NewReader(body))
+	var answer struct {
+		Count int `json:"count,string"`
+	}
+	err := post(ctx, server, "/v3/kv/range", body, &answer)
+	return answer.Count, err
+}
+
+// post sends a request to the JSON gateway of a server.
+func post(ctx context.Context, server, path, body string, answer any) error {
+	ctx, cancel := context.WithTimeout(ctx, hang)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+server+path, strings.NewReader(body))
 	if err != nil {
-		return 0, err
+		return err
 	}
 	request.Close = true
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return 0, errors.New(response.Status)
+		return errors.New(response.Status)
 	}
-	var answer struct {
-		Count int `json:"count,string"`
-	}
-	err = json.NewDecoder(response.Body).Decode(&answer)
-	return answer.Count, err
+	return json.NewDecoder(response.Body).Decode(answer)
 }

@@ -9,8 +9,15 @@ import (
 
 // report returns the results as Markdown tables.
 func report(results []*result) string {
-	var times, idle strings.Builder
+	var times, pauses, idle, dropped strings.Builder
 	for _, r := range results {
+		if r.dropped > 0 {
+			fmt.Fprintf(&dropped, "- %s: %d\n", r.name(), r.dropped)
+		}
+		if r.pauses {
+			fmt.Fprintf(&pauses, "| %s | %s | %d | %s | %d of %d |\n", r.event, r.by, r.samples, rounded(r.pause), len(r.violations), r.terms)
+			continue
+		}
 		if r.fault == nil {
 			most := slices.Max(r.busy)
 			fmt.Fprintf(&idle, "| %s | %d | %.2f %% | %.2f %% | %.0f %%: %s |\n",
@@ -25,6 +32,13 @@ func report(results []*result) string {
 		text += "\nFrom the event to the next job's first step. Three candidates; the TTL is 2 s unless stated.\n\n" +
 			"| event | by | n | median | p90 | target | others' median ÷ this | overlapping terms |\n" +
 			"|---|---|--:|--:|--:|---|---|--:|\n" + times.String()
+	}
+	if pauses.Len() > 0 {
+		text += "\nThe longest pause that a term has survived n times in a row, with Raft's leader on another machine.\n\n" +
+			"| event | by | n | pause | overlapping terms |\n|---|---|--:|--:|--:|\n" + pauses.String()
+	}
+	if dropped.Len() > 0 {
+		text += "\nSamples that were repeated, since the term had ended early or Raft's leader was not in its place:\n\n" + dropped.String()
 	}
 	if idle.Len() > 0 {
 		text += "\nThe share of a core that each of three idle stewards takes; with --peers it contains a voter.\n\n" +

@@ -3,41 +3,39 @@ package main
 import (
 	"syscall"
 	"time"
-
-	"veche/internal/dev/beam"
 )
 
 // fault prepares an event for a master, and returns the function that causes it.
-type fault func(c *beam.Family, master term) (cause func() error, err error)
+type fault func(f *field, master term) (cause func() error, err error)
 
 func signalFirst(sig syscall.Signal) fault {
-	return func(c *beam.Family, _ term) (func() error, error) {
-		return func() error { return c.First.Signal(sig) }, nil
+	return func(f *field, master term) (func() error, error) {
+		return func() error { return f.candidates[master.node].First.Signal(sig) }, nil
 	}
 }
 
-func killCommand(c *beam.Family, master term) (func() error, error) {
-	command, err := c.Descendant(master.pid)
+func killCommand(f *field, master term) (func() error, error) {
+	command, err := f.candidates[master.node].Descendant(master.pid)
 	return command.Kill, err
 }
 
-func killSteward(c *beam.Family, _ term) (func() error, error) {
-	steward, err := c.Steward()
+func killSteward(f *field, master term) (func() error, error) {
+	steward, err := f.candidates[master.node].Steward()
 	return steward.Kill, err
 }
 
 // killContainer kills all processes at once. They are stopped first, so that the steward cannot release the term in between.
-func killContainer(c *beam.Family, _ term) (func() error, error) {
+func killContainer(f *field, master term) (func() error, error) {
 	return func() error {
-		c.SignalAll(syscall.SIGSTOP)
-		c.SignalAll(syscall.SIGKILL)
+		f.signalMachine(master.node, syscall.SIGSTOP)
+		f.signalMachine(master.node, syscall.SIGKILL)
 		return nil
 	}, nil
 }
 
-func loseMachine(c *beam.Family, _ term) (func() error, error) {
+func loseMachine(f *field, master term) (func() error, error) {
 	return func() error {
-		c.SignalAll(syscall.SIGSTOP)
+		f.signalMachine(master.node, syscall.SIGSTOP)
 		return nil
 	}, nil
 }
@@ -46,7 +44,8 @@ func loseMachine(c *beam.Family, _ term) (func() error, error) {
 type row struct {
 	event, by string
 	setup     setup
-	fault     fault // nil if the row measures idle CPU
+	fault     fault // nil if the row measures idle CPU or pauses
+	pauses    bool  // it seeks the longest pause that a term survives
 	samples   int
 	waits     bool // it mostly waits for a timeout, so it may run beside others
 
@@ -63,6 +62,8 @@ const (
 	frontKilled   = "front killed"
 	bothKilled    = "container killed"
 	machineLost   = "machine lost"
+	leaderLost    = "machine lost with Raft's leader"
+	machinePaused = "machine paused"
 )
 
 func (r row) name() string { return r.event + ", " + r.by }
@@ -75,7 +76,8 @@ func rows(frozenGlobal bool) (all []row) {
 	const ms = time.Millisecond
 	kill, stop := signalFirst(syscall.SIGKILL), signalFirst(syscall.SIGSTOP)
 	of := func(k kind) setup { return setup{kind: k, nodes: 3, ttl: defaultTTL} }
-	large, short := of(erlang), of(erlang)
+	with := func(k kind, leader place) setup { return setup{kind: k, nodes: 3, ttl: defaultTTL, leader: leader} }
+	large, short := of(erlang), with(erlang, elsewhere)
 	large.mib, short.ttl = 1024, 500*ms
 	for _, r := range []row{
 		{event: appKilled, setup: of(erlang), fault: kill, samples: 20, median: 10 * ms, p90: 25 * ms, like: appKilled},
@@ -84,20 +86,25 @@ func rows(frozenGlobal bool) (all []row) {
 		{event: bothKilled + ", 1 GiB", setup: large, fault: killContainer, samples: 5, like: bothKilled + ", 1 GiB"},
 		{event: commandKilled, setup: of(command), fault: killCommand, samples: 20, median: 25 * ms, like: commandKilled},
 		{event: frontKilled, setup: of(command), fault: kill, samples: 20, median: 25 * ms, like: frontKilled},
-		{event: appFrozen, setup: of(erlang), fault: stop, samples: 10, waits: true, median: defaultTTL/2 + 100*ms, like: appFrozen},
+		{event: appFrozen, setup: of(erlang), fault: stop, samples: 10, waits: true, median: defaultTTL, like: appFrozen},
 		{event: "steward lost", setup: of(erlang), fault: killSteward, samples: 10, waits: true, median: 3500 * ms, like: frontKilled},
-		{event: machineLost, setup: of(erlang), fault: loseMachine, samples: 10, waits: true, median: 3500 * ms, like: machineLost},
-		{event: machineLost + ", TTL 500 ms", setup: short, fault: loseMachine, samples: 10, waits: true, median: 1000 * ms, like: machineLost},
+		{event: machineLost, setup: with(erlang, elsewhere), fault: loseMachine, samples: 20, waits: true, median: defaultTTL + 50*ms, like: machineLost},
+		{event: leaderLost, setup: with(erlang, withMaster), fault: loseMachine, samples: 10, waits: true, median: 3500 * ms, like: leaderLost},
+		{event: machineLost + ", TTL 500 ms", setup: short, fault: loseMachine, samples: 10, waits: true, median: short.ttl + 50*ms},
+		{event: machinePaused + ", application", setup: with(erlang, elsewhere), pauses: true, samples: 20, waits: true},
+		{event: machinePaused + ", command", setup: with(command, elsewhere), pauses: true, samples: 20, waits: true},
 		{event: "idle", setup: of(erlang), samples: 10},
 	} {
 		r.by, r.setup.peers, r.cpu = "--peers", true, 3
 		all = append(all, r)
-		if e := r; r.event == bothKilled {
+		if e := r; r.event == bothKilled || r.event == machineLost {
 			e.by, e.setup.ephemeral = "--ephemeral", true
 			all = append(all, e)
 		}
-		r.by, r.setup.peers, r.cpu = "--endpoints", false, 1
-		all = append(all, r)
+		if r.event != leaderLost && !r.pauses { // the servers have machines of their own
+			r.by, r.setup.peers, r.setup.leader, r.cpu = "--endpoints", false, anywhere, 1
+			all = append(all, r)
+		}
 	}
 	large.kind = global
 	all = append(all,
@@ -111,5 +118,7 @@ func rows(frozenGlobal bool) (all []row) {
 	return append(all,
 		row{event: commandKilled, by: "etcdctl lock", setup: of(etcdctl), fault: killCommand, samples: 20},
 		row{event: frontKilled, by: "etcdctl lock", setup: of(etcdctl), fault: kill, samples: 10, waits: true},
-		row{event: machineLost, by: "etcdctl lock", setup: of(etcdctl), fault: loseMachine, samples: 10, waits: true})
+		row{event: machineLost, by: "etcdctl lock", setup: with(etcdctl, elsewhere), fault: loseMachine, samples: 20, waits: true},
+		row{event: leaderLost, by: "etcdctl lock", setup: with(etcdctl, withMaster), fault: loseMachine, samples: 10, waits: true},
+		row{event: machinePaused + ", command", by: "etcdctl lock", setup: with(etcdctl, elsewhere), pauses: true, samples: 20, waits: true})
 }
