@@ -10,7 +10,11 @@ import unittest
 import gevent
 import veche
 from gevent import monkey
+from test_jobs import GivingWay, Once
+from test_log import Handlers
 from test_steward import start
+
+__all__ = ["GivingWay", "Handlers", "Once"]  # these tests run with greenlets too
 
 
 class Greenlets(unittest.TestCase):
@@ -35,6 +39,11 @@ class Greenlets(unittest.TestCase):
             gevent.joinall(jobs, raise_error=True)
         self.assertEqual(events, sorted(list(set(events)) * 2))
         self.assertEqual(len(events), 18)
+
+    def test_timeout_of_zero(self) -> None:
+        """Goal: it takes only a free lock. Method: two stewards try."""
+        with start(ttl=600) as a, start(ttl=600) as b, a.lead("hasty", timeout=0):
+            self.assertRaisesRegex(TimeoutError, "is ahead", b.lead("hasty", timeout=0).__enter__)
 
     def test_computing_ends_a_term(self) -> None:
         """Goal: a greenlet that never yields learns from valid that its term is over. Method: spin on it."""

@@ -18,21 +18,22 @@ import veche
 from test_locks import HANG, await_waiting, take
 from test_steward import await_queue, start
 
-# A steward of an earlier release. It logs its arguments, refuses compete, and records those lines.
+# A steward of an earlier release. It logs its arguments, refuses try and compete, and records the latter.
 OLD = """#!/bin/sh
 echo "started with $*" >&2
 echo hello 1 3600000 100
 while read -r verb name rest; do
     [ "$verb" != compete ] || { echo "$name $rest" >>"$0.lines"; echo "error unknown%20line compete $name"; }
+    [ "$verb" != try ] || echo "error unknown%20line try $name"
 done
 """
 
 
 @contextlib.contextmanager
-def scripted() -> Iterator[pathlib.Path]:
+def scripted(script: str = OLD) -> Iterator[pathlib.Path]:
     with tempfile.TemporaryDirectory() as directory:
         program = pathlib.Path(directory, "veche")
-        program.write_text(OLD)
+        program.write_text(script)
         program.chmod(0o700)
         yield program
 
@@ -173,7 +174,7 @@ class Priorities(unittest.TestCase):
         """Goal: only a rank sends compete, and its refusal is explained. Method: a script is the steward."""
         with scripted() as program:
             with veche.Steward(program=program) as steward:
-                self.assertRaises(TimeoutError, take, steward.lead("job", timeout=0))
+                self.assertRaisesRegex(TimeoutError, "too old", take, steward.lead("job", timeout=0))
                 for options in (
                     {"priority": 0},
                     {"spread": True},

@@ -8,12 +8,14 @@ import fcntl
 import multiprocessing
 import os
 import random
+import signal
 import tempfile
 import time
 import unittest
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
+from unittest import mock
 
 import veche
 from test_steward import await_queue, start
@@ -133,10 +135,38 @@ class Locks(unittest.TestCase):
             for timeout in (0, 0.01):
                 for how in (take, take_in_task):
                     hasty = self.pool.submit(how, self.steward.lead(self.name, timeout=timeout))
-                    self.assertRegex(str(hasty.exception(HANG)), "still waiting")
+                    self.assertRegex(str(hasty.exception(HANG)), "still waiting" if timeout else "is ahead")
             self.assertRaises(asyncio.CancelledError, self.pool.submit(asyncio.run, cancelled()).result, HANG)
             self.assertEqual(self.steward.status().elections[self.name], veche.Election(True, term.token, 1))
         self.assert_rising(term.token, patient)
+
+    def test_timeout_of_zero(self) -> None:
+        """Goal: it takes a free lock, also right after a release, and leaves a taken one without a trace."""
+        lock = self.steward.lead(self.name, timeout=0)
+        self.assert_rising(*(how(lock) for how in (take, take_in_task) * 10))
+        with self.start(name="b").lead(self.name):
+            for how in (take, take_in_task):
+                self.assertRaisesRegex(TimeoutError, "another candidate is ahead", how, lock)
+            await_queue(self.steward, self.name, "b")
+        await_queue(self.steward, self.name)
+        take(lock)
+        self.assertEqual(self.steward._state.link.attempts, {})
+
+    def test_timeout_of_zero_survives_a_steward(self) -> None:
+        """Goal: the next steward answers an attempt. Method: the first is stopped, and then killed."""
+        process = self.steward._state.link.process._child
+        with self.start(name="b").lead(self.name):
+            process.send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, process.pid, os.WSTOPPED)
+            hasty = self.waiter(self.steward.lead(self.name, timeout=0))
+            process.kill()
+            self.assertRegex(str(hasty.exception(HANG)), "another candidate is ahead")
+
+    def test_timeout_of_zero_without_a_cluster(self) -> None:
+        """Goal: an attempt ends after the TTL. Method: nothing listens at the endpoint."""
+        lock = self.start(endpoints=os.environ["CLIENT"], ttl=1).lead(self.name, timeout=0)
+        with mock.patch("veche._queue._ATTEMPT_MIN", 0.1):
+            self.assertRaisesRegex(TimeoutError, "after 1.0 s", take, lock)
 
     def test_close_ends_all_waits(self) -> None:
         """Goal: close strands nobody. Method: the waiters end while the holder still runs."""

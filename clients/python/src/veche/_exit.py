@@ -1,4 +1,4 @@
-"""Letting ephemeral stewards hand their votes over before the interpreter exits.
+"""Letting ephemeral stewards hand their votes over, and completing the logs, before the interpreter exits.
 
 In a container, the kernel kills the stewards as soon as process 1 has exited.
 """
@@ -6,8 +6,11 @@ In a container, the kernel kills the stewards as soon as process 1 has exited.
 from __future__ import annotations
 
 import atexit
+import functools
+import os
 import time
 
+from . import _log
 from ._signal import Flag
 from ._state import State
 
@@ -16,18 +19,40 @@ CLOSE_LINGER = 1.0
 # For how many seconds an ephemeral steward may run after its input was closed: 2 to release the terms,
 # 4 to hand its vote over, and 2 for a busy machine.
 HAND_OVER_MAX = 8.0
+# For how many seconds the exit waits for the last events of a steward that does not answer.
+_CATCH_UP_MAX = 3.0
 
-# The ephemeral stewards that run, each with the flag that is set at its end.
-running: dict[State, Flag] = {}
+# The stewards that run. An ephemeral one has the flag that is set at its end.
+running: dict[State, Flag | None] = {}
 
 
-@atexit.register
-def _close_all() -> None:
+@atexit.register  # after the import of logging, and so before its handlers are closed
+def _finish() -> None:
+    _close_ephemeral()
+    _complete_logs()
+
+
+def _complete_logs() -> None:
+    """Pass on what the stewards have to say about the application's last steps."""
+    deadline, caught_up = time.monotonic() + _CATCH_UP_MAX, []
+    for state in running.copy():
+        if not state.forked and state.link and not state.link.lost:
+            caught_up.append(flag := Flag())
+            state.calls.post(functools.partial(state.link.catch_up, flag.set))
+    for flag in caught_up:
+        flag.wait(deadline - time.monotonic())
+    deadline = time.monotonic() + _log.FLUSH_MAX
+    for log in _log.running.copy():
+        if log.pid == os.getpid():
+            log.exit(deadline)
+
+
+def _close_ephemeral() -> None:
     """Close the stewards, and wait for those without jobs.
 
     None is killed. If it outlives this process, it sees that, and releases the remaining terms.
     """
-    own = {state: ended for state, ended in running.copy().items() if not state.forked}
+    own = {state: ended for state, ended in running.copy().items() if ended and not state.forked}
     for state in own:
         state.call(state.close)
     begun = time.monotonic()

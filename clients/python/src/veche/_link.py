@@ -32,6 +32,7 @@ _ASKS_MAX = 1024
 _PATIENCE = 60.0
 
 _TOO_OLD = "the program veche is too old for priorities and spreading"
+_TOO_OLD_TO_GET = "the program veche is too old to run work once"
 
 
 def now() -> float:
@@ -65,15 +66,19 @@ class Held:
 
     def extend(self, deadline: float, overdue: float) -> None:
         if self.link.ends_itself and not self.deadline:
-            self.timer = _overdue.new_timer()
+            self.timer = _overdue.new_timer(self.link.state.log.warning)
         if deadline > self.deadline:
             if self.timer:
                 self.timer.set(overdue)
             self.deadline = deadline
 
     def depose(self) -> None:
-        """Tell the job to end. A term without a job is released at once."""
+        """Tell the job to end, and never extend the term."""
         self.stopped = True
+        self.dismiss()
+
+    def dismiss(self) -> None:
+        """Tell the job to end. A term without a job is released at once."""
         if self.taken:
             self.ended.set()
             self.entry.changed.notify()
@@ -96,10 +101,11 @@ class Held:
 
 
 @dataclass(eq=False)
-class Put:
-    """A write, and its outcome once that is known."""
+class Request:
+    """A read or write, and its outcome once that is known."""
 
     answered: bool = False
+    value: str | None = None  # that was read; None if the key does not exist
     error: Error | None = None
     changed: Signal = field(default_factory=Signal)
 
@@ -115,6 +121,7 @@ class Link:
         self.state, self.process, self.ends_itself = state, process, ends_itself
         self.binder = ""  # the address in the line bind
         self.terms: dict[str, Held] = {}
+        self.attempts: dict[str, Entry] = {}  # by the number of their try
         self.failure: Error | None = None  # why the process ends, if that is known
         self.lost = False
         self._holder: Holder | None = None
@@ -123,8 +130,8 @@ class Link:
         self._unanswered = 0  # periodic asks since the latest promise
         self._ask_due = False  # a term was elected since the latest ask
         self._asked: collections.deque[tuple[int, float]] = collections.deque(maxlen=_ASKS_MAX)
-        self._puts: dict[str, Put] = {}
-        self._number = 0  # of the latest ask or put
+        self._requests: dict[str, Request] = {}
+        self._number = 0  # of the latest ask, get, put or try
         process.send("hello", "1", str(os.getpid()))
 
     def serve(self, greeted: Callable[[], None]) -> None:
@@ -156,6 +163,12 @@ class Link:
             self._elected(args[0], int(args[1]))
         elif verb == "stop":
             self._stop(args[0], int(args[1]), args[2])
+        elif verb == "yield" and (held := self.terms.get(args[0])) and held.token == int(args[1]):
+            held.dismiss()
+        elif verb == "busy":
+            self._busy(args[0], "another candidate is ahead")
+        elif verb == "log":
+            self.state.log.relay(args[0], args[1], args[2:])
         elif verb == "joined" and (entry := self.state.entries.get(args[0])):
             entry.joined = True
             entry.changed.notify()
@@ -173,6 +186,8 @@ class Link:
             self.binder = args[0]
         elif verb == "ok":
             self._answer(args[0], None)
+        elif verb == "got":
+            self._answer(args[0], None, *args[1:2])
         elif verb == "deposed":
             self._answer(args[0], Deposed("the term has ended, and the key was not written"))
         elif verb == "unknown":
@@ -185,6 +200,12 @@ class Link:
             self.state.probes.refuse(args[2], args[0])
         elif verb == "error" and args[:2] == ["unknown line", "compete"]:
             self._refused(args[1], args[2], Refused(_TOO_OLD))
+        elif verb == "error" and args[:2] == ["unknown line", "get"]:
+            self._refused(args[1], args[2], Refused(_TOO_OLD_TO_GET))
+        elif verb == "error" and args[:2] == ["unknown line", "try"]:
+            self._busy(args[2], "the program veche is too old for a timeout of 0")
+        elif verb == "error" and args[1] == "try":
+            self._busy(args[2], args[0])
         elif verb == "error":
             self._refused(args[1], args[2], Refused(args[0]))
         elif verb == "fatal":
@@ -196,6 +217,7 @@ class Link:
             return
         self._period, self._grace = ask_ms / 1000, grace_ms / 1000
         self._tick = now() + self._period
+        self.state.ttl = _UNANSWERED_MAX * self._period
         self.state.probes.connect(self.process.send)
 
     def _fail(self, why: str) -> None:
@@ -217,6 +239,27 @@ class Link:
             self._asked.append((self._number, now()))
             self.process.send("ask", str(self._number))
 
+    def catch_up(self, then: Callable[[], None]) -> None:
+        """Make a call once the steward has handled all that was sent to it, or has ended."""
+        if self.lost:
+            then()
+            return
+        self._ask_due = True
+        self._ask_if_due()
+        request = self._requests[str(self._number)] = Request()
+        request.changed.listeners.add(then)
+
+    def attempt(self, entry: Entry) -> None:
+        """Ask to be told if an entry would have to wait."""
+        self._number += 1
+        entry.attempt = str(self._number)
+        self.attempts[entry.attempt] = entry
+        self.process.send("try", entry.attempt, entry.line[1])
+
+    def _busy(self, number: str, why: str) -> None:
+        if (entry := self.attempts.pop(number, None)) and not entry.held:
+            entry.cancel(TimeoutError(why))
+
     def _elected(self, name: str, token: int) -> None:
         entry = self.state.entries.get(name)
         if not entry or not entry.leads or entry.link is not self:  # it crossed a withdraw
@@ -230,6 +273,7 @@ class Link:
         asked = dict(self._asked).get(number)
         if asked is None:
             return
+        self._answer(str(number), None)  # for catch_up
         while self._asked and self._asked[0][0] <= number:
             self._asked.popleft()
         deadline, horizon = asked + ms / 1000, now() + self._grace
@@ -266,28 +310,35 @@ class Link:
         if topic := self.state.topics.get(line):
             topic.publish(words)
 
-    def put(self, held: Held, key: str, value: str) -> Put:
+    def put(self, held: Held, key: str, value: str) -> Request:
         if self.lost or held.entry.held is not held:
             raise Deposed("the term has ended, and the key was not written")
-        self._number += 1
-        put = self._puts[str(self._number)] = Put()
-        self.process.send("put", str(self._number), held.entry.line[1], str(held.token), key, value)
-        return put
+        return self._request("put", held.entry.line[1], str(held.token), key, value)
 
-    def _answer(self, number: str, error: Error | None) -> None:
-        if put := self._puts.pop(number, None):
-            put.error, put.answered = error, True
-            put.changed.notify()
+    def get(self, key: str) -> Request:
+        return self._request("get", key)
+
+    def _request(self, verb: str, *words: str) -> Request:
+        self._number += 1
+        request = self._requests[str(self._number)] = Request()
+        self.process.send(verb, str(self._number), *words)
+        return request
+
+    def _answer(self, number: str, error: Error | None, value: str | None = None) -> None:
+        if request := self._requests.pop(number, None):
+            request.error, request.value, request.answered = error, value, True
+            request.changed.notify()
 
     def _refused(self, verb: str, arg: str, why: Refused) -> None:
         entry = self.state.entries.get(arg)
         if entry and entry.line[0] == verb:
+            self.attempts.pop(entry.attempt, None)
             entry.link = None  # there is nothing to withdraw
             entry.cancel(why)
         elif topic := self.state.topics.pop((verb, arg), None):
             topic.error = why
             topic.notify()
-        elif verb == "put":
+        elif verb in ("get", "put"):
             self._answer(arg, why)
 
     def _lose(self) -> None:
@@ -297,7 +348,7 @@ class Link:
         self.process.close_input()
         for held in list(self.terms.values()):
             held.depose()
-        for number in list(self._puts):
+        for number in list(self._requests):
             self._answer(number, OutcomeUnknown("the steward has ended"))
         if self._period:  # without hello it has sent no view
             self.state.orphan_topics(max(0, _ORPHAN_ASKS - self._unanswered) * self._period)

@@ -11,7 +11,7 @@ import os
 import signal
 import sys
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 _log = logging.getLogger("veche")
@@ -26,17 +26,17 @@ def wanted(command: Sequence[str]) -> bool:
     flags = [word for word in command if word.partition("=")[0] == "--kill-overdue"]
     if sys.platform != "linux" or flags[-1:] not in (["--kill-overdue"], ["--kill-overdue=true"]):
         return False
-    if timer := new_timer():
+    if timer := new_timer(_log.warning):
         timer.close()
     return timer is not None
 
 
-def new_timer() -> Timer | None:
+def new_timer(warn: Callable[[str], None]) -> Timer | None:
     """Return a timer that is not set, or warn that there is none."""
     try:
         return Timer()
     except (ImportError, AttributeError, OSError) as error:
-        _log.warning("kill_overdue depends on the steward, since this process cannot end itself: %s", error)
+        warn(f"kill_overdue depends on the steward, since this process cannot end itself: {error}")
         return None
 
 

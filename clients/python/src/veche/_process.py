@@ -13,6 +13,9 @@ from collections.abc import Mapping, Sequence
 from . import _line
 from ._fork import stay_in
 
+# These variables ask for the optional lines of the protocol.
+_FEATURES = {"VECHE_HOLD": "1", "VECHE_BIND": "1", "VECHE_YIELD": "1", "VECHE_LOG": "lines"}
+
 # A forked child closes these descriptors, or else a steward's input would never end. The lock
 # keeps a fork from seeing a pipe that is not listed.
 _pipes: set[int] = set()
@@ -53,7 +56,7 @@ class Process:
             self._output, stdout = os.pipe()
             theirs.callback(os.close, stdout)
             ours.callback(os.close, self._output)
-            environment = {**os.environ, **variables, "VECHE_HOLD": "1", "VECHE_BIND": "1"}
+            environment = {**os.environ, **variables, **_FEATURES}
             # A session of its own keeps a terminal's signals from the steward.
             self._child = subprocess.Popen(
                 command, stdin=stdin, stdout=stdout, env=environment, start_new_session=True

@@ -19,6 +19,9 @@ from ._term import Term
 
 T = TypeVar("T")
 
+# With a timeout of 0, the cluster has one TTL to answer, but at least these seconds.
+_ATTEMPT_MIN = 5.0
+
 
 def _current_task() -> object:
     try:
@@ -45,9 +48,13 @@ class _Place(Block):
         self._entry: Entry | None = None  # of the one that is in the block
 
     def _new_entry(self, *, blocking: bool) -> Entry:
-        entry = Entry(self._state(), self._line, threading.get_ident(), _current_task(), blocking)
+        hasty = self._line[0] != "join" and self._timeout is not None and self._timeout <= 0
+        entry = Entry(self._state(), self._line, threading.get_ident(), _current_task(), blocking, hasty)
         entry.guard = self._at_end(entry.state.calls.poster(functools.partial(self._release, entry)))
         return entry
+
+    def _limit(self, entry: Entry) -> float | None:
+        return max(_ATTEMPT_MIN, entry.state.ttl) if entry.hasty else self._timeout
 
     def _enter(self, entry: Entry) -> None:
         self._entries.add(entry)  # first, so that a concurrent resign sees the entry or is seen
@@ -70,7 +77,7 @@ class _Place(Block):
         entry = self._new_entry(blocking=True)
         try:
             entry.state.call(lambda: self._enter(entry))
-            result = entry.changed.wait(lambda: poll(entry), self._timeout)
+            result = entry.changed.wait(lambda: poll(entry), self._limit(entry))
             self._entry = entry
             return result
         except BaseException:
@@ -81,7 +88,7 @@ class _Place(Block):
         entry = self._new_entry(blocking=False)
         try:
             entry.state.call(lambda: self._enter(entry))
-            result = await entry.changed.wait_async(lambda: poll(entry), self._timeout)
+            result = await entry.changed.wait_async(lambda: poll(entry), self._limit(entry))
             self._entry = entry
             return result
         except BaseException:

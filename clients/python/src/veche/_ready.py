@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import itertools
-import logging
 import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
+from ._log import Log
 from ._signal import Signal
-
-_log = logging.getLogger("veche")
 
 # The default seconds to wait for an answer. It may take one TTL, which is at most 10 s if ephemeral.
 READY_MAX = 15.0
@@ -86,7 +84,8 @@ class Probes:
 class Failures:
     """Logs the ends of a Steward's processes."""
 
-    def __init__(self) -> None:
+    def __init__(self, log: Log) -> None:
+        self._log = log
         self._in_a_row = 0
         self._next = -math.inf  # the earliest time for another error
 
@@ -96,11 +95,10 @@ class Failures:
             self._in_a_row, self._next = 0, -math.inf
         self._in_a_row += 1
         if self._in_a_row < _FAILING_MIN:
-            _log.warning("the steward has ended, and is restarted: %s", why)
+            self._log.warning(f"the steward has ended, and is restarted: {why}")
         elif now >= self._next:
             self._next = now + _FAILING_REPEAT
-            _log.error(
-                "the steward keeps failing, so this process takes no part in elections (%d failures): %s",
-                self._in_a_row,
-                why,
+            self._log.error(
+                "the steward keeps failing, so this process takes no part in elections"
+                f" ({self._in_a_row} failures): {why}"
             )

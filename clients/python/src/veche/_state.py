@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ._calls import Calls
 from ._errors import Closed, Error
+from ._log import Log
 from ._ready import CLOSED, Probes
 from ._signal import Flag, Signal
 
@@ -29,10 +30,12 @@ class Entry:
     thread: int
     task: object  # the asyncio task that has asked, or None
     blocking: bool  # its wait blocks the thread
+    hasty: bool  # it waits for no other candidate
+    attempt: str = ""  # the number of its latest try
     link: Link | None = None  # to which the line was last sent, unless that refused it
     held: Held | None = None  # from elected to done
     joined: bool = False
-    error: Error | None = None  # why it is to leave
+    error: Error | TimeoutError | None = None  # why it is to leave
     guard: object = None  # makes it leave at the end of its block
     changed: Signal = field(default_factory=Signal)
 
@@ -43,12 +46,14 @@ class Entry:
     def send(self) -> None:
         self.link = self.state.link
         self.state.send(*self.line)
+        if self.hasty and self.link:
+            self.link.attempt(self)
 
     def hinders(self, other: Entry) -> bool:
         """Report whether an earlier entry could never leave while this one waits."""
         return self.thread == other.thread and (self.blocking or other.task in (None, self.task))
 
-    def cancel(self, why: Error) -> None:
+    def cancel(self, why: Error | TimeoutError) -> None:
         """End the wait, or tell the job to end. Its term is still extended."""
         self.error = self.error or why
         if self.held:
@@ -110,6 +115,8 @@ class State:
         self.waiting: dict[str, OrderedDict[Entry, None]] = {}  # oldest first, and never empty
         self.topics: dict[tuple[str, str], Topic] = {}  # by the line that starts them
         self.known = "nothing"  # the latest known line, for the next process
+        self.ttl = 0.0  # in seconds; 0 before the first hello
+        self.log = Log()
         self.probes = Probes()
         self.closing = Flag()
         self.idle = Flag()  # closing, and no campaign is left
@@ -162,6 +169,8 @@ class State:
             raise RuntimeError(
                 f"this thread or task is already in the queue {name!r}, and would wait forever"
             )
+        if entry.hasty:
+            raise TimeoutError("another thread or task is ahead")
         self.waiting.setdefault(name, OrderedDict())[entry] = None
 
     def leave(self, entry: Entry) -> None:
@@ -170,6 +179,8 @@ class State:
         if self.entries.get(name) is not entry:
             self._stop_waiting(entry)
             return
+        if entry.link:
+            entry.link.attempts.pop(entry.attempt, None)
         heir = next(iter(self.waiting.get(name, ())), None)
         if heir and entry.link and not entry.held and not heir.error and heir.line == entry.line:
             # The place is unused, so it is kept. Otherwise a process whose waiters keep running out of time

@@ -6,9 +6,9 @@ import asyncio
 import contextlib
 import os
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 
-from . import _executable, _fork, _line, _master, _status
+from . import _executable, _fork, _line, _master, _once, _status
 from ._errors import Closed
 from ._feed import Feed, Member
 from ._queue import Campaign, Membership
@@ -16,6 +16,7 @@ from ._ready import CLOSED, LATE, READY_MAX, Probe, Readiness
 from ._state import State
 from ._status import Status
 from ._supervisor import Supervisor
+from ._term import Term
 
 
 class Steward:
@@ -42,6 +43,8 @@ class Steward:
     group at the fork. With peers, the voter stays with the parent, and children reach it at the address
     listen_client.
 
+    The steward's log goes to the logger veche.steward.
+
     Raises Refused if the steward refuses the settings. The service need not be reachable yet.
     """
 
@@ -66,6 +69,7 @@ class Steward:
         password: str | None = None,
         ttl: float | None = None,
         grace: float | None = None,
+        yield_grace: float | None = None,
         kill_overdue: bool = False,
         args: Sequence[str] = (),
         program: str | os.PathLike[str] | None = None,
@@ -89,6 +93,7 @@ class Steward:
             "user": user,
             "ttl": None if ttl is None else f"{ttl:f}s",
             "grace": None if grace is None else f"{grace:f}s",
+            "yield-grace": None if yield_grace is None else f"{yield_grace:f}s",
         }
         self._command = [
             _executable.find(program),
@@ -122,24 +127,42 @@ class Steward:
         """Return a context manager that waits for a term of an election, and releases it at its exit.
 
         The block is the job. It must be left when Term.ended is set; `async with` cancels it then,
-        and raises Deposed. A wait of more than timeout seconds raises TimeoutError. Even a free election
-        takes a write to the cluster, so a timeout of 0 is too short. Observers see value, by default that
-        of the steward.
+        and raises Deposed. A wait of more than timeout seconds raises TimeoutError. A timeout of 0 takes
+        a free election: it waits for no other candidate, but for the cluster's answer, for up to 5 s or
+        one TTL if that is longer. Observers see value, by default that of the steward.
 
         Threads and tasks that lead the same election get one term each, in the order of their arrival.
         One that would wait for itself gets a RuntimeError.
 
         With a priority, which is 0 or more, the master gives way to a candidate with a higher one. With
-        spread, it gives way so that the candidates lead about equally many elections. Its term then ends
-        like a lost one. Without both, it never gives way.
+        spread, it gives way so that the candidates lead about equally many elections. Its job is then told to
+        end, and its term stays valid meanwhile, for up to yield_grace. Without both, it never gives way.
         """
         rank = _line.rank(priority, spread)
         return Campaign(self._own_state, ("compete" if rank else "campaign", name, *rank), value, timeout)
 
+    def once(self, name: str, work: Callable[[Term], object], *, timeout: float | None = None) -> bool:
+        """Call work in a term of an election, unless it has been completed. Report whether this call did it.
+
+        Work is complete if it returns before Term.ended is set. That is recorded in the key name + ".done"
+        before the next term begins. If the term ends first, the call raises Deposed. Then, and after an
+        exception or a crash, the next caller may run the work again. timeout is as in lead.
+        """
+        with self.lead(name, timeout=timeout) as term:
+            return _once.run(term, work)
+
+    async def aonce(
+        self, name: str, work: Callable[[Term], Awaitable[object]], *, timeout: float | None = None
+    ) -> bool:
+        """Like once, for a coroutine function. The work is cancelled when its term ends."""
+        async with self.lead(name, timeout=timeout) as term:
+            return await _once.run_async(term, work)
+
     def join(self, name: str, value: str | None = None, *, timeout: float | None = None) -> Membership:
         """Return a context manager within which this process is a member of a group.
 
-        After a lost lease the member enters again, with a new token. value and timeout are as in lead.
+        After a lost lease the member enters again, with a new token. value is as in lead. A wait of more
+        than timeout seconds raises TimeoutError.
         """
         return Membership(self._own_state, ("join", name), value, timeout)
 

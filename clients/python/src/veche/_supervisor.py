@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import math
 import sys
 import threading
 import time
 from collections.abc import Mapping, Sequence
 
 from . import _exit, _overdue
-from ._errors import Error
+from ._errors import Error, Refused
 from ._fork import stay_in
 from ._link import Link
+from ._log import FLUSH_MAX
 from ._process import Process
 from ._ready import Failures
 from ._signal import Flag
@@ -40,6 +42,7 @@ class Supervisor:
             self.state.calls.post(self.state.close)
             raise
         if self._failure:
+            self.state.log.flush()
             raise self._failure
 
     def resume(self) -> None:
@@ -62,7 +65,16 @@ class Supervisor:
         if sys.is_finalizing():
             return
         self.resume()
-        if state.call(begin) or self._await_end(timeout):
+        if state.call(begin):
+            return
+        limit = math.inf if timeout is None else time.monotonic() + timeout + _exit.CLOSE_LINGER
+        self._end(timeout)
+        state.log.flush(min(FLUSH_MAX, limit - time.monotonic()))
+
+    def _end(self, timeout: float | None) -> None:
+        """Wait for the end of a steward that is closing, or kill it."""
+        state = self.state
+        if self._await_end(timeout):
             return
         state.call(state.leave_groups)
         if self._await_end(_exit.CLOSE_LINGER):
@@ -87,12 +99,13 @@ class Supervisor:
         if not self._claim.acquire(blocking=False):
             return
         self.state.calls.start()
-        if self._ephemeral:
-            _exit.running[self.state] = self._ended
+        self.state.log.start()
+        _exit.running[self.state] = self._ended if self._ephemeral else None
         try:
             self._supervise()
         finally:
             self.state.calls.stop()
+            self.state.log.stop()
             _exit.running.pop(self.state, None)
             self._ended.set()
             if not self._started.is_set():
@@ -101,7 +114,7 @@ class Supervisor:
 
     def _supervise(self) -> None:
         """Run one process after the other. Give up only if the first one does not start."""
-        pause, failures = _RESTART_MIN, Failures()
+        pause, failures = _RESTART_MIN, Failures(self.state.log)
         while True:
             begun = time.monotonic()
             failure = self._run()
@@ -110,6 +123,8 @@ class Supervisor:
                 self._started.set()
                 return
             if self.state.closing.is_set():
+                if isinstance(failure, Refused):
+                    self.state.log.error(f"the steward has failed while it was being closed: {failure}")
                 return
             if time.monotonic() - begun > _RESTART_MAX:
                 pause = _RESTART_MIN

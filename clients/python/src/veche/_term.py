@@ -10,7 +10,7 @@ from typing import Any
 
 from . import _line
 from ._errors import Deposed
-from ._link import Held, Put, now
+from ._link import Held, Request, now
 from ._programs import Args
 
 
@@ -34,7 +34,10 @@ class Term:
 
     @property
     def ended(self) -> threading.Event:
-        """Set when the job is to end: one grace before the term does, or earlier."""
+        """Set when the job is to end: one grace before the term does, or earlier.
+
+        If the master gives way, resigns or is closed, the term is still extended while the job ends.
+        """
         if not self._state.forked:
             return self._held.ended
         ended = threading.Event()
@@ -90,14 +93,14 @@ class Term:
         put = self._send(key, value)
         await put.changed.wait_async(_outcome(put))
 
-    def _send(self, key: str, value: str) -> Put:
+    def _send(self, key: str, value: str) -> Request:
         _line.check("the value", value, 0, _line.PUT_MAX - _line.check("the key", key, 1, _line.PUT_MAX))
         if self._state.forked:
             raise Deposed("the term belongs to the parent process")
         return self._state.call(lambda: self._held.link.put(self._held, key, value))
 
 
-def _outcome(put: Put) -> Callable[[], bool | None]:
+def _outcome(put: Request) -> Callable[[], bool | None]:
     def poll() -> bool | None:
         if not put.answered:
             return None
