@@ -9,7 +9,7 @@ bin/test/etcdctl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdctl/v3
 bin/test/etcdutl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdutl/v3
 
 ##@ Test suites
-.PHONY: suites test-system test-sizes stress race mutants mutants-search lab test-faults test-browser test-etcdctl test-kubernetes test-clients test-zookeeper test-api test-upgrade record-release
+.PHONY: suites test-system test-sizes stress race mutants mutants-search lab test-faults test-browser test-etcdctl test-kubernetes test-clients test-runtimes test-zookeeper test-api test-upgrade record-release
 ## compile all suites and their programs
 suites: bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/test/etcdutl
 	$(COMPILE) -tags $(TAGS) ./...
@@ -93,6 +93,11 @@ test-etcdctl: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $
 test-kubernetes: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(PREBUILT) $(TEST) -tags kubernetes -v ./test/kubernetes
 ## test the packages for Erlang, Python and Go
 test-clients: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 3 -tags clients -v ./test/clients
+## test the packages on the oldest and newest runtimes, which .ci/run runtimes installs
+test-runtimes: bin/test/veche
+	@[ -d "$(OLDEST_PYTHON)" ] && [ -d "$(NEWEST_PYTHON)" ] && [ -d "$(NEWEST_BEAM)" ] || { echo 'Run .ci/run runtimes, or set OLDEST_PYTHON, NEWEST_PYTHON and NEWEST_BEAM as it does.' >&2; exit 2; }
+	PATH="$(NEWEST_BEAM)/bin:$$PATH" $(PREBUILT) $(TEST) -parallel 3 -tags clients -v ./test/clients -run '^Test(Runtimes_|Erlang_(ScriptedSteward|LocalModeInElixir|ReadmeWithMix)$$)' \
+		-oldest-python "$(OLDEST_PYTHON)" -newest-python "$(NEWEST_PYTHON)" -newest-beam "$(NEWEST_BEAM)"
 ZOOKEEPER_TEST = $(PREBUILT) $(TEST) -tags zookeeper -v ./test/zookeeper $(call only,$(call files_with,^//go:build zookeeper))
 ## test with ZooKeeper and its clients, briefly; needs root
 test-zookeeper: bin/test/veche ; $(ZOOKEEPER_TEST) -skip '^Test(Tooz|Patroni|ClickHouse|Original|SecurityPage|MoveLong)_' -compared 2000

@@ -25,6 +25,8 @@ const (
 	// patchEarly is how many applications begin gunicorn.conf.py. The arbiter's threads are then greenlets,
 	// which a fork copies.
 	patchEarly = "from gevent import monkey\nmonkey.patch_all()\n"
+	// logAll prints the stewards' events as those do themselves after their application's death.
+	logAll = "import logging\nlogging.basicConfig(level=logging.INFO, format='level=%(levelname)s msg=%(message)s')\n"
 )
 
 // Goal: with the files of gunicorn.md, one worker of all machines runs the job and hands it over, all
@@ -84,7 +86,7 @@ func (s *site) start(t *testing.T, p project) {
 		must(t, os.Mkdir(home, 0o700))
 		// A request for /recycle is the worker's last one, as if it had reached --max-requests.
 		const recycle = "\ndef pre_request(worker, request):\n    if request.path == '/recycle':\n        worker.max_requests = 1\n"
-		for file, text := range map[string]string{"cluster.py": string(recorder) + cluster, "app.py": b[1], "gunicorn.conf.py": s.head + b[2] + recycle} {
+		for file, text := range map[string]string{"cluster.py": string(recorder) + logAll + cluster, "app.py": b[1], "gunicorn.conf.py": s.head + b[2] + recycle} {
 			must(t, os.WriteFile(filepath.Join(home, file), []byte(patient.Replace(text)), 0o600))
 		}
 		arbiter := p.start(t, fmt.Sprintf(`env -C "$1" "$2" MACHINE="$3" LOCKS="$4" setsid python3 -m gunicorn`+

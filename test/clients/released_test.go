@@ -29,7 +29,7 @@ func TestReleased_Packages(t *testing.T) {
 	must(t, beam.Installed())
 	for _, r := range releases.Since("a98f0ad") {
 		dir := t.TempDir()
-		must(t, r.Checkout(dir, "clients"))
+		must(t, r.Checkout(dir, "clients", "elect", "internal", "test/clients/puppet_test.go", "go.mod", "go.sum"))
 		old, today := packages(filepath.Join(dir, "clients")), packages("../../clients")
 		t.Run(r.Commit+"/names", func(t *testing.T) {
 			want, have := old.names(t), today.names(t)
@@ -52,25 +52,31 @@ func TestReleased_Packages(t *testing.T) {
 		})
 		t.Run(r.Commit+"/today's veche", func(t *testing.T) {
 			s := startService(t)
-			for _, p := range old.puppets(t) {
+			for _, p := range append(old.puppets(t), goPuppet(t, dir)) {
 				p.holdTerm(t, s)
+				if r.Has("70d586e7") {
+					p.giveWay(t, s)
+				}
 			}
-			old.testPython(t, s, old)
+			old.testPython(t, s, old, "test_steward.py")
+			if r.Has("70d586e7") {
+				old.testPython(t, s, old, "test_local.py", "Priorities.test_master_gives_way")
+			}
 		})
-		t.Run(r.Commit+"/today's package", func(t *testing.T) { old.testPython(t, startService(t), today) })
+		t.Run(r.Commit+"/today's package", func(t *testing.T) { old.testPython(t, startService(t), today, "test_steward.py") })
 	}
 }
 
 // packages is the directory clients of a tree.
 type packages string
 
-// testPython runs the Python tests of p with the package of a tree.
-func (p packages) testPython(t *testing.T, s service, with packages) {
+// testPython runs a file of the Python tests of p, or some of its cases, with the package of a tree.
+func (p packages) testPython(t *testing.T, s service, with packages, test ...string) {
 	source, err := filepath.Abs(string(with) + "/python/src")
 	must(t, err)
 	env := append(os.Environ(), "PYTHONPATH="+source, "PYTHONDONTWRITEBYTECODE=1",
 		"VECHE_PROGRAM="+s.program, "ENDPOINT="+s.endpoint, "PEER="+testenv.FreeAddr(t))
-	runIn(t, t.TempDir(), env, python, string(p)+"/python/tests/test_steward.py")
+	runIn(t, t.TempDir(), env, append([]string{python, string(p) + "/python/tests/" + test[0]}, test[1:]...)...)
 }
 
 func (p packages) names(t *testing.T) []string {
@@ -106,14 +112,40 @@ func (p packages) puppets(t *testing.T) []puppetProgram {
 	}
 }
 
-// holdTerm has a puppet use each feature once, with a real steward.
-func (p puppetProgram) holdTerm(t *testing.T, s service) {
+// goPuppet builds the puppet of a release, with the package elect of that release.
+func goPuppet(t *testing.T, tree string) puppetProgram {
+	must(t, os.Rename(tree+"/test/clients/puppet_test.go", tree+"/test/clients/puppet.go"))
+	must(t, os.WriteFile(tree+"/test/clients/run.go", []byte("package clients\nvar Run = runPuppet\n"), 0o600))
+	must(t, os.WriteFile(tree+"/main.go", []byte(`package main; import "veche/test/clients"; func main() { clients.Run() }`), 0o600))
+	runIn(t, tree, nil, "go", "build", "-buildvcs=false", "-trimpath", "-tags=clients", "-o", "puppet", ".")
+	return puppetProgram{nil, []string{tree + "/puppet"}}
+}
+
+// withSteward starts a puppet whose steward is real, and has further flags.
+func (p puppetProgram) withSteward(t *testing.T, s service, flags string) *player {
 	steward := filepath.Join(t.TempDir(), "veche")
-	script := fmt.Sprintf("#!/bin/sh\nexec '%s' \"$@\" --endpoints=%s --ttl=1m\n", s.program, s.endpoint)
+	script := fmt.Sprintf("#!/bin/sh\nexec '%s' \"$@\" --endpoints=%s --ttl=1m %s\n", s.program, s.endpoint, flags)
 	runIn(t, ".", nil, "sh", "-c", `printf %s "$1" >"$0" && chmod +x "$0"`, steward, script) // if this process wrote it, a fork could keep it busy
 	cmd := exec.Command(p.command[0], p.command[1:]...)
 	cmd.Env = slices.Concat(os.Environ(), p.env, []string{"VECHE_PROGRAM=" + steward})
-	play := &player{t: t, puppet: startPeer(t, cmd), vars: map[string]string{}}
+	return &player{t: t, puppet: startPeer(t, cmd), vars: map[string]string{}}
+}
+
+// giveWay has a puppet hand over to one with a higher priority. A steward that waited for it to
+// understand the line yield would outlast the test's patience.
+func (p puppetProgram) giveWay(t *testing.T, s service) {
+	low, high := p.withSteward(t, s, "--priority=1 --yield-grace=1h"), p.withSteward(t, s, "--priority=2")
+	low.steps("event ready", "call lead ranked", "event started ranked $first")
+	high.steps("event ready", "call lead ranked")
+	low.steps("event ended ranked $first", "call finish ranked")
+	high.step("event started ranked $second")
+	low.steps("call valid ranked", "event valid ranked false", "call withdraw ranked", "call close", "event closed")
+	high.steps("call withdraw ranked", "event ended ranked $second", "call finish ranked", "call close", "event closed")
+}
+
+// holdTerm has a puppet use each feature once, with a real steward.
+func (p puppetProgram) holdTerm(t *testing.T, s service) {
+	play := p.withSteward(t, s, "")
 	key := "key-of-" + filepath.Base(p.command[0])
 	play.steps("event ready",
 		"call follow "+key, "event value "+key,

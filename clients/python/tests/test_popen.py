@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import concurrent.futures
+import importlib.util
 import os
 import signal
 import subprocess
@@ -69,6 +70,8 @@ class Programs(unittest.TestCase):
             code = f"""{first}
 with veche.Steward(endpoints=ENDPOINT, ttl=30) as steward, steward.lead("popen") as term:
     term.popen({LIMITS}, stdin={subprocess.DEVNULL}).wait()"""
+            if "gevent" in first and not importlib.util.find_spec("gevent"):
+                continue  # the newest Python may have none yet
             with self.subTest(first), application(code) as program:
                 self.assertRegex(program.communicate()[0], MARKED)
 

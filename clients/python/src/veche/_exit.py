@@ -35,8 +35,8 @@ def _finish() -> None:
 def _complete_logs() -> None:
     """Pass on what the stewards have to say about the application's last steps."""
     deadline, caught_up = time.monotonic() + _CATCH_UP_MAX, []
-    for state in running.copy():
-        if not state.forked and state.link and not state.link.lost:
+    for state, awaited in running.copy().items():
+        if not awaited and not state.forked and state.link and not state.link.lost:
             caught_up.append(flag := Flag())
             state.calls.post(functools.partial(state.link.catch_up, flag.set))
     for flag in caught_up:
