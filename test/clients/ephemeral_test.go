@@ -78,7 +78,7 @@ type ephemeralNode struct {
 
 // newEphemeralNode makes a puppet the process of a member.
 func newEphemeralNode(t *testing.T, m *testbed.Member, puppet puppetProgram) *ephemeralNode {
-	dir, script := t.TempDir(), writeScript(t, `echo $$ >>"$TMPDIR/pids"; exec "$REAL_PROGRAM" "$@" 2>>"$TMPDIR/log"`)
+	dir, script := t.TempDir(), writeScript(t, `echo $$ >>"$TMPDIR/pids"; exec "$REAL_PROGRAM" "$@" --log-format=text 2>>"$TMPDIR/log"`)
 	m.Env = slices.Concat(puppet.env, []string{"TMPDIR=" + dir, "VECHE_PROGRAM=" + script, "REAL_PROGRAM=" + m.Program})
 	n := &ephemeralNode{t, m.Exec(puppet.command...), dir}
 	t.Cleanup(func() {

@@ -30,7 +30,7 @@ type container struct {
 
 func startContainer(t *testing.T, ttl time.Duration, env, puppet []string) *container {
 	c := &container{service: startService(t, "--log-level=debug"), dir: t.TempDir()}
-	script := fmt.Sprintf("#!/bin/sh\nexec '%s' \"$@\" --name=a --endpoints=%s --ttl=%v --log-level=debug 2>>'%s/log'\n", c.program, c.endpoint, ttl, c.dir)
+	script := fmt.Sprintf("#!/bin/sh\nexec '%s' \"$@\" --name=a --endpoints=%s --ttl=%v --log-level=debug --log-format=text 2>>'%s/log'\n", c.program, c.endpoint, ttl, c.dir)
 	must(t, exec.Command("sh", "-c", `printf %s "$1" >"$0" && chmod +x "$0"`, c.dir+"/veche", script).Run()) // no child of this process may have it open
 	cmd := exec.Command(puppet[0], puppet[1:]...)
 	cmd.Env = slices.Concat(os.Environ(), env, []string{"VECHE_PROGRAM=" + c.dir + "/veche", "TMPDIR=" + c.dir})

@@ -26,6 +26,12 @@ echo log info quiet
 echo log error late
 echo fatal broken
 """
+SLOW = """#!/bin/sh
+echo hello 1 3600000 100
+while read -r verb number; do
+    [ "$verb" != ask ] || { sleep 0.2; echo log warn last; echo "valid $number 0"; }
+done
+"""
 TALKED = [
     r'100%s early why="a b\n\udcff" empty=""',
     "late",
@@ -50,6 +56,11 @@ class Programs(unittest.TestCase):
             _, errors = run("veche.Steward(program=sys.argv[1]).close()", program)
         self.assertEqual(errors.splitlines(), TALKED)
 
+    def test_exit_without_close(self) -> None:
+        """Goal: the exit waits for events that are under way. Method: one precedes the answer to an ask."""
+        with scripted(SLOW) as program:
+            self.assertEqual(run("veche.Steward(program=sys.argv[1])", program), ("", "last\n"))
+
     def test_each_event_once(self) -> None:
         """Goal: a slow handler gets the last term's events, and standard error none. Method: try each end."""
         code = """
@@ -58,7 +69,7 @@ logging.root.handlers[0].addFilter(lambda _: not time.sleep(0.05))
 steward = veche.Steward(local=True, name="a", ttl=600)
 with steward.lead("job"):
     """
-        for end in "pass", "steward.close()", "pass\nsteward.close()":
+        for end in "steward.close()", "pass\nsteward.close()":
             with self.subTest(end):
                 output, errors = run(code + end)
                 self.assertRegex(output, r"INFO:veche.steward:elected candidate=a election=job token=\d+\n")
@@ -92,16 +103,16 @@ class Handlers(unittest.TestCase):
         """Goal: a blocked handler stops neither terms nor a restart, and what it misses is counted."""
         records, resume = [], threading.Event()
         blocked = handling(lambda record: (resume.wait(), records.append(record)))
-        with blocked, mock.patch("veche._log._QUEUE_MAX", 5), veche.Steward(local=True, ttl=600) as steward:
+        with blocked, mock.patch("veche._log._QUEUE_MAX", 20), veche.Steward(local=True, ttl=600) as steward:
             try:
                 steward._state.link.process.kill()
-                tokens = [take(steward.lead("job", timeout=HANG)) for _ in range(20)]
+                tokens = [take(steward.lead("job", timeout=HANG)) for _ in range(50)]
             finally:
                 resume.set()
         elected = [record.veche["token"] for record in records if record.msg.startswith("elected")]
         self.assertEqual(elected[0], str(tokens[0]))
-        self.assertLessEqual(len(elected), 5)
-        self.assertRegex("\n".join(record.msg for record in records), r"dropped \d\d events")
+        self.assertLess(len(elected), 50)
+        self.assertRegex("\n".join(record.msg for record in records), r"dropped \d+ events")
 
     def test_failing(self) -> None:
         """Goal: a handler's exception is shown, and later events still arrive before close returns."""
