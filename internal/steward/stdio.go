@@ -114,7 +114,7 @@ func (s *stdio) read(in io.Reader) {
 		defer close(lines)
 		for r := bufio.NewReader(in); ; {
 			line, whole, err := readLine(r)
-			if err != nil { // a line without its end is dropped: it may be cut within a number
+			if err != nil || string(line) == "close\n" { // a line without its end is dropped: it may be cut within a number
 				s.post(s.inputEnds)
 				return
 			}

@@ -3,6 +3,7 @@ package steward
 import (
 	"errors"
 	"fmt"
+	"os"
 	"strconv"
 
 	"veche/internal/daemon/cli"
@@ -187,6 +188,9 @@ func (s *stdio) hello(m message) {
 	s.rules.Ask(s.now()) // its silence counts from here
 	askEvery := s.cfg.rules(nil).AskEvery() / election.Millisecond
 	s.out.line("hello", "1", strconv.FormatInt(int64(askEvery), 10), strconv.FormatInt(s.cfg.Grace.Milliseconds(), 10))
+	if os.Getenv(election.CloseVariable) != "" {
+		s.out.line("closable")
+	}
 	s.offerBinding()
 	s.offerLanes()
 }

@@ -16,6 +16,9 @@ const HoldVariable = "VECHE_HOLD"
 // BindVariable is set in the environment of a steward whose application knows the line bind.
 const BindVariable = "VECHE_BIND"
 
+// CloseVariable is set in the environment of a steward whose application knows the line closable.
+const CloseVariable = "VECHE_CLOSE"
+
 // EndsItselfVariable is set in the environment of a steward whose application ends its own process if a job is overdue.
 const EndsItselfVariable = "VECHE_ENDS_ITSELF"
 
