@@ -187,7 +187,7 @@ func TestErlang_EveryEndHandsOver(t *testing.T) {
 	must(t, beam.Compile(ebin, erlangApp))
 	observer := s.start(t, elect.Config{})
 	for _, end := range []string{"init:stop()", `os:cmd("kill -s TERM " ++ os:getpid())`, "application:stop(veche)", "halt()"} {
-		cmd := exec.Command("erl", "-noshell", "-pa", ebin, "+sbwt", "none", "-eval", fmt.Sprintf(`
+		cmd := exec.Command("erl", "-noshell", "-pa", ebin, "+sbwt", "none", "-kernel", "logger_level", "none", "-eval", fmt.Sprintf(`
 			application:set_env([{veche, [{endpoints, %q}, {program, %q}, {ttl, 600000}, {value, a}]}]),
 			ok = application:start(veche),
 			Job = #{id => job, start => {gen_event, start_link, [{via, veche, job}]}},

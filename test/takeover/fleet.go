@@ -78,7 +78,7 @@ func (f *fleet) start(count int) (all []*vessel, err error) {
 		f.started++
 		erl := func(flags []string) *exec.Cmd {
 			cmd := exec.Command("erl", "-noinput", "+S", "1", "+sbwt", "none", "-pa", f.ebin, "-veche", "program", fmt.Sprintf("%q", filepath.Join(f.programs, "veche")),
-				"-veche", "args", "["+quoted(append(flags, "--ephemeral"))+"]", "-run", "contender", "veche", "0")
+				"-veche", "args", "["+quoted(append(flags, "--ephemeral", "--log-format=text"))+"]", "-run", "contender", "veche", "0")
 			cmd.Env, cmd.Dir = append(os.Environ(), "VECHE_SECRET="+f.secret, "TMPDIR="+f.dir, "ERL_CRASH_DUMP_SECONDS=0"), f.dir
 			return cmd
 		}

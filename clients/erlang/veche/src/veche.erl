@@ -8,7 +8,7 @@
 %% {@type name()}, and a message carries the name as the caller gave it.
 -module(veche).
 
--export([child_spec/1, child_spec/2, start_child/1, start_child/2, stop_child/1, with_lock/3]).
+-export([child_spec/1, child_spec/2, start_child/1, start_child/2, stop_child/1, with_lock/3, trans/3]).
 -export([term/1, valid/1, token/1, resign/1, end_term/1, put/3, await/2, call/2, call/3]).
 -export([leader/1, members/1, subscribe/1, subscribe/2, unsubscribe/1, join/1, join/2, leave/1]).
 -export([follow/1, follow/2, unfollow/1, ready/0, ready/1, status/0, status/1]).
@@ -40,11 +40,12 @@
         name := name(),
         child := child(),
         value => text(),
+        once => boolean(),
         priority => non_neg_integer() | undefined | nil,
         spread => boolean() | undefined | nil,
         crash_pause => non_neg_integer() | undefined | nil
     }
-    | [{name | child | value | priority | spread | crash_pause, term()}].
+    | [{name | child | value | once | priority | spread | crash_pause, term()}].
 %% See {@link child_spec/1}.
 -type status() :: #{
     ready := boolean(), why := binary() | undefined, mode := mode() | undefined, elections := [election()]
@@ -71,7 +72,8 @@
 %% the master of `Name'.
 %%
 %% The child is shut down when the term ends, and is killed if it outlasts its `shutdown' value or
-%% the term. All processes that it has spawned on this node, linked or not, are killed before the
+%% the term. A master that gives way, resigns or is stopped keeps its term valid meanwhile.
+%% All processes that the child has spawned on this node, linked or not, are killed before the
 %% term is released. They are recognized by a group leader of their own, so
 %% `application:get_env/1' and `application:get_application/0' return `undefined' in them.
 %%
@@ -86,6 +88,8 @@ child_spec(Name, Child) ->
 %% replace the settings of the same names in this election; `undefined' or `nil' turns one of the last three off.
 %% <dl>
 %% <dt>`value'</dt><dd>What observers see of this candidate.</dd>
+%% <dt>`once'</dt><dd>If true, the child's exit with `normal' is recorded in the cluster, and no node starts it again.
+%% After the signal `shutdown', only the reason `{shutdown, completed}' counts. This is no setting.</dd>
 %% <dt>`priority'</dt><dd>The master gives way to a candidate with a higher one. That is no crash.</dd>
 %% <dt>`spread'</dt><dd>If true, the master gives way to a node that has fewer elections.</dd>
 %% <dt>`crash_pause'</dt><dd>If the child exits and its `restart' value asks for a restart, the supervisor sees
@@ -93,7 +97,9 @@ child_spec(Name, Child) ->
 %% </dl>
 -spec child_spec(options()) -> supervisor:child_spec().
 child_spec(Options) ->
-    veche_candidate:child_spec(plan(Options), #{}).
+    #{entry := [Key | _]} = Plan = plan(Options),
+    veche_steward:respecified(Key),
+    veche_candidate:child_spec(Plan, #{}).
 
 %% @doc Like {@link start_child/1}, without further options.
 -spec start_child(name(), child()) -> {ok, Candidate :: pid()} | {error, term()}.
@@ -120,11 +126,12 @@ stop_child(Name) ->
     veche_singletons:stop_child(veche_name:key(Name)).
 
 %% @doc Waits for at most `Timeout' for a term of `Name', and runs `Fun' in it. The callers of one node
-%% take turns in the order of their arrival. The lock is not reentrant.
+%% take turns in the order of their arrival. The lock is not reentrant. A `Timeout' of 0 takes a lock that is
+%% free. It waits only for the cluster's answer, for at most five seconds or the TTL, whichever is longer.
 %%
 %% `Fun' runs in a process of its own, and gets the term if it takes an argument. Its exceptions are raised
-%% in the caller. It is killed, with all that it has spawned, if the caller exits or the term is lost; the result
-%% is then `{error, lost}'. What it has spawned is also killed when it returns.
+%% in the caller. It is killed, with all that it has spawned on this node, if the caller exits or the term is lost;
+%% the result is then `{error, lost}'. What it has spawned is also killed when it returns.
 %%
 %% A lock ignores `priority' and `spread'. If this node has a child specification of the same name, the result is
 %% `{error, {already_started, Candidate}}'.
@@ -134,6 +141,19 @@ with_lock(Name, Fun, Timeout) when is_function(Fun, 0) ->
     with_lock(Name, fun(_Term) -> Fun() end, Timeout);
 with_lock(Name, Fun, Timeout) when is_function(Fun, 1), ?IS_TIMEOUT(Timeout) ->
     veche_lock:run(Name, veche_name:checked(Name), Fun, Timeout).
+
+%% @doc Like {@link with_lock/3}, but `Fun' runs in the caller, as with `global:trans/2'. The cost does not depend
+%% on the number of the node's processes.
+%%
+%% <em>If the term ends while `Fun' runs, the caller is killed</em>, even if it traps exits. It gets no signal or
+%% message once this call has returned. The processes and programs that `Fun' starts are not killed.
+%% After `{error, lost}', the term has ended before `Fun' could begin.
+-spec trans(name(), fun(() -> Result) | fun((mandate()) -> Result), timeout()) ->
+    {ok, Result} | {error, timeout | lost | {refused, binary()} | {already_started, pid()} | {not_started, veche}}.
+trans(Name, Fun, Timeout) when is_function(Fun, 0) ->
+    trans(Name, fun(_Term) -> Fun() end, Timeout);
+trans(Name, Fun, Timeout) when is_function(Fun, 1), ?IS_TIMEOUT(Timeout) ->
+    veche_lock:run_here(Name, veche_name:checked(Name), Fun, Timeout).
 
 %% @doc Returns the valid term that this node has, if any. It works in the child's `init'.
 -spec term(name()) -> {ok, mandate()} | {error, not_master}.
@@ -354,16 +374,23 @@ wants_stale(Options) -> error({unknown_options, Options}).
 plan(Options) when is_list(Options) ->
     plan(maps:from_list(Options));
 plan(#{name := Name, child := Child} = Options) ->
-    case maps:keys(maps:without([name, child, value | veche_options:keys()], Options)) of
+    case maps:keys(maps:without([name, child, value, once | veche_options:keys()], Options)) of
         [] -> ok;
         Unknown -> error({unknown_options, Unknown})
     end,
+    Once = maps:get(once, Options, false),
+    is_boolean(Once) orelse error({bad_option, once, Once}),
+    Spec =
+        case veche_candidate:complete(Child) of
+            #{restart := permanent} = Permanent when Once -> Permanent#{restart := transient};
+            Complete -> Complete
+        end,
     #{
         name => Name,
         entry => entry(Name, [Value || #{value := Value} <- [Options]]),
-        spec => veche_candidate:complete(Child),
+        spec => Spec,
         options => veche_options:given(Options),
-        once => false
+        once => Once
     }.
 
 entry(Name, Value) ->

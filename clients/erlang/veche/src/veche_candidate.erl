@@ -60,7 +60,8 @@ complete(Spec) ->
 
 -spec start_link(veche_keeper:plan(), veche_options:t()) -> gen_server:start_ret().
 start_link(#{options := Given} = Plan, Defaults) ->
-    gen_server:start_link(?MODULE, Plan#{options := veche_options:complete(Given, Defaults)}, []).
+    Options = veche_options:complete(Given, Defaults),
+    gen_server:start_link(?MODULE, Plan#{options := Options, supervisor => veche_upgrade:origin()}, []).
 
 %% @doc Leaves the election, and returns when the job is gone. The candidate stays, like one whose child
 %% has returned `ignore'.
@@ -115,6 +116,8 @@ handle_cast(_Request, S) ->
 -spec handle_info(term(), #state{}) -> {noreply, #state{}} | {stop, term(), #state{}}.
 handle_info({child, Keeper, Child}, #state{keeper = Keeper} = S) ->
     {noreply, S#state{child = Child}};
+handle_info({spec, Keeper, Spec}, #state{keeper = Keeper} = S) ->
+    {noreply, S#state{spec = Spec}};
 handle_info({'DOWN', _, process, Keeper, Reason}, #state{keeper = Keeper} = S) ->
     Idle = S#state{keeper = undefined, child = undefined},
     case veche_keeper:outcome(Keeper, Reason) of

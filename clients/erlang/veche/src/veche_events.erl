@@ -5,7 +5,7 @@
 
 -behaviour(gen_server).
 
--export([start_link/1, emit/2, show/0, text/1]).
+-export([start_link/1, emit/2, steward_log/1, show/0, text/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 %% While this many events wait, further ones are dropped.
@@ -14,10 +14,13 @@
 -define(HANDLERS_MS, 5000).
 %% Terms are usually lost together, so only one loss in this time is a warning.
 -define(LOSSES_MS, 10000).
+%% How long the report of a planned end waits for the steward's details.
+-define(DETAILS_MS, 50).
 
+-type item() :: {report, map(), Time :: integer()} | {line, binary()} | {term_end, {binary(), integer()}, map()}.
 -type sink() :: veche_logger | veche_telemetry.
 -type event() ::
-    elected | term_ended | killed | native_call | crash_pause
+    elected | term_ended | killed | native_call | overdue | crash_pause | once_refused | not_recorded
     | steward_lost | steward_failing | no_cluster_set | line_refused.
 %% The time of the latest warning of a lost term.
 -type state() :: {sink(), Warned :: integer() | undefined}.
@@ -30,14 +33,34 @@ start_link(Sink) ->
 -spec emit(event(), map()) -> ok.
 emit(Event, Facts) ->
     Report = Facts#{event => Event},
-    gen_server:cast(veche_telemetry, Report),
+    Item = {report, Report, veche_term:clock()},
+    offer(veche_telemetry, Item),
     case whereis(veche_logger) of
         undefined ->
             %% A keeper can outlive the application.
             _ = spawn(fun() -> log(level(Report), Report) end),
             ok;
-        Logger ->
-            gen_server:cast(Logger, Report)
+        _ ->
+            offer(veche_logger, Item)
+    end.
+
+%% @doc Passes on a line `log' of the steward, without waiting.
+-spec steward_log(binary()) -> ok.
+steward_log(Line) ->
+    case veche_log:term_end(Line) of
+        none -> offer(veche_logger, {line, Line});
+        {Term, Details} -> offer(veche_logger, {term_end, Term, Details})
+    end.
+
+%% The senders count the queue, since a handler may block the sink for good.
+-spec offer(sink(), item()) -> ok.
+offer(Sink, Item) ->
+    try
+        [Queued, _] = ets:update_counter(Sink, queued, [{2, 0}, {2, 1, ?QUEUE_MAX, ?QUEUE_MAX}]),
+        _ = Queued < ?QUEUE_MAX andalso erlang:send(Sink, {item, Item}),
+        ok
+    catch
+        error:badarg -> ok
     end.
 
 %% @doc Lets the domain `[veche]' through the handlers that take events without a domain. OTP's default
@@ -60,19 +83,28 @@ text(Report) ->
     {"~ts", [io_lib:format(Format, Args)]}.
 
 format(#{event := elected, name := Name, token := Token}) ->
-    {"veche: this node is the master of ~0tp, with the token ~b", [Name, Token]};
-format(#{event := term_ended, name := Name, token := Token, reason := Reason, duration := Ms}) ->
-    {"veche: the term ~b of ~0tp has ended after ~b ms: ~ts", [Token, Name, Ms, Reason]};
+    {"veche: this node is the master of ~ts, with the token ~b", [name(Name), Token]};
+format(#{event := term_ended, name := Name, token := Token, reason := Reason, duration := Ms} = Report) ->
+    Details = veche_log:details(maps:get(details, Report, #{})),
+    {"veche: the term ~b of ~ts has ended after ~b ms: ~ts~ts", [Token, name(Name), Ms, Reason, Details]};
 format(#{event := killed, name := Name, id := Id}) ->
-    {"veche: killing ~0tp, which has not ended in time for the election ~0tp", [Id, Name]};
+    {"veche: killing ~0tp, which has not ended in time for the election ~ts", [Id, name(Name)]};
 format(#{event := native_call, name := Name, token := Token}) ->
     {
-        "veche: a killed process of the term ~b of ~0tp still runs a dirty NIF; if that outlasts the term, "
+        "veche: a killed process of the term ~b of ~ts still runs a dirty NIF; if that outlasts the term, "
         "it runs beside the next master, unless --kill-overdue ends this node",
-        [Token, Name]
+        [Token, name(Name)]
     };
+format(#{event := overdue, name := Name, token := Token}) ->
+    {"veche: a dirty NIF has outlasted the term ~b of ~ts; unless it returns now, --kill-overdue halts this node", [Token, name(Name)]};
+format(#{event := once_refused, name := Name, reason := Why}) ->
+    {"veche: this node leaves the election ~ts, since it cannot run its work only once: ~ts", [name(Name), Why]};
+format(#{event := not_recorded, name := Name}) ->
+    {"veche: the work of ~ts has finished, but no record of that is confirmed, so another node may run it again", [name(Name)]};
+format(#{event := steward_log, message := Message, details := Details}) ->
+    {"veche: ~ts~ts", [Message, veche_log:details(Details)]};
 format(#{event := crash_pause, name := Name, reason := Reason, pause := Ms}) ->
-    {"veche: the child of ~0tp has exited, so this node leaves the queue for ~b ms: ~0tP", [Name, Ms, Reason, 40]};
+    {"veche: the child of ~ts has exited, so this node leaves the queue for ~b ms: ~0tP", [name(Name), Ms, Reason, 40]};
 format(#{event := steward_lost, reason := Why}) ->
     {"veche: restarting the steward: ~ts", [Why]};
 format(#{event := steward_failing, reason := Why, failures := N}) ->
@@ -86,26 +118,59 @@ format(#{event := no_cluster_set}) ->
         []
     }.
 
+-spec name(veche:name()) -> unicode:chardata().
+name(Name) ->
+    case is_binary(Name) orelse io_lib:printable_unicode_list(Name) of
+        true -> veche_log:quoted(veche_line:word(Name));
+        false -> io_lib:format("~0tp", [Name])
+    end.
+
 -spec init(sink()) -> {ok, state()}.
 init(Sink) ->
     %% The events that are queued when the application stops are still passed on.
     process_flag(trap_exit, true),
+    ets:insert(ets:new(Sink, [named_table, public]), {queued, 0}),
     {ok, {Sink, undefined}}.
 
 -spec handle_call(term(), gen_server:from(), state()) -> {reply, {error, not_supported}, state()}.
 handle_call(_Request, _From, S) ->
     {reply, {error, not_supported}, S}.
 
--spec handle_cast(map(), state()) -> {noreply, state()}.
-handle_cast(Report, S) ->
-    case process_info(self(), message_queue_len) of
-        {_, Length} when Length < ?QUEUE_MAX -> {noreply, pass(Report, S)};
-        _ -> {noreply, S}
-    end.
+-spec handle_cast(term(), state()) -> {noreply, state()}.
+handle_cast(_Request, S) ->
+    {noreply, S}.
 
 -spec handle_info(term(), state()) -> {noreply, state()}.
+handle_info({item, Item}, {Sink, _} = S) ->
+    _ = ets:update_counter(Sink, queued, -1),
+    {noreply, take(Item, S)};
 handle_info(_Message, S) ->
     {noreply, S}.
+
+-spec take(item(), state()) -> state().
+take({line, Line}, S) ->
+    _ = [log(Level, Report) || {Level, Report} <- [veche_log:report(Line)]],
+    S;
+take({term_end, _Term, _Details}, S) ->
+    S;
+take({report, #{event := term_ended} = Report, Time}, {veche_logger, _} = S) ->
+    case level(Report) =:= info andalso logger:allow(info, ?MODULE) of
+        true -> pass(detailed(Report, Time + ?DETAILS_MS), S);
+        false -> pass(Report, S)
+    end;
+take({report, Report, _Time}, S) ->
+    pass(Report, S).
+
+%% The steward logs the same end just after the release. One report stands for both.
+-spec detailed(map(), Until :: integer()) -> map().
+detailed(#{name := Name, token := Token} = Report, Until) ->
+    Key = veche_name:key(Name),
+    receive
+        {item, {term_end, {Key, Token}, Details}} ->
+            _ = ets:update_counter(veche_logger, queued, -1),
+            Report#{details => Details}
+    after max(0, Until - veche_term:clock()) -> Report
+    end.
 
 pass(Report, {veche_telemetry, _} = S) ->
     _ = erlang:function_exported(telemetry, execute, 3) andalso execute(telemetry, Report),
@@ -128,11 +193,13 @@ level(#{event := elected}) ->
     info;
 level(#{event := term_ended, reason := Reason}) ->
     %% The supervisor reports an exit, and the event steward_lost a lost steward.
-    case lists:member(Reason, [resigned, yielded, shutdown, exited, steward_lost]) of
+    case lists:member(Reason, [resigned, yielded, shutdown, exited, completed, steward_lost]) of
         true -> info;
         false -> warning
     end;
 level(#{event := Event}) when Event =:= crash_pause; Event =:= steward_failing ->
+    error;
+level(#{event := Event}) when Event =:= overdue; Event =:= once_refused; Event =:= not_recorded ->
     error;
 level(#{}) ->
     warning.

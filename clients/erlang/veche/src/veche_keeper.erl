@@ -9,10 +9,10 @@
 
 -behaviour(gen_server).
 
--export([start/1, outcome/2, begin_term/2, end_term/3, await_end/2, leave/2, give_up/1, name/3]).
+-export([start/1, outcome/2, begin_term/2, end_term/3, await_end/2, leave/2, give_up/1, respecified/2, name/3]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
--export_type([plan/0, outcome/0]).
+-export_type([plan/0, lock/0, outcome/0]).
 
 %% The pause between attempts to enter an election, while the application veche is away.
 -define(RETRY_MS, 50).
@@ -20,17 +20,21 @@
 -define(CALL_MS, 25).
 %% The longest time between two looks at the clock, since timers stand still in a suspend.
 -define(LOOK_MS, 1000).
-%% How long the release waits for a dirty NIF before that is reported.
--define(NATIVE_MS, 20).
+%% How long a term waits for the supervisor's specification, and how long if that has probably changed.
+-define(FETCH_MS, 20).
+-define(UPGRADE_MS, 5000).
 
 -type plan() :: #{
     name := veche:name(),
     entry := veche_steward:entry(),
     spec := veche_candidate:spec(),
     options := veche_options:t(),
-    %% Whether the candidate leaves after its first term.
-    once := boolean()
+    once := boolean(),
+    supervisor => pid() | none,
+    lock => lock()
 }.
+%% A lock leaves after its first term. An attempt also leaves if it would have to wait.
+-type lock() :: #{attempt := boolean(), seat := veche_seat:t() | none}.
 %% Why the candidate has left the election.
 -type outcome() :: {exit, term()} | ignore | gave_up | {refused, binary()} | {already_started, pid()}.
 
@@ -64,6 +68,10 @@
     nested = #{} :: #{pid() => []},
     %% Whether the candidate stays out of the queue after a crash.
     paused = false :: boolean(),
+    %% Whether the work of the option once has finished, and is not known to be recorded.
+    finished = false :: boolean(),
+    %% The monitor of the process that fetches a specification which has probably changed.
+    fetching :: reference() | undefined,
     %% Set once the candidate is to leave the election.
     outcome :: outcome() | undefined
 }).
@@ -112,6 +120,10 @@ leave(Keeper, Outcome) -> gen_server:cast(Keeper, {leave, Outcome}).
 -spec give_up(pid()) -> ok.
 give_up(Keeper) -> gen_server:cast(Keeper, give_up).
 
+%% @doc Reports that a process has made a child specification for the keeper's election.
+-spec respecified(pid(), By :: pid()) -> ok.
+respecified(Keeper, By) -> gen_server:cast(Keeper, {respecified, By}).
+
 %% @doc Gives the election's name to a process, or takes it away.
 -spec name(pid(), veche_term:t(), pid() | undefined) -> yes | no.
 name(Keeper, Term, Pid) ->
@@ -153,10 +165,10 @@ handle_call(_Request, _From, S) ->
     {reply, no, S}.
 
 -spec handle_cast(term(), #state{}) -> next().
-handle_cast({begin_term, Term}, #state{job = undefined, plan = #{spec := #{start := Start}}} = S) ->
+handle_cast({begin_term, Term}, #state{job = undefined} = S) ->
     veche_registry:insert(Term, self(), starting),
-    veche_programs:watch(Term),
-    {Parent, Monitor} = veche_parent:start(Start),
+    _ = seat(S) =:= none andalso veche_programs:watch(Term),
+    {Parent, Monitor} = veche_parent:start(order(Term, S)),
     emit(elected, #{token => veche_term:token(Term)}, S),
     advance(S#state{job = #job{term = Term, begun = veche_term:clock(), parent = Parent, monitor = Monitor}});
 handle_cast({end_term, Term, Reason}, #state{job = #job{term = Term}} = S) ->
@@ -168,6 +180,10 @@ handle_cast(abort, #state{job = Job} = S) ->
     advance(shut_down(shutdown, S#state{outcome = ignore}));
 handle_cast(give_up, #state{job = undefined} = S) ->
     advance(S#state{outcome = gave_up});
+handle_cast({respecified, Supervisor}, #state{plan = #{supervisor := Supervisor}} = S) ->
+    {Keeper, Fetch} = {self(), fetcher(S)},
+    {_, Monitor} = spawn_monitor(fun() -> Keeper ! {changes, Fetch()} end),
+    {noreply, S#state{fetching = Monitor}};
 handle_cast(_Request, S) ->
     {noreply, S}.
 
@@ -178,6 +194,20 @@ handle_info({started, Parent, Child}, #state{job = #job{parent = Parent, holder 
         starting -> {noreply, S#state{job = hold(Child, Job#job{child = Child})}};
         _ -> {noreply, S#state{job = Job#job{child = Child}}}
     end;
+handle_info({changes, #{spec := Spec} = Changes}, #state{plan = Plan} = S) ->
+    S#state.candidate ! {spec, self(), Spec},
+    {noreply, S#state{plan = maps:merge(Plan, Changes)}};
+handle_info({'DOWN', Monitor, process, _, _}, #state{fetching = Monitor} = S) ->
+    {noreply, S#state{fetching = undefined}};
+handle_info({finished, Parent}, #state{job = #job{parent = Parent} = Job} = S) ->
+    %% The child is down, so only the term limits the writing of the record.
+    advance(S#state{finished = true, job = hold(ending, Job#job{limit = infinity})});
+handle_info({ended, Parent, completed}, #state{job = #job{parent = Parent} = Job} = S) ->
+    finish(leaving({exit, normal}, S#state{finished = false, job = Job#job{reason = completed}}));
+handle_info({ended, Parent, {refused, Text} = Refusal}, #state{job = #job{parent = Parent}} = S) ->
+    %% A restart would be refused again, and might repeat the work first.
+    emit(once_refused, #{reason => Text}, S),
+    finish(leaving({exit, {shutdown, Refusal}}, S));
 handle_info({ended, Parent, Outcome}, #state{job = #job{parent = Parent} = Job} = S) ->
     %% A child that exits because its term is over has not crashed.
     case Job#job.limit =:= undefined andalso veche_term:valid(Job#job.term) of
@@ -215,8 +245,8 @@ handle_info(_Message, S) ->
 relay(Request, #state{upstream = Upstream}) ->
     spawn(erlang, send, [Upstream, Request]).
 
-enter(#state{plan = #{entry := Entry, options := Options}} = S) ->
-    case veche_steward:enter(Entry, veche_options:rank(Options), S#state.candidate) of
+enter(#state{plan = #{entry := Entry, options := Options} = Plan} = S) ->
+    case veche_steward:enter(Entry, veche_options:rank(Options), S#state.candidate, maps:get(lock, Plan, none)) of
         {ok, Owner} ->
             _ = monitor(process, Owner),
             {noreply, enrol(S#state{owner = Owner})};
@@ -237,6 +267,28 @@ enrol(#state{plan = #{name := Name}, paused = Paused} = S) ->
     S.
 
 key(#state{plan = #{entry := [Key | _]}}) -> Key.
+
+-spec seat(#state{}) -> veche_seat:t() | none.
+seat(#state{plan = #{lock := #{seat := Seat}}}) -> Seat;
+seat(#state{}) -> none.
+
+-spec order(veche_term:t(), #state{}) -> veche_parent:order().
+order(Term, #state{plan = #{spec := Spec, once := Once} = Plan} = S) ->
+    Upgrade =
+        case maps:get(supervisor, Plan, none) of
+            none -> none;
+            _ when S#state.fetching =:= undefined -> {fetcher(S), ?FETCH_MS};
+            _ -> {fetcher(S), ?UPGRADE_MS}
+        end,
+    #{term => Term, spec => Spec, once => Once, finished => S#state.finished, upgrade => Upgrade}.
+
+-spec fetcher(#state{}) -> fun(() -> veche_upgrade:changes()).
+fetcher(#state{plan = #{supervisor := Supervisor, name := Name}, candidate = Candidate}) ->
+    fun() -> veche_upgrade:fetch(Supervisor, Candidate, Name) end.
+
+-spec leaving(outcome(), #state{}) -> #state{}.
+leaving(Outcome, #state{outcome = undefined} = S) -> S#state{outcome = Outcome};
+leaving(_Outcome, S) -> S.
 
 emit(Event, Facts, #state{plan = #{name := Name}}) -> veche_events:emit(Event, Facts#{name => Name}).
 
@@ -288,6 +340,7 @@ advance(#state{job = #job{term = Term, limit = Limit, expiring = Expiring} = Job
 last_moment(Term) ->
     veche_term:deadline(Term) - min(veche_term:grace(Term) div 2, veche_sweep:cost()).
 
+report_kill(#state{finished = true}) -> ok;
 report_kill(#state{plan = #{spec := #{shutdown := brutal_kill}}}) -> ok;
 report_kill(#state{plan = #{spec := #{id := Id}}} = S) -> emit(killed, #{id => Id}, S).
 
@@ -312,6 +365,11 @@ shut_down(Reason, #state{job = #job{limit = undefined, term = Term} = Running} =
     Delay = max(0, veche_term:last_call(Term) + min(?CALL_MS, veche_term:grace(Term) div 4) - Now),
     _ = Shutdown =:= brutal_kill orelse veche_parent:shut_down(Job#job.parent, Delay),
     S#state{job = Job#job{limit = limit(Shutdown, Now + Delay), reason = Reason}};
+shut_down(Reason, #state{job = #job{reason = Planned} = Job} = S) when
+    Planned =:= yielded; Planned =:= resigned; Planned =:= exited
+->
+    %% A loss during a planned end is reported as a loss.
+    S#state{job = Job#job{reason = Reason}};
 shut_down(_Reason, S) ->
     S.
 
@@ -322,8 +380,9 @@ limit(Ms, From) -> From + Ms.
 %% Kills what is left of the job, and only then releases the term.
 finish(#state{job = #job{term = Term} = Job, candidate = Candidate} = S) ->
     Latest = last_moment(Term) - veche_sweep:cost(),
-    Deadline = veche_term:deadline(Term),
+    Limit = native_limit(Job),
     veche_term:revoke(Term),
+    veche_seat:evict(seat(S)),
     veche_registry:delete(Term),
     cancel(Job),
     demonitor(Job#job.monitor, [flush]),
@@ -335,11 +394,12 @@ finish(#state{job = #job{term = Term} = Job, candidate = Candidate} = S) ->
     _ = S#state.outcome =:= {exit, shutdown} andalso erlang:send(Candidate, {sweeping, self()}),
     %% Until it is killed, the job can start further keepers.
     abort(maps:keys(S#state.nested)),
-    veche_sweep:kill(self(), Latest),
+    _ = seat(S) =:= none andalso veche_sweep:kill(self(), Latest),
     Nested = maps:keys(S#state.nested) ++ newly_nested(),
     abort(Nested),
     veche_sweep:await(Nested),
-    await_native(most_tasks(Job#job.native), Deadline, S),
+    veche_native:outlast(Job#job.native, Term, Limit, maps:get(name, S#state.plan)),
+    _ = S#state.finished andalso emit(not_recorded, #{token => veche_term:token(Term)}, S),
     Candidate ! {child, self(), undefined},
     Ms = veche_term:clock() - Job#job.begun,
     emit(term_ended, #{token => veche_term:token(Term), reason => Job#job.reason, duration => Ms}, S),
@@ -347,23 +407,12 @@ finish(#state{job = #job{term = Term} = Job, candidate = Candidate} = S) ->
     lists:foreach(fun(Waiter) -> gen_server:reply(Waiter, ok) end, Job#job.waiters),
     advance(Released).
 
-most_tasks(Most) ->
-    receive
-        {native, Tasks} -> most_tasks(max(Most, Tasks))
-    after 0 -> Most
-    end.
-
-await_native(0, _Deadline, _S) ->
-    ok;
-await_native(Tasks, Deadline, #state{job = #job{term = Term}} = S) ->
-    Now = veche_term:clock(),
-    case veche_native:await(Tasks, Now + ?NATIVE_MS) of
-        true ->
-            ok;
-        false ->
-            emit(native_call, #{token => veche_term:token(Term)}, S),
-            _ = veche_native:await(Tasks, max(Deadline, Now) + veche_term:grace(Term)) orelse veche_overdue:enforce(),
-            ok
+-spec native_limit(#job{}) -> integer() | infinity | lost.
+native_limit(#job{term = Term, limit = Limit}) ->
+    case veche_term:valid(Term) of
+        false -> lost;
+        true when Limit =:= undefined -> veche_term:clock();
+        true -> Limit
     end.
 
 abort(Keepers) ->
@@ -378,7 +427,7 @@ newly_nested() ->
 %% A candidate that leaves releases the term with that, so as not to be elected again.
 release(_Term, #state{outcome = Outcome} = S) when Outcome =/= undefined ->
     S;
-release(_Term, #state{plan = #{once := true}} = S) ->
+release(_Term, #state{plan = #{lock := _}} = S) ->
     S#state{outcome = ignore};
 release(Term, #state{paused = true} = S) ->
     veche_steward:pause(S#state.owner, Term),

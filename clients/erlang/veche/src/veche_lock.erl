@@ -1,33 +1,97 @@
 %% @private
 %% @doc Runs a function as the job of one term.
 %%
-%% An agent is the keeper's candidate, so that the caller's mailbox gets nothing but the result.
+%% An agent is the keeper's candidate, so that the caller's mailbox gets nothing but the result. If the
+%% function runs in the caller, the job's process only stands for it, and `veche_seat' ends it.
 -module(veche_lock).
 
--export([run/4, start_job/3]).
+-export([run/4, run_here/4, start_job/3, agent/3]).
+
+%% The least time that an attempt waits for a cluster or steward that does not answer.
+-define(ATTEMPT_MS, 5000).
 
 -type outcome() :: {ok, term()} | {raise, error | exit | throw, term(), erlang:stacktrace()} | {error, term()}.
 
+-record(lock, {
+    name :: veche:name(),
+    key :: binary(),
+    job :: fun((veche:mandate()) -> term()),
+    timeout :: timeout(),
+    seat = none :: veche_seat:t() | none
+}).
+
 -spec run(veche:name(), binary(), fun((veche:mandate()) -> Result), timeout()) -> {ok, Result} | {error, term()}.
 run(Name, Key, Fun, Timeout) ->
-    Caller = self(),
-    Alias = alias([reply]),
-    {_, Monitor} = spawn_monitor(fun() -> Alias ! {Alias, agent(Caller, {Name, Key, Fun}, Timeout)} end),
+    Ref = make_ref(),
+    _ = start_agent(Ref, #lock{name = Name, key = Key, job = Fun, timeout = Timeout}),
     receive
-        {Alias, Outcome} ->
-            demonitor(Monitor, [flush]),
-            case Outcome of
-                {raise, Class, Reason, Stack} -> erlang:raise(Class, Reason, Stack);
-                _ -> Outcome
-            end;
-        {'DOWN', Monitor, process, _, Reason} ->
-            exit(Reason)
+        {Ref, _, process, _, Reason} -> result(Ref, Reason)
     end.
 
--spec agent(pid(), {veche:name(), binary(), fun()}, timeout()) -> outcome().
-agent(Caller, {_, Key, _} = Lock, Timeout) ->
+%% @doc Like {@link run/4}, in the calling process.
+-spec run_here(veche:name(), binary(), fun((veche:mandate()) -> Result), timeout()) -> {ok, Result} | {error, term()}.
+run_here(Name, Key, Fun, Timeout) ->
+    Ref = make_ref(),
+    Alias = alias([reply]),
+    Seat = veche_seat:new(),
+    StandIn = fun(Term) ->
+        Alias ! {Ref, self(), Term},
+        receive
+            Ref -> ok
+        end
+    end,
+    {Agent, Monitor} = start_agent(Ref, #lock{name = Name, key = Key, job = StandIn, timeout = Timeout, seat = Seat}),
+    receive
+        {Ref, Job, Term} ->
+            %% The function may read the mailbox.
+            demonitor(Monitor, [flush]),
+            try
+                seated(Seat, Term, Fun)
+            after
+                Job ! Ref,
+                veche_sweep:await([Agent])
+            end;
+        {Ref, _, process, _, Reason} ->
+            unalias(Alias),
+            receive
+                {Ref, _, _} -> {error, lost}
+            after 0 -> result(Ref, Reason)
+            end
+    end.
+
+%% After a pause of the node, the function may return before the keeper has seen the loss.
+-spec seated(veche_seat:t(), veche_term:t(), fun((veche:mandate()) -> Result)) -> {ok, Result} | {error, lost}.
+seated(Seat, Term, Fun) ->
+    case veche_term:valid(Term) andalso veche_seat:take(Seat) of
+        true ->
+            try
+                {ok, Fun(Term)}
+            after
+                _ = (veche_term:valid(Term) andalso veche_seat:leave(Seat)) orelse veche_seat:evict(Seat)
+            end;
+        false ->
+            {error, lost}
+    end.
+
+-spec start_agent(reference(), #lock{}) -> {pid(), reference()}.
+start_agent(Ref, Lock) ->
+    %% If the keeper is killed, the agent must end the job in time.
+    {_, _} = spawn_opt(?MODULE, agent, [self(), Ref, Lock], [{monitor, [{tag, Ref}]}, {priority, high}]).
+
+-spec result(reference(), term()) -> {ok, term()} | {error, term()}.
+result(Ref, {Ref, {raise, Class, Reason, Stack}}) -> erlang:raise(Class, Reason, Stack);
+result(Ref, {Ref, Outcome}) -> Outcome;
+result(_Ref, Reason) -> exit(Reason).
+
+%% @doc Exits with the outcome, so that its turn is over when the caller goes on.
+-spec agent(pid(), reference(), #lock{}) -> no_return().
+agent(Caller, Ref, Lock) ->
     _ = monitor(process, Caller, [{tag, caller}]),
-    _ = Timeout =:= infinity orelse erlang:send_after(Timeout, self(), late),
+    exit({Ref, queue(Lock)}).
+
+-spec queue(#lock{}) -> outcome().
+queue(#lock{key = Key, timeout = Timeout} = Lock) ->
+    _ = Timeout =:= infinity orelse erlang:send_after(patience(Timeout), self(), late),
     case veche_turns:take(Key, Timeout) of
         ok ->
             receive
@@ -38,13 +102,22 @@ agent(Caller, {_, Key, _} = Lock, Timeout) ->
             Error
     end.
 
-campaign({Name, Key, Fun}) ->
+-spec patience(non_neg_integer()) -> pos_integer().
+patience(0) -> max(?ATTEMPT_MS, veche_steward:ttl());
+patience(Ms) -> Ms.
+
+campaign(#lock{name = Name, key = Key, job = Fun, timeout = Timeout, seat = Seat}) ->
     Spec = veche_candidate:complete(#{
         id => lock, start => {?MODULE, start_job, [self(), Key, Fun]}, restart => temporary, shutdown => brutal_kill
     }),
-    case veche_keeper:start(#{name => Name, entry => [Key], spec => Spec, options => #{}, once => true}) of
-        {ok, {Keeper, _Monitor}} -> watch(Keeper, {error, lost});
-        {error, _} = Error -> Error
+    Plan = #{name => Name, entry => [Key], spec => Spec, options => #{}, once => false},
+    case veche_keeper:start(Plan#{lock => #{attempt => Timeout =:= 0, seat => Seat}}) of
+        {ok, {Keeper, _Monitor}} ->
+            {Reason, Outcome} = watch(Keeper, {error, lost}),
+            veche_seat:evict(Seat),
+            ended(veche_keeper:outcome(Keeper, Reason), Outcome);
+        {error, _} = Error ->
+            Error
     end.
 
 watch(Keeper, Outcome) ->
@@ -58,7 +131,7 @@ watch(Keeper, Outcome) ->
             veche_keeper:leave(Keeper, ignore),
             watch(Keeper, Outcome);
         {'DOWN', _, process, Keeper, Reason} ->
-            ended(veche_keeper:outcome(Keeper, Reason), Outcome);
+            {Reason, Outcome};
         _Other ->
             watch(Keeper, Outcome)
     end.

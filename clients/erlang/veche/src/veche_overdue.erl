@@ -5,7 +5,7 @@
 %% SIGKILL. This is no `gen_server', because `sys:suspend/1' must not disarm it.
 -module(veche_overdue).
 
--export([wanted/1, start_link/1, arm/2, disarm/1, enforce/0, loop/1]).
+-export([wanted/1, start_link/1, arm/2, disarm/1, is_on/0, enforce/0, loop/1]).
 
 %% The exit code of veche elect for a lost term.
 -define(EXIT_LOST, 75).
@@ -35,10 +35,13 @@ arm(Term, Limit) -> tell({arm, Term, Limit}).
 -spec disarm(veche_term:t()) -> ok.
 disarm(Term) -> tell({disarm, Term}).
 
+-spec is_on() -> boolean().
+is_on() -> whereis(?MODULE) =/= undefined.
+
 %% @doc Halts the node now, if the steward has the flag.
 -spec enforce() -> ok.
 enforce() ->
-    _ = whereis(?MODULE) =:= undefined orelse halt_node(),
+    _ = is_on() andalso halt_node(),
     ok.
 
 %% A flush would wait for a blocked output.

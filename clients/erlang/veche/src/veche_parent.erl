@@ -5,11 +5,24 @@
 
 -export([start/1, shut_down/2, run/2]).
 
-%% @doc Starts a monitored parent for the calling keeper. The keeper gets `{started, Parent, Child}', and at
-%% last `{ended, Parent, Outcome}'.
--spec start({module(), atom(), [term()]}) -> {pid(), reference()}.
-start(Start) ->
-    {_, _} = proc_lib:spawn_opt(?MODULE, run, [self(), Start], [monitor]).
+-export_type([order/0]).
+
+-type order() :: #{
+    term := veche_term:t(),
+    spec := veche_candidate:spec(),
+    once := boolean(),
+    %% Whether the work has finished in an earlier term, so that only its record is missing.
+    finished := boolean(),
+    %% What fetches a newer specification, and how long it may take.
+    upgrade := {fun(() -> veche_upgrade:changes()), timeout()} | none
+}.
+-type outcome() :: {exit, term()} | ignore | completed | deposed | {refused, binary()}.
+
+%% @doc Starts a monitored parent for the calling keeper. The keeper may get `{changes, Changes}',
+%% `{started, Parent, Child}' and `{finished, Parent}'. At last it gets `{ended, Parent, Outcome}'.
+-spec start(order()) -> {pid(), reference()}.
+start(Order) ->
+    {_, _} = proc_lib:spawn_opt(?MODULE, run, [self(), Order], [monitor]).
 
 %% @doc Sends the calling keeper's child the signal `shutdown' after `Ms'.
 -spec shut_down(pid(), Ms :: non_neg_integer()) -> ok.
@@ -17,42 +30,84 @@ shut_down(Parent, Ms) ->
     Parent ! {self(), shutdown, Ms},
     ok.
 
--spec run(pid(), {module(), atom(), [term()]}) -> term().
-run(Keeper, {Module, Function, Args}) ->
+-spec run(pid(), order()) -> term().
+run(Keeper, Order) ->
     group_leader(Keeper, self()),
     process_flag(trap_exit, true),
     veche_programs:await_trace(),
-    Outcome =
-        try apply(Module, Function, Args) of
-            {ok, Child} when is_pid(Child) -> supervise(Keeper, Child);
-            {ok, Child, _Info} when is_pid(Child) -> supervise(Keeper, Child);
-            ignore -> ignore;
-            {error, Reason} -> {exit, {failed_to_start_child, Reason}};
-            Other -> {exit, {failed_to_start_child, {bad_return, Other}}}
-        catch
-            Class:Reason:Stack -> {exit, {failed_to_start_child, {Class, Reason, Stack}}}
-        end,
-    Keeper ! {ended, self(), Outcome}.
+    Keeper ! {ended, self(), prepare(Keeper, Order)}.
 
-supervise(Keeper, Child) ->
+-spec prepare(pid(), order()) -> outcome().
+prepare(Keeper, #{finished := true} = Order) ->
+    complete(Keeper, Order);
+prepare(Keeper, #{upgrade := {Fetch, Ms}} = Order) ->
+    Changes = aside(Keeper, Fetch, Ms, #{}),
+    Keeper ! {changes, Changes},
+    prepare(Keeper, maps:merge(Order#{upgrade := none}, Changes));
+prepare(Keeper, #{once := true, term := Term} = Order) ->
+    case aside(Keeper, fun() -> veche_completion:look_up(Term) end, infinity, deposed) of
+        due -> start_child(Keeper, Order);
+        Outcome -> Outcome
+    end;
+prepare(Keeper, Order) ->
+    start_child(Keeper, Order).
+
+%% Waits for a function in another process. If the term ends meanwhile, this one exits without a child.
+-spec aside(pid(), fun(() -> Result), timeout(), Result) -> Result.
+aside(Keeper, Fun, Ms, IfLate) ->
+    Alias = alias([reply]),
+    Helper = spawn(fun() -> Alias ! {Alias, Fun()} end),
+    receive
+        {Alias, Result} -> Result;
+        {Keeper, shutdown, _} -> exit(shutdown)
+    after Ms ->
+        unalias(Alias),
+        exit(Helper, kill),
+        IfLate
+    end.
+
+-spec start_child(pid(), order()) -> outcome().
+start_child(Keeper, #{term := Term, spec := #{start := {Module, Function, Args}}} = Order) ->
+    veche_term:valid(Term) orelse exit(shutdown),
+    try apply(Module, Function, Args) of
+        {ok, Child} when is_pid(Child) -> supervise(Keeper, Child, Order);
+        {ok, Child, _Info} when is_pid(Child) -> supervise(Keeper, Child, Order);
+        ignore -> ignore;
+        {error, Reason} -> {exit, {failed_to_start_child, Reason}};
+        Other -> {exit, {failed_to_start_child, {bad_return, Other}}}
+    catch
+        Class:Reason:Stack -> {exit, {failed_to_start_child, {Class, Reason, Stack}}}
+    end.
+
+-spec complete(pid(), order()) -> outcome().
+complete(Keeper, #{term := Term}) ->
+    Keeper ! {finished, self()},
+    veche_completion:record(Term).
+
+supervise(Keeper, Child, #{once := Once} = Order) ->
     %% The start function should have linked already; without a link no exit would be noticed.
     %% A second link to a child that is exiting would report noproc before the child's own reason.
     {links, Links} = process_info(self(), links),
     _ = lists:member(Child, Links) orelse link(Child),
     Keeper ! {started, self(), Child},
-    await(Keeper, Child).
+    {Reason, Signalled} = await(Keeper, Child, false),
+    case Once andalso veche_completion:is_finish(Reason, Signalled orelse not veche_term:valid(maps:get(term, Order))) of
+        true -> complete(Keeper, Order);
+        false -> {exit, Reason}
+    end.
 
-await(Keeper, Child) ->
+await(Keeper, Child, Signalled) ->
     receive
         {'EXIT', Child, Reason} ->
-            {exit, Reason};
+            {Reason, Signalled};
         {Keeper, shutdown, Ms} ->
             _ = Ms =:= 0 orelse timer:sleep(Ms),
             _ = ends_at_once(Child) andalso veche_native:note(Child, Keeper),
+            Alive = node(Child) =/= node() orelse is_process_alive(Child),
             exit(Child, shutdown),
-            await(Keeper, Child);
+            await(Keeper, Child, Alive);
         _ ->
-            await(Keeper, Child)
+            await(Keeper, Child, Signalled)
     end.
 
 ends_at_once(Child) ->

@@ -2,16 +2,17 @@
 %% @doc The operating system's process `veche elect --stdio' behind a port.
 -module(veche_port).
 
--export([open/2, write/2, send/2, close/2, kill/1]).
+-export([open/2, write/2, send/2, close/2, hear_out/3, kill/1]).
 
 %% @doc Starts a steward. Its port never suspends a writer, even if the pipe is full; the queue is
 %% bounded since a steward that does not read is killed.
 -spec open(veche_config:command(), Known :: binary()) -> {ok, port()} | {error, term()}.
 open({Program, Args, Variables} = Command, Known) ->
     EndsItself = {"VECHE_ENDS_ITSELF", veche_overdue:wanted(Command) andalso "1"},
+    Abilities = [{"VECHE_HOLD", "1"}, {"VECHE_YIELD", "own"}, {"VECHE_LOG", "lines"}, {"VECHE_CLOSE", "1"}],
     Options = [
         {args, Args},
-        {env, [{"VECHE_KNOWN", binary_to_list(Known)}, {"VECHE_HOLD", "1"}, EndsItself | Variables()]},
+        {env, [{"VECHE_KNOWN", binary_to_list(Known)}, EndsItself | Abilities ++ Variables()]},
         {line, 65536},
         {busy_limits_port, disabled},
         {busy_limits_msgq, disabled},
@@ -43,6 +44,30 @@ send(Port, Line) ->
 close(Port, Timeout) ->
     Deadline = veche_term:clock() + Timeout,
     lists:foreach(fun(OsPid) -> await_exit(OsPid, Deadline) end, detach(Port)).
+
+%% @doc Like {@link close/2}, by the line `close'. A port cannot be closed in one direction, and the steward
+%% still has things to log. `Partial' is the beginning of its next line.
+-spec hear_out(port(), Partial :: iodata(), pos_integer()) -> ok.
+hear_out(Port, Partial, Timeout) ->
+    write(Port, [close]),
+    pass_log(Port, Partial, erlang:start_timer(Timeout, self(), late)).
+
+-spec pass_log(port(), iodata(), reference()) -> ok.
+pass_log(Port, Partial, Timer) ->
+    receive
+        {Port, {data, {noeol, Part}}} ->
+            pass_log(Port, [Partial, Part], Timer);
+        {Port, {data, {eol, Part}}} ->
+            case iolist_to_binary([Partial, Part]) of
+                <<"log ", _/binary>> = Line -> veche_events:steward_log(Line);
+                <<"fatal ", Text/binary>> -> veche_events:steward_log(<<"log error ", Text/binary>>);
+                _ -> ok
+            end,
+            pass_log(Port, [], Timer);
+        {Port, {exit_status, _}} -> ok;
+        {'EXIT', Port, _} -> ok;
+        {timeout, Timer, late} -> ok
+    end.
 
 %% @doc Kills the steward, without waiting.
 -spec kill(port()) -> ok.

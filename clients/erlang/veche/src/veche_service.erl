@@ -1,11 +1,11 @@
 %% @private
-%% @doc The requests that no deadline depends on: groups, observers, followed keys and writes. It
+%% @doc The requests that no deadline depends on: groups, observers, followed keys, reads and writes. It
 %% repeats the first three to each new steward.
 -module(veche_service).
 
 -behaviour(gen_server).
 
--export([start_link/0, listen/3, unlisten/2, members/2, put/3]).
+-export([start_link/0, listen/3, unlisten/2, members/2, put/3, get/1]).
 -export([connected/1, disconnected/1, line/1, refused/3]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
@@ -36,6 +36,7 @@
 -record(state, {
     port :: port() | undefined,
     topics = #{} :: #{{verb(), binary()} => #topic{}},
+    %% The callers of put/3 and get/1.
     puts = #{} :: #{binary() => gen_server:from()}
 }).
 
@@ -82,11 +83,20 @@ put(Term, Key, Value) ->
         true when byte_size(Rest) > ?PUT_MAX ->
             {error, {refused, <<"the encoded key and value exceed 16 MiB">>}};
         true ->
-            try
-                gen_server:call(?MODULE, {put, Rest}, infinity)
-            catch
-                exit:_ -> {error, unknown}
-            end
+            request(<<"put ">>, Rest)
+    end.
+
+%% @doc Makes a linearizable read. Without a steward, the error is `deposed'.
+-spec get(binary()) -> {ok, binary() | undefined} | {error, deposed | unknown | {refused, binary()}}.
+get(Key) ->
+    request(<<"get ">>, veche_line:encode([Key])).
+
+-spec request(binary(), iodata()) -> term().
+request(Verb, Rest) ->
+    try
+        gen_server:call(?MODULE, {request, Verb, Rest}, infinity)
+    catch
+        exit:_ -> {error, unknown}
     end.
 
 -spec connected(port()) -> ok.
@@ -99,7 +109,7 @@ disconnected(Ms) -> gen_server:cast(?MODULE, {disconnected, Ms}).
 -spec line(binary()) -> ok.
 line(Line) -> gen_server:cast(?MODULE, {line, Line}).
 
--spec refused(verb() | put, binary(), binary()) -> ok.
+-spec refused(verb() | put | get, binary(), binary()) -> ok.
 refused(Verb, Arg, Text) -> gen_server:cast(?MODULE, {refused, {Verb, Arg}, {error, {refused, Text}}}).
 
 -spec init([]) -> {ok, #state{}}.
@@ -127,11 +137,11 @@ handle_call({listen, Verb, [Name | _] = Args, To, Label} = Request, {Pid, _} = F
     end;
 handle_call({unlisten, Key, To}, _From, S) ->
     {reply, ok, drop(Key, To, S)};
-handle_call({put, _Rest}, _From, #state{port = undefined} = S) ->
+handle_call({request, _Verb, _Rest}, _From, #state{port = undefined} = S) ->
     {reply, {error, deposed}, S};
-handle_call({put, Rest}, From, #state{port = Port, puts = Puts} = S) ->
+handle_call({request, Verb, Rest}, From, #state{port = Port, puts = Puts} = S) ->
     N = integer_to_binary(erlang:unique_integer([positive, monotonic])),
-    veche_port:send(Port, [<<"put ">>, N, $\s, Rest]),
+    veche_port:send(Port, [Verb, N, $\s, Rest]),
     {noreply, S#state{puts = Puts#{N => From}}}.
 
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
@@ -144,7 +154,7 @@ handle_cast({disconnected, Ms}, S) ->
     {noreply, #state{topics = maps:map(fun orphan/2, S#state.topics)}};
 handle_cast({line, Line}, S) ->
     {noreply, words(veche_line:decode(Line), S)};
-handle_cast({refused, {put, N}, Error}, S) ->
+handle_cast({refused, {Verb, N}, Error}, S) when Verb =:= put; Verb =:= get ->
     {noreply, reply(N, Error, S)};
 handle_cast({refused, Key, Error}, S) ->
     case maps:take(Key, S#state.topics) of
@@ -176,6 +186,8 @@ words([<<"value">>, Key], S) -> publish({follow, Key}, {value, undefined}, S);
 words([<<"value">>, Key, Value | _], S) -> publish({follow, Key}, {value, Value}, S);
 words([<<"stale">>, <<"observe">>, Name | _], S) -> outdate({observe, Name}, S);
 words([<<"stale">>, <<"follow">>, Key | _], S) -> outdate({follow, Key}, S);
+words([<<"got">>, N], S) -> reply(N, {ok, undefined}, S);
+words([<<"got">>, N, Value | _], S) -> reply(N, {ok, Value}, S);
 words([<<"ok">>, N | _], S) -> reply(N, ok, S);
 words([<<"deposed">>, N | _], S) -> reply(N, {error, deposed}, S);
 words([<<"unknown">>, N | _], S) -> reply(N, {error, unknown}, S);

@@ -8,7 +8,7 @@
 
 -behaviour(gen_server).
 
--export([start_link/1, open/0, drain/0, enter/3, campaigns/1]).
+-export([start_link/1, open/0, drain/0, enter/4, campaigns/1, ttl/0, respecified/1]).
 -export([program/2, stopping/2, done/2, pause/2, resume/2, leave/2]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
@@ -17,6 +17,7 @@
 %% The name of an election, and perhaps a value.
 -type entry() :: [binary(), ...].
 
+-define(ASKS_PER_TTL, 20).
 %% A steward is killed after this many periodic asks without an answer, or this long without hello.
 -define(SILENT_ASKS, 20).
 -define(HELLO_MS, 60000).
@@ -41,6 +42,9 @@
     keeper :: pid(),
     candidate :: pid(),
     monitor :: reference(),
+    lock :: veche_keeper:lock() | none,
+    %% The number of the line try, if the present steward has got one.
+    attempt :: binary() | undefined,
     %% Whether the present steward has the campaign.
     queued = false :: boolean(),
     %% Whether the candidate stays out of the queue after a crash.
@@ -70,6 +74,8 @@
     born = 0 :: integer(),
     partial = [] :: iodata(),
     fatal :: binary() | undefined,
+    %% Whether it takes the line close.
+    closable = false :: boolean(),
     hello :: {AskMs :: pos_integer(), GraceMs :: non_neg_integer()} | undefined,
     %% The unanswered asks, newest first, with the times before they were sent.
     asks = [] :: [{pos_integer(), integer()}],
@@ -93,9 +99,18 @@ drain() ->
     call(drain, ok).
 
 %% @doc Enters an election for the calling keeper.
--spec enter(entry(), veche_options:rank(), pid()) -> {ok, Owner :: pid()} | later | {error, {already_started, pid()}}.
-enter(Entry, Rank, Candidate) ->
-    call({enter, Entry, Rank, Candidate}, later).
+-spec enter(entry(), veche_options:rank(), pid(), veche_keeper:lock() | none) ->
+    {ok, Owner :: pid()} | later | {error, {already_started, pid()}}.
+enter(Entry, Rank, Candidate, Lock) ->
+    call({enter, Entry, Rank, Candidate, Lock}, later).
+
+%% @doc Returns the milliseconds of the steward's TTL, and 0 without a steward.
+-spec ttl() -> non_neg_integer().
+ttl() -> call(ttl, 0).
+
+%% @doc Tells the election's keeper, before its next term, that the caller has made a child specification.
+-spec respecified(binary()) -> ok.
+respecified(Name) -> gen_server:cast(?MODULE, {respecified, Name, self()}).
 
 -spec campaigns(binary()) -> boolean().
 campaigns(Name) ->
@@ -149,9 +164,9 @@ handle_call(open, From, S) ->
     {noreply, S#state{opener = From}};
 handle_call(drain, From, S) ->
     {noreply, drained(each(fun retire/2, S#state{drain = From}))};
-handle_call({enter, _Entry, _Rank, _Candidate}, _From, S) when S#state.drain =/= undefined ->
+handle_call({enter, _Entry, _Rank, _Candidate, _Lock}, _From, S) when S#state.drain =/= undefined ->
     {reply, later, S};
-handle_call({enter, [Name | _] = Entry, Rank, Candidate}, {Keeper, _}, S) ->
+handle_call({enter, [Name | _] = Entry, Rank, Candidate, Lock}, {Keeper, _}, S) ->
     case S#state.elections of
         #{Name := #election{candidate = Other}} ->
             case is_process_alive(Other) of
@@ -160,9 +175,11 @@ handle_call({enter, [Name | _] = Entry, Rank, Candidate}, {Keeper, _}, S) ->
             end;
         #{} ->
             Monitor = monitor(process, Keeper, [{tag, {keeper, Name}}]),
-            E = #election{entry = Entry, rank = Rank, keeper = Keeper, candidate = Candidate, monitor = Monitor},
+            E = #election{entry = Entry, rank = Rank, keeper = Keeper, candidate = Candidate, monitor = Monitor, lock = Lock},
             {reply, {ok, self()}, store(Name, campaign(E, S), S)}
     end;
+handle_call(ttl, _From, S) ->
+    {reply, lists:sum([min(?ASKS_PER_TTL * AskMs, ?MS_MAX) || {AskMs, _} <- [S#state.hello]]), S};
 handle_call({campaigns, Name}, _From, S) ->
     {reply, is_map_key(Name, S#state.elections), S}.
 
@@ -192,6 +209,7 @@ handle_info(_Message, S) ->
 
 %% After a crash the steward releases the terms when its promises have run out.
 -spec terminate(term(), #state{}) -> ok.
+terminate(shutdown, #state{port = Port, closable = true} = S) -> veche_port:hear_out(Port, S#state.partial, ?EXIT_MS);
 terminate(shutdown, #state{port = Port}) when is_port(Port) -> veche_port:close(Port, ?EXIT_MS);
 terminate(_Reason, _S) -> ok.
 
@@ -234,7 +252,8 @@ lost(Reason, S) ->
     #state{elections = Elections} = each(fun orphan/2, S),
     _ = S#state.hello =:= undefined orelse veche_service:disconnected(orphan_ms(S)),
     veche_health:lost(Reason, veche_term:clock() - S#state.born),
-    after_ms(Pause, {start, 0}, #state{
+    Delay = lists:sum([?FATAL_MS || Reason =:= epipe, S#state.hello =:= undefined]),
+    after_ms(Pause, {start, Delay}, #state{
         command = S#state.command,
         known = S#state.known,
         elections = Elections,
@@ -260,10 +279,13 @@ write(_Words, _S) -> ok.
 
 %% Lines from the steward
 
+line(<<"log ", _/binary>> = Line, S) ->
+    veche_events:steward_log(Line),
+    S;
 line(Line, S) ->
     [Verb | _] = binary:split(Line, <<" ">>),
     Own = [<<"hello">>, <<"fatal">>, <<"known">>, <<"elected">>, <<"valid">>, <<"stop">>, <<"error">>],
-    case lists:member(Verb, [<<"hold">>, <<"ready">>, <<"unready">> | Own]) of
+    case lists:member(Verb, [<<"hold">>, <<"ready">>, <<"unready">>, <<"yield">>, <<"busy">>, <<"closable">> | Own]) of
         true ->
             words(veche_line:decode(Line), S);
         false ->
@@ -275,6 +297,8 @@ words([<<"fatal">>, Text | _], S) ->
     S#state{fatal = Text};
 words([<<"known">>, Word | _], S) ->
     S#state{known = Word};
+words([<<"closable">> | _], S) ->
+    S#state{closable = true};
 words([<<"hold">>, Name, Ms | _], S) ->
     veche_hold:start(S#state.port, Name, ms(Ms)),
     S;
@@ -305,6 +329,13 @@ words([<<"valid">>, Ask, Ms | _], S) ->
     end;
 words([<<"stop">>, Name, Token, Reason | _], S) ->
     update(Name, fun(E) -> stopped(veche_line:number(Token), Reason, E, S) end, S);
+words([<<"yield">>, Name, Token | _], S) ->
+    update(Name, fun(E) -> yielding(veche_line:number(Token), E, S) end, S);
+words([<<"busy">>, N | _], S) ->
+    _ = [veche_keeper:give_up(K) || #election{attempt = A, keeper = K} <- maps:values(S#state.elections), A =:= N],
+    S;
+words([<<"error">>, _Text, <<"try">>, N | _], S) ->
+    words([<<"busy">>, N], S);
 words([Verb | _] = Words, S) when Verb =:= <<"ready">>; Verb =:= <<"unready">> ->
     veche_health:answered(Words),
     S;
@@ -316,7 +347,7 @@ words([<<"error">>, <<"unknown line">>, <<"compete">>, Name | _], S) ->
 words([<<"error">>, Text, Verb, Name | _], S) when Verb =:= <<"campaign">>; Verb =:= <<"compete">> ->
     update(Name, fun(E) -> refused(Text, E) end, S);
 words([<<"error">>, Text, Verb, Arg | _], S) when
-    Verb =:= <<"join">>; Verb =:= <<"observe">>; Verb =:= <<"follow">>; Verb =:= <<"put">>
+    Verb =:= <<"join">>; Verb =:= <<"observe">>; Verb =:= <<"follow">>; Verb =:= <<"put">>; Verb =:= <<"get">>
 ->
     veche_service:refused(binary_to_atom(Verb), Arg, Text),
     S;
@@ -359,8 +390,16 @@ campaign(#election{queued = false, paused = false, job = undefined} = E, #state{
         #election{entry = Entry, rank = []} -> write([campaign | Entry], S);
         #election{entry = [Name | Value], rank = Rank} -> write([compete, Name | Rank ++ Value], S)
     end,
-    E#election{queued = true};
+    attempt(E#election{queued = true}, S);
 campaign(E, _S) ->
+    E.
+
+-spec attempt(#election{}, #state{}) -> #election{}.
+attempt(#election{lock = #{attempt := true}, entry = [Name | _]} = E, S) ->
+    N = integer_to_binary(erlang:unique_integer([positive, monotonic])),
+    write(['try', N, Name], S),
+    E#election{attempt = N};
+attempt(E, _S) ->
     E.
 
 promised(Deadline, #election{job = {running, Term}} = E, _S) ->
@@ -383,7 +422,7 @@ promised(_Deadline, E, _S) ->
 %% The node halts just after the end of the promise, when the steward would kill it and log why.
 -spec guard(integer(), #election{}) -> #election{}.
 guard(Limit, #election{job = {running, Term}} = E) ->
-    _ = veche_term:valid(Term) andalso veche_overdue:arm(Term, Limit),
+    _ = veche_term:clock() < veche_term:promised(Term) andalso veche_overdue:arm(Term, Limit),
     E;
 guard(_Limit, E) ->
     E.
@@ -395,6 +434,16 @@ expire(#election{job = {_, Term}, keeper = Keeper}) ->
     ok;
 expire(#election{job = undefined}) ->
     ok.
+
+%% The term goes on being extended. A lock is asked only if `args' has a rank, and gives way by ending as usual.
+-spec yielding(integer(), #election{}, #state{}) -> #election{}.
+yielding(Token, #election{pending = Token} = E, S) ->
+    stopped(Token, <<"yielded">>, E, S);
+yielding(Token, #election{job = {running, Term}, lock = none} = E, _S) ->
+    _ = veche_term:token(Term) =:= Token andalso veche_keeper:end_term(E#election.keeper, Term, yielded),
+    E;
+yielding(_Token, E, _S) ->
+    E.
 
 stopped(Token, _Reason, #election{pending = Token} = E, S) ->
     release_pending(E, S),
@@ -448,6 +497,9 @@ report(resume, Keeper, #election{keeper = Keeper} = E, S) ->
     campaign(E#election{paused = false}, S);
 report(leave, Keeper, #election{keeper = Keeper} = E, S) ->
     remove(E, S);
+report(respecified, By, E, _S) ->
+    veche_keeper:respecified(E#election.keeper, By),
+    E;
 report(_Verb, _Subject, E, _S) ->
     E.
 
@@ -456,7 +508,8 @@ sweep(#election{entry = [Name | _], keeper = Keeper, job = Job} = E) ->
     _ = Job =:= undefined orelse forget(element(2, Job)),
     veche_registry:strike(Keeper),
     Options = [{priority, high}, {monitor, [{tag, {sweeper, Name}}]}],
-    {_, Monitor} = spawn_opt(veche_sweep, kill, [Keeper], Options),
+    Seats = [Seat || #{seat := Seat} <- [E#election.lock]],
+    {_, Monitor} = spawn_opt(fun() -> lists:foreach(fun veche_seat:evict/1, Seats), veche_sweep:kill(Keeper) end, Options),
     E#election{monitor = Monitor}.
 
 forget(Term) ->

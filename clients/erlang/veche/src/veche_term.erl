@@ -5,7 +5,7 @@
 -module(veche_term).
 
 -export([clock/0, new/4, name/1, token/1, deadline/1, grace/1, valid/1, extend/2, revoke/1]).
--export([mark_call/1, last_call/1]).
+-export([promised/1, mark_call/1, last_call/1]).
 
 -export_type([t/0]).
 
@@ -18,7 +18,7 @@
     name :: binary(),
     token :: veche:token(),
     grace :: non_neg_integer(),
-    %% The deadline, and when a request was last announced.
+    %% The deadline, when a request was last announced, and the deadline without a revocation.
     deadline :: atomics:atomics_ref()
 }).
 
@@ -30,9 +30,10 @@ clock() ->
 
 -spec new(binary(), veche:token(), integer(), non_neg_integer()) -> t().
 new(Name, Token, Deadline, Grace) ->
-    Cell = atomics:new(2, [{signed, true}]),
+    Cell = atomics:new(3, [{signed, true}]),
     atomics:put(Cell, 1, Deadline),
     atomics:put(Cell, 2, ?OVER),
+    atomics:put(Cell, 3, Deadline),
     #term{name = Name, token = Token, grace = Grace, deadline = Cell}.
 
 -spec name(t()) -> binary().
@@ -46,6 +47,10 @@ grace(#term{grace = Grace}) -> Grace.
 
 -spec deadline(t()) -> integer().
 deadline(#term{deadline = Cell}) -> atomics:get(Cell, 1).
+
+%% @doc Returns until when the steward holds the term. Unlike the deadline, this still moves after {@link revoke/1}.
+-spec promised(t()) -> integer().
+promised(#term{deadline = Cell}) -> atomics:get(Cell, 3).
 
 %% @doc Returns whether the deadline is ahead. An extension may have read the clock in time and not
 %% have been stored yet, so false is only returned after the expired deadline has been replaced by
@@ -66,8 +71,8 @@ valid(#term{deadline = Cell} = Term) ->
 %% @doc Moves the deadline forward, unless the grace has begun. Only one process may call it.
 -spec extend(t(), integer()) -> ok.
 extend(#term{deadline = Cell, grace = Grace}, New) ->
-    Old = atomics:get(Cell, 1),
-    _ = New > Old andalso clock() < Old - Grace andalso atomics:compare_exchange(Cell, 1, Old, New),
+    Old = atomics:get(Cell, 3),
+    _ = New > Old andalso clock() < Old - Grace andalso [atomics:compare_exchange(Cell, I, Old, New) || I <- [1, 3]],
     ok.
 
 -spec revoke(t()) -> ok.

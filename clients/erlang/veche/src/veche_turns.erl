@@ -16,10 +16,14 @@ start_link() ->
     gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
 %% @doc Waits for the caller's turn. The caller keeps its turn, or its place, until it exits.
+%% With a timeout of 0, it gets the turn only if no other process has or awaits it.
 -spec take(binary(), timeout()) -> ok | {error, timeout | {not_started, veche}}.
 take(Key, Timeout) ->
     try
-        gen_server:call(?MODULE, {take, Key}, Timeout)
+        case Timeout of
+            0 -> gen_server:call(?MODULE, {attempt, Key}, infinity);
+            _ -> gen_server:call(?MODULE, {take, Key}, Timeout)
+        end
     catch
         exit:{timeout, _} -> {error, timeout};
         exit:_ -> {error, {not_started, veche}}
@@ -29,7 +33,14 @@ take(Key, Timeout) ->
 init([]) ->
     {ok, #{}}.
 
--spec handle_call({take, binary()}, gen_server:from(), state()) -> {reply, ok, state()} | {noreply, state()}.
+-spec handle_call({take | attempt, binary()}, gen_server:from(), state()) ->
+    {reply, ok | {error, timeout}, state()} | {noreply, state()}.
+handle_call({attempt, Key}, From, Queues) ->
+    %% The exit of the previous taker may not have been reported yet.
+    case lists:any(fun({Pid, _}) -> is_process_alive(Pid) end, maps:get(Key, Queues, [])) of
+        true -> {reply, {error, timeout}, Queues};
+        false -> handle_call({take, Key}, From, Queues)
+    end;
 handle_call({take, Key}, {Pid, _} = From, Queues) ->
     _ = monitor(process, Pid, [{tag, {taker, Key}}]),
     case Queues of

@@ -13,6 +13,7 @@ all_test_() ->
     veche_trees:suite([
         fun logger_gets_reports/0,
         fun node_without_a_cluster_is_warned/0,
+        fun steward_log_is_text/0,
         fun telemetry_gets_events/0,
         fun handlers_delay_no_term/0
     ]).
@@ -61,6 +62,34 @@ node_without_a_cluster_is_warned() ->
         ?await({warning, #{event := no_cluster_set}, "veche: none of the settings" ++ _})
     end).
 
+%% Goal: the steward's records keep their levels, and any bytes give one readable line. Method: send some,
+%% the last while the application stops.
+steward_log_is_text() ->
+    logged(fun() ->
+        send([log, warn, <<"100% ~p">>, a, <<"узел"/utf8>>, b, <<"x\ny", 255>>, c, <<>>, d, 7, odd]),
+        {_, Report, Text} = ?await({warning, #{event := steward_log}, _}),
+        ?assertEqual("veche: 100% ~p a=\"узел\" b=\"x\\ny%FF\" c=\"\" d=7", Text),
+        ?assertMatch(#{details := #{<<"a">> := <<"узел"/utf8>>}}, Report),
+        send([log, info]),
+        candidate(child(a, fun veche_trees:obey/0)),
+        run(job, 1, a),
+        ok = sys:suspend(veche_logger),
+        ok = gen_server:stop(get(tree)),
+        left(job, 1),
+        send([log, info, <<"term ended">>, election, job, token, 1, least_margin, <<"1s">>]),
+        veche_fake:quiet(),
+        ok = sys:resume(veche_logger),
+        ?await({info, #{event := term_ended, details := #{<<"least_margin">> := <<"1s">>}}, _}),
+        send([closable]),
+        veche_fake:quiet(),
+        Stopper = spawn(application, stop, [veche]),
+        expect([close]),
+        send([log, error, last]),
+        ?await({error, _, "veche: last"}),
+        ok = gen_tcp:close(get(steward)),
+        veche_sweep:await([Stopper])
+    end).
+
 %% Goal: telemetry gets numbers and facts apart, also after a handler has failed. Method: it kills its process each time.
 telemetry_gets_events() ->
     Test = self(),
@@ -82,6 +111,9 @@ handlers_delay_no_term() ->
             run(job, 1, a),
             Handlers = [element(2, ?await({hanging, _})) || _ <- [1, 2]],
             ?assert(lists:member(whereis(veche_logger), Handlers)),
+            ok = gen_tcp:send(get(steward), binary:copy(<<"log warn flood\n">>, 11000)),
+            veche_fake:quiet(),
+            ?assertEqual({message_queue_len, 10000}, process_info(whereis(veche_logger), message_queue_len)),
             ok = veche:end_term(job),
             expect([done, job, 1]),
             run(job, 2, a)

@@ -2,7 +2,7 @@
 -module(veche_fake).
 
 -export([start/0, stop/0, start_application/0, accept/0, send/1, next/0]).
--export([expect/1, elect/3, quiet/0, closed/0]).
+-export([expect/1, elect/3, promise/1, quiet/0, closed/0]).
 
 -include("veche_test.hrl").
 
@@ -59,6 +59,15 @@ elect(Name, Token, Ms) ->
     send([elected, Name, Token]),
     [<<"ask">>, N] = next(),
     send([valid, N, Ms]).
+
+%% @doc Has the application ask now rather than in an hour, and promises Ms.
+-spec promise(pos_integer()) -> ok.
+promise(Ms) ->
+    [Timer] = [Field || Field <- tuple_to_list(sys:get_state(veche_steward)), is_reference(Field)],
+    veche_steward ! {timeout, Timer, tick},
+    [<<"ask">>, N] = next(),
+    send([valid, N, Ms]),
+    quiet().
 
 %% @doc Asserts that the application has read all lines, and has written no further one.
 -spec quiet() -> ok.

@@ -14,6 +14,7 @@ all_test_() ->
     veche_trees:suite([
         fun release_waits_for_a_killed_call/0,
         fun wait_ends_after_the_deadline/0,
+        fun yield_leaves_a_call_the_shutdown_value/0,
         fun other_calls_delay_nothing/0
     ]).
 
@@ -55,6 +56,22 @@ wait_ends_after_the_deadline() ->
             expect([done, job, 1]),
             ?await(#{event := native_call, name := job, token := 1})
         end)
+    end).
+
+%% The call outlasts the promise that the term had when the child was ended.
+yield_leaves_a_call_the_shutdown_value() ->
+    logged(fun() ->
+        with_pipe(fun(Pipe) ->
+            candidate(child(a, fun() -> process_flag(trap_exit, false), write(Pipe) end)),
+            elect(job, 1, 5000),
+            in_call(started(a), Pipe),
+            send([yield, job, 1]),
+            ?await(#{event := native_call}),
+            veche_fake:promise(?HOUR),
+            timer:sleep(5200),
+            quiet()
+        end),
+        expect([done, job, 1])
     end).
 
 %% Of two processes outside the job, one is killed during the term, and one lives. A wait would last for an hour.
