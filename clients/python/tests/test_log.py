@@ -29,7 +29,8 @@ echo fatal broken
 SLOW = """#!/bin/sh
 echo hello 1 3600000 100
 while read -r verb number; do
-    [ "$verb" != ask ] || { sleep 0.2; echo log warn last; echo "valid $number 0"; }
+    [ "$verb" != ask ] || echo "valid $number 0"
+    [ "$verb $number" != "ask 1" ] || { sleep 0.2; echo log warn last; }
 done
 """
 TALKED = [
@@ -57,7 +58,7 @@ class Programs(unittest.TestCase):
         self.assertEqual(errors.splitlines(), TALKED)
 
     def test_exit_without_close(self) -> None:
-        """Goal: the exit waits for events that are under way. Method: one precedes the answer to an ask."""
+        """Goal: the exit waits for events that are under way. Method: one follows the answer to an ask."""
         with scripted(SLOW) as program:
             self.assertEqual(run("veche.Steward(program=sys.argv[1])", program), ("", "last\n"))
 

@@ -21,6 +21,8 @@ CLOSE_LINGER = 1.0
 HAND_OVER_MAX = 8.0
 # For how many seconds the exit waits for the last events of a steward that does not answer.
 _CATCH_UP_MAX = 3.0
+# A steward writes its log beside its answers, so an event can follow the answer to a later ask.
+_CATCH_UP_ROUNDS = 3
 
 # The stewards that run. An ephemeral one has the flag that is set at its end.
 running: dict[State, Flag | None] = {}
@@ -34,13 +36,13 @@ def _finish() -> None:
 
 def _complete_logs() -> None:
     """Pass on what the stewards have to say about the application's last steps."""
-    deadline, caught_up = time.monotonic() + _CATCH_UP_MAX, []
-    for state, awaited in running.copy().items():
-        if not awaited and not state.forked and state.link and not state.link.lost:
-            caught_up.append(flag := Flag())
-            state.calls.post(functools.partial(state.link.catch_up, flag.set))
-    for flag in caught_up:
-        flag.wait(deadline - time.monotonic())
+    deadline = time.monotonic() + _CATCH_UP_MAX
+    for _ in range(_CATCH_UP_ROUNDS):
+        for state, awaited in running.copy().items():
+            if not awaited and not state.forked and state.link and not state.link.lost:
+                caught_up = Flag()
+                state.calls.post(functools.partial(state.link.catch_up, caught_up.set))
+                caught_up.wait(deadline - time.monotonic())
     deadline = time.monotonic() + _log.FLUSH_MAX
     for log in _log.running.copy():
         if log.pid == os.getpid():
