@@ -1,5 +1,5 @@
 // Package clients tests the packages for veche elect. The build tag clients selects all tests, and the
-// tag system those that need only Go.
+// tag system those that need only Go. The tag runtimes adds those of make test-runtimes.
 //
 // Every package plays the files in clients/transcripts. The test binary stands in for veche, and
 // each language has a puppet: a program that starts its package with the steward VECHE_PROGRAM,

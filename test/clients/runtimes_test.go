@@ -1,4 +1,4 @@
-//go:build clients
+//go:build clients && runtimes
 
 package clients
 
@@ -33,9 +33,6 @@ IO.write("erlang-#{String.trim(otp)}-elixir-#{System.version()}")`
 
 // Goal: the package works on the oldest and the newest Python. Method: run its own tests and the transcripts.
 func TestRuntimes_Python(t *testing.T) {
-	if *oldestPython == "" {
-		t.Skip("make test-runtimes runs this")
-	}
 	t.Parallel()
 	if want := "python-" + declared(t, pythonPackage+"/pyproject.toml", `requires-python = ">=(.*)"`) + "."; !strings.HasPrefix(filepath.Base(*oldestPython), want) {
 		t.Fatalf("the oldest installation is %s, want %s*", *oldestPython, want)
@@ -57,10 +54,10 @@ func TestRuntimes_Python(t *testing.T) {
 			})
 			s := startService(t)
 			for _, file := range files {
+				if strings.HasSuffix(file, "gevent.py") && !strings.Contains(name, "gevent") {
+					continue
+				}
 				t.Run(filepath.Base(file), func(t *testing.T) {
-					if strings.HasSuffix(file, "gevent.py") && !strings.Contains(name, "gevent") {
-						t.Skip("this installation has no gevent")
-					}
 					env := slices.Concat(os.Environ(), pythonEnv, []string{"PYTHONPATH=" + absolute(t, pythonPackage+"/src"),
 						"VECHE_PROGRAM=" + s.program, "ENDPOINT=" + s.endpoint, "PEER=" + testenv.FreeAddr(t), "CLIENT=" + testenv.FreeAddr(t)})
 					runIn(t, t.TempDir(), env, interpreter, file)
@@ -73,9 +70,6 @@ func TestRuntimes_Python(t *testing.T) {
 // Goal: the other tests of this run use the newest Erlang and Elixir, and those of make test-clients the
 // oldest supported ones. Method: ask for the versions, with and without that installation on the path.
 func TestRuntimes_Beam(t *testing.T) {
-	if *newestBeam == "" {
-		t.Skip("make test-runtimes runs this")
-	}
 	t.Parallel()
 	_, usual, _ := strings.Cut(os.Getenv("PATH"), *newestBeam+"/bin:")
 	oldest := "erlang-" + declared(t, erlangApp+"/rebar.config", `minimum_otp_vsn, "(\d+)"`) +
