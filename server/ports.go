@@ -17,6 +17,19 @@ func (s *Server) peerRoutes() map[string]http.Handler {
 	return routes
 }
 
+// peerHandler returns what Config.Peer serves: peerRoutes, and those that the node adds for all members.
+func (s *Server) peerHandler() http.Handler {
+	mux := s.gate.NewMux(s.peerRoutes())
+	if n, ok := s.cfg.Node.(interface {
+		PeerRoutes() map[string]http.HandlerFunc
+	}); ok {
+		for pattern, h := range n.PeerRoutes() {
+			mux.Handle(pattern, h)
+		}
+	}
+	return mux
+}
+
 // monitorHandler returns what Config.HTTP serves. If clients have TLS, a plain port has only what
 // probes and Prometheus ask for, open to all as in etcd. The dashboard and the events show keys, and
 // a token would travel in clear text.

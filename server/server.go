@@ -246,7 +246,7 @@ func New(cfg Config) (*Server, error) {
 		s.monitorHTTP = s.guard.NewHTTP(s.monitorHandler())
 	}
 	if cfg.Peer != nil {
-		s.peerHTTP = s.guard.NewPeerHTTP(s.gate.NewMux(s.peerRoutes()), cfg.PermitPeer)
+		s.peerHTTP = s.guard.NewPeerHTTP(s.peerHandler(), cfg.PermitPeer)
 	}
 	return s, nil
 }

@@ -12,6 +12,7 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/rules/election"
 	"veche/internal/service/lifelane"
+	"veche/internal/steward/further"
 )
 
 // Exit codes of veche elect, besides the command's own and cli.Usage.
@@ -75,6 +76,8 @@ type Config struct {
 	Voter func(context.Context) (Voter, *grpc.ClientConn, error)
 	// Ephemeral, if not nil, starts a candidate in this process, which calls voters with the cluster to use instead.
 	Ephemeral func(ctx context.Context, voters func(cluster uint64, addrs []string)) (Candidate, error)
+	// Process, if not nil, has Voter or Ephemeral called only once this process holds the peer port.
+	Process *further.Process
 
 	Metrics *Metrics
 	// ListenMetrics, if not nil, opens a port for them.

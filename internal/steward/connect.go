@@ -17,6 +17,16 @@ import (
 func (l *loop) connect() {
 	patience := l.cfg.TTL / etcdclient.PatiencesInTTL
 	connected := func(c *etcdclient.Client) { l.post(func() { l.client = c; l.job.connected() }) }
+	if p := l.cfg.Process; p != nil {
+		defer p.Close()
+		if first, err := p.Meet(l.ctx); err != nil {
+			l.failUnlessEnded(l.ctx, err)
+			return
+		} else if !first {
+			l.share(patience, connected)
+			return
+		}
+	}
 	if l.cfg.Ephemeral != nil {
 		l.failUnlessEnded(l.ctx, l.roam(patience, connected))
 		return
@@ -44,8 +54,13 @@ func (l *loop) connect() {
 	c := etcdclient.Over("this voter", conn, patience, l.cfg.Log)
 	defer c.Close()
 	l.servers = voter
-	l.post(func() { l.leader, _ = voter.(Leader) })
 	connected(c)
+	l.keepVoter(voter)
+}
+
+// keepVoter returns once the voter has failed, or has left after the loop's end.
+func (l *loop) keepVoter(voter Voter) {
+	l.post(func() { l.leader, _ = voter.(Leader) })
 	select {
 	case <-voter.Done():
 		l.failUnlessEnded(l.ctx, voterError(cmp.Or(voter.Leave(), errors.New("the voter has stopped"))))
@@ -75,15 +90,22 @@ func (l *loop) roam(patience time.Duration, connected func(*etcdclient.Client)) 
 	others := func() []string { // its own voter dies with the steward
 		return slices.DeleteFunc(c.Addresses(), func(addr string) bool { return addr == candidate.Address() })
 	}
-	l.post(func() { l.candidate, l.servers = candidate, lifelane.ClientPorts(others); l.setFit(l.fit) })
-	l.post(func() { l.leader = candidate })
+	l.post(func() { l.servers = lifelane.ClientPorts(others); l.setCandidate(candidate) })
 	connected(c)
 	return c.Probe(l.ctx, l.cfg.TTL/2)
 }
 
+// setCandidate tells a candidate that has started in this process what it has missed.
+func (l *loop) setCandidate(c Candidate) {
+	l.candidate, l.leader, l.readiness = c, c, c.Ready
+	if l.setFit(l.fit); l.retired {
+		c.Retire()
+	}
+}
+
 // retire has an ephemeral candidate hand its vote over while its job ends, in case it is killed before that is done.
 func (l *loop) retire() {
-	if l.candidate != nil {
+	if l.retired = true; l.candidate != nil {
 		l.candidate.Retire()
 	}
 }

@@ -60,7 +60,7 @@ var explanations = map[election.Reason]string{
 
 // explain returns the explanation of a reason. A steward that votes renews its lease through its own voter alone.
 func (h *history) explain(why election.Reason) string {
-	if why == election.Lapsed && h.cfg.Voter != nil {
+	if why == election.Lapsed && h.cfg.Voter != nil && h.readiness == nil {
 		return "the lease could not be renewed in time: no majority answered, the steward was paused, or its own voter is stuck"
 	}
 	return explanations[why]
@@ -208,8 +208,8 @@ func (h *history) standing(name string) string {
 	if h.now() < h.rules.Opens() {
 		return postponed
 	}
-	if h.candidate != nil {
-		if ready, why := h.candidate.Ready(); !ready {
+	if h.readiness != nil {
+		if ready, why := h.readiness(); !ready {
 			return why
 		}
 	}

@@ -36,10 +36,11 @@ type loop struct {
 
 	cleanups sync.WaitGroup // goroutines that have something to undo when ctx ends
 
-	client    *etcdclient.Client // nil until the job is connected
-	candidate Candidate          // nil unless it is ephemeral, and connected
-	servers   lifelane.Servers   // set before client
-	leader    Leader             // nil unless this process may vote
+	client    *etcdclient.Client    // nil until the job is connected
+	candidate Candidate             // nil unless an ephemeral one runs in this process
+	readiness func() (bool, string) // of that candidate, or of one in another process; may be nil
+	servers   lifelane.Servers      // set before client
+	leader    Leader                // nil unless this process may vote
 	aside     election.Aside
 	lease     leaseRequests
 	pace      election.Pace
@@ -51,6 +52,7 @@ type loop struct {
 
 	fit     bool          // by the health check
 	excused election.Time // health checks that begin before it cannot fail
+	retired bool
 	closed  bool
 	leaveBy election.Time // once closed without terms; 0 before
 	err     error         // the first failure

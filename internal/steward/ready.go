@@ -5,7 +5,7 @@ import (
 	"context"
 )
 
-// ready answers the line of that name: the steward is ready if it is fit, a majority answers it, and its candidate, if that is ephemeral, is ready too.
+// ready answers the line of that name: the steward is ready if it is fit, a majority answers it, and its candidate is ready too.
 func (s *stdio) ready(n string) {
 	answer := func(ready bool, why string) {
 		s.post(func() {
@@ -20,10 +20,10 @@ func (s *stdio) ready(n string) {
 		s.out.line("unready", n, "the health check of --check has not succeeded")
 		return
 	}
-	candidate := s.candidate
+	readiness := s.readiness
 	go func() {
-		if candidate != nil {
-			if ready, why := candidate.Ready(); !ready {
+		if readiness != nil {
+			if ready, why := readiness(); !ready {
 				answer(false, why)
 				return
 			}

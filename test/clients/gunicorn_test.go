@@ -230,7 +230,7 @@ func (s *site) check(t *testing.T) {
 			t.Errorf("no block of %s was recorded", name)
 		}
 	}
-	if faults := s.find(t, `(Traceback|level=ERROR.*|the steward has ended.*|waiting for the previous process)`); len(faults) > 0 {
+	if faults := s.find(t, `(Traceback|level=ERROR.*|the steward has ended.*|waiting for the previous process|holds the peer port)`); len(faults) > 0 {
 		t.Errorf("the log has %q", faults)
 	}
 	if voters := s.find(t, `msg=serving candidate=(\w+)`); s.peers && len(voters) != s.machines {

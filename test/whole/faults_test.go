@@ -106,9 +106,11 @@ func (r *run) suffer(round []fault, groups []*group) {
 	var ends []func()
 	for _, g := range groups {
 		victims := r.draws.Perm(len(g.machines))
-		for k, strike := range round {
+		for _, strike := range round {
+			m := g.machines[victims[0]]
+			victims = slices.DeleteFunc(victims, func(k int) bool { return g.machines[k].IP == m.IP })
 			g.Pass(upTo(r.draws, 400*time.Millisecond))
-			ends = append(ends, strike(g, g.machines[victims[k]]))
+			ends = append(ends, strike(g, m))
 		}
 	}
 	r.Pass(upTo(r.draws, 2*ttl))

@@ -97,6 +97,7 @@ func (r *run) play(f features) {
 	faults := machineFaults
 	if f.deployments {
 		blue, green := r.deploy("blue", 3), r.deploy("green", 3)
+		green.addFurther()
 		groups, faults = append(groups, &blue.group, &green.group), append([]fault{failDNS}, faults...)
 		operations = append(operations, func() { blue.giveAddressTo(green) })
 	}

@@ -22,6 +22,8 @@ import (
 // A Platform replaces parts of the real machine. The zero value of a field replaces nothing.
 type Platform struct {
 	Network network.Network
+	// Open has the ports that the process has opened beforehand, by their addresses.
+	Open map[string]func() net.Listener
 	// Names are the settings for DNS of an ephemeral candidate.
 	Names lookup.Files
 	// Clock returns the time since some moment. Elections, leases and sessions are measured on it. Timers stay Go's.
@@ -51,6 +53,9 @@ func (p *Platform) Context(ctx context.Context) context.Context {
 
 // Listen opens a port. On the kernel's network it calls kernel for that.
 func (p *Platform) Listen(addr string, kernel func(addr string) (net.Listener, error)) (net.Listener, error) {
+	if open := p.Open[addr]; open != nil {
+		return open(), nil
+	}
 	if p.Network == nil {
 		return kernel(addr)
 	}

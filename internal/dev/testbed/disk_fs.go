@@ -20,6 +20,11 @@ func (l logFS) Create(name string) (wal.File, error) { return l.wrap(l.FS.Create
 func (l logFS) Open(name string) (wal.File, error)   { return l.wrap(l.FS.Open(name)) }
 func (l logFS) SyncDir(string) error                 { return l.p.sync() }
 
+func (l logFS) Lock(name string) (io.Closer, error) {
+	l.p.hasLocked.Store(true)
+	return l.FS.Lock(name)
+}
+
 func (l logFS) wrap(f wal.File, err error) (wal.File, error) {
 	if err != nil {
 		return nil, err

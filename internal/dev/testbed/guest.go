@@ -33,6 +33,8 @@ type guest struct {
 	log      *child.Lines
 	pausedAt atomic.Pointer[time.Time] // nil unless it is paused
 
+	hasLocked atomic.Bool // it has opened a log
+
 	alive  context.Context // ends when it exits or is killed
 	die    func()
 	cancel func()        // asks it to exit
@@ -88,12 +90,17 @@ func (p *guest) result() error          { return p.err }
 // kill cuts the goroutines off, and gives the member a copy of their files.
 func (p *guest) kill() {
 	m := p.m
-	m.root = m.c.TempDir()
-	testenv.Check(m.c, copyFiles(p.root, m.root))
+	if m.sharers != nil && !p.hasLocked.Load() {
+		p.cutOff() // the files are another process's
+		return
+	}
+	old, copied := m.files(), m.c.TempDir()
+	testenv.Check(m.c, copyFiles(old, copied))
+	m.moveTo(copied)
 	p.cutOff()
 	m.c.tasks.Go(func() {
 		<-p.done
-		_ = os.RemoveAll(p.root) // it only takes room until the test ends
+		_ = os.RemoveAll(old) // it only takes room until the test ends
 	})
 }
 

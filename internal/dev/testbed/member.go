@@ -16,7 +16,7 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// A Member is a machine, which runs one process at a time. A change of its fields applies to the next process.
+// A Member is a machine, which runs one process at a time; see Beside for more. A change of its fields applies to the next process.
 type Member struct {
 	Name string
 	IP   netip.Addr
@@ -36,6 +36,8 @@ type Member struct {
 	disk   *disk
 	root   string // of its files
 	client client
+
+	sharers *[]*Member // all that have this machine; nil without Beside
 
 	process   process        // the latest; nil before the first
 	logs      []*child.Lines // of each process

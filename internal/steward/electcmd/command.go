@@ -22,6 +22,7 @@ import (
 	"veche/internal/rules/election"
 	"veche/internal/service/api"
 	"veche/internal/steward"
+	"veche/internal/steward/further"
 	"veche/internal/sys/process"
 	"veche/internal/sys/relay"
 	"veche/internal/sys/secret"
@@ -210,6 +211,9 @@ func (e *electCall) check(cmd *cobra.Command, args []string) error {
 func (e *electCall) prepare(ctx context.Context, user *api.User) (context.Context, error) {
 	e.explainService()
 	e.prepareMetrics()
+	if !e.local && (e.Voter != nil || e.Ephemeral != nil) {
+		e.Process = further.New(&e.voter, e.Log)
+	}
 	ctx = api.WithUser(ctx, user)
 	if e.Voter == nil {
 		open := e.keys.Open

@@ -45,8 +45,9 @@ func (n *Node) scope() string {
 	return fmt.Sprintf("%s in --peers and the --cluster-token %q", listing, n.cfg.ClusterToken)
 }
 
-func newCardClient(keys *secure.Keys) *http.Client {
-	dial := keys.Dialer(func(ctx context.Context, kind, addr string) (net.Conn, error) {
+// Dialer returns a function that connects to what a candidate serves to other candidates and to its further processes.
+func Dialer(keys *secure.Keys) network.DialFunc {
+	return keys.Dialer(func(ctx context.Context, kind, addr string) (net.Conn, error) {
 		conn, err := network.DialWithin(ctx, musterMax, kind, addr)
 		if err != nil {
 			return nil, err
@@ -56,7 +57,10 @@ func newCardClient(keys *secure.Keys) *http.Client {
 		}
 		return conn, nil
 	})
-	return &http.Client{Transport: &http.Transport{DialContext: dial, IdleConnTimeout: idleMax / 2, DisableCompression: true}}
+}
+
+func newCardClient(keys *secure.Keys) *http.Client {
+	return &http.Client{Transport: &http.Transport{DialContext: Dialer(keys), IdleConnTimeout: idleMax / 2, DisableCompression: true}}
 }
 
 // ask exchanges Cards with the candidate at an address.

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"veche/internal/daemon/sharedport"
 	"veche/internal/sys/endpoint"
 	"veche/internal/sys/network"
 )
@@ -71,9 +72,12 @@ func (n *Node) serve() {
 	r := &router{Node: n, cards: newOutlet(addr), ready: newOutlet(addr), noServer: newOutlet(addr), forwards: make(chan struct{}, forwardsMax)}
 	routes := http.NewServeMux()
 	routes.HandleFunc("GET "+readyPath, n.serveReady)
-	cards, ready, noServer := n.newHTTP(http.HandlerFunc(n.serveCards)), n.newHTTP(routes), n.newHTTP(http.HandlerFunc(n.serveNoServer))
+	members := http.NewServeMux()
+	members.HandleFunc("/", n.serveCards)
+	members.HandleFunc(sharedport.ReportsRoute, n.serveReports)
+	cards, ready, noServer := n.newHTTP(members), n.newHTTP(routes), n.newHTTP(http.HandlerFunc(n.serveNoServer))
 	cards.ConnState = func(conn net.Conn, state http.ConnState) {
-		if state != http.StateIdle { // which follows an answer, and so a handshake
+		if state != http.StateIdle && state != http.StateHijacked { // which follow a request, and so a handshake
 			return
 		}
 		if _, plain := conn.(*greeted); !plain {

@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 const (
@@ -88,6 +91,9 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 			}
 			c.note(a.at, true)
 			running[a.at], refused[a.at], errs[a.at] = false, c.endpoints[a.at].refuses(a.err), a.err
+			if e := c.endpoints[a.at]; c.vouched && refused[a.at] && status.Code(a.err) != codes.Unavailable {
+				return Answer[T]{}, fmt.Errorf("%w: %s: %s", ErrRefused, e.name(), e.explain(a.err))
+			}
 			if !slices.Contains(refused, false) {
 				return Answer[T]{}, fmt.Errorf("%w: %s", ErrRefused, c.describe(errs))
 			}

@@ -28,6 +28,7 @@ type Client struct {
 	cancel    context.CancelFunc
 	began     time.Time
 	roams     bool // see AmongVoters
+	vouched   bool // see Through
 
 	mu       sync.Mutex // guards: the rest
 	identity election.Identity
@@ -144,10 +145,14 @@ func (c *Client) Probe(ctx context.Context, quiet time.Duration) error {
 
 // Confirm returns once a majority of the cluster has answered.
 func (c *Client) Confirm(ctx context.Context) error {
-	_, err := Call(ctx, c, func(ctx context.Context, conn Conn) (*pb.MemberListResponse, error) {
+	_, err := c.members(ctx)
+	return err
+}
+
+func (c *Client) members(ctx context.Context) (Answer[*pb.MemberListResponse], error) {
+	return Call(ctx, c, func(ctx context.Context, conn Conn) (*pb.MemberListResponse, error) {
 		return pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
 	})
-	return err
 }
 
 // note records an attempt at an endpoint, or its failure.

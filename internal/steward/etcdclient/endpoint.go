@@ -36,10 +36,17 @@ type endpoint struct {
 func (e *endpoint) name() string { return *e.addr.Load() }
 
 func dialEndpoint(ctx context.Context, addr string) (*endpoint, error) {
-	keys := secure.FromContext(ctx)
-	e := &endpoint{keys: keys != nil}
+	return dialEndpointBy(ctx, addr, clientDialer(ctx))
+}
+
+// clientDialer returns the function that connects to a client port, with the network and keys of ctx.
+func clientDialer(ctx context.Context) network.DialFunc {
+	return secure.FromContext(ctx).URLDialer(network.DialOf(ctx), "h2")
+}
+
+func dialEndpointBy(ctx context.Context, addr string, dial network.DialFunc) (*endpoint, error) {
+	e := &endpoint{keys: secure.FromContext(ctx) != nil}
 	e.addr.Store(&addr)
-	dial := keys.URLDialer(network.DialOf(ctx), "h2")
 	var err error
 	e.conn, err = cli.DialBy(addr, func(ctx context.Context, network, _ string) (net.Conn, error) {
 		e.dialed.Store(true) // before the address is read, so that moveTo sees this or the attempt sees the move

@@ -6,7 +6,10 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
+
+	"veche/internal/sys/network"
 )
 
 // votersMax is how many voters a cluster of ephemeral candidates has.
@@ -16,10 +19,23 @@ var errVacant = errors.New("no voter is known")
 
 // AmongVoters returns a client of voters that come and go, with the keys of ctx. It has none before SetVoters is called.
 func AmongVoters(ctx context.Context, patience time.Duration, log *slog.Logger) (*Client, error) {
+	return amongVoters(ctx, clientDialer(ctx), patience, log)
+}
+
+// Through is AmongVoters with a function that connects only to members of the cluster. So one refusal stands for all.
+func Through(ctx context.Context, dial network.DialFunc, patience time.Duration, log *slog.Logger) (*Client, error) {
+	c, err := amongVoters(ctx, dial, patience, log)
+	if err == nil {
+		c.vouched = true
+	}
+	return c, err
+}
+
+func amongVoters(ctx context.Context, dial network.DialFunc, patience time.Duration, log *slog.Logger) (*Client, error) {
 	c := newClient(nil, patience, log)
 	c.roams = true
 	for range votersMax {
-		e, err := dialEndpoint(ctx, "")
+		e, err := dialEndpointBy(ctx, "", dial)
 		if err != nil {
 			c.Close()
 			return nil, err
@@ -58,6 +74,17 @@ func (c *Client) SetVoters(cluster uint64, addrs []string) {
 			e.moveTo("")
 		}
 	}
+}
+
+// Voters asks a majority of an ephemeral cluster for the addresses of its voters.
+func (c *Client) Voters(ctx context.Context) (addrs []string, err error) {
+	list, err := c.members(ctx)
+	for _, m := range list.Value.GetMembers() {
+		if !m.IsLearner && len(m.PeerURLs) > 0 {
+			addrs = append(addrs, strings.TrimPrefix(strings.TrimPrefix(m.PeerURLs[0], "http://"), "https://"))
+		}
+	}
+	return addrs, err
 }
 
 // Addresses returns those of the present endpoints.

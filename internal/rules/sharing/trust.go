@@ -1,0 +1,100 @@
+package sharing
+
+import (
+	"slices"
+	"strconv"
+
+	"veche/raft"
+)
+
+// A Setting is a flag in which all processes of a candidate must agree. Its value is empty if it is not set.
+type Setting struct{ Flag, Value string }
+
+// A Report is what the holder of a peer port says of itself.
+type Report struct {
+	Settings []Setting
+	Addr     string // of the port, as Voters would have it
+	Unready  string // why the candidate is not ready; empty if it is
+	Leaving  bool
+
+	Cluster  raft.ClusterID // zero while it knows none that gives out tokens
+	Revision int64          // one that an ephemeral cluster has reached
+	Voters   []Voter
+}
+
+// A Voter has the addresses of a member. Client may be empty.
+type Voter struct{ Peer, Client string }
+
+// A Verdict is what follows from a Report.
+type Verdict uint8
+
+// The verdicts.
+const (
+	Stranger Verdict = iota // the holder is another candidate, and nothing in its Report counts
+	Replaced                // the data directory now has another cluster, which may elect a second master
+	Keep                    // the holder is this candidate, but knows no better cluster
+	Follow                  // its cluster and voters are the ones to use
+)
+
+// Trust is what a process believes of the holders of its port.
+type Trust struct {
+	Settings  []Setting // its own
+	Ephemeral bool
+
+	cluster  raft.ClusterID
+	revision int64
+}
+
+// Cluster returns the one that the process follows, or zero.
+func (t *Trust) Cluster() raft.ClusterID { return t.cluster }
+
+// Judge records a Report, and returns the verdict. It explains Stranger and Replaced.
+//
+// An ephemeral cluster gives out tokens only once all terms of the earlier ones have ended, and begins above
+// their revisions. A cluster with disks has no such wait, so it is never exchanged.
+func (t *Trust) Judge(r *Report) (v Verdict, why string) {
+	var none raft.ClusterID
+	switch why := t.difference(r.Settings); {
+	case why != "":
+		return Stranger, why
+	case r.Cluster == none, len(r.Voters) == 0:
+		return Keep, "" // a new holder looks for the cluster, which serves meanwhile
+	case r.Cluster == t.cluster:
+	case r.Leaving:
+		return Keep, "" // its cluster may end with it
+	case t.cluster == none:
+	case !t.Ephemeral:
+		return Replaced, "its voter belongs to another cluster than before"
+	case r.Revision <= t.revision:
+		return Keep, ""
+	}
+	t.cluster, t.revision = r.Cluster, max(t.revision, r.Revision)
+	return Follow, ""
+}
+
+// MayHold reports whether the process may run the candidate now that the port is free. A voter that finds no
+// member in its directory might found a second cluster, while terms of the first are valid.
+func (t *Trust) MayHold(dirHasMember bool) bool {
+	return t.Ephemeral || dirHasMember || t.cluster == raft.ClusterID{}
+}
+
+// difference describes the first setting in which the holder differs, or returns "". A later release may have further ones.
+func (t *Trust) difference(holder []Setting) string {
+	for _, own := range t.Settings {
+		other := Setting{Flag: own.Flag}
+		if at := slices.IndexFunc(holder, func(s Setting) bool { return s.Flag == own.Flag }); at >= 0 {
+			other = holder[at]
+		}
+		if other != own {
+			return "it has " + other.text() + ", and this process has " + own.text()
+		}
+	}
+	return ""
+}
+
+func (s Setting) text() string {
+	if s.Value == "" {
+		return "no --" + s.Flag
+	}
+	return "--" + s.Flag + "=" + strconv.Quote(s.Value)
+}
