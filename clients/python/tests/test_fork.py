@@ -99,15 +99,17 @@ class Fork(unittest.TestCase):
         words = [word for flag, kind in flags for word in ([flag, "x"] if kind else [flag])]
         self.assertEqual(child_command([*words, "--ttl=1s"]), ["--ttl=1s", "--endpoints=x"])
 
-    def test_voter_that_cannot_be_shared(self) -> None:
-        """Goal: a child never starts a second voter, and is told why. Method: try both kinds."""
+    def test_child_needs_no_client_port(self) -> None:
+        """Goal: a child shares either kind of candidate at its peer port. Method: it sees a key."""
 
         def child() -> None:
-            self.assertRaisesRegex(veche.Closed, why, take, steward.lead("job"))
-            self.assertRegex(steward.status().reason, why)
+            with steward:
+                self.assertEqual(next(iter(steward.follow("shared"))), "yes")
 
-        for why, ephemeral in {"set listen_client": False, "an ephemeral one": True}.items():
-            with self.subTest(why), self.voter(ephemeral=ephemeral, ttl=2) as steward:
+        for ephemeral in (False, True):
+            with self.subTest(ephemeral=ephemeral), self.voter(ephemeral=ephemeral, ttl=10) as steward:
+                with steward.lead("job") as term:
+                    term.put("shared", "yes")
                 self.in_child(child)
 
 

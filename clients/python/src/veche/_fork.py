@@ -6,8 +6,6 @@ import os
 import threading
 from collections.abc import Sequence
 
-from ._errors import Closed
-
 # The flags of veche elect that only a voter takes: those with a value, and those without.
 _VOTER_FLAGS = (
     "--peers",
@@ -29,8 +27,8 @@ _VOTER_SWITCHES = ("--life-lanes", "--insecure-i-understand", "--ephemeral")
 def child_command(command: Sequence[str]) -> list[str]:
     """Return the command of a forked child's steward, given that of its parent's.
 
-    A voter's name, port and directory exist once. So the voter stays with the parent, and the child's
-    steward is its client.
+    If the voter has a client port, the child's steward uses that, and the voter stays with the parent.
+    Otherwise the steward has the same settings, and shares the candidate by itself.
     """
     kept: list[str] = []
     voter: dict[str, str] = {}
@@ -43,12 +41,9 @@ def child_command(command: Sequence[str]) -> list[str]:
             voter[flag] = value
         else:
             kept.append(word)
-    if not voter:
-        return kept
-    if "--ephemeral" in voter:  # a client would refuse the cluster once that has begun again
-        raise Closed("the steward belongs to the parent process, and an ephemeral one cannot be shared")
-    if not voter.get("--listen-client"):
-        raise Closed("the steward belongs to the parent process; set listen_client to share its voter")
+    # With --endpoints, a steward would refuse an ephemeral cluster once that has begun again.
+    if "--ephemeral" in voter or not voter.get("--listen-client"):
+        return list(command)
     return [*kept, "--endpoints=" + voter["--listen-client"]]
 
 

@@ -40,8 +40,7 @@ class Steward:
     process takes part in them. It is refused beside endpoints, peers and join.
 
     A forked child gets a steward of its own at its first call, unless the parent was in an election or
-    group at the fork. With peers, the voter stays with the parent, and children reach it at the address
-    listen_client.
+    group at the fork. With peers, all processes of a machine that have the same settings share one voter.
 
     The steward's log goes to the logger veche.steward.
 
@@ -299,7 +298,8 @@ class Steward:
             if any(s.state.entries for pid, s in list(self._supervisors.items()) if pid != os.getpid()):
                 # A child that returns into its parent's loop must not become a candidate.
                 raise Closed("the parent process was in an election at the fork; make a new Steward")
-            supervisor = Supervisor(_fork.child_command(self._command), self._variables, ephemeral=False)
+            command = _fork.child_command(self._command)
+            supervisor = Supervisor(command, self._variables, ephemeral="--ephemeral" in command)
             supervisor.state.known = self._state.known
             supervisor = self._supervisors.setdefault(os.getpid(), supervisor)
         if not supervisor or self._closed or sys.is_finalizing():
