@@ -24,6 +24,9 @@ func (s *Steward) Once(ctx context.Context, name string, job func(context.Contex
 		err := insist(ctx, func() error { return s.exchange(ctx, t, "get", key) })
 		if err == errAbsent {
 			if !finished {
+				if err := ctx.Err(); err != nil {
+					return err // the answer may have outlasted the term
+				}
 				if err := job(ctx, t); err != nil {
 					return err
 				}
