@@ -103,13 +103,15 @@ func (e erlangNodes) logToATerminal() {
 }
 
 // announceTheHalt ends a job inside a write that never returns. The long grace is the time for the message.
+// The log must be idle first. Its output and its loading of code are dirty calls too, whose end would pass for that of the write.
 func (e erlangNodes) announceTheHalt() {
 	runIn(e.t, e.dir, e.env, "mkfifo", "pipe")
 	cmd := exec.Command("erl", "-noinput", "+sbwt", "none", "-pa", e.ebin, "-eval", `
 		application:set_env([{veche, [{local, true}, {ttl, 20000}, {args, ["--kill-overdue"]}]}]), ok = application:start(veche),
 		logger:warning("loading the formatter: ~p", [now]), {ok, Reader} = file:open("pipe", [raw, read, write]),
 		spawn(veche, trans, [job, fun() -> file:write_file("pipe", <<0:(8 bsl 22)>>, [raw]) end, infinity]),
-		{ok, _} = file:read(Reader, 1), veche:resign(job), timer:sleep(infinity), file:close(Reader)`)
+		{ok, _} = file:read(Reader, 1), sys:get_state(veche_logger, infinity), sys:get_state(logger_std_h_default, infinity),
+		veche:resign(job), timer:sleep(infinity), file:close(Reader)`)
 	cmd.Dir, cmd.Env = e.dir, e.env
 	node := child.Start(e.t, cmd)
 	node.Out.Await("--kill-overdue halts this node")
