@@ -14,7 +14,7 @@
 -define(HANDLERS_MS, 5000).
 %% Terms are usually lost together, so only one loss in this time is a warning.
 -define(LOSSES_MS, 10000).
-%% How long the report of a planned end waits for the steward's details.
+%% How long the report of a term's end waits for the steward's details.
 -define(DETAILS_MS, 50).
 
 -type item() :: {report, map(), Time :: integer()} | {line, binary()} | {term_end, {binary(), integer()}, map()}.
@@ -154,7 +154,7 @@ take({line, Line}, S) ->
 take({term_end, _Term, _Details}, S) ->
     S;
 take({report, #{event := term_ended} = Report, Time}, {veche_logger, _} = S) ->
-    case level(Report) =:= info andalso logger:allow(info, ?MODULE) of
+    case logger:allow(level(Report), ?MODULE) of
         true -> pass(detailed(Report, Time + ?DETAILS_MS), S);
         false -> pass(Report, S)
     end;

@@ -21,7 +21,7 @@ report(Line) ->
 term_end(<<"log info term%20ended ", Rest/binary>>) ->
     case pairs(veche_line:decode(Rest)) of
         #{<<"election">> := Key, <<"token">> := Token} = Details ->
-            {{Key, veche_line:number(Token)}, maps:with([<<"least_margin">>], Details)};
+            {{Key, veche_line:number(Token)}, maps:with([<<"why">>, <<"least_margin">>], Details)};
         #{} ->
             none
     end;
