@@ -32,12 +32,11 @@ func (s *Steward) TryLead(ctx context.Context, name string, job func(context.Con
 	t := e.term
 	if jobCtx := (jobContext{t.ctx, t}); jobCtx.Err() == nil {
 		s.take(t)
-		err = job(jobCtx, Term{t})
+		if err := job(jobCtx, Term{t}); t.valid() && t.kept.Err() == nil {
+			return cmp.Or(err, ctx.Err(), context.Cause(e.ctx))
+		}
 	}
-	if context.Cause(t.ctx) == ErrDeposed {
-		return ErrDeposed
-	}
-	return cmp.Or(err, ctx.Err(), context.Cause(e.ctx))
+	return cmp.Or(ctx.Err(), context.Cause(e.ctx), ErrDeposed)
 }
 
 // refuseTry ends the wait of the entry whose line try has a number.

@@ -31,8 +31,8 @@ type stdio struct {
 	muted   bool              // an answer was dropped
 	app     *process.Ancestor // nil without proof of its death
 	leading atomic.Bool
-	puts    int               // and gets, under way
-	tries   map[string]string // the numbers of the unanswered lines try, by election
+	puts    int                 // and gets, under way
+	tries   map[string]*attempt // by election
 
 	observer *etcdclient.Observer // nil until it is connected
 	views    map[etcdclient.Subject]*view
@@ -71,7 +71,7 @@ func Serve(ctx context.Context, cfg Config, in io.Reader, out io.Writer) error {
 
 func newStdio(cfg Config, out io.Writer) *stdio {
 	s := &stdio{loop: newLoop(cfg, nil), usable: make(chan struct{}), views: map[etcdclient.Subject]*view{}}
-	s.clearing, s.overdue, s.tries = map[termID]bool{}, map[termID]bool{}, map[string]string{}
+	s.clearing, s.overdue, s.tries = map[termID]bool{}, map[termID]bool{}, map[string]*attempt{}
 	s.out = newOutput(out, func() {
 		s.muted = true
 		s.fail(cli.Usagef("the application does not read the steward's output"))
@@ -164,16 +164,6 @@ func (s *stdio) stepped() {
 	s.answerTries()
 	s.leading.Store(s.rules.Leading())
 	s.tellKnown()
-}
-
-// answerTries tells the application where it would have to wait.
-func (s *stdio) answerTries() {
-	for name, n := range s.tries {
-		if s.rules.Behind(name) {
-			delete(s.tries, name)
-			s.out.line("busy", n)
-		}
-	}
 }
 
 // tellKnown tells the application what its next steward must know, if that has changed.

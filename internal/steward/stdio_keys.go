@@ -15,6 +15,9 @@ import (
 // putsMax is how many puts and gets may be under way, and putMax how long each may take.
 const putsMax, putMax = 4096, time.Minute
 
+// unknownAfter delays the answer unknown, since an application may repeat the put at once.
+const unknownAfter = 20 * time.Millisecond
+
 // put carries out the line of that name.
 func (s *stdio) put(m message) error {
 	candidate, held := s.rules.KeyOf(m.election, m.token)
@@ -32,6 +35,8 @@ func (s *stdio) put(m message) error {
 			answer[0] = "deposed"
 		case code == codes.InvalidArgument || code == codes.PermissionDenied || code == codes.ResourceExhausted:
 			answer = []string{"error", status.Convert(err).Message(), "put", m.n}
+		default:
+			time.Sleep(unknownAfter)
 		}
 		return answer
 	})

@@ -135,7 +135,7 @@ func (s *stdio) carryOut(m message) error {
 		delete(s.tries, m.election)
 		s.rules.Withdraw(m.election)
 	case "try":
-		s.tries[m.election] = m.n
+		s.tries[m.election] = &attempt{n: m.n}
 	case "ask":
 		if s.history.asked = s.now(); !s.muted {
 			s.out.line("valid", m.n, strconv.FormatInt(s.rules.Ask(s.now()), 10))

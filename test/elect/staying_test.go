@@ -166,5 +166,9 @@ func TestStdio_TryAndGet(t *testing.T) {
 			step.app.Say("%s", step.line)
 			step.app.Expect(step.want)
 		}
+		a.Member().Delay(10*time.Millisecond, bed.Members[0]) // the attempt overtakes the release
+		a.Say("withdraw job\ndone job 2")
+		b.Say("try 4 job")
+		b.Expect("elected job 3")
 	})
 }

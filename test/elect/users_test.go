@@ -77,6 +77,9 @@ func TestElect_AsAUser(t *testing.T) {
 	if err := steward.Lead(ctx, "job", func(context.Context, elect.Term) error { return done }); !errors.Is(err, done) {
 		t.Errorf("the package: %v", err)
 	}
+	if err := steward.Once(ctx, "job", nil); err == nil || !strings.Contains(err.Error(), `"job.done": the service refuses`) {
+		t.Errorf("a record that the user may not read: %v", err)
+	}
 	first.MustExit(0)
 	if shown := first.Out.String() + first.Log.String(); strings.Contains(shown, password) || strings.Contains(shown, "VECHE_USER") {
 		t.Errorf("the job or the log has the user's variables:\n%s", shown)

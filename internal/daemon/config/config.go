@@ -93,7 +93,7 @@ type Config struct {
 	VoterCommand func(peers string) string
 	// Collectors are the metrics of the program that embeds the server.
 	Collectors []prometheus.Collector
-	Version      string // of the program
+	Version    string // of the program
 	// TimeoutLimit is up to where the election timeout grows; 0 means raft.DefaultTimeoutLimit.
 	TimeoutLimit time.Duration
 

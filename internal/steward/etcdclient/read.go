@@ -39,9 +39,18 @@ func (c *Client) Read(ctx context.Context, s Subject) (View, error) {
 
 // Get returns the present value of a key. Unlike Read it has a request of its own, so a refusal concerns no other read.
 func (c *Client) Get(ctx context.Context, key string) (value string, exists bool, err error) {
+	ctx, refuse := context.WithCancelCause(ctx)
+	defer refuse(nil)
 	a, err := callInBulk(ctx, c, func(ctx context.Context, conn Conn) (*pb.RangeResponse, error) {
-		return pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte(key)})
+		res, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte(key)})
+		if status.Code(err) == codes.PermissionDenied { // as for a put, the other endpoints need not agree
+			refuse(fmt.Errorf("%w: %s", ErrRefused, status.Convert(err).Message()))
+		}
+		return res, err
 	})
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
 	if err != nil || len(a.Value.GetKvs()) == 0 {
 		return "", false, err
 	}

@@ -1,0 +1,29 @@
+package steward
+
+import "time"
+
+// releaseTime is how long a release that has just been made may take to show, besides a round trip.
+// A package returns from a lock before its key is deleted, so the next process may still find that key.
+const releaseTime = 20 * time.Millisecond
+
+// An attempt is a line try that has no answer yet.
+type attempt struct {
+	n      string
+	behind bool // another key was seen before its own
+}
+
+// answerTries tells the application where it would have to wait.
+func (s *stdio) answerTries() {
+	for name, a := range s.tries {
+		if a.behind || !s.rules.Behind(name) {
+			continue
+		}
+		a.behind = true
+		s.after(releaseTime+time.Duration(s.history.roundTrip), func() {
+			if a.behind = false; s.tries[name] == a && s.rules.Behind(name) {
+				delete(s.tries, name)
+				s.out.line("busy", a.n)
+			}
+		})
+	}
+}
