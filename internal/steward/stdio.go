@@ -96,7 +96,7 @@ func (s *stdio) serve(ctx context.Context, in io.Reader, family *process.Family)
 // hand its goroutines over first.
 func input() io.Reader {
 	if info, err := os.Stdin.Stat(); err == nil && info.Mode()&os.ModeNamedPipe != 0 && syscall.SetNonblock(0, true) == nil {
-		return os.NewFile(0, "stdin")
+		return process.QuietPipe(os.NewFile(0, "stdin"))
 	}
 	return os.Stdin
 }

@@ -186,7 +186,7 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 		return steward.RunFront(e.command.Election, append(secrets, cli.UserVariables(user)...))
 	}
 	e.suitApplication(cmd.Flags(), os.Getenv)
-	log, out := e.newLogger(wantsLog(cmd.Flags(), os.Getenv), os.Stdout, cmd.ErrOrStderr())
+	log, out := e.newLogger(wantsLog(cmd.Flags(), os.Getenv), process.QuietPipe(os.Stdout), cmd.ErrOrStderr())
 	e.Log = relay.Logger(log.With("candidate", e.name))
 	defer relay.Flush(e.Log, relay.FlushMax)
 	ctx, err := e.prepare(cmd.Context(), user)
