@@ -226,7 +226,7 @@ func TestFurther_RefusesAnotherCandidate(t *testing.T) {
 // Goal: a server, a web server and a program that says nothing are no holders.
 func TestFurther_RefusesAnotherProgram(t *testing.T) {
 	testbed.Virtual(t, 1, func(c *testbed.Cluster) {
-		beside, web, mute := c.Add("a"), c.Add("b"), c.Add("c")
+		beside, web, mute, began := c.Add("a"), c.Add("b"), c.Add("c"), time.Now()
 		beside.IP = c.Members[0].IP
 		for m, answer := range map[*testbed.Member]string{web: "HTTP/1.1 400 Bad Request\r\n\r\n", mute: ""} {
 			l, err := m.Sockets().Listen(m.PeerAddr())
@@ -238,7 +238,9 @@ func TestFurther_RefusesAnotherProgram(t *testing.T) {
 		beside.Elect("--peers=" + testbed.List(beside))
 		beside.MustExitWith(cli.Usage, "a server")
 		web.MustExitWith(cli.Usage, "another program")
-		mute.MustExitWith(cli.Usage, "it does not answer")
+		if mute.MustExitWith(cli.Usage, "it does not answer"); time.Since(began) >= time.Minute {
+			c.Error("a package would have given up before it learns the cause")
+		}
 	})
 }
 

@@ -11,7 +11,8 @@ const (
 	// settings or of an earlier release, which releases its terms and then drains.
 	strangerMax = 10 * time.Second
 	// startMax is how long a holder may take for its first answer. A voter has 30 s to join, and then reads its log.
-	startMax = time.Minute
+	// With askMax it is below the minute for which packages wait for hello, so that they get the cause.
+	startMax = 50 * time.Second
 	// askMax limits one attempt to get that answer.
 	askMax = 5 * time.Second
 	// The pause between two attempts is an eighth of the time that they have taken, within these bounds.
