@@ -25,7 +25,8 @@
 // may be alive then. But a replacement is counted before the old connection is closed, and
 // while the process lives its other connections are open, so PeerDown is called only if all
 // of them fail. A connection without a complete hello is never counted. A network that
-// drops packets silently closes nothing; timeouts must notice that.
+// drops packets silently closes nothing; timeouts must notice that. A connection that stays silent
+// after such a loss is replaced; see stall.go.
 //
 // The kernel of a killed process frees its memory before it closes its sockets. On Linux there
 // are therefore life lanes, one of which ends before that and closes the others; see life.go. If
@@ -56,7 +57,8 @@
 //
 // Goroutines are started in accept.go (one that accepts, one for each accepted connection),
 // lane.go (two for each dialed connection, one that writes and one that reads, and one for
-// each dial), transport.go (one for each lane of each peer, which dials) and life_linux.go (two
+// each dial), stall.go (one for each stalled connection, and its dials),
+// transport.go (one for each lane of each peer, which dials) and life_linux.go (two
 // with a thread of their own). Close waits for all of them.
 //
 // Start reading with transport.go (the types), lane.go (sending), accept.go (receiving),

@@ -102,14 +102,16 @@ func (l *lane) useLinks(k *link) {
 		l.t.mu.Lock()
 		l.link = k
 		l.t.mu.Unlock()
-		done := make(chan struct{})
-		l.t.tasks.Go(func() {
-			defer close(done)
-			l.writeQueue(k)
-		})
+		done := make(chan *link)
+		l.t.tasks.Go(func() { done <- l.writeQueue(k) })
 		next := l.preferRecorded(k)
 		k.conn.Close()
-		<-done
+		if second := <-done; next == nil {
+			next = second
+		} else if second != nil {
+			l.t.closeConn(second.conn)
+			l.t.presence.leave(second)
+		}
 		k = next
 	}
 }
@@ -252,6 +254,11 @@ func (l *lane) dial(ctx context.Context, addr string) (*link, error) {
 			signs = network.SignsOf(tcp, segment, time.Since(began))
 		}
 	}
+	return l.greet(ctx, conn, addr, signs)
+}
+
+// greet exchanges hellos on a connection that addConn has added, and closes it if that fails. signs are for a life lane.
+func (l *lane) greet(ctx context.Context, conn net.Conn, addr string, signs network.Signs) (*link, error) {
 	start := time.Now()
 	greeted := context.AfterFunc(ctx, func() { conn.Close() })
 	hello, err := l.exchangeHellos(conn, addr)
@@ -371,24 +378,29 @@ func (l *lane) exchangeHellos(conn net.Conn, addr string) (Hello, error) {
 }
 
 // writeQueue writes the queue to k until it closes. Another goroutine reads from k, and so
-// notices at once when the other side closes it.
-func (l *lane) writeQueue(k *link) {
+// notices at once when the other side closes it. It returns the connection that has replaced a
+// stalled k, or nil.
+func (l *lane) writeQueue(k *link) (second *link) {
 	l.sent.connected.Store(true)
 	l.noteConnection(k, 1, "peer connected", nil)
 	defer l.t.closeConn(k.conn)
 	defer context.AfterFunc(l.peer.ctx, func() { k.conn.Close() })()
 	l.t.tasks.Go(func() { l.readQuestions(k) })
 	for k.open.Err() == nil {
-		if err := l.flush(k); err != nil {
+		if l.stalled(k) {
+			second = l.dialSecond(k)
+		}
+		if second != nil || l.flush(k) != nil {
 			k.conn.Close() // readQuestions notices it
 			<-k.open.Done()
-			return
+			break
 		}
 		select {
 		case <-l.queue.wake:
 		case <-k.open.Done():
 		}
 	}
+	return second
 }
 
 // flush answers the questions on k, and writes what is queued.

@@ -105,6 +105,9 @@ const (
 	// dialSoon is the shortest pause between parallel dials, however often the peer shows
 	// that it is there.
 	dialSoon = 100 * time.Millisecond
+	// stallLook is how often a busy lane asks the kernel whether its connection is stalled. While that is
+	// so, it asks every stallPoll, since its messages wait.
+	stallLook, stallPoll = 40 * time.Millisecond, 10 * time.Millisecond
 	// refusedPause is the pause after a refusal that only an operator can resolve. If the
 	// right member starts there, its hello ends the pause.
 	refusedPause = 2 * time.Second
@@ -127,7 +130,7 @@ const (
 	shortMax = 3
 	// handOver is how long a dial of the recorded address may continue after the member has
 	// closed the connection to its other address: it does so because it was reached at the
-	// recorded one, whose answer is on its way.
+	// recorded one, whose answer is on its way. The same holds for the successor of a stalled connection.
 	handOver = 50 * time.Millisecond
 	// acceptPause is the pause after a failed accept, for example without free file
 	// descriptors.

@@ -102,6 +102,7 @@ type Config struct {
 type Transport struct {
 	cfg        Config
 	limits     Limits
+	dialSocket network.DialFunc // what cfg.Dial calls below TLS; nil if the caller has set that
 	log        *slog.Logger
 	ctx        context.Context // canceled by Close
 	cancel     context.CancelFunc
@@ -162,6 +163,7 @@ type link struct {
 
 	// For a dialed connection:
 	addr      string
+	lookAt    time.Time       // when stalled asks the kernel again
 	questions atomic.Int32    // that are not answered yet
 	open      context.Context // canceled when the connection has closed
 	close     context.CancelFunc
@@ -201,14 +203,17 @@ func New(cfg Config) (*Transport, error) {
 		}
 	}
 	ownDial := cfg.Dial == nil
+	var dialSocket network.DialFunc
 	if given := cfg.Dial; given != nil { // its addresses may have any form
 		dial := cfg.Keys.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) { return given(ctx, addr) })
 		cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) }
 	} else if port, ok := cfg.Listener.(network.Port); ok {
 		cfg.Listener, ownDial = port.Listener, false
-		cfg.Dial = overTLS(cfg.Keys, port.Network.Dialer(limits.HandshakeTimeout))
+		dialSocket = port.Network.Dialer(limits.HandshakeTimeout)
+		cfg.Dial = overTLS(cfg.Keys, dialSocket)
 	} else {
-		cfg.Dial = overTLS(cfg.Keys, network.WrapDial(network.NewDialer(limits.HandshakeTimeout, 0).DialContext))
+		dialSocket = network.WrapDial(network.NewDialer(limits.HandshakeTimeout, 0).DialContext)
+		cfg.Dial = overTLS(cfg.Keys, dialSocket)
 	}
 	cfg.Listener = cfg.Keys.ListenMembers(cfg.Listener)
 	for cfg.Process == 0 {
@@ -218,7 +223,7 @@ func New(cfg Config) (*Transport, error) {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	t := &Transport{
-		cfg: cfg, limits: limits, log: cfg.Logger, cluster: cfg.Cluster,
+		cfg: cfg, limits: limits, dialSocket: dialSocket, log: cfg.Logger, cluster: cfg.Cluster,
 		presence: presence{up: cfg.PeerUp, down: cfg.PeerDown, runs: map[run]*counted{}},
 		began:    time.Now(),
 		peers:    map[raft.NodeID]*peer{},

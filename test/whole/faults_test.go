@@ -28,6 +28,7 @@ var machineFaults = []fault{
 	func(g *group, m *testbed.Member) func() { m.Cut(g.Others(m)...); return g.Heal },
 	func(g *group, m *testbed.Member) func() { m.Cut(g.someBut(m)...); return g.Heal },
 	func(g *group, m *testbed.Member) func() { m.CutTo(g.someBut(m)...); return g.Heal },
+	func(g *group, m *testbed.Member) func() { m.Lose(g.someBut(m)...); return g.Heal },
 	func(g *group, m *testbed.Member) func() { m.LoseLarge(1400, g.someBut(m)...); return g.Heal },
 	func(g *group, m *testbed.Member) func() {
 		m.Delay(upTo(g.draws, 400*time.Millisecond), g.Others(m)...)

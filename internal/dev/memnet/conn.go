@@ -59,10 +59,10 @@ func (c *conn) Write(p []byte) (n int, err error) {
 	c.net.mu.Lock()
 	defer c.net.mu.Unlock()
 	for n < len(p) {
-		if err := c.await(&c.writeBy, func() bool { c.stalled = c.room() == 0; return !c.stalled || c.shut || c.reset }); err != nil {
+		if err := c.await(&c.writeBy, func() bool { c.stalled = c.room() == 0; return !c.stalled || c.broken() }); err != nil {
 			return n, c.failure("write", err)
 		}
-		if c.shut || c.reset {
+		if c.broken() {
 			return n, c.failure("write", syscall.EPIPE)
 		}
 		k := min(len(p)-n, c.room())
@@ -71,6 +71,10 @@ func (c *conn) Write(p []byte) (n int, err error) {
 	}
 	return n, nil
 }
+
+// broken reports whether writes fail. After a reset they do so only once reads end too, as with TCP. Otherwise
+// gRPC would repeat its requests without a pause until its reader wakes, and so stop virtual time.
+func (c *conn) broken() bool { return c.shut || c.reset && c.ended && !c.owner.paused }
 
 // CloseWrite lets the other side read to the end.
 func (c *conn) CloseWrite() error { return c.change(c.shutDown) }

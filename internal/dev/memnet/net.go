@@ -29,6 +29,7 @@ type Net struct {
 // A Link is the way from one machine to another. The zero value is healthy.
 type Link struct {
 	Cut      bool          // it drops everything
+	Loses    bool          // with Cut: senders try again only after pauses that double, also once it has healed
 	Delay    time.Duration // beyond the usual one
 	BytesMax int           // if not 0, it drops larger writes, as a path with a wrong MTU does
 }

@@ -11,6 +11,7 @@ type sender struct {
 	bytes   int      // in out
 	arrived int      // how many of out
 	timer   *time.Timer
+	lost    backoff
 
 	silence  time.Duration // for how long a packet may stay in out; 0 for ever
 	timedOut bool          // one has stayed longer
@@ -49,7 +50,10 @@ func (c *conn) transmit() {
 	for k := len(c.out) - 1; k >= 0 && c.out[k].sent.IsZero() && !c.owner.paused; k-- {
 		c.out[k].sent = time.Now()
 	}
-	wait := c.deliver()
+	wait := c.backOff()
+	if wait == 0 {
+		wait = c.deliver()
+	}
 	if !c.net.link(c.peer.at.Addr(), c.at.Addr()).Cut {
 		c.acknowledge()
 	}

@@ -25,6 +25,12 @@ func (m *Member) CutTo(others ...*Member) {
 	}
 }
 
+// Lose is Cut with the pauses of TCP: after Heal, a connection stays silent until its next retransmission.
+func (m *Member) Lose(others ...*Member) {
+	m.c.Helper()
+	m.bothWays("lose packets", others, func(l *memnet.Link) { l.Cut, l.Loses = true, true })
+}
+
 // Delay delays the packets between the member and some others, in each direction.
 func (m *Member) Delay(d time.Duration, others ...*Member) {
 	m.c.Helper()
@@ -76,7 +82,7 @@ func (m *Member) changeLink(to *Member, change func(*memnet.Link)) {
 	var fault memnet.Link
 	change(&fault)
 	switch link := (loopback.Link{From: m.Name, To: to.Name}); {
-	case !m.c.options.Proxied || fault.BytesMax > 0:
+	case !m.c.options.Proxied || fault.BytesMax > 0 || fault.Loses:
 		m.c.Fatal("the links of processes can only be cut or delayed, and only with Options.Proxied")
 	case fault.Cut:
 		m.c.host.proxy.Cut(link)

@@ -118,7 +118,7 @@ func try[T any](ctx context.Context, c *Client, at int, limit time.Duration, sen
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if a.value, a.err = send(ctx, checked{c, at}); a.err != nil && time.Since(a.began) >= limit {
+	if a.value, a.err = send(ctx, c.connTo(at)); a.err != nil && time.Since(a.began) >= limit {
 		e.hangUpIfSilent(a.began)
 	}
 	return a

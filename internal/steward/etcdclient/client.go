@@ -123,7 +123,7 @@ func (c *Client) Close() {
 func (c *Client) Conn() Conn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return checked{c, c.current}
+	return c.connTo(c.current)
 }
 
 // Probe asks the cluster whenever nothing was answered for a while, so that watches leave an

@@ -3,6 +3,7 @@ package etcdclient
 import (
 	"context"
 	"net"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -22,7 +23,7 @@ import (
 type endpoint struct {
 	addr     atomic.Pointer[string] // empty if it is vacant; see SetVoters
 	conn     *grpc.ClientConn
-	keys     bool
+	access   access
 	roams    bool                     // see AmongVoters
 	inside   bool                     // the server is in this process
 	dialed   atomic.Bool              // conn has tried to connect
@@ -33,28 +34,41 @@ type endpoint struct {
 	verdict  election.Verdict         // on its latest answer; guarded by Client.mu
 }
 
+// access is what it takes to connect to an endpoint.
+type access struct {
+	dial    network.DialFunc // with TLS and any greeting
+	socket  network.DialFunc // what network.Dial calls within dial
+	keys    bool
+	options []grpc.DialOption
+}
+
 func (e *endpoint) name() string { return *e.addr.Load() }
 
 func dialEndpoint(ctx context.Context, addr string) (*endpoint, error) {
 	return dialEndpointBy(ctx, addr, clientDialer(ctx))
 }
 
-// clientDialer returns the function that connects to a client port, with the network and keys of ctx.
+// clientDialer returns the function that connects to a client port, with the keys of ctx.
 func clientDialer(ctx context.Context) network.DialFunc {
-	return secure.FromContext(ctx).URLDialer(network.DialOf(ctx), "h2")
+	return secure.FromContext(ctx).URLDialer(network.Dial, "h2")
 }
 
 func dialEndpointBy(ctx context.Context, addr string, dial network.DialFunc) (*endpoint, error) {
-	e := &endpoint{keys: secure.FromContext(ctx) != nil}
+	return access{dial, network.DialOf(ctx), secure.FromContext(ctx) != nil, cli.Lasting(ctx)}.open(addr)
+}
+
+// open returns an endpoint that connects when it is first used.
+func (a access) open(addr string) (*endpoint, error) {
+	e := &endpoint{access: a}
 	e.addr.Store(&addr)
 	var err error
-	e.conn, err = cli.DialBy(addr, func(ctx context.Context, network, _ string) (net.Conn, error) {
+	e.conn, err = cli.DialBy(addr, func(ctx context.Context, kind, _ string) (net.Conn, error) {
 		e.dialed.Store(true) // before the address is read, so that moveTo sees this or the attempt sees the move
 		addr := e.name()
 		if addr == "" {
 			return nil, errVacant
 		}
-		conn, err := dial(ctx, network, addr)
+		conn, err := a.dial(network.WithDial(ctx, a.socket), kind, addr)
 		if err != nil {
 			e.refusal.Store(nil)
 			return nil, err
@@ -64,7 +78,7 @@ func dialEndpointBy(ctx context.Context, addr string, dial network.DialFunc) (*e
 			s.Close()
 		}
 		return s, nil
-	}, append(cli.Lasting(ctx), grpc.WithIdleTimeout(0), grpc.WithConnectParams(grpc.ConnectParams{
+	}, append(slices.Clone(a.options), grpc.WithIdleTimeout(0), grpc.WithConnectParams(grpc.ConnectParams{
 		// Hundreds of stewards may have lost the same server, and must not load its machine or their own.
 		Backoff:           backoff.Config{BaseDelay: 4 * retryMin, Multiplier: 1.4, Jitter: 0.2, MaxDelay: retryMax},
 		MinConnectTimeout: attemptMin,
@@ -106,7 +120,7 @@ func (e *endpoint) explain(err error) string {
 		return "connection refused"
 	case e.roams && strings.Contains(text, " preface"):
 		return "it runs no voter at present"
-	case !e.keys && strings.Contains(text, " preface"):
+	case !e.access.keys && strings.Contains(text, " preface"):
 		return "it closes the connection: it is no client port, or it needs this client's keys with --tls"
 	case strings.Contains(text, " preface"):
 		return "it closes the connection: it is no client port, or it does not speak TLS"
@@ -117,10 +131,11 @@ func (e *endpoint) explain(err error) string {
 // socket is a connection that notes what gRPC would report only as text.
 type socket struct {
 	net.Conn
-	endpoint *endpoint
-	heard    atomic.Pointer[time.Time]
-	cluster  atomic.Uint64 // for which it is verified; 0 if it is not
-	closed   atomic.Bool
+	endpoint  *endpoint
+	heard     atomic.Pointer[time.Time]
+	stalledAt atomic.Pointer[time.Time] // nil if it was never found stalled
+	cluster   atomic.Uint64             // for which it is verified; 0 if it is not
+	closed    atomic.Bool
 }
 
 func (s *socket) Close() error {

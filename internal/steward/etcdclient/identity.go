@@ -21,7 +21,10 @@ type Conn = grpc.ClientConnInterface
 type checked struct {
 	c  *Client
 	at int
+	e  *endpoint // the client's endpoint at that index, or a second one with the same address
 }
+
+func (c *Client) connTo(at int) checked { return checked{c, at, c.endpoints[at]} }
 
 var errReconnected = status.Error(codes.Unavailable, "the connection was replaced during the request")
 
@@ -38,7 +41,7 @@ func (k checked) Invoke(ctx context.Context, method string, request, reply any, 
 	if err != nil {
 		return err
 	}
-	e, least := k.c.endpoints[k.at], k.c.Known().Revision
+	e, least := k.e, k.c.Known().Revision
 	err = e.conn.Invoke(ctx, method, request, reply, opts...)
 	if err == nil && (method == pb.KV_Range_FullMethodName || method == pb.KV_Txn_FullMethodName) {
 		return k.check(reply, least)
@@ -52,7 +55,7 @@ func (k checked) NewStream(ctx context.Context, desc *grpc.StreamDesc, method st
 	if err != nil {
 		return nil, err
 	}
-	stream, err := k.c.endpoints[k.at].conn.NewStream(ctx, desc, method, opts...)
+	stream, err := k.e.conn.NewStream(ctx, desc, method, opts...)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +75,7 @@ func (s checkedStream) RecvMsg(reply any) error {
 // verify returns the endpoint's connection once its cluster has passed. That is nil for a server in
 // this process, which needs no such check.
 func (k checked) verify(ctx context.Context) (*socket, error) {
-	e, known := k.c.endpoints[k.at], k.c.Known()
+	e, known := k.e, k.c.Known()
 	if s := e.socket.Load(); e.inside || s != nil && known.Cluster != 0 && s.cluster.Load() == known.Cluster && !s.closed.Load() {
 		return s, nil
 	}
@@ -102,7 +105,7 @@ func (k checked) verify(ctx context.Context) (*socket, error) {
 // has come over the verified connection, since gRPC connects again without notice.
 func (k checked) checkFrom(verified *socket, reply any, err error) error {
 	switch {
-	case k.c.endpoints[k.at].socket.Load() != verified:
+	case k.e.socket.Load() != verified:
 		return errReconnected
 	case err != nil:
 		return err
@@ -116,7 +119,7 @@ func (k checked) check(reply any, least int64) error {
 	if h == nil {
 		return nil // the refusal of a watch
 	}
-	c, e := k.c, k.c.endpoints[k.at]
+	c, e := k.c, k.e
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	known := c.identity.Known

@@ -32,7 +32,7 @@ type Result struct {
 
 // Do carries out a request of a steward, whose leases have a TTL and whose clock is now. See Enter for the requests of that kind.
 func (c *Client) Do(ctx context.Context, r election.Request, ttl time.Duration, now func() election.Time) (Result, error) {
-	a, err := Call(ctx, c, func(ctx context.Context, conn Conn) (res Result, err error) {
+	send := func(ctx context.Context, conn Conn) (res Result, err error) {
 		res.Request, res.Sent = r, now()
 		switch r.Kind {
 		case election.Grant:
@@ -53,7 +53,11 @@ func (c *Client) Do(ctx context.Context, r election.Request, ttl time.Duration, 
 			res.NoLease, err = true, nil
 		}
 		return res, err
-	})
+	}
+	if r.Kind == election.Renew {
+		send = despiteStall(send)
+	}
+	a, err := Call(ctx, c, send)
 	a.Value.Repeated = a.Repeated
 	return a.Value, err
 }

@@ -18,7 +18,7 @@ type renewals struct {
 
 // renew renews a lease at the endpoint, and reports whether it does not exist.
 func (k checked) renew(ctx context.Context, lease int64) (gone bool, err error) {
-	idle := &k.c.endpoints[k.at].renewals
+	idle := &k.e.renewals
 	for r := idle.Swap(nil); ; r = nil {
 		reused := r != nil
 		if !reused {

@@ -23,6 +23,7 @@ func AmongVoters(ctx context.Context, patience time.Duration, log *slog.Logger) 
 }
 
 // Through is AmongVoters with a function that connects only to members of the cluster. So one refusal stands for all.
+// The function makes its socket with network.Dial.
 func Through(ctx context.Context, dial network.DialFunc, patience time.Duration, log *slog.Logger) (*Client, error) {
 	c, err := amongVoters(ctx, dial, patience, log)
 	if err == nil {

@@ -119,7 +119,7 @@ func (c *Client) stream() *watchStream {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.watches == nil || c.watches.ctx.Err() != nil {
-		w, conn := &watchStream{watches: map[int64]*watch{}}, checked{c, c.current}
+		w, conn := &watchStream{watches: map[int64]*watch{}}, c.connTo(c.current)
 		w.ctx, w.cancel = context.WithCancel(c.ctx)
 		w.open = sync.OnceValues(func() (pb.Watch_WatchClient, error) {
 			stream, err := pb.NewWatchClient(conn).Watch(w.ctx, grpc.MaxCallRecvMsgSize(math.MaxInt32))

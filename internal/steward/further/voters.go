@@ -26,7 +26,7 @@ func (p *Process) Client(ctx context.Context, patience time.Duration) (_ *etcdcl
 		p.client, err = etcdclient.AmongVoters(ctx, patience, p.log)
 	} else {
 		p.client, err = etcdclient.Through(ctx, func(dialing context.Context, _, addr string) (net.Conn, error) {
-			return p.tunnel(network.WithDial(dialing, network.DialOf(ctx)), addr)
+			return p.tunnel(dialing, addr)
 		}, patience, p.log)
 	}
 	p.setVoters()

@@ -10,6 +10,11 @@
 // monitor thread, which then polls for a while. That costs more than a small message does. The sockets of
 // package net never block, so their calls need no monitor. Files do block, and must never be used this way.
 //
+// # Stalled connections
+//
+// TCP doubles its pauses while packets are lost. Stalled tells that a connection is in such a pause, and Redial
+// gets a new one as soon as packets pass again.
+//
 // # Direct connections
 //
 // Signs tell whether a TCP connection ends in the kernel of the process that has dialed it.
