@@ -50,6 +50,8 @@ type command struct {
 	chased  bool          // none of them can have missed its SIGKILL
 	overdue bool          // the command has not ended within its grace
 	leaving bool          // a signal has asked the command to end
+	stopped bool          // one of them was SIGTERM
+	yields  bool          // the term gives way
 	claims  bool          // it is to claim its period, once it is fit
 	waits   int           // how many waits have begun
 	exit    error         // the result, unless the loop fails
@@ -111,11 +113,15 @@ func (c *command) signal(sig syscall.Signal) {
 	ends := sig == syscall.SIGTERM || sig == syscall.SIGINT || sig == syscall.SIGQUIT
 	switch {
 	case c.token != 0:
-		if ends {
+		// A deploy makes a master give way and stops it. Many programs abort their shutdown at a second SIGTERM.
+		repeated := sig == syscall.SIGTERM && c.yields && !c.stopped
+		if c.stopped = c.stopped || sig == syscall.SIGTERM; ends {
 			c.leaving, c.excused = true, election.Never // a server closes its port first
 			c.retire()
 		}
-		c.gate.Signal(sig, ends)
+		if !repeated {
+			c.gate.Signal(sig, ends)
+		}
 	case ends || (sig == syscall.SIGHUP && c.terminal): // for a daemon, SIGHUP means reload
 		c.end(&cli.Error{Code: 128 + int(sig)})
 	}
@@ -131,7 +137,7 @@ func (c *command) end(result error) {
 
 // wait prepares for the next term.
 func (c *command) wait() {
-	c.token, c.lost, c.killed, c.chased, c.overdue = 0, false, false, false, false
+	c.token, c.lost, c.killed, c.chased, c.overdue, c.yields = 0, false, false, false, false, false
 	if c.waits > 0 { // contain has started the first gate
 		if err := c.newGate(); err != nil {
 			c.end(err)
@@ -207,15 +213,17 @@ func (c *command) notice(n election.Notice) {
 		c.kill()
 	case c.gate.Ended(): // within its term, or the kernel would have killed this process
 		c.kill()
+	case n.Why == election.Yielded:
+		c.cfg.Log.Info("stopping the command", "election", c.Election, "why", explanations[n.Why])
+		if c.lost, c.yields = true, true; !c.stopped {
+			c.gate.Signal(syscall.SIGTERM, true)
+		}
+		c.killBy(c.now()+min(election.Time(c.cfg.YieldGrace), election.Never), n.Token)
 	default:
 		c.cfg.Log.Warn("stopping the command", "election", c.Election, "why", explanations[n.Why])
 		c.lost = true
 		c.gate.Signal(syscall.SIGTERM, true)
-		grace := c.cfg.Grace
-		if n.Why == election.Yielded {
-			grace = c.cfg.YieldGrace
-		}
-		c.killBy(c.now()+election.Time(grace), n.Token)
+		c.killBy(c.now()+election.Time(c.cfg.Grace), n.Token)
 	}
 }
 

@@ -20,6 +20,7 @@ type history struct {
 	cause string        // why a command's term ends, if the rules do not know; otherwise ""
 
 	warnedAt, warnedOf election.Time // when the log last warned of a margin, and of which
+	quietUntil         election.Time // before then, a lost term is no warning
 
 	lapsed    bool          // the lease before the present one could not be renewed
 	grantedAt election.Time // of the present one
@@ -40,7 +41,6 @@ type story struct {
 
 	token        int64 // of this steward's latest term
 	began, ended election.Time
-	unsure       bool   // when that term was stopped, a renewal was overdue
 	successor    string // when that term was released; "" if there was none
 }
 
@@ -115,9 +115,6 @@ func (h *history) lookUp(lease int64, then func(ttl time.Duration)) {
 
 func (h *history) notice(n election.Notice) {
 	log := h.cfg.Log
-	if n.Kind == election.Released && n.Why == election.Stopping && h.story(n.Election).unsure {
-		n.Why = election.Lapsed
-	}
 	h.cfg.Metrics.notice(n)
 	switch n.Kind {
 	case election.Measured:
@@ -136,8 +133,6 @@ func (h *history) notice(n election.Notice) {
 		log.Info("joined", "group", n.Election, "token", n.Token)
 	case election.Elected:
 		h.elected(n, h.story(n.Election))
-	case election.Stopped:
-		h.story(n.Election).unsure = h.rules.Sure()-h.now() < election.Time(h.cfg.TTL/2)
 	case election.Stayed:
 		if s := h.story(n.Election); s.stayed != n.Token && len(s.queue) > 1 {
 			s.stayed = n.Token
@@ -154,11 +149,16 @@ func (h *history) notice(n election.Notice) {
 		if len(s.queue) > 1 && s.queue[0].Token == n.Token {
 			s.successor = s.queue[1].Value
 		}
-		facts := []any{"election", n.Election, "token", n.Token, "why", cmp.Or(h.cause, h.explain(n.Why)), "lasted", span(s.ended - s.began)}
-		if ranOut := n.Why == election.Lapsed || n.Why == election.Silent || n.Why == election.Stopping; n.Margin != 0 && !ranOut {
+		facts := []any{"election", n.Election, "token", n.Token, "why", cmp.Or(h.cause, h.explain(cmp.Or(n.RanOut, n.Why))), "lasted", span(s.ended - s.began)}
+		if n.Margin != 0 {
 			facts = append(facts, "least_margin", span(n.Margin))
 		}
-		log.Info("term ended", facts...)
+		if (n.RanOut != "" || n.Why == election.Died) && h.now() >= h.quietUntil { // many terms may be lost together
+			h.quietUntil = h.now() + election.Time(h.cfg.TTL)
+			log.Warn("term ended", facts...)
+		} else {
+			log.Info("term ended", facts...)
+		}
 		h.cause = ""
 	}
 }

@@ -1,6 +1,7 @@
 package steward
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"syscall"
@@ -39,7 +40,7 @@ func NewMetrics(ttl time.Duration) *Metrics {
 		}, []string{"reason"}),
 		margins: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "veche_elect_margin_seconds", Buckets: buckets,
-			Help: "By how much a pause could have been longer without ending a term. A master records the least margin of each TTL.",
+			Help: "By how much a pause could have been longer without ending a term. A master records the least margin of each TTL, and 0 for a term that runs out.",
 		}),
 	}
 	setting := prometheus.NewGauge(prometheus.GaugeOpts{Name: "veche_elect_ttl_seconds", Help: "The TTL of this candidate."})
@@ -57,7 +58,10 @@ func (m *Metrics) notice(n election.Notice) {
 		m.terms.Inc()
 	case election.Released:
 		m.terms.Dec()
-		m.ended.WithLabelValues(string(n.Why)).Inc()
+		m.ended.WithLabelValues(string(cmp.Or(n.RanOut, n.Why))).Inc()
+		if n.RanOut != "" {
+			m.margins.Observe(0)
+		}
 	case election.Measured:
 		m.margins.Observe(time.Duration(n.Margin).Seconds())
 	}

@@ -34,7 +34,7 @@ func (l *LogLines) Write(lines []byte) (int, error) {
 }
 
 // Logger returns a logger that writes the lines log, and waits for the pipe. It has the level of
-// the fallback, which gets the records once the application is gone.
+// the fallback, which gets the warnings and errors once the application is gone.
 func (l *LogLines) Logger(fallback *slog.Logger) *slog.Logger {
 	return slog.New(logHandler{Handler: fallback.Handler(), lines: l})
 }
@@ -62,6 +62,9 @@ func (h logHandler) Handle(ctx context.Context, r slog.Record) error {
 		if _, err := h.lines.Write(election.AppendLine(nil, words...)); err == nil {
 			return nil
 		}
+	}
+	if r.Level < slog.LevelWarn { // the application's logger would hide it by default
+		return nil
 	}
 	return h.Handler.Handle(ctx, r)
 }

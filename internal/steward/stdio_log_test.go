@@ -14,7 +14,8 @@ func TestLogLines_LogEachRecordOnce(t *testing.T) {
 	log.Debug("hidden")
 	log.Warn("one line", "master", "b\nvalid 1 9", "empty", "")
 	lines.abandon()
-	log.Info("last")
+	log.Info("routine")
+	log.Warn("last")
 	if want := "log warn one%20line candidate a master b%0Avalid%201%209 empty %\n"; pipe.String() != want {
 		t.Errorf("the application got %q, want %q", &pipe, want)
 	}

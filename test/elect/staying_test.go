@@ -116,6 +116,10 @@ func TestMaster_OutlastsPauses(t *testing.T) {
 			a.MustLog(warning, "margin=")
 			master.Say("done job %d", master.held.Token)
 			a.MustLog("term ended", "least_margin=")
+			winAndKeep(bed, all[0].App())
+			if a.MustLog("WARN", "term ended", "read no request"); stewardMetric(bed, a, `veche_elect_terms_ended_total{reason="silent"}`) != "1" {
+				bed.Error("a term that has run out is not counted")
+			}
 		})
 	}
 }

@@ -38,9 +38,13 @@ func TestYield_GivesACommandTime(t *testing.T) {
 	third.Out.Expect("runs")
 	fourth := stubborn("--priority=4")
 	third.Out.Expect("deaf")
+	third.Signal(syscall.SIGTERM) // as a deploy does
 	proxy.Cut(loopback.Link{From: "client", To: "server"})
 	third.Log.Await("was killed")
-	fourth.Out.Expect("runs")
+	third.Log.Await("WARN", "term ended", "could not be renewed")
+	if fourth.Out.Expect("runs"); strings.Count(third.Out.String(), "deaf") != 1 {
+		t.Errorf("the command has got SIGTERM again:\n%s", third.Out.String())
+	}
 }
 
 // Goal: commands, which each know one election, spread over machines, also after one has returned.

@@ -71,6 +71,7 @@ type Notice struct {
 	Token, Lease int64
 	Why          Reason // of Stopped, Overdue, Released and LeaseLost
 	Margin       Time   // of Measured, and of Released if the term has had one
+	RanOut       Reason // of Released: Lapsed if a renewal has come too late, Silent if an ask has, and otherwise ""
 }
 
 // Output is what the caller of Steward.Step must do, the notices first.

@@ -14,7 +14,6 @@ type margins struct {
 func (s *Steward) postpone(now Time, t *term, to Time) {
 	margin, m := t.endsAt-now, &s.margins
 	if t.endsAt != 0 && margin <= 0 { // it is too late, and the application is about to say so
-		t.margin = 1
 		return
 	}
 	if to > now {
@@ -26,11 +25,35 @@ func (s *Steward) postpone(now Time, t *term, to Time) {
 	if m.least == 0 {
 		m.since = now
 	}
+	falls := margin < m.least // so the term may yet run out
 	t.margin, m.least = lesser(t.margin, margin), lesser(m.least, margin)
-	if now >= m.since+s.cfg.TTL {
-		s.notify(Notice{Kind: Measured, Margin: m.least})
-		m.least = 0
+	if now >= m.since+s.cfg.TTL && !falls {
+		s.reportMargin()
 	}
+}
+
+func (s *Steward) reportMargin() {
+	s.notify(Notice{Kind: Measured, Margin: s.margins.least})
+	s.margins.least = 0
+}
+
+// judge records whether a term that ends has run out, and for want of what. The line stopping does not say so.
+func (s *Steward) judge(now Time, t *term) {
+	switch late := t.why == Stopping && t.endsAt != 0 && t.endsAt-now < s.cfg.TTL/8; {
+	case t.ranOut != "":
+		return
+	case s.cfg.Command && t.why == Yielded && !t.done && now >= s.KillAt():
+		t.ranOut = Lapsed
+	case t.stopped || t.clearBy != 0: // it was judged then
+		return
+	case t.why == Lapsed, late && s.lease.sure-now < s.cfg.TTL/2:
+		t.ranOut = Lapsed
+	case t.why == Silent, late:
+		t.ranOut = Silent
+	default:
+		return
+	}
+	t.margin, s.margins.least = 0, 0
 }
 
 // postponeCommands is postpone for the terms that get no promises.

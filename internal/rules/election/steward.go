@@ -275,6 +275,9 @@ func (s *Steward) Step(now Time) Output {
 		s.stepKnocks(now)
 	}
 	s.stepLease(now, needed)
+	if s.margins.least != 0 && !s.Leading() {
+		s.reportMargin()
+	}
 	out := s.out
 	s.out = Output{}
 	return out

@@ -204,3 +204,24 @@ func TestMargin_IsWhatAPauseHasLeft(t *testing.T) {
 		}
 	}
 }
+
+// Goal: a term that has run out has no margin, and a cause. Method: the application says stopping and done at once.
+func TestMargin_TellsWhyATermHasRunOut(t *testing.T) {
+	for _, want := range []Reason{"", Silent, Lapsed} {
+		s := elected(t, false)
+		for now := 100 * ms; now <= 1500*ms; now += 100 * ms {
+			if want != Silent || now == 100*ms {
+				s.Ask(now)
+			}
+			if want != Lapsed {
+				renewed(s, now)
+			}
+		}
+		s.Stopping("job", 5)
+		s.Done("job", 5)
+		got := s.Step(1570 * ms).Notices
+		if ranOut := want != ""; got[0].RanOut != want || (got[0].Margin == 0) != ranOut || (len(got) == 1) != ranOut {
+			t.Errorf("got %+v, want the cause %q", got, want)
+		}
+	}
+}

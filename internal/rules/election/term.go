@@ -15,6 +15,7 @@ type term struct {
 	yieldBy      Time   // when it is stopped, if it gives way; otherwise 0
 	endsAt       Time   // when its job is told to end, unless that is postponed; 0 before the job can start
 	margin       Time   // the least that it has had; 0 before the first
+	ranOut       Reason // see Notice
 
 	stopped  bool // the application was sent stop
 	warned   bool // with the reason Deleted
@@ -80,7 +81,8 @@ func (s *Steward) stepTerm(now Time, e *seat, away Reason) {
 	if t.yielding() && s.due(now, t.yieldBy) {
 		t.stop(Yielded)
 	}
-	notice := Notice{Election: e.name, Token: t.token, Lease: t.lease, Why: t.why, Margin: t.margin}
+	s.judge(now, t)
+	notice := Notice{Election: e.name, Token: t.token, Lease: t.lease, Why: t.why, Margin: t.margin, RanOut: t.ranOut}
 	notify := func(kind NoticeKind) { notice.Kind = kind; s.notify(notice) }
 	if t.why != "" && !t.done && (!t.stopped || (t.why == Deleted && !t.warned)) {
 		t.stopped, t.warned = true, t.why == Deleted

@@ -29,8 +29,10 @@ func (e *electCall) checkTurns(fs *pflag.FlagSet) error {
 		return cli.Usagef("--%s is for a command, and cannot be combined with --stdio", forCommands[at])
 	case e.Rank.Priority < 0:
 		return cli.Usagef("--priority is %d; it must be 0 or more", e.Rank.Priority)
-	case fs.Changed("crash-pause") && c.CrashPause <= 0, e.YieldGrace <= 0:
-		return cli.Usagef("--crash-pause and --yield-grace must be positive times, like 5s")
+	case fs.Changed("crash-pause") && c.CrashPause <= 0:
+		return cli.Usagef("--crash-pause must be a positive time, like 5s")
+	case e.YieldGrace <= 0:
+		return cli.Usagef("--yield-grace must be a positive time, like 30s")
 	case fs.Changed("once-per") && (c.OncePer < time.Second || c.OncePer%time.Second != 0):
 		return cli.Usagef("--once-per is %v; it must be whole seconds, like 1m or 24h", c.OncePer)
 	case c.OncePer != 0 && (fs.Changed("peers") || fs.Changed("join")):

@@ -18,7 +18,7 @@ report(Line) ->
 
 %% @doc Returns the term whose end a line tells, and what it adds to the event `term_ended'.
 -spec term_end(binary()) -> {{Key :: binary(), Token :: integer()}, details()} | none.
-term_end(<<"log info term%20ended ", Rest/binary>>) ->
+term_end(<<"log ", _InfoOrWarn:4/binary, " term%20ended ", Rest/binary>>) ->
     case pairs(veche_line:decode(Rest)) of
         #{<<"election">> := Key, <<"token">> := Token} = Details ->
             {{Key, veche_line:number(Token)}, maps:with([<<"why">>, <<"least_margin">>], Details)};
