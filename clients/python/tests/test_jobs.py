@@ -128,6 +128,19 @@ class Once(Pair):
             self.assertRaisesRegex(TypeError, "use aonce", self.b.once, self.name, lambda _: unawaited)
         self.assertTrue(self.once(self.b, repr))
 
+    def test_completed_after_close(self) -> None:
+        """Goal: work that was told to end can count, unless its term is lost. Method: depose, then close."""
+
+        def work(term: veche.Term) -> object:
+            ends.pop(0)()
+            self.assertTrue(term.ended.wait(HANG))
+            return veche.COMPLETED
+
+        ends = [lambda: self.a.depose(self.name), self.a.close]
+        self.assertRaises(veche.Deposed, self.once, self.a, work)
+        self.assertTrue(self.once(self.a, work))
+        self.assertFalse(self.once(self.b, self.fail))
+
     def test_answers(self) -> None:
         """Goal: no answer causes a silent second run, or a wait beyond the term. Method: script them."""
         for answers, runs, outcome in [
@@ -151,10 +164,22 @@ class Once(Pair):
 
 class OnceInTasks(Once):
     def once(self, steward: veche.Steward, work: Callable[[veche.Term], object]) -> bool:
-        async def task(term: veche.Term) -> None:
-            work(term)
+        async def task(term: veche.Term) -> object:
+            return work(term)
 
         return asyncio.run(steward.aonce(self.name, task, timeout=HANG))
+
+    def test_completed_after_cancellation(self) -> None:
+        """Goal: work that catches its cancellation can count. Method: it is asked to end by close."""
+
+        async def work(_: veche.Term) -> object:
+            self.a.close()
+            with self.assertRaises(asyncio.CancelledError):
+                await asyncio.sleep(HANG)
+            return veche.COMPLETED
+
+        self.assertTrue(asyncio.run(self.a.aonce(self.name, work)))
+        self.assertFalse(self.once(self.b, self.fail))
 
     def test_cancelled_while_recording(self) -> None:
         """Goal: finished work is recorded all the same. Method: its last step cancels the task."""

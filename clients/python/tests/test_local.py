@@ -68,6 +68,22 @@ class Local(unittest.TestCase):
             with self.assertRaisesRegex(veche.Refused, f"--local .*--{flag}"):
                 veche.Steward(local=True, **{flag: value})
 
+    def test_settings_as_strings(self) -> None:
+        """Goal: no text turns on what it says is off. Method: give each setting to a scripted steward."""
+        with scripted() as program:
+
+            def flags(name: str, value: object) -> list[str]:
+                with veche.Steward(program=program, **{name: value}) as steward:
+                    return steward._command[3:]
+
+            for name in ("local", "ephemeral", "kill_overdue"):
+                for value in ("false", "False", "0", "no", "off", "None", " ", b"false"):
+                    self.assertRaisesRegex(TypeError, f"{name} must be True or False", flags, name, value)
+                for value in ("true", "Yes", "1", 1, "", 0, None):
+                    self.assertEqual(flags(name, value), ["--" + name.replace("_", "-")] if value else [])
+            for name in ("ttl", "grace", "yield_grace", "dns_delay"):
+                self.assertRaisesRegex(TypeError, f"{name} must be a number of seconds", flags, name, "4")
+
     def test_warning_without_settings(self) -> None:
         """Goal: the steward's warning reaches the user. Method: a script logs that it got no settings."""
         with scripted() as program:

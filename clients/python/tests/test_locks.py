@@ -136,6 +136,7 @@ class Locks(unittest.TestCase):
                 for how in (take, take_in_task):
                     hasty = self.pool.submit(how, self.steward.lead(self.name, timeout=timeout))
                     self.assertRegex(str(hasty.exception(HANG)), "still waiting" if timeout else "is ahead")
+                    self.assertIs(type(hasty.exception()), TimeoutError if timeout else veche.Busy)
             self.assertRaises(asyncio.CancelledError, self.pool.submit(asyncio.run, cancelled()).result, HANG)
             self.assertEqual(self.steward.status().elections[self.name], veche.Election(True, term.token, 1))
         self.assert_rising(term.token, patient)
@@ -146,7 +147,7 @@ class Locks(unittest.TestCase):
         self.assert_rising(*(how(lock) for how in (take, take_in_task) * 10))
         with self.start(name="b").lead(self.name):
             for how in (take, take_in_task):
-                self.assertRaisesRegex(TimeoutError, "another candidate is ahead", how, lock)
+                self.assertRaisesRegex(veche.Busy, "another candidate is ahead", how, lock)
             await_queue(self.steward, self.name, "b")
         await_queue(self.steward, self.name)
         take(lock)
@@ -166,7 +167,8 @@ class Locks(unittest.TestCase):
         """Goal: an attempt ends after the TTL. Method: nothing listens at the endpoint."""
         lock = self.start(endpoints=os.environ["CLIENT"], ttl=1).lead(self.name, timeout=0)
         with mock.patch("veche._queue._ATTEMPT_MIN", 0.1):
-            self.assertRaisesRegex(TimeoutError, "after 1.0 s", take, lock)
+            error = self.pool.submit(take, lock).exception(HANG)
+        self.assertEqual(repr(error), "TimeoutError('still waiting after 1.0 s')")
 
     def test_close_ends_all_waits(self) -> None:
         """Goal: close strands nobody. Method: the waiters end while the holder still runs."""

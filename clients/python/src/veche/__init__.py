@@ -5,8 +5,9 @@ election is valid at any instant, provided that the rates of clocks differ by le
 that no other client deletes the master's key or lease. Start reading with Steward.
 """
 
-from ._errors import Closed, Deposed, Error, OutcomeUnknown, Refused
+from ._errors import Busy, Closed, Deposed, Error, OutcomeUnknown, Refused
 from ._feed import Feed, Member, View
+from ._once import COMPLETED
 from ._queue import Campaign, Membership
 from ._ready import Readiness
 from ._status import Election, Status
@@ -14,6 +15,8 @@ from ._steward import Steward
 from ._term import Term
 
 __all__ = [
+    "COMPLETED",
+    "Busy",
     "Campaign",
     "Closed",
     "Deposed",

@@ -2,7 +2,7 @@
 
 
 class Error(Exception):
-    """The base of the other exceptions; itself, a steward that could not be started."""
+    """The base of the other exceptions but Busy; itself, a steward that could not be started."""
 
 
 class Refused(Error):
@@ -15,6 +15,10 @@ class Deposed(Error):
 
 class OutcomeUnknown(Error):
     """A write may or may not have taken effect."""
+
+
+class Busy(TimeoutError):
+    """With a timeout of 0, another candidate, thread or task holds the election or waits for it."""
 
 
 class Closed(Error):

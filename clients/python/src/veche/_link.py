@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 
 from . import _overdue
 from ._bind import Binding
-from ._errors import Deposed, Error, OutcomeUnknown, Refused
+from ._errors import Busy, Deposed, Error, OutcomeUnknown, Refused
 from ._hold import Holder
 from ._process import Process
 from ._programs import Programs
@@ -166,7 +166,7 @@ class Link:
         elif verb == "yield" and (held := self.terms.get(args[0])) and held.token == int(args[1]):
             held.dismiss()
         elif verb == "busy":
-            self._busy(args[0], "another candidate is ahead")
+            self._give_up(args[0], Busy("another candidate is ahead"))
         elif verb == "log":
             self.state.log.relay(args[0], args[1], args[2:])
         elif verb == "joined" and (entry := self.state.entries.get(args[0])):
@@ -203,9 +203,9 @@ class Link:
         elif verb == "error" and args[:2] == ["unknown line", "get"]:
             self._refused(args[1], args[2], Refused(_TOO_OLD_TO_GET))
         elif verb == "error" and args[:2] == ["unknown line", "try"]:
-            self._busy(args[2], "the program veche is too old for a timeout of 0")
+            self._give_up(args[2], TimeoutError("the program veche is too old for a timeout of 0"))
         elif verb == "error" and args[1] == "try":
-            self._busy(args[2], args[0])
+            self._give_up(args[2], TimeoutError(args[0]))
         elif verb == "error":
             self._refused(args[1], args[2], Refused(args[0]))
         elif verb == "fatal":
@@ -256,9 +256,9 @@ class Link:
         self.attempts[entry.attempt] = entry
         self.process.send("try", entry.attempt, entry.line[1])
 
-    def _busy(self, number: str, why: str) -> None:
+    def _give_up(self, number: str, why: TimeoutError) -> None:
         if (entry := self.attempts.pop(number, None)) and not entry.held:
-            entry.cancel(TimeoutError(why))
+            entry.cancel(why)
 
     def _elected(self, name: str, token: int) -> None:
         entry = self.state.entries.get(name)

@@ -8,7 +8,12 @@ from collections.abc import Awaitable, Callable
 
 from ._errors import Deposed, OutcomeUnknown
 from ._link import Request
+from ._queue import Campaign
 from ._term import Term
+
+# What work returns to say that it is complete although it was told to end. True would not do, since
+# interrupted work can return that by accident, as the result of term.ended.wait.
+COMPLETED = object()
 
 
 def run(term: Term, work: Callable[[Term], object]) -> bool:
@@ -20,30 +25,35 @@ def run(term: Term, work: Callable[[Term], object]) -> bool:
     result = work(term)
     if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
         raise TypeError(f"the work has only returned a {type(result).__name__}; use aonce for a coroutine")
-    _check(term)
+    _check(term, result)
     changed.wait(_recording(term))
     return True
 
 
-async def run_async(term: Term, work: Callable[[Term], Awaitable[object]]) -> bool:
-    """Carry out Steward.aonce within a term."""
-    changed = term._held.entry.changed
-    if (await changed.wait_async(_reading(term))).value is not None:
-        return False
-    _check(term)
-    await work(term)
-    _check(term)
-    recorded = _recording(term)
+async def run_async(campaign: Campaign, work: Callable[[Term], Awaitable[object]]) -> bool:
+    """Carry out Steward.aonce."""
+    record = None
     try:
-        await changed.wait_async(recorded)
-    except asyncio.CancelledError:
-        await changed.wait_async(recorded)  # the release could overtake the write
-        raise
+        async with campaign as term:
+            changed = term._held.entry.changed
+            if (await changed.wait_async(_reading(term))).value is not None:
+                return False
+            _check(term)
+            _check(term, await work(term))
+            recorded = _recording(term)
+            try:
+                await changed.wait_async(recorded)
+            except asyncio.CancelledError:
+                record = await changed.wait_async(recorded)  # the release could overtake the write
+                raise
+    except Deposed:
+        if not record:
+            raise
     return True
 
 
-def _check(term: Term) -> None:
-    if not term.valid() or term.ended.is_set():
+def _check(term: Term, result: object = None) -> None:
+    if not term.valid() or (term.ended.is_set() and result is not COMPLETED):
         raise Deposed("the term has ended before the work was complete")
 
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeVar
 
 from ._calls import Calls
-from ._errors import Closed, Error
+from ._errors import Busy, Closed, Error
 from ._log import Log
 from ._ready import CLOSED, Probes
 from ._signal import Flag, Signal
@@ -170,7 +170,7 @@ class State:
                 f"this thread or task is already in the queue {name!r}, and would wait forever"
             )
         if entry.hasty:
-            raise TimeoutError("another thread or task is ahead")
+            raise Busy("another thread or task is ahead")
         self.waiting.setdefault(name, OrderedDict())[entry] = None
 
     def leave(self, entry: Entry) -> None:

@@ -8,7 +8,7 @@ import os
 import sys
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 
-from . import _executable, _fork, _line, _master, _once, _status
+from . import _executable, _fork, _line, _master, _once, _settings, _status
 from ._errors import Closed
 from ._feed import Feed, Member
 from ._queue import Campaign, Membership
@@ -75,6 +75,9 @@ class Steward:
     ) -> None:
         if isinstance(args, str):
             raise TypeError("args must be a sequence of strings, not one string")
+        local = _settings.switch("local", local)
+        ephemeral = _settings.switch("ephemeral", ephemeral)
+        kill_overdue = _settings.switch("kill_overdue", kill_overdue)
         if not isinstance(peers, str):
             peers = ",".join(f"{voter}={address}" for voter, address in (peers or {}).items())
         flags = {
@@ -85,14 +88,14 @@ class Steward:
             "listen-client": listen_client,
             "join": (join if isinstance(join, str) else ",".join(join)) or None,
             "expect": expect,
-            "dns-delay": None if dns_delay is None else f"{dns_delay:f}s",
+            "dns-delay": _settings.duration("dns_delay", dns_delay),
             "data-dir": None if data_dir is None else os.fspath(data_dir),
             "tls": None if tls is None else os.fspath(tls),
             "secret-file": None if secret_file is None else os.fspath(secret_file),
             "user": user,
-            "ttl": None if ttl is None else f"{ttl:f}s",
-            "grace": None if grace is None else f"{grace:f}s",
-            "yield-grace": None if yield_grace is None else f"{yield_grace:f}s",
+            "ttl": _settings.duration("ttl", ttl),
+            "grace": _settings.duration("grace", grace),
+            "yield-grace": _settings.duration("yield_grace", yield_grace),
         }
         self._command = [
             _executable.find(program),
@@ -127,8 +130,8 @@ class Steward:
 
         The block is the job. It must be left when Term.ended is set; `async with` cancels it then,
         and raises Deposed. A wait of more than timeout seconds raises TimeoutError. A timeout of 0 takes
-        a free election: it waits for no other candidate, but for the cluster's answer, for up to 5 s or
-        one TTL if that is longer. Observers see value, by default that of the steward.
+        a free election, and raises the subclass Busy for another. It waits only for the cluster's answer, for
+        up to 5 s or one TTL if that is longer. Observers see value, by default that of the steward.
 
         Threads and tasks that lead the same election get one term each, in the order of their arrival.
         One that would wait for itself gets a RuntimeError.
@@ -143,9 +146,10 @@ class Steward:
     def once(self, name: str, work: Callable[[Term], object], *, timeout: float | None = None) -> bool:
         """Call work in a term of an election, unless it has been completed. Report whether this call did it.
 
-        Work is complete if it returns before Term.ended is set. That is recorded in the key name + ".done"
-        before the next term begins. If the term ends first, the call raises Deposed. Then, and after an
-        exception or a crash, the next caller may run the work again. timeout is as in lead.
+        Work is complete if it returns before Term.ended is set, or returns COMPLETED in a term that is not
+        lost. That is recorded in the key name + ".done" before the next term begins. Otherwise the call
+        raises Deposed. Then, and after an exception or a crash, the next caller may run the work again.
+        timeout is as in lead.
         """
         with self.lead(name, timeout=timeout) as term:
             return _once.run(term, work)
@@ -154,8 +158,7 @@ class Steward:
         self, name: str, work: Callable[[Term], Awaitable[object]], *, timeout: float | None = None
     ) -> bool:
         """Like once, for a coroutine function. The work is cancelled when its term ends."""
-        async with self.lead(name, timeout=timeout) as term:
-            return await _once.run_async(term, work)
+        return await _once.run_async(self.lead(name, timeout=timeout), work)
 
     def join(self, name: str, value: str | None = None, *, timeout: float | None = None) -> Membership:
         """Return a context manager within which this process is a member of a group.
