@@ -64,7 +64,7 @@ func (e erlangNodes) lock() {
 	a.is(attempts, "[{ok,got}]")
 	a.is(`Shell = self(), Holder = spawn(fun() -> veche:trans(invoice, fun() -> Shell ! held, veche_trees:stubborn() end, 0) end),
 		receive held -> register(holder, Holder) end`, "true")
-	b.is(attempts, "[{error,timeout}]")
+	b.is(attempts, "[{error,busy},{error,timeout}]")
 	b.is(`erpc:call(a@localhost, veche, resign, [invoice]),
 		veche:trans(invoice, fun() -> erpc:call(a@localhost, erlang, whereis, [holder]) end, infinity)`, "{ok,undefined}")
 }

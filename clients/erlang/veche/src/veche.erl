@@ -148,8 +148,11 @@ with_lock(Name, Fun, Timeout) when is_function(Fun, 1), ?IS_TIMEOUT(Timeout) ->
 %% <em>If the term ends while `Fun' runs, the caller is killed</em>, even if it traps exits. It gets no signal or
 %% message once this call has returned. The processes and programs that `Fun' starts are not killed.
 %% After `{error, lost}', the term has ended before `Fun' could begin.
+%%
+%% Two errors replace `timeout': `busy' if `Timeout' is 0 and the lock is taken, and `deadlock' if the caller holds it.
 -spec trans(name(), fun(() -> Result) | fun((mandate()) -> Result), timeout()) ->
-    {ok, Result} | {error, timeout | lost | {refused, binary()} | {already_started, pid()} | {not_started, veche}}.
+    {ok, Result}
+    | {error, timeout | busy | deadlock | lost | {refused, binary()} | {already_started, pid()} | {not_started, veche}}.
 trans(Name, Fun, Timeout) when is_function(Fun, 0) ->
     trans(Name, fun(_Term) -> Fun() end, Timeout);
 trans(Name, Fun, Timeout) when is_function(Fun, 1), ?IS_TIMEOUT(Timeout) ->

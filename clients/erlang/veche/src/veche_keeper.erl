@@ -9,7 +9,7 @@
 
 -behaviour(gen_server).
 
--export([start/1, outcome/2, begin_term/2, end_term/3, await_end/2, leave/2, give_up/1, respecified/2, name/3]).
+-export([start/1, outcome/2, begin_term/2, end_term/3, await_end/2, leave/2, give_up/2, respecified/2, name/3]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -export_type([plan/0, lock/0, outcome/0]).
@@ -36,7 +36,7 @@
 %% A lock leaves after its first term. An attempt also leaves if it would have to wait.
 -type lock() :: #{attempt := boolean(), seat := veche_seat:t() | none}.
 %% Why the candidate has left the election.
--type outcome() :: {exit, term()} | ignore | gave_up | {refused, binary()} | {already_started, pid()}.
+-type outcome() :: {exit, term()} | ignore | {gave_up, busy | timeout} | {refused, binary()} | {already_started, pid()}.
 
 -record(job, {
     term :: veche_term:t(),
@@ -117,8 +117,8 @@ await_end(Keeper, Term) ->
 leave(Keeper, Outcome) -> gen_server:cast(Keeper, {leave, Outcome}).
 
 %% @doc Leaves the election, unless a job has begun.
--spec give_up(pid()) -> ok.
-give_up(Keeper) -> gen_server:cast(Keeper, give_up).
+-spec give_up(pid(), busy | timeout) -> ok.
+give_up(Keeper, Why) -> gen_server:cast(Keeper, {give_up, Why}).
 
 %% @doc Reports that a process has made a child specification for the keeper's election.
 -spec respecified(pid(), By :: pid()) -> ok.
@@ -178,8 +178,8 @@ handle_cast({leave, Outcome}, S) ->
 handle_cast(abort, #state{job = Job} = S) ->
     _ = Job =:= undefined orelse veche_term:revoke(Job#job.term),
     advance(shut_down(shutdown, S#state{outcome = ignore}));
-handle_cast(give_up, #state{job = undefined} = S) ->
-    advance(S#state{outcome = gave_up});
+handle_cast({give_up, Why}, #state{job = undefined} = S) ->
+    advance(S#state{outcome = {gave_up, Why}});
 handle_cast({respecified, Supervisor}, #state{plan = #{supervisor := Supervisor}} = S) ->
     {Keeper, Fetch} = {self(), fetcher(S)},
     {_, Monitor} = spawn_monitor(fun() -> Keeper ! {changes, Fetch()} end),

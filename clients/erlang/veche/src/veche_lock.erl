@@ -20,17 +20,45 @@
     seat = none :: veche_seat:t() | none
 }).
 
+%% @doc Runs the function in a process of its own. Released callers know only `timeout' for a lock that is taken.
 -spec run(veche:name(), binary(), fun((veche:mandate()) -> Result), timeout()) -> {ok, Result} | {error, term()}.
 run(Name, Key, Fun, Timeout) ->
-    Ref = make_ref(),
-    _ = start_agent(Ref, #lock{name = Name, key = Key, job = Fun, timeout = Timeout}),
-    receive
-        {Ref, _, process, _, Reason} -> result(Ref, Reason)
+    case unless_held(fun apart/1, #lock{name = Name, key = Key, job = Fun, timeout = Timeout}) of
+        {error, Why} when Why =:= busy; Why =:= deadlock -> {error, timeout};
+        Result -> Result
     end.
 
 %% @doc Like {@link run/4}, in the calling process.
 -spec run_here(veche:name(), binary(), fun((veche:mandate()) -> Result), timeout()) -> {ok, Result} | {error, term()}.
 run_here(Name, Key, Fun, Timeout) ->
+    unless_held(fun here/1, #lock{name = Name, key = Key, job = Fun, timeout = Timeout}).
+
+%% A process has a mark in its dictionary while it runs a lock's function. A copy in another process does not count.
+-spec unless_held(fun((#lock{}) -> Result), #lock{}) -> Result | {error, deadlock}.
+unless_held(Run, #lock{key = Key, job = Fun} = Lock) ->
+    Marked = fun(Term) ->
+        put({?MODULE, Key}, self()),
+        try
+            Fun(Term)
+        after
+            erase({?MODULE, Key})
+        end
+    end,
+    case get({?MODULE, Key}) =:= self() of
+        true -> {error, deadlock};
+        false -> Run(Lock#lock{job = Marked})
+    end.
+
+-spec apart(#lock{}) -> {ok, term()} | {error, term()}.
+apart(Lock) ->
+    Ref = make_ref(),
+    _ = start_agent(Ref, Lock),
+    receive
+        {Ref, _, process, _, Reason} -> result(Ref, Reason)
+    end.
+
+-spec here(#lock{}) -> {ok, term()} | {error, term()}.
+here(#lock{job = Fun} = Lock) ->
     Ref = make_ref(),
     Alias = alias([reply]),
     Seat = veche_seat:new(),
@@ -40,7 +68,7 @@ run_here(Name, Key, Fun, Timeout) ->
             Ref -> ok
         end
     end,
-    {Agent, Monitor} = start_agent(Ref, #lock{name = Name, key = Key, job = StandIn, timeout = Timeout, seat = Seat}),
+    {Agent, Monitor} = start_agent(Ref, Lock#lock{job = StandIn, seat = Seat}),
     receive
         {Ref, Job, Term} ->
             %% The function may read the mailbox.
@@ -125,7 +153,7 @@ watch(Keeper, Outcome) ->
         {outcome, Returned} ->
             watch(Keeper, Returned);
         late ->
-            veche_keeper:give_up(Keeper),
+            veche_keeper:give_up(Keeper, timeout),
             watch(Keeper, Outcome);
         {caller, _, process, _, _} ->
             veche_keeper:leave(Keeper, ignore),
@@ -136,7 +164,7 @@ watch(Keeper, Outcome) ->
             watch(Keeper, Outcome)
     end.
 
-ended(gave_up, _Outcome) -> {error, timeout};
+ended({gave_up, Why}, _Outcome) -> {error, Why};
 ended({refused, Text}, _Outcome) -> {error, {refused, Text}};
 ended({already_started, Pid}, _Outcome) -> {error, {already_started, Pid}};
 %% A signal has ended the function's process, as it would have ended the caller.

@@ -332,10 +332,9 @@ words([<<"stop">>, Name, Token, Reason | _], S) ->
 words([<<"yield">>, Name, Token | _], S) ->
     update(Name, fun(E) -> yielding(veche_line:number(Token), E, S) end, S);
 words([<<"busy">>, N | _], S) ->
-    _ = [veche_keeper:give_up(K) || #election{attempt = A, keeper = K} <- maps:values(S#state.elections), A =:= N],
-    S;
+    each(fun(E, _) -> give_up(N, busy, E) end, S);
 words([<<"error">>, _Text, <<"try">>, N | _], S) ->
-    words([<<"busy">>, N], S);
+    each(fun(E, _) -> give_up(N, timeout, E) end, S);
 words([Verb | _] = Words, S) when Verb =:= <<"ready">>; Verb =:= <<"unready">> ->
     veche_health:answered(Words),
     S;
@@ -400,6 +399,11 @@ attempt(#election{lock = #{attempt := true}, entry = [Name | _]} = E, S) ->
     write(['try', N, Name], S),
     E#election{attempt = N};
 attempt(E, _S) ->
+    E.
+
+-spec give_up(binary(), busy | timeout, #election{}) -> #election{}.
+give_up(Attempt, Why, E) ->
+    _ = E#election.attempt =:= Attempt andalso veche_keeper:give_up(E#election.keeper, Why),
     E.
 
 promised(Deadline, #election{job = {running, Term}} = E, _S) ->

@@ -17,7 +17,7 @@ start_link() ->
 
 %% @doc Waits for the caller's turn. The caller keeps its turn, or its place, until it exits.
 %% With a timeout of 0, it gets the turn only if no other process has or awaits it.
--spec take(binary(), timeout()) -> ok | {error, timeout | {not_started, veche}}.
+-spec take(binary(), timeout()) -> ok | {error, busy | timeout | {not_started, veche}}.
 take(Key, Timeout) ->
     try
         case Timeout of
@@ -34,11 +34,11 @@ init([]) ->
     {ok, #{}}.
 
 -spec handle_call({take | attempt, binary()}, gen_server:from(), state()) ->
-    {reply, ok | {error, timeout}, state()} | {noreply, state()}.
+    {reply, ok | {error, busy}, state()} | {noreply, state()}.
 handle_call({attempt, Key}, From, Queues) ->
     %% The exit of the previous taker may not have been reported yet.
     case lists:any(fun({Pid, _}) -> is_process_alive(Pid) end, maps:get(Key, Queues, [])) of
-        true -> {reply, {error, timeout}, Queues};
+        true -> {reply, {error, busy}, Queues};
         false -> handle_call({take, Key}, From, Queues)
     end;
 handle_call({take, Key}, {Pid, _} = From, Queues) ->

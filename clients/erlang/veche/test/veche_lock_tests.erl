@@ -17,6 +17,7 @@ all_test_() ->
         fun caller_does_not_return_from_a_lost_lock/0,
         fun caller_that_has_left_is_spared/0,
         fun attempt_takes_only_a_free_lock/0,
+        fun nested_call_fails_at_once/0,
         fun lock_does_not_give_way/0
     ]).
 
@@ -103,23 +104,33 @@ attempt_takes_only_a_free_lock() ->
         N
     end,
     Free = fun(_) -> elect(job, 1, ?HOUR), left(job, 1) end,
-    Cases = [
+    Cases = fun(Busy) -> [
         {Free, {ok, 1}},
-        {fun(N) -> send([busy, N]), expect([withdraw, job]) end, {error, timeout}},
+        {fun(N) -> send([busy, N]), expect([withdraw, job]) end, {error, Busy}},
         {fun(N) -> send([error, <<"unknown line">>, 'try', N]), expect([withdraw, job]) end, {error, timeout}},
+        {fun(_) -> agent() ! late, expect([withdraw, job]) end, {error, timeout}},
         {fun(_) -> gen_tcp:close(get(steward)), veche_fake:accept(), Free(Asked()) end, {ok, 1}}
-    ],
+    ] end,
     quiet(),
     [
         begin
             Caller = caller(fun() -> veche:Lock(job, fun veche:token/1, 0) end),
             N = Asked(),
-            ?assertEqual({error, timeout}, veche:Lock(job, fun() -> ok end, 0)),
+            ?assertEqual({error, Busy}, veche:Lock(job, fun() -> ok end, 0)),
             Answer(N),
             ?assertEqual({Caller, Expected, {messages, []}}, ?await({Caller, _, _}))
         end
-     || Lock <- [with_lock, trans], {Answer, Expected} <- Cases
+     || {Lock, Busy} <- [{with_lock, timeout}, {trans, busy}], {Answer, Expected} <- Cases(Busy)
     ].
+
+%% Goal: a holder does not wait for itself, and can lock again later. Method: nest each call in each, and throw.
+nested_call_fails_at_once() ->
+    Nest = fun() -> throw([veche:Inner("job", fun() -> ok end, infinity) || Inner <- [trans, with_lock]]) end,
+    Outers = [trans, trans, with_lock],
+    Caller = caller(fun() -> [try veche:Outer(job, Nest, infinity) catch Errors -> Errors end || Outer <- Outers] end),
+    lists:foreach(fun(_) -> expect([campaign, job]), elect(job, 1, ?HOUR), left(job, 1) end, Outers),
+    Expected = [[{error, deadlock}, {error, timeout}] || _ <- Outers],
+    ?assertEqual({Caller, Expected, {messages, []}}, ?await({Caller, _, _})).
 
 %% Goal: a rank among the steward's flags kills no holder. Method: the steward asks it to give way.
 lock_does_not_give_way() ->
@@ -143,8 +154,11 @@ holder() ->
     expect([campaign, job]),
     elect(job, 1, ?HOUR),
     Caller = started(holder),
+    {Caller, element(2, veche_registry:lookup(<<"job">>)), agent()}.
+
+agent() ->
     #{<<"job">> := [{Agent, _}]} = sys:get_state(veche_turns),
-    {Caller, element(2, veche_registry:lookup(<<"job">>)), Agent}.
+    Agent.
 
 caller(Call) ->
     Test = self(),
