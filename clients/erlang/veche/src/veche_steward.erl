@@ -1,6 +1,6 @@
 %% @private
 %% @doc Owns the steward's port, and turns its promises into deadlines by the rules of
-%% docs/elect-protocol.md.
+%% docs/elect-protocol.md. `veche_election' applies them to each election.
 %%
 %% It has high priority and waits for nothing, so that a busy node keeps its terms. Jobs are run by
 %% keepers; lines that do not concern terms go to `veche_service' undecoded.
@@ -36,30 +36,11 @@
 %% Bounds the milliseconds in a line, so that they fit a timer.
 -define(MS_MAX, (1 bsl 40)).
 
--record(election, {
-    entry :: entry(),
-    rank :: veche_options:rank(),
-    keeper :: pid(),
-    candidate :: pid(),
-    monitor :: reference(),
-    lock :: veche_keeper:lock() | none,
-    %% The number of the line try, if the present steward has got one.
-    attempt :: binary() | undefined,
-    %% Whether the present steward has the campaign.
-    queued = false :: boolean(),
-    %% Whether the candidate stays out of the queue after a crash.
-    paused = false :: boolean(),
-    %% A term that waits for its first promise.
-    pending :: veche:token() | undefined,
-    %% The term whose job runs. It is extended while running; a lost one is an earlier steward's.
-    job :: {running | stopped | lost, veche_term:t()} | undefined
-}).
-
 -record(state, {
     command :: veche_config:command(),
     %% What the stewards have learned of their cluster, for the next one.
     known = <<"nothing">> :: binary(),
-    elections = #{} :: #{binary() => #election{}},
+    elections = #{} :: #{binary() => veche_election:t()},
     %% The callers of open/0 and drain/0. Once drained, no election is entered.
     opener :: gen_server:from() | undefined,
     drain :: gen_server:from() | drained | undefined,
@@ -163,20 +144,20 @@ handle_call(open, _From, #state{hello = {_, _}} = S) ->
 handle_call(open, From, S) ->
     {noreply, S#state{opener = From}};
 handle_call(drain, From, S) ->
-    {noreply, drained(each(fun retire/2, S#state{drain = From}))};
+    {noreply, drained(each(fun veche_election:retire/2, S#state{drain = From}))};
 handle_call({enter, _Entry, _Rank, _Candidate, _Lock}, _From, S) when S#state.drain =/= undefined ->
     {reply, later, S};
 handle_call({enter, [Name | _] = Entry, Rank, Candidate, Lock}, {Keeper, _}, S) ->
     case S#state.elections of
-        #{Name := #election{candidate = Other}} ->
+        #{Name := E} ->
+            Other = veche_election:candidate(E),
             case is_process_alive(Other) of
                 true -> {reply, {error, {already_started, Other}}, S};
                 false -> {reply, later, S}
             end;
         #{} ->
-            Monitor = monitor(process, Keeper, [{tag, {keeper, Name}}]),
-            E = #election{entry = Entry, rank = Rank, keeper = Keeper, candidate = Candidate, monitor = Monitor, lock = Lock},
-            {reply, {ok, self()}, store(Name, campaign(E, S), S)}
+            E = veche_election:new(Entry, Rank, {Keeper, Candidate}, Lock),
+            {reply, {ok, self()}, store(Name, veche_election:campaign(E, steward(S)), S)}
     end;
 handle_call(ttl, _From, S) ->
     {reply, lists:sum([min(?ASKS_PER_TTL * AskMs, ?MS_MAX) || {AskMs, _} <- [S#state.hello]]), S};
@@ -185,7 +166,7 @@ handle_call({campaigns, Name}, _From, S) ->
 
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
 handle_cast({Verb, Name, Subject}, S) ->
-    {noreply, update(Name, fun(E) -> report(Verb, Subject, E, S) end, S)}.
+    {noreply, update(Name, fun(E) -> veche_election:report(Verb, Subject, E, steward(S)) end, S)}.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.
 handle_info({Port, {data, {noeol, Part}}}, #state{port = Port} = S) ->
@@ -201,9 +182,9 @@ handle_info({timeout, Timer, Event}, #state{timer = Timer} = S) ->
 handle_info(ask, #state{ask_due = true} = S) ->
     {noreply, ask(S)};
 handle_info({{keeper, Name}, _, process, _, _}, S) ->
-    {noreply, update(Name, fun sweep/1, S)};
+    {noreply, update(Name, fun veche_election:sweep/1, S)};
 handle_info({{sweeper, Name}, _, process, _, _}, S) ->
-    {noreply, update(Name, fun(E) -> remove(E, S) end, S)};
+    {noreply, update(Name, fun(E) -> veche_election:remove(E, steward(S)) end, S)};
 handle_info(_Message, S) ->
     {noreply, S}.
 
@@ -225,7 +206,7 @@ timeout(greet, #state{port = Port} = S) ->
     veche_port:write(Port, [hello, 1, list_to_binary(os:getpid())]),
     after_ms(?HELLO_MS, silent, S);
 timeout(tick, #state{hello = {AskMs, _}, silence = Silence} = S) when Silence < ?SILENT_ASKS ->
-    maps:foreach(fun(_, E) -> expire(E) end, S#state.elections),
+    maps:foreach(fun(_, E) -> veche_election:expire(E) end, S#state.elections),
     after_ms(AskMs, tick, ask(S#state{silence = Silence + 1}));
 timeout(_Silent, #state{port = Port} = S) ->
     veche_port:kill(Port),
@@ -249,7 +230,7 @@ lost(Reason, S) ->
             true -> S#state.pause;
             false -> ?PAUSE_MIN_MS
         end,
-    #state{elections = Elections} = each(fun orphan/2, S),
+    #state{elections = Elections} = each(fun veche_election:orphan/2, S),
     _ = S#state.hello =:= undefined orelse veche_service:disconnected(orphan_ms(S)),
     veche_health:lost(Reason, veche_term:clock() - S#state.born),
     Delay = lists:sum([?FATAL_MS || Reason =:= epipe, S#state.hello =:= undefined]),
@@ -304,17 +285,18 @@ words([<<"hold">>, Name, Ms | _], S) ->
     S;
 words([<<"hello">>, <<"1">>, Ask, Grace | _], #state{hello = undefined} = S) ->
     AskMs = max(1, ms(Ask)),
-    Ready = each(fun campaign/2, S#state{hello = {AskMs, ms(Grace)}, opener = undefined}),
+    Ready = each(fun veche_election:campaign/2, S#state{hello = {AskMs, ms(Grace)}, opener = undefined}),
     veche_health:connected(S#state.port),
     veche_service:connected(S#state.port),
     _ = S#state.opener =:= undefined orelse gen_server:reply(S#state.opener, ok),
     after_ms(AskMs, tick, Ready);
 words([<<"elected">>, Name, Token | _], S) ->
-    case {S#state.elections, veche_line:number(Token)} of
-        {#{Name := #election{queued = true} = E}, Number} when Number > 0 ->
-            release_pending(E, S),
-            ask_soon(store(Name, E#election{pending = Number}, S));
-        _ ->
+    Number = veche_line:number(Token),
+    Queued = is_map_key(Name, S#state.elections) andalso veche_election:is_queued(map_get(Name, S#state.elections)),
+    case Queued andalso Number > 0 of
+        true ->
+            ask_soon(update(Name, fun(E) -> veche_election:elected(Number, E, steward(S)) end, S));
+        false ->
             write([done, Name, Token], S),
             S
     end;
@@ -323,18 +305,20 @@ words([<<"valid">>, Ask, Ms | _], S) ->
     case lists:splitwith(fun({Number, _}) -> Number =/= N end, S#state.asks) of
         {Newer, [{N, Sent} | _]} ->
             Deadline = Sent + ms(Ms),
-            each(fun(E, _) -> guard(Deadline + ms(Ms) div 7, promised(Deadline, E, S)) end, S#state{asks = Newer, silence = 0});
+            Limit = Deadline + ms(Ms) div 7,
+            Extend = fun(E, Steward) -> veche_election:guard(Limit, veche_election:promised(Deadline, E, Steward)) end,
+            each(Extend, S#state{asks = Newer, silence = 0});
         {_, []} ->
             S
     end;
 words([<<"stop">>, Name, Token, Reason | _], S) ->
-    update(Name, fun(E) -> stopped(veche_line:number(Token), Reason, E, S) end, S);
+    update(Name, fun(E) -> veche_election:stopped(veche_line:number(Token), Reason, E, steward(S)) end, S);
 words([<<"yield">>, Name, Token | _], S) ->
-    update(Name, fun(E) -> yielding(veche_line:number(Token), E, S) end, S);
+    update(Name, fun(E) -> veche_election:yielding(veche_line:number(Token), E, steward(S)) end, S);
 words([<<"busy">>, N | _], S) ->
-    each(fun(E, _) -> give_up(N, busy, E) end, S);
+    each(fun(E, _) -> veche_election:give_up(N, busy, E) end, S);
 words([<<"error">>, _Text, <<"try">>, N | _], S) ->
-    each(fun(E, _) -> give_up(N, timeout, E) end, S);
+    each(fun(E, _) -> veche_election:give_up(N, timeout, E) end, S);
 words([Verb | _] = Words, S) when Verb =:= <<"ready">>; Verb =:= <<"unready">> ->
     veche_health:answered(Words),
     S;
@@ -342,9 +326,9 @@ words([<<"error">>, _Text, <<"ready">> | _] = Words, S) ->
     veche_health:answered(Words),
     S;
 words([<<"error">>, <<"unknown line">>, <<"compete">>, Name | _], S) ->
-    update(Name, fun(E) -> refused(<<"the program veche is too old for priority and spread">>, E) end, S);
+    update(Name, fun(E) -> veche_election:refused(<<"the program veche is too old for priority and spread">>, E) end, S);
 words([<<"error">>, Text, Verb, Name | _], S) when Verb =:= <<"campaign">>; Verb =:= <<"compete">> ->
-    update(Name, fun(E) -> refused(Text, E) end, S);
+    update(Name, fun(E) -> veche_election:refused(Text, E) end, S);
 words([<<"error">>, Text, Verb, Arg | _], S) when
     Verb =:= <<"join">>; Verb =:= <<"observe">>; Verb =:= <<"follow">>; Verb =:= <<"put">>; Verb =:= <<"get">>
 ->
@@ -364,8 +348,15 @@ ms(Word) ->
 
 %% The table of elections. A change returns the election's next state, or gone.
 
+-spec steward(#state{}) -> veche_election:steward().
+steward(#state{port = Port, hello = {_, Grace}, drain = Drain}) ->
+    #{port => Port, grace => Grace, draining => Drain =/= undefined};
+steward(#state{drain = Drain}) ->
+    #{draining => Drain =/= undefined}.
+
 each(Change, S) ->
-    maps:fold(fun(Name, E, Acc) -> store(Name, Change(E, S), Acc) end, S, S#state.elections).
+    Steward = steward(S),
+    maps:fold(fun(Name, E, Acc) -> store(Name, Change(E, Steward), Acc) end, S, S#state.elections).
 
 update(Name, Change, S) ->
     case S#state.elections of
@@ -381,162 +372,3 @@ drained(#state{drain = {_, _} = From, elections = Elections} = S) when map_size(
     S#state{drain = drained};
 drained(S) ->
     S.
-
-%% Changes of one election
-
-campaign(#election{queued = false, paused = false, job = undefined} = E, #state{hello = {_, _}} = S) ->
-    case E of
-        #election{entry = Entry, rank = []} -> write([campaign | Entry], S);
-        #election{entry = [Name | Value], rank = Rank} -> write([compete, Name | Rank ++ Value], S)
-    end,
-    attempt(E#election{queued = true}, S);
-campaign(E, _S) ->
-    E.
-
--spec attempt(#election{}, #state{}) -> #election{}.
-attempt(#election{lock = #{attempt := true}, entry = [Name | _]} = E, S) ->
-    N = integer_to_binary(erlang:unique_integer([positive, monotonic])),
-    write(['try', N, Name], S),
-    E#election{attempt = N};
-attempt(E, _S) ->
-    E.
-
--spec give_up(binary(), busy | timeout, #election{}) -> #election{}.
-give_up(Attempt, Why, E) ->
-    _ = E#election.attempt =:= Attempt andalso veche_keeper:give_up(E#election.keeper, Why),
-    E.
-
-promised(Deadline, #election{job = {running, Term}} = E, _S) ->
-    veche_term:extend(Term, Deadline),
-    E;
-promised(Deadline, #election{job = undefined, pending = Token} = E, #state{hello = {_, Grace}}) when
-    Token =/= undefined
-->
-    case veche_term:clock() < Deadline - Grace of
-        true ->
-            Term = veche_term:new(hd(E#election.entry), Token, Deadline, Grace),
-            veche_keeper:begin_term(E#election.keeper, Term),
-            E#election{pending = undefined, job = {running, Term}};
-        false ->
-            E
-    end;
-promised(_Deadline, E, _S) ->
-    E.
-
-%% The node halts just after the end of the promise, when the steward would kill it and log why.
--spec guard(integer(), #election{}) -> #election{}.
-guard(Limit, #election{job = {running, Term}} = E) ->
-    _ = veche_term:clock() < veche_term:promised(Term) andalso veche_overdue:arm(Term, Limit),
-    E;
-guard(_Limit, E) ->
-    E.
-
-%% After a suspend, the keeper's timer is late.
--spec expire(#election{}) -> ok.
-expire(#election{job = {_, Term}, keeper = Keeper}) ->
-    _ = veche_term:valid(Term) orelse veche_keeper:end_term(Keeper, Term, expired),
-    ok;
-expire(#election{job = undefined}) ->
-    ok.
-
-%% The term goes on being extended. A lock is asked only if `args' has a rank, and gives way by ending as usual.
--spec yielding(integer(), #election{}, #state{}) -> #election{}.
-yielding(Token, #election{pending = Token} = E, S) ->
-    stopped(Token, <<"yielded">>, E, S);
-yielding(Token, #election{job = {running, Term}, lock = none} = E, _S) ->
-    _ = veche_term:token(Term) =:= Token andalso veche_keeper:end_term(E#election.keeper, Term, yielded),
-    E;
-yielding(_Token, E, _S) ->
-    E.
-
-stopped(Token, _Reason, #election{pending = Token} = E, S) ->
-    release_pending(E, S),
-    E#election{pending = undefined};
-stopped(Token, Reason, #election{job = {Phase, Term}} = E, _S) when Phase =/= lost ->
-    case veche_term:token(Term) of
-        Token ->
-            _ = Reason =:= <<"deleted">> andalso veche_term:revoke(Term),
-            veche_keeper:end_term(E#election.keeper, Term, reason(Reason)),
-            E#election{job = {stopped, Term}};
-        _ ->
-            E
-    end;
-stopped(_Token, _Reason, E, _S) ->
-    E.
-
-reason(Word) ->
-    hd([R || R <- [yielded, lapsed, silent, unfit, deleted], atom_to_binary(R) =:= Word] ++ [stopped]).
-
-refused(Text, E) ->
-    veche_keeper:leave(E#election.keeper, {refused, Text}),
-    E#election{queued = false}.
-
-orphan(#election{job = {_, Term}} = E, _S) ->
-    veche_keeper:end_term(E#election.keeper, Term, steward_lost),
-    E#election{queued = false, pending = undefined, job = {lost, Term}};
-orphan(E, _S) ->
-    E#election{queued = false, pending = undefined}.
-
-retire(#election{job = {_, Term}} = E, _S) ->
-    veche_keeper:end_term(E#election.keeper, Term, shutdown),
-    E;
-retire(E, S) ->
-    remove(E, S).
-
-report({program, Id}, Term, #election{job = {Phase, Term}} = E, S) when Phase =/= lost ->
-    write([program, veche_term:name(Term), veche_term:token(Term), Id, <<>>], S),
-    E;
-report(stopping, Term, #election{job = {running, Term}} = E, S) ->
-    write([stopping, veche_term:name(Term), veche_term:token(Term)], S),
-    E#election{job = {stopped, Term}};
-report(done, Term, #election{job = {_, Term}} = E, #state{drain = undefined} = S) ->
-    release_job(E, S),
-    campaign(E#election{job = undefined}, S);
-report(pause, Term, #election{job = {_, Term}} = E, #state{drain = undefined} = S) ->
-    withdraw(E, S),
-    E#election{queued = false, paused = true, pending = undefined, job = undefined};
-report(Verb, Term, #election{job = {_, Term}} = E, S) when Verb =:= done; Verb =:= pause ->
-    remove(E, S);
-report(resume, Keeper, #election{keeper = Keeper} = E, S) ->
-    campaign(E#election{paused = false}, S);
-report(leave, Keeper, #election{keeper = Keeper} = E, S) ->
-    remove(E, S);
-report(respecified, By, E, _S) ->
-    veche_keeper:respecified(E#election.keeper, By),
-    E;
-report(_Verb, _Subject, E, _S) ->
-    E.
-
-%% The keeper was killed, so its job may still run.
-sweep(#election{entry = [Name | _], keeper = Keeper, job = Job} = E) ->
-    _ = Job =:= undefined orelse forget(element(2, Job)),
-    veche_registry:strike(Keeper),
-    Options = [{priority, high}, {monitor, [{tag, {sweeper, Name}}]}],
-    Seats = [Seat || #{seat := Seat} <- [E#election.lock]],
-    {_, Monitor} = spawn_opt(fun() -> lists:foreach(fun veche_seat:evict/1, Seats), veche_sweep:kill(Keeper) end, Options),
-    E#election{monitor = Monitor}.
-
-forget(Term) ->
-    veche_term:revoke(Term),
-    veche_registry:delete(Term).
-
-remove(E, S) ->
-    demonitor(E#election.monitor, [flush]),
-    withdraw(E, S),
-    gone.
-
-withdraw(E, S) ->
-    _ = E#election.queued andalso write([withdraw, hd(E#election.entry)], S),
-    release_job(E, S),
-    release_pending(E, S).
-
-release_job(#election{job = {Phase, Term}}, S) ->
-    veche_term:revoke(Term),
-    veche_overdue:disarm(Term),
-    _ = Phase =:= lost orelse write([done, veche_term:name(Term), veche_term:token(Term)], S),
-    ok;
-release_job(#election{job = undefined}, _S) ->
-    ok.
-
-release_pending(#election{pending = undefined}, _S) -> ok;
-release_pending(#election{entry = [Name | _], pending = Token}, S) -> write([done, Name, Token], S).

@@ -1,0 +1,219 @@
+%% @private
+%% @doc The node's part in one election, and how the steward's lines and the keeper's reports change it.
+%%
+%% All functions run in the process `veche_steward', so none may wait.
+-module(veche_election).
+
+-export([new/4, candidate/1, is_queued/1, campaign/2, give_up/3, elected/3, promised/3, guard/2, expire/1]).
+-export([yielding/3, stopped/4, refused/2, orphan/2, retire/2, report/4, sweep/1, remove/2]).
+
+-export_type([t/0, steward/0]).
+
+-record(election, {
+    entry :: veche_steward:entry(),
+    rank :: veche_options:rank(),
+    keeper :: pid(),
+    candidate :: pid(),
+    monitor :: reference(),
+    lock :: veche_keeper:lock() | none,
+    %% The number of the line try, if the present steward has got one.
+    attempt :: binary() | undefined,
+    %% Whether the present steward has the campaign.
+    queued = false :: boolean(),
+    %% Whether the candidate stays out of the queue after a crash.
+    paused = false :: boolean(),
+    %% A term that waits for its first promise.
+    pending :: veche:token() | undefined,
+    %% The term whose job runs. It is extended while running; a lost one is an earlier steward's.
+    job :: {running | stopped | lost, veche_term:t()} | undefined
+}).
+
+-opaque t() :: #election{}.
+%% The present steward has a port and a grace once it has said hello.
+-type steward() :: #{port => port(), grace => non_neg_integer(), draining := boolean()}.
+
+%% @doc Monitors the keeper, with the tag `{keeper, Name}'.
+-spec new(veche_steward:entry(), veche_options:rank(), {pid(), pid()}, veche_keeper:lock() | none) -> t().
+new([Name | _] = Entry, Rank, {Keeper, Candidate}, Lock) ->
+    Monitor = monitor(process, Keeper, [{tag, {keeper, Name}}]),
+    #election{entry = Entry, rank = Rank, keeper = Keeper, candidate = Candidate, monitor = Monitor, lock = Lock}.
+
+-spec candidate(t()) -> pid().
+candidate(E) -> E#election.candidate.
+
+-spec is_queued(t()) -> boolean().
+is_queued(E) -> E#election.queued.
+
+-spec campaign(t(), steward()) -> t().
+campaign(#election{queued = false, paused = false, job = undefined} = E, #{port := _} = S) ->
+    case E of
+        #election{entry = Entry, rank = []} -> write([campaign | Entry], S);
+        #election{entry = [Name | Value], rank = Rank} -> write([compete, Name | Rank ++ Value], S)
+    end,
+    attempt(E#election{queued = true}, S);
+campaign(E, _S) ->
+    E.
+
+-spec attempt(t(), steward()) -> t().
+attempt(#election{lock = #{attempt := true}, entry = [Name | _]} = E, S) ->
+    N = integer_to_binary(erlang:unique_integer([positive, monotonic])),
+    write(['try', N, Name], S),
+    E#election{attempt = N};
+attempt(E, _S) ->
+    E.
+
+-spec give_up(binary(), busy | timeout, t()) -> t().
+give_up(Attempt, Why, E) ->
+    _ = E#election.attempt =:= Attempt andalso veche_keeper:give_up(E#election.keeper, Why),
+    E.
+
+-spec elected(veche:token(), t(), steward()) -> t().
+elected(Token, E, S) ->
+    release_pending(E, S),
+    E#election{pending = Token}.
+
+-spec promised(integer(), t(), steward()) -> t().
+promised(Deadline, #election{job = {running, Term}} = E, _S) ->
+    veche_term:extend(Term, Deadline),
+    E;
+promised(Deadline, #election{job = undefined, pending = Token} = E, #{grace := Grace}) when
+    Token =/= undefined
+->
+    case veche_term:clock() < Deadline - Grace of
+        true ->
+            Term = veche_term:new(hd(E#election.entry), Token, Deadline, Grace),
+            veche_keeper:begin_term(E#election.keeper, Term),
+            E#election{pending = undefined, job = {running, Term}};
+        false ->
+            E
+    end;
+promised(_Deadline, E, _S) ->
+    E.
+
+%% The node halts just after the end of the promise, when the steward would kill it and log why.
+-spec guard(integer(), t()) -> t().
+guard(Limit, #election{job = {running, Term}} = E) ->
+    _ = veche_term:clock() < veche_term:promised(Term) andalso veche_overdue:arm(Term, Limit),
+    E;
+guard(_Limit, E) ->
+    E.
+
+%% After a suspend, the keeper's timer is late.
+-spec expire(t()) -> ok.
+expire(#election{job = {_, Term}, keeper = Keeper}) ->
+    _ = veche_term:valid(Term) orelse veche_keeper:end_term(Keeper, Term, expired),
+    ok;
+expire(#election{job = undefined}) ->
+    ok.
+
+%% The term goes on being extended. A lock is asked only if `args' has a rank, and gives way by ending as usual.
+-spec yielding(integer(), t(), steward()) -> t().
+yielding(Token, #election{pending = Token} = E, S) ->
+    stopped(Token, <<"yielded">>, E, S);
+yielding(Token, #election{job = {running, Term}, lock = none} = E, _S) ->
+    _ = veche_term:token(Term) =:= Token andalso veche_keeper:end_term(E#election.keeper, Term, yielded),
+    E;
+yielding(_Token, E, _S) ->
+    E.
+
+-spec stopped(integer(), binary(), t(), steward()) -> t().
+stopped(Token, _Reason, #election{pending = Token} = E, S) ->
+    release_pending(E, S),
+    E#election{pending = undefined};
+stopped(Token, Reason, #election{job = {Phase, Term}} = E, _S) when Phase =/= lost ->
+    case veche_term:token(Term) of
+        Token ->
+            _ = Reason =:= <<"deleted">> andalso veche_term:revoke(Term),
+            veche_keeper:end_term(E#election.keeper, Term, reason(Reason)),
+            E#election{job = {stopped, Term}};
+        _ ->
+            E
+    end;
+stopped(_Token, _Reason, E, _S) ->
+    E.
+
+reason(Word) ->
+    hd([R || R <- [yielded, lapsed, silent, unfit, deleted], atom_to_binary(R) =:= Word] ++ [stopped]).
+
+-spec refused(binary(), t()) -> t().
+refused(Text, E) ->
+    veche_keeper:leave(E#election.keeper, {refused, Text}),
+    E#election{queued = false}.
+
+-spec orphan(t(), steward()) -> t().
+orphan(#election{job = {_, Term}} = E, _S) ->
+    veche_keeper:end_term(E#election.keeper, Term, steward_lost),
+    E#election{queued = false, pending = undefined, job = {lost, Term}};
+orphan(E, _S) ->
+    E#election{queued = false, pending = undefined}.
+
+-spec retire(t(), steward()) -> t() | gone.
+retire(#election{job = {_, Term}} = E, _S) ->
+    veche_keeper:end_term(E#election.keeper, Term, shutdown),
+    E;
+retire(E, S) ->
+    remove(E, S).
+
+-spec report(atom() | {program, veche_os:id()}, term(), t(), steward()) -> t() | gone.
+report({program, Id}, Term, #election{job = {Phase, Term}} = E, S) when Phase =/= lost ->
+    write([program, veche_term:name(Term), veche_term:token(Term), Id, <<>>], S),
+    E;
+report(stopping, Term, #election{job = {running, Term}} = E, S) ->
+    write([stopping, veche_term:name(Term), veche_term:token(Term)], S),
+    E#election{job = {stopped, Term}};
+report(done, Term, #election{job = {_, Term}} = E, #{draining := false} = S) ->
+    release_job(E, S),
+    campaign(E#election{job = undefined}, S);
+report(pause, Term, #election{job = {_, Term}} = E, #{draining := false} = S) ->
+    withdraw(E, S),
+    E#election{queued = false, paused = true, pending = undefined, job = undefined};
+report(Verb, Term, #election{job = {_, Term}} = E, S) when Verb =:= done; Verb =:= pause ->
+    remove(E, S);
+report(resume, Keeper, #election{keeper = Keeper} = E, S) ->
+    campaign(E#election{paused = false}, S);
+report(leave, Keeper, #election{keeper = Keeper} = E, S) ->
+    remove(E, S);
+report(respecified, By, E, _S) ->
+    veche_keeper:respecified(E#election.keeper, By),
+    E;
+report(_Verb, _Subject, E, _S) ->
+    E.
+
+%% The keeper was killed, so its job may still run.
+-spec sweep(t()) -> t().
+sweep(#election{entry = [Name | _], keeper = Keeper, job = Job} = E) ->
+    _ = Job =:= undefined orelse forget(element(2, Job)),
+    veche_registry:strike(Keeper),
+    Options = [{priority, high}, {monitor, [{tag, {sweeper, Name}}]}],
+    Seats = [Seat || #{seat := Seat} <- [E#election.lock]],
+    {_, Monitor} = spawn_opt(fun() -> lists:foreach(fun veche_seat:evict/1, Seats), veche_sweep:kill(Keeper) end, Options),
+    E#election{monitor = Monitor}.
+
+forget(Term) ->
+    veche_term:revoke(Term),
+    veche_registry:delete(Term).
+
+-spec remove(t(), steward()) -> gone.
+remove(E, S) ->
+    demonitor(E#election.monitor, [flush]),
+    withdraw(E, S),
+    gone.
+
+withdraw(E, S) ->
+    _ = E#election.queued andalso write([withdraw, hd(E#election.entry)], S),
+    release_job(E, S),
+    release_pending(E, S).
+
+release_job(#election{job = {Phase, Term}}, S) ->
+    veche_term:revoke(Term),
+    veche_overdue:disarm(Term),
+    _ = Phase =:= lost orelse write([done, veche_term:name(Term), veche_term:token(Term)], S),
+    ok;
+release_job(#election{job = undefined}, _S) ->
+    ok.
+
+release_pending(#election{pending = undefined}, _S) -> ok;
+release_pending(#election{entry = [Name | _], pending = Token}, S) -> write([done, Name, Token], S).
+
+write(Words, #{port := Port}) -> veche_port:write(Port, Words);
+write(_Words, _S) -> ok.
