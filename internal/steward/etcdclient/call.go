@@ -25,6 +25,9 @@ const (
 // ErrRefused means that every endpoint refuses a request, or this client.
 var ErrRefused = errors.New("the service refuses")
 
+// errUnasked stands for the error of an endpoint that has not got a request.
+var errUnasked = errors.New("not asked yet")
+
 // Answer is the result of Call.
 type Answer[T any] struct {
 	Value    T
@@ -59,7 +62,7 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	n, began := len(c.endpoints), time.Now()
-	results, running, refused, errs := make(chan attempt[T], n), make([]bool, n), make([]bool, n), make([]error, n)
+	results, running, refused, errs := make(chan attempt[T], n), make([]bool, n), make([]bool, n), slices.Repeat([]error{errUnasked}, n)
 	c.mu.Lock()
 	next := c.first()
 	c.mu.Unlock()
@@ -79,7 +82,9 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 			for running[next] {
 				next = (next + 1) % n
 			}
-			running[next] = true
+			if running[next] = true; errors.Is(errs[next], errUnasked) {
+				errs[next] = nil
+			}
 			attempts++
 			c.note(next, false)
 			go func(at int, limit time.Duration) { results <- try(ctx, c, at, limit, send) }(next, limit)

@@ -3,6 +3,7 @@ package etcdclient
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -193,6 +194,11 @@ func (c *Client) noteSilence(since time.Time, errs []error) {
 	defer c.mu.Unlock()
 	if since.Before(c.resumed) {
 		since = c.resumed
+	}
+	for i, e := range c.endpoints {
+		if e.name() != "" && errors.Is(errs[i], errUnasked) && time.Since(since) < 2*warnAfter {
+			return // that one may answer at once
+		}
 	}
 	text, warned := "the service does not answer", &c.warned
 	if c.answered.After(since) && time.Since(c.answered) < max(warnAfter, 4*c.patience) {
