@@ -1,12 +1,18 @@
 package daemon
 
 import (
+	"context"
 	"net/http"
 	"slices"
+	"time"
 
 	"veche/internal/daemon/sharedport"
 	"veche/internal/rules/sharing"
 )
+
+// tunnelDrainMax is how long a voter that leaves waits for further processes. One that is paused never closes its
+// connection, and the others cannot renew their leases at a sole voter until its port is free.
+const tunnelDrainMax = 100 * time.Millisecond
 
 // PeerRoutes returns what the peer port of an embedded server has for the further processes of all candidates.
 // An ephemeral candidate answers them itself.
@@ -25,6 +31,7 @@ func (n *node) PeerRoutes() map[string]http.HandlerFunc {
 			if err != nil {
 				panic(http.ErrAbortHandler) // the server is stopping
 			}
+			defer context.AfterFunc(m.tunnels, func() { _ = inside.Close() })()
 			sharedport.Tunnel(w, inside)
 		},
 	}

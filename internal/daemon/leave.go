@@ -73,6 +73,7 @@ func (m *member) endTasks() {
 
 // close drains the server until ctx ends, and closes all parts.
 func (m *member) close(ctx context.Context) error {
+	defer time.AfterFunc(tunnelDrainMax, m.endTunnels).Stop()
 	m.server.Stop(ctx)
 	err := errors.Join(<-m.served, m.host.Stop(ctx), m.guard.Close())
 	if e := m.values.Close(); err == nil && e != nil {

@@ -50,6 +50,9 @@ type member struct {
 	// dial connects to an embedded server from within the process.
 	dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
+	tunnels    context.Context // its end closes those of further processes
+	endTunnels context.CancelFunc
+
 	unsettle context.CancelFunc // ends settled
 	settled  sync.WaitGroup
 }

@@ -57,6 +57,7 @@ type start struct {
 // error is a sentence about what to change; then nothing is left open.
 func startMember(ctx context.Context, cfg *setup, log *slog.Logger) (*member, error) {
 	m := &member{cfg: cfg, log: log, served: make(chan error, 1), reconfigured: make(chan struct{}, 1), announced: io.NopCloser(nil)}
+	m.tunnels, m.endTunnels = context.WithCancel(context.Background())
 	s := &start{member: m, ctx: cfg.Platform.Context(ctx), progress: logProgress(log), journal: server.NewJournal(), peers: new(peerMetrics)}
 	for _, step := range []func() error{
 		s.settleRestore,

@@ -42,6 +42,14 @@ func addWorkers(c *testbed.Cluster, name string, n int) []*testbed.Member {
 	return all
 }
 
+// electAll starts all processes, as a cluster of some machines.
+func electAll(c *testbed.Cluster, k kind, machines ...*testbed.Member) {
+	flags := append(k(c, machines), fmt.Sprint("--ttl=", ttl))
+	for _, m := range c.Members {
+		m.Elect(flags...)
+	}
+}
+
 // awaitReady waits until the steward of an application that the test plays itself is ready.
 func awaitReady(c *testbed.Cluster, m *testbed.Member) {
 	c.Helper()
@@ -118,6 +126,43 @@ func TestFurther_OutlastsTheHolders(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Goal: a sole voter does not wait for a paused process when it leaves, so the term of a third one goes on.
+func TestFurther_DelaysNoHolderWhilePaused(t *testing.T) {
+	testbed.Options{Secret: true}.Virtual(t, 0, func(c *testbed.Cluster) {
+		a := addWorkers(c, "a", 3)
+		electAll(c, withDisks, a[0])
+		a[1].App().Win("other")
+		lasts := newRun(c, 1).lead(a[2])
+		a[1].Pause()
+		a[0].Stop()
+		lasts()
+		a[2].MustLog(takesOver)
+	})
+}
+
+// Goal: further processes wait for as long as a restored voter does, say so, and take its place meanwhile.
+func TestFurther_WaitsWithARestoredVoter(t *testing.T) {
+	testbed.Virtual(t, 1, func(c *testbed.Cluster) {
+		backup := c.Members[0].Backup()
+		c.Members[0].Stop()
+		a, b := addWorkers(c, "a", 3), c.Add("b")
+		machines := []*testbed.Member{a[0], b}
+		for _, m := range machines {
+			m.Restore(backup, machines...)
+		}
+		for _, m := range a {
+			m.Elect(withDisks(c, machines)...)
+		}
+		c.Pass(time.Minute)
+		a[1].MustLog("waits for the other restored voters")
+		a[0].Stop()
+		c.Pass(time.Second)
+		b.Elect(withDisks(c, machines)...)
+		a[1].App().Win("one")
+		a[2].App().Win("two")
+	})
 }
 
 // Goal: a further process keeps its term while all voters are replaced, although its holder is paused. The newcomers

@@ -17,6 +17,13 @@ func TestMaster_OutlastsALossOfPackets(t *testing.T) {
 		return func(r *run) *group { s := r.serve(f); s.addSteward(); return &s.group }
 	}
 	ephemeral := func(r *run) *group { d := r.deploy("blue", 3); d.awaitRecovery(); return &d.group }
+	further := func(r *run) *group {
+		a, g := addWorkers(r.Cluster, "a", 2), &group{run: r, masters: r.newMasters("app")}
+		electAll(r.Cluster, withDisks, a[0]) // the only voter, so that no idle connection stands in
+		a[1].MustLog(isClient)
+		g.masters.campaign(a[1])
+		return g
+	}
 	for name, form := range map[string]struct {
 		keys  testbed.Options
 		start func(*run) *group
@@ -27,6 +34,7 @@ func TestMaster_OutlastsALossOfPackets(t *testing.T) {
 		"voter":            {testbed.Options{TLS: true}, (*run).startVoters, false},
 		"voter that leads": {testbed.Options{}, (*run).startVoters, true},
 		"ephemeral":        {testbed.Options{Secret: true}, ephemeral, false},
+		"further process":  {testbed.Options{Secret: true}, further, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			form.keys.Virtual(t, 0, func(c *testbed.Cluster) {

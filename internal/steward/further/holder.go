@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"veche/internal/daemon/sharedport"
+	"veche/internal/rules/founding/restored"
 	"veche/internal/rules/sharing"
 	"veche/internal/steward/ephemeral"
 	"veche/raft"
@@ -24,6 +25,7 @@ import (
 
 var (
 	errSilent   = errors.New("it does not answer")
+	errRestored = errors.New("its voter waits for the other restored voters, and its log says why")
 	errReplaced = errors.New("the process that holds the peer port cannot be followed")
 )
 
@@ -76,11 +78,21 @@ func (p *Process) dialHolder(ctx context.Context) (conn net.Conn, err error) {
 		conn, err = ephemeral.Dialer(p.keys)(ctx, "tcp", p.addr)
 	} else {
 		conn, err = transport.DialRequests(ctx, p.keys, raft.ClusterID{}, 0, p.addr)
+		if err != nil && p.holderIsRestored(ctx) {
+			err = errRestored
+		}
 	}
 	if err != nil {
 		return nil, err
 	}
 	return conn, sharedport.Request(ctx, conn, sharedport.ReportsRoute)
+}
+
+// holderIsRestored reports whether the holder has yet to agree on a restored cluster. Until then its port has only a notice.
+func (p *Process) holderIsRestored(ctx context.Context) bool {
+	var r restored.Report
+	notice, err := transport.ReadNotice(ctx, p.keys, 0, p.addr, "")
+	return err == nil && json.Unmarshal(notice, &r) == nil && r.State != nil && !r.State.Begun
 }
 
 // withOwnPath replaces the path of the holder's directory by this process's, if both lead to the same one.
@@ -101,7 +113,7 @@ func explain(err error) error {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), os.IsTimeout(err):
 		return errSilent
-	case errors.Is(err, sharedport.ErrUnknown), errors.Is(err, syscall.ECONNREFUSED), secure.IsRefusal(err):
+	case errors.Is(err, errRestored), errors.Is(err, sharedport.ErrUnknown), errors.Is(err, syscall.ECONNREFUSED), secure.IsRefusal(err):
 		return err
 	}
 	return fmt.Errorf("it is ending, or is another program, or only one of the two has --ephemeral, a secret or --tls (%w)", err)

@@ -52,7 +52,8 @@ func (p *Process) Meet(ctx context.Context) (first bool, err error) {
 			return false, err
 		}
 	}
-	for began, silent, warned := time.Now(), time.Now(), false; ; {
+	began := time.Now()
+	for starting, silent, warned := began, began, false; ; {
 		err := p.hear(ctx, func() bool { return false })
 		if err == nil {
 			p.log.Info("another process of this candidate holds the peer port; this one is a client of the cluster", "peer", p.addr)
@@ -63,13 +64,15 @@ func (p *Process) Meet(ctx context.Context) (first bool, err error) {
 		}
 		if errors.Is(err, errSilent) {
 			silent = time.Now()
+		} else if errors.Is(err, errRestored) { // the holder's wait has no limit either
+			starting, silent = time.Now(), time.Now()
 		}
-		switch waited := time.Since(began); {
+		switch {
 		case p.port.take():
 			return true, nil
-		case waited > startMax, time.Since(silent) > strangerMax:
+		case time.Since(starting) > startMax, time.Since(silent) > strangerMax:
 			return false, cli.Usagef("%s is in use by a process that this one cannot share it with: %v. Give both the same settings, stop the other one, or choose another port", p.port.Text, err)
-		case waited > warnAfter && !warned:
+		case time.Since(began) > warnAfter && !warned:
 			warned = true
 			p.log.Warn("waiting for the process that holds the peer port", "peer", p.addr, "why", err)
 		}
