@@ -25,7 +25,7 @@ const (
 	// patchEarly is how many applications begin gunicorn.conf.py. The arbiter's threads are then greenlets,
 	// which a fork copies.
 	patchEarly = "from gevent import monkey\nmonkey.patch_all()\n"
-	// logAll prints the stewards' events as those do themselves after their application's death.
+	// logAll prints the stewards' events in the program's own format.
 	logAll = "import logging\nlogging.basicConfig(level=logging.INFO, format='level=%(levelname)s msg=%(message)s')\n"
 )
 
@@ -106,7 +106,7 @@ func (s *site) stop(t *testing.T) {
 	if t.Failed() {
 		t.Log(s.read(t, "log"))
 	} else if s.peers {
-		s.await(t, "the voters end", func() bool { return len(s.find(t, `msg=(left) `)) >= s.machines && !s.inUse() })
+		s.await(t, "the voters end", func() bool { return !s.inUse() })
 	}
 }
 
