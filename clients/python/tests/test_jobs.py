@@ -184,7 +184,7 @@ class OnceInTasks(Once):
     def test_cancelled_while_recording(self) -> None:
         """Goal: finished work is recorded all the same. Method: its last step cancels the task."""
         with contextlib.suppress(asyncio.CancelledError):
-            self.once(self.a, lambda _: asyncio.current_task().cancel())
+            self.once(self.a, lambda _: asyncio.get_running_loop().call_soon(asyncio.current_task().cancel))
         self.assertFalse(self.once(self.b, self.fail))
 
 
@@ -211,6 +211,29 @@ class Tasks(Pair):
 
         self.assertRaises(veche.Deposed, asyncio.run, job())
         self.assertEqual(next(iter(self.b.follow(self.name + ".saved"))), "yes")
+
+    def test_cancelled_from_outside(self) -> None:
+        """Goal: giving way spares a cleanup, and cancelled work is incomplete, if Python can tell."""
+        tells, saved = hasattr(asyncio.Task, "cancelling"), []
+
+        async def swallow(_: veche.Term) -> None:
+            asyncio.current_task().cancel()
+            with contextlib.suppress(asyncio.CancelledError):
+                await asyncio.sleep(HANG)
+
+        async def job() -> None:
+            async with self.a.lead(self.name, priority=1) as term:
+                await swallow(term)
+                self.challenge()
+                await asyncio.to_thread(term.ended.wait, HANG)
+                await term.aput(self.name + ".saved", "yes")
+                saved.append(True)
+
+        for main in (self.a.aonce(self.name + ".once", swallow), job()):
+            with contextlib.suppress(asyncio.CancelledError, veche.Deposed):
+                asyncio.run(main)
+        self.assertTrue(saved or not tells)
+        self.assertEqual(self.b.once(self.name + ".once", repr), tells)
 
     def covers_thread(self, job: Callable[[Callable[[veche.Term], None]], Awaitable[None]]) -> bool:
         """Report whether a job's thread still has its term after all tasks were cancelled repeatedly."""

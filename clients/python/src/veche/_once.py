@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable
 
 from ._errors import Deposed, OutcomeUnknown
 from ._link import Request
-from ._queue import Campaign
+from ._queue import Campaign, cancellations
 from ._term import Term
 
 # What work returns to say that it is complete although it was told to end. True would not do, since
@@ -39,7 +39,11 @@ async def run_async(campaign: Campaign, work: Callable[[Term], Awaitable[object]
             if (await changed.wait_async(_reading(term))).value is not None:
                 return False
             _check(term)
-            _check(term, await work(term))
+            before = cancellations(asyncio.current_task())
+            result = await work(term)
+            _check(term, result)
+            if cancellations(asyncio.current_task()) > before and result is not COMPLETED:
+                raise asyncio.CancelledError  # the work has swallowed it
             recorded = _recording(term)
             try:
                 await changed.wait_async(recorded)

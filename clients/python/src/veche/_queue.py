@@ -21,6 +21,8 @@ T = TypeVar("T")
 
 # With a timeout of 0, the cluster has one TTL to answer, but at least these seconds.
 _ATTEMPT_MIN = 5.0
+# Seconds between looks at a task that is to end, and was already being cancelled.
+_LOOK_AGAIN = 0.05
 
 
 def _current_task() -> object:
@@ -28,6 +30,13 @@ def _current_task() -> object:
         return asyncio.current_task()
     except RuntimeError:  # no event loop runs in this thread
         return None
+
+
+def cancellations(task: asyncio.Task[object] | None) -> int:
+    """Return how often a task is being cancelled. Before Python 3.11 that is unknown, and the result is 0."""
+    if sys.version_info >= (3, 11) and task:
+        return task.cancelling()
+    return 0
 
 
 class _Place(Block):
@@ -157,9 +166,14 @@ class Campaign(_Place):
         term = await self._wait_async(self._poll)
         entry = term._held.entry
         task, self._cancelled = asyncio.current_task(), None
+        before = cancellations(task)
 
         def cancel_if_ended() -> None:
             if task and self._entry is entry and term.ended.is_set() and not self._cancelled:
+                if cancellations(task) > before and not term._held.stopped and not entry.error:
+                    # Its cleanup may go on while the term lasts. But asyncio.timeout uncancels a task.
+                    task.get_loop().call_later(_LOOK_AGAIN, cancel_if_ended)
+                    return
                 self._cancelled = task
                 task.cancel()
 
