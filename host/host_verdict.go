@@ -115,6 +115,9 @@ func (h *Host) facts(now raft.Time) progress.Facts {
 		Machine:   progress.Step(h.stall.begun.Load()+applied+h.stall.loaded.Load(), h.core.Queued() > raft.Index(applied)),
 		Restoring: h.core.Restoring(), Applied: raft.Index(applied), Forwarded: progress.Step(h.core.Forwarded()),
 	}
+	if n, counts := h.network.(interface{ Arriving(raft.NodeID) uint64 }); counts {
+		f.Arriving = n.Arriving
+	}
 	f.Deleted = h.directory.deleted.Load()
 	if snapshot := h.core.Receiving(now); snapshot != nil {
 		f.Fetched = snapshot.Bytes

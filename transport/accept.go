@@ -207,6 +207,7 @@ func (t *Transport) serve(k *link) {
 // that ended it.
 func (t *Transport) readFrames(k *link, p *peer) error {
 	frames := newFrameReader(k.conn, laneFrameMax(k.hello.Lane, &t.limits))
+	frames.large = &p.received.large
 	for {
 		payload, err := frames.next()
 		if err == nil {

@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"io"
 	"slices"
+	"sync/atomic"
 
 	"veche/raft"
 )
@@ -32,13 +33,31 @@ func sealFrame(b []byte) {
 
 // frameReader reads frames from a stream.
 type frameReader struct {
-	r   *bufio.Reader
-	max int    // the longest payload
-	buf []byte // for payloads that do not fit into r's buffer; grows with what arrives
+	r      *bufio.Reader
+	max    int            // the longest payload
+	buf    []byte         // for payloads that do not fit into r's buffer; grows with what arrives
+	stream tally          // below r
+	large  *atomic.Uint64 // counts the bytes of large frames as they arrive; may be nil
+}
+
+// A tally counts what is read, while it has a counter.
+type tally struct {
+	io.Reader
+	counter *atomic.Uint64
+}
+
+func (t *tally) Read(b []byte) (int, error) {
+	n, err := t.Reader.Read(b)
+	if t.counter != nil {
+		t.counter.Add(uint64(n))
+	}
+	return n, err
 }
 
 func newFrameReader(r io.Reader, payloadMax int) *frameReader {
-	return &frameReader{r: bufio.NewReaderSize(r, readBuffer), max: payloadMax}
+	f := &frameReader{stream: tally{Reader: r}, max: payloadMax}
+	f.r = bufio.NewReaderSize(&f.stream, readBuffer)
+	return f
 }
 
 // next returns the payload of the next frame, valid until the next call. The
@@ -60,8 +79,11 @@ func (f *frameReader) next() ([]byte, error) {
 		return nil, fmt.Errorf("%w: a frame of %d bytes, where %d are allowed", ErrMalformed, size, f.max)
 	}
 	f.r.Discard(frameHeader) // cannot fail: they were peeked
+	if size >= largeFrame {
+		f.stream.counter = f.large
+	}
 	payload, err := f.body(int(size))
-	if err != nil {
+	if f.stream.counter = nil; err != nil {
 		if err == io.EOF {
 			err = io.ErrUnexpectedEOF
 		}

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/iotest"
 
 	"veche/raft"
 )
@@ -232,5 +234,19 @@ func TestQueue_CutsFramesBetweenMessages(t *testing.T) {
 	}
 	if next != len(sizes) || n != next || cut < 5 {
 		t.Fatalf("%d messages in %d frames, want %d", next, cut, len(sizes))
+	}
+}
+
+// Goal: the bytes of a large frame count before it is whole, and those of small ones never.
+func TestFrameReader_CountsALargeFrameAsItArrives(t *testing.T) {
+	small, large := make([]byte, frameHeader+largeFrame-1), make([]byte, frameHeader+largeFrame)
+	sealFrame(small)
+	sealFrame(large)
+	f := newFrameReader(iotest.OneByteReader(bytes.NewReader(append(small, large[:frameHeader+100]...))), largeFrame)
+	f.large = new(atomic.Uint64)
+	for _, want := range []uint64{0, 100} {
+		if _, err := f.next(); f.large.Load() != want || (err == nil) != (want == 0) {
+			t.Errorf("counted %d bytes, want %d; the error is %v", f.large.Load(), want, err)
+		}
 	}
 }

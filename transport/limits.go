@@ -69,6 +69,8 @@ const (
 	// frameFull is the size at which a frame with several messages ends, so that the
 	// receiver decodes one while the next is being sent.
 	frameFull = 256 << 10
+	// largeFrame is more than any packet holds.
+	largeFrame = 9 << 10
 	// readChunk is how much the buffer for a frame grows at a time: it follows the received
 	// bytes, not the length field.
 	readChunk = 1 << 20

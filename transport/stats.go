@@ -87,6 +87,18 @@ func (c *totals) unroutable(self bool) {
 type received struct {
 	frames, messages, bytes atomic.Uint64
 	malformed, misaddressed atomic.Uint64
+	large                   atomic.Uint64
+}
+
+// Arriving returns a count of bytes that rises while large messages of a peer are arriving piece by piece.
+// Package host tells a full link from one that loses large packets by it.
+func (t *Transport) Arriving(from raft.NodeID) uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p := t.peers[from]; p != nil {
+		return p.received.large.Load()
+	}
+	return 0
 }
 
 // Stats returns the counters. They are not read atomically as a whole.

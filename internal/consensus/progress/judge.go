@@ -17,6 +17,9 @@ type Facts struct {
 	Applied   raft.Index // its last entry
 	Fetched   uint64     // bytes of a snapshot that is arriving
 	Forwarded Work       // commands of its own clients
+
+	// Arriving counts the bytes of a member's large messages, also of incomplete ones. It may be nil.
+	Arriving func(from raft.NodeID) uint64
 }
 
 // Orders are what the host is to do after a look.
@@ -75,6 +78,7 @@ func (j *Judge) Look(now raft.Time, f *Facts) Orders {
 	passed := min(raft.Duration(now-j.lookedAt), lookLatest)
 	j.lookedAt, j.now, j.patience, j.tested = now, j.now+passed, f.Patience, f.Tested
 	j.follow(&f.Config)
+	j.noteArrivals(f)
 	j.measure(f, passed)
 	j.verdict = j.decide(f, passed)
 	j.askIfInDoubt()

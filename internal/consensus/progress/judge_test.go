@@ -251,6 +251,22 @@ func TestJudge_LinkIsStuckUntilProbesPass(t *testing.T) {
 	p.after(1, "", "", "")
 }
 
+// Goal: a link that is only full is not stuck. Method: no probe passes, but 20 kB of large messages a second do, until those stop too.
+func TestJudge_FullLinkIsNotStuck(t *testing.T) {
+	p := newPanel(t, 3)
+	stops := p.now + raft.Time(30*raft.Second)
+	for _, m := range p.m {
+		m.Arriving = func(raft.NodeID) uint64 { return uint64(min(p.now, stops) / 50_000) }
+	}
+	if p.pass(5); len(p.m[0].report(&p.m[0].Facts).Probed) != 0 {
+		t.Error("large messages count as probes although none are wanted")
+	}
+	p.m[1].losesLarge, p.m[1].Forwarded = true, Step(0, true)
+	p.pass(25)
+	p.neverHad("link")
+	p.after(2, "", "link+relieved+away", "")
+}
+
 func TestJudge_CatchingUpIsNotStuck(t *testing.T) {
 	p := newPanel(t, 3)
 	p.commit(0, 2)

@@ -18,6 +18,7 @@ type exchange struct {
 	askedAt      raft.Duration
 	test, tested uint64 // of its own disk
 	probeAt      raft.Duration
+	probing      bool // at the latest look
 }
 
 // A peer is another member.
@@ -28,6 +29,7 @@ type peer struct {
 	report      raft.Progress
 	heardUntil  raft.Duration // then it is silent
 	probedUntil raft.Duration // then its latest probe is too old
+	arrived     uint64        // Facts.Arriving when that last counted as a probe, or when the probes began
 
 	trial  Trial  // its ask that is being served, and the test for it
 	passed uint64 // its latest ask that was served
@@ -99,6 +101,23 @@ func (j *Judge) Hear(m *raft.Message) {
 		p.owed = p.owed || p.boot != m.Boot || j.heard(p.id) == nil
 		j.urgent = j.urgent || p.owed || urgentNews(&p.report, r)
 		p.boot, p.term, p.report, p.heardUntil = m.Boot, m.Term, *r, j.now+repeatEvery+j.patience*3/4
+	}
+}
+
+// noteArrivals takes a part of any large message for a probe. On a link that is full, the entries crowd the probes out.
+// It does so only while all send probes, since the leader would otherwise seem to be the only one that reaches a majority.
+func (j *Judge) noteArrivals(f *Facts) {
+	began := !j.probing
+	if j.probing = f.Arriving != nil && (j.wantsProbes() || j.othersWantProbes()); !j.probing {
+		return
+	}
+	for _, p := range j.peers {
+		switch arrived := f.Arriving(p.id); {
+		case began || arrived < p.arrived:
+			p.arrived = arrived
+		case arrived >= p.arrived+probeBytes:
+			p.arrived, p.probedUntil = arrived, j.now+j.patience*3/4
+		}
 	}
 }
 
