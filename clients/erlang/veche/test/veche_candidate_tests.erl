@@ -72,7 +72,7 @@ rank_selects_the_line() ->
 %% Goal: a program without priorities is named as the cause. Method: answer as such a steward does.
 old_steward_refuses_a_rank() ->
     {ok, Candidate} = veche:start_child(#{name => job, child => child(a, fun veche_trees:obey/0), priority => 1}),
-    monitor(process, Candidate),
+    veche_trees:watch(Candidate),
     expect([compete, job, 1, 0]),
     send([error, <<"unknown line">>, compete, job]),
     ?assertEqual({refused, <<"the program veche is too old for priority and spread">>}, reason(Candidate)).
@@ -167,7 +167,7 @@ singleton_crashes_alone() ->
 %% Goal: a child may call stop_child on its own name. Method: it is killed in that call, and the name is free.
 singleton_stops_itself() ->
     {ok, Candidate} = veche:start_child(job, (child(a, fun() -> veche:stop_child(job) end))#{shutdown => 1}),
-    monitor(process, Candidate),
+    veche_trees:watch(Candidate),
     expect([campaign, job]),
     elect(job, 1, ?HOUR),
     left(job, 1),

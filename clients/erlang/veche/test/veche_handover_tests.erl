@@ -198,7 +198,7 @@ once(Spec) ->
     Tree = tree(1, [veche:child_spec(#{name => job, child => maps:merge(child(a, Body), Spec), once => true})]),
     expect([campaign, job]),
     [{_, Candidate, _, _}] = supervisor:which_children(Tree),
-    monitor(process, Candidate),
+    veche_trees:watch(Candidate),
     Candidate.
 
 read(Token) ->

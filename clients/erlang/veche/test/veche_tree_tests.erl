@@ -163,7 +163,7 @@ restart_types_apply() ->
             Tree = tree(1, [veche:child_spec(job, (child(a, fun veche_trees:obey/0))#{restart => Restart})]),
             expect([campaign, job]),
             [{_, Candidate, _, _}] = supervisor:which_children(Tree),
-            monitor(process, Candidate),
+            veche_trees:watch(Candidate),
             {Child, _} = run(job, 1, a),
             Child ! {'EXIT', self(), Reason},
             left(job, 1),

@@ -4,7 +4,7 @@
 -behaviour(supervisor).
 
 -export([suite/1, tree/2, supervisor/1, candidate/1, start_candidate/1, child/2, obey/0, linger/0, stubborn/0]).
--export([run/3, started/1, reason/1, left/2, until/1, init/1, worker/2]).
+-export([run/3, started/1, watch/1, reason/1, left/2, until/1, init/1, worker/2]).
 
 -include("veche_test.hrl").
 
@@ -103,7 +103,13 @@ await_name(Name, Child) ->
 
 started(Id) ->
     {started, Id, Pid} = ?await({started, Id, _}),
+    watch(Pid).
+
+%% A monitor is a signal, which another process's kill can overtake. The reason would then be noproc.
+%% is_process_alive/1 returns only after the signal has arrived.
+watch(Pid) ->
     monitor(process, Pid),
+    _ = is_process_alive(Pid),
     Pid.
 
 reason(Pid) ->
