@@ -106,10 +106,14 @@ started(Id) ->
     watch(Pid).
 
 %% A monitor is a signal, which another process's kill can overtake. The reason would then be noproc.
-%% is_process_alive/1 returns only after the signal has arrived.
 watch(Pid) ->
     monitor(process, Pid),
-    _ = is_process_alive(Pid),
+    until(fun() ->
+        case process_info(Pid, monitored_by) of
+            {monitored_by, Watchers} -> lists:member(self(), Watchers);
+            undefined -> true
+        end
+    end),
     Pid.
 
 reason(Pid) ->
