@@ -39,7 +39,7 @@ func TestElect_GoProgramAsDocumented(t *testing.T) {
 	cmd.Env, cmd.Stderr, cmd.WaitDelay = append(os.Environ(), "VECHE_PROGRAM="+veche), &log, hang
 	out, err := cmd.Output()
 	token := regexp.MustCompile(`token \d+`)
-	if want := testenv.CodeBlocks(t, page, "text", 2)[1]; err != nil || token.ReplaceAllString(string(out), "") != token.ReplaceAllString(want, "") {
+	if want := testenv.CodeBlocks(t, page, "text", 5)[4]; err != nil || token.ReplaceAllString(string(out), "") != token.ReplaceAllString(want, "") {
 		t.Fatalf("%v, the program prints\n%swant\n%s%s", err, out, want, &log)
 	}
 	t.Logf("%s", out)
