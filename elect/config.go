@@ -52,7 +52,7 @@ type Config struct {
 	TTL time.Duration
 	// StopGrace is how long before the end of its term the context of a job ends; by default TTL/10.
 	StopGrace time.Duration
-	// YieldGrace is for how long the term of a job that gives way stays valid after its context has ended; by default 30 seconds.
+	// YieldGrace is how long a job may take to end when it yields to a preferred candidate; by default 30 seconds.
 	YieldGrace time.Duration
 	// Args are further flags. With "--kill-overdue", this process is ended if a job outlasts its term.
 	Args []string

@@ -58,7 +58,7 @@ type term struct {
 
 	ctx     context.Context // the job's; nil until the first promise
 	cancel  context.CancelCauseFunc
-	kept    context.Context // ends when the term is lost, but not when it gives way
+	kept    context.Context // ends when the term is lost, but not when it yields
 	lose    context.CancelFunc
 	taken   bool          // the job has been called
 	overdue *time.Timer   // nil until the term is deposed

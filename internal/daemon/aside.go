@@ -118,7 +118,7 @@ func (m *member) stepAside(ctx context.Context, to raft.NodeID, ttl time.Duratio
 			}
 		}
 	})
-	// Raft gives a transfer one election timeout.
+	// Raft abandons a transfer after one election timeout.
 	limit, began := min(time.Duration(election.TripMax(election.Time(ttl))), time.Duration(s.ElectionMin)/2), m.host.Now()
 	if err := m.host.Examine(ctx); err != nil {
 		return err

@@ -33,7 +33,7 @@ func (m *Member) files() string {
 	return dir
 }
 
-// moveTo gives the member another directory, and also the running processes beside it. Its own latest process keeps the old one.
+// moveTo changes the directory of the member, and of the running processes beside it. Its own latest process keeps the old one.
 func (m *Member) moveTo(dir string) {
 	if m.root = dir; m.sharers == nil {
 		return

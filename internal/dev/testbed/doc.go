@@ -10,7 +10,7 @@
 //
 // A Member is a machine with an address and a disk. Its process reads real flags, and has real files, Pebble, gRPC
 // and TLS. In virtual time, its platform.Platform is the bed's.
-// Member.Beside gives a machine a further steward.
+// Member.Beside adds a further steward to a machine.
 // A test sees what an operator would: ports, logs, files and exits.
 //
 // Virtual time passes only while every goroutine waits, so a busy machine changes no timeout. The order of goroutines
