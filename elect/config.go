@@ -13,7 +13,7 @@ import (
 )
 
 // Config holds the settings of a steward. Most are flags of veche elect, and have its defaults.
-// Set one of Endpoints, Peers, PeersDNS, Join and Local.
+// Set one of Endpoints, Peers, PeersKubernetes, PeersDNS, Join and Local.
 type Config struct {
 	// Name is the name of the candidate; by default that of the host.
 	Name string
@@ -24,11 +24,13 @@ type Config struct {
 	// Peers maps the names of all voters to their peer addresses. The steward is the voter Name.
 	Peers map[string]string
 	// Local holds the elections in the steward's memory, for development and tests. No other process takes
-	// part in them. It is refused beside Endpoints, Peers, PeersDNS and Join.
+	// part in them. It is refused beside Endpoints, Peers, PeersKubernetes, PeersDNS and Join.
 	Local bool
 	// Ephemeral says that candidates come and go, and that their data directories may be lost.
-	// docs/ephemeral.md describes that, and the next four settings.
+	// docs/ephemeral.md describes that, and the next six settings.
 	Ephemeral bool
+	// PeersKubernetes finds the candidates through a Lease object. It is kubernetes:LEASE:PORT, and needs Ephemeral.
+	PeersKubernetes string
 	// PeersDNS finds the candidates in DNS. It is dns:NAME:PORT or dns://SERVER:PORT/NAME:PORT, and needs Ephemeral.
 	PeersDNS string
 	// Join are addresses of a cluster that the steward joins: peer addresses if Ephemeral is set, and
@@ -38,6 +40,8 @@ type Config struct {
 	Expect int
 	// DNSDelay is how long DNS may take to list a running candidate; by default 10 seconds.
 	DNSDelay time.Duration
+	// FailureDomain names what may fail together with this candidate, such as its zone. Voters spread over those.
+	FailureDomain string
 	// DataDir is the data directory of a voter.
 	DataDir string
 	// TLS is a directory with certificates.
@@ -82,8 +86,8 @@ func (c Config) args() []string {
 	for _, name := range slices.Sorted(maps.Keys(c.Peers)) {
 		peers = append(peers, name+"="+c.Peers[name])
 	}
-	if c.PeersDNS != "" {
-		peers = []string{c.PeersDNS}
+	if source := cmp.Or(c.PeersKubernetes, c.PeersDNS); source != "" {
+		peers = []string{source}
 	}
 	if c.Local {
 		args = append(args, "--local")
@@ -102,6 +106,7 @@ func (c Config) args() []string {
 	if c.DNSDelay != 0 {
 		add("dns-delay", c.DNSDelay.String())
 	}
+	add("failure-domain", c.FailureDomain)
 	add("data-dir", c.DataDir)
 	add("tls", c.TLS)
 	add("secret-file", c.SecretFile)

@@ -62,6 +62,9 @@ func Start(cfg Config) (*Steward, error) {
 	if cfg.PeersDNS != "" && len(cfg.Peers) > 0 {
 		return nil, errors.New("elect: set either Peers or PeersDNS")
 	}
+	if cfg.PeersKubernetes != "" && (cfg.PeersDNS != "" || len(cfg.Peers) > 0) {
+		return nil, errors.New("elect: set neither Peers nor PeersDNS beside PeersKubernetes")
+	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	if cfg.Stderr == nil {
 		cfg.Stderr = os.Stderr

@@ -39,7 +39,7 @@ func (n *node) PeerRoutes() map[string]http.HandlerFunc {
 
 // report is the argument of sharedport.Report.
 func (m *member) report(settings []sharing.Setting) (sharing.Report, <-chan struct{}) {
-	r := sharing.Report{Settings: settings, Unready: "the voter of this candidate knows no leader"}
+	r := sharing.Report{Settings: settings, Unready: "the voter of this candidate knows no leader", Deployed: m.cfg.Deployed != nil && m.cfg.Deployed()}
 	select {
 	case <-m.opened:
 	default:

@@ -13,6 +13,7 @@ import (
 	"veche/internal/rules/election"
 	"veche/internal/service/lifelane"
 	"veche/internal/steward/further"
+	"veche/internal/steward/gate"
 )
 
 // Exit codes of veche elect, besides the command's own and cli.Usage.
@@ -78,6 +79,9 @@ type Config struct {
 	Ephemeral func(ctx context.Context, voters func(cluster uint64, addrs []string)) (Candidate, error)
 	// Process, if not nil, has Voter or Ephemeral called only once this process holds the peer port.
 	Process *further.Process
+
+	Deploy     *gate.Gate
+	TellDeploy bool // the application has asked for deploy lines
 
 	Metrics *Metrics
 	// ListenMetrics, if not nil, opens a port for them.

@@ -187,6 +187,7 @@ func (s *stdio) hello(m message) {
 	s.greeted = true
 	s.rules.Ask(s.now()) // its silence counts from here
 	askEvery := s.cfg.rules(nil).AskEvery() / election.Millisecond
+	s.tellDeploy()
 	s.out.line("hello", "1", strconv.FormatInt(int64(askEvery), 10), strconv.FormatInt(s.cfg.Grace.Milliseconds(), 10))
 	if os.Getenv(election.CloseVariable) != "" {
 		s.out.line("closable")

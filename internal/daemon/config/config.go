@@ -91,6 +91,8 @@ type Config struct {
 	RestoreEtcd EtcdRestorer
 	// VoterCommand returns the command line of an embedded server with another --peers flag. It may be nil.
 	VoterCommand func(peers string) string
+	// Deployed reports whether the deploy that has started an embedded server may go on. It may be nil.
+	Deployed func() bool
 	// Collectors are the metrics of the program that embeds the server.
 	Collectors []prometheus.Collector
 	Version    string // of the program

@@ -19,6 +19,10 @@ const BindVariable = "VECHE_BIND"
 // CloseVariable is set in the environment of a steward whose application knows the line closable.
 const CloseVariable = "VECHE_CLOSE"
 
+// DeployVariable is set in the environment of a steward whose application knows the line deploy. Its value says
+// whether the deploy may go on already.
+const DeployVariable, DeployWaiting, DeployPassed = "VECHE_DEPLOY", "waiting", "passed"
+
 // EndsItselfVariable is set in the environment of a steward whose application ends its own process if a job is overdue.
 const EndsItselfVariable = "VECHE_ENDS_ITSELF"
 

@@ -16,6 +16,7 @@ type Report struct {
 	Addr     string // of the port, as Voters would have it
 	Unready  string // why the candidate is not ready; empty if it is
 	Leaving  bool
+	Deployed bool // the deploy that has started the candidate may go on; false in release 70d586e7
 
 	Cluster  raft.ClusterID // zero while it knows none that gives out tokens
 	Revision int64          // one that an ephemeral cluster has reached

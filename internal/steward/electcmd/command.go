@@ -71,6 +71,7 @@ type electCall struct {
 	listenMetrics                     string
 	keys                              cli.Keys
 	stdio, killOverdue, local         bool
+	deployed                          bool // an earlier steward of the application has let its deploy go on
 
 	ephemeral ephemeralFlags
 	voter     config.Config
@@ -211,8 +212,9 @@ func (e *electCall) check(cmd *cobra.Command, args []string) error {
 func (e *electCall) prepare(ctx context.Context, user *api.User) (context.Context, error) {
 	e.explainService()
 	e.prepareMetrics()
+	e.prepareDeploy()
 	if !e.local && (e.Voter != nil || e.Ephemeral != nil) {
-		e.Process = further.New(&e.voter, e.Log)
+		e.Process = further.New(&e.voter, e.Deploy, e.Log)
 	}
 	ctx = api.WithUser(ctx, user)
 	if e.Voter == nil {

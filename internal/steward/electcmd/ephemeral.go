@@ -57,5 +57,5 @@ func (e *electCall) checkEphemeral(fs *pflag.FlagSet) (err error) {
 }
 
 func (e *electCall) startEphemeral(ctx context.Context, voters func(cluster uint64, addrs []string)) (steward.Candidate, error) {
-	return ephemeral.Start(ctx, &e.voter, voters, e.Log)
+	return ephemeral.Start(ctx, &e.voter, voters, e.Deploy, e.Log)
 }

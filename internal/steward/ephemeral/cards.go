@@ -79,7 +79,7 @@ func (n *Node) ask(ctx context.Context, addr string, q request) diskless.Reply {
 	if addr == q.Card.Addr { // a NAT may not lead back
 		r.Card = n.answer(ctx, &q)
 	} else if err := n.post(ctx, addr, &q, &r.Card); err != nil {
-		return diskless.Reply{Addr: addr, Error: n.explain(err)}
+		return diskless.Reply{Addr: addr, Error: n.explain(err), Refused: errors.Is(err, syscall.ECONNREFUSED)}
 	}
 	n.step(func(now diskless.Time) { r = n.rules.Replied(now, addr, &r.Card) })
 	return r

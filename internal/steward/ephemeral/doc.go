@@ -2,7 +2,7 @@
 // everything; this one provides DNS, a port, a clock and a server.
 //
 // A candidate has one port for its whole life. Other candidates exchange Cards with it there, an orchestrator asks
-// for /readyz, and while it has a seat, its server's peers and clients connect there too.
+// for /deployz or /readyz, and while it has a seat, its server's peers and clients connect there too.
 //
 // Start reading with node.go. errands.go asks the other candidates, and cards.go answers them.
 package ephemeral

@@ -14,6 +14,7 @@ import (
 	"veche/internal/daemon"
 	"veche/internal/daemon/config"
 	"veche/internal/rules/founding/diskless"
+	"veche/internal/steward/gate"
 	"veche/internal/sys/lazytimer"
 	"veche/internal/sys/longlock"
 	"veche/internal/sys/lookup"
@@ -27,6 +28,7 @@ type Node struct {
 	log    *slog.Logger
 	keys   *secure.Keys
 	voters func(cluster uint64, addrs []string)
+	deploy *gate.Gate
 	ports  *ports
 	client *http.Client // for Cards
 	names  *lookup.Resolver
@@ -63,9 +65,9 @@ func (n *Node) now() diskless.Time {
 
 // Start starts a candidate with the network and keys of ctx. settings must have Ephemeral set and be checked. voters is called
 // with the cluster that the candidate's steward is to use, and the addresses of its voters, whenever these may have changed.
-func Start(ctx context.Context, settings *config.Config, voters func(cluster uint64, addrs []string), log *slog.Logger) (_ *Node, err error) {
+func Start(ctx context.Context, settings *config.Config, voters func(cluster uint64, addrs []string), deploy *gate.Gate, log *slog.Logger) (_ *Node, err error) {
 	settings.LogNotes(log)
-	n := &Node{cfg: settings, log: log, keys: secure.FromContext(ctx), voters: voters, wake: make(chan struct{}, 1), changed: make(chan struct{})}
+	n := &Node{cfg: settings, log: log, keys: secure.FromContext(ctx), voters: voters, deploy: deploy, wake: make(chan struct{}, 1), changed: make(chan struct{})}
 	if n.ports, err = listen(ctx, settings, log); err != nil {
 		return nil, err
 	}
@@ -123,6 +125,7 @@ func (n *Node) tend() {
 			n.rules.Ails(n.ailment())
 			n.keepVoters(now)
 			n.logState(now)
+			n.noteDeployed(now)
 		})
 		select {
 		case <-time.After(lazytimer.UntilBeat(tendEvery)):

@@ -13,7 +13,7 @@ import (
 	"veche/secure"
 )
 
-// readyPath is the route by which an orchestrator learns that it may replace the next candidate.
+// readyPath is the route that tells whether this candidate takes part at present.
 const readyPath = "/readyz"
 
 // Ready reports whether this candidate votes or could take over a vote, and otherwise why not.

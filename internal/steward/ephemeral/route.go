@@ -72,6 +72,7 @@ func (n *Node) serve() {
 	r := &router{Node: n, cards: newOutlet(addr), ready: newOutlet(addr), noServer: newOutlet(addr), forwards: make(chan struct{}, forwardsMax)}
 	routes := http.NewServeMux()
 	routes.HandleFunc("GET "+readyPath, n.serveReady)
+	routes.HandleFunc("GET "+deployPath, n.serveDeployed)
 	members := http.NewServeMux()
 	members.HandleFunc("/", n.serveCards)
 	members.HandleFunc(sharedport.ReportsRoute, n.serveReports)
@@ -188,7 +189,7 @@ func kindOf(conn net.Conn) (_ kind, read []byte, err error) {
 	switch text := string(head); {
 	case strings.HasPrefix(text, cardsPreface):
 		return forCards, head[len(cardsPreface):], nil
-	case strings.HasPrefix(text, "GET "+readyPath), text == "HEAD "+readyPath:
+	case strings.HasPrefix(text, "GET "+readyPath), text == "HEAD "+readyPath, text == "GET "+deployPath, strings.HasPrefix("HEAD "+deployPath, text):
 		return forReady, head, nil
 	case strings.HasPrefix(text, "VCHP"): // the transport's hello
 		return forMembers, head, nil

@@ -19,7 +19,7 @@ func (n *Node) serveReports(w http.ResponseWriter, r *http.Request) {
 				report.Voters = append(report.Voters, sharing.Voter{Peer: addr})
 			}
 			_, report.Unready = n.state(now)
-			changed = n.changed
+			report.Deployed, changed = n.deploy.IsOpen(), n.changed
 		})
 		return report, changed
 	})

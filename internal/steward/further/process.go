@@ -14,6 +14,7 @@ import (
 	"veche/internal/daemon/sharedport"
 	"veche/internal/rules/sharing"
 	"veche/internal/steward/etcdclient"
+	"veche/internal/steward/gate"
 	"veche/secure"
 	"veche/wal"
 )
@@ -23,6 +24,7 @@ import (
 type Process struct {
 	cfg   *config.Config
 	log   *slog.Logger
+	gate  *gate.Gate
 	port  *port
 	addr  string       // at which the holder is dialed
 	keys  *secure.Keys // nil without TLS
@@ -38,8 +40,8 @@ type Process struct {
 }
 
 // New returns a process that has no port yet. cfg must be checked, and be the one with which the candidate is started.
-func New(cfg *config.Config, log *slog.Logger) *Process {
-	return &Process{cfg: cfg, log: log, port: portOf(cfg), trust: sharing.Trust{Settings: sharedport.Settings(cfg), Ephemeral: cfg.Ephemeral != nil}}
+func New(cfg *config.Config, deploy *gate.Gate, log *slog.Logger) *Process {
+	return &Process{cfg: cfg, log: log, gate: deploy, port: portOf(cfg), trust: sharing.Trust{Settings: sharedport.Settings(cfg), Ephemeral: cfg.Ephemeral != nil}}
 }
 
 // Meet returns once this process has the port, and is then the first, or has verified the holder.

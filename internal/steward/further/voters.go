@@ -35,6 +35,9 @@ func (p *Process) Client(ctx context.Context, patience time.Duration) (_ *etcdcl
 
 // record notes a report that was judged.
 func (p *Process) record(r *sharing.Report, v sharing.Verdict) {
+	if r.Deployed || p.trust.Ephemeral && r.Unready == "" {
+		p.gate.Open("the process that holds the peer port has said so", true)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.unready, p.heard = r.Unready, time.Now(); v == sharing.Follow {

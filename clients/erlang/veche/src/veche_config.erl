@@ -77,7 +77,7 @@ convert(Key, Value) when Key =:= peers; Key =:= endpoints; Key =:= join; Key =:=
 convert(args, Args) ->
     [argument(A) || A <- Args];
 convert(Key, Value) ->
-    lists:member(Key, [name, value, data_dir, tls, secret_file, user, password, ttl, program]) orelse
+    lists:member(Key, [name, value, data_dir, failure_domain, tls, secret_file, user, password, ttl, program]) orelse
         throw({unknown_setting, Key}),
     argument(Value).
 
@@ -105,6 +105,7 @@ flag(ephemeral, true) -> <<"--ephemeral">>;
 flag(local, true) -> <<"--local">>;
 flag(dns_delay, Value) -> <<"--dns-delay=", Value/binary>>;
 flag(data_dir, Value) -> <<"--data-dir=", Value/binary>>;
+flag(failure_domain, Value) -> <<"--failure-domain=", Value/binary>>;
 flag(secret_file, Value) -> <<"--secret-file=", Value/binary>>;
 flag(Key, Value) -> <<"--", (atom_to_binary(Key))/binary, "=", Value/binary>>.
 
@@ -114,6 +115,8 @@ defaults(#{name := _}, Node) ->
     #{value => atom_to_binary(Node)};
 %% Without a list to choose from, the steward names its voter.
 defaults(#{peers := <<"dns:", _/binary>>}, Node) ->
+    #{value => atom_to_binary(Node)};
+defaults(#{peers := <<"kubernetes:", _/binary>>}, Node) ->
     #{value => atom_to_binary(Node)};
 defaults(#{join := _} = Given, Node) when not is_map_key(peers, Given) ->
     #{value => atom_to_binary(Node)};

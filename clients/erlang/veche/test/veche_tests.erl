@@ -29,6 +29,7 @@ settings_take_every_kind_of_text_test() ->
             {{ephemeral, true}, <<"--ephemeral">>},
             {{local, true}, <<"--local">>},
             {{join, ["h1:1", <<"h2:1">>]}, <<"--join=h1:1,h2:1">>},
+            {{failure_domain, "z1"}, <<"--failure-domain=z1">>},
             {{expect, 5}, <<"--expect=5">>},
             {{dns_delay, 500}, <<"--dns-delay=500ms">>},
             {{dns_delay, "40s"}, <<"--dns-delay=40s">>},
@@ -72,7 +73,11 @@ name_follows_the_node_test() ->
 steward_names_a_voter_without_a_list_test() ->
     [
         ?assertEqual([<<"--ephemeral">>, Flag, <<"--value=a@h">>], lists:sort(flags([{ephemeral, true}, Setting], a@h)))
-     || {Setting, Flag} <- [{{peers, "dns:app:1"}, <<"--peers=dns:app:1">>}, {{join, "h:1"}, <<"--join=h:1">>}]
+     || {Setting, Flag} <- [
+            {{peers, "dns:app:1"}, <<"--peers=dns:app:1">>},
+            {{peers, "kubernetes:app:1"}, <<"--peers=kubernetes:app:1">>},
+            {{join, "h:1"}, <<"--join=h:1">>}
+        ]
     ],
     ?assertEqual([], flags([{ephemeral, false}], nonode@nohost)).
 

@@ -33,8 +33,9 @@ class Steward:
     it nor the password of user is on the steward's command line.
 
     With ephemeral, candidates come and go, and their data directories may be lost. peers may then be
-    "dns:NAME:PORT", or join may give the peer addresses of running candidates. expect is how many must
-    meet to found a cluster, and dns_delay how long DNS may take to list a running one.
+    "kubernetes:LEASE:PORT" or "dns:NAME:PORT", or join may give the peer addresses of running candidates.
+    With DNS, expect is how many must meet to found a cluster, and dns_delay how long DNS may take to list
+    a running one. Voters spread over the values of failure_domain, such as zones.
 
     With local, the elections are held in the steward's memory, for development and tests. No other
     process takes part in them. It is refused beside endpoints, peers and join.
@@ -60,6 +61,7 @@ class Steward:
         join: str | Sequence[str] = (),
         expect: int | None = None,
         dns_delay: float | None = None,
+        failure_domain: str | None = None,
         data_dir: str | os.PathLike[str] | None = None,
         tls: str | os.PathLike[str] | None = None,
         secret: str | Sequence[str] | None = None,
@@ -89,6 +91,7 @@ class Steward:
             "join": (join if isinstance(join, str) else ",".join(join)) or None,
             "expect": expect,
             "dns-delay": _settings.duration("dns_delay", dns_delay),
+            "failure-domain": failure_domain or None,
             "data-dir": None if data_dir is None else os.fspath(data_dir),
             "tls": None if tls is None else os.fspath(tls),
             "secret-file": None if secret_file is None else os.fspath(secret_file),

@@ -45,6 +45,7 @@ type Card struct {
 	Unreached string // from a leader: why it could not connect to that candidate
 
 	Finding  string    // from a founder: what it waits for
+	Vacant   bool      // from a founder: no listed address can have a living cluster
 	Founding *Founding // from a founder: the result of its Roll
 }
 
@@ -90,6 +91,8 @@ type Reply struct {
 	Addr  string
 	Card  Card   // its Badge is 0 if there was no answer
 	Error string // why there was none
+
+	Refused bool // nothing listens at Addr
 }
 
 // isMember reports whether the candidate of a Card is a member of the cluster that it uses.

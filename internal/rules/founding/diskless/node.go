@@ -52,6 +52,7 @@ type Node struct {
 	// The index of the latest configuration with an unlisted member, and of the latest committed one without.
 	unlistedAt, listedAt raft.Index
 
+	deploy deploy
 	search search
 	office office
 }
@@ -109,6 +110,7 @@ func (n *Node) Card(now Time) Card {
 			c.Voters = n.seat.Config.Voters
 		}
 	}
+	c.Vacant = n.founds() && n.deploy.empty != 0
 	if now < n.search.foundedAt+patience {
 		c.Founding = n.search.founding
 	}

@@ -139,6 +139,7 @@ func (n *Node) Done(e Errand, replies []Reply) {
 			}
 		}
 	case Search:
+		n.sight(replies)
 		founder := slices.IndexFunc(replies, func(r Reply) bool { return r.Card.Finding != "" })
 		if n.search.lonely, n.search.finding, n.search.trouble = founder < 0, "", silence(replies); founder >= 0 {
 			n.search.trouble = replies[founder].Card.Finding
@@ -163,6 +164,7 @@ func (n *Node) Pledge(addrs []string) RollID {
 
 // Round records the replies of all addresses that a query has listed, which was sent at the time asked.
 func (n *Node) Round(asked, now Time, replies []Reply) {
+	n.sight(replies)
 	s := &n.search
 	var answers []Answer
 	s.surveyed, s.seats = nil, false

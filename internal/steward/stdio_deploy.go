@@ -1,0 +1,48 @@
+package steward
+
+import (
+	"context"
+	"strconv"
+	"time"
+)
+
+// confirmPause lies between two attempts of a voter with a disk to reach a majority, while a deploy waits for that.
+const confirmPause = 100 * time.Millisecond
+
+// tellDeploy tells the application for how long its deploy must wait at most, and again once it may go on.
+func (s *stdio) tellDeploy() {
+	if !s.cfg.TellDeploy {
+		return
+	}
+	left := s.cfg.Deploy.Left()
+	if s.out.line("deploy", strconv.FormatInt(left.Milliseconds(), 10)); left == 0 {
+		return
+	}
+	go func() {
+		if s.cfg.Ephemeral == nil {
+			s.awaitMajority()
+		}
+		select {
+		case <-s.cfg.Deploy.Opened():
+			s.post(s.tellDeploy)
+		case <-s.ctx.Done():
+		}
+	}()
+}
+
+// awaitMajority lets the deploy go on once a read has succeeded, for which the voter must have caught up.
+func (s *stdio) awaitMajority() {
+	for !s.cfg.Deploy.IsOpen() {
+		ctx, cancel := context.WithTimeout(s.ctx, min(s.cfg.TTL, attemptTime))
+		err := s.client.Confirm(ctx)
+		if cancel(); err == nil {
+			s.cfg.Deploy.Open("a majority answers", true)
+			return
+		}
+		select {
+		case <-time.After(confirmPause):
+		case <-s.ctx.Done():
+			return
+		}
+	}
+}
