@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"os"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -26,6 +27,8 @@ type Platform struct {
 	Open map[string]func() net.Listener
 	// Names are the settings for DNS of an ephemeral candidate.
 	Names lookup.Files
+	// Account replaces the variables and files that Kubernetes gives a pod.
+	Account *Account
 	// Clock returns the time since some moment. Elections, leases and sessions are measured on it. Timers stay Go's.
 	Clock func() time.Duration
 	// Log and Values are the file systems of the log and of the large values. Values also tells the free space.
@@ -36,6 +39,20 @@ type Platform struct {
 	Memory int64
 	// Applied is host.Config.Reached. The state machine takes as long as it does.
 	Applied func(raft.Index, raft.Term, bool)
+}
+
+// An Account is how a pod reaches the API server of Kubernetes.
+type Account struct {
+	Host, Port string // empty outside a pod
+	Dir        string // has the files token, ca.crt and namespace
+}
+
+// Kubernetes returns the account of the pod in which the process runs.
+func (p *Platform) Kubernetes() Account {
+	if p.Account != nil {
+		return *p.Account
+	}
+	return Account{os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT"), "/var/run/secrets/kubernetes.io/serviceaccount"}
 }
 
 // Dial returns the function that connects, or nil for the kernel's network.

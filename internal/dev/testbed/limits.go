@@ -26,4 +26,5 @@ const (
 	httpPort
 	zooKeeperPort
 	dnsPort
+	apiPort
 )

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"veche/internal/daemon/platform"
 	"veche/internal/dev/child"
 	"veche/internal/dev/memnet"
 	"veche/internal/dev/testenv"
@@ -20,7 +21,8 @@ type virtual struct {
 	net      *memnet.Net
 	client   *memnet.Process // the test's own, whose links are always healthy
 	names    lookup.Files
-	machines int // how many have an address
+	accounts map[netip.Addr]platform.Account // of the machines that are pods
+	machines int                             // how many have an address
 }
 
 // Virtual runs a test in virtual time, with a cluster of that many servers: n1, n2 and so on. There may be none.
@@ -41,7 +43,7 @@ func (o Options) Virtual(t *testing.T, servers int, test func(*Cluster)) {
 		// A bubble begins in 2000, but terms and revisions are derived from dates since the first release.
 		time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)))
 		c := &Cluster{TB: t, T: t, options: o, patience: patience, history: child.NewTimeline(t)}
-		c.net = memnet.New()
+		c.net, c.accounts = memnet.New(), map[netip.Addr]platform.Account{}
 		c.client = c.net.Start(c.newIP())
 		t.TempDir() // the first call arranges the removal of all, which must follow the end
 		t.Cleanup(c.endGuests)

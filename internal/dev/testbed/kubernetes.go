@@ -1,0 +1,119 @@
+package testbed
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/netip"
+	"sync"
+
+	"veche/internal/dev/memnet"
+	"veche/internal/dev/testenv"
+	"veche/internal/dev/testpki"
+)
+
+// The names in the bed's Kubernetes.
+const (
+	Namespace = "shop"
+	LeaseName = "job"
+)
+
+// A Kubernetes is an API server on a machine of its own, with one Lease and the pods of one Deployment.
+// It has no kubelet, so the test starts and ends the processes of the pods.
+type Kubernetes struct {
+	c         *Cluster
+	addr      netip.AddrPort
+	sockets   *memnet.Process
+	authority *testpki.Authority
+	identity  tls.Certificate
+	server    *http.Server // nil while it is down
+
+	mu       sync.Mutex // guards: the rest, and each pod
+	serial   int        // the latest version, UID or token
+	lease    LeaseCopy
+	pods     []*pod
+	faults   apiFaults
+	holds    []*Hold // those that have no request yet
+	requests map[string]int
+}
+
+// AddKubernetes starts an API server with a blank Lease and no pods.
+func (c *Cluster) AddKubernetes() *Kubernetes {
+	c.Helper()
+	c.virtualFault("add an API server")
+	ip := c.newIP()
+	k := &Kubernetes{c: c, addr: netip.AddrPortFrom(ip, apiPort), sockets: c.net.Start(ip), requests: map[string]int{}}
+	k.Recreate()
+	k.RotateAuthority()
+	c.Cleanup(func() { k.stop(); k.sockets.End() })
+	return k
+}
+
+// Peers returns the flag by which ephemeral candidates use the Lease.
+func (k *Kubernetes) Peers() string {
+	return fmt.Sprintf("--peers=kubernetes:%s:%d", LeaseName, peerPort)
+}
+
+// Requests returns how many requests of some kinds have arrived, or else of all.
+// The kinds are "get leases", "update leases", "get pods" and "list pods".
+func (k *Kubernetes) Requests(kinds ...string) (n int) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(kinds) == 0 {
+		return k.requests[""]
+	}
+	for _, kind := range kinds {
+		n += k.requests[kind]
+	}
+	return n
+}
+
+// RotateTokens gives each pod a new token, and refuses the old ones.
+func (k *Kubernetes) RotateTokens() {
+	k.change("issues new tokens", func() {
+		for _, p := range k.pods {
+			k.mount(p)
+		}
+	})
+}
+
+// RotateAuthority starts the server again with a certificate of a new authority, and gives that to the pods.
+func (k *Kubernetes) RotateAuthority() {
+	k.stop()
+	k.authority = testpki.New(k.c, testpki.Cfssl)
+	k.identity = k.authority.Issue("kube-apiserver", testpki.Server, k.addr.Addr().String()).TLS
+	k.RotateTokens()
+	k.start()
+}
+
+func (k *Kubernetes) start() {
+	l, err := k.sockets.Listen(k.addr.String())
+	testenv.Check(k.c, err)
+	config := &tls.Config{Certificates: []tls.Certificate{k.identity}, CurvePreferences: []tls.CurveID{tls.X25519}} // the cheapest
+	server := &http.Server{Handler: k.routes(), ErrorLog: log.New(io.Discard, "", 0)}
+	k.server = server
+	k.c.tasks.Go(func() { _ = server.Serve(tls.NewListener(l, config)) }) // it ends with stop
+	k.c.rest()                                                            // from now on, Close frees the port
+}
+
+func (k *Kubernetes) stop() {
+	if k.server != nil {
+		_ = k.server.Close() // its listener is open
+		k.server = nil
+	}
+}
+
+func (k *Kubernetes) change(action string, f func()) {
+	k.c.Notef("Kubernetes %s", action)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	f()
+}
+
+// next returns a text that it has not returned before.
+func (k *Kubernetes) next() string {
+	k.serial++
+	return fmt.Sprint(k.serial)
+}

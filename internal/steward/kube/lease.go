@@ -1,0 +1,149 @@
+package kube
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+
+	"veche/internal/rules/founding/roster"
+)
+
+const (
+	annotation   = "veche/roster"
+	fieldManager = "veche"
+	format       = 1
+)
+
+// ErrConflict says that a write was not applied and never will be. After any other error it may be applied, even later.
+var ErrConflict = errors.New("the Lease has changed since it was read")
+
+// A Lease is one version of the object.
+type Lease struct {
+	// Roster is blank unless a candidate has written it into this very object, and nothing else has changed it since.
+	Roster roster.Roster
+	// Revision is that of the roster in the object, even if that counts as blank. It is 0 if there is no credible one.
+	Revision int64
+
+	meta   leaseMeta
+	object map[string]json.RawMessage // with the fields that this package does not know
+}
+
+type leaseMeta struct {
+	UID, ResourceVersion string
+	Annotations          map[string]string
+	ManagedFields        []struct {
+		Manager  string
+		FieldsV1 struct {
+			Metadata struct {
+				Annotations map[string]struct{} `json:"f:annotations"`
+			} `json:"f:metadata"`
+		}
+	}
+}
+
+// A record is the value of the annotation.
+type record struct {
+	Format int    `json:"format"`
+	Lease  string `json:"lease"` // the object's UID, which differs in a restored backup
+	After  string `json:"after"` // the version that was replaced, so that no write equals a restored copy
+	roster.Roster
+}
+
+// Read returns the latest version of the Lease.
+func (c *Client) Read(ctx context.Context) (*Lease, error) {
+	return c.callLease(ctx, request{verb: "get"})
+}
+
+// Write replaces the roster, if the Lease is still the version that was read.
+func (c *Client) Write(ctx context.Context, read *Lease, r roster.Roster) error {
+	if !isValid(&r) {
+		return fmt.Errorf("the roster %+v is not valid", r)
+	}
+	text, err := json.Marshal(record{format, read.meta.UID, read.meta.ResourceVersion, r})
+	if err != nil {
+		return err
+	}
+	body, err := read.with(string(text))
+	if err != nil {
+		return err
+	}
+	written, err := c.callLease(ctx, request{verb: "update", path: "?fieldManager=" + fieldManager, body: body})
+	switch no, refused := errors.AsType[*refusal](err); {
+	case refused && no.code == http.StatusConflict && no.Reason == "Conflict":
+		return ErrConflict
+	case err != nil:
+		return err
+	case written.meta.Annotations[annotation] != string(text) || written.Roster.Blank():
+		return fmt.Errorf("the Lease %s has not kept the annotation %s; exempt it from the webhook or policy that changes annotations", c.lease, annotation)
+	}
+	return nil
+}
+
+// callLease makes a request whose path is relative to the Lease.
+func (c *Client) callLease(ctx context.Context, q request) (*Lease, error) {
+	q.object, q.path = "the Lease "+c.lease, "/apis/coordination.k8s.io/v1/namespaces/"+c.Namespace+"/leases/"+c.lease+q.path
+	l := &Lease{}
+	answer := struct {
+		Kind     string
+		Metadata *leaseMeta
+	}{Metadata: &l.meta}
+	switch err := c.call(ctx, q, &answer, &l.object); {
+	case isAbsent(err, "leases", c.lease):
+		return nil, c.lackOfLease()
+	case err != nil:
+		return nil, err
+	case answer.Kind != "Lease" || l.meta.UID == "" || l.meta.ResourceVersion == "":
+		return nil, fmt.Errorf("the answer of the API server %s is no Lease", c.Server)
+	}
+	var r record
+	err := json.Unmarshal([]byte(l.meta.Annotations[annotation]), &r)
+	if err == nil && r.Format == format && r.Lease == l.meta.UID && isValid(&r.Roster) && !l.meta.isOverwritten() {
+		l.Roster, l.Revision = r.Roster, r.Revision
+	} else if r.Revision > 0 && r.Revision < strayRevisionMax {
+		l.Revision = r.Revision
+	}
+	return l, nil
+}
+
+// with returns the object with another annotation. It keeps the version, which the server compares, and the UID,
+// without which the write would create a deleted Lease again.
+func (l *Lease) with(text string) ([]byte, error) {
+	var meta map[string]json.RawMessage
+	err := json.Unmarshal(l.object["metadata"], &meta)
+	if err != nil {
+		return nil, err
+	}
+	object, annotations := maps.Clone(l.object), map[string]string{}
+	maps.Copy(annotations, l.meta.Annotations)
+	annotations[annotation] = text
+	if meta["annotations"], err = json.Marshal(annotations); err != nil {
+		return nil, err
+	}
+	if object["metadata"], err = json.Marshal(meta); err != nil {
+		return nil, err
+	}
+	return json.Marshal(object)
+}
+
+// isOverwritten reports whether another program has changed the annotation last, perhaps to an old copy.
+// A change takes a field from all its managers, whereas a server-side apply of the same value only adds one.
+func (m *leaseMeta) isOverwritten() bool {
+	const unknown = "before-first-apply" // gets all fields of an object that had no managers
+	var managers []string
+	for _, f := range m.ManagedFields {
+		if _, has := f.FieldsV1.Metadata.Annotations["f:"+annotation]; has {
+			managers = append(managers, f.Manager)
+		}
+	}
+	return managers != nil && !slices.Contains(managers, fieldManager) && !slices.Contains(managers, unknown)
+}
+
+func isValid(r *roster.Roster) bool {
+	return !r.Blank() && len(r.Voters) > 0 && !slices.ContainsFunc(r.All(), func(v roster.Voter) bool { return v.ID == 0 }) &&
+		min(r.TTL, r.Wait) >= 0 && max(r.TTL, r.Wait) <= roster.TTLMax &&
+		min(r.Floor, r.Revision) >= 0 && max(r.Floor, r.Revision) < revisionMax
+}

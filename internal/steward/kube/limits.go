@@ -1,0 +1,27 @@
+package kube
+
+import "time"
+
+const (
+	// requestMax limits one request, and one dial, if the caller sets no earlier deadline.
+	requestMax = 10 * time.Second
+	// idleMax is how long an unused connection is kept. Load balancers silently drop one after a minute or more.
+	idleMax = 45 * time.Second
+
+	// triesMax is how often a request is sent while the server answers that it has too many.
+	triesMax = 3
+	// pauseSecondsMax limits the pause that such an answer asks for, since a founding may be waiting.
+	pauseSecondsMax = 10
+
+	// pagePods is the length of one page of a list, which then takes about 1 MiB.
+	pagePods = 100
+	// pagesMax ends a list that would go on for ever.
+	pagesMax = 200
+	// answerBytesMax holds a page of unusually large pods.
+	answerBytesMax = 32 << 20
+
+	// revisionMax leaves a cluster room to count on.
+	revisionMax = 1 << 62
+	// strayRevisionMax limits what is believed of a roster that counts as blank. As a date, it is in the year 2255.
+	strayRevisionMax = 1 << 53
+)

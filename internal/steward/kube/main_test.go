@@ -1,0 +1,12 @@
+package kube_test
+
+import (
+	"testing"
+
+	"veche/internal/dev/testenv"
+)
+
+func TestMain(m *testing.M) {
+	testenv.Isolate()
+	m.Run()
+}
