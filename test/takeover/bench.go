@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"veche/cluster"
+	"veche/internal/dev/journal"
 )
 
 const (
@@ -149,7 +150,7 @@ func (r *result) measure(ctx context.Context, t tools, begun time.Time) error {
 		}
 		return nil
 	})
-	r.terms, r.violations = len(history), violations(history)
+	r.terms, r.violations = len(history), journal.Violations(history)
 	return err
 }
 
@@ -163,12 +164,12 @@ func (r *result) drops(err error) bool {
 }
 
 // prepare returns the master when it is time for a fault. One that ends by a timeout falls at any point between two renewals.
-func prepare(ctx context.Context, f *field, r row) (term, error) {
+func prepare(ctx context.Context, f *field, r row) (journal.Term, error) {
 	master, err := f.fill(ctx)
 	if err != nil {
 		return master, err
 	}
-	err = errors.Join(f.candidates[master.node].Survey(), f.placeLeader(ctx, master.node))
+	err = errors.Join(f.candidates[master.Node].Survey(), f.placeLeader(ctx, master.Node))
 	least, spread := settle, settle
 	if f.peers || f.leader != anywhere {
 		least = rest
@@ -186,7 +187,7 @@ func sample(ctx context.Context, f *field, r row) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	prove := f.beginProof(ctx, master.node)
+	prove := f.beginProof(ctx, master.Node)
 	cause, err := r.fault(f, master)
 	at := time.Now()
 	if err == nil {
@@ -196,18 +197,18 @@ func sample(ctx context.Context, f *field, r row) (time.Duration, error) {
 		return 0, err
 	}
 	missed := err != nil
-	next, err := f.successor(ctx, master)
+	next, err := f.Successor(ctx, master)
 	if err != nil {
 		return 0, err
 	}
 	proof := prove()
-	if err := f.clearAway(ctx, master.node); err != nil {
+	if err := f.clearAway(ctx, master.Node); err != nil {
 		return 0, err
 	}
-	if missed || next.first.Before(at) {
+	if missed || next.First.Before(at) {
 		return 0, errEndedEarly
 	}
-	return next.first.Sub(at), proof
+	return next.First.Sub(at), proof
 }
 
 // idle returns the percent of a core that each steward takes during a window.

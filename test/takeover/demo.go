@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"veche/cluster"
+	"veche/internal/dev/journal"
 )
 
 // demo plays the situations of docs/talk.md with five Erlang nodes.
@@ -48,7 +49,7 @@ func (d *demo) run(ctx context.Context, t tools) error {
 		}
 		return nil
 	})
-	if found := violations(history); len(found) > 0 {
+	if found := journal.Violations(history); len(found) > 0 {
 		return fmt.Errorf("two masters: %s", strings.Join(found, "; "))
 	}
 	if err != nil {
@@ -83,11 +84,11 @@ func (d *demo) pause(ctx context.Context) {
 func say(format string, args ...any) { fmt.Printf("   "+format+"\n", args...) }
 
 // announce says who is the master, and for how long none was since a fault.
-func (d *demo) announce(master term, fault time.Time) {
-	if gap := vacancy(d.history(), fault, master.first); gap > 0 {
-		say("Master: %v. No master for %s.", master.job, rounded(gap))
+func (d *demo) announce(master journal.Term, fault time.Time) {
+	if gap := journal.Vacancy(d.History(), fault, master.First); gap > 0 {
+		say("Master: %v. No master for %s.", master.Job, rounded(gap))
 	} else {
-		say("Master: still %v, without a gap.", master.job)
+		say("Master: still %v, without a gap.", master.Job)
 	}
 }
 
@@ -95,7 +96,7 @@ func (d *demo) announce(master term, fault time.Time) {
 func (d *demo) rejoin(ctx context.Context, what string) error {
 	master, err := d.fill(ctx)
 	if err == nil {
-		say("%s All five are in the queue; the master is %v.", what, master.job)
+		say("%s All five are in the queue; the master is %v.", what, master.Job)
 	}
 	return err
 }
@@ -110,11 +111,11 @@ func (d *demo) begin(ctx context.Context) error {
 }
 
 func (d *demo) replicaCrash(ctx context.Context) error {
-	master, err := d.master(ctx)
+	master, err := d.Master(ctx)
 	if err != nil {
 		return err
 	}
-	victim, fault := (master.node+1)%d.nodes, time.Now()
+	victim, fault := (master.Node+1)%d.nodes, time.Now()
 	say("kill -KILL %s", nodeName(victim))
 	if err := d.end(victim, release); err != nil {
 		return err
@@ -122,7 +123,7 @@ func (d *demo) replicaCrash(ctx context.Context) error {
 	if err := d.awaitQueue(ctx, d.nodes-1); err != nil {
 		return err
 	}
-	if master, err = d.master(ctx); err != nil {
+	if master, err = d.Master(ctx); err != nil {
 		return err
 	}
 	d.announce(master, fault)
@@ -130,26 +131,26 @@ func (d *demo) replicaCrash(ctx context.Context) error {
 }
 
 // depose does something to the master, and announces its successor.
-func (d *demo) depose(ctx context.Context, describe func(node int) string, inject func(node int) error) (old term, err error) {
-	if old, err = d.master(ctx); err != nil {
+func (d *demo) depose(ctx context.Context, describe func(node int) string, inject func(node int) error) (old journal.Term, err error) {
+	if old, err = d.Master(ctx); err != nil {
 		return old, err
 	}
-	say("%s", describe(old.node))
-	if err := d.candidates[old.node].Survey(); err != nil {
+	say("%s", describe(old.Node))
+	if err := d.candidates[old.Node].Survey(); err != nil {
 		return old, err
 	}
 	fault := time.Now()
-	if err := inject(old.node); err != nil {
+	if err := inject(old.Node); err != nil {
 		return old, err
 	}
-	next, err := d.successor(ctx, old)
+	next, err := d.Successor(ctx, old)
 	if err == nil {
 		d.announce(next, fault)
 	}
 	return old, err
 }
 
-func (d *demo) signalMaster(ctx context.Context, name string, sig syscall.Signal) (term, error) {
+func (d *demo) signalMaster(ctx context.Context, name string, sig syscall.Signal) (journal.Term, error) {
 	return d.depose(ctx,
 		func(node int) string { return "kill -" + name + " " + nodeName(node) },
 		func(node int) error { return d.candidates[node].First.Signal(sig) })
@@ -160,10 +161,10 @@ func (d *demo) masterCrash(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := d.end(old.node, release); err != nil {
+	if err := d.end(old.Node, release); err != nil {
 		return err
 	}
-	return d.rejoin(ctx, nodeName(old.node)+" has restarted.")
+	return d.rejoin(ctx, nodeName(old.Node)+" has restarted.")
 }
 
 func (d *demo) split(ctx context.Context) error {
@@ -181,7 +182,7 @@ func (d *demo) split(ctx context.Context) error {
 	if old, err = d.ended(ctx, old); err != nil {
 		return err
 	}
-	say("%s stopped its job by itself, %s after the cut.", nodeName(old.node), rounded(max(0, old.last.Sub(cut))))
+	say("%s stopped its job by itself, %s after the cut.", nodeName(old.Node), rounded(max(0, old.Last.Sub(cut))))
 	d.cluster.Heal()
 	return d.rejoin(ctx, "The network has healed.")
 }
@@ -191,18 +192,18 @@ func (d *demo) frozen(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	say("kill -CONT %s", nodeName(old.node))
+	say("kill -CONT %s", nodeName(old.Node))
 	thawed := time.Now()
-	if err := d.candidates[old.node].First.Signal(syscall.SIGCONT); err != nil {
+	if err := d.candidates[old.Node].First.Signal(syscall.SIGCONT); err != nil {
 		return err
 	}
 	if old, err = d.ended(ctx, old); err != nil {
 		return err
 	}
-	say("%s finds its term invalid and ends the job, whose last step was %s before.", nodeName(old.node), rounded(thawed.Sub(old.last)))
-	return d.rejoin(ctx, nodeName(old.node)+" is a replica again.")
+	say("%s finds its term invalid and ends the job, whose last step was %s before.", nodeName(old.Node), rounded(thawed.Sub(old.Last)))
+	return d.rejoin(ctx, nodeName(old.Node)+" is a replica again.")
 }
 
-func (d *demo) ended(ctx context.Context, old term) (term, error) {
-	return d.find(ctx, "the end of the old job", func(t term) bool { return t.job == old.job && t.ended })
+func (d *demo) ended(ctx context.Context, old journal.Term) (journal.Term, error) {
+	return d.Find(ctx, "the end of the old job", func(t journal.Term) bool { return t.Job == old.Job && t.Ended })
 }

@@ -3,10 +3,12 @@ package main
 import (
 	"context"
 	"syscall"
+
+	"veche/internal/dev/journal"
 )
 
 // redeploy plays the last scene with nodes of its own, and returns their history.
-func (d *demo) redeploy(ctx context.Context, t tools) ([]term, error) {
+func (d *demo) redeploy(ctx context.Context, t tools) ([]journal.Term, error) {
 	const nodes = 3
 	site, err := newLoopbackSite(nodes)
 	defer site.close()
@@ -18,11 +20,11 @@ func (d *demo) redeploy(ctx context.Context, t tools) ([]term, error) {
 		if err := f.add(ctx, nodes); err != nil {
 			return err
 		}
-		first, err := f.master(ctx)
+		first, err := f.Master(ctx)
 		if err != nil {
 			return err
 		}
-		say("Master: %v.", first.job)
+		say("Master: %v.", first.Job)
 		gap, err := f.unbroken(ctx, func() error {
 			return f.roll(ctx, syscall.SIGTERM, true, func(old, fresh *vessel) {
 				say("%s has started with an empty disk and a new address. kill -TERM %s", nodeName(fresh.node), nodeName(old.node))
@@ -31,9 +33,9 @@ func (d *demo) redeploy(ctx context.Context, t tools) ([]term, error) {
 		if err != nil {
 			return err
 		}
-		last, err := f.master(ctx)
+		last, err := f.Master(ctx)
 		if err == nil {
-			say("None of the first nodes runs. Master: %v. No master for at most %s.", last.job, rounded(gap))
+			say("None of the first nodes runs. Master: %v. No master for at most %s.", last.Job, rounded(gap))
 		}
 		return err
 	})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"veche/cluster"
+	"veche/internal/dev/journal"
 )
 
 const (
@@ -146,11 +147,11 @@ func (d *deploys) blueAndGreen(ctx context.Context) error {
 // dnsOutage stops DNS until the master's term has ended.
 func (d *deploys) dnsOutage(ctx context.Context) error {
 	gap, err := d.unbroken(ctx, func() error {
-		master, err := d.master(ctx)
+		master, err := d.Master(ctx)
 		if err = errors.Join(err, d.containers.dnsmasq.Process.Signal(syscall.SIGSTOP)); err != nil {
 			return err
 		}
-		if _, err := d.find(ctx, "the end of the master's term", func(t term) bool { return t.job == master.job && t.ended }); err != nil {
+		if _, err := d.Find(ctx, "the end of the master's term", func(t journal.Term) bool { return t.Job == master.Job && t.Ended }); err != nil {
 			return err
 		}
 		return errors.Join(d.containers.dnsmasq.Process.Signal(syscall.SIGCONT), d.awaitReady(ctx))
@@ -166,12 +167,12 @@ func (d *deploys) allAtOnce(ctx context.Context) error {
 	if err := errors.Join(d.stop(ctx, syscall.SIGKILL, d.running...), d.add(ctx, d.nodes)); err != nil {
 		return err
 	}
-	master, err := d.master(ctx)
+	master, err := d.Master(ctx)
 	if err == nil && d.foundersSoFar() == founders {
 		err = errors.New("all nodes were killed, and yet no cluster was founded")
 	}
 	if err == nil {
-		fmt.Printf("All nodes killed and replaced at once: %s without a master.\n", rounded(master.first.Sub(began)))
+		fmt.Printf("All nodes killed and replaced at once: %s without a master.\n", rounded(master.First.Sub(began)))
 	}
 	return err
 }

@@ -8,5 +8,5 @@
 // Every job prints a step each few milliseconds. An Erlang job reads the system's clock and then
 // checks its term, so the term was valid from the job's first step to its last.
 //
-// Start reading with field.go, which runs the candidates, and journal.go, which judges them.
+// Start reading with field.go, which runs the candidates, and package journal, which judges them.
 package main

@@ -17,6 +17,7 @@ import (
 
 	"veche/cluster"
 	"veche/internal/dev/beam"
+	"veche/internal/dev/journal"
 	"veche/internal/rules/election"
 )
 
@@ -50,7 +51,7 @@ type setup struct {
 type field struct {
 	setup
 	tools
-	*journal
+	*journal.Journal
 	cluster    *cluster.Cluster // the service, or only the voters' addresses and proxies
 	network    *beam.Network
 	candidates []*beam.Family // nil while one does not run
@@ -61,8 +62,8 @@ type field struct {
 }
 
 // run starts the candidates and calls play. It returns the history once all processes have ended.
-func run(ctx context.Context, t tools, s setup, play func(*field) error) ([]term, error) {
-	f := &field{setup: s, tools: t, journal: newJournal(), candidates: make([]*beam.Family, s.nodes)}
+func run(ctx context.Context, t tools, s setup, play func(*field) error) ([]journal.Term, error) {
+	f := &field{setup: s, tools: t, Journal: journal.New(), candidates: make([]*beam.Family, s.nodes)}
 	err := f.open()
 	if err == nil {
 		err = play(f)
@@ -73,7 +74,7 @@ func run(ctx context.Context, t tools, s setup, play func(*field) error) ([]term
 		f.logMu.Unlock()
 	}
 	err = errors.Join(err, f.close())
-	return f.history(), err
+	return f.History(), err
 }
 
 func (f *field) open() (err error) {
@@ -132,22 +133,22 @@ func (f *field) end(node int, patience time.Duration) error {
 }
 
 // fill starts the nodes that do not run, and returns the master once all are in the queue.
-func (f *field) fill(ctx context.Context) (term, error) {
+func (f *field) fill(ctx context.Context) (journal.Term, error) {
 	if f.kind == etcdctl && f.started == 0 { // etcdctl gives up on a cluster without a leader
 		if err := f.awaitQueue(ctx, 0); err != nil {
-			return term{}, err
+			return journal.Term{}, err
 		}
 	}
 	for i, c := range f.candidates {
 		if c == nil {
 			if err := f.start(i); err != nil {
-				return term{}, err
+				return journal.Term{}, err
 			}
 		}
 	}
 	var err error
 	if f.kind == erlang || f.kind == global {
-		err = f.await(ctx, "the nodes' start", func() bool { return f.readies == f.started })
+		err = f.AwaitReady(ctx, f.started)
 	}
 	if err == nil && f.kind != global {
 		err = f.awaitQueue(ctx, f.nodes)
@@ -156,9 +157,9 @@ func (f *field) fill(ctx context.Context) (term, error) {
 		err = f.awaitVotes(ctx)
 	}
 	if err != nil {
-		return term{}, err
+		return journal.Term{}, err
 	}
-	return f.master(ctx)
+	return f.Master(ctx)
 }
 
 func (f *field) start(node int) error {
@@ -169,7 +170,7 @@ func (f *field) start(node int) error {
 	cmd.Env, cmd.Dir = f.network.Env, f.cluster.Dir
 	f.started++
 	f.candidates[node], err = beam.Launch(cmd, func(line string) {
-		if !f.record(node, line) {
+		if !f.Record(node, line) {
 			f.logMu.Lock()
 			defer f.logMu.Unlock()
 			f.log = append(f.log[max(0, len(f.log)+1-logLines):], nodeName(node)+": "+line)
@@ -293,3 +294,6 @@ func post(ctx context.Context, server, path, body string, answer any) error {
 	}
 	return json.NewDecoder(response.Body).Decode(answer)
 }
+
+// nodeName returns the name that package cluster gives to a node.
+func nodeName(node int) string { return fmt.Sprint("n", node+1) }

@@ -16,6 +16,7 @@ import (
 
 	"veche/cluster"
 	"veche/internal/dev/beam"
+	"veche/internal/dev/journal"
 )
 
 // A site gives each node of a fleet a name and an address that no earlier one had.
@@ -29,7 +30,7 @@ type site interface {
 // A fleet is Erlang nodes with --ephemeral, which an orchestrator replaces.
 type fleet struct {
 	tools
-	*journal
+	*journal.Journal
 	site    site
 	dir     string
 	secret  string
@@ -49,12 +50,12 @@ type vessel struct {
 }
 
 // sail calls play with a fleet that has no nodes yet. It returns the history once all processes have ended.
-func sail(ctx context.Context, t tools, s site, play func(*fleet) error) ([]term, error) {
+func sail(ctx context.Context, t tools, s site, play func(*fleet) error) ([]journal.Term, error) {
 	secret, err := exec.Command(filepath.Join(t.programs, "veche"), "secret").Output()
 	if err != nil {
 		return nil, err
 	}
-	f := &fleet{tools: t, journal: newJournal(), site: s, secret: strings.TrimSpace(string(secret))}
+	f := &fleet{tools: t, Journal: journal.New(), site: s, secret: strings.TrimSpace(string(secret))}
 	if f.dir, err = os.MkdirTemp("", "veche-fleet-"); err != nil {
 		return nil, err
 	}
@@ -65,10 +66,10 @@ func sail(ctx context.Context, t tools, s site, play func(*fleet) error) ([]term
 		f.logMu.Unlock()
 	}
 	err = errors.Join(err, f.stop(ctx, syscall.SIGKILL, f.running...))
-	if found := violations(f.history()); len(found) > 0 {
+	if found := journal.Violations(f.History()); len(found) > 0 {
 		err = errors.Join(err, fmt.Errorf("two masters, or a falling token: %s", strings.Join(found, "; ")))
 	}
-	return f.history(), err
+	return f.History(), err
 }
 
 // start starts some nodes, and does not wait for them.
@@ -91,7 +92,7 @@ func (f *fleet) start(count int) (all []*vessel, err error) {
 }
 
 func (f *fleet) note(node int, line string) {
-	if f.record(node, line) {
+	if f.Record(node, line) {
 		return
 	}
 	f.logMu.Lock()
@@ -187,16 +188,16 @@ func (f *fleet) roll(ctx context.Context, sig syscall.Signal, surge bool, each f
 
 // unbroken calls play, and returns the longest time without a master meanwhile. The cluster must not begin again.
 func (f *fleet) unbroken(ctx context.Context, play func() error) (time.Duration, error) {
-	if _, err := f.master(ctx); err != nil {
+	if _, err := f.Master(ctx); err != nil {
 		return 0, err
 	}
 	began, founders := time.Now(), f.foundersSoFar()
 	if err := play(); err != nil {
 		return 0, err
 	}
-	last, err := f.master(ctx)
+	last, err := f.Master(ctx)
 	if f.foundersSoFar() != founders {
 		err = errors.New("the cluster has begun again")
 	}
-	return vacancy(f.history(), began, last.last), err
+	return journal.Vacancy(f.History(), began, last.Last), err
 }

@@ -39,23 +39,23 @@ func survives(ctx context.Context, f *field, r row, pause time.Duration) (bool, 
 	if err != nil {
 		return false, err
 	}
-	prove, at := f.beginProof(ctx, master.node), time.Now()
-	f.signalMachine(master.node, syscall.SIGSTOP)
+	prove, at := f.beginProof(ctx, master.Node), time.Now()
+	f.signalMachine(master.Node, syscall.SIGSTOP)
 	cluster.Pause(ctx, pause)
-	f.signalMachine(master.node, syscall.SIGCONT)
+	f.signalMachine(master.Node, syscall.SIGCONT)
 	proof := prove()
 	expiry, cancel := context.WithTimeout(ctx, f.ttl+renewalsApart) // of a lease that was renewed once more
 	defer cancel()
-	next, err := f.successor(expiry, master)
+	next, err := f.Successor(expiry, master)
 	if err != nil {
-		if next, err = f.master(ctx); err != nil || next.job == master.job {
+		if next, err = f.Master(ctx); err != nil || next.Job == master.Job {
 			return true, errors.Join(err, proof)
 		}
 	}
-	if err := f.clearAway(ctx, master.node); err != nil {
+	if err := f.clearAway(ctx, master.Node); err != nil {
 		return false, err
 	}
-	if next.first.Before(at) {
+	if next.First.Before(at) {
 		return false, errEndedEarly
 	}
 	return false, proof

@@ -3,39 +3,41 @@ package main
 import (
 	"syscall"
 	"time"
+
+	"veche/internal/dev/journal"
 )
 
 // fault prepares an event for a master, and returns the function that causes it.
-type fault func(f *field, master term) (cause func() error, err error)
+type fault func(f *field, master journal.Term) (cause func() error, err error)
 
 func signalFirst(sig syscall.Signal) fault {
-	return func(f *field, master term) (func() error, error) {
-		return func() error { return f.candidates[master.node].First.Signal(sig) }, nil
+	return func(f *field, master journal.Term) (func() error, error) {
+		return func() error { return f.candidates[master.Node].First.Signal(sig) }, nil
 	}
 }
 
-func killCommand(f *field, master term) (func() error, error) {
-	command, err := f.candidates[master.node].Descendant(master.pid)
+func killCommand(f *field, master journal.Term) (func() error, error) {
+	command, err := f.candidates[master.Node].Descendant(master.PID)
 	return command.Kill, err
 }
 
-func killSteward(f *field, master term) (func() error, error) {
-	steward, err := f.candidates[master.node].Steward()
+func killSteward(f *field, master journal.Term) (func() error, error) {
+	steward, err := f.candidates[master.Node].Steward()
 	return steward.Kill, err
 }
 
 // killContainer kills all processes at once. They are stopped first, so that the steward cannot release the term in between.
-func killContainer(f *field, master term) (func() error, error) {
+func killContainer(f *field, master journal.Term) (func() error, error) {
 	return func() error {
-		f.signalMachine(master.node, syscall.SIGSTOP)
-		f.signalMachine(master.node, syscall.SIGKILL)
+		f.signalMachine(master.Node, syscall.SIGSTOP)
+		f.signalMachine(master.Node, syscall.SIGKILL)
 		return nil
 	}, nil
 }
 
-func loseMachine(f *field, master term) (func() error, error) {
+func loseMachine(f *field, master journal.Term) (func() error, error) {
 	return func() error {
-		f.signalMachine(master.node, syscall.SIGSTOP)
+		f.signalMachine(master.Node, syscall.SIGSTOP)
 		return nil
 	}, nil
 }
