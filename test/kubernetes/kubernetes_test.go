@@ -36,7 +36,9 @@ type controlPlane struct {
 
 // newControlPlane returns one whose store has that many servers. Kubernetes does not run yet.
 func newControlPlane(t *testing.T, servers int) *controlPlane {
-	return &controlPlane{testbed.Processes(t, servers), t.TempDir(), testenv.FreeAddr(t)}
+	p := &controlPlane{testbed.Processes(t, servers), t.TempDir(), testenv.FreeAddr(t)}
+	p.prepare()
+	return p
 }
 
 // Goal: Kubernetes keeps its objects in Veche over TLS, also when the leader dies, and takes the
@@ -106,13 +108,13 @@ func (p *controlPlane) setEnvAndApply(manifest string) {
 }
 
 // startAPIServer starts an API server with the flags of its store, and waits until it is ready.
+// It checks rights, and admits a pod only if its service account exists. Its certificate is in apiserver.crt.
 func (p *controlPlane) startAPIServer(store ...string) *child.Process {
 	p.Helper()
-	p.prepare()
 	_, port, _ := strings.Cut(p.addr, ":")
 	cmd := p.start("kube-apiserver", append(store, "--bind-address=127.0.0.1", "--secure-port="+port, "--advertise-address=192.0.2.1", "--cert-dir="+p.dir,
 		"--service-cluster-ip-range=10.98.0.0/24", "--service-account-issuer=https://kubernetes", "--service-account-key-file=sa.pub", "--service-account-signing-key-file=sa.key",
-		"--token-auth-file=tokens.csv", "--authorization-mode=AlwaysAllow", "--disable-admission-plugins=ServiceAccount")...)
+		"--token-auth-file=tokens.csv", "--authorization-mode=RBAC")...)
 	p.await("ok", "get", "--raw", "/readyz")
 	return cmd
 }
