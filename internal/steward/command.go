@@ -91,15 +91,30 @@ func RunCommand(ctx context.Context, cfg Config, cmd Command, front *FromFront) 
 }
 
 // readFront receives the signals that the front forwards, a byte each, until the front ends.
+// The loop has ended by the time a last voter waits, so this function tells that one to hurry.
 func (c *command) readFront(front io.Reader) {
+	var first time.Time // of the signals that end the steward
 	for {
-		var sig [1]byte
-		if _, err := front.Read(sig[:]); err != nil {
+		var b [1]byte
+		if _, err := front.Read(b[:]); err != nil {
+			c.hasty.Store(true)
 			c.post(c.frontDied)
 			return
 		}
-		c.post(func() { c.signal(syscall.Signal(sig[0])) })
+		sig := syscall.Signal(b[0])
+		switch {
+		case !terminates(sig):
+		case first.IsZero():
+			first = time.Now()
+		case c.ctx.Err() != nil && time.Since(first) > echoMax:
+			c.hasty.Store(true)
+		}
+		c.post(func() { c.signal(sig) })
 	}
+}
+
+func terminates(sig syscall.Signal) bool {
+	return sig == syscall.SIGTERM || sig == syscall.SIGINT || sig == syscall.SIGQUIT
 }
 
 func (c *command) frontDied() {
@@ -110,7 +125,7 @@ func (c *command) frontDied() {
 
 // signal forwards a signal to the command, or ends a steward that waits.
 func (c *command) signal(sig syscall.Signal) {
-	ends := sig == syscall.SIGTERM || sig == syscall.SIGINT || sig == syscall.SIGQUIT
+	ends := terminates(sig)
 	switch {
 	case c.token != 0:
 		// A deploy makes a master give way and stops it. Many programs abort their shutdown at a second SIGTERM.

@@ -35,6 +35,8 @@ const (
 	attemptTime = 5 * time.Second
 	// leaveMax is how long a steward whose jobs have ended tries to delete its keys.
 	leaveMax = 2 * time.Second
+	// echoMax is for how long a further signal counts as a copy of the first. A wrapper may forward one that its whole group has got.
+	echoMax = time.Second
 	// lingerTime is how long a lease outlives a released term that has a successor, which can thus
 	// tell a release from an expiry.
 	lingerTime = 50 * time.Millisecond
@@ -108,8 +110,9 @@ type Candidate interface {
 	SetFit(fit bool)
 	Address() string // of its peer port; empty while it is unknown
 	// Retire begins to hand the vote over, and Leave completes that.
+	// told is when the steward was told to end, and hasty reports whether it is to wait for no successor.
 	Retire()
-	Leave()
+	Leave(told time.Time, hasty func() bool)
 }
 
 // CheckSettings refuses settings that cannot work, and fills in defaults.

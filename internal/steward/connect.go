@@ -82,7 +82,7 @@ func (l *loop) roam(patience time.Duration, connected func(*etcdclient.Client)) 
 		c.Close()
 		return voterError(err)
 	}
-	defer candidate.Leave()
+	defer l.leave(candidate)
 	defer c.Close()
 	if keys := secure.FromContext(l.ctx); keys != nil {
 		go keys.Watch(l.ctx)
@@ -105,10 +105,20 @@ func (l *loop) setCandidate(c Candidate) {
 
 // retire has an ephemeral candidate hand its vote over while its job ends, in case it is killed before that is done.
 func (l *loop) retire() {
+	l.noteEnd()
 	if l.retired = true; l.candidate != nil {
 		l.candidate.Retire()
 	}
 }
+
+// noteEnd records that the steward is to end, and returns when that was first so. Any goroutine may call it.
+func (l *loop) noteEnd() time.Time {
+	l.ending.CompareAndSwap(nil, new(time.Now()))
+	return *l.ending.Load()
+}
+
+// leave ends an ephemeral candidate.
+func (l *loop) leave(c Candidate) { c.Leave(l.noteEnd(), l.hasty.Load) }
 
 // voterError replaces the exit codes of veche serve, which would look like a command's.
 func voterError(err error) error {

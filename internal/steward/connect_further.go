@@ -37,7 +37,7 @@ func (l *loop) hold(tasks *sync.WaitGroup) error {
 	candidate, err := l.cfg.Ephemeral(l.ctx, func(uint64, []string) {}) // its reports name the voters
 	if err == nil {
 		l.post(func() { l.setCandidate(candidate) })
-		tasks.Go(func() { <-l.ctx.Done(); candidate.Leave() })
+		tasks.Go(func() { <-l.ctx.Done(); l.leave(candidate) })
 	}
 	return err
 }

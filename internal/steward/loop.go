@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"veche/internal/daemon/cli"
@@ -34,7 +35,9 @@ type loop struct {
 	inbox chan func()
 	again bool // the rules have had an input since their step
 
-	cleanups sync.WaitGroup // goroutines that have something to undo when ctx ends
+	cleanups sync.WaitGroup            // goroutines that have something to undo when ctx ends
+	ending   atomic.Pointer[time.Time] // see noteEnd
+	hasty    atomic.Bool               // a last voter is to wait for no successor
 
 	client    *etcdclient.Client    // nil until the job is connected
 	candidate Candidate             // nil unless an ephemeral one runs in this process
@@ -160,6 +163,7 @@ func (l *loop) after(d time.Duration, f func()) { time.AfterFunc(d, func() { l.p
 
 // close makes the steward leave all queues, and end once its terms are released.
 func (l *loop) close() {
+	l.noteEnd()
 	l.closed, l.again = true, true
 	l.rules.Close()
 }

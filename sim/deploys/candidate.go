@@ -12,7 +12,7 @@ import (
 // The times of package ephemeral.
 const (
 	tendEvery, changePause         = 200 * millisecond, 20 * millisecond
-	leaveMax, farewellMax          = 4 * second, 200 * millisecond
+	farewellMax                    = 200 * millisecond
 	askMax, musterMax              = 1500 * millisecond, 5 * second
 	errandPauseMin, errandPauseMax = 10 * millisecond, 300 * millisecond
 	callEvery, queryMax            = second, 5 * second
@@ -44,13 +44,15 @@ type candidate struct {
 
 // machine is the surroundings of a candidate.
 type machine struct {
-	addr   string
-	skew   successor.Date
-	side   side
-	lag    Time // of its resolver, at most
-	blind  Time // until when its resolver fails
-	broken Time // until when its member cannot start
-	linger Time // for how long its address is listed after its end
+	addr     string
+	place    diskless.Place
+	unlisted Time // since when DNS omits it, or 0
+	skew     successor.Date
+	side     side
+	lag      Time // of its resolver, at most
+	blind    Time // until when its resolver fails
+	broken   Time // until when its member cannot start
+	linger   Time // for how long its address is listed after its end
 }
 
 // start starts a candidate at an address. It is a joiner if there is a list without that address.
@@ -61,7 +63,8 @@ func (w *world) start(addr string) *candidate {
 	if w.wrongDates && w.oneIn(2) {
 		c.skew = successor.Date(w.upTo(7200*second)-3600*second) / 1000
 	}
-	settings := diskless.Settings{Config: w.cfg, Name: fmt.Sprint("c", len(w.all))}
+	c.place = w.newPlace()
+	settings := diskless.Settings{Config: w.cfg, Zone: c.place.Zone, Name: fmt.Sprint("c", len(w.all))}
 	if w.joins(addr) {
 		settings.Config, settings.Seeds = diskless.Config{TTLMax: diskless.TTLMax, Expect: 1}, w.list[:1+w.rand.IntN(len(w.list))]
 	} else if w.discovery == byJoin {
@@ -71,6 +74,7 @@ func (w *world) start(addr string) *candidate {
 		w.count("address reused")
 	}
 	c.rules = diskless.NewNode(settings, 1+w.rand.Uint64N(1<<63), c.millis())
+	c.rules.RunsOn(c.place.Machine)
 	w.all, w.running, w.wanted = append(w.all, c), append(w.running, c), append(w.wanted, c)
 	w.logf("%s starts, %+v", c, c.machine)
 	c.steward = newSteward(c)
@@ -215,34 +219,36 @@ func (c *candidate) terminate() {
 			c.w.count("voter terminated")
 		}
 		c.step(func(diskless.Time) { c.rules.Wants(diskless.Retire) })
-		c.steward.close(c.leave)
+		told := c.millis()
+		c.steward.close(func() { c.leave(told) })
 	})
 }
 
 // leave gives up the vote, and ends the candidate.
-func (c *candidate) leave() {
-	var next diskless.Errand
-	c.step(func(now diskless.Time) { c.rules.Wants(diskless.Leave); next = c.rules.Errand(now) })
-	if c.member == nil {
-		if next.Purpose == diskless.Follow {
-			c.ask(next.To[0], 0, false, func(*diskless.Card) { c.end(false) })
-		}
-		c.after(farewellMax, func() { c.end(false) })
-		return
+func (c *candidate) leave(told diskless.Time) {
+	c.step(func(diskless.Time) { c.rules.Wants(diskless.Leave) })
+	began, unanswered := c.millis(), 0
+	for _, addr := range c.rules.Farewell() {
+		unanswered++
+		c.ask(addr, 0, false, func(*diskless.Card) { unanswered-- })
 	}
-	limit := c.now() + leaveMax
+	c.after(farewellMax, func() { unanswered = 0 })
 	var look func()
 	look = func() {
-		var released bool
-		switch c.step(func(now diskless.Time) { released = c.rules.Released(now) }); {
-		case released:
-			c.end(false)
-		case c.now() > limit:
-			c.w.count("vote not taken over")
-			c.end(false)
-		default:
-			c.after(changePause/4, look)
+		var what string
+		c.step(func(now diskless.Time) {
+			what = c.rules.Awaits(now, diskless.Departure{Told: now - told, Idle: now - began})
+		})
+		if what != "" || unanswered > 0 {
+			c.after(changePause, look)
+			return
 		}
+		if c.member != nil && !c.rules.Last(c.millis()) {
+			c.w.count("vote not taken over")
+		} else if c.member == nil && c.millis()-began > diskless.HandoverMax {
+			c.w.count("successor awaited")
+		}
+		c.end(false)
 	}
 	look()
 }

@@ -23,6 +23,7 @@ var situations = []string{
 	"rash deploy", "rash scaling", "rash switch", "some replaced", "all replaced", "address reused", "address traded", "traded in turns", "lone neighbour",
 	"partition", "one-way partition", "newcomers cut off", "only newcomers reach all", "noise", "card repeated", "process paused",
 	"resolver failed", "DNS failed", "partial answers", "ghost", "member failed", "opener failed", "disk broken",
+	"quick deploy", "successor awaited", "unlisted switch", "spreading", "vote moved", "all stopped",
 	"plan", "begun again", "floor above the date", "voter terminated", "promoted", "joiner promoted", "shrunk", "voter paused", "voter resumed",
 }
 

@@ -7,6 +7,7 @@
 //
 // It checks that at most one term is valid, that tokens rise, and that the candidates recover once the faults end. A
 // cluster must also outlast every careful deploy, and every outage in which no candidate ends (check.go).
+// At the end of a run, votes must spread over machines, outlast a deploy without probes, or leave unlisted voters (votes.go).
 //
 // Tokens may fall in one case: the dates are wrong, and no candidate remains that has known the cluster.
 //

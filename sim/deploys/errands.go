@@ -63,7 +63,7 @@ func (w *world) resolve(lag Time) (addrs []string) {
 		addrs = append(addrs, "a")
 	}
 	for _, c := range w.all {
-		if then := w.now - lag; c.started <= then && (c.ended == 0 || then < c.ended+c.linger) {
+		if then := w.now - lag; c.started <= then && (c.ended == 0 || then < c.ended+c.linger) && (c.unlisted == 0 || then < c.unlisted) {
 			addrs = append(addrs, c.addr)
 		}
 	}

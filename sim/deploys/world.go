@@ -71,6 +71,8 @@ type setup struct {
 	addresses  int      // how many there are to choose from; with few, they are reused
 	refuses    bool     // an address without a candidate refuses connections, instead of being silent
 	wrongDates bool
+	machines   int // how many there are to run on
+	zones      int // that they are in; 0 if the candidates name none
 }
 
 // Run simulates one seed, and returns the first broken promise. trace, if not nil, is told what happens.
@@ -88,6 +90,9 @@ func Run(seed uint64, trace func(format string, args ...any)) (Result, error) {
 	for k := 0; k < episodes && w.err == nil; k++ {
 		w.episode()
 	}
+	if w.neighbour == nil {
+		w.finale()
+	}
 	w.result["second"] = int(w.now / second)
 	return w.result, w.err
 }
@@ -103,6 +108,7 @@ func (w *world) newSetup() setup {
 		discovery: oneOf(w, byDNS, byDNS, byDNS, byList, byJoin), size: oneOf(w, 3, 3, 5), ttl: oneOf(w, 2*second, 2*second, 10*second),
 		addresses: oneOf(w, 8, 1000), refuses: w.oneIn(2), wrongDates: w.oneIn(3), heartbeat: oneOf(w, 1, 3, 3, raft.Duration(3)) * raft.DefaultHeartbeat,
 	}
+	s.machines, s.zones = oneOf(w, 1, 3, 6), oneOf(w, 0, 0, 3)
 	s.cfg = diskless.Config{TTLMax: diskless.TTLMax, Expect: s.size}
 	if s.size == 3 {
 		s.cfg.Expect = oneOf(w, 1, 2, 3, 3, 3, 3)

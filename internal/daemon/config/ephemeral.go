@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"veche/internal/daemon/cli"
 	"veche/internal/sys/endpoint"
@@ -22,6 +23,8 @@ const (
 	dnsDelayMin, dnsDelayMax = time.Second, 10 * time.Minute
 	// expectMax is the number of candidates that a cluster is made for.
 	expectMax = 200
+	// failureDomainMax is the length of a label's value in Kubernetes.
+	failureDomainMax = 63
 )
 
 // Ephemeral has the settings of a candidate that comes and goes. It finds the others by DNS, by Config.Peers or by Config.Seeds.
@@ -29,6 +32,8 @@ type Ephemeral struct {
 	DNS    DNSName       // zero without DNS
 	Delay  time.Duration // by which DNS may lag; 0 without DNS
 	Expect int           // how many candidates a new cluster needs; 0 for the default
+
+	FailureDomain string // the zone of this candidate; may be empty
 }
 
 // A DNSName is a name whose addresses are the candidates.
@@ -80,6 +85,8 @@ func (c *Config) checkEphemeral() (err error) {
 		return cli.Usagef("--advertise-client has no use with --ephemeral, since clients reach a voter at its peer port")
 	case e.Expect < 0 || e.Expect > expectMax:
 		return cli.Usagef("--expect is %d; it must be from 1 to %d", e.Expect, expectMax)
+	case len(e.FailureDomain) > failureDomainMax || strings.ContainsFunc(e.FailureDomain, outsideDomainName):
+		return cli.Usagef("--failure-domain is %q; it must have at most %d letters, digits and characters of -_./: as in eu-west-1a", e.FailureDomain, failureDomainMax)
 	case c.Join != "" && (e.DNS.Name != "" || c.InitialCluster != ""):
 		return cli.Usagef("--join and --peers exclude each other; with --ephemeral, --peers also enters a cluster that runs")
 	case e.DNS.Name != "":
@@ -103,6 +110,11 @@ func (c *Config) checkEphemeral() (err error) {
 			"or pass --insecure-i-understand if the network is yours alone", c.ListenPeer)
 	}
 	return c.checkListen()
+}
+
+// outsideDomainName reports whether the name of a failure domain may not have a character. That catches a variable which was not expanded.
+func outsideDomainName(r rune) bool {
+	return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_./:", r) || r > unicode.MaxASCII
 }
 
 // listenUnlessGiven sets the default of --listen-peer.

@@ -37,6 +37,8 @@ type Platform struct {
 	Values vfs.FS
 	// Memory is the limit of a member that shares its process. Such a member leaves the garbage collector alone.
 	Memory int64
+	// Machine is the same for all processes that fail with one machine.
+	Machine string
 	// Applied is host.Config.Reached. The state machine takes as long as it does.
 	Applied func(raft.Index, raft.Term, bool)
 }
@@ -93,6 +95,18 @@ func (p *Platform) InterfaceAddrs() ([]net.Addr, error) {
 		return net.InterfaceAddrs()
 	}
 	return p.Network.InterfaceAddrs()
+}
+
+// MachineID returns what tells this machine from others, or "". On Linux that is the boot id, which containers share with their kernel.
+func (p *Platform) MachineID() string {
+	if p.Machine != "" {
+		return p.Machine
+	}
+	if id, err := os.ReadFile("/proc/sys/kernel/random/boot_id"); err == nil && len(id) > 0 {
+		return string(id)
+	}
+	name, _ := os.Hostname() // it is empty after an error
+	return name
 }
 
 // LogFS returns the file system of the log.

@@ -28,6 +28,8 @@ type Member struct {
 	Memory  int64
 	Program string
 	Starter []string
+	// Host, if not empty, makes virtual members take themselves for containers on the machine of that name.
+	Host string
 	// Prepare, if not nil, changes the command of each real process before it starts.
 	Prepare func(*exec.Cmd)
 
@@ -132,11 +134,17 @@ func (m *Member) Runs() bool { return m.process != nil && m.process.runs() }
 // Stop asks the process to leave, and fails the test unless it does so without an error.
 func (m *Member) Stop() {
 	m.c.Helper()
-	m.must(true, "stop")
-	m.process.leave()
+	m.Terminate()
 	if err := m.Exit(); err != nil {
 		m.c.Fatalf("%s has left with an error: %v", m, err)
 	}
+}
+
+// Terminate asks the process to leave, and does not wait for it.
+func (m *Member) Terminate() {
+	m.c.Helper()
+	m.must(true, "stop")
+	m.process.leave()
 }
 
 // Kill ends the process at once. Its connections are closed, unless its links are cut. No virtual time passes.

@@ -22,6 +22,7 @@ type ephemeralFlags struct {
 func (f *ephemeralFlags) declare(fs *pflag.FlagSet) {
 	fs.BoolVar(&f.on, "ephemeral", false, "with --peers or --join: candidates come and go, and keep nothing across a restart; the cluster chooses its voters")
 	fs.IntVar(&f.Expect, "expect", 0, "with --ephemeral: how many candidates a new cluster waits for; from 5 on it has five voters, otherwise three (default: 3, or all of a list)")
+	fs.StringVar(&f.FailureDomain, "failure-domain", "", "with --ephemeral: the name of this candidate's zone or rack; the voters spread over those first, and then over machines")
 	fs.DurationVar(&f.Delay, "dns-delay", config.DefaultDNSDelay, "with --peers dns:NAME:PORT: how long it can take until every answer of DNS lists a candidate that has started")
 }
 
@@ -36,6 +37,8 @@ func (e *electCall) checkEphemeral(fs *pflag.FlagSet) (err error) {
 		return cli.Usagef("--expect needs --ephemeral")
 	case !byDNS && fs.Changed("dns-delay"):
 		return cli.Usagef("--dns-delay needs --ephemeral, and --peers dns:NAME:PORT")
+	case !f.on && f.FailureDomain != "":
+		return cli.Usagef("--failure-domain needs --ephemeral")
 	case !f.on:
 		return nil
 	case e.peers == "" && e.voter.Join == "":

@@ -7,12 +7,11 @@ const (
 	tendEvery = 200 * time.Millisecond
 	// changeMax limits a change of members, and changePause follows one that Raft has refused.
 	changeMax, changePause = 2 * time.Second, 20 * time.Millisecond
-	// leaveMax is how long a voter that ends waits for its vote to be taken over. After another voter's pause, Raft refuses that for 3 s.
-	leaveMax = 4 * time.Second
-	// farewellMax is how long a spare candidate that ends tries to tell the leader.
+	// farewellMax is how long a candidate that ends tries to tell the voters.
 	farewellMax = 200 * time.Millisecond
 	// predecessorMax is how long a port may remain with an earlier process, which a restart has overtaken.
-	predecessorMax = 2 * leaveMax
+	// Package further waits for the peer port before that, and so outlasts a last voter.
+	predecessorMax = 8 * time.Second
 
 	// roomMin is the free disk space below which a candidate takes no seat.
 	roomMin = 64 << 20

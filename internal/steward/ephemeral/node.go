@@ -53,6 +53,8 @@ type Node struct {
 	changed  chan struct{} // closed when stamp changes, or the seat
 	dnsError error         // of the latest query
 	report   report
+
+	huddleLogged bool
 }
 
 func (n *Node) now() diskless.Time {
@@ -78,8 +80,9 @@ func Start(ctx context.Context, settings *config.Config, voters func(cluster uin
 	e := settings.Ephemeral
 	n.rules = diskless.NewNode(diskless.Settings{
 		Config: diskless.Config{Delay: diskless.Time(e.Delay.Milliseconds()), TTLMax: diskless.TTLMax, Expect: max(e.Expect, 1)},
-		Name:   settings.Name, Seeds: settings.Seeds,
+		Name:   settings.Name, Seeds: settings.Seeds, Zone: e.FailureDomain,
 	}, 1+rand.Uint64N(1<<63), n.now())
+	n.rules.RunsOn(n.machine())
 	n.client, n.names = newCardClient(n.keys), n.newResolver(cmp.Or(settings.Platform.Names, lookup.System()))
 	n.ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
 	log.Info("listening for the other candidates", "peer", n.ports.peer.Addr().String(), "data", n.seat.home.Name())
@@ -125,6 +128,7 @@ func (n *Node) tend() {
 			n.rules.Ails(n.ailment())
 			n.keepVoters(now)
 			n.logState(now)
+			n.logHuddle(now)
 			n.noteDeployed(now)
 		})
 		select {
@@ -141,44 +145,6 @@ func (n *Node) Address() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.rules.Card(n.now()).Addr
-}
-
-// Retire has another candidate take over this one's vote, if there is one. It does not wait.
-func (n *Node) Retire() {
-	go n.step(func(diskless.Time) { n.rules.Wants(diskless.Retire) })
-}
-
-// Leave waits up to leaveMax for another candidate to take over the vote, and then ends this one.
-func (n *Node) Leave() {
-	began, voted := time.Now(), false
-	var errand diskless.Errand
-	n.step(func(now diskless.Time) {
-		n.rules.Wants(diskless.Leave)
-		voted, errand = n.seat.server != nil, n.rules.Errand(now)
-	})
-	if !voted && errand.Purpose == diskless.Follow { // or the leader might still choose it
-		ctx, cancel := context.WithTimeout(n.ctx, farewellMax)
-		n.ask(ctx, errand.To[0], request{})
-		cancel()
-	}
-	for released := !voted; !released; time.Sleep(changePause / 4) {
-		if time.Since(began) > leaveMax {
-			n.log.Warn("no other candidate has taken over the vote; the cluster takes this voter for failed", "waited", leaveMax)
-			break
-		}
-		n.step(func(now diskless.Time) { released = n.rules.Released(now) })
-	}
-	n.step(func(now diskless.Time) {
-		if n.rules.Strands(now) {
-			n.log.Warn("this is the last voter, and no other candidate is ready to vote; the cluster ends with its stored values, and the others must found a new one")
-		}
-	})
-	n.stop()
-	n.ports.close()
-	n.step(func(diskless.Time) {}) // it ends the server
-	n.tasks.Wait()
-	n.client.CloseIdleConnections()
-	n.seat.home.remove()
 }
 
 // pause waits, and reports false if the candidate has ended.

@@ -25,6 +25,7 @@ import (
 
 var (
 	errSilent   = errors.New("it does not answer")
+	errLeaving  = errors.New("it is ending")
 	errRestored = errors.New("its voter waits for the other restored voters, and its log says why")
 	errReplaced = errors.New("the process that holds the peer port cannot be followed")
 )
@@ -59,6 +60,9 @@ func (p *Process) hear(ctx context.Context, more func() bool) (err error) {
 		verdict, why := p.trust.Judge(&r)
 		switch verdict {
 		case sharing.Stranger:
+			if r.Leaving {
+				return fmt.Errorf("%s; %w", why, errLeaving)
+			}
 			return errors.New(why)
 		case sharing.Replaced:
 			return fmt.Errorf("%w: %s", errReplaced, why)

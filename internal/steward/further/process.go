@@ -64,7 +64,7 @@ func (p *Process) Meet(ctx context.Context) (first bool, err error) {
 		if !pause(ctx, began) {
 			return false, ctx.Err()
 		}
-		if errors.Is(err, errSilent) {
+		if errors.Is(err, errSilent) || errors.Is(err, errLeaving) { // a last voter may wait for longer than strangerMax
 			silent = time.Now()
 		} else if errors.Is(err, errRestored) { // the holder's wait has no limit either
 			starting, silent = time.Now(), time.Now()

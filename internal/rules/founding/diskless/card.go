@@ -25,9 +25,15 @@ type Card struct {
 	Joiner  bool // it knows no listing, only some candidates
 	Able    bool // it may run a member now
 	Guest   bool // its Badge may become a member's id
-	Ails    bool // it lacks room or is stuck, and so votes only if no other candidate can
+	Ails    bool // it lacks room, is stuck or is Unlisted, and so votes only if no other candidate can
 	Settled bool // it has been ready
 	Wish    Wish
+
+	Place     Place
+	Shy       bool                // it has lately lost a Seat, and so gets none merely for its Place
+	Unlisted  bool                // DNS has dropped it, so its member is about to stop
+	Also      []string            // its listed addresses besides Addr
+	Sightings map[string]Sighting // from a leader to a member
 
 	Listing    []string // its recent one; nil if it has none, and between a leader and those that follow it
 	ListingAge Time     // how long ago the query for Listing was sent

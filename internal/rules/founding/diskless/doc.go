@@ -23,7 +23,8 @@
 //
 // A Node puts that together. It asks the leader again and again, which thus knows the spare candidates, and keeps
 // three or five voters (upkeep.go). A candidate that finds its Badge in the leader's View starts a member.
-// It takes another cluster's View only from a candidate that is shown to be of its own deployment (kin.go).
+// The voters are kept on different machines (spread.go), and the last one waits for a successor (leave.go).
+// A candidate takes another cluster's View only from a candidate that is shown to be of its own deployment (kin.go).
 //
 // Start reading with candidate.go and roll.go, then node.go. explore_test.go visits all orders of events among a few
 // candidates. Package sim/deploys runs Nodes on real Raft, and package ephemeral runs one on a machine.

@@ -185,7 +185,7 @@ func TestKin_ALeaderFollowsTheHint(t *testing.T) {
 func TestStrands_EndsWithTheHandOver(t *testing.T) {
 	for voter, want := range map[raft.NodeID]bool{31: true, 11: false} {
 		n := leading(nil, present)
-		n.office.note(present, &Card{Answer: Answer{Badge: 11}})
+		n.Hear(present, &Card{Answer: Answer{Badge: 11}})
 		if n.member.Config.Voters = []raft.NodeID{voter}; n.Strands(present) != want {
 			t.Errorf("with the voter %d, Strands is not %v", voter, want)
 		}

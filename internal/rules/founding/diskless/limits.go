@@ -5,6 +5,10 @@ const (
 	TTLMax Time = 10_000
 	// Hold is how long a leader may wait with its answer if the candidate that asks has the latest View.
 	Hold Time = 1000
+	// HandoverMax is how long any voter that leaves waits for its removal. After another voter's pause, Raft refuses that for 3 s.
+	HandoverMax Time = 4000
+	// LingerMax is how long after its signal a voter keeps a cluster alive for others. Most platforms kill it after 30 s.
+	LingerMax Time = 25_000
 
 	// contactMax is for how long a Card counts as present.
 	contactMax = 3 * Hold
@@ -12,7 +16,7 @@ const (
 	silenceMin Time = 1000
 	// gatherTime is how long a new leader waits for spare candidates before it lets the cluster shrink.
 	gatherTime Time = 300
-	// successorMax is how long a voter that leaves keeps its vote while a successor catches up. Its process ends after twice that.
+	// successorMax is how long a voter that leaves keeps its vote while a successor catches up. It is half of HandoverMax.
 	successorMax Time = 2000
 	// patience is how long a new cluster, a majority that has met again, or a new member may take to serve.
 	patience Time = 10_000
@@ -20,6 +24,12 @@ const (
 	restTime Time = 10_000
 	// steadyMax is for how long DNS must repeat an answer before a cluster is given up on it, unless the delay is shorter.
 	steadyMax Time = 3000
+	// startingMax is for how long a newly listed address may be a candidate that starts. Its image may have to be fetched.
+	startingMax Time = 120_000
+	// A candidate that has lost a Seat is Shy for shyMin, and four times as long after each further loss, up to shyMax.
+	shyMin, shyMax Time = 30_000, 8 * 3_600_000
+	// huddleMax is for how long a majority on one machine may be a step of a deploy, once the newcomers may vote.
+	huddleMax Time = 60_000
 
 	// revisionMargin lies between the highest known revision and a new cluster's, since the last ones may be unknown.
 	revisionMargin = 1_000_000

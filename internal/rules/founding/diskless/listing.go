@@ -7,11 +7,14 @@ import (
 
 // answers are the times at which some queries were sent whose answers have arrived. Each is 0 if there is no such query.
 type answers struct {
-	latest Time
-	same   Time            // the first of those in a row that have had the present listing
-	since  map[string]Time // the same, of those that have had an address
-	moved  Time            // the same, of those at which the machine has lacked the Seat's address
-	astray Time            // the same, of those that have had neither the leader nor another voter
+	latest  Time
+	same    Time            // the first of those in a row that have had the present listing
+	since   map[string]Time // the same, of those that have had an address
+	moved   Time            // the same, of those at which the machine has lacked the Seat's address
+	astray  Time            // the same, of those that have had neither the leader nor another voter
+	lacking Time            // the same, of those that have lacked this candidate after one that had it
+
+	also []string // the candidate's further addresses in the latest answer that had it
 }
 
 // Listed records the answer to a query that was sent at the time asked. own is the candidate's address
@@ -26,7 +29,7 @@ func (n *Node) Listed(asked Time, addrs []string, own string) {
 		n.noteMembers(&n.view.Config, n.view.Index, true) // a View may have come before the list
 	}
 	if asked-a.latest > n.Delay {
-		before, a.since = nil, nil // an outage confirms nothing
+		before, a.since, a.lacking = nil, nil, 0 // an outage confirms nothing
 	}
 	if old := a.since; !slices.Equal(before, n.listing) {
 		a.same, a.since = asked, map[string]Time{}
@@ -38,9 +41,12 @@ func (n *Node) Listed(asked Time, addrs []string, own string) {
 		a.astray = 0
 	}
 	if own != "" {
-		n.addr = own
+		n.addr, a.lacking = own, 0
 		n.candidate.Listed(asked)
+	} else if n.addr != "" {
+		a.lacking = cmp.Or(a.lacking, asked)
 	}
+	n.forget(asked)
 }
 
 // Owns records which addresses lead to this candidate, after each call of Listed with an answer of DNS.
@@ -49,6 +55,9 @@ func (n *Node) Listed(asked Time, addrs []string, own string) {
 // that address for the delay, while DNS has listed another one. An answer alone shows nothing.
 func (n *Node) Owns(addrs []string) {
 	a := &n.answers
+	if a.lacking == 0 {
+		a.also = slices.DeleteFunc(common(addrs, n.listing), func(addr string) bool { return addr == n.addr })
+	}
 	if n.seat == nil || !slices.Contains(addrs, n.addr) || slices.Contains(addrs, addressOf(&n.seat.Config, n.seat.ID)) {
 		a.moved = 0
 	} else if a.moved = cmp.Or(a.moved, a.latest); a.latest-a.moved > n.Delay {

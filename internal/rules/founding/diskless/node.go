@@ -1,7 +1,6 @@
 package diskless
 
 import (
-	"maps"
 	"slices"
 
 	"veche/raft"
@@ -11,6 +10,7 @@ import (
 type Settings struct {
 	Config
 	Name  string
+	Zone  string   // its failure domain; may be empty
 	Seeds []string // if not nil, it joins the cluster of these candidates, and never founds one
 }
 
@@ -34,6 +34,9 @@ type Node struct {
 	wish      Wish
 	restUntil Time
 	ailment   string
+	machine   string
+	shyness   shyness
+	sightings map[string]Sighting // of the others, by address
 
 	guest  bool  // the Badge is from Join, and no member has had it
 	seat   *Seat // nil unless it is a member
@@ -60,7 +63,7 @@ type Node struct {
 // NewNode returns a candidate that has just begun to listen. random must not be 0.
 func NewNode(s Settings, random uint64, now Time) *Node {
 	return &Node{
-		Settings: s, candidate: NewCandidate(s.Config, Badge(random), now), started: now,
+		Settings: s, candidate: NewCandidate(s.Config, Badge(random), now), started: now, sightings: map[string]Sighting{},
 		search: search{roll: NewRoll(s.Config, RollID(random)), turn: int(random >> 40)},
 	}
 }
@@ -88,6 +91,7 @@ func (n *Node) Ended(now Time, failed bool) {
 
 // unseat gives up the Seat or the pledge, and takes a Badge that a leader may add.
 func (n *Node) unseat() {
+	n.shyness.lost = n.shyness.lost || n.seat != nil || n.guest
 	n.candidate.Join()
 	n.seat, n.member, n.office, n.guest = nil, Local{}, office{}, true
 }
@@ -99,8 +103,9 @@ func (n *Node) View() *View { return &n.view }
 func (n *Node) Card(now Time) Card {
 	c := Card{
 		Answer: n.candidate.Answer(0, n.live(now)), Name: n.Name, Addr: n.addr, Age: now - n.started,
-		Joiner: n.Seeds != nil, Able: n.able(now), Guest: n.guest, Ails: n.ailment != "", Settled: n.settled, Wish: n.wish, Outgrown: n.outgrown(), Revision: n.revision,
+		Joiner: n.Seeds != nil, Able: n.able(now), Guest: n.guest, Ails: n.ailment != "" || n.unlisted(), Settled: n.settled, Wish: n.wish, Outgrown: n.outgrown(), Revision: n.revision,
 		View: n.view, Leads: n.leads(now), Crowd: len(n.office.reports), Finding: n.search.finding, ListingAge: now - n.answers.latest, Compares: true,
+		Also: n.answers.also, Place: n.place(), Shy: n.shyness.lasts(now), Unlisted: n.unlisted(),
 	}
 	if c.Leads || !n.led(now) {
 		c.Listing = n.shown(now)
@@ -164,6 +169,9 @@ func (n *Node) Answer(now Time, c *Card) Card {
 		a.Listing = n.shown(now)
 	}
 	a.Spare, a.Unreached = a.Leads && n.wholeWithout(now, c.Badge), n.office.unreached[c.Addr]
+	if _, member := n.member.Config.Member(raft.NodeID(c.Badge)); member && a.Leads {
+		a.Sightings = n.told(now)
+	}
 	return a
 }
 
@@ -182,6 +190,7 @@ func (n *Node) Hear(now Time, c *Card) {
 	if c.Leads && !n.view.after(&c.View) && c.View.Cluster == n.view.Cluster {
 		n.heard, n.leader, n.settled = now, c.Addr, n.settled || c.Spare && n.able(now)
 		n.crowd, n.leaderAt = c.Crowd, c.Addr
+		n.shyness.begin(now)
 		if n.search.rest(); n.seat == nil && !n.guest {
 			n.unseat()
 		}
@@ -189,6 +198,7 @@ func (n *Node) Hear(now Time, c *Card) {
 	if n.shares(&c.View) || c.View.Term == 0 && !n.foreign(now, c) {
 		n.office.note(now, c)
 	}
+	n.meet(now, c)
 }
 
 // adopt takes a later View, and the Seat that it gives or takes.
@@ -214,16 +224,4 @@ func (n *Node) adopt(v *View) {
 	if member || n.seat == nil { // otherwise v is of an earlier cluster
 		n.noteMembers(&v.Config, v.Index, true)
 	}
-}
-
-// Released reports whether the candidate can end without harm: it has no vote, or nobody can take it.
-func (n *Node) Released(now Time) bool {
-	_, runs := n.Duty(now)
-	return !runs || n.leads(now) && len(n.member.Config.Members) == 1 && n.gathered(now) && len(n.spares()) == 0
-}
-
-// Strands reports whether the candidate is the last voter, while others want to stay. Its end is then that of their cluster.
-func (n *Node) Strands(now Time) bool {
-	stays := func(r *report) bool { return r.Wish == Stay }
-	return n.leads(now) && slices.Equal(n.member.Config.Voters, []raft.NodeID{n.member.Self}) && slices.ContainsFunc(slices.Collect(maps.Values(n.office.reports)), stays)
 }

@@ -20,7 +20,9 @@ type Local struct {
 type office struct {
 	term      raft.Term // 0 unless it leads
 	since     Time
+	viewed    Time // when it made its latest View
 	leaving   Time // since when it has wanted to leave, or 0
+	huddled   Time // since when a majority has been on one machine, or 0
 	reports   map[Badge]*report
 	added     map[raft.NodeID]Time // when it first saw each member
 	unreached map[string]string    // why the latest Call to an address has failed
@@ -48,6 +50,7 @@ func (o *office) note(now Time, c *Card) {
 		r.leaving = cmp.Or(r.leaving, now)
 	}
 	r.Card, r.last = Card{Answer: c.Answer, Name: c.Name, Addr: c.Addr, Age: c.Age, Joiner: c.Joiner, Able: c.Able, Guest: c.Guest, Ails: c.Ails, Settled: c.Settled, Wish: wish}, now
+	r.Place, r.Shy, r.Unlisted = c.Place, c.Shy, c.Unlisted
 }
 
 // knows reports whether the candidate at an address has reported recently.
@@ -129,6 +132,7 @@ func (n *Node) Observe(now Time, m Local) {
 			v.List = n.listing
 		}
 		if v.after(old) {
+			n.office.viewed = now
 			n.adopt(&v)
 		}
 	}
@@ -162,7 +166,14 @@ func (n *Node) Upkeep(now Time) []raft.Change {
 	if m := &n.member; !n.leads(now) || m.ConfigIndex > m.Commit || len(m.Config.Outgoing) > 0 {
 		return nil
 	}
-	next := upkeep(n.sitters(now), n.spares(), n.size(), n.gathered(now))
+	members, spares := n.sitters(now), n.spares()
+	if len(n.member.Config.Voters) > n.size() {
+		members = crowdedFirst(members)
+	}
+	next, moves := n.spread(now, members, spares)
+	if !moves {
+		next = upkeep(members, n.successors(members, spares), n.size(), n.gathered(now))
+	}
 	// Raft changes only one voter at a time while it does not know the feature level of each.
 	// It never learns that of a founder which has died before the first election.
 	if len(next) > 1 && next[0].Kind != raft.ChangeAddLearner && n.member.Config.Level() < raft.LevelJoint {
@@ -184,11 +195,16 @@ func (n *Node) sitters(now Time) (all []sitter) {
 			s.overdue = !s.votes && (silence > patience || n.office.succeeded(x))
 			if r := n.office.reports[Badge(p.ID)]; r != nil {
 				s.wish, s.overdue = wishOf(r.Wish, r.Ails), s.overdue || mustGo(now, r.leaving)
+				s.unlisted, s.place, s.placed = r.Unlisted, r.Place, true
 			}
 			all = append(all, s)
 		}
 	}
-	all = append(all, sitter{id: m.Self, votes: true, wish: wishOf(n.wish, n.ailment != ""), overdue: mustGo(now, n.office.leaving)})
+	all = append(all, sitter{
+		id: m.Self, votes: true, wish: wishOf(n.wish, n.ailment != "" || n.unlisted()), overdue: mustGo(now, n.office.leaving),
+		unlisted: n.unlisted(), place: n.place(), placed: true,
+	})
+	dismissUnlisted(all)
 	if at := slices.IndexFunc(all, func(s sitter) bool { return s.votes && n.joiner(s.id) }); at >= 0 && listedWaits {
 		all[at].wish = max(all[at].wish, Retire) // only listed voters can begin again
 	}
@@ -227,13 +243,13 @@ func (n *Node) spares() (spares []raft.Member) {
 	order := func(a, b *report) int {
 		return cmp.Or(cmp.Compare(rank(a.Joiner), rank(b.Joiner)), cmp.Compare(a.Age-a.last, b.Age-b.last), cmp.Compare(a.Badge, b.Badge))
 	}
+	taken := map[string]bool{n.addr: true}
 	for _, r := range slices.SortedFunc(maps.Values(n.office.reports), order) {
 		_, member := n.member.Config.Member(raft.NodeID(r.Badge))
 		used := member || slices.Contains(n.member.Config.Removed, raft.NodeID(r.Badge))
-		twice := slices.ContainsFunc(spares, func(m raft.Member) bool { return m.PeerAddr == r.Addr })
 		fit := r.Able && !r.Ails && n.lists(r.Addr) && n.office.unreached[r.Addr] == ""
-		if fit && r.Guest && r.Wish == Stay && !used && !twice && r.Addr != n.addr && len(spares) < votersMax {
-			spares = append(spares, r.member())
+		if fit && r.Guest && r.Wish == Stay && !used && !taken[r.Addr] {
+			spares, taken[r.Addr] = append(spares, r.member()), true
 		}
 	}
 	return spares

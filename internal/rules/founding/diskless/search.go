@@ -56,6 +56,7 @@ type Stamp struct {
 	wish    Wish
 	able    bool
 	founds  bool
+	dropped bool
 }
 
 // Outdated reports whether an Errand that began at s is to be given up at a later Stamp.
@@ -71,7 +72,7 @@ func (s Stamp) Outdated(p Purpose, later Stamp) bool {
 
 // Stamp returns the present Stamp.
 func (n *Node) Stamp(now Time) Stamp {
-	return Stamp{n.leader, n.leads(now), n.view.Cluster, n.view.Term, n.view.Index, n.candidate.Badge(), n.wish, n.able(now), n.founds()}
+	return Stamp{n.leader, n.leads(now), n.view.Cluster, n.view.Term, n.view.Index, n.candidate.Badge(), n.wish, n.able(now), n.founds(), n.unlisted()}
 }
 
 // Errand returns whom to ask next.
@@ -233,6 +234,9 @@ func (n *Node) foundingOf(p Plan, replies []Reply) *Founding {
 	cards = slices.Concat(cards[turn:], cards[:turn])
 	unfit := func(c Card) int { return rank(!c.Able || c.Ails || c.Wish != Stay) }
 	slices.SortStableFunc(cards, func(a, b Card) int { return cmp.Compare(unfit(a), unfit(b)) })
+	if last := n.search.founding; last == nil || n.view.Revision >= last.Floor { // after a failure, the best Place may be the broken one's
+		cards = apart(cards, nil, func(c Card) (int, Place) { return unfit(c), c.Place })
+	}
 
 	f := &Founding{Plan: Plan{Roll: p.Roll}, Floor: n.revision + revisionMargin}
 	for _, c := range slices.SortedFunc(slices.Values(cards[:len(p.Voters)]), byBadge) {

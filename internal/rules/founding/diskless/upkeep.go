@@ -15,6 +15,9 @@ type sitter struct {
 	silent   bool
 	overdue  bool // a learner that cannot be starting any more, or a voter that has wanted to leave for successorMax
 	wish     Wish
+	unlisted bool
+	place    Place
+	placed   bool // it has told this leader its Place
 }
 
 // urgency orders the members by how soon they are to be removed. It is 0 for one that stays.
@@ -66,7 +69,7 @@ func upkeep(members []sitter, spares []raft.Member, size int, mayShrink bool) []
 			add = append(add, raft.Change{Kind: raft.ChangeAddLearner, Member: m})
 		}
 		return add
-	case need == 0 && len(learners)+len(late) > 0:
+	case need == 0 && len(learners)+len(late) > 0 && mayShrink: // a new leader may yet learn that a vote is moving
 		return changes(raft.ChangeRemove, append(learners, late...))
 	case len(learners) > 0 && !hurries || !mayShrink:
 		return nil

@@ -1,0 +1,97 @@
+package diskless
+
+import (
+	"slices"
+	"testing"
+
+	"veche/raft"
+)
+
+// presides has the candidate at a lead some members, which have just answered. The last ones are learners that have caught up.
+func presides(n *Node, now Time, members string, learners int) *Node {
+	c := configOf(letters(members)...)
+	c.Voters, c.Learners = c.Voters[:len(members)-learners], c.Voters[len(members)-learners:]
+	for k := range c.Members {
+		c.Members[k].Level = raft.LevelJoint
+	}
+	m := follower(11, c, 5)
+	m.Term, m.Leader, m.Role, m.Confirmed, m.At = 2, 11, raft.Leader, true, raft.Time(now)*raft.Time(raft.Millisecond)
+	for _, x := range c.Members[1:] {
+		m.Peers = append(m.Peers, raft.PeerStatus{ID: x.ID, LastContact: m.At, CaughtUp: true})
+	}
+	n.Observe(now, m)
+	return n
+}
+
+// president returns the leader at a of a DNS name, which has gathered by the present.
+func president(members string, learners int, listing string) *Node {
+	return presides(presides(veteran(listing), present-gatherTime, members, learners), present, members, learners)
+}
+
+// cardAt returns the Card of a follower that cannot vote yet. Its Badge is the id that configOf gives to its address.
+func cardAt(addr string, w Wish) *Card {
+	return &Card{Answer: Answer{Badge: Badge(addr[0]-'a')*10 + 11}, Addr: addr, Wish: w, Guest: true, View: View{Cluster: cluster, Term: 1}}
+}
+
+// Goal: a voter outstays HandoverMax only while the cluster needs it and another candidate needs the cluster. Method: a table.
+func TestAwaits(t *testing.T) {
+	hears := func(ago Time, cards ...*Card) func(*Node) {
+		return func(n *Node) {
+			for _, c := range cards {
+				n.Hear(present-ago, c)
+			}
+		}
+	}
+	stays, left, twice, stranger := cardAt("d", Stay), cardAt("d", Leave), cardAt("d", Leave), rival("d", "dxy")
+	twice.Also = []string{"e"}
+	early, late := Departure{}, Departure{Told: LingerMax, Idle: LingerMax}
+	for name, c := range map[string]struct {
+		voters, listing string
+		before          func(*Node)
+		at              Departure
+		want            string
+	}{
+		"alone":                   {"a", "a", hears(0), early, ""},
+		"just left alone":         {"ab", "a", func(n *Node) { n.view.Index--; presides(n, present, "a", 0) }, early, forRemoval},
+		"a young candidate":       {"a", "ad", hears(0, stays), late, forSuccessor},
+		"one that DNS lacks yet":  {"a", "a", hears(0, &Card{Answer: stays.Answer, Addr: "d", Listing: letters("ad")}), late, forSuccessor},
+		"the time is over":        {"a", "ad", hears(0, stays), Departure{Told: LingerMax + 1, Idle: HandoverMax + 1}, ""},
+		"after a slow job":        {"a", "ad", hears(0, stays), Departure{Told: 2 * LingerMax, Idle: HandoverMax}, forSuccessor},
+		"a second signal":         {"a", "ad", hears(0, stays), Departure{Hasty: true}, ""},
+		"a job that ends":         {"a", "ad", hears(0, cardAt("d", Retire)), late, forJobs},
+		"a new address":           {"a", "ad", hears(0), late, forNewcomer},
+		"an old dead address":     {"a", "ad", func(n *Node) { n.answers.since["d"] = present - startingMax }, early, ""},
+		"a fixed list":            {"a", "ad", func(n *Node) { n.Delay = 0 }, early, ""},
+		"one that the list lacks": {"a", "a", func(n *Node) { n.Delay = 0; n.Hear(present, &Card{Answer: stays.Answer}) }, early, ""},
+		"one that has left":       {"a", "ad", hears(0, left, stays), early, ""},
+		"one that was killed":     {"a", "ad", hears(contactMax+1, stays), early, ""},
+		"its address is reused":   {"a", "a", func(n *Node) { hears(20_000, left)(n); sees(sees(n, "a", present, present), "ad", present, present) }, late, forNewcomer},
+		"two addresses each":      {"a", "abde", func(n *Node) { n.Owns(letters("ab")); hears(0, twice)(n) }, early, ""},
+		"another deployment":      {"a", "ad", hears(0, stranger), early, ""},
+		"one of three":            {"abc", "abc", hears(0, cardAt("b", Stay), cardAt("c", Stay)), early, forRemoval},
+		"the two others suffice":  {"abc", "abc", hears(0, cardAt("b", Stay), cardAt("c", Stay)), late, ""},
+		"one of two":              {"ab", "ab", hears(0, cardAt("b", Stay)), late, forRemoval},
+		"all voters leave":        {"abc", "abcd", hears(0, cardAt("b", Leave), cardAt("c", Leave), stays), late, forRemoval},
+		"all candidates leave":    {"abc", "abcd", hears(0, cardAt("b", Leave), cardAt("c", Leave), left), late, ""},
+		"there is no leader":      {"ab", "ab", func(n *Node) { hears(0, cardAt("b", Stay))(n); n.heard = 1 }, late, ""},
+	} {
+		n := president(c.voters, 0, c.listing)
+		n.Wants(Leave)
+		if c.before(n); n.Awaits(present, c.at) != c.want {
+			t.Errorf("%s: it waits for %q, want %q", name, n.Awaits(present, c.at), c.want)
+		}
+	}
+}
+
+// Goal: the next leader knows of a spare that has told only this one of its end.
+func TestSightings_OutlastTheLeader(t *testing.T) {
+	leader, next := leading(nil, present, present, present), veteran("acd")
+	leader.Hear(present, cardAt("d", Leave))
+	before := next.expects(present)
+	if next.Hear(present, new(leader.Answer(present, new(next.Card(present))))); !before || next.expects(present) {
+		t.Errorf("it expects a candidate: %v, and then %v", before, next.expects(present))
+	}
+	if to := next.Farewell(); !slices.Equal(to, letters("cb")) {
+		t.Errorf("it would tell %v of its own end", to)
+	}
+}

@@ -1,0 +1,95 @@
+package diskless
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// A Sighting is the latest that is known of the candidate at an address. Unlike a report, it outlasts that candidate
+// while the address is listed, and a leader passes it on to the members. So the last voter knows who has left.
+type Sighting struct {
+	Badge  Badge
+	Wish   Wish
+	Client bool     `json:",omitempty"` // a fixed list lacks it, so it never votes
+	Also   []string `json:",omitempty"` // its other listed addresses
+	At     Time     // in a Card, it counts from when that was made
+}
+
+// meet records the sender of a Card, and those that the sender has seen. A newcomer counts although its
+// listing differs, as it may for the delay. A mistake costs only a wait.
+func (n *Node) meet(now Time, c *Card) {
+	s := Sighting{Badge: c.Badge, Wish: c.Wish, Client: c.Addr == "" && n.Delay == 0, Also: c.Also, At: now}
+	if n.shares(&c.View) {
+		for addr, other := range c.Sightings {
+			other.At += now
+			n.record(addr, other)
+		}
+	} else if c.Live || c.Age > stretch(n.Delay) && n.foreign(now, c) {
+		s.Wish, s.Badge = Leave, 0 // it has no use for this cluster
+	}
+	if c.Addr != "" {
+		delete(n.sightings, unaddressed+c.Name)
+	}
+	if c.Badge != n.candidate.Badge() && n.record(cmp.Or(c.Addr, unaddressed+c.Name), s) {
+		n.forget(now)
+	}
+}
+
+// unaddressed and a name stand for the address of a candidate that has none.
+const unaddressed = "?"
+
+// record keeps the later of two Sightings, and reports whether the address is new.
+func (n *Node) record(addr string, s Sighting) bool {
+	old, known := n.sightings[addr]
+	switch {
+	case addr == n.addr:
+		return false
+	case known && old.Badge == s.Badge: // Cards may overtake each other
+		s.Wish, s.At = max(s.Wish, old.Wish), max(s.At, old.At)
+	case known && old.At > s.At:
+		return false
+	}
+	n.sightings[addr] = s
+	return !known
+}
+
+// forget drops the Sightings of silent candidates that are not listed, once DNS cannot be late with them.
+func (n *Node) forget(now Time) {
+	maps.DeleteFunc(n.sightings, func(addr string, s Sighting) bool {
+		return now-s.At > n.Delay+contactMax && !slices.Contains(n.listing, addr)
+	})
+}
+
+// told returns the Sightings for a Card.
+func (n *Node) told(now Time) map[string]Sighting {
+	all := make(map[string]Sighting, len(n.sightings))
+	for addr, s := range n.sightings {
+		s.At -= now
+		all[addr] = s
+	}
+	return all
+}
+
+// sees reports whether another candidate of some kind has been present a moment ago.
+func (n *Node) sees(now Time, kind func(Sighting) bool) bool {
+	for _, s := range n.sightings {
+		if now-s.At <= contactMax && kind(s) {
+			return true
+		}
+	}
+	return false
+}
+
+// met reports whether a candidate has been seen at a listed address. It may have ended since.
+func (n *Node) met(addr string) bool {
+	if _, seen := n.sightings[addr]; seen || addr == n.addr || slices.Contains(n.answers.also, addr) {
+		return true
+	}
+	for _, s := range n.sightings {
+		if slices.Contains(s.Also, addr) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,146 @@
+package diskless
+
+import (
+	"cmp"
+	"slices"
+
+	"veche/raft"
+)
+
+// places returns those of the members that stay, except one.
+func places(members []sitter, except raft.NodeID) (all []Place) {
+	for _, s := range members {
+		if s.id != except && s.urgency() == 0 {
+			all = append(all, s.place)
+		}
+	}
+	return all
+}
+
+// successors returns the spares that are to fill free seats, in order.
+func (n *Node) successors(members []sitter, spares []raft.Member) []raft.Member {
+	return apart(spares, places(members, 0), func(m raft.Member) (int, Place) {
+		r := n.office.reports[Badge(m.ID)]
+		return rank(r.Joiner), r.Place
+	})
+}
+
+// spread returns the next change that moves a vote to a better Place, and whether there is such a move.
+// A move is no state of the leader, so the next leader finds the learner and goes on.
+func (n *Node) spread(now Time, members []sitter, spares []raft.Member) (next []raft.Change, moves bool) {
+	voters := slices.DeleteFunc(slices.Clone(members), func(s sitter) bool { return !s.votes })
+	if len(voters) != n.size() || slices.ContainsFunc(voters, func(s sitter) bool { return s.urgency() != 0 || !s.placed }) {
+		return nil, false
+	}
+	if len(members) > len(voters) {
+		spares = nil
+	}
+	for _, s := range members {
+		if !s.votes && s.placed && s.wish == Stay && !s.overdue {
+			spares = append(spares, raft.Member{ID: s.id})
+		}
+	}
+	from, to := n.bestMove(voters, spares)
+	learner := slices.IndexFunc(members, func(s sitter) bool { return s.id == to.ID })
+	switch {
+	case from == 0:
+		return nil, false
+	case !n.gathered(now): // a better spare may report
+	case !n.answeredSince(now, n.office.reports[Badge(to.ID)].first): // a new voter is ready, and must not hide a killed one
+	case learner < 0:
+		next = []raft.Change{{Kind: raft.ChangeAddLearner, Member: to}}
+	case members[learner].caughtUp && !members[learner].silent:
+		next = []raft.Change{{Kind: raft.ChangePromote, Member: to}, {Kind: raft.ChangeRemove, Member: raft.Member{ID: from}}}
+	}
+	return next, true
+}
+
+// bestMove returns the first voter and candidate with the highest gain, or zeros.
+func (n *Node) bestMove(voters []sitter, candidates []raft.Member) (from raft.NodeID, to raft.Member) {
+	var best overlap
+	for _, v := range voters {
+		others := places(voters, v.id)
+		for _, m := range candidates {
+			r := n.office.reports[Badge(m.ID)]
+			if r.Shy || r.Joiner && !n.joiner(v.id) {
+				continue // it might lose the vote again
+			}
+			if g := gain(v.place, r.Place, others); g.compare(best) > 0 {
+				best, from, to = g, v.id, m
+			}
+		}
+	}
+	return from, to
+}
+
+// answeredSince reports whether all other voters have answered the leader after some time.
+func (n *Node) answeredSince(now, since Time) bool {
+	return !slices.ContainsFunc(n.member.Peers, func(p raft.PeerStatus) bool {
+		return slices.Contains(n.member.Config.Voters, p.ID) && n.answered(now, p) <= since
+	})
+}
+
+// crowdedFirst orders members so that upkeep removes a surplus voter where there are most.
+func crowdedFirst(members []sitter) []sitter {
+	return slices.SortedStableFunc(slices.Values(members), func(a, b sitter) int {
+		return b.place.among(places(members, b.id)).compare(a.place.among(places(members, a.id)))
+	})
+}
+
+// shyness keeps a vote from moving back to a candidate that has lost one. A slow disk or a poor link shows only while it votes.
+// The candidate keeps this state, so that it outlasts the leaders.
+type shyness struct {
+	lost        bool // it has lost a Seat, and has not heard a leader since
+	span, until Time
+}
+
+// begin starts the pause after a lost Seat, if there is one.
+func (s *shyness) begin(now Time) {
+	if !s.lost {
+		return
+	}
+	if now-s.until > shyMax {
+		s.span = 0
+	}
+	s.span = min(max(4*s.span, shyMin), shyMax)
+	s.lost, s.until = false, now+s.span
+}
+
+func (s *shyness) lasts(now Time) bool { return s.lost || now < s.until }
+
+// Huddled returns the voters that share a machine, if a majority has long done so although candidates run on
+// other machines too. Only a leader knows that. The caller asks again and again.
+func (n *Node) Huddled(now Time) []raft.NodeID {
+	voters := n.majorityOnOneMachine()
+	if voters == nil || !n.leads(now) {
+		n.office.huddled = 0
+		return nil
+	}
+	if n.office.huddled = cmp.Or(n.office.huddled, now); now-n.office.huddled < huddleMax+stretch(n.Delay) {
+		return nil
+	}
+	return voters
+}
+
+// majorityOnOneMachine returns the voters of such a majority, unless no candidate names another machine.
+func (n *Node) majorityOnOneMachine() []raft.NodeID {
+	several := false
+	for _, r := range n.office.reports {
+		several = several || r.Place.Machine != "" && r.Place.Machine != n.machine
+	}
+	if !several {
+		return nil
+	}
+	on := map[string][]raft.NodeID{n.machine: {n.member.Self}}
+	for _, id := range n.member.Config.Voters {
+		if r := n.office.reports[Badge(id)]; r != nil && id != n.member.Self {
+			on[r.Place.Machine] = append(on[r.Place.Machine], id)
+		}
+	}
+	for machine, voters := range on {
+		if machine != "" && 2*len(voters) > len(n.member.Config.Voters) {
+			return voters
+		}
+	}
+	return nil
+}

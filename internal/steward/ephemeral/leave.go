@@ -1,0 +1,73 @@
+package ephemeral
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"veche/internal/rules/founding/diskless"
+)
+
+// Retire has another candidate take over this one's vote, if there is one. It does not wait.
+func (n *Node) Retire() {
+	go n.step(func(diskless.Time) { n.rules.Wants(diskless.Retire) })
+}
+
+// Leave waits for another candidate to take over the vote, and then ends this one. told is when the process
+// was told to end. Once hasty returns true, a last voter waits for no successor that cannot vote yet.
+func (n *Node) Leave(told time.Time, hasty func() bool) {
+	var others []string
+	n.step(func(diskless.Time) {
+		n.rules.Wants(diskless.Leave)
+		others = n.rules.Farewell()
+	})
+	var farewell sync.WaitGroup
+	farewell.Go(func() { n.sayFarewell(others) })
+	n.handOver(told, hasty)
+	farewell.Wait()
+
+	n.stop()
+	n.ports.close()
+	n.step(func(diskless.Time) {}) // it ends the server
+	n.tasks.Wait()
+	n.client.CloseIdleConnections()
+	n.seat.home.remove()
+}
+
+// sayFarewell sends the Card to some voters. One of a crowd tells only the leader, to spare the others the handshakes.
+func (n *Node) sayFarewell(voters []string) {
+	if n.crowd.Load() != 0 {
+		voters = voters[:min(1, len(voters))]
+	}
+	ctx, cancel := context.WithTimeout(n.ctx, farewellMax)
+	defer cancel()
+	n.askAll(ctx, voters, request{})
+}
+
+// handOver returns when the rules let the candidate end. It logs what it waits for, and any harm that its end does.
+func (n *Node) handOver(told time.Time, hasty func() bool) {
+	since := func(t time.Time) diskless.Time { return diskless.Time(time.Since(t).Milliseconds()) }
+	for began, logged := time.Now(), ""; ; {
+		var what string
+		var changed <-chan struct{}
+		n.step(func(now diskless.Time) {
+			what, changed = n.rules.Awaits(now, diskless.Departure{Told: since(told), Idle: since(began), Hasty: hasty()}), n.changed
+			switch _, runs := n.rules.Duty(now); {
+			case what != "", !runs:
+			case n.rules.Strands(now):
+				n.log.Warn("this is the last voter, and no other candidate is ready to vote; the cluster ends with its stored values, and the others must found a new one")
+			case !n.rules.Last(now):
+				n.log.Warn("no other candidate has taken over the vote; the cluster takes this voter for failed", "waited", time.Since(began).Round(time.Second))
+			}
+		})
+		if what == "" {
+			return
+		}
+		if what != logged && time.Since(began) > reportAfter {
+			logged = what
+			left := max(diskless.LingerMax-since(told), diskless.HandoverMax-since(began))
+			n.log.Info("this voter waits before it ends", "for", what, "at_most", (time.Duration(left) * time.Millisecond).Round(time.Second))
+		}
+		n.pause(changePause, changed)
+	}
+}
