@@ -40,7 +40,7 @@ stress: bin/test/veche
 	@busy() { while kill -0 $$$$ 2>/dev/null; do :; done; }; busy & busy & \
 	$(STRESSED) -v -failfast -count $(TIMES) -run '$(value RUN)' . $(ARGS)
 # Packages whose tests only compute, and the others.
-COMPUTING = ./web/... ./raft/... ./internal/consensus/replica ./internal/rules/founding/restored ./internal/rules/founding/diskless ./sim/... ./store ./wal
+COMPUTING = ./web/... ./raft/... ./internal/consensus/replica ./internal/rules/founding/restored ./internal/rules/founding/diskless ./internal/rules/founding/roster ./sim/... ./store ./wal
 WAITING = $(filter-out $(shell go list $(COMPUTING)),$(shell go list ./cmd/veche ./server ./transport ./...))
 # The detector learns nothing from code that runs in one goroutine, or from a program that is built without it.
 # These packages have only such tests, or the recipe selects their others.

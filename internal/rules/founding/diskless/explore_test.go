@@ -2,49 +2,24 @@ package diskless
 
 import (
 	"flag"
-	"hash/maphash"
-	"slices"
 	"testing"
+
+	"veche/internal/dev/reach"
 )
 
 var larger = flag.Bool("larger", false, "explore scopes with millions of states")
 
 // explore visits every state of a scope, breadth first, and fails with the shortest way to two masters. It returns the number of
-// states, and whether each Plan's cluster has had a master. States are known by 64-bit hashes.
+// states, and whether each Plan's cluster has had a master.
 func explore(t *testing.T, s scope) (states int, served [2]bool) {
-	type trail struct {
-		from int32
-		by   step
+	states, way := reach.Search(s.begin(), s.steps, func(w *world) bool {
+		served[0], served[1] = served[0] || w.terms[first+1] > 0, served[1] || w.terms[first+2] > 0
+		return w.masters() > 1
+	})
+	if way != nil {
+		t.Fatalf("two clusters may have a master after %q", way)
 	}
-	seed, start := maphash.MakeSeed(), s.begin()
-	seen, trails := map[uint64]struct{}{maphash.Comparable(seed, start): {}}, []trail{{}}
-	for level, at := []world{start}, int32(0); len(level) > 0; {
-		var next []world
-		for k := range level {
-			s.steps(&level[k], func(by step, w *world) {
-				key := maphash.Comparable(seed, *w)
-				if _, old := seen[key]; old {
-					return
-				}
-				seen[key], trails, next = struct{}{}, append(trails, trail{at, by}), append(next, *w)
-				served[0], served[1] = served[0] || w.terms[first+1] > 0, served[1] || w.terms[first+2] > 0
-				if w.masters() > 1 {
-					var way []step
-					for n := int32(len(trails) - 1); n > 0; n = trails[n].from {
-						way = append(way, trails[n].by)
-					}
-					slices.Reverse(way)
-					t.Fatalf("two clusters may have a master after %q", way)
-				}
-				if len(trails)%5_000_000 == 0 {
-					t.Logf("%d states", len(trails))
-				}
-			})
-			at++
-		}
-		level = next
-	}
-	return len(trails), served
+	return states, served
 }
 
 // check explores the usual scope, or the large one. In it, each Roll must be able to found a cluster.

@@ -17,6 +17,10 @@
 // pods have ended, a founder therefore needs an answer from each pod whose settings may differ from its own.
 //
 // The rule assumes that nothing runs in a pod which Kubernetes reports as ended or does not have, unless it answers.
+// It also assumes that pods of one template have the same kind of candidate, and that a Roster is reset rather than
+// replaced by an earlier copy. Such a copy is noticed only by candidates that know a later one, or get a Live answer.
+// After a reset or a cluster by DNS, the rule covers only terms that are held in the pods, and tokens rest on the date.
 //
 // Start reading with survey.go, which is the founder's part. roster.go is the leader's. Package diskless applies both.
+// explore_test.go visits all orders of events among a few pods.
 package roster

@@ -71,13 +71,16 @@ type Cluster struct {
 // Records reports whether a leader has nothing to write. It writes before each proposal, and once in each term,
 // so that no earlier write can still succeed.
 func (r *Roster) Records(c Cluster) bool {
-	return r.Term == c.Term && slices.Equal(r.Voters, c.Voters) && r.Next == nil && c.Next == nil &&
+	return r.Term == c.Term && slices.Equal(r.Voters, c.Voters) && len(r.Next) == 0 && len(c.Next) == 0 &&
 		r.TTL >= c.TTL && c.Revision-r.Revision < revisionMargin/2
 }
 
 // Record returns what a leader writes in the place of the Roster that it has read, or false if that is of another cluster.
 // known is the latest Roster of its own cluster that it has read or written. A majority must have confirmed the
 // leader's term and committed voters after the read. The leader may propose c.Next only in that term, and before its next read.
+//
+// The cluster's Wait must have passed, since the result drops it. Each of the next voters must have taken its seat.
+// A leader must not allow a TTL that it reads from a later term, since that term's leader may not know of its own write.
 func (r *Roster) Record(known *Roster, c Cluster) (Roster, bool) {
 	if !r.Blank() && r.Epoch != known.Epoch {
 		return Roster{}, false
@@ -88,14 +91,14 @@ func (r *Roster) Record(known *Roster, c Cluster) (Roster, bool) {
 	}
 	return Roster{
 		Epoch: known.Epoch, Term: c.Term, Serial: max(r.Serial, known.Serial) + 1,
-		Voters: c.Voters, Next: c.Next, TTL: ttl, Floor: known.Floor, Revision: max(known.Floor, c.Revision),
+		Voters: c.Voters, Next: c.Next, TTL: ttl, Floor: known.Floor, Revision: max(r.Revision, known.Revision, c.Revision),
 	}, true
 }
 
 // Close returns what a voter writes after its member has stopped for good, or false unless it was the last one.
 // idle says that the member had applied all that was committed, up to a revision, and had no client lease left.
 func (r *Roster) Close(self raft.NodeID, idle bool, revision int64) (Roster, bool) {
-	if len(r.Voters) != 1 || r.Voters[0].ID != self || r.Next != nil {
+	if len(r.Voters) != 1 || r.Voters[0].ID != self || len(r.Next) != 0 {
 		return Roster{}, false
 	}
 	closed := *r
