@@ -176,10 +176,16 @@ func Restore(sm StateMachine, base raft.Base, in io.Reader) error {
 // wraps it with ctx's error, the change may or may not take effect: look at
 // Status().Config. Before a change of the voters, the members test their disks; see Examine.
 func (h *Host) Change(ctx context.Context, changes []raft.Change) (raft.Index, error) {
+	return h.ChangeInTerm(ctx, 0, changes)
+}
+
+// ChangeInTerm is Change for changes that were planned in a term. They are refused in any other, since
+// another leader may have changed the members meanwhile. The term 0 stands for any.
+func (h *Host) ChangeInTerm(ctx context.Context, term raft.Term, changes []raft.Change) (raft.Index, error) {
 	if err := h.examineFor(ctx, changes); err != nil {
 		return 0, err
 	}
-	r := h.ask(ctx, question{changes: append([]raft.Change{}, changes...)})
+	r := h.ask(ctx, question{changes: append([]raft.Change{}, changes...), term: term})
 	var refused *RefusedError
 	if errors.As(r.Err, &refused) && refused.Leader != 0 {
 		refused.Name = h.memberName(refused.Leader)
@@ -234,6 +240,7 @@ type question struct {
 	round   bool          // for a read: do not rely on the leader's lease
 	note    string        // for a read
 	changes []raft.Change // not nil for a change of the members
+	term    raft.Term     // for a change
 }
 
 // ask passes a question to the loop and waits for its result.
@@ -242,7 +249,7 @@ func (h *Host) ask(ctx context.Context, q question) replica.Result {
 		return replica.Result{Err: fmt.Errorf("%w: nothing was done", err)}
 	}
 	c := h.calls.Get().(*call)
-	c.Request = replica.Request{Command: q.command, Waiter: c, Round: q.round, Note: q.note}
+	c.Request = replica.Request{Command: q.command, Waiter: c, Round: q.round, Note: q.note, Term: q.term}
 	if err := h.post(q, &c.Request); err != nil {
 		return replica.Result{Err: h.withReason(err)}
 	}

@@ -13,6 +13,10 @@ func (l *Loop) change(g *Group, r *Request, changes []raft.Change, now raft.Time
 		end(r, ErrOverloaded, out)
 		return
 	}
+	if r.Term != 0 && r.Term != g.Core().Term() {
+		end(r, &RefusedError{Reason: raft.ReasonStaleTerm}, out)
+		return
+	}
 	g.changeTag++
 	*r = Request{Waiter: r.Waiter, state: requestAccepted, change: g.changeTag}
 	g.changes = append(g.changes, r)

@@ -17,6 +17,7 @@ type Request struct {
 	Round   bool // for a read: do not rely on the leader's lease
 	// Note is for the leader's raft.Config.Hear, which gets the notes of several reads joined. The whole answer is the Result's Value.
 	Note string
+	Term raft.Term // for a change of the members: the only term in which it may be made, or 0
 
 	state  requestState
 	change uint64    // the number of a change of the members
