@@ -53,6 +53,8 @@ type Card struct {
 	Finding  string    // from a founder: what it waits for
 	Vacant   bool      // from a founder: no listed address can have a living cluster
 	Founding *Founding // from a founder: the result of its Roll
+
+	Pod *PodCard `json:",omitempty"` // nil without a roster
 }
 
 // A View is a committed configuration of a cluster that gives out tokens. Only leaders make Views, and all pass them on.
@@ -62,9 +64,10 @@ type View struct {
 	Index    raft.Index
 	Leader   raft.NodeID
 	Config   raft.Configuration
-	Revision int64    // of the store, when the View was made
-	Size     int      // how many voters the cluster wants
-	List     []string // of the founders, if it is fixed
+	Revision int64       // of the store, when the View was made
+	Size     int         // how many voters the cluster wants
+	List     []string    // of the founders, if it is fixed
+	Epoch    raft.NodeID `json:",omitempty"` // of the cluster's Roster
 }
 
 // after reports whether v replaces old. A later cluster begins above the revisions of all earlier ones.
@@ -99,6 +102,7 @@ type Reply struct {
 	Error string // why there was none
 
 	Refused bool // nothing listens at Addr
+	Foreign bool // a candidate with other settings has refused to answer
 }
 
 // isMember reports whether the candidate of a Card is a member of the cluster that it uses.

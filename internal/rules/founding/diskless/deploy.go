@@ -58,6 +58,9 @@ func (n *Node) vacant(now Time) bool {
 // findsNoCluster reports whether a current listing has no majority of any cluster. Every voter is in every listing.
 // An address that refuses connections has no voter, but a silent one may.
 func (n *Node) findsNoCluster(now Time) bool {
+	if n.Pod != nil {
+		return !n.led(now) && n.desk.survey.vacant
+	}
 	if n.led(now) || n.shown(now) == nil || !slices.Contains(n.listing, n.addr) {
 		return false
 	}

@@ -56,6 +56,8 @@ func covers(listing, other []string, addr string, v *View) bool {
 // A Card may be neither kin nor foreign.
 func (n *Node) kin(now Time, c *Card) bool {
 	switch {
+	case n.Pod != nil:
+		return true // hearPod has compared the epochs
 	case n.shares(&c.View), c.Badge == n.candidate.Badge():
 		return true
 	case n.foreign(now, c):
@@ -102,6 +104,10 @@ func (n *Node) obeys(now Time, c *Card) bool {
 // A candidate of another deployment counts as silent. To pass over it would be unsafe, since the comparison can err.
 func (n *Node) Replied(now Time, addr string, c *Card) Reply {
 	switch n.Hear(now, c); {
+	case n.Pod != nil: // a survey needs the answer of any cluster
+		other := *c
+		other.Leads = c.Leads && c.View.Epoch == n.desk.known.Epoch
+		return Reply{Addr: addr, Card: other}
 	case n.foreign(now, c):
 		return Reply{Addr: addr, Error: otherListing}
 	case c.Leads && !n.shares(&c.View):

@@ -88,6 +88,9 @@ func (n *Node) dispensable(now Time) bool {
 
 // expects reports whether the listing shows a candidate that has not reported yet.
 func (n *Node) expects(now Time) bool {
+	if n.Pod != nil {
+		return n.expectsPod(now)
+	}
 	if n.Delay == 0 {
 		return false // a fixed list says nothing of who runs
 	}

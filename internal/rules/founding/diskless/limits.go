@@ -38,3 +38,20 @@ const (
 	// newcomersMax is how many new candidates a leader calls at once, to learn whether it can connect to them.
 	newcomersMax = 20
 )
+
+// The limits of candidates with a roster.
+const (
+	// lookEvery is how often a member reads the Roster, to notice a reset or a later cluster.
+	lookEvery Time = 2000
+	// searchTime is how long a candidate asks only the recorded voters for their leader, before it lists the pods.
+	searchTime Time = 50
+	// surveyAfter is the time without a leader after which a survey begins. It hides a Raft election.
+	surveyAfter Time = 500
+	// The pause between two surveys, and the time for a candidate to answer in one, grow while there is no leader.
+	surveyEveryMin, surveyEveryMax Time = 100, 2000
+	answerMin, answerMax           Time = 400, 1500
+	// surveyorsMax is how many candidates survey at that pace. Each further one waits longer, since a survey asks all.
+	surveyorsMax = 10
+	// schedulingMax is how long a last voter waits for a successor's pod to get a machine.
+	schedulingMax Time = 2000
+)

@@ -3,6 +3,7 @@ package diskless
 import (
 	"slices"
 
+	"veche/internal/rules/founding/roster"
 	"veche/raft"
 )
 
@@ -10,8 +11,9 @@ import (
 type Settings struct {
 	Config
 	Name  string
-	Zone  string   // its failure domain; may be empty
-	Seeds []string // if not nil, it joins the cluster of these candidates, and never founds one
+	Zone  string       // its failure domain; may be empty
+	Seeds []string     // if not nil, it joins the cluster of these candidates, and never founds one
+	Pod   *PodSettings // if not nil, it uses a roster
 }
 
 // A Seat is a candidate's place in a cluster, for which it runs a member. The member begins with an empty disk.
@@ -20,6 +22,7 @@ type Seat struct {
 	Cluster raft.ClusterID     // zero for a founder
 	Config  raft.Configuration // that the member begins with
 	Floor   int64              // the cluster gives out no token below this revision
+	Wait    Time               // for how long the member of a founder with a roster does not serve
 }
 
 // A Node is all that one candidate decides. Its methods record what has happened. After each of them
@@ -58,6 +61,7 @@ type Node struct {
 	deploy deploy
 	search search
 	office office
+	desk   desk
 }
 
 // NewNode returns a candidate that has just begun to listen. random must not be 0.
@@ -65,6 +69,7 @@ func NewNode(s Settings, random uint64, now Time) *Node {
 	return &Node{
 		Settings: s, candidate: NewCandidate(s.Config, Badge(random), now), started: now, sightings: map[string]Sighting{},
 		search: search{roll: NewRoll(s.Config, RollID(random)), turn: int(random >> 40)},
+		desk:   desk{led: now, pods: map[raft.NodeID]roster.PodID{}, readers: map[raft.NodeID]Time{}},
 	}
 }
 
@@ -107,6 +112,7 @@ func (n *Node) Card(now Time) Card {
 		View: n.view, Leads: n.leads(now), Crowd: len(n.office.reports), Finding: n.search.finding, ListingAge: now - n.answers.latest, Compares: true,
 		Also: n.answers.also, Place: n.place(), Shy: n.shyness.lasts(now), Unlisted: n.unlisted(),
 	}
+	c.Pod = n.podCard(now)
 	if c.Leads || !n.led(now) {
 		c.Listing = n.shown(now)
 	}
@@ -134,7 +140,7 @@ func (n *Node) outgrown() bool { return n.unlistedAt > n.listedAt }
 
 func (n *Node) noteMembers(c *raft.Configuration, index raft.Index, committed bool) {
 	switch unlisted := func(m raft.Member) bool { return !slices.Contains(n.listing, m.PeerAddr) }; {
-	case n.Delay != 0 || n.Seeds != nil:
+	case n.Delay != 0 || n.Seeds != nil || n.Pod != nil:
 	case slices.ContainsFunc(c.Members, unlisted):
 		n.unlistedAt = max(n.unlistedAt, index+1)
 	case committed:
@@ -145,6 +151,10 @@ func (n *Node) noteMembers(c *raft.Configuration, index raft.Index, committed bo
 // Asked records the Card of a candidate that asks, and pledges this one to a Roll unless that is 0.
 // A founder must know the latest View, or a late request from before a founding could take a voter from the new cluster.
 func (n *Node) Asked(now Time, c *Card, pledge RollID) {
+	if n.Pod != nil {
+		n.Hear(now, c)
+		return // it pledges itself unasked
+	}
 	if n.Delay == 0 && n.shown(now) == nil && n.view.Term == 0 {
 		return // it has nothing to compare, and so believes only those that it has asked
 	}
@@ -159,6 +169,9 @@ func (n *Node) Asked(now Time, c *Card, pledge RollID) {
 
 // Holds reports whether the answer to a Card may wait, since it has no news. A candidate becomes a guest only by an answer.
 func (n *Node) Holds(now Time, c *Card) bool {
+	if c.Pod != nil && c.Pod.Grants < n.desk.grants {
+		return false
+	}
 	return n.leads(now) && n.shares(&c.View) && !n.view.after(&c.View) && (c.Guest || c.Voters != nil)
 }
 
@@ -178,6 +191,9 @@ func (n *Node) Answer(now Time, c *Card) Card {
 // Hear records the Card of another candidate, whether it has asked or answered.
 func (n *Node) Hear(now Time, c *Card) {
 	n.revision = max(n.revision, c.Revision)
+	if n.Pod != nil && !n.hearPod(now, c) {
+		return
+	}
 	if f := c.Founding; f != nil && n.lists(c.Addr) && n.candidate.Begin(f.Plan) {
 		n.seat, n.begun = &Seat{ID: raft.NodeID(n.candidate.Badge()), Config: f.Config, Floor: f.Floor}, now
 		n.unlistedAt, n.listedAt = 0, 0

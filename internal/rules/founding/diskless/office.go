@@ -102,6 +102,9 @@ func (o *office) called(reply Reply) {
 // Observe records the state of the member. The caller does so before each other call, and whenever that state has changed.
 func (n *Node) Observe(now Time, m Local) {
 	n.member, n.revision = m, max(n.revision, m.Revision)
+	if n.Pod != nil {
+		n.observePod(now)
+	}
 	committed := m.ConfigIndex <= m.Commit && len(m.Config.Outgoing) == 0
 	n.noteMembers(&m.Config, m.ConfigIndex, false)
 	leader, known := m.Config.Member(m.Leader)
@@ -127,7 +130,7 @@ func (n *Node) Observe(now Time, m Local) {
 	old := &n.view
 	same := old.Cluster == m.Cluster && old.Term == m.Term && slices.Equal(old.Config.Voters, m.Config.Voters) && slices.Equal(old.Config.Learners, m.Config.Learners)
 	if committed && !same {
-		v := View{Cluster: m.Cluster, Term: m.Term, Index: m.ConfigIndex, Leader: m.Self, Config: m.Config.Clone(), Revision: m.Revision, Size: n.size(), List: old.List}
+		v := View{Cluster: m.Cluster, Term: m.Term, Index: m.ConfigIndex, Leader: m.Self, Config: m.Config.Clone(), Revision: m.Revision, Size: n.size(), List: old.List, Epoch: n.desk.known.Epoch}
 		if n.Delay == 0 && n.Seeds == nil {
 			v.List = n.listing
 		}
@@ -172,7 +175,7 @@ func (n *Node) Upkeep(now Time) []raft.Change {
 	}
 	next, moves := n.spread(now, members, spares)
 	if !moves {
-		next = upkeep(members, n.successors(members, spares), n.size(), n.gathered(now))
+		next = upkeep(members, n.successors(members, spares), n.sizeAmong(len(members)+len(spares)), n.gathered(now))
 	}
 	// Raft changes only one voter at a time while it does not know the feature level of each.
 	// It never learns that of a founder which has died before the first election.
@@ -266,7 +269,7 @@ func rank(last bool) int {
 // A voter that was killed before that spare started can then no longer be among them.
 func (n *Node) wholeWithout(now Time, spare Badge) bool {
 	m, r := &n.member, n.office.reports[spare]
-	full := len(m.Config.Voters) >= n.size() || len(m.Config.Voters) == 1 && len(n.spares()) < 2
+	full := len(m.Config.Voters) >= n.size() || len(m.Config.Voters) == 1 && len(n.spares()) < 2 && n.Pod == nil
 	return r != nil && (r.reached || r.Settled) && len(m.Config.Members) == len(m.Config.Voters) && full &&
 		!slices.ContainsFunc(n.sitters(now), func(s sitter) bool { return s.silent || s.wish == Leave }) &&
 		!slices.ContainsFunc(m.Peers, func(p raft.PeerStatus) bool { return !p.Removed && n.answered(now, p) <= r.first })

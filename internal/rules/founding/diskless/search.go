@@ -57,6 +57,7 @@ type Stamp struct {
 	able    bool
 	founds  bool
 	dropped bool
+	pod     podStamp
 }
 
 // Outdated reports whether an Errand that began at s is to be given up at a later Stamp.
@@ -72,7 +73,7 @@ func (s Stamp) Outdated(p Purpose, later Stamp) bool {
 
 // Stamp returns the present Stamp.
 func (n *Node) Stamp(now Time) Stamp {
-	return Stamp{n.leader, n.leads(now), n.view.Cluster, n.view.Term, n.view.Index, n.candidate.Badge(), n.wish, n.able(now), n.founds(), n.unlisted()}
+	return Stamp{n.leader, n.leads(now), n.view.Cluster, n.view.Term, n.view.Index, n.candidate.Badge(), n.wish, n.able(now), n.founds(), n.unlisted(), n.desk.stamp()}
 }
 
 // Errand returns whom to ask next.
@@ -99,11 +100,14 @@ func (n *Node) Errand(now Time) Errand {
 			to = append(to, m.PeerAddr)
 		}
 	}
+	if n.Pod != nil && n.view.Epoch != n.desk.known.Epoch {
+		to = nil
+	}
 	if n.heard == 0 || now-n.heard > contactMax { // until then, the voters are probably electing a leader
 		if n.founds() {
 			return Errand{Purpose: Muster}
 		}
-		if to = slices.Concat(to, n.Seeds, n.view.List, n.listing[:min(1, len(n.listing))]); n.search.lonely {
+		if to = slices.Concat(to, n.desk.recorded(), n.Seeds, n.view.List, n.listing[:min(1, len(n.listing))]); n.search.lonely {
 			to = slices.Concat(to, n.strangers(n.listing), common([]string{n.search.hint}, n.listing))
 		}
 	}
@@ -147,7 +151,9 @@ func (n *Node) Done(e Errand, replies []Reply) {
 		}
 	case Call:
 		for _, r := range replies {
-			n.office.called(r)
+			if n.office.called(r); r.Foreign {
+				n.record(r.Addr, Sighting{Wish: Leave, At: n.heard}) // it has no use for this cluster
+			}
 		}
 	case Muster:
 	}

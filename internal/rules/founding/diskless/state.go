@@ -33,6 +33,8 @@ func (n *Node) State(now Time) (s State, why string) {
 		return Stuck, "the voter of this candidate has failed"
 	case n.ailment != "":
 		return Stuck, n.ailment
+	case !led && n.Pod != nil:
+		return n.podState(now)
 	case !led && (strings.HasPrefix(n.search.trouble, founding) || n.heard == 0 && now-n.started < stretch(n.Delay)+contactMax):
 		return Starting, cmp.Or(n.search.trouble, "looking for the other candidates")
 	case !led:

@@ -48,7 +48,7 @@ func upkeep(members []sitter, spares []raft.Member, size int, mayShrink bool) []
 		}
 	}
 	slices.SortStableFunc(voters, func(a, b sitter) int { return cmp.Compare(b.urgency(), a.urgency()) })
-	if len(voters) == 1 && staying+len(learners)+len(late)+len(spares) < 3 {
+	if len(voters) == 1 && staying+len(learners)+len(late)+len(spares) < min(size, 3) {
 		size = 1 // of two voters, the loss of either would be fatal
 	}
 	need := max(size-staying, 0)

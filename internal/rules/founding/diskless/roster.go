@@ -1,0 +1,202 @@
+package diskless
+
+import (
+	"maps"
+	"slices"
+
+	"veche/internal/rules/founding/roster"
+	"veche/raft"
+)
+
+// PodSettings describe a candidate that uses a roster. It has no listing and no delay.
+type PodSettings struct {
+	ID    roster.PodID
+	TTL   roster.Seconds // of its steward's lease
+	First bool           // no steward has run in its pod before
+}
+
+// A PodCard is what such a candidate adds to its Card.
+type PodCard struct {
+	roster.Answer
+	Epoch         raft.NodeID    // of the latest Roster that it knows
+	Wants, Grants roster.Seconds // the longest lease that was asked for in that epoch, and the longest that is recorded
+	Reads         bool           // it has read the Lease object recently
+	Willing       bool           // it pledges itself if that allows a founding
+}
+
+// desk is the state of a candidate that uses a roster. The caller sends its requests to Kubernetes one at a time.
+type desk struct {
+	read    roster.Roster  // the result of the latest read or write
+	known   roster.Roster  // the latest one that was not blank
+	claim   *roster.Roster // that names it as the founder, while the outcome of that write is unknown
+	readAt  Time
+	failure string // why the latest chore has failed, or ""
+
+	wants, grants roster.Seconds
+	pods          map[raft.NodeID]roster.PodID // of the members
+	readers       map[raft.NodeID]Time         // when each member last said that it reads the Lease object
+
+	led    Time // when it last had a sign of a leader
+	quiet  Time // it makes no survey before then
+	survey survey
+}
+
+// A podStamp is the part of a Stamp that comes from the desk.
+type podStamp struct {
+	epoch         raft.NodeID
+	wants, grants roster.Seconds
+}
+
+func (d *desk) stamp() podStamp { return podStamp{d.known.Epoch, d.wants, d.grants} }
+
+// A Chore is what a candidate has to do with Kubernetes. Each begins with a read of the Roster.
+type Chore uint8
+
+// The chores.
+const (
+	Rest   Chore = iota // nothing
+	Look                // only read
+	Record              // as the leader, have a majority confirm it, and call Entry
+	Survey              // list the pods, ask those of Respondents, and call Surveyed
+)
+
+// Chore returns what is due. The caller asks again after the read, which may change it.
+func (n *Node) Chore(now Time) Chore {
+	d := &n.desk
+	switch {
+	case d.readAt == 0 || d.claim != nil:
+		return Look
+	case n.unrecorded(now):
+		return Record
+	case n.surveys(now):
+		return Survey
+	case now-d.readAt >= lookEvery && (n.seat != nil || !n.led(now) || d.failure != ""):
+		return Look
+	}
+	return Rest
+}
+
+// Read records the Roster that a read has returned. revision is from a Roster that counts as blank, or 0.
+func (n *Node) Read(now Time, r roster.Roster, revision int64) {
+	d := &n.desk
+	n.revision, d.readAt = max(n.revision, revision, r.Revision), now
+	if r.Before(&d.known) {
+		r = roster.Roster{}
+	}
+	n.know(now, r)
+}
+
+// Wrote records that a write has succeeded.
+func (n *Node) Wrote(now Time, r roster.Roster) {
+	n.know(now, r)
+	n.desk.grants = r.TTL
+}
+
+// Failed records why a request has failed. If that was a read, the outcome of a claim stays unknown, and it is given up.
+func (n *Node) Failed(why string, read bool) {
+	if n.desk.failure = why; read && n.desk.claim != nil {
+		n.desk.claim = nil
+		n.unseat()
+	}
+}
+
+// Succeeded records that all requests of a chore have succeeded.
+func (n *Node) Succeeded() { n.desk.failure = "" }
+
+// know takes the Roster as it is in Kubernetes, and the Seat that it gives or takes.
+func (n *Node) know(now Time, r roster.Roster) {
+	d, claim := &n.desk, n.desk.claim
+	d.read, d.claim = r, nil
+	founded := claim != nil && r.Epoch == claim.Epoch && r.Epoch == raft.NodeID(n.candidate.Badge())
+	replaced := !r.Blank() && r.Epoch != d.known.Epoch
+	if !founded && (claim != nil || replaced) {
+		n.unseat() // a claim may still succeed, and then names a voter that is gone
+	}
+	if replaced {
+		n.heard, n.leader, n.search.left = 0, "", ""
+		d.wants, d.grants, d.led, d.quiet, d.survey.finding = n.Pod.TTL, 0, now, now+searchTime, ""
+	}
+	if !r.Blank() {
+		d.known = r
+	}
+	if founded {
+		card, wait := n.Card(now), stretch(1000*Time(r.Wait))
+		config := raft.Configuration{Members: []raft.Member{card.member()}, Voters: []raft.NodeID{r.Epoch}}
+		n.seat, n.begun, d.grants = &Seat{ID: r.Epoch, Config: config, Floor: r.Floor, Wait: wait}, now+wait, r.TTL
+	}
+}
+
+// Grants records that a client asks for a lease, and returns the longest one that the member may grant.
+func (n *Node) Grants(wanted roster.Seconds) roster.Seconds {
+	n.desk.wants = max(n.desk.wants, min(wanted, roster.TTLMax))
+	return n.desk.grants
+}
+
+// reads reports whether the candidate can use Kubernetes at present.
+func (d *desk) reads(now Time) bool {
+	return d.readAt != 0 && d.failure == "" && now-d.readAt <= 2*lookEvery
+}
+
+// podCard returns nil without a roster.
+func (n *Node) podCard(now Time) *PodCard {
+	if n.Pod == nil {
+		return nil
+	}
+	d := &n.desk
+	return &PodCard{
+		Answer: roster.Answer{
+			Voter:  roster.Voter{ID: raft.NodeID(n.candidate.Badge()), Addr: n.addr, Pod: n.Pod.ID},
+			Seated: n.seat != nil || d.claim != nil,
+			Live:   n.live(now) && now-d.led < silenceMin,
+			Fresh:  n.Pod.First && d.known.Blank(),
+			Wary:   d.survey.wary,
+		},
+		Epoch: d.known.Epoch, Wants: d.wants, Grants: d.grants, Reads: d.reads(now), Willing: n.willing(now),
+	}
+}
+
+// hearPod records the PodCard of another candidate. It reports whether the rest of the Card counts.
+// The Roster alone says which cluster is this deployment's, so the View of any other is ignored.
+func (n *Node) hearPod(now Time, c *Card) bool {
+	d, p := &n.desk, c.Pod
+	if p == nil || d.known.Blank() || p.Epoch != d.known.Epoch {
+		return false
+	}
+	d.wants, d.grants = max(d.wants, min(p.Wants, roster.TTLMax)), max(d.grants, p.Grants)
+	if _, member := n.view.Config.Member(p.ID); member {
+		if d.pods[p.ID], d.readers[p.ID] = p.Pod, 0; p.Reads {
+			d.readers[p.ID] = now
+		}
+	}
+	if p.Live && n.seat == nil {
+		d.led, d.quiet, d.survey.finding = now, now+surveyAfter, ""
+	}
+	if c.Leads {
+		d.survey.rest()
+	}
+	return c.View.Term == 0 || c.View.Epoch == d.known.Epoch
+}
+
+// observePod records when the member last had a leader.
+func (n *Node) observePod(now Time) {
+	d, m := &n.desk, &n.member
+	if m.Opened && m.Confirmed || !m.Opened && n.live(now) {
+		d.led = now
+	} else if m.LeaderHeard != 0 && m.Role != raft.Leader {
+		d.led = max(d.led, now-millis(raft.Duration(m.At-m.LeaderHeard)))
+	}
+	if n.leads(now) {
+		d.survey.rest()
+	}
+	maps.DeleteFunc(d.pods, func(id raft.NodeID, _ roster.PodID) bool { _, member := n.view.Config.Member(id); return !member })
+	maps.DeleteFunc(d.readers, func(_ raft.NodeID, at Time) bool { return now-at > contactMax })
+}
+
+// recorded returns the addresses of the voters in the latest Roster.
+func (d *desk) recorded() (addrs []string) {
+	for _, v := range d.known.All() {
+		addrs = append(addrs, v.Addr)
+	}
+	slices.Sort(addrs)
+	return slices.Compact(addrs)
+}

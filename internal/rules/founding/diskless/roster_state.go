@@ -1,0 +1,82 @@
+package diskless
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"veche/internal/rules/founding/roster"
+)
+
+// podState is State for a candidate with a roster that knows no leader.
+func (n *Node) podState(now Time) (State, string) {
+	d := &n.desk
+	switch {
+	case n.seat != nil && now < n.begun:
+		return Starting, "this candidate has founded a cluster, and waits " + seconds(n.begun-now) + " more, until any earlier master has ended"
+	case d.failure != "":
+		return Stuck, "this candidate knows no leader, and cannot use Kubernetes: " + d.failure
+	case d.survey.finding != "" && now-d.led >= contactMax:
+		return Stuck, d.survey.finding
+	case d.known.Term == 0 && !d.known.Blank() && now-d.led < contactMax:
+		return Starting, cmp.Or(d.survey.finding, "the pod "+d.known.Voters[0].Pod.Name+" has founded a cluster, and waits until any earlier master has ended")
+	case n.heard != 0 || now-d.led >= patience:
+		return Stuck, strings.TrimSuffix("this candidate reaches no leader; "+n.search.trouble, "; ")
+	}
+	return Starting, cmp.Or(d.survey.finding, "looking for the other candidates")
+}
+
+// byForce is what an operator can do about a silent pod.
+const byForce = ". Mend or delete these pods. If their machine is lost, make sure that it is off, and then use kubectl delete pod --force; " +
+	"a pod that still runs after that may have a second master"
+
+// explainObstacle returns why a founding waits, what to do, and at what risk.
+func explainObstacle(o roster.Obstacle, s *roster.Survey, replies []Reply) string {
+	var silent []string
+	for _, name := range o.Pods {
+		if !slices.ContainsFunc(s.Answers, func(a roster.Answer) bool { return a.Pod.Name == name }) {
+			silent = append(silent, cmp.Or(name, "an unknown pod")+" ("+whySilent(name, s, replies)+")")
+		}
+	}
+	switch {
+	case o.Cause == roster.Live && s.Roster.Blank():
+		return "the roster in the Lease is blank, and a cluster runs in " + few(o.Pods) + "; its leader must write the roster again"
+	case o.Cause == roster.Live:
+		return "a cluster runs in " + few(o.Pods) + ", and this candidate has not reached its leader"
+	case o.Cause == roster.Foreign:
+		return "no cluster is founded while candidates with other settings may have one; finish the deploy, or roll it back. They are in " + few(silent)
+	case o.Cause == roster.Silent:
+		return "a new cluster needs an answer from each pod that may have a steward; waiting for " + few(silent) + byForce
+	case o.Cause == roster.Majority && silent != nil:
+		return "the cluster has no leader here, and cannot begin again while a majority of its voters may run; waiting for " + few(silent) + byForce
+	case o.Cause != roster.None:
+		return "the voters in " + few(o.Pods) + " run, but have no leader; check that they reach each other and the API server"
+	}
+	return ""
+}
+
+func whySilent(name string, s *roster.Survey, replies []Reply) string {
+	for _, p := range s.Pods {
+		if at := slices.IndexFunc(replies, func(r Reply) bool { return r.Addr == p.Addr }); p.Name == name && at >= 0 {
+			return p.Addr + " on " + p.Machine + ": " + cmp.Or(replies[at].Error, "another pod answers there")
+		}
+	}
+	return "Kubernetes shows no address"
+}
+
+// few joins the first of some names.
+func few(names []string) string {
+	if len(names) > votersMax {
+		return strings.Join(names[:votersMax], ", ") + ", and " + strconv.Itoa(len(names)-votersMax) + " more"
+	}
+	return strings.Join(names, ", ")
+}
+
+// isVacant reports whether a deploy has nothing to wait for. A refused connection is enough for that, though not for a founding.
+func isVacant(o roster.Obstacle, s *roster.Survey, replies []Reply) bool {
+	unknown := func(p roster.Pod) bool {
+		return slices.Contains(o.Pods, p.Name) && !slices.ContainsFunc(replies, func(r Reply) bool { return r.Addr == p.Addr && r.Refused })
+	}
+	return o.Cause == roster.Foreign || o.Cause != roster.Live && !slices.ContainsFunc(s.Pods, unknown)
+}
