@@ -37,6 +37,10 @@ type Seat struct {
 	Peer, Client, HTTP net.Listener
 	// Changed gets a value, if it has room, after Raft has decided something.
 	Changed chan<- struct{}
+	// Cover waits until the roster allows a lease with a TTL. It is nil without a roster.
+	Cover func(context.Context, time.Duration) error
+
+	opens time.Time // when Wait has passed
 }
 
 func (s *Seat) listeners() listeners {
@@ -92,7 +96,7 @@ func TakeSeat(ctx context.Context, settings *config.Config, seat Seat, log *slog
 	own.InitialCluster, own.Peers, own.Join, own.Seeds = "", nil, "", nil
 	own.Found = seat.Cluster == raft.ClusterID{} && len(seat.Config.Voters) == 1
 	cfg := newSetup(&own)
-	cfg.seat = &seat
+	cfg.seat, seat.opens = &seat, time.Now().Add(time.Duration(seat.Wait)*time.Millisecond)
 	m, err := startMember(ctx, cfg, log)
 	if err != nil {
 		return nil, err
@@ -128,9 +132,9 @@ func (s *Seated) Lag(name string) string {
 	return ""
 }
 
-// Change changes the members, if this one leads.
-func (s *Seated) Change(ctx context.Context, changes []raft.Change) error {
-	_, err := s.m.host.Change(ctx, changes)
+// Change changes the members, if this one leads in a term. 0 stands for any.
+func (s *Seated) Change(ctx context.Context, term raft.Term, changes []raft.Change) error {
+	_, err := s.m.host.ChangeInTerm(ctx, term, changes)
 	return err
 }
 

@@ -57,6 +57,13 @@ func (n *node) Propose(ctx context.Context, command []byte) (host.Result, error)
 // open raises the revision of a new cluster to the date, or waits for the voter that does. It ends
 // when that is done, or with ctx.
 func (n *node) open(ctx context.Context) {
+	if seat := n.m.cfg.seat; seat.recorded() {
+		select {
+		case <-time.After(time.Until(seat.opens)):
+		case <-ctx.Done():
+			return
+		}
+	}
 	var unopened bool
 	var opener string
 	look := func(sm host.StateMachine) { unopened, opener = successor.Unopened(service.StoreOf(sm)) }
@@ -94,7 +101,9 @@ func (n *node) claim(ctx context.Context, opener string) error {
 		return err
 	}
 	first := datadir.DateOf(time.Now())
-	if seat := n.m.cfg.seat; seat != nil {
+	if seat := n.m.cfg.seat; seat.recorded() {
+		first = successor.Date(seat.Floor) // the next founder begins just above that
+	} else if seat != nil {
 		first = max(first, successor.Date(seat.Floor))
 	}
 	for _, command := range successor.Opening(n.m.self, &res.Txn, first) {

@@ -31,6 +31,9 @@ func (s *Service) Grant(ctx context.Context, id store.Lease, seconds int64, mill
 		(seconds > int64(n.LeaseMax().Seconds()) || int64(millis) > n.LeaseMax().Milliseconds()) {
 		return Grant{}, store.ErrLeaseTTL
 	}
+	if err := s.coverLease(ctx, max(time.Duration(max(seconds, 0))*time.Second, time.Duration(millis)*time.Millisecond)); err != nil {
+		return Grant{}, err
+	}
 	if id == 0 {
 		id = store.Lease(1 + rand.Int64N(math.MaxInt64))
 	}
@@ -59,6 +62,17 @@ func (s *Service) Grant(ctx context.Context, id store.Lease, seconds int64, mill
 		g.Age, g.Successor = n.AgeIn(term)
 	}
 	return g, nil
+}
+
+// coverLease waits until the founder of a later cluster would know of a TTL, if the node has to record that.
+func (s *Service) coverLease(ctx context.Context, ttl time.Duration) error {
+	n, ok := s.cfg.Node.(interface {
+		Cover() func(context.Context, time.Duration) error
+	})
+	if !ok || n.Cover() == nil {
+		return nil
+	}
+	return s.runRequest(ctx, false, func(ctx context.Context) error { return n.Cover()(ctx, ttl) })
 }
 
 // Revoke ends a lease and deletes its keys.

@@ -27,8 +27,9 @@ const (
 	failureDomainMax = 63
 )
 
-// Ephemeral has the settings of a candidate that comes and goes. It finds the others by DNS, by Config.Peers or by Config.Seeds.
+// Ephemeral has the settings of a candidate that comes and goes. It finds the others by a Lease, by DNS, by Config.Peers or by Config.Seeds.
 type Ephemeral struct {
+	Lease  Lease         // zero without Kubernetes
 	DNS    DNSName       // zero without DNS
 	Delay  time.Duration // by which DNS may lag; 0 without DNS
 	Expect int           // how many candidates a new cluster needs; 0 for the default
@@ -66,14 +67,14 @@ func ParseDNSName(text string) (d DNSName, err error) {
 	if err != nil || name == "" || strings.ContainsAny(name, ",=/ \t") {
 		return d, errors.New(form)
 	}
-	number, err := strconv.ParseUint(port, 10, 16)
-	if err != nil || number == 0 {
-		return d, fmt.Errorf("the port %q is no number from 1 to 65535", port)
+	number, err := parsePort(port)
+	if err != nil {
+		return d, err
 	}
 	if _, err := netip.ParseAddr(name); err == nil {
 		return d, fmt.Errorf("%s is an address, and not a name that lists all candidates", name)
 	}
-	d.Name, d.Port = strings.ToLower(name), uint16(number)
+	d.Name, d.Port = strings.ToLower(name), number
 	return d, nil
 }
 
@@ -87,8 +88,10 @@ func (c *Config) checkEphemeral() (err error) {
 		return cli.Usagef("--expect is %d; it must be from 1 to %d", e.Expect, expectMax)
 	case len(e.FailureDomain) > failureDomainMax || strings.ContainsFunc(e.FailureDomain, outsideDomainName):
 		return cli.Usagef("--failure-domain is %q; it must have at most %d letters, digits and characters of -_./: as in eu-west-1a", e.FailureDomain, failureDomainMax)
-	case c.Join != "" && (e.DNS.Name != "" || c.InitialCluster != ""):
+	case c.Join != "" && (e.DNS.Name != "" || e.Lease.Name != "" || c.InitialCluster != ""):
 		return cli.Usagef("--join and --peers exclude each other; with --ephemeral, --peers also enters a cluster that runs")
+	case e.Lease.Name != "":
+		err = c.checkByLease()
 	case e.DNS.Name != "":
 		err = c.checkByDNS()
 	case c.Join != "":
@@ -143,7 +146,7 @@ func (c *Config) checkByDNS() error {
 }
 
 func (c *Config) checkBySeeds() (err error) {
-	if IsDNSName(c.Join) {
+	if IsDNSName(c.Join) || IsLease(c.Join) && strings.Count(c.Join, ":") == 2 && !strings.Contains(c.Join, ",") {
 		return cli.Usagef("--join takes the peer addresses of some candidates; give a name that lists all of them to --peers")
 	}
 	if c.Seeds, err = cli.ParseEndpoints(c.Join); err != nil {

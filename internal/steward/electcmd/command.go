@@ -48,6 +48,7 @@ refuses, or the voter has failed; 75: the term was lost under --once, or the ste
 killed; 124: --wait is over; 126, 127: the command cannot be run, or was not found.`
 
 const electExample = `  veche elect job --name a --peers a=h1:7000,b=h2:7000,c=h3:7000 --tls certs/a -- ./scheduler
+  veche elect job --ephemeral --peers kubernetes:scheduler:7000 --secret-file veche.secret -- ./scheduler
   veche elect job --ephemeral --peers dns:app.internal:7000 --secret-file veche.secret -- ./scheduler
   veche elect backup --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once --wait 1m -- ./backup
   veche elect report --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once-per 24h -- ./report`
@@ -100,7 +101,7 @@ func (e *electCall) declare() *cobra.Command {
 	fs.StringVar(&e.Value, "value", "", "what observers see of this candidate, such as its address (default: its name)")
 	fs.StringVar(&e.endpoints, "endpoints", "", "client addresses of the cluster's members, comma-separated (default: the servers on this machine)")
 	fs.StringVar(&e.clusterID, "cluster-id", "", "with --endpoints: use only this cluster, or one that is restored from it (default: the first that answers)")
-	fs.StringVar(&e.peers, "peers", "", "be a voter of a cluster of these candidates, as name=host:port,…; with --ephemeral also dns:NAME:PORT")
+	fs.StringVar(&e.peers, "peers", "", "be a voter of a cluster of these candidates, as name=host:port,…; with --ephemeral also kubernetes:LEASE:PORT or dns:NAME:PORT")
 	fs.BoolVar(&e.local, "local", false, "for development and tests: hold the elections in this process alone, which thus wins them all")
 	e.ephemeral.declare(fs)
 	e.declareTurns(fs)

@@ -28,13 +28,15 @@ func (f *ephemeralFlags) declare(fs *pflag.FlagSet) {
 
 // checkEphemeral checks the flags of ephemeral candidates, and copies them into the voter's settings.
 func (e *electCall) checkEphemeral(fs *pflag.FlagSet) (err error) {
-	f, byDNS := &e.ephemeral, config.IsDNSName(e.peers)
+	f, byDNS, byLease := &e.ephemeral, config.IsDNSName(e.peers), config.IsLease(e.peers)
 	ttlMax := time.Duration(diskless.TTLMax) * time.Millisecond
 	switch {
-	case !f.on && byDNS:
+	case !f.on && (byDNS || byLease):
 		return cli.Usagef("--peers %s needs --ephemeral; candidates that keep their disks need a list, as name=host:port,…", e.peers)
 	case !f.on && fs.Changed("expect"):
 		return cli.Usagef("--expect needs --ephemeral")
+	case byLease && (fs.Changed("expect") || fs.Changed("dns-delay")):
+		return cli.Usagef("--expect and --dns-delay have no use with --peers kubernetes:LEASE:PORT, where one candidate can found a cluster at once; remove them")
 	case !byDNS && fs.Changed("dns-delay"):
 		return cli.Usagef("--dns-delay needs --ephemeral, and --peers dns:NAME:PORT")
 	case !f.on && f.FailureDomain != "":
@@ -47,6 +49,11 @@ func (e *electCall) checkEphemeral(fs *pflag.FlagSet) (err error) {
 		return cli.Usagef("--expect is 0; a cluster needs at least one candidate")
 	case e.TTL > ttlMax:
 		return cli.Usagef("--ttl is %v, and with --ephemeral it is at most %v, since a new cluster waits that long for an earlier master", e.TTL, ttlMax)
+	case byLease:
+		if f.Lease, err = config.ParseLease(e.peers); err != nil {
+			return cli.Usagef("--peers is %q: %v", e.peers, err)
+		}
+		f.Lease.TTL, f.Delay, e.peers = e.TTL, 0, ""
 	case !byDNS:
 		f.Delay = 0
 	default:

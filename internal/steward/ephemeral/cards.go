@@ -33,7 +33,7 @@ type request struct {
 	Pledge diskless.RollID
 	Holds  bool // a leader may wait with its answer
 
-	patient bool
+	limit time.Duration // 0 for askMax
 }
 
 // scope returns what candidates must have in common. Addresses are reused, so one that was dialed may belong to another application.
@@ -41,6 +41,8 @@ func (n *Node) scope() string {
 	listing := "a list"
 	if name := n.cfg.Ephemeral.DNS.Name; name != "" {
 		listing = "the name " + strings.TrimSuffix(name, ".")
+	} else if n.clerk != nil {
+		listing = fmt.Sprintf("%v of the namespace %s", n.cfg.Ephemeral.Lease, n.clerk.api.Namespace)
 	}
 	return fmt.Sprintf("%s in --peers and the --cluster-token %q", listing, n.cfg.ClusterToken)
 }
@@ -67,11 +69,9 @@ func newCardClient(keys *secure.Keys) *http.Client {
 func (n *Node) ask(ctx context.Context, addr string, q request) diskless.Reply {
 	q.Scope = n.scope()
 	n.step(func(now diskless.Time) { q.Card = n.rules.Card(now) })
-	limit := askMax
+	limit := cmp.Or(q.limit, askMax)
 	if q.Holds {
 		limit += time.Duration(diskless.Hold) * time.Millisecond
-	} else if q.patient {
-		limit = musterMax
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -79,7 +79,8 @@ func (n *Node) ask(ctx context.Context, addr string, q request) diskless.Reply {
 	if addr == q.Card.Addr { // a NAT may not lead back
 		r.Card = n.answer(ctx, &q)
 	} else if err := n.post(ctx, addr, &q, &r.Card); err != nil {
-		return diskless.Reply{Addr: addr, Error: n.explain(err), Refused: errors.Is(err, syscall.ECONNREFUSED)}
+		_, foreign := errors.AsType[otherScope](err)
+		return diskless.Reply{Addr: addr, Error: n.explain(err), Refused: errors.Is(err, syscall.ECONNREFUSED), Foreign: foreign}
 	}
 	n.step(func(now diskless.Time) { r = n.rules.Replied(now, addr, &r.Card) })
 	return r
@@ -108,13 +109,16 @@ func (n *Node) post(ctx context.Context, addr string, q *request, answer *diskle
 		return err
 	}
 	if res.StatusCode == http.StatusConflict {
-		return fmt.Errorf("it has %.300s, and this candidate has %s", cli.Printable(strings.TrimSpace(string(body))), q.Scope)
+		return otherScope{fmt.Errorf("it has %.300s, and this candidate has %s", cli.Printable(strings.TrimSpace(string(body))), q.Scope)}
 	}
 	if res.StatusCode != http.StatusOK || json.Unmarshal(body, answer) != nil || answer.Badge == 0 {
 		return errNoCandidate
 	}
 	return nil
 }
+
+// otherScope is the refusal of a candidate with other settings.
+type otherScope struct{ error }
 
 var errNoCandidate = errors.New("it does not answer as a candidate with --ephemeral")
 

@@ -78,7 +78,7 @@ func (n *Node) muster(ctx context.Context) {
 	}
 	var pledge diskless.RollID
 	n.step(func(diskless.Time) { pledge = n.rules.Pledge(addrs) })
-	if replies := n.askAll(ctx, addrs, request{Pledge: pledge, patient: true}); ctx.Err() == nil {
+	if replies := n.askAll(ctx, addrs, request{Pledge: pledge, limit: musterMax}); ctx.Err() == nil {
 		n.step(func(now diskless.Time) { n.rules.Round(asked, now, replies) })
 	}
 }

@@ -5,7 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"veche/internal/daemon"
 	"veche/internal/rules/founding/diskless"
+	"veche/raft"
 )
 
 // Retire has another candidate take over this one's vote, if there is one. It does not wait.
@@ -26,10 +28,17 @@ func (n *Node) Leave(told time.Time, hasty func() bool) {
 	n.handOver(told, hasty)
 	farewell.Wait()
 
-	n.stop()
+	var sole raft.NodeID
+	var server *daemon.Seated
+	n.step(func(diskless.Time) { // it ends the server, which must not outlast the port
+		sole, server = n.rules.Sole(), n.seat.server
+		n.stop()
+	})
 	n.ports.close()
-	n.step(func(diskless.Time) {}) // it ends the server
 	n.tasks.Wait()
+	if n.clerk != nil {
+		n.clerk.close(sole, server)
+	}
 	n.client.CloseIdleConnections()
 	n.seat.home.remove()
 }

@@ -51,3 +51,15 @@ const (
 
 // stopMax is how long a candidate waits for its server to end. One that is stuck must not keep it from following the voters.
 const stopMax = 5 * time.Second
+
+// The limits of a clerk.
+const (
+	// apiMax limits a request to Kubernetes, listMax all pages of the pods, and closeMax the last two requests together.
+	apiMax, listMax, closeMax = 5 * time.Second, 30 * time.Second, 2 * time.Second
+	// The pause after a chore that has failed doubles up to chorePauseMax.
+	chorePauseMax = time.Second
+	// choreCheckEvery is how often a candidate that is not ready looks for a chore.
+	choreCheckEvery = 50 * time.Millisecond
+	// apiReportEvery is how often failed requests are logged.
+	apiReportEvery = time.Minute
+)

@@ -25,6 +25,10 @@ type listing struct {
 
 // list tells the rules who the candidates are, and this one's address. With DNS it goes on until the candidate ends.
 func (n *Node) list() {
+	if n.clerk != nil {
+		n.clerk.run()
+		return
+	}
 	e := n.cfg.Ephemeral
 	if e.DNS.Name == "" {
 		for _, _, ok := n.query(n.ctx, false); !ok && n.pause(queryEveryMax, nil); {

@@ -32,6 +32,7 @@ type Node struct {
 	ports  *ports
 	client *http.Client // for Cards
 	names  *lookup.Resolver
+	clerk  *clerk // nil without a roster
 
 	ctx   context.Context // ends with Leave
 	stop  context.CancelFunc
@@ -78,9 +79,17 @@ func Start(ctx context.Context, settings *config.Config, voters func(cluster uin
 		return nil, err
 	}
 	e := settings.Ephemeral
+	var pod *diskless.PodSettings
+	if e.Lease.Name != "" {
+		if n.clerk, pod, err = newClerk(n); err != nil {
+			n.ports.close()
+			n.seat.home.remove()
+			return nil, err
+		}
+	}
 	n.rules = diskless.NewNode(diskless.Settings{
 		Config: diskless.Config{Delay: diskless.Time(e.Delay.Milliseconds()), TTLMax: diskless.TTLMax, Expect: max(e.Expect, 1)},
-		Name:   settings.Name, Seeds: settings.Seeds, Zone: e.FailureDomain,
+		Name:   settings.Name, Seeds: settings.Seeds, Zone: e.FailureDomain, Pod: pod,
 	}, 1+rand.Uint64N(1<<63), n.now())
 	n.rules.RunsOn(n.machine())
 	n.client, n.names = newCardClient(n.keys), n.newResolver(cmp.Or(settings.Platform.Names, lookup.System()))
@@ -102,6 +111,9 @@ func (n *Node) step(f func(now diskless.Time)) {
 		n.rules.Owns(l.local)
 	}
 	f(n.now())
+	if n.clerk != nil {
+		n.clerk.stepped()
+	}
 	reseated := n.reconcile()
 	n.crowd.Store(int64(n.countCrowd()))
 	if stamp := n.rules.Stamp(n.now()); stamp != n.stamp || reseated {

@@ -100,6 +100,9 @@ func (n *Node) startServer() bool {
 	s := &n.seat
 	self, _ := s.taken.Config.Member(s.taken.ID)
 	given := daemon.Seat{Seat: *s.taken, Dir: s.dir(), Addr: self.PeerAddr, Keys: n.keys, Changed: n.wake}
+	if n.clerk != nil {
+		given.Cover = n.clerk.cover
+	}
 	n.ports.openOutlets(&given)
 	server, err := daemon.TakeSeat(n.ctx, n.cfg, given, slog.New(routine{n.log.Handler()}))
 	if err != nil {
@@ -133,6 +136,10 @@ func (n *Node) stopServer() (failed bool) {
 
 // keepVoters begins the change of members that the rules ask for, unless one is under way.
 func (n *Node) keepVoters(now diskless.Time) {
+	if n.clerk != nil {
+		n.clerk.remind(now)
+		return
+	}
 	server, changes := n.seat.server, n.rules.Upkeep(now)
 	if changes == nil || n.seat.changing || server == nil {
 		return
@@ -140,17 +147,26 @@ func (n *Node) keepVoters(now diskless.Time) {
 	n.seat.changing = true
 	before := n.rules.View().Config
 	n.tasks.Go(func() {
-		ctx, cancel := context.WithTimeout(n.ctx, changeMax)
-		defer cancel()
-		if err := server.Change(ctx, changes); err != nil {
-			n.log.Debug("the members were not changed", "err", err)
+		if !n.change(server, 0, &before, changes) {
 			time.Sleep(changePause)
-		} else if after, err := before.With(changes); err == nil && !slices.Equal(before.Voters, after.Voters) {
-			n.log.Info("changed the voters", "from", names(&before, before.Voters), "to", names(&after, after.Voters))
 		}
 		n.step(func(diskless.Time) { n.seat.changing = false })
 		n.wakeUp()
 	})
+}
+
+// change changes the members in a term, or with 0 in any, and reports whether that has succeeded.
+func (n *Node) change(server *daemon.Seated, term raft.Term, before *raft.Configuration, changes []raft.Change) bool {
+	ctx, cancel := context.WithTimeout(n.ctx, changeMax)
+	defer cancel()
+	if err := server.Change(ctx, term, changes); err != nil {
+		n.log.Debug("the members were not changed", "err", err)
+		return false
+	}
+	if after, err := before.With(changes); err == nil && !slices.Equal(before.Voters, after.Voters) {
+		n.log.Info("changed the voters", "from", names(before, before.Voters), "to", names(&after, after.Voters))
+	}
+	return true
 }
 
 // names returns the names of some members, for the log.

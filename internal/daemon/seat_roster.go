@@ -1,0 +1,49 @@
+package daemon
+
+import (
+	"context"
+	"time"
+
+	"veche/host"
+	"veche/internal/service"
+	"veche/raft"
+)
+
+// errRecorded refuses an operator's change of members. A founder would not know of such a voter.
+var errRecorded = service.RefusedError("the candidates choose their voters themselves, and record them in Kubernetes; add or delete pods instead")
+
+// recorded reports whether a roster records the cluster. s may be nil.
+func (s *Seat) recorded() bool { return s != nil && s.Cover != nil }
+
+// Change is the change of members that a client asks for.
+func (n *node) Change(ctx context.Context, changes []raft.Change) (raft.Index, error) {
+	if n.m.cfg.seat.recorded() {
+		return 0, errRecorded
+	}
+	return n.LiveNode.Change(ctx, changes)
+}
+
+// Cover returns nil, or the function that must succeed before a lease is granted.
+func (n *node) Cover() func(context.Context, time.Duration) error {
+	if !n.m.cfg.seat.recorded() {
+		return nil
+	}
+	return n.m.cfg.seat.Cover
+}
+
+// Confirm returns the term in which this member leads, once a majority has answered it. It returns 0 if that fails.
+// The caller must check that the term is still the same.
+func (s *Seated) Confirm(ctx context.Context) raft.Term {
+	status := s.m.host.Status()
+	if status.Role != raft.Leader || s.m.host.Read(ctx, func(host.StateMachine) {}) != nil {
+		return 0
+	}
+	return status.Term
+}
+
+// Idle reports whether a member that has stopped had applied all committed entries, and had no client lease left.
+func (s *Seated) Idle() (idle bool) {
+	status := s.m.host.Status()
+	s.m.host.View(func(sm host.StateMachine) { idle = service.StoreOf(sm).LeaseCount() == 0 })
+	return idle && status.Applied >= status.Commit
+}
