@@ -45,6 +45,8 @@ const (
 
 	// A candidate that is not ready says so every reportEvery. That is an error once it has been stuck for alarmAfter.
 	reportEvery, alarmAfter = 5 * time.Second, 15 * time.Second
+	// omissionEvery is how often a candidate warns of incomplete answers of DNS.
+	omissionEvery = time.Minute
 	// reportAfter hides a Raft election.
 	reportAfter = time.Second
 )

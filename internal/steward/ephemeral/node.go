@@ -141,6 +141,7 @@ func (n *Node) tend() {
 			n.keepVoters(now)
 			n.logState(now)
 			n.logHuddle(now)
+			n.logOmission(now)
 			n.noteDeployed(now)
 		})
 		select {

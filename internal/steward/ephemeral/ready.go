@@ -68,6 +68,15 @@ type report struct {
 	since  time.Time // when that state began
 	logged time.Time // when it was logged last; zero if it was not
 	ready  bool      // the latest line said so
+	warned time.Time // of incomplete answers
+}
+
+// logOmission warns of incomplete answers, also while they do no harm.
+func (n *Node) logOmission(now diskless.Time) {
+	if why := n.rules.Omission(now); why != "" && time.Since(n.report.warned) >= omissionEvery {
+		n.report.warned = time.Now()
+		n.log.Warn("the answers of DNS are incomplete", "why", why)
+	}
 }
 
 // logState logs when the candidate becomes ready, and repeats why it is not.

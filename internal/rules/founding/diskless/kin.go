@@ -103,6 +103,7 @@ func (n *Node) obeys(now Time, c *Card) bool {
 // Replied records the Card with which an address has answered, and returns the Reply for Done or Round.
 // A candidate of another deployment counts as silent. To pass over it would be unsafe, since the comparison can err.
 func (n *Node) Replied(now Time, addr string, c *Card) Reply {
+	n.noteAge(now, addr, c.Age)
 	switch n.Hear(now, c); {
 	case n.Pod != nil: // a survey needs the answer of any cluster
 		other := *c

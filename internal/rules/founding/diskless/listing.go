@@ -14,7 +14,8 @@ type answers struct {
 	astray  Time            // the same, of those that have had neither the leader nor another voter
 	lacking Time            // the same, of those that have lacked this candidate after one that had it
 
-	also []string // the candidate's further addresses in the latest answer that had it
+	also    []string // the candidate's further addresses in the latest answer that had it
+	omitted omission // the latest
 }
 
 // Listed records the answer to a query that was sent at the time asked. own is the candidate's address
@@ -28,6 +29,7 @@ func (n *Node) Listed(asked Time, addrs []string, own string) {
 	if n.listing = slices.Compact(slices.Sorted(slices.Values(addrs))); first {
 		n.noteMembers(&n.view.Config, n.view.Index, true) // a View may have come before the list
 	}
+	n.noteAnswer(asked, before, own)
 	if asked-a.latest > n.Delay {
 		before, a.since, a.lacking = nil, nil, 0 // an outage confirms nothing
 	}

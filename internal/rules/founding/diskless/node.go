@@ -109,7 +109,7 @@ func (n *Node) Card(now Time) Card {
 	c := Card{
 		Answer: n.candidate.Answer(0, n.live(now)), Name: n.Name, Addr: n.addr, Age: now - n.started,
 		Joiner: n.Seeds != nil, Able: n.able(now), Guest: n.guest, Ails: n.ailment != "" || n.unlisted(), Settled: n.settled, Wish: n.wish, Outgrown: n.outgrown(), Revision: n.revision,
-		View: n.view, Leads: n.leads(now), Crowd: len(n.office.reports), Finding: n.search.finding, ListingAge: now - n.answers.latest, Compares: true,
+		View: n.view, Leads: n.leads(now), Crowd: len(n.office.reports), Finding: n.finding(now), ListingAge: now - n.answers.latest, Compares: true,
 		Also: n.answers.also, Place: n.place(), Shy: n.shyness.lasts(now), Unlisted: n.unlisted(),
 	}
 	c.Pod = n.podCard(now)
@@ -215,6 +215,7 @@ func (n *Node) Hear(now Time, c *Card) {
 		n.office.note(now, c)
 	}
 	n.meet(now, c)
+	n.noteUnlisted(now, c)
 }
 
 // adopt takes a later View, and the Seat that it gives or takes.

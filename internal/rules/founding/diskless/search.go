@@ -21,11 +21,13 @@ type search struct {
 	hint      string   // the leader of a View that was passed on without enough evidence
 	surveyed  []string // the addresses of its latest round
 	seats     bool     // a candidate has had a Seat in that round
+	stall     stall
 }
 
 // rest ends a search, since there is a leader.
 func (s *search) rest() {
 	s.roll, s.met, s.finding, s.trouble, s.left = NewRoll(s.roll.cfg, s.roll.id), 0, "", "", ""
+	s.stall = stall{}
 }
 
 // A Purpose is why a candidate asks others.
@@ -146,7 +148,7 @@ func (n *Node) Done(e Errand, replies []Reply) {
 	case Search:
 		n.sight(replies)
 		founder := slices.IndexFunc(replies, func(r Reply) bool { return r.Card.Finding != "" })
-		if n.search.lonely, n.search.finding, n.search.trouble = founder < 0, "", silence(replies); founder >= 0 {
+		if n.search.lonely, n.search.finding, n.search.trouble = founder < 0, "", n.withoutFounder(replies); founder >= 0 {
 			n.search.trouble = replies[founder].Card.Finding
 		}
 	case Call:
@@ -183,7 +185,9 @@ func (n *Node) Round(asked, now Time, replies []Reply) {
 	if n.mayServe(now, replies) || outgrown {
 		answers = append(answers, Answer{Live: true})
 	}
+	waited := s.roll.pledges
 	verdict, plan := s.roll.Round(asked, answers)
+	n.noteVerdict(now, waited, verdict, replies)
 	if verdict == Founded {
 		s.founding, s.foundedAt, s.roll = n.foundingOf(plan, replies), now, NewRoll(n.Config, s.roll.id+1)
 	}

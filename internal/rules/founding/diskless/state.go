@@ -18,7 +18,7 @@ const (
 	Ending
 )
 
-// State returns whether an orchestrator may go on to replace the next candidate, and otherwise why not.
+// State returns whether the candidate takes part at present, and otherwise why not.
 // A candidate that has been ready stays so while other voters fail, as long as there is a leader.
 func (n *Node) State(now Time) (s State, why string) {
 	led := n.led(now)
@@ -35,6 +35,8 @@ func (n *Node) State(now Time) (s State, why string) {
 		return Stuck, n.ailment
 	case !led && n.Pod != nil:
 		return n.podState(now)
+	case !led && strings.HasPrefix(n.search.trouble, founding) && n.stalled(now) != "":
+		return Stuck, n.stalled(now)
 	case !led && (strings.HasPrefix(n.search.trouble, founding) || n.heard == 0 && now-n.started < stretch(n.Delay)+contactMax):
 		return Starting, cmp.Or(n.search.trouble, "looking for the other candidates")
 	case !led:
@@ -62,13 +64,17 @@ func (n *Node) describe(v Verdict, outgrown bool, now Time, replies []Reply) str
 		return "the cluster has no leader, and cannot begin again, since it has voters that the list does not name and that may still serve. " +
 			"If a majority is lost for good, stop all candidates, and then start those of the list"
 	case v == Silent:
-		return "no cluster has a majority, and a new one needs an answer from every listed address; " + silence(replies)
+		return "no cluster has a majority, and a new one " + n.needsAll(replies)
 	case v == Few:
 		var answers []Answer
 		for _, r := range replies {
 			answers = append(answers, r.Card.Answer)
 		}
-		return "no cluster has a majority, and a new one needs " + strconv.Itoa(n.Expect) + " candidates (--expect); the listing has " + strconv.Itoa(len(badgesOf(answers)))
+		have := strconv.Itoa(len(badgesOf(answers)))
+		return "no cluster has a majority, and a new one needs " + strconv.Itoa(n.Expect) + " candidates (--expect); the listing has " + have +
+			". Start more candidates, or restart all with --expect " + have + ". If the listing lacks candidates that run, the latter can found a second cluster"
+	case v == Waiting && n.stalled(now) != "":
+		return n.stalled(now)
 	case v == Waiting:
 		return founding + ", and wait " + seconds(n.Wait()-(now-cmp.Or(n.search.roll.since, now))) + " more, until any earlier master has ended"
 	case fresh:
