@@ -9,9 +9,9 @@
 // lists all exceptions. A term must never be released while its job runs, or become valid again.
 // Observers may lag by one TTL before they say so; only [Term.Valid] permits acting.
 //
-// Containers that change their names and lose their disks set [Config.Ephemeral] and [Config.PeersDNS];
-// see docs/ephemeral.md. Let their readiness probe call [Steward.Ready]. At SIGTERM, call [Steward.Close]
-// before the program exits, so that the steward can hand its vote over.
+// Containers that change their names and lose their disks set [Config.Ephemeral], and [Config.PeersKubernetes]
+// or [Config.PeersDNS]; see docs/ephemeral.md. Let their readiness probe call [Steward.Deployed]. At SIGTERM,
+// call [Steward.Close] before the program exits, so that the steward can hand its vote over.
 //
 // Unit tests set [Config.Local], wait with [Steward.AwaitMaster], and end a term with [Steward.Depose].
 //

@@ -11,8 +11,10 @@ const (
 	// closeLinger is how long Close continues after its context has ended, to release the terms whose jobs return.
 	closeLinger = time.Second
 	// handOverMax is how much longer Close then waits for an ephemeral steward without jobs: 2 s to release
-	// the terms, 4 s to hand its vote over, and 2 s for a busy machine.
-	handOverMax = 8 * time.Second
+	// the terms, 25 s for a successor to appear, 4 s to hand its vote over, and 2 s for a busy machine.
+	handOverMax = 33 * time.Second
+	// deployUntold is how long a deploy waits for a steward that does not know the line deploy.
+	deployUntold = time.Minute
 	// patience bounds the wait for a steward's hello, and for its exit. A voter may use its disk first.
 	patience = time.Minute
 	// A steward that fails again and again is restarted after a pause that doubles between these bounds.

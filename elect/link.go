@@ -96,6 +96,8 @@ func (l *link) handle(verb string, args []string) {
 		s.feeds[topic{args[0], args[1]}].outdate()
 	case verb == "known" && n >= 1:
 		s.known = args[0]
+	case verb == "deploy" && n >= 1:
+		s.deployWithin(time.Duration(number(args[0])) * time.Millisecond)
 	case verb == "hold" && n >= 2 && number(args[1]) > 0:
 		l.hold(args[0], time.Duration(number(args[1]))*time.Millisecond)
 	case verb == "bind" && n >= 1:
@@ -128,6 +130,9 @@ func (l *link) hello(version string, askMs, graceMs int64) {
 	}
 	l.period, l.holder.Grace = time.Duration(askMs)*time.Millisecond, election.Time(graceMs)*election.Millisecond
 	l.ticker.Reset(l.period)
+	if l.steward.deployBy.Load() == nil {
+		l.steward.deployWithin(deployUntold)
+	}
 }
 
 // tick sends a periodic ask. It also looks at the deadlines, since timers stand still in a suspend.

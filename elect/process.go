@@ -23,10 +23,10 @@ type process struct {
 	closed bool
 }
 
-func startProcess(program string, args []string, cfg Config, known string) (*process, error) {
+func startProcess(program string, args []string, cfg Config, known, deploy string) (*process, error) {
 	cmd := exec.Command(program, args...)
 	cmd.Env = append(cmd.Environ(), election.KnownVariable+"="+known, election.HoldVariable+"=1", election.BindVariable+"=1",
-		election.YieldVariable+"=1", election.LogVariable+"=")
+		election.YieldVariable+"=1", election.LogVariable+"=", election.DeployVariable+"="+deploy)
 	if cfg.killsOverdue() {
 		cmd.Env = append(cmd.Env, election.EndsItselfVariable+"=1")
 	}

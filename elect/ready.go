@@ -20,8 +20,8 @@ const (
 	errTooOld UnreadyError = "the program veche is too old to tell whether it is ready"
 )
 
-// Ready returns nil if this process can take part in elections, so that an orchestrator may replace the
-// next one. Otherwise it returns an UnreadyError, or ErrClosed, or the error of ctx. While a steward
+// Ready returns nil if this process can take part in elections at present; for a readiness probe there is
+// Deployed. Otherwise it returns an UnreadyError, or ErrClosed, or the error of ctx. While a steward
 // that has failed is being replaced, the UnreadyError has the text with which it ended.
 //
 // An answer may take one TTL. Ready waits for at most 15 seconds.

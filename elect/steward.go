@@ -8,8 +8,10 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"veche/internal/rules/election"
@@ -40,6 +42,8 @@ type Steward struct {
 	cfg   Config
 	clock clock
 	known string // the latest known line, for the next process; it belongs to the goroutine of run
+
+	deployBy atomic.Pointer[time.Time] // from when Deployed is true; nil until a process has answered
 
 	closing context.Context // ends when Close is called
 	close   context.CancelFunc
@@ -87,7 +91,7 @@ func Start(cfg Config) (*Steward, error) {
 // If ctx ends first, or has ended already, Close continues for at most a second, so the context of Lead
 // may be passed. Then it kills the steward and returns the error of ctx. The terms of jobs that still
 // run are not released, and their successors wait until the lease has run out. If no job still runs, an
-// ephemeral steward first gets up to 8 more seconds to hand its vote over.
+// ephemeral steward first gets up to 33 more seconds to hand its vote over, since a last voter waits for a successor.
 func (s *Steward) Close(ctx context.Context) error {
 	s.mu.Lock()
 	s.close()
@@ -133,7 +137,7 @@ func (s *Steward) awaitHandOver() bool {
 	default:
 		return false
 	}
-	if !s.cfg.Ephemeral {
+	if !slices.Contains(s.cfg.args(), "--ephemeral") {
 		return false
 	}
 	select {
@@ -201,7 +205,7 @@ func (s *Steward) supervise(program string, args []string, started chan<- error)
 
 // run runs one process, calls greeted at its hello, and returns why it ended.
 func (s *Steward) run(program string, args []string, greeted func()) error {
-	p, err := startProcess(program, args, s.cfg, cmp.Or(s.known, election.NothingKnown))
+	p, err := startProcess(program, args, s.cfg, cmp.Or(s.known, election.NothingKnown), s.deployWord())
 	if err != nil {
 		return fmt.Errorf("elect: start the steward (set Config.Program or VECHE_PROGRAM): %w", err)
 	}

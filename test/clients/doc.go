@@ -19,6 +19,7 @@
 //	put E KEY VALUE   Write in the latest term; print "put E" and ok, deposed, unknown or error.
 //	leader E          Only in Erlang: print "leader E" and the result of leader/1.
 //	ready LABEL [MS]  Ask for readiness, for at most MS; print "readiness LABEL" and yes, or no and why.
+//	deployed LABEL    Print "deployed LABEL" and whether the deploy may go on, as true or false.
 //	close [MS]        Shut the package down, and then print "closed". Erlang takes no timeout.
 //	quit              Only in Python: let the interpreter exit without a close.
 //
@@ -30,6 +31,7 @@
 //	send, recv ...    Write, or expect, a line as the steward.
 //	spawn             Expect a steward and its hello.
 //	knows WORD        Expect that VECHE_KNOWN in the steward's environment.
+//	deploy WORD       The same for VECHE_DEPLOY.
 //	begin ASK GRACE   Spawn, answer, expect "ready", and sync.
 //	released E TOKEN  Expect done, perhaps between withdraw and campaign.
 //	invalid E         Wait until the term is invalid.

@@ -40,6 +40,7 @@ func TestEphemeral_ReadinessAndHandOver(t *testing.T) {
 				voters := awaitThreeVoters(c, nodes)
 				for name, n := range nodes {
 					c.Until(name+" is ready", n.ready)
+					c.Until(name+" lets its deploy go on", n.deployed)
 				}
 				leaver, victim := nodes[voters[0]], nodes[voters[1]]
 				leaver.end(language)
@@ -101,6 +102,11 @@ func (n *ephemeralNode) file(name string) string {
 func (n *ephemeralNode) ready() bool {
 	n.puppet.Say("ready now")
 	return strings.Fields(n.puppet.Out.Await("readiness now "))[2] == "yes"
+}
+
+func (n *ephemeralNode) deployed() bool {
+	n.puppet.Say("deployed now")
+	return strings.Fields(n.puppet.Out.Await("deployed now "))[2] == "true"
 }
 
 // end shuts the node down as a program in its language would at SIGTERM.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -26,7 +27,7 @@ func fakeSteward() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	if _, _, err := conn.WriteMsgUnix([]byte("="+os.Getenv("VECHE_KNOWN")), syscall.UnixRights(0, 1), nil); err != nil {
+	if _, _, err := conn.WriteMsgUnix([]byte(os.Getenv("VECHE_DEPLOY")+"="+os.Getenv("VECHE_KNOWN")), syscall.UnixRights(0, 1), nil); err != nil {
 		log.Fatal(err)
 	}
 	_, _ = conn.Read(make([]byte, 1))
@@ -36,8 +37,8 @@ func fakeSteward() {
 // fake is the harness's end of a fake steward.
 type fake struct {
 	*peer
-	life  *net.UnixConn // closes with the process
-	known string        // in its environment
+	life          *net.UnixConn // closes with the process
+	known, deploy string        // in its environment
 }
 
 func acceptFake(t *testing.T, l *net.UnixListener) *fake {
@@ -46,8 +47,8 @@ func acceptFake(t *testing.T, l *net.UnixListener) *fake {
 	must(t, err)
 	must(t, conn.SetDeadline(time.Now().Add(hang)))
 	rights := make([]byte, syscall.CmsgSpace(8))
-	known := make([]byte, 100)
-	size, n, _, _, err := conn.ReadMsgUnix(known, rights)
+	words := make([]byte, 100)
+	size, n, _, _, err := conn.ReadMsgUnix(words, rights)
 	must(t, err)
 	messages, err := syscall.ParseSocketControlMessage(rights[:n])
 	must(t, err)
@@ -59,7 +60,8 @@ func acceptFake(t *testing.T, l *net.UnixListener) *fake {
 	for _, fd := range fds {
 		must(t, syscall.SetNonblock(fd, true)) // for deadlines
 	}
-	f := &fake{newPeer(t, os.NewFile(uintptr(fds[0]), "stdin"), os.NewFile(uintptr(fds[1]), "stdout")), conn, string(known[1:size])}
+	deploy, known, _ := strings.Cut(string(words[:size]), "=")
+	f := &fake{newPeer(t, os.NewFile(uintptr(fds[0]), "stdin"), os.NewFile(uintptr(fds[1]), "stdout")), conn, known, deploy}
 	t.Cleanup(f.exit)
 	return f
 }

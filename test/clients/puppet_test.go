@@ -93,6 +93,8 @@ func (p *puppet) command(verb, name string, args []string) {
 		}
 	case "valid":
 		p.print("valid", name, strconv.FormatBool(j.term.Valid()))
+	case "deployed":
+		p.print("deployed", name, strconv.FormatBool(p.steward.Deployed()))
 	case "ready":
 		go p.ready(name, args)
 	case "put":

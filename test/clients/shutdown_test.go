@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// slowestExit is how long a steward may take to release its terms and to hand its vote over.
-const slowestExit = 5 * time.Second
+// slowestExit is how long a steward may take to release its terms, to wait for a successor, and to hand its vote over.
+const slowestExit = 30 * time.Second
 
 // Goal: each orderly end of an application leaves its steward the time to hand its vote over, and is bounded.
 // Method: a fake steward never exits after its input is closed. Both must live for slowestExit from the
@@ -36,6 +36,7 @@ func TestShutdown_WaitsForTheHandOver(t *testing.T) {
 				}
 				p.step("eof")
 				steward, died := p.steward, make(chan time.Duration, 1)
+				must(t, steward.life.SetDeadline(time.Time{}))
 				go func() {
 					_, _ = steward.life.Read(make([]byte, 1))
 					died <- time.Since(begun)

@@ -137,6 +137,10 @@ func (p *player) step(line string) {
 		if p.steward.known != rest {
 			p.t.Fatalf("the steward was started with VECHE_KNOWN=%s, want %s", p.steward.known, rest)
 		}
+	case "deploy":
+		if p.steward.deploy != rest {
+			p.t.Fatalf("the steward was started with VECHE_DEPLOY=%s, want %s", p.steward.deploy, rest)
+		}
 	case "begin":
 		p.steps("spawn", "send hello 1 "+rest, "event ready", "sync")
 	case "released":

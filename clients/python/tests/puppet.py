@@ -66,6 +66,8 @@ class Threads:
     def command(self, verb, name="", *args):
         if verb == "valid":
             say("valid", name, str(self.jobs[name][0].valid()).lower())
+        elif verb == "deployed":
+            say("deployed", name, str(self.steward.deployed()).lower())
         elif verb == "run":
             self.jobs[name][0].popen(["sleep", "600"])
         elif verb == "finish":

@@ -51,6 +51,11 @@ class Fork(unittest.TestCase):
             self.in_child(child)
             take(early)
 
+    def test_child_inherits_the_deploy(self) -> None:
+        """Goal: a new worker passes its first probe, before it has a steward."""
+        with start(ttl=600) as steward:
+            self.in_child(lambda: self.assertTrue(steward.deployed()))
+
     def test_child_of_a_candidate_is_none(self) -> None:
         """Goal: a job's child cannot lead by mistake, and the parent's waiters go on."""
         with start(ttl=600) as steward, ThreadPoolExecutor() as pool:

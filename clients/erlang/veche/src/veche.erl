@@ -11,7 +11,7 @@
 -export([child_spec/1, child_spec/2, start_child/1, start_child/2, stop_child/1, with_lock/3, trans/3]).
 -export([term/1, valid/1, token/1, resign/1, end_term/1, put/3, await/2, call/2, call/3]).
 -export([leader/1, members/1, subscribe/1, subscribe/2, unsubscribe/1, join/1, join/2, leave/1]).
--export([follow/1, follow/2, unfollow/1, ready/0, ready/1, status/0, status/1]).
+-export([follow/1, follow/2, unfollow/1, deployed/0, ready/0, ready/1, status/0, status/1]).
 -export([whereis_name/1, send/2, register_name/2, unregister_name/1]).
 
 -export_type([text/0, mandate/0, token/0, member/0, child/0, message/0, stale_message/0]).
@@ -295,13 +295,23 @@ follow(Key, Options) ->
 unfollow(Key) ->
     veche_service:unlisten(follow, veche_line:word(Key)).
 
+%% @doc Returns whether an orchestrator may give this node traffic and replace the next one. It is meant for a
+%% readiness probe, and does not wait. Once true it stays so, also without a cluster, a steward or the application.
+%%
+%% It becomes true when this node can take a vote, or there is no cluster to protect. That takes at most 31 seconds,
+%% plus 1.25 times `dns_delay' with DNS. With `endpoints' or `local' it is true once the application has started.
+%% With a program veche that is too old to tell, it is true after a minute.
+-spec deployed() -> boolean().
+deployed() ->
+    veche_deploy:passed().
+
 %% @doc Like {@link ready/1}, with a limit of 15 seconds.
 -spec ready() -> ok | {error, Why :: binary()}.
 ready() ->
     ready(15000).
 
-%% @doc Returns `ok' if this node can take part in elections, so that an orchestrator may replace the
-%% next one. Otherwise `Why' is a sentence, also if the application does not run or `Ms' have passed.
+%% @doc Returns `ok' if this node can take part in elections at present; for a readiness probe there is
+%% {@link deployed/0}. Otherwise `Why' is a sentence, also if the application does not run or `Ms' have passed.
 %% An answer may take one TTL. While a steward that has failed is being replaced, `Why' is its last text.
 -spec ready(Ms :: non_neg_integer()) -> ok | {error, Why :: binary()}.
 ready(Ms) when ?IS_MS(Ms) ->

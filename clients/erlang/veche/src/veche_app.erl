@@ -79,6 +79,6 @@ init({core, Command}) ->
         #{id => veche_programs, start => {veche_programs, start_link, []}},
         #{id => veche_service, start => {veche_service, start_link, []}},
         #{id => veche_health, start => {veche_health, start_link, []}},
-        #{id => veche_steward, start => {veche_steward, start_link, [Command]}, shutdown => 10000}
+        #{id => veche_steward, start => {veche_steward, start_link, [Command]}, shutdown => 35000}
     ],
     {ok, {#{strategy => rest_for_one, intensity => 5, period => 10}, Children}}.

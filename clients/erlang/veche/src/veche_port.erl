@@ -10,9 +10,10 @@
 open({Program, Args, Variables} = Command, Known) ->
     EndsItself = {"VECHE_ENDS_ITSELF", veche_overdue:wanted(Command) andalso "1"},
     Abilities = [{"VECHE_HOLD", "1"}, {"VECHE_YIELD", "own"}, {"VECHE_LOG", "lines"}, {"VECHE_CLOSE", "1"}],
+    Deploy = {"VECHE_DEPLOY", veche_deploy:word()},
     Options = [
         {args, Args},
-        {env, [{"VECHE_KNOWN", binary_to_list(Known)}, EndsItself | Abilities ++ Variables()]},
+        {env, [{"VECHE_KNOWN", binary_to_list(Known)}, Deploy, EndsItself | Abilities ++ Variables()]},
         {line, 65536},
         {busy_limits_port, disabled},
         {busy_limits_msgq, disabled},

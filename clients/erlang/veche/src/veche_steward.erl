@@ -31,8 +31,10 @@
 -define(PAUSE_MAX_MS, 2000).
 -define(STABLE_MS, 10000).
 %% How long the application's stop waits for the steward's exit: 2 s to release the terms, 4 s to hand its
-%% vote over, and 2 s for a busy machine. It must be less than this process's `shutdown' value.
+%% vote over, and 2 s for a busy machine. An ephemeral last voter first waits for a successor.
+%% The sum must be less than this process's `shutdown' value.
 -define(EXIT_MS, 8000).
+-define(SUCCESSOR_MS, 25000).
 %% Bounds the milliseconds in a line, so that they fit a timer.
 -define(MS_MAX, (1 bsl 40)).
 
@@ -190,9 +192,15 @@ handle_info(_Message, S) ->
 
 %% After a crash the steward releases the terms when its promises have run out.
 -spec terminate(term(), #state{}) -> ok.
-terminate(shutdown, #state{port = Port, closable = true} = S) -> veche_port:hear_out(Port, S#state.partial, ?EXIT_MS);
-terminate(shutdown, #state{port = Port}) when is_port(Port) -> veche_port:close(Port, ?EXIT_MS);
+terminate(shutdown, #state{port = Port, closable = true} = S) -> veche_port:hear_out(Port, S#state.partial, exit_ms(S));
+terminate(shutdown, #state{port = Port} = S) when is_port(Port) -> veche_port:close(Port, exit_ms(S));
 terminate(_Reason, _S) -> ok.
+
+exit_ms(#state{command = Command}) ->
+    case veche_config:mode(Command) of
+        ephemeral -> ?EXIT_MS + ?SUCCESSOR_MS;
+        _ -> ?EXIT_MS
+    end.
 
 %% The steward's life
 
@@ -265,7 +273,7 @@ line(<<"log ", _/binary>> = Line, S) ->
     S;
 line(Line, S) ->
     [Verb | _] = binary:split(Line, <<" ">>),
-    Own = [<<"hello">>, <<"fatal">>, <<"known">>, <<"elected">>, <<"valid">>, <<"stop">>, <<"error">>],
+    Own = [<<"hello">>, <<"fatal">>, <<"known">>, <<"deploy">>, <<"elected">>, <<"valid">>, <<"stop">>, <<"error">>],
     case lists:member(Verb, [<<"hold">>, <<"ready">>, <<"unready">>, <<"yield">>, <<"busy">>, <<"closable">> | Own]) of
         true ->
             words(veche_line:decode(Line), S);
@@ -278,6 +286,9 @@ words([<<"fatal">>, Text | _], S) ->
     S#state{fatal = Text};
 words([<<"known">>, Word | _], S) ->
     S#state{known = Word};
+words([<<"deploy">>, Ms | _], S) ->
+    veche_deploy:within(ms(Ms)),
+    S;
 words([<<"closable">> | _], S) ->
     S#state{closable = true};
 words([<<"hold">>, Name, Ms | _], S) ->
@@ -286,6 +297,7 @@ words([<<"hold">>, Name, Ms | _], S) ->
 words([<<"hello">>, <<"1">>, Ask, Grace | _], #state{hello = undefined} = S) ->
     AskMs = max(1, ms(Ask)),
     Ready = each(fun veche_election:campaign/2, S#state{hello = {AskMs, ms(Grace)}, opener = undefined}),
+    veche_deploy:greeted(),
     veche_health:connected(S#state.port),
     veche_service:connected(S#state.port),
     _ = S#state.opener =:= undefined orelse gen_server:reply(S#state.opener, ok),

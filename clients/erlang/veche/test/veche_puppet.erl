@@ -44,6 +44,9 @@ command([<<"put">>, Name, Key, Value], S) ->
 command([<<"leader">>, Name], S) ->
     spawn(fun() -> print([leader, Name, iolist_to_binary(io_lib:format("~w", [veche:leader(Name)]))]) end),
     S;
+command([<<"deployed">>, Label], S) ->
+    print([deployed, Label, veche:deployed()]),
+    S;
 command([<<"ready">>, Label | Ms], S) ->
     spawn(fun() ->
         case apply(veche, ready, [binary_to_integer(M) || M <- Ms]) of

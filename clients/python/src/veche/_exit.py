@@ -17,8 +17,8 @@ from ._state import State
 # For how many seconds a close continues after its timeout, to release the terms whose jobs return.
 CLOSE_LINGER = 1.0
 # For how many seconds an ephemeral steward may run after its input was closed: 2 to release the terms,
-# 4 to hand its vote over, and 2 for a busy machine.
-HAND_OVER_MAX = 8.0
+# 25 for a successor to appear, 4 to hand its vote over, and 2 for a busy machine.
+HAND_OVER_MAX = 33.0
 # For how many seconds the exit waits for the last events of a steward that does not answer.
 _CATCH_UP_MAX = 3.0
 # A steward writes its log beside its answers, so an event can follow the answer to a later ask.

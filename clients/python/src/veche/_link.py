@@ -180,6 +180,8 @@ class Link:
             topic.outdate()
         elif verb == "known":
             self.state.known = args[0]
+        elif verb == "deploy":
+            self.state.deploy.within(int(args[0]) / 1000)
         elif verb == "hold" and not self._holder:
             self._holder = Holder(args[0], int(args[1]) / 1000)
         elif verb == "bind":
@@ -218,6 +220,7 @@ class Link:
         self._period, self._grace = ask_ms / 1000, grace_ms / 1000
         self._tick = now() + self._period
         self.state.ttl = _UNANSWERED_MAX * self._period
+        self.state.deploy.greeted()
         self.state.probes.connect(self.process.send)
 
     def _fail(self, why: str) -> None:

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeVar
 
 from ._calls import Calls
+from ._deploy import Deploy
 from ._errors import Busy, Closed, Error
 from ._log import Log
 from ._ready import CLOSED, Probes
@@ -115,6 +116,7 @@ class State:
         self.waiting: dict[str, OrderedDict[Entry, None]] = {}  # oldest first, and never empty
         self.topics: dict[tuple[str, str], Topic] = {}  # by the line that starts them
         self.known = "nothing"  # the latest known line, for the next process
+        self.deploy = Deploy()
         self.ttl = 0.0  # in seconds; 0 before the first hello
         self.log = Log()
         self.probes = Probes()

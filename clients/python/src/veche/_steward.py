@@ -115,7 +115,7 @@ class Steward:
             secrets = secret if isinstance(secret, str) else ",".join(secret)
             self._variables.update(VECHE_SECRET=secrets, VECHE_SECRET_FILE="")
         self._local, self._closed = local, False
-        first = Supervisor(self._command, self._variables, ephemeral)
+        first = Supervisor(self._command, self._variables, ephemeral="--ephemeral" in self._command)
         self._state = first.state
         self._supervisors = {os.getpid(): first}  # forked children add their own
         first.start()
@@ -233,8 +233,23 @@ class Steward:
         state = supervisor.state
         return Status(readiness.ready, readiness.reason, state.call(lambda: _status.elections(state)))
 
+    def deployed(self) -> bool:
+        """Tell whether an orchestrator may give this process traffic and replace the next one.
+
+        It is meant for a readiness probe. It does not wait, so a coroutine may call it. Once true it stays
+        so, also without a cluster or a steward, after close, and in a forked child.
+
+        It becomes true when this candidate can take a vote, or there is no cluster to protect. That takes
+        at most 31 s, plus 1.25 times dns_delay with DNS. With endpoints or local it is true at once. With a
+        program veche that is too old to tell, it is true after a minute.
+        """
+        if not self._state.deploy.passed():
+            with contextlib.suppress(Closed):
+                self._own_state()  # a forked child needs a steward that tells it
+        return self._state.deploy.passed()
+
     def ready(self, timeout: float = READY_MAX) -> Readiness:
-        """Tell whether this process can take part in elections, so that the next one may be replaced.
+        """Tell whether this process can take part in elections at present. For a probe, see deployed.
 
         The result is false, with a reason, if it cannot, after close, or after timeout seconds. An answer
         may take one TTL. While a steward that has failed is being replaced, the reason is its last text.
@@ -276,7 +291,7 @@ class Steward:
 
         After timeout seconds it continues for at most one more. Then it kills the steward and raises
         TimeoutError; the successors of jobs that still run wait until the lease has run out. If no job
-        still runs, an ephemeral steward first gets up to 8 more seconds to hand its vote over.
+        still runs, an ephemeral steward first gets up to 33 more seconds to hand its vote over.
 
         Any thread or signal handler may call it. It does not wait if the calling thread is itself in a
         block of lead. It does not affect the parent process, or children that are already forked.
@@ -306,7 +321,7 @@ class Steward:
                 raise Closed("the parent process was in an election at the fork; make a new Steward")
             command = _fork.child_command(self._command)
             supervisor = Supervisor(command, self._variables, ephemeral="--ephemeral" in command)
-            supervisor.state.known = self._state.known
+            supervisor.state.known, supervisor.state.deploy = self._state.known, self._state.deploy
             supervisor = self._supervisors.setdefault(os.getpid(), supervisor)
         if not supervisor or self._closed or sys.is_finalizing():
             raise Closed(CLOSED.reason)

@@ -138,8 +138,9 @@ class Supervisor:
     def _run(self) -> Error:
         """Run one process, and return why it ended."""
         stay_in(self.state.pid)
+        handed = {"VECHE_KNOWN": self.state.known, "VECHE_DEPLOY": self.state.deploy.word()}
         try:
-            process = Process(self._command, {**self._variables, "VECHE_KNOWN": self.state.known})
+            process = Process(self._command, {**self._variables, **handed})
         except (OSError, ValueError, TypeError) as error:
             return Error(f"cannot start the steward (set program or VECHE_PROGRAM): {error}")
         link = Link(self.state, process, self._ends_itself)

@@ -1,0 +1,23 @@
+package elect
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// Goal: a steward that does not know the line deploy holds a deploy up for a minute, and one that does for as long as it says.
+func TestDeployed_WithAnOlderSteward(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for first, want := range map[string]time.Duration{"other": time.Minute, "deploy": 90 * time.Second} {
+			l := &link{steward: &Steward{}, ticker: time.NewTimer(time.Hour)}
+			l.handle(first, []string{"90000"})
+			l.handle("hello", []string{"1", "100", "200"})
+			<-time.After(want - time.Millisecond)
+			early := l.steward.Deployed()
+			if <-time.After(time.Millisecond); early || !l.steward.Deployed() {
+				t.Errorf("after the line %s, it does not pass at %v", first, want)
+			}
+		}
+	})
+}
