@@ -1,5 +1,5 @@
 # Installing, releasing and packaging: see docs/install.md. The Makefile includes this file.
-.PHONY: install release dist cross test-install
+.PHONY: install release image-files dist cross test-install
 
 # The tag of a release, or else the commit.
 VERSION = $(shell git describe --exact-match --match 'v[0-9]*' --dirty 2>/dev/null || \
@@ -41,6 +41,13 @@ bin/THIRD-PARTY.txt:
 		find "$$dir" -maxdepth 1 -type f \( -iname 'licen[cs]e*' -o -iname 'copying*' -o -iname 'notice*' \) -exec cat {} + | grep '' || \
 			{ echo "$$name has no licence file" >&2; exit 1; }; \
 	done >$@
+
+# The files are laid out for /usr/local: see docs/containers.md. Without ARCH, they are for this processor.
+## build the program for an application's image; ARCH selects the processor
+image-files: bin/THIRD-PARTY.txt
+	rm -rf bin/image-files && mkdir -p bin/image-files/share/doc/veche
+	$(LAZY_GC) GOOS=linux GOARCH=$(ARCH) $(GOBUILD) -o bin/image-files/bin/veche ./cmd/veche
+	cp LICENSE bin/THIRD-PARTY.txt bin/image-files/share/doc/veche
 
 # bin/package holds the files of one platform at a time, and bin/programs the programs of all.
 ## build archives and packages into dist

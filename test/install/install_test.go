@@ -95,6 +95,7 @@ func TestInstall(t *testing.T) {
 	builder := newBuilder(t, repo)
 	t.Run("built packages", func(t *testing.T) { testBuiltPackages(t, builder, filepath.Join(repo.dir, "dist")) })
 	t.Run("git packages", func(t *testing.T) { testGitPackages(t, builder, repo, filepath.Join(repo.dir, "bin")) })
+	t.Run("images", func(t *testing.T) { testImages(t, repo) })
 	t.Run("other platforms", func(t *testing.T) { testOtherPlatforms(t, builder, repo) })
 
 	for _, left := range []string{"certs/ca.key", "n1.veche/identity", "data-a/identity"} {
