@@ -2,13 +2,14 @@ package elect
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"veche/internal/dev/testenv"
 )
 
 // Goal: a steward that does not know the line deploy holds a deploy up for a minute, and one that does for as long as it says.
 func TestDeployed_WithAnOlderSteward(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		for first, want := range map[string]time.Duration{"other": time.Minute, "deploy": 90 * time.Second} {
 			l := &link{steward: &Steward{}, ticker: time.NewTimer(time.Hour)}
 			l.handle(first, []string{"90000"})
