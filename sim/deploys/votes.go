@@ -106,6 +106,7 @@ func (w *world) stopAll() {
 	w.await(killAfter, func() bool { // an address whose candidate has never reported looks like one that starts
 		return w.discovery != byDNS || len(w.resolve(fromMillis(w.cfg.Delay)+second)) == len(w.running)
 	})
+	w.wait(max(0, w.lateUntil+aftermath-w.now)) // a spare that was just killed looks like a successor on a slow disk
 	w.count("all stopped")
 	for _, c := range w.shuffled() {
 		c.linger = killAfter

@@ -67,6 +67,8 @@ func (n *Node) handOver(told time.Time, hasty func() bool) {
 				n.log.Warn("this is the last voter, and no other candidate is ready to vote; the cluster ends with its stored values, and the others must found a new one")
 			case !n.rules.Last(now):
 				n.log.Warn("no other candidate has taken over the vote; the cluster takes this voter for failed", "waited", time.Since(began).Round(time.Second))
+			case logged != "" && hasty():
+				n.log.Info("the wait was interrupted", "for", logged)
 			}
 		})
 		if what == "" {
