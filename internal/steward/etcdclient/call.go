@@ -64,7 +64,7 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 	n, began := len(c.endpoints), time.Now()
 	results, running, refused, errs := make(chan attempt[T], n), make([]bool, n), make([]bool, n), slices.Repeat([]error{errUnasked}, n)
 	c.mu.Lock()
-	next := c.first()
+	next, founded := c.first(), c.founded
 	c.mu.Unlock()
 	limit, attempts, failures := attemptMin, 0, 0
 	another := time.NewTimer(0)
@@ -73,6 +73,12 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 		select {
 		case <-ctx.Done():
 			return Answer[T]{}, fmt.Errorf("%w (%s)", ctx.Err(), c.describe(errs))
+		case <-founded: // the pauses have grown while there was no cluster
+			c.mu.Lock()
+			next, founded = c.first(), c.founded
+			c.mu.Unlock()
+			began, failures = time.Now(), 0
+			another.Reset(0)
 		case <-another.C:
 			another.Reset(min(patience, warnAfter))
 			c.noteSilence(began, errs)

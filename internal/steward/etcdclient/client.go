@@ -34,6 +34,7 @@ type Client struct {
 	mu       sync.Mutex // guards: the rest
 	identity election.Identity
 	current  int
+	founded  chan struct{} // closed when SetVoters names another cluster
 	answered time.Time     // the latest answer of any endpoint
 	warned   time.Time     // the latest warning that none answers; zero after an answer
 	failed   time.Time     // the latest warning that a request fails while others succeed
@@ -45,7 +46,7 @@ type Client struct {
 }
 
 func newClient(endpoints []*endpoint, patience time.Duration, log *slog.Logger) *Client {
-	c := &Client{endpoints: endpoints, patience: patience, log: log, began: time.Now()}
+	c := &Client{endpoints: endpoints, patience: patience, log: log, began: time.Now(), founded: make(chan struct{})}
 	c.pace.TTL = election.Time(PatiencesInTTL * patience)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c

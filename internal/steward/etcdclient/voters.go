@@ -52,7 +52,12 @@ func amongVoters(ctx context.Context, dial network.DialFunc, patience time.Durat
 func (c *Client) SetVoters(cluster uint64, addrs []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if known := c.identity.Cluster; known != cluster && known != 0 {
+	known := c.identity.Cluster
+	if known != cluster {
+		close(c.founded)
+		c.founded = make(chan struct{})
+	}
+	if known != cluster && known != 0 {
 		c.log.Warn("the cluster has begun again; all values that were stored in it are lost")
 	}
 	if c.identity.Cluster = cluster; c.vacant() {
@@ -65,6 +70,8 @@ func (c *Client) SetVoters(cluster uint64, addrs []string) {
 	for i := range c.endpoints {
 		e := c.endpoints[(c.current+i)%len(c.endpoints)] // the current one is filled first
 		switch {
+		case slices.Contains(addrs, e.name()) && known != cluster && known != 0:
+			e.moveTo(e.name()) // another server has that address now
 		case slices.Contains(addrs, e.name()):
 		case len(fresh) > 0:
 			e.moveTo(fresh[0])
