@@ -9,6 +9,7 @@ import (
 
 	"veche/host"
 	"veche/internal/consensus/capacity"
+	"veche/internal/consensus/progress"
 	"veche/internal/daemon/config"
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/service"
@@ -115,6 +116,7 @@ func (s *Seated) State() diskless.Local {
 		l.Opened = true
 	default:
 	}
+	l.Blocks = status.Verdict.Blocked && status.Verdict.Own.Cause != progress.None && len(status.Verdict.Findings) == 1
 	l.Revision = service.RevisionOf(s.machine)
 	return l
 }

@@ -14,6 +14,7 @@ type Local struct {
 	At       raft.Time // on the clock of Status
 	Opened   bool      // its store has begun above the date and the Seat's Floor
 	Revision int64     // of its store
+	Blocks   bool      // all writes wait, and it is the only member that is stuck
 }
 
 // office is what a leader knows of the other candidates. It lasts for one Raft term.

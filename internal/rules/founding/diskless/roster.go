@@ -1,6 +1,7 @@
 package diskless
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -37,6 +38,7 @@ type desk struct {
 	readers       map[raft.NodeID]Time         // when each member last said that it reads the Lease object
 
 	led    Time // when it last had a sign of a leader
+	blocks Time // since when its member has held up all writes, or 0
 	quiet  Time // it makes no survey before then
 	survey survey
 }
@@ -83,7 +85,16 @@ func (n *Node) Read(now Time, r roster.Roster, revision int64) {
 	if r.Before(&d.known) {
 		r = roster.Roster{}
 	}
-	n.know(now, r)
+	if n.know(now, r); n.obstructs(now) {
+		n.Ended(now, true)
+	}
+}
+
+// obstructs reports whether the member has long held up the only other voter, which could begin again without it.
+// No change of members can replace it, since that is a write.
+func (n *Node) obstructs(now Time) bool {
+	d := &n.desk
+	return n.seat != nil && d.blocks != 0 && now-d.blocks >= patience && len(d.read.Voters) == 2 && d.reads(now)
 }
 
 // Wrote records that a write has succeeded.
@@ -184,6 +195,9 @@ func (n *Node) observePod(now Time) {
 		d.led = now
 	} else if m.LeaderHeard != 0 && m.Role != raft.Leader {
 		d.led = max(d.led, now-millis(raft.Duration(m.At-m.LeaderHeard)))
+	}
+	if d.blocks = cmp.Or(d.blocks, now); !m.Blocks {
+		d.blocks = 0
 	}
 	if n.leads(now) {
 		d.survey.rest()
