@@ -27,6 +27,10 @@ func TestHost_ChangeAndRemove(t *testing.T) {
 		if _, err := f.h.Change(ctx, remove); !errors.Is(err, ErrNotLeader) || !strings.Contains(err.Error(), l.h.memberName(l.id)) {
 			t.Fatalf("at a follower: %v", err)
 		}
+		_, err := l.h.ChangeInTerm(ctx, l.h.Status().Term+1, remove)
+		if refused, ok := errors.AsType[*RefusedError](err); !ok || refused.Reason != raft.ReasonStaleTerm {
+			t.Fatalf("for another term: %v", err)
+		}
 		index, err := l.h.Change(ctx, remove)
 		for (errors.Is(err, ErrChangePending) || errors.Is(err, ErrNewcomer)) && ctx.Err() == nil { // a leader that is new has its own to end first
 			<-time.After(time.Millisecond)

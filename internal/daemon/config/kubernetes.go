@@ -14,9 +14,10 @@ import (
 
 // A Lease is the object of Kubernetes in which candidates record their voters.
 type Lease struct {
-	Name string
-	Port uint16
-	TTL  time.Duration // of this candidate's steward
+	Name  string
+	Port  uint16
+	TTL   time.Duration // of this candidate's steward
+	Later bool          // this process has been a client of another one in its pod
 }
 
 // IsLease reports whether a value of --peers is meant as a Lease.

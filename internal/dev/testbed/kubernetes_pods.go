@@ -20,7 +20,7 @@ import (
 // A Pod is how Kubernetes shows a member. The zero value has the label, a machine of its own and the common template.
 type Pod struct {
 	Machine, Template string
-	Deployment        string   // if not the common one
+	Deployment, App   string   // if not the common ones; App is a label
 	Unlabelled        bool     // it lacks the label of the Lease
 	Args              []string // of its container; the flag of DNS.Peers shows a steward without the label
 	Unscheduled       bool     // it has neither a machine nor an address
@@ -127,7 +127,7 @@ func (p *pod) matches(selector string) bool {
 }
 
 func (p *pod) labels() map[string]string {
-	labels := map[string]string{"app": "shop", "pod-template-hash": cmp.Or(p.Template, "common")}
+	labels := map[string]string{"app": cmp.Or(p.App, "shop"), "pod-template-hash": cmp.Or(p.Template, "common")}
 	if !p.Unlabelled {
 		labels["veche/lease"] = LeaseName
 	}

@@ -38,7 +38,7 @@ func newClerk(n *Node) (*clerk, *diskless.PodSettings, error) {
 	}
 	// An application may hold a term from an earlier steward. The file lasts at least as long as the container.
 	mark, err := os.OpenFile(filepath.Join(filepath.Dir(n.seat.home.Name()), "veche-pod-"+filepath.Base(api.Pod.UID)), os.O_CREATE|os.O_EXCL, 0o600)
-	settings := &diskless.PodSettings{ID: api.Pod, TTL: secondsOf(lease.TTL), First: err == nil && mark.Close() == nil}
+	settings := &diskless.PodSettings{ID: api.Pod, TTL: secondsOf(lease.TTL), First: err == nil && mark.Close() == nil && !lease.Later}
 	return &clerk{Node: n, api: api, due: make(chan struct{}, 1)}, settings, nil
 }
 

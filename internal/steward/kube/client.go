@@ -36,6 +36,7 @@ type Client struct {
 	transport *http.Transport
 
 	own        atomic.Pointer[pod]       // nil until Self has succeeded
+	alike      atomic.Bool               // see listUnlabelled
 	quietUntil atomic.Pointer[time.Time] // nil until the server has asked for a pause
 }
 

@@ -26,6 +26,8 @@ type pod struct {
 	Status struct {
 		Phase, PodIP string
 		PodIPs       []struct{ IP string }
+
+		ContainerStatuses, InitContainerStatuses []struct{ RestartCount int }
 	}
 }
 
@@ -84,6 +86,10 @@ func (c *Client) describe(p *pod) roster.Pod {
 	}
 	if uid, hash := p.controller().UID, p.hash(); uid != "" && hash != "" {
 		d.Template = uid + "/" + hash // without a hash, the template may have changed in place
+	}
+	containers := slices.Concat(p.Status.ContainerStatuses, p.Status.InitContainerStatuses)
+	for _, s := range containers {
+		d.Reborn = d.Reborn || s.RestartCount > 0 && len(containers) > 1
 	}
 	ip := p.Status.PodIP
 	for _, a := range p.Status.PodIPs {

@@ -48,15 +48,8 @@ func (c *Client) Pods(ctx context.Context, voters []roster.PodID) ([]roster.Pod,
 		}
 	}
 	// In this order, a pod that gets the label meanwhile is in at least one list.
-	if workload := own.workload(); workload != "" {
-		err := c.list(ctx, label+"!="+c.lease+own.application(), func(p *pod) {
-			if p.workload() == workload {
-				add(p)
-			}
-		})
-		if err != nil {
-			return nil, err
-		}
+	if err := c.listUnlabelled(ctx, own, add); err != nil {
+		return nil, err
 	}
 	if err := c.list(ctx, label+"="+c.lease, add); err != nil {
 		return nil, err
@@ -74,6 +67,28 @@ func (c *Client) Pods(ctx context.Context, voters []roster.PodID) ([]roster.Pod,
 		}
 	}
 	return pods, nil
+}
+
+// listUnlabelled visits the pods of the own workload that lack the label. A deploy may change other
+// labels too, so it lists the whole namespace until it has found no such pod outside the own application.
+func (c *Client) listUnlabelled(ctx context.Context, own *pod, visit func(*pod)) error {
+	if own.workload() == "" {
+		return nil
+	}
+	selector, alike := label+"!="+c.lease, true
+	if c.alike.Load() {
+		selector += own.application()
+	}
+	err := c.list(ctx, selector, func(p *pod) {
+		if p.workload() == own.workload() {
+			alike = alike && p.application() == own.application()
+			visit(p)
+		}
+	})
+	if err == nil {
+		c.alike.Store(alike)
+	}
+	return err
 }
 
 // get returns a pod, or nil if Kubernetes surely does not have it.

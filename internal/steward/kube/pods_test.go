@@ -24,7 +24,7 @@ func TestPods_AreThoseThatMatter(t *testing.T) {
 		stranger := testbed.Pod{Unlabelled: true, Deployment: "other"}
 		add("stranger", stranger)
 		add("before", testbed.Pod{Unlabelled: true, Template: "old", Args: []string{"dns:name:70001"}})
-		add("dns", testbed.Pod{Unlabelled: true, Template: "old", Args: []string{"--peers=dns:name.:7000"}})
+		add("dns", testbed.Pod{Unlabelled: true, Template: "old", App: "renamed", Args: []string{"--peers=dns:name.:7000"}})
 		add("evicted", testbed.Pod{Machine: "m"}, s.k.EndPod)
 		add("leaving", testbed.Pod{Deployment: "other"}, s.k.TerminatePod)
 		add("pending", testbed.Pod{Unscheduled: true})
@@ -32,6 +32,7 @@ func TestPods_AreThoseThatMatter(t *testing.T) {
 			{}, s.client.Pod, add("relabelled", stranger), add("deleted", testbed.Pod{}, s.k.DeletePod),
 			add("replaced", testbed.Pod{}, func(m *testbed.Member) { s.k.AddPod(m, stranger) }),
 		}
+		testenv.Check(s, errorOf(s.client.Pods(s.ctx(), nil))) // a later list may be narrower
 		pods, err := s.client.Pods(s.ctx(), slices.Concat(voters, voters))
 		testenv.Check(s, err)
 		got := "\n"

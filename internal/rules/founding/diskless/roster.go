@@ -191,9 +191,12 @@ func (n *Node) hearPod(now Time, c *Card) bool {
 // observePod records when the member last had a leader.
 func (n *Node) observePod(now Time) {
 	d, m := &n.desk, &n.member
-	if m.Opened && m.Confirmed || !m.Opened && n.live(now) {
+	switch {
+	case !m.Opened && n.live(now):
 		d.led = now
-	} else if m.LeaderHeard != 0 && m.Role != raft.Leader {
+	case m.Opened && m.Role == raft.Leader:
+		d.led = max(d.led, n.backed(now))
+	case m.LeaderHeard != 0:
 		d.led = max(d.led, now-millis(raft.Duration(m.At-m.LeaderHeard)))
 	}
 	if d.blocks = cmp.Or(d.blocks, now); !m.Blocks {

@@ -44,7 +44,7 @@ func (n *Node) willing(now Time) bool {
 	return n.seat != nil && n.desk.reads(now) && now >= n.desk.pledgeAt()
 }
 
-func (d *desk) pledgeAt() Time { return d.led + 1000*Time(d.known.TTL) }
+func (d *desk) pledgeAt() Time { return d.led + 1000*Time(d.wants) }
 
 // Voters returns the pods that the list for a survey must have, if they exist.
 func (n *Node) Voters() (pods []roster.PodID) {
@@ -66,7 +66,7 @@ func (n *Node) Respondents(now Time, pods []roster.Pod) (addrs []string, limit T
 		}
 	}
 	n.crowd = len(addrs)
-	if due := max(d.survey.asked, d.led) + Time(ahead-surveyorsMax+1)*surveyEveryMax; n.seat == nil && now < due {
+	if due := max(d.survey.asked, d.led) + Time(min(ahead-surveyorsMax+1, surveyorsMax))*surveyEveryMax; n.seat == nil && now < due {
 		d.quiet = due
 		return nil, 0, false
 	}
@@ -98,7 +98,7 @@ func (n *Node) Surveyed(now Time, date int64, pods []roster.Pod, replies []Reply
 	}
 	o := s.Obstacle()
 	d.survey.vacant, d.survey.finding = isVacant(o, s, replies), explainObstacle(o, s, replies)
-	if o.Cause != roster.None || n.seat != nil || !fitToFound(n.Card(now)) {
+	if o.Cause != roster.None || n.seat != nil || !fitToFound(n.Card(now)) || !s.Exists(s.Self) {
 		return nil
 	}
 	n.unseat()
@@ -114,7 +114,9 @@ func (n *Node) evidence(now Time, pods []roster.Pod, replies []Reply) *roster.Su
 	own, s := &n.desk.survey, &roster.Survey{Roster: n.desk.read, Pods: pods, Self: n.Pod.ID}
 	for _, r := range replies { // an address may have passed to another deployment
 		if p := r.Card.Pod; p != nil && (s.Exists(p.Pod) || p.Epoch != 0 && p.Epoch == n.desk.known.Epoch || slices.Contains(n.Voters(), p.Pod)) {
-			s.Answers = append(s.Answers, p.Answer)
+			a := p.Answer
+			a.Addr = cmp.Or(a.Addr, r.Addr) // it learns its address only from a working API server
+			s.Answers = append(s.Answers, a)
 		}
 	}
 	vanished := slices.ContainsFunc(own.silent, func(id roster.PodID) bool { return !s.Exists(id) })
@@ -129,6 +131,7 @@ func (n *Node) evidence(now Time, pods []roster.Pod, replies []Reply) *roster.Su
 		}
 	}
 	used := s.Roster.Blank() && slices.ContainsFunc(s.Answers, func(a roster.Answer) bool { return a.Live })
+	used = used || s.Roster.Blank() && slices.ContainsFunc(pods, func(p roster.Pod) bool { return p.Reborn && s.Needs(p) })
 	own.foreign, own.silent, own.wary = foreign, silent, own.wary || vanished || used || foreign != nil
 	s.Answers = append(s.Answers, n.podCard(now).Answer)
 	return s

@@ -83,6 +83,20 @@ func (n *Node) sizeAmong(candidates int) int {
 	return n.size()
 }
 
+// backed returns the latest time since which a majority has answered the leader, or 0.
+func (n *Node) backed(now Time) (since Time) {
+	answered := map[raft.NodeID]Time{n.member.Self: now}
+	for _, p := range n.member.Peers {
+		answered[p.ID] = n.answered(now, p)
+	}
+	for _, at := range answered {
+		if n.member.Config.Majority(func(id raft.NodeID) bool { return answered[id] >= at }) {
+			since = max(since, at)
+		}
+	}
+	return since
+}
+
 // Heir returns a voter that should lead instead, since it can read the Roster and this leader cannot. It is 0 if there is none.
 func (n *Node) Heir(now Time) raft.NodeID {
 	d := &n.desk

@@ -16,6 +16,7 @@ type Pod struct {
 	Marked   bool   // it may have a steward, as its label or its specification shows
 	Ended    bool   // its containers have stopped for good
 	Leaving  bool   // it is being deleted
+	Reborn   bool   // one of several containers has restarted, so another one may hold a term that its steward knows nothing of
 }
 
 // An Answer is what the candidate in a pod has said of itself.

@@ -1,0 +1,110 @@
+package diskless
+
+import (
+	"testing"
+
+	"veche/internal/rules/founding/roster"
+	"veche/raft"
+)
+
+var ownPod = roster.Pod{PodID: roster.PodID{Name: "a", UID: "1"}, Addr: "a:7", Machine: "m", Marked: true}
+
+// inPod returns a candidate that has read a Roster.
+func inPod(r roster.Roster) *Node {
+	n := NewNode(Settings{Pod: &PodSettings{ID: ownPod.PodID, TTL: 2, First: true}}, 100, 1)
+	n.Listed(1, nil, ownPod.Addr)
+	n.Read(1, r, 0)
+	return n
+}
+
+// leaderInPod returns a founder whose member leads in term 3, and its Roster.
+func leaderInPod() (*Node, roster.Roster) {
+	n := inPod(roster.Roster{})
+	r := *n.Surveyed(2, 5000, []roster.Pod{ownPod}, nil)
+	n.Wrote(3, r)
+	status := raft.Status{Self: r.Epoch, Leader: r.Epoch, Role: raft.Leader, Term: 3, Confirmed: true, Cluster: raft.ClusterID{1}, Config: n.seat.Config}
+	n.Observe(4, Local{Status: status, Opened: true, Revision: r.Floor})
+	return n, r
+}
+
+// Goal: a founder that does not learn the outcome of its write is seated meanwhile, and gone afterwards, even if the write arrives.
+func TestRoster_AbandonedClaim(t *testing.T) {
+	for name, abandon := range map[string]func(*Node){
+		"the read fails":    func(n *Node) { n.Failed("down", true) },
+		"the write is late": func(n *Node) { n.Read(3, roster.Roster{}, 0) },
+	} {
+		n := inPod(roster.Roster{})
+		claim := n.Surveyed(2, 5000, []roster.Pod{ownPod}, nil)
+		if !n.Card(2).Pod.Seated {
+			t.Errorf("%s: a founder says that it has no seat", name)
+		}
+		abandon(n)
+		gone := n.Card(3).Pod.ID != claim.Epoch
+		if n.Read(4, *claim, 0); n.seat != nil || !gone {
+			t.Errorf("%s: the candidate has the seat %v, and has changed its id: %v", name, n.seat, gone)
+		}
+	}
+}
+
+// Goal: a pod that Kubernetes no longer has founds nothing, and a restart beside another container makes a founder wait.
+func TestRoster_OwnPod(t *testing.T) {
+	if r := inPod(roster.Roster{}).Surveyed(2, 5000, nil, nil); r != nil {
+		t.Errorf("a deleted pod writes %+v", r)
+	}
+	reborn := ownPod
+	reborn.Reborn = true
+	if r := inPod(roster.Roster{}).Surveyed(2, 5000, []roster.Pod{reborn}, nil); r.Wait != roster.TTLMax {
+		t.Errorf("the founder writes %+v", r)
+	}
+}
+
+// Goal: a leader writes only in the term that a majority has confirmed, and allows a longer lease only afterwards.
+func TestRoster_EntryNeedsConfirmation(t *testing.T) {
+	n, _ := leaderInPod()
+	if n.Grants(7); n.Entry(5, 0).Roster != nil || n.Entry(5, 2).Roster != nil {
+		t.Error("it writes without a confirmation of its term")
+	}
+	r, before := n.Entry(5, 3).Roster, n.Grants(0)
+	if n.Wrote(6, *r); before != 2 || n.Grants(0) != 7 || n.Chore(6) != Rest {
+		t.Errorf("it has granted %d s and then %d s, and has the chore %d", before, n.Grants(0), n.Chore(6))
+	}
+}
+
+// Goal: a member ends when it reads of a later cluster, and takes an earlier one for a restored copy.
+func TestRoster_OtherEpoch(t *testing.T) {
+	n, r := leaderInPod()
+	r.Epoch, r.Floor = 9, r.Floor-1
+	if n.Read(5, r, 0); n.Entry(5, 3).Roster == nil {
+		t.Error("the leader does not replace an old copy")
+	}
+	r.Floor += 2
+	if n.Read(6, r, 0); n.seat != nil || n.Grants(0) != 0 {
+		t.Error("the member outlasts its cluster")
+	}
+}
+
+// Goal: a candidate enters only the cluster of its Roster, whoever answers at an address.
+func TestRoster_NamesTheCluster(t *testing.T) {
+	leader, r := leaderInPod()
+	card, other := leader.Card(5), r
+	other.Epoch++
+	for _, read := range []roster.Roster{r, other, {}} {
+		for _, known := range []raft.NodeID{r.Epoch, read.Epoch} { // the other candidate may still have an earlier View
+			n := inPod(read)
+			card.Pod.Epoch = known
+			if n.Hear(5, &card); (n.View().Term != 0) != (read.Epoch == r.Epoch) {
+				t.Errorf("with the epoch %d, the candidate has the view %+v", read.Epoch, n.View())
+			}
+		}
+	}
+}
+
+// Goal: a restarted voter counts as gone although it cannot reach the API server, and so knows no address.
+func TestRoster_RestartWithoutKubernetes(t *testing.T) {
+	pod := roster.Pod{PodID: roster.PodID{Name: "b", UID: "2"}, Addr: "b:7", Machine: "m", Marked: true}
+	n := inPod(roster.Roster{Epoch: 9, TTL: 2, Voters: []roster.Voter{{ID: 9, Addr: pod.Addr, Pod: pod.PodID}}})
+	card := NewNode(Settings{Pod: &PodSettings{ID: pod.PodID}}, 200, 1).Card(2)
+	if n.Surveyed(2, 5000, []roster.Pod{ownPod, pod}, []Reply{{Addr: pod.Addr, Card: card}}) == nil {
+		t.Error(n.desk.survey.finding)
+	}
+}
