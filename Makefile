@@ -20,7 +20,7 @@ LAZY_GC = GOGC=400
 COMPILE = $(LAZY_GC) go list -export -test -f '{{""}}'
 PREBUILT = VECHE_PROGRAMS="$(CURDIR)/bin/test"
 # The build tags of the test suites, and the nested modules.
-TAGS = system,faults,browser,kubernetes,mutants,api,record,install,upgrade,older,clients,runtimes,zookeeper
+TAGS = system,faults,browser,kubernetes,playground,mutants,api,record,install,upgrade,older,clients,runtimes,zookeeper
 MODULES = $(dir $(wildcard test/*/go.mod))
 LAB = -tags lab -overlay "$$(go run ./sim/lab/core)"
 PYTHON_CODE = --config clients/python/pyproject.toml clients/python examples/fencing test/zookeeper/testdata
@@ -85,7 +85,7 @@ have-erlang: ; @command -v erlc >/dev/null || { echo 'This needs Erlang/OTP 25 o
 ERLC = erlc -Werror +debug_info +warn_export_vars +warn_unused_import
 lint-erlang: have-erlang
 	rm -rf bin/erlang && mkdir -p bin/erlang
-	$(ERLC) +warn_missing_spec +warn_untyped_record -o bin/erlang clients/erlang/veche/src/*.erl test/takeover/*.erl
+	$(ERLC) +warn_missing_spec +warn_untyped_record -o bin/erlang clients/erlang/veche/src/*.erl test/takeover/*.erl test/kubernetes/testdata/*.erl
 	$(ERLC) -o bin/erlang clients/erlang/veche/test/*.erl
 	erl -noshell -eval 'case [P || {_, [_ | _]} = P <- xref:d("bin/erlang")] of [] -> halt(); Ps -> io:format("xref: ~p~n", [Ps]), halt(1) end'
 	erl -noshell -eval 'halt(try edoc:application(veche, "clients/erlang/veche", [{dir, "bin/erlang/doc"}]) of ok -> 0 catch _:_ -> 1 end)'

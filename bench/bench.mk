@@ -1,7 +1,7 @@
 # The benchmarks; docs/figures.md has their results. The Makefile includes this file.
 
 ##@ Benchmarks
-.PHONY: bench bench-smoke bench-limits bench-kv bench-store bench-large bench-scrub bench-engines bench-elect bench-hashicorp bench-zookeeper bench-import
+.PHONY: bench bench-smoke bench-limits bench-kv bench-store bench-large bench-scrub bench-engines bench-elect bench-kubernetes bench-hashicorp bench-zookeeper bench-import
 # make test-api keeps the sources of releases in a hidden directory while it runs.
 BENCHMARKS = go test -timeout 60m -vet=off -tags system -run '^$$' -bench . $$(grep -rl --exclude-dir='.?*' --exclude-dir=bin --include='*_test.go' '^func Benchmark' . | sed 's,/[^/]*$$,,' | sort -u)
 ## run Go's benchmarks, fail-over and the speed thresholds
@@ -35,6 +35,9 @@ bench-scrub: bin/test/veche ; VECHE_BENCH=1 $(PREBUILT) $(TEST) -v -run '^$$' -b
 bench-engines: ; VECHE_BENCH=1 $(TEST) -run '^$$' -bench 'Candidates/$(ARGS)' ./internal/state/values/engine
 ## measure a master's takeover beside its peers
 bench-elect: have-erlang bin/test/veche bin/test/etcd bin/test/etcdctl ; @go run ./test/takeover bench $(ARGS)
+# ARGS="-rows 'killed|down' -outage 30s" selects rows, and shortens the outage of the API server.
+## measure the time without a master on Kubernetes; needs root
+bench-kubernetes: have-erlang bin/test/veche ; @$(PREBUILT) $(TEST) -tags kubernetes -v -run Application_ ./test/kubernetes -args -rows . $(value ARGS)
 ## measure the library beside hashicorp/raft
 bench-hashicorp: ; cd test/hashicorp && go run . $(ARGS)
 # FACTOR multiplies the number of nodes.

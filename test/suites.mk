@@ -9,7 +9,7 @@ bin/test/etcdctl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdctl/v3
 bin/test/etcdutl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdutl/v3
 
 ##@ Test suites
-.PHONY: suites test-system test-sizes stress race mutants mutants-search lab test-faults test-browser test-etcdctl test-kubernetes test-clients test-runtimes test-zookeeper test-api test-upgrade record-release
+.PHONY: suites test-system test-sizes stress race mutants mutants-search lab test-faults test-browser test-etcdctl test-kubernetes try-kubernetes test-clients test-runtimes test-zookeeper test-api test-upgrade record-release
 ## compile all suites and their programs
 suites: bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/test/etcdutl
 	$(COMPILE) -tags $(TAGS) ./...
@@ -89,8 +89,10 @@ test-browser: bin/test/veche ; $(PREBUILT) $(TEST) -p 1 -parallel 2 -tags browse
 ETCD_TEST = cd test/etcd && $(PREBUILT) $(TEST) -v . -diffseed $(SEED)
 ## test with etcd's own clients and tools
 test-etcdctl: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(ETCD_TEST) -parallel 3
-## test with Kubernetes' API server
+## test with Kubernetes' control plane; needs root
 test-kubernetes: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(PREBUILT) $(TEST) -tags kubernetes -v ./test/kubernetes
+## keep a small Kubernetes running, to try manifests; needs root
+try-kubernetes: have-erlang bin/test/veche ; @$(PREBUILT) $(TEST) -timeout 0 -tags kubernetes,playground -v -run Playground_ ./test/kubernetes
 ## test the packages for Erlang, Python and Go
 test-clients: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 3 -tags clients -v ./test/clients
 ## test the packages on the oldest and newest runtimes, which .ci/run runtimes installs

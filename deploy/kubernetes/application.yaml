@@ -4,19 +4,42 @@ kind: Namespace
 metadata:
   name: scheduler
 ---
-# The candidates find each other by this name. It must list every pod that runs, also those that are
-# not ready or are terminating: a candidate that it omits could found a second cluster.
-apiVersion: v1
-kind: Service
+# The candidates record in this object who votes. They cannot create it.
+apiVersion: coordination.k8s.io/v1
+kind: Lease
 metadata:
-  name: scheduler-peers
+  name: scheduler
   namespace: scheduler
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector: {app: scheduler} # no version, so that old and new pods see each other
-  ports:
-    - {name: peer, port: 7000}
+  labels: {veche/lease: scheduler}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: scheduler
+  namespace: scheduler
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: scheduler-veche
+  namespace: scheduler
+rules:
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [scheduler]
+    verbs: [get, update]
+  - apiGroups: [""]
+    resources: [pods] # to learn which voters have ended
+    verbs: [get, list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: scheduler-veche
+  namespace: scheduler
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: scheduler-veche}
+subjects:
+  - {kind: ServiceAccount, name: scheduler, namespace: scheduler}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -35,27 +58,28 @@ metadata:
   name: scheduler
   namespace: scheduler
 spec:
-  replicas: 3
+  replicas: 3 # or any number from 1 up
   strategy: # an old pod stops only once a new one can take over its vote
     type: RollingUpdate
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
-  minReadySeconds: 5
   selector:
     matchLabels: {app: scheduler}
   template:
     metadata:
-      labels: {app: scheduler}
+      labels:
+        app: scheduler
+        veche/lease: scheduler # marks the pods that have a steward; the selector does not need it
     spec:
-      automountServiceAccountToken: false
+      serviceAccountName: scheduler
       enableServiceLinks: false # its variables can look like settings
-      terminationGracePeriodSeconds: 30 # the job's own shutdown, and 6 s to release the term and hand the vote over
+      terminationGracePeriodSeconds: 30 # a last voter waits up to 25 s for its successor; add what the job needs to stop
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
         runAsGroup: 65532
         fsGroup: 65532
         seccompProfile: {type: RuntimeDefault}
-      topologySpreadConstraints: # two voters on one machine are lost together
+      topologySpreadConstraints: # the voters spread over the machines that have pods
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
@@ -70,17 +94,16 @@ spec:
             - elect
             - job
             - --ephemeral
-            - --peers=dns:scheduler-peers.scheduler.svc.cluster.local.:7000 # the last dot turns the search list off
-            - --expect=3
-            - --dns-delay=45s # DNS caches keep an answer for up to 30 s
+            - --peers=kubernetes:scheduler:7000 # the Lease and the peer port
+            - --crash-pause=5s # a job that fails does not take the pod's vote with it
             - --secret-file=/secret/veche.secret
             - --
             - /scheduler
           ports:
             - {name: peer, containerPort: 7000}
           # There is no liveness probe, since a restart does not help a pod that waits for the others.
-          readinessProbe:
-            httpGet: {path: /readyz, port: peer}
+          readinessProbe: # it paces a deploy, and never fails once it has passed
+            httpGet: {path: /deployz, port: peer}
             periodSeconds: 2
             timeoutSeconds: 5
           resources:
@@ -90,7 +113,7 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           volumeMounts:
-            - {name: tmp, mountPath: /tmp} # the voter's data directory is below it
+            - {name: tmp, mountPath: /tmp} # for the voter's data, and a mark that must outlast the container
             - {name: secret, mountPath: /secret, readOnly: true}
       volumes:
         - name: tmp

@@ -1,148 +1,137 @@
-//go:build kubernetes
+//go:build kubernetes && linux
 
 package kubernetes
 
 import (
-	"encoding/json"
+	"flag"
 	"fmt"
-	"net"
-	"net/http"
-	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"veche/internal/dev/testenv"
 )
 
-const (
-	applicationManifest = "../../deploy/kubernetes/application.yaml"
-	// dnsCacheMax is for how long the usual settings of CoreDNS and NodeLocal DNSCache keep an answer.
-	dnsCacheMax = 30 * time.Second
+var (
+	tableRows = flag.String("rows", "", "play the rows of the whole table that match this `expression`, instead of the short run")
+	outageFor = flag.Duration("outage", 5*time.Minute, "how long the API server is down")
+	strict    = flag.Bool("strict", false, "fail a row that misses its target, and so print its time line")
 )
 
-// Goal: Kubernetes takes the application of deploy/kubernetes, its flags agree with its Service, and that
-// lists pods that are unready or terminating. Method: an API server and controllers run the README's commands.
-// The test plays the kubelet, and reads the EndpointSlices from which DNS answers.
-func TestApplication_IsListedWhileItRuns(t *testing.T) {
-	p := newControlPlane(t, 1)
-	p.startAPIServer("--etcd-servers=http://" + p.Members[0].ClientAddr())
-	p.start("kube-controller-manager", "--kubeconfig=config", "--leader-elect=false", "--secure-port=0")
+const (
+	// applyCommand is the last command of the README.
+	applyCommand               = "kubectl apply -f application.yaml\n"
+	noTarget     time.Duration = -1
+)
 
-	p.applyApplication()
-	p.await("xxx", "-n", "scheduler", "get", "pods", "-o", `jsonpath={range .items[*]}x{end}`)
-	pods := strings.Fields(p.must("get", "pods", "-o", "name"))
-	p.checkSettings(pods[0])
-
-	for i, pod := range pods {
-		p.must("patch", pod, "--subresource=status", "--type=merge", "-p",
-			fmt.Sprintf(`{"status": {"phase": "Running", "podIP": "192.0.2.1%d", "podIPs": [{"ip": "192.0.2.1%[1]d"}]}}`, i))
-	}
-	listed := func(i int, want string) {
-		t.Helper()
-		p.await(want, "-n", "scheduler", "get", "endpointslices", "-l", "kubernetes.io/service-name=scheduler-peers", "-o",
-			fmt.Sprintf(`jsonpath={.items[*].endpoints[?(@.addresses[0]=="192.0.2.1%d")].conditions}`, i))
-	}
-	for i := range pods {
-		listed(i, `{"ready":true,"serving":false,"terminating":false}`)
-	}
-	// A pod without a node is deleted at once, unless a finalizer holds it.
-	p.must("patch", pods[0], "--type=merge", "-p", `{"metadata": {"finalizers": ["example.com/running"]}}`)
-	p.must("delete", pods[0], "--wait=false")
-	listed(0, `{"ready":true,"serving":false,"terminating":true}`)
+// A row is an event in the life of the application.
+type row struct {
+	event    string
+	replicas int
+	target   time.Duration // the longest time without a master
+	play     func(*trial) time.Duration
+	edits    []edit
+	hasty    bool // the kubelet reports at once, so that a deploy is as fast as it can be
 }
 
-// applyApplication runs the README's commands.
-func (p *controlPlane) applyApplication() {
-	p.Helper()
-	manifest, err := os.ReadFile(applicationManifest)
-	testenv.Check(p, err)
-	testenv.Check(p, os.WriteFile(filepath.Join(p.dir, "application.yaml"), manifest, 0o600))
-	commands := testenv.CodeBlocks(p, filepath.Join(filepath.Dir(applicationManifest), "README.md"), "sh", 3)[2]
-	p.run("sh", "-ec", `cd "$0"; PATH="$1:$PATH"; export KUBECONFIG=config KUBECACHEDIR=cache`+"\n"+commands, p.dir, filepath.Dir(testenv.Veche(p)))
-	p.must("apply", "--validate=strict", "-f", "application.yaml")
+func (r row) name() string { return fmt.Sprintf("%s, %d", r.event, r.replicas) }
+
+// with returns the row for each number of replicas.
+func (r row) with(replicas ...int) (rows []row) {
+	for _, r.replicas = range replicas {
+		rows = append(rows, r)
+	}
+	return rows
 }
 
-// checkSettings compares the flags of a pod with the objects that they refer to, and has the real program take them.
-func (p *controlPlane) checkSettings(pod string) {
-	p.Helper()
-	get := func(object, path string) string { return p.must("get", object, "-o", "jsonpath="+path) }
-	var args []string
-	testenv.Check(p, json.Unmarshal([]byte(get(pod, "{.spec.containers[0].args}")), &args))
-	flags := map[string]string{}
-	for _, arg := range args[:slices.Index(args, "--")] {
-		name, value, _ := strings.Cut(arg, "=")
-		flags[name] = value
+// verdict returns the target, and reports whether a time has missed it.
+func (r row) verdict(gap time.Duration) (text string, missed bool) {
+	switch {
+	case r.target == noTarget:
+		return "no target", false
+	case gap > r.target:
+		return fmt.Sprintf("%v: **missed**", r.target), true
 	}
-	const service, deployment = "service/scheduler-peers", "deployment/scheduler"
-	port, key := get(service, "{.spec.ports[0].port}"), get(pod, `{.spec.volumes[?(@.name=="secret")].secret.items[0].key}`)
-	secret := "secret/" + get(pod, `{.spec.volumes[?(@.name=="secret")].secret.secretName}`)
-	for what, c := range map[string]struct{ got, want string }{
-		"the Service":    {get(service, "{.spec.clusterIP} {.spec.publishNotReadyAddresses}"), "None true"},
-		"its selector":   {get(service, "{.spec.selector}"), get(deployment, "{.spec.selector.matchLabels}")},
-		"--peers":        {flags["--peers"], "dns:" + get(service, "{.metadata.name}.{.metadata.namespace}") + ".svc.cluster.local.:" + port},
-		"--expect":       {flags["--expect"], get(deployment, "{.spec.replicas}")},
-		"--secret-file":  {flags["--secret-file"], get(pod, `{.spec.containers[0].volumeMounts[?(@.name=="secret")].mountPath}/{.spec.volumes[?(@.name=="secret")].secret.items[0].path}`)},
-		"the Secret":     {get(secret, "{.data}")[:len(key)+3], `{"` + key + `"`},
-		"the pod's port": {get(pod, `{.spec.containers[0].ports[?(@.name=="peer")].containerPort}`), port},
-		"the probe":      {get(pod, "{.spec.containers[0].readinessProbe.httpGet}"), `{"path":"/readyz","port":"peer","scheme":"HTTP"}`},
-		"an update":      {get(deployment, "{.spec.strategy.rollingUpdate}"), `{"maxSurge":1,"maxUnavailable":0}`},
-		"the budget":     {get("pdb/scheduler", "{.spec.maxUnavailable} {.spec.selector}"), "1 " + get(deployment, "{.spec.selector}")},
-		"/tmp":           {get(pod, `{.spec.containers[0].volumeMounts[?(@.name=="tmp")].mountPath} {.spec.volumes[?(@.name=="tmp")].emptyDir}`), "/tmp {}"},
-	} {
-		if c.got != c.want {
-			p.Errorf("%s: got %s, want %s", what, c.got, c.want)
+	return fmt.Sprintf("%v: met", r.target), false
+}
+
+func shortRun() []row {
+	patient := []edit{longestTTL}
+	return []row{
+		{event: "deploy of the unchanged manifest", replicas: 3, play: (*trial).asShipped},
+		{event: "introducing Veche", replicas: 2, play: (*trial).introduce, hasty: true},
+		{event: "deploy", replicas: 1, play: (*trial).deploy, edits: patient, hasty: true},
+		{event: "all killed", replicas: 3, play: (*trial).killAll, hasty: true},
+		{event: "master evicted", replicas: 1, play: (*trial).evict, hasty: true},
+		{event: "Lease replaced", replicas: 1, play: resetLease(), edits: patient, hasty: true},
+	}
+}
+
+func wholeTable() []row {
+	const ms = time.Millisecond
+	deploys := func(how string, hasty bool, edits ...edit) []row {
+		return row{event: "deploy and rollback" + how, target: 200 * ms, play: (*trial).deployAndRollBack, edits: edits, hasty: hasty}.with(1, 2, 3, 4, 5, 6)
+	}
+	return slices.Concat(
+		row{event: "first start", target: time.Second, play: (*trial).firstStart}.with(1, 2, 3, 6),
+		row{event: "introducing Veche", target: time.Second, play: (*trial).introduce}.with(1, 2, 3, 6),
+		row{event: "waking from zero", target: time.Second, play: (*trial).wake}.with(1, 2, 3, 6),
+		row{event: "deploy of the unchanged manifest", target: 200 * ms, play: (*trial).asShipped}.with(3),
+		deploys("", false),
+		deploys(" with full surge", false, fullSurge),
+		deploys(" without probe", true, withoutProbe),
+		deploys(" with full surge without probe", true, fullSurge, withoutProbe),
+		row{event: "rollback midway", target: 200 * ms, play: (*trial).rollBackMidway}.with(1, 3),
+		row{event: "all killed", target: 3500 * ms, play: (*trial).killAll}.with(1, 2, 3, 6),
+		row{event: "machine of the master lost", target: 5500 * ms, play: loseOneOfTwo(true)}.with(2),
+		row{event: "other machine lost", target: 5500 * ms, play: loseOneOfTwo(false)}.with(2),
+		row{event: "machine of the master lost", target: 2500 * ms, play: (*trial).loseOneOfThree}.with(6),
+		row{event: "master evicted", target: noTarget, play: (*trial).evict}.with(1, 2, 3),
+		row{event: "Lease replaced", play: resetLease()}.with(1, 3),
+		row{event: "Lease deleted and created", play: resetLease("--force")}.with(1, 3),
+		row{event: "API server down", play: (*trial).outage}.with(3), // last, since the controllers are slow to return
+	)
+}
+
+// Goal: the application of deploy/kubernetes gets a master after each event, never has two, and its tokens rise.
+// Method: a real control plane runs the README's commands, and package kubelet runs the pods. Each row begins
+// without pods, and with a new Lease.
+func TestApplication_HasOneMaster(t *testing.T) {
+	rows := shortRun()
+	if *tableRows != "" {
+		selected, err := regexp.Compile(*tableRows)
+		testenv.Check(t, err)
+		if rows = slices.DeleteFunc(wholeTable(), func(r row) bool { return !selected.MatchString(r.name()) }); len(rows) == 0 {
+			t.Fatalf("no row matches %q; their names are like %q", *tableRows, wholeTable()[0].name())
 		}
 	}
-	if delay, err := time.ParseDuration(flags["--dns-delay"]); err != nil || delay <= dnsCacheMax {
-		p.Errorf("--dns-delay is %v, but an answer may be cached for %v: %v", delay, dnsCacheMax, err)
-	}
-	p.runCandidate(args, flags)
-}
+	s := newSite(t)
+	commands := testenv.CodeBlocks(t, filepath.Join(filepath.Dir(applicationManifest), "README.md"), "sh", 3)[2]
+	s.shell(strings.TrimSuffix(commands, applyCommand))
 
-// runCandidate starts the real program with the arguments of a pod. Only the secret's directory, the DNS
-// server and the peer port's address are the test's. The program must ask for the Service's name, and
-// answer the probe with 503, since it gets no answer.
-func (p *controlPlane) runCandidate(args []string, flags map[string]string) {
-	p.Helper()
-	dns, err := net.ListenPacket("udp", "127.0.0.1:0")
-	testenv.Check(p, err)
-	defer dns.Close()
-	peer, name := testenv.FreeAddr(p), strings.TrimPrefix(flags["--peers"], "dns:")
-	args = slices.Clone(args)
-	args[slices.Index(args, "--peers="+flags["--peers"])] = "--peers=dns://" + dns.LocalAddr().String() + "/" + name
-	args[slices.Index(args, "--secret-file="+flags["--secret-file"])] = "--secret-file=" + filepath.Base(flags["--secret-file"])
-	args[len(args)-1] = "true" // the application
-	cmd := p.start("env", slices.Concat([]string{"TMPDIR=" + p.dir, testenv.Veche(p)}, args[:2], []string{"--listen-peer=" + peer, "--advertise-peer=" + peer}, args[2:])...)
-	defer func() {
-		cmd.Signal(syscall.SIGTERM)
-		cmd.Exit()
-	}()
-
-	query := make([]byte, 512)
-	testenv.Check(p, dns.SetReadDeadline(time.Now().Add(readyMax)))
-	_, _, err = dns.ReadFrom(query)
-	testenv.Check(p, err)
-	if want := "\x0fscheduler-peers\x09scheduler\x03svc\x07cluster\x05local\x00"; !strings.Contains(string(query), want) {
-		p.Errorf("the query is %.80q, and lacks %q", query, want)
+	table := "\n| Event | Replicas | Terms | Without a master | Target |\n|---|--:|--:|--:|---|\n"
+	for i, r := range rows {
+		result := "| |"
+		passed := t.Run(r.name(), func(t *testing.T) {
+			gap, terms := s.try(t, r)
+			verdict, missed := r.verdict(gap)
+			result = fmt.Sprintf("%d | %v | %s", terms, gap.Round(time.Millisecond), verdict)
+			if missed && *strict {
+				t.Errorf("no master for %v", gap)
+			}
+		})
+		if !passed {
+			result += " **failed**"
+		}
+		line := fmt.Sprintf("| %s | %d | %s |\n", r.event, r.replicas, result)
+		if table += line; *tableRows != "" {
+			fmt.Printf("%d of %d: %s", i+1, len(rows), line)
+		}
 	}
-	answer, err := (&http.Client{Timeout: readyMax}).Get("http://" + peer + "/readyz")
-	testenv.Check(p, err)
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusServiceUnavailable {
-		p.Errorf("the probe gets %s", answer.Status)
+	if *tableRows != "" {
+		fmt.Println(table)
 	}
-}
-
-// must runs kubectl in the application's namespace, and returns its output.
-func (p *controlPlane) must(args ...string) string {
-	p.Helper()
-	out, err := p.kubectl(append([]string{"-n", "scheduler"}, args...)...)
-	if err != nil {
-		p.Fatalf("kubectl %s: %v\n%s", strings.Join(args, " "), err, out)
-	}
-	return out
 }
