@@ -86,6 +86,9 @@ type Config struct {
 	// follow each other within that time, so that the next one takes the news along. Followers that
 	// have forwarded a command or a read learn it at once. 0 means no delay.
 	CommitDelay Duration
+	// PairPatience is how much longer the leader of two voters stays in office without an answer. No other leader
+	// can be elected meanwhile, so this spares them an election after a pause. It lengthens no lease, nor Confirmed.
+	PairPatience Duration
 	// StallAfter is how long a write to the leader's disk may take before the leader
 	// transfers its leadership; 0 means a second, or ElectionMax if that is longer.
 	StallAfter Duration

@@ -238,7 +238,7 @@ func (c *Core) memberIndex() Index {
 // the leader, and a majority has answered within that time or its lease lasts.
 func (c *Core) leaderAlive() bool {
 	if c.role == Leader {
-		return c.eager-c.answeredSince() < Time(c.waitMin()) || c.eager < c.leaseEnd()
+		return c.eager-c.answeredSince() < Time(c.waitMin())+c.pairPatience() || c.eager < c.leaseEnd()
 	}
 	return c.keepsPromise() || c.heard.ever && !c.leaderGone && c.now-c.heard.at < Time(c.electionMin())
 }

@@ -104,7 +104,15 @@ func (c *Core) answeredSince() Time {
 }
 
 // quorumSince returns the start of the time in which a majority must answer.
-func (c *Core) quorumSince() Time { return max(c.answeredSince(), c.lead.graceAt) }
+func (c *Core) quorumSince() Time { return max(c.answeredSince()+c.pairPatience(), c.lead.graceAt) }
+
+// pairPatience returns Config.PairPatience if this server is one of two voters, and otherwise 0.
+func (c *Core) pairPatience() Time {
+	if c.cfg.PairPatience <= 0 || len(c.config().Voters) != 2 || !contains(c.config().Voters, c.cfg.Self) {
+		return 0
+	}
+	return Time(c.cfg.PairPatience)
+}
 
 // checkQuorum makes the leader step down if no majority has answered for an election
 // timeout: it could commit nothing, and its clients should look for another leader

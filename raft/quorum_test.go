@@ -88,3 +88,21 @@ func TestQuorum_TwoMajoritiesMeet(t *testing.T) {
 		}
 	}
 }
+
+// Goal: only the leader of two voters stays for PairPatience without a majority, and it is not confirmed meanwhile.
+func TestQuorum_PairOutlastsAPause(t *testing.T) {
+	for _, voters := range []int{2, 3} {
+		c := newCluster(t, voters).startAll()
+		l := c.elect()
+		l.core.cfg.PairPatience = 2 * Second
+		c.pass(200)
+		c.isolate(l.id)
+		c.pass(1500)
+		if stays := l.core.Role() == Leader && l.core.leaderAlive(); stays != (voters == 2) || l.core.Confirmed() {
+			t.Errorf("of %d voters: it stays: %v, and is confirmed: %v", voters, stays, l.core.Confirmed())
+		}
+		if c.pass(1000); l.core.Role() == Leader {
+			t.Errorf("of %d voters: it stays for good", voters)
+		}
+	}
+}

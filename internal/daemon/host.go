@@ -42,6 +42,7 @@ func (c *setup) raft(o *origin, disk *raft.Restored) raft.Config {
 		ElectionMax:     raft.Duration(c.ElectionTimeout.Max),
 		Heartbeat:       raft.Duration(c.Heartbeat),
 		TimeoutLimit:    c.timeoutLimit(),
+		PairPatience:    c.pairPatience(),
 		NoFastDetection: !c.FastDetection,
 		AutoTiming:      c.AutoTiming,
 		LeaseReads:      c.LeaseReads,

@@ -15,6 +15,14 @@ var errRecorded = service.RefusedError("the candidates choose their voters thems
 // recorded reports whether a roster records the cluster. s may be nil.
 func (s *Seat) recorded() bool { return s != nil && s.Cover != nil }
 
+// pairPatience lets the leader of two replicas outlast any pause that a term can. An election after it would take too long.
+func (c *setup) pairPatience() raft.Duration {
+	if !c.seat.recorded() {
+		return 0
+	}
+	return raft.Duration(c.Ephemeral.Lease.TTL)
+}
+
 // Change is the change of members that a client asks for.
 func (n *node) Change(ctx context.Context, changes []raft.Change) (raft.Index, error) {
 	if n.m.cfg.seat.recorded() {

@@ -158,7 +158,7 @@ func (n *Node) podCard(now Time) *PodCard {
 		Answer: roster.Answer{
 			Voter:  roster.Voter{ID: raft.NodeID(n.candidate.Badge()), Addr: n.addr, Pod: n.Pod.ID},
 			Seated: n.seat != nil || d.claim != nil,
-			Live:   n.live(now) && now-d.led < silenceMin,
+			Live:   n.live(now) && now-d.led < silenceMin && (n.member.Role != raft.Leader || n.member.Confirmed),
 			Fresh:  n.Pod.First && d.known.Blank(),
 			Wary:   d.survey.wary,
 		},
