@@ -1,6 +1,7 @@
 // Package whole tests the whole product on the test bed, with features and faults that are drawn together.
 //
 // A run has a service with stewards, two ephemeral deployments, or both. It may also have stewards that vote.
+// Every fourth seed has pods with a roster instead.
 // Clients and applications work while faults overlap, and
 // record what they were promised. Afterwards everything must work again, and the records are checked.
 // The draws stay within the assumptions of docs/guarantees.md.
@@ -8,6 +9,7 @@
 // A seed fixes the features and the kinds of faults, but not the order of goroutines. So mutants are pinned to the
 // scenarios in directed_test.go, which lead the same clients and checks into one situation each.
 //
-// Start reading with whole_test.go. service_test.go, voters_test.go and deployment_test.go are what an operator does,
-// and faults_test.go is what goes wrong. run_test.go has what all share. Each other file is a workload or a check.
+// Start reading with whole_test.go. service_test.go, voters_test.go, deployment_test.go and pods_test.go are what an
+// operator does. faults_test.go and pods_faults_test.go are what goes wrong. run_test.go has what all share.
+// Each other file is a workload or a check.
 package whole

@@ -14,7 +14,7 @@ type group struct {
 	*run
 	machines []*testbed.Member
 	masters  *masters
-	dns      *testbed.DNS // nil unless it is a deployment
+	dns      *testbed.DNS // nil unless it is a deployment or a workload
 	recovers func()       // waits until all of it works
 }
 
@@ -124,9 +124,12 @@ func (r *run) suffer(round []fault, groups []*group) {
 	}
 }
 
-// someBut draws at least one of the group's other machines.
+// someBut draws at least one of the group's other machines. A machine that is alone gets those outside its group.
 func (g *group) someBut(m *testbed.Member) []*testbed.Member {
 	others := slices.DeleteFunc(slices.Clone(g.machines), func(other *testbed.Member) bool { return other == m })
+	if len(others) == 0 {
+		return g.Others(m)
+	}
 	g.draws.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	return others[:1+g.draws.IntN(len(others))]
 }

@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"veche/internal/dev/testbed"
 )
 
 // masters checks the terms of one election: they never overlap, and their tokens rise.
@@ -45,6 +47,16 @@ func (m *masters) update(t term) {
 	defer m.mu.Unlock()
 	if m.last.holder == t.holder && m.last.token == t.token {
 		m.last = t
+	}
+}
+
+// endApplications records that the jobs on a machine have ended. Its steward must have ended before.
+func (m *masters) endApplications(machine *testbed.Member) {
+	m.Pass(time.Millisecond) // for the steward's last lines
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.last.holder != nil && m.last.holder.machine == machine.Name {
+		m.last.until = 0
 	}
 }
 

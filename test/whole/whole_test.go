@@ -15,10 +15,11 @@ import (
 var (
 	runs  = flag.Uint64("runs", 0, "run that many seeds instead of the fixed ones")
 	first = flag.Uint64("first", 1, "the first seed of -runs")
+	pods  = flag.Bool("pods", false, "let -runs take only seeds with pods")
 )
 
-// fixedSeeds have a service with all features, simpler ones, and deployments. With -short, only the first one runs.
-var fixedSeeds = []uint64{1, 9, 10, 27}
+// fixedSeeds have a service with all features, simpler ones, deployments, and pods. With -short, only the first one runs.
+var fixedSeeds = []uint64{1, 9, 10, 27, 44, 120}
 
 func TestMain(m *testing.M) {
 	testenv.Isolate()
@@ -30,6 +31,7 @@ type features struct {
 	servers     int  // of the service; 0 for none
 	deployments bool // two ephemeral ones run side by side
 	voters      bool // three stewards with disks are a cluster of their own
+	pods        int  // of a workload with a roster, which has the run to itself; 0 for none
 	tls, secret bool // only stewards can have a secret
 
 	users, valuesOnDisk, leaseReads bool // settings of the service
@@ -38,6 +40,9 @@ type features struct {
 
 func drawFeatures(seed uint64) features {
 	d := rand.New(rand.NewPCG(seed, 0))
+	if seed%4 == 0 {
+		return features{pods: pick(d, 1, 2, 2, 3, 3, 5, 6), secret: oneIn(d, 4)}
+	}
 	f := features{servers: pick(d, 0, 0, 1, 3, 3, 3, 3, 5), tls: oneIn(d, 2)}
 	if f.servers > 0 {
 		f.users, f.valuesOnDisk, f.leaseReads = oneIn(d, 2), oneIn(d, 2), oneIn(d, 2)
@@ -56,6 +61,8 @@ func TestFixedSeeds_HaveEveryFeature(t *testing.T) {
 	}
 	for what, has := range map[string]func(features) bool{
 		"a secret":                     func(f features) bool { return f.secret },
+		"two pods":                     func(f features) bool { return f.pods == 2 },
+		"three pods":                   func(f features) bool { return f.pods == 3 },
 		"voters":                       func(f features) bool { return f.voters },
 		"deployments beside a service": func(f features) bool { return f.deployments && f.servers > 0 },
 	} {
@@ -70,8 +77,10 @@ func TestWhole_KeepsItsPromises(t *testing.T) {
 	seeds := fixedSeeds
 	if *runs > 0 {
 		seeds = nil
-		for k := range *runs {
-			seeds = append(seeds, *first+k)
+		for seed := *first; uint64(len(seeds)) < *runs; seed++ {
+			if !*pods || drawFeatures(seed).pods > 0 {
+				seeds = append(seeds, seed)
+			}
 		}
 	} else if testing.Short() {
 		seeds = seeds[:1]
@@ -91,6 +100,10 @@ func TestWhole_KeepsItsPromises(t *testing.T) {
 
 // play starts the clusters of a run on one network, lets them endure the faults, and checks them.
 func (r *run) play(f features) {
+	if f.pods > 0 {
+		r.playPods(f.pods)
+		return
+	}
 	var s *service
 	var groups []*group
 	var operations []func()
