@@ -80,7 +80,7 @@ func (n *Node) ask(ctx context.Context, addr string, q request) diskless.Reply {
 		r.Card = n.answer(ctx, &q)
 	} else if err := n.post(ctx, addr, &q, &r.Card); err != nil {
 		_, foreign := errors.AsType[otherScope](err)
-		return diskless.Reply{Addr: addr, Error: n.explain(err), Refused: errors.Is(err, syscall.ECONNREFUSED), Foreign: foreign}
+		return diskless.Reply{Addr: addr, Error: n.explain(err), Refused: errors.Is(err, syscall.ECONNREFUSED), Foreign: foreign, Distrusted: secure.IsRefusal(err)}
 	}
 	n.step(func(now diskless.Time) { r = n.rules.Replied(now, addr, &r.Card) })
 	return r

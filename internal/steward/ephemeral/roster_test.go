@@ -3,6 +3,8 @@ package ephemeral_test
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -10,7 +12,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 	"veche/internal/rules/founding/roster"
+	"veche/internal/sys/secret"
 )
 
 // A founder waits that long for the default TTL, and for the longest.
@@ -35,7 +39,7 @@ func TestRoster_StartsDeploysAndWakes(t *testing.T) {
 				for _, m := range pods {
 					w.remove(m)
 				}
-				if took := time.Since(began); took > time.Duration(replicas)*time.Second {
+				if took := time.Since(began); took > time.Duration(1+replicas)*time.Second {
 					w.Errorf("the pods have taken %v to stop", took)
 				}
 				w.electsWithin(w.start(w.create(testbed.Pod{})), 0, time.Second)
@@ -241,17 +245,25 @@ func TestRoster_NamesWhatIsMissing(t *testing.T) {
 	})
 }
 
-// Goal: a last voter waits for a pod that Kubernetes is starting, but not for one that finds no machine.
+// Goal: a last voter waits for a pod that Kubernetes is starting, even if that is created late and some requests fail.
+// It does not wait long for one that finds no machine, or has another secret.
 func TestRoster_LastVoterWaitsForAPod(t *testing.T) {
 	onKubernetes(t, 1, func(w *workload, pods []*testbed.Member) {
-		next := w.create(testbed.Pod{})
 		w.k.TerminatePod(pods[0])
 		pods[0].Terminate()
-		w.Pass(15 * time.Second)
+		w.Pass(500 * time.Millisecond)
+		next := w.create(testbed.Pod{})
+		w.Pass(5 * time.Second)
+		w.k.Down()
+		w.Pass(10 * time.Second)
+		w.k.Heal()
 		w.settle(w.start(next))
 		next.MustHave("kept", "yes")
 
 		w.create(testbed.Pod{Unscheduled: true})
+		other := filepath.Join(w.TempDir(), "secret")
+		testenv.Check(w, os.WriteFile(other, []byte(secret.New()), 0o600))
+		w.start(w.create(testbed.Pod{}), "--secret-file="+other)
 		began := time.Now()
 		if w.remove(next); time.Since(began) > 4*time.Second {
 			w.Errorf("the last voter has waited for %v", time.Since(began))

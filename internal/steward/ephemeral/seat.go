@@ -147,7 +147,7 @@ func (n *Node) keepVoters(now diskless.Time) {
 	n.seat.changing = true
 	before := n.rules.View().Config
 	n.tasks.Go(func() {
-		if !n.change(server, 0, &before, changes) {
+		if !n.change(n.ctx, server, 0, &before, changes) {
 			time.Sleep(changePause)
 		}
 		n.step(func(diskless.Time) { n.seat.changing = false })
@@ -156,8 +156,8 @@ func (n *Node) keepVoters(now diskless.Time) {
 }
 
 // change changes the members in a term, or with 0 in any, and reports whether that has succeeded.
-func (n *Node) change(server *daemon.Seated, term raft.Term, before *raft.Configuration, changes []raft.Change) bool {
-	ctx, cancel := context.WithTimeout(n.ctx, changeMax)
+func (n *Node) change(ctx context.Context, server *daemon.Seated, term raft.Term, before *raft.Configuration, changes []raft.Change) bool {
+	ctx, cancel := context.WithTimeout(ctx, changeMax)
 	defer cancel()
 	if err := server.Change(ctx, term, changes); err != nil {
 		n.log.Debug("the members were not changed", "err", err)

@@ -101,8 +101,9 @@ type Reply struct {
 	Card  Card   // its Badge is 0 if there was no answer
 	Error string // why there was none
 
-	Refused bool // nothing listens at Addr
-	Foreign bool // a candidate with other settings has refused to answer
+	Refused    bool // nothing listens at Addr
+	Foreign    bool // a candidate with other settings has refused to answer
+	Distrusted bool // whatever listens at Addr has another secret or authority
 }
 
 // isMember reports whether the candidate of a Card is a member of the cluster that it uses.

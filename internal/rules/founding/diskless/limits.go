@@ -50,8 +50,12 @@ const (
 	// The pause between two surveys, and the time for a candidate to answer in one, grow while there is no leader.
 	surveyEveryMin, surveyEveryMax Time = 100, 2000
 	answerMin, answerMax           Time = 400, 1500
-	// surveyorsMax is how many candidates survey at that pace. Each further one waits longer, since a survey asks all.
-	surveyorsMax = 10
-	// schedulingMax is how long a last voter waits for a successor's pod to get a machine.
-	schedulingMax Time = 2000
+	// surveyEach lengthens that pause for each further pod, unless the candidate has a Seat. A survey lists and asks them all.
+	surveyEach Time = 50
+	// seniority is by how much a candidate must be older to be preferred as a founder.
+	seniority Time = 3000
+	// probation is how long a pod of another version must have run to become the second of two voters.
+	probation Time = 120_000
+	// schedulingMax is how long a last voter waits for a successor's pod to get a machine, and creationMax for it to exist.
+	schedulingMax, creationMax Time = 3000, 1000
 )

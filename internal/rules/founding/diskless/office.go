@@ -51,7 +51,7 @@ func (o *office) note(now Time, c *Card) {
 		r.leaving = cmp.Or(r.leaving, now)
 	}
 	r.Card, r.last = Card{Answer: c.Answer, Name: c.Name, Addr: c.Addr, Age: c.Age, Joiner: c.Joiner, Able: c.Able, Guest: c.Guest, Ails: c.Ails, Settled: c.Settled, Wish: wish}, now
-	r.Place, r.Shy, r.Unlisted = c.Place, c.Shy, c.Unlisted
+	r.Place, r.Shy, r.Unlisted, r.Pod = c.Place, c.Shy, c.Unlisted, c.Pod
 }
 
 // knows reports whether the candidate at an address has reported recently.
@@ -201,6 +201,9 @@ func (n *Node) sitters(now Time) (all []sitter) {
 				s.wish, s.overdue = wishOf(r.Wish, r.Ails), s.overdue || mustGo(now, r.leaving)
 				s.unlisted, s.place, s.placed = r.Unlisted, r.Place, true
 			}
+			if n.Pod != nil && s.votes && s.silent && silence > patience {
+				s.wish = Leave // two voters outlast a pause, and either can begin again alone
+			}
 			all = append(all, s)
 		}
 	}
@@ -270,7 +273,7 @@ func rank(last bool) int {
 // A voter that was killed before that spare started can then no longer be among them.
 func (n *Node) wholeWithout(now Time, spare Badge) bool {
 	m, r := &n.member, n.office.reports[spare]
-	full := len(m.Config.Voters) >= n.size() || len(m.Config.Voters) == 1 && len(n.spares()) < 2 && n.Pod == nil
+	full := len(m.Config.Voters) >= n.size() || len(m.Config.Voters) == 1 && len(n.spares()) < 2 && !n.pairs()
 	return r != nil && (r.reached || r.Settled) && len(m.Config.Members) == len(m.Config.Voters) && full &&
 		!slices.ContainsFunc(n.sitters(now), func(s sitter) bool { return s.silent || s.wish == Leave }) &&
 		!slices.ContainsFunc(m.Peers, func(p raft.PeerStatus) bool { return !p.Removed && n.answered(now, p) <= r.first })

@@ -21,26 +21,31 @@ type PodCard struct {
 	roster.Answer
 	Epoch         raft.NodeID    // of the latest Roster that it knows
 	Wants, Grants roster.Seconds // the longest lease that was asked for in that epoch, and the longest that is recorded
+	Template      string         // of its pod
 	Reads         bool           // it has read the Lease object recently
+	Defers        raft.NodeID    // the candidate to which it leaves a founding, or 0
 	Willing       bool           // it pledges itself if that allows a founding
 }
 
 // desk is the state of a candidate that uses a roster. The caller sends its requests to Kubernetes one at a time.
 type desk struct {
-	read    roster.Roster  // the result of the latest read or write
-	known   roster.Roster  // the latest one that was not blank
-	claim   *roster.Roster // that names it as the founder, while the outcome of that write is unknown
-	readAt  Time
-	failure string // why the latest chore has failed, or ""
+	read     roster.Roster  // the result of the latest read or write
+	known    roster.Roster  // the latest one that was not blank
+	claim    *roster.Roster // that names it as the founder, while the outcome of that write is unknown
+	readAt   Time
+	listedAt Time   // when the latest list of pods has arrived
+	failure  string // why the latest chore has failed, or ""
 
+	template      string
 	wants, grants roster.Seconds
 	pods          map[raft.NodeID]roster.PodID // of the members
 	readers       map[raft.NodeID]Time         // when each member last said that it reads the Lease object
 
-	led    Time // when it last had a sign of a leader
-	blocks Time // since when its member has held up all writes, or 0
-	quiet  Time // it makes no survey before then
-	survey survey
+	led     Time // when it last had a sign of a leader
+	blocks  Time // since when its member has held up all writes, or 0
+	quiet   Time // it makes no survey before then
+	follows bool // it has not had to search since it last heard the leader
+	survey  survey
 }
 
 // A podStamp is the part of a Stamp that comes from the desk.
@@ -76,6 +81,13 @@ func (n *Node) Chore(now Time) Chore {
 		return Look
 	}
 	return Rest
+}
+
+// Placed records the candidate's pod and address. The caller does so before the first chore.
+func (n *Node) Placed(now Time, own roster.Pod, addr string) {
+	n.Listed(now, nil, addr)
+	n.RunsOn(own.Machine)
+	n.desk.template = own.Template
 }
 
 // Read records the Roster that a read has returned. revision is from a Roster that counts as blank, or 0.
@@ -125,6 +137,7 @@ func (n *Node) know(now Time, r roster.Roster) {
 	}
 	if replaced {
 		n.heard, n.leader, n.search.left = 0, "", ""
+		d.follows, d.survey.elder, d.survey.deferred = false, 0, 0
 		d.wants, d.grants, d.led, d.quiet, d.survey.finding = n.Pod.TTL, 0, now, now+searchTime, ""
 	}
 	if !r.Blank() {
@@ -145,7 +158,7 @@ func (n *Node) Grants(wanted roster.Seconds) roster.Seconds {
 
 // reads reports whether the candidate can use Kubernetes at present.
 func (d *desk) reads(now Time) bool {
-	return d.readAt != 0 && d.failure == "" && now-d.readAt <= 2*lookEvery
+	return d.readAt != 0 && d.failure == "" && now-max(d.readAt, d.listedAt) <= 2*lookEvery
 }
 
 // podCard returns nil without a roster.
@@ -162,7 +175,7 @@ func (n *Node) podCard(now Time) *PodCard {
 			Fresh:  n.Pod.First && d.known.Blank(),
 			Wary:   d.survey.wary,
 		},
-		Epoch: d.known.Epoch, Wants: d.wants, Grants: d.grants, Reads: d.reads(now), Willing: n.willing(now),
+		Epoch: d.known.Epoch, Wants: d.wants, Grants: d.grants, Template: d.template, Reads: d.reads(now), Willing: n.willing(now), Defers: d.survey.elder,
 	}
 }
 
@@ -170,6 +183,9 @@ func (n *Node) podCard(now Time) *PodCard {
 // The Roster alone says which cluster is this deployment's, so the View of any other is ignored.
 func (n *Node) hearPod(now Time, c *Card) bool {
 	d, p := &n.desk, c.Pod
+	if p != nil && p.Defers == raft.NodeID(n.candidate.Badge()) {
+		d.quiet = min(d.quiet, max(now, d.survey.asked+surveyEveryMin))
+	}
 	if p == nil || d.known.Blank() || p.Epoch != d.known.Epoch {
 		return false
 	}
@@ -183,6 +199,7 @@ func (n *Node) hearPod(now Time, c *Card) bool {
 		d.led, d.quiet, d.survey.finding = now, now+surveyAfter, ""
 	}
 	if c.Leads {
+		d.follows = true
 		d.survey.rest()
 	}
 	return c.View.Term == 0 || c.View.Epoch == d.known.Epoch
@@ -207,6 +224,15 @@ func (n *Node) observePod(now Time) {
 	}
 	maps.DeleteFunc(d.pods, func(id raft.NodeID, _ roster.PodID) bool { _, member := n.view.Config.Member(id); return !member })
 	maps.DeleteFunc(d.readers, func(_ raft.NodeID, at Time) bool { return now-at > contactMax })
+}
+
+// searches records that the candidate has no leader to ask. One without a Seat then leaves the voters time for an
+// election. In a crowd, each waits for another time, so that they do not all list the pods at once.
+func (n *Node) searches(now Time) {
+	if d := &n.desk; d.follows && n.seat == nil {
+		d.quiet = now + surveyAfter + Time(n.candidate.Badge()%Badge(1+n.crowd))*surveyEach
+	}
+	n.desk.follows = false
 }
 
 // recorded returns the addresses of the voters in the latest Roster.

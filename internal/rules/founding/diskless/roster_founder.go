@@ -18,12 +18,17 @@ type survey struct {
 	vacant  bool // no cluster that this candidate could join can be running
 	finding string
 
-	parting    Time // of its first one as a last voter that leaves, or 0
-	successors bool
+	elder    raft.NodeID // to which it leaves the founding, or 0
+	deferred Time        // since when it does so, or 0
+
+	parting           Time // of its first one as a last voter that leaves, or 0
+	stays, successors bool // see noteSuccessors
 }
 
 // rest forgets the search for a cluster, since one serves.
-func (s *survey) rest() { s.met, s.silent, s.wary, s.vacant, s.finding = 0, nil, false, false, "" }
+func (s *survey) rest() {
+	*s = survey{foreign: s.foreign, parting: s.parting, stays: s.stays, successors: s.successors}
+}
 
 // surveys reports whether a survey is due.
 func (n *Node) surveys(now Time) bool {
@@ -36,7 +41,7 @@ func (n *Node) surveys(now Time) bool {
 	case n.seat != nil:
 		return now-d.led >= surveyAfter
 	}
-	return n.wish == Stay && (n.leader == "" || !n.led(now))
+	return n.wish == Stay && (!d.follows || now-n.heard > 2*contactMax)
 }
 
 // willing reports whether the candidate may give up its cluster. A term can outlast any shorter time without a leader.
@@ -56,19 +61,17 @@ func (n *Node) Voters() (pods []roster.PodID) {
 	return pods
 }
 
-// Respondents returns whom to ask in a survey, and for how long. It reports false if this candidate leaves the survey to others.
+// Respondents returns whom to ask in a survey, and for how long. It reports false if a leader has appeared meanwhile.
 func (n *Node) Respondents(now Time, pods []roster.Pod) (addrs []string, limit Time, ok bool) {
-	d, ahead := &n.desk, 0
+	d := &n.desk
+	if d.listedAt = now; !n.surveys(now) {
+		return nil, 0, false
+	}
 	addrs = d.recorded()
 	for _, p := range pods {
 		if p.Addr != "" && !p.Ended && p.PodID != n.Pod.ID {
-			addrs, ahead = append(addrs, p.Addr), ahead+rank(p.Marked && !p.Leaving && p.UID < n.Pod.ID.UID)
+			addrs = append(addrs, p.Addr)
 		}
-	}
-	n.crowd = len(addrs)
-	if due := max(d.survey.asked, d.led) + Time(min(ahead-surveyorsMax+1, surveyorsMax))*surveyEveryMax; n.seat == nil && now < due {
-		d.quiet = due
-		return nil, 0, false
 	}
 	limit, d.survey.asked = min(max((now-d.led)/8, answerMin), answerMax), now
 	if left := d.pledgeAt() + 1 - now; n.seat != nil && left > limit && left < 3*limit {
@@ -85,10 +88,12 @@ func (n *Node) Surveyed(now Time, date int64, pods []roster.Pod, replies []Reply
 	if !n.surveys(max(now, d.quiet)) {
 		return nil // a leader has appeared
 	}
-	d.quiet = now + min(max((now-d.led)/16, surveyEveryMin), surveyEveryMax)
+	if d.quiet = now + min(max((now-d.led)/16, surveyEveryMin), surveyEveryMax); n.seat == nil {
+		d.quiet = max(d.quiet, now+Time(len(replies))*surveyEach)
+	}
 	s := n.evidence(now, pods, replies)
 	if n.leads(now) {
-		d.quiet = now + surveyAfter
+		d.quiet = now + min(max(now-cmp.Or(d.survey.parting, now), surveyEveryMin), surveyAfter)
 		n.noteSuccessors(now, s, replies)
 		return nil
 	}
@@ -99,12 +104,37 @@ func (n *Node) Surveyed(now Time, date int64, pods []roster.Pod, replies []Reply
 	o := s.Obstacle()
 	d.survey.vacant, d.survey.finding = isVacant(o, s, replies), explainObstacle(o, s, replies)
 	if o.Cause != roster.None || n.seat != nil || !fitToFound(n.Card(now)) || !s.Exists(s.Self) {
+		d.survey.elder = 0
+		return nil
+	}
+	if n.defers(now, replies) {
 		return nil
 	}
 	n.unseat()
 	r, _ := s.Found(n.podCard(now).Voter, n.Pod.TTL, n.revision, date)
 	n.guest, d.claim = false, &r
 	return &r
+}
+
+// defers reports whether a candidate that has restarted leaves the founding to an older one, for a while. A founder is the
+// only voter until it serves. So one that keeps crashing would otherwise block the others, and found again at each start.
+func (n *Node) defers(now Time, replies []Reply) bool {
+	s, age := &n.desk.survey, now-n.started+seniority
+	before := s.elder
+	s.elder = 0
+	for _, r := range replies {
+		if p := r.Card.Pod; p != nil && fitToFound(r.Card) && r.Card.Age > age {
+			s.elder, age = p.ID, r.Card.Age
+		}
+	}
+	restarted := !n.Pod.First || slices.Contains(n.Voters(), n.Pod.ID)
+	if s.deferred = cmp.Or(s.deferred, now); !restarted || now-s.deferred >= patience {
+		s.elder = 0
+	}
+	if s.elder != before {
+		n.desk.quiet = now // the next survey tells that candidate
+	}
+	return s.elder != 0
 }
 
 func fitToFound(c Card) bool { return c.Able && !c.Ails && c.Wish == Stay }
@@ -141,6 +171,9 @@ func (n *Node) evidence(now Time, pods []roster.Pod, replies []Reply) *roster.Su
 // Safety does not rest on this rule.
 func (n *Node) pledges(now Time, s *roster.Survey, replies []Reply) bool {
 	own := &n.desk.survey
+	if n.seat != nil && s.Obstacle().Cause == roster.None {
+		return true // the others' ends have already ended the cluster
+	}
 	if !hasMajority(replies, func(_, c *Card) bool { return !c.Ails }) {
 		own.met = 0
 	} else if own.met = cmp.Or(own.met, now); now-own.met < patience || hasMajority(replies, agrees) {

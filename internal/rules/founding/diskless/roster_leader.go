@@ -75,12 +75,23 @@ func (n *Node) votersOf(c *raft.Configuration) (voters []roster.Voter) {
 	return voters
 }
 
-// sizeAmong returns how many of some candidates are to vote. With a roster both of two do, since either can then begin again alone.
+// sizeAmong returns how many of some candidates are to vote.
 func (n *Node) sizeAmong(candidates int) int {
-	if n.Pod != nil && candidates == 2 {
+	if candidates == 2 && n.pairs() {
 		return 2
 	}
 	return n.size()
+}
+
+// pairs reports whether a lone voter takes a second one. With a roster, either of two can begin again alone. But the
+// crash of either ends their cluster, so a version that is being deployed must not get that vote at once.
+func (n *Node) pairs() bool {
+	for _, r := range n.office.reports {
+		if r.Pod != nil && r.Wish == Stay && (r.Pod.Template == n.desk.template || r.Age >= probation) {
+			return true
+		}
+	}
+	return false
 }
 
 // backed returns the latest time since which a majority has answered the leader, or 0.
@@ -119,10 +130,7 @@ func (n *Node) Sole() raft.NodeID {
 // expectsPod reports whether a last voter that leaves has yet to record that it is the last, or sees a pod that may succeed it.
 func (n *Node) expectsPod(now Time) bool {
 	d, s := &n.desk, &n.desk.survey
-	if !d.reads(now) {
-		return false // no successor could be recorded
-	}
-	return n.unrecorded(now) || s.parting == 0 || s.successors
+	return s.successors || now-d.readAt <= 2*lookEvery && (n.unrecorded(now) || s.parting == 0 || !s.stays && now-s.parting < creationMax)
 }
 
 // noteSuccessors records whether a pod is starting that is to replace this one. One that
@@ -132,10 +140,10 @@ func (n *Node) noteSuccessors(now Time, s *roster.Survey, replies []Reply) {
 	if own.parting == 0 {
 		own.parting = now
 	}
-	stays := slices.ContainsFunc(s.Pods, func(p roster.Pod) bool { return p.PodID == s.Self && !p.Leaving })
-	own.successors = !stays && slices.ContainsFunc(s.Pods, func(p roster.Pod) bool {
+	own.stays = slices.ContainsFunc(s.Pods, func(p roster.Pod) bool { return p.PodID == s.Self && !p.Leaving })
+	own.successors = !own.stays && slices.ContainsFunc(s.Pods, func(p roster.Pod) bool {
 		useless := slices.Contains(s.Foreign, p.Addr) || slices.ContainsFunc(replies, func(r Reply) bool {
-			return r.Addr == p.Addr && (r.Card.Wish != Stay || r.Card.Ails)
+			return r.Addr == p.Addr && (r.Card.Wish != Stay || r.Card.Ails || r.Distrusted)
 		})
 		return p.Marked && !p.Ended && !p.Leaving && !useless && (p.Machine != "" || now-own.parting < schedulingMax)
 	})

@@ -12,7 +12,7 @@ var ownPod = roster.Pod{PodID: roster.PodID{Name: "a", UID: "1"}, Addr: "a:7", M
 // inPod returns a candidate that has read a Roster.
 func inPod(r roster.Roster) *Node {
 	n := NewNode(Settings{Pod: &PodSettings{ID: ownPod.PodID, TTL: 2, First: true}}, 100, 1)
-	n.Listed(1, nil, ownPod.Addr)
+	n.Placed(1, ownPod, ownPod.Addr)
 	n.Read(1, r, 0)
 	return n
 }

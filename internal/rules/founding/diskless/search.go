@@ -96,6 +96,7 @@ func (n *Node) Errand(now Time) Errand {
 		return Errand{Purpose: Follow, To: []string{n.leader}}
 	}
 	n.leader = ""
+	n.searches(now)
 	var to []string
 	for _, m := range n.view.Config.Members { // the learners may have replaced all voters
 		if m.PeerAddr != n.search.left {
@@ -153,7 +154,7 @@ func (n *Node) Done(e Errand, replies []Reply) {
 		}
 	case Call:
 		for _, r := range replies {
-			if n.office.called(r); r.Foreign {
+			if n.office.called(r); r.Foreign || r.Distrusted {
 				n.record(r.Addr, Sighting{Wish: Leave, At: n.heard}) // it has no use for this cluster
 			}
 		}

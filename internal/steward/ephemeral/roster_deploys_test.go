@@ -1,0 +1,66 @@
+package ephemeral_test
+
+import (
+	"testing"
+	"time"
+
+	"veche/internal/dev/testbed"
+)
+
+// Goal: a new version that keeps crashing costs one or two replicas nothing, and its vote does not stay behind.
+func TestRoster_FailedDeploy(t *testing.T) {
+	for _, replicas := range []int{1, 2} {
+		onKubernetes(t, replicas, func(w *workload, pods []*testbed.Member) {
+			bad := w.create(testbed.Pod{Template: "bad"})
+			for range 2 {
+				w.AwaitReady(w.start(bad))
+				bad.Kill()
+				w.foundsNothing(4 * time.Second)
+			}
+			w.settle(pods...)
+			pods[0].MustHave("kept", "yes")
+		})
+	}
+}
+
+// Goal: a pod that crashes again soon after its restart has not made itself the only voter.
+func TestRoster_OlderPodFounds(t *testing.T) {
+	onKubernetes(t, 2, func(w *workload, pods []*testbed.Member) {
+		w.Pass(5 * time.Second)
+		pods[1].Kill()
+		pods[1].Start()
+		w.Pass(2 * time.Second)
+		pods[1].Kill()
+		w.electsWithin(pods[0], 0, usualWait)
+	})
+}
+
+// Goal: a slow API server only delays a founding.
+func TestRoster_SlowKubernetes(t *testing.T) {
+	onKubernetes(t, 2, func(w *workload, pods []*testbed.Member) {
+		w.k.Delay(3 * time.Second)
+		w.lose(pods[1])
+		w.electsWithin(pods[0], usualWait, 25*time.Second)
+	})
+}
+
+// Goal: a Raft election makes no candidate list the pods, and pods that have not started do not delay a waking one.
+func TestRoster_ManyPods(t *testing.T) {
+	onKubernetes(t, 8, func(w *workload, pods []*testbed.Member) {
+		w.Pass(1700 * time.Millisecond)
+		lists, leader := w.k.Requests("list pods"), w.Leader()
+		leader.Kill()
+		if w.settle(w.Others(leader)...); w.k.Requests("list pods") != lists {
+			w.Errorf("the pods were listed %d times", w.k.Requests("list pods")-lists)
+		}
+		for _, m := range pods {
+			if w.k.DeletePod(m); m.Runs() {
+				m.Kill()
+			}
+		}
+		for range 25 {
+			w.create(testbed.Pod{})
+		}
+		w.electsWithin(w.start(w.create(testbed.Pod{})), usualWait, 3500*time.Millisecond)
+	})
+}
