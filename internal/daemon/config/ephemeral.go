@@ -167,7 +167,7 @@ func (c *Config) checkBySeeds() (err error) {
 func (c *Config) checkByList() (err error) {
 	if c.Peers, err = c.parsePeers(c.InitialCluster); err != nil {
 		if !strings.ContainsAny(c.InitialCluster, "=,") {
-			return cli.Usagef("--peers: %v; if that name lists all candidates, write dns:%s", err, c.InitialCluster)
+			return cli.Usagef("--peers: %v; if that name lists all candidates, write dns:%s; on Kubernetes, write kubernetes:LEASE:PORT", err, c.InitialCluster)
 		}
 		return cli.Usagef("--peers: %v", err)
 	}

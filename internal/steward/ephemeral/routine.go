@@ -17,7 +17,7 @@ type routine struct{ slog.Handler }
 // routineTexts are parts of those messages.
 var routineTexts = []string{
 	"knows that the configuration in entry", "memory is limited", "the disk is limited", "peer connected", "peer not reached",
-	"earlier releases cannot read the data", "this server knows no leader",
+	"earlier releases cannot read the data", "this server knows no leader", "stopped without transferring leadership",
 }
 
 // Handle implements slog.Handler.
@@ -26,7 +26,7 @@ func (h routine) Handle(ctx context.Context, r slog.Record) error {
 		r.Level = slog.LevelDebug
 	}
 	r.Attrs(func(a slog.Attr) bool {
-		if text := a.Value.String(); a.Key == "err" && strings.HasPrefix(text, host.ErrRemoved.Error()) || a.Key == "reason" && text == transport.RefusedReceiver.String() {
+		if text := a.Value.String(); a.Key == "err" && strings.HasPrefix(text, host.ErrRemoved.Error()) || a.Key == "reason" && (text == transport.RefusedReceiver.String() || text == transport.RefusedCluster.String()) {
 			r.Level = slog.LevelDebug
 		}
 		return true

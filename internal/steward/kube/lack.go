@@ -14,7 +14,7 @@ type Lack struct{ What, YAML string }
 func (l *Lack) Error() string { return l.What + ": " + l.YAML }
 
 const (
-	byApplying = "; give this to kubectl apply -f"
+	byApplying = "; pipe this YAML into kubectl apply -f -"
 	byPatching = "; add this to the workload, as with kubectl patch -p"
 )
 

@@ -102,7 +102,7 @@ func (n *Node) Surveyed(now Time, date int64, pods []roster.Pod, replies []Reply
 		s = n.evidence(now, pods, replies)
 	}
 	o := s.Obstacle()
-	d.survey.vacant, d.survey.finding = isVacant(o, s, replies), explainObstacle(o, s, replies)
+	d.survey.vacant, d.survey.finding = isVacant(o, s, replies), explainObstacle(o, s, replies, now-d.led)
 	if o.Cause != roster.None || n.seat != nil || !fitToFound(n.Card(now)) || !s.Exists(s.Self) {
 		d.survey.elder = 0
 		return nil

@@ -17,7 +17,7 @@ func (n *Node) podState(now Time) (State, string) {
 		return Starting, "this candidate has founded a cluster, and waits " + seconds(n.begun-now) + " more, until any earlier master has ended"
 	case d.failure != "":
 		return Stuck, "this candidate knows no leader, and cannot use Kubernetes: " + d.failure
-	case d.survey.finding != "" && now-d.led >= contactMax:
+	case d.survey.finding != "" && (n.heard != 0 || now-d.led >= patience):
 		return Stuck, d.survey.finding
 	case d.known.Term == 0 && !d.known.Blank() && now-d.led < contactMax:
 		return Starting, cmp.Or(d.survey.finding, "the pod "+d.known.Voters[0].Pod.Name+" has founded a cluster, and waits until any earlier master has ended")
@@ -31,8 +31,14 @@ func (n *Node) podState(now Time) (State, string) {
 const byForce = ". Mend or delete these pods. If their machine is lost, make sure that it is off, and then use kubectl delete pod --force; " +
 	"a pod that still runs after that may have a second master"
 
-// explainObstacle returns why a founding waits, what to do, and at what risk.
-func explainObstacle(o roster.Obstacle, s *roster.Survey, replies []Reply) string {
+// explainObstacle returns why a founding waits, and after some time what to do and at what risk.
+func explainObstacle(o roster.Obstacle, s *roster.Survey, replies []Reply, waited Time) string {
+	advice := byForce
+	if at := slices.IndexFunc(replies, func(r Reply) bool { return r.Foreign || r.Distrusted }); at >= 0 {
+		advice = ". The candidate at " + replies[at].Addr + " has other settings, so finish the deploy, or roll it back: " + replies[at].Error
+	} else if waited < patience {
+		advice = "" // the pods are probably starting
+	}
 	var silent []string
 	for _, name := range o.Pods {
 		if !slices.ContainsFunc(s.Answers, func(a roster.Answer) bool { return a.Pod.Name == name }) {
@@ -47,9 +53,9 @@ func explainObstacle(o roster.Obstacle, s *roster.Survey, replies []Reply) strin
 	case o.Cause == roster.Foreign:
 		return "no cluster is founded while candidates with other settings may have one; finish the deploy, or roll it back. They are in " + few(silent)
 	case o.Cause == roster.Silent:
-		return "a new cluster needs an answer from each pod that may have a steward; waiting for " + few(silent) + byForce
+		return "a new cluster needs an answer from each pod that may have a steward; waiting for " + few(silent) + advice
 	case o.Cause == roster.Majority && silent != nil:
-		return "the cluster has no leader here, and cannot begin again while a majority of its voters may run; waiting for " + few(silent) + byForce
+		return "the cluster has no leader here, and cannot begin again while a majority of its voters may run; waiting for " + few(silent) + advice
 	case o.Cause != roster.None:
 		return "the voters in " + few(o.Pods) + " run, but have no leader; check that they reach each other and the API server"
 	}
