@@ -3,6 +3,7 @@
 package kubernetes
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -156,7 +157,12 @@ func resetLease(flags ...string) func(*trial) time.Duration {
 		return a.unbroken(func() {
 			a.write(edit{`(?s)^.*(apiVersion: coordination.*?)---.*`, "$1"})
 			a.scale(a.replicas + 1)
-			out := a.must(append([]string{"replace", "-f", "application.yaml", "-o", "yaml"}, flags...)...)
+			var out string
+			a.Await(func(context.Context) (err error) { // it conflicts if the leader writes at that moment
+				out, err = a.kubectl(append([]string{"replace", "-f", "application.yaml", "-o", "yaml"}, flags...)...)
+				a.Notef("kubectl replace has printed %q", out)
+				return err
+			})
 			if !strings.Contains(out, "kind: Lease") || strings.Contains(out, "veche/roster") {
 				a.Errorf("the Lease was not reset:\n%s", out)
 			}
