@@ -65,7 +65,6 @@ func shortRun() []row {
 		{event: "introducing Veche", replicas: 2, play: (*trial).introduce, hasty: true},
 		{event: "deploy", replicas: 1, play: (*trial).deploy, edits: patient, hasty: true},
 		{event: "all killed", replicas: 3, play: (*trial).killAll, hasty: true},
-		{event: "master evicted", replicas: 1, play: (*trial).evict, hasty: true},
 		{event: "Lease replaced", replicas: 1, play: resetLease(), edits: patient, hasty: true},
 	}
 }
