@@ -195,7 +195,7 @@ spec: {%s}
 	add("steward-sidecar", "", plain+", initContainers: [{name: veche, image: app, command: [sh, -c, 'veche elect --peers dns:app:7000 job']}]")
 	c.give("create --validate=false", manifest.String())
 	pods := slices.DeleteFunc(c.list(), func(p roster.Pod) bool { return p.Template != "old/old" })
-	if len(pods) != 104 || slices.ContainsFunc(pods, func(p roster.Pod) bool { return p.Marked != strings.HasPrefix(p.Name, "steward") }) {
+	if len(pods) != 104 || slices.ContainsFunc(pods, func(p roster.Pod) bool { return (p.Marked || p.Hinted) != strings.HasPrefix(p.Name, "steward") }) {
 		c.Errorf("the list has %d pods: %+v", len(pods), pods)
 	}
 }

@@ -87,6 +87,9 @@ func (c *Client) describe(p *pod) roster.Pod {
 	if uid, hash := p.controller().UID, p.hash(); uid != "" && hash != "" {
 		d.Template = uid + "/" + hash // without a hash, the template may have changed in place
 	}
+	for _, in := range slices.Concat(p.Spec.Containers, p.Spec.InitContainers) {
+		d.Hinted = d.Hinted || !d.Marked && slices.Contains(in.Ports, struct{ ContainerPort int }{int(c.port)})
+	}
 	containers := slices.Concat(p.Status.ContainerStatuses, p.Status.InitContainerStatuses)
 	for _, s := range containers {
 		d.Reborn = d.Reborn || s.RestartCount > 0 && len(containers) > 1
@@ -103,11 +106,11 @@ func (c *Client) describe(p *pod) roster.Pod {
 	return d
 }
 
-// showsSteward reports whether a container has the peer port, or a value of --peers with it.
+// showsSteward reports whether a container has a value of --peers with the peer port.
 func (c *Client) showsSteward(in container) bool {
 	words := slices.Concat(in.Command, in.Args)
 	for _, variable := range in.Env {
 		words = append(words, variable.Value)
 	}
-	return slices.ContainsFunc(words, c.peers.MatchString) || slices.Contains(in.Ports, struct{ ContainerPort int }{int(c.port)})
+	return slices.ContainsFunc(words, c.peers.MatchString)
 }

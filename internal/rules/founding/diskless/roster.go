@@ -235,8 +235,11 @@ func (n *Node) searches(now Time) {
 	n.desk.follows = false
 }
 
-// recorded returns the addresses of the voters in the latest Roster.
+// recorded returns the addresses of the voters in the latest Roster, unless they have stopped.
 func (d *desk) recorded() (addrs []string) {
+	if d.known.Closed {
+		return nil
+	}
 	for _, v := range d.known.All() {
 		addrs = append(addrs, v.Addr)
 	}

@@ -141,6 +141,10 @@ func fitToFound(c Card) bool { return c.Able && !c.Ails && c.Wish == Stay }
 
 // evidence returns a Survey, and remembers the signs of a cluster that no Roster records.
 func (n *Node) evidence(now Time, pods []roster.Pod, replies []Reply) *roster.Survey {
+	pods = slices.Clone(pods)
+	for i, p := range pods { // a guard for those who move from DNS without deploying the label first
+		pods[i].Marked = p.Marked || p.Hinted && !slices.ContainsFunc(replies, func(r Reply) bool { return r.Addr == p.Addr && r.Refused })
+	}
 	own, s := &n.desk.survey, &roster.Survey{Roster: n.desk.read, Pods: pods, Self: n.Pod.ID}
 	for _, r := range replies { // an address may have passed to another deployment
 		if p := r.Card.Pod; p != nil && (s.Exists(p.Pod) || p.Epoch != 0 && p.Epoch == n.desk.known.Epoch || slices.Contains(n.Voters(), p.Pod)) {

@@ -108,3 +108,14 @@ func TestRoster_RestartWithoutKubernetes(t *testing.T) {
 		t.Error(n.desk.survey.finding)
 	}
 }
+
+// Goal: an older pod that only declares the peer port delays a first start while it is silent, but not if nothing listens there.
+func TestRoster_DeclaredPort(t *testing.T) {
+	old := roster.Pod{PodID: roster.PodID{Name: "b", UID: "2"}, Addr: "b:7", Machine: "m", Hinted: true}
+	for _, refused := range []bool{true, false} {
+		r := inPod(roster.Roster{}).Surveyed(2, 5000, []roster.Pod{ownPod, old}, []Reply{{Addr: old.Addr, Refused: refused}})
+		if (r != nil) != refused || r != nil && r.Wait != 0 {
+			t.Errorf("if the connection is refused: %v, the candidate writes %+v", refused, r)
+		}
+	}
+}

@@ -14,6 +14,7 @@ type Pod struct {
 	Machine  string // empty while it is not scheduled, and so has never run
 	Template string // equal for pods that were made from the same template; may be empty
 	Marked   bool   // it may have a steward, as its label or its specification shows
+	Hinted   bool   // it is not Marked, but declares the peer port
 	Ended    bool   // its containers have stopped for good
 	Leaving  bool   // it is being deleted
 	Reborn   bool   // one of several containers has restarted, so another one may hold a term that its steward knows nothing of
