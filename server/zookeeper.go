@@ -23,6 +23,11 @@ type ZooKeeper struct {
 	Address, TLSAddress string
 	// TimeoutMin and TimeoutMax limit the session timeouts that are granted; 0 selects 2 s and 40 s.
 	TimeoutMin, TimeoutMax time.Duration
+	// RequestBytes limits the size of a request, as jute.maxbuffer does. It is from 1 KiB to 31 MiB; 0 selects 1,048,575.
+	// The MaxCommandBytes of every member's Raft must be 1 MiB higher.
+	RequestBytes int
+	// ClientConns, unless it is 0, limits the connections of one address, as maxClientCnxns does.
+	ClientConns int
 	// SuperDigest, unless it is empty, is the digest identity NAME:HASH that passes every ACL.
 	SuperDigest string
 	// SuperUsers of SASL, and the owner of a certificate with SuperSubject, unless that is empty, pass every ACL too.
@@ -46,11 +51,13 @@ func (s *Server) connectZooKeeper(panics *service.Panics, clock func() time.Dura
 		return errors.New("the port for ZooKeeper needs a Node from FromHost")
 	case z.TimeoutMin != 0 && z.TimeoutMin < zkapi.TimeoutFloor, z.TimeoutMax < 0, z.TimeoutMax > zkapi.TimeoutCeiling, z.ReapEvery < 0:
 		return errors.New("a time for ZooKeeper is out of range")
+	case z.RequestBytes != 0 && z.RequestBytes < zkapi.FrameFloor, z.RequestBytes > zkapi.FrameCeiling, z.ClientConns < 0:
+		return errors.New("a limit for ZooKeeper is out of range")
 	}
 	s.zooKeeperMux = listen.NewMux(s.cfg.Keys.ListenClients(z.Listener), s.slots, listen.HandshakeMax)
 	s.zooKeeperMux.Raw, s.zooKeeperMux.Roles = true, z.RequireAuth
 	s.zooKeeper = zkapi.New(zkapi.Config{
-		Settings: zkapi.Settings{TimeoutMin: z.TimeoutMin, TimeoutMax: z.TimeoutMax, Logins: z.logins(), ReapEvery: z.ReapEvery},
+		Settings: zkapi.Settings{TimeoutMin: z.TimeoutMin, TimeoutMax: z.TimeoutMax, FrameMax: z.RequestBytes, ClientConnsMax: z.ClientConns, Logins: z.logins(), ReapEvery: z.ReapEvery},
 		Service:  s.service, Memory: s.memory, Panics: panics, Clock: clock, Running: s.running, Log: s.cfg.Log, Version: s.cfg.Version,
 	})
 	return nil

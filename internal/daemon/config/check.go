@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"veche/internal/daemon/cli"
+	"veche/internal/protocols/zkapi"
 	"veche/internal/sys/endpoint"
 	"veche/raft"
 	"veche/server"
@@ -174,6 +175,10 @@ func (c *Config) checkTimes() error {
 }
 
 func (c *Config) checkSizes() error {
+	if z := &c.ZooKeeper; z.maxBuffer > zkapi.FrameCeiling {
+		c.warn("--zookeeper-max-buffer is lowered to 31MiB, since larger requests delay all others", "given", z.maxBuffer.String())
+		z.maxBuffer = zkapi.FrameCeiling
+	}
 	if c.RequestBytes > server.RequestBytesMax { // etcd takes any size
 		c.warn("--max-request-bytes is lowered to 32MiB, since larger requests delay all others", "given", c.RequestBytes.String())
 		c.RequestBytes = server.RequestBytesMax

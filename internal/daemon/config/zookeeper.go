@@ -17,6 +17,7 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/protocols/jaas"
 	"veche/internal/protocols/zkapi"
+	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
 	"veche/server"
 )
@@ -29,6 +30,8 @@ type zooKeeperSettings struct {
 	timeout     cli.TimeRange
 	superDigest string
 	reapEvery   time.Duration
+	maxBuffer   cli.ByteSize
+	clientConns int
 
 	listenTLS, jaas          string
 	superUsers, superSubject string
@@ -41,6 +44,9 @@ func (z *zooKeeperSettings) flags(fs *pflag.FlagSet) {
 	fs.StringVar(&z.listen, listenZooKeeper, "", "addresses for ZooKeeper's clients, as host:port, comma-separated; they have no TLS")
 	fs.StringVar(&z.listenTLS, listenZooKeeperTLS, "", "more such addresses, with TLS and the keys of the client port")
 	fs.Var(&z.timeout, "zookeeper-session-timeout", "range of the session timeouts that are granted; at least 500ms")
+	z.maxBuffer = zkwire.FrameMax
+	fs.Var(&z.maxBuffer, "zookeeper-max-buffer", "largest request of a ZooKeeper client, as jute.maxbuffer; at most 31MiB")
+	fs.IntVar(&z.clientConns, "zookeeper-max-client-connections", 0, "most connections of one address to this member, as maxClientCnxns; 0 sets no limit")
 	fs.StringVar(&z.superDigest, "zookeeper-super-digest", "", "digest identity that passes every ACL, as NAME:HASH")
 	fs.StringVar(&z.superUsers, "zookeeper-super-sasl", "", "users of --zookeeper-jaas that pass every ACL, comma-separated")
 	fs.StringVar(&z.superSubject, "zookeeper-super-x509", "", "subject of the certificate that passes every ACL, like CN=admin,O=prod")
@@ -57,6 +63,10 @@ func (z *zooKeeperSettings) check() error {
 		return cli.Usagef("--zookeeper-session-timeout is %v; it must lie within %v-%v", &z.timeout, zkapi.TimeoutFloor, zkapi.TimeoutCeiling)
 	case z.superDigest != "" && len(sum) != sha1.Size:
 		return cli.Usagef("--zookeeper-super-digest must be NAME:HASH, where HASH is the output of: printf NAME:PASSWORD | openssl sha1 -binary | base64")
+	case z.maxBuffer < zkapi.FrameFloor:
+		return cli.Usagef("--zookeeper-max-buffer must be at least 1KiB, like 4MiB")
+	case z.clientConns < 0:
+		return cli.Usagef("--zookeeper-max-client-connections must be a positive number, or 0 for no limit")
 	case z.reapEvery <= 0:
 		return cli.Usagef("--zookeeper-container-delay must be a positive time, like 1m")
 	}
@@ -68,6 +78,7 @@ func (z *zooKeeperSettings) For(l net.Listener, addresses map[string]string) ser
 	all := server.ZooKeeper{
 		Listener: l, Address: addresses[listenZooKeeper], TLSAddress: addresses[listenZooKeeperTLS],
 		TimeoutMin: z.timeout.Min, TimeoutMax: z.timeout.Max, ReapEvery: z.reapEvery,
+		RequestBytes: int(z.maxBuffer), ClientConns: z.clientConns,
 		SuperDigest: z.superDigest, SuperUsers: cli.SplitList(z.superUsers), SuperSubject: z.superSubject, RequireAuth: z.requireAuth,
 	}
 	if z.users != nil {

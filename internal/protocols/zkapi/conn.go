@@ -39,7 +39,7 @@ func (c *conn) serve() {
 			c.cfg.Panics.Log("port", "zookeeper", cause)
 		}
 	}()
-	c.in = input{socket: c.socket, memory: c.cfg.Memory}
+	c.in = input{socket: c.socket, memory: c.cfg.Memory, limit: c.cfg.FrameMax}
 	defer c.in.release()
 	defer c.hub.Remove(&c.client)
 	defer c.release()

@@ -15,6 +15,7 @@ import (
 	"veche/internal/protocols/zkconn"
 	"veche/internal/service"
 	"veche/internal/service/listen"
+	"veche/internal/state/zkwire"
 	"veche/store"
 )
 
@@ -22,6 +23,10 @@ import (
 type Settings struct {
 	// TimeoutMin and TimeoutMax limit the session timeouts that are granted; 0 selects the default.
 	TimeoutMin, TimeoutMax time.Duration
+	// FrameMax limits the bytes of a request, up to FrameCeiling; 0 selects zkwire.FrameMax.
+	FrameMax int
+	// ClientConnsMax, unless it is 0, limits the connections of one address.
+	ClientConnsMax int
 	// Logins say who can log in, and who must.
 	Logins zkauth.Rules
 	// ReapEvery replaces a minute as the time for which an emptied container stays. Tests use it.
@@ -54,6 +59,8 @@ type Front struct {
 	traffic  traffic
 	caughtUp atomic.Bool // it has been level with a leader since its start
 
+	addresses addresses
+
 	mu         sync.Mutex           // guards: all below
 	warned     map[string]time.Time // when each reason for a refusal was last logged
 	spares     int                  // sessions that were opened in a full store
@@ -64,12 +71,14 @@ type Front struct {
 func New(cfg Config) *Front {
 	cfg.TimeoutMin, cfg.TimeoutMax = cmp.Or(cfg.TimeoutMin, DefaultTimeoutMin), cmp.Or(cfg.TimeoutMax, DefaultTimeoutMax)
 	cfg.ReapEvery = cmp.Or(cfg.ReapEvery, reapEvery)
+	cfg.FrameMax = cmp.Or(cfg.FrameMax, zkwire.FrameMax)
 	if cfg.Clock == nil {
 		cfg.Clock = host.EagerClock()
 	}
 	f := &Front{cfg: cfg, started: time.Now(), clock: cfg.Clock, hub: zkconn.NewHub(new(sync.Mutex)), warned: map[string]time.Time{}}
 	f.renewer = newRenewer(cfg.Service)
 	cfg.Service.FollowTree(f.hub)
+	f.warnOfFrameLimit()
 	return f
 }
 

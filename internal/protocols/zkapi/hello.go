@@ -33,6 +33,9 @@ func (c *conn) greet() bool {
 	}
 	defer stop()
 	command := commandFor(&hello, timeout)
+	if !c.countAddress(command.Session) {
+		return false
+	}
 	var w zkwire.Writer
 	if command.Verb != znode.Open || !c.login.Due() {
 		w.Hello(hello, false)

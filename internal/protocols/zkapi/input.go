@@ -15,6 +15,7 @@ import (
 type input struct {
 	socket *listen.Conn
 	memory *listen.Memory
+	limit  int // Settings.FrameMax
 
 	buf    []byte         // what has arrived
 	used   int            // by the frames that were returned last
@@ -96,7 +97,7 @@ func (in *input) requests(all []zkwire.Request, heard func()) (_ []zkwire.Reques
 	in.buf, in.used = in.buf[:copy(in.buf, in.buf[in.used:])], 0
 	for {
 		rest := in.buf[in.used:]
-		switch n := zkwire.FrameLength(rest); {
+		switch n := zkwire.FrameLengthUpTo(rest, frameLimit(in.limit, in.memory)); {
 		case n < 0:
 			in.memory.Refusals.Add(listen.LimitFrameSize, in.socket.From.Addr)
 			return all, false

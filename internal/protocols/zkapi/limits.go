@@ -11,6 +11,11 @@ const (
 	DefaultTimeoutMin, DefaultTimeoutMax = 2 * time.Second, 40 * time.Second
 	TimeoutFloor, TimeoutCeiling         = 500 * time.Millisecond, 24 * time.Hour
 
+	// FrameFloor and FrameCeiling are the range of Settings.FrameMax. A request and its client's identities must fit into a command of 32 MiB.
+	FrameFloor, FrameCeiling = 1 << 10, 31 << 20
+	// framePart is the part of the memory for requests that one frame may take, as for etcd's clients.
+	framePart = 2
+
 	// helloBytesMax limits the first frame, which comes before any memory is charged.
 	helloBytesMax = 1 << 10
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -116,6 +117,9 @@ func (m *Mux) Serve() error {
 // add finds a slot for the connection, and starts to read its first bytes.
 func (m *Mux) add(c net.Conn) {
 	conn := &Conn{Conn: c, owner: m}
+	if at, ok := c.RemoteAddr().(*net.TCPAddr); ok {
+		conn.IP = at.AddrPort().Addr().Unmap()
+	}
 	conn.Open, conn.cancel = context.WithCancel(context.Background())
 	_ = c.SetReadDeadline(time.Now().Add(m.timeout))
 	limitUnsent(c)
@@ -258,6 +262,7 @@ func (m *Mux) Close() error {
 type Conn struct {
 	net.Conn
 	owner  *Mux
+	IP     netip.Addr      // of the client; not valid for a unix socket
 	Open   context.Context // ends when the connection is closed
 	cancel context.CancelFunc
 	first  []byte // already received, to be returned by Read

@@ -21,6 +21,7 @@ const (
 	LimitRequestMemory  Limit = "request_memory"
 	LimitRequestSize    Limit = "request_size"
 	LimitFrameSize      Limit = "zookeeper_frame_size"
+	LimitClientConns    Limit = "zookeeper_client_connections"
 	LimitBacklog        Limit = "zookeeper_events"
 	LimitStalledRequest Limit = "stalled_request"
 	LimitAnswerMemory   Limit = "response_memory"
@@ -51,7 +52,8 @@ var Limits = map[Limit]string{
 	LimitRequests:       "too many requests are in progress, or wait for the leader",
 	LimitRequestMemory:  "the memory for requests is full" + moreMemory,
 	LimitRequestSize:    "a request is too large; see --max-request-bytes",
-	LimitFrameSize:      "a ZooKeeper client has sent a frame of 1 MiB or more, and was disconnected",
+	LimitFrameSize:      "a ZooKeeper client has sent too large a request, and was disconnected; see --zookeeper-max-buffer",
+	LimitClientConns:    "an address has too many connections; see --zookeeper-max-client-connections",
 	LimitBacklog:        "a ZooKeeper client has left too many events unread, and was disconnected",
 	LimitStalledRequest: "a request has stopped arriving",
 	LimitAnswerMemory:   "no memory for a response became free in time" + moreMemory,

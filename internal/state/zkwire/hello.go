@@ -37,12 +37,15 @@ func (w *Writer) Hello(h Hello, ofClient bool) {
 
 // FrameLength returns the length of the frame that begins b, with the four bytes that state it, or 0 if those have
 // not arrived. It is negative if the frame exceeds FrameMax.
-func FrameLength(b []byte) int {
+func FrameLength(b []byte) int { return FrameLengthUpTo(b, FrameMax) }
+
+// FrameLengthUpTo is FrameLength with another limit.
+func FrameLengthUpTo(b []byte, limit int) int {
 	r := Reader{Rest: b}
 	switch n := r.Int(); {
 	case r.Bad:
 		return 0
-	case n < 0 || n > FrameMax:
+	case n < 0 || int(n) > limit:
 		return -1
 	default:
 		return 4 + int(n)

@@ -1,6 +1,6 @@
 package zkwire
 
-// FrameMax limits the frames of clients, as ZooKeeper's jute.maxbuffer does by default.
+// FrameMax is the default limit for the frames of clients, as of ZooKeeper's jute.maxbuffer.
 const FrameMax = 1<<20 - 1
 
 // An Op is the operation of a request.
