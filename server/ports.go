@@ -11,7 +11,7 @@ import (
 // peerRoutes returns what members ask each other at the peer port.
 func (s *Server) peerRoutes() map[string]http.Handler {
 	all, routes := s.clientRoutes(), map[string]http.Handler{}
-	for _, pattern := range []string{"GET /veche/v1/status", "GET " + api.LookPath, "POST " + api.ChangePath, "POST " + api.TransferPath, laneRoute} {
+	for _, pattern := range []string{"GET /veche/v1/status", "GET " + api.LookPath, "GET " + api.VisitsPath, "POST " + api.ChangePath, "POST " + api.TransferPath, laneRoute} {
 		routes[pattern] = all[pattern]
 	}
 	return routes

@@ -70,6 +70,7 @@ func TestUsers_OverHTTP(t *testing.T) {
 			{r.clientURL("/v3/auth/authenticate"), `{"name":"` + canary + `","password":"ann"}`, 400, 400, 400},
 			{r.clientURL(api.TransferPath), `{}`, 401, 403, 200},
 			{r.clientURL(api.LookPath), "", 401, 403, 200},
+			{r.clientURL(api.VisitsPath), "", 401, 403, 200},
 			{r.monitorURL("/cluster?once"), "", 401, 403, 200},
 			{r.monitorURL("/status"), "", 401, 200, 200},
 			{r.monitorURL("/metrics"), "", 200, 200, 200},

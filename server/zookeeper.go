@@ -28,6 +28,8 @@ type ZooKeeper struct {
 	RequestBytes int
 	// ClientConns, unless it is 0, limits the connections of one address, as maxClientCnxns does.
 	ClientConns int
+	// Commands are further four-letter commands that anybody may send, such as cons and dump; "*" stands for all.
+	Commands []string
 	// SuperDigest, unless it is empty, is the digest identity NAME:HASH that passes every ACL.
 	SuperDigest string
 	// SuperUsers of SASL, and the owner of a certificate with SuperSubject, unless that is empty, pass every ACL too.
@@ -56,9 +58,11 @@ func (s *Server) connectZooKeeper(panics *service.Panics, clock func() time.Dura
 	}
 	s.zooKeeperMux = listen.NewMux(s.cfg.Keys.ListenClients(z.Listener), s.slots, listen.HandshakeMax)
 	s.zooKeeperMux.Raw, s.zooKeeperMux.Roles = true, z.RequireAuth
+	plain, secured := s.zooKeeperAddresses()
 	s.zooKeeper = zkapi.New(zkapi.Config{
-		Settings: zkapi.Settings{TimeoutMin: z.TimeoutMin, TimeoutMax: z.TimeoutMax, FrameMax: z.RequestBytes, ClientConnsMax: z.ClientConns, Logins: z.logins(), ReapEvery: z.ReapEvery},
+		Settings: zkapi.Settings{TimeoutMin: z.TimeoutMin, TimeoutMax: z.TimeoutMax, FrameMax: z.RequestBytes, ClientConnsMax: z.ClientConns, Logins: z.logins(), Commands: z.Commands, ReapEvery: z.ReapEvery},
 		Service:  s.service, Memory: s.memory, Panics: panics, Clock: clock, Running: s.running, Log: s.cfg.Log, Version: s.cfg.Version,
+		Address: plain, TLSAddress: secured,
 	})
 	return nil
 }
@@ -81,16 +85,21 @@ func (s *Server) zooKeeperPort() *monitor.ZooKeeperPort {
 		return nil
 	}
 	z := &s.cfg.ZooKeeper
-	port := &monitor.ZooKeeperPort{Address: z.Address, TLSAddress: z.TLSAddress, Required: z.RequireAuth, Counts: s.zooKeeper.Counts, Figures: s.zooKeeper.Figures}
-	switch {
-	case z.Address != "" || z.TLSAddress != "":
-	case s.cfg.Keys == nil:
-		port.Address = z.Listener.Addr().String()
-	default:
-		port.TLSAddress = z.Listener.Addr().String()
-	}
+	port := &monitor.ZooKeeperPort{Required: z.RequireAuth, Counts: s.zooKeeper.Counts, Figures: s.zooKeeper.Figures, Visit: s.service.Visits().Report}
+	port.Address, port.TLSAddress = s.zooKeeperAddresses()
 	port.Logins = z.RequireAuth || len(z.Users) > 0 || port.TLSAddress != ""
 	return port
+}
+
+func (s *Server) zooKeeperAddresses() (plain, secured string) {
+	switch z := &s.cfg.ZooKeeper; {
+	case z.Address != "" || z.TLSAddress != "":
+		return z.Address, z.TLSAddress
+	case s.cfg.Keys == nil:
+		return z.Listener.Addr().String(), ""
+	default:
+		return "", z.Listener.Addr().String()
+	}
 }
 
 // warnOfOpenTree logs it once if etcd's port is a way around the logins. Only a leader knows whether users are enabled.

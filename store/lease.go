@@ -110,8 +110,9 @@ func (w *writer) endLease(id Lease) (keys int) {
 			w.s.present.delete(kv.Key, forever)
 		}
 	}
+	timeout := w.s.SessionTimeout(int64(id))
 	w.s.dropSession(id)
-	return keys + w.s.znodes.EndSession(int64(id))
+	return keys + w.s.znodes.ExpireSession(int64(id), int64(timeout))
 }
 
 // A LeaseStatus describes a lease.

@@ -19,6 +19,12 @@ const treeMagic = "VSTR\x07"
 // Tree returns the tree of ZooKeeper's nodes, or nil if there never was a session. It is for Veche's own packages.
 func (s *Store) Tree() *znode.Tree { return s.znodes }
 
+// SessionTimeout returns the timeout of a session of the tree. It is for Veche's own packages.
+func (s *Store) SessionTimeout(id int64) Time {
+	e, _ := s.sessions.byID.Get(session{id: Lease(id)})
+	return e.ttl
+}
+
 // EncodeTree appends a command for the tree to dst. It is for Veche's own packages.
 func EncodeTree(dst []byte, c *znode.Command) []byte {
 	return c.Append(append(dst, commandVersion, byte(treeKind(c))))

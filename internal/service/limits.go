@@ -124,3 +124,12 @@ const (
 
 // spaceWarnings are the parts of a limit at which the log warns, in percent.
 var spaceWarnings = [...]int64{80, 95}
+
+// Limits of the log of ZooKeeper's sessions.
+const (
+	// expiryBacklogMax limits the lines that wait for the log, each of which takes expiryBytes and its paths.
+	// That is 100,000 sessions with a short path each.
+	expiryBacklogMax, expiryBytes = 16 << 20, 128
+	// expiryPathShown limits a path in such a line, in runes.
+	expiryPathShown = 200
+)

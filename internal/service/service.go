@@ -76,6 +76,7 @@ type Service struct {
 	renewals   renewals
 	inLog      logRenewals
 	warden     *warden
+	visits     *Visits
 	watches    *watch.Hub
 	pages      pageCounts
 	valueTurns *semaphore.Weighted // see inTurn
@@ -93,6 +94,7 @@ func New(cfg Config) *Service {
 	cfg.Node.View(func(sm host.StateMachine) { s.room, s.operations = &sm.(*Machine).room, &sm.(*Machine).operations })
 	cfg.Node.View(func(sm host.StateMachine) { s.memory, s.disk = &sm.(*Machine).memory, sm.(*Machine).disk })
 	cfg.Node.View(func(sm host.StateMachine) { s.auth, s.warden = &sm.(*Machine).auth, sm.(*Machine).warden })
+	cfg.Node.View(func(sm host.StateMachine) { s.visits = sm.(*Machine).visits })
 	s.inLog.wake = make(chan struct{}, 1)
 	s.live, _ = cfg.Node.(LiveNode)
 	s.watches = newWatchHub(s)
@@ -106,6 +108,7 @@ func (s *Service) Run() {
 	all.Go(func() { s.renewals.run(s.cfg.Running, s.carryOut) })
 	all.Go(func() { s.inLog.run(s.cfg.Running, s.carryOutInLog) })
 	all.Go(s.watches.Run)
+	all.Go(func() { s.visits.expiries.run(s.cfg.Running, s.cfg.Log) })
 	all.Wait()
 }
 

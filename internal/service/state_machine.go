@@ -34,13 +34,14 @@ type Machine struct {
 	lost   bool // the store is not whole, since a snapshot or a value could not be read
 
 	follower atomic.Pointer[TreeFollower] // nil without a port for ZooKeeper
+	visits   *Visits
 
 	cloning sync.Mutex // held by a reader that clones the store
 }
 
 // NewMachine returns a Machine with an empty store.
 func NewMachine() *Machine {
-	m := &Machine{store: store.New(), feed: watch.NewFeed(), warden: newWarden()}
+	m := &Machine{store: store.New(), feed: watch.NewFeed(), warden: newWarden(), visits: newVisits()}
 	m.room = room{machine: m, loan: new(memory.Loan), began: time.Now(), wake: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
 	m.memory.unclaimed = new(unclaimedResults)
 	m.room.note(m.store)
@@ -76,6 +77,7 @@ func (m *Machine) Apply(e host.Entry) any {
 	m.checkMemory(e, m.room.note(m.store))
 	m.auth.note(m.store)
 	m.warden.applied(m.store, e, res)
+	m.visits.applied(m.store.Tree(), res.Tree, e.Index <= m.uncounted) // before the follower closes connections
 	if f := m.follower.Load(); f != nil && res.Tree != nil {
 		(*f).Applied(res.Tree)
 	}
@@ -182,6 +184,7 @@ func (m *Machine) replace(s *store.Store) {
 	m.room.measure(0) // the transfer has written files
 	m.auth.note(m.store)
 	m.warden.restored(m.store)
+	m.visits.restored(m.store.Tree())
 	m.feed.Notify()
 }
 

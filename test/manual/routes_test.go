@@ -53,6 +53,7 @@ var purposes = map[string]string{
 	"/status":                   "The same as `/veche/v1/status`.",
 	"/v3beta/":                  "The same as `/v3/`: each path below has the right of its method.",
 	"/veche/v1/change":          "Changes the members, for `veche member` and `veche skip`.",
+	"/veche/v1/sessions":        "This member's part of `/zookeeper/sessions`, for the other members.",
 	"/veche/v1/look":            "This member's part of `/cluster`, for the other members.",
 	"/veche/v1/status":          "The state of this member as JSON, for `veche status`. With `?examine` the members first test their disks.",
 	"/veche/v1/lane":            "A life lane of a steward and its application. Its orderly end revokes their client lease.",

@@ -64,7 +64,7 @@ func TestFigures_FollowTheRequests(t *testing.T) {
 			got["open_file_descriptor_count"] < 5 || got["open_file_descriptor_count"] > got["max_file_descriptor_count"] {
 			bed.Errorf("after a request that has waited for %v ms, mntr has %v", waited, got)
 		}
-		want := fmt.Sprintf("Zookeeper version: 3.9.0-veche\nClients:\n\nLatency min/avg/max: %v/%.3f/%v\nReceived: 6\nSent: 7\nConnections: 1\nOutstanding: 0\nZxid: 0x4\nMode: observer\nNode count: 5\n",
+		want := fmt.Sprintf("Zookeeper version: 3.9.0-veche, built on 01/01/1970 00:00 GMT\nClients:\n\nLatency min/avg/max: %v/%.3f/%v\nReceived: 6\nSent: 7\nConnections: 1\nOutstanding: 0\nZxid: 0x4\nMode: observer\nNode count: 5\n",
 			got["min_latency"], got["avg_latency"], got["max_latency"])
 		if stat := fourLetters(bed, "tcp", learner.ZooKeeperAddr(), "stat"); stat != want {
 			bed.Errorf("stat is answered with %q, want %q", stat, want)

@@ -224,6 +224,9 @@ func TestRequireAuth_EtcdsPortNeedsUsers(t *testing.T) {
 	if got := page(""); !strings.Contains(got, "only an operator") || strings.Contains(got, "for members") {
 		t.Errorf("without users the page is %s", got)
 	}
+	if got := pageAt(bed, n1.ClientAddr()+"/veche/v1/sessions"); !strings.Contains(got, "only an operator") {
+		t.Errorf("without users the addresses are %s", got)
+	}
 
 	users, ctx := pb.NewAuthClient(n1.Conn()), t.Context()
 	must(users.UserAdd(ctx, &pb.AuthUserAddRequest{Name: "root", Password: "secret"}))

@@ -27,6 +27,7 @@ const listenZooKeeper, listenZooKeeperTLS = "listen-zookeeper", "listen-zookeepe
 // zooKeeperSettings are those of the port for ZooKeeper's clients.
 type zooKeeperSettings struct {
 	listen      string
+	commands    string
 	timeout     cli.TimeRange
 	superDigest string
 	reapEvery   time.Duration
@@ -47,6 +48,7 @@ func (z *zooKeeperSettings) flags(fs *pflag.FlagSet) {
 	z.maxBuffer = zkwire.FrameMax
 	fs.Var(&z.maxBuffer, "zookeeper-max-buffer", "largest request of a ZooKeeper client, as jute.maxbuffer; at most 31MiB")
 	fs.IntVar(&z.clientConns, "zookeeper-max-client-connections", 0, "most connections of one address to this member, as maxClientCnxns; 0 sets no limit")
+	fs.StringVar(&z.commands, "zookeeper-commands", "", "further four-letter commands that anybody may send, like cons,dump,wchs; * allows all")
 	fs.StringVar(&z.superDigest, "zookeeper-super-digest", "", "digest identity that passes every ACL, as NAME:HASH")
 	fs.StringVar(&z.superUsers, "zookeeper-super-sasl", "", "users of --zookeeper-jaas that pass every ACL, comma-separated")
 	fs.StringVar(&z.superSubject, "zookeeper-super-x509", "", "subject of the certificate that passes every ACL, like CN=admin,O=prod")
@@ -81,6 +83,7 @@ func (z *zooKeeperSettings) For(l net.Listener, addresses map[string]string) ser
 		RequestBytes: int(z.maxBuffer), ClientConns: z.clientConns,
 		SuperDigest: z.superDigest, SuperUsers: cli.SplitList(z.superUsers), SuperSubject: z.superSubject, RequireAuth: z.requireAuth,
 	}
+	all.Commands = cli.SplitList(z.commands)
 	if z.users != nil {
 		all.Users = z.users.Users
 	}
@@ -113,6 +116,7 @@ var spacedSubject = regexp.MustCompile(`(^|[^\\][,+])( +[\w.]+ *=|[\w.]+( +=|= )
 // checkZooKeeperLogins reads the JAAS file, and checks that the login settings are consistent with it and with the keys.
 func (c *Config) checkZooKeeperLogins() error {
 	z := &c.ZooKeeper
+	c.noteZooKeeperCommands()
 	if err := c.readJAAS(); err != nil {
 		return cli.Usagef("--zookeeper-jaas %s: %v", z.jaas, err)
 	}
@@ -132,6 +136,19 @@ func (c *Config) checkZooKeeperLogins() error {
 		return cli.Usagef("--zookeeper-require-auth would refuse every client: name users with --zookeeper-jaas, or take certificates at --%s, with --tls or --trusted-ca-file", listenZooKeeperTLS)
 	}
 	return nil
+}
+
+// noteZooKeeperCommands only warns of unknown commands, since ZooKeeper starts with any list.
+func (c *Config) noteZooKeeperCommands() {
+	s := zkapi.Settings{Commands: cli.SplitList(c.ZooKeeper.commands)}
+	for _, word := range s.Commands {
+		if !zkapi.ServesCommand(word) {
+			c.warn("--zookeeper-commands has a command that is not served", "command", word)
+		}
+	}
+	if c.ZooKeeper.requireAuth && (s.Allows("cons") || s.Allows("dump") || s.Allows("wchc") || s.Allows("wchp")) {
+		c.warn("--zookeeper-commands shows sessions to clients without a login, despite --zookeeper-require-auth")
+	}
 }
 
 func (c *Config) readJAAS() error {

@@ -8,6 +8,7 @@ import (
 	"veche/host"
 	"veche/internal/protocols/zkauth"
 	"veche/internal/protocols/zkconn"
+	"veche/internal/service"
 	"veche/internal/service/listen"
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
@@ -20,6 +21,8 @@ type conn struct {
 	socket *listen.Conn
 	client zkconn.Client
 	login  zkauth.Login
+	visit  *service.Visit // nil before it has a session
+	tally  tally
 	in     input
 	out    output
 	stay   func() bool // undoes closeIfRefused; nil before that
@@ -46,6 +49,7 @@ func (c *conn) serve() {
 	if !c.greet() {
 		return
 	}
+	defer c.leave()
 	var requests []zkwire.Request
 	for ok := true; ok && c.send(); {
 		requests, ok = c.in.requests(requests[:0], c.heard)
@@ -69,7 +73,7 @@ func (c *conn) send() bool {
 // handle handles requests in turn, and reports whether the connection goes on.
 func (c *conn) handle(requests []zkwire.Request) bool {
 	arrived := time.Now()
-	c.traffic.received.Add(int64(len(requests)))
+	c.countRequests(len(requests), arrived)
 	defer func() {
 		if len(requests) > 0 {
 			c.traffic.settled.Add(int64(len(requests)))
@@ -104,7 +108,7 @@ func (c *conn) handle(requests []zkwire.Request) bool {
 			return false
 		}
 		closed := requests[0].Op == zkwire.OpClose
-		c.traffic.answer(n, time.Since(arrived))
+		c.countReplies(n, &requests[n-1], arrived)
 		if requests = requests[n:]; closed || c.queued() > freeBytes/2 && !c.send() {
 			return false
 		}

@@ -14,5 +14,6 @@
 //	renewer.go   renewing the sessions of all connections
 //	identity.go  logins, and what is refused without one
 //	lobby.go     a new client that must log in before it gets a session
-//	words.go     the four-letter commands
+//	words.go     the four-letter commands; words_lists.go has their long answers
+//	tally.go     what those show of a connection
 package zkapi

@@ -16,6 +16,7 @@ import (
 type traffic struct {
 	received, sent atomic.Int64 // requests; replies and events
 	settled        atomic.Int64 // requests that were answered, or whose connection has ended
+	forgotten      atomic.Int64 // received before the latest reset
 	syncs          atomic.Int64 // that wait for the leader
 
 	answered, micros  atomic.Int64 // the requests, and the sum of their latencies
@@ -47,6 +48,19 @@ func (t *traffic) outstanding() int64 {
 	return t.received.Load() - settled
 }
 
+// requests returns how many were received since the latest reset.
+func (t *traffic) requests() int64 {
+	forgotten := t.forgotten.Load() // first, as above
+	return t.received.Load() - forgotten
+}
+
+func (t *traffic) reset() {
+	t.forgotten.Store(t.received.Load())
+	for _, n := range []*atomic.Int64{&t.sent, &t.micros, &t.answered, &t.shortest, &t.longest} {
+		n.Store(0)
+	}
+}
+
 // figures is a list of them.
 type figures []api.Figure
 
@@ -66,7 +80,7 @@ func (f *Front) Figures() []api.Figure {
 	all := figures{{Name: "avg_latency", Value: mean, Help: "Mean milliseconds from the arrival of a ZooKeeper request until its reply is ready, since the start."}}
 	all.add("max_latency", most, "The longest of the times in avg_latency, in whole milliseconds.")
 	all.add("min_latency", least, "The shortest of the times in avg_latency, in whole milliseconds.")
-	all.count("packets_received", f.traffic.received.Load(), "Requests of ZooKeeper's clients, with their pings.")
+	all.count("packets_received", f.traffic.requests(), "Requests of ZooKeeper's clients, with their pings.")
 	all.count("packets_sent", f.traffic.sent.Load(), "Replies and events for ZooKeeper's clients.")
 	all.add("num_alive_connections", int64(connections), "Connections of this member that hold a ZooKeeper session.")
 	all.add("outstanding_requests", f.traffic.outstanding(), "ZooKeeper requests that were read, and have no reply yet.")

@@ -27,6 +27,8 @@ type Settings struct {
 	FrameMax int
 	// ClientConnsMax, unless it is 0, limits the connections of one address.
 	ClientConnsMax int
+	// Commands are the four-letter commands that are answered besides those that always are; "*" stands for all.
+	Commands []string
 	// Logins say who can log in, and who must.
 	Logins zkauth.Rules
 	// ReapEvery replaces a minute as the time for which an emptied container stays. Tests use it.
@@ -43,6 +45,8 @@ type Config struct {
 	Running context.Context
 	Log     *slog.Logger
 	Version string
+	// Address and TLSAddress list the addresses without and with TLS, comma-separated.
+	Address, TLSAddress string
 	// Clock, if not nil, replaces that of the machine.
 	Clock func() time.Duration
 }
@@ -53,7 +57,7 @@ type Front struct {
 	clock   func() time.Duration
 	hub     *zkconn.Hub
 	renewer renewer
-	address net.Addr
+	lists   listen.Budget // counts the lists of watches and nodes that are being sent
 
 	started  time.Time
 	traffic  traffic
@@ -76,6 +80,7 @@ func New(cfg Config) *Front {
 		cfg.Clock = host.EagerClock()
 	}
 	f := &Front{cfg: cfg, started: time.Now(), clock: cfg.Clock, hub: zkconn.NewHub(new(sync.Mutex)), warned: map[string]time.Time{}}
+	f.lists.Max, f.lists.Minor = listsMax, 1
 	f.renewer = newRenewer(cfg.Service)
 	cfg.Service.FollowTree(f.hub)
 	f.warnOfFrameLimit()
@@ -90,7 +95,6 @@ func (f *Front) Serve(l net.Listener) error {
 	var all sync.WaitGroup
 	defer all.Wait()
 	defer stop()
-	f.address = l.Addr()
 	all.Go(func() { f.renewer.run(ctx) })
 	all.Go(func() { f.reap(ctx) })
 	all.Go(func() { f.expire(ctx) })

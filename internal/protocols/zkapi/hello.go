@@ -20,7 +20,7 @@ import (
 func (c *conn) greet() bool {
 	record, word, ok := c.in.first()
 	if word != "" {
-		c.sayLast([]byte(c.answerWord(c.socket.Open, word)))
+		c.answerWord(word)
 	}
 	hello, wellFormed := zkwire.ParseHello(record)
 	if !ok || !wellFormed || !c.closeIfRefused() || !c.identify() {
@@ -59,7 +59,7 @@ func (c *conn) greet() bool {
 		c.caughtUp.Store(true)
 		c.client.Outlet, c.client.Who = c, c.login.Who
 		c.queue(w.Bytes, false)
-		c.cfg.Service.View(func(s *store.Store) { ok = c.hub.Add(s.Tree(), &c.client) })
+		c.cfg.Service.View(func(s *store.Store) { ok = c.enter(s.Tree()) })
 	}
 	return ok && err == nil
 }

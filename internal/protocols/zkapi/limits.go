@@ -37,6 +37,11 @@ const (
 	// warnEvery is how often the log repeats why clients are refused, at most.
 	warnEvery = time.Minute
 
+	// listsMax limits the lists of watches and nodes that are sent at a time. Each has a buffer, and may keep a few deleted paths.
+	listsMax = 4
+	// rowsAtOnce is how many sessions or nodes dump reads while no command is applied.
+	rowsAtOnce = 512
+
 	// peerSilenceMax is for how long a silent member counts as a follower in mntr, unless the election timeout is longer.
 	peerSilenceMax = 2 * raft.Second
 

@@ -91,7 +91,7 @@ func (c *conn) Notify(change *znode.Change) {
 		}
 		o.events, o.backlog = o.events+size, o.backlog+size
 	}
-	c.traffic.sent.Add(1)
+	c.countEvent()
 	if o.bytes = w.Bytes; !o.sender {
 		o.sender = true
 		go c.flush()

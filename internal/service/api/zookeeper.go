@@ -1,5 +1,10 @@
 package api
 
+import (
+	"strconv"
+	"strings"
+)
+
 // TreeReport describes ZooKeeper's tree.
 type TreeReport struct {
 	Nodes      int   `json:"nodes"` // with the four that every tree has; 0 before the first session
@@ -65,6 +70,8 @@ type ChildRow struct {
 type SessionPage struct {
 	Rows []SessionRow `json:"rows,omitempty"`
 	Next string       `json:"next,omitempty"` // as in a NodePage
+	// Unanswered names the members whose clients are missing.
+	Unanswered []string `json:"unanswered,omitempty"`
 }
 
 // A SessionRow is a session.
@@ -74,4 +81,36 @@ type SessionRow struct {
 	// Nodes are its first ephemeral nodes that a client without an identity finds from the root.
 	Nodes []string `json:"nodes,omitempty"`
 	More  bool     `json:"more,omitempty"` // it has further ones that such a client finds
+	// Client is its latest connection, which was made to Member. It is nil if no member that has answered knows that.
+	Client     *VisitReport `json:"client,omitempty"`
+	Member     string       `json:"member,omitempty"`
+	Attachment int64        `json:"-"` // of that connection
+}
+
+// VisitsPath is where a member serves its VisitsReport to the others.
+const VisitsPath = "/veche/v1/sessions"
+
+// A VisitsReport has those of some sessions whose latest connection was made to one member.
+type VisitsReport struct {
+	ID        ID                      `json:"id"`
+	Cluster   string                  `json:"cluster"`
+	Protected bool                    `json:"protected,omitempty"` // users are enabled
+	Visits    map[string]*VisitReport `json:"visits"`              // by session
+}
+
+// A VisitReport describes such a connection.
+type VisitReport struct {
+	Address    string `json:"address"`
+	Attachment int64  `json:"attachment"` // its number among the connections of the session
+	Closed     bool   `json:"closed,omitempty"`
+	SilentMS   int64  `json:"silent_ms"` // since its latest request
+}
+
+// SessionName writes the id of a session as ZooKeeper does. An imported one may be negative, but gets no sign.
+func SessionName(id int64) string { return "0x" + strconv.FormatUint(uint64(id), 16) }
+
+// ParseSession reads a SessionName, with or without its prefix.
+func ParseSession(name string) (int64, error) {
+	id, err := strconv.ParseUint(strings.TrimPrefix(name, "0x"), 16, 64)
+	return int64(id), err
 }

@@ -147,6 +147,7 @@ var rights = map[string]right{
 	"GET /veche/v1/status":     forReaders.and(anyUser),
 	"GET /metrics":             forReaders.and(open),
 	"GET " + api.LookPath:      forMembers,
+	"GET " + api.VisitsPath:    forMembers,
 	"POST " + api.ChangePath:   forOperators,
 	"POST " + api.TransferPath: forOperators,
 	"POST " + api.LanePath:     forWriters.and(byKeys),

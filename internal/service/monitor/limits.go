@@ -39,6 +39,8 @@ const (
 	// which treeOwnedShown are searched for a session. TreeNameShown and TreeDataShown limit a name and a node's data, in bytes.
 	TreeRows, treeOwnedShown     = 100, 5
 	TreeNameShown, TreeDataShown = 1 << 10, 4 << 10
+	// treeOwnedOfOne replaces treeOwnedShown for the session that was asked for.
+	treeOwnedOfOne = 50
 )
 
 // Limits of health checks, metrics and events.

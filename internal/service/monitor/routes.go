@@ -11,6 +11,7 @@ import (
 func (s *Monitor) ClientRoutes() map[string]http.Handler {
 	routes := s.healthRoutes()
 	routes["GET "+api.LookPath] = http.HandlerFunc(s.serveLook)
+	routes["GET "+api.VisitsPath] = http.HandlerFunc(s.serveVisits)
 	return routes
 }
 

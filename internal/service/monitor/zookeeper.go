@@ -10,6 +10,8 @@ type ZooKeeperPort struct {
 	// Counts returns the numbers of its connections that hold a session, and of their watches.
 	Counts  func() (connections, watches int)
 	Figures func() []api.Figure
+	// Visit returns nil unless the latest connection of a session was made to this port.
+	Visit func(session int64) *api.VisitReport
 }
 
 const etcdSnapshotsWarning = "etcdctl snapshot save gets etcd's format from it, which leaves out ZooKeeper's nodes; use veche backup"

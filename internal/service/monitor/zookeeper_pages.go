@@ -3,10 +3,9 @@ package monitor
 import (
 	"cmp"
 	"encoding/hex"
-	"fmt"
+	"math"
 	"net/http"
 	"path"
-	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -19,47 +18,57 @@ import (
 	"veche/store"
 )
 
-// The dashboard shows ZooKeeper's tree and sessions a page at a time. It shows nothing that a client without an identity could not read.
+// The dashboard shows ZooKeeper's tree and sessions a page at a time. It shows no node that a client without an identity could not read.
 
 // serveNodes serves GET /zookeeper/nodes?path=PATH&from=NAME.
 func (s *Monitor) serveNodes(w http.ResponseWriter, r *http.Request) {
-	s.servePage(w, func(st *store.Store) (any, bool) {
-		return nodePage(st.Tree(), cmp.Or(r.FormValue("path"), "/"), r.FormValue("from"))
-	})
+	var p api.NodePage
+	if s.readPage(w, func(st *store.Store) (found bool) {
+		p, found = nodePage(st.Tree(), cmp.Or(r.FormValue("path"), "/"), r.FormValue("from"))
+		return found
+	}) {
+		api.WriteJSON(w, http.StatusOK, p)
+	}
 }
 
 // serveSessions serves GET /zookeeper/sessions?from=ID.
 func (s *Monitor) serveSessions(w http.ResponseWriter, r *http.Request) {
-	from, err := strconv.ParseUint(strings.TrimPrefix(cmp.Or(r.FormValue("from"), "0"), "0x"), 16, 63)
+	from, err := api.ParseSession(cmp.Or(r.FormValue("from"), api.SessionName(math.MinInt64)))
 	if err != nil {
 		api.WriteJSON(w, http.StatusBadRequest, api.NewErrorBody(uint32(codes.InvalidArgument), "from must be the id of a session, in hexadecimal"))
 		return
 	}
-	s.servePage(w, func(st *store.Store) (any, bool) { return sessionPage(st, int64(from)), true })
+	var p api.SessionPage
+	if s.readPage(w, func(st *store.Store) bool { p = sessionPage(st, from); return true }) {
+		s.addClients(r.Context(), &p)
+		api.WriteJSON(w, http.StatusOK, p)
+	}
 }
 
-func (s *Monitor) servePage(w http.ResponseWriter, read func(*store.Store) (page any, found bool)) {
+// showsTree reports whether this member shows its tree and its clients. Otherwise it sends the refusal.
+func (s *Monitor) showsTree(w http.ResponseWriter) bool {
 	if s.cfg.Service.State().Replaying { // the rest of the log may enable authentication, or change an ACL
 		api.WriteJSON(w, http.StatusServiceUnavailable, api.NewErrorBody(uint32(codes.Unavailable), "this member is replaying its log"))
-		return
+		return false
 	}
 	if port := s.cfg.ZooKeeper; port != nil && port.Required && s.trustsAll() { // a client without an identity reads nothing then
 		api.WriteJSON(w, http.StatusForbidden, api.NewErrorBody(uint32(codes.PermissionDenied),
 			"with --zookeeper-require-auth, only an operator sees the tree; enable users, or use --tls"))
-		return
+		return false
 	}
-	var page any
-	var found bool
-	s.cfg.Service.ViewClone(func(st *store.Store) {
-		if st.Tree() != nil {
-			page, found = read(st)
-		}
-	})
+	return true
+}
+
+// readPage calls read with a store that has a tree. If it returns false, it has sent an error.
+func (s *Monitor) readPage(w http.ResponseWriter, read func(*store.Store) (found bool)) (found bool) {
+	if !s.showsTree(w) {
+		return false
+	}
+	s.cfg.Service.ViewClone(func(st *store.Store) { found = st.Tree() != nil && read(st) })
 	if !found {
 		api.WriteJSON(w, http.StatusNotFound, api.NewErrorBody(uint32(codes.NotFound), "there is no such node, or no tree"))
-		return
 	}
-	api.WriteJSON(w, http.StatusOK, page)
+	return found
 }
 
 func isPublic(n *znode.Node) bool { return n.ACL.Allows(nil, zkwire.PermRead) }
@@ -96,12 +105,10 @@ func summaryOf(n *znode.Node) api.NodeSummary {
 	stat := n.Stat()
 	s := api.NodeSummary{Bytes: stat.Length, Children: stat.Children, TTLMS: n.TTL(), Container: n.IsContainer()}
 	if stat.Owner != 0 {
-		s.Session = sessionName(stat.Owner)
+		s.Session = api.SessionName(stat.Owner)
 	}
 	return s
 }
-
-func sessionName(id int64) string { return fmt.Sprintf("%#x", id) }
 
 // aclTexts writes the first entries of an ACL as ZooKeeper's shell reads them.
 func aclTexts(list []zkwire.ACL) (texts []string, cut bool) {
@@ -142,11 +149,16 @@ func sessionPage(s *store.Store, from int64) (p api.SessionPage) {
 	t := s.Tree()
 	for id := range t.SessionsFrom(from) {
 		if len(p.Rows) == TreeRows {
-			p.Next = sessionName(id)
+			p.Next = api.SessionName(id)
 			break
 		}
 		lease, _ := s.LeaseStatus(store.Lease(id))
-		row, tried := api.SessionRow{ID: sessionName(id), TimeoutS: lease.TTL}, 0
+		session, _ := t.Session(id)
+		shown := treeOwnedShown
+		if id == from {
+			shown = treeOwnedOfOne
+		}
+		row, tried := api.SessionRow{ID: api.SessionName(id), TimeoutS: lease.TTL, Attachment: session.Attachment}, 0
 		for at := range t.Owned(id, "") {
 			if tried++; tried > TreeRows {
 				break
@@ -154,7 +166,7 @@ func sessionPage(s *store.Store, from int64) (p api.SessionPage) {
 			if len(at) > TreeNameShown || !isFoundFromRoot(t, at) {
 				continue
 			}
-			if row.More = len(row.Nodes) == treeOwnedShown; row.More {
+			if row.More = len(row.Nodes) == shown; row.More {
 				break
 			}
 			row.Nodes = append(row.Nodes, at)

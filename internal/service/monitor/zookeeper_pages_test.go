@@ -66,7 +66,7 @@ func TestTreePages_ShowNothingProtected(t *testing.T) {
 	if open := pages["/open"]; !slices.Equal(pages["/"].Rows, want) || open.Data != "plain" || !slices.Equal(open.ACL, []string{"digest:ann:x:rwcda", "world:anyone:ra"}) {
 		t.Errorf("the nodes are %+v", pages)
 	}
-	if got := fmt.Sprint(sessions.Rows); got != "[{0x1 4 [/open] false}]" {
+	if got := fmt.Sprint(sessions.Rows); got != "[{0x1 4 [/open] false <nil>  1}]" {
 		t.Errorf("the sessions are %s", got)
 	}
 }
@@ -110,5 +110,22 @@ func TestTreePages_ShowDataAsTextOrHex(t *testing.T) {
 		if p, _ := nodePage(treeOf(t, 1, creation("/a", data, 0)).Tree(), "/a", ""); p.Data != want.Data || p.Hex != want.Hex || p.DataCut != want.DataCut {
 			t.Errorf("%.20q is shown as %.20q of %d bytes, hex %v, cut %v", data, p.Data, len(p.Data), p.Hex, p.DataCut)
 		}
+	}
+}
+
+// Goal: a page has the latest connection of a session, and none that a member shows only to users if its own reader is none.
+func TestTreePages_AllowForMembersThatAreBehind(t *testing.T) {
+	report := func(attachment int64, protected bool) *api.VisitsReport {
+		return &api.VisitsReport{Protected: protected, Visits: map[string]*api.VisitReport{"0x1": {Attachment: attachment}}}
+	}
+	p := sessionPage(treeOf(t, 1), 0)
+	mergeVisits(&p, "latest", report(2, false), false)
+	mergeVisits(&p, "behind", report(1, false), false)
+	mergeVisits(&p, "guarded", report(3, true), false)
+	if p.Rows[0].Member != "latest" || !slices.Equal(p.Unanswered, []string{"guarded"}) {
+		t.Errorf("the page is %+v", p)
+	}
+	if mergeVisits(&p, "guarded", report(3, true), true); p.Rows[0].Member != "guarded" {
+		t.Errorf("a user's page is %+v", p)
 	}
 }

@@ -18,9 +18,22 @@ func (t *Tree) ChildrenFrom(path, from string) func(yield func(string, *Node) bo
 	}
 }
 
-// SessionsFrom yields the ids of the sessions in order, from one on.
+// SessionsFrom yields the ids of the sessions in order, from one on. It accepts nil.
 func (t *Tree) SessionsFrom(from int64) func(yield func(int64) bool) {
 	return func(yield func(int64) bool) {
-		t.sessions.Ascend(Session{ID: from}, func(s Session) bool { return yield(s.ID) })
+		t.orEmpty().sessions.Ascend(Session{ID: from}, func(s Session) bool { return yield(s.ID) })
+	}
+}
+
+// EphemeralsFrom yields the owners and paths of the ephemeral nodes in order, from one on. It accepts nil.
+func (t *Tree) EphemeralsFrom(session int64, path string) func(yield func(int64, string) bool) {
+	return func(yield func(int64, string) bool) {
+		t.orEmpty().owned.Ascend(ownership{session, path}, func(o ownership) bool {
+			if o.owner == 0 { // the emptied containers
+				t.EphemeralsFrom(1, "")(yield)
+				return false
+			}
+			return yield(o.owner, o.path)
+		})
 	}
 }

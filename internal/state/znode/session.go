@@ -78,6 +78,31 @@ func (t *Tree) EndSession(id int64) (nodes int) {
 	return len(paths)
 }
 
+// An Expiry describes a session that has timed out.
+type Expiry struct {
+	Session, Zxid int64
+	Timeout       int64 // in milliseconds
+	Barred        bool  // it could not be resumed; see Raise
+	Nodes         int
+	Paths         []string // of the first expiryPaths nodes
+}
+
+const expiryPaths = 5
+
+// ExpireSession is EndSession for a session that has timed out.
+func (t *Tree) ExpireSession(id, timeout int64) (nodes int) {
+	s, found := t.Session(id)
+	if !found {
+		return 0
+	}
+	x := Expiry{Session: id, Timeout: timeout, Barred: s.Hash == [32]byte{}}
+	t.Owned(id, "")(func(path string) bool { x.Paths = append(x.Paths, path); return len(x.Paths) < expiryPaths })
+	x.Nodes = t.EndSession(id)
+	x.Zxid = t.zxid
+	t.out.Expired = append(t.out.Expired, x)
+	return x.Nodes
+}
+
 // Raise advances the zxid of a tree that was restored or recovered. Its clients remember a history that may be lost, so no
 // session can be resumed. Their nodes stay until the timeout, since a client may not have noticed yet. It accepts nil.
 func (t *Tree) Raise(by int64) {

@@ -12,6 +12,7 @@ type Outcome struct {
 	Changes []Change
 	// Detached are the sessions that have ended, or that a new connection has resumed.
 	Detached []int64
+	Expired  []Expiry
 	// Replies are the frames that answer a Write, unless nobody waits for them.
 	Replies []byte
 	Session Session // that was opened or resumed

@@ -6,7 +6,8 @@ import { size } from "./console.js";
 
 /** @typedef {{bytes: number, children: number, session?: string, ttl_ms?: number, container?: boolean}} Summary */
 /** @typedef {Summary & {name: string, cut?: boolean, protected?: boolean}} Child */
-/** @typedef {{id: string, timeout_s: number, nodes?: string[], more?: boolean}} Session */
+/** @typedef {{address: string, closed?: boolean, silent_ms: number}} Client */
+/** @typedef {{id: string, timeout_s: number, nodes?: string[], more?: boolean, client?: Client, member?: string}} Session */
 /** A page: of the children of a path, or without one of the sessions. "earlier" has the "from" of the pages before it.
  * @typedef {{path?: string, from: string, earlier: string[]}} Place */
 
@@ -93,6 +94,7 @@ export function drawTree() {
   $("tree-page").replaceChildren(
     place.path ? trail(place.path) : "",
     ...body,
+    page?.unanswered ? note(t("live.zk.unanswered", { names: page.unanswered.join(", ") })) : "",
     pager(place, page),
     page
       ? el("p", { className: "hint" }, t("live.zk.hint", { time: at.toLocaleTimeString(lang) }))
@@ -163,14 +165,23 @@ function node(path, n) {
   ];
 }
 
+/** @param {Session} session @returns {string} */
+function connection({ client, member = "" }) {
+  if (!client) return "–";
+  const s = Math.round(client.silent_ms / 1000);
+  return t(client.closed ? "live.zk.disconnected" : "live.zk.connected", { member, s });
+}
+
 /** @param {Session[]} all */
 function sessions(all) {
   return table(
-    ["live.zk.session", "live.zk.timeout", "live.zk.owned"],
+    ["live.zk.session", "live.zk.client", "live.zk.connection", "live.zk.timeout", "live.zk.owned"],
     all.map((s) => [
-      [s.id],
+      [link(s.id, undefined, s.id)],
+      [s.client?.address ?? t("live.zk.unknown")],
+      [connection(s)],
       [t("live.zk.seconds", { s: s.timeout_s })],
-      [...(s.nodes ?? []).flatMap((path) => [link(path, path), " "]), s.more ? "…" : ""],
+      [...(s.nodes ?? []).flatMap((path) => [link(path, path), el("br", {})]), s.more ? "…" : ""],
     ]),
   );
 }
