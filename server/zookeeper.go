@@ -32,6 +32,8 @@ type ZooKeeper struct {
 	Commands []string
 	// SuperDigest, unless it is empty, is the digest identity NAME:HASH that passes every ACL.
 	SuperDigest string
+	// DigestAlgorithm is the hash of digest identities, as Java names it; empty selects SHA-1.
+	DigestAlgorithm string
 	// SuperUsers of SASL, and the owner of a certificate with SuperSubject, unless that is empty, pass every ACL too.
 	SuperUsers   []string
 	SuperSubject string
@@ -46,9 +48,12 @@ type ZooKeeper struct {
 // connectZooKeeper makes the front end for ZooKeeper's clients, if it has a port. They share the slots and the memory of etcd's.
 func (s *Server) connectZooKeeper(panics *service.Panics, clock func() time.Duration) error {
 	z := s.cfg.ZooKeeper
+	_, served := zkauth.Algorithm(z.DigestAlgorithm)
 	switch _, live := s.cfg.Node.(service.LiveNode); {
 	case z.Listener == nil:
 		return nil
+	case !served:
+		return errors.New("the digest algorithm for ZooKeeper is not served")
 	case !live:
 		return errors.New("the port for ZooKeeper needs a Node from FromHost")
 	case z.TimeoutMin != 0 && z.TimeoutMin < zkapi.TimeoutFloor, z.TimeoutMax < 0, z.TimeoutMax > zkapi.TimeoutCeiling, z.ReapEvery < 0:
@@ -69,6 +74,7 @@ func (s *Server) connectZooKeeper(panics *service.Panics, clock func() time.Dura
 
 func (z *ZooKeeper) logins() zkauth.Rules {
 	rules := zkauth.Rules{Required: z.RequireAuth, Users: z.Users}
+	rules.Algorithm, _ = zkauth.Algorithm(z.DigestAlgorithm) // checked
 	for scheme, ids := range map[string][]string{znode.SchemeDigest: {z.SuperDigest}, znode.SchemeSASL: z.SuperUsers, znode.SchemeX509: {z.SuperSubject}} {
 		for _, id := range ids {
 			if id != "" { // a certificate may have an empty subject

@@ -29,3 +29,12 @@ func (s *Store) TreeTimeouts() map[int64]int32 {
 	})
 	return timeouts
 }
+
+// ResumedTimeout returns the timeout of the tree's session whose password has a hash, or 0. It is for Veche's own packages.
+func (s *Store) ResumedTimeout(id int64, hash [32]byte) Time {
+	if own, found := s.znodes.Session(id); !found || own.Hash != hash {
+		return 0
+	}
+	e, _ := s.sessions.byID.Get(session{id: Lease(id)})
+	return e.ttl
+}

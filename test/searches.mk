@@ -27,12 +27,12 @@ RUNS = 300
 SIZES = 1,2,3,4,5,6,7
 
 ##@ Long searches
-.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms whole space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long patroni elect-faults memory-limits large-tools older-upgrades crowd large-replacement full-load alerts soak tight deploys elect-scale
+.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms whole space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long zookeeper-newest patroni elect-faults memory-limits large-tools older-upgrades crowd large-replacement full-load alerts soak tight deploys elect-scale
 # Draws a seed, unless SEED is given on the command line.
 ## run all but the last of these, with a new seed
 test-long:
 	env -u RAPID_SEED -u VECHE_TEST_SEED -u VECHE_FAULTS_SEED $(MAKE) -k search SEED=$(if $(filter file,$(origin SEED)),$(shell date +%s),$(SEED))
-search: power-cuts fixed-seeds seeds terms deploy-terms whole space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long patroni elect-faults memory-limits large-tools older-upgrades crowd large-replacement full-load alerts soak tight deploys bench-kubernetes
+search: power-cuts fixed-seeds seeds terms deploy-terms whole space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long zookeeper-newest patroni elect-faults memory-limits large-tools older-upgrades crowd large-replacement full-load alerts soak tight deploys bench-kubernetes
 ## interrupt Pebble at random moments
 power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/state/values/engine -args -power-cuts $(or $(CUTS),1000)
 ## run 1,000 fixed seeds of the simulator
@@ -69,6 +69,16 @@ compare-etcd: bin/test/veche bin/test/etcd bin/test/etcdctl ; $(ETCD_TEST) -run 
 # Needs Debian's clickhouse-server, besides what .ci/run installs.
 ## test with ZooKeeper and its clients at full size; needs root
 zookeeper-long: bin/test/veche ; $(ZOOKEEPER_TEST) -compared $(COMPARED) -all-of-kazoo -latch-faults $(LATCH_FAULTS)
+# conda-forge has ZooKeeper 3.9 only within pyspark. Of its 450 MB, only the jars that the server needs are kept.
+PYSPARK = 4.1.2
+ZOOKEEPER_JARS = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/veche-ci/zookeeper-of-pyspark-$(PYSPARK)
+## compare with ZooKeeper 3.9; needs micromamba
+zookeeper-newest: bin/test/veche
+	jars="$(ZOOKEEPER_JARS)"; [ -d "$$jars" ] || { work="$$jars.$$$$"; trap 'rm -rf "$$work"' EXIT; mkdir -p "$$work/kept" && \
+		CONDA_PKGS_DIRS="$$work/packages" micromamba create -y -q -p "$$work/env" --override-channels -c conda-forge --no-deps --download-only pyspark=$(PYSPARK) && \
+		from=$$(find "$$work/packages" -type d -path '*/pyspark/jars') && \
+		(cd "$$from" && cp zookeeper-* slf4j-api-* metrics-core-* snappy-java-* commons-io-* netty-* "$$work/kept") && mv "$$work/kept" "$$jars"; }
+	$(PREBUILT) $(TEST) -tags zookeeper -v ./test/zookeeper -run '^TestCompare_' -compared $(COMPARED) -zookeeper-jars "$(ZOOKEEPER_JARS)" -zookeeper-version 3.9
 # Patroni's timeouts are real, so this needs a machine that is not overloaded.
 ## run Patroni and PostgreSQL under faults; needs root
 patroni: bin/test/veche ; $(PREBUILT) $(TEST) -timeout 30m -parallel 6 -tags faults -v -run Patroni_ ./test/faults

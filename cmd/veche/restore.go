@@ -26,7 +26,8 @@ It may be a pipe, or - for standard input.
 
 FILE may also be the dataDir of a stopped ZooKeeper. Its nodes, ACLs and sessions are
 kept, and zxids go on. A member that lags behind one of --zookeeper-other is refused.
-A tar archive of the directory works too.
+A tar archive of the directory works too. With --zookeeper-config, the command prints the
+flags that match zoo.cfg. It lists each setting, ACL and quota that Veche cannot honour.
 
 For several servers, run the same command on each machine, with its own --name and with
 --keep-members or --initial-cluster. Then start them with the command lines that they
@@ -71,6 +72,9 @@ func restoreCommand() *cobra.Command {
 			}
 			r.Dir = filepath.Clean(cmp.Or(r.Dir, r.Name+".veche"))
 			if tree || r.namesEnsemble() {
+				if err := r.zookeeper.ReadSettings(r.File); err != nil {
+					return err
+				}
 				if err := r.CheckApart(r.zookeeper); err != nil {
 					return err
 				}
@@ -108,6 +112,9 @@ func restoreCommand() *cobra.Command {
 	fs.BoolVar(&r.skipHash, "skip-hash-check", false, "take a snapshot of etcd, or a tree of ZooKeeper, although its hash is wrong")
 	fs.StringVar(&r.zookeeper.LogDir, "zookeeper-log-dir", "", "ZooKeeper's dataLogDir (default: the logs are in FILE)")
 	fs.StringArrayVar(&r.zookeeper.Others, "zookeeper-other", nil, "another member of ZooKeeper, as DATADIR or DATADIR:LOGDIR, which must not be ahead; may be repeated")
+	fs.StringVar(&r.zookeeper.Config, "zookeeper-config", "", "that member's zoo.cfg, which is translated into flags of veche serve")
+	fs.StringArrayVar(&r.zookeeper.JVMFlags, "zookeeper-jvm-flags", nil, "a file with the -D flags of ZooKeeper's JVM; may be repeated (default: java.env and the like beside zoo.cfg)")
+	fs.BoolVar(&r.zookeeper.AcceptLoss, "zookeeper-accept-loss", false, "take files of ZooKeeper that lack writes or ACLs, and list each fault")
 	fs.BoolVar(&r.markCompacted, "mark-compacted", false, "as in etcdutl; --bump-revision implies it")
 	fs.Var(&r.ServerMemory, "server-memory", "memory of the server's container or machine, like 2GiB (default: the limits of this command)")
 	fs.BoolVar(&r.SkipDiskCheck, "skip-disk-check", false, "begin although too little space seems free, as on a file system that compresses")
@@ -130,9 +137,10 @@ func (r *restoreCall) isZooKeeper() (bool, error) {
 	return false, nil
 }
 
-// namesEnsemble reports whether flags name further directories of ZooKeeper.
+// namesEnsemble reports whether there are flags that concern only ZooKeeper.
 func (r *restoreCall) namesEnsemble() bool {
-	return r.zookeeper.LogDir != "" || len(r.zookeeper.Others) > 0
+	z := &r.zookeeper
+	return z.LogDir+z.Config != "" || len(z.Others)+len(z.JVMFlags) > 0 || z.AcceptLoss
 }
 
 // fromFile restores a file that is unpacked, in any format. keep is that of fromEtcd.
@@ -141,7 +149,7 @@ func (r *restoreCall) fromFile(ctx context.Context, keep bool) error {
 	case repair.IsArchive(r.Path()):
 		return r.ImportArchive(ctx, r.zookeeper)
 	case r.namesEnsemble():
-		return cli.Usagef("--zookeeper-log-dir and --zookeeper-other go with a directory of ZooKeeper, and %s is a file", r.File)
+		return cli.Usagef("the --zookeeper- flags go with a directory of ZooKeeper, and %s is a file", r.File)
 	case etcdimport.Is(r.Path()):
 		return r.fromEtcd(ctx, keep)
 	}

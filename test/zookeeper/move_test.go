@@ -209,7 +209,7 @@ func TestMoveLong_Page(t *testing.T) {
 		return
 	}
 	const page = "../../docs/zookeeper-move.md"
-	commands, shown := testenv.CodeBlocks(t, page, "sh", 6), testenv.CodeBlocks(t, page, "text", 3)
+	commands, shown := testenv.CodeBlocks(t, page, "sh", 6), testenv.CodeBlocks(t, page, "text", 4)
 	dir, numbers := t.TempDir(), regexp.MustCompile(`(0x|\.)?\d[\da-f._]*( (B|KiB))?`)
 	run := func(script, want string) {
 		t.Helper()
@@ -245,19 +245,20 @@ func TestMoveLong_Page(t *testing.T) {
 		}
 	}
 	hasSample()
-	run(commands[0], "cluster of one")
+	testenv.Check(t, os.Symlink(e[0].dir, filepath.Join(dir, "conf1")))
+	run(commands[0], "Other members can join it.\n"+shown[0])
 	for _, z := range e {
 		z.Kill()
 	}
-	run(commands[1], shown[0])
+	run(commands[1], shown[1])
 	run(commands[1][:strings.Index(commands[1], "\n")+1]+commands[2]+"jobs -p >pids", "")
 	must(connect(t, e[1].port, owner.Hello)).expect(zkwire.OK, set("/app", "written in Veche"))
 	c := must(connect(t, e[1].port, owner.Hello))
 	c.expect(zkwire.OK, digestLogin(ownerCredentials))
 	want = c.subtreeText("/app")
 	hasSample()
-	run(commands[3], shown[1])
-	run(commands[4], shown[2])
+	run(commands[3], shown[2])
+	run(commands[4], shown[3])
 	run("kill -KILL $(cat pids)", "")
 	bed.Until("Veche has ended", func() bool {
 		return !slices.ContainsFunc(ports, func(port string) bool { return srvrOf(port, hang) != "" })

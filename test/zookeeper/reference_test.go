@@ -3,6 +3,7 @@
 package zookeeper
 
 import (
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -22,6 +23,11 @@ var classPath = "/usr/share/java/" + strings.Join([]string{
 	"zookeeper", "zookeeper-jute", "slf4j-api", "slf4j-nop", "metrics-core", "snappy-java", "commons-io", "netty-all", "netty-codec", "netty-resolver",
 	"curator-client", "curator-framework", "curator-recipes", "guava",
 }, ".jar:/usr/share/java/") + ".jar"
+
+var (
+	originalJars    = flag.String("zookeeper-jars", "", "a directory with the jars of another ZooKeeper server than Debian's")
+	originalVersion = flag.String("zookeeper-version", "", "the release, like 3.9, that each ZooKeeper must report")
+)
 
 // superDigest is the identity of super:test.
 const superDigest = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
@@ -71,6 +77,12 @@ func serve(all ...*original) (ports []string) {
 		if !testenv.Await(child.Patience, 50*time.Millisecond, settled) || !z.Process().Runs() {
 			z.t.Fatalf("ZooKeeper does not serve at %s: %.600q", z.port, z.Process().Log.String())
 		}
+		if *originalVersion != "" {
+			line, _, _ := strings.Cut(srvrOf(z.port, child.Patience), "\n")
+			if z.t.Log(line); !strings.HasPrefix(line, "Zookeeper version: "+*originalVersion+".") {
+				z.t.Fatalf("that is not ZooKeeper %s", *originalVersion)
+			}
+		}
 		ports = append(ports, z.port)
 	}
 	return ports
@@ -91,6 +103,9 @@ func srvrOf(address string, limit time.Duration) string {
 
 func (z *original) start() {
 	logging := strings.Replace(classPath, "slf4j-nop", "slf4j-simple", 1)
+	if *originalJars != "" {
+		logging = filepath.Join(*originalJars, "*")
+	}
 	z.Exec("java", "-cp", logging, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
 		"-Dzookeeper.jmx.log4j.disable=true", "-Dzookeeper.DigestAuthenticationProvider.superDigest="+superDigest,
 		"-Dznode.container.checkIntervalMs=86400000", "-Dzookeeper.extendedTypesEnabled=true", "org.apache.zookeeper.server.quorum.QuorumPeerMain", "./zoo.cfg")

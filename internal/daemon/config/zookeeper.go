@@ -1,8 +1,6 @@
 package config
 
 import (
-	"crypto/sha1" //nolint:gosec // only its size
-	"encoding/base64"
 	"errors"
 	"io"
 	"net"
@@ -17,6 +15,7 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/protocols/jaas"
 	"veche/internal/protocols/zkapi"
+	"veche/internal/protocols/zkauth"
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
 	"veche/server"
@@ -30,6 +29,7 @@ type zooKeeperSettings struct {
 	commands    string
 	timeout     cli.TimeRange
 	superDigest string
+	algorithm   string
 	reapEvery   time.Duration
 	maxBuffer   cli.ByteSize
 	clientConns int
@@ -50,6 +50,7 @@ func (z *zooKeeperSettings) flags(fs *pflag.FlagSet) {
 	fs.IntVar(&z.clientConns, "zookeeper-max-client-connections", 0, "most connections of one address to this member, as maxClientCnxns; 0 sets no limit")
 	fs.StringVar(&z.commands, "zookeeper-commands", "", "further four-letter commands that anybody may send, like cons,dump,wchs; * allows all")
 	fs.StringVar(&z.superDigest, "zookeeper-super-digest", "", "digest identity that passes every ACL, as NAME:HASH")
+	fs.StringVar(&z.algorithm, "zookeeper-digest-algorithm", "SHA-1", "hash of digest identities, like SHA-256 or SHA3-256; it must be the one that the ACLs were made with")
 	fs.StringVar(&z.superUsers, "zookeeper-super-sasl", "", "users of --zookeeper-jaas that pass every ACL, comma-separated")
 	fs.StringVar(&z.superSubject, "zookeeper-super-x509", "", "subject of the certificate that passes every ACL, like CN=admin,O=prod")
 	fs.StringVar(&z.jaas, "zookeeper-jaas", "", "JAAS file whose section Server has the users for SASL DIGEST-MD5")
@@ -58,13 +59,15 @@ func (z *zooKeeperSettings) flags(fs *pflag.FlagSet) {
 }
 
 func (z *zooKeeperSettings) check() error {
-	_, hash, _ := strings.Cut(z.superDigest, ":")
-	switch sum, _ := base64.StdEncoding.DecodeString(hash); { // the length tells
+	switch hash, served := zkauth.Algorithm(z.algorithm); {
 	case *z == zooKeeperSettings{}: // the configuration was not read from flags, and has no port
 	case z.timeout.Min < zkapi.TimeoutFloor || z.timeout.Max > zkapi.TimeoutCeiling:
 		return cli.Usagef("--zookeeper-session-timeout is %v; it must lie within %v-%v", &z.timeout, zkapi.TimeoutFloor, zkapi.TimeoutCeiling)
-	case z.superDigest != "" && len(sum) != sha1.Size:
-		return cli.Usagef("--zookeeper-super-digest must be NAME:HASH, where HASH is the output of: printf NAME:PASSWORD | openssl sha1 -binary | base64")
+	case !served:
+		return cli.Usagef("--zookeeper-digest-algorithm is %q; it must be one of %v", z.algorithm, zkauth.Algorithms)
+	case z.superDigest != "" && zkauth.HashSize(z.superDigest) != hash.Size():
+		return cli.Usagef("--zookeeper-super-digest must be NAME:HASH, where HASH is the output of: printf NAME:PASSWORD | openssl %s -binary | openssl base64 -A",
+			strings.NewReplacer("sha-", "sha", "/", "-").Replace(strings.ToLower(hash.String())))
 	case z.maxBuffer < zkapi.FrameFloor:
 		return cli.Usagef("--zookeeper-max-buffer must be at least 1KiB, like 4MiB")
 	case z.clientConns < 0:
@@ -81,7 +84,7 @@ func (z *zooKeeperSettings) For(l net.Listener, addresses map[string]string) ser
 		Listener: l, Address: addresses[listenZooKeeper], TLSAddress: addresses[listenZooKeeperTLS],
 		TimeoutMin: z.timeout.Min, TimeoutMax: z.timeout.Max, ReapEvery: z.reapEvery,
 		RequestBytes: int(z.maxBuffer), ClientConns: z.clientConns,
-		SuperDigest: z.superDigest, SuperUsers: cli.SplitList(z.superUsers), SuperSubject: z.superSubject, RequireAuth: z.requireAuth,
+		SuperDigest: z.superDigest, SuperUsers: cli.SplitList(z.superUsers), SuperSubject: z.superSubject, RequireAuth: z.requireAuth, DigestAlgorithm: z.algorithm,
 	}
 	all.Commands = cli.SplitList(z.commands)
 	if z.users != nil {
@@ -113,6 +116,9 @@ func (c *Config) checkZooKeeperReach(p Port) error {
 // spacedSubject finds a space beside a keyword, as keytool and openssl print it. No identity has one there.
 var spacedSubject = regexp.MustCompile(`(^|[^\\][,+])( +[\w.]+ *=|[\w.]+( +=|= ))`)
 
+// GoodSubject reports whether a text can be the identity of a certificate.
+func GoodSubject(text string) bool { return znode.IsSubject(text) && !spacedSubject.MatchString(text) }
+
 // checkZooKeeperLogins reads the JAAS file, and checks that the login settings are consistent with it and with the keys.
 func (c *Config) checkZooKeeperLogins() error {
 	z := &c.ZooKeeper
@@ -125,7 +131,7 @@ func (c *Config) checkZooKeeperLogins() error {
 			return cli.Usagef("--zookeeper-super-sasl has %q, who is no user of --zookeeper-jaas", name)
 		}
 	}
-	if !znode.IsSubject(z.superSubject) || spacedSubject.MatchString(z.superSubject) {
+	if !GoodSubject(z.superSubject) {
 		return cli.Usagef("--zookeeper-super-x509 is %q; it must be a subject like CN=admin,O=prod, as whoami shows it: with no space around a comma or =", z.superSubject)
 	}
 	certifies := z.listenTLS != "" && (c.OwnKeys() || c.ClientTLS.Files.Verifies())

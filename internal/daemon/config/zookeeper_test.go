@@ -43,6 +43,8 @@ func TestZooKeeperSettings_RefusedOrNoted(t *testing.T) {
 		"KEYS TLS=127.0.0.1:1 REQUIRE":                  "would refuse every client",
 		"OWN PLAIN=127.0.0.1:1 REQUIRE":                 "would refuse every client",
 		"JAAS/bad":                                      "bad: line 2: the section Server uses Kerberos",
+		"--zookeeper-digest-algorithm=MD2":              "must be one of [SHA-1",
+		"--zookeeper-digest-algorithm=sha3-256":         "",
 		"JAAS/missing":                                  "missing: no such file",
 		"JAAS":                                          "is a directory",
 		"JAAS/good --zookeeper-super-sasl=ann,bob":      `"bob", who is no user`,

@@ -58,6 +58,7 @@ type source struct {
 	text     string               // describes the data
 	warnings string               // of what the data may lack, and of limits that they exceed
 	tree     bool                 // the data come from ZooKeeper
+	settings string               // the flags that match ZooKeeper's settings, and what differs
 	myID     string               // see restored.Offer
 }
 
@@ -132,7 +133,7 @@ func (r *Restoration) make(p *restorePlan, from *source, disk restoreDisk) error
 	switch {
 	case err == nil:
 		_ = os.Remove(filepath.Join(r.Dir, datadir.ClaimedName)) // there is rarely one
-		fmt.Fprint(r.Out, p.advice(r.Dir, from), from.warnings)
+		fmt.Fprint(r.Out, p.advice(r.Dir, from), from.settings, from.warnings)
 		return nil
 	case errors.Is(err, wal.ErrLocked):
 	case unlocked != nil:

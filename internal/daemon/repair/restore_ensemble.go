@@ -35,6 +35,7 @@ func compare(source *zkfile.Member, others []string, watch zkfile.Watcher) (c co
 		}
 		var position zkfile.Position
 		if err == nil {
+			m.AcceptLoss = source.AcceptLoss
 			position, err = m.Position(watch)
 		}
 		if err != nil {

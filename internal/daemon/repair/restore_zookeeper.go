@@ -14,6 +14,7 @@ import (
 	"veche/internal/consensus/replica"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/zoocfg"
 	"veche/internal/protocols/zkfile"
 	"veche/internal/rules/founding/restored"
 	"veche/internal/service"
@@ -29,6 +30,43 @@ type Ensemble struct {
 	// Others are further members: each a dataDir, or that and a dataLogDir as a list of paths.
 	Others     []string
 	SkipDigest bool
+	AcceptLoss bool // see zkfile.Losses
+
+	Config   string   // the path of zoo.cfg; may be empty
+	JVMFlags []string // the paths of files with flags of the JVM
+	settings zoocfg.Settings
+}
+
+// ReadSettings reads Config and JVMFlags. If dir is their dataDir and no copy, their dataLogDir is the default of LogDir.
+func (e *Ensemble) ReadSettings(dir string) (err error) {
+	if e.settings, err = zoocfg.Read(e.Config, e.JVMFlags); err != nil {
+		return cli.Usagef("cannot read ZooKeeper's settings: %v", err)
+	}
+	data, logs := e.settings.Dirs()
+	isOriginal := within(dir, data) && (within(data, dir) || within(dir, filepath.Join(data, zkfile.Folder)))
+	if e.LogDir == "" && isOriginal {
+		e.LogDir = logs
+	}
+	return nil
+}
+
+// lossAdvice follows an error that is a zkfile.Losses.
+const lossAdvice = "Nothing was written; the directory of another member may do. ZooKeeper may start with such files, and --zookeeper-accept-loss takes them too"
+
+func isLoss(err error) bool { return errors.As(err, new(zkfile.Losses)) }
+
+// warnings returns those about writes that a tree may lack.
+func (e *Ensemble) warnings(losses zkfile.Losses) (text string) {
+	for _, loss := range losses {
+		text += "warning: " + loss + "\n"
+	}
+	if text != "" {
+		text += "Writes may be LOST, and if one has set an ACL, its node is open to more clients. Other members adopt this tree if it is the newest.\n"
+	}
+	if data, logs := e.settings.Dirs(); e.LogDir == "" && logs != "" && filepath.Clean(logs) != filepath.Clean(data) {
+		text += fmt.Sprintf("warning: zoo.cfg has the dataLogDir %q, but the logs beside the snapshots were read. If those are older, writes are LOST; use --zookeeper-log-dir.\n", logs)
+	}
+	return text
 }
 
 // ImportTree makes the data directory from the files of a ZooKeeper, whose dataDir is File.
@@ -90,6 +128,7 @@ func (r *Restoration) loadTree(ctx context.Context, from Ensemble, voters int) (
 	if err != nil {
 		return nil, nil, unusableMember(r.File, err)
 	}
+	member.AcceptLoss = from.AcceptLoss
 	others, err := compare(member, from.Others, watch)
 	if err != nil {
 		return nil, nil, err
@@ -98,18 +137,25 @@ func (r *Restoration) loadTree(ctx context.Context, from Ensemble, voters int) (
 	switch {
 	case errors.Is(err, context.Canceled), errors.Is(err, memory.ErrTooLarge):
 		return nil, nil, Unusable(r.File, err)
+	case isLoss(err):
+		return nil, nil, unusableMember(r.File, err)
 	case err != nil:
 		return nil, nil, cli.Failf("%s cannot be used: %v. Nothing was written; the directory of another member may do", r.File, err)
 	case c.Position.Before(others.at):
 		return nil, nil, cli.Failf("%s lags behind %s, and may lack writes that were acknowledged: it ends at %v, and the other at %v. Nothing was written; import that one instead",
 			r.File, others.newest, c.Position, others.at)
-	case c.Digest == zkfile.OtherDigest && !from.SkipDigest:
+	case c.Digest == zkfile.OtherDigest && !from.SkipDigest && len(c.Losses) == 0:
 		return nil, nil, cli.Failf("%s cannot be used: its tree does not have the digest that ZooKeeper has recorded for it, so a log is missing or is another ensemble's, or this member had diverged. "+
 			"Nothing was written. Import another member, or accept the tree with --skip-hash-check", r.File)
 	}
 	st := store.FromTree(c.Tree, c.Timeouts)
 	s := &source{base: ImportBase, term: ImportBase.Term, tree: true, text: importText(st, c, len(others.members))}
+	if len(c.Voters) == 0 {
+		c.Voters = from.settings.Voters()
+	}
 	s.myID, s.warnings = coverage(member, others.members, c, voters)
+	s.warnings += from.warnings(c.Losses)
+	s.settings = from.settings.Advise(c, member.ID)
 	for _, m := range append(others.members, member) {
 		for _, path := range m.Cut {
 			s.warnings += fmt.Sprintf("warning: %s ends within a record, without the zeroes that ZooKeeper writes in advance. It is most likely an interrupted copy,\n"+
@@ -124,6 +170,9 @@ func (r *Restoration) loadTree(ctx context.Context, from Ensemble, voters int) (
 
 // unusableMember is Unusable for a member of ZooKeeper, which has many paths. It names the one that has failed.
 func unusableMember(member string, err error) error {
+	if isLoss(err) {
+		return cli.Failf("%s cannot be used: %v. %s", member, err, lossAdvice)
+	}
 	if failed, ok := errors.AsType[*fs.PathError](err); ok {
 		return cli.Failf("%s cannot be used: cannot read %s: %v", member, failed.Path, failed.Err)
 	}

@@ -26,7 +26,7 @@ func (c *conn) greet() bool {
 	if !ok || !wellFormed || !c.closeIfRefused() || !c.identify() {
 		return false
 	}
-	timeout := min(max(time.Duration(hello.Timeout)*time.Millisecond, c.cfg.TimeoutMin), c.cfg.TimeoutMax)
+	timeout := c.grant(&hello)
 	stop, ok := c.closeIfCutOff(timeout)
 	if !ok {
 		return false
@@ -62,6 +62,18 @@ func (c *conn) greet() bool {
 		c.cfg.Service.View(func(s *store.Store) { ok = c.enter(s.Tree()) })
 	}
 	return ok && err == nil
+}
+
+// grant returns the timeout for a hello. A session keeps one above the range, as from an import, since its client may rely on that.
+func (f *Front) grant(hello *zkwire.Hello) time.Duration {
+	asked, longest := time.Duration(hello.Timeout)*time.Millisecond, f.cfg.TimeoutMax
+	if hello.Session != 0 && asked > longest {
+		f.cfg.Service.View(func(s *store.Store) {
+			had := time.Duration(s.ResumedTimeout(hello.Session, sha256.Sum256(hello.Password))) * time.Millisecond
+			longest = max(longest, min(had, TimeoutCeiling))
+		})
+	}
+	return min(max(asked, f.cfg.TimeoutMin), longest)
 }
 
 // commandFor returns the command that opens or resumes a session, and turns the client's hello into the answer.

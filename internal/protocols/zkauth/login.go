@@ -1,12 +1,10 @@
 package zkauth
 
 import (
-	"crypto/sha1" //nolint:gosec // the protocol prescribes it
+	"crypto"
 	"crypto/subtle"
-	"encoding/base64"
 	"errors"
 	"slices"
-	"strings"
 
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
@@ -23,6 +21,8 @@ type Rules struct {
 	Users map[string]string
 	// Supers are the identities that pass every ACL.
 	Supers []zkwire.Identity
+	// Algorithm is the hash of the scheme digest; 0 selects SHA-1.
+	Algorithm crypto.Hash
 }
 
 // A Login has the identities of one connection.
@@ -47,13 +47,6 @@ var (
 	errAgain         = errors.New("it logs in by SASL for a second time")
 )
 
-// Digest returns the identity NAME:HASH of the credentials NAME:PASSWORD.
-func Digest(credentials string) string {
-	name, _, _ := strings.Cut(credentials, ":")
-	sum := sha1.Sum([]byte(credentials)) //nolint:gosec // as above
-	return name + ":" + base64.StdEncoding.EncodeToString(sum[:])
-}
-
 // Certify adds the identity of a certificate that was verified, given its subject in DER.
 func (l *Login) Certify(subject []byte) error {
 	name, err := Subject(subject)
@@ -67,7 +60,7 @@ func (l *Login) Certify(subject []byte) error {
 func (l *Login) Auth(scheme string, credentials []byte) error {
 	switch {
 	case scheme == znode.SchemeDigest:
-		return l.add(zkwire.Identity{Scheme: scheme, ID: Digest(string(credentials))})
+		return l.add(zkwire.Identity{Scheme: scheme, ID: l.Rules.digest(string(credentials))})
 	case scheme == znode.SchemeX509 && !l.has(scheme):
 		return errNoCertificate
 	case scheme == znode.SchemeX509, scheme == znode.SchemeIP:

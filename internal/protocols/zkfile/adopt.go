@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
@@ -33,45 +31,24 @@ func Password(session int64) (password []byte) {
 // adopt turns the result of a replay into a tree. Members at the same position get the same one.
 func (c *Contents) adopt(p *replay) (err error) {
 	c.clearConfig(p.draft)
-	c.countQuotas(p.draft)
+	c.mend(p.draft)
+	countQuotas(p.draft)
 	var sessions []znode.Session
 	for id := range p.timeouts {
 		sessions = append(sessions, znode.Session{ID: id, Attachment: 1, Hash: sha256.Sum256(Password(id))})
 	}
 	var oldest znode.Record
-	var orphans, large, unserved tally
-	schemes := map[string]bool{}
-	var lastACL znode.ACL
-	served := true
+	var orphans tally
 	for r := range p.draft.Records {
-		if r.ACL == missingACL {
-			return fmt.Errorf("the ACL of the node %.200q is in no file", r.Path)
-		}
 		if _, found := p.timeouts[r.Owner]; r.Owner != 0 && !found { // ZooKeeper deletes such a node when it starts
 			orphans.add(r.Path)
 			p.timeouts[r.Owner], sessions = 0, append(sessions, znode.Session{ID: r.Owner, Attachment: 1})
-		}
-		if len(r.Data) > zkwire.FrameMax {
-			large.add(r.Path)
-		}
-		if r.ACL != lastACL {
-			lastACL, served = r.ACL, true
-			for _, e := range r.ACL.List() {
-				if !znode.Serves(e) {
-					served, schemes[e.Scheme] = false, true
-				}
-			}
-		}
-		if !served {
-			unserved.add(r.Path)
 		}
 		if r.Czxid > 0 && (oldest.Czxid == 0 || r.Czxid < oldest.Czxid) {
 			oldest = r
 		}
 	}
 	orphans.note(c, "ephemeral nodes whose session has ended go as soon as the cluster runs")
-	large.note(c, "values of 1 MiB or more are kept and can be read, but no client can write one")
-	unserved.note(c, fmt.Sprintf("entries of ACLs that Veche cannot match, of the schemes %.40q, are kept and grant nothing", slices.Sorted(maps.Keys(schemes))))
 	c.Origin = xxhash.Sum64(fmt.Append(nil, oldest.Czxid, oldest.Ctime)) | 1
 	c.Timeouts = p.timeouts
 	c.Tree, err = p.draft.Finish(c.Position.Zxid(), sessions)
@@ -108,7 +85,7 @@ func (c *Contents) clearConfig(d znode.Draft) {
 			c.Voters = append(c.Voters, id)
 		}
 	}
-	if config.Data != "" {
+	if c.Servers = config.Data; config.Data != "" {
 		c.notef("%s is emptied, so that no client is sent to ZooKeeper's addresses", configPath)
 	}
 	config.Data, config.Null, config.Version, config.Mzxid, config.Mtime = "", false, 0, 0, 0
@@ -116,17 +93,11 @@ func (c *Contents) clearConfig(d znode.Draft) {
 }
 
 // countQuotas brings the usage of each quota up to date. ZooKeeper does so without a transaction.
-func (c *Contents) countQuotas(d znode.Draft) {
-	var quotas tally
+func countQuotas(d znode.Draft) {
 	var stats []znode.Record
 	for r := range d.Records {
-		cut := strings.LastIndexByte(r.Path, '/')
-		switch {
-		case !strings.HasPrefix(r.Path[:max(cut, 0)], quotaPath+"/"):
-		case r.Path[cut:] == "/zookeeper_stats":
+		if above, ok := strings.CutSuffix(r.Path, "/zookeeper_stats"); ok && strings.HasPrefix(above, quotaPath+"/") {
 			stats = append(stats, r)
-		case r.Path[cut:] == "/zookeeper_limits":
-			quotas.add(r.Path[len(quotaPath):cut])
 		}
 	}
 	for _, r := range stats {
@@ -134,7 +105,6 @@ func (c *Contents) countQuotas(d znode.Draft) {
 		r.Data, r.Null = fmt.Sprintf("count=%d,bytes=%d", nodes, bytes), false
 		d.Put(&r)
 	}
-	quotas.note(c, "quotas are kept below "+quotaPath+", but Veche neither enforces them nor counts their usage")
 }
 
 // usage returns the number of nodes at and below a path, and the size of their data.

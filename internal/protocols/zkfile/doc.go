@@ -1,7 +1,7 @@
 // Package zkfile reads the snapshots and transaction logs of a stopped ZooKeeper into a tree, and writes a tree as
 // a snapshot from which ZooKeeper starts.
 //
-// It must never change the files that it reads, or return a tree that lacks a write of theirs.
+// It must never change the files that it reads, or return a tree that lacks a write of theirs without saying so.
 //
 //	member.go    which files a member has, and how far they reach
 //	load.go      the order of the work, and the checks of the result
@@ -9,5 +9,6 @@
 //	log.go       the format of a log, and txn.go has that of a transaction
 //	replay.go    the pure rules by which transactions change a snapshot
 //	digest.go    the comparison with ZooKeeper's own sums
+//	loss.go      the faults that an operator may accept
 //	adopt.go     what a tree of Veche has in another way
 package zkfile

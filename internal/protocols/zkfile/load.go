@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,19 +26,21 @@ type Contents struct {
 	Timeouts map[int64]int32 // of the sessions, in milliseconds
 	Position Position
 	// Origin is the same for the members of an ensemble, unless one of them lacks the deletion of its oldest node.
-	Origin uint64
-	Voters []string // the myids that /zookeeper/config had; none before ZooKeeper 3.5, or without an ensemble
+	Origin  uint64
+	Voters  []string // the myids that /zookeeper/config had; none before ZooKeeper 3.5, or without an ensemble
+	Servers string   // what that node had
 
 	Snapshot     string // the name of the one that was read; empty if there is none
 	Transactions int    // that were applied to it
 	Digest       Verdict
 	Confirmed    int64    // the last zxid at which the tree had ZooKeeper's digest
 	Notes        []string // of what was tolerated, or has another meaning from now on
+	Losses       Losses   // that were accepted
 }
 
 // Load returns the state that the member had last. The caller must look at its Digest.
 func (m *Member) Load(watch Watcher) (*Contents, error) {
-	c := new(Contents)
+	c := &Contents{Losses: slices.Clone(m.losses)}
 	p, err := m.loadSnapshot(c, watch)
 	if err == nil {
 		err = m.replayLogs(c, p, watch)
@@ -45,12 +48,13 @@ func (m *Member) Load(watch Watcher) (*Contents, error) {
 	if changed := m.unchanged(); changed != nil || err != nil { // a running ZooKeeper explains any other error
 		return nil, errors.Join(changed, err)
 	}
-	if err := m.checkReach(p); err != nil {
-		return nil, err
-	}
+	m.checkReach(c, p)
 	c.Digest, c.Confirmed = p.audit.verdict(), p.audit.confirmed.zxid
 	c.Position, c.Transactions = m.positionAt(p.last), p.applied
-	return c, c.adopt(p)
+	if err := c.adopt(p); err != nil {
+		return nil, err
+	}
+	return c, m.refusal(c.Losses)
 }
 
 func (c *Contents) notef(format string, args ...any) {
@@ -61,23 +65,38 @@ func (c *Contents) notef(format string, args ...any) {
 func (m *Member) loadSnapshot(c *Contents, watch Watcher) (*replay, error) {
 	for _, f := range slices.Backward(m.snapshots) {
 		p := &replay{draft: znode.NewDraft(), start: f.zxid, last: f.zxid}
-		var err error
+		var err, stopped error
 		p.timeouts, p.audit.snapshot, err = f.readSnapshot(watch, func(r *znode.Record) error {
 			p.put(r)
-			return watch.Keep(len(r.Path) + len(r.Data))
+			stopped = watch.Keep(len(r.Path) + len(r.Data))
+			return stopped
 		})
 		if errors.Is(err, io.ErrUnexpectedEOF) {
 			c.notef("%s was not finished, and is passed over", filepath.Base(f.path))
+			continue
+		}
+		if _, unread := errors.AsType[*fs.PathError](err); err != nil && stopped == nil && !unread {
+			if err := watch.Read(filepath.Base(f.path), f.size, f.size); err != nil { // it has ended the reading
+				return nil, err
+			}
+			c.Losses.addf("%v, so an import passes over it", err)
 			continue
 		}
 		c.Snapshot = filepath.Base(f.path)
 		p.audit.reach(f.zxid, digest{})
 		return p, err
 	}
-	if len(m.snapshots) > 0 {
-		return nil, fmt.Errorf("no snapshot in %s was finished", m.dir)
-	}
 	p := &replay{draft: znode.NewDraft(), timeouts: map[int64]int32{}} // ZooKeeper 3.4 has no snapshot at first
+	switch whole := m.logsMayBeWhole(); {
+	case len(m.logs) == 0:
+		return nil, fmt.Errorf("no snapshot in %s can be read, and it has no log", m.dir)
+	case !whole && len(m.snapshots) > 0:
+		c.Losses.addf("no snapshot in %s was finished and is intact, and no log has the first transaction", m.dir)
+	case whole && epochOf(m.logs[0].zxid) > 1:
+		p.doubted = true
+		c.notef("there is no snapshot, and the logs begin in the epoch %d. ZooKeeper 3.4 leaves that after elections without a write; "+
+			"if older files were deleted instead, their nodes and ACLs are missing", epochOf(m.logs[0].zxid))
+	}
 	for r := range znode.New(0).Records {
 		p.put(&r)
 	}
@@ -168,7 +187,11 @@ func (m *Member) replayLogs(c *Contents, p *replay, watch Watcher) error {
 					return err
 				}
 			}
-			return p.apply(t)
+			if gap := p.apply(t); gap != nil {
+				c.Losses.addf("%s: %v", f.path, gap)
+				p.leap(t)
+			}
+			return nil
 		})
 		switch {
 		case err != nil:
@@ -183,11 +206,17 @@ func (m *Member) replayLogs(c *Contents, p *replay, watch Watcher) error {
 	if p.repeated > 0 {
 		c.notef("transactions that the logs repeat were applied once (%d)", p.repeated)
 	}
-	return stray
+	if p.unexplained != 0 {
+		c.Losses.addf("%s has no snapshot, and the transaction %#x builds on writes that are in no log", m.dir, p.unexplained)
+	}
+	if stray != nil {
+		c.Losses.addf("%v", stray)
+	}
+	return nil
 }
 
-// checkReach returns an error if a file shows a later write than the logs have. The tree is then from no single moment, or outdated.
-func (m *Member) checkReach(p *replay) error {
+// checkReach records a loss if a file shows a later write than the logs have. The tree is then from no single moment, or outdated.
+func (m *Member) checkReach(c *Contents, p *replay) {
 	seen := p.audit.snapshot.zxid
 	for r := range p.draft.Records {
 		if r.Path != configPath { // each member writes that by itself
@@ -200,7 +229,7 @@ func (m *Member) checkReach(p *replay) error {
 		}
 	}
 	if seen > p.last {
-		return fmt.Errorf("the logs end at the zxid %#x, but a snapshot shows that writes went on to %#x. A log is missing, or the member died before it had logged them", p.last, seen)
+		c.Losses.addf("the logs end at the zxid %#x, but a snapshot shows that writes went on to %#x. A log is missing, or the member died before it had logged them", p.last, seen)
+		p.last = seen // so that no zxid is used twice
 	}
-	return nil
 }

@@ -102,7 +102,7 @@ func TestLoad_FromEverySnapshot(t *testing.T) {
 	if lagging.Origin != gzip.Origin || alone.Origin == gzip.Origin {
 		t.Errorf("the origins are %x, %x and %x", lagging.Origin, gzip.Origin, alone.Origin)
 	}
-	if notes := strings.Join(gzip.Notes, "\n"); !strings.Contains(notes, "config is emptied") || !strings.Contains(notes, `quotas are kept`) || !strings.Contains(notes, `(1, such as "/multi")`) {
+	if notes := strings.Join(gzip.Notes, "\n"); !strings.Contains(notes, "config is emptied") {
 		t.Errorf("the notes are\n%s", notes)
 	}
 }
@@ -125,7 +125,7 @@ func TestOpen_KnowsTheMember(t *testing.T) {
 		t.Errorf("the ids are %q, %q and %q, or the members are confused", whole.ID, folder.ID, other.ID)
 	}
 	testenv.Check(t, os.WriteFile(filepath.Join(dir, "myid"), []byte("x"), 0o600))
-	if _, err := Open(dir, ""); err == nil || !strings.Contains(err.Error(), "myid is damaged") {
+	if _, err := must(Open(dir, "")).Load(unwatched); err == nil || !strings.Contains(err.Error(), "myid is damaged") {
 		t.Errorf("got %v", err)
 	}
 	c, d := new(Contents), znode.NewDraft()
@@ -249,9 +249,17 @@ func TestLoad_ToleratesOrRefuses(t *testing.T) {
 	later := func(txns ...[]byte) func(copied) {
 		return func(c copied) { write(c, "log.300000001", logOf(txns...)) }
 	}
-	open, other := znode.ACL("").List()[0], zkwire.ACL{Perms: zkwire.PermAll, Identity: zkwire.Identity{Scheme: "ldap", ID: "staff"}}
+	open := znode.ACL("").List()[0]
 	wrong := func(zxid int64) []byte { // its digest is 1
 		return append(createOf(zxid, "/a", nil, false, open), 0, 0, 0, digestVersion, 0, 0, 0, 0, 0, 0, 0, 1)
+	}
+	begin := txnOf(next, opCreateSession, func(w *zkwire.Writer) { w.Int(4000) })
+	only := func(txns ...[]byte) func(copied) {
+		return func(c copied) {
+			c.remove(slices.Concat(c.snapshots, c.logs)...)
+			write(c, currentEpochName, []byte("3"))
+			later(txns...)(c)
+		}
 	}
 	appendTo := func(c copied, txn []byte) {
 		c.edit(lastOf(c.logs), func(b []byte) []byte { return append(bytes.TrimRight(b, "\x00"), logOf(txn)[16:]...) })
@@ -266,7 +274,14 @@ func TestLoad_ToleratesOrRefuses(t *testing.T) {
 		"half of Snappy's":         {"snappy", unfinished, `note: .*snappy was not finished`},
 		"an empty snapshot":        {"gzip", func(c copied) { c.edit(lastOf(c.snapshots), func([]byte) []byte { return nil }) }, `note: .* was not finished`},
 		"a snapshot of zeroes":     {"lagging", func(c copied) { c.edit(lastOf(c.snapshots), func(b []byte) []byte { return make([]byte, len(b)) }) }, `note: .* was not finished`},
-		"no finished snapshot":     {"lagging", func(c copied) { c.remove(c.snapshots[:len(c.snapshots)-1]...); unfinished(c) }, `error: no snapshot .* was finished`},
+		"no finished snapshot":     {"lagging", func(c copied) { c.remove(c.snapshots[:len(c.snapshots)-1]...); unfinished(c); c.remove(c.logs[0]) }, `error: no snapshot .* was finished`},
+		"half a first snapshot":    {"lagging", func(c copied) { c.remove(c.snapshots[:len(c.snapshots)-1]...); unfinished(c) }, `digest: same`},
+		"idle epochs of 3.4":       {"gzip", only(begin, createOf(next+1, "/a", nil, false, open)), `note: there is no snapshot, and the logs begin in the epoch 3`},
+		"a create of 3.3":          {"gzip", only(begin, bytes.TrimSuffix(createOf(next+1, "/a", nil, false, open), []byte{255, 255, 255, 255})), `zxid: 0x300000002`},
+		"a lost parent":            {"gzip", only(begin, createOf(next+1, "/a/b", nil, false, open)), `error: .*0x300000002 builds on writes`},
+		"a lost sibling":           {"gzip", only(begin, bytes.Replace(createOf(next+1, "/a", []byte{}, false, open), []byte{255, 255, 255, 255}, []byte{0, 0, 0, 2}, 1)), `error: .*builds on writes`},
+		"a lost session":           {"gzip", only(createOf(next, "/a", nil, false, open)), `error: .*builds on writes`},
+		"a purged dataLogDir":      {"gzip", func(c copied) { only(begin)(c); c.remove(file{path: filepath.Join(c.dir, currentEpochName)}) }, `error: .*is a dataLogDir`},
 		"a damaged snapshot":       {"lagging", func(c copied) { c.edit(lastOf(c.snapshots), flip(20)) }, `error: .*snapshot.*checksum is wrong`},
 		"a damaged record":         {"gzip", func(c copied) { c.edit(lastOf(c.logs), flip(30)) }, `error: .*log.*checksum of the record at byte 16 is wrong`},
 		"a longer record":          {"gzip", func(c copied) { c.edit(lastOf(c.logs), flip(25)) }, `error: .*byte 16 is not whole, and more follows`},
@@ -298,17 +313,34 @@ func TestLoad_ToleratesOrRefuses(t *testing.T) {
 		"a damaged epoch":         {"gzip", func(c copied) { write(c, currentEpochName, []byte("x")) }, `error: .*has no epoch`},
 		"a repeated transaction":  {"gzip", later(createOf(next, "/a", nil, false, open), createOf(next, "/a", nil, false, open)), `note: .*applied once \(1\)`},
 		"an unknown transaction":  {"gzip", later(txnOf(next, 77, func(w *zkwire.Writer) { w.Text("/a") })), `error: .*of the type 77`},
-		"an unknown scheme":       {"gzip", later(createOf(next, "/a", nil, false, other)), `note: .*"ldap".*grant nothing \(\d, such as "/a"\)`},
 		"a node without an ACL":   {"gzip", later(createOf(next, "/a", nil, false)), `error: the ACL of the node "/a" is in no file`},
 		"an invalid path":         {"gzip", later(createOf(next, "/\x1b", nil, false, open)), `error: the node "/\\x1b" has an invalid path`},
 		"a node without session":  {"gzip", later(createOf(next, "/a", nil, true, open)), `note: ephemeral nodes whose session has ended`},
 		"a child of an ephemeral": {"gzip", later(createOf(next, "/master/a", nil, false, open)), `error: .*has an ephemeral parent`},
-		"a large value":           {"gzip", later(createOf(next, "/a", make([]byte, 2<<20), false, open)), `note: values of 1 MiB or more are kept`},
 	} {
 		c := copyOf(t, test.member)
 		test.damage(c)
 		if got := describe(c.load()); !regexp.MustCompile(test.says).MatchString(got) {
 			t.Errorf("%s gives\n%s", name, got)
+		}
+		if strings.HasPrefix(test.says, "error: ") && name != "a damaged record" && name != "an unknown transaction" { // those stop ZooKeeper too
+			c.mustAccept(name, test.says)
+		}
+	}
+}
+
+// mustAccept checks that AcceptLoss gives a tree, and reports the same fault.
+func (c copied) mustAccept(name, says string) {
+	m := must(Open(c.dir, c.dir))
+	m.AcceptLoss = true
+	got, err := m.Load(unwatched)
+	if err != nil || !regexp.MustCompile(says).MatchString("error: "+got.Losses.Error()) {
+		c.t.Fatalf("%s, once accepted, gives %+v, %v", name, got, err)
+	}
+	for r := range got.Tree.Records {
+		opened := name == "a node without an ACL" && r.Path == "/a" && r.ACL.Allows(nil, zkwire.PermAll)
+		if opened || len(r.ACL.List()) == 0 || r.Mzxid > got.Tree.Zxid() {
+			c.t.Errorf("%s, once accepted, has %+v at the zxid %#x", name, r, got.Tree.Zxid())
 		}
 	}
 }

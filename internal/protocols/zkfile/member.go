@@ -35,7 +35,10 @@ type Member struct {
 	// Cut has the paths of the logs that Load or Position has found to end within a record. ZooKeeper fills
 	// a log with zeroes in advance, so a crash rarely leaves such a file.
 	Cut []string
+	// AcceptLoss lets Load and Position go on in spite of Losses.
+	AcceptLoss bool
 
+	losses          Losses // that Open has found
 	dir, logDir     string
 	snapshots, logs []file // in order of zxids
 	epoch           int64  // of the last leader that it has followed; 0 if it has run alone
@@ -116,39 +119,46 @@ func Open(dir, logDir string) (m *Member, err error) {
 	together := sameDir(m.dir, m.logDir)
 	if !together {
 		if len(m.logs) > 0 {
-			return nil, fmt.Errorf("%s has transaction logs itself, so those in %s are not its own", m.dir, m.logDir)
+			m.losses.addf("%s has transaction logs itself, so those in %s may not be its own, and an import reads only the latter", m.dir, m.logDir)
 		}
 		if _, m.logs, err = list(m.logDir); err != nil {
 			return nil, err
 		}
 	}
-	switch {
-	case len(m.logs) == 0 && (logDir == "" || !together):
+	if len(m.logs) == 0 && (logDir == "" || !together || len(m.snapshots) == 0) {
 		return nil, fmt.Errorf("%s %w", m.logDir, ErrNoLog)
-	case len(m.snapshots) == 0 && (len(m.logs) == 0 || m.logs[0].zxid != 1 && m.logs[0].zxid != 1<<32|1):
-		return nil, fmt.Errorf("%s has no snapshot, and no log from the first transaction on; name ZooKeeper's dataDir", m.dir)
 	}
-	if m.ID, err = readID(m.dir); err != nil {
+	if m.ID, err = readID(m.dir, &m.losses); err != nil {
 		return nil, err
 	}
-	path := filepath.Join(m.dir, currentEpochName)
-	text, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return m, nil
-	}
-	if err != nil {
+	if m.epoch, err = readEpoch(m.dir, &m.losses); err != nil {
 		return nil, err
 	}
-	epoch, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 31)
-	if err != nil {
-		return nil, fmt.Errorf("%s is damaged: it has no epoch", path)
+	if len(m.snapshots) == 0 && !m.logsMayBeWhole() {
+		m.losses.addf("%s has no snapshot, and no log from the first transaction on, so it is a dataLogDir or has lost files", m.dir)
 	}
-	m.epoch = int64(epoch)
 	return m, nil
 }
 
+// readEpoch returns the epoch in the directory with a member's snapshots, or 0.
+func readEpoch(dir string, losses *Losses) (int64, error) {
+	path := filepath.Join(dir, currentEpochName)
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	if epoch, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 31); err == nil {
+		return int64(epoch), nil
+	}
+	losses.addf("%s is damaged: it has no epoch", path) // a ZooKeeper that runs alone does not read it
+	return 0, nil
+}
+
 // readID returns the myid that belongs to the directory with a member's snapshots, or "".
-func readID(dir string) (string, error) {
+func readID(dir string, losses *Losses) (string, error) {
 	if abs, err := filepath.Abs(dir); err == nil && filepath.Base(abs) == Folder {
 		dir = filepath.Join(dir, "..")
 	}
@@ -161,11 +171,11 @@ func readID(dir string) (string, error) {
 		return "", err
 	}
 	line, _, _ := strings.Cut(string(text), "\n")
-	id, err := strconv.ParseInt(strings.TrimSpace(line), 10, 64)
-	if err != nil {
-		return "", fmt.Errorf("%s is damaged: it has no number", path)
+	if id, err := strconv.ParseInt(strings.TrimSpace(line), 10, 64); err == nil {
+		return strconv.FormatInt(id, 10), nil
 	}
-	return strconv.FormatInt(id, 10), nil
+	losses.addf("%s is damaged: it has no number", path) // a ZooKeeper that runs alone does not read it
+	return "", nil
 }
 
 // Is reports whether two directories are the same, or have the same myid.
@@ -226,7 +236,7 @@ func (m *Member) Position(watch Watcher) (Position, error) {
 			return nil
 		})
 		if err == nil && end.stray {
-			err = m.logs[i].strayError(end)
+			err = m.refusal(Losses{m.logs[i].strayError(end).Error()})
 		}
 		if err != nil {
 			return Position{}, err
@@ -235,5 +245,5 @@ func (m *Member) Position(watch Watcher) (Position, error) {
 	if n := len(m.snapshots); n > 0 {
 		last = max(last, m.snapshots[n-1].zxid)
 	}
-	return m.positionAt(last), m.unchanged()
+	return m.positionAt(last), cmp.Or(m.unchanged(), m.refusal(m.losses))
 }

@@ -25,6 +25,9 @@ type replay struct {
 	audit    audit
 
 	applied, repeated int
+
+	doubted     bool  // there is no snapshot, and earlier logs may be missing
+	unexplained int64 // the first transaction that shows that they are
 }
 
 func epochOf(zxid int64) int64 { return zxid >> 32 }
@@ -45,9 +48,21 @@ func (p *replay) apply(t *txn) error {
 	case !follows(t.zxid, p.last):
 		return fmt.Errorf("there is a gap: the transaction %#x follows %#x. A log is missing, or has lost its end", t.zxid, p.last)
 	}
+	p.leap(t)
+	return nil
+}
+
+// leap applies a transaction, whatever is missing before it, unless a later one was applied.
+func (p *replay) leap(t *txn) {
+	if t.zxid <= p.last {
+		return
+	}
 	p.last = t.zxid
 	p.applied++
 	for i := range t.changes {
+		if p.doubted && p.unexplained == 0 && !p.explains(&t.changes[i], t.session) {
+			p.unexplained = t.zxid
+		}
 		p.change(&t.changes[i], t.zxid)
 	}
 	switch t.kind {
@@ -61,7 +76,6 @@ func (p *replay) apply(t *txn) error {
 	default:
 	}
 	p.audit.reach(t.zxid, t.digest)
-	return nil
 }
 
 // put adds or replaces a node.

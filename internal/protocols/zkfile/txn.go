@@ -103,6 +103,10 @@ func (t *txn) parseChange(kind zkwire.Op, r *zkwire.Reader) {
 		if (kind == zkwire.OpCreate || kind == zkwire.OpCreate2) && r.Bool() {
 			setOwner(n, t.session) // as in a snapshot, where a few ids mean a container or a TTL
 		}
+		if kind == zkwire.OpCreate && len(r.Rest) == 0 { // ZooKeeper 3.3 has logged it, before an upgrade
+			c.creates = -1
+			break
+		}
 		if c.creates, n.Container = r.Int(), kind == zkwire.OpCreateContainer; kind == zkwire.OpCreateTTL {
 			n.TTL = r.Long()
 			r.Bad = r.Bad || n.TTL <= 0 || n.TTL > ttlMask

@@ -35,6 +35,9 @@ func Serves(e zkwire.ACL) bool {
 	return code == zkwire.OK
 }
 
+// ValidPath reports whether a client could name a path.
+func ValidPath(path string) bool { return validPath(path) }
+
 func (e entry) record() Record {
 	return Record{
 		Path: e.path, Data: e.data, Null: e.null, ACL: e.ACL, Czxid: e.czxid, Mzxid: e.mzxid, Pzxid: e.pzxid, Ctime: e.ctime, Mtime: e.mtime,
