@@ -40,7 +40,7 @@ bench-elect: have-erlang bin/test/veche bin/test/etcd bin/test/etcdctl ; @go run
 bench-kubernetes: have-erlang bin/test/veche ; @$(PREBUILT) $(TEST) -tags kubernetes -v -run Application_ ./test/kubernetes -args -rows . $(value ARGS)
 ## measure the library beside hashicorp/raft
 bench-hashicorp: ; cd test/hashicorp && go run . $(ARGS)
-# FACTOR multiplies the number of nodes.
+# FACTOR multiplies the number of nodes. ARGS=Mixed measures only the mixed requests of one session.
 ## measure the port for ZooKeeper's clients beside ZooKeeper
 bench-zookeeper: bin/test/veche ; $(PREBUILT) $(TEST) -tags zookeeper -run '^$$' -bench BesideZooKeeper/$(ARGS) -benchtime 1x ./test/zookeeper -args -bench-factor $(or $(FACTOR),1)
 ## measure the import of a million nodes from ZooKeeper

@@ -30,6 +30,14 @@ func EncodeTree(dst []byte, c *znode.Command) []byte {
 	return c.Append(append(dst, commandVersion, byte(treeKind(c))))
 }
 
+// TreeWriter returns the connection whose writes a command of EncodeTree has, if any. It is for Veche's own packages.
+func TreeWriter(command []byte) (znode.Holder, bool) {
+	if len(command) < 2 || command[0] != commandVersion || Kind(command[1]) != KindTreeWrite {
+		return znode.Holder{}, false
+	}
+	return znode.WriterOf(command[2:])
+}
+
 // treeKind tells the commands that concern leases from the others, so that these need not be decoded for a warden.
 func treeKind(c *znode.Command) Kind {
 	switch {

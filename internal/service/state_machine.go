@@ -64,6 +64,9 @@ func (m *Machine) Apply(e host.Entry) any {
 	}
 	defer m.feed.Notify()
 	leases := m.store.LeaseCount()
+	if f := m.follower.Load(); f != nil {
+		(*f).Applying(m.store.Tree(), e.Data)
+	}
 	res := m.execute(e)
 	if blockage := m.disk.Blockage(e.Index, res.Err); blockage != nil {
 		return blockage

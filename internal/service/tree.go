@@ -11,6 +11,8 @@ import (
 
 // A TreeFollower learns what happens to ZooKeeper's tree, while nobody can read the store. Its methods must not block.
 type TreeFollower interface {
+	// Applying is called before each command of the store, and Applied after one that has done something to the tree.
+	Applying(t *znode.Tree, command []byte)
 	Applied(*znode.Outcome)
 	// Skipped is called before a snapshot replaces the store.
 	Skipped()

@@ -374,6 +374,7 @@ func (s *server) kill() {
 
 // Apply implements replica.StateMachine, as do the next three.
 func (s *server) Apply(e replica.Entry) any {
+	s.hub.Applying(s.store.Tree(), e.Data)
 	res := s.store.Apply(e.Data)
 	if res.Err == nil && leases.Concerns(res.Kind) && s.warden.Applied(s.store, e.Data, e.Term, s.millis()) {
 		s.after(0, s.ward)

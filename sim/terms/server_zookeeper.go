@@ -97,19 +97,29 @@ func (k *socket) handle() {
 		k.gate.Heard(k.now())
 	}
 	for len(k.requests) > 0 && !k.busy && !k.closed {
-		n := zkconn.Writes(k.requests)
+		n, _ := zkconn.Together(k.requests)
 		batch := k.requests[:max(n, 1)]
 		if k.requests = k.requests[len(batch):]; n == 0 {
 			k.s.hub.Answer(k.s.store.Tree(), &k.Client, &batch[0], &k.out)
 			continue
 		}
-		k.change(&znode.Command{Verb: znode.Write, Holder: k.Holder, Requests: batch}, func(o *znode.Outcome) {
-			k.out.Raw(string(o.Replies))
+		command := &znode.Command{Verb: znode.Write, Holder: k.Holder}
+		b := k.s.hub.Expect(&k.Client, command, batch)
+		k.change(command, func(*znode.Outcome) {
+			if !b.Answer(func(reply []byte) { k.out.Raw(string(reply)) }, k.readBetween) {
+				k.Detach()
+			}
+			b.End()
 			k.gate.Answered(k.now())
 			k.handle()
 		})
 	}
 	k.pump()
+}
+
+func (k *socket) readBetween(t *znode.Tree, q *zkwire.Request) bool {
+	k.s.w.result["read between writes"]++
+	return k.s.hub.Answer(t, &k.Client, q, &k.out)
 }
 
 // pump sends what the gate allows, and begins a renewal that is due.

@@ -107,7 +107,7 @@ func TestLeases_KeepTheirWord(t *testing.T) {
 // Method: simulate sitters, and require that sessions have moved, lapsed and expired, and that writes have come too late.
 func TestSessions_KeepTheirWord(t *testing.T) {
 	simulate(t, runSitters, "session", *sessions, "request", "event", "master", "resumed", "told", "late write refused", "renewal overdue",
-		"session renewed by a read", "session renewed in the log")
+		"session renewed by a read", "session renewed in the log", "read between writes")
 }
 
 func TestTerms_ASeedRepeats(t *testing.T) {

@@ -86,7 +86,7 @@ func (s *service) request() (context.Context, context.CancelFunc) {
 }
 
 func (s *service) startClients() {
-	steps := []func(*rand.Rand){s.useKeys, s.useKeys, s.useKeys, s.useCell, s.useCell, s.compactSometimes, s.lookAtLeases}
+	steps := []func(*rand.Rand){s.useKeys, s.useKeys, s.useKeys, s.useCell, s.useCell, s.compactSometimes, s.lookAtLeases, s.newZooClient().stepBusily}
 	s.watchers = []*watcher{{service: s}, {service: s}}
 	for _, w := range s.watchers {
 		steps = append(steps, w.step, (&lessee{service: s}).step, s.newZooClient().step)
@@ -104,7 +104,7 @@ func (s *service) awaitRecovery() {
 	for _, n := range s.nodes {
 		n.Put("recovered", strings.Repeat("large", 1000), 0)
 	}
-	s.awaitMore(sawPut, sawGet, sawSwap, sawEvent, sawRenewal, sawZooSet, sawZooGet, sawZooEvent)
+	s.awaitMore(sawPut, sawGet, sawSwap, sawEvent, sawRenewal, sawZooSet, sawZooGet, sawZooEvent, sawZooOrder)
 	s.masters.awaitWrite()
 }
 

@@ -29,9 +29,12 @@ type zooClient struct {
 	hello zkwire.Hello // of its session, if it has one
 	owns  bool         // the session's node exists
 
-	conn    *zktest.Client // nil without a connection
-	at      node
-	watched int64 // the register's Mzxid when this connection last set a watch; 0 before
+	sent, answered int32 // the writes of bursts to that node
+
+	conn     *zktest.Client // nil without a connection
+	at       node
+	watched  int64 // the register's Mzxid when this connection last set a watch; 0 before
+	watching bool  // a burst has a watch on the session's node
 }
 
 func (s *service) newZooClient() *zooClient {
@@ -54,12 +57,12 @@ func (z *zooClient) step(d *rand.Rand) {
 
 func (z *zooClient) name() string { return fmt.Sprintf("%x", z.hello.Session) }
 
-func (z *zooClient) forget() { z.hello, z.owns = zkwire.Hello{}, false }
+func (z *zooClient) forget() { z.hello, z.owns, z.sent, z.answered = zkwire.Hello{}, false, 0, 0 }
 
 func (z *zooClient) hangUp() {
 	if z.conn != nil {
 		z.conn.Close()
-		z.hello, z.conn, z.watched = z.conn.Hello, nil, 0
+		z.hello, z.conn, z.watched, z.watching = z.conn.Hello, nil, 0, false
 	}
 }
 

@@ -24,6 +24,7 @@ var compared = flag.Int("compared", 5000, "how many random requests go to both V
 
 // Goal: Veche answers as ZooKeeper 3.8 does, and sends the same events, apart from ids, zxids and times.
 // Method: three sessions send the same random requests to both, also invalid ones, and at times close or resume.
+// Most requests are in flight with many others, and each event must have the same place among their replies.
 func TestCompare_WithZooKeeper(t *testing.T) {
 	t.Parallel()
 	reference := serve(originals(t, 1, 1)...)[0]
@@ -32,20 +33,29 @@ func TestCompare_WithZooKeeper(t *testing.T) {
 	sides := []*side{newSide(t, reference), newSide(t, n1.ZooKeeperAddr())}
 	g := &generator{Rand: rand.New(rand.NewPCG(testenv.Seed(t), 0))}
 	seen, history := map[string]int{}, []string{}
-	for i := range *compared {
-		who, q := g.IntN(sessions), g.request()
-		if ttls := []int64{znode.TTLMax + 1, 0, znode.TTLMax}; i < len(ttls) { // a short run may not draw them
-			q = zkwire.Request{Op: zkwire.OpCreateTTL, Path: "/a", ACL: zktest.Open, Number: zkwire.WithTTL, TTL: ttls[i]}
+	for len(history) < *compared {
+		who, burst := g.IntN(sessions), g.burst()
+		if i, ttls := len(history), []int64{znode.TTLMax + 1, 0, znode.TTLMax}; i < len(ttls) { // a short run may not draw them
+			burst = []zkwire.Request{{Op: zkwire.OpCreateTTL, Path: "/a", ACL: zktest.Open, Number: zkwire.WithTTL, TTL: ttls[i]}}
 		}
-		want, got := sides[0].play(who, q), sides[1].play(who, q)
-		if history = append(history, fmt.Sprintf("session %d: %s\n\t%s", who, describe(q), want)); got != want {
-			t.Fatalf("request %d differs, after\n%s\nVeche says\n\t%s", i, strings.Join(history[max(0, i-12):], "\n"), got)
+		wanted, got := sides[0].play(who, burst), sides[1].play(who, burst)
+		for k, q := range burst {
+			i, want := len(history), wanted[k]
+			if history = append(history, fmt.Sprintf("session %d, %d of %d: %s\n\t%s", who, k+1, len(burst), describe(q), want)); got[k] != want {
+				t.Fatalf("request %d differs, after\n%s\nVeche says\n\t%s", i, strings.Join(history[max(0, i-k-12):], "\n"), got[k])
+			}
+			code, _, _ := strings.Cut(want, ":")
+			seen[code]++
+			if seen[fmt.Sprint("operation ", q.Op, " ", code)]++; strings.Contains(want, "event") {
+				seen["event"]++
+			}
+			if 0 < k && k+1 < len(burst) && burst[k-1].Op.Writes() && !q.Op.Writes() && burst[k+1].Op.Writes() {
+				seen["between"]++
+			}
 		}
-		code, _, _ := strings.Cut(want, ":")
-		seen[code]++
-		if seen[fmt.Sprint("operation ", q.Op, " ", code)]++; strings.Contains(want, "event") {
-			seen["event"]++
-		}
+	}
+	if seen["between"] == 0 {
+		t.Error("no read was in flight between two writes")
 	}
 	for _, code := range []int{0, -8, -101, -102, -103, -108, -110, -111, -114, -121} {
 		if seen[fmt.Sprint("code ", code)] == 0 {
@@ -57,7 +67,7 @@ func TestCompare_WithZooKeeper(t *testing.T) {
 			t.Errorf("no create with a TTL had the code %d", code)
 		}
 	}
-	t.Logf("%d requests, of which %d succeeded and %d caused events", *compared, seen["code 0"], seen["event"])
+	t.Logf("%d requests, of which %d succeeded, %d came with events, and %d were reads between two writes", len(history), seen["code 0"], seen["event"], seen["between"])
 }
 
 const sessions = 3
@@ -100,24 +110,20 @@ func number(numbers map[int64]int, v int64) int {
 	return numbers[v]
 }
 
-// play sends a request, and describes its reply and the events of all sessions.
-func (s *side) play(who int, q zkwire.Request) string {
-	c := s.clients[who]
+// play sends requests at once, and describes each reply with the events before it. The last has those of all sessions.
+func (s *side) play(who int, burst []zkwire.Request) (texts []string) {
+	c, q := s.clients[who], burst[len(burst)-1]
 	if q.Op == opResume {
 		_ = c.Close()
 		s.connect(who, c.Hello)
 		known := *q.Known
 		known.Zxid, s.marks[who] = s.marks[who], c.Hello.Zxid
-		c, q = s.clients[who], zkwire.Request{Op: zkwire.OpSetWatches2, Known: &known}
+		c, burst = s.clients[who], []zkwire.Request{{Op: zkwire.OpSetWatches2, Known: &known}}
 	}
-	r, err := c.Do(q)
+	last, err := c.Send(burst...)
 	testenv.Check(s.t, err)
-	text := fmt.Sprint("code ", r.Code, ": ")
-	if r.Code == zkwire.OK {
-		text += s.body(q.Op, &r.Reader)
-	}
-	if r.Bad || len(r.Rest) > 0 {
-		text += fmt.Sprintf(" and malformed %x", r.Rest)
+	for k := range burst {
+		texts = append(texts, s.reply(c, burst[k].Op, last-int32(len(burst)-1-k)))
 	}
 	if q.Op == zkwire.OpClose {
 		_ = c.Close()
@@ -130,8 +136,25 @@ func (s *side) play(who int, q zkwire.Request) string {
 			slices.SortFunc(events, func(a, b zktest.Event) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 		}
 		for _, e := range events {
-			text += fmt.Sprintf(" event %d %q for %d", e.Kind, asUTF8(e.Path), i)
+			texts[len(texts)-1] += fmt.Sprintf(" event %d %q for %d", e.Kind, asUTF8(e.Path), i)
 		}
+	}
+	return texts
+}
+
+// reply describes the next reply, and the events before it unless it ends the session.
+func (s *side) reply(c client, op zkwire.Op, xid int32) string {
+	r, err := c.Await(xid)
+	testenv.Check(s.t, err)
+	text := fmt.Sprint("code ", r.Code, ": ")
+	if r.Code == zkwire.OK {
+		text += s.body(op, &r.Reader)
+	}
+	if r.Bad || len(r.Rest) > 0 {
+		text += fmt.Sprintf(" and malformed %x", r.Rest)
+	}
+	for ; len(c.Events) > 0 && op != zkwire.OpClose; c.Events = c.Events[1:] {
+		text += fmt.Sprintf(" after the event %d %q", c.Events[0].Kind, asUTF8(c.Events[0].Path))
 	}
 	return text
 }
@@ -195,7 +218,28 @@ func describe(q zkwire.Request) string {
 
 // generator draws requests. It leaves out where Veche follows ZooKeeper 3.9, which docs/zookeeper.md lists:
 // all nodes may be read by exists and by watches, and a path has one kind of watch.
-type generator struct{ *rand.Rand }
+type generator struct {
+	*rand.Rand
+	alone []zkwire.Request // were drawn for the last burst, and follow it one at a time
+}
+
+// burst returns requests that are in flight together. A resume and a close are alone. So is a setACL, since ZooKeeper
+// checks later writes against the old ACL for as long as a change of that node is in flight.
+func (g *generator) burst() (all []zkwire.Request) {
+	if len(g.alone) == 0 {
+		for range pick(g, 1, 1, 1, 1, 1, 1, 1, 1, 10, 10, 100) {
+			if q := g.request(); q.Op == opResume || q.Op == zkwire.OpClose || q.Op == zkwire.OpSetACL {
+				g.alone = append(g.alone, q)
+			} else {
+				all = append(all, q)
+			}
+		}
+	}
+	if all == nil {
+		all, g.alone = g.alone[:1], g.alone[1:]
+	}
+	return all
+}
 
 func pick[T any](g *generator, all ...T) T { return all[g.IntN(len(all))] }
 

@@ -158,8 +158,8 @@ func TestTLS_OwnCertificates(t *testing.T) {
 			t.Fatalf("a record has %d bytes, and not one reply", n)
 		}
 	}
-	codes := must(reader.codesOf(get("/own"), remove("/large"), set("/large", ""), get("/large"), zkwire.Request{Op: zkwire.OpClose}))
-	if !slices.Equal(codes, []zkwire.Code{zkwire.NoAuth, zkwire.NoAuth, zkwire.NoAuth, zkwire.OK, zkwire.OK}) {
+	codes := must(reader.codesOf(get("/own"), syncRequest, remove("/large"), set("/large", ""), get("/large"), zkwire.Request{Op: zkwire.OpClose}))
+	if !slices.Equal(codes, []zkwire.Code{zkwire.NoAuth, zkwire.OK, zkwire.NoAuth, zkwire.NoAuth, zkwire.OK, zkwire.OK}) {
 		t.Errorf("the reader gets %v", codes)
 	}
 	must(greetByTLS(t, secured, tls.Certificate{})).mustBeTurnedAway(get("/"))

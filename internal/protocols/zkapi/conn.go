@@ -29,6 +29,7 @@ type conn struct {
 
 	reply     []byte // is reused for the replies to reads
 	unwatched bool   // the latest read has found no memory for a watch
+	synced    bool   // the member has been level with the leader since the requests in hand have arrived
 }
 
 // close closes the connection from any goroutine.
@@ -42,7 +43,7 @@ func (c *conn) serve() {
 			c.cfg.Panics.Log("port", "zookeeper", cause)
 		}
 	}()
-	c.in = input{socket: c.socket, memory: c.cfg.Memory, limit: c.cfg.FrameMax}
+	c.in = input{socket: c.socket, memory: c.cfg.Memory, service: c.cfg.Service, limit: c.cfg.FrameMax}
 	defer c.in.release()
 	defer c.hub.Remove(&c.client)
 	defer c.release()
@@ -79,10 +80,11 @@ func (c *conn) handle(requests []zkwire.Request) bool {
 			c.traffic.settled.Add(int64(len(requests)))
 		}
 	}()
-	for together := true; len(requests) > 0; {
-		n := zkconn.Writes(requests)
-		if !together {
-			n = min(n, 1)
+	c.synced = false
+	for together := !c.login.ReadOnly; len(requests) > 0; { // no write of a reader may pass behind a sync
+		n := 1
+		if together {
+			n = len(requests)
 		}
 		var err error
 		if reply, more := c.screen(&requests[0]); reply != nil { // it would treat the other writes alike
@@ -90,13 +92,11 @@ func (c *conn) handle(requests []zkwire.Request) bool {
 				return false
 			}
 			n = 1
-		} else if n == 0 {
-			n, err = 1, c.answer(&requests[0])
-		} else {
-			err = c.write(requests[:n])
+		} else if n, err = c.write(requests[:n]); n == 0 {
+			n, err = 1, c.answer(nil, &requests[0])
 		}
 		switch full := errors.Is(err, store.ErrNoSpace) || errors.Is(err, host.ErrLogFull); {
-		case full && n > 1: // its deletes may still be taken
+		case (full || errors.Is(err, host.ErrDeleted) || errors.Is(err, host.ErrTooLarge)) && n > 1: // its reads and deletes may still be taken
 			together = false
 			continue
 		case (full || errors.Is(err, host.ErrDeleted)) && requests[0].Op != zkwire.OpClose:
@@ -121,34 +121,11 @@ func (c *conn) patience(timeout zkconn.Time) (context.Context, context.CancelFun
 	return c.cfg.Service.Within(c.socket.Open, time.Duration(timeout/2))
 }
 
-// write replicates writes as one command, and queues their replies. Unless the error says that the store or the log is full, they may still be applied.
-func (c *conn) write(requests []zkwire.Request) error {
-	if c.queued() > 0 && !c.send() { // earlier replies need not wait
-		return errClosing
-	}
-	ctx, cancel := c.patience(c.out.gate.Timeout)
-	defer cancel()
-	closes := requests[0].Op == zkwire.OpClose
-	c.out.closing.Store(closes)
-	command := &znode.Command{Verb: znode.Write, Holder: c.client.Holder, Time: time.Now().UnixMilli(), Who: c.client.Who, Requests: requests}
-	outcome, err := c.cfg.Service.ChangeTree(ctx, command)
-	for errors.Is(err, host.ErrOverloaded) && ctx.Err() == nil {
-		time.Sleep(busyPause)
-		outcome, err = c.cfg.Service.ChangeTree(ctx, command)
-	}
-	if err == nil {
-		c.queue(outcome.Replies, closes)
-	} else if closes { // it may have passed over a reason to close
-		c.close()
-	}
-	return err
-}
-
 var errClosing = errors.New("the connection is being closed")
 
-// answer queues the reply to a request that is no write.
-func (c *conn) answer(q *zkwire.Request) error {
-	if q.Op == zkwire.OpSync {
+// answer queues the reply to a request that is no write. past is the clone of its batch, or nil if it is in none.
+func (c *conn) answer(past *znode.Tree, q *zkwire.Request) error {
+	if q.Op == zkwire.OpSync && !c.synced {
 		c.traffic.syncs.Add(1)
 		defer c.traffic.syncs.Add(-1)
 		ctx, cancel := c.patience(c.out.gate.Timeout)
@@ -156,9 +133,10 @@ func (c *conn) answer(q *zkwire.Request) error {
 		if err := c.cfg.Service.Read(ctx, false, func(*store.Store) error { return nil }); err != nil {
 			return err
 		}
+		c.synced = true
 	}
 	w := zkwire.Writer{Bytes: c.reply, Limit: freeBytes / 2}
-	err := c.read(q, &w)
+	err := c.read(past, q, &w)
 	for c.reply = kept(w.Bytes); err == nil && w.Excess > 0; {
 		size := (len(w.Bytes) + w.Excess) / 8 * 9 // it may grow meanwhile
 		charge := c.awaitRoom(size)
@@ -169,7 +147,7 @@ func (c *conn) answer(q *zkwire.Request) error {
 			return nil
 		}
 		w = zkwire.Writer{Bytes: make([]byte, 0, size), Limit: size}
-		err = c.read(q, &w)
+		err = c.read(past, q, &w)
 		c.send()
 		charge.Release()
 	}
@@ -177,20 +155,25 @@ func (c *conn) answer(q *zkwire.Request) error {
 }
 
 // read queues the reply to a read, unless that exceeds the limit of w.
-func (c *conn) read(q *zkwire.Request, w *zkwire.Writer) (err error) {
+func (c *conn) read(past *znode.Tree, q *zkwire.Request, w *zkwire.Writer) (err error) {
 	lengthy := false
-	c.cfg.Service.View(func(s *store.Store) {
+	from := func(t *znode.Tree) {
 		switch {
 		case c.socket.Open.Err() != nil: // a snapshot closes it first
 			err = errClosing
-		case zkconn.Lengthy(s.Tree(), q):
+		case past == nil && zkconn.Lengthy(t, q):
 			lengthy = true
-		case !c.hub.Answer(s.Tree(), &c.client, q, w):
+		case !c.hub.Answer(t, &c.client, q, w):
 			err = errClosing
 		case w.Excess == 0:
 			c.queue(w.Bytes, false)
 		}
-	})
+	}
+	if past != nil {
+		from(past)
+	} else {
+		c.cfg.Service.View(func(s *store.Store) { from(s.Tree()) })
+	}
 	if lengthy {
 		err = c.readClone(q, w)
 	}

@@ -10,6 +10,8 @@
 //	hello.go     opening and resuming a session
 //	elsewhere.go sending clients to other members
 //	input.go     reading frames
+//	gather.go    waiting briefly for more of them
+//	batch.go     writes, and the reads between them
 //	output.go    sending replies and events through the gate
 //	renewer.go   renewing the sessions of all connections
 //	identity.go  logins, and what is refused without one

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"veche/internal/protocols/zkconn"
+	"veche/internal/service"
 	"veche/internal/service/listen"
 	"veche/internal/state/zkwire"
 	"veche/secure"
@@ -13,15 +15,17 @@ import (
 
 // input reads the frames of a connection. Its buffer is small, unless a frame is large or many arrive at once.
 type input struct {
-	socket *listen.Conn
-	memory *listen.Memory
-	limit  int // Settings.FrameMax
+	socket  *listen.Conn
+	memory  *listen.Memory
+	service *service.Service
+	limit   int // Settings.FrameMax
 
 	buf    []byte         // what has arrived
 	used   int            // by the frames that were returned last
 	filled bool           // the latest read has filled the buffer
 	charge *listen.Charge // for a large buffer
 	moving bool           // the charge is open, so the connection is closed if it stalls
+	pace   pace
 }
 
 // first reads the record of the first frame, or else a four-letter command.
@@ -82,7 +86,12 @@ func (in *input) topUp() bool {
 	if _, secured := in.socket.Conn.(*secure.Conn); !secured || len(in.buf) == cap(in.buf) || in.memory.Requests.Waiting() > 0 {
 		return false
 	}
-	_ = in.socket.SetReadDeadline(time.Unix(1, 0)) // if this fails, so does the read
+	return in.readBy(time.Unix(1, 0))
+}
+
+// readBy reads what arrives before a deadline, and reports whether anything has.
+func (in *input) readBy(deadline time.Time) bool {
+	_ = in.socket.SetReadDeadline(deadline) // if this fails, so does the read
 	defer func() { _ = in.socket.SetReadDeadline(time.Time{}) }()
 	n, _ := in.socket.Read(in.buf[len(in.buf):cap(in.buf)]) // TLS goes on after a timeout, and any other error comes again
 	in.buf = in.buf[:len(in.buf)+n]
@@ -95,6 +104,7 @@ func (in *input) topUp() bool {
 func (in *input) requests(all []zkwire.Request, heard func()) (_ []zkwire.Request, more bool) {
 	defer in.rest()
 	in.buf, in.used = in.buf[:copy(in.buf, in.buf[in.used:])], 0
+	var began time.Time // zero unless the first request needs the leader
 	for {
 		rest := in.buf[in.used:]
 		switch n := zkwire.FrameLengthUpTo(rest, frameLimit(in.limit, in.memory)); {
@@ -106,11 +116,21 @@ func (in *input) requests(all []zkwire.Request, heard func()) (_ []zkwire.Reques
 			if !ok {
 				return all, false
 			}
+			if zkconn.Asks(&q) && began.IsZero() {
+				if len(all) > 0 {
+					return all, true // the reads before it need not wait
+				}
+				began = time.Now()
+			}
 			all, in.used = append(all, q), in.used+n
+		case len(all) > 0 && began.IsZero():
+			return all, true
 		case len(all) > 0:
-			if len(all) == requestsMax || !all[len(all)-1].Op.Writes() || !in.topUp() {
+			if len(all) == requestsMax || !in.gather(len(all), began) {
+				in.pace.gathered(len(all))
 				return all, true
 			}
+			heard()
 		case !in.resize(n) || !in.fill(n):
 			return nil, false
 		default:

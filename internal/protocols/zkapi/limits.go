@@ -31,6 +31,20 @@ const (
 	// So any number of stalled clients leave some of it to the others.
 	backlogPart = 4
 
+	// batchPart is the part of the free memory for large replies that the reads of one batch may fill, up to batchBytesMax.
+	// replyCopies is how often they are charged, since their buffer grows by copying.
+	batchPart, batchBytesMax, replyCopies = 8, 16 << 20, 2
+	// gatherBytesMax limits a buffer that grows for further requests, so that their command is no larger than that of one frame may be.
+	// logPart does so for a small log, which would have to be empty for a command of its own size.
+	gatherBytesMax, logPart = 1_000_000, 8
+	// A command waits for further requests until none has come for gatherGap. In all it waits for a quarter of the latest
+	// commit, but from gatherMin to gatherMax.
+	gatherGap, gatherMin, gatherMax = time.Millisecond, 3 * time.Millisecond, 10 * time.Millisecond
+	// slowCommit is the commit from which a gatherGap pays although no request is on its way.
+	slowCommit = 8 * gatherGap
+	// aloneMax is after how many such waits in vain only one in as many commands waits.
+	aloneMax = 8
+
 	// spareSessions is how many sessions a member opens in a full store within the longest timeout. Without a session
 	// no client could delete a node.
 	spareSessions = 256

@@ -1,6 +1,7 @@
 package zkconn
 
 import (
+	"iter"
 	"strings"
 
 	"veche/internal/state/zkwire"
@@ -14,6 +15,7 @@ type Client struct {
 	Who []zkwire.Identity // changed only by Hub.Identify
 
 	watches map[string]kinds // by path
+	batch   *Batch           // nil unless a command is under way, or is being answered
 }
 
 // An Outlet is how the rules reach a connection. Its methods must not block, nor call the Hub.
@@ -44,10 +46,17 @@ const removeAtOnce = 256
 
 // A Hub has the clients of a member, and their watches. Create one with NewHub.
 type Hub struct {
-	mu       Locker // guards: all below, and the clients' watches
+	// Only the state machine uses these, from Applying until Applied.
+	applying *Batch // nil if the command is of none
+	before   *znode.Tree
+
+	mu       Locker // guards: all below, and the clients' watches and batches
 	clients  map[int64]*Client
 	watchers map[string]map[*Client]struct{}
 	count    int // of the watched paths of all clients
+
+	coming  map[string]map[*Client]kinds // by path, the watches that the reads of batches may set
+	waiting map[*Client]func(int64) bool // see Batch.Wait
 }
 
 // A Locker is a mutex, or does nothing if there is only one goroutine.
@@ -58,7 +67,10 @@ type Locker interface {
 
 // NewHub returns a hub without clients.
 func NewHub(mu Locker) *Hub {
-	return &Hub{mu: mu, clients: map[int64]*Client{}, watchers: map[string]map[*Client]struct{}{}}
+	return &Hub{
+		mu: mu, clients: map[int64]*Client{}, watchers: map[string]map[*Client]struct{}{},
+		coming: map[string]map[*Client]kinds{}, waiting: map[*Client]func(int64) bool{},
+	}
 }
 
 // Add adds a client if it still holds its session, and reports whether it does. The tree must not change meanwhile.
@@ -131,7 +143,8 @@ func (h *Hub) set(c *Client, path string, k kinds) bool {
 func (h *Hub) Applied(o *znode.Outcome) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for i := 0; i < len(o.Changes) && h.count > 0; i++ {
+	h.advanceBatches(o)
+	for i := 0; i < len(o.Changes) && h.count+len(h.coming) > 0; i++ {
 		h.announce(&o.Changes[i])
 	}
 	for _, id := range o.Detached {
@@ -143,6 +156,7 @@ func (h *Hub) Applied(o *znode.Outcome) {
 
 // Skipped closes all connections, since a snapshot replaces the tree. Their clients then ask what they have missed.
 func (h *Hub) Skipped() {
+	h.applying, h.before = nil, nil
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, c := range h.clients {
@@ -158,25 +172,48 @@ var reportedBy = [...]kinds{
 	zkwire.ChildrenChanged: onChildren | persistent,
 }
 
+// reporters yields the paths whose watches may report a change, each with the kinds that do.
+func reporters(change *znode.Change) iter.Seq2[string, kinds] {
+	return func(yield func(string, kinds) bool) {
+		for path, by := change.Path, reportedBy[change.Event]; by != 0 && yield(path, by) && path != "/"; {
+			path, by = path[:max(strings.LastIndexByte(path, '/'), 1)], by&recursive
+		}
+	}
+}
+
 // announce gives each client that watches a change one event, however many of its watches report it.
 func (h *Hub) announce(change *znode.Change) {
 	var told map[*Client]bool
-	for path, by := change.Path, reportedBy[change.Event]; by != 0; path, by = path[:max(strings.LastIndexByte(path, '/'), 1)], by&recursive {
+	for path, by := range reporters(change) {
+		for c, k := range h.coming[path] {
+			if k&by != 0 {
+				c.postpone(change)
+			}
+		}
 		for c := range h.watchers[path] {
-			if c.watches[path]&by == 0 {
+			if c.watches[path]&by == 0 || c.postpone(change) {
 				continue
 			}
-			h.set(c, path, c.watches[path]&^(by&(onData|onChildren)))
-			if told == nil {
+			if h.fire(c, path, by); told == nil {
 				told = map[*Client]bool{}
 			}
-			if !told[c] && change.ACL.Allows(c.Who, zkwire.PermRead) {
+			if !told[c] {
 				told[c] = true
-				c.Notify(change)
+				c.tell(change)
 			}
 		}
-		if path == "/" {
-			return
-		}
+	}
+}
+
+// fire reports whether a client has a watch of some kinds, and removes those that report only one event.
+func (h *Hub) fire(c *Client, path string, by kinds) bool {
+	has := c.watches[path]
+	return has&by != 0 && h.set(c, path, has&^(by&(onData|onChildren)))
+}
+
+// tell queues an event, unless the client may not read its node.
+func (c *Client) tell(change *znode.Change) {
+	if change.ACL.Allows(c.Who, zkwire.PermRead) {
+		c.Notify(change)
 	}
 }

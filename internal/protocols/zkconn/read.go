@@ -12,17 +12,6 @@ import (
 // AnswerMax limits the reply to a read. A multi of reads could otherwise ask for thousands of times the size of the tree.
 const AnswerMax = 256 << 20
 
-// Writes returns how many of the first requests go into one command. A close has one of its own.
-func Writes(requests []zkwire.Request) (n int) {
-	if requests[0].Op == zkwire.OpClose {
-		return 1
-	}
-	for n < len(requests) && requests[n].Op.Writes() && requests[n].Op != zkwire.OpClose {
-		n++
-	}
-	return n
-}
-
 // Answer appends the reply to a request that is no write, and sets its watches. The tree must not change until
 // the reply is queued. If that exceeds the limit of w, nothing has happened, and it can be repeated with more room.
 // It returns false if the connection must be closed, since there is no memory for the watches that it has had.

@@ -117,6 +117,13 @@ func Decode(b []byte) *Command {
 	return c
 }
 
+// WriterOf returns the Holder of an encoded Write without decoding the rest, and false for another command.
+func WriterOf(encoded []byte) (Holder, bool) {
+	r := zkwire.Reader{Rest: encoded}
+	verb, h := Verb(r.Int()), Holder{r.Long(), r.Long()}
+	return h, verb == Write && !r.Bad
+}
+
 // Growth returns the most by which a command makes a tree larger. It is 0 for deletes, and for all that keeps a session alive.
 func (c *Command) Growth() int64 {
 	if c.Verb == Open && !c.Spare {

@@ -16,6 +16,8 @@ type Outcome struct {
 	// Replies are the frames that answer a Write, unless nobody waits for them.
 	Replies []byte
 	Session Session // that was opened or resumed
+	// Replaced is the size of the data and ACLs that have left the tree, which a clone may still have.
+	Replaced int64
 }
 
 // A Change is what a watch can report.
@@ -154,8 +156,10 @@ func (t *Tree) change(c *Command, q *zkwire.Request, w *zkwire.Writer) zkwire.Co
 	}
 	n := *old
 	if q.Op == zkwire.OpSetACL {
+		t.outcome().Replaced += int64(len(n.ACL))
 		n.ACL, n.aversion = acl, next(n.aversion)
 	} else {
+		t.outcome().Replaced += int64(len(n.data))
 		n.setData(q.Data)
 		n.version, n.mzxid, n.mtime = next(n.version), t.zxid, c.Time
 		t.changed(zkwire.DataChanged, path, &n)
@@ -261,6 +265,7 @@ func (t *Tree) remove(path string) {
 	e := entryAt(path, t.at(path))
 	t.nodes.Delete(e)
 	t.account(path, e.Node, -1)
+	t.outcome().Replaced += int64(len(e.data) + len(e.ACL))
 	t.changed(zkwire.Deleted, path, e.Node)
 	t.countChild(path[:e.cut], *t.at(path[:e.cut]), -1)
 }

@@ -1,0 +1,133 @@
+package zkconn
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"veche/internal/state/zkwire"
+	"veche/internal/state/znode"
+	"veche/store"
+)
+
+// A stream is a member that keeps the output of its client, and has a second session.
+type stream struct {
+	*member
+	out zkwire.Writer
+}
+
+var stranger = znode.Holder{Session: 2, Attachment: 1}
+
+func newStream() *stream {
+	s := &stream{member: newMember()}
+	s.client.Outlet = s
+	s.tree.Attach(&znode.Command{Holder: stranger})
+	s.tree.TakeOutcome()
+	return s
+}
+
+func (s *stream) Notify(c *znode.Change) { s.out.Event(c.Zxid, c.Event, c.Path) }
+func (s *stream) queue(reply []byte)     { s.out.Raw(string(reply)) }
+
+func (s *stream) apply(c *znode.Command) {
+	s.Applying(s.tree, store.EncodeTree(nil, c))
+	s.tree.Write(c, true)
+	s.Applied(s.tree.TakeOutcome())
+}
+
+func writeOf(h znode.Holder, requests ...zkwire.Request) *znode.Command {
+	return &znode.Command{Verb: znode.Write, Holder: h, Requests: requests}
+}
+
+var (
+	someWrites = []zkwire.Op{zkwire.OpCreate, zkwire.OpSet, zkwire.OpDelete}
+	someReads  = []zkwire.Op{zkwire.OpGet, zkwire.OpExists, zkwire.OpChildren2, zkwire.OpSync, zkwire.OpAddWatch, zkwire.OpRemoveWatches, zkwire.OpRemoveWatches}
+)
+
+func draw(r *rand.Rand, ops []zkwire.Op) zkwire.Request {
+	q := zkwire.Request{Xid: r.Int32(), Op: ops[r.IntN(len(ops))], Path: []string{"/a", "/a/b", "/c"}[r.IntN(3)], ACL: znode.ACL("").List()}
+	q.Number = map[zkwire.Op]int32{zkwire.OpSet: -1, zkwire.OpDelete: -1, zkwire.OpAddWatch: r.Int32N(3) - 1, zkwire.OpRemoveWatches: 3}[q.Op]
+	q.Watch = slices.Contains(someReads[:3], q.Op) && r.IntN(2) == 0
+	return q
+}
+
+// Goal: a client gets the same bytes as if its requests were handled one at a time. Method: a twin does that. Another
+// session writes before the command and while it is answered, and the store refuses the command at first.
+func TestBatch_AnswersAsOneAtATime(t *testing.T) {
+	for seed := range uint64(200) {
+		r, s, twin := rand.New(rand.NewPCG(seed, 0)), newStream(), newStream()
+		disturb := func() {
+			c := writeOf(stranger, draw(r, someWrites))
+			s.apply(c)
+			twin.apply(c)
+		}
+		for range 5 {
+			var requests []zkwire.Request
+			for range r.IntN(12) {
+				requests = append(requests, draw(r, slices.Concat(someWrites, someWrites, someReads)))
+			}
+			requests = append(requests, draw(r, someWrites))
+			command := writeOf(s.client.Holder)
+			b := s.Expect(&s.client, command, requests)
+			s.Applying(s.tree, store.EncodeTree(nil, command))
+			disturb()
+			s.apply(command)
+			for _, q := range requests {
+				twin.queue(twin.reply(q))
+			}
+			disturb()
+			ok := b.Answer(s.queue, func(past *znode.Tree, q *zkwire.Request) bool {
+				disturb()
+				return s.Answer(past, &s.client, q, &s.out)
+			})
+			b.End()
+			if disturb(); !ok || !bytes.Equal(s.out.Bytes, twin.out.Bytes) || s.tree.Digest() != twin.tree.Digest() || s.charged != twin.charged || len(s.coming) > 0 {
+				t.Fatalf("with the seed %d, the twins differ after %+v", seed, requests)
+			}
+		}
+	}
+}
+
+func TestBatch_IsNotAnsweredAfterASnapshot(t *testing.T) {
+	s := newStream()
+	b := s.Expect(&s.client, writeOf(s.client.Holder), []zkwire.Request{{Op: zkwire.OpSync}, {Op: zkwire.OpSet, Path: "/"}})
+	if s.Skipped(); b.Answer(nil, nil) || !s.detached {
+		t.Error("the connection goes on")
+	}
+}
+
+func TestBatch_PaysForItsCloneWhileItWaits(t *testing.T) {
+	s, left := newStream(), int64(25_000)
+	set := zkwire.Request{Op: zkwire.OpSet, Path: "/", Number: -1, Data: make([]byte, 10_000)}
+	command := writeOf(s.client.Holder)
+	b := s.Expect(&s.client, command, []zkwire.Request{{Op: zkwire.OpSync}, set})
+	s.apply(command)
+	b.Wait(func(bytes int64) bool { left -= bytes; return left >= 0 })
+	for _, want := range []bool{false, false, true} {
+		if s.apply(writeOf(stranger, set)); s.detached != want {
+			t.Fatalf("with %d bytes left, detached is %v", left, s.detached)
+		}
+	}
+}
+
+func TestBatch_EndsWhereItMust(t *testing.T) {
+	letters := map[rune]zkwire.Request{
+		'w': {Op: zkwire.OpSet, Path: "/"}, 'W': {Op: zkwire.OpSet, Path: "/", Data: make([]byte, 600)}, 'n': {Op: zkwire.OpCreate},
+		'r': {Op: zkwire.OpGet, Path: "/"}, 's': {Op: zkwire.OpSync}, 'p': {Op: zkwire.OpPing}, '.': {Op: zkwire.OpClose},
+		'a': {Op: zkwire.OpAuth}, 'l': {Op: zkwire.OpSASL}, 'k': {Op: zkwire.OpSetWatches, Known: new(zkwire.KnownWatches)},
+	}
+	for text, want := range map[string]int{"rw": 0, "sr": 0, "srw": 3, "wrspnr": 5, "wraw": 1, "wlw": 1, "wkw": 1, "ww.": 2, ".w": 1, "wrwrw": 5, "Wrwrw": 3} {
+		var requests []zkwire.Request
+		for _, letter := range text {
+			requests = append(requests, letters[letter])
+		}
+		n, mixed := Together(requests)
+		if mixed {
+			n, _ = Fit(znode.New(0), requests[:n], 1000)
+		}
+		if n != want {
+			t.Errorf("the batch of %s has %d requests, want %d", text, n, want)
+		}
+	}
+}
