@@ -96,7 +96,7 @@ func TestPage_ShowsZooKeepersTree(t *testing.T) {
 	b.picture(dir, "tree-paged", "dark", 1400)
 	b.press("#tree-sessions")
 	b.shows("#tree-page tbody", session+"\t"+client.LocalAddr().String()+"\tto n1, heard ", "\t40 s\t/"+markup)
-	b.pictures(dir, "tree-sessions")
+	b.picture(dir, "tree-sessions", "light", 1400)
 	b.follow("/" + markup)
 	b.shows("#tree-page pre", hostile)
 	b.quiet(origin)

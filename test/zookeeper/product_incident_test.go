@@ -71,7 +71,7 @@ func TestCommands_LongListsAndStalledReaders(t *testing.T) {
 		c.expectAll(numbered(nodes, func(n string) zkwire.Request { return watch(long + n) })...)
 		c.expect(zkwire.NoNode, watch("/я%s\n0x1\x1b[2J\u202e"))
 		var stalled []net.Conn
-		for _, word := range []string{"dump", "wchc", "wchp", "dump"} {
+		for _, word := range slices.Repeat([]string{"dump", "wchc", "wchp", "dump"}, 8) { // which take all turns
 			conn := must(network.Dial(bed.Context(), "tcp", n1.ZooKeeperAddr()))
 			bed.Cleanup(func() { _ = conn.Close() })
 			must(io.WriteString(conn, word))
@@ -81,8 +81,9 @@ func TestCommands_LongListsAndStalledReaders(t *testing.T) {
 		bed.Pass(time.Second)
 		began := time.Now()
 		c.expectAll(remove(long + "0"))
+		mustAnswer(bed, n1, "wchs", fmt.Sprintf("1 connections watching %d paths\nTotal watches:%[1]d\n", nodes))
 		if mustAnswer(bed, n1, "cons", c.name()); time.Since(began) > time.Second {
-			bed.Errorf("a write and cons have taken %v", time.Since(began))
+			bed.Errorf("a write, wchs and cons have taken %v", time.Since(began))
 		}
 		const escaped = `/я%s\x0a0x1\x1b[2J\xe2\x80\xae` + "\n"
 		for word, part := range map[string]string{"dump": "Ephemerals (1):\n" + c.name() + ":\n", "wchc": escaped, "wchp": escaped + "\t" + c.name()} {
@@ -90,7 +91,6 @@ func TestCommands_LongListsAndStalledReaders(t *testing.T) {
 				bed.Errorf("%s has %d paths", word, n)
 			}
 		}
-		mustAnswer(bed, n1, "wchs", fmt.Sprintf("1 connections watching %d paths\nTotal watches:%[1]d\n", nodes))
 		if !slices.ContainsFunc(stalled, func(conn net.Conn) bool {
 			n, _ := io.Copy(io.Discard, conn) // it may be reset
 			return n < nodes*3/4*int64(len(long))

@@ -52,7 +52,7 @@ const (
 	warnEvery = time.Minute
 
 	// listsMax limits the lists of watches and nodes that are sent at a time. Each has a buffer, and may keep a few deleted paths.
-	listsMax = 4
+	listsMax = 32
 	// rowsAtOnce is how many sessions or nodes dump reads while no command is applied.
 	rowsAtOnce = 512
 

@@ -135,7 +135,7 @@ func (c *conn) report(p printout, word string) {
 	case "dump":
 		c.inTurn(c.dump)
 	case "wchs":
-		c.inTurn(c.countWatches)
+		c.countWatches(p)
 	case "wchc":
 		c.inTurn(c.listWatchesBySession)
 	case "wchp":

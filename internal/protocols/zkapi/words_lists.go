@@ -25,14 +25,21 @@ func (p printout) printf(format string, args ...any) bool {
 	return err == nil
 }
 
+// text prints a string without copying all of it.
+func (p printout) text(s string) bool {
+	_, err := p.w.WriteString(s)
+	return err == nil
+}
+
 // path prints a line with a path. That of a watch may have any bytes, so those that could forge a line or steer a terminal are escaped.
 func (p printout) path(indent, path string) bool {
-	for ; ; indent = "" {
+	for p.text(indent); ; {
 		at := strings.IndexFunc(path, func(r rune) bool { return r == utf8.RuneError || !unicode.IsGraphic(r) })
 		if at < 0 {
-			return p.printf("%s%s\n", indent, path)
+			return p.text(path) && p.text("\n")
 		}
-		p.printf(`%s%s\x%02x`, indent, path[:at], path[at]) // the other bytes of that rune are now invalid
+		p.text(path[:at])
+		p.printf(`\x%02x`, path[at]) // the other bytes of that rune are now invalid
 		path = path[at+1:]
 	}
 }
