@@ -110,7 +110,7 @@ const (
 	LevelFloor Level = 4
 	// LevelRoom reads messages of KindRoom and KindValue, and the notes of reads.
 	LevelRoom Level = 5
-	// LevelProgress reads messages of KindProgress and KindProbe. No stored data need it.
+	// LevelProgress reads messages of KindProgress and KindProbe, and ZooKeeper's ACLs for IPv6.
 	LevelProgress Level = 6
 	// LevelNow is the level of this program.
 	LevelNow = LevelProgress

@@ -197,7 +197,7 @@ func (d *decoder) command() (Command, error) {
 		c.LeaseClose = &LeaseClose{IDs: d.leases(LeaseCloseMax)}
 	case KindLeaseLapse:
 		c.LeaseLapse = d.leaseLapse()
-	case KindTreeSession, KindTreeWrite:
+	case KindTreeSession, KindTreeWrite, kindTreeWriteIPv6:
 		c.Tree = d.tree(kind)
 	default:
 		d.fail()

@@ -10,6 +10,7 @@ var levels = [kinds]uint8{
 	KindRaise: 3, KindLeaseGrant: 3, KindLeaseRevoke: 3, KindLeaseRenew: 3, KindTick: 3, KindQuota: 3,
 	KindLeaseGrantMillis: 4, KindAuthChange: 4, kindAs: 4, KindLargeTxn: 4,
 	KindLoss: 5, KindLeaseKeep: 5, KindLeaseClose: 5, KindLeaseLapse: 5, KindTreeSession: 5, KindTreeWrite: 5,
+	kindTreeWriteIPv6: 6,
 }
 
 // Level returns the feature level that a program needs to apply a command, and whether this

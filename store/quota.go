@@ -119,7 +119,7 @@ func (s *Store) GrowthAtMost(command []byte) (size, small int64) {
 	case kind == KindPut, kind == KindTxn, kind == KindLargeTxn:
 		small = n + (n/putBytesMin+1)*(recordOverhead+SmallValueMax)
 		return small + s.large, small
-	case kind == KindTreeSession, kind == KindTreeWrite:
+	case kind == KindTreeSession, kind == KindTreeWrite, kind == kindTreeWriteIPv6:
 		small, bounded := znode.GrowthAtMost(command)
 		if !bounded || kind == KindTreeSession {
 			small, _ = s.GrowthBy(command)

@@ -28,6 +28,7 @@ const (
 	KindLeaseLapse
 	KindTreeSession
 	KindTreeWrite
+	kindTreeWriteIPv6
 
 	kinds // the number of kinds
 )

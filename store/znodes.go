@@ -27,12 +27,16 @@ func (s *Store) SessionTimeout(id int64) Time {
 
 // EncodeTree appends a command for the tree to dst. It is for Veche's own packages.
 func EncodeTree(dst []byte, c *znode.Command) []byte {
-	return c.Append(append(dst, commandVersion, byte(treeKind(c))))
+	kind := treeKind(c)
+	if !c.NoIPv6 && znode.NameIPv6(c.Requests) {
+		kind = kindTreeWriteIPv6
+	}
+	return c.Append(append(dst, commandVersion, byte(kind)))
 }
 
 // TreeWriter returns the connection whose writes a command of EncodeTree has, if any. It is for Veche's own packages.
 func TreeWriter(command []byte) (znode.Holder, bool) {
-	if len(command) < 2 || command[0] != commandVersion || Kind(command[1]) != KindTreeWrite {
+	if len(command) < 2 || command[0] != commandVersion || Kind(command[1]) != KindTreeWrite && Kind(command[1]) != kindTreeWriteIPv6 {
 		return znode.Holder{}, false
 	}
 	return znode.WriterOf(command[2:])
@@ -51,6 +55,11 @@ func treeKind(c *znode.Command) Kind {
 
 func (d *decoder) tree(kind Kind) *znode.Command {
 	c := znode.Decode(d.b)
+	if c != nil && znode.NameIPv6(c.Requests) {
+		if c.NoIPv6 = kind != kindTreeWriteIPv6; !c.NoIPv6 {
+			kind = KindTreeWrite
+		}
+	}
 	if d.b = nil; treeKind(c) != kind {
 		d.fail()
 	}

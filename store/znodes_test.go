@@ -164,7 +164,7 @@ func FuzzTree(f *testing.F) {
 	f.Add(sessionCommand(znode.Attach, 7)[2:])
 	f.Fuzz(func(t *testing.T, command []byte) {
 		s, _ := withSession(t)
-		for _, kind := range []Kind{KindTreeSession, KindTreeWrite} {
+		for _, kind := range []Kind{KindTreeSession, KindTreeWrite, kindTreeWriteIPv6} {
 			whole, size := append([]byte{commandVersion, byte(kind)}, command...), s.Size()
 			bound, _ := s.GrowthAtMost(whole)
 			if s.Apply(whole); s.Size() > size+bound {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"veche/internal/protocols/zkfile"
 	"veche/internal/service"
 	"veche/internal/state/values/scratch"
+	"veche/internal/state/zkwire"
 	"veche/store"
 )
 
@@ -81,6 +83,18 @@ func (b *backupCall) reportTree(st *store.Store, size int64) {
 		b.file, cli.SizeText(uint64(size)), repair.TreeText(service.Contents(st).Tree), zkfile.ExportZxid(st.Tree()))
 	if st.Keys() > 0 {
 		fmt.Fprintf(b.progress, "warning: %s lacks the keys of etcd's clients (%s); a backup without --format keeps them\n", b.file, cli.Grouped(uint64(st.Keys())))
+	}
+	largest, path := 0, ""
+	for r := range st.Tree().Records {
+		if size := len(r.Path) + len(r.Data); size > largest {
+			largest, path = size, r.Path
+		}
+	}
+	if largest > zkwire.FrameMax {
+		fmt.Fprintf(b.progress, "warning: the node %.200q has %s. Give ZooKeeper -Djute.maxbuffer=%d or more, or it may not start\n", cmp.Or(path, "/"), cli.SizeText(uint64(largest)), largest+1<<10)
+	}
+	if st.Tree().HasIPv6() {
+		fmt.Fprintln(b.progress, "warning: some ACLs have entries for IPv6. They grant nothing in a ZooKeeper that takes only IPv4 there, such as 3.8.0")
 	}
 	for r := range st.Tree().Records {
 		if r.TTL != 0 {

@@ -127,7 +127,7 @@ func (c *setup) limitDisk(m *server.Machine, v volume, log *slog.Logger) int64 {
 			quota = server.DefaultQuota
 		}
 	}
-	service.WatchVolume(m, v, int64(c.MaxLogBytes), int64(c.RequestBytes), older)
+	service.WatchVolume(m, v, int64(c.MaxLogBytes), c.LargestRequest(), older)
 	store, _ := v.Measure().Capacity(capacity.Usage{}, int64(c.MaxLogBytes))
 	log.Info("the disk is limited", "bytes", total, "free", free, "store", store, "quota", quota)
 	return quota

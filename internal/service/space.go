@@ -25,7 +25,9 @@ type Space struct {
 // NewSpace returns a Space, which does nothing until Run or Keep. A quota of 0 means no limit
 // but memory and disk. It must be called before the first request.
 func NewSpace(s *Service, quota int64, c Compaction) *Space {
-	s.room.with(func(m *capacity.Member) { m.Setting, m.RequestMax = quota, int64(s.cfg.RequestBytes) })
+	s.room.with(func(m *capacity.Member) {
+		m.Setting, m.RequestMax = quota, max(m.RequestMax, int64(s.cfg.RequestBytes))
+	})
 	s.learn()
 	return &Space{s: s, quota: quota, compactor: compactor{Compaction: c}}
 }

@@ -168,7 +168,7 @@ func (k *socket) renew(limit zkconn.Time) {
 }
 
 // Notify implements zkconn.Outlet, as do the next methods.
-func (k *socket) Notify(c *znode.Change) { k.out.Event(c.Zxid, c.Event, c.Path) }
+func (k *socket) Notify(c *znode.Change, _ bool) { k.out.Event(c.Zxid, c.Event, c.Path) }
 
 func (k *socket) Charge(int64) bool { return true }
 

@@ -145,6 +145,7 @@ func namedLimits(t *testing.T) []namedLimit {
 	const above = "see above"
 	return []namedLimit{
 		{limit: listen.LimitConnections, value: fmt.Sprintf("%s; on the HTTP port %d, or a 32nd of the files if that is more", above, listen.HTTPConnsMax), setting: "`ulimit -n`"},
+		{limit: listen.LimitAddressShare, value: "a quarter of the connections or of their memory, when [a ZooKeeper client finds no room](../zookeeper-limits.md#connections-of-one-address)", effect: "a closed connection"},
 		{limit: listen.LimitHandshakes, value: fmt.Sprintf("%v until the first bytes, less if very many connect at once", listen.HandshakeMax), effect: "a closed connection"},
 		{limit: listen.LimitStreams, value: above + "; readers of `/events` count too"},
 		{limit: listen.LimitWatchers, value: above},
@@ -158,7 +159,7 @@ func namedLimits(t *testing.T) []namedLimit {
 		{limit: listen.LimitFrameSize, value: fmt.Sprintf("%d bytes in a frame of a ZooKeeper client, at most %s; more than the default only up to half of the memory for requests", zkwire.FrameMax, size(declared(t, "internal/protocols/zkapi", "FrameCeiling"))),
 			setting: "`--zookeeper-max-buffer`", effect: "a closed connection"},
 		{limit: listen.LimitClientConns, value: "none", setting: "`--zookeeper-max-client-connections`", effect: "a closed connection"},
-		{limit: listen.LimitBacklog, value: fmt.Sprintf("for the unread events of a ZooKeeper client, one part in %d of the memory for watchers that is free", declared(t, "internal/protocols/zkapi", "backlogPart")), effect: "a closed connection"},
+		{limit: listen.LimitBacklog, value: fmt.Sprintf("for the unread events of a client's persistent watches, one part in %d of the free memory for watchers, once half of that memory is in use", declared(t, "internal/protocols/zkconn", "backlogPart")), effect: "a closed connection"},
 		{limit: listen.LimitStalledRequest, value: fmt.Sprintf("less than %s in %v", size(listen.ProgressMin), listen.BodyMax)},
 		{limit: listen.LimitAnswerMemory, value: above},
 		{limit: listen.LimitAnswerSize, value: fmt.Sprintf("the memory for larger responses, in which each key counts %d bytes more; RangeStream has no limit", declared(t, "internal/protocols/etcdapi", "recordBytes"))},

@@ -48,6 +48,9 @@ func (r *run) serve(f features) *service {
 	for k := range f.servers {
 		m := r.Add(fmt.Sprint("n", k+1))
 		m.Flags = append(m.Flags, "--snapshot-bytes=64KiB", "--max-log-bytes=512KiB", "--bcrypt-cost=4", "--zookeeper-session-timeout=1s-10s", fmt.Sprint("--lease-reads=", f.leaseReads))
+		if f.zooLimits {
+			m.Flags = append(m.Flags, fmt.Sprint("--zookeeper-max-buffer=", 256<<10<<k), fmt.Sprint("--zookeeper-max-client-connections=", 4+k))
+		}
 		if f.valuesOnDisk {
 			m.Flags = append(m.Flags, "--values-in-memory=1")
 		}

@@ -35,6 +35,7 @@ type features struct {
 	tls, secret bool // only stewards can have a secret
 
 	users, valuesOnDisk, leaseReads bool // settings of the service
+	zooLimits                       bool // its members differ in their limits for ZooKeeper, and ACLs name IPv6
 	wipe, restore                   bool // what happens to it, besides the faults
 }
 
@@ -50,12 +51,13 @@ func drawFeatures(seed uint64) features {
 	}
 	f.deployments, f.voters = f.servers == 0 || oneIn(d, 6), oneIn(d, 3)
 	f.secret = f.servers == 0 && !f.tls && oneIn(d, 2)
+	f.zooLimits = f.servers > 0 && oneIn(d, 2)
 	return f
 }
 
 // Goal: a change to the draws takes no feature away from the fixed seeds.
 func TestFixedSeeds_HaveEveryFeature(t *testing.T) {
-	all := features{servers: 3, voters: true, tls: true, users: true, valuesOnDisk: true, leaseReads: true, wipe: true, restore: true}
+	all := features{servers: 3, voters: true, tls: true, users: true, valuesOnDisk: true, leaseReads: true, zooLimits: true, wipe: true, restore: true}
 	if f := drawFeatures(fixedSeeds[0]); f != all {
 		t.Errorf("the first seed has only %+v", f)
 	}

@@ -57,6 +57,14 @@ func (z *zooClient) step(d *rand.Rand) {
 
 func (z *zooClient) name() string { return fmt.Sprintf("%x", z.hello.Session) }
 
+// acl returns the ACL of the session's node.
+func (z *zooClient) acl() []zkwire.ACL {
+	if !z.zooLimits {
+		return zktest.Open
+	}
+	return append([]zkwire.ACL{{Perms: zkwire.PermAll, Identity: zkwire.Identity{Scheme: "ip", ID: "2001:db8::/32"}}}, zktest.Open...)
+}
+
 func (z *zooClient) forget() { z.hello, z.owns, z.sent, z.answered = zkwire.Hello{}, false, 0, 0 }
 
 func (z *zooClient) hangUp() {
@@ -86,7 +94,7 @@ func (z *zooClient) connect(n node) error {
 	if z.at, z.hello = n, z.conn.Hello; !z.owns {
 		if _, err := z.do(
 			zkwire.Request{Op: zkwire.OpCreate, Path: zooRegister, ACL: zktest.Open},
-			zkwire.Request{Op: zkwire.OpCreate, Path: "/" + z.name(), ACL: zktest.Open, Number: zkwire.Ephemeral},
+			zkwire.Request{Op: zkwire.OpCreate, Path: "/" + z.name(), ACL: z.acl(), Number: zkwire.Ephemeral},
 		); err != nil {
 			return err
 		}

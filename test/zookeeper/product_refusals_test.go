@@ -83,6 +83,8 @@ func TestPort_WrongSettingsAreRefused(t *testing.T) {
 			"--listen-zookeeper=" + n1.ClientAddr():     "--listen-zookeeper",
 			"--zookeeper-session-timeout=100ms-1s":      "must lie within 500ms",
 			"--zookeeper-super-digest=root:secret":      "must be NAME:HASH",
+			"--zookeeper-max-buffer=9":                  "at least 1KiB",
+			"--zookeeper-max-client-connections=-1":     "0 for no limit",
 			"--zookeeper-container-delay=0s":            "positive time",
 		} {
 			n1.Serve(setting)

@@ -93,6 +93,14 @@ func (z *zooKeeperSettings) For(l net.Listener, addresses map[string]string) ser
 	return all
 }
 
+// LargestRequest returns the size of a request for which the log keeps room on a small disk.
+func (c *Config) LargestRequest() int64 {
+	if c.ZooKeeper.maxBuffer <= zkwire.FrameMax { // the smallest share of a disk has room for that
+		return int64(c.RequestBytes)
+	}
+	return int64(max(c.RequestBytes, c.ZooKeeper.maxBuffer))
+}
+
 // checkZooKeeperReach is checkReach for ZooKeeper's ports. Roles and etcd's users do not apply to them, so TLS alone does not restrict clients.
 func (c *Config) checkZooKeeperReach(p Port) error {
 	secured := p.Flag == listenZooKeeperTLS

@@ -162,7 +162,9 @@ func (r *Restoration) loadTree(ctx context.Context, from Ensemble, voters int) (
 				"which lacks any number of later transactions. Compare its size with the original's; if they differ, copy it again, and repeat the import.\n", path)
 		}
 	}
-	s.base.Config.Floor = raft.LevelRoom
+	if s.base.Config.Floor = raft.LevelRoom; c.Tree.HasIPv6() {
+		s.base.Config.Floor = raft.LevelProgress
+	}
 	// Members that have each imported their own directory begin with the newest, as ZooKeeper's would have.
 	s.file = restored.File{Origin: c.Origin, Revision: st.Revision(), Index: uint64(c.Position.Zxid()), Digest: st.Digest()}
 	return st, s, nil

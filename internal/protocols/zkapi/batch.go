@@ -43,7 +43,7 @@ func (c *conn) write(requests []zkwire.Request) (n int, err error) {
 	}
 	closes := requests[0].Op == zkwire.OpClose
 	c.out.closing.Store(closes)
-	command := &znode.Command{Verb: znode.Write, Holder: c.client.Holder, Time: time.Now().UnixMilli(), Who: c.client.Who}
+	command := &znode.Command{Verb: znode.Write, Holder: c.client.Holder, Time: time.Now().UnixMilli(), Who: c.client.Who, NoIPv6: c.refusesIPv6(requests[:n])}
 	b.Batch = c.hub.Expect(&c.client, command, requests[:n])
 	defer b.End()
 	if err = c.commit(command, requests[:n]); err == nil && !b.Answer(func(reply []byte) { c.queue(reply, closes) }, b.read) {
@@ -126,7 +126,7 @@ func (b *batch) read(clone *znode.Tree, q *zkwire.Request) bool {
 // keep holds memory for what only the clone still has, within the limit for unread events.
 func (b *batch) keep(bytes int64) bool {
 	memory := b.c.cfg.Memory
-	if b.kept > (memory.Watchers.Limit()-memory.Watchers.Bytes())/backlogPart || !memory.Watchers.Reserve(bytes) {
+	if !b.c.mayLag(b.kept) || !b.c.socket.Hold(bytes) {
 		go memory.Refusals.Add(listen.LimitBacklog, b.c.socket.From.Addr) // the log may block
 		return false
 	}
@@ -147,7 +147,7 @@ func (b *batch) sendCharged() {
 // release frees the memory of a batch that has ended.
 func (b *batch) release() {
 	if b.kept > 0 {
-		b.c.cfg.Memory.Watchers.Free(b.kept)
+		b.c.socket.Hold(-b.kept)
 	}
 	b.sendCharged()
 }

@@ -95,7 +95,7 @@ func (c *conn) handle(requests []zkwire.Request) bool {
 		} else if n, err = c.write(requests[:n]); n == 0 {
 			n, err = 1, c.answer(nil, &requests[0])
 		}
-		switch full := errors.Is(err, store.ErrNoSpace) || errors.Is(err, host.ErrLogFull); {
+		switch full := errors.Is(err, store.ErrNoSpace) || errors.Is(err, host.ErrLogFull) || errors.Is(err, host.ErrTooLarge); {
 		case (full || errors.Is(err, host.ErrDeleted) || errors.Is(err, host.ErrTooLarge)) && n > 1: // its reads and deletes may still be taken
 			together = false
 			continue
@@ -228,9 +228,7 @@ func (c *conn) Detach() {
 
 // Charge holds memory for watches.
 func (c *conn) Charge(bytes int64) bool {
-	if bytes < 0 {
-		c.cfg.Memory.Watchers.Free(-bytes)
-	} else if !c.cfg.Memory.Watchers.Reserve(bytes) {
+	if !c.socket.Hold(bytes) {
 		c.unwatched = true
 		return false
 	}

@@ -13,6 +13,8 @@
 //	gather.go    waiting briefly for more of them
 //	batch.go     writes, and the reads between them
 //	output.go    sending replies and events through the gate
+//	events.go    the memory of unsent events
+//	addresses.go the limit of connections for one address
 //	renewer.go   renewing the sessions of all connections
 //	identity.go  logins, and what is refused without one
 //	lobby.go     a new client that must log in before it gets a session

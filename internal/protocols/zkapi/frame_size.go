@@ -13,6 +13,15 @@ func frameLimit(setting int, m *listen.Memory) int {
 	return int(min(int64(setting), max(m.Requests.Limit()/framePart, zkwire.FrameMax)))
 }
 
+// takesParts reports whether there is memory for a multi, whose parts may take ten times their size once they are decoded.
+func (in *input) takesParts(n int) bool {
+	if int64(n) > max(in.memory.Requests.Limit()/partBytes, partsAlways) {
+		in.memory.Refusals.Add(listen.LimitRequestMemory, in.socket.From.Addr)
+		return false
+	}
+	return true
+}
+
 // warnOfFrameLimit logs it if the memory does not allow the setting.
 func (f *Front) warnOfFrameLimit() {
 	if limit := frameLimit(f.cfg.FrameMax, f.cfg.Memory); limit < f.cfg.FrameMax {

@@ -132,6 +132,8 @@ func (f *Front) explain(client net.Addr, err error) {
 	switch {
 	case errors.Is(err, host.ErrLevel):
 		f.warn("ZooKeeper's clients are refused until all members are upgraded", "client", client, "err", err)
+	case errors.Is(err, host.ErrTooLarge):
+		f.warn("a request of a ZooKeeper client is larger than the leader's log; raise --max-log-bytes or the memory of all members", "client", client)
 	case errors.Is(err, store.ErrNoSpace):
 		f.cfg.Memory.Refusals.Add(listen.LimitQuota, client)
 	case errors.Is(err, host.ErrLogFull):

@@ -102,7 +102,7 @@ func (c *conn) attach(ctx context.Context, command *znode.Command) error {
 			return err
 		}
 	}
-	if !c.socket.Admit(false) { // only now, so that a made-up session gets a stranger no slot
+	if !c.socket.Claim() { // only now, so that a made-up session gets a stranger no slot
 		return errNoSlot
 	}
 	outcome, err := c.cfg.Service.ChangeTree(ctx, command)

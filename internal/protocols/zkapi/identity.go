@@ -7,6 +7,7 @@ import (
 	"veche/internal/protocols/zkauth"
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
+	"veche/raft"
 	"veche/secure"
 )
 
@@ -78,6 +79,20 @@ func (c *conn) logIn(q *zkwire.Request) (reply []byte, ok bool) {
 	}
 	w.End(at)
 	return w.Bytes, err == nil
+}
+
+// refusesIPv6 reports whether some requests have an ACL for IPv6 that a member could not read.
+func (c *conn) refusesIPv6(requests []zkwire.Request) bool {
+	if !znode.NameIPv6(requests) {
+		return false
+	}
+	config := c.cfg.Service.State().Config
+	older := config.Below(raft.LevelProgress)
+	if config.Allows(raft.LevelProgress) || len(older) == 0 {
+		return false
+	}
+	c.warn("ACLs for IPv6 are refused until all members are upgraded", "client", c.socket.From.Addr, "upgrade", older[0].Name)
+	return true
 }
 
 func (c *conn) logRefusal(why string, args ...any) {

@@ -113,7 +113,7 @@ func (in *input) requests(all []zkwire.Request, heard func()) (_ []zkwire.Reques
 			return all, false
 		case n > 0 && n <= len(rest) && len(all) < requestsMax:
 			q, ok := zkwire.Parse(rest[4:n])
-			if !ok {
+			if !ok || !in.takesParts(len(q.Parts)) {
 				return all, false
 			}
 			if zkconn.Asks(&q) && began.IsZero() {
@@ -190,9 +190,10 @@ func (in *input) await(bytes int64) (ok bool) {
 	return ok
 }
 
-// follow opens the charge, if there is one, until rest is called. The connection is closed if the transfer stalls meanwhile.
+// follow opens the charge, if there is one, until rest is called. The connection is closed if the transfer stalls while memory is scarce.
 func (in *input) follow(t listen.Transfer) {
 	if in.charge != nil && !in.moving {
+		in.charge.Tolerate()
 		in.charge.Begin(in.charge.Bytes(), t)
 		in.moving = true
 	}

@@ -12,9 +12,12 @@ const (
 	TimeoutFloor, TimeoutCeiling         = 500 * time.Millisecond, 24 * time.Hour
 
 	// FrameFloor and FrameCeiling are the range of Settings.FrameMax. A request and its client's identities must fit into a command of 32 MiB.
-	FrameFloor, FrameCeiling = 1 << 10, 31 << 20
+	FrameFloor   = 1 << 10
+	FrameCeiling = 31 << 20
 	// framePart is the part of the memory for requests that one frame may take, as for etcd's clients.
 	framePart = 2
+	// partBytes is about the memory of a decoded part of a multi. partsAlways is more parts than a frame of the default size can have.
+	partBytes, partsAlways = 128, 75_000
 
 	// helloBytesMax limits the first frame, which comes before any memory is charged.
 	helloBytesMax = 1 << 10
@@ -27,9 +30,6 @@ const (
 	requestsMax = 1024
 	// freeBytes is how much output a connection may have without a charge.
 	freeBytes = 16 << 10
-	// backlogPart is the part of the free memory for watchers that one connection's unsent events may take.
-	// So any number of stalled clients leave some of it to the others.
-	backlogPart = 4
 
 	// batchPart is the part of the free memory for large replies that the reads of one batch may fill, up to batchBytesMax.
 	// replyCopies is how often they are charged, since their buffer grows by copying.

@@ -33,8 +33,8 @@ type output struct {
 	planned zkconn.Time // when it begins a renewal; 0 if it does not
 	limit   zkconn.Time // when it closes the connection; 0 unless a renewal is under way
 
-	events  int64 // memory of Watchers for the events in bytes
-	backlog int64 // the same, and that for the events that are being sent
+	events  eventMemory // of those in bytes
+	backlog int64       // events.lasting, and the same for the events that are being sent
 }
 
 func (o *output) init(gate zkconn.Gate) { o.gate, o.opened = gate, make(chan struct{}, 1) }
@@ -74,7 +74,7 @@ func (c *conn) queued() int {
 }
 
 // Notify implements zkconn.Outlet. A client for whose events there is no memory is disconnected, and so asks later what it has missed.
-func (c *conn) Notify(change *znode.Change) {
+func (c *conn) Notify(change *znode.Change, once bool) {
 	o := &c.out
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -83,13 +83,10 @@ func (c *conn) Notify(change *znode.Change) {
 	}
 	w := zkwire.Writer{Bytes: o.bytes}
 	w.Event(change.Zxid, change.Event, change.Path)
-	if size := 2 * int64(len(w.Bytes)-len(o.bytes)); len(w.Bytes) > freeBytes { // the buffer has room to grow
-		if watchers := &c.cfg.Memory.Watchers; o.backlog > (watchers.Limit()-watchers.Bytes())/backlogPart || !watchers.Reserve(size) {
-			c.socket.Interrupt()
-			go c.cfg.Memory.Refusals.Add(listen.LimitBacklog, c.socket.From.Addr) // the log may block
-			return
-		}
-		o.events, o.backlog = o.events+size, o.backlog+size
+	if !c.chargeEvent(len(w.Bytes)-len(o.bytes), once) {
+		c.socket.Interrupt()
+		go c.cfg.Memory.Refusals.Add(listen.LimitBacklog, c.socket.From.Addr) // the log may block
+		return
 	}
 	c.countEvent()
 	if o.bytes = w.Bytes; !o.sender {
@@ -123,7 +120,7 @@ func (c *conn) flush() bool {
 	defer o.sending.Unlock()
 	o.mu.Lock()
 	bytes, events := o.bytes, o.events
-	o.bytes, o.spare, o.events, o.sender = o.spare, nil, 0, false
+	o.bytes, o.spare, o.events, o.sender = o.spare, nil, eventMemory{}, false
 	o.mu.Unlock()
 	for rest := bytes; len(rest) > 0 && c.awaitGate(); {
 		began := time.Now()
@@ -135,10 +132,10 @@ func (c *conn) flush() bool {
 		}
 	}
 	o.mu.Lock()
-	o.spare, o.backlog = kept(bytes), o.backlog-events
+	o.spare, o.backlog = kept(bytes), o.backlog-events.lasting
 	o.mu.Unlock()
-	if events > 0 {
-		c.cfg.Memory.Watchers.Free(events)
+	if events.held > 0 {
+		c.socket.Hold(-events.held)
 	}
 	return c.socket.Open.Err() == nil
 }

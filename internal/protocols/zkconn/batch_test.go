@@ -27,8 +27,8 @@ func newStream() *stream {
 	return s
 }
 
-func (s *stream) Notify(c *znode.Change) { s.out.Event(c.Zxid, c.Event, c.Path) }
-func (s *stream) queue(reply []byte)     { s.out.Raw(string(reply)) }
+func (s *stream) Notify(c *znode.Change, _ bool) { s.out.Event(c.Zxid, c.Event, c.Path) }
+func (s *stream) queue(reply []byte)             { s.out.Raw(string(reply)) }
 
 func (s *stream) apply(c *znode.Command) {
 	s.Applying(s.tree, store.EncodeTree(nil, c))

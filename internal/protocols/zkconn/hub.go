@@ -15,13 +15,14 @@ type Client struct {
 	Who []zkwire.Identity // changed only by Hub.Identify
 
 	watches map[string]kinds // by path
+	spent   bool             // a one-time watch has fired since the latest tell
 	batch   *Batch           // nil unless a command is under way, or is being answered
 }
 
 // An Outlet is how the rules reach a connection. Its methods must not block, nor call the Hub.
 type Outlet interface {
-	// Notify queues an event.
-	Notify(*znode.Change)
+	// Notify queues an event. once is set if that ends a one-time watch.
+	Notify(change *znode.Change, once bool)
 	// Detach closes the connection, which no longer holds its session, or has missed events.
 	Detach()
 	// Charge holds memory for watches, and reports whether there is enough. A negative size frees it.
@@ -208,12 +209,14 @@ func (h *Hub) announce(change *znode.Change) {
 // fire reports whether a client has a watch of some kinds, and removes those that report only one event.
 func (h *Hub) fire(c *Client, path string, by kinds) bool {
 	has := c.watches[path]
+	c.spent = c.spent || has&by&(onData|onChildren) != 0
 	return has&by != 0 && h.set(c, path, has&^(by&(onData|onChildren)))
 }
 
 // tell queues an event, unless the client may not read its node.
 func (c *Client) tell(change *znode.Change) {
 	if change.ACL.Allows(c.Who, zkwire.PermRead) {
-		c.Notify(change)
+		c.Notify(change, c.spent)
 	}
+	c.spent = false
 }

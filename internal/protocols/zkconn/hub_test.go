@@ -17,9 +17,9 @@ type recorder struct {
 	detached bool
 }
 
-func (r *recorder) Notify(c *znode.Change) { r.events = append(r.events, c.Event) }
-func (r *recorder) Detach()                { r.detached = true }
-func (r *recorder) Charge(n int64) bool    { r.charged += n; return true }
+func (r *recorder) Notify(c *znode.Change, _ bool) { r.events = append(r.events, c.Event) }
+func (r *recorder) Detach()                        { r.detached = true }
+func (r *recorder) Charge(n int64) bool            { r.charged += n; return true }
 
 // member is a tree with one session, and its connection.
 type member struct {

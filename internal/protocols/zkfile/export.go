@@ -123,7 +123,11 @@ func (f file) compare(t *znode.Tree, timeouts map[int64]int32, watch Watcher) er
 	next, stop := iter.Pull(t.Records)
 	defer stop()
 	got, _, err := f.readSnapshot(watch, func(r *znode.Record) error {
-		if want, more := next(); !more || *r != want {
+		want, more := next()
+		if r.ACL.HasIPv6() { // the file does not say whether an earlier release has imported it
+			want.ACL = znode.ACLOf(want.ACL.List())
+		}
+		if !more || *r != want {
 			return fmt.Errorf("the node %.200q does not read back as it was written", r.Path)
 		}
 		return nil

@@ -57,6 +57,7 @@ type Charge struct {
 	transfer Transfer // nil if it has not begun
 	bulk     bool
 	ended    bool
+	patient  bool // see Tolerate
 
 	list    *list.List // of the budget; nil if it is in none
 	element *list.Element
@@ -215,6 +216,13 @@ func (c *Charge) Begin(bytes int64, t Transfer) {
 		b.set(c, c.list, min(bytes, c.bytes), true)
 		b.grant(false)
 	}
+}
+
+// Tolerate lets a charge expire only while the budget is Crowded. It is for a client that has a timeout of its own.
+func (c *Charge) Tolerate() {
+	c.budget.mu.Lock()
+	defer c.budget.mu.Unlock()
+	c.patient = true
 }
 
 // Resize changes the size of an open charge, and whether it stays open; a bulk charge can only
@@ -406,7 +414,7 @@ func (b *Budget) sweep() {
 	b.mu.Lock()
 	var expired []Transfer
 	for _, c := range b.charges(func(c *Charge) bool { return !c.progressed() }, &b.moving, &b.open) {
-		if c.quiet++; b.Expires && c.quiet > expirySweeps {
+		if c.quiet++; b.Expires && c.quiet > expirySweeps && (!c.patient || b.Crowded()) {
 			expired = b.end(c, expired)
 		}
 	}

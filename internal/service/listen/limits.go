@@ -29,6 +29,16 @@ const (
 	unprovenPauseMax = 100 * time.Millisecond
 )
 
+// Limits of one address on a full server.
+const (
+	// fairPart is the part of a resource that an address never gives up for another.
+	fairPart = 4
+	// fairConns is how many connections any address may have without losing its turn in the reserve. It is ZooKeeper's default limit.
+	fairConns = 60
+	// reserveLook limits the connections of the reserve that are examined for each new one.
+	reserveLook = 256
+)
+
 // Limits of HTTP.
 const (
 	HeaderBytesMax = 16 << 10

@@ -13,6 +13,7 @@ type Limit string
 // The limits for which a client may be refused or disconnected.
 const (
 	LimitConnections    Limit = "connections"
+	LimitAddressShare   Limit = "address_share"
 	LimitHandshakes     Limit = "handshakes"
 	LimitStreams        Limit = "streams"
 	LimitWatchers       Limit = "watchers"
@@ -45,6 +46,7 @@ const moreMemory = "; use another member, or give this one more memory"
 // Limits has all limits, each with what it means to have reached it.
 var Limits = map[Limit]string{
 	LimitConnections:    "the server has as many connections as its open files (ulimit -n) and its memory allow; use another member, or raise those",
+	LimitAddressShare:   "the server is full, and has closed a connection of the address that holds the most, for a ZooKeeper client at another",
 	LimitHandshakes:     "a connection has not completed its handshake in time, or before too many newer ones began theirs",
 	LimitStreams:        "the memory for open streams is used up" + moreMemory,
 	LimitWatchers:       "the memory for watchers is used up" + moreMemory,

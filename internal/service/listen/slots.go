@@ -2,6 +2,7 @@ package listen
 
 import (
 	"container/list"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -9,8 +10,8 @@ import (
 
 // Slots limit the open connections of one or more listeners.
 //
-// A connection is admitted while descriptors and memory allow, and is then never closed for
-// another one. The others share a reserve: they serve only renewals, probes and operators, are
+// A connection is admitted while descriptors and memory allow, and is then closed for another one
+// only as fair.go says. The others share a reserve: they serve only renewals, probes and operators, are
 // admitted as soon as there is room, and give way to new connections. So a new connection always
 // gets an answer, if only the name of the limit.
 type Slots struct {
@@ -24,6 +25,7 @@ type Slots struct {
 	admitted  list.List // the newest at the back
 	price     int64     // of the latest connection that asked for admission, with its renewals
 	borrowers int       // not admitted, but with memory of Memory.Newcomers
+	holders   map[netip.Addr]*holder
 	// The connections that are not admitted, the first to be closed in front.
 	undecided list.List // whose first bytes have not arrived
 	strangers list.List // that have shown no certificate or token, if there are keys
@@ -39,7 +41,9 @@ type slot struct {
 	element  *list.Element
 	admitted atomic.Bool
 	stranger atomic.Bool
-	bytes    int64 // of Memory.Conns, once it is admitted
+	bytes    int64         // of Memory.Conns, once it is admitted
+	among    *list.Element // in its holder; nil unless it is admitted and placed
+	holds    holding
 	// Renewing is set while the stream that bytes include is in use, and always if they include none.
 	Renewing atomic.Bool
 	// Referred has the first and the last time in a run of watches that were sent to other members.
@@ -50,7 +54,7 @@ type slot struct {
 func NewSlots(conns int, memory *Memory) *Slots {
 	return &Slots{
 		memory: memory, max: conns, admittedMax: conns - conns/ReservePart,
-		undecidedMax: (conns + 1) / 2, price: ConnBytes,
+		undecidedMax: (conns + 1) / 2, price: ConnBytes, holders: map[netip.Addr]*holder{},
 	}
 }
 
@@ -88,7 +92,7 @@ func (s *Slots) take(c *Conn) (displaced []*Conn, ok bool) {
 			s.repay(c)
 			return append(displaced, c), false
 		}
-		oldest := from.Front().Value.(*Conn)
+		oldest := s.firstToLeave(from)
 		s.remove(oldest)
 		if from == &s.undecided {
 			_ = oldest.SetReadDeadline(time.Unix(1, 0)) // wakes its route, which closes it
@@ -192,6 +196,7 @@ func (s *Slots) admit(c *Conn) bool {
 	c.bytes = bytes
 	c.admitted.Store(true)
 	c.moveTo(&s.admitted)
+	s.enter(c)
 	return true
 }
 
@@ -203,6 +208,7 @@ func (s *Slots) remove(c *Conn) {
 	c.placed = false
 	s.repay(c)
 	c.moveTo(nil)
+	s.leave(c)
 	s.open--
 	s.memory.Conns.Free(c.bytes)
 }

@@ -45,8 +45,10 @@ func (a ACL) Allows(who []zkwire.Identity, perms zkwire.Perms) bool {
 	if a == "" || slices.ContainsFunc(who, func(id zkwire.Identity) bool { return id.Scheme == SchemeSuper }) {
 		return true
 	}
+	six := a.HasIPv6()
+	includes := func(granted, id zkwire.Identity) bool { return means(granted, id) || six && means6(granted, id) }
 	return slices.ContainsFunc(a.List(), func(e zkwire.ACL) bool {
-		return e.Perms&perms != 0 && (e.Identity == anyone || slices.ContainsFunc(who, func(id zkwire.Identity) bool { return means(e.Identity, id) }))
+		return e.Perms&perms != 0 && (e.Identity == anyone || slices.ContainsFunc(who, func(id zkwire.Identity) bool { return includes(e.Identity, id) }))
 	})
 }
 
@@ -63,12 +65,12 @@ func means(granted, id zkwire.Identity) bool {
 	case id.Scheme != SchemeIP:
 		return granted.ID == id.ID
 	}
-	first, bits, valid := network(granted.ID) // an imported one may be of IPv6
+	first, bits, valid := network(granted.ID) // it may be of IPv6
 	address, _, ok := network(id.ID)
 	return valid && ok && (first^address)>>(32-bits) == 0
 }
 
-// network reads ADDRESS or ADDRESS/BITS. As in ZooKeeper 3.8, that is of IPv4.
+// network reads ADDRESS or ADDRESS/BITS of IPv4.
 func network(text string) (address, bits uint64, ok bool) {
 	dotted, length, hasLength := strings.Cut(text, "/")
 	if !hasLength {
@@ -84,11 +86,11 @@ func network(text string) (address, bits uint64, ok bool) {
 	return address, min(bits, 32), ok
 }
 
-// aclBytesMax limits an ACL once the caller's identities are filled in. It is a frame, so that clients can read it.
+// aclBytesMax limits an ACL once the caller's identities are filled in. It is the default frame, so that clients can read it, and no setting changes it.
 const aclBytesMax = zkwire.FrameMax
 
 // resolveACL checks a client's list, removes its duplicates, and replaces the scheme auth by the client's users.
-func resolveACL(list []zkwire.ACL, who []zkwire.Identity) (ACL, zkwire.Code) {
+func (c *Command) resolveACL(list []zkwire.ACL) (ACL, zkwire.Code) {
 	if slices.Equal(list, open) {
 		return "", zkwire.OK
 	}
@@ -99,7 +101,10 @@ func resolveACL(list []zkwire.ACL, who []zkwire.Identity) (ACL, zkwire.Code) {
 			continue
 		}
 		seen[e] = true
-		ids := grantees(e.Identity, who)
+		ids := grantees(e.Identity, c.Who)
+		if isIPv6(e) && !c.NoIPv6 {
+			ids = []zkwire.Identity{e.Identity}
+		}
 		for _, e.Identity = range ids {
 			resolved, bytes = append(resolved, e), bytes+12+len(e.Scheme)+len(e.ID)
 		}
@@ -110,7 +115,7 @@ func resolveACL(list []zkwire.ACL, who []zkwire.Identity) (ACL, zkwire.Code) {
 	if len(resolved) == 0 {
 		return "", zkwire.InvalidACL
 	}
-	return packACL(resolved), zkwire.OK
+	return ACLOf(resolved), zkwire.OK
 }
 
 // grantees returns whom the identity in a client's ACL stands for. If that is nobody, it is invalid.

@@ -34,6 +34,7 @@ type Command struct {
 	Time     int64 // on the clock of the member that has received the requests
 	Who      []zkwire.Identity
 	Requests []zkwire.Request // of one connection, which are encoded as their Records
+	NoIPv6   bool             // their entries for IPv6 are invalid; the store encodes this in its kind of command
 }
 
 // Renewed returns the sessions whose timeouts begin again with a command.
@@ -150,7 +151,7 @@ func (c *Command) growthOf(requests []zkwire.Request) (sum int64) {
 			sum += int64(nodeSize + indexSize + len(q.Path) + len("-2147483648"))
 		}
 		if q.Op.Creates() || q.Op == zkwire.OpSetACL {
-			acl, _ := resolveACL(q.ACL, c.Who) // an invalid one is empty
+			acl, _ := c.resolveACL(q.ACL) // an invalid one is empty
 			sum += int64(len(acl))
 		}
 		sum += int64(len(q.Data)) + c.growthOf(q.Parts)

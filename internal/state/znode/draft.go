@@ -27,11 +27,16 @@ type Record struct {
 }
 
 // ACLOf returns the ACL with some entries, whatever their schemes.
-func ACLOf(list []zkwire.ACL) ACL { return packACL(list) }
+func ACLOf(list []zkwire.ACL) ACL {
+	if slices.ContainsFunc(list, isIPv6) {
+		return packACL(list) + ipv6Mark
+	}
+	return packACL(list)
+}
 
 // Serves reports whether a client could put an entry into an ACL. Any other grants nothing.
 func Serves(e zkwire.ACL) bool {
-	_, code := resolveACL([]zkwire.ACL{e}, nil)
+	_, code := new(Command).resolveACL([]zkwire.ACL{e})
 	return code == zkwire.OK
 }
 

@@ -7,9 +7,9 @@ import (
 	"veche/internal/state/zkwire"
 )
 
-// Goal: an imported entry for a network of IPv6 grants nothing to a client of IPv4, whatever the length of its prefix.
+// Goal: an imported entry that is no network grants nothing to a client of IPv4, whatever the length of its prefix.
 func TestDraft_EntriesThatAreNotServedGrantNothing(t *testing.T) {
-	for _, id := range []zkwire.Identity{{Scheme: SchemeIP, ID: "::/0"}, {Scheme: SchemeIP, ID: "fe80::/1"}, {Scheme: "ldap", ID: "10.0.0.1"}} {
+	for _, id := range []zkwire.Identity{{Scheme: SchemeIP, ID: "[::]/0"}, {Scheme: SchemeIP, ID: "fe80::%eth0/1"}, {Scheme: "ldap", ID: "10.0.0.1"}} {
 		e := zkwire.ACL{Perms: zkwire.PermAll, Identity: id}
 		if Serves(e) || ACLOf([]zkwire.ACL{e}).Allows([]zkwire.Identity{{Scheme: SchemeIP, ID: "10.0.0.1"}}, zkwire.PermRead) {
 			t.Errorf("%v is served, or grants a right", id)

@@ -100,7 +100,7 @@ func (t *Tree) restoreNode(in Source) (e entry, ok bool) {
 		*v = in.Number()
 	}
 	ok = uint64(flags) == n.flags() && (path == "" || path != "/" && validPath(path)) && (!n.null || n.data == "") &&
-		(n.ACL == "" || packACL(n.ACL.List()) == n.ACL)
+		(n.ACL == "" || packACL(n.ACL.List()) == n.ACL || ACLOf(n.ACL.List()) == n.ACL)
 	for _, v := range [...]*int32{&n.version, &n.aversion, &n.creates} {
 		number := in.Number()
 		*v = int32(number)

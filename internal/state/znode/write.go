@@ -137,7 +137,7 @@ func (t *Tree) change(c *Command, q *zkwire.Request, w *zkwire.Writer) zkwire.Co
 		needs = zkwire.PermRead
 	case zkwire.OpSetACL:
 		needs = zkwire.PermAdmin
-		if acl, code = resolveACL(q.ACL, c.Who); code != zkwire.OK {
+		if acl, code = c.resolveACL(q.ACL); code != zkwire.OK {
 			return code
 		}
 	default:
@@ -184,7 +184,7 @@ func (t *Tree) create(c *Command, q *zkwire.Request, w *zkwire.Writer) zkwire.Co
 	if !validMode(q) || cut < 0 || strings.Contains(path, "\x00") {
 		return zkwire.BadArguments
 	}
-	acl, code := resolveACL(q.ACL, c.Who)
+	acl, code := c.resolveACL(q.ACL)
 	parent := t.Get(path[:cut])
 	switch {
 	case code != zkwire.OK:
