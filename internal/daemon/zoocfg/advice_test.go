@@ -134,7 +134,7 @@ func TestAdvise_Data(t *testing.T) {
 		{Path: "/large", Data: strings.Repeat("x", 2<<20)}, {Path: "/zookeeper/quota/a"}, {Path: "/zookeeper/quota/a/zookeeper_limits", Data: "count=5"},
 	}
 	mustSay(t, advise(t, "", "", nodes...), `algorithm=SHA-256 & a guess & without --zookeeper-digest-algorithm \(at "/a", "/b"\) & hash of SHA-1.*"/old" & nothing.*"/clear"`+
-		` & "ldap" is kept and grants nothing.*"/key" & jaas.*"/ann" & ca-file.*"/cn" & "/six" & !/four & buffer=4194304 & "/large" & quota "count=5" of "/a" & OPENS.*listen-peer`)
+		` & "ldap" is kept and grants nothing.*"/key" & jaas.*"/ann" & ca-file.*"/cn" & OPENS.*"/six" & !/four & buffer=4194304 & "/large" & quota "count=5" of "/a" & OPENS.*listen-peer`)
 	mustSay(t, advise(t, "secureClientPort=1", "-Djava.security.auth.login.config=users", nodes...), `!algorithm=|/old|/ann|/cn & hash of SHA-256.*"/a"`)
 	mustSay(t, advise(t, digestAlg+"=RipeMD160", "", nodes...), `is not served & nothing.*"/old"`)
 }
