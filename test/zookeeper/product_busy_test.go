@@ -88,7 +88,7 @@ func TestBusySession_ThreadsShareCommits(t *testing.T) {
 		c := open(bed, bed.Follower(), patient)
 		moveApart(bed)
 		c.expectAll(create("/n", "", 0))
-		write := func() { time.Sleep(100 * time.Microsecond); must(c.Send(set("/n", ""))) }
+		write := func() { bed.Pass(100 * time.Microsecond); must(c.Send(set("/n", ""))) }
 		began := time.Now()
 		for range threads {
 			write()
@@ -166,7 +166,7 @@ func TestBusySession_LargeRepliesWaitWithinMemory(t *testing.T) {
 		}
 		for _, surprise := range []bool{true, false} {
 			begin(surprise)
-			c.mustCount(requests, func() { time.Sleep(100 * time.Millisecond) })
+			c.mustCount(requests, func() { bed.Pass(100 * time.Millisecond) })
 			awaitNoCharges(bed, n1)
 		}
 		begin(true)
