@@ -75,7 +75,7 @@ func TestAddress_HasItsLimit(t *testing.T) {
 	})
 }
 
-// Goal: a follower takes an ACL for IPv6, between reads, and only that raises the floor.
+// Goal: a follower takes an ACL for IPv6, between reads, and only that raises the floor. A backup keeps both.
 func TestAddress_OfIPv6InAnACL(t *testing.T) {
 	virtual(t, 3, testbed.Options{}, func(bed *testbed.Cluster) {
 		m := bed.Follower()
@@ -86,5 +86,13 @@ func TestAddress_OfIPv6InAnACL(t *testing.T) {
 		c.expectAll(q, get("/four"), set("/four", ""))
 		c.expect(zkwire.NoAuth, get("/six"))
 		bed.Until("the floor has risen", func() bool { return before < 6 && m.Status().Floor == 6 })
+		backup := m.Backup()
+		bed.StopAll()
+		m.Wipe()
+		m.Restore(backup, m)
+		m.Serve("--initial-cluster=" + testbed.List(m))
+		if open(bed, m, patient).expect(zkwire.NoAuth, get("/six")); m.Status().Floor != 6 {
+			bed.Errorf("the restored cluster has the floor %d", m.Status().Floor)
+		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"veche/internal/dev/testbed"
 	"veche/internal/state/zkwire"
@@ -63,5 +64,27 @@ func TestMaxBuffer_IsLowered(t *testing.T) {
 		mustRefuseFrame(bed, n1, 8<<20)
 		must(c.Send(zkwire.Request{Op: zkwire.OpMulti, Parts: slices.Repeat([]zkwire.Request{remove("/")}, 75_001)}))
 		n1.MustLog("limit=request_memory")
+	})
+}
+
+// Goal: the largest request leaves memory for those of etcd's clients while it arrives, and its own size does not make a pause fatal.
+func TestMaxBuffer_LeavesRoomForOthers(t *testing.T) {
+	virtual(t, 1, testbed.Options{Memory: smallContainer, Flags: []string{"--zookeeper-max-buffer=31MiB"}}, func(bed *testbed.Cluster) {
+		n1 := bed.Members[0]
+		c, all := open(bed, n1, patient), metricAt(bed, n1, `veche_limit_max{limit="request_memory"}`)
+		q := set("/", strings.Repeat("x", int(all)/2-100))
+		q.Xid = 1
+		var w zkwire.Writer
+		w.Request(&q)
+		must(c.Write(w.Bytes[:10_000]))
+		bed.Pass(time.Second)
+		if used := metricAt(bed, n1, `veche_limit_used{limit="request_memory"}`); used < all/4 || used > all/2 {
+			bed.Fatalf("the request holds %v of %v bytes", used, all)
+		}
+		bed.Pass(15 * time.Second)
+		must(c.Write(w.Bytes[10_000:]))
+		if r := must(c.Await(q.Xid)); r.Code != zkwire.OK {
+			bed.Errorf("it gets the code %d", r.Code)
+		}
 	})
 }

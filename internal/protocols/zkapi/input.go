@@ -155,7 +155,7 @@ func (in *input) resize(frame int) bool {
 	if size != cap(in.buf) {
 		if size == idleBytes {
 			in.release()
-		} else if !in.await(min(requestCopies*int64(size), budget.Limit())) {
+		} else if !in.await(min(requestCopies*int64(size), budget.MajorLimit())) { // the rest is for small requests
 			return false
 		}
 		in.buf = append(make([]byte, 0, size), in.buf...)
