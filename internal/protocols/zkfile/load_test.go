@@ -277,6 +277,8 @@ func TestLoad_ToleratesOrRefuses(t *testing.T) {
 		"no finished snapshot":     {"lagging", func(c copied) { c.remove(c.snapshots[:len(c.snapshots)-1]...); unfinished(c); c.remove(c.logs[0]) }, `error: no snapshot .* was finished`},
 		"half a first snapshot":    {"lagging", func(c copied) { c.remove(c.snapshots[:len(c.snapshots)-1]...); unfinished(c) }, `digest: same`},
 		"idle epochs of 3.4":       {"gzip", only(begin, createOf(next+1, "/a", nil, false, open)), `note: there is no snapshot, and the logs begin in the epoch 3`},
+		"half an older snapshot":   {"gzip", func(c copied) { only(begin)(c); write(c, "snapshot.200000005", nil) }, `error: no snapshot .* was finished`},
+		"half an idle snapshot":    {"gzip", func(c copied) { only(begin)(c); write(c, "snapshot.200000000", nil) }, `zxid: 0x300000001`},
 		"a create of 3.3":          {"gzip", only(begin, bytes.TrimSuffix(createOf(next+1, "/a", nil, false, open), []byte{255, 255, 255, 255})), `zxid: 0x300000002`},
 		"a lost parent":            {"gzip", only(begin, createOf(next+1, "/a/b", nil, false, open)), `error: .*0x300000002 builds on writes`},
 		"a lost sibling":           {"gzip", only(begin, bytes.Replace(createOf(next+1, "/a", []byte{}, false, open), []byte{255, 255, 255, 255}, []byte{0, 0, 0, 2}, 1)), `error: .*builds on writes`},
@@ -326,6 +328,12 @@ func TestLoad_ToleratesOrRefuses(t *testing.T) {
 		if strings.HasPrefix(test.says, "error: ") && name != "a damaged record" && name != "an unknown transaction" { // those stop ZooKeeper too
 			c.mustAccept(name, test.says)
 		}
+	}
+}
+
+func TestLosses_RefusalStaysShort(t *testing.T) {
+	if text := slices.Repeat(Losses{"a fault"}, 1000).Error(); len(text) > 300 || !strings.HasSuffix(text, "and 980 more faults") {
+		t.Errorf("the refusal is %.400q", text)
 	}
 }
 

@@ -13,7 +13,15 @@ import (
 // They are the error for a member that has no other fault, unless it has AcceptLoss.
 type Losses []string
 
-func (l Losses) Error() string { return strings.Join(l, "; ") }
+// lossesShown limits the faults in a refusal, since a million nodes may have lost their ACL.
+const lossesShown = 20
+
+func (l Losses) Error() string {
+	if len(l) > lossesShown {
+		return fmt.Sprintf("%s; and %d more faults", strings.Join(l[:lossesShown], "; "), len(l)-lossesShown)
+	}
+	return strings.Join(l, "; ")
+}
 
 func (l *Losses) addf(format string, args ...any) { *l = append(*l, fmt.Sprintf(format, args...)) }
 
@@ -31,6 +39,11 @@ func (m *Member) logsMayBeWhole() bool {
 		return false
 	}
 	first := m.logs[0].zxid
+	for _, f := range m.snapshots {
+		if f.zxid < first && uint32(f.zxid) != 0 { // its name shows an earlier write
+			return false
+		}
+	}
 	return uint32(first) == 1 && epochOf(first) <= max(m.epoch, 1)
 }
 
