@@ -48,6 +48,11 @@ func (s *Settings) Advise(c *zkfile.Contents, myID string) string {
 		a.say(needed, "name zoo.cfg with --zookeeper-config. The data do not show whether ZooKeeper required logins or certificates, or listened at one address only")
 	case !s.hasJVM:
 		a.say(needed, "if ZooKeeper's JVM has flags like -Djute.maxbuffer or some for logins, name their file with --zookeeper-jvm-flags")
+	case !s.namesJVM:
+		a.say(needed, "if the JVM also gets flags from elsewhere, like /etc/default/zookeeper or a unit of systemd, name all files with --zookeeper-jvm-flags. Such flags may require logins")
+	}
+	for _, key := range s.unread {
+		a.say(needed, "%s: its value comes from a variable or a command, so it is NOT in the flags, even if it kept clients out. Give --zookeeper-jvm-flags a file with the value itself", key)
 	}
 	a.ports(c.Servers, myID)
 	a.timeouts(c.Timeouts)

@@ -26,16 +26,19 @@ type Settings struct {
 	values map[string]string // by their keys, without the prefix "zookeeper."
 	files  []string          // that were read
 	notes  []string          // of what could not be used
+	unread []string          // the flags of the JVM whose values only a shell knows
 
 	config string // the path of zoo.cfg; may be empty
 	hasJVM bool   // a file with flags of the JVM was read
+	// namesJVM is set if the operator has named those files. The ones beside zoo.cfg may not be all.
+	namesJVM bool
 	// lacksServers is set if the dynamic file was not found.
 	lacksServers bool
 }
 
 // Read reads a zoo.cfg, unless its path is empty, and files with flags of the JVM. Without those, it looks beside zoo.cfg.
 func Read(config string, jvm []string) (Settings, error) {
-	s := Settings{values: map[string]string{}, config: config}
+	s := Settings{values: map[string]string{}, config: config, namesJVM: len(jvm) > 0}
 	if len(jvm) == 0 && config != "" {
 		for _, name := range []string{"environment", "zookeeper-env.sh", "java.env"} { // in the order of Debian's and Apache's scripts
 			if path := filepath.Join(filepath.Dir(config), name); isFile(path) {
@@ -171,7 +174,7 @@ var (
 	// notForServer finds the comments of a script, and the flags that it gives to ZooKeeper's client.
 	notForServer = regexp.MustCompile(`(?m)(^|\s)#.*|^\s*(;|::|(?i:@?rem)\s).*|\bCLIENT_JVMFLAGS\+?=("(\\.|\\\n|[^"\\])*"|'[^']*'|\S*)`)
 	// definition finds -DKEY=VALUE in a script, with one group for each way to quote the value.
-	definition = regexp.MustCompile(`(?:^|[\s"'=]|:-)-D([\w.-]+)(?:=(?:'([^'\n]*)'|\\"([^"\n]*)\\"|"([^"\s][^"\n]*)"|([^\s"']*)))?`)
+	definition = regexp.MustCompile(`(?:^|[\s"'=(]|:-)-D([\w.-]+)(?:=(?:'([^'\n]*)'|\\"([^"\n]*)\\"|"([^"\s][^"\n]*)"|([^\s"';]*)))?`)
 )
 
 // addJVM takes the properties from a script, a unit of systemd, or the file cmdline of a process.
@@ -195,8 +198,11 @@ func (s *Settings) addJVM(text string) error {
 		if strings.HasPrefix(m[0], ":-") || !strings.Contains(value, "{") { // the end of ${NAME:-DEFAULT}
 			value = strings.TrimSuffix(value, "}")
 		}
+		if !strings.Contains(value, "(") { // the end of an array
+			value = strings.TrimSuffix(value, ")")
+		}
 		if r := ruleOf(strings.TrimPrefix(key, "zookeeper.")); strings.ContainsAny(value, "$`") && key != jaasFile && (r == nil || r.kind != unneeded) {
-			s.notef("%s: its value comes from a variable or a command, so it is NOT in the flags, even if it kept clients out. Give --zookeeper-jvm-flags a file with the value itself", key)
+			s.unread = append(s.unread, key)
 			continue
 		}
 		s.define(key, value)
