@@ -103,7 +103,14 @@ func (c *clerk) survey(lease *kube.Lease) bool {
 	}
 	var claim *roster.Roster
 	c.step(func(now diskless.Time) { claim = c.rules.Surveyed(now, time.Now().UnixMicro(), pods, replies) })
-	return claim == nil || c.write(lease, claim)
+	if claim == nil {
+		return true
+	}
+	written := c.write(lease, claim)
+	if written && claim.Wait != 0 {
+		c.log.Warn("an earlier cluster may have ended without a successor; the new one begins without stored values")
+	}
+	return written
 }
 
 // write replaces the Roster that was read. After a failure, the next read shows the outcome.

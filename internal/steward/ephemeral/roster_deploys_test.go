@@ -64,3 +64,24 @@ func TestRoster_ManyPods(t *testing.T) {
 		w.electsWithin(w.start(w.create(testbed.Pod{})), usualWait, 3500*time.Millisecond)
 	})
 }
+
+// Goal: a restarted pod of another version gets no vote beside healthy ones, and the last vote only if no other pod comes.
+func TestRoster_RestartedVersionIsTheLastResort(t *testing.T) {
+	onKubernetes(t, 1, func(w *workload, pods []*testbed.Member) {
+		bad := w.start(w.create(testbed.Pod{Template: "bad"}))
+		bad.Kill()
+		w.AwaitReady(w.start(bad))
+		w.Pass(4 * time.Second)
+		w.k.TerminatePod(pods[0])
+		pods[0].Terminate()
+		w.Pass(2 * time.Second)
+		a, b := w.start(w.create(testbed.Pod{})), w.start(w.create(testbed.Pod{}))
+		w.Pass(2 * time.Second)
+		w.settle(a, b)
+		w.remove(a)
+		w.remove(b)
+		w.settle(bad)
+		w.settle(bad, w.start(w.create(testbed.Pod{})))
+		bad.MustHave("kept", "yes")
+	})
+}

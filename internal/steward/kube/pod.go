@@ -82,18 +82,20 @@ func (c *Client) describe(p *pod) roster.Pod {
 	d := roster.Pod{
 		PodID: p.Metadata.PodID, Machine: p.Spec.NodeName, Leaving: p.Metadata.DeletionTimestamp != "",
 		Ended:  p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed",
-		Marked: p.Metadata.Labels[label] != "" || slices.ContainsFunc(slices.Concat(p.Spec.Containers, p.Spec.InitContainers), c.showsSteward),
+		Marked: p.Metadata.Labels[label] != "",
 	}
 	if uid, hash := p.controller().UID, p.hash(); uid != "" && hash != "" {
 		d.Template = uid + "/" + hash // without a hash, the template may have changed in place
 	}
 	for _, in := range slices.Concat(p.Spec.Containers, p.Spec.InitContainers) {
-		d.Hinted = d.Hinted || !d.Marked && slices.Contains(in.Ports, struct{ ContainerPort int }{int(c.port)})
+		d.Marked = d.Marked || c.names(in, "dns:") // a candidate with a roster takes no part without the label
+		d.Hinted = d.Hinted || c.names(in, "kubernetes:") || slices.Contains(in.Ports, struct{ ContainerPort int }{int(c.port)})
 	}
 	containers := slices.Concat(p.Status.ContainerStatuses, p.Status.InitContainerStatuses)
 	for _, s := range containers {
-		d.Reborn = d.Reborn || s.RestartCount > 0 && len(containers) > 1
+		d.Restarted = d.Restarted || s.RestartCount > 0
 	}
+	d.Hinted, d.Reborn = d.Hinted && !d.Marked, d.Restarted && len(containers) > 1
 	ip := p.Status.PodIP
 	for _, a := range p.Status.PodIPs {
 		if strings.Contains(a.IP, ":") == strings.HasPrefix(c.Server, "[") {
@@ -106,11 +108,11 @@ func (c *Client) describe(p *pod) roster.Pod {
 	return d
 }
 
-// showsSteward reports whether a container has a value of --peers with the peer port.
-func (c *Client) showsSteward(in container) bool {
+// names reports whether a container has a value of --peers of some kind, with the peer port.
+func (c *Client) names(in container, kind string) bool {
 	words := slices.Concat(in.Command, in.Args)
 	for _, variable := range in.Env {
 		words = append(words, variable.Value)
 	}
-	return slices.ContainsFunc(words, c.peers.MatchString)
+	return slices.ContainsFunc(words, func(word string) bool { return c.peers.MatchString(word) && strings.Contains(word, kind) })
 }

@@ -54,8 +54,10 @@ const (
 	surveyEach Time = 50
 	// seniority is by how much a candidate must be older to be preferred as a founder.
 	seniority Time = 3000
-	// probation is how long a pod of another version must have run to become the second of two voters.
+	// probation is how long a pod of another version must have run to become the second of two voters, or any voter after a restart.
 	probation Time = 120_000
+	// resortAfter is how long a last voter waits for a better successor than such a restarted pod.
+	resortAfter Time = 5000
 	// schedulingMax is how long a last voter waits for a successor's pod to get a machine, and creationMax for it to exist.
 	schedulingMax, creationMax Time = 3000, 1000
 )

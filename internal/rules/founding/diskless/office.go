@@ -255,7 +255,7 @@ func (n *Node) spares() (spares []raft.Member) {
 		_, member := n.member.Config.Member(raft.NodeID(r.Badge))
 		used := member || slices.Contains(n.member.Config.Removed, raft.NodeID(r.Badge))
 		fit := r.Able && !r.Ails && n.lists(r.Addr) && n.office.unreached[r.Addr] == ""
-		if fit && r.Guest && r.Wish == Stay && !used && !taken[r.Addr] {
+		if fit && r.Guest && r.Wish == Stay && !used && !taken[r.Addr] && !n.distrusts(r) {
 			spares, taken[r.Addr] = append(spares, r.member()), true
 		}
 	}
@@ -273,7 +273,7 @@ func rank(last bool) int {
 // A voter that was killed before that spare started can then no longer be among them.
 func (n *Node) wholeWithout(now Time, spare Badge) bool {
 	m, r := &n.member, n.office.reports[spare]
-	full := len(m.Config.Voters) >= n.size() || len(m.Config.Voters) == 1 && len(n.spares()) < 2 && !n.pairs()
+	full := len(m.Config.Voters) >= n.size() || len(m.Config.Voters) == 1 && len(n.spares()) < 2 && !n.pairs() || r != nil && n.distrusts(r)
 	return r != nil && (r.reached || r.Settled) && len(m.Config.Members) == len(m.Config.Voters) && full &&
 		!slices.ContainsFunc(n.sitters(now), func(s sitter) bool { return s.silent || s.wish == Leave }) &&
 		!slices.ContainsFunc(m.Peers, func(p raft.PeerStatus) bool { return !p.Removed && n.answered(now, p) <= r.first })

@@ -22,6 +22,7 @@ type PodCard struct {
 	Epoch         raft.NodeID    // of the latest Roster that it knows
 	Wants, Grants roster.Seconds // the longest lease that was asked for in that epoch, and the longest that is recorded
 	Template      string         // of its pod
+	Restarted     bool           // it is not the first process of its pod
 	Reads         bool           // it has read the Lease object recently
 	Defers        raft.NodeID    // the candidate to which it leaves a founding, or 0
 	Willing       bool           // it pledges itself if that allows a founding
@@ -37,6 +38,7 @@ type desk struct {
 	failure  string // why the latest chore has failed, or ""
 
 	template      string
+	restarted     bool
 	wants, grants roster.Seconds
 	pods          map[raft.NodeID]roster.PodID // of the members
 	readers       map[raft.NodeID]Time         // when each member last said that it reads the Lease object
@@ -87,7 +89,7 @@ func (n *Node) Chore(now Time) Chore {
 func (n *Node) Placed(now Time, own roster.Pod, addr string) {
 	n.Listed(now, nil, addr)
 	n.RunsOn(own.Machine)
-	n.desk.template = own.Template
+	n.desk.template, n.desk.restarted = own.Template, own.Restarted || !n.Pod.First
 }
 
 // Read records the Roster that a read has returned. revision is from a Roster that counts as blank, or 0.
@@ -175,7 +177,8 @@ func (n *Node) podCard(now Time) *PodCard {
 			Fresh:  n.Pod.First && d.known.Blank(),
 			Wary:   d.survey.wary,
 		},
-		Epoch: d.known.Epoch, Wants: d.wants, Grants: d.grants, Template: d.template, Reads: d.reads(now), Willing: n.willing(now), Defers: d.survey.elder,
+		Epoch: d.known.Epoch, Wants: d.wants, Grants: d.grants, Template: d.template, Restarted: d.restarted,
+		Reads: d.reads(now), Willing: n.willing(now), Defers: d.survey.elder,
 	}
 }
 

@@ -127,7 +127,7 @@ func (n *Node) defers(now Time, replies []Reply) bool {
 			s.elder, age = p.ID, r.Card.Age
 		}
 	}
-	restarted := !n.Pod.First || slices.Contains(n.Voters(), n.Pod.ID)
+	restarted := n.desk.restarted || slices.Contains(n.Voters(), n.Pod.ID)
 	if s.deferred = cmp.Or(s.deferred, now); !restarted || now-s.deferred >= patience {
 		s.elder = 0
 	}

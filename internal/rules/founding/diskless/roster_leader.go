@@ -87,11 +87,17 @@ func (n *Node) sizeAmong(candidates int) int {
 // crash of either ends their cluster, so a version that is being deployed must not get that vote at once.
 func (n *Node) pairs() bool {
 	for _, r := range n.office.reports {
-		if r.Pod != nil && r.Wish == Stay && (r.Pod.Template == n.desk.template || r.Age >= probation) {
+		if r.Pod != nil && r.Wish == Stay && (r.Pod.Template == n.desk.template || r.Age >= probation || n.desk.restarted && n.heard-n.started < probation && !r.Pod.Restarted) {
 			return true
 		}
 	}
 	return false
+}
+
+// distrusts reports whether a candidate seems to be of a version that keeps crashing. It gets a vote only as the last resort of a leader that leaves.
+func (n *Node) distrusts(r *report) bool {
+	needed := n.office.leaving != 0 && r.last-n.office.leaving >= resortAfter
+	return r.Pod != nil && r.Pod.Restarted && r.Age < probation && r.Pod.Template != n.desk.template && !needed
 }
 
 // backed returns the latest time since which a majority has answered the leader, or 0.

@@ -10,14 +10,15 @@ import (
 // A Pod is what Kubernetes says of one.
 type Pod struct {
 	PodID
-	Addr     string // of its peer port; empty while it has no address
-	Machine  string // empty while it is not scheduled, and so has never run
-	Template string // equal for pods that were made from the same template; may be empty
-	Marked   bool   // it may have a steward, as its label or its specification shows
-	Hinted   bool   // it is not Marked, but declares the peer port
-	Ended    bool   // its containers have stopped for good
-	Leaving  bool   // it is being deleted
-	Reborn   bool   // one of several containers has restarted, so another one may hold a term that its steward knows nothing of
+	Addr      string // of its peer port; empty while it has no address
+	Machine   string // empty while it is not scheduled, and so has never run
+	Template  string // equal for pods that were made from the same template; may be empty
+	Marked    bool   // it may have a steward, as its label or its specification shows
+	Hinted    bool   // it is not Marked, but its specification has the peer port
+	Ended     bool   // its containers have stopped for good
+	Leaving   bool   // it is being deleted
+	Restarted bool   // one of its containers has restarted
+	Reborn    bool   // one of several containers has restarted, so another one may hold a term that its steward knows nothing of
 }
 
 // An Answer is what the candidate in a pod has said of itself.
