@@ -19,10 +19,11 @@ const (
 	opens                // more clients get in than before
 	differs              // any other change
 	unknown              // a key that this package does not know
+	settled              // the reason for a flag that is printed
 	unneeded             // a key without a consequence
 )
 
-var labels = [...]string{needed: "to do", opens: "OPENS", differs: "differs", unknown: "unknown", unneeded: "unneeded"}
+var labels = [...]string{needed: "to do", opens: "OPENS", differs: "differs", unknown: "unknown", settled: "in flags", unneeded: "unneeded"}
 
 // An advice collects flags and remarks. Each step takes the settings that it accounts for, and the last one lists the rest.
 type advice struct {
@@ -59,7 +60,8 @@ func (s *Settings) Advise(c *zkfile.Contents, myID string) string {
 	a.bounds()
 	a.logins()
 	a.entries(a.algorithm())
-	if a.tree.protected > 0 || a.required || a.certifies {
+	a.behaviours()
+	if a.tree.protected.count > 0 || a.required || a.certifies {
 		a.say(opens, "ACLs and logins cover only ZooKeeper's ports. Whoever reaches --listen-client or --listen-peer can read all nodes, unless those ports are protected too")
 	}
 	a.rest()

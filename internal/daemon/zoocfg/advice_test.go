@@ -86,8 +86,8 @@ func TestAdvise_Settings(t *testing.T) {
 	const port, tls, sasl = "clientPort=1\n", "secureClientPort=2\n", "sessionRequireClientSASLAuth=true\n"
 	const users = "-Djava.security.auth.login.config=$CONF/users"
 	for _, test := range []struct{ config, jvm, says string }{
-		{"", "", `timeout=2s-3m & name zoo.cfg & new ones get at most 40s`},
-		{port, "", `zookeeper=0.0.0.0:1 & \n  --insecure & timeout=6s-1m & --zookeeper-jvm-flags`},
+		{"", "", `timeout=2s-3m & name zoo.cfg & in flags .*new ones get at most 40s & !exists|TTL`},
+		{port, "", `zookeeper=0.0.0.0:1 & \n  --insecure & OPENS .*--insecure & timeout=6s-1m & --zookeeper-jvm-flags`},
 		{"tickTime=100\nmaxSessionTimeout=2000000000", "", `timeout=500ms-24h & instead of 200ms`},
 		{"clientPort=1 # hush", "", `error: zoo.cfg: clientPort must be a whole number`},
 		{`dataDir=C:\users\hush`, "", `error: .*line 1`},
@@ -136,10 +136,14 @@ func TestAdvise_Data(t *testing.T) {
 	nodes := []znode.Record{
 		owned("/a", "digest", hash(32)), owned("/b", "digest", hash(32)), owned("/old", "digest", hash(20)), owned("/clear", "digest", "app:hush"),
 		owned("/key", "ldap", "hush"), owned("/ann", "sasl", "ann"), owned("/cn", "x509", "CN=a"), owned("/six", "ip", "::1"), owned("/four", "ip", "10.0.0.1"),
+		{Path: "/timed", TTL: 1000},
 		{Path: "/large", Data: strings.Repeat("x", 2<<20)}, {Path: "/zookeeper/quota/a"}, {Path: "/zookeeper/quota/a/zookeeper_limits", Data: "count=5"},
 	}
 	mustSay(t, advise(t, "", "", nodes...), `algorithm=SHA-256 & a guess & without --zookeeper-digest-algorithm \(at "/a", "/b"\) & hash of SHA-1.*"/old" & nothing.*"/clear"`+
-		` & "ldap" is kept and grants nothing.*"/key" & jaas.*"/ann" & ca-file.*"/cn" & OPENS.*"/six" & !/four & buffer=4194304 & "/large" & quota "count=5" of "/a" & OPENS.*listen-peer`)
-	mustSay(t, advise(t, "secureClientPort=1", "-Djava.security.auth.login.config=users", nodes...), `!algorithm=|/old|/ann|/cn & hash of SHA-256.*"/a"`)
+		` & "ldap" is kept and grants nothing.*"/key" & jaas.*"/ann" & ca-file.*"/cn" & OPENS.*"/six" & !entry.*/four & buffer=4194304 & "/large" & quota "count=5" of "/a" & OPENS.*listen-peer`)
+	mustSay(t, advise(t, "secureClientPort=1", "-Djava.security.auth.login.config=users", nodes...), `algorithm=SHA-256 & to do .*a guess & !entry.*(/ann|/cn)`)
+	mustSay(t, advise(t, digestAlg+"=SHA1", "", nodes...), `!algorithm=|guess|entry.*/old|differs +the ACL & to do .*hash of SHA-256.*"/a" & differs +exists .*"/four" & differs .*TTL.*"/timed"`)
+	mustSay(t, advise(t, digestAlg+"=SHA-256", "-Djute.maxbuffer=8M", nodes...), `in flags .*"/a" & in flags .*"/large" & !to do .*"/a" & chosen to fit & !so do the flags`)
+	mustSay(t, advise(t, "clientPort=1", "-Djute.maxbuffer=5000", nodes...), `differs .*"/large" & !chosen to fit`)
 	mustSay(t, advise(t, digestAlg+"=RipeMD160", "", nodes...), `is not served & nothing.*"/old"`)
 }

@@ -49,7 +49,7 @@ func (a *advice) timeouts(sessions map[int64]int32) {
 	if kept := min(longest, zkapi.TimeoutCeiling); kept > got.Max {
 		a.say(differs, "maxSessionTimeout: imported sessions keep up to %v, but new ones get at most %v. Another member may have had a higher setting", kept, got.Max)
 	} else if kept > usual.Max {
-		a.say(needed, "imported sessions keep their timeouts of up to %v, but new ones get at most %v without --zookeeper-session-timeout", kept, usual.Max)
+		a.say(settled, "imported sessions keep their timeouts of up to %v, but new ones get at most %v without --zookeeper-session-timeout", kept, usual.Max)
 	}
 }
 
@@ -84,8 +84,15 @@ func (a *advice) buffer() {
 	if got != want {
 		a.say(differs, "%s: a request has up to %d bytes instead of %d, and a larger one costs its connection", maxBuffer, got, want)
 	}
+	if a.values[maxBuffer] == "" && got > zkwire.FrameMax {
+		a.say(differs, "%s: no number was found for it, so --zookeeper-max-buffer is chosen to fit the largest value. Larger requests may be served than before", maxBuffer)
+	}
 	if a.tree.large.count > 0 {
-		a.say(differs, "values of 1 MiB or more are kept and can be read, but written only within --zookeeper-max-buffer. The largest has %d bytes (%v)", a.tree.largest, &a.tree.large)
+		k := differs
+		if got > a.tree.largest {
+			k = settled
+		}
+		a.say(k, "values of 1 MiB or more are kept and can be read, but written only within --zookeeper-max-buffer. The largest has %d bytes (%v)", a.tree.largest, &a.tree.large)
 	}
 }
 

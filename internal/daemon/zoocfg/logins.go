@@ -121,32 +121,21 @@ func (a *advice) algorithm() crypto.Hash {
 	name := a.take(digestAlg)
 	hash, served := zkauth.Algorithm(name)
 	if !served {
-		a.say(differs, "%s: %q is not served, so no password matches the digests in ACLs. A super user can set those again", digestAlg, name)
+		a.say(needed, "%s: %q is not served, so no password matches the digests in ACLs. A super user can set those again", digestAlg, name)
 		return 0
 	}
-	if name == "" && (a.config == "" || !a.hasJVM) {
+	if name == "" {
 		for _, h := range zkauth.Algorithms {
 			if a.tree.hashSizes[h.Size()] > a.tree.hashSizes[hash.Size()] {
 				hash = h
 			}
 		}
 		if hash != crypto.SHA1 {
-			a.say(needed, "%s: the flag has a guess from the length of the digests, which fits %s. Check it against ZooKeeper's setting", digestAlg, algorithmsOf(hash.Size()))
+			a.say(needed, "%s: the flag has a guess from the length of the digests, which fits %s. Check it against ZooKeeper's setting", digestAlg, zkauth.AlgorithmsOf(hash.Size()))
 		}
 	}
 	if hash != crypto.SHA1 {
 		a.flag("zookeeper-digest-algorithm", hash)
 	}
 	return hash
-}
-
-// algorithmsOf returns the names of the hashes with a size.
-func algorithmsOf(size int) string {
-	var names []string
-	for _, h := range zkauth.Algorithms {
-		if h.Size() == size {
-			names = append(names, h.String())
-		}
-	}
-	return strings.Join(names, " or ")
 }

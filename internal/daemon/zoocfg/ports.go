@@ -102,7 +102,7 @@ func (a *advice) ports(stored, myID string) {
 	}
 	if unguarded {
 		a.flags = append(a.flags, "--insecure-i-understand")
-		a.say(differs, "as in ZooKeeper, other machines can connect without a certificate. That needs --insecure-i-understand, which also stops the server from refusing its other ports without TLS")
+		a.say(opens, "as in ZooKeeper, other machines can connect without a certificate. That needs --insecure-i-understand, which also stops the server from refusing its other ports without TLS")
 	}
 }
 

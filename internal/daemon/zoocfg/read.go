@@ -238,7 +238,7 @@ func (s *Settings) checkNumbers() error {
 		case !found:
 		case err != nil && jvmOnly.MatchString(key):
 			delete(s.values, key)
-			s.notef("%s: its value is no number, so ZooKeeper uses the default, and so do the flags", key)
+			s.notef("%s: its value is no number, so ZooKeeper ignores it, and it counts as not set", key)
 		case err != nil:
 			return fmt.Errorf("%s: %s must be a whole number, without quotes, a unit or a comment after it", s.config, key)
 		case strings.HasSuffix(key, "Port") && n != int64(uint16(n)), key == "tickTime" && n <= 0:

@@ -64,7 +64,8 @@ func granteeOf(e zkwire.ACL) grantee {
 type survey struct {
 	grants    map[grantee]*nodes
 	hashSizes map[int]int // the number of digests with each size
-	protected int         // nodes that not everybody may read
+	protected nodes       // that not everybody may read
+	timed     nodes       // with a TTL
 	quotas    []string
 	large     nodes
 	largest   int64
@@ -87,8 +88,11 @@ func surveyOf(t *znode.Tree) *survey {
 		for _, n := range grants {
 			n.add(r.Path)
 		}
+		if r.TTL > 0 {
+			s.timed.add(r.Path)
+		}
 		if !readable {
-			s.protected++
+			s.protected.add(r.Path)
 		}
 		if s.largest = max(s.largest, int64(len(r.Data))); len(r.Data) > zkwire.FrameMax {
 			s.large.add(r.Path)
@@ -118,22 +122,32 @@ func (a *advice) entries(hash crypto.Hash) {
 	}
 }
 
+// behaviours lists the nodes that Veche treats differently with any flags.
+func (a *advice) behaviours() {
+	if a.tree.protected.count > 0 {
+		a.say(differs, "exists gets NoAuth from a node that the client may not read, as in ZooKeeper 3.9. ZooKeeper 3.8.0 returns its Stat (%v)", &a.tree.protected)
+	}
+	if a.tree.timed.count > 0 {
+		a.say(differs, "a node goes within about a second after its TTL, where ZooKeeper takes up to a minute (%v)", &a.tree.timed)
+	}
+}
+
 // consequence returns what becomes of the entries for a grantee, or "" if they work as before.
 func (a *advice) consequence(g grantee, hash crypto.Hash) (kind, string) {
 	digest := g.scheme == znode.SchemeDigest
 	switch {
 	case !g.served:
-		return differs, "is kept and grants nothing, since Veche cannot match it"
-	case digest && (hash == 0 || algorithmsOf(g.hashSize) == ""):
-		return differs, "grants nothing, since it has no hash of an algorithm that is served"
+		return needed, "is kept and grants nothing, since Veche cannot match it. Give its clients another entry"
+	case digest && (hash == 0 || zkauth.AlgorithmsOf(g.hashSize) == ""):
+		return needed, "grants nothing, since it has no hash of an algorithm that is served. Set it again if it is in use"
 	case digest && g.hashSize != hash.Size():
-		return differs, fmt.Sprintf("grants nothing, since it has a hash of %s, and --zookeeper-digest-algorithm is %v", algorithmsOf(g.hashSize), hash)
+		return needed, fmt.Sprintf("grants nothing, since it has a hash of %s, and --zookeeper-digest-algorithm is %v. Change that flag, or set the entry again", zkauth.AlgorithmsOf(g.hashSize), hash)
 	case digest && hash != crypto.SHA1:
-		return needed, "grants nothing without --zookeeper-digest-algorithm"
+		return settled, "grants nothing without --zookeeper-digest-algorithm"
 	case g.scheme == znode.SchemeSASL && a.users[g.name] == "":
-		return differs, "locks that user out until --zookeeper-jaas has a password for the name; Kerberos is not served"
+		return needed, "locks that user out until --zookeeper-jaas has a password for the name; Kerberos is not served"
 	case g.scheme == znode.SchemeX509 && !a.certifies:
-		return differs, "grants nothing without --listen-zookeeper-tls and --trusted-ca-file"
+		return needed, "grants nothing without --listen-zookeeper-tls and --trusted-ca-file"
 	case g.scheme == znode.SchemeIP && strings.Contains(g.name, ":"):
 		return opens, "lets in those clients of IPv6, which an older ZooKeeper does not"
 	}

@@ -48,3 +48,14 @@ func HashSize(id string) int {
 	}
 	return len(sum)
 }
+
+// AlgorithmsOf returns the names of the hashes with a size.
+func AlgorithmsOf(size int) string {
+	var names []string
+	for _, h := range Algorithms {
+		if h.Size() == size {
+			names = append(names, h.String())
+		}
+	}
+	return strings.Join(names, " or ")
+}
