@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -20,10 +21,12 @@ func (r *TimeRange) String() string { return fmt.Sprintf("%v-%v", r.Min, r.Max) 
 func (r *TimeRange) Type() string { return "range" }
 
 // Set reads a range; the first time may leave out the unit of the second.
+// Errors give the present range, if any, as their example.
 func (r *TimeRange) Set(s string) error {
+	like := cmp.Or(*r, TimeRange{Min: 150 * time.Millisecond, Max: 300 * time.Millisecond})
 	lo, hi, ok := strings.Cut(s, "-")
 	if !ok {
-		return fmt.Errorf("it must be two times with a dash between, like 150ms-300ms")
+		return fmt.Errorf("it must be two times with a dash between, like %v", &like)
 	}
 	if digits := strings.Trim(lo, "0123456789. "); digits == "" {
 		lo = strings.TrimSpace(lo) + strings.TrimLeft(hi, "0123456789. ")
@@ -31,10 +34,10 @@ func (r *TimeRange) Set(s string) error {
 	var err error
 	var got TimeRange
 	if got.Min, err = time.ParseDuration(strings.TrimSpace(lo)); err != nil {
-		return fmt.Errorf("%q is not a time; write it like 150ms", lo)
+		return fmt.Errorf("%q is not a time; write it like %v", lo, like.Min)
 	}
 	if got.Max, err = time.ParseDuration(strings.TrimSpace(hi)); err != nil {
-		return fmt.Errorf("%q is not a time; write it like 300ms", hi)
+		return fmt.Errorf("%q is not a time; write it like %v", hi, like.Max)
 	}
 	if got.Min <= 0 || got.Max < got.Min {
 		return fmt.Errorf("it must be two positive times, the smaller first")

@@ -66,6 +66,9 @@ func (z *zooKeeperSettings) check() error {
 	case !served:
 		return cli.Usagef("--zookeeper-digest-algorithm is %q; it must be one of %v", z.algorithm, zkauth.Algorithms)
 	case z.superDigest != "" && zkauth.HashSize(z.superDigest) != hash.Size():
+		if fitting := zkauth.AlgorithmsOf(zkauth.HashSize(z.superDigest)); fitting != "" {
+			return cli.Usagef("--zookeeper-super-digest has a hash as long as one of %s, but --zookeeper-digest-algorithm is %v; set that flag to the algorithm of the digest and the ACLs", fitting, hash)
+		}
 		return cli.Usagef("--zookeeper-super-digest must be NAME:HASH, where HASH is the output of: printf NAME:PASSWORD | openssl %s -binary | openssl base64 -A",
 			strings.NewReplacer("sha-", "sha", "/", "-").Replace(strings.ToLower(hash.String())))
 	case z.maxBuffer < zkapi.FrameFloor:

@@ -24,6 +24,7 @@ func TestZooKeeperSettings_RefusedOrNoted(t *testing.T) {
 		testenv.Check(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	fill := strings.NewReplacer("KEYS", "--cert-file="+p.Cert+" --key-file="+p.Key, "CA", "--trusted-ca-file="+ca.File, "OWN", "--tls="+securetest.New(t).Dir(secure.Member, "n1"),
+		"SUPER", "--zookeeper-super-digest=root:"+strings.Repeat("A", 43)+"=",
 		"PLAIN", "--listen-zookeeper", "TLS", "--listen-zookeeper-tls", "JAAS", "--zookeeper-jaas="+dir, "REQUIRE", "--zookeeper-require-auth")
 	for args, want := range map[string]string{
 		"PLAIN=10.0.0.1:1 --insecure-i-understand":      "",
@@ -45,6 +46,11 @@ func TestZooKeeperSettings_RefusedOrNoted(t *testing.T) {
 		"JAAS/bad":                                      "bad: line 2: the section Server uses Kerberos",
 		"--zookeeper-digest-algorithm=MD2":              "must be one of [SHA-1",
 		"--zookeeper-digest-algorithm=sha3-256":         "",
+		"SUPER":                                         "but --zookeeper-digest-algorithm is SHA-1",
+		"SUPER --zookeeper-digest-algorithm=SHA-256":    "",
+		"--zookeeper-session-timeout=10s":               "like 2s-40s",
+		"--zookeeper-session-timeout=a-9s":              "like 2s",
+		"--zookeeper-session-timeout=4s-b":              "like 40s",
 		"JAAS/missing":                                  "missing: no such file",
 		"JAAS":                                          "is a directory",
 		"JAAS/good --zookeeper-super-sasl=ann,bob":      `"bob", who is no user`,
