@@ -63,6 +63,7 @@ func (s *Server) connectZooKeeper(panics *service.Panics, clock func() time.Dura
 	}
 	s.zooKeeperMux = listen.NewMux(s.cfg.Keys.ListenClients(z.Listener), s.slots, listen.HandshakeMax)
 	s.zooKeeperMux.Raw, s.zooKeeperMux.Roles = true, z.RequireAuth
+	s.zooKeeperMux.SilentMax = z.ClientConns
 	plain, secured := s.zooKeeperAddresses()
 	s.zooKeeper = zkapi.New(zkapi.Config{
 		Settings: zkapi.Settings{TimeoutMin: z.TimeoutMin, TimeoutMax: z.TimeoutMax, FrameMax: z.RequestBytes, ClientConnsMax: z.ClientConns, Logins: z.logins(), Commands: z.Commands, ReapEvery: z.ReapEvery},
@@ -93,6 +94,7 @@ func (s *Server) zooKeeperPort() *monitor.ZooKeeperPort {
 	z := &s.cfg.ZooKeeper
 	port := &monitor.ZooKeeperPort{Required: z.RequireAuth, Counts: s.zooKeeper.Counts, Figures: s.zooKeeper.Figures, Visit: s.service.Visits().Report}
 	port.Address, port.TLSAddress = s.zooKeeperAddresses()
+	port.Settings = s.zooKeeper.SharedSettings()
 	port.Logins = z.RequireAuth || len(z.Users) > 0 || port.TLSAddress != ""
 	return port
 }

@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"veche/internal/daemon/cli"
@@ -35,5 +37,31 @@ func (s *statusSurvey) zooKeeperFacts() (out []string) {
 	if newest != nil && newest.ZooKeeper.Nodes > 0 && len(s.clusters) == 1 {
 		out = append(out, "ZooKeeper's tree has "+repair.TreeText(newest.ZooKeeper.TreeReport))
 	}
-	return append(out, ports...)
+	return slices.Concat(out, ports, s.zooKeeperSettingFacts())
+}
+
+// zooKeeperSettingFacts returns a warning for each setting that differs among the members that report it.
+func (s *statusSurvey) zooKeeperSettingFacts() (out []string) {
+	names := map[string]map[string][]string{} // by flag and value
+	for _, v := range s.members {
+		if v.Report == nil || v.Report.ZooKeeper == nil {
+			continue
+		}
+		for flag, value := range v.Report.ZooKeeper.Settings {
+			if names[flag] == nil {
+				names[flag] = map[string][]string{}
+			}
+			names[flag][value] = append(names[flag][value], v.Label())
+		}
+	}
+	for _, flag := range slices.Sorted(maps.Keys(names)) {
+		var groups []string
+		for _, value := range slices.Sorted(maps.Keys(names[flag])) {
+			groups = append(groups, value+" on "+strings.Join(names[flag][value], ", "))
+		}
+		if len(groups) > 1 && len(s.clusters) <= 1 {
+			out = append(out, cli.Printable(fmt.Sprintf("warning: --%s is %s; give all members the same value", flag, strings.Join(groups, " but "))))
+		}
+	}
+	return out
 }

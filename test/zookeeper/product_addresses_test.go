@@ -1,7 +1,11 @@
 package zookeeper
 
 import (
+	"errors"
+	"net"
+	"os"
 	"testing"
+	"time"
 
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
@@ -65,13 +69,45 @@ func TestAddress_HasItsLimit(t *testing.T) {
 		if len(first) != 3 || len(second) != 3 || fourLetters(bed, "tcp", n1.ZooKeeperAddr(), "ruok") != "imok" {
 			bed.Fatalf("the addresses get %d and %d connections, or no answer to ruok", len(first), len(second))
 		}
-		n1.MustLog("see --zookeeper-max-client-connections")
+		n1.MustLog("see --zookeeper-max-client-connections", "max=3")
 		resumed := must(greetFrom(bed, dial, first[0].Hello))
 		if first[0].awaitHangUp(); len(leak(bed, dial)) > 0 {
 			bed.Fatal("the connection that has replaced another does not count")
 		}
 		testenv.Check(bed, resumed.Close())
 		bed.Until("its place is free", func() bool { return len(leak(bed, dial)) == 1 })
+	})
+}
+
+// Goal: an address keeps only as many connections without a whole hello as its limit, and they cost it no session and no probe.
+// Method: the second round sends one byte on each, and needs the places that the first has freed.
+func TestAddress_HasFewSilentConnections(t *testing.T) {
+	virtual(t, 1, testbed.Options{Flags: []string{"--zookeeper-max-client-connections=3"}}, func(bed *testbed.Cluster) {
+		n1, dial := bed.Members[0], network.DialOf(bed.Context())
+		for round := range 2 {
+			silent, kept := make([]net.Conn, 8), 0
+			for i := range silent {
+				if silent[i] = must(dial(bed.Context(), "tcp", n1.ZooKeeperAddr())); round > 0 {
+					must(silent[i].Write([]byte{0}))
+				}
+			}
+			bed.Pass(2 * time.Second)
+			session := must(greetFrom(bed, dial, zkwire.Hello{}))
+			bed.Pass(2 * time.Second)
+			session.expect(zkwire.OK, get("/"))
+			answer := fourLetters(bed, "tcp", n1.ZooKeeperAddr(), "ruok")
+			for _, c := range silent {
+				testenv.Check(bed, c.SetReadDeadline(time.Now().Add(time.Millisecond)))
+				if _, err := c.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) {
+					kept++
+				}
+				testenv.Check(bed, c.Close())
+			}
+			if kept != 3 || answer != "imok" {
+				bed.Fatalf("round %d keeps %d connections, and ruok gets %q", round, kept, answer)
+			}
+		}
+		n1.MustLog("max=3 silent=true")
 	})
 }
 

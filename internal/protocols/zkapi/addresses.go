@@ -50,7 +50,7 @@ func (c *conn) countAddress(session int64) bool {
 		return true
 	}
 	if !c.addresses.add(from, session, c.cfg.ClientConnsMax) {
-		c.cfg.Memory.Refusals.Add(listen.LimitClientConns, c.socket.From.Addr)
+		c.cfg.Memory.Refusals.Add(listen.LimitClientConns, c.socket.From.Addr, "max", c.cfg.ClientConnsMax)
 		return false
 	}
 	context.AfterFunc(c.socket.Open, func() { c.addresses.remove(from, session) })

@@ -98,6 +98,7 @@ func (f *Front) Serve(l net.Listener) error {
 	all.Go(func() { f.renewer.run(ctx) })
 	all.Go(func() { f.reap(ctx) })
 	all.Go(func() { f.expire(ctx) })
+	all.Go(func() { f.checkDigests(ctx) })
 	for {
 		accepted, err := l.Accept()
 		if err != nil {

@@ -19,6 +19,7 @@ import (
 // greet answers the first frame, and reports whether the connection now holds a session.
 func (c *conn) greet() bool {
 	record, word, ok := c.in.first()
+	c.socket.Spoke()
 	if word != "" {
 		c.answerWord(word)
 	}

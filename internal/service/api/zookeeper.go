@@ -22,6 +22,8 @@ type ZooKeeperReport struct {
 	TLSAddress  string `json:"tls_address,omitempty"`
 	Connections int    `json:"connections"` // that hold a session
 	Watches     int    `json:"watches"`
+	// Settings are those that all members with the port should share, by flag. Earlier releases report none.
+	Settings map[string]string `json:"settings,omitempty"`
 }
 
 // A Figure is a number that ZooKeeper's monitors read.

@@ -14,6 +14,8 @@ const (
 	// HandshakeMax limits the time until a connection has sent its first bytes, and
 	// until a gRPC connection has finished its handshake. gRPC's clients wait 20 s.
 	HandshakeMax = 20 * time.Second
+	// silentAfter is when a connection begins to count towards Mux.SilentMax, so that a burst of probes is served.
+	silentAfter = time.Second
 	// IdleMax is when a connection without requests is closed; clients reconnect by themselves.
 	IdleMax = 30 * time.Minute
 	// muxQueueMax is how many connections may wait for gRPC or net/http to accept them.

@@ -76,6 +76,8 @@ type muxCounts struct {
 type Mux struct {
 	Roles bool // clients need a role, by a certificate or token; set before Serve
 	Raw   bool // the port has another protocol, and all its connections go to HTTP; likewise
+	// SilentMax, unless it is 0, limits the connections of one address that are late in calling Conn.Spoke; likewise.
+	SilentMax int
 
 	listener net.Listener
 	grpc     *muxListener
@@ -83,6 +85,7 @@ type Mux struct {
 	slots    *Slots
 	timeout  time.Duration // for the first bytes of a connection
 	counts   muxCounts
+	silent   silentCounts
 	traffic  struct{ sent, received atomic.Uint64 } // bytes over gRPC
 
 	mu      sync.Mutex // guards: closed, additions to routing; locked before that of slots
@@ -147,6 +150,7 @@ func (m *Mux) add(c net.Conn) {
 // route reads the first bytes of a connection and passes it on, or closes it.
 func (m *Mux) route(c *Conn) {
 	defer m.routing.Done()
+	m.watchSilence(c)
 	var buf [len(preface)]byte
 	n, kind := 0, protocolUndecided
 	var err error
@@ -276,6 +280,7 @@ type Conn struct {
 	plain   bool        // gRPC without TLS
 	counted bool        // in owner.traffic
 	From    auth.Caller // by its certificate
+	spoke   func()      // nil unless its silence is watched
 }
 
 // Read replays the first bytes, then reads from the connection. It waits while a stranger has

@@ -86,7 +86,8 @@ type Refusals struct {
 }
 
 // Add counts a refusal, and logs it unless one of that limit was logged recently. client may be nil.
-func (r *Refusals) Add(limit Limit, client net.Addr) {
+// details are further keys and values for the log.
+func (r *Refusals) Add(limit Limit, client net.Addr, details ...any) {
 	if limit == LimitQuota && r.Scarcest != nil {
 		limit = r.Scarcest()
 	}
@@ -108,7 +109,7 @@ func (r *Refusals) Add(limit Limit, client net.Addr) {
 	if client != nil {
 		from = client.String()
 	}
-	r.Log.Warn("limit reached: "+Limits[limit], "limit", string(limit), "client", from, "total", total)
+	r.Log.Warn("limit reached: "+Limits[limit], append([]any{"limit", string(limit), "client", from, "total", total}, details...)...)
 }
 
 // Count returns how often a limit was reached.

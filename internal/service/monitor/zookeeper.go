@@ -5,6 +5,7 @@ import "veche/internal/service/api"
 // A ZooKeeperPort describes the port for ZooKeeper's clients.
 type ZooKeeperPort struct {
 	Address, TLSAddress string
+	Settings            map[string]string // as in api.ZooKeeperReport
 	// Logins is set if its clients can prove identities, and Required if they must.
 	Logins, Required bool
 	// Counts returns the numbers of its connections that hold a session, and of their watches.
@@ -34,7 +35,7 @@ func (s *Monitor) OpenTreeWarning() string {
 func (s *Monitor) zooKeeperReport() *api.ZooKeeperReport {
 	r := api.ZooKeeperReport{TreeReport: s.cfg.Service.Tree()}
 	if port := s.cfg.ZooKeeper; port != nil {
-		r.Address, r.TLSAddress = port.Address, port.TLSAddress
+		r.Address, r.TLSAddress, r.Settings = port.Address, port.TLSAddress, port.Settings
 		r.Connections, r.Watches = port.Counts()
 	} else if r.Nodes == 0 {
 		return nil
