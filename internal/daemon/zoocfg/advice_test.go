@@ -119,7 +119,7 @@ func TestAdvise_Settings(t *testing.T) {
 		{tls + "ssl.clientAuth=none", "", `--insecure & !trusted-ca-file`},
 		{superSubject + "=CN=a'$(b)", "", `x509='CN=a'\\''\$\(b\)'`},
 		{"skipACL=yes\nforceSync=yes\nauthProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider\nauthProvider.2=my.Own", "",
-			`differs +skipACL & OPENS +authProvider.2: & unneeded +authProvider.1, forceSync`},
+			`to do +skipACL & OPENS +authProvider.2: & unneeded +authProvider.1, forceSync`},
 		{whitelist + "=stat, dump, nope", "", `commands=\S*dump & "nope" & !commands=\S*nope`},
 		{digestAlg + "=SHA3-256", "-Dzookeeper." + digestAlg + "=MD5", `algorithm=SHA3-256`},
 	} {

@@ -28,7 +28,7 @@ var rules = []rule{
 	{"requireClientAuthScheme", "", opens, "clients get in without a login, unless the flags have --zookeeper-require-auth. Apache's releases ignore this key too"},
 	{"ensembleAuthName", "", differs, "a client that names its ensemble is refused"},
 	{"authProvider.*", "", opens, "plug-ins are not served. Their logins fail and their ACL entries grant nothing, and one that has replaced a usual scheme restricts nobody"},
-	{"skipACL", "yes", differs, "ACLs always apply, so clients get NoAuth where ZooKeeper has ignored them"},
+	{"skipACL", "yes", needed, "ACLs always apply, so clients get NoAuth where ZooKeeper has ignored them; give those clients their logins first"},
 	{"allowSaslFailedClients", "true", differs, "a failed login costs the connection"},
 	{"SASLAuthenticationProvider.superPassword", "", differs, "the user super has only the password that the JAAS file gives it, if any"},
 	{"letAnySaslUserDoX", "", differs, "an ACL entry of the scheme sasl admits only the user that it names"},

@@ -15,7 +15,14 @@ import (
 
 // SharedSettings returns the settings that a client relies on when it moves to another member, by flag. None is a secret.
 func (f *Front) SharedSettings() map[string]string {
+	super := "not set"
+	for _, id := range f.cfg.Logins.Supers {
+		if id.Scheme == "digest" {
+			super = "set"
+		}
+	}
 	return map[string]string{
+		"zookeeper-super-digest":           super,
 		"zookeeper-digest-algorithm":       f.algorithm().String(),
 		"zookeeper-session-timeout":        fmt.Sprintf("%v-%v", f.cfg.TimeoutMin, f.cfg.TimeoutMax),
 		"zookeeper-max-buffer":             strconv.Itoa(f.cfg.FrameMax),
