@@ -107,11 +107,12 @@ func TestInstall(t *testing.T) {
 // checkLinks checks that dir has the manual, and every file to which its pages link.
 func checkLinks(t *testing.T, dir string) {
 	link, links := regexp.MustCompile(`\]\(([^)#:]+)[)#]`), 0
+	code := regexp.MustCompile("(?ms)^ *```.*?^ *```") // the output of cons looks like a link
 	must(t, filepath.WalkDir(dir, func(page string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(page) != ".md" {
 			return err
 		}
-		for _, found := range link.FindAllStringSubmatch(read(t, page, ""), -1) {
+		for _, found := range link.FindAllStringSubmatch(code.ReplaceAllString(read(t, page, ""), ""), -1) {
 			links++
 			if _, err := os.Stat(filepath.Join(filepath.Dir(page), found[1])); err != nil {
 				t.Errorf("%s links to %s, which is not installed", page, found[1])
