@@ -46,7 +46,7 @@ type desk struct {
 	led     Time // when it last had a sign of a leader
 	blocks  Time // since when its member has held up all writes, or 0
 	quiet   Time // it makes no survey before then
-	follows bool // it has not had to search since it last heard the leader
+	follows bool // it has not had to search since it last heard of a leader
 	survey  survey
 }
 
@@ -200,6 +200,7 @@ func (n *Node) hearPod(now Time, c *Card) bool {
 	}
 	if p.Live && n.seat == nil {
 		d.led, d.quiet, d.survey.finding = now, now+surveyAfter, ""
+		d.follows = d.follows || c.View.Epoch == d.known.Epoch // the leader of that View may hold its answer
 	}
 	if c.Leads {
 		d.follows = true

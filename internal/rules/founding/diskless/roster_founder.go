@@ -41,7 +41,7 @@ func (n *Node) surveys(now Time) bool {
 	case n.seat != nil:
 		return now-d.led >= surveyAfter
 	}
-	return n.wish == Stay && (!d.follows || now-n.heard > 2*contactMax)
+	return n.wish == Stay && (!d.follows || now-d.led > 2*contactMax)
 }
 
 // willing reports whether the candidate may give up its cluster. A term can outlast any shorter time without a leader.
