@@ -27,7 +27,7 @@ type Platform struct {
 	Open map[string]func() net.Listener
 	// Names are the settings for DNS of an ephemeral candidate.
 	Names lookup.Files
-	// Account replaces the variables and files that Kubernetes gives a pod.
+	// Account replaces the variables and files that Kubernetes provides to a pod.
 	Account *Account
 	// Clock returns the time since some moment. Elections, leases and sessions are measured on it. Timers stay Go's.
 	Clock func() time.Duration

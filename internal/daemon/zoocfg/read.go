@@ -126,7 +126,7 @@ var (
 	jvmOnly = regexp.MustCompile(`^(zookeeper|jute|znode|java|readonlymode)\.`)
 	// configOnly finds those of the keys with a flag that only zoo.cfg can set.
 	configOnly = regexp.MustCompile(`^((secureC|c)lientPort(Address)?|tickTime|m(in|ax)SessionTimeout|maxClientCnxns|data(Log)?Dir|dynamicConfigFile|server\.\d+)$`)
-	// keyless finds a line that Java gives the empty key, and that the parser refuses.
+	// keyless matches a line with an empty key, which Java accepts and the parser refuses.
 	keyless = regexp.MustCompile(`((?:\A|[^\\]\n)\s*)[=:]`)
 	// errorLine finds the part of the parser's errors that cannot have a secret.
 	errorLine = regexp.MustCompile(`Line \d+`)
@@ -171,7 +171,7 @@ func (s *Settings) addProperties(text string) error {
 }
 
 var (
-	// notForServer finds the comments of a script, and the flags that it gives to ZooKeeper's client.
+	// notForServer matches the comments of a script, and its flags for ZooKeeper's client.
 	notForServer = regexp.MustCompile(`(?m)(^|\s)#.*|^\s*(;|::|(?i:@?rem)\s).*|\bCLIENT_JVMFLAGS\+?=("(\\.|\\\n|[^"\\])*"|'[^']*'|\S*)`)
 	// definition finds -DKEY=VALUE in a script, with one group for each way to quote the value.
 	definition = regexp.MustCompile(`(?:^|[\s"'=(]|:-)-D([\w.-]+)(?:=(?:'([^'\n]*)'|\\"([^"\n]*)\\"|"([^"\s][^"\n]*)"|([^\s"';]*)))?`)

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// A rule gives the consequence of some settings that have no flag.
+// A rule describes the consequence of some settings that have no flag.
 type rule struct {
 	keys string // patterns of path.Match, with spaces between
 	// when is a pattern for the values that have the consequence, in lower case, or after "!" for those that have none. If it is empty, all have it.

@@ -109,7 +109,7 @@ func (k *Kubelet) forward(in net.Conn) {
 	_, _ = io.Copy(in, out)
 }
 
-// connect gives the pod's namespace its address and a link to the bridge.
+// connect sets the address of the pod's namespace, and links it to the bridge.
 func (p *pod) connect() error {
 	err := p.k.hub.ip(fmt.Sprintf("link add %s master pods up type veth peer name eth0 netns /proc/%d/fd/%d", p.ip, os.Getpid(), p.net.Fd()))
 	if err != nil {
