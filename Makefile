@@ -102,8 +102,8 @@ reference: bin/test/veche
 	$(PREBUILT) $(TEST) -run '^TestReference_' ./cmd/veche ./internal/daemon/config ./test/manual -args -write-reference
 ## draw the pictures of the manual
 picture: bin/test/veche
-	go run ./web/figures -picture docs/model.png
-	go run ./web/figures -dashboard docs/dashboard.png
+	go run ./web/figures -picture docs/teach/model.png
+	go run ./web/figures -dashboard docs/operate/dashboard.png
 ## compile the model for the browser
 model: ; @go run ./web/model/build
 ## write the model as a site and as one file

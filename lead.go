@@ -48,7 +48,7 @@ type Term struct {
 // Valid reports whether the job may act as the only one. At any instant it is true on at most
 // one member, also during pauses, partitions and restarts with other settings. That assumes that
 // no clock drifts by more than 0.5 % or stands still, as that of a paused virtual machine may,
-// and that no packets are forged; docs/guarantees.md lists all assumptions.
+// and that no packets are forged; docs/start/guarantees.md lists all assumptions.
 //
 // Once it has returned false it always does, and the job's context and all contexts derived from
 // it have ended.

@@ -1,4 +1,4 @@
-# The benchmarks; docs/figures.md has their results. The Makefile includes this file.
+# The benchmarks; docs/reference/figures.md has their results. The Makefile includes this file.
 
 ##@ Benchmarks
 .PHONY: bench bench-smoke bench-limits bench-kv bench-store bench-large bench-scrub bench-engines bench-elect bench-kubernetes bench-hashicorp bench-zookeeper bench-import

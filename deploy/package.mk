@@ -1,4 +1,4 @@
-# Installing, releasing and packaging: see docs/install.md. The Makefile includes this file.
+# Installing, releasing and packaging: see docs/start/install.md. The Makefile includes this file.
 .PHONY: install release image-files dist cross test-install
 
 # The tag of a release, or else the commit.
@@ -42,7 +42,7 @@ bin/THIRD-PARTY.txt:
 			{ echo "$$name has no licence file" >&2; exit 1; }; \
 	done >$@
 
-# The files are laid out for /usr/local: see docs/containers.md. Without ARCH, they are for this processor.
+# The files are laid out for /usr/local: see docs/elect/containers.md. Without ARCH, they are for this processor.
 ## build the program for an application's image; ARCH selects the processor
 image-files: bin/THIRD-PARTY.txt
 	rm -rf bin/image-files && mkdir -p bin/image-files/share/doc/veche

@@ -27,7 +27,7 @@ type Config struct {
 	// part in them. It is refused beside Endpoints, Peers, PeersKubernetes, PeersDNS and Join.
 	Local bool
 	// Ephemeral says that candidates come and go, and that their data directories may be lost.
-	// docs/ephemeral.md describes that, and the next six settings.
+	// docs/elect/ephemeral.md describes that, and the next six settings.
 	Ephemeral bool
 	// PeersKubernetes finds the candidates through a Lease object. It is kubernetes:LEASE:PORT, and needs Ephemeral.
 	PeersKubernetes string

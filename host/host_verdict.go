@@ -12,7 +12,7 @@ import (
 	"veche/raft"
 )
 
-// Verdict says at which members work has waited too long, and why. docs/monitoring.md explains it.
+// Verdict says at which members work has waited too long, and why. docs/operate/monitoring.md explains it.
 type Verdict = progress.Verdict
 
 // judging connects a progress.Judge to the Host.

@@ -213,7 +213,7 @@ func TestServe_PassesAnEntryWhoseValueIsGone(t *testing.T) {
 	})
 }
 
-// Goal: the last copy can be given up, and its files bring the value back, as docs/damage.md says. Method: remove its
+// Goal: the last copy can be given up, and its files bring the value back, as docs/operate/damage.md says. Method: remove its
 // member by force, and copy that member's blob files to another one.
 func TestServe_LosesAValueWithItsLastMember(t *testing.T) {
 	testenv.Parallel(t)
@@ -239,7 +239,7 @@ func TestServe_LosesAValueWithItsLastMember(t *testing.T) {
 	})
 }
 
-// Goal: a member without its folder of values fetches them all. Method: follow docs/damage.md, and then read
+// Goal: a member without its folder of values fetches them all. Method: follow docs/operate/damage.md, and then read
 // from that member alone.
 func TestServe_FetchesALostFolder(t *testing.T) {
 	testenv.Parallel(t)

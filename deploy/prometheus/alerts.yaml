@@ -1,4 +1,4 @@
-# Alerts for Prometheus; see docs/monitoring.md. Name this file under rule_files.
+# Alerts for Prometheus; see docs/operate/monitoring.md. Name this file under rule_files.
 # Each cluster needs a job of its own, or another label that tells it from the others.
 groups:
   - name: veche
@@ -9,7 +9,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} reaches no majority, so its writes and linearizable reads fail."
-          description: "Find out with veche status who is missing. See docs/troubleshooting.md#no-leader."
+          description: "Find out with veche status who is missing. See docs/operate/troubleshooting.md#no-leader."
 
       - alert: VecheWritesBlocked
         expr: max without (instance) (veche_writes_blocked == 1 and etcd_server_has_leader == 1)
@@ -17,7 +17,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Writes wait, since no majority of the voters stores them in time."
-          description: "veche status names the members and the causes. See docs/monitoring.md#stuck-members."
+          description: "veche status names the members and the causes. See docs/operate/monitoring.md#stuck-members."
 
       - alert: VecheMemberStuck
         expr: max without (instance) (veche_member_waited_seconds{cause!="behind"})
@@ -25,7 +25,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.name }} is stuck, and the cause is {{ $labels.cause }}."
-          description: "veche status says what to check. See docs/monitoring.md#stuck-members."
+          description: "veche status says what to check. See docs/operate/monitoring.md#stuck-members."
 
       - alert: VecheMemberBehind
         expr: max without (instance) (veche_member_waited_seconds{cause="behind"})
@@ -74,7 +74,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate {{ $labels.subject }} in {{ $labels.file }} on {{ $labels.instance }} is near its end, or beyond it."
-          description: "Renew it. See docs/tls.md#expiry."
+          description: "Renew it. See docs/operate/tls.md#expiry."
 
       - alert: VecheStoreNearlyFull
         expr: etcd_mvcc_db_total_size_in_bytes > 0.8 * (etcd_server_quota_backend_bytes > 0)
@@ -82,7 +82,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Puts will soon be refused."
-          description: "veche status names the limit. Raise it, or free space. See docs/troubleshooting.md#the-store-is-full."
+          description: "veche status names the limit. Raise it, or free space. See docs/operate/troubleshooting.md#the-store-is-full."
 
       - alert: VecheMemberLacksRoom
         expr: max without (instance) (veche_member_lacks_room == 1)
@@ -90,7 +90,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Member {{ $labels.member }} has paused for lack of disk or memory, so the cluster survives one failure less."
-          description: "veche status says what it needs. See docs/sizing.md#when-one-member-lacks-room."
+          description: "veche status says what it needs. See docs/operate/sizing.md#when-one-member-lacks-room."
 
       - alert: VecheDiskNearlyFull
         expr: veche_disk_free_bytes < 0.25 * veche_disk_data_bytes
@@ -128,14 +128,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No other member supplies a value that is damaged on {{ $labels.instance }}."
-          description: "Start all members, and remove none. See docs/damage.md#no-copy-arrives."
+          description: "Start all members, and remove none. See docs/operate/damage.md#no-copy-arrives."
 
       - alert: VecheValuesLost
         expr: max without (instance) (veche_values_lost > 0)
         labels: {severity: critical}
         annotations:
           summary: "A value is damaged on every member."
-          description: "Put or delete its key. See docs/damage.md#a-lost-value."
+          description: "Put or delete its key. See docs/operate/damage.md#a-lost-value."
 
       - alert: VecheDataDiffer
         expr: max without (instance) (veche_member_data_differs == 1)

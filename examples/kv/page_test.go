@@ -8,7 +8,7 @@ import (
 
 // Goal: the guide to the library shows this program.
 func TestKV_IsWhatThePageShows(t *testing.T) {
-	page, err := os.ReadFile("../../docs/library.md")
+	page, err := os.ReadFile("../../docs/library/guide.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -17,6 +17,6 @@ func TestKV_IsWhatThePageShows(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, body, _ := strings.Cut(string(program), "\npackage main\n"); !strings.Contains(string(page), "\npackage main\n"+body+"```") {
-		t.Error("docs/library.md shows another program than examples/kv")
+		t.Error("docs/library/guide.md shows another program than examples/kv")
 	}
 }

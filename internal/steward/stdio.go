@@ -16,7 +16,7 @@ import (
 	"veche/internal/sys/process"
 )
 
-// stdio serves an application by the protocol of docs/elect-protocol.md.
+// stdio serves an application by the protocol of docs/reference/protocol.md.
 type stdio struct {
 	*loop
 	out         *output

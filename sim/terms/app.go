@@ -6,7 +6,7 @@ import (
 	"veche/internal/rules/election"
 )
 
-// app is an application that does its duties of docs/elect-protocol.md, but whose jobs may be slow to end.
+// app is an application that does its duties of docs/reference/protocol.md, but whose jobs may be slow to end.
 type app struct {
 	process
 	profile

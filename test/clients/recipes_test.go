@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-// recipes runs every block of docs/recipes.md as it is printed there.
+// recipes runs every block of docs/elect/recipes.md as it is printed there.
 func (p project) recipes(t *testing.T) {
-	b := p.blocks(t, "../../docs/recipes.md", 9)
+	b := p.blocks(t, "../../docs/elect/recipes.md", 9)
 	follow, put, serve, resolve, lockCommand, lockProgram, worker := b[0], b[1], b[2], b[3], b[4], b[5], b[6]
 	usual := p
 	p.ttl = "30s" // so that a stall of the machine ends no term

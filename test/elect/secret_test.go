@@ -91,7 +91,7 @@ func TestSecret_StandsForCertificates(t *testing.T) {
 	})
 }
 
-// Goal: the secret changes by the steps of docs/secret.md, and the master keeps its term. Method: a and a further candidate follow
+// Goal: the secret changes by the steps of docs/elect/secret.md, and the master keeps its term. Method: a and a further candidate follow
 // a file, while b and c are restarted with other variables. Then only a and c run, so both must accept the new secret.
 func TestSecret_ChangesUnderAMaster(t *testing.T) {
 	s := newShell(t, 0, testbed.Options{})

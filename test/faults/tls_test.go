@@ -13,11 +13,11 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: docs/tls.md works as it stands there, with etcdctl, curl, OpenSSL and a Go program.
+// Goal: docs/operate/tls.md works as it stands there, with etcdctl, curl, OpenSSL and a Go program.
 // Method: run its blocks in turn, each on the machine that it is for, with the addresses of
 // these machines, and with a copy in the place of scp.
 func TestTLS_AsDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../docs/tls.md")
+	text, err := os.ReadFile("../../docs/operate/tls.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +29,7 @@ func TestTLS_AsDocumented(t *testing.T) {
 		}
 	}
 	if len(blocks) != 8 {
-		t.Fatalf("docs/tls.md has %d blocks; this test is for 8", len(blocks))
+		t.Fatalf("docs/operate/tls.md has %d blocks; this test is for 8", len(blocks))
 	}
 	d := documented{t: t, dir: t.TempDir()}
 	for _, program := range []string{testenv.Veche(t), testenv.Program(t, "etcdctl", "../etcd", "go.etcd.io/etcd/etcdctl/v3")} {
@@ -43,7 +43,7 @@ func TestTLS_AsDocumented(t *testing.T) {
 	program := exec.Command("go", "build", "-o", filepath.Join(d.dir, "program"), filepath.Join(d.dir, "main.go"))
 	program.Dir = "../etcd" // whose module has etcd's client
 	if out, err := program.CombinedOutput(); err != nil {
-		t.Fatalf("build the program of docs/tls.md: %v\n%s", err, out)
+		t.Fatalf("build the program of docs/operate/tls.md: %v\n%s", err, out)
 	}
 
 	w := &wire{}

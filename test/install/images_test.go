@@ -16,12 +16,12 @@ const manualURL = "https://HOST/veche.git"
 // Goal: the Containerfiles of the manual give images that elect a master, although the application's stages have no Go.
 // Method: run each stage in a root directory of its own, and start the last one with and without the copied program.
 func testImages(t *testing.T, repo place) {
-	page := strings.ReplaceAll(read(t, repo.dir, "docs/containers.md"), "COMMIT", repo.run(t, "git", "rev-parse", "HEAD"))
+	page := strings.ReplaceAll(read(t, repo.dir, "docs/elect/containers.md"), "COMMIT", repo.run(t, "git", "rev-parse", "HEAD"))
 	files, images := containerfiles(page), newImageBuilder(t, repo)
 	first := images.build(t, files["Images"])
 
 	const peer, master, advice = "127.0.0.1:7000", "a is the master", "nor on the path"
-	install := read(t, repo.dir, "docs/install.md")
+	install := read(t, repo.dir, "docs/start/install.md")
 	mix := builder{}.project(t, "mix", quoted(t, install, "{:veche, git:")).dir
 	rebar := builder{}.project(t, "rebar3", "{deps, ["+quoted(t, install, "{veche, {git_subdir")+"]}.").dir
 	pip := builder{}.project(t, "pip", "").dir

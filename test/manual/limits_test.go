@@ -145,7 +145,7 @@ func namedLimits(t *testing.T) []namedLimit {
 	const above = "see above"
 	return []namedLimit{
 		{limit: listen.LimitConnections, value: fmt.Sprintf("%s; on the HTTP port %d, or a 32nd of the files if that is more", above, listen.HTTPConnsMax), setting: "`ulimit -n`"},
-		{limit: listen.LimitAddressShare, value: "a quarter of the connections or of their memory, when [a ZooKeeper client finds no room](../zookeeper-limits.md#connections-of-one-address)", effect: "a closed connection"},
+		{limit: listen.LimitAddressShare, value: "a quarter of the connections or of their memory, when [a ZooKeeper client finds no room](../zookeeper/limits.md#connections-of-one-address)", effect: "a closed connection"},
 		{limit: listen.LimitHandshakes, value: fmt.Sprintf("%v until the first bytes, less if very many connect at once", listen.HandshakeMax), effect: "a closed connection"},
 		{limit: listen.LimitStreams, value: above + "; readers of `/events` count too"},
 		{limit: listen.LimitWatchers, value: above},
@@ -171,8 +171,8 @@ func namedLimits(t *testing.T) []namedLimit {
 		{limit: listen.LimitTxnCost, value: fmt.Sprintf("the size of the store and %s, of what is returned or compared; only %[1]s while a member runs an older release", size(store.TxnCostMax))},
 		{limit: listen.LimitLeaseTTL, value: fmt.Sprintf("%d s", store.LeaseTTLMax)},
 		{limit: listen.LimitQuota, value: "none; " + size(server.DefaultQuota) + " if the program is called etcd", setting: "`--quota-backend-bytes`"},
-		{limit: listen.LimitMemory, value: "the part of the store that [the least memory](../sizing.md#the-three-limits) holds"},
-		{limit: listen.LimitDisk, value: "the store that [the disks of a majority](../sizing.md#the-three-limits) hold"},
+		{limit: listen.LimitMemory, value: "the part of the store that [the least memory](../operate/sizing.md#the-three-limits) holds"},
+		{limit: listen.LimitDisk, value: "the store that [the disks of a majority](../operate/sizing.md#the-three-limits) hold"},
 		{limit: listen.LimitLog, value: fmt.Sprintf("at most a tenth of the memory and a 16th of the disk; a write waits up to %v for a snapshot", time.Duration(capacity.LogPatience)), setting: "`--max-log-bytes`"},
 		{limit: listen.LimitLearners, value: strconv.Itoa(service.LearnersMax)},
 	}

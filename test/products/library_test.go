@@ -24,20 +24,20 @@ func TestReadme_FirstProgramWorks(t *testing.T) {
 	awaitFailover(t, newModule(t, map[string]string{"main.go": text}))
 }
 
-// Goal: so does the first program of docs/library.md, with the keys that the page makes.
+// Goal: so does the first program of docs/library/guide.md, with the keys that the page makes.
 func TestReadme_LibraryGuideLeads(t *testing.T) {
-	text := testenv.CodeBlocks(t, "../../docs/library.md", "go", 3)[0]
+	text := testenv.CodeBlocks(t, "../../docs/library/guide.md", "go", 3)[0]
 	text = withFreePorts(t, text, "10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000")
 	dir := newModule(t, map[string]string{"main.go": text})
-	certs := strings.Fields(testenv.CodeBlocks(t, "../../docs/library.md", "sh", 1)[0])
+	certs := strings.Fields(testenv.CodeBlocks(t, "../../docs/library/guide.md", "sh", 1)[0])
 	runIn(t, dir, testenv.Veche(t), certs[1:]...)
 	awaitFailover(t, dir)
 }
 
-// Goal: the test in docs/library.md passes with the page's state machine. The tests of
+// Goal: the test in docs/library/guide.md passes with the page's state machine. The tests of
 // examples/kv run that program itself.
 func TestReadme_LibraryGuideTests(t *testing.T) {
-	blocks := testenv.CodeBlocks(t, "../../docs/library.md", "go", 3)
+	blocks := testenv.CodeBlocks(t, "../../docs/library/guide.md", "go", 3)
 	dir := newModule(t, map[string]string{"main.go": blocks[1], "main_test.go": blocks[2]})
 	if out := runIn(t, dir, "go", "test", "-mod=mod", "-vet=off", "-v", "."); !strings.Contains(out, "--- PASS") {
 		t.Errorf("no test has run:\n%s", out)

@@ -14,7 +14,7 @@ import (
 	"veche/internal/dev/journal"
 )
 
-// demo plays the situations of docs/talk.md with five Erlang nodes.
+// demo plays the situations of docs/teach/talk.md with five Erlang nodes.
 type demo struct {
 	*field
 	step  bool

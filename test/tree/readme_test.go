@@ -37,12 +37,12 @@ func TestReadme_RussianMatches(t *testing.T) {
 	}
 }
 
-// Goal: the README's headline figures are those of docs/figures.md. Method: each row is there too.
+// Goal: the README's headline figures are those of docs/reference/figures.md. Method: each row is there too.
 func TestReadme_FiguresAreTheMeasuredOnes(t *testing.T) {
-	figures := read(t, "docs/figures.md")
+	figures := read(t, "docs/reference/figures.md")
 	for _, row := range tableRows(t, read(t, "README.md"), "Performance") {
 		if !strings.Contains(figures, "\n"+row) {
-			t.Errorf("docs/figures.md has no row %s", row)
+			t.Errorf("docs/reference/figures.md has no row %s", row)
 		}
 	}
 }

@@ -15,11 +15,11 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: the Go program of docs/elect.md prints what the page shows, and writes its key. Method:
+// Goal: the Go program of docs/elect/commands.md prints what the page shows, and writes its key. Method:
 // build that text with another address and TTL, and run it against a new server.
 func TestElect_GoProgramAsDocumented(t *testing.T) {
 	t.Parallel()
-	const page = "../../docs/elect.md"
+	const page = "../../docs/elect/commands.md"
 	server := testbed.Processes(t, 1).Members[0]
 	veche, endpoint, dir := server.Program, server.ClientAddr(), t.TempDir()
 

@@ -15,13 +15,13 @@ func named(command string, n *testbed.Member) string {
 	return strings.Replace(command, "--tls n1", "--tls "+n.Name, 1)
 }
 
-// Goal: docs/troubleshooting.md leads out of a wait for founders, a lost majority, a refused
+// Goal: docs/operate/troubleshooting.md leads out of a wait for founders, a lost majority, a refused
 // certificate and a full store. Method: cause each in one cluster, compare the symptom with the
 // page, and follow its steps.
 func TestTroubleshooting_AsDocumented(t *testing.T) {
 	t.Parallel()
-	tls := blocks(t, "tls.md", 7)
-	page, shown := blocks(t, "troubleshooting.md", 10), outputs(t, "troubleshooting.md", 10)
+	tls := blocks(t, "operate/tls.md", 7)
+	page, shown := blocks(t, "operate/troubleshooting.md", 10), outputs(t, "operate/troubleshooting.md", 10)
 	m := newMachines(t)
 	m.run(m.operator, tls[0])
 	for _, n := range m.founders {
@@ -72,11 +72,11 @@ func TestTroubleshooting_AsDocumented(t *testing.T) {
 	m.run(m.operator, "i=11; "+put)
 }
 
-// Goal: docs/troubleshooting.md leads out of lists of founders that differ. Method: n2 first gets a list
+// Goal: docs/operate/troubleshooting.md leads out of lists of founders that differ. Method: n2 first gets a list
 // without n3, which it records, and then follows the page's steps.
 func TestTroubleshooting_FounderWithAnotherList(t *testing.T) {
 	t.Parallel()
-	tls, page := blocks(t, "tls.md", 7), blocks(t, "troubleshooting.md", 10)
+	tls, page := blocks(t, "operate/tls.md", 7), blocks(t, "operate/troubleshooting.md", 10)
 	m := newMachines(t)
 	m.run(m.operator, tls[0])
 	m.n2.Env = append(m.n2.Env, "VECHE_DATA_DIR=data")
@@ -93,11 +93,11 @@ func TestTroubleshooting_FounderWithAnotherList(t *testing.T) {
 	m.await(status, "3 of 3 members answer")
 }
 
-// Goal: the commands of docs/monitoring.md print what the page shows. Method: run them against
+// Goal: the commands of docs/operate/monitoring.md print what the page shows. Method: run them against
 // three servers with two candidates. The token's file must hold nothing else, as Prometheus needs it.
 func TestMonitoring_AsDocumented(t *testing.T) {
 	t.Parallel()
-	page, shown := blocks(t, "monitoring.md", 3), outputs(t, "monitoring.md", 3)
+	page, shown := blocks(t, "operate/monitoring.md", 3), outputs(t, "operate/monitoring.md", 3)
 	m, _ := threeServers(t)
 	m.awaitShown(m.operator, admin+page[0], shown[0])
 	for _, name := range []string{"a", "b"} {

@@ -18,11 +18,11 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: a reader of docs/tutorial.md sees the output that the page shows. Method: type its blocks
+// Goal: a reader of docs/start/tutorial.md sees the output that the page shows. Method: type its blocks
 // into one shell. Where the reader waits before looking, repeat the block until its output matches.
 func TestTutorial_AsDocumented(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/tutorial.md")
+	page, err := os.ReadFile("../../docs/start/tutorial.md")
 	must(t, err)
 	steps := tutorialStep.FindAllStringSubmatch(tutorialPorts(t).Replace(string(page)), -1)
 	if blocks := strings.Count(string(page), "```") / 2; blocks != len(steps)+strings.Count(string(page), "```\n\n```text") {

@@ -17,7 +17,7 @@ const (
 	ownerKey = "app/owner"
 )
 
-// An application is a candidate by docs/elect-protocol.md, and the worst that this allows: its job works to the
+// An application is a candidate by docs/reference/protocol.md, and the worst that this allows: its job works to the
 // deadline even if it is told to stop or the steward dies, and it keeps writing with its last token.
 type application struct {
 	*masters

@@ -4,7 +4,7 @@
 // Every fourth seed has pods with a roster instead.
 // Clients and applications work while faults overlap, and
 // record what they were promised. Afterwards everything must work again, and the records are checked.
-// The draws stay within the assumptions of docs/guarantees.md.
+// The draws stay within the assumptions of docs/start/guarantees.md.
 //
 // A seed fixes the features and the kinds of faults, but not the order of goroutines. So mutants are pinned to the
 // scenarios in directed_test.go, which lead the same clients and checks into one situation each.

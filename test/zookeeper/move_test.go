@@ -201,14 +201,14 @@ func moveOut(t *testing.T, members int) {
 	mustHaveTree(t, n1.ZooKeeperAddr(), want)
 }
 
-// Goal: the procedures of docs/zookeeper-move.md carry a tree in and out again, and print what it shows, apart from numbers.
+// Goal: the procedures of docs/zookeeper/moving.md carry a tree in and out again, and print what it shows, apart from numbers.
 // Method: the test stops and starts the ZooKeepers and Veche where the page tells the reader to.
 func TestMoveLong_Page(t *testing.T) {
 	t.Parallel()
 	if !inOwnNetwork(t) { // the page has fixed ports
 		return
 	}
-	const page = "../../docs/zookeeper-move.md"
+	const page = "../../docs/zookeeper/moving.md"
 	commands, shown := testenv.CodeBlocks(t, page, "sh", 6), testenv.CodeBlocks(t, page, "text", 4)
 	dir, numbers := t.TempDir(), regexp.MustCompile(`(0x|\.)?\d[\da-f._]*( (B|KiB))?`)
 	run := func(script, want string) {

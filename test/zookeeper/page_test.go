@@ -12,7 +12,7 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: the examples of docs/zookeeper.md print what it shows, and the README's server takes the same program.
+// Goal: the examples of docs/zookeeper/clients.md print what it shows, and the README's server takes the same program.
 // Method: one shell runs the commands as they stand there.
 func TestPage_ExamplesRun(t *testing.T) {
 	t.Parallel()
@@ -20,7 +20,7 @@ func TestPage_ExamplesRun(t *testing.T) {
 		return
 	}
 	blocks := func(language string, n int) []string {
-		return testenv.CodeBlocks(t, "../../docs/zookeeper.md", language, n)
+		return testenv.CodeBlocks(t, "../../docs/zookeeper/clients.md", language, n)
 	}
 	dir := t.TempDir()
 	testenv.Check(t, os.WriteFile(filepath.Join(dir, "Master.java"), []byte(blocks("java", 1)[0]), 0o600))

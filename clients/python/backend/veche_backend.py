@@ -27,7 +27,7 @@ _TOP = PROJECT.parent.parent
 _ADVICE = """To include it, install Go 1.26 or later (https://go.dev/dl/), and repeat pip install with
 --force-reinstall --no-cache-dir. Or put veche on the path, or name it in VECHE_PROGRAM, where your
 application runs. VECHE_PLATFORM=none turns this warning off.
-For an image without Go, see Veche's docs/containers.md."""
+For an image without Go, see Veche's docs/elect/containers.md."""
 
 
 class _NoProgram(Exception):

@@ -17,7 +17,7 @@ import (
 	"veche/internal/sys/network"
 )
 
-// An Application is the program that a steward serves, by docs/elect-protocol.md. The test plays it, and no fault stops it.
+// An Application is the program that a steward serves, by docs/reference/protocol.md. The test plays it, and no fault stops it.
 type Application struct {
 	// Lines has what the steward writes, and is closed when that has ended.
 	Lines <-chan string

@@ -11,5 +11,5 @@
 //
 // It must never release a term that an application may still take for valid.
 //
-// Start reading with holder.go and steward.go. docs/elect-protocol.md describes the lines between them.
+// Start reading with holder.go and steward.go. docs/reference/protocol.md describes the lines between them.
 package election

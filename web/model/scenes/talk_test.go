@@ -13,7 +13,7 @@ import (
 // there, and the six of the mission are opened.
 func TestScenes_TalkOpensScenesThatExist(t *testing.T) {
 	for _, page := range []string{"talk.md", "talk.ru.md"} {
-		t.Run(page, func(t *testing.T) { checkTalk(t, "../../../docs/"+page) })
+		t.Run(page, func(t *testing.T) { checkTalk(t, "../../../docs/teach/"+page) })
 	}
 }
 

@@ -15,7 +15,7 @@
     "To include it, install Go 1.26 or later (https://go.dev/dl/), remove _build and compile again.\n"
     "Or put veche on the path, or name it in VECHE_PROGRAM or the setting program, where your\n"
     "application runs. VECHE_PLATFORM=none turns this warning off.\n"
-    "For an image without Go, see Veche's docs/containers.md."
+    "For an image without Go, see Veche's docs/elect/containers.md."
 ).
 
 -spec main([string()]) -> ok.

@@ -7,7 +7,7 @@
 -define(ADVICE,
     "veche is neither in this application nor on the path. Install Go 1.26 or later, remove _build and "
     "compile again; or give the program's path in the setting program or in VECHE_PROGRAM. "
-    "For an image without Go, see Veche's docs/containers.md"
+    "For an image without Go, see Veche's docs/elect/containers.md"
 ).
 
 %% @doc Returns the first of: the setting, VECHE_PROGRAM, the application's own program, veche on the

@@ -1,6 +1,6 @@
 %% @private
 %% @doc Owns the steward's port, and turns its promises into deadlines by the rules of
-%% docs/elect-protocol.md. `veche_election' applies them to each election.
+%% docs/reference/protocol.md. `veche_election' applies them to each election.
 %%
 %% It has high priority and waits for nothing, so that a busy node keeps its terms. Jobs are run by
 %% keepers; lines that do not concern terms go to `veche_service' undecoded.

@@ -24,7 +24,7 @@ def find(program: str | os.PathLike[str] | None) -> str:
         "the program veche is neither in this package nor on the path. Install Go 1.26 or later, and repeat"
         " pip install with --force-reinstall --no-cache-dir; or install a wheel for this platform; or give"
         " the program's path in the argument program or in VECHE_PROGRAM."
-        " For an image without Go, see Veche's docs/containers.md"
+        " For an image without Go, see Veche's docs/elect/containers.md"
     )
 
 
