@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -31,7 +32,8 @@ func documented(cmd *cobra.Command) (all []*cobra.Command) {
 	return all
 }
 
-// Goal: the command reference matches the output of --help.
+// Goal: the command reference matches the output of --help. A command links to a group of shared flags
+// if it has all of them, with the same defaults and meanings.
 func TestReference_Commands(t *testing.T) {
 	var r manual.Reference
 	r.Printf("# Commands\n\n`veche COMMAND --help` prints the same. `veche completion SHELL` prints a script that completes commands.\n")
@@ -40,22 +42,63 @@ func TestReference_Commands(t *testing.T) {
 	for _, cmd := range all {
 		r.Row(fmt.Sprintf("[`%s`](#%s)", cmd.CommandPath(), manual.Anchor(cmd.CommandPath())), manual.Plain(cmd.Short))
 	}
+	put := all[slices.IndexFunc(all, func(cmd *cobra.Command) bool { return cmd.Name() == "put" })]
+	groups := []struct {
+		heading string
+		rows    []flagRow
+	}{
+		{"Flags for connecting", flagRows(put, "endpoints", "timeout")},
+		{"Flags for credentials", flagRows(put, "tls", "secret-file", "cacert", "cert", "key", "insecure-skip-tls-verify", "user", "password")},
+	}
+	for _, group := range groups {
+		r.Printf("\n## %s\n", group.heading)
+		flagTable(&r, group.rows)
+	}
 	for _, cmd := range all {
 		r.Printf("\n## %s\n\n```text\n%s\n\n%s\n```\n", cmd.CommandPath(), cmd.UseLine(), strings.TrimSpace(helpOf(cmd)))
 		if cmd.Name() == "serve" || cmd.Name() == "found" || cmd.Name() == "etcd" {
 			r.Printf("\nIts flags are the [settings](settings.md).\n")
 			continue
 		}
-		if cmd.InheritedFlags(); cmd.Flags().HasAvailableFlags() { // which adds them to Flags
-			r.Table("Flag", "Default", "Meaning")
-		}
-		cmd.Flags().VisitAll(func(f *pflag.Flag) {
-			if !f.Hidden {
-				r.Row(manual.Flag(f))
+		rows := flagRows(cmd)
+		var links []string
+		for _, group := range groups {
+			own := slices.DeleteFunc(slices.Clone(rows), func(row flagRow) bool { return slices.Contains(group.rows, row) })
+			if len(own)+len(group.rows) == len(rows) {
+				rows = own
+				links = append(links, fmt.Sprintf("the [%s](#%s)", strings.ToLower(group.heading), manual.Anchor(group.heading)))
 			}
-		})
+		}
+		if len(links) > 0 {
+			r.Printf("\nIt takes %s.\n", strings.Join(links, " and "))
+		}
+		flagTable(&r, rows)
 	}
 	r.Check(t, "commands.md")
+}
+
+// A flagRow is how a flag is written, its default and its meaning.
+type flagRow [3]string
+
+// flagRows returns the visible flags of a command: the named ones, or else all.
+func flagRows(cmd *cobra.Command, names ...string) (rows []flagRow) {
+	cmd.InheritedFlags() // which adds them to Flags
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden && (len(names) == 0 || slices.Contains(names, f.Name)) {
+			written, value, meaning := manual.Flag(f)
+			rows = append(rows, flagRow{written, value, meaning})
+		}
+	})
+	return rows
+}
+
+func flagTable(r *manual.Reference, rows []flagRow) {
+	if len(rows) > 0 {
+		r.Table("Flag", "Default", "Meaning")
+	}
+	for _, row := range rows {
+		r.Row(row[:]...)
+	}
 }
 
 // helpOf returns the description of a command and its examples.
