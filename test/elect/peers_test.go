@@ -10,7 +10,7 @@ import (
 	"veche/internal/dev/testbed"
 )
 
-// Goal: a voter that has lost its disk comes back by the steps of docs/elect/commands.md, and then counts.
+// Goal: a voter that has lost its disk comes back by the steps of docs/elect/voters.md, and then counts.
 func TestPeers_ReplaceALostDisk(t *testing.T) {
 	s := newShell(t, 0, testbed.Options{})
 	a, b, c := s.abc()

@@ -15,11 +15,11 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: the Go program of docs/elect/commands.md prints what the page shows, and writes its key. Method:
+// Goal: the Go program of docs/elect/go.md prints what the page shows, and writes its key. Method:
 // build that text with another address and TTL, and run it against a new server.
 func TestElect_GoProgramAsDocumented(t *testing.T) {
 	t.Parallel()
-	const page = "../../docs/elect/commands.md"
+	const page = "../../docs/elect/go.md"
 	server := testbed.Processes(t, 1).Members[0]
 	veche, endpoint, dir := server.Program, server.ClientAddr(), t.TempDir()
 
@@ -39,7 +39,7 @@ func TestElect_GoProgramAsDocumented(t *testing.T) {
 	cmd.Env, cmd.Stderr, cmd.WaitDelay = append(os.Environ(), "VECHE_PROGRAM="+veche), &log, hang
 	out, err := cmd.Output()
 	token := regexp.MustCompile(`token \d+`)
-	if want := testenv.CodeBlocks(t, page, "text", 5)[4]; err != nil || token.ReplaceAllString(string(out), "") != token.ReplaceAllString(want, "") {
+	if want := testenv.CodeBlocks(t, page, "text", 1)[0]; err != nil || token.ReplaceAllString(string(out), "") != token.ReplaceAllString(want, "") {
 		t.Fatalf("%v, the program prints\n%swant\n%s%s", err, out, want, &log)
 	}
 	t.Logf("%s", out)

@@ -21,7 +21,7 @@ func named(command string, n *testbed.Member) string {
 func TestTroubleshooting_AsDocumented(t *testing.T) {
 	t.Parallel()
 	tls := blocks(t, "operate/tls.md", 7)
-	page, shown := blocks(t, "operate/troubleshooting.md", 10), outputs(t, "operate/troubleshooting.md", 10)
+	page, shown := blocks(t, "operate/troubleshooting.md", 11), outputs(t, "operate/troubleshooting.md", 11)
 	m := newMachines(t)
 	m.run(m.operator, tls[0])
 	for _, n := range m.founders {
@@ -76,7 +76,7 @@ func TestTroubleshooting_AsDocumented(t *testing.T) {
 // without n3, which it records, and then follows the page's steps.
 func TestTroubleshooting_FounderWithAnotherList(t *testing.T) {
 	t.Parallel()
-	tls, page := blocks(t, "operate/tls.md", 7), blocks(t, "operate/troubleshooting.md", 10)
+	tls, page := blocks(t, "operate/tls.md", 7), blocks(t, "operate/troubleshooting.md", 11)
 	m := newMachines(t)
 	m.run(m.operator, tls[0])
 	m.n2.Env = append(m.n2.Env, "VECHE_DATA_DIR=data")
@@ -97,7 +97,7 @@ func TestTroubleshooting_FounderWithAnotherList(t *testing.T) {
 // three servers with two candidates. The token's file must hold nothing else, as Prometheus needs it.
 func TestMonitoring_AsDocumented(t *testing.T) {
 	t.Parallel()
-	page, shown := blocks(t, "operate/monitoring.md", 3), outputs(t, "operate/monitoring.md", 3)
+	page, shown := blocks(t, "operate/monitoring.md", 3), outputs(t, "operate/monitoring.md", 4)
 	m, _ := threeServers(t)
 	m.awaitShown(m.operator, admin+page[0], shown[0])
 	for _, name := range []string{"a", "b"} {

@@ -47,7 +47,7 @@ func (m *machines) expect(key, value string) {
 // and removes it. Method: run the pages' commands in order, each on its machine.
 func TestOperations_AsDocumented(t *testing.T) {
 	t.Parallel()
-	page, shown := blocks(t, "operate/operations.md", 7), outputs(t, "operate/operations.md", 3)
+	page, shown := blocks(t, "operate/operations.md", 7), outputs(t, "operate/operations.md", 4)
 	m, _ := threeServers(t)
 	m.shows(m.await(page[0], "3 of 3 members answer"), shown[0])
 
@@ -69,7 +69,7 @@ func TestOperations_AsDocumented(t *testing.T) {
 // Method: cause each loss in turn, run the page's commands, and read what was written before.
 func TestRecovery_AsDocumented(t *testing.T) {
 	t.Parallel()
-	page, shown := blocks(t, "operate/recovery.md", 10), outputs(t, "operate/recovery.md", 7)
+	page, shown := blocks(t, "operate/recovery.md", 10), outputs(t, "operate/recovery.md", 8)
 	backup, replace, join, dryRun, recovery, serve, restoreEach, restore := page[0]+page[1], page[2], page[3], page[4], page[5], page[6], page[7], page[8]
 	m, serveN3 := threeServers(t)
 	lose := func(n *testbed.Member) {

@@ -51,7 +51,7 @@ func fieldsOf(bed *testbed.Cluster, c client, word string) []string {
 // Method: the same session at both. A comparison is repeated until it holds, since ZooKeeper counts a packet after sending it.
 func TestCommands_MatchZooKeepers(t *testing.T) {
 	t.Parallel()
-	page := string(must(os.ReadFile("../../docs/operate/zookeeper-incidents.md")))
+	page := string(must(os.ReadFile("../../docs/reference/zookeeper-commands.md")))
 	for _, name := range oneSided {
 		if !strings.Contains(page, "`"+name+"`") {
 			t.Errorf("the manual lacks %s", name)

@@ -201,17 +201,12 @@ func moveOut(t *testing.T, members int) {
 	mustHaveTree(t, n1.ZooKeeperAddr(), want)
 }
 
-// Goal: the procedures of docs/zookeeper/moving.md carry a tree in and out again, and print what it shows, apart from numbers.
-// Method: the test stops and starts the ZooKeepers and Veche where the page tells the reader to.
-func TestMoveLong_Page(t *testing.T) {
-	t.Parallel()
-	if !inOwnNetwork(t) { // the page has fixed ports
-		return
-	}
-	const page = "../../docs/zookeeper/moving.md"
-	commands, shown := testenv.CodeBlocks(t, page, "sh", 6), testenv.CodeBlocks(t, page, "text", 4)
-	dir, numbers := t.TempDir(), regexp.MustCompile(`(0x|\.)?\d[\da-f._]*( (B|KiB))?`)
-	run := func(script, want string) {
+const movingPage = "../../docs/zookeeper/moving.md"
+
+// readerIn returns a function that runs a block of the page in dir, and checks its output apart from numbers.
+func readerIn(t *testing.T, dir string) func(script, want string) {
+	numbers := regexp.MustCompile(`(0x|\.)?\d[\da-f._]*( (B|KiB))?`)
+	return func(script, want string) {
 		t.Helper()
 		want = regexp.MustCompile(`(?m)^   `).ReplaceAllString(want, "") // the blocks are in lists
 		out := must(os.Create(filepath.Join(t.TempDir(), "out")))        // the servers would hold a pipe open
@@ -225,6 +220,18 @@ func TestMoveLong_Page(t *testing.T) {
 			t.Fatalf("%s\nprints that, and the page shows\n%s\n%v", script, want, err)
 		}
 	}
+}
+
+// Goal: the procedures of docs/zookeeper/moving.md carry a tree in and out again, and print what it shows, apart from numbers.
+// Method: the test stops and starts the ZooKeepers and Veche where the page tells the reader to.
+func TestMoveLong_Page(t *testing.T) {
+	t.Parallel()
+	if !inOwnNetwork(t) { // the page has fixed ports
+		return
+	}
+	commands, shown := testenv.CodeBlocks(t, movingPage, "sh", 8), testenv.CodeBlocks(t, movingPage, "text", 4)
+	dir := t.TempDir()
+	run := readerIn(t, dir)
 	bed, e := processes(t, 0, testbed.Options{}), originals(t, 3, 1)
 	for i := range e {
 		e[i].port = fmt.Sprint("127.0.0.1:218", i+1)
@@ -258,12 +265,44 @@ func TestMoveLong_Page(t *testing.T) {
 	want = c.subtreeText("/app")
 	hasSample()
 	run(commands[3], shown[2])
-	run(commands[4], shown[3])
+	run(commands[6], shown[3])
 	run("kill -KILL $(cat pids)", "")
 	bed.Until("Veche has ended", func() bool {
 		return !slices.ContainsFunc(ports, func(port string) bool { return srvrOf(port, hang) != "" })
 	})
-	run(commands[5], "")
+	run(commands[7], "")
 	serve(e...)
 	hasSample()
+}
+
+// Goal: the page takes a standalone ZooKeeper to three voters, which keep its tree and its session without the first one.
+func TestMoveLong_PageFromStandalone(t *testing.T) {
+	t.Parallel()
+	if !inOwnNetwork(t) { // the page has fixed ports
+		return
+	}
+	commands, dir := testenv.CodeBlocks(t, movingPage, "sh", 8), t.TempDir()
+	run, bed, z := readerIn(t, dir), processes(t, 0, testbed.Options{}), originals(t, 1, 1)[0]
+	testenv.Check(t, os.Remove(filepath.Join(z.Dir(), "myid")))
+	owner := must(connect(t, serve(z)[0], zkwire.Hello{Timeout: int32(patient.Milliseconds())}))
+	owner.KeepAlive(20 * time.Millisecond)
+	want := owner.plantSample()
+	z.Kill()
+	testenv.Check(t, os.Rename(z.Dir(), filepath.Join(dir, "zk1")))
+
+	run(commands[4]+"echo $! >first\n"+commands[5]+"jobs -p | tail -n 2 >others", "n1 is a cluster of one now")
+	bed.Until("three members vote", func() bool {
+		list, err := exec.Command(testenv.Veche(t), "member", "list", "--endpoints", "127.0.0.1:27010").Output()
+		return err == nil && strings.Count(string(list), " voter ") == 3
+	})
+	// A member that resumes the session has caught up, and so knows all voters.
+	for _, port := range []string{"127.0.0.1:2182", "127.0.0.1:2183"} {
+		must(connect(t, port, owner.Hello))
+	}
+	run("kill -KILL $(cat first)", "")
+	c := must(connect(t, "127.0.0.1:2183", owner.Hello))
+	if c.expect(zkwire.OK, digestLogin(ownerCredentials)); c.subtreeText("/app") != want {
+		t.Errorf("n3 has\n%s\nin place of\n%s", c.subtreeText("/app"), want)
+	}
+	run("kill -KILL $(cat others)", "")
 }
