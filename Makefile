@@ -34,7 +34,7 @@ help:
 ##@ Begin here
 .PHONY: demo test build demo-erlang
 # With two packages go build compiles and does not link, so its output is only progress.
-## run five servers, kill the leader and cut the network
+## kill a master and see the next one start, then play with five servers
 demo:
 	@echo 'Compiling the demo. The first time, this takes about two minutes on two cores.'
 	@all=$$(go list -deps ./cmd/veche | wc -l); $(LAZY_GC) go build -v ./cmd/veche ./raft 2>&1 | while read -r line; do \
@@ -96,7 +96,7 @@ types-erlang: have-erlang
 	dialyzer --plt "$$plt" -Wunknown -Wunmatched_returns -Werror_handling --src clients/erlang/veche/src
 
 ##@ Generate
-.PHONY: reference picture model site figures figure16 links image
+.PHONY: reference picture model figures figure16 links image
 ## write docs/reference from the code
 reference: bin/test/veche
 	$(PREBUILT) $(TEST) -run '^TestReference_' ./cmd/veche ./internal/daemon/config ./test/manual -args -write-reference
@@ -106,8 +106,6 @@ picture: bin/test/veche
 	go run ./web/figures -dashboard docs/operate/dashboard.png
 ## compile the model for the browser
 model: ; @go run ./web/model/build
-## write the model as a site and as one file
-site: model ; mkdir -p bin && $(VECHE) model --site bin/site --file bin/veche-model.html
 ## draw the paper's figures into bin/figures
 figures: model ; go run ./web/figures -dir bin/figures
 ## repeat the paper's figure 16 in the simulator
@@ -120,6 +118,7 @@ image: build bin/THIRD-PARTY.txt
 	rm -rf bin/image && mkdir -p bin/image/data bin/image/links && cp bin/veche LICENSE bin/THIRD-PARTY.txt bin/image && ln -s /veche bin/image/links/etcd
 	$(BUILD) -f deploy/container/Containerfile -t veche bin/image
 
+include web/site/site.mk
 include deploy/package.mk
 include test/suites.mk
 include test/searches.mk
