@@ -21,7 +21,10 @@ import (
 
 const long = `Start a cluster of real server processes on this machine, and play with it.
 
-At a terminal it is interactive: kill and restart servers, cut the network, write,
+First, three candidates of veche elect run a job. The master's job is killed, and the
+next one starts. --browser and -o json leave this scene out.
+
+At a terminal the rest is interactive: kill and restart servers, cut the network, write,
 and watch which server leads and why. The screen shows an address for the same in a
 browser; with --browser it runs only there. Without a terminal, or with --script, it
 plays six situations while a client writes all the time, reads everything back, and
@@ -57,7 +60,18 @@ func Command() *cobra.Command {
 				if opts.Nodes < 5 || opts.Nodes%2 == 0 {
 					return cli.Usagef("--nodes is %d; the script needs an odd number from 5 on, so that a leader can be cut off with a companion", opts.Nodes)
 				}
+				if output == "text" {
+					if err := playMaster(ctx, opts.Keep, out); err != nil {
+						return err
+					}
+				}
 				return playScript(ctx, opts, out, cmd.ErrOrStderr(), output == "json")
+			}
+			if err := playMaster(ctx, opts.Keep, out); err != nil && ctx.Err() == nil {
+				return err
+			}
+			if ctx.Err() != nil || !awaitEnter(ctx, os.Stdin, out) {
+				return nil // a signal is a way to quit
 			}
 			return playLive(ctx, opts, out)
 		},

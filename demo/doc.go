@@ -1,4 +1,4 @@
-// Package demo plays with a cluster of real processes: six situations one after another
-// (script.go), or what a person asks for at the terminal (screen.go) or in a browser
-// (page.go).
+// Package demo plays with real processes. It first replaces a master of veche elect (master.go).
+// Then a cluster goes through six situations (script.go), or through what a person asks for at
+// the terminal (screen.go) or in a browser (page.go).
 package demo

@@ -20,6 +20,14 @@ const (
 	quietWriter      = 500 * time.Millisecond // without an acknowledgement: shown as quiet
 )
 
+// Times of the opening scene.
+const (
+	sceneTTL     = 10 * time.Second // outlasts the pauses of a busy machine; a crash does not wait for it
+	sceneMax     = time.Minute      // only ends a hang
+	lookAtMaster = 2 * time.Second  // to read two lines
+	queueEvery   = 100 * time.Millisecond
+)
+
 // Times of the script. Six situations take some 20 s.
 const (
 	lookAtFault    = 1500 * time.Millisecond // five times the longest election timeout
