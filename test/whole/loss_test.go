@@ -40,7 +40,7 @@ func TestMaster_OutlastsALossOfPackets(t *testing.T) {
 			form.keys.Virtual(t, 0, func(c *testbed.Cluster) {
 				g := form.start(newRun(c, 1))
 				g.masters.awaitWrite()
-				c.Pass(ttl)
+				c.Pass(3 * ttl) // a first master that is not the preferred one has given way by then
 				for phase := range time.Duration(5) {
 					if c.Pass(phase * ttl / 50); form.leads {
 						g.makeLeader(g.master())
