@@ -1,7 +1,7 @@
 # The benchmarks; docs/reference/figures.md has their results. The Makefile includes this file.
 
 ##@ Benchmarks
-.PHONY: bench bench-smoke bench-limits bench-kv bench-store bench-large bench-scrub bench-engines bench-elect bench-kubernetes bench-hashicorp bench-zookeeper bench-import
+.PHONY: bench bench-smoke bench-limits bench-matrix bench-kv bench-store bench-large bench-scrub bench-engines bench-elect bench-kubernetes bench-hashicorp bench-zookeeper bench-import
 # make test-api keeps the sources of releases in a hidden directory while it runs.
 BENCHMARKS = go test -timeout 60m -vet=off -tags system -run '^$$' -bench . $$(grep -rl --exclude-dir='.?*' --exclude-dir=bin --include='*_test.go' '^func Benchmark' . | sed 's,/[^/]*$$,,' | sort -u)
 ## run Go's benchmarks, fail-over and the speed thresholds
@@ -18,6 +18,12 @@ bench-limits: suites
 	$(PREBUILT) $(TEST) -p 1 ./bench ./host ./server ./transport ./sim/check
 	$(ETCD_TEST) -parallel 1 -run 'Failover|ManyEnd|Crowd|OneMaster'
 	$(MAKE) -k test-browser test-faults
+# Needs Java, Debian's libzookeeper-java and iproute2. ARGS="-cells 'lock|catch-up' -worst 0" selects cells.
+## measure many loads, distances and disks beside all peers
+bench-matrix: bin/test/veche bin/test/etcd
+	go build -C test/hashicorp -buildvcs=false -o ../../bin/test/hashicorp .
+	go test -c -vet=off -tags matrix -o bin/test/matrix ./test/matrix
+	$(PREBUILT) unshare --map-root-user --net bin/test/matrix -chart bin/matrix.svg $(value ARGS)
 ## measure puts, reads and watches beside etcd
 bench-kv:
 	cd test/etcd && go build -o ../../bin/etcd go.etcd.io/etcd/server/v3

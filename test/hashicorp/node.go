@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	planned "veche/internal/dev/load"
 )
 
 const commandBytes = 256
@@ -29,15 +31,19 @@ type task struct {
 	Proposers int
 	Commands  int64
 	For       time.Duration
+
+	Plan  *planned.Plan // instead, for test/matrix
+	Bytes int           // of its commands
 }
 
 // report is what the member answers, as one line.
 type report struct {
 	Leads   bool
-	Applied uint64        // commands, ever
-	Took    time.Duration // for the task
-	Latency *histogram    `json:",omitempty"` // of the commands that the task proposed
-	Err     string        `json:",omitzero"`  // of the first command that failed
+	Applied uint64         // commands, ever
+	Took    time.Duration  // for the task
+	Latency *histogram     `json:",omitempty"` // of the commands that the task proposed
+	Err     string         `json:",omitzero"`  // of the first command that failed
+	Result  planned.Result `json:",omitzero"`  // of a Plan
 }
 
 // serve runs a member until in ends.
@@ -76,6 +82,12 @@ func serve(in io.Reader, out io.Writer) error {
 		var a report
 		if t.Proposers > 0 {
 			a = t.run(r, latency)
+		} else if t.Plan != nil {
+			example := make([]byte, t.Bytes)
+			rand.Read(example)
+			if a.Result, err = t.Plan.Run(func(int) error { return r.propose(bytes.Clone(example)) }); err != nil {
+				return err
+			}
 		}
 		a.Leads, a.Applied = r.leads(), c.n.Load()
 		if err := answers.Encode(a); err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/internal/dev/zktest"
 )
 
 // Goal: two replicas of a ClickHouse table agree, also while members die. Method: both insert rows, before any kill and while each
@@ -65,7 +66,7 @@ func TestClickHouse_ReplicasAgree(t *testing.T) {
 
 // connectionsAt returns how many connections with a session a member has.
 func connectionsAt(address string) (n int) {
-	_, rest, _ := strings.Cut(srvrOf(address, hang), "Connections: ")
+	_, rest, _ := strings.Cut(zktest.Srvr(address, hang), "Connections: ")
 	must(fmt.Sscan(rest, &n))
 	return n
 }

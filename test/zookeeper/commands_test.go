@@ -62,7 +62,7 @@ func TestCommands_MatchZooKeepers(t *testing.T) {
 		z.configure("minSessionTimeout=2000", "maxSessionTimeout=600000")
 	}
 	ports := serve(ensemble...)
-	if strings.Contains(srvrOf(ports[0], hang), "Mode: leader") {
+	if strings.Contains(zktest.Srvr(ports[0], hang), "Mode: leader") {
 		slices.Reverse(ports)
 	}
 	bed := processes(t, 1, testbed.Options{Flags: []string{"--zookeeper-commands=*", "--zookeeper-session-timeout=2s-10m"}})

@@ -23,6 +23,7 @@ import (
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/testpki"
+	"veche/internal/dev/zktest"
 	"veche/internal/protocols/jaas"
 	"veche/internal/protocols/zkauth"
 )
@@ -213,14 +214,14 @@ func TestOriginal_Logins(t *testing.T) {
 		"authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider", "superUser=root",
 		"enforce.auth.enabled=true", "enforce.auth.schemes=sasl,x509",
 	}, "\n")), 0o600))
-	cmd := exec.Command("java", "-cp", classPath, "-Dzookeeper.jmx.log4j.disable=true", "-Djava.security.auth.login.config="+l.users,
+	cmd := exec.Command("java", "-cp", zktest.ClassPath, "-Dzookeeper.jmx.log4j.disable=true", "-Djava.security.auth.login.config="+l.users,
 		"org.apache.zookeeper.server.ZooKeeperServerMain", "./zoo.cfg")
 	cmd.Dir = dir
 	bed.Spawn(cmd)
 	java := startJava(bed)
 	bed.Until("ZooKeeper serves", func() bool {
 		conn, err := net.Dial("tcp", addresses[1])
-		return err == nil && conn.Close() == nil && strings.Contains(srvrOf(addresses[0], time.Second), "Mode: ")
+		return err == nil && conn.Close() == nil && strings.Contains(zktest.Srvr(addresses[0], time.Second), "Mode: ")
 	})
 	l.play(t, java, addresses[0], addresses[1])
 }

@@ -268,7 +268,7 @@ func TestMoveLong_Page(t *testing.T) {
 	run(commands[6], shown[3])
 	run("kill -KILL $(cat pids)", "")
 	bed.Until("Veche has ended", func() bool {
-		return !slices.ContainsFunc(ports, func(port string) bool { return srvrOf(port, hang) != "" })
+		return !slices.ContainsFunc(ports, func(port string) bool { return zktest.Srvr(port, hang) != "" })
 	})
 	run(commands[7], "")
 	serve(e...)

@@ -14,6 +14,7 @@ import (
 
 	"veche/internal/dev/child"
 	"veche/internal/dev/testenv"
+	"veche/internal/dev/zktest"
 )
 
 // debianPython is the interpreter that sees Debian's packages.
@@ -49,10 +50,10 @@ func compileJava(t *testing.T, file string) []string {
 	t.Helper()
 	dir := t.TempDir()
 	// Debian's jars name other jars and annotations that are not installed.
-	if out, err := exec.Command("javac", "-J-XX:TieredStopAtLevel=1", "-Xlint:all,-path,-classfile", "-Werror", "-cp", classPath, "-d", dir, file).CombinedOutput(); err != nil {
+	if out, err := exec.Command("javac", "-J-XX:TieredStopAtLevel=1", "-Xlint:all,-path,-classfile", "-Werror", "-cp", zktest.ClassPath, "-d", dir, file).CombinedOutput(); err != nil {
 		t.Fatalf("javac: %v\n%s", err, out)
 	}
-	return []string{"java", "-XX:TieredStopAtLevel=1", "-cp", dir + ":" + classPath, strings.TrimSuffix(filepath.Base(file), ".java")}
+	return []string{"java", "-XX:TieredStopAtLevel=1", "-cp", dir + ":" + zktest.ClassPath, strings.TrimSuffix(filepath.Base(file), ".java")}
 }
 
 func command(words []string) *exec.Cmd { return exec.Command(words[0], words[1:]...) }

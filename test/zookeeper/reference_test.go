@@ -5,8 +5,6 @@ package zookeeper
 import (
 	"flag"
 	"fmt"
-	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,13 +14,8 @@ import (
 	"veche/internal/dev/child"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/internal/dev/zktest"
 )
-
-// classPath has Debian's ZooKeeper, Curator and what they need.
-var classPath = "/usr/share/java/" + strings.Join([]string{
-	"zookeeper", "zookeeper-jute", "slf4j-api", "slf4j-nop", "metrics-core", "snappy-java", "commons-io", "netty-all", "netty-codec", "netty-resolver",
-	"curator-client", "curator-framework", "curator-recipes", "guava",
-}, ".jar:/usr/share/java/") + ".jar"
 
 var (
 	originalJars    = flag.String("zookeeper-jars", "", "a directory with the jars of another ZooKeeper server than Debian's")
@@ -44,18 +37,12 @@ func originals(t testing.TB, members, firstID int) (all []*original) {
 	bed, peers := testbed.Processes(t, 0), ""
 	for i := range members {
 		if m := bed.Add(fmt.Sprint("zk", firstID+i)); members > 1 {
-			_, votes, _ := net.SplitHostPort(m.HTTPAddr())
-			peers += fmt.Sprintf("server.%d=%s:%s\n", firstID+i, m.PeerAddr(), votes)
+			peers += zktest.ServerLine(firstID+i, m.PeerAddr(), m.HTTPAddr())
 		}
 	}
 	for i, m := range bed.Members {
 		z := &original{Member: m, t: t, port: m.ZooKeeperAddr(), dir: filepath.Dir(m.Dir())}
-		host, port, _ := net.SplitHostPort(z.port)
-		settings := fmt.Sprintf("tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=./data\nclientPortAddress=%s\nclientPort=%s\n"+
-			"admin.enableServer=false\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n%s", host, port, peers)
-		testenv.Check(t, os.WriteFile(filepath.Join(z.dir, "zoo.cfg"), []byte(settings), 0o600))
-		testenv.Check(t, os.Mkdir(z.Dir(), 0o700))
-		testenv.Check(t, os.WriteFile(filepath.Join(z.Dir(), "myid"), fmt.Append(nil, firstID+i), 0o600))
+		testenv.Check(t, zktest.WriteSettings(z.dir, firstID+i, z.port, peers))
 		all = append(all, z)
 	}
 	return all
@@ -73,12 +60,14 @@ func serve(all ...*original) (ports []string) {
 		z.start()
 	}
 	for _, z := range all {
-		settled := func() bool { return !z.Process().Runs() || strings.Contains(srvrOf(z.port, time.Second), "Mode: ") }
+		settled := func() bool {
+			return !z.Process().Runs() || strings.Contains(zktest.Srvr(z.port, time.Second), "Mode: ")
+		}
 		if !testenv.Await(child.Patience, 50*time.Millisecond, settled) || !z.Process().Runs() {
 			z.t.Fatalf("ZooKeeper does not serve at %s: %.600q", z.port, z.Process().Log.String())
 		}
 		if *originalVersion != "" {
-			line, _, _ := strings.Cut(srvrOf(z.port, child.Patience), "\n")
+			line, _, _ := strings.Cut(zktest.Srvr(z.port, child.Patience), "\n")
 			if z.t.Log(line); !strings.HasPrefix(line, "Zookeeper version: "+*originalVersion+".") {
 				z.t.Fatalf("that is not ZooKeeper %s", *originalVersion)
 			}
@@ -88,21 +77,8 @@ func serve(all ...*original) (ports []string) {
 	return ports
 }
 
-// srvrOf returns as much of the answer to srvr as arrives in time.
-func srvrOf(address string, limit time.Duration) string {
-	c, err := net.Dial("tcp", address)
-	if err != nil {
-		return ""
-	}
-	defer c.Close()
-	_ = c.SetDeadline(time.Now().Add(limit)) // after these errors the answer is missing
-	_, _ = io.WriteString(c, "srvr")
-	answer, _ := io.ReadAll(c)
-	return string(answer)
-}
-
 func (z *original) start() {
-	logging := strings.Replace(classPath, "slf4j-nop", "slf4j-simple", 1)
+	logging := strings.Replace(zktest.ClassPath, "slf4j-nop", "slf4j-simple", 1)
 	if *originalJars != "" {
 		logging = filepath.Join(*originalJars, "*")
 	}
