@@ -200,6 +200,9 @@ func (c *Core) hashLeader(d *digest) {
 		d.word(uint64(p.next))
 		d.flag(p.probing)
 		d.flag(p.paused)
+		if p.largeProbe {
+			d.word(p.probeRound)
+		}
 		for _, f := range p.inflight {
 			d.word(uint64(f.last))
 			d.word(uint64(f.bytes))

@@ -12,6 +12,9 @@ type peer struct {
 	// a time looks for the place; otherwise they are sent without waiting for replies.
 	probing bool
 	paused  bool // while probing: one was sent, and neither answered nor considered lost
+	// largeProbe is set while a probe with one large entry may be under way. It was sent in probeRound.
+	largeProbe bool
+	probeRound uint64
 
 	inflight      []sentAppend // sent and not acknowledged
 	inflightBytes int
@@ -102,7 +105,7 @@ func (p *peer) freeInflight(i Index) {
 // probeFrom searches again for the last entry at which the logs agree, beginning before
 // next.
 func (p *peer) probeFrom(next Index) {
-	p.probing, p.paused = true, false
+	p.probing, p.paused, p.largeProbe = true, false, false
 	p.next = max(next, p.match+1)
 	p.inflight, p.inflightBytes = p.inflight[:0], 0
 }

@@ -191,8 +191,7 @@ func (c *Core) sendEntries(p *peer) {
 		return
 	case p.probing:
 		if !p.paused {
-			p.paused = true
-			c.sendAppend(p, c.log.batch(p.next, min(probeBytes, c.cfg.MaxAppendBytes)))
+			c.probe(p)
 		}
 		return
 	}
@@ -587,6 +586,9 @@ func (c *Core) onRejected(p *peer, m *Message) {
 			c.offerSnapshot(p)
 		}
 		return
+	case p.largeProbe && r.PrevIndex == p.next && r.Round > p.probeRound:
+		p.largeProbe = false // it was lost, or not taken; see resend.go
+		return
 	case p.snapshot.Index != 0, r.PrevIndex <= p.match, p.probing && r.PrevIndex != p.next-1:
 		return // it was overtaken by a later message
 	}
@@ -610,7 +612,7 @@ func (c *Core) onMatched(p *peer, match Index, boot Boot) {
 	}
 	p.behind = p.behind && match < c.snap.Index
 	if match >= p.match && p.probing && p.snapshot.Index == 0 {
-		p.probing, p.paused = false, false
+		p.probing, p.paused, p.largeProbe = false, false, false
 		p.next = match + 1
 	}
 	if match > p.match {
@@ -651,10 +653,7 @@ func (c *Core) onHeartbeatReply(m *Message) {
 	case r.Received < p.match:
 		p.probeFrom(p.match + 1) // it has restarted and must check again where the logs agree
 	case len(p.inflight) > 0 && c.now-p.inflight[0].sent > Time(max(2*c.cfg.Heartbeat, c.delays.timeout)):
-		// An AppendEntries is overdue. Entries that were not received are sent again.
-		// If all were, the acknowledgement was lost, and an empty AppendEntries asks
-		// for it.
-		p.probeFrom(min(r.Received, c.log.last()) + 1)
+		c.resendOverdue(p, r.Received)
 	}
 	c.sendEntries(p)
 	if counts {

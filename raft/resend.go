@@ -1,0 +1,36 @@
+package raft
+
+// An AppendEntries that is overdue may be lost, or may still be on a slow link. Small ones are simply sent again.
+// Copies of large ones would fill that link, so the leader first sends an empty AppendEntries after them. That
+// arrives in order, and the peer refuses it only if it lacks what came before.
+
+// askAbout sends p an empty AppendEntries that follows the entry at index i.
+func (c *Core) askAbout(p *peer, i Index) {
+	next, told := p.next, p.commitSent
+	p.next = i + 1
+	c.sendAppend(p, nil)
+	p.next, p.commitSent = next, told
+}
+
+// probe sends the one AppendEntries that p may have under way until the logs are known to agree.
+func (c *Core) probe(p *peer) {
+	if p.paused = true; p.largeProbe {
+		c.askAbout(p, p.next)
+		return
+	}
+	entries := c.log.batch(p.next, min(probeBytes, c.cfg.MaxAppendBytes))
+	p.largeProbe = len(entries) == 1 && entryBytes(&entries[0]) > probeBytes
+	p.probeRound = c.round
+	c.sendAppend(p, entries)
+}
+
+// resendOverdue handles AppendEntries that p has not acknowledged in time. It has received its log up to an index.
+func (c *Core) resendOverdue(p *peer, received Index) {
+	if p.inflightBytes > probeBytes {
+		p.inflight[0].sent = c.now
+		c.askAbout(p, p.next-1)
+		return
+	}
+	// If all entries were received, the acknowledgement was lost, and the probe is empty.
+	p.probeFrom(min(received, c.log.last()) + 1)
+}
