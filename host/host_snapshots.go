@@ -3,6 +3,7 @@ package host
 import (
 	"errors"
 	"io"
+	"sync"
 
 	"veche/internal/consensus/replica"
 	"veche/raft"
@@ -32,19 +33,26 @@ func (h *Host) runKeeper() {
 	}
 }
 
-// runSaver does the slow work that has no deadline: it saves captured states, and prepares
-// the log's next segment before it is needed.
+// runSaver saves captured states.
 func (h *Host) runSaver() {
-	next := h.prepare()
-	for {
+	ended := make(chan struct{})
+	var preparer sync.WaitGroup
+	preparer.Go(func() { h.runPreparer(ended) })
+	for c := range h.captures {
+		if h.saveSnapshot(c); h.cfg.Log.Unprepared() { // the file may be outdated already
+			signal(h.mayPrepare)
+		}
+	}
+	close(ended)
+	preparer.Wait()
+}
+
+// runPreparer prepares the log's next segment before it is needed, also while a large snapshot is saved.
+func (h *Host) runPreparer(ended <-chan struct{}) {
+	for next := h.prepare(); ; {
 		select {
-		case c, open := <-h.captures:
-			if !open {
-				return
-			}
-			if h.saveSnapshot(c); h.cfg.Log.Unprepared() { // the file may be outdated already
-				signal(h.mayPrepare)
-			}
+		case <-ended:
+			return
 		case <-h.mayPrepare: // signaled after every write until the segment is prepared
 			if h.now() >= next {
 				next = h.prepare()
