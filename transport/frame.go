@@ -64,6 +64,7 @@ func newFrameReader(r io.Reader, payloadMax int) *frameReader {
 // error is io.EOF between frames, ErrMalformed, or the stream's own.
 func (f *frameReader) next() ([]byte, error) {
 	if cap(f.buf) > retainMax {
+		releaseLarge(f.buf)
 		f.buf = nil // the next frame may be small, and late
 	}
 	head, err := f.r.Peek(frameHeader)
@@ -105,7 +106,7 @@ func (f *frameReader) body(size int) ([]byte, error) {
 		f.r.Discard(size) // b stays valid until the next read
 		return b, nil
 	}
-	f.buf = f.buf[:0]
+	f.buf = withRoom(f.buf[:0], size)
 	for len(f.buf) < size {
 		have := len(f.buf)
 		step := min(size-have, max(readChunk, have))

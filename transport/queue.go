@@ -79,7 +79,13 @@ func (q *queue) put(m *raft.Message) bool {
 		q.dropWaiting()
 		start = len(q.buf)
 	}
-	b := append(q.buf, 0, 0, 0, 0)
+	data := 0
+	for _, entries := range [...][]raft.Entry{m.Append.Entries, m.Propose.Entries} {
+		for k := range entries {
+			data += raft.EncodedSize(&entries[k])
+		}
+	}
+	b := append(withRoom(q.buf, data), 0, 0, 0, 0)
 	b = raft.AppendMessage(b, m)
 	size := len(b) - start - messageHeader
 	if messageHeader+size > q.frameMax {
@@ -151,6 +157,8 @@ func (q *queue) give(frames []byte) {
 	defer q.mu.Unlock()
 	if q.count > 0 || cap(frames) <= retainMax {
 		q.spare = frames
+	} else {
+		releaseLarge(frames)
 	}
 	q.releaseIfEmpty()
 }
@@ -158,6 +166,7 @@ func (q *queue) give(frames []byte) {
 // releaseIfEmpty releases a large buffer in which nothing is queued. The caller holds mu.
 func (q *queue) releaseIfEmpty() {
 	if q.count == 0 && cap(q.buf) > retainMax {
+		releaseLarge(q.buf)
 		q.buf = make([]byte, frameHeader, 512)
 	}
 }

@@ -1,0 +1,20 @@
+package transport
+
+import "sync"
+
+// largeBuffers has those that are too large for a connection to keep. Large frames mostly come in a row, and
+// each would otherwise need new memory. The garbage collector frees what is no longer used.
+var largeBuffers sync.Pool
+
+// releaseLarge hands over a buffer that nobody refers to.
+func releaseLarge(b []byte) { largeBuffers.Put(&b) }
+
+// withRoom returns b, or a copy of it in a released buffer if only that has room for so many more bytes.
+func withRoom(b []byte, more int) []byte {
+	if size := len(b) + more; size > max(cap(b), retainMax) {
+		if large, ok := largeBuffers.Get().(*[]byte); ok && cap(*large) >= size {
+			return append((*large)[:0], b...)
+		}
+	}
+	return b
+}
