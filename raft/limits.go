@@ -20,7 +20,7 @@ const (
 
 	// leaderReadsMax is how many reads may wait at the leader for a round of
 	// heartbeats, and followerReadsMax how many of them may come from one follower. A
-	// follower's host forwards all reads of a turn as one, and has at most 16 forwarded
+	// follower's host forwards all reads of a turn as one, and has at most 48 forwarded
 	// at a time.
 	leaderReadsMax   = 1 << 16
 	followerReadsMax = 64

@@ -68,8 +68,8 @@ func (c *Core) onReadIndex(m *Message) {
 }
 
 // askRound makes a read wait for a round of heartbeats that has not begun yet. Only one
-// round at a time is begun for reads; all reads that arrive meanwhile share the next
-// one.
+// round at a time is begun for reads, unless rounds are long; all reads that arrive
+// meanwhile share the next one.
 func (c *Core) askRound(r pendingRead, note string) {
 	if len(c.lead.reads) >= leaderReadsMax {
 		c.answerRead(r, ReasonOverloaded)
@@ -79,7 +79,7 @@ func (c *Core) askRound(r pendingRead, note string) {
 	if c.commit >= c.lead.firstOfTerm {
 		r.index, r.round = c.commit, c.round+1
 	}
-	begin := r.round != 0 && !c.roundUnderWay()
+	begin := r.round != 0 && (!c.roundUnderWay() || c.roundsAreLong())
 	c.lead.reads = append(c.lead.reads, r)
 	if begin {
 		c.beginReadRound()

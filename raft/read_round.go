@@ -13,6 +13,17 @@ package raft
 // narrowPerBeat is the part of a heartbeat interval after which a narrow round is late on a fast network.
 const narrowPerBeat = 10
 
+// longTrip is the round trip from which a read does not wait for the round before its own.
+const longTrip = 5 * Millisecond
+
+// roundsAreLong reports whether every majority has a distant member. A busy member is not distant.
+func (c *Core) roundsAreLong() bool {
+	return !c.config().Majority(func(id NodeID) bool {
+		p := c.peer(id)
+		return p == nil || !p.lost && p.link.steady < longTrip
+	})
+}
+
 // askLeader forwards a read. A server that does not count claims no term.
 func (c *Core) askLeader(q ReadIndex) {
 	c.send(Message{Kind: KindReadIndex, To: c.leader, ReadIndex: q})
@@ -57,7 +68,9 @@ func (c *Core) beginReadRound() {
 			p.link.skipped++
 		}
 	}
-	c.lead.widenAt = c.now + Time(patience)
+	if c.lead.widenAt == 0 || !c.roundsAreLong() { // an earlier round may be late first
+		c.lead.widenAt = c.now + Time(patience)
+	}
 	c.answerReads() // a single voter waits for no reply
 }
 

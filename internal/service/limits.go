@@ -71,8 +71,8 @@ const (
 	renewEvery = 20 * time.Millisecond
 	renewRun   = 32
 	renewGain  = 3
-	// renewalsMax limits the reads with renewals that are under way, and the commands: those of an election.
-	renewalsMax = 16
+	// renewalsMax limits the reads with renewals that are under way, and the commands.
+	renewalsMax = 48
 	// renewTries limits how often one is proposed while the leader is overloaded, with pauses of
 	// renewRetry: for about a second, half of etcd's shortest time to live.
 	renewTries = 10

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"veche/host"
@@ -53,6 +54,8 @@ type renewals struct {
 	next  *Renewal      // the renewal that has not begun; nil if there is none
 	wake  chan struct{} // receives a value when there is one
 	ready chan struct{} // receives a value when it is to begin without a pause
+
+	byRead atomic.Bool // the latest renewal has needed no command
 }
 
 func newRenewals() renewals {
@@ -95,6 +98,7 @@ func notify(c chan<- struct{}) {
 // run starts renewals until ctx ends, and waits for them. A renewal begins when the last one
 // has ended, or renewEvery after that has begun, whichever is first; so one that waits for a lost
 // leader holds up no others. Under load it always waits for renewEvery, unless it is full.
+// These waits save commands, so there are none while reads suffice.
 func (r *renewals) run(ctx context.Context, carryOut func(*Renewal)) {
 	var all sync.WaitGroup
 	defer all.Wait()
@@ -108,7 +112,7 @@ func (r *renewals) run(ctx context.Context, carryOut func(*Renewal)) {
 		case <-ctx.Done():
 			return
 		}
-		if left := renewEvery - time.Since(began); left <= 0 {
+		if left := renewEvery - time.Since(began); left <= 0 || r.byRead.Load() {
 			load = renewalLoad{}
 		} else {
 			early := last
@@ -170,7 +174,8 @@ func (s *Service) carryOut(r *Renewal) {
 	paced := time.After(renewEvery)
 	r.sort()
 	r.inLog = map[store.Lease]*Renewal{}
-	if s.View(func(st *store.Store) { s.divide(r, st) }); len(r.ids) > 0 {
+	s.View(func(st *store.Store) { s.divide(r, st) })
+	if s.renewals.byRead.Store(len(r.inLog) == 0); len(r.ids) > 0 {
 		r.err = s.despiteOverload(func() error { return s.renewByRead(r) })
 	}
 	for _, command := range r.inLog { // so that the next leases share a command too

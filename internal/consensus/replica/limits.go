@@ -29,7 +29,7 @@ const (
 
 	// readRoundsMax limits the read rounds in flight. Further reads wait for the next
 	// round, which serves any number of them.
-	readRoundsMax = 16
+	readRoundsMax = 48
 
 	// ApplyAhead limits the batches that the Applier has: the one it applies, and enough
 	// others that it never waits. The rest stays in the group, as slices of the log, which
