@@ -59,7 +59,7 @@ func (s *Store) unsaved(kv *KeyValue) bool { return !kv.OnDisk() && kv.ModRevisi
 // unsavedSize returns how many bytes a checkpoint puts.
 func (s *Store) unsavedSize() (size int64) {
 	count := &walk{yield: func(r record) bool {
-		if r.until > s.compacted && s.unsaved(r.kv) {
+		if r.until > s.compacted && r.mod > s.spill.saved && s.unsaved(r.kv) { // mod is at hand
 			size += r.kv.large()
 		}
 		return true

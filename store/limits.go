@@ -30,6 +30,11 @@ const (
 	// memory than the rest of its version. It is part of the format of checkpoints.
 	SmallValueMax = 256
 
+	// Shed begins when the large values exceed shedFactor times their budget. It looks at shedStep keys at a
+	// time: about a millisecond.
+	shedFactor = 4
+	shedStep   = 512
+
 	// sortBytes limits the values from disk that a range holds to sort them. Of further ones it
 	// holds sortHead bytes.
 	sortBytes = 8 << 20

@@ -108,13 +108,13 @@ func (s *Store) encode(dst []byte, enc *encoder, flush func([]byte) ([]byte, boo
 		return dst
 	}
 	dst = binary.AppendUvarint(dst, uint64(s.present.Len()))
-	s.present.Scan(func(e record) bool {
+	s.present.scanWhole(func(e record) bool {
 		dst, more = flush(s.encodeVersion(dst, enc, e.kv))
 		return more
 	})
 	dst = binary.AppendUvarint(dst, uint64(s.pastLen()))
 	if more {
-		s.past.Scan(func(p record) bool {
+		s.past.scanWhole(func(p record) bool {
 			if p.until > s.compacted {
 				dst, more = flush(appendInt(s.encodeVersion(dst, enc, p.kv), p.until))
 			}

@@ -21,6 +21,8 @@ type Store struct {
 	spill *spill // nil if all values are in memory
 	lost  *LostValues
 
+	shedding shedding
+
 	applying bool // a command is being executed, which must not wait for a value
 
 	revision  Revision

@@ -5,6 +5,8 @@ import "sort"
 // A walk visits records of a tree, by default in their order.
 type walk struct {
 	backward bool
+	// ahead is set if yield reads the keys and values of most records; see touch.
+	ahead bool
 	// sooner, if not nil, orders the children of each node instead.
 	sooner func(a, b *summary) bool
 	// enter, if not nil, decides whether the records below a node are visited. whole is set if
@@ -16,6 +18,11 @@ type walk struct {
 
 // Scan yields all records in order.
 func (t *tree) Scan(yield func(record) bool) { t.visit(t.root, nil, nil, &walk{yield: yield}) }
+
+// scanWhole is Scan for a caller that reads all keys and values.
+func (t *tree) scanWhole(yield func(record) bool) {
+	t.visit(t.root, nil, nil, &walk{ahead: true, yield: yield})
+}
 
 // walk visits the records of a span, and returns false if yield has.
 func (t *tree) walk(in span, w *walk) bool {
@@ -39,6 +46,9 @@ func (t *tree) visit(n *node, from, to *place, w *walk) bool {
 		return true
 	}
 	first, end := n.between(from, to)
+	if w.ahead {
+		touch(n.records)
+	}
 	var order []int
 	if w.sooner != nil && n.children != nil {
 		order = n.sorted(first, end, w.sooner)
@@ -65,6 +75,20 @@ func (t *tree) visit(n *node, from, to *place, w *walk) bool {
 		}
 	}
 	return true
+}
+
+// touch reads a byte of each key and of each value or stub. Versions lie in memory in the order of their puts, so
+// each misses the processor's cache. In a loop as short as this one, those misses overlap.
+//
+//go:noinline
+func touch(records []record) (sum byte) {
+	for i := range records {
+		kv := records[i].kv
+		if sum += kv.Key[0]; cap(kv.Value) > 0 {
+			sum += kv.Value[:1][0]
+		}
+	}
+	return sum
 }
 
 // sorted returns the indexes of some children, in the order of their summaries.

@@ -63,7 +63,9 @@ func (id ValueID) Matches(value []byte) bool {
 	return len(value) == id.Size() && xxhash.Sum64(value) == id.Hash()
 }
 
-// id returns the ValueID of a version.
+// ValueID returns the id of the value of a version.
+func (kv *KeyValue) ValueID() ValueID { return kv.id() }
+
 func (kv *KeyValue) id() ValueID {
 	at := uint64(kv.ModRevision)
 	if kv.borrows() {
@@ -208,7 +210,11 @@ func (s *Store) settle(kv *KeyValue) error {
 
 // moveOut moves the value of a new version to disk, if the store spills. No clone or result may have kv yet.
 func (s *Store) moveOut(kv *KeyValue) error {
-	if len(kv.Value) <= SmallValueMax || !s.Spills() {
+	if len(kv.Value) <= SmallValueMax {
+		return nil
+	}
+	if !s.Spills() {
+		s.shedding = shedding{newest: max(s.shedding.newest, kv.ModRevision)}
 		return nil
 	}
 	value := kv.Value

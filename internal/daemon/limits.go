@@ -44,7 +44,7 @@ const ballastBytes = 16 << 20
 
 // gcPercentPerGiB is the GOGC of a server for each GiB of values on disk. It is set every saveMemoryEvery.
 const (
-	gcPercentPerGiB = 30
+	gcPercentPerGiB = 25
 	saveMemoryEvery = 250 * time.Millisecond
 	// followEvery is how often the limit of memory is read. The voter of a steward stores little, and must be cheap at rest.
 	followEvery, followEmbeddedEvery = time.Second, 10 * time.Second

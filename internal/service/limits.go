@@ -26,6 +26,8 @@ const (
 	// buffers add little to its memory, and with at most loadersMax.
 	loaderValues = 16
 	loadersMax   = 8
+	// loaderBatch is how many values a loader reads at once, before it notices that its request has ended.
+	loaderBatch = 64
 	// The result of a write always has room for fewVersions: 10 KiB. Larger results without room in the memory for
 	// responses may have one version for each unclaimedBytes of the clients' memory, and so take an eighth of it.
 	fewVersions    = 128

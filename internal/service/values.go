@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -66,6 +67,7 @@ func (s *Service) loadValues(ctx context.Context, res *store.Result) error {
 			stubs = append(stubs, kv)
 		}
 	}
+	slices.SortFunc(stubs, asOnDisk)
 	n := min(len(stubs)/loaderValues, loadersMax)
 	if n <= 1 {
 		return s.loadEach(ctx, stubs)
@@ -84,10 +86,21 @@ func (s *Service) loadValues(ctx context.Context, res *store.Result) error {
 	return loaders.Wait()
 }
 
+// asOnDisk orders versions like their values on disk.
+func asOnDisk(a, b *store.KeyValue) int {
+	if a.ModRevision != b.ModRevision {
+		return cmp.Compare(a.ModRevision, b.ModRevision)
+	}
+	return slices.Compare(a.Key, b.Key)
+}
+
 func (s *Service) loadEach(ctx context.Context, stubs []*store.KeyValue) error {
-	for _, kv := range stubs {
+	for i, kv := range stubs {
 		if err := ctx.Err(); err != nil {
 			return s.requestError(ctx, err)
+		}
+		if i%loaderBatch == 0 {
+			s.disk.Preload(stubs[i:min(i+loaderBatch, len(stubs))])
 		}
 		if err := kv.Load(s.disk); err != nil {
 			return diskError(err)

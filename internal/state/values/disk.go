@@ -16,6 +16,9 @@ import (
 // headBytes is more than the head of a snapshot has.
 const headBytes = 256
 
+// shedEvery is the number of commands for each step of store.Store.Shed, so that a batch of them waits for few steps.
+const shedEvery = 32
+
 // A Disk holds the large values of a member's store. It implements store.Values and replica.Annex.
 type Disk struct {
 	engine  Engine
@@ -32,6 +35,10 @@ type Disk struct {
 	wasBlocked bool  // damage.blocked is set
 	restores   int   // how often the store was replaced
 	waiver     waiver
+	commands   uint // that were applied
+
+	// saved is the revision of the store's latest checkpoint. Each store has its own, since a checkpoint may outlast it.
+	saved *atomic.Int64
 
 	mu        sync.Mutex // guards: collector
 	collector collector
@@ -134,6 +141,7 @@ var ErrNoValues = fmt.Errorf("%w: the snapshot refers to values, and none of the
 // NewStore returns an empty store, which replaces the member's.
 func (d *Disk) NewStore() *store.Store {
 	d.store = store.NewOnDisk(d, d.budget)
+	d.saved = new(atomic.Int64)
 	return d.store
 }
 
@@ -168,6 +176,16 @@ func (d *Disk) Applied() {
 		d.advance(d.large - d.store.LargeSize())
 	}
 	d.noteStore()
+	if d.commands++; d.commands%shedEvery == 0 && d.trusted() {
+		d.store.Shed(store.Revision(d.saved.Load()))
+	}
+}
+
+// trusted reports whether the disk has shown no damage. Otherwise a value in memory may be the last intact copy.
+func (d *Disk) trusted() (sound bool) {
+	m := &d.damage
+	m.with(func() { sound = len(m.wants) == 0 && !m.suspect && m.health.Found == 0 && m.health.Faults == 0 })
+	return sound && m.lost.Load() == nil && !d.wasDamaged()
 }
 
 // Snapshot captures the store with all its values.
@@ -190,7 +208,14 @@ func (d *Disk) Checkpoint(floor raft.Level) func(io.Writer) error {
 	if d.plain = d.store.Spills() && floor < raft.LevelFloor; d.plain || !d.store.Spills() {
 		return d.Snapshot()
 	}
-	return d.store.Clone().WriteCheckpoint
+	clone, saved := d.store.Clone(), d.saved
+	return func(w io.Writer) error {
+		if err := clone.WriteCheckpoint(w); err != nil {
+			return err
+		}
+		saved.Store(int64(clone.Revision()))
+		return nil
+	}
 }
 
 // Due implements replica.Annex. A checkpoint is due if it makes a large snapshot or many values unnecessary.

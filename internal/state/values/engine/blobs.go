@@ -2,8 +2,11 @@ package engine
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -21,7 +24,9 @@ const (
 	// rewriteCategory is that of the file that replaces a blob file.
 	rewriteCategory = "pebble-blob-file-rewrite"
 	// The index of a blob file has a header, and a column with the offsets of its blocks and their end.
+	// After a rewrite, the header has the former number of blocks, and another column has the new place of each.
 	indexHeaderBytes   = 4
+	indexMovesColumn   = 0
 	indexOffsetsColumn = 1
 )
 
@@ -29,24 +34,27 @@ func (f *files) blobPath(number fmt.Stringer) string {
 	return f.PathJoin(f.e.cfg.Dir, number.String()+blobSuffix)
 }
 
-// openBlob opens a blob file and reads its footer. Closing the file also ends the reader.
-func (f *files) openBlob(name string, opts ...vfs.OpenOption) (vfs.File, *blob.FileReader, error) {
+// openBlob opens a blob file and reads its footer.
+func (f *files) openBlob(name string, opts ...vfs.OpenOption) (*checkedBlob, error) {
 	file, err := f.openOrPinned(name, opts...)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	checked := &checkedBlob{File: &readAhead{File: file}, name: name, faults: f.e.cfg.faults}
-	var r *blob.FileReader
+	checked := &checkedBlob{File: &readAhead{File: file}, name: name, number: blobNumber(f.PathBase(name)), faults: f.e.cfg.faults}
+	var options blob.FileReaderOptions
+	cached := f.e.cache.NewHandle()
+	options.CacheOpts.CacheHandle = cached
+	checked.release = func() { f.lent.remove(checked); cached.Close() }
 	readable, err := sstable.NewSimpleReadable(checked)
 	if err == nil {
-		r, err = blob.NewFileReader(context.Background(), readable, blob.FileReaderOptions{})
+		checked.reader, err = blob.NewFileReader(context.Background(), readable, options)
 	}
 	if err == nil {
-		checked.index = int64(r.IndexHandle().Offset)
-		return checked, r, nil
+		checked.index = int64(checked.reader.IndexHandle().Offset)
+		return checked, nil
 	}
-	_ = file.Close()
-	return nil, nil, damagedIfCorrupt(name, err)
+	_ = checked.Close()
+	return nil, damagedIfCorrupt(name, err)
 }
 
 // A checkedBlob verifies the blocks that are read from a blob file.
@@ -61,6 +69,47 @@ type checkedBlob struct {
 	name   string
 	index  int64 // the offset of the index, before which each read is one block of values
 	faults *faults
+
+	number  uint64
+	reader  *blob.FileReader // keeps the index in Pebble's cache
+	release func()           // called by Close
+
+	open   sync.RWMutex // held for reading while a batch uses the file; guards: closed
+	closed bool
+}
+
+func (f *checkedBlob) Close() error {
+	f.open.Lock()
+	defer f.open.Unlock()
+	if !f.closed {
+		f.closed = true
+		f.release()
+	}
+	return f.File.Close()
+}
+
+// findBlock returns the place of the block with an id, or a size of 0. A rewrite joins blocks, so first
+// is how many values precede those of id.
+func (f *checkedBlob) findBlock(id int) (offset int64, size, first int) {
+	index, err := f.reader.ReadIndexBlock(context.Background(), block.NoReadEnv, nil)
+	if err != nil {
+		return 0, 0, 0
+	}
+	defer index.Release()
+	columns := colblk.DecodeBlock(index.BlockData(), indexHeaderBytes)
+	if ids := int(binary.LittleEndian.Uint32(index.BlockData())); id < ids {
+		moved := colblk.DecodeColumn(&columns, indexMovesColumn, ids, colblk.DataTypeUint, colblk.DecodeUnsafeUints).At(id)
+		id, first = int(moved&math.MaxInt32), int(moved>>32&math.MaxInt32)
+	}
+	if id >= columns.Rows() {
+		return 0, 0, 0
+	}
+	offsets := blockOffsets(&columns)
+	return int64(offsets.At(id)), int(offsets.At(id+1) - offsets.At(id)), first
+}
+
+func blockOffsets(index *colblk.BlockDecoder) colblk.UnsafeUints {
+	return colblk.DecodeColumn(index, indexOffsetsColumn, index.Rows()+1, colblk.DataTypeUint, colblk.DecodeUnsafeUints)
 }
 
 func (f *checkedBlob) ReadAt(p []byte, off int64) (int, error) {
@@ -95,7 +144,7 @@ func (f *files) checkRewrite() error {
 }
 
 func (f *files) readBlocks(name string) error {
-	file, r, err := f.openBlob(name)
+	file, err := f.openBlob(name)
 	if err != nil {
 		return err
 	}
@@ -104,15 +153,15 @@ func (f *files) readBlocks(name string) error {
 	pool.Init(2)
 	defer pool.Release()
 	env := block.ReadEnv{BufferPool: pool}
-	index, err := r.ReadIndexBlock(ctx, env, nil)
+	index, err := file.reader.ReadIndexBlock(ctx, env, nil)
 	if err != nil {
 		return err
 	}
 	defer index.Release()
 	columns := colblk.DecodeBlock(index.BlockData(), indexHeaderBytes)
-	offsets := colblk.DecodeColumn(&columns, indexOffsetsColumn, columns.Rows()+1, colblk.DataTypeUint, colblk.DecodeUnsafeUints)
+	offsets := blockOffsets(&columns)
 	for i := range columns.Rows() {
-		b, err := r.ReadValueBlock(ctx, env, nil, block.Handle{Offset: offsets.At(i), Length: offsets.At(i+1) - offsets.At(i) - block.TrailerLen})
+		b, err := file.reader.ReadValueBlock(ctx, env, nil, block.Handle{Offset: offsets.At(i), Length: offsets.At(i+1) - offsets.At(i) - block.TrailerLen})
 		if err != nil {
 			return err
 		}
@@ -123,7 +172,9 @@ func (f *files) readBlocks(name string) error {
 
 // endRewrite receives the errors of rewrites, which are no background errors to Pebble.
 func (e *Engine) endRewrite(info pebble.BlobFileRewriteInfo) {
-	if info.Err != nil && !errors.Is(info.Err, pebble.ErrCancelledCompaction) {
+	if info.Err == nil {
+		e.files.lent.renumber(uint64(info.Input.BlobFileID), uint64(info.Output.DiskFileNum))
+	} else if !errors.Is(info.Err, pebble.ErrCancelledCompaction) {
 		_ = e.report(info.Err)
 	}
 }

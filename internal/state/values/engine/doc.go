@@ -12,4 +12,5 @@
 //
 // Start reading with engine.go. open.go checks a directory, and files.go and blobs.go keep errors from
 // reaching the places where Pebble would panic or try again forever. fit.go adapts it to a small disk.
+// batch.go reads the values of a list.
 package engine

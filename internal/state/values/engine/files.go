@@ -18,6 +18,7 @@ type files struct {
 	e         *Engine
 	readers   *readers
 	opened    openFiles
+	lent      lentBlobs
 	pins      pins
 	blobs     blobSizes
 	rewriting atomic.Value                 // the path of the blob file that Pebble has last begun to rewrite
@@ -109,6 +110,7 @@ func (f *files) Remove(name string) error {
 	}
 	f.opened.forget(name)
 	f.blobs.forget(name)
+	f.lent.forget(blobNumber(f.PathBase(name)))
 	if f.pins.drop(name); f.e.cfg.isGone() {
 		return nil // if the directory comes back, the next start removes the file
 	}
@@ -121,8 +123,11 @@ func (f *files) Remove(name string) error {
 
 func (f *files) Open(name string, opts ...vfs.OpenOption) (file vfs.File, err error) {
 	if strings.HasSuffix(name, blobSuffix) {
-		file, _, err = f.openBlob(name, opts...)
-		err = f.e.explain(err)
+		var checked *checkedBlob
+		if checked, err = f.openBlob(name, opts...); err == nil {
+			f.lent.add(checked)
+		}
+		file, err = checked, f.e.explain(err)
 	} else {
 		file, err = f.openOrPinned(name, opts...)
 	}

@@ -18,7 +18,7 @@ import (
 	"veche/store"
 )
 
-// A Folder is an Engine that outlasts damage. It implements values.Engine, values.Medium, values.Cached and values.Notebook.
+// A Folder is an Engine that outlasts damage. It implements values.Engine, values.Batcher, values.Medium, values.Cached and values.Notebook.
 //
 // If the Engine is damaged, the Folder flushes it, sets its blob files aside, and begins an empty one. A value
 // that the new Engine lacks is read from those files, and moved if the disk has room. A scrub reads all
@@ -209,6 +209,12 @@ func (f *Folder) Get(id store.ValueID) (value []byte, err error) {
 		return cmp.Or(failed, err)
 	})
 	return value, err
+}
+
+// GetMany implements values.Batcher. It leaves out the values that are set aside.
+func (f *Folder) GetMany(ids []store.ValueID) (found [][]byte) {
+	_, _ = f.once(func(e *Engine) error { found = e.GetMany(ids); return nil })
+	return found
 }
 
 // move puts a value that was set aside, if the disk has room for all of them and a quarter more.

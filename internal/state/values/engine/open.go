@@ -25,6 +25,7 @@ func Open(cfg Config) (*Engine, error) {
 	e.sound, e.harm = context.WithCancelCause(e.working)
 	e.files = &files{FS: cfg.FS, e: e, readers: newReaders(cfg.Files - ownFiles - cfg.pinsMax()), opened: openFiles{names: map[*openFile]string{}}}
 	e.files.pins.files, e.files.blobs.bytes = map[string]vfs.File{}, map[string]int64{}
+	e.files.lent.files, e.files.lent.numbers = map[uint64]*checkedBlob{}, map[uint64]uint64{}
 	names, err := cfg.FS.List(cfg.Dir)
 	for _, name := range names {
 		e.files.pin(cfg.FS.PathJoin(cfg.Dir, name))
@@ -71,6 +72,7 @@ func (e *Engine) check() error {
 	for b := range db.DebugCurrentVersion().BlobFiles.All() { // nothing replaces the version of a read-only database
 		name := e.files.blobPath(b.Physical.FileNum)
 		e.files.blobs.add(name, int64(b.Physical.Size))
+		e.files.lent.renumber(uint64(b.FileID), uint64(b.Physical.FileNum))
 		if info, err := e.cfg.FS.Stat(name); err != nil {
 			return err
 		} else if uint64(info.Size()) != b.Physical.Size {

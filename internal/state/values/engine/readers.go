@@ -9,6 +9,9 @@ import (
 // filesPerGet is what a Get may open: a table and a blob file.
 const filesPerGet = 2
 
+// getsPerBatch is how many Gets a batch counts as. Its iterator may open a table in each level and in each layer of L0.
+const getsPerBatch = 12
+
 // readers limits the files that are open for reading. The size of Pebble's cache does not, since files that
 // have left it stay open while they are in use, and until a goroutine has time to close them.
 type readers struct {
@@ -36,6 +39,17 @@ func (r *readers) beginGet() {
 		r.changed.Wait()
 	}
 	r.gets++
+}
+
+// beginBatch reports whether a batch may run, and counts it if so.
+func (r *readers) beginBatch() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.open+(r.gets+getsPerBatch)*filesPerGet > r.limit {
+		return false
+	}
+	r.gets += getsPerBatch
+	return true
 }
 
 // add changes one of the counters.
