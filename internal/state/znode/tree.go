@@ -71,10 +71,10 @@ const (
 func empty() *Tree {
 	return &Tree{
 		nodes: btree.New(func(a, b entry) int {
-			if order := strings.Compare(a.path[:a.cut], b.path[:b.cut]); order != 0 {
-				return order
+			if a.cut == b.cut { // one comparison covers the parents, and then the names
+				return strings.Compare(a.path, b.path)
 			}
-			return strings.Compare(a.path[a.cut:], b.path[b.cut:])
+			return strings.Compare(a.path[:a.cut], b.path[:b.cut])
 		}),
 		owned: btree.New(func(a, b ownership) int {
 			return cmp.Or(cmp.Compare(a.owner, b.owner), strings.Compare(a.path, b.path))

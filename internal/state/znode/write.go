@@ -142,8 +142,8 @@ func (t *Tree) change(c *Command, q *zkwire.Request, w *zkwire.Writer) zkwire.Co
 		}
 	default:
 	}
-	path := strings.TrimSuffix(q.Path, "/")
-	old := t.at(path)
+	e, _ := t.nodes.Get(entryAt(strings.TrimSuffix(q.Path, "/"), nil))
+	path, old := e.path, e.Node // the tree keeps its own string, which searches have in the processor's cache
 	switch {
 	case old == nil:
 		return zkwire.NoNode
