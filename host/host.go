@@ -143,6 +143,7 @@ type Host struct {
 	outdated     *published                       // the one before; used by publish only
 	loading      atomic.Pointer[SnapshotProgress] // written by the applier only
 	lease        atomic.Pointer[Lease]            // written by the loop only
+	soleCommit   atomic.Uint64                    // written by the loop only; see TryRead
 	writes       chan []wal.Record                // has room for one element; only the loop sends, see queueRecords
 	spare        chan []wal.Record
 	batches      chan *replica.ApplyBatch
@@ -371,6 +372,7 @@ func (h *Host) runLoop() {
 		h.loop.Turn(now, eager, &out)
 		h.judgeProgress(now, &out)
 		h.counters.turns.Add(1)
+		h.noteSoleCommit()
 		// A leader that gives up leadership publishes that before it sends the message that
 		// does it.
 		h.renewLease()

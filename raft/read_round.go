@@ -81,3 +81,14 @@ func (c *Core) nextRound() Time {
 	}
 	return c.lead.heartbeatAt
 }
+
+// SoleCommit returns the commit index if this server leads and is a majority by itself, and otherwise 0.
+// A round would confirm that index without a message, so it serves all reads until the next Step. A host that
+// relies on it must adopt the new value before it sends the messages of that Step, or applies its entries.
+func (c *Core) SoleCommit() Index {
+	leads := c.role == Leader && c.fault == "" && c.commit >= c.lead.firstOfTerm
+	if !leads || !c.config().Majority(func(id NodeID) bool { return id == c.cfg.Self }) {
+		return 0
+	}
+	return c.commit
+}

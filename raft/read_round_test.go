@@ -117,3 +117,32 @@ func TestCommitNews_GetsNoReply(t *testing.T) {
 		t.Errorf("%d messages, and a follower has committed %d of %d", *sent, f.core.commit, l.core.log.last())
 	}
 }
+
+// Goal: only a leader without other voters reads alone, and only once it has committed in its term.
+// Method: restart one voter, and take a cluster from two voters to one and back.
+func TestSoleCommit_NeedsTheOnlyVoter(t *testing.T) {
+	c := newCluster(t, 2).startAll()
+	l := c.settle()
+	other := c.node(l.id%2 + 1)
+	expect := func(when string, want Index) {
+		t.Helper()
+		if got := l.core.SoleCommit(); got != want || other.core.SoleCommit() != 0 {
+			t.Errorf("%s: %d at the leader and %d at the other; want %d and 0", when, got, other.core.SoleCommit(), want)
+		}
+	}
+	expect("two voters", 0)
+	c.mustChange(l, 1, Change{Kind: ChangeDemote, Member: member(other.id)})
+	expect("beside a learner", l.core.commit)
+	c.crash(l.id)
+	c.start(l.id)
+	c.until("it leads again", 5000, func() bool { return l.core.role == Leader })
+	if l.core.commit == 0 || l.core.commit >= l.core.lead.firstOfTerm {
+		t.Fatalf("the commit index is %d, and the term begins at %d", l.core.commit, l.core.lead.firstOfTerm)
+	}
+	expect("before a commit in its term", 0)
+	c.pass(1000)
+	expect("after that", l.core.commit)
+	c.change(l, 2, Change{Kind: ChangePromote, Member: member(other.id)})
+	c.until("the promotion is appended", 1000, func() bool { return l.core.config().votes(other.id) })
+	expect("with a second voter in the log", 0)
+}

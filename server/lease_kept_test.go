@@ -66,6 +66,43 @@ func TestLease_RenewalsStayOutOfTheLog(t *testing.T) {
 	}
 }
 
+// Goal: the only voter renews without an entry, and the lease lasts for a TTL from the last renewal.
+// Method: renew for several TTLs, and then fall silent.
+func TestLease_SoleVoterRenewsAtOnce(t *testing.T) {
+	testbed.Virtual(t, 1, func(c *testbed.Cluster) {
+		awaitLevel(c, raft.LevelRoom)
+		m := c.Members[0]
+		client := dial(c, m)
+		lease, err := client.Grant(c.Context(), 4)
+		testenv.Check(c, err)
+		renew := func() {
+			_, err := client.KeepAliveOnce(c.Context(), lease.ID)
+			testenv.Check(c, err)
+		}
+		exists := func() bool {
+			all, err := client.Leases(c.Context())
+			testenv.Check(c, err)
+			return len(all.Leases) == 1
+		}
+		renew()
+		c.Pass(time.Second)
+		before := m.Status().LastIndex
+		for range 10 {
+			c.Pass(time.Second)
+			renew()
+		}
+		if added := m.Status().LastIndex - before; added > 2 {
+			c.Errorf("the renewals have added %d entries", added)
+		}
+		if c.Pass(3900 * time.Millisecond); !exists() {
+			c.Error("the lease has ended early")
+		}
+		if c.Pass(time.Second); exists() {
+			c.Error("the lease has not ended")
+		}
+	})
+}
+
 // Goal: every member tells how long a kept lease has left, which only the leader knows, and asking renews
 // nothing. Method: wait until each reports that 2 s have passed, and renew the lease again.
 func TestLease_TimeToLiveOfAKeptOne(t *testing.T) {

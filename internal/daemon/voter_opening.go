@@ -54,6 +54,9 @@ func (n *node) Propose(ctx context.Context, command []byte) (host.Result, error)
 	}
 }
 
+// TryRead is that of the host, which a service.LiveNode need not have.
+func (n *node) TryRead(f func(host.StateMachine)) bool { return n.m.host.TryRead(f) }
+
 // open raises the revision of a new cluster to the date, or waits for the voter that does. It ends
 // when that is done, or with ctx.
 func (n *node) open(ctx context.Context) {

@@ -89,6 +89,9 @@ func (s *Service) Renew(ctx context.Context, id store.Lease) (*Renewal, error) {
 	if err := s.permitRenewal(ctx, id); err != nil {
 		return nil, err
 	}
+	if r := s.renewAtOnce(id); r != nil {
+		return r, nil
+	}
 	return s.renewals.add(ctx, id)
 }
 

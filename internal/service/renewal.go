@@ -55,11 +55,14 @@ type renewals struct {
 	wake  chan struct{} // receives a value when there is one
 	ready chan struct{} // receives a value when it is to begin without a pause
 
-	byRead atomic.Bool // the latest renewal has needed no command
+	byRead atomic.Bool   // the latest renewal has needed no command
+	closed chan struct{} // for the renewals that are done at once
 }
 
 func newRenewals() renewals {
-	return renewals{wake: make(chan struct{}, 1), ready: make(chan struct{}, 1)}
+	closed := make(chan struct{})
+	close(closed)
+	return renewals{wake: make(chan struct{}, 1), ready: make(chan struct{}, 1), closed: closed}
 }
 
 // add adds a session to the next renewal, and returns that. It waits while the renewal is
@@ -162,6 +165,26 @@ func (l *renewalLoad) note(sessions int) {
 	case sessions*l.commands < renewGain*l.sessions:
 		*l = renewalLoad{}
 	}
+}
+
+// renewAtOnce returns a Renewal that is done, or nil if the lease needs another member, the disk or a wait.
+// The store cannot change between the read and its note, so the warden hears that before a LeaseClose is applied.
+func (s *Service) renewAtOnce(id store.Lease) (r *Renewal) {
+	n, ok := s.cfg.Node.(interface {
+		TryRead(func(host.StateMachine)) bool
+	})
+	if !ok || s.cfg.RenewalsInLog {
+		return nil
+	}
+	n.TryRead(func(sm host.StateMachine) {
+		m := sm.(*Machine)
+		if ids, ttls, _ := leases.Divide(m.store, []store.Lease{id}); len(ids) > 0 {
+			m.Hear(leases.Renewal(ids))
+			r = &Renewal{ids: ids, ttls: ttls, done: s.renewals.closed, header: s.Header(m.store.Revision(), 0)}
+			s.operations.countRenewed(ttls)
+		}
+	})
+	return r
 }
 
 // carryOut executes a renewal by a read, and passes on the leases that need a command.
