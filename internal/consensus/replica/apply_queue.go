@@ -143,7 +143,7 @@ func (g *Group) handEntry(b *ApplyBatch, at int, e *raft.Entry, now raft.Time) {
 			g.window.remove(s.seq)
 			if r.state == requestForwarded { // forwarding works, so wait the full time again, unless a pause ends earlier
 				g.retry = g.core.AnswerTimeout()
-				if at := now + raft.Time(g.retry); !g.paused || at < g.retryAt {
+				if at := now + raft.Time(g.forwardTimeout()); !g.paused || at < g.retryAt {
 					g.retryAt = at
 				}
 			}

@@ -108,7 +108,13 @@ func (g *Group) noteSent(r *Request, now raft.Time) {
 		return
 	}
 	r.state = requestForwarded
-	g.retryAt = min(g.retryAt, now+raft.Time(g.retry))
+	g.retryAt = min(g.retryAt, now+raft.Time(g.forwardTimeout()))
+}
+
+// forwardTimeout returns how long forwarded commands may take. Large ones get longer, since their copies would fill a
+// slow link. The next command still shows at once that they were lost.
+func (g *Group) forwardTimeout() raft.Duration {
+	return g.retry + min(raft.Duration(g.window.bytes/slowBytes)*slowTime, retryMax)
 }
 
 // proposalsOf returns the input of this member's core for the commands.

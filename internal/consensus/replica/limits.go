@@ -23,6 +23,8 @@ const (
 	// the election timeout and doubles: copies help if a message was lost, but not if the
 	// leader is slow.
 	retryMax = 4 * raft.Second
+	// The pause is longer by slowTime for each slowBytes of commands. They cross a link of 6 Mbit/s three times in that.
+	slowBytes, slowTime = 32 << 10, 125 * raft.Millisecond
 
 	// readsMax limits the pending reads of a group. A read takes a few words.
 	readsMax = 1 << 16
