@@ -34,7 +34,7 @@ type cell struct {
 	arrivals float64 // the fixed rate
 
 	// trips and syncs are those that the median request must wait for, one after another. A write needs one round
-	// trip and one sync, and a further round trip from a follower to the leader.
+	// trip and one sync, and a further round trip from a follower to the leader. A session's gets wait for its sets.
 	trips, syncs int
 
 	peer    *peer

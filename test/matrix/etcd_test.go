@@ -24,7 +24,7 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-var etcd = peer{name: "etcd", start: startEtcd, role: etcdRole, fill: fillKeys}
+var etcd = peer{name: "etcd", start: startEtcd, role: etcdRole, fill: fillKeys, warmUp: time.Second}
 
 func startEtcd(s *side) {
 	if s.ours {

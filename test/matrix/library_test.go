@@ -15,7 +15,7 @@ import (
 )
 
 // The members of both libraries are those of test/hashicorp, whose node.go describes their input and output.
-var hashicorp = peer{name: "hashicorp/raft", start: startLibrary, role: libraryRole, fill: fillLog}
+var hashicorp = peer{name: "hashicorp/raft", start: startLibrary, role: libraryRole, fill: fillLog, warmUp: time.Second}
 
 type (
 	line   map[string]any

@@ -3,6 +3,7 @@
 package matrix
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -31,6 +32,8 @@ type peer struct {
 	start func(*side)
 	role  func(*testbed.Member) (serves, leads bool)
 	fill  func(*side)
+	// warmUp is how long the load runs before it is measured.
+	warmUp time.Duration
 }
 
 // A side is the three members of one system in a cell.
@@ -40,7 +43,9 @@ type side struct {
 	ours   bool
 	ranked []*testbed.Member // the leader is the first
 	work   work
-	turns  []figures
+
+	rates, costs []float64       // of each turn
+	latencies    []time.Duration // of all turns
 }
 
 // work is what the clients of a side do.
@@ -94,7 +99,7 @@ func (c cell) measure(t *testing.T) row {
 		c.peer.fill(s)
 		s.awaitLeader()
 		s.work = c.load(s)
-		s.run(load.Plan{Callers: c.callers, For: *length}) // caches fill, and Java compiles
+		s.run(load.Plan{Callers: c.callers, For: c.peer.warmUp})
 	}
 	sync := syncTime(t)
 	if c.slow {
@@ -106,7 +111,7 @@ func (c cell) measure(t *testing.T) row {
 		}
 		slices.Reverse(sides)
 	}
-	return row{c, float64(c.trips)*ms(c.apart) + float64(c.syncs)*ms(sync), ours.medians(), theirs.medians()}
+	return row{c, float64(c.trips)*ms(c.apart) + float64(c.syncs)*ms(sync), ours.figures(), theirs.figures()}
 }
 
 func (c cell) side(t *testing.T, ours bool) *side {
@@ -161,11 +166,10 @@ func (s *side) memberOf(caller int) *testbed.Member {
 func (s *side) takeTurn(turn int) {
 	paced, _ := s.run(load.Plan{Callers: s.callers, For: 2 * *length, Rate: s.arrivals, Seed: uint64(turn)})
 	full, cpu := s.run(load.Plan{Callers: s.callers, For: *length})
-	slices.Sort(paced.Latencies)
-	f := figures{float64(full.Requests) / full.Took.Seconds(), cpu.Seconds() * 1e6 / float64(full.Requests),
-		ms(paced.Latencies[paced.Requests/2]), ms(paced.Latencies[(paced.Requests-1)*99/100])}
-	fmt.Printf("  %-15s %8.0f a second, %6.0f µs of CPU each; median %6.1f ms, p99 %6.1f ms\n", s.system(), f.rate, f.cpu, f.median, f.p99)
-	s.turns = append(s.turns, f)
+	rate, cost := float64(full.Requests)/full.Took.Seconds(), cpu.Seconds()*1e6/float64(full.Requests)
+	fmt.Printf("  %-15s %8.0f a second, %6.0f µs of CPU each; median %6.1f ms, p99 %6.1f ms\n",
+		s.system(), rate, cost, ms(percentile(paced.Latencies, 50)), ms(percentile(paced.Latencies, 99)))
+	s.rates, s.costs, s.latencies = append(s.rates, rate), append(s.costs, cost), append(s.latencies, paced.Latencies...)
 	if _, leads := s.peer.role(s.ranked[0]); !leads {
 		s.Fatalf("the leader of %s has changed, so the clients are no longer in their place", s.system())
 	}
@@ -205,18 +209,13 @@ func (s *side) cpuTime() (sum time.Duration) {
 	return sum
 }
 
-// medians returns the median of each figure over the turns.
-func (s *side) medians() figures {
-	var rate, cpu, median, p99 []float64
-	for _, f := range s.turns {
-		rate, cpu, median, p99 = append(rate, f.rate), append(cpu, f.cpu), append(median, f.median), append(p99, f.p99)
-	}
-	return figures{middle(rate), middle(cpu), middle(median), middle(p99)}
+func (s *side) figures() figures {
+	return figures{percentile(s.rates, 50), percentile(s.costs, 50), ms(percentile(s.latencies, 50)), ms(percentile(s.latencies, 99))}
 }
 
-func middle[T ~float64 | ~int64](all []T) T {
+func percentile[T cmp.Ordered](all []T, percent int) T {
 	slices.Sort(all)
-	return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
+	return all[(len(all)-1)*percent/100]
 }
 
 func ms(d time.Duration) float64 { return d.Seconds() * 1000 }

@@ -84,5 +84,5 @@ func syncTime(t *testing.T) time.Duration {
 		testenv.Check(t, unix.Fdatasync(int(f.Fd())))
 		all = append(all, time.Since(began))
 	}
-	return middle(all)
+	return percentile(all, 50)
 }

@@ -20,7 +20,7 @@ import (
 	"veche/internal/state/zkwire"
 )
 
-var zooKeeper = peer{name: "ZooKeeper", start: startZooKeeper, role: zooKeeperRole, fill: fillNodes}
+var zooKeeper = peer{name: "ZooKeeper", start: startZooKeeper, role: zooKeeperRole, fill: fillNodes, warmUp: 8 * time.Second}
 
 func startZooKeeper(s *side) {
 	if s.ours {
