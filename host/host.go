@@ -99,7 +99,8 @@ type Receiver interface {
 //	loop       takes turns with what is in the inbox, and sends messages
 //	writer     appends and syncs what was queued during the last sync
 //	applier    applies batches, and ends the requests in them
-//	saver      saves snapshots, and prepares the log's next segment
+//	saver      saves snapshots
+//	preparer   prepares the log's next segment
 //	keeper     reads snapshot files for peers, and writes received ones
 //	collector  frees what a state machine keeps on disk and no longer needs
 //	mender     finds and repairs damage in that

@@ -109,7 +109,7 @@ func (c *Core) leaderAwaits(i Index) bool {
 
 // probeRests reports whether a leader does not repeat its probe when p answers a heartbeat. A probe
 // at a place where the logs agree may have met a full log. It is repeated once between two periodic
-// checks, however many rounds of heartbeats reads begin.
+// checks, however many rounds of heartbeats reads begin. So is any probe where those rounds overlap.
 func (c *Core) probeRests(p *peer) bool {
-	return p.match != 0 && p.next == p.match+1 && p.contactAt > c.lead.checkAt-Time(c.heartbeat())
+	return (p.match != 0 && p.next == p.match+1 || c.roundsAreLong()) && p.contactAt > c.lead.checkAt-Time(c.heartbeat())
 }

@@ -12,7 +12,7 @@ type peer struct {
 	// a time looks for the place; otherwise they are sent without waiting for replies.
 	probing bool
 	paused  bool // while probing: one was sent, and neither answered nor considered lost
-	// largeProbe is set while a probe with one large entry may be under way. It was sent in probeRound.
+	// largeProbe is set while a probe above copyBytes may be under way. It was sent in probeRound.
 	largeProbe bool
 	probeRound uint64
 

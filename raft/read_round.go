@@ -68,7 +68,7 @@ func (c *Core) beginReadRound() {
 			p.link.skipped++
 		}
 	}
-	if c.lead.widenAt == 0 || !c.roundsAreLong() { // an earlier round may be late first
+	if c.lead.widenAt == 0 || !c.roundsAreLong() { // while rounds overlap, one in each round trip goes to all
 		c.lead.widenAt = c.now + Time(patience)
 	}
 	c.answerReads() // a single voter waits for no reply

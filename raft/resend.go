@@ -4,6 +4,9 @@ package raft
 // Copies of large ones would fill that link, so the leader first sends an empty AppendEntries after them. That
 // arrives in order, and the peer refuses it only if it lacks what came before.
 
+// copyBytes is the most that is sent again without asking.
+const copyBytes = 4 << 10
+
 // askAbout sends p an empty AppendEntries that follows the entry at index i.
 func (c *Core) askAbout(p *peer, i Index) {
 	next, told := p.next, p.commitSent
@@ -19,14 +22,17 @@ func (c *Core) probe(p *peer) {
 		return
 	}
 	entries := c.log.batch(p.next, min(probeBytes, c.cfg.MaxAppendBytes))
-	p.largeProbe = len(entries) == 1 && entryBytes(&entries[0]) > probeBytes
-	p.probeRound = c.round
+	bytes := 0
+	for k := range entries {
+		bytes += entryBytes(&entries[k])
+	}
+	p.largeProbe, p.probeRound = bytes > copyBytes, c.round
 	c.sendAppend(p, entries)
 }
 
 // resendOverdue handles AppendEntries that p has not acknowledged in time. It has received its log up to an index.
 func (c *Core) resendOverdue(p *peer, received Index) {
-	if p.inflightBytes > probeBytes {
+	if p.inflightBytes > copyBytes {
 		p.inflight[0].sent = c.now
 		c.askAbout(p, p.next-1)
 		return

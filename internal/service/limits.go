@@ -73,8 +73,8 @@ const (
 	renewEvery = 20 * time.Millisecond
 	renewRun   = 32
 	renewGain  = 3
-	// renewalsMax limits the reads with renewals that are under way, and the commands.
-	renewalsMax = 48
+	// renewalsMax limits the reads with renewals that are under way, and renewalCommandsMax the commands: those of an election.
+	renewalsMax, renewalCommandsMax = 48, 16
 	// renewTries limits how often one is proposed while the leader is overloaded, with pauses of
 	// renewRetry: for about a second, half of etcd's shortest time to live.
 	renewTries = 10

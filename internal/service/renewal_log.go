@@ -59,11 +59,11 @@ func (l *logRenewals) take() *Renewal {
 	return r
 }
 
-// run carries out up to renewalsMax renewals at a time until ctx ends, and waits for them.
+// run carries out up to renewalCommandsMax renewals at a time until ctx ends, and waits for them.
 func (l *logRenewals) run(ctx context.Context, carryOut func(*Renewal)) {
 	var all sync.WaitGroup
 	defer all.Wait()
-	for slots := make(chan struct{}, renewalsMax); ; {
+	for slots := make(chan struct{}, renewalCommandsMax); ; {
 		select {
 		case <-l.wake:
 		case <-ctx.Done():
