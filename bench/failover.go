@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -36,6 +37,7 @@ so that a busy machine disturbs all alike:
   plain     without life lanes and heir
   timeouts  without fast detection
   tls       with TLS
+--veche adds a cluster of another build in the same way.
 
 The second table has the medians of the parts of that time, from one step to the next.`
 
@@ -53,6 +55,7 @@ type failoverOptions struct {
 	kills   int
 	leader  string // how it fails
 	compare []string
+	builds  []string // other programs
 	both    bool
 	ballast cli.ByteSize
 	load    bool
@@ -94,6 +97,7 @@ func failoverCommand() *cobra.Command {
 	cmd.Flags().StringVar(&o.leader, "leader", "killed", "killed, silent, frozen or cut-off")
 	cmd.Flags().Var(&o.ballast, "ballast", "memory that each server uses, as for that much data")
 	cmd.Flags().StringSliceVar(&o.compare, "compare", nil, "other settings in the same run: plain, timeouts, tls")
+	cmd.Flags().StringArrayVar(&o.builds, "veche", nil, "another build of veche to measure in the same run; may be repeated")
 	cmd.Flags().BoolVar(&o.NoFast, "no-fast-detection", false, "without fast detection")
 	cmd.Flags().BoolVar(&o.both, "both", false, "with and without fast detection, like --compare timeouts")
 	cmd.Flags().BoolVar(&o.load, "load", false, "with full load on every core")
@@ -107,6 +111,7 @@ type failoverSetting struct {
 	title string
 	args  []string // of every server
 	tls   bool
+	build string // the program, unless it is this one
 }
 
 // failoverSettings are the values of --compare.
@@ -191,9 +196,16 @@ func failoverTable(all []*failovers, colour bool) string {
 // measureFailovers runs a cluster for each setting, all at once, and has their leaders fail in
 // turns.
 func measureFailovers(ctx context.Context, o failoverOptions, progress io.Writer) (all []*failovers, err error) {
-	for i, name := range o.settings() {
-		s := failoverSettings[name]
+	var settings []failoverSetting
+	for _, name := range o.settings() {
+		settings = append(settings, failoverSettings[name])
+	}
+	for _, build := range o.builds {
+		settings = append(settings, failoverSetting{title: build, build: build})
+	}
+	for i, s := range settings {
 		opts := o.Options
+		opts.Program = cmp.Or(s.build, opts.Program)
 		opts.TLS, opts.NoFast = s.tls, o.NoFast && !o.both
 		opts.Serve = slices.Concat(opts.Serve, s.args)
 		if o.ballast > 0 {
