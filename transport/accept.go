@@ -236,6 +236,9 @@ func (t *Transport) readFrames(k *link, p *peer) error {
 // deliver delivers the messages in the payload of a frame. An empty payload answers a
 // question; see copies.go.
 func (t *Transport) deliver(k *link, p *peer, payload []byte) error {
+	if k.muted.Load() {
+		return net.ErrClosed
+	}
 	k.lastHeard.Store(t.now())
 	if k.late {
 		k.late = false

@@ -10,10 +10,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"veche/internal/dev/testenv"
 	"veche/internal/sys/network"
+	"veche/raft"
 	"veche/secure"
 	"veche/secure/securetest"
 )
@@ -259,6 +262,29 @@ func TestDirect_TheDeadSpeak(t *testing.T) {
 	if slices.Contains(n.told(), "died 9.6") {
 		t.Error("another end was believed")
 	}
+}
+
+// Goal: the connections of a dead process deliver nothing while they wait to be closed. Method: a heartbeat
+// arrives while PeerDied keeps them open.
+func TestDirect_TheDeadAreNotHeard(t *testing.T) {
+	var died atomic.Bool
+	n := startNode(t, 1, "", func(c *Config) {
+		c.PeerDied = func(raft.NodeID, raft.Boot) {
+			died.Store(true)
+			<-t.Context().Done()
+		}
+		c.Receive = func([]raft.Message) { t.Error("a message was delivered after the death") }
+	})
+	n.SetPeer(9, "")
+	h := helloTo(n)
+	h.Process = 77
+	life, control := dialLife(t, n, h, nil, nil), rawJoin(t, n, h)
+	life.Close()
+	eventually(t, "its death", died.Load)
+	_, err := control.Write(frameOf(heartbeat(9, 1, 1)))
+	testenv.Check(t, err)
+	control.Close()
+	n.await("the end of the connection", func() bool { return slices.Contains(n.events, "down 9.5") })
 }
 
 // Goal: no headers end the process, and incomplete ones are no signs. Method: a saved SYN of each

@@ -195,13 +195,17 @@ func (l *lane) dialFailed(addr string, err error) (refused bool) {
 
 // pause waits for the next attempt: 5 ms from the beginning of the last one, doubled with
 // every attempt up to 500 ms, or 2 s after a refusal. Up to half of that is omitted at
-// random, so that peers do not dial each other at the same moment. dialNow ends the pause.
+// random, so that peers do not dial each other at the same moment. After a death it lasts at
+// least deathRest. dialNow ends the pause.
 func (l *lane) pause(began time.Time, attempt int, refused bool) {
 	d := min(backoffMin<<min(attempt, 10), backoffMax)
 	if refused {
 		d = refusedPause
 	}
 	left := d/2 + rand.N(d/2) - time.Since(began)
+	if l.peerDied() {
+		left = max(left, deathRest)
+	}
 	if left <= 0 {
 		return
 	}
@@ -212,6 +216,13 @@ func (l *lane) pause(began time.Time, attempt int, refused bool) {
 	case <-l.dialSignal:
 	case <-l.peer.ctx.Done():
 	}
+}
+
+// peerDied reports whether the process of the last connection has certainly ended.
+func (l *lane) peerDied() bool {
+	l.t.mu.Lock()
+	defer l.t.mu.Unlock()
+	return l.peer.died && l.link != nil && l.link.hello.Process == l.peer.ended
 }
 
 // dialNow ends the current pause, or else the next one.

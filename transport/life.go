@@ -154,6 +154,9 @@ func (t *Transport) readLife(k *link, p *peer) error {
 
 // lifeEnded is called when a life lane has ended in good order. It reports the death of the
 // process if that is certain, and closes all connections with it.
+//
+// After a report the closing waits for deathRest, since it would take the processor from the election.
+// The connections deliver nothing meanwhile: an old heartbeat would make the dead leader seem alive.
 func (t *Transport) lifeEnded(k *link, p *peer) {
 	certain := t.verify(k) == nil && (k.named || t.cfg.Keys == nil)
 	t.mu.Lock()
@@ -163,27 +166,36 @@ func (t *Transport) lifeEnded(k *link, p *peer) {
 	}
 	certain = certain && k.direct && !p.undead && !p.stranger // nothing is remembered of strangers
 	p.ended, p.died = k.hello.Process, certain
+	links := t.linksWith(k.hello.Process, p)
 	t.mu.Unlock()
 	if certain && t.cfg.PeerDied != nil {
+		for _, o := range links {
+			o.muted.Store(true)
+		}
 		t.cfg.PeerDied(p.id, k.hello.Boot)
+		select {
+		case <-time.After(deathRest):
+		case <-t.ctx.Done():
+		}
 	}
-	t.closeProcess(k.hello.Process, p)
+	for _, o := range links {
+		o.conn.Close()
+	}
 }
 
-// closeProcess closes all connections with a process of a peer.
-func (t *Transport) closeProcess(process uint64, p *peer) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+// linksWith returns the connections with a process of a peer. The caller holds mu.
+func (t *Transport) linksWith(process uint64, p *peer) (links []*link) {
 	for _, o := range t.heard[p.id] {
 		if o.hello.Process == process {
-			o.conn.Close()
+			links = append(links, o)
 		}
 	}
 	for _, l := range p.lanes[:LaneLife] { // this node's own life lanes would take longer, and end by themselves
 		if l != nil && l.link != nil && l.link.hello.Process == process {
-			l.link.conn.Close()
+			links = append(links, l.link)
 		}
 	}
+	return links
 }
 
 // outlived is called when something has arrived on k that its process has sent after the end of

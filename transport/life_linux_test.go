@@ -3,6 +3,7 @@
 package transport
 
 import (
+	"cmp"
 	"flag"
 	"net"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -244,7 +246,13 @@ func TestLife_KilledProcessWithMuchMemory(t *testing.T) {
 			if tls {
 				withKeys(t, keys, 1, &log)(cfg)
 			}
-			cfg.PeerDown = func(raft.NodeID, raft.Boot) { down <- time.Now() }
+			var died atomic.Pointer[time.Time] // the first report counts
+			note := cfg.PeerDied
+			cfg.PeerDied = func(id raft.NodeID, boot raft.Boot) {
+				died.Store(new(time.Now()))
+				note(id, boot)
+			}
+			cfg.PeerDown = func(raft.NodeID, raft.Boot) { down <- *cmp.Or(died.Swap(nil), new(time.Now())) }
 		})
 		env := []string{childMemory + "=512"}
 		if tls {

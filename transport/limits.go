@@ -100,6 +100,9 @@ const (
 	// back is found within half a second even if it never dials this node.
 	backoffMin = 5 * time.Millisecond
 	backoffMax = 500 * time.Millisecond
+	// deathRest is how long the connections with a dead process are neither closed nor dialed again.
+	// An election on a local network is over by then.
+	deathRest = 20 * time.Millisecond
 	// dialAgain is the pause between parallel dials of an address, and so the time after
 	// which a network that works again is noticed. A dial takes at most half a
 	// HandshakeTimeout, so that few run in parallel.

@@ -68,7 +68,7 @@ type Config struct {
 	PeerUp   func(peer raft.NodeID, boot raft.Boot)
 	// PeerDied is called when the process with that boot of that peer has certainly ended; see
 	// life.go. Where that cannot be known, it is not called. It needs a Listener that Listen has
-	// made. PeerDown may come before or after it. It must not block, must not call Close, and may
+	// made. PeerDown may come before it, or some 20 ms after it. It must not block, must not call Close, and may
 	// be nil.
 	PeerDied func(peer raft.NodeID, boot raft.Boot)
 	// Refused is called each time a peer refuses this node, with a sentence that says what
@@ -146,8 +146,9 @@ type peer struct {
 // link is a connection with complete hellos.
 type link struct {
 	conn  net.Conn
-	hello Hello // of the other side
-	named bool  // the certificate has the name of the peer; see verify
+	hello Hello       // of the other side
+	named bool        // the certificate has the name of the peer; see verify
+	muted atomic.Bool // PeerDied was called for the other side; see lifeEnded
 
 	// For an accepted connection:
 	from      string            // its source; see sourceOf
