@@ -338,6 +338,9 @@ func (h *Host) PeerDown(peer raft.NodeID, boot raft.Boot) {
 
 // PeerDied accepts the report that a peer's process has ended. It implements Receiver.
 func (h *Host) PeerDied(peer raft.NodeID, boot raft.Boot) {
+	if h.latest().Leader == peer {
+		relay.Pause(h.log, logRest)
+	}
 	h.deliver(func(in *replica.Inbox) { in.PeerDown(peer, boot, true) })
 }
 
@@ -377,9 +380,14 @@ func (h *Host) runLoop() {
 		// A leader that gives up leadership publishes that before it sends the message that
 		// does it.
 		h.renewLease()
-		h.publish(now, out.Changed)
+		electing := out.Changed && h.published.status.Role != raft.Leader // only this goroutine replaces published
+		h.publish(now, out.Changed && !electing)
 		h.watchMachine(now, &out)
-		h.carryOut(&out)
+		if electing {
+			h.carryOutElection(&out)
+		} else {
+			h.carryOut(&out)
+		}
 		h.queueRenewal()
 		h.limitReplay()
 		h.judging.endTrials()
@@ -460,6 +468,25 @@ func (h *Host) carryOut(out *replica.Effects) {
 	if len(out.Events) > 0 {
 		h.handleEvents(out.Events)
 	}
+}
+
+// carryOutElection is carryOut for a change of a member that did not lead before the turn. It wakes the
+// senders first, then the writer, and then those who wait for Changed. A sender that follows the
+// writer would wait until Go takes the processor from the sync.
+func (h *Host) carryOutElection(out *replica.Effects) {
+	if len(out.Send) > 0 {
+		h.network.Send(out.Send)
+	}
+	if len(out.Records) > 0 {
+		h.queueRecords(out.Records)
+	}
+	h.statusMu.Lock()
+	h.announceChange() // which publish has left out
+	h.statusMu.Unlock()
+	rest := *out
+	rest.Send, rest.Records = nil, nil
+	h.carryOut(&rest)
+	h.goroutines.Go(func() {}) // Go runs the last one first, and the others in order
 }
 
 // queueSnapshotWork queues work for the keeper. The groups limit how much there can be.

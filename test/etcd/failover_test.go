@@ -25,8 +25,9 @@ const (
 )
 
 var (
-	failures = flag.Int("failures", 5, "how often the leader fails in the test of fail-over")
-	frozen   = flag.Bool("frozen", false, "freeze the leader in the test of fail-over, instead of killing it")
+	failures   = flag.Int("failures", 5, "how often the leader fails in the test of fail-over")
+	otherBuild = flag.String("veche", "", "another build of veche to measure in the test of fail-over")
+	frozen     = flag.Bool("frozen", false, "freeze the leader in the test of fail-over, instead of killing it")
 )
 
 // Goal: when the leader's process dies, a write is acknowledged again in less
@@ -44,6 +45,11 @@ func TestFailover_SoonerThanEtcd(t *testing.T) {
 	for _, kind := range measured() {
 		clusters = append(clusters, start(t, kind))
 	}
+	if *otherBuild != "" {
+		c := newCluster(t, *otherBuild, *otherBuild, nil)
+		c.Found(c.Members...)
+		clusters = append(clusters, c.healthy())
+	}
 	for range kills {
 		for _, c := range clusters {
 			took[c.kind] = append(took[c.kind], c.failOver(t))
@@ -57,9 +63,12 @@ func TestFailover_SoonerThanEtcd(t *testing.T) {
 		fmt.Fprintf(w, "%s, %d members, its defaults\t%d\t%.1f\t%.1f\t%.1f\n", c.kind, members, len(d), ms(d[0]), ms(d[len(d)/2]), ms(d[len(d)-1]))
 	}
 	w.Flush()
-	if n := clusters[0].logged(cause); n < kills {
-		t.Errorf("%q was logged %d times in %d failures", cause, n, kills)
-	}
+	clusters[0].Await(func(context.Context) error { // lines wait for a moment after a death
+		if n := clusters[0].logged(cause); n < kills {
+			return fmt.Errorf("%q was logged %d times in %d failures", cause, n, kills)
+		}
+		return nil
+	})
 	if !bench {
 		return
 	}
