@@ -97,7 +97,7 @@ func failoverCommand() *cobra.Command {
 	cmd.Flags().StringVar(&o.leader, "leader", "killed", "killed, silent, frozen or cut-off")
 	cmd.Flags().Var(&o.ballast, "ballast", "memory that each server uses, as for that much data")
 	cmd.Flags().StringSliceVar(&o.compare, "compare", nil, "other settings in the same run: plain, timeouts, tls")
-	cmd.Flags().StringArrayVar(&o.builds, "veche", nil, "another build of veche to measure in the same run; may be repeated")
+	cmd.Flags().StringSliceVar(&o.builds, "veche", nil, "other builds of veche in the same run")
 	cmd.Flags().BoolVar(&o.NoFast, "no-fast-detection", false, "without fast detection")
 	cmd.Flags().BoolVar(&o.both, "both", false, "with and without fast detection, like --compare timeouts")
 	cmd.Flags().BoolVar(&o.load, "load", false, "with full load on every core")
