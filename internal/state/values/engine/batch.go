@@ -96,7 +96,11 @@ func (b *blockBuffer) read(f *checkedBlob, id blob.BlockID) bool {
 		return false
 	}
 	b.bytes = slices.Grow(b.bytes[:0], size)[:size]
-	if _, err := f.ReadAt(b.bytes, offset); err != nil || !wellFormed(b.bytes) {
+	if _, err := f.ReadAt(b.bytes, offset); err != nil {
+		f.faults.note(f.name, offset) // Get may find the block in Pebble's cache, and report nothing
+		return false
+	}
+	if !wellFormed(b.bytes) {
 		return false
 	}
 	b.file, b.id, b.first = f, id, first

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -74,6 +75,9 @@ type checkedBlob struct {
 	reader  *blob.FileReader // keeps the index in Pebble's cache
 	release func()           // called by Close
 
+	// badIndex means that a batch could not read the index. Each further try could cost a search for a flipped bit.
+	badIndex atomic.Bool
+
 	open   sync.RWMutex // held for reading while a batch uses the file; guards: closed
 	closed bool
 }
@@ -91,8 +95,13 @@ func (f *checkedBlob) Close() error {
 // findBlock returns the place of the block with an id, or a size of 0. A rewrite joins blocks, so first
 // is how many values precede those of id.
 func (f *checkedBlob) findBlock(id int) (offset int64, size, first int) {
+	if f.badIndex.Load() {
+		return 0, 0, 0
+	}
 	index, err := f.reader.ReadIndexBlock(context.Background(), block.NoReadEnv, nil)
 	if err != nil {
+		f.badIndex.Store(true)
+		f.faults.note(f.name, f.index)
 		return 0, 0, 0
 	}
 	defer index.Release()
