@@ -1,6 +1,9 @@
 package store
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // The large values that came first stay in memory, and a checkpoint also puts them on disk. Once they are a small
 // part of all, they serve few reads. Shed then leaves only their stubs, as restoring that checkpoint would.
@@ -15,12 +18,32 @@ type shedding struct {
 	from   []byte   // the next key of the older versions
 }
 
+// ShedDue reports whether the store is large enough for Shed, and that has not ended.
+func (s *Store) ShedDue() bool {
+	return s.spill != nil && s.shedding.newest != 0 && s.large/shedFactor > s.spill.budget
+}
+
+// Sheddable returns the versions whose values Shed may free, oldest first. The caller must not change them.
+func (s *Store) Sheddable() (kvs []*KeyValue) {
+	upTo := s.shedding.newest
+	s.present.visit(s.present.root, nil, nil, &walk{yield: func(r record) bool {
+		if r.mod <= upTo && len(r.kv.Value) > SmallValueMax {
+			kvs = append(kvs, r.kv)
+		}
+		return true
+	}})
+	slices.SortFunc(kvs, func(a, b *KeyValue) int {
+		return cmp.Or(cmp.Compare(a.ModRevision, b.ModRevision), slices.Compare(a.Key, b.Key))
+	})
+	return kvs
+}
+
 // Shed frees the memory of a few large values, and reports whether there may be more. saved is the revision of a
-// checkpoint that the store or a clone has written. Shed changes no result, no size and no snapshot. It must not
-// run in parallel with anything.
+// checkpoint that the store or a clone has written. Shed reads no value, so the caller should first verify the copies
+// of those that are Sheddable. It changes no result, no size and no snapshot. It must not run in parallel with anything.
 func (s *Store) Shed(saved Revision) (more bool) {
 	switch at := &s.shedding; {
-	case s.spill == nil || at.newest == 0 || s.large/shedFactor <= s.spill.budget:
+	case !s.ShedDue():
 		return false
 	case at.newest > saved:
 		return false // memory has the only copy

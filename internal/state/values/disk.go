@@ -16,9 +16,6 @@ import (
 // headBytes is more than the head of a snapshot has.
 const headBytes = 256
 
-// shedEvery is the number of commands for each step of store.Store.Shed, so that a batch of them waits for few steps.
-const shedEvery = 32
-
 // A Disk holds the large values of a member's store. It implements store.Values and replica.Annex.
 type Disk struct {
 	engine  Engine
@@ -37,8 +34,8 @@ type Disk struct {
 	waiver     waiver
 	commands   uint // that were applied
 
-	// saved is the revision of the store's latest checkpoint. Each store has its own, since a checkpoint may outlast it.
-	saved *atomic.Int64
+	// verified is the revision up to which values may be shed, or 0. Each store has its own, since a checkpoint may outlast it.
+	verified *atomic.Int64
 
 	mu        sync.Mutex // guards: collector
 	collector collector
@@ -141,7 +138,7 @@ var ErrNoValues = fmt.Errorf("%w: the snapshot refers to values, and none of the
 // NewStore returns an empty store, which replaces the member's.
 func (d *Disk) NewStore() *store.Store {
 	d.store = store.NewOnDisk(d, d.budget)
-	d.saved = new(atomic.Int64)
+	d.verified = new(atomic.Int64)
 	return d.store
 }
 
@@ -176,16 +173,9 @@ func (d *Disk) Applied() {
 		d.advance(d.large - d.store.LargeSize())
 	}
 	d.noteStore()
-	if d.commands++; d.commands%shedEvery == 0 && d.trusted() {
-		d.store.Shed(store.Revision(d.saved.Load()))
+	if d.commands++; d.commands%shedEvery == 0 {
+		d.shed()
 	}
-}
-
-// trusted reports whether the disk has shown no damage. Otherwise a value in memory may be the last intact copy.
-func (d *Disk) trusted() (sound bool) {
-	m := &d.damage
-	m.with(func() { sound = len(m.wants) == 0 && !m.suspect && m.health.Found == 0 && m.health.Faults == 0 })
-	return sound && m.lost.Load() == nil && !d.wasDamaged()
 }
 
 // Snapshot captures the store with all its values.
@@ -208,12 +198,12 @@ func (d *Disk) Checkpoint(floor raft.Level) func(io.Writer) error {
 	if d.plain = d.store.Spills() && floor < raft.LevelFloor; d.plain || !d.store.Spills() {
 		return d.Snapshot()
 	}
-	clone, saved := d.store.Clone(), d.saved
+	clone, verified := d.store.Clone(), d.verified
 	return func(w io.Writer) error {
 		if err := clone.WriteCheckpoint(w); err != nil {
 			return err
 		}
-		saved.Store(int64(clone.Revision()))
+		verified.Store(int64(d.verifySheddable(clone)))
 		return nil
 	}
 }

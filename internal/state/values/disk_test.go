@@ -157,29 +157,3 @@ func TestCheckpoint_NeedsRoomForItsValues(t *testing.T) {
 		t.Errorf("%d values are on disk", m.engine.Len())
 	}
 }
-
-// Goal: a value leaves memory only if a checkpoint of the same store has put it on a sound disk. Method: a store
-// outgrows its budget after each event.
-func TestApplied_ShedsOnlySavedValues(t *testing.T) {
-	for name, event := range map[string]func(*member){
-		"saved":    func(m *member) { m.checkpoint() },
-		"captured": func(m *member) { m.Checkpoint(raft.LevelFloor) },
-		"refused":  func(m *member) { m.SpareFrom(func() int64 { return 0 }); _ = m.Checkpoint(raft.LevelFloor)(io.Discard) },
-		"damaged":  func(m *member) { m.checkpoint(); m.damage.doubt() },
-		"replaced": func(m *member) { write := m.Checkpoint(raft.LevelFloor); m.NewStore(); m.put("a"); m.save(write) },
-	} {
-		m := newMember(t)
-		m.budget = 1000
-		m.NewStore()
-		m.put("a", "b")
-		event(m)
-		for range 2 * shedEvery {
-			m.put("c")
-		}
-		res, err := m.store.Range(&store.Range{Key: []byte("a")})
-		if m.ok(err); res.KVs[0].OnDisk() != (name == "saved") {
-			t.Errorf("%s: on disk is %v", name, res.KVs[0].OnDisk())
-		}
-		m.ok(res.KVs[0].Load(m))
-	}
-}

@@ -7,5 +7,5 @@
 //
 // Start reading with disk.go. collect.go frees values, slow_hold.go limits what slow readers keep, and transfer.go
 // sends values. damage.go notes damaged values, mend.go and verdict.go repair them, and scrub.go looks for them.
-// last_copy.go keeps a snapshot from replacing the only copy of one.
+// last_copy.go keeps a snapshot from replacing the only copy of one. shed.go frees the memory of the first values.
 package values
