@@ -182,6 +182,7 @@ func (s *Service) renewAtOnce(id store.Lease) (r *Renewal) {
 			m.Hear(leases.Renewal(ids))
 			r = &Renewal{ids: ids, ttls: ttls, done: s.renewals.closed, header: s.Header(m.store.Revision(), 0)}
 			s.operations.countRenewed(ttls)
+			s.outage.end()
 		}
 	})
 	return r
