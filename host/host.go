@@ -338,9 +338,6 @@ func (h *Host) PeerDown(peer raft.NodeID, boot raft.Boot) {
 
 // PeerDied accepts the report that a peer's process has ended. It implements Receiver.
 func (h *Host) PeerDied(peer raft.NodeID, boot raft.Boot) {
-	if h.latest().Leader == peer {
-		relay.Pause(h.log, logRest)
-	}
 	h.deliver(func(in *replica.Inbox) { in.PeerDown(peer, boot, true) })
 }
 

@@ -76,7 +76,3 @@ const (
 	scrubPiece = 1 << 20
 	scrubRest  = 200 * time.Millisecond
 )
-
-// logRest is how long log lines wait after the death of a leader. Writing them would delay the
-// election, which on a local network is over by then.
-const logRest = 20 * time.Millisecond

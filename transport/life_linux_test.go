@@ -241,12 +241,12 @@ func TestLife_KilledProcessWithMuchMemory(t *testing.T) {
 	keys := securetest.New(t)
 	for _, tls := range []bool{false, true} {
 		var log journal
+		var died atomic.Pointer[time.Time] // the first report counts
 		down := make(chan time.Time, 1)
 		a := startNode(t, 1, "", func(cfg *Config) {
 			if tls {
 				withKeys(t, keys, 1, &log)(cfg)
 			}
-			var died atomic.Pointer[time.Time] // the first report counts
 			note := cfg.PeerDied
 			cfg.PeerDied = func(id raft.NodeID, boot raft.Boot) {
 				died.Store(new(time.Now()))
@@ -260,6 +260,7 @@ func TestLife_KilledProcessWithMuchMemory(t *testing.T) {
 		}
 		var with, without []time.Duration
 		for round := range testenv.Pick(1, 3) {
+			died.Store(nil)
 			without = append(without, killChild(t, a, down, append(env, childNoLife)...))
 			if round == 0 && slices.Contains(a.told(), "died 2.1") {
 				t.Error("a death was reported without a life lane")

@@ -63,7 +63,7 @@ func TestFailover_SoonerThanEtcd(t *testing.T) {
 		fmt.Fprintf(w, "%s, %d members, its defaults\t%d\t%.1f\t%.1f\t%.1f\n", c.kind, members, len(d), ms(d[0]), ms(d[len(d)/2]), ms(d[len(d)-1]))
 	}
 	w.Flush()
-	clusters[0].Await(func(context.Context) error { // lines wait for a moment after a death
+	clusters[0].Await(func(context.Context) error { // the log is written in the background
 		if n := clusters[0].logged(cause); n < kills {
 			return fmt.Errorf("%q was logged %d times in %d failures", cause, n, kills)
 		}

@@ -27,13 +27,6 @@ func Flush(l *slog.Logger, limit time.Duration) {
 	}
 }
 
-// Pause makes the next lines of a logger that Logger returned wait for d.
-func Pause(l *slog.Logger, d time.Duration) {
-	if h, ok := l.Handler().(handler); ok && h.queue.Len() < linesMax {
-		h.queue.Add(func() { time.Sleep(d) })
-	}
-}
-
 // lines is what a logger shares with those that are derived from it.
 type lines struct {
 	root    slog.Handler

@@ -121,19 +121,3 @@ func TestLogger_FollowsTheLevel(t *testing.T) {
 		}
 	})
 }
-
-// Goal: a pause delays a line, but not its caller, and Flush outlasts it.
-func TestPause_DelaysLines(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
-		var out bytes.Buffer
-		l, began := Logger(slog.New(slog.NewTextHandler(&out, nil))), time.Now()
-		Pause(l, time.Millisecond)
-		l.Info("late")
-		if synctest.Wait(); l.Handler().(handler).queue.Len() != 2 || time.Since(began) != 0 {
-			t.Error("the line has not waited, or its caller has")
-		}
-		if Flush(l, FlushMax); !strings.Contains(out.String(), "late") || time.Since(began) != time.Millisecond {
-			t.Errorf("after %v the log has %q", time.Since(began), &out)
-		}
-	})
-}
