@@ -14,6 +14,7 @@ import (
 
 	"veche/cluster"
 	"veche/internal/daemon/cli"
+	"veche/internal/dev/loopback"
 	"veche/internal/dev/zktest"
 )
 
@@ -144,7 +145,7 @@ func startWithZooKeeperPorts(ctx context.Context, program string) (c *kvCluster,
 	for i, l := range held {
 		ports = append(ports, l.Addr().String())
 		all.Nodes[i].Args = append(all.Nodes[i].Args, "--listen-zookeeper", ports[i])
-		l.Close()
+		loopback.Release(l)
 	}
 	if err == nil {
 		err = all.StartAll()

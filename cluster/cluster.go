@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"veche/internal/dev/cgroup"
+	"veche/internal/dev/loopback"
 	"veche/raft"
 	"veche/secure"
 	"veche/server"
@@ -168,7 +169,7 @@ func (c *Cluster) layOut() error {
 			Dir:    filepath.Join(c.Dir, name),
 		}
 		for _, free := range l[1:] {
-			free.Close()
+			loopback.Release(free)
 		}
 		c.Nodes = append(c.Nodes, node)
 		if c.Opts.Founders > 0 {
@@ -425,7 +426,7 @@ func (c *Cluster) Move() error {
 		to := held[i].Addr().String()
 		c.initial = strings.Replace(c.initial, n.Front, to, 1)
 		n.Peer, n.Front = to, to
-		held[i].Close()
+		loopback.Release(held[i])
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"veche/cluster"
+	"veche/internal/dev/loopback"
 	"veche/internal/sys/pgroup"
 )
 
@@ -66,7 +67,7 @@ func (c *candidates) start() (err error) {
 		c.clients = append(c.clients, held[n+i].Addr().String())
 	}
 	for _, l := range held {
-		l.Close()
+		loopback.Release(l)
 	}
 	for i, name := range candidateNames {
 		cmd := c.command(context.Background(), "elect", "job", "--name", name, "--peers", strings.Join(peers, ","),

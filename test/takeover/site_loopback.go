@@ -32,7 +32,8 @@ func (s *loopbackSite) newAddress() (string, error) {
 		return "", err
 	}
 	s.claims = append(s.claims, claims[0])
-	return held[0].Addr().String(), held[0].Close()
+	loopback.Release(held[0])
+	return held[0].Addr().String(), nil
 }
 
 func (s *loopbackSite) launch(node int, erl func([]string) *exec.Cmd, line func(string)) (f *beam.Family, addr string, err error) {

@@ -3,7 +3,6 @@ package beam
 import (
 	"bytes"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -67,12 +66,13 @@ func NewNetwork(home string) (*Network, error) {
 		return nil, err
 	}
 	address := held[0].Addr().(*net.TCPAddr)
-	held[0].Close()
+	loopback.Release(held[0])
 	n := &Network{epmd: exec.Command("epmd"), claim: claims[0]}
 	n.Env = append(os.Environ(), "HOME="+home, "ERL_CRASH_DUMP_SECONDS=0",
 		"ERL_EPMD_ADDRESS=127.0.0.1", fmt.Sprint("ERL_EPMD_PORT=", address.Port),
 		"ERL_AFLAGS=-start_epmd false -kernel inet_dist_use_interface {127,0,0,1}")
-	n.epmd.Env = n.Env
+	var said bytes.Buffer
+	n.epmd.Env, n.epmd.Stderr = n.Env, &said
 	if err := n.epmd.Start(); err != nil {
 		n.claim.Close()
 		return nil, err
@@ -83,7 +83,7 @@ func NewNetwork(home string) (*Network, error) {
 		}
 	}
 	n.Close()
-	return nil, errors.New("epmd does not listen")
+	return nil, fmt.Errorf("epmd does not listen at %s; %v: %s", address, n.epmd.ProcessState, &said)
 }
 
 // Close ends the epmd.

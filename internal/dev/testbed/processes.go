@@ -96,7 +96,7 @@ func (c *Cluster) MemoryGroup() cgroup.Group {
 func (h *host) place(m *Member) {
 	port := func() uint16 {
 		l := testenv.ListenAbove(m.c, h.lastPort)
-		defer l.Close()
+		defer loopback.Release(l)
 		h.lastPort = l.Addr().(*net.TCPAddr).Port
 		return uint16(h.lastPort)
 	}

@@ -29,6 +29,6 @@ func ListenAbove(t testing.TB, port int) net.Listener {
 func FreeAddr(t testing.TB) string {
 	t.Helper()
 	l := Listen(t)
-	defer l.Close()
+	defer loopback.Release(l)
 	return l.Addr().String()
 }
