@@ -29,7 +29,7 @@ func TestExplore_FindsStaleReads(t *testing.T) {
 	for _, fault := range []struct{ scope, rule, without string }{
 		{"reads-joint", "id == c.cfg.Self || id == m.From })", "true })"},
 		{"reads-apart", "c.answerReads() // a single", "c.answerRead(c.lead.reads[0], ReasonNone) // a single"},
-		{"reads-new", " && c.commit >= c.lead.firstOfTerm", ""},
+		{"reads-new", "c.hard.Term && c.commit >= c.lead.firstOfTerm", "c.hard.Term"},
 	} {
 		r := examine(t, fault.scope, "read_round.go", fault.rule, fault.without)
 		if !strings.Contains(r.Broken, "linearizability") {
