@@ -9,7 +9,7 @@ var largeBuffers sync.Pool
 // oversizeMax keeps modest frames from holding on to the largest buffer of a burst.
 const oversizeMax = 8
 
-// releaseLarge hands over a buffer that nobody refers to.
+// releaseLarge adds b to the pool. The caller must not use b afterwards.
 func releaseLarge(b []byte) { largeBuffers.Put(&b) }
 
 // withRoom returns b, or a copy of it in a released buffer if only that has room for so many more bytes.

@@ -30,7 +30,7 @@ func TestDigests_OfAnotherAlgorithmAreLogged(t *testing.T) {
 	})
 }
 
-// Goal: the status says whether a member has a super digest, and does not show it.
+// Goal: the status reports whether a member has a super digest, and does not show it.
 func TestStatus_SaysWhetherASuperDigestIsSet(t *testing.T) {
 	for want, flags := range map[string][]string{"not set": nil, "set": {"--zookeeper-super-digest=super:" + strings.Repeat("A", 27) + "="}} {
 		testbed.Options{ZooKeeper: true, Flags: flags}.Virtual(t, 1, func(bed *testbed.Cluster) {
