@@ -61,3 +61,15 @@ func TestMaster_InterruptLeavesNothing(t *testing.T) {
 		t.Errorf("these are left: %v", left)
 	}
 }
+
+// Goal: a situation that Ctrl-C has cut short gets no verdict.
+func TestScript_InterruptIsNoVerdict(t *testing.T) {
+	demo := child.Start(t, exec.Command(testenv.Veche(t), "demo", "-o", "json"))
+	demo.Log.Await("2/6")
+	demo.Signal(syscall.SIGINT)
+	demo.MustExit(1)
+	demo.Log.Await("the demo was interrupted")
+	if text := demo.Out.String() + demo.Log.String(); strings.Contains(text, "NOT as expected") {
+		t.Errorf("the demo has printed:\n%s", text)
+	}
+}

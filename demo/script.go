@@ -30,7 +30,7 @@ type outcome struct {
 	err        error
 }
 
-// situations are the mission's six, in its order.
+// situations returns the six situations in the order in which they are played.
 func situations() []situation {
 	return []situation{
 		{"the cluster starts", "all follow one leader; the client is served", (*script).playStart},
@@ -58,7 +58,6 @@ type report struct {
 type script struct {
 	*cluster.Trial
 	extra  []*cluster.Writer // clients of their own, whose promises count too
-	log    io.Writer         // progress
 	before int               // acknowledged writes of earlier situations
 }
 
@@ -76,7 +75,7 @@ func playScript(ctx context.Context, opts cluster.Options, out, progress io.Writ
 	}
 	defer dashboard.close()
 	fmt.Fprintf(progress, "%d servers, data in %s\nIn a browser: %s\n", opts.Nodes, t.Cluster.Dir, dashboard.url)
-	s := &script{Trial: t, log: progress}
+	s := &script{Trial: t}
 	s.Referee.Run(refereeEvery)
 	defer s.Referee.Stop()
 	s.Writer.Run()
@@ -86,15 +85,16 @@ func playScript(ctx context.Context, opts cluster.Options, out, progress io.Writ
 	for i, sit := range situations() {
 		fmt.Fprintf(progress, "%d/6 %s …\n", i+1, sit.name)
 		r := s.one(ctx, sit)
+		if ctx.Err() != nil {
+			return cli.Failf("the demo was interrupted; its servers are gone")
+		}
+		fmt.Fprintf(progress, "    %s\n", r.Detail)
 		ok = ok && r.OK
 		reports = append(reports, r)
 		if asJSON {
 			if err := json.NewEncoder(out).Encode(r); err != nil {
 				return err
 			}
-		}
-		if ctx.Err() != nil {
-			return cli.Failf("the demo was interrupted; its servers are gone")
 		}
 	}
 	if !asJSON {
@@ -131,7 +131,6 @@ func (s *script) one(ctx context.Context, sit situation) report {
 	default:
 		r.OK = true
 	}
-	fmt.Fprintf(s.log, "    %s\n", r.Detail)
 	return r
 }
 

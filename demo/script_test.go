@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"io"
 	"strings"
 	"sync"
 	"testing"
@@ -103,7 +102,7 @@ func TestScript_VerdictIsOKOnlyWhenAllIs(t *testing.T) {
 		{"nothing can be read back", "NOT as expected: read the writes back", false, outcome{seen: "fine"}, func(_ *script, m *fakeKV) { m.err = errors.New("down") }},
 	} {
 		x, m := written("demo/")
-		s := &script{Trial: x, log: io.Discard}
+		s := &script{Trial: x}
 		if c.change != nil {
 			c.change(s, m)
 		}
