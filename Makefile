@@ -78,9 +78,9 @@ lint: lint-erlang
 types: types-erlang
 	cd clients/python && /usr/bin/python3 -m mypy --cache-dir=/dev/null --python-version 3.9
 	npm exec --yes --package=typescript@5.9.3 -- tsc --project web/page/tsconfig.json
-	npm exec --yes --package=prettier@3.10.2 -- prettier --check 'web/page/web/**/*.js'
+	npm exec --yes --package=prettier@3.10.2 -- prettier --check 'web/page/web/**/*.js' web/site/site.js
 ## format the code, and tidy go.mod
-fix: ; gofmt -w . && go mod tidy && npm exec --yes --package=prettier@3.10.2 -- prettier --write 'web/page/web/**/*.js'
+fix: ; gofmt -w . && go mod tidy && npm exec --yes --package=prettier@3.10.2 -- prettier --write 'web/page/web/**/*.js' web/site/site.js
 have-erlang: ; @command -v erlc >/dev/null || { echo 'This needs Erlang/OTP 25 or later: apt install erlang-base, or brew install erlang.' >&2; exit 1; }
 ERLC = erlc -Werror +debug_info +warn_export_vars +warn_unused_import
 lint-erlang: have-erlang
