@@ -22,6 +22,7 @@ type history struct {
 	warnedAt, warnedOf election.Time // when the log last warned of a margin, and of which
 	quietUntil         election.Time // before then, a lost term is no warning
 
+	entered   bool          // the steward has had a key in some queue
 	lapsed    bool          // the lease before the present one could not be renewed
 	grantedAt election.Time // of the present one
 
@@ -122,8 +123,7 @@ func (h *history) notice(n election.Notice) {
 	case election.Yielding:
 		log.Info("giving way to a preferred candidate; the term stays valid while the job ends", "election", n.Election, "token", n.Token)
 	case election.LeaseLost:
-		h.lapsed = n.Why == election.Lapsed
-		log.Warn("lost the lease, and with it the place in all queues", "why", h.explain(n.Why))
+		h.leaseLost(n.Why)
 	case election.Postponed:
 		log.Info("beginning no term yet", "why", postponed, "for", span(h.rules.Opens()-h.now()))
 	case election.Unwatch:
@@ -170,6 +170,17 @@ func (h *history) measured(margin election.Time) {
 		h.warnedAt, h.warnedOf = h.now(), margin
 		h.cfg.Log.Warn("a pause or a slow renewal came close to ending a term; a longer TTL leaves more room", "margin", span(margin), "ttl", h.cfg.TTL)
 	}
+}
+
+// leaseLost warns of a lost lease. The first one may lapse unused, since its grant waits for the cluster to start.
+func (h *history) leaseLost(why election.Reason) {
+	harmless := why == election.Lapsed && !h.entered && !h.lapsed
+	h.lapsed = why == election.Lapsed
+	if harmless {
+		h.cfg.Log.Debug("the first lease has lapsed unused; asking for another")
+		return
+	}
+	h.cfg.Log.Warn("lost the lease, and with it the place in all queues", "why", h.explain(why))
 }
 
 // elected logs a new term, and then how the one before has ended.

@@ -84,6 +84,7 @@ func (l *loop) answered(a election.Answer) {
 	if a.Kind == election.Remove {
 		l.history.removed(a.Election, a.Token)
 	}
+	l.history.entered = l.history.entered || a.Kind == election.Enter
 	l.history.roundTrip = l.now() - a.Sent
 	l.pace.RoundTrip(l.now() - a.Sent)
 	l.rules.Answered(l.now(), a)

@@ -170,6 +170,10 @@ func (c *Client) note(at int, failed bool) {
 func (c *Client) noteAnswer(at int, began time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	text := "the service answers again"
+	if c.answered.IsZero() {
+		text = "the service answers"
+	}
 	c.answered = time.Now()
 	c.pace.RoundTrip(election.Time(c.answered.Sub(began)))
 	c.endpoints[at].standing.answers(began, c.answered)
@@ -183,7 +187,7 @@ func (c *Client) noteAnswer(at int, began time.Time) {
 		}
 	}
 	if !c.warned.IsZero() {
-		c.log.Info("the service answers again", "endpoint", c.endpoints[at].name())
+		c.log.Info(text, "endpoint", c.endpoints[at].name())
 		c.warned, c.trouble, c.resumed = time.Time{}, "", c.answered
 	}
 }
@@ -208,7 +212,12 @@ func (c *Client) noteSilence(since time.Time, errs []error) {
 	if time.Since(since) < warnAfter || time.Since(*warned) < warnEvery || c.vacant() { // then the candidate says why
 		return
 	}
+	starts := warned.IsZero() && c.answered.IsZero() && c.endpoints[0].inside && unanswered(errs[0])
 	*warned, c.trouble = time.Now(), text+": "+c.describe(errs)
+	if starts { // the voter warns if it finds no leader, and knows why
+		c.log.Info("waiting for the cluster to serve")
+		return
+	}
 	c.log.Warn(text+"; trying again", "for", time.Since(since).Round(time.Millisecond), "err", c.describe(errs))
 }
 

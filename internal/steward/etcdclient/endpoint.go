@@ -107,6 +107,9 @@ func (e *endpoint) refuses(err error) bool {
 	return false
 }
 
+// unanswered reports whether an attempt is under way, or has timed out.
+func unanswered(err error) bool { return err == nil || status.Code(err) == codes.DeadlineExceeded }
+
 // explain returns the cause of an error for a person; nil means that there is no answer yet.
 func (e *endpoint) explain(err error) string {
 	if refusal := e.refusal.Load(); refusal != nil {
@@ -114,7 +117,7 @@ func (e *endpoint) explain(err error) string {
 	}
 	text := status.Convert(err).Message()
 	switch {
-	case err == nil || status.Code(err) == codes.DeadlineExceeded:
+	case unanswered(err):
 		return "no answer in time"
 	case strings.Contains(text, "connection refused"):
 		return "connection refused"

@@ -1,0 +1,33 @@
+package whole
+
+import (
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"veche/internal/dev/testbed"
+)
+
+// Goal: voters that start one after the other warn only of the founder that is missing.
+// Method: the last one comes after various delays, so that some first leases are granted too late to be used.
+func TestFirstStart_WarnsOnlyOfMissingFounders(t *testing.T) {
+	for delay := 1500 * time.Millisecond; delay < 4*time.Second; delay += 500 * time.Millisecond {
+		t.Run(delay.String(), func(t *testing.T) {
+			testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+				all := []*testbed.Member{c.Add("a"), c.Add("b"), c.Add("c")}
+				all[0].Elect(withDisks(c, all)...)
+				all[1].Elect(withDisks(c, all)...)
+				var late sync.WaitGroup
+				late.Go(func() { time.Sleep(delay); all[2].Elect(withDisks(c, all)...) })
+				all[0].App().Win("job")
+				late.Wait()
+				for line := range strings.Lines(all[0].Log()) {
+					if strings.Contains(line, "level=WARN") && !strings.Contains(line, "the cluster is founded once") {
+						c.Errorf("a has logged %s", line)
+					}
+				}
+			})
+		})
+	}
+}
