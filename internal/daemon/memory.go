@@ -34,7 +34,7 @@ func (c *setup) limitMemory(log *slog.Logger) memory.Limit {
 		log.Warn("--values-in-memory is more than the memory allows", "asked", int64(c.ValuesInMemory), "allowed", int64(most))
 		c.ValuesInMemory = most
 	}
-	log.Info("memory is limited", "bytes", limit.Bytes, "origin", limit.Origin,
+	log.Info("memory budget", "bytes", limit.Bytes, "origin", limit.Origin,
 		"store", shares.Quota, "values", cmp.Or(int64(c.ValuesInMemory), shares.Values), "log", int64(c.MaxLogBytes), "clients", shares.Clients)
 	return limit
 }

@@ -129,6 +129,6 @@ func (c *setup) limitDisk(m *server.Machine, v volume, log *slog.Logger) int64 {
 	}
 	service.WatchVolume(m, v, int64(c.MaxLogBytes), c.LargestRequest(), older)
 	store, _ := v.Measure().Capacity(capacity.Usage{}, int64(c.MaxLogBytes))
-	log.Info("the disk is limited", "bytes", total, "free", free, "store", store, "quota", quota)
+	log.Info("disk budget", "bytes", total, "free", free, "store", store, "quota", quota)
 	return quota
 }

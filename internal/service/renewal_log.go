@@ -93,7 +93,7 @@ func (s *Service) renewInLog(r *Renewal) error {
 	if s.mayKeep() {
 		raises := s.State().Config.Floor < raft.LevelRoom
 		if res, term, err = s.proposeOwn(store.EncodeLeaseKeep(nil, &store.LeaseKeep{IDs: r.ids})); err == nil && raises {
-			s.cfg.Log.Info("client leases are renewed outside the log from now on, so earlier releases cannot read the data", "level", raft.LevelRoom)
+			s.cfg.Log.Info("client leases are renewed outside the log from now on; that raises the data format, which matters only for a downgrade", "level", raft.LevelRoom)
 		}
 	}
 	if errors.Is(err, host.ErrLevel) {

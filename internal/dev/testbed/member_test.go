@@ -122,8 +122,8 @@ func TestRestore_GoesBackToTheBackup(t *testing.T) {
 // Goal: a server divides the memory and the disk that it is given.
 func TestOptions_LimitAServer(t *testing.T) {
 	Options{Memory: 100 << 20, Disk: 200 << 20}.Virtual(t, 1, func(c *Cluster) {
-		c.Members[0].MustLog("memory is limited", fmt.Sprint("bytes=", 100<<20))
-		c.Members[0].MustLog("the disk is limited", fmt.Sprint("bytes=", 200<<20))
+		c.Members[0].MustLog("memory budget", fmt.Sprint("bytes=", 100<<20))
+		c.Members[0].MustLog("disk budget", fmt.Sprint("bytes=", 200<<20))
 	})
 	Options{Disk: 100 << 20}.Virtual(t, 0, func(c *Cluster) {
 		m := c.Add("small")

@@ -311,7 +311,7 @@ func (e *electCall) explainService() {
 		e.Log.Info("local mode: the elections are in this process alone, and no other machine knows of them")
 	case e.Voter == nil && e.Ephemeral == nil && e.endpoints == "":
 		e.Log.Warn("none of endpoints, peers and local is set, so this candidate uses whatever server it finds on its machine; "+
-			"a candidate that finds another cluster becomes a master too", "found", strings.Join(e.Endpoints, ","))
+			"a candidate that finds another cluster becomes a master too", "trying", strings.Join(e.Endpoints, ","))
 	}
 }
 

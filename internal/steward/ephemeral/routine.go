@@ -16,8 +16,8 @@ type routine struct{ slog.Handler }
 
 // routineTexts are parts of those messages.
 var routineTexts = []string{
-	"knows that the configuration in entry", "memory is limited", "the disk is limited", "peer connected", "peer not reached",
-	"earlier releases cannot read the data", "this server knows no leader", "stopped without transferring leadership",
+	"knows that the configuration in entry", "memory budget", "disk budget", "peer connected", "peer not reached",
+	"renewed outside the log from now on", "this server knows no leader", "stopped without transferring leadership",
 }
 
 // Handle implements slog.Handler.

@@ -49,7 +49,7 @@ func TestNode_Deployed(t *testing.T) {
 		"voters outside the list":  {finds(refuses("a"), answers("c", 31, Card{Outgrown: true})), 35_000, late},
 		"an answer that lacks it":  {unlisted, 35_000, late + "DNS has not listed"},
 		"no DNS":                   {idle, 35_000, late + "DNS has not listed"},
-		"a vote that it never has": {follows(false), 35_000, late + "the cluster is replacing a voter"},
+		"a vote that it never has": {follows(false), 35_000, late + "this candidate waits to become a voter or a spare"},
 	} {
 		n, now := NewNode(Settings{Config: usual}, 100, 1), Time(1)
 		var why string

@@ -48,7 +48,7 @@ func (n *Node) State(now Time) (s State, why string) {
 	case young:
 		return Starting, "this candidate may vote in " + seconds(n.started+stretch(n.Delay)-now) + ", when DNS must have listed it for everybody"
 	case !n.settled && n.addr != "":
-		return Starting, "the cluster is replacing a voter"
+		return Starting, "this candidate waits to become a voter or a spare"
 	}
 	return Ready, ""
 }
