@@ -379,6 +379,9 @@ func TestReadTxn_AnswersAsAReplicatedTxn(t *testing.T) { ReadTxnAnswersAsAReplic
 
 func ReadTxnAnswersAsAReplicatedTxn(t *testing.T, values NewValues) {
 	values.check(t, func(t *rapid.T, s *Store) {
+		if values != nil { // so few commands may put no value on disk
+			s.Execute(&Command{Put: &Put{Key: []byte(someKey.Draw(t, "key on disk")), Value: make([]byte, s.spill.budget+SmallValueMax+1)}})
+		}
 		for range rapid.IntRange(0, 10).Draw(t, "steps") {
 			c := drawCommand(t, s)
 			s.Execute(&c)
