@@ -52,11 +52,15 @@ type Disk struct {
 // New returns a Disk whose stores keep budget bytes of large values in memory. failed is called with the
 // first error of the engine, after which the member must stop. A damaged value is no such error.
 func New(engine Engine, budget int64, failed func(error)) *Disk {
-	return &Disk{
+	d := &Disk{
 		engine: engine, budget: budget, failed: failed, scrubEvery: ScrubEvery, waiver: lastWaiver(engine),
 		collector: collector{holds: map[store.Revision]int{}, slow: map[*SlowHold]struct{}{}},
 		damage:    damage{wake: make(chan struct{}, 1), wants: map[string]*want{}},
 	}
+	if reporter, ok := engine.(Reporter); ok {
+		reporter.OnFault(d.damage.signal)
+	}
+	return d
 }
 
 // Budget returns how many bytes of large values its stores keep in memory.
@@ -203,8 +207,9 @@ func (d *Disk) Checkpoint(floor raft.Level) func(io.Writer) error {
 		if err := clone.WriteCheckpoint(w); err != nil {
 			return err
 		}
-		verified.Store(int64(d.verifySheddable(clone)))
-		return nil
+		upTo, err := d.verifySheddable(clone, w)
+		verified.Store(int64(upTo))
+		return err
 	}
 }
 

@@ -44,6 +44,12 @@ type Medium interface {
 	DropSetAside() error
 }
 
+// A Reporter is a Medium that may find a fault without failing a call, as in a batch or in its background work.
+type Reporter interface {
+	// OnFault sets the function that is called whenever Faults has grown. That must not wait or call the Medium.
+	OnFault(func())
+}
+
 // A Cached Engine has files in the kernel's cache, which would hide damage on the disk. A scrub first drops them from it.
 type Cached interface {
 	Files() []string
@@ -105,12 +111,17 @@ func (m *Mender) after(interval raft.Duration) raft.Time {
 	return m.in.Now + raft.Time(interval)
 }
 
+// faults returns those of the engine, if it is a Medium.
+func (d *Disk) faults() uint64 {
+	if medium, ok := d.engine.(Medium); ok {
+		return medium.Faults()
+	}
+	return 0
+}
+
 // noteFaults counts the findings of the engine, and reports whether there may be damage that is not known yet.
 func (m *Mender) noteFaults() (suspect bool) {
-	dm, faults := &m.d.damage, uint64(0)
-	if medium, ok := m.d.engine.(Medium); ok {
-		faults = medium.Faults()
-	}
+	dm, faults := &m.d.damage, m.d.faults()
 	dm.with(func() {
 		dm.suspect, dm.health.Faults = dm.suspect || faults != dm.health.Faults, faults
 		suspect = dm.suspect

@@ -80,3 +80,35 @@ func TestApplied_VerifiesABatch(t *testing.T) {
 		}
 	}
 }
+
+// stoppedCheck is an Engine that counts its reads, and a writer that fails after the first one.
+type stoppedCheck struct {
+	Engine
+	reads int
+}
+
+func (c *stoppedCheck) Get(id store.ValueID) ([]byte, error) {
+	c.reads++
+	return c.Engine.Get(id)
+}
+
+func (c *stoppedCheck) Write(b []byte) (int, error) {
+	if c.reads > 0 {
+		return 0, io.ErrClosedPipe
+	}
+	return len(b), nil
+}
+
+// Goal: the check calls the snapshot's writer between its reads, so that a host sees its progress and can end it.
+func TestCheckpoint_EndsItsCheckWithTheWriter(t *testing.T) {
+	m := newMember(t)
+	m.budget = 3000
+	m.NewStore()
+	m.put("a", "x", "y")
+	m.sheds()
+	c := &stoppedCheck{Engine: m.engine}
+	m.Disk.engine = c
+	if err := m.Checkpoint(raft.LevelFloor)(c); err != io.ErrClosedPipe || c.reads != 1 || m.damage.suspect || m.sheds() {
+		t.Errorf("%v after %d reads; damage is suspected: %v", err, c.reads, m.damage.suspect)
+	}
+}

@@ -176,6 +176,16 @@ func (e *Engine) Get(id store.ValueID) (value []byte, err error) {
 
 // IDs implements values.Engine.
 func (e *Engine) IDs(yield func(store.ValueID) error) error {
+	return e.scan(func(it *pebble.Iterator) (err error) {
+		for more := it.First(); more && err == nil; more = it.Next() {
+			err = yield(it.Key())
+		}
+		return err
+	})
+}
+
+// scan calls f with an iterator, unless there is no database yet.
+func (e *Engine) scan(f func(*pebble.Iterator) error) error {
 	r := e.files.readers
 	r.add(&r.scans, 1)
 	defer r.add(&r.scans, -1)
@@ -184,10 +194,7 @@ func (e *Engine) IDs(yield func(store.ValueID) error) error {
 		if err != nil {
 			return e.explain(err)
 		}
-		for more := it.First(); more && err == nil; more = it.Next() {
-			err = yield(it.Key())
-		}
-		return cmp.Or(err, e.explain(it.Close()))
+		return cmp.Or(f(it), e.explain(it.Close()))
 	})
 }
 

@@ -31,9 +31,10 @@ func (e *Engine) report(err error) error {
 
 // faults counts the damaged places in the files. A nil one counts nothing.
 type faults struct {
-	mu    sync.Mutex // guards: known, count
+	mu    sync.Mutex // guards: known, count, grown
 	known map[string]struct{}
 	count uint64
+	grown func() // may be nil
 }
 
 // note counts the damage at an offset, unless it is known.
@@ -46,7 +47,7 @@ func (f *faults) note(name string, offset int64) {
 	place := fmt.Sprint(name, "@", offset)
 	if _, known := f.known[place]; !known && len(f.known) < faultsMax {
 		f.known[place] = struct{}{}
-		f.count++
+		f.add()
 	}
 }
 
@@ -54,7 +55,14 @@ func (f *faults) note(name string, offset int64) {
 func (f *faults) renew() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.known, f.count = map[string]struct{}{}, f.count+1
+	f.known = map[string]struct{}{}
+	f.add()
+}
+
+func (f *faults) add() {
+	if f.count++; f.grown != nil {
+		f.grown()
+	}
 }
 
 // explain returns an error of Pebble as the user should see it. Whatever does not come from the

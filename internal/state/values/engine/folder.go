@@ -11,14 +11,14 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"veche/internal/state/values"
 	"veche/store"
 )
 
-// A Folder is an Engine that outlasts damage. It implements values.Engine, values.Batcher, values.Medium, values.Cached and values.Notebook.
+// A Folder is an Engine that outlasts damage. It implements values.Engine, values.Batcher, values.Medium, values.Reporter,
+// values.Locator and values.Notebook.
 //
 // If the Engine is damaged, the Folder flushes it, sets its blob files aside, and begins an empty one. A value
 // that the new Engine lacks is read from those files, and moved if the disk has room. A scrub reads all
@@ -257,6 +257,13 @@ func (f *Folder) Faults() uint64 {
 	return f.cfg.faults.count
 }
 
+// OnFault implements values.Reporter.
+func (f *Folder) OnFault(grown func()) {
+	f.cfg.faults.mu.Lock()
+	defer f.cfg.faults.mu.Unlock()
+	f.cfg.faults.grown = grown
+}
+
 // WasDamaged implements values.Medium.
 func (f *Folder) WasDamaged() bool { return f.used.Load() }
 
@@ -264,10 +271,7 @@ func (f *Folder) WasDamaged() bool { return f.used.Load() }
 func (f *Folder) BeginScrub() {
 	_ = f.use(func(e *Engine) error {
 		f.scrubbed.Store(f.aside.Load())
-		return e.use(func(*pebble.DB) error {
-			e.cache.Reserve(int(min(e.cfg.Memory, math.MaxInt32)))() // which evicts all blocks
-			return e.relink()
-		})
+		return e.emptyCache()
 	})
 }
 

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"strconv"
 	"strings"
@@ -28,6 +29,13 @@ func (l *lentBlobs) find(id uint64) *checkedBlob {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return l.files[cmp.Or(l.numbers[id], id)]
+}
+
+// nameOf returns the base name of the file with an id, which need not be open.
+func (l *lentBlobs) nameOf(id uint64) string {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return fmt.Sprintf("%06d%s", cmp.Or(l.numbers[id], id), blobSuffix)
 }
 
 func (l *lentBlobs) add(f *checkedBlob) {

@@ -18,7 +18,7 @@ type readers struct {
 	limit int
 
 	mu                sync.Mutex // guards: open, gets, scans
-	open, gets, scans int        // files, and running calls of Get and IDs
+	open, gets, scans int        // files, and running calls of Get and scan
 	changed           sync.Cond
 }
 
