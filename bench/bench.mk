@@ -25,9 +25,7 @@ bench-matrix: bin/test/veche bin/test/etcd
 	go test -c -vet=off -tags matrix -o bin/test/matrix ./test/matrix
 	$(PREBUILT) unshare --map-root-user --net bin/test/matrix -chart bin/matrix.svg $(value ARGS)
 ## measure puts, reads and watches beside etcd
-bench-kv:
-	cd test/etcd && go build -o ../../bin/etcd go.etcd.io/etcd/server/v3
-	$(VECHE) bench kv --etcd bin/etcd $(ARGS)
+bench-kv: bin/test/etcd ; $(VECHE) bench kv --etcd bin/test/etcd $(ARGS)
 # With OTHER=FILE, it compares with that build of veche instead of etcd.
 ## measure a full store beside etcd
 bench-store: $(if $(OTHER),,bin/test/etcd) ; $(VECHE) bench store $(if $(OTHER),--veche $(OTHER),--etcd bin/test/etcd) $(ARGS)
