@@ -8,16 +8,14 @@ import (
 	"fmt"
 	"io"
 	"runtime"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 )
 
 var (
-	backupMiB     = flag.Int64("backup-mib", 72, "size of the backup that is restored in bounded memory")
-	backupLogMiB  = flag.Int("backup-log-mib", 8, "Config.MaxLogBytes meanwhile; 0 for the default")
-	backupMembers = flag.String("backup-members", "a", "the members that restore it")
+	backupMiB    = flag.Int64("backup-mib", 72, "size of the backup that is restored in bounded memory")
+	backupLogMiB = flag.Int("backup-log-mib", 8, "Config.MaxLogBytes meanwhile; 0 for the default")
 )
 
 // heapMeter keeps the largest live heap that it has seen.
@@ -68,43 +66,31 @@ func (b *blank) Restore(r io.Reader) (err error) {
 // Method: real files; the live heap is measured at each snapshot and each Restore, also of a start
 // from a snapshot that has most of the backup.
 func TestRestore_InBoundedMemory(t *testing.T) {
-	names, size, heap := strings.Fields(*backupMembers), *backupMiB<<20, new(heapMeter)
+	size, heap := *backupMiB<<20, new(heapMeter)
 	size /= int64(unlessShort(1, 6))
 	runtime.GC() // a second one empties the pools of earlier tests
-	c, before := bed.Real(t, *backupMembers), heap.look()
-	cfg := Config{Found: len(names) == 1, MaxLogBytes: *backupLogMiB << 20}
-	if len(names) == 1 {
-		c.Peers[names[0]] = "127.0.0.1:0" // founds at once
-	}
-	nodes, machines := make([]*Node, len(names)), make([]*blank, len(names))
-	open := func(k int, size int64) {
-		machines[k] = &blank{size: size, heap: heap}
-		nodes[k] = c.Open(names[k], machines[k], cfg)
-	}
-	for k := range names {
-		open(k, size)
-	}
+	c, before := bed.Real(t, "a"), heap.look()
+	cfg := Config{Found: true, MaxLogBytes: *backupLogMiB << 20}
+	c.Peers["a"] = "127.0.0.1:0" // founds at once
+	machine := &blank{size: size, heap: heap}
+	n := c.Open("a", machine, cfg)
 	r, w := io.Pipe()
 	defer r.Close()
-	go func() { w.CloseWithError(nodes[0].Snapshot(t.Context(), w)) }()
+	go func() { w.CloseWithError(n.Snapshot(t.Context(), w)) }()
 	file := bufio.NewReader(r)
 	_, err := file.Peek(1) // the state is captured
 	succeed(t, err)
-	for k, n := range nodes {
-		succeed(t, n.Read(t.Context(), func() { machines[k].size = min(size/3, 24<<20) }))
+	succeed(t, n.Read(t.Context(), func() { machine.size = min(size/3, 24<<20) }))
+	succeed(t, n.Restore(t.Context(), file))
+	saved := machine.saved.Load()
+	succeed(t, n.Close(t.Context()))
+	n = nil // with its log
+	n = c.Open("a", &blank{heap: heap}, cfg)
+	if got, err := n.Propose(t.Context(), nil); got != size || err != nil {
+		t.Errorf("the state has %v bytes, %v", got, err)
 	}
-	succeed(t, nodes[0].Restore(t.Context(), file))
-	saved := machines[0].saved.Load()
-	succeed(t, nodes[0].Close(t.Context()))
-	nodes[0] = nil // with its log
-	open(0, 0)
-	for k, n := range nodes {
-		if got, err := n.Propose(t.Context(), nil); got != size || err != nil {
-			t.Errorf("%s has %v bytes, %v", names[k], got, err)
-		}
-	}
-	log := min(int64(nodes[0].host.Status().LogBytesMax), max(int64(cfg.snapshotBytes(nil))*5/4, size/8)+trailBytes)
-	used, allowed := (heap.look()-before)>>20, int64(len(names))*(2*log>>20+8)
+	log := min(int64(n.host.Status().LogBytesMax), max(int64(cfg.snapshotBytes(nil))*5/4, size/8)+trailBytes)
+	used, allowed := (heap.look()-before)>>20, 2*log>>20+8
 	report := fmt.Sprintf("a backup of %d MiB took %d MiB of heap, of %d allowed, and %d captures", size>>20, used, allowed, saved)
 	if t.Log(report); used > allowed || saved < 3 {
 		t.Fail()

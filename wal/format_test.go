@@ -3,8 +3,6 @@ package wal
 import (
 	"bytes"
 	hexadecimal "encoding/hex"
-	"flag"
-	"fmt"
 	"os"
 	"strconv"
 	"strings"
@@ -13,44 +11,11 @@ import (
 	"veche/raft"
 )
 
-var writeFormat = flag.Bool("write-format", false, "write testdata/format3.txt again; only as long as nothing is released")
-
-// formatDir makes a directory with all that a data directory may hold: a first
-// configuration, hard states, entries, a snapshot, a cut, and two segments.
-func formatDir(t *testing.T) *MemFS {
-	fs := NewMemFS()
-	l := mustOpen(t, fs, 1024)
-	first := raft.Configuration{Members: []raft.Member{{ID: 1, Incarnation: 7, Name: "n1", PeerAddr: "a:1", ClientAddr: "a:2", Level: 2}}, Voters: []raft.NodeID{1}}
-	hard := raft.HardState{Term: 1, Vote: 1, Standing: raft.Admitted, Cluster: raft.ClusterID{1, 2, 3}}
-	ok(t, l.Append([]Record{{1, raft.Write{HardChanged: true, Hard: hard, Cut: &raft.Base{Config: first}, Entries: entries(1, 3, 20)}}}))
-	ok(t, l.Sync())
-	base := raft.Base{Index: 2, Term: 1, Config: first}
-	ok(t, l.SaveSnapshot(1, base, []byte("state")))
-	ok(t, l.Append([]Record{{1, raft.Write{Snapshot: &base, Cut: &base, Commit: 3, Entries: entries(4, 5, 300)}}}))
-	ok(t, l.Sync())
-	ok(t, l.Close())
-	return fs
-}
-
 // Goal: every later program reads the directories that this one writes. Method: open one
-// that was written when the format was made, and compare it with what was written.
+// that was written when the format was made, and compare it with what was written. It has a first
+// configuration, hard states, entries, a snapshot, a cut, and two segments.
 func TestFormat_DirectoriesOfEachFormatAreRead(t *testing.T) {
-	const name = "testdata/format3.txt"
-	if *writeFormat {
-		fs := formatDir(t)
-		var b strings.Builder
-		names, err := fs.List("data")
-		ok(t, err)
-		for _, n := range names {
-			if n == lockName {
-				continue
-			}
-			c := content(t, fs, n)
-			fmt.Fprintf(&b, "%s %d %x\n", n, len(c), bytes.TrimRight(c, "\x00"))
-		}
-		ok(t, os.WriteFile(name, []byte(b.String()), 0o644))
-	}
-	text, err := os.ReadFile(name)
+	text, err := os.ReadFile("testdata/format3.txt")
 	ok(t, err)
 	fs := NewMemFS()
 	ok(t, fs.MkdirAll("data"))

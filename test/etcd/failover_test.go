@@ -25,9 +25,8 @@ const (
 )
 
 var (
-	failures   = flag.Int("failures", 5, "how often the leader fails in the test of fail-over")
-	otherBuild = flag.String("veche", "", "another build of veche to measure in the test of fail-over")
-	frozen     = flag.Bool("frozen", false, "freeze the leader in the test of fail-over, instead of killing it")
+	failures = flag.Int("failures", 5, "how often the leader fails in the test of fail-over")
+	frozen   = flag.Bool("frozen", false, "freeze the leader in the test of fail-over, instead of killing it")
 )
 
 // Goal: when the leader's process dies, a write is acknowledged again in less
@@ -44,11 +43,6 @@ func TestFailover_SoonerThanEtcd(t *testing.T) {
 	var clusters []*cluster
 	for _, kind := range measured() {
 		clusters = append(clusters, start(t, kind))
-	}
-	if *otherBuild != "" {
-		c := newCluster(t, *otherBuild, *otherBuild, nil)
-		c.Found(c.Members...)
-		clusters = append(clusters, c.healthy())
 	}
 	for range kills {
 		for _, c := range clusters {

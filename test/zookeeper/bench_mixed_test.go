@@ -4,30 +4,21 @@ package zookeeper
 
 import (
 	"fmt"
-	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"veche/internal/dev/loopback"
 	"veche/internal/dev/testbed"
-	"veche/internal/dev/testenv"
 	"veche/internal/state/zkwire"
 )
 
 const mixedRequests, mixedThreads, mixedWarmUp = 400, 32, 20_000
 
 // benchMixed measures reads and writes of one session at a follower. Both systems run at once, and take turns.
-func benchMixed(b *testing.B, distant bool) {
+func benchMixed(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
-	ensemble, bed := originals(b, 3, 1), testbed.Options{ZooKeeper: true, Proxied: distant}.Processes(b, 3)
-	if distant {
-		moveApart(bed)
-		moveOriginalsApart(b, ensemble)
-	}
+	ensemble, bed := originals(b, 3, 1), testbed.Options{ZooKeeper: true}.Processes(b, 3)
 	write, read := set("/n", strings.Repeat("v", 100)), get("/n")
 	var clients []client
 	for _, system := range []contender{{b: b, ports: serve(ensemble...)}, {b: b, ports: portsOf(bed)}} {
@@ -68,20 +59,4 @@ func (c client) timeOf(requests []zkwire.Request, inFlight int) time.Duration {
 		}
 	})
 	return time.Since(began)
-}
-
-// moveOriginalsApart puts the bed's kind of proxy between ZooKeepers that have not started.
-func moveOriginalsApart(b *testing.B, all []*original) {
-	proxy := loopback.NewProxy(func(io.Reader) (string, []byte, error) { return "", nil, nil })
-	b.Cleanup(proxy.Close)
-	proxy.Slow(loopback.Link{}, apart)
-	for i, to := range all {
-		l := testenv.Listen(b)
-		proxy.Serve(l, "", to.PeerAddr())
-		for _, from := range slices.Concat(all[:i], all[i+1:]) {
-			path := filepath.Join(from.dir, "zoo.cfg")
-			settings := strings.Replace(string(must(os.ReadFile(path))), to.PeerAddr()+":", l.Addr().String()+":", 1)
-			testenv.Check(b, os.WriteFile(path, []byte(settings), 0o600))
-		}
-	}
 }

@@ -47,10 +47,7 @@ func BenchmarkBesideZooKeeper(b *testing.B) {
 		m := testbed.Options{ZooKeeper: true}.Processes(b, 3).Members
 		contender{b, []string{m[0].ZooKeeperAddr(), m[1].ZooKeeperAddr(), m[2].ZooKeeperAddr()}, m}.measure()
 	})
-	b.Run("Mixed", func(b *testing.B) {
-		b.Run("loopback", func(b *testing.B) { benchMixed(b, false) })
-		b.Run("apart", func(b *testing.B) { benchMixed(b, true) })
-	})
+	b.Run("Mixed", benchMixed)
 }
 
 func (c contender) report(value float64, unit string) {

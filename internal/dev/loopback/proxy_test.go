@@ -230,46 +230,6 @@ func TestProxy_KeepsEveryByteOverManyCuts(t *testing.T) {
 	<-ctx.Done()
 }
 
-func BenchmarkProxy_RoundTrip(b *testing.B) {
-	server, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer server.Close()
-	go func() {
-		for {
-			c, err := server.Accept()
-			if err != nil {
-				return
-			}
-			go io.Copy(c, c)
-		}
-	}()
-	front, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		b.Fatal(err)
-	}
-	p := NewProxy(oneByteName)
-	p.Serve(front, "b", server.Addr().String())
-	defer p.Close()
-	for _, way := range []struct{ name, addr string }{
-		{"direct", server.Addr().String()}, {"proxied", front.Addr().String()},
-	} {
-		b.Run(way.name, func(b *testing.B) {
-			c, err := net.Dial("tcp", way.addr)
-			if err != nil {
-				b.Fatal(err)
-			}
-			defer c.Close()
-			buf := []byte("a")
-			for b.Loop() {
-				c.Write(buf)
-				io.ReadFull(c, buf)
-			}
-		})
-	}
-}
-
 // Goal: a slow link delays bytes in its own direction and loses none, and heal
 // makes it fast. Method: measure bytes each way; the bounds leave room for a busy
 // machine on the slow side only.
