@@ -61,7 +61,7 @@ func (g *Group) applied(b *ApplyBatch, now raft.Time, out *Effects) {
 			g.window.remove(r.seq)
 			end(r, ErrUnknown, out)
 		case r.state != requestAccepted:
-			g.retryAt = now
+			g.sendAllSoon(now)
 		}
 	}
 }
@@ -142,8 +142,8 @@ func (g *Group) handEntry(b *ApplyBatch, at int, e *raft.Entry, now raft.Time) {
 		if r := g.window.at(s.seq); r != nil && bytes.Equal(r.data, e.Data) { // another member may have forged the stamp alone
 			g.window.remove(s.seq)
 			if r.state == requestForwarded { // forwarding works, so wait the full time again, unless a pause ends earlier
-				g.retry = g.core.AnswerTimeout()
-				if at := now + raft.Time(g.forwardTimeout()); !g.paused || at < g.retryAt {
+				g.retry, g.doubt.waited = g.core.AnswerTimeout(), 0
+				if at := now + raft.Time(g.retry); !g.paused || at < g.retryAt {
 					g.retryAt = at
 				}
 			}

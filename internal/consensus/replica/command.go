@@ -60,7 +60,7 @@ func (g *Group) dueCommands(now raft.Time, out *Effects) []*Request {
 	clear(g.due)
 	g.due = g.due[:0]
 	if w.count == 0 {
-		g.paused, g.retryAt = false, raft.Never
+		g.paused, g.retryAt, g.doubt = false, raft.Never, doubt{}
 	}
 	if g.leader == 0 || w.count == 0 {
 		return nil
@@ -69,6 +69,8 @@ func (g *Group) dueCommands(now raft.Time, out *Effects) []*Request {
 	case here != g.sentTo:
 		g.sentTo, g.retry = here, g.core.AnswerTimeout()
 		g.sendAll()
+	case now >= g.retryAt && g.mayBeUnderWay():
+		g.askAboutBatches(now, out)
 	case now >= g.retryAt:
 		g.retry = min(2*g.retry, retryMax)
 		g.sendAll()
@@ -91,7 +93,11 @@ func (g *Group) dueCommands(now raft.Time, out *Effects) []*Request {
 // sendAll makes all commands due.
 func (g *Group) sendAll() {
 	g.sentNext, g.sentFirst, g.paused, g.retryAt = g.window.low, true, false, raft.Never
+	g.doubt = doubt{}
 }
+
+// sendAllSoon makes all commands due in this turn, however large they are.
+func (g *Group) sendAllSoon(now raft.Time) { g.retryAt, g.doubt.waited = now, retryMax }
 
 // pause makes all commands due at a time, and none before, so that they keep their order.
 func (g *Group) pause(until raft.Time) { g.paused, g.retryAt = true, min(g.retryAt, until) }
@@ -108,13 +114,7 @@ func (g *Group) noteSent(r *Request, now raft.Time) {
 		return
 	}
 	r.state = requestForwarded
-	g.retryAt = min(g.retryAt, now+raft.Time(g.forwardTimeout()))
-}
-
-// forwardTimeout returns how long forwarded commands may take. Large ones get longer, since their copies would fill a
-// slow link. The next command still shows at once that they were lost.
-func (g *Group) forwardTimeout() raft.Duration {
-	return g.retry + min(raft.Duration(g.window.bytes/slowBytes)*slowTime, retryMax)
+	g.retryAt = min(g.retryAt, now+raft.Time(g.retry))
 }
 
 // proposalsOf returns the input of this member's core for the commands.

@@ -135,6 +135,9 @@ func (g *Group) refusedBatch(p *raft.ProposeReply, now raft.Time, out *Effects) 
 		return
 	}
 	again := p.Reason == raft.ReasonGap
+	if again && p.Batch == g.doubt.asked {
+		g.sendAllSoon(now)
+	}
 	if p.Reason == raft.ReasonLogFull && !g.split {
 		g.split, again = true, true
 	}
@@ -146,7 +149,7 @@ func (g *Group) refusedBatch(p *raft.ProposeReply, now raft.Time, out *Effects) 
 			r.copies--
 		}
 		if again {
-			g.retryAt = now
+			g.sendAllSoon(now)
 		} else {
 			g.refused(r, p.Reason, now, out)
 		}

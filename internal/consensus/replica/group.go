@@ -66,6 +66,7 @@ type Group struct {
 	sentFirst     bool            // the next batch begins with the first pending command
 	retry         raft.Duration   // the pause before the commands are forwarded again
 	retryAt       raft.Time       // when all commands are sent again
+	doubt         doubt           // about large commands that are overdue
 	paused        bool            // no command is sent before retryAt
 	split         bool            // the leader's log is full: forward what makes room in batches of its own
 	batch         uint64          // the number of the latest forwarded batch
@@ -219,7 +220,7 @@ func (g *Group) outcome(o *raft.Outcome, now raft.Time, out *Effects) {
 		g.reads.answer(o, now)
 	case raft.Unknown: // it may be in the log or in a snapshot, so it still counts as a copy
 		if r := g.proposedAs(o.Tag); r != nil {
-			g.retryAt = now
+			g.sendAllSoon(now)
 		}
 	case raft.Rejected, raft.Lost: // no future leader has it in its log
 		if r := g.proposedAs(o.Tag); r != nil {
