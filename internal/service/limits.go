@@ -75,6 +75,8 @@ const (
 	renewGain  = 3
 	// renewalsMax limits the reads with renewals that are under way, and renewalCommandsMax the commands: those of an election.
 	renewalsMax, renewalCommandsMax = 48, 16
+	// renewalsUnpaced is how many of those reads may begin without a pause.
+	renewalsUnpaced = 32
 	// renewTries limits how often one is proposed while the leader is overloaded, with pauses of
 	// renewRetry: for about a second, half of etcd's shortest time to live.
 	renewTries = 10

@@ -101,14 +101,14 @@ func notify(c chan<- struct{}) {
 // run starts renewals until ctx ends, and waits for them. A renewal begins when the last one
 // has ended, or renewEvery after that has begun, whichever is first; so one that waits for a lost
 // leader holds up no others. Under load it always waits for renewEvery, unless it is full.
-// These waits save commands, so there are none while reads suffice.
+// These waits save commands, so up to renewalsUnpaced reads do without them. The other slots then outlast a short loss of messages.
 func (r *renewals) run(ctx context.Context, carryOut func(*Renewal)) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	var load renewalLoad
 	var began time.Time      // of the last renewal
 	var last <-chan struct{} // closed when it has ended
-	slots := make(chan struct{}, renewalsMax)
+	slots, freed := make(chan struct{}, renewalsMax), make(chan struct{}, 1)
 	for {
 		select {
 		case <-r.wake:
@@ -117,6 +117,12 @@ func (r *renewals) run(ctx context.Context, carryOut func(*Renewal)) {
 		}
 		if left := renewEvery - time.Since(began); left <= 0 || r.byRead.Load() {
 			load = renewalLoad{}
+			for ; left > 0 && len(slots) >= renewalsUnpaced; left = renewEvery - time.Since(began) {
+				select {
+				case <-time.After(left):
+				case <-freed:
+				}
+			}
 		} else {
 			early := last
 			if load.high() {
@@ -141,6 +147,7 @@ func (r *renewals) run(ctx context.Context, carryOut func(*Renewal)) {
 		all.Go(func() {
 			carryOut(next)
 			<-slots
+			notify(freed)
 		})
 	}
 }

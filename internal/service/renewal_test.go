@@ -111,3 +111,22 @@ func TestRenewals_PassOneThatIsStuck(t *testing.T) {
 		}
 	})
 }
+
+// Goal: reads overlap, but those that a short loss has swallowed leave slots for later ones.
+func TestRenewals_ByReadOutlastAShortLoss(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		r, reads := runRenewals(t)
+		r.byRead.Store(true)
+		for range 200 {
+			_, _ = r.add(t.Context(), 0)
+			pauseFor(t.Context(), time.Millisecond)
+		}
+		pauseFor(t.Context(), 2*renewEvery)
+		if n := reads.Load(); n < renewalsUnpaced || n >= renewalsMax {
+			t.Fatalf("%d reads are under way", n)
+		}
+		if took := r.renew(1); took != commitTime {
+			t.Errorf("a renewal after the loss took %v", took)
+		}
+	})
+}
