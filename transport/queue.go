@@ -85,7 +85,11 @@ func (q *queue) put(m *raft.Message) bool {
 			data += raft.EncodedSize(&entries[k])
 		}
 	}
-	b := append(withRoom(q.buf, data), 0, 0, 0, 0)
+	b := withRoom(q.buf, data)
+	if len(b)+data > cap(b) && len(b) > retainMax { // append would add only a quarter, and so copy a burst again and again
+		b = append(make([]byte, 0, min(2*len(b), q.bytesMax)+2*data), b...)
+	}
+	b = append(b, 0, 0, 0, 0)
 	b = raft.AppendMessage(b, m)
 	size := len(b) - start - messageHeader
 	if messageHeader+size > q.frameMax {
