@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"veche/internal/dev/testenv"
 )
@@ -29,6 +30,26 @@ func TestHost_PreparesSegmentsDuringASnapshot(t *testing.T) {
 		}
 		if waits, saving := h.cfg.Log.Stats().Waited-before.Waited, h.stall.writes.Load() != 0; waits != 0 || !saving {
 			t.Errorf("%d writes have waited; a snapshot is being saved: %v", waits, saving)
+		}
+	})
+}
+
+// Goal: the preparer's pauses are short, and it makes none on a slow disk or once the Host stops.
+func TestHost_PreparerRestsBriefly(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		v := newTown(t, 1, nil)
+		v.startAll()
+		h := v.leader(timeLimit(t)).h
+		rest := h.restsOfPreparer()
+		for _, c := range [][2]time.Duration{{time.Millisecond, 4 * time.Millisecond}, {preparePartMax, preparePauseMax}, {time.Second, 0}} {
+			time.Sleep(c[0])
+			if began := time.Now(); rest() != (c[1] > 0) || time.Since(began) != c[1] {
+				t.Errorf("after a part of %v it paused for %v", c[0], time.Since(began))
+			}
+		}
+		testenv.Check(t, h.Stop(t.Context()))
+		if h.restsOfPreparer()() {
+			t.Error("it rests although the Host has stopped")
 		}
 	})
 }

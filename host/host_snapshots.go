@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"time"
 
 	"veche/internal/consensus/replica"
 	"veche/raft"
@@ -49,13 +50,13 @@ func (h *Host) runSaver() {
 
 // runPreparer prepares the log's next segment before it is needed, also while a large snapshot is saved.
 func (h *Host) runPreparer(ended <-chan struct{}) {
-	for next := h.prepare(); ; {
+	for next := h.prepare(nil); ; {
 		select {
 		case <-ended:
 			return
 		case <-h.mayPrepare: // signaled after every write until the segment is prepared
 			if h.now() >= next {
-				next = h.prepare()
+				next = h.prepare(h.restsOfPreparer())
 			}
 		}
 	}
@@ -64,12 +65,27 @@ func (h *Host) runPreparer(ended <-chan struct{}) {
 // prepare prepares the log's next segment, and returns the earliest time for the next call.
 // An error is not fatal: the writer then allocates the segment itself, or finds that the
 // disk is full.
-func (h *Host) prepare() (next raft.Time) {
-	if err := h.cfg.Log.Prepare(); err != nil {
+func (h *Host) prepare(rest func() bool) (next raft.Time) {
+	if err := h.cfg.Log.PrepareInParts(rest); err != nil {
 		h.log.Warn("the log's next segment could not be prepared; writes will wait for it", "group", h.group, "err", err)
 		return h.now() + raft.Time(prepareRest)
 	}
 	return 0
+}
+
+// restsOfPreparer returns a function that leaves the disk to the log for a multiple of the time since its last call.
+// A disk whose syncs are slow anyway gets no further ones.
+func (h *Host) restsOfPreparer() func() bool {
+	began := time.Now()
+	return func() bool {
+		took := time.Since(began)
+		if took > preparePartMax || h.stopping() {
+			return false
+		}
+		time.Sleep(min(preparePauses*took, preparePauseMax))
+		began = time.Now()
+		return true
+	}
 }
 
 // A shrinker is a state machine with a replica.GroupConfig.Shrinks.
@@ -113,7 +129,7 @@ func (h *Host) saveSnapshot(c *replica.Capture) {
 		h.log.Error("the snapshot could not be saved; the log grows until a snapshot is saved", "group", h.group, "index", index, "err", err)
 		index = 0
 		h.cfg.Log.SaveSpace()
-		h.prepare()
+		h.prepare(nil)
 	}
 	h.deliver(func(in *replica.Inbox) { in.Snapshotted(c.Group, index, file.size) })
 }

@@ -30,6 +30,9 @@ const (
 	// fillBytes is how many zeros are written at once when a segment is filled: one page. Linux
 	// caches a larger write as a whole, and then counts all of it as written at each sync of a part.
 	fillBytes = 4 << 10
+	// burstBytes is how much of a new segment or snapshot is synced at once, and so may delay a sync of the log.
+	// A disk of 125 MB/s takes 8 ms for that.
+	burstBytes = 1 << 20
 	// discardBytes aligns what is discarded, so that no page or block with a frame is touched.
 	discardBytes = 64 << 10
 	// readBytes is the size of the window through which recovery reads a segment.
@@ -54,7 +57,7 @@ const (
 	snapshotHeadMax = 256 << 10
 	// snapshotDataMax keeps every position in 63 bits.
 	snapshotDataMax = 1 << 60
-	// snapshotSyncBytes is how much of a snapshot is written between two syncs, so that no
-	// sync of the log ever waits for a whole snapshot.
+	// snapshotSyncBytes is how much of a received snapshot is written between two syncs. A later process relies on it
+	// when it resumes the transfer, so it must not shrink.
 	snapshotSyncBytes = 4 << 20
 )

@@ -125,6 +125,7 @@ type Log struct {
 	format    uint32 // as in identity
 	ready     File   // the prepared segment, or nil
 	readySize int64  // its size
+	awaited   bool   // the writer waits for prepareMu
 	next      uint64 // the number of the segment to be prepared
 	released  []uint64
 	durable   extent

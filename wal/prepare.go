@@ -10,7 +10,12 @@ import "veche/raft"
 //
 // After an error other than ErrDead, such as for a full disk, the log is as it was, and
 // Prepare may be called again.
-func (l *Log) Prepare() error {
+func (l *Log) Prepare() error { return l.PrepareInParts(nil) }
+
+// PrepareInParts is like Prepare, but writes and syncs a new segment in small parts, so that the writer's
+// syncs do not queue behind all of it. It calls rest before a part, which may pause briefly. If rest is nil or
+// returns false, or if the writer waits for the segment, all that remains is one part.
+func (l *Log) PrepareInParts(rest func() bool) error {
 	l.prepareMu.Lock()
 	defer l.prepareMu.Unlock()
 	if err := l.alive(); err != nil {
@@ -26,7 +31,7 @@ func (l *Log) Prepare() error {
 	ready, size := l.ready != nil, l.size
 	l.mu.Unlock()
 	if !ready { // only the writer replaces a prepared segment, since it may be about to take it
-		if err := l.makeReady(size); err != nil {
+		if err := l.makeReady(size, func() bool { return rest != nil && !l.isAwaited() && rest() }); err != nil {
 			return err
 		}
 	}
@@ -52,9 +57,28 @@ func (l *Log) ensure(size int64) error {
 	if enough {
 		return nil
 	}
-	l.prepareMu.Lock()
+	l.lockAsWriter()
 	defer l.prepareMu.Unlock()
-	return l.makeReady(size)
+	return l.makeReady(size, nil)
+}
+
+// lockAsWriter locks prepareMu, and hurries a PrepareInParts that holds it.
+func (l *Log) lockAsWriter() {
+	l.setAwaited(true)
+	l.prepareMu.Lock()
+	l.setAwaited(false)
+}
+
+func (l *Log) setAwaited(awaited bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.awaited = awaited
+}
+
+func (l *Log) isAwaited() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.awaited
 }
 
 // take returns the prepared segment to the writer.
@@ -69,7 +93,7 @@ func (l *Log) take() (File, int64) {
 
 // makeReady prepares the next segment: from a released one if there is one of about the
 // right size, else from zeros. The caller holds prepareMu.
-func (l *Log) makeReady(size int64) error {
+func (l *Log) makeReady(size int64, rest func() bool) error {
 	l.mu.Lock()
 	f, have, number := l.ready, l.readySize, l.next
 	l.mu.Unlock()
@@ -84,7 +108,7 @@ func (l *Log) makeReady(size int64) error {
 		}
 	}
 	if f == nil || have < size { // also if the prepared one is too small
-		made, err := makeSegment(l.fs, l.dir, number, size)
+		made, err := makeSegment(l.fs, l.dir, number, size, rest)
 		if err != nil {
 			return err
 		}

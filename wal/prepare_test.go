@@ -2,6 +2,7 @@ package wal
 
 import (
 	"errors"
+	"runtime"
 	"testing"
 
 	"veche/raft"
@@ -80,4 +81,29 @@ func TestPrepare_KeepsWhatTheLogUsesAgain(t *testing.T) {
 		t.Errorf("there were %d files, and are %d once space is short", before, n)
 	}
 	ok(t, l.Close())
+}
+
+// Goal: a segment is written in parts only while the caller wants that, and no writer waits for it.
+func TestPrepareInParts_EndsItsRestsWhenHurried(t *testing.T) {
+	const parts = 5
+	for by, want := range map[string]int{"none": parts - 1, "caller": 2, "writer": 2} {
+		l, rests, done := mustOpen(t, NewMemFS(), 2048), 0, make(chan error, 1)
+		l.SetSegmentBytes(parts * burstBytes)
+		ok(t, l.PrepareInParts(func() bool {
+			if rests++; rests == 2 && by == "writer" {
+				go func() { done <- l.ensure(2048) }()
+				for !l.isAwaited() {
+					runtime.Gosched()
+				}
+			}
+			return rests < 2 || by != "caller"
+		}))
+		if by == "writer" {
+			ok(t, <-done)
+		}
+		if size, err := l.ready.Size(); err != nil || size != parts*burstBytes || rests != want {
+			t.Errorf("hurried by %s: %d rests for %d bytes: %v", by, rests, size, err)
+		}
+		ok(t, l.Close())
+	}
 }

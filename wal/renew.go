@@ -26,7 +26,7 @@ func (l *Log) Renew(entries map[raft.GroupID][]raft.Entry) error {
 		}
 		groups = append(groups, &whole)
 	}
-	l.prepareMu.Lock()
+	l.lockAsWriter()
 	defer l.prepareMu.Unlock()
 	tmp := l.dir + "/" + renewalName
 	end, err := l.stageSegment(tmp, l.number+1, l.boot, groups)

@@ -142,8 +142,8 @@ func fill(f File, from, to int64) error {
 	return nil
 }
 
-// makeSegment creates the file of a segment, full of zeros and durable.
-func makeSegment(fs FS, dir string, number uint64, size int64) (File, error) {
+// makeSegment creates the file of a segment, full of zeros and durable. rest may be nil; see PrepareInParts.
+func makeSegment(fs FS, dir string, number uint64, size int64, rest func() bool) (File, error) {
 	name := dir + "/" + segmentName(number)
 	tmp := name + tmpSuffix
 	if err := fs.Remove(tmp); err != nil && !missing(err) {
@@ -153,8 +153,13 @@ func makeSegment(fs FS, dir string, number uint64, size int64) (File, error) {
 	if err != nil {
 		return nil, wrap("create segment "+tmp, err)
 	}
-	if err = fill(f, 0, size); err == nil {
-		err = f.Sync()
+	for from, to := int64(0), int64(0); from < size && err == nil; from = to {
+		if to = size; rest != nil && size-from > burstBytes && rest() {
+			to = from + burstBytes
+		}
+		if err = fill(f, from, to); err == nil {
+			err = f.Sync()
+		}
 	}
 	if err == nil {
 		err = fs.Rename(tmp, name)
