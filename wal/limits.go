@@ -33,6 +33,8 @@ const (
 	// burstBytes is how much of a new segment or snapshot is synced at once, and so may delay a sync of the log.
 	// A disk of 125 MB/s takes 8 ms for that.
 	burstBytes = 1 << 20
+	// quickSyncNanos is the longest sync with which a snapshot is saved in such parts. That allows 100 MiB a second.
+	quickSyncNanos = 10_000_000
 	// discardBytes aligns what is discarded, so that no page or block with a frame is touched.
 	discardBytes = 64 << 10
 	// readBytes is the size of the window through which recovery reads a segment.
@@ -57,7 +59,7 @@ const (
 	snapshotHeadMax = 256 << 10
 	// snapshotDataMax keeps every position in 63 bits.
 	snapshotDataMax = 1 << 60
-	// snapshotSyncBytes is how much of a received snapshot is written between two syncs. A later process relies on it
-	// when it resumes the transfer, so it must not shrink.
+	// snapshotSyncBytes is the most of a snapshot that is written between two syncs. A later process relies on it
+	// when it resumes a transfer, so it must not shrink.
 	snapshotSyncBytes = 4 << 20
 )

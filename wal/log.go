@@ -309,6 +309,13 @@ func (l *Log) syncSegment() error {
 	return err
 }
 
+// syncsQuickly reports whether syncs are measured, and have taken at most quickSyncNanos on average.
+func (l *Log) syncsQuickly() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.clock != nil && l.stats.SyncNanos <= l.stats.Syncs*quickSyncNanos
+}
+
 // Stats returns what the log has done since Open.
 func (l *Log) Stats() Stats {
 	l.mu.Lock()

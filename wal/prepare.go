@@ -31,7 +31,7 @@ func (l *Log) PrepareInParts(rest func() bool) error {
 	ready, size := l.ready != nil, l.size
 	l.mu.Unlock()
 	if !ready { // only the writer replaces a prepared segment, since it may be about to take it
-		if err := l.makeReady(size, func() bool { return rest != nil && !l.isAwaited() && rest() }); err != nil {
+		if err := l.makeReady(size, func() bool { return rest != nil && !l.isAwaited() && rest() && !l.isAwaited() }); err != nil {
 			return err
 		}
 	}

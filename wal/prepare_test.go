@@ -107,3 +107,29 @@ func TestPrepareInParts_EndsItsRestsWhenHurried(t *testing.T) {
 		ok(t, l.Close())
 	}
 }
+
+// Goal: a snapshot reaches the disk in small bursts, unless the further syncs would make it slow.
+func TestSnapshot_BurstsFollowTheDisk(t *testing.T) {
+	for took, want := range map[int64]int{quickSyncNanos / 10: 8, quickSyncNanos * 5: 2} {
+		fs, opt, now, syncs := NewMemFS(), options(2048), int64(0), 0
+		opt.Clock = func() int64 { return now }
+		fs.Fail = func(op Op, _ string, _ int64) error {
+			if op == OpSync {
+				now, syncs = now+took, syncs+1
+			}
+			return nil
+		}
+		l, err := Open(fs, "data", me, opt)
+		ok(t, err)
+		ok(t, l.Append([]Record{{1, raft.Write{Entries: entries(1, 1, 100)}}}))
+		ok(t, l.Sync())
+		w, err := l.CreateSnapshot(1, raft.Base{Index: 1, Term: 1})
+		ok(t, err)
+		syncs = 0
+		if _, err := w.Write(make([]byte, 8<<20)); err != nil || syncs != want {
+			t.Errorf("8 MiB took %d syncs of %d ns: %v", syncs, took, err)
+		}
+		ok(t, w.Commit())
+		ok(t, l.Close())
+	}
+}
