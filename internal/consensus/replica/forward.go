@@ -135,7 +135,7 @@ func (g *Group) refusedBatch(p *raft.ProposeReply, now raft.Time, out *Effects) 
 		return
 	}
 	again := p.Reason == raft.ReasonGap
-	if again && p.Batch == g.doubt.asked {
+	if again && g.doubt.asked != 0 && !before(p.Batch, g.doubt.asked) {
 		g.sendAllSoon(now)
 	}
 	if p.Reason == raft.ReasonLogFull && !g.split {

@@ -30,10 +30,17 @@ func TestGroup_LargeCommandIsForwardedPatiently(t *testing.T) {
 
 // Goal: a loss costs a large command about as long as a small one. If no refusal arrives, it is still sent again.
 func TestGroup_LostLargeCommandIsForwardedSoon(t *testing.T) {
+	refusalTime := raft.Millisecond
 	took := func(bytes, lost int, refusals bool) raft.Duration {
 		w := newWorld(t, 3, nil)
 		f := w.follower()
 		began, sent := w.now, 0
+		w.delay = func(m *raft.Message) raft.Duration {
+			if m.Kind == raft.KindProposeReply {
+				return refusalTime
+			}
+			return raft.Millisecond
+		}
 		w.drop = func(m *raft.Message) bool {
 			if m.Kind == raft.KindPropose {
 				sent++
@@ -52,4 +59,8 @@ func TestGroup_LostLargeCommandIsForwardedSoon(t *testing.T) {
 		}
 	}
 	took(256<<10, 1, false)
+	refusalTime = raft.Second // further empty batches leave meanwhile
+	if late := took(1<<20, 1, true); late < refusalTime || late > 2*refusalTime {
+		t.Errorf("with slow refusals it took %v", late)
+	}
 }
