@@ -86,8 +86,9 @@ func (q *queue) put(m *raft.Message) bool {
 		}
 	}
 	b := withRoom(q.buf, data)
-	if len(b)+data > cap(b) && len(b) > retainMax { // append would add only a quarter, and so copy a burst again and again
-		b = append(make([]byte, 0, min(2*len(b), q.bytesMax)+2*data), b...)
+	if size := len(b) + data; size > cap(b) && len(b) > retainMax && size < q.bytesMax {
+		// append would add only a quarter, and so copy a burst again and again.
+		b = append(make([]byte, 0, min(len(b)+size, q.bytesMax)), b...)
 	}
 	b = append(b, 0, 0, 0, 0)
 	b = raft.AppendMessage(b, m)
