@@ -18,6 +18,10 @@ type forwardedRead struct {
 	tag      uint64
 	id       uint64
 	deadline Time
+
+	note     string
+	asked    Time // at first
+	repeatAt Time // see repeatNotes
 }
 
 // read handles a read of this server's clients. If lease is true, the leader's lease is
@@ -35,9 +39,20 @@ func (c *Core) read(tag uint64, lease bool, note string) {
 		// The number is random, so that a reply to an earlier process is not mistaken
 		// for one to this process.
 		id := c.rng.next()
-		c.forwarded = append(c.forwarded, forwardedRead{tag: tag, id: id,
+		c.forwarded = append(c.forwarded, forwardedRead{tag: tag, id: id, note: note, asked: c.now, repeatAt: c.now + Time(2*c.cfg.Heartbeat),
 			deadline: c.now + Time(c.AnswerTimeout())})
 		c.askLeader(ReadIndex{ID: id, Note: note})
+	}
+}
+
+// repeatNotes asks the leader again for the reads with notes that are overdue, at doubling intervals. A note may renew
+// a lease that would not outlast the read's deadline. It is called for a heartbeat, so a silent leader gets no copies.
+func (c *Core) repeatNotes() {
+	for k := range c.forwarded {
+		if f := &c.forwarded[k]; f.note != "" && c.now >= f.repeatAt {
+			f.repeatAt = c.now + (c.now - f.asked)
+			c.askLeader(ReadIndex{ID: f.id, Note: f.note})
+		}
 	}
 }
 
@@ -56,6 +71,9 @@ func (c *Core) onReadIndex(m *Message) {
 	asked := 0
 	for k := range c.lead.reads {
 		if c.lead.reads[k].from == m.From {
+			if c.lead.reads[k].id == m.ReadIndex.ID && m.ReadIndex.Note != "" {
+				return // a copy from repeatNotes, whose refusal would fail the original
+			}
 			asked++
 		}
 	}

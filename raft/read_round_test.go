@@ -146,3 +146,43 @@ func TestSoleCommit_NeedsTheOnlyVoter(t *testing.T) {
 	c.until("the promotion is appended", 1000, func() bool { return l.core.config().votes(other.id) })
 	expect("with a second voter in the log", 0)
 }
+
+// Goal: a lost message delays a read with a note by a few heartbeats, not until its deadline.
+func TestRead_LostNoteIsRepeated(t *testing.T) {
+	for _, kind := range []MessageKind{KindReadIndex, KindReadIndexReply} {
+		c := newCluster(t, 3).startAll()
+		f, sent := c.node(c.settle().id%3+1), 0
+		c.drop = func(m *Message) bool {
+			if m.Kind == kind {
+				sent++
+			}
+			return m.Kind == kind && sent == 1
+		}
+		began := c.now
+		c.step(f, Input{Kind: InputRead, Tag: 1, Note: "lease"})
+		c.until("an outcome", 1000, func() bool { _, ok := f.outcome(1); return ok })
+		if o, _ := f.outcome(1); o.Kind != ReadReady || sent != 2 || Duration(c.now-began) > 4*DefaultHeartbeat {
+			t.Errorf("%v was sent %d times in %v: %+v", kind, sent, Duration(c.now-began), o)
+		}
+	}
+}
+
+// Goal: the copy of a note takes no further place at a leader that waits for a majority.
+func TestRead_RepeatedNoteWaitsOnce(t *testing.T) {
+	c := newCluster(t, 5).startAll()
+	l := c.settle()
+	c.pass(1000)
+	f := c.node(l.id%5 + 1)
+	c.step(f, Input{Kind: InputRead, Tag: 1, Note: "lease"})
+	f.core.forwarded[0].repeatAt = c.now
+	asked := 0
+	c.drop = func(m *Message) bool {
+		if m.Kind == KindReadIndex {
+			asked++
+		}
+		return m.Kind == KindHeartbeatReply
+	}
+	if c.pass(70); asked < 2 || len(l.core.lead.reads) != 1 {
+		t.Errorf("%d requests, and %d waiting reads", asked, len(l.core.lead.reads))
+	}
+}

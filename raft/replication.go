@@ -540,6 +540,7 @@ func (c *Core) onHeartbeat(m *Message) {
 		return // it was sent for the commit index; see commit_news.go
 	}
 	c.answered = round
+	c.repeatNotes()
 	// The reply does not wait for entries to be durable: a slow disk must not look like
 	// a failed server.
 	c.holdForTerm(Message{Kind: KindHeartbeatReply, To: m.From, HeartbeatReply: HeartbeatReply{
