@@ -43,8 +43,14 @@ func TestMatrix(t *testing.T) {
 	pattern, err := regexp.Compile(*selected)
 	testenv.Check(t, err)
 	chosen := slices.DeleteFunc(cells(), func(c cell) bool { return !pattern.MatchString(c.name()) })
-	if len(chosen) == 0 || *turns < 1 || *worst < 0 || *size < group {
-		t.Fatalf("-cells must match a cell, -turns must be at least 1, -worst at least 0, and -keys at least %d", group)
+	if len(chosen) == 0 {
+		for _, c := range cells() {
+			fmt.Println(c.name())
+		}
+		t.Fatalf("-cells %q matches none of the cells above", *selected)
+	}
+	if *turns < 1 || *worst < 0 || *size < group {
+		t.Fatalf("-turns must be at least 1, -worst at least 0, and -keys at least %d", group)
 	}
 	prepareNetwork(t)
 	var rows []row

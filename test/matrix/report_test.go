@@ -34,7 +34,7 @@ func number(x float64) string {
 // table returns Markdown. Each of Veche's figures is followed by the peer's, and is bold if it is worse.
 func table(rows []row) string {
 	var b strings.Builder
-	b.WriteString("| Peer | Load | Clients | Members | Rate, 1/s | CPU, µs | Arrivals, 1/s | Floor, ms | Median, ms | p99, ms |\n|---|---|---|---|--:|--:|--:|--:|--:|--:|\n")
+	b.WriteString("| Peer | Load | Clients | Distance | Rate, 1/s | CPU, µs | Arrivals, 1/s | Floor, ms | Median, ms | p99, ms |\n|---|---|---|---|--:|--:|--:|--:|--:|--:|\n")
 	for _, r := range rows {
 		pair := func(k int, ours, theirs float64) string {
 			if r.leads()[k] < 1 && number(ours) != number(theirs) {
@@ -51,7 +51,7 @@ func table(rows []row) string {
 
 // draw returns an SVG with a bar for each lead, on a logarithmic scale.
 func draw(rows []row) string {
-	const labels, panel, top, step, doubling = 490, 130, 60, 20, 22
+	const labels, panel, top, step, doubling = 490, 130, 60, 20, 20
 	width, height := labels+4*panel, top+step*len(rows)+10
 	var b strings.Builder
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="Arial, Helvetica, sans-serif" font-size="12">`+"\n", width, height)
@@ -61,9 +61,10 @@ func draw(rows []row) string {
 	text := func(x, y int, style, words string) {
 		fmt.Fprintf(&b, `<text x="%d" y="%d" %s>%s</text>`+"\n", x, y, style, html.EscapeString(words))
 	}
-	axis := func(k int) int { return labels + k*panel + 2*doubling }
+	axis := func(k int) int { return labels + k*panel + 3*doubling }
 	box(0, 0, width, height, "white")
 	text(8, 22, `font-size="16" font-weight="bold"`, "How many times better Veche is than its peer")
+	text(8, 42, "", "The scale is logarithmic, and bars end at a factor of 8 each way.")
 	for i, r := range rows {
 		y := top + i*step
 		if i%2 == 0 {
@@ -71,8 +72,8 @@ func draw(rows []row) string {
 		}
 		text(8, y+14, "", r.name())
 		for k, lead := range r.leads() {
-			bar := int(doubling * min(max(math.Log2(lead), -2), 3.5))
-			if lead >= 1 {
+			bar := int(doubling * min(max(math.Log2(lead), -3), 3))
+			if lead >= 0.995 { // it is printed as 1.00
 				box(axis(k), y+4, bar, step-8, "#2166ac")
 				text(axis(k)-4, y+14, `text-anchor="end"`, fmt.Sprintf("%.2f", lead))
 			} else {
