@@ -234,3 +234,19 @@ func TestHalfAlive_UserSavesTheLastCopy(t *testing.T) {
 		}
 	})
 }
+
+// Goal: a transfer succeeds if the leader gives way by itself while the disks are tested.
+func TestHalfAlive_TransferMeetsALeaderThatGivesWay(t *testing.T) {
+	t.Parallel()
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		leader, other := c.Leader(), c.Follower()
+		c.Pass(5 * time.Second)
+		leader.HangDisk()
+		defer leader.HealDisk()
+		other.Put("k", "v", 0)
+		if code, text := runAt(c, other, "transfer"); code != 0 || !strings.Contains(text, leader.Name+" handed over to ") {
+			c.Errorf("it ends with %d: %s", code, text)
+		}
+		leader.MustLog("the leader's disk confirms nothing")
+	})
+}

@@ -265,7 +265,13 @@ func (s *Service) transferAsLeader(ctx context.Context, q *api.TransferRequest) 
 			if errors.Is(err, host.ErrStopped) { // the target may have been told to take over
 				return nil, ErrConnectionLost
 			}
-			return nil, RefusedError(err.Error())
+			// Leadership may have moved by itself while the disks were tested.
+			switch st = s.State(); {
+			case st.KnownLeader() == 0 && st.Role != raft.Leader:
+				return nil, errNotLeader
+			case st.Role == raft.Leader, to != 0 && st.KnownLeader() != to:
+				return nil, RefusedError(err.Error())
+			}
 		}
 	}
 	st = s.State()
