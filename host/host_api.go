@@ -116,7 +116,7 @@ func (h *Host) Read(ctx context.Context, fn func(StateMachine)) error {
 	}
 }
 
-// A Hearer is a StateMachine that receives the notes of ReadNoted while its member leads.
+// A Hearer is a StateMachine that receives the notes of ReadNoted while its member leads. It may receive one more than once.
 type Hearer interface {
 	// Hear gets the notes of one or more reads, joined, and returns the answer for all of them. It must be
 	// quick, and must not use the replicated state: it is called beside the other methods.

@@ -119,7 +119,7 @@ type Config struct {
 
 	// Hear receives the note of a read on the leader, before the index of that read is chosen. The reader
 	// gets its answer with the index. Both have at most NoteMax bytes. It must be quick. If it is nil,
-	// notes are ignored. Only programs of LevelRoom can read a note.
+	// notes are ignored. Only programs of LevelRoom can read a note. It may receive a note more than once.
 	Hear func(note string) (answer string)
 
 	// Hold is the index of an entry that has crashed this server each time it was

@@ -32,6 +32,8 @@ const (
 	// readRoundsMax limits the read rounds in flight. Further reads wait for the next
 	// round, which serves any number of them.
 	readRoundsMax = 48
+	// notedRounds more are only for reads with notes, so that lost plain reads delay no renewal of a lease.
+	notedRounds = 8
 
 	// ApplyAhead limits the batches that the Applier has: the one it applies, and enough
 	// others that it never waits. The rest stays in the group, as slices of the log, which

@@ -16,6 +16,7 @@ import (
 type reads struct {
 	next   []*Request
 	nextAt raft.Time // the earliest time for the next round, after a failure
+	noted  bool      // a read with a note has come since the latest round, or has not fitted into it
 	rounds []readRound
 	ready  []readyReads
 	count  int    // pending reads
@@ -43,7 +44,7 @@ func (q *reads) ask(led bool, now raft.Time, timeout raft.Duration) (_ raft.Inpu
 	for len(q.rounds) > 0 && now >= q.rounds[0].until {
 		q.again(0)
 	}
-	if !led || len(q.next) == 0 || len(q.rounds) >= readRoundsMax || now < q.nextAt {
+	if !led || !q.mayAsk() || now < q.nextAt {
 		return raft.Input{}, false
 	}
 	q.tag++
@@ -59,14 +60,19 @@ func (q *reads) ask(led bool, now raft.Time, timeout raft.Duration) (_ raft.Inpu
 		lease, taken = lease && !r.Round, append(taken, r)
 	}
 	q.rounds = append(q.rounds, readRound{tag: q.tag, until: now + raft.Time(timeout), requests: taken})
-	q.next = rest
+	q.next, q.noted = rest, len(rest) > 0
 	return raft.Input{Kind: raft.InputRead, Tag: q.tag, Lease: lease, Note: note.String()}, true
+}
+
+// mayAsk reports whether reads wait, and there is room for their round.
+func (q *reads) mayAsk() bool {
+	return len(q.next) > 0 && (len(q.rounds) < readRoundsMax || q.noted && len(q.rounds) < readRoundsMax+notedRounds)
 }
 
 // wake returns when ask has something to do.
 func (q *reads) wake(led bool) raft.Time {
 	w := raft.Never
-	if led && len(q.next) > 0 && len(q.rounds) < readRoundsMax {
+	if led && q.mayAsk() {
 		w = q.nextAt
 	}
 	if len(q.rounds) > 0 {
@@ -207,5 +213,6 @@ func (g *Group) acceptRead(r *Request, out *Effects) {
 	}
 	*r = Request{Waiter: r.Waiter, Round: r.Round, Note: r.Note, state: requestAccepted}
 	g.reads.count++
+	g.reads.noted = g.reads.noted || r.Note != ""
 	g.reads.next = append(g.reads.next, r)
 }

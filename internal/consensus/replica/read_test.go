@@ -109,3 +109,21 @@ func (w *world) readNoted(n *node, note string) *answer {
 	n.wake = w.now
 	return a
 }
+
+// Goal: a read with a note does not wait for the timeout of plain reads that were lost.
+func TestRead_NotePassesLostRounds(t *testing.T) {
+	w := newWorld(t, 3, nil)
+	f := w.follower()
+	w.drop = func(m *raft.Message) bool { return m.Kind == raft.KindReadIndex && m.ReadIndex.Note == "" }
+	for range 2 * readRoundsMax {
+		w.read(f)
+		w.turn(f)
+	}
+	lost, began, a := len(f.group.reads.rounds), w.now, &answer{Request: Request{Note: "lease"}}
+	a.Waiter = a
+	f.loop.Read(1, &a.Request)
+	f.wake = w.now
+	if r := w.end(a); r.Err != nil || lost != readRoundsMax || raft.Duration(w.now-began) > raft.DefaultHeartbeat {
+		t.Errorf("behind %d lost rounds it took %v: %v", lost, w.now-began, r.Err)
+	}
+}
