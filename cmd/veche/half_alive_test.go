@@ -250,3 +250,16 @@ func TestHalfAlive_TransferMeetsALeaderThatGivesWay(t *testing.T) {
 		leader.MustLog("the leader's disk confirms nothing")
 	})
 }
+
+// Goal: a transfer says that leadership has stayed only if it was refused.
+func TestHalfAlive_TransferWithoutAnAnswerIsUncertain(t *testing.T) {
+	t.Parallel()
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		at, other := "--endpoints="+c.Leader().ClientAddr(), c.Follower()
+		c.Pass(5 * time.Second)
+		other.HangDisk()
+		defer other.HealDisk()
+		says(c, 1, "may or may not have moved", "transfer", at, "--to", other.Name, "--timeout=1s")
+		says(c, 1, "did not move", "transfer", at, "--to", other.Name)
+	})
+}

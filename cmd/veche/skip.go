@@ -63,7 +63,7 @@ func (m *memberCall) skip(ctx context.Context, entry uint64) error {
 		ctx, cancel := context.WithTimeout(ctx, m.timeout)
 		defer cancel()
 		if _, err := server.Transfer(ctx, m.answered, &server.TransferRequest{To: waits[0].ID}); err != nil {
-			return cli.Failf("nothing was skipped: a server that waits before the entry has to lead, and leadership did not move: %s", view.ChangeText(err))
+			return cli.Failf("nothing was skipped: a server that waits before the entry has to lead, and %s", transferFailure(err))
 		}
 	}
 	if _, err := m.change(ctx, server.MemberChange{Kind: "skip", Entry: entry}); err != nil {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
@@ -40,7 +42,7 @@ func transferCommand() *cobra.Command {
 			moved, err := server.Transfer(ctx, m.answered, &q)
 			switch {
 			case err != nil:
-				return cli.Failf("leadership did not move: %s", view.ChangeText(err))
+				return cli.Failf("%s", transferFailure(err))
 			case moved.From.ID == moved.To.ID:
 				fmt.Fprintf(m.out, "%s leads already\n", view.NameOrID(moved.To.Name, moved.To.ID))
 			default:
@@ -52,4 +54,14 @@ func transferCommand() *cobra.Command {
 	m.flags(cmd)
 	cmd.Flags().StringVar(&to, "to", "", "the new leader, by name, id or address (default: the voter with the longest log)")
 	return cmd
+}
+
+// transferFailure describes the error of a transfer. Only a refusal shows that nothing has happened.
+func transferFailure(err error) string {
+	switch status.Code(err) {
+	case codes.Unknown, codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:
+		return "leadership may or may not have moved: " + view.ChangeText(err) + "; veche status shows who leads"
+	default:
+		return "leadership did not move: " + view.ChangeText(err)
+	}
 }

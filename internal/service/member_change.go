@@ -266,10 +266,12 @@ func (s *Service) transferAsLeader(ctx context.Context, q *api.TransferRequest) 
 				return nil, ErrConnectionLost
 			}
 			// Leadership may have moved by itself while the disks were tested.
-			switch st = s.State(); {
-			case st.KnownLeader() == 0 && st.Role != raft.Leader:
-				return nil, errNotLeader
-			case st.Role == raft.Leader, to != 0 && st.KnownLeader() != to:
+			for st = s.State(); st.KnownLeader() == 0 && st.Role != raft.Leader; st = s.State() {
+				if pauseFor(ctx, changeRetryPause); ctx.Err() != nil {
+					return nil, ErrTimeout
+				}
+			}
+			if st.Role == raft.Leader || to != 0 && st.KnownLeader() != to {
 				return nil, RefusedError(err.Error())
 			}
 		}
