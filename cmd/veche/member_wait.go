@@ -62,7 +62,7 @@ func (m *memberCall) progressOf(ctx context.Context, x *api.MemberReport, line *
 	}
 	now, err := findMember(r, x.ID.String())
 	if err != nil {
-		return c, errors.New("somebody has removed it again")
+		return c, errors.New("the member that answers does not list it yet, or it was removed again")
 	}
 	c.started = now.Started
 	line.name = view.NameOrID(now.Name, now.ID)
