@@ -24,9 +24,9 @@ import (
 var smallLog = []string{"--snapshot-bytes", "1MiB", "--max-log-bytes", "2MiB"}
 
 const (
-	loadValue  = 64 << 10 // of the writes that make the log grow
-	loadKeys   = 256      // and so the store has 16 MiB
-	commandMax = 30 * time.Second
+	loadValue  = 64 << 10        // of the writes that make the log grow
+	loadKeys   = 256             // and so the store has 16 MiB
+	commandMax = 2 * time.Minute // it only ends a hang; a replacement may need several snapshots
 )
 
 // veche runs the program on the clients' machine, and gives the exit code and
