@@ -67,6 +67,9 @@ func (r Rights) SeeUser(name string) error {
 	if r.user != nil && r.user.Name == name {
 		return nil
 	}
+	if name == "" && r.err == ErrUserEmpty { // etcd takes that for the anonymous actor's own name
+		return ErrUserNotFound
+	}
 	return r.Administer()
 }
 

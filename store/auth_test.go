@@ -206,6 +206,10 @@ func TestRights_ToSeeUsersAndRoles(t *testing.T) {
 	if want := []error{nil, ErrPermissionDenied, nil, ErrPermissionDenied}; !reflect.DeepEqual(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
+	anonymous := storeWithUsers(t).Auth().Rights(Actor{})
+	if own, other := anonymous.SeeUser(""), anonymous.SeeUser("ann"); own != ErrUserNotFound || other != ErrUserEmpty {
+		t.Errorf("without a name: %v and %v", own, other)
+	}
 }
 
 // Goal: no change leaves authentication enabled without root.
