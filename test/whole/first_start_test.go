@@ -23,7 +23,7 @@ func TestFirstStart_WarnsOnlyOfMissingFounders(t *testing.T) {
 				all[0].App().Win("job")
 				late.Wait()
 				for line := range strings.Lines(all[0].Log()) {
-					if strings.Contains(line, "level=WARN") && !strings.Contains(line, "the cluster is founded once") {
+					if strings.Contains(line, "level=WARN") && !strings.Contains(line, "the cluster is founded once") && !strings.Contains(line, "ulimit -n") { // that limit is the machine's
 						c.Errorf("a has logged %s", line)
 					}
 				}
