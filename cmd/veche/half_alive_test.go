@@ -235,7 +235,7 @@ func TestHalfAlive_UserSavesTheLastCopy(t *testing.T) {
 	})
 }
 
-// Goal: a transfer succeeds if the leader gives way by itself while the disks are tested.
+// Goal: a transfer succeeds if the leader steps down while the disks are tested.
 func TestHalfAlive_TransferMeetsALeaderThatGivesWay(t *testing.T) {
 	t.Parallel()
 	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
