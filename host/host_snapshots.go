@@ -73,8 +73,8 @@ func (h *Host) prepare(rest func() bool) (next raft.Time) {
 	return 0
 }
 
-// restsOfPreparer returns a function that leaves the disk to the log for a multiple of the time since its last call.
-// A disk whose syncs are slow anyway gets no further ones.
+// restsOfPreparer returns a function that sleeps between the parts of a segment, so that the log can use the disk.
+// The function returns false if the last part was slow, or if the Host is stopping.
 func (h *Host) restsOfPreparer() func() bool {
 	began := time.Now()
 	return func() bool {
