@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/cespare/xxhash/v2"
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"veche/internal/dev/testenv"
@@ -91,14 +92,18 @@ func mustHave(t *testing.T, e *Engine, to int, gone func(n int) bool) {
 }
 
 // awaitRewrites waits until Pebble has no reason to rewrite a blob file, or has failed.
+// It holds the database open, because an Engine closes itself after a failure.
 func awaitRewrites(e *Engine) {
-	for db := e.db.Load(); db != nil && e.sound.Err() == nil; <-time.After(time.Millisecond) {
-		m := db.Metrics()
-		if b := m.BlobFiles; m.Compact.NumInProgress == 0 && float64(b.ValueSize)-float64(b.ReferencedValueSize) <= garbageRatio*float64(b.ValueSize) {
-			db.TestOnlyWaitForCleaning()
-			return
+	_ = e.use(func(db *pebble.DB) error {
+		for ; e.sound.Err() == nil; <-time.After(time.Millisecond) {
+			m := db.Metrics()
+			if b := m.BlobFiles; m.Compact.NumInProgress == 0 && float64(b.ValueSize)-float64(b.ReferencedValueSize) <= garbageRatio*float64(b.ValueSize) {
+				db.TestOnlyWaitForCleaning()
+				break
+			}
 		}
-	}
+		return nil
+	})
 }
 
 // named returns the sorted paths of the files in a directory that contain a text.
