@@ -171,19 +171,17 @@ func simMany(o *simOptions, out, progress io.Writer) error {
 	if err != nil {
 		return err
 	}
-	live := cli.IsTerminal(progress)
+	line := countLine(progress, "seeds")
 	var shown time.Time
 	totals, failure := check.Run(check.Options{First: o.first, Seeds: o.seeds, Nodes: o.nodes, Sizes: o.sizes, Run: o.duration(), Workers: o.workers, Repeat: 50, Without: without,
 		Progress: func(t check.Totals) {
-			if !live || time.Since(shown) < 200*time.Millisecond {
+			if time.Since(shown) < 200*time.Millisecond {
 				return
 			}
 			shown = time.Now()
-			fmt.Fprintf(progress, "\r\033[K%d of %d seeds, %.1f seeds/s, %d faults, %d operations checked", t.Seeds, o.seeds, t.SeedsPerSecond(), t.Struck(), t.Checked)
+			line.show(fmt.Sprintf("%d of %d, %.1f seeds/s, %d faults, %d operations checked", t.Seeds, o.seeds, t.SeedsPerSecond(), t.Struck(), t.Checked))
 		}})
-	if live {
-		fmt.Fprint(progress, "\r\033[K")
-	}
+	line.end()
 	fmt.Fprint(out, simTable(&totals, cli.WantsColour(out)))
 	if failure != nil {
 		return cli.Failf("%s", simFailure(failure, o.keep, progress))

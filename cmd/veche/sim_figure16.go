@@ -79,11 +79,10 @@ func simFigure16(o *figureOptions, out, progress io.Writer) error {
 		}
 	}
 	f := lab.Figure16{Seed: o.seed, Crashes: o.crashes, Workers: o.workers}
-	if cli.IsTerminal(progress) {
-		f.Progress = func(done, of int) { fmt.Fprintf(progress, "\r\033[K%d of %d worlds", done, of) }
-		defer fmt.Fprint(progress, "\r\033[K")
-	}
+	line := countLine(progress, "worlds")
+	f.Progress = func(done, of int) { line.show(fmt.Sprintf("%d of %d", done, of)) }
 	curves, err := f.Run()
+	line.end()
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,11 @@ func stepsOf(cmd *cobra.Command, file string) *stepLine {
 	return newStepLine(&memberCall{progress: cmd.ErrOrStderr(), tty: cli.IsTerminal(cmd.ErrOrStderr())}, file)
 }
 
+// countLine returns a line for texts that begin with "3 of 10". Without a terminal, short work prints nothing.
+func countLine(to io.Writer, things string) *progressLine {
+	return &progressLine{to: &memberCall{progress: to, tty: cli.IsTerminal(to)}, name: things, kind: things + ":", at: time.Now()}
+}
+
 // step shows how much of a step is done: a part of total, or bytes if that is 0. It may be called very often.
 func (s *stepLine) step(name string, done, total int64) {
 	switch {
