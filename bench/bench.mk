@@ -1,7 +1,7 @@
 # The benchmarks; docs/reference/figures.md has their results. The Makefile includes this file.
 
 ##@ Benchmarks
-.PHONY: bench bench-smoke bench-limits bench-matrix bench-kv bench-store bench-large bench-scrub bench-engines bench-elect bench-kubernetes bench-hashicorp bench-zookeeper bench-import
+.PHONY: bench bench-smoke bench-limits bench-matrix bench-kv bench-store bench-large bench-scrub bench-elect bench-kubernetes bench-hashicorp bench-zookeeper bench-import
 # make test-api keeps the sources of releases in a hidden directory while it runs.
 BENCHMARKS = go test -timeout 60m -vet=off -tags system -run '^$$' -bench . $$(grep -rl --exclude-dir='.?*' --exclude-dir=bin --include='*_test.go' '^func Benchmark' . | sed 's,/[^/]*$$,,' | sort -u)
 ## run Go's benchmarks, fail-over and the speed thresholds
@@ -34,9 +34,6 @@ bench-store: $(if $(OTHER),,bin/test/etcd) ; $(VECHE) bench store $(if $(OTHER),
 bench-large: ; $(VECHE) bench large $(ARGS)
 ## measure what the scrub costs
 bench-scrub: bin/test/veche ; VECHE_BENCH=1 $(PREBUILT) $(TEST) -v -run '^$$' -bench 'Scrub/$(ARGS)' -benchtime 1x ./bench
-# Needs 6 GiB of disk.
-## compare engines for the values on disk
-bench-engines: ; VECHE_BENCH=1 $(TEST) -run '^$$' -bench 'Candidates/$(ARGS)' ./internal/state/values/engine
 ## measure a master's takeover beside its peers
 bench-elect: have-erlang bin/test/veche bin/test/etcd bin/test/etcdctl ; @go run ./test/takeover bench $(ARGS)
 # ARGS="-rows 'killed|down' -outage 30s" selects rows, and shortens the outage of the API server.

@@ -2,7 +2,6 @@
 //
 // Pebble's write-ahead log is off, since the Raft log has the same data. Values are separated from their
 // ids, and ids grow, so a value is written once and moves only to free the space around it.
-// compare_test.go measures the alternatives.
 //
 // The first error of a write or of background work closes the Engine. The next Open finds
 // what a crash at that moment would have left.
