@@ -2,6 +2,7 @@ package wal
 
 import (
 	"errors"
+	"math/rand/v2"
 	"runtime"
 	"testing"
 
@@ -132,4 +133,64 @@ func TestSnapshot_BurstsFollowTheDisk(t *testing.T) {
 		ok(t, w.Commit())
 		ok(t, l.Close())
 	}
+}
+
+// Goal: a full disk or a power cut between the parts of a segment loses nothing, and the unfinished file keeps no
+// space. Method: the fault follows the first or the second part, and the writer goes on until then.
+func TestPrepareInParts_OutlastsAFaultBetweenParts(t *testing.T) {
+	fillDisk := func(w *world) { w.fs.SetSpace(w.fs.Used() + burstBytes/2) }
+	cutPower := func(w *world) {
+		w.powerCut()
+		w.fs.Fail = func(Op, string, int64) error { return ErrCrashed } // a dead process removes nothing
+	}
+	for name, c := range map[string]struct {
+		strike func(*world)
+		want   error
+	}{
+		"full disk":                {fillDisk, ErrNoSpace},
+		"power cut":                {cutPower, ErrCrashed},
+		"power cut on a full disk": {func(w *world) { cutPower(w); w.fs.SetSpace(w.fs.Used()) }, ErrCrashed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for parts := int64(1); parts <= 2; parts++ {
+				w := &world{t: t, r: rand.New(rand.NewPCG(uint64(parts), 7)), fs: NewMemFS(), durable: twin{}, size: 64 << 10}
+				w.reopen(true)
+				before := w.fs.Used()
+				if err := w.prepareUntil(parts, c.strike); !errors.Is(err, c.want) {
+					t.Fatalf("after %d parts: %v", parts, err)
+				}
+				if w.fs.Fail = nil; errors.Is(c.want, ErrCrashed) {
+					if left := w.fs.Used() - before; left != parts*burstBytes {
+						t.Fatalf("the power cut has left %d bytes of %d parts", left, parts)
+					}
+					w.reopen(false)
+				}
+				if kept := w.fs.Used() - before; kept > w.size { // Open may begin a segment
+					t.Fatalf("%d bytes of %d parts are kept: %v", kept, parts, files(t, w.fs))
+				}
+				w.append()
+				w.sync()
+				w.fs.SetSpace(0)
+				ok(t, w.log.PrepareInParts(func() bool { return true }))
+				w.powerCut()
+				w.reopen(true)
+			}
+		})
+	}
+}
+
+// prepareUntil prepares a segment of four parts with writes between them, and calls strike after some parts.
+func (w *world) prepareUntil(parts int64, strike func(*world)) error {
+	before := w.fs.Used()
+	w.log.SetSegmentBytes(4 * burstBytes)
+	return w.log.PrepareInParts(func() bool {
+		w.append()
+		w.sync()
+		w.append()
+		if w.fs.Used()-before == parts*burstBytes {
+			ok(w.t, w.fs.SyncDir("data")) // so that the unfinished file outlasts a power cut
+			strike(w)
+		}
+		return true
+	})
 }
