@@ -110,7 +110,7 @@ func (s *site) start(m *member, plain bool) {
 	}
 	sm := machine{Machine: service.NewMachine(), m: m}
 	if !plain {
-		if m.engine, err = Open(testConfig(memberFS{errorfs.Wrap(m.disk, errorfs.InjectorFunc(m.inject)), m})); err != nil {
+		if m.engine, err = Open(testConfig(memberFS{errorfs.Wrap(lockingFS{m.disk, s}, errorfs.InjectorFunc(m.inject)), m})); err != nil {
 			s.fatalf("the values of member %d: %v", m.id, err)
 		}
 		sm.disk = values.New(spilling{m.engine, m}, budget, func(err error) { s.t.Errorf("the values of member %d: %v", m.id, err) })
@@ -230,6 +230,18 @@ func (m *member) inject(op errorfs.Op) error {
 		m.operate()
 	}
 	return nil
+}
+
+// lockingFS allows no cut during MemFS.Lock, which takes a read lock twice and so would deadlock with CrashClone.
+type lockingFS struct {
+	vfs.FS
+	site *site
+}
+
+func (f lockingFS) Lock(name string) (io.Closer, error) {
+	f.site.mu.Lock()
+	defer f.site.mu.Unlock()
+	return f.FS.Lock(name)
 }
 
 // A member is its own host.Network.
