@@ -17,11 +17,14 @@ const (
 	leaderlessMax  = time.Hour              // between two log lines
 )
 
+const unexplainedText = "this server knows no leader, although a majority answers it; compare what each server reports"
+
 // logLeaderless logs while there is no leader: which founders a first start waits for, and later
 // which members do not answer. It repeats that after growing pauses, and logs once when there is a
 // leader again.
 func (h *Host) logLeaderless() {
 	var lasts, due time.Duration // without a leader; when the next line is due
+	var excused time.Duration    // the part of lasts that had a known cause
 	logged := ""
 	var timing timingLog
 	var transfers transferLog
@@ -39,11 +42,16 @@ func (h *Host) logLeaderless() {
 			if logged != "" {
 				h.log.Info("the cluster has a leader", "leader", h.memberName(s.Leader), "without", lasts)
 			}
-			lasts, due, logged = 0, 0, ""
+			lasts, due, excused, logged = 0, 0, 0, ""
 			continue
 		}
 		lasts += leaderPause // not by the clock, since this process may have been suspended
 		text := h.leaderlessText(&s, h.Now()-raft.Time(patience/2))
+		if text != unexplainedText {
+			excused = lasts
+		} else if lasts-excused < patience {
+			continue // a majority that has just come together needs time to elect
+		}
 		if text == "" || lasts < patience || lasts < due && (text == logged || !s.Standing.Blank()) {
 			continue // founders connect one by one, and each is logged at once
 		}
@@ -73,7 +81,7 @@ func (h *Host) leaderlessText(s *Status, then raft.Time) string {
 	}
 	slices.Sort(silent)
 	if s.Config.Majority(func(id raft.NodeID) bool { return answers[id] }) {
-		return "this server knows no leader, although a majority answers it; compare what each server reports"
+		return unexplainedText
 	}
 	return "this server knows no leader and can write and read nothing, since no majority answers it: start " + strings.Join(silent, " and ") + ", or restore the network connection to them"
 }

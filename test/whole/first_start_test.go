@@ -11,8 +11,10 @@ import (
 
 // Goal: voters that start one after the other warn only of the founder that is missing.
 // Method: the last one comes after various delays, so that some first leases are granted too late to be used.
+// With the longest delay, the next warning is due during the first election.
 func TestFirstStart_WarnsOnlyOfMissingFounders(t *testing.T) {
-	for delay := 1500 * time.Millisecond; delay < 4*time.Second; delay += 500 * time.Millisecond {
+	for _, ms := range []int{1500, 2000, 2500, 3000, 3500, 5995} {
+		delay := time.Duration(ms) * time.Millisecond
 		t.Run(delay.String(), func(t *testing.T) {
 			testbed.Virtual(t, 0, func(c *testbed.Cluster) {
 				all := []*testbed.Member{c.Add("a"), c.Add("b"), c.Add("c")}
