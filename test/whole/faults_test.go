@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -30,6 +31,11 @@ var machineFaults = []fault{
 	func(g *group, m *testbed.Member) func() { m.CutTo(g.someBut(m)...); return g.Heal },
 	func(g *group, m *testbed.Member) func() { m.Lose(g.someBut(m)...); return g.Heal },
 	func(g *group, m *testbed.Member) func() { m.LoseLarge(1400, g.someBut(m)...); return g.Heal },
+	func(g *group, m *testbed.Member) func() {
+		odds := pick(g.draws, 4, 16, 64)
+		m.ResetAt(func([]byte) bool { return rand.IntN(odds) == 0 }, g.Others(m)...)
+		return g.Heal
+	},
 	func(g *group, m *testbed.Member) func() {
 		m.Delay(upTo(g.draws, 400*time.Millisecond), g.Others(m)...)
 		return g.Heal

@@ -22,6 +22,7 @@ type conn struct {
 	in              [][]byte // what has arrived
 	unread          int      // its bytes
 	ended           bool     // nothing more arrives
+	aborted         bool     // by Link.Resets
 	readBy, writeBy time.Time
 	closed          bool
 }
@@ -122,6 +123,8 @@ func (c *conn) await(deadline *time.Time, ready func() bool) error {
 			return net.ErrClosed
 		case c.timedOut:
 			return syscall.ETIMEDOUT
+		case c.aborted && !c.owner.paused:
+			return syscall.ECONNRESET
 		case !deadline.IsZero() && time.Until(*deadline) <= 0:
 			return os.ErrDeadlineExceeded
 		case ready():

@@ -32,6 +32,10 @@ type Link struct {
 	Loses    bool          // with Cut: senders try again only after pauses that double, also once it has healed
 	Delay    time.Duration // beyond the usual one
 	BytesMax int           // if not 0, it drops larger writes, as a path with a wrong MTU does
+
+	// Resets, if not nil, sees each write that has crossed the link. If it returns true, the connection is reset
+	// at both ends, as by a firewall, and all unread data are lost. It must not use the network.
+	Resets func(data []byte) bool
 }
 
 // port is the address of a socket.

@@ -94,6 +94,9 @@ func (c *conn) deliver() time.Duration {
 			return left
 		case p.data == nil:
 			to.ended = true
+		case link.Resets != nil && !c.at.udp && !c.aborted && link.Resets(p.data):
+			c.aborted, to.aborted = true, true
+			c.changed.Broadcast()
 		case !to.closed:
 			to.in, to.unread = append(to.in, p.data), to.unread+len(p.data)
 		}

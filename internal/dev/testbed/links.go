@@ -43,6 +43,13 @@ func (m *Member) LoseLarge(bytes int, others ...*Member) {
 	m.bothWays(fmt.Sprint("lose writes above ", bytes), others, func(l *memnet.Link) { l.BytesMax = bytes })
 }
 
+// ResetAt resets a connection between the member and some others at each write for which chosen returns true.
+// That write is lost. The calls of chosen do not overlap, and must not use the cluster.
+func (m *Member) ResetAt(chosen func(data []byte) bool, others ...*Member) {
+	m.c.Helper()
+	m.bothWays("reset connections", others, func(l *memnet.Link) { l.Resets = chosen })
+}
+
 // Heal makes all links healthy.
 func (c *Cluster) Heal() {
 	c.Notef("heal the links")
@@ -82,7 +89,7 @@ func (m *Member) changeLink(to *Member, change func(*memnet.Link)) {
 	var fault memnet.Link
 	change(&fault)
 	switch link := (loopback.Link{From: m.Name, To: to.Name}); {
-	case !m.c.options.Proxied || fault.BytesMax > 0 || fault.Loses:
+	case !m.c.options.Proxied || fault.BytesMax > 0 || fault.Loses || fault.Resets != nil:
 		m.c.Fatal("the links of processes can only be cut or delayed, and only with Options.Proxied")
 	case fault.Cut:
 		m.c.host.proxy.Cut(link)
