@@ -21,12 +21,20 @@ type saidFinding struct {
 	at, heldAt raft.Time // when it was logged, and when it last held
 }
 
+// index returns the place of a finding in said, or -1.
+func (l *verdictLog) index(member raft.NodeID, cause progress.Cause) int {
+	return slices.IndexFunc(l.said, func(s saidFinding) bool { return s.Member == member && s.Cause == cause })
+}
+
 // logVerdict logs each finding at once, and again now and then. It logs an end only after verdictCalm, so that a
 // member that is slow at times does not fill the log.
 func (h *Host) logVerdict(now raft.Time, was, v *Verdict) {
 	l := &h.judging.log
 	for _, f := range v.Findings {
-		k := slices.IndexFunc(l.said, func(s saidFinding) bool { return s.Member == f.Member && s.Cause == f.Cause })
+		if f.Cause == progress.Disk && l.index(f.Member, progress.Deleted) >= 0 {
+			continue // the write has waited for the directory, which is back now
+		}
+		k := l.index(f.Member, f.Cause)
 		if k < 0 {
 			k, l.said = len(l.said), append(l.said, saidFinding{Finding: f, at: now - raft.Time(verdictRepeat)})
 		}
@@ -51,7 +59,10 @@ func (h *Host) logVerdict(now raft.Time, was, v *Verdict) {
 		}
 		l.blocked, l.blockedAt = true, now
 	}
-	l.blocked = l.blocked && now-l.blockedAt < raft.Time(verdictCalm)
+	if l.blocked && now-l.blockedAt >= raft.Time(verdictCalm) && h.judging.status.Leader != 0 {
+		l.blocked = false
+		h.log.Info("writes no longer wait", "group", h.group)
+	}
 }
 
 func (h *Host) logFinding(f progress.Finding) {

@@ -96,3 +96,27 @@ func TestDeleted_FollowerWaitsForItsDirectory(t *testing.T) {
 		})
 	}
 }
+
+// Goal: when the directories of a majority are back, each log reports that writes go on, and blames no disk.
+func TestDeleted_ReturnIsNoFaultOfTheDisk(t *testing.T) {
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		c.Pass(2 * time.Second)
+		leader := c.Leader()
+		for _, m := range []*testbed.Member{leader, c.Follower()} {
+			testenv.Check(c, os.Rename(m.Dir(), m.Dir()+".away"))
+			m.SlowDisk(200 * time.Millisecond) // so that the members look before the writes that have waited are stored
+			time.AfterFunc(10*time.Second, func() { testenv.Must(os.Rename(m.Dir()+".away", m.Dir())) })
+		}
+		for _, key := range []string{"a", "b", "c"} {
+			go func() { _, _ = pb.NewKVClient(leader.Conn()).Put(c.Context(), &pb.PutRequest{Key: []byte(key)}) }()
+			c.Pass(80 * time.Millisecond)
+		}
+		c.Pass(25 * time.Second)
+		for _, m := range c.Members {
+			if log := m.Log(); strings.Contains(log, "cause=disk") {
+				c.Errorf("%s has blamed a disk", m)
+			}
+			m.MustLog("writes no longer wait")
+		}
+	})
+}
