@@ -154,7 +154,7 @@ func TestRecover_RefusesAFounderWithoutData(t *testing.T) {
 		addFounders(c, 3)
 		n1 := c.Members[0]
 		n1.Serve()
-		n1.MustLog("has not answered: start it")
+		n1.MustLog("have not answered: start them")
 		n1.Kill()
 		if code, text := runRecover(c, "", "--yes", "--data-dir", n1.Dir()); code == 0 || !strings.Contains(text, "found a new cluster") {
 			c.Errorf("%d %s", code, text)

@@ -79,6 +79,10 @@ func (c *setup) refusal(why founding.Reason, owner string) error {
 
 // foundingHint returns what to do while a first start waits for the servers awaited.
 func (c *setup) foundingHint(standing raft.Standing, awaited string) string {
+	if strings.Contains(awaited, ") and ") { // the advice below is for one missing founder
+		return fmt.Sprintf("the cluster is founded once all of %[1]s have met, and %s have not answered: start them. "+
+			"If they run, check that all have the same %[1]s, and had the same --cluster-token when their data directories were made", c.PeersFlag(), awaited)
+	}
 	if standing == raft.Pledged {
 		return fmt.Sprintf("the cluster is founded once %s has answered: start it, or if it runs, check that it has the same %s. "+
 			"It may have heard from all founders already, so to leave it out, "+
