@@ -226,7 +226,7 @@ func simTable(t *check.Totals, colour bool) string {
 	add("operations of unknown outcome", n(t.Unknown))
 	add("changes of the membership done", n(t.Changed))
 	add("reads upon a lease", n(t.Leased))
-	add("reads whose lease ended too soon", n(t.Expired))
+	add("reads repeated for an ended lease", n(t.Expired))
 	add("operations checked for linearizability", strconv.Itoa(t.Checked))
 	add("histories checked for linearizability", strconv.Itoa(t.Keys))
 	for c, k := range t.Faults {
