@@ -192,7 +192,7 @@ func (h *history) elected(n election.Notice, s *story) {
 	if previous.Lease == h.aheadLease && h.aheadTTL != 0 && h.aheadTTL != (ttl+time.Second-1).Truncate(time.Second) {
 		ttl = h.aheadTTL // in whole seconds, so this steward's own is the better guess if it agrees
 	}
-	vacancy := "up to " + span(election.Time(ttl+gap)).String() + ", or longer if the servers lost their leader meanwhile" // that extends leases
+	vacancy := "up to " + span(election.Time(ttl+gap)).String() + ", or longer if the servers lost their leader meanwhile"
 	if h.lapsed && s.began < h.grantedAt+2*election.Time(ttl) { // leases do not expire during an outage
 		vacancy = "unknown, since this candidate has lost its lease too"
 	}
