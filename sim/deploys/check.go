@@ -19,9 +19,9 @@ const (
 
 // ledger is what the checks remember.
 type ledger struct {
-	token   int64  // of the latest term
-	cluster uint64 // that gave it out
-	view    diskless.View
+	token   int64                    // of the latest term
+	cluster uint64                   // that gave it out
+	views   map[uint64]diskless.View // the latest of each cluster; with wrong dates, revisions do not order clusters
 	plans   int
 	seated  map[raft.NodeID]bool // the ids that members have had
 	// amnesia means that a Plan was made without any candidate that knew of the latest cluster. Then only the dates keep tokens from falling.
@@ -74,8 +74,9 @@ func (w *world) checkSeat(seat *diskless.Seat) {
 
 // checkView counts what a later View shows.
 func (w *world) checkView(v *diskless.View) {
-	old := &w.view
-	if v.Cluster == old.Cluster && v.Index <= old.Index || v.Cluster != old.Cluster && v.Revision <= old.Revision {
+	cluster := successor.Number(v.Cluster)
+	old := w.views[cluster]
+	if v.Cluster == old.Cluster && v.Index <= old.Index {
 		return
 	}
 	for _, m := range v.Config.Members {
@@ -89,7 +90,7 @@ func (w *world) checkView(v *diskless.View) {
 	if v.Cluster == old.Cluster && len(v.Config.Voters) < len(old.Config.Voters) {
 		w.count("shrunk")
 	}
-	w.view = *v
+	w.views[cluster] = *v
 }
 
 // checkPace checks that a candidate does not flood the others with Cards.

@@ -9,6 +9,9 @@ import (
 	"testing"
 
 	"veche/internal/dev/testenv"
+	"veche/internal/rules/founding/diskless"
+	"veche/internal/rules/founding/successor"
+	"veche/raft"
 )
 
 var (
@@ -57,6 +60,18 @@ func TestDeploys_NeverTwo(t *testing.T) {
 		}
 	}
 	t.Log(total)
+}
+
+// Goal: the checks follow a new cluster whose revisions are below those of an earlier one.
+func TestCheckView_FollowsEachCluster(t *testing.T) {
+	w := &world{ledger: ledger{views: map[uint64]diskless.View{}}}
+	earlier, later := diskless.View{Cluster: raft.ClusterID{1}, Index: 9, Revision: 900}, diskless.View{Cluster: raft.ClusterID{2}, Index: 3, Revision: 30}
+	for _, v := range []diskless.View{earlier, later, earlier} {
+		w.checkView(&v)
+	}
+	if got := w.views[successor.Number(later.Cluster)]; got.Index != later.Index {
+		t.Errorf("the later cluster has the view %+v", got)
+	}
 }
 
 // Goal: a seed determines its run. Method: run one twice.

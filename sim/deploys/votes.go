@@ -83,7 +83,8 @@ func (w *world) spreading() {
 
 func (w *world) isSpread() bool {
 	machines, zones := map[diskless.Place]int{}, map[string]int{}
-	for _, addr := range w.view.Voters() {
+	view := w.views[w.cluster]
+	for _, addr := range view.Voters() {
 		if c := w.at(addr); c != nil && c.place.Machine != "" {
 			machines[c.place]++
 			zones[c.place.Zone]++

@@ -98,7 +98,7 @@ func Run(seed uint64, trace func(format string, args ...any)) (Result, error) {
 }
 
 func newWorld(s *site) *world {
-	w := &world{site: s, weather: weather{newcomers: anywhere}, ledger: ledger{seated: map[raft.NodeID]bool{}}}
+	w := &world{site: s, weather: weather{newcomers: anywhere}, ledger: ledger{views: map[uint64]diskless.View{}, seated: map[raft.NodeID]bool{}}}
 	s.deployments = append(s.deployments, w)
 	return w
 }
