@@ -80,8 +80,10 @@ func (n *Node) neededFor(now Time) string {
 }
 
 // dispensable reports whether the other voters that run and want to stay are a majority.
+// During a change they may still have the earlier members, and right after one the leader's removal is next.
 func (n *Node) dispensable(now Time) bool {
-	return n.member.Config.Majority(func(id raft.NodeID) bool {
+	changing := n.member.ConfigIndex > n.member.Commit || now-n.office.viewed < gatherTime
+	return !changing && n.member.Config.Majority(func(id raft.NodeID) bool {
 		return n.sees(now, func(s Sighting) bool { return s.Badge == Badge(id) && s.Wish == Stay })
 	})
 }

@@ -44,6 +44,7 @@ func TestAwaits(t *testing.T) {
 	}
 	stays, left, twice, stranger := cardAt("d", Stay), cardAt("d", Leave), cardAt("d", Leave), rival("d", "dxy")
 	twice.Also = []string{"e"}
+	bothStay := hears(0, cardAt("b", Stay), cardAt("c", Stay))
 	early, late := Departure{}, Departure{Told: LingerMax, Idle: LingerMax}
 	for name, c := range map[string]struct {
 		voters, listing string
@@ -68,8 +69,10 @@ func TestAwaits(t *testing.T) {
 		"its address is reused":   {"a", "a", func(n *Node) { hears(20_000, left)(n); sees(sees(n, "a", present, present), "ad", present, present) }, late, forNewcomer},
 		"two addresses each":      {"a", "abde", func(n *Node) { n.Owns(letters("ab")); hears(0, twice)(n) }, early, ""},
 		"another deployment":      {"a", "ad", hears(0, stranger), early, ""},
-		"one of three":            {"abc", "abc", hears(0, cardAt("b", Stay), cardAt("c", Stay)), early, forRemoval},
-		"the two others suffice":  {"abc", "abc", hears(0, cardAt("b", Stay), cardAt("c", Stay)), late, ""},
+		"one of three":            {"abc", "abc", bothStay, early, forRemoval},
+		"the two others suffice":  {"abc", "abc", bothStay, late, ""},
+		"they may not know that":  {"abc", "abc", func(n *Node) { bothStay(n); n.member.ConfigIndex = n.member.Commit + 1 }, late, forRemoval},
+		"they were just promoted": {"ab", "abc", func(n *Node) { bothStay(n); n.view.Index--; presides(n, present, "abc", 0) }, late, forRemoval},
 		"one of two":              {"ab", "ab", hears(0, cardAt("b", Stay)), late, forRemoval},
 		"all voters leave":        {"abc", "abcd", hears(0, cardAt("b", Leave), cardAt("c", Leave), stays), late, forRemoval},
 		"all candidates leave":    {"abc", "abcd", hears(0, cardAt("b", Leave), cardAt("c", Leave), left), late, ""},
