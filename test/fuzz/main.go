@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"text/tabwriter"
@@ -80,10 +81,12 @@ func run(per time.Duration, only string) error {
 	return nil
 }
 
-// list is one line of go list: a folder, and whether it has tests.
-const list = `{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}{{"\t"}}{{.ImportPath}}{{end}}`
+// list makes go list print the path of each test file.
+const list = `{{range .TestGoFiles}}{{$.Dir}}/{{println .}}{{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{println .}}{{end}}`
 
-// find asks the go command for the fuzz functions of all packages.
+var declaration = regexp.MustCompile(`(?m)^func (Fuzz\w*)\(`)
+
+// find reads the fuzz functions from the test files, since go test -list would compile all of them.
 func find() ([]target, error) {
 	out, err := exec.Command("go", "list", "-f", list, "./...").Output()
 	if err != nil {
@@ -91,18 +94,13 @@ func find() ([]target, error) {
 	}
 	var targets []target
 	for line := range strings.Lines(string(out)) {
-		dir, _, ok := strings.Cut(strings.TrimSpace(line), "\t")
-		if !ok {
-			continue
-		}
-		names, err := exec.Command("go", "test", "-list", "^Fuzz", dir).Output()
+		file := strings.TrimSpace(line)
+		source, err := os.ReadFile(file)
 		if err != nil {
-			return nil, fmt.Errorf("list the fuzz targets of %s: %w", dir, explain(err))
+			return nil, err
 		}
-		for name := range strings.Lines(string(names)) {
-			if name = strings.TrimSpace(name); strings.HasPrefix(name, "Fuzz") {
-				targets = append(targets, target{relative(dir), name})
-			}
+		for _, m := range declaration.FindAllSubmatch(source, -1) {
+			targets = append(targets, target{relative(filepath.Dir(file)), string(m[1])})
 		}
 	}
 	return targets, nil
@@ -135,7 +133,7 @@ var (
 func fuzz(t target, per time.Duration) outcome {
 	o := outcome{target: t, execs: "0", found: "0"}
 	begin := time.Now()
-	cmd := exec.Command("go", "test", "-run", "^$", "-fuzz", "^"+t.name+"$", "-fuzztime", per.String(), "-fuzzminimizetime", "200x", t.dir)
+	cmd := exec.Command("go", "test", "-vet=off", "-run", "^$", "-fuzz", "^"+t.name+"$", "-fuzztime", per.String(), "-fuzzminimizetime", "200x", t.dir)
 	o.out, o.err = cmd.CombinedOutput()
 	o.took = time.Since(begin)
 	if o.err != nil && bytes.Contains(o.out, []byte("context deadline exceeded")) && !bytes.Contains(o.out, []byte("Failing input")) {
