@@ -62,7 +62,7 @@ func (n *Node) handOver(told time.Time, hasty func() bool) {
 		n.step(func(now diskless.Time) {
 			what, changed = n.rules.Awaits(now, diskless.Departure{Told: since(told), Idle: since(began), Hasty: hasty()}), n.changed
 			switch _, runs := n.rules.Duty(now); {
-			case what != "", !runs:
+			case what != "", !runs, n.rules.Removed():
 			case n.rules.Strands(now):
 				n.log.Warn("this is the last voter, and no other candidate is ready to vote; the cluster ends with its stored values, and the others must found a new one")
 			case !n.rules.Last(now):

@@ -90,6 +90,26 @@ func TestLeave_KeepsTheClusterForNewcomers(t *testing.T) {
 	})
 }
 
+// Goal: a last voter that has waited long for its successors stays until they have taken its vote.
+// Method: its links are slow, so that each change of members is uncommitted for a while.
+func TestLeave_FinishesALateHandover(t *testing.T) {
+	for _, delay := range []time.Duration{20 * time.Millisecond, 60 * time.Millisecond, 150 * time.Millisecond} {
+		t.Run(delay.String(), func(t *testing.T) {
+			withFleet(t, "4s", "a", func(f *fleet, old []*testbed.Member) {
+				next := f.list("bcd")
+				old[0].Delay(delay, next...)
+				f.Pass(time.Second)
+				f.stop(old, func() { f.Pass(6 * time.Second); f.start(next) })
+				old[0].MustLog(waits, "another candidate to be able to vote")
+				if f.logged("no other candidate has taken over the vote") != 0 {
+					f.Error("the last voter has ended with its vote")
+				}
+				awaitOwner(f.Cluster, "first", next...)
+			})
+		})
+	}
+}
+
 // Goal: the wait of a last voter ends within a grace of 30 s, of which its job has used a part. A restart with other settings outlasts it.
 func TestLeave_EndsWithinTheGrace(t *testing.T) {
 	withSecret.Virtual(t, 0, func(bed *testbed.Cluster) {

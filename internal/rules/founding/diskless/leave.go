@@ -47,6 +47,11 @@ func (n *Node) Awaits(now Time, d Departure) string {
 // Last reports whether the candidate is the only member of a cluster that serves.
 func (n *Node) Last(now Time) bool { return n.leads(now) && len(n.member.Config.Members) == 1 }
 
+// Removed reports whether the member's removal is committed. It stops by itself a moment later.
+func (n *Node) Removed() bool {
+	return n.member.ConfigIndex <= n.member.Commit && slices.Contains(n.member.Config.Removed, n.member.Self)
+}
+
 // Strands reports whether the candidate is the last voter, while others want to stay. Its end is then that of their cluster.
 func (n *Node) Strands(now Time) bool {
 	return n.leads(now) && slices.Equal(n.member.Config.Voters, []raft.NodeID{n.member.Self}) && n.sees(now, func(s Sighting) bool { return s.Wish == Stay })
