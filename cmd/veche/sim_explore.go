@@ -44,7 +44,7 @@ func simExploreCommand() *cobra.Command {
 					scopes = append(scopes, s)
 				}
 			}
-			return exploreAll(scopes, states, workers, cmd.OutOrStdout())
+			return exploreAll(scopes, states, workers, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
 	cmd.Flags().StringSliceVar(&names, "scope", nil, "only these scopes: "+scopeNames())
@@ -62,11 +62,14 @@ func scopeNames() string {
 }
 
 // exploreAll walks scopes one after the other, and prints what became of each.
-func exploreAll(scopes []explore.Scope, states, workers int, out io.Writer) error {
+func exploreAll(scopes []explore.Scope, states, workers int, out, progress io.Writer) error {
 	rows := cli.Table{Header: []string{"SCOPE", "STATES", "STEPS", "LEFT OUT", "DEPTH", "COMPLETE", "FRONTIER", "SERVER STATES", "SECONDS", "STATES/CPU-S"}, Colour: cli.WantsColour(out)}
 	total, work := 0, 0.0
-	for _, s := range scopes {
+	line := countLine(progress, "scopes")
+	for done, s := range scopes {
+		line.show(fmt.Sprintf("%d of %d, %d states so far, now in %s", done, len(scopes), total, s.Name))
 		r, err := explore.Run(s, states, workers)
+		line.end()
 		if err != nil {
 			return err
 		}
