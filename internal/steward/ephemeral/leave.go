@@ -56,13 +56,17 @@ func (n *Node) sayFarewell(voters []string) {
 // handOver returns when the rules let the candidate end. It logs what it waits for, and any harm that its end does.
 func (n *Node) handOver(told time.Time, hasty func() bool) {
 	since := func(t time.Time) diskless.Time { return diskless.Time(time.Since(t).Milliseconds()) }
-	for began, logged := time.Now(), ""; ; {
+	for began, logged, waited := time.Now(), "", false; ; waited = true {
 		var what string
 		var changed <-chan struct{}
 		n.step(func(now diskless.Time) {
 			what, changed = n.rules.Awaits(now, diskless.Departure{Told: since(told), Idle: since(began), Hasty: hasty()}), n.changed
-			switch _, runs := n.rules.Duty(now); {
-			case what != "", !runs, n.rules.Removed():
+			switch seat, runs := n.rules.Duty(now); {
+			case what != "", seat == nil, n.rules.Removed():
+			case !runs:
+				if waited {
+					n.log.Warn("DNS no longer lists this voter, so it cannot wait for a successor; if the cluster needs its vote, the cluster ends with its stored values", "dns_delay", n.cfg.Ephemeral.Delay)
+				}
 			case n.rules.Strands(now):
 				n.log.Warn("this is the last voter, and no other candidate is ready to vote; the cluster ends with its stored values, and the others must found a new one")
 			case !n.rules.Last(now):

@@ -110,6 +110,16 @@ func TestLeave_FinishesALateHandover(t *testing.T) {
 	}
 }
 
+// Goal: a last voter warns if it has to give up its wait, since DNS has dropped it.
+func TestLeave_WarnsIfDNSEndsTheWait(t *testing.T) {
+	withFleet(t, "4s", "a", func(f *fleet, old []*testbed.Member) {
+		next := f.list("b")
+		f.Pass(time.Second)
+		f.stop(old, func() { old[0].MustLog(waits); f.dns.List(next...) })
+		old[0].MustLog("level=WARN", "DNS no longer lists this voter", "stored values")
+	})
+}
+
 // Goal: the wait of a last voter ends within a grace of 30 s, of which its job has used a part. A restart with other settings outlasts it.
 func TestLeave_EndsWithinTheGrace(t *testing.T) {
 	withSecret.Virtual(t, 0, func(bed *testbed.Cluster) {
