@@ -72,6 +72,9 @@ func (e *Embedded) run(ctx context.Context, cfg *setup, log *slog.Logger) error 
 	}
 }
 
+// MissingFounders returns a sentence about the founders that a first start waits for, or "".
+func (e *Embedded) MissingFounders() string { return e.member.Load().missingFounders() }
+
 // Done returns a channel that is closed when the server has stopped. Leave then returns why.
 func (e *Embedded) Done() <-chan struct{} { return e.done }
 

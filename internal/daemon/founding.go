@@ -77,6 +77,22 @@ func (c *setup) refusal(why founding.Reason, owner string) error {
 	return nil
 }
 
+// missingFounders returns a sentence about the founders that a first start waits for, or "".
+func (m *member) missingFounders() string {
+	s := m.host.Status()
+	var missing []string
+	for _, x := range s.Config.Members {
+		if s.Standing.Blank() && s.Leader == 0 && slices.Contains(s.Awaited, x.ID) {
+			missing = append(missing, x.Name+" ("+x.PeerAddr+")")
+		}
+	}
+	if len(missing) == 0 {
+		return ""
+	}
+	slices.Sort(missing)
+	return "the cluster is founded once all founders have met, and waits for " + strings.Join(missing, " and ")
+}
+
 // foundingHint returns what to do while a first start waits for the servers awaited.
 func (c *setup) foundingHint(standing raft.Standing, awaited string) string {
 	if strings.Contains(awaited, ") and ") { // the advice below is for one missing founder

@@ -17,7 +17,7 @@ import (
 // Warnings returns what an operator should correct, for the status of the member.
 func (n *node) Warnings() []string {
 	unadopted, _ := n.unadopted.Get()
-	all := []string{n.m.cfg.listWarning(n.Status().Config), unadopted}
+	all := []string{n.m.missingFounders(), n.m.cfg.listWarning(n.Status().Config), unadopted}
 	return append(slices.DeleteFunc(all, func(text string) bool { return text == "" }), n.m.guard.Warnings()...)
 }
 

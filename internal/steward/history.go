@@ -203,7 +203,7 @@ func (h *history) elected(n election.Notice, s *story) {
 	default:
 		h.lookUp(previous.Lease, func(left time.Duration) {
 			if left > 0 {
-				log.Info("took over", "from", previous.Value, "why", "it released the term; its log says why", "without_master", "at least "+gap.String())
+				log.Info("took over", "from", previous.Value, "why", "it released the term, or left before it began one; see its log", "without_master", "at least "+gap.String())
 			} else {
 				log.Info("took over", "from", previous.Value, "why", "its lease expired or was revoked", "without_master", vacancy)
 			}
@@ -225,7 +225,7 @@ func (h *history) standing(name string) string {
 		}
 	}
 	if h.client != nil && h.client.Trouble() != "" {
-		return h.client.Trouble()
+		return cmp.Or(missingFounders(h.leader), h.client.Trouble())
 	}
 	if h.cfg.Check != "" {
 		return "the health check has not succeeded, or the service has not answered"

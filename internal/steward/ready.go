@@ -20,7 +20,7 @@ func (s *stdio) ready(n string) {
 		s.out.line("unready", n, "the health check of --check has not succeeded")
 		return
 	}
-	readiness := s.readiness
+	readiness, voter := s.readiness, s.leader
 	go func() {
 		if readiness != nil {
 			if ready, why := readiness(); !ready {
@@ -31,11 +31,19 @@ func (s *stdio) ready(n string) {
 		ctx, cancel := context.WithTimeout(s.ctx, min(s.cfg.TTL, attemptTime))
 		defer cancel()
 		if err := s.client.Confirm(ctx); err != nil {
-			answer(false, cmp.Or(s.client.Trouble(), "no majority of the cluster answers: "+err.Error()))
+			answer(false, cmp.Or(missingFounders(voter), s.client.Trouble(), "no majority of the cluster answers: "+err.Error()))
 			return
 		}
 		answer(true, "")
 	}()
+}
+
+// missingFounders returns a sentence about the founders that a voter in this process waits for, or "".
+func missingFounders(voter Leader) string {
+	if founder, ok := voter.(interface{ MissingFounders() string }); ok {
+		return founder.MissingFounders()
+	}
+	return ""
 }
 
 // setFit records the result of the health check.

@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -32,4 +33,23 @@ func TestFirstStart_WarnsOnlyOfMissingFounders(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Goal: the application and the status name a missing founder, as the log does.
+func TestFirstStart_NamesAMissingFounderEverywhere(t *testing.T) {
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+		all := []*testbed.Member{c.Add("a"), c.Add("b"), c.Add("c")}
+		app := all[0].Elect(append(withDisks(c, all), "--listen-client="+all[0].ClientAddr())...)
+		all[1].Elect(withDisks(c, all)...)
+		want := "the cluster is founded once all founders have met, and waits for c (" + all[2].PeerAddr() + ")"
+		app.AwaitUnready(want)
+		if got := all[0].Status().Warnings; !slices.Equal(got, []string{want}) {
+			c.Errorf("the status warns of %q", got)
+		}
+		all[2].Elect(withDisks(c, all)...)
+		app.Win("job")
+		if got := all[0].Status().Warnings; len(got) != 0 {
+			c.Errorf("after the founding, the status warns of %q", got)
+		}
+	})
 }
