@@ -87,6 +87,19 @@ func TestKV_Commands(t *testing.T) {
 	})
 }
 
+// Goal: a command says in plain words that a frozen member does not answer.
+func TestKV_NamesFrozenMembers(t *testing.T) {
+	t.Parallel()
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		alive, frozen := c.Members[0], c.Members[1]
+		for _, m := range c.Others(alive) {
+			m.Pause()
+			defer m.Resume()
+		}
+		says(c, 1, frozen.ClientAddr()+": no answer in time", "put", "a", "b", "--endpoints", alive.ClientAddr()+","+frozen.ClientAddr())
+	})
+}
+
 // Goal: an operator frees a full store that has users, while the first endpoint, which led, is down.
 func TestKV_FreesAFullStore(t *testing.T) {
 	t.Parallel()

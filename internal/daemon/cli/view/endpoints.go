@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -120,6 +121,9 @@ func NameOrID(name string, id api.ID) string {
 // ChangeText puts the error of a change into words for a person.
 func ChangeText(err error) string {
 	if st, ok := status.FromError(err); ok {
+		if strings.Contains(st.Message(), "server preface") && strings.Contains(st.Message(), net.ErrClosed.Error()) {
+			return "no answer in time" // gRPC has closed a connection that stayed silent
+		}
 		return strings.TrimPrefix(cli.Printable(st.Message()), "veche: ")
 	}
 	return PlainNetError(context.Background(), err)
