@@ -67,6 +67,9 @@ func Event(e *raft.Event, name func(raft.NodeID) string) string {
 	case raft.EventTransferSent:
 		return "tells " + peer + " to stand for election at once"
 	case raft.EventTransferAborted:
+		if e.Peer == 0 {
+			return "finds nobody to hand over to" + because(e.Reason)
+		}
 		return "gives up handing over to " + peer + because(e.Reason)
 	case raft.EventLeaderGone:
 		return "sees that " + peer + " is gone" + because(e.Reason)

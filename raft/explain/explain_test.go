@@ -20,3 +20,11 @@ func TestEvent_EachHasWords(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+// Goal: a transfer that has found no target names none.
+func TestEvent_TransferWithoutATarget(t *testing.T) {
+	got := Event(&raft.Event{Kind: raft.EventTransferAborted}, func(raft.NodeID) string { return "?" })
+	if got != "finds nobody to hand over to" {
+		t.Errorf("%q", got)
+	}
+}
