@@ -49,6 +49,15 @@ func Size[N int | uint64](full N) N {
 	return full
 }
 
+// Long marks a test that has no short form. With -short, as in make test, the test is left out.
+// The release check runs it.
+func Long(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("it is long, and runs only without -short")
+	}
+}
+
 // TooSlow reports a missed speed threshold. It fails the test in make bench. Elsewhere it only
 // logs, because the machine may be busy.
 func TooSlow(t testing.TB, format string, args ...any) {
