@@ -17,6 +17,7 @@ type disk struct {
 	mu      sync.Mutex // guards: the rest
 	changed *sync.Cond
 	foreign int64 // the bytes of another program
+	credit  int64 // the bytes that may be written before the files are measured again
 	delay   time.Duration
 	hung    bool
 
@@ -64,6 +65,7 @@ func (d *disk) change(f func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	f()
+	d.credit = 0
 	d.changed.Broadcast()
 }
 
@@ -88,12 +90,25 @@ func (p *guest) free() int64 {
 	d, used := p.m.disk, sizeOf(p.root)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return max(d.bytes-d.foreign-used, 0)
+	free := max(d.bytes-d.foreign-used, 0)
+	d.credit = 0
+	if free >= roomyBytes {
+		d.credit = creditBytes
+	}
+	return free
+}
+
+// spend takes some bytes from the credit, and reports whether it had them.
+func (d *disk) spend(bytes int64) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.credit -= bytes
+	return d.credit >= 0
 }
 
 // admit returns the error of a full disk unless a file can grow by some bytes.
 func (p *guest) admit(name string, bytes int64) error {
-	if bytes <= 0 || bytes <= p.free() {
+	if bytes <= 0 || p.m.disk.spend(bytes) || bytes <= p.free() {
 		return nil
 	}
 	return &fs.PathError{Op: "write", Path: name, Err: fmt.Errorf("%w: %w", syscall.ENOSPC, wal.ErrNoSpace)}

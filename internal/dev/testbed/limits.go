@@ -15,6 +15,10 @@ const (
 
 	// diskBytes is the smallest disk that a server accepts. It has the smallest segments, which are the cheapest to fill.
 	diskBytes = 160 << 20
+	// A disk that has roomyBytes free admits creditBytes before its files are measured again. The log fills a segment
+	// in thousands of small writes, and a measurement for each would take a quarter of a test's time.
+	roomyBytes  = 64 << 20
+	creditBytes = 1 << 20
 	// memoryBytes is the usual memory of a member.
 	memoryBytes = 256 << 20
 )
