@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"veche/host"
+	"veche/internal/dev/testenv"
 	"veche/wal"
 )
 
@@ -72,6 +73,7 @@ func TestRestore_BadInputChangesNothing(t *testing.T) {
 
 // Goal: a member without room for any of the files makes Restore fail, and nothing changes.
 func TestRestore_FullDisk(t *testing.T) {
+	testenv.Long(t)
 	withLedgers(t, "a b c", func(t *testing.T, w *ledgers) {
 		_, restore := w.largeBackup(2)
 		for file := range int64(4) { // the copy, the parts, the state before the trial, and rebuildName
@@ -110,6 +112,7 @@ func TestRestore_FullDisk(t *testing.T) {
 
 // Goal: a restore that fills the log ends if no snapshot fits, and the cluster takes commands again.
 func TestRestore_NoRoomForSnapshots(t *testing.T) {
+	testenv.Long(t)
 	withLedgers(t, "a", func(t *testing.T, w *ledgers) {
 		_, restore := w.largeBackup(9)
 		w.shortenLog()
@@ -127,6 +130,7 @@ func TestRestore_NoRoomForSnapshots(t *testing.T) {
 
 // Goal: a restore waits for a slow snapshot, and leaves room in the log for other commands.
 func TestRestore_WaitsForSnapshots(t *testing.T) {
+	testenv.Long(t)
 	withLedgers(t, "a", func(t *testing.T, w *ledgers) {
 		_, restore := w.largeBackup(8)
 		w.shortenLog()

@@ -4,6 +4,8 @@ import (
 	"flag"
 	"slices"
 	"testing"
+
+	"veche/internal/dev/testenv"
 )
 
 var leaseSeed = flag.Uint64("lease-seed", 0, "run this seed of the lease worlds only")
@@ -40,6 +42,7 @@ func TestLease_NoReadIsStaleUnderBentClocks(t *testing.T) {
 // Goal: the test above detects each known mistake with leases. Method: make the mistake
 // in what the servers receive, and look for the first stale read.
 func TestLease_PlantedMistakesAreFound(t *testing.T) {
+	testenv.Long(t)
 	for plant := plantNone + 1; plant < plantsBound; plant++ {
 		t.Run(plant.String(), func(t *testing.T) {
 			for seed := uint64(1); seed <= 2500; seed++ {

@@ -3,11 +3,13 @@ package sim
 import (
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
 // Seeds meet the numbers of a cluster that has run for years, and upgrades that go wrong.
 func TestSeeds_MeetDatesAndUpgrades(t *testing.T) {
+	testenv.Long(t)
 	missing := map[string]bool{"a boot that wraps": true, "a revision that passes 2^32": true, "months of uptime": true, "a term above 2^31": true}
 	for c := FaultDates; c < allClasses; c++ {
 		missing[c.String()] = true

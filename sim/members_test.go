@@ -3,6 +3,7 @@ package sim
 import (
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -10,6 +11,7 @@ import (
 // as removed. Method: for some minutes servers are added, replaced and removed several
 // times a second, the leader among them; machines are used again, ids are not.
 func TestMembers_HundredsInOneLife(t *testing.T) {
+	testenv.Long(t)
 	const life = 200 * raft.Second
 	p := &Plan{Storms: []Storm{{1, raft.Time(life)}}}
 	for at := raft.Time(raft.Second); at < raft.Time(life); at += raft.Time(250 * raft.Millisecond) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -141,6 +142,7 @@ func (t twin) equals(id raft.GroupID, got raft.Restored) bool {
 // opened knows the newest term and vote, holds only what was written, says that
 // something is lost, and is the same when it is opened again.
 func TestSalvage_FlippedByteIsRefusedOrToldWithACertainVote(t *testing.T) {
+	testenv.Long(t)
 	for _, c := range []struct{ seed, groups, unsynced, share int }{{1, 1, 0, 60}, {2, 1, 3, 40}, {3, 3, 0, 10}, {4, 3, 2, 10}, {5, 1, 0, 60}} {
 		h := makeHistory(t, uint64(c.seed), c.groups, 18, c.unsynced)
 		refused, harmless, salvaged := 0, 0, 0
@@ -224,6 +226,7 @@ func TestSalvage_TruncatedOrMissingFiles(t *testing.T) {
 // as a disk does that lied, and cuts the power at each operation of the Open
 // that salvages, with many choices of what was written.
 func TestSalvage_LostSectorsAndCrashesWhileSalvaging(t *testing.T) {
+	testenv.Long(t)
 	images, salvaged := 0, 0
 	for seed := uint64(20); seed < 28; seed++ {
 		h := makeHistory(t, seed, 1, 20, 0)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -162,6 +163,7 @@ func TestScrub_WritesOnlyToRepairItsOwn(t *testing.T) {
 
 // Goal: an error or a power cut in a renewal loses nothing, nor what is confirmed after it. Method: fail each operation in turn.
 func TestRenew_IsAtomic(t *testing.T) {
+	testenv.Long(t)
 	for seed := range uint64(12) {
 		for at, left := 1, 0; left <= 0; at++ {
 			w := busyWorld(t, seed)

@@ -25,6 +25,7 @@ const (
 // Goal: the words that test containers wait for mean that a write succeeds. Method: one of two founders
 // serves its status, and does not say them before the other has started.
 func TestEtcd_SaysWhenItIsReady(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	ms := newMachines(testbed.Processes(t, 0), 2, nil)
 	env := []string{"VERB=etcd", "ETCD_INITIAL_CLUSTER=n1=" + ms[0].peer + ",n2=" + ms[1].peer}
@@ -42,6 +43,7 @@ func TestEtcd_SaysWhenItIsReady(t *testing.T) {
 // directory from before keeps its hour, says so, and passes that on to new members. Method: overwrite a key
 // with more than the quota.
 func TestEtcd_DiscardsHistoryOnlyAsBefore(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	for _, c := range []struct {
 		name, founder, setting string

@@ -27,6 +27,7 @@ import (
 // run the scripts in testdata/setups side by side, in which only addresses and directories are
 // variables.
 func TestEtcd_SetUpsStartUnchanged(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	setUps := []struct {
 		name    string
@@ -68,6 +69,7 @@ func TestEtcd_SetUpsStartUnchanged(t *testing.T) {
 // manifest still names only itself, founds no second cluster after it has lost its disk. Method: add a
 // learner, start it and promote it, twice; wipe the founder; replace it.
 func TestEtcd_KubeadmGrowsAndLosesItsFounder(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	ms, script := newMachines(testbed.Processes(t, 0), 3, testpki.New(t, testpki.KubeadmShape)), setUp(t, "kubeadm")
 	join := func(m, through *machine) {
@@ -115,6 +117,7 @@ func printed(m *machine, list string) []string {
 // Goal: the advice of serve leads to a cluster, and that grows by what etcdctl member add prints,
 // although clients need a password. A server that was not added stays out.
 func TestServe_FoundsAndGrowsAsAdvised(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	ms := newMachines(testbed.Processes(t, 0), 3, nil)
 	first := ms[0]
@@ -163,6 +166,7 @@ func TestServe_FoundsAndGrowsAsAdvised(t *testing.T) {
 // Goal: --force-new-cluster makes a survivor a cluster of one, once. Method: lose two of three; leave
 // the flag on while the cluster grows again and its founder restarts; then give it again.
 func TestEtcd_ForceNewClusterActsOnce(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	ms := newMachines(testbed.Processes(t, 0), 3, nil)
 	env := []string{"VERB=etcd", "ETCD_NAME=n1", "ETCD_INITIAL_CLUSTER=n1=" + ms[0].peer + ",n2=" + ms[1].peer + ",n3=" + ms[2].peer}
@@ -217,6 +221,7 @@ func TestEtcd_ReadyMeansFounded(t *testing.T) {
 // Goal: a server in a founder's place that loses its disk learns that, although the founder's id is
 // a removed one. Method: replace a founder, wipe it, and start it with the list of founders, in both roles.
 func TestAdvice_SuccessorOfAFounderLosesItsDisk(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	ms := newMachines(testbed.Processes(t, 0), 3, nil)
 	const flags = " --name $NAME --data-dir data --listen-client-urls http://127.0.0.1:$CLIENT --advertise-client-urls http://127.0.0.1:$CLIENT" +

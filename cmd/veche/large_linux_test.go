@@ -28,6 +28,7 @@ var largeTools = flag.Bool("large-tools", false, "pass 1 GiB through each comman
 // Data that no command has the memory for pass through a backup, etcd's format, both restores, a
 // newcomer and a recovery, and stay equal. Each step shows progress, and none leaves a second copy.
 func TestTools_DataExceedMemory(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	size, limit, serverLimit := int64(64<<20), int64(64<<20), int64(80<<20)
 	if *largeTools {

@@ -16,11 +16,13 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 // A server with little data admits a crowd with the memory of its store, and has a lower quota until
 // the crowd has left. A full one admits fewer. Neither has more memory than its limit.
 func TestMemory_CrowdAndDataShareIt(t *testing.T) {
+	testenv.Long(t)
 	type load struct {
 		limit   int64
 		clients int

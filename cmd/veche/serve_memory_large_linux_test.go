@@ -29,6 +29,7 @@ func largeValue(n int64) (key, value []byte) {
 // Without any setting, a server takes more data than its store has memory from many clients, refuses none of it,
 // and serves it to lists and watches: after a crash too, and on a new member. None exceeds its limit.
 func TestMemory_TakesMoreThanItHas(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	limit, data, clients := int64(256<<20), int64(390<<20), 64
 	if !*memoryMatrix {

@@ -48,6 +48,7 @@ var shapes = []shape{
 // backup open and a full member is down, all is deleted and written anew; then that member
 // replaces its store with a snapshot. None ever has more memory than its limit.
 func TestMemory_FilledUntilItRefuses(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	limits, shapes := []int64{256 << 20, 1 << 30}, shapes
 	if !*memoryMatrix {
@@ -130,6 +131,7 @@ func TestMemory_SmallestMemberCounts(t *testing.T) {
 // A server whose data exceed its quota refuses puts, and takes the deletes that bring them back.
 // If the data exceed its memory it says how much it needs, and that is enough.
 func TestMemory_DirectoryIsTooLarge(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	large, shapes := int64(1<<30), shapes[:2]
 	if !*memoryMatrix {

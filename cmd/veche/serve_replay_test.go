@@ -21,6 +21,7 @@ import (
 // A server that tells systemd that it is ready has all that it acknowledged, and has not counted
 // it again. Real processes with a long log end right after a write.
 func TestServe_ReadyOnlyAfterTheReplay(t *testing.T) {
+	testenv.Long(t)
 	for _, x := range []struct {
 		name  string
 		nodes int

@@ -24,6 +24,7 @@ import (
 // holds every value. Method: flip 200 bits in the files of three running servers, which clients write to and read
 // from. Then read all values from each server while the others are down. It is a system test for its cost.
 func TestServe_RepairsFlippedBits(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	testbed.Options{Flags: scrubbing, Disk: 8 << 30}.Virtual(t, 3, flipUnderClients)
 }

@@ -46,6 +46,7 @@ func (w *filler) count(from int64) (n int) {
 
 // A small transaction that keeps more values than the server has memory is applied, and again after a restart.
 func TestMemory_PutsThatKeepTheirValues(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const limit, keys = 96 << 20, 100
 	w := newFiller(testbed.Options{Flags: []string{"--auto-compaction-retention=0"}}.Processes(t, 0), 1, 1)
@@ -71,6 +72,7 @@ func TestMemory_PutsThatKeepTheirValues(t *testing.T) {
 
 // A container of 256 MiB takes 200,000 keys of 60 bytes with values of 200, starts with them, and deletes them at once.
 func TestMemory_SmallKeysInASmallContainer(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const limit, keys, batch, clients = 256 << 20, 200_000, 125, 8
 	w := newFiller(testbed.Processes(t, 0), 1, 1)
@@ -101,6 +103,7 @@ func TestMemory_SmallKeysInASmallContainer(t *testing.T) {
 
 // The store and the clients of a server get more memory when its container grows, and less when it shrinks.
 func TestMemory_ContainerIsResized(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const small, large = 96 << 20, 128 << 20
 	w := newFiller(testbed.Options{Flags: []string{"--auto-compaction-retention=0"}}.Processes(t, 0), 1, 1)

@@ -18,6 +18,7 @@ import (
 // Goal: a server stays within its memory when a prefix on disk is deleted under watches with previous values.
 // Method: half as many values as it has memory, and watchers with and without fragments, in gRPC and JSON.
 func TestMemory_WatchOfADeletedPrefix(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const limit, keys = 128 << 20, 1000
 	w := newFiller(testbed.Processes(t, 0), 1, 1)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -60,6 +61,7 @@ func TestFounding_FindsASecondCluster(t *testing.T) {
 // Goal: what the search leaves out changes nothing. Method: with it and without it, the
 // disks of all servers come to hold the same.
 func TestFounding_ReductionsLeaveNothingOut(t *testing.T) {
+	testenv.Long(t)
 	reach := func(whole bool) (held map[uint64]bool, states int) {
 		s := Scope{Founding: true, LostDisks: 1, sameNames: true, bothOrders: whole}
 		w, seen := newFoundingSearch(&s), map[uint64]bool{}

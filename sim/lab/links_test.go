@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/sim"
 )
@@ -13,6 +14,7 @@ import (
 // term grows without end. Method: each fault with the leader at every place that matters
 // and ten seeds, both rules on; the bounds are an election or two.
 func TestLinks_ProductionComesThroughEveryFault(t *testing.T) {
+	testenv.Long(t)
 	seeds := 10
 	if testing.Short() {
 		seeds = 1

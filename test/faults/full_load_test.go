@@ -16,6 +16,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 var loadFor = flag.Duration("load-for", 20*time.Second, "how long TestFullLoad_GetsNoFinding runs")
@@ -23,6 +24,7 @@ var loadFor = flag.Duration("load-for", 20*time.Second, "how long TestFullLoad_G
 // Goal: members that are merely busy get no finding. Method: 96 clients write and read without a pause, beside two
 // busy processes. Each finding would be in the logs.
 func TestFullLoad_GetsNoFinding(t *testing.T) {
+	testenv.Long(t)
 	c := testbed.Options{Flags: []string{"--auto-compaction-retention=30s"}}.Processes(t, 3)
 	for range 2 {
 		c.Spawn(exec.Command("sh", "-c", "while :; do :; done"))

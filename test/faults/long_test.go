@@ -40,6 +40,7 @@ const (
 // and compare what clients saw with what stands. The seed gives the same draws again;
 // what they meet is the machine's.
 func TestFaults_LongRun(t *testing.T) {
+	testenv.Long(t)
 	seed := mayRun(t)
 	binary := testenv.Veche(t)
 	l := &long{rng: rand.New(rand.NewPCG(seed, 1)), silences: map[string][]time.Duration{}}

@@ -34,6 +34,7 @@ type patroniFault struct {
 // Goal: Patroni keeps its primary through each fault of the member that it uses. Method: another client writes
 // meanwhile. PostgreSQL must not restart, and the key of Patroni's leader must stay the same.
 func TestPatroni_KeepsItsPrimary(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	first, others := []int{0}, []int{1, 2}
 	for _, f := range []patroniFault{
@@ -63,6 +64,7 @@ func TestPatroni_KeepsItsPrimary(t *testing.T) {
 
 // Goal: without a majority, failsafe_mode keeps a primary that reaches its replica. Method: as above.
 func TestPatroni_FailsafeMode(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, f := range []patroniFault{
 		{"killed", nil, func(s *stage) error { s.nodes[1].kill(); s.nodes[2].kill(); return nil }, "no leader"},

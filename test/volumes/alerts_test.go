@@ -28,6 +28,7 @@ import (
 // Method: Prometheus scrapes three servers, whose certificates have a third of their 24 hours left. Then one gets an
 // older certificate, and two volumes are frozen in turn.
 func TestPrometheus_FiresTheShippedAlerts(t *testing.T) {
+	testenv.Long(t)
 	w, ca := newWorld(t, testbed.Options{}, disk{"ext4", 512}, disk{"ext4", 512}, disk{"ext4", 512}), testpki.New(t, testpki.Cfssl)
 	issue := func(name string, left time.Duration) testpki.Pair {
 		return ca.IssueChanged(name, testpki.Both, []string{"127.0.0.1"}, func(x *x509.Certificate) {

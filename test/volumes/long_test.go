@@ -66,6 +66,7 @@ type run struct {
 // Goal: no request, client or disk takes a member down. Method: send random requests to three servers with little
 // memory and disk, fill and empty their store, stall clients, and disturb one member at a time.
 func TestVolumes_LongRun(t *testing.T) {
+	testenv.Long(t)
 	w := newWorld(t, testbed.Options{Memory: 256 << 20}, disk{"ext4", 160}, disk{"ext4", 320}, disk{"ext4", 640})
 	if w.MemoryGroup().Limiter() != "cgroup" {
 		t.Fatal("this process may not make control groups")

@@ -21,6 +21,7 @@ import (
 // Goal: two replicas of a ClickHouse table agree, also while members die. Method: both insert rows, before any kill and while each
 // member in turn is dead. The same block goes to both, so that it counts once only if they share their record of blocks.
 func TestClickHouse_ReplicasAgree(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	if !inOwnNetwork(t) { // ClickHouse looks up the name of the machine
 		return

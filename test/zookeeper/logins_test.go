@@ -202,6 +202,7 @@ func randomSubject(random *rand.Rand, tags []int) []byte {
 
 // Goal: the answers that TestJava_Logins expects are ZooKeeper's.
 func TestOriginal_Logins(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	bed := processes(t, 0, testbed.Options{})
 	l, addresses, dir := newLogins(t), []string{testenv.FreeAddr(t), testenv.FreeAddr(t)}, t.TempDir()

@@ -159,7 +159,10 @@ func (z *original) keepWhatItCanRead() {
 func TestMove_Out(t *testing.T) { moveOut(t, 1) }
 
 // Goal: so does an ensemble.
-func TestMoveLong_OutToAnEnsemble(t *testing.T) { moveOut(t, 3) }
+func TestMoveLong_OutToAnEnsemble(t *testing.T) {
+	testenv.Long(t)
+	moveOut(t, 3)
+}
 
 // moveOut also checks that ZooKeeper goes on counting, and tells a client of Veche that its session has expired, although that has
 // seen later writes than the export has.
@@ -225,6 +228,7 @@ func readerIn(t *testing.T, dir string) func(script, want string) {
 // Goal: the procedures of docs/zookeeper/moving.md carry a tree in and out again, and print what it shows, apart from numbers.
 // Method: the test stops and starts the ZooKeepers and Veche where the page tells the reader to.
 func TestMoveLong_Page(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	if !inOwnNetwork(t) { // the page has fixed ports
 		return
@@ -277,6 +281,7 @@ func TestMoveLong_Page(t *testing.T) {
 
 // Goal: the page takes a standalone ZooKeeper to three voters, which keep its tree and its session without the first one.
 func TestMoveLong_PageFromStandalone(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	if !inOwnNetwork(t) { // the page has fixed ports
 		return

@@ -26,6 +26,7 @@ const patroniTTL = 10 * time.Second
 // Goal: Patroni keeps its primary when Raft's leader dies, and fails over when the primary's machine does.
 // Method: two real Patronis run PostgreSQL, and are asked by SQL. A promotion shows as a new timeline.
 func TestPatroni_FailsOver(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	bed := processes(t, 3, testbed.Options{})
 	leader := bed.Leader()

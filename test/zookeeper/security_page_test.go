@@ -16,6 +16,7 @@ import (
 // Goal: the example of docs/zookeeper/security.md prints what it shows. Method: one shell makes the stores that a team with
 // ZooKeeper has, and runs the commands as they stand there.
 func TestSecurityPage_ExampleRuns(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	if !inOwnNetwork(t) { // the page has fixed ports
 		return

@@ -9,10 +9,12 @@ import (
 	"testing"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: OpenStack's tooz works with its driver for kazoo. Method: its own tests pass, or skip themselves, as on ZooKeeper.
 func TestTooz_ItsOwnTests(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	if !inOwnNetwork(t) { // some of the tests dial a fixed address
 		return

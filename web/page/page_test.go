@@ -17,6 +17,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"veche/internal/dev/testenv"
 )
 
 // small is a page with every kind of part, and a model of four bytes.
@@ -294,6 +296,7 @@ func TestPage_WithinItsSize(t *testing.T) {
 // Goal: the page's own files can be served and put into one file. Method: do it
 // with the real ones, and with a stand-in for a model that is not built.
 func TestPage_RealFilesFit(t *testing.T) {
+	testenv.Long(t)
 	files := fstest.MapFS{modelFile: &fstest.MapFile{Data: pack([]byte("\x00asm"))}}
 	err := fs.WalkDir(content, "web", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"veche/internal/consensus/capacity"
+	"veche/internal/dev/testenv"
 	"veche/store"
 )
 
@@ -28,6 +29,7 @@ const (
 // exact: when it is full, after a restart, and when all keys have been deleted. After the compaction of that
 // delete, it keeps little more than the keys.
 func TestStoreMemory_CoversEveryShape(t *testing.T) {
+	testenv.Long(t)
 	const quota = 4 << 20
 	up, down := func(i int) int { return i }, func(i int) int { return 1<<20 - 1 - i }
 	random := func(i int) int { return (i*i + i) / 2 % (1 << 20) * 648_391 % (1 << 20) }

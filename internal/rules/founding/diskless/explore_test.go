@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"veche/internal/dev/reach"
+	"veche/internal/dev/testenv"
 )
 
 var larger = flag.Bool("larger", false, "explore scopes with millions of states")
@@ -41,6 +42,7 @@ func TestExplore_BesideACluster(t *testing.T) {
 
 // Goal: two founders never both succeed at once, however their questions and Plans cross.
 func TestExplore_Rivals(t *testing.T) {
+	testenv.Long(t)
 	check(t, scope{addresses: 2, rolls: 2, expect: 1, starts: 2, turns: 3, brief: true},
 		scope{addresses: 2, rolls: 2, expect: 1, starts: 2, joins: 1, turns: 4})
 }
@@ -53,6 +55,7 @@ func TestExplore_FixedList(t *testing.T) {
 
 // Goal: voters that the listing drops have stopped before the next cluster begins.
 func TestExplore_Dropped(t *testing.T) {
+	testenv.Long(t)
 	check(t, scope{addresses: 2, rolls: 1, expect: 1, running: true, starts: 2, joins: 1, drops: 2, turns: 3},
 		scope{addresses: 3, rolls: 1, expect: 1, running: true, starts: 2, joins: 1, drops: 2, turns: 3})
 }
