@@ -19,6 +19,15 @@ func TestPython_HoldsTheLanes(t *testing.T) {
 	holdLanes(t, pythonEnv, python, pythonPackage+"/tests/puppet.py")
 }
 
+// erlWithPuppet compiles the package and its puppet, and returns the environment and the command of such a node.
+func erlWithPuppet(t *testing.T) (env, erl []string) {
+	must(t, beam.Installed())
+	ebin := t.TempDir()
+	must(t, beam.Compile(ebin, erlangApp, erlangApp+"/test/veche_puppet.erl"))
+	return []string{"ERL_CRASH_DUMP_SECONDS=0"}, []string{"erl", "-noinput", "-pa", ebin, "+sbwt", "none",
+		"-kernel", "logger", "[{handler, default, logger_std_h, #{config => #{type => standard_error}}}]"}
+}
+
 // crashOwners waits for the file crash. Then it kills each process that could own the descriptor, collects
 // all garbage, and deletes the file.
 const crashOwners = `spawn(fun Wait() ->
@@ -36,12 +45,7 @@ end)`
 // Goal and method: those of TestGo_HoldsTheLanes. The lane also outlasts the Erlang processes that have received it.
 func TestErlang_HoldsTheLanes(t *testing.T) {
 	t.Parallel()
-	must(t, beam.Installed())
-	ebin := t.TempDir()
-	must(t, beam.Compile(ebin, erlangApp, erlangApp+"/test/veche_puppet.erl"))
-	env := []string{"ERL_CRASH_DUMP_SECONDS=0"}
-	erl := []string{"erl", "-noinput", "-pa", ebin, "+sbwt", "none",
-		"-kernel", "logger", "[{handler, default, logger_std_h, #{config => #{type => standard_error}}}]"}
+	env, erl := erlWithPuppet(t)
 	holdLanes(t, env, append(erl, "-s", "veche_puppet", "main")...)
 
 	t.Run("owners killed", func(t *testing.T) {
