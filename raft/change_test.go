@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"veche/internal/dev/testenv"
 )
 
 func member(id NodeID) Member { return Member{ID: id, Name: fmt.Sprint("n", id)} }
@@ -521,6 +523,7 @@ func (c *cluster) comeAndGo(first NodeID, n int) {
 // Goal: the state of a core does not grow with the number of members that it ever had.
 // Method: add and remove 3,000 learners, with snapshots from time to time.
 func TestChange_ManyGenerationsLeaveNothingBehind(t *testing.T) {
+	testenv.Long(t)
 	c := newCluster(t, 3).startAll()
 	l := c.settle()
 	for k := range 30 {

@@ -29,6 +29,7 @@ func putLarge(m *testbed.Member, count int) {
 // Goal: servers that have all lost their directories refuse writes, and serve reads and a whole backup. Method: most
 // values are in files that were never read, and the first scrub comes before the backup.
 func TestDeleted_ServersStillServeABackup(t *testing.T) {
+	testenv.Long(t)
 	for _, tc := range []struct {
 		servers int
 		folder  string
@@ -72,6 +73,7 @@ func TestDeleted_ServersStillServeABackup(t *testing.T) {
 // Goal: a follower without a directory keeps running while the others write, goes on when that is back, and can be stopped.
 // Method: it gets its first large values meanwhile, or further ones.
 func TestDeleted_FollowerWaitsForItsDirectory(t *testing.T) {
+	testenv.Long(t)
 	for _, returns := range []bool{true, false} {
 		valuesOnDisk.Virtual(t, 3, func(c *testbed.Cluster) {
 			leader, m := c.Leader(), c.Follower()

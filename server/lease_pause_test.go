@@ -57,7 +57,8 @@ func (s *renewalStream) answered(id, ttl int64) bool {
 // Goal: disks that pause end no lease and no term, also not when they resume. Method: one stream renews a kept lease and an
 // unknown one behind new leases, whose renewals need the log and use up all its slots. A master is elected just before the pause.
 func TestLease_OutlastsDisksThatPause(t *testing.T) {
-	for _, tc := range []struct{ servers, spared, seconds int }{{1, -1, 60}, {3, -1, 60}, {3, 0, 8}, {3, 1, 8}} {
+	cases := []struct{ servers, spared, seconds int }{{3, -1, 60}, {1, -1, 60}, {3, 0, 8}, {3, 1, 8}}
+	for _, tc := range testenv.Rows(cases) {
 		t.Run(fmt.Sprintf("%+v", tc), func(t *testing.T) {
 			testbed.Virtual(t, tc.servers, func(c *testbed.Cluster) {
 				const unknown = 7

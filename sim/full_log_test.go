@@ -3,6 +3,7 @@ package sim
 import (
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -29,6 +30,7 @@ func TestSeeds_MeetAFullFollower(t *testing.T) {
 // The limit of a log follows the memory of its member. Small followers refuse the entries of large
 // leaders, and the cluster continues.
 func TestSeeds_WithUnequalLogs(t *testing.T) {
+	testenv.Long(t)
 	for seed := uint64(48); seed <= 1000; seed += 4 {
 		var w *World
 		refused := false

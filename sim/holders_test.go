@@ -3,6 +3,7 @@ package sim
 import (
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/store"
 )
@@ -10,6 +11,7 @@ import (
 // Goal: clients with leases and clients that watch are a part of some seeds; leases come and
 // go, and history is discarded. Method: run seeds without other faults, and count.
 func TestHolders_LeasesComeAndGo(t *testing.T) {
+	testenv.Long(t)
 	leases, short, compacted, seeds := 0, 0, 0, 0
 	for seed := range uint64(20) {
 		w := New(Options{Seed: seed, Run: 20 * raft.Second, Plan: &Plan{Faults: []Fault{{Number: leasesNumber, Class: FaultLeases}}}})

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/wal"
 )
@@ -159,7 +160,7 @@ func TestNetwork_LosesAndDoublesAboutAsOftenAsAsked(t *testing.T) {
 // hashes for other seeds.
 func TestWorld_SameSeedSameHash(t *testing.T) {
 	seen := map[uint64]bool{}
-	for seed := range uint64(6) {
+	for seed := range testenv.Size(uint64(6)) {
 		var hash [2]uint64
 		for k := range hash {
 			w := New(Options{Seed: seed, Run: 20 * raft.Second})

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"veche/internal/dev/testenv"
 )
 
 // heap returns the memory in use, without garbage.
@@ -49,6 +51,7 @@ func (z *zeroValues) Flush() error { return nil }
 // Goal: a small command holds few values, however many it keeps, compares, sorts or deletes. Method: a
 // store with 64 MiB on disk, beside a twin in memory; the heap is measured when values are read or written.
 func TestApply_HoldsFewValues(t *testing.T) {
+	testenv.Long(t)
 	const keys, size = 128, 512 << 10
 	values := &zeroValues{ids: map[string]bool{}}
 	s, twin, value := NewOnDisk(values, 0), New(), make([]byte, size)

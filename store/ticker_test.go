@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"veche/internal/dev/testenv"
 )
 
 // Goal: a lease never ends earlier than its time to live after the last renewal, and late
@@ -120,6 +122,7 @@ func TestTicker_RestsWhileNothingIsDue(t *testing.T) {
 // Goal: many leases that end at once do not stop the store, and are gone soon. Method:
 // 100,000 leases with a key each; the time of each Tick, and their number.
 func TestTicker_ManyLeasesEndInPortions(t *testing.T) {
+	testenv.Long(t)
 	const leases = 100_000
 	s := New()
 	for id := Lease(1); id <= leases; id++ {

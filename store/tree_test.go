@@ -185,6 +185,7 @@ func (c *chronicle) checkChanges(t *testing.T, s *Store) {
 // Goal: reads that skip nodes miss nothing, and clones stay as they were. Method: a random
 // history that is large enough for trees of three levels, against the list of its changes.
 func TestTree_AgreesWithTheChanges(t *testing.T) {
+	testenv.Long(t)
 	c := &chronicle{Rand: rand.New(rand.NewPCG(uint64(testenv.Seed(t)), 0))}
 	s, height := New(), 0
 	apply := func(command *Command) {

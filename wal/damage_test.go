@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -84,6 +85,7 @@ func files(t testing.TB, fs FS) []string {
 // TestDamage_EveryFlippedByteIsHarmlessOrRefused flips each byte of each file of
 // a small synced log: what Open accepts must hold all that was confirmed.
 func TestDamage_EveryFlippedByteIsHarmlessOrRefused(t *testing.T) {
+	testenv.Long(t)
 	fs, want := smallLog(t, 14)
 	refused, harmless := 0, 0
 	for _, name := range files(t, fs) {
@@ -106,6 +108,7 @@ func TestDamage_EveryFlippedByteIsHarmlessOrRefused(t *testing.T) {
 // TestDamage_EveryTruncationIsHarmlessOrRefused cuts each file off at each
 // length, and removes it: the log must never come up shorter.
 func TestDamage_EveryTruncationIsHarmlessOrRefused(t *testing.T) {
+	testenv.Long(t)
 	fs, want := smallLog(t, 14)
 	for _, name := range files(t, fs) {
 		for n := range content(t, fs, name) {

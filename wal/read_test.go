@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -101,6 +102,7 @@ func TestRead_WholeDirectoryIsReadAndLeftAlone(t *testing.T) {
 // lost is reported. Method: rot bytes of every file of random histories; compare with
 // everything that the log ever held, and with what Open salvages.
 func TestRead_DamagedDirectoryGivesWhatIsLeft(t *testing.T) {
+	testenv.Long(t)
 	refused, better, unhurt, lossy := 0, 0, 0, 0
 	for seed := uint64(60); seed < 66; seed++ {
 		h := makeHistory(t, seed, 1, 24, int(seed%2))

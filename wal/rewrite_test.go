@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -49,6 +50,7 @@ func rewritten(t testing.TB, m *MemFS, old *Log, l *Log) string {
 // refused, empty or complete; a second Rewrite completes it; the old one stays
 // as it was.
 func TestRewrite_NewDirectoryIsCompleteOrRefused(t *testing.T) {
+	testenv.Long(t)
 	h := makeHistory(t, 51, 2, 24, 0)
 	old := mustOpen(t, h.fs, 2048)
 	if old.Restored(1).Snapshot.Index == 0 || len(old.Restored(1).Entries)+len(old.Restored(2).Entries) == 0 {

@@ -189,6 +189,7 @@ func TestSalvage_FlippedByteIsRefusedOrToldWithACertainVote(t *testing.T) {
 // TestSalvage_TruncatedOrMissingFiles cuts the files of logs off at some lengths,
 // and removes them: what is opened knows the newest term and vote.
 func TestSalvage_TruncatedOrMissingFiles(t *testing.T) {
+	testenv.Long(t)
 	refused, opened := 0, 0
 	for seed := uint64(40); seed < 44; seed++ {
 		h := makeHistory(t, seed, 2, 18, int(seed%2))

@@ -8,12 +8,14 @@ import (
 	"veche/internal/daemon"
 	"veche/internal/daemon/datadir"
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 	"veche/server"
 )
 
 // Goal: if only one server was restored, no message leads to an empty cluster or drops the restored
 // data. Method: start the two others empty, and follow their advice. Then restore one again.
 func TestAdvice_OnlyOneWasRestored(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
 		addFounders(c, 3)

@@ -7,6 +7,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 const movedAside = "moved Raft's leadership"
@@ -62,6 +63,7 @@ func mustRest(c *testbed.Cluster) {
 // Goal: leadership leaves a master, but not if an operator has given it. Once the giver has restarted, as in a deploy, it
 // leaves again. A lost machine then costs no more than the TTL.
 func TestAside_LeadershipLeavesTheMaster(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, flags := range [][]string{nil, {"--ephemeral"}} {
 		testbed.Virtual(t, 0, func(c *testbed.Cluster) {
@@ -105,7 +107,7 @@ func TestAside_MastersOnAllMachines(t *testing.T) {
 func TestAside_CostsNoTerm(t *testing.T) {
 	t.Parallel()
 	const ms = time.Millisecond
-	for _, x := range []struct {
+	for _, x := range testenv.Rows([]struct {
 		name                    string
 		ttl, other, sync, delay time.Duration // other is the TTL of a further client
 		moves                   bool
@@ -117,7 +119,7 @@ func TestAside_CostsNoTerm(t *testing.T) {
 		{name: "another's short TTL", ttl: 2000 * ms, other: 500 * ms, sync: 60 * ms},
 		{name: "paused disks", ttl: 2000 * ms, sync: 3000 * ms},
 		{name: "far voters", ttl: 2000 * ms, delay: 100 * ms},
-	} {
+	}) {
 		t.Run(x.name, func(t *testing.T) {
 			testbed.Virtual(t, 0, func(c *testbed.Cluster) {
 				master, voters := votingStewards(c, fmt.Sprint("--ttl=", x.ttl)), c.Others()

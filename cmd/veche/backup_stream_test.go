@@ -129,6 +129,7 @@ func TestRestore_RefusesOtherStreams(t *testing.T) {
 // Goal: a pipe gets one backup or a failure, however slow its reader is. Method: readers that pause
 // for longer than --timeout, that never read, and that wait until the sending member is dead.
 func TestBackup_SendsNoByteTwice(t *testing.T) {
+	testenv.Long(t)
 	testbed.Virtual(t, 1, func(c *testbed.Cluster) {
 		for k := range 20 { // more than the largest window of gRPC
 			c.Leader().Put(fmt.Sprint(k), strings.Repeat("v", 1<<20), 0)

@@ -38,9 +38,6 @@ func TestEtcd_SetUpsStartUnchanged(t *testing.T) {
 		{"sample-file", 1, nil}, {"debian", 1, nil}, {"milvus", 1, nil}, {"apisix", 1, nil}, {"bitnami", 1, nil},
 		{"kubeadm", 1, &testpki.KubeadmShape}, {"kubespray", 1, &testpki.KubeadmShape}, {"rke2", 1, &testpki.CertManager},
 	}
-	if testing.Short() {
-		setUps = setUps[:2]
-	}
 	c := testbed.Processes(t, 0)
 	var all []*machine
 	for _, s := range setUps {

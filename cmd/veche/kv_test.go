@@ -194,6 +194,7 @@ func TestKV_ListsOneRevision(t *testing.T) {
 // Goal: a delete that is too large is made in parts, and compacts only with --compact. Method: refuse deletes
 // as a server would that has memory for some deleted keys between two compactions, and takes small deletes always.
 func TestKV_DeletesInParts(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	testbed.Virtual(t, 1, func(c *testbed.Cluster) {
 		n1 := c.Members[0]

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: disks that pause end no lease and no session, also if one pauses first. If that is the leader's, it has given
@@ -16,7 +17,7 @@ import (
 func TestPausedDisks_OneAfterTheOther(t *testing.T) {
 	t.Parallel()
 	for _, leads := range []bool{true, false} {
-		for _, lead := range []time.Duration{500 * time.Millisecond, 1800 * time.Millisecond, 4 * time.Second} {
+		for _, lead := range testenv.Rows([]time.Duration{1800 * time.Millisecond, 500 * time.Millisecond, 4 * time.Second}) {
 			t.Run(fmt.Sprint("leader=", leads, ",", lead), func(t *testing.T) {
 				testbed.Options{ZooKeeper: true}.Virtual(t, 3, func(c *testbed.Cluster) {
 					leader, first := c.Leader(), c.Follower()

@@ -34,6 +34,7 @@ func runRecover(c *testbed.Cluster, typed string, args ...string) (int, string) 
 }
 
 func TestRecover_SurvivorBeginsAnEpochOfItsOwn(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	// With a log that was cut, and with one that still holds all behind its snapshot.
 	for name, maxLog := range map[string]string{"cut": "2MiB", "whole": "64MiB"} {

@@ -57,6 +57,7 @@ func restoreAnew(c *testbed.Cluster, m *testbed.Member, file string) {
 // Goal: a member whose restored data are damaged offers them to no one, so the others keep theirs. Method: flip a bit
 // in the snapshot from the newest file.
 func TestRestore_OffersNoDamagedData(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
 		addFounders(c, 3)
@@ -82,6 +83,7 @@ func TestRestore_OffersNoDamagedData(t *testing.T) {
 // Goal: the first majority serves its newest file, and a newer one of a latecomer is kept, reported
 // and usable, but never served. Method: three backups of a cluster with TLS, users and values on disk.
 func TestRestore_TakesTheNewestOfTheFirstMajority(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	testbed.Options{Flags: append([]string{"--bcrypt-cost=4"}, valuesOnDisk...)}.Virtual(t, 0, func(c *testbed.Cluster) {
 		addFounders(c, 3)
@@ -149,6 +151,7 @@ func TestRestore_TakesTheNewestOfTheFirstMajority(t *testing.T) {
 // Goal: members that are restored again give no second cluster, and files of two clusters are refused.
 // Method: one founder is restored again while the cluster serves, and then another one while the third is cut off.
 func TestRestore_AgainGivesNoSecondCluster(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
 		addFounders(c, 3)
@@ -222,6 +225,7 @@ func TestRestore_ServesNoEmptyStore(t *testing.T) {
 // Goal: a snapshot may be compressed, and may lie in the data directory, where it stays. Method: both
 // formats, with a server on the result; then a compressed file that is cut short.
 func TestRestore_TakesFilesAsOperatorsKeepThem(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	testbed.Virtual(t, 1, func(c *testbed.Cluster) {
 		n1 := c.Members[0]

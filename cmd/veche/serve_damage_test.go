@@ -113,6 +113,7 @@ func withoutTheLastCopy(c *testbed.Cluster) {
 
 // Goal: a value whose last copy is on a member that is down is not lost. Method: damage it on two members, and start the third later.
 func TestServe_WaitsForTheLastCopy(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	testbed.Options{Flags: unscrubbed}.Virtual(t, 3, func(c *testbed.Cluster) {
 		n1, n2, n3 := c.Members[0], c.Members[1], c.Members[2]
@@ -142,6 +143,7 @@ func TestServe_WaitsForTheLastCopy(t *testing.T) {
 // Goal: the last copy counts although it belongs to an older version. Method: while the third member is down, keep
 // the value in a put, compact the history, cut the logs, and damage the value on the others.
 func TestServe_TakesTheLastCopyFromAnOlderVersion(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	testbed.Options{Flags: unscrubbed}.Virtual(t, 3, func(c *testbed.Cluster) {
 		n1, n2, n3 := c.Members[0], c.Members[1], c.Members[2]
@@ -180,6 +182,7 @@ func TestServe_TakesTheLastCopyFromAnOlderVersion(t *testing.T) {
 // Goal: a member that replays an entry without the value that it needs takes the state of another, also if the majority
 // needs it. Method: it is down while a value is compared by order. Then that is damaged on the only other one that runs.
 func TestServe_PassesAnEntryWhoseValueIsGone(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	testbed.Options{Flags: []string{"--values-in-memory", "1", "--snapshot-bytes", "256KiB"}}.Virtual(t, 3, func(c *testbed.Cluster) {
 		n1, n2, n3 := c.Members[0], c.Members[1], c.Members[2]
@@ -216,6 +219,7 @@ func TestServe_PassesAnEntryWhoseValueIsGone(t *testing.T) {
 // Goal: the last copy can be given up, and its files bring the value back, as docs/operate/damage.md says. Method: remove its
 // member by force, and copy that member's blob files to another one.
 func TestServe_LosesAValueWithItsLastMember(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	testbed.Options{Flags: scrubbing}.Virtual(t, 3, func(c *testbed.Cluster) {
 		n1, n2, n3 := c.Members[0], c.Members[1], c.Members[2]
@@ -242,6 +246,7 @@ func TestServe_LosesAValueWithItsLastMember(t *testing.T) {
 // Goal: a member without its folder of values fetches them all. Method: follow docs/operate/damage.md, and then read
 // from that member alone.
 func TestServe_FetchesALostFolder(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	const count = 20
 	testbed.Options{Flags: unscrubbed}.Virtual(t, 3, func(c *testbed.Cluster) {
@@ -283,6 +288,7 @@ func damagedAlone(c *testbed.Cluster) func(part string) {
 // Goal: however a client reaches a damaged value of a single server, it learns the key, and all else goes on.
 // Method: a server, restarted repeatedly on a copy of its directory.
 func TestServe_NamesALostValue(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	testbed.Options{Flags: unscrubbed}.Virtual(t, 1, func(c *testbed.Cluster) {
 		n1 := c.Members[0]
@@ -393,6 +399,7 @@ func waysToAValue(ctx context.Context) map[string]func(*grpc.ClientConn) error {
 // Goal: a backup of a single server saves all but a damaged value, lists that, and can be restored. The value comes
 // back if its file does.
 func TestBackup_LeavesOutALostValue(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	testbed.Options{Flags: unscrubbed}.Virtual(t, 1, func(c *testbed.Cluster) {
 		n1 := c.Members[0]
@@ -433,6 +440,7 @@ func TestBackup_LeavesOutALostValue(t *testing.T) {
 // Goal: a single server loses no value to damage of the files around them, and no other key with its values. Without
 // their folder it starts only when it is told to. Method: harm each kind of file.
 func TestServe_NeedsOnlyTheValuesThemselves(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	testbed.Options{Flags: unscrubbed}.Virtual(t, 1, func(c *testbed.Cluster) {
 		n1 := c.Members[0]

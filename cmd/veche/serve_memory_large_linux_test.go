@@ -35,9 +35,6 @@ func TestMemory_TakesMoreThanItHas(t *testing.T) {
 	if !*memoryMatrix {
 		limit, data, clients = 128<<20, 48<<20, 16 // its store has 17 MiB
 	}
-	if testing.Short() {
-		data = 16 << 20
-	}
 	w := newFiller(testbed.Processes(t, 0), 1, 2)
 	n1, n2 := w.Members[0], w.Members[1]
 	w.limit(n1, limit, n1.Found)

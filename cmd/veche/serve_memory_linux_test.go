@@ -54,9 +54,6 @@ func TestMemory_FilledUntilItRefuses(t *testing.T) {
 	if !*memoryMatrix {
 		limits, shapes = []int64{96 << 20}, shapes[:2]
 	}
-	if testing.Short() {
-		shapes = shapes[:1]
-	}
 	for _, limit := range limits {
 		for _, s := range shapes {
 			t.Run(fmt.Sprintf("%dMiB/%s", limit>>20, s.name), func(t *testing.T) {

@@ -97,6 +97,7 @@ func flipBytes(name string) error {
 // Goal: the space of compacted values returns while nothing is written, also if the server is killed at once.
 // Method: delete every second key and then all; watch the size of the directory.
 func TestServe_ReturnsSpaceWhileIdle(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	const count = 40
 	testbed.Options{Flags: []string{"--values-in-memory", "1", "--snapshot-bytes", "1MiB"}}.Virtual(t, 1, func(c *testbed.Cluster) {
@@ -144,6 +145,7 @@ func watchLarge(c *testbed.Cluster, m *testbed.Member, create *pb.WatchCreateReq
 // Goal: the space of compacted values returns while a watcher reads nothing, and that watcher learns what it has
 // missed. Method: overwrite and compact all keys four times.
 func TestServe_StalledWatcherKeepsNoGarbage(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	const keys = 20
 	testbed.Options{Flags: []string{"--values-in-memory", "1", "--snapshot-bytes", "1MiB"}}.Virtual(t, 1, func(c *testbed.Cluster) {

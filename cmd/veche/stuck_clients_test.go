@@ -117,6 +117,7 @@ func TestStuckMember_StewardWithoutDirectory(t *testing.T) {
 
 // Goal: an ephemeral candidate whose voter is stuck keeps its term, is not ready, and passes its vote on.
 func TestStuckMember_EphemeralSteward(t *testing.T) {
+	testenv.Long(t)
 	for cause, fault := range map[string][2]func(*testbed.Member){
 		"its state machine": {(*testbed.Member).HangMachine, (*testbed.Member).HealMachine},
 		"for its disk":      {(*testbed.Member).HangDisk, (*testbed.Member).HealDisk},

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/sim"
 )
@@ -79,6 +80,7 @@ func TestShrink_IsAsTheWholeSeedWithoutLeavingOut(t *testing.T) {
 
 // TestKept_SeedsHold runs every seed that failed in the past.
 func TestKept_SeedsHold(t *testing.T) {
+	testenv.Long(t)
 	names, err := filepath.Glob("testdata/seeds/*.txt")
 	if err != nil || len(names) == 0 {
 		t.Fatalf("no seed is kept (%v)", err)

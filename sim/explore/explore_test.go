@@ -3,6 +3,8 @@ package explore
 import (
 	"strings"
 	"testing"
+
+	"veche/internal/dev/testenv"
 )
 
 // testStates is how many states of each scope the tests visit.
@@ -11,15 +13,16 @@ const testStates = 40_000
 // Goal: no promise of Figure 3 breaks in any scope. Method: explore each breadth first,
 // within a small budget; `make explore` has a larger one.
 func TestExplore_ScopesHold(t *testing.T) {
+	states := testenv.Size(testStates)
 	for _, scope := range Scopes() {
-		r, err := Run(scope, testStates, 0)
+		r, err := Run(scope, states, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if r.Broken != "" {
 			t.Errorf("%s: %s\n%s\nrepeat it with: go run ./cmd/veche sim explore --scope %s", r.Scope, r.Broken, strings.Join(r.Trace, "\n"), r.Scope)
 		}
-		if !r.Complete && r.States < testStates || r.Transitions < r.States-1 {
+		if !r.Complete && r.States < states || r.Transitions < r.States-1 {
 			t.Errorf("%s: %d states and %d steps, and not complete", r.Scope, r.States, r.Transitions)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/sim"
 )
@@ -13,6 +14,7 @@ import (
 // longer than a candidate's first pauses, with and without fast detection; the number of
 // terms until there is a leader, and the time.
 func TestFast_FarServersDoNotSplitVotesForLong(t *testing.T) {
+	testenv.Long(t)
 	fast, fastTerms := crashFar(t, false)
 	slow, slowTerms := crashFar(t, true)
 	t.Logf("without a leader, median and p90: %d and %d ms with fast detection, %d and %d without; terms %d and %d, %d and %d",

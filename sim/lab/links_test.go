@@ -43,6 +43,7 @@ func TestLinks_ProductionComesThroughEveryFault(t *testing.T) {
 // majority is at work again. Method: random links, sparse and dense, cut with the leader at
 // any place; the seven faults are only the famous ones.
 func TestLinks_AnyServerWithAMajorityIsFound(t *testing.T) {
+	testenv.Long(t)
 	r := sim.NewRand(42, 9)
 	tried := 0
 	for tried < 30 {

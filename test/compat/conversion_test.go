@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/wal"
 )
@@ -98,6 +99,7 @@ func interrupt(disk *wal.MemFS, id raft.NodeID, step int, once bool) bool {
 // A conversion that ends at any step loses nothing, nor does a power cut in the next attempt:
 // the result is that of an undisturbed one.
 func TestConversion_InterruptedAtEveryStep(t *testing.T) {
+	testenv.Long(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	some := func(d *wal.MemFS) { d.Crash(func(int) bool { return rng.IntN(3) > 0 }) }
 	ends := []struct {

@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: voters that start one after the other warn only of the founder that is missing.
 // Method: the last one comes after various delays, so that some first leases are granted too late to be used.
 // With the longest delay, the next warning is due during the first election.
 func TestFirstStart_WarnsOnlyOfMissingFounders(t *testing.T) {
-	for _, ms := range []int{1500, 2000, 2500, 3000, 3500, 5995} {
+	for _, ms := range testenv.Rows([]int{5995, 1500, 2000, 2500, 3000, 3500}) {
 		delay := time.Duration(ms) * time.Millisecond
 		t.Run(delay.String(), func(t *testing.T) {
 			testbed.Virtual(t, 0, func(c *testbed.Cluster) {

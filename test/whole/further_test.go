@@ -76,7 +76,7 @@ func (r *run) lead(m *testbed.Member) (lasts func()) {
 // Method: four workers start before there is a cluster. The master is paused for the moment in which it would get the
 // port, until it is the last one.
 func TestFurther_OutlastsTheHolders(t *testing.T) {
-	for name, k := range map[string]struct {
+	for name, k := range testenv.NamedRows("disks, one, plain", map[string]struct {
 		testbed.Options
 		kind
 		alone bool
@@ -86,7 +86,7 @@ func TestFurther_OutlastsTheHolders(t *testing.T) {
 		"disks, one":        {testbed.Options{Secret: true}, withDisks, true},
 		"list":              {testbed.Options{}, byList, false},
 		"DNS":               {testbed.Options{Secret: true}, byDNS, false},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			k.Virtual(t, 0, func(c *testbed.Cluster) {
 				workers := addWorkers(c, "a", 4)
@@ -168,6 +168,7 @@ func TestFurther_WaitsWithARestoredVoter(t *testing.T) {
 // Goal: a further process keeps its term while all voters are replaced, although its holder is paused. The newcomers
 // are joiners, of which one has a further process too.
 func TestFurther_FollowsTheVotersWithoutItsHolder(t *testing.T) {
+	testenv.Long(t)
 	testbed.Options{TLS: true}.Virtual(t, 0, func(c *testbed.Cluster) {
 		a := addWorkers(c, "a", 2)
 		listed := []*testbed.Member{a[0], c.Add("b"), c.Add("c")}
@@ -234,6 +235,7 @@ func TestFurther_JoinsAsItsOwnUser(t *testing.T) {
 
 // Goal: a process that differs from the holder says how, and takes the port if the holder was only its predecessor.
 func TestFurther_RefusesAnotherCandidate(t *testing.T) {
+	testenv.Long(t)
 	for _, k := range []kind{withDisks, byList} {
 		testbed.Options{Secret: true}.Virtual(t, 0, func(c *testbed.Cluster) {
 			a := addWorkers(c, "a", 2)

@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: a master stays if its packets are lost for less than half the TTL, although TCP pauses for longer. Method:
@@ -24,7 +25,7 @@ func TestMaster_OutlastsALossOfPackets(t *testing.T) {
 		g.masters.campaign(a[1])
 		return g
 	}
-	for name, form := range map[string]struct {
+	for name, form := range testenv.NamedRows("voter that leads", map[string]struct {
 		keys  testbed.Options
 		start func(*run) *group
 		leads bool // the master's voter is Raft's leader at each loss
@@ -35,7 +36,7 @@ func TestMaster_OutlastsALossOfPackets(t *testing.T) {
 		"voter that leads": {testbed.Options{}, (*run).startVoters, true},
 		"ephemeral":        {testbed.Options{Secret: true}, ephemeral, false},
 		"further process":  {testbed.Options{Secret: true}, further, false},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			form.keys.Virtual(t, 0, func(c *testbed.Cluster) {
 				g := form.start(newRun(c, 1))

@@ -6,15 +6,16 @@ import (
 	"time"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: the master of two replicas stays if either is paused for half the TTL, or loses its packets for nearly that
 // long, although neither has a majority meanwhile. Method: the faults fall into each phase of its renewals.
 func TestMaster_OfTwoReplicasOutlastsAPause(t *testing.T) {
-	for name, strike := range map[string]func(*testbed.Cluster, *testbed.Member){
+	for name, strike := range testenv.NamedRows("pause", map[string]func(*testbed.Cluster, *testbed.Member){
 		"pause": func(c *testbed.Cluster, m *testbed.Member) { m.Pause(); c.Pass(ttl / 2); m.Resume() },
 		"loss":  func(c *testbed.Cluster, m *testbed.Member) { m.Lose(c.Others(m)...); c.Pass(ttl * 45 / 100); c.Heal() },
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			testbed.Options{Secret: true}.Virtual(t, 0, func(c *testbed.Cluster) {
 				api, masters, pods := c.AddKubernetes(), newRun(c, 1).newMasters("app"), []*testbed.Member{c.Add("a"), c.Add("b")}

@@ -35,6 +35,7 @@ func leak(bed *testbed.Cluster, dial network.DialFunc) (all []client) {
 // Goal: by default one address gets all connections, and yet the sessions of another resume at once, with their watches.
 // Method: there are more of those than the reserve has slots.
 func TestAddress_CannotKeepOthersOut(t *testing.T) {
+	testenv.Long(t)
 	virtual(t, 1, testbed.Options{Memory: smallContainer}, func(bed *testbed.Cluster) {
 		n1, leaking, other := bed.Members[0], bed.Add("leaking").Sockets().Dialer(0), bed.Add("other").Sockets().Dialer(0)
 		masters := make([]client, 100)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 	"veche/internal/state/zkwire"
 )
 
@@ -142,6 +143,7 @@ func TestBusySession_KeepsPlaces(t *testing.T) {
 // Goal: a slow client gets replies that exceed its share of the memory, also if the node has grown after its batch was formed.
 // Others write meanwhile. A client that reads nothing loses its connection before its clone keeps much.
 func TestBusySession_LargeRepliesWaitWithinMemory(t *testing.T) {
+	testenv.Long(t)
 	virtual(t, 1, testbed.Options{Memory: smallContainer}, func(bed *testbed.Cluster) {
 		n1, grow := bed.Members[0], set("/large", strings.Repeat("x", 200_000))
 		c, other := open(bed, n1, patient), open(bed, n1, patient)

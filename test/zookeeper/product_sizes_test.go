@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 	"veche/internal/state/zkwire"
 )
 
@@ -21,6 +22,7 @@ func mustRefuseFrame(bed *testbed.Cluster, m *testbed.Member, bytes uint32) {
 
 // Goal: each member takes requests up to its own setting, and all serve what any has taken, also after a restart and a restore.
 func TestMaxBuffer_MembersMayDiffer(t *testing.T) {
+	testenv.Long(t)
 	const limit, overhead = 3 << 20, 21
 	virtual(t, 0, testbed.Options{Flags: []string{"--snapshot-bytes=256KiB", "--max-log-bytes=7MiB"}}, func(bed *testbed.Cluster) {
 		high, usual, low := bed.Add("high"), bed.Add("usual"), bed.Add("low")

@@ -19,6 +19,7 @@ import (
 // Goal: beside values on disk, the tree survives checkpoints, a restart, the repair of a value, and the snapshot for a member that
 // lags. A snapshot closes the member's connections, and their watches catch up.
 func TestSnapshots_CarryTheTreeBesideValuesOnDisk(t *testing.T) {
+	testenv.Long(t)
 	virtual(t, 3, testbed.Options{Flags: []string{"--values-in-memory=1", "--snapshot-bytes=256KiB", "--max-log-bytes=8MiB", "--scrub-every=1s",
 		"--zookeeper-session-timeout=5m-5m"}}, func(bed *testbed.Cluster) {
 		other, second, behind := bed.Members[0], bed.Members[1], bed.Members[2]

@@ -44,6 +44,7 @@ func TestStalledClient_GivesUpItsRequests(t *testing.T) {
 
 // Goal: clients that read no events lose their connections before they use up the memory for watchers, and one that reads loses no event.
 func TestStalledClient_LeavesMemoryForWatchers(t *testing.T) {
+	testenv.Long(t)
 	const stalls, batch = 3, 20
 	virtual(t, 1, testbed.Options{Memory: smallContainer}, func(bed *testbed.Cluster) {
 		n1 := bed.Members[0]

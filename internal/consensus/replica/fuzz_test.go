@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -17,7 +18,7 @@ import (
 // Then the two others elect a leader and write, the receiver restarts, and the third member
 // comes back and writes.
 func FuzzMember(f *testing.F) {
-	for seed := range uint64(128) {
+	for seed := range testenv.Size(uint64(128)) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		b := make([]byte, 200<<(seed%5))
 		for k := range b {

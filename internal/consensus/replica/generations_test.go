@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -41,6 +42,7 @@ func (w *world) generation(id raft.NodeID) {
 // generations in virtual time; one member is down during the last of them, and then the
 // leader restarts.
 func TestGroup_ThousandsOfGenerations(t *testing.T) {
+	testenv.Long(t)
 	w := newWorld(t, 3, func(c *GroupConfig) { c.SnapshotBytes, c.Raft.TrailBytes = 100_000, 1 })
 	w.drop = func(m *raft.Message) bool { return int(m.To) > len(w.nodes) }
 	l, f := w.elect(), w.follower()

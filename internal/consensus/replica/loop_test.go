@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/wal"
 )
@@ -529,7 +530,7 @@ func TestGroup_WindowIsBounded(t *testing.T) {
 // members, refused ones never, and no request ends twice. Method: random loss, duplication,
 // delay and crashes; then no faults, and a count.
 func TestGroup_ExactlyOnceUnderFaults(t *testing.T) {
-	for seed := range uint64(150) {
+	for seed := range testenv.Size(uint64(150)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { soak(t, seed) })
 	}
 }

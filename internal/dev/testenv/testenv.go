@@ -49,6 +49,26 @@ func Size[N int | uint64](full N) N {
 	return full
 }
 
+// Rows returns the rows of a table whose cases are costly. With -short, that is only the first one.
+func Rows[Row any](all []Row) []Row {
+	if testing.Short() {
+		return all[:1]
+	}
+	return all
+}
+
+// NamedRows is Rows for a map. With -short, it returns only the row with that name.
+func NamedRows[Row any](short string, all map[string]Row) map[string]Row {
+	row, ok := all[short]
+	if !ok {
+		panic("the table has no row " + short)
+	}
+	if testing.Short() {
+		return map[string]Row{short: row}
+	}
+	return all
+}
+
 // Long marks a test that has no short form. With -short, as in make test, the test is left out.
 // The release check runs it.
 func Long(t testing.TB) {

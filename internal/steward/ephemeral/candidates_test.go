@@ -72,6 +72,7 @@ func TestEphemeral_BeginsAgain(t *testing.T) {
 // Goal: joiners are clients while the listed candidates vote, take their votes when those end, and give them back. Requests work
 // at any candidate. A list that has lost a majority does not begin again while a joiner may vote.
 func TestEphemeral_Joiners(t *testing.T) {
+	testenv.Long(t)
 	withSecret.Virtual(t, 0, func(bed *testbed.Cluster) {
 		a, b, c := founders(bed)
 		j3 := joiner(bed.Add("j3"), a)
@@ -170,6 +171,7 @@ func TestEphemeral_OneReplica(t *testing.T) {
 // Goal: two deployments with one secret and name keep their clusters and values when one gets an address of the other.
 // They become one when DNS says that they are. Method: the first listed address changes hands, and stays listed.
 func TestEphemeral_TwoDeployments(t *testing.T) {
+	testenv.Long(t)
 	withSecret.Virtual(t, 0, func(bed *testbed.Cluster) {
 		replica := func(dns *testbed.DNS, m *testbed.Member, flags ...string) *testbed.Member { // the hosts file has the name too
 			return candidate(m, append(flags, dns.Peers("localhost"), "--dns-delay=2s", "--expect=1", "--listen-peer="+m.PeerAddr())...)

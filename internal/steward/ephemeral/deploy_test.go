@@ -87,6 +87,7 @@ func TestDeploy_IntroducesAndProtectsACluster(t *testing.T) {
 // Goal: a candidate that can never vote holds its deploy up only for the stated time, also if its rules cannot run.
 // Method: the leader cannot connect to one joiner. The disk of another hangs when it starts its voter.
 func TestDeploy_GoesOnInDoubt(t *testing.T) {
+	testenv.Long(t)
 	withSecret.Virtual(t, 0, func(bed *testbed.Cluster) {
 		a, _, c := founders(bed)
 		c.Stop()

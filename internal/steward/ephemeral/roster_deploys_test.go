@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: a new version that keeps crashing costs one or two replicas nothing, and its vote does not stay behind.
@@ -46,6 +47,7 @@ func TestRoster_SlowKubernetes(t *testing.T) {
 
 // Goal: a Raft election makes no candidate list the pods, and pods that have not started do not delay a waking one.
 func TestRoster_ManyPods(t *testing.T) {
+	testenv.Long(t)
 	onKubernetes(t, 8, func(w *workload, pods []*testbed.Member) {
 		w.Pass(1700 * time.Millisecond)
 		lists, leader := w.k.Requests("list pods"), w.Leader()

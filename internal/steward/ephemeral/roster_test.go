@@ -22,7 +22,7 @@ const usualWait, longestWait = 2500 * time.Millisecond, 12500 * time.Millisecond
 
 // Goal: any number of replicas start at once, keep their values through a deploy, and wake from zero without a wait.
 func TestRoster_StartsDeploysAndWakes(t *testing.T) {
-	for _, replicas := range []int{1, 2, 3, 6} {
+	for _, replicas := range testenv.Rows([]int{3, 1, 2, 6}) {
 		t.Run(fmt.Sprint(replicas), func(t *testing.T) {
 			onKubernetes(t, replicas, func(w *workload, pods []*testbed.Member) {
 				for i, old := range pods {
@@ -107,6 +107,7 @@ func TestRoster_TwoReplicas(t *testing.T) {
 
 // Goal: one of two replicas whose disk hangs does not leave the other without a master.
 func TestRoster_TwoReplicasAndAHungDisk(t *testing.T) {
+	testenv.Long(t)
 	for hung := range 2 {
 		onKubernetes(t, 2, func(w *workload, pods []*testbed.Member) {
 			pods[hung].HangDisk()

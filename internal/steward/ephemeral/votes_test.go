@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 const waits = "this voter waits before it ends"
@@ -76,6 +77,7 @@ func (f *fleet) logged(text string) (n int) {
 // Goal: a deploy without probes keeps the cluster, and stopping all candidates is quick beside the addresses of earlier ones.
 // Method: all old candidates are stopped when the new ones are only listed.
 func TestLeave_KeepsTheClusterForNewcomers(t *testing.T) {
+	testenv.Long(t)
 	withFleet(t, "4s", "abcd", func(f *fleet, old []*testbed.Member) {
 		next := f.list("abcd")
 		f.Pass(time.Second)
@@ -93,7 +95,8 @@ func TestLeave_KeepsTheClusterForNewcomers(t *testing.T) {
 // Goal: a last voter that has waited long for its successors stays until they have taken its vote.
 // Method: its links are slow, so that each change of members is uncommitted for a while.
 func TestLeave_FinishesALateHandover(t *testing.T) {
-	for _, delay := range []time.Duration{20 * time.Millisecond, 60 * time.Millisecond, 150 * time.Millisecond} {
+	delays := []time.Duration{60 * time.Millisecond, 20 * time.Millisecond, 150 * time.Millisecond}
+	for _, delay := range testenv.Rows(delays) {
 		t.Run(delay.String(), func(t *testing.T) {
 			withFleet(t, "4s", "a", func(f *fleet, old []*testbed.Member) {
 				next := f.list("bcd")
@@ -143,6 +146,7 @@ func TestLeave_EndsWithinTheGrace(t *testing.T) {
 
 // Goal: voters that DNS drops at once hand their votes to as many candidates or to fewer, and one wrong answer moves none.
 func TestUnlisted_HandTheirVotesOver(t *testing.T) {
+	testenv.Long(t)
 	for _, hosts := range []string{"abc", "a"} {
 		withFleet(t, "2s", "abc", func(f *fleet, old []*testbed.Member) {
 			next := f.start(f.list(hosts))
@@ -163,6 +167,7 @@ func TestUnlisted_HandTheirVotesOver(t *testing.T) {
 
 // Goal: founders spread as far as they can, the leader warns once, and a vote moves to a third machine, so that the cluster outlasts one.
 func TestSpread_OverMachines(t *testing.T) {
+	testenv.Long(t)
 	withFleet(t, "2s", "aaaab", func(f *fleet, first []*testbed.Member) {
 		const warning, moved = "a majority of the voters runs on one machine", "no longer a voter"
 		first[4].MustLog(`msg="founding a cluster"`)
@@ -183,6 +188,7 @@ func TestSpread_OverMachines(t *testing.T) {
 
 // Goal: zones count before machines, and a name that a shell or a manifest has failed to expand is refused.
 func TestSpread_OverZones(t *testing.T) {
+	testenv.Long(t)
 	withSecret.Virtual(t, 0, func(bed *testbed.Cluster) {
 		f := &fleet{Cluster: bed, dns: bed.AddDNS()}
 		f.flags = []string{f.dns.Peers("app.test"), "--dns-delay=2s"}

@@ -3,6 +3,7 @@ package scenes
 import (
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/web/model"
 )
@@ -10,6 +11,7 @@ import (
 // Goal: what stands side by side meets its faults at the same time, so that it can
 // be compared. Method: the time of each beat of the clusters of other sizes.
 func TestBeside_BeatsAreAtTheSameTime(t *testing.T) {
+	testenv.Long(t)
 	times := func(id string) (all []raft.Time) {
 		s, err := model.Begin(All(), "scene "+id)
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/internal/rules/founding/successor"
 	"veche/raft"
 	"veche/store"
@@ -260,7 +261,7 @@ func randomWorld(t *testing.T, seed uint64) *world {
 // unequal files, under lost and late answers, crashes and partitions. The world checks every step.
 func TestSim_OneCluster(t *testing.T) {
 	contested := 0
-	for seed := range uint64(1200) {
+	for seed := range testenv.Size(uint64(1200)) {
 		w := randomWorld(t, seed)
 		w.storm(false)
 		w.must(len(w.clusters) == 1, "%d plans were begun", len(w.clusters))
@@ -269,7 +270,7 @@ func TestSim_OneCluster(t *testing.T) {
 			contested++
 		}
 	}
-	if contested < 100 {
+	if contested < testenv.Size(100) {
 		t.Errorf("only %d runs needed a second ballot", contested)
 	}
 }
@@ -278,7 +279,7 @@ func TestSim_OneCluster(t *testing.T) {
 // majority that is restored again serves. Method: the same storm with such restores, and then a calm one.
 func TestSim_RestoredAgain(t *testing.T) {
 	succeeded := 0
-	for seed := range uint64(800) {
+	for seed := range testenv.Size(uint64(800)) {
 		w := randomWorld(t, seed)
 		w.storm(true)
 		if len(slices.DeleteFunc(slices.Clone(w.clusters), func(c *cluster) bool { return !c.served })) > 1 {
@@ -292,7 +293,7 @@ func TestSim_RestoredAgain(t *testing.T) {
 		w.run(600)
 		w.must(w.voting() >= len(majority), "%d members vote", w.voting())
 	}
-	if succeeded < 40 {
+	if succeeded < testenv.Size(40) {
 		t.Errorf("in only %d runs one cluster served after another", succeeded)
 	}
 }
