@@ -10,6 +10,8 @@ linters:
     rules:
       - path: ^config\.go$ # its errors begin with the names of fields
         text: ST1005
+      - linters: [lll] # a long string cannot be split
+        source: '"[^" ][^"]{59,}"|`[^`]{60,}|https?://'
 issues:
   # Lines that this release already had are not reported.
   new-from-rev: a1b0932

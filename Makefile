@@ -25,41 +25,42 @@ MODULES = $(dir $(wildcard test/*/go.mod))
 LAB = -tags lab -overlay "$$(go run ./sim/lab/core)"
 PYTHON_CODE = --config clients/python/pyproject.toml clients/python examples/fencing test/zookeeper/testdata
 
-# A line "## text" describes the next target, and "##@ title" begins a group.
-.PHONY: help
+# A line "## text" describes the next target, and "##@ title" begins a group. make help shows only those with "##!".
+.PHONY: help help-all
 help:
-	@awk '/^##@/ { printf "\n%s\n", substr($$0, 5); next } /^## / { text = substr($$0, 4); next } \
+	@awk '/^##!/ { text = substr($$0, 5); next } \
+		text != "" { sub(/:.*/, ""); printf "  %-13s %s\n", $$0, text; text = "" }' $(MAKEFILE_LIST)
+	@printf '  %-13s %s\n' help-all 'list the suites, searches, benchmarks and other targets'
+help-all:
+	@awk '/^##@/ { printf "\n%s\n", substr($$0, 5); next } sub(/^##!? /, "") { text = $$0; next } \
 		text != "" { sub(/:.*/, ""); printf "  %-18s %s\n", $$0, text; text = "" }' $(MAKEFILE_LIST)
 
 ##@ Begin here
 .PHONY: demo test build demo-erlang
-# With two packages go build compiles and does not link, so its output is only progress.
-## kill a master and see the next one start, then play with five servers
-demo:
-	@echo 'Compiling the demo. The first time, this takes about two minutes on two cores.'
-	@all=$$(go list -deps ./cmd/veche | wc -l); $(LAZY_GC) go build -v ./cmd/veche ./raft 2>&1 | while read -r line; do \
-		n=$$((n + 1)); case "$$line" in *[\ :]*) echo "$$line" ;; *) printf '\r%d of %d packages ' $$n $$all ;; esac; done
-	@echo; $(VECHE) demo
-# Go repeats only those tests of the pure and virtual tiers whose code or files have changed; ARGS=-count=1 repeats all.
-QUICK = go test -timeout 60m -vet=off -short -skip '^$(EXHAUSTIVE)'
-# These searches have no smaller size, and are left to make test-sizes.
-EXHAUSTIVE = Test($(shell echo Explore_Dropped Explore_Rivals Founding_ReductionsLeave Lease_PlantedMistakes Members_HundredsInOneLife \
-	Seeds_MeetDates Links_ProductionComes Renew_IsAtomic Salvage_LostSectors Salvage_FlippedByte | tr ' ' '|'))
 # Without the flag, mawk shows nothing until its buffer is full.
 AWK = $(if $(shell command -v mawk),mawk -W interactive,awk)
-## run the tests that need only Go
+# With two packages go build compiles and does not link, so its output is only progress.
+##! kill a master and see the next one start, then play with five servers
+demo:
+	@echo 'Compiling the demo. The first time, this takes up to four minutes on two slow cores.'
+	@terminal=$$([ -t 1 ] && echo 1); $(LAZY_GC) go build -v ./cmd/veche ./raft 2>&1 | \
+		$(AWK) -v all=$$(go list -deps ./cmd/veche | wc -l) -v terminal=$$terminal -f demo/compiling.awk
+	@$(VECHE) demo
+# Go repeats only those tests of the pure and virtual tiers whose code or files have changed; ARGS=-count=1 repeats all.
+QUICK = go test -timeout 60m -vet=off -short
+##! run the tests that need only Go
 test:
 	@! gofmt -l . | sed 's/$$/ is not formatted; run make fix/' | grep .
-	@echo 'Testing. On two cores this takes two to three minutes, and three to five the first time.'
+	@echo 'Testing. On two slow cores this takes three minutes, and up to ten the first time.'
 	@began=$$(date +%s); export $(LAZY_GC); packages=$$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...) || exit; \
 	{ $(QUICK) $(ARGS) $$packages; code=$$?; \
 	  go build -buildvcs=false -ldflags=-w -o bin/quick/veche ./cmd/veche && \
-	  VECHE_PROGRAMS="$(CURDIR)/bin/quick" $(QUICK) -count=1 -tags system -skip LibraryGuide ./test/products; \
+	  VECHE_PROGRAMS="$(CURDIR)/bin/quick" $(QUICK) -count=1 -tags system ./test/products; \
 	  echo exit $$((code + $$?)) $$(($$(date +%s) - began)); } 2>&1 | \
 	$(AWK) -v all=$$(($$(echo $$packages | wc -w) + 1)) -f test/verdict.awk
-## build bin/veche
+##! build bin/veche
 build: model ; $(LAZY_GC) $(GOBUILD) -o bin/veche ./cmd/veche
-## show a master among three Erlang nodes
+##! show a master among three Erlang nodes
 demo-erlang: have-erlang bin/test/veche ; @go run ./test/takeover demo $(ARGS)
 
 ##@ Check the code
@@ -69,17 +70,20 @@ vet:
 	go vet -tags $(TAGS) ./...
 	go vet $(LAB) ./raft ./sim ./sim/lab ./web/model/scenes
 	for m in $(MODULES); do go vet -C $$m ./... || exit; done
-## run the linters of Go, Python and Erlang
+# Only the lines that have changed since this commit must fit into 120 columns.
+LINE_LENGTHS = golangci-lint run --build-tags $(TAGS) --enable-only lll --new-from-rev a33fcf9c
+##! run the linters of Go, Python and Erlang
 lint: lint-erlang
 	golangci-lint run --build-tags $(TAGS) ./...
 	for m in $(MODULES); do (cd $$m && golangci-lint run ./...) || exit; done
+	for m in . $(MODULES); do (cd $$m && $(LINE_LENGTHS) ./...) || exit; done
 	ruff check --no-cache $(PYTHON_CODE) && ruff format --no-cache --check $(PYTHON_CODE)
 ## check the types of Python, JavaScript and Erlang
 types: types-erlang
 	cd clients/python && /usr/bin/python3 -m mypy --cache-dir=/dev/null --python-version 3.9
 	npm exec --yes --package=typescript@5.9.3 -- tsc --project web/page/tsconfig.json
 	npm exec --yes --package=prettier@3.10.2 -- prettier --check 'web/page/web/**/*.js' web/site/site.js
-## format the code, and tidy go.mod
+##! format the code, and tidy go.mod
 fix: ; gofmt -w . && go mod tidy && npm exec --yes --package=prettier@3.10.2 -- prettier --write 'web/page/web/**/*.js' web/site/site.js
 have-erlang: ; @command -v erlc >/dev/null || { echo 'This needs Erlang/OTP 25 or later: apt install erlang-base, or brew install erlang.' >&2; exit 1; }
 ERLC = erlc -Werror +debug_info +warn_export_vars +warn_unused_import
@@ -97,7 +101,7 @@ types-erlang: have-erlang
 
 ##@ Generate
 .PHONY: reference picture model figures figure16 links image
-## write docs/reference from the code
+##! write docs/reference from the code
 reference: bin/test/veche
 	$(PREBUILT) $(TEST) -run '^TestReference_' ./cmd/veche ./internal/daemon/config ./test/manual -args -write-reference
 ## draw the pictures of the manual

@@ -20,7 +20,7 @@ USUAL_BIN = $(shell own="$$(go env GOPATH | cut -d: -f1)/bin"; for d in "$$own" 
 BINDIR = $(if $(PREFIX),$(patsubst ~/%,$(HOME)/%,$(PREFIX)/bin),$(or $(shell go env GOBIN),$(USUAL_BIN)))
 
 ##@ Install and release
-## install the program; PREFIX selects the place
+##! install the program; PREFIX selects the place
 install: build
 	mkdir -p "$(DESTDIR)$(BINDIR)"
 	install -m 755 bin/veche "$(DESTDIR)$(BINDIR)/veche"

@@ -1,7 +1,7 @@
 # The long searches; see docs/design/testing.md. The Makefile includes this file.
 
 # The size of make test-long: simulator seeds, time for each fuzz target, changes of leader, simulated
-# terms with the model, on Raft and in deploys, leases, sessions, cases for each property, requests that are compared with etcd, length of the soak, faults for
+# terms with the model, on Raft and in deploys, leases, cases for each property, requests that are compared with etcd, length of the soak, faults for
 # veche elect. STATES bounds the explorer.
 SEEDS = 7000
 FUZZ = 5s
@@ -10,7 +10,6 @@ TERMS = 500000
 RAFT_TERMS = 100000
 DEPLOY_TERMS = 100000
 LEASES = 500000
-SESSIONS = 30000
 SPACE_SEEDS = 3000
 CHECKS = 1000
 DIFF = 50000
@@ -39,8 +38,8 @@ power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/state/values/engin
 fixed-seeds: ; $(LAZY_GC) $(TEST) -v -run HoldInvariants ./sim/check -args -seeds 1000
 ## run random seeds of the simulator
 seeds: ; $(LAZY_GC) $(VECHE) sim run --seeds $(SEEDS) --first $(SEED)0001 --sizes $(SIZES) --full --keep sim/check/testdata/seeds
-## simulate masters' terms, client leases and sessions
-terms: ; $(LAZY_GC) $(TEST) -v -run 'NeverTwo|KeepTheirWord' ./sim/terms -args -terms $(TERMS) -raft-terms $(RAFT_TERMS) -leases $(LEASES) -sessions $(SESSIONS)
+## simulate masters' terms and client leases
+terms: ; $(LAZY_GC) $(TEST) -v -run 'NeverTwo|KeepTheirWord' ./sim/terms -args -terms $(TERMS) -raft-terms $(RAFT_TERMS) -leases $(LEASES)
 ## simulate deploys of ephemeral candidates
 deploy-terms: ; $(TEST) -v -run NeverTwo ./sim/deploys -args -terms $(DEPLOY_TERMS)
 ## run the whole product with random features and faults

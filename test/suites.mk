@@ -9,7 +9,15 @@ bin/test/etcdctl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdctl/v3
 bin/test/etcdutl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdutl/v3
 
 ##@ Test suites
-.PHONY: suites test-system test-sizes stress race mutants mutants-search lab test-faults test-browser test-etcdctl test-kubernetes try-kubernetes test-clients test-runtimes test-zookeeper test-api test-upgrade record-release
+.PHONY: compile suites test-smoke test-system test-sizes stress race race-all mutants mutants-search lab test-faults
+.PHONY: test-browser test-etcdctl test-kubernetes try-kubernetes test-clients test-runtimes test-zookeeper test-api test-upgrade record-release
+## compile what the gate runs
+compile: bin/test/veche
+	@$(COMPILE) ./... >/dev/null
+	@$(COMPILE) -tags $(TAGS) ./... >/dev/null
+	@$(COMPILE) -tags system $(SMOKE_PACKAGES) ./test/products >/dev/null
+	@$(COMPILE) -tags clients ./test/clients >/dev/null
+	@CGO_ENABLED=1 $(COMPILE) -race $(RACE_SLICE) ./test/whole >/dev/null
 ## compile all suites and their programs
 suites: bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/test/etcdutl
 	$(COMPILE) -tags $(TAGS) ./...
@@ -22,55 +30,58 @@ only = -run "^($$(sed -nE 's/^func ((Test|Example|Fuzz)[^$(OPEN)]*).*/\1/p' $(1)
 OPEN = (
 # make test-clients runs the package that is left out.
 SYSTEM_FILES = $(filter-out ./test/clients/%,$(call files_with,^//go:build.*[^!]system))
-# The packages that take longest come first.
-LONGEST = ./cmd/veche ./test/elect ./web/model/build ./test/walkthrough ./transport
-## run the tests with real processes, ports and clocks; needs only Go
+##! run the tests with real processes, ports and clocks; needs only Go
 test-system: bin/test/veche
 	@$(COMPILE) -tags system $(call packages_of,$(SYSTEM_FILES)) >/dev/null
-	@$(PREBUILT) $(TEST) -p 4 $(call only,$(SYSTEM_FILES)) $(LONGEST) $(call packages_of,$(SYSTEM_FILES))
-# Package rapid reads -short too: it then makes a fifth of its checks, with half of the steps.
-## run the tests that make test shortens or leaves out, at full size
-test-sizes: ; $(LAZY_GC) $(TEST) -tags= $(call packages_of,$(filter-out $(call files_with,^//go:build.*[^!]system),$(call files_with,testing\.Short\b|testenv\.Size\b|rapid\.T\b|^func $(EXHAUSTIVE))))
+	@$(PREBUILT) $(TEST) -p 4 $(call only,$(SYSTEM_FILES)) $(call packages_of,$(SYSTEM_FILES))
+# The gate runs those system tests that a claim on the platform or a guarantee names.
+CLAIMED = $(shell grep -ohE 'Test[A-Za-z]+_[A-Za-z0-9]+' docs/design/platform.md test/guarantees.tsv)
+SMOKE_FILES = $(filter-out ./test/products/%,$(call files_with,^//go:build.*[^!]system))
+SMOKE = $(subst $() ,|,$(sort $(filter $(CLAIMED),$(shell grep -ohE '^func Test\w+' $(SMOKE_FILES)))))
+SMOKE_PACKAGES = $(call packages_of,$(filter $(SMOKE_FILES),$(call files_with,^func ($(SMOKE))\b)))
+## test what the guarantees need of the kernel, and each product once; needs Erlang and Python
+test-smoke: bin/test/veche
+	$(PREBUILT) $(TEST) -p 2 -run '^($(SMOKE))$$' $(SMOKE_PACKAGES)
+	$(PREBUILT) $(TEST) ./test/products
+	$(PREBUILT) $(TEST) -tags clients -run '^TestKilledMaster_' ./test/clients
+## run the tests of make test at full size, and the long ones
+test-sizes: ; $(LAZY_GC) $(TEST) -tags= ./...
 TIMES = 10
 STRESSED = $(PREBUILT) go test -C $(PKG) -timeout 60m -vet=off -tags system,$(TAG)
-## repeat the tests RUN of the package PKG beside two busy processes
+##! repeat the tests RUN of the package PKG beside two busy processes
 stress: bin/test/veche
 	@[ -n "$(PKG)" ] || { echo 'Name the tests, as in: make stress PKG=./cmd/veche RUN=TestServe_ TIMES=10' >&2; exit 2; }
 	@$(STRESSED) -list '$(firstword $(subst /, ,$(or $(value RUN),.)))' . | grep -qE '^(Test|Example|Fuzz)' || { echo 'No test of $(PKG) matches RUN. Does it need a TAG?' >&2; exit 2; }
 	@busy() { while kill -0 $$$$ 2>/dev/null; do :; done; }; busy & busy & \
 	$(STRESSED) -v -failfast -count $(TIMES) -run '$(value RUN)' . $(ARGS)
-# Packages whose tests only compute, and the others.
-COMPUTING = ./web/... ./raft/... ./internal/consensus/replica ./internal/rules/founding/restored ./internal/rules/founding/diskless ./internal/rules/founding/roster ./sim/... ./store ./wal
-WAITING = $(filter-out $(shell go list $(COMPUTING)),$(shell go list ./cmd/veche ./server ./transport ./...))
-# The detector learns nothing from code that runs in one goroutine, or from a program that is built without it.
-# These packages have only such tests, or the recipe selects their others.
-NOT_RACING = internal/consensus/capacity internal/rules/election internal/consensus/format2 internal/daemon/datadir/format2/service internal/rules/founding/successor internal/rules/trust \
-	test/compat test/manual test/products test/tree test/walkthrough
-RACING = $(filter-out veche/examples/% veche/test/elect $(NOT_RACING:%=veche/%),$(WAITING)) ./web/page
-# These tests run in one goroutine, or enumerate disk faults.
-SEQUENTIAL = StoreMemory_ Page_RealFilesFit Restore_(FullDisk|NoRoom|Waits)
-# These tests of cmd/veche only start servers, and send them requests. test/whole does that with the detector.
-DRIVING = Tools_ Memory_(Container|Crowd|Directory|Filled|Puts|SmallKeys|TakesMore|WatchOf) Metrics_OfEtcds \
-	Etcd_(Discards|ForceNew|Kubeadm|SaysWhen|SetUps) Founding_WaitsForAllAndSays Advice_SuccessorOf \
-	Serve_(AllHaveLost|DamagedLog|FetchesALost|FoundsAndGrows|JoinedMember|NamesALost|NeedsOnly|OlderCopy|PassesAnEntry) \
-	Serve_(ReadyOnlyAfter|RepairsFlipped|RepairsFromItsLog|ReplacesADamaged|ReplaysAComparison|ReturnsSpace|SaysWhoKeeps|StalledWatcher|WipedDisk)
 # The detector clears its records of a large allocation in place, which is cheaper than mapping new pages.
 # It needs cgo, which the programs that the tests build do not.
 RACE = GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=67108864" CGO_ENABLED=1 $(TEST) -race -exec 'env CGO_ENABLED=0'
+# These packages have most of the goroutines and locks. The detector makes a test about ten times as costly.
+RACE_SLICE = . ./host ./transport ./internal/service/... ./internal/state/values/engine
+## run a slice of the virtual tests with the race detector
+race:
+	$(RACE) -tags= -short -run '^TestWhole_' ./test/whole
+	$(RACE) -tags= -short $(RACE_SLICE)
+# The detector learns nothing from a package that imports no lock, context, clock or network, not even in its tests.
+CONCURRENT = $(shell go list -tags system -f '{{.ImportPath}} {{.Imports}} {{.TestImports}} {{.XTestImports}}' ./... | \
+	grep -E '[[ ](sync|sync/atomic|context|time|net)[] ]' | cut -d ' ' -f 1)
+# These files of the virtual tier have tests on whole servers that -short leaves out, or rows of them.
+SHORTENED_FILES = $(filter $(addsuffix /%,$(filter-out .,$(call packages_of,$(call files_with,testbed.*\.Virtual\b)))), \
+	$(filter-out $(call files_with,^//go:build.*(system|zookeeper|faults)), \
+	$(call files_with,testenv\.(Long|Rows|NamedRows)\b)))
 # The examples use synctest as users do, so they get their one processor from -cpu; see testenv.Bubble.
 # test/elect runs alone. Its dozens of processes all have the detector, and their handshakes and hand-overs have deadlines.
-## run the tests with the race detector
-race: bin/test/veche bin/test/veche-race
-	CGO_ENABLED=1 $(COMPILE) -tags system -race $(RACING) ./examples/... ./store ./wal ./test/compat ./test/elect
-	$(RACE) -short -skip "^Test(Crash|Damage|Fault|Read|Receive|Salvage)_" ./wal
-	$(RACE) -run "^Test(Host|Node|DiskMachine)_" ./test/compat
-	$(RACE) -short -run "Parallel|Pebble" ./store
+## run the virtual and the system tests with the race detector
+race-all: bin/test/veche bin/test/veche-race
+	@CGO_ENABLED=1 $(COMPILE) -tags system -race $(CONCURRENT) >/dev/null
 	$(PREBUILT) $(RACE) -short -cpu 1 ./examples/...
 	$(PREBUILT) $(RACE) -short ./test/elect
-	$(PREBUILT) $(RACE) -p 3 -short -skip "^Test($$(echo '$(SEQUENTIAL) $(DRIVING)' | tr ' ' '|'))" $(RACING)
+	$(PREBUILT) $(RACE) -short -p 3 $(filter-out veche/examples/% veche/test/elect,$(CONCURRENT))
+	@$(RACE) $(call only,$(SHORTENED_FILES)) $(call packages_of,$(SHORTENED_FILES))
 # A part of the names of the mutants to run.
 NAME = all
-## check that each planted bug is found; NAME selects some
+##! check that each planted bug is found; NAME selects some
 mutants: ; $(TEST) -tags mutants -v -run Pinned ./sim/mutants -args -plant $(NAME)
 ## look for a test that finds a mutant
 mutants-search: ; go test -tags mutants -count=1 -v -timeout 6h -run AreFound ./sim/mutants -args -plant $(NAME) $(ARGS)
@@ -83,7 +94,7 @@ lab:
 	$(LAZY_GC) $(TEST) $(LAB) $(FEWER_SEEDS) -v -run Lab ./sim/lab
 ## run servers under network and disk faults; needs root
 test-faults: bin/test/veche bin/test/veche-race bin/test/etcdctl
-	$(PREBUILT) $(TEST) -parallel 2 -tags faults -v -skip 'LongRun|FullLoad_|Prometheus_|Patroni_' ./test/faults ./test/volumes
+	$(PREBUILT) $(TEST) -parallel 2 -tags faults -v -short ./test/faults ./test/volumes
 ## test the model and the dashboard in Chromium
 test-browser: bin/test/veche ; $(PREBUILT) $(TEST) -p 1 -parallel 2 -tags browser -v ./test/browser ./web/figures
 ETCD_TEST = cd test/etcd && $(PREBUILT) $(TEST) -v . -diffseed $(SEED)
@@ -102,7 +113,7 @@ test-runtimes: bin/test/veche
 		-oldest-python "$(OLDEST_PYTHON)" -newest-python "$(NEWEST_PYTHON)" -newest-beam "$(NEWEST_BEAM)"
 ZOOKEEPER_TEST = $(PREBUILT) $(TEST) -tags zookeeper -v ./test/zookeeper $(call only,$(call files_with,^//go:build zookeeper))
 ## test with ZooKeeper and its clients, briefly; needs root
-test-zookeeper: bin/test/veche ; $(ZOOKEEPER_TEST) -skip '^Test(Tooz|Patroni|ClickHouse|Original|SecurityPage|MoveLong)_' -compared 2000
+test-zookeeper: bin/test/veche ; $(ZOOKEEPER_TEST) -short -compared 2000
 ## check that the exported names of the releases remain
 test-api: ; $(TEST) -tags api -run TestAPI ./test/compat
 ## roll clusters over from the latest releases

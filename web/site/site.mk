@@ -8,7 +8,7 @@ use_tool = dir="$${XDG_CACHE_HOME:-$$HOME/.cache}/veche-ci/$(1)-$(2)"; PATH="$$d
 	{ command -v micromamba >/dev/null && micromamba create -y -q -p "$$dir" -c conda-forge $(1)=$(2); } || \
 	{ echo 'The rest needs $(1) $(2). Install micromamba, or run: cargo install --locked $(1)@$(2)' >&2; exit 1; }
 
-## write the manual and the model as a site, and the model as one file
+##! write the manual and the model as a site, and the model as one file
 site: model
 	rm -rf bin/site bin/book && mkdir -p bin
 	$(VECHE) model --site bin/site --file bin/veche-model.html

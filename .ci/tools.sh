@@ -1,0 +1,80 @@
+# Installs the programs that the stages use, unless they are there. .ci/run reads this file.
+
+# Tools are kept outside the checkout, so that a fresh clone finds them.
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/veche-ci
+export kubernetes=$cache/kubernetes-1.34 linter=$cache/golangci-lint-2.12.2 gotestsum=$cache/gotestsum-1.13.0
+export ruff=$cache/ruff-0.16.9
+# For make test-runtimes. Each name lists packages and their versions. Debian has the oldest Erlang and Elixir.
+export OLDEST_PYTHON=$cache/python-3.9.23-gevent-25.5.1 NEWEST_PYTHON=$cache/python-3.15.1
+export NEWEST_BEAM=$cache/erlang-29.0.1-elixir-1.19.5
+export PATH="$linter/bin:$gotestsum/bin:$PATH:$kubernetes/bin:$ruff/bin"
+
+# gate_tools installs what the gate uses.
+gate_tools() {
+  local missing=()
+  command -v make >/dev/null || missing+=(make)
+  command -v git >/dev/null || missing+=(git)
+  command -v ps >/dev/null || missing+=(procps)
+  command -v gcc >/dev/null || missing+=(gcc libc6-dev) # the race detector is linked with C
+  command -v erlc >/dev/null || missing+=(erlang-base)
+  compgen -G '/usr/lib/erlang/lib/eunit-*' >/dev/null || missing+=(erlang-eunit)
+  compgen -G '/usr/lib/erlang/lib/edoc-*' >/dev/null || missing+=(erlang-edoc)
+  compgen -G '/usr/lib/erlang/lib/tools-*' >/dev/null || missing+=(erlang-tools) # xref
+  compgen -G '/usr/lib/erlang/lib/stdlib-*/include' >/dev/null || missing+=(erlang-dev)
+  command -v dialyzer >/dev/null || missing+=(erlang-dialyzer)
+  imports mypy || missing+=(python3-mypy)
+  command -v npm >/dev/null || missing+=(nodejs npm) # for tsc, which checks the page's types
+  from_debian "${missing[@]}"
+  from_conda "$linter/bin/golangci-lint" golangci-lint="${linter##*-}"
+  from_conda "$ruff/bin/ruff" ruff="${ruff##*-}"
+  [ -x "$gotestsum/bin/gotestsum" ] || GOBIN="$gotestsum/bin" go install "gotest.tools/gotestsum@v${gotestsum##*-}"
+  go version
+}
+
+# release_tools installs what the other stages use besides.
+release_tools() {
+  local missing=() program dir
+  command -v chromium >/dev/null || missing+=(chromium)
+  command -v mkfs.ext4 >/dev/null || missing+=(e2fsprogs) # a disk that stalls
+  command -v rebar3 >/dev/null || missing+=(rebar3)
+  command -v mix >/dev/null || missing+=(elixir)
+  command -v dnsmasq >/dev/null || missing+=(dnsmasq-base) # without a service
+  command -v ip >/dev/null || missing+=(iproute2)
+  imports 'etcd3' || missing+=(python3-etcd3)
+  imports 'patroni.dcs.etcd3' || missing+=(patroni python3-etcd)
+  imports 'tooz, fixtures, testtools' || missing+=(python3-tooz python3-fixtures python3-testtools)
+  imports 'setuptools, pip, ensurepip, wheel' || missing+=(python3-{pip,venv,setuptools,wheel})
+  imports 'psycopg2' || missing+=(python3-psycopg2)
+  imports 'gunicorn, gevent' && command -v gunicorn >/dev/null || missing+=(gunicorn python3-gevent)
+  compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql) # for examples/fencing
+  [ -f /usr/share/java/curator-recipes.jar ] && [ -f /usr/share/java/zookeeper.jar ] ||
+    missing+=(lib{zookeeper,curator-recipes}-java) # without a service
+  command -v javac >/dev/null || missing+=(default-jdk-headless)
+  imports 'kazoo, pytest, mock, eventlet, objgraph, puresasl' ||
+    missing+=(python3-{kazoo,pytest,mock,eventlet,objgraph,pure-sasl})
+  command -v curl >/dev/null || missing+=(curl)
+  command -v openssl >/dev/null || missing+=(openssl)
+  from_debian "${missing[@]}"
+  from_conda "$kubernetes/bin/kube-apiserver" kubernetes-{server,client}="${kubernetes##*-}"
+  for program in {"$OLDEST_PYTHON","$NEWEST_PYTHON"}/bin/python3 "$NEWEST_BEAM/bin/elixir"; do
+    dir=${program%/bin/*}
+    from_conda "$program" $(sed -E 's/-([0-9.]+)-?/=\1 /g' <<<"${dir##*/}")
+  done
+  chromium --version
+}
+
+# imports MODULES reports whether Debian's Python has the modules.
+imports() { /usr/bin/python3 -c "import $1" 2>/dev/null; }
+
+# from_debian [PACKAGE...] installs packages.
+from_debian() {
+  [ $# -gt 0 ] || return 0
+  echo "installing $*"
+  apt-get update -qq
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@"
+}
+
+# from_conda DIR/bin/PROGRAM PACKAGE... installs packages of conda-forge into DIR, unless the program is there.
+from_conda() { [ -x "$1" ] || micromamba create -y -q -p "${1%/bin/*}" -c conda-forge "${@:2}"; }
+
+export -f gate_tools release_tools imports from_debian from_conda

@@ -1,0 +1,119 @@
+//go:build install
+
+package install
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// fakeTools stands in for .ci/tools.sh. Its make notes each call, and fails for the target $FAILING.
+const fakeTools = `
+gate_tools() { echo gate_tools >>"$CALLS"; }
+release_tools() { echo release_tools >>"$CALLS"; }
+make() { echo "$*" >>"$CALLS"; [ "$1" != "$FAILING" ]; }
+go() { :; }
+awkwardly() { "$@"; }
+export -f gate_tools release_tools make go awkwardly
+`
+
+// ciCheckout is a repository with the real .ci/run, whose stages do nothing.
+type ciCheckout struct {
+	place
+	t *testing.T
+}
+
+func newCICheckout(t *testing.T) ciCheckout {
+	c := ciCheckout{place{dir: t.TempDir()}.with("GIT_CONFIG_GLOBAL=" + os.DevNull), t}
+	must(t, os.CopyFS(filepath.Join(c.dir, ".ci"), os.DirFS("../../.ci")))
+	c.write(".ci/tools.sh", fakeTools)
+	c.write(".gitignore", "/bin/\n")
+	c.run(t, "git", "init", "--quiet")
+	c.commit()
+	return c
+}
+
+func (c ciCheckout) write(name, text string) {
+	must(c.t, os.WriteFile(filepath.Join(c.dir, name), []byte(text), 0o600))
+}
+
+func (c ciCheckout) commit() {
+	c.run(c.t, "git", "add", "--all")
+	c.run(c.t, "git", "-c", "user.name=Test", "-c", "user.email=test@"+host, "commit", "--quiet", "-m", "change")
+}
+
+// ci runs .ci/run while a target fails. It returns the sorted calls, and the output with the exit code.
+func (c ciCheckout) ci(failing, args string) (calls []string, output string) {
+	dir := c.t.TempDir()
+	output = c.with("CALLS="+dir+"/calls", "FAILING="+failing).run(c.t, "sh", "-c",
+		`: >"$CALLS"; bash .ci/run `+args+` 2>&1; echo "exit $?"`)
+	calls = strings.FieldsFunc(read(c.t, dir, "calls"), func(r rune) bool { return r == '\n' })
+	slices.Sort(calls)
+	return calls, output
+}
+
+func has(t *testing.T, output string, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		if !strings.Contains(output, text) {
+			t.Errorf("the output lacks %q:\n%s", text, output)
+		}
+	}
+}
+
+// Goal: the gate runs each of its stages once, also after a failure or an earlier pass, and needs only its own tools.
+func TestCI_GateIsFixed(t *testing.T) {
+	const want = "-k lint types test-api; compile; gate_tools; race; test ARGS=-count=1; test-smoke"
+	c := newCICheckout(t)
+	for _, failing := range []string{"nothing", "test"} {
+		calls, output := c.ci(failing, "")
+		equal(t, "the calls", strings.Join(calls, "; "), want)
+		if failing == "test" {
+			has(t, output, "replay with .ci/run test", "5 passed, 1 failed\nexit 1")
+		} else {
+			has(t, output, "budget", " 2000 ", "6 passed, 0 failed\nexit 0")
+		}
+	}
+	_, output := c.ci("nothing", "all test")
+	has(t, output, "There is no stage all.", "exit 2")
+}
+
+// Goal: the release check repeats only what has not passed on the commit that is checked out.
+func TestCI_ReleaseCheckResumes(t *testing.T) {
+	c := newCICheckout(t)
+	all, output := c.ci("test-faults", "all")
+	has(t, output, " 1 failed\nexit 1")
+	if !slices.Contains(all, "race-all") {
+		t.Errorf("the release check has made only %q", all)
+	}
+	repeats := func(situation, want string) {
+		t.Helper()
+		calls, output := c.ci("nothing", "all")
+		equal(t, situation, strings.Join(calls, "; "), want)
+		has(t, output, " 0 failed\nexit 0")
+	}
+	repeats("after a failure", "gate_tools; release_tools; test-faults")
+	repeats("after a pass", "gate_tools; release_tools")
+	c.write("new", "text")
+	repeats("with a change", strings.Join(all, "; "))
+	must(t, os.Remove(filepath.Join(c.dir, "new")))
+	repeats("after a pass with a change", strings.Join(all, "; "))
+	c.write("new", "text")
+	c.commit()
+	repeats("on another commit", strings.Join(all, "; "))
+}
+
+// Goal: without a terminal, make demo counts its packages in a few whole lines, and passes messages on.
+func TestDemo_CountsInLinesWithoutATerminal(t *testing.T) {
+	got := place{dir: "../.."}.run(t, "sh", "-c",
+		`{ echo 'go: downloading a module'; seq 650; } | awk -v all=650 -v terminal= -f demo/compiling.awk`)
+	want := "go: downloading a module"
+	for done := 65; done <= 650; done += 65 {
+		want += fmt.Sprintf("\n%d of 650 packages", done)
+	}
+	equal(t, "the progress", got, want)
+}
