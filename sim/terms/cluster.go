@@ -43,7 +43,6 @@ type cluster struct {
 	busy    bool       // with a disaster
 
 	tenants      []*tenant
-	sitters      []*sitter
 	lastLease    store.Lease
 	entries      int  // that servers have applied
 	stalledUntil Time // no sync ends before

@@ -17,8 +17,5 @@
 // A third kind of run has only leases on a cluster (tenants.go). It checks the rules of package leases
 // without any margin: no lease ends early, one at rest adds no entries, and elections keep none alive.
 //
-// A fourth kind has clients of ZooKeeper's protocol (sitters.go). It checks the rules of package zkconn: requests keep
-// their order, no event follows its data, ephemeral nodes end with their sessions, and nobody trusts a session that has ended.
-//
 // Start reading with world.go.
 package terms

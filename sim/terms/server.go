@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"veche/internal/consensus/replica"
-	"veche/internal/protocols/zkconn"
 	"veche/internal/rules/founding"
 	"veche/internal/rules/founding/successor"
 	"veche/internal/rules/leases"
@@ -55,15 +54,11 @@ type server struct {
 	wardAlarm Time
 	slowUntil Time                 // until when its commands are held up
 	knows     map[store.Lease]bool // the tenants' leases that the store has had
-
-	hub     *zkconn.Hub
-	sockets []*socket // that have held a session
 }
 
 // start starts a process on a machine, with its command line.
 func (c *cluster) start(m *machine, p *process, st *steward) {
 	s := &server{process: p, c: c, m: m, steward: st, began: c.w.now, loop: replica.NewLoop(), peers: map[raft.NodeID]int{}, store: store.New(), knows: map[store.Lease]bool{}}
-	s.hub = zkconn.NewHub(unlocked{})
 	var err error
 	if s.log, err = wal.Open(m.disk, m.dir, m.identity(), c.logOptions(m)); c.w.failed(err) {
 		return
@@ -374,14 +369,12 @@ func (s *server) kill() {
 
 // Apply implements replica.StateMachine, as do the next three.
 func (s *server) Apply(e replica.Entry) any {
-	s.hub.Applying(s.store.Tree(), e.Data)
 	res := s.store.Apply(e.Data)
 	if res.Err == nil && leases.Concerns(res.Kind) && s.warden.Applied(s.store, e.Data, e.Term, s.millis()) {
 		s.after(0, s.ward)
 	}
 	s.c.entries++
 	s.c.noteLeases(s)
-	s.passOn(res.Tree)
 	return res
 }
 
@@ -390,7 +383,6 @@ func (s *server) Digest() uint64 { return s.store.Digest() }
 func (s *server) Snapshot() func(io.Writer) error { return s.store.Clone().WriteSnapshot }
 
 func (s *server) Restore(r io.Reader) (err error) {
-	s.hub.Skipped()
 	if s.store, err = store.Restore(r); err == nil {
 		s.warden.Restored(s.store)
 		s.after(0, s.ward)

@@ -16,7 +16,6 @@ var (
 	terms      = flag.Int("terms", 10_000, "how many terms to simulate with the model")
 	raftTerms  = flag.Int("raft-terms", 1500, "how many terms to simulate on real Raft")
 	leaseCount = flag.Int("leases", 5000, "how many leases to simulate on real Raft")
-	sessions   = flag.Int("sessions", 300, "how many sessions of ZooKeeper's clients to simulate on real Raft")
 	only       = flag.Uint64("seed", 0, "run only this seed")
 )
 
@@ -101,13 +100,6 @@ func TestTerms_RecoveryLeavesTheOpenerBehind(t *testing.T) {
 // Method: simulate tenants, and require that renewals have met closes, and commands have outlived their leaders.
 func TestLeases_KeepTheirWord(t *testing.T) {
 	simulate(t, runTenants, "lease", *leaseCount, "renewed by a read", "closed during the read", "close", "lapse", "close of a deposed leader", "storm")
-}
-
-// Goal: ZooKeeper's clients get their replies and events in order, and never trust a session that has ended.
-// Method: simulate sitters, and require that sessions have moved, lapsed and expired, and that writes have come too late.
-func TestSessions_KeepTheirWord(t *testing.T) {
-	simulate(t, runSitters, "session", *sessions, "request", "event", "master", "resumed", "told", "late write refused", "renewal overdue",
-		"session renewed by a read", "session renewed in the log", "read between writes")
 }
 
 func TestTerms_ASeedRepeats(t *testing.T) {

@@ -1,5 +1,5 @@
 // Package zkconn has the rules by which a member serves the connections of ZooKeeper's clients. It is pure,
-// and package sim/terms runs it on real Raft.
+// and test/whole runs it in real servers.
 //
 // A connection's requests are handled in turn. Writes that arrive together become one command, also with reads
 // between them; see batch.go. Nothing else is handled until that is applied. If its outcome is unknown, the connection is closed,

@@ -2,7 +2,7 @@ package zkconn
 
 import "testing"
 
-// Package sim/terms tests the rules under faults. These are the exact times, for a timeout of 120.
+// Package test/whole tests the rules under faults. These are the exact times, for a timeout of 120.
 
 func TestGate_OpensForAQuarterFromTheBeginningOfARenewal(t *testing.T) {
 	g := NewGate(120, 0)
