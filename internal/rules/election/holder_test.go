@@ -16,3 +16,15 @@ func TestHolder_LatePromiseExtendsNothing(t *testing.T) {
 		}
 	}
 }
+
+// Goal: a promise does not extend a term that was stopped, since the steward is no longer bound for it.
+func TestHolder_PromiseExtendsNoStoppedTerm(t *testing.T) {
+	h := Holder{Grace: 200 * ms}
+	term := h.Elected("job", 5)
+	h.Promised(101*ms, h.Ask(100*ms), 900)
+	h.Stop(200*ms, "job", 5, Withdrawn)
+	h.Promised(301*ms, h.Ask(300*ms), 900)
+	if want := 1000 * ms; term.Deadline != want {
+		t.Errorf("the deadline is %d, want %d", term.Deadline, want)
+	}
+}

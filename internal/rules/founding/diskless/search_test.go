@@ -1,0 +1,59 @@
+package diskless
+
+import (
+	"slices"
+	"testing"
+)
+
+// nextFounding gives a founder one round a second, in which all of abc pledge what it asks for.
+// It returns the founder's next Founding, and the time of that.
+func nextFounding(t *testing.T, n *Node, from Time) (*Founding, Time) {
+	t.Helper()
+	before := n.Card(from).Founding
+	for now := from; now < from+60_000; now += 1000 {
+		var replies []Reply
+		for k, addr := range abc {
+			answer := Answer{Badge: Badge(k + 1), Pledged: n.Pledge(abc)}
+			replies = append(replies, Reply{Addr: addr, Card: Card{Answer: answer, Able: true}})
+		}
+		n.Round(now, now, replies)
+		if f := n.Card(now).Founding; f != nil && f != before {
+			return f, now
+		}
+	}
+	t.Fatalf("there is no founding within a minute from %d", from)
+	return nil, 0
+}
+
+// Goal: a founder whose cluster does not come about founds another one, with another Roll.
+func TestFounder_TriesAgain(t *testing.T) {
+	n := nodeAt("a", 100)
+	first, at := nextFounding(t, n, 1000)
+	if second, _ := nextFounding(t, n, at+1000); second.Roll == first.Roll {
+		t.Errorf("both foundings have the Roll %d", first.Roll)
+	}
+}
+
+// Goal: a new cluster begins above each revision that a candidate has told the founder, whatever the date is.
+func TestFounder_BeginsAboveAllKnownRevisions(t *testing.T) {
+	const highest = 5 * revisionMargin
+	n := nodeAt("a", 100)
+	n.Hear(1, &Card{Addr: "b", Revision: highest})
+	n.Hear(1, &Card{Addr: "c", Revision: 1000})
+	if f, _ := nextFounding(t, n, 1000); f.Floor != highest+revisionMargin {
+		t.Errorf("the floor is %d, want %d", f.Floor, highest+revisionMargin)
+	}
+}
+
+// Goal: a joiner that leads calls the listed candidates, since they do not know its address.
+func TestErrand_AJoinerCallsTheList(t *testing.T) {
+	n := leading(nil, 1, 1, 1)
+	n.Seeds, n.listing, n.view.List = []string{"a"}, nil, []string{"a", "b"}
+	e := n.Errand(1)
+	if e.Purpose != Call {
+		t.Fatalf("the leader's purpose is %d", e.Purpose)
+	}
+	if !slices.Equal(slices.Sorted(slices.Values(e.To)), n.view.List) {
+		t.Errorf("it calls %v, want %v", e.To, n.view.List)
+	}
+}

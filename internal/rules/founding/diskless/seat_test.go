@@ -1,0 +1,70 @@
+package diskless
+
+import (
+	"testing"
+
+	"veche/raft"
+)
+
+// Goal: a candidate that has pledged itself to a Roll ends that pledge when it finds a leader, and can be added.
+func TestSeat_IsOpenToAPledgedCandidate(t *testing.T) {
+	n := nodeAt("b", 100)
+	n.Asked(2, &Card{}, 7)
+	if n.Card(2).Pledged != 7 {
+		t.Fatal("it has not pledged itself")
+	}
+	n.Hear(3, leaderOf(5, configOf("a", "d", "c")))
+	if n.Card(3).Pledged != 0 {
+		t.Error("it is still pledged")
+	}
+	if !n.Card(3).Guest {
+		t.Error("it is no guest")
+	}
+}
+
+// Goal: a later View does not seat a member again, which would start it with an empty disk under the same id.
+func TestSeat_IsTakenOnce(t *testing.T) {
+	n := voterAt("a", 11)
+	first, _ := n.Duty(1)
+	if first == nil {
+		t.Fatal("the voter has no Seat")
+	}
+	n.Hear(2, leaderOf(6, configOf(abc...)))
+	if n.View().Index != 6 {
+		t.Fatal("it has not adopted the later View")
+	}
+	if second, _ := n.Duty(2); second != first {
+		t.Errorf("it has taken the Seat %+v", second)
+	}
+}
+
+// Goal: a leader shows no View of its own before the revision is raised, since stewards would take tokens from it.
+func TestOffice_BeginsOnceTheClusterIsOpened(t *testing.T) {
+	for _, opened := range []bool{false, true} {
+		n, m := voterAt("c", 31), follower(31, configOf(abc...), 5)
+		m.Term, m.Role, m.Confirmed, m.Opened = 2, raft.Leader, true, opened
+		n.Observe(2, m)
+		if shown := n.View().Term == m.Term; shown != opened {
+			t.Errorf("opened is %v, and the View is of term %d", opened, n.View().Term)
+		}
+	}
+}
+
+// Goal: a joiner gives its vote to a listed candidate, since only those can begin again, and to no other joiner.
+func TestOffice_PrefersListedVoters(t *testing.T) {
+	for name, c := range map[string]struct{ voterJoins, spareJoins, moves bool }{
+		"both are listed":      {false, false, false},
+		"the voter has joined": {true, false, true},
+		"both have joined":     {true, true, false},
+	} {
+		leader, spare := leading(nil, 500, 400, 400), nodeAt("d", 100)
+		spare.Ended(1, false)
+		ofVoter, ofSpare := voterAt("a", 11).Card(500), spare.Card(500)
+		ofVoter.Joiner, ofSpare.Joiner = c.voterJoins, c.spareJoins
+		leader.Asked(500, &ofVoter, 0)
+		leader.Asked(500, &ofSpare, 0)
+		if changes := leader.Upkeep(500); (changes != nil) != c.moves {
+			t.Errorf("%s: the leader does %v", name, changes)
+		}
+	}
+}
