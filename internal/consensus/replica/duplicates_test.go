@@ -263,3 +263,25 @@ func TestApplier_RestoreTakesAWholeSnapshotOnly(t *testing.T) {
 		t.Errorf("no snapshot: %v", err)
 	}
 }
+
+// Goal: the commands of a member are applied once and in order, also across its restarts. Method: a list of stamps.
+func TestSessions_RefuseWhatIsOvertaken(t *testing.T) {
+	var table sessions
+	for _, c := range []struct {
+		name string
+		boot raft.Boot
+		seq  uint64
+		want bool
+	}{
+		{"the first", 5, 2, true},
+		{"the same again", 5, 2, false},
+		{"an earlier one", 5, 1, false},
+		{"after a restart", 6, 1, true},
+		{"one that the earlier boot has left behind", 5, 3, false},
+		{"the next", 6, 2, true},
+	} {
+		if got := table.record(stamp{member: 1, boot: c.boot, seq: c.seq}); got != c.want {
+			t.Errorf("%s is applied: %v", c.name, got)
+		}
+	}
+}

@@ -88,6 +88,22 @@ func TestRead_NotesReachTheLeader(t *testing.T) {
 	}
 }
 
+// Goal: the leader also hears the note of a follower that is no majority together with it, and so needs a round.
+func TestRead_NoteOfOneAmongFive(t *testing.T) {
+	var heard []string
+	w := newWorld(t, 5, func(c *GroupConfig) {
+		c.Raft.Hear = func(note string) string { heard = append(heard, note); return note + "!" }
+	})
+	f := w.follower()
+	w.run(raft.Second, nil)
+	if got := w.end(w.readNoted(f, "a")).Value; got != "a!" {
+		t.Errorf("the answer is %v", got)
+	}
+	if !slices.Equal(heard, []string{"a"}) {
+		t.Errorf("the leader has heard %q", heard)
+	}
+}
+
 // Goal: a read with a note never rests on the leader's lease, and so on clocks. Method: nothing is delivered.
 func TestRead_WithANoteAsksAMajority(t *testing.T) {
 	w := newWorld(t, 3, leases)
