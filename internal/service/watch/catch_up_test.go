@@ -169,3 +169,25 @@ func TestHub_LeavesALargeRevisionToItsWatcher(t *testing.T) {
 		t.Errorf("%v; events %q", err, c.events)
 	}
 }
+
+// Goal: a watcher that takes no fragments is canceled at a revision that is too large for its client's memory.
+// Method: one revision deletes many keys, and the watcher wants their previous values.
+func TestCatchUp_RefusesARevisionBeyondItsMemory(t *testing.T) {
+	for memory, canceled := range map[int64]int{1 << 20: 0, 2000: 1} {
+		h, m := newHub(t)
+		m.putAll(30, strings.Repeat("v", 200))
+		m.deleteAll()
+		c := &tight{waiting: func() {}, limits: Limits{Fragment: 1 << 20, Memory: memory}}
+		st := h.newStream(c)
+		st.create(Request{Key: []byte("k"), End: []byte("l"), Start: 1, Prev: true, NoPut: true})
+		if err := st.drain(); err != nil {
+			t.Fatal(err)
+		}
+		if len(c.canceled) != canceled {
+			t.Errorf("with %d bytes, the cancellations are %+v", memory, c.canceled)
+		}
+		if len(c.responses) != 1-canceled {
+			t.Errorf("with %d bytes, there are %d responses", memory, len(c.responses))
+		}
+	}
+}

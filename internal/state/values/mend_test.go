@@ -72,3 +72,51 @@ func TestMend_AwaitsOnlyTheSilent(t *testing.T) {
 		}
 	}
 }
+
+// Goal: a put in the member's own log repairs its value, and a put of another value under that key does not.
+func TestMend_FindsACopyInTheLog(t *testing.T) {
+	m := newMember(t)
+	m.put("a")
+	id := m.anID()
+	value, err := m.Get(id)
+	m.ok(err)
+	intact, other := bytes.Clone(value), bytes.Clone(value)
+	other[0] ^= 1
+	m.engine.Damage(id, false)
+	if _, err := m.Get(id); err == nil {
+		t.Fatal("the damaged value is served")
+	}
+	var log []raft.Entry
+	for _, value := range [][]byte{other, intact} {
+		log = append(log, raft.Entry{Data: store.EncodePut(nil, &store.Put{Key: []byte("a"), Value: value})})
+	}
+	alone := raft.Configuration{Members: []raft.Member{{ID: 1, Level: raft.LevelNow}}, Voters: []raft.NodeID{1}}
+	mender := m.NewMender()
+	in := replica.MendInput{Now: 1, Status: &raft.Status{Self: 1, Config: alone}, View: func(f func()) { f() }}
+	mender.Mend(in)
+	in.Received = []raft.Message{{From: 1, Append: raft.Append{Entries: log}}}
+	mender.Mend(in)
+	got, err := m.Get(id)
+	m.ok(err)
+	if !bytes.Equal(got, intact) {
+		t.Error("the value was replaced by another one")
+	}
+}
+
+// Goal: a command that needs a damaged value waits, so that its result is the same on all members. Others do not.
+func TestBlockage_HoldsOnlyACommandWithDamage(t *testing.T) {
+	m := newMember(t)
+	m.put("a")
+	id := m.anID()
+	m.engine.Damage(id, false)
+	_, damaged := m.GetNow(id)
+	if damaged == nil {
+		t.Fatal("the damaged value is served")
+	}
+	if m.Blockage(7, damaged) == nil {
+		t.Error("the command fails on this member instead of waiting")
+	}
+	if m.Blockage(8, store.ErrCompacted) != nil {
+		t.Error("a command waits that has failed on all members")
+	}
+}
