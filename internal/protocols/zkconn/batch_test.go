@@ -68,24 +68,84 @@ func TestBatch_AnswersAsOneAtATime(t *testing.T) {
 				requests = append(requests, draw(r, slices.Concat(someWrites, someWrites, someReads)))
 			}
 			requests = append(requests, draw(r, someWrites))
-			command := writeOf(s.client.Holder)
-			b := s.Expect(&s.client, command, requests)
-			s.Applying(s.tree, store.EncodeTree(nil, command))
-			disturb()
-			s.apply(command)
-			for _, q := range requests {
-				twin.queue(twin.reply(q))
-			}
-			disturb()
-			ok := b.Answer(s.queue, func(past *znode.Tree, q *zkwire.Request) bool {
-				disturb()
-				return s.Answer(past, &s.client, q, &s.out)
-			})
-			b.End()
-			if disturb(); !ok || !bytes.Equal(s.out.Bytes, twin.out.Bytes) || s.tree.Digest() != twin.tree.Digest() || s.charged != twin.charged || len(s.coming) > 0 {
-				t.Fatalf("with the seed %d, the twins differ after %+v", seed, requests)
+			if differs := s.compareBatch(twin, requests, disturb); differs != "" {
+				t.Fatalf("with the seed %d, %s after %+v", seed, differs, requests)
 			}
 		}
+	}
+}
+
+// Goal: each read and event has its place among the replies of a batch. Method: the same twin, for fixed requests.
+// Another session keeps writing the node that they write, or another one.
+func TestBatch_PlacesReadsAndEvents(t *testing.T) {
+	set := func(path string) zkwire.Request { return zkwire.Request{Op: zkwire.OpSet, Path: path, Number: -1} }
+	watch := func(path string) zkwire.Request { return zkwire.Request{Op: zkwire.OpGet, Path: path, Watch: true} }
+	write, read := set("/a"), zkwire.Request{Op: zkwire.OpGet, Path: "/a"}
+	lasting := zkwire.Request{Op: zkwire.OpAddWatch, Path: "/a"}
+	for name, requests := range map[string][]zkwire.Request{
+		"a read between writes":        {write, read, write},
+		"a watch that a write fires":   {write, watch("/a"), set("/c"), write, write},
+		"a watch that only others end": {write, watch("/c"), write},
+		"two watches of one node":      {write, lasting, watch("/a"), write, watch("/a"), write},
+	} {
+		for _, disturbed := range []string{"/a", "/c"} {
+			s, twin := newStream(), newStream()
+			both := func(q zkwire.Request) {
+				s.apply(writeOf(stranger, q))
+				twin.apply(writeOf(stranger, q))
+			}
+			for _, path := range []string{"/a", "/c"} {
+				both(zkwire.Request{Op: zkwire.OpCreate, Path: path, ACL: znode.ACL("").List()})
+			}
+			if differs := s.compareBatch(twin, requests, func() { both(set(disturbed)) }); differs != "" {
+				t.Errorf("%s, beside writes of %s: %s", name, disturbed, differs)
+			}
+		}
+	}
+}
+
+// compareBatch answers requests as one batch, and lets a twin answer them one at a time. It calls disturb between
+// all steps, and returns what differs afterwards, or "".
+func (s *stream) compareBatch(twin *stream, requests []zkwire.Request, disturb func()) (differs string) {
+	command := writeOf(s.client.Holder)
+	b := s.Expect(&s.client, command, requests)
+	s.Applying(s.tree, store.EncodeTree(nil, command))
+	disturb()
+	s.apply(command)
+	for _, q := range requests {
+		twin.queue(twin.reply(q))
+	}
+	disturb()
+	ok := b.Answer(s.queue, func(past *znode.Tree, q *zkwire.Request) bool {
+		disturb()
+		return s.Answer(past, &s.client, q, &s.out)
+	})
+	b.End()
+	disturb()
+	switch {
+	case !ok:
+		return "the batch is not answered"
+	case !bytes.Equal(s.out.Bytes, twin.out.Bytes):
+		return "the clients get other bytes"
+	case s.tree.Digest() != twin.tree.Digest():
+		return "the trees differ"
+	case s.charged != twin.charged:
+		return "the clients are charged differently"
+	case len(s.coming) > 0:
+		return "a watch is still expected"
+	}
+	return ""
+}
+
+// Goal: a batch whose command the store has refused is not answered with the outcome of the next command.
+func TestBatch_IsNotAnsweredByAnotherCommand(t *testing.T) {
+	s, set := newStream(), zkwire.Request{Op: zkwire.OpSet, Path: "/", Number: -1}
+	command := writeOf(s.client.Holder)
+	b := s.Expect(&s.client, command, []zkwire.Request{set})
+	s.Applying(s.tree, store.EncodeTree(nil, command))
+	s.apply(writeOf(stranger, set))
+	if b.Answer(s.queue, nil) {
+		t.Error("the client gets the reply of another session")
 	}
 }
 
