@@ -11,15 +11,16 @@
 //	# found by: test raft TestElection_OneVotePerTermAlsoAfterRestart
 //
 // A unified diff follows. Its line numbers are ignored, and its old lines must occur in the
-// file exactly once. The check has one of four forms:
+// file exactly once. The check has one of three forms:
 //
 //	test DIRECTORY NAME     a test; the directory of the root package is "."
 //	story NAME              the expectations of stories/NAME.txt
 //	explorer SCOPE STATES   at most that many states of one scope
-//	simulator FIRST-LAST    a range of seeds, or a single seed
 //
-// Prefer a fast test in virtual time, or a story: what a seed contains changes with the
-// simulator.
+// A mutant is pinned to a directed test or a story, which leads into the situation that shows
+// the fault. The best is a small table beside the rule, which make test runs. Do not pin one to
+// a seeded search, since what a seed contains changes with the simulator. If only a search
+// finds a mutant, write the test that is missing. The explorer has no seeds.
 //
 // `make mutants` runs every mutant against its check, which must exist, pass without the
 // mutant and fail with it. Seeds are fixed, including those of property tests.
@@ -30,7 +31,8 @@
 // `make mutants-search` looks for checks, and prints a head line for each that it finds. It
 // tries five layers in a copy of the tree: the tests of the changed package (test), the
 // explorer (explorer), the stories (story), the randomized tests of raft (storm) and the
-// simulator (simulator). Both targets take a part of a name:
+// simulator (simulator). For the last two it prints only the seed. Both targets take a part
+// of a name, or a regular expression:
 //
 //	make mutants NAME=vote
 //	make mutants-search NAME=vote_twice ARGS=-first

@@ -5,6 +5,7 @@ package mutants
 import (
 	"flag"
 	"fmt"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ import (
 const states = 200_000
 
 var (
-	plant = flag.String("plant", "all", "plant all faults (all), or those whose names have this in them")
+	plant = flag.String("plant", "all", "plant all faults (all), or those whose names match this regular expression")
 	only  = flag.String("layer", "", "search with this layer only: test, explorer, story, storm or simulator")
 	first = flag.Bool("first", false, "end with the first layer that finds a fault")
 	seeds = flag.Int("seeds", 300, "how many seeds of the simulator a fault may survive that nothing else found")
@@ -29,10 +30,14 @@ func chosen(t *testing.T) []*Mutant {
 		t.Fatal(err)
 	}
 	if *plant != "all" {
-		some = slices.DeleteFunc(some, func(m *Mutant) bool { return !strings.Contains(m.Name, *plant) })
+		wanted, err := regexp.Compile(*plant)
+		if err != nil {
+			t.Fatal(err)
+		}
+		some = slices.DeleteFunc(some, func(m *Mutant) bool { return !wanted.MatchString(m.Name) })
 	}
 	if len(some) == 0 {
-		t.Fatalf("no mutant has %q in its name", *plant)
+		t.Fatalf("the name of no mutant matches %q", *plant)
 	}
 	return some
 }
@@ -91,7 +96,11 @@ func TestMutants_AreFound(t *testing.T) {
 		v, err := Examine(m, copies[worker], effort)
 		verdicts[k] = v
 		for _, f := range v.Finds {
-			t.Logf("%s.patch: %s%s", m.Name, foundBy, f.pin())
+			if pin, ok := f.pin(); ok {
+				t.Logf("%s.patch: %s%s", m.Name, foundBy, pin)
+			} else {
+				t.Logf("%s: the %s finds it with seed %d; write a directed test for that", m.Name, f.Layer, f.After)
+			}
 		}
 		if err != nil {
 			t.Errorf("%s: %v", m.Name, err)

@@ -119,13 +119,12 @@ func TestPinned_OnlyAFailureIsAFind(t *testing.T) {
 	}
 }
 
-// Goal: a story, scope or range of seeds that does not exist neither passes nor finds anything.
+// Goal: a story or scope that does not exist neither passes nor finds anything.
 func TestPinned_UnknownChecksAreRefused(t *testing.T) {
 	r := newTrial(root, t.TempDir())
 	for text, want := range map[string]string{
 		"story untold":        "no story",
 		"explorer nowhere 10": "no such scope",
-		"simulator 9-3":       "no seeds",
 	} {
 		if err := r.try(&Mutant{FoundBy: text}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v; want %q", text, err, want)

@@ -34,19 +34,15 @@ func look(args []string) (*mutants.Find, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the number of seeds: %w", err)
 	}
-	story, from := "*", "1"
+	story := "*"
 	if len(args) == 3 {
-		story, from = args[2], args[2]
+		story = args[2]
 	}
 	switch mutants.Layer(args[0]) {
 	case mutants.Story:
 		return playAll("stories/" + story + ".txt")
 	case mutants.Simulator:
-		first, err := strconv.Atoi(from)
-		if err != nil || len(args) == 3 && first > seeds {
-			return nil, fmt.Errorf("there are no seeds from %s to %d", from, seeds)
-		}
-		return runAll(first, seeds), nil
+		return runAll(seeds), nil
 	}
 	return nil, fmt.Errorf("there is no layer %q here", args[0])
 }
@@ -85,8 +81,8 @@ func holds(name string) (well bool) {
 }
 
 // runAll runs seeds until one fails.
-func runAll(first, last int) *mutants.Find {
-	for seed := first; seed <= last; seed++ {
+func runAll(last int) *mutants.Find {
+	for seed := 1; seed <= last; seed++ {
 		if _, _, f := check.Seed(sim.Options{Seed: uint64(seed)}); f != nil {
 			return &mutants.Find{Layer: mutants.Simulator, After: seed, How: string(f.Broken.Invariant)}
 		}
