@@ -19,6 +19,9 @@ var (
 	only  = flag.Uint64("seed", 0, "run only this seed, and print what happens")
 )
 
+// shortParts is by how much -short divides the number of terms.
+const shortParts = 25
+
 // situations are what the runs must contain.
 var situations = []string{
 	"careful deploy (kill false, surge false)", "careful deploy (kill false, surge true)", "careful deploy (kill true, surge false)",
@@ -40,12 +43,15 @@ func TestDeploys_NeverTwo(t *testing.T) {
 		return
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // the heap is tiny
-	total := Result{}
-	missing := func() []string {
-		return slices.DeleteFunc(slices.Clone(situations), func(s string) bool { return total[s] > *terms/5000 })
+	total, wanted, required := Result{}, *terms, situations
+	if testing.Short() { // the rare situations need the full size
+		wanted, required = wanted/shortParts, nil
 	}
-	for seed := testenv.Seed(t) << 20; total["term"] < *terms || len(missing()) > 0; seed++ {
-		if total["term"] > 5**terms {
+	missing := func() []string {
+		return slices.DeleteFunc(slices.Clone(required), func(s string) bool { return total[s] > wanted/5000 })
+	}
+	for seed := testenv.Seed(t) << 20; total["term"] < wanted || len(missing()) > 0; seed++ {
+		if total["term"] > 5*wanted {
 			t.Fatalf("%q occurred too rarely: %v", missing(), total)
 		}
 		r, err := Run(seed, nil)
@@ -56,7 +62,7 @@ func TestDeploys_NeverTwo(t *testing.T) {
 			total[what] += n
 		}
 		if total["run"]++; total["run"]%200 == 0 {
-			t.Logf("%d of %d terms", total["term"], *terms)
+			t.Logf("%d of %d terms", total["term"], wanted)
 		}
 	}
 	t.Log(total)

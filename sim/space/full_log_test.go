@@ -11,12 +11,12 @@ import (
 // Method: other files fill its volume as another member fails. The leader takes puts until it counts that one as silent.
 func TestSpace_NeededMemberKeepsRoomForItsLog(t *testing.T) {
 	count := map[string]int{}
-	for seed := range uint64(20) {
+	for seed := range tenthIfShort(20) {
 		if text := runSeed(seed, func() { fillBesideAFailure(emptyWorld(seed, count)) }); text != "" {
 			t.Fatalf("seed %d: %s", seed, text)
 		}
 	}
-	if count["needed member pauses"] == 0 {
+	if count["needed member pauses"] == 0 && !testing.Short() {
 		t.Error("no member has paused while it was needed")
 	}
 }

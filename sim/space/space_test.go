@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"veche/internal/consensus/capacity"
-	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/store"
 	"veche/wal"
@@ -130,10 +129,18 @@ func TestSpace_StoppedTransferGivesWay(t *testing.T) {
 	}
 }
 
+// tenthIfShort returns a number of seeds, or with -short a tenth of it.
+func tenthIfShort(full uint64) uint64 {
+	if testing.Short() {
+		return (full + 9) / 10
+	}
+	return full
+}
+
 // runSeeds runs a scenario for each seed, and checks that some things have occurred.
 func runSeeds(t *testing.T, scenario func(seed uint64, count map[string]int), occurs ...string) {
-	count := map[string]int{}
-	for seed := *first; seed < *first+testenv.Size(*seeds); seed++ {
+	count, n := map[string]int{}, tenthIfShort(*seeds)
+	for seed := *first; seed < *first+n; seed++ {
 		if text := runSeed(seed, func() { scenario(seed, count) }); text != "" {
 			t.Fatalf("seed %d: %s", seed, text)
 		}
@@ -143,7 +150,7 @@ func runSeeds(t *testing.T, scenario func(seed uint64, count map[string]int), oc
 	}
 	t.Log(count)
 	for _, what := range occurs {
-		if count[what] == 0 && testenv.Size(*seeds) >= 30 {
+		if count[what] == 0 && n >= 30 {
 			t.Errorf("no seed had: %s", what)
 		}
 	}

@@ -102,6 +102,9 @@ func TestSpread_EvensOut(t *testing.T) {
 		each    int
 		spare   int // moves; a command cannot tell whether a busier machine has a term for its own
 	}{"applications": {false, 4, 20, 0}, "commands": {true, 2, 6, 3}} {
+		if testing.Short() {
+			c.each = 2
+		}
 		t.Run(name, func(t *testing.T) {
 			stories(t, c.seeds, 3*c.each, func(s story) {
 				var places [][]int

@@ -19,13 +19,16 @@ var (
 	only       = flag.Uint64("seed", 0, "run only this seed")
 )
 
+// shortParts is by how much -short divides the number of terms or leases.
+const shortParts = 30
+
 func runOnRaft(seed uint64) (Result, error) { return run(seed, true, false) }
 
 // simulate runs seeds until there were enough terms or leases, and requires that some things have occurred.
 func simulate(t *testing.T, run func(uint64) (Result, error), unit string, wanted int, occurred ...string) {
 	total, first := Result{}, testenv.Seed(t)<<20
 	if testing.Short() { // the rare things need the full size
-		wanted, occurred = testenv.Size(wanted), nil
+		wanted, occurred = wanted/shortParts, nil
 	}
 	if *only != 0 {
 		first, wanted, occurred = *only, 1, nil
