@@ -13,11 +13,11 @@ import (
 )
 
 // suitApplication applies the variables by which an application says which lines it knows.
-func (e *electCall) suitApplication(fs *pflag.FlagSet, getenv func(string) string) {
-	if word := getenv(election.DeployVariable); e.stdio {
+func (e *electCall) suitApplication(fs *pflag.FlagSet) {
+	if word := e.getenv(election.DeployVariable); e.stdio {
 		e.TellDeploy, e.deployed = word != "", word == election.DeployPassed
 	}
-	switch yield := getenv(election.YieldVariable); {
+	switch yield := e.getenv(election.YieldVariable); {
 	case !e.stdio:
 	case yield == "":
 		e.YieldGrace = 0

@@ -77,11 +77,13 @@ type electCall struct {
 	ephemeral ephemeralFlags
 	voter     config.Config
 	settings  *pflag.FlagSet // of the voter
+
+	getenv func(string) string // returns the variables that an application sets for its steward
 }
 
 // New returns the command. version is that of the program.
 func New(version string) *cobra.Command {
-	return (&electCall{voter: config.Config{Embedded: true, Version: version}}).declare()
+	return (&electCall{voter: config.Config{Embedded: true, Version: version}, getenv: os.Getenv}).declare()
 }
 
 // declare returns the command whose flags fill in e.
@@ -187,7 +189,7 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 	if !e.stdio && front == nil {
 		return steward.RunFront(e.command.Election, append(secrets, cli.UserVariables(user)...))
 	}
-	e.suitApplication(cmd.Flags(), os.Getenv)
+	e.suitApplication(cmd.Flags())
 	log, out := e.newLogger(wantsLog(cmd.Flags(), os.Getenv), process.QuietPipe(os.Stdout), cmd.ErrOrStderr())
 	e.Log = relay.Logger(log.With("candidate", e.name))
 	defer relay.Flush(e.Log, relay.FlushMax)
@@ -330,7 +332,7 @@ func (e *electCall) checkEndpoints(fs *pflag.FlagSet) (err error) {
 			return cli.Usagef("--cluster-id is %q: %v; veche status shows it", e.clusterID, err)
 		}
 	}
-	word := os.Getenv(election.KnownVariable)
+	word := e.getenv(election.KnownVariable)
 	if e.TellKnown = word != "" && e.stdio; e.TellKnown && word != election.NothingKnown {
 		if e.Known, err = election.ParseKnown(word); err != nil {
 			return cli.Usagef("%s is %q; it must be %s, or the word of the latest known line", election.KnownVariable, word, election.NothingKnown)

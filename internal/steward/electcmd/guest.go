@@ -21,7 +21,7 @@ type Guest struct {
 
 // Run runs a steward with some flags until its input ends. ctx must outlast it.
 func (g *Guest) Run(ctx context.Context, flags []string) error {
-	e := &electCall{voter: config.Config{Embedded: true, Platform: g.Platform}}
+	e := &electCall{voter: config.Config{Embedded: true, Platform: g.Platform}, getenv: g.Getenv}
 	cmd := e.declare()
 	if err := cmd.ParseFlags(append([]string{"--stdio"}, flags...)); err != nil {
 		return err
@@ -36,7 +36,7 @@ func (g *Guest) Run(ctx context.Context, flags []string) error {
 	if err != nil {
 		return err
 	}
-	e.suitApplication(cmd.Flags(), g.Getenv)
+	e.suitApplication(cmd.Flags())
 	e.Log, e.Clock = config.NewLogger(&e.voter, g.Log), g.Platform.Clock
 	if ctx, err = e.prepare(g.Platform.Context(ctx), user); err != nil {
 		return err
