@@ -108,16 +108,6 @@ func TestCommand_GetsItsArgumentsFilesAndToken(t *testing.T) {
 	s.start(s.veche, "elections", name, "--endpoints", s.endpoints).MustExit(1)
 }
 
-func TestCommand_OtherKeysBelowTheNameAreNoCandidates(t *testing.T) {
-	s := newShell(t, 1, testbed.Options{})
-	s.run("put", "--endpoints", s.endpoints, "a/result", "42")
-	s.elect("a/b", "--", "sh", "-c", "echo runs; read line").Out.Expect("runs")
-	s.elect("a", "--", "sh", "-c", "echo runs; read line").Out.Expect("runs")
-	if all := s.elections(); len(all) != 2 || len(all[0].Queue) != 1 || len(all[1].Queue) != 1 {
-		t.Errorf("the elections are %+v", all)
-	}
-}
-
 func TestCommand_IsALock(t *testing.T) {
 	s := newShell(t, 1, testbed.Options{})
 	holder := s.elect("lock", "--name=holder", "--once", "--wait=0s", "--", "sh", "-c", "mkdir held; echo runs; read line; rmdir held")

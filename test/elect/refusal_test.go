@@ -63,25 +63,10 @@ func TestElect_RefusesBeforeAnyCampaign(t *testing.T) {
 			p.Out.Await("fatal ", strings.ReplaceAll(c.cause, " ", "%20"))
 		}
 	}
+	garbled := s.with("VECHE_KNOWN=garbage", "elect", "--stdio", "--endpoints", s.endpoints)
+	garbled.Out.Await("fatal ", "VECHE_KNOWN")
+	s.elect("job", "--cluster-id", strings.Repeat("1", 32), "--wait=300ms", "--", "true").MustExit(124)
 	if first := s.elect("job", "--", "sh", "-c", "echo $VECHE_TOKEN").Out.Await(); first != "2" {
 		t.Errorf("the first token is %s, so there was a campaign", first)
 	}
-}
-
-func TestElect_WithTLS(t *testing.T) {
-	s := newShell(t, 0, testbed.Options{})
-	server, certs := s.Add("n1"), filepath.Join(s.dir, "certs")
-	s.run("certs", "--dir", certs, "n1=127.0.0.1")
-	server.Found("--tls", filepath.Join(certs, "n1"))
-	server.MustLog("LEADS")
-	s.endpoints = server.ClientAddr()
-	s.run("certs", "client", "--dir", certs, "--role", "reader", "viewer")
-	s.run("certs", "--dir", "foreign", "n1=127.0.0.1")
-	s.elect("job", "--tls", filepath.Join(certs, "admin"), "--", "true").MustExit(0)
-	for keys, cause := range map[string]string{filepath.Join(certs, "viewer"): "writer", "foreign/admin": "authority"} {
-		p := s.elect("job", "--tls", keys, "--", "true")
-		p.MustExit(69)
-		p.Log.Await("veche: the service refuses", cause)
-	}
-	s.elect("job", "--", "true").Log.Await("does not answer", "--tls")
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,124 +14,59 @@ import (
 	"veche/elect"
 	"veche/internal/dev/child"
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 func (s *shell) newSecret() string { return s.start(s.veche, "secret").Out.Await() }
 
 // secretVoter starts one of the first three members as a voter, with a variable.
 func (s *shell) secretVoter(variable string, m *testbed.Member, args ...string) *child.Process {
-	place := peers(s.Members[:3]...)
-	if slices.Contains(args, "--join") {
-		place = "--listen-peer=" + m.PeerAddr()
-	}
 	m.Env = []string{variable}
-	return s.on(m, slices.Concat([]string{"elect", "job", "--ttl=10m", "--name", m.Name, place, "--listen-client", m.ClientAddr()},
-		args, []string{"--", "sh", "-c", "env; echo runs; read line"})...)
+	return s.voter(m, append(args, peers(s.Members[:3]...))...)
 }
 
-// stop ends a voter, whose exit code must tell of the signal.
-func stop(m *testbed.Member) { leave(m); m.Process().MustExit(143) }
-
-// Goal: voters with a secret elect a master, name the cause if one has a wrong secret or token, and show the secret to nobody.
-// Commands, a steward of the package and a voter with a new disk get in with it, and only with it.
-func TestSecret_StandsForCertificates(t *testing.T) {
+// Goal: a voter, the commands and the package take a secret from its variables, and pass it to no job, check, log or
+// file. cmd/veche has what a secret protects and how it changes, in virtual time.
+func TestSecret_ReachesNoCommand(t *testing.T) {
 	s := newShell(t, 0, testbed.Options{})
-	a, b, c := s.abc()
-	secret := s.newSecret()
-	right, wrong, at := "VECHE_SECRET="+secret, "VECHE_SECRET="+s.newSecret(), "--endpoints="+a.ClientAddr()
-	master := s.secretVoter(right, a, "--check=env > checked")
-	all := []*child.Process{master, s.secretVoter(right, b, "--check=false")}
-	for cause, with := range map[string][]string{"has another secret": {wrong}, "another --cluster-token": {right, "--cluster-token=two words"}} {
-		all = append(all, s.secretVoter(with[0], c, append(with[1:], "--data-dir", t.TempDir())...))
-		c.MustLog("WARN", cause)
-		stop(c)
-	}
-	all = append(all, s.secretVoter(right, c, "--check=false"))
+	a, secret, other, file := s.Add("a"), s.newSecret(), s.newSecret(), filepath.Join(s.dir, "veche.secret")
+	at := "--endpoints=" + a.ClientAddr()
+	a.Env = []string{"VECHE_SECRET=" + secret}
+	master := s.on(a, "elect", "job", "--ttl=10m", "--name=a", peers(a), "--listen-client", a.ClientAddr(),
+		"--check=env >> checked", "--", "sh", "-c", "env; echo runs; read line")
 	master.Out.Await("runs")
-	c.MustLog("knows that the configuration")
 
-	s.with(wrong, "get", "x", at).Log.Await("has another secret")
-	s.with("NO_SECRET=", "get", "x", at).Log.Await("speaks TLS", "VECHE_SECRET")
-	refused := s.with(wrong, "elect", "other", at, "--", "true")
-	refused.Log.Await("has another secret")
-	s.Until("the status is healthy", func() bool {
-		p := s.with(right, "status", at)
-		all = append(all, p)
-		return p.Exit() == 0
-	})
-	for _, args := range [][]string{{"put", "x", "1"}, {"elections", "job"}, {"backup", "backup"}} {
-		p := s.with(right, append(args, at)...)
-		p.MustExit(0)
-		all = append(all, p)
-	}
-	steward := must(elect.Start(elect.Config{Program: s.veche, Endpoints: testbed.ClientAddrs(a), Secret: secret, TTL: hang}))
-	defer steward.Close(t.Context())
-	if err := steward.Lead(t.Context(), "other", func(_ context.Context, term elect.Term) error { return steward.PutIn(t.Context(), term, "y", "2") }); err != nil {
+	s.with("VECHE_SECRET="+other, "get", "x", at).Log.Await("has another secret")
+	s.with("VECHE_SECRET="+other+","+secret, "put", "x", "1", at).MustExit(0)
+	testenv.Check(t, os.WriteFile(file, []byte(secret), 0o600))
+	client := s.with("VECHE_SECRET_FILE="+file, "elect", "other", at, "--ttl=10m", "--", "env")
+	client.MustExit(0)
+	config := elect.Config{Program: s.veche, Endpoints: testbed.ClientAddrs(a), Secret: secret, TTL: hang}
+	steward := must(elect.Start(config))
+	put := func(_ context.Context, term elect.Term) error { return steward.PutIn(t.Context(), term, "y", "2") }
+	if err := steward.Lead(t.Context(), "other", put); err != nil {
 		t.Errorf("the package: %v", err)
 	}
+	testenv.Check(t, steward.Close(t.Context()))
 
-	stop(c)
-	s.ChangeVoters("env", right, s.veche, "member", "replace", "c", "--detach", at)
-	again := s.secretVoter(right, c, "--join", a.ClientAddr(), "--data-dir=new")
-	again.Log.Await("msg=waiting", "master=a")
-
-	shown := string(must(os.ReadFile(filepath.Join(master.Dir, "checked"))))
-	for _, p := range append(all, again, refused) {
-		shown += p.Out.String() + p.Log.String()
+	for _, p := range []*child.Process{master, client} {
+		if env := p.Out.String(); strings.Contains(env, "VECHE_SECRET") || !strings.Contains(env, "VECHE_TOKEN") {
+			t.Errorf("a job has the variables\n%s", env)
+		}
+		if shown := p.Out.String() + p.Log.String(); strings.Contains(shown, secret) {
+			t.Errorf("a job or a log has the secret:\n%s", shown)
+		}
 	}
-	if strings.Contains(shown, secret) || strings.Contains(master.Out.String(), "VECHE_SECRET") || !strings.Contains(master.Out.String(), "VECHE_TOKEN") {
-		t.Errorf("a job, a check or a log has the secret:\n%s", shown)
+	stop(a)
+	if len(must(os.ReadFile(filepath.Join(master.Dir, "checked")))) == 0 {
+		t.Error("the check has recorded no variables")
 	}
-	_ = filepath.WalkDir(filepath.Dir(s.dir), func(name string, _ fs.DirEntry, _ error) error { // the members' directories are there too
-		if stored, _ := exec.Command("head", "-c", "4000000", name).Output(); strings.Contains(string(stored), secret) {
+	testenv.Check(t, filepath.WalkDir(master.Dir, func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Type().IsRegular() && strings.Contains(string(must(os.ReadFile(name))), secret) {
 			t.Errorf("%s has the secret", name)
 		}
-		return nil
-	})
-}
-
-// Goal: the secret changes by the steps of docs/elect/secret.md, and the master keeps its term. Method: a and a further candidate follow
-// a file, while b and c are restarted with other variables. Then only a and c run, so both must accept the new secret.
-func TestSecret_ChangesUnderAMaster(t *testing.T) {
-	s := newShell(t, 0, testbed.Options{})
-	a, b, c := s.abc()
-	old, next, file := s.newSecret(), s.newSecret(), filepath.Join(s.dir, "veche.secret")
-	write := func(text string) {
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	write(old + "\n")
-	master := s.secretVoter("VECHE_SECRET_FILE="+file, a)
-	roll := func(secrets string) {
-		for _, m := range s.Others(a) {
-			if secrets != old {
-				stop(m)
-			}
-			if s.secretVoter("VECHE_SECRET="+secrets, m, "--check=false"); secrets != old {
-				s.with("VECHE_SECRET="+secrets, "elect", "probe", "--endpoints", m.ClientAddr(), "--ttl=10m", "--", "true").MustExit(0)
-			}
-		}
-	}
-	roll(old)
-	master.Out.Await("runs")
-	client := s.with("NO_SECRET=", "elect", "job", "--secret-file", file, "--endpoints", testbed.Endpoints(a, c), "--ttl=10m", "--", "sh", "-c", "echo runs; read line")
-	client.Log.Await("msg=waiting", "master=a")
-	for _, secrets := range []string{old + "," + next, next} {
-		write(secrets)
-		roll(secrets)
-		a.MustLog("uses newer keys")
-		client.Log.Await("uses newer keys")
-	}
-	stop(b)
-	s.with("VECHE_SECRET="+old, "get", "x", "--endpoints", a.ClientAddr()).Log.Await("has another secret")
-	s.with("VECHE_SECRET="+next, "elect", "probe", "--endpoints", a.ClientAddr(), "--ttl=10m", "--", "true").MustExit(0)
-	if strings.Count(a.Log(), "msg=elected") != 1 || strings.Contains(a.Log(), "term ended") || client.Out.String() != "" {
-		t.Error("the master has changed")
-	}
-	s.secretVoter("VECHE_SECRET="+next, b, "--check=false") // so that a majority remains
-	master.Say("end")
-	client.Out.Expect("runs")
+		return err
+	}))
 }
 
 // Goal: a wrong setting is named, before anything starts, and without the secret.

@@ -176,3 +176,27 @@ func TestStdio_TryAndGet(t *testing.T) {
 		b.Expect("elected job 3")
 	})
 }
+
+// Goal: the time without a master, as the log gives it, begins when the application has fallen silent.
+func TestStdio_LogCountsTheTimeThatTheApplicationWasFrozen(t *testing.T) {
+	t.Parallel()
+	testbed.Virtual(t, 1, func(bed *testbed.Cluster) {
+		at, a, b := "--endpoints="+bed.Members[0].ClientAddr(), bed.Add("a"), bed.Add("b")
+		holder := bed.Add("holder").Elect(at, "--ttl=10m").Work("job")
+		holder.NextToken()
+		app := a.Elect(at, short)
+		app.Say("campaign job\nask 1")
+		a.MustLog("msg=waiting")
+		b.Elect(at, "--ttl=10m").Work("job")
+		b.MustLog("msg=waiting")
+		holder.Leave()
+		app.MustHear("elected job")
+		app.Say("ask 2")
+		app.MustHear("valid 2")
+		a.MustLog("term ended", "read no request from the application")
+		_, gap, _ := strings.Cut(a.MustLog("handed over"), "without_master=")
+		if must(time.ParseDuration(gap)) < time.Second {
+			bed.Errorf("the log says that there was no master for %s, after 2 s of silence", gap)
+		}
+	})
+}

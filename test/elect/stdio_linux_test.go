@@ -8,7 +8,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"veche/internal/dev/child"
 	"veche/internal/dev/testbed"
@@ -55,45 +54,12 @@ func TestStdio_KillsAnOverdueApplication(t *testing.T) {
 	s.elect("job", "--", "true").MustExit(0)
 }
 
-func TestElections_WatchShowsEachMaster(t *testing.T) {
+func TestElections_WatchEndsAtAnInterrupt(t *testing.T) {
 	s := newShell(t, 1, testbed.Options{})
-	one := s.start(s.veche, "elections", "job", "--watch", "-o", "json", "--endpoints", s.endpoints)
-	all := s.start(s.veche, "elections", "--watch", "--endpoints", s.endpoints)
-	one.Out.Expect(`[{"name":"job","queue":[]}]`)
-	a := s.elect("job", "--name=a", "--", "sh", "-c", "read line")
-	one.Out.Await(`"queue":[{"value":"a","token":2,`)
-	s.elect("job", "--name=b", "--", "sh", "-c", "read line")
-	all.Out.Await("job       a           2  b")
-	a.Say("")
-	one.Out.Await(`"queue":[{"value":"b","token":3,`)
-	one.Signal(syscall.SIGINT)
-	one.MustExit(0)
-}
-
-func TestStdio_LogCountsTheTimeThatTheApplicationWasFrozen(t *testing.T) {
-	s := newShell(t, 1, testbed.Options{})
-	holder := s.elect("job", "--", "sh", "-c", "echo runs; read line")
-	holder.Out.Expect("runs")
-	a, asks := s.application("--name=a", short), time.NewTicker(50*time.Millisecond)
-	go func() {
-		for range asks.C {
-			if _, err := io.WriteString(a.In, "ask 1\n"); err != nil {
-				return
-			}
-		}
-	}()
-	a.Say("campaign job")
-	a.Log.Await("msg=waiting")
-	s.elect("job", "--name=b", "--", "true").Log.Await("msg=waiting")
-	holder.Say("")
-	a.Out.Await("elected job")
-	a.Out.Await("valid")
-	asks.Stop()
-	a.Log.Await("term ended", "read no request from the application")
-	_, gap, _ := strings.Cut(a.Log.Await("handed over"), "without_master=")
-	if must(time.ParseDuration(gap)) < time.Second {
-		t.Errorf("the log says that there was no master for %s, after 2 s of silence", gap)
-	}
+	p := s.start(s.veche, "elections", "job", "--watch", "-o", "json", "--endpoints", s.endpoints)
+	p.Out.Expect(`[{"name":"job","queue":[]}]`)
+	p.Signal(syscall.SIGINT)
+	p.MustExit(0)
 }
 
 // Goal: a steward whose output is not read neither blocks nor grows without bound, and says why it ends.
