@@ -1,16 +1,18 @@
-//go:build system
-
 package host
 
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"io"
+	"net/netip"
 	"slices"
 	"sync"
 	"testing"
 
+	"veche/internal/dev/memnet"
 	"veche/internal/dev/testenv"
+	"veche/internal/sys/network"
 	"veche/raft"
 	"veche/transport"
 	"veche/wal"
@@ -96,11 +98,12 @@ func (g *gate) open(room int) {
 	}
 }
 
-// connect gives a Host a transport over TCP, whose messages go through the gate.
-func (g *gate) connect(c *Config) {
+// connect gives a Host a transport on a network in memory, whose messages go through the gate.
+func (g *gate) connect(c *Config, net *memnet.Net) {
 	self, _ := c.Raft.Initial.Member(c.Raft.Self)
 	c.Network = func(r Receiver) (Network, error) {
-		l, err := transport.Listen(self.PeerAddr)
+		sockets := net.Start(netip.MustParseAddrPort(self.PeerAddr).Addr())
+		l, err := sockets.Listen(self.PeerAddr)
 		if err != nil {
 			return nil, err
 		}
@@ -110,22 +113,27 @@ func (g *gate) connect(c *Config) {
 			}
 		}
 		return transport.New(transport.Config{Self: self.ID, Boot: c.Log.Boot(), Incarnation: c.Log.Incarnation(),
-			Listener: l, Advertise: self.PeerAddr, Receive: receive, PeerDown: r.PeerDown, PeerDied: r.PeerDied})
+			Listener: network.Port{Listener: l, Network: sockets}, Advertise: self.PeerAddr,
+			Receive: receive, PeerDown: r.PeerDown, PeerDied: r.PeerDied})
 	}
 }
 
-// Goal: a snapshot of 16 MiB reaches a member that was down, over TCP and real disks,
+// Goal: a snapshot of 16 MiB reaches a member that was down, over the transport and real disks,
 // though the receiver restarts and the leader changes meanwhile. Method: a gate admits a
 // few chunks at a time; after the restart no chunk is requested that had been received.
 func TestHost_SnapshotReachesALateMember(t *testing.T) {
-	ctx, g := timeLimit(t), &gate{empty: make(chan struct{}, 1)}
+	testenv.Long(t)
+	testenv.Bubble(t, reachALateMember)
+}
+
+func reachALateMember(t *testing.T) {
+	ctx, g, net := timeLimit(t), &gate{empty: make(chan struct{}, 1)}, memnet.New()
 	v := newTown(t, 3, func(c *Config) {
-		c.Raft.ElectionMin, c.Raft.ElectionMax, c.Raft.StallAfter = 2*raft.Second, 3*raft.Second, 60*raft.Second // a busy machine changes no leader
 		c.StateMachine, c.SnapshotBytes, c.Raft.TrailBytes = &blobs{}, 12<<20, 1<<20
-		g.connect(c)
+		g.connect(c, net)
 	})
 	for k, s := range v.seats {
-		s.fs, s.dir, v.conf.Members[k].PeerAddr = wal.OS(), t.TempDir(), testenv.FreeAddr(t)
+		s.fs, s.dir, v.conf.Members[k].PeerAddr = wal.OS(), t.TempDir(), fmt.Sprintf("127.77.0.%d:702", k+1)
 	}
 	v.startAll()
 	v.leader(ctx)
