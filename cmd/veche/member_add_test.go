@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -56,5 +57,22 @@ func TestMember_InterruptedAddKeepsItsUser(t *testing.T) {
 		if text := <-said; !strings.Contains(text, "is a learner: it receives the data") {
 			c.Fatal(text)
 		}
+	})
+}
+
+// Goal: the command line for a successor comes with a reminder of ZooKeeper's port, if the cluster has that.
+func TestMember_ReplaceRecallsZooKeepersPort(t *testing.T) {
+	t.Parallel()
+	testbed.Options{ZooKeeper: true}.Virtual(t, 3, func(c *testbed.Cluster) {
+		n1, n2, n3 := c.Members[0], c.Members[1], c.Members[2]
+		n3.Kill()
+		n3.Wipe()
+		c.Settle(n1, n2)
+		said := mustRunAt(c, n1, "member", "replace", "n3", "--detach")
+		if !regexp.MustCompile("(?s)n3.*other settings too.*--listen-zookeeper").MatchString(said) {
+			c.Errorf("the advice lacks the port:\n%s", said)
+		}
+		n3.Serve("--join", testbed.Endpoints(n1, n2))
+		n1.AwaitVoters(n1, n2, n3)
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -160,42 +159,6 @@ func TestExport_WarnsWhenCalledAsEtcd(t *testing.T) {
 	if warnings := n1.Status().Warnings; !strings.Contains(strings.Join(warnings, " "), "leaves out ZooKeeper's nodes") {
 		t.Errorf("the status warns of %q", warnings)
 	}
-}
-
-// Goal: a member that has lost its disk gets the tree and the sessions by a snapshot, and passes no probe before that.
-func TestSnapshots_FillAWipedMember(t *testing.T) {
-	t.Parallel()
-	bed := processes(t, 3, testbed.Options{Flags: []string{"--snapshot-bytes=256KiB", "--max-log-bytes=8MiB"}})
-	n1, n2, n3 := bed.Members[0], bed.Members[1], bed.Members[2]
-	c := livelyAt(bed, n3)
-	sample := c.plantSample()
-	c.expect(zkwire.OK, create("/mine", "", zkwire.Ephemeral))
-	bed.Until("the log is cut", func() bool {
-		c.expect(zkwire.OK, set("/", strings.Repeat("x", 500_000)))
-		return n1.Status().Cut > 0 && n2.Status().Cut > 0
-	})
-	n3.Kill()
-	n3.Wipe()
-	bed.Settle(n1, n2) // n3 may have been the leader
-	said := bed.ChangeVoters(n1.Program, "member", "replace", "n3", "--detach", "--endpoints", testbed.Endpoints(n1, n2))
-	if !regexp.MustCompile("(?s)n3.*other settings too.*--listen-zookeeper").MatchString(said) {
-		t.Fatalf("the advice lacks the port:\n%s", said)
-	}
-	probed := make(chan string, 1)
-	go func() {
-		var answer string
-		testenv.Await(hang, time.Millisecond, func() bool {
-			answer = fourLetters(bed, "tcp", n3.ZooKeeperAddr(), "srvr")
-			return strings.Contains(answer, "Mode: ")
-		})
-		probed <- answer
-	}()
-	n3.Serve("--join", testbed.Endpoints(n1, n2))
-	if answer := <-probed; !strings.Contains(answer, "Mode: ") || strings.Contains(answer, "Node count: 0\n") {
-		t.Errorf("the member first serves with\n%s", answer)
-	}
-	resumeAt(bed, n3, c).expect(zkwire.OK, get("/mine"))
-	mustHaveSample(bed, n3, sample)
 }
 
 // Goal: a member whose tree differs is noticed. Method: change a node's data in its log by the polynomial of CRC-32C, which no such checksum sees.

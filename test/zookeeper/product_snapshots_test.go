@@ -6,7 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -76,4 +78,40 @@ func TestSnapshots_CarryTheTreeBesideValuesOnDisk(t *testing.T) {
 			return len(slices.Compact(sums)) == 1
 		})
 	})
+}
+
+// Goal: a member that has lost its disk gets the tree and the sessions by a snapshot, and passes no probe before that.
+func TestSnapshots_FillAWipedMember(t *testing.T) {
+	virtual(t, 3, testbed.Options{Flags: []string{"--snapshot-bytes=256KiB", "--max-log-bytes=8MiB"}}, fillAWipedMember)
+}
+
+func fillAWipedMember(bed *testbed.Cluster) {
+	n1, n2, n3 := bed.Members[0], bed.Members[1], bed.Members[2]
+	c := livelyAt(bed, n3)
+	sample := c.plantSample()
+	c.expect(zkwire.OK, create("/mine", "", zkwire.Ephemeral))
+	bed.Until("the log is cut", func() bool {
+		c.expect(zkwire.OK, set("/", strings.Repeat("x", 500_000)))
+		return n1.Status().Cut > 0 && n2.Status().Cut > 0
+	})
+	lost := n3.Status().ID
+	n3.Kill()
+	n3.Wipe()
+	bed.Settle(n1, n2) // n3 may have been the leader
+	must(pb.NewClusterClient(n1.Conn()).MemberRemove(bed.Context(), &pb.MemberRemoveRequest{ID: uint64(lost)}))
+	probed := make(chan string, 1)
+	go func() {
+		var answer string
+		testenv.Await(hang, time.Millisecond, func() bool {
+			answer = fourLetters(bed, "tcp", n3.ZooKeeperAddr(), "srvr")
+			return strings.Contains(answer, "Mode: ")
+		})
+		probed <- answer
+	}()
+	n3.Serve("--join", testbed.Endpoints(n1, n2))
+	if answer := <-probed; !strings.Contains(answer, "Mode: ") || strings.Contains(answer, "Node count: 0\n") {
+		bed.Errorf("the member first serves with\n%s", answer)
+	}
+	resumeAt(bed, n3, c).expect(zkwire.OK, get("/mine"))
+	mustHaveSample(bed, n3, sample)
 }
