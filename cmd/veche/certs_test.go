@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"veche/internal/dev/memnet"
+	"veche/internal/dev/testbed"
 	"veche/secure"
 )
 
@@ -350,4 +351,18 @@ func content(t *testing.T, dir string) string {
 		t.Fatal(err)
 	}
 	return all.String()
+}
+
+// Goal: with TLS another server leads after the leader's process was killed, and takes writes. The old one returns.
+func TestServe_FailsOverWithTLS(t *testing.T) {
+	t.Parallel()
+	testbed.Options{TLS: true}.Virtual(t, 3, func(c *testbed.Cluster) {
+		leader, other := c.Leader(), c.Follower()
+		other.Put("first", "1", 0)
+		leader.Kill()
+		other.Put("second", "2", 0)
+		leader.Start()
+		c.Settle()
+		leader.MustHave("second", "2")
+	})
 }

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"veche/internal/daemon/cli"
 	"veche/internal/dev/testbed"
@@ -35,22 +34,6 @@ func TestServe_RefusesStrangersAtEveryPort(t *testing.T) {
 			keys.Refuses(t, securetest.Port{Addr: p.addr, Members: p.members, Log: func() string { return n1.Log()[before:] }})
 		})
 	}
-}
-
-// Goal: with TLS another server leads soon after the leader's process was killed, and takes
-// writes. Method: three processes.
-func TestServe_FailsOverWithTLS(t *testing.T) {
-	t.Parallel()
-	c := testbed.Options{TLS: true}.Processes(t, 3)
-	leader := c.Leader()
-	other := c.Others(leader)[0]
-	other.Put("first", "1", 0)
-	killed := time.Now()
-	leader.Kill()
-	other.Put("second", "2", 0)
-	t.Logf("a write was acknowledged %v after the leader's death", time.Since(killed))
-	leader.Start()
-	c.Settle()
 }
 
 // Goal: the commands work with etcd's certificates, over TCP and a unix socket, and say what is
