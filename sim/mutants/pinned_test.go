@@ -15,25 +15,35 @@ import (
 )
 
 // Goal: every mutant is found by the check that its patch names. Method: run that check
-// without the mutant and with it.
+// without the mutant and with it. With -short, it only counts the mutants whose checks find them in make test.
 func TestPinned_EveryMutantIsFound(t *testing.T) {
 	some := chosen(t)
+	all := len(some)
+	if testing.Short() { // make test explores fewer states than a check
+		some = slices.DeleteFunc(some, func(m *Mutant) bool { return strings.HasPrefix(m.FoundBy, string(Explorer)) })
+	}
 	r := newTrial(root, t.TempDir(), some...)
+	r.short = testing.Short()
 	// With a mutant, a test of real servers may wait for a minute before it fails. So those begin
 	// first, and there are more workers than cores.
 	waits := regexp.MustCompile(`^test (server|internal/daemon) `).MatchString
 	late := slices.DeleteFunc(slices.Clone(some), func(m *Mutant) bool { return waits(m.FoundBy) })
 	some = append(slices.DeleteFunc(some, func(m *Mutant) bool { return !waits(m.FoundBy) }), late...)
-	var done atomic.Int32
+	var done, found atomic.Int32
 	inParallel(len(some), workers()+1, func(_, k int) {
 		m, began := some[k], time.Now()
 		err := r.try(m)
-		if n := done.Add(1); err != nil {
+		switch n := done.Add(1); {
+		case err != nil && r.short:
+			t.Logf("%3d/%d %s is left to the release check: %v", n, len(some), m.Name, err)
+		case err != nil:
 			t.Errorf("%s: %v\nrepeat: make mutants NAME=%[1]s\nlook for another check: make mutants-search NAME=%[1]s", m.Name, err)
-		} else {
+		default:
+			found.Add(1)
 			t.Logf("%3d/%d %4.1fs %s: %s", n, len(some), time.Since(began).Seconds(), m.Name, m.FoundBy)
 		}
 	})
+	t.Logf("%d of %d mutants are found", found.Load(), all)
 }
 
 // module writes a module whose code has the function one. TestOne passes if that returns 1.

@@ -25,6 +25,7 @@ type trial struct {
 	root    string        // of the tree
 	scratch string        // for programs and overlays
 	timeout time.Duration // after which a test counts as hung
+	short   bool          // tests are built and run as in make test
 
 	shared   map[string]string // the files that have switches, by path
 	switched map[*Mutant]bool  // the mutants in those files
@@ -108,7 +109,11 @@ func (r *trial) build(c check, own map[string]string) (string, error) {
 	}
 	program, args := filepath.Join(dir, "check"), []string{"build"}
 	if c.layer == Unit {
-		args = []string{"test", "-c", "-vet=off", "-tags=mutants,system"} // the first leaves out tests that are slow to link
+		tags := "-tags=mutants" // it leaves out tests that are slow to link
+		if !r.short {
+			tags += ",system"
+		}
+		args = []string{"test", "-c", "-vet=off", tags}
 	}
 	cmd := exec.Command("go", append(args, "-trimpath", "-buildvcs=false", "-gcflags=./...=-dwarf=false", "-ldflags=-s -w",
 		"-overlay", overlay, "-o", program, "./"+c.program)...)
@@ -201,7 +206,8 @@ func (r *trial) run(c check, path, mutant string) (failure string, err error) {
 func (r *trial) runTest(c check, program command) (failure string, err error) {
 	name := c.args[0]
 	program.dir = filepath.Join(r.root, c.program)
-	out, said, failed, err := program.run("-test.v", "-test.failfast", "-test.timeout", r.timeout.String(), "-test.run", "^"+name+"$")
+	out, said, failed, err := program.run("-test.v", "-test.failfast", "-test.timeout", r.timeout.String(),
+		"-test.short="+strconv.FormatBool(r.short), "-test.run", "^"+name+"$")
 	reports := func(result string) bool { return bytes.Contains(out, []byte("--- "+result+": "+name+" (")) }
 	switch {
 	case err != nil:
