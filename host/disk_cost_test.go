@@ -62,7 +62,10 @@ func (s *slots) Snapshot() func(io.Writer) error {
 
 // Goal: what reaches the disk is a small multiple of what is proposed, however large the state is.
 // Method: count the bytes written while 48 MB are proposed to a state of 1, 4 and 16 MB.
-func TestSnapshots_CostByWhatHasChanged(t *testing.T) { testenv.Bubble(t, snapshotsCost) }
+func TestSnapshots_CostByWhatHasChanged(t *testing.T) {
+	testenv.Long(t)
+	testenv.Bubble(t, snapshotsCost)
+}
 
 func snapshotsCost(t *testing.T) {
 	const size = 64 << 10

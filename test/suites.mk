@@ -44,8 +44,8 @@ test-smoke: bin/test/veche
 	$(PREBUILT) $(TEST) -p 2 -run '^($(SMOKE))$$' $(SMOKE_PACKAGES)
 	$(PREBUILT) $(TEST) ./test/products
 	$(PREBUILT) $(TEST) -tags clients -run '^TestKilledMaster_' ./test/clients
-## run the tests of make test at full size, and the long ones
-test-sizes: ; $(LAZY_GC) $(TEST) -tags= ./...
+## run the tests of make test at full size, and the long ones; PKG selects packages
+test-sizes: ; $(LAZY_GC) $(TEST) -tags= $(or $(PKG),./...)
 TIMES = 10
 STRESSED = $(PREBUILT) go test -C $(PKG) -timeout 60m -vet=off -tags system,$(TAG)
 ##! repeat the tests RUN of the package PKG beside two busy processes
@@ -79,12 +79,12 @@ race-all: bin/test/veche bin/test/veche-race
 	$(PREBUILT) $(RACE) -short ./test/elect
 	$(PREBUILT) $(RACE) -short -p 3 $(filter-out veche/examples/% veche/test/elect,$(CONCURRENT))
 	@$(RACE) $(call only,$(SHORTENED_FILES)) $(call packages_of,$(SHORTENED_FILES))
-# A part of the names of the mutants to run.
+# A regular expression for the names of the mutants to run. With ARGS=-short, make mutants counts what make test catches.
 NAME = all
 ##! check that each planted bug is found; NAME selects some
-mutants: ; $(TEST) -tags mutants -v -run Pinned ./sim/mutants -args -plant $(NAME)
+mutants: ; $(TEST) -tags mutants -v -run Pinned ./sim/mutants $(ARGS) -args -plant '$(value NAME)'
 ## look for a test that finds a mutant
-mutants-search: ; go test -tags mutants -count=1 -v -timeout 6h -run AreFound ./sim/mutants -args -plant $(NAME) $(ARGS)
+mutants-search: ; go test -tags mutants -count=1 -v -timeout 6h -run AreFound ./sim/mutants -args -plant '$(value NAME)' $(ARGS)
 # Fewer seeds show that the lab's core with all rules is the real one; make lab-long runs all.
 FEWER_SEEDS = -short
 ## disable Raft's rules one by one

@@ -102,6 +102,7 @@ func TestKV_NamesFrozenMembers(t *testing.T) {
 
 // Goal: an operator frees a full store that has users, while the first endpoint, which led, is down.
 func TestKV_FreesAFullStore(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	testbed.Options{Flags: []string{"--quota-backend-bytes=1MiB", "--bcrypt-cost=4"}}.Virtual(t, 3, func(c *testbed.Cluster) {
 		n1 := c.Members[0]
@@ -155,6 +156,7 @@ func interceptedCall(c *testbed.Cluster, m *testbed.Member, before func(request 
 // Goal: a list shows one revision, also if pages are refused and keys change, and ends with an error
 // if that revision is compacted.
 func TestKV_ListsOneRevision(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	testbed.Virtual(t, 1, func(c *testbed.Cluster) {
 		n1 := c.Members[0]

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 // mixinSeries are the series that etcd's published alerts and dashboards (contrib/mixin, and the
@@ -48,6 +49,7 @@ var mixinSeries = map[string]string{
 // Goal: etcd's alerts and dashboards find their series. Method: read the metrics of three
 // servers after a write, until one has all; round trips are measured every few seconds, by the leader.
 func TestMetrics_OfEtcdsAlertsAndDashboards(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
 		for _, m := range c.Members {

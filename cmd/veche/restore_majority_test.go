@@ -196,6 +196,7 @@ func TestRestore_AgainGivesNoSecondCluster(t *testing.T) {
 // Goal: a member that waits for the newest file answers no read from its empty store, which has no users
 // either. Method: record a plan with another member's file, as a crash leaves it, and start only this member.
 func TestRestore_ServesNoEmptyStore(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
 		addFounders(c, 3)

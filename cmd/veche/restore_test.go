@@ -19,6 +19,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 	"veche/internal/protocols/etcdfile"
 	"veche/store"
 )
@@ -110,6 +111,7 @@ func tree(t testing.TB, dir string) map[string]string {
 // voters; none forms with a minority, or if a restore names no members. Method: the servers
 // are first started after each mistake. The first by name comes last, and then another is killed.
 func TestRestore_OnEachMachine(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
 		addFounders(c, 3)

@@ -319,6 +319,7 @@ func TestServe_NamesALostValue(t *testing.T) {
 // Goal: a write that was acknowledged keeps its result, although the value that it has compared by order is lost
 // before it is applied again. Method: kill a single server, and remove the folder of its values.
 func TestServe_ReplaysAComparisonWithoutItsValue(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	testbed.Options{Flags: unscrubbed}.Virtual(t, 1, func(c *testbed.Cluster) {
 		n1 := c.Members[0]
@@ -474,6 +475,7 @@ func TestServe_NeedsOnlyTheValuesThemselves(t *testing.T) {
 
 // Goal: a scrub replaces a damaged snapshot, also while nothing is written.
 func TestServe_ReplacesADamagedSnapshot(t *testing.T) {
+	testenv.Long(t)
 	testenv.Parallel(t)
 	testbed.Options{Flags: scrubbing}.Virtual(t, 1, func(c *testbed.Cluster) {
 		n1 := c.Members[0]

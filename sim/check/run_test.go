@@ -13,7 +13,7 @@ import (
 	"veche/sim"
 )
 
-var usualSeeds = flag.Int("seeds", 200, "how many consecutive seeds to run; a fifth of it with -short")
+var usualSeeds = flag.Int("seeds", 200, "how many consecutive seeds to run; a tenth of it with -short")
 
 // rareSeeds reach the crash points that only one seed in hundreds does. A change to the simulator or to Raft
 // changes what each seed does. TestSeeds_HoldInvariants then takes longer, and logs a new list.
@@ -26,7 +26,10 @@ var rareSeeds = []uint64{1000, 1008, 1016, 1051, 1119, 1318, 1437, 1479, 1878, 2
 // seeds, until nothing is missing.
 func TestSeeds_HoldInvariants(t *testing.T) {
 	const first, batch, seedsMax = 701, 20, 4000 // any first seed will do
-	seeds, sizes := testenv.Size(*usualSeeds), []int{1, 2, 3, 4, 5, 6, 7}
+	seeds, sizes := *usualSeeds, []int{1, 2, 3, 4, 5, 6, 7}
+	if testing.Short() {
+		seeds = (seeds + 9) / 10
+	}
 	progress := func(so Totals) {
 		if so.Seeds%50 == 0 {
 			t.Logf("%d of %d seeds hold, %.1f seeds/s", so.Seeds, seeds, so.SeedsPerSecond())

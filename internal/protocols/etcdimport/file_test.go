@@ -13,6 +13,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 	"pgregory.net/rapid"
 
+	"veche/internal/dev/testenv"
 	"veche/internal/protocols/etcdfile"
 	"veche/store"
 )
@@ -143,6 +144,7 @@ func TestOpen_RefusesDamagedSnapshots(t *testing.T) {
 // lose a key. Method: set each byte of the heads and first elements of all nodes to the number of a
 // page, among them the node's own, and to the largest value.
 func TestOpen_SurvivesDamagedPages(t *testing.T) {
+	testenv.Long(t)
 	const keys, pageSize = 12, 4096
 	var records []record
 	for i := range int64(keys) {

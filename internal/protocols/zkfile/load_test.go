@@ -181,6 +181,7 @@ func TestLoad_ToleratesATornRecord(t *testing.T) {
 
 // Goal: no damaged byte in a log or a snapshot costs a write silently.
 func TestLoad_NoticesEveryDamagedByte(t *testing.T) {
+	testenv.Long(t)
 	for _, name := range []string{"lagging", "snappy", "gzip"} {
 		c := copyOf(t, name)
 		want := must(c.load())

@@ -10,6 +10,7 @@ import (
 
 // Goal: a new version that keeps crashing costs one or two replicas nothing, and its vote does not stay behind.
 func TestRoster_FailedDeploy(t *testing.T) {
+	testenv.Long(t)
 	for _, replicas := range []int{1, 2} {
 		onKubernetes(t, replicas, func(w *workload, pods []*testbed.Member) {
 			bad := w.create(testbed.Pod{Template: "bad"})
@@ -69,6 +70,7 @@ func TestRoster_ManyPods(t *testing.T) {
 
 // Goal: a restarted pod of another version gets no vote beside healthy ones, and the last vote only if no other pod comes.
 func TestRoster_RestartedVersionIsTheLastResort(t *testing.T) {
+	testenv.Long(t)
 	onKubernetes(t, 1, func(w *workload, pods []*testbed.Member) {
 		bad := w.start(w.create(testbed.Pod{Template: "bad"}))
 		bad.Kill()

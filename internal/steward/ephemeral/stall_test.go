@@ -6,10 +6,12 @@ import (
 	"time"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: each obstacle to a founding is an error with advice on every candidate. Method: two candidates meet them in turn.
 func TestFounding_SaysWhyItCannotFinish(t *testing.T) {
+	testenv.Long(t)
 	withSecret.Virtual(t, 0, func(bed *testbed.Cluster) {
 		first, a, b, c, d := bed.Add("first"), bed.Add("a"), bed.Add("b"), bed.Add("c"), bed.Add("d")
 		bothLog := func(parts ...string) {

@@ -125,6 +125,7 @@ func TestLeave_WarnsIfDNSEndsTheWait(t *testing.T) {
 
 // Goal: the wait of a last voter ends within a grace of 30 s, of which its job has used a part. A restart with other settings outlasts it.
 func TestLeave_EndsWithinTheGrace(t *testing.T) {
+	testenv.Long(t)
 	withSecret.Virtual(t, 0, func(bed *testbed.Cluster) {
 		a := bed.Add("a")
 		again, f := a.Beside("again"), &fleet{Cluster: bed, dns: bed.AddDNS(a)}
