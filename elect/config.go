@@ -32,6 +32,8 @@ type Config struct {
 	// PeersKubernetes finds the candidates through a Lease object. It is kubernetes:LEASE:PORT, and needs Ephemeral.
 	PeersKubernetes string
 	// PeersDNS finds the candidates in DNS. It is dns:NAME:PORT or dns://SERVER:PORT/NAME:PORT, and needs Ephemeral.
+	// It is safe only if every answer lists all running candidates, as with Compose on one machine. On Fly.io,
+	// ECS, Swarm and Nomad it can give two masters, so set Endpoints there; see docs/elect/containers.md#platforms.
 	PeersDNS string
 	// Join are addresses of a cluster that the steward joins: peer addresses if Ephemeral is set, and
 	// otherwise client addresses.

@@ -10,8 +10,10 @@
 // Observers may lag by one TTL before they say so; only [Term.Valid] permits acting.
 //
 // Containers that change their names and lose their disks set [Config.Ephemeral], and [Config.PeersKubernetes]
-// or [Config.PeersDNS]; see docs/elect/ephemeral.md. Let their readiness probe call [Steward.Deployed]. At SIGTERM,
-// call [Steward.Close] before the program exits, so that the steward can hand its vote over.
+// on Kubernetes, or [Config.PeersDNS] with Compose on one machine. On Fly.io, ECS, Swarm and Nomad, DNS can give
+// two masters, so they set [Config.Endpoints] instead; see docs/elect/containers.md#platforms.
+// Let the readiness probe call [Steward.Deployed]. At SIGTERM, call [Steward.Close] before the program exits,
+// so that the steward can hand its vote over.
 //
 // Unit tests set [Config.Local], wait with [Steward.AwaitMaster], and end a term with [Steward.Depose].
 //

@@ -167,7 +167,9 @@ func (c *Config) checkBySeeds() (err error) {
 func (c *Config) checkByList() (err error) {
 	if c.Peers, err = c.parsePeers(c.InitialCluster); err != nil {
 		if !strings.ContainsAny(c.InitialCluster, "=,") {
-			return cli.Usagef("--peers: %v; if that name lists all candidates, write dns:%s; on Kubernetes, write kubernetes:LEASE:PORT", err, c.InitialCluster)
+			return cli.Usagef("--peers: %v; on Kubernetes, write kubernetes:LEASE:PORT; "+
+				"if every answer for that name lists all running candidates, as with Compose, write dns:%s; "+
+				"other platforms need a service: see docs/elect/containers.md#platforms", err, c.InitialCluster)
 		}
 		return cli.Usagef("--peers: %v", err)
 	}

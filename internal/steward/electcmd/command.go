@@ -35,8 +35,10 @@ With --stdio, hold elections for the program that started this one.
 
 With --endpoints the election is held in a running cluster. With --peers the candidates are
 the cluster, and no other server is needed; start all of them the first time.
-With --ephemeral they may come and go, as containers do, and be found by DNS.
-Beyond one machine they need a shared secret in VECHE_SECRET, or certificates in --tls.
+With --ephemeral they may come and go, as containers do, and be found through Kubernetes or DNS.
+DNS is safe only if every answer lists all running candidates, as with Compose on one machine.
+On Fly.io, ECS, Swarm and Nomad it can give two masters, so use --endpoints there.
+Beyond one machine, candidates need a shared secret in VECHE_SECRET, or certificates in --tls.
 
 The oldest candidate is the master. With --priority or --spread, it gives way to a preferred one.
 
@@ -49,7 +51,7 @@ killed; 124: --wait is over; 126, 127: the command cannot be run, or was not fou
 
 const electExample = `  veche elect job --name a --peers a=h1:7000,b=h2:7000,c=h3:7000 --tls certs/a -- ./scheduler
   veche elect job --ephemeral --peers kubernetes:scheduler:7000 --secret-file veche.secret -- ./scheduler
-  veche elect job --ephemeral --peers dns:app.internal:7000 --secret-file veche.secret -- ./scheduler
+  veche elect job --ephemeral --peers dns:app:7000 --secret-file veche.secret -- ./scheduler  # with Compose
   veche elect backup --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once --wait 1m -- ./backup
   veche elect report --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once-per 24h -- ./report`
 
@@ -103,7 +105,8 @@ func (e *electCall) declare() *cobra.Command {
 	fs.StringVar(&e.Value, "value", "", "what observers see of this candidate, such as its address (default: its name)")
 	fs.StringVar(&e.endpoints, "endpoints", "", "client addresses of the cluster's members, comma-separated (default: the servers on this machine)")
 	fs.StringVar(&e.clusterID, "cluster-id", "", "with --endpoints: use only this cluster, or one that is restored from it (default: the first that answers)")
-	fs.StringVar(&e.peers, "peers", "", "be a voter of a cluster of these candidates, as name=host:port,…; with --ephemeral also kubernetes:LEASE:PORT or dns:NAME:PORT")
+	fs.StringVar(&e.peers, "peers", "", "be a voter of a cluster of these candidates, as name=host:port,…; "+
+		"with --ephemeral also kubernetes:LEASE:PORT, or dns:NAME:PORT if every answer lists all running candidates")
 	fs.BoolVar(&e.local, "local", false, "for development and tests: hold the elections in this process alone, which thus wins them all")
 	e.ephemeral.declare(fs)
 	e.declareTurns(fs)

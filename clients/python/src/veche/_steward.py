@@ -37,6 +37,10 @@ class Steward:
     With DNS, expect is how many must meet to found a cluster, and dns_delay how long DNS may take to list
     a running one. Voters spread over the values of failure_domain, such as zones.
 
+    DNS is safe only if every answer lists all running candidates, as with Compose on one machine. On
+    Fly.io, ECS, Swarm and Nomad it can give two masters, so give endpoints there. See Veche's
+    docs/elect/containers.md#platforms.
+
     With local, the elections are held in the steward's memory, for development and tests. No other
     process takes part in them. It is refused beside endpoints, peers and join.
 
