@@ -4,6 +4,7 @@ package compat
 
 import (
 	"archive/zip"
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/authpb"
@@ -73,6 +75,11 @@ func TestRecord(t *testing.T) {
 			if r.Has("70d586e7") {
 				t.Run("tree", r.tree)
 				t.Run("restored", r.restored)
+			}
+			if r.Has("a33fcf9c") {
+				t.Run("aged", r.aged)
+				t.Run("lost", r.lost)
+				t.Run("roster", r.roster)
 			}
 		})
 	}
@@ -166,12 +173,12 @@ func (r recorder) users(t *testing.T) {
 func (r recorder) tree(t *testing.T) {
 	s := r.alone(t, "--snapshot-bytes 16384 --zookeeper-session-timeout 2s-1h --zookeeper-container-delay 10ms --listen-zookeeper 127.0.0.1:22413")
 	c := s.a.Conn()
-	s.plant(0)
+	r.plant(s, 0)
 	for k := 0; s.snapshot(s.a) == ""; k++ {
 		s.txn(c, &pb.TxnRequest{Success: ops(put("filler", strings.Repeat(fmt.Sprint(k%10), 2000)))})
 	}
 	snapshot := s.snapshot(s.a)
-	s.plant(1)
+	r.plant(s, 1)
 	s.write("tree.txt", s.tree())
 	s.do("backup backup --endpoints " + s.a.ClientAddr())
 	s.finish(s.a)
@@ -180,11 +187,15 @@ func (r recorder) tree(t *testing.T) {
 }
 
 // plant makes one of branches, with a node of each kind, a session and a kept lease.
-func (s *site) plant(i int) {
+func (r recorder) plant(s *site, i int) {
 	top, z := branches[i], s.session(zkwire.Hello{})
 	private := []zkwire.ACL{
 		{Perms: zkwire.PermAll, Identity: zkwire.Identity{Scheme: "auth"}},
 		{Perms: zkwire.PermRead, Identity: zkwire.Identity{Scheme: "ip", ID: "192.0.2.0/24"}},
+	}
+	if r.Has("a33fcf9c") {
+		six := zkwire.Identity{Scheme: "ip", ID: "2001:db8::/32"}
+		private = append(private, zkwire.ACL{Perms: zkwire.PermRead, Identity: six})
 	}
 	for _, q := range []zkwire.Request{
 		{}, {Path: "/private", Data: []byte{}}, {Path: "/gone"},
@@ -227,6 +238,62 @@ func (r recorder) restored(t *testing.T) {
 		s.do("restore backup --name " + m.Name + " " + members)
 	}
 	r.save(s, "service-restored")
+}
+
+// aged records a server that was restored from a backup, and has served for recordedAge.
+func (r recorder) aged(t *testing.T) {
+	s := newSite(t, r.server)
+	s.write("backup", text(t, fixture(t, r.Commit+"/service-one"), "backup"))
+	s.configure(s.a, "")
+	s.do("restore backup --name a --data-dir a.veche --initial-cluster a=" + s.a.PeerAddr())
+	p := s.exec(s.a, "serve")
+	s.a.MustLack("k")
+	s.Until("the cluster is old enough", func() bool { return s.age() >= recordedAge })
+	p.Signal(syscall.SIGTERM) // which saves the age
+	p.MustExit(0)
+	r.save(s, "service-aged")
+}
+
+// lost records a single server that has given up a damaged value on disk, and its backup.
+func (r recorder) lost(t *testing.T) {
+	s := r.alone(t, "--snapshot-bytes 16384 --values-in-memory 1")
+	c := s.a.Conn()
+	for _, key := range []string{"whole", "lost"} {
+		s.a.Put(key, largeValue(key), 0)
+	}
+	files := func(pattern string) []string {
+		names, err := filepath.Glob(filepath.Join(s.dir, "a.veche", pattern))
+		check(t, err)
+		return names
+	}
+	value := []byte(largeValue("lost"))
+	s.Until("only the disk has the value", func() bool {
+		s.txn(c, &pb.TxnRequest{Success: ops(del(strings.Repeat("filler", 5000), ""))})
+		snapshots := files("*.snap")
+		return len(snapshots) > 1 && !slices.ContainsFunc(snapshots, func(name string) bool {
+			b, err := os.ReadFile(name)
+			return err != nil || bytes.Contains(b, value)
+		})
+	})
+	s.a.Kill()
+	for _, name := range files("values/*.blob") {
+		b, err := os.ReadFile(name)
+		check(t, err)
+		check(t, os.WriteFile(name, bytes.Replace(b, []byte("lost value"), []byte("Lost value"), 1), 0o600))
+	}
+	s.start("serve", s.a)
+	s.Until("the value is lost", func() bool { return namesLoss(s.readLost()) })
+	s.do("backup backup --endpoints " + s.a.ClientAddr())
+	s.a.Kill()
+	r.save(s, "service-lost")
+}
+
+// roster records the Lease as the release's stewards send it to the API server of its test bed.
+func (r recorder) roster(t *testing.T) {
+	out, err := filepath.Abs(filepath.Join("testdata", r.Commit, "roster.json"))
+	check(t, err)
+	_, err = run(r.sources, "go", "test", "-vet=off", "-trimpath", "./program/roster", "-args", "-out", out)
+	check(t, err)
 }
 
 // voters records three voters of veche elect after several terms.

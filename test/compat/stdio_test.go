@@ -52,8 +52,9 @@ func (s *site) converse(r releases.Release) {
 			pending = slices.Delete(pending, at, at+1)
 		}
 	}
+	answers := []string{"elected", "stop", "ok", "deposed", "unknown", "busy", "got", "error", "fatal"}
 	for _, got := range pending {
-		if slices.Contains([]string{"elected", "stop", "ok", "deposed", "unknown", "error", "fatal"}, got[0]) {
+		if slices.Contains(answers, got[0]) {
 			s.Errorf("unexpected line %q", got)
 		}
 	}
@@ -61,7 +62,8 @@ func (s *site) converse(r releases.Release) {
 
 // match reports whether a line fits a pattern, and if so binds the pattern's variables.
 func match(got, pattern []string, bound map[string]string) bool {
-	if got[0] != "members" && got[0] != "value" { // these end with optional words; others may get more
+	// These lines end with optional words. Others may get more.
+	if !slices.Contains([]string{"members", "value", "got"}, got[0]) {
 		got = got[:min(len(got), len(pattern))]
 	}
 	if !slices.EqualFunc(got, pattern, func(g, p string) bool { return g == p || p[0] == '$' }) {

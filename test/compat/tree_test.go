@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -50,6 +51,9 @@ func TestService_TreeSessionsAndKeptLeases(t *testing.T) {
 						t.Errorf("the session of %s gets %v", top, err)
 					}
 				}
+				if r.Has("a33fcf9c") {
+					s.countsIPv6()
+				}
 			})
 		}
 	}
@@ -67,6 +71,24 @@ func (s *site) continues(top string, hello zkwire.Hello) {
 		}
 		return nil
 	})
+}
+
+// countsIPv6 checks that the entries for IPv6 grant something, which the text of an ACL does not show. An export
+// says so until the last one is gone. That one has come from a directory's log, or from a backup's snapshot.
+func (s *site) countsIPv6() {
+	z := s.session(zkwire.Hello{})
+	for i, top := range branches {
+		path := top + "/private"
+		s.ask(z, zkwire.Request{Op: zkwire.OpSetACL, Path: path, ACL: zktest.Open, Number: zkwire.AnyVersion})
+		export := filepath.Join(s.TempDir(), "export")
+		code, said := s.Veche("backup", export, "--format=zookeeper", "--endpoints", s.a.ClientAddr())
+		if code != 0 {
+			s.Fatalf("an export ends with %d:\n%s", code, said)
+		}
+		if want := i < len(branches)-1; strings.Contains(said, "entries for IPv6") != want {
+			s.Errorf("without the ACL in %s, an export says:\n%s", top, said)
+		}
+	}
 }
 
 // session opens or resumes a session at server a, with the identity that may read all nodes.

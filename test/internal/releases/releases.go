@@ -27,6 +27,7 @@ var All = []Release{
 	{"a1b0932", 3},
 	{"a98f0ad", 4},
 	{"70d586e7", 5},
+	{"a33fcf9c", 6},
 }
 
 // Since returns a release and all later ones.

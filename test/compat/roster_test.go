@@ -1,0 +1,79 @@
+package compat
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"testing"
+
+	"veche/internal/dev/testbed"
+	"veche/internal/rules/founding/roster"
+	"veche/internal/steward/kube"
+	"veche/test/internal/releases"
+)
+
+// A rosterWrite is a request with which a steward of a release has updated the Lease.
+type rosterWrite struct {
+	URL   string
+	Lease json.RawMessage
+	Means string // the roster in it, as the release reads it
+}
+
+// Goal: today's stewards read the roster of a release whole, and write one that the release reads. Method: the
+// API server answers with what the release has sent, and writing that roster again must give the same request.
+func TestRoster_IsReadAndWrittenAsReleased(t *testing.T) {
+	for _, r := range releases.Since("a33fcf9c") {
+		var writes map[string]rosterWrite
+		check(t, json.Unmarshal([]byte(text(t, os.DirFS("testdata"), r.Commit+"/roster.json")), &writes))
+		for _, state := range []string{"founded", "changing", "serving with 3", "begun again", "closed"} {
+			if _, ok := writes[state]; !ok {
+				t.Errorf("%s has no roster in the state %q", r.Commit, state)
+			}
+		}
+		for state, released := range writes {
+			t.Run(r.Commit+"/"+state, func(t *testing.T) {
+				testbed.Virtual(t, 0, func(c *testbed.Cluster) { rewritesRoster(c, released) })
+			})
+		}
+	}
+}
+
+func rewritesRoster(c *testbed.Cluster, released rosterWrite) {
+	k, pod, sent := c.AddKubernetes(), c.Add("pod"), make(chan rosterWrite, 1)
+	k.AddPod(pod, testbed.Pod{})
+	k.Intercept(func(w http.ResponseWriter, q *http.Request) bool {
+		lease := released.Lease
+		if q.Method == http.MethodPut {
+			lease, _ = io.ReadAll(q.Body) // a part of it differs
+			sent <- rosterWrite{URL: q.RequestURI, Lease: lease}
+		}
+		_, _ = w.Write(lease) // the client notices
+		return true
+	})
+	client, err := kube.Open(k.Platform(pod), testbed.LeaseName, 7000)
+	check(c, err)
+	defer client.Close()
+	read, err := client.Read(c.T.Context())
+	check(c, err)
+	equal(c, "the roster", meaning(read.Roster), released.Means)
+
+	check(c, client.Write(c.T.Context(), read, read.Roster))
+	var want bytes.Buffer
+	check(c, json.Compact(&want, released.Lease))
+	today := <-sent
+	equal(c, "the URL", today.URL, released.URL)
+	equal(c, "the Lease", string(today.Lease), want.String())
+}
+
+// meaning returns all fields of a roster, whatever their names in JSON. It has a twin in testdata/next/program/roster.
+func meaning(r roster.Roster) string {
+	text := fmt.Sprintf("epoch %d, term %d, serial %d, closed %v, TTL %d, wait %d, floor %d, revision %d",
+		r.Epoch, r.Term, r.Serial, r.Closed, r.TTL, r.Wait, r.Floor, r.Revision)
+	for i, v := range r.All() {
+		text += fmt.Sprintf(", next %v: %d at %s in %s (%s)", i >= len(r.Voters), v.ID, v.Addr, v.Pod.Name, v.Pod.UID)
+	}
+	return text
+}
