@@ -29,17 +29,12 @@ import (
 
 // scenarios are played in isolated networks. A gap of 3 s is ten of
 // the longest election timeouts on a machine whose two cores also run the
-// clients and the wire.
+// clients and the wire. One kill and one cut show that real processes behave like the test bed's.
+// Further kills, cuts and changes of members belong there: in test/whole and cmd/veche.
 var scenarios = []scenario{
 	{name: "leader killed ten times", nodes: 5, gapMax: 3 * time.Second, play: killLeaders},
-	{name: "minority and majority killed", nodes: 5, gapMax: 6 * time.Second, play: killMinorityThenMajority},
-	{name: "whole cluster killed", nodes: 5, gapMax: 6 * time.Second, play: killAll},
 	{name: "leader stopped for 2 s", nodes: 5, gapMax: 3 * time.Second, play: stopLeader},
 	{name: "leader in the minority", nodes: 5, gapMax: 3 * time.Second, play: cutLeaderOff},
-	{name: "leader hears nobody", nodes: 5, gapMax: 3 * time.Second, play: deafLeader},
-	{name: "leader heard by nobody", nodes: 5, gapMax: 3 * time.Second, play: muteLeader},
-	{name: "two halves and a bridge", nodes: 5, gapMax: 5 * time.Second, play: bridge},
-	{name: "leader reaches one member only", nodes: 5, gapMax: 3 * time.Second, play: hub},
 	{name: "loss 20 %, delay 20±10 ms", nodes: 5, gapMax: 8 * time.Second, play: badWire},
 	{name: "320 ms apart, then near again", nodes: 3, gapMax: 10 * time.Second, play: farApart},
 	{name: "no network for 30 s", nodes: 3, gapMax: 35 * time.Second, play: networkGone},
@@ -47,14 +42,7 @@ var scenarios = []scenario{
 	{name: "disk of a follower full", nodes: 3, gapMax: 3 * time.Second, play: fullDisk},
 	{name: "disk filled beside the values", nodes: 3, args: valuesOnDisk, gapMax: 3 * time.Second, play: filledDisk},
 	{name: "disk too small for a snapshot", nodes: 3, args: slices.Concat(smallLog, []string{"--auto-compaction-retention=0"}), gapMax: 8 * time.Second, alone: true, play: shrunkDisks},
-	{name: "disk of a follower wiped", nodes: 3, gapMax: 3 * time.Second, play: wipedDisk},
 	{name: "disk of the leader stalls", nodes: 3, args: calm, gapMax: 3 * time.Second, alone: true, play: stalledDisk},
-	{name: "voter replaced under load", nodes: 4, founders: 3, args: slices.Concat(smallLog, calm), gapMax: 3 * time.Second, alone: true, play: replaceVoter},
-	{name: "leader removed", nodes: 4, args: calm, gapMax: 3 * time.Second, play: removeLeader},
-	{name: "joined with one command", nodes: 4, founders: 3, args: slices.Concat(smallLog, calm), gapMax: 3 * time.Second, alone: true, play: joinByCommand},
-	{name: "leader told to go", nodes: 3, gapMax: 3 * time.Second, play: leaderLeaves},
-	{name: "two feature levels", nodes: 4, founders: 3, args: []string{"--level", "1"}, gapMax: 5 * time.Second, play: rollingUpgrade},
-	{name: "majority lost for good", nodes: 5, founders: 3, args: smallLog, gapMax: 15 * time.Second, play: recoverSurvivor},
 	{name: "more asked than memory holds", nodes: 3, gapMax: 6 * time.Second, alone: true, play: greedyClients},
 	{name: "attacked by clients and a neighbour", nodes: 3, args: calm, gapMax: 4 * time.Second, alone: true, play: attacked},
 	{name: "race detector on", nodes: 3, race: true, gapMax: 8 * time.Second, alone: true, play: underRaceDetector},
@@ -136,56 +124,6 @@ func killLeaders(s *stage) error {
 	return nil
 }
 
-func killMinorityThenMajority(s *stage) error {
-	leader, _, err := s.awaitLeader()
-	if err != nil {
-		return err
-	}
-	victims := s.everyone(leader)[:2]
-	at := time.Now()
-	for _, i := range victims {
-		s.nodes[i].kill()
-	}
-	if _, err := s.clients.awaitAck(at, s.everyone(victims...)...); err != nil {
-		return fmt.Errorf("with two of five dead: %w", err)
-	}
-	third := s.everyone(append(victims, leader)...)[0]
-	s.nodes[third].kill()
-	at = time.Now()
-	if err := s.hold(time.Second); err != nil {
-		return err
-	}
-	if n := s.ackedSince(at, s.everyone()...); n > 0 {
-		return fmt.Errorf("%d writes were acknowledged by two of five", n)
-	}
-	at = time.Now()
-	if err := s.start(third); err != nil {
-		return err
-	}
-	d, err := s.clients.awaitAck(at, s.everyone()...)
-	s.note = fmt.Sprintf("nothing acknowledged by two of five; %d ms after the third was started", d.Milliseconds())
-	return err
-}
-
-func killAll(s *stage) error {
-	for range 2 {
-		s.killAll()
-		at := time.Now()
-		if err := s.startAll(); err != nil {
-			return err
-		}
-		d, err := s.clients.awaitAck(at, s.everyone()...)
-		if err != nil {
-			return err
-		}
-		s.note = fmt.Sprintf("%d ms from start to the first write", d.Milliseconds())
-		if err := s.allServe(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func stopLeader(s *stage) error {
 	leader, _, err := s.awaitLeader()
 	if err != nil {
@@ -250,69 +188,6 @@ func cutLeaderOff(s *stage) error {
 	}
 	s.wire.clear()
 	return s.allServe()
-}
-
-func deafLeader(s *stage) error {
-	leader, _, err := s.awaitLeader()
-	if err != nil {
-		return err
-	}
-	others := s.everyone(leader)
-	s.oneWay(others, []int{leader}, link{cut: true})
-	if err := s.awaitNewLeader(leader, time.Now(), others); err != nil {
-		return err
-	}
-	return s.hold(time.Second)
-}
-
-func muteLeader(s *stage) error {
-	leader, _, err := s.awaitLeader()
-	if err != nil {
-		return err
-	}
-	others := s.everyone(leader)
-	s.oneWay([]int{leader}, others, link{cut: true})
-	if err := s.awaitNewLeader(leader, time.Now(), others); err != nil {
-		return err
-	}
-	return s.hold(time.Second)
-}
-
-// bridge: two pairs that do not reach each other, and one member that reaches
-// all. Some leader with a majority exists: the bridge, or a pair with it.
-func bridge(s *stage) error {
-	leader, _, err := s.awaitLeader()
-	if err != nil {
-		return err
-	}
-	rest := s.everyone(leader)
-	s.between([]int{leader, rest[0]}, rest[2:], link{cut: true}) // rest[1] is the bridge
-	at := time.Now()
-	if _, err := s.clients.awaitAck(at, s.everyone()...); err != nil {
-		return err
-	}
-	if err := s.hold(2 * time.Second); err != nil {
-		return err
-	}
-	late := time.Now()
-	d, err := s.clients.awaitAck(late, s.everyone()...)
-	s.note = fmt.Sprintf("%d writes during 2 s, the last after %d ms", s.ackedSince(at, s.everyone()...), d.Milliseconds())
-	return err
-}
-
-// hub: the leader reaches one member only, which reaches all others. It has no
-// majority, although every member hears of someone who hears it.
-func hub(s *stage) error {
-	leader, _, err := s.awaitLeader()
-	if err != nil {
-		return err
-	}
-	others := s.everyone(leader)
-	s.between([]int{leader}, others[1:], link{cut: true})
-	if err := s.awaitNewLeader(leader, time.Now(), others[1:]); err != nil {
-		return err
-	}
-	return s.hold(time.Second)
 }
 
 func badWire(s *stage) error {
@@ -552,43 +427,6 @@ func shrunkDisks(s *stage) error {
 	took, err := s.clients.awaitAck(at, victim)
 	s.note = fmt.Sprintf("written %d ms after a compaction", took.Milliseconds())
 	return err
-}
-
-func wipedDisk(s *stage) error {
-	leader, _, err := s.awaitLeader()
-	if err != nil {
-		return err
-	}
-	victim := s.everyone(leader)[0]
-	x := s.nodes[victim]
-	s.nodes[victim].kill()
-	kept := x.dir + ".kept"
-	if err := os.Rename(x.dir, kept); err != nil {
-		return err
-	}
-	at := time.Now()
-	if err := s.start(victim); err != nil {
-		return err
-	}
-	words, err := s.nodes[victim].expectEnd(settleMax)
-	if err != nil {
-		return err
-	}
-	if !strings.Contains(words, "data directory") {
-		return fmt.Errorf("%s ended without saying what is wrong with its data directory: %s", x.name, words)
-	}
-	if n := s.ackedSince(at, victim); n > 0 {
-		return fmt.Errorf("the member with the empty disk acknowledged %d writes", n)
-	}
-	if _, err := s.clients.awaitAck(time.Now(), s.everyone(victim)...); err != nil {
-		return fmt.Errorf("without the member whose disk was wiped: %w", err)
-	}
-	s.note = "it said: " + lastLine(words)
-	// Its old disk is found again.
-	if err := os.RemoveAll(x.dir); err != nil {
-		return err
-	}
-	return os.Rename(kept, x.dir)
 }
 
 func underRaceDetector(s *stage) error {
