@@ -31,7 +31,7 @@ type traffic struct {
 
 	mu      sync.Mutex       // guards: the rest
 	acked   map[string]int64 // the revision of each acknowledged write
-	newest  int64            // the highest of them
+	newest  int64            // see revision
 	watched map[string]int64 // the revision of each event
 	renewed int
 	final   error // the first failure that etcd's clients do not repeat
@@ -81,20 +81,47 @@ func (x *traffic) succeeded(err error) bool {
 	return err == nil
 }
 
+// revision returns the highest revision that an answer has had. A request that begins now must see it.
+// The revisions are thus an order of all requests that agrees with real time, which makes them linearizable.
+func (x *traffic) revision() int64 {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.newest
+}
+
 func (x *traffic) write(ctx context.Context, conn *grpc.ClientConn, n int) {
-	key := fmt.Sprint("own/", n)
-	if res, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte(key)}); x.succeeded(err) {
-		x.locked(func() { x.acked[key], x.newest = res.Header.Revision, max(x.newest, res.Header.Revision) })
+	key, before := fmt.Sprint("own/", n), x.revision()
+	res, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte(key)})
+	if !x.succeeded(err) {
+		return
 	}
+	if res.Header.Revision <= before {
+		x.c.Errorf("a write gets revision %d after an answer with %d", res.Header.Revision, before)
+	}
+	x.locked(func() { x.acked[key], x.newest = res.Header.Revision, max(x.newest, res.Header.Revision) })
 }
 
 func (x *traffic) read(ctx context.Context, conn *grpc.ClientConn, _ int) {
-	var newest int64
-	x.locked(func() { newest = x.newest })
-	res, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte("own/0")})
-	if x.succeeded(err) && res.Header.Revision < newest {
-		x.c.Errorf("a read sees revision %d after a write at %d", res.Header.Revision, newest)
+	before := x.revision()
+	res, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte("own/"), RangeEnd: []byte("own0")})
+	if !x.succeeded(err) {
+		return
 	}
+	if res.Header.Revision < before {
+		x.c.Errorf("a read sees revision %d after an answer with %d", res.Header.Revision, before)
+	}
+	has := map[string]int64{}
+	for _, kv := range res.Kvs {
+		has[string(kv.Key)] = kv.ModRevision
+	}
+	x.locked(func() {
+		x.newest = max(x.newest, res.Header.Revision)
+		for key, revision := range x.acked {
+			if revision <= res.Header.Revision && has[key] != revision {
+				x.c.Errorf("a read at revision %d lacks the write of %s at %d", res.Header.Revision, key, revision)
+			}
+		}
+	})
 }
 
 // watcher returns a step that goes on watching where the last one has ended.
