@@ -90,7 +90,7 @@ FEWER_SEEDS = -short
 ## disable Raft's rules one by one
 lab:
 	$(LAZY_GC) $(TEST) $(LAB) -tags lab,system ./web/model/... ./sim
-	$(LAZY_GC) $(TEST) $(LAB) $(FEWER_SEEDS) ./raft
+	$(LAZY_GC) $(TEST) $(LAB) ./raft
 	$(LAZY_GC) $(TEST) $(LAB) $(FEWER_SEEDS) -v -run Lab ./sim/lab
 ## run servers under network and disk faults; needs root
 test-faults: bin/test/veche bin/test/veche-race bin/test/etcdctl
