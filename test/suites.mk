@@ -9,8 +9,9 @@ bin/test/etcdctl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdctl/v3
 bin/test/etcdutl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdutl/v3
 
 ##@ Test suites
-.PHONY: compile suites test-smoke test-system test-sizes stress race race-all mutants mutants-search lab test-faults
-.PHONY: test-browser test-etcdctl test-kubernetes try-kubernetes test-clients test-runtimes test-zookeeper test-api test-upgrade record-release
+.PHONY: compile suites test-smoke test-system test-sizes test-servers stress race race-all mutants mutants-search lab
+.PHONY: test-faults test-browser test-etcdctl test-kubernetes try-kubernetes test-clients test-runtimes test-zookeeper
+.PHONY: test-api test-upgrade record-release
 ## compile what the gate runs
 compile: bin/test/veche
 	@$(COMPILE) ./... >/dev/null
@@ -46,6 +47,14 @@ test-smoke: bin/test/veche
 	$(PREBUILT) $(TEST) -tags clients -run '^TestKilledMaster_' ./test/clients
 ## run the tests of make test at full size, and the long ones; PKG selects packages
 test-sizes: ; $(LAZY_GC) $(TEST) -tags= $(or $(PKG),./...)
+# These files of the virtual tier have tests on whole servers that -short leaves out, or rows of them.
+SHORTENED_FILES = $(filter $(addsuffix /%,$(filter-out .,$(call packages_of,$(call files_with,testbed.*\.Virtual\b)))), \
+	$(filter-out $(call files_with,^//go:build.*(system|zookeeper|faults)), \
+	$(call files_with,testenv\.(Long|Rows|NamedRows)\b)))
+## run the long tests of whole servers in virtual time
+test-servers:
+	@$(LAZY_GC) $(TEST) -tags= $(call only,$(SHORTENED_FILES) test/whole/whole_test.go) \
+		$(call packages_of,$(SHORTENED_FILES))
 TIMES = 10
 STRESSED = $(PREBUILT) go test -C $(PKG) -timeout 60m -vet=off -tags system,$(TAG)
 ##! repeat the tests RUN of the package PKG beside two busy processes
@@ -66,10 +75,6 @@ race:
 # The detector learns nothing from a package that imports no lock, context, clock or network, not even in its tests.
 CONCURRENT = $(shell go list -tags system -f '{{.ImportPath}} {{.Imports}} {{.TestImports}} {{.XTestImports}}' ./... | \
 	grep -E '[[ ](sync|sync/atomic|context|time|net)[] ]' | cut -d ' ' -f 1)
-# These files of the virtual tier have tests on whole servers that -short leaves out, or rows of them.
-SHORTENED_FILES = $(filter $(addsuffix /%,$(filter-out .,$(call packages_of,$(call files_with,testbed.*\.Virtual\b)))), \
-	$(filter-out $(call files_with,^//go:build.*(system|zookeeper|faults)), \
-	$(call files_with,testenv\.(Long|Rows|NamedRows)\b)))
 # The examples use synctest as users do, so they get their one processor from -cpu; see testenv.Bubble.
 # test/elect runs alone. Its dozens of processes all have the detector, and their handshakes and hand-overs have deadlines.
 ## run the virtual and the system tests with the race detector
