@@ -25,6 +25,10 @@ gate_tools() {
   imports mypy || missing+=(python3-mypy)
   command -v npm >/dev/null || missing+=(nodejs npm) # for tsc, which checks the page's types
   from_debian "${missing[@]}"
+  if [ "$(git rev-parse --is-shallow-repository)" = true ]; then
+    echo 'The linters and the tests of the releases need the history. Run: git fetch --unshallow' >&2
+    return 1
+  fi
   from_conda "$linter/bin/golangci-lint" golangci-lint="${linter##*-}"
   from_conda "$ruff/bin/ruff" ruff="${ruff##*-}"
   [ -x "$gotestsum/bin/gotestsum" ] || GOBIN="$gotestsum/bin" go install "gotest.tools/gotestsum@v${gotestsum##*-}"

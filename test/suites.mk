@@ -76,6 +76,7 @@ race:
 CONCURRENT = $(shell go list -tags system -f '{{.ImportPath}} {{.Imports}} {{.TestImports}} {{.XTestImports}}' ./... | \
 	grep -E '[[ ](sync|sync/atomic|context|time|net)[] ]' | cut -d ' ' -f 1)
 # The examples use synctest as users do, so they get their one processor from -cpu; see testenv.Bubble.
+# The long tests of host send large snapshots through the transport.
 # test/elect runs alone. Its dozens of processes all have the detector, and their handshakes and hand-overs have deadlines.
 ## run the virtual and the system tests with the race detector
 race-all: bin/test/veche bin/test/veche-race
@@ -83,6 +84,7 @@ race-all: bin/test/veche bin/test/veche-race
 	$(PREBUILT) $(RACE) -short -cpu 1 ./examples/...
 	$(PREBUILT) $(RACE) -short ./test/elect
 	$(PREBUILT) $(RACE) -short -p 3 $(filter-out veche/examples/% veche/test/elect,$(CONCURRENT))
+	$(RACE) -tags= ./host
 	@$(RACE) $(call only,$(SHORTENED_FILES)) $(call packages_of,$(SHORTENED_FILES))
 # A regular expression for the names of the mutants to run. With ARGS=-short, make mutants counts what make test catches.
 NAME = all

@@ -12,10 +12,15 @@ import (
 )
 
 // fakeTools stands in for .ci/tools.sh. Its make notes each call, and fails for the target $FAILING.
+// It runs $MEANWHILE during the stage race-all.
 const fakeTools = `
 gate_tools() { echo gate_tools >>"$CALLS"; }
 release_tools() { echo release_tools >>"$CALLS"; }
-make() { echo "$*" >>"$CALLS"; [ "$1" != "$FAILING" ]; }
+make() {
+	echo "$*${PKG:-}" >>"$CALLS"
+	[ "$1" != race-all ] || sh -c "${MEANWHILE:-}"
+	[ "$1" != "$FAILING" ]
+}
 go() { :; }
 awkwardly() { "$@"; }
 export -f gate_tools release_tools make go awkwardly
@@ -78,8 +83,13 @@ func TestCI_GateIsFixed(t *testing.T) {
 			has(t, output, "budget", " 2000 ", "7 passed, 0 failed\nexit 0")
 		}
 	}
-	_, output := c.ci("nothing", "all test")
-	has(t, output, "There is no stage all.", "exit 2")
+	for _, args := range []string{"all test", "lint+tools", "+", "lint+"} {
+		_, output := c.ci("nothing", args)
+		has(t, output, "There is no stage", "exit 2")
+	}
+	c.place = c.with("PKG=./wal")
+	calls, _ := c.ci("nothing", "sizes")
+	equal(t, "the calls with PKG", strings.Join(calls, "; "), "gate_tools; release_tools; test-sizes")
 }
 
 // Goal: the release check repeats only what has not passed on the commit that is checked out.
@@ -94,7 +104,7 @@ func TestCI_ReleaseCheckResumes(t *testing.T) {
 		t.Helper()
 		calls, output := c.ci("nothing", "all")
 		equal(t, situation, strings.Join(calls, "; "), want)
-		has(t, output, " 0 failed\nexit 0")
+		has(t, output, " 0 failed\n", "exit 0")
 	}
 	repeats("after a failure", "gate_tools; release_tools; test-faults")
 	repeats("after a pass", "gate_tools; release_tools")
@@ -105,6 +115,25 @@ func TestCI_ReleaseCheckResumes(t *testing.T) {
 	c.write("new", "text")
 	c.commit()
 	repeats("on another commit", strings.Join(all, "; "))
+}
+
+// Goal: the release check does not pass, and records no stage, once the tree has changed under it.
+func TestCI_ReleaseCheckNoticesAChange(t *testing.T) {
+	for name, change := range map[string]string{
+		"an edit that is undone": "echo >>.gitignore && git checkout .gitignore",
+		"a new file":             "echo >new.go",
+		"a commit":               "git -c user.name=Test -c user.email=test@localhost commit --allow-empty -m empty",
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCICheckout(t)
+			c.place = c.with("MEANWHILE=" + change)
+			_, output := c.ci("nothing", "all")
+			has(t, output, "The tree has changed during the run", "exit 1")
+			if _, err := os.Stat(filepath.Join(c.dir, "bin/ci/race-all.passed")); err == nil {
+				t.Error("the stage is recorded")
+			}
+		})
+	}
 }
 
 // Goal: without a terminal, make demo counts its packages in a few whole lines, and passes messages on.
