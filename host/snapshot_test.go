@@ -98,7 +98,7 @@ func (g *gate) open(room int) {
 	}
 }
 
-// connect gives a Host a transport on a network in memory, whose messages go through the gate.
+// connect configures c with a transport on net, whose messages pass through g.
 func (g *gate) connect(c *Config, net *memnet.Net) {
 	self, _ := c.Raft.Initial.Member(c.Raft.Self)
 	c.Network = func(r Receiver) (Network, error) {

@@ -36,8 +36,8 @@ func mustNotBeStored(t testing.TB, dir, text string) {
 	}))
 }
 
-// Goal: voters with a secret elect a master, name the cause if one has a wrong secret or token, and show the secret to
-// nobody. Commands, another steward and a voter with a new disk get in with it, and only with it.
+// Goal: voters with a secret elect a master, name the cause if one has a wrong secret or token, and never print the
+// secret. Commands, another steward and a voter with a new disk are admitted only if they have it.
 func TestSecret_StandsForCertificates(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()

@@ -161,8 +161,8 @@ func TestTraffic_TwoFeatureLevels(t *testing.T) {
 	})
 }
 
-// Goal: a member with an empty disk says what is wrong and takes no write. The others go on, and its old disk
-// works again.
+// Goal: a member with an empty disk reports the cause and accepts no write. The others keep serving, and the
+// member rejoins if its old disk is put back.
 func TestTraffic_FollowerIsWiped(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()

@@ -34,7 +34,7 @@ func withdraw(t *testing.T, s *Steward) {
 	s.Answered(4*ms, Answer{Request: out.Requests[0]})
 }
 
-// Goal: a candidate whose key was deleted before it saw it enters again, although nobody is before it.
+// Goal: a candidate enters again if its key is deleted before it has seen that key, even if no other key is ahead.
 func TestSeat_IsNotElectedWithoutItsKey(t *testing.T) {
 	s := entered(t, false)
 	s.Seen("job", 7, nil)

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// nextFounding gives a founder one round a second, in which all of abc pledge what it asks for.
-// It returns the founder's next Founding, and the time of that.
+// nextFounding returns a founder's next Founding and its time. It runs one round each second, in which all of
+// abc grant the requested pledge.
 func nextFounding(t *testing.T, n *Node, from Time) (*Founding, Time) {
 	t.Helper()
 	before := n.Card(from).Founding
