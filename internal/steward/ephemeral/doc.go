@@ -4,5 +4,5 @@
 // A candidate has one port for its whole life. Other candidates exchange Cards with it there, an orchestrator asks
 // for /deployz or /readyz, and while it has a seat, its server's peers and clients connect there too.
 //
-// Start reading with node.go. errands.go asks the other candidates, and cards.go answers them.
+// Start reading with node.go. queries.go asks the other candidates, and statuses.go answers them.
 package ephemeral
