@@ -11,11 +11,11 @@ import (
 
 // The times of package ephemeral.
 const (
-	tendEvery, changePause         = 200 * millisecond, 20 * millisecond
-	farewellMax                    = 200 * millisecond
-	askMax, musterMax              = 1500 * millisecond, 5 * second
-	errandPauseMin, errandPauseMax = 10 * millisecond, 300 * millisecond
-	callEvery, queryMax            = second, 5 * second
+	tendEvery, changePause       = 200 * millisecond, 20 * millisecond
+	farewellMax                  = 200 * millisecond
+	askMax, musterMax            = 1500 * millisecond, 5 * second
+	queryPauseMin, queryPauseMax = 10 * millisecond, 300 * millisecond
+	callEvery, queryMax          = second, 5 * second
 )
 
 // epoch is the date at which a run begins.
@@ -34,11 +34,11 @@ type candidate struct {
 	tending  bool // tend is planned
 
 	stamp   diskless.Stamp
-	errand  *errand // nil between two
-	pause   Time    // after the next errand that finds no leader
+	query   *query // nil between two
+	pause   Time   // after the next query that finds no leader
 	waiting []*question
 
-	errands int // since pacedAt
+	queries int // since pacedAt
 	pacedAt Time
 }
 
@@ -57,7 +57,7 @@ type machine struct {
 
 // start starts a candidate at an address. It is a joiner if there is a list without that address.
 func (w *world) start(addr string) *candidate {
-	c := &candidate{process: process{w: w, zero: 1 + w.upTo(100*second), rate: oneOf[Time](w, 951, 1000, 1050), started: w.now}, pause: errandPauseMin}
+	c := &candidate{process: process{w: w, zero: 1 + w.upTo(100*second), rate: oneOf[Time](w, 951, 1000, 1050), started: w.now}, pause: queryPauseMin}
 	delay := fromMillis(w.cfg.Delay)
 	c.machine = machine{addr: addr, side: oneOf(w, w.newcomers...), lag: oneOf(w, 0, w.upTo(delay), delay), linger: oneOf(w, 0, 0, 0, w.upTo(15*second))}
 	if w.wrongDates && w.oneIn(2) {
@@ -79,7 +79,7 @@ func (w *world) start(addr string) *candidate {
 	w.logf("%s starts, %+v", c, c.machine)
 	c.steward = newSteward(c)
 	c.list()
-	c.runErrand()
+	c.runQuery()
 	c.tick()
 	return c
 }
@@ -121,12 +121,12 @@ func (c *candidate) step(f func(now diskless.Time)) {
 	}
 	c.stamp = stamp
 	if v := c.rules.View(); c.w.trace != nil {
-		c.w.logf("%s follows %q; view %.2x/%d/%d with %v, badge %x, member %v", c, stamp.Leader, v.Cluster[:], v.Term, v.Index, v.Voters(), c.card(now).Badge, c.member != nil)
+		c.w.logf("%s follows %q; view %.2x/%d/%d with %v, id %x, member %v", c, stamp.Leader, v.Cluster[:], v.Term, v.Index, v.Voters(), c.status(now).ID, c.member != nil)
 	}
 	c.checkOwner(c.rules.View())
 	c.w.checkView(c.rules.View())
 	c.steward.follow(c.rules.View())
-	c.checkErrand()
+	c.checkQuery()
 	for _, q := range c.waiting {
 		c.after(0, func() { c.answer(q) })
 	}
@@ -230,7 +230,7 @@ func (c *candidate) leave(told diskless.Time) {
 	began, unanswered := c.millis(), 0
 	for _, addr := range c.rules.Farewell() {
 		unanswered++
-		c.ask(addr, 0, false, func(*diskless.Card) { unanswered-- })
+		c.ask(addr, 0, false, func(*diskless.Status) { unanswered-- })
 	}
 	c.after(farewellMax, func() { unanswered = 0 })
 	var look func()

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// errandsMax is how many errands a candidate may run in a second. Each change of members causes one.
-	errandsMax = 100
+	// queriesMax is how many queries a candidate may run in a second. Each change of members causes one.
+	queriesMax = 100
 	// aftermath is how long a fault lingers. Raft relies on no voter that was just silent, and spares wait for a leader whose machine is lost.
 	aftermath = 4 * second
 )
@@ -57,7 +57,7 @@ func (w *world) notePlan(f *diskless.Founding, replies []diskless.Reply) {
 	w.count("plan")
 	w.logf("plan %+v", f.Config.Members)
 	w.plans++
-	if w.cluster != 0 && !slices.ContainsFunc(replies, func(r diskless.Reply) bool { return successor.Number(r.Card.View.Cluster) == w.cluster }) {
+	if w.cluster != 0 && !slices.ContainsFunc(replies, func(r diskless.Reply) bool { return successor.Number(r.Status.View.Cluster) == w.cluster }) {
 		w.amnesia = true
 	} else if w.cluster != 0 && f.Floor > int64(epoch)+int64(w.now/1000)+1_000_000 {
 		w.count("floor above the date")
@@ -93,13 +93,13 @@ func (w *world) checkView(v *diskless.View) {
 	w.views[cluster] = *v
 }
 
-// checkPace checks that a candidate does not flood the others with Cards.
+// checkPace checks that a candidate does not flood the others with Statuses.
 func (c *candidate) checkPace() {
 	if c.w.now-c.pacedAt > second {
-		c.pacedAt, c.errands = c.w.now, 0
+		c.pacedAt, c.queries = c.w.now, 0
 	}
-	if c.errands++; c.errands > errandsMax {
-		c.w.failf("%s has run more than %d errands in a second", c, errandsMax)
+	if c.queries++; c.queries > queriesMax {
+		c.w.failf("%s has run more than %d queries in a second", c, queriesMax)
 	}
 }
 

@@ -27,7 +27,7 @@ var situations = []string{
 	"careful deploy (kill false, surge false)", "careful deploy (kill false, surge true)", "careful deploy (kill true, surge false)",
 	"careful deploy (kill true, surge true)", "careful scaling", "careful switch", "drain", "slow disks", "outage", "displaced",
 	"rash deploy", "rash scaling", "rash switch", "some replaced", "all replaced", "address reused", "address traded", "traded in turns", "lone neighbour",
-	"partition", "one-way partition", "newcomers cut off", "only newcomers reach all", "noise", "card repeated", "process paused",
+	"partition", "one-way partition", "newcomers cut off", "only newcomers reach all", "noise", "status repeated", "process paused",
 	"resolver failed", "DNS failed", "partial answers", "ghost", "member failed", "opener failed", "disk broken",
 	"quick deploy", "successor awaited", "unlisted switch", "spreading", "vote moved", "all stopped",
 	"plan", "begun again", "floor above the date", "voter terminated", "promoted", "joiner promoted", "shrunk", "voter paused", "voter resumed",

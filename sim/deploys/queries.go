@@ -6,33 +6,33 @@ import (
 	"veche/internal/rules/founding/diskless"
 )
 
-// errand is a diskless.Errand that is under way, or the pause after it.
-type errand struct {
-	diskless.Errand
+// query is a diskless.Query that is under way, or the pause after it.
+type query struct {
+	diskless.Query
 	stamp    diskless.Stamp
 	began    Time
 	pledge   diskless.RollID
 	answered bool
 }
 
-// question is a Card that has reached a candidate.
+// question is a Status that has reached a candidate.
 type question struct {
-	card     diskless.Card
+	status   diskless.Status
 	pledge   diskless.RollID
 	holds    bool
 	answered bool
-	reply    func(*diskless.Card) // with nil if the connection is closed
+	reply    func(*diskless.Status) // with nil if the connection is closed
 }
 
 // list tells the rules who the candidates are, again and again if that can change.
 func (c *candidate) list() {
-	if c.query(func(diskless.Time, []string) {}); c.w.discovery == byDNS {
+	if c.lookUp(func(diskless.Time, []string) {}); c.w.discovery == byDNS {
 		c.after(min(fromMillis(c.w.cfg.Delay)/8, second), c.list)
 	}
 }
 
 // query gives the present listing to the rules, and then to done. That gets no time if the query has failed.
-func (c *candidate) query(done func(asked diskless.Time, addrs []string)) {
+func (c *candidate) lookUp(done func(asked diskless.Time, addrs []string)) {
 	w, asked := c.w, c.millis()
 	addrs, own, takes := w.list, c.addr, w.latency()
 	switch {
@@ -71,30 +71,30 @@ func (w *world) resolve(lag Time) (addrs []string) {
 	return slices.Compact(addrs)
 }
 
-// runErrand asks whom the rules name.
-func (c *candidate) runErrand() {
-	e := &errand{began: c.now()}
-	c.step(func(now diskless.Time) { e.Errand, e.stamp = c.rules.Errand(now), c.rules.Stamp(now) })
-	c.errand = e
+// runQuery asks whom the rules name.
+func (c *candidate) runQuery() {
+	e := &query{began: c.now()}
+	c.step(func(now diskless.Time) { e.Query, e.stamp = c.rules.Query(now), c.rules.Stamp(now) })
+	c.query = e
 	c.checkPace()
-	switch c.checkErrand(); e.Purpose {
+	switch c.checkQuery(); e.Purpose {
 	case diskless.Muster:
-		c.query(func(asked diskless.Time, addrs []string) { c.muster(e, asked, addrs) })
+		c.lookUp(func(asked diskless.Time, addrs []string) { c.muster(e, asked, addrs) })
 	case diskless.Follow:
 		c.askAll(e, e.To, askMax+fromMillis(diskless.Hold), func(replies []diskless.Reply) {
-			c.step(func(diskless.Time) { c.rules.Done(e.Errand, replies) })
-			c.rest(e, replies[0].Card.Leads)
+			c.step(func(diskless.Time) { c.rules.Done(e.Query, replies) })
+			c.rest(e, replies[0].Status.Leads)
 		})
 	case diskless.Call, diskless.Search:
 		c.askAll(e, e.To, askMax, func(replies []diskless.Reply) {
-			c.step(func(diskless.Time) { c.rules.Done(e.Errand, replies) })
+			c.step(func(diskless.Time) { c.rules.Done(e.Query, replies) })
 			c.rest(e, false)
 		})
 	}
 }
 
 // muster makes one round of a Roll.
-func (c *candidate) muster(e *errand, asked diskless.Time, addrs []string) {
+func (c *candidate) muster(e *query, asked diskless.Time, addrs []string) {
 	if asked == 0 {
 		c.rest(e, false)
 		return
@@ -102,9 +102,9 @@ func (c *candidate) muster(e *errand, asked diskless.Time, addrs []string) {
 	e.pledge = c.rules.Pledge(addrs)
 	c.askAll(e, addrs, musterMax, func(replies []diskless.Reply) {
 		c.step(func(now diskless.Time) {
-			before := c.card(now)
+			before := c.status(now)
 			c.rules.Round(asked, now, replies)
-			after := c.card(now)
+			after := c.status(now)
 			if after.Finding != before.Finding {
 				c.w.logf("%s finds: %s", c, after.Finding)
 			}
@@ -116,56 +116,56 @@ func (c *candidate) muster(e *errand, asked diskless.Time, addrs []string) {
 	})
 }
 
-// rest pauses after an errand, and begins the next one.
-func (c *candidate) rest(e *errand, led bool) {
+// rest pauses after a query, and begins the next one.
+func (c *candidate) rest(e *query, led bool) {
 	var pause Time
 	switch {
 	case e.Purpose == diskless.Call:
 		pause = callEvery - (c.now() - e.began)
-	case led || e.stamp.Leader != "" && c.errand != e:
-		c.pause = errandPauseMin
+	case led || e.stamp.Leader != "" && c.query != e:
+		c.pause = queryPauseMin
 	default:
-		pause, c.pause = c.pause, min(2*c.pause, errandPauseMax)
+		pause, c.pause = c.pause, min(2*c.pause, queryPauseMax)
 	}
 	e.answered = true
 	c.after(pause, func() { c.giveUp(e) })
 }
 
-// checkErrand gives up an errand that is outdated.
-func (c *candidate) checkErrand() {
-	if e := c.errand; e != nil && e.stamp.Outdated(e.Purpose, c.stamp) {
+// checkQuery gives up a query that is outdated.
+func (c *candidate) checkQuery() {
+	if e := c.query; e != nil && e.stamp.Outdated(e.Purpose, c.stamp) {
 		if c.giveUp(e); !e.answered {
 			c.rest(e, false)
 		}
 	}
 }
 
-func (c *candidate) giveUp(e *errand) {
-	if c.errand == e {
-		c.errand = nil
-		c.after(millisecond, c.runErrand)
+func (c *candidate) giveUp(e *query) {
+	if c.query == e {
+		c.query = nil
+		c.after(millisecond, c.runQuery)
 	}
 }
 
-// askAll asks some candidates at once, and calls done unless the errand is given up.
-func (c *candidate) askAll(e *errand, addrs []string, limit Time, done func([]diskless.Reply)) {
+// askAll asks some candidates at once, and calls done unless the query is given up.
+func (c *candidate) askAll(e *query, addrs []string, limit Time, done func([]diskless.Reply)) {
 	replies, missing := make([]diskless.Reply, len(addrs)), len(addrs)
 	finish := func() {
-		if c.errand == e && !e.answered {
+		if c.query == e && !e.answered {
 			e.answered = true
 			done(replies)
 		}
 	}
 	for k, addr := range addrs {
-		if replies[k] = (diskless.Reply{Addr: addr, Error: "no answer"}); c.errand != e {
+		if replies[k] = (diskless.Reply{Addr: addr, Error: "no answer"}); c.query != e {
 			return
 		}
-		c.ask(addr, e.pledge, e.Purpose == diskless.Follow, func(card *diskless.Card) {
-			if c.errand != e || e.answered {
+		c.ask(addr, e.pledge, e.Purpose == diskless.Follow, func(status *diskless.Status) {
+			if c.query != e || e.answered {
 				return
 			}
-			if card != nil {
-				c.step(func(now diskless.Time) { replies[k] = c.rules.Replied(now, addr, card) })
+			if status != nil {
+				c.step(func(now diskless.Time) { replies[k] = c.rules.Replied(now, addr, status) })
 			}
 			if missing--; missing == 0 {
 				finish()
@@ -178,8 +178,8 @@ func (c *candidate) askAll(e *errand, addrs []string, limit Time, done func([]di
 	c.after(limit, finish)
 }
 
-// ask exchanges Cards with the candidate at an address. done gets nil if that fails, or is never called.
-func (c *candidate) ask(addr string, pledge diskless.RollID, holds bool, done func(*diskless.Card)) {
+// ask exchanges Statuses with the candidate at an address. done gets nil if that fails, or is never called.
+func (c *candidate) ask(addr string, pledge diskless.RollID, holds bool, done func(*diskless.Status)) {
 	w, to := c.w, c.w.at(addr)
 	if to == nil {
 		if w.refuses {
@@ -187,30 +187,30 @@ func (c *candidate) ask(addr string, pledge diskless.RollID, holds bool, done fu
 		}
 		return
 	}
-	q := &question{pledge: pledge, holds: holds, reply: func(card *diskless.Card) { w.carry(to, c, func() { done(card) }) }}
-	c.step(func(now diskless.Time) { q.card = c.card(now) })
+	q := &question{pledge: pledge, holds: holds, reply: func(status *diskless.Status) { w.carry(to, c, func() { done(status) }) }}
+	c.step(func(now diskless.Time) { q.status = c.status(now) })
 	w.carry(c, to, func() { to.asked(q) })
 	if w.noise(20) {
-		w.count("card repeated")
-		again := &question{card: q.card, pledge: pledge, reply: func(*diskless.Card) {}}
+		w.count("status repeated")
+		again := &question{status: q.status, pledge: pledge, reply: func(*diskless.Status) {}}
 		to.after(w.upTo(oneOf(w, second, 30*second)), func() { to.asked(again) })
 	}
 }
 
-// card returns the candidate's Card, without the memory that the next state of its member overwrites.
-func (c *candidate) card(now diskless.Time) diskless.Card { return detached(c.rules.Card(now)) }
+// status returns the candidate's Status, without the memory that the next state of its member overwrites.
+func (c *candidate) status(now diskless.Time) diskless.Status { return detached(c.rules.Status(now)) }
 
-func detached(card diskless.Card) diskless.Card {
-	card.Voters, card.Outgoing = slices.Clone(card.Voters), slices.Clone(card.Outgoing)
-	return card
+func detached(status diskless.Status) diskless.Status {
+	status.Voters, status.Outgoing = slices.Clone(status.Voters), slices.Clone(status.Outgoing)
+	return status
 }
 
 // asked records a question, and answers it now or once there is news.
 func (c *candidate) asked(q *question) {
 	var holds bool
 	c.step(func(now diskless.Time) {
-		c.rules.Asked(now, &q.card, q.pledge)
-		if holds = q.holds && c.rules.Holds(now, &q.card); holds {
+		c.rules.Asked(now, &q.status, q.pledge)
+		if holds = q.holds && c.rules.Holds(now, &q.status); holds {
 			c.waiting = append(c.waiting, q)
 		}
 		if c.rules.Upkeep(now) != nil {
@@ -229,7 +229,7 @@ func (c *candidate) answer(q *question) {
 		return
 	}
 	q.answered, c.waiting = true, slices.DeleteFunc(c.waiting, func(other *question) bool { return other == q })
-	var card diskless.Card
-	c.step(func(now diskless.Time) { card = detached(c.rules.Answer(now, &q.card)) })
-	q.reply(&card)
+	var status diskless.Status
+	c.step(func(now diskless.Time) { status = detached(c.rules.Answer(now, &q.status)) })
+	q.reply(&status)
 }

@@ -37,7 +37,7 @@ func (w *world) quickDeploy() {
 			lag = max(lag, c.lag)
 		}
 		w.await(lag+2*second, func() bool { // or a newcomer has found the leader
-			return slices.ContainsFunc(w.wanted[len(old):], func(c *candidate) bool { return c.card(c.millis()).Guest })
+			return slices.ContainsFunc(w.wanted[len(old):], func(c *candidate) bool { return c.status(c.millis()).Guest })
 		})
 		for _, c := range old {
 			w.stop(c, false)
@@ -92,7 +92,7 @@ func (w *world) isSpread() bool {
 	}
 	for p, voters := range machines {
 		better := func(c *candidate) bool {
-			free := c.place.Machine != "" && machines[c.place] == 0 && !c.card(c.millis()).Shy
+			free := c.place.Machine != "" && machines[c.place] == 0 && !c.status(c.millis()).Shy
 			return free && (c.place.Zone == p.Zone || zones[c.place.Zone] < zones[p.Zone])
 		}
 		if voters > 1 && slices.ContainsFunc(w.running, better) {

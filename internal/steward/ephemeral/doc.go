@@ -1,7 +1,7 @@
 // Package ephemeral runs a candidate of veche elect --ephemeral on a machine. Package diskless decides
 // everything; this one provides DNS or Kubernetes, a port, a clock and a server.
 //
-// A candidate has one port for its whole life. Other candidates exchange Cards with it there, an orchestrator asks
+// A candidate has one port for its whole life. Other candidates exchange Statuses with it there, an orchestrator asks
 // for /deployz or /readyz, and while it has a seat, its server's peers and clients connect there too.
 //
 // Start reading with node.go. queries.go asks the other candidates, and statuses.go answers them.

@@ -16,19 +16,19 @@ const (
 	// roomMin is the free disk space below which a candidate takes no seat.
 	roomMin = 64 << 20
 
-	// askMax limits an exchange of Cards, beyond diskless.Hold. A Muster has more, since it asks all candidates at once, and one timeout undoes its wait.
+	// askMax limits an exchange of Statuses, beyond diskless.Hold. A Muster has more, since it asks all candidates at once, and one timeout undoes its wait.
 	askMax, musterMax = 1500 * time.Millisecond, 5 * time.Second
-	// The pause between two errands that find no leader doubles from errandPauseMin to errandPauseMax.
-	errandPauseMin, errandPauseMax = 10 * time.Millisecond, 300 * time.Millisecond
+	// The pause between two queries that find no leader doubles from queryPauseMin to queryPauseMax.
+	queryPauseMin, queryPauseMax = 10 * time.Millisecond, 300 * time.Millisecond
 	// crowdSize is how many listed candidates ask at that pace. More of them ask less often, so that together they ask no more.
 	crowdSize = 20
 	// staggerEach is the time between two candidates of a crowd that connect to the same voter.
 	staggerEach = 4 * time.Millisecond
 	// callEvery is how often a leader asks listed candidates that have not reported.
 	callEvery = time.Second
-	// cardMax limits the bytes of a request or answer.
-	cardMax = 256 << 10
-	// idleMax is how long a connection for Cards stays open without use.
+	// statusMax limits the bytes of a request or answer.
+	statusMax = 256 << 10
+	// idleMax is how long a connection for Statuses stays open without use.
 	idleMax = 10 * time.Second
 
 	// A voter sends queriesPerDelay queries within the delay, and another candidate at least spareQueriesPerDelay.
@@ -58,10 +58,10 @@ const stopMax = 5 * time.Second
 const (
 	// apiMax limits a request to Kubernetes, listMax all pages of the pods, and closeMax the last two requests together.
 	apiMax, listMax, closeMax = 5 * time.Second, 30 * time.Second, 2 * time.Second
-	// The pause after a chore that has failed doubles up to chorePauseMax.
-	chorePauseMax = time.Second
-	// choreCheckEvery is how often a candidate that is not ready looks for a chore.
-	choreCheckEvery = 50 * time.Millisecond
+	// The pause after an action that has failed doubles up to actionPauseMax.
+	actionPauseMax = time.Second
+	// actionCheckEvery is how often a candidate that is not ready looks for an action.
+	actionCheckEvery = 50 * time.Millisecond
 	// apiReportEvery is how often failed requests are logged.
 	apiReportEvery = time.Minute
 )

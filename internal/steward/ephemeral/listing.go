@@ -31,19 +31,19 @@ func (n *Node) list() {
 	}
 	e := n.cfg.Ephemeral
 	if e.DNS.Name == "" {
-		for _, _, ok := n.query(n.ctx, false); !ok && n.pause(queryEveryMax, nil); {
-			_, _, ok = n.query(n.ctx, false)
+		for _, _, ok := n.lookUp(n.ctx, false); !ok && n.pause(queryEveryMax, nil); {
+			_, _, ok = n.lookUp(n.ctx, false)
 		}
 		return
 	}
 	for more := true; more; more = n.pause(min(n.spread(min(e.Delay/queriesPerDelay, queryEveryMax)), e.Delay/spareQueriesPerDelay), nil) {
-		n.tasks.Go(func() { n.query(n.ctx, false) }) // a lost packet must not delay the next query
+		n.tasks.Go(func() { n.lookUp(n.ctx, false) }) // a lost packet must not delay the next query
 	}
 }
 
-// query returns the present listing, and the time before it was asked for. The next step records both in the rules.
+// lookUp returns the present listing, and the time before it was asked for. The next step records both in the rules.
 // A founder that uses the hosts file sets skipDNS, since a silent server would delay each round. list goes on asking.
-func (n *Node) query(ctx context.Context, skipDNS bool) (asked diskless.Time, addrs []string, ok bool) {
+func (n *Node) lookUp(ctx context.Context, skipDNS bool) (asked diskless.Time, addrs []string, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, queryMax)
 	defer cancel()
 	l := &listing{asked: n.now(), own: n.cfg.AdvertisePeer}

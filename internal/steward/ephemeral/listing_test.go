@@ -89,7 +89,7 @@ func TestList_GoesOnWhileAServerStarts(t *testing.T) {
 	}
 	n.mu.Unlock()
 	n.step(func(diskless.Time) {
-		if !n.rules.Card(late).Able {
+		if !n.rules.Status(late).Able {
 			t.Error("the candidate may not vote")
 		}
 	})

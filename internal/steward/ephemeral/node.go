@@ -30,7 +30,7 @@ type Node struct {
 	voters func(cluster uint64, addrs []string)
 	deploy *gate.Gate
 	ports  *ports
-	client *http.Client // for Cards
+	client *http.Client // for Statuses
 	names  *lookup.Resolver
 	clerk  *clerk // nil without a roster
 
@@ -92,10 +92,10 @@ func Start(ctx context.Context, settings *config.Config, voters func(cluster uin
 		Name:   settings.Name, Seeds: settings.Seeds, Zone: e.FailureDomain, Pod: pod,
 	}, 1+rand.Uint64N(1<<63), n.now())
 	n.rules.RunsOn(n.machine())
-	n.client, n.names = newCardClient(n.keys), n.newResolver(cmp.Or(settings.Platform.Names, lookup.System()))
+	n.client, n.names = newStatusClient(n.keys), n.newResolver(cmp.Or(settings.Platform.Names, lookup.System()))
 	n.ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
 	log.Info("listening for the other candidates", "peer", n.ports.peer.Addr().String(), "data", n.seat.home.Name())
-	for _, task := range []func(){n.list, n.serve, n.runErrands, n.tend} {
+	for _, task := range []func(){n.list, n.serve, n.runQueries, n.tend} {
 		n.tasks.Go(task)
 	}
 	return n, nil
@@ -157,7 +157,7 @@ func (n *Node) tend() {
 func (n *Node) Address() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.rules.Card(n.now()).Addr
+	return n.rules.Status(n.now()).Addr
 }
 
 // pause waits, and reports false if the candidate has ended.

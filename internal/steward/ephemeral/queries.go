@@ -9,33 +9,33 @@ import (
 	"veche/internal/rules/founding/diskless"
 )
 
-// runErrands asks whom the rules name, until the candidate ends.
-func (n *Node) runErrands() {
+// runQueries asks whom the rules name, until the candidate ends.
+func (n *Node) runQueries() {
 	var asked []string
-	for pause := errandPauseMin; ; {
-		var errand diskless.Errand
+	for pause := queryPauseMin; ; {
+		var query diskless.Query
 		var stamp diskless.Stamp
-		n.step(func(now diskless.Time) { errand, stamp = n.rules.Errand(now), n.rules.Stamp(now) })
-		ctx, cancel := n.whileCurrent(errand.Purpose, stamp)
+		n.step(func(now diskless.Time) { query, stamp = n.rules.Query(now), n.rules.Stamp(now) })
+		ctx, cancel := n.whileCurrent(query.Purpose, stamp)
 		began, led := time.Now(), false
-		if !slices.Equal(errand.To, asked) {
+		if !slices.Equal(query.To, asked) {
 			n.pause(n.stagger(), ctx.Done())
 		}
-		asked = errand.To
-		if errand.Purpose == diskless.Muster {
+		asked = query.To
+		if query.Purpose == diskless.Muster {
 			n.muster(ctx)
-		} else if replies := n.askAll(ctx, errand.To, request{Holds: errand.Purpose == diskless.Follow}); ctx.Err() == nil {
-			n.step(func(diskless.Time) { n.rules.Done(errand, replies) })
-			led = errand.Purpose == diskless.Follow && replies[0].Card.Leads
+		} else if replies := n.askAll(ctx, query.To, request{Holds: query.Purpose == diskless.Follow}); ctx.Err() == nil {
+			n.step(func(diskless.Time) { n.rules.Done(query, replies) })
+			led = query.Purpose == diskless.Follow && replies[0].Status.Leads
 		}
 		switch {
-		case errand.Purpose == diskless.Call:
+		case query.Purpose == diskless.Call:
 			n.pause(callEvery-time.Since(began), ctx.Done())
 		case led, stamp.Leader != "" && ctx.Err() != nil:
-			pause = errandPauseMin
+			pause = queryPauseMin
 		default:
 			n.pause(n.spread(pause), ctx.Done())
-			pause = min(2*pause, errandPauseMax)
+			pause = min(2*pause, queryPauseMax)
 		}
 		if cancel(); !n.pause(time.Millisecond-time.Since(began), nil) {
 			return
@@ -43,7 +43,7 @@ func (n *Node) runErrands() {
 	}
 }
 
-// whileCurrent returns a context that ends when an errand is outdated.
+// whileCurrent returns a context that ends when a query is outdated.
 func (n *Node) whileCurrent(purpose diskless.Purpose, given diskless.Stamp) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(n.ctx)
 	go func() {
@@ -72,7 +72,7 @@ func (n *Node) watchStamp() (diskless.Stamp, <-chan struct{}) {
 
 // muster makes one round of a Roll.
 func (n *Node) muster(ctx context.Context) {
-	asked, addrs, ok := n.query(ctx, n.byHosts.Load())
+	asked, addrs, ok := n.lookUp(ctx, n.byHosts.Load())
 	if !ok {
 		return
 	}

@@ -16,7 +16,7 @@ import (
 	"veche/store"
 )
 
-// A clerk does the chores of a candidate with a roster. One goroutine sends all requests to Kubernetes, and makes all changes of members.
+// A clerk does the actions of a candidate with a roster. One goroutine sends all requests to Kubernetes, and makes all changes of members.
 type clerk struct {
 	*Node
 	api    *kube.Client
@@ -63,13 +63,13 @@ func (c *clerk) cover(ctx context.Context, ttl time.Duration) error {
 	return nil
 }
 
-// remind wakes the clerk if it has a chore. The caller holds mu.
+// remind wakes the clerk if it has an action. The caller holds mu.
 func (c *clerk) remind(now diskless.Time) {
-	chore := c.rules.Chore(now)
-	if chore == diskless.Survey && !c.rules.Last(now) {
+	action := c.rules.RosterAction(now)
+	if action == diskless.Survey && !c.rules.Last(now) {
 		c.abort()
 	}
-	if chore != diskless.Rest {
+	if action != diskless.Rest {
 		select {
 		case c.due <- struct{}{}:
 		default:
@@ -77,22 +77,22 @@ func (c *clerk) remind(now diskless.Time) {
 	}
 }
 
-// run does the chores until the candidate ends.
+// run does the actions until the candidate ends.
 func (c *clerk) run() {
 	pause := changePause
-	retry := func() { c.pause(c.spread(pause), nil); pause = min(2*pause, chorePauseMax) }
+	retry := func() { c.pause(c.spread(pause), nil); pause = min(2*pause, actionPauseMax) }
 	for c.ctx.Err() == nil && !c.findSelf() {
 		retry()
 	}
 	for c.ctx.Err() == nil {
-		var chore diskless.Chore
+		var action diskless.RosterAction
 		var state diskless.State
-		c.step(func(now diskless.Time) { chore = c.rules.Chore(now); state, _ = c.rules.State(now) })
+		c.step(func(now diskless.Time) { action = c.rules.RosterAction(now); state, _ = c.rules.State(now) })
 		switch {
-		case chore == diskless.Rest && state == diskless.Ready:
+		case action == diskless.Rest && state == diskless.Ready:
 			c.pause(time.Hour, c.due)
-		case chore == diskless.Rest:
-			c.pause(choreCheckEvery, c.due)
+		case action == diskless.Rest:
+			c.pause(actionCheckEvery, c.due)
 		case c.work():
 			pause = changePause
 		default:

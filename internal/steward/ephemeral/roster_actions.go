@@ -37,13 +37,13 @@ func (c *clerk) work() (ok bool) {
 		defer c.passLeadership()
 		return c.failed(err, true)
 	}
-	var chore diskless.Chore
+	var action diskless.RosterAction
 	var joined bool
 	c.step(func(now diskless.Time) {
 		c.rules.Read(now, lease.Roster, lease.Revision)
-		chore, joined = c.rules.Chore(now), c.stamp.Leader != "" || c.seat.server != nil
+		action, joined = c.rules.RosterAction(now), c.stamp.Leader != "" || c.seat.server != nil
 	})
-	switch chore {
+	switch action {
 	case diskless.Record:
 		ok = c.record(lease)
 	case diskless.Survey:
@@ -51,7 +51,7 @@ func (c *clerk) work() (ok bool) {
 	default:
 		ok = true
 	}
-	if ok && (chore != diskless.Rest || joined) { // a read between two surveys does not show that those work
+	if ok && (action != diskless.Rest || joined) { // a read between two surveys does not show that those work
 		c.succeeded()
 	}
 	return ok

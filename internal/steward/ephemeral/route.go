@@ -26,15 +26,15 @@ const (
 	forClients  kind = iota // over HTTP/2
 	forCommands             // over HTTP/1.1
 	forMembers
-	forCards
+	forStatuses
 	forReady
 )
 
 // router passes each connection of the ports to where its first bytes say.
 type router struct {
 	*Node
-	cards, ready, noServer *outlet
-	forwards               chan struct{} // has a value for each connection that is forwarded
+	statuses, ready, noServer *outlet
+	forwards                  chan struct{} // has a value for each connection that is forwarded
 
 	mu        sync.Mutex             // guards: the rest
 	strangers [strangersMax]net.Conn // nil for one that has shown who it is
@@ -69,15 +69,15 @@ func (c *greeted) CloseWrite() error {
 // serve accepts connections until the ports are closed.
 func (n *Node) serve() {
 	addr := n.ports.peer.Addr()
-	r := &router{Node: n, cards: newOutlet(addr), ready: newOutlet(addr), noServer: newOutlet(addr), forwards: make(chan struct{}, forwardsMax)}
+	r := &router{Node: n, statuses: newOutlet(addr), ready: newOutlet(addr), noServer: newOutlet(addr), forwards: make(chan struct{}, forwardsMax)}
 	routes := http.NewServeMux()
 	routes.HandleFunc("GET "+readyPath, n.serveReady)
 	routes.HandleFunc("GET "+deployPath, n.serveDeployed)
 	members := http.NewServeMux()
-	members.HandleFunc("/", n.serveCards)
+	members.HandleFunc("/", n.serveStatuses)
 	members.HandleFunc(sharedport.ReportsRoute, n.serveReports)
-	cards, ready, noServer := n.newHTTP(members), n.newHTTP(routes), n.newHTTP(http.HandlerFunc(n.serveNoServer))
-	cards.ConnState = func(conn net.Conn, state http.ConnState) {
+	statuses, ready, noServer := n.newHTTP(members), n.newHTTP(routes), n.newHTTP(http.HandlerFunc(n.serveNoServer))
+	statuses.ConnState = func(conn net.Conn, state http.ConnState) {
 		if state != http.StateIdle && state != http.StateHijacked { // which follow a request, and so a handshake
 			return
 		}
@@ -88,7 +88,7 @@ func (n *Node) serve() {
 	}
 	ready.SetKeepAlivesEnabled(false)
 	noServer.SetKeepAlivesEnabled(false)
-	n.tasks.Go(func() { _ = cards.Serve(n.keys.ListenMembers(r.cards)) }) // Close ends them
+	n.tasks.Go(func() { _ = statuses.Serve(n.keys.ListenMembers(r.statuses)) }) // Close ends them
 	n.tasks.Go(func() { _ = noServer.Serve(n.keys.ListenClients(r.noServer)) })
 	n.tasks.Go(func() { _ = ready.Serve(r.ready) })
 	var loops sync.WaitGroup
@@ -96,7 +96,7 @@ func (n *Node) serve() {
 		loops.Go(func() { r.accept(l) })
 	}
 	loops.Wait()
-	_ = errors.Join(cards.Close(), ready.Close(), noServer.Close(), r.cards.Close(), r.ready.Close(), r.noServer.Close())
+	_ = errors.Join(statuses.Close(), ready.Close(), noServer.Close(), r.statuses.Close(), r.ready.Close(), r.noServer.Close())
 }
 
 // connKey is that of a request's connection in its context.
@@ -156,8 +156,8 @@ func (r *router) route(conn *greeted, port net.Listener) {
 		_ = conn.Close()
 	case k == forReady:
 		r.ready.pass(conn)
-	case k == forCards && atPeerPort:
-		r.cards.pass(conn)
+	case k == forStatuses && atPeerPort:
+		r.statuses.pass(conn)
 	case server == nil && flag != "listen-http" && k != forMembers:
 		if r.forward(conn) {
 			return
@@ -187,8 +187,8 @@ func kindOf(conn net.Conn) (_ kind, read []byte, err error) {
 		return 0, nil, err
 	}
 	switch text := string(head); {
-	case strings.HasPrefix(text, cardsPreface):
-		return forCards, head[len(cardsPreface):], nil
+	case strings.HasPrefix(text, statusPreface):
+		return forStatuses, head[len(statusPreface):], nil
 	case strings.HasPrefix(text, "GET "+readyPath), text == "HEAD "+readyPath, text == "GET "+deployPath, strings.HasPrefix("HEAD "+deployPath, text):
 		return forReady, head, nil
 	case strings.HasPrefix(text, "VCHP"): // the transport's hello

@@ -13,9 +13,9 @@ func (n *Node) serveReports(w http.ResponseWriter, r *http.Request) {
 	settings := sharedport.Settings(n.cfg)
 	sharedport.Report(w, r, func() (report sharing.Report, changed <-chan struct{}) {
 		n.step(func(now diskless.Time) {
-			card := n.rules.Card(now)
-			report = sharing.Report{Settings: settings, Addr: card.Addr, Leaving: card.Wish == diskless.Leave, Cluster: card.View.Cluster, Revision: card.View.Revision}
-			for _, addr := range card.View.Voters() {
+			status := n.rules.Status(now)
+			report = sharing.Report{Settings: settings, Addr: status.Addr, Leaving: status.Wish == diskless.Leave, Cluster: status.View.Cluster, Revision: status.View.Revision}
+			for _, addr := range status.View.Voters() {
 				report.Voters = append(report.Voters, sharing.Voter{Peer: addr})
 			}
 			_, report.Unready = n.state(now)

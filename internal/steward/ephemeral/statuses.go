@@ -23,13 +23,13 @@ import (
 	"veche/secure"
 )
 
-// cardsPreface begins a connection for Cards. TLS follows if there are keys, and then HTTP with JSON.
-const cardsPreface = "MUSTER1\n"
+// statusPreface begins a connection for Statuses. TLS follows if there are keys, and then HTTP with JSON.
+const statusPreface = "MUSTER1\n"
 
-// A request is one half of an exchange of Cards. The answer is a diskless.Card, or an error as text.
+// A request is one half of an exchange of Statuses. The answer is a diskless.Status, or an error as text.
 type request struct {
-	Scope  string // of the candidate that asks
-	Card   diskless.Card
+	Scope  string          // of the candidate that asks
+	Status diskless.Status `json:"Card"`
 	Pledge diskless.RollID
 	Holds  bool // a leader may wait with its answer
 
@@ -54,21 +54,21 @@ func Dialer(keys *secure.Keys) network.DialFunc {
 		if err != nil {
 			return nil, err
 		}
-		if _, err := io.WriteString(conn, cardsPreface); err != nil {
+		if _, err := io.WriteString(conn, statusPreface); err != nil {
 			return nil, errors.Join(err, conn.Close())
 		}
 		return conn, nil
 	})
 }
 
-func newCardClient(keys *secure.Keys) *http.Client {
+func newStatusClient(keys *secure.Keys) *http.Client {
 	return &http.Client{Transport: &http.Transport{DialContext: Dialer(keys), IdleConnTimeout: idleMax / 2, DisableCompression: true}}
 }
 
-// ask exchanges Cards with the candidate at an address.
+// ask exchanges Statuses with the candidate at an address.
 func (n *Node) ask(ctx context.Context, addr string, q request) diskless.Reply {
 	q.Scope = n.scope()
-	n.step(func(now diskless.Time) { q.Card = n.rules.Card(now) })
+	n.step(func(now diskless.Time) { q.Status = n.rules.Status(now) })
 	limit := cmp.Or(q.limit, askMax)
 	if q.Holds {
 		limit += time.Duration(diskless.Hold) * time.Millisecond
@@ -76,17 +76,17 @@ func (n *Node) ask(ctx context.Context, addr string, q request) diskless.Reply {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	r := diskless.Reply{Addr: addr}
-	if addr == q.Card.Addr { // a NAT may not lead back
-		r.Card = n.answer(ctx, &q)
-	} else if err := n.post(ctx, addr, &q, &r.Card); err != nil {
+	if addr == q.Status.Addr { // a NAT may not lead back
+		r.Status = n.answer(ctx, &q)
+	} else if err := n.post(ctx, addr, &q, &r.Status); err != nil {
 		_, foreign := errors.AsType[otherScope](err)
 		return diskless.Reply{Addr: addr, Error: n.explain(err), Refused: errors.Is(err, syscall.ECONNREFUSED), Foreign: foreign, Distrusted: secure.IsRefusal(err)}
 	}
-	n.step(func(now diskless.Time) { r = n.rules.Replied(now, addr, &r.Card) })
+	n.step(func(now diskless.Time) { r = n.rules.Replied(now, addr, &r.Status) })
 	return r
 }
 
-func (n *Node) post(ctx context.Context, addr string, q *request, answer *diskless.Card) error {
+func (n *Node) post(ctx context.Context, addr string, q *request, answer *diskless.Status) error {
 	urls, err := endpoint.Parse(addr)
 	if err != nil {
 		return err
@@ -105,13 +105,13 @@ func (n *Node) post(ctx context.Context, addr string, q *request, answer *diskle
 		return errors.Unwrap(err)
 	}
 	defer res.Body.Close()
-	if body, err = io.ReadAll(io.LimitReader(res.Body, cardMax)); err != nil {
+	if body, err = io.ReadAll(io.LimitReader(res.Body, statusMax)); err != nil {
 		return err
 	}
 	if res.StatusCode == http.StatusConflict {
 		return otherScope{fmt.Errorf("it has %.300s, and this candidate has %s", cli.Printable(strings.TrimSpace(string(body))), q.Scope)}
 	}
-	if res.StatusCode != http.StatusOK || json.Unmarshal(body, answer) != nil || answer.Badge == 0 {
+	if res.StatusCode != http.StatusOK || json.Unmarshal(body, answer) != nil || answer.ID == 0 {
 		return errNoCandidate
 	}
 	return nil
@@ -136,10 +136,10 @@ func (n *Node) explain(err error) string {
 	return err.Error()
 }
 
-// serveCards answers another candidate.
-func (n *Node) serveCards(w http.ResponseWriter, r *http.Request) {
+// serveStatuses answers another candidate.
+func (n *Node) serveStatuses(w http.ResponseWriter, r *http.Request) {
 	var q request
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, cardMax)).Decode(&q); err != nil || q.Card.Badge == 0 {
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, statusMax)).Decode(&q); err != nil || q.Status.ID == 0 {
 		http.Error(w, cmp.Or(err, errNoCandidate).Error(), http.StatusBadRequest)
 		return
 	}
@@ -150,13 +150,13 @@ func (n *Node) serveCards(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(n.answer(r.Context(), &q)) // the other side asks again
 }
 
-// answer returns this candidate's Card. A pledge has ended its server before that.
-func (n *Node) answer(ctx context.Context, q *request) (card diskless.Card) {
+// answer returns this candidate's Status. A pledge has ended its server before that.
+func (n *Node) answer(ctx context.Context, q *request) (status diskless.Status) {
 	var holds bool
 	var changed <-chan struct{}
 	n.step(func(now diskless.Time) {
-		n.rules.Asked(now, &q.Card, q.Pledge)
-		holds, changed = q.Holds && n.rules.Holds(now, &q.Card), n.changed
+		n.rules.Asked(now, &q.Status, q.Pledge)
+		holds, changed = q.Holds && n.rules.Holds(now, &q.Status), n.changed
 		if n.rules.Upkeep(now) != nil {
 			n.wakeUp()
 		}
@@ -168,6 +168,6 @@ func (n *Node) answer(ctx context.Context, q *request) (card diskless.Card) {
 		case <-ctx.Done():
 		}
 	}
-	n.step(func(now diskless.Time) { card = n.rules.Answer(now, &q.Card) })
-	return card
+	n.step(func(now diskless.Time) { status = n.rules.Answer(now, &q.Status) })
+	return status
 }

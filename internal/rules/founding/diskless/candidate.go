@@ -2,13 +2,13 @@ package diskless
 
 import "slices"
 
-// A Badge names a candidate for as long as it keeps its allegiance: to one Roll and the cluster that comes of
-// it, to a cluster that it has joined, or to nothing. No Badge is used twice, so it can be a member's id.
-type Badge uint64
+// A CandidateID names a candidate for as long as it keeps its allegiance: to one Roll and the cluster that comes of
+// it, to a cluster that it has joined, or to nothing. No CandidateID is used twice, so it can be a member's id.
+type CandidateID uint64
 
 // An Answer is what a candidate tells a founder.
 type Answer struct {
-	Badge   Badge // 0 stands for an address that has not answered
+	ID      CandidateID `json:"Badge"` // 0 stands for an address that has not answered
 	Pledged RollID
 	Live    bool // its cluster has a leader, or a majority that can elect one
 }
@@ -16,19 +16,19 @@ type Answer struct {
 // A Candidate is the state of one process. Nothing of it is stored, so a restart makes a new Candidate.
 type Candidate struct {
 	cfg     Config
-	badge   Badge
+	id      CandidateID
 	pledged RollID
 	started Time
 	listed  Time // when the latest query was sent whose answer had this candidate; 0 before the first
 }
 
 // NewCandidate returns a candidate that has just begun to listen. first must be random, and not 0.
-func NewCandidate(cfg Config, first Badge, now Time) Candidate {
-	return Candidate{cfg: cfg, badge: first, started: now}
+func NewCandidate(cfg Config, first CandidateID, now Time) Candidate {
+	return Candidate{cfg: cfg, id: first, started: now}
 }
 
-// Badge returns the present Badge. When it changes, the caller must end its member, and discard that member's data.
-func (c *Candidate) Badge() Badge { return c.badge }
+// ID returns the present CandidateID. When it changes, the caller must end its member, and discard that member's data.
+func (c *Candidate) ID() CandidateID { return c.id }
 
 // Listed records that the answer to a query, which was sent at some time, had this candidate's address.
 func (c *Candidate) Listed(asked Time) { c.listed = max(c.listed, asked) }
@@ -45,17 +45,17 @@ func (c *Candidate) MayVote(now Time) bool {
 
 // Answer answers a founder, and first pledges the candidate to a Roll unless that is 0. live is for Answer.Live. Safety does not
 // rest on it: it only keeps a cluster, and its values, from being given up without need.
-// The answer must not be sent before the member of an earlier Badge has ended.
+// The answer must not be sent before the member of an earlier CandidateID has ended.
 func (c *Candidate) Answer(pledge RollID, live bool) Answer {
 	if pledge != 0 && pledge != c.pledged && !live {
-		c.badge, c.pledged = c.badge+1, pledge
+		c.id, c.pledged = c.id+1, pledge
 	}
-	return Answer{c.badge, c.pledged, live}
+	return Answer{c.id, c.pledged, live}
 }
 
 // Begin reports whether the candidate is to found the cluster of a Plan, as a voter. It does so once.
 func (c *Candidate) Begin(p Plan) bool {
-	if c.pledged != p.Roll || !slices.Contains(p.Voters, c.badge) {
+	if c.pledged != p.Roll || !slices.Contains(p.Voters, c.id) {
 		return false
 	}
 	c.pledged = 0
@@ -63,4 +63,4 @@ func (c *Candidate) Begin(p Plan) bool {
 }
 
 // Join must be called before the candidate enters a cluster that others have founded. It ends a pledge.
-func (c *Candidate) Join() { c.badge, c.pledged = c.badge+1, 0 }
+func (c *Candidate) Join() { c.id, c.pledged = c.id+1, 0 }

@@ -65,13 +65,13 @@ func (n *Node) findsNoCluster(now Time) bool {
 		return false
 	}
 	seen := n.deploy.seen
-	replies := append(slices.Collect(maps.Values(seen)), Reply{Card: n.Card(now)})
-	lives := func(r Reply) bool { return r.Card.Live || r.Card.Outgrown }
-	if slices.ContainsFunc(replies, lives) || hasMajority(replies, func(_, _ *Card) bool { return true }) {
+	replies := append(slices.Collect(maps.Values(seen)), Reply{Status: n.Status(now)})
+	lives := func(r Reply) bool { return r.Status.Live || r.Status.Outgrown }
+	if slices.ContainsFunc(replies, lives) || hasMajority(replies, func(_, _ *Status) bool { return true }) {
 		return false
 	}
-	unknown := func(addr string) bool { return addr != n.addr && seen[addr].Card.Badge == 0 && !seen[addr].Refused }
-	return !n.founds() && seen[n.listing[0]].Card.Vacant || !slices.ContainsFunc(n.listing, unknown)
+	unknown := func(addr string) bool { return addr != n.addr && seen[addr].Status.ID == 0 && !seen[addr].Refused }
+	return !n.founds() && seen[n.listing[0]].Status.Vacant || !slices.ContainsFunc(n.listing, unknown)
 }
 
 // sight records the replies to a search for a cluster.

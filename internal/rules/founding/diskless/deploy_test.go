@@ -12,9 +12,9 @@ import (
 func TestNode_Deployed(t *testing.T) {
 	const votes, vacant, late = "can take a vote", "no cluster to protect", "after 35 s, "
 	refuses := func(addr string) Reply { return Reply{Addr: addr, Refused: true} }
-	answers := func(addr string, badge Badge, c Card) Reply { c.Badge = badge; return Reply{Addr: addr, Card: c} }
+	answers := func(addr string, id CandidateID, c Status) Reply { c.ID = id; return Reply{Addr: addr, Status: c} }
 	finds := func(replies ...Reply) func(*Node, Time) {
-		return func(n *Node, now Time) { n.Listed(now, abc, "b"); n.Done(Errand{Purpose: Search}, replies) }
+		return func(n *Node, now Time) { n.Listed(now, abc, "b"); n.Done(Query{Purpose: Search}, replies) }
 	}
 	follows := func(spare bool) func(*Node, Time) {
 		c := leaderOf(5, configOf(abc...))
@@ -27,9 +27,9 @@ func TestNode_Deployed(t *testing.T) {
 	idle, alone := func(*Node, Time) {}, func(n *Node, now Time) { n.Listed(now, []string{"b"}, "b") }
 	unlisted := func(n *Node, now Time) {
 		n.Listed(now, abc[:1], "")
-		n.Done(Errand{Purpose: Search}, []Reply{refuses("a")})
+		n.Done(Query{Purpose: Search}, []Reply{refuses("a")})
 	}
-	voter := Card{Voters: []raft.NodeID{11, 21, 31}}
+	voter := Status{Voters: []raft.NodeID{11, 21, 31}}
 	for name, c := range map[string]struct {
 		event func(*Node, Time)
 		after Time
@@ -41,12 +41,12 @@ func TestNode_Deployed(t *testing.T) {
 		"alone":                    {alone, 3000, vacant},
 		"old containers":           {finds(refuses("a"), refuses("c")), 3000, vacant},
 		"a minority":               {finds(refuses("a"), answers("c", 31, voter)), 3000, vacant},
-		"the founder's word":       {finds(answers("a", 1, Card{Vacant: true})), 3000, vacant},
-		"an address yet unasked":   {finds(answers("a", 1, Card{})), 35_000, late},
+		"the founder's word":       {finds(answers("a", 1, Status{Vacant: true})), 3000, vacant},
+		"an address yet unasked":   {finds(answers("a", 1, Status{})), 35_000, late},
 		"a silent address":         {finds(refuses("a"), Reply{Addr: "c"}), 35_000, late},
 		"a majority that elects":   {finds(answers("a", 11, voter), answers("c", 31, voter)), 35_000, late},
-		"a voter with a leader":    {finds(refuses("a"), answers("c", 31, Card{Answer: Answer{Live: true}})), 35_000, late},
-		"voters outside the list":  {finds(refuses("a"), answers("c", 31, Card{Outgrown: true})), 35_000, late},
+		"a voter with a leader":    {finds(refuses("a"), answers("c", 31, Status{Answer: Answer{Live: true}})), 35_000, late},
+		"voters outside the list":  {finds(refuses("a"), answers("c", 31, Status{Outgrown: true})), 35_000, late},
 		"an answer that lacks it":  {unlisted, 35_000, late + "DNS has not listed"},
 		"no DNS":                   {idle, 35_000, late + "DNS has not listed"},
 		"a vote that it never has": {follows(false), 35_000, late + "this candidate waits to become a voter or a spare"},

@@ -9,11 +9,11 @@
 //     within the delay. So every voter is in every answer.
 //  2. A founder calls a Roll in rounds. In each it resolves the name, and then asks every listed address.
 //  3. If all answer, they are enough, and none has a live cluster, it asks them to pledge themselves to
-//     the Roll. A candidate that pledges leaves its cluster for good, and takes a new Badge.
-//  4. Once the same Badges have been pledged for two delays and the longest TTL, the Roll ends with a Plan.
-//     A candidate begins that Plan only if it still has its Badge.
+//     the Roll. A candidate that pledges leaves its cluster for good, and takes a new CandidateID.
+//  4. Once the same ids have been pledged for two delays and the longest TTL, the Roll ends with a Plan.
+//     A candidate begins that Plan only if it still has its CandidateID.
 //
-// Why two clusters never have a master at once: if two rounds in a row find the same Badges, these were all
+// Why two clusters never have a master at once: if two rounds in a row find the same ids, these were all
 // pledged when the second query was sent. At that instant no other cluster had a running voter, and none
 // can gain one later. Their masters' terms end within a TTL. A rival Roll needs the pledges of this one's
 // voters, which ends this Roll or its cluster.
@@ -22,7 +22,7 @@
 // that within one delay, and stops within another. This does not cover a newcomer that joins it meanwhile.
 //
 // A Node puts that together. It asks the leader again and again, which thus knows the spare candidates, and keeps
-// three or five voters (upkeep.go). A candidate that finds its Badge in the leader's View starts a member.
+// three or five voters (upkeep.go). A candidate that finds its CandidateID in the leader's View starts a member.
 // The voters are kept on different machines (spread.go), and the last one waits for a successor (leave.go).
 // A candidate takes another cluster's View only from a candidate that is shown to be of its own deployment (kin.go).
 //

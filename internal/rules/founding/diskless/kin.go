@@ -29,8 +29,8 @@ func (n *Node) shares(v *View) bool {
 	return v.Cluster == n.view.Cluster
 }
 
-// foreign reports whether a Card contradicts this candidate's listing.
-func (n *Node) foreign(now Time, c *Card) bool {
+// foreign reports whether a Status contradicts this candidate's listing.
+func (n *Node) foreign(now Time, c *Status) bool {
 	own, other := n.shown(now), c.Listing
 	if other == nil {
 		other = c.View.List
@@ -52,13 +52,13 @@ func covers(listing, other []string, addr string, v *View) bool {
 	return slices.Contains(listing, addr) && hasMost(listing, other) && len(common(voters, listing)) == len(voters)
 }
 
-// kin reports whether a Card is shown to come from this deployment. Only then may it change the candidate's cluster.
-// A Card may be neither kin nor foreign.
-func (n *Node) kin(now Time, c *Card) bool {
+// kin reports whether a Status is shown to come from this deployment. Only then may it change the candidate's cluster.
+// A Status may be neither kin nor foreign.
+func (n *Node) kin(now Time, c *Status) bool {
 	switch {
 	case n.Pod != nil:
 		return true // hearPod has compared the epochs
-	case n.shares(&c.View), c.Badge == n.candidate.Badge():
+	case n.shares(&c.View), c.ID == n.candidate.ID():
 		return true
 	case n.foreign(now, c):
 		return false
@@ -95,26 +95,26 @@ func (n *Node) bound(now Time) bool { return n.led(now) || n.seat != nil && n.vi
 // led reports whether the candidate has recently heard from its leader, or leads.
 func (n *Node) led(now Time) bool { return n.heard != 0 && now-n.heard <= contactMax }
 
-// obeys reports whether the founder with a Card may ask for a pledge.
-func (n *Node) obeys(now Time, c *Card) bool {
+// obeys reports whether the founder with a Status may ask for a pledge.
+func (n *Node) obeys(now Time, c *Status) bool {
 	return !n.foreign(now, c) && (!n.bound(now) || n.kin(now, c))
 }
 
-// Replied records the Card with which an address has answered, and returns the Reply for Done or Round.
+// Replied records the Status with which an address has answered, and returns the Reply for Done or Round.
 // A candidate of another deployment counts as silent. To pass over it would be unsafe, since the comparison can err.
-func (n *Node) Replied(now Time, addr string, c *Card) Reply {
+func (n *Node) Replied(now Time, addr string, c *Status) Reply {
 	n.noteAge(now, addr, c.Age)
 	switch n.Hear(now, c); {
 	case n.Pod != nil: // a survey needs the answer of any cluster
 		other := *c
 		other.Leads = c.Leads && c.View.Epoch == n.desk.known.Epoch
-		return Reply{Addr: addr, Card: other}
+		return Reply{Addr: addr, Status: other}
 	case n.foreign(now, c):
 		return Reply{Addr: addr, Error: otherListing}
 	case c.Leads && !n.shares(&c.View):
 		return Reply{Addr: addr, Error: otherCluster}
 	}
-	return Reply{Addr: addr, Card: *c}
+	return Reply{Addr: addr, Status: *c}
 }
 
 // addressOf returns the address of a member, or "".

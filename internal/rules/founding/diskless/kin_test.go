@@ -44,34 +44,34 @@ func veteran(listing string) *Node {
 	return n
 }
 
-// rival returns the Card of the leader of a later cluster, which is at the first of its voters' addresses.
-func rival(voters, listing string, changes ...func(*Card)) *Card {
+// rival returns the Status of the leader of a later cluster, which is at the first of its voters' addresses.
+func rival(voters, listing string, changes ...func(*Status)) *Status {
 	v := View{Cluster: raft.ClusterID{2}, Term: 1, Leader: 500, Revision: 2000}
 	for k, addr := range letters(voters) {
 		id := raft.NodeID(500 + k)
 		v.Config.Members, v.Config.Voters = append(v.Config.Members, raft.Member{ID: id, PeerAddr: addr}), append(v.Config.Voters, id)
 	}
-	c := &Card{Answer: Answer{Badge: 500, Live: true}, Addr: voters[:1], Age: present, Listing: letters(listing), Compares: true, View: v, Leads: true}
+	c := &Status{Answer: Answer{ID: 500, Live: true}, Addr: voters[:1], Age: present, Listing: letters(listing), Compares: true, View: v, Leads: true}
 	for _, change := range changes {
 		change(c)
 	}
 	return c
 }
 
-func young(c *Card)    { c.Age = usual.Delay }
-func blind(c *Card)    { c.Listing = nil }
-func released(c *Card) { c.Listing, c.Compares = nil, false }
-func fixed(c *Card)    { c.View.List = c.Listing }
-func spareAt(addr string) func(*Card) {
-	return func(c *Card) { c.Addr, c.Badge, c.Leads, c.Live, c.Guest, c.Able = addr, 600, false, false, true, true }
+func young(c *Status)    { c.Age = usual.Delay }
+func blind(c *Status)    { c.Listing = nil }
+func released(c *Status) { c.Listing, c.Compares = nil, false }
+func fixed(c *Status)    { c.View.List = c.Listing }
+func spareAt(addr string) func(*Status) {
+	return func(c *Status) { c.Addr, c.ID, c.Leads, c.Live, c.Guest, c.Able = addr, 600, false, false, true, true }
 }
 
-// Goal: a candidate enters a later cluster of its own deployment, and none of another. Method: show it one Card.
+// Goal: a candidate enters a later cluster of its own deployment, and none of another. Method: show it one Status.
 func TestKin_DecidesWhichClusterIsEntered(t *testing.T) {
 	led := func(n *Node) *Node { n.heard = present; return n }
 	for name, c := range map[string]struct {
 		n      *Node
-		card   *Card
+		status *Status
 		enters bool
 	}{
 		"two clusters meet":             {led(veteran("abcxyz")), rival("xyz", "abcxyz"), true},
@@ -93,7 +93,7 @@ func TestKin_DecidesWhichClusterIsEntered(t *testing.T) {
 		"and listed there for long":     {adult("abcx"), rival("x", "ax"), false},
 		"traded beside an own voter":    {newcomer("abx"), rival("x", "ax"), false},
 		"a dead address in one cache":   {adult("abx"), rival("x", "ax"), true},
-		"listed before it has started":  {adult("abx"), rival("x", "ax", func(c *Card) { c.ListingAge = usual.Delay }), false},
+		"listed before it has started":  {adult("abx"), rival("x", "ax", func(c *Status) { c.ListingAge = usual.Delay }), false},
 		"an own spare has strayed":      {led(veteran("abcsx")), rival("x", "abcsx", spareAt("s")), false},
 		"a spare knows the successor":   {veteran("abcsx"), rival("x", "abcsx", spareAt("s")), true},
 		"traded within the delay":       {newcomer("as"), rival("x", "as", spareAt("s"), young), false},
@@ -110,8 +110,8 @@ func TestKin_DecidesWhichClusterIsEntered(t *testing.T) {
 		"the same names serve twice":    {led(voterAt("a", 11)), rival("cab", "abc", fixed), false},
 	} {
 		seat := c.n.seat
-		r := c.n.Replied(present, c.card.Addr, c.card)
-		if (c.n.view.Cluster == c.card.View.Cluster) != c.enters || !c.enters && (c.n.seat != seat || r.Card.Leads) {
+		r := c.n.Replied(present, c.status.Addr, c.status)
+		if (c.n.view.Cluster == c.status.View.Cluster) != c.enters || !c.enters && (c.n.seat != seat || r.Status.Leads) {
 			t.Errorf("%s: its cluster is %.1x, its Seat %v, and the error %q", name, c.n.view.Cluster[:], c.n.seat, r.Error)
 		}
 	}
@@ -130,7 +130,7 @@ func TestKin_AJoinerBelievesOnlyAnswers(t *testing.T) {
 func TestKin_LimitsAFounder(t *testing.T) {
 	for name, c := range map[string]struct {
 		n       *Node
-		founder *Card
+		founder *Status
 		pledges bool
 	}{
 		"its own":              {newcomer("abc"), rival("x", "abc", spareAt("b"), young), true},
@@ -138,26 +138,26 @@ func TestKin_LimitsAFounder(t *testing.T) {
 		"foreign":              {newcomer("abc"), rival("x", "axy", spareAt("y")), false},
 		"doubtful, to a voter": {veteran("abc"), rival("x", "abc", spareAt("b"), young), false},
 	} {
-		if c.n.Asked(present, c.founder, 7); (c.n.Card(present).Pledged == 7) != c.pledges {
-			t.Errorf("%s: its Card is %+v", name, c.n.Card(present))
+		if c.n.Asked(present, c.founder, 7); (c.n.Status(present).Pledged == 7) != c.pledges {
+			t.Errorf("%s: its Status is %+v", name, c.n.Status(present))
 		}
 	}
 	n, other := newcomer("abc"), rival("x", "axy", spareAt("y"))
-	other.Founding = &Founding{Plan: Plan{7, []Badge{n.candidate.Answer(7, false).Badge}}}
-	if r := n.Replied(present, "y", other); r.Card.Badge != 0 || n.seat != nil {
+	other.Founding = &Founding{Plan: Plan{7, []CandidateID{n.candidate.Answer(7, false).ID}}}
+	if r := n.Replied(present, "y", other); r.Status.ID != 0 || n.seat != nil {
 		t.Errorf("the Reply is %+v, and the Seat %v", r, n.seat)
 	}
 }
 
 // Goal: a leader adds only a candidate that uses its cluster, and that DNS lists.
 func TestKin_LimitsTheSpares(t *testing.T) {
-	ours := func(c *Card) { c.View = leaderOf(5, configOf(abc...)).View }
-	for card, want := range map[*Card]int{
+	ours := func(c *Status) { c.View = leaderOf(5, configOf(abc...)).View }
+	for status, want := range map[*Status]int{
 		rival("x", "", spareAt("d"), blind, ours): 1, rival("x", "", spareAt("e"), blind, ours): 0, rival("x", "", spareAt("d"), blind): 0,
 	} {
 		n := leading(byDNS(voterAt("c", 31), "abcd"), present)
-		if n.Asked(present, card, 0); len(n.spares()) != want {
-			t.Errorf("after %+v, the spares are %v", card, n.spares())
+		if n.Asked(present, status, 0); len(n.spares()) != want {
+			t.Errorf("after %+v, the spares are %v", status, n.spares())
 		}
 	}
 }
@@ -165,8 +165,8 @@ func TestKin_LimitsTheSpares(t *testing.T) {
 // Goal: a newcomer that cannot believe a young candidate asks that one's leader.
 func TestKin_LeavesAHint(t *testing.T) {
 	n := newcomer("abcdefx")
-	n.Done(Errand{Purpose: Search}, []Reply{n.Replied(present, "b", rival("x", "abcdefx", spareAt("b"), young))})
-	if n.addr = "f"; len(common(n.Errand(present).To, letters("x"))) == 0 {
+	n.Done(Query{Purpose: Search}, []Reply{n.Replied(present, "b", rival("x", "abcdefx", spareAt("b"), young))})
+	if n.addr = "f"; len(common(n.Query(present).To, letters("x"))) == 0 {
 		t.Error("it does not ask the leader")
 	}
 }
@@ -176,8 +176,8 @@ func TestKin_ALeaderFollowsTheHint(t *testing.T) {
 	const listing = "abcdefghijx"
 	n := leading(byDNS(voterAt("c", 31), listing), present)
 	n.Replied(present, "d", rival("x", listing, spareAt("d")))
-	if e := n.Errand(present); e.Purpose != Call || len(common(e.To, letters("x"))) != 1 {
-		t.Errorf("its Errand is %+v", e)
+	if e := n.Query(present); e.Purpose != Call || len(common(e.To, letters("x"))) != 1 {
+		t.Errorf("its Query is %+v", e)
 	}
 }
 
@@ -185,7 +185,7 @@ func TestKin_ALeaderFollowsTheHint(t *testing.T) {
 func TestStrands_EndsWithTheHandOver(t *testing.T) {
 	for voter, want := range map[raft.NodeID]bool{31: true, 11: false} {
 		n := leading(nil, present)
-		n.Hear(present, &Card{Answer: Answer{Badge: 11}})
+		n.Hear(present, &Status{Answer: Answer{ID: 11}})
 		if n.member.Config.Voters = []raft.NodeID{voter}; n.Strands(present) != want {
 			t.Errorf("with the voter %d, Strands is not %v", voter, want)
 		}
@@ -207,7 +207,7 @@ func TestPledge_NeedsRepeatedAnswers(t *testing.T) {
 	} {
 		now := present + c.lasts
 		c.n.search.roll.cfg.Expect = 1
-		sees(c.n, "a", present, now).Round(now, now, []Reply{{Addr: "a", Card: c.n.Card(now)}})
+		sees(c.n, "a", present, now).Round(now, now, []Reply{{Addr: "a", Status: c.n.Status(now)}})
 		if got := sees(c.n, c.next, now, now).Pledge(letters(c.next)); (got != 0) != c.pledges {
 			t.Errorf("%s: it asks for %d", name, got)
 		}
@@ -218,12 +218,12 @@ func TestPledge_NeedsRepeatedAnswers(t *testing.T) {
 func TestPledge_SparesAMajorityWithoutALeader(t *testing.T) {
 	for _, votes := range []bool{true, false} {
 		n := veteran("abc")
-		own := n.Card(present)
+		own := n.Status(present)
 		b, c := own, own
-		if b.Badge, c.Badge, c.Voters = 21, 700, nil; !votes {
-			b.Badge, b.Voters = 600, nil
+		if b.ID, c.ID, c.Voters = 21, 700, nil; !votes {
+			b.ID, b.Voters = 600, nil
 		}
-		n.Round(present, present, []Reply{{Addr: "a", Card: own}, {Addr: "b", Card: b}, {Addr: "c", Card: c}})
+		n.Round(present, present, []Reply{{Addr: "a", Status: own}, {Addr: "b", Status: b}, {Addr: "c", Status: c}})
 		if got := n.Pledge(abc); (got == 0) != votes {
 			t.Errorf("b votes: %v; the founder asks for %d", votes, got)
 		}
@@ -232,9 +232,9 @@ func TestPledge_SparesAMajorityWithoutALeader(t *testing.T) {
 
 // Goal: a founder leaves a majority alone whose View it has not adopted. Method: those voters agree, and have no leader for a minute.
 func TestPledge_SparesAnUnknownMajority(t *testing.T) {
-	n, voter := newcomer("ax"), rival("x", "ax", func(c *Card) { c.Live, c.Able, c.Voters = false, true, c.View.Config.Voters })
+	n, voter := newcomer("ax"), rival("x", "ax", func(c *Status) { c.Live, c.Able, c.Voters = false, true, c.View.Config.Voters })
 	for _, now := range []Time{present, 2 * present} {
-		if !n.mayServe(now, []Reply{{Card: *voter}}) {
+		if !n.mayServe(now, []Reply{{Status: *voter}}) {
 			t.Errorf("it gives up at %d", now)
 		}
 	}
@@ -256,7 +256,7 @@ func TestOwns_EndsOnlyASeatThatHasMoved(t *testing.T) {
 
 // Goal: a candidate is not ready in a cluster of which DNS has listed no voter for the delay.
 func TestState_IsStuckAmongStrangers(t *testing.T) {
-	n, leader := sees(NewNode(Settings{Config: usual}, 100, 1), "ax", present, present), rival("x", "ax", func(c *Card) { c.Spare = true })
+	n, leader := sees(NewNode(Settings{Config: usual}, 100, 1), "ax", present, present), rival("x", "ax", func(c *Status) { c.Spare = true })
 	for now := present; now < 2*present; now += 1000 {
 		n.Hear(now, leader)
 		if state, why := sees(n, "a", now, now).State(now); (state == Ready) != (now <= present+usual.Delay) {

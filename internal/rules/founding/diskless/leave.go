@@ -70,7 +70,7 @@ func (n *Node) Farewell() (to []string) {
 
 // neededFor returns what the cluster is to be kept for, or "".
 func (n *Node) neededFor(now Time) string {
-	starts := func(id raft.NodeID) bool { // a candidate sends no Card while it starts its member
+	starts := func(id raft.NodeID) bool { // a candidate sends no Status while it starts its member
 		return id != n.member.Self && n.sightings[addressOf(&n.member.Config, id)].Wish == Stay
 	}
 	switch {
@@ -89,7 +89,7 @@ func (n *Node) neededFor(now Time) string {
 func (n *Node) dispensable(now Time) bool {
 	changing := n.member.ConfigIndex > n.member.Commit || now-n.office.viewed < gatherTime
 	return !changing && n.member.Config.Majority(func(id raft.NodeID) bool {
-		return n.sees(now, func(s Sighting) bool { return s.Badge == Badge(id) && s.Wish == Stay })
+		return n.sees(now, func(s Sighting) bool { return s.ID == CandidateID(id) && s.Wish == Stay })
 	})
 }
 

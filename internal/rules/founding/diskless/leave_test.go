@@ -28,23 +28,23 @@ func president(members string, learners int, listing string) *Node {
 	return presides(presides(veteran(listing), present-gatherTime, members, learners), present, members, learners)
 }
 
-// cardAt returns the Card of a follower that cannot vote yet. Its Badge is the id that configOf gives to its address.
-func cardAt(addr string, w Wish) *Card {
-	return &Card{Answer: Answer{Badge: Badge(addr[0]-'a')*10 + 11}, Addr: addr, Wish: w, Guest: true, View: View{Cluster: cluster, Term: 1}}
+// statusAt returns the Status of a follower that cannot vote yet. Its CandidateID is the id that configOf gives to its address.
+func statusAt(addr string, w Wish) *Status {
+	return &Status{Answer: Answer{ID: CandidateID(addr[0]-'a')*10 + 11}, Addr: addr, Wish: w, Guest: true, View: View{Cluster: cluster, Term: 1}}
 }
 
 // Goal: a voter outstays HandoverMax only while the cluster needs it and another candidate needs the cluster. Method: a table.
 func TestAwaits(t *testing.T) {
-	hears := func(ago Time, cards ...*Card) func(*Node) {
+	hears := func(ago Time, statuses ...*Status) func(*Node) {
 		return func(n *Node) {
-			for _, c := range cards {
+			for _, c := range statuses {
 				n.Hear(present-ago, c)
 			}
 		}
 	}
-	stays, left, twice, stranger := cardAt("d", Stay), cardAt("d", Leave), cardAt("d", Leave), rival("d", "dxy")
+	stays, left, twice, stranger := statusAt("d", Stay), statusAt("d", Leave), statusAt("d", Leave), rival("d", "dxy")
 	twice.Also = []string{"e"}
-	bothStay := hears(0, cardAt("b", Stay), cardAt("c", Stay))
+	bothStay := hears(0, statusAt("b", Stay), statusAt("c", Stay))
 	early, late := Departure{}, Departure{Told: LingerMax, Idle: LingerMax}
 	for name, c := range map[string]struct {
 		voters, listing string
@@ -55,15 +55,15 @@ func TestAwaits(t *testing.T) {
 		"alone":                   {"a", "a", hears(0), early, ""},
 		"just left alone":         {"ab", "a", func(n *Node) { n.view.Index--; presides(n, present, "a", 0) }, early, forRemoval},
 		"a young candidate":       {"a", "ad", hears(0, stays), late, forSuccessor},
-		"one that DNS lacks yet":  {"a", "a", hears(0, &Card{Answer: stays.Answer, Addr: "d", Listing: letters("ad")}), late, forSuccessor},
+		"one that DNS lacks yet":  {"a", "a", hears(0, &Status{Answer: stays.Answer, Addr: "d", Listing: letters("ad")}), late, forSuccessor},
 		"the time is over":        {"a", "ad", hears(0, stays), Departure{Told: LingerMax + 1, Idle: HandoverMax + 1}, ""},
 		"after a slow job":        {"a", "ad", hears(0, stays), Departure{Told: 2 * LingerMax, Idle: HandoverMax}, forSuccessor},
 		"a second signal":         {"a", "ad", hears(0, stays), Departure{Hasty: true}, ""},
-		"a job that ends":         {"a", "ad", hears(0, cardAt("d", Retire)), late, forJobs},
+		"a job that ends":         {"a", "ad", hears(0, statusAt("d", Retire)), late, forJobs},
 		"a new address":           {"a", "ad", hears(0), late, forNewcomer},
 		"an old dead address":     {"a", "ad", func(n *Node) { n.answers.since["d"] = present - startingMax }, early, ""},
 		"a fixed list":            {"a", "ad", func(n *Node) { n.Delay = 0 }, early, ""},
-		"one that the list lacks": {"a", "a", func(n *Node) { n.Delay = 0; n.Hear(present, &Card{Answer: stays.Answer}) }, early, ""},
+		"one that the list lacks": {"a", "a", func(n *Node) { n.Delay = 0; n.Hear(present, &Status{Answer: stays.Answer}) }, early, ""},
 		"one that has left":       {"a", "ad", hears(0, left, stays), early, ""},
 		"one that was killed":     {"a", "ad", hears(contactMax+1, stays), early, ""},
 		"its address is reused":   {"a", "a", func(n *Node) { hears(20_000, left)(n); sees(sees(n, "a", present, present), "ad", present, present) }, late, forNewcomer},
@@ -73,10 +73,10 @@ func TestAwaits(t *testing.T) {
 		"the two others suffice":  {"abc", "abc", bothStay, late, ""},
 		"they may not know that":  {"abc", "abc", func(n *Node) { bothStay(n); n.member.ConfigIndex = n.member.Commit + 1 }, late, forRemoval},
 		"they were just promoted": {"ab", "abc", func(n *Node) { bothStay(n); n.view.Index--; presides(n, present, "abc", 0) }, late, forRemoval},
-		"one of two":              {"ab", "ab", hears(0, cardAt("b", Stay)), late, forRemoval},
-		"all voters leave":        {"abc", "abcd", hears(0, cardAt("b", Leave), cardAt("c", Leave), stays), late, forRemoval},
-		"all candidates leave":    {"abc", "abcd", hears(0, cardAt("b", Leave), cardAt("c", Leave), left), late, ""},
-		"there is no leader":      {"ab", "ab", func(n *Node) { hears(0, cardAt("b", Stay))(n); n.heard = 1 }, late, ""},
+		"one of two":              {"ab", "ab", hears(0, statusAt("b", Stay)), late, forRemoval},
+		"all voters leave":        {"abc", "abcd", hears(0, statusAt("b", Leave), statusAt("c", Leave), stays), late, forRemoval},
+		"all candidates leave":    {"abc", "abcd", hears(0, statusAt("b", Leave), statusAt("c", Leave), left), late, ""},
+		"there is no leader":      {"ab", "ab", func(n *Node) { hears(0, statusAt("b", Stay))(n); n.heard = 1 }, late, ""},
 	} {
 		n := president(c.voters, 0, c.listing)
 		n.Wants(Leave)
@@ -89,9 +89,9 @@ func TestAwaits(t *testing.T) {
 // Goal: the next leader knows of a spare that has told only this one of its end.
 func TestSightings_OutlastTheLeader(t *testing.T) {
 	leader, next := leading(nil, present, present, present), veteran("acd")
-	leader.Hear(present, cardAt("d", Leave))
+	leader.Hear(present, statusAt("d", Leave))
 	before := next.expects(present)
-	if next.Hear(present, new(leader.Answer(present, new(next.Card(present))))); !before || next.expects(present) {
+	if next.Hear(present, new(leader.Answer(present, new(next.Status(present))))); !before || next.expects(present) {
 		t.Errorf("it expects a candidate: %v, and then %v", before, next.expects(present))
 	}
 	if to := next.Farewell(); !slices.Equal(to, letters("cb")) {

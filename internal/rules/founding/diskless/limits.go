@@ -10,7 +10,7 @@ const (
 	// LingerMax is how long after its signal a voter keeps a cluster alive for others. Most platforms kill it after 30 s.
 	LingerMax Time = 25_000
 
-	// contactMax is for how long a Card counts as present.
+	// contactMax is for how long a Status counts as present.
 	contactMax = 3 * Hold
 	// silenceMin is after how long a member that does not answer is replaced, unless the election timeout is long.
 	silenceMin Time = 1000

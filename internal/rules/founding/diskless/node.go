@@ -26,22 +26,22 @@ type Seat struct {
 }
 
 // A Node is all that one candidate decides. Its methods record what has happened. After each of them
-// the caller must make its member agree with Duty, before it sends a Card.
+// the caller must make its member agree with Duty, before it sends a Status.
 type Node struct {
 	Settings
-	candidate Candidate
-	started   Time
-	addr      string
-	listing   []string // in order
-	answers   answers
-	wish      Wish
-	restUntil Time
-	ailment   string
-	machine   string
-	shyness   shyness
-	sightings map[string]Sighting // of the others, by address
+	candidate   Candidate
+	started     Time
+	addr        string
+	listing     []string // in order
+	answers     answers
+	wish        Wish
+	restUntil   Time
+	ailment     string
+	machine     string
+	voteBackoff voteBackoff
+	sightings   map[string]Sighting // of the others, by address
 
-	guest  bool  // the Badge is from Join, and no member has had it
+	guest  bool  // the CandidateID is from Join, and no member has had it
 	seat   *Seat // nil unless it is a member
 	begun  Time  // when it took the Seat as a founder
 	member Local // the latest state of its member
@@ -49,9 +49,9 @@ type Node struct {
 	view      View
 	leader    string // the address that is taken for the leader's
 	followed  bool   // its member follows that leader, as of an Observe since the latest Done
-	heard     Time   // when the leader's latest Card arrived
-	crowd     int    // in that Card
-	leaderAt  string // in that Card
+	heard     Time   // when the leader's latest Status arrived
+	crowd     int    // in that Status
+	leaderAt  string // in that Status
 	unreached string // in the latest answer of the leader
 	revision  int64
 	settled   bool // it has voted, or was a spare of a whole cluster
@@ -67,7 +67,7 @@ type Node struct {
 // NewNode returns a candidate that has just begun to listen. random must not be 0.
 func NewNode(s Settings, random uint64, now Time) *Node {
 	return &Node{
-		Settings: s, candidate: NewCandidate(s.Config, Badge(random), now), started: now, sightings: map[string]Sighting{},
+		Settings: s, candidate: NewCandidate(s.Config, CandidateID(random), now), started: now, sightings: map[string]Sighting{},
 		search: search{roll: NewRoll(s.Config, RollID(random)), turn: int(random >> 40)},
 		desk:   desk{led: now, pods: map[raft.NodeID]roster.PodID{}, readers: map[raft.NodeID]Time{}},
 	}
@@ -94,9 +94,9 @@ func (n *Node) Ended(now Time, failed bool) {
 	}
 }
 
-// unseat gives up the Seat or the pledge, and takes a Badge that a leader may add.
+// unseat gives up the Seat or the pledge, and takes a CandidateID that a leader may add.
 func (n *Node) unseat() {
-	n.shyness.lost = n.shyness.lost || n.seat != nil || n.guest
+	n.voteBackoff.lost = n.voteBackoff.lost || n.seat != nil || n.guest
 	n.candidate.Join()
 	n.seat, n.member, n.office, n.guest = nil, Local{}, office{}, true
 }
@@ -104,15 +104,15 @@ func (n *Node) unseat() {
 // View returns the latest View that the candidate knows. Its steward is to use that cluster.
 func (n *Node) View() *View { return &n.view }
 
-// Card returns what the candidate tells others when it asks them.
-func (n *Node) Card(now Time) Card {
-	c := Card{
+// Status returns what the candidate tells others when it asks them.
+func (n *Node) Status(now Time) Status {
+	c := Status{
 		Answer: n.candidate.Answer(0, n.live(now)), Name: n.Name, Addr: n.addr, Age: now - n.started,
 		Joiner: n.Seeds != nil, Able: n.able(now), Guest: n.guest, Ails: n.ailment != "" || n.unlisted(), Settled: n.settled, Wish: n.wish, Outgrown: n.outgrown(), Revision: n.revision,
 		View: n.view, Leads: n.leads(now), Crowd: len(n.office.reports), Finding: n.finding(now), ListingAge: now - n.answers.latest, Compares: true,
-		Also: n.answers.also, Place: n.place(), Shy: n.shyness.lasts(now), Unlisted: n.unlisted(),
+		Also: n.answers.also, Place: n.place(), Shy: n.voteBackoff.lasts(now), Unlisted: n.unlisted(),
 	}
-	c.Pod = n.podCard(now)
+	c.Pod = n.podStatus(now)
 	if c.Leads || !n.led(now) {
 		c.Listing = n.shown(now)
 	}
@@ -148,9 +148,9 @@ func (n *Node) noteMembers(c *raft.Configuration, index raft.Index, committed bo
 	}
 }
 
-// Asked records the Card of a candidate that asks, and pledges this one to a Roll unless that is 0.
+// Asked records the Status of a candidate that asks, and pledges this one to a Roll unless that is 0.
 // A founder must know the latest View, or a late request from before a founding could take a voter from the new cluster.
-func (n *Node) Asked(now Time, c *Card, pledge RollID) {
+func (n *Node) Asked(now Time, c *Status, pledge RollID) {
 	if n.Pod != nil {
 		n.Hear(now, c)
 		return // it pledges itself unasked
@@ -161,41 +161,41 @@ func (n *Node) Asked(now Time, c *Card, pledge RollID) {
 	if n.Hear(now, c); pledge == 0 || !n.obeys(now, c) {
 		return
 	}
-	before := n.candidate.Badge()
-	if n.candidate.Answer(pledge, n.live(now) || n.outgrown() || n.view.after(&c.View)).Badge != before {
+	before := n.candidate.ID()
+	if n.candidate.Answer(pledge, n.live(now) || n.outgrown() || n.view.after(&c.View)).ID != before {
 		n.seat, n.member, n.office, n.guest = nil, Local{}, office{}, false
 	}
 }
 
-// Holds reports whether the answer to a Card may wait, since it has no news. A candidate becomes a guest only by an answer.
-func (n *Node) Holds(now Time, c *Card) bool {
+// Holds reports whether the answer to a Status may wait, since it has no news. A candidate becomes a guest only by an answer.
+func (n *Node) Holds(now Time, c *Status) bool {
 	if c.Pod != nil && c.Pod.Grants < n.desk.grants {
 		return false
 	}
 	return n.leads(now) && n.shares(&c.View) && !n.view.after(&c.View) && (c.Guest || c.Voters != nil)
 }
 
-// Answer returns the answer to a Card that Asked has recorded.
-func (n *Node) Answer(now Time, c *Card) Card {
-	a := n.Card(now)
+// Answer returns the answer to a Status that Asked has recorded.
+func (n *Node) Answer(now Time, c *Status) Status {
+	a := n.Status(now)
 	if a.Listing = nil; c.View.Term == 0 || c.View.Cluster != n.view.Cluster {
 		a.Listing = n.shown(now)
 	}
-	a.Spare, a.Unreached = a.Leads && n.wholeWithout(now, c.Badge), n.office.unreached[c.Addr]
-	if _, member := n.member.Config.Member(raft.NodeID(c.Badge)); member && a.Leads {
+	a.Spare, a.Unreached = a.Leads && n.wholeWithout(now, c.ID), n.office.unreached[c.Addr]
+	if _, member := n.member.Config.Member(raft.NodeID(c.ID)); member && a.Leads {
 		a.Sightings = n.told(now)
 	}
 	return a
 }
 
-// Hear records the Card of another candidate, whether it has asked or answered.
-func (n *Node) Hear(now Time, c *Card) {
+// Hear records the Status of another candidate, whether it has asked or answered.
+func (n *Node) Hear(now Time, c *Status) {
 	n.revision = max(n.revision, c.Revision)
 	if n.Pod != nil && !n.hearPod(now, c) {
 		return
 	}
 	if f := c.Founding; f != nil && n.lists(c.Addr) && n.candidate.Begin(f.Plan) {
-		n.seat, n.begun = &Seat{ID: raft.NodeID(n.candidate.Badge()), Config: f.Config, Floor: f.Floor}, now
+		n.seat, n.begun = &Seat{ID: raft.NodeID(n.candidate.ID()), Config: f.Config, Floor: f.Floor}, now
 		n.unlistedAt, n.listedAt = 0, 0
 	}
 	if later := c.View.after(&n.view); later && n.kin(now, c) {
@@ -206,7 +206,7 @@ func (n *Node) Hear(now Time, c *Card) {
 	if c.Leads && !n.view.after(&c.View) && c.View.Cluster == n.view.Cluster {
 		n.heard, n.leader, n.settled = now, c.Addr, n.settled || c.Spare && n.able(now)
 		n.crowd, n.leaderAt = c.Crowd, c.Addr
-		n.shyness.begin(now)
+		n.voteBackoff.begin(now)
 		if n.search.rest(); n.seat == nil && !n.guest {
 			n.unseat()
 		}
@@ -225,7 +225,7 @@ func (n *Node) adopt(v *View) {
 	}
 	n.view, n.leader, n.answers.astray = *v, addressOf(&v.Config, v.Leader), 0
 
-	id := raft.NodeID(n.candidate.Badge())
+	id := raft.NodeID(n.candidate.ID())
 	_, member := v.Config.Member(id)
 	n.settled = n.settled || slices.Contains(v.Config.Voters, id)
 	switch {

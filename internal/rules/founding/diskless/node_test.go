@@ -14,9 +14,9 @@ var (
 	cluster = raft.ClusterID{1}
 )
 
-// nodeAt returns a candidate of the list abc. Its Badge is 1 more than badge once it is a guest.
-func nodeAt(addr string, badge uint64) *Node {
-	n := NewNode(listed, badge, 1)
+// nodeAt returns a candidate of the list abc. Its CandidateID is 1 more than id once it is a guest.
+func nodeAt(addr string, id uint64) *Node {
+	n := NewNode(listed, id, 1)
 	n.Listed(1, abc, addr)
 	return n
 }
@@ -30,10 +30,10 @@ func configOf(addrs ...string) (c raft.Configuration) {
 	return c
 }
 
-// leaderOf returns the Card of the leader 31 of a configuration.
-func leaderOf(index raft.Index, c raft.Configuration) *Card {
+// leaderOf returns the Status of the leader 31 of a configuration.
+func leaderOf(index raft.Index, c raft.Configuration) *Status {
 	v := View{Cluster: cluster, Term: 1, Index: index, Leader: 31, Config: c, Revision: 1000, Size: 3}
-	return &Card{Answer: Answer{Badge: 31, Live: true}, Addr: c.Members[2].PeerAddr, View: v, Leads: true, Revision: 1000}
+	return &Status{Answer: Answer{ID: 31, Live: true}, Addr: c.Members[2].PeerAddr, View: v, Leads: true, Revision: 1000}
 }
 
 // voterAt returns the voter with an id of configOf(abc...), which follows the leader.
@@ -81,8 +81,8 @@ func TestNode_PledgesUnlessOutgrown(t *testing.T) {
 	} {
 		n := NewNode(listed, 100, 1)
 		c.sees(n)
-		if n.Asked(2, &Card{View: n.view}, 7); (n.Card(2).Pledged == 7) != c.pledges {
-			t.Errorf("after %s, its Card is %+v", name, n.Card(2))
+		if n.Asked(2, &Status{View: n.view}, 7); (n.Status(2).Pledged == 7) != c.pledges {
+			t.Errorf("after %s, its Status is %+v", name, n.Status(2))
 		}
 	}
 }
@@ -91,7 +91,7 @@ func TestNode_PledgesUnlessOutgrown(t *testing.T) {
 func TestNode_Duty(t *testing.T) {
 	foreign := func(revision int64) func(*Node) {
 		return func(n *Node) {
-			n.Hear(2, &Card{View: View{Cluster: raft.ClusterID{2}, Term: 1, Revision: revision, List: abc}})
+			n.Hear(2, &Status{View: View{Cluster: raft.ClusterID{2}, Term: 1, Revision: revision, List: abc}})
 		}
 	}
 	without := leaderOf(6, configOf(abc...))
@@ -101,9 +101,9 @@ func TestNode_Duty(t *testing.T) {
 		seated, runs bool
 	}{
 		"nothing":             {func(*Node) {}, true, true},
-		"a pledge":            {func(n *Node) { n.Asked(2, &Card{View: n.view}, 7) }, false, false},
-		"a late pledge":       {func(n *Node) { n.Asked(2, &Card{}, 7) }, true, true},
-		"a much later pledge": {func(n *Node) { n.Asked(4000, &Card{}, 7) }, true, true},
+		"a pledge":            {func(n *Node) { n.Asked(2, &Status{View: n.view}, 7) }, false, false},
+		"a late pledge":       {func(n *Node) { n.Asked(2, &Status{}, 7) }, true, true},
+		"a much later pledge": {func(n *Node) { n.Asked(4000, &Status{}, 7) }, true, true},
 		"its removal":         {func(n *Node) { n.Hear(2, without) }, false, false},
 		"a later cluster":     {foreign(2000), false, false},
 		"an earlier cluster":  {foreign(500), true, true},
@@ -123,7 +123,7 @@ func TestNode_Duty(t *testing.T) {
 // Goal: no steward is led back to a cluster that was replaced. Method: show a candidate its View, at a higher term and index.
 func TestNode_IgnoresAnEarlierCluster(t *testing.T) {
 	n := voterAt("a", 11)
-	if n.Hear(2, &Card{View: View{Cluster: raft.ClusterID{2}, Term: 9, Index: 99, Revision: 500, List: abc}}); n.View().Cluster != cluster {
+	if n.Hear(2, &Status{View: View{Cluster: raft.ClusterID{2}, Term: 9, Index: 99, Revision: 500, List: abc}}); n.View().Cluster != cluster {
 		t.Errorf("its View is %+v", n.View())
 	}
 }
@@ -143,9 +143,9 @@ func TestNode_ShowsOnlyWhatIsCommitted(t *testing.T) {
 // Goal: a newcomer finds the others although the first listed address is dead. Method: let nobody answer.
 func TestNode_AsksBeyondTheFounder(t *testing.T) {
 	n := nodeAt("c", 100)
-	first := n.Errand(1)
+	first := n.Query(1)
 	n.Done(first, []Reply{{Addr: "a", Error: "refused"}})
-	if next := n.Errand(2); !slices.Equal(first.To, abc[:1]) || !slices.Equal(next.To, abc[:2]) {
+	if next := n.Query(2); !slices.Equal(first.To, abc[:1]) || !slices.Equal(next.To, abc[:2]) {
 		t.Errorf("it asks %v, and then %v", first.To, next.To)
 	}
 }
@@ -155,7 +155,7 @@ func TestNode_AsksBeyondTheFounder(t *testing.T) {
 func TestNode_KeepsToTheLeaderOfItsMember(t *testing.T) {
 	n := voterAt("b", 21)
 	for _, want := range []string{"c", ""} {
-		if n.Done(n.Errand(2), []Reply{{Addr: "c", Error: "refused"}}); n.Stamp(2).Leader != want {
+		if n.Done(n.Query(2), []Reply{{Addr: "c", Error: "refused"}}); n.Stamp(2).Leader != want {
 			t.Errorf("its leader is %q, want %q", n.Stamp(2).Leader, want)
 		}
 	}
@@ -163,12 +163,12 @@ func TestNode_KeepsToTheLeaderOfItsMember(t *testing.T) {
 
 // Goal: a search does not wait for a leader that has left, but still asks one that has only failed to answer. Method: let it answer in both ways.
 func TestNode_SearchesWithoutALeaderThatHasLeft(t *testing.T) {
-	for badge, want := range map[Badge][]string{32: {"a"}, 0: {"a", "c"}} {
+	for id, want := range map[CandidateID][]string{32: {"a"}, 0: {"a", "c"}} {
 		n := nodeAt("b", 100)
 		n.Hear(1, leaderOf(5, configOf(abc...)))
-		n.Done(n.Errand(2), []Reply{{Addr: "c", Card: Card{Answer: Answer{Badge: badge}}}})
-		if got := n.Errand(3).To; !slices.Equal(got, want) {
-			t.Errorf("after an answer with the Badge %d it asks %v, want %v", badge, got, want)
+		n.Done(n.Query(2), []Reply{{Addr: "c", Status: Status{Answer: Answer{ID: id}}}})
+		if got := n.Query(3).To; !slices.Equal(got, want) {
+			t.Errorf("after an answer with the CandidateID %d it asks %v, want %v", id, got, want)
 		}
 	}
 }
@@ -176,13 +176,13 @@ func TestNode_SearchesWithoutALeaderThatHasLeft(t *testing.T) {
 // Goal: a leader answers at once a candidate that needs the answer to become a guest. Method: ask twice, with the latest View.
 func TestNode_HoldsNoNewcomer(t *testing.T) {
 	leader, n := leading(nil, 1, 1, 1), nodeAt("a", 100)
-	n.Hear(1, &Card{View: *leader.View()})
+	n.Hear(1, &Status{View: *leader.View()})
 	for _, want := range []bool{false, true} {
-		card := n.Card(1)
-		if leader.Holds(1, &card) != want {
-			t.Errorf("the answer to %+v waits: %v", card, !want)
+		status := n.Status(1)
+		if leader.Holds(1, &status) != want {
+			t.Errorf("the answer to %+v waits: %v", status, !want)
 		}
-		n.Hear(1, new(leader.Answer(1, &card)))
+		n.Hear(1, new(leader.Answer(1, &status)))
 	}
 }
 
@@ -193,24 +193,24 @@ func TestNode_GivesUpOnlyWhatCannotServe(t *testing.T) {
 	const never = 0
 	for name, c := range map[string]struct {
 		served bool
-		b, c   Card
+		b, c   Status
 		at     Time
 	}{
-		"cut off from each other":      {true, Card{Able: true, Voters: old}, Card{Able: true, Voters: old}, never},
-		"cut off within a change":      {true, Card{Able: true, Voters: later, Outgoing: old}, Card{Able: true, Voters: later, Outgoing: old}, never},
-		"paused by DNS":                {false, Card{Voters: old}, Card{Able: true, Voters: old}, never},
-		"never opened":                 {false, Card{Able: true, Voters: old}, Card{Able: true, Voters: old}, 1000 + patience},
-		"a later configuration":        {true, Card{Able: true, Voters: old}, Card{Able: true, Voters: []raft.NodeID{11, 31, 41}}, 1000 + patience},
-		"a minority":                   {true, Card{Able: true, Voters: old}, Card{Able: true}, 1000},
-		"the outgoing voters are lost": {true, Card{Able: true, Voters: later, Outgoing: []raft.NodeID{1, 11, 21}}, Card{Able: true, Voters: later, Outgoing: []raft.NodeID{1, 11, 21}}, 1000},
+		"cut off from each other":      {true, Status{Able: true, Voters: old}, Status{Able: true, Voters: old}, never},
+		"cut off within a change":      {true, Status{Able: true, Voters: later, Outgoing: old}, Status{Able: true, Voters: later, Outgoing: old}, never},
+		"paused by DNS":                {false, Status{Voters: old}, Status{Able: true, Voters: old}, never},
+		"never opened":                 {false, Status{Able: true, Voters: old}, Status{Able: true, Voters: old}, 1000 + patience},
+		"a later configuration":        {true, Status{Able: true, Voters: old}, Status{Able: true, Voters: []raft.NodeID{11, 31, 41}}, 1000 + patience},
+		"a minority":                   {true, Status{Able: true, Voters: old}, Status{Able: true}, 1000},
+		"the outgoing voters are lost": {true, Status{Able: true, Voters: later, Outgoing: []raft.NodeID{1, 11, 21}}, Status{Able: true, Voters: later, Outgoing: []raft.NodeID{1, 11, 21}}, 1000},
 	} {
 		n, at := nodeAt("a", 100), Time(never)
 		if c.served {
-			n.Hear(1, &Card{View: leaderOf(5, configOf(abc...)).View})
+			n.Hear(1, &Status{View: leaderOf(5, configOf(abc...)).View})
 		}
-		c.b.Badge, c.c.Badge = 21, 31
+		c.b.ID, c.c.ID = 21, 31
 		for now := Time(1000); now < 60_000 && at == never; now += 1000 {
-			if n.Round(now, now, []Reply{{Card: n.Card(now)}, {Card: c.b}, {Card: c.c}}); n.search.roll.Pledge() != 0 {
+			if n.Round(now, now, []Reply{{Status: n.Status(now)}, {Status: c.b}, {Status: c.c}}); n.search.roll.Pledge() != 0 {
 				at = now
 			}
 		}
@@ -223,10 +223,10 @@ func TestNode_GivesUpOnlyWhatCannotServe(t *testing.T) {
 // Goal: a spare is told that the cluster is whole only if no voter can have been killed before it started. Method: vary when the voters last answered.
 func TestNode_CallsASpareOnlyAfterAllHaveAnswered(t *testing.T) {
 	for answered, want := range map[Time]bool{400: false, 600: true} {
-		n, card := leading(nil, 500, 400, 400), nodeAt("d", 100).Card(500)
-		n.Asked(500, &card, 0)
-		n.Done(Errand{Purpose: Call}, []Reply{{Addr: "d", Card: card}})
-		if got := leading(n, 700, 600, answered).Answer(700, &card).Spare; got != want {
+		n, status := leading(nil, 500, 400, 400), nodeAt("d", 100).Status(500)
+		n.Asked(500, &status, 0)
+		n.Done(Query{Purpose: Call}, []Reply{{Addr: "d", Status: status}})
+		if got := leading(n, 700, 600, answered).Answer(700, &status).Spare; got != want {
 			t.Errorf("after an answer at %d, it is a spare: %v", answered, got)
 		}
 	}
@@ -239,16 +239,16 @@ func TestNode_State(t *testing.T) {
 	spare := *leader
 	spare.Spare = true
 	// led has a candidate see itself listed and hear a leader.
-	led := func(at Time, c *Card) func(*Node) {
+	led := func(at Time, c *Status) func(*Node) {
 		return func(n *Node) { n.Listed(at, abc, "a"); n.Hear(at, c) }
 	}
 	round := func(others ...Reply) func(*Node) {
 		return func(n *Node) {
 			n.Listed(9000, abc, "a")
-			n.Round(9000, 9000, append(others, Reply{Card: n.Card(9000)}))
+			n.Round(9000, 9000, append(others, Reply{Status: n.Status(9000)}))
 		}
 	}
-	answer := func(b Badge) Reply { return Reply{Card: Card{Answer: Answer{Badge: b}}} }
+	answer := func(b CandidateID) Reply { return Reply{Status: Status{Answer: Answer{ID: b}}} }
 	for name, c := range map[string]struct {
 		before func(*Node)
 		at     Time
@@ -261,7 +261,7 @@ func TestNode_State(t *testing.T) {
 		"a spare while young": {led(4000, &spare), 6000, Starting, "waits to become a voter"},
 		"needed as a voter":   {led(6000, leader), 6000, Starting, "waits to become a voter"},
 		"a spare":             {led(6000, &spare), 6000, Ready, ""},
-		"a voter":             {func(n *Node) { n.candidate.badge, n.guest = 11, true; led(6000, leader)(n) }, 6000, Ready, ""},
+		"a voter":             {func(n *Node) { n.candidate.id, n.guest = 11, true; led(6000, leader)(n) }, 6000, Ready, ""},
 		"a voter has failed":  {func(n *Node) { led(6000, &spare)(n); led(7000, leader)(n) }, 7000, Ready, ""},
 		"the leader is lost":  {led(6000, &spare), 9001, Stuck, "no leader"},
 		"no longer listed":    {func(n *Node) { led(6000, &spare)(n); n.Hear(11_000, &spare) }, 11_000, Stuck, "DNS has not listed this candidate for 5 s"},
@@ -284,25 +284,25 @@ func TestNode_State(t *testing.T) {
 func TestNode_ChoosesOnlyAFitSpare(t *testing.T) {
 	for cause, harm := range map[string]func(leader, spare *Node, harmed bool){
 		"no route": func(leader, spare *Node, harmed bool) {
-			reply := Reply{Addr: "d", Card: spare.Card(2000)}
+			reply := Reply{Addr: "d", Status: spare.Status(2000)}
 			if harmed {
 				reply = Reply{Addr: "d", Error: "no route"}
 			}
-			leader.Done(Errand{Purpose: Call}, []Reply{reply})
+			leader.Done(Query{Purpose: Call}, []Reply{reply})
 		},
 		"no room": func(_, spare *Node, harmed bool) { spare.Ails(map[bool]string{true: "no room"}[harmed]) },
 	} {
 		leader, spare := leading(leading(nil, 500, 400, 400), 2000, 400, 2000), nodeAt("d", 100)
 		spare.Ended(1, false)
 		exchange := func() {
-			card := spare.Card(2000)
-			leader.Asked(2000, &card, 0)
-			answer := leader.Answer(2000, &card)
+			status := spare.Status(2000)
+			leader.Asked(2000, &status, 0)
+			answer := leader.Answer(2000, &status)
 			spare.Hear(2000, &answer)
-			spare.Done(Errand{Purpose: Follow}, []Reply{{Addr: "c", Card: answer}})
+			spare.Done(Query{Purpose: Follow}, []Reply{{Addr: "c", Status: answer}})
 		}
 		exchange()
-		if e := leader.Errand(2000); !slices.Contains(e.To, "d") {
+		if e := leader.Query(2000); !slices.Contains(e.To, "d") {
 			t.Errorf("the leader calls %v", e.To)
 		}
 		for _, harmed := range []bool{true, false} {
@@ -321,8 +321,8 @@ func TestNode_ReplacesAVoterThatAils(t *testing.T) {
 	spare.Ended(1, false)
 	for _, why := range []string{"", "no room"} {
 		voter.Ails(why)
-		leader.Asked(500, new(spare.Card(500)), 0)
-		leader.Asked(500, new(voter.Card(500)), 0)
+		leader.Asked(500, new(spare.Status(500)), 0)
+		leader.Asked(500, new(voter.Status(500)), 0)
 		if changes := leader.Upkeep(500); (changes == nil) != (why == "") {
 			t.Errorf("with the ailment %q, the leader does %v", why, changes)
 		}
@@ -330,14 +330,14 @@ func TestNode_ReplacesAVoterThatAils(t *testing.T) {
 }
 
 // Goal: a guest that was added and removed without its knowledge can be chosen again. Method: show it only the later View.
-func TestNode_ARemovedGuestTakesANewBadge(t *testing.T) {
+func TestNode_ARemovedGuestTakesANewID(t *testing.T) {
 	guest, config := nodeAt("d", 100), configOf(abc...)
 	guest.Ended(1, false)
-	used := guest.Card(1).Badge
+	used := guest.Status(1).ID
 	config.Removed = []raft.NodeID{raft.NodeID(used)}
 	guest.Hear(2, leaderOf(7, config))
-	if c := guest.Card(2); c.Badge == used || !c.Guest {
-		t.Errorf("after the removal of %d, its Card is %+v", used, c)
+	if c := guest.Status(2); c.ID == used || !c.Guest {
+		t.Errorf("after the removal of %d, its Status is %+v", used, c)
 	}
 }
 
@@ -352,7 +352,7 @@ func TestNode_RemovesALeaverInTime(t *testing.T) {
 			m.Config.Members, m.Config.Learners = append(m.Config.Members, raft.Member{ID: 41, PeerAddr: "d"}), []raft.NodeID{41}
 			m.Peers = append(m.Peers, raft.PeerStatus{ID: 41, LastContact: m.At})
 			leader.Observe(now, m)
-			leader.Asked(now, new(voter.Card(now)), 0)
+			leader.Asked(now, new(voter.Status(now)), 0)
 			got := leader.Upkeep(now)
 			if removed := len(got) == 1 && got[0].Kind == raft.ChangeRemove && got[0].Member.ID == id; removed != (now == 500+successorMax) {
 				t.Errorf("%d leaves since 500; at %d the leader does %v", id, now, got)
@@ -372,7 +372,7 @@ func TestNode_DropsALearnerThatHasFailed(t *testing.T) {
 		m.At = raft.Time(now) * raft.Time(raft.Millisecond)
 		m.Peers = []raft.PeerStatus{{ID: 11}, {ID: 21, LastContact: m.At}, {ID: 41}}
 		if leader.Observe(now, m); now == 2100 {
-			leader.Asked(now, new(failed.Card(now)), 0)
+			leader.Asked(now, new(failed.Status(now)), 0)
 		}
 		got := leader.Upkeep(now)
 		if removed := len(got) == 1 && got[0].Kind == raft.ChangeRemove && got[0].Member.ID == 41; now > 500 && removed != (now == 2100) {
@@ -383,18 +383,18 @@ func TestNode_DropsALearnerThatHasFailed(t *testing.T) {
 
 // Goal: no single candidate is a voter of every founding, and an unfit one is a voter only if it is needed.
 func TestNode_ChoosesFounders(t *testing.T) {
-	replies := []Reply{{Card: Card{Answer: Answer{Badge: 1}, Able: true, Ails: true}}}
-	for _, badge := range []Badge{2, 3, 4, 5, 5} { // the last one has two addresses
-		replies = append(replies, Reply{Card: Card{Answer: Answer{Badge: badge}, Able: true}})
+	replies := []Reply{{Status: Status{Answer: Answer{ID: 1}, Able: true, Ails: true}}}
+	for _, id := range []CandidateID{2, 3, 4, 5, 5} { // the last one has two addresses
+		replies = append(replies, Reply{Status: Status{Answer: Answer{ID: id}, Able: true}})
 	}
-	chosen := map[Badge]int{}
+	chosen := map[CandidateID]int{}
 	for roll := range RollID(5) {
-		f := nodeAt("a", 100).foundingOf(Plan{Roll: 1 + roll, Voters: []Badge{1, 2, 3}}, replies)
+		f := nodeAt("a", 100).foundingOf(Plan{Roll: 1 + roll, Voters: []CandidateID{1, 2, 3}}, replies)
 		if len(f.Voters) != 3 || f.Config.Check() != nil {
 			t.Errorf("the voters are %v", f.Voters)
 		}
-		for _, badge := range f.Voters {
-			chosen[badge]++
+		for _, id := range f.Voters {
+			chosen[id]++
 		}
 	}
 	if chosen[1] != 0 || max(chosen[2], chosen[3], chosen[4], chosen[5]) == 5 {
@@ -407,7 +407,7 @@ func TestNode_ChoosesFounders(t *testing.T) {
 func TestNode_StaysUnreadyWhileUnreached(t *testing.T) {
 	for name, fail := range map[string]func(n *Node){
 		"told": func(n *Node) {
-			n.Done(Errand{Purpose: Follow}, []Reply{{Addr: "c", Card: Card{Leads: true, Unreached: "no route"}}})
+			n.Done(Query{Purpose: Follow}, []Reply{{Addr: "c", Status: Status{Leads: true, Unreached: "no route"}}})
 		},
 		"removed": func(n *Node) {
 			added := configOf(abc...)
@@ -421,8 +421,8 @@ func TestNode_StaysUnreadyWhileUnreached(t *testing.T) {
 		n.Hear(1, whole)
 		before, _ := n.State(1)
 		fail(n)
-		n.Done(Errand{Purpose: Follow}, []Reply{{Addr: "c", Card: Card{Leads: true}}})
-		if after, _ := n.State(1); before != Ready || after == Ready || n.Card(1).Settled {
+		n.Done(Query{Purpose: Follow}, []Reply{{Addr: "c", Status: Status{Leads: true}}})
+		if after, _ := n.State(1); before != Ready || after == Ready || n.Status(1).Settled {
 			t.Errorf("%s: the state was %d, and is %d", name, before, after)
 		}
 	}

@@ -24,33 +24,33 @@ type office struct {
 	viewed    Time // when it made its latest View
 	leaving   Time // since when it has wanted to leave, or 0
 	huddled   Time // since when a majority has been on one machine, or 0
-	reports   map[Badge]*report
+	reports   map[CandidateID]*report
 	added     map[raft.NodeID]Time // when it first saw each member
 	unreached map[string]string    // why the latest Call to an address has failed
 }
 
-// A report is the latest Card of a candidate.
+// A report is the latest Status of a candidate.
 type report struct {
-	Card
+	Status
 	first, last Time
 	leaving     Time // when it first wanted to leave, or 0
 	reached     bool // a Call has found it at its address
 }
 
-func (o *office) note(now Time, c *Card) {
+func (o *office) note(now Time, c *Status) {
 	if o.term == 0 {
 		return
 	}
-	r := o.reports[c.Badge]
+	r := o.reports[c.ID]
 	if r == nil {
 		r = &report{first: now}
-		o.reports[c.Badge] = r
+		o.reports[c.ID] = r
 	}
-	wish := max(r.Wish, c.Wish) // Cards may overtake each other
+	wish := max(r.Wish, c.Wish) // Statuses may overtake each other
 	if wish == Leave {
 		r.leaving = cmp.Or(r.leaving, now)
 	}
-	r.Card, r.last = Card{Answer: c.Answer, Name: c.Name, Addr: c.Addr, Age: c.Age, Joiner: c.Joiner, Able: c.Able, Guest: c.Guest, Ails: c.Ails, Settled: c.Settled, Wish: wish}, now
+	r.Status, r.last = Status{Answer: c.Answer, Name: c.Name, Addr: c.Addr, Age: c.Age, Joiner: c.Joiner, Able: c.Able, Guest: c.Guest, Ails: c.Ails, Settled: c.Settled, Wish: wish}, now
 	r.Place, r.Shy, r.Unlisted, r.Pod = c.Place, c.Shy, c.Unlisted, c.Pod
 }
 
@@ -64,10 +64,10 @@ func (o *office) knows(now Time, addr string) bool {
 	return false
 }
 
-// succeeded reports whether another Badge has appeared at a member's address. That member will not start then.
+// succeeded reports whether another CandidateID has appeared at a member's address. That member will not start then.
 func (o *office) succeeded(m raft.Member) bool {
 	for _, r := range o.reports {
-		if r.Addr == m.PeerAddr && raft.NodeID(r.Badge) != m.ID && r.first > o.added[m.ID] {
+		if r.Addr == m.PeerAddr && raft.NodeID(r.ID) != m.ID && r.first > o.added[m.ID] {
 			return true
 		}
 	}
@@ -88,13 +88,13 @@ func (o *office) newcomers() (addrs []string) {
 
 // called records the reply to a Call.
 func (o *office) called(reply Reply) {
-	if r := o.reports[reply.Card.Badge]; r != nil {
+	if r := o.reports[reply.Status.ID]; r != nil {
 		r.reached = true
 		delete(o.unreached, reply.Addr)
 		return
 	}
 	for _, r := range o.reports {
-		if r.Addr == reply.Addr && reply.Card.Badge == 0 {
+		if r.Addr == reply.Addr && reply.Status.ID == 0 {
 			o.unreached[reply.Addr] = reply.Error
 		}
 	}
@@ -117,12 +117,12 @@ func (n *Node) Observe(now Time, m Local) {
 		return
 	}
 	if n.office.term != m.Term {
-		n.office = office{term: m.Term, since: now, reports: map[Badge]*report{}, added: map[raft.NodeID]Time{}, unreached: map[string]string{}}
+		n.office = office{term: m.Term, since: now, reports: map[CandidateID]*report{}, added: map[raft.NodeID]Time{}, unreached: map[string]string{}}
 	}
 	if n.wish == Leave {
 		n.office.leaving = cmp.Or(n.office.leaving, now)
 	}
-	maps.DeleteFunc(n.office.reports, func(_ Badge, r *report) bool { return now-r.last > contactMax })
+	maps.DeleteFunc(n.office.reports, func(_ CandidateID, r *report) bool { return now-r.last > contactMax })
 	maps.DeleteFunc(n.office.unreached, func(addr, _ string) bool { return !n.office.knows(now, addr) })
 	maps.DeleteFunc(n.office.added, func(id raft.NodeID, _ Time) bool { _, member := m.Config.Member(id); return !member })
 	for _, x := range m.Config.Members {
@@ -197,7 +197,7 @@ func (n *Node) sitters(now Time) (all []sitter) {
 			silence := now - max(n.office.added[p.ID], n.answered(now, p))
 			s.silent = silence > max(silenceMin, 2*millis(m.ElectionMax))
 			s.overdue = !s.votes && (silence > patience || n.office.succeeded(x))
-			if r := n.office.reports[Badge(p.ID)]; r != nil {
+			if r := n.office.reports[CandidateID(p.ID)]; r != nil {
 				s.wish, s.overdue = wishOf(r.Wish, r.Ails), s.overdue || mustGo(now, r.leaving)
 				s.unlisted, s.place, s.placed = r.Unlisted, r.Place, true
 			}
@@ -231,7 +231,7 @@ func (n *Node) joiner(id raft.NodeID) bool {
 	if id == n.member.Self {
 		return n.Seeds != nil
 	}
-	r := n.office.reports[Badge(id)]
+	r := n.office.reports[CandidateID(id)]
 	return r != nil && r.Joiner
 }
 
@@ -248,12 +248,12 @@ func millis(d raft.Duration) Time { return Time(d / raft.Millisecond) }
 // spares returns the candidates that could become members. The youngest is first, since a deploy replaces it last. Joiners come last.
 func (n *Node) spares() (spares []raft.Member) {
 	order := func(a, b *report) int {
-		return cmp.Or(cmp.Compare(rank(a.Joiner), rank(b.Joiner)), cmp.Compare(a.Age-a.last, b.Age-b.last), cmp.Compare(a.Badge, b.Badge))
+		return cmp.Or(cmp.Compare(rank(a.Joiner), rank(b.Joiner)), cmp.Compare(a.Age-a.last, b.Age-b.last), cmp.Compare(a.ID, b.ID))
 	}
 	taken := map[string]bool{n.addr: true}
 	for _, r := range slices.SortedFunc(maps.Values(n.office.reports), order) {
-		_, member := n.member.Config.Member(raft.NodeID(r.Badge))
-		used := member || slices.Contains(n.member.Config.Removed, raft.NodeID(r.Badge))
+		_, member := n.member.Config.Member(raft.NodeID(r.ID))
+		used := member || slices.Contains(n.member.Config.Removed, raft.NodeID(r.ID))
 		fit := r.Able && !r.Ails && n.lists(r.Addr) && n.office.unreached[r.Addr] == ""
 		if fit && r.Guest && r.Wish == Stay && !used && !taken[r.Addr] && !n.distrusts(r) {
 			spares, taken[r.Addr] = append(spares, r.member()), true
@@ -271,7 +271,7 @@ func rank(last bool) int {
 
 // wholeWithout reports whether the cluster has all its voters, and each has answered since a spare first reported.
 // A voter that was killed before that spare started can then no longer be among them.
-func (n *Node) wholeWithout(now Time, spare Badge) bool {
+func (n *Node) wholeWithout(now Time, spare CandidateID) bool {
 	m, r := &n.member, n.office.reports[spare]
 	full := len(m.Config.Voters) >= n.size() || len(m.Config.Voters) == 1 && len(n.spares()) < 2 && !n.pairs() || r != nil && n.distrusts(r)
 	return r != nil && (r.reached || r.Settled) && len(m.Config.Members) == len(m.Config.Voters) && full &&

@@ -11,7 +11,7 @@ type RollID uint64
 // A Plan is a new cluster. It may reach its voters at any later time.
 type Plan struct {
 	Roll   RollID
-	Voters []Badge
+	Voters []CandidateID
 }
 
 // A Verdict is what follows from a round.
@@ -32,8 +32,8 @@ type Roll struct {
 	cfg     Config
 	id      RollID
 	pledges bool   // are asked for
-	badges  string // that were all pledged in the last round; empty otherwise
-	since   Time   // when the query of the second round with these Badges was sent; 0 before
+	ids     string // that were all pledged in the last round; empty otherwise
+	since   Time   // when the query of the second round with these ids was sent; 0 before
 	over    bool
 }
 
@@ -54,21 +54,21 @@ func (r *Roll) Round(asked Time, answers []Answer) (Verdict, Plan) {
 	if r.over {
 		return Over, Plan{}
 	}
-	badges := badgesOf(answers)
-	verdict, before := r.survey(answers, len(badges)), *r
+	ids := idsOf(answers)
+	verdict, before := r.survey(answers, len(ids)), *r
 	*r = Roll{cfg: r.cfg, id: r.id, pledges: verdict == Waiting}
 	if verdict != Waiting || slices.ContainsFunc(answers, func(a Answer) bool { return a.Pledged != r.id }) {
 		return verdict, Plan{}
 	}
-	switch r.badges = pack(badges); {
-	case r.badges != before.badges: // they were pledged only after the query, so others may have been voters then
+	switch r.ids = pack(ids); {
+	case r.ids != before.ids: // they were pledged only after the query, so others may have been voters then
 	case before.since == 0:
 		r.since = asked
 	case asked-before.since <= r.cfg.Wait():
 		r.since = before.since
 	default:
 		*r = Roll{cfg: r.cfg, over: true}
-		return Founded, Plan{before.id, badges[:min(r.cfg.Expect, votersMax)]}
+		return Founded, Plan{before.id, ids[:min(r.cfg.Expect, votersMax)]}
 	}
 	return Waiting, Plan{}
 }
@@ -78,7 +78,7 @@ func (r *Roll) survey(answers []Answer, candidates int) Verdict {
 	switch {
 	case slices.ContainsFunc(answers, func(a Answer) bool { return a.Live }):
 		return Live
-	case slices.ContainsFunc(answers, func(a Answer) bool { return a.Badge == 0 }):
+	case slices.ContainsFunc(answers, func(a Answer) bool { return a.ID == 0 }):
 		return Silent
 	case candidates < r.cfg.Expect:
 		return Few
@@ -86,19 +86,19 @@ func (r *Roll) survey(answers []Answer, candidates int) Verdict {
 	return Waiting
 }
 
-// badgesOf returns the Badges in order. A candidate with two addresses counts once.
-func badgesOf(answers []Answer) (badges []Badge) {
+// idsOf returns the ids in order. A candidate with two addresses counts once.
+func idsOf(answers []Answer) (ids []CandidateID) {
 	for _, a := range answers {
-		badges = append(badges, a.Badge)
+		ids = append(ids, a.ID)
 	}
-	slices.Sort(badges)
-	return slices.Compact(badges)
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
-func pack(badges []Badge) string {
+func pack(ids []CandidateID) string {
 	var b []byte
-	for _, badge := range badges {
-		b = binary.AppendUvarint(b, uint64(badge))
+	for _, id := range ids {
+		b = binary.AppendUvarint(b, uint64(id))
 	}
 	return string(b)
 }

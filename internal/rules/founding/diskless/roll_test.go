@@ -9,7 +9,7 @@ var usual = Config{Delay: 4000, TTLMax: 8000, Expect: 3}
 
 func candidates(n int) (all []*Candidate) {
 	for k := range n {
-		all = append(all, new(NewCandidate(usual, Badge(100*(k+1)), 1)))
+		all = append(all, new(NewCandidate(usual, CandidateID(100*(k+1)), 1)))
 	}
 	return all
 }
@@ -53,12 +53,12 @@ func TestRoll_DisturbsNobodyInVain(t *testing.T) {
 	}{Live: {candidates(3), 1, nil}, Silent: {candidates(3), 0, []Answer{{}}}, Few: {append(twice, twice...), 0, nil}} {
 		r := NewRoll(usual, 1)
 		for at := Time(1); at < 100_000; at += 1000 {
-			if verdict, _ := round(&r, at, c.all, c.live, c.more...); verdict != want || c.all[1].Badge() != 200 {
-				t.Fatalf("the verdict is %d, want %d; the badge is %d", verdict, want, c.all[1].Badge())
+			if verdict, _ := round(&r, at, c.all, c.live, c.more...); verdict != want || c.all[1].ID() != 200 {
+				t.Fatalf("the verdict is %d, want %d; the id is %d", verdict, want, c.all[1].ID())
 			}
 		}
 	}
-	if c := candidates(1)[0]; c.Answer(1, true) != (Answer{Badge: 100, Live: true}) {
+	if c := candidates(1)[0]; c.Answer(1, true) != (Answer{ID: 100, Live: true}) {
 		t.Error("a member of a live cluster has pledged itself")
 	}
 }

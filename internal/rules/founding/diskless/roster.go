@@ -16,8 +16,8 @@ type PodSettings struct {
 	First bool           // no steward has run in its pod before
 }
 
-// A PodCard is what such a candidate adds to its Card.
-type PodCard struct {
+// A PodStatus is what such a candidate adds to its Status.
+type PodStatus struct {
 	roster.Answer
 	Epoch         raft.NodeID    // of the latest Roster that it knows
 	Wants, Grants roster.Seconds // the longest lease that was asked for in that epoch, and the longest that is recorded
@@ -35,7 +35,7 @@ type desk struct {
 	claim    *roster.Roster // that names it as the founder, while the outcome of that write is unknown
 	readAt   Time
 	listedAt Time   // when the latest list of pods has arrived
-	failure  string // why the latest chore has failed, or ""
+	failure  string // why the latest action has failed, or ""
 
 	template      string
 	restarted     bool
@@ -58,19 +58,19 @@ type podStamp struct {
 
 func (d *desk) stamp() podStamp { return podStamp{d.known.Epoch, d.wants, d.grants} }
 
-// A Chore is what a candidate has to do with Kubernetes. Each begins with a read of the Roster.
-type Chore uint8
+// A RosterAction is what a candidate has to do with Kubernetes. Each begins with a read of the Roster.
+type RosterAction uint8
 
-// The chores.
+// The actions.
 const (
-	Rest   Chore = iota // nothing
-	Look                // only read
-	Record              // as the leader, have a majority confirm it, and call Entry
-	Survey              // list the pods, ask those of Respondents, and call Surveyed
+	Rest   RosterAction = iota // nothing
+	Look                       // only read
+	Record                     // as the leader, have a majority confirm it, and call Entry
+	Survey                     // list the pods, ask those of Respondents, and call Surveyed
 )
 
-// Chore returns what is due. The caller asks again after the read, which may change it.
-func (n *Node) Chore(now Time) Chore {
+// RosterAction returns what is due. The caller asks again after the read, which may change it.
+func (n *Node) RosterAction(now Time) RosterAction {
 	d := &n.desk
 	switch {
 	case d.readAt == 0 || d.claim != nil:
@@ -85,7 +85,7 @@ func (n *Node) Chore(now Time) Chore {
 	return Rest
 }
 
-// Placed records the candidate's pod and address. The caller does so before the first chore.
+// Placed records the candidate's pod and address. The caller does so before the first action.
 func (n *Node) Placed(now Time, own roster.Pod, addr string) {
 	n.Listed(now, nil, addr)
 	n.RunsOn(own.Machine)
@@ -125,14 +125,14 @@ func (n *Node) Failed(why string, read bool) {
 	}
 }
 
-// Succeeded records that all requests of a chore have succeeded.
+// Succeeded records that all requests of an action have succeeded.
 func (n *Node) Succeeded() { n.desk.failure = "" }
 
 // know takes the Roster as it is in Kubernetes, and the Seat that it gives or takes.
 func (n *Node) know(now Time, r roster.Roster) {
 	d, claim := &n.desk, n.desk.claim
 	d.read, d.claim = r, nil
-	founded := claim != nil && r.Epoch == claim.Epoch && r.Epoch == raft.NodeID(n.candidate.Badge())
+	founded := claim != nil && r.Epoch == claim.Epoch && r.Epoch == raft.NodeID(n.candidate.ID())
 	replaced := !r.Blank() && r.Epoch != d.known.Epoch
 	if !founded && (claim != nil || replaced) {
 		n.unseat() // a claim may still succeed, and then names a voter that is gone
@@ -146,8 +146,8 @@ func (n *Node) know(now Time, r roster.Roster) {
 		d.known = r
 	}
 	if founded {
-		card, wait := n.Card(now), stretch(1000*Time(r.Wait))
-		config := raft.Configuration{Members: []raft.Member{card.member()}, Voters: []raft.NodeID{r.Epoch}}
+		status, wait := n.Status(now), stretch(1000*Time(r.Wait))
+		config := raft.Configuration{Members: []raft.Member{status.member()}, Voters: []raft.NodeID{r.Epoch}}
 		n.seat, n.begun, d.grants = &Seat{ID: r.Epoch, Config: config, Floor: r.Floor, Wait: wait}, now+wait, r.TTL
 	}
 }
@@ -163,15 +163,15 @@ func (d *desk) reads(now Time) bool {
 	return d.readAt != 0 && d.failure == "" && now-max(d.readAt, d.listedAt) <= 2*lookEvery
 }
 
-// podCard returns nil without a roster.
-func (n *Node) podCard(now Time) *PodCard {
+// podStatus returns nil without a roster.
+func (n *Node) podStatus(now Time) *PodStatus {
 	if n.Pod == nil {
 		return nil
 	}
 	d := &n.desk
-	return &PodCard{
+	return &PodStatus{
 		Answer: roster.Answer{
-			Voter:  roster.Voter{ID: raft.NodeID(n.candidate.Badge()), Addr: n.addr, Pod: n.Pod.ID},
+			Voter:  roster.Voter{ID: raft.NodeID(n.candidate.ID()), Addr: n.addr, Pod: n.Pod.ID},
 			Seated: n.seat != nil || d.claim != nil,
 			Live:   n.live(now) && now-d.led < silenceMin && (n.member.Role != raft.Leader || n.member.Confirmed),
 			Fresh:  n.Pod.First && d.known.Blank(),
@@ -182,11 +182,11 @@ func (n *Node) podCard(now Time) *PodCard {
 	}
 }
 
-// hearPod records the PodCard of another candidate. It reports whether the rest of the Card counts.
+// hearPod records the PodStatus of another candidate. It reports whether the rest of the Status counts.
 // The Roster alone says which cluster is this deployment's, so the View of any other is ignored.
-func (n *Node) hearPod(now Time, c *Card) bool {
+func (n *Node) hearPod(now Time, c *Status) bool {
 	d, p := &n.desk, c.Pod
-	if p != nil && p.Defers == raft.NodeID(n.candidate.Badge()) {
+	if p != nil && p.Defers == raft.NodeID(n.candidate.ID()) {
 		d.quiet = min(d.quiet, max(now, d.survey.asked+surveyEveryMin))
 	}
 	if p == nil || d.known.Blank() || p.Epoch != d.known.Epoch {
@@ -234,7 +234,7 @@ func (n *Node) observePod(now Time) {
 // election. In a crowd, each waits for another time, so that they do not all list the pods at once.
 func (n *Node) searches(now Time) {
 	if d := &n.desk; d.follows && n.seat == nil {
-		d.quiet = now + surveyAfter + Time(n.candidate.Badge()%Badge(1+n.crowd))*surveyEach
+		d.quiet = now + surveyAfter + Time(n.candidate.ID()%CandidateID(1+n.crowd))*surveyEach
 	}
 	n.desk.follows = false
 }

@@ -97,13 +97,13 @@ func (n *Node) Surveyed(now Time, date int64, pods []roster.Pod, replies []Reply
 		n.noteSuccessors(now, s, replies)
 		return nil
 	}
-	if n.pledges(now, s, append(slices.Clone(replies), Reply{Card: n.Card(now)})) {
+	if n.pledges(now, s, append(slices.Clone(replies), Reply{Status: n.Status(now)})) {
 		n.unseat()
 		s = n.evidence(now, pods, replies)
 	}
 	o := s.Obstacle()
 	d.survey.vacant, d.survey.finding = isVacant(o, s, replies), explainObstacle(o, s, replies, now-d.led)
-	if o.Cause != roster.None || n.seat != nil || !fitToFound(n.Card(now)) || !s.Exists(s.Self) {
+	if o.Cause != roster.None || n.seat != nil || !fitToFound(n.Status(now)) || !s.Exists(s.Self) {
 		d.survey.elder = 0
 		return nil
 	}
@@ -111,7 +111,7 @@ func (n *Node) Surveyed(now Time, date int64, pods []roster.Pod, replies []Reply
 		return nil
 	}
 	n.unseat()
-	r, _ := s.Found(n.podCard(now).Voter, n.Pod.TTL, n.revision, date)
+	r, _ := s.Found(n.podStatus(now).Voter, n.Pod.TTL, n.revision, date)
 	n.guest, d.claim = false, &r
 	return &r
 }
@@ -123,8 +123,8 @@ func (n *Node) defers(now Time, replies []Reply) bool {
 	before := s.elder
 	s.elder = 0
 	for _, r := range replies {
-		if p := r.Card.Pod; p != nil && fitToFound(r.Card) && r.Card.Age > age {
-			s.elder, age = p.ID, r.Card.Age
+		if p := r.Status.Pod; p != nil && fitToFound(r.Status) && r.Status.Age > age {
+			s.elder, age = p.ID, r.Status.Age
 		}
 	}
 	restarted := n.desk.restarted || slices.Contains(n.Voters(), n.Pod.ID)
@@ -137,7 +137,7 @@ func (n *Node) defers(now Time, replies []Reply) bool {
 	return s.elder != 0
 }
 
-func fitToFound(c Card) bool { return c.Able && !c.Ails && c.Wish == Stay }
+func fitToFound(c Status) bool { return c.Able && !c.Ails && c.Wish == Stay }
 
 // evidence returns a Survey, and remembers the signs of a cluster that no Roster records.
 func (n *Node) evidence(now Time, pods []roster.Pod, replies []Reply) *roster.Survey {
@@ -147,7 +147,7 @@ func (n *Node) evidence(now Time, pods []roster.Pod, replies []Reply) *roster.Su
 	}
 	own, s := &n.desk.survey, &roster.Survey{Roster: n.desk.read, Pods: pods, Self: n.Pod.ID}
 	for _, r := range replies { // an address may have passed to another deployment
-		if p := r.Card.Pod; p != nil && (s.Exists(p.Pod) || p.Epoch != 0 && p.Epoch == n.desk.known.Epoch || slices.Contains(n.Voters(), p.Pod)) {
+		if p := r.Status.Pod; p != nil && (s.Exists(p.Pod) || p.Epoch != 0 && p.Epoch == n.desk.known.Epoch || slices.Contains(n.Voters(), p.Pod)) {
 			a := p.Answer
 			a.Addr = cmp.Or(a.Addr, r.Addr) // it learns its address only from a working API server
 			s.Answers = append(s.Answers, a)
@@ -167,7 +167,7 @@ func (n *Node) evidence(now Time, pods []roster.Pod, replies []Reply) *roster.Su
 	used := s.Roster.Blank() && slices.ContainsFunc(s.Answers, func(a roster.Answer) bool { return a.Live })
 	used = used || s.Roster.Blank() && slices.ContainsFunc(pods, func(p roster.Pod) bool { return p.Reborn && s.Needs(p) })
 	own.foreign, own.silent, own.wary = foreign, silent, own.wary || vanished || used || foreign != nil
-	s.Answers = append(s.Answers, n.podCard(now).Answer)
+	s.Answers = append(s.Answers, n.podStatus(now).Answer)
 	return s
 }
 
@@ -178,23 +178,23 @@ func (n *Node) pledges(now Time, s *roster.Survey, replies []Reply) bool {
 	if n.seat != nil && s.Obstacle().Cause == roster.None {
 		return true // the others' ends have already ended the cluster
 	}
-	if !hasMajority(replies, func(_, c *Card) bool { return !c.Ails }) {
+	if !hasMajority(replies, func(_, c *Status) bool { return !c.Ails }) {
 		own.met = 0
 	} else if own.met = cmp.Or(own.met, now); now-own.met < patience || hasMajority(replies, agrees) {
 		return false // they are about to elect a leader
 	}
 	var willing []raft.NodeID
 	for _, r := range replies {
-		if p := r.Card.Pod; p != nil && p.Willing {
+		if p := r.Status.Pod; p != nil && p.Willing {
 			willing = append(willing, p.ID)
 		}
 	}
 	paused := now-own.asked > 2*answerMax // so the others may have answered in vain
 	return n.willing(now) && !paused && s.Without(willing).Obstacle().Cause == roster.None &&
-		slices.ContainsFunc(replies, func(r Reply) bool { return fitToFound(r.Card) && r.Card.Pod != nil && r.Card.Pod.Reads })
+		slices.ContainsFunc(replies, func(r Reply) bool { return fitToFound(r.Status) && r.Status.Pod != nil && r.Status.Pod.Reads })
 }
 
 // agrees reports whether a healthy member has the same voters as another one, in a cluster that has served.
-func agrees(own, c *Card) bool {
+func agrees(own, c *Status) bool {
 	return own.isMember() && !c.Ails && slices.Equal(c.Voters, own.Voters) && slices.Equal(c.Outgoing, own.Outgoing)
 }

@@ -149,7 +149,7 @@ func (n *Node) noteSuccessors(now Time, s *roster.Survey, replies []Reply) {
 	own.stays = slices.ContainsFunc(s.Pods, func(p roster.Pod) bool { return p.PodID == s.Self && !p.Leaving })
 	own.successors = !own.stays && slices.ContainsFunc(s.Pods, func(p roster.Pod) bool {
 		useless := slices.Contains(s.Foreign, p.Addr) || slices.ContainsFunc(replies, func(r Reply) bool {
-			return r.Addr == p.Addr && (r.Card.Wish != Stay || r.Card.Ails || r.Distrusted)
+			return r.Addr == p.Addr && (r.Status.Wish != Stay || r.Status.Ails || r.Distrusted)
 		})
 		return p.Marked && !p.Ended && !p.Leaving && !useless && (p.Machine != "" || now-own.parting < schedulingMax)
 	})

@@ -35,11 +35,11 @@ func TestRoster_AbandonedClaim(t *testing.T) {
 	} {
 		n := inPod(roster.Roster{})
 		claim := n.Surveyed(2, 5000, []roster.Pod{ownPod}, nil)
-		if !n.Card(2).Pod.Seated {
+		if !n.Status(2).Pod.Seated {
 			t.Errorf("%s: a founder says that it has no seat", name)
 		}
 		abandon(n)
-		gone := n.Card(3).Pod.ID != claim.Epoch
+		gone := n.Status(3).Pod.ID != claim.Epoch
 		if n.Read(4, *claim, 0); n.seat != nil || !gone {
 			t.Errorf("%s: the candidate has the seat %v, and has changed its id: %v", name, n.seat, gone)
 		}
@@ -65,8 +65,8 @@ func TestRoster_EntryNeedsConfirmation(t *testing.T) {
 		t.Error("it writes without a confirmation of its term")
 	}
 	r, before := n.Entry(5, 3).Roster, n.Grants(0)
-	if n.Wrote(6, *r); before != 2 || n.Grants(0) != 7 || n.Chore(6) != Rest {
-		t.Errorf("it has granted %d s and then %d s, and has the chore %d", before, n.Grants(0), n.Chore(6))
+	if n.Wrote(6, *r); before != 2 || n.Grants(0) != 7 || n.RosterAction(6) != Rest {
+		t.Errorf("it has granted %d s and then %d s, and has the action %d", before, n.Grants(0), n.RosterAction(6))
 	}
 }
 
@@ -86,13 +86,13 @@ func TestRoster_OtherEpoch(t *testing.T) {
 // Goal: a candidate enters only the cluster of its Roster, whoever answers at an address.
 func TestRoster_NamesTheCluster(t *testing.T) {
 	leader, r := leaderInPod()
-	card, other := leader.Card(5), r
+	status, other := leader.Status(5), r
 	other.Epoch++
 	for _, read := range []roster.Roster{r, other, {}} {
 		for _, known := range []raft.NodeID{r.Epoch, read.Epoch} { // the other candidate may still have an earlier View
 			n := inPod(read)
-			card.Pod.Epoch = known
-			if n.Hear(5, &card); (n.View().Term != 0) != (read.Epoch == r.Epoch) {
+			status.Pod.Epoch = known
+			if n.Hear(5, &status); (n.View().Term != 0) != (read.Epoch == r.Epoch) {
 				t.Errorf("with the epoch %d, the candidate has the view %+v", read.Epoch, n.View())
 			}
 		}
@@ -103,8 +103,8 @@ func TestRoster_NamesTheCluster(t *testing.T) {
 func TestRoster_RestartWithoutKubernetes(t *testing.T) {
 	pod := roster.Pod{PodID: roster.PodID{Name: "b", UID: "2"}, Addr: "b:7", Machine: "m", Marked: true}
 	n := inPod(roster.Roster{Epoch: 9, TTL: 2, Voters: []roster.Voter{{ID: 9, Addr: pod.Addr, Pod: pod.PodID}}})
-	card := NewNode(Settings{Pod: &PodSettings{ID: pod.PodID}}, 200, 1).Card(2)
-	if n.Surveyed(2, 5000, []roster.Pod{ownPod, pod}, []Reply{{Addr: pod.Addr, Card: card}}) == nil {
+	status := NewNode(Settings{Pod: &PodSettings{ID: pod.PodID}}, 200, 1).Status(2)
+	if n.Surveyed(2, 5000, []roster.Pod{ownPod, pod}, []Reply{{Addr: pod.Addr, Status: status}}) == nil {
 		t.Error(n.desk.survey.finding)
 	}
 }

@@ -41,20 +41,20 @@ const (
 	Muster                // resolve the name, ask every listed address for Pledge, and call Round
 )
 
-// An Errand is whom a candidate asks next. It passes each answer to Replied as it arrives, and then all to Done or Round.
-type Errand struct {
+// A Query is whom a candidate asks next. It passes each answer to Replied as it arrives, and then all to Done or Round.
+type Query struct {
 	Purpose Purpose
 	To      []string // nil for Muster
 }
 
-// A Stamp changes when an Errand is outdated, and when answers that wait must be sent.
+// A Stamp changes when a Query is outdated, and when answers that wait must be sent.
 type Stamp struct {
 	Leader  string
 	leads   bool
 	cluster raft.ClusterID
 	term    raft.Term
 	index   raft.Index
-	badge   Badge
+	id      CandidateID
 	wish    Wish
 	able    bool
 	founds  bool
@@ -62,9 +62,9 @@ type Stamp struct {
 	pod     podStamp
 }
 
-// Outdated reports whether an Errand that began at s is to be given up at a later Stamp.
+// Outdated reports whether a Query that began at s is to be given up at a later Stamp.
 func (s Stamp) Outdated(p Purpose, later Stamp) bool {
-	if p == Muster { // which changes the founder's own Badge
+	if p == Muster { // which changes the founder's own CandidateID
 		return later.Leader != ""
 	}
 	if p == Call { // a candidate that it cannot reach makes the leader change the members, before the Call has failed
@@ -75,11 +75,11 @@ func (s Stamp) Outdated(p Purpose, later Stamp) bool {
 
 // Stamp returns the present Stamp.
 func (n *Node) Stamp(now Time) Stamp {
-	return Stamp{n.leader, n.leads(now), n.view.Cluster, n.view.Term, n.view.Index, n.candidate.Badge(), n.wish, n.able(now), n.founds(), n.unlisted(), n.desk.stamp()}
+	return Stamp{n.leader, n.leads(now), n.view.Cluster, n.view.Term, n.view.Index, n.candidate.ID(), n.wish, n.able(now), n.founds(), n.unlisted(), n.desk.stamp()}
 }
 
-// Errand returns whom to ask next.
-func (n *Node) Errand(now Time) Errand {
+// Query returns whom to ask next.
+func (n *Node) Query(now Time) Query {
 	switch {
 	case n.leads(now):
 		listing := n.listing
@@ -91,9 +91,9 @@ func (n *Node) Errand(now Time) Errand {
 		if hint := n.search.hint; hint != n.addr && slices.Contains(silent, hint) && !slices.Contains(to, hint) {
 			to = append(to, hint)
 		}
-		return Errand{Purpose: Call, To: to}
+		return Query{Purpose: Call, To: to}
 	case n.leader != "" && n.leader != n.addr:
-		return Errand{Purpose: Follow, To: []string{n.leader}}
+		return Query{Purpose: Follow, To: []string{n.leader}}
 	}
 	n.leader = ""
 	n.searches(now)
@@ -108,14 +108,14 @@ func (n *Node) Errand(now Time) Errand {
 	}
 	if n.heard == 0 || now-n.heard > contactMax { // until then, the voters are probably electing a leader
 		if n.founds() {
-			return Errand{Purpose: Muster}
+			return Query{Purpose: Muster}
 		}
 		if to = slices.Concat(to, n.desk.recorded(), n.Seeds, n.view.List, n.listing[:min(1, len(n.listing))]); n.search.lonely {
 			to = slices.Concat(to, n.strangers(n.listing), common([]string{n.search.hint}, n.listing))
 		}
 	}
 	slices.Sort(to)
-	return Errand{Purpose: Search, To: slices.DeleteFunc(slices.Compact(to), func(addr string) bool { return addr == n.addr })}
+	return Query{Purpose: Search, To: slices.DeleteFunc(slices.Compact(to), func(addr string) bool { return addr == n.addr })}
 }
 
 // founds reports whether this candidate calls the Rolls. Only the first one that is listed does, since rivals delay each other.
@@ -134,23 +134,23 @@ func (n *Node) strangers(addrs []string) (few []string) {
 	return few
 }
 
-// Done records the replies to an Errand other than Muster, unless it was outdated.
-func (n *Node) Done(e Errand, replies []Reply) {
+// Done records the replies to a Query other than Muster, unless it was outdated.
+func (n *Node) Done(e Query, replies []Reply) {
 	switch e.Purpose {
 	case Follow:
-		n.unreached = replies[0].Card.Unreached
-		n.settled = n.settled && (n.unreached == "" || n.seat != nil)            // the next leader must try too
-		if r := replies[0]; n.leader == r.Addr && !r.Card.Leads && !n.followed { // otherwise it is asked again, after a pause
+		n.unreached = replies[0].Status.Unreached
+		n.settled = n.settled && (n.unreached == "" || n.seat != nil)              // the next leader must try too
+		if r := replies[0]; n.leader == r.Addr && !r.Status.Leads && !n.followed { // otherwise it is asked again, after a pause
 			n.leader, n.search.trouble = "", silence(replies)
-			if r.Card.Badge != 0 && r.Card.Voters == nil {
+			if r.Status.ID != 0 && r.Status.Voters == nil {
 				n.search.left = r.Addr
 			}
 		}
 	case Search:
 		n.sight(replies)
-		founder := slices.IndexFunc(replies, func(r Reply) bool { return r.Card.Finding != "" })
+		founder := slices.IndexFunc(replies, func(r Reply) bool { return r.Status.Finding != "" })
 		if n.search.lonely, n.search.finding, n.search.trouble = founder < 0, "", n.withoutFounder(replies); founder >= 0 {
-			n.search.trouble = replies[founder].Card.Finding
+			n.search.trouble = replies[founder].Status.Finding
 		}
 	case Call:
 		for _, r := range replies {
@@ -179,10 +179,10 @@ func (n *Node) Round(asked, now Time, replies []Reply) {
 	var answers []Answer
 	s.surveyed, s.seats = nil, false
 	for _, r := range replies {
-		answers = append(answers, r.Card.Answer)
-		s.surveyed, s.seats = append(s.surveyed, r.Addr), s.seats || r.Card.Voters != nil
+		answers = append(answers, r.Status.Answer)
+		s.surveyed, s.seats = append(s.surveyed, r.Addr), s.seats || r.Status.Voters != nil
 	}
-	outgrown := slices.ContainsFunc(replies, func(r Reply) bool { return r.Card.Outgrown })
+	outgrown := slices.ContainsFunc(replies, func(r Reply) bool { return r.Status.Outgrown })
 	if n.mayServe(now, replies) || outgrown {
 		answers = append(answers, Answer{Live: true})
 	}
@@ -201,29 +201,29 @@ func (n *Node) Round(asked, now Time, replies []Reply) {
 // If that majority agrees on the voters of a cluster that has served, it elects one as soon as its members reach each other.
 // Otherwise it may never do so, since a founder, the opener or the voters of a later configuration are lost. Then patience ends the wait.
 func (n *Node) mayServe(now Time, replies []Reply) bool {
-	agreed := hasMajority(replies, func(own, c *Card) bool {
-		_, served := n.view.Config.Member(raft.NodeID(own.Badge))
-		_, shown := own.View.Config.Member(raft.NodeID(own.Badge))
+	agreed := hasMajority(replies, func(own, c *Status) bool {
+		_, served := n.view.Config.Member(raft.NodeID(own.ID))
+		_, shown := own.View.Config.Member(raft.NodeID(own.ID))
 		served = served || shown && own.View.after(&n.view) // the founder may not have adopted that View yet
 		return served && slices.Equal(c.Voters, own.Voters) && slices.Equal(c.Outgoing, own.Outgoing)
 	})
-	stuck := !agreed && hasMajority(replies, func(_, c *Card) bool { return c.Able }) &&
-		!slices.ContainsFunc(replies, func(r Reply) bool { return r.Card.Badge == 0 || r.Card.Live })
+	stuck := !agreed && hasMajority(replies, func(_, c *Status) bool { return c.Able }) &&
+		!slices.ContainsFunc(replies, func(r Reply) bool { return r.Status.ID == 0 || r.Status.Live })
 	if !stuck {
 		n.search.met = 0
-		return hasMajority(replies, func(_, _ *Card) bool { return true })
+		return hasMajority(replies, func(_, _ *Status) bool { return true })
 	}
 	n.search.met = cmp.Or(n.search.met, now)
 	return now-n.search.met < patience
 }
 
 // hasMajority reports whether some candidate's own configuration has a majority of members that have answered, and that count.
-func hasMajority(replies []Reply, counts func(own, c *Card) bool) bool {
+func hasMajority(replies []Reply, counts func(own, c *Status) bool) bool {
 	return slices.ContainsFunc(replies, func(r Reply) bool {
-		config := raft.Configuration{Voters: r.Card.Voters, Outgoing: r.Card.Outgoing}
+		config := raft.Configuration{Voters: r.Status.Voters, Outgoing: r.Status.Outgoing}
 		return config.Voters != nil && config.Majority(func(id raft.NodeID) bool {
 			return slices.ContainsFunc(replies, func(o Reply) bool {
-				return raft.NodeID(o.Card.Badge) == id && o.Card.Voters != nil && counts(&r.Card, &o.Card)
+				return raft.NodeID(o.Status.ID) == id && o.Status.Voters != nil && counts(&r.Status, &o.Status)
 			})
 		})
 	})
@@ -232,27 +232,27 @@ func hasMajority(replies []Reply, counts func(own, c *Card) bool) bool {
 // foundingOf chooses the voters of a Plan. Any of the pledged candidates will do, so it takes those that can run a member,
 // and others at each Roll: a founding needs all its voters, and one of them may be broken for good.
 func (n *Node) foundingOf(p Plan, replies []Reply) *Founding {
-	var cards []Card
+	var statuses []Status
 	for _, r := range replies {
-		if !slices.ContainsFunc(cards, func(c Card) bool { return c.Badge == r.Card.Badge }) {
-			r.Card.Addr = cmp.Or(r.Card.Addr, r.Addr)
-			cards = append(cards, r.Card)
+		if !slices.ContainsFunc(statuses, func(c Status) bool { return c.ID == r.Status.ID }) {
+			r.Status.Addr = cmp.Or(r.Status.Addr, r.Addr)
+			statuses = append(statuses, r.Status)
 		}
 	}
-	byBadge := func(a, b Card) int { return cmp.Compare(a.Badge, b.Badge) }
-	slices.SortFunc(cards, byBadge)
-	turn := int(uint64(p.Roll) % uint64(len(cards)))
-	cards = slices.Concat(cards[turn:], cards[:turn])
-	unfit := func(c Card) int { return rank(!c.Able || c.Ails || c.Wish != Stay) }
-	slices.SortStableFunc(cards, func(a, b Card) int { return cmp.Compare(unfit(a), unfit(b)) })
+	byID := func(a, b Status) int { return cmp.Compare(a.ID, b.ID) }
+	slices.SortFunc(statuses, byID)
+	turn := int(uint64(p.Roll) % uint64(len(statuses)))
+	statuses = slices.Concat(statuses[turn:], statuses[:turn])
+	unfit := func(c Status) int { return rank(!c.Able || c.Ails || c.Wish != Stay) }
+	slices.SortStableFunc(statuses, func(a, b Status) int { return cmp.Compare(unfit(a), unfit(b)) })
 	if last := n.search.founding; last == nil || n.view.Revision >= last.Floor { // after a failure, the best Place may be the broken one's
-		cards = apart(cards, nil, func(c Card) (int, Place) { return unfit(c), c.Place })
+		statuses = apart(statuses, nil, func(c Status) (int, Place) { return unfit(c), c.Place })
 	}
 
 	f := &Founding{Plan: Plan{Roll: p.Roll}, Floor: n.revision + revisionMargin}
-	for _, c := range slices.SortedFunc(slices.Values(cards[:len(p.Voters)]), byBadge) {
-		f.Voters = append(f.Voters, c.Badge)
-		f.Config.Members, f.Config.Voters = append(f.Config.Members, c.member()), append(f.Config.Voters, raft.NodeID(c.Badge))
+	for _, c := range slices.SortedFunc(slices.Values(statuses[:len(p.Voters)]), byID) {
+		f.Voters = append(f.Voters, c.ID)
+		f.Config.Members, f.Config.Voters = append(f.Config.Members, c.member()), append(f.Config.Voters, raft.NodeID(c.ID))
 	}
 	return f
 }

@@ -9,15 +9,15 @@ import (
 // abc grant the requested pledge.
 func nextFounding(t *testing.T, n *Node, from Time) (*Founding, Time) {
 	t.Helper()
-	before := n.Card(from).Founding
+	before := n.Status(from).Founding
 	for now := from; now < from+60_000; now += 1000 {
 		var replies []Reply
 		for k, addr := range abc {
-			answer := Answer{Badge: Badge(k + 1), Pledged: n.Pledge(abc)}
-			replies = append(replies, Reply{Addr: addr, Card: Card{Answer: answer, Able: true}})
+			answer := Answer{ID: CandidateID(k + 1), Pledged: n.Pledge(abc)}
+			replies = append(replies, Reply{Addr: addr, Status: Status{Answer: answer, Able: true}})
 		}
 		n.Round(now, now, replies)
-		if f := n.Card(now).Founding; f != nil && f != before {
+		if f := n.Status(now).Founding; f != nil && f != before {
 			return f, now
 		}
 	}
@@ -38,18 +38,18 @@ func TestFounder_TriesAgain(t *testing.T) {
 func TestFounder_BeginsAboveAllKnownRevisions(t *testing.T) {
 	const highest = 5 * revisionMargin
 	n := nodeAt("a", 100)
-	n.Hear(1, &Card{Addr: "b", Revision: highest})
-	n.Hear(1, &Card{Addr: "c", Revision: 1000})
+	n.Hear(1, &Status{Addr: "b", Revision: highest})
+	n.Hear(1, &Status{Addr: "c", Revision: 1000})
 	if f, _ := nextFounding(t, n, 1000); f.Floor != highest+revisionMargin {
 		t.Errorf("the floor is %d, want %d", f.Floor, highest+revisionMargin)
 	}
 }
 
 // Goal: a joiner that leads calls the listed candidates, since they do not know its address.
-func TestErrand_AJoinerCallsTheList(t *testing.T) {
+func TestQuery_AJoinerCallsTheList(t *testing.T) {
 	n := leading(nil, 1, 1, 1)
 	n.Seeds, n.listing, n.view.List = []string{"a"}, nil, []string{"a", "b"}
-	e := n.Errand(1)
+	e := n.Query(1)
 	if e.Purpose != Call {
 		t.Fatalf("the leader's purpose is %d", e.Purpose)
 	}

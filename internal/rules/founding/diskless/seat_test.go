@@ -9,15 +9,15 @@ import (
 // Goal: a candidate that has pledged itself to a Roll ends that pledge when it finds a leader, and can be added.
 func TestSeat_IsOpenToAPledgedCandidate(t *testing.T) {
 	n := nodeAt("b", 100)
-	n.Asked(2, &Card{}, 7)
-	if n.Card(2).Pledged != 7 {
+	n.Asked(2, &Status{}, 7)
+	if n.Status(2).Pledged != 7 {
 		t.Fatal("it has not pledged itself")
 	}
 	n.Hear(3, leaderOf(5, configOf("a", "d", "c")))
-	if n.Card(3).Pledged != 0 {
+	if n.Status(3).Pledged != 0 {
 		t.Error("it is still pledged")
 	}
-	if !n.Card(3).Guest {
+	if !n.Status(3).Guest {
 		t.Error("it is no guest")
 	}
 }
@@ -59,7 +59,7 @@ func TestOffice_PrefersListedVoters(t *testing.T) {
 	} {
 		leader, spare := leading(nil, 500, 400, 400), nodeAt("d", 100)
 		spare.Ended(1, false)
-		ofVoter, ofSpare := voterAt("a", 11).Card(500), spare.Card(500)
+		ofVoter, ofSpare := voterAt("a", 11).Status(500), spare.Status(500)
 		ofVoter.Joiner, ofSpare.Joiner = c.voterJoins, c.spareJoins
 		leader.Asked(500, &ofVoter, 0)
 		leader.Asked(500, &ofSpare, 0)

@@ -9,29 +9,29 @@ import (
 // A Sighting is the latest that is known of the candidate at an address. Unlike a report, it outlasts that candidate
 // while the address is listed, and a leader passes it on to the members. So the last voter knows who has left.
 type Sighting struct {
-	Badge  Badge
+	ID     CandidateID `json:"Badge"`
 	Wish   Wish
 	Client bool     `json:",omitempty"` // a fixed list lacks it, so it never votes
 	Also   []string `json:",omitempty"` // its other listed addresses
-	At     Time     // in a Card, it counts from when that was made
+	At     Time     // in a Status, it counts from when that was made
 }
 
-// meet records the sender of a Card, and those that the sender has seen. A newcomer counts although its
+// meet records the sender of a Status, and those that the sender has seen. A newcomer counts although its
 // listing differs, as it may for the delay. A mistake costs only a wait.
-func (n *Node) meet(now Time, c *Card) {
-	s := Sighting{Badge: c.Badge, Wish: c.Wish, Client: c.Addr == "" && n.Delay == 0, Also: c.Also, At: now}
+func (n *Node) meet(now Time, c *Status) {
+	s := Sighting{ID: c.ID, Wish: c.Wish, Client: c.Addr == "" && n.Delay == 0, Also: c.Also, At: now}
 	if n.shares(&c.View) {
 		for addr, other := range c.Sightings {
 			other.At += now
 			n.record(addr, other)
 		}
 	} else if c.Live || c.Age > stretch(n.Delay) && n.foreign(now, c) {
-		s.Wish, s.Badge = Leave, 0 // it has no use for this cluster
+		s.Wish, s.ID = Leave, 0 // it has no use for this cluster
 	}
 	if c.Addr != "" {
 		delete(n.sightings, unaddressed+c.Name)
 	}
-	if c.Badge != n.candidate.Badge() && n.record(cmp.Or(c.Addr, unaddressed+c.Name), s) {
+	if c.ID != n.candidate.ID() && n.record(cmp.Or(c.Addr, unaddressed+c.Name), s) {
 		n.forget(now)
 	}
 }
@@ -45,7 +45,7 @@ func (n *Node) record(addr string, s Sighting) bool {
 	switch {
 	case addr == n.addr:
 		return false
-	case known && old.Badge == s.Badge: // Cards may overtake each other
+	case known && old.ID == s.ID: // Statuses may overtake each other
 		s.Wish, s.At = max(s.Wish, old.Wish), max(s.At, old.At)
 	case known && old.At > s.At:
 		return false
@@ -61,7 +61,7 @@ func (n *Node) forget(now Time) {
 	})
 }
 
-// told returns the Sightings for a Card.
+// told returns the Sightings for a Status.
 func (n *Node) told(now Time) map[string]Sighting {
 	all := make(map[string]Sighting, len(n.sightings))
 	for addr, s := range n.sightings {

@@ -20,7 +20,7 @@ func places(members []sitter, except raft.NodeID) (all []Place) {
 // successors returns the spares that are to fill free seats, in order.
 func (n *Node) successors(members []sitter, spares []raft.Member) []raft.Member {
 	return apart(spares, places(members, 0), func(m raft.Member) (int, Place) {
-		r := n.office.reports[Badge(m.ID)]
+		r := n.office.reports[CandidateID(m.ID)]
 		return rank(r.Joiner), r.Place
 	})
 }
@@ -46,7 +46,7 @@ func (n *Node) spread(now Time, members []sitter, spares []raft.Member) (next []
 	case from == 0:
 		return nil, false
 	case !n.gathered(now): // a better spare may report
-	case !n.answeredSince(now, n.office.reports[Badge(to.ID)].first): // a new voter is ready, and must not hide a killed one
+	case !n.answeredSince(now, n.office.reports[CandidateID(to.ID)].first): // a new voter is ready, and must not hide a killed one
 	case learner < 0:
 		next = []raft.Change{{Kind: raft.ChangeAddLearner, Member: to}}
 	case members[learner].caughtUp && !members[learner].silent:
@@ -61,7 +61,7 @@ func (n *Node) bestMove(voters []sitter, candidates []raft.Member) (from raft.No
 	for _, v := range voters {
 		others := places(voters, v.id)
 		for _, m := range candidates {
-			r := n.office.reports[Badge(m.ID)]
+			r := n.office.reports[CandidateID(m.ID)]
 			if r.Shy || r.Joiner && !n.joiner(v.id) {
 				continue // it might lose the vote again
 			}
@@ -87,15 +87,15 @@ func crowdedFirst(members []sitter) []sitter {
 	})
 }
 
-// shyness keeps a vote from moving back to a candidate that has lost one. A slow disk or a poor link shows only while it votes.
+// voteBackoff keeps a vote from moving back to a candidate that has lost one. A slow disk or a poor link shows only while it votes.
 // The candidate keeps this state, so that it outlasts the leaders.
-type shyness struct {
+type voteBackoff struct {
 	lost        bool // it has lost a Seat, and has not heard a leader since
 	span, until Time
 }
 
 // begin starts the pause after a lost Seat, if there is one.
-func (s *shyness) begin(now Time) {
+func (s *voteBackoff) begin(now Time) {
 	if !s.lost {
 		return
 	}
@@ -106,7 +106,7 @@ func (s *shyness) begin(now Time) {
 	s.lost, s.until = false, now+s.span
 }
 
-func (s *shyness) lasts(now Time) bool { return s.lost || now < s.until }
+func (s *voteBackoff) lasts(now Time) bool { return s.lost || now < s.until }
 
 // Huddled returns the voters that share a machine, if a majority has long done so although candidates run on
 // other machines too. Only a leader knows that. The caller asks again and again.
@@ -133,7 +133,7 @@ func (n *Node) majorityOnOneMachine() []raft.NodeID {
 	}
 	on := map[string][]raft.NodeID{n.machine: {n.member.Self}}
 	for _, id := range n.member.Config.Voters {
-		if r := n.office.reports[Badge(id)]; r != nil && id != n.member.Self {
+		if r := n.office.reports[CandidateID(id)]; r != nil && id != n.member.Self {
 			on[r.Place.Machine] = append(on[r.Place.Machine], id)
 		}
 	}

@@ -28,7 +28,7 @@ func placeIn(word string) Place {
 func placed(members string, learners int, words string) *Node {
 	n := president(members, learners, "abcdefg")
 	for k, word := range strings.Fields(words) {
-		c := cardAt(string(rune('a'+k)), map[bool]Wish{true: Leave}[strings.Contains(word, "x")])
+		c := statusAt(string(rune('a'+k)), map[bool]Wish{true: Leave}[strings.Contains(word, "x")])
 		c.Able, c.Place, c.Shy, c.Joiner = true, placeIn(word), strings.Contains(word, "s"), strings.Contains(word, "j")
 		if k == 0 {
 			n.Zone = c.Place.Zone
@@ -40,7 +40,7 @@ func placed(members string, learners int, words string) *Node {
 	return n
 }
 
-// Goal: votes go where they overlap least, and move only for a known gain. Method: a table; each leader is new, and knows only the Cards.
+// Goal: votes go where they overlap least, and move only for a known gain. Method: a table; each leader is new, and knows only the Statuses.
 func TestSpread(t *testing.T) {
 	for _, c := range []struct {
 		name, members string
@@ -99,13 +99,13 @@ func TestGain_LowersTheSum(t *testing.T) {
 }
 
 // Goal: a candidate that keeps losing its Seat is Shy for longer each time.
-func TestShyness_Grows(t *testing.T) {
+func TestVoteBackoff_Grows(t *testing.T) {
 	n, now := voterAt("a", 11), present
 	for _, span := range []Time{shyMin, 4 * shyMin, 16 * shyMin} {
 		n.Ended(now, false)
 		n.Hear(now, leaderOf(5, configOf(abc...)))
-		if now += span; !n.Card(now-1).Shy || n.Card(now).Shy {
-			t.Errorf("it is not Shy for %d ms: %+v", span, n.shyness)
+		if now += span; !n.Status(now-1).Shy || n.Status(now).Shy {
+			t.Errorf("it is not Shy for %d ms: %+v", span, n.voteBackoff)
 		}
 	}
 }
@@ -114,10 +114,10 @@ func TestShyness_Grows(t *testing.T) {
 func TestSpread_Founders(t *testing.T) {
 	var replies []Reply
 	for k, machine := range letters("11123") {
-		replies = append(replies, Reply{Card: Card{Answer: Answer{Badge: Badge(k + 1)}, Able: true, Place: placeIn(machine)}})
+		replies = append(replies, Reply{Status: Status{Answer: Answer{ID: CandidateID(k + 1)}, Able: true, Place: placeIn(machine)}})
 	}
 	n := nodeAt("a", 100)
-	for _, want := range [][]Badge{{1, 4, 5}, {1, 2, 3}} {
+	for _, want := range [][]CandidateID{{1, 4, 5}, {1, 2, 3}} {
 		if n.search.founding = n.foundingOf(Plan{Roll: 5, Voters: want}, replies); !slices.Equal(n.search.founding.Voters, want) {
 			t.Errorf("the voters are %v, want %v", n.search.founding.Voters, want)
 		}

@@ -87,7 +87,7 @@ func (n *Node) noteVerdict(now Time, waited bool, v Verdict, replies []Reply) {
 }
 
 // noteUnlisted records whether the latest answer of DNS should have had a candidate of the same cluster.
-func (n *Node) noteUnlisted(now Time, c *Card) {
+func (n *Node) noteUnlisted(now Time, c *Status) {
 	due := c.Age-(now-n.answers.latest) >= stretch(n.Delay)
 	if due && c.Addr != "" && c.Wish == Stay && n.shown(now) != nil && n.shares(&c.View) && !n.lists(c.Addr) {
 		n.answers.omitted = omission{c.Addr, now}
@@ -120,9 +120,9 @@ func (n *Node) needsAll(replies []Reply) string {
 func (n *Node) withoutFounder(replies []Reply) string {
 	at := slices.IndexFunc(replies, func(r Reply) bool { return len(n.listing) > 0 && r.Addr == n.listing[0] })
 	switch {
-	case at < 0 || replies[at].Card.Live:
+	case at < 0 || replies[at].Status.Live:
 		return silence(replies)
-	case replies[at].Card.Badge == 0:
+	case replies[at].Status.ID == 0:
 		return "this candidate finds no leader, and a new cluster " + n.needsAll(replies)
 	case silence(replies) != "":
 		return silence(replies)
@@ -130,7 +130,7 @@ func (n *Node) withoutFounder(replies []Reply) string {
 	return "this candidate finds no leader, and " + n.listing[0] + " founds no cluster, although it is listed first; its log says why"
 }
 
-// finding returns the Finding of this candidate's Card. Rounds end with the answers of DNS, and the last one must not stand for them.
+// finding returns the Finding of this candidate's Status. Rounds end with the answers of DNS, and the last one must not stand for them.
 func (n *Node) finding(now Time) string {
 	if n.search.finding != "" && n.Delay != 0 && n.shown(now) == nil {
 		return "the founder " + n.addr + " gets no answer from DNS. Mend its resolver, or replace its container"

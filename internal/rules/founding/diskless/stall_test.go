@@ -46,10 +46,10 @@ func TestNode_ExplainsAStalledFounding(t *testing.T) {
 		for now := Time(1000); now <= c.end; now += 1000 {
 			ask := func(n *Node, to []string, pledge RollID) (replies []Reply) {
 				for _, addr := range to {
-					r, card := Reply{Addr: addr, Error: "timeout"}, n.Card(now)
+					r, status := Reply{Addr: addr, Error: "timeout"}, n.Status(now)
 					if addr != s.silent {
-						s.nodes[addr].Asked(now, &card, pledge)
-						r = n.Replied(now, addr, new(s.nodes[addr].Answer(now, &card)))
+						s.nodes[addr].Asked(now, &status, pledge)
+						r = n.Replied(now, addr, new(s.nodes[addr].Answer(now, &status)))
 					}
 					replies = append(replies, r)
 				}
@@ -63,7 +63,7 @@ func TestNode_ExplainsAStalledFounding(t *testing.T) {
 			}
 			for _, addr := range s.listing {
 				n := s.nodes[addr]
-				switch e := n.Errand(now); {
+				switch e := n.Query(now); {
 				case addr == s.blind, addr == s.silent:
 				case e.Purpose == Muster:
 					n.Round(now, now, ask(n, s.listing, n.Pledge(s.listing)))
@@ -84,23 +84,23 @@ func TestNode_ExplainsAStalledFounding(t *testing.T) {
 func TestNode_Omission(t *testing.T) {
 	view := leaderOf(5, configOf(abc...)).View
 	for name, c := range map[string]struct {
-		at   Time
-		own  string
-		card Card
-		want string
+		at     Time
+		own    string
+		status Status
+		want   string
 	}{
-		"itself":          {9000, "", Card{}, "omits this candidate"},
-		"itself, young":   {4000, "", Card{}, ""},
-		"another":         {9000, "a", Card{Addr: "d", Age: 6000, View: view}, "omits d"},
-		"a listed one":    {9000, "a", Card{Addr: "b", Age: 6000, View: view}, ""},
-		"a young one":     {9000, "a", Card{Addr: "d", Age: 5500, View: view}, ""},
-		"one that leaves": {9000, "a", Card{Addr: "d", Age: 6000, View: view, Wish: Leave}, ""},
-		"a stranger":      {9000, "a", Card{Addr: "d", Age: 6000}, ""},
+		"itself":          {9000, "", Status{}, "omits this candidate"},
+		"itself, young":   {4000, "", Status{}, ""},
+		"another":         {9000, "a", Status{Addr: "d", Age: 6000, View: view}, "omits d"},
+		"a listed one":    {9000, "a", Status{Addr: "b", Age: 6000, View: view}, ""},
+		"a young one":     {9000, "a", Status{Addr: "d", Age: 5500, View: view}, ""},
+		"one that leaves": {9000, "a", Status{Addr: "d", Age: 6000, View: view, Wish: Leave}, ""},
+		"a stranger":      {9000, "a", Status{Addr: "d", Age: 6000}, ""},
 	} {
 		n := NewNode(Settings{Config: usual}, 100, 1)
 		n.view = view
 		n.Listed(c.at, abc, c.own)
-		n.Hear(c.at+1000, &c.card)
+		n.Hear(c.at+1000, &c.status)
 		if got := n.Omission(c.at + 1000); !strings.Contains(got, c.want) || (got == "") != (c.want == "") || n.Omission(c.at+9000) != "" {
 			t.Errorf("%s: it says %q, and later %q", name, got, n.Omission(c.at+9000))
 		}

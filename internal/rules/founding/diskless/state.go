@@ -68,9 +68,9 @@ func (n *Node) describe(v Verdict, outgrown bool, now Time, replies []Reply) str
 	case v == Few:
 		var answers []Answer
 		for _, r := range replies {
-			answers = append(answers, r.Card.Answer)
+			answers = append(answers, r.Status.Answer)
 		}
-		have := strconv.Itoa(len(badgesOf(answers)))
+		have := strconv.Itoa(len(idsOf(answers)))
 		return "no cluster has a majority, and a new one needs " + strconv.Itoa(n.Expect) + " candidates (--expect); the listing has " + have +
 			". Start more candidates, or restart all with --expect " + have + ". If the listing lacks candidates that run, the latter can found a second cluster"
 	case v == Waiting && n.stalled(now) != "":
@@ -87,7 +87,7 @@ func (n *Node) describe(v Verdict, outgrown bool, now Time, replies []Reply) str
 func silence(replies []Reply) string {
 	var parts []string
 	for _, r := range replies {
-		if r.Card.Badge == 0 {
+		if r.Status.ID == 0 {
 			parts = append(parts, r.Addr+": "+r.Error)
 		}
 	}

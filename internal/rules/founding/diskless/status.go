@@ -16,15 +16,15 @@ const (
 	Leave       // it gives up its vote in any case
 )
 
-// A Card is what a candidate says of itself. Candidates talk only by exchanging Cards.
-type Card struct {
+// A Status is what a candidate says of itself. Candidates talk only by exchanging Statuses.
+type Status struct {
 	Answer
 	Name    string
 	Addr    string // of its peer port; empty while it has none that is listed
 	Age     Time
 	Joiner  bool // it knows no listing, only some candidates
 	Able    bool // it may run a member now
-	Guest   bool // its Badge may become a member's id
+	Guest   bool // its CandidateID may become a member's id
 	Ails    bool // it lacks room, is stuck or is Unlisted, and so votes only if no other candidate can
 	Settled bool // it has been ready
 	Wish    Wish
@@ -54,7 +54,7 @@ type Card struct {
 	Vacant   bool      // from a founder: no listed address can have a living cluster
 	Founding *Founding // from a founder: the result of its Roll
 
-	Pod *PodCard `json:",omitempty"` // nil without a roster
+	Pod *PodStatus `json:",omitempty"` // nil without a roster
 }
 
 // A View is a committed configuration of a cluster that gives out tokens. Only leaders make Views, and all pass them on.
@@ -97,22 +97,22 @@ type Founding struct {
 
 // A Reply is the result of asking one address.
 type Reply struct {
-	Addr  string
-	Card  Card   // its Badge is 0 if there was no answer
-	Error string // why there was none
+	Addr   string
+	Status Status // its CandidateID is 0 if there was no answer
+	Error  string // why there was none
 
 	Refused    bool // nothing listens at Addr
 	Foreign    bool // a candidate with other settings has refused to answer
 	Distrusted bool // whatever listens at Addr has another secret or authority
 }
 
-// isMember reports whether the candidate of a Card is a member of the cluster that it uses.
-func (c *Card) isMember() bool {
-	_, member := c.View.Config.Member(raft.NodeID(c.Badge))
+// isMember reports whether the candidate of a Status is a member of the cluster that it uses.
+func (c *Status) isMember() bool {
+	_, member := c.View.Config.Member(raft.NodeID(c.ID))
 	return member
 }
 
-// member returns the candidate of a Card as a member of a cluster.
-func (c *Card) member() raft.Member {
-	return raft.Member{ID: raft.NodeID(c.Badge), Name: c.Name, PeerAddr: c.Addr, ClientAddr: c.Addr}
+// member returns the candidate of a Status as a member of a cluster.
+func (c *Status) member() raft.Member {
+	return raft.Member{ID: raft.NodeID(c.ID), Name: c.Name, PeerAddr: c.Addr, ClientAddr: c.Addr}
 }

@@ -8,13 +8,13 @@ import (
 // Goal: a voter gives its vote to a spare once several answers have lacked it, and stays if DNS lists it again. Method: one answer a second.
 func TestUnlisted_NeedsRepeatedAnswers(t *testing.T) {
 	for answers, want := range map[string]string{"bcd": "", "bcd bcd": "add d", "bcd bcd abcd": "", "bcd abcd bcd": ""} {
-		n, now, spare := president("abc", 0, "abcd"), present, cardAt("d", Stay)
+		n, now, spare := president("abc", 0, "abcd"), present, statusAt("d", Stay)
 		for listing := range strings.FieldsSeq(answers) {
 			now += 1000
 			presides(sees(n, listing, now, now), now, "abc", 0)
 		}
 		spare.Able = true
-		if n.Hear(now, spare); spell(n.Upkeep(now)) != want || n.Card(now).Unlisted != (want != "") {
+		if n.Hear(now, spare); spell(n.Upkeep(now)) != want || n.Status(now).Unlisted != (want != "") {
 			t.Errorf("after %q it does %q, want %q", answers, spell(n.Upkeep(now)), want)
 		}
 	}
@@ -26,7 +26,7 @@ func TestUnlisted_LeaveIfTheyAreAMajority(t *testing.T) {
 		now := present + 1000
 		n := presides(sees(president("abc", 0, "abc"), listing, present, now), now, "abc", 0)
 		for _, addr := range letters("bc") {
-			c := cardAt(addr, Stay)
+			c := statusAt(addr, Stay)
 			c.Unlisted = !strings.Contains(listing, addr)
 			c.Ails = c.Unlisted
 			n.Hear(now, c)

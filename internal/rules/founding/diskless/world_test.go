@@ -19,11 +19,11 @@ const (
 // A scope bounds what happens.
 type scope struct {
 	addresses, rolls, expect int
-	running                  bool  // a cluster runs at the start
-	starts, joins, drops     uint8 // how many of them happen
-	turns                    Badge // how often the Badge at one address changes
-	fixed                    bool  // the list is fixed
-	brief                    bool  // no round spans a tick
+	running                  bool        // a cluster runs at the start
+	starts, joins, drops     uint8       // how many of them happen
+	turns                    CandidateID // how often the CandidateID at one address changes
+	fixed                    bool        // the list is fixed
+	brief                    bool        // no round spans a tick
 }
 
 // A place is an address, and the candidate that runs there.
@@ -39,7 +39,7 @@ type call struct {
 	Roll
 	asked   Time  // 0 between rounds
 	pending uint8 // the addresses that are yet to be asked
-	answers [addressesMax]struct{ badge, pledged uint8 }
+	answers [addressesMax]struct{ id, pledged uint8 }
 }
 
 type world struct {
@@ -67,13 +67,13 @@ func (s *scope) config() Config {
 
 func (s *scope) begin() (w world) {
 	for a := range s.addresses {
-		w.places[a].badge = Badge(a+1) << 4
+		w.places[a].id = CandidateID(a+1) << 4
 	}
 	for r := range s.rolls {
 		w.calls[r].Roll = NewRoll(s.config(), RollID(r+1))
 	}
 	if s.running {
-		w.places[0] = place{Candidate: NewCandidate(s.config(), w.places[0].badge, now-1), runs: true, cluster: first}
+		w.places[0] = place{Candidate: NewCandidate(s.config(), w.places[0].id, now-1), runs: true, cluster: first}
 	}
 	w.settle()
 	return w
@@ -117,7 +117,7 @@ func (s *scope) steps(w *world, yield func(step, *world)) {
 			try("start", a, 0, func(w *world) bool { return w.start(s, a) })
 			continue
 		}
-		try("kill", a, 0, func(w *world) bool { w.places[a] = place{Candidate: Candidate{badge: w.places[a].badge}}; return true })
+		try("kill", a, 0, func(w *world) bool { w.places[a] = place{Candidate: Candidate{id: w.places[a].id}}; return true })
 		try("drop", a, 0, func(w *world) bool { return w.drop(a) })
 		for b := range s.addresses {
 			try("join", a, b, func(w *world) bool { return w.join(a, b) })
@@ -143,7 +143,7 @@ func (s *scope) steps(w *world, yield func(step, *world)) {
 
 func (s *scope) exceeds(w *world) bool {
 	for a := range s.addresses {
-		if w.places[a].badge&15 > s.turns {
+		if w.places[a].id&15 > s.turns {
 			return true
 		}
 	}
@@ -178,7 +178,7 @@ func (w *world) tick(s *scope) bool {
 }
 
 func (w *world) start(s *scope, a int) bool {
-	w.places[a] = place{Candidate: NewCandidate(s.config(), w.places[a].badge+1, now), runs: true}
+	w.places[a] = place{Candidate: NewCandidate(s.config(), w.places[a].id+1, now), runs: true}
 	w.starts++
 	return true
 }
@@ -204,7 +204,7 @@ func (w *world) join(a, b int) bool {
 
 func (w *world) beginPlan(a, k int) bool {
 	p, plan := &w.places[a], w.plans[k]
-	if plan.roll == 0 || !p.Begin(Plan{RollID(plan.roll), []Badge{Badge(plan.voter0), Badge(plan.voter1)}}) {
+	if plan.roll == 0 || !p.Begin(Plan{RollID(plan.roll), []CandidateID{CandidateID(plan.voter0), CandidateID(plan.voter1)}}) {
 		return false
 	}
 	p.cluster = first + 1 + uint8(k)
@@ -229,11 +229,11 @@ func (w *world) ask(r, a int) bool {
 	if !p.runs {
 		return false
 	}
-	before, answer := p.Badge(), p.Answer(c.Pledge(), false)
-	if answer.Badge != before {
+	before, answer := p.ID(), p.Answer(c.Pledge(), false)
+	if answer.ID != before {
 		p.cluster = 0
 	}
-	c.answers[a].badge, c.answers[a].pledged = uint8(answer.Badge), uint8(answer.Pledged)
+	c.answers[a].id, c.answers[a].pledged = uint8(answer.ID), uint8(answer.Pledged)
 	if c.pending &^= 1 << a; c.pending == 0 {
 		return w.close(r)
 	}
@@ -244,8 +244,8 @@ func (w *world) ask(r, a int) bool {
 func (w *world) close(r int, answers ...Answer) bool {
 	c := &w.calls[r]
 	for _, a := range c.answers {
-		if a.badge != 0 {
-			answers = append(answers, Answer{Badge: Badge(a.badge), Pledged: RollID(a.pledged)})
+		if a.id != 0 {
+			answers = append(answers, Answer{ID: CandidateID(a.id), Pledged: RollID(a.pledged)})
 		}
 	}
 	verdict, plan := c.Round(c.asked, answers)
