@@ -31,7 +31,7 @@ func (c *candidate) list() {
 	}
 }
 
-// query gives the present listing to the rules, and then to done. That gets no time if the query has failed.
+// lookUp gives the present listing to the rules, and then to done. That gets no time if the query has failed.
 func (c *candidate) lookUp(done func(asked diskless.Time, addrs []string)) {
 	w, asked := c.w, c.millis()
 	addrs, own, takes := w.list, c.addr, w.latency()
