@@ -31,6 +31,7 @@ type guest struct {
 	sockets  *memnet.Process
 	platform platform.Platform
 	log      *child.Lines
+	rate     float64                   // of its clock
 	pausedAt atomic.Pointer[time.Time] // nil unless it is paused
 
 	hasLocked atomic.Bool // it has opened a log
@@ -47,6 +48,7 @@ func (m *Member) newGuest(args []string) *guest {
 	m.c.Helper()
 	m.must(false, "start")
 	p := &guest{m: m, root: m.root, sockets: m.c.net.Start(m.IP), log: m.c.history.Lines(m.Name), done: make(chan struct{})}
+	p.rate = cmp.Or(m.ClockRate, 1)
 	p.alive, p.die = context.WithCancel(context.Background())
 	p.platform = platform.Platform{
 		Network: p.sockets, Names: m.c.names, Clock: p.clock, Memory: cmp.Or(m.Memory, memoryBytes),
@@ -122,7 +124,7 @@ func (p *guest) clock() time.Duration {
 	if at := p.pausedAt.Load(); at != nil {
 		now = *at
 	}
-	return time.Hour + now.Sub(p.m.c.history.Began)
+	return time.Hour + time.Duration(p.rate*float64(now.Sub(p.m.c.history.Began)))
 }
 
 func (p *guest) isPaused() bool { return p.pausedAt.Load() != nil }

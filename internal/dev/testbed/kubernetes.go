@@ -35,6 +35,7 @@ type Kubernetes struct {
 	lease    LeaseCopy
 	pods     []*pod
 	faults   apiFaults
+	lags     map[lagKey]lag
 	holds    []*Hold // those that have no request yet
 	requests map[string]int
 }
@@ -45,6 +46,7 @@ func (c *Cluster) AddKubernetes() *Kubernetes {
 	c.virtualFault("add an API server")
 	ip := c.newIP()
 	k := &Kubernetes{c: c, addr: netip.AddrPortFrom(ip, apiPort), sockets: c.net.Start(ip), requests: map[string]int{}}
+	k.lags = map[lagKey]lag{}
 	k.Recreate()
 	k.RotateAuthority()
 	c.Cleanup(func() { k.stop(); k.sockets.End() })

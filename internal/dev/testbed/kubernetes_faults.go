@@ -18,6 +18,17 @@ type apiFaults struct {
 	intercept         func(http.ResponseWriter, *http.Request) bool
 }
 
+// Lost is a delay that outlasts any test.
+const Lost = 1000 * time.Hour
+
+// A lag is how late the reads or the writes of one member are served, and how late their answers then are.
+type lag struct{ request, answer time.Duration }
+
+type lagKey struct {
+	from   netip.Addr
+	writes bool
+}
+
 // Down closes the server's port and its connections.
 func (k *Kubernetes) Down() {
 	k.c.Notef("Kubernetes is down")
@@ -42,6 +53,28 @@ func (k *Kubernetes) DelayWrites(d time.Duration) {
 	k.change(fmt.Sprint("applies writes after ", d), func() { k.faults.writeDelay = d })
 }
 
+// DelayFor is DelayWrites for one member, and also sets how late the answers to its writes are.
+func (k *Kubernetes) DelayFor(m *Member, request, answer time.Duration) {
+	action := fmt.Sprintf("applies the writes of %s after %v, and answers them after a further %v", m, request, answer)
+	k.change(action, func() { k.lags[lagKey{m.IP, true}] = lag{request, answer} })
+}
+
+// DelayReadsFor sets how late the reads of one member are served. Each answer shows that later moment.
+func (k *Kubernetes) DelayReadsFor(m *Member, request time.Duration) {
+	k.change(fmt.Sprintf("serves the reads of %s after %v", m, request), func() {
+		key := lagKey{m.IP, false}
+		k.lags[key] = lag{request, k.lags[key].answer}
+	})
+}
+
+// DelayReadAnswersFor is Delay for the reads of one member.
+func (k *Kubernetes) DelayReadAnswersFor(m *Member, answer time.Duration) {
+	k.change(fmt.Sprintf("answers the reads of %s after %v", m, answer), func() {
+		key := lagKey{m.IP, false}
+		k.lags[key] = lag{k.lags[key].request, answer}
+	})
+}
+
 // LoseAnswers has the server apply writes, but never answer them.
 func (k *Kubernetes) LoseAnswers() {
 	k.change("loses the answers to writes", func() { k.faults.losesAnswers = true })
@@ -60,7 +93,7 @@ func (k *Kubernetes) Intercept(f func(http.ResponseWriter, *http.Request) bool) 
 
 // Heal ends all the faults above, for later requests. It neither creates a Lease nor releases a Hold.
 func (k *Kubernetes) Heal() {
-	k.change("is healthy", func() { k.faults = apiFaults{} })
+	k.change("is healthy", func() { k.faults, k.lags = apiFaults{}, map[lagKey]lag{} })
 	k.changeLinks(k.c.Members, func(l *memnet.Link) { *l = memnet.Link{} })
 	if k.server == nil {
 		k.start()

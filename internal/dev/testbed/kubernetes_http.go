@@ -17,6 +17,7 @@ type object = map[string]any
 type apiRequest struct {
 	*http.Request
 	apiFaults
+	lag  lag
 	kind string
 	body []byte
 	from *pod  // nil if the token is not valid
@@ -48,9 +49,10 @@ func (k *Kubernetes) handler(kind string, route apiRoute) http.HandlerFunc {
 			q.hold.wait()
 			k.sleep(q.writeDelay)
 		}
+		k.sleep(q.lag.request)
 		code, answer := k.answer(q, route)
 		q.hold.wait()
-		if k.sleep(q.delay); writes && q.losesAnswers {
+		if k.sleep(q.delay + q.lag.answer); writes && q.losesAnswers {
 			<-r.Context().Done()
 			panic(http.ErrAbortHandler)
 		}
@@ -71,6 +73,7 @@ func (k *Kubernetes) admit(r *http.Request, kind string) *apiRequest {
 		return q
 	}
 	q.from = k.pods[at]
+	q.lag = k.lags[lagKey{q.from.ip, r.Method == http.MethodPut}]
 	if at := slices.IndexFunc(k.holds, func(h *Hold) bool { return h.from == q.from.ip && h.kind == kind }); at >= 0 {
 		q.hold = k.holds[at]
 		k.holds = slices.Delete(k.holds, at, at+1)

@@ -30,6 +30,8 @@ type Member struct {
 	Starter []string
 	// Host, if not empty, makes virtual members take themselves for containers on the machine of that name.
 	Host string
+	// ClockRate, if not 0, is the speed of a virtual process's clock, such as 1.1. Go's timers keep their speed.
+	ClockRate float64
 	// Prepare, if not nil, changes the command of each real process before it starts.
 	Prepare func(*exec.Cmd)
 
