@@ -73,6 +73,7 @@ type Core struct {
 
 	// Volatile state on candidates.
 	campaign campaign
+	seceding bool // see InputSecede
 	askAll   bool // learners are asked, too, since a voter's disk is damaged; see allMembersGrant
 	outrun   bool // this disk is damaged, and a more up-to-date log exists; see allMembersGrant
 
@@ -215,6 +216,8 @@ func (c *Core) Step(now Time, in Input, out *Output) {
 		c.propose(in.Proposals)
 	case InputRead:
 		c.read(in.Tag, in.Lease && in.Note == "", in.Note)
+	case InputSecede:
+		c.secede()
 	case InputTransfer:
 		c.startTransfer(in.Peer, ReasonNone)
 	case InputPeerDown:

@@ -467,7 +467,7 @@ func (c *Core) countVotes() {
 		}
 		return false, false
 	})
-	won = won && c.mayBeVoter()
+	won = (won || c.seceding) && c.mayBeVoter()
 	all, refused := c.allMembersGrant()
 	switch {
 	case (won || all) && c.role == PreCandidate:
@@ -483,7 +483,9 @@ func (c *Core) countVotes() {
 			c.repaired = true
 			c.event(EventRepaired, 0, c.log.last(), ReasonMajority)
 		}
-		c.becomeLeader()
+		if c.becomeLeader(); c.seceding {
+			c.leadAlone()
+		}
 	case lost && refused:
 		c.loseElection()
 	}

@@ -113,6 +113,9 @@ func (c *Core) Hash() uint64 {
 	}
 	d.word(c.campaign.id)
 	d.flag(c.askAll)
+	if c.seceding {
+		d.flag(true)
+	}
 	d.flag(c.outrun)
 	if c.role == PreCandidate || c.role == Candidate {
 		for _, b := range c.campaign.ballots {

@@ -44,6 +44,9 @@ const (
 	InputResign InputKind = 14
 	// InputFeed makes a leader send Peer some entries after Index, whatever that has acknowledged.
 	InputFeed InputKind = 15
+	// InputSecede makes this server the only member, in a new term and without any other vote. That is safe only if
+	// every majority has needed this server, and something outside of Raft lets no other member do the same.
+	InputSecede InputKind = 16
 )
 
 // Input is one thing that happened. Only the fields that belong to its Kind are used.

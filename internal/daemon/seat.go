@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"veche/host"
@@ -38,10 +39,13 @@ type Seat struct {
 	Peer, Client, HTTP net.Listener
 	// Changed gets a value, if it has room, after Raft has decided something.
 	Changed chan<- struct{}
-	// Cover waits until the roster allows a lease with a TTL. It is nil without a roster.
-	Cover func(context.Context, time.Duration) error
+	// RecordTTL waits until the roster allows a lease with a TTL. It is nil without a roster.
+	RecordTTL func(context.Context, time.Duration) error
+	// Witness is nil unless the server needs cover.
+	Witness Witness
 
-	opens time.Time // when Wait has passed
+	opens  time.Time    // when Wait has passed
+	fenced *atomic.Bool // the member gets no messages
 }
 
 func (s *Seat) listeners() listeners {
@@ -97,6 +101,7 @@ func TakeSeat(ctx context.Context, settings *config.Config, seat Seat, log *slog
 	own.InitialCluster, own.Peers, own.Join, own.Seeds = "", nil, "", nil
 	own.Found = seat.Cluster == raft.ClusterID{} && len(seat.Config.Voters) == 1
 	cfg := newSetup(&own)
+	seat.fenced = new(atomic.Bool)
 	cfg.seat, seat.opens = &seat, time.Now().Add(time.Duration(seat.Wait)*time.Millisecond)
 	m, err := startMember(ctx, cfg, log)
 	if err != nil {
@@ -110,7 +115,7 @@ func TakeSeat(ctx context.Context, settings *config.Config, seat Seat, log *slog
 // State returns the state of the member. It does not wait for the state machine.
 func (s *Seated) State() diskless.Local {
 	status := s.m.host.Status()
-	l := diskless.Local{Status: status.Status, At: status.At}
+	l := diskless.Local{Status: status.Status, At: status.At, Applied: status.Applied}
 	select {
 	case <-s.m.opened:
 		l.Opened = true

@@ -13,7 +13,7 @@ import (
 var errRecorded = service.RefusedError("the candidates choose their voters themselves, and record them in Kubernetes; add or delete pods instead")
 
 // recorded reports whether a roster records the cluster. s may be nil.
-func (s *Seat) recorded() bool { return s != nil && s.Cover != nil }
+func (s *Seat) recorded() bool { return s != nil && s.RecordTTL != nil }
 
 // pairPatience lets the leader of two replicas outlast any pause that a term can. An election after it would take too long.
 func (c *setup) pairPatience() raft.Duration {
@@ -31,12 +31,12 @@ func (n *node) Change(ctx context.Context, changes []raft.Change) (raft.Index, e
 	return n.LiveNode.Change(ctx, changes)
 }
 
-// Cover returns nil, or the function that must succeed before a lease is granted.
-func (n *node) Cover() func(context.Context, time.Duration) error {
+// RecordTTL returns nil, or the function that must succeed before a lease is granted.
+func (n *node) RecordTTL() func(context.Context, time.Duration) error {
 	if !n.m.cfg.seat.recorded() {
 		return nil
 	}
-	return n.m.cfg.seat.Cover
+	return n.m.cfg.seat.RecordTTL
 }
 
 // Confirm returns the term in which this member leads, once a majority has answered it. It returns 0 if that fails.

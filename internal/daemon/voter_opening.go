@@ -43,19 +43,23 @@ func (n *node) Propose(ctx context.Context, command []byte) (host.Result, error)
 	n.age.noteCommand()
 	select {
 	case <-n.opened:
-		return n.LiveNode.Propose(ctx, command)
 	default:
+		select {
+		case <-n.opened:
+		case <-ctx.Done():
+			return host.Result{}, fmt.Errorf("%w: %w", host.ErrNoLeader, ctx.Err())
+		}
 	}
-	select {
-	case <-n.opened:
-		return n.LiveNode.Propose(ctx, command)
-	case <-ctx.Done():
-		return host.Result{}, fmt.Errorf("%w: %w", host.ErrNoLeader, ctx.Err())
+	if err := n.awaitCover(ctx); err != nil {
+		return host.Result{}, err
 	}
+	return n.LiveNode.Propose(ctx, command)
 }
 
 // TryRead is that of the host, which a service.LiveNode need not have.
-func (n *node) TryRead(f func(host.StateMachine)) bool { return n.m.host.TryRead(f) }
+func (n *node) TryRead(f func(host.StateMachine)) bool {
+	return n.m.cfg.seat.covered() && n.m.host.TryRead(f)
+}
 
 // open raises the revision of a new cluster to the date, or waits for the voter that does. It ends
 // when that is done, or with ctx.
@@ -72,7 +76,7 @@ func (n *node) open(ctx context.Context) {
 	look := func(sm host.StateMachine) { unopened, opener = successor.Unopened(service.StoreOf(sm)) }
 	n.View(look)
 	for wait := time.Millisecond; unopened; wait = min(2*wait, openingPauseMax) {
-		err := n.Read(ctx, look)
+		err := n.LiveNode.Read(ctx, look)
 		if err == nil && !unopened {
 			break
 		}

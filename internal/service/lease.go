@@ -67,12 +67,12 @@ func (s *Service) Grant(ctx context.Context, id store.Lease, seconds int64, mill
 // coverLease waits until the founder of a later cluster would know of a TTL, if the node has to record that.
 func (s *Service) coverLease(ctx context.Context, ttl time.Duration) error {
 	n, ok := s.cfg.Node.(interface {
-		Cover() func(context.Context, time.Duration) error
+		RecordTTL() func(context.Context, time.Duration) error
 	})
-	if !ok || n.Cover() == nil {
+	if !ok || n.RecordTTL() == nil {
 		return nil
 	}
-	return s.runRequest(ctx, false, func(ctx context.Context) error { return n.Cover()(ctx, ttl) })
+	return s.runRequest(ctx, false, func(ctx context.Context) error { return n.RecordTTL()(ctx, ttl) })
 }
 
 // Revoke ends a lease and deletes its keys.

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"veche/host"
+	"veche/internal/service/api"
 	"veche/internal/service/watch"
 	"veche/internal/state/values"
 	"veche/internal/sys/lazytimer"
@@ -129,6 +130,14 @@ func (s *Service) Changed() <-chan struct{} {
 func (s *Service) Warnings() []string {
 	if n, ok := s.cfg.Node.(interface{ Warnings() []string }); ok {
 		return n.Warnings()
+	}
+	return nil
+}
+
+// Witness returns the state of the cluster's witness, or nil if its Node has none.
+func (s *Service) Witness() *api.WitnessReport {
+	if n, ok := s.cfg.Node.(interface{ Witness() *api.WitnessReport }); ok {
+		return n.Witness()
 	}
 	return nil
 }

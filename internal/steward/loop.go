@@ -147,6 +147,9 @@ func (l *loop) step() (wake election.Time) {
 		l.stepAside(now)
 		wake = out.Wake
 	}
+	if l.candidate != nil {
+		l.candidate.SetMaster(l.rules.Leading() && l.now() < l.rules.Sure())
+	}
 	return wake
 }
 

@@ -24,6 +24,7 @@ type Metrics struct {
 	terms   prometheus.Gauge
 	ended   *prometheus.CounterVec
 	margins prometheus.Histogram
+	witness witnessMetrics
 }
 
 // NewMetrics returns the metrics for a steward with a TTL.
@@ -48,7 +49,7 @@ func NewMetrics(ttl time.Duration) *Metrics {
 	for why := range explanations { // or Prometheus would miss the first increase
 		m.ended.WithLabelValues(string(why))
 	}
-	m.MustRegister(m.terms, m.ended, m.margins, setting)
+	m.MustRegister(m.terms, m.ended, m.margins, setting, &m.witness)
 	return m
 }
 

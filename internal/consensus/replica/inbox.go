@@ -15,6 +15,7 @@ type Inbox struct {
 	kept        []*SnapshotWork
 	downs       []peerDown
 	transfers   []transferAsked
+	secessions  []raft.GroupID
 	requests    []groupRequest
 	cancels     []groupRequest
 	mended      []raft.Message
@@ -133,6 +134,9 @@ func (b *Inbox) Transfer(group raft.GroupID, to raft.NodeID) {
 	b.transfers = append(b.transfers, transferAsked{group, to})
 }
 
+// Secede makes this member the only one; see raft.InputSecede.
+func (b *Inbox) Secede(group raft.GroupID) { b.secessions = append(b.secessions, group) }
+
 func messageBytes(m *raft.Message) int {
 	n := len(m.ReadIndex.Note) + len(m.ReadIndexReply.Answer)
 	for k := range m.Append.Entries {
@@ -164,6 +168,6 @@ func (b *Inbox) empty() {
 	b.persisted, b.applied, b.snapshotted = b.persisted[:0], b.applied[:0], b.snapshotted[:0]
 	clear(b.mended)
 	b.kept, b.mended, b.damaged = b.kept[:0], b.mended[:0], b.damaged[:0]
-	b.downs, b.transfers = b.downs[:0], b.transfers[:0]
+	b.downs, b.transfers, b.secessions = b.downs[:0], b.transfers[:0], b.secessions[:0]
 	b.requests, b.cancels = b.requests[:0], b.cancels[:0]
 }

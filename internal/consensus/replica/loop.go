@@ -236,6 +236,11 @@ func (l *Loop) deliver(now raft.Time, out *Effects) {
 			l.step(g, now, raft.Input{Kind: raft.InputTransfer, Peer: t.to}, out)
 		}
 	}
+	for _, id := range in.secessions {
+		if g := l.group(id); g != nil {
+			l.step(g, now, raft.Input{Kind: raft.InputSecede}, out)
+		}
+	}
 	l.deliverMended(out)
 	l.deliverRequests(now, out)
 }

@@ -18,6 +18,8 @@ type Lease struct {
 	Port  uint16
 	TTL   time.Duration // of this candidate's steward
 	Later bool          // this process has been a client of another one in its pod
+
+	Timeout time.Duration // of --witness; 0 with --peers
 }
 
 // IsLease reports whether a value of --peers is meant as a Lease.
@@ -48,6 +50,9 @@ func (l Lease) String() string { return fmt.Sprintf("kubernetes:%s:%d", l.Name, 
 
 // checkByLease makes sure that only one process of a pod can answer at the recorded port.
 func (c *Config) checkByLease() error {
+	if c.Ephemeral.Lease.Timeout != 0 {
+		return c.checkByWitness()
+	}
 	want := c.Ephemeral.Lease.Port
 	if a, err := netip.ParseAddrPort(c.AdvertisePeer); c.AdvertisePeer != "" && (err != nil || a.Port() != want) {
 		return cli.Usagef("--advertise-peer is %q; it must be an IP address of this pod, with the port %d", c.AdvertisePeer, want)

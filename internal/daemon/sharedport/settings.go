@@ -41,6 +41,9 @@ func Settings(c *config.Config) (all []sharing.Setting) {
 		add("expect", strconv.Itoa(e.Expect))
 		add("dns-delay", e.Delay.String())
 	}
+	if e != nil && e.Lease.Timeout != 0 {
+		add("witness-timeout", e.Lease.Timeout.String())
+	}
 	add("listen-peer", c.ListenPeer)
 	add("life-lanes", strconv.FormatBool(c.LifeLanes))
 	for _, s := range [][2]string{

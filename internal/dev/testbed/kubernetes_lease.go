@@ -3,6 +3,7 @@ package testbed
 import (
 	"encoding/json"
 	"net/http"
+	"slices"
 
 	"veche/internal/rules/founding/roster"
 )
@@ -16,6 +17,9 @@ type LeaseCopy struct {
 	uid, version string // empty while the Lease is deleted
 	manager      string // what has changed the annotation last
 }
+
+// Witness returns the flag by which candidates hold the Lease.
+func (k *Kubernetes) Witness() string { return "--witness=kubernetes:" + LeaseName }
 
 // Copy returns the present Lease.
 func (k *Kubernetes) Copy() LeaseCopy {
@@ -71,6 +75,20 @@ func (k *Kubernetes) getLease(q *apiRequest) (int, object) {
 	return http.StatusOK, object{"kind": "Lease", "metadata": meta}
 }
 
+// createLease serves a PUT without a version. The right to "create" "leases" can be forbidden.
+func (k *Kubernetes) createLease(q *apiRequest) (int, object) {
+	switch {
+	case k.lease.uid != "":
+		return refuse(http.StatusUnprocessableEntity, "Invalid", "metadata.resourceVersion must be specified for an update")
+	case slices.Contains(q.forbidden, "create leases"):
+		return refuse(http.StatusForbidden, "Forbidden", `the user cannot create resource "leases"`)
+	}
+	k.lease = LeaseCopy{uid: "lease-" + k.next(), version: k.next()}
+	k.c.history.Add("API", q.from.id.Name+" creates the Lease")
+	_, lease := k.getLease(q)
+	return http.StatusCreated, lease
+}
+
 func (k *Kubernetes) updateLease(q *apiRequest) (int, object) {
 	var sent struct {
 		Metadata struct {
@@ -80,6 +98,8 @@ func (k *Kubernetes) updateLease(q *apiRequest) (int, object) {
 	}
 	meta := &sent.Metadata
 	switch err := json.Unmarshal(q.body, &sent); {
+	case err == nil && meta.UID == "" && meta.ResourceVersion == "":
+		return k.createLease(q)
 	case err != nil || meta.UID == "":
 		return refuse(http.StatusBadRequest, "BadRequest", "this is no Lease with a UID")
 	case meta.UID != k.lease.uid || meta.ResourceVersion != k.lease.version:

@@ -24,6 +24,8 @@ type Application struct {
 
 	m  *Member
 	in io.Writer
+
+	hello string // that line, once MustHear has taken it
 }
 
 // Elect starts veche elect --stdio and says hello. It does not wait for the answer. The bed sets the name and
@@ -32,8 +34,14 @@ func (m *Member) Elect(flags ...string) *Application {
 	m.c.Helper()
 	m.again = func() { m.Elect(flags...) }
 	args := append([]string{"--name=" + m.Name}, m.Flags...)
-	if slices.ContainsFunc(flags, func(f string) bool { return strings.HasPrefix(f, "--peers") || strings.HasPrefix(f, "--join") }) {
+	has := func(name string) bool {
+		return slices.ContainsFunc(flags, func(f string) bool { return strings.HasPrefix(f, name) })
+	}
+	if has("--peers") || has("--join") || has("--witness=") {
 		args = append(args, "--data-dir="+m.Dir())
+	}
+	if has("--witness=") {
+		args = slices.Insert(args, 0, fmt.Sprint("--listen-peer=:", peerPort))
 	}
 	args, lines := append(args, flags...), make(chan string, linesMax)
 	app := &Application{Lines: lines, m: m}
@@ -43,7 +51,7 @@ func (m *Member) Elect(flags ...string) *Application {
 	} else {
 		app.in, out = m.execSteward(args)
 	}
-	m.app, m.ephemeral = app, slices.Contains(flags, "--ephemeral")
+	m.app, m.ephemeral = app, slices.Contains(flags, "--ephemeral") || has("--witness=")
 	m.c.tasks.Go(func() { app.read(out, lines) })
 	app.Say("hello 1 0")
 	return app
@@ -101,6 +109,9 @@ func (a *Application) MustHear(parts ...string) string {
 	for limit := time.After(a.m.c.patience); ; {
 		select {
 		case line, more := <-a.Lines:
+			if strings.HasPrefix(line, "hello ") {
+				a.hello = line
+			}
 			if !more {
 				a.m.c.Fatalf("%s has ended without saying %q", a.m, parts)
 			} else if child.HasAll(line, parts...) {

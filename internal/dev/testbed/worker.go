@@ -36,10 +36,13 @@ type Job struct {
 }
 
 // Work hands the application to a Worker, which campaigns in some elections.
-// Nothing else may read Lines, before or afterwards.
+// Nothing else may read Lines afterwards.
 func (a *Application) Work(elections ...string) *Worker {
 	leaving, leave := context.WithCancel(context.Background())
 	w := &Worker{app: a, leave: leave, ended: make(chan struct{})}
+	if a.hello != "" {
+		w.hear(strings.Fields(a.hello))
+	}
 	for _, name := range elections {
 		a.Say("campaign %s", name)
 	}

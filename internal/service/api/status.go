@@ -83,6 +83,8 @@ type StatusReport struct {
 
 	// Warnings say what an operator should correct in this member's settings.
 	Warnings []string `json:"warnings,omitempty"`
+	// Witness is nil unless this member is a voter of veche elect --witness.
+	Witness *WitnessReport `json:"witness,omitempty"`
 
 	// Differences lists the members whose data differ; normally none.
 	Differences []DifferenceReport `json:"differences,omitempty"`

@@ -27,6 +27,7 @@ type Service interface {
 	KeepsHistory() bool
 	ValueHealth() values.Health
 	Warnings() []string
+	Witness() *api.WitnessReport
 	Auth() *store.Auth
 	Tree() api.TreeReport
 	Space() service.SpaceReport

@@ -37,7 +37,7 @@ func (s *Monitor) statusReport(st *service.State) api.StatusReport {
 		Lease:             st.Lease != 0,
 	}
 	r.Paused, r.KeepsHistory = st.NoRoom, s.cfg.Service.KeepsHistory()
-	r.Progress = progressReport(st)
+	r.Progress, r.Witness = progressReport(st), s.cfg.Service.Witness()
 	r.Values = valuesReport(s.cfg.Service.ValueHealth())
 	if r.ZooKeeper = s.zooKeeperReport(); r.ZooKeeper != nil && r.ZooKeeper.Nodes > 0 && s.cfg.Member.EtcdSnapshots {
 		r.Warnings = append(slices.Clip(r.Warnings), etcdSnapshotsWarning)

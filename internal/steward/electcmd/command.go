@@ -35,7 +35,8 @@ With --stdio, hold elections for the program that started this one.
 
 With --endpoints the election is held in a running cluster. With --peers the candidates are
 the cluster, and no other server is needed; start all of them the first time.
-With --ephemeral they may come and go, as containers do, and be found through Kubernetes or DNS.
+With --witness they may come and go, as pods do, and their cluster holds a Lease of Kubernetes.
+With --ephemeral and --peers they may come and go too, and are found through a list or DNS.
 DNS is safe only if every answer lists all running candidates, as with Compose on one machine.
 On Fly.io, ECS, Swarm and Nomad it can give two masters, so use --endpoints there.
 Beyond one machine, candidates need a shared secret in VECHE_SECRET, or certificates in --tls.
@@ -50,7 +51,7 @@ refuses, or the voter has failed; 75: the term was lost under --once, or the ste
 killed; 124: --wait is over; 126, 127: the command cannot be run, or was not found.`
 
 const electExample = `  veche elect job --name a --peers a=h1:7000,b=h2:7000,c=h3:7000 --tls certs/a -- ./scheduler
-  veche elect job --ephemeral --peers kubernetes:scheduler:7000 --secret-file veche.secret -- ./scheduler
+  veche elect job --witness kubernetes:scheduler --secret-file veche.secret -- ./scheduler
   veche elect job --ephemeral --peers dns:app:7000 --secret-file veche.secret -- ./scheduler  # with Compose
   veche elect backup --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once --wait 1m -- ./backup
   veche elect report --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once-per 24h -- ./report`
@@ -77,6 +78,7 @@ type electCall struct {
 	deployed                          bool // an earlier steward of the application has let its deploy go on
 
 	ephemeral ephemeralFlags
+	witness   witnessFlags
 	voter     config.Config
 	settings  *pflag.FlagSet // of the voter
 
@@ -109,6 +111,7 @@ func (e *electCall) declare() *cobra.Command {
 		"with --ephemeral also kubernetes:LEASE:PORT, or dns:NAME:PORT if every answer lists all running candidates")
 	fs.BoolVar(&e.local, "local", false, "for development and tests: hold the elections in this process alone, which thus wins them all")
 	e.ephemeral.declare(fs)
+	e.witness.declare(fs)
 	e.declareTurns(fs)
 	cli.KeysFlag(fs, &e.keys)
 	fs.DurationVar(&e.TTL, "ttl", steward.DefaultTTL, "how long a lost machine remains master; at least 500ms")
@@ -276,7 +279,11 @@ func (e *electCall) checkService(fs *pflag.FlagSet) (err error) {
 	if at := slices.IndexFunc(clusterFlags, fs.Changed); e.local && at >= 0 {
 		return cli.Usagef("--local cannot be combined with --%s: it uses no cluster, and would make every candidate a master", clusterFlags[at])
 	}
-	switch votes := fs.Changed("peers") || fs.Changed("join"); {
+	if err := e.checkWitness(fs); err != nil {
+		return err
+	}
+	votes := fs.Changed("peers") || fs.Changed("join") || e.witness.text != ""
+	switch {
 	case votes && fs.Changed("endpoints"):
 		return cli.Usagef("--endpoints uses a running cluster, and --peers or --join make this candidate a part of one; choose one")
 	case fs.Changed("peers") && e.peers == "", fs.Changed("endpoints") && e.endpoints == "":
@@ -287,7 +294,7 @@ func (e *electCall) checkService(fs *pflag.FlagSet) (err error) {
 	if err := e.checkEphemeral(fs); err != nil {
 		return err
 	}
-	if fs.Changed("peers") || fs.Changed("join") {
+	if votes {
 		err = e.checkVoter(fs)
 	} else {
 		err = e.checkEndpoints(fs)

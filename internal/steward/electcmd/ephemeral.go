@@ -43,8 +43,8 @@ func (e *electCall) checkEphemeral(fs *pflag.FlagSet) (err error) {
 		return cli.Usagef("--failure-domain needs --ephemeral")
 	case !f.on:
 		return nil
-	case e.peers == "" && e.voter.Join == "":
-		return cli.Usagef("--ephemeral needs --peers or --join; candidates with --endpoints can come and go without it")
+	case e.peers == "" && e.voter.Join == "" && e.witness.text == "":
+		return cli.Usagef("--ephemeral needs --peers or --join, or use --witness; candidates with --endpoints can come and go without it")
 	case fs.Changed("expect") && f.Expect == 0:
 		return cli.Usagef("--expect is 0; a cluster needs at least one candidate")
 	case e.TTL > ttlMax:
@@ -67,5 +67,10 @@ func (e *electCall) checkEphemeral(fs *pflag.FlagSet) (err error) {
 }
 
 func (e *electCall) startEphemeral(ctx context.Context, voters func(cluster uint64, addrs []string)) (steward.Candidate, error) {
-	return ephemeral.Start(ctx, &e.voter, voters, e.Deploy, e.Log)
+	n, err := ephemeral.Start(ctx, &e.voter, voters, e.Deploy, e.Log)
+	if err != nil {
+		return nil, err
+	}
+	e.Metrics.ShowWitness(n.Witness)
+	return n, nil
 }

@@ -62,6 +62,13 @@ const (
 	actionPauseMax = time.Second
 	// actionCheckEvery is how often a candidate that is not ready looks for an action.
 	actionCheckEvery = 50 * time.Millisecond
+	// A leader with a witness repeats a renewal after renewPauseMax, and sends a further read after each hedgeAfter.
+	// A candidate without a seat waits up to watchPauseMax, since there may be hundreds.
+	renewPauseMax, hedgeAfter, watchPauseMax = 200 * time.Millisecond, time.Second, 4 * time.Second
+	// testEvery is how often a candidate that may found a cluster tests its disk.
+	testEvery = time.Second
+	// optionalMax limits the requests for pods that only make a candidate with a witness faster.
+	optionalMax = time.Second
 	// apiReportEvery is how often failed requests are logged.
 	apiReportEvery = time.Minute
 )

@@ -135,6 +135,10 @@ func (n *Node) wakeUp() {
 
 // tend lets time pass for the rules, and has a leader change the members.
 func (n *Node) tend() {
+	every := tendEvery
+	if lease := n.cfg.Ephemeral.Lease; lease.Timeout != 0 {
+		every = min(every, lease.TTL/10) // one of a pair must notice the other's silence within a term
+	}
 	for {
 		n.step(func(now diskless.Time) {
 			n.rules.Ails(n.ailment())
@@ -145,7 +149,7 @@ func (n *Node) tend() {
 			n.noteDeployed(now)
 		})
 		select {
-		case <-time.After(lazytimer.UntilBeat(tendEvery)):
+		case <-time.After(lazytimer.UntilBeat(every)):
 		case <-n.wake:
 		case <-n.ctx.Done():
 			return

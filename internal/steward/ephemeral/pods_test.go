@@ -17,12 +17,26 @@ type workload struct {
 	k      *testbed.Kubernetes
 	token  int64 // the latest
 	rounds int
+	flags  []string // by which the candidates find their cluster
 }
 
 // onKubernetes runs a test once some pods have a cluster with a stored value.
 func onKubernetes(t *testing.T, replicas int, test func(w *workload, pods []*testbed.Member)) {
+	runWorkload(t, replicas, func(w *workload) { w.flags = []string{"--ephemeral", w.k.Peers()} }, test)
+}
+
+// withWitness is onKubernetes with --witness, and without a Lease at first.
+func withWitness(t *testing.T, replicas int, test func(w *workload, pods []*testbed.Member), flags ...string) {
+	runWorkload(t, replicas, func(w *workload) {
+		w.k.DeleteLease()
+		w.flags = append([]string{w.k.Witness()}, flags...)
+	}, test)
+}
+
+func runWorkload(t *testing.T, replicas int, setUp func(*workload), test func(*workload, []*testbed.Member)) {
 	withSecret.Virtual(t, 0, func(bed *testbed.Cluster) {
 		w := &workload{Cluster: bed, k: bed.AddKubernetes()}
+		setUp(w)
 		var pods []*testbed.Member
 		for range replicas {
 			pods = append(pods, w.start(w.create(testbed.Pod{})))
@@ -43,7 +57,7 @@ func (w *workload) create(spec testbed.Pod) *testbed.Member {
 }
 
 func (w *workload) start(m *testbed.Member, flags ...string) *testbed.Member {
-	m.Elect(append([]string{"--ephemeral", w.k.Peers()}, flags...)...).MustHear("hello 1")
+	m.Elect(slices.Concat(w.flags, flags)...).MustHear("hello 1")
 	return m
 }
 

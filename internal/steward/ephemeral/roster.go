@@ -13,6 +13,7 @@ import (
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/rules/founding/roster"
 	"veche/internal/steward/kube"
+	"veche/raft"
 	"veche/store"
 )
 
@@ -23,6 +24,7 @@ type clerk struct {
 	due    chan struct{}
 	abort  context.CancelFunc // ends a wait for a majority; Node.mu guards it
 	warned time.Time          // when a failure was last logged; zero after a success
+	hold   hold
 
 	// The server must not wait for Node.mu, which is held while it stops.
 	wanted, granted atomic.Int64 // roster.Seconds
@@ -38,6 +40,11 @@ func newClerk(n *Node) (*clerk, *diskless.PodSettings, error) {
 	// An application may hold a term from an earlier steward. The file lasts at least as long as the container.
 	mark, err := os.OpenFile(filepath.Join(filepath.Dir(n.seat.home.Name()), "veche-pod-"+filepath.Base(api.Pod.UID)), os.O_CREATE|os.O_EXCL, 0o600)
 	settings := &diskless.PodSettings{ID: api.Pod, TTL: secondsOf(lease.TTL), First: err == nil && mark.Close() == nil && !lease.Later}
+	settings.Timeout, settings.Term = diskless.Time(lease.Timeout.Milliseconds()), diskless.Time(lease.TTL.Milliseconds())
+	if api.Creates = lease.Timeout != 0; !api.Creates {
+		n.log.Info("with --peers kubernetes: a lost machine can leave no master until an operator acts; " +
+			"--witness " + lease.Witness() + " recovers by itself")
+	}
 	return &clerk{Node: n, api: api, abort: func() {}, due: make(chan struct{}, 1)}, settings, nil
 }
 
@@ -47,10 +54,15 @@ func secondsOf(ttl time.Duration) roster.Seconds {
 }
 
 // stepped is called in each step, before a server is started.
-func (c *clerk) stepped() { c.granted.Store(int64(c.rules.Grants(roster.Seconds(c.wanted.Swap(0))))) }
+func (c *clerk) stepped() {
+	c.granted.Store(int64(c.rules.Grants(roster.Seconds(c.wanted.Swap(0)))))
+	if c.witnessed() {
+		c.applyWitness()
+	}
+}
 
-// cover waits until the Roster records a TTL.
-func (c *clerk) cover(ctx context.Context, ttl time.Duration) error {
+// recordTTL waits until the Roster records a TTL.
+func (c *clerk) recordTTL(ctx context.Context, ttl time.Duration) error {
 	for wanted := int64(secondsOf(ttl)); c.granted.Load() < wanted; {
 		c.wanted.Store(wanted)
 		c.wakeUp()
@@ -66,8 +78,11 @@ func (c *clerk) cover(ctx context.Context, ttl time.Duration) error {
 // remind wakes the clerk if it has an action. The caller holds mu.
 func (c *clerk) remind(now diskless.Time) {
 	action := c.rules.RosterAction(now)
-	if action == diskless.Survey && !c.rules.Last(now) {
+	if action == diskless.Survey && !c.rules.Last(now) || action == diskless.Secede {
 		c.abort()
+	}
+	if c.witnessed() {
+		c.tendWitness(now)
 	}
 	if action != diskless.Rest {
 		select {
@@ -80,7 +95,7 @@ func (c *clerk) remind(now diskless.Time) {
 // run does the actions until the candidate ends.
 func (c *clerk) run() {
 	pause := changePause
-	retry := func() { c.pause(c.spread(pause), nil); pause = min(2*pause, actionPauseMax) }
+	retry := func() { pause = c.pauseAfterFailure(pause) }
 	for c.ctx.Err() == nil && !c.findSelf() {
 		retry()
 	}
@@ -101,6 +116,22 @@ func (c *clerk) run() {
 	}
 }
 
+// pauseAfterFailure waits for about some time, and returns the next one.
+func (c *clerk) pauseAfterFailure(pause time.Duration) time.Duration {
+	if !c.witnessed() {
+		c.pause(c.spread(pause), nil)
+		return min(2*pause, actionPauseMax)
+	}
+	longest := watchPauseMax
+	if server := c.serving.Load(); server != nil && server.State().Role == raft.Leader {
+		longest = renewPauseMax
+	} else if server != nil {
+		longest = actionPauseMax
+	}
+	c.pause(min(pause, longest), nil)
+	return min(2*pause, watchPauseMax)
+}
+
 // failed records and logs the error of a request, and returns false.
 func (c *clerk) failed(err error, read bool) bool {
 	c.step(func(diskless.Time) { c.rules.Failed(err.Error(), read) })
@@ -110,7 +141,11 @@ func (c *clerk) failed(err error, read bool) bool {
 	}
 	if c.ctx.Err() == nil && time.Since(c.warned) >= apiReportEvery {
 		c.warned = time.Now()
-		c.log.Log(c.ctx, level, "a request to Kubernetes has failed; terms go on, but no voter is replaced and no cluster is founded", "err", err)
+		effect := "terms go on, but no voter is replaced and no cluster is founded"
+		if c.witnessed() {
+			effect = "terms go on while the cluster has cover"
+		}
+		c.log.Log(c.ctx, level, "a request to Kubernetes has failed; "+effect, "err", err)
 	}
 	return false
 }

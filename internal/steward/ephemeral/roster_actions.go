@@ -17,6 +17,9 @@ func (c *clerk) findSelf() bool {
 	ctx, cancel := context.WithTimeout(c.ctx, apiMax)
 	defer cancel()
 	pod, err := c.api.Self(ctx)
+	if err != nil && c.witnessed() {
+		pod, err = c.findPod()
+	}
 	addr := c.cfg.AdvertisePeer
 	if err == nil && addr == "" { // the pod's status may lack its address for a second
 		addr, err = c.ownTowards(ctx, []string{c.api.Server})
@@ -30,24 +33,29 @@ func (c *clerk) findSelf() bool {
 
 // work reads the Roster, and does what is due then. It reports whether that has succeeded.
 func (c *clerk) work() (ok bool) {
-	ctx, cancel := context.WithTimeout(c.ctx, apiMax)
-	defer cancel()
-	lease, err := c.api.Read(ctx)
+	lease, err := c.read()
 	if err != nil {
-		defer c.passLeadership()
+		if !c.witnessed() {
+			defer c.passLeadership()
+		}
 		return c.failed(err, true)
 	}
 	var action diskless.RosterAction
 	var joined bool
 	c.step(func(now diskless.Time) {
-		c.rules.Read(now, lease.Roster, lease.Revision)
+		c.rules.Read(now, lease.Roster, lease.Version(), lease.Revision)
 		action, joined = c.rules.RosterAction(now), c.stamp.Leader != "" || c.seat.server != nil
+		if c.witnessed() {
+			joined = !c.rules.WritesFail()
+		}
 	})
 	switch action {
 	case diskless.Record:
 		ok = c.record(lease)
 	case diskless.Survey:
 		ok = c.survey(lease)
+	case diskless.Secede:
+		ok = c.secede(lease)
 	default:
 		ok = true
 	}
@@ -84,10 +92,10 @@ func (c *clerk) record(lease *kube.Lease) bool {
 // survey lists the pods, asks their candidates, and founds a cluster if the rules say so.
 func (c *clerk) survey(lease *kube.Lease) bool {
 	var voters []roster.PodID
-	c.step(func(diskless.Time) { voters = c.rules.Voters() })
-	ctx, cancel := context.WithTimeout(c.ctx, listMax)
-	defer cancel()
-	pods, err := c.api.Pods(ctx, voters)
+	var lists bool
+	c.step(func(now diskless.Time) { voters, lists = c.rules.Voters(), c.rules.Lists(now) })
+	tested := c.testDisk()
+	pods, err := c.listPods(lists, voters)
 	if err != nil {
 		return c.failed(err, false)
 	}
@@ -101,8 +109,12 @@ func (c *clerk) survey(lease *kube.Lease) bool {
 	if c.ctx.Err() != nil {
 		return false
 	}
+	c.pause(time.Duration(limit)*time.Millisecond, tested)
 	var claim *roster.Roster
-	c.step(func(now diskless.Time) { claim = c.rules.Surveyed(now, time.Now().UnixMicro(), pods, replies) })
+	c.step(func(now diskless.Time) {
+		c.rules.Tested(diskless.Time(c.hold.tested.Load()))
+		claim = c.rules.Surveyed(now, time.Now().UnixMicro(), pods, replies)
+	})
 	if claim == nil {
 		return true
 	}
@@ -113,10 +125,30 @@ func (c *clerk) survey(lease *kube.Lease) bool {
 	return written
 }
 
+// listPods returns nil if the pods are not to be listed. So it does if that fails, and the candidate can do without.
+func (c *clerk) listPods(lists bool, voters []roster.PodID) ([]roster.Pod, error) {
+	if !lists {
+		return nil, nil
+	}
+	limit := listMax
+	if c.witnessed() {
+		limit = optionalMax
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, limit)
+	defer cancel()
+	pods, err := c.api.Pods(ctx, voters)
+	if err != nil && c.witnessed() {
+		c.noteNoPods(err)
+		return nil, nil
+	}
+	return pods, err
+}
+
 // write replaces the Roster that was read. After a failure, the next read shows the outcome.
 func (c *clerk) write(lease *kube.Lease, r *roster.Roster) bool {
 	ctx, cancel := context.WithTimeout(c.ctx, apiMax)
 	defer cancel()
+	c.step(func(now diskless.Time) { c.rules.Sends(now, false) })
 	if err := c.api.Write(ctx, lease, *r); errors.Is(err, kube.ErrConflict) {
 		return false
 	} else if err != nil {

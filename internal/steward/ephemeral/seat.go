@@ -101,7 +101,7 @@ func (n *Node) startServer() bool {
 	self, _ := s.taken.Config.Member(s.taken.ID)
 	given := daemon.Seat{Seat: *s.taken, Dir: s.dir(), Addr: self.PeerAddr, Keys: n.keys, Changed: n.wake}
 	if n.clerk != nil {
-		given.Cover = n.clerk.cover
+		given.RecordTTL, given.Witness = n.clerk.recordTTL, n.clerk.newCover()
 	}
 	n.ports.openOutlets(&given)
 	server, err := daemon.TakeSeat(n.ctx, n.cfg, given, slog.New(routine{n.log.Handler()}))

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -47,6 +48,16 @@ func (n *Node) scope() string {
 	return fmt.Sprintf("%s in --peers and the --cluster-token %q", listing, n.cfg.ClusterToken)
 }
 
+// leasePort matches the peer port in the scope of a Lease.
+var leasePort = regexp.MustCompile(`^(kubernetes:[^: ]+):\d+ `)
+
+// accepts reports whether another candidate's scope is this one's. With a witness, each may have its own peer port.
+func (n *Node) accepts(scope string) bool {
+	own := n.scope()
+	return scope == own || n.cfg.Ephemeral.Lease.Timeout != 0 &&
+		leasePort.ReplaceAllString(scope, "$1 ") == leasePort.ReplaceAllString(own, "$1 ")
+}
+
 // Dialer returns a function that connects to what a candidate serves to other candidates and to its further processes.
 func Dialer(keys *secure.Keys) network.DialFunc {
 	return keys.Dialer(func(ctx context.Context, kind, addr string) (net.Conn, error) {
@@ -68,7 +79,8 @@ func newStatusClient(keys *secure.Keys) *http.Client {
 // ask exchanges Statuses with the candidate at an address.
 func (n *Node) ask(ctx context.Context, addr string, q request) diskless.Reply {
 	q.Scope = n.scope()
-	n.step(func(now diskless.Time) { q.Status = n.rules.Status(now) })
+	var asked diskless.Time
+	n.step(func(now diskless.Time) { q.Status, asked = n.rules.Status(now), now })
 	limit := cmp.Or(q.limit, askMax)
 	if q.Holds {
 		limit += time.Duration(diskless.Hold) * time.Millisecond
@@ -82,7 +94,10 @@ func (n *Node) ask(ctx context.Context, addr string, q request) diskless.Reply {
 		_, foreign := errors.AsType[otherScope](err)
 		return diskless.Reply{Addr: addr, Error: n.explain(err), Refused: errors.Is(err, syscall.ECONNREFUSED), Foreign: foreign, Distrusted: secure.IsRefusal(err)}
 	}
-	n.step(func(now diskless.Time) { r = n.rules.Replied(now, addr, &r.Status) })
+	n.step(func(now diskless.Time) {
+		n.rules.Inherit(asked, &r.Status)
+		r = n.rules.Replied(now, addr, &r.Status)
+	})
 	return r
 }
 
@@ -143,7 +158,7 @@ func (n *Node) serveStatuses(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, cmp.Or(err, errNoCandidate).Error(), http.StatusBadRequest)
 		return
 	}
-	if q.Scope != n.scope() {
+	if !n.accepts(q.Scope) {
 		http.Error(w, n.scope(), http.StatusConflict)
 		return
 	}
@@ -153,6 +168,7 @@ func (n *Node) serveStatuses(w http.ResponseWriter, r *http.Request) {
 // answer returns this candidate's Status. A pledge has ended its server before that.
 func (n *Node) answer(ctx context.Context, q *request) (status diskless.Status) {
 	var holds bool
+	arrived := n.now()
 	var changed <-chan struct{}
 	n.step(func(now diskless.Time) {
 		n.rules.Asked(now, &q.Status, q.Pledge)
@@ -168,6 +184,9 @@ func (n *Node) answer(ctx context.Context, q *request) (status diskless.Status) 
 		case <-ctx.Done():
 		}
 	}
-	n.step(func(now diskless.Time) { status = n.rules.Answer(now, &q.Status) })
+	n.step(func(now diskless.Time) {
+		status = n.rules.Answer(now, &q.Status)
+		n.rules.Held(now, now-arrived, &status)
+	})
 	return status
 }

@@ -26,6 +26,8 @@ type Client struct {
 	Namespace string
 	Pod       roster.PodID
 	Server    string // host:port
+	// Creates makes Read create a Lease that is missing. It must be set before the first request.
+	Creates bool
 
 	lease     string
 	port      uint16         // the peer port of all pods
@@ -48,7 +50,7 @@ func Open(p *platform.Platform, lease string, port uint16) (*Client, error) {
 	}
 	at := p.Kubernetes()
 	if at.Host == "" || at.Port == "" {
-		return nil, errors.New("--peers kubernetes: works only in a pod, where KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are set")
+		return nil, errors.New("a Lease can be used only in a pod, where KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are set")
 	}
 	c := &Client{
 		Server: net.JoinHostPort(at.Host, at.Port), lease: lease, port: port, dir: at.Dir, dial: p.Dial(),

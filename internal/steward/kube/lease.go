@@ -53,9 +53,39 @@ type record struct {
 	roster.Roster
 }
 
+// Version returns a text that no other version of the Lease has, even of one that was deleted.
+func (l *Lease) Version() string { return l.meta.UID + "/" + l.meta.ResourceVersion }
+
+// errAbsent says that the Lease does not exist.
+var errAbsent = errors.New("the Lease does not exist")
+
 // Read returns the latest version of the Lease.
 func (c *Client) Read(ctx context.Context) (*Lease, error) {
-	return c.callLease(ctx, request{verb: "get"})
+	l, err := c.callLease(ctx, request{verb: "get"})
+	if errors.Is(err, errAbsent) && c.Creates {
+		return c.create(ctx)
+	}
+	return l, err
+}
+
+// create creates a blank Lease, or reads the one that another candidate has just created.
+// It uses PUT, since a Role cannot limit a POST to one name. The server refuses that for a Lease that exists.
+func (c *Client) create(ctx context.Context) (*Lease, error) {
+	body, err := json.Marshal(map[string]any{
+		"apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
+		"metadata": map[string]any{"name": c.lease, "labels": map[string]string{label: c.lease}},
+	})
+	if err != nil {
+		return nil, err
+	}
+	l, err := c.callLease(ctx, request{verb: "create", path: "?fieldManager=" + fieldManager, body: body})
+	no, refused := errors.AsType[*refusal](err)
+	if refused && (no.code == http.StatusUnprocessableEntity || no.code == http.StatusConflict) {
+		if l, absent := c.callLease(ctx, request{verb: "get"}); !errors.Is(absent, errAbsent) {
+			return l, absent
+		}
+	}
+	return l, err
 }
 
 // Write replaces the roster, if the Lease is still the version that was read.
@@ -92,6 +122,8 @@ func (c *Client) callLease(ctx context.Context, q request) (*Lease, error) {
 		Metadata *leaseMeta
 	}{Metadata: &l.meta}
 	switch err := c.call(ctx, q, &answer, &l.object); {
+	case isAbsent(err, "leases", c.lease) && c.Creates:
+		return nil, errAbsent
 	case isAbsent(err, "leases", c.lease):
 		return nil, c.lackOfLease()
 	case err != nil:
@@ -144,6 +176,7 @@ func (m *leaseMeta) isOverwritten() bool {
 
 func isValid(r *roster.Roster) bool {
 	return !r.Blank() && len(r.Voters) > 0 && !slices.ContainsFunc(r.All(), func(v roster.Voter) bool { return v.ID == 0 }) &&
+		r.Timeout >= 0 && r.Timeout < revisionMax &&
 		min(r.TTL, r.Wait) >= 0 && max(r.TTL, r.Wait) <= roster.TTLMax &&
 		min(r.Floor, r.Revision) >= 0 && max(r.Floor, r.Revision) < revisionMax
 }

@@ -22,7 +22,7 @@ import (
 type request struct {
 	verb, object string // for messages; the verb is that of a Role
 	path         string
-	body         []byte // nil unless the verb is update
+	body         []byte // nil unless the verb is update or create
 }
 
 // A refusal is an answer other than 200. Its exported fields are empty unless it is a Status of Kubernetes.
@@ -56,6 +56,8 @@ func (c *Client) call(ctx context.Context, q request, into ...any) error {
 			continue
 		case refused && r.code == http.StatusForbidden && strings.Contains(r.Message, "cannot "+q.verb+" resource"):
 			return c.lackOfRight(q) // no Role helps if an admission policy refuses
+		case refused && r.code == http.StatusForbidden && strings.Contains(r.Message, "cannot update resource"):
+			return c.lackOfRight(request{verb: "update", object: q.object}) // a creation needs both rights
 		}
 		return fmt.Errorf("%s %s at the API server %s: %w", q.verb, q.object, c.Server, err)
 	}
@@ -79,7 +81,7 @@ func (c *Client) send(ctx context.Context, q request) ([]byte, error) {
 		return nil, err
 	case len(body) > answerBytesMax:
 		return nil, fmt.Errorf("the answer has more than %d bytes", answerBytesMax)
-	case res.StatusCode == http.StatusOK:
+	case res.StatusCode == http.StatusOK, res.StatusCode == http.StatusCreated:
 		return body, nil
 	case res.StatusCode == http.StatusTooManyRequests:
 		seconds, _ := strconv.Atoi(res.Header.Get("Retry-After")) // without a number, the shortest pause applies

@@ -1,7 +1,9 @@
 package diskless
 
+import "veche/internal/rules/founding/roster"
+
 // A Time is a number of milliseconds. As a moment it is above 0, on a clock of the caller.
-type Time int64
+type Time = roster.Millis
 
 // Config is what all candidates must agree on.
 type Config struct {

@@ -59,7 +59,8 @@ func (n *Node) vacant(now Time) bool {
 // An address that refuses connections has no voter, but a silent one may.
 func (n *Node) findsNoCluster(now Time) bool {
 	if n.Pod != nil {
-		return !n.led(now) && n.desk.survey.vacant
+		stands := n.timed() && n.Deadline() != 0 && now-n.witness.watch.Since() > contactMax
+		return !n.led(now) && (stands || n.desk.survey.vacant)
 	}
 	if n.led(now) || n.shown(now) == nil || !slices.Contains(n.listing, n.addr) {
 		return false

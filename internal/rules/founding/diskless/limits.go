@@ -61,3 +61,27 @@ const (
 	// schedulingMax is how long a last voter waits for a successor's pod to get a machine, and creationMax for it to exist.
 	schedulingMax, creationMax Time = 3000, 1000
 )
+
+// The limits of candidates with a witness.
+const (
+	// renewEvery is when a renewal is due. The caller's next look at the clock makes that about a second.
+	renewEvery Time = 900
+	// A leader that applies nothing for stallMax, while entries wait, cannot commit. A founder has openMax to begin.
+	stallMax, openMax Time = 1000, 3000
+	// lateAfter is when an answer of the witness, or the news of a renewal, is late.
+	lateAfter Time = 1000
+	// servedFor is how long an answer of the leader counts. The next one is due after Hold.
+	servedFor = Hold + 400
+	// A leader whose writes fail keeps its office for writesFailMax. A founder leaves it as long after its last attempt.
+	writesFailMax Time = 3000
+	// Up to fewWatchers candidates that wait read a Roster that is being renewed every watchRenewed.
+	// Otherwise they pause for watchStanding, which is the mean pause of client-go, and up to watchSpread more.
+	fewWatchers                                   = 8
+	watchRenewed, watchStanding, watchSpread Time = 1500, 3200, 1000
+	// rereadMin is the least time between two reads that the news of another cluster cause.
+	rereadMin Time = 250
+	// fewPods is the number of pods up to which a candidate that waits lists them more than once.
+	fewPods = 20
+	// testedFor is how long a test of the disk counts.
+	testedFor Time = 5000
+)

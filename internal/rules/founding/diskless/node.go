@@ -62,6 +62,8 @@ type Node struct {
 	search search
 	office office
 	desk   desk
+
+	witness witness
 }
 
 // NewNode returns a candidate that has just begun to listen. random must not be 0.
@@ -70,6 +72,8 @@ func NewNode(s Settings, random uint64, now Time) *Node {
 		Settings: s, candidate: NewCandidate(s.Config, CandidateID(random), now), started: now, sightings: map[string]Sighting{},
 		search: search{roll: NewRoll(s.Config, RollID(random)), turn: int(random >> 40)},
 		desk:   desk{led: now, pods: map[raft.NodeID]roster.PodID{}, readers: map[raft.NodeID]Time{}},
+
+		witness: witness{pair: pair{epoch: raft.NodeID(random ^ 1<<62)}}, // far from its ids
 	}
 }
 
@@ -99,6 +103,7 @@ func (n *Node) unseat() {
 	n.voteBackoff.lost = n.voteBackoff.lost || n.seat != nil || n.guest
 	n.candidate.Join()
 	n.seat, n.member, n.office, n.guest = nil, Local{}, office{}, true
+	n.witness.pair.claim, n.witness.pair.won = false, false
 }
 
 // View returns the latest View that the candidate knows. Its steward is to use that cluster.
@@ -169,7 +174,7 @@ func (n *Node) Asked(now Time, c *Status, pledge RollID) {
 
 // Holds reports whether the answer to a Status may wait, since it has no news. A candidate becomes a guest only by an answer.
 func (n *Node) Holds(now Time, c *Status) bool {
-	if c.Pod != nil && c.Pod.Grants < n.desk.grants {
+	if c.Pod != nil && (c.Pod.Grants < n.desk.grants || n.lags(now, c.Pod)) {
 		return false
 	}
 	return n.leads(now) && n.shares(&c.View) && !n.view.after(&c.View) && (c.Guest || c.Voters != nil)

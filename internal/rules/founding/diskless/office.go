@@ -14,7 +14,8 @@ type Local struct {
 	At       raft.Time // on the clock of Status
 	Opened   bool      // its store has begun above the date and the Seat's Floor
 	Revision int64     // of its store
-	Blocks   bool      // all writes wait, and it is the only member that is stuck
+	Applied  raft.Index
+	Blocks   bool // all writes wait, and it is the only member that is stuck
 }
 
 // office is what a leader knows of the other candidates. It lasts for one Raft term.
@@ -23,6 +24,7 @@ type office struct {
 	since     Time
 	viewed    Time // when it made its latest View
 	leaving   Time // since when it has wanted to leave, or 0
+	informed  bool // the candidates have had the time to report
 	huddled   Time // since when a majority has been on one machine, or 0
 	reports   map[CandidateID]*report
 	added     map[raft.NodeID]Time // when it first saw each member
@@ -122,6 +124,9 @@ func (n *Node) Observe(now Time, m Local) {
 	if n.wish == Leave {
 		n.office.leaving = cmp.Or(n.office.leaving, now)
 	}
+	unheard := func(id raft.NodeID) bool { return id != m.Self && n.office.reports[CandidateID(id)] == nil }
+	n.office.informed = n.office.informed || now-n.office.since > contactMax ||
+		n.gathered(now) && !slices.ContainsFunc(m.Config.Voters, unheard)
 	maps.DeleteFunc(n.office.reports, func(_ CandidateID, r *report) bool { return now-r.last > contactMax })
 	maps.DeleteFunc(n.office.unreached, func(addr, _ string) bool { return !n.office.knows(now, addr) })
 	maps.DeleteFunc(n.office.added, func(id raft.NodeID, _ Time) bool { _, member := m.Config.Member(id); return !member })
@@ -153,6 +158,8 @@ func (n *Node) size() int {
 		return n.view.Size
 	case n.Expect >= votersMax:
 		return votersMax
+	case n.onTwoMachines():
+		return 2
 	}
 	return 3
 }

@@ -14,6 +14,9 @@ type PodSettings struct {
 	ID    roster.PodID
 	TTL   roster.Seconds // of its steward's lease
 	First bool           // no steward has run in its pod before
+
+	Timeout Time // of the witness; 0 if its member never stops by itself
+	Term    Time // its steward's TTL, without rounding
 }
 
 // A PodStatus is what such a candidate adds to its Status.
@@ -26,6 +29,12 @@ type PodStatus struct {
 	Reads         bool           // it has read the Lease object recently
 	Defers        raft.NodeID    // the candidate to which it leaves a founding, or 0
 	Willing       bool           // it pledges itself if that allows a founding
+
+	// The rest is zero unless it has a timeout.
+	RenewalAge *Time `json:",omitempty"` // see roster.Cover.Age; nil if it knows of no renewal
+	ReadAge    Time  `json:",omitempty"` // how long ago it has sent the latest read that has succeeded
+	Renews     bool  `json:",omitempty"` // it leads, and renews the Roster
+	Master     bool  `json:",omitempty"` // its steward holds a term
 }
 
 // desk is the state of a candidate that uses a roster. The caller sends its requests to Kubernetes one at a time.
@@ -38,6 +47,7 @@ type desk struct {
 	failure  string // why the latest action has failed, or ""
 
 	template      string
+	labelled      bool // its pod has the label, so a list may have all candidates
 	restarted     bool
 	wants, grants roster.Seconds
 	pods          map[raft.NodeID]roster.PodID // of the members
@@ -54,9 +64,14 @@ type desk struct {
 type podStamp struct {
 	epoch         raft.NodeID
 	wants, grants roster.Seconds
+	revivals      int
+	master        bool // of a member
 }
 
-func (d *desk) stamp() podStamp { return podStamp{d.known.Epoch, d.wants, d.grants} }
+func (n *Node) podStamp() podStamp {
+	d, w := &n.desk, &n.witness
+	return podStamp{d.known.Epoch, d.wants, d.grants, w.revivals, w.master && n.seat != nil}
+}
 
 // A RosterAction is what a candidate has to do with Kubernetes. Each begins with a read of the Roster.
 type RosterAction uint8
@@ -67,6 +82,7 @@ const (
 	Look                       // only read
 	Record                     // as the leader, have a majority confirm it, and call Entry
 	Survey                     // list the pods, ask those of Respondents, and call Surveyed
+	Secede                     // call Secession
 )
 
 // RosterAction returns what is due. The caller asks again after the read, which may change it.
@@ -75,10 +91,20 @@ func (n *Node) RosterAction(now Time) RosterAction {
 	switch {
 	case d.readAt == 0 || d.claim != nil:
 		return Look
-	case n.unrecorded(now):
+	case n.secedes(now):
+		return Secede
+	case n.outwaited(now):
+		return Survey
+	case n.unrecorded(now), n.renewalDue(now):
 		return Record
 	case n.surveys(now):
 		return Survey
+	case n.witness.stale && now-d.readAt >= rereadMin:
+		return Look
+	case n.timed() && n.seat == nil:
+		if n.watches(now) {
+			return Look
+		}
 	case now-d.readAt >= lookEvery && (n.seat != nil || !n.led(now) || d.failure != ""):
 		return Look
 	}
@@ -86,20 +112,26 @@ func (n *Node) RosterAction(now Time) RosterAction {
 }
 
 // Placed records the candidate's pod and address. The caller does so before the first action.
+// With a timeout, the pod may be zero.
 func (n *Node) Placed(now Time, own roster.Pod, addr string) {
 	n.Listed(now, nil, addr)
-	n.RunsOn(own.Machine)
+	n.RunsOn(cmp.Or(own.Machine, n.machine))
+	n.desk.labelled = own.Marked
 	n.desk.template, n.desk.restarted = own.Template, own.Restarted || !n.Pod.First
 }
 
-// Read records the Roster that a read has returned. revision is from a Roster that counts as blank, or 0.
-func (n *Node) Read(now Time, r roster.Roster, revision int64) {
-	d := &n.desk
+// Read records the Roster that a read has returned, and its version, which never repeats.
+// revision is from a Roster that counts as blank, or 0.
+func (n *Node) Read(now Time, r roster.Roster, version string, revision int64) {
+	d, w := &n.desk, &n.witness
+	w.saw(now, version)
 	n.revision, d.readAt = max(n.revision, revision, r.Revision), now
 	if r.Before(&d.known) {
 		r = roster.Roster{}
 	}
-	if n.know(now, r); n.obstructs(now) {
+	n.know(now, r)
+	w.cover.Read(w.sent, &r)
+	if w.pair.claim = w.pair.claim && !w.changed; n.obstructs(now) {
 		n.Ended(now, true)
 	}
 }
@@ -114,11 +146,16 @@ func (n *Node) obstructs(now Time) bool {
 // Wrote records that a write has succeeded.
 func (n *Node) Wrote(now Time, r roster.Roster) {
 	n.know(now, r)
-	n.desk.grants = r.TTL
+	if n.desk.grants = r.TTL; n.witnessed() {
+		n.witness.wrote()
+	}
 }
 
 // Failed records why a request has failed. If that was a read, the outcome of a claim stays unknown, and it is given up.
 func (n *Node) Failed(why string, read bool) {
+	if n.witness.watch.Failed(); !read {
+		n.witness.unwritten = cmp.Or(n.witness.unwritten, n.witness.sent)
+	}
 	if n.desk.failure = why; read && n.desk.claim != nil {
 		n.desk.claim = nil
 		n.unseat()
@@ -134,11 +171,16 @@ func (n *Node) know(now Time, r roster.Roster) {
 	d.read, d.claim = r, nil
 	founded := claim != nil && r.Epoch == claim.Epoch && r.Epoch == raft.NodeID(n.candidate.ID())
 	replaced := !r.Blank() && r.Epoch != d.known.Epoch
+	if p := &n.witness.pair; p.claim && r.Epoch == p.epoch {
+		p.claim, p.won, p.term, replaced = false, true, n.member.Term, false
+	}
 	if !founded && (claim != nil || replaced) {
 		n.unseat() // a claim may still succeed, and then names a voter that is gone
 	}
 	if replaced {
 		n.heard, n.leader, n.search.left = 0, "", ""
+		n.witness.cover, n.witness.served, n.witness.masterAt = roster.Cover{}, 0, ""
+		d.survey.vacant, d.survey.blocked = d.survey.vacant && !n.witnessed(), false
 		d.follows, d.survey.elder, d.survey.deferred = false, 0, 0
 		d.wants, d.grants, d.led, d.quiet, d.survey.finding = n.Pod.TTL, 0, now, now+searchTime, ""
 	}
@@ -168,18 +210,24 @@ func (n *Node) podStatus(now Time) *PodStatus {
 	if n.Pod == nil {
 		return nil
 	}
-	d := &n.desk
-	return &PodStatus{
+	d, w := &n.desk, &n.witness
+	p := &PodStatus{
 		Answer: roster.Answer{
 			Voter:  roster.Voter{ID: raft.NodeID(n.candidate.ID()), Addr: n.addr, Pod: n.Pod.ID},
 			Seated: n.seat != nil || d.claim != nil,
 			Live:   n.live(now) && now-d.led < silenceMin && (n.member.Role != raft.Leader || n.member.Confirmed),
 			Fresh:  n.Pod.First && d.known.Blank(),
 			Wary:   d.survey.wary,
+
+			Timeout: n.Pod.Timeout,
 		},
 		Epoch: d.known.Epoch, Wants: d.wants, Grants: d.grants, Template: d.template, Restarted: d.restarted,
 		Reads: d.reads(now), Willing: n.willing(now), Defers: d.survey.elder,
 	}
+	if n.witnessed() {
+		p.RenewalAge, p.ReadAge, p.Renews, p.Master = n.renewalAge(now, 0), now-w.readAt, n.renews(now), w.master
+	}
+	return p
 }
 
 // hearPod records the PodStatus of another candidate. It reports whether the rest of the Status counts.
@@ -189,13 +237,16 @@ func (n *Node) hearPod(now Time, c *Status) bool {
 	if p != nil && p.Defers == raft.NodeID(n.candidate.ID()) {
 		d.quiet = min(d.quiet, max(now, d.survey.asked+surveyEveryMin))
 	}
+	if p != nil && n.witnessed() {
+		n.hearWitness(now, c)
+	}
 	if p == nil || d.known.Blank() || p.Epoch != d.known.Epoch {
 		return false
 	}
 	d.wants, d.grants = max(d.wants, min(p.Wants, roster.TTLMax)), max(d.grants, p.Grants)
 	if _, member := n.view.Config.Member(p.ID); member {
 		if d.pods[p.ID], d.readers[p.ID] = p.Pod, 0; p.Reads {
-			d.readers[p.ID] = now
+			d.readers[p.ID] = now - p.ReadAge
 		}
 	}
 	if p.Live && n.seat == nil {
@@ -220,6 +271,9 @@ func (n *Node) observePod(now Time) {
 	case m.LeaderHeard != 0:
 		d.led = max(d.led, now-millis(raft.Duration(m.At-m.LeaderHeard)))
 	}
+	if n.witnessed() {
+		n.observeWitness(now)
+	}
 	if d.blocks = cmp.Or(d.blocks, now); !m.Blocks {
 		d.blocks = 0
 	}
@@ -227,7 +281,7 @@ func (n *Node) observePod(now Time) {
 		d.survey.rest()
 	}
 	maps.DeleteFunc(d.pods, func(id raft.NodeID, _ roster.PodID) bool { _, member := n.view.Config.Member(id); return !member })
-	maps.DeleteFunc(d.readers, func(_ raft.NodeID, at Time) bool { return now-at > contactMax })
+	maps.DeleteFunc(d.readers, func(_ raft.NodeID, at Time) bool { return now-at > contactMax+lookEvery })
 }
 
 // searches records that the candidate has no leader to ask. One without a Seat then leaves the voters time for an

@@ -17,6 +17,8 @@ type survey struct {
 	wary    bool
 	vacant  bool // no cluster that this candidate could join can be running
 	finding string
+	blocked bool // by candidates without a timeout, so no wait helps
+	doubts  bool // the list of pods may lack a member of an erased cluster
 
 	elder    raft.NodeID // to which it leaves the founding, or 0
 	deferred Time        // since when it does so, or 0
@@ -38,6 +40,8 @@ func (n *Node) surveys(now Time) bool {
 		return false
 	case n.leads(now):
 		return n.wish != Stay && len(n.member.Config.Members) == 1
+	case n.timed() && !n.seeksEvidence(now):
+		return false
 	case n.seat != nil:
 		return now-d.led >= surveyAfter
 	}
@@ -62,9 +66,13 @@ func (n *Node) Voters() (pods []roster.PodID) {
 }
 
 // Respondents returns whom to ask in a survey, and for how long. It reports false if a leader has appeared meanwhile.
+// pods is nil if they were not listed.
 func (n *Node) Respondents(now Time, pods []roster.Pod) (addrs []string, limit Time, ok bool) {
 	d := &n.desk
-	if d.listedAt = now; !n.surveys(now) {
+	if d.listedAt = now; pods != nil && n.witnessed() {
+		n.witness.pods = len(pods)
+	}
+	if !n.surveys(now) && !n.outwaited(now) {
 		return nil, 0, false
 	}
 	addrs = d.recorded()
@@ -74,6 +82,9 @@ func (n *Node) Respondents(now Time, pods []roster.Pod) (addrs []string, limit T
 		}
 	}
 	limit, d.survey.asked = min(max((now-d.led)/8, answerMin), answerMax), now
+	if n.Deadline() != 0 {
+		limit = answerMin // a silent pod costs only the timeout
+	}
 	if left := d.pledgeAt() + 1 - now; n.seat != nil && left > limit && left < 3*limit {
 		limit = left // a silent voter would otherwise delay the pledge by a further survey
 	}
@@ -85,14 +96,15 @@ func (n *Node) Respondents(now Time, pods []roster.Pod) (addrs []string, limit T
 // microseconds. If the result is not nil, the caller writes it in the place of what it has read, after it has seen to Duty.
 func (n *Node) Surveyed(now Time, date int64, pods []roster.Pod, replies []Reply) *roster.Roster {
 	d := &n.desk
-	if !n.surveys(max(now, d.quiet)) {
+	expired := n.outwaited(now)
+	if !n.surveys(max(now, d.quiet)) && !expired {
 		return nil // a leader has appeared
 	}
 	if d.quiet = now + min(max((now-d.led)/16, surveyEveryMin), surveyEveryMax); n.seat == nil {
 		d.quiet = max(d.quiet, now+Time(len(replies))*surveyEach)
 	}
 	s := n.evidence(now, pods, replies)
-	if n.leads(now) {
+	if n.leads(now) && !expired {
 		d.quiet = now + min(max(now-cmp.Or(d.survey.parting, now), surveyEveryMin), surveyAfter)
 		n.noteSuccessors(now, s, replies)
 		return nil
@@ -103,11 +115,15 @@ func (n *Node) Surveyed(now Time, date int64, pods []roster.Pod, replies []Reply
 	}
 	o := s.Obstacle()
 	d.survey.vacant, d.survey.finding = isVacant(o, s, replies), explainObstacle(o, s, replies, now-d.led)
-	if o.Cause != roster.None || n.seat != nil || !fitToFound(n.Status(now)) || !s.Exists(s.Self) {
-		d.survey.elder = 0
+	d.survey.blocked = o.Cause == roster.Foreign || o.Cause != roster.None && expired
+	fit := fitToFound(n.Status(now)) && n.sound(now) && (s.Exists(s.Self) || n.witnessed())
+	if o.Cause != roster.None || n.seat != nil || !fit {
+		if d.survey.elder = 0; n.timed() {
+			n.restAfter(now, s)
+		}
 		return nil
 	}
-	if n.defers(now, replies) {
+	if !expired && n.defers(now, replies) {
 		return nil
 	}
 	n.unseat()
@@ -146,6 +162,10 @@ func (n *Node) evidence(now Time, pods []roster.Pod, replies []Reply) *roster.Su
 		pods[i].Marked = p.Marked || p.Hinted && !slices.ContainsFunc(replies, func(r Reply) bool { return r.Addr == p.Addr && r.Refused })
 	}
 	own, s := &n.desk.survey, &roster.Survey{Roster: n.desk.read, Pods: pods, Self: n.Pod.ID}
+	if n.witnessed() {
+		s.Timeout, s.Expired, s.Unlisted = n.Pod.Timeout, n.outwaited(now), pods == nil
+		s.TTL = max(n.desk.known.TTL, n.desk.known.Wait, n.desk.wants)
+	}
 	for _, r := range replies { // an address may have passed to another deployment
 		if p := r.Status.Pod; p != nil && (s.Exists(p.Pod) || p.Epoch != 0 && p.Epoch == n.desk.known.Epoch || slices.Contains(n.Voters(), p.Pod)) {
 			a := p.Answer
@@ -155,6 +175,9 @@ func (n *Node) evidence(now Time, pods []roster.Pod, replies []Reply) *roster.Su
 	}
 	vanished := slices.ContainsFunc(own.silent, func(id roster.PodID) bool { return !s.Exists(id) })
 	var foreign, silent []roster.PodID
+	if pods == nil {
+		foreign = own.foreign // for the next list
+	}
 	for _, p := range pods {
 		switch {
 		case p.Ended, p.PodID == s.Self, slices.ContainsFunc(s.Answers, func(a roster.Answer) bool { return a.Pod == p.PodID }):
@@ -166,7 +189,10 @@ func (n *Node) evidence(now Time, pods []roster.Pod, replies []Reply) *roster.Su
 	}
 	used := s.Roster.Blank() && slices.ContainsFunc(s.Answers, func(a roster.Answer) bool { return a.Live })
 	used = used || s.Roster.Blank() && slices.ContainsFunc(pods, func(p roster.Pod) bool { return p.Reborn && s.Needs(p) })
-	own.foreign, own.silent, own.wary = foreign, silent, own.wary || vanished || used || foreign != nil
+	if own.doubts = own.doubts || vanished || used; n.timed() {
+		s.Unlisted = s.Unlisted || own.doubts && s.Roster.Blank()
+	}
+	own.foreign, own.silent, own.wary = foreign, silent, own.wary || foreign != nil || own.doubts && !n.timed()
 	s.Answers = append(s.Answers, n.podStatus(now).Answer)
 	return s
 }

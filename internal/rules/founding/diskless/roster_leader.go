@@ -17,10 +17,17 @@ type Entry struct {
 func (n *Node) Entry(now Time, confirmed raft.Term) Entry {
 	d := &n.desk
 	c, changes, ok := n.cluster(now)
-	if !ok || c.Term != confirmed {
+	if n.member.Term != confirmed {
 		return Entry{}
 	}
-	if d.read.Records(c) {
+	renews := n.renewalDue(now)
+	if !ok {
+		if r, own := d.read.Renew(&d.known, !n.member.Opened); own && renews {
+			return Entry{Roster: &r}
+		}
+		return Entry{}
+	}
+	if d.read.Records(c) && !renews {
 		d.grants = d.read.TTL // the answer to that write may have been lost
 		return Entry{Changes: changes}
 	}
@@ -34,6 +41,9 @@ func (n *Node) Entry(now Time, confirmed raft.Term) Entry {
 func (n *Node) unrecorded(now Time) bool {
 	d := &n.desk
 	c, changes, ok := n.cluster(now)
+	if n.timed() && !n.holds(now) {
+		return false
+	}
 	return ok && (changes != nil || !d.read.Records(c) || d.grants < d.read.TTL)
 }
 
@@ -44,6 +54,9 @@ func (n *Node) cluster(now Time) (c roster.Cluster, changes []raft.Change, ok bo
 		return c, nil, false
 	}
 	c, changes = roster.Cluster{Term: m.Term, Voters: n.votersOf(&m.Config), TTL: n.desk.wants, Revision: m.Revision}, n.Upkeep(now)
+	if n.witnessed() {
+		c.Timeout, c.Holder, c.Uncovered = n.timeoutOf(&m.Config), n.Pod.ID.Name, now >= n.CoveredUntil()
+	}
 	if changes == nil {
 		return c, nil, true
 	}
@@ -51,7 +64,7 @@ func (n *Node) cluster(now Time) (c roster.Cluster, changes []raft.Change, ok bo
 	if err != nil {
 		return c, nil, true
 	}
-	if !slices.Equal(next.Voters, m.Config.Voters) {
+	if c.Timeout = n.timeoutOf(&m.Config, &next); !slices.Equal(next.Voters, m.Config.Voters) {
 		c.Next = n.votersOf(&next)
 	}
 	if slices.ContainsFunc(c.Next, func(v roster.Voter) bool { return v.Pod.UID == "" && !slices.Contains(m.Config.Voters, v.ID) }) {
@@ -83,10 +96,13 @@ func (n *Node) sizeAmong(candidates int) int {
 	return n.size()
 }
 
-// pairs reports whether a lone voter takes a second one. With a roster, either of two can begin again alone. But the
-// crash of either ends their cluster, so a version that is being deployed must not get that vote at once.
+// pairs reports whether a lone voter takes a second one. With a roster, either of two can go on alone.
+// Without a timeout that ends their cluster, so a version that is being deployed must not get that vote at once.
 func (n *Node) pairs() bool {
 	for _, r := range n.office.reports {
+		if r.Pod != nil && r.Wish == Stay && roster.Longest(n.desk.known.Timeout, r.Pod.Timeout) != 0 {
+			return true
+		}
 		if r.Pod != nil && r.Wish == Stay && (r.Pod.Template == n.desk.template || r.Age >= probation || n.desk.restarted && n.heard-n.started < probation && !r.Pod.Restarted) {
 			return true
 		}
@@ -117,8 +133,12 @@ func (n *Node) backed(now Time) (since Time) {
 // Heir returns a voter that should lead instead, since it can read the Roster and this leader cannot. It is 0 if there is none.
 func (n *Node) Heir(now Time) raft.NodeID {
 	d := &n.desk
+	failed := d.readAt + 3*lookEvery
+	if since := n.cutOffSince(now); n.witnessed() && d.known.Timeout != 0 && since != 0 {
+		failed = since + lateAfter
+	}
 	for _, id := range n.member.Config.Voters {
-		if n.leads(now) && id != n.member.Self && d.readers[id] > d.readAt+3*lookEvery { // so it has read since this leader has failed
+		if n.leads(now) && id != n.member.Self && d.readers[id] > failed { // so it has read since this leader has failed
 			return id
 		}
 	}

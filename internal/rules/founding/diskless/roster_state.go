@@ -17,6 +17,11 @@ func (n *Node) podState(now Time) (State, string) {
 		return Starting, "this candidate has founded a cluster, and waits " + seconds(n.begun-now) + " more, until any earlier master has ended"
 	case d.failure != "":
 		return Stuck, "this candidate knows no leader, and cannot use Kubernetes: " + d.failure
+	case n.waitsForWitness(now) != "" && !d.survey.blocked:
+		if now-d.led >= patience+n.Pod.Timeout || n.heard != 0 {
+			return Stuck, n.waitsForWitness(now)
+		}
+		return Starting, n.waitsForWitness(now)
 	case d.survey.finding != "" && (n.heard != 0 || now-d.led >= patience):
 		return Stuck, d.survey.finding
 	case d.known.Term == 0 && !d.known.Blank() && now-d.led < contactMax:
@@ -56,6 +61,8 @@ func explainObstacle(o roster.Obstacle, s *roster.Survey, replies []Reply, waite
 		return "a new cluster needs an answer from each pod that may have a steward; waiting for " + few(silent) + advice
 	case o.Cause == roster.Majority && silent != nil:
 		return "the cluster has no leader here, and cannot begin again while a majority of its voters may run; waiting for " + few(silent) + advice
+	case o.Cause == roster.Unknown:
+		return "the roster in the Lease is blank, and its last cluster had members without --witness; a new one needs the list of pods"
 	case o.Cause != roster.None:
 		return "the voters in " + few(o.Pods) + " run, but have no leader; check that they reach each other and the API server"
 	}
@@ -84,5 +91,5 @@ func isVacant(o roster.Obstacle, s *roster.Survey, replies []Reply) bool {
 	unknown := func(p roster.Pod) bool {
 		return slices.Contains(o.Pods, p.Name) && !slices.ContainsFunc(replies, func(r Reply) bool { return r.Addr == p.Addr && r.Refused })
 	}
-	return o.Cause == roster.Foreign || o.Cause != roster.Live && !slices.ContainsFunc(s.Pods, unknown)
+	return o.Cause == roster.Foreign || o.Cause != roster.Live && !s.Unlisted && !slices.ContainsFunc(s.Pods, unknown)
 }

@@ -13,7 +13,7 @@ var ownPod = roster.Pod{PodID: roster.PodID{Name: "a", UID: "1"}, Addr: "a:7", M
 func inPod(r roster.Roster) *Node {
 	n := NewNode(Settings{Pod: &PodSettings{ID: ownPod.PodID, TTL: 2, First: true}}, 100, 1)
 	n.Placed(1, ownPod, ownPod.Addr)
-	n.Read(1, r, 0)
+	n.Read(1, r, "1", 0)
 	return n
 }
 
@@ -31,7 +31,7 @@ func leaderInPod() (*Node, roster.Roster) {
 func TestRoster_AbandonedClaim(t *testing.T) {
 	for name, abandon := range map[string]func(*Node){
 		"the read fails":    func(n *Node) { n.Failed("down", true) },
-		"the write is late": func(n *Node) { n.Read(3, roster.Roster{}, 0) },
+		"the write is late": func(n *Node) { n.Read(3, roster.Roster{}, "3", 0) },
 	} {
 		n := inPod(roster.Roster{})
 		claim := n.Surveyed(2, 5000, []roster.Pod{ownPod}, nil)
@@ -40,7 +40,7 @@ func TestRoster_AbandonedClaim(t *testing.T) {
 		}
 		abandon(n)
 		gone := n.Status(3).Pod.ID != claim.Epoch
-		if n.Read(4, *claim, 0); n.seat != nil || !gone {
+		if n.Read(4, *claim, "4", 0); n.seat != nil || !gone {
 			t.Errorf("%s: the candidate has the seat %v, and has changed its id: %v", name, n.seat, gone)
 		}
 	}
@@ -74,11 +74,11 @@ func TestRoster_EntryNeedsConfirmation(t *testing.T) {
 func TestRoster_OtherEpoch(t *testing.T) {
 	n, r := leaderInPod()
 	r.Epoch, r.Floor = 9, r.Floor-1
-	if n.Read(5, r, 0); n.Entry(5, 3).Roster == nil {
+	if n.Read(5, r, "5", 0); n.Entry(5, 3).Roster == nil {
 		t.Error("the leader does not replace an old copy")
 	}
 	r.Floor += 2
-	if n.Read(6, r, 0); n.seat != nil || n.Grants(0) != 0 {
+	if n.Read(6, r, "6", 0); n.seat != nil || n.Grants(0) != 0 {
 		t.Error("the member outlasts its cluster")
 	}
 }

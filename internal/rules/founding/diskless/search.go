@@ -75,7 +75,7 @@ func (s Stamp) Outdated(p Purpose, later Stamp) bool {
 
 // Stamp returns the present Stamp.
 func (n *Node) Stamp(now Time) Stamp {
-	return Stamp{n.leader, n.leads(now), n.view.Cluster, n.view.Term, n.view.Index, n.candidate.ID(), n.wish, n.able(now), n.founds(), n.unlisted(), n.desk.stamp()}
+	return Stamp{n.leader, n.leads(now), n.view.Cluster, n.view.Term, n.view.Index, n.candidate.ID(), n.wish, n.able(now), n.founds(), n.unlisted(), n.podStamp()}
 }
 
 // Query returns whom to ask next.
@@ -122,7 +122,7 @@ func (n *Node) Query(now Time) Query {
 func (n *Node) founds() bool { return len(n.listing) > 0 && n.listing[0] == n.addr }
 
 // Crowd returns about how many candidates there are.
-func (n *Node) Crowd() int { return max(len(n.listing), n.crowd) }
+func (n *Node) Crowd() int { return max(len(n.listing), cmp.Or(n.crowd, n.witness.pods)) }
 
 // strangers returns a few of some addresses, and others the next time.
 func (n *Node) strangers(addrs []string) (few []string) {
@@ -136,6 +136,11 @@ func (n *Node) strangers(addrs []string) (few []string) {
 
 // Done records the replies to a Query other than Muster, unless it was outdated.
 func (n *Node) Done(e Query, replies []Reply) {
+	for _, r := range replies {
+		if r.Refused {
+			n.witness.refusedAt(r.Addr)
+		}
+	}
 	switch e.Purpose {
 	case Follow:
 		n.unreached = replies[0].Status.Unreached

@@ -33,6 +33,8 @@ func (n *Node) State(now Time) (s State, why string) {
 		return Stuck, "the voter of this candidate has failed"
 	case n.ailment != "":
 		return Stuck, n.ailment
+	case led && n.uncovered(now) != "":
+		return Stuck, n.uncovered(now)
 	case !led && n.Pod != nil:
 		return n.podState(now)
 	case !led && strings.HasPrefix(n.search.trouble, founding) && n.stalled(now) != "":

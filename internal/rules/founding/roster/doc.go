@@ -1,26 +1,36 @@
-// Package roster decides when candidates in the pods of Kubernetes may found a cluster. It is pure.
+// Package roster decides which cluster of ephemeral candidates may serve. It is pure.
 //
-// One Lease object holds a Roster, which names the voters. Each write compares the object's version. That alone fences
-// nothing, since a cluster that is cut off goes on serving. So a founder needs evidence that the cluster has no majority.
+// A store with a linearizable read and a compare-and-swap, the witness, holds a Roster, which names the voters. That
+// alone fences nothing, since a cluster that is cut off could go on serving. So the cluster holds the Roster like a lease.
 //
-//  1. A founder reads the Roster, then lists the pods, and then asks their candidates. That is a Survey.
-//  2. A voter is gone if its pod has ended, or if its port in that pod answers with another id. Silence is no evidence,
-//     and an answer overrules the list. A voter pledges itself by ending its member and taking a new id.
-//  3. If no recorded set of voters has a majority left, the founder writes a Roster with itself as the only voter.
-//     It serves once the longest term of any earlier cluster has ended.
-//  4. A leader reads the Roster, then has a majority confirm its configuration, and then writes. It records the next
-//     voters before it proposes them, and a longer TTL before any member grants it.
-//  5. A blank Roster says nothing about the voters. Then each pod that may have a steward must have ended, or
-//     answer without a seat. The voters cannot move to other pods meanwhile, since that takes a write.
+//  1. The leader writes the Roster every second. A member serves only while it has Cover, which ends nine tenths
+//     of its timeout after such a write was sent. The Roster has the longest timeout of the members.
+//  2. A leader reads the Roster, then has a majority confirm its configuration, and then writes. It records the next
+//     voters and a longer timeout before it proposes a change, and a longer TTL before any member grants it.
+//  3. A founder keeps a Watch. Once one version has stood for the timeout, it writes a Roster with itself as the only
+//     voter. It serves once the longest term of any earlier cluster has ended.
+//  4. Evidence shortens that wait. A founder reads the Roster, may list the pods, and then asks their candidates.
+//     That is a Survey. A voter is gone if its port in its pod answers with another id. It pledges itself by ending its
+//     member and taking a new id. No recorded set of voters may have a majority left, and no pair either voter.
+//  5. A blank Roster says nothing about the voters. Only a leader with Cover fills it again. A founder outwaits it,
+//     unless each pod that may have a steward has ended, or answers without a seat.
+//  6. The witness is the third vote of a pair; see Roster.Secede.
+//
+// A version was sent before any founder saw it, so its Cover ends before that founder's timeout has passed.
+// Each promise to a master ends within a TTL after that. Clocks may differ in speed by a tenth.
+//
+// The rule assumes that the witness never returns to an earlier version unnoticed, and that a list of pods is complete.
+// After an erasure it assumes that the founder knows the longest timeout and TTL, and tokens rest on the date.
+//
+// # Without a timeout
+//
+// Candidates with --peers kubernetes: have no timeout and need no Cover, and nor does a Roster that has such a member.
+// Then only evidence allows a founding, and a voter also counts as gone if Kubernetes reports its pod as ended or does
+// not have it, unless it answers. That assumes that nothing runs in such a pod.
 //
 // Candidates that use DNS write no Roster. But they found no cluster while they list a pod of a Roster. Once all those
-// pods have ended, a founder therefore needs an answer from each pod whose settings may differ from its own.
+// pods have ended, evidence therefore needs an answer from each pod whose template differs from the founder's.
 //
-// The rule assumes that nothing runs in a pod which Kubernetes reports as ended or does not have, unless it answers.
-// It also assumes that pods of one template have the same kind of candidate, and that a Roster is reset rather than
-// replaced by an earlier copy. Such a copy is noticed only by candidates that know a later one, or get a Live answer.
-// After a reset or a cluster by DNS, the rule covers only terms that are held in the pods, and tokens rest on the date.
-//
-// Start reading with survey.go, which is the founder's part. roster.go is the leader's. Package diskless applies both.
-// explore_test.go visits all orders of events among a few pods.
+// Start reading with witness.go. survey.go is the founder's part, and roster.go the leader's. Package diskless applies
+// them. explore_test.go visits all orders of events among a few pods.
 package roster

@@ -31,7 +31,7 @@ type Voter struct {
 
 // A Roster is the record of the latest cluster. The zero value is blank. Later releases must be able to read its JSON.
 type Roster struct {
-	Epoch  raft.NodeID `json:"epoch,string"` // the id of the founder, which names the cluster
+	Epoch  raft.NodeID `json:"epoch,string"` // the id of the founder, or a new one after Secede
 	Term   raft.Term   `json:"term"`         // of the leader that has written it; 0 from the founder
 	Serial uint64      `json:"serial"`       // counts the writes, since an equal one would keep the object's version
 
@@ -44,6 +44,11 @@ type Roster struct {
 
 	Floor    int64 `json:"floor"`    // the revision at which the cluster has begun
 	Revision int64 `json:"revision"` // one that it has reached
+
+	// Timeout is the longest one of the members. It is 0 if one of them does not stop by itself, or may not.
+	// Releases that lack the field drop it.
+	Timeout Millis `json:"timeout,omitempty"`
+	Holder  string `json:"holder,omitempty"` // the pod that renews it, for operators
 }
 
 // Blank reports whether the Roster says nothing: it is new, or something has reset it.
@@ -66,12 +71,17 @@ type Cluster struct {
 	Voters, Next []Voter
 	TTL          Seconds // the longest lease that a member wants to grant
 	Revision     int64
+
+	Timeout   Millis // the longest of the members, with those that are about to be added
+	Holder    string
+	Uncovered bool // the leader has a timeout, and its cover has ended
 }
 
 // Records reports whether a leader has nothing to write. It writes before each proposal, and once in each term,
 // so that no earlier write can still succeed.
 func (r *Roster) Records(c Cluster) bool {
 	return r.Term == c.Term && slices.Equal(r.Voters, c.Voters) && len(r.Next) == 0 && len(c.Next) == 0 &&
+		r.Timeout == c.Timeout &&
 		r.TTL >= c.TTL && c.Revision-r.Revision < revisionMargin/2
 }
 
@@ -85,13 +95,17 @@ func (r *Roster) Record(known *Roster, c Cluster) (Roster, bool) {
 	if !r.Blank() && r.Epoch != known.Epoch {
 		return Roster{}, false
 	}
+	if r.Blank() && known.Timeout != 0 && c.Uncovered {
+		return Roster{}, false // a successor's Roster may have been erased
+	}
 	ttl := max(r.TTL, known.TTL, c.TTL)
-	if r.Blank() && known.Term != c.Term {
+	if r.Blank() && known.Term != c.Term && c.Timeout == 0 {
 		ttl = TTLMax // an earlier leader may have allowed more than this one knows
 	}
 	return Roster{
 		Epoch: known.Epoch, Term: c.Term, Serial: max(r.Serial, known.Serial) + 1,
 		Voters: c.Voters, Next: c.Next, TTL: ttl, Floor: known.Floor, Revision: max(r.Revision, known.Revision, c.Revision),
+		Timeout: c.Timeout, Holder: c.Holder,
 	}, true
 }
 

@@ -28,6 +28,8 @@ type Answer struct {
 	Live   bool // its cluster has a leader, or has just been founded
 	Fresh  bool // no steward in its pod has known a cluster
 	Wary   bool // it has seen signs of a cluster that no Roster records
+
+	Timeout Millis `json:",omitempty"` // 0 unless its member stops without cover
 }
 
 // A Survey is the evidence of a founder. It was gathered in the order of these fields.
@@ -37,6 +39,12 @@ type Survey struct {
 	Answers []Answer // with the founder's own; voters may have been asked before the list, unless the Roster is blank
 	Foreign []string // the addresses of candidates that have other settings
 	Self    PodID
+
+	// The rest is zero unless the founder has a timeout.
+	Timeout  Millis
+	Expired  bool    // the Deadline of its Watch has passed
+	Unlisted bool    // Pods may lack some that have a steward
+	TTL      Seconds // the longest that it has known of, in case the Roster was erased
 }
 
 // A Cause is why no cluster may be founded.
@@ -50,6 +58,7 @@ const (
 	Majority       // too few voters are known to be gone
 	Silent         // a pod that may have a steward has not answered
 	Seated         // the Roster is blank, and a candidate still has a seat
+	Unknown        // the Roster is blank, and there is no list of all pods
 )
 
 // An Obstacle is a Cause, and the names of the pods that it is about.
@@ -68,13 +77,15 @@ func (s *Survey) Obstacle() Obstacle {
 		}
 	}
 	for _, a := range s.Answers {
-		note(Live, a.Pod, a.Live)
-		note(Seated, a.Pod, a.Seated && r.Blank())
+		mayServe := !s.Expired || r.Blank() && a.Timeout == 0
+		note(Live, a.Pod, a.Live && mayServe)
+		note(Seated, a.Pod, a.Seated && r.Blank() && mayServe)
 	}
 	for _, voters := range [][]Voter{r.Voters, r.Next} {
 		left := slices.DeleteFunc(slices.Clone(voters), s.gone)
+		enough := 2*len(left) > len(voters) || s.timed() && len(voters) == 2 // one of a pair may Secede
 		for _, v := range left {
-			note(Majority, v.Pod, 2*len(left) > len(voters) && !r.Closed)
+			note(Majority, v.Pod, enough && !r.Closed && !s.Expired)
 		}
 	}
 	for _, p := range s.Pods {
@@ -86,13 +97,21 @@ func (s *Survey) Obstacle() Obstacle {
 			return Obstacle{Cause(c), names}
 		}
 	}
+	if r.Blank() && s.Unlisted && !s.Expired {
+		return Obstacle{Cause: Unknown}
+	}
 	return Obstacle{}
 }
+
+// timed reports whether the founder can outwait the recorded cluster, and so relies only on what pods answer.
+func (s *Survey) timed() bool { return s.Timeout != 0 && s.Roster.Timeout != 0 }
 
 // Needs reports whether a pod must answer, since it may be part of a cluster that the Roster does not record.
 func (s *Survey) Needs(p Pod) bool {
 	switch {
 	case !p.Marked || p.Ended || p.Machine == "":
+		return false
+	case s.Expired:
 		return false
 	case s.Roster.Blank():
 		return true
@@ -112,7 +131,9 @@ func (s *Survey) gone(v Voter) bool {
 	if v.Pod.UID == "" || slices.ContainsFunc(s.Answers, func(a Answer) bool { return a.ID == v.ID }) {
 		return false
 	}
-	return !s.Exists(v.Pod) || slices.ContainsFunc(s.Answers, func(a Answer) bool { return a.Pod == v.Pod && port(a.Addr) == port(v.Addr) })
+	restarted := func(a Answer) bool { return a.Pod == v.Pod && port(a.Addr) == port(v.Addr) }
+	deleted := !s.Exists(v.Pod) && !s.Unlisted && !s.timed() // a deleted pod may run on
+	return deleted || slices.ContainsFunc(s.Answers, restarted)
 }
 
 func port(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
@@ -138,13 +159,22 @@ func (s *Survey) Found(founder Voter, ttl Seconds, revision, date int64) (Roster
 	}
 	r := &s.Roster
 	wait := max(r.TTL, r.Wait)
-	if slices.ContainsFunc(s.Answers, func(a Answer) bool { return a.Wary || r.Blank() && !a.Fresh }) {
+	erased := r.Blank() && (s.Expired || slices.ContainsFunc(s.Answers, func(a Answer) bool { return !a.Fresh }))
+	if slices.ContainsFunc(s.Answers, func(a Answer) bool { return a.Wary }) || erased && s.Timeout == 0 {
 		wait = TTLMax
+	} else if erased {
+		wait = max(ttl, s.TTL)
 	}
 	floor := max(revision, r.Revision) + 1
 	if wait != 0 {
 		floor += revisionMargin
 	}
 	floor = max(floor, date)
-	return Roster{Epoch: founder.ID, Serial: r.Serial + 1, Voters: []Voter{founder}, TTL: ttl, Wait: wait, Floor: floor, Revision: floor}, true
+	founded := Roster{
+		Epoch: founder.ID, Serial: r.Serial + 1, Voters: []Voter{founder}, TTL: ttl, Wait: wait, Floor: floor, Revision: floor,
+	}
+	if founded.Timeout = s.Timeout; s.Timeout != 0 {
+		founded.Holder = founder.Pod.Name
+	}
+	return founded, true
 }

@@ -1,0 +1,36 @@
+package main
+
+import (
+	"fmt"
+	"time"
+
+	"veche/internal/daemon/cli"
+	"veche/internal/service/api"
+)
+
+// witnessFacts are sentences about the witness of a cluster that has one. They come from the member with the most cover.
+func (s *statusSurvey) witnessFacts() []string {
+	var w *api.WitnessReport
+	for _, v := range s.members {
+		if r := v.Report; r != nil && r.Witness != nil && (w == nil || r.Witness.Cover > w.Cover) {
+			w = r.Witness
+		}
+	}
+	if w == nil {
+		return nil
+	}
+	span := func(ms int64) time.Duration { return (time.Duration(ms) * time.Millisecond).Round(time.Second / 10) }
+	name, holder := cli.Printable(w.Name), cli.Printable(w.Holder)
+	switch {
+	case holder == "":
+		return []string{fmt.Sprintf("the witness %s has no holder, since some members run without --witness", name)}
+	case w.Cover > 0:
+		const format = "%s holds the witness %s; %v of cover is left, and the timeout is %v"
+		return []string{fmt.Sprintf(format, holder, name, span(w.Cover), span(w.Timeout))}
+	}
+	text := fmt.Sprintf("the cluster has no cover and does not serve, since %s has not renewed the witness %s", holder, name)
+	if w.Founds > 0 {
+		text += fmt.Sprintf("; unless it does, a new cluster is founded in %v", span(w.Founds))
+	}
+	return []string{text}
+}

@@ -1,0 +1,65 @@
+package config
+
+import (
+	"errors"
+	"net"
+	"strings"
+	"time"
+
+	"veche/internal/daemon/cli"
+	"veche/internal/sys/endpoint"
+)
+
+const (
+	// DefaultWitnessTimeout lets terms outlast an outage of 9 s, and a lost majority cost 17 s.
+	DefaultWitnessTimeout = 12 * time.Second
+	// The least timeout leaves room for a late renewal, and for a change of the leader.
+	witnessTimeoutMin, witnessTimeoutMax = 5 * time.Second, 24 * time.Hour
+	// witnessPort is the peer port, unless a flag names another.
+	witnessPort = 7000
+)
+
+// ParseWitness reads kubernetes:LEASE. Package kube checks the name. The error never repeats the text, which may be secret.
+func ParseWitness(text string) (Lease, error) {
+	parts := strings.Split(strings.TrimSpace(text), ":")
+	switch {
+	case IsLease(text) && len(parts) == 3:
+		return Lease{}, errors.New("it must have the form kubernetes:LEASE, without a port; " +
+			"the peer port is 7000, unless --listen-peer names another")
+	case !IsLease(text) || len(parts) != 2 || parts[1] == "":
+		return Lease{}, errors.New("it must have the form kubernetes:LEASE")
+	}
+	return Lease{Name: parts[1], Port: witnessPort}, nil
+}
+
+// Witness returns the value of --witness.
+func (l Lease) Witness() string { return "kubernetes:" + l.Name }
+
+// CheckWitnessTimeout refuses a value of --witness-timeout that cannot work.
+func CheckWitnessTimeout(d time.Duration) error {
+	if d < witnessTimeoutMin || d > witnessTimeoutMax {
+		return cli.Usagef("--witness-timeout is %v; it must be from %v to %v", d, witnessTimeoutMin, witnessTimeoutMax)
+	}
+	return nil
+}
+
+// checkByWitness finds the peer port.
+func (c *Config) checkByWitness() (err error) {
+	lease := &c.Ephemeral.Lease
+	if c.AdvertisePeer != "" {
+		host, port, _ := net.SplitHostPort(c.AdvertisePeer) // they are empty after an error
+		if lease.Port, err = parsePort(port); err != nil || host == "" || net.ParseIP(host).IsUnspecified() {
+			return cli.Usagef("--advertise-peer is %q; it must be a host:port at which the others reach this candidate",
+				c.AdvertisePeer)
+		}
+	}
+	c.listenUnlessGiven("", int(lease.Port))
+	if urls, err := endpoint.Parse(c.ListenPeer); err == nil && !urls[0].IsSocket() {
+		_, port := urls[0].HostPort()
+		if port == 0 {
+			return cli.Usagef("--listen-peer needs a fixed port with --witness, by which a restarted voter is recognized")
+		}
+		lease.Port = uint16(port)
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"veche/host"
+	"veche/internal/service/api"
+	"veche/raft"
+)
+
+// coverCheckEvery is how often a request that waits for cover looks again.
+const coverCheckEvery = 20 * time.Millisecond
+
+// A Witness tells the server of a Seat whether its cluster holds the roster. Its methods must not wait.
+type Witness interface {
+	// Covers reports whether the server may serve at this moment.
+	Covers() bool
+	Report() *api.WitnessReport
+}
+
+// covered reports whether the server may serve now. s may be nil.
+func (s *Seat) covered() bool { return s == nil || s.Witness == nil || s.Witness.Covers() }
+
+// awaitCover returns once the server may serve. Every write, renewal and linearizable read passes here.
+// A client counts a promise from before its request, so the cover may end while that is under way.
+func (n *node) awaitCover(ctx context.Context) error {
+	for !n.m.cfg.seat.covered() {
+		select {
+		case <-time.After(coverCheckEvery):
+		case <-n.m.host.Done():
+			return host.ErrStopped
+		case <-ctx.Done():
+			return fmt.Errorf("%w: the cluster does not hold its witness: %w", host.ErrNoLeader, ctx.Err())
+		}
+	}
+	return nil
+}
+
+// Read is that of the host, once there is cover.
+func (n *node) Read(ctx context.Context, f func(host.StateMachine)) error {
+	if err := n.awaitCover(ctx); err != nil {
+		return err
+	}
+	return n.LiveNode.Read(ctx, f)
+}
+
+// ReadNoted is that of the host, once there is cover.
+func (n *node) ReadNoted(ctx context.Context, note string, f func(host.StateMachine, string)) error {
+	if err := n.awaitCover(ctx); err != nil {
+		return err
+	}
+	return n.LiveNode.ReadNoted(ctx, note, f)
+}
+
+// Witness returns the state of the witness for the status, or nil.
+func (n *node) Witness() *api.WitnessReport {
+	if s := n.m.cfg.seat; s != nil && s.Witness != nil {
+		return s.Witness.Report()
+	}
+	return nil
+}
+
+// fence returns what receives the messages of a member in place of receive. s may be nil.
+func (s *Seat) fence(receive func([]raft.Message)) func([]raft.Message) {
+	if s == nil || s.Witness == nil {
+		return receive
+	}
+	return func(messages []raft.Message) {
+		if !s.fenced.Load() {
+			receive(messages)
+		}
+	}
+}
+
+// Fence sets whether the member drops all messages that arrive from now on.
+func (s *Seated) Fence(on bool) { s.m.cfg.seat.fenced.Store(on) }
+
+// Secede makes the member the only one. It does not wait.
+func (s *Seated) Secede() { s.m.host.Secede() }

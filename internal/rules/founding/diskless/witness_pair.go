@@ -1,0 +1,82 @@
+package diskless
+
+import (
+	"veche/internal/rules/founding/roster"
+	"veche/raft"
+)
+
+// pair is the state of a voter that asks the witness to stand in for its partner.
+type pair struct {
+	epoch raft.NodeID // the latest that it has made up
+	claim bool        // it has sent a Roster with that epoch, and has not seen another version since
+	won   bool        // that write has succeeded, and its member is not the only voter yet
+	term  raft.Term   // of its member when it has won
+}
+
+// seatID returns the id of the candidate's member, or 0.
+func (n *Node) seatID() raft.NodeID {
+	if n.seat == nil {
+		return 0
+	}
+	return n.seat.ID
+}
+
+// secedes reports whether the candidate is one of two voters, and is to go on without the other.
+//
+// The master's voter is first, so that a cut between the two ends no term. The term outlasts that wait.
+func (n *Node) secedes(now Time) bool {
+	w, d := &n.witness, &n.desk
+	if !n.witnessed() || !n.member.Opened || !d.read.Pairs(n.seatID()) {
+		return false
+	}
+	wait := n.Pod.Term / 4
+	if !w.master && w.masterAt != "" {
+		wait = 750 * Time(d.wants)
+	}
+	wait = max(wait, 3*millis(n.member.Heartbeat))
+	return w.pair.claim || now-d.led > wait && n.ailment == ""
+}
+
+// Secession returns the Roster to write in the place of the one that was just read, or nil. The caller sees to Fence first.
+func (n *Node) Secession(now Time) *roster.Roster {
+	p := &n.witness.pair
+	if !n.secedes(now) {
+		return nil
+	}
+	if !p.claim {
+		p.epoch, p.claim = p.epoch+1, true
+	}
+	r, _ := n.desk.read.Secede(n.podStatus(now).Voter, p.epoch)
+	return &r
+}
+
+// Fence reports whether the member must get no message, and whether it is to elect itself as the only voter.
+func (n *Node) Fence() (fenced, alone bool) {
+	p := &n.witness.pair
+	return p.claim || p.won, p.won
+}
+
+// refusedAt records that nothing listens at an address, so no master is there to be waited for.
+func (w *witness) refusedAt(addr string) {
+	if addr == w.masterAt {
+		w.masterAt = ""
+	}
+}
+
+// onTwoMachines reports whether a leader's candidates span exactly two machines. A majority of three voters would
+// be on one of them, whereas a pair survives the loss of either.
+func (n *Node) onTwoMachines() bool {
+	if !n.witnessed() || n.desk.known.Timeout == 0 {
+		return false
+	}
+	if !n.office.informed {
+		return n.view.Size == 2
+	}
+	machines := map[string]bool{n.machine: true}
+	for _, r := range n.office.reports {
+		if r.Wish == Stay && !r.Ails && n.office.unreached[r.Addr] == "" {
+			machines[r.Place.Machine] = true
+		}
+	}
+	return len(machines) == 2 && !machines[""]
+}

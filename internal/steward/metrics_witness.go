@@ -1,0 +1,59 @@
+package steward
+
+import (
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"veche/internal/service/api"
+)
+
+// witnessGauges are the figures of a candidate with a witness.
+var witnessGauges = []struct {
+	*prometheus.Desc
+	value func(*api.WitnessReport) float64
+}{
+	{
+		prometheus.NewDesc("veche_witness_held", "1 if this candidate renews the witness for its cluster.", nil, nil),
+		func(r *api.WitnessReport) float64 { return map[bool]float64{true: 1}[r.Held] },
+	}, {
+		prometheus.NewDesc("veche_witness_cover_seconds",
+			"For how long the cluster may still serve without a renewal, as far as this candidate knows.", nil, nil),
+		func(r *api.WitnessReport) float64 { return float64(r.Cover) / 1000 },
+	}, {
+		prometheus.NewDesc("veche_witness_timeout_seconds", "The timeout of the witness at this candidate.", nil, nil),
+		func(r *api.WitnessReport) float64 { return float64(r.Timeout) / 1000 },
+	}, {
+		prometheus.NewDesc("veche_witness_wait_seconds",
+			"The time until this candidate founds a new cluster, unless the witness is renewed; otherwise 0.", nil, nil),
+		func(r *api.WitnessReport) float64 { return float64(r.Founds) / 1000 },
+	},
+}
+
+// witnessMetrics collects those. It has none before ShowWitness, or without a witness.
+type witnessMetrics struct {
+	report atomic.Pointer[func() *api.WitnessReport]
+}
+
+// ShowWitness adds the figures of a witness. report may return nil, and must not wait.
+func (m *Metrics) ShowWitness(report func() *api.WitnessReport) { m.witness.report.Store(&report) }
+
+// Describe implements prometheus.Collector.
+func (*witnessMetrics) Describe(to chan<- *prometheus.Desc) {
+	for _, g := range witnessGauges {
+		to <- g.Desc
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (w *witnessMetrics) Collect(to chan<- prometheus.Metric) {
+	report := w.report.Load()
+	if report == nil {
+		return
+	}
+	if r := (*report)(); r != nil {
+		for _, g := range witnessGauges {
+			to <- prometheus.MustNewConstMetric(g.Desc, prometheus.GaugeValue, g.value(r))
+		}
+	}
+}
