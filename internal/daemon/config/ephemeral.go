@@ -167,7 +167,7 @@ func (c *Config) checkBySeeds() (err error) {
 func (c *Config) checkByList() (err error) {
 	if c.Peers, err = c.parsePeers(c.InitialCluster); err != nil {
 		if !strings.ContainsAny(c.InitialCluster, "=,") {
-			return cli.Usagef("--peers: %v; on Kubernetes, write kubernetes:LEASE:PORT; "+
+			return cli.Usagef("--peers: %v; on Kubernetes, use --witness kubernetes:LEASE; "+
 				"if every answer for that name lists all running candidates, as with Compose, write dns:%s; "+
 				"other platforms need a service: see docs/elect/containers.md#platforms", err, c.InitialCluster)
 		}

@@ -136,7 +136,7 @@ func (e *electCall) declare() *cobra.Command {
 	}
 	fs.Lookup("listen-client").Usage = "with --peers: open this address for clients, such as veche elections and veche member"
 	fs.Lookup("listen-http").Usage = "with --peers: open this address for the dashboard and metrics"
-	fs.Lookup("listen-peer").Usage += " (default: the one in --peers)"
+	fs.Lookup("listen-peer").Usage += " (default: the one in --peers, or port 7000 with --witness)"
 	fs.AddFlag(e.settings.Lookup("log-level"))
 	fs.AddFlag(e.settings.Lookup("log-format"))
 	return cmd
@@ -329,7 +329,7 @@ func (e *electCall) explainService() {
 
 func (e *electCall) checkEndpoints(fs *pflag.FlagSet) (err error) {
 	if at := slices.IndexFunc(VoterFlags, fs.Changed); at >= 0 {
-		return cli.Usagef("--%s is a setting of a voter, and needs --peers", VoterFlags[at])
+		return cli.Usagef("--%s is a setting of a voter, and needs --peers or --witness", VoterFlags[at])
 	}
 	if e.keys.Text() == "" && !e.keys.Secret.IsSet() && strings.Contains(strings.ToLower(e.endpoints), "https://") {
 		return cli.Usagef("--endpoints asks for TLS; name the directory of this client's keys with --tls, or their files with --cacert, --cert and --key")

@@ -78,7 +78,7 @@ func (n *Node) Witness() *api.WitnessReport {
 // applyWitness makes the server agree with the rules. The caller holds mu.
 func (c *clerk) applyWitness() {
 	h, server, now := &c.hold, c.seat.server, c.now()
-	c.rules.Masters(h.master.Load())
+	c.rules.Steward(h.master.Load(), c.unfit.Load())
 	h.state.Store(new(c.rules.WitnessState(now)))
 	if server == nil {
 		return
@@ -104,7 +104,7 @@ func (c *clerk) tendWitness(now diskless.Time) {
 	case uncovered && !h.logged.uncovered:
 		c.log.Warn("the cluster has no cover, so this voter serves nothing until the witness is renewed", "holder", s.Holder)
 		h.logged.held = false
-	case s.Held && !h.logged.held:
+	case s.Held && !h.logged.held && s.Holder == c.api.Pod.Name:
 		c.log.Info("holding the witness", "witness", lease.Witness(), "timeout", lease.Timeout,
 			"cover", time.Duration(s.Covered-now)*time.Millisecond)
 		h.logged.held = true

@@ -101,7 +101,7 @@ func TestPair_OutlivesAHungDisk(t *testing.T) {
 	for hung := range 2 {
 		withWitness(t, 2, func(w *workload, pods []*testbed.Member) {
 			pods[hung].HangDisk()
-			w.electsWithin(pods[1-hung], 0, 20*time.Second)
+			w.electsWithin(pods[1-hung], 0, 10*time.Second)
 			pods[1-hung].MustHave("kept", "yes")
 			pods[hung].HealDisk()
 		})

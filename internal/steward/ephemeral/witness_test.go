@@ -22,6 +22,7 @@ func TestWitness_StartsDeploysAndWakes(t *testing.T) {
 	for _, replicas := range testenv.Rows([]int{2, 1, 3, 6}) {
 		t.Run(fmt.Sprint(replicas), func(t *testing.T) {
 			withWitness(t, replicas, func(w *workload, pods []*testbed.Member) {
+				pods[0].MustLog("holding the witness")
 				for i, old := range pods {
 					pods[i] = w.start(w.create(testbed.Pod{Template: "v2"}))
 					w.AwaitReady(pods[i])
@@ -29,7 +30,6 @@ func TestWitness_StartsDeploysAndWakes(t *testing.T) {
 				}
 				w.settle(pods...)
 				pods[0].MustHave("kept", "yes")
-				w.Leader().MustLog("holding the witness")
 				for _, m := range pods {
 					w.k.TerminatePod(m)
 				}

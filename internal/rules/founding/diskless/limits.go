@@ -80,8 +80,6 @@ const (
 	watchRenewed, watchStanding, watchSpread Time = 1500, 3200, 1000
 	// rereadMin is the least time between two reads that the news of another cluster cause.
 	rereadMin Time = 250
-	// fewPods is the number of pods up to which a candidate that waits lists them more than once.
-	fewPods = 20
 	// testedFor is how long a test of the disk counts.
 	testedFor Time = 5000
 )

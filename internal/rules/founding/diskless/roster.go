@@ -93,6 +93,8 @@ func (n *Node) RosterAction(now Time) RosterAction {
 		return Look
 	case n.secedes(now):
 		return Secede
+	case n.stranded(now) && d.readAt <= d.led+n.Pod.Term/4:
+		return Look // the pair may be newer than its latest read
 	case n.outwaited(now):
 		return Survey
 	case n.unrecorded(now), n.renewalDue(now):
@@ -140,7 +142,11 @@ func (n *Node) Read(now Time, r roster.Roster, version string, revision int64) {
 // No change of members can replace it, since that is a write.
 func (n *Node) obstructs(now Time) bool {
 	d := &n.desk
-	return n.seat != nil && d.blocks != 0 && now-d.blocks >= patience && len(d.read.Voters) == 2 && d.reads(now)
+	limit := patience
+	if d.read.Pairs(n.seatID()) {
+		limit = stallMax // the other one keeps the values, if it goes on before the timeout
+	}
+	return n.seat != nil && d.blocks != 0 && now-d.blocks >= limit && len(d.read.Voters) == 2 && d.reads(now)
 }
 
 // Wrote records that a write has succeeded.

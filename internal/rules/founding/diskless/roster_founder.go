@@ -75,9 +75,12 @@ func (n *Node) Respondents(now Time, pods []roster.Pod) (addrs []string, limit T
 	if !n.surveys(now) && !n.outwaited(now) {
 		return nil, 0, false
 	}
-	addrs = d.recorded()
+	all := !n.outwaited(now) || d.read.Blank()
+	if all {
+		addrs = d.recorded()
+	}
 	for _, p := range pods {
-		if p.Addr != "" && !p.Ended && p.PodID != n.Pod.ID {
+		if p.Addr != "" && !p.Ended && p.PodID != n.Pod.ID && (all || n.asksAfterDeadline(p)) {
 			addrs = append(addrs, p.Addr)
 		}
 	}

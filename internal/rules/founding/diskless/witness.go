@@ -27,6 +27,7 @@ type witness struct {
 	retryAt    Time // it makes no survey after the deadline before then
 	pods       int  // in the latest list
 
+	unfit    bool   // the health check of its job fails
 	master   bool   // its steward holds a term
 	masterAt string // the address of another member whose steward does
 	pair     pair
@@ -52,8 +53,8 @@ func (n *Node) Sends(now Time, read bool) {
 	}
 }
 
-// Masters records whether the candidate's steward holds a term.
-func (n *Node) Masters(holds bool) { n.witness.master = holds && n.witnessed() }
+// Steward records whether the candidate's steward holds a term, and whether the health check of its job fails.
+func (n *Node) Steward(master, unfit bool) { n.witness.master, n.witness.unfit = master, unfit }
 
 // Tested records that a file was synced to the candidate's disk at some time.
 func (n *Node) Tested(at Time) { n.witness.tested = at }
@@ -168,10 +169,10 @@ func (n *Node) renews(now Time) bool {
 }
 
 // renewalDue reports whether the candidate is a leader that is to renew the Roster now.
-// A last voter that only waits for a successor does not, since that may be unable to reach it.
+// One that is alone and cannot be the master does not, since a candidate that can may be unable to reach it.
 func (n *Node) renewalDue(now Time) bool {
-	lingers := n.wish == Leave && len(n.member.Config.Members) == 1 && len(n.office.reports) == 0
-	return n.holds(now) && !lingers && now-n.witness.cover.Renewed >= renewEvery
+	idle := (n.wish == Leave || n.witness.unfit && !n.witness.master) && len(n.office.reports) == 0
+	return n.holds(now) && !(idle && len(n.member.Config.Members) == 1) && now-n.witness.cover.Renewed >= renewEvery
 }
 
 // timeoutOf returns the longest timeout of the members of some configurations.

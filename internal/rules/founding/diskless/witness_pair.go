@@ -22,19 +22,23 @@ func (n *Node) seatID() raft.NodeID {
 }
 
 // secedes reports whether the candidate is one of two voters, and is to go on without the other.
+func (n *Node) secedes(now Time) bool {
+	return n.desk.read.Pairs(n.seatID()) && (n.witness.pair.claim || n.stranded(now))
+}
+
+// stranded reports whether a member that may be one of a pair has long had no sign of a majority.
 //
 // The master's voter is first, so that a cut between the two ends no term. The term outlasts that wait.
-func (n *Node) secedes(now Time) bool {
+func (n *Node) stranded(now Time) bool {
 	w, d := &n.witness, &n.desk
-	if !n.witnessed() || !n.member.Opened || !d.read.Pairs(n.seatID()) {
+	if !n.witnessed() || !n.member.Opened || len(n.member.Config.Voters) > 2 || n.ailment != "" {
 		return false
 	}
 	wait := n.Pod.Term / 4
 	if !w.master && w.masterAt != "" {
 		wait = 750 * Time(d.wants)
 	}
-	wait = max(wait, 3*millis(n.member.Heartbeat))
-	return w.pair.claim || now-d.led > wait && n.ailment == ""
+	return now-d.led > max(wait, 3*millis(n.member.Heartbeat))
 }
 
 // Secession returns the Roster to write in the place of the one that was just read, or nil. The caller sees to Fence first.

@@ -22,6 +22,9 @@ func (n *Node) Deadline() Time {
 	if n.seat == nil {
 		at += Time(n.candidate.ID()%CandidateID(1+n.Crowd())) * surveyEach // the others find the first one's cluster
 	}
+	if w.unfit {
+		at += watchStanding + watchSpread // so that a healthy candidate is first
+	}
 	return max(at, w.served+writesFailMax)
 }
 
@@ -58,7 +61,7 @@ func (n *Node) seeksEvidence(now Time) bool {
 	if at := n.Deadline(); at != 0 && at-now < answerMin || d.read.Pairs(n.seatID()) {
 		return false // it would delay a founding that needs no evidence, or a secession
 	}
-	return d.read.Blank() || d.read.Closed || slices.Contains(n.Voters(), n.Pod.ID) || n.counts(now)
+	return n.seat != nil || d.read.Blank() || d.read.Closed || slices.Contains(n.Voters(), n.Pod.ID) || n.counts(now)
 }
 
 // counts reports whether the candidate lists the pods to learn how many wait, since it reaches no leader that tells it.
@@ -75,13 +78,18 @@ func (n *Node) Lists(now Time) bool {
 	return d.labelled && (d.read.Timeout == 0 || d.read.Closed || n.expired(now) || n.leads(now) || n.counts(now))
 }
 
-// restAfter records a survey that has founded nothing. Each list doubles the pause before the next one.
+// asksAfterDeadline reports whether a pod must be asked once a Roster with a timeout has expired. Only the answer of a
+// candidate with other settings could matter then, and a silent pod would delay the founding.
+func (n *Node) asksAfterDeadline(p roster.Pod) bool {
+	return !slices.Contains(n.Voters(), p.PodID) && (p.Template == "" || p.Template != n.desk.template)
+}
+
+// restAfter records a survey that has founded nothing. The pause before the next list grows with the wait,
+// and the faster the more pods there are.
 func (n *Node) restAfter(now Time, s *roster.Survey) {
 	w, d := &n.witness, &n.desk
-	pause := min(max(now-w.watch.Since(), surveyEveryMin), n.Pod.Timeout)
-	if len(s.Pods) > fewPods {
-		pause = n.Pod.Timeout
-	}
+	pods := Time(max(len(s.Pods), 2))
+	pause := min(max((now-w.watch.Since())*pods/fewWatchers, pods*surveyEach), n.Pod.Timeout)
 	if n.seat == nil && (s.Roster.Blank() || s.Roster.Closed) {
 		d.quiet = max(d.quiet, now+pause)
 	}
