@@ -49,9 +49,10 @@ func (s *Seated) Confirm(ctx context.Context) raft.Term {
 	return status.Term
 }
 
-// Idle reports whether a member that has stopped had applied all committed entries, and had no client lease left.
+// Idle reports whether a member that has stopped had applied its whole log, and had no client lease left.
+// One that has just seceded may not know how much of that is committed.
 func (s *Seated) Idle() (idle bool) {
 	status := s.m.host.Status()
 	s.m.host.View(func(sm host.StateMachine) { idle = service.StoreOf(sm).LeaseCount() == 0 })
-	return idle && status.Applied >= status.Commit
+	return idle && status.Applied >= status.LastIndex
 }

@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"veche/host"
@@ -63,16 +64,25 @@ func (n *node) Witness() *api.WitnessReport {
 }
 
 // fence returns what receives the messages of a member in place of receive. s may be nil.
+//
+// A leader without cover also drops the requests that others forward. Their sender may have been removed, and may have
+// a longer timeout than the roster has now.
 func (s *Seat) fence(receive func([]raft.Message)) func([]raft.Message) {
 	if s == nil || s.Witness == nil {
 		return receive
 	}
 	return func(messages []raft.Message) {
-		if !s.fenced.Load() {
+		switch {
+		case s.fenced.Load():
+		case slices.ContainsFunc(messages, isForwarded) && !s.covered():
+			receive(slices.DeleteFunc(slices.Clone(messages), isForwarded))
+		default:
 			receive(messages)
 		}
 	}
 }
+
+func isForwarded(m raft.Message) bool { return m.Kind == raft.KindPropose || m.Kind == raft.KindReadIndex }
 
 // Fence sets whether the member drops all messages that arrive from now on.
 func (s *Seated) Fence(on bool) { s.m.cfg.seat.fenced.Store(on) }

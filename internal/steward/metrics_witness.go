@@ -9,26 +9,23 @@ import (
 )
 
 // witnessGauges are the figures of a candidate with a witness.
-var witnessGauges = []struct {
-	*prometheus.Desc
-	value func(*api.WitnessReport) float64
-}{
-	{
-		prometheus.NewDesc("veche_witness_held", "1 if this candidate renews the witness for its cluster.", nil, nil),
-		func(r *api.WitnessReport) float64 { return map[bool]float64{true: 1}[r.Held] },
-	}, {
-		prometheus.NewDesc("veche_witness_cover_seconds",
-			"For how long the cluster may still serve without a renewal, as far as this candidate knows.", nil, nil),
-		func(r *api.WitnessReport) float64 { return float64(r.Cover) / 1000 },
-	}, {
-		prometheus.NewDesc("veche_witness_timeout_seconds", "The timeout of the witness at this candidate.", nil, nil),
-		func(r *api.WitnessReport) float64 { return float64(r.Timeout) / 1000 },
-	}, {
-		prometheus.NewDesc("veche_witness_wait_seconds",
-			"The time until this candidate founds a new cluster, unless the witness is renewed; otherwise 0.", nil, nil),
-		func(r *api.WitnessReport) float64 { return float64(r.Founds) / 1000 },
-	},
+var witnessGauges = []witnessGauge{
+	{"veche_witness_held", "1 if this candidate renews the witness for its cluster.",
+		func(r *api.WitnessReport) float64 { return map[bool]float64{true: 1}[r.Held] }},
+	{"veche_witness_cover_seconds", "For how long the cluster may serve without a renewal, as this candidate knows.",
+		func(r *api.WitnessReport) float64 { return float64(r.Cover) / 1000 }},
+	{"veche_witness_timeout_seconds", "The timeout of the witness at this candidate.",
+		func(r *api.WitnessReport) float64 { return float64(r.Timeout) / 1000 }},
+	{"veche_witness_wait_seconds", "The time until this candidate founds a new cluster, or 0 unless it waits for that.",
+		func(r *api.WitnessReport) float64 { return float64(r.Founds) / 1000 }},
 }
+
+type witnessGauge struct {
+	name, help string
+	value      func(*api.WitnessReport) float64
+}
+
+func (g witnessGauge) desc() *prometheus.Desc { return prometheus.NewDesc(g.name, g.help, nil, nil) }
 
 // witnessMetrics collects those. It has none before ShowWitness, or without a witness.
 type witnessMetrics struct {
@@ -41,7 +38,7 @@ func (m *Metrics) ShowWitness(report func() *api.WitnessReport) { m.witness.repo
 // Describe implements prometheus.Collector.
 func (*witnessMetrics) Describe(to chan<- *prometheus.Desc) {
 	for _, g := range witnessGauges {
-		to <- g.Desc
+		to <- g.desc()
 	}
 }
 
@@ -53,7 +50,7 @@ func (w *witnessMetrics) Collect(to chan<- prometheus.Metric) {
 	}
 	if r := (*report)(); r != nil {
 		for _, g := range witnessGauges {
-			to <- prometheus.MustNewConstMetric(g.Desc, prometheus.GaugeValue, g.value(r))
+			to <- prometheus.MustNewConstMetric(g.desc(), prometheus.GaugeValue, g.value(r))
 		}
 	}
 }

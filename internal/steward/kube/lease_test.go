@@ -2,6 +2,7 @@ package kube_test
 
 import (
 	"errors"
+	"net/http"
 	"reflect"
 	"strings"
 	"testing"
@@ -92,5 +93,34 @@ func TestRead_DistrustsARoster(t *testing.T) {
 				s.Errorf("%s is read as %+v at %d", spoilt.Annotation, l.Roster, l.Revision)
 			}
 		}
+	})
+}
+
+// Goal: a client that Creates makes a missing Lease, never replaces one, and names the right that it lacks for that.
+func TestRead_CreatesAMissingLease(t *testing.T) {
+	inPod(t, func(s *scene) {
+		s.client.Creates = true
+		before := s.read().Version()
+		s.k.DeleteLease()
+		if l := s.read(); !l.Roster.Blank() || l.Version() == before {
+			s.Errorf("the new Lease has the version %s and the roster %+v", l.Version(), l.Roster)
+		}
+
+		s.k.DeleteLease()
+		s.k.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+			if r.Method == http.MethodPut {
+				s.k.Recreate() // another candidate is first
+			}
+			return false
+		})
+		if writes := s.k.Requests("update leases"); !s.read().Roster.Blank() || s.k.Requests("update leases") != writes+1 {
+			s.Error("the client has not tried to create the Lease once")
+		}
+
+		s.k.Heal()
+		s.k.DeleteLease()
+		s.k.Forbid("create", "leases")
+		_, err := s.client.Read(s.ctx())
+		s.mustFail(err, "may not create the Lease", "verbs: [get, create, update]")
 	})
 }
