@@ -13,7 +13,7 @@ import (
 )
 
 // Config holds the settings of a steward. Most are flags of veche elect, and have its defaults.
-// Set one of Endpoints, Peers, PeersKubernetes, PeersDNS, Join and Local.
+// Set one of Witness, Endpoints, Peers, PeersKubernetes, PeersDNS, Join and Local.
 type Config struct {
 	// Name is the name of the candidate; by default that of the host.
 	Name string
@@ -24,12 +24,20 @@ type Config struct {
 	// Peers maps the names of all voters to their peer addresses. The steward is the voter Name.
 	Peers map[string]string
 	// Local holds the elections in the steward's memory, for development and tests. No other process takes
-	// part in them. It is refused beside Endpoints, Peers, PeersKubernetes, PeersDNS and Join.
+	// part in them. It is refused beside Witness, Endpoints, Peers, PeersKubernetes, PeersDNS and Join.
 	Local bool
+	// Witness is where the candidates record their cluster, such as kubernetes:LEASE. It implies Ephemeral,
+	// and is not on the steward's command line. If nothing else says where the elections are held, the
+	// default is the variable VECHE_WITNESS. See docs/elect/kubernetes.md.
+	Witness string
+	// WitnessTimeout is how long candidates wait before they replace a silent cluster; by default 12 seconds.
+	// A cluster stops serving if it cannot reach its witness for nine tenths of that time.
+	WitnessTimeout time.Duration
 	// Ephemeral says that candidates come and go, and that their data directories may be lost.
 	// docs/elect/ephemeral.md describes that, and the next six settings.
 	Ephemeral bool
 	// PeersKubernetes finds the candidates through a Lease object. It is kubernetes:LEASE:PORT, and needs Ephemeral.
+	// Prefer Witness, with which no failure needs an operator.
 	PeersKubernetes string
 	// PeersDNS finds the candidates in DNS. It is dns:NAME:PORT or dns://SERVER:PORT/NAME:PORT, and needs Ephemeral.
 	// It is safe only if every answer lists all running candidates, as with Compose on one machine. On Fly.io,
@@ -77,8 +85,14 @@ type Config struct {
 
 func (c Config) program() string { return cmp.Or(c.Program, os.Getenv("VECHE_PROGRAM"), "veche") }
 
+// args returns the arguments of the steward. With a witness they have --ephemeral, so that a program
+// that does not know witnessVariable refuses to start.
 func (c Config) args() []string {
-	args := []string{"elect", "--stdio"}
+	c.Ephemeral = c.Ephemeral || c.hasWitness()
+	return append([]string{"elect", "--stdio"}, c.flags()...)
+}
+
+func (c Config) flags() (args []string) {
 	add := func(flag, value string) {
 		if value != "" {
 			args = append(args, "--"+flag+"="+value)
@@ -102,6 +116,9 @@ func (c Config) args() []string {
 	add("endpoints", strings.Join(c.Endpoints, ","))
 	add("peers", strings.Join(peers, ","))
 	add("join", strings.Join(c.Join, ","))
+	if c.WitnessTimeout != 0 {
+		add("witness-timeout", c.WitnessTimeout.String())
+	}
 	if c.Expect != 0 {
 		add("expect", strconv.Itoa(c.Expect))
 	}

@@ -33,6 +33,9 @@ func startProcess(program string, args []string, cfg Config, known, deploy strin
 	if cfg.Password != "" {
 		cmd.Env = append(cmd.Environ(), "VECHE_PASSWORD="+cfg.Password)
 	}
+	if cfg.Witness != "" {
+		cmd.Env = append(cmd.Env, witnessVariable+"="+cfg.Witness)
+	}
 	if cfg.Secret != "" {
 		cmd.Env = append(cmd.Environ(), "VECHE_SECRET="+cfg.Secret, "VECHE_SECRET_FILE=")
 	}

@@ -69,6 +69,9 @@ func Start(cfg Config) (*Steward, error) {
 	if cfg.PeersKubernetes != "" && (cfg.PeersDNS != "" || len(cfg.Peers) > 0) {
 		return nil, errors.New("elect: set neither Peers nor PeersDNS beside PeersKubernetes")
 	}
+	if err := cfg.checkWitness(); err != nil {
+		return nil, err
+	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	if cfg.Stderr == nil {
 		cfg.Stderr = os.Stderr

@@ -13,6 +13,8 @@ import threading
 import time
 import unittest
 from collections.abc import Iterator
+from typing import Any
+from unittest import mock
 
 import veche
 from test_locks import HANG, await_waiting, take
@@ -81,8 +83,40 @@ class Local(unittest.TestCase):
                     self.assertRaisesRegex(TypeError, f"{name} must be True or False", flags, name, value)
                 for value in ("true", "Yes", "1", 1, "", 0, None):
                     self.assertEqual(flags(name, value), ["--" + name.replace("_", "-")] if value else [])
-            for name in ("ttl", "grace", "yield_grace", "dns_delay"):
+            for name in ("ttl", "grace", "yield_grace", "dns_delay", "witness_timeout"):
                 self.assertRaisesRegex(TypeError, f"{name} must be a number of seconds", flags, name, "4")
+
+    def test_witness_implies_ephemeral(self) -> None:
+        """Goal: a steward is ephemeral exactly if it uses a witness. Method: name one in each way."""
+        lease, timeout = "kubernetes:app", "--witness-timeout=60.000000s"
+        cases: list[tuple[dict[str, Any], str, list[str]]] = [
+            ({"witness": lease, "witness_timeout": 60}, "", ["--ephemeral", timeout]),
+            ({"args": ["--witness", lease]}, "", ["--ephemeral", "--witness", lease]),
+            ({}, lease, ["--ephemeral"]),
+            ({"args": ["--local=false"]}, lease, ["--ephemeral", "--local=false"]),
+            ({"local": True}, lease, ["--local"]),
+            ({"witness": ""}, "", []),
+        ]
+        with scripted() as program:
+            for settings, variable, flags in cases:
+                with mock.patch.dict(os.environ, VECHE_WITNESS=variable):
+                    with veche.Steward(program=program, **settings) as steward:
+                        self.assertEqual(steward._command[3:], flags)
+
+    def test_witness_is_refused_beside_another_cluster(self) -> None:
+        """Goal: a witness is never dropped silently. Method: add each setting that overrides it."""
+        address = "127.0.0.1:1"
+        cases: dict[str, dict[str, Any]] = {
+            "local": {"local": True},
+            "endpoints": {"endpoints": address},
+            "peers": {"peers": {"a": address}},
+            "join": {"args": ["--join", address]},
+            "witness": {"args": ["--witness=kubernetes:other"]},
+        }
+        for flag, settings in cases.items():
+            with self.assertRaisesRegex(veche.Refused, f"witness cannot be combined with --{flag},"):
+                veche.Steward(witness="kubernetes:app", **settings)
+        self.assertRaisesRegex(TypeError, "must be a string, not bytes$", veche.Steward, witness=b"password")
 
     def test_warning_without_settings(self) -> None:
         """Goal: the steward's warning reaches the user. Method: a script logs that it got no settings."""

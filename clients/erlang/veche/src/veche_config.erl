@@ -8,7 +8,7 @@
 -export_type([command/0]).
 
 -type command() :: {Program :: file:filename(), Args :: [binary()], variables()}.
-%% A function, so that no crash report shows the password or the secret.
+%% A function, so that no crash report shows the password, the secret or the witness.
 -type variables() :: fun(() -> [{string(), string()}]).
 
 -spec command([{atom(), term()}], node()) -> {ok, command()} | {error, term()}.
@@ -18,8 +18,13 @@ command(Env, Node) ->
         erlang:system_info(time_correction) orelse throw(time_correction_is_off),
         Given = maps:from_list([{K, setting(K, V)} || {K, V} <- Env, V =/= undefined, V =/= nil]),
         check_local(Given),
-        Settings = maps:merge(defaults(Given, Node), Given),
-        Visible = maps:without([program, args, password, secret | veche_options:keys()], Settings),
+        Settings =
+            case has_witness(Given) of
+                %% With the flag, a program that does not know VECHE_WITNESS refuses to start.
+                true -> maps:merge(maps:remove(name, defaults(Given, Node)), Given#{ephemeral => true});
+                false -> maps:merge(defaults(Given, Node), Given)
+            end,
+        Visible = maps:without([program, args, password, secret, witness | veche_options:keys()], Settings),
         Flags = [flag(K, V) || {K, V} <- maps:to_list(Visible), V =/= false],
         Args = [<<"elect">>, <<"--stdio">> | Flags] ++ maps:get(args, Settings, []),
         Variables = lists:append([variables(K, V) || {K, V} <- maps:to_list(Settings)]),
@@ -40,22 +45,40 @@ is_off([_Flag]) -> false.
 
 %% Every node would be a master, although its settings name a cluster.
 check_local(#{local := true} = Given) ->
-    case [Key || Key <- [peers, endpoints, join, ephemeral], maps:get(Key, Given, false) =/= false] of
+    case [Key || Key <- [witness, peers, endpoints, join, ephemeral], maps:get(Key, Given, false) =/= false] of
         [] -> ok;
         [Key | _] -> throw({conflicting_settings, [local, Key]})
     end;
 check_local(#{}) ->
     ok.
 
+%% The witness may contain a password, so the steward gets it in VECHE_WITNESS. The steward ignores that
+%% variable if a flag says where the elections are held.
+has_witness(Given) ->
+    case {Given, sources(Given)} of
+        {#{witness := _}, []} -> true;
+        {#{witness := _}, [witness | _]} -> throw({conflicting_settings, [witness, args]});
+        {#{witness := _}, [Key | _]} -> throw({conflicting_settings, [witness, Key]});
+        {#{}, []} -> os:getenv("VECHE_WITNESS", "") =/= "";
+        {#{}, Sources} -> Sources =:= [witness]
+    end.
+
+%% Returns the flags that will say where the elections are held.
+sources(Given) ->
+    Set = [flag(K, V) || {K, V} <- maps:to_list(maps:with([peers, endpoints, join, local], Given)), V =/= false],
+    Flags = [hd(binary:split(Arg, <<"=">>)) || Arg <- Set ++ maps:get(args, Given, []), Arg =/= <<"--local=false">>],
+    Keys = [witness, peers, endpoints, join, local],
+    [Key || Key <- Keys, lists:member(<<"--", (atom_to_binary(Key))/binary>>, Flags)].
+
 setting(Key, Value) ->
     try
         convert(Key, Value)
     catch
-        error:_ when Key =:= password; Key =:= secret -> throw({bad_setting, Key, hidden});
+        error:_ when Key =:= password; Key =:= secret; Key =:= witness -> throw({bad_setting, Key, hidden});
         error:_ -> throw({bad_setting, Key, Value})
     end.
 
-convert(Key, Ms) when is_integer(Ms), Key =:= ttl orelse Key =:= dns_delay ->
+convert(Key, Ms) when is_integer(Ms), Key =:= ttl orelse Key =:= dns_delay orelse Key =:= witness_timeout ->
     <<(integer_to_binary(Ms))/binary, "ms">>;
 convert(Key, Value) when Key =:= priority; Key =:= spread; Key =:= crash_pause ->
     true = veche_options:is_valid(Key, Value),
@@ -65,7 +88,7 @@ convert(Key, Value) when Key =:= ephemeral; Key =:= local ->
     Value;
 convert(expect, Number) when is_integer(Number) ->
     integer_to_binary(Number);
-convert(Key, Value) when Key =:= expect; Key =:= dns_delay ->
+convert(Key, Value) when Key =:= expect; Key =:= dns_delay; Key =:= witness; Key =:= witness_timeout ->
     argument(Value);
 convert(peers, Peers) when is_map(Peers) ->
     convert(peers, lists:sort(maps:to_list(Peers)));
@@ -91,7 +114,8 @@ argument(Text) ->
 
 variables(password, Text) -> [{"VECHE_PASSWORD", variable(password, Text)}];
 %% A port's empty variable is removed, so the steward could not refuse it.
-variables(secret, <<>>) -> throw({bad_setting, secret, empty});
+variables(Key, <<>>) when Key =:= secret; Key =:= witness -> throw({bad_setting, Key, empty});
+variables(witness, Text) -> [{"VECHE_WITNESS", variable(witness, Text)}];
 variables(secret, Text) -> [{"VECHE_SECRET", variable(secret, Text)}, {"VECHE_SECRET_FILE", ""}];
 variables(_Key, _Value) -> [].
 
@@ -104,6 +128,7 @@ variable(Key, Text) ->
 flag(ephemeral, true) -> <<"--ephemeral">>;
 flag(local, true) -> <<"--local">>;
 flag(dns_delay, Value) -> <<"--dns-delay=", Value/binary>>;
+flag(witness_timeout, Value) -> <<"--witness-timeout=", Value/binary>>;
 flag(data_dir, Value) -> <<"--data-dir=", Value/binary>>;
 flag(failure_domain, Value) -> <<"--failure-domain=", Value/binary>>;
 flag(secret_file, Value) -> <<"--secret-file=", Value/binary>>;

@@ -113,8 +113,8 @@ format(#{event := line_refused, words := Words}) ->
     {"veche: the steward has refused a line: ~0tp", [Words]};
 format(#{event := no_cluster_set}) ->
     {
-        "veche: none of the settings peers, endpoints, join and local is given, so this node uses whatever "
-        "server it finds on its machine. For development and tests, set local to true.",
+        "veche: none of the settings witness, peers, endpoints, join and local is given, so this node uses "
+        "whatever server it finds on its machine. For development and tests, set local to true.",
         []
     }.
 

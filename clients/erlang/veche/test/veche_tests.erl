@@ -33,6 +33,8 @@ settings_take_every_kind_of_text_test() ->
             {{expect, 5}, <<"--expect=5">>},
             {{dns_delay, 500}, <<"--dns-delay=500ms">>},
             {{dns_delay, "40s"}, <<"--dns-delay=40s">>},
+            {{witness_timeout, 9000}, <<"--witness-timeout=9000ms">>},
+            {{witness_timeout, "10m"}, <<"--witness-timeout=10m">>},
             {{args, ['--kill-overdue']}, <<"--kill-overdue">>}
         ]
     ].
@@ -51,6 +53,37 @@ secret_is_no_flag_test() ->
     ?assertEqual([<<"--secret-file=/run/s">>], flags([{secret_file, "/run/s"}], nonode@nohost)),
     ?assertEqual({bad_setting, secret, empty}, flags([{secret, ""}], a@h)),
     ?assertEqual({bad_setting, secret, hidden}, flags([{secret, <<0>>}], a@h)).
+
+witness_is_no_flag_test() ->
+    {ok, {_, Args, Variables}} = veche_config:command([{program, "sh"}, {witness, <<"kind:password">>}], a@h),
+    ?assertEqual([<<"--ephemeral">>, <<"--stdio">>, <<"--value=a@h">>, <<"elect">>], lists:sort(Args)),
+    ?assertEqual([{"VECHE_WITNESS", "kind:password"}], Variables()),
+    ?assertEqual({bad_setting, witness, empty}, flags([{witness, ""}], a@h)),
+    ?assertEqual({bad_setting, witness, hidden}, flags([{witness, <<0>>}], a@h)).
+
+%% Goal: a witness is never dropped silently. Method: add each setting that overrides it.
+witness_is_refused_beside_another_cluster_test() ->
+    [
+        ?assertEqual({conflicting_settings, Keys}, flags([{witness, "kubernetes:app"}, Setting], a@h))
+     || {Setting, Keys} <- [
+            {{peers, "kubernetes:app:1"}, [witness, peers]},
+            {{endpoints, "h:1"}, [witness, endpoints]},
+            {{args, ["--join", "h:1"]}, [witness, join]},
+            {{args, ["--witness=kubernetes:other"]}, [witness, args]},
+            {{local, true}, [local, witness]}
+        ]
+    ],
+    ?assertEqual([<<"--ephemeral">>], flags([{witness, "kubernetes:app"}, {local, false}], nonode@nohost)).
+
+%% Goal: an inherited witness counts as the setting, unless the steward ignores it. Method: set the variable.
+witness_may_be_inherited_test() ->
+    true = os:putenv("VECHE_WITNESS", "kubernetes:app"),
+    try
+        ?assertEqual([<<"--ephemeral">>, <<"--value=a@h">>], lists:sort(flags([], a@h))),
+        ?assertEqual([<<"--local">>], flags([{local, true}], nonode@nohost))
+    after
+        os:unsetenv("VECHE_WITNESS")
+    end.
 
 name_follows_the_node_test() ->
     Peers = {peers, "a=x:1,h2=x:2,h3.example.com=x:3"},
@@ -107,6 +140,9 @@ mode_follows_the_flags_test() ->
             {[{args, ["--endpoints", "h:1"]}], endpoints},
             {[{args, ["--peers=a=h:1"]}], peers},
             {[{join, "h:1"}], join},
+            {[{witness, "kubernetes:a"}], ephemeral},
+            {[{witness, "kubernetes:a"}, {args, ["--local=false"]}], ephemeral},
+            {[{args, ["--witness=kubernetes:a"]}], ephemeral},
             {[{peers, "dns:a:1"}, {ephemeral, true}], ephemeral}
         ]
     ].

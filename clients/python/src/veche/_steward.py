@@ -8,7 +8,7 @@ import os
 import sys
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 
-from . import _executable, _fork, _line, _master, _once, _settings, _status
+from . import _executable, _fork, _line, _master, _once, _settings, _status, _witness
 from ._errors import Closed
 from ._feed import Feed, Member
 from ._queue import Campaign, Membership
@@ -32,6 +32,11 @@ class Steward:
     voters may share a secret instead of certificates; by default the variable VECHE_SECRET. Neither
     it nor the password of user is on the steward's command line.
 
+    On Kubernetes, give witness="kubernetes:LEASE" instead, where the candidates record their cluster. It
+    implies ephemeral, and is not on the steward's command line. If nothing else says where the elections
+    are held, the default is the variable VECHE_WITNESS. Candidates replace a silent cluster after
+    witness_timeout, and a cluster stops serving if it cannot reach its witness for nine tenths of that.
+
     With ephemeral, candidates come and go, and their data directories may be lost. peers may then be
     "kubernetes:LEASE:PORT" or "dns:NAME:PORT", or join may give the peer addresses of running candidates.
     With DNS, expect is how many must meet to found a cluster, and dns_delay how long DNS may take to list
@@ -42,10 +47,11 @@ class Steward:
     docs/elect/containers.md#platforms.
 
     With local, the elections are held in the steward's memory, for development and tests. No other
-    process takes part in them. It is refused beside endpoints, peers and join.
+    process takes part in them. It is refused beside witness, endpoints, peers and join.
 
     A forked child gets a steward of its own at its first call, unless the parent was in an election or
-    group at the fork. With peers, all processes of a machine that have the same settings share one voter.
+    group at the fork. With peers or witness, all processes of a machine that have the same settings share
+    one voter.
 
     The steward's log goes to the logger veche.steward.
 
@@ -61,6 +67,8 @@ class Steward:
         peers: str | Mapping[str, str] | None = None,
         listen_client: str | None = None,
         local: bool = False,
+        witness: str | None = None,
+        witness_timeout: float | None = None,
         ephemeral: bool = False,
         join: str | Sequence[str] = (),
         expect: int | None = None,
@@ -93,6 +101,7 @@ class Steward:
             "peers": peers or None,
             "listen-client": listen_client,
             "join": (join if isinstance(join, str) else ",".join(join)) or None,
+            "witness-timeout": _settings.duration("witness_timeout", witness_timeout),
             "expect": expect,
             "dns-delay": _settings.duration("dns_delay", dns_delay),
             "failure-domain": failure_domain or None,
@@ -104,17 +113,19 @@ class Steward:
             "grace": _settings.duration("grace", grace),
             "yield-grace": _settings.duration("yield_grace", yield_grace),
         }
-        self._command = [
-            _executable.find(program),
-            "elect",
-            "--stdio",
+        words = [
             *(f"--{flag}={text}" for flag, text in flags.items() if text is not None),
             *(["--local"] if local else []),
-            *(["--ephemeral"] if ephemeral else []),
             *(["--kill-overdue"] if kill_overdue else []),
             *args,
         ]
-        self._variables = {} if password is None else {"VECHE_PASSWORD": password}
+        self._variables = _witness.variables(witness, words)
+        # With the flag, a program that does not know the witness's variable refuses to start.
+        if ephemeral or _witness.is_used(words, self._variables):
+            words.insert(0, "--ephemeral")
+        self._command = [_executable.find(program), "elect", "--stdio", *words]
+        if password is not None:
+            self._variables["VECHE_PASSWORD"] = password
         if secret is not None:
             secrets = secret if isinstance(secret, str) else ",".join(secret)
             self._variables.update(VECHE_SECRET=secrets, VECHE_SECRET_FILE="")
