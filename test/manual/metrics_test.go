@@ -100,7 +100,7 @@ func declaredMetrics(t *testing.T, chosen func(string) bool) map[string]metric {
 		case *ast.CallExpr:
 			k := slices.Index(parent.Args, literal)
 			m = fromArguments(parent.Args[k+1:])
-			m.kind = kindIn(types.ExprString(&ast.CallExpr{Fun: parent.Fun, Args: parent.Args[:k]}))
+			m.kind = kindIn(variableOf(around) + types.ExprString(&ast.CallExpr{Fun: parent.Fun, Args: parent.Args[:k]}))
 		case *ast.CompositeLit: // a row of a table
 			m = fromArguments(parent.Elts[slices.Index(parent.Elts, literal)+1:])
 			m.kind = map[bool]string{true: "counter", false: "gauge"}[strings.HasSuffix(name, "_total")]
@@ -141,7 +141,17 @@ func fromArguments(args []ast.Expr) (m metric) {
 	return m
 }
 
-// kindIn returns the type that the beginning of a call names.
+// variableOf returns the name of the variable whose declaration is among some nodes, or "".
+func variableOf(nodes []ast.Node) string {
+	for _, node := range nodes {
+		if spec, ok := node.(*ast.ValueSpec); ok {
+			return spec.Names[0].Name
+		}
+	}
+	return ""
+}
+
+// kindIn returns the type that the beginning of a call names, or the variable that gets its result.
 func kindIn(call string) string {
 	for _, kind := range []string{"counter", "gauge"} {
 		if strings.Contains(strings.ToLower(call), kind) {
