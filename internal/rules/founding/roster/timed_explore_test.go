@@ -1,0 +1,186 @@
+package roster
+
+import (
+	"strings"
+	"testing"
+
+	"veche/internal/dev/reach"
+)
+
+const (
+	tokenFalls = "a token falls"
+	entryLost  = "a secession loses a committed entry"
+)
+
+// A timedScope bounds what happens in the world with clocks.
+type timedScope struct {
+	seats     string // for each pod: v is a voter, l a learner, c a Fresh candidate, and n may start later
+	timeouts  string // for each pod: s is short, l long, and - none; all are short by default
+	events    timedBudget
+	outsiders bool // only pods that begin without a seat may found a cluster
+	mistake   mistake
+}
+
+func (s *timedScope) uniform() bool {
+	return strings.Count(s.timeouts, s.timeouts[:1]) == len(s.timeouts)
+}
+
+func newTimedExplorer(s timedScope) *timedExplorer {
+	s.timeouts = (s.timeouts + "sss")[:timedPods]
+	e := &timedExplorer{
+		timedScope: s, texts: []Roster{{}}, indexes: map[string]text{}, saw: map[string]bool{},
+		hopeful: map[outlook]bool{}, alone: -1,
+	}
+	wrote := func(bool) { e.apply(0); e.hear(0) }
+	for p, kind := range s.seats {
+		if kind != 'n' {
+			e.start(p, firstID(p))
+		}
+	}
+	if c := &e.reigns[0]; s.seats[0] == 'v' {
+		wrote(e.claim(0, view{answers: 0xff, listed: true}))
+		for p, kind := range s.seats {
+			if at := &e.pods[p]; kind == 'v' || kind == 'l' {
+				e.read(p)
+				at.seat, c.members[p] = c.epoch, at.id
+			}
+			if kind == 'v' {
+				c.now[p] = c.members[p]
+			}
+		}
+		wrote(e.record(0, c, change{}, false))
+		for p := range s.seats {
+			e.pods[p].known = min(e.pods[p].known, 1) * e.stored
+		}
+	}
+	e.settle()
+	clear(e.saw)
+	e.left = s.events
+	return e
+}
+
+// explore returns the number of states, and the shortest way to a broken promise, or nil.
+func (e *timedExplorer) explore() (int, []step) {
+	return reach.Search(e.timedWorld, e.steps, func(w *timedWorld) bool {
+		for p := 0; p < len(e.seats) && e.broken == "" && e.mistake == ""; p++ {
+			e.must(e.recovers(p), "no master follows once the faults stop")
+		}
+		return e.broken != ""
+	})
+}
+
+// checkTimed explores the usual scope, or the large one. The situations must occur in it.
+func checkTimed(t *testing.T, s, large timedScope, situations ...string) {
+	if *larger {
+		s = large
+	}
+	e := newTimedExplorer(s)
+	states, way := e.explore()
+	if t.Logf("%d states", states); way != nil {
+		t.Fatalf("%s, after %q", e.broken, way)
+	}
+	for _, situation := range append(situations, "a second cluster serves") {
+		if !e.saw[situation] {
+			t.Errorf("this never occurs: %s", situation)
+		}
+	}
+}
+
+// Goal: a founder outwaits a cluster that runs on, however late writes and answers are.
+func TestClocks_LateWrites(t *testing.T) {
+	checkTimed(t, timedScope{seats: "vc", events: timedBudget{claims: 2, delays: 1, failures: 1}},
+		timedScope{seats: "vcc", events: timedBudget{claims: 2, delays: 2, failures: 1}},
+		"a member is outwaited", "a write is applied late", "an answer comes after the cover has ended",
+		"a claim is read back", "a founder renews", "a third cluster serves")
+}
+
+// Goal: cover that passes between members ends in time, also if an answer was held.
+func TestClocks_InheritedCover(t *testing.T) {
+	checkTimed(t, timedScope{seats: "vlc", outsiders: true, events: timedBudget{claims: 1, holds: 1}},
+		timedScope{seats: "vvc", events: timedBudget{claims: 1, holds: 2, delays: 1, changes: 1}},
+		"a member is outwaited", "a held answer gives cover")
+}
+
+// Goal: a pod that was deleted by force is outwaited, and only one that answers with another id is evidence.
+func TestClocks_DeletedByForce(t *testing.T) {
+	checkTimed(t, timedScope{seats: "vc", events: timedBudget{claims: 2, forces: 1, restarts: 1}},
+		timedScope{seats: "vvv", events: timedBudget{claims: 2, forces: 2, restarts: 1}},
+		"a member is outwaited", "a founding on evidence")
+}
+
+// Goal: an erased Roster gives no second master if all have the same timeout and TTL, even if it was a successor's.
+func TestClocks_Erased(t *testing.T) {
+	checkTimed(t, timedScope{seats: "vn", events: timedBudget{claims: 1, resets: 1, delays: 1, ends: 1}},
+		timedScope{seats: "vcn", events: timedBudget{claims: 2, resets: 2, delays: 1, ends: 1}},
+		"a blank Roster is outwaited", "a leader writes a blank Roster again", "a founding without a Wait")
+}
+
+// Goal: neither does it beside a pod that was deleted by force, for founders that have no list of pods.
+func TestClocks_ErasedWithoutAList(t *testing.T) {
+	checkTimed(t, timedScope{seats: "cc", events: timedBudget{claims: 2, resets: 1, forces: 1}},
+		timedScope{seats: "vvc", events: timedBudget{claims: 2, resets: 1, forces: 1, delays: 1}},
+		"a blank Roster is outwaited", "a leader writes a blank Roster again")
+}
+
+// Goal: a founder outwaits the longest timeout of the members, while that rises and falls.
+func TestClocks_DifferentTimeouts(t *testing.T) {
+	checkTimed(t,
+		timedScope{seats: "vlc", timeouts: "sls", outsiders: true, events: timedBudget{claims: 1, changes: 2}},
+		timedScope{seats: "vvc", timeouts: "sls", events: timedBudget{claims: 1, changes: 3, delays: 1}},
+		"a long timeout is outwaited", "the timeout falls")
+}
+
+// Goal: no cluster is outwaited while it has a member without a timeout, which may lead, and may come and go.
+func TestClocks_MembersWithoutTimeout(t *testing.T) {
+	checkTimed(t,
+		timedScope{seats: "vvc", timeouts: "s-s", outsiders: true, events: timedBudget{claims: 1, changes: 3}},
+		timedScope{seats: "vvc", timeouts: "s-s", events: timedBudget{claims: 1, changes: 4, delays: 1}},
+		"the timeout is set", "the timeout is dropped", "a member is outwaited")
+}
+
+// Goal: a last voter spares its successor the timeout, and the Wait only if no term is left.
+func TestClocks_Release(t *testing.T) {
+	checkTimed(t, timedScope{seats: "vv", events: timedBudget{claims: 2, closes: 1, secessions: 1}},
+		timedScope{seats: "vvc", events: timedBudget{claims: 2, closes: 2, secessions: 1, changes: 1}},
+		"a founding without a Wait", "a secession", "a third cluster serves")
+}
+
+// Goal: at most one of a pair goes on, although the Roster is erased and the outcome of a swap is unknown.
+func TestClocks_Pair(t *testing.T) {
+	checkTimed(t, timedScope{seats: "vv", events: timedBudget{secessions: 2, delays: 1, resets: 1, claims: 1}},
+		timedScope{seats: "vvc", events: timedBudget{secessions: 2, delays: 2, resets: 1, claims: 1}},
+		"a secession", "a secession is read back", "a fence is lifted", "a third cluster serves")
+}
+
+// Goal: the winner of a secession has each committed entry, although the voters change.
+func TestClocks_PairInAChange(t *testing.T) {
+	checkTimed(t, timedScope{seats: "vvl", events: timedBudget{secessions: 1, changes: 2}},
+		timedScope{seats: "vvl", events: timedBudget{secessions: 2, changes: 3, delays: 1}},
+		"a secession during a change", "the voters change", "a renewal during a change")
+}
+
+// Goal: each condition on the caller is needed. Method: its scope breaks a promise with the mistake, and none without.
+func TestClocks_MistakesOfTheCaller(t *testing.T) {
+	for m, s := range map[mistake]timedScope{
+		coversFromAnswer:   {seats: "vc", events: timedBudget{claims: 1, delays: 1}},
+		watchesFromSending: {seats: "vc", events: timedBudget{claims: 1}},
+		servesAtOnce:       {seats: "v", events: timedBudget{claims: 1}},
+		skipsFence:         {seats: "vv", events: timedBudget{secessions: 1, delays: 1, resets: 1, changes: 1}},
+		votesUnrecorded:    {seats: "vv", events: timedBudget{secessions: 1, changes: 1}},
+		addsUnrecorded:     {seats: "vcc", timeouts: "sls", events: timedBudget{claims: 1, changes: 1}},
+		addsUnwritten:      {seats: "vlc", timeouts: "s-s", events: timedBudget{claims: 1, changes: 2, delays: 1}},
+		forgetsSilent:      {seats: "vlc", timeouts: "sls", events: timedBudget{claims: 1}},
+		servesRemoved:      {seats: "vlc", timeouts: "sls", events: timedBudget{claims: 1, changes: 1}},
+	} {
+		t.Run(string(m), func(t *testing.T) {
+			s.outsiders = len(s.seats) == timedPods
+			checkTimed(t, s, s)
+			s.mistake = m
+			e := newTimedExplorer(s)
+			_, way := e.explore()
+			if t.Logf("%s, after %q", e.broken, way); e.broken != twoMasters && e.broken != entryLost {
+				t.Error("the mistake does no harm")
+			}
+		})
+	}
+}

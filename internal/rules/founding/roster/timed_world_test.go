@@ -1,0 +1,325 @@
+package roster
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// The world of the explorer with clocks. Time passes in ticks. The short timeout takes two of them on a fast clock, and
+// a term or a founder's Wait takes one. Any step may be put off for ever. The world assumes the worst:
+//
+//   - Each clock is slow for a Cover, and a tenth faster for a Watch and for an answer that is held.
+//   - A write is sent at the moment at which it is applied. Its answer may take any time, or be lost.
+//   - A read and what follows from it take no time. If that were later, the write would be refused or be the same.
+//   - Raft is reduced to its quorums. Any voter with a majority may lead, during a change with that of either set.
+//   - A cluster renews a term as long as one member may serve. No answer is Live, and a founder knows no revision.
+//
+// A tick moves all moments back, so that the states are finite. For the same reason a Roster has no Serial.
+
+const (
+	slowTick, fastTick        Millis = 5000, 5500
+	shortTimeout, longTimeout        = 2 * fastTick, 3 * fastTick
+	present, longAgo          Millis = 100_000, 1
+
+	timedPods, timedClusters = 3, 5
+	thisVersion, oldVersion  = "this", "old"
+)
+
+// unwatched has seen only an earlier version.
+var unwatched = Watch{version: oldVersion, since: longAgo}
+
+// A trio has at most one id of each pod.
+type trio [timedPods]id
+
+func (s trio) voters() []Voter { return set{s[0], s[1], s[2]}.voters() }
+
+// A change is the members and the voters that a leader is to propose. Each is zero if it stays as it is.
+type change struct{ members, voters trio }
+
+// A request is a write that a candidate waits for.
+type request struct {
+	sent   Millis // 0 until it is applied
+	text   text
+	change change
+}
+
+// A process is a pod, and the candidate in it.
+type process struct {
+	watch Watch
+	cover Cover
+	request
+	known  text
+	late   text // a write that it no longer waits for, and that may still be applied
+	phase  phase
+	id     id
+	seat   id   // the epoch of its member
+	fence  id   // the epoch with which it wants to secede
+	claims bool // it has sent a Roster that names it as the founder
+	used   bool // it is not Fresh
+}
+
+func (p *process) runs() bool { return p.phase == running || p.phase == forced }
+
+// A reign is a cluster in one epoch.
+type reign struct {
+	floor, revision    int32 // of its first and its latest token
+	members, now, next trio
+	epoch              id
+	writer             id // the leader, if it has written in its term
+	waits, served      bool
+	promised           bool // one of its terms is valid
+}
+
+// An exchange is a request for a Status whose answer is held.
+type exchange struct {
+	ticks         uint8
+	asks, answers id
+}
+
+type timedWorld struct {
+	pods           [timedPods]process
+	reigns         [timedClusters]reign
+	token          int32
+	held           exchange
+	stored, latest text
+	left           timedBudget
+	begun, days    uint8
+}
+
+// A timedBudget says how often each event may still happen. Ticks, reads and prompt renewals are free.
+type timedBudget struct {
+	claims, secessions, changes, closes uint8
+	delays, holds, failures             uint8 // of writes, of the answers of members, and of reads
+	restarts, ends, forces, resets      uint8
+}
+
+// A timedExplorer changes its world by one step at a time.
+type timedExplorer struct {
+	timedWorld
+	timedScope
+	texts   []Roster
+	indexes map[string]text
+	broken  string
+	saw     map[string]bool
+	alone   int // the only pod that acts once the faults have stopped, or -1
+	hopeful map[outlook]bool
+	pooled  Survey // lends its memory to the next one
+	from    *timedWorld
+	visit   func(step, *timedWorld)
+}
+
+func (e *timedExplorer) note(situation string, occurs bool) {
+	if occurs && e.alone < 0 {
+		e.saw[situation] = true
+	}
+}
+
+func (e *timedExplorer) must(holds bool, otherwise string) {
+	if !holds && e.broken == "" {
+		e.broken = otherwise
+	}
+}
+
+func (e *timedExplorer) text(r Roster) text {
+	r.Serial = 0
+	key := make([]byte, 0, 64)
+	for _, n := range [...]int64{
+		int64(r.Epoch), int64(r.Term), int64(r.TTL), int64(r.Wait), r.Floor, r.Revision, int64(r.Timeout),
+	} {
+		key = binary.AppendVarint(key, n)
+	}
+	for _, voters := range [...][]Voter{r.Voters, r.Next} {
+		for _, v := range voters {
+			key = append(key, byte(v.ID))
+		}
+		key = append(key, 0)
+	}
+	if r.Closed {
+		key = append(key, 1)
+	}
+	t, ok := e.indexes[string(key)]
+	if !ok {
+		t = text(len(e.texts))
+		e.texts, e.indexes[string(key)] = append(e.texts, r), t
+	}
+	return t
+}
+
+func (e *timedExplorer) timeout(p int) Millis {
+	switch e.timeouts[p] {
+	case 's':
+		return shortTimeout
+	case 'l':
+		return longTimeout
+	}
+	return 0
+}
+
+func (e *timedExplorer) covered(p int) bool {
+	return e.timeout(p) == 0 || present < e.pods[p].cover.Until(e.timeout(p))
+}
+
+// reignOf returns the cluster in which a candidate has a member, or nil.
+func (w *timedWorld) reignOf(p int) *reign {
+	for k := range w.begun {
+		if c := &w.reigns[k]; c.epoch == w.pods[p].seat {
+			return c
+		}
+	}
+	return nil
+}
+
+// acts reports whether a pod has a member of a cluster that gets messages.
+func (e *timedExplorer) acts(p int, c *reign) bool {
+	at := &e.pods[p]
+	return at.seat == c.epoch && (at.fence == 0 || e.mistake == skipsFence) && (e.alone < 0 || e.alone == p)
+}
+
+// isMajority reports whether more than half of some voters count.
+func isMajority(voters trio, counts func(p int) bool) bool {
+	lead := 0
+	for p, i := range voters {
+		if i != 0 && counts(p) {
+			lead++
+		} else if i != 0 {
+			lead--
+		}
+	}
+	return lead > 0
+}
+
+func (e *timedExplorer) majority(c *reign, voters trio) bool {
+	return isMajority(voters, func(p int) bool { return e.pods[p].id == voters[p] && e.acts(p, c) })
+}
+
+func (e *timedExplorer) lives(c *reign) bool { return e.majority(c, c.now) || e.majority(c, c.next) }
+
+// holds reports whether a member of a cluster may serve, now or once its Wait has passed.
+func (e *timedExplorer) holds(c *reign) bool {
+	for p := range e.pods {
+		if e.acts(p, c) && e.covered(p) {
+			return e.lives(c)
+		}
+	}
+	return false
+}
+
+// settle lets each cluster commit and renew a term if it can, and checks the promises of the rule.
+func (e *timedExplorer) settle() {
+	holders, masters := 0, 0
+	for k := range e.begun {
+		c := &e.reigns[k]
+		if e.holds(c) {
+			if holders++; !c.waits {
+				e.must(c.served || c.floor > e.token, tokenFalls)
+				e.must(c.revision >= e.token, tokenFalls)
+				e.note("a second cluster serves", k == 1)
+				e.note("a third cluster serves", k == 2)
+				c.served, c.promised, e.token = true, true, c.revision
+			}
+		}
+		if c.promised {
+			masters++
+		}
+	}
+	e.must(holders < 2 && masters < 2, twoMasters)
+}
+
+// founds reports whether a pod may still claim.
+func (e *timedExplorer) founds(p int) bool {
+	return e.left.claims > 0 && (!e.outsiders || e.seats[p] == 'c' || e.seats[p] == 'n')
+}
+
+// forget drops what can no longer matter, so that more worlds are equal.
+func (e *timedExplorer) forget() {
+	var seated [timedClusters]bool
+	for p := range len(e.seats) {
+		at := &e.pods[p]
+		if !e.founds(p) && at.fence == 0 {
+			at.watch = unwatched
+		}
+		if at.seat == 0 && e.left.changes == 0 && e.held.answers != at.id {
+			at.cover = Cover{}
+		}
+		if e.events.resets == 0 && e.texts[at.known].Epoch == e.texts[e.stored].Epoch {
+			at.known = e.stored // it reads before it acts
+		}
+		for k := range e.begun {
+			seated[k] = seated[k] || e.reigns[k].epoch == at.seat
+		}
+	}
+	for k := range e.begun {
+		if c := &e.reigns[k]; !seated[k] {
+			*c = reign{epoch: c.epoch, promised: c.promised}
+		}
+	}
+}
+
+// tick lets time pass.
+func (e *timedExplorer) tick() {
+	longest := max(e.timeout(0), e.timeout(1), e.timeout(2))
+	age := func(sent Millis) Millis {
+		if (Cover{sent - slowTick}).Until(longest) > present {
+			return sent - slowTick
+		}
+		return min(sent, longAgo)
+	}
+	for p := range e.pods {
+		at := &e.pods[p]
+		if at.sent, at.cover.Renewed = age(at.sent), age(at.cover.Renewed); at.cover.Renewed == longAgo {
+			at.cover = Cover{}
+		}
+		w := &at.watch
+		if w.resumed = 0; w.version == thisVersion && w.since != 0 {
+			w.since = max(w.since-fastTick, present-longest)
+		}
+	}
+	if e.held.asks != 0 && e.held.ticks < 2 {
+		e.held.ticks++
+	} else {
+		e.held = exchange{}
+	}
+	for k := range e.begun {
+		e.reigns[k].promised, e.reigns[k].waits = false, false
+	}
+}
+
+// store makes a new version. Each write that rests on an earlier one would be refused, and so ends here.
+func (e *timedExplorer) store(t text) {
+	if r, last := &e.texts[t], &e.texts[e.latest]; t != 0 {
+		e.must(r.Epoch == last.Epoch || !r.Before(last) || e.stored == 0, "a new Roster seems restored")
+		e.must(r.Epoch == last.Epoch || last.Before(r) || e.stored == 0, "a restored Roster would seem new")
+		e.latest = t
+	}
+	e.stored = t
+	for p := range e.pods {
+		at := &e.pods[p]
+		if at.late = 0; at.sent == 0 {
+			at.request = request{}
+		}
+		at.watch = Watch{version: oldVersion, since: longAgo, failed: at.watch.failed}
+	}
+}
+
+func (e *timedExplorer) start(p int, as id) {
+	e.pods[p] = process{phase: running, id: as, watch: unwatched}
+}
+
+// restart ends the process of a pod. Its write may still be applied, and its application may still hold a term.
+func (e *timedExplorer) restart(p int) {
+	e.giveUp(p)
+	old := e.pods[p]
+	e.start(p, old.id+1)
+	e.pods[p].phase, e.pods[p].late, e.pods[p].used = old.phase, old.late, true
+}
+
+// end stops all that runs in a pod. Terms are held outside of pods only if the Roster is never erased.
+func (e *timedExplorer) end(p int) {
+	e.giveUp(p)
+	e.pods[p] = process{phase: deleted, late: e.pods[p].late}
+	if e.events.resets != 0 && !slices.ContainsFunc(e.pods[:], func(p process) bool { return p.used }) {
+		for k := range e.reigns {
+			e.reigns[k].promised = false
+		}
+	}
+}
