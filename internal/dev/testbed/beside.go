@@ -20,7 +20,8 @@ func (m *Member) Beside(name string) *Member {
 	}
 	other := &Member{
 		Name: name, IP: m.IP, Flags: slices.Concat([]string{"--name=" + m.Name}, m.Flags), Memory: m.Memory, Program: m.Program, Starter: m.Starter,
-		ClockRate: m.ClockRate, c: m.c, ports: m.ports, disk: m.disk, root: m.c.link(m.files()), sharers: m.sharers,
+		Host: m.Host, ClockRate: m.ClockRate,
+		c: m.c, ports: m.ports, disk: m.disk, root: m.c.link(m.files()), sharers: m.sharers,
 	}
 	*m.sharers, m.c.Members = append(*m.sharers, other), append(m.c.Members, other)
 	return other

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/netip"
 	"sync"
+	"time"
 
 	"veche/internal/dev/memnet"
 	"veche/internal/dev/testenv"
@@ -36,6 +37,7 @@ type Kubernetes struct {
 	pods     []*pod
 	faults   apiFaults
 	lags     map[lagKey]lag
+	lastLate time.Time
 	holds    []*Hold // those that have no request yet
 	requests map[string]int
 }

@@ -75,6 +75,19 @@ func (k *Kubernetes) DelayReadAnswersFor(m *Member, answer time.Duration) {
 	})
 }
 
+// LastLate returns when a late request was last served, answered or given up.
+func (k *Kubernetes) LastLate() time.Time {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.lastLate
+}
+
+func (k *Kubernetes) noteLate() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.lastLate = time.Now()
+}
+
 // LoseAnswers has the server apply writes, but never answer them.
 func (k *Kubernetes) LoseAnswers() {
 	k.change("loses the answers to writes", func() { k.faults.losesAnswers = true })

@@ -1,6 +1,7 @@
 package testbed
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -45,12 +46,19 @@ func (k *Kubernetes) handler(kind string, route apiRoute) http.HandlerFunc {
 			return
 		}
 		q.body, _ = io.ReadAll(r.Body) // a part of a body is refused as JSON
+		late := q.lag != lag{} || q.delay > 0 || writes && (q.writeDelay > 0 || q.losesAnswers)
+		if late {
+			context.AfterFunc(r.Context(), k.noteLate)
+		}
 		if writes {
 			q.hold.wait()
 			k.sleep(q.writeDelay)
 		}
 		k.sleep(q.lag.request)
 		code, answer := k.answer(q, route)
+		if late {
+			k.noteLate()
+		}
 		q.hold.wait()
 		if k.sleep(q.delay + q.lag.answer); writes && q.losesAnswers {
 			<-r.Context().Done()

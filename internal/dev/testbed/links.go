@@ -82,6 +82,9 @@ func (m *Member) bothWays(action string, others []*Member, change func(*memnet.L
 
 func (m *Member) changeLink(to *Member, change func(*memnet.Link)) {
 	m.c.Helper()
+	if _, isPod := m.c.accounts[m.IP]; isPod && to.IP == m.IP {
+		return // its processes reach each other without the network
+	}
 	if m.c.isVirtual() {
 		m.c.net.Change(m.IP, to.IP, change)
 		return
