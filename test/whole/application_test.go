@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -29,7 +30,15 @@ type application struct {
 	since   time.Duration  // when the last job began
 	token   int64          // of that job
 	yieldBy time.Duration  // when a job that gives way has ended; otherwise 0
-	late    []bool         // for each put, whether a later term had begun before it
+	puts    []write        // by their numbers
+	gets    []lookup       // by their numbers
+}
+
+// A write is a put of an application.
+type write struct {
+	key   string
+	token int64
+	late  bool // a later term had begun before it
 }
 
 // campaign plays the application of a steward that has just started, until that ends.
@@ -55,6 +64,7 @@ func (a *application) work() {
 		case <-asks:
 			a.ask()
 		case <-puts:
+			a.get()
 			a.put()
 		case <-a.T.Context().Done():
 			return
@@ -68,8 +78,12 @@ func (a *application) ask() { a.steward.Say("ask %d", a.rules.Ask(a.clock())) }
 
 func (a *application) put() {
 	if a.token != 0 {
-		a.late = append(a.late, a.lastToken() > a.token)
-		a.steward.Say("put %d %s %d %s %s", len(a.late)-1, job, a.token, ownerKey, a.name)
+		w := write{ownerKey, a.token, a.lastToken() > a.token}
+		if a.stores {
+			w.key = fmt.Sprintf("app/%d/%d", a.token, len(a.puts))
+		}
+		a.steward.Say("put %d %s %d %s %s", len(a.puts), job, a.token, w.key, a.name)
+		a.puts = append(a.puts, w)
 	}
 }
 
@@ -92,15 +106,19 @@ func (a *application) hear(words []string) {
 		for _, t := range a.rules.Promised(a.clock(), uint64(number(1)), number(2)) {
 			a.since, a.token = a.now(), t.Token
 			a.begin(term{a, t.Token, time.Duration(t.Deadline)})
+			a.get()
 		}
 	case "stop": // no client deletes a master's key, so not even "deleted" excuses an overlap
 		a.rules.Stop(a.clock(), job, number(2), election.Lapsed)
 	case "yield":
 		a.yieldBy = a.now() + ttl
 	case "ok":
-		if a.saw("a master's put in " + a.name); a.late[number(1)] {
+		a.acknowledged(a.puts[number(1)])
+		if a.saw("a master's put in " + a.name); a.puts[number(1)].late {
 			a.violated("the put %s of %s has succeeded after a later term had begun", words[1], a.machine)
 		}
+	case "got":
+		a.got(a.gets[number(1)], len(words) > 2)
 	case "deposed":
 		a.saw(sawDeposed)
 	case "value":

@@ -22,34 +22,53 @@ type group struct {
 // A fault strikes a running machine of a group, and returns what ends it.
 type fault func(g *group, m *testbed.Member) (end func())
 
-var machineFaults = []fault{
-	func(g *group, m *testbed.Member) func() { m.Kill(); return func() { g.start(m) } },
+var machineFaults = slices.Concat(
+	processFaults, linkFaults, []fault{resetConnections, delayLinks, slowDisk}, diskFaults,
+)
+
+var processFaults = []fault{
+	kill,
 	func(g *group, m *testbed.Member) func() { m.Stop(); return func() { g.start(m) } },
-	func(_ *group, m *testbed.Member) func() { m.Pause(); return m.Resume },
+	pause,
+}
+
+var linkFaults = []fault{
 	func(g *group, m *testbed.Member) func() { m.Cut(g.Others(m)...); return g.Heal },
 	func(g *group, m *testbed.Member) func() { m.Cut(g.someBut(m)...); return g.Heal },
 	func(g *group, m *testbed.Member) func() { m.CutTo(g.someBut(m)...); return g.Heal },
 	func(g *group, m *testbed.Member) func() { m.Lose(g.someBut(m)...); return g.Heal },
 	func(g *group, m *testbed.Member) func() { m.LoseLarge(1400, g.someBut(m)...); return g.Heal },
-	func(g *group, m *testbed.Member) func() {
-		odds := pick(g.draws, 4, 16, 64)
-		m.ResetAt(func([]byte) bool { return rand.IntN(odds) == 0 }, g.Others(m)...)
-		return g.Heal
-	},
-	func(g *group, m *testbed.Member) func() {
-		m.Delay(upTo(g.draws, 400*time.Millisecond), g.Others(m)...)
-		return g.Heal
-	},
-	func(g *group, m *testbed.Member) func() {
-		m.SlowDisk(upTo(g.draws, pick(g.draws, 400*time.Millisecond, 3*time.Second)))
-		return m.HealDisk
-	},
-	func(_ *group, m *testbed.Member) func() { m.HangDisk(); return m.HealDisk },
+}
+
+var diskFaults = []fault{
+	hangDisk,
 	func(_ *group, m *testbed.Member) func() { m.HangMachine(); return m.HealMachine },
 	func(g *group, m *testbed.Member) func() {
 		m.FillDisk(pick[int64](g.draws, 0, 1<<20))
 		return m.HealDisk
 	},
+}
+
+func kill(g *group, m *testbed.Member) func() { m.Kill(); return func() { g.start(m) } }
+
+func pause(_ *group, m *testbed.Member) func() { m.Pause(); return m.Resume }
+
+func hangDisk(_ *group, m *testbed.Member) func() { m.HangDisk(); return m.HealDisk }
+
+func resetConnections(g *group, m *testbed.Member) func() {
+	odds := pick(g.draws, 4, 16, 64)
+	m.ResetAt(func([]byte) bool { return rand.IntN(odds) == 0 }, g.Others(m)...)
+	return g.Heal
+}
+
+func delayLinks(g *group, m *testbed.Member) func() {
+	m.Delay(upTo(g.draws, 400*time.Millisecond), g.Others(m)...)
+	return g.Heal
+}
+
+func slowDisk(g *group, m *testbed.Member) func() {
+	m.SlowDisk(upTo(g.draws, pick(g.draws, 400*time.Millisecond, 3*time.Second)))
+	return m.HealDisk
 }
 
 // failDNS makes the answers late, halves them or drops them. It omits no candidate, since the guarantees assume that.

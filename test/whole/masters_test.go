@@ -14,8 +14,11 @@ type masters struct {
 	name   string
 	tenure atomic.Int64 // the time.Duration after which a master gives way; 0 for never
 
-	mu   sync.Mutex // guards: last
-	last term
+	stores bool // each put has a key of its own, which later masters read; see stored_test.go
+
+	mu     sync.Mutex // guards: last, stored
+	last   term
+	stored write // the latest that was acknowledged
 }
 
 // A term is what an application has been promised.
@@ -64,6 +67,16 @@ func (m *masters) lastToken() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.last.token
+}
+
+// present returns the name of the machine whose term is valid, or "".
+func (m *masters) present() string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.now() >= m.last.until {
+		return ""
+	}
+	return m.last.holder.machine
 }
 
 func (m *masters) awaitTerm() { m.Helper(); m.awaitMore("a term in " + m.name) }

@@ -8,19 +8,11 @@ import (
 )
 
 // playPods leads a workload through the faults of machines and the work of an operator.
-func (r *run) playPods(replicas int) {
-	w := r.startWorkload(replicas)
+func (r *run) playPods(f features) {
+	w := r.startWorkload(f)
 	w.recovers()
 	w.masters.tenure.Store(int64(3 * time.Second))
-	steps := []func(){
-		w.changeTTL, w.visitDNS, w.split, w.tamperBehindTheCluster, w.troubled(w.evict), w.troubled(w.sleepAndWake),
-		func() { w.restartAll(w.tamper) }, func() { w.foundDespite(w.api.LoseAnswers) }, func() { w.foundDespite(w.delayWrites) },
-	}
-	for _, round := range r.deal(machineFaults) {
-		for part := range slices.Chunk(round, replicas) {
-			steps = append(steps, w.troubled(func() { w.sufferTampered(part) }))
-		}
-	}
+	steps := w.steps()
 	for _, k := range r.draws.Perm(len(steps)) {
 		if steps[k](); oneIn(r.draws, 2) {
 			w.recovers()
@@ -28,6 +20,52 @@ func (r *run) playPods(replicas int) {
 	}
 	w.recovers()
 	w.masters.awaitTerm()
+	w.countLogs()
+	if r.mustHaveSeen(sawKept); f.witness {
+		r.mustHaveSeen(sawBound, sawPair)
+	}
+}
+
+// steps returns what happens to the workload. A witness gets storms, and so only a few of the common steps.
+func (w *workload) steps() []func() {
+	steps := []func(){
+		w.changeTTL, w.split, w.tamperBehindTheCluster, w.troubled(w.evict), w.troubled(w.sleepAndWake),
+		func() { w.restartAll(w.tamper) },
+		func() { w.foundDespite(w.api.LoseAnswers) },
+		func() { w.foundDespite(w.delayWrites) },
+	}
+	if w.listsPods() {
+		steps = append(steps, w.visitDNS)
+	}
+	var rounds []func()
+	for _, round := range w.deal(machineFaults) {
+		for part := range slices.Chunk(round, w.replicas) {
+			rounds = append(rounds, w.troubled(func() { w.sufferTampered(part) }))
+		}
+	}
+	if w.features.witness {
+		steps, rounds = w.someOf(append(steps, w.changeTimeout), 3), w.someOf(rounds, 2)
+		steps = append(steps, w.losePartner, w.stormAfterRecovery, w.stormAfterRecovery)
+	}
+	if w.features.visits {
+		steps = append(steps, w.visitOtherFlag)
+	}
+	return append(steps, rounds...)
+}
+
+func (w *workload) someOf(steps []func(), n int) []func() {
+	w.draws.Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
+	return steps[:n]
+}
+
+func (w *workload) listsPods() bool { return !w.features.unlabelled && !w.features.noRights }
+
+// mayErase reports whether the guarantees cover the loss of the record now. With a witness they do not if the pods
+// differ in their times, or if a founder trusts a list of pods that lacks one.
+func (w *workload) mayErase() bool {
+	witnessed := w.some(func(t template) bool { return t.timeout != 0 })
+	differ := w.some(func(t template) bool { return t.timeout != w.template.timeout || t.ttl != w.template.ttl })
+	return !(witnessed && differ) && !(w.forces && w.listsPods())
 }
 
 // troubled returns a step that meets a fault of the API server in half of the runs.
@@ -37,14 +75,22 @@ func (w *workload) troubled(step func()) func() {
 
 // withoutAPI takes a step during a fault of the API server.
 func (w *workload) withoutAPI(step func()) {
-	end := w.api.Heal
+	end := w.healAPI
 	pick(w.draws,
 		w.api.Down, w.api.LoseAnswers, w.delayWrites, w.api.RotateAuthority,
 		func() { w.api.Cut(pick(w.draws, w.machines...)) },
 		func() { w.api.Cut(w.machines...) },
 		func() { w.api.Delay(upTo(w.draws, ttl)) },
 		func() { w.api.Forbid("list", "pods") },
-		func() { w.api.DeleteLease(); end = w.api.Recreate },
+		func() { w.lag(pick(w.draws, w.machines...)) },
+		func() {
+			if !w.mayErase() {
+				return
+			}
+			if w.api.DeleteLease(); !w.allHaveWitness() {
+				end = w.api.Recreate
+			}
+		},
 	)()
 	step()
 	w.Pass(upTo(w.draws, ttl))
@@ -52,6 +98,19 @@ func (w *workload) withoutAPI(step func()) {
 }
 
 func (w *workload) delayWrites() { w.api.DelayWrites(upTo(w.draws, 6*ttl)) }
+
+// lag makes some of one pod's requests or answers late, or loses them.
+func (w *workload) lag(m *testbed.Member) {
+	w.saw("late requests of one pod")
+	d := pick(w.draws, upTo(w.draws, ttl), upTo(w.draws, 5*time.Second), upTo(w.draws, 15*time.Second), testbed.Lost)
+	pick(w.draws,
+		func() { w.api.DelayFor(m, d, 0) },
+		func() { w.api.DelayFor(m, 0, d) },
+		func() { w.api.DelayFor(m, d/2, d/2) },
+		func() { w.api.DelayReadsFor(m, d) },
+		func() { w.api.DelayReadAnswersFor(m, d) },
+	)()
+}
 
 // sufferTampered is suffer for a round during which the Lease may lose its roster.
 func (w *workload) sufferTampered(round []fault) {
@@ -73,8 +132,17 @@ func (w *workload) mayTamper() {
 
 // tamper does to the Lease what tools for deploys and backups do.
 func (w *workload) tamper() {
+	if !w.mayErase() {
+		return
+	}
 	old := pick(w.draws, w.copies...)
-	pick(w.draws, w.api.Reset, w.api.Recreate, func() { w.api.Restore(old) }, func() { w.api.Recreate(); w.api.Restore(old) })()
+	restore := func() { w.api.Restore(old) }
+	ways := []func(){w.api.Reset, w.api.Recreate, restore, func() { w.api.Recreate(); restore() }}
+	if w.allHaveWitness() {
+		ways = append(ways, w.api.DeleteLease)
+	}
+	w.saw("an erased or restored record")
+	pick(w.draws, ways...)()
 }
 
 // tamperBehindTheCluster shows a wrong roster to a new pod, while a cluster serves that reaches neither that pod nor the API server.
@@ -83,7 +151,7 @@ func (w *workload) tamperBehindTheCluster() {
 	w.api.Cut(w.machines...)
 	w.tamper()
 	lists := w.api.Requests("list pods")
-	if w.addOutsider(); w.api.Requests("list pods") == lists {
+	if w.addOutsider(4*ttl + w.template.timeout); w.listsPods() && w.api.Requests("list pods") == lists {
 		w.violated("the new pod has not considered a founding")
 	}
 	w.scaleTo(w.replicas)
@@ -106,7 +174,7 @@ func (w *workload) split() {
 	w.addPod(m)
 	w.Pass(upTo(w.draws, 2*ttl))
 	w.mayTamper()
-	w.Pass(5 * ttl)
+	w.Pass(5*ttl + w.template.timeout)
 	w.Heal()
 	w.scaleTo(w.replicas)
 }
@@ -130,7 +198,7 @@ func (w *workload) foundDespite(fault func()) {
 	restart()
 	w.Until("a founder writes", func() bool { return w.api.Requests("update leases") > writes })
 	w.Pass(upTo(w.draws, 2*ttl))
-	if w.api.Heal(); oneIn(w.draws, 2) {
+	if w.healAPI(); oneIn(w.draws, 2) {
 		blackout(&w.group, nil)()
 	}
 }

@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,65 +15,145 @@ import (
 // Its DNS lists all pods, for the templates that use it.
 type workload struct {
 	group
+	features features
 	api      *testbed.Kubernetes
 	replicas int
-	template testbed.Pod         // of new pods; its Args are their flags
+	template template // of new pods
+	pods     map[*testbed.Member]*pod
 	copies   []testbed.LeaseCopy // of earlier moments
+	forces   bool                // pods may be deleted while they run
 }
 
+// A template is the settings of pods. Its Args are their flags.
+type template struct {
+	testbed.Pod
+	ttl, timeout time.Duration // the timeout is 0 without --witness
+}
+
+// A pod is what runs at the address of one of the group's machines.
+type pod struct {
+	template
+	processes []*testbed.Member // that machine, and perhaps a further process
+	deleted   bool              // by force
+}
+
+// timeout is the default of --witness-timeout.
+const timeout = 12 * time.Second
+
 // startWorkload starts pods, and does not wait for them.
-func (r *run) startWorkload(replicas int) *workload {
-	w := &workload{group: group{run: r, masters: r.newMasters("pods"), dns: r.AddDNS()}, api: r.AddKubernetes(), replicas: replicas}
+func (r *run) startWorkload(f features) *workload {
+	w := &workload{features: f, replicas: f.pods, pods: map[*testbed.Member]*pod{}}
+	w.group, w.api = group{run: r, masters: r.newMasters("pods"), dns: r.AddDNS()}, r.AddKubernetes()
 	r.Add("idle") // so that a single pod has a link to lose
-	w.recovers = w.awaitRecovery
-	w.setTemplate(w.api.Peers(), fmt.Sprint("--ttl=", ttl))
-	w.scaleTo(replicas)
+	w.recovers, w.masters.stores = w.awaitRecovery, true
+	if w.template = w.withRoster(ttl, 0); f.witness {
+		w.template = w.withRoster(ttl, timeout)
+	}
+	if w.healAPI(); f.witness && oneIn(r.draws, 2) {
+		w.api.DeleteLease()
+	}
+	w.scaleTo(w.replicas)
 	return w
 }
 
-func (w *workload) setTemplate(flags ...string) {
-	w.template = testbed.Pod{Template: fmt.Sprint("t", len(w.Members)), Args: append(flags, "--ephemeral")}
+// withRoster returns a template with --witness, or with --peers kubernetes: if the timeout is 0.
+func (w *workload) withRoster(ttl, witnessTimeout time.Duration) template {
+	flags := []string{w.api.Witness(), fmt.Sprint("--witness-timeout=", witnessTimeout)}
+	switch witnessTimeout {
+	case 0:
+		flags = []string{w.api.Peers(), "--ephemeral"}
+	case timeout:
+		flags = flags[:1]
+	}
+	t := w.withFlags(ttl, flags...)
+	t.timeout, t.Unlabelled = witnessTimeout, w.features.unlabelled
+	return t
+}
+
+func (w *workload) withFlags(ttl time.Duration, flags ...string) template {
+	args := append(flags, fmt.Sprint("--ttl=", ttl))
+	return template{Pod: testbed.Pod{Template: fmt.Sprint("t", len(w.Members)), Args: args}, ttl: ttl}
+}
+
+// healAPI ends the faults of the API server. It gives no rights that the pods are to lack.
+func (w *workload) healAPI() {
+	if w.api.Heal(); w.features.noRights {
+		w.api.Forbid("list", "pods")
+		w.api.Forbid("get", "pods")
+	}
+}
+
+// some reports whether the template of a present or of a new pod meets a condition.
+func (w *workload) some(meets func(template) bool) bool {
+	present := func(m *testbed.Member) bool { return meets(w.pods[m].template) }
+	return meets(w.template) || slices.ContainsFunc(w.machines, present)
+}
+
+func (w *workload) allHaveWitness() bool {
+	return !w.some(func(t template) bool { return t.timeout == 0 })
 }
 
 func (w *workload) newMachine() *testbed.Member { return w.Add(fmt.Sprint("p", len(w.Members)+1)) }
 
-// addPod starts a pod on one of three machines. Kubernetes may learn its address only afterwards.
+// addPod starts a pod on one of the machines. Kubernetes may learn its address only afterwards.
 func (w *workload) addPod(m *testbed.Member) {
-	pod := w.template
-	pod.Machine, pod.Unaddressed = pick(w.draws, "a", "b", "c"), oneIn(w.draws, 4)
-	w.api.AddPod(m, pod)
-	w.machines = append(w.machines, m)
+	p := &pod{template: w.template, processes: []*testbed.Member{m}}
+	p.Machine, p.Unaddressed = fmt.Sprint("m", w.draws.IntN(w.features.hosts)), oneIn(w.draws, 4)
+	m.Host, m.ClockRate = p.Machine, pick(w.draws, 1, 1.1)
+	w.api.AddPod(m, p.Pod)
+	w.machines, w.pods[m] = append(w.machines, m), p
 	w.dns.List(w.machines...)
 	if w.Keys == nil {
 		m.Flags = []string{"--listen-peer=" + m.PeerAddr()} // without keys, only loopback is allowed
 	}
-	m.Elect(pod.Args...)
-	w.masters.campaign(m)
-	if pod.Unaddressed {
+	if p.timeout != 0 && oneIn(w.draws, 6) {
+		w.saw("a further process in a pod")
+		p.processes = append(p.processes, m.Beside(m.Name+"+"))
+	}
+	for _, process := range p.processes {
+		process.Elect(p.Args...)
+		w.masters.campaign(process)
+	}
+	if p.Unaddressed {
 		w.Pass(upTo(w.draws, time.Second))
-		pod.Unaddressed = false
-		w.api.ChangePod(m, pod)
+		p.Unaddressed = false
+		w.api.ChangePod(m, p.Pod)
 	}
 }
 
-// endPod ends a pod with or without a warning, and its application with it. Its object may remain.
+// endPod ends a pod with or without a warning, and its applications with it. Its object may remain.
 func (w *workload) endPod(m *testbed.Member) {
 	switch w.draws.IntN(6) {
 	case 0:
-		m.Kill()
+		w.killPod(m)
 	case 1: // its machine is lost, which Kubernetes learns later
 		m.Cut(w.Others(m)...)
-		m.Kill()
+		w.killPod(m)
 		w.Pass(upTo(w.draws, 2*ttl))
 		w.Heal()
 	default:
 		w.api.TerminatePod(m)
-		m.Stop()
+		for _, process := range slices.Backward(w.pods[m].processes) {
+			process.Stop()
+		}
 	}
-	w.masters.endApplications(m)
+	w.forget(m)
+	pick(w.draws, w.api.EndPod, w.api.DeletePod, w.api.DeletePod)(m)
+}
+
+func (w *workload) killPod(m *testbed.Member) {
+	for _, process := range w.pods[m].processes {
+		process.Kill()
+	}
+}
+
+// forget ends the applications of a pod whose stewards have ended, and takes it from the group.
+func (w *workload) forget(m *testbed.Member) {
+	for _, process := range w.pods[m].processes {
+		w.masters.endApplications(process)
+	}
 	w.machines = slices.DeleteFunc(w.machines, func(other *testbed.Member) bool { return other == m })
 	w.dns.List(w.machines...)
-	pick(w.draws, w.api.EndPod, w.api.DeletePod, w.api.DeletePod)(m)
 }
 
 func (w *workload) scaleTo(replicas int) {
@@ -113,32 +194,66 @@ func (w *workload) roll() {
 	}
 }
 
+// rollTo deploys another template. With a witness, a storm may come while old and new pods run.
+func (w *workload) rollTo(t template) {
+	witnessed := t.timeout != 0 || w.template.timeout != 0
+	if witnessed {
+		w.recovers() // a blank record would not tell the new pods of the old settings
+	}
+	if w.template = t; witnessed && oneIn(w.draws, 2) {
+		w.saw("a storm during a deploy")
+		w.addPod(w.newMachine())
+		w.Pass(upTo(w.draws, ttl))
+		w.weatherStorm()
+	}
+	w.troubled(w.roll)()
+}
+
 // changeTTL deploys another TTL, which the next founder has to wait for.
 func (w *workload) changeTTL() {
-	w.setTemplate(w.api.Peers(), fmt.Sprint("--ttl=", pick(w.draws, ttl/2, 2*ttl, 3*ttl)))
-	w.troubled(w.roll)()
+	w.rollTo(w.withRoster(pick(w.draws, ttl/2, 2*ttl, 3*ttl), w.template.timeout))
 	w.restartAll(func() {})
 }
 
-// visitDNS rolls over to DNS, and back once that has a master. The first pod of the way back cannot reach the others for a while.
+func (w *workload) changeTimeout() {
+	w.rollTo(w.withRoster(w.template.ttl, pick(w.draws, 5*time.Second, 8*time.Second, 20*time.Second)))
+}
+
+// visitOtherFlag rolls over from --witness to --peers kubernetes: and back, or the other way round.
+func (w *workload) visitOtherFlag() {
+	home, other := w.template, timeout
+	if home.timeout != 0 {
+		other = 0
+	}
+	w.rollTo(w.withRoster(home.ttl, other))
+	w.weatherStorm()
+	w.rollTo(home)
+}
+
+// visitDNS rolls over to DNS, and back once that has a master.
+// The first pod of the way back cannot reach the others for a while, which must be less than a witness's timeout.
 func (w *workload) visitDNS() {
 	home := w.template
-	w.setTemplate(w.dns.Peers("app.test"), fmt.Sprint("--dns-delay=", dnsDelay), fmt.Sprint("--expect=", w.replicas), fmt.Sprint("--ttl=", ttl))
+	if home.timeout != 0 {
+		w.recovers()
+	}
+	flags := []string{fmt.Sprint("--dns-delay=", dnsDelay), fmt.Sprint("--expect=", w.replicas)}
+	w.template = w.withFlags(ttl, append(flags, w.dns.Peers("app.test"), "--ephemeral")...)
 	w.template.Unlabelled = oneIn(w.draws, 2)
 	w.troubled(w.roll)()
 	w.masters.awaitWrite()
 	w.template = home
-	w.addOutsider()
+	w.addOutsider(min(4*ttl, cmp.Or(home.timeout/2, time.Hour)))
 	w.troubled(w.roll)()
 	w.scaleTo(w.replicas)
 }
 
-// addOutsider adds a pod that reaches no other, for so long that a cluster of its own would get a master.
-func (w *workload) addOutsider() {
+// addOutsider adds a pod that reaches no other for some time.
+func (w *workload) addOutsider(d time.Duration) {
 	m := w.newMachine()
 	m.Cut(w.machines...)
 	w.addPod(m)
-	w.Pass(4 * ttl)
+	w.Pass(d)
 	w.Heal()
 }
 
@@ -149,13 +264,33 @@ func (w *workload) awaitRecovery() {
 	w.AwaitReady(w.machines...)
 	w.Await(func(context.Context) error {
 		r := w.api.Roster()
-		stale := slices.ContainsFunc(r.Voters, func(v roster.Voter) bool {
-			return !slices.ContainsFunc(w.machines, func(m *testbed.Member) bool { return m.Name == v.Pod.Name })
-		})
-		if stale || len(r.Voters) != min(len(w.machines), 3) || r.Next != nil || r.Closed {
+		stale := slices.ContainsFunc(r.Voters, func(v roster.Voter) bool { return w.podOf(v) == nil })
+		if stale || len(r.Voters) != w.votes() || r.Next != nil || r.Closed || timeoutOf(r) != w.template.timeout {
 			return fmt.Errorf("the pods %v have the roster %+v", w.machines, r)
 		}
 		return nil
 	})
 	w.copies = append(w.copies, w.api.Copy())
 }
+
+// votes returns how many pods are to vote.
+func (w *workload) votes() int {
+	machines := map[string]bool{}
+	for _, m := range w.machines {
+		machines[m.Host] = true
+	}
+	if len(machines) == 2 && w.allHaveWitness() {
+		return 2
+	}
+	return min(len(w.machines), 3)
+}
+
+// podOf returns the pod of a voter, or nil if that has ended.
+func (w *workload) podOf(v roster.Voter) *testbed.Member {
+	if k := slices.IndexFunc(w.machines, func(m *testbed.Member) bool { return m.Name == v.Pod.Name }); k >= 0 {
+		return w.machines[k]
+	}
+	return nil
+}
+
+func timeoutOf(r roster.Roster) time.Duration { return time.Duration(r.Timeout) * time.Millisecond }

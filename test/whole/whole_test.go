@@ -19,7 +19,7 @@ var (
 )
 
 // fixedSeeds have a service with all features, simpler ones, deployments, and pods. With -short, only the first one runs.
-var fixedSeeds = []uint64{1, 9, 10, 27, 44, 120}
+var fixedSeeds = []uint64{1, 9, 10, 27, 4, 84, 100}
 
 func TestMain(m *testing.M) {
 	testenv.Isolate()
@@ -34,6 +34,10 @@ type features struct {
 	pods        int  // of a workload with a roster, which has the run to itself; 0 for none
 	tls, secret bool // only stewards can have a secret
 
+	witness, visits      bool // the pods begin with --witness; they roll over to the other flag and back
+	unlabelled, noRights bool // they lack the label, or the rights for pods; only with a witness
+	hosts                int  // the machines on which they run
+
 	users, valuesOnDisk, leaseReads bool // settings of the service
 	zooLimits                       bool // its members differ in their limits for ZooKeeper, and ACLs name IPv6
 	wipe, restore                   bool // what happens to it, besides the faults
@@ -42,7 +46,12 @@ type features struct {
 func drawFeatures(seed uint64) features {
 	d := rand.New(rand.NewPCG(seed, 0))
 	if seed%4 == 0 {
-		return features{pods: pick(d, 1, 2, 2, 3, 3, 5, 6), secret: oneIn(d, 4)}
+		f := features{pods: pick(d, 1, 2, 2, 3, 3, 5, 6), secret: oneIn(d, 4), witness: !oneIn(d, 5)}
+		f.hosts, f.visits = pick(d, 1, 2, 3, 3), oneIn(d, 3)
+		if f.witness && !f.visits {
+			f.unlabelled, f.noRights = oneIn(d, 3), oneIn(d, 3)
+		}
+		return f
 	}
 	f := features{servers: pick(d, 0, 0, 1, 3, 3, 3, 3, 5), tls: oneIn(d, 2)}
 	if f.servers > 0 {
@@ -63,8 +72,9 @@ func TestFixedSeeds_HaveEveryFeature(t *testing.T) {
 	}
 	for what, has := range map[string]func(features) bool{
 		"a secret":                     func(f features) bool { return f.secret },
-		"two pods":                     func(f features) bool { return f.pods == 2 },
-		"three pods":                   func(f features) bool { return f.pods == 3 },
+		"pods without a witness":       func(f features) bool { return f.pods > 0 && !f.witness },
+		"a pair with a witness":        func(f features) bool { return f.pods == 2 && f.witness },
+		"three voters with a witness":  func(f features) bool { return f.pods >= 3 && f.witness && f.hosts != 2 },
 		"voters":                       func(f features) bool { return f.voters },
 		"deployments beside a service": func(f features) bool { return f.deployments && f.servers > 0 },
 	} {
@@ -103,7 +113,7 @@ func TestWhole_KeepsItsPromises(t *testing.T) {
 // play starts the clusters of a run on one network, lets them endure the faults, and checks them.
 func (r *run) play(f features) {
 	if f.pods > 0 {
-		r.playPods(f.pods)
+		r.playPods(f)
 		return
 	}
 	var s *service
