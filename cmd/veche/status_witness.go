@@ -8,7 +8,8 @@ import (
 	"veche/internal/service/api"
 )
 
-// witnessFacts are sentences about the witness of a cluster that has one. They come from the member with the most cover.
+// witnessFacts are sentences about the witness of a cluster that has one.
+// They come from the member with the most cover.
 func (s *statusSurvey) witnessFacts() []string {
 	var w *api.WitnessReport
 	for _, v := range s.members {

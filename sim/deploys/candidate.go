@@ -57,7 +57,10 @@ type machine struct {
 
 // start starts a candidate at an address. It is a joiner if there is a list without that address.
 func (w *world) start(addr string) *candidate {
-	c := &candidate{process: process{w: w, zero: 1 + w.upTo(100*second), rate: oneOf[Time](w, 951, 1000, 1050), started: w.now}, pause: queryPauseMin}
+	c := &candidate{
+		process: process{w: w, zero: 1 + w.upTo(100*second), rate: oneOf[Time](w, 951, 1000, 1050), started: w.now},
+		pause:   queryPauseMin,
+	}
 	delay := fromMillis(w.cfg.Delay)
 	c.machine = machine{addr: addr, side: oneOf(w, w.newcomers...), lag: oneOf(w, 0, w.upTo(delay), delay), linger: oneOf(w, 0, 0, 0, w.upTo(15*second))}
 	if w.wrongDates && w.oneIn(2) {
@@ -121,7 +124,8 @@ func (c *candidate) step(f func(now diskless.Time)) {
 	}
 	c.stamp = stamp
 	if v := c.rules.View(); c.w.trace != nil {
-		c.w.logf("%s follows %q; view %.2x/%d/%d with %v, id %x, member %v", c, stamp.Leader, v.Cluster[:], v.Term, v.Index, v.Voters(), c.status(now).ID, c.member != nil)
+		c.w.logf("%s follows %q; view %.2x/%d/%d with %v, id %x, member %v",
+			c, stamp.Leader, v.Cluster[:], v.Term, v.Index, v.Voters(), c.status(now).ID, c.member != nil)
 	}
 	c.checkOwner(c.rules.View())
 	c.w.checkView(c.rules.View())

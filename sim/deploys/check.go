@@ -57,7 +57,8 @@ func (w *world) notePlan(f *diskless.Founding, replies []diskless.Reply) {
 	w.count("plan")
 	w.logf("plan %+v", f.Config.Members)
 	w.plans++
-	if w.cluster != 0 && !slices.ContainsFunc(replies, func(r diskless.Reply) bool { return successor.Number(r.Status.View.Cluster) == w.cluster }) {
+	knows := func(r diskless.Reply) bool { return successor.Number(r.Status.View.Cluster) == w.cluster }
+	if w.cluster != 0 && !slices.ContainsFunc(replies, knows) {
 		w.amnesia = true
 	} else if w.cluster != 0 && f.Floor > int64(epoch)+int64(w.now/1000)+1_000_000 {
 		w.count("floor above the date")

@@ -93,7 +93,8 @@ func (c *candidate) checkOwner(v *diskless.View) {
 	}
 	w.owners[v.Cluster] = w
 	for _, m := range v.Config.Members {
-		if other := w.at(m.PeerAddr); other != nil && other.w != w && other.rules.Status(other.millis()).ID == diskless.CandidateID(m.ID) {
+		if other := w.at(m.PeerAddr); other != nil && other.w != w &&
+			other.rules.Status(other.millis()).ID == diskless.CandidateID(m.ID) {
 			w.failf("the cluster of %s has added %s of the other deployment", c, other)
 		}
 	}

@@ -187,7 +187,9 @@ func (c *candidate) ask(addr string, pledge diskless.RollID, holds bool, done fu
 		}
 		return
 	}
-	q := &question{pledge: pledge, holds: holds, reply: func(status *diskless.Status) { w.carry(to, c, func() { done(status) }) }}
+	q := &question{pledge: pledge, holds: holds, reply: func(status *diskless.Status) {
+		w.carry(to, c, func() { done(status) })
+	}}
 	c.step(func(now diskless.Time) { q.status = c.status(now) })
 	w.carry(c, to, func() { to.asked(q) })
 	if w.noise(20) {

@@ -19,7 +19,8 @@ const (
 	witnessPort = 7000
 )
 
-// ParseWitness reads kubernetes:LEASE. Package kube checks the name. The error never repeats the text, which may be secret.
+// ParseWitness reads kubernetes:LEASE. Package kube checks the name.
+// The error never repeats the text, which may be secret.
 func ParseWitness(text string) (Lease, error) {
 	parts := strings.Split(strings.TrimSpace(text), ":")
 	switch {

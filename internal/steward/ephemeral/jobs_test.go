@@ -13,7 +13,8 @@ type jobs struct {
 	workers map[*testbed.Worker]*testbed.Member
 }
 
-// work has some pods campaign, and waits for a master. At the end, terms must not have overlapped, and tokens have risen.
+// work has some pods campaign, and waits for a master.
+// At the end, terms must not have overlapped, and tokens have risen.
 func (w *workload) work(pods ...*testbed.Member) *jobs {
 	w.Helper()
 	j := &jobs{w, map[*testbed.Worker]*testbed.Member{}}

@@ -43,7 +43,8 @@ func (n *Node) Leave(told time.Time, hasty func() bool) {
 	n.seat.home.remove()
 }
 
-// sayFarewell sends the Status to some voters. One of a crowd tells only the leader, to spare the others the handshakes.
+// sayFarewell sends the Status to some voters.
+// One of a crowd tells only the leader, to spare the others the handshakes.
 func (n *Node) sayFarewell(voters []string) {
 	if n.crowd.Load() != 0 {
 		voters = voters[:min(1, len(voters))]

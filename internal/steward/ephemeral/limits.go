@@ -16,7 +16,8 @@ const (
 	// roomMin is the free disk space below which a candidate takes no seat.
 	roomMin = 64 << 20
 
-	// askMax limits an exchange of Statuses, beyond diskless.Hold. A Muster has more, since it asks all candidates at once, and one timeout undoes its wait.
+	// askMax limits an exchange of Statuses, beyond diskless.Hold.
+	// A Muster has more, since it asks all candidates at once, and one timeout undoes its wait.
 	askMax, musterMax = 1500 * time.Millisecond, 5 * time.Second
 	// The pause between two queries that find no leader doubles from queryPauseMin to queryPauseMax.
 	queryPauseMin, queryPauseMax = 10 * time.Millisecond, 300 * time.Millisecond

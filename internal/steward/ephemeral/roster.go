@@ -17,7 +17,8 @@ import (
 	"veche/store"
 )
 
-// A clerk does the actions of a candidate with a roster. One goroutine sends all requests to Kubernetes, and makes all changes of members.
+// A clerk does the actions of a candidate with a roster.
+// One goroutine sends all requests to Kubernetes, and makes all changes of members.
 type clerk struct {
 	*Node
 	api    *kube.Client

@@ -69,7 +69,10 @@ func (c *greeted) CloseWrite() error {
 // serve accepts connections until the ports are closed.
 func (n *Node) serve() {
 	addr := n.ports.peer.Addr()
-	r := &router{Node: n, statuses: newOutlet(addr), ready: newOutlet(addr), noServer: newOutlet(addr), forwards: make(chan struct{}, forwardsMax)}
+	r := &router{
+		Node: n, statuses: newOutlet(addr), ready: newOutlet(addr), noServer: newOutlet(addr),
+		forwards: make(chan struct{}, forwardsMax),
+	}
 	routes := http.NewServeMux()
 	routes.HandleFunc("GET "+readyPath, n.serveReady)
 	routes.HandleFunc("GET "+deployPath, n.serveDeployed)
@@ -96,7 +99,8 @@ func (n *Node) serve() {
 		loops.Go(func() { r.accept(l) })
 	}
 	loops.Wait()
-	_ = errors.Join(statuses.Close(), ready.Close(), noServer.Close(), r.statuses.Close(), r.ready.Close(), r.noServer.Close())
+	_ = errors.Join(statuses.Close(), ready.Close(), noServer.Close(),
+		r.statuses.Close(), r.ready.Close(), r.noServer.Close())
 }
 
 // connKey is that of a request's connection in its context.

@@ -14,7 +14,10 @@ func (n *Node) serveReports(w http.ResponseWriter, r *http.Request) {
 	sharedport.Report(w, r, func() (report sharing.Report, changed <-chan struct{}) {
 		n.step(func(now diskless.Time) {
 			status := n.rules.Status(now)
-			report = sharing.Report{Settings: settings, Addr: status.Addr, Leaving: status.Wish == diskless.Leave, Cluster: status.View.Cluster, Revision: status.View.Revision}
+			report = sharing.Report{
+				Settings: settings, Addr: status.Addr, Leaving: status.Wish == diskless.Leave,
+				Cluster: status.View.Cluster, Revision: status.View.Revision,
+			}
 			for _, addr := range status.View.Voters() {
 				report.Voters = append(report.Voters, sharing.Voter{Peer: addr})
 			}

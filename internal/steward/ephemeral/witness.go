@@ -1,17 +1,12 @@
 package ephemeral
 
 import (
-	"context"
-	"errors"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 
 	"veche/internal/daemon"
 	"veche/internal/rules/founding/diskless"
-	"veche/internal/rules/founding/roster"
 	"veche/internal/service/api"
-	"veche/internal/steward/kube"
 )
 
 // hold is what the clerk of a candidate with a witness keeps beside the rules.
@@ -96,7 +91,8 @@ func (c *clerk) applyWitness() {
 	h.seceded = alone
 }
 
-// tendWitness logs what has changed, and lets another voter lead if only that one reaches the witness. The caller holds mu.
+// tendWitness logs what has changed, and lets another voter lead if only that one reaches the witness.
+// The caller holds mu.
 func (c *clerk) tendWitness(now diskless.Time) {
 	h, s := &c.hold, c.rules.WitnessState(now)
 	uncovered := c.seat.server != nil && s.Covered != 0 && now >= s.Covered
@@ -120,95 +116,5 @@ func (c *clerk) tendWitness(now diskless.Time) {
 			c.pause(hedgeAfter, nil)
 			h.passing.Store(false)
 		})
-	}
-}
-
-// read reads the Lease. A voter with a witness sends further reads while that has no answer, since a lost packet or a
-// dead connection would use up its cover.
-func (c *clerk) read() (*kube.Lease, error) {
-	ctx, cancel := context.WithTimeout(c.ctx, apiMax)
-	defer cancel()
-	c.step(func(now diskless.Time) { c.rules.Sends(now, true) })
-	if !c.witnessed() || c.serving.Load() == nil {
-		return c.api.Read(ctx)
-	}
-	type result struct {
-		lease *kube.Lease
-		err   error
-	}
-	first := make(chan result, 1)
-	for {
-		c.tasks.Go(func() {
-			lease, err := c.api.Read(ctx)
-			select {
-			case first <- result{lease, err}:
-			default:
-			}
-		})
-		select {
-		case r := <-first:
-			return r.lease, r.err
-		case <-time.After(hedgeAfter):
-		}
-	}
-}
-
-// secede asks the witness to stand in for the other voter of a pair.
-func (c *clerk) secede(lease *kube.Lease) bool {
-	var claim *roster.Roster
-	c.step(func(now diskless.Time) { claim = c.rules.Secession(now) })
-	return claim == nil || c.write(lease, claim)
-}
-
-// testDisk syncs a file in the candidate's directory, unless it is still doing so. The channel is closed when that has ended.
-func (c *clerk) testDisk() <-chan struct{} {
-	h := &c.hold
-	if h.testing != nil {
-		select {
-		case <-h.testing:
-		default:
-			return h.testing
-		}
-	}
-	done := make(chan struct{})
-	if h.testing = done; !c.witnessed() || h.tested.Load() > max(int64(c.now())-testEvery.Milliseconds(), 0) {
-		close(done)
-		return done
-	}
-	go func() { // a disk that hangs must not keep the candidate from ending
-		defer close(done)
-		fs, name := c.cfg.Platform.LogFS(), filepath.Join(c.seat.home.Name(), "test")
-		f, err := fs.Create(name)
-		if err == nil {
-			_, err = f.WriteAt([]byte{0}, 0)
-			err = errors.Join(err, f.Sync(), f.Close())
-		}
-		if err = errors.Join(err, fs.Remove(name)); err == nil {
-			h.tested.Store(int64(c.now()))
-		}
-	}()
-	return done
-}
-
-// findPod returns the candidate's pod once the witness answers. The pod is zero if a right or the label is missing.
-func (c *clerk) findPod() (roster.Pod, error) {
-	if _, err := c.read(); err != nil {
-		return roster.Pod{}, err
-	}
-	ctx, cancel := context.WithTimeout(c.ctx, apiMax)
-	defer cancel()
-	pod, err := c.api.Self(ctx)
-	if err != nil {
-		c.noteNoPods(err)
-	}
-	return pod, nil
-}
-
-// noteNoPods logs once that the pods cannot be listed.
-func (c *clerk) noteNoPods(reason error) {
-	if !c.hold.podless && c.ctx.Err() == nil {
-		c.hold.podless = true
-		c.log.Info("this candidate does without the list of pods, so a first start takes the timeout of the witness",
-			"why", reason)
 	}
 }

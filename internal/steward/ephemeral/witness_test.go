@@ -42,7 +42,8 @@ func TestWitness_StartsDeploysAndWakes(t *testing.T) {
 	}
 }
 
-// Goal: a majority that is cut off stops by itself, so the third pod takes over, whatever is done to the others' objects.
+// Goal: a majority that is cut off stops by itself, so the third pod takes over, whatever is done to the
+// others' objects.
 func TestWitness_CutOffMajorityStops(t *testing.T) {
 	withWitness(t, 3, func(w *workload, pods []*testbed.Member) {
 		j := w.work(pods...)

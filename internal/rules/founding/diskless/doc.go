@@ -26,7 +26,8 @@
 // The voters are kept on different machines (spread.go), and the last one waits for a successor (leave.go).
 // A candidate takes another cluster's View only from a candidate that is shown to be of its own deployment (kin.go).
 //
-// On Kubernetes, package roster is the evidence for a founding instead of a Roll (roster*.go). All else is the same.
+// With a roster, package roster decides about a founding instead of a Roll (roster*.go). With a witness, the cluster
+// also holds that roster like a lease (witness*.go). All else is the same.
 //
 // Start reading with candidate.go and roll.go, then node.go. explore_test.go visits all orders of events among a few
 // candidates. Package sim/deploys runs Nodes on real Raft, and package ephemeral runs one on a machine.

@@ -69,9 +69,10 @@ type Node struct {
 // NewNode returns a candidate that has just begun to listen. random must not be 0.
 func NewNode(s Settings, random uint64, now Time) *Node {
 	return &Node{
-		Settings: s, candidate: NewCandidate(s.Config, CandidateID(random), now), started: now, sightings: map[string]Sighting{},
-		search: search{roll: NewRoll(s.Config, RollID(random)), turn: int(random >> 40)},
-		desk:   desk{led: now, pods: map[raft.NodeID]roster.PodID{}, readers: map[raft.NodeID]Time{}},
+		Settings: s, candidate: NewCandidate(s.Config, CandidateID(random), now), started: now,
+		sightings: map[string]Sighting{},
+		search:    search{roll: NewRoll(s.Config, RollID(random)), turn: int(random >> 40)},
+		desk:      desk{led: now, pods: map[raft.NodeID]roster.PodID{}, readers: map[raft.NodeID]Time{}},
 
 		witness: witness{pair: pair{epoch: raft.NodeID(random ^ 1<<62)}}, // far from its ids
 	}
@@ -172,7 +173,8 @@ func (n *Node) Asked(now Time, c *Status, pledge RollID) {
 	}
 }
 
-// Holds reports whether the answer to a Status may wait, since it has no news. A candidate becomes a guest only by an answer.
+// Holds reports whether the answer to a Status may wait, since it has no news.
+// A candidate becomes a guest only by an answer.
 func (n *Node) Holds(now Time, c *Status) bool {
 	if c.Pod != nil && (c.Pod.Grants < n.desk.grants || n.lags(now, c.Pod)) {
 		return false

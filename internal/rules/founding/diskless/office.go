@@ -52,7 +52,10 @@ func (o *office) note(now Time, c *Status) {
 	if wish == Leave {
 		r.leaving = cmp.Or(r.leaving, now)
 	}
-	r.Status, r.last = Status{Answer: c.Answer, Name: c.Name, Addr: c.Addr, Age: c.Age, Joiner: c.Joiner, Able: c.Able, Guest: c.Guest, Ails: c.Ails, Settled: c.Settled, Wish: wish}, now
+	r.Status, r.last = Status{
+		Answer: c.Answer, Name: c.Name, Addr: c.Addr, Age: c.Age, Joiner: c.Joiner, Able: c.Able, Guest: c.Guest,
+		Ails: c.Ails, Settled: c.Settled, Wish: wish,
+	}, now
 	r.Place, r.Shy, r.Unlisted, r.Pod = c.Place, c.Shy, c.Unlisted, c.Pod
 }
 
@@ -119,7 +122,10 @@ func (n *Node) Observe(now Time, m Local) {
 		return
 	}
 	if n.office.term != m.Term {
-		n.office = office{term: m.Term, since: now, reports: map[CandidateID]*report{}, added: map[raft.NodeID]Time{}, unreached: map[string]string{}}
+		n.office = office{
+			term: m.Term, since: now,
+			reports: map[CandidateID]*report{}, added: map[raft.NodeID]Time{}, unreached: map[string]string{},
+		}
 	}
 	if n.wish == Leave {
 		n.office.leaving = cmp.Or(n.office.leaving, now)
@@ -255,7 +261,8 @@ func millis(d raft.Duration) Time { return Time(d / raft.Millisecond) }
 // spares returns the candidates that could become members. The youngest is first, since a deploy replaces it last. Joiners come last.
 func (n *Node) spares() (spares []raft.Member) {
 	order := func(a, b *report) int {
-		return cmp.Or(cmp.Compare(rank(a.Joiner), rank(b.Joiner)), cmp.Compare(a.Age-a.last, b.Age-b.last), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(rank(a.Joiner), rank(b.Joiner)), cmp.Compare(a.Age-a.last, b.Age-b.last),
+			cmp.Compare(a.ID, b.ID))
 	}
 	taken := map[string]bool{n.addr: true}
 	for _, r := range slices.SortedFunc(maps.Values(n.office.reports), order) {

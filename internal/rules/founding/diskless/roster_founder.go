@@ -170,7 +170,9 @@ func (n *Node) evidence(now Time, pods []roster.Pod, replies []Reply) *roster.Su
 		s.TTL = max(n.desk.known.TTL, n.desk.known.Wait, n.desk.wants)
 	}
 	for _, r := range replies { // an address may have passed to another deployment
-		if p := r.Status.Pod; p != nil && (s.Exists(p.Pod) || p.Epoch != 0 && p.Epoch == n.desk.known.Epoch || slices.Contains(n.Voters(), p.Pod)) {
+		p := r.Status.Pod
+		if p != nil && (s.Exists(p.Pod) || p.Epoch != 0 && p.Epoch == n.desk.known.Epoch ||
+			slices.Contains(n.Voters(), p.Pod)) {
 			a := p.Answer
 			a.Addr = cmp.Or(a.Addr, r.Addr) // it learns its address only from a working API server
 			s.Answers = append(s.Answers, a)
@@ -220,7 +222,9 @@ func (n *Node) pledges(now Time, s *roster.Survey, replies []Reply) bool {
 	}
 	paused := now-own.asked > 2*answerMax // so the others may have answered in vain
 	return n.willing(now) && !paused && s.Without(willing).Obstacle().Cause == roster.None &&
-		slices.ContainsFunc(replies, func(r Reply) bool { return fitToFound(r.Status) && r.Status.Pod != nil && r.Status.Pod.Reads })
+		slices.ContainsFunc(replies, func(r Reply) bool {
+			return fitToFound(r.Status) && r.Status.Pod != nil && r.Status.Pod.Reads
+		})
 }
 
 // agrees reports whether a healthy member has the same voters as another one, in a cluster that has served.

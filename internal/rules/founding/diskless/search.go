@@ -75,7 +75,10 @@ func (s Stamp) Outdated(p Purpose, later Stamp) bool {
 
 // Stamp returns the present Stamp.
 func (n *Node) Stamp(now Time) Stamp {
-	return Stamp{n.leader, n.leads(now), n.view.Cluster, n.view.Term, n.view.Index, n.candidate.ID(), n.wish, n.able(now), n.founds(), n.unlisted(), n.podStamp()}
+	return Stamp{
+		n.leader, n.leads(now), n.view.Cluster, n.view.Term, n.view.Index, n.candidate.ID(), n.wish,
+		n.able(now), n.founds(), n.unlisted(), n.podStamp(),
+	}
 }
 
 // Query returns whom to ask next.
@@ -115,7 +118,8 @@ func (n *Node) Query(now Time) Query {
 		}
 	}
 	slices.Sort(to)
-	return Query{Purpose: Search, To: slices.DeleteFunc(slices.Compact(to), func(addr string) bool { return addr == n.addr })}
+	to = slices.DeleteFunc(slices.Compact(to), func(addr string) bool { return addr == n.addr })
+	return Query{Purpose: Search, To: to}
 }
 
 // founds reports whether this candidate calls the Rolls. Only the first one that is listed does, since rivals delay each other.
@@ -145,7 +149,7 @@ func (n *Node) Done(e Query, replies []Reply) {
 	case Follow:
 		n.unreached = replies[0].Status.Unreached
 		n.settled = n.settled && (n.unreached == "" || n.seat != nil)              // the next leader must try too
-		if r := replies[0]; n.leader == r.Addr && !r.Status.Leads && !n.followed { // otherwise it is asked again, after a pause
+		if r := replies[0]; n.leader == r.Addr && !r.Status.Leads && !n.followed { // otherwise it is asked again
 			n.leader, n.search.trouble = "", silence(replies)
 			if r.Status.ID != 0 && r.Status.Voters == nil {
 				n.search.left = r.Addr

@@ -46,7 +46,8 @@ func (n *Node) spread(now Time, members []sitter, spares []raft.Member) (next []
 	case from == 0:
 		return nil, false
 	case !n.gathered(now): // a better spare may report
-	case !n.answeredSince(now, n.office.reports[CandidateID(to.ID)].first): // a new voter is ready, and must not hide a killed one
+	case !n.answeredSince(now, n.office.reports[CandidateID(to.ID)].first):
+		// A new voter is ready, and must not hide a killed one.
 	case learner < 0:
 		next = []raft.Change{{Kind: raft.ChangeAddLearner, Member: to}}
 	case members[learner].caughtUp && !members[learner].silent:
@@ -87,7 +88,8 @@ func crowdedFirst(members []sitter) []sitter {
 	})
 }
 
-// voteBackoff keeps a vote from moving back to a candidate that has lost one. A slow disk or a poor link shows only while it votes.
+// voteBackoff keeps a vote from moving back to a candidate that has lost one.
+// A slow disk or a poor link shows only while it votes.
 // The candidate keeps this state, so that it outlasts the leaders.
 type voteBackoff struct {
 	lost        bool // it has lost a Seat, and has not heard a leader since

@@ -130,7 +130,8 @@ func (n *Node) withoutFounder(replies []Reply) string {
 	return "this candidate finds no leader, and " + n.listing[0] + " founds no cluster, although it is listed first; its log says why"
 }
 
-// finding returns the Finding of this candidate's Status. Rounds end with the answers of DNS, and the last one must not stand for them.
+// finding returns the Finding of this candidate's Status.
+// Rounds end with the answers of DNS, and the last one must not stand for them.
 func (n *Node) finding(now Time) string {
 	if n.search.finding != "" && n.Delay != 0 && n.shown(now) == nil {
 		return "the founder " + n.addr + " gets no answer from DNS. Mend its resolver, or replace its container"

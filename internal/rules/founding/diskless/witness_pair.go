@@ -41,7 +41,8 @@ func (n *Node) stranded(now Time) bool {
 	return now-d.led > max(wait, 3*millis(n.member.Heartbeat))
 }
 
-// Secession returns the Roster to write in the place of the one that was just read, or nil. The caller sees to Fence first.
+// Secession returns the Roster to write in the place of the one that was just read, or nil.
+// The caller sees to Fence first.
 func (n *Node) Secession(now Time) *roster.Roster {
 	p := &n.witness.pair
 	if !n.secedes(now) {

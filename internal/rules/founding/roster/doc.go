@@ -1,7 +1,8 @@
 // Package roster decides which cluster of ephemeral candidates may serve. It is pure.
 //
 // A store with a linearizable read and a compare-and-swap, the witness, holds a Roster, which names the voters. That
-// alone fences nothing, since a cluster that is cut off could go on serving. So the cluster holds the Roster like a lease.
+// alone fences nothing, since a cluster that is cut off could go on serving.
+// So the cluster holds the Roster like a lease.
 //
 //  1. The leader writes the Roster every second. A member serves only while it has Cover, which ends nine tenths
 //     of its timeout after such a write was sent. The Roster has the longest timeout of the members.

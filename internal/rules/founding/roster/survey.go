@@ -171,7 +171,8 @@ func (s *Survey) Found(founder Voter, ttl Seconds, revision, date int64) (Roster
 	}
 	floor = max(floor, date)
 	founded := Roster{
-		Epoch: founder.ID, Serial: r.Serial + 1, Voters: []Voter{founder}, TTL: ttl, Wait: wait, Floor: floor, Revision: floor,
+		Epoch: founder.ID, Serial: r.Serial + 1, Voters: []Voter{founder}, TTL: ttl, Wait: wait,
+		Floor: floor, Revision: floor,
 	}
 	if founded.Timeout = s.Timeout; s.Timeout != 0 {
 		founded.Holder = founder.Pod.Name

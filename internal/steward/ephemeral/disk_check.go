@@ -1,0 +1,37 @@
+package ephemeral
+
+import (
+	"errors"
+	"path/filepath"
+)
+
+// testDisk syncs a file in the candidate's directory, unless it is still doing so.
+// The channel is closed when that has ended.
+func (c *clerk) testDisk() <-chan struct{} {
+	h := &c.hold
+	if h.testing != nil {
+		select {
+		case <-h.testing:
+		default:
+			return h.testing
+		}
+	}
+	done := make(chan struct{})
+	if h.testing = done; !c.witnessed() || h.tested.Load() > max(int64(c.now())-testEvery.Milliseconds(), 0) {
+		close(done)
+		return done
+	}
+	go func() { // a disk that hangs must not keep the candidate from ending
+		defer close(done)
+		fs, name := c.cfg.Platform.LogFS(), filepath.Join(c.seat.home.Name(), "test")
+		f, err := fs.Create(name)
+		if err == nil {
+			_, err = f.WriteAt([]byte{0}, 0)
+			err = errors.Join(err, f.Sync(), f.Close())
+		}
+		if err = errors.Join(err, fs.Remove(name)); err == nil {
+			h.tested.Store(int64(c.now()))
+		}
+	}()
+	return done
+}

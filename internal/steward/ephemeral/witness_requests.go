@@ -1,0 +1,70 @@
+package ephemeral
+
+import (
+	"context"
+	"time"
+
+	"veche/internal/rules/founding/diskless"
+	"veche/internal/rules/founding/roster"
+	"veche/internal/steward/kube"
+)
+
+// read reads the Lease. A voter with a witness sends further reads while that has no answer, since a lost packet or a
+// dead connection would use up its cover.
+func (c *clerk) read() (*kube.Lease, error) {
+	ctx, cancel := context.WithTimeout(c.ctx, apiMax)
+	defer cancel()
+	c.step(func(now diskless.Time) { c.rules.Sends(now, true) })
+	if !c.witnessed() || c.serving.Load() == nil {
+		return c.api.Read(ctx)
+	}
+	type result struct {
+		lease *kube.Lease
+		err   error
+	}
+	first := make(chan result, 1)
+	for {
+		c.tasks.Go(func() {
+			lease, err := c.api.Read(ctx)
+			select {
+			case first <- result{lease, err}:
+			default:
+			}
+		})
+		select {
+		case r := <-first:
+			return r.lease, r.err
+		case <-time.After(hedgeAfter):
+		}
+	}
+}
+
+// secede asks the witness to stand in for the other voter of a pair.
+func (c *clerk) secede(lease *kube.Lease) bool {
+	var claim *roster.Roster
+	c.step(func(now diskless.Time) { claim = c.rules.Secession(now) })
+	return claim == nil || c.write(lease, claim)
+}
+
+// findPod returns the candidate's pod once the witness answers. The pod is zero if a right or the label is missing.
+func (c *clerk) findPod() (roster.Pod, error) {
+	if _, err := c.read(); err != nil {
+		return roster.Pod{}, err
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, apiMax)
+	defer cancel()
+	pod, err := c.api.Self(ctx)
+	if err != nil {
+		c.noteNoPods(err)
+	}
+	return pod, nil
+}
+
+// noteNoPods logs once that the pods cannot be listed.
+func (c *clerk) noteNoPods(reason error) {
+	if !c.hold.podless && c.ctx.Err() == nil {
+		c.hold.podless = true
+		c.log.Info("this candidate does without the list of pods, so a first start takes the timeout of the witness",
+			"why", reason)
+	}
+}
