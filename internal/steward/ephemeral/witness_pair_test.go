@@ -107,3 +107,14 @@ func TestPair_OutlivesAHungDisk(t *testing.T) {
 		})
 	}
 }
+
+// Goal: a voter whose disk hangs unnoticed does not go on alone, even if it is the master's.
+func TestPair_HungVoterDoesNotSwap(t *testing.T) {
+	withWitness(t, 2, func(w *workload, pods []*testbed.Member) {
+		j := w.work(pods...)
+		w.Pass(6 * time.Second)
+		j.replacedWithin(0, 4500*time.Millisecond, func() { pods[0].HangDisk(); pods[0].Cut(pods[1]) })
+		pods[1].MustHave("kept", "yes")
+		pods[0].HealDisk()
+	})
+}

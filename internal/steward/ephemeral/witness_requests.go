@@ -41,9 +41,13 @@ func (c *clerk) read() (*kube.Lease, error) {
 
 // secede asks the witness to stand in for the other voter of a pair.
 func (c *clerk) secede(lease *kube.Lease) bool {
+	c.pause(testEvery, c.testDisk())
 	var claim *roster.Roster
-	c.step(func(now diskless.Time) { claim = c.rules.Secession(now) })
-	return claim == nil || c.write(lease, claim)
+	c.step(func(now diskless.Time) {
+		c.rules.Tested(diskless.Time(c.hold.tested.Load()))
+		claim = c.rules.Secession(now)
+	})
+	return claim != nil && c.write(lease, claim)
 }
 
 // findPod returns the candidate's pod once the witness answers. The pod is zero if a right or the label is missing.

@@ -290,3 +290,19 @@ func TestWitness_WaitingCandidatesSpareTheServer(t *testing.T) {
 		}
 	})
 }
+
+// Goal: a pod that crashes again and again, each time before its cluster serves, does not keep a healthy one waiting.
+func TestWitness_CrashingFounderIsOutwaited(t *testing.T) {
+	withWitness(t, 1, func(w *workload, pods []*testbed.Member) {
+		pods[0].Kill()
+		healthy := w.start(w.create(testbed.Pod{})).App().Work("job")
+		for range 16 {
+			pods[0].Start()
+			w.Pass(time.Second)
+			pods[0].Kill()
+		}
+		if w.Pass(time.Second); healthy.Running() == 0 {
+			w.Errorf("there is no master, and the roster is %+v", w.k.Roster())
+		}
+	})
+}

@@ -28,7 +28,8 @@ func president(members string, learners int, listing string) *Node {
 	return presides(presides(veteran(listing), present-gatherTime, members, learners), present, members, learners)
 }
 
-// statusAt returns the Status of a follower that cannot vote yet. Its CandidateID is the id that configOf gives to its address.
+// statusAt returns the Status of a follower that cannot vote yet.
+// Its CandidateID is the id that configOf gives to its address.
 func statusAt(addr string, w Wish) *Status {
 	return &Status{Answer: Answer{ID: CandidateID(addr[0]-'a')*10 + 11}, Addr: addr, Wish: w, Guest: true, View: View{Cluster: cluster, Term: 1}}
 }

@@ -27,7 +27,8 @@ func (n *Node) Entry(now Time, confirmed raft.Term) Entry {
 		}
 		return Entry{}
 	}
-	if d.read.Records(c) && !renews {
+	// With a witness, a write comes before each change. An earlier one with a lower timeout may be under way.
+	if d.read.Records(c) && !renews && (changes == nil || !n.witnessed()) {
 		d.grants = d.read.TTL // the answer to that write may have been lost
 		return Entry{Changes: changes}
 	}

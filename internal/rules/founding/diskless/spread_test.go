@@ -40,7 +40,8 @@ func placed(members string, learners int, words string) *Node {
 	return n
 }
 
-// Goal: votes go where they overlap least, and move only for a known gain. Method: a table; each leader is new, and knows only the Statuses.
+// Goal: votes go where they overlap least, and move only for a known gain.
+// Method: a table; each leader is new, and knows only the Statuses.
 func TestSpread(t *testing.T) {
 	for _, c := range []struct {
 		name, members string

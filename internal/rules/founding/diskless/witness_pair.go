@@ -45,7 +45,7 @@ func (n *Node) stranded(now Time) bool {
 // The caller sees to Fence first.
 func (n *Node) Secession(now Time) *roster.Roster {
 	p := &n.witness.pair
-	if !n.secedes(now) {
+	if !n.secedes(now) || !p.claim && !n.sound(now) {
 		return nil
 	}
 	if !p.claim {

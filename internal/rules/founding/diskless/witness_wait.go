@@ -98,7 +98,7 @@ func (n *Node) restAfter(now Time, s *roster.Survey) {
 	}
 }
 
-// sound reports whether the candidate's disk works. A founder that hangs would cost the others another timeout.
+// sound reports whether the candidate's disk works. One that swaps and then hangs costs the others a timeout.
 func (n *Node) sound(now Time) bool {
 	return !n.witnessed() || n.witness.tested != 0 && now-n.witness.tested <= testedFor
 }

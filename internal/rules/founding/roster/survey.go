@@ -131,6 +131,9 @@ func (s *Survey) gone(v Voter) bool {
 	if v.Pod.UID == "" || slices.ContainsFunc(s.Answers, func(a Answer) bool { return a.ID == v.ID }) {
 		return false
 	}
+	if s.timed() && s.Roster.Term == 0 && s.Roster.Wait != 0 {
+		return false // a founder that keeps crashing before it serves would found again at each start, and block the others
+	}
 	restarted := func(a Answer) bool { return a.Pod == v.Pod && port(a.Addr) == port(v.Addr) }
 	deleted := !s.Exists(v.Pod) && !s.Unlisted && !s.timed() // a deleted pod may run on
 	return deleted || slices.ContainsFunc(s.Answers, restarted)
