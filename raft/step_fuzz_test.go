@@ -163,6 +163,9 @@ func (x *stepFuzz) input() Input {
 	case 6:
 		return Input{Kind: InputRead, Tag: 2, Lease: v > 128}
 	case 7:
+		if v > 128 {
+			return Input{Kind: InputSecede}
+		}
 		return Input{Kind: InputTransfer, Peer: NodeID(x.byte() % 5)}
 	case 8:
 		return Input{Kind: InputPeerDown, Peer: NodeID(x.byte() % 5), Boot: Boot(x.byte() % 3), Died: x.byte()%2 == 0}
