@@ -45,5 +45,8 @@ func TestWitness_IsShown(t *testing.T) {
 		bed.Pass(11 * time.Second)
 		shows(a, "held 0", "cover_seconds 0")
 		awaitSaying(bed, a, "status", "the cluster has no cover and does not serve")
+		if code, _ := runAt(bed, a, "status"); code != statusNoLeader {
+			bed.Errorf("the status of a cluster without cover is %d", code)
+		}
 	})
 }

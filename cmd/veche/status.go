@@ -37,7 +37,8 @@ Exit codes, for scripts:
   0  a majority agrees on one confirmed leader, and every member answers
   1  there is such a leader, but a member is down, stuck or behind, disagrees or refuses puts,
      or a certificate is near its end
-  2  there is no such leader, writes wait too long on all members, or several clusters answered
+  2  there is no such leader, writes wait too long on all members, or several clusters answered,
+     or the cluster does not hold its witness
   3  no member answered, or the command line was wrong`
 
 func statusCommand() *cobra.Command {
@@ -199,7 +200,7 @@ func (s *statusSurvey) exitCode() int {
 	switch {
 	case answered == 0:
 		return statusNoAnswer
-	case s.leader < 0, s.blocked(), s.noneApplies():
+	case s.leader < 0, s.blocked(), s.noneApplies(), s.uncovered():
 		return statusNoLeader
 	}
 	leader := s.members[s.leader]

@@ -8,15 +8,25 @@ import (
 	"veche/internal/service/api"
 )
 
-// witnessFacts are sentences about the witness of a cluster that has one.
-// They come from the member with the most cover.
-func (s *statusSurvey) witnessFacts() []string {
-	var w *api.WitnessReport
+// witness returns the report of the member with the most cover, or nil.
+func (s *statusSurvey) witness() (w *api.WitnessReport) {
 	for _, v := range s.members {
 		if r := v.Report; r != nil && r.Witness != nil && (w == nil || r.Witness.Cover > w.Cover) {
 			w = r.Witness
 		}
 	}
+	return w
+}
+
+// uncovered reports whether the cluster holds a witness, and has no cover.
+func (s *statusSurvey) uncovered() bool {
+	w := s.witness()
+	return w != nil && w.Holder != "" && w.Cover == 0
+}
+
+// witnessFacts are sentences about the witness of a cluster that has one.
+func (s *statusSurvey) witnessFacts() []string {
+	w := s.witness()
 	if w == nil {
 		return nil
 	}

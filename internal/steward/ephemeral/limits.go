@@ -68,7 +68,7 @@ const (
 	renewPauseMax, hedgeAfter, watchPauseMax = 200 * time.Millisecond, time.Second, 4 * time.Second
 	// testEvery is how often a candidate that may found a cluster tests its disk.
 	testEvery = time.Second
-	// optionalMax limits the requests for pods that only make a candidate with a witness faster.
+	// optionalMax limits a list of the pods that would hold up a renewal or a founding.
 	optionalMax = time.Second
 	// apiReportEvery is how often failed requests are logged.
 	apiReportEvery = time.Minute

@@ -131,8 +131,10 @@ func (c *clerk) listPods(lists bool, voters []roster.PodID) ([]roster.Pod, error
 		return nil, nil
 	}
 	limit := listMax
-	if c.witnessed() {
-		limit = optionalMax
+	if s := c.hold.state.Load(); s != nil && s.Founds != 0 { // a founding needs no list after that
+		limit = min(max(time.Duration(s.Founds-c.now())*time.Millisecond, optionalMax), listMax)
+	} else if c.serving.Load() != nil && c.witnessed() {
+		limit = optionalMax // it may have to renew
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, limit)
 	defer cancel()

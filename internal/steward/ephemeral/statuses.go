@@ -58,6 +58,12 @@ func (n *Node) accepts(scope string) bool {
 		leasePort.ReplaceAllString(scope, "$1 ") == leasePort.ReplaceAllString(own, "$1 ")
 }
 
+// sharesWitness reports whether a scope names this candidate's witness.
+func (n *Node) sharesWitness(scope string) bool {
+	lease := n.cfg.Ephemeral.Lease
+	return lease.Timeout != 0 && strings.HasPrefix(scope, lease.Witness()+":")
+}
+
 // Dialer returns a function that connects to what a candidate serves to other candidates and to its further processes.
 func Dialer(keys *secure.Keys) network.DialFunc {
 	return keys.Dialer(func(ctx context.Context, kind, addr string) (net.Conn, error) {
@@ -91,7 +97,10 @@ func (n *Node) ask(ctx context.Context, addr string, q request) diskless.Reply {
 	if addr == q.Status.Addr { // a NAT may not lead back
 		r.Status = n.answer(ctx, &q)
 	} else if err := n.post(ctx, addr, &q, &r.Status); err != nil {
-		_, foreign := errors.AsType[otherScope](err)
+		other, foreign := errors.AsType[otherScope](err)
+		if foreign && n.sharesWitness(other.scope) { // the witness keeps the two clusters apart
+			return diskless.Reply{Addr: addr, Error: n.explain(err), Distrusted: true}
+		}
 		return diskless.Reply{Addr: addr, Error: n.explain(err), Refused: errors.Is(err, syscall.ECONNREFUSED), Foreign: foreign, Distrusted: secure.IsRefusal(err)}
 	}
 	n.step(func(now diskless.Time) {
@@ -124,7 +133,8 @@ func (n *Node) post(ctx context.Context, addr string, q *request, answer *diskle
 		return err
 	}
 	if res.StatusCode == http.StatusConflict {
-		return otherScope{fmt.Errorf("it has %.300s, and this candidate has %s", cli.Printable(strings.TrimSpace(string(body))), q.Scope)}
+		scope := cli.Printable(strings.TrimSpace(string(body)))
+		return otherScope{fmt.Errorf("it has %.300s, and this candidate has %s", scope, q.Scope), scope}
 	}
 	if res.StatusCode != http.StatusOK || json.Unmarshal(body, answer) != nil || answer.ID == 0 {
 		return errNoCandidate
@@ -133,7 +143,10 @@ func (n *Node) post(ctx context.Context, addr string, q *request, answer *diskle
 }
 
 // otherScope is the refusal of a candidate with other settings.
-type otherScope struct{ error }
+type otherScope struct {
+	error
+	scope string
+}
 
 var errNoCandidate = errors.New("it does not answer as a candidate with --ephemeral")
 

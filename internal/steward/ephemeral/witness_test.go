@@ -187,6 +187,16 @@ func TestWitness_PodsThatCannotMeet(t *testing.T) {
 	})
 }
 
+// Goal: a candidate with another token and the same witness does not keep a successor from founding a cluster.
+func TestWitness_AnotherTokenBlocksNothing(t *testing.T) {
+	withWitness(t, 1, func(w *workload, pods []*testbed.Member) {
+		next := w.start(w.create(testbed.Pod{Template: "v2"}), "--cluster-token=other")
+		next.MustLog("--cluster-token", "founds a new cluster in")
+		w.k.Cut(w.start(w.create(testbed.Pod{})), pods[0])
+		w.electsWithin(next, outwaitMin, outwaitMax)
+	})
+}
+
 // Goal: a last voter that waits for a successor which cannot reach it does not keep that one from founding a cluster.
 func TestWitness_LastVoterMakesWay(t *testing.T) {
 	withWitness(t, 1, func(w *workload, pods []*testbed.Member) {

@@ -167,6 +167,9 @@ func (n *Node) noteSuccessors(now Time, s *roster.Survey, replies []Reply) {
 	if own.parting == 0 {
 		own.parting = now
 	}
+	if s.Unlisted {
+		return
+	}
 	own.stays = slices.ContainsFunc(s.Pods, func(p roster.Pod) bool { return p.PodID == s.Self && !p.Leaving })
 	own.successors = !own.stays && slices.ContainsFunc(s.Pods, func(p roster.Pod) bool {
 		useless := slices.Contains(s.Foreign, p.Addr) || slices.ContainsFunc(replies, func(r Reply) bool {
