@@ -39,11 +39,11 @@ func NewAPI(addr, token string, authority []byte) *API {
 
 // Get reads an object or a list.
 func (a *API) Get(ctx context.Context, path string, answer any) error {
-	return a.do(ctx, http.MethodGet, path, nil, answer)
+	return a.Do(ctx, http.MethodGet, path, nil, answer)
 }
 
-// do sends a request. The body and the answer may be nil.
-func (a *API) do(ctx context.Context, method, path string, body fields, answer any) error {
+// Do sends a request. The body and the answer may be nil.
+func (a *API) Do(ctx context.Context, method, path string, body map[string]any, answer any) error {
 	ctx, cancel := context.WithTimeout(ctx, requestMax)
 	defer cancel()
 	stream, err := a.open(ctx, method, path, body)

@@ -128,7 +128,7 @@ func (p *pod) makeRoot() error {
 // kill kills the containers of pods. It freezes them first, so that no steward reports the death of its application.
 func kill(pods []*pod) {
 	for _, p := range pods {
-		freeze(p.container.Load().first)
+		signalAll(p.container.Load().first, syscall.SIGSTOP)
 	}
 	var all []*container
 	for _, p := range pods {
@@ -141,9 +141,9 @@ func kill(pods []*pod) {
 	}
 }
 
-// freeze stops a process and its descendants. Any of them may have ended.
-func freeze(p *os.Process) {
-	if p.Signal(syscall.SIGSTOP) != nil {
+// signalAll sends a signal to a process and its descendants. Any of them may have ended.
+func signalAll(p *os.Process, sig syscall.Signal) {
+	if p.Signal(sig) != nil {
 		return
 	}
 	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", p.Pid))
@@ -152,7 +152,7 @@ func freeze(p *os.Process) {
 		for _, word := range strings.Fields(string(text)) {
 			if pid, err := strconv.Atoi(word); err == nil {
 				next, _ := os.FindProcess(pid) // never fails on Unix
-				freeze(next)
+				signalAll(next, sig)
 			}
 		}
 	}

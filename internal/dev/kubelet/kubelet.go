@@ -32,6 +32,7 @@ const (
 type Config struct {
 	API      *API
 	Machines []string
+	Team     string        // the value of the machines' label team
 	Image    string        // a directory, whose entries appear at the root of each container
 	Relist   time.Duration // 0 notices each start and end at once
 
@@ -48,11 +49,15 @@ type Kubelet struct {
 	ctx   context.Context
 	dir   string
 	hub   netns
-	off   map[string]*atomic.Bool // by machine
+	off   map[string]*atomic.Bool // by machine; also true while it is cut off
 	tasks sync.WaitGroup
 
-	mu   sync.Mutex // guards: pods
-	pods []*pod     // all that it has had, oldest first
+	isolated, noImages atomic.Bool
+
+	mu         sync.Mutex      // guards: pods, route, closeRoute
+	pods       []*pod          // all that it has had, oldest first
+	route      context.Context // ends when the pods lose the API server
+	closeRoute context.CancelFunc
 }
 
 // Start registers the machines, and runs their pods until the test ends.
@@ -69,6 +74,7 @@ func Start(t testing.TB, c Config) *Kubelet {
 		k.tasks.Wait()
 		hub.Close()
 	})
+	k.route, k.closeRoute = context.WithCancel(k.ctx)
 	testenv.Check(t, k.openHub())
 	for _, machine := range c.Machines {
 		k.off[machine] = new(atomic.Bool)
@@ -82,42 +88,6 @@ func Start(t testing.TB, c Config) *Kubelet {
 
 // Name returns that of the pod with a number.
 func (k *Kubelet) Name(number int) string { return k.all()[number].Metadata.Name }
-
-// Kill kills the containers of some pods at once. They restart.
-func (k *Kubelet) Kill(names ...string) {
-	k.Notef("kill %v", names)
-	kill(k.running(func(p *pod) bool { return slices.Contains(names, p.Metadata.Name) }))
-}
-
-// Evict kills a pod for good, as a kubelet does whose machine lacks memory. Its object remains.
-func (k *Kubelet) Evict(name string) {
-	k.Notef("evict %s", name)
-	pods := k.running(func(p *pod) bool { return p.Metadata.Name == name })
-	for _, p := range pods {
-		p.evicted.Store(true)
-	}
-	kill(pods)
-}
-
-// PowerOff ends a machine's containers, of which neither their peers nor Kubernetes learn. No pod may be starting or ending there.
-func (k *Kubelet) PowerOff(machine string) {
-	k.t.Helper()
-	k.Notef("power %s off", machine)
-	k.off[machine].Store(true)
-	pods := k.running(func(p *pod) bool { return p.Spec.NodeName == machine })
-	var unplug []string
-	for _, p := range pods {
-		unplug = append(unplug, "link set "+p.ip+" nomaster")
-	}
-	testenv.Check(k.t, k.hub.ip(unplug...))
-	kill(pods)
-}
-
-// PowerOn lets a machine restart its containers. Unlike real ones, they keep their addresses.
-func (k *Kubelet) PowerOn(machine string) {
-	k.Notef("power %s on", machine)
-	k.off[machine].Store(false)
-}
 
 func (k *Kubelet) all() []*pod {
 	k.mu.Lock()
@@ -177,12 +147,13 @@ func (k *Kubelet) beat(machine string, logPort int) error {
 		"addresses":       []fields{{"type": "InternalIP", "address": "127.0.0.1"}},
 		"daemonEndpoints": fields{"kubeletEndpoint": fields{"Port": logPort}},
 	}}
-	err := k.API.do(k.ctx, http.MethodPatch, "/api/v1/nodes/"+machine+"/status", node, nil)
+	err := k.API.Do(k.ctx, http.MethodPatch, "/api/v1/nodes/"+machine+"/status", node, nil)
 	if !errors.Is(err, errGone) {
 		return err
 	}
-	node["metadata"] = fields{"name": machine, "labels": fields{"kubernetes.io/hostname": machine, "kubernetes.io/os": "linux"}}
-	return k.API.do(k.ctx, http.MethodPost, "/api/v1/nodes", node, nil)
+	labels := fields{"kubernetes.io/hostname": machine, "kubernetes.io/os": "linux", "team": k.Team}
+	node["metadata"] = fields{"name": machine, "labels": labels}
+	return k.API.Do(k.ctx, http.MethodPost, "/api/v1/nodes", node, nil)
 }
 
 // watch follows the pods until the API server ends the watch.
@@ -223,7 +194,7 @@ func (k *Kubelet) watch() error {
 // see starts or stops a pod, as its object demands.
 func (k *Kubelet) see(object Pod, gone bool) {
 	if k.off[object.Spec.NodeName] == nil {
-		return // not scheduled yet
+		return // not scheduled yet, or on the machine of another Kubelet
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()

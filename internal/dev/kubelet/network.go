@@ -73,10 +73,12 @@ func (n netns) dial(ctx context.Context, network, addr string) (conn net.Conn, e
 	return conn, err
 }
 
-// openHub makes the bridge, and forwards its port 443 to the API server.
+// openHub makes the bridge of the pods, and forwards its port 443 to the API server.
+// The bridge island is for the pods of machines that are cut off.
 func (k *Kubelet) openHub() error {
 	var l net.Listener
-	err := k.hub.ip("link set lo up", "link add pods type bridge", "link set pods address 02:00:00:00:00:01 up", "address add "+serviceHost+"/8 dev pods")
+	err := k.hub.ip("link set lo up", "link add pods type bridge", "link set pods address 02:00:00:00:00:01 up",
+		"address add "+serviceHost+"/8 dev pods", "link add island type bridge", "link set island arp off up")
 	if err == nil {
 		err = k.hub.do(func() error {
 			l, err = net.Listen("tcp", serviceHost+":443")
@@ -97,8 +99,11 @@ func (k *Kubelet) openHub() error {
 
 func (k *Kubelet) forward(in net.Conn) {
 	defer in.Close()
-	defer context.AfterFunc(k.ctx, func() { in.Close() })()
-	out, err := net.Dial("tcp", k.API.addr)
+	k.mu.Lock()
+	route := k.route
+	k.mu.Unlock()
+	defer context.AfterFunc(route, func() { in.Close() })()
+	out, err := new(net.Dialer).DialContext(route, "tcp", k.API.addr)
 	if err != nil {
 		return // the API server is down
 	}
@@ -111,9 +116,21 @@ func (k *Kubelet) forward(in net.Conn) {
 
 // connect sets the address of the pod's namespace, and links it to the bridge.
 func (p *pod) connect() error {
-	err := p.k.hub.ip(fmt.Sprintf("link add %s master pods up type veth peer name eth0 netns /proc/%d/fd/%d", p.ip, os.Getpid(), p.net.Fd()))
+	err := p.k.hub.ip(fmt.Sprintf("link add %s up type veth peer name eth0 netns /proc/%d/fd/%d", p.ip, os.Getpid(), p.net.Fd()))
+	if err == nil {
+		err = p.plug()
+	}
 	if err != nil {
 		return err
 	}
 	return p.net.ip("link set lo up", "link set eth0 up", "address add "+p.ip+"/8 dev eth0")
+}
+
+// plug attaches the pod's link to the bridge of the pods.
+func (p *pod) plug() error {
+	commands := []string{"link set " + p.ip + " master pods"}
+	if p.k.isolated.Load() {
+		commands = append(commands, "link set "+p.ip+" type bridge_slave isolated on")
+	}
+	return p.k.hub.ip(commands...)
 }

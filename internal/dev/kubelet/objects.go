@@ -20,7 +20,12 @@ type Pod struct {
 		Containers, InitContainers                  []containerSpec
 		Volumes                                     []volume
 	}
-	Status struct{ Phase string }
+	Status struct {
+		Phase             string
+		ContainerStatuses []struct {
+			State struct{ Waiting struct{ Reason string } }
+		}
+	}
 }
 
 // Ended reports whether the pod's containers have stopped for good.

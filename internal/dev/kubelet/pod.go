@@ -41,6 +41,7 @@ type pod struct {
 
 	grace     atomic.Int64 // in seconds
 	evicted   atomic.Bool
+	looping   atomic.Bool               // it has often crashed
 	container atomic.Pointer[container] // the latest; nil before the first
 
 	// These are set before the first container starts.
@@ -71,7 +72,7 @@ func (p *pod) run() {
 	<-p.wanted.Done()
 	p.tell(func() error {
 		options := fields{"gracePeriodSeconds": 0, "preconditions": fields{"uid": p.Metadata.UID}}
-		return p.k.API.do(p.exists, http.MethodDelete, p.path("pods", p.Metadata.Name), options, nil)
+		return p.k.API.Do(p.exists, http.MethodDelete, p.path("pods", p.Metadata.Name), options, nil)
 	})
 }
 
@@ -95,6 +96,11 @@ func (p *pod) host() (code int, err error) {
 	if err := p.connect(); err != nil {
 		return killed, err
 	}
+	if p.k.noImages.Load() {
+		p.status.lackImage(p.ip)
+		<-p.wanted.Done()
+		return killed, nil
+	}
 	return p.keepRunning()
 }
 
@@ -115,13 +121,16 @@ func (p *pod) keepRunning() (int, error) {
 		if policy := p.Spec.RestartPolicy; p.evicted.Load() || p.wanted.Err() != nil || policy == "Never" || policy == "OnFailure" && c.code == 0 {
 			return c.code, nil
 		}
+		if p.looping.Load() {
+			backOff = backOffMax
+		}
 		if backOff > 0 {
 			p.status.wait("CrashLoopBackOff", "")
 		}
 		if !pause(p.wanted, backOff) {
 			return c.code, nil
 		}
-		if err := p.k.hub.ip("link set " + p.ip + " master pods"); err != nil { // its machine may have been off
+		if err := p.plug(); err != nil { // its machine may have been off
 			return c.code, err
 		}
 	}
@@ -145,6 +154,7 @@ func (p *pod) attend(c *container) {
 	select {
 	case <-c.life.Done():
 	case <-p.wanted.Done():
+		p.awaitPower() // a machine that is cut off does not learn of the deletion
 		p.stop(c, seconds(p.grace.Load()))
 	}
 }
@@ -194,7 +204,7 @@ func (p *pod) report() {
 	for range p.status.changed {
 		p.tell(func() error {
 			patch := fields{"metadata": fields{"uid": p.Metadata.UID}, "status": p.status.render(p.spec)}
-			return p.k.API.do(p.exists, http.MethodPatch, p.path("pods", p.Metadata.Name)+"/status", patch, nil)
+			return p.k.API.Do(p.exists, http.MethodPatch, p.path("pods", p.Metadata.Name)+"/status", patch, nil)
 		})
 	}
 }

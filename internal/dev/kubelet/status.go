@@ -44,6 +44,10 @@ func (s *status) wait(reason, message string) {
 	s.change(func() { s.state = fields{"waiting": fields{"reason": reason, "message": message}} })
 }
 
+func (s *status) lackImage(ip string) {
+	s.change(func() { s.ip, s.state = ip, fields{"waiting": fields{"reason": "ImagePullBackOff"}} })
+}
+
 func (s *status) start(ip string, ready bool) {
 	s.change(func() {
 		s.phase, s.ip, s.ready, s.starts = "Running", ip, ready, s.starts+1
