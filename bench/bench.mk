@@ -36,8 +36,8 @@ bench-large: ; $(VECHE) bench large $(ARGS)
 bench-scrub: bin/test/veche ; VECHE_BENCH=1 $(PREBUILT) $(TEST) -v -run '^$$' -bench 'Scrub/$(ARGS)' -benchtime 1x ./bench
 ## measure a master's takeover beside its peers
 bench-elect: have-erlang bin/test/veche bin/test/etcd bin/test/etcdctl ; @go run ./test/takeover bench $(ARGS)
-# ARGS="-rows 'killed|down' -outage 30s" selects rows, and shortens the outage of the API server.
-## measure the time without a master on Kubernetes; needs root
+# ARGS="-rows 'killed|down' -outage 30s" selects trials, and shortens the long outage of the API server.
+## measure the time without a master on Kubernetes, beside client-go; needs root
 bench-kubernetes: have-erlang bin/test/veche ; @$(PREBUILT) $(TEST) -tags kubernetes -v -run Application_ ./test/kubernetes -args -rows . $(value ARGS)
 ## measure the library beside hashicorp/raft
 bench-hashicorp: ; cd test/hashicorp && go run . $(ARGS)

@@ -1,16 +1,8 @@
-# An application of which one pod is the master, without servers or volumes. README.md beside this file says how to use it.
+# An application of which one pod is the master, without servers or volumes. README.md says how to use it.
 apiVersion: v1
 kind: Namespace
 metadata:
   name: scheduler
----
-# The candidates record in this object who votes. They cannot create it.
-apiVersion: coordination.k8s.io/v1
-kind: Lease
-metadata:
-  name: scheduler
-  namespace: scheduler
-  labels: {veche/lease: scheduler}
 ---
 apiVersion: v1
 kind: ServiceAccount
@@ -25,11 +17,11 @@ metadata:
   namespace: scheduler
 rules:
   - apiGroups: [coordination.k8s.io]
-    resources: [leases]
+    resources: [leases] # the witness, which the candidates create
     resourceNames: [scheduler]
-    verbs: [get, update]
+    verbs: [get, create, update]
   - apiGroups: [""]
-    resources: [pods] # to learn which voters have ended
+    resources: [pods] # optional; without it, the first start waits for the witness timeout
     verbs: [get, list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -68,7 +60,7 @@ spec:
     metadata:
       labels:
         app: scheduler
-        veche/lease: scheduler # marks the pods that have a steward; the selector does not need it
+        veche/lease: scheduler # optional; marks the pods that have a steward, for a quick first start
     spec:
       serviceAccountName: scheduler
       enableServiceLinks: false # its variables can look like settings
@@ -93,8 +85,7 @@ spec:
           args:
             - elect
             - job
-            - --ephemeral
-            - --peers=kubernetes:scheduler:7000 # the Lease and the peer port
+            - --witness=kubernetes:scheduler # the Lease that the cluster holds
             - --crash-pause=5s # a job that fails does not take the pod's vote with it
             - --secret-file=/secret/veche.secret
             - --

@@ -1,19 +1,23 @@
-//go:build kubernetes
+//go:build kubernetes && linux
 
 package kubernetes
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"veche/internal/daemon/platform"
+	"veche/internal/dev/kubelet"
 	"veche/internal/dev/testenv"
 	"veche/internal/rules/founding/roster"
 	"veche/internal/steward/kube"
@@ -57,6 +61,60 @@ spec:
 	c.followAPod()
 	c.listPages()
 	c.listOtherWorkloads()
+}
+
+// Goal: an account whose Role names one Lease can create it, and a creation never overwrites it. Method: the account
+// gets only the YAML of the error. Then several clients read a missing Lease at once, and a late creation arrives.
+func TestClient_CreatesItsLease(t *testing.T) {
+	c := &clientTrial{controlPlane: newControlPlane(t, 1), account: t.TempDir()}
+	c.startAPIServer("--etcd-servers=http://" + c.Members[0].ClientAddr())
+	c.do("create", "serviceaccount", "default")
+	c.do("run", "voter", "--image=app")
+	c.enter("voter")
+	c.client.Creates = true
+	c.give("apply", c.mend(c.client.Read(c.Context())))
+	c.Await(func(ctx context.Context) error {
+		_, err := c.client.Read(ctx)
+		return err
+	})
+	first := c.read()
+	c.do("delete", "lease/123")
+
+	versions := make([]string, 8)
+	var reads sync.WaitGroup
+	for i := range versions {
+		reads.Go(func() {
+			if l, err := c.client.Read(c.Context()); err != nil || !l.Roster.Blank() {
+				c.Errorf("a read of the missing Lease returns %+v, %v", l, err)
+			} else {
+				versions[i] = l.Version()
+			}
+		})
+	}
+	reads.Wait()
+	if len(slices.Compact(versions)) != 1 || versions[0] == first.Version() {
+		c.Errorf("the clients have read the versions %q after %s, want one new one", versions, first.Version())
+	}
+
+	c.write()
+	written := c.read()
+	authority, err := os.ReadFile(filepath.Join(c.account, "ca.crt"))
+	testenv.Check(c, err)
+	api := kubelet.NewAPI(c.addr, strings.TrimSpace(c.do("create", "token", "default")), authority)
+	for _, q := range []struct{ method, path, name, want string }{
+		{http.MethodPut, "/123", "123", "422"},
+		{http.MethodPut, "/other", "other", "403"},
+		{http.MethodPost, "", "other", "403"},
+	} {
+		err := api.Do(c.Context(), q.method, "/apis/coordination.k8s.io/v1/namespaces/default/leases"+q.path,
+			map[string]any{"metadata": map[string]any{"name": q.name}}, nil)
+		if err == nil || !strings.Contains(err.Error(), ": "+q.want+" ") {
+			c.Errorf("a %s of the Lease %s returns %v, want %s", q.method, q.name, err, q.want)
+		}
+	}
+	if now := c.read(); now.Version() != written.Version() {
+		c.Errorf("a creation has overwritten the Lease with %+v", now)
+	}
 }
 
 // mendLacks applies the YAML of each error, and returns that of the Lease.

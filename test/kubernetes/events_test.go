@@ -4,37 +4,31 @@ package kubernetes
 
 import (
 	"context"
-	"fmt"
-	"maps"
-	"slices"
+	"net/http"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"veche/internal/dev/testenv"
-	"veche/internal/rules/founding/roster"
 )
 
-// Each event returns its longest time without a master.
+// This file has the events that an operator causes. Each returns its longest time without a master.
 
-var (
-	withoutProbe = edit{` {10}readinessProbe:.*\n( {12}.*\n)+`, ""}
-	fullSurge    = edit{`maxSurge: 1\b`, "maxSurge: 100%"}
-	// longestTTL keeps the stalls of a busy machine from ending a cluster.
-	longestTTL = edit{`( +)- --ephemeral\n`, "$0$1- --ttl=10s\n"}
-	// beforeVeche makes the application as it was without a steward.
-	beforeVeche = []edit{withoutProbe, {`(?m)^ {8}veche/lease:.*\n`, ""}, {` +serviceAccountName:.*\n`, ""}, {` +ports:\n.*\n`, ""},
-		{`command: .*\n +args:\n( {12}.*\n)+`, "command: [sh, -c, 'trap exit TERM; sleep infinity & wait']\n"}}
-)
-
-// asShipped applies the manifest unchanged, and deploys once.
+// asShipped runs the commands of the README on the unchanged manifest, and deploys once.
 func (a *trial) asShipped() time.Duration {
+	const applyCommand = "kubectl apply -f application.yaml\n"
+	commands := testenv.CodeBlocks(a, filepath.Join(filepath.Dir(applicationManifest), "README.md"), "sh", 3)[2]
+	a.shell(strings.TrimSuffix(commands, applyCommand))
+	a.namespace = "scheduler"
+	a.confine()
 	a.write()
-	a.shell(applyCommand)
-	master := a.kubelet.Name(a.settle().Node)
-	if log := a.must("logs", master); !strings.Contains(log, "as user 65532") {
+	if objects := a.must(strings.Fields(applyCommand)[1:]...); strings.Contains(objects, "lease") {
+		a.Errorf("the manifest has a Lease, which Argo CD would not create:\n%s", objects)
+	}
+	if log := a.must("logs", a.podOf(a.settle())); !strings.Contains(log, "as user 65532") {
 		a.Errorf("the master's log does not name its user:\n%s", log)
 	}
-	a.await("1", "get", "-n", "scheduler", "pdb/scheduler", "-o", "jsonpath={.status.disruptionsAllowed}")
+	a.await("1", "get", "-n", a.namespace, "pdb/scheduler", "-o=jsonpath={.status.disruptionsAllowed}")
 	began := time.Now()
 	a.roll("restart")
 	return a.vacancy(began)
@@ -50,7 +44,6 @@ func (a *trial) firstStart() time.Duration {
 func (a *trial) introduce() time.Duration {
 	a.apply(beforeVeche...)
 	a.awaitRollout()
-	a.must("delete", "lease/scheduler")
 	began := time.Now()
 	a.apply()
 	a.settle()
@@ -69,16 +62,22 @@ func (a *trial) wake() time.Duration {
 	return a.vacancy(a.started(began, replicas))
 }
 
-// roll replaces all pods by a command of kubectl rollout.
-func (a *trial) roll(command string) {
+// replace waits until a change has replaced all pods, and there is a master.
+func (a *trial) replace(change func()) {
 	old := a.pods()
-	a.must("rollout", command, "deployment/scheduler")
+	change()
 	a.awaitRollout()
 	for name := range a.pods() {
 		if old[name] != "" {
 			a.Errorf("%s was not replaced", name)
 		}
 	}
+	a.master()
+}
+
+// roll replaces all pods by a command of kubectl rollout.
+func (a *trial) roll(command string) {
+	a.replace(func() { a.must("rollout", command, "deployment/scheduler") })
 }
 
 func (a *trial) deploy() time.Duration { return a.unbroken(func() { a.roll("restart") }) }
@@ -100,90 +99,61 @@ func (a *trial) rollBackMidway() time.Duration {
 	})
 }
 
-func (a *trial) killAll() time.Duration {
-	a.firstStart()
-	before, began := a.value(), time.Now()
-	a.kubelet.Kill(slices.Collect(maps.Keys(a.pods()))...)
-	if a.value() == before {
-		a.Error("the cluster has outlived its pods")
-	}
-	a.settle()
-	return a.vacancy(a.started(began, a.replicas/2+1))
+// drain drains the machine of the master.
+func (a *trial) drain() time.Duration {
+	return a.unbroken(func() { a.must("drain", "--delete-emptydir-data", a.pods()[a.podOf(a.master())]) })
 }
 
-// lose powers off the master's machine, or another one that has a pod. It returns once there is a master without it.
-func (a *trial) lose(masters bool) {
-	pods, old := a.pods(), a.master()
-	used := slices.Compact(slices.Sorted(maps.Values(pods)))
-	if len(used) != min(a.replicas, len(machines)) {
-		a.Fatalf("the pods are not spread: %v", pods)
-	}
-	machine := used[slices.IndexFunc(used, func(m string) bool { return masters == (m == pods[a.kubelet.Name(old.Node)]) })]
-	a.kubelet.PowerOff(machine)
-	defer a.kubelet.PowerOn(machine)
-	a.Until("no voter is on the lost machine", func() bool {
-		return !slices.ContainsFunc(a.roster().Voters, func(v roster.Voter) bool { return pods[v.Pod.Name] == machine })
-	})
-	_, err := a.terms.Successor(a.Context(), old)
-	testenv.Check(a, err)
-}
+var (
+	viaNewProgram = through(withPeers, shipped, withPeers, released)
+	directly      = through(shipped, released)
+)
 
-func loseOneOfTwo(masters bool) func(*trial) time.Duration {
-	return func(a *trial) time.Duration {
-		a.firstStart()
-		began := time.Now()
-		a.lose(masters)
-		a.settle()
-		return a.vacancy(began)
-	}
-}
-
-func (a *trial) loseOneOfThree() time.Duration { return a.unbroken(func() { a.lose(true) }) }
-
-// evict evicts the master, whose object remains.
-func (a *trial) evict() time.Duration {
-	a.firstStart()
-	master, began := a.kubelet.Name(a.master().Node), time.Now()
-	a.kubelet.Evict(master)
-	a.master()
-	a.await("Failed Evicted", "get", "-n", "scheduler", "pod", master, "-o", "jsonpath={.status.phase} {.status.reason}")
-	a.settle()
-	return a.vacancy(began)
-}
-
-// resetLease resets the roster of a living cluster with kubectl replace, while a further pod starts.
-func resetLease(flags ...string) func(*trial) time.Duration {
+// through deploys some versions in turn.
+func through(versions ...version) func(*trial) time.Duration {
 	return func(a *trial) time.Duration {
 		return a.unbroken(func() {
-			a.write(edit{`(?s)^.*(apiVersion: coordination.*?)---.*`, "$1"})
-			a.scale(a.replicas + 1)
-			var out string
-			a.Await(func(context.Context) (err error) { // it conflicts if the leader writes at that moment
-				out, err = a.kubectl(append([]string{"replace", "-f", "application.yaml", "-o", "yaml"}, flags...)...)
-				a.Notef("kubectl replace has printed %q", out)
-				return err
-			})
-			if !strings.Contains(out, "kind: Lease") || strings.Contains(out, "veche/roster") {
-				a.Errorf("the Lease was not reset:\n%s", out)
+			for _, a.version = range versions {
+				a.replace(func() { a.apply() })
+				a.settle()
 			}
 		})
 	}
 }
 
-// outage kills the API server. It kills the master too before it starts the API server again, and does not count that gap.
-func (a *trial) outage() (gap time.Duration) {
-	a.unbroken(func() {
-		began := time.Now()
-		a.shared.apiServer.Kill()
-		defer a.shared.serveAPI()
-		for left := *outageFor; left > 0; left -= time.Minute {
-			fmt.Printf("The API server is down for another %v.\n", left)
-			<-time.After(min(left, time.Minute))
-		}
-		gap = a.vacancy(began)
-		crashed := time.Now()
-		a.kubelet.Kill(a.kubelet.Name(a.master().Node))
-		fmt.Printf("A crash of the master during the outage has cost %v.\n", a.vacancy(crashed).Round(time.Millisecond))
+// upgradeAndPrune deploys the shipped manifest, and deletes the Lease of the earlier one, as Helm does.
+func (a *trial) upgradeAndPrune() time.Duration {
+	return a.unbroken(func() {
+		a.replace(func() {
+			a.version = shipped
+			a.apply()
+			deleteLease(a)
+		})
 	})
-	return gap
+}
+
+// eraseLease erases the roster of a living cluster, while a further pod starts.
+func eraseLease(erase func(*trial)) func(*trial) time.Duration {
+	return func(a *trial) time.Duration {
+		return a.unbroken(func() {
+			a.scale(a.replicas + 1)
+			erase(a)
+			a.outlast()
+		})
+	}
+}
+
+func deleteLease(a *trial) { a.send(http.MethodDelete, a.leasePath(), "null") }
+
+func replaceLease(a *trial) {
+	a.write(edit{`(?s).+`, "kind: Lease\napiVersion: coordination.k8s.io/v1\nmetadata: {name: scheduler}"})
+	var out string
+	a.Await(func(context.Context) (err error) { // it conflicts if the leader writes at that moment
+		out, err = a.kubectl("replace", "-n", a.namespace, "-f", "application.yaml", "-o", "yaml")
+		return err
+	})
+	a.Notef("the Lease is replaced")
+	if !strings.Contains(out, "kind: Lease") || strings.Contains(out, "veche/roster") {
+		a.Errorf("the Lease was not reset:\n%s", out)
+	}
 }

@@ -26,7 +26,7 @@ func TestPlayground_RunsUntilInterrupted(t *testing.T) {
 			fmt.Println(time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
 		},
 	})
-	s.awaitMachines()
+	s.awaitMachines("")
 	fmt.Printf("The cluster runs until you press Ctrl-C, or end process %d. In another terminal:\n\n  export KUBECONFIG=%s\n\n", os.Getpid(), filepath.Join(s.dir, "config"))
 	for off := map[string]bool{}; ctx.Err() == nil; <-time.After(time.Second) {
 		for _, name := range machines {

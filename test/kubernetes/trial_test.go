@@ -8,10 +8,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
+	"net/http"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"sync"
 	"testing"
@@ -26,40 +25,50 @@ import (
 
 // A trial is the application of deploy/kubernetes on a site, from nothing until it is removed again.
 type trial struct {
-	*site  // with the trial's own test and time line
+	*site  // with the trial's own test, time line and directory
 	shared *site
 	row
-	kubelet *kubelet.Kubelet
-	terms   *journal.Journal
+	team      string // the label of its machines
+	machines  []string
+	namespace string // empty until it exists
+	kubelet   *kubelet.Kubelet
+	terms     *journal.Journal
 
 	mu     sync.Mutex       // guards: starts, values
-	starts []time.Time      // of stewards
+	starts []time.Time      // of candidates
 	values map[int64]string // what the master with a token has read
 }
 
-// try plays a row, and returns its time without a master and the number of its terms.
-func (s *site) try(t *testing.T, r row) (time.Duration, int) {
+// try plays a row on machines of its own, and returns its time without a master.
+func (s *site) try(t *testing.T, r row, team string) time.Duration {
 	own, began := *s, time.Now()
-	own.controlPlane = &controlPlane{testbed.Options{Program: filepath.Join(s.image, "veche")}.Processes(t, 0), s.dir, s.addr}
-	a := &trial{site: &own, shared: s, row: r, terms: journal.New(), values: map[int64]string{}}
-	config := kubelet.Config{API: s.api, Machines: machines, Image: s.image, Relist: kubelet.Relist, Output: a.hear, Notef: a.Notef}
-	if r.hasty {
-		config.Relist = 0
+	bed := testbed.Options{Program: filepath.Join(s.image, "veche")}.Processes(t, 0)
+	own.controlPlane = &controlPlane{bed, t.TempDir(), s.addr}
+	own.run("ln", "-s", filepath.Join(s.dir, "config"), filepath.Join(s.dir, "cache"), own.dir)
+	a := &trial{site: &own, shared: s, row: r, team: team, terms: journal.New(), values: map[int64]string{}}
+	for _, machine := range machines {
+		a.machines = append(a.machines, team+"-"+machine)
+	}
+	config := kubelet.Config{
+		API: s.api, Machines: a.machines, Team: team, Image: s.image, Output: a.hear, Notef: a.Notef,
+	}
+	if !r.hasty {
+		config.Relist = kubelet.Relist
 	}
 	a.kubelet = kubelet.Start(t, config)
 	defer func() {
 		history := a.terms.History()
 		for _, term := range history {
-			a.Notef("%v is %s, and was the master from %.3f to %.3f", term.Job, a.kubelet.Name(term.Node), term.First.Sub(began).Seconds(), term.Last.Sub(began).Seconds())
+			a.Notef("%v is %s, and was the master from %.3f to %.3f",
+				term.Job, a.podOf(term), term.First.Sub(began).Seconds(), term.Last.Sub(began).Seconds())
 		}
 		for _, violation := range journal.Violations(history) {
 			t.Errorf("two masters, or a falling token: %s", violation)
 		}
 	}()
 	defer a.remove()
-	a.awaitMachines()
-	gap := r.play(a)
-	return gap, len(a.terms.History())
+	a.awaitMachines(team)
+	return r.play(a)
 }
 
 // hear takes a line of a pod.
@@ -72,7 +81,7 @@ func (a *trial) hear(pod string, number int, line string) bool {
 	defer a.mu.Unlock()
 	var n int64
 	var value string
-	if _, err := fmt.Sscanf(line, "the steward has started at %d", &n); err == nil {
+	if _, err := fmt.Sscanf(line, "the candidate has started at %d", &n); err == nil {
 		a.starts = append(a.starts, time.UnixMicro(n))
 	} else if _, err := fmt.Sscanf(line, "the master with token %d reads %s", &n, &value); err == nil {
 		a.values[n] = value
@@ -80,35 +89,11 @@ func (a *trial) hear(pod string, number int, line string) bool {
 	return true
 }
 
-// An edit replaces what a regular expression matches in the manifest.
-type edit struct{ pattern, with string }
-
-// write puts the manifest into the site's directory.
-func (a *trial) write(edits ...edit) {
-	a.Helper()
-	text, err := os.ReadFile(applicationManifest)
-	testenv.Check(a, err)
-	for _, e := range edits {
-		pattern := regexp.MustCompile(e.pattern)
-		if !pattern.Match(text) {
-			a.Fatalf("the manifest has nothing like %s", e.pattern)
-		}
-		text = pattern.ReplaceAll(text, []byte(e.with))
-	}
-	testenv.Check(a, os.WriteFile(filepath.Join(a.dir, "application.yaml"), text, 0o600))
-}
-
-// apply applies the manifest with Erlang nodes, and with the row's replicas and edits.
-func (a *trial) apply(edits ...edit) {
-	a.Helper()
-	a.write(slices.Concat([]edit{{`command: \[/veche\]`, "command: [/node]"}, {`replicas: \d+`, fmt.Sprint("replicas: ", a.replicas)}}, a.edits, edits)...)
-	a.must("apply", "--validate=strict", "-f", "application.yaml")
-}
-
 // must runs kubectl in the application's namespace, and returns its output.
 func (a *trial) must(args ...string) string {
 	a.Helper()
-	cmd := exec.Command("kubectl", append([]string{"--kubeconfig=config", "--cache-dir=cache", "--namespace=scheduler"}, args...)...)
+	flags := []string{"--kubeconfig=config", "--cache-dir=cache", "--namespace=" + a.namespace}
+	cmd := exec.Command("kubectl", append(flags, args...)...)
 	cmd.Dir = a.dir
 	p := a.Spawn(cmd)
 	p.MustExit(0)
@@ -121,12 +106,27 @@ func (a *trial) scale(replicas int) {
 	a.must("scale", "deployment/scheduler", fmt.Sprint("--replicas=", replicas))
 }
 
-// remove deletes the pods and the Lease.
+func (a *trial) cordon(machines ...string) {
+	a.Helper()
+	for _, machine := range machines {
+		a.send(http.MethodPatch, "/api/v1/nodes/"+machine, `{"spec": {"unschedulable": true}}`)
+	}
+}
+
+// remove deletes the Deployment and the machines, so that the control plane has no more work with them.
 func (a *trial) remove() {
 	a.Helper()
-	a.must("delete", "deployment/scheduler", "--cascade=foreground")
-	a.Until("no pod is left", func() bool { return len(a.pods()) == 0 })
-	a.must("delete", "lease/scheduler", "--ignore-not-found")
+	a.send(http.MethodDelete, "/apis/apps/v1/namespaces/"+cmp.Or(a.namespace, a.team)+"/deployments", "null")
+	a.send(http.MethodDelete, "/api/v1/nodes?labelSelector=team="+a.team, "null")
+}
+
+// send sends a request with a body in JSON. It costs far less than a run of kubectl.
+func (a *trial) send(method, path, format string, args ...any) {
+	a.Helper()
+	var body map[string]any
+	testenv.Check(a, json.Unmarshal(fmt.Appendf(nil, format, args...), &body))
+	a.Notef("%s %s", method, path)
+	testenv.Check(a, a.api.Do(a.Context(), method, path, body, nil))
 }
 
 func (a *trial) get(path string, answer any) {
@@ -134,13 +134,18 @@ func (a *trial) get(path string, answer any) {
 	a.Await(func(ctx context.Context) error { return a.api.Get(ctx, path, answer) })
 }
 
+func (a *trial) podObjects() []kubelet.Pod {
+	a.Helper()
+	var list struct{ Items []kubelet.Pod }
+	a.get("/api/v1/namespaces/"+a.namespace+"/pods", &list)
+	return list.Items
+}
+
 // pods returns the machine of each pod that has not ended, by the pod's name.
 func (a *trial) pods() map[string]string {
 	a.Helper()
-	var list struct{ Items []kubelet.Pod }
-	a.get("/api/v1/namespaces/scheduler/pods", &list)
 	pods := map[string]string{}
-	for _, p := range list.Items {
+	for _, p := range a.podObjects() {
 		if !p.Ended() {
 			pods[p.Metadata.Name] = p.Spec.NodeName
 		}
@@ -148,14 +153,77 @@ func (a *trial) pods() map[string]string {
 	return pods
 }
 
+// spread returns the pods, which must be on that many machines.
+func (a *trial) spread(machines int) map[string]string {
+	a.Helper()
+	pods := a.pods()
+	if machinesOf(pods) != machines {
+		a.Fatalf("the pods are not on %d machines: %v", machines, pods)
+	}
+	return pods
+}
+
+func machinesOf(pods map[string]string) int {
+	return len(slices.Compact(slices.Sorted(maps.Values(pods))))
+}
+
+func (a *trial) podsOn(machines []string) (names []string) {
+	for name, machine := range a.pods() {
+		if slices.Contains(machines, machine) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func (a *trial) podOf(term journal.Term) string { return a.kubelet.Name(term.Node) }
+
+// standbys returns the pods other than the master.
+func (a *trial) standbys() []string {
+	pods := a.pods()
+	delete(pods, a.podOf(a.master()))
+	return slices.Sorted(maps.Keys(pods))
+}
+
+// awaitWaiting waits until the containers of n pods wait for a reason.
+func (a *trial) awaitWaiting(reason string, n int) {
+	a.Helper()
+	a.Until(fmt.Sprintf("%d pods are in %s", n, reason), func() bool {
+		return n == len(slices.DeleteFunc(a.podObjects(), func(p kubelet.Pod) bool {
+			return p.Status.ContainerStatuses == nil || p.Status.ContainerStatuses[0].State.Waiting.Reason != reason
+		}))
+	})
+}
+
+type leaseMeta struct {
+	ResourceVersion string
+	Annotations     map[string]string
+}
+
+func (a *trial) leasePath() string {
+	return "/apis/coordination.k8s.io/v1/namespaces/" + a.namespace + "/leases/scheduler"
+}
+
+// lease waits until the Lease exists.
+func (a *trial) lease() leaseMeta {
+	a.Helper()
+	var lease struct{ Metadata leaseMeta }
+	a.get(a.leasePath(), &lease)
+	return lease.Metadata
+}
+
+// roster returns that of the Lease. With client-go, it is blank.
 func (a *trial) roster() (r roster.Roster) {
 	a.Helper()
-	var lease struct {
-		Metadata struct{ Annotations map[string]string }
-	}
-	a.get("/apis/coordination.k8s.io/v1/namespaces/scheduler/leases/scheduler", &lease)
-	testenv.Check(a, json.Unmarshal([]byte(cmp.Or(lease.Metadata.Annotations["veche/roster"], "{}")), &r))
+	testenv.Check(a, json.Unmarshal([]byte(cmp.Or(a.lease().Annotations["veche/roster"], "{}")), &r))
 	return r
+}
+
+func (a *trial) awaitNoVoter(gone func(roster.Voter) bool) {
+	a.Helper()
+	a.Until("the roster lacks the voters that are gone", func() bool {
+		return !slices.ContainsFunc(a.roster().Voters, gone)
+	})
 }
 
 // awaitRollout waits until all pods are new and ready, and no other one runs.
@@ -166,37 +234,55 @@ func (a *trial) awaitRollout() {
 			Metadata struct{ Generation int }
 			Status   struct{ ObservedGeneration, Replicas, UpdatedReplicas, AvailableReplicas int }
 		}
-		a.get("/apis/apps/v1/namespaces/scheduler/deployments/scheduler", &d)
+		a.get("/apis/apps/v1/namespaces/"+a.namespace+"/deployments/scheduler", &d)
 		s, n := d.Status, a.replicas
-		if s.ObservedGeneration < d.Metadata.Generation || s.Replicas != n || s.UpdatedReplicas != n || s.AvailableReplicas != n || len(a.pods()) != n {
+		counted := s.Replicas == n && s.UpdatedReplicas == n && s.AvailableReplicas == n
+		if s.ObservedGeneration < d.Metadata.Generation || !counted || len(a.pods()) != n {
 			return fmt.Errorf("the deploy has not ended: %+v", d)
 		}
 		return nil
 	})
 }
 
-// settle waits for the rollout, for up to three voters on as many machines as there can be, and for a master.
+// settle waits for the rollout, for the voters, and for a master.
 func (a *trial) settle() journal.Term {
 	a.Helper()
 	a.awaitRollout()
-	a.Await(func(context.Context) error {
-		r, pods := a.roster(), a.pods()
-		used := map[string]bool{}
-		for _, v := range r.Voters {
-			used[pods[v.Pod.Name]] = true
-		}
-		if r.Next != nil || len(r.Voters) != min(a.replicas, 3) || used[""] || len(used) != len(slices.Compact(slices.Sorted(maps.Values(pods)))) {
-			return fmt.Errorf("the pods are %v, and the roster is %+v", pods, r)
-		}
-		return nil
-	})
+	if a.version == clientGo {
+		a.started(time.Time{}, a.replicas)
+	} else {
+		a.Await(func(context.Context) error { return a.checkVoters(a.roster(), a.pods()) })
+	}
 	return a.master()
+}
+
+// checkVoters returns an error unless up to three pods vote, on as many machines as there can be.
+// With a witness, only two vote on two machines.
+func (a *trial) checkVoters(r roster.Roster, pods map[string]string) error {
+	used, want, held := map[string]bool{}, min(a.replicas, 3), a.version == shipped
+	for _, v := range r.Voters {
+		used[pods[v.Pod.Name]] = true
+	}
+	if held && machinesOf(pods) == 2 {
+		want = 2
+	}
+	if r.Next != nil || len(r.Voters) != want || used[""] || len(used) != machinesOf(pods) || held != (r.Timeout != 0) {
+		return fmt.Errorf("the pods are %v, and the roster is %+v", pods, r)
+	}
+	return nil
 }
 
 // master waits for the next step of a job.
 func (a *trial) master() journal.Term {
 	a.Helper()
-	term, err := a.terms.Master(a.Context())
+	return a.masterAfter(0)
+}
+
+// masterAfter waits for the first step after some time.
+func (a *trial) masterAfter(d time.Duration) journal.Term {
+	a.Helper()
+	then := time.Now().Add(d)
+	term, err := a.terms.Find(a.Context(), "a master", func(t journal.Term) bool { return t.Last.After(then) })
 	testenv.Check(a, err)
 	return term
 }
@@ -208,11 +294,11 @@ func (a *trial) vacancy(since time.Time) time.Duration {
 	return journal.Vacancy(a.terms.History(), since, until)
 }
 
-// started waits until n stewards have started since a moment, and returns when the last of those did.
+// started waits until n candidates have started since a moment, and returns when the last of those did.
 func (a *trial) started(since time.Time, n int) time.Time {
 	a.Helper()
 	var starts []time.Time
-	a.Until("the stewards have started", func() bool {
+	a.Until("the candidates have started", func() bool {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		starts = slices.DeleteFunc(slices.Clone(a.starts), since.After)
@@ -225,6 +311,9 @@ func (a *trial) started(since time.Time, n int) time.Time {
 // value returns the stored value, as the master has read it. It is the token of the first master that found none.
 func (a *trial) value() (value string) {
 	a.Helper()
+	if a.version == clientGo {
+		return ""
+	}
 	a.Until("the master has read the stored value", func() bool {
 		token := a.master().Token
 		a.mu.Lock()
@@ -235,7 +324,8 @@ func (a *trial) value() (value string) {
 	return value
 }
 
-// unbroken starts the application, and returns the longest time without a master during an event that must keep the stored value.
+// unbroken starts the application, and returns the longest time without a master during an event.
+// The event must keep the stored value.
 func (a *trial) unbroken(event func()) time.Duration {
 	a.Helper()
 	a.apply()

@@ -12,7 +12,8 @@ main() ->
     Settings = [setting(string:split(Flag, "=")) || Flag <- Flags],
     Args = ["--log-format=text" | proplists:get_all_values(args, Settings)],
     ok = application:load(veche),
-    ok = application:set_env([{veche, [{program, "/veche"}, {args, Args} | proplists:delete(args, Settings)]}]),
+    Own = [{program, os:getenv("PROGRAM")}, {args, Args}],
+    ok = application:set_env([{veche, Own ++ proplists:delete(args, Settings)}]),
     ok = application:load({application, ?MODULE, [{mod, {?MODULE, []}}, {applications, [veche]}]}),
     {ok, _} = application:ensure_all_started(?MODULE, permanent),
     ok.
@@ -20,14 +21,18 @@ main() ->
 setting(["--ephemeral"]) -> {ephemeral, true};
 setting(["--peers", Peers]) -> {peers, Peers};
 setting(["--secret-file", File]) -> {secret_file, File};
-setting(["--crash-pause", Time]) ->
-    {Seconds, "s"} = string:to_integer(Time),
-    {crash_pause, 1000 * Seconds};
+setting(["--witness", Witness]) -> {witness, Witness};
+setting(["--witness-timeout", Time]) -> {witness_timeout, milliseconds(Time)};
+setting(["--crash-pause", Time]) -> {crash_pause, milliseconds(Time)};
 setting(Other) -> {args, lists:append(lists:join("=", Other))}.
+
+milliseconds(Time) ->
+    {Seconds, "s"} = string:to_integer(Time),
+    1000 * Seconds.
 
 -spec start(application:start_type(), []) -> supervisor:startlink_ret().
 start(_, []) ->
-    io:format("the steward has started at ~b~n", [os:system_time(microsecond)]),
+    io:format("the candidate has started at ~b~n", [os:system_time(microsecond)]),
     supervisor:start_link(?MODULE, []).
 
 -spec stop(term()) -> ok.

@@ -1,0 +1,125 @@
+# An application of which one pod is the master, without servers or volumes. README.md beside this file says how to use it.
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: scheduler
+---
+# The candidates record in this object who votes. They cannot create it.
+apiVersion: coordination.k8s.io/v1
+kind: Lease
+metadata:
+  name: scheduler
+  namespace: scheduler
+  labels: {veche/lease: scheduler}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: scheduler
+  namespace: scheduler
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: scheduler-veche
+  namespace: scheduler
+rules:
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [scheduler]
+    verbs: [get, update]
+  - apiGroups: [""]
+    resources: [pods] # to learn which voters have ended
+    verbs: [get, list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: scheduler-veche
+  namespace: scheduler
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: scheduler-veche}
+subjects:
+  - {kind: ServiceAccount, name: scheduler, namespace: scheduler}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: scheduler
+  namespace: scheduler
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow # a pod that cannot take part must not block a drain
+  selector:
+    matchLabels: {app: scheduler}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: scheduler
+  namespace: scheduler
+spec:
+  replicas: 3 # or any number from 1 up
+  strategy: # an old pod stops only once a new one can take over its vote
+    type: RollingUpdate
+    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
+  selector:
+    matchLabels: {app: scheduler}
+  template:
+    metadata:
+      labels:
+        app: scheduler
+        veche/lease: scheduler # marks the pods that have a steward; the selector does not need it
+    spec:
+      serviceAccountName: scheduler
+      enableServiceLinks: false # its variables can look like settings
+      terminationGracePeriodSeconds: 30 # a last voter waits up to 25 s for its successor; add what the job needs to stop
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints: # the voters spread over the machines that have pods
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          matchLabelKeys: [pod-template-hash]
+          labelSelector:
+            matchLabels: {app: scheduler}
+      containers:
+        - name: scheduler
+          image: scheduler # yours, with the programs /veche and /scheduler
+          command: [/veche]
+          args:
+            - elect
+            - job
+            - --ephemeral
+            - --peers=kubernetes:scheduler:7000 # the Lease and the peer port
+            - --crash-pause=5s # a job that fails does not take the pod's vote with it
+            - --secret-file=/secret/veche.secret
+            - --
+            - /scheduler
+          ports:
+            - {name: peer, containerPort: 7000}
+          # There is no liveness probe, since a restart does not help a pod that waits for the others.
+          readinessProbe: # it paces a deploy, and never fails once it has passed
+            httpGet: {path: /deployz, port: peer}
+            periodSeconds: 2
+            timeoutSeconds: 5
+          resources:
+            requests: {cpu: 100m, memory: 128Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: tmp, mountPath: /tmp} # for the voter's data, and a mark that must outlast the container
+            - {name: secret, mountPath: /secret, readOnly: true}
+      volumes:
+        - name: tmp
+          emptyDir: {}
+        - name: secret
+          secret:
+            secretName: scheduler-veche
+            defaultMode: 0440
+            items: [{key: veche.secret, path: veche.secret}]
