@@ -68,7 +68,6 @@ func (c *clerk) findPod() (roster.Pod, error) {
 func (c *clerk) noteNoPods(reason error) {
 	if !c.hold.podless && c.ctx.Err() == nil {
 		c.hold.podless = true
-		c.log.Info("this candidate does without the list of pods, so a first start takes the timeout of the witness",
-			"why", reason)
+		c.log.Info("this candidate does without the list of pods, which only makes a first start faster", "why", reason)
 	}
 }
