@@ -9,8 +9,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"veche/internal/dev/testenv"
 )
 
 // Goal: the guide for Elixir works as it is written, with at most ten lines up to a passing test.
@@ -25,9 +23,10 @@ func TestElixir_Guide(t *testing.T) {
 	for _, block := range regexp.MustCompile("(?s)```\\w+\n(.*?) *```").FindAllStringSubmatch(string(page), -1) {
 		blocks = append(blocks, strings.ReplaceAll(block[1], "https://HOST/veche.git", "file://"+p.repository))
 	}
-	if len(blocks) != 11 {
-		t.Fatalf("the guide has %d blocks", len(blocks))
+	if len(blocks) != 12 || !strings.Contains(p.block("elixir"), strings.TrimSpace(blocks[0])) {
+		t.Fatalf("the guide has %d blocks, and must begin with the README's line", len(blocks))
 	}
+	blocks = blocks[1:]
 	if lines := strings.Count(strings.Join(blocks[1:5], ""), "\n"); lines > 10 {
 		t.Errorf("the user must write %d lines", lines)
 	}
@@ -51,20 +50,19 @@ func TestElixir_Guide(t *testing.T) {
 	p.write(map[string]string{"config/runtime.exs": blocks[2] + "config :veche, ttl: 300_000\n"}) // no stall ends a term
 	insert("lib/demo/application.ex", "children = [\n", blocks[3])
 	insert("test/demo_test.exs", "doctest Demo\n", blocks[4])
-	run(blocks[5], blocks[6])
+	run("("+blocks[5]+") >out 2>&1 || true; cat out; ! grep 'WARN\\|died' out", blocks[6])
 
 	build, start, _ := strings.Cut(strings.TrimSpace(blocks[7]), "\n")
 	run(build)
-	for i := range 3 {
-		start = replaceOnce(t, start, fmt.Sprint("127.0.0.1:700", i+1), testenv.FreeAddr(t))
-	}
+	start = "'ERL_FLAGS=-veche port " + freePorts(t, "a", "b", "c") + "' " + start
 	var nodes []*erlangShell
 	for _, name := range []string{"a", "b", "c"} {
-		nodes = append(nodes, p.shell(name, "env "+replaceOnce(t, start, "RELEASE_NODE=a", "RELEASE_NODE="+name+"@localhost")))
+		nodes = append(nodes, p.shell(name, "env "+replaceOnce(t, start, "RELEASE_NODE=a", "RELEASE_NODE="+name)))
 	}
 	_, err = fmt.Fprintln(nodes[0].Input, `Stream.repeatedly(fn -> Process.sleep(50); :veche.members(:counter) end) |> Enum.find(&match?({:ok, [_, _, _]}, &1)) && "all" <> " met"`)
 	must(t, err)
 	nodes[0].printed("all met")
+	nodes[0].printed("/.local/state/veche/demo/a@localhost")
 
 	p.write(map[string]string{"shards.exs": blocks[8]})
 	run(`MIX_ENV=test mix run -e '{:ok, _} = :veche.start_child({:a, 1}, {Agent, fn -> 0 end}); :veche.await({:a, 1}, 60_000)

@@ -59,13 +59,10 @@ func TestErlang_ScriptedSteward(t *testing.T) {
 func TestErlang_ReadmeWithRebar(t *testing.T) {
 	t.Parallel()
 	p := newErlangProject(t)
-	p.env = append(p.env, "ERL_FLAGS=-veche ttl 300000")
+	p.env = append(p.env, "ERL_FLAGS=-veche ttl 300000 -veche port "+freePorts(t, "a", "b", "c"))
 	text, command := p.block("erlang"), p.block("sh")
 	if own := strings.Count(text+command, "\n") - strings.Count(text, "%% "); own > 10 {
 		t.Errorf("the user must write %d lines", own)
-	}
-	for i := range 3 {
-		text = replaceOnce(t, text, fmt.Sprint("127.0.0.1:700", i+1), testenv.FreeAddr(t))
 	}
 	for _, file := range strings.Split(text, "%% ")[1:] {
 		name, content, _ := strings.Cut(file, "\n")
@@ -116,7 +113,6 @@ func TestErlang_ReadmeWithRebar(t *testing.T) {
 	last.is(`veche:join(group, here), receive {veche, group, {joined, J}} -> {ok, {J, <<"here">>}} =:= veche:leader(group) end`, "true")
 
 	// The old master is not found again, and does not block the search while it is frozen.
-	last.is(`net_adm:ping(`+master.name+`), net_adm:ping(`+next.name+`)`, "pong")
 	last.until(`node(veche:whereis_name(job)) =:= ` + master.name)
 	master.is(`veche:resign(job)`, "ok")
 	next.printed(next.name + " is the master")
@@ -131,21 +127,15 @@ func TestErlang_ReadmeWithRebar(t *testing.T) {
 	next.is(`{application:stop(veche), application:start(veche)}`, "{ok,ok}")
 	last.printed(last.name + " is the master")
 	queue(last)
-	must(t, last.Survey())
-	fmt.Fprintln(last.Input, "init:stop().")
+	last.stop()
 	master.printed(master.name + " is the master")
-	select {
-	case <-last.Gone:
-	case <-time.After(hang):
-		t.Fatal("the node or its steward outlives init:stop")
-	}
 
 	// A wrong setting.
 	guest.is(`application:set_env([{veche, [{endpoints, "127.0.0.1:1"}, {tls, missing}]}]),
 		{error, {{fatal, Text}, _}} = application:start(veche), string:prefix(Text, "--tls") =/= nomatch`, "true")
 }
 
-// The README's lines for Elixir work in a mix project, with a service.
+// The README's lines for Elixir work in a mix project, with one node in the list.
 func TestErlang_ReadmeWithMix(t *testing.T) {
 	t.Parallel()
 	p := newErlangProject(t)
@@ -154,7 +144,8 @@ func TestErlang_ReadmeWithMix(t *testing.T) {
 		"mix.exs": `defmodule Demo.MixProject do
 			use Mix.Project
 			def project, do: [app: :demo, version: "0.1.0", deps: [` + lines[0] + "\n]]\nend\n",
-		"config/config.exs": "import Config\nconfig :veche, ttl: 300_000, value: :me\n" + replaceOnce(t, lines[1], "127.0.0.1:2379", startService(t).endpoint),
+		"config/config.exs": "import Config\nconfig :veche, ttl: 300_000, value: :me, port: " + freePort(t) + "\n" +
+			replaceOnce(t, lines[1], `:"app@10.0.0.1", :"app@10.0.0.2", :"app@10.0.0.3"`, ":mix@localhost"),
 		"lib/scheduler.ex": `defmodule Scheduler do
 			use GenServer
 			def start_link([]), do: GenServer.start_link(__MODULE__, [], name: {:via, :veche, :job})
@@ -175,7 +166,7 @@ func TestErlang_ReadmeWithMix(t *testing.T) {
 	})
 	p.env = append(p.env, "HEX_OFFLINE=1", "LC_ALL=C.UTF-8")
 	runIn(t, p.dir, p.env, "mix", "do", "deps.get,", "compile", "--warnings-as-errors")
-	p.shell("mix", "mix run --no-halt script.exs").printed("valid after the stop: false")
+	p.shell("mix", "elixir --sname mix@localhost -S mix run --no-halt script.exs").printed("valid after the stop: false")
 }
 
 // Goal: each orderly end of an Erlang node releases its term. Method: the TTL is longer than the test's
@@ -216,6 +207,7 @@ func newErlangProject(t *testing.T) *erlangProject {
 	t.Cleanup(network.Close)
 	p := &erlangProject{t: t, dir: t.TempDir()}
 	p.env = append(network.Env, "VECHE_PROGRAM=", "PATH="+filepath.Dir(testenv.Veche(t))+":"+os.Getenv("PATH"))
+	p.env = append(p.env, "STATE_DIRECTORY=", "XDG_STATE_HOME=") // so that votes are kept in the network's HOME
 	repository := filepath.Join(t.TempDir(), "veche.git")
 	must(t, os.CopyFS(filepath.Join(repository, "clients/erlang/veche/src"), os.DirFS(erlangApp+"/src")))
 	runIn(t, ".", nil, "cp", erlangApp+"/rebar.config", erlangApp+"/mix.exs", filepath.Join(repository, "clients/erlang/veche"))

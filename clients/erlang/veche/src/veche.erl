@@ -9,7 +9,7 @@
 -module(veche).
 
 -export([child_spec/1, child_spec/2, start_child/1, start_child/2, stop_child/1, with_lock/3, trans/3]).
--export([term/1, valid/1, token/1, resign/1, end_term/1, put/3, await/2, call/2, call/3]).
+-export([term/1, valid/1, token/1, resign/1, end_term/1, forget/1, put/3, await/2, call/2, call/3]).
 -export([leader/1, members/1, subscribe/1, subscribe/2, unsubscribe/1, join/1, join/2, leave/1]).
 -export([follow/1, follow/2, unfollow/1, deployed/0, ready/0, ready/1, status/0, status/1]).
 -export([whereis_name/1, send/2, register_name/2, unregister_name/1]).
@@ -19,8 +19,6 @@
 
 -define(IS_MS(Ms), (is_integer(Ms) andalso Ms >= 0 andalso Ms < 1 bsl 32)).
 -define(IS_TIMEOUT(Timeout), (Timeout =:= infinity orelse ?IS_MS(Timeout))).
-%% The default crash_pause of start_child/1, whose children have no supervisor of the user to go to.
--define(CRASH_PAUSE_MS, 1000).
 
 -type text() :: atom() | binary() | unicode:chardata().
 -type name() :: term().
@@ -52,7 +50,7 @@
 }.
 %% See {@link status/1}.
 -type mode() :: local | peers | ephemeral | join | endpoints | unset.
-%% The setting that says where the elections are held.
+%% The setting that says where the elections are held. With `nodes' it is `peers', or `endpoints' without a vote.
 -type election() :: #{
     name := name(), state := master | waiting | pausing, token := token() | undefined, pid := pid() | undefined
 }.
@@ -80,6 +78,9 @@
 %% A lost term is no crash: the node queues again. If the child exits or fails to start, the next
 %% node takes over, and the supervisor sees the exit. The child's `restart' value and the
 %% supervisor's intensity then decide as usual whether this node queues again.
+%%
+%% With the setting `nodes' or `witness', `crash_pause' takes the place of that by default. With any settings,
+%% a child that fails to start after the loss of a master pauses and tries again, until it has started on this node.
 -spec child_spec(name(), child()) -> supervisor:child_spec().
 child_spec(Name, Child) ->
     child_spec(#{name => Name, child => Child}).
@@ -117,7 +118,8 @@ start_child(Name, Child) ->
 -spec start_child(options()) -> {ok, Candidate :: pid()} | {error, term()}.
 start_child(Options) ->
     #{entry := [Key | _]} = Plan = plan(Options),
-    veche_singletons:start_child(Key, veche_candidate:child_spec(Plan, #{crash_pause => ?CRASH_PAUSE_MS})).
+    %% The child has no supervisor of the user to go to.
+    veche_singletons:start_child(Key, veche_candidate:child_spec(Plan, #{crash_pause => veche_options:crash_pause()})).
 
 %% @doc Undoes {@link start_child/1} on this node, and returns when the job is gone. The next candidate
 %% takes over, so call it on every node to end the singleton.
@@ -196,6 +198,12 @@ end_term(Name) ->
         undefined ->
             {error, not_master}
     end.
+
+%% @doc Deletes the record of the option `once', so that the work runs again when a candidate next starts. It is
+%% meant for tests. After `unknown' the record may have been deleted.
+-spec forget(name()) -> ok | {error, unknown | {refused, binary()}}.
+forget(Name) ->
+    veche_completion:forget(veche_name:checked(Name)).
 
 %% @doc Waits until the master's child runs, on this or a connected node. That node confirms it.
 -spec await(name(), timeout()) -> {ok, pid()} | {error, timeout}.

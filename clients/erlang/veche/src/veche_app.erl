@@ -5,24 +5,27 @@
 -behaviour(application).
 -behaviour(supervisor).
 
--export([start/2, prep_stop/1, stop/1, init/1, mode/0]).
+-export([start/2, prep_stop/1, stop/1, init/1, mode/0, defaults/0]).
 
 -spec start(application:start_type(), term()) -> {ok, pid()} | {error, term()}.
 start(_Type, _Args) ->
-    case veche_config:command(application:get_all_env(veche), node()) of
-        {ok, Command} -> start(Command);
+    case veche_config:setup(application:get_all_env(veche), node()) of
+        {ok, Setup} -> start(Setup);
         {error, _} = Error -> Error
     end.
 
-start(Command) ->
+-spec start(veche_config:setup()) -> {ok, pid()} | {error, term()}.
+start(#{notes := Notes} = Setup) ->
     %% Loading code on demand would delay the first takeover.
     {ok, Modules} = application:get_key(veche, modules),
     ok = code:ensure_modules_loaded(Modules),
     veche_events:show(),
-    {ok, Supervisor} = supervisor:start_link({local, veche_sup}, ?MODULE, {top, Command}),
+    {ok, Supervisor} = supervisor:start_link({local, veche_sup}, ?MODULE, {top, Setup}),
+    lists:foreach(fun({Event, Facts}) -> veche_events:emit(Event, Facts) end, Notes),
     _ = mode() =:= unset andalso veche_events:emit(no_cluster_set, #{}),
     case veche_steward:open() of
         ok ->
+            _ = mode() =:= peers andalso veche_deploy:await_seat(),
             {ok, Supervisor};
         {error, _} = Error ->
             unlink(Supervisor),
@@ -49,9 +52,18 @@ mode() ->
         error:badarg -> undefined
     end.
 
--spec init({top | core, veche_config:command()}) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
-init({top, Command}) ->
-    ets:insert(ets:new(?MODULE, [named_table]), {mode, veche_config:mode(Command)}),
+%% @doc Returns the options of candidates that follow from the kind of cluster.
+-spec defaults() -> veche_options:t().
+defaults() ->
+    try
+        ets:lookup_element(?MODULE, defaults, 2)
+    catch
+        error:badarg -> #{}
+    end.
+
+-spec init({top | core, veche_config:setup()}) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
+init({top, #{command := Command, defaults := Defaults, others := Others} = Setup}) ->
+    ets:insert(ets:new(?MODULE, [named_table]), [{mode, veche_config:mode(Command)}, {defaults, Defaults}]),
     veche_registry:create(),
     veche_directory:create(),
     Children = [
@@ -64,21 +76,22 @@ init({top, Command}) ->
         %% If this supervisor gives up, the application ends.
         #{
             id => veche_core,
-            start => {supervisor, start_link, [{local, veche_core}, ?MODULE, {core, Command}]},
+            start => {supervisor, start_link, [{local, veche_core}, ?MODULE, {core, Setup}]},
             type => supervisor,
             modules => [?MODULE],
             restart => temporary,
             significant => true
         },
         #{id => veche_singletons, start => {veche_singletons, start_link, []}, type => supervisor}
+        | [#{id => {veche_mesh, Node}, start => {veche_mesh, start_link, [Node]}, modules => []} || Node <- Others]
     ],
     {ok, {#{strategy => one_for_one, intensity => 5, period => 10, auto_shutdown => any_significant}, Children}};
 %% A steward must not outlive veche_service, which alone knows the groups that it has joined.
-init({core, Command}) ->
+init({core, #{command := Command, cookie := Cookie}}) ->
     Children = [
         #{id => veche_programs, start => {veche_programs, start_link, []}},
         #{id => veche_service, start => {veche_service, start_link, []}},
         #{id => veche_health, start => {veche_health, start_link, []}},
-        #{id => veche_steward, start => {veche_steward, start_link, [Command]}, shutdown => 35000}
+        #{id => veche_steward, start => {veche_steward, start_link, [Command, Cookie]}, shutdown => 35000}
     ],
     {ok, {#{strategy => rest_for_one, intensity => 5, period => 10}, Children}}.

@@ -60,7 +60,7 @@ complete(Spec) ->
 
 -spec start_link(veche_keeper:plan(), veche_options:t()) -> gen_server:start_ret().
 start_link(#{options := Given} = Plan, Defaults) ->
-    Options = veche_options:complete(Given, Defaults),
+    Options = veche_options:complete(Given, maps:merge(veche_app:defaults(), Defaults)),
     gen_server:start_link(?MODULE, Plan#{options := Options, supervisor => veche_upgrade:origin()}, []).
 
 %% @doc Leaves the election, and returns when the job is gone. The candidate stays, like one whose child

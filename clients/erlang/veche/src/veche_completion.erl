@@ -5,7 +5,7 @@
 %% of every earlier one. Both are repeated until they are answered, or the keeper kills the caller.
 -module(veche_completion).
 
--export([is_finish/2, look_up/1, record/1]).
+-export([is_finish/2, look_up/1, record/1, forget/1]).
 
 -define(RETRY_MS, 50).
 
@@ -45,5 +45,16 @@ record(Term) ->
             record(Term)
     end.
 
+-spec forget(Name :: binary()) -> ok | {error, unknown | {refused, binary()}}.
+forget(Name) ->
+    case veche_service:delete(key_of(Name)) of
+        {error, deposed} -> {error, unknown};
+        {error, {refused, <<"unknown line">>}} -> {error, {refused, <<"the program veche is too old for this">>}};
+        Result -> Result
+    end.
+
 -spec key(veche_term:t()) -> binary().
-key(Term) -> <<(veche_term:name(Term))/binary, ".done">>.
+key(Term) -> key_of(veche_term:name(Term)).
+
+-spec key_of(Name :: binary()) -> binary().
+key_of(Name) -> <<Name/binary, ".done">>.

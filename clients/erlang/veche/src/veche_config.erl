@@ -3,20 +3,59 @@
 %% values; this module only checks their types.
 -module(veche_config).
 
--export([command/2, mode/1]).
+-export([setup/2, command/2, mode/1, refuse/3]).
 
--export_type([command/0]).
+-export_type([setup/0, note/0, command/0]).
 
+-type setup() :: #{
+    command := command(),
+    %% The other nodes of the setting nodes.
+    others := [node()],
+    %% Whether the secret comes from the cookie.
+    cookie := boolean(),
+    %% The options of candidates for which there is no setting.
+    defaults := veche_options:t(),
+    notes := [note()]
+}.
+%% An event that tells of the settings.
+-type note() :: {veche_events:event(), map()}.
 -type command() :: {Program :: file:filename(), Args :: [binary()], variables()}.
 %% A function, so that no crash report shows the password, the secret or the witness.
 -type variables() :: fun(() -> [{string(), string()}]).
 
+%% @doc Returns all that follows from the environment.
+-spec setup([{atom(), term()}], node()) -> {ok, setup()} | {error, term()}.
+setup(Env, Node) ->
+    try
+        Rest = maps:without([nodes, port], maps:from_list(Env)),
+        Given = given(maps:to_list(Rest)),
+        check_peers(Given),
+        {Derived, #{notes := Notes} = Facts} = veche_nodes:derive(maps:from_list(Env), named(Given), Node),
+        Pause = [{crash_pause, veche_options:crash_pause()} || Derived =/= #{} orelse has_witness(Given)],
+        case command(maps:to_list(maps:merge(Rest, Derived)), Node) of
+            {ok, Command} ->
+                {ok, Facts#{command => Command, defaults => maps:from_list(Pause), notes := notes(Notes, Command)}};
+            {error, _} = Error ->
+                Error
+        end
+    catch
+        throw:Reason -> {error, Reason}
+    end.
+
+%% @doc Throws `{Tag, Sentence}', and logs the sentence, since the report of a failed boot cuts it short.
+-spec refuse(atom(), io:format(), [term()]) -> no_return().
+refuse(Tag, Format, Args) ->
+    Sentence = unicode:characters_to_binary(io_lib:format(Format, Args)),
+    logger:error("veche: ~ts", [Sentence]),
+    throw({Tag, Sentence}).
+
+%% @doc Returns the command for an environment without the settings `nodes' and `port'.
 -spec command([{atom(), term()}], node()) -> {ok, command()} | {error, term()}.
 command(Env, Node) ->
     try
         %% Without time correction the monotonic clock stands still after the system's is set back.
         erlang:system_info(time_correction) orelse throw(time_correction_is_off),
-        Given = maps:from_list([{K, setting(K, V)} || {K, V} <- Env, V =/= undefined, V =/= nil]),
+        Given = given(Env),
         check_local(Given),
         Settings =
             case has_witness(Given) of
@@ -42,6 +81,43 @@ mode({_Program, Args, _Variables}) ->
 
 is_off([_Flag, Value]) -> Value =:= <<>> orelse Value =:= <<"false">>;
 is_off([_Flag]) -> false.
+
+-spec given([{atom(), term()}]) -> #{atom() => term()}.
+given(Env) ->
+    maps:from_list([{K, setting(K, V)} || {K, V} <- Env, V =/= undefined, V =/= nil]).
+
+%% Returns the flags that the settings stand for, and those in `args', without their dashes and values.
+-spec named(#{atom() => term()}) -> [binary()].
+named(Given) ->
+    Keys = [binary:replace(atom_to_binary(K), <<"_">>, <<"-">>) || {K, V} <- maps:to_list(Given), V =/= false],
+    Flags = [binary:split(Flag, <<"=">>) || <<"--", Flag/binary>> <- maps:get(args, Given, [])],
+    Keys ++ [hd(Flag) || Flag <- Flags, not is_off(Flag)].
+
+-spec check_peers(#{atom() => term()}) -> ok.
+check_peers(Given) ->
+    case re:run(maps:get(peers, Given, <<>>), "(?:^|,) *([\\w-]+@[^,=]*)", [{capture, all_but_first, binary}]) of
+        {match, [Node]} ->
+            refuse(bad_peers, "peers takes name=host:port, and has ~ts; list node names in the setting nodes", [Node]);
+        nomatch ->
+            ok
+    end.
+
+%% Adds what the log is to say of the data directory. Its default is in the working directory, which for a release
+%% of rebar3 is the release.
+-spec notes([note()], command()) -> [note()].
+notes(Notes, {_Program, Args, _Variables} = Command) ->
+    Default = [<<Name/binary, ".veche">> || Name <- values(<<"--name">>, Args)],
+    Where = #{data_dir => filename:absname(lists:last([<<".">> | Default] ++ values(<<"--data-dir">>, Args)))},
+    Told = [{voting, maps:merge(Facts, Where)} || {voting, Facts} <- Notes] ++ lists:keydelete(voting, 1, Notes),
+    Told ++ [
+        {data_dir_in_release, Where#{release => Root}}
+     || lists:member(mode(Command), [peers, join]), Root <- veche_home:release_around(map_get(data_dir, Where))
+    ].
+
+-spec values(binary(), [binary()]) -> [binary()].
+values(Flag, [Flag, Value | Args]) -> [Value | values(Flag, Args)];
+values(Flag, [Arg | Args]) -> [Value || [F, Value] <- [binary:split(Arg, <<"=">>)], F =:= Flag] ++ values(Flag, Args);
+values(_Flag, []) -> [].
 
 %% Every node would be a master, although its settings name a cluster.
 check_local(#{local := true} = Given) ->

@@ -5,10 +5,13 @@
 %% garbage collection. Only `veche_steward' writes it.
 -module(veche_deploy).
 
--export([within/1, greeted/0, passed/0, word/0]).
+-export([within/1, greeted/0, passed/0, word/0, await_seat/0]).
 
 %% How long a deploy waits for a steward that does not know the line deploy.
 -define(UNTOLD_MS, 60000).
+%% How long a steward may take to say whether its voter is returning. One of an earlier release says nothing.
+-define(UNDECIDED_MS, 2500).
+-define(LOOK_MS, 10).
 
 -spec within(Ms :: non_neg_integer()) -> ok.
 within(Ms) ->
@@ -33,6 +36,24 @@ word() ->
     case passed() of
         true -> "passed";
         false -> "waiting"
+    end.
+
+%% @doc Returns once a voter that is taking its seat again votes, or the deploy may go on for another reason.
+%% So a deploy that waits only for the node's start does not stop the next voter too early.
+-spec await_seat() -> ok.
+await_seat() ->
+    await_seat(erlang:monotonic_time(millisecond) + ?UNDECIDED_MS).
+
+-spec await_seat(Until :: integer()) -> ok.
+await_seat(Until) ->
+    Arrival = veche_steward:arrival(),
+    Undecided = Arrival =:= undecided andalso erlang:monotonic_time(millisecond) < Until,
+    case not passed() andalso (Arrival =:= returning orelse Undecided) of
+        true ->
+            timer:sleep(?LOOK_MS),
+            await_seat(Until);
+        false ->
+            ok
     end.
 
 -spec due() -> integer() | infinity.

@@ -176,6 +176,9 @@ report(leave, Keeper, #election{keeper = Keeper} = E, S) ->
 report(respecified, By, E, _S) ->
     veche_keeper:respecified(E#election.keeper, By),
     E;
+report(predecessor, Fate, E, _S) ->
+    veche_keeper:predecessor(E#election.keeper, Fate),
+    E;
 report(_Verb, _Subject, E, _S) ->
     E.
 

@@ -8,6 +8,8 @@
 -export([start_link/1, emit/2, steward_log/1, show/0, text/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
+-export_type([event/0]).
+
 %% While this many events wait, further ones are dropped.
 -define(QUEUE_MAX, 10000).
 %% How long the handlers of telemetry may take for one event.
@@ -21,7 +23,8 @@
 -type sink() :: veche_logger | veche_telemetry.
 -type event() ::
     elected | term_ended | killed | native_call | overdue | crash_pause | once_refused | not_recorded
-    | steward_lost | steward_failing | no_cluster_set | line_refused.
+    | steward_lost | steward_failing | no_cluster_set | line_refused
+    | voting | not_listed | two_voters | data_dir_in_release.
 %% The time of the latest warning of a lost term.
 -type state() :: {sink(), Warned :: integer() | undefined}.
 
@@ -111,9 +114,26 @@ format(#{event := steward_failing, reason := Why, failures := N}) ->
     {"veche: the steward keeps failing, so this node takes no part in elections (~b failures): ~ts", [N, Why]};
 format(#{event := line_refused, words := Words}) ->
     {"veche: the steward has refused a line: ~0tp", [Words]};
+format(#{event := voting, name := Name, port := Port, data_dir := Directory, peers := Peers}) ->
+    Format = "veche: this node is the voter ~ts; the other nodes must reach its TCP port ~b~ts",
+    {Format, [Name, Port, veche_log:details(#{<<"data_dir">> => Directory, <<"peers">> => Peers})]};
+format(#{event := not_listed, peers := Peers}) ->
+    {"veche: ~ts is not in the setting nodes, so it takes part without a vote; the voters are ~ts", [node(), Peers]};
+format(#{event := two_voters}) ->
+    {
+        "veche: the two nodes of the setting nodes survive no failure: while either is down, there is no master. "
+        "List a third node, or on Kubernetes replace nodes by a witness, with which two are enough.",
+        []
+    };
+format(#{event := data_dir_in_release, data_dir := Directory, release := Root}) ->
+    {
+        "veche: the data directory ~ts lies inside the release ~ts, so a deploy into a new directory loses it. "
+        "If a majority loses theirs together, the cluster cannot go on. Set data_dir to a directory that lasts.",
+        [Directory, Root]
+    };
 format(#{event := no_cluster_set}) ->
     {
-        "veche: none of the settings witness, peers, endpoints, join and local is given, so this node uses "
+        "veche: none of the settings nodes, witness, peers, endpoints, join and local is given, so this node uses "
         "whatever server it finds on its machine. For development and tests, set local to true.",
         []
     }.
@@ -191,6 +211,9 @@ pass(#{event := Event} = Report, {veche_logger, Warned} = S) ->
 
 level(#{event := elected}) ->
     info;
+%% OTP shows this level by default.
+level(#{event := Event}) when Event =:= voting; Event =:= not_listed ->
+    notice;
 level(#{event := term_ended, reason := Reason}) ->
     %% The supervisor reports an exit, and the event steward_lost a lost steward.
     case lists:member(Reason, [resigned, yielded, shutdown, exited, completed, steward_lost]) of

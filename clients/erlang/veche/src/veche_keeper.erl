@@ -10,6 +10,7 @@
 -behaviour(gen_server).
 
 -export([start/1, outcome/2, begin_term/2, end_term/3, await_end/2, leave/2, give_up/2, respecified/2, name/3]).
+-export([predecessor/2, await_verdict/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -export_type([plan/0, lock/0, outcome/0]).
@@ -23,6 +24,8 @@
 %% How long a term waits for the supervisor's specification, and how long if that has probably changed.
 -define(FETCH_MS, 20).
 -define(UPGRADE_MS, 5000).
+%% How long a failed start waits for the steward's word on whether the previous master was lost.
+-define(VERDICT_MS, 1000).
 
 -type plan() :: #{
     name := veche:name(),
@@ -68,6 +71,11 @@
     nested = #{} :: #{pid() => []},
     %% Whether the candidate stays out of the queue after a crash.
     paused = false :: boolean(),
+    %% Whether a master has been lost since the child last started here. It may still hold what the child needs.
+    bereft = false :: boolean(),
+    %% How many ends of masters the steward is looking into, and the parent that waits for that.
+    doubts = 0 :: non_neg_integer(),
+    doubter :: gen_server:from() | undefined,
     %% Whether the work of the option once has finished, and is not known to be recorded.
     finished = false :: boolean(),
     %% The monitor of the process that fetches a specification which has probably changed.
@@ -124,6 +132,19 @@ give_up(Keeper, Why) -> gen_server:cast(Keeper, {give_up, Why}).
 -spec respecified(pid(), By :: pid()) -> ok.
 respecified(Keeper, By) -> gen_server:cast(Keeper, {respecified, By}).
 
+%% @doc Reports that another node's term is over, and then whether that node was lost.
+-spec predecessor(pid(), vacant | lost | released) -> ok.
+predecessor(Keeper, Fate) -> gen_server:cast(Keeper, {predecessor, Fate}).
+
+%% @doc Returns when the keeper knows whether the earlier masters were lost, or after a bounded time.
+-spec await_verdict(pid()) -> ok.
+await_verdict(Keeper) ->
+    try
+        gen_server:call(Keeper, await_verdict, ?VERDICT_MS)
+    catch
+        exit:_ -> ok
+    end.
+
 %% @doc Gives the election's name to a process, or takes it away.
 -spec name(pid(), veche_term:t(), pid() | undefined) -> yes | no.
 name(Keeper, Term, Pid) ->
@@ -154,6 +175,10 @@ handle_call({await_end, Term}, From, #state{job = #job{term = Term, waiters = Wa
     {noreply, S#state{job = Job#job{waiters = [From | Waiters]}}};
 handle_call({await_end, _Term}, _From, S) ->
     {reply, ok, S};
+handle_call(await_verdict, _From, #state{doubts = 0} = S) ->
+    {reply, ok, S};
+handle_call(await_verdict, From, S) ->
+    {noreply, S#state{doubter = From}};
 handle_call({hold, Term, Pid}, _From, #state{job = #job{term = Term, holder = Old} = Job} = S) when
     Old =/= ending
 ->
@@ -184,6 +209,12 @@ handle_cast({respecified, Supervisor}, #state{plan = #{supervisor := Supervisor}
     {Keeper, Fetch} = {self(), fetcher(S)},
     {_, Monitor} = spawn_monitor(fun() -> Keeper ! {changes, Fetch()} end),
     {noreply, S#state{fetching = Monitor}};
+handle_cast({predecessor, vacant}, S) ->
+    {noreply, S#state{doubts = S#state.doubts + 1}};
+handle_cast({predecessor, Fate}, #state{doubts = Doubts, doubter = Doubter} = S) when Doubts > 0 ->
+    Bereft = S#state.bereft orelse Fate =:= lost,
+    _ = Doubts =:= 1 andalso Doubter =/= undefined andalso gen_server:reply(Doubter, ok),
+    {noreply, S#state{doubts = Doubts - 1, bereft = Bereft}};
 handle_cast(_Request, S) ->
     {noreply, S}.
 
@@ -191,8 +222,8 @@ handle_cast(_Request, S) ->
 handle_info({started, Parent, Child}, #state{job = #job{parent = Parent, holder = Holder} = Job} = S) ->
     S#state.candidate ! {child, self(), Child},
     case Holder of
-        starting -> {noreply, S#state{job = hold(Child, Job#job{child = Child})}};
-        _ -> {noreply, S#state{job = Job#job{child = Child}}}
+        starting -> {noreply, S#state{job = hold(Child, Job#job{child = Child}), bereft = false, doubts = 0}};
+        _ -> {noreply, S#state{job = Job#job{child = Child}, bereft = false, doubts = 0}}
     end;
 handle_info({changes, #{spec := Spec} = Changes}, #state{plan = Plan} = S) ->
     S#state.candidate ! {spec, self(), Spec},
@@ -293,17 +324,29 @@ leaving(_Outcome, S) -> S.
 emit(Event, Facts, #state{plan = #{name := Name}}) -> veche_events:emit(Event, Facts#{name => Name}).
 
 %% The pause takes the place of the restart that a supervisor would make.
-exited({exit, Reason} = Outcome, #state{plan = #{spec := #{restart := Restart}, options := Options}} = S) ->
-    case {Options, restarts(Restart, Reason)} of
-        {#{crash_pause := Ms}, true} when is_integer(Ms) ->
+exited({exit, Reason} = Outcome, S) ->
+    case pause(Reason, S) of
+        none ->
+            S#state{outcome = Outcome};
+        Ms ->
             emit(crash_pause, #{reason => Reason, pause => Ms}, S),
             _ = erlang:send_after(Ms, self(), resume),
-            enrol(S#state{paused = true});
-        _ ->
-            S#state{outcome = Outcome}
+            enrol(S#state{paused = true})
     end;
 exited(ignore, S) ->
     S#state{outcome = ignore}.
+
+%% After a loss, a start is repeated whatever the restart value is, since the child has not run. A loss that the
+%% steward has not ruled out in time counts too.
+-spec pause(term(), #state{}) -> non_neg_integer() | none.
+pause(Reason, #state{plan = #{spec := #{restart := Restart}, options := Options}, job = #job{child = Child}} = S) ->
+    Blocked = Child =:= undefined andalso not is_map_key(lock, S#state.plan) andalso
+        (S#state.bereft orelse S#state.doubts > 0),
+    case {maps:get(crash_pause, Options, undefined), Blocked orelse restarts(Restart, Reason)} of
+        {Ms, true} when is_integer(Ms) -> Ms;
+        {_, true} when Blocked -> veche_options:crash_pause();
+        _ -> none
+    end.
 
 restarts(transient, {shutdown, _}) -> false;
 restarts(transient, Reason) -> Reason =/= normal andalso Reason =/= shutdown;

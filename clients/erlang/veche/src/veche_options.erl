@@ -2,7 +2,7 @@
 %% @doc The options of a candidate that have defaults in the application's environment.
 -module(veche_options).
 
--export([keys/0, is_valid/2, given/1, complete/2, rank/1]).
+-export([keys/0, is_valid/2, crash_pause/0, given/1, complete/2, rank/1]).
 
 -export_type([t/0, rank/0]).
 
@@ -23,6 +23,10 @@ is_valid(_Key, Unset) when Unset =:= undefined; Unset =:= nil -> true;
 is_valid(priority, N) -> is_integer(N) andalso N >= 0 andalso N < 1 bsl 63;
 is_valid(spread, Flag) -> is_boolean(Flag);
 is_valid(crash_pause, Ms) -> is_integer(Ms) andalso Ms >= 0 andalso Ms < 1 bsl 32.
+
+%% @doc Returns the milliseconds of a pause for which none are set.
+-spec crash_pause() -> pos_integer().
+crash_pause() -> 1000.
 
 %% @doc Returns those of a child's options that concern this module, and fails if one is wrong.
 -spec given(map()) -> t().

@@ -73,11 +73,16 @@ start_child(Keeper, #{term := Term, spec := #{start := {Module, Function, Args}}
         {ok, Child} when is_pid(Child) -> supervise(Keeper, Child, Order);
         {ok, Child, _Info} when is_pid(Child) -> supervise(Keeper, Child, Order);
         ignore -> ignore;
-        {error, Reason} -> {exit, {failed_to_start_child, Reason}};
-        Other -> {exit, {failed_to_start_child, {bad_return, Other}}}
+        {error, Reason} -> failed(Keeper, Reason);
+        Other -> failed(Keeper, {bad_return, Other})
     catch
-        Class:Reason:Stack -> {exit, {failed_to_start_child, {Class, Reason, Stack}}}
+        Class:Reason:Stack -> failed(Keeper, {Class, Reason, Stack})
     end.
+
+-spec failed(pid(), term()) -> outcome().
+failed(Keeper, Reason) ->
+    veche_keeper:await_verdict(Keeper),
+    {exit, {failed_to_start_child, Reason}}.
 
 -spec complete(pid(), order()) -> outcome().
 complete(Keeper, #{term := Term}) ->

@@ -11,9 +11,10 @@ open({Program, Args, Variables} = Command, Known) ->
     EndsItself = {"VECHE_ENDS_ITSELF", veche_overdue:wanted(Command) andalso "1"},
     Abilities = [{"VECHE_HOLD", "1"}, {"VECHE_YIELD", "own"}, {"VECHE_LOG", "lines"}, {"VECHE_CLOSE", "1"}],
     Deploy = {"VECHE_DEPLOY", veche_deploy:word()},
+    Loss = {"VECHE_LOSS", "1"},
     Options = [
         {args, Args},
-        {env, [{"VECHE_KNOWN", binary_to_list(Known)}, Deploy, EndsItself | Abilities ++ Variables()]},
+        {env, [{"VECHE_KNOWN", binary_to_list(Known)}, Deploy, Loss, EndsItself | Abilities ++ Variables()]},
         {line, 65536},
         {busy_limits_port, disabled},
         {busy_limits_msgq, disabled},

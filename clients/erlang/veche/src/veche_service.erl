@@ -5,7 +5,7 @@
 
 -behaviour(gen_server).
 
--export([start_link/0, listen/3, unlisten/2, members/2, put/3, get/1]).
+-export([start_link/0, listen/3, unlisten/2, members/2, put/3, get/1, delete/1]).
 -export([connected/1, disconnected/1, line/1, refused/3]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
@@ -36,7 +36,7 @@
 -record(state, {
     port :: port() | undefined,
     topics = #{} :: #{{verb(), binary()} => #topic{}},
-    %% The callers of put/3 and get/1.
+    %% The callers of put/3, get/1 and delete/1.
     puts = #{} :: #{binary() => gen_server:from()}
 }).
 
@@ -91,6 +91,11 @@ put(Term, Key, Value) ->
 get(Key) ->
     request(<<"get ">>, veche_line:encode([Key])).
 
+%% @doc Deletes a key, in no term. Without a steward, the error is `deposed'.
+-spec delete(binary()) -> ok | {error, deposed | unknown | {refused, binary()}}.
+delete(Key) ->
+    request(<<"delete ">>, veche_line:encode([Key])).
+
 -spec request(binary(), iodata()) -> term().
 request(Verb, Rest) ->
     try
@@ -109,7 +114,7 @@ disconnected(Ms) -> gen_server:cast(?MODULE, {disconnected, Ms}).
 -spec line(binary()) -> ok.
 line(Line) -> gen_server:cast(?MODULE, {line, Line}).
 
--spec refused(verb() | put | get, binary(), binary()) -> ok.
+-spec refused(verb() | put | get | delete, binary(), binary()) -> ok.
 refused(Verb, Arg, Text) -> gen_server:cast(?MODULE, {refused, {Verb, Arg}, {error, {refused, Text}}}).
 
 -spec init([]) -> {ok, #state{}}.
@@ -154,7 +159,7 @@ handle_cast({disconnected, Ms}, S) ->
     {noreply, #state{topics = maps:map(fun orphan/2, S#state.topics)}};
 handle_cast({line, Line}, S) ->
     {noreply, words(veche_line:decode(Line), S)};
-handle_cast({refused, {Verb, N}, Error}, S) when Verb =:= put; Verb =:= get ->
+handle_cast({refused, {Verb, N}, Error}, S) when Verb =:= put; Verb =:= get; Verb =:= delete ->
     {noreply, reply(N, Error, S)};
 handle_cast({refused, Key, Error}, S) ->
     case maps:take(Key, S#state.topics) of

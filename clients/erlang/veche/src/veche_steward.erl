@@ -8,7 +8,7 @@
 
 -behaviour(gen_server).
 
--export([start_link/1, open/0, drain/0, enter/4, campaigns/1, ttl/0, respecified/1]).
+-export([start_link/2, open/0, arrival/0, drain/0, enter/4, campaigns/1, ttl/0, respecified/1]).
 -export([program/2, stopping/2, done/2, pause/2, resume/2, leave/2]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
@@ -31,15 +31,18 @@
 -define(PAUSE_MAX_MS, 2000).
 -define(STABLE_MS, 10000).
 %% How long the application's stop waits for the steward's exit: 2 s to release the terms, 4 s to hand its
-%% vote over, and 2 s for a busy machine. An ephemeral last voter first waits for a successor.
-%% The sum must be less than this process's `shutdown' value.
+%% vote over, and 2 s for a busy machine. An ephemeral last voter first waits for a successor, and a voter
+%% with a disk for one that is returning. Each sum must be less than this process's `shutdown' value.
 -define(EXIT_MS, 8000).
 -define(SUCCESSOR_MS, 25000).
+-define(RETURN_MS, 18000).
 %% Bounds the milliseconds in a line, so that they fit a timer.
 -define(MS_MAX, (1 bsl 40)).
 
 -record(state, {
     command :: veche_config:command(),
+    %% Whether the secret comes from the cookie.
+    cookie :: boolean(),
     %% What the stewards have learned of their cluster, for the next one.
     known = <<"nothing">> :: binary(),
     elections = #{} :: #{binary() => veche_election:t()},
@@ -57,6 +60,7 @@
     born = 0 :: integer(),
     partial = [] :: iodata(),
     fatal :: binary() | undefined,
+    arrival = undecided :: undecided | returning | started,
     %% Whether it takes the line close.
     closable = false :: boolean(),
     hello :: {AskMs :: pos_integer(), GraceMs :: non_neg_integer()} | undefined,
@@ -67,14 +71,18 @@
     silence = 0 :: non_neg_integer()
 }).
 
--spec start_link(veche_config:command()) -> gen_server:start_ret().
-start_link(Command) ->
-    gen_server:start_link({local, ?MODULE}, ?MODULE, Command, [{spawn_opt, [{priority, high}]}]).
+-spec start_link(veche_config:command(), Cookie :: boolean()) -> gen_server:start_ret().
+start_link(Command, Cookie) ->
+    gen_server:start_link({local, ?MODULE}, ?MODULE, {Command, Cookie}, [{spawn_opt, [{priority, high}]}]).
 
 %% @doc Returns when a steward has accepted the settings or has ended.
 -spec open() -> ok | {error, term()}.
 open() ->
     gen_server:call(?MODULE, open, infinity).
+
+%% @doc Returns what the present steward has said of its voter's start.
+-spec arrival() -> undecided | returning | started.
+arrival() -> call(arrival, undecided).
 
 %% @doc Leaves all elections for good, and returns when their jobs have ended.
 -spec drain() -> ok.
@@ -132,12 +140,12 @@ call(Request, IfAway) ->
 cast(undefined, _Request) -> ok;
 cast(Owner, Request) -> gen_server:cast(Owner, Request).
 
--spec init(veche_config:command()) -> {ok, #state{}}.
-init(Command) ->
+-spec init({veche_config:command(), boolean()}) -> {ok, #state{}}.
+init({Command, Cookie}) ->
     process_flag(trap_exit, true),
     veche_service:disconnected(0),
     veche_health:disconnected(),
-    {ok, after_ms(?PAUSE_MIN_MS, {start, 0}, #state{command = Command})}.
+    {ok, after_ms(?PAUSE_MIN_MS, {start, 0}, #state{command = Command, cookie = Cookie})}.
 
 -spec handle_call(term(), gen_server:from(), #state{}) ->
     {reply, term(), #state{}} | {noreply, #state{}}.
@@ -145,6 +153,8 @@ handle_call(open, _From, #state{hello = {_, _}} = S) ->
     {reply, ok, S};
 handle_call(open, From, S) ->
     {noreply, S#state{opener = From}};
+handle_call(arrival, _From, S) ->
+    {reply, S#state.arrival, S};
 handle_call(drain, From, S) ->
     {noreply, drained(each(fun veche_election:retire/2, S#state{drain = From}))};
 handle_call({enter, _Entry, _Rank, _Candidate, _Lock}, _From, S) when S#state.drain =/= undefined ->
@@ -174,7 +184,7 @@ handle_cast({Verb, Name, Subject}, S) ->
 handle_info({Port, {data, {noeol, Part}}}, #state{port = Port} = S) ->
     {noreply, S#state{partial = [S#state.partial, Part]}};
 handle_info({Port, {data, {eol, Part}}}, #state{port = Port} = S) ->
-    {noreply, line(iolist_to_binary([S#state.partial, Part]), S#state{partial = []})};
+    {noreply, line(explained(iolist_to_binary([S#state.partial, Part]), S), S#state{partial = []})};
 handle_info({Port, {exit_status, Status}}, #state{port = Port} = S) ->
     {noreply, lost({exit_status, Status}, S)};
 handle_info({'EXIT', Port, Reason}, #state{port = Port} = S) when is_port(Port) ->
@@ -199,6 +209,7 @@ terminate(_Reason, _S) -> ok.
 exit_ms(#state{command = Command}) ->
     case veche_config:mode(Command) of
         ephemeral -> ?EXIT_MS + ?SUCCESSOR_MS;
+        Mode when Mode =:= peers; Mode =:= join -> ?EXIT_MS + ?RETURN_MS;
         _ -> ?EXIT_MS
     end.
 
@@ -228,10 +239,10 @@ lost(_Reason, #state{fatal = Text} = S) when is_binary(Text) ->
 lost(epipe, #state{opener = {_, _} = Opener, retried = false} = S) ->
     %% The steward had exited before hello was written, which closes a port with its input unread.
     %% The next one gets time to say why.
-    timeout({start, ?FATAL_MS}, #state{command = S#state.command, opener = Opener, retried = true});
+    timeout({start, ?FATAL_MS}, (fresh(S))#state{opener = Opener, retried = true});
 lost(Reason, #state{opener = {_, _} = Opener} = S) ->
     gen_server:reply(Opener, {error, Reason}),
-    #state{command = S#state.command};
+    fresh(S);
 lost(Reason, S) ->
     Pause =
         case veche_term:clock() - S#state.born < ?STABLE_MS of
@@ -242,13 +253,15 @@ lost(Reason, S) ->
     _ = S#state.hello =:= undefined orelse veche_service:disconnected(orphan_ms(S)),
     veche_health:lost(Reason, veche_term:clock() - S#state.born),
     Delay = lists:sum([?FATAL_MS || Reason =:= epipe, S#state.hello =:= undefined]),
-    after_ms(Pause, {start, Delay}, #state{
-        command = S#state.command,
+    after_ms(Pause, {start, Delay}, (fresh(S))#state{
         known = S#state.known,
         elections = Elections,
         drain = S#state.drain,
         pause = min(2 * Pause, ?PAUSE_MAX_MS)
     }).
+
+-spec fresh(#state{}) -> #state{}.
+fresh(#state{command = Command, cookie = Cookie}) -> #state{command = Command, cookie = Cookie}.
 
 orphan_ms(#state{hello = {AskMs, _}, silence = Silence}) ->
     min(max(0, ?ORPHAN_ASKS - Silence) * AskMs, ?MS_MAX).
@@ -268,13 +281,22 @@ write(_Words, _S) -> ok.
 
 %% Lines from the steward
 
+%% Other lines may have the user's data.
+-spec explained(binary(), #state{}) -> binary().
+explained(<<"log ", _/binary>> = Line, #state{cookie = true}) -> veche_cookie:explain(Line);
+explained(<<"fatal ", _/binary>> = Line, #state{cookie = true}) -> veche_cookie:explain(Line);
+explained(<<"unready ", _/binary>> = Line, #state{cookie = true}) -> veche_cookie:explain(Line);
+explained(Line, _S) -> Line.
+
 line(<<"log ", _/binary>> = Line, S) ->
     veche_events:steward_log(Line),
     S;
 line(Line, S) ->
     [Verb | _] = binary:split(Line, <<" ">>),
     Own = [<<"hello">>, <<"fatal">>, <<"known">>, <<"deploy">>, <<"elected">>, <<"valid">>, <<"stop">>, <<"error">>],
-    case lists:member(Verb, [<<"hold">>, <<"ready">>, <<"unready">>, <<"yield">>, <<"busy">>, <<"closable">> | Own]) of
+    Optional = [<<"hold">>, <<"ready">>, <<"unready">>, <<"yield">>, <<"busy">>, <<"closable">>],
+    Arrivals = [<<"returning">>, <<"started">>, <<"vacant">>, <<"lost">>, <<"released">>],
+    case lists:member(Verb, Own) orelse lists:member(Verb, Optional) orelse lists:member(Verb, Arrivals) of
         true ->
             words(veche_line:decode(Line), S);
         false ->
@@ -289,6 +311,10 @@ words([<<"known">>, Word | _], S) ->
 words([<<"deploy">>, Ms | _], S) ->
     veche_deploy:within(ms(Ms)),
     S;
+words([Verb | _], S) when Verb =:= <<"returning">>; Verb =:= <<"started">> ->
+    S#state{arrival = binary_to_atom(Verb)};
+words([Verb, Name | _], S) when Verb =:= <<"vacant">>; Verb =:= <<"lost">>; Verb =:= <<"released">> ->
+    update(Name, fun(E) -> veche_election:report(predecessor, binary_to_atom(Verb), E, steward(S)) end, S);
 words([<<"closable">> | _], S) ->
     S#state{closable = true};
 words([<<"hold">>, Name, Ms | _], S) ->
@@ -341,6 +367,9 @@ words([<<"error">>, <<"unknown line">>, <<"compete">>, Name | _], S) ->
     update(Name, fun(E) -> veche_election:refused(<<"the program veche is too old for priority and spread">>, E) end, S);
 words([<<"error">>, Text, Verb, Name | _], S) when Verb =:= <<"campaign">>; Verb =:= <<"compete">> ->
     update(Name, fun(E) -> veche_election:refused(Text, E) end, S);
+words([<<"error">>, Text, <<"delete">>, N | _], S) ->
+    veche_service:refused(delete, N, Text),
+    S;
 words([<<"error">>, Text, Verb, Arg | _], S) when
     Verb =:= <<"join">>; Verb =:= <<"observe">>; Verb =:= <<"follow">>; Verb =:= <<"put">>; Verb =:= <<"get">>
 ->

@@ -17,6 +17,9 @@ all_test_() ->
         fun old_steward_refuses_a_rank/0,
         fun crash_pause_replaces_the_restart/0,
         fun pausing_candidate_keeps_its_name/0,
+        fun failed_start_pauses_after_a_loss/0,
+        fun failed_start_is_a_crash_after_a_release/0,
+        fun record_of_once_is_deleted/0,
         fun end_term_waits_for_the_job/0,
         fun singletons_start_and_stop/0,
         fun singleton_crashes_alone/0,
@@ -107,6 +110,59 @@ pausing_candidate_keeps_its_name() ->
     veche_fake:accept(),
     quiet(),
     ?assertMatch(#{elections := [#{name := job, state := pausing, token := undefined}]}, veche:status(0)).
+
+%% Goal: after a loss, a child that cannot start is tried until it can, and then crashes count as before.
+%% Method: the supervisor tolerates no restart, and the loss is told only after the first start has failed.
+failed_start_pauses_after_a_loss() ->
+    {Test, Free} = {self(), atomics:new(1, [])},
+    #{start := {M, F, A}} = child(a, fun veche_trees:obey/0),
+    Start = fun() ->
+        Test ! tried,
+        1 = atomics:get(Free, 1),
+        apply(M, F, A)
+    end,
+    Tree = tree(0, [veche:child_spec(job, #{id => a, start => {erlang, apply, [Start, []]}})]),
+    expect([campaign, job]),
+    send([vacant, job]),
+    elect(job, 1, ?HOUR),
+    ?await(tried),
+    send([lost, job]),
+    left(job, 1),
+    expect([campaign, job]),
+    send([vacant, job]),
+    send([released, job]),
+    elect(job, 2, ?HOUR),
+    left(job, 2),
+    atomics:put(Free, 1, 1),
+    expect([campaign, job]),
+    run(job, 3, a),
+    atomics:put(Free, 1, 0),
+    ok = veche:end_term(job),
+    expect([done, job, 3]),
+    elect(job, 4, ?HOUR),
+    ?await({'EXIT', Tree, shutdown}).
+
+%% Goal: without a loss, the supervisor sees a failed start. Method: the previous master has released its term.
+failed_start_is_a_crash_after_a_release() ->
+    Candidate = candidate(#{id => a, start => {erlang, error, [boom]}}),
+    send([vacant, job]),
+    send([released, job]),
+    elect(job, 1, ?HOUR),
+    ?await({'EXIT', Candidate, {failed_to_start_child, _}}).
+
+%% Goal: forget/1 deletes the right key, and names a program that cannot. Method: answer in both ways.
+record_of_once_is_deleted() ->
+    Test = self(),
+    Forget = fun(Answer) ->
+        spawn(fun() -> Test ! {forgotten, veche:forget(job)} end),
+        [<<"delete">>, N, <<"job.done">>] = veche_fake:next(),
+        send(Answer ++ [N]),
+        element(2, ?await({forgotten, _}))
+    end,
+    quiet(),
+    ?assertEqual(ok, Forget([ok])),
+    Refusal = Forget([error, <<"unknown line">>, delete]),
+    ?assertMatch({error, {refused, <<"the program veche is too old", _/binary>>}}, Refusal).
 
 %% Goal: end_term returns after the last process. Method: the child lingers, and has spawned another.
 end_term_waits_for_the_job() ->

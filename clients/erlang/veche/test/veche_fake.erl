@@ -1,7 +1,7 @@
 %% @doc Lets a test play the steward: bash relays the port to a socket of the test's process.
 -module(veche_fake).
 
--export([start/0, stop/0, start_application/0, accept/0, send/1, next/0]).
+-export([start/0, listen/0, stop/0, start_application/0, accept/0, accept/1, send/1, next/0]).
 -export([expect/1, elect/3, promise/1, quiet/0, closed/0]).
 
 -include("veche_test.hrl").
@@ -9,6 +9,12 @@
 %% @doc Starts the application with a steward whose asks are an hour apart.
 -spec start() -> ok.
 start() ->
+    listen(),
+    start_application().
+
+%% @doc Makes the calling process the steward of the application's next start.
+-spec listen() -> ok.
+listen() ->
     {ok, Listener} = gen_tcp:listen(0, [binary, {ip, loopback}, {active, false}, {packet, line}, {nodelay, true}]),
     {ok, Port} = inet:port(Listener),
     put(listener, Listener),
@@ -18,8 +24,7 @@ start() ->
         "cat <&3 & cat <&0 >&3 & wait -n\nkill $(jobs -p) 2>/dev/null\n",
     ok = file:write_file(Program, io_lib:format(Script, [Port])),
     ok = file:change_mode(Program, 8#700),
-    ok = application:set_env(veche, program, Program),
-    start_application().
+    ok = application:set_env(veche, program, Program).
 
 -spec stop() -> ok.
 stop() ->
@@ -35,9 +40,15 @@ start_application() ->
 %% @doc Greets the next steward. The grace is 100 ms.
 -spec accept() -> ok.
 accept() ->
+    accept([]).
+
+%% @doc Like {@link accept/0}, with lines that precede hello.
+-spec accept([[veche_line:word()]]) -> ok.
+accept(Lines) ->
     {ok, Socket} = gen_tcp:accept(get(listener), ?HANG),
     put(steward, Socket),
     expect([hello, 1, list_to_binary(os:getpid())]),
+    lists:foreach(fun send/1, Lines),
     send([hello, 1, ?HOUR, 100]).
 
 -spec send([veche_line:word()]) -> ok.

@@ -1,0 +1,86 @@
+%% @private
+%% @doc Finds the directory in which a listed node keeps its vote, and tells whether one lies inside the release.
+-module(veche_home).
+
+-export([directory/1, release_around/1]).
+
+-include_lib("kernel/include/file.hrl").
+
+%% @doc Returns a directory that the steward can write or create. Throws if there is none.
+%%
+%% The first place that is named decides. Falling back on another would lose the vote whenever a disk is not mounted.
+-spec directory(node()) -> file:filename().
+directory(Node) ->
+    {Variable, Place} = place(),
+    Application = [Name || {Name, _} <- [init:script_id()], release() =/= [], Name =/= "Erlang/OTP"],
+    Directory = filename:join(Place ++ ["veche" | Application] ++ [atom_to_list(Node)]),
+    %% By its specification, XDG_STATE_HOME is created when it is needed.
+    case (Variable =:= "XDG_STATE_HOME" orelse filelib:is_dir(hd(Place))) andalso prepare(Directory) of
+        ok -> Directory;
+        false -> refuse("~s is ~ts, which is no directory", [Variable, hd(Place)]);
+        {error, Why} -> refuse("~ts, which follows from ~s, cannot be written: ~s", [Directory, Variable, Why])
+    end.
+
+%% @doc Returns the root of the running release if a directory lies inside it. The directory need not exist.
+-spec release_around(file:filename_all()) -> [file:filename()].
+release_around(Directory) ->
+    [Root || Root <- release(), lists:member(identity(Root), ancestors(existing(filename:absname(Directory))))].
+
+%% systemd separates several directories by colons. A relative path would depend on where the node is started.
+-spec place() -> {string(), [string(), ...]}.
+place() ->
+    Places = [
+        {"STATE_DIRECTORY", [hd(string:split(os:getenv("STATE_DIRECTORY", ""), ":"))]},
+        {"XDG_STATE_HOME", [os:getenv("XDG_STATE_HOME", "")]},
+        {"HOME", [os:getenv("HOME", ""), ".local", "state"]}
+    ],
+    case [Place || {_, ["/" ++ _ | _]} = Place <- Places] of
+        [First | _] -> First;
+        [] -> refuse("none of STATE_DIRECTORY, XDG_STATE_HOME and HOME is an absolute path", [])
+    end.
+
+%% The steward creates the last part, with permissions of its choice.
+-spec prepare(file:filename()) -> ok | {error, string()}.
+prepare(Directory) ->
+    case {filelib:ensure_dir(Directory), file:read_file_info(existing(Directory))} of
+        {{error, Reason}, _} -> {error, file:format_error(Reason)};
+        {ok, {ok, #file_info{type = directory, access = read_write}}} -> ok;
+        {ok, {ok, #file_info{type = directory}}} -> {error, "it is read-only for this user"};
+        {ok, _} -> {error, "it is no directory"}
+    end.
+
+%% A release has its applications in ROOT/lib, whether or not it includes Erlang.
+-spec release() -> [file:filename()].
+release() ->
+    Libraries = [filename:dirname(filename:absname(Own)) || Own <- [code:lib_dir(veche)], is_list(Own)],
+    Roots = [filename:dirname(Library) || Library <- Libraries, filename:basename(Library) =:= "lib"],
+    [Root || Root <- Roots, filelib:is_dir(filename:join(Root, "releases"))].
+
+-spec existing(file:filename_all()) -> file:filename_all().
+existing(Path) ->
+    case identity(Path) =/= none orelse filename:dirname(Path) =:= Path of
+        true -> Path;
+        false -> existing(filename:dirname(Path))
+    end.
+
+%% The kernel resolves "..", so a link that leads out of the release does not count as inside.
+-spec ancestors(file:filename_all()) -> [term()].
+ancestors(Path) ->
+    Parent = filename:join(Path, ".."),
+    case {identity(Path), identity(Parent)} of
+        {none, _} -> [];
+        {Top, Top} -> [Top];
+        {Own, _} -> [Own | ancestors(Parent)]
+    end.
+
+-spec identity(file:filename_all()) -> {term(), term()} | none.
+identity(Path) ->
+    case file:read_file_info(Path) of
+        {ok, #file_info{major_device = Device, inode = Inode}} -> {Device, Inode};
+        {error, _} -> none
+    end.
+
+-spec refuse(string(), [term()]) -> no_return().
+refuse(Why, Args) ->
+    Remedy = "Set data_dir to a writable directory that outlasts deploys, or give the systemd unit a StateDirectory",
+    veche_config:refuse(no_data_dir, "this node has no place for its vote, since " ++ Why ++ ". " ++ Remedy, Args).

@@ -1,0 +1,78 @@
+%% @private
+%% @doc Turns the setting `nodes' into the settings that it stands for.
+-module(veche_nodes).
+
+-export([derive/3]).
+
+-type facts() :: #{others := [node()], cookie := boolean(), notes := [veche_config:note()]}.
+
+%% @doc Returns no settings if `nodes' is unset. `Named' are the flags for which there are other settings.
+%% Throws if a setting is wrong.
+-spec derive(Env :: #{atom() => term()}, Named :: [binary()], node()) -> {#{atom() => term()}, facts()}.
+derive(#{nodes := Listed} = Env, Named, Node) when Listed =/= undefined, Listed =/= nil ->
+    check_alone(Named),
+    Voters = veche_voters:read(Listed, maps:get(port, Env, undefined)),
+    check_distribution(Node),
+    veche_voters:check_kinds(Voters, Node),
+    Secret = [{secret, secret(Voters)} || not has_keys(Named)],
+    {Settings, Note} = part([Voter || #{node := N} = Voter <- Voters, N =:= Node], Voters, Named),
+    {maps:from_list(Secret ++ Settings), #{
+        others => [Other || #{node := Other} <- Voters, Other =/= Node],
+        cookie => Secret =/= [],
+        notes => [Note | [{two_voters, #{}} || length(Voters) =:= 2]]
+    }};
+derive(#{port := Port}, _Named, _Node) when Port =/= undefined, Port =/= nil ->
+    veche_config:refuse(bad_nodes, "the setting port needs the setting nodes; peers has its ports in the list", []);
+derive(#{}, _Named, _Node) ->
+    {#{}, #{others => [], cookie => false, notes => []}}.
+
+-spec check_alone([binary()]) -> ok.
+check_alone(Named) ->
+    Rivals = [local, witness, peers, endpoints, join, ephemeral, name],
+    case [Key || Key <- Rivals, lists:member(atom_to_binary(Key), Named)] of
+        [] ->
+            ok;
+        [Key | _] ->
+            logger:error("veche: nodes says who the voters are, so it excludes ~s; remove one of the two", [Key]),
+            throw({conflicting_settings, [nodes, Key]})
+    end.
+
+-spec check_distribution(node()) -> ok.
+check_distribution(nonode@nohost) ->
+    veche_config:refuse(
+        not_distributed,
+        "the setting nodes needs a node name, and this node has none; start it with -name or -sname. In a release, "
+        "use rpc in place of eval. For development and tests, replace nodes by local",
+        []
+    );
+check_distribution(_Node) ->
+    ok.
+
+%% The steward refuses an empty secret in a variable, so that a failed expansion is noticed.
+-spec has_keys([binary()]) -> boolean().
+has_keys(Named) ->
+    Flags = [<<"secret">>, <<"secret-file">>, <<"tls">>, <<"insecure-i-understand">>],
+    lists:any(fun(Flag) -> lists:member(Flag, Named) end, Flags) orelse
+        os:getenv("VECHE_SECRET") =/= false orelse
+        os:getenv("VECHE_SECRET_FILE") =/= false orelse
+        os:getenv("VECHE_TLS", "") =/= "".
+
+-spec secret([veche_voters:t()]) -> binary().
+secret(Voters) ->
+    _ = lists:all(fun veche_voters:is_loopback/1, Voters) orelse veche_cookie:check(erlang:get_cookie()),
+    veche_cookie:secret(erlang:get_cookie()).
+
+%% A node that is not listed is a client at the voters' peer ports. It has the same settings as they, so it
+%% drops the directory.
+-spec part(Own :: [veche_voters:t()], [veche_voters:t()], [binary()]) -> {[{atom(), term()}], veche_config:note()}.
+part([], Voters, _Named) ->
+    Endpoints = [veche_voters:address(Voter) || Voter <- Voters],
+    {[{endpoints, Endpoints}, {data_dir, undefined}], {not_listed, #{peers => peers(Voters)}}};
+part([#{node := Node, name := Name, port := Port}], Voters, Named) ->
+    Directory = [{data_dir, veche_home:directory(Node)} || not lists:member(<<"data-dir">>, Named)],
+    Settings = [{name, Name}, {peers, peers(Voters)} | Directory],
+    {Settings, {voting, #{name => Name, port => Port, peers => peers(Voters)}}}.
+
+-spec peers([veche_voters:t()]) -> binary().
+peers(Voters) ->
+    iolist_to_binary(lists:join($,, [[Name, $=, veche_voters:address(V)] || #{name := Name} = V <- Voters])).

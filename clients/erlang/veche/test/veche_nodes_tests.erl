@@ -1,0 +1,184 @@
+%% @doc Tests what follows from the setting nodes, without a steward.
+-module(veche_nodes_tests).
+
+-include_lib("eunit/include/eunit.hrl").
+
+-define(THREE, ['app@10.0.0.1', 'app@10.0.0.2', 'app@10.0.0.3']).
+-define(VARIABLES, ["STATE_DIRECTORY", "XDG_STATE_HOME", "HOME", "VECHE_SECRET", "VECHE_SECRET_FILE", "VECHE_TLS"]).
+
+%% Calls a function with a new directory, which is HOME. The other variables are unset.
+at_home(Fun) ->
+    Home = filename:join(os:getenv("TMPDIR", "/tmp"), "home" ++ integer_to_list(erlang:unique_integer([positive]))),
+    Saved = [{Name, os:getenv(Name)} || Name <- ?VARIABLES],
+    lists:foreach(fun os:unsetenv/1, ?VARIABLES),
+    ok = file:make_dir(Home),
+    true = os:putenv("HOME", Home),
+    try
+        Fun(Home)
+    after
+        lists:foreach(fun os:unsetenv/1, ?VARIABLES),
+        [os:putenv(Name, Value) || {Name, Value} <- Saved, Value =/= false],
+        file:del_dir_r(Home)
+    end.
+
+setup(Env, Node) ->
+    at_home(fun(_) -> element(2, veche_config:setup([{program, "sh"} | Env], Node)) end).
+
+flags(#{command := {_, [<<"elect">>, <<"--stdio">> | Flags], _}}) -> lists:sort(Flags).
+
+peers(Nodes, Ports) ->
+    [{Name, veche_voters:address(Voter)} || #{name := Name} = Voter <- veche_voters:read(Nodes, Ports)].
+
+says(Part, {Tag, Sentence}) when is_atom(Tag), is_binary(Sentence) ->
+    ?assertNotEqual({Sentence, nomatch}, {Sentence, string:find(Sentence, Part)});
+says(Part, Other) ->
+    error({not_refused, Part, Other}).
+
+%% Goal: names and ports never change, and depend on no other node. Method: compare with fixed ones, alone and in a list.
+voter_follows_from_its_node_test() ->
+    Cases = [
+        {'app@10.0.0.1', {<<"app.10.0.0.1">>, <<"10.0.0.1:28255">>}},
+        {'app@h1.example.com', {<<"app.h1.example.com">>, <<"h1.example.com:28255">>}},
+        {'app@fd00::1', {<<"app-fd00-1-6749048C">>, <<"[fd00::1]:28255">>}},
+        {'_a@h1', {<<"a-h1-31D2B51E">>, <<"h1:23146">>}},
+        {a@localhost, {<<"a.localhost">>, <<"localhost:25907">>}},
+        {b@localhost, {<<"b.localhost">>, <<"localhost:28681">>}}
+    ],
+    [?assertEqual([Peer], peers([Node], nil)) || {Node, Peer} <- Cases],
+    ?assertEqual([Peer || {_, Peer} <- lists:sort(Cases)], peers([Node || {Node, _} <- Cases], nil)),
+    [?assertEqual(peers([a@h, b@h], nil), peers(Form, nil)) || Form <- ["b@h, a@h", <<"a@h,b@h">>, ["a@h", <<"b@h">>]]].
+
+%% Goal: one setting moves the ports, and mends a collision. Method: two names with the same checksum.
+port_overrides_the_rule_test() ->
+    ?assertMatch([{_, <<"h1:7000">>}, {_, <<"h2:7000">>}], peers([a@h1, a@h2], 7000)),
+    says("would both listen", catch peers([n14@h, n23@h], nil)),
+    says("would both listen", catch peers([a@localhost, 'b@127.0.0.1'], 7000)),
+    [?assertMatch([_, {_, <<"h:1">>}], peers([n14@h, n23@h], P)) || P <- [#{n23@h => 1}, [{"n23@h", 1}]]].
+
+%% Goal: a listed node votes, and another is a client of the voters. Method: give both the same settings.
+only_listed_nodes_vote_test() ->
+    Env = [{nodes, ?THREE}, {secret_file, "/s"}, {data_dir, "/d"}],
+    Voter = setup(Env, 'app@10.0.0.2'),
+    Peers = <<"app.10.0.0.1=10.0.0.1:28255,app.10.0.0.2=10.0.0.2:28255,app.10.0.0.3=10.0.0.3:28255">>,
+    Flags = [<<"--data-dir=/d">>, <<"--name=app.10.0.0.2">>, <<"--peers=", Peers/binary>>],
+    ?assertEqual(Flags, lists:sublist(flags(Voter), 3)),
+    ?assertMatch(#{others := ['app@10.0.0.1', 'app@10.0.0.3'], notes := [{voting, #{port := 28255}}]}, Voter),
+    Guest = setup(Env, 'web@10.0.0.9'),
+    ?assertMatch([<<"--endpoints=10.0.0.1:28255,10.0.0.2:28255,10.0.0.3:28255">> | _], flags(Guest)),
+    ?assertMatch(#{others := ?THREE, notes := [{not_listed, _}]}, Guest),
+    Pair = setup([{nodes, [a@localhost, b@localhost]}], a@localhost),
+    ?assertMatch(#{notes := [{voting, _}, {two_voters, _}]}, Pair),
+    Texts = [{Event, veche_events:text(Facts#{event => Event})} || #{notes := Ns} <- [Pair, Guest], {Event, Facts} <- Ns],
+    [
+        says(Part, {Event, iolist_to_binary(element(2, proplists:get_value(Event, Texts)))})
+     || {Event, Part} <- [{voting, "TCP port 25907"}, {two_voters, "witness"}, {not_listed, "without a vote"}]
+    ].
+
+%% Goal: each mistake gets a sentence that names it. Method: make them.
+mistakes_are_named_test() ->
+    [
+        says(Part, setup(Env, Node))
+     || {Env, Node, Part} <- [
+            {[{nodes, []}], a@h, "must be a list of node names"},
+            {[{nodes, a@h}], a@h, "must be a list of node names"},
+            {[{nodes, [a@h, b]}], a@h, "nodes has b, which is no node name"},
+            {[{nodes, ['a@h:7000']}], a@h, "without a port"},
+            {[{nodes, [{a@h, 1}]}], a@h, "no node name"},
+            {[{nodes, [a@h, "a@h"]}], a@h, "a@h twice"},
+            {[{nodes, [[C] ++ "@h" || C <- lists:seq($a, $p)]}], a@h, "list three or five"},
+            {[{nodes, [a@h]}], nonode@nohost, "-name or -sname"},
+            {[{nodes, ?THREE}], app@h, "RELEASE_DISTRIBUTION=name"},
+            {[{nodes, [a@h]}, {port, 65536}], a@h, "from 1 to 65535"},
+            {[{nodes, [a@h]}, {port, "7000"}], a@h, "must be a number"},
+            {[{nodes, [a@h]}, {port, #{b@h => 1}}], a@h, "not in nodes"},
+            {[{port, 7000}], a@h, "needs the setting nodes"},
+            {[{nodes, ?THREE}], 'app@10.0.0.1', "openssl rand"},
+            {[{nodes, ?THREE}], 'web@10.0.0.9', "openssl rand"},
+            {[{peers, ?THREE}], 'app@10.0.0.1', "setting nodes"},
+            {[{peers, "a@h:1,b@h:2"}], a@h, "setting nodes"},
+            {[{peers, #{a@h => "h:1"}}], a@h, "setting nodes"}
+        ]
+    ],
+    [
+        ?assertEqual({conflicting_settings, [nodes, Key]}, setup([{nodes, [a@h]}, Setting], a@h))
+     || {Setting, Key} <- [{{args, ["--peers", "a=h:1"]}, peers}, {{local, true}, local}, {{ephemeral, true}, ephemeral}] ++
+            [{{Key, "x"}, Key} || Key <- [witness, peers, endpoints, join, name]]
+    ].
+
+%% Goal: only nodes and a witness bring a crash pause. Method: name each kind of cluster.
+crash_pause_is_a_default_of_the_new_settings_test() ->
+    Defaults = fun(Setting) -> map_get(defaults, setup([Setting, {secret_file, "/s"}], a@h)) end,
+    [?assertEqual(#{crash_pause => 1000}, Defaults(S)) || S <- [{nodes, [a@h]}, {nodes, [b@h]}, {witness, "kubernetes:a"}]],
+    [?assertEqual(#{}, Defaults(S)) || S <- [{peers, "a=h:1"}, {endpoints, "h:1"}, {local, true}, {nodes, nil}]].
+
+%% Goal: the secret never changes, is in no flag, and gives way to all other keys. Method: a fixed value, from OpenSSL.
+secret_comes_from_the_cookie_test() ->
+    Secret = "5f4caf63fdeb6290a22e4a9dc29a25705472405b0b488178319c4e50b6783a26",
+    #{command := {_, Args, Variables}, cookie := true} = setup([{nodes, [a@localhost]}], a@localhost),
+    ?assertEqual([{"VECHE_SECRET", Secret}, {"VECHE_SECRET_FILE", ""}], Variables()),
+    ?assertEqual(nomatch, string:find(Args, Secret)),
+    [
+        ?assertMatch(#{cookie := false}, setup([{nodes, [a@h]}, Keys], a@h))
+     || Keys <- [{secret, "s"}, {secret_file, "/s"}, {tls, "/t"}, {args, ["--secret-file", "/s"]}]
+    ],
+    [
+        at_home(fun(_) ->
+            true = os:putenv(Variable, "x"),
+            ?assertMatch({ok, #{cookie := false}}, veche_config:setup([{program, "sh"}, {nodes, [a@h]}], a@h))
+        end)
+     || Variable <- ["VECHE_SECRET", "VECHE_SECRET_FILE", "VECHE_TLS"]
+    ].
+
+%% Goal: cookies that can be guessed are refused, and no message has them. Method: those that tools and people make.
+weak_cookies_are_refused_test() ->
+    [
+        begin
+            {weak_cookie, Sentence} = Refusal = (catch veche_cookie:check(Cookie)),
+            says(Part, Refusal),
+            ?assertEqual(nomatch, string:find(Sentence, atom_to_list(Cookie)))
+        end
+     || {Cookie, Part} <- [
+            {'QWXJZKVBNMPLRTYHGFDC', "that Erlang generates"},
+            {my_long_application_2024_Name_cookie, "template"},
+            {'${RELEASE_COOKIE}', "not expanded"},
+            {'${DIST_KEY:-x9Kq2LmZ7vB4nR8tY1wE5uI3}', "not expanded"},
+            {'$A1b2C3d4_E5f6G7h8_I9j0K1l2', "not expanded"},
+            {'{{ release_name }}', "not expanded"},
+            {monster, "too short"},
+            {'9f86d081884c7d659a2feaa0c55ad01', "too short"},
+            {'correct-horse-battery-staple-and-more', "does not look random"},
+            {'MyApplicationProductionCluster2024', "does not look random"},
+            {'MYAPPLICATIONPRODUCTIONCLUSTER', "does not look random"},
+            {'0123456789abcdef9f86d081884c7d65', "does not look random"},
+            {'x9Kq2LmZ7vBx9Kq2LmZ7vBx9Kq2LmZ7vB', "does not look random"}
+        ]
+    ].
+
+%% Goal: the cookies of mix release, of its earlier versions and of OpenSSL pass. Method: draw many.
+strong_cookies_pass_test() ->
+    _ = rand:seed(exsss, 1),
+    Base32 = fun() -> [lists:nth(rand:uniform(32), "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") || _ <- lists:seq(1, 52)] end,
+    Printable = fun() -> [32 + rand:uniform(94) || _ <- lists:seq(1, 64)] end,
+    [
+        ?assertEqual({Cookie, ok}, {Cookie, catch veche_cookie:check(binary_to_atom(iolist_to_binary(Cookie)))})
+     || _ <- lists:seq(1, 100),
+        Cookie <- [[Base32(), "===="], base64:encode(rand:bytes(40)), binary:encode_hex(rand:bytes(16)), Printable()]
+    ].
+
+%% Goal: the first place that the system names is used, and a bad one is named. Method: set more and more variables.
+directory_is_where_the_system_says_test() ->
+    at_home(fun(Home) ->
+        Directory = fun(Variable, Value) ->
+            true = os:putenv(Variable, Value),
+            catch veche_home:directory(a@h)
+        end,
+        ok = file:write_file(Home ++ "/file", ""),
+        says("none of STATE_DIRECTORY", Directory("HOME", "")),
+        says("HOME is " ++ Home ++ "/none, which is no directory", Directory("HOME", Home ++ "/none")),
+        ?assertEqual(Home ++ "/.local/state/veche/a@h", Directory("HOME", Home)),
+        ?assertEqual(Home ++ "/.local/state/veche/a@h", Directory("XDG_STATE_HOME", "relative")),
+        ?assertEqual(Home ++ "/xdg/veche/a@h", Directory("XDG_STATE_HOME", Home ++ "/xdg")),
+        says("follows from XDG_STATE_HOME, cannot be written", Directory("XDG_STATE_HOME", Home ++ "/file/xdg")),
+        ?assertEqual(Home ++ "/veche/a@h", Directory("STATE_DIRECTORY", Home ++ ":/other")),
+        says("Set data_dir", Directory("STATE_DIRECTORY", Home ++ "/none"))
+    end).
