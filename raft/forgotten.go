@@ -29,6 +29,11 @@ func (c *Core) noteBoot(m *Message) {
 	if c.hard.Standing != Admitted || m.Boot == 0 || !c.config().has(m.From) {
 		return
 	}
+	// A start with an empty directory says nothing about the member's own one, with which it may return.
+	disk := max(m.Greet.Incarnation, m.GreetReply.Incarnation)
+	if known, _ := c.config().Member(m.From); disk != 0 && known.Incarnation != 0 && disk != known.Incarnation {
+		return
+	}
 	a := c.bootsOf(m.From)
 	switch {
 	case a == nil:

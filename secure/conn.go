@@ -298,7 +298,11 @@ func (k *Keys) ListenMembers(l net.Listener) net.Listener {
 	if k == nil {
 		return l
 	}
-	return &listener{l, func(raw net.Conn) *Conn { return k.conn(raw, x509.ExtKeyUsageClientAuth, Member, nil) }}
+	least := Member
+	if k.shared != nil {
+		least = Operator // as the commands call themselves; whoever has the secret can claim any role
+	}
+	return &listener{l, func(raw net.Conn) *Conn { return k.conn(raw, x509.ExtKeyUsageClientAuth, least, nil) }}
 }
 
 // ListenClients returns a listener for clients and members, with or without a certificate.

@@ -128,7 +128,10 @@ func (t *Transport) closeAccepted(k *link) {
 func (t *Transport) serve(k *link) {
 	conn := k.conn
 	conn.SetDeadline(time.Now().Add(t.limits.HandshakeTimeout)) // an error also appears in the next read
-	h, _, err := PeekHello(conn)
+	h, head, err := PeekHello(conn)
+	if errors.Is(err, ErrMagic) && t.serveClient(conn, head) {
+		return
+	}
 	if err != nil {
 		t.refuseBytes(conn, err)
 		return

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
+	"strings"
 	"time"
 
 	"veche/internal/sys/network"
@@ -60,4 +62,18 @@ func (t *Transport) serveRequests(k *link, h *Hello) {
 	}
 	_ = k.conn.SetDeadline(time.Time{}) // an error also appears in the next read
 	t.cfg.Requests(t.ctx, k.conn, name)
+}
+
+// serveClient passes a connection to Config.Clients, and reports false if it is not for that.
+func (t *Transport) serveClient(conn net.Conn, head []byte) bool {
+	method, _, _ := strings.Cut(string(head), " ")
+	if t.cfg.Clients == nil || !slices.Contains([]string{"PRI", "GET", "POST"}, method) {
+		return false
+	}
+	if t.cfg.Admit != nil && t.cfg.Admit(conn, "") != nil {
+		return false
+	}
+	_ = conn.SetDeadline(time.Time{}) // an error also appears in the next read
+	t.cfg.Clients(t.ctx, conn, head)
+	return true
 }

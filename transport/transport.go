@@ -48,6 +48,9 @@ type Config struct {
 	// the address that this node has dialed, or "" if it has accepted the connection. The error is sent
 	// to a dialer. Admit is called from several goroutines, and not for DialRequests or ReadNotice.
 	Admit func(conn net.Conn, dialed string) error
+	// Clients, if not nil, serves an accepted connection that has passed TLS, and begins as HTTP does. head has
+	// the bytes that were read from it. The connection is closed when Clients returns, or when ctx ends.
+	Clients func(ctx context.Context, conn net.Conn, head []byte)
 	// Peers are the addresses of the others at the start. Self is ignored.
 	Peers map[raft.NodeID]string
 	// Hints are further addresses of members, at most 4 each. They are dialed if the

@@ -22,6 +22,7 @@ type accession struct {
 	mu          sync.Mutex  // guards: the rest
 	followed    raft.NodeID // the latest leader; 0 if that was this member
 	predecessor raft.NodeID
+	led         bool // it has followed a leader, or led
 	given       bool // by a transfer from the predecessor, which has not connected anew since
 }
 
@@ -30,11 +31,11 @@ func (a *accession) note(e raft.Event) {
 	defer a.mu.Unlock()
 	switch e.Kind {
 	case raft.EventLeaderKnown:
-		a.followed = e.Peer
+		a.followed, a.led = e.Peer, true
 	case raft.EventBecameCandidate:
 		a.predecessor, a.given = a.followed, e.Reason == raft.ReasonTransferAsked
 	case raft.EventBecameLeader:
-		a.followed = 0
+		a.followed, a.led = 0, true
 	}
 }
 
@@ -42,6 +43,12 @@ func (a *accession) peerUp(id raft.NodeID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.given = a.given && id != a.predecessor
+}
+
+func (a *accession) wasLed() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.led
 }
 
 func (a *accession) read() (predecessor raft.NodeID, given bool) {

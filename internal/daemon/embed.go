@@ -5,6 +5,8 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"slices"
+	"sync"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
@@ -25,6 +27,10 @@ type Embedded struct {
 	stop   context.CancelFunc
 	done   chan struct{}
 	err    error // set before done is closed
+
+	looked    chan struct{} // closed once it is known whether the voter has to take its seat again
+	look      func()        // closes that
+	returning atomic.Bool   // it has to, or had to
 }
 
 // Embed starts a server and returns once it serves, which may be before its cluster has a
@@ -33,11 +39,15 @@ type Embedded struct {
 func Embed(ctx context.Context, settings *config.Config, log *slog.Logger) (*Embedded, error) {
 	settings.LogNotes(log)
 	cfg := newSetup(settings)
+	if cfg.comesBack() {
+		log = slog.New(comebackLog{log.Handler()})
+	}
 	m, err := startMember(ctx, cfg, log)
 	if err != nil {
 		return nil, err
 	}
-	e := &Embedded{done: make(chan struct{})}
+	e := &Embedded{done: make(chan struct{}), looked: make(chan struct{})}
+	e.look = sync.OnceFunc(func() { close(e.looked) })
 	e.member.Store(m)
 	e.Conn, err = cli.DialBy("embedded", func(ctx context.Context, network, addr string) (net.Conn, error) {
 		return e.member.Load().dial(ctx, network, addr)
@@ -53,23 +63,84 @@ func Embed(ctx context.Context, settings *config.Config, log *slog.Logger) (*Emb
 	return e, nil
 }
 
-// run waits for the end of ctx or of the server, which it restarts after host.ErrSpoiled.
+// run waits for the end of ctx or of the server, which it restarts after host.ErrSpoiled, or as a new member.
 func (e *Embedded) run(ctx context.Context, cfg *setup, log *slog.Logger) error {
+	defer e.look()
 	for m := e.member.Load(); ; e.member.Store(m) {
-		select {
-		case <-ctx.Done():
-		case <-m.host.Done():
-		case err := <-m.served:
-			m.served <- err
+		s := newSearch(m)
+		makesWay := e.await(ctx, s)
+		if ctx.Err() != nil && cfg.comesBack() {
+			m.letOthersIn()
 		}
-		err := m.leave()
-		if !errors.Is(err, host.ErrSpoiled) || ctx.Err() != nil {
+		// A member that is removed while it runs ends, so two machines with one name do not take turns.
+		makesWay = makesWay || cfg.comesBack() && refuses(m.host.Err()) && !m.accession.wasLed()
+		limit := drainMax
+		if makesWay {
+			limit = seatDrainMax // its requests wait for a leader in vain
+		}
+		err := m.leaveWithin(limit)
+		switch cfg.placed = nil; {
+		case ctx.Err() != nil:
+			return err
+		case makesWay:
+			e.returning.Store(true)
+			e.look()
+			if cfg.placed, err = s.takeSeat(ctx, err); ctx.Err() != nil {
+				return nil
+			} else if err != nil {
+				return err
+			}
+		case !errors.Is(err, host.ErrSpoiled):
 			return err
 		}
 		if m, err = startMember(ctx, cfg, log); err != nil {
 			return err
 		}
 	}
+}
+
+// await returns when ctx or the member has ended.
+// It returns true if the member's directory has turned out to be outdated.
+func (e *Embedded) await(ctx context.Context, s *search) (makesWay bool) {
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	if m := s.m; m.cfg.comesBack() {
+		watching.Go(func() {
+			defer cancel()
+			makesWay = s.watch(ctx, func(outdated bool) {
+				if outdated || m.host.Brief().Learner {
+					e.returning.Store(true)
+				}
+				e.look()
+			})
+		})
+	} else {
+		e.look()
+	}
+	select {
+	case <-ctx.Done():
+	case <-s.m.host.Done():
+	case err := <-s.m.served:
+		s.m.served <- err
+	}
+	cancel()
+	watching.Wait()
+	return makesWay
+}
+
+// Looked returns a channel that is closed once Returning can be relied on.
+// That takes at most one question to the others.
+func (e *Embedded) Looked() <-chan struct{} { return e.looked }
+
+// Returning reports whether the voter is taking its seat again, and does not vote yet.
+func (e *Embedded) Returning() bool {
+	if !e.returning.Load() {
+		return false
+	}
+	m := e.member.Load()
+	s := m.host.Status()
+	committed := s.ConfigIndex <= s.Commit && len(s.Config.Outgoing) == 0
+	return s.Leader == 0 || s.Err != nil || !committed || !slices.Contains(s.Config.Voters, m.self)
 }
 
 // MissingFounders returns a sentence about the founders that a first start waits for, or "".

@@ -1,7 +1,10 @@
 package daemon
 
 import (
+	"bytes"
 	"context"
+	"io"
+	"net"
 	"net/http"
 	"slices"
 	"time"
@@ -34,6 +37,34 @@ func (n *node) PeerRoutes() map[string]http.HandlerFunc {
 			defer context.AfterFunc(m.tunnels, func() { _ = inside.Close() })()
 			sharedport.Tunnel(w, inside)
 		},
+	}
+}
+
+// servesClientsAtPeerPort reports whether this is a voter of veche elect that keeps its disk.
+func (c *setup) servesClientsAtPeerPort() bool { return c.Embedded && c.seat == nil }
+
+// ServesClientsAtPeerPort tells the status that commands can use the peer ports of this cluster.
+func (n *node) ServesClientsAtPeerPort() bool { return n.m.cfg.servesClientsAtPeerPort() }
+
+// clientsAtPeerPort returns transport.Config.Clients. Such a client has shown a member's keys, so it could read and
+// write the log anyway.
+func (m *member) clientsAtPeerPort() func(context.Context, net.Conn, []byte) {
+	if !m.cfg.servesClientsAtPeerPort() {
+		return nil
+	}
+	return func(ctx context.Context, client net.Conn, head []byte) {
+		dial := m.dialHTTP
+		if bytes.HasPrefix(head, []byte("PRI ")) {
+			dial = m.dial
+		}
+		inside, err := dial(ctx, "tcp", "embedded")
+		if err != nil {
+			return // the server is stopping
+		}
+		defer inside.Close()
+		defer context.AfterFunc(m.tunnels, func() { _ = inside.Close() })()
+		go func() { _, _ = io.Copy(inside, io.MultiReader(bytes.NewReader(head), client)); _ = inside.Close() }()
+		_, _ = io.Copy(client, inside) // either end closes both
 	}
 }
 

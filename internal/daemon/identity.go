@@ -49,6 +49,8 @@ func (c *setup) whoAmI(ctx context.Context, join func(context.Context) (*origin,
 		return &origin{id: id, known: true, initial: config.Founders(c.Peers)}, nil
 	case c.Name == "":
 		return nil, cli.Usagef("this server has no name, and the data directory %s is empty; give it a name with --name", c.DataDir)
+	case c.placed != nil:
+		return c.placed, nil
 	case c.mode().Joins():
 		return join(ctx)
 	}

@@ -22,8 +22,10 @@ const (
 
 // leave hands over, drains and closes everything, within drainMax and what a
 // sync of the disk takes. The error is why the server had to stop, if it had.
-func (m *member) leave() error {
-	ctx, cancel := context.WithTimeout(context.Background(), drainMax)
+func (m *member) leave() error { return m.leaveWithin(drainMax) }
+
+func (m *member) leaveWithin(limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	failure := m.host.Err()
 	m.values.engine.Abandon()

@@ -27,6 +27,13 @@ const (
 	insideBytes      = 256 << 10   // in each direction of a connection within the process
 )
 
+// Of a listed voter that takes its seat again.
+const (
+	comebackPause, comebackPauseMax      = 100 * time.Millisecond, time.Second // between two questions to the others
+	comebackAskMax, leaveAskMax          = 1500 * time.Millisecond, 500 * time.Millisecond
+	comebackWarnAfter, comebackWarnEvery = 5 * time.Second, time.Minute
+)
+
 // How a process that may open only few files parts them: the log must always get
 // one more, or the server has to stop.
 const (

@@ -47,8 +47,8 @@ type member struct {
 
 	announced io.Closer // to commands on this machine
 	ballast   []byte
-	// dial connects to an embedded server from within the process.
-	dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// dial connects to the gRPC of an embedded server from within the process, and dialHTTP to its other routes.
+	dial, dialHTTP func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	tunnels    context.Context // its end closes those of further processes
 	endTunnels context.CancelFunc

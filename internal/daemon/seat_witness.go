@@ -82,7 +82,9 @@ func (s *Seat) fence(receive func([]raft.Message)) func([]raft.Message) {
 	}
 }
 
-func isForwarded(m raft.Message) bool { return m.Kind == raft.KindPropose || m.Kind == raft.KindReadIndex }
+func isForwarded(m raft.Message) bool {
+	return m.Kind == raft.KindPropose || m.Kind == raft.KindReadIndex
+}
 
 // Fence sets whether the member drops all messages that arrive from now on.
 func (s *Seated) Fence(on bool) { s.m.cfg.seat.fenced.Store(on) }

@@ -27,6 +27,8 @@ type setup struct {
 	AutoTiming bool
 	realtime   bool // this process has real-time priority
 
+	placed *origin // of the next start, if a cluster has just added this voter; may be nil
+
 	seat *Seat // nil unless an ephemeral candidate runs this server
 
 	clientKeys, peerKeys *secure.Keys // from files or from --tls; nil without TLS

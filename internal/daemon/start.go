@@ -73,6 +73,7 @@ func startMember(ctx context.Context, cfg *setup, log *slog.Logger) (*member, er
 		s.regroup,
 		s.divideResources,
 		s.openLog,
+		s.forgetUnplaced,
 		s.openValues,
 		s.decideFounding,
 		s.startHost,
@@ -92,6 +93,10 @@ func startMember(ctx context.Context, cfg *setup, log *slog.Logger) (*member, er
 }
 
 func (s *start) refuseEtcdData() error {
+	dir := s.cfg.DataDir
+	if s.cfg.comesBack() && !datadir.Exists(dir, "identity") && !datadir.Exists(dir, datadir.RestoringName) {
+		_ = datadir.MarkOutdated(dir) // what the voter has set aside; if this fails, the start is refused below
+	}
 	if s.cfg.etcdRestored() != nil {
 		return nil
 	}
@@ -135,8 +140,8 @@ func (s *start) openKeys() (err error) {
 	}
 	s.asking = context.WithoutCancel(s.ctx)
 	ports := s.listeners // a copy, so that dial does not keep s
-	if s.dial = ports.dialInside; s.cfg.OwnKeys() {
-		s.dial = s.cfg.clientKeys.Dialer(s.dial, "h2")
+	if s.dial, s.dialHTTP = ports.dialInside, ports.dialInside; s.cfg.OwnKeys() {
+		s.dial, s.dialHTTP = s.cfg.clientKeys.Dialer(s.dial, "h2"), s.cfg.clientKeys.Dialer(s.dial, "http/1.1")
 	}
 	return nil
 }

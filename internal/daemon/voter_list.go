@@ -70,7 +70,7 @@ func (c *setup) listWarning(cluster raft.Configuration) string {
 			"this command line can found a second cluster with a second master. Give every voter the whole list, and start this one with: %[3]s", c.Name, names, safe)
 	}
 	return fmt.Sprintf("--peers leaves out voters of the cluster: %s. They still count, so a master needs %d of %d voters. "+
-		"Remove each one that is gone with veche member remove NAME, which needs --listen-client on the voters. "+
+		"Remove each one that is gone with veche member remove NAME --endpoints PEER-ADDRESS. "+
 		"If they stay, give every voter the whole list, and start this one with: %s", names, len(cluster.Voters)/2+1, len(cluster.Voters), safe)
 }
 

@@ -142,6 +142,12 @@ func (s *Service) Witness() *api.WitnessReport {
 	return nil
 }
 
+// ServesAtPeerPort reports whether commands can use the peer port of this member.
+func (s *Service) ServesAtPeerPort() bool {
+	n, ok := s.cfg.Node.(interface{ ServesClientsAtPeerPort() bool })
+	return ok && n.ServesClientsAtPeerPort()
+}
+
 // Examine has the members test their disks, if its Node can. It returns when State has the result, or ctx ends.
 func (s *Service) Examine(ctx context.Context) {
 	if n, ok := s.cfg.Node.(interface{ Examine(context.Context) error }); ok {

@@ -103,6 +103,12 @@ type Voter interface {
 	lifelane.Servers // the other members
 }
 
+// A Returner is a Voter that may have to take its seat again, since it has lost its directory.
+type Returner interface {
+	Looked() <-chan struct{} // closed once Returning can be relied on
+	Returning() bool
+}
+
 // Candidate is what an ephemeral candidate does besides its elections: it finds the cluster, and at times votes in it.
 type Candidate interface {
 	Leader

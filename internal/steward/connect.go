@@ -54,6 +54,7 @@ func (l *loop) connect() {
 	c := etcdclient.Over("this voter", conn, patience, l.cfg.Log)
 	defer c.Close()
 	l.servers = voter
+	l.returner, _ = voter.(Returner)
 	connected(c)
 	l.keepVoter(voter)
 }

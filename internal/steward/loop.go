@@ -38,6 +38,7 @@ type loop struct {
 	cleanups sync.WaitGroup            // goroutines that have something to undo when ctx ends
 	ending   atomic.Pointer[time.Time] // see noteEnd
 	hasty    atomic.Bool               // a last voter is to wait for no successor
+	returner Returner                  // the voter that this process has started first, or nil; set before client
 
 	client    *etcdclient.Client    // nil until the job is connected
 	candidate Candidate             // nil unless an ephemeral one runs in this process

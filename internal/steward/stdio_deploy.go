@@ -30,12 +30,34 @@ func (s *stdio) tellDeploy() {
 	}()
 }
 
+// tellReturning tells the application whether its start is to wait for the deploy, since the voter takes
+// its seat again.
+func (s *stdio) tellReturning() {
+	if !s.cfg.TellDeploy || s.cfg.Voter == nil {
+		return
+	}
+	go func() {
+		if s.returner != nil {
+			select {
+			case <-s.returner.Looked():
+			case <-s.ctx.Done():
+				return
+			}
+		}
+		word := map[bool]string{true: "returning", false: "started"}[s.returning()]
+		s.post(func() { s.out.line(word) })
+	}()
+}
+
+func (l *loop) returning() bool { return l.returner != nil && l.returner.Returning() }
+
 // awaitMajority lets the deploy go on once a read has succeeded, for which the voter must have caught up.
+// One that takes its seat again must also vote.
 func (s *stdio) awaitMajority() {
 	for !s.cfg.Deploy.IsOpen() {
 		ctx, cancel := context.WithTimeout(s.ctx, min(s.cfg.TTL, attemptTime))
 		err := s.client.Confirm(ctx)
-		if cancel(); err == nil {
+		if cancel(); err == nil && !s.returning() {
 			s.cfg.Deploy.Open("a majority answers", true)
 			return
 		}

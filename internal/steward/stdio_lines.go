@@ -189,6 +189,7 @@ func (s *stdio) hello(m message) {
 	askEvery := s.cfg.rules(nil).AskEvery() / election.Millisecond
 	s.tellDeploy()
 	s.out.line("hello", "1", strconv.FormatInt(int64(askEvery), 10), strconv.FormatInt(s.cfg.Grace.Milliseconds(), 10))
+	s.tellReturning()
 	if os.Getenv(election.CloseVariable) != "" {
 		s.out.line("closable")
 	}

@@ -81,6 +81,8 @@ type Config struct {
 	// Embedded is for Embed: client and HTTP ports are opened only if they are set, errors name
 	// --peers, and Found is ignored once the data directory has a member.
 	Embedded bool
+	// VoterTTL is that of the steward around a voter.
+	VoterTTL time.Duration
 	// Ephemeral is set for a candidate of veche elect that keeps nothing across a restart.
 	Ephemeral *Ephemeral
 	// Secret gives an embedded server its keys, instead of TLS.

@@ -83,6 +83,8 @@ type StatusReport struct {
 
 	// Warnings say what an operator should correct in this member's settings.
 	Warnings []string `json:"warnings,omitempty"`
+	// PeerPorts means that the members without a client address serve commands at their peer ports.
+	PeerPorts bool `json:"peer_ports,omitempty"`
 	// Witness is nil unless this member is a voter of veche elect --witness.
 	Witness *WitnessReport `json:"witness,omitempty"`
 

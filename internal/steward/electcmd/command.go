@@ -388,6 +388,7 @@ func (e *electCall) checkVoter(fs *pflag.FlagSet) (err error) {
 		return err
 	}
 	e.voter.Found = e.peers != "" && !strings.Contains(strings.Trim(e.peers, ", "), ",")
+	e.voter.VoterTTL = e.TTL
 	e.voter.TimeoutLimit = e.TTL / 4 // timeouts are drawn up to twice that, and longer ones would end every term
 	if err := e.voter.Check(); err != nil {
 		return err

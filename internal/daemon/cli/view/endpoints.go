@@ -24,6 +24,9 @@ type Answer struct {
 	BadTLS   bool   // as in Member
 }
 
+// NoAnswer is the Err of an endpoint that has stayed silent.
+const NoAnswer = "no answer in time"
+
 // Committed is how far the member knows the log to be committed; -1 when it is silent.
 func (a *Answer) Committed() int64 {
 	if a.Report == nil {
@@ -44,7 +47,7 @@ func AskAll(ctx context.Context, endpoints []string, timeout time.Duration) []An
 	came := make(chan placed, len(endpoints)) // so that no goroutine waits when this returns
 	all := make([]Answer, len(endpoints))
 	for i, e := range endpoints {
-		all[i] = Answer{Endpoint: e, Err: "no answer in time"}
+		all[i] = Answer{Endpoint: e, Err: NoAnswer}
 		go func() {
 			r, err := FetchReport(ctx, e)
 			a := Answer{Endpoint: e, Report: r}

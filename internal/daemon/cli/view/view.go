@@ -164,6 +164,11 @@ func fetchReport(ctx context.Context, endpoint, query string) (*api.StatusReport
 	if err := json.Unmarshal(body, &r); err != nil || r.ID == 0 {
 		return nil, errors.New("its answer is not a status; is it the client port of a veche?")
 	}
+	for k := range r.Members {
+		if m := &r.Members[k]; r.PeerPorts && m.Client == "" && m.Started {
+			m.Client = m.Peer
+		}
+	}
 	return &r, nil
 }
 
