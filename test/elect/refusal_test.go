@@ -48,7 +48,7 @@ func TestElect_RefusesBeforeAnyCampaign(t *testing.T) {
 		{"job --spread --once -- true", "never gives way", 2},
 		{"job --spread --spread-group job -- true", "differ", 2},
 		{"job --spread-group g -- true", "needs --spread", 2},
-		{"job --crash-pause 0s -- true", "positive", 2},
+		{"job --crash-pause -1s -- true", "positive", 2},
 		{"job --crash-pause 1s --once-per 1h -- true", "run the command again", 2},
 		{"job --once-per 1500ms -- true", "whole seconds", 2},
 		{"job --once-per 1h --peers a=127.0.0.1:1 -- true", "needs --endpoints", 2},

@@ -16,7 +16,8 @@ func (e *electCall) declareTurns(fs *pflag.FlagSet) {
 	fs.BoolVar(&e.Rank.Spread, "spread", false, "among candidates with this flag and equal priority, give way to one whose --name leads fewer elections")
 	fs.StringVar(&e.Board, "spread-group", "veche-spread", "with --spread: the group in which the masters of commands are counted")
 	fs.DurationVar(&e.YieldGrace, "yield-grace", 30*time.Second, "time for a job to end when it gives way to a preferred candidate; its term stays valid meanwhile")
-	fs.DurationVar(&e.command.CrashPause, "crash-pause", 0, "if the command fails, leave the queue for this time instead of exiting")
+	fs.DurationVar(&e.command.CrashPause, "crash-pause", 0, "if the command fails, leave the queue for this time "+
+		"instead of exiting (default: 1s with --witness, and otherwise 0s, which exits)")
 	fs.DurationVar(&e.command.OncePer, "once-per", 0, "like --once, but exit with 0 if any machine has claimed the present period of this length, such as 24h; for cron")
 }
 
@@ -29,8 +30,8 @@ func (e *electCall) checkTurns(fs *pflag.FlagSet) error {
 		return cli.Usagef("--%s is for a command, and cannot be combined with --stdio", forCommands[at])
 	case e.Rank.Priority < 0:
 		return cli.Usagef("--priority is %d; it must be 0 or more", e.Rank.Priority)
-	case fs.Changed("crash-pause") && c.CrashPause <= 0:
-		return cli.Usagef("--crash-pause must be a positive time, like 5s")
+	case c.CrashPause < 0:
+		return cli.Usagef("--crash-pause must be a positive time, like 5s, or 0s")
 	case e.YieldGrace <= 0:
 		return cli.Usagef("--yield-grace must be a positive time, like 30s")
 	case fs.Changed("once-per") && (c.OncePer < time.Second || c.OncePer%time.Second != 0):

@@ -13,6 +13,9 @@ import (
 // witnessVariable stands in for --witness.
 const witnessVariable = "VECHE_WITNESS"
 
+// witnessCrashPause is the default of --crash-pause with a witness. A job that fails must not end the votes in turn.
+const witnessCrashPause = time.Second
+
 // otherClusterFlags name a cluster in another way than by a witness.
 var otherClusterFlags = []string{"peers", "join", "endpoints", "local"}
 
@@ -55,5 +58,8 @@ func (e *electCall) checkWitness(fs *pflag.FlagSet) (err error) {
 		return cli.Usagef("%s is not valid: %v", source, err)
 	}
 	e.ephemeral.on, lease.TTL, lease.Timeout = true, e.TTL, f.timeout
+	if !fs.Changed("crash-pause") && !e.command.Once {
+		e.command.CrashPause = witnessCrashPause
+	}
 	return config.CheckWitnessTimeout(f.timeout)
 }
