@@ -50,6 +50,7 @@ release_tools() {
   imports 'setuptools, pip, ensurepip, wheel' || missing+=(python3-{pip,venv,setuptools,wheel})
   imports 'psycopg2' || missing+=(python3-psycopg2)
   imports 'gunicorn, gevent' && command -v gunicorn >/dev/null || missing+=(gunicorn python3-gevent)
+  command -v uwsgi_python3 >/dev/null || missing+=(uwsgi-plugin-python3) # without a service
   compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql) # for examples/fencing
   [ -f /usr/share/java/curator-recipes.jar ] && [ -f /usr/share/java/zookeeper.jar ] ||
     missing+=(lib{zookeeper,curator-recipes}-java) # without a service

@@ -24,7 +24,8 @@ type Config struct {
 	// Peers maps the names of all voters to their peer addresses. The steward is the voter Name.
 	Peers map[string]string
 	// Local holds the elections in the steward's memory, for development and tests. No other process takes
-	// part in them. It is refused beside Witness, Endpoints, Peers, PeersKubernetes, PeersDNS and Join.
+	// part in them, so no pause ends a term. It is refused beside Witness, Endpoints, Peers, PeersKubernetes,
+	// PeersDNS and Join.
 	Local bool
 	// Witness is where the candidates record their cluster, such as kubernetes:LEASE. It implies Ephemeral,
 	// and is not on the steward's command line. If nothing else says where the elections are held, the
@@ -52,7 +53,7 @@ type Config struct {
 	DNSDelay time.Duration
 	// FailureDomain names what may fail together with this candidate, such as its zone. Voters spread over those.
 	FailureDomain string
-	// DataDir is the data directory of a voter.
+	// DataDir is the data directory of a voter. With Peers, name one that outlasts deploys.
 	DataDir string
 	// TLS is a directory with certificates.
 	TLS string
@@ -90,6 +91,14 @@ func (c Config) program() string { return cmp.Or(c.Program, os.Getenv("VECHE_PRO
 func (c Config) args() []string {
 	c.Ephemeral = c.Ephemeral || c.hasWitness()
 	return append([]string{"elect", "--stdio"}, c.flags()...)
+}
+
+// mayVote reports whether the steward is a part of its cluster.
+func (c Config) mayVote() bool {
+	return slices.ContainsFunc(c.args(), func(arg string) bool {
+		flag, _, _ := strings.Cut(arg, "=")
+		return flag == "--ephemeral" || flag == "--peers" || flag == "--join"
+	})
 }
 
 func (c Config) flags() (args []string) {

@@ -8,10 +8,13 @@ const (
 	// orphanAsks is for how many periods of asks the states of a lost steward stay current after its last
 	// answer: half the TTL, in which a successor usually repeats them.
 	orphanAsks = 10
+	// localEndAsks is for how many periods of asks a term of a local steward stays valid once it is lost.
+	localEndAsks = 18
 	// closeLinger is how long Close continues after its context has ended, to release the terms whose jobs return.
 	closeLinger = time.Second
-	// handOverMax is how much longer Close then waits for an ephemeral steward without jobs: 2 s to release
+	// handOverMax is how much longer Close then waits for a steward that may vote and has no jobs: 2 s to release
 	// the terms, 25 s for a successor to appear, 4 s to hand its vote over, and 2 s for a busy machine.
+	// A voter with a disk waits less long for one that returns.
 	handOverMax = 33 * time.Second
 	// deployUntold is how long a deploy waits for a steward that does not know the line deploy.
 	deployUntold = time.Minute

@@ -23,6 +23,7 @@ type link struct {
 	unanswered int           // periodic asks since the latest promise
 	askDue     bool          // a term was elected since the latest ask
 	failure    error         // why the process ends, if that is known
+	local      bool          // the steward has no rival, and its promises outlast any pause
 	lost       bool          // it has ended
 	binder     string        // the address in the line bind
 
@@ -65,6 +66,7 @@ func (l *link) handle(verb string, args []string) {
 	s := l.steward
 	switch n := len(args); {
 	case verb == "hello" && n >= 3:
+		l.local = n > 3 && args[3] == election.LocalWord
 		l.hello(args[0], number(args[1]), number(args[2]))
 	case verb == "valid" && n >= 2:
 		l.promised(uint64(number(args[0])), number(args[1]))
@@ -141,6 +143,8 @@ func (l *link) tick() {
 	defer l.steward.mu.Unlock()
 	switch {
 	case l.lost:
+	case l.local && l.unanswered >= unansweredMax && l.steward.leads >= 0: // it may only be paused
+		l.ticker.Reset(l.period)
 	case l.period == 0 || l.unanswered >= unansweredMax:
 		l.fail(errors.New("elect: the steward does not answer"))
 	case l.steward.leads < 0: // the input is closed, so only the exit is awaited

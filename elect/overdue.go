@@ -67,3 +67,11 @@ func (t *term) extend(ms int64) {
 	}
 	t.publish()
 }
+
+// shorten replaces the long promise of a local steward by one that has some time left.
+func (t *term) shorten(left election.Time) {
+	if end := t.link.steward.clock.now() + left; end < t.held.Deadline {
+		t.held.Deadline = end
+		t.limit = end + left/7
+	}
+}

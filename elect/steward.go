@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -93,8 +92,8 @@ func Start(cfg Config) (*Steward, error) {
 //
 // If ctx ends first, or has ended already, Close continues for at most a second, so the context of Lead
 // may be passed. Then it kills the steward and returns the error of ctx. The terms of jobs that still
-// run are not released, and their successors wait until the lease has run out. If no job still runs, an
-// ephemeral steward first gets up to 33 more seconds to hand its vote over, since a last voter waits for a successor.
+// run are not released, and their successors wait until the lease has run out. If no job still runs, a
+// steward that may vote first gets up to 33 more seconds, since it may wait for a voter that takes its place.
 func (s *Steward) Close(ctx context.Context) error {
 	s.mu.Lock()
 	s.close()
@@ -133,14 +132,14 @@ func (s *Steward) awaitEnd(ctx context.Context) bool {
 	return true
 }
 
-// awaitHandOver reports whether an ephemeral steward whose input is closed ends within handOverMax.
+// awaitHandOver reports whether a steward that may vote, and whose input is closed, ends within handOverMax.
 func (s *Steward) awaitHandOver() bool {
 	select {
 	case <-s.idle:
 	default:
 		return false
 	}
-	if !slices.Contains(s.cfg.args(), "--ephemeral") {
+	if !s.cfg.mayVote() {
 		return false
 	}
 	select {

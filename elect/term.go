@@ -104,6 +104,9 @@ func (t *term) depose() {
 	}
 	t.cancel(ErrDeposed)
 	t.lose()
+	if t.link.local {
+		t.shorten(election.Time(localEndAsks * t.link.period))
+	}
 	t.publish()
 	if s := t.link.steward; t.overdue == nil {
 		t.overdue = time.AfterFunc(time.Duration(max(t.held.Deadline-s.clock.now(), t.link.holder.Grace)), t.reportOverdue)

@@ -60,15 +60,17 @@ func (l *loop) check(family *process.Family, variables []string) error {
 		return err
 	}
 	defer c.Signal(syscall.SIGKILL, true)
-	select {
-	case <-c.Done:
-		if code := c.ExitCode(); code != 0 {
-			return fmt.Errorf("exit code %d", code)
+	for range checkSteps {
+		select {
+		case <-c.Done:
+			if code := c.ExitCode(); code != 0 {
+				return fmt.Errorf("exit code %d", code)
+			}
+			return nil
+		case <-time.After(l.cfg.CheckTimeout / checkSteps):
+		case <-l.ctx.Done():
+			return l.ctx.Err()
 		}
-		return nil
-	case <-time.After(l.cfg.CheckTimeout):
-		return fmt.Errorf("it takes longer than --check-timeout, %v", l.cfg.CheckTimeout)
-	case <-l.ctx.Done():
-		return l.ctx.Err()
 	}
+	return fmt.Errorf("it takes longer than --check-timeout, %v", l.cfg.CheckTimeout)
 }

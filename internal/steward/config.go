@@ -31,6 +31,8 @@ const (
 
 	// checkTimeoutMin is the least default for the time that a health check may take.
 	checkTimeoutMin = 2 * time.Second
+	// checkSteps is in how many steps that time is counted. A pause of the machine uses up only one.
+	checkSteps = 10
 	// attemptTime is the least time that --wait 0 gives the service to answer.
 	attemptTime = 5 * time.Second
 	// leaveMax is how long a steward whose jobs have ended tries to delete its keys.
@@ -77,6 +79,8 @@ type Config struct {
 	TellKnown bool           // the application has asked for known lines
 	// Voter, if not nil, starts a server in this process, which is used instead of Endpoints.
 	Voter func(context.Context) (Voter, *grpc.ClientConn, error)
+	// Local means that Voter is a whole cluster which no other process can reach. No pause ends a term then.
+	Local bool
 	// Ephemeral, if not nil, starts a candidate in this process, which calls voters with the cluster to use instead.
 	Ephemeral func(ctx context.Context, voters func(cluster uint64, addrs []string)) (Candidate, error)
 	// Process, if not nil, has Voter or Ephemeral called only once this process holds the peer port.
@@ -139,9 +143,12 @@ func (c *Config) CheckSettings() error {
 	return nil
 }
 
+// leaseTTL returns for how long the lease, and a view that the cluster has confirmed, last without news.
+func (c *Config) leaseTTL() time.Duration { return time.Duration(c.rules(nil).LeaseTTL()) }
+
 // rules returns the settings of the rules for a command, or with nil for an application.
 func (c *Config) rules(cmd *Command) election.Config {
-	r := election.Config{TTL: election.Time(c.TTL), Grace: election.Time(c.Grace)}
+	r := election.Config{TTL: election.Time(c.TTL), Grace: election.Time(c.Grace), Local: c.Local}
 	if cmd != nil {
 		r.Command, r.Firm, r.Board, r.Machine = true, cmd.Once, c.Board, c.Name
 	} else {

@@ -48,7 +48,7 @@ func (l *loop) send(r election.Request) {
 		if r.Kind == election.Remove {
 			defer l.removes.take()()
 		}
-		res, err := l.client.Do(ctx, r, l.cfg.TTL, l.now)
+		res, err := l.client.Do(ctx, r, l.cfg.leaseTTL(), l.now)
 		if err != nil {
 			l.failUnlessEnded(ctx, err)
 			return
@@ -74,7 +74,7 @@ func (l *loop) knock(ctx context.Context, r election.Request) {
 }
 
 func (l *loop) granted(res etcdclient.Result) {
-	if res.Granted > l.cfg.TTL && res.Granted != l.lease.granted {
+	if res.Granted > l.cfg.leaseTTL() && res.Granted != l.lease.granted {
 		l.cfg.Log.Warn("the service grants a longer lease; a lost machine takes that long to replace", "ttl", l.cfg.TTL, "granted", res.Granted)
 	}
 	l.lease.id, l.lease.granted, l.history.grantedAt = res.Lease, res.Granted, l.now()

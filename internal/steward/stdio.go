@@ -153,7 +153,7 @@ func readLine(r *bufio.Reader) (line []byte, whole bool, err error) {
 }
 
 func (s *stdio) connected() {
-	s.observer = etcdclient.NewObserver(s.client, s.cfg.TTL)
+	s.observer = etcdclient.NewObserver(s.client, s.cfg.leaseTTL())
 	close(s.usable)
 }
 

@@ -188,7 +188,11 @@ func (s *stdio) hello(m message) {
 	s.rules.Ask(s.now()) // its silence counts from here
 	askEvery := s.cfg.rules(nil).AskEvery() / election.Millisecond
 	s.tellDeploy()
-	s.out.line("hello", "1", strconv.FormatInt(int64(askEvery), 10), strconv.FormatInt(s.cfg.Grace.Milliseconds(), 10))
+	words := []string{"hello", "1", strconv.FormatInt(int64(askEvery), 10)}
+	if words = append(words, strconv.FormatInt(s.cfg.Grace.Milliseconds(), 10)); s.cfg.Local {
+		words = append(words, election.LocalWord)
+	}
+	s.out.line(words...)
 	s.tellReturning()
 	if os.Getenv(election.CloseVariable) != "" {
 		s.out.line("closable")

@@ -52,7 +52,10 @@ func TestPython_Installed(t *testing.T) {
 		must(t, err)
 		t.Log(p.run(t, `ENDPOINT="$2" timeout 5m python3 "$1"`, tests, p.endpoint))
 	})
-	for _, file := range []string{"test_locks.py", "test_local.py", "test_fork.py", "test_popen.py", "test_jobs.py", "test_log.py", "test_gevent.py"} {
+	for _, file := range []string{
+		"test_locks.py", "test_local.py", "test_fork.py", "test_popen.py", "test_jobs.py", "test_log.py",
+		"test_gevent.py", "test_uwsgi.py",
+	} {
 		t.Run(file, func(t *testing.T) {
 			tests, err := filepath.Abs(pythonPackage + "/tests/" + file)
 			must(t, err)

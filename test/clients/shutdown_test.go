@@ -18,14 +18,21 @@ const slowestExit = 30 * time.Second
 // request to end, and the application must then give up. The cases mostly wait, so all run at once.
 func TestShutdown_WaitsForTheHandOver(t *testing.T) {
 	t.Parallel()
-	puppets := ephemeralPuppets(t)
+	puppets := configuredPuppets(t)
+	ephemeral := map[string]any{"ephemeral": true}
+	voter := map[string]any{"name": "a", "peers": map[string]string{"a": "127.0.0.1:1"}}
 	var all sync.WaitGroup
-	for _, c := range []struct{ language, end string }{
-		{"Go", "close 0"}, {"Python", "close 0"}, {"Python", "quit"}, {"Erlang", "close"}, {"Erlang", "SIGTERM"},
+	for _, c := range []struct {
+		language, end string
+		settings      map[string]any
+	}{
+		{"Go", "close 0", ephemeral}, {"Python", "close 0", ephemeral}, {"Python", "quit", ephemeral},
+		{"Erlang", "close", ephemeral}, {"Erlang", "SIGTERM", ephemeral},
+		{"Go", "close 0", voter}, {"Python", "close 0", voter}, {"Python", "quit", voter},
 	} {
 		all.Go(func() {
 			t.Run(c.language+"/"+c.end, func(t *testing.T) {
-				puppet := puppets[c.language]("", nil)
+				puppet := puppets[c.language](c.settings)
 				p := newPlayer(t, puppet.env, puppet.command)
 				p.step("begin 500 100")
 				begun := time.Now()

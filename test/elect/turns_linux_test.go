@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -143,12 +144,30 @@ func TestOncePer_RunsOncePerPeriod(t *testing.T) {
 	expect(2)
 }
 
+// Goal: in local mode, a pause neither ends the command nor fails a health check that is under way.
+// Method: the check says that it runs, and never ends. The pause is longer than its timeout.
+func TestLocal_CommandOutlastsAPause(t *testing.T) {
+	s := newShell(t, 0, testbed.Options{})
+	const check = `test -z "$VECHE_TOKEN" || { echo checking >&2; sleep 600; }`
+	p := s.start(s.veche, "elect", "job", "--local", "--ttl=500ms", "--check", check, "--check-timeout=3s", "--",
+		"sh", "-c", `echo $PPID; read -r _; echo "token $VECHE_TOKEN"`)
+	steward := must(strconv.Atoi(p.Out.Await()))
+	p.Log.Await("checking")
+	signalAll(syscall.SIGSTOP, p.Process.Pid, steward)
+	<-time.After(3500 * time.Millisecond)
+	signalAll(syscall.SIGCONT, p.Process.Pid, steward)
+	<-time.After(200 * time.Millisecond) // for the timers that are due
+	p.Say("")
+	p.Out.Expect("token 2")
+	p.MustExit(0)
+}
+
 // Goal: the local mode serves the whole protocol without a file or a port, and only when it is asked for.
 func TestLocal_NeedsNoCluster(t *testing.T) {
 	s := newShell(t, 0, testbed.Options{})
 	p := s.start(s.veche, "elect", "--stdio", "--local", "--name=a", "--ttl=10m")
 	for _, step := range [][]string{
-		{"hello 1 0", "hello 1 30000 60000"},
+		{"hello 1 0", "hello 1 30000 60000 local"},
 		{"ready 1", "ready 1"},
 		{"campaign job", "elected job 2"},
 		{"put 1 job 2 k " + strings.Repeat("v", 1<<20), "ok 1"},

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import ctypes
 import multiprocessing
 import os
 import re
 import subprocess
 import tempfile
+import threading
 import unittest
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -15,6 +17,7 @@ from typing import Any
 import veche
 from test_locks import HANG, await_waiting, take
 from test_steward import await_queue, start
+from veche import _log, _process
 from veche._fork import child_command
 
 
@@ -50,6 +53,39 @@ class Fork(unittest.TestCase):
             early, feed = steward.lead("made early", timeout=HANG), steward.observe("forked")
             self.in_child(child)
             take(early)
+
+    def test_fork_without_hooks(self) -> None:
+        """Goal: after a fork by C code, the child gets a steward, and the parent can close its own.
+
+        Method: another thread holds the package's locks at the fork. The child keeps the parent's pipes.
+        """
+        held, forked = threading.Event(), threading.Event()
+
+        def hold() -> None:
+            with _process._pipes_lock, _log._handling:
+                held.set()
+                forked.wait()
+
+        steward, (reader, writer) = start(ttl=600), os.pipe()
+        self.assertTrue(steward.ready(HANG))
+        threading.Thread(target=hold).start()
+        held.wait()
+        threading.Event().wait(0.5)  # a thread that waits for the GIL at the fork would hang the child
+        if (pid := ctypes.PyDLL(None).fork()) == 0:
+            try:
+                os.close(writer)
+                take(steward.lead("unhooked", timeout=HANG))
+                os.read(reader, 1)
+                os._exit(0)
+            finally:
+                os._exit(1)
+        forked.set()
+        try:
+            steward.close(HANG)
+        finally:
+            os.close(reader)
+            os.close(writer)
+        self.assertEqual(os.waitpid(pid, 0)[1], 0)
 
     def test_child_inherits_the_deploy(self) -> None:
         """Goal: a new worker passes its first probe, before it has a steward."""

@@ -99,9 +99,9 @@ class Local(unittest.TestCase):
         ]
         with scripted() as program:
             for settings, variable, flags in cases:
-                with mock.patch.dict(os.environ, VECHE_WITNESS=variable):
-                    with veche.Steward(program=program, **settings) as steward:
-                        self.assertEqual(steward._command[3:], flags)
+                environment = mock.patch.dict(os.environ, VECHE_WITNESS=variable)
+                with environment, veche.Steward(program=program, **settings) as steward:
+                    self.assertEqual(steward._command[3:], flags)
 
     def test_witness_is_refused_beside_another_cluster(self) -> None:
         """Goal: a witness is never dropped silently. Method: add each setting that overrides it."""

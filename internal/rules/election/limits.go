@@ -58,6 +58,10 @@ const (
 	slowAnswersMax = 4
 	// asksMax is how many unanswered asks a Holder remembers. Older ones would give no validity.
 	asksMax = 1024
+	// localLease is the TTL of a local steward's lease: ten years.
+	localLease = 3650 * 24 * 3_600_000 * Millisecond
+	// localPromise bounds the promises under that lease. The timers of many languages take 31 bits of milliseconds.
+	localPromise = (1<<31 - 1) * Millisecond
 	// promiseMax bounds the milliseconds of a promise, so that sums do not overflow.
 	promiseMax = 1 << 40
 )

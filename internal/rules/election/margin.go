@@ -13,6 +13,9 @@ type margins struct {
 // postpone records the margin of a term whose job is now to be told to end at another time.
 func (s *Steward) postpone(now Time, t *term, to Time) {
 	margin, m := t.endsAt-now, &s.margins
+	if s.cfg.Local { // no pause ends its terms
+		return
+	}
 	if t.endsAt != 0 && margin <= 0 { // it is too late, and the application is about to say so
 		return
 	}

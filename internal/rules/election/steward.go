@@ -15,6 +15,8 @@ type Config struct {
 	// Command means that the jobs are processes which the caller kills by Steward.KillAt. Then
 	// there are no asks, and only Done releases a term.
 	Command bool
+	// Local means that the cluster is in this process, and has no other client. See local.go.
+	Local bool
 	// Firm means that no term gives way to a preferred candidate.
 	Firm bool
 	// YieldGrace is for how long a term that gives way still gets promises, so that its job can end in good
@@ -124,7 +126,7 @@ func (s *Steward) Ask(now Time) (ms int64) {
 // promise returns nearly all the time for which the lease is sure. An overdue application ends itself after
 // 36/35 of a promise. A long promise is shortened so that this is never more than TTL/70 after that time.
 func (s *Steward) promise(now Time) Time {
-	left := max(0, s.lease.sure-now)
+	left := min(max(0, s.lease.sure-now), localPromise)
 	return left - max(0, left-s.cfg.TTL/2)/36
 }
 
@@ -207,7 +209,7 @@ func (s *Steward) Answered(now Time, a Answer) {
 		s.leaves--
 	case a.Kind == Grant:
 		s.lease = lease{id: a.Lease}
-		s.lease.extend(now, a.Sent, s.cfg.TTL)
+		s.lease.extend(now, a.Sent, s.cfg.LeaseTTL())
 		s.lease.proven = s.lease.proven && !s.lapsed // after an outage, the grant may only have beaten the crowd
 		if a.Successor {
 			s.outwait(now, a.Age)
@@ -216,7 +218,7 @@ func (s *Steward) Answered(now Time, a Answer) {
 	case a.NoLease:
 		s.lease.gone = true
 	case a.Kind == Renew:
-		s.lease.extend(now, a.Sent, s.cfg.TTL)
+		s.lease.extend(now, a.Sent, s.cfg.LeaseTTL())
 		s.postponeCommands(now)
 	case a.Kind == Knock:
 		if e := s.byName[a.Election]; e != nil {
@@ -290,6 +292,7 @@ func (s *Steward) away(now Time) Reason {
 		return Closed
 	case s.unfit:
 		return Unfit
+	case s.cfg.Local:
 	case !s.cfg.Command && s.due(now, s.asked+s.cfg.TTL/2):
 		return Silent
 	}

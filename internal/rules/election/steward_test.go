@@ -15,7 +15,12 @@ const bound = 1800*ms - 700*ms/36
 // elected returns a steward with a TTL of 2 s that has sent its grant at 0, and holds token 5 of "job".
 func elected(t *testing.T, command bool) *Steward {
 	t.Helper()
-	s := NewSteward(0, Config{TTL: 2000 * ms, Grace: 200 * ms, Command: command})
+	return electedWith(t, Config{TTL: 2000 * ms, Grace: 200 * ms, Command: command})
+}
+
+func electedWith(t *testing.T, cfg Config) *Steward {
+	t.Helper()
+	s := NewSteward(0, cfg)
 	if err := s.Campaign("job", "a"); err != nil {
 		t.Fatal(err)
 	}

@@ -86,6 +86,7 @@ func (s *Steward) stepTerm(now Time, e *seat, away Reason) {
 	notify := func(kind NoticeKind) { notice.Kind = kind; s.notify(notice) }
 	if t.why != "" && !t.done && (!t.stopped || (t.why == Deleted && !t.warned)) {
 		t.stopped, t.warned = true, t.why == Deleted
+		s.cutPromises(now, t)
 		notify(Stopped)
 	}
 	if !t.released && (t.done || (t.stopped && s.due(now, t.bound))) {

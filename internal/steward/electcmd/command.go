@@ -34,7 +34,8 @@ command or its machine fails, the next candidate starts its own. With --once thi
 With --stdio, hold elections for the program that started this one.
 
 With --endpoints the election is held in a running cluster. With --peers the candidates are
-the cluster, and no other server is needed; start all of them the first time.
+the cluster, and no other server is needed; start all of them the first time, and give each
+a --data-dir that outlasts deploys.
 With --witness they may come and go, as pods do, and their cluster holds a Lease of Kubernetes.
 With --ephemeral and --peers they may come and go too, and are found through a list or DNS.
 DNS is safe only if every answer lists all running candidates, as with Compose on one machine.
@@ -50,7 +51,7 @@ Exit codes: the command's own, or 128 + its signal; 2: a setting is wrong; 69: t
 refuses, or the voter has failed; 75: the term was lost under --once, or the steward was
 killed; 124: --wait is over; 126, 127: the command cannot be run, or was not found.`
 
-const electExample = `  veche elect job --name a --peers a=h1:7000,b=h2:7000,c=h3:7000 --tls certs/a -- ./scheduler
+const electExample = `  veche elect job --name a --peers a=h1:7000,b=h2:7000,c=h3:7000 --data-dir /var/lib/job --tls certs/a -- ./scheduler
   veche elect job --witness kubernetes:scheduler --secret-file veche.secret -- ./scheduler
   veche elect job --ephemeral --peers dns:app:7000 --secret-file veche.secret -- ./scheduler  # with Compose
   veche elect backup --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once --wait 1m -- ./backup
@@ -134,7 +135,7 @@ func (e *electCall) declare() *cobra.Command {
 		}
 		fs.AddFlag(f)
 	}
-	fs.Lookup("listen-client").Usage = "with --peers: open this address for clients, such as veche elections and veche member"
+	fs.Lookup("listen-client").Usage = "with --peers: open this address for clients that lack a member's keys"
 	fs.Lookup("listen-http").Usage = "with --peers: open this address for the dashboard and metrics"
 	fs.Lookup("listen-peer").Usage += " (default: the one in --peers, or port 7000 with --witness)"
 	fs.AddFlag(e.settings.Lookup("log-level"))
@@ -300,7 +301,7 @@ func (e *electCall) checkService(fs *pflag.FlagSet) (err error) {
 		err = e.checkEndpoints(fs)
 	}
 	if e.local {
-		e.Voter, e.TellKnown = startLocal, false
+		e.Voter, e.Local, e.TellKnown = startLocal, true, false
 	}
 	if e.Name = e.name; !fs.Changed("value") {
 		e.Value = e.name

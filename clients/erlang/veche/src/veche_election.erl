@@ -29,8 +29,9 @@
 }).
 
 -opaque t() :: #election{}.
-%% The present steward has a port and a grace once it has said hello.
--type steward() :: #{port => port(), grace => non_neg_integer(), draining := boolean()}.
+%% The present steward has a port and a grace once it has said hello. A local one also has the time for which
+%% a lost term stays valid.
+-type steward() :: #{port => port(), grace => non_neg_integer(), local_end => pos_integer(), draining := boolean()}.
 
 %% @doc Monitors the keeper, with the tag `{keeper, Name}'.
 -spec new(veche_steward:entry(), veche_options:rank(), {pid(), pid()}, veche_keeper:lock() | none) -> t().
@@ -120,10 +121,11 @@ yielding(_Token, E, _S) ->
 stopped(Token, _Reason, #election{pending = Token} = E, S) ->
     release_pending(E, S),
     E#election{pending = undefined};
-stopped(Token, Reason, #election{job = {Phase, Term}} = E, _S) when Phase =/= lost ->
+stopped(Token, Reason, #election{job = {Phase, Term}} = E, S) when Phase =/= lost ->
     case veche_term:token(Term) of
         Token ->
             _ = Reason =:= <<"deleted">> andalso veche_term:revoke(Term),
+            shorten(Term, S),
             veche_keeper:end_term(E#election.keeper, Term, reason(Reason)),
             E#election{job = {stopped, Term}};
         _ ->
@@ -131,6 +133,10 @@ stopped(Token, Reason, #election{job = {Phase, Term}} = E, _S) when Phase =/= lo
     end;
 stopped(_Token, _Reason, E, _S) ->
     E.
+
+-spec shorten(veche_term:t(), steward()) -> ok.
+shorten(Term, #{local_end := Ms}) -> veche_term:shorten(Term, veche_term:clock() + Ms);
+shorten(_Term, _S) -> ok.
 
 reason(Word) ->
     hd([R || R <- [yielded, lapsed, silent, unfit, deleted], atom_to_binary(R) =:= Word] ++ [stopped]).
@@ -141,7 +147,8 @@ refused(Text, E) ->
     E#election{queued = false}.
 
 -spec orphan(t(), steward()) -> t().
-orphan(#election{job = {_, Term}} = E, _S) ->
+orphan(#election{job = {_, Term}} = E, S) ->
+    shorten(Term, S),
     veche_keeper:end_term(E#election.keeper, Term, steward_lost),
     E#election{queued = false, pending = undefined, job = {lost, Term}};
 orphan(E, _S) ->

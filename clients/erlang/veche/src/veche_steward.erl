@@ -24,6 +24,8 @@
 %% The views of a lost steward stay current for this many periods of asks after its last answer. That is
 %% half the TTL, in which a successor usually repeats them.
 -define(ORPHAN_ASKS, 10).
+%% A term of a local steward stays valid for this many periods of asks once it is lost.
+-define(LOCAL_END_ASKS, 18).
 %% How long a steward may take to refuse its settings.
 -define(FATAL_MS, 1000).
 %% The pause before a restart doubles within these bounds while stewards end sooner than STABLE_MS.
@@ -64,6 +66,8 @@
     %% Whether it takes the line close.
     closable = false :: boolean(),
     hello :: {AskMs :: pos_integer(), GraceMs :: non_neg_integer()} | undefined,
+    %% Whether it has no rival. Its promises then outlast any pause.
+    local = false :: boolean(),
     %% The unanswered asks, newest first, with the times before they were sent.
     asks = [] :: [{pos_integer(), integer()}],
     last_ask = 0 :: non_neg_integer(),
@@ -227,6 +231,9 @@ timeout(greet, #state{port = Port} = S) ->
 timeout(tick, #state{hello = {AskMs, _}, silence = Silence} = S) when Silence < ?SILENT_ASKS ->
     maps:foreach(fun(_, E) -> veche_election:expire(E) end, S#state.elections),
     after_ms(AskMs, tick, ask(S#state{silence = Silence + 1}));
+timeout(tick, #state{hello = {AskMs, _}, local = true} = S) ->
+    %% It may only be paused.
+    after_ms(AskMs, tick, S);
 timeout(_Silent, #state{port = Port} = S) ->
     veche_port:kill(Port),
     lost(no_answer, S).
@@ -320,8 +327,9 @@ words([<<"closable">> | _], S) ->
 words([<<"hold">>, Name, Ms | _], S) ->
     veche_hold:start(S#state.port, Name, ms(Ms)),
     S;
-words([<<"hello">>, <<"1">>, Ask, Grace | _], #state{hello = undefined} = S) ->
+words([<<"hello">>, <<"1">>, Ask, Grace | More], #state{hello = undefined} = Greeted) ->
     AskMs = max(1, ms(Ask)),
+    S = Greeted#state{local = lists:prefix([<<"local">>], More)},
     Ready = each(fun veche_election:campaign/2, S#state{hello = {AskMs, ms(Grace)}, opener = undefined}),
     veche_deploy:greeted(),
     veche_health:connected(S#state.port),
@@ -390,6 +398,8 @@ ms(Word) ->
 %% The table of elections. A change returns the election's next state, or gone.
 
 -spec steward(#state{}) -> veche_election:steward().
+steward(#state{hello = {AskMs, _}, local = true} = S) ->
+    (steward(S#state{local = false}))#{local_end => ?LOCAL_END_ASKS * AskMs};
 steward(#state{port = Port, hello = {_, Grace}, drain = Drain}) ->
     #{port => Port, grace => Grace, draining => Drain =/= undefined};
 steward(#state{drain = Drain}) ->

@@ -4,7 +4,7 @@
 %% Times are milliseconds of `veche_clock', which counts a suspend, and which time warps do not move.
 -module(veche_term).
 
--export([clock/0, new/4, name/1, token/1, deadline/1, grace/1, valid/1, extend/2, revoke/1]).
+-export([clock/0, new/4, name/1, token/1, deadline/1, grace/1, valid/1, extend/2, shorten/2, revoke/1]).
 -export([promised/1, mark_call/1, last_call/1]).
 
 -export_type([t/0]).
@@ -73,6 +73,13 @@ valid(#term{deadline = Cell} = Term) ->
 extend(#term{deadline = Cell, grace = Grace}, New) ->
     Old = atomics:get(Cell, 3),
     _ = New > Old andalso clock() < Old - Grace andalso [atomics:compare_exchange(Cell, I, Old, New) || I <- [1, 3]],
+    ok.
+
+%% @doc Moves the deadline back, unless it is earlier. Only the process that extends it may call this.
+-spec shorten(t(), integer()) -> ok.
+shorten(#term{deadline = Cell}, New) ->
+    Old = atomics:get(Cell, 3),
+    _ = New < Old andalso [atomics:compare_exchange(Cell, I, Old, New) || I <- [1, 3]],
     ok.
 
 -spec revoke(t()) -> ok.

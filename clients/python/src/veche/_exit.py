@@ -1,4 +1,4 @@
-"""Letting ephemeral stewards hand their votes over, and completing the logs, before the interpreter exits.
+"""Letting stewards that vote leave in good order, and completing the logs, before the interpreter exits.
 
 In a container, the kernel kills the stewards as soon as process 1 has exited.
 """
@@ -16,21 +16,22 @@ from ._state import State
 
 # For how many seconds a close continues after its timeout, to release the terms whose jobs return.
 CLOSE_LINGER = 1.0
-# For how many seconds an ephemeral steward may run after its input was closed: 2 to release the terms,
-# 25 for a successor to appear, 4 to hand its vote over, and 2 for a busy machine.
+# For how many seconds a steward that votes may run after its input was closed: 2 to release the terms,
+# 25 for a successor to appear, 4 to hand its vote over, and 2 for a busy machine. A voter with a disk
+# waits less long for one that returns.
 HAND_OVER_MAX = 33.0
 # For how many seconds the exit waits for the last events of a steward that does not answer.
 _CATCH_UP_MAX = 3.0
 # A steward writes its log beside its answers, so an event can follow the answer to a later ask.
 _CATCH_UP_ROUNDS = 3
 
-# The stewards that run. An ephemeral one has the flag that is set at its end.
+# The stewards that run. One that may vote has the flag that is set at its end.
 running: dict[State, Flag | None] = {}
 
 
 @atexit.register  # after the import of logging, and so before its handlers are closed
 def _finish() -> None:
-    _close_ephemeral()
+    _close_voters()
     _complete_logs()
 
 
@@ -49,7 +50,7 @@ def _complete_logs() -> None:
             log.exit(deadline)
 
 
-def _close_ephemeral() -> None:
+def _close_voters() -> None:
     """Close the stewards, and wait for those without jobs.
 
     None is killed. If it outlives this process, it sees that, and releases the remaining terms.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import threading
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 # The flags of veche elect that only a voter takes: those with a value, and those without.
 _VOTER_FLAGS = (
@@ -45,6 +45,26 @@ def child_command(command: Sequence[str]) -> list[str]:
     if "--ephemeral" in voter or not voter.get("--listen-client"):
         return list(command)
     return [*kept, "--endpoints=" + voter["--listen-client"]]
+
+
+# What a child must do before it starts a steward, and the process that has last done so.
+resets: list[Callable[[], None]] = []
+_reset_in = {"pid": os.getpid()}
+
+
+def catch_up() -> None:
+    """Carry out the resets, if this process was forked by C code that has skipped Python's hooks."""
+    if _reset_in["pid"] != os.getpid():
+        for reset in resets:
+            reset()
+        _hooks_ran()
+
+
+def _hooks_ran() -> None:
+    _reset_in["pid"] = os.getpid()
+
+
+os.register_at_fork(after_in_child=_hooks_ran)
 
 
 def stay_in(pid: int) -> None:

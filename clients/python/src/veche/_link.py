@@ -26,6 +26,8 @@ _UNANSWERED_MAX = 20
 # For how many periods of asks the views of a lost steward stay current after its last answer: half the
 # TTL, in which a successor usually repeats them.
 _ORPHAN_ASKS = 10
+# For how many periods of asks a term of a local steward stays valid once it is lost.
+_LOCAL_END_ASKS = 18
 # How many unanswered asks are remembered. Older ones would give no validity.
 _ASKS_MAX = 1024
 # Seconds to wait for a steward's hello, and for its exit. A voter may use its disk first.
@@ -75,6 +77,10 @@ class Held:
     def depose(self) -> None:
         """Tell the job to end, and never extend the term."""
         self.stopped = True
+        if (left := self.link.local_end) and now() + left < self.deadline:
+            self.deadline = now() + left
+            if self.timer:
+                self.timer.set(self.deadline + left / 7)
         self.dismiss()
 
     def dismiss(self) -> None:
@@ -124,6 +130,7 @@ class Link:
         self.attempts: dict[str, Entry] = {}  # by the number of their try
         self.failure: Error | None = None  # why the process ends, if that is known
         self.lost = False
+        self.local_end = 0.0  # how long a lost term stays valid if the steward is local; otherwise 0
         self._holder: Holder | None = None
         self._period = self._grace = 0.0  # from hello
         self._tick = now() + _PATIENCE  # when the next periodic ask is due
@@ -157,6 +164,7 @@ class Link:
     def _handle(self, verb: str, args: list[str]) -> None:
         if verb == "hello":
             self._hello(args[0], int(args[1]), int(args[2]))
+            self.local_end = _LOCAL_END_ASKS * self._period if args[3:4] == ["local"] else 0.0
         elif verb == "valid":
             self._promised(int(args[0]), int(args[1]))
         elif verb == "elected":
@@ -184,6 +192,8 @@ class Link:
             self.state.deploy.within(int(args[0]) / 1000)
         elif verb == "hold" and not self._holder:
             self._holder = Holder(args[0], int(args[1]) / 1000)
+        elif verb == "closable":
+            self.process.closable = True
         elif verb == "bind":
             self.binder = args[0]
         elif verb == "ok":
@@ -229,7 +239,10 @@ class Link:
 
     def _ask_if_due(self) -> None:
         if now() >= self._tick:
-            if not self._period or self._unanswered >= _UNANSWERED_MAX:
+            silent = self._unanswered >= _UNANSWERED_MAX
+            if silent and self.local_end and not self.state.idle.is_set():  # it may only be paused
+                self._tick = now() + self._period
+            elif silent or not self._period:
                 self._fail("the steward does not answer")
             elif self.state.idle.is_set():  # the input is closed, so only the exit is awaited
                 self._unanswered, self._tick = _UNANSWERED_MAX, now() + _PATIENCE

@@ -13,7 +13,7 @@ import time
 import traceback
 from collections.abc import Sequence
 
-from ._fork import stay_in
+from ._fork import resets, stay_in
 from ._signal import Signal
 
 # For how many seconds a close, or the interpreter's exit, waits for the handlers.
@@ -47,6 +47,7 @@ os.register_at_fork(
     after_in_parent=_after_fork_in_parent,
     after_in_child=_after_fork_in_child,
 )
+resets.append(_after_fork_in_child)
 
 # The logs whose threads run.
 running: set[Log] = set()

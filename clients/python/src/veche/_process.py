@@ -11,10 +11,16 @@ import threading
 from collections.abc import Mapping, Sequence
 
 from . import _line
-from ._fork import stay_in
+from ._fork import catch_up, resets, stay_in
 
 # These variables ask for the optional lines of the protocol.
-_FEATURES = {"VECHE_HOLD": "1", "VECHE_BIND": "1", "VECHE_YIELD": "1", "VECHE_LOG": "lines"}
+_FEATURES = {
+    "VECHE_HOLD": "1",
+    "VECHE_BIND": "1",
+    "VECHE_YIELD": "1",
+    "VECHE_CLOSE": "1",
+    "VECHE_LOG": "lines",
+}
 
 # A forked child closes these descriptors, or else a steward's input would never end. The lock
 # keeps a fork from seeing a pipe that is not listed.
@@ -24,8 +30,13 @@ _pipes_lock = threading.RLock()
 
 def _close(fd: int) -> None:
     with _pipes_lock:
-        _pipes.remove(fd)
+        _pipes.discard(fd)
         os.close(fd)
+
+
+def _before_fork() -> None:
+    catch_up()
+    _pipes_lock.acquire()
 
 
 def _after_fork() -> None:
@@ -39,9 +50,17 @@ def _after_fork() -> None:
                 os.close(null)
 
 
+def _forget() -> None:
+    """Make up for _after_fork. By now the numbers may stand for other files, so they stay open."""
+    global _pipes_lock
+    _pipes_lock = threading.RLock()
+    _pipes.clear()
+
+
 os.register_at_fork(
-    before=_pipes_lock.acquire, after_in_parent=_pipes_lock.release, after_in_child=_after_fork
+    before=_before_fork, after_in_parent=lambda: _pipes_lock.release(), after_in_child=_after_fork
 )
+resets.append(_forget)
 
 
 class Process:
@@ -64,6 +83,7 @@ class Process:
             ours.pop_all()
             _pipes.update((self._input, self._output))
         os.set_blocking(self._input, False)  # under gevent, a blocked write would stop all threads
+        self.closable = False  # the steward takes the line close
         self._partial = bytearray()
         # Bounded in time, since a steward that does not read is killed. An empty item closes the input.
         self._queue: queue.SimpleQueue[bytes] = queue.SimpleQueue()
@@ -75,6 +95,8 @@ class Process:
 
     def close_input(self) -> None:
         """Close the steward's input after the lines that are queued."""
+        if self.closable:  # a child that was forked without Python's hooks keeps the pipe open
+            self.send("close")
         self._queue.put(b"")
 
     def _write(self) -> None:

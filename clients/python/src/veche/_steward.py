@@ -8,7 +8,7 @@ import os
 import sys
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 
-from . import _executable, _fork, _line, _master, _once, _settings, _status, _witness
+from . import _executable, _fork, _line, _master, _once, _settings, _status, _uwsgi, _witness
 from ._errors import Closed
 from ._feed import Feed, Member
 from ._queue import Campaign, Membership
@@ -47,11 +47,13 @@ class Steward:
     docs/elect/containers.md#platforms.
 
     With local, the elections are held in the steward's memory, for development and tests. No other
-    process takes part in them. It is refused beside witness, endpoints, peers and join.
+    process takes part in them, so no pause ends a term. It is refused beside witness, endpoints, peers
+    and join.
 
     A forked child gets a steward of its own at its first call, unless the parent was in an election or
     group at the fork. With peers or witness, all processes of a machine that have the same settings share
-    one voter.
+    one voter. The process from which uWSGI forks its workers gets a steward only within a `with` block.
+    Its other calls raise RuntimeError, and the workers log it if the settings are refused.
 
     The steward's log goes to the logger veche.steward.
 
@@ -130,9 +132,18 @@ class Steward:
             secrets = secret if isinstance(secret, str) else ",".join(secret)
             self._variables.update(VECHE_SECRET=secrets, VECHE_SECRET_FILE="")
         self._local, self._closed = local, False
-        first = Supervisor(self._command, self._variables, ephemeral="--ephemeral" in self._command)
+        first = Supervisor(self._command, self._variables)
         self._state = first.state
-        self._supervisors = {os.getpid(): first}  # forked children add their own
+        self._supervisors: dict[int, Supervisor] = {}  # forked children add their own
+        self._postponed = first if _uwsgi.will_fork() else None  # until a with block begins
+        _uwsgi.check_threads()
+        if not self._postponed:
+            self._start(first)
+        elif first.votes:
+            _uwsgi.in_each_worker(lambda: self._closed or self._own_state())
+
+    def _start(self, first: Supervisor) -> None:
+        self._postponed, self._supervisors[os.getpid()] = None, first
         first.start()
 
     def lead(
@@ -306,7 +317,7 @@ class Steward:
 
         After timeout seconds it continues for at most one more. Then it kills the steward and raises
         TimeoutError; the successors of jobs that still run wait until the lease has run out. If no job
-        still runs, an ephemeral steward first gets up to 33 more seconds to hand its vote over.
+        still runs, a steward that may vote first gets up to 33 more seconds, to wait for its successor.
 
         Any thread or signal handler may call it. It does not wait if the calling thread is itself in a
         block of lead. It does not affect the parent process, or children that are already forked.
@@ -314,15 +325,19 @@ class Steward:
         self._closed = True
         if supervisor := self._supervisors.get(os.getpid()):
             supervisor.close(timeout)
+            if _uwsgi.will_fork():
+                _uwsgi.await_threads()
 
     def __enter__(self) -> Steward:
+        if self._postponed and not self._closed and _uwsgi.will_fork():
+            self._start(self._postponed)
         return self
 
     def __exit__(self, *exception: object) -> None:
         self.close()
 
     async def __aenter__(self) -> Steward:
-        return self
+        return self.__enter__()
 
     async def __aexit__(self, *exception: object) -> None:
         await asyncio.to_thread(self.close)
@@ -331,11 +346,13 @@ class Steward:
         """Return the state of this process. In a forked child, the first call starts a steward."""
         supervisor = self._supervisors.get(os.getpid())
         if not supervisor and not self._closed:
+            if _uwsgi.will_fork():
+                raise RuntimeError(_uwsgi.TOO_EARLY)
             if any(s.state.entries for pid, s in list(self._supervisors.items()) if pid != os.getpid()):
                 # A child that returns into its parent's loop must not become a candidate.
                 raise Closed("the parent process was in an election at the fork; make a new Steward")
-            command = _fork.child_command(self._command)
-            supervisor = Supervisor(command, self._variables, ephemeral="--ephemeral" in command)
+            command = self._command if self._postponed else _fork.child_command(self._command)
+            supervisor = Supervisor(command, self._variables)
             supervisor.state.known, supervisor.state.deploy = self._state.known, self._state.deploy
             supervisor = self._supervisors.setdefault(os.getpid(), supervisor)
         if not supervisor or self._closed or sys.is_finalizing():

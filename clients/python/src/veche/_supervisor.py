@@ -8,7 +8,7 @@ import threading
 import time
 from collections.abc import Mapping, Sequence
 
-from . import _exit, _overdue
+from . import _exit, _fork, _overdue
 from ._errors import Error, Refused
 from ._fork import stay_in
 from ._link import Link
@@ -20,14 +20,18 @@ from ._state import State
 
 # A steward that fails again and again is restarted after a pause that doubles between these seconds.
 _RESTART_MIN, _RESTART_MAX = 0.02, 2.0
+# With one of these flags, a steward is a part of its cluster.
+_VOTING_FLAGS = ("--ephemeral", "--peers", "--join")
 
 
 class Supervisor:
     """Runs one steward after the other, for the process that has made it."""
 
-    def __init__(self, command: Sequence[str], variables: Mapping[str, str], ephemeral: bool) -> None:
+    def __init__(self, command: Sequence[str], variables: Mapping[str, str]) -> None:
+        _fork.catch_up()
         self.state = State()
-        self._command, self._ephemeral, self._ends_itself = command, ephemeral, _overdue.wanted(command)
+        self._command, self._ends_itself = command, _overdue.wanted(command)
+        self.votes = any(word.partition("=")[0] in _VOTING_FLAGS for word in command)
         self._variables = {**variables, "VECHE_ENDS_ITSELF": "1" if self._ends_itself else ""}
         self._claim = threading.Lock()  # held for good by the thread that serves
         self._started, self._ended = Flag(), Flag()
@@ -79,7 +83,7 @@ class Supervisor:
         state.call(state.leave_groups)
         if self._await_end(_exit.CLOSE_LINGER):
             return
-        if self._ephemeral and state.idle.is_set() and self._ended.wait(_exit.HAND_OVER_MAX):
+        if self.votes and state.idle.is_set() and self._ended.wait(_exit.HAND_OVER_MAX):
             return
         if state.link:
             state.call(state.link.process.kill)
@@ -100,7 +104,7 @@ class Supervisor:
             return
         self.state.calls.start()
         self.state.log.start()
-        _exit.running[self.state] = self._ended if self._ephemeral else None
+        _exit.running[self.state] = self._ended if self.votes else None
         try:
             self._supervise()
         finally:

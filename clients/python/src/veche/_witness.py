@@ -19,7 +19,7 @@ def variables(witness: str | None, flags: Sequence[str]) -> dict[str, str]:
     source = _source(flags)
     if witness and source:
         raise Refused(f"witness cannot be combined with {source}, or with the argument that stands for it")
-    return {} if source else {_VARIABLE: witness or os.environ.get(_VARIABLE, "")}
+    return {} if source else {_VARIABLE: witness or os.environ.get(_VARIABLE) or ""}
 
 
 def is_used(flags: Sequence[str], given: dict[str, str]) -> bool:

@@ -1,0 +1,107 @@
+"""Tests under the real uWSGI, which forks its workers without Python's hooks."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import tempfile
+import time
+import unittest
+from collections.abc import Iterator
+
+import veche
+from test_locks import HANG
+
+# Each worker prints its token. The last line counts the threads that the workers are forked beside.
+APP = """
+import os, threading, uwsgi, veche
+
+def say(text):
+    os.write(2, f"{text}\\n".encode())
+
+def work():
+    with steward.lead("job") as term:
+        say(f"token {term.token}")
+
+uwsgi.post_fork_hook = lambda: threading.Thread(target=work, daemon=True).start()
+with veche.Steward(local=True, ttl=600) as early:
+    early.once("migration", lambda term: say("migrated"))
+steward = veche.Steward(%s, ttl=600)
+try:
+    steward.master("job")
+except RuntimeError as error:
+    say(error)
+application = lambda environ, start_response: []
+say(f"threads {threading.active_count()}")
+"""
+
+
+class Server:
+    def __init__(self, process: subprocess.Popen[bytes], log: pathlib.Path) -> None:
+        self.process, self.log = process, log
+
+    def expect(self, pattern: str, times: int) -> list[str]:
+        deadline = time.monotonic() + HANG
+        while len(found := re.findall(pattern, self.log.read_text())) < times:
+            assert time.monotonic() < deadline, f"no {times} times {pattern!r} in:\n{self.log.read_text()}"
+            time.sleep(0.02)
+        return found
+
+
+@contextlib.contextmanager
+def serving(app: str, *flags: str) -> Iterator[Server]:
+    with tempfile.TemporaryDirectory() as home, open(log := pathlib.Path(home, "log"), "a") as output:
+        pathlib.Path(home, "app.py").write_text(app)
+        command = ["uwsgi_python3", "--processes=2", "--socket=socket", "--wsgi-file=app.py", "--die-on-term"]
+        command += ["--pythonpath", str(pathlib.Path(veche.__file__).parents[1]), *flags]
+        with subprocess.Popen(command, cwd=home, stderr=output, start_new_session=True) as process:
+            try:
+                server = Server(process, log)
+                server.expect("spawned uWSGI worker 2", 1)
+                yield server
+                deadline = time.monotonic() + HANG
+                while process.poll() is None:  # uWSGI drops a signal that comes while it starts
+                    assert time.monotonic() < deadline, f"uWSGI does not end:\n{log.read_text()}"
+                    process.terminate()
+                    time.sleep(0.2)
+            finally:
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(process.pid, signal.SIGKILL)
+
+
+class Uwsgi(unittest.TestCase):
+    def test_workers_are_forked_beside_no_thread(self) -> None:
+        """Goal: with a Steward in a module, every worker leads, also after a reload, and none hangs."""
+        with serving(APP % "local=True", "--master", "--enable-threads") as server:
+            self.assertEqual(server.expect(r"threads (\d+)", 1), ["1"])
+            server.expect(r"token \d+", 2)
+            server.process.send_signal(signal.SIGHUP)
+            server.expect(r"token \d+", 4)
+            server.expect(r"migrated\nuWSGI is about to fork .* --lazy-apps", 2)
+            self.assertNotRegex(server.log.read_text(), "NO MERCY|Traceback|give uWSGI")
+
+    def test_first_worker_may_be_the_loader(self) -> None:
+        """Goal: without a master, the process that has loaded gets its steward once it is a worker."""
+        with serving(APP % "local=True", "--enable-threads") as server:
+            self.assertEqual(server.expect(r"threads (\d+)", 1), ["1"])
+            server.expect(r"token \d+", 2)
+
+    def test_voter_needs_no_call(self) -> None:
+        """Goal: a machine votes although no worker uses its steward. Method: nothing calls it."""
+        app = "import logging, veche\nlogging.basicConfig(level=logging.INFO)\napplication = print\n"
+        app += f"steward = veche.Steward(name='a', peers='a={os.environ['PEER']}', data_dir='data')"
+        with serving(app, "--master", "--enable-threads") as server:
+            server.expect("serving candidate=a", 1)
+
+    def test_warns_without_threads(self) -> None:
+        """Goal: the flag that the package's threads need is named."""
+        with serving("import veche\napplication = veche.Steward(local=True)", "--master") as server:
+            server.expect("give uWSGI --enable-threads", 1)
+
+
+if __name__ == "__main__":
+    unittest.main()
