@@ -80,6 +80,7 @@ func (s *site) start(t *testing.T, p project) {
 		if s.peers {
 			env = "VECHE_SECRET=" + secret
 			cluster = strings.NewReplacer("10.0.0.1:7000", voters[0], "10.0.0.2:7000", voters[1], "10.0.0.3:7000", voters[2]).Replace(b[3])
+			cluster = strings.Replace(cluster, "~/", "", 1)
 		}
 		home, address := filepath.Join(s.dir, name), testenv.FreeAddr(t)
 		must(t, os.Mkdir(home, 0o700))

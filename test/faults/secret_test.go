@@ -27,8 +27,9 @@ func TestSecret_AsDocumented(t *testing.T) {
 	d.run(own, clientMachine, blocks[0][1]+`printf '#!/bin/sh\necho $VECHE_TOKEN > ../token; exec sleep 600\n' > scheduler; chmod +x scheduler
 for i in 1 2 3; do scp -r veche.secret 10.83.0.$i:; scp -r scheduler 10.83.0.$i:; done`)
 	for i := range byte(3) {
+		named := strings.NewReplacer("--name a", "--name "+"abc"[i:i+1], "~/", "")
 		// In a PID namespace, so that the steward ends with the process that the test kills.
-		d.start(w, i+1, "unshare --pid --kill-child --mount-proc "+strings.TrimSpace(strings.Replace(blocks[1][1], "--name a", "--name "+"abc"[i:i+1], 1)))
+		d.start(w, i+1, "unshare --pid --kill-child --mount-proc "+strings.TrimSpace(named.Replace(blocks[1][1])))
 	}
 	d.run(own, clientMachine, "for i in {1..600}; do test -s ../token && break; sleep 0.1; done; test -s ../token")
 }

@@ -72,9 +72,9 @@ func tutorialShape(output string) []string {
 // tutorialPorts replaces the page's ports by free ones.
 func tutorialPorts(t *testing.T) *strings.Replacer {
 	var pairs []string
-	for _, port := range []string{"7001", "7002", "7003", "7101", "7102", "7103"} {
+	for _, port := range []string{"7001", "7002", "7003"} {
 		_, free, _ := strings.Cut(testenv.FreeAddr(t), ":")
-		pairs = append(pairs, ":"+port, ":"+free, "="+port, "="+free)
+		pairs = append(pairs, ":"+port, ":"+free)
 	}
 	return strings.NewReplacer(pairs...)
 }

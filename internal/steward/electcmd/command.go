@@ -51,7 +51,7 @@ Exit codes: the command's own, or 128 + its signal; 2: a setting is wrong; 69: t
 refuses, or the voter has failed; 75: the term was lost under --once, or the steward was
 killed; 124: --wait is over; 126, 127: the command cannot be run, or was not found.`
 
-const electExample = `  veche elect job --name a --peers a=h1:7000,b=h2:7000,c=h3:7000 --data-dir /var/lib/job --tls certs/a -- ./scheduler
+const electExample = `  veche elect job --name a --peers a=h1:7000,b=h2:7000,c=h3:7000 --data-dir ~/job.veche --tls certs/a -- ./scheduler
   veche elect job --witness kubernetes:scheduler --secret-file veche.secret -- ./scheduler
   veche elect job --ephemeral --peers dns:app:7000 --secret-file veche.secret -- ./scheduler  # with Compose
   veche elect backup --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once --wait 1m -- ./backup
