@@ -88,6 +88,7 @@ type Config struct {
 
 	Deploy     *gate.Gate
 	TellDeploy bool // the application has asked for deploy lines
+	TellLoss   bool // and for the lines vacant, lost and released
 
 	Metrics *Metrics
 	// ListenMetrics, if not nil, opens a port for them.

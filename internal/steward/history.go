@@ -16,6 +16,9 @@ type history struct {
 	roundTrip  election.Time // of the latest write
 	handedOver election.Time // when a key was last deleted before a successor
 
+	// vacated, if not nil, is called with the lease of another steward whose term is over.
+	vacated func(name string, lease int64)
+
 	asked election.Time // when the application asked last
 	cause string        // why a command's term ends, if the rules do not know; otherwise ""
 
@@ -36,6 +39,7 @@ type story struct {
 	queue    []election.Candidate
 	previous election.Candidate // the oldest one before the present oldest; zero if there was none
 	vacant   election.Time      // when that one was seen to be gone
+	headed   election.Time      // when the present oldest was first seen as that
 	awaited  int64              // the token of the master that the log has named last
 	member   bool
 	stayed   int64 // the latest term of which the log has said that it does not give way
@@ -82,6 +86,14 @@ func (h *history) seen(name string, queue []election.Candidate) {
 	s := h.story(name)
 	if len(s.queue) > 0 && (len(queue) == 0 || queue[0].Token != s.queue[0].Token) {
 		s.previous, s.vacant = s.queue[0], h.now()
+		// The key of a lost machine stays for most of a TTL. So the short terms of a lock cost no look-ups.
+		lasted := s.vacant-s.headed >= election.Time(h.cfg.TTL/4)
+		if h.vacated != nil && lasted && !s.member && s.previous.Lease != h.lease.id {
+			h.vacated(name, s.previous.Lease)
+		}
+	}
+	if len(queue) > 0 && (len(s.queue) == 0 || queue[0].Token != s.queue[0].Token) {
+		s.headed = h.now()
 	}
 	s.queue = queue
 	place := slices.IndexFunc(queue, func(c election.Candidate) bool { return c.Lease == h.lease.id })

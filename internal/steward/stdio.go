@@ -72,6 +72,9 @@ func Serve(ctx context.Context, cfg Config, in io.Reader, out io.Writer) error {
 func newStdio(cfg Config, out io.Writer) *stdio {
 	s := &stdio{loop: newLoop(cfg, nil), usable: make(chan struct{}), views: map[etcdclient.Subject]*view{}}
 	s.clearing, s.overdue, s.tries = map[termID]bool{}, map[termID]bool{}, map[string]*attempt{}
+	if cfg.TellLoss {
+		s.history.vacated = s.tellLoss
+	}
 	s.out = newOutput(out, func() {
 		s.muted = true
 		s.fail(cli.Usagef("the application does not read the steward's output"))

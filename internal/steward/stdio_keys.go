@@ -27,19 +27,28 @@ func (s *stdio) put(m message) error {
 	}
 	return s.answerLater(func(ctx context.Context) []string {
 		written, err := s.client.PutIf(ctx, candidate, m.token, m.key, m.value)
-		answer := []string{"unknown", m.n}
-		switch code := status.Code(err); {
-		case written:
-			answer[0] = "ok"
-		case err == nil:
-			answer[0] = "deposed"
-		case code == codes.InvalidArgument || code == codes.PermissionDenied || code == codes.ResourceExhausted:
-			answer = []string{"error", status.Convert(err).Message(), "put", m.n}
-		default:
-			time.Sleep(unknownAfter)
+		if err == nil && !written {
+			return []string{"deposed", m.n}
 		}
-		return answer
+		return answerWrite(m, err)
 	})
+}
+
+// delete carries out the line of that name.
+func (s *stdio) delete(m message) error {
+	return s.answerLater(func(ctx context.Context) []string { return answerWrite(m, s.client.Delete(ctx, m.key)) })
+}
+
+// answerWrite returns the line that answers a put or a delete.
+func answerWrite(m message, err error) []string {
+	switch status.Code(err) {
+	case codes.OK:
+		return []string{"ok", m.n}
+	case codes.InvalidArgument, codes.PermissionDenied, codes.ResourceExhausted:
+		return []string{"error", status.Convert(err).Message(), m.verb, m.n}
+	}
+	time.Sleep(unknownAfter)
+	return []string{"unknown", m.n}
 }
 
 // get carries out the line of that name.

@@ -24,6 +24,7 @@ var forms = map[string][]string{
 	"withdraw":  {"E"},
 	"try":       {"N", "E"},
 	"get":       {"N", "KEY"},
+	"delete":    {"N", "KEY"},
 	"ask":       {"N"},
 	"ready":     {"N"},
 	"stopping":  {"E", "TOKEN"},
@@ -159,6 +160,8 @@ func (s *stdio) carryOut(m message) error {
 		return s.put(m)
 	case "get":
 		return s.get(m)
+	case "delete":
+		return s.delete(m)
 	}
 	return nil
 }

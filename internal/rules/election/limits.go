@@ -16,6 +16,9 @@ const HoldVariable = "VECHE_HOLD"
 // BindVariable is set in the environment of a steward whose application knows the line bind.
 const BindVariable = "VECHE_BIND"
 
+// LossVariable is set in the environment of a steward whose application knows the lines vacant, lost and released.
+const LossVariable = "VECHE_LOSS"
+
 // CloseVariable is set in the environment of a steward whose application knows the line closable.
 const CloseVariable = "VECHE_CLOSE"
 

@@ -86,6 +86,12 @@ func (c *Client) PutIf(ctx context.Context, candidate string, token int64, key, 
 	return ifCreated(ctx, c.Conn(), []byte(candidate), token, put([]byte(key), value, 0))
 }
 
+// Delete deletes a key. Like PutIf, it makes one attempt.
+func (c *Client) Delete(ctx context.Context, key string) error {
+	_, err := pb.NewKVClient(c.Conn()).DeleteRange(ctx, &pb.DeleteRangeRequest{Key: []byte(key)})
+	return err
+}
+
 func put(key []byte, value string, lease int64) *pb.RequestOp {
 	return &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: key, Value: []byte(value), Lease: lease}}}
 }
