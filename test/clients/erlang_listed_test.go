@@ -76,6 +76,21 @@ func TestErlang_LostMachineStopsNoHealthyNode(t *testing.T) {
 	}
 }
 
+// Goal: without a loss, a supervisor still sees a failed start. Method: the master resigns after a term that is long
+// enough for the steward to look into its end.
+func TestErlang_FailedStartAfterAReleaseIsACrash(t *testing.T) {
+	t.Parallel()
+	p, ebin := newErlangProject(t), compileProbe(t, erlangApp)
+	settings := fmt.Sprintf(`{endpoints, %q}, {ttl, 8000}`, startService(t).endpoint)
+	a, b := p.node("a", ebin, settings), p.node("b", ebin, settings)
+	a.is(`veche_probe:lead(job), element(1, veche:await(job, infinity))`, "ok")
+	b.is(`Spec = veche:child_spec(job, #{id => job, start => {erlang, error, [boom]}}),
+		{ok, Tree} = supervisor:start_link(veche_trees, {0, [Spec]}), unlink(Tree)`, "true")
+	a.until(`length(element(2, veche:members(job))) =:= 2`)
+	a.is(`timer:sleep(3000), veche:resign(job)`, "ok")
+	b.until(`not is_process_alive(Tree)`)
+}
+
 // Goal: a deploy that starts each release in a directory of its own keeps the master, its tokens and the record of
 // once, although it waits for nothing but each node's start. Method: replace the nodes one by one. With peers, each
 // loses its vote with its directory, and is warned of that.
@@ -107,7 +122,8 @@ func TestErlang_DeployIntoNewDirectories(t *testing.T) {
 				for _, n := range nodes {
 					n.until(`not is_process_alive(Mailer)`)
 				}
-				return nodes[0].number(`(fun Loop() -> case veche:leader(job) of {ok, {T, _}} -> T; _ -> Loop() end end)()`)
+				return nodes[0].number(`(fun Loop() ->
+					case veche:leader(job) of {ok, {Token, _}} -> Token; _ -> timer:sleep(10), Loop() end end)()`)
 			}
 			nodes := []*erlangShell{start("a"), start("b"), start("c")}
 			before := settle(nodes)

@@ -18,7 +18,7 @@ directory(Node) ->
     case (Variable =:= "XDG_STATE_HOME" orelse filelib:is_dir(hd(Place))) andalso prepare(Directory) of
         ok -> Directory;
         false -> refuse("~s is ~ts, which is no directory", [Variable, hd(Place)]);
-        {error, Why} -> refuse("~ts, which follows from ~s, cannot be written: ~s", [Directory, Variable, Why])
+        {error, Why} -> refuse("~ts, which follows from ~s, cannot be written: ~ts", [Directory, Variable, Why])
     end.
 
 %% @doc Returns the root of the running release if a directory lies inside it. The directory need not exist.
@@ -40,13 +40,15 @@ place() ->
     end.
 
 %% The steward creates the last part, with permissions of its choice.
--spec prepare(file:filename()) -> ok | {error, string()}.
+-spec prepare(file:filename()) -> ok | {error, unicode:chardata()}.
 prepare(Directory) ->
-    case {filelib:ensure_dir(Directory), file:read_file_info(existing(Directory))} of
-        {{error, Reason}, _} -> {error, file:format_error(Reason)};
+    Created = filelib:ensure_dir(Directory),
+    Nearest = existing(Directory),
+    case {Created, file:read_file_info(Nearest)} of
         {ok, {ok, #file_info{type = directory, access = read_write}}} -> ok;
-        {ok, {ok, #file_info{type = directory}}} -> {error, "it is read-only for this user"};
-        {ok, _} -> {error, "it is no directory"}
+        {{error, Why}, {ok, #file_info{type = directory, access = read_write}}} -> {error, file:format_error(Why)};
+        {_, {ok, #file_info{type = directory}}} -> {error, [Nearest, " is read-only for this user"]};
+        _ -> {error, [Nearest, " is no directory"]}
     end.
 
 %% A release has its applications in ROOT/lib, whether or not it includes Erlang.

@@ -34,7 +34,7 @@ says(Part, {Tag, Sentence}) when is_atom(Tag), is_binary(Sentence) ->
 says(Part, Other) ->
     error({not_refused, Part, Other}).
 
-%% Goal: names and ports never change, and depend on no other node. Method: compare with fixed ones, alone and in a list.
+%% Goal: names and ports never change, and depend on no other node. Method: fixed ones, alone and in a list.
 voter_follows_from_its_node_test() ->
     Cases = [
         {'app@10.0.0.1', {<<"app.10.0.0.1">>, <<"10.0.0.1:28255">>}},
@@ -68,7 +68,8 @@ only_listed_nodes_vote_test() ->
     ?assertMatch(#{others := ?THREE, notes := [{not_listed, _}]}, Guest),
     Pair = setup([{nodes, [a@localhost, b@localhost]}], a@localhost),
     ?assertMatch(#{notes := [{voting, _}, {two_voters, _}]}, Pair),
-    Texts = [{Event, veche_events:text(Facts#{event => Event})} || #{notes := Ns} <- [Pair, Guest], {Event, Facts} <- Ns],
+    Notes = map_get(notes, Pair) ++ map_get(notes, Guest),
+    Texts = [{Event, veche_events:text(Facts#{event => Event})} || {Event, Facts} <- Notes],
     [
         says(Part, {Event, iolist_to_binary(element(2, proplists:get_value(Event, Texts)))})
      || {Event, Part} <- [{voting, "TCP port 25907"}, {two_voters, "witness"}, {not_listed, "without a vote"}]
@@ -101,14 +102,16 @@ mistakes_are_named_test() ->
     ],
     [
         ?assertEqual({conflicting_settings, [nodes, Key]}, setup([{nodes, [a@h]}, Setting], a@h))
-     || {Setting, Key} <- [{{args, ["--peers", "a=h:1"]}, peers}, {{local, true}, local}, {{ephemeral, true}, ephemeral}] ++
+     || {Setting, Key} <- [{{args, ["--peers", "a=h:1"]}, peers}] ++
+            [{{Key, true}, Key} || Key <- [local, ephemeral]] ++
             [{{Key, "x"}, Key} || Key <- [witness, peers, endpoints, join, name]]
     ].
 
 %% Goal: only nodes and a witness bring a crash pause. Method: name each kind of cluster.
 crash_pause_is_a_default_of_the_new_settings_test() ->
     Defaults = fun(Setting) -> map_get(defaults, setup([Setting, {secret_file, "/s"}], a@h)) end,
-    [?assertEqual(#{crash_pause => 1000}, Defaults(S)) || S <- [{nodes, [a@h]}, {nodes, [b@h]}, {witness, "kubernetes:a"}]],
+    New = [{nodes, [a@h]}, {nodes, [b@h]}, {witness, "kubernetes:a"}],
+    [?assertEqual(#{crash_pause => 1000}, Defaults(S)) || S <- New],
     [?assertEqual(#{}, Defaults(S)) || S <- [{peers, "a=h:1"}, {endpoints, "h:1"}, {local, true}, {nodes, nil}]].
 
 %% Goal: the secret never changes, is in no flag, and gives way to all other keys. Method: a fixed value, from OpenSSL.
@@ -178,7 +181,7 @@ directory_is_where_the_system_says_test() ->
         ?assertEqual(Home ++ "/.local/state/veche/a@h", Directory("HOME", Home)),
         ?assertEqual(Home ++ "/.local/state/veche/a@h", Directory("XDG_STATE_HOME", "relative")),
         ?assertEqual(Home ++ "/xdg/veche/a@h", Directory("XDG_STATE_HOME", Home ++ "/xdg")),
-        says("follows from XDG_STATE_HOME, cannot be written", Directory("XDG_STATE_HOME", Home ++ "/file/xdg")),
+        says("written: " ++ Home ++ "/file is no directory", Directory("XDG_STATE_HOME", Home ++ "/file/xdg")),
         ?assertEqual(Home ++ "/veche/a@h", Directory("STATE_DIRECTORY", Home ++ ":/other")),
         says("Set data_dir", Directory("STATE_DIRECTORY", Home ++ "/none"))
     end).
