@@ -165,7 +165,8 @@ func (h *history) notice(n election.Notice) {
 		if n.Margin != 0 {
 			facts = append(facts, "least_margin", span(n.Margin))
 		}
-		if (n.RanOut != "" || n.Why == election.Died) && h.now() >= h.quietUntil { // many terms may be lost together
+		died := n.Why == election.Died && !h.cfg.Local // a run of tests ends that way
+		if (n.RanOut != "" || died) && h.now() >= h.quietUntil { // many terms may be lost together
 			h.quietUntil = h.now() + election.Time(h.cfg.TTL)
 			log.Warn("term ended", facts...)
 		} else {
