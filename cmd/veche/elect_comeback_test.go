@@ -105,6 +105,9 @@ func TestComeback_DeployAndRollback(t *testing.T) {
 				if app.MustHear("deploy 0"); time.Since(began) > 5*time.Second {
 					g.Errorf("%s has needed %v for its seat", m, time.Since(began))
 				}
+				if list := g.run(m, "member", "list"); strings.Count(list, "\n"+m.Name+" ") != 1 {
+					g.Fatalf("the deploy goes on before %s has replaced its old member: %s", m, list)
+				}
 			}
 			g.mustBeWhole()
 		}

@@ -99,7 +99,8 @@ func (s *search) ask(ctx context.Context) (step comeback.Step, outdated bool) {
 		}
 		s.follow(r)
 		known := slices.ContainsFunc(r.Members, func(x api.MemberReport) bool { return raft.NodeID(x.ID) == s.m.self })
-		outdated = outdated || !known || r.Cluster != s.rules.Cluster && own.Standing != raft.Pledged
+		later := raft.Index(r.Commit) > own.Commit
+		outdated = outdated || !known && later || r.Cluster != s.rules.Cluster && !s.rules.Pledged
 		if r.Role == view.RoleLeader && r.Confirmed && !r.Pending {
 			s.leader, step = a.Endpoint, s.rules.Next(1+millis(time.Since(s.began)), s.reportOf(r))
 		}

@@ -60,7 +60,8 @@ func (m *member) otherVoters() (others []comeback.Other) {
 		catchesUp := slices.ContainsFunc(config.Members, func(y raft.Member) bool { return y.Name == x.Name && y.ID != x.ID })
 		present := r != nil && raft.NodeID(r.ID) == x.ID && r.Standing == admitted && !catchesUp
 		others = append(others, comeback.Other{
-			Present: present, Returning: r != nil || catchesUp, Mute: answers[k].Err == view.NoAnswer, Silence: silence(x.ID),
+			Present: present, Returning: !present && (r != nil || catchesUp),
+			Mute: answers[k].Err == view.NoAnswer, Silence: silence(x.ID),
 		})
 	}
 	return others

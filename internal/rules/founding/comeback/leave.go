@@ -26,16 +26,19 @@ type Leaver struct {
 // Waits reports whether the voter is to go on for now. Without it and an absent voter, the others would have no
 // majority. If both then came back without their directories, no majority could take either in.
 func (l *Leaver) Waits(waited Millis, others []Other) bool {
-	present, majority, loads := 0, (len(others)+1)/2+1, false
+	present, majority := 0, (len(others)+1)/2+1
 	for _, o := range others {
 		switch {
 		case o.Present:
 			present++
 		case o.Returning:
 			l.limit = ReturnMax
-		case o.Silence <= justBefore:
-			l.limit, loads = max(l.limit, restartMax), loads || o.Mute
+		case o.Silence > justBefore:
+		case o.Mute: // that process closes its port once more, when it finds its directory outdated
+			l.limit = max(l.limit, min(waited+restartMax, justBefore))
+		default:
+			l.limit = max(l.limit, restartMax)
 		}
 	}
-	return present == majority-1 && present < len(others) && (waited < l.limit || loads && waited < justBefore)
+	return present == majority-1 && present < len(others) && waited < l.limit
 }
