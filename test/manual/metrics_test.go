@@ -100,7 +100,8 @@ func declaredMetrics(t *testing.T, chosen func(string) bool) map[string]metric {
 		case *ast.CallExpr:
 			k := slices.Index(parent.Args, literal)
 			m = fromArguments(parent.Args[k+1:])
-			m.kind = kindIn(variableOf(around) + types.ExprString(&ast.CallExpr{Fun: parent.Fun, Args: parent.Args[:k]}))
+			call := types.ExprString(&ast.CallExpr{Fun: parent.Fun, Args: parent.Args[:k]})
+			m.kind = kindIn(variableOf(around) + call)
 		case *ast.CompositeLit: // a row of a table
 			m = fromArguments(parent.Elts[slices.Index(parent.Elts, literal)+1:])
 			m.kind = map[bool]string{true: "counter", false: "gauge"}[strings.HasSuffix(name, "_total")]
