@@ -22,6 +22,9 @@ func (s *storm) awaitMaster(longest template) {
 	defer s.masters.tenure.Store(s.masters.tenure.Swap(0))
 	bound := masterBound + longest.timeout - timeout + (max(longest.ttl, ttl)-ttl)*5/4
 	token, changed, vacant := s.masters.lastToken(), s.now(), s.now()
+	for _, l := range s.loops { // its next life may still begin a cluster, but the later ones must not delay a master
+		changed = max(changed, s.now()+l.down+l.up)
+	}
 	for from := changed; ; s.pass(stormStep) {
 		changed = max(changed, s.api.LastLate().Sub(s.began))
 		present := s.masters.present() != ""
