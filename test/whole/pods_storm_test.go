@@ -2,7 +2,9 @@ package whole
 
 import (
 	"maps"
+	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"veche/internal/dev/testbed"
@@ -16,7 +18,8 @@ type storm struct {
 	blind    []*testbed.Member          // the pods that are to stay cut off from the API server
 	unborn   []*testbed.Member          // the pods that cannot pull their image
 	isolated bool                       // no pod reaches another
-	erratic  bool                       // a fault strikes at random moments, each of which is a change
+	erratic  bool                       // a fault may end a term at any moment
+	calm     atomic.Bool                // the faults have stopped changing
 }
 
 // A loop is the processes of a pod that crash again and again.
@@ -73,7 +76,8 @@ func (s *storm) strike(m *testbed.Member) {
 		func() { s.cure(m) },
 		func() { pick(s.draws, linkFaults...)(g, m) },
 		func() { pick(s.draws, linkFaults...)(g, m) },
-		func() { s.beErratic(m) },
+		func() { s.slowDown(m) },
+		func() { s.resetUntilCalm(m) },
 		func() { s.isolate() },
 		func() { s.loseMachine(m.Host) },
 		func() { s.Heal(); s.blind, s.isolated = nil, false },
@@ -103,12 +107,18 @@ func (s *storm) cure(m *testbed.Member) {
 	}
 }
 
-func (s *storm) beErratic(m *testbed.Member) {
-	if s.erratic = true; oneIn(s.draws, 3) {
-		s.ail(m, slowDisk)
-	} else {
-		pick(s.draws, resetConnections, delayLinks)(&s.group, m)
-	}
+func (s *storm) slowDown(m *testbed.Member) {
+	s.erratic = true
+	pick(s.draws,
+		func() { s.ail(m, slowDisk) },
+		func() { m.Delay(upTo(s.draws, pick(s.draws, ttl/5, ttl)), s.Others(m)...) },
+	)()
+}
+
+// resetUntilCalm resets a pod's connections at random. Each reset is a change, so that has to end.
+func (s *storm) resetUntilCalm(m *testbed.Member) {
+	odds := pick(s.draws, 4, 16, 64)
+	m.ResetAt(func([]byte) bool { return !s.calm.Load() && rand.IntN(odds) == 0 }, s.Others(m)...)
 }
 
 func (s *storm) crashAgainAndAgain(m *testbed.Member) {
@@ -209,6 +219,7 @@ func (s *storm) spareOne() {
 	if s.pods[m].deleted || oneIn(s.draws, 6) {
 		m = s.addNewcomer()
 	}
+	s.calm.Store(true)
 	s.cure(m)
 	s.healAPI()
 	s.blind = slices.DeleteFunc(s.blind, func(other *testbed.Member) bool { return other.IP == m.IP })
