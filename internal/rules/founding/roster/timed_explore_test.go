@@ -126,7 +126,7 @@ func TestClocks_ErasedWithoutAList(t *testing.T) {
 func TestClocks_DifferentTimeouts(t *testing.T) {
 	checkTimed(t,
 		timedScope{seats: "vlc", timeouts: "sls", outsiders: true, events: timedBudget{claims: 1, changes: 2}},
-		timedScope{seats: "vvc", timeouts: "sls", events: timedBudget{claims: 1, changes: 3, delays: 1}},
+		timedScope{seats: "vvc", timeouts: "sls", events: timedBudget{claims: 1, changes: 2, delays: 1}},
 		"a long timeout is outwaited", "the timeout falls")
 }
 
@@ -134,14 +134,14 @@ func TestClocks_DifferentTimeouts(t *testing.T) {
 func TestClocks_MembersWithoutTimeout(t *testing.T) {
 	checkTimed(t,
 		timedScope{seats: "vvc", timeouts: "s-s", outsiders: true, events: timedBudget{claims: 1, changes: 3}},
-		timedScope{seats: "vvc", timeouts: "s-s", events: timedBudget{claims: 1, changes: 4, delays: 1}},
+		timedScope{seats: "vvc", timeouts: "s-s", events: timedBudget{claims: 1, changes: 3, delays: 1}},
 		"the timeout is set", "the timeout is dropped", "a member is outwaited")
 }
 
 // Goal: a last voter spares its successor the timeout, and the Wait only if no term is left.
 func TestClocks_Release(t *testing.T) {
 	checkTimed(t, timedScope{seats: "vv", events: timedBudget{claims: 2, closes: 1, secessions: 1}},
-		timedScope{seats: "vvc", events: timedBudget{claims: 2, closes: 2, secessions: 1, changes: 1}},
+		timedScope{seats: "vv", events: timedBudget{claims: 2, closes: 2, secessions: 1, changes: 1, delays: 1}},
 		"a founding without a Wait", "a secession", "a third cluster serves")
 }
 
@@ -157,6 +157,21 @@ func TestClocks_PairInAChange(t *testing.T) {
 	checkTimed(t, timedScope{seats: "vvl", events: timedBudget{secessions: 1, changes: 2}},
 		timedScope{seats: "vvl", events: timedBudget{secessions: 2, changes: 3, delays: 1}},
 		"a secession during a change", "the voters change", "a renewal during a change")
+}
+
+// Goal: that also holds if the Roster is erased during a change, and a founder outwaits the pair.
+func TestClocks_PairErasedInAChange(t *testing.T) {
+	events := timedBudget{secessions: 1, changes: 1, resets: 1, delays: 1, claims: 1}
+	checkTimed(t, timedScope{seats: "vl", events: events}, timedScope{seats: "vvl", events: events},
+		"a secession during a change", "a leader writes a blank Roster again", "a blank Roster is outwaited")
+}
+
+// Goal: the timeout falls safely after a secession from a partner that has a longer one.
+func TestClocks_PairWithDifferentTimeouts(t *testing.T) {
+	small, large := timedBudget{secessions: 1, claims: 1}, timedBudget{secessions: 2, claims: 1, changes: 1, delays: 1}
+	checkTimed(t, timedScope{seats: "vvc", timeouts: "sls", outsiders: true, events: small},
+		timedScope{seats: "vvc", timeouts: "sls", outsiders: true, events: large},
+		"a secession", "the timeout falls", "a long timeout is outwaited")
 }
 
 // Goal: each condition on the caller is needed. Method: its scope breaks a promise with the mistake, and none without.
