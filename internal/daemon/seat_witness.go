@@ -14,6 +14,9 @@ import (
 // coverCheckEvery is how often a request that waits for cover looks again.
 const coverCheckEvery = 20 * time.Millisecond
 
+// seatFreeMin is half of the free space that a candidate needs for a seat, so that it does not lose a new one at once.
+const seatFreeMin = 32 << 20
+
 // A Witness tells the server of a Seat whether its cluster holds the roster. Its methods must not wait.
 type Witness interface {
 	// Covers reports whether the server may serve at this moment.
@@ -83,6 +86,12 @@ func (s *Seat) fence(receive func([]raft.Message)) func([]raft.Message) {
 }
 
 func isForwarded(m raft.Message) bool { return m.Kind == raft.KindPropose || m.Kind == raft.KindReadIndex }
+
+// FillsDisk reports whether the member's disk leaves the store no room, not even for the key of a candidate.
+func (s *Seated) FillsDisk() bool {
+	free, total := s.m.cfg.Platform.Space(s.m.cfg.DataDir)
+	return total != 0 && free < seatFreeMin
+}
 
 // Fence sets whether the member drops all messages that arrive from now on.
 func (s *Seated) Fence(on bool) { s.m.cfg.seat.fenced.Store(on) }

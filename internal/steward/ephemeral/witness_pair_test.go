@@ -118,3 +118,15 @@ func TestPair_HungVoterDoesNotSwap(t *testing.T) {
 		pods[0].HealDisk()
 	})
 }
+
+// Goal: one of two replicas whose disk is full leaves, so that the other one can store the keys of candidates again.
+func TestPair_OutlivesAFullDisk(t *testing.T) {
+	for full := range 2 {
+		withWitness(t, 2, func(w *workload, pods []*testbed.Member) {
+			pods[full].FillDisk(0)
+			w.awaitRoster(func(r roster.Roster) bool { return len(r.All()) == 1 })
+			w.electsWithin(pods[1-full], 0, 10*time.Second)
+			pods[1-full].MustHave("kept", "yes")
+		})
+	}
+}

@@ -225,6 +225,7 @@ func (n *Node) sitters(now Time) (all []sitter) {
 		unlisted: n.unlisted(), place: n.place(), placed: true,
 	})
 	dismissUnlisted(all)
+	n.dismissAiling(all)
 	if at := slices.IndexFunc(all, func(s sitter) bool { return s.votes && n.joiner(s.id) }); at >= 0 && listedWaits {
 		all[at].wish = max(all[at].wish, Retire) // only listed voters can begin again
 	}

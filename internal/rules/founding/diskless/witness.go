@@ -171,7 +171,8 @@ func (n *Node) renews(now Time) bool {
 // renewalDue reports whether the candidate is a leader that is to renew the Roster now.
 // One that is alone and cannot be the master does not, since a candidate that can may be unable to reach it.
 func (n *Node) renewalDue(now Time) bool {
-	idle := (n.wish == Leave || n.witness.unfit && !n.witness.master) && len(n.office.reports) == 0
+	unfit := (n.witness.unfit || n.ailment != "") && !n.witness.master
+	idle := (n.wish == Leave || unfit) && len(n.office.reports) == 0
 	return n.holds(now) && !(idle && len(n.member.Config.Members) == 1) && now-n.witness.cover.Renewed >= renewEvery
 }
 

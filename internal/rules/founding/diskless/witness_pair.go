@@ -68,6 +68,20 @@ func (w *witness) refusedAt(addr string) {
 	}
 }
 
+// dismissAiling has one of a pair leave if it ails, even without a successor. It would hold up the other one.
+func (n *Node) dismissAiling(members []sitter) {
+	if !n.desk.read.Pairs(n.seatID()) || len(members) != 2 {
+		return
+	}
+	for k, s := range members {
+		r := n.office.reports[CandidateID(s.id)]
+		ails := s.id == n.member.Self && n.ailment != "" || r != nil && r.Ails
+		if ails && members[1-k].urgency() == 0 {
+			members[k].wish = Leave
+		}
+	}
+}
+
 // onTwoMachines reports whether a leader's candidates span exactly two machines. A majority of three voters would
 // be on one of them, whereas a pair survives the loss of either.
 func (n *Node) onTwoMachines() bool {

@@ -33,5 +33,5 @@
 // pods have ended, evidence therefore needs an answer from each pod whose template differs from the founder's.
 //
 // Start reading with witness.go. survey.go is the founder's part, and roster.go the leader's. Package diskless applies
-// them. explore_test.go visits all orders of events among a few pods.
+// them. explore_test.go visits all orders of events among a few pods, and timed_explore_test.go does so with clocks.
 package roster
