@@ -36,7 +36,11 @@ func (p *pod) startContainer() (*container, error) {
 	script := `mount --all --no-mtab --fstab fstab; echo "$0" > /proc/sys/kernel/hostname; exec "$@"`
 	cmd := exec.CommandContext(p.k.ctx, "sh", append([]string{"-ec", script, p.Metadata.Name}, p.confined(slices.Concat(p.spec.Command, p.spec.Args))...)...)
 	cmd.Dir = p.dir
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID | syscall.CLONE_NEWUTS, Unshareflags: syscall.CLONE_NEWNS, Setsid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = &syscall.SysProcAttr{
+		Cloneflags: syscall.CLONE_NEWPID | syscall.CLONE_NEWUTS, Unshareflags: syscall.CLONE_NEWNS,
+		Setpgid:   true, // a new session would get its own share of the CPU, and starve the control plane
+		Pdeathsig: syscall.SIGKILL,
+	}
 	output, err := cmd.StdoutPipe()
 	if err != nil {
 		return nil, err
