@@ -39,6 +39,8 @@ var (
 	fullSurge    = edit{`maxSurge: 1\b`, "maxSurge: 100%"}
 	noPodRights  = edit{` +- apiGroups: \[""\]\n +resources: \[pods\].*\n.*\n`, ""}
 	noLabel      = edit{`(?m)^ {8}veche/lease:.*\n`, ""}
+	// lateStop keeps a deleted pod running until its replacement has started.
+	lateStop = edit{`( +)ports:\n`, "${1}lifecycle: {preStop: {sleep: {seconds: 10}}}\n$0"}
 	// longestTTL keeps the stalls of a busy machine from ending a term.
 	longestTTL  = edit{`( +)- job\n`, "$0$1- --ttl=10s\n"}
 	longTimeout = edit{`( +)- job\n`, "$0$1- --witness-timeout=600s\n"}

@@ -127,6 +127,7 @@ func deployRows() []row {
 		unprobed.with(1, 2, 3),
 		newRow("rollback midway", quick, (*trial).rollBackMidway).with(1, 2, 3),
 		newRow("drain", quick, (*trial).drain).compared(1, 2, 3),
+		newRow("drain with preStop", quick, (*trial).drain, lateStop).with(1),
 		newRow("from the release in two deploys, and back", quick, viaNewProgram).from(released).with(1, 2, 3),
 		newRow("from the release in one deploy, and back", quick, directly).from(released).with(1, 2, 3),
 		newRow("from the release with its Lease pruned", quick, (*trial).upgradeAndPrune).from(released).with(1, 2, 3),
