@@ -330,6 +330,7 @@ func (a *trial) unbroken(event func()) time.Duration {
 	a.Helper()
 	a.apply()
 	a.settle()
+	a.masterAfter(3 * time.Second) // by when Raft's leadership has left the master's machine
 	before, began := a.value(), time.Now()
 	event()
 	a.settle()
