@@ -43,10 +43,7 @@ var linkFaults = []fault{
 var diskFaults = []fault{
 	hangDisk,
 	func(_ *group, m *testbed.Member) func() { m.HangMachine(); return m.HealMachine },
-	func(g *group, m *testbed.Member) func() {
-		m.FillDisk(pick[int64](g.draws, 0, 1<<20))
-		return m.HealDisk
-	},
+	fillDisk,
 }
 
 func kill(g *group, m *testbed.Member) func() { m.Kill(); return func() { g.start(m) } }
@@ -54,6 +51,11 @@ func kill(g *group, m *testbed.Member) func() { m.Kill(); return func() { g.star
 func pause(_ *group, m *testbed.Member) func() { m.Pause(); return m.Resume }
 
 func hangDisk(_ *group, m *testbed.Member) func() { m.HangDisk(); return m.HealDisk }
+
+func fillDisk(g *group, m *testbed.Member) func() {
+	m.FillDisk(pick[int64](g.draws, 0, 1<<20))
+	return m.HealDisk
+}
 
 func resetConnections(g *group, m *testbed.Member) func() {
 	odds := pick(g.draws, 4, 16, 64)

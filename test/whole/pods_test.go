@@ -37,8 +37,8 @@ type pod struct {
 	deleted   bool              // by force
 }
 
-// timeout is the default of --witness-timeout.
-const timeout = 12 * time.Second
+// The default and the least value of --witness-timeout.
+const timeout, timeoutMin = 12 * time.Second, 5 * time.Second
 
 // startWorkload starts pods, and does not wait for them.
 func (r *run) startWorkload(f features) *workload {
@@ -46,7 +46,9 @@ func (r *run) startWorkload(f features) *workload {
 	w.group, w.api = group{run: r, masters: r.newMasters("pods"), dns: r.AddDNS()}, r.AddKubernetes()
 	r.Add("idle") // so that a single pod has a link to lose
 	w.recovers, w.masters.stores = w.awaitRecovery, true
-	if w.template = w.withRoster(ttl, 0); f.witness {
+	if w.template = w.withRoster(ttl, 0); f.brief {
+		w.template = w.withRoster(ttl, timeoutMin)
+	} else if f.witness {
 		w.template = w.withRoster(ttl, timeout)
 	}
 	if w.healAPI(); f.witness && oneIn(r.draws, 2) {
@@ -216,7 +218,7 @@ func (w *workload) changeTTL() {
 }
 
 func (w *workload) changeTimeout() {
-	w.rollTo(w.withRoster(w.template.ttl, pick(w.draws, 5*time.Second, 8*time.Second, 20*time.Second)))
+	w.rollTo(w.withRoster(w.template.ttl, pick(w.draws, timeoutMin, 8*time.Second, 20*time.Second)))
 }
 
 // visitOtherFlag rolls over from --witness to --peers kubernetes: and back, or the other way round.

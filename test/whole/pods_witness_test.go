@@ -76,7 +76,7 @@ func (w *workload) losePartner() {
 
 // lose makes a pod useless in some way, and returns what undoes that.
 func (w *workload) lose(m *testbed.Member) (restore func()) {
-	ends, strike := []func(){w.Heal}, pick(w.draws, kill, kill, pause, hangDisk, nil)
+	ends, strike := []func(){w.Heal}, pick(w.draws, kill, kill, pause, hangDisk, fillDisk, nil)
 	if strike == nil || oneIn(w.draws, 2) {
 		m.Cut(w.Others(m)...)
 		w.api.Cut(m)

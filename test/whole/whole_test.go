@@ -35,6 +35,7 @@ type features struct {
 	tls, secret bool // only stewards can have a secret
 
 	witness, visits      bool // the pods begin with --witness; they roll over to the other flag and back
+	brief                bool // their witness has the shortest timeout at first
 	unlabelled, noRights bool // they lack the label, or the rights for pods; only with a witness
 	hosts                int  // the machines on which they run
 
@@ -51,6 +52,7 @@ func drawFeatures(seed uint64) features {
 		if f.witness && !f.visits {
 			f.unlabelled, f.noRights = oneIn(d, 3), oneIn(d, 3)
 		}
+		f.brief = f.witness && oneIn(d, 2)
 		return f
 	}
 	f := features{servers: pick(d, 0, 0, 1, 3, 3, 3, 3, 5), tls: oneIn(d, 2)}
