@@ -2,9 +2,7 @@ package whole
 
 import (
 	"maps"
-	"math/rand/v2"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"veche/internal/dev/testbed"
@@ -18,8 +16,7 @@ type storm struct {
 	blind    []*testbed.Member          // the pods that are to stay cut off from the API server
 	unborn   []*testbed.Member          // the pods that cannot pull their image
 	isolated bool                       // no pod reaches another
-	erratic  bool                       // a fault may end a term at any moment
-	calm     atomic.Bool                // the faults have stopped changing
+	hampers  []func()                   // what ends the faults that must not last
 }
 
 // A loop is the processes of a pod that crash again and again.
@@ -76,8 +73,8 @@ func (s *storm) strike(m *testbed.Member) {
 		func() { s.cure(m) },
 		func() { pick(s.draws, linkFaults...)(g, m) },
 		func() { pick(s.draws, linkFaults...)(g, m) },
-		func() { s.slowDown(m) },
-		func() { s.resetUntilCalm(m) },
+		func() { s.hamper(m) },
+		func() { s.hamper(m) },
 		func() { s.isolate() },
 		func() { s.loseMachine(m.Host) },
 		func() { s.Heal(); s.blind, s.isolated = nil, false },
@@ -107,24 +104,29 @@ func (s *storm) cure(m *testbed.Member) {
 	}
 }
 
-func (s *storm) slowDown(m *testbed.Member) {
-	s.erratic = true
-	pick(s.draws,
-		func() { s.ail(m, slowDisk) },
-		func() { m.Delay(upTo(s.draws, pick(s.draws, ttl/5, ttl)), s.Others(m)...) },
-	)()
-}
-
-// resetUntilCalm resets a pod's connections at random. Each reset is a change, so that has to end.
-func (s *storm) resetUntilCalm(m *testbed.Member) {
-	odds := pick(s.draws, 4, 16, 64)
-	m.ResetAt(func([]byte) bool { return !s.calm.Load() && rand.IntN(odds) == 0 }, s.Others(m)...)
+// hamper lets a cluster commit, but perhaps too slowly or too seldom for a term. The bound does not cover that.
+func (s *storm) hamper(m *testbed.Member) {
+	others := s.Others(m)
+	s.hampers = append(s.hampers, pick(s.draws,
+		func() func() {
+			s.ail(m, slowDisk)
+			return func() { s.cure(m) }
+		},
+		func() func() {
+			m.Delay(upTo(s.draws, pick(s.draws, ttl/5, ttl)), others...)
+			return func() { m.Delay(0, others...) }
+		},
+		func() func() {
+			resetConnections(&s.group, m)
+			return func() { m.ResetAt(nil, s.Others(m)...) }
+		},
+	)())
 }
 
 func (s *storm) crashAgainAndAgain(m *testbed.Member) {
 	s.cure(m)
 	s.saw("a crash loop")
-	s.erratic, s.loops[m] = true, &loop{up: upTo(s.draws, ttl), down: upTo(s.draws, 5*ttl)}
+	s.loops[m] = &loop{up: upTo(s.draws, ttl), down: upTo(s.draws, 5*ttl)}
 	s.ailments[m] = func() {
 		if delete(s.loops, m); !m.Runs() {
 			s.startPod(m)
@@ -219,7 +221,9 @@ func (s *storm) spareOne() {
 	if s.pods[m].deleted || oneIn(s.draws, 6) {
 		m = s.addNewcomer()
 	}
-	s.calm.Store(true)
+	for _, end := range s.hampers {
+		end()
+	}
 	s.cure(m)
 	s.healAPI()
 	s.blind = slices.DeleteFunc(s.blind, func(other *testbed.Member) bool { return other.IP == m.IP })

@@ -16,7 +16,7 @@ const (
 	masterBound = 20 * time.Second
 )
 
-// awaitMaster checks that a master follows in time, and then stays. An erratic fault may end its term, which counts
+// awaitMaster checks that a master follows in time, and then stays. Each crash may end a term, and then counts
 // as a further change. The times are the longest that a founder may have to wait for.
 func (s *storm) awaitMaster(longest template) {
 	defer s.masters.tenure.Store(s.masters.tenure.Swap(0))
@@ -28,7 +28,7 @@ func (s *storm) awaitMaster(longest template) {
 	for from := changed; ; s.pass(stormStep) {
 		changed = max(changed, s.api.LastLate().Sub(s.began))
 		present := s.masters.present() != ""
-		if from = max(from, changed); present && s.erratic {
+		if from = max(from, changed); present && len(s.loops) > 0 {
 			from = s.now()
 		}
 		if !present {
@@ -42,7 +42,7 @@ func (s *storm) awaitMaster(longest template) {
 			break
 		}
 	}
-	s.Logf("a master stays from %v after the last change; the bound is %v, erratic=%v", vacant-changed, bound, s.erratic)
+	s.Logf("a master stays from %v after the last change; the bound is %v", max(vacant-changed, 0), bound)
 	if s.saw(sawBound); s.masters.lastToken()-token > foundingGap {
 		s.saw("a founding although the faults go on")
 	}
