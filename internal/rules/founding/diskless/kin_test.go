@@ -51,7 +51,8 @@ func rival(voters, listing string, changes ...func(*Status)) *Status {
 		id := raft.NodeID(500 + k)
 		v.Config.Members, v.Config.Voters = append(v.Config.Members, raft.Member{ID: id, PeerAddr: addr}), append(v.Config.Voters, id)
 	}
-	c := &Status{Answer: Answer{ID: 500, Live: true}, Addr: voters[:1], Age: present, Listing: letters(listing), Compares: true, View: v, Leads: true}
+	c := &Status{Answer: Answer{ID: 500, Live: true}, Addr: voters[:1], Age: present, Listing: letters(listing),
+		Compares: true, View: v, Leads: true}
 	for _, change := range changes {
 		change(c)
 	}
@@ -93,21 +94,22 @@ func TestKin_DecidesWhichClusterIsEntered(t *testing.T) {
 		"and listed there for long":     {adult("abcx"), rival("x", "ax"), false},
 		"traded beside an own voter":    {newcomer("abx"), rival("x", "ax"), false},
 		"a dead address in one cache":   {adult("abx"), rival("x", "ax"), true},
-		"listed before it has started":  {adult("abx"), rival("x", "ax", func(c *Status) { c.ListingAge = usual.Delay }), false},
-		"an own spare has strayed":      {led(veteran("abcsx")), rival("x", "abcsx", spareAt("s")), false},
-		"a spare knows the successor":   {veteran("abcsx"), rival("x", "abcsx", spareAt("s")), true},
-		"traded within the delay":       {newcomer("as"), rival("x", "as", spareAt("s"), young), false},
-		"an old answer":                 {sees(NewNode(Settings{Config: usual}, 100, 1), "ax", 40_000, 40_000), rival("x", "ax"), false},
-		"a released leader":             {newcomer("axyz"), rival("xyz", "", released), true},
-		"a released survivor":           {newcomer("abs"), rival("xyz", "", released, spareAt("s")), true},
-		"a released stranger":           {veteran("abc"), rival("xyz", "", released, spareAt("c")), false},
-		"the same list":                 {voterAt("a", 11), rival("bc", "abc", fixed), true},
-		"a changed list":                {nodeAt("a", 100), rival("bcd", "bcd", fixed), true},
-		"a list that has grown":         {nodeAt("a", 100), rival("b", "b", fixed), true},
-		"another list":                  {nodeAt("a", 100), rival("cxy", "cxy", fixed, released), false},
-		"a shorter list serves too":     {led(voterAt("a", 11)), rival("c", "c", fixed), false},
-		"a longer list serves too":      {led(voterAt("a", 11)), rival("xyz", "bcxyz", fixed), false},
-		"the same names serve twice":    {led(voterAt("a", 11)), rival("cab", "abc", fixed), false},
+		"listed before it has started": {adult("abx"),
+			rival("x", "ax", func(c *Status) { c.ListingAge = usual.Delay }), false},
+		"an own spare has strayed":    {led(veteran("abcsx")), rival("x", "abcsx", spareAt("s")), false},
+		"a spare knows the successor": {veteran("abcsx"), rival("x", "abcsx", spareAt("s")), true},
+		"traded within the delay":     {newcomer("as"), rival("x", "as", spareAt("s"), young), false},
+		"an old answer":               {sees(NewNode(Settings{Config: usual}, 100, 1), "ax", 40_000, 40_000), rival("x", "ax"), false},
+		"a released leader":           {newcomer("axyz"), rival("xyz", "", released), true},
+		"a released survivor":         {newcomer("abs"), rival("xyz", "", released, spareAt("s")), true},
+		"a released stranger":         {veteran("abc"), rival("xyz", "", released, spareAt("c")), false},
+		"the same list":               {voterAt("a", 11), rival("bc", "abc", fixed), true},
+		"a changed list":              {nodeAt("a", 100), rival("bcd", "bcd", fixed), true},
+		"a list that has grown":       {nodeAt("a", 100), rival("b", "b", fixed), true},
+		"another list":                {nodeAt("a", 100), rival("cxy", "cxy", fixed, released), false},
+		"a shorter list serves too":   {led(voterAt("a", 11)), rival("c", "c", fixed), false},
+		"a longer list serves too":    {led(voterAt("a", 11)), rival("xyz", "bcxyz", fixed), false},
+		"the same names serve twice":  {led(voterAt("a", 11)), rival("cab", "abc", fixed), false},
 	} {
 		seat := c.n.seat
 		r := c.n.Replied(present, c.status.Addr, c.status)
@@ -232,7 +234,10 @@ func TestPledge_SparesAMajorityWithoutALeader(t *testing.T) {
 
 // Goal: a founder leaves a majority alone whose View it has not adopted. Method: those voters agree, and have no leader for a minute.
 func TestPledge_SparesAnUnknownMajority(t *testing.T) {
-	n, voter := newcomer("ax"), rival("x", "ax", func(c *Status) { c.Live, c.Able, c.Voters = false, true, c.View.Config.Voters })
+	n, voter := newcomer("ax"), rival("x", "ax", func(c *Status) {
+		c.Live, c.Able, c.Voters = false, true,
+			c.View.Config.Voters
+	})
 	for _, now := range []Time{present, 2 * present} {
 		if !n.mayServe(now, []Reply{{Status: *voter}}) {
 			t.Errorf("it gives up at %d", now)
@@ -256,7 +261,8 @@ func TestOwns_EndsOnlyASeatThatHasMoved(t *testing.T) {
 
 // Goal: a candidate is not ready in a cluster of which DNS has listed no voter for the delay.
 func TestState_IsStuckAmongStrangers(t *testing.T) {
-	n, leader := sees(NewNode(Settings{Config: usual}, 100, 1), "ax", present, present), rival("x", "ax", func(c *Status) { c.Spare = true })
+	n, leader := sees(NewNode(Settings{Config: usual}, 100, 1), "ax", present, present),
+		rival("x", "ax", func(c *Status) { c.Spare = true })
 	for now := present; now < 2*present; now += 1000 {
 		n.Hear(now, leader)
 		if state, why := sees(n, "a", now, now).State(now); (state == Ready) != (now <= present+usual.Delay) {

@@ -31,7 +31,8 @@ func president(members string, learners int, listing string) *Node {
 // statusAt returns the Status of a follower that cannot vote yet.
 // Its CandidateID is the id that configOf gives to its address.
 func statusAt(addr string, w Wish) *Status {
-	return &Status{Answer: Answer{ID: CandidateID(addr[0]-'a')*10 + 11}, Addr: addr, Wish: w, Guest: true, View: View{Cluster: cluster, Term: 1}}
+	return &Status{Answer: Answer{ID: CandidateID(addr[0]-'a')*10 + 11}, Addr: addr, Wish: w, Guest: true,
+		View: View{Cluster: cluster, Term: 1}}
 }
 
 // Goal: a voter outstays HandoverMax only while the cluster needs it and another candidate needs the cluster. Method: a table.
@@ -53,10 +54,11 @@ func TestAwaits(t *testing.T) {
 		at              Departure
 		want            string
 	}{
-		"alone":                   {"a", "a", hears(0), early, ""},
-		"just left alone":         {"ab", "a", func(n *Node) { n.view.Index--; presides(n, present, "a", 0) }, early, forRemoval},
-		"a young candidate":       {"a", "ad", hears(0, stays), late, forSuccessor},
-		"one that DNS lacks yet":  {"a", "a", hears(0, &Status{Answer: stays.Answer, Addr: "d", Listing: letters("ad")}), late, forSuccessor},
+		"alone":             {"a", "a", hears(0), early, ""},
+		"just left alone":   {"ab", "a", func(n *Node) { n.view.Index--; presides(n, present, "a", 0) }, early, forRemoval},
+		"a young candidate": {"a", "ad", hears(0, stays), late, forSuccessor},
+		"one that DNS lacks yet": {"a", "a", hears(0,
+			&Status{Answer: stays.Answer, Addr: "d", Listing: letters("ad")}), late, forSuccessor},
 		"the time is over":        {"a", "ad", hears(0, stays), Departure{Told: LingerMax + 1, Idle: HandoverMax + 1}, ""},
 		"after a slow job":        {"a", "ad", hears(0, stays), Departure{Told: 2 * LingerMax, Idle: HandoverMax}, forSuccessor},
 		"a second signal":         {"a", "ad", hears(0, stays), Departure{Hasty: true}, ""},
@@ -75,9 +77,10 @@ func TestAwaits(t *testing.T) {
 		"they may not know that":  {"abc", "abc", func(n *Node) { bothStay(n); n.member.ConfigIndex = n.member.Commit + 1 }, late, forRemoval},
 		"they were just promoted": {"ab", "abc", func(n *Node) { bothStay(n); n.view.Index--; presides(n, present, "abc", 0) }, late, forRemoval},
 		"one of two":              {"ab", "ab", hears(0, statusAt("b", Stay)), late, forRemoval},
-		"all voters leave":        {"abc", "abcd", hears(0, statusAt("b", Leave), statusAt("c", Leave), stays), late, forRemoval},
-		"all candidates leave":    {"abc", "abcd", hears(0, statusAt("b", Leave), statusAt("c", Leave), left), late, ""},
-		"there is no leader":      {"ab", "ab", func(n *Node) { hears(0, statusAt("b", Stay))(n); n.heard = 1 }, late, ""},
+		"all voters leave": {"abc", "abcd", hears(0, statusAt("b", Leave), statusAt("c", Leave), stays), late,
+			forRemoval},
+		"all candidates leave": {"abc", "abcd", hears(0, statusAt("b", Leave), statusAt("c", Leave), left), late, ""},
+		"there is no leader":   {"ab", "ab", func(n *Node) { hears(0, statusAt("b", Stay))(n); n.heard = 1 }, late, ""},
 	} {
 		n := president(c.voters, 0, c.listing)
 		n.Wants(Leave)

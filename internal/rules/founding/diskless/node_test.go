@@ -123,7 +123,8 @@ func TestNode_Duty(t *testing.T) {
 // Goal: no steward is led back to a cluster that was replaced. Method: show a candidate its View, at a higher term and index.
 func TestNode_IgnoresAnEarlierCluster(t *testing.T) {
 	n := voterAt("a", 11)
-	if n.Hear(2, &Status{View: View{Cluster: raft.ClusterID{2}, Term: 9, Index: 99, Revision: 500, List: abc}}); n.View().Cluster != cluster {
+	if n.Hear(2, &Status{View: View{Cluster: raft.ClusterID{2}, Term: 9, Index: 99, Revision: 500,
+		List: abc}}); n.View().Cluster != cluster {
 		t.Errorf("its View is %+v", n.View())
 	}
 }
@@ -196,13 +197,17 @@ func TestNode_GivesUpOnlyWhatCannotServe(t *testing.T) {
 		b, c   Status
 		at     Time
 	}{
-		"cut off from each other":      {true, Status{Able: true, Voters: old}, Status{Able: true, Voters: old}, never},
-		"cut off within a change":      {true, Status{Able: true, Voters: later, Outgoing: old}, Status{Able: true, Voters: later, Outgoing: old}, never},
-		"paused by DNS":                {false, Status{Voters: old}, Status{Able: true, Voters: old}, never},
-		"never opened":                 {false, Status{Able: true, Voters: old}, Status{Able: true, Voters: old}, 1000 + patience},
-		"a later configuration":        {true, Status{Able: true, Voters: old}, Status{Able: true, Voters: []raft.NodeID{11, 31, 41}}, 1000 + patience},
-		"a minority":                   {true, Status{Able: true, Voters: old}, Status{Able: true}, 1000},
-		"the outgoing voters are lost": {true, Status{Able: true, Voters: later, Outgoing: []raft.NodeID{1, 11, 21}}, Status{Able: true, Voters: later, Outgoing: []raft.NodeID{1, 11, 21}}, 1000},
+		"cut off from each other": {true, Status{Able: true, Voters: old}, Status{Able: true, Voters: old}, never},
+		"cut off within a change": {true, Status{Able: true, Voters: later, Outgoing: old},
+			Status{Able: true, Voters: later, Outgoing: old}, never},
+		"paused by DNS": {false, Status{Voters: old}, Status{Able: true, Voters: old}, never},
+		"never opened": {false, Status{Able: true, Voters: old}, Status{Able: true, Voters: old},
+			1000 + patience},
+		"a later configuration": {true, Status{Able: true, Voters: old},
+			Status{Able: true, Voters: []raft.NodeID{11, 31, 41}}, 1000 + patience},
+		"a minority": {true, Status{Able: true, Voters: old}, Status{Able: true}, 1000},
+		"the outgoing voters are lost": {true, Status{Able: true, Voters: later, Outgoing: []raft.NodeID{1, 11, 21}},
+			Status{Able: true, Voters: later, Outgoing: []raft.NodeID{1, 11, 21}}, 1000},
 	} {
 		n, at := nodeAt("a", 100), Time(never)
 		if c.served {

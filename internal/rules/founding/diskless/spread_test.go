@@ -115,7 +115,8 @@ func TestVoteBackoff_Grows(t *testing.T) {
 func TestSpread_Founders(t *testing.T) {
 	var replies []Reply
 	for k, machine := range letters("11123") {
-		replies = append(replies, Reply{Status: Status{Answer: Answer{ID: CandidateID(k + 1)}, Able: true, Place: placeIn(machine)}})
+		replies = append(replies, Reply{Status: Status{Answer: Answer{ID: CandidateID(k + 1)}, Able: true,
+			Place: placeIn(machine)}})
 	}
 	n := nodeAt("a", 100)
 	for _, want := range [][]CandidateID{{1, 4, 5}, {1, 2, 3}} {

@@ -204,7 +204,8 @@ func (w *world) join(a, b int) bool {
 
 func (w *world) beginPlan(a, k int) bool {
 	p, plan := &w.places[a], w.plans[k]
-	if plan.roll == 0 || !p.Begin(Plan{RollID(plan.roll), []CandidateID{CandidateID(plan.voter0), CandidateID(plan.voter1)}}) {
+	if plan.roll == 0 || !p.Begin(Plan{RollID(plan.roll),
+		[]CandidateID{CandidateID(plan.voter0), CandidateID(plan.voter1)}}) {
 		return false
 	}
 	p.cluster = first + 1 + uint8(k)
