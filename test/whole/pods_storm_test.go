@@ -16,7 +16,7 @@ type storm struct {
 	blind    []*testbed.Member          // the pods that are to stay cut off from the API server
 	unborn   []*testbed.Member          // the pods that cannot pull their image
 	isolated bool                       // no pod reaches another
-	erratic  bool                       // a fault strikes at random moments, each of which is a change
+	hampers  []func()                   // what ends the faults that must not last
 }
 
 // A loop is the processes of a pod that crash again and again.
@@ -73,7 +73,8 @@ func (s *storm) strike(m *testbed.Member) {
 		func() { s.cure(m) },
 		func() { pick(s.draws, linkFaults...)(g, m) },
 		func() { pick(s.draws, linkFaults...)(g, m) },
-		func() { s.beErratic(m) },
+		func() { s.hamper(m) },
+		func() { s.hamper(m) },
 		func() { s.isolate() },
 		func() { s.loseMachine(m.Host) },
 		func() { s.Heal(); s.blind, s.isolated = nil, false },
@@ -103,18 +104,29 @@ func (s *storm) cure(m *testbed.Member) {
 	}
 }
 
-func (s *storm) beErratic(m *testbed.Member) {
-	if s.erratic = true; oneIn(s.draws, 3) {
-		s.ail(m, slowDisk)
-	} else {
-		pick(s.draws, resetConnections, delayLinks)(&s.group, m)
-	}
+// hamper lets a cluster commit, but perhaps too slowly or too seldom for a term. The bound does not cover that.
+func (s *storm) hamper(m *testbed.Member) {
+	others := s.Others(m)
+	s.hampers = append(s.hampers, pick(s.draws,
+		func() func() {
+			s.ail(m, slowDisk)
+			return func() { s.cure(m) }
+		},
+		func() func() {
+			m.Delay(upTo(s.draws, pick(s.draws, ttl/5, ttl)), others...)
+			return func() { m.Delay(0, others...) }
+		},
+		func() func() {
+			resetConnections(&s.group, m)
+			return func() { m.ResetAt(nil, s.Others(m)...) }
+		},
+	)())
 }
 
 func (s *storm) crashAgainAndAgain(m *testbed.Member) {
 	s.cure(m)
 	s.saw("a crash loop")
-	s.erratic, s.loops[m] = true, &loop{up: upTo(s.draws, ttl), down: upTo(s.draws, 5*ttl)}
+	s.loops[m] = &loop{up: upTo(s.draws, ttl), down: upTo(s.draws, 5*ttl)}
 	s.ailments[m] = func() {
 		if delete(s.loops, m); !m.Runs() {
 			s.startPod(m)
@@ -208,6 +220,9 @@ func (s *storm) spareOne() {
 	m := pick(s.draws, s.machines...)
 	if s.pods[m].deleted || oneIn(s.draws, 6) {
 		m = s.addNewcomer()
+	}
+	for _, end := range s.hampers {
+		end()
 	}
 	s.cure(m)
 	s.healAPI()

@@ -16,16 +16,19 @@ const (
 	masterBound = 20 * time.Second
 )
 
-// awaitMaster checks that a master follows in time, and then stays. An erratic fault may end its term, which counts
+// awaitMaster checks that a master follows in time, and then stays. Each crash may end a term, and then counts
 // as a further change. The times are the longest that a founder may have to wait for.
 func (s *storm) awaitMaster(longest template) {
 	defer s.masters.tenure.Store(s.masters.tenure.Swap(0))
 	bound := masterBound + longest.timeout - timeout + (max(longest.ttl, ttl)-ttl)*5/4
 	token, changed, vacant := s.masters.lastToken(), s.now(), s.now()
+	for _, l := range s.loops { // its next life may still begin a cluster, but the later ones must not delay a master
+		changed = max(changed, s.now()+l.down+l.up)
+	}
 	for from := changed; ; s.pass(stormStep) {
 		changed = max(changed, s.api.LastLate().Sub(s.began))
 		present := s.masters.present() != ""
-		if from = max(from, changed); present && s.erratic {
+		if from = max(from, changed); present && len(s.loops) > 0 {
 			from = s.now()
 		}
 		if !present {
@@ -39,7 +42,7 @@ func (s *storm) awaitMaster(longest template) {
 			break
 		}
 	}
-	s.Logf("a master stays from %v after the last change; the bound is %v, erratic=%v", vacant-changed, bound, s.erratic)
+	s.Logf("a master stays from %v after the last change; the bound is %v", max(vacant-changed, 0), bound)
 	if s.saw(sawBound); s.masters.lastToken()-token > foundingGap {
 		s.saw("a founding although the faults go on")
 	}
@@ -73,7 +76,7 @@ func (w *workload) losePartner() {
 
 // lose makes a pod useless in some way, and returns what undoes that.
 func (w *workload) lose(m *testbed.Member) (restore func()) {
-	ends, strike := []func(){w.Heal}, pick(w.draws, kill, kill, pause, hangDisk, nil)
+	ends, strike := []func(){w.Heal}, pick(w.draws, kill, kill, pause, hangDisk, fillDisk, nil)
 	if strike == nil || oneIn(w.draws, 2) {
 		m.Cut(w.Others(m)...)
 		w.api.Cut(m)
