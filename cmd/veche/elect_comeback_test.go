@@ -190,7 +190,8 @@ func TestComeback_TwinsDoNotTakeTurns(t *testing.T) {
 	})
 }
 
-// Goal: a majority that returns empty founds nothing, says what helps, and the cluster serves again with the directories.
+// Goal: a majority that returns empty founds nothing, says what helps, and the cluster serves again with
+// the directories.
 func TestComeback_MajorityNeedsItsDirectories(t *testing.T) {
 	withTeam(t, func(g *team) {
 		a, b := g.all[0], g.all[1]
@@ -206,7 +207,8 @@ func TestComeback_MajorityNeedsItsDirectories(t *testing.T) {
 	})
 }
 
-// Goal: a voter that loses its directory again at any moment of its return still gets its seat. So does one that keeps it.
+// Goal: a voter that loses its directory again at any moment of its return still gets its seat.
+// So does one that keeps it.
 func TestComeback_SurvivesInterruptions(t *testing.T) {
 	withTeam(t, func(g *team) {
 		c, release := g.all[2], 1

@@ -125,7 +125,8 @@ func (m *member) askingUntil(until context.Context) (context.Context, context.Ca
 }
 
 func (s *search) reportOf(r *api.StatusReport) *comeback.Report {
-	report := &comeback.Report{Cluster: r.Cluster, Term: raft.Term(r.Term), Election: comeback.Millis(r.ElectionTimeoutMS[1])}
+	report := &comeback.Report{Cluster: r.Cluster, Term: raft.Term(r.Term),
+		Election: comeback.Millis(r.ElectionTimeoutMS[1])}
 	for _, x := range r.Members {
 		report.Members = append(report.Members, comeback.Member{
 			ID: raft.NodeID(x.ID), Name: x.Name, Learner: x.Learner, Started: x.Started,
@@ -145,7 +146,8 @@ func silenceIn(leader *api.StatusReport, id api.ID) comeback.Millis {
 	return 0
 }
 
-// watch returns true once the running member is to make way, and false when ctx ends. It tells what each look has shown.
+// watch returns true once the running member is to make way, and false when ctx ends.
+// It tells what each look has shown.
 func (s *search) watch(ctx context.Context, tell func(outdated bool)) bool {
 	for pause := comebackPause; ; pause = min(2*pause, comebackPauseMax) {
 		changed := s.m.host.Changed()
@@ -298,7 +300,8 @@ func (s *search) emptyDirectory(log *slog.Logger) error {
 	return nil
 }
 
-// forgetUnplaced empties the directory of a voter that has ended while it took its seat, before its log knew the cluster.
+// forgetUnplaced empties the directory of a voter that has ended while it took its seat, before its log
+// knew the cluster.
 func (s *start) forgetUnplaced() error {
 	_, listed := s.origin.initial.Member(s.self)
 	blank := s.disk.Hard == raft.Restored{}.Hard && len(s.known.Members) == 0 && len(s.disk.Entries) == 0

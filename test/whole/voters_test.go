@@ -2,8 +2,12 @@ package whole
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"time"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 // startVoters starts three stewards that form a cluster, and keep their disks. The first has a further process beside it.
@@ -21,4 +25,25 @@ func (r *run) startVoters() *group {
 		g.masters.awaitWrite()
 	}
 	return g
+}
+
+// redeployVoter starts one voter with an empty directory, and then with an earlier one, as a deploy and its
+// rollback do.
+// It takes its seat again each time, while a further fault strikes.
+func (g *group) redeployVoter() {
+	m, earlier := pick(g.draws, g.machines[1:3]...), filepath.Join(g.TempDir(), "earlier")
+	for _, change := range []func(){
+		func() { testenv.Check(g, os.Rename(m.Dir(), earlier)) },
+		func() { m.Wipe(); testenv.Check(g, os.Rename(earlier, m.Dir())) },
+	} {
+		g.recovers()
+		id := m.Status().ID
+		pick(g.draws, m.Kill, m.Stop)()
+		change()
+		g.Pass(upTo(g.draws, ttl))
+		g.start(m)
+		g.Pass(upTo(g.draws, time.Second/2))
+		g.suffer([]fault{pick(g.draws, machineFaults...)}, []*group{g})
+		g.Until(m.Name+" is a new member", func() bool { return g.machines[0].AwaitVoters(g.machines[:3]...)[m.Name] != id })
+	}
 }

@@ -129,7 +129,8 @@ func (r *run) play(f features) {
 		operations = append(operations, func() { blue.giveAddressTo(green) })
 	}
 	if f.voters {
-		groups = append(groups, r.startVoters())
+		voters := r.startVoters()
+		groups, operations = append(groups, voters), append(operations, voters.redeployVoter)
 	}
 	if f.servers > 0 {
 		s = r.serve(f)
