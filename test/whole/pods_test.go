@@ -246,7 +246,11 @@ func (w *workload) visitDNS() {
 	w.masters.awaitWrite()
 	w.template = home
 	w.addOutsider(min(4*ttl, cmp.Or(home.timeout/2, time.Hour)))
-	w.troubled(w.roll)()
+	if home.timeout != 0 {
+		w.roll() // a founder that cannot list the pods does not know of their cluster
+	} else {
+		w.troubled(w.roll)()
+	}
 	w.scaleTo(w.replicas)
 }
 

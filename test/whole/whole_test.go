@@ -19,7 +19,7 @@ var (
 )
 
 // fixedSeeds have a service with all features, simpler ones, deployments, and pods. With -short, only the first one runs.
-var fixedSeeds = []uint64{1, 9, 10, 27, 4, 84, 100}
+var fixedSeeds = []uint64{1, 9, 10, 27, 4, 120, 284}
 
 func TestMain(m *testing.M) {
 	testenv.Isolate()
