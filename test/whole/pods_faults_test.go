@@ -34,7 +34,7 @@ func (w *workload) steps() []func() {
 		func() { w.foundDespite(w.api.LoseAnswers) },
 		func() { w.foundDespite(w.delayWrites) },
 	}
-	if w.listsPods() {
+	if !w.features.witness { // a witness would outwait a cluster of DNS
 		steps = append(steps, w.visitDNS)
 	}
 	var rounds []func()

@@ -1,7 +1,6 @@
 package whole
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -233,24 +232,17 @@ func (w *workload) visitOtherFlag() {
 }
 
 // visitDNS rolls over to DNS, and back once that has a master.
-// The first pod of the way back cannot reach the others for a while, which must be less than a witness's timeout.
+// The first pod of the way back cannot reach the others for a while.
 func (w *workload) visitDNS() {
 	home := w.template
-	if home.timeout != 0 {
-		w.recovers()
-	}
 	flags := []string{fmt.Sprint("--dns-delay=", dnsDelay), fmt.Sprint("--expect=", w.replicas)}
 	w.template = w.withFlags(ttl, append(flags, w.dns.Peers("app.test"), "--ephemeral")...)
 	w.template.Unlabelled = oneIn(w.draws, 2)
 	w.troubled(w.roll)()
 	w.masters.awaitWrite()
 	w.template = home
-	w.addOutsider(min(4*ttl, cmp.Or(home.timeout/2, time.Hour)))
-	if home.timeout != 0 {
-		w.roll() // a founder that cannot list the pods does not know of their cluster
-	} else {
-		w.troubled(w.roll)()
-	}
+	w.addOutsider(4 * ttl)
+	w.troubled(w.roll)()
 	w.scaleTo(w.replicas)
 }
 
