@@ -343,6 +343,8 @@ func (s *statusSurvey) summary() string {
 		return "nothing answered: check the endpoints, and that a server listens there"
 	case s.leader >= 0 && s.progressSummary() != "":
 		return fmt.Sprintf("%s leads in term %d, but %s; %s", s.members[s.leader].Label(), s.members[s.leader].Term, s.progressSummary(), all)
+	case s.leader >= 0 && s.uncovered():
+		return fmt.Sprintf("%s leads, but the cluster does not hold its witness; %s", s.members[s.leader].Label(), all)
 	case code == statusNoLeader:
 		return "there is no leader that a majority agrees on; " + all
 	case code == statusDegraded:

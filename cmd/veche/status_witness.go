@@ -43,5 +43,8 @@ func (s *statusSurvey) witnessFacts() []string {
 	if w.Founds > 0 {
 		text += fmt.Sprintf("; unless it does, a new cluster is founded in %v", span(w.Founds))
 	}
+	if w.Failure != "" {
+		return []string{text, "the latest request to it has failed: " + cli.Printable(w.Failure)}
+	}
 	return []string{text}
 }

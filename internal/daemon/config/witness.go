@@ -56,7 +56,10 @@ func (c *Config) checkByWitness() (err error) {
 	}
 	c.listenUnlessGiven("", int(lease.Port))
 	if urls, err := endpoint.Parse(c.ListenPeer); err == nil && !urls[0].IsSocket() {
-		_, port := urls[0].HostPort()
+		host, port := urls[0].HostPort()
+		if cli.Loopback(host) && c.AdvertisePeer == "" {
+			c.warn("--listen-peer is on loopback, so no other pod can reach this candidate", "address", c.ListenPeer)
+		}
 		if port == 0 {
 			return cli.Usagef("--listen-peer needs a fixed port with --witness, by which a restarted voter is recognized")
 		}

@@ -13,6 +13,7 @@ const rosterAnnotation = "veche/roster"
 // A LeaseCopy is the Lease at one moment.
 type LeaseCopy struct {
 	Annotation string // the roster as JSON; empty if there is none
+	Holder     string // its holderIdentity
 
 	uid, version string // empty while the Lease is deleted
 	manager      string // what has changed the annotation last
@@ -35,7 +36,14 @@ func (k *Kubernetes) Roster() (r roster.Roster) {
 }
 
 // Reset removes the roster from the Lease, as kubectl replace with the manifest does.
-func (k *Kubernetes) Reset() { k.change("resets the Lease", func() { k.annotate("", "") }) }
+func (k *Kubernetes) Reset() {
+	k.change("resets the Lease", func() { k.annotate("", ""); k.lease.Holder = "" })
+}
+
+// Renew has the leader election of another program take or renew the Lease.
+func (k *Kubernetes) Renew(holder string) {
+	k.change("has the holder "+holder, func() { k.lease.Holder, k.lease.version = holder, k.next() })
+}
 
 // DeleteLease deletes the Lease.
 func (k *Kubernetes) DeleteLease() { k.change("deletes the Lease", func() { k.lease = LeaseCopy{} }) }
@@ -72,7 +80,7 @@ func (k *Kubernetes) getLease(q *apiRequest) (int, object) {
 		fields := object{"f:metadata": object{"f:annotations": object{"f:" + rosterAnnotation: object{}}}}
 		meta["managedFields"] = []object{{"manager": l.manager, "fieldsV1": fields}}
 	}
-	return http.StatusOK, object{"kind": "Lease", "metadata": meta}
+	return http.StatusOK, object{"kind": "Lease", "metadata": meta, "spec": object{"holderIdentity": l.Holder}}
 }
 
 // createLease serves a PUT without a version. The right to "create" "leases" can be forbidden.
@@ -95,6 +103,7 @@ func (k *Kubernetes) updateLease(q *apiRequest) (int, object) {
 			UID, ResourceVersion string
 			Annotations          map[string]string
 		}
+		Spec struct{ HolderIdentity string }
 	}
 	meta := &sent.Metadata
 	switch err := json.Unmarshal(q.body, &sent); {
@@ -106,6 +115,7 @@ func (k *Kubernetes) updateLease(q *apiRequest) (int, object) {
 		return refuse(http.StatusConflict, "Conflict", "the object has been modified")
 	}
 	k.annotate(meta.Annotations[rosterAnnotation], q.URL.Query().Get("fieldManager"))
+	k.lease.Holder = sent.Spec.HolderIdentity
 	k.c.history.Add("API", q.from.id.Name+" writes "+k.lease.Annotation)
 	return k.getLease(q)
 }

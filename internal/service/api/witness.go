@@ -9,4 +9,6 @@ type WitnessReport struct {
 	Timeout int64  `json:"timeout_ms"`
 	// Founds is the time until this candidate founds a new cluster, unless the witness is renewed. It may be 0.
 	Founds int64 `json:"founds_in_ms,omitempty"`
+	// Failure is why this candidate's latest request to the witness has failed.
+	Failure string `json:"failure,omitempty"`
 }

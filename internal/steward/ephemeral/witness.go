@@ -65,7 +65,7 @@ func (n *Node) Witness() *api.WitnessReport {
 	r := &api.WitnessReport{Name: lease.Witness(), Timeout: lease.Timeout.Milliseconds()}
 	if s := n.clerk.hold.state.Load(); s != nil {
 		r.Cover, r.Founds = int64(max(s.Covered-now, 0)), int64(max(s.Founds-now, 0))
-		r.Holder, r.Held = s.Holder, s.Held && r.Cover > 0
+		r.Holder, r.Held, r.Failure = s.Holder, s.Held && r.Cover > 0, s.Failure
 	}
 	return r
 }

@@ -130,3 +130,13 @@ func TestPair_OutlivesAFullDisk(t *testing.T) {
 		})
 	}
 }
+
+// Goal: the standby goes on with the values before it would found a cluster, even if the TTL is above the timeout.
+func TestPair_LongTTLAndShortTimeout(t *testing.T) {
+	withWitness(t, 2, func(w *workload, pods []*testbed.Member) {
+		j := w.work(pods...)
+		w.Pass(time.Second)
+		j.replacedWithin(10*time.Second, 14*time.Second, func() { w.lose(pods[0]) })
+		pods[1].MustHave("kept", "yes")
+	}, "--ttl=10s", "--witness-timeout=5s")
+}

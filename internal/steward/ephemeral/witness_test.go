@@ -316,3 +316,45 @@ func TestWitness_CrashingFounderIsOutwaited(t *testing.T) {
 		}
 	})
 }
+
+// Goal: a candidate that has seen the holder goes on waiting for it, although its pod and the Lease are deleted.
+func TestWitness_ErasureEndsNoWait(t *testing.T) {
+	withWitness(t, 1, func(w *workload, pods []*testbed.Member) {
+		j, next := w.work(pods...), w.create(testbed.Pod{})
+		j.replacedWithin(14500*time.Millisecond, 22*time.Second, func() {
+			w.lose(pods[0])
+			w.k.DeletePod(pods[0])
+			j.add(w.start(next)).MustLog("p1 holds the witness")
+			w.k.DeleteLease()
+		})
+	})
+}
+
+// Goal: a candidate outwaits another leader election on its Lease, and names its own holder where that one looks.
+func TestWitness_SharesTheLeaseWithAnotherElection(t *testing.T) {
+	withWitness(t, 0, func(w *workload, _ []*testbed.Member) {
+		w.k.Recreate()
+		w.k.Renew("old")
+		m := w.start(w.create(testbed.Pod{}))
+		m.MustLog("another leader election", "old")
+		w.k.Renew("old")
+		if w.electsWithin(m, 14500*time.Millisecond, 20*time.Second); w.k.Copy().Holder != m.Name {
+			w.Errorf("the Lease has the holder %q", w.k.Copy().Holder)
+		}
+	})
+}
+
+// Goal: a founder whose claim succeeds after it has given that up does not outwait itself.
+func TestWitness_LateClaimCostsNoTimeout(t *testing.T) {
+	withWitness(t, 1, func(w *workload, pods []*testbed.Member) {
+		pods[0].Kill()
+		held := w.k.HoldWrite(pods[0])
+		pods[0].Start()
+		held.Await()
+		w.k.Cut(pods[0])
+		w.Pass(11 * time.Second)
+		held.Release()
+		w.k.Heal()
+		w.electsWithin(pods[0], usualWait, 8*time.Second)
+	})
+}

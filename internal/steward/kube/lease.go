@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"time"
 
 	"veche/internal/rules/founding/roster"
 )
@@ -27,6 +28,8 @@ type Lease struct {
 	Roster roster.Roster
 	// Revision is that of the roster in the object, even if that counts as blank. It is 0 if there is no credible one.
 	Revision int64
+	// Rival is the holder that the object names, if that is not the roster's. It is empty unless the Client Creates.
+	Rival string
 
 	meta   leaseMeta
 	object map[string]json.RawMessage // with the fields that this package does not know
@@ -97,7 +100,7 @@ func (c *Client) Write(ctx context.Context, read *Lease, r roster.Roster) error 
 	if err != nil {
 		return err
 	}
-	body, err := read.with(string(text))
+	body, err := read.with(string(text), &r)
 	if err != nil {
 		return err
 	}
@@ -120,6 +123,7 @@ func (c *Client) callLease(ctx context.Context, q request) (*Lease, error) {
 	answer := struct {
 		Kind     string
 		Metadata *leaseMeta
+		Spec     struct{ HolderIdentity string }
 	}{Metadata: &l.meta}
 	switch err := c.call(ctx, q, &answer, &l.object); {
 	case isAbsent(err, "leases", c.lease) && c.Creates:
@@ -138,12 +142,30 @@ func (c *Client) callLease(ctx context.Context, q request) (*Lease, error) {
 	} else if r.Revision > 0 && r.Revision < strayRevisionMax {
 		l.Revision = r.Revision
 	}
+	// A candidate without a timeout leaves the holder as it is.
+	holder, untimed := answer.Spec.HolderIdentity, !l.Roster.Blank() && l.Roster.Timeout == 0
+	if c.Creates && holder != "" && holder != l.Roster.Holder && !untimed {
+		l.Roster, l.Rival = roster.Roster{}, holder
+	}
 	return l, nil
+}
+
+// specOf returns the fields by which kubectl shows the holder of a roster with a timeout.
+// A leader election of client-go on the same Lease waits as long as a founder would.
+func specOf(r *roster.Roster) map[string]any {
+	if r.Closed && r.TTL == 0 {
+		return map[string]any{}
+	}
+	return map[string]any{
+		"holderIdentity":       r.Holder,
+		"leaseDurationSeconds": (int64(r.Timeout) + 1250*int64(max(r.TTL, r.Wait)) + 999) / 1000,
+		"renewTime":            time.Now().UTC().Format("2006-01-02T15:04:05.000000Z"),
+	}
 }
 
 // with returns the object with another annotation. It keeps the version, which the server compares, and the UID,
 // without which the write would create a deleted Lease again.
-func (l *Lease) with(text string) ([]byte, error) {
+func (l *Lease) with(text string, r *roster.Roster) ([]byte, error) {
 	var meta map[string]json.RawMessage
 	err := json.Unmarshal(l.object["metadata"], &meta)
 	if err != nil {
@@ -156,6 +178,14 @@ func (l *Lease) with(text string) ([]byte, error) {
 		return nil, err
 	}
 	if object["metadata"], err = json.Marshal(meta); err != nil {
+		return nil, err
+	}
+	if r.Timeout != 0 {
+		object["spec"], err = json.Marshal(specOf(r))
+	} else if l.Roster.Timeout != 0 {
+		delete(object, "spec")
+	}
+	if err != nil {
 		return nil, err
 	}
 	return json.Marshal(object)

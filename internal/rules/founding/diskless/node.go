@@ -74,7 +74,7 @@ func NewNode(s Settings, random uint64, now Time) *Node {
 		search:    search{roll: NewRoll(s.Config, RollID(random)), turn: int(random >> 40)},
 		desk:      desk{led: now, pods: map[raft.NodeID]roster.PodID{}, readers: map[raft.NodeID]Time{}},
 
-		witness: witness{pair: pair{epoch: raft.NodeID(random ^ 1<<62)}}, // far from its ids
+		witness: witness{seatless: CandidateID(random), pair: pair{epoch: raft.NodeID(random ^ 1<<62)}}, // far from its ids
 	}
 }
 
@@ -102,7 +102,9 @@ func (n *Node) Ended(now Time, failed bool) {
 // unseat gives up the Seat or the pledge, and takes a CandidateID that a leader may add.
 func (n *Node) unseat() {
 	n.voteBackoff.lost = n.voteBackoff.lost || n.seat != nil || n.guest
-	n.candidate.Join()
+	if n.candidate.Join(); n.seat != nil {
+		n.witness.seatless = n.candidate.ID()
+	}
 	n.seat, n.member, n.office, n.guest = nil, Local{}, office{}, true
 	n.witness.pair.claim, n.witness.pair.won = false, false
 }

@@ -93,7 +93,7 @@ func (n *Node) RosterAction(now Time) RosterAction {
 		return Look
 	case n.secedes(now):
 		return Secede
-	case n.stranded(now) && d.readAt <= d.led+n.Pod.Term/4:
+	case n.stranded(now) && d.readAt <= d.led+min(n.Pod.Term, n.Pod.Timeout)/4:
 		return Look // the pair may be newer than its latest read
 	case n.outwaited(now):
 		return Survey

@@ -167,6 +167,7 @@ func (n *Node) evidence(now Time, pods []roster.Pod, replies []Reply) *roster.Su
 	own, s := &n.desk.survey, &roster.Survey{Roster: n.desk.read, Pods: pods, Self: n.Pod.ID}
 	if n.witnessed() {
 		s.Timeout, s.Expired, s.Unlisted = n.Pod.Timeout, n.outwaited(now), pods == nil
+		s.Abandoned = n.abandoned()
 		s.TTL = max(n.desk.known.TTL, n.desk.known.Wait, n.desk.wants)
 	}
 	for _, r := range replies { // an address may have passed to another deployment
@@ -195,7 +196,7 @@ func (n *Node) evidence(now Time, pods []roster.Pod, replies []Reply) *roster.Su
 	used := s.Roster.Blank() && slices.ContainsFunc(s.Answers, func(a roster.Answer) bool { return a.Live })
 	used = used || s.Roster.Blank() && slices.ContainsFunc(pods, func(p roster.Pod) bool { return p.Reborn && s.Needs(p) })
 	if own.doubts = own.doubts || vanished || used; n.timed() {
-		s.Unlisted = s.Unlisted || own.doubts && s.Roster.Blank()
+		s.Unlisted = s.Unlisted || (own.doubts || n.knowsHolder()) && s.Roster.Blank()
 	}
 	own.foreign, own.silent, own.wary = foreign, silent, own.wary || foreign != nil || own.doubts && !n.timed()
 	s.Answers = append(s.Answers, n.podStatus(now).Answer)

@@ -21,11 +21,13 @@ type witness struct {
 	revivals   int  // counts the renewals that have followed a gap
 
 	applied    raft.Index
-	progressed Time // when its member has last applied an entry, or had none to apply
-	tested     Time // when a test of its disk has last succeeded
-	served     Time // when a leader has last said that it renews
-	retryAt    Time // it makes no survey after the deadline before then
-	pods       int  // in the latest list
+	progressed Time        // when its member has last applied an entry, or had none to apply
+	tested     Time        // when a test of its disk has last succeeded
+	served     Time        // when a leader has last said that it renews
+	retryAt    Time        // it makes no survey after the deadline before then
+	seatless   CandidateID // its first id since it has last had a Seat
+	rival      string      // another program that holds the Lease, or ""
+	pods       int         // in the latest list
 
 	unfit    bool   // the health check of its job fails
 	master   bool   // its steward holds a term
@@ -55,6 +57,10 @@ func (n *Node) Sends(now Time, read bool) {
 
 // Steward records whether the candidate's steward holds a term, and whether the health check of its job fails.
 func (n *Node) Steward(master, unfit bool) { n.witness.master, n.witness.unfit = master, unfit }
+
+// Rival records the holder of the witness if that is no cluster of candidates, and otherwise "".
+// Its Roster is blank then.
+func (n *Node) Rival(holder string) { n.witness.rival = holder }
 
 // Tested records that a file was synced to the candidate's disk at some time.
 func (n *Node) Tested(at Time) { n.witness.tested = at }

@@ -34,9 +34,9 @@ func (n *Node) stranded(now Time) bool {
 	if !n.witnessed() || !n.member.Opened || len(n.member.Config.Voters) > 2 || n.ailment != "" {
 		return false
 	}
-	wait := n.Pod.Term / 4
+	wait := min(n.Pod.Term, n.Pod.Timeout) / 4 // a founder must not be first
 	if !w.master && w.masterAt != "" {
-		wait = 750 * Time(d.wants)
+		wait = min(750*Time(d.wants), n.Pod.Timeout/2)
 	}
 	return now-d.led > max(wait, 3*millis(n.member.Heartbeat))
 }

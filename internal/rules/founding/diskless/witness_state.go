@@ -1,6 +1,9 @@
 package diskless
 
-import "cmp"
+import (
+	"cmp"
+	"strconv"
+)
 
 // A WitnessState is what a candidate with a timeout shows to operators.
 type WitnessState struct {
@@ -8,11 +11,12 @@ type WitnessState struct {
 	Held    bool   // that is this one
 	Covered Time   // until when the cluster has cover, as far as this candidate knows; may be 0
 	Founds  Time   // when this candidate founds a cluster, unless the Roster changes; 0 unless it waits for that
+	Failure string // why the latest request has failed, or ""
 }
 
 // WitnessState returns the present state.
 func (n *Node) WitnessState(now Time) WitnessState {
-	s := WitnessState{Holder: n.desk.known.Holder, Covered: n.CoveredUntil()}
+	s := WitnessState{Holder: n.desk.known.Holder, Covered: n.CoveredUntil(), Failure: n.desk.failure}
 	s.Held = n.holds(now) && now < s.Covered
 	if leader, known := n.view.Config.Member(n.view.Leader); known && !n.unserved(now) && n.seat == nil {
 		s.Holder = leader.Name // it does not read the Roster
@@ -54,6 +58,9 @@ func (n *Node) waitsForWitness(now Time) string {
 		return "the witness is free, but the disk of this candidate does not answer"
 	case n.expired(now):
 		return ""
+	case n.witness.rival != "":
+		return "another leader election has " + strconv.Quote(n.witness.rival) + " as the holder of the witness" +
+			n.untilFounding(now)
 	case d.read.Blank():
 		return "the witness is empty, so an earlier cluster may still run" + n.untilFounding(now)
 	case d.read.Closed:

@@ -78,6 +78,18 @@ func (n *Node) Lists(now Time) bool {
 	return d.labelled && (d.read.Timeout == 0 || d.read.Closed || n.expired(now) || n.leads(now) || n.counts(now))
 }
 
+// knowsHolder reports whether the candidate knows who has held a witness that is blank.
+// No list of pods shows that gone.
+func (n *Node) knowsHolder() bool {
+	return n.witness.rival != "" || !n.desk.known.Blank() && !n.desk.known.Closed
+}
+
+// abandoned returns Survey.Abandoned. A process counts its ids up.
+func (n *Node) abandoned() bool {
+	founder := CandidateID(n.desk.read.Epoch)
+	return founder >= n.witness.seatless && founder < n.candidate.ID()
+}
+
 // asksAfterDeadline reports whether a pod must be asked once a Roster with a timeout has expired. Only the answer of a
 // candidate with other settings could matter then, and a silent pod would delay the founding.
 func (n *Node) asksAfterDeadline(p roster.Pod) bool {

@@ -45,6 +45,8 @@ type Survey struct {
 	Expired  bool    // the Deadline of its Watch has passed
 	Unlisted bool    // Pods may lack some that have a steward
 	TTL      Seconds // the longest that it has known of, in case the Roster was erased
+	// Abandoned says that the Roster is a claim of this very process, which it had given up when the write succeeded.
+	Abandoned bool
 }
 
 // A Cause is why no cluster may be founded.
@@ -131,7 +133,7 @@ func (s *Survey) gone(v Voter) bool {
 	if v.Pod.UID == "" || slices.ContainsFunc(s.Answers, func(a Answer) bool { return a.ID == v.ID }) {
 		return false
 	}
-	if s.timed() && s.Roster.Term == 0 && s.Roster.Wait != 0 {
+	if s.timed() && s.Roster.Term == 0 && s.Roster.Wait != 0 && !s.Abandoned {
 		return false // a founder that keeps crashing before it serves would found again at each start, and block the others
 	}
 	restarted := func(a Answer) bool { return a.Pod == v.Pod && port(a.Addr) == port(v.Addr) }
