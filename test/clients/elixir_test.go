@@ -50,7 +50,8 @@ func TestElixir_Guide(t *testing.T) {
 	p.write(map[string]string{"config/runtime.exs": blocks[2] + "config :veche, ttl: 300_000\n"}) // no stall ends a term
 	insert("lib/demo/application.ex", "children = [\n", blocks[3])
 	insert("test/demo_test.exs", "doctest Demo\n", blocks[4])
-	run("("+blocks[5]+") >out 2>&1 || true; cat out; ! grep 'WARN\\|died' out", blocks[6])
+	// The pipe stays open until the steward has exited, which might warn after the node's end.
+	run("("+blocks[5]+") 2>&1 | tee out; ! grep 'WARN\\|died' out", blocks[6])
 
 	build, start, _ := strings.Cut(strings.TrimSpace(blocks[7]), "\n")
 	run(build)

@@ -131,7 +131,8 @@ func TestErlang_ReadmeWithRebar(t *testing.T) {
 	master.printed(master.name + " is the master")
 
 	// A wrong setting.
-	guest.is(`application:set_env([{veche, [{endpoints, "127.0.0.1:1"}, {tls, missing}]}]),
+	guest.is(`application:load(veche),
+		application:set_env([{veche, [{endpoints, "127.0.0.1:1"}, {tls, missing}, {port, nil}]}]),
 		{error, {{fatal, Text}, _}} = application:start(veche), string:prefix(Text, "--tls") =/= nomatch`, "true")
 }
 
