@@ -15,21 +15,7 @@
 %% @doc Returns the result of HKDF-Extract with SHA-256, in hexadecimal. The steward expands it into keys.
 -spec secret(atom()) -> binary().
 secret(Cookie) ->
-    try
-        string:lowercase(binary:encode_hex(hmac(crypto, atom_to_binary(Cookie))))
-    catch
-        error:_ ->
-            veche_config:refuse(
-                no_crypto,
-                "the secret cannot be derived from the cookie without OTP's application crypto; "
-                "install it and add it to your application's dependencies, or set secret_file",
-                []
-            )
-    end.
-
-%% The module is an argument, since it is optional and Dialyzer does not know it.
--spec hmac(module(), binary()) -> binary().
-hmac(Crypto, Text) -> apply(Crypto, mac, [hmac, sha256, ?SALT, Text]).
+    string:lowercase(binary:encode_hex(veche_hmac:sha256(?SALT, atom_to_binary(Cookie)))).
 
 %% @doc Throws unless the cookie looks like 128 random bits or more. It cannot prove that one is random.
 -spec check(atom()) -> ok.

@@ -132,6 +132,15 @@ secret_comes_from_the_cookie_test() ->
      || Variable <- ["VECHE_SECRET", "VECHE_SECRET_FILE", "VECHE_TLS"]
     ].
 
+%% Goal: the HMAC is right for every length of a cookie. Method: case 2 of RFC 4231, and a chain in which each result
+%% is the next key, whose end is from Python's module hmac.
+hmac_is_the_standard_one_test() ->
+    Rfc = <<16#5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843:256>>,
+    ?assertEqual(Rfc, veche_hmac:sha256(<<"Jefe">>, <<"what do ya want for nothing?">>)),
+    Next = fun(Length, Key) -> veche_hmac:sha256(Key, list_to_binary(lists:seq(0, Length - 1))) end,
+    End = <<16#c30799589b96010b33bbd25bb2124124dc18312a21a6786d8f5e9a6559c1ce49:256>>,
+    ?assertEqual(End, lists:foldl(Next, <<"key">>, lists:seq(0, 255))).
+
 %% Goal: cookies that can be guessed are refused, and no message has them. Method: those that tools and people make.
 weak_cookies_are_refused_test() ->
     [
