@@ -23,7 +23,7 @@
     16#748f82ee, 16#78a5636f, 16#84c87814, 16#8cc70208, 16#90befffa, 16#a4506ceb, 16#bef9a3f7, 16#c67178f2
 ]).
 
--type word() :: 0..?MASK.
+-type word() :: 0..16#ffffffff.
 
 %% @doc Takes a key of at most 64 bytes.
 -spec sha256(Key :: binary(), Text :: binary()) -> binary().
