@@ -64,7 +64,7 @@ func (p *pod) run() {
 	reporter.Go(p.report)
 	p.status.wait("ContainerCreating", "")
 	code, err := p.host()
-	if err != nil {
+	if err != nil && p.k.ctx.Err() == nil { // the end of the test may interrupt a start
 		p.k.t.Errorf("pod %s: %v", p.Metadata.Name, err)
 	}
 	p.status.finish(code, p.evicted.Load())

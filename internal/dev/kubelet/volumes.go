@@ -115,7 +115,8 @@ func (p *pod) fetch(ctx context.Context, s source) (map[string]string, error) {
 	switch {
 	case s.ServiceAccountToken != nil:
 		var answer struct{ Status struct{ Token string } }
-		err := p.k.API.Do(ctx, http.MethodPost, p.path("serviceaccounts", p.Spec.ServiceAccountName)+"/token", fields{"spec": fields{
+		path := p.path("serviceaccounts", p.Spec.ServiceAccountName) + "/token"
+		err := p.k.API.Do(ctx, http.MethodPost, path, fields{"spec": fields{
 			"expirationSeconds": s.ServiceAccountToken.ExpirationSeconds,
 			"boundObjectRef":    fields{"apiVersion": "v1", "kind": "Pod", "name": p.Metadata.Name, "uid": p.Metadata.UID},
 		}}, &answer)
