@@ -85,7 +85,9 @@ func (s *Seat) fence(receive func([]raft.Message)) func([]raft.Message) {
 	}
 }
 
-func isForwarded(m raft.Message) bool { return m.Kind == raft.KindPropose || m.Kind == raft.KindReadIndex }
+func isForwarded(m raft.Message) bool {
+	return m.Kind == raft.KindPropose || m.Kind == raft.KindReadIndex
+}
 
 // FillsDisk reports whether the member's disk leaves the store no room, not even for the key of a candidate.
 func (s *Seated) FillsDisk() bool {
