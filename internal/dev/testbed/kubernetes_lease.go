@@ -15,6 +15,7 @@ type LeaseCopy struct {
 	Annotation string // the roster as JSON; empty if there is none
 	Holder     string // its holderIdentity
 
+	seconds      int    // its leaseDurationSeconds, if another program holds it
 	uid, version string // empty while the Lease is deleted
 	manager      string // what has changed the annotation last
 }
@@ -41,8 +42,10 @@ func (k *Kubernetes) Reset() {
 }
 
 // Renew has the leader election of another program take or renew the Lease.
-func (k *Kubernetes) Renew(holder string) {
-	k.change("has the holder "+holder, func() { k.lease.Holder, k.lease.version = holder, k.next() })
+func (k *Kubernetes) Renew(holder string, seconds int) {
+	k.change("has the holder "+holder, func() {
+		k.lease.Holder, k.lease.seconds, k.lease.version = holder, seconds, k.next()
+	})
 }
 
 // DeleteLease deletes the Lease.
@@ -80,14 +83,15 @@ func (k *Kubernetes) getLease(q *apiRequest) (int, object) {
 		fields := object{"f:metadata": object{"f:annotations": object{"f:" + rosterAnnotation: object{}}}}
 		meta["managedFields"] = []object{{"manager": l.manager, "fieldsV1": fields}}
 	}
-	return http.StatusOK, object{"kind": "Lease", "metadata": meta, "spec": object{"holderIdentity": l.Holder}}
+	spec := object{"holderIdentity": l.Holder, "leaseDurationSeconds": l.seconds}
+	return http.StatusOK, object{"kind": "Lease", "metadata": meta, "spec": spec}
 }
 
 // createLease serves a PUT without a version. The right to "create" "leases" can be forbidden.
 func (k *Kubernetes) createLease(q *apiRequest) (int, object) {
 	switch {
 	case k.lease.uid != "":
-		return refuse(http.StatusUnprocessableEntity, "Invalid", "metadata.resourceVersion must be specified for an update")
+		return refuse(http.StatusUnprocessableEntity, "Invalid", "metadata.resourceVersion must be specified")
 	case slices.Contains(q.forbidden, "create leases"):
 		return refuse(http.StatusForbidden, "Forbidden", `the user cannot create resource "leases"`)
 	}
@@ -115,7 +119,7 @@ func (k *Kubernetes) updateLease(q *apiRequest) (int, object) {
 		return refuse(http.StatusConflict, "Conflict", "the object has been modified")
 	}
 	k.annotate(meta.Annotations[rosterAnnotation], q.URL.Query().Get("fieldManager"))
-	k.lease.Holder = sent.Spec.HolderIdentity
+	k.lease.Holder, k.lease.seconds = sent.Spec.HolderIdentity, 0
 	k.c.history.Add("API", q.from.id.Name+" writes "+k.lease.Annotation)
 	return k.getLease(q)
 }

@@ -43,7 +43,7 @@ func (c *clerk) work() (ok bool) {
 	var action diskless.RosterAction
 	var joined bool
 	c.step(func(now diskless.Time) {
-		c.rules.Rival(lease.Rival)
+		c.rules.Rival(lease.Rival, lease.RivalFor)
 		c.rules.Read(now, lease.Roster, lease.Version(), lease.Revision)
 		action, joined = c.rules.RosterAction(now), c.stamp.Leader != "" || c.seat.server != nil
 		if c.witnessed() {

@@ -330,15 +330,16 @@ func TestWitness_ErasureEndsNoWait(t *testing.T) {
 	})
 }
 
-// Goal: a candidate outwaits another leader election on its Lease, and names its own holder where that one looks.
+// Goal: a candidate waits as long as another leader election on its Lease asks.
+// Then it names its own holder where that one looks.
 func TestWitness_SharesTheLeaseWithAnotherElection(t *testing.T) {
 	withWitness(t, 0, func(w *workload, _ []*testbed.Member) {
 		w.k.Recreate()
-		w.k.Renew("old")
+		w.k.Renew("old", 40)
 		m := w.start(w.create(testbed.Pod{}))
 		m.MustLog("another leader election", "old")
-		w.k.Renew("old")
-		if w.electsWithin(m, 14500*time.Millisecond, 20*time.Second); w.k.Copy().Holder != m.Name {
+		w.k.Renew("old", 40)
+		if w.electsWithin(m, 40*time.Second, 48*time.Second); w.k.Copy().Holder != m.Name {
 			w.Errorf("the Lease has the holder %q", w.k.Copy().Holder)
 		}
 	})

@@ -30,6 +30,8 @@ type Lease struct {
 	Revision int64
 	// Rival is the holder that the object names, if that is not the roster's. It is empty unless the Client Creates.
 	Rival string
+	// RivalFor is the duration that a Rival has written into the object, and otherwise 0.
+	RivalFor roster.Millis
 
 	meta   leaseMeta
 	object map[string]json.RawMessage // with the fields that this package does not know
@@ -123,7 +125,10 @@ func (c *Client) callLease(ctx context.Context, q request) (*Lease, error) {
 	answer := struct {
 		Kind     string
 		Metadata *leaseMeta
-		Spec     struct{ HolderIdentity string }
+		Spec     struct {
+			HolderIdentity       string
+			LeaseDurationSeconds int32
+		}
 	}{Metadata: &l.meta}
 	switch err := c.call(ctx, q, &answer, &l.object); {
 	case isAbsent(err, "leases", c.lease) && c.Creates:
@@ -146,6 +151,9 @@ func (c *Client) callLease(ctx context.Context, q request) (*Lease, error) {
 	holder, untimed := answer.Spec.HolderIdentity, !l.Roster.Blank() && l.Roster.Timeout == 0
 	if c.Creates && holder != "" && holder != l.Roster.Holder && !untimed {
 		l.Roster, l.Rival = roster.Roster{}, holder
+		if holder != r.Holder { // a restored copy has the duration of a candidate
+			l.RivalFor = 1000 * roster.Millis(answer.Spec.LeaseDurationSeconds)
+		}
 	}
 	return l, nil
 }

@@ -27,6 +27,7 @@ type witness struct {
 	retryAt    Time        // it makes no survey after the deadline before then
 	seatless   CandidateID // its first id since it has last had a Seat
 	rival      string      // another program that holds the Lease, or ""
+	rivalFor   Time        // the duration that it has written there, or 0
 	pods       int         // in the latest list
 
 	unfit    bool   // the health check of its job fails
@@ -59,8 +60,8 @@ func (n *Node) Sends(now Time, read bool) {
 func (n *Node) Steward(master, unfit bool) { n.witness.master, n.witness.unfit = master, unfit }
 
 // Rival records the holder of the witness if that is no cluster of candidates, and otherwise "".
-// Its Roster is blank then.
-func (n *Node) Rival(holder string) { n.witness.rival = holder }
+// Its Roster is blank then. lasts is how long that holder asks others to wait after each renewal.
+func (n *Node) Rival(holder string, lasts Time) { n.witness.rival, n.witness.rivalFor = holder, lasts }
 
 // Tested records that a file was synced to the candidate's disk at some time.
 func (n *Node) Tested(at Time) { n.witness.tested = at }

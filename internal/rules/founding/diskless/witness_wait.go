@@ -15,7 +15,7 @@ func (n *Node) Deadline() Time {
 		return 0
 	}
 	w, d := &n.witness, &n.desk
-	at := w.watch.Deadline(&d.read, &d.known, n.Pod.Timeout)
+	at := w.watch.Deadline(&d.read, &d.known, max(n.Pod.Timeout, w.rivalFor))
 	if at == 0 {
 		return 0
 	}
