@@ -197,7 +197,7 @@ func TestFounding_RestoredVotersElect(t *testing.T) {
 	})
 }
 
-// Goal: a voter that has lost its disk comes back by the steps of docs/elect/voters.md, and then counts.
+// Goal: an operator can replace a voter that has lost its disk by hand, and it then counts.
 func TestPeers_ReplaceALostDisk(t *testing.T) {
 	t.Parallel()
 	testbed.Virtual(t, 0, func(bed *testbed.Cluster) {
