@@ -83,7 +83,8 @@ func (h *Host) leaderlessText(s *Status, then raft.Time) string {
 	if s.Config.Majority(func(id raft.NodeID) bool { return answers[id] }) {
 		return unexplainedText
 	}
-	return "this server knows no leader and can write and read nothing, since no majority answers it: start " + strings.Join(silent, " and ") + ", or restore the network connection to them"
+	return "this server knows no leader and can write and read nothing, since no majority answers it: start " +
+		strings.Join(silent, " and ") + ", or restore the network connection to them. If they run, read their logs"
 }
 
 // damagedText returns what to do about a damaged log whose list of members cannot be relied on, or "".

@@ -200,6 +200,9 @@ func TestComeback_MajorityNeedsItsDirectories(t *testing.T) {
 		g.start(a, 2)
 		g.start(b, 2)
 		a.MustLog("ERROR", "no majority to take it in", "lasting --data-dir")
+		if g.Pass(time.Minute); strings.Contains(a.Log(), "has not answered") {
+			g.Errorf("it advises to start a voter that runs:\n%s", a.Log())
+		}
 		b.Stop()
 		g.start(b, 1)
 		a.App().MustHear("deploy 0")

@@ -63,6 +63,7 @@ func TestSecret_StandsForCertificates(t *testing.T) {
 
 		shown := says(bed, cli.Failed, "has another secret", "get", "x", at, wrong)
 		awaitSaying(bed, a, "get x", "speaks TLS", "VECHE_SECRET")
+		says(bed, statusNoAnswer, "its secret", "status", "--endpoints="+a.PeerAddr())
 		stranger := bed.Add("stranger")
 		stranger.Elect(at, wrong).Work("other")
 		stranger.MustExitWith(exitRefused, "has another secret")

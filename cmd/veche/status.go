@@ -339,6 +339,8 @@ func (s *statusSurvey) summary() string {
 		return fmt.Sprintf("no secure connection to %s: %s", s.members[badTLS].Endpoint, s.members[badTLS].Err)
 	case code == statusNoAnswer && slices.ContainsFunc(s.members, func(v view.Member) bool { return strings.HasPrefix(v.Err, api.NoLeaderText) }):
 		return "the candidates have no cluster with a leader yet"
+	case code == statusNoAnswer && slices.ContainsFunc(s.members, func(v view.Member) bool { return v.Err == view.Closed }):
+		return "nothing answered, but something listens there: if it is a voter, give this command its secret or --tls"
 	case code == statusNoAnswer:
 		return "nothing answered: check the endpoints, and that a server listens there"
 	case s.leader >= 0 && s.progressSummary() != "":

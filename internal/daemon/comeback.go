@@ -105,7 +105,9 @@ func (s *search) ask(ctx context.Context) (step comeback.Step, outdated bool) {
 			s.leader, step = a.Endpoint, s.rules.Next(1+millis(time.Since(s.began)), s.reportOf(r))
 		}
 	}
-	return step, outdated && step.Action != comeback.Stay
+	outdated = outdated && step.Action != comeback.Stay
+	s.m.outdated.Store(outdated)
+	return step, outdated
 }
 
 // follow adds the leader that a report names to the seeds. The list may lack it, or give its name to this voter.
@@ -183,6 +185,10 @@ func pauseAfter(step comeback.Step, otherwise time.Duration) time.Duration {
 	return otherwise
 }
 
+const outdatedAdvice = "this voter's directory is empty or outdated, and the other voters have no majority " +
+	"to take it in. Start those that are down. If most voters have lost their directories, start them with those " +
+	"they had last, or run veche recover on one that has its data. Only a lasting --data-dir prevents this"
+
 // explain logs what the voter waits for.
 func (s *search) explain(step comeback.Step) {
 	switch dir := s.m.cfg.DataDir; {
@@ -192,9 +198,7 @@ func (s *search) explain(step comeback.Step) {
 			"dir", dir)
 	case step.Old == 0 && time.Since(s.began) > comebackWarnAfter && time.Since(s.warned) > comebackWarnEvery:
 		s.warned = time.Now()
-		s.m.log.Error("this voter's directory is empty or outdated, and the other voters have no majority to take it in. "+
-			"Start those that are down. If most voters have lost their directories, start them with those they had last, "+
-			"or run veche recover on one that has its data. Only a lasting --data-dir prevents this", "dir", dir)
+		s.m.log.Error(outdatedAdvice, "dir", dir)
 	}
 }
 
@@ -288,7 +292,7 @@ func (s *search) emptyDirectory(log *slog.Logger) error {
 	s.discardBlank()
 	if _, known, _ := wal.ReadIdentity(wal.OS(), dir); !known {
 		log.Warn("this voter's directory was empty, so it takes its seat again as a new member; "+
-			"keep --data-dir in a place that outlasts deploys", "dir", dir)
+			"if that happens at each deploy, give it a directory that lasts", "dir", dir)
 		return nil
 	}
 	kept, err := datadir.SetAside(dir, os.Rename)

@@ -41,6 +41,9 @@ func (m *member) watchRestored(ctx context.Context) {
 
 // foundingHint returns what to do while a first start waits for the servers awaited.
 func (m *member) foundingHint(standing raft.Standing, awaited string) string {
+	if m.outdated.Load() {
+		return outdatedAdvice
+	}
 	names := m.awaitedRestored.Load()
 	if names == nil || len(*names) == 0 {
 		if standing == raft.Pledged {

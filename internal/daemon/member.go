@@ -36,6 +36,7 @@ type member struct {
 	hasRestored atomic.Bool      // the store has the data that the restored cluster began with
 
 	awaitedRestored atomic.Pointer[[]string] // see watchRestored
+	outdated        atomic.Bool              // another voter has a cluster that lacks this directory
 	asking          context.Context          // has what requests to other members need, and never ends
 
 	dialable     atomic.Pointer[host.Host] // host, for the transport, which runs before host is set

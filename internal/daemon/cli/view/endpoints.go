@@ -27,6 +27,9 @@ type Answer struct {
 // NoAnswer is the Err of an endpoint that has stayed silent.
 const NoAnswer = "no answer in time"
 
+// Closed is the error of a member that has closed the connection.
+const Closed = "it closed the connection"
+
 // Committed is how far the member knows the log to be committed; -1 when it is silent.
 func (a *Answer) Committed() int64 {
 	if a.Report == nil {

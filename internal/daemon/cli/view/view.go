@@ -241,7 +241,7 @@ func PlainNetError(ctx context.Context, err error) string {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "nobody listens there"
 	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return "it closed the connection"
+		return Closed
 	}
 	if e, ok := errors.AsType[*net.OpError](err); ok {
 		return cli.Printable(e.Err.Error())
