@@ -165,7 +165,7 @@ func (h *history) notice(n election.Notice) {
 		if n.Margin != 0 {
 			facts = append(facts, "least_margin", span(n.Margin))
 		}
-		died := n.Why == election.Died && !h.cfg.Local // a run of tests ends that way
+		died := n.Why == election.Died && !h.cfg.Local           // a run of tests ends that way
 		if (n.RanOut != "" || died) && h.now() >= h.quietUntil { // many terms may be lost together
 			h.quietUntil = h.now() + election.Time(h.cfg.TTL)
 			log.Warn("term ended", facts...)
