@@ -24,7 +24,7 @@ func TestLoss_IsToldApartFromARelease(t *testing.T) {
 				bed.Pass(100 * time.Millisecond)
 			}
 			if end == "lost" {
-				master.HangMachine()
+				master.Cut(bed.Members...)
 			} else {
 				master.App().Say("withdraw %s", end)
 				master.App().Say("done %s %d", end, token)
