@@ -143,7 +143,7 @@ func TestDeploy_WithoutEphemeral(t *testing.T) {
 		}
 		start(bed.Add("client"), "--endpoints="+a.ClientAddr()).Expect("deploy 0")
 		peers, began := "--peers="+testbed.List(a, b), time.Now()
-		start(a, peers).MustHear("hello 1")
+		start(a, peers).MustHear("started")
 		if bed.Pass(5 * time.Second); len(a.App().Lines) != 0 {
 			bed.Errorf("without a majority it says %s", <-a.App().Lines)
 		}

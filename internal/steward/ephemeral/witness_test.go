@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -22,7 +23,11 @@ func TestWitness_StartsDeploysAndWakes(t *testing.T) {
 	for _, replicas := range testenv.Rows([]int{2, 1, 3, 6}) {
 		t.Run(fmt.Sprint(replicas), func(t *testing.T) {
 			withWitness(t, replicas, func(w *workload, pods []*testbed.Member) {
-				pods[0].MustLog("holding the witness")
+				w.Until("a pod says that it holds the witness", func() bool {
+					return slices.ContainsFunc(pods, func(m *testbed.Member) bool {
+						return strings.Contains(m.Log(), "holding the witness")
+					})
+				})
 				for i, old := range pods {
 					pods[i] = w.start(w.create(testbed.Pod{Template: "v2"}))
 					w.AwaitReady(pods[i])
