@@ -57,6 +57,7 @@ func TestNext_CountsTime(t *testing.T) {
 	}{
 		{1, Never, 1, Wait}, {2000, Never, 2, Wait}, {3999, Never, 2, Wait}, {4000, Never, 2, Add},
 		{5000, 10, 2, Wait}, {9000, 10, 2, Wait}, {9001, 10, 2, Taken},
+		{9002, 10, 3, Wait}, {13002, 10, 3, Wait}, {13003, 10, 3, Taken},
 	} {
 		r.Term, r.Members[0].Silence = raft.Term(c.term), c.silence
 		if got := v.Next(c.now, r); got.Action != c.want {

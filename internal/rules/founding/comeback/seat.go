@@ -44,7 +44,7 @@ type Voter struct {
 
 	term     raft.Term
 	since    Millis // when it has first seen the leader of that term
-	answered Millis // since when another server of its name has answered, or 0
+	answered Millis // since when another server of its name has answered that leader, or 0
 }
 
 // An Action is what a voter does next.
@@ -70,7 +70,7 @@ type Step struct {
 // Next returns what to do after a Report.
 func (v *Voter) Next(now Millis, r *Report) Step {
 	if r.Term != v.term {
-		v.term, v.since = r.Term, now
+		v.term, v.since, v.answered = r.Term, now, 0 // a new leader counts each silence from its start
 	}
 	isOwn := func(m Member) bool { // an empty directory has the id of the founder with its name
 		return m.ID == v.ID && (v.Cluster == r.Cluster || v.Pledged || v.Cluster == "" && !m.Started)
