@@ -65,7 +65,8 @@ func (w *workload) listsPods() bool { return !w.features.unlabelled && !w.featur
 func (w *workload) mayErase() bool {
 	witnessed := w.some(func(t template) bool { return t.timeout != 0 })
 	differ := w.some(func(t template) bool { return t.timeout != w.template.timeout || t.ttl != w.template.ttl })
-	return !(witnessed && differ) && !(w.forces && w.listsPods())
+	excepted := witnessed && differ || w.forces && w.listsPods()
+	return !excepted
 }
 
 // troubled returns a step that meets a fault of the API server in half of the runs.

@@ -180,7 +180,8 @@ func (n *Node) renews(now Time) bool {
 func (n *Node) renewalDue(now Time) bool {
 	unfit := (n.witness.unfit || n.ailment != "") && !n.witness.master
 	idle := (n.wish == Leave || unfit) && len(n.office.reports) == 0
-	return n.holds(now) && !(idle && len(n.member.Config.Members) == 1) && now-n.witness.cover.Renewed >= renewEvery
+	useless := idle && len(n.member.Config.Members) == 1
+	return n.holds(now) && !useless && now-n.witness.cover.Renewed >= renewEvery
 }
 
 // timeoutOf returns the longest timeout of the members of some configurations.
