@@ -330,6 +330,7 @@ func (s *statusSurvey) summary() string {
 	all := s.attendance()
 	refused := slices.IndexFunc(s.members, func(v view.Member) bool { return v.Refused })
 	badTLS := slices.IndexFunc(s.members, func(v view.Member) bool { return v.BadTLS })
+	closed := slices.ContainsFunc(s.members, func(v view.Member) bool { return v.Err == view.Closed })
 	switch code := s.exitCode(); {
 	case len(s.clusters) > 1:
 		return fmt.Sprintf("these servers belong to %d clusters, which exchange nothing; %s", len(s.clusters), all)
@@ -339,7 +340,7 @@ func (s *statusSurvey) summary() string {
 		return fmt.Sprintf("no secure connection to %s: %s", s.members[badTLS].Endpoint, s.members[badTLS].Err)
 	case code == statusNoAnswer && slices.ContainsFunc(s.members, func(v view.Member) bool { return strings.HasPrefix(v.Err, api.NoLeaderText) }):
 		return "the candidates have no cluster with a leader yet"
-	case code == statusNoAnswer && slices.ContainsFunc(s.members, func(v view.Member) bool { return v.Err == view.Closed }):
+	case code == statusNoAnswer && closed:
 		return "nothing answered, but something listens there: if it is a voter, give this command its secret or --tls"
 	case code == statusNoAnswer:
 		return "nothing answered: check the endpoints, and that a server listens there"
