@@ -77,12 +77,12 @@ elected(Token, E, S) ->
 promised(Deadline, #election{job = {running, Term}} = E, _S) ->
     veche_term:extend(Term, Deadline),
     E;
-promised(Deadline, #election{job = undefined, pending = Token} = E, #{grace := Grace}) when
+promised(Deadline, #election{job = undefined, pending = Token} = E, #{grace := Grace} = S) when
     Token =/= undefined
 ->
     case veche_term:clock() < Deadline - Grace of
         true ->
-            Term = veche_term:new(hd(E#election.entry), Token, Deadline, Grace),
+            Term = local(veche_term:new(hd(E#election.entry), Token, Deadline, Grace), S),
             veche_keeper:begin_term(E#election.keeper, Term),
             E#election{pending = undefined, job = {running, Term}};
         false ->
@@ -90,6 +90,10 @@ promised(Deadline, #election{job = undefined, pending = Token} = E, #{grace := G
     end;
 promised(_Deadline, E, _S) ->
     E.
+
+-spec local(veche_term:t(), steward()) -> veche_term:t().
+local(Term, #{local_end := Ms}) -> veche_term:local(Term, Ms);
+local(Term, _S) -> Term.
 
 %% The node halts just after the end of the promise, when the steward would kill it and log why.
 -spec guard(integer(), t()) -> t().

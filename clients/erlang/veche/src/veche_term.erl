@@ -4,7 +4,7 @@
 %% Times are milliseconds of `veche_clock', which counts a suspend, and which time warps do not move.
 -module(veche_term).
 
--export([clock/0, new/4, name/1, token/1, deadline/1, grace/1, valid/1, extend/2, shorten/2, revoke/1]).
+-export([clock/0, new/4, local/2, name/1, token/1, deadline/1, grace/1, valid/1, extend/2, shorten/2, revoke/1]).
 -export([promised/1, mark_call/1, last_call/1]).
 
 -export_type([t/0]).
@@ -18,7 +18,8 @@
     name :: binary(),
     token :: veche:token(),
     grace :: non_neg_integer(),
-    %% The deadline, when a request was last announced, and the deadline without a revocation.
+    %% The deadline, when a request was last announced, the deadline without a revocation,
+    %% and the time that was given to `local/2', or 0.
     deadline :: atomics:atomics_ref()
 }).
 
@@ -30,11 +31,17 @@ clock() ->
 
 -spec new(binary(), veche:token(), integer(), non_neg_integer()) -> t().
 new(Name, Token, Deadline, Grace) ->
-    Cell = atomics:new(3, [{signed, true}]),
+    Cell = atomics:new(4, [{signed, true}]),
     atomics:put(Cell, 1, Deadline),
     atomics:put(Cell, 2, ?OVER),
     atomics:put(Cell, 3, Deadline),
     #term{name = Name, token = Token, grace = Grace, deadline = Cell}.
+
+%% @doc Marks the term of a local steward. Its promise lasts for weeks, but nothing waits longer than `Ms' for its end.
+-spec local(t(), pos_integer()) -> t().
+local(#term{deadline = Cell} = Term, Ms) ->
+    atomics:put(Cell, 4, Ms),
+    Term.
 
 -spec name(t()) -> binary().
 name(#term{name = Name}) -> Name.
@@ -50,7 +57,11 @@ deadline(#term{deadline = Cell}) -> atomics:get(Cell, 1).
 
 %% @doc Returns until when the steward holds the term. Unlike the deadline, this still moves after {@link revoke/1}.
 -spec promised(t()) -> integer().
-promised(#term{deadline = Cell}) -> atomics:get(Cell, 3).
+promised(#term{deadline = Cell}) ->
+    case atomics:get(Cell, 4) of
+        0 -> atomics:get(Cell, 3);
+        Ms -> min(atomics:get(Cell, 3), clock() + Ms)
+    end.
 
 %% @doc Returns whether the deadline is ahead. An extension may have read the clock in time and not
 %% have been stored yet, so false is only returned after the expired deadline has been replaced by
