@@ -13,9 +13,10 @@ import (
 )
 
 var (
-	runs  = flag.Uint64("runs", 0, "run that many seeds instead of the fixed ones")
-	first = flag.Uint64("first", 1, "the first seed of -runs")
-	pods  = flag.Bool("pods", false, "let -runs take only seeds with pods")
+	runs   = flag.Uint64("runs", 0, "run that many seeds instead of the fixed ones")
+	first  = flag.Uint64("first", 1, "the first seed of -runs")
+	pods   = flag.Bool("pods", false, "let -runs take only seeds with pods")
+	voters = flag.Bool("voters", false, "let -runs take only seeds with listed voters")
 )
 
 // fixedSeeds have a service with all features, simpler ones, deployments, and pods. With -short, only the first one runs.
@@ -92,7 +93,7 @@ func TestWhole_KeepsItsPromises(t *testing.T) {
 	if *runs > 0 {
 		seeds = nil
 		for seed := *first; uint64(len(seeds)) < *runs; seed++ {
-			if !*pods || drawFeatures(seed).pods > 0 {
+			if f := drawFeatures(seed); (!*pods || f.pods > 0) && (!*voters || f.voters) {
 				seeds = append(seeds, seed)
 			}
 		}
