@@ -99,6 +99,7 @@ func TestComeback_DeployAndRollback(t *testing.T) {
 	withTeam(t, func(g *team) {
 		for _, release := range []int{2, 1, 2} {
 			for _, m := range g.all {
+				m.SlowDisk(100 * time.Millisecond) // so that a learner can read long before it votes
 				m.Stop()
 				began, app := time.Now(), g.start(m, release)
 				app.MustHear("returning")
