@@ -55,8 +55,9 @@ func TestSecret_WhoMeetsWhom(t *testing.T) {
 	if server, _, _, err := meet(t, member.ListenClients, client.dial); err != nil || server.(*Conn).Identity().Role != Operator {
 		t.Errorf("a client: %v", err)
 	}
-	if _, _, err, _ := meet(t, member.ListenMembers, client.dial); !errors.Is(err, errNotMember) {
-		t.Errorf("a client at the peer port: %v", err)
+	server, _, err, _ := meet(t, member.ListenMembers, client.dial)
+	if err != nil || member.VerifyMember(server, "admin") == nil {
+		t.Errorf("a client at the peer port is refused, or passes for a member: %v", err)
 	}
 }
 
