@@ -294,6 +294,7 @@ func (l *listener) Accept() (raw net.Conn, err error) {
 }
 
 // ListenMembers returns a listener whose connections are from members of this cluster.
+// With a secret, it also accepts operators. VerifyMember tells the two apart.
 func (k *Keys) ListenMembers(l net.Listener) net.Listener {
 	if k == nil {
 		return l

@@ -191,8 +191,8 @@ func TestComeback_TwinsDoNotTakeTurns(t *testing.T) {
 	})
 }
 
-// Goal: a majority that returns empty founds nothing, says what helps, and the cluster serves again with
-// the directories.
+// Goal: a majority that returns empty founds nothing, and says what helps.
+// The cluster serves again once a majority has its directories back.
 func TestComeback_MajorityNeedsItsDirectories(t *testing.T) {
 	withTeam(t, func(g *team) {
 		a, b := g.all[0], g.all[1]

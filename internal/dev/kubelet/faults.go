@@ -102,7 +102,7 @@ func (k *Kubelet) ServeImages(up bool) {
 	k.noImages.Store(!up)
 }
 
-// unplug silences some machines, gives the links of their running pods another master, and returns those pods.
+// unplug silences some machines, and returns their running pods. It attaches the links of those pods to master.
 func (k *Kubelet) unplug(machines []string, master string) []*pod {
 	k.t.Helper()
 	for _, machine := range machines {

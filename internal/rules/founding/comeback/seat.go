@@ -18,7 +18,7 @@ type Member struct {
 	Name    string
 	Learner bool
 	Started bool
-	Here    bool // it has the address that the list gives to this voter
+	Here    bool // it has this voter's listed address
 	Silence Millis
 }
 

@@ -29,7 +29,7 @@ func president(members string, learners int, listing string) *Node {
 }
 
 // statusAt returns the Status of a follower that cannot vote yet.
-// Its CandidateID is the id that configOf gives to its address.
+// Its CandidateID is the id that its address has in configOf.
 func statusAt(addr string, w Wish) *Status {
 	return &Status{Answer: Answer{ID: CandidateID(addr[0]-'a')*10 + 11}, Addr: addr, Wish: w, Guest: true,
 		View: View{Cluster: cluster, Term: 1}}

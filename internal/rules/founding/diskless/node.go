@@ -99,7 +99,7 @@ func (n *Node) Ended(now Time, failed bool) {
 	}
 }
 
-// unseat gives up the Seat or the pledge, and takes a CandidateID that a leader may add.
+// unseat drops the Seat or the pledge, and takes a CandidateID that a leader may add.
 func (n *Node) unseat() {
 	n.voteBackoff.lost = n.voteBackoff.lost || n.seat != nil || n.guest
 	if n.candidate.Join(); n.seat != nil {
