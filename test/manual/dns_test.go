@@ -12,7 +12,7 @@ var (
 	// dnsAdvice matches the setting by which candidates find each other in DNS, with a value, and prose that offers it.
 	dnsAdvice = regexp.MustCompile(`\bdns:[\w/%]|\bPeersDNS\b|(find each other|found|or) (in|by|through) DNS`)
 	// dnsCondition matches a statement of where that is safe, or a link to one.
-	dnsCondition = regexp.MustCompile(`#platforms\b|#with-dns-or-a-list\b|\bCompose\b`)
+	dnsCondition = regexp.MustCompile(`#founding-by-dns\b|#platforms\b|#with-dns-or-a-list\b|\bCompose\b`)
 	subheading   = regexp.MustCompile(`(?m)^## `)
 )
 
@@ -39,7 +39,7 @@ func TestPages_OfferDNSWithItsCondition(t *testing.T) {
 		}
 		offers += len(dnsAdvice.FindAllString(p.Text, -1))
 		for _, title := range bareDNSAdvice(p.Text) {
-			t.Errorf("%s: %q offers DNS; link to docs/elect/containers.md#platforms there", p.Path, title)
+			t.Errorf("%s: %q offers DNS; link to docs/reference/ephemeral.md#founding-by-dns there", p.Path, title)
 		}
 	}
 	if offers == 0 {
@@ -47,7 +47,23 @@ func TestPages_OfferDNSWithItsCondition(t *testing.T) {
 	}
 }
 
-// Goal: the same holds for the comments of the packages, and for the examples.
+// Goal: the guides do not offer DNS at all, since a witness is safe on every platform.
+func TestGuides_DoNotOfferDNS(t *testing.T) {
+	guides := 0
+	for _, p := range Pages(t) {
+		if slices.Contains([]string{".", "docs", "docs/start", "docs/elect"}, path.Dir(p.Path)) {
+			guides++
+			if offer := dnsAdvice.FindString(p.Text); offer != "" {
+				t.Errorf("%s has %q; move that to docs/reference/ephemeral.md", p.Path, offer)
+			}
+		}
+	}
+	if guides == 0 {
+		t.Error("found no guide")
+	}
+}
+
+// Goal: the condition also stands in the comments of the packages, and in the examples.
 func TestSources_OfferDNSWithItsCondition(t *testing.T) {
 	setting, offers := regexp.MustCompile(`\bdns:[\w/]|\[Config\.PeersDNS\]`), 0
 	for _, file := range Files(t, "") {
@@ -61,7 +77,7 @@ func TestSources_OfferDNSWithItsCondition(t *testing.T) {
 		if text := Read(t, file); setting.MatchString(text) {
 			offers++
 			if !dnsCondition.MatchString(text) {
-				t.Errorf("%s offers DNS; name docs/elect/containers.md#platforms there", file)
+				t.Errorf("%s offers DNS; name docs/reference/ephemeral.md#founding-by-dns there", file)
 			}
 		}
 	}

@@ -19,7 +19,10 @@ func TestPages_QuoteRealMessages(t *testing.T) {
 		return !slices.Contains([]string{"bench", "demo", "examples", "sim", "stories", "test", "web"}, top)
 	}
 	eachString(t, inProgram, func(text string, _ ast.Expr, _ []ast.Node) { messages = append(messages, text) })
-	for _, name := range []string{"docs/operate/troubleshooting.md", "docs/operate/recovery.md", "docs/reference/restores.md", "docs/etcd/users.md"} {
+	for _, name := range []string{
+		"docs/operate/troubleshooting.md", "docs/operate/recovery.md", "docs/reference/restores.md",
+		"docs/reference/ephemeral.md", "docs/etcd/users.md",
+	} {
 		found := 0
 		for _, line := range Parse(name, Read(t, name)).Prose {
 			for _, m := range quoted.FindAllStringSubmatch(span.ReplaceAllString(line.Text, ""), -1) {
