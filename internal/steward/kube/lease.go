@@ -95,7 +95,7 @@ func (c *Client) create(ctx context.Context) (*Lease, error) {
 
 // Write replaces the roster, if the Lease is still the version that was read.
 func (c *Client) Write(ctx context.Context, read *Lease, r roster.Roster) error {
-	if !isValid(&r) {
+	if !r.Valid() {
 		return fmt.Errorf("the roster %+v is not valid", r)
 	}
 	text, err := json.Marshal(record{format, read.meta.UID, read.meta.ResourceVersion, r})
@@ -142,10 +142,10 @@ func (c *Client) callLease(ctx context.Context, q request) (*Lease, error) {
 	}
 	var r record
 	err := json.Unmarshal([]byte(l.meta.Annotations[annotation]), &r)
-	if err == nil && r.Format == format && r.Lease == l.meta.UID && isValid(&r.Roster) && !l.meta.isOverwritten() {
+	if err == nil && r.Format == format && r.Lease == l.meta.UID && r.Valid() && !l.meta.isOverwritten() {
 		l.Roster, l.Revision = r.Roster, r.Revision
-	} else if r.Revision > 0 && r.Revision < strayRevisionMax {
-		l.Revision = r.Revision
+	} else {
+		l.Revision = r.StrayRevision()
 	}
 	// A candidate without a timeout leaves the holder as it is.
 	holder, untimed := answer.Spec.HolderIdentity, !l.Roster.Blank() && l.Roster.Timeout == 0
@@ -210,11 +210,4 @@ func (m *leaseMeta) isOverwritten() bool {
 		}
 	}
 	return managers != nil && !slices.Contains(managers, fieldManager) && !slices.Contains(managers, unknown)
-}
-
-func isValid(r *roster.Roster) bool {
-	return !r.Blank() && len(r.Voters) > 0 && !slices.ContainsFunc(r.All(), func(v roster.Voter) bool { return v.ID == 0 }) &&
-		r.Timeout >= 0 && r.Timeout < revisionMax &&
-		min(r.TTL, r.Wait) >= 0 && max(r.TTL, r.Wait) <= roster.TTLMax &&
-		min(r.Floor, r.Revision) >= 0 && max(r.Floor, r.Revision) < revisionMax
 }

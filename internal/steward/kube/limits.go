@@ -19,9 +19,4 @@ const (
 	pagesMax = 200
 	// answerBytesMax holds a page of unusually large pods.
 	answerBytesMax = 32 << 20
-
-	// revisionMax leaves a cluster room to count on.
-	revisionMax = 1 << 62
-	// strayRevisionMax limits what is believed of a roster that counts as blank. As a date, it is in the year 2255.
-	strayRevisionMax = 1 << 53
 )

@@ -14,6 +14,10 @@ const (
 	TTLMax Seconds = 10
 	// revisionMargin lies between the highest known revision and a new cluster's, since the last ones may be unknown.
 	revisionMargin = 1_000_000
+	// revisionMax leaves a cluster room to count on.
+	revisionMax = 1 << 62
+	// strayRevisionMax limits what is believed of a Roster that counts as blank. As a date, it is in the year 2255.
+	strayRevisionMax = 1 << 53
 )
 
 // A PodID names a pod. Kubernetes may use a name again, but not a UID.
@@ -53,6 +57,23 @@ type Roster struct {
 
 // Blank reports whether the Roster says nothing: it is new, or something has reset it.
 func (r *Roster) Blank() bool { return r.Epoch == 0 }
+
+// Valid reports whether a candidate may have written the Roster.
+func (r *Roster) Valid() bool {
+	named := !slices.ContainsFunc(r.All(), func(v Voter) bool { return v.ID == 0 })
+	return !r.Blank() && len(r.Voters) > 0 && named &&
+		r.Timeout >= 0 && r.Timeout < revisionMax &&
+		min(r.TTL, r.Wait) >= 0 && max(r.TTL, r.Wait) <= TTLMax &&
+		min(r.Floor, r.Revision) >= 0 && max(r.Floor, r.Revision) < revisionMax
+}
+
+// StrayRevision returns the revision of a Roster that counts as blank, or 0 if it is not credible.
+func (r *Roster) StrayRevision() int64 {
+	if r.Revision < 0 || r.Revision >= strayRevisionMax {
+		return 0
+	}
+	return r.Revision
+}
 
 // All returns the present and the next voters. A voter may appear twice.
 func (r *Roster) All() []Voter { return slices.Concat(r.Voters, r.Next) }

@@ -1,0 +1,105 @@
+package postgres
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// searchPathOption matches the search path in the parameter options.
+var searchPathOption = regexp.MustCompile(`(?i)(?:^|\s)(?:-c\s*|--)search[_-]path=(\S+)`)
+
+// A Database is where the table is, and how to connect there.
+type Database struct {
+	// Ignored has the names of the URL's parameters that are for other libraries, such as pool_size.
+	Ignored []string
+
+	settings     *settings // a pointer, so that printing a Database shows no password
+	where        string
+	schema, user string
+}
+
+// Parse reads a URL. As in libpq, the PG* variables fill in what it lacks. An error repeats no password.
+func Parse(text string) (*Database, error) {
+	s, ignored, err := parseURL(text)
+	if err != nil {
+		return nil, err
+	}
+	d := &Database{Ignored: ignored, settings: &s}
+	config, err := d.config()
+	if err != nil {
+		return nil, err
+	}
+	if d.schema, err = schemaOf(s, config.RuntimeParams["options"]); err != nil {
+		return nil, err
+	}
+	d.user = config.User
+	d.where = "postgres://" + strings.Join(addresses(config), ",") + "/" + cmp.Or(config.Database, config.User)
+	if d.schema != "public" {
+		d.where += "?schema=" + d.schema
+	}
+	return d, nil
+}
+
+// String returns the hosts, the database and the schema.
+func (d *Database) String() string { return d.where }
+
+// config returns the settings of a connection.
+func (d *Database) config() (*pgconn.Config, error) {
+	s, text, escape := *d.settings, "", strings.NewReplacer(`\`, `\\`, `'`, `\'`)
+	for _, name := range slices.Sorted(maps.Keys(s)) {
+		if name != "schema" && name != "search_path" {
+			text += name + "='" + escape.Replace(s[name]) + "' "
+		}
+	}
+	config, err := pgconn.ParseConfig(text)
+	if e, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
+		e.ConnString = ""
+		return nil, errors.New(strings.TrimPrefix(e.Error(), "cannot parse ``: "))
+	} else if err != nil {
+		return nil, err
+	}
+	config.RuntimeParams["client_encoding"] = "UTF8"
+	config.RuntimeParams["application_name"] = cmp.Or(config.RuntimeParams["application_name"], "veche")
+	return config, nil
+}
+
+// schemaOf returns the schema of the table. The search path of a role or a session does not count, since candidates
+// that find different tables elect a master each.
+func schemaOf(s settings, options string) (string, error) {
+	path := s["search_path"]
+	for _, m := range searchPathOption.FindAllStringSubmatch(options, -1) {
+		path = cmp.Or(s["search_path"], m[1])
+	}
+	first, _, _ := strings.Cut(path, ",")
+	if first = strings.TrimSpace(first); strings.HasPrefix(first, `"`) {
+		first = strings.Trim(first, `"`)
+	} else {
+		first = strings.ToLower(first)
+	}
+	schema := cmp.Or(s["schema"], first, "public")
+	switch {
+	case schema == "$user":
+		return "", errors.New("the URL is ambiguous, since its search_path depends on the user; add schema=NAME")
+	case len(schema) > schemaMax || strings.HasPrefix(schema, "pg_"):
+		return "", fmt.Errorf("the name of the schema must have at most %d bytes, and not begin with pg_", schemaMax)
+	}
+	return schema, nil
+}
+
+// addresses returns the hosts and sockets that are tried, with their ports.
+func addresses(config *pgconn.Config) []string {
+	all := []string{net.JoinHostPort(config.Host, strconv.Itoa(int(config.Port)))}
+	for _, f := range config.Fallbacks {
+		all = append(all, net.JoinHostPort(f.Host, strconv.Itoa(int(f.Port))))
+	}
+	return slices.Compact(all)
+}

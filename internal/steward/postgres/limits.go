@@ -1,0 +1,19 @@
+package postgres
+
+import "time"
+
+const (
+	// NameMax is the length of the longest name of a row, in bytes. An index holds about 2,700.
+	NameMax = 1024
+	// schemaMax is the length at which the server cuts an identifier off.
+	schemaMax = 63
+
+	// requestMax limits a request, if the caller sets no earlier deadline.
+	requestMax = 10 * time.Second
+	// dialMax leaves time for another address of a host. A lost SYN is repeated after a second.
+	dialMax = 2 * time.Second
+	// closeMax limits the goodbye to a server.
+	closeMax = 100 * time.Millisecond
+	// triesMax is how often a read is sent. It may meet a dead connection, a missing table and a missing row in turn.
+	triesMax = 5
+)

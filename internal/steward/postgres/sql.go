@@ -1,0 +1,38 @@
+package postgres
+
+// The statements. They contain no text of a user.
+const (
+	// sqlBegin precedes each other statement, in the same transaction. $1 is the schema. Its settings end with the
+	// transaction. Its first result is false on a replica, which may lag.
+	//
+	// A commit must outlast a crash and a fail-over. A wait for a lock ends before the caller sends another request.
+	sqlBegin = `select current_setting('transaction_read_only') = 'off',
+		set_config('search_path', quote_ident($1), true), set_config('synchronous_commit', 'on', true),
+		set_config('lock_timeout', '900ms', true), set_config('client_min_messages', 'warning', true)`
+
+	// sqlServer differs in each physical copy of a database, and after each start of its server.
+	sqlServer = `concat((select oid from pg_database where datname = current_database()), '/',
+		(extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint)`
+	// sqlVersion never repeats, even if a replica with an earlier state takes over.
+	// xmin is the lower half of the id of the transaction that has written the row.
+	sqlVersion = `concat(xmin, '/', ` + sqlServer + `)`
+
+	// sqlRead also tells whether sqlWrite has written the row last, and whether it has done so here. $1 is the name.
+	sqlRead = `select ` + sqlVersion + `, record, secret,
+		written_by % 4294967296 = xmin::text::bigint, written_on = ` + sqlServer + `
+		from veche_witness where name = $1`
+	// sqlReadDurable logs a lock. So its commit waits until a synchronous standby has all that it has read.
+	sqlReadDurable = sqlRead + ` for share`
+
+	sqlWrite = `update veche_witness
+		set record = $3, secret = nullif($4, ''), written_by = txid_current(), written_on = ` + sqlServer + `
+		where name = $1 and ` + sqlVersion + ` = $2`
+
+	sqlInsert = `insert into veche_witness (name, secret) values ($1, nullif($2, '')) on conflict do nothing`
+
+	sqlColumns = `(name text primary key, record jsonb, secret text, written_by bigint, written_on text)`
+	sqlCreate  = `create table veche_witness ` + sqlColumns
+	// sqlHide follows sqlCreate. By default, Supabase serves each new table to these two roles over HTTP.
+	sqlHide = `do $$ begin revoke all on veche_witness from anon, authenticated;
+		exception when undefined_object then null; end $$`
+)
