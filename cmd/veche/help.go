@@ -35,7 +35,7 @@ var electGroups = []flagGroup{
 	{"The job", "grace crash-pause contain check check-* stdio kill-overdue"},
 	{"Using a running cluster", "endpoints cluster-id"},
 	{"Being the cluster", "peers " + strings.Join(electcmd.VoterFlags, " ")},
-	{"Candidates that come and go", "witness witness-timeout ephemeral expect dns-delay failure-domain"},
+	{"Candidates that come and go", "witness witness-name witness-timeout ephemeral expect dns-delay failure-domain"},
 	{"Without a cluster", "local"},
 	{"TLS and users", "secret-file tls cacert cert key insecure-skip-tls-verify user password"},
 	{"Logging and metrics", "log-* listen-metrics"},

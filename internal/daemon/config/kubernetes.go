@@ -12,7 +12,7 @@ import (
 	"veche/internal/sys/endpoint"
 )
 
-// A Lease is the object of Kubernetes in which candidates record their voters.
+// A Lease is where candidates record their voters. It is an object of Kubernetes, or a row of PostgreSQL.
 type Lease struct {
 	Name  string
 	Port  uint16
@@ -20,6 +20,9 @@ type Lease struct {
 	Later bool          // this process has been a client of another one in its pod
 
 	Timeout time.Duration // of --witness; 0 with --peers
+
+	// Database is a *postgres.Database, or nil with Kubernetes. Servers and the library must not import that package.
+	Database fmt.Stringer
 }
 
 // IsLease reports whether a value of --peers is meant as a Lease.
@@ -45,8 +48,13 @@ func parsePort(text string) (uint16, error) {
 	return uint16(number), nil
 }
 
-// String returns the value of --peers.
-func (l Lease) String() string { return fmt.Sprintf("kubernetes:%s:%d", l.Name, l.Port) }
+// String returns the value of --peers, or else the Witness.
+func (l Lease) String() string {
+	if l.Database != nil {
+		return l.Witness()
+	}
+	return fmt.Sprintf("kubernetes:%s:%d", l.Name, l.Port)
+}
 
 // checkByLease makes sure that only one process of a pod can answer at the recorded port.
 func (c *Config) checkByLease() error {

@@ -15,8 +15,10 @@ const (
 	DefaultWitnessTimeout = 12 * time.Second
 	// The least timeout leaves room for a late renewal, and for a change of the leader.
 	witnessTimeoutMin, witnessTimeoutMax = 5 * time.Second, 24 * time.Hour
-	// witnessPort is the peer port, unless a flag names another.
-	witnessPort = 7000
+	// WitnessPort is the peer port, unless a flag names another.
+	WitnessPort = 7000
+	// WitnessForms names the values of --witness, for errors.
+	WitnessForms = "it must have the form kubernetes:LEASE, or be a URL such as postgres://user@host/database"
 )
 
 // ParseWitness reads kubernetes:LEASE. Package kube checks the name.
@@ -28,13 +30,18 @@ func ParseWitness(text string) (Lease, error) {
 		return Lease{}, errors.New("it must have the form kubernetes:LEASE, without a port; " +
 			"the peer port is 7000, unless --listen-peer names another")
 	case !IsLease(text) || len(parts) != 2 || parts[1] == "":
-		return Lease{}, errors.New("it must have the form kubernetes:LEASE")
+		return Lease{}, errors.New(WitnessForms)
 	}
-	return Lease{Name: parts[1], Port: witnessPort}, nil
+	return Lease{Name: parts[1], Port: WitnessPort}, nil
 }
 
-// Witness returns the value of --witness.
-func (l Lease) Witness() string { return "kubernetes:" + l.Name }
+// Witness names the witness, without a password.
+func (l Lease) Witness() string {
+	if l.Database != nil {
+		return l.Name + " in " + l.Database.String()
+	}
+	return "kubernetes:" + l.Name
+}
 
 // CheckWitnessTimeout refuses a value of --witness-timeout that cannot work.
 func CheckWitnessTimeout(d time.Duration) error {
@@ -58,9 +65,9 @@ func (c *Config) checkByWitness() (err error) {
 	if urls, err := endpoint.Parse(c.ListenPeer); err == nil && !urls[0].IsSocket() {
 		host, port := urls[0].HostPort()
 		if cli.Loopback(host) && c.AdvertisePeer == "" {
-			c.warn("--listen-peer is on loopback, so no other pod can reach this candidate", "address", c.ListenPeer)
+			c.warn("--listen-peer is on loopback, so no other machine or pod can reach this candidate", "address", c.ListenPeer)
 		}
-		if port == 0 {
+		if port == 0 && (lease.Database == nil || c.AdvertisePeer != "") {
 			return cli.Usagef("--listen-peer needs a fixed port with --witness, by which a restarted voter is recognized")
 		}
 		lease.Port = uint16(port)

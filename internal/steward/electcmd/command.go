@@ -36,11 +36,13 @@ With --stdio, hold elections for the program that started this one.
 With --endpoints the election is held in a running cluster. With --peers the candidates are
 the cluster, and no other server is needed; start all of them the first time, and give each
 a --data-dir that outlasts deploys.
-With --witness they may come and go, as pods do, and their cluster holds a Lease of Kubernetes.
+With --witness they may come and go, on any platform and from one replica up. Their cluster
+holds a row of PostgreSQL, or a Lease of Kubernetes.
 With --ephemeral and --peers they may come and go too, and are found through a list or DNS.
 DNS is safe only if every answer lists all running candidates, as with Compose on one machine.
-On Fly.io, ECS, Swarm and Nomad it can give two masters, so use --endpoints there.
+On Fly.io, ECS, Swarm and Nomad it can give two masters, so use --witness there.
 Beyond one machine, candidates need a shared secret in VECHE_SECRET, or certificates in --tls.
+With PostgreSQL as the witness, they share a secret through it by default.
 
 The oldest candidate is the master. With --priority or --spread, it gives way to a preferred one.
 
@@ -53,7 +55,7 @@ killed; 124: --wait is over; 126, 127: the command cannot be run, or was not fou
 
 const electExample = `  veche elect job --name a --peers a=h1:7000,b=h2:7000,c=h3:7000 --data-dir ~/job.veche --tls certs/a -- ./scheduler
   veche elect job --witness kubernetes:scheduler --secret-file veche.secret -- ./scheduler
-  veche elect job --ephemeral --peers dns:app:7000 --secret-file veche.secret -- ./scheduler  # with Compose
+  VECHE_WITNESS=postgres://app@db/app veche elect job -- ./scheduler
   veche elect backup --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once --wait 1m -- ./backup
   veche elect report --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once-per 24h -- ./report`
 
@@ -185,6 +187,7 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 	if err := e.check(cmd, args); err != nil {
 		return err
 	}
+	secrets = append(secrets, e.witness.take()...)
 	prompt := cmd.ErrOrStderr()
 	if e.stdio || front != nil {
 		prompt = nil
@@ -320,6 +323,8 @@ func startLocal(context.Context) (steward.Voter, *grpc.ClientConn, error) {
 // explainService logs the settings under which each machine may get a master of its own.
 func (e *electCall) explainService() {
 	switch {
+	case e.witness.ignored != nil:
+		e.Log.Info("some parameters of the witness's URL have no effect here", "ignored", strings.Join(e.witness.ignored, ","))
 	case e.local:
 		e.Log.Info("local mode: the elections are in this process alone, and no other machine knows of them")
 	case e.Voter == nil && e.Ephemeral == nil && e.endpoints == "":
@@ -419,7 +424,7 @@ func (e *electCall) commandLine(fs *pflag.FlagSet) func(peers string) string {
 	fs.Visit(func(f *pflag.Flag) {
 		switch f.Name {
 		case "peers":
-		case "user", "password", "check":
+		case "user", "password", "check", "witness":
 			hidden = append(hidden, "--"+f.Name)
 		default:
 			flags = append(flags, cli.FlagText(f.Name, f.Value.String()))

@@ -1,17 +1,25 @@
 package electcmd
 
 import (
+	"cmp"
+	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
+	"veche/internal/steward/postgres"
+	"veche/internal/sys/secret"
 )
 
-// witnessVariable stands in for --witness.
-const witnessVariable = "VECHE_WITNESS"
+// These variables stand in for --witness and --witness-name.
+const witnessVariable, witnessNameVariable = "VECHE_WITNESS", "VECHE_WITNESS_NAME"
+
+// witnessInVariable is the value of --witness on the command line of a second process, which all users can read.
+const witnessInVariable = "$" + witnessVariable
 
 // witnessCrashPause is the default of --crash-pause with a witness. A job that fails must not end the votes in turn.
 const witnessCrashPause = time.Second
@@ -22,12 +30,17 @@ var otherClusterFlags = []string{"peers", "join", "endpoints", "local"}
 // witnessFlags are the flags of veche elect for candidates whose cluster holds a witness.
 type witnessFlags struct {
 	text    string // empty without a witness
+	name    string
 	timeout time.Duration
+	ignored []string // the parameters of the URL that have no effect
 }
 
 func (f *witnessFlags) declare(fs *pflag.FlagSet) {
-	fs.StringVar(&f.text, "witness", "", "kubernetes:LEASE: the candidates are a cluster that holds this Lease object; "+
-		"implies --ephemeral (default: "+witnessVariable+", unless another flag names a cluster)")
+	fs.StringVar(&f.text, "witness", "", "postgres://… or kubernetes:LEASE: the candidates are a cluster that holds "+
+		"a row in this database, or this Lease object; implies --ephemeral "+
+		"(default: "+witnessVariable+", unless another flag names a cluster)")
+	fs.StringVar(&f.name, "witness-name", "", "with --witness postgres://…: the name of the application; candidates "+
+		"with the same one are a cluster (default: "+witnessNameVariable+", or else the name of the election)")
 	fs.DurationVar(&f.timeout, "witness-timeout", config.DefaultWitnessTimeout, "with --witness: how long a cluster that "+
 		"has fallen silent blocks a new one; terms outlast an outage of the witness that is a quarter shorter")
 }
@@ -38,12 +51,14 @@ func (e *electCall) checkWitness(fs *pflag.FlagSet) (err error) {
 	other := slices.IndexFunc(otherClusterFlags, func(name string) bool {
 		return fs.Changed(name) && (name != "local" || e.local)
 	})
-	if !fs.Changed("witness") && other < 0 {
+	if !fs.Changed("witness") && other < 0 || f.text == witnessInVariable {
 		f.text, source = e.getenv(witnessVariable), witnessVariable
 	}
 	switch {
 	case f.text == "" && fs.Changed("witness"):
-		return cli.Usagef("--witness is empty; it must have the form kubernetes:LEASE")
+		return cli.Usagef("--witness is empty; %s", config.WitnessForms)
+	case !postgres.IsURL(f.text) && fs.Changed("witness-name"):
+		return cli.Usagef("--witness-name needs --witness with the URL of PostgreSQL")
 	case f.text == "" && fs.Changed("witness-timeout"):
 		return cli.Usagef("--witness-timeout needs --witness")
 	case f.text == "":
@@ -54,7 +69,11 @@ func (e *electCall) checkWitness(fs *pflag.FlagSet) (err error) {
 		return cli.Usagef("--expect and --dns-delay have no use with a witness, where one candidate can found a cluster")
 	}
 	lease := &e.ephemeral.Lease
-	if *lease, err = config.ParseWitness(f.text); err != nil {
+	if postgres.IsURL(f.text) {
+		if *lease, err = e.checkRow(fs, source); err != nil {
+			return err
+		}
+	} else if *lease, err = config.ParseWitness(f.text); err != nil {
 		return cli.Usagef("%s is not valid: %v", source, err)
 	}
 	e.ephemeral.on, lease.TTL, lease.Timeout = true, e.TTL, f.timeout
@@ -62,4 +81,48 @@ func (e *electCall) checkWitness(fs *pflag.FlagSet) (err error) {
 		e.command.CrashPause = witnessCrashPause
 	}
 	return config.CheckWitnessTimeout(f.timeout)
+}
+
+// checkRow returns a witness in PostgreSQL. Candidates without keys of their own get a secret from there.
+func (e *electCall) checkRow(fs *pflag.FlagSet, source string) (config.Lease, error) {
+	f := &e.witness
+	db, err := postgres.Parse(f.text)
+	if err != nil {
+		return config.Lease{}, cli.Usagef("%s is not valid: %v", source, err)
+	}
+	if f.ignored = db.Ignored; !fs.Changed("witness-name") {
+		f.name = cmp.Or(e.getenv(witnessNameVariable), e.command.Election)
+	}
+	if f.name == "" {
+		return config.Lease{}, cli.Usagef("a witness in PostgreSQL needs the name of the application, which keeps it "+
+			"apart from others in that database; set witness_name in a package, or --witness-name or %s",
+			witnessNameVariable)
+	} else if err := postgres.CheckName(f.name); err != nil {
+		return config.Lease{}, cli.Usagef("%.80q cannot name a row of the witness: %v; set --witness-name", f.name, err)
+	}
+	if !e.keys.Secret.IsSet() && e.keys.Dir == "" && !e.voter.Insecure {
+		e.keys.Secret = secret.NewShared("the secret in the witness")
+	}
+	return config.Lease{Name: f.name, Port: config.WitnessPort, Database: db}, nil
+}
+
+// take removes the witness from the environment and from os.Args, so that no child sees its password.
+// It returns the variable for a second process of the same command.
+func (f *witnessFlags) take() []string {
+	if f.text == "" {
+		return nil
+	}
+	_ = os.Unsetenv(witnessVariable) // the name is valid
+	for i, arg := range os.Args {
+		flag, value, _ := strings.Cut(arg, "=")
+		switch {
+		case arg == "--":
+			return []string{witnessVariable + "=" + f.text}
+		case flag == "--witness" && postgres.IsURL(value):
+			os.Args[i] = "--witness=" + witnessInVariable
+		case i > 0 && os.Args[i-1] == "--witness" && postgres.IsURL(arg):
+			os.Args[i] = witnessInVariable
+		}
+	}
+	return nil
 }

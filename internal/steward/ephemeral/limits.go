@@ -57,7 +57,7 @@ const stopMax = 5 * time.Second
 
 // The limits of a clerk.
 const (
-	// apiMax limits a request to Kubernetes, listMax all pages of the pods, and closeMax the last two requests together.
+	// apiMax limits a request to the store, listMax all pages of the pods, and closeMax the last two requests together.
 	apiMax, listMax, closeMax = 5 * time.Second, 30 * time.Second, 2 * time.Second
 	// The pause after an action that has failed doubles up to actionPauseMax.
 	actionPauseMax = time.Second
@@ -66,6 +66,8 @@ const (
 	// A leader with a witness repeats a renewal after renewPauseMax, and sends a further read after each hedgeAfter.
 	// A candidate without a seat waits up to watchPauseMax, since there may be hundreds.
 	renewPauseMax, hedgeAfter, watchPauseMax = 200 * time.Millisecond, time.Second, 4 * time.Second
+	// rowPauseMax replaces watchPauseMax with PostgreSQL, where a founder's whole timeout follows a restart.
+	rowPauseMax = 2 * time.Second
 	// testEvery is how often a candidate that may found a cluster tests its disk.
 	testEvery = time.Second
 	// optionalMax limits a list of the pods that would hold up a renewal or a founding.

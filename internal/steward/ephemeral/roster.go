@@ -13,18 +13,23 @@ import (
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/rules/founding/roster"
 	"veche/internal/steward/kube"
+	"veche/internal/steward/postgres"
 	"veche/raft"
 	"veche/store"
 )
 
 // A clerk does the actions of a candidate with a roster.
-// One goroutine sends all requests to Kubernetes, and makes all changes of members.
+// One goroutine sends all requests to the store, and makes all changes of members.
 type clerk struct {
 	*Node
-	api    *kube.Client
+	store  rosterStore
+	api    *kube.Client // nil with PostgreSQL
+	self   roster.PodID
+	uid    *os.File // see holdUID; may be nil
 	due    chan struct{}
 	abort  context.CancelFunc // ends a wait for a majority; Node.mu guards it
 	warned time.Time          // when a failure was last logged; zero after a success
+	level  slog.Level         // of that line
 	hold   hold
 
 	// The server must not wait for Node.mu, which is held while it stops.
@@ -34,19 +39,28 @@ type clerk struct {
 // newClerk returns the clerk of a candidate that has its home, and the settings for its rules.
 func newClerk(n *Node) (*clerk, *diskless.PodSettings, error) {
 	lease := n.cfg.Ephemeral.Lease
+	c := &clerk{Node: n, abort: func() {}, due: make(chan struct{}, 1)}
+	settings := &diskless.PodSettings{TTL: secondsOf(lease.TTL)}
+	settings.Timeout, settings.Term = diskless.Time(lease.Timeout.Milliseconds()), diskless.Time(lease.TTL.Milliseconds())
+	if lease.Database != nil {
+		c.store, c.self.Name = openRow(n.cfg), n.cfg.Name
+		c.self.UID, c.uid = n.holdUID()
+		settings.ID, settings.First = c.self, true // only a list of pods makes that matter
+		return c, settings, nil
+	}
 	api, err := kube.Open(&n.cfg.Platform, lease.Name, lease.Port)
 	if err != nil {
 		return nil, nil, cli.Usagef("%v", err)
 	}
+	c.store, c.api, c.self = leaseStore{api}, api, api.Pod
 	// An application may hold a term from an earlier steward. The file lasts at least as long as the container.
 	mark, err := os.OpenFile(filepath.Join(filepath.Dir(n.seat.home.Name()), "veche-pod-"+filepath.Base(api.Pod.UID)), os.O_CREATE|os.O_EXCL, 0o600)
-	settings := &diskless.PodSettings{ID: api.Pod, TTL: secondsOf(lease.TTL), First: err == nil && mark.Close() == nil && !lease.Later}
-	settings.Timeout, settings.Term = diskless.Time(lease.Timeout.Milliseconds()), diskless.Time(lease.TTL.Milliseconds())
+	settings.ID, settings.First = api.Pod, err == nil && mark.Close() == nil && !lease.Later
 	if api.Creates = lease.Timeout != 0; !api.Creates {
 		n.log.Info("with --peers kubernetes: a lost machine can leave no master until an operator acts; " +
 			"--witness " + lease.Witness() + " recovers by itself")
 	}
-	return &clerk{Node: n, api: api, abort: func() {}, due: make(chan struct{}, 1)}, settings, nil
+	return c, settings, nil
 }
 
 // secondsOf returns the length of the lease that a server may grant for a TTL.
@@ -106,6 +120,9 @@ func (c *clerk) run() {
 		c.step(func(now diskless.Time) { action = c.rules.RosterAction(now); state, _ = c.rules.State(now) })
 		switch {
 		case action == diskless.Rest && state == diskless.Ready:
+			if c.api == nil && c.serving.Load() == nil {
+				c.store.Close() // a database has few connections, and the application needs them
+			}
 			c.pause(time.Hour, c.due)
 		case action == diskless.Rest:
 			c.pause(actionCheckEvery, c.due)
@@ -128,6 +145,8 @@ func (c *clerk) pauseAfterFailure(pause time.Duration) time.Duration {
 		longest = renewPauseMax
 	} else if server != nil {
 		longest = actionPauseMax
+	} else if c.api == nil {
+		longest = rowPauseMax
 	}
 	c.pause(min(pause, longest), nil)
 	return min(2*pause, watchPauseMax)
@@ -137,16 +156,17 @@ func (c *clerk) pauseAfterFailure(pause time.Duration) time.Duration {
 func (c *clerk) failed(err error, read bool) bool {
 	c.step(func(diskless.Time) { c.rules.Failed(err.Error(), read) })
 	level := slog.LevelWarn
-	if _, lacks := errors.AsType[*kube.Lack](err); lacks {
+	_, lacks := errors.AsType[*kube.Lack](err)
+	if _, refused := errors.AsType[postgres.Refusal](err); lacks || refused {
 		level = slog.LevelError
 	}
-	if c.ctx.Err() == nil && time.Since(c.warned) >= apiReportEvery {
-		c.warned = time.Now()
+	if c.ctx.Err() == nil && (time.Since(c.warned) >= apiReportEvery || level > c.level) {
+		c.warned, c.level = time.Now(), level
 		effect := "terms go on, but no voter is replaced and no cluster is founded"
 		if c.witnessed() {
 			effect = "terms go on while the cluster has cover"
 		}
-		c.log.Log(c.ctx, level, "a request to Kubernetes has failed; "+effect, "err", err)
+		c.log.Log(c.ctx, level, "a request to "+c.storeName()+" has failed; "+effect, "err", err)
 	}
 	return false
 }
@@ -155,6 +175,13 @@ func (c *clerk) succeeded() {
 	if !c.warned.IsZero() {
 		c.warned = time.Time{}
 		c.step(func(diskless.Time) { c.rules.Succeeded() })
-		c.log.Info("the requests to Kubernetes succeed again")
+		c.log.Info("the requests to " + c.storeName() + " succeed again")
 	}
+}
+
+func (c *clerk) storeName() string {
+	if c.api == nil {
+		return "PostgreSQL"
+	}
+	return "Kubernetes"
 }

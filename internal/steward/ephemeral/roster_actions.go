@@ -2,18 +2,19 @@ package ephemeral
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"veche/internal/daemon"
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/rules/founding/roster"
-	"veche/internal/steward/kube"
 	"veche/raft"
 )
 
 // findSelf tells the rules where the candidate runs. Until then it takes no part, since founders may overlook a pod without the label.
 func (c *clerk) findSelf() bool {
+	if store, ok := c.store.(rowStore); ok {
+		return c.findAddress(store)
+	}
 	ctx, cancel := context.WithTimeout(c.ctx, apiMax)
 	defer cancel()
 	pod, err := c.api.Self(ctx)
@@ -40,11 +41,13 @@ func (c *clerk) work() (ok bool) {
 		}
 		return c.failed(err, true)
 	}
+	c.adoptSecret(lease)
 	var action diskless.RosterAction
 	var joined bool
 	c.step(func(now diskless.Time) {
-		c.rules.Rival(lease.Rival, lease.RivalFor)
-		c.rules.Read(now, lease.Roster, lease.Version(), lease.Revision)
+		c.rules.Rival(lease.rival, lease.rivalFor)
+		c.rules.Copied(lease.copied)
+		c.rules.Read(now, lease.roster, lease.version, lease.revision)
 		action, joined = c.rules.RosterAction(now), c.stamp.Leader != "" || c.seat.server != nil
 		if c.witnessed() {
 			joined = !c.rules.WritesFail()
@@ -67,7 +70,7 @@ func (c *clerk) work() (ok bool) {
 }
 
 // record brings the Roster up to date, and then changes the members.
-func (c *clerk) record(lease *kube.Lease) bool {
+func (c *clerk) record(lease *reading) bool {
 	server := c.serving.Load()
 	if server == nil {
 		return false
@@ -81,17 +84,17 @@ func (c *clerk) record(lease *kube.Lease) bool {
 	var entry diskless.Entry
 	var before raft.Configuration
 	c.step(func(now diskless.Time) { entry, before = c.rules.Entry(now, term), c.rules.View().Config })
-	if entry.Roster != nil && !c.write(lease, entry.Roster) {
+	if entry.Roster != nil && !c.write(lease, entry.Roster, c.cfg.Secret.Shared.Text()) {
 		return false
 	}
-	if entry.Roster != nil && lease.Roster.Blank() {
-		c.log.Warn("something has reset the roster in the Lease; this leader has written it again", "lease", c.cfg.Ephemeral.Lease.Name)
+	if entry.Roster != nil && lease.roster.Blank() {
+		c.log.Warn("something has reset the roster; this leader has written it again", "in", c.cfg.Ephemeral.Lease.Witness())
 	}
 	return term != 0 && (entry.Changes == nil || c.change(led, server, term, &before, entry.Changes))
 }
 
 // survey lists the pods, asks their candidates, and founds a cluster if the rules say so.
-func (c *clerk) survey(lease *kube.Lease) bool {
+func (c *clerk) survey(lease *reading) bool {
 	var voters []roster.PodID
 	var lists bool
 	c.step(func(now diskless.Time) { voters, lists = c.rules.Voters(), c.rules.Lists(now) })
@@ -119,7 +122,7 @@ func (c *clerk) survey(lease *kube.Lease) bool {
 	if claim == nil {
 		return true
 	}
-	written := c.write(lease, claim)
+	written := c.write(lease, claim, c.newSecret())
 	if written && claim.Wait != 0 {
 		c.log.Warn("an earlier cluster may have ended without a successor; the new one begins without stored values")
 	}
@@ -148,20 +151,21 @@ func (c *clerk) listPods(lists bool, voters []roster.PodID) ([]roster.Pod, error
 }
 
 // write replaces the Roster that was read. After a failure, the next read shows the outcome.
-func (c *clerk) write(lease *kube.Lease, r *roster.Roster) bool {
+func (c *clerk) write(lease *reading, r *roster.Roster, secret string) bool {
 	ctx, cancel := context.WithTimeout(c.ctx, apiMax)
 	defer cancel()
 	c.step(func(now diskless.Time) { c.rules.Sends(now, false) })
-	if err := c.api.Write(ctx, lease, *r); errors.Is(err, kube.ErrConflict) {
-		return false
-	} else if err != nil {
+	if replaced, err := lease.replace(ctx, *r, secret); err != nil {
 		return c.failed(err, false)
+	} else if !replaced {
+		return false
 	}
+	c.adoptSecret(&reading{roster: *r, secret: secret})
 	c.step(func(now diskless.Time) { c.rules.Wrote(now, *r) })
 	return true
 }
 
-// passLeadership lets another voter lead if only that one reaches the API server.
+// passLeadership lets another voter lead if only that one reaches the store.
 func (c *clerk) passLeadership() {
 	var heir raft.NodeID
 	if c.step(func(now diskless.Time) { heir = c.rules.Heir(now) }); heir != 0 && c.StepAside(c.ctx, uint64(heir), c.cfg.Ephemeral.Lease.TTL) == nil {
@@ -172,20 +176,21 @@ func (c *clerk) passLeadership() {
 // close ends the clerk after run has returned. It records that the last voter has stopped, if that was
 // this one, so that the next founder need not wait.
 func (c *clerk) close(last raft.NodeID, server *daemon.Seated) {
-	defer c.api.Close()
+	defer c.uid.Close()
+	defer c.store.Close()
 	if last == 0 || server == nil {
 		return
 	}
 	c.log.Info("the last voter has ended without a successor; any values that were stored in the cluster are lost")
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), closeMax)
 	defer cancel()
-	lease, err := c.api.Read(ctx)
+	lease, err := c.store.read(ctx)
 	if err == nil {
-		if r, ok := lease.Roster.Close(last, server.Idle(), server.State().Revision); ok {
-			err = c.api.Write(ctx, lease, r)
+		if r, ok := lease.roster.Close(last, server.Idle(), server.State().Revision); ok {
+			_, err = lease.replace(ctx, r, c.cfg.Secret.Shared.Text())
 		}
 	}
-	if err != nil && !errors.Is(err, kube.ErrConflict) {
+	if err != nil {
 		c.log.Warn("the end of the cluster was not recorded, so the next one waits for the TTL", "err", err)
 	}
 }

@@ -42,6 +42,8 @@ func (n *Node) scope() string {
 	listing := "a list"
 	if name := n.cfg.Ephemeral.DNS.Name; name != "" {
 		listing = "the name " + strings.TrimSuffix(name, ".")
+	} else if lease := n.cfg.Ephemeral.Lease; lease.Database != nil { // its hosts may differ, as with a pooler
+		return fmt.Sprintf("the --witness-name %q and the --cluster-token %q", lease.Name, n.cfg.ClusterToken)
 	} else if n.clerk != nil {
 		listing = fmt.Sprintf("%v of the namespace %s", n.cfg.Ephemeral.Lease, n.clerk.api.Namespace)
 	}

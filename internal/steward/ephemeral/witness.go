@@ -18,6 +18,7 @@ type hold struct {
 
 	testing chan struct{} // closed when the latest test of the disk has ended; only the clerk uses it
 	podless bool          // it has logged that it does without pods; likewise
+	keyed   bool          // it has had the secret of a cluster; likewise
 
 	// Node.mu guards the rest.
 	cover   *cover // of the latest server
@@ -100,13 +101,13 @@ func (c *clerk) tendWitness(now diskless.Time) {
 	case uncovered && !h.logged.uncovered:
 		c.log.Warn("the cluster has no cover, so this voter serves nothing until the witness is renewed", "holder", s.Holder)
 		h.logged.held = false
-	case s.Held && !h.logged.held && s.Holder == c.api.Pod.Name:
+	case s.Held && !h.logged.held && s.Holder == c.self.Name:
 		c.log.Info("holding the witness", "witness", lease.Witness(), "timeout", lease.Timeout,
 			"cover", time.Duration(s.Covered-now)*time.Millisecond)
 		h.logged.held = true
 	case !uncovered && h.logged.uncovered && c.seat.server != nil:
 		c.log.Info("the cluster has cover again", "holder", s.Holder)
-	case s.Holder != c.api.Pod.Name:
+	case s.Holder != c.self.Name:
 		h.logged.held = false
 	}
 	h.logged.uncovered = uncovered

@@ -1,31 +1,31 @@
 package ephemeral
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/rules/founding/roster"
-	"veche/internal/steward/kube"
 )
 
-// read reads the Lease. A voter with a witness sends further reads while that has no answer, since a lost packet or a
+// read reads the Roster. A voter with a witness sends further reads while that has no answer, since a lost packet or a
 // dead connection would use up its cover.
-func (c *clerk) read() (*kube.Lease, error) {
+func (c *clerk) read() (*reading, error) {
 	ctx, cancel := context.WithTimeout(c.ctx, apiMax)
 	defer cancel()
 	c.step(func(now diskless.Time) { c.rules.Sends(now, true) })
 	if !c.witnessed() || c.serving.Load() == nil {
-		return c.api.Read(ctx)
+		return c.store.read(ctx)
 	}
 	type result struct {
-		lease *kube.Lease
+		lease *reading
 		err   error
 	}
 	first := make(chan result, 1)
 	for {
 		c.tasks.Go(func() {
-			lease, err := c.api.Read(ctx)
+			lease, err := c.store.read(ctx)
 			select {
 			case first <- result{lease, err}:
 			default:
@@ -40,14 +40,25 @@ func (c *clerk) read() (*kube.Lease, error) {
 }
 
 // secede asks the witness to stand in for the other voter of a pair.
-func (c *clerk) secede(lease *kube.Lease) bool {
+func (c *clerk) secede(lease *reading) bool {
 	c.pause(testEvery, c.testDisk())
 	var claim *roster.Roster
 	c.step(func(now diskless.Time) {
 		c.rules.Tested(diskless.Time(c.hold.tested.Load()))
 		claim = c.rules.Secession(now)
 	})
-	return claim != nil && c.write(lease, claim)
+	return claim != nil && c.write(lease, claim, c.cfg.Secret.Shared.Text())
+}
+
+// findAddress is findSelf outside Kubernetes. The candidate has an address once the witness answers.
+func (c *clerk) findAddress(store rowStore) bool {
+	if _, err := c.read(); err != nil {
+		return c.failed(err, false)
+	}
+	addr := cmp.Or(c.cfg.AdvertisePeer, c.guessAddress(store.LocalAddr()))
+	c.log.Info("the other candidates are to reach this one here; --advertise-peer changes that", "address", addr)
+	c.step(func(now diskless.Time) { c.rules.Placed(now, roster.Pod{}, addr) })
+	return true
 }
 
 // findPod returns the candidate's pod once the witness answers. The pod is zero if a right or the label is missing.

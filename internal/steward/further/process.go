@@ -31,6 +31,8 @@ type Process struct {
 	trust sharing.Trust
 	holds atomic.Bool // it has taken the port from another process
 
+	fetched time.Time // when it has last read the secret from the witness
+
 	mu       sync.Mutex         // guards: the rest
 	client   *etcdclient.Client // nil before Client
 	followed sharing.Report     // the latest with the verdict Follow
@@ -61,6 +63,9 @@ func (p *Process) Meet(ctx context.Context) (first bool, err error) {
 			p.log.Info("another process of this candidate holds the peer port; this one is a client of the cluster", "peer", p.addr)
 			return false, nil
 		}
+		if p.fetchSecret(ctx, err, began) && time.Since(began) < startMax {
+			continue
+		}
 		if !pause(ctx, began) {
 			return false, ctx.Err()
 		}
@@ -72,6 +77,8 @@ func (p *Process) Meet(ctx context.Context) (first bool, err error) {
 		switch {
 		case p.port.take():
 			return true, nil
+		case p.mayMove() && time.Since(began) > moveAfter && !errors.Is(err, errLeaving):
+			return true, p.move(err)
 		case time.Since(starting) > startMax, time.Since(silent) > strangerMax:
 			return false, cli.Usagef("%s is in use by a process that this one cannot share it with: %v. Give both the same settings, stop the other one, or choose another port", p.port.Text, err)
 		case time.Since(began) > warnAfter && !warned:
@@ -99,7 +106,13 @@ func (p *Process) Follow(ctx context.Context, hold func() error) error {
 		if errors.Is(err, errReplaced) {
 			return err
 		}
-		if !p.holds.Load() && ctx.Err() == nil && p.port.take() {
+		moves := !p.fetchSecret(ctx, err, heard) && p.mayMove() && time.Since(heard) > strangerMax && ctx.Err() == nil
+		if moves {
+			if err := p.move(err); err != nil {
+				return err
+			}
+		}
+		if moves || !p.holds.Load() && ctx.Err() == nil && p.port.take() {
 			if err := p.succeed(hold); err != nil {
 				return err
 			}

@@ -11,7 +11,7 @@ import (
 
 // PodSettings describe a candidate that uses a roster. It has no listing and no delay.
 type PodSettings struct {
-	ID    roster.PodID
+	ID    roster.PodID   // outside Kubernetes, its UID is that of a file which only one process can hold
 	TTL   roster.Seconds // of its steward's lease
 	First bool           // no steward has run in its pod before
 
@@ -37,11 +37,12 @@ type PodStatus struct {
 	Master     bool  `json:",omitempty"` // its steward holds a term
 }
 
-// desk is the state of a candidate that uses a roster. The caller sends its requests to Kubernetes one at a time.
+// desk is the state of a candidate that uses a roster. The caller sends its requests to the witness one at a time.
 type desk struct {
 	read     roster.Roster  // the result of the latest read or write
 	known    roster.Roster  // the latest one that was not blank
 	claim    *roster.Roster // that names it as the founder, while the outcome of that write is unknown
+	copied   bool           // known has only been read in a copy, so its cluster may be another deployment's
 	readAt   Time
 	listedAt Time   // when the latest list of pods has arrived
 	failure  string // why the latest action has failed, or ""
@@ -73,7 +74,7 @@ func (n *Node) podStamp() podStamp {
 	return podStamp{d.known.Epoch, d.wants, d.grants, w.revivals, w.master && n.seat != nil}
 }
 
-// A RosterAction is what a candidate has to do with Kubernetes. Each begins with a read of the Roster.
+// A RosterAction is what a candidate has to do with the witness. Each begins with a read of the Roster.
 type RosterAction uint8
 
 // The actions.
@@ -131,6 +132,9 @@ func (n *Node) Read(now Time, r roster.Roster, version string, revision int64) {
 	if r.Before(&d.known) {
 		r = roster.Roster{}
 	}
+	if !r.Blank() {
+		d.copied = w.copied && (d.copied || r.Epoch != d.known.Epoch)
+	}
 	n.know(now, r)
 	w.cover.Read(w.sent, &r)
 	if w.pair.claim = w.pair.claim && !w.changed; n.obstructs(now) {
@@ -151,6 +155,7 @@ func (n *Node) obstructs(now Time) bool {
 
 // Wrote records that a write has succeeded.
 func (n *Node) Wrote(now Time, r roster.Roster) {
+	n.desk.copied = false
 	n.know(now, r)
 	if n.desk.grants = r.TTL; n.witnessed() {
 		n.witness.wrote()
@@ -171,7 +176,7 @@ func (n *Node) Failed(why string, read bool) {
 // Succeeded records that all requests of an action have succeeded.
 func (n *Node) Succeeded() { n.desk.failure = "" }
 
-// know takes the Roster as it is in Kubernetes, and the Seat that it gives or takes.
+// know takes the Roster as it is in the witness, and the Seat that it gives or takes.
 func (n *Node) know(now Time, r roster.Roster) {
 	d, claim := &n.desk, n.desk.claim
 	d.read, d.claim = r, nil
@@ -206,7 +211,7 @@ func (n *Node) Grants(wanted roster.Seconds) roster.Seconds {
 	return n.desk.grants
 }
 
-// reads reports whether the candidate can use Kubernetes at present.
+// reads reports whether the candidate can use the witness at present.
 func (d *desk) reads(now Time) bool {
 	return d.readAt != 0 && d.failure == "" && now-max(d.readAt, d.listedAt) <= 2*lookEvery
 }
@@ -230,6 +235,9 @@ func (n *Node) podStatus(now Time) *PodStatus {
 		Epoch: d.known.Epoch, Wants: d.wants, Grants: d.grants, Template: d.template, Restarted: d.restarted,
 		Reads: d.reads(now), Willing: n.willing(now), Defers: d.survey.elder,
 	}
+	if d.copied {
+		p.Epoch = 0
+	}
 	if n.witnessed() {
 		p.RenewalAge, p.ReadAge, p.Renews, p.Master = n.renewalAge(now, 0), now-w.readAt, n.renews(now), w.master
 	}
@@ -240,6 +248,9 @@ func (n *Node) podStatus(now Time) *PodStatus {
 // The Roster alone says which cluster is this deployment's, so the View of any other is ignored.
 func (n *Node) hearPod(now Time, c *Status) bool {
 	d, p := &n.desk, c.Pod
+	if d.copied {
+		return false
+	}
 	if p != nil && p.Defers == raft.NodeID(n.candidate.ID()) {
 		d.quiet = min(d.quiet, max(now, d.survey.asked+surveyEveryMin))
 	}
@@ -299,9 +310,9 @@ func (n *Node) searches(now Time) {
 	n.desk.follows = false
 }
 
-// recorded returns the addresses of the voters in the latest Roster, unless they have stopped.
+// recorded returns the addresses of the voters in the latest Roster, unless they have stopped or are strangers.
 func (d *desk) recorded() (addrs []string) {
-	if d.known.Closed {
+	if d.known.Closed || d.copied {
 		return nil
 	}
 	for _, v := range d.known.All() {

@@ -15,6 +15,8 @@ func (n *Node) podState(now Time) (State, string) {
 	switch {
 	case n.seat != nil && now < n.begun:
 		return Starting, "this candidate has founded a cluster, and waits " + seconds(n.begun-now) + " more, until any earlier master has ended"
+	case d.failure != "" && n.witnessed():
+		return Stuck, "this candidate knows no leader, and cannot use the witness: " + d.failure
 	case d.failure != "":
 		return Stuck, "this candidate knows no leader, and cannot use Kubernetes: " + d.failure
 	case n.waitsForWitness(now) != "" && !d.survey.blocked:

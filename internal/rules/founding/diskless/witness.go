@@ -28,6 +28,7 @@ type witness struct {
 	seatless   CandidateID // its first id since it has last had a Seat
 	rival      string      // another program that holds the Lease, or ""
 	rivalFor   Time        // the duration that it has written there, or 0
+	copied     bool        // the Roster that is being read may have been written to another witness
 	pods       int         // in the latest list
 
 	unfit    bool   // the health check of its job fails
@@ -62,6 +63,10 @@ func (n *Node) Steward(master, unfit bool) { n.witness.master, n.witness.unfit =
 // Rival records the holder of the witness if that is no cluster of candidates, and otherwise "".
 // Its Roster is blank then. lasts is how long that holder asks others to wait after each renewal.
 func (n *Node) Rival(holder string, lasts Time) { n.witness.rival, n.witness.rivalFor = holder, lasts }
+
+// Copied records whether the Roster of the next Read may have been written to another witness, such as that of
+// production before it was copied for staging. The candidate keeps away from that cluster until it renews this witness.
+func (n *Node) Copied(copied bool) { n.witness.copied = copied }
 
 // Tested records that a file was synced to the candidate's disk at some time.
 func (n *Node) Tested(at Time) { n.witness.tested = at }

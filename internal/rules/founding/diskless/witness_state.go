@@ -7,7 +7,7 @@ import (
 
 // A WitnessState is what a candidate with a timeout shows to operators.
 type WitnessState struct {
-	Holder  string // the pod that renews the Roster, or has done so last; may be empty
+	Holder  string // the candidate that renews the Roster, or has done so last; may be empty
 	Held    bool   // that is this one
 	Covered Time   // until when the cluster has cover, as far as this candidate knows; may be 0
 	Founds  Time   // when this candidate founds a cluster, unless the Roster changes; 0 unless it waits for that
@@ -63,10 +63,12 @@ func (n *Node) waitsForWitness(now Time) string {
 			n.untilFounding(now)
 	case d.read.Blank():
 		return "the witness is empty, so an earlier cluster may still run" + n.untilFounding(now)
+	case d.copied && !d.read.Closed:
+		return "the witness has not been renewed since its database was started or copied" + n.untilFounding(now)
 	case d.read.Closed:
 		return "the last cluster has ended, but a pod of another version does not answer" + n.untilFounding(now)
 	}
-	why := "the pod " + cmp.Or(d.read.Holder, d.read.Voters[0].Pod.Name) + " holds the witness"
+	why := "the candidate " + cmp.Or(d.read.Holder, d.read.Voters[0].Pod.Name) + " holds the witness"
 	if d.read.Term == 0 && now-d.led < contactMax {
 		return why + ", and waits until any earlier master has ended"
 	}

@@ -1,0 +1,56 @@
+package ephemeral
+
+import (
+	"context"
+	"errors"
+
+	"veche/internal/rules/founding/roster"
+	"veche/internal/steward/kube"
+)
+
+// A rosterStore keeps the Roster. Any goroutine may use it.
+type rosterStore interface {
+	// read returns the latest version.
+	read(ctx context.Context) (*reading, error)
+	// Close closes the connections that are idle.
+	Close()
+}
+
+// A reading is one version of the Roster.
+type reading struct {
+	roster   roster.Roster
+	version  string
+	revision int64 // even of a Roster that counts as blank
+
+	rival    string // see diskless.Node.Rival
+	rivalFor roster.Millis
+	copied   bool   // see diskless.Node.Copied
+	secret   string // that candidates share through the store; may be empty
+
+	// replace writes a Roster and a secret, if the store still has this version. After an error, the outcome is unknown.
+	replace func(ctx context.Context, r roster.Roster, secret string) (replaced bool, err error)
+}
+
+// leaseStore keeps the Roster in a Lease of Kubernetes. It keeps no secret.
+type leaseStore struct{ *kube.Client }
+
+func (s leaseStore) read(ctx context.Context) (*reading, error) {
+	l, err := s.Read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &reading{
+		roster: l.Roster, version: l.Version(), revision: l.Revision, rival: l.Rival, rivalFor: l.RivalFor,
+		replace: func(ctx context.Context, r roster.Roster, _ string) (bool, error) {
+			return outcome(s.Write(ctx, l, r), kube.ErrConflict)
+		},
+	}, nil
+}
+
+// outcome returns the results of reading.replace for the error of a write.
+func outcome(err, conflict error) (replaced bool, _ error) {
+	if errors.Is(err, conflict) {
+		return false, nil
+	}
+	return err == nil, err
+}

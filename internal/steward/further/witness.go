@@ -1,0 +1,60 @@
+package further
+
+import (
+	"context"
+	"net"
+	"strconv"
+	"time"
+
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/sharedport"
+	"veche/internal/steward/ephemeral"
+	"veche/secure"
+	"veche/transport"
+)
+
+// With PostgreSQL as the witness, a process may need the secret from there, and can do without its port.
+
+// mayMove reports whether the process may be a candidate at any port. The others learn that port from the witness.
+func (p *Process) mayMove() bool {
+	return p.trust.Ephemeral && p.cfg.Ephemeral.Lease.Database != nil && !p.holds.Load()
+}
+
+// move takes a free port in the place of the one that another program holds.
+func (p *Process) move(why error) error {
+	host, _ := p.port.HostPort()
+	l, err := p.cfg.Platform.Listen(net.JoinHostPort(host, "0"), transport.Listen)
+	if err != nil {
+		return cli.Usagef("%s is in use, and no other port can be listened on: %v", p.port.Text, err)
+	}
+	port := strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
+	p.log.Warn("the peer port is with a process that this one cannot share it with, so this one takes a free port; "+
+		"if a firewall hides that, give each application its own with --listen-peer", "peer", p.addr, "port", port, "why", why)
+	if advertised, _, err := net.SplitHostPort(p.cfg.AdvertisePeer); err == nil {
+		p.cfg.AdvertisePeer = net.JoinHostPort(advertised, port)
+	}
+	p.cfg.ListenPeer = net.JoinHostPort(host, port)
+	p.port, p.trust.Settings = portOf(p.cfg), sharedport.Settings(p.cfg)
+	p.port.hold(l)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.addr = p.port.address()
+	return nil
+}
+
+// fetchSecret reads the shared secret again if the holder has refused it. It does so ever less often,
+// while the attempts that have failed since some time go on. It reports whether the secret has changed.
+func (p *Process) fetchSecret(ctx context.Context, failure error, since time.Time) bool {
+	shared, due := p.cfg.Secret.Shared, time.Since(p.fetched) >= min(time.Since(since)/2, strangerMax)
+	if shared == nil || p.holds.Load() || !secure.IsRefusal(failure) || !due {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	before := shared.Text()
+	if err := ephemeral.FetchSecret(ctx, p.cfg); err != nil {
+		p.log.Debug("the secret was not read from the witness", "err", err)
+	}
+	p.fetched = time.Now()
+	return shared.Text() != before
+}
