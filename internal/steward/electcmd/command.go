@@ -324,7 +324,8 @@ func startLocal(context.Context) (steward.Voter, *grpc.ClientConn, error) {
 func (e *electCall) explainService() {
 	switch {
 	case e.witness.ignored != nil:
-		e.Log.Info("some parameters of the witness's URL have no effect here", "ignored", strings.Join(e.witness.ignored, ","))
+		e.Log.Info("some parameters of the witness's URL have no effect here",
+			"ignored", strings.Join(e.witness.ignored, ","))
 	case e.local:
 		e.Log.Info("local mode: the elections are in this process alone, and no other machine knows of them")
 	case e.Voter == nil && e.Ephemeral == nil && e.endpoints == "":

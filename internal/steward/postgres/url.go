@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -14,6 +15,9 @@ var scheme = regexp.MustCompile(`^(?i)(postgres|postgresql|postgis|pgsql|ecto)(\
 
 // hostAndPort matches one host of a list. Either part may be missing.
 var hostAndPort = regexp.MustCompile(`^(?:\[([^\]]+)\]|([^:\[\]]*))(?::(\d*))?$`)
+
+// hostWithPort matches one that has a name and a port.
+var hostWithPort = regexp.MustCompile(`^[\w.-]+:\d+$`)
 
 // parameters are those that have an effect. All but schema, search_path and ssl are libpq's.
 var parameters = strings.Fields(`host port dbname user password passfile service options application_name
@@ -47,32 +51,38 @@ func parseURL(text string) (s settings, ignored []string, err error) {
 		authority = after
 		user, password, _ = strings.Cut(before, ":")
 	}
+	s = settings{}
+	if cmp.Or(s.set("user", user), s.set("password", password), s.set("dbname", strings.TrimSuffix(path, "/"))) != nil {
+		return nil, nil, errAmbiguous
+	}
+	if err = s.setHosts(authority); err == nil {
+		ignored, err = s.parseQuery(query)
+	}
+	if err != nil && strings.Contains(query, "@") && user == "" {
+		return nil, nil, errAmbiguous
+	}
+	return s, ignored, cmp.Or(err, s.resolveSSL())
+}
+
+// setHosts records a list of hosts, each of which may have a port.
+func (s settings) setHosts(list string) error {
 	var hosts, ports []string
-	for part := range strings.SplitSeq(authority, ",") {
+	for part := range strings.SplitSeq(list, ",") {
 		m := hostAndPort.FindStringSubmatch(part)
-		if m == nil && strings.Contains(query, "@") {
-			return nil, nil, errAmbiguous
-		} else if m == nil {
-			return nil, nil, errors.New("a host in the URL must have the form name, name:5432 or [::1]:5432")
+		if m == nil {
+			return errors.New("a host in the URL must have the form name, name:5432 or [::1]:5432")
 		}
 		hosts, ports = append(hosts, m[1]+m[2]), append(ports, m[3])
 	}
 	if strings.Join(ports, "") == "" {
 		ports = nil // so that PGPORT applies
 	}
-	s = settings{}
-	if err := errors.Join(s.set("user", user), s.set("password", password), s.set("dbname", strings.TrimSuffix(path, "/")),
-		s.set("host", strings.Join(hosts, ",")), s.set("port", strings.Join(ports, ","))); err != nil {
-		return nil, nil, errAmbiguous
-	}
-	if ignored, err = s.parseQuery(query); err != nil {
-		return nil, nil, err
-	}
-	return s, ignored, s.resolveSSL()
+	return cmp.Or(s.set("host", strings.Join(hosts, ",")), s.set("port", strings.Join(ports, ",")))
 }
 
 // parseQuery adds the parameters of a query, and returns the names of those that have no effect.
 func (s settings) parseQuery(query string) (ignored []string, err error) {
+	var hosts []string // SQLAlchemy repeats the parameter, with ports
 	for pair := range strings.SplitSeq(query, "&") {
 		name, value, hasValue := strings.Cut(pair, "=")
 		if alias, ok := aliases[name]; ok {
@@ -88,6 +98,8 @@ func (s settings) parseQuery(query string) (ignored []string, err error) {
 			return nil, fmt.Errorf("the parameter %s is not supported; name an address or a socket's directory in host", name)
 		case !known:
 			ignored = append(ignored, name)
+		case name == "host" && hostWithPort.MatchString(value):
+			hosts = append(hosts, value)
 		case name == "options":
 			err = s.set(name, strings.ReplaceAll(value, "+", " "))
 		default:
@@ -97,7 +109,7 @@ func (s settings) parseQuery(query string) (ignored []string, err error) {
 			return nil, err
 		}
 	}
-	return ignored, nil
+	return ignored, s.setHosts(strings.Join(hosts, ","))
 }
 
 // set records an escaped value, unless it is empty.

@@ -1,0 +1,149 @@
+package postgres
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+// withoutVariables hides the PG* variables and the files of whoever runs the test.
+func withoutVariables(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
+	for _, v := range os.Environ() {
+		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "PG") {
+			t.Setenv(name, "")
+			os.Unsetenv(name)
+		}
+	}
+}
+
+// describe returns where a URL leads, as whom, and whether the first and the last attempt have TLS.
+func describe(t *testing.T, url string) string {
+	t.Helper()
+	db, err := Parse(url)
+	if err != nil {
+		t.Fatalf("%s: %v", url, err)
+	}
+	config, err := db.config()
+	if err != nil {
+		t.Fatal(err)
+	}
+	mode := "prefer"
+	switch last := len(config.Fallbacks) - 1; {
+	case config.TLSConfig == nil:
+		mode = "plain"
+	case !config.TLSConfig.InsecureSkipVerify:
+		mode = "verify"
+	case last < 0 || config.Fallbacks[last].TLSConfig != nil:
+		mode = "require"
+	}
+	return fmt.Sprint(strings.TrimPrefix(db.String(), "postgres://"), " ", config.User, ":", config.Password, " ", mode,
+		" ", db.Ignored)
+}
+
+// Goal: the URLs of libpq, Ecto, Django, SQLAlchemy, Rails and Prisma lead where they do there.
+func TestParse_TakesWhatTeamsHave(t *testing.T) {
+	withoutVariables(t)
+	for _, c := range [][2]string{
+		{"postgres://u:p@db/app", "db:5432/app u:p prefer []"},
+		{" PostgreSQL://u@db:6432/app/\n", "db:6432/app u: prefer []"},
+		{"postgres://u@db", "db:5432/u u: prefer []"},
+		{"ecto://u:p@db/app?ssl=true&pool_size=10&timeout=15", "db:5432/app u:p require [pool_size timeout]"},
+		{"ecto://u:p@db/app?ssl=false", "db:5432/app u:p plain []"},
+		{"ecto://u:p@db/app?ssl=true&sslmode=verify-full", "db:5432/app u:p verify []"},
+		{"postgres://u:p@db/app?sslmode=no-verify&", "db:5432/app u:p require []"},
+		{"postgresql+asyncpg://u:p@db/app?ssl=require", "db:5432/app u:p require []"},
+		{"postgis://u%40azure:a%40%2F%3F%23%25+:'%5C%20@db/a%20b", `db:5432/a b u@azure:a@/?#%+:'\  prefer []`},
+		{"postgres://db/app?user=u@azure&password=a%26b=c", "db:5432/app u@azure:a&b=c prefer []"},
+		{"postgres://u@[fdaa::3]:5433/app", "[fdaa::3]:5433/app u: prefer []"},
+		{"postgres://u@[fe80::1%25eth0]/app", "[fe80::1%eth0]:5432/app u: prefer []"},
+		{"postgres://u@a:1,b,[::1]:3/app?target_session_attrs=any", "a:1,b:5432,[::1]:3/app u: prefer [target_session_attrs]"},
+		{"postgres://u@/app?host=a,b&port=1,2", "a:1,b:2/app u: prefer []"},
+		{"postgres://u@/app?host=a:1&host=b:2", "a:1,b:2/app u: prefer []"},
+		{"postgres://u@%2Frun%2Fpg/app", "/run/pg:5432/app u: plain []"},
+		{"postgres://u@/app?host=/run/pg&port=5433", "/run/pg:5433/app u: plain []"},
+		{"ecto://u@localhost/app?socket_dir=/run/pg", "/run/pg:5432/app u: plain []"},
+		{"postgres://u@/app?host=/cloudsql/p:r:i", "[/cloudsql/p:r:i]:5432/app u: plain []"},
+		{"postgres://u@db/app?schema=public&pgbouncer=true", "db:5432/app u: prefer [pgbouncer]"},
+		{"postgres://u@db/app?schema=Shop", "db:5432/app?schema=Shop u: prefer []"},
+		{"postgres://u@db/app?currentSchema=Shop,public", "db:5432/app?schema=shop u: prefer []"},
+		{"postgres://u@db/app?options=-c+search_path%3D%22Shop%22,public", "db:5432/app?schema=Shop u: prefer []"},
+		{"postgres://u@db/app?options=--search_path=$user&schema=s", "db:5432/app?schema=s u: prefer []"},
+	} {
+		if got := describe(t, c[0]); got != c[1] {
+			t.Errorf("%s\n got %s\nwant %s", c[0], got, c[1])
+		}
+	}
+}
+
+// Goal: the variables fill in what a URL lacks, and override nothing.
+func TestParse_ReadsTheVariables(t *testing.T) {
+	withoutVariables(t)
+	for name, value := range map[string]string{
+		"PGHOST": "h", "PGPORT": "1", "PGDATABASE": "d", "PGUSER": "v", "PGPASSWORD": "q", "PGSSLMODE": "require",
+		"PGOPTIONS": "-csearch_path=s",
+	} {
+		t.Setenv(name, value)
+	}
+	for url, want := range map[string]string{
+		"postgres://":       "h:1/d?schema=s v:q require []",
+		"postgres://db/app": "db:1/app?schema=s v:q require []",
+		"postgres://u:p@db:2/app?sslmode=disable&schema=public": "db:2/app u:p plain []",
+	} {
+		if got := describe(t, url); got != want {
+			t.Errorf("%s\n got %s\nwant %s", url, got, want)
+		}
+	}
+}
+
+// Goal: a URL that libraries read differently is refused with the reason, and without any part of its password.
+func TestParse_RefusesWhatIsAmbiguous(t *testing.T) {
+	withoutVariables(t)
+	for url, says := range map[string]string{
+		"postgres://u:top@secret@db/app":                         "%40 for @",
+		"postgres://u:top/secret@db/app":                         "%2F for /",
+		"postgres://u:5432/secret@db/app":                        "%2F for /",
+		"postgres://u:top?secret@db/app":                         "%3F for ?",
+		"postgres://u:5432?secret=top@db/app":                    "%3F for ?",
+		"postgres://u:5432?secret&top@db/app":                    "%3F for ?",
+		"postgres://u:5432?secret=top&top@db":                    "%3F for ?",
+		"postgres://u:top@secret?top@db/app":                     "%40 for @",
+		"postgres://u:top#secret@db/app":                         "%23 for #",
+		"postgres://u:top%secret@db/app":                         "%25 for %",
+		"postgres://u:top%00secret@db/app":                       "%25 for %",
+		"postgres://db/app?password=top&secret":                  "%26 for &",
+		"postgres://u:topsecret/app":                             "must have the form",
+		"postgres://u:topsecret@::1/app":                         "[::1]:5432",
+		"postgres://u:topsecret@db:99999/app":                    "invalid port",
+		"postgres://u:topsecret@db/app?dbname=other":             "two values for dbname",
+		"postgres://u:topsecret@db/app?host=other":               "two values for host",
+		"postgres://u:top@db/app?password=secret":                "two values for password",
+		"postgres://u:topsecret@db/app?ssl=true&sslmode=disable": "contradict",
+		"postgres://u:topsecret@db/app?ssl=false&sslmode=prefer": "contradict",
+		"postgres://u:topsecret@db/app?sslmode=on":               "sslmode is invalid",
+		"postgres://u:topsecret@db/app?hostaddr=10.0.0.1":        "hostaddr is not supported",
+		"postgres://u:topsecret@db/app?search_path=$user,public": "add schema=",
+		"postgres://u:topsecret@db/app?schema=pg_temp":           "not begin with pg_",
+
+		"postgres://u:topsecret@db/app?sslmode=verify-ca&sslrootcert=/none": "/none",
+	} {
+		_, err := Parse(url)
+		if text := fmt.Sprint(err); !strings.Contains(text, says) {
+			t.Errorf("%s: got %q, want %q", url, text, says)
+		} else if strings.Contains(text, "top") || strings.Contains(text, "secret") {
+			t.Errorf("%s: %q shows the password", url, text)
+		}
+	}
+}
+
+// Goal: no way to print a Database shows the password.
+func TestDatabase_HidesThePassword(t *testing.T) {
+	db, err := Parse("postgres://u:topsecret@db/app?sslpassword=topsecret")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text := fmt.Sprintf("%v %#v %+v", db, db, *db); strings.Contains(text, "topsecret") {
+		t.Error(text)
+	}
+}
