@@ -73,7 +73,8 @@ func TestWings_ImportOnlyDownwards(t *testing.T) {
 func TestWings_KeepTheirBans(t *testing.T) {
 	for packages, banned := range map[string]string{
 		"./raft ./internal/sys/pgroup ./internal/dev/loopback": ".",
-		". ./vechetest ./internal/service/api":                 "grpc|etcd|protobuf",
+		". ./vechetest ./internal/service/api":                 "grpc|etcd|protobuf|pgx",
+		"./elect ./server":                                     "pgx",
 	} {
 		const format = "{{if and .DepOnly (not .Standard)}}{{.ImportPath}}{{end}}"
 		for _, p := range strings.Fields(packages) {

@@ -46,6 +46,8 @@ const (
 
 	// A candidate that is not ready says so every reportEvery. That is an error once it has been stuck for alarmAfter.
 	reportEvery, alarmAfter = 5 * time.Second, 15 * time.Second
+	// standbyEvery replaces reportEvery after that time, if the candidate only waits for another one's witness.
+	standbyEvery = time.Hour
 	// omissionEvery is how often a candidate warns of incomplete answers of DNS.
 	omissionEvery = time.Minute
 	// reportAfter hides a Raft election.

@@ -94,6 +94,11 @@ func (n *Node) logState(now diskless.Time) {
 		return
 	case state == diskless.Ready, state == diskless.Ending, time.Since(r.since) < reportAfter, time.Since(r.logged) < reportEvery:
 		return
+	case state == diskless.Stuck && n.clerk != nil && n.rules.WitnessState(now).StandsBy:
+		if time.Since(r.since) > alarmAfter && time.Since(r.logged) < standbyEvery {
+			return // on some platforms this lasts
+		}
+		level, text = slog.LevelWarn, "this candidate stands by, as with a plain lease"
 	case state == diskless.Stuck && time.Since(r.since) < alarmAfter:
 		level, text = slog.LevelWarn, "this candidate cannot take part"
 	case state == diskless.Stuck:

@@ -117,12 +117,16 @@ func (c *clerk) run() {
 	for c.ctx.Err() == nil {
 		var action diskless.RosterAction
 		var state diskless.State
-		c.step(func(now diskless.Time) { action = c.rules.RosterAction(now); state, _ = c.rules.State(now) })
+		var watching bool
+		c.step(func(now diskless.Time) {
+			action, watching = c.rules.RosterAction(now), c.rules.Watching(now)
+			state, _ = c.rules.State(now)
+		})
+		if c.api == nil && !watching {
+			c.store.Close() // a database has few connections, and the application needs them
+		}
 		switch {
 		case action == diskless.Rest && state == diskless.Ready:
-			if c.api == nil && c.serving.Load() == nil {
-				c.store.Close() // a database has few connections, and the application needs them
-			}
 			c.pause(time.Hour, c.due)
 		case action == diskless.Rest:
 			c.pause(actionCheckEvery, c.due)

@@ -187,7 +187,12 @@ func TestWitness_PodsThatCannotMeet(t *testing.T) {
 		j, other := w.work(pods...), w.create(testbed.Pod{})
 		other.Cut(pods[0])
 		j.undisturbed(15*time.Second, func() { j.add(w.start(other)) })
-		other.MustLog("p1 holds the witness", "no elections, values or groups")
+		other.MustLog("stands by", "p1 holds the witness", "no elections, values or groups")
+		j.undisturbed(15*time.Second, func() {})
+		before := other.Log()
+		if j.undisturbed(15*time.Second, func() {}); other.Log() != before || strings.Contains(before, "ERROR") {
+			w.Errorf("a candidate that stands by fills its log:\n%s", other.Log())
+		}
 		j.replacedWithin(outwaitMin, outwaitMax, func() { w.lose(pods[0]) })
 	})
 }

@@ -12,6 +12,8 @@ type WitnessState struct {
 	Covered Time   // until when the cluster has cover, as far as this candidate knows; may be 0
 	Founds  Time   // when this candidate founds a cluster, unless the Roster changes; 0 unless it waits for that
 	Failure string // why the latest request has failed, or ""
+	// StandsBy says that it only waits for another cluster to stop renewing, as with a plain lease.
+	StandsBy bool
 }
 
 // WitnessState returns the present state.
@@ -23,8 +25,14 @@ func (n *Node) WitnessState(now Time) WitnessState {
 	}
 	if n.unserved(now) {
 		s.Founds = n.Deadline()
+		s.StandsBy = s.Founds > now && n.seat == nil && n.desk.read.Term != 0 && n.ailment == ""
 	}
 	return s
+}
+
+// Watching reports whether the candidate reads the Roster every few seconds.
+func (n *Node) Watching(now Time) bool {
+	return n.seat != nil || n.unserved(now) || n.desk.failure != ""
 }
 
 // uncovered returns why a cluster that has a leader does not serve, or "".

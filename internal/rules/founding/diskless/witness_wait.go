@@ -51,7 +51,7 @@ func (n *Node) watches(now Time) bool {
 	if w.changed && n.Crowd() <= fewWatchers {
 		pause = watchRenewed
 	}
-	return (n.unserved(now) || n.desk.failure != "") && now-n.desk.readAt >= pause
+	return n.Watching(now) && now-n.desk.readAt >= pause
 }
 
 // seeksEvidence reports whether a survey before the Deadline is of use. Evidence against a cluster comes from the
