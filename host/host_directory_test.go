@@ -91,6 +91,7 @@ func TestDirectory_LossEndsWrites(t *testing.T) {
 
 // Goal: a member goes on once its directory is back, or once it has written the missing files again. A restart finds all.
 func TestDirectory_ComesBack(t *testing.T) {
+	testenv.Long(t)
 	oldest := func(dir string) error { return os.Remove(dir + "/0000000000000001.wal") }
 	move := func(dir string) error {
 		time.AfterFunc(5*time.Second, func() { testenv.Must(os.Rename(dir+".away", dir)) })

@@ -265,6 +265,7 @@ var inParts = []string{"RangeStream", "watch", "watch in JSON", "put in chunks o
 // Goal: slow and steady clients are never cut off, also while others wait for their memory.
 // Method: in virtual time, each kind of transfer by two clients at once at 64 kbit/s.
 func TestSlow_SteadyClientsAreServed(t *testing.T) {
+	testenv.Long(t)
 	for _, test := range transfers {
 		t.Run(test.name, func(t *testing.T) {
 			testenv.Bubble(t, func(t *testing.T) {

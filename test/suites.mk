@@ -51,9 +51,14 @@ test-sizes: ; $(LAZY_GC) $(TEST) -tags= $(or $(PKG),./...)
 SHORTENED_FILES = $(filter $(addsuffix /%,$(filter-out .,$(call packages_of,$(call files_with,testbed.*\.Virtual\b)))), \
 	$(filter-out $(call files_with,^//go:build.*(system|zookeeper|faults)), \
 	$(call files_with,testenv\.(Long|Rows|NamedRows)\b)))
+# shortened FILES is the flag that selects those of their tests which -short changes. make test runs the others whole.
+shortened = -run "^($$(awk -F '[ $(OPEN)]' '/^func / { name = $$2 } \
+	name ~ /^Test/ && /testenv\.(Long|Rows|NamedRows|Size)|testing\.Short/ { print name }' $(1) | paste -sd '|' -))$$"
+# These rows are left to make test-sizes.
+COSTLY_ROWS = -skip '^TestHalfAlive_Matrix$$/./^(two_of_five|far_follower)$$'
 ## run the long tests of whole servers in virtual time
 test-servers:
-	@$(LAZY_GC) $(TEST) -tags= $(call only,$(SHORTENED_FILES) test/whole/whole_test.go) \
+	@$(LAZY_GC) $(TEST) -tags= $(COSTLY_ROWS) $(call shortened,$(SHORTENED_FILES) test/whole/whole_test.go) \
 		$(call packages_of,$(SHORTENED_FILES))
 TIMES = 10
 STRESSED = $(PREBUILT) go test -C $(PKG) -timeout 60m -vet=off -tags system,$(TAG)

@@ -43,6 +43,7 @@ func (w *world) scrub(meanwhile func()) (found []string, err error) {
 
 // Goal: after a scrub the log opens whole, whatever has happened to any one file, also to a free segment.
 func TestScrub_RepairsEachFile(t *testing.T) {
+	testenv.Long(t)
 	for kind, harm := range map[string]func(w *world, name string, at int){
 		"flipped":   func(w *world, name string, at int) { w.fs.Rot("data/"+name, int64(at), 4) },
 		"shortened": func(w *world, name string, at int) { truncated(t, w.fs, name, at) },

@@ -171,6 +171,7 @@ func TestComeback_RemovedNameStaysOut(t *testing.T) {
 // Goal: a second machine with a voter's name stays out while that answers. It takes the seat after a TTL of silence,
 // and then the first one stays out.
 func TestComeback_TwinsDoNotTakeTurns(t *testing.T) {
+	testenv.Long(t)
 	withTeam(t, func(g *team) {
 		a, b, c, twin := g.all[0], g.all[1], g.all[2], g.Add("twin")
 		asC := []string{"--name=c", "--peers=" + testbed.List(a, b) + ",c=" + twin.PeerAddr()}
@@ -194,6 +195,7 @@ func TestComeback_TwinsDoNotTakeTurns(t *testing.T) {
 // Goal: a majority that returns empty founds nothing, and says what helps.
 // The cluster serves again once a majority has its directories back.
 func TestComeback_MajorityNeedsItsDirectories(t *testing.T) {
+	testenv.Long(t)
 	withTeam(t, func(g *team) {
 		a, b := g.all[0], g.all[1]
 		a.Kill()
@@ -214,6 +216,7 @@ func TestComeback_MajorityNeedsItsDirectories(t *testing.T) {
 // Goal: a voter that loses its directory again at any moment of its return still gets its seat.
 // So does one that keeps it.
 func TestComeback_SurvivesInterruptions(t *testing.T) {
+	testenv.Long(t)
 	withTeam(t, func(g *team) {
 		c, release := g.all[2], 1
 		for k, after := range []time.Duration{0, 5, 20, 300, 310, 330, 400, 450, 560, 600} {

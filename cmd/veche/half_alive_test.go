@@ -49,7 +49,7 @@ func TestHalfAlive_Matrix(t *testing.T) {
 		servers, from, to int // the victims, in a list that begins with the leader
 	}{{"leader", 3, 0, 1}, {"all", 3, 0, 3}, {"follower", 3, 1, 2}, {"leader and follower", 3, 0, 2}, {"both followers", 3, 1, 3}, {"lone", 1, 0, 1}, {"two of five", 5, 0, 2},
 		{"far leader", 3, 0, 1}, {"far follower", 3, 1, 2}}
-	for _, a := range ailments {
+	for _, a := range testenv.Rows(ailments) {
 		for _, p := range testenv.Rows(places) {
 			if a.link && p.servers == 1 {
 				continue

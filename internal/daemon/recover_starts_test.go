@@ -146,6 +146,7 @@ func TestForce_RaisesAnOldCopyOfALoneVoter(t *testing.T) {
 // and hands out no revision again. Method: directories written by hand for each past,
 // recovered by the command, and served.
 func TestRecover_EveryPastOfASurvivor(t *testing.T) {
+	testenv.Long(t)
 	for _, x := range []struct {
 		name string
 		past func(*lastMember)

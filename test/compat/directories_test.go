@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 	"veche/test/internal/releases"
 )
 
@@ -20,7 +22,8 @@ func TestService_OpensWhole(t *testing.T) {
 	for _, r := range releases.All {
 		fixtures = append(fixtures, r.Commit+"/service-one", r.Commit+"/service-three")
 	}
-	for _, name := range fixtures {
+	slices.Reverse(fixtures) // the latest release first
+	for _, name := range testenv.Rows(fixtures) {
 		t.Run(name, func(t *testing.T) {
 			testbed.Virtual(t, 0, func(c *testbed.Cluster) { siteOn(c).opensWhole(name) })
 		})

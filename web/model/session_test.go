@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/sim"
 	"veche/web/model"
@@ -98,6 +99,7 @@ func refusable(err error) bool {
 // Goal: a scene plays the same in one go and event by event, with every beat at
 // the same time. Method: each scene that needs no lab, both ways.
 func TestSession_SceneEventByEvent(t *testing.T) {
+	testenv.Long(t)
 	for _, scene := range scenes.All() {
 		if len(scene.Without) > 0 && !sim.LabBuild {
 			continue

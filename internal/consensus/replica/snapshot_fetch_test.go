@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -55,6 +56,7 @@ func (w *world) caughtUp(n *node) {
 // continues from it. Method: partition a member while the others write and cut, on a good
 // network, on one that loses messages, and on one that duplicates and reorders them.
 func TestFetch_LaggardGetsTheSnapshot(t *testing.T) {
+	testenv.Long(t)
 	for _, c := range []struct {
 		name string
 		set  func(w *world, gap *bool)

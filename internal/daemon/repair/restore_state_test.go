@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"veche/internal/daemon/datadir"
+	"veche/internal/dev/testenv"
 	"veche/internal/rules/founding/restored"
 	"veche/raft"
 	"veche/wal"
@@ -64,6 +65,7 @@ func logIn(t *testing.T, dir string) (raft.Restored, raft.Incarnation) {
 // a newer file. Method: for the same, an older and a newer file, end at each change of a directory in
 // turn. Then settle twice, as after a crash just before the record is saved.
 func TestSettle_InterruptedAnywhere(t *testing.T) {
+	testenv.Long(t)
 	_, source := waiting(t, "n1", 2)
 	for data := puts(1); data <= 3; data++ {
 		stop := 0

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/sim"
 	"veche/web/model"
@@ -97,6 +98,7 @@ func TestScene_ReachesItsBeatsAndItsEnd(t *testing.T) {
 // Goal: scenes wait for what they show, and not for luck: they hold with any seed,
 // unless they say which one they need. Method: play each with some others.
 func TestScene_HoldsWithOtherSeeds(t *testing.T) {
+	testenv.Long(t)
 	for _, s := range All() {
 		lucky := slices.ContainsFunc(s.Settings, func(c string) bool { return strings.HasPrefix(c, "seed ") })
 		if lucky || len(s.Without) > 0 && !sim.LabBuild {
