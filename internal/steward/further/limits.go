@@ -12,6 +12,8 @@ const (
 	strangerMax = 10 * time.Second
 	// moveAfter replaces strangerMax at the start of a process that can take another port.
 	moveAfter = 2 * time.Second
+	// fetchMax limits a read of the secret in the witness.
+	fetchMax = 2 * time.Second
 	// startMax is how long a holder may take for its first answer. A voter has 30 s to join, and then reads its log.
 	// With askMax it is below the minute for which packages wait for hello, so that they get the cause.
 	startMax = 50 * time.Second

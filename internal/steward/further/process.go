@@ -58,13 +58,11 @@ func (p *Process) Meet(ctx context.Context) (first bool, err error) {
 	}
 	began := time.Now()
 	for starting, silent, warned := began, began, false; ; {
+		p.fetchSecret(ctx, began)
 		err := p.hear(ctx, func() bool { return false })
 		if err == nil {
 			p.log.Info("another process of this candidate holds the peer port; this one is a client of the cluster", "peer", p.addr)
 			return false, nil
-		}
-		if p.fetchSecret(ctx, err, began) && time.Since(began) < startMax {
-			continue
 		}
 		if !pause(ctx, began) {
 			return false, ctx.Err()
@@ -106,7 +104,7 @@ func (p *Process) Follow(ctx context.Context, hold func() error) error {
 		if errors.Is(err, errReplaced) {
 			return err
 		}
-		moves := !p.fetchSecret(ctx, err, heard) && p.mayMove() && time.Since(heard) > strangerMax && ctx.Err() == nil
+		moves := p.mayMove() && time.Since(heard) > strangerMax && ctx.Err() == nil
 		if moves {
 			if err := p.move(err); err != nil {
 				return err
@@ -121,7 +119,7 @@ func (p *Process) Follow(ctx context.Context, hold func() error) error {
 			warned = true
 			p.log.Warn("the peer port is with a process that this one cannot share it with; it goes on with the voters that it knows", "peer", p.addr, "why", err)
 		}
-		if !pause(ctx, heard) {
+		if p.fetchSecret(ctx, heard); !pause(ctx, heard) {
 			return ctx.Err()
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/sharedport"
 	"veche/internal/steward/ephemeral"
-	"veche/secure"
 	"veche/transport"
 )
 
@@ -42,19 +41,17 @@ func (p *Process) move(why error) error {
 	return nil
 }
 
-// fetchSecret reads the shared secret again if the holder has refused it. It does so ever less often,
-// while the attempts that have failed since some time go on. It reports whether the secret has changed.
-func (p *Process) fetchSecret(ctx context.Context, failure error, since time.Time) bool {
+// fetchSecret reads the shared secret before the holder is dialed, since a founder may have replaced it.
+// It does so ever less often while the attempts that began at some time fail.
+func (p *Process) fetchSecret(ctx context.Context, since time.Time) {
 	shared, due := p.cfg.Secret.Shared, time.Since(p.fetched) >= min(time.Since(since)/2, strangerMax)
-	if shared == nil || p.holds.Load() || !secure.IsRefusal(failure) || !due {
-		return false
+	if shared == nil || p.holds.Load() || !due {
+		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, askMax)
+	ctx, cancel := context.WithTimeout(ctx, fetchMax)
 	defer cancel()
-	before := shared.Text()
 	if err := ephemeral.FetchSecret(ctx, p.cfg); err != nil {
 		p.log.Debug("the secret was not read from the witness", "err", err)
 	}
 	p.fetched = time.Now()
-	return shared.Text() != before
 }
