@@ -6,11 +6,7 @@ import (
 	"io"
 	"log"
 	"net/http"
-	"net/netip"
-	"sync"
-	"time"
 
-	"veche/internal/dev/memnet"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/testpki"
 )
@@ -23,32 +19,24 @@ const (
 
 // A Kubernetes is an API server on a machine of its own, with one Lease and the pods of one Deployment.
 // It has no kubelet, so the test starts and ends the processes of the pods.
+// The kinds of its requests are "get leases", "update leases", "get pods" and "list pods".
 type Kubernetes struct {
-	c         *Cluster
-	addr      netip.AddrPort
-	sockets   *memnet.Process
+	*Store
 	authority *testpki.Authority
 	identity  tls.Certificate
 	server    *http.Server // nil while it is down
 
-	mu       sync.Mutex // guards: the rest, and each pod
-	serial   int        // the latest version, UID or token
-	lease    LeaseCopy
-	pods     []*pod
-	faults   apiFaults
-	lags     map[lagKey]lag
-	lastLate time.Time
-	holds    []*Hold // those that have no request yet
-	requests map[string]int
+	// Store.mu guards the rest, and each pod.
+	serial int // the latest version, UID or token
+	lease  LeaseCopy
+	pods   []*pod
+	faults apiFaults
 }
 
 // AddKubernetes starts an API server with a blank Lease and no pods.
 func (c *Cluster) AddKubernetes() *Kubernetes {
 	c.Helper()
-	c.virtualFault("add an API server")
-	ip := c.newIP()
-	k := &Kubernetes{c: c, addr: netip.AddrPortFrom(ip, apiPort), sockets: c.net.Start(ip), requests: map[string]int{}}
-	k.lags = map[lagKey]lag{}
+	k := &Kubernetes{Store: c.newStore("Kubernetes", apiPort)}
 	k.Recreate()
 	k.RotateAuthority()
 	c.Cleanup(func() { k.stop(); k.sockets.End() })
@@ -58,20 +46,6 @@ func (c *Cluster) AddKubernetes() *Kubernetes {
 // Peers returns the flag by which ephemeral candidates use the Lease.
 func (k *Kubernetes) Peers() string {
 	return fmt.Sprintf("--peers=kubernetes:%s:%d", LeaseName, peerPort)
-}
-
-// Requests returns how many requests of some kinds have arrived, or else of all.
-// The kinds are "get leases", "update leases", "get pods" and "list pods".
-func (k *Kubernetes) Requests(kinds ...string) (n int) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if len(kinds) == 0 {
-		return k.requests[""]
-	}
-	for _, kind := range kinds {
-		n += k.requests[kind]
-	}
-	return n
 }
 
 // RotateTokens gives each pod a new token, and refuses the old ones.
@@ -107,13 +81,6 @@ func (k *Kubernetes) stop() {
 		_ = k.server.Close() // its listener is open
 		k.server = nil
 	}
-}
-
-func (k *Kubernetes) change(action string, f func()) {
-	k.c.Notef("Kubernetes %s", action)
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	f()
 }
 
 // next returns a text that it has not returned before.

@@ -1,14 +1,13 @@
 package testbed
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
-	"time"
 )
 
 // An object is one of JSON.
@@ -18,11 +17,10 @@ type object = map[string]any
 type apiRequest struct {
 	*http.Request
 	apiFaults
-	lag  lag
+	passage
 	kind string
 	body []byte
-	from *pod  // nil if the token is not valid
-	hold *Hold // may be nil
+	from *pod // nil if the token is not valid
 }
 
 // An apiRoute returns the status and the body of an answer. It is called with the server's lock held.
@@ -41,27 +39,14 @@ func (k *Kubernetes) routes() http.Handler {
 // handler adds the faults to a route.
 func (k *Kubernetes) handler(kind string, route apiRoute) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		q, writes := k.admit(r, kind), r.Method == http.MethodPut
+		q := k.admit(r, kind)
 		if q.intercept != nil && q.intercept(w, r) {
 			return
 		}
 		q.body, _ = io.ReadAll(r.Body) // a part of a body is refused as JSON
-		late := q.lag != lag{} || q.delay > 0 || writes && (q.writeDelay > 0 || q.losesAnswers)
-		if late {
-			context.AfterFunc(r.Context(), k.noteLate)
-		}
-		if writes {
-			q.hold.wait()
-			k.sleep(q.writeDelay)
-		}
-		k.sleep(q.lag.request)
-		code, answer := k.answer(q, route)
-		if late {
-			k.noteLate()
-		}
-		q.hold.wait()
-		if k.sleep(q.delay + q.lag.answer); writes && q.losesAnswers {
-			<-r.Context().Done()
+		var code int
+		var answer object
+		if !k.pass(r.Context(), q.passage, func() { code, answer = k.answer(q, route) }) {
 			panic(http.ErrAbortHandler)
 		}
 		w.Header().Set("Content-Type", "application/json")
@@ -73,19 +58,13 @@ func (k *Kubernetes) handler(kind string, route apiRoute) http.HandlerFunc {
 func (k *Kubernetes) admit(r *http.Request, kind string) *apiRequest {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.requests[""]++
-	k.requests[kind]++
 	q := &apiRequest{Request: r, apiFaults: k.faults, kind: kind}
 	at := slices.IndexFunc(k.pods, func(p *pod) bool { return r.Header.Get("Authorization") == "Bearer "+p.token })
-	if at < 0 {
-		return q
+	var from netip.Addr
+	if at >= 0 {
+		q.from, from = k.pods[at], k.pods[at].ip
 	}
-	q.from = k.pods[at]
-	q.lag = k.lags[lagKey{q.from.ip, r.Method == http.MethodPut}]
-	if at := slices.IndexFunc(k.holds, func(h *Hold) bool { return h.from == q.from.ip && h.kind == kind }); at >= 0 {
-		q.hold = k.holds[at]
-		k.holds = slices.Delete(k.holds, at, at+1)
-	}
+	q.passage = k.arrive(from, kind, r.Method == http.MethodPut)
 	return q
 }
 
@@ -101,15 +80,6 @@ func (k *Kubernetes) answer(q *apiRequest, route apiRoute) (int, object) {
 		return refuse(http.StatusBadRequest, "BadRequest", "a real server could answer this from a stale cache")
 	}
 	return route(q)
-}
-
-func (k *Kubernetes) sleep(d time.Duration) {
-	if d > 0 {
-		select {
-		case <-time.After(d):
-		case <-k.c.TB.Context().Done():
-		}
-	}
 }
 
 func refuse(code int, reason, message string) (int, object) {
