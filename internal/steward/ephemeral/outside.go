@@ -36,6 +36,9 @@ func (n *Node) holdUID() (uid string, held *os.File) {
 		_ = f.Close() // nothing was written
 		return rand.Text(), nil
 	}
+	if locked := n.cfg.Platform.Locked; locked != nil {
+		locked(f)
+	}
 	if _, err := io.ReadFull(f, salt); err != nil {
 		_, _ = f.WriteAt(salt, 0) // otherwise the next process gets another text
 	}
