@@ -36,6 +36,8 @@ func copyFiles(from, to string) error {
 		case info.Name() == reserve.Name: // it is large, and has no data
 			reserve.Replace(filepath.Dir(name), info.Size(), func() int64 { return math.MaxInt64 })
 			return nil
+		case strings.HasPrefix(info.Name(), "veche-witness-"): // its inode identifies a candidate
+			return os.Link(path, name)
 		default:
 			return copyFile(path, name, info)
 		}

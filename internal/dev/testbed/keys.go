@@ -12,16 +12,25 @@ import (
 
 // makeKeys makes the authority or the secret, and the test's keys, if the options ask for them.
 func (c *Cluster) makeKeys() {
-	var err error
 	if c.options.TLS {
+		var err error
 		c.authority = securetest.New(c)
 		c.Keys, err = secure.Open(c.authority.Dir(secure.Operator, "test"), nil)
+		testenv.Check(c, err)
 	} else if c.options.Secret {
-		c.secret = filepath.Join(c.TempDir(), "secret")
-		testenv.Check(c, os.WriteFile(c.secret, []byte(secret.New()), 0o600))
-		c.Keys, err = secure.OpenSecret(secret.Source{Setting: "--secret-file", File: c.secret}, secure.Identity{Cluster: "veche", Role: secure.Operator, Name: "test"}, nil)
+		c.secret = c.takeSecret(secret.New())
 	}
+}
+
+// takeSecret gives the test the keys of a secret, and returns a file that has it.
+func (c *Cluster) takeSecret(text string) (file string) {
+	file = filepath.Join(c.TempDir(), "secret")
+	testenv.Check(c, os.WriteFile(file, []byte(text), 0o600))
+	self := secure.Identity{Cluster: "veche", Role: secure.Operator, Name: "test"}
+	keys, err := secure.OpenSecret(secret.Source{Setting: "--secret-file", File: file}, self, nil)
 	testenv.Check(c, err)
+	c.Keys = keys
+	return file
 }
 
 // keyFlags returns the flags that give a new member its keys.

@@ -31,4 +31,5 @@ const (
 	zooKeeperPort
 	dnsPort
 	apiPort
+	postgresPort
 )

@@ -82,7 +82,7 @@ func (m *Member) bothWays(action string, others []*Member, change func(*memnet.L
 
 func (m *Member) changeLink(to *Member, change func(*memnet.Link)) {
 	m.c.Helper()
-	if _, isPod := m.c.accounts[m.IP]; isPod && to.IP == m.IP {
+	if _, isPod := m.c.accounts[m.IP]; (isPod || m.Host != "") && to.IP == m.IP {
 		return // its processes reach each other without the network
 	}
 	if m.c.isVirtual() {
