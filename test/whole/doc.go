@@ -1,7 +1,7 @@
 // Package whole tests the whole product on the test bed, with features and faults that are drawn together.
 //
 // A run has a service with stewards, two ephemeral deployments, or both. It may also have stewards that vote.
-// Every fourth seed has pods with a roster instead, most often with a witness.
+// Every fourth seed has pods with a roster instead, most often with a witness in Kubernetes or in PostgreSQL.
 // Clients and applications work while faults overlap, and
 // record what they were promised. Afterwards everything must work again, and the records are checked.
 // Pods with a witness also meet storms, in which a master must follow although the faults are not healed.
@@ -12,5 +12,6 @@
 //
 // Start reading with whole_test.go. service_test.go, voters_test.go, deployment_test.go and pods_test.go are what an
 // operator does. faults_test.go, pods_faults_test.go and pods_storm_test.go are what goes wrong.
+// pods_stores_test.go has what differs between the two stores of a roster.
 // run_test.go has what all share. Each other file is a workload or a check.
 package whole

@@ -58,7 +58,9 @@ func (w *workload) someOf(steps []func(), n int) []func() {
 	return steps[:n]
 }
 
-func (w *workload) listsPods() bool { return !w.features.unlabelled && !w.features.noRights }
+func (w *workload) listsPods() bool {
+	return w.k != nil && !w.features.unlabelled && !w.features.noRights
+}
 
 // mayErase reports whether the guarantees cover the loss of the record now. With a witness they do not if the pods
 // differ in their times, or if a founder trusts a list of pods that lacks one.
@@ -76,23 +78,22 @@ func (w *workload) troubled(step func()) func() {
 
 // withoutAPI takes a step during a fault of the API server.
 func (w *workload) withoutAPI(step func()) {
-	end := w.healAPI
-	pick(w.draws,
-		w.api.Down, w.api.LoseAnswers, w.delayWrites, w.api.RotateAuthority,
+	end := w.store.heal
+	pick(w.draws, append(w.store.outages(),
+		w.api.LoseAnswers, w.delayWrites,
 		func() { w.api.Cut(pick(w.draws, w.machines...)) },
 		func() { w.api.Cut(w.machines...) },
 		func() { w.api.Delay(upTo(w.draws, ttl)) },
-		func() { w.api.Forbid("list", "pods") },
 		func() { w.lag(pick(w.draws, w.machines...)) },
 		func() {
-			if !w.mayErase() {
+			if w.k == nil || !w.mayErase() {
 				return
 			}
-			if w.api.DeleteLease(); !w.allHaveWitness() {
-				end = w.api.Recreate
+			if w.k.DeleteLease(); !w.allHaveWitness() {
+				end = w.k.Recreate
 			}
 		},
-	)()
+	)...)()
 	step()
 	w.Pass(upTo(w.draws, ttl))
 	end()
@@ -113,7 +114,7 @@ func (w *workload) lag(m *testbed.Member) {
 	)()
 }
 
-// sufferTampered is suffer for a round during which the Lease may lose its roster.
+// sufferTampered is suffer for a round during which the store may lose its roster.
 func (w *workload) sufferTampered(round []fault) {
 	var tampering []fault
 	for _, strike := range round {
@@ -126,24 +127,18 @@ func (w *workload) sufferTampered(round []fault) {
 }
 
 func (w *workload) mayTamper() {
-	if w.copies = append(w.copies, w.api.Copy()); oneIn(w.draws, 4) {
+	if w.store.note(); oneIn(w.draws, 4) {
 		w.tamper()
 	}
 }
 
-// tamper does to the Lease what tools for deploys and backups do.
+// tamper does to the record what tools for deploys and backups do.
 func (w *workload) tamper() {
 	if !w.mayErase() {
 		return
 	}
-	old := pick(w.draws, w.copies...)
-	restore := func() { w.api.Restore(old) }
-	ways := []func(){w.api.Reset, w.api.Recreate, restore, func() { w.api.Recreate(); restore() }}
-	if w.allHaveWitness() {
-		ways = append(ways, w.api.DeleteLease)
-	}
 	w.saw("an erased or restored record")
-	pick(w.draws, ways...)()
+	pick(w.draws, w.store.erasures()...)()
 }
 
 // tamperBehindTheCluster shows a wrong roster to a new pod, while a cluster serves that reaches neither that pod nor the API server.
@@ -195,11 +190,11 @@ func (w *workload) foundDespite(fault func()) {
 	restart := blackout(&w.group, nil)
 	w.mayTamper()
 	fault()
-	writes := w.api.Requests("update leases")
+	writes := w.store.writes()
 	restart()
-	w.Until("a founder writes", func() bool { return w.api.Requests("update leases") > writes })
+	w.Until("a founder writes", func() bool { return w.store.writes() > writes })
 	w.Pass(upTo(w.draws, 2*ttl))
-	if w.healAPI(); oneIn(w.draws, 2) {
+	if w.store.heal(); oneIn(w.draws, 2) {
 		blackout(&w.group, nil)()
 	}
 }

@@ -36,7 +36,7 @@ func (w *workload) stormAfterRecovery() {
 // weatherStorm lets a storm pass. If all pods have a witness, a master must follow while it lasts.
 func (w *workload) weatherStorm() {
 	s := &storm{workload: w, ailments: map[*testbed.Member]func(){}, loops: map[*testbed.Member]*loop{}}
-	before := w.api.Roster()
+	before := w.store.Roster()
 	longest := template{ttl: time.Duration(before.TTL) * time.Second, timeout: timeoutOf(before)}
 	longest.ttl, longest.timeout = max(longest.ttl, w.template.ttl), max(longest.timeout, w.template.timeout)
 	w.forces = w.allHaveWitness() && !before.Blank() && oneIn(w.draws, 2)
@@ -55,7 +55,7 @@ func (w *workload) weatherStorm() {
 // victim draws a pod. It prefers those of the master and of the voters.
 func (s *storm) victim() *testbed.Member {
 	likely := slices.Clone(s.machines)
-	for _, v := range s.api.Roster().Voters {
+	for _, v := range s.store.Roster().Voters {
 		likely = append(likely, s.podOf(v))
 	}
 	likely = append(likely, s.mastersPod(), s.mastersPod())
@@ -82,8 +82,8 @@ func (s *storm) strike(m *testbed.Member) {
 		func() { m.Cut(s.Others(m)...); s.cutFromAPI(s.someBut(m)...) },
 		func() { s.lag(m) },
 		func() { s.lag(m); m.Cut(s.someBut(m)...) },
-		func() { pick(s.draws, s.api.Down, s.api.LoseAnswers, s.delayWrites)() },
-		func() { s.healAPI(); s.blind = nil },
+		func() { pick(s.draws, append(s.store.outages(), s.api.LoseAnswers, s.delayWrites)...)() },
+		func() { s.store.heal(); s.blind = nil },
 		func() { s.force(m); s.tamper() },
 		func() { s.force(m); s.tamper() },
 		func() { pick(s.draws, s.addUnborn, func() { s.addNewcomer() })() },
@@ -191,7 +191,7 @@ func (s *storm) force(m *testbed.Member) {
 	if p := s.pods[m]; s.forces && !p.deleted {
 		s.saw("a forced deletion")
 		p.deleted = true
-		s.api.DeletePod(m)
+		s.report(deletePod, m)
 		s.addNewcomer()
 	}
 }
@@ -209,9 +209,12 @@ func (s *storm) addNewcomer() *testbed.Member {
 }
 
 func (s *storm) addUnborn() {
+	if s.k == nil {
+		return // nothing would know of it
+	}
 	s.saw("a pod without its image")
 	m := s.newMachine()
-	s.api.AddPod(m, s.template.Pod)
+	s.k.AddPod(m, s.template.Pod)
 	s.unborn = append(s.unborn, m)
 }
 
@@ -225,7 +228,7 @@ func (s *storm) spareOne() {
 		end()
 	}
 	s.cure(m)
-	s.healAPI()
+	s.store.heal()
 	s.blind = slices.DeleteFunc(s.blind, func(other *testbed.Member) bool { return other.IP == m.IP })
 	if len(s.blind) > 0 {
 		s.api.Cut(s.blind...)
@@ -244,7 +247,7 @@ func (s *storm) end() {
 		}
 	}
 	for _, m := range s.unborn {
-		s.api.DeletePod(m)
+		s.report(deletePod, m)
 	}
 	s.forces = false
 	s.mustRun()

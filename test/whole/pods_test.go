@@ -11,16 +11,17 @@ import (
 )
 
 // A workload is ephemeral candidates in the pods of Kubernetes, which keep a roster. The test is their kubelet.
-// Its DNS lists all pods, for the templates that use it.
+// Its DNS lists all pods, for the templates that use it. With PostgreSQL, a pod is a container without an object.
 type workload struct {
 	group
 	features features
-	api      *testbed.Kubernetes
+	store    rosterStore
+	api      *testbed.Store      // its server
+	k        *testbed.Kubernetes // nil with PostgreSQL
 	replicas int
 	template template // of new pods
 	pods     map[*testbed.Member]*pod
-	copies   []testbed.LeaseCopy // of earlier moments
-	forces   bool                // pods may be deleted while they run
+	forces   bool // pods may be deleted while they run
 }
 
 // A template is the settings of pods. Its Args are their flags.
@@ -39,10 +40,18 @@ type pod struct {
 // The default and the least value of --witness-timeout.
 const timeout, timeoutMin = 12 * time.Second, 5 * time.Second
 
+var deletePod = (*testbed.Kubernetes).DeletePod
+
 // startWorkload starts pods, and does not wait for them.
 func (r *run) startWorkload(f features) *workload {
 	w := &workload{features: f, replicas: f.pods, pods: map[*testbed.Member]*pod{}}
-	w.group, w.api = group{run: r, masters: r.newMasters("pods"), dns: r.AddDNS()}, r.AddKubernetes()
+	if w.group = (group{run: r, masters: r.newMasters("pods"), dns: r.AddDNS()}); f.postgres {
+		db := r.AddPostgres()
+		w.store, w.api = &row{Postgres: db, w: w}, db.Store
+	} else {
+		w.k = r.AddKubernetes()
+		w.store, w.api = &lease{Kubernetes: w.k, w: w}, w.k.Store
+	}
 	r.Add("idle") // so that a single pod has a link to lose
 	w.recovers, w.masters.stores = w.awaitRecovery, true
 	if w.template = w.withRoster(ttl, 0); f.brief {
@@ -50,8 +59,8 @@ func (r *run) startWorkload(f features) *workload {
 	} else if f.witness {
 		w.template = w.withRoster(ttl, timeout)
 	}
-	if w.healAPI(); f.witness && oneIn(r.draws, 2) {
-		w.api.DeleteLease()
+	if w.store.heal(); w.k != nil && f.witness && oneIn(r.draws, 2) {
+		w.k.DeleteLease()
 	}
 	w.scaleTo(w.replicas)
 	return w
@@ -59,12 +68,13 @@ func (r *run) startWorkload(f features) *workload {
 
 // withRoster returns a template with --witness, or with --peers kubernetes: if the timeout is 0.
 func (w *workload) withRoster(ttl, witnessTimeout time.Duration) template {
-	flags := []string{w.api.Witness(), fmt.Sprint("--witness-timeout=", witnessTimeout)}
+	flags := w.store.witness()
 	switch witnessTimeout {
 	case 0:
-		flags = []string{w.api.Peers(), "--ephemeral"}
+		flags = []string{w.k.Peers(), "--ephemeral"}
 	case timeout:
-		flags = flags[:1]
+	default:
+		flags = append(flags, fmt.Sprint("--witness-timeout=", witnessTimeout))
 	}
 	t := w.withFlags(ttl, flags...)
 	t.timeout, t.Unlabelled = witnessTimeout, w.features.unlabelled
@@ -76,11 +86,10 @@ func (w *workload) withFlags(ttl time.Duration, flags ...string) template {
 	return template{Pod: testbed.Pod{Template: fmt.Sprint("t", len(w.Members)), Args: args}, ttl: ttl}
 }
 
-// healAPI ends the faults of the API server. It gives no rights that the pods are to lack.
-func (w *workload) healAPI() {
-	if w.api.Heal(); w.features.noRights {
-		w.api.Forbid("list", "pods")
-		w.api.Forbid("get", "pods")
+// report changes the object of a pod, if there is one.
+func (w *workload) report(change func(*testbed.Kubernetes, *testbed.Member), m *testbed.Member) {
+	if w.k != nil {
+		change(w.k, m)
 	}
 }
 
@@ -99,9 +108,11 @@ func (w *workload) newMachine() *testbed.Member { return w.Add(fmt.Sprint("p", l
 // addPod starts a pod on one of the machines. Kubernetes may learn its address only afterwards.
 func (w *workload) addPod(m *testbed.Member) {
 	p := &pod{template: w.template, processes: []*testbed.Member{m}}
-	p.Machine, p.Unaddressed = fmt.Sprint("m", w.draws.IntN(w.features.hosts)), oneIn(w.draws, 4)
+	p.Machine, p.Unaddressed = fmt.Sprint("m", w.draws.IntN(w.features.hosts)), oneIn(w.draws, 4) && w.k != nil
 	m.Host, m.ClockRate = p.Machine, pick(w.draws, 1, 1.1)
-	w.api.AddPod(m, p.Pod)
+	if w.k != nil {
+		w.k.AddPod(m, p.Pod)
+	}
 	w.machines, w.pods[m] = append(w.machines, m), p
 	w.dns.List(w.machines...)
 	if w.Keys == nil {
@@ -118,7 +129,7 @@ func (w *workload) addPod(m *testbed.Member) {
 	if p.Unaddressed {
 		w.Pass(upTo(w.draws, time.Second))
 		p.Unaddressed = false
-		w.api.ChangePod(m, p.Pod)
+		w.k.ChangePod(m, p.Pod)
 	}
 }
 
@@ -133,13 +144,13 @@ func (w *workload) endPod(m *testbed.Member) {
 		w.Pass(upTo(w.draws, 2*ttl))
 		w.Heal()
 	default:
-		w.api.TerminatePod(m)
+		w.report((*testbed.Kubernetes).TerminatePod, m)
 		for _, process := range slices.Backward(w.pods[m].processes) {
 			process.Stop()
 		}
 	}
 	w.forget(m)
-	pick(w.draws, w.api.EndPod, w.api.DeletePod, w.api.DeletePod)(m)
+	w.report(pick(w.draws, (*testbed.Kubernetes).EndPod, deletePod, deletePod), m)
 }
 
 func (w *workload) killPod(m *testbed.Member) {
@@ -261,14 +272,14 @@ func (w *workload) awaitRecovery() {
 	w.masters.awaitWrite()
 	w.AwaitReady(w.machines...)
 	w.Await(func(context.Context) error {
-		r := w.api.Roster()
+		r := w.store.Roster()
 		stale := slices.ContainsFunc(r.Voters, func(v roster.Voter) bool { return w.podOf(v) == nil })
 		if stale || len(r.Voters) != w.votes() || r.Next != nil || r.Closed || timeoutOf(r) != w.template.timeout {
 			return fmt.Errorf("the pods %v have the roster %+v", w.machines, r)
 		}
 		return nil
 	})
-	w.copies = append(w.copies, w.api.Copy())
+	w.store.note()
 }
 
 // votes returns how many pods are to vote.

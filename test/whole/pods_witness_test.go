@@ -57,7 +57,7 @@ func (w *workload) losePartner() {
 	w.recovers()
 	w.Pass(w.template.ttl + upTo(w.draws, ttl))
 	w.masters.awaitWrite()
-	voters, k := w.api.Roster().Voters, w.draws.IntN(2)
+	voters, k := w.store.Roster().Voters, w.draws.IntN(2)
 	m, stays := w.podOf(voters[k]), w.podOf(voters[1-k]) == w.mastersPod()
 	token, lost := w.masters.lastToken(), w.count(sawLost)
 	restore := w.lose(m)

@@ -16,11 +16,12 @@ var (
 	runs   = flag.Uint64("runs", 0, "run that many seeds instead of the fixed ones")
 	first  = flag.Uint64("first", 1, "the first seed of -runs")
 	pods   = flag.Bool("pods", false, "let -runs take only seeds with pods")
+	rows   = flag.Bool("postgres", false, "let -runs take only seeds with PostgreSQL")
 	voters = flag.Bool("voters", false, "let -runs take only seeds with listed voters")
 )
 
 // fixedSeeds have a service with all features, simpler ones, deployments, and pods. With -short, only the first one runs.
-var fixedSeeds = []uint64{1, 9, 10, 27, 4, 120, 284}
+var fixedSeeds = []uint64{1, 9, 10, 27, 4, 120, 284, 40}
 
 func TestMain(m *testing.M) {
 	testenv.Isolate()
@@ -36,6 +37,7 @@ type features struct {
 	tls, secret bool // only stewards can have a secret
 
 	witness, visits      bool // the pods begin with --witness; they roll over to the other flag and back
+	postgres             bool // it is a row of PostgreSQL, and there is no Kubernetes
 	brief                bool // their witness has the shortest timeout at first
 	unlabelled, noRights bool // they lack the label, or the rights for pods; only with a witness
 	hosts                int  // the machines on which they run
@@ -53,7 +55,9 @@ func drawFeatures(seed uint64) features {
 		if f.witness && !f.visits {
 			f.unlabelled, f.noRights = oneIn(d, 3), oneIn(d, 3)
 		}
-		f.brief = f.witness && oneIn(d, 2)
+		if f.brief = f.witness && oneIn(d, 2); f.witness && seed%3 == 1 {
+			f.postgres, f.visits, f.unlabelled, f.noRights = true, false, false, false
+		}
 		return f
 	}
 	f := features{servers: pick(d, 0, 0, 1, 3, 3, 3, 3, 5), tls: oneIn(d, 2)}
@@ -76,8 +80,9 @@ func TestFixedSeeds_HaveEveryFeature(t *testing.T) {
 	for what, has := range map[string]func(features) bool{
 		"a secret":                     func(f features) bool { return f.secret },
 		"pods without a witness":       func(f features) bool { return f.pods > 0 && !f.witness },
-		"a pair with a witness":        func(f features) bool { return f.pods == 2 && f.witness },
-		"three voters with a witness":  func(f features) bool { return f.pods >= 3 && f.witness && f.hosts != 2 },
+		"a pair with a witness":        func(f features) bool { return f.pods == 2 && f.witness && !f.postgres },
+		"three voters with a witness":  func(f features) bool { return f.pods >= 3 && f.witness && !f.postgres && f.hosts != 2 },
+		"PostgreSQL and its secret":    func(f features) bool { return f.postgres && f.pods >= 3 && !f.secret },
 		"voters":                       func(f features) bool { return f.voters },
 		"deployments beside a service": func(f features) bool { return f.deployments && f.servers > 0 },
 	} {
@@ -93,7 +98,7 @@ func TestWhole_KeepsItsPromises(t *testing.T) {
 	if *runs > 0 {
 		seeds = nil
 		for seed := *first; uint64(len(seeds)) < *runs; seed++ {
-			if f := drawFeatures(seed); (!*pods || f.pods > 0) && (!*voters || f.voters) {
+			if f := drawFeatures(seed); (!*pods || f.pods > 0) && (!*rows || f.postgres) && (!*voters || f.voters) {
 				seeds = append(seeds, seed)
 			}
 		}
