@@ -4,6 +4,7 @@ package pgserver
 
 import (
 	"errors"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -63,6 +64,17 @@ func Keep(t testing.TB, p interface {
 		}
 		p.Close()
 	})
+}
+
+// Isolate hides the caller's PG* variables and file of passwords from this process and its children.
+// TestMain calls it.
+func Isolate() {
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "PG") {
+			testenv.Must(os.Unsetenv(name))
+		}
+	}
+	testenv.Must(os.Setenv("PGPASSFILE", os.DevNull))
 }
 
 // newServer starts a server whose data directory is made by fill.
