@@ -13,6 +13,7 @@ import (
 // The values of SQLSTATE.
 const (
 	uniqueViolation       = "23505"
+	protocolViolation     = "08P01"
 	readOnlyTransaction   = "25006"
 	invalidAuthorization  = "28000"
 	invalidPassword       = "28P01"
@@ -40,7 +41,20 @@ type Refusal struct{ error }
 
 func hasCode(err error, codes ...string) bool {
 	e, ok := errors.AsType[*pgconn.PgError](err)
+	if ok && e.Code == protocolViolation {
+		for text, code := range poolerCodes {
+			if strings.Contains(e.Message, text) {
+				return slices.Contains(codes, code)
+			}
+		}
+	}
 	return ok && slices.Contains(codes, e.Code)
+}
+
+// poolerCodes has the codes that PostgreSQL would send. PgBouncer has one code for all, and translates no text.
+var poolerCodes = map[string]string{
+	"authentication failed": invalidPassword, "no such user": invalidAuthorization,
+	"no such database": invalidCatalogName, "no more connections": tooManyConnections,
 }
 
 // isRace reports whether another candidate has just done the same.
@@ -92,8 +106,9 @@ func (c *Client) grants(err error) (sql string) {
 	if hasCode(err, invalidSchemaName) {
 		sql = "create schema if not exists " + schema + "; "
 	}
-	return sql + fmt.Sprintf("create table if not exists %[1]s.veche_witness %[3]s; grant usage on schema %[1]s to %[2]s; "+
-		"grant select, insert, update on %[1]s.veche_witness to %[2]s;", schema, user, sqlColumns)
+	return sql + fmt.Sprintf("set search_path = %[1]s; create table if not exists veche_witness %[3]s; "+
+		"grant usage on schema %[1]s to %[2]s; grant select, insert, update on veche_witness to %[2]s; %[4]s;",
+		schema, user, sqlColumns, strings.Join(strings.Fields(sqlHide), " "))
 }
 
 // quoted returns an identifier of SQL. The log escapes quotes, so the usual names go without, to be copied from there.
@@ -105,5 +120,12 @@ func quoted(name string) string {
 	return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 }
 
-// keywords are the reserved words that are likely names.
-var keywords = []string{"user", "default", "group", "order", "all", "primary", "table", "current_user", "session_user"}
+// keywords are those that pg_get_keywords calls reserved.
+var keywords = strings.Fields(`all analyse analyze and any array as asc asymmetric authorization binary both case
+	cast check collate collation column concurrently constraint create cross current_catalog current_date
+	current_role current_schema current_time current_timestamp current_user default deferrable desc distinct do else
+	end except false fetch for foreign freeze from full grant group having ilike in initially inner intersect into
+	is isnull join lateral leading left like limit localtime localtimestamp natural not notnull null offset on only
+	or order outer overlaps placing primary references returning right select session_user similar some symmetric
+	table tablesample then to trailing true union unique user using variadic verbose when where window with
+	system_user`)

@@ -33,6 +33,7 @@ const (
 	sqlColumns = `(name text primary key, record jsonb, secret text, written_by bigint, written_on text)`
 	sqlCreate  = `create table veche_witness ` + sqlColumns
 	// sqlHide follows sqlCreate. By default, Supabase serves each new table to these two roles over HTTP.
-	sqlHide = `do $$ begin revoke all on veche_witness from anon, authenticated;
-		exception when undefined_object then null; end $$`
+	sqlHide = `do $$ declare r name; begin
+		for r in select rolname from pg_roles where rolname in ('anon', 'authenticated')
+		loop execute format('revoke all on veche_witness from %I', r); end loop; end $$`
 )
