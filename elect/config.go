@@ -27,10 +27,14 @@ type Config struct {
 	// part in them, so no pause ends a term. It is refused beside Witness, Endpoints, Peers, PeersKubernetes,
 	// PeersDNS and Join.
 	Local bool
-	// Witness is where the candidates record their cluster, such as kubernetes:LEASE. It implies Ephemeral,
-	// and is not on the steward's command line. If nothing else says where the elections are held, the
-	// default is the variable VECHE_WITNESS. See docs/elect/kubernetes.md.
+	// Witness is where the candidates record their cluster: the URL of a PostgreSQL database, or
+	// kubernetes:LEASE. It implies Ephemeral, and is not on the steward's command line. If nothing else says
+	// where the elections are held, the default is the variable VECHE_WITNESS. With a database, the candidates
+	// need no Secret. See docs/elect/postgres.md and docs/elect/kubernetes.md.
 	Witness string
+	// WitnessName is the name of the application in a database that is the witness; by default the variable
+	// VECHE_WITNESS_NAME. A database needs it. Candidates meet only if they have the same name.
+	WitnessName string
 	// WitnessTimeout is how long candidates wait before they replace a silent cluster; by default 12 seconds.
 	// A cluster stops serving if it cannot reach its witness for nine tenths of that time.
 	WitnessTimeout time.Duration
@@ -42,7 +46,7 @@ type Config struct {
 	PeersKubernetes string
 	// PeersDNS finds the candidates in DNS. It is dns:NAME:PORT or dns://SERVER:PORT/NAME:PORT, and needs Ephemeral.
 	// It is safe only if every answer lists all running candidates, as with Compose on one machine. On Fly.io,
-	// ECS, Swarm and Nomad it can give two masters, so set Endpoints there; see docs/elect/containers.md#platforms.
+	// ECS, Swarm and Nomad it can give two masters, so set Witness there; see docs/elect/containers.md#platforms.
 	PeersDNS string
 	// Join are addresses of a cluster that the steward joins: peer addresses if Ephemeral is set, and
 	// otherwise client addresses.

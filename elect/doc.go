@@ -9,9 +9,9 @@
 // lists all exceptions. A term must never be released while its job runs, or become valid again.
 // Observers may lag by one TTL before they say so; only [Term.Valid] permits acting.
 //
-// Containers that change their names and lose their disks set [Config.Witness] on Kubernetes, or
-// [Config.Ephemeral] and [Config.PeersDNS] with Compose on one machine. On Fly.io, ECS, Swarm and Nomad, DNS can
-// give two masters, so they set [Config.Endpoints] instead; see docs/elect/containers.md#platforms.
+// Containers that change their names and lose their disks set [Config.Witness], and so do fewer than three
+// machines. It is the URL of a PostgreSQL database, together with [Config.WitnessName], or a Lease object
+// of Kubernetes; see docs/elect/containers.md#platforms.
 // Let the readiness probe call [Steward.Deployed]. At SIGTERM, call [Steward.Close] before the program exits,
 // so that the steward can hand its vote over.
 //

@@ -36,6 +36,9 @@ func startProcess(program string, args []string, cfg Config, known, deploy strin
 	if cfg.Witness != "" {
 		cmd.Env = append(cmd.Env, witnessVariable+"="+cfg.Witness)
 	}
+	if cfg.WitnessName != "" {
+		cmd.Env = append(cmd.Env, witnessNameVariable+"="+cfg.WitnessName)
+	}
 	if cfg.Secret != "" {
 		cmd.Env = append(cmd.Environ(), "VECHE_SECRET="+cfg.Secret, "VECHE_SECRET_FILE=")
 	}

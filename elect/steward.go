@@ -60,7 +60,7 @@ type Steward struct {
 }
 
 // Start starts a steward and waits until it has accepted its settings. If it refuses them, the
-// error is a StewardError. The service need not be reachable yet.
+// error is a StewardError. The service or witness need not be reachable yet.
 func Start(cfg Config) (*Steward, error) {
 	if cfg.PeersDNS != "" && len(cfg.Peers) > 0 {
 		return nil, errors.New("elect: set either Peers or PeersDNS")

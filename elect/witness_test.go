@@ -2,6 +2,7 @@ package elect
 
 import (
 	"slices"
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -48,6 +49,32 @@ func TestStart_RefusesAWitnessBesideAnotherCluster(t *testing.T) {
 		_, err := Start(c.cfg)
 		if err == nil || !strings.Contains(err.Error(), "with "+c.flag) || strings.Contains(err.Error(), "password") {
 			t.Errorf("%s: got %v", c.flag, err)
+		}
+	}
+}
+
+// Goal: a database needs a name, and the error names the setting and no password. Method: give the name in
+// each way, and not at all.
+func TestConfig_DatabaseNeedsAName(t *testing.T) {
+	const url = "postgres://app:hunter2@db/app"
+	for name, c := range map[string]struct {
+		cfg           Config
+		witness, name string // the variables
+		refused       bool
+	}{
+		"none":                {cfg: Config{Witness: url}, refused: true},
+		"none, inherited URL": {witness: url, refused: true},
+		"setting":             {cfg: Config{Witness: url, WitnessName: "shop"}},
+		"flag":                {cfg: Config{Witness: url, Args: []string{"--witness-name", "shop"}}},
+		"variable":            {cfg: Config{Witness: url}, name: "shop"},
+		"ignored URL":         {cfg: Config{Local: true}, witness: url},
+		"Kubernetes":          {cfg: Config{Witness: "kubernetes:app"}, witness: url},
+	} {
+		t.Setenv(witnessVariable, c.witness)
+		t.Setenv(witnessNameVariable, c.name)
+		text := fmt.Sprint(c.cfg.checkWitness())
+		if strings.Contains(text, "needs WitnessName") != c.refused || strings.Contains(text, "hunter2") {
+			t.Errorf("%s: the error is %s", name, text)
 		}
 	}
 }

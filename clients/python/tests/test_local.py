@@ -103,6 +103,25 @@ class Local(unittest.TestCase):
                 with environment, veche.Steward(program=program, **settings) as steward:
                     self.assertEqual(steward._command[3:], flags)
 
+    def test_database_needs_a_name(self) -> None:
+        """Goal: the name comes from the argument, the variable or a flag. Method: give each, and none."""
+        url = "postgres://app:hunter2@db/app"
+        cases: list[tuple[dict[str, Any], str, str]] = [
+            ({"witness_name": "shop"}, "inherited", "shop"),
+            ({}, "inherited", "inherited"),
+            ({"args": ["--witness-name=shop"]}, "", ""),
+        ]
+        with scripted() as program:
+            for settings, variable, name in cases:
+                environment = mock.patch.dict(os.environ, VECHE_WITNESS_NAME=variable)
+                with environment, veche.Steward(program=program, witness=url, **settings) as steward:
+                    self.assertEqual(steward._variables["VECHE_WITNESS_NAME"], name)
+                    self.assertNotIn("hunter2", f"{steward!r} {steward._command}")
+        with self.assertRaisesRegex(veche.Refused, "needs witness_name") as caught:
+            veche.Steward(witness=url)
+        self.assertNotIn("hunter2", repr(caught.exception))
+        self.assertRaisesRegex(TypeError, "witness_name must be a string", veche.Steward, witness_name=1)
+
     def test_witness_is_refused_beside_another_cluster(self) -> None:
         """Goal: a witness is never dropped silently. Method: add each setting that overrides it."""
         address = "127.0.0.1:1"

@@ -60,10 +60,11 @@ command(Env, Node) ->
         Settings =
             case has_witness(Given) of
                 %% With the flag, a program that does not know VECHE_WITNESS refuses to start.
-                true -> maps:merge(maps:remove(name, defaults(Given, Node)), Given#{ephemeral => true});
+                true -> maps:merge(maps:remove(name, defaults(Given, Node)), with_row(Given#{ephemeral => true}));
                 false -> maps:merge(defaults(Given, Node), Given)
             end,
-        Visible = maps:without([program, args, password, secret, witness | veche_options:keys()], Settings),
+        NoFlags = [program, args, password, secret, witness, witness_name | veche_options:keys()],
+        Visible = maps:without(NoFlags, Settings),
         Flags = [flag(K, V) || {K, V} <- maps:to_list(Visible), V =/= false],
         Args = [<<"elect">>, <<"--stdio">> | Flags] ++ maps:get(args, Settings, []),
         Variables = lists:append([variables(K, V) || {K, V} <- maps:to_list(Settings)]),
@@ -139,6 +140,34 @@ has_witness(Given) ->
         {#{}, Sources} -> Sources =:= [witness]
     end.
 
+%% A database has a row for each application. Unless a setting, a flag or the variable names it, the release does.
+-spec with_row(#{atom() => term()}) -> #{atom() => term()}.
+with_row(Given) ->
+    Named = lists:member(<<"witness-name">>, named(Given)) orelse os:getenv("VECHE_WITNESS_NAME", "") =/= "",
+    case {is_database(Given) andalso not Named, veche_home:release_name()} of
+        {false, _} ->
+            Given;
+        {true, [Name]} ->
+            Given#{witness_name => argument(Name)};
+        {true, []} ->
+            refuse(
+                no_witness_name,
+                "a database as the witness needs the setting witness_name, since this node is no release whose name "
+                "it could take. Set it to the name of the application, the same on all nodes",
+                []
+            )
+    end.
+
+-spec is_database(#{atom() => term()}) -> boolean().
+is_database(Given) ->
+    Witnesses =
+        case {Given, values(<<"--witness">>, maps:get(args, Given, []))} of
+            {#{witness := Witness}, _} -> [Witness];
+            {#{}, []} -> [unicode:characters_to_binary(os:getenv("VECHE_WITNESS", ""))];
+            {#{}, Flags} -> Flags
+        end,
+    binary:match(lists:last(Witnesses), <<"://">>) =/= nomatch.
+
 %% Returns the flags that will say where the elections are held.
 sources(Given) ->
     Set = [flag(K, V) || {K, V} <- maps:to_list(maps:with([peers, endpoints, join, local], Given)), V =/= false],
@@ -166,6 +195,8 @@ convert(expect, Number) when is_integer(Number) ->
     integer_to_binary(Number);
 convert(Key, Value) when Key =:= expect; Key =:= dns_delay; Key =:= witness; Key =:= witness_timeout ->
     argument(Value);
+convert(witness_name, Value) ->
+    argument(Value);
 convert(peers, Peers) when is_map(Peers) ->
     convert(peers, lists:sort(maps:to_list(Peers)));
 convert(Key, Value) when Key =:= peers; Key =:= endpoints; Key =:= join; Key =:= secret ->
@@ -190,8 +221,9 @@ argument(Text) ->
 
 variables(password, Text) -> [{"VECHE_PASSWORD", variable(password, Text)}];
 %% A port's empty variable is removed, so the steward could not refuse it.
-variables(Key, <<>>) when Key =:= secret; Key =:= witness -> throw({bad_setting, Key, empty});
+variables(Key, <<>>) when Key =:= secret; Key =:= witness; Key =:= witness_name -> throw({bad_setting, Key, empty});
 variables(witness, Text) -> [{"VECHE_WITNESS", variable(witness, Text)}];
+variables(witness_name, Text) -> [{"VECHE_WITNESS_NAME", variable(witness_name, Text)}];
 variables(secret, Text) -> [{"VECHE_SECRET", variable(secret, Text)}, {"VECHE_SECRET_FILE", ""}];
 variables(_Key, _Value) -> [].
 

@@ -122,7 +122,7 @@ format(#{event := not_listed, peers := Peers}) ->
 format(#{event := two_voters}) ->
     {
         "veche: the two nodes of the setting nodes survive no failure: while either is down, there is no master. "
-        "List a third node, or on Kubernetes replace nodes by a witness, with which two are enough.",
+        "List a third node, or replace nodes by a witness, such as the URL of PostgreSQL, with which two are enough.",
         []
     };
 format(#{event := data_dir_in_release, data_dir := Directory, release := Root}) ->

@@ -1,8 +1,8 @@
 %% @private
-%% @doc Finds the directory in which a listed node keeps its vote, and tells whether one lies inside the release.
+%% @doc Finds the directory in which a listed node keeps its vote, and tells what release is running.
 -module(veche_home).
 
--export([directory/1, release_around/1]).
+-export([directory/1, release_name/0, release_around/1]).
 
 -include_lib("kernel/include/file.hrl").
 
@@ -12,14 +12,18 @@
 -spec directory(node()) -> file:filename().
 directory(Node) ->
     {Variable, Place} = place(),
-    Application = [Name || {Name, _} <- [init:script_id()], release() =/= [], Name =/= "Erlang/OTP"],
-    Directory = filename:join(Place ++ ["veche" | Application] ++ [atom_to_list(Node)]),
+    Directory = filename:join(Place ++ ["veche" | release_name()] ++ [atom_to_list(Node)]),
     %% By its specification, XDG_STATE_HOME is created when it is needed.
     case (Variable =:= "XDG_STATE_HOME" orelse filelib:is_dir(hd(Place))) andalso prepare(Directory) of
         ok -> Directory;
         false -> refuse("~s is ~ts, which is no directory", [Variable, hd(Place)]);
         {error, Why} -> refuse("~ts, which follows from ~s, cannot be written: ~ts", [Directory, Variable, Why])
     end.
+
+%% @doc Returns the name of the running release, if there is one. It is the same for all versions and nodes.
+-spec release_name() -> [string()].
+release_name() ->
+    [Name || {Name, _} <- [init:script_id()], release() =/= [], Name =/= "Erlang/OTP"].
 
 %% @doc Returns the root of the running release if a directory lies inside it. The directory need not exist.
 -spec release_around(file:filename_all()) -> [file:filename()].

@@ -61,6 +61,28 @@ witness_is_no_flag_test() ->
     ?assertEqual({bad_setting, witness, empty}, flags([{witness, ""}], a@h)),
     ?assertEqual({bad_setting, witness, hidden}, flags([{witness, <<0>>}], a@h)).
 
+%% Goal: outside a release, a database needs a name from a setting, a flag or the variable. Method: give each, and none.
+database_needs_a_name_test() ->
+    Database = {witness, "ecto://app:hunter2@db/app"},
+    Variables = fun(Settings) ->
+        {ok, {_, _, Get}} = veche_config:command([{program, "sh"}, Database | Settings], a@h),
+        lists:keydelete("VECHE_WITNESS", 1, Get())
+    end,
+    ?assertEqual([{"VECHE_WITNESS_NAME", "shop"}], Variables([{witness_name, shop}])),
+    ?assertEqual([], Variables([{args, ["--witness-name", "shop"]}])),
+    ?assertEqual({bad_setting, witness_name, empty}, flags([Database, {witness_name, ""}], a@h)),
+    ?assertMatch({no_witness_name, _}, flags([{args, ["--witness=postgres://db"]}], a@h)),
+    {no_witness_name, Sentence} = flags([Database], a@h),
+    ?assertNotEqual(nomatch, string:find(Sentence, "setting witness_name")),
+    ?assertEqual(nomatch, string:find(Sentence, "hunter2")),
+    true = os:putenv("VECHE_WITNESS_NAME", "inherited"),
+    try
+        ?assertEqual([], Variables([])),
+        ?assertEqual([{"VECHE_WITNESS_NAME", "shop"}], Variables([{witness_name, "shop"}]))
+    after
+        os:unsetenv("VECHE_WITNESS_NAME")
+    end.
+
 %% Goal: a witness is never dropped silently. Method: add each setting that overrides it.
 witness_is_refused_beside_another_cluster_test() ->
     [

@@ -32,10 +32,12 @@ class Steward:
     voters may share a secret instead of certificates; by default the variable VECHE_SECRET. Neither
     it nor the password of user is on the steward's command line.
 
-    On Kubernetes, give witness="kubernetes:LEASE" instead, where the candidates record their cluster. It
-    implies ephemeral, and is not on the steward's command line. If nothing else says where the elections
-    are held, the default is the variable VECHE_WITNESS. Candidates replace a silent cluster after
-    witness_timeout, and a cluster stops serving if it cannot reach its witness for nine tenths of that.
+    Or give a witness, where the candidates record their cluster: the URL of a PostgreSQL database, or
+    "kubernetes:LEASE". It implies ephemeral, and is not on the steward's command line. If nothing else
+    says where the elections are held, the default is the variable VECHE_WITNESS. A database also needs
+    witness_name, the name of the application; by default the variable VECHE_WITNESS_NAME. It needs no
+    secret. Candidates replace a silent cluster after witness_timeout, and a cluster stops serving if it
+    cannot reach its witness for nine tenths of that.
 
     With ephemeral, candidates come and go, and their data directories may be lost. peers may then be
     "kubernetes:LEASE:PORT" or "dns:NAME:PORT", or join may give the peer addresses of running candidates.
@@ -43,7 +45,7 @@ class Steward:
     a running one. Voters spread over the values of failure_domain, such as zones.
 
     DNS is safe only if every answer lists all running candidates, as with Compose on one machine. On
-    Fly.io, ECS, Swarm and Nomad it can give two masters, so give endpoints there. See Veche's
+    Fly.io, ECS, Swarm and Nomad it can give two masters, so give a witness there. See Veche's
     docs/elect/containers.md#platforms.
 
     With local, the elections are held in the steward's memory, for development and tests. No other
@@ -57,7 +59,7 @@ class Steward:
 
     The steward's log goes to the logger veche.steward.
 
-    Raises Refused if the steward refuses the settings. The service need not be reachable yet.
+    Raises Refused if the steward refuses the settings. The service or witness need not be reachable yet.
     """
 
     def __init__(
@@ -70,6 +72,7 @@ class Steward:
         listen_client: str | None = None,
         local: bool = False,
         witness: str | None = None,
+        witness_name: str | None = None,
         witness_timeout: float | None = None,
         ephemeral: bool = False,
         join: str | Sequence[str] = (),
@@ -121,7 +124,7 @@ class Steward:
             *(["--kill-overdue"] if kill_overdue else []),
             *args,
         ]
-        self._variables = _witness.variables(witness, words)
+        self._variables = _witness.variables(witness, witness_name, words)
         # With the flag, a program that does not know the witness's variable refuses to start.
         if ephemeral or _witness.is_used(words, self._variables):
             words.insert(0, "--ephemeral")
