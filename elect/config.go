@@ -38,6 +38,9 @@ type Config struct {
 	// WitnessTimeout is how long candidates wait before they replace a silent cluster; by default 12 seconds.
 	// A cluster stops serving if it cannot reach its witness for nine tenths of that time.
 	WitnessTimeout time.Duration
+	// ListenPeer is the address at which a steward that may vote listens for the others; by default port 7000
+	// with Witness. AdvertisePeer is the address at which they reach it, if that differs, as behind a NAT.
+	ListenPeer, AdvertisePeer string
 	// Ephemeral says that candidates come and go, and that their data directories may be lost.
 	// docs/elect/ephemeral.md describes that, and the next six settings.
 	Ephemeral bool
@@ -129,6 +132,8 @@ func (c Config) flags() (args []string) {
 	add("endpoints", strings.Join(c.Endpoints, ","))
 	add("peers", strings.Join(peers, ","))
 	add("join", strings.Join(c.Join, ","))
+	add("listen-peer", c.ListenPeer)
+	add("advertise-peer", c.AdvertisePeer)
 	if c.WitnessTimeout != 0 {
 		add("witness-timeout", c.WitnessTimeout.String())
 	}

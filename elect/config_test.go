@@ -21,8 +21,9 @@ func TestConfig_Args(t *testing.T) {
 		"elect|--stdio|--ephemeral|--peers=kubernetes:app:7000|--failure-domain=z1": {
 			Ephemeral: true, PeersKubernetes: "kubernetes:app:7000", FailureDomain: "z1",
 		},
-		"elect|--stdio|--ephemeral|--witness-timeout=1m0s": {Witness: "kubernetes:app", WitnessTimeout: time.Minute},
-		"elect|--stdio|--ephemeral|--join=h1:1,h2:2":       {Ephemeral: true, Join: []string{"h1:1", "h2:2"}},
+		"elect|--stdio|--listen-peer=:1|--advertise-peer=h:2": {ListenPeer: ":1", AdvertisePeer: "h:2"},
+		"elect|--stdio|--ephemeral|--witness-timeout=1m0s":    {Witness: "kubernetes:app", WitnessTimeout: time.Minute},
+		"elect|--stdio|--ephemeral|--join=h1:1,h2:2":          {Ephemeral: true, Join: []string{"h1:1", "h2:2"}},
 	} {
 		if got := strings.Join(cfg.args(), "|"); got != want {
 			t.Errorf("got %s, want %s", got, want)

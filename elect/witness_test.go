@@ -1,8 +1,8 @@
 package elect
 
 import (
-	"slices"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )

@@ -7,8 +7,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"veche/internal/dev/testenv"
 )
 
 // Goal: the guide for Elixir works as it is written, with at most ten lines up to a passing test.
@@ -23,10 +26,11 @@ func TestElixir_Guide(t *testing.T) {
 	for _, block := range regexp.MustCompile("(?s)```\\w+\n(.*?) *```").FindAllStringSubmatch(string(page), -1) {
 		blocks = append(blocks, strings.ReplaceAll(block[1], "https://HOST/veche.git", "file://"+p.repository))
 	}
-	if len(blocks) != 12 || !strings.Contains(p.block("elixir"), strings.TrimSpace(blocks[0])) {
+	if len(blocks) != 13 || !strings.Contains(p.block("elixir"), strings.TrimSpace(blocks[0])) {
 		t.Fatalf("the guide has %d blocks, and must begin with the README's line", len(blocks))
 	}
-	blocks = blocks[1:]
+	witness := blocks[9]
+	blocks = slices.Concat(blocks[1:9], blocks[10:])
 	if lines := strings.Count(strings.Join(blocks[1:5], ""), "\n"); lines > 10 {
 		t.Errorf("the user must write %d lines", lines)
 	}
@@ -64,6 +68,16 @@ func TestElixir_Guide(t *testing.T) {
 	must(t, err)
 	nodes[0].printed("all met")
 	nodes[0].printed("/.local/state/veche/demo/a@localhost")
+
+	// With a database, the release needs no name. It starts although the database is down.
+	p.write(map[string]string{"_build/prod/rel/demo/releases/0.1.0/runtime.exs": "import Config\n" + witness})
+	n := p.shell("d", fmt.Sprintf(`env RELEASE_NODE=d@localhost DATABASE_URL=ecto://app@%s/app `+
+		`'ERL_FLAGS=-veche listen_peer \"%s\"' _build/prod/rel/demo/bin/demo start_iex`,
+		testenv.FreeAddr(t), testenv.FreeAddr(t)))
+	n.printed("connection refused")
+	_, err = fmt.Fprintln(n.Input, `IO.puts("the row is " <> List.to_string(:veche_home.release_name()) <> ".")`)
+	must(t, err)
+	n.printed("the row is demo.")
 
 	p.write(map[string]string{"shards.exs": blocks[8]})
 	run(`MIX_ENV=test mix run -e '{:ok, _} = :veche.start_child({:a, 1}, {Agent, fn -> 0 end}); :veche.await({:a, 1}, 60_000)

@@ -16,7 +16,7 @@ import (
 )
 
 // configuredPuppets returns, for each language, a function that gives its puppet settings. They must have
-// one word as their names, and a boolean, a string or a map of strings as their values.
+// Python's names, and a boolean, a string or a map of strings as their values.
 func configuredPuppets(t *testing.T) map[string]func(settings map[string]any) puppetProgram {
 	self, err := os.Executable()
 	must(t, err)
@@ -32,7 +32,13 @@ func configuredPuppets(t *testing.T) map[string]func(settings map[string]any) pu
 		}
 	}
 	return map[string]func(map[string]any) puppetProgram{
-		"Go":     withJSON(self, "puppet"),
+		"Go": func(settings map[string]any) puppetProgram {
+			fields := map[string]any{}
+			for name, value := range settings {
+				fields[strings.ReplaceAll(name, "_", "")] = value
+			}
+			return withJSON(self, "puppet")(fields)
+		},
 		"Python": withJSON(python, source+"/tests/puppet.py"),
 		"Erlang": func(settings map[string]any) puppetProgram {
 			const logger = "[{handler, default, logger_std_h, #{config => #{type => standard_error}}}]"

@@ -195,7 +195,7 @@ convert(expect, Number) when is_integer(Number) ->
     integer_to_binary(Number);
 convert(Key, Value) when Key =:= expect; Key =:= dns_delay; Key =:= witness; Key =:= witness_timeout ->
     argument(Value);
-convert(witness_name, Value) ->
+convert(Key, Value) when Key =:= witness_name; Key =:= listen_peer; Key =:= advertise_peer ->
     argument(Value);
 convert(peers, Peers) when is_map(Peers) ->
     convert(peers, lists:sort(maps:to_list(Peers)));
@@ -237,6 +237,8 @@ flag(ephemeral, true) -> <<"--ephemeral">>;
 flag(local, true) -> <<"--local">>;
 flag(dns_delay, Value) -> <<"--dns-delay=", Value/binary>>;
 flag(witness_timeout, Value) -> <<"--witness-timeout=", Value/binary>>;
+flag(listen_peer, Value) -> <<"--listen-peer=", Value/binary>>;
+flag(advertise_peer, Value) -> <<"--advertise-peer=", Value/binary>>;
 flag(data_dir, Value) -> <<"--data-dir=", Value/binary>>;
 flag(failure_domain, Value) -> <<"--failure-domain=", Value/binary>>;
 flag(secret_file, Value) -> <<"--secret-file=", Value/binary>>;

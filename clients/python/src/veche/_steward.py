@@ -37,7 +37,8 @@ class Steward:
     says where the elections are held, the default is the variable VECHE_WITNESS. A database also needs
     witness_name, the name of the application; by default the variable VECHE_WITNESS_NAME. It needs no
     secret. Candidates replace a silent cluster after witness_timeout, and a cluster stops serving if it
-    cannot reach its witness for nine tenths of that.
+    cannot reach its witness for nine tenths of that. A candidate listens at listen_peer, by default
+    port 7000, and the others reach it at advertise_peer.
 
     With ephemeral, candidates come and go, and their data directories may be lost. peers may then be
     "kubernetes:LEASE:PORT" or "dns:NAME:PORT", or join may give the peer addresses of running candidates.
@@ -70,6 +71,8 @@ class Steward:
         endpoints: str | Sequence[str] = (),
         peers: str | Mapping[str, str] | None = None,
         listen_client: str | None = None,
+        listen_peer: str | None = None,
+        advertise_peer: str | None = None,
         local: bool = False,
         witness: str | None = None,
         witness_name: str | None = None,
@@ -105,6 +108,8 @@ class Steward:
             "endpoints": (endpoints if isinstance(endpoints, str) else ",".join(endpoints)) or None,
             "peers": peers or None,
             "listen-client": listen_client,
+            "listen-peer": listen_peer or None,
+            "advertise-peer": advertise_peer or None,
             "join": (join if isinstance(join, str) else ",".join(join)) or None,
             "witness-timeout": _settings.duration("witness_timeout", witness_timeout),
             "expect": expect,

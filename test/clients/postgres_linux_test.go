@@ -1,0 +1,93 @@
+//go:build clients
+
+package clients
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+
+	"veche/internal/dev/pgserver"
+	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
+)
+
+// Goal: with a URL and a name, and without a secret, each package starts although the database is down, says why it
+// is not ready, shows no password, and leads once it can. Method: start the database with another password, and
+// then set the right one. A first start mostly waits, so all languages run at once.
+func TestPostgres_PackagesOutlastTheDatabase(t *testing.T) {
+	t.Parallel()
+	var all sync.WaitGroup
+	for language, configured := range configuredPuppets(t) {
+		all.Go(func() {
+			t.Run(language, func(t *testing.T) {
+				db, c := pgserver.For(t), testbed.Processes(t, 0)
+				sql := func(script string) string {
+					out, err := db.SQL(script)
+					must(t, err)
+					return out
+				}
+				sql("ALTER ROLE app PASSWORD 'another'")
+				must(t, db.Stop())
+				m := c.Add("a")
+				n := newEphemeralNode(t, m, configured(map[string]any{
+					"witness":      strings.Replace(db.URL(), "postgres:", "ecto:", 1) + "?pool_size=10",
+					"witness_name": "shop", "listen_peer": m.PeerAddr(), "advertise_peer": m.PeerAddr(),
+				}))
+				n.puppet.Say("lead job")
+				var said strings.Builder
+				awaitReason := func(cause string) {
+					c.Until("the reason has "+cause, func() bool {
+						n.puppet.Say("ready now")
+						answer := n.puppet.Out.Await("readiness now ")
+						said.WriteString(answer)
+						return strings.Contains(strings.ReplaceAll(answer, "%20", " "), cause)
+					})
+				}
+				awaitReason("connection refused")
+				must(t, db.Start())
+				awaitReason("refuses the user or the password")
+				sql("ALTER ROLE app PASSWORD '" + pgserver.Password + "'")
+				n.puppet.Out.Await("started job ")
+				c.Until("the node is ready", n.ready)
+
+				if rows := sql("SELECT name, secret IS NOT NULL FROM veche_witness"); rows != "shop|t" {
+					t.Errorf("the table has %q, want the row shop with a secret", rows)
+				}
+				pids := strings.Fields(n.file("pids"))
+				command, err := os.ReadFile("/proc/" + pids[0] + "/cmdline")
+				if must(t, err); len(pids) != 1 {
+					t.Errorf("%d stewards have run", len(pids))
+				}
+				seen := fmt.Sprint(said.String(), string(command), n.file("log"), n.puppet.Log.String())
+				if strings.Contains(seen, pgserver.Password) || strings.Contains(seen, "VECHE_SECRET") {
+					t.Errorf("the password is shown, or a secret is asked for:\n%s", seen)
+				}
+			})
+		})
+	}
+	all.Wait()
+}
+
+// Goal: with a database as the witness, the workers of a gunicorn share one candidate. Method: as with peers, on
+// two machines. The TTL is shorter, since the first term waits for it.
+func TestPostgres_GunicornSharesACandidate(t *testing.T) {
+	t.Parallel()
+	testenv.Long(t)
+	p, db := newProject(t), pgserver.For(t)
+	p.ttl = "10s"
+	s := site{machines: 2, witness: db.URL()}
+	s.start(t, p)
+	s.awaitMaster(t)
+	must(t, db.AwaitSQL("SELECT jsonb_array_length(record->'voters') FROM veche_witness", "2"))
+	s.lockInEachWorker(t)
+	s.killMaster(t)
+	s.lockInEachWorker(t)
+	s.reload(t)
+	s.check(t)
+	if ports := s.find(t, `(free port)`); len(ports) > 0 {
+		t.Error("a worker has become a candidate of its own")
+	}
+}
