@@ -1,7 +1,7 @@
 # The benchmarks; docs/reference/figures.md has their results. The Makefile includes this file.
 
 ##@ Benchmarks
-.PHONY: bench bench-smoke bench-limits bench-matrix bench-kv bench-store bench-large bench-scrub bench-elect bench-kubernetes bench-hashicorp bench-zookeeper bench-import
+.PHONY: bench bench-smoke bench-limits bench-matrix bench-kv bench-store bench-large bench-scrub bench-elect bench-kubernetes bench-postgres bench-hashicorp bench-zookeeper bench-import
 # make test-api keeps the sources of releases in a hidden directory while it runs.
 BENCHMARKS = go test -timeout 60m -vet=off -tags system -run '^$$' -bench . $$(grep -rl --exclude-dir='.?*' --exclude-dir=bin --include='*_test.go' '^func Benchmark' . | sed 's,/[^/]*$$,,' | sort -u)
 ## run Go's benchmarks, fail-over and the speed thresholds
@@ -39,6 +39,9 @@ bench-elect: have-erlang bin/test/veche bin/test/etcd bin/test/etcdctl ; @go run
 # ARGS="-rows 'killed|down' -outage 30s" selects trials, and shortens the long outage of the API server.
 ## measure the time without a master on Kubernetes, beside client-go; needs root
 bench-kubernetes: have-erlang bin/test/veche ; @$(PREBUILT) $(TEST) -tags kubernetes -v -run Application_ ./test/kubernetes -args -rows . $(value ARGS)
+# Needs Debian's postgresql. ARGS="-rows 'killed, 3' -samples 1" selects trials.
+## measure the time without a master with PostgreSQL, beside an advisory lock; needs root
+bench-postgres: have-erlang bin/test/veche ; @go run ./test/takeover postgres $(value ARGS)
 ## measure the library beside hashicorp/raft
 bench-hashicorp: ; cd test/hashicorp && go run . $(ARGS)
 # FACTOR multiplies the number of nodes. ARGS=Mixed measures only the mixed requests of one session.

@@ -40,11 +40,11 @@ func newDeploys(flags *flag.FlagSet) *deploys {
 	return d
 }
 
-// isolate runs this command line again in new namespaces, which end with it.
-func isolate(ctx context.Context) error {
-	for _, program := range []string{"unshare", "nsenter", "ip", "dnsmasq"} {
+// isolate runs this command line again in new namespaces, which end with it. It first looks for some programs.
+func isolate(ctx context.Context, programs ...string) error {
+	for _, program := range append(programs, "unshare", "nsenter", "ip") {
 		if _, err := exec.LookPath(program); err != nil {
-			return fmt.Errorf("%w; the deploys need Linux, root, and the packages util-linux, iproute2 and dnsmasq-base", err)
+			return fmt.Errorf("%w; containers need Linux, root, and the packages util-linux, iproute2 and dnsmasq-base", err)
 		}
 	}
 	self, err := os.Executable()

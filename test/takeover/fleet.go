@@ -34,12 +34,14 @@ type fleet struct {
 	site    site
 	dir     string
 	secret  string
+	probe   string    // the route that tells whether a node is ready
 	running []*vessel // oldest first
 	started int
 
-	logMu    sync.Mutex // guards: log, founders
-	log      []string   // the latest lines that were not for the journal
-	founders int        // nodes that have founded a cluster
+	logMu    sync.Mutex  // guards: log, founders, starts
+	log      []string    // the latest lines that were not for the journal
+	founders int         // nodes that have founded a cluster
+	starts   []time.Time // of the nodes' applications
 }
 
 // A vessel is one node of a fleet.
@@ -55,7 +57,7 @@ func sail(ctx context.Context, t tools, s site, play func(*fleet) error) ([]jour
 	if err != nil {
 		return nil, err
 	}
-	f := &fleet{tools: t, Journal: journal.New(), site: s, secret: strings.TrimSpace(string(secret))}
+	f := &fleet{tools: t, Journal: journal.New(), site: s, probe: "/readyz", secret: strings.TrimSpace(string(secret))}
 	if f.dir, err = os.MkdirTemp("", "veche-fleet-"); err != nil {
 		return nil, err
 	}
@@ -92,11 +94,14 @@ func (f *fleet) start(count int) (all []*vessel, err error) {
 }
 
 func (f *fleet) note(node int, line string) {
+	f.logMu.Lock()
+	defer f.logMu.Unlock()
+	if line == "ready" {
+		f.starts = append(f.starts, time.Now())
+	}
 	if f.Record(node, line) {
 		return
 	}
-	f.logMu.Lock()
-	defer f.logMu.Unlock()
 	f.log = append(f.log[max(0, len(f.log)+1-fleetLogLines):], nodeName(node)+": "+line)
 	if strings.Contains(line, `msg="founding a cluster"`) {
 		f.founders++
@@ -119,8 +124,10 @@ func (f *fleet) add(ctx context.Context, count int) error {
 
 var probes = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Second}
 
-func (v *vessel) ready() bool {
-	res, err := probes.Get("http://" + v.addr + "/readyz")
+func (v *vessel) ready() bool { return v.passes("/readyz") }
+
+func (v *vessel) passes(route string) bool {
+	res, err := probes.Get("http://" + v.addr + route)
 	if err != nil {
 		return false
 	}
@@ -132,7 +139,7 @@ func (f *fleet) awaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, hang)
 	defer cancel()
 	for _, v := range f.running {
-		for !v.ready() {
+		for !v.passes(f.probe) {
 			if cluster.Pause(ctx, 50*time.Millisecond); ctx.Err() != nil {
 				return fmt.Errorf("wait until %s is ready: %w", nodeName(v.node), ctx.Err())
 			}

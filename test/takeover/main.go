@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -47,7 +48,7 @@ func main() {
 }
 
 func execute(ctx context.Context, args []string) error {
-	usage := errors.New("usage: takeover demo|bench|deploys [flags]")
+	usage := errors.New("usage: takeover demo|bench|deploys|postgres [flags]")
 	if len(args) == 0 {
 		return usage
 	}
@@ -61,8 +62,14 @@ func execute(ctx context.Context, args []string) error {
 		play = newBench(flags).run
 	case "deploys":
 		if play = newDeploys(flags).run; os.Getenv(insideVariable) == "" {
+			return isolate(ctx, "dnsmasq")
+		}
+	case "postgres":
+		if play = newPostgresBench(flags).run; os.Getenv(insideVariable) == "" {
 			return isolate(ctx)
 		}
+	case "lock": // a node of that benchmark
+		return holdLock(ctx, strings.Join(args[1:], ""))
 	default:
 		return usage
 	}

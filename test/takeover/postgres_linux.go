@@ -1,0 +1,163 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"veche/cluster"
+)
+
+// The contestants of the benchmark of PostgreSQL.
+const (
+	byVeche     = "Veche"
+	byLock      = "lock"
+	byTunedLock = "lock with keepalives"
+)
+
+// stagger lies between the starts of two trials, so that their nodes do not all start together.
+const stagger = 2 * time.Second
+
+// postgresBench measures the time without a master with PostgreSQL as the witness, and with an advisory lock.
+type postgresBench struct {
+	rows              string
+	samples, parallel int
+}
+
+// An outcome is what one contestant has achieved in one event, with one number of replicas.
+type outcome struct {
+	event
+	replicas int
+	by       string
+
+	gaps    []time.Duration
+	endless bool // no master came within patience
+	overlap time.Duration
+	terms   int
+	err     error
+}
+
+func newPostgresBench(flags *flag.FlagSet) *postgresBench {
+	b := &postgresBench{}
+	flags.StringVar(&b.rows, "rows", "", "play only the trials that match this `regexp`, such as 'killed, 3, Veche'")
+	flags.IntVar(&b.samples, "samples", 3, "how often each trial plays its event")
+	flags.IntVar(&b.parallel, "parallel", 6, "how many trials of Veche run at once; as many of the lock run beside them")
+	return b
+}
+
+func (b *postgresBench) run(ctx context.Context, t tools) error {
+	all, err := b.selected()
+	if err != nil {
+		return err
+	}
+	var trials sync.WaitGroup
+	for _, ours := range []bool{true, false} {
+		trials.Go(func() {
+			slots := make(chan struct{}, b.parallel)
+			for number, o := range all {
+				if (o.by == byVeche) == ours && ctx.Err() == nil {
+					slots <- struct{}{}
+					trials.Go(func() {
+						defer func() { <-slots }()
+						if o.err = o.try(ctx, t, number, b.samples); o.err != nil {
+							fmt.Fprintf(os.Stderr, "%s has failed: %v\n", o.name(), o.err)
+						}
+					})
+					cluster.Pause(ctx, stagger)
+				}
+			}
+		})
+	}
+	if trials.Wait(); ctx.Err() != nil {
+		return ctx.Err()
+	}
+	fmt.Print(postgresReport(all))
+	if slices.ContainsFunc(all, func(o *outcome) bool { return o.err != nil }) {
+		return errors.New("a trial has failed")
+	}
+	return nil
+}
+
+func (b *postgresBench) selected() (all []*outcome, err error) {
+	pattern, err := regexp.Compile(b.rows)
+	if err != nil {
+		return nil, fmt.Errorf("-rows: %w", err)
+	}
+	if b.samples < 1 || b.parallel < 1 {
+		return nil, fmt.Errorf("-samples is %d and -parallel is %d; they must be positive", b.samples, b.parallel)
+	}
+	for _, e := range events() {
+		for replicas := 1; replicas <= len(e.targets); replicas++ {
+			for _, by := range e.contestants {
+				o := &outcome{event: e, replicas: replicas, by: by}
+				if o.target() != impossible && pattern.MatchString(o.name()) {
+					all = append(all, o)
+				}
+			}
+		}
+	}
+	if len(all) == 0 {
+		return nil, errors.New(`-rows matches no trial; their names are like "master killed, 3, Veche"`)
+	}
+	return all, nil
+}
+
+func (o *outcome) name() string { return fmt.Sprintf("%s, %d, %s", o.title, o.replicas, o.by) }
+
+func (o *outcome) target() time.Duration { return o.targets[o.replicas-1] }
+
+// postgresReport returns the outcomes as a table in Markdown.
+func postgresReport(all []*outcome) string {
+	var text strings.Builder
+	text.WriteString("\nThe longest time without a master in an event: the median, and the worst in parentheses.\n\n" +
+		"| Event | Replicas | Target | Veche | Lock | Lock with keepalives |\n|---|--:|--:|--:|--:|--:|\n")
+	terms := 0
+	for len(all) > 0 {
+		first, cells := all[0], map[string]string{}
+		for ; len(all) > 0 && all[0].title == first.title && all[0].replicas == first.replicas; all = all[1:] {
+			if cells[all[0].by] = all[0].cell(); all[0].by == byVeche {
+				terms += all[0].terms
+			}
+		}
+		target := ""
+		if first.target() != noTarget {
+			target = gapText(first.target())
+		}
+		fmt.Fprintf(&text, "| %s | %d | %s | %s | %s | %s |\n",
+			first.title, first.replicas, target, cells[byVeche], cells[byLock], cells[byTunedLock])
+	}
+	fmt.Fprintf(&text, "\nVeche had %d terms. An overlap or a falling token among them fails its trial.\n", terms)
+	return text.String()
+}
+
+func (o *outcome) cell() string {
+	switch {
+	case o.err != nil:
+		return "**failed**"
+	case o.endless:
+		return fmt.Sprintf("over %.0f s", patience.Seconds())
+	}
+	worst := slices.Max(o.gaps)
+	cell := fmt.Sprintf("%s (%s)", gapText(median(o.gaps)), gapText(worst))
+	if o.by == byVeche && o.target() != noTarget && worst > o.target() {
+		cell += " **missed**"
+	}
+	if o.overlap > 0 {
+		cell += ", **two masters for " + rounded(o.overlap) + "**"
+	}
+	return cell
+}
+
+func gapText(gap time.Duration) string {
+	if gap == 0 {
+		return "none"
+	}
+	return rounded(gap)
+}

@@ -1,0 +1,143 @@
+package main
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"veche/internal/dev/beam"
+)
+
+// nowhere is a hardware address that no device has.
+const nowhere = "02:00:00:00:00:99"
+
+// machineSite gives each node a machine of its own, with a new name, address, boot id and temporary directory.
+// The machines share a bridge, whose address is that of the database. Several sites may exist at once. This process
+// must be alone in its network and mount namespaces.
+type machineSite struct {
+	number   int      // below 256; it tells the site from the others
+	command  []string // replaces Erlang unless it is nil
+	url      string   // of the database
+	dir      string
+	machines map[int]*machine // of the nodes that run
+	lasting  bool             // machines outlive their nodes, and run the next ones
+	idle     []*machine
+}
+
+// A machine is a network namespace and a directory.
+type machine struct {
+	name, addr, link, dir string
+	holder                *exec.Cmd // keeps the namespace
+}
+
+func newMachineSite(number int, command []string) (s *machineSite, err error) {
+	s = &machineSite{number: number, command: command, machines: map[int]*machine{}}
+	if s.dir, err = os.MkdirTemp("", "veche-machines-"); err != nil {
+		return nil, err
+	}
+	return s, shell(`ip link set lo up; ip link add "$0" type bridge; ip link set "$0" address 02:00:00:00:00:01 up
+		ip address add "$1/24" dev "$0"`, s.bridge(), s.address(-1))
+}
+
+func (s *machineSite) bridge() string { return fmt.Sprint("site", s.number) }
+
+// address returns that of a node's machine, or for -1 that of the bridge.
+func (s *machineSite) address(node int) string { return fmt.Sprintf("10.77.%d.%d", s.number, node+2) }
+
+// launch starts a node as process 1 of a container. Its only settings are the database and a name for its row.
+func (s *machineSite) launch(node int, erl func([]string) *exec.Cmd, line func(string)) (*beam.Family, string, error) {
+	m, err := s.take(node)
+	if err != nil {
+		return nil, "", err
+	}
+	cmd := erl(nil)
+	if s.command != nil {
+		cmd.Args = s.command
+	}
+	const script = `mount -t proc proc /proc; mount --bind "$TMPDIR/boot_id" /proc/sys/kernel/random/boot_id
+		echo "$0" > /proc/sys/kernel/hostname; unset VECHE_SECRET; exec "$@"`
+	enter := []string{"--target", strconv.Itoa(m.holder.Process.Pid), "--net", "sh", "-ec", script, m.name}
+	container := exec.Command("nsenter", slices.Concat(enter, cmd.Args)...)
+	container.Env = append(cmd.Env, "TMPDIR="+m.dir, "VECHE_WITNESS="+s.url, "VECHE_WITNESS_NAME=app")
+	container.Dir, container.SysProcAttr = m.dir, newNamespaces()
+	container.SysProcAttr.Cloneflags &^= syscall.CLONE_NEWNET
+	f, err := beam.Launch(container, line)
+	return f, fmt.Sprint(m.addr, ":", peerPort), err
+}
+
+// take gives a node an idle machine, or a new one.
+func (s *machineSite) take(node int) (*machine, error) {
+	if len(s.idle) > 0 {
+		s.machines[node], s.idle = s.idle[0], s.idle[1:]
+		return s.machines[node], nil
+	}
+	m := &machine{name: nodeName(node), addr: s.address(node), holder: exec.Command("sleep", "infinity")}
+	m.link, m.dir = s.bridge()+m.name, filepath.Join(s.dir, m.name)
+	m.holder.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
+	if err := m.holder.Start(); err != nil {
+		return nil, err
+	}
+	s.machines[node] = m
+	return m, errors.Join(
+		os.Mkdir(m.dir, 0o700),
+		os.WriteFile(filepath.Join(m.dir, "boot_id"), []byte(rand.Text()), 0o600),
+		ip(fmt.Sprintf("link add %s master %s up type veth peer eth0 netns %d", m.link, s.bridge(), m.holder.Process.Pid)),
+		m.ip("link set lo up", "link set eth0 up", "address add "+m.addr+"/24 dev eth0"))
+}
+
+func (s *machineSite) ended(node int) {
+	if m := s.machines[node]; s.lasting {
+		s.idle = append(s.idle, m)
+	} else {
+		m.close()
+	}
+	delete(s.machines, node)
+}
+
+// unplug silently drops all packets from and to a node. The result undoes that.
+func (s *machineSite) unplug(node int) (undo func() error, err error) {
+	// Without the bridge, this process's own namespace would answer ARP on the link.
+	set := "link set " + s.machines[node].link
+	return func() error { return ip(set + " arp on master " + s.bridge()) }, ip(set + " arp off nomaster")
+}
+
+// hideDatabase silently drops the packets between a node and the database. The result undoes that.
+func (s *machineSite) hideDatabase(node int) (undo func() error, err error) {
+	m := s.machines[node]
+	neighbours := func(verb, rest string) error {
+		return errors.Join(m.ip("neighbour "+verb+" "+s.address(-1)+" dev eth0"+rest),
+			ip("neighbour "+verb+" "+m.addr+" dev "+s.bridge()+rest))
+	}
+	return func() error { return neighbours("delete", "") }, neighbours("replace", " lladdr "+nowhere)
+}
+
+func (s *machineSite) close() {
+	for _, m := range s.machines {
+		m.close()
+	}
+	for _, m := range s.idle {
+		m.close()
+	}
+	_ = ip("link delete " + s.bridge()) // it ends with this process anyway
+	_ = os.RemoveAll(s.dir)
+}
+
+// ip runs commands of the program ip on the machine.
+func (m *machine) ip(commands ...string) error {
+	return shell(`echo "$1" | nsenter --target "$0" --net ip -batch -`,
+		strconv.Itoa(m.holder.Process.Pid), strings.Join(commands, "\n"))
+}
+
+func (m *machine) close() {
+	_ = m.holder.Process.Kill() // it runs until then
+	_ = m.holder.Wait()
+}
+
+func ip(command string) error { return shell("ip " + command) }
