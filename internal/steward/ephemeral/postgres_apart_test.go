@@ -63,6 +63,7 @@ func TestPostgres_CopyStaysApart(t *testing.T) {
 // Goal: a candidate with a copy of the row ignores production, although that calls it with a secret that both have.
 // Method: it gets the address of a voter that was just killed.
 func TestPostgres_CopyIgnoresACaller(t *testing.T) {
+	testenv.Long(t)
 	withSecret.Virtual(t, 0, func(bed *testbed.Cluster) {
 		live, staging := newCrew(bed, bed.AddPostgres()), newCrew(bed, bed.AddPostgres())
 		production := live.found(3)
@@ -82,6 +83,7 @@ func TestPostgres_CopyIgnoresACaller(t *testing.T) {
 
 // Goal: a restart of the database makes the row look like a copy only until its next renewal, so a newcomer joins then.
 func TestPostgres_NewcomerAfterARestart(t *testing.T) {
+	testenv.Long(t)
 	withPostgres(t, 1, func(c *crew, all []*testbed.Member) {
 		held := c.db.HoldWrite(all[0])
 		held.Await()
@@ -95,6 +97,7 @@ func TestPostgres_NewcomerAfterARestart(t *testing.T) {
 
 // Goal: each founder writes a new secret, which reaches the spares and the further processes of a machine.
 func TestPostgres_NewSecretReachesAll(t *testing.T) {
+	testenv.Long(t)
 	withPostgres(t, 3, func(c *crew, voters []*testbed.Member) {
 		spares := []*testbed.Member{c.machine(), c.machine()}
 		further := []*testbed.Member{spares[0].Beside("further0"), spares[1].Beside("further1")}
@@ -114,14 +117,24 @@ func TestPostgres_NewSecretReachesAll(t *testing.T) {
 	})
 }
 
-// Goal: candidates that have a secret of their own leave it out of the database.
-func TestPostgres_OwnSecretIsNotStored(t *testing.T) {
-	withSecret.Virtual(t, 0, func(bed *testbed.Cluster) {
-		c := newCrew(bed, bed.AddPostgres())
-		if c.found(1); c.db.Secret() != "" {
-			c.Error("the row has a secret")
-		}
-	})
+// Goal: a founder replaces the secret in the row, unless it has one of its own. Then it stores none.
+func TestPostgres_FounderWritesASecret(t *testing.T) {
+	for _, options := range []testbed.Options{{}, withSecret} {
+		options.Virtual(t, 0, func(bed *testbed.Cluster) {
+			c := newCrew(bed, bed.AddPostgres())
+			m := c.found(1)[0]
+			first := c.db.Secret()
+			c.leave(m)
+			claim, renewal := c.db.HoldWrite(m), c.db.HoldWrite(m)
+			c.run(m)
+			claim.Await()
+			claim.Release()
+			renewal.Await()
+			if second := c.db.Secret(); (second == "") != options.Secret || second != "" && second == first {
+				c.Errorf("with a secret of its own: %v, the row has %q after %q", options.Secret, second, first)
+			}
+		})
+	}
 }
 
 // Goal: two applications in one database have a master and values each, even on one machine with one port.
@@ -150,6 +163,7 @@ func TestPostgres_TwoApplications(t *testing.T) {
 
 // Goal: a candidate whose port is held by another program takes a free one, at which the others reach it.
 func TestPostgres_StrangerAtThePort(t *testing.T) {
+	testenv.Long(t)
 	withPostgres(t, 1, func(c *crew, all []*testbed.Member) {
 		m := c.machine()
 		stranger, err := m.Sockets().Listen(m.PeerAddr())

@@ -14,7 +14,7 @@ import (
 // Goal: candidates that start together create the table, and have a master within 16 s. A deploy and its rollback give
 // all of them new names, addresses and directories, and keep the values.
 func TestPostgres_StartsAndDeploys(t *testing.T) {
-	for _, replicas := range testenv.Rows([]int{2, 1, 3}) {
+	for _, replicas := range testenv.Rows([]int{1, 2, 3}) {
 		withPostgres(t, 0, func(c *crew, all []*testbed.Member) {
 			c.replacedWithin(coldMin, coldMax, func() { all = c.launch(replicas) })
 			c.settle(all...)
@@ -37,6 +37,7 @@ func TestPostgres_StartsAndDeploys(t *testing.T) {
 
 // Goal: a master that is killed, and then one whose machine is lost, is followed in a few seconds, with the values.
 func TestPostgres_OutlivesTheMaster(t *testing.T) {
+	testenv.Long(t)
 	forReplicas(t, []int{2, 3}, func(c *crew, all []*testbed.Member) {
 		c.Pass(time.Second)
 		c.replacedWithin(0, 3500*time.Millisecond, all[0].Kill)
@@ -51,6 +52,7 @@ func TestPostgres_OutlivesTheMaster(t *testing.T) {
 
 // Goal: a candidate that is left without a majority outwaits the others, which stop by themselves.
 func TestPostgres_OutwaitsALostMajority(t *testing.T) {
+	testenv.Long(t)
 	forReplicas(t, []int{3}, func(c *crew, all []*testbed.Member) {
 		c.replacedWithin(outwaitMin, outwaitMax, func() { all[2].Cut(all[:2]...); c.db.Cut(all[:2]...) })
 		all[0].MustLog("the cluster has no cover")
@@ -95,6 +97,7 @@ func TestPostgres_KillOfAll(t *testing.T) {
 
 // Goal: neither a voter's name and address nor its directory prove its end, since it may run on behind them.
 func TestPostgres_OnlyTheLockProvesARestart(t *testing.T) {
+	testenv.Long(t)
 	for name, follow := range map[string]func(c *crew, old *testbed.Member){
 		"another directory": func(c *crew, old *testbed.Member) {
 			heir := c.machine()
@@ -118,7 +121,7 @@ func TestPostgres_OnlyTheLockProvesARestart(t *testing.T) {
 
 // Goal: after all have got SIGTERM while a master holds a term, new candidates have a master within 4 s.
 func TestPostgres_StopOfAll(t *testing.T) {
-	forReplicas(t, []int{3, 1, 2, 6}, func(c *crew, all []*testbed.Member) {
+	forReplicas(t, []int{2, 1, 3, 6}, func(c *crew, all []*testbed.Member) {
 		inTurn := func(order []*testbed.Member) {
 			for _, m := range order {
 				c.leave(m)
@@ -155,7 +158,7 @@ func TestPostgres_TermOutlastsAnOutage(t *testing.T) {
 
 // Goal: a master follows within 20 s of the end of a long outage. The values stay, unless all candidates were replaced.
 func TestPostgres_LongOutage(t *testing.T) {
-	forReplicas(t, []int{2, 1, 3}, func(c *crew, all []*testbed.Member) {
+	forReplicas(t, []int{1, 2, 3}, func(c *crew, all []*testbed.Member) {
 		silent := func(among []*testbed.Member) { c.db.Cut(among...); c.db.FailOver() }
 		refused := func([]*testbed.Member) { c.db.Down() }
 		for _, fault := range testenv.Rows([]func([]*testbed.Member){silent, refused}) {
@@ -185,6 +188,7 @@ func TestPostgres_LongOutage(t *testing.T) {
 
 // Goal: candidates that cannot reach each other are a plain lease, and those that wait say so.
 func TestPostgres_PlainLease(t *testing.T) {
+	testenv.Long(t)
 	withPostgres(t, 1, func(c *crew, all []*testbed.Member) {
 		for range 2 {
 			m := c.machine()
@@ -221,6 +225,16 @@ func TestPostgres_ErasedOrRestored(t *testing.T) {
 			}
 		}
 		c.replacedWithin(coldMin, coldMax, func() { killAll(all); c.db.Restore(old); c.launch(len(all)) })
+	})
+}
+
+// Goal: a candidate that does not vote closes its connection once a leader serves it.
+func TestPostgres_OnlyVotersStayConnected(t *testing.T) {
+	testenv.Long(t)
+	withPostgres(t, 4, func(c *crew, _ []*testbed.Member) {
+		if c.Pass(2 * time.Second); c.db.Connections() != 3 {
+			c.Errorf("four candidates hold %d connections", c.db.Connections())
+		}
 	})
 }
 
