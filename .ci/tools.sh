@@ -22,6 +22,7 @@ gate_tools() {
   compgen -G '/usr/lib/erlang/lib/tools-*' >/dev/null || missing+=(erlang-tools) # xref
   compgen -G '/usr/lib/erlang/lib/stdlib-*/include' >/dev/null || missing+=(erlang-dev)
   command -v dialyzer >/dev/null || missing+=(erlang-dialyzer)
+  compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql) # tests start their own servers
   imports mypy || missing+=(python3-mypy)
   command -v npm >/dev/null || missing+=(nodejs npm) # for tsc, which checks the page's types
   from_debian "${missing[@]}"
@@ -51,7 +52,7 @@ release_tools() {
   imports 'psycopg2' || missing+=(python3-psycopg2)
   imports 'gunicorn, gevent' && command -v gunicorn >/dev/null || missing+=(gunicorn python3-gevent)
   command -v uwsgi_python3 >/dev/null || missing+=(uwsgi-plugin-python3) # without a service
-  compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql) # for examples/fencing
+  [ -x /usr/sbin/pgbouncer ] || missing+=(pgbouncer)
   [ -f /usr/share/java/curator-recipes.jar ] && [ -f /usr/share/java/zookeeper.jar ] ||
     missing+=(lib{zookeeper,curator-recipes}-java) # without a service
   command -v javac >/dev/null || missing+=(default-jdk-headless)

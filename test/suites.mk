@@ -11,13 +11,14 @@ bin/test/etcdutl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdutl/v3
 ##@ Test suites
 .PHONY: compile suites test-smoke test-system test-sizes test-servers stress race race-all mutants mutants-search lab
 .PHONY: test-faults test-browser test-etcdctl test-kubernetes try-kubernetes test-clients test-runtimes test-zookeeper
-.PHONY: test-api test-upgrade record-release
+.PHONY: test-postgres test-api test-upgrade record-release
 ## compile what the gate runs
 compile: bin/test/veche
 	@$(COMPILE) ./... >/dev/null
 	@$(COMPILE) -tags $(TAGS) ./... >/dev/null
 	@$(COMPILE) -tags system $(SMOKE_PACKAGES) ./test/products >/dev/null
 	@$(COMPILE) -tags clients ./test/clients >/dev/null
+	@$(COMPILE) -tags postgres ./test/postgres >/dev/null
 	@CGO_ENABLED=1 $(COMPILE) -race $(RACE_SLICE) ./test/whole >/dev/null
 ## compile all suites and their programs
 suites: bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/test/etcdutl
@@ -40,11 +41,12 @@ CLAIMED = $(shell grep -ohE 'Test[A-Za-z]+_[A-Za-z0-9]+' docs/design/platform.md
 SMOKE_FILES = $(filter-out ./test/products/%,$(call files_with,^//go:build.*[^!]system))
 SMOKE = $(subst $() ,|,$(sort $(filter $(CLAIMED),$(shell grep -ohE '^func Test\w+' $(SMOKE_FILES)))))
 SMOKE_PACKAGES = $(call packages_of,$(filter $(SMOKE_FILES),$(call files_with,^func ($(SMOKE))\b)))
-## test what the guarantees need of the kernel, and each product once; needs Erlang and Python
+## test what the guarantees need of the kernel, and each product once; needs Erlang, Python and PostgreSQL
 test-smoke: bin/test/veche
 	$(PREBUILT) $(TEST) -p 2 -run '^($(SMOKE))$$' $(SMOKE_PACKAGES)
 	$(PREBUILT) $(TEST) ./test/products
 	$(PREBUILT) $(TEST) -tags clients -run '^TestKilledMaster_' ./test/clients
+	$(PREBUILT) $(TEST) -tags postgres -run '^TestSmoke_' ./test/postgres
 ## run the tests of make test at full size, and the long ones; PKG selects packages
 test-sizes: ; $(LAZY_GC) $(TEST) -tags= $(or $(PKG),./...)
 # These files of the virtual tier have tests on whole servers that -short leaves out, or rows of them.
@@ -114,6 +116,8 @@ ETCD_TEST = cd test/etcd && $(PREBUILT) $(TEST) -v . -diffseed $(SEED)
 test-etcdctl: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(ETCD_TEST) -parallel 3
 ## test with Kubernetes' control plane; needs root
 test-kubernetes: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(PREBUILT) $(TEST) -tags kubernetes -v ./test/kubernetes
+## test with PostgreSQL and PgBouncer as the witness; needs root
+test-postgres: bin/test/veche ; $(PREBUILT) $(TEST) -p 1 -tags postgres -v ./internal/steward/postgres ./test/postgres
 ## keep a small Kubernetes running, to try manifests; needs root
 try-kubernetes: have-erlang bin/test/veche ; @$(PREBUILT) $(TEST) -timeout 0 -tags kubernetes,playground -v -run Playground_ ./test/kubernetes
 ## test the packages for Erlang, Python and Go

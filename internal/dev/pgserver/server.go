@@ -123,9 +123,12 @@ func (s *Server) Restart() error {
 }
 
 // SQL runs a script in Database as Superuser, up to its first error. It returns a line for each row, with | between
-// the columns. The script may have psql's commands, such as \connect.
-func (s *Server) SQL(script string) (string, error) {
-	psql := s.client("psql", "-XAtq", "-v", "ON_ERROR_STOP=1", Database)
+// the columns.
+func (s *Server) SQL(script string) (string, error) { return s.SQLIn(Database, script) }
+
+// SQLIn is SQL in another database.
+func (s *Server) SQLIn(database, script string) (string, error) {
+	psql := s.client("psql", "-XAtq", "-v", "ON_ERROR_STOP=1", database)
 	psql.Stdin = strings.NewReader(script)
 	return output(psql)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"time"
 )
 
 // Copy starts an independent server from a base backup of this one. The caller must close it.
@@ -36,10 +37,12 @@ func (s *Server) Promote() error {
 	return s.AwaitSQL("SELECT pg_is_in_recovery()", "f")
 }
 
-// AwaitSQL repeats a query until SQL returns want.
+// AwaitSQL repeats a query until SQL returns want. Each attempt starts two processes, so the pauses grow.
 func (s *Server) AwaitSQL(query, want string) (err error) {
 	var got string
+	began := time.Now()
 	await(func() bool {
+		time.Sleep(min(time.Since(began)/4, time.Second/2))
 		got, err = s.SQL(query)
 		return got == want || err != nil
 	})

@@ -1,0 +1,244 @@
+//go:build postgres
+
+package postgres
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/prometheus/procfs"
+
+	"veche/internal/dev/pgserver"
+	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
+)
+
+// job notes its term in the directory $1, and whether an earlier job still has the lock. $0 is the member.
+const job = `exec 9>"$1/lock"; flock -n 9 && alone=true || alone=false
+echo $0 $VECHE_TOKEN $$ $alone >>"$1/terms"; exec sleep 3600`
+
+// TestMain runs more tests at once than there are cores, since they mostly wait.
+func TestMain(m *testing.M) {
+	testenv.Isolate()
+	pgserver.Isolate()
+	testenv.Must(errors.Join(flag.Set("test.parallel", "4"), os.Unsetenv("FLY_PRIVATE_IP")))
+	m.Run()
+}
+
+// A team is the candidates of one election, and their database.
+type team struct {
+	*testbed.Cluster
+	db  *pgserver.Server
+	url string // for the candidates that are added from now on
+	dir string // has the jobs' files
+}
+
+// A term is one run of the job.
+type term struct {
+	member *testbed.Member
+	token  int64
+	pid    int
+	alone  bool
+}
+
+// newTeam returns a team without candidates. At its end, it checks all terms and logs.
+func newTeam(t *testing.T, db *pgserver.Server) *team {
+	t.Helper()
+	g := &team{Cluster: testbed.Processes(t, 0), db: db, url: db.URL(), dir: t.TempDir()}
+	t.Cleanup(g.check)
+	return g
+}
+
+// startTeam begins a parallel test, and returns three candidates that vote, and the term of their master.
+func startTeam(t *testing.T, flags ...string) (*team, term) {
+	t.Helper()
+	t.Parallel()
+	g := newTeam(t, pgserver.For(t))
+	return g, g.startThree(flags...)
+}
+
+func (g *team) startThree(flags ...string) term {
+	g.Helper()
+	for _, name := range []string{"a", "b", "c"} {
+		g.start(g.add(name), flags...)
+	}
+	g.awaitVoters(3)
+	return g.masterAfter(term{})
+}
+
+// add adds a machine with a temporary directory of its own.
+func (g *team) add(name string) *testbed.Member {
+	m := g.Add(name)
+	m.Env = []string{"VECHE_WITNESS=" + g.url, "TMPDIR=" + g.TempDir()}
+	return m
+}
+
+// start starts a candidate on loopback, with the shortest timeout.
+func (g *team) start(m *testbed.Member, flags ...string) {
+	g.Helper()
+	usual := []string{"--name=" + m.Name, "--listen-peer=" + m.PeerAddr(), "--witness-timeout=5s"}
+	g.elect(m, append(usual, flags...)...)
+}
+
+// elect starts a candidate with no other flags than the given ones.
+func (g *team) elect(m *testbed.Member, flags ...string) {
+	g.Helper()
+	command := []string{"--", "sh", "-c", job, m.Name, g.dir}
+	p := m.Exec(slices.Concat([]string{m.Program, "elect", "job"}, flags, command)...)
+	g.Cleanup(func() { // a steward outlives its front, and has its files until its log ends
+		p.Kill()
+		p.Log.AwaitEnd()
+	})
+}
+
+func (g *team) terms() (all []term) {
+	text, _ := os.ReadFile(filepath.Join(g.dir, "terms")) // the first job creates it
+	for line := range strings.Lines(string(text)) {
+		var t term
+		var name string
+		if _, err := fmt.Sscan(line, &name, &t.token, &t.pid, &t.alone); err != nil {
+			g.Fatalf("a job has noted %q: %v", line, err)
+		}
+		t.member = g.Members[slices.IndexFunc(g.Members, func(m *testbed.Member) bool { return m.Name == name })]
+		all = append(all, t)
+	}
+	return all
+}
+
+func (t term) runs() bool {
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", t.pid))
+	return err == nil && !strings.Contains(string(stat), ") Z ")
+}
+
+// masterAfter waits until a job runs in another term than the given one.
+func (g *team) masterAfter(old term) (now term) {
+	g.Helper()
+	g.Until("a further job runs", func() bool {
+		if all := g.terms(); len(all) > 0 {
+			now = all[len(all)-1]
+		}
+		return now.pid != 0 && now != old && now.runs()
+	})
+	g.Notef("%s is the master with the token %d", now.member, now.token)
+	return now
+}
+
+// awaitNoMaster waits until no job runs, and returns the last term.
+func (g *team) awaitNoMaster() (last term) {
+	g.Helper()
+	g.Until("no job runs", func() bool {
+		all := g.terms()
+		last = all[len(all)-1]
+		return !last.runs()
+	})
+	return last
+}
+
+// check fails the test if terms have overlapped, a token has not risen, or a log has the password.
+func (g *team) check() {
+	all := g.terms()
+	for k, t := range all {
+		if !t.alone || k > 0 && t.token <= all[k-1].token {
+			g.Errorf("term %d overlaps another, or its token does not rise: %+v", k, all)
+		}
+	}
+	for _, m := range g.Members {
+		if strings.Contains(m.Logs(), pgserver.Password) {
+			g.Errorf("%s has logged the password", m)
+		}
+	}
+}
+
+func (g *team) sql(script string) string {
+	g.Helper()
+	out, err := g.db.SQL(script)
+	testenv.Check(g, err)
+	return out
+}
+
+// row returns an expression of the row, or nothing if that is missing.
+func (g *team) row(expression string) string {
+	out, _ := g.db.SQL("select " + expression + " from veche_witness where name = 'job'") // the table may be missing
+	return out
+}
+
+// awaitRow waits until a condition holds for the row.
+func (g *team) awaitRow(condition string) {
+	g.Helper()
+	testenv.Check(g, g.db.AwaitSQL(`select to_regclass('veche_witness') is not null`, "t"))
+	testenv.Check(g, g.db.AwaitSQL("select "+condition+" from veche_witness where name = 'job'", "t"))
+}
+
+// awaitVoters waits until the row has a number of voters, and no change is under way.
+func (g *team) awaitVoters(n int) {
+	g.Helper()
+	g.awaitRow(fmt.Sprint("not record ? 'next' and jsonb_array_length(record->'voters') = ", n))
+}
+
+// awaitRenewals waits until the row has been written n times more. It must exist.
+func (g *team) awaitRenewals(n int) {
+	g.Helper()
+	for range n {
+		g.awaitRow("xmin::text <> '" + g.row("xmin") + "'")
+	}
+}
+
+// ask runs a command at a member with a secret, and returns its exit code and all that it has written.
+func (g *team) ask(m *testbed.Member, secret string, args ...string) (code int, text string) {
+	g.Helper()
+	cmd := exec.Command(m.Program, append(args, "--endpoints="+m.PeerAddr())...)
+	cmd.Env = append(cmd.Environ(), "VECHE_SECRET="+secret)
+	p := g.Spawn(cmd)
+	return p.Exit(), p.Out.String() + p.Log.String()
+}
+
+// family returns the process of a member, followed by its descendants.
+func (g *team) family(m *testbed.Member) []int {
+	g.Helper()
+	all, err := procfs.AllProcs()
+	testenv.Check(g, err)
+	children := map[int][]int{}
+	for _, p := range all {
+		if stat, err := p.Stat(); err == nil { // it may have ended
+			children[stat.PPID] = append(children[stat.PPID], p.PID)
+		}
+	}
+	family := []int{m.Process().Process.Pid}
+	for k := 0; k < len(family); k++ {
+		family = append(family, children[family[k]]...)
+	}
+	return family
+}
+
+// signalAll sends a signal to each process of a member, and waits for their end.
+func (g *team) signalAll(m *testbed.Member, signal syscall.Signal) {
+	g.Helper()
+	g.Notef("all processes of %s get the signal %q", m, signal)
+	family := g.family(m)
+	send := func(signal syscall.Signal) {
+		for _, pid := range family {
+			_ = syscall.Kill(pid, signal) // it may have ended
+		}
+	}
+	if signal == syscall.SIGKILL {
+		send(syscall.SIGSTOP) // so that none reacts to the death of another
+	}
+	send(signal)
+	m.Process().Exit()
+	m.Process().Log.AwaitEnd()
+}
+
+// procFile returns a file of a process, or nothing if that has ended.
+func procFile(pid int, name string) string {
+	text, _ := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), name))
+	return string(text)
+}
