@@ -34,6 +34,9 @@ var (
 // Only the first one has a time limit, since a holder that is paused keeps the port.
 func (p *Process) hear(ctx context.Context, more func() bool) (err error) {
 	defer func() {
+		if p.fetchErr != nil && secure.IsRefusal(err) {
+			err = fmt.Errorf("the secret cannot be read from the witness: %w", p.fetchErr)
+		}
 		if err != nil {
 			p.record(&sharing.Report{Unready: "this candidate does not run at its peer port " + p.addr + ": " + err.Error()}, sharing.Keep)
 		}

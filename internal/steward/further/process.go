@@ -31,7 +31,8 @@ type Process struct {
 	trust sharing.Trust
 	holds atomic.Bool // it has taken the port from another process
 
-	fetched time.Time // when it has last read the secret from the witness
+	fetched, unfetched time.Time // when it has last tried to read the secret from the witness, and last failed to
+	fetchErr           error     // of the latest attempt
 
 	mu       sync.Mutex         // guards: the rest
 	client   *etcdclient.Client // nil before Client
@@ -47,6 +48,7 @@ func New(cfg *config.Config, deploy *gate.Gate, log *slog.Logger) *Process {
 }
 
 // Meet returns once this process has the port, and is then the first, or has verified the holder.
+// With PostgreSQL as the witness, it may also take another port, or leave the holder to Follow.
 func (p *Process) Meet(ctx context.Context) (first bool, err error) {
 	if p.port.take() {
 		return true, nil
@@ -76,6 +78,9 @@ func (p *Process) Meet(ctx context.Context) (first bool, err error) {
 		case p.port.take():
 			return true, nil
 		case p.mayMove() && time.Since(began) > moveAfter && !errors.Is(err, errLeaving):
+			if !p.unfetched.IsZero() || errors.Is(err, errSilent) {
+				return false, nil // the application is to start, and Follow finds out
+			}
 			return true, p.move(err)
 		case time.Since(starting) > startMax, time.Since(silent) > strangerMax:
 			return false, cli.Usagef("%s is in use by a process that this one cannot share it with: %v. Give both the same settings, stop the other one, or choose another port", p.port.Text, err)
@@ -104,7 +109,7 @@ func (p *Process) Follow(ctx context.Context, hold func() error) error {
 		if errors.Is(err, errReplaced) {
 			return err
 		}
-		moves := p.mayMove() && time.Since(heard) > strangerMax && ctx.Err() == nil
+		moves := p.givesUp(heard) && ctx.Err() == nil
 		if moves {
 			if err := p.move(err); err != nil {
 				return err

@@ -19,6 +19,12 @@ func (p *Process) mayMove() bool {
 	return p.trust.Ephemeral && p.cfg.Ephemeral.Lease.Database != nil && !p.holds.Load()
 }
 
+// givesUp reports whether the process is to move, since it has had no report for strangerMax.
+// While the witness cannot be read, a holder of the same candidate has another secret too.
+func (p *Process) givesUp(heard time.Time) bool {
+	return p.mayMove() && p.fetchErr == nil && time.Since(heard) > strangerMax && time.Since(p.unfetched) > strangerMax
+}
+
 // move takes a free port in the place of the one that another program holds.
 func (p *Process) move(why error) error {
 	host, _ := p.port.HostPort()
@@ -50,8 +56,8 @@ func (p *Process) fetchSecret(ctx context.Context, since time.Time) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchMax)
 	defer cancel()
-	if err := ephemeral.FetchSecret(ctx, p.cfg); err != nil {
-		p.log.Debug("the secret was not read from the witness", "err", err)
+	p.fetchErr = ephemeral.FetchSecret(ctx, p.cfg)
+	if p.fetched = time.Now(); p.fetchErr != nil {
+		p.unfetched = p.fetched
 	}
-	p.fetched = time.Now()
 }
