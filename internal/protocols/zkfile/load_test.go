@@ -238,6 +238,56 @@ func createOf(zxid int64, path string, data []byte, ephemeral bool, acl ...zkwir
 	})
 }
 
+// snapshotOf returns a snapshot whose node /a has the ACL with a number. Its table has only 1, an empty list.
+func snapshotOf(acl int64) []byte {
+	w := zkwire.Writer{Bytes: []byte(snapshotMagic)}
+	w.Int(fileVersion)
+	w.Long(-1)
+	w.Int(0) // sessions
+	w.Int(1)
+	w.Long(1)
+	w.ACLs(nil)
+	for r := range znode.New(0).Records {
+		writeNode(&w, &r, openACL)
+	}
+	writeNode(&w, &znode.Record{Path: "/a"}, acl)
+	w.Text("/")
+	w.Long(int64(adler32.Checksum(w.Bytes)))
+	w.Raw(sealEnd)
+	return w.Bytes
+}
+
+// replaceWith leaves only a first snapshot and a first log.
+func (c copied) replaceWith(snapshot, log []byte) {
+	c.remove(slices.Concat(c.snapshots, c.logs)...)
+	for name, b := range map[string][]byte{"snapshot.0": snapshot, "log.1": log} {
+		testenv.Check(c.t, os.WriteFile(filepath.Join(c.dir, name), b, 0o600))
+	}
+}
+
+// Goal: an empty or null ACL, which ZooKeeper 3.4 stores with skipACL, is open, whichever file has it.
+func TestLoad_EmptyACLIsOpen(t *testing.T) {
+	setACL := func(zxid int64, path string, count int32) []byte {
+		return txnOf(zxid, zkwire.OpSetACL, func(w *zkwire.Writer) {
+			w.Text(path)
+			w.Int(count)
+			w.Int(1) // the version
+		})
+	}
+	closed := closedACL.List()
+	c := copyOf(t, "gzip")
+	c.replaceWith(snapshotOf(1), logOf(createOf(1, "/created", nil, false),
+		createOf(2, "/set", nil, false, closed...), setACL(3, "/set", 0),
+		createOf(4, "/null", nil, false, closed...), setACL(5, "/null", -1)))
+	got, err := c.load()
+	testenv.Check(t, err)
+	for _, path := range []string{"/a", "/created", "/set", "/null"} {
+		if n := got.Tree.Get(path); n == nil || n.ACL != "" {
+			t.Errorf("%s is %+v", path, n)
+		}
+	}
+}
+
 // Goal: what ZooKeeper tolerates is tolerated and noted, and what would lose a write is refused with its cause.
 func TestLoad_ToleratesOrRefuses(t *testing.T) {
 	flip := func(at int) func([]byte) []byte { return func(b []byte) []byte { b[at] ^= 1; return b } }
@@ -261,6 +311,9 @@ func TestLoad_ToleratesOrRefuses(t *testing.T) {
 			write(c, currentEpochName, []byte("3"))
 			later(txns...)(c)
 		}
+	}
+	withACL := func(number int64) func(copied) {
+		return func(c copied) { c.replaceWith(snapshotOf(number), logOf()) }
 	}
 	appendTo := func(c copied, txn []byte) {
 		c.edit(lastOf(c.logs), func(b []byte) []byte { return append(bytes.TrimRight(b, "\x00"), logOf(txn)[16:]...) })
@@ -316,7 +369,7 @@ func TestLoad_ToleratesOrRefuses(t *testing.T) {
 		"a damaged epoch":         {"gzip", func(c copied) { write(c, currentEpochName, []byte("x")) }, `error: .*has no epoch`},
 		"a repeated transaction":  {"gzip", later(createOf(next, "/a", nil, false, open), createOf(next, "/a", nil, false, open)), `note: .*applied once \(1\)`},
 		"an unknown transaction":  {"gzip", later(txnOf(next, 77, func(w *zkwire.Writer) { w.Text("/a") })), `error: .*of the type 77`},
-		"a node without an ACL":   {"gzip", later(createOf(next, "/a", nil, false)), `error: the ACL of the node "/a" is in no file`},
+		"a node without an ACL":   {"gzip", withACL(2), `error: the ACL of the node "/a" is in no file`},
 		"an invalid path":         {"gzip", later(createOf(next, "/\x1b", nil, false, open)), `error: the node "/\\x1b" has an invalid path`},
 		"a node without session":  {"gzip", later(createOf(next, "/a", nil, true, open)), `note: ephemeral nodes whose session has ended`},
 		"a child of an ephemeral": {"gzip", later(createOf(next, "/master/a", nil, false, open)), `error: .*has an ephemeral parent`},

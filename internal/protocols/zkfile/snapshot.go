@@ -55,6 +55,15 @@ func ownerOf(r *znode.Record) int64 {
 // missingACL stands for an ACL that was first used after the table was written. Replay replaces it.
 var missingACL = znode.ACLOf(nil)
 
+// storedACL returns the ACL for a list in a file. ZooKeeper lets everybody pass an empty one, which 3.4 stores with
+// skipACL. That becomes the open ACL, since every release of Veche lets nobody pass an empty one.
+func storedACL(list []zkwire.ACL) znode.ACL {
+	if len(list) == 0 {
+		return ""
+	}
+	return znode.ACLOf(list)
+}
+
 // readSnapshot passes the nodes of a snapshot to put, and returns the timeouts of its sessions and its digest.
 // The error of one that was not finished is io.ErrUnexpectedEOF.
 func readSnapshot(r io.Reader, put func(*znode.Record) error) (timeouts map[int64]int32, _ digest, _ error) {
@@ -88,7 +97,7 @@ func (in *input) acl() znode.ACL {
 			in.failf("it is damaged: the ACL at byte %d does not end", start)
 		}
 	}
-	return znode.ACLOf(list)
+	return storedACL(list)
 }
 
 func (in *input) node(path string, acls map[int64]znode.ACL) (r znode.Record) {

@@ -99,7 +99,7 @@ func (t *txn) parseChange(kind zkwire.Op, r *zkwire.Reader) {
 	switch kind {
 	case zkwire.OpCreate, zkwire.OpCreate2, zkwire.OpCreateContainer, zkwire.OpCreateTTL:
 		data()
-		c.kind, n.ACL, n.Czxid, n.Pzxid, n.Ctime = zkwire.OpCreate, znode.ACLOf(r.ACLs()), t.zxid, t.zxid, t.time
+		c.kind, n.ACL, n.Czxid, n.Pzxid, n.Ctime = zkwire.OpCreate, storedACL(r.ACLs()), t.zxid, t.zxid, t.time
 		if (kind == zkwire.OpCreate || kind == zkwire.OpCreate2) && r.Bool() {
 			setOwner(n, t.session) // as in a snapshot, where a few ids mean a container or a TTL
 		}
@@ -117,7 +117,7 @@ func (t *txn) parseChange(kind zkwire.Op, r *zkwire.Reader) {
 		data()
 		c.kind, n.Version = zkwire.OpSet, r.Int()
 	case zkwire.OpSetACL:
-		c.kind, n.ACL, n.Aversion = kind, znode.ACLOf(r.ACLs()), r.Int()
+		c.kind, n.ACL, n.Aversion = kind, storedACL(r.ACLs()), r.Int()
 	case zkwire.OpCheck:
 		r.Int() // the version
 		return
