@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"veche/host"
@@ -35,23 +36,37 @@ type answer struct {
 	Error string
 }
 
+// A leaderError is the error in an answer.
+type leaderError string
+
+func (e leaderError) Error() string { return "veche: " + string(e) }
+
+// Is recognizes ErrUnknown by its text, since that is all that the leaders of every release send.
+func (e leaderError) Is(target error) bool {
+	return target == ErrUnknown && strings.HasPrefix(string(e), ErrUnknown.Error())
+}
+
 // Transfer transfers leadership to a member, or to the best one if name is empty, after the
 // running job has had Config.StopGrace to end.
 func (n *Node) Transfer(ctx context.Context, name string) error {
-	to, err := n.find(name)
-	if err != nil && name != "" {
+	if name == "" {
+		return n.ask(ctx, request{})
+	}
+	to, err := n.find(ctx, name)
+	if err != nil {
 		return err
 	}
 	return n.ask(ctx, request{Give: to})
 }
 
-// Remove removes a member. Its directory can no longer be used.
+// Remove removes a member. Its directory can no longer be used. If ctx ends or this member stops
+// once the leader may have the request, the error is ErrUnknown.
 func (n *Node) Remove(ctx context.Context, name string) error {
-	id, err := n.find(name)
+	id, err := n.find(ctx, name)
 	if err != nil {
 		return err
 	}
-	if err := n.ask(ctx, request{Remove: id}); id != n.self || !errors.Is(err, host.ErrRemoved) {
+	if _, err := n.change(ctx, request{Remove: id}); id != n.self || !errors.Is(err, host.ErrRemoved) {
 		return err
 	}
 	return nil // a removed member stops before it has the answer
@@ -68,16 +83,20 @@ func (n *Node) Skip(ctx context.Context, index uint64) error {
 // Add adds a member that will listen on address, host:port, and returns an invitation. Open the
 // new member with it in Config.Invitation and an empty directory. It votes once it has the data
 // of the others.
+//
+// If ctx ends or this member stops once the leader may have the request, the error is ErrUnknown.
+// The member may then exist without an invitation: remove it, and add it again.
 func (n *Node) Add(ctx context.Context, name, address string) (string, error) {
 	if err := checkAddress(name, address); err != nil {
 		return "", fmt.Errorf("veche: add %s: %w", name, err)
 	}
 	m := raft.Member{ID: raft.NodeID(randomID()), Name: name, PeerAddr: address}
-	if err := n.ask(ctx, request{Add: &m}); err != nil {
+	config, err := n.change(ctx, request{Add: &m})
+	if err != nil {
 		return "", err
 	}
-	s := n.host.Status()
-	text, err := json.Marshal(invitation{m.ID, name, s.Cluster[:], raft.AppendConfiguration(nil, &s.Config)})
+	cluster := n.host.Status().Cluster
+	text, err := json.Marshal(invitation{m.ID, name, cluster[:], raft.AppendConfiguration(nil, &config)})
 	return string(text), err
 }
 
@@ -100,8 +119,12 @@ func (v *invitation) read(text, name string) (cluster raft.ClusterID, config raf
 	return raft.ClusterID(v.Cluster), config, nil
 }
 
-// find returns the id of the member called name.
-func (n *Node) find(name string) (raft.NodeID, error) {
+// find returns the id of the member called name. It catches up first, since the name may have
+// passed to another member.
+func (n *Node) find(ctx context.Context, name string) (raft.NodeID, error) {
+	if err := n.host.Read(ctx, func(host.StateMachine) {}); err != nil {
+		return 0, err
+	}
 	members := n.host.Status().Config.Members
 	k := slices.IndexFunc(members, func(m raft.Member) bool { return m.Name == name })
 	if k < 0 {
@@ -110,30 +133,72 @@ func (n *Node) find(name string) (raft.NodeID, error) {
 	return members[k].ID, nil
 }
 
-// ask has the leader carry out a request, and asks again when the leader has changed.
+// change has the leader add or remove a member, and returns a configuration that shows it.
+//
+// A leader that is deposed meanwhile may refuse what its successor does, or confirm what its
+// successor drops, and its answer still reaches the log. So a success counts only if the members
+// show it, and a refusal only in the term of the request. Otherwise change asks again, which is
+// harmless, since no id is used twice.
+func (n *Node) change(ctx context.Context, q request) (raft.Configuration, error) {
+	for again := false; ; again = true {
+		term := n.host.Status().Term
+		err := n.ask(ctx, q)
+		s := n.host.Status()
+		switch {
+		case err == nil:
+			if q.doneIn(&s.Config) {
+				return s.Config, nil
+			}
+		case !errors.As(err, new(leaderError)):
+			return raft.Configuration{}, unknownIf(again, err)
+		case s.Term == term && !errors.Is(err, ErrUnknown):
+			return raft.Configuration{}, err
+		}
+	}
+}
+
+// doneIn reports whether a configuration has the member that q adds, or lacks the one that it removes.
+func (q *request) doneIn(c *raft.Configuration) bool {
+	if q.Add != nil {
+		_, found := c.Member(q.Add.ID)
+		return found
+	}
+	_, found := c.Member(q.Remove)
+	return !found
+}
+
+// unknownIf adds ErrUnknown to an error if the leader may have the request.
+func unknownIf(sent bool, err error) error {
+	if !sent || errors.Is(err, ErrUnknown) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrUnknown, err)
+}
+
+// ask has the leader carry out a request, and repeats that until there is an answer.
 func (n *Node) ask(ctx context.Context, q request) error {
 	answers := make(chan answer, 1)
 	q.ID = randomID()
 	n.machine.waiting.Store(q.ID, answers)
 	defer n.machine.waiting.Delete(q.ID)
-	for {
+	for sent := false; ; sent = true {
 		q.Term = n.host.Status().Term
-		if err := n.propose(ctx, entryRequest, q); err != nil {
-			return err
+		if err := n.propose(ctx, entryRequest, q); err != nil && (!errors.Is(err, ErrUnknown) || ctx.Err() != nil) {
+			return unknownIf(sent, err)
 		}
 		again := time.NewTimer(n.patience())
 		select {
 		case a := <-answers:
 			again.Stop()
 			if a.Error != "" {
-				return errors.New("veche: " + a.Error)
+				return leaderError(a.Error)
 			}
 			return nil
 		case <-again.C:
 		case <-n.host.Done():
-			return errors.Join(host.ErrStopped, n.host.Err())
+			return unknownIf(true, errors.Join(host.ErrStopped, n.host.Err()))
 		case <-ctx.Done():
-			return ctx.Err()
+			return unknownIf(true, ctx.Err())
 		}
 	}
 }
@@ -229,7 +294,7 @@ func (n *Node) carryOut(ctx context.Context, q *request) error {
 		return nil // an earlier attempt succeeded
 	}
 	for {
-		_, err := n.host.Change(ctx, []raft.Change{change})
+		_, err := n.host.ChangeInTerm(ctx, q.Term, []raft.Change{change})
 		passing := []error{host.ErrChangePending, host.ErrNotReady, host.ErrNewcomer, host.ErrTooFewHealthy}
 		if time.Now().After(retryUntil) || !slices.ContainsFunc(passing, func(p error) bool { return errors.Is(err, p) }) {
 			return err

@@ -2,6 +2,8 @@ package veche
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -113,5 +115,132 @@ func changeMembersFromAnywhere(t *testing.T, w *cluster) {
 	}
 	if _, err := nodes["b"].Propose(ctx, []byte("late")); err != nil {
 		t.Error(err)
+	}
+}
+
+// ledByA opens all founders, and returns a once it leads.
+func ledByA(t *testing.T, w *cluster) *Node {
+	for name := range w.Peers {
+		w.Open(name, nil, Config{})
+	}
+	<-time.After(2 * time.Second)
+	succeed(t, w.Nodes["a"].Transfer(t.Context(), "a"))
+	return w.Nodes["a"]
+}
+
+func hasMember(n *Node, name string) bool {
+	return slices.ContainsFunc(n.Members(), func(m Member) bool { return m.Name == name })
+}
+
+// Goal: a name means the member that has it now, also at a member that is behind. Method: d is
+// replaced while c is cut off, and c is asked before it hears of that.
+func TestRequests_FindTheCurrentMember(t *testing.T) {
+	for _, transfer := range []bool{false, true} {
+		bed.Virtual(t, "a b c d", func(t *testing.T, w *cluster) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			a, c := ledByA(t, w), w.Nodes["c"]
+			w.Member("c").Cut()
+			succeed(t, a.Remove(ctx, "d"))
+			_ = w.Nodes["d"].Close(ctx) // it may say that it was removed
+			delete(w.Nodes, "d")
+			invitation, err := a.Add(ctx, "d", w.Peers["d"])
+			succeed(t, err)
+			w.OpenIn("new", "d", nil, nil, Config{Invitation: invitation})
+			<-time.After(3 * time.Second)
+			if nameOf(c.host.Status().Config, memberID("d")) == "" {
+				t.Fatal("c is not behind")
+			}
+			time.AfterFunc(time.Millisecond, w.Member("c").Heal)
+			if transfer {
+				if err := c.Transfer(ctx, "d"); err != nil || a.Leader() != "d" {
+					t.Errorf("Transfer returns %v, and %s leads", err, a.Leader())
+				}
+			} else if err := c.Remove(ctx, "d"); err != nil || hasMember(a, "d") {
+				t.Errorf("Remove returns %v, and the members are %v", err, a.Members())
+			}
+		})
+	}
+}
+
+// Goal: Add and Remove succeed although the leader changes, whether its entry survives or not. Method:
+// the leader is cut off after each step of the request, and returns as soon as it has a successor.
+func TestRequests_OutlastTheirLeader(t *testing.T) {
+	const latency = 10 * time.Millisecond
+	var lost, survived int // changes that the old leader had begun
+	for run := range 24 {
+		steps, drops, adds := run/4, run&1 != 0, run&2 != 0
+		bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			a, b, c := ledByA(t, w), w.Nodes["b"], w.Nodes["c"]
+			if !adds {
+				_, err := a.Add(ctx, "d", "d:1")
+				succeed(t, err)
+			}
+			w.SetLatency(latency)
+			<-time.After(time.Second)
+			var invited string
+			result := make(chan error, 1)
+			w.Tasks.Go(func() {
+				var err error
+				if adds {
+					invited, err = b.Add(ctx, "d", "d:1")
+				} else {
+					err = b.Remove(ctx, "d")
+				}
+				result <- err
+			})
+			<-time.After(latency/2 + time.Duration(2+steps)*latency)
+			w.Member("a").Cut()
+			begun := hasMember(a, "d") == adds && hasMember(b, "d") != adds
+			if drops { // what is on its way
+				w.Member("b").Cut()
+				w.Member("c").Cut()
+				time.AfterFunc(latency, func() { w.Member("b").Heal(); w.Member("c").Heal() })
+			}
+			testenv.Await(time.Minute, time.Millisecond, func() bool { return b.Leader() == "b" || c.Leader() == "c" })
+			w.Member("a").Heal()
+			if begun && hasMember(b, "d") == adds {
+				survived++
+			} else if begun {
+				lost++
+			}
+			if err := <-result; err != nil || hasMember(b, "d") != adds {
+				t.Fatalf("run %d: got %v, and the members are %v", run, err, b.Members())
+			}
+			var v invitation
+			if _, config, err := v.read(invited, "d"); adds && (err != nil || nameOf(config, v.Member) != "d") {
+				t.Errorf("run %d: the invitation lacks its member: %v", run, err)
+			}
+		})
+	}
+	if lost < 2 || survived < 2 {
+		t.Errorf("%d changes were lost with their leader, and %d have survived it", lost, survived)
+	}
+}
+
+// Goal: a request that the leader has is unknown if its member gives up, for whatever reason.
+func TestRequests_WithoutAnAnswerAreUnknown(t *testing.T) {
+	for _, closes := range []bool{false, true} {
+		bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+			const latency = 10 * time.Millisecond
+			a, b := ledByA(t, w), w.Nodes["b"]
+			w.SetLatency(latency)
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			w.Tasks.Go(func() {
+				testenv.Await(time.Minute, time.Millisecond, func() bool { return hasMember(b, "d") })
+				w.Member("b").Cut()
+				if <-time.After(latency); closes {
+					w.Close("b")
+				}
+				cancel()
+			})
+			if _, err := b.Add(ctx, "d", "d:1"); !errors.Is(err, ErrUnknown) || !hasMember(a, "d") {
+				t.Errorf("got %v, and the members are %v", err, a.Members())
+			}
+			w.Tasks.Wait()
+		})
 	}
 }
