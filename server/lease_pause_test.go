@@ -111,3 +111,35 @@ func TestLease_OutlastsDisksThatPause(t *testing.T) {
 		})
 	}
 }
+
+// Goal: a renewal is not answered by one that began before it was asked for. Method: a distant member renews a new
+// lease through the log. Before it has the result, the leader revokes the lease, and the same stream asks twice more.
+func TestLease_RepeatedRenewalGetsItsOwnAnswer(t *testing.T) {
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		const delay = 100 * time.Millisecond
+		awaitLevel(c, raft.LevelProgress)
+		leader, far := c.Leader(), c.Follower()
+		leaseAt(c, far) // below the floor that this raises, no renewal is set aside
+		id := leader.Grant(time.Hour)
+		stream, err := pb.NewLeaseClient(far.Conn()).LeaseKeepAlive(c.Context())
+		testenv.Check(c, err)
+		renew := func() { testenv.Check(c, stream.Send(&pb.LeaseKeepAliveRequest{ID: id})) }
+		far.Delay(delay, c.Others(far)...)
+		c.Pass(time.Second)
+		began := time.Now()
+		renew()
+		c.Pass(delay * 5 / 4)
+		_, err = pb.NewLeaseClient(leader.Conn()).LeaseRevoke(c.Context(), &pb.LeaseRevokeRequest{ID: id})
+		testenv.Check(c, err)
+		renew()
+		renew()
+		if took := time.Since(began); took >= 2*delay {
+			c.Fatalf("after %v, the first renewal may have ended", took)
+		}
+		for k, want := range []int64{3600, 0, 0} {
+			if res, err := stream.Recv(); err != nil || res.TTL != want {
+				c.Fatalf("the answer %d is %v, %v; want the TTL %d", k+1, res, err, want)
+			}
+		}
+	})
+}

@@ -121,6 +121,32 @@ func TestRequests_OnThisMemberNeedRights(t *testing.T) {
 	}
 }
 
+// A soleNode is the only voter, which reads without a wait.
+type soleNode struct{ *fakeNode }
+
+func (n soleNode) TryRead(f func(host.StateMachine)) bool {
+	n.View(f)
+	return true
+}
+
+// Goal: the only voter checks the rights for a renewal that it could answer at once.
+func TestRenew_AtOnceNeedsRights(t *testing.T) {
+	s, n, ann := newServiceWithAnn(t)
+	s.cfg.Node = soleNode{n}
+	n.apply(store.EncodeLeaseKeep(nil, &store.LeaseKeep{IDs: []store.Lease{1}}))
+	n.changeAuth(t, enableAuth)
+	if r, err := s.Renew(ann, 1); err != nil || r.Done() != s.renewals.closed {
+		t.Fatalf("with the right, the lease is not renewed at once: %v", err)
+	}
+	n.changeAuth(t, revokeAnn)
+	if _, err := s.Renew(ann, 1); err != store.ErrPermissionDenied {
+		t.Errorf("without the right: %v", err)
+	}
+	if _, err := s.Renew(WithActor(ann, store.Actor{}), 1); err != store.ErrUserEmpty {
+		t.Errorf("for a stranger: %v", err)
+	}
+}
+
 // Goal: a write names no actor while authentication is disabled, so that older members apply it, and
 // is judged all the same if that is enabled before its commit. Strangers then reach no log.
 func TestPropose_WhileAuthenticationIsEnabled(t *testing.T) {
