@@ -21,7 +21,7 @@ type ZooKeeper struct {
 	Listener net.Listener
 	// Address and TLSAddress are the addresses of Listener without and with TLS, for reports. If both are empty, Listener is asked.
 	Address, TLSAddress string
-	// TimeoutMin and TimeoutMax limit the session timeouts that are granted; 0 selects 2 s and 40 s.
+	// TimeoutMin and TimeoutMax limit the session timeouts that are granted; 0 selects 4 s and 40 s.
 	TimeoutMin, TimeoutMax time.Duration
 	// RequestBytes limits the size of a request, as jute.maxbuffer does. It is from 1 KiB to 31 MiB; 0 selects 1,048,575.
 	// The MaxCommandBytes of every member's Raft must be 1 MiB higher.

@@ -46,7 +46,7 @@ func TestEtcd_SharesNothingWithTheTree(t *testing.T) {
 			bed.Errorf("the root has %q", got)
 		}
 
-		silent, _ := ephemeralAt(bed, n1, 2*time.Second, "/silent", c)
+		silent, _ := ephemeralAt(bed, n1, 4*time.Second, "/silent", c)
 		renewals := must(leases.LeaseKeepAlive(ctx))
 		bed.Until("the silent session ends", func() bool {
 			for lease, want := range map[int64]int64{own: 600, silent.Hello.Session: 0} {

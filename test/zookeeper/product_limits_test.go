@@ -50,7 +50,8 @@ func removals(paths []string) (all []zkwire.Request) {
 // Goal: a full store answers -1, keeps sessions alive, and takes resumed and new ones, deletes and closes. Deletes alone end the alarm.
 func TestFullQuota_StillServes(t *testing.T) {
 	t.Parallel()
-	bed := processes(t, 3, testbed.Options{Flags: []string{"--quota-backend-bytes=4MiB"}})
+	flags := []string{"--quota-backend-bytes=4MiB", "--zookeeper-session-timeout=2s-40s"}
+	bed := processes(t, 3, testbed.Options{Flags: flags})
 	n1, n2, n3 := bed.Members[0], bed.Members[1], bed.Members[2]
 	c := open(bed, n1, patient)
 	large := must(c.fillWith("/large", 10_000))

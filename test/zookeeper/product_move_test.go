@@ -199,7 +199,7 @@ func TestExport_ComesBack(t *testing.T) {
 	vecheSays(bed, "exists; with --format zookeeper, name a new directory", "backup", direct, "--format=zookeeper", endpoints)
 	c := livelyAt(bed, n1)
 	bed.Until("the backup has a short session", func() bool {
-		short, _ := ephemeralAt(bed, n1, 2*time.Second, "/short", c)
+		short, _ := ephemeralAt(bed, n1, 4*time.Second, "/short", c)
 		short.KeepAlive(200 * time.Millisecond)
 		vecheSays(bed, "all keys", "backup", backup, "--overwrite", endpoints)
 		return slices.Contains(c.children("/"), "short")

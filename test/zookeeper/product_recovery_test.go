@@ -40,7 +40,7 @@ func mustBeginAnew(bed *testbed.Cluster, m *testbed.Member, sample string, old .
 // Goal: a restore has the whole tree, tells every old client that its session has expired, and keeps its ephemeral nodes for their
 // timeout. Zxids never go back. Method: restore one backup for three members, and then again for one.
 func TestRestore_KeepsTheTreeAndEndsTheSessions(t *testing.T) {
-	const timeout = 3 * time.Second
+	const timeout = 4 * time.Second
 	t.Parallel()
 	bed := processes(t, 3, testbed.Options{})
 	n1, n2, n3 := bed.Members[0], bed.Members[1], bed.Members[2]

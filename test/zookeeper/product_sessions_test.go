@@ -60,6 +60,25 @@ func TestSession_Moves(t *testing.T) {
 	})
 }
 
+// Goal: a client that asks for too short a session, as Vault does, gets ZooKeeper's 4 s. So its write
+// outlasts a pause of all disks.
+func TestSession_ShortestIsZooKeepers(t *testing.T) {
+	virtual(t, 3, testbed.Options{}, func(bed *testbed.Cluster) {
+		c := open(bed, bed.Follower(), time.Second)
+		for _, m := range bed.Members {
+			m.HangDisk()
+		}
+		xid := must(c.Send(create("/key", "", 0)))
+		bed.Pass(1300 * time.Millisecond)
+		for _, m := range bed.Members {
+			m.HealDisk()
+		}
+		if _, err := c.Await(xid); err != nil || c.Hello.Timeout != 4000 {
+			bed.Errorf("the session has %d ms, and its write ends in %v", c.Hello.Timeout, err)
+		}
+	})
+}
+
 // ephemeralAt opens a session with a short timeout and an ephemeral node, which another client watches. It returns when the
 // node was requested. On a busy machine such a session may be lost before that.
 func ephemeralAt(bed *testbed.Cluster, m *testbed.Member, timeout time.Duration, path string, watcher client) (c client, requested time.Time) {
@@ -93,7 +112,7 @@ func TestSession_EndsAfterItsTimeout(t *testing.T) {
 // Goal: a client that only pings, as seldom as Java does, adds nothing to the log, and gets an event without waiting for its next ping.
 // Method: the event comes when the last renewal is too old to let it pass.
 func TestSession_IdleOneWritesNothingAndGetsEvents(t *testing.T) {
-	const timeout = 3 * time.Second
+	const timeout = 4 * time.Second
 	virtual(t, 3, testbed.Options{}, func(bed *testbed.Cluster) {
 		leader := bed.Leader()
 		writer := livelyAt(bed, leader)
@@ -117,7 +136,7 @@ func TestSession_IdleOneWritesNothingAndGetsEvents(t *testing.T) {
 // Goal: a member without a majority falls silent so early that its client gives up before the session ends, and closes the connection.
 // Method: cut it off while the client pings, and compare the last answer with the event that another member reports.
 func TestSession_MemberWithoutMajorityFallsSilent(t *testing.T) {
-	const timeout = 2 * time.Second
+	const timeout = 4 * time.Second
 	virtual(t, 3, testbed.Options{}, func(bed *testbed.Cluster) {
 		leader, cut := bed.Leader(), bed.Follower()
 		watcher := livelyAt(bed, leader)

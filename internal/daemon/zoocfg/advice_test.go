@@ -86,7 +86,7 @@ func TestAdvise_Settings(t *testing.T) {
 	const port, tls, sasl = "clientPort=1\n", "secureClientPort=2\n", "sessionRequireClientSASLAuth=true\n"
 	const users = "-Djava.security.auth.login.config=$CONF/users"
 	for _, test := range []struct{ config, jvm, says string }{
-		{"", "", `timeout=2s-3m & name zoo.cfg & in flags .*new ones get at most 40s & !exists|TTL`},
+		{"", "", `timeout=4s-3m & name zoo.cfg & in flags .*new ones get at most 40s & !exists|TTL`},
 		{port, "", `zookeeper=0.0.0.0:1 & \n  --insecure & OPENS .*--insecure & timeout=6s-1m & --zookeeper-jvm-flags`},
 		{"tickTime=100\nmaxSessionTimeout=2000000000", "", `timeout=500ms-24h & instead of 200ms`},
 		{"clientPort=1 # hush", "", `error: zoo.cfg: clientPort must be a whole number`},

@@ -73,7 +73,8 @@ type Front struct {
 
 // New returns a front end that follows the service's tree.
 func New(cfg Config) *Front {
-	cfg.TimeoutMin, cfg.TimeoutMax = cmp.Or(cfg.TimeoutMin, DefaultTimeoutMin), cmp.Or(cfg.TimeoutMax, DefaultTimeoutMax)
+	cfg.TimeoutMax = cmp.Or(cfg.TimeoutMax, DefaultTimeoutMax)
+	cfg.TimeoutMin = cmp.Or(cfg.TimeoutMin, min(DefaultTimeoutMin, cfg.TimeoutMax))
 	cfg.ReapEvery = cmp.Or(cfg.ReapEvery, reapEvery)
 	cfg.FrameMax = cmp.Or(cfg.FrameMax, zkwire.FrameMax)
 	if cfg.Clock == nil {

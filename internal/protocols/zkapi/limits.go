@@ -7,8 +7,9 @@ import (
 )
 
 const (
-	// DefaultTimeoutMin and DefaultTimeoutMax are the range of session timeouts that is granted. No range begins below TimeoutFloor.
-	DefaultTimeoutMin, DefaultTimeoutMax = 2 * time.Second, 40 * time.Second
+	// DefaultTimeoutMin and DefaultTimeoutMax are the range of session timeouts that is granted, as by a ZooKeeper
+	// with the usual tickTime of 2 s. Some clients ask for less, and rely on that. No range begins below TimeoutFloor.
+	DefaultTimeoutMin, DefaultTimeoutMax = 4 * time.Second, 40 * time.Second
 	TimeoutFloor, TimeoutCeiling         = 500 * time.Millisecond, 24 * time.Hour
 
 	// FrameFloor and FrameCeiling are the range of Settings.FrameMax. A request and its client's identities must fit into a command of 32 MiB.
