@@ -137,6 +137,21 @@ func TestPostgres_FounderWritesASecret(t *testing.T) {
 	}
 }
 
+// Goal: the processes of a machine share one candidate, although they have started while the database was down.
+func TestPostgres_ProcessesMeetAfterAnOutage(t *testing.T) {
+	withPostgres(t, 0, func(c *crew, _ []*testbed.Member) {
+		first := c.machine()
+		second := first.Beside("second")
+		c.db.Down()
+		c.run(first)
+		second.Elect(c.flags...)
+		c.Pass(20 * time.Second)
+		c.db.Heal()
+		second.MustLog("another process of this candidate holds the peer port")
+		c.electsWithin(second, 0, 20*time.Second)
+	})
+}
+
 // Goal: two applications in one database have a master and values each, even on one machine with one port.
 func TestPostgres_TwoApplications(t *testing.T) {
 	for name, options := range testenv.NamedRows("shared", map[string]testbed.Options{"shared": {}, "own": withSecret}) {
