@@ -77,11 +77,12 @@ func TestFixedSeeds_HaveEveryFeature(t *testing.T) {
 	if f := drawFeatures(fixedSeeds[0]); f != all {
 		t.Errorf("the first seed has only %+v", f)
 	}
+	onLease := func(f features) bool { return f.witness && !f.postgres }
 	for what, has := range map[string]func(features) bool{
 		"a secret":                     func(f features) bool { return f.secret },
 		"pods without a witness":       func(f features) bool { return f.pods > 0 && !f.witness },
-		"a pair with a witness":        func(f features) bool { return f.pods == 2 && f.witness && !f.postgres },
-		"three voters with a witness":  func(f features) bool { return f.pods >= 3 && f.witness && !f.postgres && f.hosts != 2 },
+		"a pair with a witness":        func(f features) bool { return f.pods == 2 && onLease(f) },
+		"three voters with a witness":  func(f features) bool { return f.pods >= 3 && onLease(f) && f.hosts != 2 },
 		"PostgreSQL and its secret":    func(f features) bool { return f.postgres && f.pods >= 3 && !f.secret },
 		"voters":                       func(f features) bool { return f.voters },
 		"deployments beside a service": func(f features) bool { return f.deployments && f.servers > 0 },

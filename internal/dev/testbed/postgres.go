@@ -49,7 +49,8 @@ func (c *Cluster) AddPostgres() *Postgres {
 
 // Witness returns the flags by which candidates hold the row WitnessName.
 func (p *Postgres) Witness() []string {
-	return []string{"--witness=postgres://app@" + p.addr.String() + "/app?sslmode=disable", "--witness-name=" + WitnessName}
+	url := "postgres://app@" + p.addr.String() + "/app?sslmode=disable"
+	return []string{"--witness=" + url, "--witness-name=" + WitnessName}
 }
 
 // Roster returns the roster in the row, even if it is a restored or copied one.

@@ -154,7 +154,8 @@ func TestPostgres_ProcessesMeetAfterAnOutage(t *testing.T) {
 
 // Goal: two applications in one database have a master and values each, even on one machine with one port.
 func TestPostgres_TwoApplications(t *testing.T) {
-	for name, options := range testenv.NamedRows("shared", map[string]testbed.Options{"shared": {}, "own": withSecret}) {
+	secrets := map[string]testbed.Options{"shared": {}, "own": withSecret}
+	for name, options := range testenv.NamedRows("shared", secrets) {
 		t.Run(name, func(t *testing.T) {
 			options.Virtual(t, 0, func(bed *testbed.Cluster) {
 				db := bed.AddPostgres()

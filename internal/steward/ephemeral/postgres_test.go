@@ -129,6 +129,7 @@ func TestPostgres_StopOfAll(t *testing.T) {
 		}
 		for _, stop := range testenv.Rows([]func(){
 			c.StopAll,
+			func() { c.StopAll(); c.db.Restart() },
 			func() { inTurn(all) },
 			func() { slices.Reverse(all); inTurn(all) },
 		}) {
@@ -250,7 +251,7 @@ func TestPostgres_CrowdAtRest(t *testing.T) {
 			connections = max(connections, c.db.Connections())
 		}
 		all, writes = c.db.Requests()-all, c.db.Requests("write")-writes
-		text := fmt.Sprintf("%d connections, and %d writes among %d requests in %d s", connections, writes, all, seconds)
+		text := fmt.Sprintf("%d connections, %d writes and %d requests in %d s", connections, writes, all, seconds)
 		if c.Log(text); connections > 5 || writes < seconds*3/4 || writes > seconds*5/4 || all > 5*seconds {
 			c.Error(text)
 		}
