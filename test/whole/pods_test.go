@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"veche/internal/dev/testbed"
@@ -39,6 +40,9 @@ type pod struct {
 
 // The default and the least value of --witness-timeout.
 const timeout, timeoutMin = 12 * time.Second, 5 * time.Second
+
+// movedLine is in the log of a process that has given up a silent holder, and is a candidate of its own.
+const movedLine = "takes a free port"
 
 var deletePod = (*testbed.Kubernetes).DeletePod
 
@@ -284,14 +288,19 @@ func (w *workload) awaitRecovery() {
 
 // votes returns how many pods are to vote.
 func (w *workload) votes() int {
-	machines := map[string]bool{}
+	machines, candidates := map[string]bool{}, len(w.machines)
 	for _, m := range w.machines {
 		machines[m.Host] = true
+		for _, process := range w.pods[m].processes {
+			if w.features.postgres && strings.Contains(process.Log(), movedLine) {
+				candidates++
+			}
+		}
 	}
 	if len(machines) == 2 && w.allHaveWitness() {
 		return 2
 	}
-	return min(len(w.machines), 3)
+	return min(candidates, 3)
 }
 
 // podOf returns the pod of a voter, or nil if that has ended.

@@ -1,6 +1,7 @@
 package ephemeral_test
 
 import (
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -144,11 +145,13 @@ func TestPostgres_ProcessesMeetAfterAnOutage(t *testing.T) {
 		second := first.Beside("second")
 		c.db.Down()
 		c.run(first)
-		second.Elect(c.flags...)
+		c.start(second).App().AwaitUnready("the secret cannot be read from the witness")
 		c.Pass(20 * time.Second)
 		c.db.Heal()
-		second.MustLog("another process of this candidate holds the peer port")
-		c.electsWithin(second, 0, 20*time.Second)
+		c.electsWithin(second, coldMin, 20*time.Second)
+		if c.settle(first); strings.Contains(second.Log(), "takes a free port") {
+			c.Error("the second process is a candidate of its own")
+		}
 	})
 }
 
