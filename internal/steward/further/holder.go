@@ -70,6 +70,10 @@ func (p *Process) hear(ctx context.Context, more func() bool) (err error) {
 		case sharing.Replaced:
 			return fmt.Errorf("%w: %s", errReplaced, why)
 		}
+		if !p.met && !p.holds.Load() {
+			p.met = true
+			p.log.Info("another process of this candidate holds the peer port; this one is a client of the cluster", "peer", p.addr)
+		}
 		if p.record(&r, verdict); !more() {
 			return nil
 		}

@@ -33,6 +33,7 @@ type Process struct {
 
 	fetched, unfetched time.Time // when it has last tried to read the secret from the witness, and last failed to
 	fetchErr           error     // of the latest attempt
+	met                bool      // it has verified a holder
 
 	mu       sync.Mutex         // guards: the rest
 	client   *etcdclient.Client // nil before Client
@@ -63,7 +64,6 @@ func (p *Process) Meet(ctx context.Context) (first bool, err error) {
 		p.fetchSecret(ctx, began)
 		err := p.hear(ctx, func() bool { return false })
 		if err == nil {
-			p.log.Info("another process of this candidate holds the peer port; this one is a client of the cluster", "peer", p.addr)
 			return false, nil
 		}
 		if !pause(ctx, began) {
