@@ -111,7 +111,7 @@ func (r *trial) build(c check, own map[string]string) (string, error) {
 	if c.layer == Unit {
 		tags := "-tags=mutants" // it leaves out tests that are slow to link
 		if !r.short {
-			tags += ",system"
+			tags += ",system,postgres"
 		}
 		args = []string{"test", "-c", "-vet=off", tags}
 	}
