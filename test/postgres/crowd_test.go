@@ -28,7 +28,8 @@ func TestCrowd_CostsLittleAtRest(t *testing.T) {
 	g.Await(func(context.Context) error {
 		var elections []struct{ Queue []any }
 		_, text := g.ask(g.Members[0], g.row("secret"), "elections", "-o", "json")
-		if json.Unmarshal([]byte(text), &elections) != nil || len(elections) != 1 || len(elections[0].Queue) != candidates {
+		err := json.Unmarshal([]byte(text), &elections)
+		if err != nil || len(elections) != 1 || len(elections[0].Queue) != candidates {
 			return fmt.Errorf("not all are in the queue: %s", text)
 		}
 		return nil
@@ -48,7 +49,7 @@ func TestCrowd_CostsLittleAtRest(t *testing.T) {
 		}
 		opened = logins() - opened
 		rate := float64(number(transactions)-written) / time.Since(began).Seconds()
-		result := fmt.Errorf("they hold %d connections, have opened %d, and write %.2f times a second", held, opened, rate)
+		result := fmt.Errorf("%d connections held, %d opened, %.2f writes a second", held, opened, rate)
 		if t.Log(result); held > 5 || opened > 0 || rate < 0.5 || rate > 1.3 {
 			return result
 		}

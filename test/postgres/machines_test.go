@@ -58,7 +58,8 @@ func TestMachines_NeedOnlyTheVariable(t *testing.T) {
 		g.elect(m)
 	}
 	g.awaitVoters(3)
-	if voters := g.row("record->'voters'"); !child.HasAll(voters, "10.72.0.1:7000", "10.72.0.2:7000", "10.72.0.3:7000") {
+	voters := g.row("record->'voters'")
+	if !child.HasAll(voters, "10.72.0.1:7000", "10.72.0.2:7000", "10.72.0.3:7000") {
 		t.Errorf("the voters are %s", voters)
 	}
 	master := g.masterAfter(term{})

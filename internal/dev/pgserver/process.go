@@ -63,7 +63,8 @@ func (p *process) URL() string { return p.URLOf(User, Password, Database) }
 
 // URLOf returns the URL with which a user reaches a database.
 func (p *process) URLOf(user, password, database string) string {
-	return (&url.URL{Scheme: "postgres", User: url.UserPassword(user, password), Host: p.Addr(), Path: database}).String()
+	u := url.URL{Scheme: "postgres", User: url.UserPassword(user, password), Host: p.Addr(), Path: database}
+	return u.String()
 }
 
 // Log returns what it has logged in all its runs.

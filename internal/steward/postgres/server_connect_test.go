@@ -63,7 +63,7 @@ func TestConnect_TakesWhatTeamsHave(t *testing.T) {
 // Goal: sslmode and ssl encrypt and verify as they do in libpq.
 func TestConnect_WithTLS(t *testing.T) {
 	s := newServer(t)
-	open(t, s.URL()+"?ssl=true").refusal("TLS")
+	open(t, s.URL()+"?ssl=true").mustRefuse("TLS")
 	ours, other := testpki.New(t, testpki.Cfssl), testpki.New(t, testpki.Cfssl)
 	pair := ours.Issue("db", testpki.Server, "127.0.0.1")
 	for name, path := range map[string]string{"data/server.crt": pair.Cert, "data/server.key": pair.Key} {
@@ -87,7 +87,7 @@ func TestConnect_WithTLS(t *testing.T) {
 		t.Run(x.name, func(t *testing.T) {
 			c := open(t, x.url)
 			if x.refusal != "" {
-				c.refusal("certificate", x.refusal)
+				c.mustRefuse("certificate", x.refusal)
 				return
 			}
 			c.write(1)

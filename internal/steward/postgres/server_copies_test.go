@@ -54,7 +54,8 @@ func TestRead_IsUnchangedByMaintenance(t *testing.T) {
 	c := open(t, s.URL())
 	for serial, sql := range []string{
 		"vacuum freeze", "vacuum full veche_witness", "cluster veche_witness using veche_witness_pkey",
-		"reindex table veche_witness", "select from veche_witness for update", "begin; delete from veche_witness; rollback",
+		"reindex table veche_witness", "select from veche_witness for update",
+		"begin; delete from veche_witness; rollback",
 	} {
 		old := c.write(uint64(serial))
 		s.sql(sql)

@@ -121,14 +121,14 @@ func TestClient_LeavesNoWaitsForTheStandby(t *testing.T) {
 	s.await("select count(*)"+backends, "0")
 }
 
-// Goal: the client follows a fail-over by the list of hosts, finds its last write there, and cannot swap an old version.
+// Goal: the client follows a fail-over by its list of hosts, and finds its last write. It cannot swap an old version.
 func TestClient_FollowsAFailOver(t *testing.T) {
 	s := newServer(t)
 	standby := s.further(s.Standby)
 	c := open(t, at(s.Addr()+","+standby.Addr()))
 	old := c.write(1)
 	testenv.Check(t, s.Kill())
-	c.refusal("replica")
+	c.mustRefuse("replica")
 	testenv.Check(t, standby.Promote())
 	c.mustHave(1)
 	if err := c.swap(old, 2); !errors.Is(err, postgres.ErrConflict) {

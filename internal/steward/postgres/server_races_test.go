@@ -78,7 +78,8 @@ func TestRead_TenCreateAtOnce(t *testing.T) {
 				return together
 			})
 			for _, row := range rows {
-				if !row.Roster.Blank() || row.Version != rows[0].Version || row.Secret != rows[0].Secret || row.Secret == "" {
+				same := row.Version == rows[0].Version && row.Secret == rows[0].Secret
+				if !same || !row.Roster.Blank() || row.Secret == "" {
 					s.t.Errorf("after %q, one client reads %+v and another %+v", remove, rows[0], row)
 				}
 			}

@@ -40,7 +40,7 @@ func TestRights_TheAdviceMendsThem(t *testing.T) {
 		{"no right to create", "u1", "public", "drop table veche_witness"},
 		{"table of another user", "u2", "public", ""},
 		{"only reading", "u3", "public", "grant select on veche_witness to u3"},
-		{"no right to insert", "u4", "public", "grant select, update on veche_witness to u4; delete from veche_witness"},
+		{"no inserting", "u4", "public", "grant select, update on veche_witness to u4; delete from veche_witness"},
 		{"missing schema", "u5", "absent", ""},
 		{"closed schema", "u6", "closed", "create schema closed"},
 		{"capitals", "My-App", "Jobs", ""},
@@ -78,8 +78,8 @@ func TestRights_AnonymousRolesGetNoSecret(t *testing.T) {
 		t.Run(x.name, func(t *testing.T) {
 			s := newServer(t)
 			s.sql("create role " + strings.ReplaceAll(x.roles, ",", "; create role") + ";" +
-				"alter default privileges for role app, postgres in schema public grant all on tables to " + x.roles + ";" +
-				"create table orders ()")
+				"alter default privileges for role app, postgres in schema public grant all on tables to " + x.roles)
+			s.sql("create table orders ()")
 			c := open(t, s.URL())
 			if x.byAdvice {
 				c = open(t, s.addUser("limited", "public"))

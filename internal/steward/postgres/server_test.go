@@ -171,6 +171,11 @@ func (c client) refusal(parts ...string) error {
 	return err
 }
 
+func (c client) mustRefuse(parts ...string) {
+	c.t.Helper()
+	_ = c.refusal(parts...) // it has been checked
+}
+
 // mustBeUnknown ends the test unless an error is no conflict, and is one line with all parts and no password.
 func mustBeUnknown(t *testing.T, err error, parts ...string) {
 	t.Helper()

@@ -28,7 +28,7 @@ func TestClient_GivesUpAtALock(t *testing.T) {
 			read := c.write(1)
 			holder.do("begin; " + lock)
 			if stopsReads {
-				c.refusal("another client holds a lock")
+				c.mustRefuse("another client holds a lock")
 			} else {
 				c.read()
 			}
@@ -97,7 +97,9 @@ func TestClient_IsNeverIdleInATransaction(t *testing.T) {
 func TestClient_LeavesASilentConnection(t *testing.T) {
 	s, l := newServer(t), testenv.Listen(t)
 	var connections atomic.Int32
-	proxy := loopback.NewProxy(func(io.Reader) (string, []byte, error) { return fmt.Sprint(connections.Add(1)), nil, nil })
+	proxy := loopback.NewProxy(func(io.Reader) (string, []byte, error) {
+		return fmt.Sprint(connections.Add(1)), nil, nil
+	})
 	t.Cleanup(proxy.Close)
 	proxy.Serve(l, "server", s.Addr())
 	s.sql("alter role app set log_statement = mod")
