@@ -82,6 +82,8 @@ func (f *fleet) start(count int) (all []*vessel, err error) {
 		erl := func(flags []string) *exec.Cmd {
 			cmd := exec.Command("erl", "-noinput", "+S", "1", "+sbwt", "none", "-pa", f.ebin, "-veche", "program", fmt.Sprintf("%q", filepath.Join(f.programs, "veche")),
 				"-veche", "args", "["+quoted(append(flags, "--ephemeral", "--log-format=text"))+"]", "-run", "contender", "veche", "0")
+			// Schedulers that spin keep yielding the CPU, so on a busy machine a node would need a minute to start.
+			cmd.Args = slices.Insert(cmd.Args, 1, "+SDcpu", "1", "+SDio", "1", "+sbwtdcpu", "none", "+sbwtdio", "none")
 			cmd.Env, cmd.Dir = append(os.Environ(), "VECHE_SECRET="+f.secret, "TMPDIR="+f.dir, "ERL_CRASH_DUMP_SECONDS=0"), f.dir
 			return cmd
 		}
