@@ -44,7 +44,7 @@ func newDeploys(flags *flag.FlagSet) *deploys {
 func isolate(ctx context.Context, programs ...string) error {
 	for _, program := range append(programs, "unshare", "nsenter", "ip") {
 		if _, err := exec.LookPath(program); err != nil {
-			return fmt.Errorf("%w; containers need Linux, root, and the packages util-linux, iproute2 and dnsmasq-base", err)
+			return fmt.Errorf("%w; containers need Linux, root, util-linux, iproute2 and dnsmasq-base", err)
 		}
 	}
 	self, err := os.Executable()

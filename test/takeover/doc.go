@@ -4,10 +4,11 @@
 //	make demo-erlang ARGS=-step                      five Erlang nodes; Enter plays the next scene
 //	make bench-elect ARGS='-rows killed -samples 5'  the table of targets; -h lists the flags
 //	make deploys                                     replaces containers that are found by DNS; needs root
-//	make bench-postgres                              PostgreSQL as the witness, beside an advisory lock; needs root
+//	make bench-postgres                              PostgreSQL as the witness, beside a lock; needs root
 //
 // Every job prints a step each few milliseconds. An Erlang job reads the system's clock and then
 // checks its term, so the term was valid from the job's first step to its last.
 //
 // Start reading with field.go, which runs the candidates, and package journal, which judges them.
+// The benchmark of PostgreSQL begins at postgres_events_linux.go.
 package main

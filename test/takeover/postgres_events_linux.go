@@ -40,7 +40,8 @@ func events() []event {
 		}
 		return e
 	}
-	first, failOver := of("first start", (*trial).firstStart, both, 16*s), of("fail-over", (*trial).failOver, both, 20*s)
+	first := of("first start", (*trial).firstStart, both, 16*s)
+	failOver := of("fail-over", (*trial).failOver, both, 20*s)
 	first.unsettled, failOver.standby = true, true
 	return []event{
 		first,
@@ -119,7 +120,9 @@ func kill(from, to int) play {
 		if nodes = nodes[from:min(to, len(nodes))]; len(nodes) == a.replicas {
 			return a.replaceAll(ctx)
 		}
-		return a.unbroken(ctx, func() error { return errors.Join(a.stop(ctx, syscall.SIGKILL, nodes...), a.settle(ctx)) })
+		return a.unbroken(ctx, func() error {
+			return errors.Join(a.stop(ctx, syscall.SIGKILL, nodes...), a.settle(ctx))
+		})
 	}
 }
 

@@ -48,7 +48,7 @@ func newPostgresBench(flags *flag.FlagSet) *postgresBench {
 	b := &postgresBench{}
 	flags.StringVar(&b.rows, "rows", "", "play only the trials that match this `regexp`, such as 'killed, 3, Veche'")
 	flags.IntVar(&b.samples, "samples", 3, "how often each trial plays its event")
-	flags.IntVar(&b.parallel, "parallel", 6, "how many trials of Veche run at once; as many of the lock run beside them")
+	flags.IntVar(&b.parallel, "parallel", 3, "how many trials of Veche run at once, and how many of the lock")
 	return b
 }
 

@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// patience is how long a master is awaited. By default, PostgreSQL keeps a silent client's lock for over two hours.
+	// patience is how long a master is awaited. By default, PostgreSQL keeps a silent client's lock for hours.
 	patience = time.Minute
 	// aftermath is longer than any term lasts without a majority or without the database.
 	aftermath = 15 * time.Second
@@ -46,7 +46,8 @@ func (o *outcome) try(ctx context.Context, t tools, number, samples int) (err er
 	if err != nil {
 		return err
 	}
-	a, commands := &trial{outcome: o}, map[string][]string{byLock: {self, "lock", ""}, byTunedLock: {self, "lock", keepalives}}
+	a := &trial{outcome: o}
+	commands := map[string][]string{byLock: {self, "lock", ""}, byTunedLock: {self, "lock", keepalives}}
 	if a.site, err = newMachineSite(number, commands[o.by]); err != nil {
 		return err
 	}
@@ -137,7 +138,7 @@ func (a *trial) checkVoters(ctx context.Context) error {
 		err = json.Unmarshal(row[0], &r)
 	}
 	lacksVote := func(v *vessel) bool {
-		return !slices.ContainsFunc(r.Voters, func(voter roster.Voter) bool { return voter.Addr == v.addr }) || !v.ready()
+		return !slices.ContainsFunc(r.Voters, func(o roster.Voter) bool { return o.Addr == v.addr }) || !v.ready()
 	}
 	if len(r.Voters) != len(a.running) || r.Next != nil || slices.ContainsFunc(a.running, lacksVote) {
 		err = errors.Join(err, fmt.Errorf("%d nodes run, and the record is %+v", len(a.running), r))

@@ -85,10 +85,11 @@ func (s *machineSite) take(node int) (*machine, error) {
 		return nil, err
 	}
 	s.machines[node] = m
+	pid := m.holder.Process.Pid
 	return m, errors.Join(
 		os.Mkdir(m.dir, 0o700),
 		os.WriteFile(filepath.Join(m.dir, "boot_id"), []byte(rand.Text()), 0o600),
-		ip(fmt.Sprintf("link add %s master %s up type veth peer eth0 netns %d", m.link, s.bridge(), m.holder.Process.Pid)),
+		ip(fmt.Sprintf("link add %s master %s up type veth peer eth0 netns %d", m.link, s.bridge(), pid)),
 		m.ip("link set lo up", "link set eth0 up", "address add "+m.addr+"/24 dev eth0"))
 }
 
