@@ -1,4 +1,4 @@
-"""The settings witness and witness_name. They reach the steward in variables, since a URL may have a password."""
+"""The settings of a witness. They reach the steward in variables, since a URL may contain a password."""
 
 from __future__ import annotations
 
