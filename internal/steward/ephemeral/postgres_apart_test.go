@@ -120,6 +120,7 @@ func TestPostgres_NewSecretReachesAll(t *testing.T) {
 
 // Goal: a founder replaces the secret in the row, unless it has one of its own. Then it stores none.
 func TestPostgres_FounderWritesASecret(t *testing.T) {
+	testenv.Long(t)
 	for _, options := range []testbed.Options{{}, withSecret} {
 		options.Virtual(t, 0, func(bed *testbed.Cluster) {
 			c := newCrew(bed, bed.AddPostgres())
@@ -140,6 +141,7 @@ func TestPostgres_FounderWritesASecret(t *testing.T) {
 
 // Goal: the processes of a machine share one candidate, although they have started while the database was down.
 func TestPostgres_ProcessesMeetAfterAnOutage(t *testing.T) {
+	testenv.Long(t)
 	withPostgres(t, 0, func(c *crew, _ []*testbed.Member) {
 		first := c.machine()
 		second := first.Beside("second")
@@ -157,8 +159,8 @@ func TestPostgres_ProcessesMeetAfterAnOutage(t *testing.T) {
 
 // Goal: two applications in one database have a master and values each, even on one machine with one port.
 func TestPostgres_TwoApplications(t *testing.T) {
-	secrets := map[string]testbed.Options{"shared": {}, "own": withSecret}
-	for name, options := range testenv.NamedRows("shared", secrets) {
+	testenv.Long(t)
+	for name, options := range map[string]testbed.Options{"shared": {}, "own": withSecret} {
 		t.Run(name, func(t *testing.T) {
 			options.Virtual(t, 0, func(bed *testbed.Cluster) {
 				db := bed.AddPostgres()
