@@ -42,7 +42,7 @@ type pod struct {
 const timeout, timeoutMin = 12 * time.Second, 5 * time.Second
 
 // movedLine is in the log of a process that has given up a silent holder, and is a candidate of its own.
-const movedLine = "takes a free port"
+const movedLine = "takes another port"
 
 var deletePod = (*testbed.Kubernetes).DeletePod
 

@@ -24,6 +24,8 @@ func Settings(c *config.Config) (all []sharing.Setting) {
 	e := c.Ephemeral
 	if e != nil && e.DNS.Name != "" {
 		peers = []string{"dns://" + e.DNS.Server + "/" + strings.TrimSuffix(e.DNS.Name, ".") + ":" + strconv.Itoa(int(e.DNS.Port))}
+	} else if e != nil && e.Lease.Database != nil {
+		add("witness", e.Lease.String())
 	} else if e != nil && e.Lease.Name != "" {
 		peers = []string{e.Lease.String()}
 	}

@@ -33,6 +33,7 @@ type Node struct {
 	client *http.Client // for Statuses
 	names  *lookup.Resolver
 	clerk  *clerk // nil without a roster
+	local  string // localAddress; empty without a witness
 
 	ctx   context.Context // ends with Leave
 	stop  context.CancelFunc
@@ -79,6 +80,9 @@ func Start(ctx context.Context, settings *config.Config, voters func(cluster uin
 		return nil, err
 	}
 	e := settings.Ephemeral
+	if e.Lease.Timeout != 0 {
+		n.local = n.localAddress()
+	}
 	var pod *diskless.PodSettings
 	if e.Lease.Name != "" {
 		if n.clerk, pod, err = newClerk(n); err != nil {
@@ -121,7 +125,7 @@ func (n *Node) step(f func(now diskless.Time)) {
 		close(n.changed)
 		n.changed = make(chan struct{})
 		v := n.rules.View()
-		n.voters(binary.BigEndian.Uint64(v.Cluster[:]), v.Voters())
+		n.voters(binary.BigEndian.Uint64(v.Cluster[:]), n.nearVoters())
 		n.wakeUp()
 	}
 }
@@ -157,11 +161,11 @@ func (n *Node) tend() {
 	}
 }
 
-// Address returns where the other candidates reach this one, or "" while that is unknown.
+// Address returns where this candidate's steward reaches it, or "" while that is unknown.
 func (n *Node) Address() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.rules.Status(n.now()).Addr
+	return n.near(n.rules.Address(), n.rules.Address())
 }
 
 // pause waits, and reports false if the candidate has ended.

@@ -1,6 +1,7 @@
 package ephemeral_test
 
 import (
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -151,7 +152,7 @@ func TestPostgres_ProcessesMeetAfterAnOutage(t *testing.T) {
 		c.Pass(20 * time.Second)
 		c.db.Heal()
 		c.electsWithin(second, coldMin, 20*time.Second)
-		if c.settle(first); strings.Contains(second.Log(), "takes a free port") {
+		if c.settle(first); strings.Contains(second.Log(), "takes another port") {
 			c.Error("the second process is a candidate of its own")
 		}
 	})
@@ -171,7 +172,11 @@ func TestPostgres_TwoApplications(t *testing.T) {
 				mail.master()
 				mail.undisturbed(0, func() {
 					shop.replacedWithin(coldMin, coldMax+3*time.Second, func() { shop.run(second) })
-					second.MustLog("takes a free port")
+					second.MustLog("takes another port")
+					worker := first.Beside("worker")
+					worker.Elect(shop.flags...)
+					worker.MustLog("another process of this candidate holds the peer port")
+					worker.Kill()
 					other := shop.run(shop.machine())
 					shop.awaitRoster(func(r roster.Roster) bool { return r.Next == nil && len(r.Voters) == 2 })
 					shop.replacedWithin(0, time.Second, func() { shop.leave(second) })
@@ -182,7 +187,18 @@ func TestPostgres_TwoApplications(t *testing.T) {
 	}
 }
 
-// Goal: a candidate whose port is held by another program takes a free one, at which the others reach it.
+// Goal: a candidate that cannot be reached at the address that it advertises is the master, and so is its further process.
+func TestPostgres_WrongAddressCostsNoMaster(t *testing.T) {
+	withPostgres(t, 0, func(c *crew, _ []*testbed.Member) {
+		first, wrong := c.machine(), "--advertise-peer="+c.Add("nowhere").PeerAddr()
+		second := first.Beside("second")
+		c.replacedWithin(coldMin, coldMax, func() { c.run(first, wrong) })
+		second.Elect(append(slices.Clone(c.flags), wrong)...)
+		second.App().Win("other")
+	})
+}
+
+// Goal: a candidate whose port is held by another program takes another one, at which the others reach it.
 func TestPostgres_StrangerAtThePort(t *testing.T) {
 	testenv.Long(t)
 	withPostgres(t, 1, func(c *crew, all []*testbed.Member) {
@@ -190,7 +206,7 @@ func TestPostgres_StrangerAtThePort(t *testing.T) {
 		stranger, err := m.Sockets().Listen(m.PeerAddr())
 		testenv.Check(c, err)
 		defer stranger.Close()
-		c.run(m).MustLog("takes a free port")
+		c.run(m).MustLog("takes another port")
 		c.awaitRoster(func(r roster.Roster) bool { return r.Next == nil && len(r.Voters) == 2 })
 		c.replacedWithin(0, time.Second, func() { c.leave(all[0]) })
 	})

@@ -167,8 +167,10 @@ func (c *clerk) failed(err error, read bool) bool {
 	if c.ctx.Err() == nil && (time.Since(c.warned) >= apiReportEvery || level > c.level) {
 		c.warned, c.level = time.Now(), level
 		effect := "terms go on, but no voter is replaced and no cluster is founded"
-		if c.witnessed() {
+		if c.witnessed() && c.serving.Load() != nil {
 			effect = "terms go on while the cluster has cover"
+		} else if c.witnessed() {
+			effect = "this candidate keeps trying"
 		}
 		c.log.Log(c.ctx, level, "a request to "+c.storeName()+" has failed; "+effect, "err", err)
 	}

@@ -42,6 +42,9 @@ func (c *clerk) work() (ok bool) {
 		return c.failed(err, true)
 	}
 	c.adoptSecret(lease)
+	if store, ok := c.store.(rowStore); ok && c.serving.Load() == nil {
+		c.place(store)
+	}
 	var action diskless.RosterAction
 	var joined bool
 	c.step(func(now diskless.Time) {
@@ -123,7 +126,7 @@ func (c *clerk) survey(lease *reading) bool {
 		return true
 	}
 	written := c.write(lease, claim, c.newSecret())
-	if written && claim.Wait != 0 {
+	if first := c.api == nil && lease.revision == 0; written && claim.Wait != 0 && !first {
 		c.log.Warn("an earlier cluster may have ended without a successor; the new one begins without stored values")
 	}
 	return written

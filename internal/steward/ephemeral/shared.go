@@ -15,10 +15,10 @@ func (n *Node) serveReports(w http.ResponseWriter, r *http.Request) {
 		n.step(func(now diskless.Time) {
 			status := n.rules.Status(now)
 			report = sharing.Report{
-				Settings: settings, Addr: status.Addr, Leaving: status.Wish == diskless.Leave,
+				Settings: settings, Addr: n.near(status.Addr, status.Addr), Leaving: status.Wish == diskless.Leave,
 				Cluster: status.View.Cluster, Revision: status.View.Revision,
 			}
-			for _, addr := range status.View.Voters() {
+			for _, addr := range n.nearVoters() {
 				report.Voters = append(report.Voters, sharing.Voter{Peer: addr})
 			}
 			_, report.Unready = n.state(now)

@@ -18,6 +18,7 @@ type hold struct {
 
 	testing chan struct{} // closed when the latest test of the disk has ended; only the clerk uses it
 	podless bool          // it has logged that it does without pods; likewise
+	addr    string        // that it has told the rules; likewise
 	keyed   bool          // it has had the secret of a cluster; likewise
 
 	// Node.mu guards the rest.

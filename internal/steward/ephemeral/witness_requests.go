@@ -1,7 +1,6 @@
 package ephemeral
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -55,9 +54,7 @@ func (c *clerk) findAddress(store rowStore) bool {
 	if _, err := c.read(); err != nil {
 		return c.failed(err, false)
 	}
-	addr := cmp.Or(c.cfg.AdvertisePeer, c.guessAddress(store.LocalAddr()))
-	c.log.Info("the other candidates are to reach this one here; --advertise-peer changes that", "address", addr)
-	c.step(func(now diskless.Time) { c.rules.Placed(now, roster.Pod{}, addr) })
+	c.place(store)
 	return true
 }
 

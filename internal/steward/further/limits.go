@@ -12,6 +12,8 @@ const (
 	strangerMax = 10 * time.Second
 	// moveAfter replaces strangerMax at the start of a process that can take another port.
 	moveAfter = 2 * time.Second
+	// It then takes one of sparePorts, which lie below those that kernels choose for connections.
+	sparePortsFrom, sparePorts = 20000, 10000
 	// fetchMax limits a read of the secret in the witness.
 	fetchMax = 2 * time.Second
 	// startMax is how long a holder may take for its first answer. A voter has 30 s to join, and then reads its log.

@@ -40,17 +40,12 @@ func (p *port) take() bool {
 	if err != nil {
 		return !errors.Is(err, syscall.EADDRINUSE)
 	}
-	p.hold(l)
-	return true
-}
-
-// hold keeps a listener for the candidate that is started next.
-func (p *port) hold(l net.Listener) {
 	lend := func() net.Listener { return l }
 	if p.close = func() { l.Close() }; p.cfg.Ephemeral == nil {
 		lend, p.close = keep(l)
 	}
 	p.cfg.Platform.Open = map[string]func() net.Listener{p.Addr: lend}
+	return true
 }
 
 // address returns where this machine reaches the port.

@@ -33,7 +33,7 @@ type Process struct {
 
 	fetched, unfetched time.Time // when it has last tried to read the secret from the witness, and last failed to
 	fetchErr           error     // of the latest attempt
-	met                bool      // it has verified a holder
+	met, moved         bool      // it has verified a holder; it has given up a port
 
 	mu       sync.Mutex         // guards: the rest
 	client   *etcdclient.Client // nil before Client
@@ -81,7 +81,10 @@ func (p *Process) Meet(ctx context.Context) (first bool, err error) {
 			if !p.unfetched.IsZero() || errors.Is(err, errSilent) {
 				return false, nil // the application is to start, and Follow finds out
 			}
-			return true, p.move(err)
+			if err := p.move(err); err != nil {
+				return false, err
+			}
+			return p.Meet(ctx)
 		case time.Since(starting) > startMax, time.Since(silent) > strangerMax:
 			return false, cli.Usagef("%s is in use by a process that this one cannot share it with: %v. Give both the same settings, stop the other one, or choose another port", p.port.Text, err)
 		case time.Since(began) > warnAfter && !warned:
@@ -109,13 +112,13 @@ func (p *Process) Follow(ctx context.Context, hold func() error) error {
 		if errors.Is(err, errReplaced) {
 			return err
 		}
-		moves := p.givesUp(heard) && ctx.Err() == nil
-		if moves {
+		if p.givesUp(heard) && ctx.Err() == nil {
 			if err := p.move(err); err != nil {
 				return err
 			}
+			heard = time.Now()
 		}
-		if moves || !p.holds.Load() && ctx.Err() == nil && p.port.take() {
+		if !p.holds.Load() && ctx.Err() == nil && p.port.take() {
 			if err := p.succeed(hold); err != nil {
 				return err
 			}

@@ -2,6 +2,7 @@ package further
 
 import (
 	"context"
+	"hash/crc32"
 	"net"
 	"strconv"
 	"time"
@@ -25,22 +26,26 @@ func (p *Process) givesUp(heard time.Time) bool {
 	return p.mayMove() && p.fetchErr == nil && time.Since(heard) > strangerMax && time.Since(p.unfetched) > strangerMax
 }
 
-// move takes a free port in the place of the one that another program holds.
+// move gives up a port that another program holds. The next one follows from the witness, so that the other processes
+// of this candidate find it, and so does this one after a restart. If that is taken too, any free one will do.
 func (p *Process) move(why error) error {
 	host, _ := p.port.HostPort()
-	l, err := p.cfg.Platform.Listen(net.JoinHostPort(host, "0"), transport.Listen)
-	if err != nil {
-		return cli.Usagef("%s is in use, and no other port can be listened on: %v", p.port.Text, err)
+	port := strconv.Itoa(sparePortsFrom + int(crc32.ChecksumIEEE([]byte(p.cfg.Ephemeral.Lease.String()))%sparePorts))
+	if p.moved {
+		l, err := p.cfg.Platform.Listen(net.JoinHostPort(host, "0"), transport.Listen)
+		if err != nil {
+			return cli.Usagef("%s is in use, and no other port can be listened on: %v", p.port.Text, err)
+		}
+		port = strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
+		_ = l.Close() // the caller listens again
 	}
-	port := strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
-	p.log.Warn("the peer port is with a process that this one cannot share it with, so this one takes a free port; "+
-		"if a firewall hides that, give each application its own with --listen-peer", "peer", p.addr, "port", port, "why", why)
+	p.log.Warn("another application holds the peer port, so this one takes another port; to start sooner, "+
+		"or if a firewall hides that port, give each its own with --listen-peer", "peer", p.addr, "port", port, "why", why)
 	if advertised, _, err := net.SplitHostPort(p.cfg.AdvertisePeer); err == nil {
 		p.cfg.AdvertisePeer = net.JoinHostPort(advertised, port)
 	}
-	p.cfg.ListenPeer = net.JoinHostPort(host, port)
+	p.cfg.ListenPeer, p.moved = net.JoinHostPort(host, port), true
 	p.port, p.trust.Settings = portOf(p.cfg), sharedport.Settings(p.cfg)
-	p.port.hold(l)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.addr = p.port.address()

@@ -85,7 +85,12 @@ func (c *Client) explain(err error) error {
 	case hasCode(err, invalidCatalogName):
 		return Refusal{as("the database does not exist")}
 	case hasCode(err, insufficientPrivilege, invalidSchemaName) && !connecting:
-		return Refusal{fmt.Errorf("%w. Have an administrator run: %s", as("the user may not use the table"), c.grants(err))}
+		sql, how := c.grants(err), ""
+		if strings.Contains(sql, `"`) {
+			how = " (a log may add a backslash before each quote)"
+		}
+		return Refusal{fmt.Errorf("%w. In that database%s, have an administrator run: %s",
+			as("the user may not use the table"), how, sql)}
 	case hasCode(err, undefinedColumn):
 		return Refusal{as("the table veche_witness must have the columns " + sqlColumns)}
 	case hasCode(err, tooManyConnections):

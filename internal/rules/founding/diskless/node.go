@@ -109,6 +109,9 @@ func (n *Node) unseat() {
 	n.witness.pair.claim, n.witness.pair.won = false, false
 }
 
+// Address returns the one that the candidate advertises, or "".
+func (n *Node) Address() string { return n.addr }
+
 // View returns the latest View that the candidate knows. Its steward is to use that cluster.
 func (n *Node) View() *View { return &n.view }
 

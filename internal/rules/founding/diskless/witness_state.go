@@ -2,6 +2,7 @@ package diskless
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 )
 
@@ -83,6 +84,8 @@ func (n *Node) waitsForWitness(now Time) string {
 	why += ", and this candidate reaches no leader, so it has no elections, values or groups"
 	if n.search.trouble != "" {
 		why += " (" + n.search.trouble + ")"
+	} else if slices.Contains(d.recorded(), n.addr) {
+		why += " (both advertise " + n.addr + "; see --advertise-peer)"
 	}
 	return why + n.untilFounding(now)
 }

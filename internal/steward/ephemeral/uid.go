@@ -6,14 +6,10 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
-	"net"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"syscall"
 )
-
-// What a candidate outside Kubernetes has in the place of a pod's UID and address.
 
 // holdUID returns a text that no other running process has, and a file that must stay open for as long.
 // The file may be nil. A later process gets the same text only by the same lock, which proves that this one has ended.
@@ -44,25 +40,4 @@ func (n *Node) holdUID() (uid string, held *os.File) {
 	}
 	stat := info.Sys().(*syscall.Stat_t)
 	return digest(n.cfg.Platform.MachineID(), stat.Dev, stat.Ino, salt), f
-}
-
-// guessAddress returns where the others probably reach this candidate. towards is its address in a connection to the
-// database. A wrong guess costs speed, since candidates that cannot reach each other still have the witness.
-func (n *Node) guessAddress(towards net.Addr) string {
-	bound := n.ports.address()
-	fly, _ := netip.ParseAddr(os.Getenv("FLY_PRIVATE_IP")) // a database outside Fly.io is reached from another one
-	guesses := []netip.Addr{fly}
-	if tcp, ok := towards.(*net.TCPAddr); ok {
-		guesses = append(guesses, tcp.AddrPort().Addr().Unmap())
-	}
-	own, _ := n.ownAddresses() // the last resort will do
-	for _, ip := range append(guesses, own...) {
-		if bound.Addr().IsUnspecified() && ip.IsGlobalUnicast() {
-			return netip.AddrPortFrom(ip, bound.Port()).String()
-		}
-	}
-	if bound.Addr().IsUnspecified() {
-		bound = netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), bound.Port())
-	}
-	return bound.String()
 }
