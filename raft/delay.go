@@ -7,8 +7,8 @@ package raft
 //
 //   - by a leader, how late a majority answers. That includes its own pauses, and those of
 //     the voters that it depends on;
-//   - by a leader, the shortest round trip to each voter within delaySpan, since it may soon
-//     depend on any of them. One pause of one voter does not show in it;
+//   - by a leader, the shortest round trip within delaySpan to each voter of the fastest
+//     majority that remains after any one loss. One pause of one voter does not show in it;
 //   - by a server without a leader, how long its pre-votes take to be answered.
 //
 // Only answers count: silence may be a failure, which must not take longer to notice. The
@@ -136,9 +136,18 @@ func (c *Core) noteRoundTrip(p *peer, sent Time) {
 		return
 	}
 	l.spanAt, l.steady = 0, l.shortest
-	if m, _ := c.config().Member(p.id); m.Promote || c.config().votes(p.id) {
+	if m, _ := c.config().Member(p.id); (m.Promote || c.config().votes(p.id)) && !c.dispensable(p) {
 		c.noteDelay(sent, l.shortest)
 	}
+}
+
+// dispensable reports whether a majority of other followers answers sooner than p. No single loss
+// makes a leader depend on p then.
+func (c *Core) dispensable(p *peer) bool {
+	return c.config().Majority(func(id NodeID) bool {
+		q := c.peer(id)
+		return q != nil && !q.lost && q.link.round != 0 && q.link.steady < p.link.steady
+	})
 }
 
 // notePreVoteReply notes the delay of the reply to a pre-vote, even of an earlier campaign: if
