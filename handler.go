@@ -117,7 +117,7 @@ func (m *metrics) verdict(s *host.Status) {
 	m.gauge("veche_progress_relieved", "1 while this member is not ready, since it is stuck or behind and others do better.", bit(v.Relieved))
 	for _, f := range v.Findings {
 		member, _ := s.Config.Member(f.Member)
-		m.gauge("veche_member_waited_seconds", "How long work has waited at a member that is stuck or behind. The cause is deleted, disk, state_machine, link or behind.",
+		m.gauge("veche_member_waited_seconds", "How long work has waited at a member that is stuck, behind or slow. The cause is deleted, disk, state_machine, link, behind or slow.",
 			time.Duration(f.Waited).Seconds(), "member", strconv.FormatUint(uint64(f.Member), 16), "name", member.Name, "cause", f.Cause.String())
 	}
 }

@@ -76,8 +76,8 @@ type MemberStatus struct {
 	// member that reports.
 	LastHeard time.Time `json:"last_heard,omitzero"`
 	// Cause is what work has waited too long for at the member: "disk", "state_machine", "link", "deleted" (its
-	// directory) or "behind" (anything else). It is "" if the member makes progress, is silent, or runs an
-	// earlier release. Waited is for how long.
+	// directory), "slow" (a majority) or "behind" (anything else). It is "" if the member makes progress, is silent,
+	// or runs an earlier release. Waited is for how long.
 	Cause  string        `json:"cause,omitempty"`
 	Waited time.Duration `json:"waited_ns,omitempty"`
 }

@@ -405,8 +405,8 @@ func (h *Host) Brief() Brief {
 func (h *Host) Now() raft.Time { return h.now() }
 
 // Changed returns a channel that is closed when the role, the leader, the term, the target
-// of a transfer, NoRoom, Verdict.Relieved, Verdict.Away, Fault or Err differs from the current one. Call it before Status, so
-// that no change between the calls is missed.
+// of a transfer, NoRoom, Fault, Err, or the Verdict's Relieved, Away or Returning differs from the current one.
+// Call it before Status, so that no change between the calls is missed.
 func (h *Host) Changed() <-chan struct{} {
 	h.statusMu.Lock()
 	defer h.statusMu.Unlock()

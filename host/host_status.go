@@ -142,8 +142,8 @@ type Brief struct {
 	// Joining is set while this member is a learner that will vote once it has caught up, and while its
 	// log ends before the entry that added it.
 	Joining bool
-	// Relieved and Away are those of the Verdict.
-	Relieved, Away bool
+	// Relieved, Away and Returning are those of the Verdict.
+	Relieved, Away, Returning bool
 }
 
 // Brief returns the Brief of s.
@@ -154,7 +154,7 @@ func (s *Status) Brief() Brief {
 		b.Leader = 0
 	}
 	b.Joining = !s.Removed && joining(&s.Config, s.Self)
-	b.Relieved, b.Away = s.Verdict.Relieved, s.Verdict.Away
+	b.Relieved, b.Away, b.Returning = s.Verdict.Relieved, s.Verdict.Away, s.Verdict.Returning
 	return b
 }
 

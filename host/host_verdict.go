@@ -99,7 +99,7 @@ func (h *Host) judgeProgress(now raft.Time, out *replica.Effects) {
 		was, facts := j.judge.Verdict(), h.facts(now)
 		h.obey(j.judge.Look(now, &facts), now, out)
 		v := j.judge.Verdict()
-		out.Changed = out.Changed || v.Away != was.Away || v.Relieved != was.Relieved
+		out.Changed = out.Changed || v.Away != was.Away || v.Relieved != was.Relieved || v.Returning != was.Returning
 		h.logVerdict(now, &was, &v)
 	}
 	out.Wake = min(out.Wake, j.judge.Wake())
@@ -143,6 +143,9 @@ func (h *Host) obey(o progress.Orders, now raft.Time, out *replica.Effects) {
 	}
 	for _, f := range o.Feeds {
 		h.loop.Tell(h.core, now, raft.Input{Kind: raft.InputFeed, Peer: f.To, Index: f.After}, out)
+	}
+	if o.Successor != 0 {
+		h.loop.Tell(h.core, now, raft.Input{Kind: raft.InputTransfer, Peer: o.Successor}, out)
 	}
 	if o.Resign {
 		h.loop.Tell(h.core, now, raft.Input{Kind: raft.InputResign}, out)

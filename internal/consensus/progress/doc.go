@@ -5,9 +5,9 @@
 //
 //  1. A member is stuck once work has waited for the patience: for its disk, for its state machine, or for a link that
 //     loses large messages. It is behind once a committed entry has waited twice as long for any other reason.
-//     Either ends when work takes less than half of the patience.
-//  2. After a quarter of the patience, a member asks all to test their disks, since an idle one knows nothing of its own.
-//     If the work waits for messages, they also send each other large probes.
+//     Either ends when work takes less than half of the patience, and a wait for the disk at once unless it is relieved.
+//  2. A stuck member asks all to test their disks, since an idle one knows nothing of its own. A leader asks after a
+//     quarter of the patience, if the others seem much faster. If messages are late, all send each other large probes.
 //  3. A stuck member is relieved if a majority without it has passed that test, and works four times as fast.
 //     If only its state machine is stuck, its log still counts, and one such voter is enough.
 //     So if all are slow, none is relieved.
@@ -18,9 +18,13 @@
 //     probes pass among a majority without it. A member that would have to give way leaves elections to the others.
 //  6. A follower whose disk waits acknowledges nothing, so Raft soon sends it nothing. While it keeps its clients,
 //     the leader feeds it the committed entries all the same.
+//  7. A voter that has restarted is behind and relieved after a quarter of the patience, until it is level.
+//  8. A member is slow if it needs half a second to reach a majority, and a majority without it is four times as
+//     quick. It is relieved, but keeps its clients. If it leads, it transfers leadership once their disks have passed.
 //
 // A member that has paused, for room or before an entry, says so by other means. It is neither stuck nor a relief.
 // Nor is a member that is silent, or whose program is below raft.LevelProgress.
 //
 // Start reading with verdict.go and rules.go. meter.go measures, and reports.go has the exchange.
+// return.go has rule 7, and reach.go rule 8.
 package progress

@@ -31,6 +31,8 @@ type Orders struct {
 	// Stay and Abstain are those of a raft.InputVerdict. Resign asks for a raft.InputResign.
 	Stay, Abstain, Resign bool
 	Feeds                 []Feed
+	// Successor asks for a raft.InputTransfer, unless it is 0.
+	Successor raft.NodeID
 }
 
 // A Judge reaches the Verdict of one member.
@@ -49,7 +51,9 @@ type Judge struct {
 	leader                   raft.NodeID
 	committed, applied       raft.Index // the first by the leader's word
 
-	reigns reigns
+	reigns   reigns
+	reach    reach
+	comeback comeback
 
 	exchange
 }
@@ -67,7 +71,8 @@ func (j *Judge) MachineWaited() raft.Duration { return j.machine.age }
 
 // Due reports whether it is time to Look. tested is Facts.Tested.
 func (j *Judge) Due(now raft.Time, tested uint64) bool {
-	return j.urgent || tested != j.tested || now-j.lookedAt >= raft.Time(lookEvery)
+	holdsClients := j.verdict.Returning && !j.verdict.Away && j.leader != 0
+	return j.urgent || holdsClients || tested != j.tested || now-j.lookedAt >= raft.Time(lookEvery)
 }
 
 // Wake returns the latest time for the next Look.
@@ -75,15 +80,24 @@ func (j *Judge) Wake() raft.Time { return j.lookedAt + raft.Time(lookLatest) }
 
 // Look updates the verdict.
 func (j *Judge) Look(now raft.Time, f *Facts) Orders {
-	passed := min(raft.Duration(now-j.lookedAt), lookLatest)
+	passed, first := min(raft.Duration(now-j.lookedAt), lookLatest), j.peers == nil
+	paused := raft.Duration(now-j.lookedAt) - passed
+	if first {
+		j.peers, paused = []*peer{}, 0
+	}
 	j.lookedAt, j.now, j.patience, j.tested = now, j.now+passed, f.Patience, f.Tested
 	j.follow(&f.Config)
 	j.noteArrivals(f)
 	j.measure(f, passed)
+	j.measureReach(f, passed, paused)
+	j.noteLevel(f, first)
 	j.verdict = j.decide(f, passed)
-	j.askIfInDoubt()
+	j.askIfInDoubt(f)
 	j.urgent = false
-	return Orders{Send: j.messages(f), Test: j.test, Stay: j.stays(f, j.notePasses(f)), Abstain: j.abstains(f), Resign: j.resigns(f), Feeds: j.feeds(f)}
+	return Orders{
+		Send: j.messages(f), Test: j.test, Stay: j.stays(f, j.notePasses(f)), Abstain: j.abstains(f),
+		Resign: j.resigns(f), Feeds: j.feeds(f), Successor: j.successor(f),
+	}
 }
 
 func (j *Judge) measure(f *Facts, passed raft.Duration) {
@@ -92,7 +106,8 @@ func (j *Judge) measure(f *Facts, passed raft.Duration) {
 	if l := j.heard(f.Leader); l != nil && l.term == f.Term {
 		j.committed, offered = max(f.Commit, l.report.Commit), l.report.Last
 	}
-	j.disk.measure(Work{f.Stored.Given + j.test, f.Stored.Done + f.Tested}, passed)
+	// The time that a test takes is its own, and is no part of the wait of what follows it.
+	j.disk.measure(Work{f.Stored.Given + min(j.test, f.Tested+1), f.Stored.Done + f.Tested}, passed)
 	j.machine.measure(f.Machine, passed)
 	j.behind.measure(Work{uint64(j.committed), uint64(f.Applied)}, passed)
 	if f.Role == raft.Leader {

@@ -19,6 +19,13 @@ const (
 	// probeBytes is more than a jumbo frame holds.
 	probeBytes = 9 << 10
 
+	// A member is slow if its reach has been slowFrom for slowAfter. No two places on Earth are that far apart.
+	slowFrom, slowAfter = 500 * raft.Millisecond, 3 * raft.Second
+	// pauseMemory is the time within which two pauses of a process count as its reach.
+	pauseMemory = 30 * raft.Second
+	// slowRest is how long a leader that has given way for its reach relieves no other.
+	slowRest = 60 * raft.Second
+
 	// A changed report is sent after changeEvery, and the same one after repeatEvery.
 	changeEvery = 200 * raft.Millisecond
 	repeatEvery = raft.Second

@@ -30,6 +30,7 @@ type peer struct {
 	heardUntil  raft.Duration // then it is silent
 	probedUntil raft.Duration // then its latest probe is too old
 	arrived     uint64        // Facts.Arriving when that last counted as a probe, or when the probes began
+	trip        trip
 
 	trial  Trial  // its ask that is being served, and the test for it
 	passed uint64 // its latest ask that was served
@@ -38,8 +39,6 @@ type peer struct {
 	owed   bool // it needs a report at once
 	fed    bool // since its latest report
 }
-
-var padding = make([]byte, probeBytes)
 
 // reports reports whether this member and another can exchange reports.
 func reports(f *Facts, id raft.NodeID) bool {
@@ -85,7 +84,11 @@ func (p *peer) finding() Finding {
 	if p == nil {
 		return Finding{}
 	}
-	return Finding{p.id, min(Cause(p.report.Cause), Behind), p.report.Waited}
+	cause := Cause(p.report.Cause)
+	if cause > Slow {
+		cause = Behind
+	}
+	return Finding{p.id, cause, p.report.Waited}
 }
 
 // Hear takes a message of raft.KindProgress or raft.KindProbe.
@@ -95,6 +98,7 @@ func (j *Judge) Hear(m *raft.Message) {
 	case p == nil:
 	case m.Kind == raft.KindProbe:
 		p.probedUntil = j.now + j.patience*3/4
+		j.hearEcho(p, m.Value)
 	case m.Progress != nil:
 		r := m.Progress
 		p.fed = false
@@ -108,7 +112,7 @@ func (j *Judge) Hear(m *raft.Message) {
 // It does so only while all send probes, since the leader would otherwise seem to be the only one that reaches a majority.
 func (j *Judge) noteArrivals(f *Facts) {
 	began := !j.probing
-	if j.probing = f.Arriving != nil && (j.wantsProbes() || j.othersWantProbes()); !j.probing {
+	if j.probing = f.Arriving != nil && (j.wantsProbes(f) || j.othersWantProbes()); !j.probing {
 		return
 	}
 	for _, p := range j.peers {
@@ -131,7 +135,7 @@ func (j *Judge) Gone(id raft.NodeID, boot raft.Boot) {
 // urgentNews reports whether two reports differ in something that a decision waits for.
 func urgentNews(a, b *raft.Progress) bool {
 	return a.Cause != b.Cause || a.Ask != b.Ask || a.Passed != b.Passed || a.Blocked != b.Blocked || a.Paused != b.Paused ||
-		a.WantsProbes != b.WantsProbes || !slices.Equal(a.Probed, b.Probed)
+		(a.Last == 0) != (b.Last == 0) || a.WantsProbes != b.WantsProbes || !slices.Equal(a.Probed, b.Probed)
 }
 
 // messages returns the reports and probes that are due.
@@ -152,7 +156,7 @@ func (j *Judge) messages(f *Facts) []raft.Message {
 			j.send = append(j.send, raft.Message{Kind: raft.KindProgress, To: p.id, Progress: new(own)})
 		}
 		if probes && heard {
-			j.send = append(j.send, raft.Message{Kind: raft.KindProbe, To: p.id, Value: &raft.Value{Data: padding}})
+			j.send = append(j.send, raft.Message{Kind: raft.KindProbe, To: p.id, Value: j.probeFor(p)})
 		}
 	}
 	return j.send
@@ -161,7 +165,7 @@ func (j *Judge) messages(f *Facts) []raft.Message {
 func (j *Judge) report(f *Facts) raft.Progress {
 	r := raft.Progress{
 		Cause: uint8(j.verdict.Own.Cause), Waited: min(j.verdict.Own.Waited, reportedMax), Paused: f.Paused,
-		Longest: min(max(j.longest.value, j.messageWait()), reportedMax), Ask: j.ask, WantsProbes: j.wantsProbes(), Calm: j.reigns.calm,
+		Longest: min(max(j.longest.value, j.messageWait()), reportedMax), Ask: j.ask, WantsProbes: j.wantsProbes(f), Calm: j.reigns.calm,
 	}
 	if f.Role == raft.Leader {
 		r.Last, r.Commit, r.Blocked = f.LastIndex, f.Commit, j.commitsLate()

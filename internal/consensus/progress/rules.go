@@ -23,8 +23,9 @@ func (j *Judge) decide(f *Facts, passed raft.Duration) Verdict {
 		better := j.doesBetter(v.Own.Waited)
 		v.Relieved = f.Config.Majority(better) || v.Own.Cause == Machine && slices.ContainsFunc(f.Config.Voters, better)
 	}
-	serves := v.Own.Cause == Disk && !j.verdict.Away && j.behind.waited() < j.patience/4
-	v.Away = v.Relieved && !serves
+	v.Relieved = v.Relieved || v.Own.Cause == Slow || j.lags(f) // these have compared it with the others
+	serves := v.Own.Cause == Slow || v.Own.Cause == Disk && !j.verdict.Away && j.behind.waited() < j.patience/4
+	v.Away, v.Returning = v.Relieved && !serves, j.comeback.pending
 	v.StalledReign = j.stalledReign(f)
 	return v
 }
@@ -38,16 +39,20 @@ func (j *Judge) cause(f *Facts, passed raft.Duration) (Cause, raft.Duration) {
 	switch {
 	case f.Deleted:
 		return Deleted, j.disk.latest()
-	case exceeds(Disk, j.disk.latest(), j.patience):
+	case j.disk.latest() >= j.patience, j.verdict.Relieved && exceeds(Disk, j.disk.latest(), j.patience):
 		return Disk, j.disk.latest()
+	case j.machine.waited() >= j.patience && j.disk.latest() >= j.patience/4: // it may write to that disk too
+		return Disk, j.machine.waited()
 	case exceeds(Machine, j.machine.waited(), j.patience):
 		return Machine, j.machine.waited()
 	case was.Cause == Link && (f.Leader == 0 || j.losesProbes(f)): // small entries may pass meanwhile
 		return Link, was.Waited + passed
 	case j.messageWait() >= j.patience && j.losesProbes(f):
 		return Link, j.messageWait()
-	case exceeds(Behind, j.behind.waited(), 2*j.patience):
+	case exceeds(Behind, j.behind.waited(), 2*j.patience), j.lags(f):
 		return Behind, j.behind.waited()
+	case j.reach.slowFor >= slowAfter:
+		return Slow, j.reach.value
 	}
 	return None, 0
 }

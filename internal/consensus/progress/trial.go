@@ -1,6 +1,7 @@
 package progress
 
 import (
+	"cmp"
 	"slices"
 
 	"veche/raft"
@@ -14,8 +15,14 @@ type Trial struct {
 
 // Try begins a Trial.
 func (j *Judge) Try() Trial {
-	j.ask, j.test, j.askedAt, j.urgent = max(j.ask, j.askBase)+1, j.test+1, j.now, true
-	return Trial{j.ask, j.test, j.committed}
+	j.test++
+	return Trial{j.askOthers(), j.test, j.committed}
+}
+
+// askOthers has the other members test their disks, and returns the ask.
+func (j *Judge) askOthers() uint64 {
+	j.ask, j.askedAt, j.urgent = max(j.ask, j.askBase)+1, j.now, true
+	return j.ask
 }
 
 // Passed reports whether a member's disk has passed a Trial, and the member has no cause.
@@ -55,19 +62,25 @@ func (j *Judge) notePasses(f *Facts) bool {
 }
 
 // askIfInDoubt is rule 2.
-func (j *Judge) askIfInDoubt() {
-	switch doubts := j.verdict.Own.Cause != None || max(j.localWait(), j.messageWait()) >= j.patience/4; {
+func (j *Judge) askIfInDoubt(f *Facts) {
+	cause, waited := j.verdict.Own.Cause, j.disk.waited()
+	seemsBetter := func(id raft.NodeID) bool { p := j.heard(id); return p != nil && faster*p.report.Longest <= waited }
+	mayYield := cause == Slow ||
+		f.Stored.Given > f.Stored.Done && waited >= j.patience/4 && f.Config.Majority(seemsBetter)
+	switch doubts := cause != None && cause != Slow || f.Role == raft.Leader && mayYield; {
 	case !doubts:
 		j.doubt = 0
-	case j.doubt == 0:
-		j.doubt = j.Try().ask
-	case j.now-j.askedAt >= testEvery:
-		j.Try()
+	case j.doubt == 0 || j.now-j.askedAt >= testEvery:
+		j.doubt = cmp.Or(j.doubt, j.askOthers())
+		if cause != None && j.tested == j.test { // it shows when the cause has ended, or that it is the disk
+			j.test++
+		}
 	}
 }
 
-func (j *Judge) wantsProbes() bool {
-	return j.verdict.Own.Cause == Link || j.messageWait() >= j.patience/4
+func (j *Judge) wantsProbes(f *Facts) bool {
+	late := f.Role == raft.Leader && f.Delay >= slowFrom
+	return j.verdict.Own.Cause == Link || j.verdict.Own.Cause == Slow || late || j.messageWait() >= j.patience/4
 }
 
 func (j *Judge) othersWantProbes() bool {

@@ -17,14 +17,15 @@ const (
 	Machine       // the state machine applies nothing
 	Link          // large messages do not pass between the leader and its followers
 	Behind        // committed entries are applied late for another reason, as while a member catches up
+	Slow          // a majority answers it late, or its process keeps pausing, and the others are much quicker
 )
 
 // Causes lists all but None.
-var Causes = [...]Cause{Deleted, Disk, Machine, Link, Behind}
+var Causes = [...]Cause{Deleted, Disk, Machine, Link, Behind, Slow}
 
 // String returns a word for reports and metrics, or "" for None.
 func (c Cause) String() string {
-	return [...]string{"", "deleted", "disk", "state_machine", "link", "behind"}[c]
+	return [...]string{"", "deleted", "disk", "state_machine", "link", "behind", "slow"}[c]
 }
 
 // stopsLog reports whether a member is of no use for commits.
@@ -51,6 +52,8 @@ func (f Finding) Text(name string) string {
 		return name + " is stuck: its link has passed heartbeats but no large messages for " + waited
 	case Behind:
 		return name + " is behind: a committed entry has waited " + waited + " to be applied there"
+	case Slow:
+		return name + " is slow: it needs about " + waited + " to reach a majority, and the others are much quicker"
 	}
 	return name + " makes progress"
 }
@@ -68,6 +71,8 @@ func (c Cause) Advice() string {
 		return "check the MTU and the firewalls between the members"
 	case Behind:
 		return "if it does not catch up, check its processor and its network"
+	case Slow:
+		return "check the delay of its network, and whether its process is paused or throttled"
 	}
 	return ""
 }
@@ -82,6 +87,8 @@ type Verdict struct {
 	Relieved bool
 	// Away means that this member is relieved, and that its clients are to go to the others.
 	Away bool
+	// Returning means that this member has restarted, and has not been level with a leader yet.
+	Returning bool
 	// Blocked means that writes wait too long on every member, since no majority stores them.
 	Blocked bool
 	// StalledReign is 0 unless work waits at this member's leader, or at its predecessor if it leads itself.

@@ -15,7 +15,7 @@ type ProgressReport struct {
 // FindingReport is a member at which work has waited too long.
 type FindingReport struct {
 	Member   Named  `json:"member"`
-	Cause    string `json:"cause"` // deleted, disk, state_machine, link or behind
+	Cause    string `json:"cause"` // deleted, disk, state_machine, link, behind or slow
 	WaitedMS int64  `json:"waited_ms"`
 	Text     string `json:"text"`   // an English sentence with all three
 	Advice   string `json:"advice"` // what an operator can do

@@ -75,7 +75,7 @@ export function condition(m, members) {
   if (s.paused || bestInformed(members)?.look?.status.lacking?.some((r) => r.member.id === m.id))
     return s.values?.damaged ? "blocked" : "paused";
   const wait = waitOf(m, members);
-  if (wait && wait.cause !== "behind") return "stuck";
+  if (wait && wait.cause !== "behind" && wait.cause !== "slow") return "stuck";
   if (s.standing === "damaged") return "damaged";
   if (s.standing !== "admitted") return "fresh";
   if (s.fetching || s.loading) return "behind";

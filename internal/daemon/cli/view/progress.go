@@ -34,10 +34,10 @@ func (v *Member) Finding(others []Member) *api.FindingReport {
 	return nil
 }
 
-// FindingWord returns "behind" or "stuck".
+// FindingWord returns "behind", "slow" or "stuck".
 func FindingWord(f *api.FindingReport) string {
-	if f.Cause == progress.Behind.String() {
-		return "behind"
+	if f.Cause == progress.Behind.String() || f.Cause == progress.Slow.String() {
+		return f.Cause
 	}
 	return "stuck"
 }
