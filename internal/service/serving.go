@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"veche/host"
 	"veche/internal/consensus/progress"
@@ -50,6 +51,21 @@ func (s *Service) WhileServing() context.Context {
 		v.end(err)
 	}
 	return v.ctx
+}
+
+// AwaitLevel holds a new request at a member that has just restarted, until it is level or has a Refusal.
+// Without a leader it waits only briefly after the start, since the member may have the only copy of the data.
+func (s *Service) AwaitLevel(ctx context.Context) {
+	for b := s.cfg.Node.Brief(); b.Returning && !b.Away && time.Since(s.started) < levelWait; b = s.cfg.Node.Brief() {
+		if b.Leader == 0 && time.Since(s.started) >= briefOutage {
+			return
+		}
+		select {
+		case <-time.After(levelCheck):
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // NoRoom reports whether this member lacks room, so that its data and its users may be long outdated.

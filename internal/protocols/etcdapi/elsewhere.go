@@ -43,6 +43,9 @@ func aboutMember(method string) bool {
 
 // refer returns the error of a new request that is to go to another member, or nil.
 func (s *Front) refer(ctx context.Context, method string) error {
+	if !aboutMember(method) && method != pb.Maintenance_Snapshot_FullMethodName {
+		s.cfg.Service.AwaitLevel(ctx)
+	}
 	why := s.cfg.Service.Refusal()
 	switch {
 	case why == nil:
@@ -94,6 +97,22 @@ func elsewhere(ctx context.Context, method string, err error) error {
 	return errElsewhere
 }
 
+// hangUpIfUseless is called before the error of a request is sent. If the member cannot serve, the client is told to
+// connect anew, since a balancer may hide the others behind the same address.
+//
+// A client that comes back to this member is told again, after four times as long as the member had been useless then.
+func (u *usage) hangUpIfUseless(err error) {
+	if code := status.Code(err); u.conn == nil || code != codes.Unavailable && code != codes.DeadlineExceeded {
+		return
+	}
+	if s := u.s.cfg.Service; !s.Led() {
+		age := time.Since(u.conn.Began)
+		if age >= min(max(4*(s.LeaderlessFor()-age), hangUpMin), hangUpMax) {
+			u.conn.GoAway()
+		}
+	}
+}
+
 // whileServing calls serve, which serves a stream until cancel is called. The stream ends if clients are sent away.
 func (s *Front) whileServing(ctx context.Context, method string, cancel func(), serve func() error) error {
 	serves := s.cfg.Service.WhileServing()
@@ -114,6 +133,7 @@ func (s *Front) whileServing(ctx context.Context, method string, cancel func(), 
 // gRPC cancels its context, and drops what it returns later.
 func answerBlocked(ctx context.Context, err error) {
 	if stream, ok := grpc.ServerTransportStreamFromContext(ctx).(interface{ WriteStatus(*status.Status) error }); ok {
+		usageOf(ctx).hangUpIfUseless(err)
 		_ = stream.WriteStatus(status.Convert(err)) // fails if the client has gone
 	}
 }

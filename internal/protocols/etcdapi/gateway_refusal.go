@@ -59,6 +59,9 @@ func (s *Front) useless() bool { return !s.cfg.Service.Led() || s.cfg.Service.Ma
 func (u *usage) failJSON(err error) error {
 	begun := u.json.flushed.Load() > 0 // a stream must end for its client to resume it
 	u.json.ending = endingOf(u.json.request, status.Convert(err), !begun && u.s.useless())
+	if !begun && !u.s.cfg.Service.Led() && othersMayServe(status.Convert(err)) {
+		u.json.Header().Set("Connection", "close") // a balancer may hide the others behind the same address
+	}
 	return err
 }
 

@@ -2,7 +2,10 @@ package zkapi
 
 import (
 	"context"
+	"errors"
 	"time"
+
+	"veche/internal/service"
 )
 
 // A client's timeout runs while it looks for a member that serves. So one that cannot closes the connection early.
@@ -39,8 +42,40 @@ func (c *conn) closeIfCutOff(timeout time.Duration) (stop func(), ok bool) {
 }
 
 // closeIfRefused closes the connection when the member sends its clients to the others. It returns false if it does so now.
-func (c *conn) closeIfRefused() bool {
+//
+// A client with a session may give up its leadership with its connection. So that stays for a quarter of the timeout,
+// in which a stall may end.
+func (c *conn) closeIfRefused(timeout time.Duration) bool {
+	c.cfg.Service.AwaitLevel(c.socket.Open)
 	serves := c.cfg.Service.WhileServing()
-	c.stay = context.AfterFunc(serves, c.close)
-	return serves.Err() == nil
+	if serves.Err() != nil {
+		return false
+	}
+	c.stay = context.AfterFunc(serves, func() { c.outstay(serves, timeout/4) })
+	return true
+}
+
+// outstay closes the connection once the member has refused clients for some time, or lacks room.
+// It returns when the connection is closed.
+func (c *conn) outstay(serves context.Context, limit time.Duration) {
+	defer c.close()
+	for ; ; serves = c.cfg.Service.WhileServing() {
+		select {
+		case <-serves.Done():
+		case <-c.socket.Open.Done():
+			return
+		}
+		if _, stuck := errors.AsType[*service.AwayError](context.Cause(serves)); !stuck {
+			return
+		}
+		left := limit - c.cfg.Service.LeaderlessFor()
+		if left <= 0 {
+			return
+		}
+		select {
+		case <-time.After(left):
+		case <-c.socket.Open.Done():
+			return
+		}
+	}
 }

@@ -24,10 +24,13 @@ func (c *conn) greet() bool {
 		c.answerWord(word)
 	}
 	hello, wellFormed := zkwire.ParseHello(record)
-	if !ok || !wellFormed || !c.closeIfRefused() || !c.identify() {
+	if !ok || !wellFormed || c.cfg.Service.Refusal() != nil || !c.identify() {
 		return false
 	}
 	timeout := c.grant(&hello)
+	if !c.closeIfRefused(timeout) {
+		return false
+	}
 	stop, ok := c.closeIfCutOff(timeout)
 	if !ok {
 		return false

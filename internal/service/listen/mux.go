@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"net"
 	"net/netip"
 	"sync"
@@ -119,7 +120,7 @@ func (m *Mux) Serve() error {
 
 // add finds a slot for the connection, and starts to read its first bytes.
 func (m *Mux) add(c net.Conn) {
-	conn := &Conn{Conn: c, owner: m}
+	conn := &Conn{Conn: c, owner: m, Began: time.Now()}
 	if at, ok := c.RemoteAddr().(*net.TCPAddr); ok {
 		conn.IP = at.AddrPort().Addr().Unmap()
 	}
@@ -268,6 +269,8 @@ type Conn struct {
 	owner  *Mux
 	IP     netip.Addr      // of the client; not valid for a unix socket
 	Open   context.Context // ends when the connection is closed
+	Began  time.Time
+	frames frames
 	cancel context.CancelFunc
 	first  []byte // already received, to be returned by Read
 	closed atomic.Bool
@@ -309,6 +312,9 @@ func (c *Conn) Write(p []byte) (int, error) {
 		return c.writePieces(p)
 	}
 	n, err := c.Conn.Write(p)
+	if err == nil && c.frames.wrote(p) {
+		_, err = io.WriteString(c.Conn, goAwayFrame)
+	}
 	c.owner.traffic.sent.Add(uint64(n))
 	if n >= ProgressMin {
 		c.taken.Add(uint64(n))

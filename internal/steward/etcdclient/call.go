@@ -132,5 +132,6 @@ func try[T any](ctx context.Context, c *Client, at int, limit time.Duration, sen
 	if a.value, a.err = send(ctx, c.connTo(at)); a.err != nil && time.Since(a.began) >= limit {
 		e.hangUpIfSilent(a.began)
 	}
+	e.hangUpIfReferred(a.err)
 	return a
 }

@@ -73,7 +73,7 @@ func (a access) open(addr string) (*endpoint, error) {
 			e.refusal.Store(nil)
 			return nil, err
 		}
-		s := &socket{Conn: conn, endpoint: e}
+		s := &socket{Conn: conn, endpoint: e, began: time.Now()}
 		if e.socket.Store(s); e.name() != addr {
 			s.Close()
 		}
@@ -93,6 +93,15 @@ func (e *endpoint) hangUpIfSilent(since time.Time) {
 		if heard := s.heard.Load(); heard != nil && heard.Before(since) {
 			s.Close()
 		}
+	}
+}
+
+// hangUpIfReferred closes a connection whose member tells its clients to ask another one. The address may be a
+// balancer's, and a member of an earlier release keeps its connections.
+func (e *endpoint) hangUpIfReferred(err error) {
+	referred := status.Code(err) == codes.Unavailable && strings.Contains(status.Convert(err).Message(), "another member")
+	if s := e.socket.Load(); referred && s != nil && time.Since(s.began) >= retryMax {
+		s.Close()
 	}
 }
 
@@ -135,6 +144,7 @@ func (e *endpoint) explain(err error) string {
 type socket struct {
 	net.Conn
 	endpoint  *endpoint
+	began     time.Time
 	heard     atomic.Pointer[time.Time]
 	stalledAt atomic.Pointer[time.Time] // nil if it was never found stalled
 	cluster   atomic.Uint64             // for which it is verified; 0 if it is not
