@@ -1,17 +1,15 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"net"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 	"google.golang.org/grpc"
 
-	"veche/internal/dev/testenv"
+	"veche/internal/dev/etcdtest"
 	"veche/internal/sys/network"
 )
 
@@ -41,9 +39,5 @@ func DialBy(dial network.DialFunc) grpc.DialOption {
 // EtcdClient returns etcd's client on the network of ctx. It is closed with the test.
 func EtcdClient(ctx context.Context, t testing.TB, cfg clientv3.Config) *clientv3.Client {
 	t.Helper()
-	cfg.Logger, cfg.DialOptions = cmp.Or(cfg.Logger, zap.NewNop()), []grpc.DialOption{DialBy(network.DialOf(ctx))}
-	cli, err := clientv3.New(cfg)
-	testenv.Check(t, err)
-	t.Cleanup(func() { _ = cli.Close() })
-	return cli
+	return etcdtest.Client(t, network.DialOf(ctx), cfg)
 }
