@@ -4,6 +4,7 @@
 // Every fourth seed has pods with a roster instead, most often with a witness in Kubernetes or in PostgreSQL.
 // Clients and applications work while faults overlap, and
 // record what they were promised. Afterwards everything must work again, and the records are checked.
+// One server of a service then falls ill for long, and the clients of the others must be served meanwhile.
 // Pods with a witness also meet storms, in which a master must follow although the faults are not healed.
 // The draws stay within the assumptions of docs/start/guarantees.md.
 //
@@ -11,7 +12,8 @@
 // scenarios in directed_test.go, which lead the same clients and checks into one situation each.
 //
 // Start reading with whole_test.go. service_test.go, voters_test.go, deployment_test.go and pods_test.go are what an
-// operator does. faults_test.go, pods_faults_test.go and pods_storm_test.go are what goes wrong.
+// operator does. faults_test.go, illness_test.go, pods_faults_test.go and
+// pods_storm_test.go are what goes wrong.
 // pods_stores_test.go has what differs between the two stores of a roster.
 // run_test.go has what all share. Each other file is a workload or a check.
 package whole

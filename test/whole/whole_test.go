@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"veche/internal/dev/etcdtest"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
@@ -25,6 +26,7 @@ var fixedSeeds = []uint64{1, 9, 10, 27, 4, 120, 284, 40}
 
 func TestMain(m *testing.M) {
 	testenv.Isolate()
+	etcdtest.AllowWatches()
 	m.Run()
 }
 
@@ -153,6 +155,10 @@ func (r *run) play(f features) {
 	for _, g := range groups {
 		g.recovers()
 		g.masters.awaitTerm()
+	}
+	if f.servers > 1 && !testing.Short() {
+		s.sicken(pick(r.draws, s.Leader(s.members()...), s.Follower(s.members()...)), pick(r.draws, illnesses...))
+		s.recovers()
 	}
 	if s != nil {
 		s.finish()

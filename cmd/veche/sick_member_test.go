@@ -1,0 +1,166 @@
+package main
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"veche/internal/daemon/cli"
+	"veche/internal/dev/etcdtest"
+	"veche/internal/dev/testbed"
+	"veche/internal/dev/zktest"
+	"veche/internal/state/zkwire"
+	"veche/internal/sys/network"
+)
+
+// Goal: a member that restarts far behind costs etcd's client no error, and reads nothing from before its stop.
+func TestSickMember_ReturnsOnlyWhenLevel(t *testing.T) {
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		leader, late := c.Leader(), c.Follower()
+		leader.Put("k", "old", 0)
+		late.Stop()
+		for range 16 {
+			leader.Put("large", strings.Repeat("v", 500_000), 0)
+		}
+		leader.Put("k", "new", 0)
+		late.Delay(200*time.Millisecond, c.Others(late)...)
+		late.SlowDisk(time.Second)
+		late.Start()
+		late.MustLog("msg=serving")
+		all := clientv3.Config{Endpoints: testbed.ClientAddrs(c.Members...)}
+		client, away := etcdtest.Client(c, network.DialOf(c.Context()), all), 0
+		for level := 0; level < 10; c.Pass(100 * time.Millisecond) {
+			ctx, cancel := context.WithTimeout(c.Context(), 3*time.Second)
+			res, err := client.Get(ctx, "k", clientv3.WithSerializable())
+			if err != nil || string(res.Kvs[0].Value) != "new" {
+				c.Fatalf("a read has %v, %v", res, err)
+			}
+			if _, err = client.Put(ctx, "other", "v"); err != nil {
+				c.Fatal(err)
+			}
+			if cancel(); late.Status().Progress.Away {
+				away++
+			} else {
+				level++
+			}
+			if away == 30 {
+				c.Heal()
+				late.HealDisk()
+			} else if away > 100 {
+				c.Fatal("the member stays away")
+			}
+		}
+		if away < 30 {
+			c.Errorf("the member was away at only %d looks", away)
+		}
+	})
+}
+
+// Goal: a stall sends new clients away, and closes only the connections of ZooKeeper whose timeouts require that.
+func TestSickMember_StallKeepsLongSessions(t *testing.T) {
+	testbed.Options{ZooKeeper: true}.Virtual(t, 3, func(c *testbed.Cluster) {
+		leader, stalled := c.Leader(), c.Follower()
+		long, short := stalled.ZooKeeper(30*time.Second), stalled.ZooKeeper(6*time.Second)
+		stalled.HangMachine()
+		for began := time.Now(); time.Since(began) < 6*time.Second; c.Pass(100 * time.Millisecond) {
+			leader.Put("k", "v", 0)
+			_, _ = short.Send(zkwire.Request{Op: zkwire.OpPing})
+		}
+		if !stalled.Status().Progress.Away {
+			c.Error("the member is not away")
+		}
+		stalled.HealMachine()
+		c.Pass(5 * time.Second)
+		for session, want := range map[string]bool{"long": true, "short": false} {
+			conn := map[bool]*zktest.Client{true: long, false: short}[want]
+			xid, err := conn.Send(zkwire.Request{Op: zkwire.OpSync, Path: "/"})
+			if err == nil {
+				_, err = conn.Await(xid)
+			}
+			if (err == nil) != want {
+				c.Errorf("the %s session has %v", session, err)
+			}
+		}
+	})
+}
+
+// Goal: disks that are all slow cost a put one sync, and none is called stuck.
+func TestSickMember_SlowDisksAreLeftAlone(t *testing.T) {
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		const sync = 1200 * time.Millisecond
+		leader := c.Leader()
+		c.Pass(3 * time.Second) // the leader's own first writes
+		for _, m := range c.Members {
+			m.SlowDisk(sync)
+		}
+		for k := range 8 {
+			began := time.Now()
+			if leader.Put("k", "v", 0); time.Since(began) > sync+sync/10 {
+				c.Errorf("put %d has taken %v", k, time.Since(began))
+			}
+			c.Pass(1500*time.Millisecond + time.Duration(k)*170*time.Millisecond)
+		}
+		says(c, cli.OK, "", "status", "--endpoints="+leader.ClientAddr())
+	})
+}
+
+// Goal: a leader that slows down step by step gives way and is named, unless all members are as slow.
+func TestSickMember_SlowLeaderGivesWay(t *testing.T) {
+	steps := []time.Duration{40, 100, 200, 400, 800}
+	for name, slow := range map[string]func(c *testbed.Cluster, m *testbed.Member, d time.Duration){
+		"link": func(c *testbed.Cluster, m *testbed.Member, d time.Duration) {
+			m.Delay(d, c.Others(m)...)
+			c.Pass(4 * time.Second)
+		},
+		"pauses": func(c *testbed.Cluster, m *testbed.Member, d time.Duration) {
+			for range 3 {
+				m.Pause()
+				c.Pass(d + d/2)
+				m.Resume()
+				c.Pass(time.Second)
+			}
+		},
+		"all": func(c *testbed.Cluster, _ *testbed.Member, d time.Duration) {
+			for _, m := range c.Members {
+				m.Delay(d, c.Others(m)...)
+			}
+			c.Pass(4 * time.Second)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+				leader := c.Leader()
+				term, other := leader.Status().Term, c.Others(leader)[0]
+				for _, ms := range append(steps, 800, 800) {
+					slow(c, leader, ms*time.Millisecond)
+				}
+				if stays := other.Status().Term == term; stays != (name == "all") {
+					c.Fatalf("the leader has stayed: %v", stays)
+				} else if named := strings.Contains(other.Log(), " is slow: it needs"); named == stays {
+					c.Errorf("a member was called slow: %v", named)
+				}
+				if name == "link" {
+					says(c, 1, leader.Name+" is slow", "status", "--endpoints="+other.ClientAddr())
+				}
+			})
+		})
+	}
+}
+
+// Goal: one slow follower among five does not lengthen the election timeout. Two do, since one loss leaves no other majority.
+func TestSickMember_SlowFollowerSetsNoTiming(t *testing.T) {
+	testbed.Virtual(t, 5, func(c *testbed.Cluster) {
+		leader := c.Leader()
+		usual := leader.Status().ElectionTimeoutMS
+		for k, m := range c.Others(leader)[:2] {
+			m.Delay(900*time.Millisecond, c.Others(m)...)
+			c.Pass(30 * time.Second)
+			if now := leader.Status().ElectionTimeoutMS; (now == usual) != (k == 0) || c.Leader() != leader {
+				c.Errorf("with %d slow followers the timeout is %v, and was %v", k+1, now, usual)
+			}
+		}
+	})
+}

@@ -1,0 +1,118 @@
+package whole
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
+)
+
+// An illness strikes one server for longer than any lease lasts. It returns when that time has passed.
+type illness struct {
+	name   string
+	strike func(s *service, m *testbed.Member, others []*testbed.Member)
+}
+
+// illFor is how long an illness lasts once it is at its worst.
+const illFor = 3 * lodgerTTL / 2
+
+// worsening are the delays of an illness that grows, so that the election timeout can follow it.
+var worsening = []time.Duration{40, 100, 200, 400, 800}
+
+func lasting(name string, strike func(m *testbed.Member, others ...*testbed.Member)) illness {
+	return illness{name, func(s *service, m *testbed.Member, others []*testbed.Member) {
+		strike(m, others...)
+		s.Pass(illFor)
+	}}
+}
+
+var illnesses = []illness{
+	lasting("lost large packets", func(m *testbed.Member, others ...*testbed.Member) { m.LoseLarge(1400, others...) }),
+	lasting("cut", (*testbed.Member).Cut),
+	lasting("unheard", (*testbed.Member).CutTo),
+	lasting("deaf", func(m *testbed.Member, others ...*testbed.Member) {
+		for _, other := range others {
+			other.CutTo(m)
+		}
+	}),
+	lasting("hung disk", func(m *testbed.Member, _ ...*testbed.Member) { m.HangDisk() }),
+	lasting("slow disk", func(m *testbed.Member, _ ...*testbed.Member) { m.SlowDisk(3 * time.Second) }),
+	lasting("full disk", func(m *testbed.Member, _ ...*testbed.Member) { m.FillDisk(0) }),
+	lasting("hung state machine", func(m *testbed.Member, _ ...*testbed.Member) { m.HangMachine() }),
+	{"slowing link", func(s *service, m *testbed.Member, others []*testbed.Member) {
+		for _, ms := range worsening {
+			m.Delay(ms*time.Millisecond, others...)
+			s.Pass(3 * time.Second)
+		}
+		s.Pass(illFor)
+	}},
+	{"slowing disk", func(s *service, m *testbed.Member, _ []*testbed.Member) {
+		for _, ms := range worsening {
+			m.SlowDisk(3 * ms * time.Millisecond)
+			s.Pass(3 * time.Second)
+		}
+		s.Pass(illFor)
+	}},
+	{"lengthening pauses", func(s *service, m *testbed.Member, _ []*testbed.Member) {
+		for _, ms := range append(slices.Clone(worsening), 800, 800, 800) {
+			for range 2 {
+				m.Pause()
+				s.Pass(3 * ms / 2 * time.Millisecond)
+				m.Resume()
+				s.Pass(time.Second)
+			}
+		}
+	}},
+	{"late return", func(s *service, m *testbed.Member, others []*testbed.Member) {
+		m.Stop()
+		s.Pass(lodgerTTL)
+		m.SlowDisk(time.Second)
+		m.Delay(200*time.Millisecond, others...)
+		m.Start()
+		s.Pass(illFor)
+	}},
+}
+
+// sicken checks that a sound majority serves while one member is ill. One client knows all members. Another one
+// knows only a balancer, which leads it to that member first.
+func (s *service) sicken(m *testbed.Member, ill illness) {
+	s.Notef("%s falls ill: %s", m, ill.name)
+	others := slices.DeleteFunc(slices.Clone(s.members()), func(other *testbed.Member) bool { return other == m })
+	inTurn := append([]*testbed.Member{m}, others...)
+	lodgers := []*lodger{
+		s.addLodger("with all addresses", lodgerTTL, testbed.ClientAddrs(inTurn...)...),
+		s.addLodger("behind one address", lodgerTTL, s.AddBalancer(inTurn...)),
+	}
+	s.Pass(upTo(s.draws, lodgerTTL/3)) // to any time between two renewals
+	ill.strike(s, m, others)
+	for _, l := range lodgers {
+		l.mustWatch()
+		l.leave()
+	}
+	s.Heal()
+	m.HealDisk()
+	m.HealMachine()
+	s.Await(func(context.Context) error { return s.put(s.nodes[slices.Index(s.members(), m)], keys[0], false) })
+}
+
+// Goal: no illness of a leader or a follower costs a client anything.
+func TestIllness_SoundMajorityServes(t *testing.T) {
+	for _, ill := range testenv.Rows(illnesses) {
+		for _, leads := range testenv.Rows([]bool{false, true}) {
+			t.Run(fmt.Sprint(ill.name, "/leader=", leads), func(t *testing.T) {
+				testbed.Options{ZooKeeper: true}.Virtual(t, 0, func(c *testbed.Cluster) {
+					s := newRun(c, 1).serve(features{servers: 3})
+					m := s.Follower(s.members()...)
+					if leads {
+						m = s.Leader(s.members()...)
+					}
+					s.sicken(m, ill)
+				})
+			})
+		}
+	}
+}

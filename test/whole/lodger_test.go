@@ -1,0 +1,137 @@
+package whole
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"veche/internal/dev/etcdtest"
+	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
+	"veche/internal/sys/network"
+	"veche/secure"
+)
+
+// lodgerTTL is long enough for a verdict and a move. lodgerLeases share one stream.
+const lodgerTTL, lodgerLeases = 10 * time.Second, 3
+
+// A lodger is an ordinary application. It has leases, a watch and writes with etcd's own client, and a term with
+// a steward. It must lose none of them while a majority is sound.
+type lodger struct {
+	*service
+	name   string
+	client *clientv3.Client
+	key    string
+
+	leaving  atomic.Bool
+	watched  atomic.Int64 // the version of the key in its latest event
+	written  atomic.Int64 // the same in its latest write
+	failures atomic.Int64 // of writes
+	leave    func()
+}
+
+// addLodger starts one that knows some addresses. gapMax limits the time between two of its writes.
+func (s *service) addLodger(name string, gapMax time.Duration, addrs ...string) *lodger {
+	machine := s.Add(fmt.Sprint("l", len(s.Members)))
+	cfg := clientv3.Config{Endpoints: addrs}
+	if s.users {
+		cfg.Username, cfg.Password = appUser.Name, appUser.Password
+		machine.Flags = append(machine.Flags, "--user="+appUser.Name+":"+appUser.Password)
+	}
+	ctx, cancel := context.WithCancel(s.Context())
+	dial := secure.FromContext(ctx).Dialer(network.DialOf(ctx), "h2")
+	l := &lodger{service: s, name: name, key: "app/lodger/" + machine.Name}
+	l.client = etcdtest.Client(s, dial, cfg)
+
+	var all sync.WaitGroup
+	for range lodgerLeases {
+		lease, err := l.client.Grant(ctx, int64(lodgerTTL.Seconds()))
+		testenv.Check(s, err)
+		renewals, err := l.client.KeepAlive(ctx, lease.ID)
+		testenv.Check(s, err)
+		all.Go(func() {
+			for range renewals {
+			}
+			l.loses("a lease")
+		})
+	}
+	app := machine.Elect("--endpoints="+strings.Join(addrs, ","), fmt.Sprint("--ttl=", lodgerTTL))
+	app.Win(machine.Name)
+	first, err := l.client.Put(ctx, l.key, "")
+	testenv.Check(s, err)
+	all.Go(func() { l.keepTerm(ctx, app) })
+	all.Go(func() { l.watch(ctx, first.Header.Revision) })
+	all.Go(func() { l.write(ctx, gapMax) })
+	stop := func() { l.leaving.Store(true); cancel(); all.Wait(); _ = l.client.Close() }
+	s.Cleanup(stop)
+	l.leave = func() { stop(); machine.Stop() }
+	return l
+}
+
+func (l *lodger) loses(what string) {
+	if !l.leaving.Load() && l.T.Context().Err() == nil {
+		l.violated("the client %s has lost %s", l.name, what)
+	}
+}
+
+func (l *lodger) keepTerm(ctx context.Context, app *testbed.Application) {
+	for tick := time.Tick(time.Second / 2); ; {
+		select {
+		case <-tick:
+			app.Say("ask 1")
+		case line, more := <-app.Lines:
+			if !more || line == "valid 1 0" || strings.HasPrefix(line, "stop ") {
+				l.loses("its term")
+				return
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// watch requires a leader, as Kubernetes does. If that ends it, it goes on after its latest event.
+func (l *lodger) watch(ctx context.Context, from int64) {
+	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+		for res := range l.client.Watch(clientv3.WithRequireLeader(ctx), l.key, clientv3.WithRev(from)) {
+			if res.CompactRevision != 0 { // another client compacts at will
+				from = res.CompactRevision
+				l.watched.Store(0)
+			}
+			for _, e := range res.Events {
+				if before := l.watched.Swap(e.Kv.Version); before != 0 && e.Kv.Version != before+1 {
+					l.loses("an event")
+				}
+				from = e.Kv.ModRevision + 1
+			}
+		}
+	}
+}
+
+// write puts values that need full-sized packets.
+func (l *lodger) write(ctx context.Context, gapMax time.Duration) {
+	for wrote := time.Now(); ctx.Err() == nil; time.Sleep(300 * time.Millisecond) {
+		soon, cancel := context.WithTimeout(ctx, 3*time.Second)
+		res, err := l.client.Put(soon, l.key, strings.Repeat("v", 2000), clientv3.WithPrevKV())
+		if cancel(); err == nil {
+			wrote = time.Now()
+			l.written.Store(res.PrevKv.Version + 1)
+		} else if l.failures.Add(1); time.Since(wrote) > gapMax {
+			l.loses(fmt.Sprint("its writes for ", time.Since(wrote), ": ", err))
+			return
+		}
+	}
+}
+
+// mustWatch fails the run unless the watch soon has the latest write.
+func (l *lodger) mustWatch() {
+	want := l.written.Load()
+	if l.Pass(5 * time.Second); l.watched.Load() < want {
+		l.loses(fmt.Sprintf("its watch, which has the version %d and not %d", l.watched.Load(), want))
+	}
+}
