@@ -136,7 +136,7 @@ func (c *Core) noteRoundTrip(p *peer, sent Time) {
 		return
 	}
 	l.spanAt, l.steady = 0, l.shortest
-	if m, _ := c.config().Member(p.id); (m.Promote || c.config().votes(p.id)) && !c.dispensable(p) {
+	if m, _ := c.config().Member(p.id); m.Promote || c.config().votes(p.id) && !c.dispensable(p) {
 		c.noteDelay(sent, l.shortest)
 	}
 }

@@ -97,7 +97,7 @@ func (l *lodger) keepTerm(ctx context.Context, app *testbed.Application) {
 
 // watch requires a leader, as Kubernetes does. If that ends it, it goes on after its latest event.
 func (l *lodger) watch(ctx context.Context, from int64) {
-	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+	for ; ctx.Err() == nil; rest(ctx, 100*time.Millisecond) {
 		for res := range l.client.Watch(clientv3.WithRequireLeader(ctx), l.key, clientv3.WithRev(from)) {
 			if res.CompactRevision != 0 { // another client compacts at will
 				from = res.CompactRevision
@@ -115,7 +115,7 @@ func (l *lodger) watch(ctx context.Context, from int64) {
 
 // write puts values that need full-sized packets.
 func (l *lodger) write(ctx context.Context, gapMax time.Duration) {
-	for wrote := time.Now(); ctx.Err() == nil; time.Sleep(300 * time.Millisecond) {
+	for wrote := time.Now(); ctx.Err() == nil; rest(ctx, 300*time.Millisecond) {
 		soon, cancel := context.WithTimeout(ctx, 3*time.Second)
 		res, err := l.client.Put(soon, l.key, strings.Repeat("v", 2000), clientv3.WithPrevKV())
 		if cancel(); err == nil {
@@ -125,6 +125,13 @@ func (l *lodger) write(ctx context.Context, gapMax time.Duration) {
 			l.loses(fmt.Sprint("its writes for ", time.Since(wrote), ": ", err))
 			return
 		}
+	}
+}
+
+func rest(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
 	}
 }
 

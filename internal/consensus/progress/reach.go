@@ -2,7 +2,6 @@ package progress
 
 import (
 	"encoding/binary"
-	"slices"
 
 	"veche/raft"
 )
@@ -32,6 +31,7 @@ type reach struct {
 	slowFor  raft.Duration
 	restEnds raft.Duration // it relieves no other member before then
 	yieldAt  raft.Duration // it begins no further transfer before then
+	term     raft.Term     // in which it has begun the latest one
 }
 
 // hearEcho records the head of a probe. The next look tells the time.
@@ -107,13 +107,19 @@ func (j *Judge) isQuicker(id raft.NodeID) bool {
 
 // successor returns the voter to which a slow leader is to transfer its leadership now, or 0.
 //
-// The load of a leader may be what has made it slow. So it rests afterwards, and its successor cannot give way in turn.
+// The load of a leader may be what has made it slow. So it rests afterwards, and does not pass leadership around.
 func (j *Judge) successor(f *Facts) raft.NodeID {
 	fit := func(id raft.NodeID) bool { return j.isQuicker(id) && j.stores(j.heard(id)) }
 	r := &j.reach
-	if f.Role != raft.Leader || j.verdict.Own.Cause != Slow || j.now < r.yieldAt || !f.Config.Majority(fit) {
+	rests := j.now < r.yieldAt || j.now < r.restEnds && f.Term != r.term
+	if f.Role != raft.Leader || j.verdict.Own.Cause != Slow || rests || !f.Config.Majority(fit) {
 		return 0
 	}
-	r.yieldAt, r.restEnds = j.now+j.patience, j.now+slowRest
-	return f.Config.Voters[slices.IndexFunc(f.Config.Voters, fit)]
+	for _, id := range f.Config.Voters {
+		if fit(id) && j.heard(id).finding().Cause == None {
+			r.yieldAt, r.restEnds, r.term = j.now+j.patience, j.now+slowRest, f.Term
+			return id
+		}
+	}
+	return 0
 }

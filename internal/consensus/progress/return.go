@@ -24,7 +24,12 @@ func (j *Judge) noteLevel(f *Facts, first bool) {
 	if l := j.heard(f.Leader); c.goal == 0 && l != nil && l.term == f.Term && l.report.Last != 0 {
 		c.goal = max(l.report.Commit, 1)
 	}
-	level := c.goal != 0 && f.Applied >= c.goal && j.behind.waited() < j.patience/4
+	l := j.heard(f.Leader)
+	keepsPace := j.behind.waited() < j.patience/4 || l != nil && j.behind.waited() < faster*l.report.Longest
+	level := c.goal != 0 && f.Applied >= c.goal && keepsPace
+	if c.pending && level {
+		j.behind.took = 0 // or the next entry would seem to wait as long as the catch-up has taken
+	}
 	untold := f.Leader != 0 && !reports(f, f.Leader)
 	c.pending = c.pending && !level && !untold && f.Leader != j.self && !f.Paused
 }

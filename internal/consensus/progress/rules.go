@@ -36,12 +36,14 @@ func (j *Judge) cause(f *Facts, passed raft.Duration) (Cause, raft.Duration) {
 	exceeds := func(c Cause, waited, limit raft.Duration) bool {
 		return waited >= limit || was.Cause == c && waited >= j.patience/2
 	}
+	// The state machine writes to the same disk.
+	throttled := j.disk.latest() >= j.patience/4 || was.Cause == Disk && j.disk.latest() >= j.patience/8
 	switch {
 	case f.Deleted:
 		return Deleted, j.disk.latest()
 	case j.disk.latest() >= j.patience, j.verdict.Relieved && exceeds(Disk, j.disk.latest(), j.patience):
 		return Disk, j.disk.latest()
-	case j.machine.waited() >= j.patience && j.disk.latest() >= j.patience/4: // it may write to that disk too
+	case j.machine.waited() >= j.patience && throttled:
 		return Disk, j.machine.waited()
 	case exceeds(Machine, j.machine.waited(), j.patience):
 		return Machine, j.machine.waited()

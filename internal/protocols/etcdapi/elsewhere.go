@@ -105,11 +105,13 @@ func (u *usage) hangUpIfUseless(err error) {
 	if code := status.Code(err); u.conn == nil || code != codes.Unavailable && code != codes.DeadlineExceeded {
 		return
 	}
-	if s := u.s.cfg.Service; !s.Led() {
-		age := time.Since(u.conn.Began)
-		if age >= min(max(4*(s.LeaderlessFor()-age), hangUpMin), hangUpMax) {
-			u.conn.GoAway()
-		}
+	s, longest := u.s.cfg.Service, hangUpMax
+	lasted, age := s.LeaderlessFor(), time.Since(u.conn.Began)
+	if s.Refusal() == nil { // the others may have no leader either, and must not be kept busy with handshakes
+		lasted, longest = lasted-hangUpLeaderless, hangUpLeaderlessMax
+	}
+	if lasted >= 0 && age >= min(max(4*(lasted-age), hangUpMin), longest) {
+		u.conn.GoAway()
 	}
 }
 

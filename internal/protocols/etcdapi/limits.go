@@ -107,6 +107,8 @@ const (
 	returnGap  = time.Second
 	// A refused connection is kept for hangUpMin to hangUpMax. The latter must be above returnsMax.
 	hangUpMin, hangUpMax = 250 * time.Millisecond, 5 * time.Second
+	// A member that merely lacks a leader begins after hangUpLeaderless, and keeps one for up to hangUpLeaderlessMax.
+	hangUpLeaderless, hangUpLeaderlessMax = time.Second, 30 * time.Second
 	// refusalHold is how long a refusal in JSON stays open, as long as etcd is silent. Each refusalCheck, it ends if the
 	// member serves again.
 	refusalHold  = 7 * time.Second

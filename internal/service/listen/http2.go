@@ -122,6 +122,9 @@ func relay(w http.ResponseWriter, r *http.Request, to *http.Transport) {
 	}
 	defer res.Body.Close()
 	maps.Copy(w.Header(), res.Header)
+	if connOf(r.Context()).frames.wanted.Load() {
+		w.Header().Set("Connection", "close") // net/http sends GOAWAY in its place
+	}
 	w.WriteHeader(res.StatusCode)
 	if res.Header.Get("Grpc-Status") != "" {
 		return // an answer without a message must end with its header, so it is not flushed
