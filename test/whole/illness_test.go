@@ -80,6 +80,9 @@ var illnesses = []illness{
 // sicken checks that a sound majority serves while one member is ill. One client knows all members. Another one
 // knows only a balancer, which leads it to that member first.
 func (s *service) sicken(m *testbed.Member, ill illness) {
+	s.Until("the election timeout has shrunk", func() bool { // earlier faults may have left it near the lodgers' TTL
+		return m.Status().ElectionTimeoutMS[1] <= 1000
+	})
 	s.Notef("%s falls ill: %s", m, ill.name)
 	others := slices.DeleteFunc(slices.Clone(s.members()), func(other *testbed.Member) bool { return other == m })
 	inTurn := append([]*testbed.Member{m}, others...)

@@ -61,7 +61,7 @@ func (s *service) addLodger(name string, gapMax time.Duration, addrs ...string) 
 		})
 	}
 	app := machine.Elect("--endpoints="+strings.Join(addrs, ","), fmt.Sprint("--ttl=", lodgerTTL))
-	app.Win(machine.Name)
+	app.Win("app/" + machine.Name)
 	first, err := l.client.Put(ctx, l.key, "")
 	testenv.Check(s, err)
 	all.Go(func() { l.keepTerm(ctx, app) })
@@ -69,7 +69,7 @@ func (s *service) addLodger(name string, gapMax time.Duration, addrs ...string) 
 	all.Go(func() { l.write(ctx, gapMax) })
 	stop := func() { l.leaving.Store(true); cancel(); all.Wait(); _ = l.client.Close() }
 	s.Cleanup(stop)
-	l.leave = func() { stop(); machine.Stop() }
+	l.leave = func() { stop(); machine.Kill() }
 	return l
 }
 
