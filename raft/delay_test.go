@@ -15,8 +15,10 @@ type lateMessage struct {
 	dueAt Time
 }
 
-func newFarCluster(t *testing.T, limit Duration) *farCluster {
-	c := &farCluster{cluster: newCluster(t, 3)}
+func newFarCluster(t *testing.T, limit Duration) *farCluster { return newFarClusterOf(t, 3, limit) }
+
+func newFarClusterOf(t *testing.T, voters int, limit Duration) *farCluster {
+	c := &farCluster{cluster: newCluster(t, voters)}
 	for _, n := range c.nodes {
 		n.cfg.LeaseReads, n.cfg.TimeoutLimit = true, limit
 	}
@@ -122,6 +124,47 @@ func TestDelay_OneFarVoter(t *testing.T) {
 		t.Fatal("the transfer has failed")
 	}
 	c.timeouts(600, 1500)
+}
+
+// Goal: the timeout covers a far follower only if a single loss can make the leader depend on it.
+func TestDelay_CoversTheFastestMajorityAfterALoss(t *testing.T) {
+	for name, x := range map[string]struct {
+		voters, lost int
+		ways         []Duration // of the far followers, in milliseconds
+		least, most  Duration
+	}{
+		"one of three":             {3, 0, []Duration{150}, 600, 1500},
+		"one of four":              {4, 0, []Duration{150}, 600, 1500},
+		"one of five":              {5, 0, []Duration{150}, 150, 150},
+		"two of five":              {5, 0, []Duration{150, 150}, 600, 1500},
+		"two of five, one farther": {5, 0, []Duration{150, 900}, 600, 1500},
+		"one of five after a loss": {5, 1, []Duration{150}, 600, 1500},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newFarClusterOf(t, x.voters, DefaultTimeoutLimit)
+			leader := c.elect()
+			c.pass(1000)
+			follower := func(k int) NodeID { return (leader.id+NodeID(k))%NodeID(x.voters) + 1 }
+			ways := map[NodeID]Duration{}
+			for k, way := range x.ways {
+				ways[follower(k)] = way * Millisecond
+			}
+			for k := range x.lost {
+				c.crash(follower(len(x.ways) + k))
+			}
+			c.way = func(m *Message) Duration { return ways[m.From] + ways[m.To] }
+			c.pass(8000)
+			if p := leader.core.peer(follower(0)); p == nil || p.link.steady < 300*Millisecond {
+				t.Fatal("the leader has not measured the far follower")
+			}
+			c.timeouts(x.least, x.most)
+			c.lapses = 0
+			c.crash(follower(len(x.ways) + x.lost))
+			if c.pass(2000); c.lapses > 0 {
+				t.Errorf("no lease for %d ms after the loss of a near follower", c.lapses)
+			}
+		})
+	}
 }
 
 // Neither a pause of one voter nor a leader that hears no answers makes the timeout longer, and

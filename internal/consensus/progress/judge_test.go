@@ -2,6 +2,7 @@ package progress
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,6 +22,20 @@ type member struct {
 	silent     bool
 	freeUntil  raft.Duration // two tests after the last order without Stay
 	ever       string        // the marks of show, from all looks
+
+	boot       raft.Boot
+	way        raft.Duration // is added to the time of each message from or to it
+	frozen     bool          // it neither looks nor hears
+	noEchoes   bool          // as in earlier releases
+	serial     bool          // a sync serves only the writes and tests from before it began
+	synced     func()        // ends such a sync
+	successors []raft.NodeID // from all orders
+}
+
+// A letter is a message on its way.
+type letter struct {
+	raft.Message
+	due raft.Time
 }
 
 // A panel is some members, of which the first leads.
@@ -28,6 +43,8 @@ type panel struct {
 	t   *testing.T
 	now raft.Time
 	m   []*member
+
+	post []letter
 }
 
 func newPanel(t *testing.T, n int) *panel {
@@ -47,15 +64,42 @@ func newPanel(t *testing.T, n int) *panel {
 func (p *panel) pass(seconds float64) {
 	for end := p.now + raft.Time(seconds*1e9); p.now < end; p.now += raft.Time(tick) {
 		for _, m := range p.m {
-			m.syncing += tick
-			if m.syncing >= m.sync || m.Stored.Done == m.Stored.Given && m.Tested == m.orders.Test {
-				m.Stored.Done, m.Tested, m.syncing = m.Stored.Given, m.orders.Test, 0
-			}
-			if !m.silent && m.Due(p.now, m.Tested) {
+			m.store()
+			p.deliver()
+			if !m.silent && !m.frozen && m.Due(p.now, m.Tested) {
 				p.look(m)
 			}
 		}
 	}
+}
+
+// store lets the disk work for a tick.
+func (m *member) store() {
+	given, test := m.Stored.Given, m.orders.Test
+	if m.syncing += tick; !m.serial {
+		if m.syncing >= m.sync || m.Stored.Done == given && m.Tested == test {
+			m.Stored.Done, m.Tested, m.syncing = given, test, 0
+		}
+		return
+	}
+	if m.synced != nil && m.syncing >= m.sync {
+		m.synced()
+		m.synced = nil
+	}
+	if m.synced == nil && (m.Stored.Done != given || m.Tested != test) {
+		m.syncing, m.synced = 0, func() { m.Stored.Done, m.Tested = given, test }
+	}
+}
+
+func (p *panel) deliver() {
+	p.post = slices.DeleteFunc(p.post, func(l letter) bool {
+		to := p.m[l.To-1]
+		if l.due > p.now || to.frozen {
+			return false
+		}
+		to.Hear(&l.Message)
+		return true
+	})
 }
 
 func (p *panel) look(m *member) {
@@ -64,12 +108,19 @@ func (p *panel) look(m *member) {
 		m.freeUntil = m.now + 2*testEvery
 	}
 	m.ever += m.show()
+	if m.orders.Successor != 0 {
+		m.successors = append(m.successors, m.orders.Successor)
+	}
 	for _, message := range m.orders.Send {
 		if to := p.m[message.To-1]; message.Kind != raft.KindProbe || !m.losesLarge && !to.losesLarge {
-			message.From = m.self
-			to.Hear(&message)
+			if message.Kind == raft.KindProbe && (m.noEchoes || to.noEchoes) {
+				clear(message.Value.Data)
+			}
+			message.From, message.Boot = m.self, m.boot
+			p.post = append(p.post, letter{message, p.now + raft.Time(m.way+to.way)})
 		}
 	}
+	p.deliver()
 }
 
 func (m *member) show() string {
