@@ -71,6 +71,29 @@ func TestGateway_RefusesSoThatClientsMoveOn(t *testing.T) {
 	}
 }
 
+// Goal: a client behind one address connects anew after a refusal, and keeps its connection after any other answer.
+func TestGateway_RefusalClosesTheConnection(t *testing.T) {
+	for name, x := range map[string]struct {
+		change func(*fakeNode)
+		closes bool
+	}{
+		"stuck":           {away(progress.Machine), true},
+		"no leader":       {leaderless, true},
+		"no room":         {func(n *fakeNode) { n.status.NoRoom = true }, true},
+		"unknown outcome": {func(n *fakeNode) { n.fail = host.ErrUnknown }, false},
+		"too large":       {func(n *fakeNode) { n.fail = host.ErrTooLarge }, false},
+	} {
+		withRig(t, nil, func(t *testing.T, r *rig) {
+			r.node.change(x.change)
+			<-time.After(5 * time.Second)
+			res := r.begin(t, "kv/put", "Grpc-Metadata-Hasleader", "true")
+			if res.StatusCode == http.StatusOK || res.Close != x.closes {
+				t.Errorf("%s: %s, and it closes the connection: %v", name, res.Status, res.Close)
+			}
+		})
+	}
+}
+
 // Goal: an open stream ends without a delay, and a refusal as soon as the member serves again or stops.
 func TestGateway_HoldsNoResponseInVain(t *testing.T) {
 	withRig(t, nil, func(t *testing.T, r *rig) {

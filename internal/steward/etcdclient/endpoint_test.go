@@ -1,0 +1,72 @@
+package etcdclient
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"veche/internal/dev/memnet"
+	"veche/internal/dev/testenv"
+	"veche/internal/rules/election"
+	"veche/internal/sys/network"
+)
+
+// refuser is a server that answers each transaction with an error, unless that is nil.
+type refuser struct {
+	pb.UnimplementedKVServer
+	err error
+}
+
+func (r *refuser) Txn(context.Context, *pb.TxnRequest) (*pb.TxnResponse, error) {
+	return &pb.TxnResponse{Header: &pb.ResponseHeader{ClusterId: 1, Revision: 1}}, r.err
+}
+
+// Goal: a client behind one address leaves a member that refers it to the others and keeps the connection, at most once
+// a second. Method: the first three connections lead to that member.
+func TestEndpoint_ConnectsAnewIfReferred(t *testing.T) {
+	for text, want := range map[string]int32{
+		"veche: this member is stuck: its state machine has made no progress for 3 s; ask another member": 4,
+		"etcdserver: no leader": 1,
+	} {
+		testenv.Bubble(t, func(t *testing.T) {
+			on := memnet.Loopback(t)
+			serve := func(refusal error) string {
+				l, err := on.Listen("127.0.0.1:0")
+				testenv.Check(t, err)
+				server := grpc.NewServer(grpc.WaitForHandlers(true))
+				pb.RegisterKVServer(server, &refuser{err: refusal})
+				go func() { _ = server.Serve(l) }() // Stop ends it
+				t.Cleanup(server.Stop)
+				return l.Addr().String()
+			}
+			stuck, sound := serve(status.Error(codes.Unavailable, text)), serve(nil)
+			var dials atomic.Int32
+			ctx := network.WithDial(t.Context(), func(ctx context.Context, kind, addr string) (net.Conn, error) {
+				if dials.Add(1) > 3 {
+					addr = sound
+				}
+				return on.Dialer(0)(ctx, kind, addr)
+			})
+			client, err := Dial(ctx, []string{stuck}, election.Identity{}, time.Second, slog.New(slog.DiscardHandler))
+			testenv.Check(t, err)
+			defer client.Close()
+			ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+			defer cancel()
+			began := time.Now()
+			_, err = Call(ctx, client, func(ctx context.Context, conn Conn) (*pb.TxnResponse, error) {
+				return pb.NewKVClient(conn).Txn(ctx, &pb.TxnRequest{})
+			})
+			if took := time.Since(began); dials.Load() != want || (err == nil) != (want > 1) || took < 3*time.Second {
+				t.Errorf("%s: %v after %v and %d connections", text, err, took, dials.Load())
+			}
+		})
+	}
+}
