@@ -167,6 +167,28 @@ func TestDelay_CoversTheFastestMajorityAfterALoss(t *testing.T) {
 	}
 }
 
+// Goal: the timeout covers a far learner that is to vote. Under steady writes it would otherwise never have caught up.
+func TestDelay_FarLearnerIsPromoted(t *testing.T) {
+	c := newFarCluster(t, DefaultTimeoutLimit)
+	leader, far := c.settle(), member(4)
+	c.way = func(m *Message) Duration {
+		if m.From == far.ID || m.To == far.ID {
+			return 150 * Millisecond
+		}
+		return 0
+	}
+	far.Promote = true
+	c.mustChange(leader, 1, Change{Kind: ChangeAddLearner, Member: far})
+	c.join(leader)
+	for tag := range uint64(250) {
+		c.propose(leader, 100+tag, "x")
+		c.pass(20)
+	}
+	if !leader.core.config().votes(far.ID) {
+		t.Error("it does not vote after 5 s")
+	}
+}
+
 // Neither a pause of one voter nor a leader that hears no answers makes the timeout longer, and
 // one late burst of answers raises it only once.
 func TestDelay_OutagesAreNoDelays(t *testing.T) {

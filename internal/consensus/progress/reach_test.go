@@ -21,7 +21,7 @@ func (p *panel) freeze(m *member, seconds float64) {
 
 func (p *panel) elect(k int) {
 	for _, m := range p.m {
-		m.Role, m.Leader = raft.Follower, p.m[k].self
+		m.Role, m.Leader, m.Term = raft.Follower, p.m[k].self, m.Term+1
 	}
 	p.m[k].Role = raft.Leader
 }
@@ -166,5 +166,32 @@ func TestReach_SuccessorHasPassedATest(t *testing.T) {
 		if p.pass(20); p.m[0].Verdict().Own.Cause != Slow || !slices.Equal(slices.Compact(p.m[0].successors), want) {
 			t.Errorf("among %d it has %q, and the successors %v", n, p.m[0].show(), p.m[0].successors)
 		}
+	}
+}
+
+func TestReach_SuccessorHasNoCause(t *testing.T) {
+	p := newPanel(t, 3)
+	p.m[0].slowDown(400)
+	p.m[1].Machine = Step(0, true)
+	p.after(10, "slow+relieved", "state_machine+relieved+away", "")
+	if got := p.m[0].successors; len(got) < 2 || slices.Contains(got, 2) { // it tries again while it leads
+		t.Errorf("the successors are %v", got)
+	}
+}
+
+// Goal: a leader that has given way, and is elected again for its priority, stays until its rest ends.
+func TestReach_LeaderGivesWayOnceAMinute(t *testing.T) {
+	p := newPanel(t, 3)
+	l := p.m[0]
+	l.slowDown(400)
+	p.pass(7)
+	p.elect(1)
+	p.pass(1)
+	p.elect(0)
+	if p.after(50, "slow+relieved"); len(l.successors) != 1 {
+		t.Errorf("the successors are %v", l.successors)
+	}
+	if p.pass(15); len(l.successors) < 2 {
+		t.Error("the rest never ends")
 	}
 }

@@ -45,11 +45,11 @@ func TestReturn_AwayUntilLevel(t *testing.T) {
 	m.Applied = 100
 	p.after(0.2, "", "", "")
 	p.returning(m, false)
-	p.commit(0, 1, 2)
-	p.pass(0.2)
+	m.ever = ""
 	p.commit(0, 2)
 	m.Received++
-	p.after(3, "", "", "")
+	p.pass(3)
+	p.neverHad("behind", "away")
 }
 
 // Goal: it is not enough to reach the first commit index that it has heard, if the leader is far ahead by then.
@@ -64,6 +64,26 @@ func TestReturn_MustKeepPace(t *testing.T) {
 	p.after(1, "", "behind+relieved+away", "")
 	m.Applied++
 	p.after(0.2, "", "", "")
+}
+
+// Goal: under a load that delays all members alike, a member that has restarted needs to do no better than the others.
+func TestReturn_LevelWithALoadedLeader(t *testing.T) {
+	p := withLog(t)
+	var m *member
+	for step := range 80 {
+		if step == 30 {
+			m = p.restart(1, 100)
+		}
+		p.commit()
+		for _, each := range p.m {
+			each.Received, each.Applied = p.m[0].Commit, p.m[0].Commit-8
+		}
+		p.pass(0.1)
+	}
+	if p.after(0, "", "", ""); m.behind.waited() < patienceMin/4 {
+		t.Errorf("entries wait only %d ns", m.behind.waited())
+	}
+	p.returning(m, false)
 }
 
 func TestReturn_QuickMemberIsNeverAway(t *testing.T) {

@@ -80,3 +80,15 @@ func TestTrial_MachineBehindASlowDiskIsNotHung(t *testing.T) {
 		}
 	}
 }
+
+// Goal: the cause does not alternate if the tests of the disk take about as long as its limit.
+func TestTrial_CauseOfAWaitingMachineSettles(t *testing.T) {
+	p := withDisks(t, 600, 600, 600)
+	m := p.m[1]
+	m.Machine = Step(0, true)
+	p.commit(0, 2)
+	p.pass(10)
+	m.ever = ""
+	p.after(20, "", "disk+relieved+away", "")
+	p.neverHad("state_machine")
+}

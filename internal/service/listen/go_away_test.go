@@ -2,15 +2,30 @@ package listen
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"net"
+	"net/http"
 	"slices"
+	"sync"
 	"testing"
+	"time"
 
 	"golang.org/x/net/http2"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/emptypb"
 
+	"veche/internal/dev/memnet"
 	"veche/internal/dev/testenv"
+	"veche/internal/dev/testpki"
+	"veche/internal/service/auth"
+	"veche/secure"
 )
 
 // recorder is a socket that keeps what is written.
@@ -90,7 +105,8 @@ func TestGoAway_FollowsTheNextWholeFrame(t *testing.T) {
 		ends = append(ends, len(all))
 		for after := range len(all) + 1 {
 			want := -1
-			if k := slices.IndexFunc(ends, func(end int) bool { return end > after && slices.Contains(gaps, end) }); k >= 0 {
+			fits := func(end int) bool { return end > after && slices.Contains(gaps, end) }
+			if k := slices.IndexFunc(ends, fits); k >= 0 {
 				want = ends[k]
 			}
 			if got := goAwayAt(t, all, after, ends); got != want {
@@ -104,5 +120,56 @@ func TestGoAway_WaitsForALongFrame(t *testing.T) {
 	all, gaps := someFrames(t, 0x010203)
 	if got := goAwayAt(t, all, gaps[1], []int{gaps[1] + 0x0203 + frameHeadBytes, gaps[2], len(all)}); got != gaps[2] {
 		t.Errorf("it is at %d, want %d", got, gaps[2])
+	}
+}
+
+// Goal: a client of gRPC gets its error and connects anew, also if it offers both protocols, so that it is relayed.
+func TestGoAway_ClientConnectsAnew(t *testing.T) {
+	for _, offers := range [][]string{{"h2"}, {"h2", "http/1.1"}} {
+		testenv.Bubble(t, func(t *testing.T) {
+			on, ca := memnet.Loopback(t), testpki.New(t, testpki.Cfssl)
+			pair := ca.Issue("server", testpki.Server, "127.0.0.1")
+			keys, err := secure.OpenFiles(secure.Files{Cert: pair.Cert, Key: pair.Key}, nil)
+			testenv.Check(t, err)
+			l, err := on.Listen("127.0.0.1:0")
+			testenv.Check(t, err)
+			m := NewMux(keys.ListenHTTP2(l), NewSlots(100, NewMemory(1<<30)), time.Minute)
+			log := slog.New(slog.DiscardHandler)
+			web := (&Guard{Gate: auth.NewGate(nil, "n1", log), Log: log}).NewHTTP(http.NotFoundHandler())
+			m.ServeHTTP2(web)
+			server := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
+				if method, _ := grpc.MethodFromServerStream(stream); method == "/s/Leave" {
+					from, _ := peer.FromContext(stream.Context())
+					ConnOf(from.Addr).GoAway()
+				}
+				return status.Error(codes.Unavailable, "refused")
+			}))
+			var tasks sync.WaitGroup
+			defer tasks.Wait()
+			defer m.Close()
+			defer web.Close()
+			defer server.Stop()
+			tasks.Go(func() { _ = m.Serve() })
+			tasks.Go(func() { _ = web.Serve(m.HTTP()) })
+			tasks.Go(func() { _ = server.Serve(m.GRPC()) })
+
+			config := ca.Config(testpki.Pair{})
+			config.NextProtos = offers
+			dial := func(ctx context.Context, addr string) (net.Conn, error) { return on.Dialer(0)(ctx, "tcp", addr) }
+			client, err := grpc.NewClient("passthrough:///"+l.Addr().String(),
+				grpc.WithTransportCredentials(credentials.NewTLS(config)), grpc.WithContextDialer(dial))
+			testenv.Check(t, err)
+			defer client.Close()
+			for _, method := range []string{"/s/Stay", "/s/Leave", "/s/Stay", "/s/Stay"} {
+				err := client.Invoke(t.Context(), method, &emptypb.Empty{}, &emptypb.Empty{})
+				if status.Convert(err).Message() != "refused" {
+					t.Errorf("%v: %s ends with %v", offers, method, err)
+				}
+				<-time.After(time.Second)
+			}
+			if s := m.Stats(); s.GRPC+s.HTTP != 2 || (s.HTTP != 0) != (len(offers) > 1) {
+				t.Errorf("%v: %d connections, and %d that are relayed", offers, s.GRPC, s.HTTP)
+			}
+		})
 	}
 }
