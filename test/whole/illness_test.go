@@ -108,7 +108,7 @@ func TestIllness_SoundMajorityServes(t *testing.T) {
 		for _, leads := range testenv.Rows([]bool{false, true}) {
 			t.Run(fmt.Sprint(ill.name, "/leader=", leads), func(t *testing.T) {
 				testbed.Options{ZooKeeper: true}.Virtual(t, 0, func(c *testbed.Cluster) {
-					s := newRun(c, 1).serve(features{servers: 3})
+					s := newRun(c, 1).serve(features{servers: 3, users: ill.name == "slow disk"})
 					m := s.Follower(s.members()...)
 					if leads {
 						m = s.Leader(s.members()...)

@@ -54,6 +54,8 @@ func (s *Front) refer(ctx context.Context, method string) error {
 		if service.ServesBackup(why) {
 			return nil
 		}
+	case method == pb.Auth_Authenticate_FullMethodName && requiresLeader(ctx):
+		// etcd's Go client logs in before each stream. After "no leader" it would pause, and might meet this member again.
 	case outlasts(method, why):
 		return nil
 	case method == pb.Watch_Watch_FullMethodName && requiresLeader(ctx) && usageOf(ctx).knowsNoOther():
