@@ -12,8 +12,9 @@ package raft
 //   - by a server without a leader, how long its pre-votes take to be answered.
 //
 // Only answers count: silence may be a failure, which must not take longer to notice. The
-// leader sends its timeout with each heartbeat. Followers adopt it, and keep it when they are
-// elected. Safety does not depend on any of this, since each promise has its own length.
+// leader sends its timeout with each heartbeat, and a longer one to a voter that is too slow for it.
+// Followers adopt it, and keep it when they are elected.
+// Safety does not depend on any of this, since each promise has its own length.
 
 const (
 	// delayCalm is the shortest time for which a delay is remembered.
@@ -148,6 +149,19 @@ func (c *Core) dispensable(p *peer) bool {
 		q := c.peer(id)
 		return q != nil && !q.lost && q.link.round != 0 && q.link.steady < p.link.steady
 	})
+}
+
+// ownTimeout returns the timeout of a dispensable voter for which the common one is too short, and otherwise 0.
+// That voter would repeat its requests before their answers arrive. It grows by doubling, so it seldom changes.
+func (c *Core) ownTimeout(p *peer) Duration {
+	needed, timeout := min(c.timeoutFor(2*p.link.steady), c.cfg.TimeoutLimit), c.waitMin()
+	if needed <= timeout || !c.config().votes(p.id) || !c.dispensable(p) {
+		return 0
+	}
+	for timeout < needed {
+		timeout *= 2
+	}
+	return min(timeout, c.cfg.TimeoutLimit)
 }
 
 // notePreVoteReply notes the delay of the reply to a pre-vote, even of an earlier campaign: if

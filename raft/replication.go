@@ -275,7 +275,7 @@ func (c *Core) sendHeartbeat(p *peer) {
 	}
 	c.send(Message{Kind: KindHeartbeat, To: p.id, Heartbeat: Heartbeat{
 		Session: p.session, Round: c.round, Sent: c.eager, Commit: commit, Cut: c.log.base,
-		ElectionMin: c.toldTimeout(), Heir: heir}})
+		ElectionMin: max(c.toldTimeout(), c.ownTimeout(p)), Heir: heir}})
 }
 
 // advanceCommit sets commitIndex to the largest index that a majority has on disk, if

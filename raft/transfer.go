@@ -55,7 +55,8 @@ func (c *Core) startTransfer(to NodeID, why Reason) {
 		return
 	}
 	from := c.now + Time(c.cfg.TransferRest)
-	c.lead.transfer = transfer{to: to, from: from, deadline: from + Time(c.AnswerTimeout())}
+	takes := max(c.AnswerTimeout(), 2*c.ownTimeout(c.peer(to)))
+	c.lead.transfer = transfer{to: to, from: from, deadline: from + Time(takes)}
 	c.event(EventTransferStarted, to, 0, why)
 	c.sendEntries(c.peer(to))
 	c.advanceTransfer()

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"veche/internal/daemon/cli"
@@ -150,7 +151,8 @@ func TestSickMember_SlowLeaderGivesWay(t *testing.T) {
 	}
 }
 
-// Goal: one slow follower among five does not lengthen the election timeout. Two do, since one loss leaves no other majority.
+// Goal: one slow follower among five does not lengthen the election timeout of the others, and still serves.
+// Two do, since one loss leaves no other majority.
 func TestSickMember_SlowFollowerSetsNoTiming(t *testing.T) {
 	testbed.Virtual(t, 5, func(c *testbed.Cluster) {
 		leader := c.Leader()
@@ -160,6 +162,12 @@ func TestSickMember_SlowFollowerSetsNoTiming(t *testing.T) {
 			c.Pass(30 * time.Second)
 			if now := leader.Status().ElectionTimeoutMS; (now == usual) != (k == 0) || c.Leader() != leader {
 				c.Errorf("with %d slow followers the timeout is %v, and was %v", k+1, now, usual)
+			}
+			leader.Put("k", m.Name, 0)
+			ctx, cancel := context.WithTimeout(c.Context(), 5*time.Second)
+			_, err := pb.NewKVClient(m.Conn()).Range(ctx, &pb.RangeRequest{Key: []byte("k")})
+			if cancel(); err != nil {
+				c.Errorf("the slow follower serves no read: %v", err)
 			}
 		}
 	})
