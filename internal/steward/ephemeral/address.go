@@ -15,11 +15,19 @@ import (
 var beyond = []string{"192.0.2.1:9", "[2001:db8::1]:9"}
 
 // place tells the rules the address of a candidate outside Kubernetes, after a read of the witness.
-// The network may change, so the clerk does that until the candidate has a seat.
+// The network may change, but a voter keeps its address.
 func (c *clerk) place(store rowStore) {
 	addr := cmp.Or(c.cfg.AdvertisePeer, c.guessAddress(store.LocalAddr()))
-	if addr != c.hold.addr {
-		c.hold.addr = addr
+	switch h := &c.hold; {
+	case addr == h.addr:
+	case c.serving.Load() != nil:
+		if addr != h.warnedOf {
+			h.warnedOf = addr
+			c.log.Warn("this machine seems to have another address; if the others no longer reach this voter, restart it",
+				"advertised", h.addr, "address", addr)
+		}
+	default:
+		h.addr = addr
 		c.log.Info("the other candidates are to reach this one here; --advertise-peer changes that", "address", addr)
 		c.step(func(now diskless.Time) { c.rules.Placed(now, roster.Pod{}, addr) })
 	}

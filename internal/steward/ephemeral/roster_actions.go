@@ -42,7 +42,7 @@ func (c *clerk) work() (ok bool) {
 		return c.failed(err, true)
 	}
 	c.adoptSecret(lease)
-	if store, ok := c.store.(rowStore); ok && c.serving.Load() == nil {
+	if store, ok := c.store.(rowStore); ok {
 		c.place(store)
 	}
 	var action diskless.RosterAction

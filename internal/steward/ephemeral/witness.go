@@ -16,10 +16,11 @@ type hold struct {
 	tested  atomic.Int64                          // when a test of the disk has last succeeded
 	passing atomic.Bool                           // a transfer of the leadership is under way
 
-	testing chan struct{} // closed when the latest test of the disk has ended; only the clerk uses it
-	podless bool          // it has logged that it does without pods; likewise
-	addr    string        // that it has told the rules; likewise
-	keyed   bool          // it has had the secret of a cluster; likewise
+	testing  chan struct{} // closed when the latest test of the disk has ended; only the clerk uses it
+	podless  bool          // it has logged that it does without pods; likewise
+	addr     string        // that it has told the rules; likewise
+	warnedOf string        // another one that it has logged; likewise
+	keyed    bool          // it has had the secret of a cluster; likewise
 
 	// Node.mu guards the rest.
 	cover   *cover // of the latest server
