@@ -71,7 +71,8 @@ func TestOutage_ClientsMoveInTime(t *testing.T) {
 					c.awaitHangUp()
 					mustTurnAway(bed, m, c.Hello, zkwire.Hello{Timeout: 10_000})
 					if name == "stuck" {
-						if got := fourLetters(bed, "tcp", m.ZooKeeperAddr(), "srvr"); !strings.Contains(got, "not currently serving") || time.Since(began) > 5*time.Second {
+						got := fourLetters(bed, "tcp", m.ZooKeeperAddr(), "srvr")
+						if !strings.Contains(got, "not currently serving") || time.Since(began) > 5*time.Second {
 							bed.Errorf("after %v, srvr is answered with %q", time.Since(began), got)
 						}
 					}

@@ -5,7 +5,8 @@
 //
 //  1. A member is stuck once work has waited for the patience: for its disk, for its state machine, or for a link that
 //     loses large messages. It is behind once a committed entry has waited twice as long for any other reason.
-//     Either ends when work takes less than half of the patience, and a wait for the disk at once unless it is relieved.
+//     Either ends when work takes less than half of the patience. If the disk of a member that is not relieved
+//     was the cause, less than the patience is enough.
 //  2. A stuck member asks all to test their disks, since an idle one knows nothing of its own. A leader asks after a
 //     quarter of the patience, if the others seem much faster. If messages are late, all send each other large probes.
 //  3. A stuck member is relieved if a majority without it has passed that test, and works four times as fast.

@@ -165,7 +165,8 @@ func (j *Judge) messages(f *Facts) []raft.Message {
 func (j *Judge) report(f *Facts) raft.Progress {
 	r := raft.Progress{
 		Cause: uint8(j.verdict.Own.Cause), Waited: min(j.verdict.Own.Waited, reportedMax), Paused: f.Paused,
-		Longest: min(max(j.longest.value, j.messageWait()), reportedMax), Ask: j.ask, WantsProbes: j.wantsProbes(f), Calm: j.reigns.calm,
+		Longest: min(max(j.longest.value, j.messageWait()), reportedMax), Ask: j.ask,
+		WantsProbes: j.wantsProbes(f), Calm: j.reigns.calm,
 	}
 	if f.Role == raft.Leader {
 		r.Last, r.Commit, r.Blocked = f.LastIndex, f.Commit, j.commitsLate()

@@ -33,7 +33,9 @@ func (r registrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 	own.Methods = slices.Clone(d.Methods)
 	for i, m := range d.Methods {
 		name := "/" + d.ServiceName + "/" + m.MethodName
-		own.Methods[i].Handler = func(impl any, ctx context.Context, _ func(any) error, in grpc.UnaryServerInterceptor) (_ any, err error) {
+		own.Methods[i].Handler = func(
+			impl any, ctx context.Context, _ func(any) error, in grpc.UnaryServerInterceptor,
+		) (_ any, err error) {
 			growStack(false)
 			u := usageOf(ctx)
 			defer u.returned()

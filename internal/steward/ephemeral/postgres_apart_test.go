@@ -187,7 +187,7 @@ func TestPostgres_TwoApplications(t *testing.T) {
 	}
 }
 
-// Goal: a candidate that cannot be reached at the address that it advertises is the master, and so is its further process.
+// Goal: a candidate that advertises a wrong address is the master, and its further process can be one too.
 func TestPostgres_WrongAddressCostsNoMaster(t *testing.T) {
 	withPostgres(t, 0, func(c *crew, _ []*testbed.Member) {
 		first, wrong := c.machine(), "--advertise-peer="+c.Add("nowhere").PeerAddr()
