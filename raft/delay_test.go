@@ -1,6 +1,9 @@
 package raft
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // farCluster is a cluster with leases whose messages take longer.
 type farCluster struct {
@@ -65,10 +68,10 @@ func (c *farCluster) pass(ms int) {
 }
 
 // timeouts fails unless the election timeout of every running server is within a range.
-func (c *farCluster) timeouts(least, most Duration) {
+func (c *farCluster) timeouts(least, most Duration, but ...NodeID) {
 	c.t.Helper()
 	for _, n := range c.nodes {
-		if n.core == nil {
+		if n.core == nil || slices.Contains(but, n.id) {
 			continue
 		}
 		if got := n.core.Status().ElectionMin; got < least*Millisecond || got > most*Millisecond {
@@ -127,6 +130,7 @@ func TestDelay_OneFarVoter(t *testing.T) {
 }
 
 // Goal: the timeout covers a far follower only if a single loss can make the leader depend on it.
+// Otherwise that follower has one of its own.
 func TestDelay_CoversTheFastestMajorityAfterALoss(t *testing.T) {
 	for name, x := range map[string]struct {
 		voters, lost int
@@ -157,7 +161,11 @@ func TestDelay_CoversTheFastestMajorityAfterALoss(t *testing.T) {
 			if p := leader.core.peer(follower(0)); p == nil || p.link.steady < 300*Millisecond {
 				t.Fatal("the leader has not measured the far follower")
 			}
-			c.timeouts(x.least, x.most)
+			farthest := follower(len(x.ways) - 1)
+			c.timeouts(x.least, x.most, farthest)
+			if own := c.node(farthest).core.Status().ElectionMin; own < 4*ways[farthest] {
+				t.Errorf("the farthest follower has a timeout of only %d ms", own/Millisecond)
+			}
 			c.lapses = 0
 			c.crash(follower(len(x.ways) + x.lost))
 			if c.pass(2000); c.lapses > 0 {
