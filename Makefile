@@ -3,7 +3,8 @@ VECHE = go run ./cmd/veche
 # All targets compile as a release does, so that they share Go's build cache and test what users get.
 export CGO_ENABLED = 0
 # A release has no data for debuggers. Without those, and with one thread for each package, the compiler has less work.
-LEAN ?= '-gcflags=all=-dwarf=false -c=1'
+# Package pgconn imports pgtype for one constant, and inlining makes that nearly twice as slow to compile.
+LEAN ?= '-gcflags=all=-dwarf=false -c=1' '-gcflags=github.com/jackc/pgx/v5/pgtype=-dwarf=false -c=1 -l'
 export GOFLAGS := $(filter-out -trimpath $(LEAN),$(shell go env GOFLAGS)) -trimpath $(LEAN)
 # Go's own limit is 10 minutes for each package, which a slow or busy machine reaches.
 GOTEST ?= go test -timeout 60m
