@@ -3,6 +3,7 @@ package whole
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -113,9 +114,10 @@ func (l *lodger) watch(ctx context.Context, from int64) {
 	}
 }
 
-// write puts values that need full-sized packets.
+// write puts values that need full-sized packets. The client takes its endpoints in turn. So writes at a fixed pace
+// could lead each of its attempts to renew, which it makes twice a second, to the same member.
 func (l *lodger) write(ctx context.Context, gapMax time.Duration) {
-	for wrote := time.Now(); ctx.Err() == nil; rest(ctx, 300*time.Millisecond) {
+	for wrote := time.Now(); ctx.Err() == nil; rest(ctx, rand.N(600*time.Millisecond)) {
 		soon, cancel := context.WithTimeout(ctx, 3*time.Second)
 		res, err := l.client.Put(soon, l.key, strings.Repeat("v", 2000), clientv3.WithPrevKV())
 		if cancel(); err == nil {
