@@ -21,7 +21,8 @@
 //     the leader feeds it the committed entries all the same.
 //  7. A voter that has restarted is behind and relieved after a quarter of the patience, until it is level.
 //  8. A member is slow if it needs half a second to reach a majority, and a majority without it is four times as
-//     quick. It is relieved, but keeps its clients. If it leads, it transfers leadership once their disks have passed.
+//     quick. It is relieved, and keeps its clients until it needs a second.
+//     If it leads, it transfers leadership once their disks have passed.
 //
 // A member that has paused, for room or before an entry, says so by other means. It is neither stuck nor a relief.
 // Nor is a member that is silent, or whose program is below raft.LevelProgress.

@@ -115,7 +115,7 @@ func TestReach_OnlyRepeatedPausesCount(t *testing.T) {
 	p.pass(10)
 	p.stays()
 	p.freeze(l, 1.2)
-	if p.after(4.5, "slow+relieved", "", ""); len(l.successors) == 0 {
+	if p.after(4.5, "slow+relieved+away", "", ""); len(l.successors) == 0 {
 		t.Error("it names no successor")
 	}
 	p.elect(1)
