@@ -23,6 +23,7 @@ type accession struct {
 	followed    raft.NodeID // the latest leader; 0 if that was this member
 	predecessor raft.NodeID
 	led         bool // it has followed a leader, or led
+	admitted    bool // it has got its vote since the start
 	given       bool // by a transfer from the predecessor, which has not connected anew since
 }
 
@@ -32,6 +33,8 @@ func (a *accession) note(e raft.Event) {
 	switch e.Kind {
 	case raft.EventLeaderKnown:
 		a.followed, a.led = e.Peer, true
+	case raft.EventAdmitted:
+		a.admitted = true
 	case raft.EventBecameCandidate:
 		a.predecessor, a.given = a.followed, e.Reason == raft.ReasonTransferAsked
 	case raft.EventBecameLeader:
@@ -45,10 +48,12 @@ func (a *accession) peerUp(id raft.NodeID) {
 	a.given = a.given && id != a.predecessor
 }
 
-func (a *accession) wasLed() bool {
+// tookPart reports whether the member has known a leader. If it has begun with an empty directory, it must also have
+// got its vote, since a leader may only have told it of the removal of its id.
+func (a *accession) tookPart(empty bool) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.led
+	return a.led && (a.admitted || !empty)
 }
 
 func (a *accession) read() (predecessor raft.NodeID, given bool) {
