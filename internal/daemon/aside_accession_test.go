@@ -2,17 +2,23 @@ package daemon
 
 import (
 	"testing"
+	"time"
 
+	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
-// Goal: an empty directory that has only heard of its id's removal from a leader has not taken part, and so comes back.
-func TestAccession_EmptyDirectoryNeedsItsVote(t *testing.T) {
-	var a accession
-	if a.note(raft.Event{Kind: raft.EventLeaderKnown, Peer: 2}); a.tookPart(true) || !a.tookPart(false) {
-		t.Error("a leader alone counts for an empty directory, or does not for another")
-	}
-	if a.note(raft.Event{Kind: raft.EventAdmitted}); !a.tookPart(true) {
-		t.Error("a voter has not taken part")
-	}
+// Goal: a member that a leader has only told of its removal does not count as one that was removed while it ran.
+func TestAccession_FirstWordOfALeaderDoesNotCount(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		var a accession
+		<-time.After(ledAfter)
+		if a.note(raft.Event{Kind: raft.EventLeaderKnown, Peer: 2}); a.wasLed() {
+			t.Error("it counts at once")
+		}
+		<-time.After(ledAfter)
+		if a.note(raft.Event{Kind: raft.EventLeaderKnown, Peer: 3}); !a.wasLed() {
+			t.Error("it does not count later")
+		}
+	})
 }

@@ -73,7 +73,7 @@ func (e *Embedded) run(ctx context.Context, cfg *setup, log *slog.Logger) error 
 			m.letOthersIn()
 		}
 		// A member that is removed while it runs ends, so two machines with one name do not take turns.
-		makesWay = makesWay || cfg.comesBack() && refuses(m.host.Err()) && !m.accession.tookPart(m.made)
+		makesWay = makesWay || cfg.comesBack() && refuses(m.host.Err()) && !m.accession.wasLed()
 		limit := drainMax
 		if makesWay {
 			limit = seatDrainMax // its requests wait for a leader in vain
