@@ -152,7 +152,7 @@ func TestSickMember_SlowLeaderGivesWay(t *testing.T) {
 }
 
 // Goal: one slow follower among five does not lengthen the election timeout of the others, and still serves.
-// Two do, since one loss leaves no other majority.
+// Two do, since one loss leaves no other majority. They are then found slow, and send their clients away.
 func TestSickMember_SlowFollowerSetsNoTiming(t *testing.T) {
 	testbed.Virtual(t, 5, func(c *testbed.Cluster) {
 		leader := c.Leader()
@@ -166,8 +166,8 @@ func TestSickMember_SlowFollowerSetsNoTiming(t *testing.T) {
 			leader.Put("k", m.Name, 0)
 			ctx, cancel := context.WithTimeout(c.Context(), 5*time.Second)
 			_, err := pb.NewKVClient(m.Conn()).Range(ctx, &pb.RangeRequest{Key: []byte("k")})
-			if cancel(); err != nil {
-				c.Errorf("the slow follower serves no read: %v", err)
+			if cancel(); (err == nil) != (k == 0) || err != nil && !strings.Contains(err.Error(), "is slow") {
+				c.Errorf("with %d slow followers, a read at one of them has %v", k+1, err)
 			}
 		}
 	})
