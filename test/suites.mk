@@ -57,7 +57,8 @@ SHORTENED_FILES = $(filter $(addsuffix /%,$(filter-out .,$(call packages_of,$(ca
 shortened = -run "^($$(awk -F '[ $(OPEN)]' '/^func / { name = $$2 } \
 	name ~ /^Test/ && /testenv\.(Long|Rows|NamedRows|Size)|testing\.Short/ { print name }' $(1) | paste -sd '|' -))$$"
 # These rows are left to make test-sizes.
-COSTLY_ROWS = -skip '^TestHalfAlive_Matrix$$/./^(two_of_five|far_follower)$$'
+COSTLY_ROWS = -skip '^TestHalfAlive_Matrix$$/./^(two_of_five|far_follower)$$|$(COSTLY_ILLNESSES)'
+COSTLY_ILLNESSES = ^TestIllness_SoundMajorityServes$$/(disk|machine|unheard|deaf|pauses)
 ## run the long tests of whole servers in virtual time
 test-servers:
 	@$(LAZY_GC) $(TEST) -tags= $(COSTLY_ROWS) $(call shortened,$(SHORTENED_FILES) test/whole/whole_test.go) \
