@@ -192,7 +192,7 @@ func TestComeback_TwinsDoNotTakeTurns(t *testing.T) {
 	})
 }
 
-// Goal: a majority that returns empty founds nothing, and says what helps.
+// Goal: if a majority restarts with empty directories, it founds no cluster, and logs the remedy.
 // The cluster serves again once a majority has its directories back.
 func TestComeback_MajorityNeedsItsDirectories(t *testing.T) {
 	testenv.Long(t)

@@ -108,7 +108,7 @@ func TestSickMember_SlowDisksAreLeftAlone(t *testing.T) {
 	})
 }
 
-// Goal: a leader that slows down step by step gives way and is named, unless all members are as slow.
+// Goal: a leader that slows down gradually transfers leadership and is reported, unless all members are as slow.
 func TestSickMember_SlowLeaderGivesWay(t *testing.T) {
 	steps := []time.Duration{40, 100, 200, 400, 800}
 	for name, slow := range map[string]func(c *testbed.Cluster, m *testbed.Member, d time.Duration){

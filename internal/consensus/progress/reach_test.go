@@ -40,7 +40,7 @@ func (p *panel) stays() {
 	}
 }
 
-// Goal: a leader with a slow link gives way and keeps its clients, and is named for as long as that lasts.
+// Goal: a leader with a slow link transfers leadership and keeps its clients. It is reported while the link is slow.
 func TestReach_SlowLeaderGivesWay(t *testing.T) {
 	for _, n := range []int{3, 5} {
 		p := newPanel(t, n)

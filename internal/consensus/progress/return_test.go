@@ -6,7 +6,7 @@ import (
 	"veche/raft"
 )
 
-// restart gives a member a new process, which finds some entries in its log.
+// restart restarts a member with some entries in its log.
 func (p *panel) restart(k int, entries raft.Index) *member {
 	m := p.m[k]
 	m.boot++

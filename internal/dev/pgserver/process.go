@@ -195,7 +195,7 @@ func tempDir() (string, error) {
 	return dir, handOver(dir)
 }
 
-// handOver gives a file to the servers' user.
+// handOver changes the owner of a file to the servers' user.
 func handOver(path string) error {
 	if os.Geteuid() != 0 {
 		return nil
