@@ -29,11 +29,10 @@ type lodger struct {
 	client *clientv3.Client
 	key    string
 
-	leaving  atomic.Bool
-	watched  atomic.Int64 // the version of the key in its latest event
-	written  atomic.Int64 // the same in its latest write
-	failures atomic.Int64 // of writes
-	leave    func()
+	leaving atomic.Bool
+	watched atomic.Int64 // the version of the key in its latest event
+	written atomic.Int64 // the same in its latest write
+	leave   func()
 }
 
 // addLodger starts one that knows some addresses. gapMax limits the time between two of its writes.
@@ -123,7 +122,7 @@ func (l *lodger) write(ctx context.Context, gapMax time.Duration) {
 		if cancel(); err == nil {
 			wrote = time.Now()
 			l.written.Store(res.PrevKv.Version + 1)
-		} else if l.failures.Add(1); time.Since(wrote) > gapMax {
+		} else if time.Since(wrote) > gapMax {
 			l.loses(fmt.Sprint("its writes for ", time.Since(wrote), ": ", err))
 			return
 		}
