@@ -18,6 +18,7 @@ import (
 )
 
 // Goal: a member that restarts far behind costs etcd's client no error, and reads nothing from before its stop.
+// At that distance it needs two seconds to find its leader.
 func TestSickMember_ReturnsOnlyWhenLevel(t *testing.T) {
 	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
 		leader, late := c.Leader(), c.Follower()
@@ -27,14 +28,14 @@ func TestSickMember_ReturnsOnlyWhenLevel(t *testing.T) {
 			leader.Put("large", strings.Repeat("v", 500_000), 0)
 		}
 		leader.Put("k", "new", 0)
-		late.Delay(200*time.Millisecond, c.Others(late)...)
+		late.Delay(400*time.Millisecond, c.Others(late)...)
 		late.SlowDisk(time.Second)
 		late.Start()
 		late.MustLog("msg=serving")
 		all := clientv3.Config{Endpoints: testbed.ClientAddrs(c.Members...)}
 		client, away := etcdtest.Client(c, network.DialOf(c.Context()), all), 0
 		for level := 0; level < 10; c.Pass(100 * time.Millisecond) {
-			ctx, cancel := context.WithTimeout(c.Context(), 3*time.Second)
+			ctx, cancel := context.WithTimeout(c.Context(), 5*time.Second)
 			res, err := client.Get(ctx, "k", clientv3.WithSerializable())
 			if err != nil || string(res.Kvs[0].Value) != "new" {
 				c.Fatalf("a read has %v, %v", res, err)
@@ -56,6 +57,27 @@ func TestSickMember_ReturnsOnlyWhenLevel(t *testing.T) {
 		}
 		if away < 30 {
 			c.Errorf("the member was away at only %d looks", away)
+		}
+	})
+}
+
+// Goal: a member that restarts without the others still answers from its own copy, after a bounded wait.
+func TestSickMember_ReturnsAloneAndReads(t *testing.T) {
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		m := c.Leader()
+		m.Put("k", "v", 0)
+		c.Pass(time.Second)
+		m.Put("later", "v", 0) // its write stores the commit index
+		for _, each := range c.Members {
+			each.Stop()
+		}
+		m.Start()
+		m.MustLog("msg=serving")
+		ctx, cancel := context.WithTimeout(c.Context(), 5*time.Second)
+		defer cancel()
+		res, err := pb.NewKVClient(m.Conn()).Range(ctx, &pb.RangeRequest{Key: []byte("k"), Serializable: true})
+		if err != nil || len(res.Kvs) != 1 {
+			c.Errorf("a read has %v, %v", res, err)
 		}
 	})
 }

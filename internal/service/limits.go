@@ -58,8 +58,8 @@ const (
 	statusEvery = 100 * time.Millisecond
 	// briefOutage leaves a client with a lease of 5 s the time to renew it elsewhere.
 	briefOutage = time.Second
-	// levelWait is how long after its start a member may hold requests, and levelCheck how often it looks meanwhile.
-	levelWait, levelCheck = 3 * time.Second, 5 * time.Millisecond
+	// levelCheck is how often a request that is held after a restart looks whether it may go on.
+	levelCheck = 5 * time.Millisecond
 	// leastPatience lets clients outlast the network breaks that they outlast with etcd, whose
 	// defaults end streams after 3 to 5 s. It is below the 5 s after which etcdctl times out.
 	leastPatience = 4 * time.Second

@@ -72,7 +72,6 @@ type Service struct {
 	operations *operations // of the state machine
 	outage     *outage
 	serving    serving
-	started    time.Time
 	memory     *machineMemory
 	timers     lazytimer.Queue
 	renewals   renewals
@@ -93,7 +92,6 @@ type Service struct {
 // New returns a service, which needs Run and CheckLeader.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, outage: newOutage(), renewals: newRenewals(), valueTurns: semaphore.NewWeighted(valueTurns)}
-	s.started = time.Now()
 	cfg.Node.View(func(sm host.StateMachine) { s.room, s.operations = &sm.(*Machine).room, &sm.(*Machine).operations })
 	cfg.Node.View(func(sm host.StateMachine) { s.memory, s.disk = &sm.(*Machine).memory, sm.(*Machine).disk })
 	cfg.Node.View(func(sm host.StateMachine) { s.auth, s.warden = &sm.(*Machine).auth, sm.(*Machine).warden })

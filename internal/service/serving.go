@@ -53,11 +53,16 @@ func (s *Service) WhileServing() context.Context {
 	return v.ctx
 }
 
+// Returning reports whether this member has restarted, and has not been level with a leader yet.
+func (s *Service) Returning() bool { return s.cfg.Node.Brief().Returning }
+
 // AwaitLevel holds a new request at a member that has just restarted, until it is level or has a Refusal.
-// Without a leader it waits only briefly after the start, since the member may have the only copy of the data.
-func (s *Service) AwaitLevel(ctx context.Context) {
-	for b := s.cfg.Node.Brief(); b.Returning && !b.Away && time.Since(s.started) < levelWait; b = s.cfg.Node.Brief() {
-		if b.Leader == 0 && time.Since(s.started) >= briefOutage {
+//
+// Without a leader it waits as long as a write would, since the member may have the only copy of the data.
+// A client that is in a hurry, as for a renewal, waits only briefly then.
+func (s *Service) AwaitLevel(ctx context.Context, hurry bool) {
+	for b := s.cfg.Node.Brief(); b.Returning && !b.Away; b = s.cfg.Node.Brief() {
+		if lasted := s.LeaderlessFor(); b.Leader == 0 && (lasted >= s.patience() || hurry && lasted >= briefOutage) {
 			return
 		}
 		select {

@@ -19,7 +19,8 @@
 //     probes pass among a majority without it. A member that would have to give way leaves elections to the others.
 //  6. A follower whose disk waits acknowledges nothing, so Raft soon sends it nothing. While it keeps its clients,
 //     the leader feeds it the committed entries all the same.
-//  7. A voter that has restarted is behind and relieved after a quarter of the patience, until it is level.
+//  7. A voter that has restarted is behind and relieved until it is level, once it has known a leader for a quarter of
+//     the patience.
 //  8. A member is slow if it needs half a second to reach a majority, and a majority without it is four times as
 //     quick. It is relieved, and keeps its clients until it needs a second.
 //     If it leads, it transfers leadership once their disks have passed.

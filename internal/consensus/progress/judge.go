@@ -90,7 +90,7 @@ func (j *Judge) Look(now raft.Time, f *Facts) Orders {
 	j.noteArrivals(f)
 	j.measure(f, passed)
 	j.measureReach(f, passed, paused)
-	j.noteLevel(f, first)
+	j.noteLevel(f, passed, first)
 	j.verdict = j.decide(f, passed)
 	j.askIfInDoubt(f)
 	j.urgent = false

@@ -95,15 +95,30 @@ func TestReturn_QuickMemberIsNeverAway(t *testing.T) {
 	p.neverHad("behind", "relieved")
 }
 
-// Goal: clients are sent away only after a restart, and only if a leader is known to do better.
-func TestReturn_NeedsALeaderThatServes(t *testing.T) {
+// Goal: whatever the state of its leader, a member that has restarted holds its clients for only half a second.
+func TestReturn_HoldsClientsBriefly(t *testing.T) {
+	for name, change := range map[string]func(leader *member){
+		"silent leader": func(leader *member) { leader.silent = true },
+		"stuck leader":  func(leader *member) { leader.Deleted = true },
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := withLog(t)
+			m := p.restart(1, 100)
+			change(p.m[0])
+			if p.pass(0.7); !m.Verdict().Away {
+				t.Errorf("it has %q", m.show())
+			}
+		})
+	}
+}
+
+// Goal: clients are sent away only after a restart, and only if there is a leader.
+func TestReturn_NeedsALeader(t *testing.T) {
 	for name, x := range map[string]struct {
 		change    func(p *panel, m *member)
 		returning bool
 	}{
-		"no leader":     {func(_ *panel, m *member) { m.Leader = 0 }, true},
-		"silent leader": {func(p *panel, _ *member) { p.m[0].silent = true }, true},
-		"stuck leader":  {func(p *panel, _ *member) { p.m[0].Deleted = true }, true},
+		"no leader": {func(_ *panel, m *member) { m.Leader = 0 }, true},
 		"leader without reports": {func(p *panel, m *member) {
 			p.m[0].Reports, m.Config.Members[0].Level = false, raft.LevelRoom
 		}, false},

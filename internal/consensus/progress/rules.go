@@ -26,7 +26,7 @@ func (j *Judge) decide(f *Facts, passed raft.Duration) Verdict {
 	v.Relieved = v.Relieved || v.Own.Cause == Slow || j.lags(f) // these have compared it with the others
 	serves := v.Own.Cause == Disk && !j.verdict.Away && j.behind.waited() < j.patience/4
 	serves = serves || v.Own.Cause == Slow && !j.verdict.Away && v.Own.Waited < 2*slowFrom
-	v.Away, v.Returning = v.Relieved && !serves, j.comeback.pending
+	v.Away, v.Returning = v.Relieved && !serves || j.lags(f), j.comeback.pending
 	v.StalledReign = j.stalledReign(f)
 	return v
 }

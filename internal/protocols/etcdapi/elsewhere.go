@@ -43,8 +43,8 @@ func aboutMember(method string) bool {
 
 // refer returns the error of a new request that is to go to another member, or nil.
 func (s *Front) refer(ctx context.Context, method string) error {
-	if !aboutMember(method) && method != pb.Maintenance_Snapshot_FullMethodName {
-		s.cfg.Service.AwaitLevel(ctx)
+	if s.cfg.Service.Returning() && !aboutMember(method) && method != pb.Maintenance_Snapshot_FullMethodName {
+		s.cfg.Service.AwaitLevel(ctx, method == pb.Lease_LeaseKeepAlive_FullMethodName || requiresLeader(ctx))
 	}
 	why := s.cfg.Service.Refusal()
 	switch {

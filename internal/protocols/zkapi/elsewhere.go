@@ -46,7 +46,7 @@ func (c *conn) closeIfCutOff(timeout time.Duration) (stop func(), ok bool) {
 // A client with a session may give up its leadership with its connection. So that stays for a quarter of the timeout,
 // in which a stall may end.
 func (c *conn) closeIfRefused(timeout time.Duration) bool {
-	c.cfg.Service.AwaitLevel(c.socket.Open)
+	c.cfg.Service.AwaitLevel(c.socket.Open, true)
 	serves := c.cfg.Service.WhileServing()
 	if serves.Err() != nil {
 		return false
