@@ -85,10 +85,13 @@ func (s *service) sicken(m *testbed.Member, ill illness) {
 	})
 	s.Notef("%s falls ill: %s", m, ill.name)
 	others := slices.DeleteFunc(slices.Clone(s.members()), func(other *testbed.Member) bool { return other == m })
-	inTurn := append([]*testbed.Member{m}, others...)
+	var addrs, zooAddrs []string
+	for _, each := range append([]*testbed.Member{m}, others...) {
+		addrs, zooAddrs = append(addrs, each.ClientAddr()), append(zooAddrs, each.ZooKeeperAddr())
+	}
 	lodgers := []*lodger{
-		s.addLodger("with all addresses", lodgerTTL, testbed.ClientAddrs(inTurn...)...),
-		s.addLodger("behind one address", lodgerTTL, s.AddBalancer(inTurn...)),
+		s.addLodger("with all addresses", addrs, zooAddrs),
+		s.addLodger("behind one address", []string{s.AddBalancer(addrs...)}, []string{s.AddBalancer(zooAddrs...)}),
 	}
 	s.Pass(upTo(s.draws, lodgerTTL/3)) // to any time between two renewals
 	ill.strike(s, m, others)

@@ -2,6 +2,7 @@ package whole
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -14,6 +15,8 @@ import (
 	"veche/internal/dev/etcdtest"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/internal/dev/zktest"
+	"veche/internal/state/zkwire"
 	"veche/internal/sys/network"
 	"veche/secure"
 )
@@ -21,8 +24,8 @@ import (
 // lodgerTTL is long enough for a verdict and a move. lodgerLeases share one stream.
 const lodgerTTL, lodgerLeases = 10 * time.Second, 3
 
-// A lodger is an ordinary application. It has leases, a watch and writes with etcd's own client, and a term with
-// a steward. It must lose none of them while a majority is sound.
+// A lodger is an ordinary application. It has leases, a watch and writes with etcd's own client, a term with
+// a steward, and a session of ZooKeeper. It must lose none of them while a majority is sound.
 type lodger struct {
 	*service
 	name   string
@@ -35,8 +38,8 @@ type lodger struct {
 	leave   func()
 }
 
-// addLodger starts one that knows some addresses. gapMax limits the time between two of its writes.
-func (s *service) addLodger(name string, gapMax time.Duration, addrs ...string) *lodger {
+// addLodger starts one that knows some addresses for each protocol.
+func (s *service) addLodger(name string, addrs, zooAddrs []string) *lodger {
 	machine := s.Add(fmt.Sprint("l", len(s.Members)))
 	cfg := clientv3.Config{Endpoints: addrs}
 	if s.users {
@@ -66,7 +69,8 @@ func (s *service) addLodger(name string, gapMax time.Duration, addrs ...string) 
 	testenv.Check(s, err)
 	all.Go(func() { l.keepTerm(ctx, app) })
 	all.Go(func() { l.watch(ctx, first.Header.Revision) })
-	all.Go(func() { l.write(ctx, gapMax) })
+	all.Go(func() { l.write(ctx) })
+	all.Go(func() { l.keepSession(ctx, zooAddrs) })
 	stop := func() { l.leaving.Store(true); cancel(); all.Wait(); _ = l.client.Close() }
 	s.Cleanup(stop)
 	l.leave = func() { stop(); machine.Kill() }
@@ -95,6 +99,46 @@ func (l *lodger) keepTerm(ctx context.Context, app *testbed.Application) {
 	}
 }
 
+// keepSession has the timing of ZooKeeper's Java client. It pings after a third of the timeout, and leaves after two
+// thirds of silence. It rests for up to a second before each attempt, and for one more after each round.
+// As with Curator, the session counts as lost once no server has answered for its timeout.
+func (l *lodger) keepSession(ctx context.Context, addrs []string) {
+	dial, hello := l.Keys.Dialer(network.DialOf(ctx)), zkwire.Hello{Timeout: int32(lodgerTTL.Milliseconds())}
+	lost := time.AfterFunc(lodgerTTL, func() { l.loses("its session") })
+	defer lost.Stop()
+	visit := func(addr string) error {
+		open, leave := context.WithCancel(ctx)
+		defer leave()
+		silent := time.AfterFunc(lodgerTTL/time.Duration(len(addrs)), leave)
+		defer silent.Stop()
+		socket, err := dial(open, "tcp", addr)
+		if err != nil {
+			return err
+		}
+		context.AfterFunc(open, func() { socket.Close() })
+		session, err := zktest.Greet(socket, hello)
+		if err != nil {
+			return err
+		}
+		hello = session.Hello
+		session.KeepAlive(lodgerTTL / 3)
+		for ; err == nil; _, err = session.Receive() {
+			lost.Reset(lodgerTTL)
+			silent.Reset(2 * lodgerTTL / 3)
+		}
+		return err
+	}
+	for at := 0; ctx.Err() == nil; rest(ctx, rand.N(time.Second)) {
+		if errors.Is(visit(addrs[at]), zktest.ErrExpired) {
+			l.loses("its session, which has expired")
+			return
+		}
+		if at = (at + 1) % len(addrs); at == 0 {
+			rest(ctx, time.Second)
+		}
+	}
+}
+
 // watch requires a leader, as Kubernetes does. If that ends it, it goes on after its latest event.
 func (l *lodger) watch(ctx context.Context, from int64) {
 	for ; ctx.Err() == nil; rest(ctx, 100*time.Millisecond) {
@@ -115,14 +159,14 @@ func (l *lodger) watch(ctx context.Context, from int64) {
 
 // write puts values that need full-sized packets. The client takes its endpoints in turn. So writes at a fixed pace
 // could lead each of its attempts to renew, which it makes twice a second, to the same member.
-func (l *lodger) write(ctx context.Context, gapMax time.Duration) {
+func (l *lodger) write(ctx context.Context) {
 	for wrote := time.Now(); ctx.Err() == nil; rest(ctx, rand.N(600*time.Millisecond)) {
 		soon, cancel := context.WithTimeout(ctx, 3*time.Second)
 		res, err := l.client.Put(soon, l.key, strings.Repeat("v", 2000), clientv3.WithPrevKV())
 		if cancel(); err == nil {
 			wrote = time.Now()
 			l.written.Store(res.PrevKv.Version + 1)
-		} else if time.Since(wrote) > gapMax {
+		} else if time.Since(wrote) > lodgerTTL {
 			l.loses(fmt.Sprint("its writes for ", time.Since(wrote), ": ", err))
 			return
 		}

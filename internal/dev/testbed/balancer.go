@@ -11,14 +11,14 @@ import (
 // balancerPort is the one address of a balancer.
 const balancerPort = 2379
 
-// AddBalancer returns one address for the client ports of some members, on a machine of its own.
+// AddBalancer returns one address for some others, on a machine of its own.
 // It gives the connections of each client's machine to them in turn, beginning with the first.
-// It has no health check, and only passes over a member that refuses the connection.
-func (c *Cluster) AddBalancer(members ...*Member) (addr string) {
+// It has no health check, and only passes over a target that refuses the connection.
+func (c *Cluster) AddBalancer(targets ...string) (addr string) {
 	c.Helper()
-	c.virtualFault("add a balancer for %v", members)
+	c.virtualFault("add a balancer for %v", targets)
 	ip := c.newIP()
-	addr, sockets, targets := netip.AddrPortFrom(ip, balancerPort).String(), c.net.Start(ip), ClientAddrs(members...)
+	addr, sockets := netip.AddrPortFrom(ip, balancerPort).String(), c.net.Start(ip)
 	l, err := sockets.Listen(addr)
 	testenv.Check(c, err)
 	c.Cleanup(func() { l.Close(); sockets.End() })
