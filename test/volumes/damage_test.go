@@ -18,7 +18,7 @@ import (
 // Goal: a server whose files are damaged serves all values on a full volume, and replaces the files once it has
 // room. Method: remove Pebble's tables, fill the volume, and free it later.
 func TestFull_DamagedFilesWaitForRoom(t *testing.T) {
-	const count, size = 240, 100_000
+	const count, size = 300, 100_000 // more than the reserve, which the server would use for them
 	w := newWorld(t, testbed.Options{Flags: []string{"--values-in-memory=1", "--snapshot-bytes=1MiB", "--max-log-bytes=8MiB", "--scrub-every=1s"}}, disk{"tmpfs", 160})
 	w.Found(w.n1)
 	w.putAll(count, size)
