@@ -101,20 +101,23 @@ func elsewhere(ctx context.Context, method string, err error) error {
 
 // hangUpIfUseless is called before the error of a request is sent. If the member cannot serve, the client is told to
 // connect anew, since a balancer may hide the others behind the same address.
-//
-// A client that comes back to this member is told again, after four times as long as the member had been useless then.
 func (u *usage) hangUpIfUseless(err error) {
 	if code := status.Code(err); u.conn == nil || code != codes.Unavailable && code != codes.DeadlineExceeded {
 		return
 	}
-	s, longest := u.s.cfg.Service, hangUpMax
-	lasted, age := s.LeaderlessFor(), time.Since(u.conn.Began)
-	if s.Refusal() == nil { // the others may have no leader either, and must not be kept busy with handshakes
-		lasted, longest = lasted-hangUpLeaderless, hangUpLeaderlessMax
-	}
-	if lasted >= 0 && age >= min(max(4*(lasted-age), hangUpMin), longest) {
+	if s := u.s.cfg.Service; hangsUp(s.Refusal() != nil, s.LeaderlessFor(), time.Since(u.conn.Began)) {
 		u.conn.GoAway()
 	}
+}
+
+// hangsUp reports whether a connection of some age is to end, given for how long the member has been useless.
+// A client that comes back to this member is told again, after four times as long as the member had been useless then.
+func hangsUp(refuses bool, lasted, age time.Duration) bool {
+	longest := hangUpMax
+	if !refuses { // the others may have no leader either, and must not be kept busy with handshakes
+		lasted, longest = lasted-hangUpLeaderless, hangUpLeaderlessMax
+	}
+	return lasted >= 0 && age >= min(max(4*(lasted-age), hangUpMin), longest)
 }
 
 // whileServing calls serve, which serves a stream until cancel is called. The stream ends if clients are sent away.
