@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/dev/etcdtest"
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 	"veche/internal/dev/zktest"
 	"veche/internal/state/zkwire"
 	"veche/internal/sys/network"
@@ -78,6 +80,48 @@ func TestSickMember_ReturnsAloneAndReads(t *testing.T) {
 		res, err := pb.NewKVClient(m.Conn()).Range(ctx, &pb.RangeRequest{Key: []byte("k"), Serializable: true})
 		if err != nil || len(res.Kvs) != 1 {
 			c.Errorf("a read has %v, %v", res, err)
+		}
+	})
+}
+
+// Goal: a steward with the default TTL keeps its term behind a balancer that chooses a cut-off member twice.
+func TestSickMember_StewardAsksOverAnotherConnection(t *testing.T) {
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		leader, sick := c.Leader(), c.Follower()
+		machine := c.Add("app")
+		machine.Elect("--endpoints=" + c.AddBalancer(testbed.ClientAddrs(sick, sick, leader)...)).Work("job")
+		machine.MustLog("msg=elected")
+		c.Pass(3 * time.Second)
+		sick.Cut(c.Others(sick)[:2]...)
+		c.Pass(10 * time.Second)
+		if machine.MustLog("moved to another connection"); strings.Contains(machine.Log(), "term ended") {
+			c.Error("the term has ended")
+		}
+	})
+}
+
+// Goal: a watch of etcd's client that requires no leader outlasts a long outage of the cluster, also with a login.
+func TestSickMember_WatchOutlastsAnOutage(t *testing.T) {
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		m := c.Leader()
+		cfg := clientv3.Config{Endpoints: []string{m.ClientAddr()}}
+		admin := etcdtest.Client(c, network.DialOf(c.Context()), cfg)
+		_, err1 := admin.UserAdd(c.Context(), "root", "secret")
+		_, err2 := admin.UserGrantRole(c.Context(), "root", "root")
+		_, err3 := admin.AuthEnable(c.Context())
+		testenv.Check(c, errors.Join(err1, err2, err3))
+		cfg.Username, cfg.Password = "root", "secret"
+		client := etcdtest.Client(c, network.DialOf(c.Context()), cfg)
+		events := client.Watch(c.Context(), "k", clientv3.WithCreatedNotify())
+		<-events
+		for _, other := range c.Others(m) {
+			other.Stop()
+		}
+		c.Pass(30 * time.Second)
+		c.Others(m)[0].Start()
+		c.Await(func(ctx context.Context) error { _, err := client.Put(ctx, "k", "v"); return err })
+		if res := <-events; len(res.Events) == 0 {
+			c.Errorf("the watch has %+v, %v", res, res.Err())
 		}
 	})
 }

@@ -78,7 +78,7 @@ var illnesses = []illness{
 }
 
 // sicken checks that a sound majority serves while one member is ill. One client knows all members. Another one
-// knows only a balancer, which leads it to that member first.
+// knows only a balancer, which leads it to that member first, and with etcd's protocol once more.
 func (s *service) sicken(m *testbed.Member, ill illness) {
 	s.Until("the election timeout has shrunk", func() bool { // earlier faults may have left it near the lodgers' TTL
 		return m.Status().ElectionTimeoutMS[1] <= 1000
@@ -89,9 +89,10 @@ func (s *service) sicken(m *testbed.Member, ill illness) {
 	for _, each := range append([]*testbed.Member{m}, others...) {
 		addrs, zooAddrs = append(addrs, each.ClientAddr()), append(zooAddrs, each.ZooKeeperAddr())
 	}
+	twice := s.AddBalancer(append(addrs[:1:1], addrs...)...)
 	lodgers := []*lodger{
 		s.addLodger("with all addresses", addrs, zooAddrs),
-		s.addLodger("behind one address", []string{s.AddBalancer(addrs...)}, []string{s.AddBalancer(zooAddrs...)}),
+		s.addLodger("behind one address", []string{twice}, []string{s.AddBalancer(zooAddrs...)}),
 	}
 	s.Pass(upTo(s.draws, lodgerTTL/3)) // to any time between two renewals
 	ill.strike(s, m, others)

@@ -24,7 +24,7 @@ import (
 // lodgerTTL is long enough for a verdict and a move. lodgerLeases share one stream.
 const lodgerTTL, lodgerLeases = 10 * time.Second, 3
 
-// A lodger is an ordinary application. It has leases, a watch and writes with etcd's own client, a term with
+// A lodger is an ordinary application. It has leases, watches and writes with etcd's own client, a term with
 // a steward, and a session of ZooKeeper. It must lose none of them while a majority is sound.
 type lodger struct {
 	*service
@@ -33,8 +33,8 @@ type lodger struct {
 	key    string
 
 	leaving atomic.Bool
-	watched atomic.Int64 // the version of the key in its latest event
-	written atomic.Int64 // the same in its latest write
+	watched [2]atomic.Int64 // the version of the key in the latest event of each watch
+	written atomic.Int64    // the same in its latest write
 	leave   func()
 }
 
@@ -68,7 +68,8 @@ func (s *service) addLodger(name string, addrs, zooAddrs []string) *lodger {
 	first, err := l.client.Put(ctx, l.key, "")
 	testenv.Check(s, err)
 	all.Go(func() { l.keepTerm(ctx, app) })
-	all.Go(func() { l.watch(ctx, first.Header.Revision) })
+	all.Go(func() { l.watch(ctx, first.Header.Revision, &l.watched[0]) })
+	all.Go(func() { l.watch(clientv3.WithRequireLeader(ctx), first.Header.Revision, &l.watched[1]) })
 	all.Go(func() { l.write(ctx) })
 	all.Go(func() { l.keepSession(ctx, zooAddrs) })
 	stop := func() { l.leaving.Store(true); cancel(); all.Wait(); _ = l.client.Close() }
@@ -139,16 +140,16 @@ func (l *lodger) keepSession(ctx context.Context, addrs []string) {
 	}
 }
 
-// watch requires a leader, as Kubernetes does. If that ends it, it goes on after its latest event.
-func (l *lodger) watch(ctx context.Context, from int64) {
+// watch goes on after its latest event if it ends, as it may if it requires a leader.
+func (l *lodger) watch(ctx context.Context, from int64, watched *atomic.Int64) {
 	for ; ctx.Err() == nil; rest(ctx, 100*time.Millisecond) {
-		for res := range l.client.Watch(clientv3.WithRequireLeader(ctx), l.key, clientv3.WithRev(from)) {
+		for res := range l.client.Watch(ctx, l.key, clientv3.WithRev(from)) {
 			if res.CompactRevision != 0 { // another client compacts at will
 				from = res.CompactRevision
-				l.watched.Store(0)
+				watched.Store(0)
 			}
 			for _, e := range res.Events {
-				if before := l.watched.Swap(e.Kv.Version); before != 0 && e.Kv.Version != before+1 {
+				if before := watched.Swap(e.Kv.Version); before != 0 && e.Kv.Version != before+1 {
 					l.loses("an event")
 				}
 				from = e.Kv.ModRevision + 1
@@ -180,10 +181,13 @@ func rest(ctx context.Context, d time.Duration) {
 	}
 }
 
-// mustWatch fails the run unless the watch soon has the latest write.
+// mustWatch fails the run unless the watches soon have the latest write.
 func (l *lodger) mustWatch() {
 	want := l.written.Load()
-	if l.Pass(5 * time.Second); l.watched.Load() < want {
-		l.loses(fmt.Sprintf("its watch, which has the version %d and not %d", l.watched.Load(), want))
+	l.Pass(5 * time.Second)
+	for k := range l.watched {
+		if got := l.watched[k].Load(); got < want {
+			l.loses(fmt.Sprintf("its watch %d, which has the version %d and not %d", k, got, want))
+		}
 	}
 }

@@ -85,9 +85,14 @@ func (u *usage) knowsNoOther() bool {
 	return now.Sub(run[0]) >= returnsMax
 }
 
+// isGoClient reports whether a request is from etcd's Go client.
+func isGoClient(ctx context.Context) bool {
+	return len(metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataClientAPIVersionKey)) > 0
+}
+
 // elsewhere returns the error of a request in the form after which its client asks another member.
 func elsewhere(ctx context.Context, method string, err error) error {
-	if _, referred := err.(referral); !referred || len(metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataClientAPIVersionKey)) == 0 {
+	if _, referred := err.(referral); !referred || !isGoClient(ctx) {
 		return err
 	}
 	switch method {
@@ -105,19 +110,35 @@ func (u *usage) hangUpIfUseless(err error) {
 	if code := status.Code(err); u.conn == nil || code != codes.Unavailable && code != codes.DeadlineExceeded {
 		return
 	}
-	if s := u.s.cfg.Service; hangsUp(s.Refusal() != nil, s.LeaderlessFor(), time.Since(u.conn.Began)) {
-		u.conn.GoAway()
+	s, c := u.s.cfg.Service, u.conn
+	lasted := s.LeaderlessFor()
+	if s.Refusal() == nil && lasted < hangUpLeaderless {
+		return
+	}
+	if age := time.Since(c.Began); age >= keptFor(c.Crowd(), c.Referred.Load() != nil, lasted-age) {
+		c.GoAway()
 	}
 }
 
-// hangsUp reports whether a connection of some age is to end, given for how long the member has been useless.
-// A client that comes back to this member is told again, after four times as long as the member had been useless then.
-func hangsUp(refuses bool, lasted, age time.Duration) bool {
-	longest := hangUpMax
-	if !refuses { // the others may have no leader either, and must not be kept busy with handshakes
-		lasted, longest = lasted-hangUpLeaderless, hangUpLeaderlessMax
+// keptFor returns the age at which a useless member ends one of a crowd of connections. All members may be useless, and
+// must not be kept busy with handshakes. So it grows with the crowd.
+//
+// A watch that was referred must learn in the end that its client knows no other member; see knowsNoOther.
+// So its connection is kept for four times as long as the member had been useless before.
+func keptFor(crowd int, watches bool, before time.Duration) time.Duration {
+	least := max(hangUpMin, time.Duration(crowd)*hangUpEvery)
+	if watches {
+		return max(least, min(4*before, hangUpMax))
 	}
-	return lasted >= 0 && age >= min(max(4*(lasted-age), hangUpMin), longest)
+	return least
+}
+
+// watchStays returns for how long a member that has long lacked a leader keeps a new watch.
+func (u *usage) watchStays() time.Duration {
+	if u.conn == nil {
+		return hangUpMax
+	}
+	return max(hangUpLeaderless, keptFor(u.conn.Crowd(), false, 0))
 }
 
 // whileServing calls serve, which serves a stream until cancel is called. The stream ends if clients are sent away.

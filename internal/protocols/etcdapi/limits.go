@@ -105,10 +105,12 @@ const (
 	// to know no other member. etcd's Go client tries ten times a second, and etcd ends such a watch after 3 to 5 s.
 	returnsMax = 4 * time.Second
 	returnGap  = time.Second
-	// A refused connection is kept for hangUpMin to hangUpMax. The latter must be above returnsMax.
+	// A refused connection is kept for hangUpMin, and with a watch for up to hangUpMax, which must be above returnsMax.
 	hangUpMin, hangUpMax = 250 * time.Millisecond, 5 * time.Second
-	// A member that merely lacks a leader begins after hangUpLeaderless, and keeps one for up to hangUpLeaderlessMax.
-	hangUpLeaderless, hangUpLeaderlessMax = time.Second, 30 * time.Second
+	// hangUpEvery is the least time between two hang-ups of a member, on average.
+	hangUpEvery = 10 * time.Millisecond
+	// A member that merely lacks a leader begins after hangUpLeaderless.
+	hangUpLeaderless = time.Second
 	// refusalHold is how long a refusal in JSON stays open, as long as etcd is silent. Each refusalCheck, it ends if the
 	// member serves again.
 	refusalHold  = 7 * time.Second

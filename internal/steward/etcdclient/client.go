@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -19,6 +20,10 @@ import (
 
 // PatiencesInTTL is the ratio of a steward's TTL to its client's patience.
 const PatiencesInTTL = 10
+
+// loneConns is how many connections a client with one address may open. That may be a balancer's, so a late answer is
+// a reason to ask over another connection, as at another address. Each is opened when it is first needed.
+const loneConns = 3
 
 // Client sends requests to the endpoints of one cluster.
 type Client struct {
@@ -65,6 +70,9 @@ func Over(name string, conn *grpc.ClientConn, patience time.Duration, log *slog.
 func Dial(ctx context.Context, addrs []string, id election.Identity, patience time.Duration, log *slog.Logger) (*Client, error) {
 	c := newClient(nil, patience, log)
 	c.identity, c.identity.Endpoints = id, len(addrs)
+	if len(addrs) == 1 {
+		addrs = slices.Repeat(addrs, loneConns)
+	}
 	for _, addr := range addrs {
 		e, err := dialEndpoint(ctx, addr)
 		if err != nil {
@@ -82,7 +90,7 @@ func Dial(ctx context.Context, addrs []string, id election.Identity, patience ti
 
 // survey asks all endpoints for their cluster, and makes the quickest one current.
 func (c *Client) survey(ctx context.Context) error {
-	if len(c.endpoints) == 1 || c.identity.Cluster != 0 {
+	if c.identity.Endpoints == 1 || c.identity.Cluster != 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, attemptMin)
@@ -178,8 +186,10 @@ func (c *Client) noteAnswer(at int, began time.Time) {
 	c.pace.RoundTrip(election.Time(c.answered.Sub(began)))
 	c.endpoints[at].standing.answers(began, c.answered)
 	if at != c.current && c.endpoints[c.current].standing.yields(began, c.answered, c.patience) {
-		if from := c.endpoints[c.current].name(); from != "" {
-			c.log.Info("moved to another endpoint", "from", from, "to", c.endpoints[at].name())
+		if from, to := c.endpoints[c.current].name(), c.endpoints[at].name(); from == to {
+			c.log.Info("moved to another connection", "endpoint", to)
+		} else if from != "" {
+			c.log.Info("moved to another endpoint", "from", from, "to", to)
 		}
 		c.current = at
 		if c.watches != nil {
@@ -232,7 +242,7 @@ func (c *Client) Trouble() string {
 func (c *Client) describe(errs []error) string {
 	var parts []string
 	for i, e := range c.endpoints {
-		if e.name() != "" {
+		if e.name() != "" && (i == 0 || c.identity.Endpoints != 1) {
 			parts = append(parts, fmt.Sprintf("%s: %s", e.name(), e.explain(errs[i])))
 		}
 	}

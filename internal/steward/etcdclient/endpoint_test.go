@@ -15,7 +15,6 @@ import (
 
 	"veche/internal/dev/memnet"
 	"veche/internal/dev/testenv"
-	"veche/internal/rules/election"
 	"veche/internal/sys/network"
 )
 
@@ -27,6 +26,13 @@ type refuser struct {
 
 func (r *refuser) Txn(context.Context, *pb.TxnRequest) (*pb.TxnResponse, error) {
 	return &pb.TxnResponse{Header: &pb.ResponseHeader{ClusterId: 1, Revision: 1}}, r.err
+}
+
+// withOneEndpoint returns a client that treats an address as it does each one among several.
+func withOneEndpoint(ctx context.Context, t *testing.T, addr string, patience time.Duration) *Client {
+	e, err := dialEndpoint(ctx, addr)
+	testenv.Check(t, err)
+	return newClient([]*endpoint{e}, patience, slog.New(slog.DiscardHandler))
 }
 
 // Goal: a client behind one address leaves a member that refers it to the others and keeps the connection, at most once
@@ -55,13 +61,12 @@ func TestEndpoint_ConnectsAnewIfReferred(t *testing.T) {
 				}
 				return on.Dialer(0)(ctx, kind, addr)
 			})
-			client, err := Dial(ctx, []string{stuck}, election.Identity{}, time.Second, slog.New(slog.DiscardHandler))
-			testenv.Check(t, err)
+			client := withOneEndpoint(ctx, t, stuck, time.Second)
 			defer client.Close()
 			ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 			defer cancel()
 			began := time.Now()
-			_, err = Call(ctx, client, func(ctx context.Context, conn Conn) (*pb.TxnResponse, error) {
+			_, err := Call(ctx, client, func(ctx context.Context, conn Conn) (*pb.TxnResponse, error) {
 				return pb.NewKVClient(conn).Txn(ctx, &pb.TxnRequest{})
 			})
 			if took := time.Since(began); dials.Load() != want || (err == nil) != (want > 1) || took < 3*time.Second {

@@ -2,7 +2,6 @@ package etcdclient
 
 import (
 	"context"
-	"log/slog"
 	"net"
 	"net/netip"
 	"sync/atomic"
@@ -67,8 +66,7 @@ func TestRenewal_OverASecondConnection(t *testing.T) {
 				dials.Add(1)
 				return wires.Start(here).Dialer(0)(ctx, kind, addr)
 			})
-			client, err := Dial(ctx, []string{there.String() + ":1"}, election.Identity{}, 200*time.Millisecond, slog.New(slog.DiscardHandler))
-			testenv.Check(t, err)
+			client := withOneEndpoint(ctx, t, there.String()+":1", 200*time.Millisecond)
 			defer client.Close()
 			renew := func() (sent, answered time.Duration) {
 				began := time.Now()
