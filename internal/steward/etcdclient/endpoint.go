@@ -74,7 +74,11 @@ func (a access) open(addr string) (*endpoint, error) {
 			return nil, err
 		}
 		s := &socket{Conn: conn, endpoint: e, began: time.Now()}
-		if e.socket.Store(s); e.name() != addr {
+		s.latest, s.replace = context.WithCancel(context.Background())
+		if before := e.socket.Swap(s); before != nil {
+			before.replace()
+		}
+		if e.name() != addr {
 			s.Close()
 		}
 		return s, nil
@@ -145,10 +149,21 @@ type socket struct {
 	net.Conn
 	endpoint  *endpoint
 	began     time.Time
+	latest    context.Context // ends when the endpoint has a newer one
+	replace   context.CancelFunc
 	heard     atomic.Pointer[time.Time]
 	stalledAt atomic.Pointer[time.Time] // nil if it was never found stalled
 	cluster   atomic.Uint64             // for which it is verified; 0 if it is not
 	closed    atomic.Bool
+}
+
+// whileLatest returns a context for a stream, which ends when the endpoint connects anew. A member that has told its
+// clients to do so keeps their old streams open, and may never send anything on them again. ctx must end some time.
+func (s *socket) whileLatest(ctx context.Context) context.Context {
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(s.latest, cancel)
+	context.AfterFunc(ctx, func() { stop() })
+	return ctx
 }
 
 func (s *socket) Close() error {

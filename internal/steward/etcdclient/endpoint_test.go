@@ -75,3 +75,51 @@ func TestEndpoint_ConnectsAnewIfReferred(t *testing.T) {
 		})
 	}
 }
+
+// mute is a server whose watches stay open and silent.
+type mute struct{ pb.UnimplementedWatchServer }
+
+func (mute) Watch(s pb.Watch_WatchServer) error {
+	if err := s.Send(&pb.WatchResponse{Created: true}); err != nil {
+		return err
+	}
+	<-s.Context().Done()
+	return nil
+}
+
+// Goal: a watch does not stay behind at a member that has told its client to connect anew.
+func TestEndpoint_WatchEndsWithItsConnection(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		on := memnet.Loopback(t)
+		var servers []*grpc.Server
+		var addrs []string
+		for range 2 {
+			l, err := on.Listen("127.0.0.1:0")
+			testenv.Check(t, err)
+			server := grpc.NewServer()
+			pb.RegisterKVServer(server, &refuser{})
+			pb.RegisterWatchServer(server, mute{})
+			go func() { _ = server.Serve(l) }() // Stop ends it
+			defer server.Stop()
+			servers, addrs = append(servers, server), append(addrs, l.Addr().String())
+		}
+		var dials atomic.Int32
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		client := withOneEndpoint(network.WithDial(ctx, func(ctx context.Context, kind, _ string) (net.Conn, error) {
+			return on.Dialer(0)(ctx, kind, addrs[min(dials.Add(1), 2)-1])
+		}), t, addrs[0], time.Second)
+		defer client.Close()
+		watch, err := pb.NewWatchClient(client.Conn()).Watch(ctx)
+		testenv.Check(t, err)
+		_, err = watch.Recv()
+		testenv.Check(t, err)
+		go servers[0].GracefulStop() // it sends GOAWAY, and waits for the watch
+		time.Sleep(time.Second)
+		_, err = pb.NewKVClient(client.Conn()).Txn(ctx, &pb.TxnRequest{})
+		testenv.Check(t, err)
+		if _, err = watch.Recv(); err != errReconnected || ctx.Err() != nil {
+			t.Errorf("the watch has %v after %d connections; its time is over: %v", err, dials.Load(), ctx.Err())
+		}
+	})
+}

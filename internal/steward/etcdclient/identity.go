@@ -55,6 +55,9 @@ func (k checked) NewStream(ctx context.Context, desc *grpc.StreamDesc, method st
 	if err != nil {
 		return nil, err
 	}
+	if s != nil {
+		ctx = s.whileLatest(ctx)
+	}
 	stream, err := k.e.conn.NewStream(ctx, desc, method, opts...)
 	if err != nil {
 		return nil, err
