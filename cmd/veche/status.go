@@ -331,6 +331,7 @@ func (s *statusSurvey) summary() string {
 	refused := slices.IndexFunc(s.members, func(v view.Member) bool { return v.Refused })
 	badTLS := slices.IndexFunc(s.members, func(v view.Member) bool { return v.BadTLS })
 	closed := slices.ContainsFunc(s.members, func(v view.Member) bool { return v.Err == view.Closed })
+	astray := slices.IndexFunc(s.members, func(v view.Member) bool { return v.Err == "" && v.LeaderID == "" })
 	switch code := s.exitCode(); {
 	case len(s.clusters) > 1:
 		return fmt.Sprintf("these servers belong to %d clusters, which exchange nothing; %s", len(s.clusters), all)
@@ -350,6 +351,9 @@ func (s *statusSurvey) summary() string {
 		return fmt.Sprintf("%s leads, but the cluster does not hold its witness; %s", s.members[s.leader].Label(), all)
 	case code == statusNoLeader:
 		return "there is no leader that a majority agrees on; " + all
+	case code == statusDegraded && astray >= 0:
+		return fmt.Sprintf("%s leads in term %d, but %s knows no leader; %s",
+			s.members[s.leader].Label(), s.members[s.leader].Term, s.members[astray].Label(), all)
 	case code == statusDegraded:
 		return fmt.Sprintf("%s leads in term %d, and not all is well; %s", s.members[s.leader].Label(), s.members[s.leader].Term, all)
 	}

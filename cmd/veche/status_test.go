@@ -83,6 +83,8 @@ func TestStatus_ExitCodesTellHowTheClusterIs(t *testing.T) {
 		{"a lag behind an older leader", func(r []*server.StatusReport) {
 			r[0].Commit, r[0].Applied, r[1].Progress, r[2].Progress = 5000, 5000, &api.ProgressReport{}, &api.ProgressReport{}
 		}, statusDegraded, "not all is well"},
+		{"one is cut off", func(r []*server.StatusReport) { r[2].Leader = server.Named{} }, statusDegraded,
+			"in term 4, but n3 knows no leader; 3 of 3"},
 		{"one is stuck and cut off", func(r []*server.StatusReport) {
 			r[2].Leader, r[2].Progress = server.Named{}, &api.ProgressReport{Blocked: true, Findings: []api.FindingReport{{Member: api.Named{ID: 0xa3}}}}
 		}, statusDegraded, "in term 4, but n3 is stuck; 3 of 3"},
