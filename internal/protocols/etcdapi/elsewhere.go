@@ -115,7 +115,8 @@ func (u *usage) hangUpIfUseless(err error) {
 	if s.Refusal() == nil && lasted < hangUpLeaderless {
 		return
 	}
-	if age := time.Since(c.Began); age >= keptFor(c.Crowd(), c.Referred.Load() != nil, lasted-age) {
+	watches := c.Referred.Load() != nil && !s.Returning() // a member that catches up will serve the watch itself
+	if age := time.Since(c.Began); age >= keptFor(c.Crowd(), watches, lasted-age) {
 		c.GoAway()
 	}
 }
