@@ -100,6 +100,24 @@ func TestSickMember_StewardAsksOverAnotherConnection(t *testing.T) {
 	})
 }
 
+// Goal: a steward leaves a follower that slows down gradually before two renewals in a row outlast its term.
+func TestSickMember_StewardLeavesASlowingFollower(t *testing.T) {
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		leader, sick := c.Leader(), c.Follower()
+		others, machine := c.Others(sick), c.Add("app")
+		machine.Delay(10*time.Millisecond, leader) // so that it begins at the follower
+		machine.Elect("--endpoints=" + strings.Join(testbed.ClientAddrs(sick, leader), ",")).Work("job")
+		machine.MustLog("msg=elected")
+		for ms := time.Duration(50); ms <= 400; ms += 25 {
+			sick.Delay(ms*time.Millisecond, others...)
+			c.Pass(time.Second)
+		}
+		if machine.MustLog("moved to another endpoint"); strings.Contains(machine.Log(), "term ended") {
+			c.Error("the term has ended")
+		}
+	})
+}
+
 // Goal: a watch of etcd's client that requires no leader outlasts a long outage of the cluster, also with a login.
 func TestSickMember_WatchOutlastsAnOutage(t *testing.T) {
 	testbed.Virtual(t, 3, func(c *testbed.Cluster) {

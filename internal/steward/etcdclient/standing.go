@@ -5,6 +5,9 @@ import "time"
 // slowerMax is how many times as long as another endpoint the current one may take.
 const slowerMax = 4
 
+// patiencesMax is how many times the least patience a slow endpoint gets. A term must outlast two such waits in a row.
+const patiencesMax = 3
+
 // A standing is how an endpoint has done lately. It decides when a client moves to another one.
 //
 // A client that moves reads and watches all its subjects anew. If all servers are slow, and clients moved
@@ -24,7 +27,7 @@ func (s *standing) answers(began, now time.Time) {
 // patience returns how long to wait for the endpoint before another one is asked too. If it has been slow, the
 // others are likely to be so as well, and asking all would multiply their load.
 func (s *standing) patience(least time.Duration) time.Duration {
-	return min(max(2*s.takes, least), slowerMax*least)
+	return min(max(2*s.takes, least), patiencesMax*least)
 }
 
 func (s *standing) asked(now time.Time) {

@@ -37,7 +37,7 @@ func TestStanding_YieldsOnlyToAMuchBetterEndpoint(t *testing.T) {
 func TestStanding_PatienceFollowsRecentAnswers(t *testing.T) {
 	const least = 200 * time.Millisecond
 	var s standing
-	for i, c := range []struct{ took, want time.Duration }{{1, 200}, {300, 600}, {1, 450}, {400, 800}, {3000, 800}} {
+	for i, c := range []struct{ took, want time.Duration }{{1, 200}, {300, 600}, {1, 450}, {400, 600}, {3000, 600}} {
 		s.answers(time.Unix(1, 0), time.Unix(1, 0).Add(c.took*time.Millisecond))
 		if got := s.patience(least); got != c.want*time.Millisecond {
 			t.Errorf("answer %d: the patience is %v, want %d ms", i, got, c.want)
