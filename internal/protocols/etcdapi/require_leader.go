@@ -21,8 +21,8 @@ func requiresLeader(ctx context.Context) bool {
 // Renewals are refused only in the second case. etcd's Go client always requires a leader for
 // them, and may end a session at the first "no leader".
 //
-// This member may be cut off from a leader. So any watch of etcd's Go client ends then as well, in a way after which that
-// resumes it unnoticed. If it requires a leader, the next member decides whether it goes on.
+// This member may be cut off from a leader. So any watch of etcd's Go client ends then as well, with an error after
+// which the client resumes it unnoticed. If it requires a leader, the next member decides whether it goes on.
 func (s *Front) whileLeader(ctx context.Context, method string, cancel func(), serve func() error) error {
 	requires, resumes := requiresLeader(ctx), method == pb.Watch_Watch_FullMethodName && isGoClient(ctx)
 	if !requires && !resumes {
