@@ -118,7 +118,8 @@ func TestSickMember_StewardLeavesASlowingFollower(t *testing.T) {
 	})
 }
 
-// Goal: a watch of etcd's client that requires no leader outlasts a long outage of the cluster, also with a login.
+// Goal: a quiet watch of etcd's client that requires no leader outlasts a long outage of the cluster, also with a login
+// and after a compaction. It is told its progress once.
 func TestSickMember_WatchOutlastsAnOutage(t *testing.T) {
 	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
 		m := c.Leader()
@@ -132,14 +133,19 @@ func TestSickMember_WatchOutlastsAnOutage(t *testing.T) {
 		client := etcdtest.Client(c, network.DialOf(c.Context()), cfg)
 		events := client.Watch(c.Context(), "k", clientv3.WithCreatedNotify())
 		<-events
+		_, err1 = client.Put(c.Context(), "other", "1")
+		last, err2 := client.Put(c.Context(), "other", "2")
+		testenv.Check(c, errors.Join(err1, err2))
+		_, err1 = client.Compact(c.Context(), last.Header.Revision)
+		testenv.Check(c, err1)
 		for _, other := range c.Others(m) {
 			other.Stop()
 		}
 		c.Pass(30 * time.Second)
 		c.Others(m)[0].Start()
 		c.Await(func(ctx context.Context) error { _, err := client.Put(ctx, "k", "v"); return err })
-		if res := <-events; len(res.Events) == 0 {
-			c.Errorf("the watch has %+v, %v", res, res.Err())
+		if first, next := <-events, <-events; !first.IsProgressNotify() || len(next.Events) == 0 {
+			c.Errorf("the watch has %+v, and then %+v", first, next)
 		}
 	})
 }

@@ -93,7 +93,9 @@ func (s *Service) CheckLeader() bool {
 		return true
 	}
 	s.outage.note()
-	s.outage.ring(max(briefOutage, s.electionsTake()), max(s.patience(), s.electionsTake()))
+	// A timeout that has grown does not keep renewals here, since it would outlast a short lease.
+	brief := max(briefOutage, leaderLossElections*time.Duration(s.cfg.ElectionMax))
+	s.outage.ring(brief, max(s.patience(), s.electionsTake()))
 	return false
 }
 

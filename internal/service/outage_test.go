@@ -83,6 +83,18 @@ func TestOutage_WritesAndStreamsOutlastABreak(t *testing.T) {
 	}
 }
 
+// Goal: an election timeout that has grown keeps writes waiting for longer, but no renewals.
+func TestOutage_GrownTimeoutKeepsNoRenewals(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		s := loseLeader(t, 300*time.Millisecond, time.Minute)
+		s.cfg.Node.(waitingNode).grown.Store(int64(2 * time.Second))
+		brief, long := s.LeaderLost()
+		if <-time.After(5 * time.Second); brief.Err() == nil || long.Err() != nil {
+			t.Errorf("the alarms are %v and %v", brief.Err(), long.Err())
+		}
+	})
+}
+
 func TestOutage_OnlyAFailOverIsHiddenFromWhoRequiresALeader(t *testing.T) {
 	for _, x := range []struct {
 		outage, asked, answered time.Duration

@@ -25,7 +25,8 @@ type fakeNode struct {
 	mu      sync.Mutex // guards: machine
 	machine *Machine
 	leader  atomic.Uint64
-	wait    func() // is called by Propose and Read
+	grown   atomic.Int64 // the election timeout in force
+	wait    func()       // is called by Propose and Read
 }
 
 func (n *fakeNode) Propose(_ context.Context, command []byte) (host.Result, error) {
@@ -55,7 +56,7 @@ func (n *fakeNode) View(f func(host.StateMachine)) {
 
 func (n *fakeNode) Status() Status { return Status{} }
 func (n *fakeNode) Brief() host.Brief {
-	return host.Brief{Term: 7, Leader: raft.NodeID(n.leader.Load())}
+	return host.Brief{Term: 7, Leader: raft.NodeID(n.leader.Load()), ElectionMax: raft.Duration(n.grown.Load())}
 }
 
 // textProtocol encodes an event as its key and revision.

@@ -104,44 +104,6 @@ func elsewhere(ctx context.Context, method string, err error) error {
 	return errElsewhere
 }
 
-// hangUpIfUseless is called before the error of a request is sent. If the member cannot serve, the client is told to
-// connect anew, since a balancer may hide the others behind the same address.
-func (u *usage) hangUpIfUseless(err error) {
-	if code := status.Code(err); u.conn == nil || code != codes.Unavailable && code != codes.DeadlineExceeded {
-		return
-	}
-	s, c := u.s.cfg.Service, u.conn
-	lasted := s.LeaderlessFor()
-	if s.Refusal() == nil && lasted < hangUpLeaderless {
-		return
-	}
-	watches := c.Referred.Load() != nil && !s.Returning() // a member that catches up will serve the watch itself
-	if age := time.Since(c.Began); age >= keptFor(c.Crowd(), watches, lasted-age) {
-		c.GoAway()
-	}
-}
-
-// keptFor returns the age at which a useless member ends one of a crowd of connections. All members may be useless, and
-// must not be kept busy with handshakes. So it grows with the crowd.
-//
-// A watch that was referred must learn in the end that its client knows no other member; see knowsNoOther.
-// So its connection is kept for four times as long as the member had been useless before.
-func keptFor(crowd int, watches bool, before time.Duration) time.Duration {
-	least := max(hangUpMin, time.Duration(crowd)*hangUpEvery)
-	if watches {
-		return max(least, min(4*before, hangUpMax))
-	}
-	return least
-}
-
-// watchStays returns for how long a member that has long lacked a leader keeps a new watch.
-func (u *usage) watchStays() time.Duration {
-	if u.conn == nil {
-		return hangUpMax
-	}
-	return max(hangUpLeaderless, keptFor(u.conn.Crowd(), false, 0))
-}
-
 // whileServing calls serve, which serves a stream until cancel is called. The stream ends if clients are sent away.
 func (s *Front) whileServing(ctx context.Context, method string, cancel func(), serve func() error) error {
 	serves := s.cfg.Service.WhileServing()

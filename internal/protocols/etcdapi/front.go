@@ -55,6 +55,7 @@ type Front struct {
 	routes  map[string]http.Handler
 
 	operations listen.Budget // of the transactions in progress; see awaitOperations
+	returns    returns
 
 	inside  *bufconn.Listener // connects the gateway to grpc without a socket
 	gateway *grpc.ClientConn

@@ -107,8 +107,8 @@ const (
 	returnGap  = time.Second
 	// A refused connection is kept for hangUpMin, and with a watch for up to hangUpMax, which must be above returnsMax.
 	hangUpMin, hangUpMax = 250 * time.Millisecond, 5 * time.Second
-	// hangUpEvery is the least time between two hang-ups of a member, on average.
-	hangUpEvery = 10 * time.Millisecond
+	// Of the clients that have come back, hangUpBurst are sent away at once, and then one each hangUpEvery.
+	hangUpBurst, hangUpEvery = 1000, 10 * time.Millisecond
 	// A member that merely lacks a leader begins after hangUpLeaderless.
 	hangUpLeaderless = time.Second
 	// refusalHold is how long a refusal in JSON stays open, as long as etcd is silent. Each refusalCheck, it ends if the

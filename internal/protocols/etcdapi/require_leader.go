@@ -2,7 +2,6 @@ package etcdapi
 
 import (
 	"context"
-	"errors"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -20,34 +19,24 @@ func requiresLeader(ctx context.Context) bool {
 //
 // Renewals are refused only in the second case. etcd's Go client always requires a leader for
 // them, and may end a session at the first "no leader".
-//
-// This member may be cut off from a leader. So any watch of etcd's Go client ends then as well, with an error after
-// which the client resumes it unnoticed. If it requires a leader, the next member decides whether it goes on.
 func (s *Front) whileLeader(ctx context.Context, method string, cancel func(), serve func() error) error {
-	requires, resumes := requiresLeader(ctx), method == pb.Watch_Watch_FullMethodName && isGoClient(ctx)
-	if !requires && !resumes {
+	if !requiresLeader(ctx) {
 		return serve()
 	}
 	_, lost := s.cfg.Service.LeaderLost()
-	if requires && (method != pb.Lease_LeaseKeepAlive_FullMethodName || lost.Err() != nil) {
+	if method != pb.Lease_LeaseKeepAlive_FullMethodName || lost.Err() != nil {
 		if err := s.cfg.Service.RequireLeader(ctx); err != nil {
 			return clientError(err)
 		}
 		_, lost = s.cfg.Service.LeaderLost()
 	}
-	if !requires && lost.Err() != nil { // it has come during the outage
-		var end func()
-		lost, end = context.WithTimeout(context.Background(), usageOf(ctx).watchStays())
-		defer end()
+	if method == pb.Watch_Watch_FullMethodName && isGoClient(ctx) {
+		return serve() // it leaves by watchLeaves, and the next member decides whether it goes on
 	}
 	stop := context.AfterFunc(lost, cancel)
-	switch err := serve(); {
-	case stop() || err == nil:
-		return err
-	case resumes:
-		return referral{errCutOff}
+	err := serve()
+	if !stop() && err != nil {
+		return rpctypes.ErrGRPCNoLeader
 	}
-	return rpctypes.ErrGRPCNoLeader
+	return err
 }
-
-var errCutOff = errors.New("this member knows no leader; ask another member")

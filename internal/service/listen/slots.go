@@ -58,9 +58,6 @@ func NewSlots(conns int, memory *Memory) *Slots {
 	}
 }
 
-// Crowd returns how many connections the server has.
-func (c *Conn) Crowd() int { return c.owner.slots.Stats().Open }
-
 // SlotStats are the numbers of Slots.
 type SlotStats struct {
 	// The connections that are open, and those of them that are admitted; whose protocol is not

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"math/rand/v2"
@@ -128,6 +129,9 @@ func (st *stream) send(ctx context.Context) error {
 			if err := st.sendItems(ctx, st.take()); err != nil {
 				return err
 			}
+		case <-st.client.Leaves():
+			st.hub.tellWhereToResume(st)
+			return cmp.Or(st.sendItems(ctx, st.take()), ErrLeft)
 		case <-progress.C:
 			st.hub.tellIdle(st)
 		case <-ctx.Done():
