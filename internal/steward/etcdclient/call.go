@@ -82,11 +82,12 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 		case <-another.C:
 			another.Reset(min(patience, warnAfter))
 			c.noteSilence(began, errs)
-			if !slices.Contains(running, false) {
-				continue
-			}
-			for running[next] {
+			passed := 0
+			for ; passed < n && c.isAsked(next, running); passed++ {
 				next = (next + 1) % n
+			}
+			if passed == n {
+				continue
 			}
 			if running[next] = true; errors.Is(errs[next], errUnasked) {
 				errs[next] = nil
@@ -118,6 +119,17 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 			}
 		}
 	}
+}
+
+// isAsked reports whether an attempt is under way at an endpoint, or at another that leads to the same member.
+func (c *Client) isAsked(at int, running []bool) bool {
+	member := c.endpoints[at].member()
+	for k, e := range c.endpoints {
+		if running[k] && (k == at || member != 0 && e.member() == member) {
+			return true
+		}
+	}
+	return false
 }
 
 // try makes one attempt.

@@ -33,6 +33,7 @@ type Client struct {
 	ctx       context.Context // ends with Close
 	cancel    context.CancelFunc
 	began     time.Time
+	lone      bool // its endpoints have one address; see loneConns
 	roams     bool // see AmongVoters
 	vouched   bool // see Through
 
@@ -69,10 +70,10 @@ func Over(name string, conn *grpc.ClientConn, patience time.Duration, log *slog.
 // each other.
 func Dial(ctx context.Context, addrs []string, id election.Identity, patience time.Duration, log *slog.Logger) (*Client, error) {
 	c := newClient(nil, patience, log)
-	c.identity, c.identity.Endpoints = id, len(addrs)
-	if len(addrs) == 1 {
+	if c.lone = len(addrs) == 1; c.lone {
 		addrs = slices.Repeat(addrs, loneConns)
 	}
+	c.identity, c.identity.Endpoints = id, len(addrs)
 	for _, addr := range addrs {
 		e, err := dialEndpoint(ctx, addr)
 		if err != nil {
@@ -90,7 +91,7 @@ func Dial(ctx context.Context, addrs []string, id election.Identity, patience ti
 
 // survey asks all endpoints for their cluster, and makes the quickest one current.
 func (c *Client) survey(ctx context.Context) error {
-	if c.identity.Endpoints == 1 || c.identity.Cluster != 0 {
+	if c.lone || c.identity.Cluster != 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, attemptMin)
@@ -211,7 +212,7 @@ func (c *Client) noteSilence(since time.Time, errs []error) {
 		since = c.resumed
 	}
 	for i, e := range c.endpoints {
-		if e.name() != "" && errors.Is(errs[i], errUnasked) && time.Since(since) < 2*warnAfter {
+		if e.name() != "" && errors.Is(errs[i], errUnasked) && !c.lone && time.Since(since) < 2*warnAfter {
 			return // that one may answer at once
 		}
 	}
@@ -242,9 +243,13 @@ func (c *Client) Trouble() string {
 func (c *Client) describe(errs []error) string {
 	var parts []string
 	for i, e := range c.endpoints {
-		if e.name() != "" && (i == 0 || c.identity.Endpoints != 1) {
-			parts = append(parts, fmt.Sprintf("%s: %s", e.name(), e.explain(errs[i])))
+		part := fmt.Sprintf("%s: %s", e.name(), e.explain(errs[i]))
+		if e.name() != "" && !slices.Contains(parts, part) && (!c.lone || !errors.Is(errs[i], errUnasked)) {
+			parts = append(parts, part)
 		}
+	}
+	if c.lone && len(parts) == 0 {
+		return fmt.Sprintf("%s: %v", c.endpoints[0].name(), errUnasked)
 	}
 	return cmp.Or(strings.Join(parts, "; "), errVacant.Error())
 }

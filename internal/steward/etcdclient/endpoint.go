@@ -44,6 +44,14 @@ type access struct {
 
 func (e *endpoint) name() string { return *e.addr.Load() }
 
+// member returns the id of the member to which the endpoint is connected, or 0 if that is not known.
+func (e *endpoint) member() uint64 {
+	if s := e.socket.Load(); s != nil && !s.closed.Load() {
+		return s.member.Load()
+	}
+	return 0
+}
+
 func dialEndpoint(ctx context.Context, addr string) (*endpoint, error) {
 	return dialEndpointBy(ctx, addr, clientDialer(ctx))
 }
@@ -154,6 +162,7 @@ type socket struct {
 	heard     atomic.Pointer[time.Time]
 	stalledAt atomic.Pointer[time.Time] // nil if it was never found stalled
 	cluster   atomic.Uint64             // for which it is verified; 0 if it is not
+	member    atomic.Uint64             // that has answered then
 	closed    atomic.Bool
 }
 

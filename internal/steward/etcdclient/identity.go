@@ -101,6 +101,7 @@ func (k checked) verify(ctx context.Context) (*socket, error) {
 		return nil, err
 	}
 	s.cluster.Store(r.GetHeader().GetClusterId())
+	s.member.Store(r.GetHeader().GetMemberId())
 	return s, nil
 }
 
