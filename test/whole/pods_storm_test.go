@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/rules/founding/roster"
 )
 
 // A storm is faults of a workload that pile up, and then stop changing without being healed.
@@ -34,17 +35,19 @@ func (w *workload) stormAfterRecovery() {
 }
 
 // weatherStorm lets a storm pass. If all pods have a witness, a master must follow while it lasts.
+// That does not hold while the roster still names a voter from before the move to a witness.
 func (w *workload) weatherStorm() {
 	s := &storm{workload: w, ailments: map[*testbed.Member]func(){}, loops: map[*testbed.Member]*loop{}}
 	before := w.store.Roster()
 	longest := template{ttl: time.Duration(before.TTL) * time.Second, timeout: timeoutOf(before)}
 	longest.ttl, longest.timeout = max(longest.ttl, w.template.ttl), max(longest.timeout, w.template.timeout)
-	w.forces = w.allHaveWitness() && !before.Blank() && oneIn(w.draws, 2)
+	moves := func(r roster.Roster) bool { return !r.Blank() && r.Timeout == 0 }
+	w.forces = w.allHaveWitness() && !before.Blank() && !moves(before) && oneIn(w.draws, 2)
 	for range 1 + w.draws.IntN(8) {
 		s.strike(s.victim())
 		s.pass(upTo(w.draws, pick(w.draws, ttl/10, ttl/2, ttl, 2*ttl, longest.timeout+ttl)))
 	}
-	if s.spareOne(); w.allHaveWitness() {
+	if s.spareOne(); w.allHaveWitness() && (!moves(before) || !moves(w.store.Roster())) {
 		s.awaitMaster(longest)
 	} else {
 		s.pass(longest.timeout + 2*longest.ttl)
