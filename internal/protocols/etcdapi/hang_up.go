@@ -40,7 +40,7 @@ func keptFor(watches bool, before time.Duration) time.Duration {
 	return hangUpMin
 }
 
-// returns limits how often clients that have come back are sent away again, so that handshakes do not keep the member busy.
+// returns limits how often clients that have come back are sent away again, since each causes a handshake.
 type returns struct {
 	mu   sync.Mutex // guards: paid
 	paid time.Time  // when those so far would have ended, at the steady rate
