@@ -1,7 +1,7 @@
 # The benchmarks; docs/reference/figures.md has their results. The Makefile includes this file.
 
 ##@ Benchmarks
-.PHONY: bench bench-smoke bench-limits bench-matrix bench-kv bench-store bench-large bench-scrub bench-elect bench-kubernetes bench-postgres bench-hashicorp bench-zookeeper bench-import
+.PHONY: bench bench-smoke bench-limits bench-matrix bench-kv bench-release bench-store bench-large bench-scrub bench-elect bench-kubernetes bench-postgres bench-hashicorp bench-zookeeper bench-import
 # make test-api keeps the sources of releases in a hidden directory while it runs.
 BENCHMARKS = go test -timeout 60m -vet=off -tags system -run '^$$' -bench . $$(grep -rl --exclude-dir='.?*' --exclude-dir=bin --include='*_test.go' '^func Benchmark' . | sed 's,/[^/]*$$,,' | sort -u)
 ## run Go's benchmarks, fail-over and the speed thresholds
@@ -26,6 +26,13 @@ bench-matrix: bin/test/veche bin/test/etcd
 	$(PREBUILT) unshare --map-root-user --net bin/test/matrix -chart bin/matrix.svg $(value ARGS)
 ## measure puts, reads and watches beside etcd
 bench-kv: bin/test/etcd ; $(VECHE) bench kv --etcd bin/test/etcd $(ARGS)
+# RELEASE is the last row of test/internal/releases, unless it is given.
+RELEASE = $(shell sed -nE 's/^\t\{"([0-9a-f]+)", [0-9]+\},$$/\1/p' test/internal/releases/releases.go | tail -n 1)
+## measure the CPU time of requests beside the last release
+bench-release: bin/test/veche
+	@dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && echo 'Building the release $(RELEASE).' && \
+	git archive $(RELEASE) | tar -xf - -C "$$dir" && go build -C "$$dir" -buildvcs=false -o veche ./cmd/veche && \
+	bin/test/veche bench kv --veche "$$dir/veche" $(ARGS)
 # With OTHER=FILE, it compares with that build of veche instead of etcd.
 ## measure a full store beside etcd
 bench-store: $(if $(OTHER),,bin/test/etcd) ; $(VECHE) bench store $(if $(OTHER),--veche $(OTHER),--etcd bin/test/etcd) $(ARGS)

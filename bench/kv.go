@@ -20,6 +20,8 @@ import (
 type kvOptions struct {
 	shapes   []string // all if empty
 	etcd     string   // a program's file, or empty
+	veche    string   // that of another build, or empty
+	rounds   int      // beside that
 	keys     int
 	watchers int
 	size     int           // keys in the list of the shapes at 1×
@@ -61,12 +63,21 @@ the servers'; TMPDIR may name a directory on a disk of its own.
 
 A second table has shapes of requests whose cost might grow faster than their answer. Each runs on one
 server at 1× (a list of --size keys) and again at --growth times that. GROWTH is the cost of a unit
-of the answer against that at 1×. The shapes named list also time the puts of another client.`,
+of the answer against that at 1×. The shapes named list also time the puts of another client.
+
+With --veche, only the cost of puts, reads and renewals is measured, beside that other build. Each round has new
+servers, and the two take turns. INTERVAL contains the true ratio with a confidence of about 95 %.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			switch {
 			case o.keys < 1 || o.keys > kvKeysMax:
 				return cli.Usagef("--keys is %d; it must be from 1 to %d", o.keys, kvKeysMax)
+			case o.rounds < 1:
+				return cli.Usagef("--rounds is %d; it must be at least 1", o.rounds)
+			case o.veche != "" && o.etcd != "":
+				return cli.Usagef("give either --etcd or --veche")
+			case o.veche != "" && !o.wants("put", "read", "renew"):
+				return cli.Usagef("with --veche, --shapes must have put, read or renew")
 			case o.watchers < kvStreams || o.watchers > kvWatchersMax:
 				return cli.Usagef("--watchers is %d; it must be from %d to %d", o.watchers, kvStreams, kvWatchersMax)
 			case o.size < shapeSizeMin || o.growth < 1 || o.size > kvKeysMax/o.growth:
@@ -85,10 +96,18 @@ of the answer against that at 1×. The shapes named list also time the puts of a
 			if o.program, err = os.Executable(); err != nil {
 				return cli.Failf("find this program's own file: %v", err)
 			}
-			return run(cmd, o, benchKV)
+			if o.veche == "" {
+				return run(cmd, o, benchKV)
+			}
+			if o.veche, err = exec.LookPath(o.veche); err != nil {
+				return cli.Usagef("--veche is no program: %v", err)
+			}
+			return run(cmd, o, benchKVBeside)
 		},
 	}
 	cmd.Flags().StringVar(&o.etcd, "etcd", "", "file of an etcd to compare with")
+	cmd.Flags().StringVar(&o.veche, "veche", "", "file of another build of veche to compare with")
+	cmd.Flags().IntVar(&o.rounds, "rounds", storeIntervalRounds, "how often all is measured beside --veche")
 	cmd.Flags().StringSliceVar(&o.shapes, "shapes", nil, "measure only these: "+strings.Join(kvShapeNames(), ", "))
 	cmd.Flags().IntVar(&o.size, "size", shapeSize, "keys in the list of the shapes at 1×")
 	cmd.Flags().IntVar(&o.growth, "growth", shapeGrowth, "factor of the second size of the shapes; 1 for none")

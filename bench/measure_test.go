@@ -36,6 +36,20 @@ func TestBenchKV_MeasuresRealServers(t *testing.T) {
 	}
 }
 
+// Goal: veche bench kv compares two builds, in the rows that are asked for.
+func TestBenchKV_ComparesTwoBuilds(t *testing.T) {
+	testenv.Parallel(t)
+	program := testenv.Veche(t)
+	var out bytes.Buffer
+	o := kvOptions{program: program, veche: program, shapes: []string{"read"}, rounds: 1, each: 5}
+	testenv.Check(t, benchKVBeside(t.Context(), o, &out, t.Output()))
+	if rows := regexp.MustCompile(`read.* CPU µs( +\d+\.\d+){3}`); len(rows.FindAll(out.Bytes(), -1)) != 2 {
+		t.Errorf("two rows of reads must have ratios in\n%s", &out)
+	} else if strings.Contains(out.String(), "put") {
+		t.Errorf("puts were not asked for in\n%s", &out)
+	}
+}
+
 // Goal: veche bench store measures two builds. Method: the whole command in small, with real processes.
 func TestBenchStore_MeasuresTwoBuilds(t *testing.T) {
 	testenv.Parallel(t)

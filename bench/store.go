@@ -155,7 +155,11 @@ func storeTable(rows []storeRow, o storeOptions, colour bool) string {
 	if o.etcd != "" {
 		other = "ETCD"
 	}
-	t := cli.Table{Header: []string{fmt.Sprintf("%d KEYS OF %s", o.keys, o.valueBytes.String()), "VECHE", other, "RATIO", "INTERVAL"}, Colour: colour}
+	return ratioTable(rows, fmt.Sprintf("%d KEYS OF %s", o.keys, o.valueBytes.String()), other, colour)
+}
+
+func ratioTable(rows []storeRow, title, other string, colour bool) string {
+	t := cli.Table{Header: []string{title, "VECHE", other, "RATIO", "INTERVAL"}, Colour: colour}
 	for _, r := range rows {
 		texts := []string{"-", "-", "-", "-"}
 		for i, all := range [][]float64{r.Veche, r.Other} {
