@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -12,7 +13,8 @@ import (
 
 // A disk is the size and the faults of a member's volume. They outlast its processes.
 type disk struct {
-	bytes int64
+	bytes         int64
+	writes, syncs atomic.Int64 // see CountWork
 
 	mu      sync.Mutex // guards: the rest
 	changed *sync.Cond
@@ -72,6 +74,7 @@ func (d *disk) change(f func()) {
 // sync takes the time of a sync. The real one is left out, since the bed has no power cuts.
 func (p *guest) sync() error {
 	d := p.m.disk
+	d.syncs.Add(1)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if delay := d.delay; delay > 0 {

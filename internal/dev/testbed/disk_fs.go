@@ -57,6 +57,7 @@ func (f logFile) WriteAt(p []byte, off int64) (int, error) {
 	if err := f.p.admit(f.Name(), off+int64(len(p))-hole); err != nil {
 		return 0, err
 	}
+	f.p.m.disk.writes.Add(1)
 	return f.osFile.WriteAt(p, off)
 }
 
