@@ -9,6 +9,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 
 	"veche/internal/daemon/cli"
 	"veche/internal/dev/etcdtest"
@@ -25,6 +26,7 @@ func TestSickMember_ReturnsOnlyWhenLevel(t *testing.T) {
 	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
 		leader, late := c.Leader(), c.Follower()
 		leader.Put("k", "old", 0)
+		c.Pass(3 * time.Second) // so that its whole log is committed, and its start waits for no leader
 		late.Stop()
 		for range 16 {
 			leader.Put("large", strings.Repeat("v", 500_000), 0)
@@ -34,6 +36,11 @@ func TestSickMember_ReturnsOnlyWhenLevel(t *testing.T) {
 		late.SlowDisk(time.Second)
 		late.Start()
 		late.MustLog("msg=serving")
+		own, err := pb.NewKVClient(late.Conn()).Range(c.Context(), &pb.RangeRequest{Key: []byte("k"), Serializable: true},
+			grpc.WaitForReady(true))
+		if err == nil || !strings.Contains(err.Error(), "is behind") {
+			c.Fatalf("its first read has %v, %v", own, err)
+		}
 		all := clientv3.Config{Endpoints: testbed.ClientAddrs(c.Members...)}
 		client, away := etcdtest.Client(c, network.DialOf(c.Context()), all), 0
 		for level := 0; level < 10; c.Pass(100 * time.Millisecond) {
