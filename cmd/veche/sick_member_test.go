@@ -138,7 +138,9 @@ func TestSickMember_WatchOutlastsAnOutage(t *testing.T) {
 		testenv.Check(c, errors.Join(err1, err2, err3))
 		cfg.Username, cfg.Password = "root", "secret"
 		client := etcdtest.Client(c, network.DialOf(c.Context()), cfg)
-		events := client.Watch(c.Context(), "k", clientv3.WithCreatedNotify())
+		watching, cancel := context.WithTimeout(c.Context(), time.Minute)
+		defer cancel()
+		events := client.Watch(watching, "k", clientv3.WithCreatedNotify())
 		<-events
 		_, err1 = client.Put(c.Context(), "other", "1")
 		last, err2 := client.Put(c.Context(), "other", "2")
