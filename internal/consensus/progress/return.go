@@ -29,8 +29,9 @@ func (j *Judge) noteLevel(f *Facts, passed raft.Duration, first bool) {
 	if c.led && f.Leader != 0 {
 		c.ledFor += passed
 	}
+	c.led = f.Leader != 0
 	l := j.heard(f.Leader)
-	if c.led = f.Leader != 0; c.goal == 0 && l != nil && l.term == f.Term && l.report.Last != 0 {
+	if c.goal == 0 && l != nil && l.term == f.Term && l.report.Last != 0 {
 		c.goal = max(l.report.Commit, 1)
 	}
 	keepsPace := j.behind.waited() < j.patience/4 || l != nil && j.behind.waited() < faster*l.report.Longest
