@@ -409,25 +409,6 @@ func (h *Host) carryOut(out *replica.Effects) {
 	}
 }
 
-// carryOutElection is carryOut for a change of a member that did not lead before the turn. It wakes the
-// senders first, then the writer, and then those who wait for Changed. A sender that follows the
-// writer might wait until Go takes the processor from the write.
-func (h *Host) carryOutElection(out *replica.Effects) {
-	if len(out.Send) > 0 {
-		h.network.Send(out.Send)
-	}
-	if len(out.Records) > 0 {
-		h.queueRecords(out.Records)
-	}
-	h.statusMu.Lock()
-	h.announceChange() // which publish has left out
-	h.statusMu.Unlock()
-	rest := *out
-	rest.Send, rest.Records = nil, nil
-	h.carryOut(&rest)
-	h.goroutines.Go(func() {}) // Go runs the last one first, and the others in order
-}
-
 // queueSnapshotWork queues work for the keeper. The groups limit how much there can be.
 func (h *Host) queueSnapshotWork(ws []*replica.SnapshotWork) {
 	h.mu.Lock()

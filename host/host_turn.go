@@ -75,14 +75,9 @@ func (h *Host) takeTurn(guest bool) (again bool) {
 	h.leisure.Store(h.core.SnapshotMayRest())
 	// The lease must end before a message is sent that lets another member lead.
 	h.renewLease()
-	electing := out.Changed && h.published.status.Role != raft.Leader // only the loop replaces published
-	h.publish(now, out.Changed && !electing)
+	h.publish(now, out.Changed)
 	h.watchMachine(now, out)
-	if electing {
-		h.carryOutElection(out)
-	} else {
-		h.carryOut(out)
-	}
+	h.carryOut(out)
 	h.queueRenewal()
 	h.limitReplay()
 	h.judging.endTrials()
