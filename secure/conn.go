@@ -231,7 +231,7 @@ func (c *Conn) NetConn() net.Conn { return c.raw.Conn }
 // which some notice a cut answer.
 func (c *Conn) Close() error {
 	c.keys.forget(c)
-	if c.least == Member {
+	if c.least != Nobody { // a peer port
 		return c.raw.Close()
 	}
 	go func() {

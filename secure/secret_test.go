@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"veche/internal/sys/secret"
 )
@@ -58,6 +59,9 @@ func TestSecret_WhoMeetsWhom(t *testing.T) {
 	server, _, err, _ := meet(t, member.ListenMembers, client.dial)
 	if err != nil || member.VerifyMember(server, "admin") == nil {
 		t.Errorf("a client at the peer port is refused, or passes for a member: %v", err)
+	}
+	if server.Close() != nil || server.SetDeadline(time.Time{}) == nil {
+		t.Error("the socket of a peer port outlasts Close")
 	}
 }
 
