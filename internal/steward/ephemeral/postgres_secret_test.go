@@ -14,7 +14,7 @@ func TestAdoptSecret_PrefersThatOfACluster(t *testing.T) {
 	cluster, next := reading{roster: held}, reading{roster: held}
 	blank, copied := reading{}, reading{roster: held, copied: true}
 	for _, r := range []*reading{&cluster, &next, &blank, &copied} {
-		r.secret = secret.NewChecked()
+		r.secret = secret.New()
 	}
 	for name, row := range map[string]struct {
 		reads []reading

@@ -59,5 +59,5 @@ func (c *clerk) newSecret() string {
 	if c.cfg.Secret.Shared == nil {
 		return ""
 	}
-	return secret.NewChecked()
+	return secret.New()
 }

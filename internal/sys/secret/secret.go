@@ -42,9 +42,13 @@ var (
 
 // New returns a new secret.
 func New() string {
-	b := make([]byte, newBytes)
-	rand.Read(b) // never fails
-	return hex.EncodeToString(b)
+	for b := make([]byte, newBytes); ; {
+		rand.Read(b) // never fails
+		// A rare one looks typed, and Parse would refuse it.
+		if text := hex.EncodeToString(b); check(text) == nil {
+			return text
+		}
+	}
 }
 
 // Parse returns the secrets in a variable or a file. They are separated by commas or white space,

@@ -14,16 +14,7 @@ type Shared struct {
 
 // NewShared returns a source with a new secret, which no other program knows yet.
 func NewShared(setting string) Source {
-	return Source{Setting: setting, Shared: &Shared{text: NewChecked()}}
-}
-
-// NewChecked is New, without the rare secrets that Parse refuses.
-func NewChecked() string {
-	for {
-		if text := New(); check(text) == nil {
-			return text
-		}
-	}
+	return Source{Setting: setting, Shared: &Shared{text: New()}}
 }
 
 // Text returns the present secret, or "" if s is nil.
