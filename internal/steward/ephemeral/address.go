@@ -1,7 +1,6 @@
 package ephemeral
 
 import (
-	"cmp"
 	"net"
 	"net/netip"
 	"os"
@@ -17,7 +16,10 @@ var beyond = []string{"192.0.2.1:9", "[2001:db8::1]:9"}
 // place tells the rules the address of a candidate outside Kubernetes, after a read of the witness.
 // The network may change, but a voter keeps its address.
 func (c *clerk) place(store rowStore) {
-	addr := cmp.Or(c.cfg.AdvertisePeer, c.guessAddress(store.LocalAddr()))
+	addr := c.cfg.AdvertisePeer
+	if addr == "" {
+		addr = c.guessAddress(store.LocalAddr())
+	}
 	switch h := &c.hold; {
 	case addr == h.addr:
 	case c.serving.Load() != nil:
