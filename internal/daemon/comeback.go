@@ -44,7 +44,7 @@ type search struct {
 	listed int      // how many of those are from the list; one more may follow
 	addr   string   // its own
 	leader string   // the seed that has answered as the leader
-	logged string
+	logged bool     // that it waits for its seat
 	warned time.Time
 }
 
@@ -177,14 +177,6 @@ func (s *search) watch(ctx context.Context, tell func(outdated bool)) bool {
 	}
 }
 
-// pauseAfter returns the time until the next question. It is short while a leader is about to take the voter.
-func pauseAfter(step comeback.Step, otherwise time.Duration) time.Duration {
-	if step.Old != 0 {
-		return comebackPause
-	}
-	return otherwise
-}
-
 const outdatedAdvice = "this voter's directory is empty or outdated, and the other voters have no majority " +
 	"to take it in. Start those that are down. If most voters have lost their directories, start them with those " +
 	"they had last, or run veche recover on one that has its data. Only a lasting --data-dir prevents this"
@@ -192,8 +184,8 @@ const outdatedAdvice = "this voter's directory is empty or outdated, and the oth
 // explain logs what the voter waits for.
 func (s *search) explain(step comeback.Step) {
 	switch dir := s.m.cfg.DataDir; {
-	case step.Old != 0 && s.logged == "":
-		s.logged = "waiting"
+	case step.Old != 0 && !s.logged:
+		s.logged = true
 		s.m.log.Info("this voter's directory is empty or outdated; it takes its seat again once the old member is silent",
 			"dir", dir)
 	case step.Old == 0 && time.Since(s.began) > comebackWarnAfter && time.Since(s.warned) > comebackWarnEvery:
@@ -216,7 +208,9 @@ func (s *search) takeSeat(ctx context.Context, refusal error) (*origin, error) {
 	cancel()
 	for failed, pause := "", comebackPause; ; pause = min(2*pause, comebackPauseMax) {
 		step, _ := s.ask(ctx)
-		pause = pauseAfter(step, pause)
+		if step.Old != 0 { // a leader is about to take the voter
+			pause = comebackPause
+		}
 		change := server.MemberChange{Name: c.Name, Client: c.AdvertiseClient, Replaces: api.ID(step.Old)}
 		switch step.Action {
 		case comeback.Removed:

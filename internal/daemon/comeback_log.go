@@ -17,7 +17,7 @@ type comebackLog struct{ slog.Handler }
 var comebackErrors = regexp.MustCompile(strings.Join([]string{
 	regexp.QuoteMeta(host.ErrOtherDisk.Error()), regexp.QuoteMeta(host.ErrRemoved.Error()),
 	regexp.QuoteMeta(host.ErrNotMember.Error()),
-	"expected while one replaces the other", "asked for member [0-9a-f]{12,16} at an address",
+	"expected while one (of the two )?replaces the other", "asked for member [0-9a-f]{12,16} at an address",
 }, "|"))
 
 // Handle implements slog.Handler.

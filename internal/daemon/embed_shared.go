@@ -21,7 +21,7 @@ const tunnelDrainMax = 100 * time.Millisecond
 // An ephemeral candidate answers them itself.
 func (n *node) PeerRoutes() map[string]http.HandlerFunc {
 	m := n.m
-	if !m.cfg.Embedded || m.cfg.seat != nil {
+	if !m.cfg.servesClientsAtPeerPort() {
 		return nil
 	}
 	settings := sharedport.Settings(m.cfg.Config)
