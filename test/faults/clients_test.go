@@ -76,11 +76,9 @@ type clients struct {
 	watcher watcher // used by one goroutine until the clients stop
 	early   error   // a lease has ended too early; likewise
 
-	mu      sync.Mutex // guards: acks, ops, refusals, unknown
-	acks    []ack
-	ops     []operation
-	refused int
-	unknown int
+	mu   sync.Mutex // guards: acks, ops
+	acks []ack
+	ops  []operation
 }
 
 // newClients connects to every member of c and begins. The clients before, if there
@@ -160,13 +158,8 @@ func (l *clients) writeOwn(ctx context.Context, i, k int) {
 		r, err := l.put(i, key, value)
 		at := time.Now()
 		l.mu.Lock()
-		switch {
-		case err == nil:
+		if err == nil {
 			l.acks = append(l.acks, ack{key: key, value: value, revision: r.GetHeader().GetRevision(), member: i, began: began, at: at})
-		case refused(err):
-			l.refused++
-		default:
-			l.unknown++
 		}
 		l.mu.Unlock()
 		d := pace
