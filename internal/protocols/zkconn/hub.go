@@ -60,7 +60,7 @@ type Hub struct {
 	waiting map[*Client]func(int64) bool // see Batch.Wait
 }
 
-// A Locker is a mutex, or does nothing if there is only one goroutine.
+// A Locker is a mutex. The caller supplies it, since this package is pure.
 type Locker interface {
 	Lock()
 	Unlock()

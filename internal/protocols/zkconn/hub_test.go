@@ -90,7 +90,7 @@ func TestHub_RevealsNoUnreadableNode(t *testing.T) {
 	}
 }
 
-// A member that needs a snapshot has mostly closed its connections already, so the simulator seldom gets here.
+// A member that needs a snapshot has mostly closed its connections already, so tests of whole servers seldom get here.
 func TestHub_ASnapshotClosesAll(t *testing.T) {
 	m := newMember()
 	if m.Skipped(); !m.detached {

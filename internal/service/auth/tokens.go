@@ -19,7 +19,7 @@ import (
 // tokens issues and verifies the tokens of users.
 //
 // A simple token is a JWT too. Each process signs with a key that it has only in memory, and
-// publishes the public half in the store. So a login writes nothing, every member can verify every
+// publishes the public half in the store. So only its first login writes, every member can verify every
 // token, also after a restart, and nothing on a disk or in a backup can forge one.
 type tokens struct {
 	cluster Cluster

@@ -26,7 +26,7 @@ type PodStatus struct {
 	Wants, Grants roster.Seconds // the longest lease that was asked for in that epoch, and the longest that is recorded
 	Template      string         // of its pod
 	Restarted     bool           // it is not the first process of its pod
-	Reads         bool           // it has read the Lease object recently
+	Reads         bool           // it has read the Roster recently
 	Defers        raft.NodeID    // the candidate to which it leaves a founding, or 0
 	Willing       bool           // it pledges itself if that allows a founding
 
@@ -52,7 +52,7 @@ type desk struct {
 	restarted     bool
 	wants, grants roster.Seconds
 	pods          map[raft.NodeID]roster.PodID // of the members
-	readers       map[raft.NodeID]Time         // when each member last said that it reads the Lease object
+	readers       map[raft.NodeID]Time         // when each member last said that it reads the Roster
 
 	led     Time // when it last had a sign of a leader
 	blocks  Time // since when its member has held up all writes, or 0
