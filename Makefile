@@ -61,7 +61,7 @@ test:
 	$(AWK) -v all=$$(($$(echo $$packages | wc -w) + 1)) -f test/verdict.awk
 ##! build bin/veche
 build: model ; $(LAZY_GC) $(GOBUILD) -o bin/veche ./cmd/veche
-##! show a master among three Erlang nodes
+##! show a master among five Erlang nodes
 demo-erlang: have-erlang bin/test/veche ; @go run ./test/takeover demo $(ARGS)
 
 ##@ Check the code

@@ -31,7 +31,7 @@ import (
 )
 
 const backupLong = `Write all keys of a running cluster to FILE, with everything that any member has
-acknowledged. One member that answers is enough, and the cluster keeps working. FILE
+acknowledged. The cluster needs a leader, and keeps working meanwhile. FILE
 appears only when it is complete and its checksum is right. It contains the keys in plain
 text, so protect it as you protect the keys. Values that are damaged on every member are
 left out, and listed. The nodes of ZooKeeper's clients are included, but not with --format etcd.

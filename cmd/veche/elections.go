@@ -104,7 +104,7 @@ func (e *electionsCall) run(cmd *cobra.Command, names []string) (err error) {
 	case ctx.Err() != nil:
 		return nil
 	case errors.Is(err, context.DeadlineExceeded):
-		return cli.Failf("the cluster does not answer: %v. Candidates with --peers answer only at their --listen-client, or with --ephemeral once they have a leader; veche status says more", err)
+		return cli.Failf("the cluster does not answer: %v. It may have no leader; veche status says more", err)
 	case err != nil:
 		return cli.Failf("%v", err)
 	case len(names) == 1 && len(e.shown[0].Queue) == 0:

@@ -215,7 +215,8 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	fs.BoolVar(&c.RenewalsInLog, "renewals-in-log", false, "write every renewal of a client lease to the log; set it on all servers to keep a way back to a release that reads only data format 4")
 	fs.Var(&c.Priority, "priority", "0 to 254, and 255 counts as 254: a server with a higher one is preferred as the leader; it decides no election")
 	fs.Var(&c.SnapshotBytes, "snapshot-bytes", "size of the log after which a snapshot is written, if the last one was not larger")
-	fs.Var(&c.MaxLogBytes, "max-log-bytes", "size of the log at which writes are refused until a snapshot can shorten it; at most a tenth of the memory")
+	fs.Var(&c.MaxLogBytes, "max-log-bytes", "size of the log at which writes are refused until a snapshot can "+
+		"shorten it; little memory or a small disk lowers it")
 	c.Space.flags(fs)
 	fs.Var((*duration)(&c.WatchProgress), "watch-progress-notify-interval", "how often watches without events learn the current revision, if they ask for that; at least 100ms")
 	fs.Var(&c.RequestBytes, "max-request-bytes", "largest request of a client; at most 32MiB")

@@ -18,7 +18,8 @@ func (e *electCall) declareTurns(fs *pflag.FlagSet) {
 	fs.DurationVar(&e.YieldGrace, "yield-grace", 30*time.Second, "time for a job to end when it gives way to a preferred candidate; its term stays valid meanwhile")
 	fs.DurationVar(&e.command.CrashPause, "crash-pause", 0, "if the command fails, leave the queue for this time "+
 		"instead of exiting (default: 1s with --witness, and otherwise 0s, which exits)")
-	fs.DurationVar(&e.command.OncePer, "once-per", 0, "like --once, but exit with 0 if any machine has claimed the present period of this length, such as 24h; for cron")
+	fs.DurationVar(&e.command.OncePer, "once-per", 0, "like --once, but exit with 0 if any machine has claimed the "+
+		"present period of this length, such as 24h; for cron, and needs --endpoints")
 }
 
 func (e *electCall) checkTurns(fs *pflag.FlagSet) error {
