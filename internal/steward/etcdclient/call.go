@@ -64,7 +64,7 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 	n, began := len(c.endpoints), time.Now()
 	results, running, refused, errs := make(chan attempt[T], n), make([]bool, n), make([]bool, n), slices.Repeat([]error{errUnasked}, n)
 	c.mu.Lock()
-	next, founded := c.first(), c.founded
+	next, founded, moved := c.first(), c.founded, c.moved
 	c.mu.Unlock()
 	limit, attempts, failures := attemptMin, 0, 0
 	another := time.NewTimer(0)
@@ -79,6 +79,15 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 			c.mu.Unlock()
 			began, failures = time.Now(), 0
 			another.Reset(0)
+		case <-moved: // an attempt at the old endpoint is unlikely to be answered
+			c.mu.Lock()
+			at := c.current
+			moved = c.moved
+			c.mu.Unlock()
+			if !c.isAsked(at, running) {
+				next = at
+				another.Reset(0)
+			}
 		case <-another.C:
 			another.Reset(min(patience, warnAfter))
 			c.noteSilence(began, errs)
@@ -89,7 +98,7 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 			if passed == n {
 				continue
 			}
-			if running[next] = true; errors.Is(errs[next], errUnasked) {
+			if running[next] = true; errors.Is(errs[next], errUnasked) || errors.Is(errs[next], errVacant) {
 				errs[next] = nil
 			}
 			attempts++

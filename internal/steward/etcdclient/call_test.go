@@ -36,3 +36,36 @@ func TestCall_WarnsOnlyOfWhatItHasTried(t *testing.T) {
 		})
 	}
 }
+
+// Goal: a request that waits at a silent endpoint follows when another request has made the client move.
+func TestCall_FollowsAMove(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		c := newClient(nil, 100*time.Millisecond, slog.New(slog.DiscardHandler))
+		defer c.cancel()
+		for _, addr := range []string{"silent:1", "sound:1"} {
+			e := new(endpoint)
+			e.addr.Store(&addr)
+			c.endpoints = append(c.endpoints, e)
+		}
+		send := func(ctx context.Context, conn Conn) (time.Time, error) {
+			if conn.(checked).at == 0 {
+				<-ctx.Done()
+			}
+			return time.Now(), ctx.Err()
+		}
+		answered := make(chan time.Time)
+		go func() {
+			a, _ := callInBulk(t.Context(), c, send) // an error leaves the zero time
+			answered <- a.Value
+		}()
+		began := time.Now()
+		for c.Conn().(checked).at == 0 {
+			_, err := Call(t.Context(), c, send)
+			testenv.Check(t, err)
+		}
+		moved := time.Now()
+		if at := <-answered; moved.Sub(began) >= retryMax || !at.Equal(moved) {
+			t.Errorf("the client has moved after %v, and the request was answered after %v", moved.Sub(began), at.Sub(began))
+		}
+	})
+}

@@ -41,6 +41,7 @@ type Client struct {
 	identity election.Identity
 	current  int
 	founded  chan struct{} // closed when SetVoters names another cluster
+	moved    chan struct{} // closed when another endpoint becomes current
 	answered time.Time     // the latest answer of any endpoint
 	warned   time.Time     // the latest warning that none answers; zero after an answer
 	failed   time.Time     // the latest warning that a request fails while others succeed
@@ -52,7 +53,8 @@ type Client struct {
 }
 
 func newClient(endpoints []*endpoint, patience time.Duration, log *slog.Logger) *Client {
-	c := &Client{endpoints: endpoints, patience: patience, log: log, began: time.Now(), founded: make(chan struct{})}
+	c := &Client{endpoints: endpoints, patience: patience, log: log, began: time.Now()}
+	c.founded, c.moved = make(chan struct{}), make(chan struct{})
 	c.pace.TTL = election.Time(PatiencesInTTL * patience)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
@@ -193,6 +195,8 @@ func (c *Client) noteAnswer(at int, began time.Time) {
 			c.log.Info("moved to another endpoint", "from", from, "to", to)
 		}
 		c.current = at
+		close(c.moved)
+		c.moved = make(chan struct{})
 		if c.watches != nil {
 			c.watches.cancel()
 		}

@@ -26,12 +26,13 @@ type endpoint struct {
 	access   access
 	roams    bool                     // see AmongVoters
 	inside   bool                     // the server is in this process
-	dialed   atomic.Bool              // conn has tried to connect
 	socket   atomic.Pointer[socket]   // the latest; nil if conn is not ours
 	refusal  atomic.Pointer[error]    // why TLS has failed; nil once the other side has sent data
 	renewals atomic.Pointer[renewals] // a stream that is not in use; may be nil
 	standing standing                 // guarded by Client.mu
 	verdict  election.Verdict         // on its latest answer; guarded by Client.mu
+
+	abort atomic.Pointer[context.CancelFunc] // ends the latest dial; nil until conn has tried to connect
 }
 
 // access is what it takes to connect to an endpoint.
@@ -71,17 +72,12 @@ func (a access) open(addr string) (*endpoint, error) {
 	e.addr.Store(&addr)
 	var err error
 	e.conn, err = cli.DialBy(addr, func(ctx context.Context, kind, _ string) (net.Conn, error) {
-		e.dialed.Store(true) // before the address is read, so that moveTo sees this or the attempt sees the move
-		addr := e.name()
-		if addr == "" {
-			return nil, errVacant
-		}
-		conn, err := a.dial(network.WithDial(ctx, a.socket), kind, addr)
+		conn, addr, err := e.dial(ctx, kind)
 		if err != nil {
 			e.refusal.Store(nil)
 			return nil, err
 		}
-		s := &socket{Conn: conn, endpoint: e, began: time.Now()}
+		s := &socket{Conn: conn, endpoint: e, addr: addr, began: time.Now()}
 		s.latest, s.replace = context.WithCancel(context.Background())
 		if before := e.socket.Swap(s); before != nil {
 			before.replace()
@@ -96,6 +92,22 @@ func (a access) open(addr string) (*endpoint, error) {
 		MinConnectTimeout: attemptMin,
 	}))...)
 	return e, err
+}
+
+// dial connects to the endpoint's address, and returns that. It begins again if the endpoint moves meanwhile.
+func (e *endpoint) dial(ctx context.Context, kind string) (net.Conn, string, error) {
+	attempt, abort := context.WithCancel(ctx)
+	defer abort()
+	e.abort.Store(&abort) // before the address is read, so that moveTo sees this or the attempt sees the move
+	addr := e.name()
+	if addr == "" {
+		return nil, "", errVacant
+	}
+	conn, err := e.access.dial(network.WithDial(attempt, e.access.socket), kind, addr)
+	if err != nil && attempt.Err() != nil && ctx.Err() == nil {
+		return e.dial(ctx, kind)
+	}
+	return conn, addr, err
 }
 
 // hangUpIfSilent closes a connection on which nothing has arrived since a time. After a long
@@ -156,6 +168,7 @@ func (e *endpoint) explain(err error) string {
 type socket struct {
 	net.Conn
 	endpoint  *endpoint
+	addr      string // that the endpoint had when it dialed
 	began     time.Time
 	latest    context.Context // ends when the endpoint has a newer one
 	replace   context.CancelFunc

@@ -3,6 +3,7 @@ package etcdclient
 import (
 	"context"
 	"log/slog"
+	"net"
 	"slices"
 	"testing"
 	"time"
@@ -25,15 +26,37 @@ func TestVoters_LeavesAClosedConnection(t *testing.T) {
 		if got := c.Addresses(); !slices.Equal(got, []string{before[0], "127.0.0.1:4", before[2]}) {
 			t.Fatalf("the voters %v have become %v", before, got)
 		}
-		c.endpoints[0].socket.Store(&socket{})
-		c.endpoints[2].socket.Store(&socket{})
-		for _, want := range []int{0, 2} {
+		c.endpoints[0].socket.Store(&socket{addr: before[0]})
+		c.endpoints[2].socket.Store(&socket{addr: before[2]})
+		for _, want := range []int{0, 2, 1} { // the last one has never been connected
 			<-time.After(time.Millisecond) // the client tells its events apart by their times
 			a, err := Call(t.Context(), c, func(_ context.Context, conn Conn) (int, error) { return conn.(checked).at, nil })
 			if err != nil || a.Value != want || c.current != want {
 				t.Errorf("the endpoint %d has answered, and %d is current, want %d: %v", a.Value, c.current, want, err)
 			}
-			c.endpoints[0].socket.Load().closed.Store(true)
+			if s := c.endpoints[want].socket.Load(); s != nil {
+				s.closed.Store(true)
+			}
+		}
+	})
+}
+
+// Goal: a new voter is reached at once, although the dial to the one whose place it takes still hangs.
+func TestVoters_AbandonsTheDialToAReplacedOne(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		dialed := make(chan string, 100)
+		c, err := Through(t.Context(), func(ctx context.Context, _, addr string) (net.Conn, error) {
+			dialed <- addr
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}, time.Hour, slog.New(slog.DiscardHandler))
+		testenv.Check(t, err)
+		defer c.Close()
+		c.SetVoters(1, []string{"old:1"})
+		first, began := <-dialed, time.Now()
+		c.SetVoters(1, []string{"new:1"})
+		if second := <-dialed; first != "old:1" || second != "new:1" || time.Since(began) > 0 {
+			t.Errorf("it has dialed %s, and %v later %s", first, time.Since(began), second)
 		}
 	})
 }
