@@ -4,8 +4,10 @@ package transport
 
 import (
 	"runtime"
+	"syscall"
 	"testing"
 
+	"veche/internal/sys/network"
 	"veche/raft"
 	"veche/secure/securetest"
 )
@@ -46,4 +48,31 @@ func testPromptSend(t *testing.T, change func(*Config)) {
 			t.Fatalf("message %d of %d has the round %d", k, sent, m.Append.Round)
 		}
 	}
+}
+
+// brokenPrompt is a connection on which a write by Send fails.
+type brokenPrompt struct{ network.Prompt }
+
+func (brokenPrompt) Promptly(func() error) (bool, error) { return false, syscall.EPIPE }
+
+// Goal: after a write by Send has failed, the lane connects again, although the other side has closed nothing.
+func TestSend_ConnectsAgainAfterItsWriteFails(t *testing.T) {
+	a, b := startPair(t, func(*Config) {})
+	a.Transport.mu.Lock()
+	l := a.peers[2].lanes[LaneBulk]
+	a.Transport.mu.Unlock()
+	eventually(t, "an idle lane", func() bool {
+		l.idleMu.Lock()
+		defer l.idleMu.Unlock()
+		if l.idle != nil {
+			l.idle.prompt = brokenPrompt{l.idle.prompt}
+		}
+		return l.idle != nil
+	})
+	eventually(t, "a second connection", func() bool {
+		a.Send([]raft.Message{appendEntries(1, 2, 0, nil)})
+		return a.laneStats(2, LaneBulk).Connects == 2
+	})
+	a.Send([]raft.Message{appendEntries(1, 2, 1, nil)})
+	b.await("a message on it", func() bool { return len(b.got) > 0 && b.got[len(b.got)-1].Append.Round == 1 })
 }
