@@ -98,11 +98,15 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 			if passed == n {
 				continue
 			}
+			doubtful := errors.Is(errs[next], errUnasked) && c.endpoints[next].mayHaveVanished()
+			if doubtful { // its dial may hang
+				another.Reset(0)
+			}
 			if running[next] = true; errors.Is(errs[next], errUnasked) || errors.Is(errs[next], errVacant) {
 				errs[next] = nil
 			}
 			attempts++
-			c.note(next, false)
+			c.note(next, doubtful)
 			go func(at int, limit time.Duration) { results <- try(ctx, c, at, limit, send) }(next, limit)
 			next = (next + 1) % n
 		case a := <-results:

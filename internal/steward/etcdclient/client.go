@@ -132,11 +132,11 @@ func (c *Client) Close() {
 	}
 }
 
-// Conn returns the connection to the current endpoint, for a request that must not be repeated.
+// Conn returns the connection to the likeliest endpoint, for a request that must not be repeated.
 func (c *Client) Conn() Conn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.connTo(c.current)
+	return c.connTo(c.first())
 }
 
 // Probe asks the cluster whenever nothing was answered for a while, so that watches leave an
@@ -194,16 +194,21 @@ func (c *Client) noteAnswer(at int, began time.Time) {
 		} else if from != "" {
 			c.log.Info("moved to another endpoint", "from", from, "to", to)
 		}
-		c.current = at
-		close(c.moved)
-		c.moved = make(chan struct{})
-		if c.watches != nil {
-			c.watches.cancel()
-		}
+		c.makeCurrent(at)
 	}
 	if !c.warned.IsZero() {
 		c.log.Info(text, "endpoint", c.endpoints[at].name())
 		c.warned, c.trouble, c.resumed = time.Time{}, "", c.answered
+	}
+}
+
+// makeCurrent has requests and watches go to another endpoint. The caller holds mu.
+func (c *Client) makeCurrent(at int) {
+	c.current = at
+	close(c.moved)
+	c.moved = make(chan struct{})
+	if c.watches != nil {
+		c.watches.cancel()
 	}
 }
 

@@ -135,9 +135,7 @@ func (k checked) check(reply any, least int64) error {
 	if verdict == election.Followed {
 		c.log.Warn("following a cluster that was restored or recovered", "endpoint", e.name(),
 			"from", fmt.Sprintf("%016x", known.Cluster), "to", fmt.Sprintf("%016x", h.GetClusterId()), "revision", h.GetRevision())
-		if c.current = k.at; c.watches != nil {
-			c.watches.cancel()
-		}
+		c.makeCurrent(k.at)
 	}
 	why, logged := refusalText(verdict, known, h), e.verdict
 	if e.verdict = verdict; why == "" {

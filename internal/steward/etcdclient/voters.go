@@ -124,25 +124,24 @@ func (c *Client) vacant() bool {
 	return !slices.ContainsFunc(c.endpoints, func(e *endpoint) bool { return e.name() != "" })
 }
 
-// first returns the endpoint at which a request begins. Among voters it passes over one whose connection has ended:
-// the address of a container vanishes with it, so a new connection would not be refused, but hang. It prefers a voter
-// that is connected, and then one that has had no connection yet. The caller holds mu.
+// first returns the endpoint at which a request begins. Among voters it passes over one whose connection has ended: the address
+// of a container vanishes with it, so a new connection would not be refused, but hang. The caller holds mu.
 func (c *Client) first() int {
 	connected := func(e *endpoint) bool { s := e.socket.Load(); return s != nil && !s.closed.Load() }
-	fresh := func(e *endpoint) bool {
-		s := e.socket.Load()
-		return e.name() != "" && (s == nil || s.addr != e.name())
-	}
-	for _, suits := range []func(*endpoint) bool{connected, fresh} {
-		for i := range c.endpoints {
-			if at := (c.current + i) % len(c.endpoints); c.roams && suits(c.endpoints[at]) {
-				if s := &c.endpoints[c.current].standing; i > 0 {
-					s.asked(time.Now())
-					s.failed = true
-				}
-				return at
+	for i := range c.endpoints {
+		if at := (c.current + i) % len(c.endpoints); c.roams && connected(c.endpoints[at]) {
+			if s := &c.endpoints[c.current].standing; i > 0 {
+				s.asked(time.Now())
+				s.failed = true
 			}
+			return at
 		}
 	}
 	return c.current
+}
+
+// mayHaveVanished reports whether the endpoint is a voter whose connection has ended; see first.
+func (e *endpoint) mayHaveVanished() bool {
+	s := e.socket.Load()
+	return e.roams && s != nil && s.closed.Load()
 }

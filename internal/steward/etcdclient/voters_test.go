@@ -26,13 +26,22 @@ func TestVoters_LeavesAClosedConnection(t *testing.T) {
 		if got := c.Addresses(); !slices.Equal(got, []string{before[0], "127.0.0.1:4", before[2]}) {
 			t.Fatalf("the voters %v have become %v", before, got)
 		}
-		c.endpoints[0].socket.Store(&socket{addr: before[0]})
-		c.endpoints[2].socket.Store(&socket{addr: before[2]})
+		c.endpoints[0].socket.Store(&socket{})
+		c.endpoints[2].socket.Store(&socket{})
+		send := func(ctx context.Context, conn Conn) (int, error) {
+			if conn.(checked).e.mayHaveVanished() {
+				<-ctx.Done()
+			}
+			return conn.(checked).at, ctx.Err()
+		}
 		for _, want := range []int{0, 2, 1} { // the last one has never been connected
-			<-time.After(time.Millisecond) // the client tells its events apart by their times
-			a, err := Call(t.Context(), c, func(_ context.Context, conn Conn) (int, error) { return conn.(checked).at, nil })
-			if err != nil || a.Value != want || c.current != want {
-				t.Errorf("the endpoint %d has answered, and %d is current, want %d: %v", a.Value, c.current, want, err)
+			began := <-time.After(time.Millisecond) // the client tells its events apart by their times
+			if at := c.Conn().(checked).at; want != 1 && at != want {
+				t.Errorf("a put goes to the endpoint %d, want %d", at, want)
+			}
+			a, err := Call(t.Context(), c, send)
+			if took := time.Since(began); err != nil || a.Value != want || c.current != want || took > 0 {
+				t.Errorf("%d has answered after %v, and %d is current, want %d: %v", a.Value, took, c.current, want, err)
 			}
 			if s := c.endpoints[want].socket.Load(); s != nil {
 				s.closed.Store(true)
