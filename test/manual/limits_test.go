@@ -144,7 +144,8 @@ func machineTable(t *testing.T, r *Reference) {
 func namedLimits(t *testing.T) []namedLimit {
 	const above = "see above"
 	return []namedLimit{
-		{limit: listen.LimitConnections, value: fmt.Sprintf("%s; on the HTTP port %d, or a 32nd of the files if that is more", above, listen.HTTPConnsMax), setting: "`ulimit -n`"},
+		{limit: listen.LimitConnections, value: fmt.Sprintf("%s; on the HTTP port up to %d, "+
+			"or a 32nd of the files if that is more", above, listen.HTTPConnsMax), setting: "`ulimit -n`"},
 		{limit: listen.LimitAddressShare, value: "a quarter of the connections or of their memory, when [a ZooKeeper client finds no room](../zookeeper/limits.md#connections-of-one-address)", effect: "a closed connection"},
 		{limit: listen.LimitHandshakes, value: fmt.Sprintf("%v until the first bytes, less if very many connect at once", listen.HandshakeMax), effect: "a closed connection"},
 		{limit: listen.LimitStreams, value: above + "; readers of `/events` count too"},
@@ -154,7 +155,8 @@ func namedLimits(t *testing.T) []namedLimit {
 			declared(t, "internal/consensus/replica", "pendingMax"), size(declared(t, "internal/consensus/replica", "pendingBytesMax")), declared(t, "internal/consensus/replica", "readsMax"))},
 		{limit: listen.LimitRequestMemory, value: fmt.Sprintf("%s; a request counts %d times, in JSON %d times, and may be half as large as that memory", above,
 			declared(t, "internal/protocols/etcdapi", "requestCopies"), declared(t, "internal/protocols/etcdapi", "gatewayCopies"))},
-		{limit: listen.LimitRequestSize, value: fmt.Sprintf("%s, at most %s; %s for requests without values, such as that for a watch",
+		{limit: listen.LimitRequestSize, value: fmt.Sprintf("%s, at most %s; %s for requests without values; "+
+			"on a gRPC stream of watches or renewals, the error is `grpc: received message larger than max`",
 			size(server.DefaultRequestBytes), size(server.RequestBytesMax), size(etcdapi.SmallRequest)), setting: "`--max-request-bytes`"},
 		{limit: listen.LimitFrameSize, value: fmt.Sprintf("%d bytes in a frame of a ZooKeeper client, at most %s; more than the default only up to half of the memory for requests", zkwire.FrameMax, size(declared(t, "internal/protocols/zkapi", "FrameCeiling"))),
 			setting: "`--zookeeper-max-buffer`", effect: "a closed connection"},
@@ -182,7 +184,9 @@ func otherLimits(t *testing.T) [][4]string {
 	duration := func(dir, name string) string { return time.Duration(declared(t, dir, name)).String() }
 	return [][4]string{
 		{"Time of a request", server.DefaultRequestTimeout.String() + ", or 5s and the election timeout if that is more, without its transfer and its wait for memory or a lock", Code(etcdapi.ErrorText(service.ErrTimeout)), "`--election-timeout`"},
-		{"Wait for a leader", duration("internal/service", "leastPatience") + " from its loss, or three election timeouts if that is more", "`etcdserver: no leader`", "`--election-timeout`"},
+		{"Wait of a write for a leader", duration("internal/service", "leastPatience") +
+			" from its loss, or three election timeouts if that is more", "`etcdserver: no leader`",
+			"`--election-timeout`"},
 		{"Shortest lease", fmt.Sprintf("%d s; %d ms with the gRPC metadata `veche-ttl-ms`, which the response header confirms", store.LeaseTTLMin, store.LeaseMillisMin), "a shorter one in seconds is extended", ""},
 		{"Lock or election without a lease", fmt.Sprintf("%d s", service.ClaimTTL), "it ends", ""},
 		{"Nesting of transactions", fmt.Sprintf("%d levels", store.TxnDepthMax), "as `txn_operations`", ""},
@@ -193,7 +197,9 @@ func otherLimits(t *testing.T) [][4]string {
 		{"Members", fmt.Sprintf("%d at the founding; %d changes in one request", cli.MaxMembers, declared(t, "internal/service", "changesMax")), "an error", ""},
 		{"Requests and streams of one gRPC connection", "more than the server admits", "they wait at the client; all requests in JSON count as one connection", "`--max-concurrent-streams`"},
 		{"Requests of one connection that offers both h2 and http/1.1, as proxies do", strconv.Itoa(listen.HTTP2StreamsMax), "the proxy opens another connection", ""},
-		{"Pings of a gRPC client", "one in " + etcdapi.PingMin.String(), "`too_many_pings` and a closed connection", "`--grpc-keepalive-min-time`"},
+		{"Pings of a gRPC client", "one in " + etcdapi.PingMin.String() +
+			"; one in 2h while it has no request or stream open",
+			"`too_many_pings` and a closed connection", "`--grpc-keepalive-min-time`"},
 		{"Answer to the server's ping", fmt.Sprintf("%v, after %s of silence", etcdapi.PingWait, whole(etcdapi.PingEvery)), "a closed connection", "`--grpc-keepalive-timeout`, `--grpc-keepalive-interval`"},
 		{"Connection without requests", whole(listen.IdleMax), "it is closed; clients connect again", ""},
 		{"Headers", fmt.Sprintf("%s, over HTTP within %v", size(listen.HeaderBytesMax), listen.HTTPHeaderMax), "status 431, or a reset stream or connection", ""},
