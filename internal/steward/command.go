@@ -353,12 +353,17 @@ func (c *command) chase(token int64) {
 
 // sweep waits for the end of the command's processes, and for at most a TTL if they cannot be killed. It runs beside the loop.
 func (c *command) sweep() {
-	foreign := c.family.Sweep()
+	limit := c.now() + election.Time(c.cfg.TTL)
+	foreign, stuck := c.family.SweepFor(c.cfg.TTL)
 	if len(foreign) > 0 {
 		c.cfg.Log.Warn("processes of the command belong to another user, so the term's release waits for up to a TTL", "pids", foreign)
 	}
-	for limit := c.now() + election.Time(c.cfg.TTL); len(foreign) > 0 && c.now() < limit; foreign = c.family.Sweep() {
+	for len(foreign) > 0 && c.now() < limit {
 		time.Sleep(process.ReviewEvery)
+		foreign, stuck = c.family.SweepFor(time.Duration(limit - c.now()))
+	}
+	if stuck {
+		c.cfg.Log.Error("killed processes of the command are stuck in the kernel; releasing the term all the same")
 	}
 	if len(foreign) > 0 {
 		c.cfg.Log.Error("processes of the command belong to another user, and cannot be killed", "pids", foreign)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"golang.org/x/sys/unix"
 
 	"veche/internal/daemon/cli"
 	"veche/internal/dev/child"
@@ -86,6 +87,26 @@ func TestCommand_EndsBeforeTheNextStarts(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Goal: a process that does not end when it is killed, as on a hung mount, holds up the next master only for a while.
+// Method: the test traces a child of the command, so nobody can reap that before the test has.
+func TestCommand_IsReplacedBesideAStuckProcess(t *testing.T) {
+	s := newShell(t, 1, testbed.Options{})
+	a := s.elect("job", "--name=a", short, "--", "sh", "-c", job)
+	a.Out.Expect("alive:")
+	b := s.elect("job", "--name=b", "--", "sh", "-c", job)
+	b.Log.Await("msg=waiting", "master=a")
+	pids := strings.Fields(string(must(os.ReadFile(filepath.Join(s.dir, "pids")))))
+	command, stuck := must(strconv.Atoi(pids[0])), must(strconv.Atoi(pids[1]))
+	runtime.LockOSThread() // the tracer is a thread, and ends with the test
+	if err := unix.PtraceSeize(stuck); err != nil {
+		t.Skipf("the test may not trace a process: %v", err)
+	}
+	must(0, syscall.Kill(command, syscall.SIGKILL))
+	a.Log.Await("are stuck")
+	b.Out.Expect("alive:")
+	must(syscall.Wait4(stuck, nil, syscall.WALL, nil))
 }
 
 func TestCommand_GetsItsArgumentsFilesAndToken(t *testing.T) {

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"math"
 	"os"
 	"os/signal"
 	"sync"
@@ -143,6 +144,12 @@ func (f *Family) Kill() (left int, foreign []int) {
 // Sweep kills all descendants and waits until they are reaped. It returns those that belong to
 // another user, and so still run.
 func (f *Family) Sweep() (foreign []int) {
+	foreign, _ = f.SweepFor(math.MaxInt64)
+	return foreign
+}
+
+// SweepFor is Sweep with a limit. It also reports whether a killed process was still not reaped then.
+func (f *Family) SweepFor(limit time.Duration) (foreign []int, stuck bool) {
 	f.mu.Lock()
 	e := f.enclosure
 	f.mu.Unlock()
@@ -154,8 +161,8 @@ func (f *Family) Sweep() (foreign []int) {
 			e.Cgroup = ""
 			f.reap()
 			continue
-		case left == 0:
-			return foreign
+		case left == 0 || time.Since(begun) > limit:
+			return foreign, left > 0
 		case e.Mark != 0 && time.Since(begun) > sweepEvery: // they may fork faster than the lists are read
 			killMarked(e.Mark, e.Mark, Now()+sweepEvery)
 		}
