@@ -49,7 +49,12 @@ func statusCommand() *cobra.Command {
 		Use:   "status",
 		Short: "Show the state of all members of a cluster",
 		Long:  statusLong,
-		Args:  cobra.NoArgs,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return cmd.FlagErrorFunc()(cmd, fmt.Errorf("%q is no flag; name members with --endpoints", args[0]))
+			}
+			return nil
+		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if output != "text" && output != "json" {
 				return &cli.Error{Code: statusNoAnswer, Text: fmt.Sprintf("-o is %q; it must be text or json", output)}

@@ -129,6 +129,7 @@ func TestStatus_WrongCallsAndSilenceAreCode3(t *testing.T) {
 	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
 		for _, args := range []string{
 			"status --endpoints nonsense", "status --timeout 0s", "status -o xml", "status --nonsense",
+			"status 10.0.0.1:2379",
 			"status --endpoints " + deadEndpoint(c),
 			"status --endpoints " + fakePort(c, http.NotFound),
 		} {
