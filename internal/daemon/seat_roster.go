@@ -10,7 +10,7 @@ import (
 )
 
 // errRecorded refuses an operator's change of members. A founder would not know of such a voter.
-var errRecorded = service.RefusedError("the candidates choose their voters themselves, and record them in Kubernetes; add or delete pods instead")
+var errRecorded = service.RefusedError("the candidates choose their voters themselves; start or stop candidates instead")
 
 // recorded reports whether a roster records the cluster. s may be nil.
 func (s *Seat) recorded() bool { return s != nil && s.RecordTTL != nil }

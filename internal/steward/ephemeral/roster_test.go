@@ -191,7 +191,7 @@ func TestRoster_Outage(t *testing.T) {
 	onKubernetes(t, 4, func(w *workload, pods []*testbed.Member) {
 		voters := w.voters(pods)
 		_, err := pb.NewClusterClient(voters[0].Conn()).MemberRemove(w.Context(), &pb.MemberRemoveRequest{ID: uint64(w.k.Roster().Voters[0].ID)})
-		if err == nil || !strings.Contains(err.Error(), "add or delete pods") {
+		if err == nil || !strings.Contains(err.Error(), "start or stop candidates") {
 			w.Fatalf("a client has removed a member: %v", err)
 		}
 		w.k.Forbid("update", "leases")
