@@ -20,7 +20,7 @@ import (
 
 const routesIntro = `# Routes
 
-A server has three ports. The client port (2379) serves gRPC and HTTP, the HTTP port (2381) the
+A server usually has three ports. The client port (2379) serves gRPC and HTTP, the HTTP port (2381) the
 dashboard and monitoring, and the peer port (2380) Raft's messages and what members ask each other.
 So the peer port also has the routes under /veche/v1.
 If clients have TLS, an HTTP port without it has only the probes, /metrics and /leader, open to all.
