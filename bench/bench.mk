@@ -36,7 +36,7 @@ bench-release: bin/test/veche
 # With OTHER=FILE, it compares with that build of veche instead of etcd.
 ## measure a full store beside etcd
 bench-store: $(if $(OTHER),,bin/test/etcd) ; $(VECHE) bench store $(if $(OTHER),--veche $(OTHER),--etcd bin/test/etcd) $(ARGS)
-# Needs more than 38 GiB of disk.
+# Needs more than 63 GiB of disk.
 ## measure catch-up with more data than memory
 bench-large: ; $(VECHE) bench large $(ARGS)
 ## measure what the scrub costs

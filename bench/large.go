@@ -16,7 +16,7 @@ on the third. The servers have no quota.
 
 Each server is limited to --memory: by a control group if this process may make one, and otherwise
 by GOMEMLIMIT, which does not limit the page cache. The data are in TMPDIR, which should be on a
-disk. They take at least three times --bytes; the run stops before that disk is full. The command
+disk. The servers need five times --bytes there, since each keeps room to grow. The command
 needs Linux.`
 
 // largeOptions are the settings of veche bench large.

@@ -29,7 +29,7 @@ type largeRun struct {
 
 // measure measures the empty cluster and then the full one.
 func (r *largeRun) measure(ctx context.Context) error {
-	if err := needSpace(os.TempDir(), 3*r.size()); err != nil {
+	if err := needSpace(os.TempDir(), 5*r.size()); err != nil {
 		return err
 	}
 	opts := cluster.Options{Program: r.program, Nodes: 3, Founders: 3, Memory: int64(r.memory), Serve: []string{noQuota}}
@@ -163,6 +163,9 @@ func (r *largeRun) catchUp(ctx context.Context, c *kvCluster) error {
 			return err
 		}
 		views := c.Views(ctx)
+		if slices.ContainsFunc(views, func(v view.Member) bool { return v.Report != nil && len(v.Report.Lacking) > 0 }) {
+			return errors.New("a server lacks room for the store; choose less data, or more memory or disk")
+		}
 		late := views[joiner]
 		if view.AllFollow(views) && !late.Report.Learner && late.Report.Changing == nil && late.Applied >= goal {
 			return nil
