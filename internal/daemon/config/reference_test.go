@@ -22,7 +22,7 @@ func TestReference_Settings(t *testing.T) {
 		"such as the flag `--data-dir`,\nthe variable `%s`, and the key `data-dir` in the YAML file of `--config`.\n"+
 		"A flag overrides a variable, and a variable overrides the file. An empty variable counts as unset.\n"+
 		"[etcd's flags and variables](etcd-flags.md) work too.\n\n"+
-		"A program that is called `etcd` has etcd's defaults instead, which `veche etcd --help` shows.\n"+
+		"A program that is called `etcd` has other defaults, which `veche etcd --help` shows.\n"+
 		"For example, it has no `--listen-http`, keeps all history, and accepts TLS 1.2.\n", variableOf(ownPrefix, "data-dir"))
 	r.Table("Flag", "Default", "Meaning")
 	fs.VisitAll(func(f *pflag.Flag) {
