@@ -77,7 +77,7 @@ func (a access) open(addr string) (*endpoint, error) {
 			e.refusal.Store(nil)
 			return nil, err
 		}
-		s := &socket{Conn: conn, endpoint: e, began: time.Now()}
+		s := &socket{Conn: conn, endpoint: e, addr: addr, began: time.Now()}
 		s.latest, s.replace = context.WithCancel(context.Background())
 		if before := e.socket.Swap(s); before != nil {
 			before.replace()
@@ -168,6 +168,7 @@ func (e *endpoint) explain(err error) string {
 type socket struct {
 	net.Conn
 	endpoint  *endpoint
+	addr      string // that the endpoint had when it dialed
 	began     time.Time
 	latest    context.Context // ends when the endpoint has a newer one
 	replace   context.CancelFunc

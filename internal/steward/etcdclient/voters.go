@@ -143,5 +143,5 @@ func (c *Client) first() int {
 // mayHaveVanished reports whether the endpoint is a voter whose connection has ended; see first.
 func (e *endpoint) mayHaveVanished() bool {
 	s := e.socket.Load()
-	return e.roams && s != nil && s.closed.Load()
+	return e.roams && s != nil && s.closed.Load() && s.addr == e.name()
 }

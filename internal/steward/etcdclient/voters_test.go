@@ -26,8 +26,11 @@ func TestVoters_LeavesAClosedConnection(t *testing.T) {
 		if got := c.Addresses(); !slices.Equal(got, []string{before[0], "127.0.0.1:4", before[2]}) {
 			t.Fatalf("the voters %v have become %v", before, got)
 		}
-		c.endpoints[0].socket.Store(&socket{})
-		c.endpoints[2].socket.Store(&socket{})
+		c.endpoints[0].socket.Store(&socket{addr: before[0]})
+		c.endpoints[2].socket.Store(&socket{addr: before[2]})
+		replaced := &socket{addr: before[1]} // says nothing of the voter that has taken its place
+		replaced.closed.Store(true)
+		c.endpoints[1].socket.Store(replaced)
 		send := func(ctx context.Context, conn Conn) (int, error) {
 			if conn.(checked).e.mayHaveVanished() {
 				<-ctx.Done()
@@ -43,9 +46,7 @@ func TestVoters_LeavesAClosedConnection(t *testing.T) {
 			if took := time.Since(began); err != nil || a.Value != want || c.current != want || took > 0 {
 				t.Errorf("%d has answered after %v, and %d is current, want %d: %v", a.Value, took, c.current, want, err)
 			}
-			if s := c.endpoints[want].socket.Load(); s != nil {
-				s.closed.Store(true)
-			}
+			c.endpoints[want].socket.Load().closed.Store(true)
 		}
 	})
 }
