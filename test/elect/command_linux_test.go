@@ -101,7 +101,7 @@ func TestCommand_IsReplacedBesideAStuckProcess(t *testing.T) {
 	command, stuck := must(strconv.Atoi(pids[0])), must(strconv.Atoi(pids[1]))
 	runtime.LockOSThread() // the tracer is a thread, and ends with the test
 	if err := unix.PtraceSeize(stuck); err != nil {
-		t.Skipf("the test may not trace a process: %v", err)
+		t.Fatalf("the test may not trace a process: %v", err)
 	}
 	must(0, syscall.Kill(command, syscall.SIGKILL))
 	a.Log.Await("are stuck")
