@@ -51,7 +51,7 @@ func statusCommand() *cobra.Command {
 		Long:  statusLong,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return cmd.FlagErrorFunc()(cmd, fmt.Errorf("%q is no flag; name members with --endpoints", args[0]))
+				return cmd.FlagErrorFunc()(cmd, fmt.Errorf("unexpected argument %q; use --endpoints", args[0]))
 			}
 			return nil
 		},
