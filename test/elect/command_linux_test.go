@@ -90,7 +90,7 @@ func TestCommand_EndsBeforeTheNextStarts(t *testing.T) {
 }
 
 // Goal: a process that does not end when it is killed, as on a hung mount, holds up the next master only for a while.
-// Method: the test traces a child of the command, so nobody can reap that before the test has.
+// Method: the test traces a child of the command, which keeps the steward from reaping it.
 func TestCommand_IsReplacedBesideAStuckProcess(t *testing.T) {
 	s := newShell(t, 1, testbed.Options{})
 	a := s.elect("job", "--name=a", short, "--", "sh", "-c", job)

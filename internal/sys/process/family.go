@@ -148,7 +148,7 @@ func (f *Family) Sweep() (foreign []int) {
 	return foreign
 }
 
-// SweepFor is Sweep with a limit. It also reports whether a killed process was still not reaped then.
+// SweepFor is like Sweep, but gives up after limit. It also reports whether a killed process remains.
 func (f *Family) SweepFor(limit time.Duration) (foreign []int, stuck bool) {
 	f.mu.Lock()
 	e := f.enclosure
