@@ -54,8 +54,7 @@ type Front struct {
 	health  *health.Server
 	routes  map[string]http.Handler
 
-	operations listen.Budget // of the transactions in progress; see awaitOperations
-	returns    returns
+	returns returns
 
 	inside  *bufconn.Listener // connects the gateway to grpc without a socket
 	gateway *grpc.ClientConn
@@ -66,7 +65,7 @@ type Front struct {
 // New returns a Front that does not serve yet.
 func New(cfg Config) (*Front, error) {
 	s := &Front{cfg: cfg, metrics: newRequestMetrics(), inside: bufconn.Listen(insideBuffer)}
-	s.grpc, s.operations.Max = s.newGRPC(), cfg.Memory.Requests.Max
+	s.grpc = s.newGRPC()
 	var err error
 	if s.gateway, err = s.dialInside(); err != nil {
 		return nil, fmt.Errorf("connect the gateway: %w", err)

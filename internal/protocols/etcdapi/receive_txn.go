@@ -19,11 +19,11 @@ const (
 // awaitOperations waits for room for the operations of an encoded transaction. One takes a few
 // bytes of the request, and operationBytes once it is decoded, executed and answered.
 func (u *usage) awaitOperations(ctx context.Context, txn []byte) error {
-	n, budget := countOperations(txn, store.TxnDepthMax), &u.s.operations
+	n, budget := countOperations(txn, store.TxnDepthMax), &u.s.cfg.Memory.Operations
 	switch {
 	case n <= fewOperations:
 		return nil
-	case n > max(2*u.s.cfg.Memory.Requests.Limit()/operationBytes, operationsAlways):
+	case n > max(2*budget.Limit()/operationBytes, operationsAlways):
 		return u.refuse(listen.LimitRequestMemory, errManyOperations)
 	}
 	wait, cancel := service.RequestContext(ctx, RoomWait)

@@ -15,6 +15,8 @@ type Memory struct {
 	// it for probes and operators when it is nearly full.
 	Requests, Reserved Budget
 	RequestsMax        int64 // limits the ordinary requests in progress
+	// Operations is held by transactions with many operations, in addition to their requests.
+	Operations Budget
 	// Answers and Large are held from before an answer is made until the client has read it.
 	Answers, Large Budget
 	Backups        Budget // counts backups, not bytes
@@ -46,6 +48,7 @@ func NewMemory(all int64) *Memory {
 		Open:       Budget{Max: 24 * part},
 		Large:      Budget{Max: 20 * part, Minor: part},
 		Requests:   Budget{Max: 8 * part, Major: 3 * part, Expires: true},
+		Operations: Budget{Max: 8 * part},
 		Answers:    Budget{Max: 4 * part},
 		SpareConns: int(4 * part / ConnBytes),
 		Events:     2 * part,
@@ -66,7 +69,7 @@ func NewMemory(all int64) *Memory {
 
 // scale sets the limits to a multiple of those that NewMemory has set. The small reserves stay.
 func (m *Memory) scale(factor float64) {
-	for _, b := range []*Budget{&m.Open, &m.Large, &m.Requests, &m.Answers} {
+	for _, b := range []*Budget{&m.Open, &m.Large, &m.Requests, &m.Operations, &m.Answers} {
 		b.SetLimit(max(int64(float64(b.Max)*factor), 1))
 	}
 }

@@ -1,6 +1,8 @@
 package listen
 
 import (
+	"reflect"
+	"slices"
 	"testing"
 
 	"veche/internal/consensus/capacity"
@@ -22,5 +24,20 @@ func TestMemory_StaysWithinItsShare(t *testing.T) {
 		if m.Open.Bytes() < m.Open.Max/8*7 || !m.Conns.Reserve(m.Open.Max/16) {
 			t.Errorf("of %d bytes: others have taken %d of %d, and connections %d", all, m.Open.Bytes(), m.Open.Max, m.Conns.Bytes())
 		}
+	}
+}
+
+// Goal: when the container is resized, every budget follows, except for the small reserves and the count of backups.
+func TestMemory_BudgetsFollowTheContainer(t *testing.T) {
+	m := NewMemory(1 << 30)
+	m.scale(0.5)
+	var unchanged []string
+	for field, value := range reflect.ValueOf(m).Elem().Fields() {
+		if b, ok := value.Addr().Interface().(*Budget); ok && b.Limit() != b.Max/2 {
+			unchanged = append(unchanged, field.Name)
+		}
+	}
+	if want := []string{"Reserved", "Backups", "Renewals"}; !slices.Equal(unchanged, want) {
+		t.Errorf("%v keep their size, want %v", unchanged, want)
 	}
 }
