@@ -229,6 +229,14 @@ func TestServe_TimingPriorityAndLeasesAreSeen(t *testing.T) {
 		n2.Put("k", "1", 0)
 		n3.MustHave("k", "1")
 		n1.MustHave("k", "1")
+
+		n3.Cut(n1, n2) // its lease expires before it steps down
+		for ms := 0; ms < 1000 && n3.Status().Confirmed; ms++ {
+			c.Pass(time.Millisecond)
+		}
+		if r := n3.Status(); r.Role != "leader" || r.Lease {
+			c.Errorf("without a majority it is the %s, and has a lease: %v", r.Role, r.Lease)
+		}
 	})
 }
 

@@ -68,6 +68,9 @@ func (st *State) KnownLeader() raft.NodeID {
 	return st.Leader
 }
 
+// HasLease reports whether this member may answer reads by itself. A lease that has expired keeps its end in Lease.
+func (st *State) HasLease() bool { return st.Confirmed && st.Lease != 0 }
+
 // ClusterHex returns the cluster's id in hex; empty before the cluster is founded.
 func (st *State) ClusterHex() string {
 	if st.Cluster == (raft.ClusterID{}) {

@@ -115,7 +115,7 @@ func (g gatherer) member(st *service.State) {
 	g.gauge("veche_raft_removed", "1 when this member was removed from the cluster.", bit(st.Removed))
 	g.gauge("veche_raft_level", "Feature level of the cluster: the lowest of all members' programs.", float64(st.Level))
 	g.gauge("veche_raft_joint", "1 while the voters change from one set to another.", bit(len(st.Config.Outgoing) > 0))
-	g.gauge("veche_raft_lease", "1 when this member may answer reads by itself.", bit(st.Lease != 0))
+	g.gauge("veche_raft_lease", "1 when this member may answer reads by itself.", bit(st.HasLease()))
 	g.gauge("veche_raft_election_timeout_seconds", "Smallest election timeout in force.", seconds(raft.Time(st.ElectionMin)))
 	for _, m := range st.Config.Members {
 		differs := slices.ContainsFunc(st.Differences, func(d raft.Difference) bool { return d.Member == m.ID })

@@ -34,7 +34,7 @@ func (s *Monitor) statusReport(st *service.State) api.StatusReport {
 		AutoTiming:        s.cfg.Member.AutoTiming,
 		Realtime:          s.cfg.Member.Realtime,
 		LeaseReads:        s.cfg.Member.LeaseReads,
-		Lease:             st.Lease != 0,
+		Lease:             st.HasLease(),
 	}
 	r.Paused, r.KeepsHistory = st.NoRoom, s.cfg.Service.KeepsHistory()
 	r.Progress, r.Witness = progressReport(st), s.cfg.Service.Witness()
