@@ -18,6 +18,7 @@ import (
 type team struct {
 	*testbed.Cluster
 	all      []*testbed.Member
+	further  *testbed.Member // a second process on the first machine; it has not started
 	releases string
 	token    int64 // the latest
 }
@@ -28,6 +29,7 @@ func withTeam(t *testing.T, test func(*team)) {
 	testbed.Options{Secret: true}.Virtual(t, 0, func(bed *testbed.Cluster) {
 		a, b, c := addABC(bed)
 		g := &team{Cluster: bed, all: []*testbed.Member{a, b, c}, releases: bed.TempDir()}
+		g.further = a.Beside("further")
 		for _, m := range g.all {
 			g.start(m, 1)
 		}
@@ -117,6 +119,36 @@ func TestComeback_DeployAndRollback(t *testing.T) {
 			testenv.Check(g, err)
 		}
 	})
+}
+
+// Goal: a deploy that waits until a process is ready does not go on before its voter has the vote again.
+// Method: kill the next voter at once. With the old member, that would be a majority of the old voters.
+func TestComeback_IsReadyOnceItVotes(t *testing.T) {
+	for _, asked := range []string{"holder", "further"} {
+		t.Run(asked, func(t *testing.T) {
+			withTeam(t, func(g *team) {
+				for _, m := range g.all {
+					m.SlowDisk(time.Second) // so that the change of voters takes long
+				}
+				a := g.all[0]
+				a.Stop()
+				app := g.start(a, 2)
+				if app.MustHear("returning"); asked == "further" {
+					app = g.start(g.further, 2, "--data-dir="+g.dir(a, 2))
+				}
+				app.AwaitUnready("does not vote yet")
+				g.Until("it is ready", func() bool {
+					app.Say("ready 0")
+					return app.MustHear("ready 0") == "ready 0"
+				})
+				g.all[1].Kill()
+				for _, m := range g.all {
+					m.HealDisk()
+				}
+				g.elects(app.Member())
+			})
+		})
+	}
 }
 
 // Goal: a deploy and a rollback that wait for nothing cannot outrun the voters that come back.

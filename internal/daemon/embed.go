@@ -143,6 +143,23 @@ func (e *Embedded) Returning() bool {
 	return s.Leader == 0 || s.Err != nil || !committed || !slices.Contains(s.Config.Voters, m.self)
 }
 
+// LacksVote returns a sentence while the voter is on its way to a vote that counts, or "".
+func (e *Embedded) LacksVote() string {
+	s := e.member.Load().host.Status()
+	return lacksVote(&s)
+}
+
+// lacksVote is Embedded.LacksVote. While the voters change, the old ones still need a majority of their own,
+// so a deploy must not yet stop the next of them.
+func lacksVote(s *host.Status) string {
+	c := &s.Config
+	enters := len(c.Outgoing) > 0 && slices.Contains(c.Voters, s.Self) && !slices.Contains(c.Outgoing, s.Self)
+	if enters || s.Brief().Joining {
+		return "the voter of this candidate is joining, and does not vote yet"
+	}
+	return ""
+}
+
 // MissingFounders returns a sentence about the founders that a first start waits for, or "".
 func (e *Embedded) MissingFounders() string { return e.member.Load().missingFounders() }
 

@@ -79,7 +79,7 @@ func (m *member) report(settings []sharing.Setting) (sharing.Report, <-chan stru
 	changed := m.host.Changed()
 	s := m.host.Status()
 	if r.Cluster = s.Cluster; s.Leader != 0 {
-		r.Unready, changed = "", nil
+		r.Unready, changed = lacksVote(&s), nil
 	}
 	for _, member := range s.Config.Members {
 		switch v := (sharing.Voter{Peer: member.PeerAddr, Client: member.ClientAddr}); {

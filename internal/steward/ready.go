@@ -34,7 +34,8 @@ func (s *stdio) ready(n string) {
 			answer(false, cmp.Or(missingFounders(voter), s.client.Trouble(), "no majority of the cluster answers: "+err.Error()))
 			return
 		}
-		answer(true, "")
+		why := lacksVote(voter)
+		answer(why == "", why)
 	}()
 }
 
@@ -42,6 +43,14 @@ func (s *stdio) ready(n string) {
 func missingFounders(voter Leader) string {
 	if founder, ok := voter.(interface{ MissingFounders() string }); ok {
 		return founder.MissingFounders()
+	}
+	return ""
+}
+
+// lacksVote returns a sentence if a voter in this process does not vote yet, or "".
+func lacksVote(voter Leader) string {
+	if joiner, ok := voter.(interface{ LacksVote() string }); ok {
+		return joiner.LacksVote()
 	}
 	return ""
 }
