@@ -3,8 +3,10 @@
 package upgrade
 
 import (
+	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,6 +22,7 @@ const job = `cd "$1"; exec 9>lock; flock -n 9 || echo overlap >>terms; echo $0 $
 
 // Voters of veche elect roll from a release to this tree and back, one at a time. In each mix of
 // programs every voter becomes the master. No two jobs overlap, and the tokens rise.
+// They have no client ports, so the upgrade is checked at the peer ports, as docs/operate/upgrading.md says.
 func TestRolling_Voters(t *testing.T) {
 	fromEach(t, "a98f0ad", func(t *testing.T, released string) {
 		t.Parallel()
@@ -34,8 +37,13 @@ func TestRolling_Voters(t *testing.T) {
 		for _, program := range []string{current, released} {
 			for _, m := range e.Members {
 				e.withdraw(m)
-				e.stand(m, program)
+				if e.stand(m, program); program == current {
+					e.awaitOutput(m, "job", "elections")
+				}
 				e.rotate()
+			}
+			if program == current {
+				e.awaitOutput(e.Members[0], "3 of 3 members answer", "status")
 			}
 		}
 		t.Logf("%d terms", len(e.masters()))
@@ -56,6 +64,18 @@ func newElection(t *testing.T, program string, servers int) *election {
 // stand runs veche elect of a program, with the member's Flags.
 func (e *election) stand(m *testbed.Member, program string) {
 	m.Exec(slices.Concat([]string{program, "elect", "job", "--name", m.Name, "--log-level=warn"}, m.Flags, []string{"--", "sh", "-c", job, m.Name, e.dir})...)
+}
+
+// awaitOutput repeats a command of this tree at a voter's peer port, until it succeeds and prints a text.
+func (e *election) awaitOutput(m *testbed.Member, text string, args ...string) {
+	e.Helper()
+	e.Await(func(ctx context.Context) error {
+		out, err := exec.CommandContext(ctx, current, append(args, "--endpoints", m.PeerAddr())...).CombinedOutput()
+		if err != nil || !strings.Contains(string(out), text) {
+			return fmt.Errorf("veche %s has printed %q: %w", args[0], out, err)
+		}
+		return nil
+	})
 }
 
 // withdraw checks that candidates leave at SIGTERM. One that gets the signal before it has a handler has the code -1.
