@@ -51,6 +51,10 @@ func (g *Group) notePause(b *ApplyBatch, now raft.Time) {
 	if r.paused != b.paused || r.damaged != b.damaged {
 		r.paused, r.damaged, r.lookAt = b.paused, b.damaged, now
 	}
+	if t := &g.trigger; t.owed && b.paused == 0 { // those entries may fill the log, which then takes no others
+		t.owed = false
+		t.want()
+	}
 	if r.logBytes != 0 && len(b.Entries) > 0 { // writes fill a small disk between two ordinary looks
 		r.lookAt = min(r.lookAt, now+raft.Time(raft.Millisecond))
 	}

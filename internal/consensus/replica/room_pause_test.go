@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"strings"
 	"testing"
 
 	"veche/internal/consensus/capacity"
@@ -8,7 +9,10 @@ import (
 )
 
 // quarters have room for all commands but one.
-type quarters struct{ refused string }
+type quarters struct {
+	refused  string
+	logLimit int64
+}
 
 func (*quarters) Room() raft.Room { return raft.Room{} }
 
@@ -16,7 +20,7 @@ func (q *quarters) Takes(_ *capacity.Limits, command []byte) bool {
 	return string(command) != q.refused
 }
 
-func (*quarters) Disk(bool) (logLimit, spare int64, tidies bool) { return 0, 1 << 30, false }
+func (q *quarters) Disk(bool) (logLimit, spare int64, tidies bool) { return q.logLimit, 1 << 30, false }
 
 // quartered returns a cluster of three whose members report their room, and a follower of it.
 func quartered(t *testing.T) (*world, *node) {
@@ -79,6 +83,25 @@ func TestPause_EndsByASnapshot(t *testing.T) {
 		t.Fatal("the member is still paused")
 	}
 	w.once("delete")
+}
+
+// Goal: a member whose log is full of the entries that waited in a pause cuts that log, and takes further ones.
+// Method: it saves a snapshot during the pause, which cannot include them. Its disk then allows only a small log.
+func TestPause_SnapshotFollowsForTheEntriesThatWaited(t *testing.T) {
+	w, f := quartered(t)
+	large := strings.Repeat("large", 2000)
+	f.refuse(large)
+	w.pauseAt(f, large)
+	f.group.trigger.want()
+	if !w.run(raft.Second, func() bool { return f.group.Core().Status().Snapshot == f.group.room.paused-1 }) {
+		t.Fatal("the member has saved no snapshot during its pause")
+	}
+	f.group.cfg.Quarters.(*quarters).logLimit = 1000
+	f.refuse("")
+	w.once(large)
+	w.run(raft.Second, nil)
+	w.end(w.propose(w.leader(), "next"))
+	w.once("next")
 }
 
 // damaged is a tally that lacks a value which one command needs.

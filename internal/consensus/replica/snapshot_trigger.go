@@ -18,6 +18,7 @@ type snapshotTrigger struct {
 	logFull bool      // the core has reported a full log, which may have been cut since
 	needed  bool      // something waits for the capture that is running, or for the next
 	again   bool      // another capture is due after the one that is running
+	owed    bool      // a pause has kept entries out of the latest capture, and bytes no longer counts them
 }
 
 // want makes a capture due as soon as none is running.
@@ -32,14 +33,14 @@ func (g *Group) captureIfDue(b *ApplyBatch) {
 	}
 	base := raft.Base{Index: g.handed, Term: g.handedAt, Config: g.config}
 	base.Config.Skipped = g.core.SkippedAt(g.handed)
-	if paused := g.room.paused; paused != 0 {
-		if base, t.due = g.core.BaseAt(paused - 1); !t.due {
+	if t.owed = g.room.paused != 0; t.owed {
+		if base, t.due = g.core.BaseAt(g.room.paused - 1); !t.due {
 			return
 		}
 	}
 	*t = snapshotTrigger{
 		size: t.size, running: true, needed: t.needed || t.due, failed: t.failed, logFull: t.logFull,
-		retryAt: raft.Never,
+		retryAt: raft.Never, owed: t.owed,
 	}
 	b.capture = new(base)
 }
