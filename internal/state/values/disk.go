@@ -123,11 +123,13 @@ func (d *Disk) read(id store.ValueID) ([]byte, error) {
 // SpareFrom tells the Disk how many more bytes a checkpoint may put. Call it before the Disk is used.
 func (d *Disk) SpareFrom(spare func() int64) { d.spare = spare }
 
+var errNoRoom = errors.New("the disk has no room")
+
 // RoomFor returns an error unless a checkpoint may put some bytes. A checkpoint that is refused is tried again
 // later, whereas a put that finds the disk full would stop the member.
 func (d *Disk) RoomFor(bytes int64) error {
 	if d.spare != nil && bytes > max(d.spare(), 0) {
-		return fmt.Errorf("the disk has no room for the %d bytes of values that are in memory", bytes)
+		return fmt.Errorf("%w for the %d bytes of values that are in memory", errNoRoom, bytes)
 	}
 	return nil
 }
@@ -185,26 +187,36 @@ func (d *Disk) Applied() {
 // Snapshot captures the store with all its values.
 func (d *Disk) Snapshot() func(io.Writer) error {
 	clone := d.store.Clone()
-	return func(w io.Writer) error {
-		hold, err := d.holdAt(clone.CompactRevision())
-		if err != nil {
-			return err
-		}
-		defer hold.Release()
-		return clone.WriteSnapshot(w)
+	return func(w io.Writer) error { return d.writeWhole(clone, w) }
+}
+
+// writeWhole writes a clone of the store with all its values.
+func (d *Disk) writeWhole(clone *store.Store, w io.Writer) error {
+	hold, err := d.holdAt(clone.CompactRevision())
+	if err != nil {
+		return err
 	}
+	defer hold.Release()
+	return clone.WriteSnapshot(w)
 }
 
 // Checkpoint implements replica.Annex. It leaves out the large values if they are many, and the cluster
-// has no program that would not know how to fetch them.
+// has no program that would not know how to fetch them. It also leaves out a few that the disk has no room to copy:
+// garbage may fill that disk, and only a new snapshot frees it.
 func (d *Disk) Checkpoint(floor raft.Level) func(io.Writer) error {
 	d.setGoal() // Due is not asked after a capture
-	if d.plain = d.store.Spills() && floor < raft.LevelFloor; d.plain || !d.store.Spills() {
+	spills, mayRefer := d.store.Spills(), floor >= raft.LevelFloor
+	if d.plain = spills && !mayRefer; !mayRefer || !spills && !d.InUse() {
 		return d.Snapshot()
 	}
 	clone, verified := d.store.Clone(), d.verified
 	return func(w io.Writer) error {
-		if err := clone.WriteCheckpoint(w); err != nil {
+		if !spills && d.RoomFor(clone.Size()) == nil {
+			return d.writeWhole(clone, w)
+		}
+		if err := clone.WriteCheckpoint(w); !spills && errors.Is(err, errNoRoom) {
+			return d.writeWhole(clone, w) // nothing is written yet, and a file may use more of the reserve than a put
+		} else if err != nil {
 			return err
 		}
 		upTo, err := d.verifySheddable(clone, w)

@@ -157,3 +157,25 @@ func TestCheckpoint_NeedsRoomForItsValues(t *testing.T) {
 		t.Errorf("%d values are on disk", m.engine.Len())
 	}
 }
+
+// Goal: a store that fits in memory again frees its garbage, although the disk has no room for a copy of its values.
+func TestCheckpoint_RefersToFewValuesOnAFullDisk(t *testing.T) {
+	m := &member{t: t, engine: new(Memory)}
+	m.Disk = New(m.engine, 2500, func(err error) { m.stopped = err })
+	m.NewStore()
+	spare := int64(1 << 20)
+	m.SpareFrom(func() int64 { return spare })
+	m.put("a", "a", "a", "a")
+	m.checkpoint()
+	if m.compact(); string(m.checkpoint()) != m.state() {
+		t.Fatal("with room, the file does not have the values")
+	}
+	spare = 500
+	file := m.checkpoint()
+	if m.collect(file, 1); len(file) > 100 || m.restart(file).state() != m.state() {
+		t.Fatalf("without room, the file has %d bytes, or another state", len(file))
+	}
+	if m.put("b"); string(m.checkpoint()) != m.state() {
+		t.Error("without room to put a value, the file does not have the values")
+	}
+}
