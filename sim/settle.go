@@ -60,7 +60,7 @@ func (w *World) settle() {
 	if w.awaitsSnapshot() {
 		deadline += raft.Time(snapshotRetry)
 	}
-	if w.appendBytes != 0 && w.inflight != 0 && w.awaitsNewVoter() { // it may get one entry per round trip
+	if w.trickles() && w.awaitsNewVoter() {
 		deadline += raft.Time(levelWhole)
 	}
 	if !w.tryOperation(OpPut, deadline) || !w.tryOperation(OpGet, deadline) || !w.leasesEnd() || !w.removeLost() || !w.level() || !w.restartRemoved() || !w.level() {
@@ -91,12 +91,18 @@ func (w *World) awaitsSnapshot() bool {
 	return l >= 0 && w.nodes[l].group.SnapshotFailed() && w.nodes[l].group.Core().Status().LogFull
 }
 
+// trickles reports whether a member that catches up may get only one entry per round trip.
+func (w *World) trickles() bool { return w.appendBytes != 0 && w.inflight != 0 }
+
+// isCurrent reports whether the log of a node is as long as what is committed.
+func (w *World) isCurrent(i int) bool { return w.witness.mem[i].last() >= w.witness.commit() }
+
 // awaitsNewVoter reports whether the majority of a configuration lacks committed entries. That is the price of
 // forcing a change: nothing more is committed until a new voter has caught up.
 func (w *World) awaitsNewVoter() bool {
 	current := func(id raft.NodeID) bool {
 		i := slices.IndexFunc(w.nodes, func(n node) bool { return n.id == id })
-		return i >= 0 && w.witness.mem[i].last() >= w.witness.commit()
+		return i >= 0 && w.isCurrent(i)
 	}
 	for c := range w.inForce() {
 		if !c.Majority(current) {
@@ -230,10 +236,12 @@ func (w *World) restartRemoved() bool {
 }
 
 // tryOperation sends an operation to a voter and waits for its result; after a refusal it tries
-// the next voter. A learner responds only when it has caught up, which may take long.
+// the next voter. A learner responds only when it has caught up, which may take long. Where entries
+// trickle, that also holds for a voter.
 func (w *World) tryOperation(kind OpKind, deadline raft.Time) bool {
 	for node := w.rand.Intn(len(w.nodes)); w.now < deadline; node = (node + 1) % len(w.nodes) {
-		if !w.nodes[node].up || !slices.Contains(w.settled().Voters, w.nodes[node].id) {
+		votes := slices.Contains(w.settled().Voters, w.nodes[node].id)
+		if !w.nodes[node].up || !votes || w.trickles() && !w.isCurrent(node) {
 			if !w.RunUntil(w.now + raft.Time(raft.Millisecond)) {
 				return false
 			}
