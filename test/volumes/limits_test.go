@@ -178,3 +178,25 @@ func TestLimit_PausedMemberRescuesTheMajority(t *testing.T) {
 	w.mustRun("compact")
 	w.putAll(20, 100_000)
 }
+
+// Goal: a member that the majority needs frees its garbage, although it has no room to copy the values that are left.
+// Method: it catches up with a store that nearly fills its volume, and that store then shrinks to fit in memory.
+func TestLimit_OverfullMemberFreesItsGarbage(t *testing.T) {
+	opts := testbed.Options{Flags: []string{"--values-in-memory=40MiB"}}
+	w := newWorld(t, opts, disk{"tmpfs", 440}, disk{"tmpfs", 440}, disk{"tmpfs", 160})
+	w.Found(w.Members...)
+	w.putAll(1250, 100_000)
+	w.statusSays("n3 lacks room")
+	w.n2.Kill()
+	w.must("a delete of all but 400 keys", func(ctx context.Context) error {
+		_, err := w.kv(w.n1).DeleteRange(ctx, &pb.DeleteRangeRequest{Key: keyOf(0), RangeEnd: keyOf(451)})
+		return err
+	})
+	w.Until("n3 has all values", func() bool { _, bytes := w.files(w.n3, "values/*"); return bytes > 110<<20 })
+	w.mustRun("compact")
+	w.Until("n3 has freed its garbage", func() bool {
+		_, bytes := w.files(w.n3, "values/*")
+		return 0 < bytes && bytes < 70<<20
+	})
+	w.putAll(20, 100_000)
+}
