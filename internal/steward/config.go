@@ -112,6 +112,7 @@ type Voter interface {
 type Returner interface {
 	Looked() <-chan struct{} // closed once Returning can be relied on
 	Returning() bool
+	LacksVote() string // a sentence while it is on its way to a vote, or ""
 }
 
 // Candidate is what an ephemeral candidate does besides its elections: it finds the cluster, and at times votes in it.

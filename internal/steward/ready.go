@@ -34,8 +34,13 @@ func (s *stdio) ready(n string) {
 			answer(false, cmp.Or(missingFounders(voter), s.client.Trouble(), "no majority of the cluster answers: "+err.Error()))
 			return
 		}
-		why := lacksVote(voter)
-		answer(why == "", why)
+		if s.returner != nil {
+			if why := s.returner.LacksVote(); why != "" {
+				answer(false, why)
+				return
+			}
+		}
+		answer(true, "")
 	}()
 }
 
@@ -43,14 +48,6 @@ func (s *stdio) ready(n string) {
 func missingFounders(voter Leader) string {
 	if founder, ok := voter.(interface{ MissingFounders() string }); ok {
 		return founder.MissingFounders()
-	}
-	return ""
-}
-
-// lacksVote returns a sentence if a voter in this process does not vote yet, or "".
-func lacksVote(voter Leader) string {
-	if joiner, ok := voter.(interface{ LacksVote() string }); ok {
-		return joiner.LacksVote()
 	}
 	return ""
 }
