@@ -44,7 +44,7 @@ func (g *Group) notePause(b *ApplyBatch, now raft.Time) {
 	case b.missed:
 		g.trigger.running, g.trigger.due = false, true
 	case b.Restore != nil:
-		r.saved, r.unfitAt = b.state, 0
+		r.saved, r.unfitAt, g.trigger.owed = b.state, 0, false
 	case b.capture != nil:
 		r.captured = b.state
 	}
