@@ -201,12 +201,12 @@ func (d *Disk) writeWhole(clone *store.Store, w io.Writer) error {
 }
 
 // Checkpoint implements replica.Annex. It leaves out the large values if they are many, and the cluster
-// has no program that would not know how to fetch them. It also leaves out a few that the disk has no room to copy:
-// garbage may fill that disk, and only a new snapshot frees it.
+// has no program that would not know how to fetch them. It also leaves out a few if the disk has garbage and no room
+// to copy them, since only a new snapshot frees that garbage.
 func (d *Disk) Checkpoint(floor raft.Level) func(io.Writer) error {
 	d.setGoal() // Due is not asked after a capture
 	spills, mayRefer := d.store.Spills(), floor >= raft.LevelFloor
-	if d.plain = spills && !mayRefer; !mayRefer || !spills && !d.InUse() {
+	if d.plain = spills && !mayRefer; !mayRefer || !spills && !d.Untidy() {
 		return d.Snapshot()
 	}
 	clone, verified := d.store.Clone(), d.verified

@@ -172,10 +172,15 @@ func TestCheckpoint_RefersToFewValuesOnAFullDisk(t *testing.T) {
 	}
 	spare = 500
 	file := m.checkpoint()
-	if m.collect(file, 1); len(file) > 100 || m.restart(file).state() != m.state() {
-		t.Fatalf("without room, the file has %d bytes, or another state", len(file))
-	}
+	want := m.state()
 	if m.put("b"); string(m.checkpoint()) != m.state() {
 		t.Error("without room to put a value, the file does not have the values")
+	}
+	m.collect(file, 1)
+	if spare = 1500; string(m.checkpoint()) != m.state() || m.engine.Len() != 1 {
+		t.Errorf("without garbage, the file does not have the values, or %d are on disk", m.engine.Len())
+	}
+	if len(file) > 100 || m.restart(file).state() != want {
+		t.Errorf("without room, the file has %d bytes, or another state", len(file))
 	}
 }
