@@ -239,7 +239,10 @@ func (w *witness) records(node int, at *raft.Base, n *note) {
 	for w.configs[k].at > at.Index {
 		k--
 	}
-	w.must(sameConfig(&at.Config, w.configs[k].config) && at.Term == w.commits[at.Index].term, SnapshotIsTrue, func() string {
+	// The log of a server that has joined begins with a later committed configuration, until its first entry of one.
+	recorded := func(p placed) bool { return sameConfig(&at.Config, p.config) }
+	inForce := recorded(w.configs[k]) || k == 0 && slices.ContainsFunc(w.configs, recorded)
+	w.must(inForce && at.Term == w.commits[at.Index].term, SnapshotIsTrue, func() string {
 		return name(node) + " records a snapshot at " + num(uint64(at.Index)) + " of term " + num(uint64(at.Term)) + " with " + describeConfig(&at.Config) +
 			", but entry " + num(uint64(at.Index)) + " is of term " + num(uint64(w.commits[at.Index].term)) + ", and " + describeConfig(w.configs[k].config) + " is in force there"
 	})
