@@ -151,6 +151,28 @@ func TestComeback_IsReadyOnceItVotes(t *testing.T) {
 	}
 }
 
+// Goal: a voter with an outdated directory takes its seat again on a full disk, since it keeps its reserve.
+func TestComeback_OnAFullDisk(t *testing.T) {
+	withTeam(t, func(g *team) {
+		b := g.all[1]
+		onItsDisk := "--data-dir=" + b.Dir()
+		b.Stop()
+		g.start(b, 1, onItsDisk).MustHear("deploy 0")
+		b.Stop()
+		g.start(b, 2).MustHear("deploy 0")
+		b.Stop()
+		app := g.start(b, 1, onItsDisk)
+		b.MustLog("serving")
+		if b.FillDisk(0); strings.Contains(b.Log(), "was outdated") {
+			g.Fatal("the disk was filled too late")
+		}
+		b.MustLog("was outdated")
+		app.MustHear("deploy 0")
+		b.HealDisk()
+		g.mustBeWhole()
+	})
+}
+
 // Goal: a deploy and a rollback that wait for nothing cannot outrun the voters that come back.
 func TestComeback_QuickDeploy(t *testing.T) {
 	withTeam(t, func(g *team) {

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"veche/internal/consensus/reserve"
 	"veche/internal/daemon/cli"
 	"veche/wal"
 )
@@ -45,7 +46,8 @@ func SetAside(dir string, rename func(from, to string) error) (string, error) {
 	}
 	files, err := os.ReadDir(dir)
 	for _, f := range files {
-		if err == nil && (OwnFile(f.Name()) || f.Name() == historyName) {
+		// The reserve has no data, and the next log needs it if the disk is full.
+		if err == nil && (OwnFile(f.Name()) && f.Name() != reserve.Name || f.Name() == historyName) {
 			err = move(f.Name())
 		}
 	}
