@@ -22,7 +22,8 @@ const (
 	movingName = asideName + ".part"
 )
 
-// SetAside moves the files of a server out of the way, and returns where they are. It deletes nothing.
+// SetAside moves the files of a server out of the way, and returns where they are. It deletes only the reserve,
+// which has no data, and whose space the next log may need.
 // rename is os.Rename, but in tests.
 func SetAside(dir string, rename func(from, to string) error) (string, error) {
 	lock, err := wal.OS().Lock(filepath.Join(dir, "LOCK"))
@@ -46,9 +47,12 @@ func SetAside(dir string, rename func(from, to string) error) (string, error) {
 	}
 	files, err := os.ReadDir(dir)
 	for _, f := range files {
-		// The reserve has no data, and the next log needs it if the disk is full.
-		if err == nil && (OwnFile(f.Name()) && f.Name() != reserve.Name || f.Name() == historyName) {
-			err = move(f.Name())
+		switch name := f.Name(); {
+		case err != nil:
+		case name == reserve.Name:
+			err = os.Remove(filepath.Join(dir, name))
+		case OwnFile(name) || name == historyName:
+			err = move(name)
 		}
 	}
 	if err = errors.Join(err, sync()); err != nil {
