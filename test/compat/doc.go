@@ -7,6 +7,8 @@
 //	voters.zip      the same of three voters of veche elect
 //	library.zip     the same of program/, which uses its library
 //	roster.json     the Lease of Kubernetes in each state, as its stewards have sent it in program/roster
+//	witness.json    the same with --witness
+//	row.json        the row of PostgreSQL in each state
 //	stdio.txt       a dialogue that its veche elect --stdio has passed
 //	surface.txt     its commands, flags and routes
 //	api.txt         how today's Go API may differ from it, and why

@@ -288,7 +288,7 @@ func (r recorder) lost(t *testing.T) {
 	r.save(s, "service-lost")
 }
 
-// roster records the Lease as the release's stewards send it to the API server of its test bed.
+// roster records the Lease and the row as the release's stewards send them to the servers of its test bed.
 func (r recorder) roster(t *testing.T) {
 	out, err := filepath.Abs(filepath.Join("testdata", r.Commit, "roster.json"))
 	check(t, err)

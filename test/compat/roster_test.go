@@ -7,11 +7,16 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"regexp"
+	"strings"
 	"testing"
 
+	"veche/internal/daemon/platform"
 	"veche/internal/dev/testbed"
 	"veche/internal/rules/founding/roster"
 	"veche/internal/steward/kube"
+	"veche/internal/steward/postgres"
+	"veche/internal/sys/secret"
 	"veche/test/internal/releases"
 )
 
@@ -26,22 +31,59 @@ type rosterWrite struct {
 // API server answers with what the release has sent, and writing that roster again must give the same request.
 func TestRoster_IsReadAndWrittenAsReleased(t *testing.T) {
 	for _, r := range releases.Since("a33fcf9c") {
-		var writes map[string]rosterWrite
-		check(t, json.Unmarshal([]byte(text(t, os.DirFS("testdata"), r.Commit+"/roster.json")), &writes))
-		for _, state := range []string{"founded", "changing", "serving with 3", "begun again", "closed"} {
-			if _, ok := writes[state]; !ok {
-				t.Errorf("%s has no roster in the state %q", r.Commit, state)
-			}
-		}
-		for state, released := range writes {
-			t.Run(r.Commit+"/"+state, func(t *testing.T) {
-				testbed.Virtual(t, 0, func(c *testbed.Cluster) { rewritesRoster(c, released) })
-			})
-		}
+		inEachState(t, r.Commit+"/roster.json", func(c *testbed.Cluster, w rosterWrite) { rewritesRoster(c, w, false) })
+	}
+	for _, r := range releases.Since("958ec32f") {
+		inEachState(t, r.Commit+"/witness.json", func(c *testbed.Cluster, w rosterWrite) { rewritesRoster(c, w, true) })
 	}
 }
 
-func rewritesRoster(c *testbed.Cluster, released rosterWrite) {
+// Goal: the same holds for the row in PostgreSQL. Package postgres tests the released table on a real server.
+func TestRow_IsReadAndWrittenAsReleased(t *testing.T) {
+	for _, r := range releases.Since("958ec32f") {
+		inEachState(t, r.Commit+"/row.json", rewritesRow)
+	}
+}
+
+// inEachState runs a test with what a fixture has for each state of a cluster.
+func inEachState[T any](t *testing.T, file string, test func(*testbed.Cluster, T)) {
+	var states map[string]T
+	check(t, json.Unmarshal([]byte(text(t, os.DirFS("testdata"), file)), &states))
+	for _, state := range []string{"founded", "changing", "serving with 3", "begun again", "closed"} {
+		// The first founder of a row waits too, so its state is "begun again".
+		if _, ok := states[state]; !ok && (state != "founded" || !strings.HasSuffix(file, "row.json")) {
+			t.Errorf("%s has no roster in the state %q", file, state)
+		}
+	}
+	for state, released := range states {
+		t.Run(file+"/"+state, func(t *testing.T) {
+			testbed.Virtual(t, 0, func(c *testbed.Cluster) { test(c, released) })
+		})
+	}
+}
+
+func rewritesRow(c *testbed.Cluster, released struct{ Record, Secret, Means string }) {
+	server := c.AddPostgres()
+	server.SetRow(released.Record, released.Secret)
+	db, err := postgres.Parse(strings.TrimPrefix(server.Witness()[0], "--witness="))
+	check(c, err)
+	client := postgres.Open(db, testbed.WitnessName, &platform.Platform{Network: c.Add("app").Sockets()})
+	defer client.Close()
+	read, err := client.Read(c.T.Context(), "")
+	check(c, err)
+	equal(c, "the roster", meaning(read.Roster), released.Means)
+	shared := secret.NewShared("the secret in the witness").Shared
+	shared.Replace(read.Secret)
+
+	check(c, client.Write(c.T.Context(), read, read.Roster, shared.Text()))
+	equal(c, "the record", server.Record(), released.Record)
+	equal(c, "the secret", server.Secret(), released.Secret)
+}
+
+// renewTime matches the only part of a Lease that depends on the clock.
+var renewTime = regexp.MustCompile(`"renewTime":"[-\d]{10}T[:\d]{8}\.\d{6}Z"`)
+
+func rewritesRoster(c *testbed.Cluster, released rosterWrite, witness bool) {
 	k, pod, sent := c.AddKubernetes(), c.Add("pod"), make(chan rosterWrite, 1)
 	k.AddPod(pod, testbed.Pod{})
 	k.Intercept(func(w http.ResponseWriter, q *http.Request) bool {
@@ -56,6 +98,7 @@ func rewritesRoster(c *testbed.Cluster, released rosterWrite) {
 	client, err := kube.Open(k.Platform(pod), testbed.LeaseName, 7000)
 	check(c, err)
 	defer client.Close()
+	client.Creates = witness
 	read, err := client.Read(c.T.Context())
 	check(c, err)
 	equal(c, "the roster", meaning(read.Roster), released.Means)
@@ -65,13 +108,17 @@ func rewritesRoster(c *testbed.Cluster, released rosterWrite) {
 	check(c, json.Compact(&want, released.Lease))
 	today := <-sent
 	equal(c, "the URL", today.URL, released.URL)
-	equal(c, "the Lease", string(today.Lease), want.String())
+	timeless := func(lease []byte) string { return renewTime.ReplaceAllString(string(lease), "renewTime") }
+	equal(c, "the Lease", timeless(today.Lease), timeless(want.Bytes()))
 }
 
 // meaning returns all fields of a roster, whatever their names in JSON. It has a twin in testdata/next/program/roster.
 func meaning(r roster.Roster) string {
 	text := fmt.Sprintf("epoch %d, term %d, serial %d, closed %v, TTL %d, wait %d, floor %d, revision %d",
 		r.Epoch, r.Term, r.Serial, r.Closed, r.TTL, r.Wait, r.Floor, r.Revision)
+	if r.Timeout != 0 || r.Holder != "" {
+		text += fmt.Sprintf(", timeout %d, holder %s", r.Timeout, r.Holder)
+	}
 	for i, v := range r.All() {
 		text += fmt.Sprintf(", next %v: %d at %s in %s (%s)", i >= len(r.Voters), v.ID, v.Addr, v.Pod.Name, v.Pod.UID)
 	}

@@ -55,8 +55,19 @@ func (p *Postgres) Witness() []string {
 
 // Roster returns the roster in the row, even if it is a restored or copied one.
 func (p *Postgres) Roster() (r roster.Roster) {
-	_ = json.Unmarshal([]byte(p.Dump().table[WitnessName].record), &r) // it stays blank if there is none
+	_ = json.Unmarshal([]byte(p.Record()), &r) // it stays blank if there is none
 	return r
+}
+
+// Record returns the text of the roster in the row, or "".
+func (p *Postgres) Record() string { return p.Dump().table[WitnessName].record }
+
+// SetRow replaces the table with one row, as if a candidate had just written it.
+func (p *Postgres) SetRow(record, secret string) {
+	p.change("has the row "+record, func() {
+		p.transactions++
+		p.table = map[string]row{WitnessName: {record, secret, p.transactions, p.transactions, p.server()}}
+	})
 }
 
 // Secret returns the secret in the row, or "".

@@ -28,6 +28,7 @@ var All = []Release{
 	{"a98f0ad", 4},
 	{"70d586e7", 5},
 	{"a33fcf9c", 6},
+	{"958ec32f", 6},
 }
 
 // Since returns a release and all later ones.

@@ -48,6 +48,21 @@ voter_follows_from_its_node_test() ->
     ?assertEqual([Peer || {_, Peer} <- lists:sort(Cases)], peers([Node || {Node, _} <- Cases], nil)),
     [?assertEqual(peers([a@h, b@h], nil), peers(Form, nil)) || Form <- ["b@h, a@h", <<"a@h,b@h">>, ["a@h", <<"b@h">>]]].
 
+%% Goal: an upgraded node finds its vote, and meets the nodes that are not upgraded yet.
+%% Method: the name, port, directory and secret that release 958ec32f derives. These values never change.
+released_settings_are_derived_test() ->
+    at_home(fun(Home) ->
+        {ok, Setup} = veche_config:setup([{program, "sh"}, {nodes, ['app@127.0.0.1']}], 'app@127.0.0.1'),
+        Released = [
+            iolist_to_binary(["--data-dir=", Home, "/.local/state/veche/app@127.0.0.1"]),
+            <<"--name=app.127.0.0.1">>,
+            <<"--peers=app.127.0.0.1=127.0.0.1:28255">>
+        ],
+        ?assertEqual([], Released -- flags(Setup))
+    end),
+    Secret = <<"a1441f3677a171989d7babfa2cff8411e94ec71ebb13a850c093e8c6a451d0e0">>,
+    ?assertEqual(Secret, veche_cookie:secret('9f86d081884c7d659a2feaa0c55ad015')).
+
 %% Goal: one setting moves the ports, and mends a collision. Method: two names with the same checksum.
 port_overrides_the_rule_test() ->
     ?assertMatch([{_, <<"h1:7000">>}, {_, <<"h2:7000">>}], peers([a@h1, a@h2], 7000)),
