@@ -1,0 +1,184 @@
+package voterlist
+
+import (
+	"slices"
+
+	"veche/raft"
+)
+
+// A Cluster is what a member knows of one that has a leader, and a committed configuration.
+type Cluster struct {
+	ID      string
+	Members []Member      // as the leader tells; no Silence is comeback.Never
+	Nodes   []Node        // all that have answered, beginning with this member
+	Fixed   []raft.NodeID // the members that are stored as Fixed
+	// FounderID returns the id that a name has at a founding.
+	FounderID func(name string) raft.NodeID
+}
+
+// A Plan is the next change of the members, or else what this member's list waits for.
+type Plan struct {
+	Promote, Demote, Remove []raft.NodeID
+	// Due means that a deploy must not go on, since the voters are about to change.
+	Due    bool
+	Reason Reason
+	Names  []string
+}
+
+// Changes reports whether the plan has a change to propose.
+func (p *Plan) Changes() bool { return len(p.Promote)+len(p.Demote)+len(p.Remove) > 0 }
+
+// Follow returns what the lists of the running members ask for.
+func (c *Cluster) Follow() Plan {
+	own := &c.Nodes[0]
+	for _, m := range c.Members {
+		n := c.running(m)
+		if n == nil || n.Kind != Listed {
+			continue
+		}
+		if p := c.adopt(n.List); p.Due {
+			return p
+		}
+		// While the voter may only be restarting, no deploy but that of the replacement has to wait.
+		if p := c.replace(m, n.List); p.Changes() || p.Due && m.ID == own.ID {
+			return p
+		}
+	}
+	if p := c.drop(); p.Changes() {
+		return p
+	}
+	rivals := namesOf(c.Nodes, func(n Node) bool {
+		return n.Led && n.Cluster != c.ID && slices.Contains(own.List, n.Name)
+	})
+	if len(rivals) > 0 {
+		return Plan{Due: true, Reason: Rival, Names: rivals}
+	}
+	return c.adopt(own.List)
+}
+
+// NowFixed returns the members that are to be stored as Fixed. One that is down stays what it was.
+func (c *Cluster) NowFixed() (ids []raft.NodeID) {
+	for _, m := range c.Members {
+		if c.isFixed(m) {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+// adopt returns the change that makes a list the voters, or what that waits for.
+func (c *Cluster) adopt(list []string) Plan {
+	p, faults := Plan{Due: true, Reason: Deployed, Names: list}, faults{}
+	differs := false
+	for _, name := range list {
+		m, known := c.named(name)
+		if c.isFixed(m) {
+			continue
+		}
+		if !m.Votes {
+			differs, p.Promote = true, append(p.Promote, m.ID)
+		}
+		switch n := c.running(m); {
+		case !known || n == nil:
+			faults.add(Absent, name)
+		case n.Kind == Earlier:
+			faults.add(NeedsUpgrade, name)
+		case !slices.Equal(n.List, list):
+			faults.add(OtherList, name)
+		}
+	}
+	var against, kept []string
+	voters := c.listedVoters()
+	for _, m := range voters {
+		n := c.running(m)
+		if n == nil || n.Kind != Listed || !slices.Equal(n.List, list) {
+			against = append(against, m.Name)
+		}
+		if slices.Contains(list, m.Name) {
+			continue
+		}
+		switch differs = true; {
+		case n != nil && n.Kind == Earlier: // as a learner, it would refuse its own steward
+			kept = append(kept, m.Name)
+		case n == nil && m.Silence < SilentAfter: // it may be Fixed or Earlier, and about to say so
+			faults.add(JustSilent, m.Name)
+		default:
+			p.Demote = append(p.Demote, m.ID)
+		}
+	}
+	if 2*len(against) > len(voters) {
+		faults[TooFewVoters] = against
+	}
+	switch why, names := faults.first(Absent, NeedsUpgrade, OtherList, TooFewVoters, JustSilent); {
+	case !differs:
+		return Plan{}
+	case why != Agreed:
+		return Plan{Due: why == JustSilent, Reason: why, Names: names}
+	case !p.Changes():
+		return Plan{Reason: NeedsUpgrade, Names: kept}
+	}
+	return p
+}
+
+// replace returns the change by which a running learner takes the seat of a silent voter, if its list asks for no more.
+func (c *Cluster) replace(learner Member, list []string) Plan {
+	come := slices.DeleteFunc(slices.Clone(list), func(name string) bool { m, _ := c.named(name); return m.Votes })
+	gone := slices.DeleteFunc(c.listedVoters(), func(m Member) bool { return slices.Contains(list, m.Name) })
+	switch {
+	case len(gone) != 1 || !slices.Equal(come, []string{learner.Name}) || c.running(gone[0]) != nil:
+		return Plan{}
+	case gone[0].Silence < SilentAfter:
+		return Plan{Due: true, Reason: JustSilent, Names: []string{gone[0].Name}}
+	}
+	return Plan{
+		Promote: []raft.NodeID{learner.ID}, Demote: []raft.NodeID{gone[0].ID},
+		Due: true, Reason: Replaces, Names: []string{learner.Name, gone[0].Name},
+	}
+}
+
+// drop returns the change that removes the silent learners. One that an operator has added waits for its first start.
+func (c *Cluster) drop() Plan {
+	p := Plan{Reason: Dropped}
+	for _, m := range c.Members {
+		if m.Votes || c.isFixed(m) || c.running(m) != nil {
+			continue
+		}
+		voter, _ := c.named(m.Name)
+		leftOver := voter.Votes && c.running(voter) != nil // from a return that was interrupted
+		listed := m.ID == JoinerID(m.Name, uint64(m.ID)) || m.Started && m.ID == c.FounderID(m.Name)
+		if (listed || leftOver) && m.Silence >= DropAfter || m.Started && m.Silence >= dropAnyAfter {
+			p.Remove, p.Names = append(p.Remove, m.ID), append(p.Names, m.Name)
+		}
+	}
+	return p
+}
+
+// running returns the answer of a member, or nil.
+func (c *Cluster) running(m Member) *Node {
+	if at := slices.IndexFunc(c.Nodes, func(n Node) bool { return n.is(c.ID, m) }); at >= 0 {
+		return &c.Nodes[at]
+	}
+	return nil
+}
+
+// named returns the member with a name. While one replaces another, that is the voter, or else the one that runs.
+func (c *Cluster) named(name string) (found Member, known bool) {
+	for _, m := range c.Members {
+		if m.Name == name && !found.Votes && (!known || m.Votes || c.running(m) != nil) {
+			found, known = m, true
+		}
+	}
+	return found, known
+}
+
+func (c *Cluster) isFixed(m Member) bool {
+	if n := c.running(m); n != nil {
+		return n.Kind == Fixed
+	}
+	return slices.Contains(c.Fixed, m.ID)
+}
+
+// listedVoters returns the voters on whose votes a list decides.
+func (c *Cluster) listedVoters() []Member {
+	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return !m.Votes || c.isFixed(m) })
+}
