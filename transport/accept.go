@@ -170,6 +170,9 @@ func (t *Transport) serve(k *link) {
 		t.refuse(conn, &h, RefusedCertificate, err.Error())
 		return
 	}
+	if h.Cluster != mine.Cluster && mine.Cluster == (raft.ClusterID{}) && t.cfg.Claimed != nil {
+		t.cfg.Claimed(h)
+	}
 	if t.copyIsAlive(&h) {
 		t.refuse(conn, &h, RefusedCopy, copySentence(t.peerName(h.From)))
 		return

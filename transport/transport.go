@@ -84,6 +84,8 @@ type Config struct {
 	// while this node belongs to no cluster. The connection is refused. Like Refused, it may be nil,
 	// is called from several goroutines, must not block, and must not call Close.
 	Sought func(Hello)
+	// Claimed is like Sought, for a member that asks for this very node. Its connection is accepted.
+	Claimed func(Hello)
 	// Foreign is like Sought, for a member of another cluster that dials while this node belongs to one.
 	Foreign func(Hello)
 	// Requests serves a connection of DialRequests, and returns when it has ended or ctx ends. from
