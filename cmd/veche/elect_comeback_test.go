@@ -209,16 +209,18 @@ func TestComeback_OrdinaryRestartsDoNotWait(t *testing.T) {
 	})
 }
 
-// Goal: a name that was removed stays out, with an empty directory and with its old one.
-func TestComeback_RemovedNameStaysOut(t *testing.T) {
+// Goal: a voter that an operator removes while it runs stays out, until its directory is moved away.
+func TestComeback_RemovedVoterStaysOut(t *testing.T) {
 	withTeam(t, func(g *team) {
 		a, c := g.all[0], g.all[2]
-		c.Stop()
+		g.Pass(3 * time.Second)
 		g.run(a, "member", "remove", "c")
-		for _, release := range []int{2, 1} {
-			g.start(c, release)
-			c.MustExitWith(exitRefused, "removed")
-		}
+		c.MustExitWith(exitRefused, "removed", "stays out")
+		g.Pass(11 * time.Second)
+		g.start(c, 1)
+		c.MustExitWith(exitRefused, "removed", "stays out")
+		g.start(c, 2)
+		g.mustBeWhole()
 	})
 }
 
@@ -246,7 +248,7 @@ func TestComeback_TwinsDoNotTakeTurns(t *testing.T) {
 	})
 }
 
-// Goal: if a majority restarts with empty directories, it founds no cluster, and logs the remedy.
+// Goal: if a majority restarts with empty directories, it founds no cluster beside stored keys, and logs the remedy.
 // The cluster serves again once a majority has its directories back.
 func TestComeback_MajorityNeedsItsDirectories(t *testing.T) {
 	testenv.Long(t)
@@ -256,7 +258,7 @@ func TestComeback_MajorityNeedsItsDirectories(t *testing.T) {
 		b.Kill()
 		g.start(a, 2)
 		g.start(b, 2)
-		a.MustLog("ERROR", "no majority to take it in", "lasting --data-dir")
+		a.MustLog("ERROR", "stored keys would be lost", "veche recover", "outlast deploys")
 		if g.Pass(time.Minute); strings.Contains(a.Log(), "has not answered") {
 			g.Errorf("it advises to start a voter that runs:\n%s", a.Log())
 		}

@@ -58,7 +58,7 @@ func mustBeDated(bed *testbed.Cluster, token int64, since time.Time) {
 }
 
 // Goal: a founder that has lost its disk starts no second master beside the cluster that has grown
-// from it, now or at a later start. The list that it has advised is safe and works.
+// from it, now or at a later start, and joins that. The list that it has advised is safe and works.
 func TestFounding_LoneFounderListensFirst(t *testing.T) {
 	t.Parallel()
 	testbed.Virtual(t, 0, func(bed *testbed.Cluster) {
@@ -77,10 +77,21 @@ func TestFounding_LoneFounderListensFirst(t *testing.T) {
 		}
 
 		a.Wipe()
-		mustNotFound(bed, a, "has a member at this server's address", "veche member replace a")
+		g.c.Kill() // b alone cannot take it in
+		first := loneFounder(a)
+		a.MustLog("ERROR", "no majority to take it in")
+		a.Kill()
 		g.b.Kill() // it needs no second dial
-		g.c.Kill()
-		mustNotFound(bed, a, "founds no other", "veche member replace a")
+		second := loneFounder(a)
+		if a.MustLog("ERROR", "founds no other", "claimed"); len(first.Jobs())+len(second.Jobs()) > 0 {
+			bed.Fatalf("it has run the jobs %v and %v", first.Jobs(), second.Jobs())
+		}
+		g.b.Start()
+		g.c.Start()
+		if token := second.NextToken(); token <= g.token || token > g.token+1000 {
+			bed.Errorf("the token %d is not of the cluster that has given out %d", token, g.token)
+		}
+		a.AwaitVoters(a, g.b, g.c)
 	})
 }
 
@@ -137,7 +148,7 @@ func TestFounding_GoesOnWithoutAForeignOpener(t *testing.T) {
 	})
 }
 
-// Goal: tokens rise when all voters have lost their disks, and each voter warns of a shortened list.
+// Goal: tokens rise when all voters have lost their disks, and a voter says what its list waits for.
 func TestFounding_TokensBeginFromTheDate(t *testing.T) {
 	t.Parallel()
 	testbed.Virtual(t, 0, func(bed *testbed.Cluster) {
@@ -161,16 +172,19 @@ func TestFounding_TokensBeginFromTheDate(t *testing.T) {
 		b.MustLog("can vote now")
 		b.Stop()
 		startVoter(b, two)
-		b.MustLog("WARN", "leaves out voters of the cluster: c.", "2 of 3", "veche member remove", three)
+		b.MustLog("the change of the voters to a, b waits for a to get that list")
 
 		b.Stop()
+		c.Stop()
 		master.Leave()
 		text := says(bed, cli.OK, "", "recover", "--data-dir", a.Dir(), "--yes", "--bump-revision=3600000000")
 		if !child.HasAll(text, "warning", "ahead of this machine's date") {
 			bed.Errorf("the recovery does not warn of the date:\n%s", text)
 		}
 		startVoter(a, two)
-		a.MustLog("WARN", "not members of this cluster: b.")
+		a.MustLog("waits for b to run and join")
+		b.Start() // with its directory of the old cluster, which has no majority without c
+		a.AwaitVoters(a, b)
 	})
 }
 

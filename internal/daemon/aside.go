@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -18,16 +17,12 @@ import (
 // goneAfter is the silence after which a leader's predecessor counts as failed.
 const goneAfter = 5 * raft.Second
 
-// ledAfter is far longer than a leader takes to tell a member that it was removed.
-const ledAfter = time.Second
-
 // An accession is how a member has come to lead.
 type accession struct {
 	mu          sync.Mutex  // guards: the rest
 	followed    raft.NodeID // the latest leader; 0 if that was this member
 	predecessor raft.NodeID
-	led         time.Time // when it has first followed a leader, or led; may be zero
-	given       bool      // by a transfer from the predecessor, which has not connected anew since
+	given       bool // by a transfer from the predecessor, which has not connected anew since
 }
 
 func (a *accession) note(e raft.Event) {
@@ -35,11 +30,11 @@ func (a *accession) note(e raft.Event) {
 	defer a.mu.Unlock()
 	switch e.Kind {
 	case raft.EventLeaderKnown:
-		a.followed, a.led = e.Peer, cmp.Or(a.led, time.Now())
+		a.followed = e.Peer
 	case raft.EventBecameCandidate:
 		a.predecessor, a.given = a.followed, e.Reason == raft.ReasonTransferAsked
 	case raft.EventBecameLeader:
-		a.followed, a.led = 0, cmp.Or(a.led, time.Now())
+		a.followed = 0
 	}
 }
 
@@ -47,14 +42,6 @@ func (a *accession) peerUp(id raft.NodeID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.given = a.given && id != a.predecessor
-}
-
-// wasLed reports whether the member has known a leader for some time. One that starts with a replaced directory may
-// meet a leader that only tells its id of the removal.
-func (a *accession) wasLed() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return !a.led.IsZero() && time.Since(a.led) >= ledAfter
 }
 
 func (a *accession) read() (predecessor raft.NodeID, given bool) {

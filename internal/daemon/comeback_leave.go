@@ -58,7 +58,7 @@ func (m *member) otherVoters() (others []comeback.Other) {
 	for k, x := range voters {
 		r := answers[k].Report
 		catchesUp := slices.ContainsFunc(config.Members, func(y raft.Member) bool { return y.Name == x.Name && y.ID != x.ID })
-		present := r != nil && raft.NodeID(r.ID) == x.ID && r.Standing == admitted && !catchesUp
+		present := r != nil && raft.NodeID(r.ID) == x.ID && r.Standing == admitted
 		others = append(others, comeback.Other{
 			Present: present, Returning: !present && (r != nil || catchesUp),
 			Mute: answers[k].Err == view.NoAnswer, Silence: silence(x.ID),

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -39,7 +38,7 @@ type Embedded struct {
 func Embed(ctx context.Context, settings *config.Config, log *slog.Logger) (*Embedded, error) {
 	settings.LogNotes(log)
 	cfg := newSetup(settings)
-	if cfg.comesBack() {
+	if cfg.isListed() {
 		log = slog.New(comebackLog{log.Handler()})
 	}
 	m, err := startMember(ctx, cfg, log)
@@ -69,23 +68,23 @@ func (e *Embedded) run(ctx context.Context, cfg *setup, log *slog.Logger) error 
 	for m := e.member.Load(); ; e.member.Store(m) {
 		s := newSearch(m)
 		makesWay := e.await(ctx, s)
-		if ctx.Err() != nil && cfg.comesBack() {
+		if ctx.Err() != nil && cfg.isListed() {
 			m.letOthersIn()
 		}
-		// A member that is removed while it runs ends, so two machines with one name do not take turns.
-		makesWay = makesWay || cfg.comesBack() && refuses(m.host.Err()) && !m.accession.wasLed()
+		makesWay = makesWay || cfg.isListed() && refuses(m.host.Err())
 		limit := drainMax
 		if makesWay {
 			limit = seatDrainMax // its requests wait for a leader in vain
+			e.returning.Store(true)
+			e.look()
+			m.readHolding()
 		}
 		err := m.leaveWithin(limit)
 		switch cfg.placed = nil; {
-		case ctx.Err() != nil:
+		case ctx.Err() != nil && !makesWay:
 			return err
 		case makesWay:
-			e.returning.Store(true)
-			e.look()
-			if cfg.placed, err = s.takeSeat(ctx, err); ctx.Err() != nil {
+			if cfg.placed, err = s.next(ctx); ctx.Err() != nil {
 				return nil
 			} else if err != nil {
 				return err
@@ -93,6 +92,7 @@ func (e *Embedded) run(ctx context.Context, cfg *setup, log *slog.Logger) error 
 		case !errors.Is(err, host.ErrSpoiled):
 			return err
 		}
+		cfg.Found = cfg.Config.Found // the last start has replaced it by its decision
 		if m, err = startMember(ctx, cfg, log); err != nil {
 			return err
 		}
@@ -104,11 +104,11 @@ func (e *Embedded) run(ctx context.Context, cfg *setup, log *slog.Logger) error 
 func (e *Embedded) await(ctx context.Context, s *search) (makesWay bool) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
-	if m := s.m; m.cfg.comesBack() {
+	if m := s.m; m.cfg.isListed() {
 		watching.Go(func() {
 			defer cancel()
 			makesWay = s.watch(ctx, func(outdated bool) {
-				if outdated || m.host.Brief().Learner {
+				if outdated || m.host.Brief().Joining {
 					e.returning.Store(true)
 				}
 				e.look()
@@ -132,7 +132,7 @@ func (e *Embedded) await(ctx context.Context, s *search) (makesWay bool) {
 // That takes at most one question to the others.
 func (e *Embedded) Looked() <-chan struct{} { return e.looked }
 
-// Returning reports whether the voter is taking its seat again, and does not vote yet.
+// Returning reports whether the voter is joining as a new member, and does not have its place yet.
 func (e *Embedded) Returning() bool {
 	if !e.returning.Load() {
 		return false
@@ -140,25 +140,11 @@ func (e *Embedded) Returning() bool {
 	m := e.member.Load()
 	s := m.host.Status()
 	committed := s.ConfigIndex <= s.Commit && len(s.Config.Outgoing) == 0
-	return s.Leader == 0 || s.Err != nil || !committed || !slices.Contains(s.Config.Voters, m.self)
+	return s.Leader == 0 || s.Err != nil || !committed || s.Brief().Joining
 }
 
-// LacksVote returns a sentence while the voter is on its way to a vote that counts, or "".
-func (e *Embedded) LacksVote() string {
-	s := e.member.Load().host.Status()
-	return lacksVote(&s)
-}
-
-// lacksVote is Embedded.LacksVote. While the voters change, the old ones still need a majority of their own,
-// so a deploy must not yet stop the next of them.
-func lacksVote(s *host.Status) string {
-	c := &s.Config
-	enters := len(c.Outgoing) > 0 && slices.Contains(c.Voters, s.Self) && !slices.Contains(c.Outgoing, s.Self)
-	if enters || s.Brief().Joining {
-		return "the voter of this candidate is joining, and does not vote yet"
-	}
-	return ""
-}
+// Unready returns why a deploy must not stop the next voter yet, although a majority answers, or "".
+func (e *Embedded) Unready(ctx context.Context) string { return e.member.Load().unreadyNow(ctx) }
 
 // MissingFounders returns a sentence about the founders that a first start waits for, or "".
 func (e *Embedded) MissingFounders() string { return e.member.Load().missingFounders() }

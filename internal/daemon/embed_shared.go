@@ -76,10 +76,13 @@ func (m *member) report(settings []sharing.Setting) (sharing.Report, <-chan stru
 	default:
 		return r, m.opened
 	}
+	if left := m.cfg.listed.left.Load(); left != nil {
+		r.Left = *left
+	}
 	changed := m.host.Changed()
 	s := m.host.Status()
 	if r.Cluster = s.Cluster; s.Leader != 0 {
-		r.Unready, changed = lacksVote(&s), nil
+		r.Unready, changed = m.unready(), nil
 	}
 	for _, member := range s.Config.Members {
 		switch v := (sharing.Voter{Peer: member.PeerAddr, Client: member.ClientAddr}); {

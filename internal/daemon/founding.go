@@ -52,6 +52,7 @@ func (c *setup) decideFounding(o *origin, disk *raft.Restored, self raft.Member,
 	switch c.decision.Action {
 	case founding.Resume, founding.MeetFounders:
 		_ = os.Remove(filepath.Join(c.DataDir, datadir.ClaimedName)) // there is rarely one
+	case founding.AwaitCluster: // the search logs why
 	case founding.AwaitOperator:
 		hint := ""
 		if d.Stage == founding.Pledged {
@@ -79,23 +80,34 @@ func (c *setup) refusal(why founding.Reason, owner string) error {
 
 // missingFounders returns a sentence about the founders that a first start waits for, or "".
 func (m *member) missingFounders() string {
-	s := m.host.Status()
+	missing := m.awaitedFounders()
+	if why := m.obstacle(); why != "" || missing == "" {
+		return why
+	}
+	return "the cluster is founded once all founders have met, and waits for " + missing
+}
+
+// awaitedFounders returns their names and addresses. A listed voter hears no founder until all have answered its search.
+func (m *member) awaitedFounders() string {
+	s, verdict := m.host.Status(), m.listed.verdict.Load()
 	var missing []string
 	for _, x := range s.Config.Members {
-		if s.Standing.Blank() && s.Leader == 0 && slices.Contains(s.Awaited, x.ID) {
+		answers := verdict != nil && m.listed.hears.Load() == hearsNothing && !slices.Contains(verdict.Names, x.Name)
+		if s.Standing.Blank() && s.Leader == 0 && slices.Contains(s.Awaited, x.ID) && !answers {
 			missing = append(missing, x.Name+" ("+x.PeerAddr+")")
 		}
 	}
-	if len(missing) == 0 {
-		return ""
-	}
 	slices.Sort(missing)
-	return "the cluster is founded once all founders have met, and waits for " + strings.Join(missing, " and ")
+	return strings.Join(missing, " and ")
 }
 
 // foundingHint returns what to do while a first start waits for the servers awaited.
 func (c *setup) foundingHint(standing raft.Standing, awaited string) string {
-	if strings.Contains(awaited, ") and ") { // the advice below is for one missing founder
+	if c.isListed() && standing != raft.Pledged {
+		return fmt.Sprintf("the cluster is founded once all in %s have met, and there is no answer from %s. "+
+			"Start each of them. If one runs, check its port, and that it has the same %s", c.PeersFlag(), awaited, c.KeysName())
+	}
+	if strings.Contains(awaited, ") and ") && !c.isListed() { // the advice below is for one missing founder
 		return fmt.Sprintf("the cluster is founded once all of %[1]s have met, and %s have not answered: start them. "+
 			"If they run, check that all have the same %[1]s, and had the same --cluster-token when their data directories were made", c.PeersFlag(), awaited)
 	}

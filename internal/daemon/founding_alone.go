@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"time"
 
 	"veche/host"
@@ -31,6 +32,11 @@ func (c *setup) foundingRest() time.Duration {
 	if !c.decision.Wary {
 		return 0
 	}
+	return c.dialRest()
+}
+
+// dialRest returns how long the members of an earlier cluster may take to dial this server.
+func (c *setup) dialRest() time.Duration {
 	var rest time.Duration
 	urls, _ := endpoint.Parse(c.ListenPeer) // checked
 	for _, u := range urls {
@@ -103,6 +109,11 @@ func (m *member) claim() {
 	}
 }
 
+// unclaim undoes claim, once that cluster is dead.
+func (m *member) unclaim() {
+	_ = os.Remove(filepath.Join(m.cfg.DataDir, datadir.ClaimedName)) // there is rarely one
+}
+
 // claimed reports whether claim was called for the data directory.
 func (c *setup) claimed() bool { return datadir.Exists(c.DataDir, datadir.ClaimedName) }
 
@@ -111,8 +122,7 @@ func (c *setup) rejoinAdvice() string {
 	if !c.Embedded {
 		return c.etcdRejoin()
 	}
-	return fmt.Sprintf("If %s has another data directory, start it with that. Otherwise replace it in the cluster (%s), and start %s",
-		c.Name, c.replaceCommand(c.Name, "CLIENT-ADDRESS"), c.joinCommand("CLIENT-ADDRESS"))
+	return fmt.Sprintf("Then start %s with the whole list in %s, and it joins the other cluster", c.Name, c.PeersFlag())
 }
 
 // etcdRejoin returns how a server that has lost its data enters its cluster again.

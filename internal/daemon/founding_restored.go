@@ -41,8 +41,11 @@ func (m *member) watchRestored(ctx context.Context) {
 
 // foundingHint returns what to do while a first start waits for the servers awaited.
 func (m *member) foundingHint(standing raft.Standing, awaited string) string {
-	if m.outdated.Load() {
-		return outdatedAdvice
+	if m.cfg.isListed() {
+		awaited = m.awaitedFounders()
+	}
+	if awaited == "" || m.obstacle() != "" {
+		return "" // the search logs it
 	}
 	names := m.awaitedRestored.Load()
 	if names == nil || len(*names) == 0 {

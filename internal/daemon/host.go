@@ -80,13 +80,14 @@ func (m *member) connectPeers(o *origin, disk *raft.Restored, advertise string, 
 		t, err := transport.New(transport.Config{
 			Cluster: cluster, Self: o.id.Member, Boot: l.Boot(), Incarnation: l.Incarnation(),
 			Listener: c.Platform.Port(ports.peer), Requests: ports.requests.Serve, Keys: c.peerKeys, Admit: m.guard.Admit, Advertise: endpoint.First(advertise), Peers: addrs, Hints: hints,
-			Receive: c.seat.fence(r.Receive), PeerDown: r.PeerDown, PeerDied: r.PeerDied,
+			Receive: c.seat.fence(m.listed.filter(r.Receive)), PeerDown: r.PeerDown, PeerDied: r.PeerDied,
 			NoLifeLanes: !c.LifeLanes || c.seat != nil, Limits: limits, Logger: log, Name: nameIn(r),
 			Clients: m.clientsAtPeerPort(),
 			Notice:  func() []byte { return m.notice(r.(*host.Host)) },
-			Sought:  func(transport.Hello) { c.dialed(r) },
+			Sought:  func(h transport.Hello) { m.sought(r, h) },
+			Claimed: func(h transport.Hello) { m.sought(r, h) },
 			Foreign: func(transport.Hello) { m.dialedByAnother() },
-			PeerUp:  func(id raft.NodeID, _ raft.Boot) { c.dialed(r); m.accession.peerUp(id) },
+			PeerUp:  func(id raft.NodeID, _ raft.Boot) { m.peerUp(r, id) },
 			Refused: func(_ raft.NodeID, why transport.Refusal, sentence string) {
 				if why == transport.RefusedCopy {
 					r.Refused(errors.New(sentence))
@@ -126,10 +127,9 @@ func (m *member) noteEvent(e raft.Event) {
 	case raft.EventForeign: // its connection was accepted before this server had a cluster
 		m.dialedByAnother()
 	case raft.EventConfigCommitted, raft.EventSnapshotInstalled:
-		select {
-		case m.reconfigured <- struct{}{}:
-		default:
-		}
+		wake(m.reconfigured)
+	case raft.EventPledged, raft.EventAdmitted:
+		m.listed.hears.Store(hearsAll)
 	}
 }
 

@@ -247,6 +247,9 @@ func (c *setup) joined(r *server.ChangeReport, mine bool, log *slog.Logger) (*or
 // place of the one that it replaces. It ends when that is done, or with ctx.
 func (m *member) settle(ctx context.Context, cfg *setup, o *origin) {
 	told := ""
+	if cfg.Embedded && cfg.Join != "" && o.known {
+		_ = m.host.Read(ctx, func(host.StateMachine) {}) // it may have lost its vote meanwhile
+	}
 	for pause := time.Duration(0); ; pause = settlePause {
 		t := time.NewTimer(pause)
 		select {
@@ -288,13 +291,21 @@ func unsettled(s *host.Status, cfg *setup, o *origin) (q []server.MemberChange, 
 		return []server.MemberChange{{Kind: "update", ID: server.ID(self.ID), Priority: p}}, true
 	}
 	for _, old := range s.Config.Members {
-		// A name is given twice only to a member that replaces another one.
-		if old.ID != self.ID && old.Name == self.Name && old.Name != "" && slices.Contains(s.Config.Learners, self.ID) && !cfg.Learner {
+		// A name or an address is given twice only to a member that replaces another one.
+		replaces := old.Name == self.Name && old.Name != ""
+		if cfg.isListed() { // it gets no vote that the list has taken from the old one meanwhile
+			replaces = (replaces || old.PeerAddr == self.PeerAddr) && slices.Contains(s.Config.Voters, old.ID)
+		}
+		if old.ID != self.ID && replaces && slices.Contains(s.Config.Learners, self.ID) && !cfg.Learner {
 			if s.Receiving != nil || s.Loading != nil {
 				return nil, true // the leader would refuse, and log each refusal
 			}
 			return []server.MemberChange{{Kind: "promote", ID: server.ID(self.ID)}, {Kind: "remove", ID: server.ID(old.ID)}}, true
 		}
+	}
+	if cfg.Embedded && cfg.Join != "" && o.known && slices.Contains(s.Config.Learners, self.ID) && !self.Promote {
+		// The listed voters have not known that it is one without a list, since it has been down since their upgrade.
+		return []server.MemberChange{{Kind: "promote", ID: server.ID(self.ID)}}, true
 	}
 	return nil, false
 }

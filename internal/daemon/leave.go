@@ -31,7 +31,7 @@ func (m *member) leaveWithin(limit time.Duration) error {
 	m.values.engine.Abandon()
 	m.endTasks()
 	// Requests find the new leader while they are drained.
-	if s := m.host.Status(); s.Role == raft.Leader && len(s.Config.Members) > 1 {
+	if s := m.host.Status(); s.Role == raft.Leader && len(s.Config.Members)-len(s.Config.Learners) > 1 {
 		handOver, cancel := context.WithTimeout(ctx, max(handOverMax, time.Duration(s.ElectionMax)))
 		if err := m.host.Transfer(handOver, 0); err != nil {
 			m.log.Warn("could not hand over before leaving", "err", err)
@@ -42,6 +42,9 @@ func (m *member) leaveWithin(limit time.Duration) error {
 	abandoned := errors.Is(m.values.Err(), engine.ErrGone)
 	if abandoned {
 		err = failure
+	}
+	if m.cfg.isListed() && refuses(err) {
+		return err // it joins as a new member
 	}
 	blank := m.host.Status().LastIndex == 0
 	if blank && (errors.Is(err, host.ErrRemoved) || errors.Is(err, host.ErrNotMember)) {

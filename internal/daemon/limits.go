@@ -34,6 +34,16 @@ const (
 	comebackWarnAfter, comebackWarnEvery = 5 * time.Second, time.Minute
 )
 
+// Of a listed voter that follows its list.
+const (
+	othersAskMax  = 300 * time.Millisecond // for further answers, once those are in that matter
+	askedMax      = 128                    // addresses in one survey: twice the members of a cluster
+	dialerLasts   = 10 * time.Second       // for how long a silent dialer forbids a founding; it would have dialed again
+	planWarnAfter = 5 * time.Minute        // a deploy has usually reached the next node by then
+	raiseMax      = 5 * time.Second        // for a raise of the tokens; another voter takes over after twice that
+	floorStep     = 100_000                // revisions between two writes of the floor: a tenth of a second of the date
+)
+
 // How a process that may open only few files parts them: the log must always get
 // one more, or the server has to stop.
 const (

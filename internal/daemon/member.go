@@ -36,15 +36,15 @@ type member struct {
 	hasRestored atomic.Bool      // the store has the data that the restored cluster began with
 
 	awaitedRestored atomic.Pointer[[]string] // see watchRestored
-	outdated        atomic.Bool              // another voter has a cluster that lacks this directory
 	asking          context.Context          // has what requests to other members need, and never ends
 
 	dialable     atomic.Pointer[host.Host] // host, for the transport, which runs before host is set
 	yield        sync.Once                 // of dialedByAnother
 	opened       <-chan struct{}           // closed once writes are taken
-	reconfigured chan struct{}             // has a value after the members have changed
+	reconfigured chan struct{}             // has a value after the members have changed, or one has connected
 
 	accession accession
+	listed    listedMember
 
 	announced io.Closer // to commands on this machine
 	ballast   []byte

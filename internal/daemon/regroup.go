@@ -221,17 +221,15 @@ func (m *member) notice(h *host.Host) []byte {
 	return encodeReport(&r)
 }
 
-// Brief counts the wait for the restored data as a replay, so that no request is answered from an empty store.
-func (n *node) Brief() host.Brief {
-	b := n.LiveNode.Brief()
-	if r := n.m.restored; r != nil && !n.m.hasRestored.Load() {
-		if n.m.host.Status().Applied > r.Plan.Source.Base.Index {
-			n.m.hasRestored.Store(true)
-		} else {
-			b.Replaying = true
-		}
+// awaitsRestored reports whether the store still lacks the data that a restored cluster has begun with.
+func (m *member) awaitsRestored() bool {
+	if m.restored == nil || m.hasRestored.Load() {
+		return false
 	}
-	return b
+	if m.host.Status().Applied > m.restored.Plan.Source.Base.Index {
+		m.hasRestored.Store(true)
+	}
+	return !m.hasRestored.Load()
 }
 
 // obstacleText returns what keeps a restored member waiting, and what to do; or "" if nothing does.

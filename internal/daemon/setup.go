@@ -1,6 +1,9 @@
 package daemon
 
 import (
+	"slices"
+	"time"
+
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
 	"veche/internal/rules/founding"
@@ -15,7 +18,7 @@ type setup struct {
 	Name          string        // the data directory has the last word
 	Found         bool          // this start founds a cluster of one
 	AdvertisePeer string        // from DNS or from the list, if it was not set
-	Peers         []config.Peer // from DNS, with --discovery-srv
+	Peers         []config.Peer // from DNS, with --discovery-srv; it also has a voter that its list omits
 	Seeds         []string      // the other servers of the list, for one that was added
 
 	MaxLogBytes, SnapshotBytes, ValuesInMemory cli.ByteSize // within the memory of the process
@@ -28,6 +31,8 @@ type setup struct {
 	realtime   bool // this process has real-time priority
 
 	placed *origin // of the next start, if a cluster has just added this voter; may be nil
+	spent  string  // a folder with files that were set aside, which the next start deletes
+	listed *listedProcess
 
 	seat *Seat // nil unless an ephemeral candidate runs this server
 
@@ -36,10 +41,15 @@ type setup struct {
 
 // newSetup returns the setup of a server that has learned nothing yet.
 func newSetup(c *config.Config) *setup {
-	return &setup{
+	s := &setup{
 		Config: c, Name: c.Name, Found: c.Found, AdvertisePeer: c.AdvertisePeer, Peers: c.Peers, Seeds: c.Seeds,
 		MaxLogBytes: c.MaxLogBytes, SnapshotBytes: c.SnapshotBytes, ValuesInMemory: c.ValuesInMemory, AutoTiming: c.AutoTiming,
+		listed: &listedProcess{began: time.Now(), dialers: map[string]time.Time{}},
 	}
+	if c.Omitted != "" {
+		s.Peers = append(slices.Clone(c.Peers), config.Peer{Name: c.Name, Addr: c.Omitted})
+	}
+	return s
 }
 
 // chooseTiming turns automatic timing on if this process has real-time priority and no timing

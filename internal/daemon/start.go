@@ -57,6 +57,7 @@ type start struct {
 // error is a sentence about what to change; then nothing is left open.
 func startMember(ctx context.Context, cfg *setup, log *slog.Logger) (*member, error) {
 	m := &member{cfg: cfg, log: log, served: make(chan error, 1), reconfigured: make(chan struct{}, 1), announced: io.NopCloser(nil)}
+	m.listed.met, m.listed.surveyed = make(chan struct{}, 1), make(chan struct{})
 	m.tunnels, m.endTunnels = context.WithCancel(context.Background())
 	s := &start{member: m, ctx: cfg.Platform.Context(ctx), progress: logProgress(log), journal: server.NewJournal(), peers: new(peerMetrics)}
 	for _, step := range []func() error{
@@ -73,7 +74,7 @@ func startMember(ctx context.Context, cfg *setup, log *slog.Logger) (*member, er
 		s.regroup,
 		s.divideResources,
 		s.openLog,
-		s.forgetUnplaced,
+		s.prepareListed,
 		s.openValues,
 		s.decideFounding,
 		s.startHost,
@@ -94,7 +95,7 @@ func startMember(ctx context.Context, cfg *setup, log *slog.Logger) (*member, er
 
 func (s *start) refuseEtcdData() error {
 	dir := s.cfg.DataDir
-	if s.cfg.comesBack() && !datadir.Exists(dir, "identity") && !datadir.Exists(dir, datadir.RestoringName) {
+	if s.cfg.isListed() && !datadir.Exists(dir, "identity") && !datadir.Exists(dir, datadir.RestoringName) {
 		_ = datadir.MarkOutdated(dir) // what the voter has set aside; if this fails, the start is refused below
 	}
 	if s.cfg.etcdRestored() != nil {
@@ -308,8 +309,11 @@ func (s *start) startTasks() {
 	m.settled.Go(func() { node.age.keep(settling, m.host) })
 	m.settled.Go(func() { m.watchRestored(settling) })
 	m.settled.Go(func() { m.keepFilesFitting(settling) })
-	if cfg.mode().ListedVoter() {
-		m.settled.Go(func() { m.watchList(settling) })
+	if cfg.isListed() {
+		m.settled.Go(func() { node.followList(settling) })
+	}
+	if cfg.servesClientsAtPeerPort() {
+		m.settled.Go(func() { node.watchTokens(settling) })
 	}
 	cfg.watchKeys(settling, &m.settled)
 	if cfg.Platform.Memory == 0 {

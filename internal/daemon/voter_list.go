@@ -1,90 +1,245 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
-	"veche/internal/daemon/cli"
-	"veche/internal/daemon/config"
+	"veche/host"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/rules/founding/comeback"
+	"veche/internal/rules/founding/voterlist"
+	"veche/internal/service"
+	"veche/internal/service/api"
 	"veche/raft"
+	"veche/server"
+	"veche/store"
 )
 
-// The list of a voter counts only while its data directory is empty. So a list that lacks voters
-// does not remove them, and would found a second cluster beside them once the listed disks are lost.
+// Each listed voter works out what the lists ask for, since it is not ready while a change is due. The leader proposes
+// that change. If the leader has no list or is of an earlier release, the others do.
 
-// Warnings returns what an operator should correct, for the status of the member.
-func (n *node) Warnings() []string {
-	unadopted, _ := n.unadopted.Get()
-	all := []string{n.m.missingFounders(), n.m.cfg.listWarning(n.Status().Config), unadopted}
-	return append(slices.DeleteFunc(all, func(text string) bool { return text == "" }), n.m.guard.Warnings()...)
-}
+// fixedKey has the ids of the members that have last run with --join or as servers. Most clusters lack it.
+const fixedKey = ownPrefix + "fixed-voters"
 
-// watchList logs a warning whenever the list comes to differ from the cluster, until ctx ends.
-func (m *member) watchList(ctx context.Context) {
-	for logged := ""; ; {
-		text := m.cfg.listWarning(m.host.Status().Config)
-		switch text {
-		case logged:
-		case "":
-			m.log.Info("--peers agrees with the cluster again")
-		default:
-			m.log.Warn(text)
+// followList makes the voters follow the lists, until ctx ends. A list changes only when a process starts,
+// so it asks no other node while all is settled.
+func (n *node) followList(ctx context.Context) {
+	m, log := n.m, planLog{m: n.m}
+	for pause, settled := comebackPause, false; ; pause = min(2*pause, duration(voterlist.ContactEvery)) {
+		changed := m.host.Changed()
+		settled = settled && m.listed.plan.Load().Reason == voterlist.Agreed // unreadyNow also makes plans
+		if m.host.Brief().Leader != 0 && m.confirmContact(ctx) && !settled {
+			if cluster, proposes := m.surveyCluster(ctx); cluster != nil {
+				plan := cluster.Follow()
+				m.listed.plan.Store(&plan)
+				log.note(&plan, cluster)
+				settled = isSettled(cluster)
+				if proposes {
+					log.failed(ctx, n.carryOut(ctx, cluster, &plan))
+				}
+				if plan.Due && plan.Reason != voterlist.Rival {
+					pause = min(pause, settlePause)
+				}
+			}
 		}
-		logged = text
 		select {
+		case <-time.After(pause):
+		case <-changed:
 		case <-m.reconfigured:
+			pause, settled = comebackPause, false
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// listWarning returns what to do if the list differs from a configuration, and otherwise "".
-func (c *setup) listWarning(cluster raft.Configuration) string {
-	if !c.mode().ListedVoter() {
-		return ""
-	}
-	var missing, all []string
-	for _, m := range cluster.Members {
-		entry := m.Name + "=" + m.PeerAddr
-		if !slices.Contains(cluster.Voters, m.ID) || slices.Contains(all, entry) {
-			continue
-		}
-		if all = append(all, entry); !slices.ContainsFunc(c.Peers, func(p config.Peer) bool { return p.Name == m.Name }) {
-			missing = append(missing, m.Name)
-		}
-	}
-	if len(missing) == 0 {
-		return c.strangersWarning(cluster)
-	}
-	slices.Sort(missing)
-	slices.Sort(all)
-	names, safe := strings.Join(missing, ", "), cli.FlagText("peers", strings.Join(all, ","))
-	if c.VoterCommand != nil {
-		safe = c.VoterCommand(safe)
-	}
-	if len(c.Peers) == 1 {
-		return fmt.Sprintf("--peers names only %s, but the cluster has further voters: %s. If %[1]s loses its data directory, "+
-			"this command line can found a second cluster with a second master. Give every voter the whole list, and start this one with: %[3]s", c.Name, names, safe)
-	}
-	return fmt.Sprintf("--peers leaves out voters of the cluster: %s. They still count, so a master needs %d of %d voters. "+
-		"Remove each one that is gone with veche member remove NAME --endpoints PEER-ADDRESS. "+
-		"If they stay, give every voter the whole list, and start this one with: %s", names, len(cluster.Voters)/2+1, len(cluster.Voters), safe)
+// isSettled reports whether all members vote and answer, and all that is to be stored of them is.
+func isSettled(c *voterlist.Cluster) bool {
+	return slices.Equal(c.Fixed, c.NowFixed()) && !slices.ContainsFunc(c.Members, func(x voterlist.Member) bool {
+		return !x.Votes || !slices.ContainsFunc(c.Nodes, func(n voterlist.Node) bool { return n.ID == x.ID && n.Led })
+	})
 }
 
-// strangersWarning returns what to do if the list names servers that are no members, and otherwise "".
-func (c *setup) strangersWarning(cluster raft.Configuration) string {
-	var strangers []string
-	for _, p := range c.Peers {
-		if !slices.ContainsFunc(cluster.Members, func(m raft.Member) bool { return m.Name == p.Name }) {
-			strangers = append(strangers, p.Name)
+// confirmContact reports whether the leader confirms a read, so that the store is up to date.
+func (m *member) confirmContact(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, duration(voterlist.ContactEvery))
+	defer cancel()
+	began := m.cfg.listed.now()
+	if m.host.Read(ctx, func(host.StateMachine) {}) != nil {
+		return false
+	}
+	s := m.host.Status()
+	_, member := s.Config.Member(m.self)
+	if member && s.Commit >= s.Applied { // otherwise the status may lack a removal that the read has seen
+		m.listed.mu.Lock()
+		defer m.listed.mu.Unlock()
+		m.listed.contact.Confirmed(began, slices.Contains(s.Config.Voters, m.self))
+	}
+	return member
+}
+
+// surveyCluster asks the members, and the nodes on this voter's list. It returns nil unless a leader answers whose
+// configuration is committed. proposes reports whether this member is to propose the changes.
+func (m *member) surveyCluster(ctx context.Context) (c *voterlist.Cluster, proposes bool) {
+	own := m.ownNode()
+	var addrs []string
+	for _, x := range own.Members {
+		if x.ID != m.self {
+			addrs = append(addrs, x.Addr)
 		}
 	}
-	if len(strangers) == 0 || len(cluster.Members) == 0 {
-		return ""
+	for _, p := range m.cfg.Peers {
+		if p.Name != m.cfg.Name {
+			addrs = append(addrs, p.Addr)
+		}
 	}
-	return fmt.Sprintf("--peers names servers that are not members of this cluster: %s. Start each one with an empty data directory and --join, or take it off the list. "+
-		"If it was restored or recovered too, it is a second cluster with a second master", strings.Join(strangers, ", "))
+	slices.Sort(addrs)
+	leads := func(n voterlist.Node) bool { return n.Leads && n.Cluster == own.Cluster }
+	others := m.askNodes(ctx, slices.Compact(addrs), func(nodes []voterlist.Node) bool {
+		nodes = append([]voterlist.Node{own}, nodes...)
+		at := slices.IndexFunc(nodes, leads)
+		return at >= 0 && !slices.ContainsFunc(nodes[at].Members, func(x voterlist.Member) bool {
+			heard := x.Silence != comeback.Never && x.Silence < millis(view.PeerHeardMax)
+			return heard && !slices.ContainsFunc(nodes, func(n voterlist.Node) bool { return n.ID == x.ID })
+		})
+	})
+	nodes := append([]voterlist.Node{m.ownNode()}, others...)
+	at := slices.IndexFunc(nodes, leads)
+	if at < 0 || nodes[at].Changing || ctx.Err() != nil {
+		return nil, false
+	}
+	return &voterlist.Cluster{
+		ID: own.Cluster, Members: m.timeSilences(nodes[at].Members), Nodes: nodes,
+		Fixed: m.storedFixed(), FounderID: server.FounderID,
+	}, at == 0 || nodes[at].Kind != voterlist.Listed
+}
+
+// timeSilences gives the members that the leader has never heard the time since this member has noticed that.
+func (m *member) timeSilences(members []voterlist.Member) []voterlist.Member {
+	m.listed.mu.Lock()
+	defer m.listed.mu.Unlock()
+	now, before := m.cfg.listed.now(), m.listed.unheard
+	m.listed.unheard = map[raft.NodeID]voterlist.Millis{}
+	for k := range members {
+		if x := &members[k]; x.Silence == comeback.Never {
+			m.listed.unheard[x.ID] = cmp.Or(before[x.ID], now)
+			x.Silence = now - m.listed.unheard[x.ID]
+		}
+	}
+	return members
+}
+
+// carryOut stores which members are fixed, and proposes the change of a plan.
+func (n *node) carryOut(ctx context.Context, cluster *voterlist.Cluster, plan *voterlist.Plan) error {
+	ctx, cancel := context.WithTimeout(ctx, joinTakeMax)
+	defer cancel()
+	var stored error
+	if fixed := cluster.NowFixed(); !slices.Equal(fixed, cluster.Fixed) {
+		stored = n.storeFixed(ctx, fixed)
+	}
+	if !plan.Changes() {
+		return stored
+	}
+	var changes []server.MemberChange
+	add := func(kind string, ids []raft.NodeID) {
+		for _, id := range ids {
+			changes = append(changes, server.MemberChange{Kind: kind, ID: api.ID(id)})
+		}
+	}
+	add("promote", plan.Promote)
+	add("demote", plan.Demote)
+	add("remove", plan.Remove)
+	if n.m.host.Status().Level < raft.LevelJoint { // a voter has never told its level
+		changes = changes[:1]
+	}
+	_, err := n.m.server.Change(ctx, &server.ChangeRequest{Changes: changes, Again: true})
+	return err
+}
+
+func (m *member) storedFixed() (ids []raft.NodeID) {
+	m.host.View(func(sm host.StateMachine) {
+		res, _ := service.StoreOf(sm).Range(&store.Range{Key: []byte(fixedKey)}) // a read of the present does not fail
+		for _, kv := range res.KVs {
+			for word := range strings.FieldsSeq(string(kv.Value)) {
+				id, _ := strconv.ParseUint(word, 16, 64) // any other word is replaced
+				ids = append(ids, raft.NodeID(max(id, 1)))
+			}
+		}
+	})
+	return ids
+}
+
+func (n *node) storeFixed(ctx context.Context, ids []raft.NodeID) error {
+	put := &store.Put{Key: []byte(fixedKey)}
+	for _, id := range ids {
+		put.Value = fmt.Appendf(put.Value, "%x\n", uint64(id))
+	}
+	command := store.EncodePut(nil, put)
+	if len(ids) == 0 {
+		command = store.EncodeDeleteRange(nil, &store.DeleteRange{Key: put.Key})
+	}
+	res, err := n.Propose(ctx, command)
+	if err != nil {
+		return err
+	}
+	return res.Value.(*store.Result).Err
+}
+
+// unready returns why a deploy must not go on after this member, as far as it knows without asking, or "".
+// While the voters change, the old ones still need a majority of their own.
+func (m *member) unready() string {
+	s, plan := m.host.Status(), m.listed.plan.Load()
+	c := &s.Config
+	enters := len(c.Outgoing) > 0 && slices.Contains(c.Voters, s.Self) && !slices.Contains(c.Outgoing, s.Self)
+	switch {
+	case enters || s.Brief().Joining:
+		return "the voter of this candidate is joining, and does not vote yet"
+	case !m.cfg.isListed():
+	case m.listed.raising.Load():
+		return "this cluster's tokens are about to be raised, since this voter knows a larger one"
+	case len(c.Outgoing) > 0, plan != nil && plan.Due && s.ConfigIndex > s.Commit:
+		return "the voters are changing"
+	case plan == nil && !m.votersAreListed():
+		return "this voter has not compared its list with those of the others yet"
+	case plan != nil && plan.Due:
+		return m.cfg.planText(plan)
+	}
+	return ""
+}
+
+// unreadyNow is unready, but first asks the others if a change may have become due since the latest survey.
+func (m *member) unreadyNow(ctx context.Context) string {
+	if why := m.unready(); !m.cfg.isListed() || m.listed.raising.Load() || m.host.Brief().Joining {
+		return why
+	}
+	select {
+	case <-m.opened:
+	case <-ctx.Done():
+		return cmp.Or(m.unready(), "the cluster has not set its first token yet")
+	}
+	if plan := m.listed.plan.Load(); !m.votersAreListed() || plan != nil && plan.Due {
+		cluster, _ := m.surveyCluster(ctx)
+		if cluster == nil {
+			return cmp.Or(m.unready(), "the voters are changing, or their leader does not answer")
+		}
+		m.listed.plan.Store(new(cluster.Follow()))
+	}
+	return m.unready()
+}
+
+// votersAreListed reports whether the voters are just those on this member's list.
+func (m *member) votersAreListed() bool {
+	config := m.host.Status().Config
+	var names []string
+	for _, id := range config.Voters {
+		x, _ := config.Member(id)
+		names = append(names, x.Name)
+	}
+	slices.Sort(names)
+	return slices.Equal(names, m.cfg.list())
 }

@@ -19,6 +19,7 @@ type node struct {
 	m      *member
 	opened chan struct{} // closed once writes are taken
 	age    *clusterAge
+	listed bool // it is a voter with --peers
 
 	// The status has these from the data directory, and must not wait for it.
 	keepsHistory bool
@@ -29,6 +30,7 @@ type node struct {
 func (m *member) newNode() *node {
 	n := &node{LiveNode: service.FromHost(m.host), m: m, opened: make(chan struct{}), age: loadAge(m.cfg.DataDir, m.host.Status().Cluster),
 		keepsHistory: datadir.KeepsHistory(m.cfg.DataDir), unadopted: recent.New(m.unadoptedWarning(), m.unadoptedWarning)}
+	n.listed = m.cfg.isListed()
 	if !m.cfg.mode().Opens() {
 		close(n.opened)
 	}
@@ -91,6 +93,9 @@ func (n *node) open(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+	}
+	if n.listed && !n.passKnownTokens(ctx) {
+		return
 	}
 	close(n.opened)
 	n.m.cfg.seat.wake()

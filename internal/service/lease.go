@@ -89,6 +89,12 @@ func (s *Service) Renew(ctx context.Context, id store.Lease) (*Renewal, error) {
 	if err := s.permitRenewal(ctx, id); err != nil {
 		return nil, err
 	}
+	if n, ok := s.cfg.Node.(interface{ Outdated(store.Lease) bool }); ok && n.Outdated(id) {
+		// The client takes the lease for gone, but its keys stay until it is revoked or expires.
+		r := &Renewal{ids: []store.Lease{id}, ttls: []int64{0}, done: s.renewals.closed}
+		s.View(func(st *store.Store) { r.header = s.Header(st.Revision(), 0) })
+		return r, nil
+	}
 	if r := s.renewAtOnce(id); r != nil {
 		return r, nil
 	}

@@ -142,6 +142,14 @@ func (s *Service) Witness() *api.WitnessReport {
 	return nil
 }
 
+// List returns what a voter with a list tells of itself, or nil if its Node is none.
+func (s *Service) List() *api.ListReport {
+	if n, ok := s.cfg.Node.(interface{ List() *api.ListReport }); ok {
+		return n.List()
+	}
+	return nil
+}
+
 // ServesAtPeerPort reports whether commands can use the peer port of this member.
 func (s *Service) ServesAtPeerPort() bool {
 	n, ok := s.cfg.Node.(interface{ ServesClientsAtPeerPort() bool })

@@ -76,6 +76,7 @@ type Config struct {
 
 	Endpoints []string
 	Known     election.Known // of the cluster at Endpoints
+	Listed    bool           // Endpoints are the list of the voters; see election.Identity
 	TellKnown bool           // the application has asked for known lines
 	// Voter, if not nil, starts a server in this process, which is used instead of Endpoints.
 	Voter func(context.Context) (Voter, *grpc.ClientConn, error)
@@ -112,7 +113,7 @@ type Voter interface {
 type Returner interface {
 	Looked() <-chan struct{} // closed once Returning can be relied on
 	Returning() bool
-	LacksVote() string // a sentence while it is on its way to a vote, or ""
+	Unready(context.Context) string // a sentence while the voters are about to change, or ""
 }
 
 // Candidate is what an ephemeral candidate does besides its elections: it finds the cluster, and at times votes in it.

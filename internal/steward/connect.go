@@ -32,7 +32,7 @@ func (l *loop) connect() {
 		return
 	}
 	if l.cfg.Voter == nil {
-		id := election.Identity{Known: l.cfg.Known, Wait: election.Time(l.cfg.TTL)}
+		id := election.Identity{Known: l.cfg.Known, Wait: election.Time(l.cfg.TTL), Listed: l.cfg.Listed}
 		c, err := etcdclient.Dial(l.ctx, l.cfg.Endpoints, id, patience, l.cfg.Log)
 		if err == nil {
 			defer c.Close()

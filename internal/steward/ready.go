@@ -35,7 +35,7 @@ func (s *stdio) ready(n string) {
 			return
 		}
 		if s.returner != nil {
-			if why := s.returner.LacksVote(); why != "" {
+			if why := s.returner.Unready(ctx); why != "" {
 				answer(false, why)
 				return
 			}

@@ -52,12 +52,12 @@ func (s *stdio) tellReturning() {
 func (l *loop) returning() bool { return l.returner != nil && l.returner.Returning() }
 
 // awaitMajority lets the deploy go on once a read has succeeded, for which the voter must have caught up.
-// One that takes its seat again must also vote.
+// One that takes its seat again must also vote, and no change of the voters may be due.
 func (s *stdio) awaitMajority() {
 	for !s.cfg.Deploy.IsOpen() {
 		ctx, cancel := context.WithTimeout(s.ctx, min(s.cfg.TTL, attemptTime))
-		err := s.client.Confirm(ctx)
-		if cancel(); err == nil && !s.returning() {
+		ready := s.client.Confirm(ctx) == nil && !s.returning() && (s.returner == nil || s.returner.Unready(ctx) == "")
+		if cancel(); ready {
 			s.cfg.Deploy.Open("a majority answers", true)
 			return
 		}

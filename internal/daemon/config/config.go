@@ -83,6 +83,12 @@ type Config struct {
 	Embedded bool
 	// VoterTTL is that of the steward around a voter.
 	VoterTTL time.Duration
+	// Omitted is the peer address of a voter that its own list omits, and otherwise empty. Check sets it.
+	Omitted string
+	// ListSetting is what a package calls --peers, if it has another name there.
+	ListSetting string
+	// FloorFile, unless empty, has the largest token of this machine's voters, and the Release that has seen it.
+	FloorFile, Release string
 	// Ephemeral is set for a candidate of veche elect that keeps nothing across a restart.
 	Ephemeral *Ephemeral
 	// Secret gives an embedded server its keys, instead of TLS.

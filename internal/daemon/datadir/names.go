@@ -60,5 +60,8 @@ var pledgeFileName = regexp.MustCompile(`^[0-9a-f]{16}(\.promise|-[0-9a-f]{16}\.
 
 // OwnFile reports whether a file of a data directory is part of its log.
 func OwnFile(name string) bool {
+	if name == AddressName || name == RemovedName || name == FloorName {
+		return true
+	}
 	return name == "identity" || name == "unfinished" || name == "applying" || name == "origin" || name == RestoredName || name == ForcedName || name == AgeName || name == PeersName || name == ClaimedName || name == ValuesName || name == NotesName || LogFileName.MatchString(name)
 }

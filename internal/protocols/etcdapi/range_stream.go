@@ -26,12 +26,12 @@ func (k *kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServ
 	if err := q.Check(); err != nil {
 		return clientError(err)
 	}
-	switch st := k.s.cfg.Service.State(); {
+	switch {
 	case q.SortOrder == store.SortDescend || q.SortTarget != store.SortByKey:
 		return errStreamSorted
 	case q.MinMod != 0 || q.MaxMod != 0 || q.MinCreate != 0 || q.MaxCreate != 0:
 		return errStreamFiltered
-	case st.IsLearner(k.s.cfg.Self):
+	case k.s.cfg.Service.Learner():
 		return rpctypes.ErrGRPCNotSupportedForLearner
 	}
 	count := &store.Range{Key: q.Key, End: q.End, Revision: q.Revision, CountOnly: true}

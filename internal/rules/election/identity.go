@@ -75,6 +75,9 @@ type Identity struct {
 	// Wait is how long the known cluster must stay silent beside a restored one, unless that one
 	// answers at all endpoints.
 	Wait Time
+	// Listed means that the endpoints are voters that follow a list. They found a cluster only in the place of a dead
+	// one, so any cluster of theirs counts as a restored one.
+	Listed bool
 
 	rival      uint64       // the restored cluster that has answered last
 	rivalAt    map[int]bool // its endpoints, since any other related cluster has answered
@@ -90,7 +93,7 @@ func (id *Identity) Check(now Time, h Header) Verdict {
 		if h.Revision < h.Least {
 			return Behind
 		}
-	case !related(h.Cluster, id.Cluster):
+	case !related(h.Cluster, id.Cluster) && (!id.Listed || h.Cluster == 0):
 		return Foreign
 	case h.Revision < id.Revision:
 		return Behind

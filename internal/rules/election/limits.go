@@ -36,6 +36,10 @@ const YieldVariable, YieldOwn = "VECHE_YIELD", "own"
 // LogVariable has the value LogLines in the environment of a steward whose application wants the lines log.
 const LogVariable, LogLines = "VECHE_LOG", "lines"
 
+// ListVariable names the setting from which a package has derived --peers or --endpoints. FloorVariable names a file
+// for the largest token that outlasts a renaming of the node, and ReleaseVariable the application that writes it.
+const ListVariable, FloorVariable, ReleaseVariable = "VECHE_LIST", "VECHE_FLOOR_FILE", "VECHE_RELEASE"
+
 const (
 	// LineMax bounds a line in bytes. The service's default limit for a request fits three times,
 	// even if every byte is escaped.

@@ -16,6 +16,7 @@ const (
 	FoundAlone                  // found a cluster of one
 	AwaitOperator               // run without a cluster, since its disk may be lost or not mounted
 	Refuse                      // end with an error
+	AwaitCluster                // run without a cluster, until the one that has dialed it takes it in or is dead
 )
 
 // A Reason is why a start is refused.
@@ -42,7 +43,9 @@ func Decide(s Settings, d Disk) Decision {
 	switch {
 	case s.Joins() && d.Stage == Empty, s.Join && d.Stage == Listed:
 		return Decision{Action: Join}
-	case d.Claimed && s.Lone() && (d.Alone || !d.Known):
+	case d.Claimed && s.Kind == Voter && s.Lone() && d.Alone:
+		return Decision{Action: AwaitCluster}
+	case d.Claimed && s.Kind == Etcd && s.Lone() && (d.Alone || !d.Known):
 		return Decision{Action: Refuse, Reason: Sought}
 	case d.Alone && (s.Found || s.Kind == Etcd && s.Lone()):
 		return Decision{Action: FoundAlone, Wary: s.Lone()}

@@ -19,6 +19,7 @@ type Report struct {
 	Deployed bool // the deploy that has started the candidate may go on; false in release 70d586e7
 
 	Cluster  raft.ClusterID // zero while it knows none that gives out tokens
+	Left     raft.ClusterID // the one whose directory the holder has set aside, by the rules of package voterlist
 	Revision int64          // one that an ephemeral cluster has reached
 	Voters   []Voter
 }
@@ -52,7 +53,7 @@ func (t *Trust) Cluster() raft.ClusterID { return t.cluster }
 // Judge records a Report, and returns the verdict. It explains Stranger and Replaced.
 //
 // An ephemeral cluster gives out tokens only once all terms of the earlier ones have ended, and begins above
-// their revisions. A cluster with disks has no such wait, so it is never exchanged.
+// their revisions. A cluster with disks is exchanged only if the holder has seen the old one end.
 func (t *Trust) Judge(r *Report) (v Verdict, why string) {
 	var none raft.ClusterID
 	switch why := t.difference(r.Settings); {
@@ -63,7 +64,7 @@ func (t *Trust) Judge(r *Report) (v Verdict, why string) {
 	case r.Cluster == t.cluster:
 	case r.Leaving:
 		return Keep, "" // its cluster may end with it
-	case t.cluster == none:
+	case t.cluster == none, t.cluster == r.Left:
 	case !t.Ephemeral:
 		return Replaced, "its voter belongs to another cluster than before"
 	case r.Revision <= t.revision:

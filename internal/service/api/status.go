@@ -85,6 +85,8 @@ type StatusReport struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// PeerPorts means that the members without a client address serve commands at their peer ports.
 	PeerPorts bool `json:"peer_ports,omitempty"`
+	// List is nil unless this member is a voter of veche elect --peers. Earlier releases report none.
+	List *ListReport `json:"list,omitempty"`
 	// Witness is nil unless this member is a voter of veche elect --witness.
 	Witness *WitnessReport `json:"witness,omitempty"`
 
@@ -121,6 +123,16 @@ type StatusReport struct {
 	Realtime          bool     `json:"realtime"`    // this server has real-time priority
 	LeaseReads        bool     `json:"lease_reads"` // enabled by --lease-reads
 	Lease             bool     `json:"lease"`       // this leader may currently answer reads without asking others
+}
+
+// ListReport is what a voter with a list tells of itself. Keys and TTLMS are current only while it knows no leader.
+type ListReport struct {
+	Names   []string `json:"names"`            // on its list, sorted
+	Change  string   `json:"change,omitempty"` // which change of the voters is due, or what its list waits for
+	Token   ID       `json:"token"`            // a digest of its cluster token
+	Keys    bool     `json:"keys"`             // it may hold keys without a lease
+	TTLMS   int64    `json:"ttl_ms"`           // the longest that it knows
+	Highest int64    `json:"highest"`          // the largest fencing token that it knows
 }
 
 // LimitReport is a limit of the store, in bytes.

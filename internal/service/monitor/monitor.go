@@ -28,6 +28,7 @@ type Service interface {
 	ValueHealth() values.Health
 	Warnings() []string
 	Witness() *api.WitnessReport
+	List() *api.ListReport
 	ServesAtPeerPort() bool
 	Auth() *store.Auth
 	Tree() api.TreeReport

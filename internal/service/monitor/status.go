@@ -38,7 +38,7 @@ func (s *Monitor) statusReport(st *service.State) api.StatusReport {
 	}
 	r.Paused, r.KeepsHistory = st.NoRoom, s.cfg.Service.KeepsHistory()
 	r.Progress, r.Witness = progressReport(st), s.cfg.Service.Witness()
-	r.PeerPorts = s.cfg.Service.ServesAtPeerPort()
+	r.PeerPorts, r.List = s.cfg.Service.ServesAtPeerPort(), s.cfg.Service.List()
 	r.Values = valuesReport(s.cfg.Service.ValueHealth())
 	if r.ZooKeeper = s.zooKeeperReport(); r.ZooKeeper != nil && r.ZooKeeper.Nodes > 0 && s.cfg.Member.EtcdSnapshots {
 		r.Warnings = append(slices.Clip(r.Warnings), etcdSnapshotsWarning)

@@ -27,6 +27,15 @@ func (e *electCall) suitApplication(fs *pflag.FlagSet) {
 	}
 }
 
+// readListVariables applies the variables of an application that has a list of its nodes.
+func (e *electCall) readListVariables() {
+	if v := &e.voter; e.stdio {
+		v.ListSetting = e.getenv(election.ListVariable)
+		v.FloorFile, v.Release = e.getenv(election.FloorVariable), e.getenv(election.ReleaseVariable)
+		e.Listed = v.ListSetting != ""
+	}
+}
+
 // wantsLog reports whether the application takes the log. Whoever has chosen a format keeps standard error.
 func wantsLog(fs *pflag.FlagSet, getenv func(string) string) bool {
 	return getenv(election.LogVariable) == election.LogLines && !fs.Changed("log-format")

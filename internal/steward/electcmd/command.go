@@ -219,6 +219,7 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 
 // check checks the whole command line.
 func (e *electCall) check(cmd *cobra.Command, args []string) error {
+	e.readListVariables()
 	return cmp.Or(e.checkJob(cmd, args), e.checkTurns(cmd.Flags()), e.checkService(cmd.Flags()), e.checkMetrics(), e.CheckSettings())
 }
 

@@ -64,7 +64,9 @@ func newClient(endpoints []*endpoint, patience time.Duration, log *slog.Logger) 
 func Over(name string, conn *grpc.ClientConn, patience time.Duration, log *slog.Logger) *Client {
 	e := &endpoint{conn: conn, inside: true}
 	e.addr.Store(&name)
-	return newClient([]*endpoint{e}, patience, log)
+	c := newClient([]*endpoint{e}, patience, log)
+	c.identity.Listed = true
+	return c
 }
 
 // Dial returns a client of some addresses, with the keys of ctx. It succeeds if none answers. Unless

@@ -133,7 +133,7 @@ func (k checked) check(reply any, least int64) error {
 	verdict := c.identity.Check(election.Time(time.Since(c.began)),
 		election.Header{Endpoint: k.at, Cluster: h.GetClusterId(), Revision: h.GetRevision(), Least: least})
 	if verdict == election.Followed {
-		c.log.Warn("following a cluster that was restored or recovered", "endpoint", e.name(),
+		c.log.Warn("following a cluster that was restored or recovered, or founded anew", "endpoint", e.name(),
 			"from", fmt.Sprintf("%016x", known.Cluster), "to", fmt.Sprintf("%016x", h.GetClusterId()), "revision", h.GetRevision())
 		c.makeCurrent(k.at)
 	}
@@ -168,7 +168,7 @@ func refusalText(v election.Verdict, known election.Known, h *pb.ResponseHeader)
 			"If nothing relies on the old tokens, restart this program",
 			h.GetRevision(), known.Revision, max(known.Revision-h.GetRevision(), 0)+bumpMargin)
 	case v == election.Rival:
-		return fmt.Sprintf("it belongs to the cluster %016x, which was restored from %016x. It is followed if the old cluster stays silent for one TTL",
+		return fmt.Sprintf("it belongs to the cluster %016x, which has replaced %016x. It is followed if the old cluster stays silent for one TTL",
 			h.GetClusterId(), known.Cluster)
 	}
 	return ""

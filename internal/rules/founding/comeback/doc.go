@@ -5,7 +5,8 @@
 // ordinary change puts that in the place of the old one. So safety rests on Raft alone. These rules only decide when
 // that change is wanted:
 //
-//  1. A leader that a majority confirms has a voter of that name in its committed configuration.
+//  1. A leader that a majority confirms has a voter of that name or address in its committed configuration.
+//     Otherwise the new member stays a learner, until package voterlist gives it a vote.
 //  2. That voter has been silent for a TTL. An election timeout is enough if this process has its address.
 //  3. A voter that stops first lets an absent one in, if the others have no majority without either.
 //

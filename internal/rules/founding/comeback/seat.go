@@ -52,16 +52,15 @@ type Action uint8
 
 // The actions.
 const (
-	Stay    Action = iota // its directory is the current one
-	Wait                  // ask again
-	Removed               // end, since the cluster has no voter of its name
-	Taken                 // end, since another server has its name
-	Clear                 // remove the Learner, which is left from an earlier attempt
-	Adopt                 // start as the Learner, which has not started yet
-	Add                   // add a learner, and start as that
+	Stay  Action = iota // its directory is the current one
+	Wait                // ask again
+	Taken               // end, since another server has its name
+	Clear               // remove the Learner, which is left from an earlier attempt
+	Adopt               // start as the Learner, which has not started yet
+	Add                 // add a learner, and start as that
 )
 
-// A Step is an Action, and the members that it is about.
+// A Step is an Action, and the members that it is about. Old is 0 if the voter has had no seat.
 type Step struct {
 	Action       Action
 	Old, Learner raft.NodeID
@@ -83,7 +82,7 @@ func (v *Voter) Next(now Millis, r *Report) Step {
 	silent := true
 	for _, m := range r.Members {
 		switch {
-		case m.Name != v.Name && (m.Name != "" || !m.Here):
+		case m.Name != v.Name && !m.Here:
 			continue
 		case m.Learner:
 			learner, step.Learner = m, m.ID
@@ -98,8 +97,6 @@ func (v *Voter) Next(now Millis, r *Report) Step {
 		v.answered = now
 	}
 	switch {
-	case step.Old == 0:
-		step.Action = Removed
 	case !silent && now-v.answered > 2*v.TTL:
 		step.Action = Taken
 	case !silent:

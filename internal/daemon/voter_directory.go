@@ -1,0 +1,118 @@
+package daemon
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/datadir"
+	"veche/raft"
+)
+
+// What a listed voter does with its directory when one of its members follows another.
+
+// discardBlank empties the directory of a stopped member that has stored nothing. A claim stays.
+func (m *member) discardBlank() error {
+	dir := m.cfg.DataDir
+	if m.cfg.decision.Wary || m.cfg.claimed() {
+		defer m.claim()
+	}
+	if m.made && !m.hadValues && m.cfg.Omitted == "" && datadir.Empty(dir) == nil {
+		return nil
+	}
+	if _, err := datadir.SetAside(dir, os.Rename); err != nil {
+		return cli.DiskError(err, dir, "the files of an earlier start cannot be set aside, and none was deleted")
+	}
+	return nil
+}
+
+// makeWay sets the files of the stopped member aside. cluster has taken the voter in, or is empty if its own is dead.
+func (m *member) makeWay(cluster string, hadSeat bool) error {
+	c, dir := m.cfg, m.cfg.DataDir
+	if !datadir.Exists(dir, "identity") {
+		if hadSeat {
+			m.log.Warn("this voter's directory was empty, so it takes its seat again as a new member; "+
+				"if that happens at each deploy, give it a directory that lasts", "dir", dir)
+		}
+		return nil
+	}
+	own, revision := m.ownNode(), m.listed.holding.Load().revision
+	c.listed.tokens.note(revision, true)
+	c.listed.left.Store(new(m.host.Status().Cluster))
+	_ = datadir.WriteFloor(filepath.Join(dir, datadir.FloorName), revision, "") // it only matters after a crash
+	kept, err := datadir.SetAside(dir, os.Rename)
+	if err != nil {
+		return cli.DiskError(err, dir, "the outdated files cannot be set aside, and none was deleted")
+	}
+	switch {
+	case cluster == "":
+		m.log.Warn("half of the voters have lost their directories, and no key is stored, so a new cluster is founded; "+
+			"the old files are in "+kept, "dir", dir)
+	case cluster != own.Cluster:
+		m.log.Warn("this voter's directory belongs to another cluster than the one that runs, so it joins that as a new "+
+			"member; the old files are in "+kept+", with the keys that the other cluster had", "dir", dir)
+	case hadSeat:
+		m.log.Warn(fmt.Sprintf("this voter's directory was outdated, so it takes its seat again as a new member; "+
+			"the old files are in %s, and may be removed", kept), "dir", dir)
+	default: // each slow restart of a learner would leave a copy
+		c.spent = kept
+		m.log.Info("the cluster has dropped this node while it was away, so it joins as a new member", "dir", dir)
+	}
+	return nil
+}
+
+// wasRemovedByOperator reports whether a member that has learned of its removal is to stay out.
+func (m *member) wasRemovedByOperator() bool {
+	m.listed.mu.Lock()
+	defer m.listed.mu.Unlock()
+	return m.listed.contact.ByOperator(m.cfg.listed.now())
+}
+
+// stayOut records that an operator has removed this voter, and returns the error with which it ends.
+func (m *member) stayOut() error {
+	if err := datadir.Mark(m.cfg.DataDir, datadir.RemovedName); err != nil {
+		m.log.Warn("the data directory does not record the removal, so the next start joins again", "err", err)
+	}
+	return m.cfg.outError()
+}
+
+func (c *setup) outError() error {
+	return &cli.Error{Code: ExitRemoved, Text: fmt.Sprintf("%s was removed from the cluster by an operator, and stays out. "+
+		"Take it off the list in %s. If it is to come back, move its data directory %s away, and start it again",
+		c.Name, c.PeersFlag(), c.DataDir)}
+}
+
+// prepareListed is the step of a listed voter's start that follows the reading of its log.
+func (s *start) prepareListed() error {
+	c := s.cfg
+	if !c.isListed() {
+		return nil
+	}
+	if datadir.Exists(c.DataDir, datadir.RemovedName) && s.disk.Hard.Standing == raft.Removed && c.Omitted == "" {
+		return c.outError()
+	}
+	_, listed := s.origin.initial.Member(s.self)
+	empty := s.disk.Hard == raft.HardState{} && len(s.disk.Entries) == 0
+	unplaced := empty && !listed && len(s.known.Members) == 0 // it has ended while it took its seat
+	outgrown := s.disk.Hard.Standing == raft.Pledged && len(s.known.Members) == 1 && len(c.Peers) > 1
+	if s.origin.known && (unplaced || outgrown) {
+		s.open.closeAll()
+		s.open = closers{}
+		if _, err := s.setAside(); err != nil {
+			return err
+		}
+		return errBegun
+	}
+	if empty && s.origin.cluster == (raft.ClusterID{}) && len(s.known.Learners) == 0 { // founders have no learners
+		s.listed.hears.Store(hearsNothing)
+	}
+	if err := datadir.WriteAddress(c.DataDir, c.peerAddr("")); err != nil {
+		s.log.Warn("the data directory does not record this voter's address", "err", err)
+	}
+	if c.spent != "" && os.RemoveAll(c.spent) == nil {
+		c.spent = ""
+	}
+	c.readFloors()
+	return nil
+}

@@ -1,0 +1,160 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"veche/internal/daemon/cli"
+	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon/datadir"
+	"veche/internal/rules/founding/voterlist"
+)
+
+// verdictText returns what a voter without a leader waits for, or "" if that passes by itself in a moment.
+func (c *setup) verdictText(v *voterlist.Verdict) string {
+	names, list := cli.Printable(strings.Join(v.Names, ", ")), c.PeersFlag()
+	switch v.Reason {
+	case voterlist.Absent:
+		return fmt.Sprintf("half of the voters have lost their directories. A new cluster is founded once all in %s "+
+			"have met, and waits for %s", list, names)
+	case voterlist.OtherList:
+		return fmt.Sprintf("a cluster is founded once all in %[1]s run with the same list, and %[1]s differs on %s",
+			list, names)
+	case voterlist.OtherToken:
+		return fmt.Sprintf("this voter takes %s for another application, since its --cluster-token differs", names)
+	case voterlist.Dialed:
+		text := "this voter's directory is empty, and a cluster has dialed it, so it founds no other. " +
+			"It joins that cluster once a majority of it answers"
+		if c.claimed() {
+			text += ". If that cluster is gone for good, remove " + filepath.Join(c.DataDir, datadir.ClaimedName)
+		}
+		return text
+	case voterlist.MayLive:
+		return fmt.Sprintf("this voter's directory is empty or outdated, and the cluster of %s has no majority to take "+
+			"it in. Start the voters that are down. If they are lost, run veche recover on one that has its data", names)
+	case voterlist.HoldsKeys:
+		return fmt.Sprintf("the cluster of %[1]s has lost its majority, and is not replaced, since its stored keys would "+
+			"be lost. Start its voters with the directories that they had last, or run veche recover on one that has its "+
+			"data. To give the keys up, stop %[1]s, move the data directory there away, and start again. "+
+			"Only directories that outlast deploys prevent this", names)
+	case voterlist.Outwaiting:
+		return "half of the voters have lost their directories; a new cluster is founded once the longest TTL has passed"
+	case voterlist.NoLists:
+		return fmt.Sprintf("%s names %s, but no voter of that cluster runs with a list, so this one does not add itself. "+
+			"Correct the list, or give one of its voters the same", list, names)
+	}
+	return ""
+}
+
+// obstacle returns what keeps a listed voter from a cluster, unless that is an ordinary outage or an absent founder.
+func (m *member) obstacle() string {
+	if text, _ := m.listed.obstacle.Load().(string); m.host.Brief().Leader == 0 {
+		return text
+	}
+	return ""
+}
+
+// planText returns which change is due, or what this voter's list waits for. It is "" if the voters agree with it.
+func (c *setup) planText(p *voterlist.Plan) string {
+	names := cli.Printable(strings.Join(p.Names, ", "))
+	waits := fmt.Sprintf("the change of the voters to %s waits for ", strings.Join(c.list(), ", "))
+	switch p.Reason {
+	case voterlist.Absent:
+		return waits + names + " to run and join"
+	case voterlist.OtherList:
+		return waits + names + " to get that list in " + c.PeersFlag()
+	case voterlist.NeedsUpgrade:
+		return waits + names + " to get this release"
+	case voterlist.TooFewVoters:
+		return waits + "half of the present voters; deploy that list in " + c.PeersFlag() + " to " + names + " too"
+	case voterlist.JustSilent:
+		return fmt.Sprintf("the voters are about to change, after %v without an answer from %s",
+			duration(voterlist.SilentAfter), names)
+	case voterlist.Rival:
+		return fmt.Sprintf("%s names %s, but a second cluster runs there, which has masters of its own. Stop the nodes "+
+			"of one cluster, move their data directories away, and start them again", c.PeersFlag(), names)
+	case voterlist.Deployed:
+		return "the voters are changing to " + names + ", since all of them run with that list"
+	case voterlist.Replaces:
+		return cli.Printable(p.Names[0] + " is taking the seat of " + p.Names[1] + ", which is silent")
+	case voterlist.Dropped:
+		return "the cluster is dropping the silent members without a vote: " + names
+	}
+	return ""
+}
+
+// fixedText returns what to do if the list lacks voters on whose votes it does not decide, and otherwise "".
+func (c *setup) fixedText(cluster *voterlist.Cluster) string {
+	var missing, all []string
+	for _, p := range c.Config.Peers {
+		all = append(all, p.Name+"="+p.Addr)
+	}
+	for _, x := range cluster.Members {
+		if x.Votes && slices.Contains(cluster.NowFixed(), x.ID) && !slices.Contains(c.list(), x.Name) {
+			missing, all = append(missing, x.Name), append(all, x.Name+"="+x.Addr)
+		}
+	}
+	if len(missing) == 0 {
+		return ""
+	}
+	slices.Sort(missing)
+	slices.Sort(all)
+	text := fmt.Sprintf("%s leaves out further voters: %s. They run without a list, so they keep their votes until "+
+		"veche member remove. If all listed voters lose their data directories, they can found a second cluster. "+
+		"Give every voter the whole list", c.PeersFlag(), strings.Join(missing, ", "))
+	if c.VoterCommand != nil && c.ListSetting == "" {
+		text += ", and start this one with: " + c.VoterCommand(cli.FlagText("peers", strings.Join(all, ",")))
+	}
+	return text
+}
+
+// Warnings returns what an operator should correct, for the status of the member.
+func (n *node) Warnings() []string {
+	unadopted, _ := n.unadopted.Get()
+	fixed, _ := n.m.listed.warning.Load().(string)
+	all := []string{n.m.missingFounders(), fixed, unadopted}
+	return append(slices.DeleteFunc(all, func(text string) bool { return text == "" }), n.m.guard.Warnings()...)
+}
+
+// A planLog logs each plan once, and warns of one that outlasts a deploy.
+type planLog struct {
+	m       *member
+	told    string
+	warnAt  time.Time // zero once it has warned
+	failure string
+}
+
+func (l *planLog) note(p *voterlist.Plan, cluster *voterlist.Cluster) {
+	m := l.m
+	if text := m.cfg.fixedText(cluster); m.listed.warning.Swap(text) != text && text != "" {
+		m.log.Warn(text)
+	}
+	level := slog.LevelInfo
+	if p.Reason == voterlist.Rival || p.Reason == voterlist.Replaces {
+		level = slog.LevelWarn
+	}
+	switch text := m.cfg.planText(p); {
+	case text != l.told && text == "":
+		l.told, l.warnAt, l.failure = "", time.Time{}, ""
+		m.log.Info("the voters agree with "+m.cfg.PeersFlag(), "list", strings.Join(m.cfg.list(), ","))
+	case text != l.told:
+		l.told, l.warnAt = text, time.Now().Add(planWarnAfter)
+		m.log.Log(context.Background(), level, text)
+	case !l.warnAt.IsZero() && time.Now().After(l.warnAt):
+		l.warnAt = time.Time{}
+		m.log.Warn(text, "for", planWarnAfter)
+	}
+}
+
+// failed logs why a proposal has failed. The leader refuses one until the new voters have answered for a while.
+func (l *planLog) failed(ctx context.Context, err error) {
+	if err != nil && ctx.Err() == nil && err.Error() != l.failure {
+		l.failure = err.Error()
+		l.m.log.Info("the cluster has not accepted the change of its members yet", "err", view.ChangeText(err))
+	}
+}

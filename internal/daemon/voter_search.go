@@ -1,0 +1,196 @@
+package daemon
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"veche/internal/rules/founding"
+	"veche/internal/rules/founding/comeback"
+	"veche/internal/rules/founding/voterlist"
+	"veche/internal/sys/endpoint"
+	"veche/raft"
+)
+
+// Raft cannot always tell a listed voter that its directory is outdated, since the members that the directory names
+// may all have been replaced. So a voter without a leader asks the other nodes.
+
+// A search is the attempt of one directory to find its place in a cluster.
+type search struct {
+	m      *member
+	seeker voterlist.Seeker
+	seat   comeback.Voter
+	others []voterlist.Node // the latest answers
+
+	told   string    // what it waits for
+	warnAt time.Time // when that is logged next
+}
+
+func newSearch(m *member) *search {
+	return &search{m: m, seat: comeback.Voter{Name: m.cfg.Name, TTL: millis(m.cfg.VoterTTL), ID: m.self}}
+}
+
+// watch returns true once the running member is to make way for another one, and false when ctx ends.
+// It tells whether each look has shown a cluster that lacks this directory.
+func (s *search) watch(ctx context.Context, tell func(outdated bool)) bool {
+	m := s.m
+	if own := m.ownNode(); own.Stray() {
+		return true
+	}
+	surveyed := sync.OnceFunc(func() { close(m.listed.surveyed) })
+	defer time.AfterFunc(othersAskMax, surveyed).Stop()
+	for pause, first := comebackPause, true; ; pause, first = min(2*pause, comebackPauseMax), false {
+		changed, brief := m.host.Changed(), m.host.Brief()
+		if brief.Leader != 0 {
+			tell(false)
+			s.seeker, s.told = voterlist.Seeker{}, ""
+		}
+		met := m.listed.met
+		// A voter that its list omits keeps asking, since that list may belong to another cluster.
+		if first || brief.Leader == 0 || m.cfg.Omitted != "" && !brief.Learner {
+			if s.look(ctx, tell) {
+				return ctx.Err() == nil
+			}
+			surveyed()
+		} else {
+			m.listed.obstacle.Store("")
+			select {
+			case <-changed:
+				pause, met = comebackPauseMax, nil // an election needs no questions
+			case <-ctx.Done():
+			}
+		}
+		if left := s.restLeft(); left > 0 {
+			pause = min(pause, left)
+		}
+		select {
+		case <-time.After(pause):
+		case <-met:
+			pause = comebackPause / 2
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// look asks the others once, and reports whether the running member is to make way.
+func (s *search) look(ctx context.Context, tell func(outdated bool)) bool {
+	m, hears := s.m, &s.m.listed.hears
+	m.readHolding()
+	verdict, step := s.ask(ctx)
+	if verdict.Action == voterlist.Found {
+		hears.CompareAndSwap(hearsNothing, hearsFounders)
+	} else {
+		hears.CompareAndSwap(hearsFounders, hearsNothing)
+	}
+	switch own := m.ownNode(); {
+	case verdict.Action == voterlist.Join && step.Action == comeback.Stay:
+		hears.Store(hearsAll)
+		tell(false)
+	case verdict.Action == voterlist.Join:
+		return !own.Led || own.Cluster != verdict.Leader.Cluster
+	case verdict.Action == voterlist.Abandon:
+		return true
+	case verdict.Action == voterlist.Found && m.cfg.decision.Action == founding.AwaitCluster:
+		return true // this member was not started to found a cluster alone
+	case !own.Led:
+		tell(s.isOutdated(&own))
+		s.explain(verdict, &own)
+	}
+	return false
+}
+
+// ask asks the other nodes, and returns what to do. The step goes with voterlist.Join.
+func (s *search) ask(ctx context.Context) (verdict voterlist.Verdict, step comeback.Step) {
+	m, c := s.m, s.m.cfg
+	v := voterlist.Survey{Rested: s.restLeft() <= 0, Claimed: c.claimed()}
+	for _, p := range c.Config.Peers {
+		v.Listed = append(v.Listed, p.Addr)
+	}
+	s.survey(ctx, slices.Concat(v.Listed, c.listed.recentDialers(), addrsIn(m.ownNode())))
+	for _, addr := range c.listed.recentDialers() {
+		if slices.ContainsFunc(s.others, func(n voterlist.Node) bool { return n.Addr == addr }) {
+			c.listed.noteDialer(addr)
+		} else {
+			v.Dialed = true
+		}
+	}
+	v.Own, v.Others = m.ownNode(), s.others
+	verdict = s.seeker.Next(c.listed.now(), v)
+	if m.listed.verdict.Store(&verdict); verdict.Action != voterlist.Join {
+		return verdict, step
+	}
+	s.seat.Cluster, s.seat.Pledged = v.Own.Cluster, m.host.Status().Standing == raft.Pledged
+	if step = s.seat.Next(c.listed.now(), s.reportOf(verdict.Leader)); verdict.Leader.Changing {
+		return voterlist.Verdict{Reason: voterlist.Listening}, step // its configuration may be rolled back
+	}
+	return verdict, step
+}
+
+// survey asks the nodes at some addresses. Unless one of them leads, it goes on to the members that they name.
+func (s *search) survey(ctx context.Context, addrs []string) {
+	led := func(nodes []voterlist.Node) bool {
+		return slices.ContainsFunc(nodes, func(n voterlist.Node) bool { return n.Leads })
+	}
+	asked := []string{s.m.cfg.peerAddr("")}
+	for s.others = nil; len(addrs) > 0 && len(asked) < askedMax && !led(s.others); {
+		slices.Sort(addrs)
+		addrs = slices.DeleteFunc(slices.Compact(addrs), func(addr string) bool { return slices.Contains(asked, addr) })
+		answers := s.m.askNodes(ctx, addrs, led)
+		asked, addrs, s.others = append(asked, addrs...), addrsIn(answers...), append(s.others, answers...)
+	}
+}
+
+func addrsIn(nodes ...voterlist.Node) (addrs []string) {
+	for _, n := range nodes {
+		for _, x := range n.Members {
+			addrs = append(addrs, x.Addr)
+		}
+	}
+	return addrs
+}
+
+func (s *search) reportOf(leader *voterlist.Node) *comeback.Report {
+	report := &comeback.Report{Cluster: leader.Cluster, Term: leader.Term, Election: leader.Election}
+	for _, x := range leader.Members {
+		report.Members = append(report.Members, comeback.Member{
+			ID: x.ID, Name: x.Name, Learner: !x.Votes, Started: x.Started,
+			Here: endpoint.Overlap(x.Addr, s.m.cfg.peerAddr("")), Silence: x.Silence,
+		})
+	}
+	return report
+}
+
+// restLeft returns for how much longer the voter listens before it takes part in a founding. Beyond one machine, that
+// also outlasts the terms of a cluster whose voters were all recreated at once, unless their TTL is long.
+func (s *search) restLeft() time.Duration {
+	c := s.m.cfg
+	return min(c.dialRest(), max(restNearby, c.VoterTTL)) - time.Since(c.listed.began)
+}
+
+// isOutdated reports whether another node has a cluster that lacks this directory.
+func (s *search) isOutdated(own *voterlist.Node) bool {
+	pledged := s.m.host.Status().Standing == raft.Pledged
+	return slices.ContainsFunc(s.others, func(n voterlist.Node) bool {
+		known := slices.ContainsFunc(n.Members, func(x voterlist.Member) bool { return x.ID == own.ID })
+		return n.Cluster != "" && (!known && n.Commit > own.Commit || n.Cluster != own.Cluster && !pledged)
+	})
+}
+
+// explain logs what the voter waits for, once that has lasted. The host logs an ordinary outage, and absent founders.
+func (s *search) explain(v voterlist.Verdict, own *voterlist.Node) {
+	text := s.m.cfg.verdictText(&v)
+	switch {
+	case v.Reason == voterlist.MayLive && !s.isOutdated(own) && !s.seat.Refused:
+		text = ""
+	case v.Reason == voterlist.Absent && own.Cluster == "":
+		text = ""
+	}
+	if s.m.listed.obstacle.Store(text); text != s.told {
+		s.told, s.warnAt = text, time.Now().Add(comebackWarnAfter)
+	} else if text != "" && time.Now().After(s.warnAt) {
+		s.warnAt = time.Now().Add(comebackWarnEvery)
+		s.m.log.Error(text, "dir", s.m.cfg.DataDir)
+	}
+}

@@ -1,0 +1,175 @@
+package daemon
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon/sharedport"
+	"veche/internal/rules/founding/comeback"
+	"veche/internal/rules/founding/voterlist"
+	"veche/internal/rules/sharing"
+	"veche/internal/service"
+	"veche/internal/service/api"
+	"veche/raft"
+	"veche/server"
+	"veche/store"
+	"veche/transport"
+)
+
+// Listed voters ask each other for the status at their peer ports, and turn it into a voterlist.Node.
+
+// askNodes asks the nodes at some peer addresses at once, and returns the answers. Once those are enough,
+// the other nodes have only a moment.
+func (m *member) askNodes(ctx context.Context, addrs []string, enough func([]voterlist.Node) bool) []voterlist.Node {
+	ctx, cancel := m.askingUntil(ctx)
+	defer cancel()
+	limit := time.AfterFunc(min(max(comebackAskMax, m.cfg.VoterTTL/2), joinTakeMax), cancel)
+	defer limit.Stop()
+	answers := make(chan *voterlist.Node, len(addrs))
+	for _, addr := range addrs {
+		go func() { answers <- m.askNode(ctx, addr) }()
+	}
+	var nodes []voterlist.Node
+	hurried := false
+	for range addrs {
+		if !hurried && enough(nodes) {
+			hurried = true
+			limit.Reset(othersAskMax)
+		}
+		if n := <-answers; n != nil {
+			nodes = append(nodes, *n)
+		}
+	}
+	return nodes
+}
+
+// askingUntil returns a context for requests to other members, which ends with another one.
+func (m *member) askingUntil(until context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(m.asking)
+	stop := context.AfterFunc(until, cancel)
+	return ctx, func() { stop(); cancel() }
+}
+
+// askNode returns the answer at a peer address, or nil.
+func (m *member) askNode(ctx context.Context, addr string) *voterlist.Node {
+	r, err := view.FetchReport(ctx, api.AtPeerPort(addr))
+	if err != nil {
+		return nil
+	}
+	n := nodeOf(addr, r)
+	if r.List == nil && m.askSettings(ctx, &n) != nil {
+		return nil
+	}
+	if r.List != nil && n.Token == server.TokenID(m.cfg.ClusterToken) && m.isUnopened() {
+		m.cfg.listed.tokens.note(store.Revision(r.List.Highest), true)
+	}
+	return &n
+}
+
+// askSettings completes the answer of a node whose status has no list. A voter of an earlier release tells its
+// settings as it does to its further processes.
+func (m *member) askSettings(ctx context.Context, n *voterlist.Node) error {
+	conn, err := transport.DialRequests(ctx, m.cfg.peerKeys, raft.ClusterID{}, 0, n.Addr)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	var r sharing.Report
+	if err = sharedport.Request(ctx, conn, sharedport.ReportsRoute); err == nil {
+		err = json.NewDecoder(conn).Decode(&r)
+	}
+	if err != nil && !errors.Is(err, sharedport.ErrUnknown) {
+		return err
+	}
+	settings := map[string]string{}
+	for _, s := range r.Settings {
+		settings[s.Flag] = s.Value
+	}
+	switch {
+	case settings["peers"] != "":
+		n.Kind, n.Token = voterlist.Earlier, server.TokenID(settings["cluster-token"])
+		for peer := range strings.SplitSeq(settings["peers"], ",") {
+			if name, _, named := strings.Cut(peer, "="); named {
+				n.List = append(n.List, name)
+			}
+		}
+	case n.Cluster == "": // a server that is one of the founders
+		for _, x := range n.Members {
+			n.List = append(n.List, x.Name)
+		}
+	}
+	slices.Sort(n.List)
+	return nil
+}
+
+// nodeOf returns what a status says. A node without a list may hold keys, and never gives its directory up.
+func nodeOf(addr string, r *api.StatusReport) voterlist.Node {
+	n := voterlist.Node{
+		Addr: addr, Name: r.Name, ID: raft.NodeID(r.ID), Kind: voterlist.Fixed, Keys: true,
+		Cluster: r.Cluster, Removed: r.Removed, Commit: raft.Index(r.Commit),
+		Led: r.Leader.ID != 0, Leads: r.Role == view.RoleLeader && r.Confirmed, Changing: r.Pending,
+		Term: raft.Term(r.Term), Election: voterlist.Millis(r.ElectionTimeoutMS[1]),
+	}
+	if l := r.List; l != nil {
+		n.Kind, n.List, n.Token = voterlist.Listed, l.Names, uint64(l.Token)
+		n.Keys, n.TTL = l.Keys, voterlist.Millis(l.TTLMS)
+	}
+	for _, x := range r.Members {
+		voted := r.Changing != nil && slices.ContainsFunc(r.Changing.Old, func(o api.Named) bool { return o.ID == x.ID })
+		n.Members = append(n.Members, voterlist.Member{
+			ID: raft.NodeID(x.ID), Name: x.Name, Addr: x.Peer, Started: x.Started,
+			Votes: !x.Learner && !x.Leaving, Voted: voted, Silence: silenceIn(r, x.ID),
+		})
+	}
+	return n
+}
+
+// silenceIn returns for how long a leader has not heard a member. It is 0 for the leader itself.
+func silenceIn(leader *api.StatusReport, id api.ID) comeback.Millis {
+	for _, p := range leader.Peers {
+		if p.ID == id {
+			return comeback.Millis(p.LastContactMS)
+		}
+	}
+	return 0
+}
+
+// ownNode returns what this member would answer.
+func (m *member) ownNode() voterlist.Node { return nodeOf(m.cfg.peerAddr(""), m.ownReport()) }
+
+// ownReport returns the part of this member's status that nodeOf reads. It also works once the member has stopped.
+func (m *member) ownReport() *api.StatusReport {
+	s := service.State{Status: m.host.Status()}
+	r := &api.StatusReport{
+		Name: m.cfg.Name, ID: api.ID(m.self), Cluster: s.ClusterHex(), Removed: s.Removed, Commit: uint64(s.Commit),
+		Term: uint64(s.Term), Members: service.MemberReports(&s.Config), Pending: s.ChangePending(), List: m.listReport(),
+	}
+	for _, id := range s.Config.Outgoing {
+		if r.Changing == nil {
+			r.Changing = &api.ChangingReport{}
+		}
+		r.Changing.Old = append(r.Changing.Old, s.Named(id))
+	}
+	select {
+	case <-m.host.Done():
+		return r
+	default:
+	}
+	if r.Leader = s.Named(s.KnownLeader()); s.Role == raft.Leader {
+		r.Role, r.Confirmed = view.RoleLeader, s.Confirmed
+	}
+	for _, p := range s.Peers {
+		silence := comeback.Never
+		if p.LastContact != 0 {
+			silence = millis(time.Duration(max(s.At-p.LastContact, 0)))
+		}
+		r.Peers = append(r.Peers, api.PeerReport{ID: api.ID(p.ID), LastContactMS: int64(silence)})
+	}
+	return r
+}
