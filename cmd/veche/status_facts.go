@@ -16,7 +16,7 @@ import (
 // facts are sentences about a cluster that no table has room for: what is under
 // way, what is set, and what is not as it should be.
 func (s *statusSurvey) facts() []string {
-	out := append(s.progressFacts(), s.witnessFacts()...)
+	out := slices.Concat(s.progressFacts(), s.witnessFacts(), s.listFacts())
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	for _, v := range s.members {
 		r := v.Report

@@ -1,0 +1,32 @@
+package main
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"veche/internal/daemon/cli"
+)
+
+// listFacts are sentences about the lists of voters with --peers, and about what a change of the voters waits for.
+func (s *statusSurvey) listFacts() (out []string) {
+	holders := map[string][]string{}
+	var changes []string
+	for _, v := range s.members {
+		if v.Report == nil || v.Report.List == nil {
+			continue
+		}
+		list := cli.Printable(strings.Join(v.Report.List.Names, ", "))
+		holders[list] = append(holders[list], v.Label())
+		changes = append(changes, cli.Printable(v.Report.List.Change))
+	}
+	for _, list := range slices.Sorted(maps.Keys(holders)) {
+		on := strings.Join(holders[list], ", ")
+		if len(holders[list]) == len(s.members) {
+			on = "every member"
+		}
+		out = append(out, "the list on "+on+" is: "+list)
+	}
+	slices.Sort(changes)
+	return append(out, slices.Compact(changes)...)
+}
