@@ -33,7 +33,9 @@ setup(Env, Node) ->
         {Derived, #{notes := Notes} = Facts} = veche_nodes:derive(maps:from_list(Env), named(Given), Node),
         Pause = [{crash_pause, veche_options:crash_pause()} || Derived =/= #{} orelse has_witness(Given)],
         case command(maps:to_list(maps:merge(Rest, Derived)), Node) of
-            {ok, Command} ->
+            {ok, {Program, Args, Variables}} ->
+                All = Variables() ++ veche_nodes:variables(Derived),
+                Command = {Program, Args, fun() -> All end},
                 {ok, Facts#{command => Command, defaults => maps:from_list(Pause), notes := notes(Notes, Command)}};
             {error, _} = Error ->
                 Error

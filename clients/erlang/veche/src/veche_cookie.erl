@@ -4,10 +4,11 @@
 %% Whoever reaches a voter's port can test guesses offline. No message of this module has the cookie or the secret.
 -module(veche_cookie).
 
--export([secret/1, check/1, explain/1]).
+-export([secret/1, tag/1, check/1, explain/1]).
 
-%% Nodes of different releases must derive the same secret, so this never changes.
+%% Nodes of different releases must derive the same secret and tag, so these never change.
 -define(SALT, <<"veche: the secret of a cookie, version 1">>).
+-define(TAG_SALT, <<"veche: the file of tokens, version 1">>).
 -define(BITS_MIN, 128).
 %% Random text has at least this many different characters, and repeats or counts up no part of this length.
 -define(PATTERN, 8).
@@ -16,6 +17,12 @@
 -spec secret(atom()) -> binary().
 secret(Cookie) ->
     string:lowercase(binary:encode_hex(veche_hmac:sha256(?SALT, atom_to_binary(Cookie)))).
+
+%% @doc Returns eight hexadecimal digits that tell the files of unrelated applications apart.
+-spec tag(atom()) -> string().
+tag(Cookie) ->
+    <<First:4/binary, _/binary>> = veche_hmac:sha256(?TAG_SALT, atom_to_binary(Cookie)),
+    string:lowercase(binary_to_list(binary:encode_hex(First))).
 
 %% @doc Throws unless the cookie looks like 128 random bits or more. It cannot prove that one is random.
 -spec check(atom()) -> ok.

@@ -2,7 +2,7 @@
 %% @doc Finds the directory in which a listed node keeps its vote, and tells what release is running.
 -module(veche_home).
 
--export([directory/1, release_name/0, release_around/1]).
+-export([directory/1, floor_file/1, release_name/0, release_around/1]).
 
 -include_lib("kernel/include/file.hrl").
 
@@ -11,14 +11,20 @@
 %% The first place that is named decides. Falling back on another would lose the vote whenever a disk is not mounted.
 -spec directory(node()) -> file:filename().
 directory(Node) ->
-    {Variable, Place} = place(),
+    _ = place() =/= [] orelse refuse("none of STATE_DIRECTORY, XDG_STATE_HOME and HOME is an absolute path", []),
+    [{Variable, Place}] = place(),
     Directory = filename:join(Place ++ ["veche" | release_name()] ++ [atom_to_list(Node)]),
-    %% By its specification, XDG_STATE_HOME is created when it is needed.
-    case (Variable =:= "XDG_STATE_HOME" orelse filelib:is_dir(hd(Place))) andalso prepare(Directory) of
+    case is_usable(Variable, Place) andalso prepare(Directory) of
         ok -> Directory;
         false -> refuse("~s is ~ts, which is no directory", [Variable, hd(Place)]);
         {error, Why} -> refuse("~ts, which follows from ~s, cannot be written: ~ts", [Directory, Variable, Why])
     end.
+
+%% @doc Returns the file in which voters note how large the tokens are, if there is a place for it. Its path has
+%% neither the node's nor the release's name, so that it outlasts a renaming.
+-spec floor_file(Tag :: string()) -> [file:filename()].
+floor_file(Tag) ->
+    [filename:join(Place ++ ["veche", "tokens-" ++ Tag]) || {Variable, Place} <- place(), is_usable(Variable, Place)].
 
 %% @doc Returns the name of the running release, if there is one. It is the same for all versions and nodes.
 -spec release_name() -> [string()].
@@ -31,17 +37,18 @@ release_around(Directory) ->
     [Root || Root <- release(), lists:member(identity(Root), ancestors(existing(filename:absname(Directory))))].
 
 %% systemd separates several directories by colons. A relative path would depend on where the node is started.
--spec place() -> {string(), [string(), ...]}.
+-spec place() -> [{Variable :: string(), [string(), ...]}].
 place() ->
     Places = [
         {"STATE_DIRECTORY", [hd(string:split(os:getenv("STATE_DIRECTORY", ""), ":"))]},
         {"XDG_STATE_HOME", [os:getenv("XDG_STATE_HOME", "")]},
         {"HOME", [os:getenv("HOME", ""), ".local", "state"]}
     ],
-    case [Place || {_, ["/" ++ _ | _]} = Place <- Places] of
-        [First | _] -> First;
-        [] -> refuse("none of STATE_DIRECTORY, XDG_STATE_HOME and HOME is an absolute path", [])
-    end.
+    lists:sublist([Place || {_, ["/" ++ _ | _]} = Place <- Places], 1).
+
+%% By its specification, XDG_STATE_HOME is created when it is needed.
+-spec is_usable(string(), [string(), ...]) -> boolean().
+is_usable(Variable, [Top | _]) -> Variable =:= "XDG_STATE_HOME" orelse filelib:is_dir(Top).
 
 %% The steward creates the last part, with permissions of its choice.
 -spec prepare(file:filename()) -> ok | {error, unicode:chardata()}.

@@ -2,7 +2,7 @@
 %% @doc Turns the setting `nodes' into the settings that it stands for.
 -module(veche_nodes).
 
--export([derive/3]).
+-export([derive/3, variables/1]).
 
 -type facts() :: #{others := [node()], cookie := boolean(), notes := [veche_config:note()]}.
 
@@ -25,6 +25,16 @@ derive(#{port := Port}, _Named, _Node) when Port =/= undefined, Port =/= nil ->
     veche_config:refuse(bad_nodes, "the setting port needs the setting nodes; peers has its ports in the list", []);
 derive(#{}, _Named, _Node) ->
     {#{}, #{others => [], cookie => false, notes => []}}.
+
+%% @doc Returns the steward's variables for the settings that {@link derive/3} has returned.
+-spec variables(#{atom() => term()}) -> [{string(), string()}].
+variables(Derived) when map_size(Derived) =:= 0 ->
+    [];
+variables(Derived) ->
+    Files = [File || is_map_key(peers, Derived), File <- veche_home:floor_file(veche_cookie:tag(erlang:get_cookie()))],
+    [{"VECHE_LIST", "nodes"}] ++
+        [{"VECHE_FLOOR_FILE", File} || File <- Files] ++
+        [{"VECHE_RELEASE", Name} || Name <- veche_home:release_name()].
 
 -spec check_alone([binary()]) -> ok.
 check_alone(Named) ->

@@ -22,7 +22,11 @@ at_home(Fun) ->
     end.
 
 setup(Env, Node) ->
-    at_home(fun(_) -> element(2, veche_config:setup([{program, "sh"} | Env], Node)) end).
+    at_home(fun(_) -> setup_here(Env, Node) end).
+
+setup_here(Env, Node) -> element(2, veche_config:setup([{program, "sh"} | Env], Node)).
+
+variables(#{command := {_, _, Variables}}) -> Variables().
 
 flags(#{command := {_, [<<"elect">>, <<"--stdio">> | Flags], _}}) -> lists:sort(Flags).
 
@@ -133,7 +137,9 @@ crash_pause_is_a_default_of_the_new_settings_test() ->
 secret_comes_from_the_cookie_test() ->
     Secret = "5f4caf63fdeb6290a22e4a9dc29a25705472405b0b488178319c4e50b6783a26",
     #{command := {_, Args, Variables}, cookie := true} = setup([{nodes, [a@localhost]}], a@localhost),
-    ?assertEqual([{"VECHE_SECRET", Secret}, {"VECHE_SECRET_FILE", ""}], Variables()),
+    ?assertMatch(
+        [{"VECHE_SECRET", Secret}, {"VECHE_SECRET_FILE", ""}, {"VECHE_LIST", _}, {"VECHE_FLOOR_FILE", _}], Variables()
+    ),
     ?assertEqual(nomatch, string:find(Args, Secret)),
     [
         ?assertMatch(#{cookie := false}, setup([{nodes, [a@h]}, Keys], a@h))
@@ -208,4 +214,21 @@ directory_is_where_the_system_says_test() ->
         says("written: " ++ Home ++ "/file is no directory", Directory("XDG_STATE_HOME", Home ++ "/file/xdg")),
         ?assertEqual(Home ++ "/veche/a@h", Directory("STATE_DIRECTORY", Home ++ ":/other")),
         says("Set data_dir", Directory("STATE_DIRECTORY", Home ++ "/none"))
+    end).
+
+%% Goal: the file of tokens has one path for all names, which never changes, and no boot depends on it. Method: fixed
+%% digits, from Python's module hmac.
+steward_learns_of_the_list_test() ->
+    at_home(fun(Home) ->
+        Variables = fun(Env, Node) -> variables(setup_here([{secret_file, "/s"} | Env], Node)) end,
+        List = {"VECHE_LIST", "nodes"},
+        Both = [List, {"VECHE_FLOOR_FILE", Home ++ "/.local/state/veche/tokens-dca0bca7"}],
+        ?assertEqual(Both, Variables([{nodes, [a@h]}], a@h)),
+        ?assertEqual(Both, Variables([{nodes, [b@h]}, {data_dir, "/d"}], b@h)),
+        ?assertEqual([List], Variables([{nodes, [a@h]}], b@h)),
+        ?assertEqual([], Variables([{peers, "a=h:1"}], a@h)),
+        [
+            ?assertEqual([List], os:putenv("HOME", None) andalso Variables([{nodes, [a@h]}, {data_dir, "/d"}], a@h))
+         || None <- ["", Home ++ "/none"]
+        ]
     end).
