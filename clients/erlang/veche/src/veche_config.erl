@@ -30,7 +30,8 @@ setup(Env, Node) ->
         Rest = maps:without([nodes, port], maps:from_list(Env)),
         Given = given(maps:to_list(Rest)),
         check_peers(Given),
-        {Derived, #{notes := Notes} = Facts} = veche_nodes:derive(maps:from_list(Env), named(Given), Node),
+        List = maps:merge(maps:with([nodes, port], maps:from_list(Env)), data_dir(Given)),
+        {Derived, #{notes := Notes} = Facts} = veche_nodes:derive(List, named(Given), Node),
         Pause = [{crash_pause, veche_options:crash_pause()} || Derived =/= #{} orelse has_witness(Given)],
         case command(maps:to_list(maps:merge(Rest, Derived)), Node) of
             {ok, {Program, Args, Variables}} ->
@@ -96,6 +97,12 @@ named(Given) ->
     Flags = [binary:split(Flag, <<"=">>) || <<"--", Flag/binary>> <- maps:get(args, Given, [])],
     Keys ++ [hd(Flag) || Flag <- Flags, not is_off(Flag)].
 
+%% A flag in `args' overrides the setting.
+-spec data_dir(#{atom() => term()}) -> #{data_dir => binary()}.
+data_dir(Given) ->
+    Flags = [{data_dir, Value} || Value <- values(<<"--data-dir">>, maps:get(args, Given, []))],
+    maps:merge(maps:with([data_dir], Given), maps:from_list(Flags)).
+
 -spec check_peers(#{atom() => term()}) -> ok.
 check_peers(Given) ->
     case re:run(maps:get(peers, Given, <<>>), "(?:^|,) *([\\w-]+@[^,=]*)", [{capture, all_but_first, binary}]) of
@@ -111,7 +118,8 @@ check_peers(Given) ->
 notes(Notes, {_Program, Args, _Variables} = Command) ->
     Default = [<<Name/binary, ".veche">> || Name <- values(<<"--name">>, Args)],
     Where = #{data_dir => filename:absname(lists:last([<<".">> | Default] ++ values(<<"--data-dir">>, Args)))},
-    Told = [{voting, maps:merge(Facts, Where)} || {voting, Facts} <- Notes] ++ lists:keydelete(voting, 1, Notes),
+    {OfVoter, Others} = lists:partition(fun({Event, _}) -> Event =:= voting orelse Event =:= leaving end, Notes),
+    Told = [{Event, maps:merge(Facts, Where)} || {Event, Facts} <- OfVoter] ++ Others,
     Told ++ [
         {data_dir_in_release, Where#{release => Root}}
      || lists:member(mode(Command), [peers, join]), Root <- veche_home:release_around(map_get(data_dir, Where))
@@ -257,16 +265,18 @@ defaults(#{peers := <<"kubernetes:", _/binary>>}, Node) ->
     #{value => atom_to_binary(Node)};
 defaults(#{join := _} = Given, Node) when not is_map_key(peers, Given) ->
     #{value => atom_to_binary(Node)};
-defaults(#{peers := Peers}, Node) ->
-    #{name => voter(Peers, Node), value => atom_to_binary(Node)};
+defaults(#{peers := _} = Given, Node) ->
+    #{name => voter(Given, Node), value => atom_to_binary(Node)};
 defaults(_Given, Node) ->
     #{name => atom_to_binary(Node), value => atom_to_binary(Node)}.
 
-%% The node app@h1.example.com is the peer app, h1.example.com or h1.
-voter(Peers, Node) ->
+%% The node app@h1.example.com is the peer app, h1.example.com or h1. If it has left the list, its directory tells which.
+voter(#{peers := Peers} = Given, Node) ->
     Names = [string:trim(hd(binary:split(P, <<"=">>))) || P <- binary:split(Peers, <<",">>, [global])],
     [Local, Host] = binary:split(atom_to_binary(Node), <<"@">>),
-    case [N || N <- [Local, Host, hd(binary:split(Host, <<".">>))], lists:member(N, Names)] of
+    Own = [Local, Host, hd(binary:split(Host, <<".">>))],
+    Earlier = [N || N <- Own, veche_vote:is_of(N, maps:get(data_dir, data_dir(Given), <<N/binary, ".veche">>))],
+    case [N || N <- Own, lists:member(N, Names)] ++ Earlier of
         [Name | _] -> Name;
         [] -> throw({node_not_among_peers, Node, Names})
     end.

@@ -24,7 +24,7 @@
 -type event() ::
     elected | term_ended | killed | native_call | overdue | crash_pause | once_refused | not_recorded
     | steward_lost | steward_failing | no_cluster_set | line_refused
-    | voting | not_listed | two_voters | data_dir_in_release.
+    | voting | leaving | not_listed | two_voters | data_dir_in_release.
 %% The time of the latest warning of a lost term.
 -type state() :: {sink(), Warned :: integer() | undefined}.
 
@@ -117,6 +117,12 @@ format(#{event := line_refused, words := Words}) ->
 format(#{event := voting, name := Name, port := Port, data_dir := Directory, peers := Peers}) ->
     Format = "veche: this node is the voter ~ts; the other nodes must reach its TCP port ~b~ts",
     {Format, [Name, Port, veche_log:details(#{<<"data_dir">> => Directory, <<"peers">> => Peers})]};
+format(#{event := leaving, name := Name, data_dir := Directory, peers := Peers}) ->
+    {
+        "veche: ~ts is no longer in the setting nodes. It keeps any vote that it has as ~ts until the new list "
+        "takes effect, and then takes part without one~ts",
+        [node(), Name, veche_log:details(#{<<"data_dir">> => Directory, <<"voters">> => Peers})]
+    };
 format(#{event := not_listed, peers := Peers}) ->
     {"veche: ~ts is not in the setting nodes, so it takes part without a vote; the voters are ~ts", [node(), Peers]};
 format(#{event := two_voters}) ->
@@ -212,7 +218,7 @@ pass(#{event := Event} = Report, {veche_logger, Warned} = S) ->
 level(#{event := elected}) ->
     info;
 %% OTP shows this level by default.
-level(#{event := Event}) when Event =:= voting; Event =:= not_listed ->
+level(#{event := Event}) when Event =:= voting; Event =:= leaving; Event =:= not_listed ->
     notice;
 level(#{event := term_ended, reason := Reason}) ->
     %% The supervisor reports an exit, and the event steward_lost a lost steward.

@@ -2,7 +2,7 @@
 %% @doc Finds the directory in which a listed node keeps its vote, and tells what release is running.
 -module(veche_home).
 
--export([directory/1, floor_file/1, release_name/0, release_around/1]).
+-export([directory/1, path/1, floor_file/1, release_name/0, release_around/1]).
 
 -include_lib("kernel/include/file.hrl").
 
@@ -13,12 +13,17 @@
 directory(Node) ->
     _ = place() =/= [] orelse refuse("none of STATE_DIRECTORY, XDG_STATE_HOME and HOME is an absolute path", []),
     [{Variable, Place}] = place(),
-    Directory = filename:join(Place ++ ["veche" | release_name()] ++ [atom_to_list(Node)]),
+    [Directory] = path(Node),
     case is_usable(Variable, Place) andalso prepare(Directory) of
         ok -> Directory;
         false -> refuse("~s is ~ts, which is no directory", [Variable, hd(Place)]);
         {error, Why} -> refuse("~ts, which follows from ~s, cannot be written: ~ts", [Directory, Variable, Why])
     end.
+
+%% @doc Returns the path of that directory, if there is a place for it. It creates nothing.
+-spec path(node()) -> [file:filename()].
+path(Node) ->
+    [filename:join(Place ++ ["veche" | release_name()] ++ [atom_to_list(Node)]) || {_, Place} <- place()].
 
 %% @doc Returns the file in which voters note how large the tokens are, if there is a place for it. Its path has
 %% neither the node's nor the release's name, so that it outlasts a renaming.

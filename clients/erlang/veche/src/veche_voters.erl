@@ -5,7 +5,7 @@
 %% its own node name alone, and not on the list.
 -module(veche_voters).
 
--export([read/2, check_kinds/2, is_loopback/1, address/1]).
+-export([read/2, unlisted/2, collide/2, check_kinds/2, is_loopback/1, address/1]).
 
 -export_type([t/0]).
 
@@ -21,14 +21,23 @@
 %% @doc Returns the voters in the order of their nodes. Throws if a setting is wrong.
 -spec read(Nodes :: term(), Ports :: term()) -> [t(), ...].
 read(Listed, Ports) ->
-    Nodes = lists:sort([node_name(Item) || Item <- items(Listed)]),
+    Nodes = lists:sort([node_name(nodes, Item) || Item <- items(Listed)]),
     _ = [refuse("nodes has ~ts twice", [Node]) || Node <- Nodes -- lists:usort(Nodes)],
     _ = length(Nodes) =< ?VOTERS_MAX orelse
         refuse("nodes has ~b voters; list three or five, and the others take part without a vote", [length(Nodes)]),
     Given = ports(Ports, Nodes),
+    check_spelling(maps:keys(Given) -- Nodes, Nodes -- maps:keys(Given)),
     Voters = [voter(Node, Given) || Node <- Nodes],
     _ = [check_apart(A, B) || A <- Voters, B <- Voters, map_get(node, A) < map_get(node, B)],
     Voters.
+
+%% @doc Returns the voter that a node would be if it were listed.
+-spec unlisted(node(), Ports :: term()) -> t().
+unlisted(Node, Ports) -> voter(Node, ports(Ports, [Node])).
+
+%% @doc Returns whether two voters would listen at the same address.
+-spec collide(t(), t()) -> boolean().
+collide(A, B) -> map_get(port, A) =:= map_get(port, B) andalso machine(A) =:= machine(B).
 
 %% @doc Throws unless this node and the voters all have long names, or all short ones. An IPv6 address can be either.
 -spec check_kinds([t()], node()) -> ok.
@@ -74,15 +83,16 @@ items(Listed) ->
         error:_ -> refuse("nodes is ~0tp; it must be a list of node names, such as ['app@10.0.0.1']", [Listed])
     end.
 
--spec node_name(term()) -> node().
-node_name(Item) ->
+-spec node_name(nodes | port, term()) -> node().
+node_name(Setting, Item) ->
     try
         Text = veche_line:word(Item),
         {match, [Host]} = re:run(Text, "^[\\w-]+@([\\w.:-]+)\\z", [{capture, all_but_first, list}]),
         _ = lists:member($:, Host) andalso ({ok, _} = inet:parse_ipv6strict_address(Host)),
         binary_to_atom(Text)
     catch
-        error:_ -> refuse("nodes has ~0tp, which is no node name of the form 'app@10.0.0.1', without a port", [Item])
+        error:_ ->
+            refuse("~s has ~0tp, which is no node name of the form 'app@10.0.0.1', without a port", [Setting, Item])
     end.
 
 -spec ports(term(), [node()]) -> #{node() => inet:port_number()}.
@@ -92,19 +102,27 @@ ports(Port, Nodes) when is_integer(Port) ->
     ports(maps:from_keys(Nodes, Port), Nodes);
 ports(Ports, Nodes) when is_map(Ports) ->
     ports(maps:to_list(Ports), Nodes);
-ports([{_, _} | _] = Pairs, Nodes) when length(Pairs) > 0 ->
-    maps:from_list([port(Pair, Nodes) || Pair <- Pairs]);
+ports([{_, _} | _] = Pairs, _Nodes) when length(Pairs) > 0 ->
+    maps:from_list([port(Pair) || Pair <- Pairs]);
 ports(Other, _Nodes) ->
     refuse("port is ~0tp; it must be a number, or a map from nodes to numbers", [Other]).
 
--spec port(term(), [node()]) -> {node(), inet:port_number()}.
-port({Name, Port}, Nodes) when is_integer(Port), Port > 0, Port < 65536 ->
-    case [Node || Node <- Nodes, lists:member(Name, [Node, atom_to_binary(Node), atom_to_list(Node)])] of
-        [Node] -> {Node, Port};
-        [] -> refuse("port names ~0tp, which is not in nodes", [Name])
-    end;
-port(Other, _Nodes) ->
+-spec port(term()) -> {node(), inet:port_number()}.
+port({Name, Port}) when is_integer(Port), Port > 0, Port < 65536 ->
+    {node_name(port, Name), Port};
+port(Other) ->
     refuse("port has ~0tp; a port is a number from 1 to 65535", [Other]).
+
+%% The map may keep the nodes that have left the list. A misspelt name differs in that it leaves a listed node out.
+-spec check_spelling(Unlisted :: [node()], WithoutPort :: [node()]) -> ok.
+check_spelling([Unlisted | _], [Listed | _]) ->
+    refuse(
+        "port names ~ts, which is not in nodes, and has no port for ~ts; correct or remove that name, "
+        "or name the port of every listed node",
+        [Unlisted, Listed]
+    );
+check_spelling(_Unlisted, _WithoutPort) ->
+    ok.
 
 %% Two nodes of one host differ before the @, whether they are of one application or of two.
 -spec voter(node(), #{node() => inet:port_number()}) -> t().
@@ -126,14 +144,12 @@ name(Text) ->
     end.
 
 -spec check_apart(t(), t()) -> ok.
-check_apart(#{port := Port} = A, #{port := Port} = B) ->
-    _ = machine(A) =/= machine(B) orelse
+check_apart(A, #{port := Port} = B) ->
+    _ = collide(A, B) andalso
         refuse(
             "~ts and ~ts would both listen at ~ts; give one of them another port, as in {port, #{~0tp => ~b}}",
             [map_get(node, A), map_get(node, B), address(B), map_get(node, B), Port rem 65535 + 1]
         ),
-    ok;
-check_apart(_A, _B) ->
     ok.
 
 -spec machine(t()) -> string() | inet:ip_address().

@@ -232,3 +232,56 @@ steward_learns_of_the_list_test() ->
          || None <- ["", Home ++ "/none"]
         ]
     end).
+
+%% Writes the identity that a voter of that name leaves in its directory.
+voted(Directory, Name) ->
+    ok = filelib:ensure_path(Directory),
+    Header = <<"veche/id", 3:32/little, 0:(28 * 8), (byte_size(Name)):16/little, 5:16/little>>,
+    ok = file:write_file(filename:join(Directory, "identity"), [Header, Name, "veche"]).
+
+%% Goal: a node that has left the list runs its voter at its old address. Method: give it more and more files.
+node_that_leaves_keeps_its_voter_test() ->
+    at_home(fun(Home) ->
+        Setup = fun(Env) -> setup_here([{nodes, [a@h1]}, {secret_file, "/s"} | Env], b@h2) end,
+        First = fun(Env) -> hd(flags(Setup(Env))) end,
+        ?assertEqual(<<"--endpoints=h1:25907">>, First([])),
+        ?assertEqual({ok, []}, file:list_dir(Home)),
+        Directory = Home ++ "/.local/state/veche/b@h2",
+        voted(Directory, <<"b.h2">>),
+        Voter = [list_to_binary(["--data-dir=", Directory]), <<"--name=b.h2">>, <<"--peers=a.h1=h1:25907">>],
+        ?assertEqual([<<"--advertise-peer=h2:28681">> | Voter], lists:sublist(flags(Setup([])), 4)),
+        ?assertEqual(<<"--advertise-peer=h2:7">>, First([{port, 7}])),
+        ?assertEqual(<<"--advertise-peer=h2:8">>, First([{port, #{a@h1 => 7, b@h2 => 8}}])),
+        ?assertEqual(<<"--advertise-peer=x:9">>, First([{advertise_peer, "x:9"}])),
+        %% A listed node has taken its address.
+        ?assertEqual(<<"--endpoints=h2:7">>, First([{nodes, [a@h2]}, {port, 7}])),
+        ok = file:write_file(Directory ++ "/address", "h2:8"),
+        #{notes := [{leaving, Facts}], others := [a@h1]} = Leaving = Setup([]),
+        ?assertEqual(Voter, lists:sublist(flags(Leaving), 3)),
+        ?assertMatch([_, {"VECHE_FLOOR_FILE", _}], variables(Leaving)),
+        says(Directory, {leaving, iolist_to_binary(element(2, veche_events:text(Facts#{event => leaving})))}),
+        %% Only its own port is beyond loopback.
+        says("openssl rand", setup_here([{nodes, [a@localhost]}], b@h2)),
+        true = os:unsetenv("HOME"),
+        ?assertEqual(<<"--endpoints=h1:25907">>, First([]))
+    end).
+
+%% Goal: only its owner runs the voter of a data_dir. Method: several nodes of one machine have the same settings.
+shared_directory_has_one_voter_test() ->
+    at_home(fun(Home) ->
+        Mode = fun(Env, Node) -> veche_config:mode(map_get(command, setup_here([{secret, "s"} | Env], Node))) end,
+        voted(Home, <<"web.h">>),
+        Env = [{nodes, [a@h]}, {data_dir, Home}],
+        ?assertEqual([peers, endpoints, endpoints], [Mode(Env, Node) || Node <- [web@h, b@h, console@h]]),
+        ?assertEqual(peers, Mode([{nodes, [a@h]}, {args, ["--data-dir", Home]}], web@h)),
+        voted(Home, <<"b">>),
+        Peers = [{peers, "a=h:1"}, {data_dir, Home}],
+        ?assert(lists:member(<<"--name=b">>, flags(setup_here(Peers, b@h)))),
+        ?assertMatch({node_not_among_peers, c@h, _}, setup_here(Peers, c@h))
+    end).
+
+%% Goal: a map of ports outlasts a shorter list, but hides no misspelt name. Method: omit a listed node, or none.
+port_may_name_nodes_that_have_left_test() ->
+    ?assertEqual([{<<"a.h">>, <<"h:1">>}], peers([a@h], #{a@h => 1, b@h => 2})),
+    says("no port for c@h", catch peers([a@h, c@h], #{a@h => 1, b@h => 2})),
+    says("port has b, which is no node name", catch peers([a@h], #{a@h => 1, b => 2})).
