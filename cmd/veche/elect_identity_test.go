@@ -130,3 +130,16 @@ func TestIdentity_OutlivesTheSteward(t *testing.T) {
 		m.MustExitWith(cli.Usage, "VECHE_KNOWN")
 	})
 }
+
+// Goal: a voter tells its cluster, also without an election, and is not bound by what an earlier steward knew.
+func TestIdentity_IsToldByAVoter(t *testing.T) {
+	t.Parallel()
+	testbed.Virtual(t, 0, func(bed *testbed.Cluster) {
+		const other = "0123456789abcdef"
+		m := bed.Add("a")
+		m.Env = []string{"VECHE_KNOWN=" + other + "@1"}
+		if line := m.Elect(longTTL, peersFlag(m)).MustHear("known ", "@"); strings.Contains(line, other) {
+			bed.Errorf("the voter of a new cluster says %q", line)
+		}
+	})
+}

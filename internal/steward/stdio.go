@@ -169,6 +169,18 @@ func (s *stdio) stepped() {
 	s.tellKnown()
 }
 
+// learnCluster asks the cluster once, so that an application without elections gets a known line too.
+func (s *stdio) learnCluster() {
+	if !s.cfg.TellKnown {
+		return
+	}
+	go func() {
+		if s.client.Confirm(s.ctx) == nil {
+			s.post(s.tellKnown)
+		}
+	}()
+}
+
 // tellKnown tells the application what its next steward must know, if that has changed.
 func (s *stdio) tellKnown() {
 	if !s.cfg.TellKnown || !s.greeted {

@@ -197,6 +197,7 @@ func (s *stdio) hello(m message) {
 	}
 	s.out.line(words...)
 	s.tellReturning()
+	s.learnCluster()
 	if os.Getenv(election.CloseVariable) != "" {
 		s.out.line("closable")
 	}

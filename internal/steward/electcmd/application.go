@@ -16,6 +16,7 @@ import (
 func (e *electCall) suitApplication(fs *pflag.FlagSet) {
 	if word := e.getenv(election.DeployVariable); e.stdio {
 		e.TellDeploy, e.deployed = word != "", word == election.DeployPassed
+		e.TellKnown = e.getenv(election.KnownVariable) != "" && !e.local
 		e.TellLoss = e.getenv(election.LossVariable) != ""
 	}
 	switch yield := e.getenv(election.YieldVariable); {

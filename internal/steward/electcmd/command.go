@@ -306,7 +306,7 @@ func (e *electCall) checkService(fs *pflag.FlagSet) (err error) {
 		err = e.checkEndpoints(fs)
 	}
 	if e.local {
-		e.Voter, e.Local, e.TellKnown = startLocal, true, false
+		e.Voter, e.Local = startLocal, true
 	}
 	if e.Name = e.name; !fs.Changed("value") {
 		e.Value = e.name
@@ -352,7 +352,7 @@ func (e *electCall) checkEndpoints(fs *pflag.FlagSet) (err error) {
 		}
 	}
 	word := e.getenv(election.KnownVariable)
-	if e.TellKnown = word != "" && e.stdio; e.TellKnown && word != election.NothingKnown {
+	if e.stdio && word != "" && word != election.NothingKnown {
 		if e.Known, err = election.ParseKnown(word); err != nil {
 			return cli.Usagef("%s is %q; it must be %s, or the word of the latest known line", election.KnownVariable, word, election.NothingKnown)
 		}
