@@ -2,7 +2,7 @@
 %%
 %% Put {@link child_spec/2} into a supervisor on every node. The node that wins the election, the
 %% <em>master</em>, runs the child for a <em>term</em>. At most one term of an election is valid at
-%% any instant. `{via, veche, Name}' addresses the child from any connected node.
+%% any instant. `{via, veche, Name}' addresses the child from any connected node of the same application.
 %%
 %% Keys and values may be atoms, strings or binaries, and come back as binaries. Any term is a
 %% {@type name()}, and a message carries the name as the caller gave it.

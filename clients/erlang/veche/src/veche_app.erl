@@ -62,8 +62,9 @@ defaults() ->
     end.
 
 -spec init({top | core, veche_config:setup()}) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
-init({top, #{command := Command, defaults := Defaults, others := Others} = Setup}) ->
+init({top, #{command := Command, defaults := Defaults, others := Others, origin := Origin} = Setup}) ->
     ets:insert(ets:new(?MODULE, [named_table]), [{mode, veche_config:mode(Command)}, {defaults, Defaults}]),
+    veche_origin:create(Origin),
     veche_registry:create(),
     veche_directory:create(),
     Children = [

@@ -3,12 +3,13 @@
 %% values; this module only checks their types.
 -module(veche_config).
 
--export([setup/2, command/2, mode/1, refuse/3]).
+-export([setup/2, command/2, mode/1, values/2, refuse/3]).
 
 -export_type([setup/0, note/0, command/0]).
 
 -type setup() :: #{
     command := command(),
+    origin := veche_origin:t(),
     %% The other nodes of the setting nodes.
     others := [node()],
     %% Whether the secret comes from the cookie.
@@ -37,7 +38,12 @@ setup(Env, Node) ->
             {ok, {Program, Args, Variables}} ->
                 All = Variables() ++ veche_nodes:variables(Derived),
                 Command = {Program, Args, fun() -> All end},
-                {ok, Facts#{command => Command, defaults => maps:from_list(Pause), notes := notes(Notes, Command)}};
+                {ok, Facts#{
+                    command => Command,
+                    origin => veche_origin:new(Command, Derived =/= #{}),
+                    defaults => maps:from_list(Pause),
+                    notes := notes(Notes, Command)
+                }};
             {error, _} = Error ->
                 Error
         end
@@ -125,6 +131,7 @@ notes(Notes, {_Program, Args, _Variables} = Command) ->
      || lists:member(mode(Command), [peers, join]), Root <- veche_home:release_around(map_get(data_dir, Where))
     ].
 
+%% @doc Returns the values that a flag has among some arguments.
 -spec values(binary(), [binary()]) -> [binary()].
 values(Flag, [Flag, Value | Args]) -> [Value | values(Flag, Args)];
 values(Flag, [Arg | Args]) -> [Value || [F, Value] <- [binary:split(Arg, <<"=">>)], F =:= Flag] ++ values(Flag, Args);

@@ -3,12 +3,12 @@
 %%
 %% Each directory announces its node's masters to the others, and sends them a beat. A row counts only while
 %% the beats of its node arrive, and gives way to a larger token. So the table can be late for a bounded time,
-%% and it can lack a master; `veche_search' then asks the nodes.
+%% and it can lack a master; `veche_search' then asks the nodes. The masters of other applications get no rows.
 -module(veche_directory).
 
 -behaviour(gen_server).
 
--export([create/0, start_link/0, lookup/1, answering/1, changed/1, greet/1, await/2]).
+-export([create/0, start_link/0, lookup/1, answering/1, changed/1, moved/1, greet/1, await/2]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -compile({inline, [key/1]}).
@@ -29,11 +29,15 @@
 -type pulse() :: atomics:atomics_ref().
 %% Nodes of other releases read these messages, so their forms must stay. Unknown ones are ignored.
 -type message() ::
-    {masters, node(), [{Key :: binary(), veche:token(), pid()}], WantsYours :: boolean()}
+    {origin, node(), veche_origin:t() | none}
+    | {masters, node(), [{Key :: binary(), veche:token(), pid()}], WantsYours :: boolean()}
     | {master, node(), Key :: binary(), veche:token(), pid() | undefined}
     | {beat, node()}.
 
 -record(state, {
+    %% This node's origin, as it was announced, and those of the others. Each is sent just before a list of masters.
+    origin :: veche_origin:t() | none,
+    origins = #{} :: #{node() => veche_origin:t() | none},
     %% This node's masters, as they were announced.
     own = #{} :: #{binary() => {veche:token(), pid(), Monitor :: reference()}},
     %% A process for each greeted node sends the messages, since a full connection suspends the sender.
@@ -113,6 +117,10 @@ answering(Node) ->
 -spec changed(binary()) -> ok.
 changed(Key) -> gen_server:cast(?MODULE, {changed, Key}).
 
+%% @doc Reports that this node's origin has changed.
+-spec moved(veche_origin:t()) -> ok.
+moved(Origin) -> gen_server:cast(?MODULE, {moved, Origin}).
+
 %% @doc Reports that a node has a master that the table lacks.
 -spec greet(node()) -> ok.
 greet(Node) -> gen_server:cast(?MODULE, {greet, Node}).
@@ -137,7 +145,7 @@ init([]) ->
     _ = [ets:delete_all_objects(Table) || Table <- [?MODULE, ?NODES]],
     ok = net_kernel:monitor_nodes(true, [{node_type, all}]),
     self() ! beat,
-    Own = lists:foldl(fun announce/2, #state{}, veche_registry:masters()),
+    Own = lists:foldl(fun announce/2, #state{origin = veche_origin:own()}, veche_registry:masters()),
     {ok, lists:foldl(fun(Node, S) -> introduce(Node, true, S) end, Own, nodes())}.
 
 -spec handle_call(term(), gen_server:from(), #state{}) -> {reply, {error, not_supported}, #state{}}.
@@ -147,6 +155,8 @@ handle_call(_Request, _From, S) ->
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
 handle_cast({changed, Key}, S) ->
     {noreply, announce(Key, S)};
+handle_cast({moved, Origin}, #state{senders = Senders} = S) ->
+    {noreply, maps:fold(fun(Node, _, Acc) -> introduce(Node, true, Acc) end, S#state{origin = Origin}, Senders)};
 handle_cast({greet, Node}, S) ->
     {noreply, S#state{to_greet = (S#state.to_greet)#{Node => []}}};
 handle_cast({await, Key, Alias}, #state{waiters = Waiters} = S) ->
@@ -155,7 +165,10 @@ handle_cast({await, Key, Alias}, #state{waiters = Waiters} = S) ->
     {noreply, S#state{waiters = Waiters#{Key => [Alias | maps:get(Key, Waiters, [])]}}}.
 
 -spec handle_info(message() | term(), #state{}) -> {noreply, #state{}}.
-handle_info({masters, Node, Masters, WantsYours}, S) ->
+handle_info({origin, Node, Origin}, S) ->
+    {noreply, S#state{origins = (S#state.origins)#{Node => Origin}}};
+handle_info({masters, Node, Announced, WantsYours}, S) ->
+    Masters = [Master || reaches(Node, S), Master <- Announced],
     Pulse = maps:get(Node, S#state.pulses, atomics:new(1, [{signed, true}])),
     renew(Pulse),
     ets:insert(?NODES, {Node, Pulse}),
@@ -168,7 +181,10 @@ handle_info({masters, Node, Masters, WantsYours}, S) ->
     end;
 handle_info({master, Node, Key, Token, Pid}, #state{pulses = Pulses} = S) when is_map_key(Node, Pulses) ->
     renew(maps:get(Node, Pulses)),
-    {noreply, enter(Key, Token, Pid, maps:get(Node, Pulses), S)};
+    case reaches(Node, S) of
+        true -> {noreply, enter(Key, Token, Pid, maps:get(Node, Pulses), S)};
+        false -> {noreply, S}
+    end;
 handle_info({beat, Node}, #state{pulses = Pulses} = S) when is_map_key(Node, Pulses) ->
     renew(maps:get(Node, Pulses)),
     {noreply, S};
@@ -192,7 +208,8 @@ handle_info({nodedown, Node, _}, #state{senders = Senders, pulses = Pulses} = S)
     _ = [unlink(Sender) andalso exit(Sender, kill) || #{Node := Sender} <- [Senders]],
     _ = [drop_rows(Pulse, #{}) || #{Node := Pulse} <- [Pulses]],
     ets:delete(?NODES, Node),
-    {noreply, S#state{senders = maps:remove(Node, Senders), pulses = maps:remove(Node, Pulses)}};
+    Forgotten = S#state{origins = maps:remove(Node, S#state.origins)},
+    {noreply, Forgotten#state{senders = maps:remove(Node, Senders), pulses = maps:remove(Node, Pulses)}};
 handle_info(_Message, S) ->
     {noreply, S}.
 
@@ -223,6 +240,7 @@ introduce(Node, WantsYours, #state{senders = Senders} = S) ->
                     #{} -> S#state{senders = Senders#{Node => start_sender(Node)}}
                 end,
             Masters = [{Key, Token, Pid} || {Key, {Token, Pid, _}} <- maps:to_list(S#state.own)],
+            send(Node, {origin, node(), S#state.origin}, Ready),
             send(Node, {masters, node(), Masters, WantsYours}, Ready),
             Ready;
         false ->
@@ -248,6 +266,9 @@ relay(Node) ->
     relay(Node).
 
 %% What the others tell this node
+
+-spec reaches(node(), #state{}) -> boolean().
+reaches(Node, #state{origin = Own, origins = Origins}) -> veche_origin:reaches(Own, maps:get(Node, Origins, none)).
 
 enter(Key, _Token, undefined, Pulse, S) ->
     ets:match_delete(?MODULE, {Key, '_', '_', Pulse}),

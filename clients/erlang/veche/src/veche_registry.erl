@@ -2,7 +2,7 @@
 %% @doc The tables of this node's terms and candidates, which are read without asking a process.
 -module(veche_registry).
 
--export([create/0, insert/3, delete/1, lookup/1, holder/1, local/1, called/1, masters/0, master/1]).
+-export([create/0, insert/3, delete/1, lookup/1, holder/1, local/1, called/1, answer/3, masters/0, master/1]).
 -export([enrol/3, strike/1, candidates/0]).
 
 -export_type([holder/0]).
@@ -49,7 +49,7 @@ holder(Key) ->
             end
     end.
 
-%% @doc Answers another node's search. Nodes of earlier releases call it too.
+%% @doc Returns the process of this node's master. Nodes of earlier releases call it too.
 -spec local(binary()) -> pid() | undefined.
 local(Key) ->
     case master(Key) of
@@ -63,6 +63,14 @@ local(Key) ->
 called(Key) ->
     _ = [veche_term:mark_call(Term) || {Term, _, _} <- [lookup(Key)]],
     local(Key).
+
+%% @doc Answers another node's search by one of those two functions, unless that node is of another application.
+-spec answer(local | called, binary(), Caller :: veche_origin:t() | none) -> pid() | undefined.
+answer(Function, Key, Caller) ->
+    case veche_origin:reaches(Caller, veche_origin:own()) of
+        true -> ?MODULE:Function(Key);
+        false -> undefined
+    end.
 
 %% @doc Returns the living process that has the name in a valid term of this node.
 -spec master(binary()) -> {veche:token(), pid()} | undefined.

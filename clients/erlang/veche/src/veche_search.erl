@@ -86,11 +86,15 @@ ask(Nodes, Function, Key, Deadline) ->
     Found.
 
 remote(Node, Function, Key) ->
+    remote(Node, [{answer, [Function, Key, veche_origin:own()]} | lists:uniq([{Function, [Key]}, {local, [Key]}])]).
+
+-spec remote(node(), [{atom(), [term()]}, ...]) -> pid() | undefined.
+remote(Node, [{Function, Args} | Older]) ->
     try
-        erpc:call(Node, veche_registry, Function, [Key], ?SEARCH_MS)
+        erpc:call(Node, veche_registry, Function, Args, ?SEARCH_MS)
     catch
         %% The node has an earlier release.
-        error:{exception, undef, _} when Function =:= called -> remote(Node, local, Key);
+        error:{exception, undef, _} when Older =/= [] -> remote(Node, Older);
         %% The node is gone, silent, or without this module.
         _:_ -> undefined
     end.

@@ -314,6 +314,7 @@ line(Line, S) ->
 words([<<"fatal">>, Text | _], S) ->
     S#state{fatal = Text};
 words([<<"known">>, Word | _], S) ->
+    veche_origin:update(#{cluster => hd(binary:split(Word, <<"@">>))}),
     S#state{known = Word};
 words([<<"deploy">>, Ms | _], S) ->
     veche_deploy:within(ms(Ms)),

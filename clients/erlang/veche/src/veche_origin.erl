@@ -1,0 +1,85 @@
+%% @private
+%% @doc Tells which application a node belongs to. Several may share Erlang's distribution, and an election's name.
+%%
+%% The cluster decides, since nodes of different releases may share their elections. Until a node has heard from its
+%% cluster, its settings stand for that.
+-module(veche_origin).
+
+-export([new/2, create/1, own/0, update/1, reaches/2]).
+
+-export_type([t/0]).
+
+%% Nodes of other versions read this map, so its keys must stay.
+-type t() :: #{
+    release := [string()],
+    mode := veche:mode(),
+    %% Whether the node has the setting nodes.
+    nodes := boolean(),
+    %% Where its settings say that the elections are held.
+    places := [term()],
+    cluster => binary()
+}.
+
+-spec new(veche_config:command(), HasNodes :: boolean()) -> t().
+new(Command, HasNodes) ->
+    Mode = veche_config:mode(Command),
+    #{release => veche_home:release_name(), mode => Mode, nodes => HasNodes, places => places(Mode, Command)}.
+
+%% @doc Creates the table that has this node's origin.
+-spec create(t()) -> ok.
+create(Origin) ->
+    ets:insert(ets:new(?MODULE, [named_table, public, {read_concurrency, true}]), {own, Origin}),
+    ok.
+
+%% @doc Returns `none' if the application does not run.
+-spec own() -> t() | none.
+own() ->
+    try
+        ets:lookup_element(?MODULE, own, 2)
+    catch
+        error:badarg -> none
+    end.
+
+%% @doc Changes this node's origin, and has that announced. Only `veche_steward' calls it.
+-spec update(map()) -> ok.
+update(Facts) ->
+    #{} = Old = own(),
+    case maps:merge(Old, Facts) of
+        Old ->
+            ok;
+        New ->
+            ets:insert(?MODULE, {own, New}),
+            veche_directory:moved(New)
+    end.
+
+%% @doc Returns whether a caller's names lead to the masters of another node. A node without the application, or with
+%% one that tells no origin, belongs to all.
+-spec reaches(Caller :: t() | none, Master :: t() | none) -> boolean().
+reaches(Caller, Master) when Caller =:= none; Master =:= none -> true;
+reaches(Caller, Master) -> share_cluster(Caller, Master).
+
+-spec share_cluster(Caller :: t(), t()) -> boolean().
+share_cluster(#{cluster := Id}, #{cluster := Id}) -> true;
+%% Listed nodes may found their cluster anew, and an idle one learns of that late.
+share_cluster(#{nodes := true} = A, #{nodes := true} = B) -> share_place(A, B);
+share_cluster(#{cluster := _}, #{cluster := _}) -> false;
+share_cluster(#{mode := unset}, _Master) -> true;
+share_cluster(A, B) -> share_place(A, B).
+
+-spec share_place(t(), t()) -> boolean().
+share_place(#{places := A}, #{places := B}) -> A -- B =/= A.
+
+%% The witness may contain a password, so only a checksum of it is kept.
+-spec places(veche:mode(), veche_config:command()) -> [term()].
+places(local, _Command) ->
+    [{local, veche_home:release_name()}];
+places(Mode, {_Program, Args, Variables}) ->
+    Values = fun(Flags) -> [Value || Flag <- Flags, Value <- veche_config:values(Flag, Args)] end,
+    case Values([<<"--peers">>, <<"--endpoints">>, <<"--join">>]) of
+        [] ->
+            Set = [proplists:get_value(V, Variables(), os:getenv(V)) || V <- ["VECHE_WITNESS", "VECHE_WITNESS_NAME"]],
+            [{Mode, erlang:phash2({Set, Values([<<"--witness">>, <<"--witness-name">>])})}];
+        Lists ->
+            Items = [Item || List <- Lists, Item <- binary:split(List, [<<",">>, <<" ">>], [global, trim_all])],
+            [lists:last(binary:split(Item, <<"=">>)) || Item <- Items]
+    end.
