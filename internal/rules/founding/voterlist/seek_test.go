@@ -1,0 +1,119 @@
+package voterlist
+
+import "testing"
+
+const someCluster, otherCluster, restoredCluster = "00000000aaaaaaaa", "11111111bbbbbbbb", "22222222aaaaaaaa"
+
+func empty(name, list string, changes ...func(*Node)) Node {
+	n := Node{Name: name, Addr: name, ID: founderID(name), List: letters(list), TTL: 2000}
+	for _, change := range changes {
+		change(&n)
+	}
+	return n
+}
+
+// member returns a node with a directory of someCluster.
+func member(name, list, voters string, changes ...func(*Node)) Node {
+	joined := func(n *Node) { n.Cluster, n.Members = someCluster, membersOf(voters, "") }
+	return empty(name, list, append([]func(*Node){joined}, changes...)...)
+}
+
+func led(n *Node)       { n.Led = true }
+func leads(n *Node)     { n.Led, n.Leads = true, true }
+func keys(n *Node)      { n.Keys = true }
+func foreign(n *Node)   { n.Cluster = otherCluster }
+func restored(n *Node)  { n.Cluster = restoredCluster }
+func stranger(n *Node)  { n.Token = 1 }
+func fixed(n *Node)     { n.Kind, n.List = Fixed, nil }
+func elsewhere(n *Node) { n.Addr = "elsewhere" }
+func newer(n *Node)     { n.Commit = 9 }
+
+func surveyOf(own Node, others ...Node) Survey {
+	return Survey{Own: own, Others: others, Listed: own.List, Rested: true}
+}
+
+// Goal: a node joins what exists, and founds only with its whole list, and beside no cluster that may live.
+// Method: the verdict counts after the same survey has lasted for a while.
+func TestSeeker_FoundsNoSecondCluster(t *testing.T) {
+	a, b, c := empty("a", "abc"), empty("b", "abc"), empty("c", "abc")
+	survivor := func(changes ...func(*Node)) Node { return member("c", "abc", "abc", changes...) }
+	with := func(v Survey, change func(*Survey)) Survey { change(&v); return v }
+	for name, x := range map[string]struct {
+		survey Survey
+		action Action
+		why    Reason
+	}{
+		"a first start":        {surveyOf(a, b, c), Found, Agreed},
+		"it has just begun":    {with(surveyOf(a, b, c), func(v *Survey) { v.Rested = false }), Wait, Listening},
+		"one is missing":       {surveyOf(a, b), Wait, Absent},
+		"one has another list": {surveyOf(a, b, empty("c", "abcd")), Wait, OtherList},
+		"or another token":     {surveyOf(a, b, empty("c", "abc", stranger)), Wait, OtherToken},
+		"a dialer is silent":   {with(surveyOf(a, b, c), func(v *Survey) { v.Dialed = true }), Wait, Dialed},
+		"since the last start": {with(surveyOf(empty("a", "a")), func(v *Survey) { v.Claimed = true }), Wait, Dialed},
+		"it is not listed":     {surveyOf(empty("d", "abc"), a, b, c), Wait, Listening},
+
+		"a cluster on its list":   {surveyOf(b, member("a", "a", "a", leads)), Join, Agreed},
+		"of another application":  {surveyOf(b, member("a", "a", "a", leads, stranger)), Wait, OtherToken},
+		"of servers":              {surveyOf(b, member("a", "a", "a", leads, fixed)), Wait, NoLists},
+		"one dials its name":      {surveyOf(a, member("d", "ade", "ade", leads)), Join, Agreed},
+		"or only its address":     {surveyOf(a, b, c, member("d", "def", "def", leads)), Wait, MayLive},
+		"its own has no majority": {surveyOf(survivor(), member("a", "a", "a", leads, foreign)), Join, Agreed},
+		"but has keys":            {surveyOf(survivor(keys), member("a", "a", "a", leads, foreign)), Wait, HoldsKeys},
+		"which were recovered":    {surveyOf(survivor(keys), member("a", "a", "a", leads, restored)), Join, Agreed},
+		"its own works":           {surveyOf(survivor(led), member("a", "abc", "abc", leads, foreign)), Wait, MayLive},
+		"but its list has left":   {surveyOf(member("d", "a", "ade", led), member("a", "a", "a", leads, foreign)), Join, Agreed},
+
+		"one has lost its directory": {surveyOf(survivor(), a, member("b", "abc", "abc")), Wait, MayLive},
+		"two have":                   {surveyOf(survivor(), a, b), Abandon, Agreed},
+		"they wait for the survivor": {surveyOf(a, b, survivor()), Wait, Outwaiting},
+		"one of two has":             {surveyOf(member("b", "ab", "ab"), empty("a", "ab")), Abandon, Agreed},
+		"one is a twin":              {surveyOf(survivor(), a, empty("b", "abc", elsewhere)), Wait, MayLive},
+		"it still hears a leader":    {surveyOf(survivor(led), a, b), Wait, MayLive},
+		"it has keys":                {surveyOf(survivor(keys), a, b), Wait, HoldsKeys},
+		"the voters have moved":      {surveyOf(member("c", "abc", "def"), a, b), Wait, MayLive},
+		"as only another one knows":  {surveyOf(survivor(), a, b, member("d", "def", "def", newer)), Wait, MayLive},
+		"no founding could follow":   {surveyOf(survivor(), a, empty("b", "abcd")), Wait, OtherList},
+	} {
+		var s Seeker
+		s.Next(1, x.survey)
+		if got := s.Next(1+SilentAfter, x.survey); got.Action != x.action || got.Reason != x.why {
+			t.Errorf("%s: the verdict is %+v, want the action %d for the reason %d", name, got, x.action, x.why)
+		}
+	}
+}
+
+// Goal: a survivor keeps its directory until its cluster has been dead for longer than any TTL, without a break.
+func TestSeeker_OutwaitsTheLongestTTL(t *testing.T) {
+	own, patient := member("c", "abc", "abc"), empty("b", "abc", func(n *Node) { n.TTL = 8000 })
+	dead, unsure := surveyOf(own, empty("a", "abc"), patient), surveyOf(own, patient)
+	var s Seeker
+	for _, x := range []struct {
+		now    Millis
+		survey Survey
+		want   Action
+	}{{1, dead, Wait}, {9000, unsure, Wait}, {11_000, dead, Wait}, {20_999, dead, Wait}, {21_000, dead, Abandon}} {
+		if got := s.Next(x.now, x.survey); got.Action != x.want {
+			t.Errorf("at %d, the verdict is %+v", x.now, got)
+		}
+	}
+}
+
+// Goal: a voter does not leave its cluster for another one during an election.
+func TestSeeker_IsLoyalForAWhile(t *testing.T) {
+	var s Seeker
+	v := surveyOf(member("c", "abc", "bcd"), member("a", "a", "a", leads, foreign))
+	for _, now := range []Millis{1, SilentAfter} {
+		if got := s.Next(now, v); got.Action != Wait {
+			t.Errorf("at %d, the verdict is %+v", now, got)
+		}
+	}
+}
+
+// Goal: a node that leaves votes on, unless its list has nothing to do with its cluster.
+func TestStray_NeedsAListOfStrangers(t *testing.T) {
+	for list, want := range map[string]bool{"abc": false, "a": false, "ad": false, "def": true} {
+		if n := member("c", list, "abc"); n.Stray() != want {
+			t.Errorf("with the list %s, want %v", list, want)
+		}
+	}
+}
