@@ -77,7 +77,7 @@ func (a *application) clock() election.Time { return election.Time(a.now()) }
 func (a *application) ask() { a.steward.Say("ask %d", a.rules.Ask(a.clock())) }
 
 func (a *application) put() {
-	if a.token != 0 {
+	if a.token != 0 && !a.onlyElects {
 		w := write{ownerKey, a.token, a.lastToken() > a.token}
 		if a.stores {
 			w.key = fmt.Sprintf("app/%d/%d", a.token, len(a.puts))
@@ -110,6 +110,11 @@ func (a *application) hear(words []string) {
 		}
 	case "stop": // no client deletes a master's key, so not even "deleted" excuses an overlap
 		a.rules.Stop(a.clock(), job, number(2), election.Lapsed)
+	case "ready", "unready":
+		select {
+		case a.readiness <- strings.Join(words[2:], " "):
+		default:
+		}
 	case "yield":
 		a.yieldBy = a.now() + ttl
 	case "ok":

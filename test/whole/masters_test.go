@@ -14,7 +14,9 @@ type masters struct {
 	name   string
 	tenure atomic.Int64 // the time.Duration after which a master gives way; 0 for never
 
-	stores bool // each put has a key of its own, which later masters read; see stored_test.go
+	stores     bool        // each put has a key of its own, which later masters read; see stored_test.go
+	onlyElects bool        // there are no puts
+	readiness  chan string // the answer to a line ready: why not, or ""
 
 	mu     sync.Mutex // guards: last, stored
 	last   term
@@ -28,7 +30,9 @@ type term struct {
 	until  time.Duration
 }
 
-func (r *run) newMasters(name string) *masters { return &masters{run: r, name: name} }
+func (r *run) newMasters(name string) *masters {
+	return &masters{run: r, name: name, readiness: make(chan string, 1)}
+}
 
 // begin records that a job starts.
 func (m *masters) begin(t term) {

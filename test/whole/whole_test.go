@@ -19,10 +19,12 @@ var (
 	pods   = flag.Bool("pods", false, "let -runs take only seeds with pods")
 	rows   = flag.Bool("postgres", false, "let -runs take only seeds with PostgreSQL")
 	voters = flag.Bool("voters", false, "let -runs take only seeds with listed voters")
+	teams  = flag.Bool("teams", false, "let -runs take only seeds in which a team edits its list")
 )
 
-// fixedSeeds have a service with all features, simpler ones, deployments, and pods. With -short, only the first one runs.
-var fixedSeeds = []uint64{1, 9, 10, 27, 4, 120, 284, 40}
+// fixedSeeds have a service with all features, simpler ones, deployments, pods, and a team.
+// With -short, only the first one runs.
+var fixedSeeds = []uint64{1, 9, 10, 27, 4, 120, 284, 40, 6}
 
 func TestMain(m *testing.M) {
 	testenv.Isolate()
@@ -35,6 +37,7 @@ type features struct {
 	servers     int  // of the service; 0 for none
 	deployments bool // two ephemeral ones run side by side
 	voters      bool // three stewards with disks are a cluster of their own
+	team        bool // listed voters change their list, and have the run to themselves
 	pods        int  // of a workload with a roster, which has the run to itself; 0 for none
 	tls, secret bool // only stewards can have a secret
 
@@ -62,6 +65,9 @@ func drawFeatures(seed uint64) features {
 		}
 		return f
 	}
+	if seed%8 == 6 {
+		return features{team: true, secret: oneIn(d, 4)}
+	}
 	f := features{servers: pick(d, 0, 0, 1, 3, 3, 3, 3, 5), tls: oneIn(d, 2)}
 	if f.servers > 0 {
 		f.users, f.valuesOnDisk, f.leaseReads = oneIn(d, 2), oneIn(d, 2), oneIn(d, 2)
@@ -86,6 +92,7 @@ func TestFixedSeeds_HaveEveryFeature(t *testing.T) {
 		"a pair with a witness":        func(f features) bool { return f.pods == 2 && onLease(f) },
 		"three voters with a witness":  func(f features) bool { return f.pods >= 3 && onLease(f) && f.hosts != 2 },
 		"PostgreSQL and its secret":    func(f features) bool { return f.postgres && f.pods >= 3 && !f.secret },
+		"a team":                       func(f features) bool { return f.team },
 		"voters":                       func(f features) bool { return f.voters },
 		"deployments beside a service": func(f features) bool { return f.deployments && f.servers > 0 },
 	} {
@@ -101,7 +108,8 @@ func TestWhole_KeepsItsPromises(t *testing.T) {
 	if *runs > 0 {
 		seeds = nil
 		for seed := *first; uint64(len(seeds)) < *runs; seed++ {
-			if f := drawFeatures(seed); (!*pods || f.pods > 0) && (!*rows || f.postgres) && (!*voters || f.voters) {
+			f := drawFeatures(seed)
+			if (!*pods || f.pods > 0) && (!*rows || f.postgres) && (!*voters || f.voters) && (!*teams || f.team) {
 				seeds = append(seeds, seed)
 			}
 		}
@@ -125,6 +133,10 @@ func TestWhole_KeepsItsPromises(t *testing.T) {
 func (r *run) play(f features) {
 	if f.pods > 0 {
 		r.playPods(f)
+		return
+	}
+	if f.team {
+		r.playTeam()
 		return
 	}
 	var s *service
