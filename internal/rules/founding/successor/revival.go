@@ -2,7 +2,6 @@ package successor
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"strconv"
 
@@ -26,9 +25,15 @@ func RevivalOf(s *store.Store) (r Revival) {
 	res, _ := s.Range(&store.Range{Key: []byte(revivalKey)}) // a read of the present does not fail
 	if len(res.KVs) > 0 {
 		r.Claimed = res.KVs[0].ModRevision
-		_, _ = fmt.Sscan(string(res.KVs[0].Value), &r.Target, &r.Floor) // any other value asks for nothing
+		target, floor, _ := bytes.Cut(res.KVs[0].Value, []byte(" "))
+		r.Target, r.Floor = parseRevision(target), parseRevision(floor)
 	}
 	return r
+}
+
+func parseRevision(word []byte) store.Revision {
+	n, _ := strconv.ParseInt(string(word), 10, 64) // any other word asks for nothing
+	return store.Revision(n)
 }
 
 // Next returns the Revival that passes a known token, and the command that claims it. The claim fails if another
@@ -39,10 +44,11 @@ func (r Revival) Next(known, floor store.Revision, now Date) (next Revival, clai
 		next.Target = known + LeastRevisions
 	}
 	key := []byte(revivalKey)
+	value := strconv.FormatInt(int64(next.Target), 10) + " " + strconv.FormatInt(int64(next.Floor), 10)
 	unchanged := store.Compare{Key: key, Target: store.CompareMod, Result: store.CompareEqual, Number: int64(r.Claimed)}
 	return next, store.EncodeTxn(nil, &store.Txn{
 		Compares: []store.Compare{unchanged},
-		Then:     []store.Op{{Put: &store.Put{Key: key, Value: fmt.Appendf(nil, "%d %d", next.Target, next.Floor)}}},
+		Then:     []store.Op{{Put: &store.Put{Key: key, Value: []byte(value)}}},
 	})
 }
 
