@@ -428,7 +428,7 @@ func (h *Host) Err() error {
 // ctx allows. Requests that are still pending end with ErrStopped or ErrUnknown. Stop
 // returns Err().
 func (h *Host) Stop(ctx context.Context) error {
-	if h.Status().Role == raft.Leader && len(h.Status().Config.Members) > 1 && !h.stopping() {
+	if s := h.Status(); s.Role == raft.Leader && len(s.Config.Voters)+len(s.Config.Outgoing) > 1 && !h.stopping() {
 		handover, cancel := context.WithTimeout(ctx, time.Duration(max(h.cfg.Raft.WithDefaults().ElectionMax, h.Status().ElectionMax)))
 		if err := h.Transfer(handover, 0); err != nil {
 			h.log.Warn("stopped without transferring leadership", "group", h.group, "err", err)

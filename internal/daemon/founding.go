@@ -92,7 +92,7 @@ func (m *member) awaitedFounders() string {
 	s, verdict := m.host.Status(), m.listed.verdict.Load()
 	var missing []string
 	for _, x := range s.Config.Members {
-		answers := verdict != nil && m.listed.hears.Load() == hearsNothing && !slices.Contains(verdict.Names, x.Name)
+		answers := verdict != nil && m.listed.hears.Load() != hearsAll && !slices.Contains(verdict.Names, x.Name)
 		if s.Standing.Blank() && s.Leader == 0 && slices.Contains(s.Awaited, x.ID) && !answers {
 			missing = append(missing, x.Name+" ("+x.PeerAddr+")")
 		}
@@ -117,7 +117,7 @@ func (c *setup) foundingHint(standing raft.Standing, awaited string) string {
 			"first move away the data directories of the founders that remain; their logs are still empty", awaited, c.PeersFlag())
 	}
 	const sameToken = "If it runs, check that all had the same --cluster-token when their data directories were made"
-	if c.Embedded || len(c.Peers) <= 2 { // a shorter list could found a second cluster after it has grown
+	if len(c.Peers) <= 2 { // a shorter list could found a second cluster after it has grown
 		return fmt.Sprintf("the cluster is founded once all of %s have met, and %s has not answered: start it. %s", c.PeersFlag(), awaited, sameToken)
 	}
 	return fmt.Sprintf("the cluster is founded once all of %s have met, and %s has not answered: start it. "+

@@ -31,7 +31,7 @@ func (m *member) leaveWithin(limit time.Duration) error {
 	m.values.engine.Abandon()
 	m.endTasks()
 	// Requests find the new leader while they are drained.
-	if s := m.host.Status(); s.Role == raft.Leader && len(s.Config.Members)-len(s.Config.Learners) > 1 {
+	if s := m.host.Status(); s.Role == raft.Leader && len(s.Config.Voters)+len(s.Config.Outgoing) > 1 {
 		handOver, cancel := context.WithTimeout(ctx, max(handOverMax, time.Duration(s.ElectionMax)))
 		if err := m.host.Transfer(handOver, 0); err != nil {
 			m.log.Warn("could not hand over before leaving", "err", err)

@@ -60,7 +60,7 @@ var explanations = map[election.Reason]string{
 	election.Lapsed:    "the lease could not be renewed in time: no majority answered, or the steward was paused",
 	election.Closed:    "the steward was closed before the job had ended",
 	election.Yielded:   "it gave way to a candidate with a higher priority or fewer terms",
-	election.Deleted:   "another client deleted the key or revoked the lease, or the cluster was restored",
+	election.Deleted:   "another client deleted the key or revoked the lease, or the cluster was replaced",
 }
 
 // explain returns the explanation of a reason. A steward that votes renews its lease through its own voter alone.

@@ -429,6 +429,6 @@ Start the server with the command line that it had, and with %s.
 func othersJoin(client string) string {
 	return fmt.Sprintf(`The other servers join it, each with an empty data directory, and with --tls if this one has keys:
   veche serve --name NAME --data-dir DIR --listen-peer ADDRESS --join %s
-Voters of veche elect keep that command in place of veche serve, and take --join in place of --peers.
+Voters of veche elect need only their usual command, with the list of the machines that are to vote.
 `, client)
 }

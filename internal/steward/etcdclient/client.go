@@ -13,6 +13,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"veche/internal/daemon/cli"
 	"veche/internal/rules/election"
@@ -234,7 +236,8 @@ func (c *Client) noteSilence(since time.Time, errs []error) {
 	if time.Since(since) < warnAfter || time.Since(*warned) < warnEvery || c.vacant() { // then the candidate says why
 		return
 	}
-	starts := warned.IsZero() && c.answered.IsZero() && c.endpoints[0].inside && unanswered(errs[0])
+	starts := warned.IsZero() && c.answered.IsZero() && c.endpoints[0].inside &&
+		(unanswered(errs[0]) || status.Code(errs[0]) == codes.Unavailable) // a voter that joins starts twice
 	*warned, c.trouble = time.Now(), text+": "+c.describe(errs)
 	if starts { // the voter warns if it finds no leader, and knows why
 		c.log.Info("waiting for the cluster to serve")

@@ -144,7 +144,8 @@ func (k checked) check(reply any, least int64) error {
 	if s := e.socket.Load(); s != nil {
 		s.cluster.Store(0)
 	}
-	if verdict != logged {
+	// Listed voters raise the revision of a new cluster in a moment. If they do not, the request warns with this reason.
+	if verdict != logged && !c.identity.Listed {
 		c.log.Warn("refusing an endpoint", "endpoint", e.name(), "why", why)
 	}
 	// The steward goes on trying. If it exited, its supervisor would start one that knows nothing.
