@@ -36,7 +36,7 @@ of other members that a leader hears.
 Exit codes, for scripts:
   0  a majority agrees on one confirmed leader, and every member answers
   1  there is such a leader, but a member is down, stuck or behind, disagrees or refuses puts,
-     or a certificate is near its end
+     or a certificate is near its end, or the voters of a list are about to change
   2  there is no such leader, writes wait too long on all members, or several clusters answered,
      or the cluster does not hold its witness
   3  no member answered, or the command line was wrong`
@@ -214,7 +214,7 @@ func (s *statusSurvey) exitCode() int {
 	}
 	for _, v := range s.members {
 		if v.Err != "" || v.Fault != "" || v.Damaged() || v.Waits() || v.LeaderID != leader.ID || v.Term != leader.Term || s.late(v) ||
-			v.CatchesUp() {
+			v.CatchesUp() || awaitsChange(v) {
 			return statusDegraded
 		}
 	}

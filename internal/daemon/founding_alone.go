@@ -12,6 +12,7 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/datadir"
 	"veche/internal/rules/founding"
+	"veche/internal/rules/founding/voterlist"
 	"veche/internal/sys/endpoint"
 	"veche/raft"
 )
@@ -70,6 +71,41 @@ func (m *member) dialedByAnother() {
 		m.claim()
 		h.Refused(m.cfg.refusal(founding.Second, m.cfg.Name))
 	})
+}
+
+// foreignDial is dialedByAnother, but a listed voter first asks the dialer, if it knows that one's address.
+func (m *member) foreignDial(addr string) {
+	if !m.cfg.isListed() || addr == "" {
+		m.dialedByAnother()
+		return
+	}
+	select {
+	case m.listed.foreign <- addr:
+	default: // it dials again
+	}
+}
+
+// judgeDialers gives way to the cluster of a foreign dialer unless that is dead, until ctx ends. It also does so if a
+// dialer keeps failing to answer. A single failure may be that of a node which is about to join.
+func (m *member) judgeDialers(ctx context.Context) {
+	var failedAt time.Time
+	for {
+		select {
+		case addr := <-m.listed.foreign:
+			nodes := m.askNodes(ctx, []string{addr}, comebackAskMax, func([]voterlist.Node) bool { return false })
+			switch failing := time.Since(failedAt); {
+			case ctx.Err() != nil:
+			case len(nodes) > 0 && !nodes[0].Contests(m.ownNode()):
+				failedAt = time.Time{}
+			case len(nodes) == 0 && failing > dialerLasts:
+				failedAt = time.Now()
+			case len(nodes) > 0, failing > restFar:
+				m.dialedByAnother()
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // own returns this server's id and disk.

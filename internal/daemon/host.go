@@ -86,7 +86,7 @@ func (m *member) connectPeers(o *origin, disk *raft.Restored, advertise string, 
 			Notice:  func() []byte { return m.notice(r.(*host.Host)) },
 			Sought:  func(h transport.Hello) { m.sought(r, h) },
 			Claimed: func(h transport.Hello) { m.sought(r, h) },
-			Foreign: func(transport.Hello) { m.dialedByAnother() },
+			Foreign: func(h transport.Hello) { m.foreignDial(h.Addr) },
 			PeerUp:  func(id raft.NodeID, _ raft.Boot) { m.peerUp(r, id) },
 			Refused: func(_ raft.NodeID, why transport.Refusal, sentence string) {
 				if why == transport.RefusedCopy {
@@ -125,7 +125,7 @@ func (m *member) noteEvent(e raft.Event) {
 	}
 	switch e.Kind {
 	case raft.EventForeign: // its connection was accepted before this server had a cluster
-		m.dialedByAnother()
+		m.foreignDial("")
 	case raft.EventConfigCommitted, raft.EventSnapshotInstalled:
 		wake(m.reconfigured)
 	case raft.EventPledged, raft.EventAdmitted:

@@ -58,6 +58,7 @@ type start struct {
 func startMember(ctx context.Context, cfg *setup, log *slog.Logger) (*member, error) {
 	m := &member{cfg: cfg, log: log, served: make(chan error, 1), reconfigured: make(chan struct{}, 1), announced: io.NopCloser(nil)}
 	m.listed.met, m.listed.surveyed = make(chan struct{}, 1), make(chan struct{})
+	m.listed.foreign = make(chan string, 1)
 	m.tunnels, m.endTunnels = context.WithCancel(context.Background())
 	s := &start{member: m, ctx: cfg.Platform.Context(ctx), progress: logProgress(log), journal: server.NewJournal(), peers: new(peerMetrics)}
 	for _, step := range []func() error{
@@ -311,6 +312,9 @@ func (s *start) startTasks() {
 	m.settled.Go(func() { m.keepFilesFitting(settling) })
 	if cfg.isListed() {
 		m.settled.Go(func() { node.followList(settling) })
+	}
+	if cfg.isListed() && cfg.mode().Lone() {
+		m.settled.Go(func() { m.judgeDialers(settling) })
 	}
 	if cfg.servesClientsAtPeerPort() {
 		m.settled.Go(func() { node.watchTokens(settling) })

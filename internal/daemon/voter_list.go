@@ -100,7 +100,7 @@ func (m *member) surveyCluster(ctx context.Context) (c *voterlist.Cluster, propo
 	}
 	slices.Sort(addrs)
 	leads := func(n voterlist.Node) bool { return n.Leads && n.Cluster == own.Cluster }
-	others := m.askNodes(ctx, slices.Compact(addrs), func(nodes []voterlist.Node) bool {
+	others := m.askNodes(ctx, slices.Compact(addrs), membersAskMax, func(nodes []voterlist.Node) bool {
 		nodes = append([]voterlist.Node{own}, nodes...)
 		at := slices.IndexFunc(nodes, leads)
 		return at >= 0 && !slices.ContainsFunc(nodes[at].Members, func(x voterlist.Member) bool {
@@ -222,7 +222,7 @@ func (m *member) unreadyNow(ctx context.Context) string {
 	case <-ctx.Done():
 		return cmp.Or(m.unready(), "the cluster has not set its first token yet")
 	}
-	if plan := m.listed.plan.Load(); !m.votersAreListed() || plan != nil && plan.Due {
+	if p := m.listed.plan.Load(); p == nil && !m.votersAreListed() || p != nil && p.Reason != voterlist.Agreed {
 		cluster, _ := m.surveyCluster(ctx)
 		if cluster == nil {
 			return cmp.Or(m.unready(), "the voters are changing, or their leader does not answer")

@@ -40,6 +40,7 @@ type listedProcess struct {
 type listedMember struct {
 	hears    atomic.Int32  // see hearsAll
 	met      chan struct{} // has a value after another node has connected
+	foreign  chan string   // has the address of a member of another cluster that has dialed it
 	surveyed chan struct{} // closed after the first questions to the others
 	raising  atomic.Bool   // the tokens have to be raised
 	revived  atomic.Bool   // they were raised, and older candidates have to queue again
@@ -194,7 +195,7 @@ func (m *member) listReport() *api.ListReport {
 	if p := m.listed.plan.Load(); p != nil && m.host.Brief().Leader != 0 {
 		r.Change = c.planText(p)
 	}
-	r.Highest = int64(highest)
+	r.Highest, r.Unready = int64(highest), m.unready()
 	return r
 }
 

@@ -71,7 +71,8 @@ func (c *setup) planText(p *voterlist.Plan) string {
 	case voterlist.NeedsUpgrade:
 		return waits + names + " to get this release"
 	case voterlist.TooFewVoters:
-		return waits + "half of the present voters; deploy that list in " + c.PeersFlag() + " to " + names + " too"
+		return waits + "half of the present voters; deploy that list in " + c.PeersFlag() + " to " + names +
+			" too, before you stop them"
 	case voterlist.JustSilent:
 		return fmt.Sprintf("the voters are about to change, after %v without an answer from %s",
 			duration(voterlist.SilentAfter), names)
@@ -135,7 +136,7 @@ func (l *planLog) note(p *voterlist.Plan, cluster *voterlist.Cluster) {
 		m.log.Warn(text)
 	}
 	level := slog.LevelInfo
-	if p.Reason == voterlist.Rival || p.Reason == voterlist.Replaces {
+	if p.Reason == voterlist.Rival || p.Reason == voterlist.Replaces || p.Reason == voterlist.TooFewVoters {
 		level = slog.LevelWarn
 	}
 	switch text := m.cfg.planText(p); {

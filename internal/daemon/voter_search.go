@@ -137,7 +137,7 @@ func (s *search) survey(ctx context.Context, addrs []string) {
 	for s.others = nil; len(addrs) > 0 && len(asked) < askedMax && !led(s.others); {
 		slices.Sort(addrs)
 		addrs = slices.DeleteFunc(slices.Compact(addrs), func(addr string) bool { return slices.Contains(asked, addr) })
-		answers := s.m.askNodes(ctx, addrs, led)
+		answers := s.m.askNodes(ctx, addrs, min(max(comebackAskMax, s.m.cfg.VoterTTL), membersAskMax), led)
 		asked, addrs, s.others = append(asked, addrs...), addrsIn(answers...), append(s.others, answers...)
 	}
 }

@@ -25,10 +25,12 @@ import (
 
 // askNodes asks the nodes at some peer addresses at once, and returns the answers. Once those are enough,
 // the other nodes have only a moment.
-func (m *member) askNodes(ctx context.Context, addrs []string, enough func([]voterlist.Node) bool) []voterlist.Node {
+func (m *member) askNodes(
+	ctx context.Context, addrs []string, most time.Duration, enough func([]voterlist.Node) bool,
+) []voterlist.Node {
 	ctx, cancel := m.askingUntil(ctx)
 	defer cancel()
-	limit := time.AfterFunc(min(max(comebackAskMax, m.cfg.VoterTTL/2), joinTakeMax), cancel)
+	limit := time.AfterFunc(most, cancel)
 	defer limit.Stop()
 	answers := make(chan *voterlist.Node, len(addrs))
 	for _, addr := range addrs {

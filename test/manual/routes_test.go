@@ -49,7 +49,7 @@ var purposes = map[string]string{
 	"/readyz":                   "200 if the five checks below pass; `?exclude=NAME` omits one.",
 	"/readyz/data_corruption":   "This member's data do not differ from the others'.",
 	"/readyz/linearizable_read": "A linearizable read works, or it waits while the whole cluster is slow.",
-	"/readyz/non_learner":       "This member is a voter.",
+	"/readyz/non_learner":       "This member is a voter. With `--peers`, no change of the voters is due.",
 	"/readyz/serializable_read": "The same as `/livez/serializable_read`.",
 	"/readyz/progress":          "This member is not stuck, behind or slow, or the others do no better.",
 	"/replay.html":              "Plays a recording of the dashboard.",

@@ -366,3 +366,20 @@ func TestTokens_OlderCandidatesQueueAgain(t *testing.T) {
 		t.Until("the token is larger again", func() bool { return t.masters.lastToken() > largest })
 	})
 }
+
+// Goal: a lone founder does not give way to a learner of its dead cluster, as it would to a cluster that may live.
+func TestList_LoneFounderOutlivesAnOldLearner(t *testing.T) {
+	testenv.Long(t)
+	onTeam(t, func(t *team) {
+		t.masters.onlyElects = true
+		t.found("a")
+		t.deploy("b", "ab")
+		t.stop("b")
+		t.wipe("a")
+		t.found("a")
+		t.deploy("b", "ab")
+		t.wipe("a") // this time the learner runs, and dials it at once
+		t.found("a")
+		t.node('b').MustLog("a new cluster is founded")
+	})
+}

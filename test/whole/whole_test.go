@@ -66,7 +66,8 @@ func drawFeatures(seed uint64) features {
 		return f
 	}
 	if seed%8 == 6 {
-		return features{team: true, secret: oneIn(d, 4)}
+		keys := d.IntN(6)
+		return features{team: true, secret: keys == 0, tls: keys == 1}
 	}
 	f := features{servers: pick(d, 0, 0, 1, 3, 3, 3, 3, 5), tls: oneIn(d, 2)}
 	if f.servers > 0 {

@@ -127,12 +127,13 @@ type StatusReport struct {
 
 // ListReport is what a voter with a list tells of itself. Keys and TTLMS are current only while it knows no leader.
 type ListReport struct {
-	Names   []string `json:"names"`            // on its list, sorted
-	Change  string   `json:"change,omitempty"` // which change of the voters is due, or what its list waits for
-	Token   ID       `json:"token"`            // a digest of its cluster token
-	Keys    bool     `json:"keys"`             // it may hold keys without a lease
-	TTLMS   int64    `json:"ttl_ms"`           // the longest that it knows
-	Highest int64    `json:"highest"`          // the largest fencing token that it knows
+	Names   []string `json:"names"`             // on its list, sorted
+	Change  string   `json:"change,omitempty"`  // which change of the voters is due, or what its list waits for
+	Unready string   `json:"unready,omitempty"` // why a deploy must not stop the next voter yet
+	Token   ID       `json:"token"`             // a digest of its cluster token
+	Keys    bool     `json:"keys"`              // it may hold keys without a lease
+	TTLMS   int64    `json:"ttl_ms"`            // the longest that it knows
+	Highest int64    `json:"highest"`           // the largest fencing token that it knows
 }
 
 // LimitReport is a limit of the store, in bytes.

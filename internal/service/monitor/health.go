@@ -146,6 +146,9 @@ var (
 		checkLive,
 		{"linearizable_read", func(s *Monitor, ctx context.Context) string { return s.failure(ctx, unready) }},
 		{"non_learner", func(s *Monitor, _ context.Context) string {
+			if list := s.cfg.Service.List(); list != nil {
+				return list.Unready // it serves without a vote too, and may get one only after the rest of the deploy
+			}
 			if st := s.cfg.Service.State(); st.IsLearner(s.cfg.Member.Self) {
 				return "not supported for learner"
 			}

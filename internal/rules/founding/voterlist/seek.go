@@ -141,6 +141,12 @@ func obstacle(all []Node) (Reason, []string) {
 	return Agreed, nil
 }
 
+// Contests reports whether a node that has dialed a lone founder belongs to another cluster that may live.
+// The founder's own cluster is then a second one.
+func (n *Node) Contests(founder Node) bool {
+	return n.Cluster != "" && n.Cluster != founder.Cluster && mayLive(n.Cluster, []Node{*n, founder})
+}
+
 // mayLive reports whether a cluster may get a majority. It cannot once half of its voters answer without their
 // directories. A node at another address proves nothing, since the voter of that name may only be cut off.
 func mayLive(cluster string, all []Node) bool {
