@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 )
 
@@ -49,4 +50,58 @@ func (p *erlangProject) release(name, ebin string) func(node, settings string) *
 	return func(node, settings string) *erlangShell {
 		return p.node(node, own, settings, "-boot '"+root+"/start'", "-kernel net_ticktime 600")
 	}
+}
+
+// Goal: two clusters of one release have one master while they are connected. Method: green waits for blue's master
+// and lock, and takes over. Then they are parted until each has a master. No wait can end by the long TTL.
+func TestErlang_BlueAndGreenHaveOneMaster(t *testing.T) {
+	t.Parallel()
+	blue, green := blueAndGreen(t, 300000)
+	green.is(`{veche:term(job), veche:call(job, hello, infinity)}`, "{{error,not_master},blue@localhost}")
+	blue.is(`veche:trans(lock, fun() -> erpc:call(green@localhost, veche, trans, [lock, fun erlang:node/0, 0]) end,
+		infinity)`, "{ok,{error,busy}}")
+
+	blue.is(`veche:end_term(job), veche:call(job, hello, infinity)`, green.name)
+	blue.printed("begins no term of job while green@localhost")
+
+	blue.is(`disconnect_node(green@localhost)`, "true")
+	blue.until(`element(1, veche:term(job)) =:= ok`)
+	green.is(`{ok, Term} = veche:term(job), net_adm:ping(blue@localhost)`, "pong")
+	blue.printed("ends its term of job, since green@localhost")
+	blue.printed("begins no term of job while green@localhost")
+	blue.is(`veche:term(job)`, "{error,not_master}")
+	green.is(`veche:valid(Term)`, "true")
+
+	// A node that has stopped its application answers no more, and is not waited for.
+	blue.is(`application:stop(veche)`, "ok")
+	green.is(`veche:end_term(job), veche:call(job, hello, infinity)`, green.name)
+}
+
+// Goal: a frozen master of another cluster is waited for until its term is over, and no longer. Method: wake it as
+// soon as the other one has begun. The connection outlasts the test.
+func TestErlang_FrozenMasterOfAnotherClusterIsOutwaited(t *testing.T) {
+	t.Parallel()
+	blue, green := blueAndGreen(t, 8000)
+	blue.is(`{ok, Term} = veche:term(job), ok`, "ok")
+	must(t, blue.First.Signal(syscall.SIGSTOP))
+	green.until(`element(1, veche:term(job)) =:= ok`)
+	begun := green.eval(`os:system_time(millisecond)`)
+	must(t, blue.First.Signal(syscall.SIGCONT))
+	blue.is(`veche_term:promised(Term) - veche_term:clock() + os:system_time(millisecond) < `+begun, "true")
+}
+
+// blueAndGreen returns two connected clusters of one node and one release. Blue is the master of job, and green,
+// which has the larger tokens, waits for it.
+func blueAndGreen(t *testing.T, ttlMs int) (blue, green *erlangShell) {
+	p, ttl := newErlangProject(t), fmt.Sprintf(`, {ttl, %d}`, ttlMs)
+	start := p.release("shop", compileProbe(t, erlangApp))
+	blue = start("blue", aloneInNodes(t, "blue")+ttl)
+	blue.is(`veche_probe:lead(job), veche:call(job, hello, infinity)`, blue.name)
+	p.env = append(p.env, "STATE_DIRECTORY="+t.TempDir()) // as on another machine
+	green = start("green", aloneInNodes(t, "green")+ttl)
+	green.is(`net_adm:ping(blue@localhost), element(1, veche:await(job, 30000))`, "ok")
+	green.findsWithoutAsking("job", blue)
+	green.is(`veche_probe:lead(job)`, "ok")
+	green.printed("begins no term of job while blue@localhost")
+	return blue, green
 }

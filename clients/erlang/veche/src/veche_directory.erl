@@ -4,11 +4,12 @@
 %% Each directory announces its node's masters to the others, and sends them a beat. A row counts only while
 %% the beats of its node arrive, and gives way to a larger token. So the table can be late for a bounded time,
 %% and it can lack a master; `veche_search' then asks the nodes. The masters of other applications get no rows.
+%% The same connections and beats serve `veche_rivals'.
 -module(veche_directory).
 
 -behaviour(gen_server).
 
--export([create/0, start_link/0, lookup/1, answering/1, changed/1, moved/1, greet/1, await/2]).
+-export([create/0, start_link/0, lookup/1, answering/1, changed/1, moved/1, stand/1, greet/1, await/2]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -compile({inline, [key/1]}).
@@ -32,12 +33,14 @@
     {origin, node(), veche_origin:t() | none}
     | {masters, node(), [{Key :: binary(), veche:token(), pid()}], WantsYours :: boolean()}
     | {master, node(), Key :: binary(), veche:token(), pid() | undefined}
+    | {rival, node(), veche_rivals:message()}
     | {beat, node()}.
 
 -record(state, {
     %% This node's origin, as it was announced, and those of the others. Each is sent just before a list of masters.
     origin :: veche_origin:t() | none,
     origins = #{} :: #{node() => veche_origin:t() | none},
+    rivals :: veche_rivals:t(),
     %% This node's masters, as they were announced.
     own = #{} :: #{binary() => {veche:token(), pid(), Monitor :: reference()}},
     %% A process for each greeted node sends the messages, since a full connection suspends the sender.
@@ -121,6 +124,10 @@ changed(Key) -> gen_server:cast(?MODULE, {changed, Key}).
 -spec moved(veche_origin:t()) -> ok.
 moved(Origin) -> gen_server:cast(?MODULE, {moved, Origin}).
 
+%% @doc Reports this node's claims and terms. The verdicts go to {@link veche_steward:judge/1}.
+-spec stand(veche_rivals:event()) -> ok.
+stand(Stances) -> gen_server:cast(?MODULE, {stand, Stances}).
+
 %% @doc Reports that a node has a master that the table lacks.
 -spec greet(node()) -> ok.
 greet(Node) -> gen_server:cast(?MODULE, {greet, Node}).
@@ -145,7 +152,10 @@ init([]) ->
     _ = [ets:delete_all_objects(Table) || Table <- [?MODULE, ?NODES]],
     ok = net_kernel:monitor_nodes(true, [{node_type, all}]),
     self() ! beat,
-    Own = lists:foldl(fun announce/2, #state{origin = veche_origin:own()}, veche_registry:masters()),
+    veche_steward:restate(),
+    Origin = veche_origin:own(),
+    Empty = #state{origin = Origin, rivals = veche_rivals:new(node(), veche_origin:gives_way(Origin))},
+    Own = lists:foldl(fun announce/2, Empty, veche_registry:masters()),
     {ok, lists:foldl(fun(Node, S) -> introduce(Node, true, S) end, Own, nodes())}.
 
 -spec handle_call(term(), gen_server:from(), #state{}) -> {reply, {error, not_supported}, #state{}}.
@@ -157,6 +167,8 @@ handle_cast({changed, Key}, S) ->
     {noreply, announce(Key, S)};
 handle_cast({moved, Origin}, #state{senders = Senders} = S) ->
     {noreply, maps:fold(fun(Node, _, Acc) -> introduce(Node, true, Acc) end, S#state{origin = Origin}, Senders)};
+handle_cast({stand, Stances}, S) ->
+    {noreply, contend(Stances, S)};
 handle_cast({greet, Node}, S) ->
     {noreply, S#state{to_greet = (S#state.to_greet)#{Node => []}}};
 handle_cast({await, Key, Alias}, #state{waiters = Waiters} = S) ->
@@ -166,7 +178,9 @@ handle_cast({await, Key, Alias}, #state{waiters = Waiters} = S) ->
 
 -spec handle_info(message() | term(), #state{}) -> {noreply, #state{}}.
 handle_info({origin, Node, Origin}, S) ->
-    {noreply, S#state{origins = (S#state.origins)#{Node => Origin}}};
+    {noreply, compare(Node, S#state{origins = (S#state.origins)#{Node => Origin}})};
+handle_info({rival, Node, Message}, S) ->
+    {noreply, contend({heard, Node, Message}, S)};
 handle_info({masters, Node, Announced, WantsYours}, S) ->
     Masters = [Master || reaches(Node, S), Master <- Announced],
     Pulse = maps:get(Node, S#state.pulses, atomics:new(1, [{signed, true}])),
@@ -187,7 +201,7 @@ handle_info({master, Node, Key, Token, Pid}, #state{pulses = Pulses} = S) when i
     end;
 handle_info({beat, Node}, #state{pulses = Pulses} = S) when is_map_key(Node, Pulses) ->
     renew(maps:get(Node, Pulses)),
-    {noreply, S};
+    {noreply, contend({heard, Node, beat}, S)};
 %% The node has greeted an earlier directory of this node.
 handle_info({beat, Node}, S) ->
     {noreply, introduce(Node, true, S)};
@@ -195,7 +209,7 @@ handle_info(beat, S) ->
     _ = erlang:send_after(?BEAT_MS, self(), beat),
     maps:foreach(fun(_, Pulse) -> atomics:sub(Pulse, 1, 1) end, S#state.pulses),
     maps:foreach(fun(Node, _) -> send(Node, {beat, node()}, S) end, S#state.pulses),
-    Greeted = maps:fold(fun(Node, _, Acc) -> introduce(Node, true, Acc) end, S, S#state.to_greet),
+    Greeted = maps:fold(fun(Node, _, Acc) -> introduce(Node, true, Acc) end, contend(beat, S), S#state.to_greet),
     {noreply, lists:foldl(fun wake/2, Greeted#state{to_greet = #{}}, maps:keys(S#state.waiters))};
 handle_info({wake, Key}, S) ->
     {noreply, wake(Key, S)};
@@ -208,7 +222,7 @@ handle_info({nodedown, Node, _}, #state{senders = Senders, pulses = Pulses} = S)
     _ = [unlink(Sender) andalso exit(Sender, kill) || #{Node := Sender} <- [Senders]],
     _ = [drop_rows(Pulse, #{}) || #{Node := Pulse} <- [Pulses]],
     ets:delete(?NODES, Node),
-    Forgotten = S#state{origins = maps:remove(Node, S#state.origins)},
+    Forgotten = contend({part, Node}, S#state{origins = maps:remove(Node, S#state.origins)}),
     {noreply, Forgotten#state{senders = maps:remove(Node, Senders), pulses = maps:remove(Node, Pulses)}};
 handle_info(_Message, S) ->
     {noreply, S}.
@@ -242,7 +256,7 @@ introduce(Node, WantsYours, #state{senders = Senders} = S) ->
             Masters = [{Key, Token, Pid} || {Key, {Token, Pid, _}} <- maps:to_list(S#state.own)],
             send(Node, {origin, node(), S#state.origin}, Ready),
             send(Node, {masters, node(), Masters, WantsYours}, Ready),
-            Ready;
+            compare(Node, Ready);
         false ->
             S
     end.
@@ -293,3 +307,24 @@ beats(Pulse) -> atomics:get(Pulse, 1) > 0.
 wake(Key, #state{waiters = Waiters} = S) ->
     lists:foreach(fun(Alias) -> Alias ! Alias end, maps:get(Key, Waiters, [])),
     S#state{waiters = maps:remove(Key, Waiters)}.
+
+%% Other clusters of this release
+
+%% A frozen node may have got a promise for one beat after its last one, and this node's next beat may come at once.
+-spec compare(node(), #state{}) -> #state{}.
+compare(Node, #state{origin = Own, origins = Origins} = S) ->
+    Other = maps:get(Node, Origins, none),
+    case veche_origin:are_rivals(Own, Other) of
+        true -> contend({meet, Node, veche_origin:gives_way(Other), ceil(map_get(ttl, Other) / ?BEAT_MS) + 2}, S);
+        false -> contend({part, Node}, S)
+    end.
+
+-spec contend(veche_rivals:event(), #state{}) -> #state{}.
+contend(Event, S) ->
+    {Effects, Rivals} = veche_rivals:handle(Event, S#state.rivals),
+    Do = fun
+        ({send, Node, Message}) -> send(Node, {rival, node(), Message}, S);
+        (Verdict) -> veche_steward:judge(Verdict)
+    end,
+    lists:foreach(Do, Effects),
+    S#state{rivals = Rivals}.

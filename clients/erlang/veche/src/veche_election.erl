@@ -5,7 +5,7 @@
 -module(veche_election).
 
 -export([new/4, candidate/1, is_queued/1, campaign/2, give_up/3, elected/3, promised/3, guard/2, expire/1]).
--export([yielding/3, stopped/4, refused/2, orphan/2, retire/2, report/4, sweep/1, remove/2]).
+-export([yielding/3, stopped/4, refused/2, orphan/2, retire/2, report/4, sweep/1, remove/2, stance/1, admitted/2]).
 
 -export_type([t/0, steward/0]).
 
@@ -24,6 +24,8 @@
     paused = false :: boolean(),
     %% A term that waits for its first promise.
     pending :: veche:token() | undefined,
+    %% Whether that term may begin, as far as the masters of other clusters go.
+    admitted = true :: boolean(),
     %% The term whose job runs. It is extended while running; a lost one is an earlier steward's.
     job :: {running | stopped | lost, veche_term:t()} | undefined
 }).
@@ -71,13 +73,29 @@ give_up(Attempt, Why, E) ->
 -spec elected(veche:token(), t(), steward()) -> t().
 elected(Token, E, S) ->
     release_pending(E, S),
-    E#election{pending = Token}.
+    E#election{pending = Token, admitted = not veche_origin:gives_way(veche_origin:own())}.
+
+-spec admitted(veche:token(), t()) -> t().
+admitted(Token, #election{pending = Token} = E) -> E#election{admitted = true};
+admitted(_Token, E) -> E.
+
+%% @doc Returns what other clusters must know. For them a term lasts from its admission until its job is gone.
+-spec stance(t() | gone) -> veche_rivals:stance().
+stance(gone) -> none;
+stance(#election{job = {_, Term}} = E) -> {term, veche_term:token(Term), kind(E)};
+stance(#election{pending = undefined}) -> none;
+stance(#election{pending = Token, admitted = true} = E) -> {term, Token, kind(E)};
+stance(#election{pending = Token} = E) -> {claim, Token, kind(E)}.
+
+-spec kind(t()) -> job | lock.
+kind(#election{lock = none}) -> job;
+kind(#election{}) -> lock.
 
 -spec promised(integer(), t(), steward()) -> t().
 promised(Deadline, #election{job = {running, Term}} = E, _S) ->
     veche_term:extend(Term, Deadline),
     E;
-promised(Deadline, #election{job = undefined, pending = Token} = E, #{grace := Grace} = S) when
+promised(Deadline, #election{job = undefined, pending = Token, admitted = true} = E, #{grace := Grace} = S) when
     Token =/= undefined
 ->
     case veche_term:clock() < Deadline - Grace of
@@ -165,7 +183,7 @@ retire(#election{job = {_, Term}} = E, _S) ->
 retire(E, S) ->
     remove(E, S).
 
--spec report(atom() | {program, veche_os:id()}, term(), t(), steward()) -> t() | gone.
+-spec report(atom() | {program, veche_os:id()} | {deferred | superseded, node()}, term(), t(), steward()) -> t() | gone.
 report({program, Id}, Term, #election{job = {Phase, Term}} = E, S) when Phase =/= lost ->
     write([program, veche_term:name(Term), veche_term:token(Term), Id, <<>>], S),
     E;
@@ -190,6 +208,22 @@ report(respecified, By, E, _S) ->
 report(predecessor, Fate, E, _S) ->
     veche_keeper:predecessor(E#election.keeper, Fate),
     E;
+report({deferred, Rival}, Token, #election{pending = Token, keeper = Keeper} = E, _S) ->
+    veche_keeper:tell(Keeper, deferred, #{token => Token, node => Rival}),
+    _ = E#election.attempt =:= undefined orelse veche_keeper:give_up(Keeper, busy),
+    E;
+report({superseded, _Rival}, Token, #election{pending = Token} = E, _S) ->
+    E#election{admitted = false};
+%% The term is lost, since a planned end would let both masters run for as long as the child takes.
+report({superseded, Rival}, Token, #election{job = {running, Term}, keeper = Keeper} = E, S) ->
+    case veche_term:token(Term) of
+        Token ->
+            veche_keeper:tell(Keeper, superseded, #{token => Token, node => Rival}),
+            veche_keeper:end_term(Keeper, Term, superseded),
+            report(stopping, Term, E, S);
+        _ ->
+            E
+    end;
 report(_Verb, _Subject, E, _S) ->
     E.
 

@@ -19,11 +19,16 @@
 %% How long the report of a term's end waits for the steward's details.
 -define(DETAILS_MS, 50).
 
+-define(RIVAL,
+    "That node runs the same release in another cluster, as after a change of all names in the setting nodes. "
+    "Until one cluster is stopped, each has a master whenever they are not connected."
+).
+
 -type item() :: {report, map(), Time :: integer()} | {line, binary()} | {term_end, {binary(), integer()}, map()}.
 -type sink() :: veche_logger | veche_telemetry.
 -type event() ::
     elected | term_ended | killed | native_call | overdue | crash_pause | once_refused | not_recorded
-    | steward_lost | steward_failing | no_cluster_set | line_refused
+    | steward_lost | steward_failing | no_cluster_set | line_refused | deferred | superseded
     | voting | leaving | not_listed | two_voters | data_dir_in_release.
 %% The time of the latest warning of a lost term.
 -type state() :: {sink(), Warned :: integer() | undefined}.
@@ -90,6 +95,10 @@ format(#{event := elected, name := Name, token := Token}) ->
 format(#{event := term_ended, name := Name, token := Token, reason := Reason, duration := Ms} = Report) ->
     Details = veche_log:details(maps:get(details, Report, #{})),
     {"veche: the term ~b of ~ts has ended after ~b ms: ~ts~ts", [Token, name(Name), Ms, Reason, Details]};
+format(#{event := deferred, name := Name, node := Rival}) ->
+    {"veche: this node begins no term of ~ts while ~ts is its master. ~s", [name(Name), Rival, ?RIVAL]};
+format(#{event := superseded, name := Name, node := Rival}) ->
+    {"veche: this node ends its term of ~ts, since ~ts is its master too. ~s", [name(Name), Rival, ?RIVAL]};
 format(#{event := killed, name := Name, id := Id}) ->
     {"veche: killing ~0tp, which has not ended in time for the election ~ts", [Id, name(Name)]};
 format(#{event := native_call, name := Name, token := Token}) ->

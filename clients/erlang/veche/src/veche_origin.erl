@@ -2,10 +2,10 @@
 %% @doc Tells which application a node belongs to. Several may share Erlang's distribution, and an election's name.
 %%
 %% The cluster decides, since nodes of different releases may share their elections. Until a node has heard from its
-%% cluster, its settings stand for that.
+%% cluster, its settings stand for that. With the setting `nodes', the clusters of one release are one application too.
 -module(veche_origin).
 
--export([new/2, create/1, own/0, update/1, reaches/2]).
+-export([new/2, create/1, own/0, update/1, reaches/2, gives_way/1, are_rivals/2]).
 
 -export_type([t/0]).
 
@@ -17,7 +17,11 @@
     nodes := boolean(),
     %% Where its settings say that the elections are held.
     places := [term()],
-    cluster => binary()
+    cluster => binary(),
+    %% Its steward's TTL in milliseconds, which is known with the cluster.
+    ttl => non_neg_integer(),
+    %% Set once it has left all elections for good.
+    drained => true
 }.
 
 -spec new(veche_config:command(), HasNodes :: boolean()) -> t().
@@ -56,7 +60,24 @@ update(Facts) ->
 %% one that tells no origin, belongs to all.
 -spec reaches(Caller :: t() | none, Master :: t() | none) -> boolean().
 reaches(Caller, Master) when Caller =:= none; Master =:= none -> true;
-reaches(Caller, Master) -> share_cluster(Caller, Master).
+reaches(Caller, Master) -> share_cluster(Caller, Master) orelse share_release(Caller, Master).
+
+%% @doc Returns whether a node gives way to the masters of its rivals.
+-spec gives_way(t() | none) -> boolean().
+gives_way(#{nodes := true, release := [_]}) -> true;
+gives_way(_Origin) -> false.
+
+%% @doc Returns whether two nodes of one application may be elected by different clusters.
+-spec are_rivals(t() | none, t() | none) -> boolean().
+are_rivals(#{cluster := One} = A, #{cluster := Other} = B) when One =/= Other ->
+    share_release(A, B) andalso not is_map_key(drained, A) andalso not is_map_key(drained, B);
+are_rivals(_A, _B) ->
+    false.
+
+-spec share_release(t(), t()) -> boolean().
+share_release(#{mode := A}, #{mode := B}) when A =:= local; B =:= local -> false;
+share_release(#{release := Same} = A, #{release := Same} = B) -> gives_way(A) orelse gives_way(B);
+share_release(_A, _B) -> false.
 
 -spec share_cluster(Caller :: t(), t()) -> boolean().
 share_cluster(#{cluster := Id}, #{cluster := Id}) -> true;

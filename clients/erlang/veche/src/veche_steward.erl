@@ -9,7 +9,7 @@
 -behaviour(gen_server).
 
 -export([start_link/2, open/0, arrival/0, drain/0, enter/4, campaigns/1, ttl/0, respecified/1]).
--export([program/2, stopping/2, done/2, pause/2, resume/2, leave/2]).
+-export([program/2, stopping/2, done/2, pause/2, resume/2, leave/2, judge/1, restate/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -export_type([entry/0]).
@@ -134,6 +134,14 @@ resume(Owner, Name) -> cast(Owner, {resume, Name, self()}).
 -spec leave(pid() | undefined, binary()) -> ok.
 leave(Owner, Name) -> cast(Owner, {leave, Name, self()}).
 
+%% @doc Passes on a verdict of `veche_rivals'.
+-spec judge(veche_rivals:effect()) -> ok.
+judge(Verdict) -> gen_server:cast(?MODULE, Verdict).
+
+%% @doc Has all claims and terms reported to the directory again.
+-spec restate() -> ok.
+restate() -> gen_server:cast(?MODULE, restate).
+
 call(Request, IfAway) ->
     try
         gen_server:call(?MODULE, Request, infinity)
@@ -149,6 +157,7 @@ init({Command, Cookie}) ->
     process_flag(trap_exit, true),
     veche_service:disconnected(0),
     veche_health:disconnected(),
+    restate(),
     {ok, after_ms(?PAUSE_MIN_MS, {start, 0}, #state{command = Command, cookie = Cookie})}.
 
 -spec handle_call(term(), gen_server:from(), #state{}) ->
@@ -176,11 +185,22 @@ handle_call({enter, [Name | _] = Entry, Rank, Candidate, Lock}, {Keeper, _}, S) 
             {reply, {ok, self()}, store(Name, veche_election:campaign(E, steward(S)), S)}
     end;
 handle_call(ttl, _From, S) ->
-    {reply, lists:sum([min(?ASKS_PER_TTL * AskMs, ?MS_MAX) || {AskMs, _} <- [S#state.hello]]), S};
+    {reply, ttl_ms(S), S};
 handle_call({campaigns, Name}, _From, S) ->
     {reply, is_map_key(Name, S#state.elections), S}.
 
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
+handle_cast(restate, S) ->
+    Stances = maps:map(fun(_, E) -> veche_election:stance(E) end, S#state.elections),
+    veche_directory:stand({all, maps:filter(fun(_, Stance) -> Stance =/= none end, Stances)}),
+    {noreply, S};
+%% If the term's first promise has come before its admission, it needs another.
+handle_cast({admitted, Name, Token}, S) ->
+    Admitted = update(Name, fun(E) -> veche_election:admitted(Token, E) end, S),
+    case S of
+        #state{hello = {_, _}} -> {noreply, ask_soon(Admitted)};
+        #state{} -> {noreply, Admitted}
+    end;
 handle_cast({Verb, Name, Subject}, S) ->
     {noreply, update(Name, fun(E) -> veche_election:report(Verb, Subject, E, steward(S)) end, S)}.
 
@@ -270,6 +290,10 @@ lost(Reason, S) ->
 -spec fresh(#state{}) -> #state{}.
 fresh(#state{command = Command, cookie = Cookie}) -> #state{command = Command, cookie = Cookie}.
 
+-spec ttl_ms(#state{}) -> non_neg_integer().
+ttl_ms(#state{hello = {AskMs, _}}) -> min(?ASKS_PER_TTL * AskMs, ?MS_MAX);
+ttl_ms(#state{}) -> 0.
+
 orphan_ms(#state{hello = {AskMs, _}, silence = Silence}) ->
     min(max(0, ?ORPHAN_ASKS - Silence) * AskMs, ?MS_MAX).
 
@@ -314,7 +338,7 @@ line(Line, S) ->
 words([<<"fatal">>, Text | _], S) ->
     S#state{fatal = Text};
 words([<<"known">>, Word | _], S) ->
-    veche_origin:update(#{cluster => hd(binary:split(Word, <<"@">>))}),
+    veche_origin:update(#{cluster => hd(binary:split(Word, <<"@">>)), ttl => ttl_ms(S)}),
     S#state{known = Word};
 words([<<"deploy">>, Ms | _], S) ->
     veche_deploy:within(ms(Ms)),
@@ -416,10 +440,17 @@ update(Name, Change, S) ->
         #{} -> S
     end.
 
-store(Name, gone, S) -> S#state{elections = maps:remove(Name, S#state.elections)};
-store(Name, E, S) -> S#state{elections = (S#state.elections)#{Name => E}}.
+store(Name, E, #state{elections = Elections} = S) ->
+    Stance = veche_election:stance(E),
+    Earlier = veche_election:stance(maps:get(Name, Elections, gone)),
+    _ = Stance =:= Earlier orelse veche_directory:stand({one, Name, Stance}),
+    case E of
+        gone -> S#state{elections = maps:remove(Name, Elections)};
+        _ -> S#state{elections = Elections#{Name => E}}
+    end.
 
 drained(#state{drain = {_, _} = From, elections = Elections} = S) when map_size(Elections) =:= 0 ->
+    veche_origin:update(#{drained => true}),
     gen_server:reply(From, ok),
     S#state{drain = drained};
 drained(S) ->

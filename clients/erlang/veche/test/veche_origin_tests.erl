@@ -28,6 +28,7 @@ callers_reach_their_own_application_test() ->
             {{[{nodes, [b@h]}], One}, {[{nodes, [a@h]}], Two}, false},
             {{[{nodes, [b@h]}], Shop}, {[{nodes, [a@h]}], Mail}, false},
             {{[{nodes, [b@h]}], Shop}, {Local, #{release => ["shop"]}}, false},
+            {{[{nodes, [b@h]}], Shop}, {[{nodes, [a@h]}], Two#{release => ["shop"]}}, true},
             {{Local, #{}}, {Local, #{}}, true},
             {{[], #{}}, {Here, One}, true},
             {none, {Here, One}, true},
