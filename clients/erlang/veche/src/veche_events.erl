@@ -124,8 +124,8 @@ format(#{event := steward_failing, reason := Why, failures := N}) ->
 format(#{event := line_refused, words := Words}) ->
     {"veche: the steward has refused a line: ~0tp", [Words]};
 format(#{event := voting, name := Name, port := Port, data_dir := Directory, peers := Peers}) ->
-    Format = "veche: this node is the voter ~ts; the other nodes must reach its TCP port ~b~ts",
-    {Format, [Name, Port, veche_log:details(#{<<"data_dir">> => Directory, <<"peers">> => Peers})]};
+    Format = "veche: by the setting nodes, this node is the voter ~ts; the other nodes must reach its TCP port ~b~ts",
+    {Format, [Name, Port, veche_log:details(#{<<"data_dir">> => Directory, <<"voters">> => Peers})]};
 format(#{event := leaving, name := Name, data_dir := Directory, peers := Peers}) ->
     {
         "veche: ~ts is no longer in the setting nodes. It keeps any vote that it has as ~ts until the new list "
@@ -143,7 +143,7 @@ format(#{event := two_voters}) ->
 format(#{event := data_dir_in_release, data_dir := Directory, release := Root}) ->
     {
         "veche: the data directory ~ts lies inside the release ~ts, so a deploy into a new directory loses it. "
-        "If a majority loses theirs together, the cluster cannot go on. Set data_dir to a directory that lasts.",
+        "If half of the voters lose theirs together, the cluster is lost. Set data_dir to a directory that lasts.",
         [Directory, Root]
     };
 format(#{event := no_cluster_set}) ->

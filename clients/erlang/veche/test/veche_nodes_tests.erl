@@ -285,3 +285,18 @@ port_may_name_nodes_that_have_left_test() ->
     ?assertEqual([{<<"a.h">>, <<"h:1">>}], peers([a@h], #{a@h => 1, b@h => 2})),
     says("no port for c@h", catch peers([a@h, c@h], #{a@h => 1, b@h => 2})),
     says("port has b, which is no node name", catch peers([a@h], #{a@h => 1, b => 2})).
+
+%% Goal: what a node logs of its part names the setting that the user has, and no other. Method: take each part.
+notes_name_the_setting_test() ->
+    at_home(fun(Home) ->
+        voted(Home, <<"c.h">>),
+        Env = [{nodes, [a@h, b@h]}, {secret, "s"}, {data_dir, Home}],
+        [
+            begin
+                Text = iolist_to_binary(element(2, veche_events:text(Facts#{event => Event}))),
+                says("setting nodes", {Event, Text}),
+                ?assertEqual(nomatch, re:run(string:replace(Text, Home, ""), "peers|join|cluster-token"), Text)
+            end
+         || Node <- [a@h, c@h, d@h], {Event, Facts} <- map_get(notes, setup_here(Env, Node))
+        ]
+    end).
