@@ -140,6 +140,38 @@ func TestErlang_DeployIntoNewDirectories(t *testing.T) {
 	}
 }
 
+// Goal: a cluster shrinks by more than half if those that leave get the list too, and a console beside them stays a
+// client. Method: they restart first, one without its stored address as after an upgrade, and at last both stop.
+func TestErlang_NodesThatLeaveHandTheirVotesOver(t *testing.T) {
+	t.Parallel()
+	p, ebin, ports := newErlangProject(t), compileProbe(t, erlangApp), freePorts(t, "a", "b", "c")
+	settings := func(list, dir string) string {
+		return fmt.Sprintf(`{nodes, [%s]}, {port, %s}, {data_dir, %q}, {ttl, 8000}`, list, ports, dir)
+	}
+	nodes := map[string]*erlangShell{}
+	for _, name := range []string{"a", "b", "c"} {
+		nodes[name] = p.node(name, ebin, settings("a@localhost, b@localhost, c@localhost", name))
+	}
+	for _, n := range nodes {
+		n.until(`veche:ready() =:= ok`)
+	}
+	nodes["a"].is(`veche:trans(lock, fun(Term) -> veche:put(Term, key, kept) end, infinity)`, "{ok,ok}")
+	must(t, os.Remove(filepath.Join(p.dir, "c/address")))
+	for _, name := range []string{"c", "b", "a"} {
+		nodes[name].stop()
+		nodes[name] = p.node(name, ebin, settings("a@localhost", name))
+		nodes[name].until(`veche:ready() =:= ok`)
+	}
+	console := p.node("console", ebin, settings("a@localhost", "b"))
+	console.printed("is not in the setting nodes")
+	for _, name := range []string{"b", "c"} {
+		nodes[name].printed("is no longer in the setting nodes")
+		nodes[name].stop()
+	}
+	console.is(`veche_probe:lead(job), veche:call(job, hello, infinity)`, console.name)
+	console.is(`veche:follow(key), receive {veche, key, {value, V}} -> binary_to_atom(V) end`, "kept")
+}
+
 // Goal: a test can run the work of once again. Method: start it three times, and delete its record before the last.
 func TestErlang_ForgetRunsTheWorkAgain(t *testing.T) {
 	t.Parallel()
