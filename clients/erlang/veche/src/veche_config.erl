@@ -277,7 +277,7 @@ defaults(#{peers := _} = Given, Node) ->
 defaults(_Given, Node) ->
     #{name => atom_to_binary(Node), value => atom_to_binary(Node)}.
 
-%% The node app@h1.example.com is the peer app, h1.example.com or h1. If it has left the list, its directory tells which.
+%% The node app@h1.example.com is the peer app, h1.example.com or h1. If it has left the list, its directory tells.
 voter(#{peers := Peers} = Given, Node) ->
     Names = [string:trim(hd(binary:split(P, <<"=">>))) || P <- binary:split(Peers, <<",">>, [global])],
     [Local, Host] = binary:split(atom_to_binary(Node), <<"@">>),
