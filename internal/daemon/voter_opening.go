@@ -17,7 +17,8 @@ import (
 type node struct {
 	service.LiveNode
 	m      *member
-	opened chan struct{} // closed once writes are taken
+	dated  chan struct{} // closed once the cluster has set its first token, and commands are taken that give out none
+	opened chan struct{} // closed once all writes are taken
 	age    *clusterAge
 	listed bool // it is a voter with --peers
 
@@ -30,7 +31,7 @@ type node struct {
 func (m *member) newNode() *node {
 	n := &node{LiveNode: service.FromHost(m.host), m: m, opened: make(chan struct{}), age: loadAge(m.cfg.DataDir, m.host.Status().Cluster),
 		keepsHistory: datadir.KeepsHistory(m.cfg.DataDir), unadopted: recent.New(m.unadoptedWarning(), m.unadoptedWarning)}
-	n.listed = m.cfg.isListed()
+	n.listed, n.dated = m.cfg.isListed(), make(chan struct{})
 	if !m.cfg.mode().Opens() {
 		close(n.opened)
 	}
@@ -46,8 +47,12 @@ func (n *node) Propose(ctx context.Context, command []byte) (host.Result, error)
 	select {
 	case <-n.opened:
 	default:
+		gate := n.opened
+		if c, err := store.Decode(command); n.listed && err == nil && c.Put == nil && c.Txn == nil {
+			gate = n.dated // so the leases of a revived cluster expire while it waits for its raise
+		}
 		select {
-		case <-n.opened:
+		case <-gate:
 		case <-ctx.Done():
 			return host.Result{}, fmt.Errorf("%w: %w", host.ErrNoLeader, ctx.Err())
 		}
@@ -94,7 +99,7 @@ func (n *node) open(ctx context.Context) {
 			return
 		}
 	}
-	if n.listed && !n.passKnownTokens(ctx) {
+	if close(n.dated); n.listed && !n.passKnownTokens(ctx) {
 		return
 	}
 	close(n.opened)

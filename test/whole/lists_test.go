@@ -328,7 +328,10 @@ func TestTokens_RiseAfterARenaming(t *testing.T) {
 		}
 		for _, list := range []string{"abc", "xyz", "abc", "xyz"} {
 			t.stop("abcxyz")
-			t.found(list)
+			began := t.now()
+			if t.found(list); t.now()-began > 2*ttl {
+				t.Errorf("the old leases have not expired during the wait, since the start took %v", t.now()-began)
+			}
 		}
 		t.deploy("x", "xyz")
 		t.masters.awaitWrite()
