@@ -18,6 +18,9 @@ const (
 	// retryMin is the pause after all endpoints have failed. It grows with the time that a
 	// request has taken, up to retryMax.
 	retryMin, retryMax = 5 * time.Millisecond, time.Second
+	// retryInsideMax is that limit for a voter in this process. It has no crowd of clients, and once it has a leader
+	// again, the queue may wait for this steward to revoke its lapsed lease.
+	retryInsideMax = 50 * time.Millisecond
 	// warnAfter is how long the service may be silent without a warning, which is repeated after warnEvery.
 	warnAfter, warnEvery = time.Second, 30 * time.Second
 )
@@ -127,6 +130,8 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 			}
 			if failures++; failures%n != 0 {
 				another.Reset(0)
+			} else if c.endpoints[a.at].inside {
+				another.Reset(min(retryMin+time.Since(began)/2, retryInsideMax))
 			} else {
 				another.Reset(min(retryMin+time.Since(began)/2, max(patience, time.Since(began)/8), retryMax))
 			}
