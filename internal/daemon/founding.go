@@ -87,12 +87,12 @@ func (m *member) missingFounders() string {
 	return "the cluster is founded once all founders have met, and waits for " + missing
 }
 
-// awaitedFounders returns their names and addresses. A listed voter hears no founder until all have answered its search.
+// awaitedFounders returns their names and addresses. A listed voter goes by its search, which precedes Raft.
 func (m *member) awaitedFounders() string {
 	s, verdict := m.host.Status(), m.listed.verdict.Load()
 	var missing []string
 	for _, x := range s.Config.Members {
-		answers := verdict != nil && m.listed.hears.Load() != hearsAll && !slices.Contains(verdict.Names, x.Name)
+		answers := verdict != nil && !slices.Contains(verdict.Names, x.Name)
 		if s.Standing.Blank() && s.Leader == 0 && slices.Contains(s.Awaited, x.ID) && !answers {
 			missing = append(missing, x.Name+" ("+x.PeerAddr+")")
 		}

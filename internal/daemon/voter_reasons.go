@@ -136,7 +136,7 @@ func (l *planLog) note(p *voterlist.Plan, cluster *voterlist.Cluster) {
 		m.log.Warn(text)
 	}
 	level := slog.LevelInfo
-	if p.Reason == voterlist.Rival || p.Reason == voterlist.Replaces || p.Reason == voterlist.TooFewVoters {
+	if p.Reason == voterlist.Rival || p.Reason == voterlist.TooFewVoters {
 		level = slog.LevelWarn
 	}
 	switch text := m.cfg.planText(p); {

@@ -23,8 +23,9 @@ type search struct {
 	seat   comeback.Voter
 	others []voterlist.Node // the latest answers
 
-	told   string    // what it waits for
-	warnAt time.Time // when that is logged next
+	hindered time.Time // when a founding was last out of the question
+	told     string    // what it waits for
+	warnAt   time.Time // when that is logged next
 }
 
 func newSearch(m *member) *search {
@@ -118,7 +119,12 @@ func (s *search) ask(ctx context.Context) (verdict voterlist.Verdict, step comeb
 	}
 	v.Own, v.Others = m.ownNode(), s.others
 	verdict = s.seeker.Next(c.listed.now(), v)
-	if m.listed.verdict.Store(&verdict); verdict.Action != voterlist.Join {
+	if m.listed.verdict.Store(&verdict); verdict.Action != voterlist.Found {
+		s.hindered = time.Now()
+	} else if time.Since(s.hindered) > restFar+comebackWarnAfter {
+		m.listed.verdict.Store(nil) // Raft knows whom the founding still waits for
+	}
+	if verdict.Action != voterlist.Join {
 		return verdict, step
 	}
 	s.seat.Cluster, s.seat.Pledged = v.Own.Cluster, m.host.Status().Standing == raft.Pledged
