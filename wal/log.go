@@ -106,6 +106,7 @@ type Log struct {
 	appended  uint64         // bytes, by the current Append
 	stale     bool           // there may be segments to release, after a cut or the head of a segment
 	recording bool           // a snapshot was recorded since the last sync
+	outsized  uint64         // the number of a segment that shed has found too large, or 0
 
 	// Set by Open.
 	restored map[raft.GroupID]raft.Restored
@@ -414,7 +415,7 @@ func (l *Log) put(r *Record) error {
 		}
 	}
 	l.buf = append(l.buf, make([]byte, size-int64(frameHeaderSize+n))...)
-	if l.tail+size+sealSize > l.fileSize {
+	if l.tail+size+sealSize > l.fileSize || l.leavesEarly() {
 		if err := l.roll(start, size); err != nil {
 			return err
 		}

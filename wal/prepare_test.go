@@ -41,6 +41,24 @@ func TestOpen_ShedsLargeSegments(t *testing.T) {
 	ok(t, l.Close())
 }
 
+// Goal: a large segment of an earlier process is not filled to its end, so that a cut can free it.
+func TestOpen_LeavesALargeSegmentEarly(t *testing.T) {
+	fs := NewMemFS()
+	ok(t, mustOpen(t, fs, 1<<16).Close())
+	l := mustOpen(t, fs, 2048)
+	for i := raft.Index(1); i <= 12; i++ {
+		ok(t, l.Append([]Record{{1, raft.Write{Entries: entries(i, i, 500)}}}))
+		ok(t, l.Sync())
+		ok(t, l.Prepare())
+	}
+	ok(t, l.Close())
+	l = mustOpen(t, fs, 2048)
+	if n := len(l.Restored(1).Entries); n != 12 || l.fileSize != 2048 {
+		t.Errorf("there are %d entries, and the current segment has %d bytes", n, l.fileSize)
+	}
+	ok(t, l.Close())
+}
+
 // Goal: the log fills no new segments with zeros once it has as many as it uses between two
 // snapshots, and gives them up when the disk is full, or when it uses fewer. Method: cut the
 // log after every 30 segments, and count.

@@ -47,7 +47,19 @@ func (l *Log) shed(full bool) error {
 			return err
 		}
 	}
+	l.outsized = l.number
 	l.discardRest()
 	l.SaveSpace()
 	return l.removeReleased()
+}
+
+// leavesEarly reports whether the current segment is a large one of an earlier process, which has outgrown the present
+// size. None of it can be freed until it ends. That must take no further space, so the next one has to be ready.
+func (l *Log) leavesEarly() bool {
+	if l.outsized != l.number {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.tail > 2*l.size && l.fileSize > 4*l.size && l.ready != nil && l.readySize >= l.size
 }
