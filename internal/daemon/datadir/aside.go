@@ -34,6 +34,10 @@ func SetAside(dir string, rename func(from, to string) error) (string, error) {
 	moving := filepath.Join(dir, movingName)
 	move := func(name string) error { return rename(filepath.Join(dir, name), filepath.Join(moving, name)) }
 	sync := func() error { return errors.Join(cli.SyncDir(moving), cli.SyncDir(dir)) }
+	// The reserve goes first, since the folder needs space too.
+	if err := os.RemoveAll(filepath.Join(dir, reserve.Name)); err != nil {
+		return "", err
+	}
 	if err := os.MkdirAll(moving, 0o700); err != nil {
 		return "", err
 	}
@@ -49,8 +53,6 @@ func SetAside(dir string, rename func(from, to string) error) (string, error) {
 	for _, f := range files {
 		switch name := f.Name(); {
 		case err != nil:
-		case name == reserve.Name:
-			err = os.Remove(filepath.Join(dir, name))
 		case OwnFile(name) || name == historyName:
 			err = move(name)
 		}
