@@ -10,6 +10,7 @@ import (
 	"veche/internal/consensus/capacity"
 	"veche/internal/consensus/reserve"
 	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
 	"veche/internal/daemon/datadir"
 	"veche/internal/daemon/platform"
 	"veche/internal/sys/lazytimer"
@@ -17,9 +18,10 @@ import (
 
 const (
 	// volumeMin is the size of the smallest volume for a new data directory. ext4 and XFS keep up to
-	// volumeOverhead of that for themselves.
-	volumeMin      = 160 << 20
-	volumeOverhead = 32 << 20
+	// one of overheadParts for themselves.
+	volumeMin, overheadParts = 160 << 20, 5
+	// A voter warns with less than fullBytes free, and again once there have been roomFactor times as many.
+	fullBytes = 1 << 20
 	// roomFactor makes segments and blob files smaller once less than this part of the available space is left.
 	roomFactor = 16
 	// roomyBytes is the free space from which files have their largest sizes.
@@ -29,18 +31,23 @@ const (
 )
 
 // CheckVolume refuses to begin a data directory on a volume that is too small.
-func CheckVolume(on *platform.Platform, dir string) error {
+func CheckVolume(c *config.Config, dir string) error {
 	if datadir.Exists(dir, "identity") {
 		return nil
 	}
 	at := nearestExisting(dir)
-	least := int64(volumeMin)
-	if reserve.HasOverhead(at) {
-		least -= volumeOverhead
+	who, size := "server", int64(volumeMin)
+	if c.Embedded {
+		who, size = "voter", capacity.LeanVolumeMin
 	}
-	if _, total := on.Space(at); total > 0 && total < least {
-		return cli.Usagef("the data directory %s is on a file system of %d MiB, and a server needs a volume of at least %d MiB; enlarge the volume, or name another directory with --data-dir",
-			dir, total>>20, volumeMin>>20)
+	least := size
+	if reserve.HasOverhead(at) {
+		least -= size / overheadParts
+	}
+	if _, total := c.Platform.Space(at); total > 0 && total < least {
+		return cli.Usagef("the data directory %s is on a file system of %d MiB, "+
+			"and a %s needs a volume of at least %d MiB; enlarge the volume, or name another directory with --data-dir",
+			dir, total>>20, who, size>>20)
 	}
 	return nil
 }
@@ -57,7 +64,10 @@ func nearestExisting(dir string) string {
 
 // newVolume returns the volume of a data directory. Its reserve works while the log is open.
 func newVolume(on *platform.Platform, dir string) volume {
-	return volume{on: on, dir: dir, last: new(atomic.Pointer[measurement]), reserve: reserve.New(dir, func() int64 { free, _ := on.Space(dir); return free })}
+	return volume{
+		on: on, dir: dir, last: new(atomic.Pointer[measurement]), warned: new(atomic.Bool),
+		reserve: reserve.New(dir, func() int64 { free, _ := on.Space(dir); return free }),
+	}
 }
 
 // fileShares returns the shares by which new files are sized, and how much the member can still write.
@@ -71,17 +81,34 @@ func (v volume) fileShares() (shares capacity.DiskShares, room int64) {
 	if free < roomyBytes { // otherwise it is not worth listing the files
 		available += datadir.SizeOf(v.dir) + datadir.SizeOf(filepath.Join(v.dir, datadir.ValuesName))
 	}
+	if v.reserve.Lean { // its files keep their size, since a segment that is not recycled may lose its space
+		shares = capacity.DivideLeanDisk(max(min(available, roomFactor*room), capacity.LeanVolumeMin))
+		shares.Reserve = capacity.DivideLeanDisk(0).Reserve
+		return shares, room
+	}
 	return capacity.DivideDisk(min(available, roomFactor*room)), room
 }
 
 // fitFiles adapts the files of the log and of the engine to the disk.
 func (m *member) fitFiles() {
 	shares, room := m.volume.fileShares()
-	m.wal.SetSegmentBytes(m.cfg.segmentBytes(shares))
+	m.wal.SetSegmentBytes(shares.Segment)
 	m.values.engine.Fit(shares.Engine, room)
-	if room < 2*shares.Reserve {
+	m.warnOfFullDisk(room - m.volume.reserve.Size())
+	if last := m.volume.last.Load(); room < 2*shares.Reserve || last != nil && last.LongLog(last.Snapshot+last.Values) {
 		m.wal.SaveSpace()
 		_ = m.wal.Prepare() // the host calls it too, and reports the error
+	}
+}
+
+// warnOfFullDisk tells the operator of a voter, who would not notice otherwise, since no write is refused.
+func (m *member) warnOfFullDisk(free int64) {
+	switch v := m.volume; {
+	case free >= roomFactor*fullBytes:
+		v.warned.Store(false)
+	case v.reserve.Lean && free < fullBytes && !v.warned.Swap(true):
+		m.log.Warn("the disk is full; this voter goes on while its reserve lasts, so free some space",
+			"data", v.dir, "reserve", v.reserve.Size())
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/consensus/capacity"
 	"veche/internal/consensus/progress"
 	"veche/internal/daemon/config"
 	"veche/internal/rules/founding/diskless"
@@ -23,9 +22,6 @@ import (
 const (
 	// seatDrainMax is how long the requests at a seat's server may take to end. Their clients move to another voter.
 	seatDrainMax = 100 * time.Millisecond
-	// seatSegmentMax limits the segments of a seat's log. A server fills two of them with zeros at its start, and a
-	// voter that leaves waits only a few seconds for its successor.
-	seatSegmentMax = 1 << 20
 )
 
 // A Seat holds the identity and listeners of a server that an ephemeral candidate runs. That server neither
@@ -65,14 +61,6 @@ func (s *Seat) wake() {
 	case s.Changed <- struct{}{}:
 	default:
 	}
-}
-
-// segmentBytes returns the size of new segments of the log.
-func (c *setup) segmentBytes(shares capacity.DiskShares) int64 {
-	if c.seat != nil {
-		return min(shares.Segment, seatSegmentMax)
-	}
-	return shares.Segment
 }
 
 // seatOrigin is whoAmI for a server with a Seat.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"veche/host"
+	"veche/internal/consensus/capacity"
 	"veche/internal/service/api"
 	"veche/raft"
 )
@@ -14,7 +15,7 @@ import (
 // coverCheckEvery is how often a request that waits for cover looks again.
 const coverCheckEvery = 20 * time.Millisecond
 
-// seatFreeMin is half of the free space that a candidate needs for a seat, so that it does not lose a new one at once.
+// seatFreeMin is the free space below which a voter's disk counts as full.
 const seatFreeMin = 32 << 20
 
 // A Witness tells the server of a Seat whether its cluster holds the roster. Its methods must not wait.
@@ -89,10 +90,10 @@ func isForwarded(m raft.Message) bool {
 	return m.Kind == raft.KindPropose || m.Kind == raft.KindReadIndex
 }
 
-// FillsDisk reports whether the member's disk leaves the store no room, not even for the key of a candidate.
+// FillsDisk reports whether the member's disk is full, and its reserve does not make up for that.
 func (s *Seated) FillsDisk() bool {
 	free, total := s.m.cfg.Platform.Space(s.m.cfg.DataDir)
-	return total != 0 && free < seatFreeMin
+	return total != 0 && free < seatFreeMin && capacity.Hinders(s.m.self, s.m.host.Status().Rooms)
 }
 
 // Fence sets whether the member drops all messages that arrive from now on.

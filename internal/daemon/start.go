@@ -126,7 +126,8 @@ func (s *start) prepareDataDir() error {
 			return err
 		}
 	}
-	if err := cmp.Or(datadir.Check(s.cfg.DataDir), s.cfg.checkClaimed(), CheckVolume(&s.cfg.Platform, s.cfg.DataDir)); err != nil {
+	err := cmp.Or(datadir.Check(s.cfg.DataDir), s.cfg.checkClaimed(), CheckVolume(s.cfg.Config, s.cfg.DataDir))
+	if err != nil {
 		return err
 	}
 	datadir.CloseToOthers(s.cfg.DataDir, s.log)
@@ -171,10 +172,14 @@ func (s *start) divideResources() (err error) {
 // openLog locks the data directory and reads its log.
 func (s *start) openLog() error {
 	s.volume = newVolume(&s.cfg.Platform, s.cfg.DataDir)
+	s.volume.reserve.Lean = s.cfg.Embedded
 	sizes, _ := s.volume.fileShares()
 	s.fs = &datadir.MeteredFS{FS: s.volume.reserve.FS(s.cfg.Platform.LogFS()), Report: s.progress.Of(s.ctx, "checking the snapshot")}
 	err := s.before.await(func() (err error) {
-		s.wal, err = s.cfg.openLog(s.fs, s.origin, wal.Options{SegmentBytes: s.cfg.segmentBytes(sizes), Random: datadir.Random64, Boot: datadir.BootNow(), Salvage: true, Clock: sinceNow(), Loaded: loadLog(s.limit, s.cfg.DataDir), Disposable: s.cfg.seat != nil}, s.log)
+		s.wal, err = s.cfg.openLog(s.fs, s.origin, wal.Options{
+			SegmentBytes: sizes.Segment, Random: datadir.Random64, Boot: datadir.BootNow(), Salvage: true, Clock: sinceNow(),
+			Loaded: loadLog(s.limit, s.cfg.DataDir), Disposable: s.cfg.seat != nil,
+		}, s.log)
 		return err
 	})
 	switch {

@@ -25,6 +25,7 @@ type volume struct {
 	dir     string
 	reserve *reserve.File
 	last    *atomic.Pointer[measurement]
+	warned  *atomic.Bool // of a full disk
 }
 
 type measurement struct {
@@ -66,7 +67,7 @@ func (v volume) Measure() capacity.Volume {
 
 // files returns the sizes of the member's files.
 func (v volume) files() capacity.Volume {
-	m := capacity.Volume{Values: datadir.SizeOf(filepath.Join(v.dir, datadir.ValuesName))}
+	m := capacity.Volume{Values: datadir.SizeOf(filepath.Join(v.dir, datadir.ValuesName)), Lean: v.reserve.Lean}
 	files, _ := os.ReadDir(v.dir) // in order, so the newest snapshot is the last
 	for _, f := range files {
 		info, err := f.Info()

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"veche/host"
@@ -14,9 +15,22 @@ import (
 // growthOf returns the most by which a command makes the store larger, as this member has it.
 func (s *Service) growthOf(c store.Command) capacity.Growth {
 	if !c.KeepsValues() {
-		return capacity.Growth{Bytes: c.Growth()}
+		return capacity.Growth{Bytes: c.Growth(), Leased: isLeased(c)}
 	}
 	return s.growthWithKept(c)
+}
+
+// isLeased reports whether all that a command adds ends with a client lease.
+func isLeased(c store.Command) bool {
+	return c.Tree == nil && !putsForGood(store.Op{Put: c.Put, Txn: c.Txn})
+}
+
+// putsForGood reports whether an operation has a put without a client lease.
+func putsForGood(o store.Op) bool {
+	if o.Txn != nil {
+		return slices.ContainsFunc(o.Txn.Then, putsForGood) || slices.ContainsFunc(o.Txn.Else, putsForGood)
+	}
+	return o.Put != nil && o.Put.Lease == 0
 }
 
 func (s *Service) growthWithKept(c store.Command) (g capacity.Growth) {

@@ -27,6 +27,7 @@ type machine struct {
 	volume, memory, setting int64
 	foreign, reserve        int64 // the files of other programs, and the member's reserve
 	budget                  int64 // of large values in memory, unscaled; 0 if it follows from the memory
+	lean                    bool
 	scrubEvery              raft.Duration
 	waived                  raft.Index // the latest entry that its member has given up
 	files                   *wal.MemFS
@@ -88,7 +89,12 @@ func (m *machine) measure() (v capacity.Volume) {
 		}
 	}
 	v.Values, v.Free = m.engine.bytes*scale, m.volume-m.foreign-m.used()
+	v.Lean = m.lean
 	return v
+}
+
+func (m *machine) divide(available int64) capacity.DiskShares {
+	return capacity.Volume{Free: available, Lean: m.lean}.Shares(logMax)
 }
 
 // A member is a process. It does in turn what packages host and service do side by side.
@@ -116,7 +122,7 @@ type member struct {
 func (w *world) start(on *machine) {
 	m := &member{machine: on, w: w, loop: replica.NewLoop()}
 	m.rules = capacity.Member{Setting: on.setting, Memory: on.memory, MemoryNow: on.memory, LogMax: logMax, RequestMax: requestMax}
-	segment := capacity.DivideDisk(on.volume).Segment / scale
+	segment := on.divide(on.volume).Segment / scale
 	var err error
 	m.log, err = wal.Open(on.files, dir, wal.Identity{Member: on.id, Name: on.id.String()}, wal.Options{SegmentBytes: segment, Random: func() uint64 { return w.rand.Uint64() | 1 }})
 	w.check(err)
@@ -262,7 +268,11 @@ func (m *member) applyBatch(b *replica.ApplyBatch) bool {
 // writeSnapshot calls a function that saves or receives a snapshot. As in package reserve, its writes fail
 // before they take the last of the reserve.
 func (m *member) writeSnapshot(write func()) {
-	m.files.SetSpace(max((m.volume-m.foreign-capacity.DivideDisk(m.volume-m.foreign).Reserve/2)/scale-m.engine.bytes, 1))
+	last := m.divide(m.volume-m.foreign).Reserve / 2
+	if m.lean {
+		last = 1 << 20
+	}
+	m.files.SetSpace(max((m.volume-m.foreign-last)/scale-m.engine.bytes, 1))
 	write()
 	m.files.SetSpace(0)
 	m.wrote()

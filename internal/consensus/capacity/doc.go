@@ -27,5 +27,6 @@
 // back below that size.
 //
 // Start reading with limits.go and member.go. shares.go and disk_shares.go divide a member's memory and
-// disk, and holds.go limits what slow readers keep. docs/design/capacity.md has the reasons.
+// disk, holds.go limits what slow readers keep, and lean.go keeps the voter of a steward small.
+// docs/design/capacity.md has the reasons.
 package capacity

@@ -90,20 +90,22 @@ type Growth struct {
 	// Bytes count against all limits. Kept are the large values that its puts keep, which go to disk
 	// however many they are.
 	Bytes, Kept int64
+	// Leased means that all of it ends with a client lease, as the writes of an election do.
+	Leased bool
 }
 
 // GrowthOf returns the Growth of a command in a store with a disk for its values. counted is the result of
 // store.Command.Growth, and size and large are those of store.Store.GrowthOf.
 func GrowthOf(counted, size, large int64) Growth {
 	kept := max(min(large, size-counted), 0)
-	return Growth{size - kept, kept}
+	return Growth{Bytes: size - kept, Kept: kept}
 }
 
 // allows reports whether the lasting limits let the store grow by that much.
 func (m *Member) allows(g Growth) bool {
 	l, u := &m.Limits, &m.Usage
 	return !m.Exhausted && g.Bytes <= min(l.Memory.Left(u.Resident), Limit{Bytes: m.MemoryNow}.Left(u.Resident)) &&
-		g.Bytes+g.Kept <= min(l.Quota.Left(u.Size), l.Disk.Left(u.Size))
+		g.Bytes+g.Kept <= min(l.Quota.Left(u.Size), l.Disk.Left(u.Size)-m.forElections(g))
 }
 
 // fits reports whether the store can grow by that much at once.
@@ -128,7 +130,7 @@ const (
 // a write need not wait for an election to end, and can be committed with the new leader's first entry.
 func (m *Member) Admit(g Growth, leader raft.NodeID, current bool, now raft.Time) Action {
 	known := leader != 0 && leader == m.Limits.Leader
-	all := Growth{m.pending.Bytes + g.Bytes, m.pending.Kept + g.Kept}
+	all := Growth{m.pending.Bytes + g.Bytes, m.pending.Kept + g.Kept, g.Leased}
 	// The reserve must be able to take the writes under way, if other files fill the disk at this moment.
 	crowded := m.disk != 0 && m.pending.Bytes+m.pending.Kept > m.volume.Available()/pendingParts
 	switch {
@@ -163,7 +165,7 @@ func (m *Member) Waits(patience raft.Duration, now raft.Time) bool {
 
 // Release ends a write that Admit has accepted. If the store has taken it, applied is true.
 func (m *Member) Release(g Growth, applied bool) {
-	m.pending = Growth{m.pending.Bytes - g.Bytes, m.pending.Kept - g.Kept}
+	m.pending = Growth{Bytes: m.pending.Bytes - g.Bytes, Kept: m.pending.Kept - g.Kept}
 	m.waiting = m.waiting && !applied
 }
 
@@ -217,7 +219,9 @@ func (m *Member) Spare(needed bool) int64 {
 	case m.disk == 0:
 		return math.MaxInt64
 	case needed:
-		return v.Free - v.Shares(m.LogMax).Reserve/2 - m.written
+		return v.Free - max(v.Shares(m.LogMax).Reserve/2, v.leanLast(m.Usage)) - m.written
+	case v.Lean && beyond(m.disk, m.Usage.Copy): // its own snapshot must not keep out the smaller one that replaces it
+		return max(v.spare(m.LogMax)-v.Temporary, min(v.Free/2, m.disk)) - m.written
 	default:
 		return v.spare(m.LogMax) - v.Temporary - m.written
 	}
@@ -230,7 +234,11 @@ func (m *Member) Stale() bool {
 
 // LogLimit returns the limit of the log that the disk allows, or 0 if LogMax is the lower one.
 func (m *Member) LogLimit() int64 {
-	if limit := max(min(m.volume.Shares(m.LogMax).Log, (m.volume.Log+m.volume.Free)/4), 2*m.RequestMax); m.disk != 0 && limit < m.LogMax {
+	share := min(m.volume.Shares(m.LogMax).Log, (m.volume.Log+m.volume.Free)/4)
+	if m.volume.Lean {
+		share = min(share, coarse(m.Usage.Size))
+	}
+	if limit := max(share, 2*m.RequestMax); m.disk != 0 && limit < m.LogMax {
 		return limit
 	}
 	return 0
@@ -239,6 +247,11 @@ func (m *Member) LogLimit() int64 {
 // Reserve returns the size that the reserve file should have. It makes up for a log whose files are still small,
 // since entries keep arriving until the leader has heard of a full disk.
 func (m *Member) Reserve() int64 {
+	if m.volume.Lean { // it never holds more than a server would
+		server := *m
+		server.volume.Lean = false
+		return min(m.volume.leanReserve(m.Usage), server.Reserve())
+	}
 	s := m.volume.Shares(m.LogMax)
 	return s.Reserve + m.volume.NextSnapshot(m.Usage) + max(min(s.logFiles(), diskLogBurst)-m.volume.Log, 0)
 }
@@ -249,7 +262,8 @@ func (m *Member) Tight() bool { return m.tight }
 // Tidies reports, once for each compaction, that a snapshot would free space which the member needs. Deleted nodes of
 // ZooKeeper need no compaction, so it also does when the store has shrunk.
 func (m *Member) Tidies() bool {
-	if !m.Tight() || m.tidied == m.Usage.Compacted && m.peak-m.Usage.Size <= m.peak/shrunkParts {
+	needs := m.Tight() || m.volume.bloated(m.Usage)
+	if !needs || m.tidied == m.Usage.Compacted && m.peak-m.Usage.Size <= m.peak/shrunkParts {
 		return false
 	}
 	m.tidied, m.peak = m.Usage.Compacted, m.Usage.Size

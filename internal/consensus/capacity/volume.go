@@ -11,6 +11,8 @@ type Volume struct {
 	Temporary int64
 	// Log, Snapshot and Values are the segments, the newest snapshot and the engine's files.
 	Log, Snapshot, Values int64
+	// Lean means that the member holds only the space that its store needs; see lean.go.
+	Lean bool
 }
 
 // Available returns the space that the member could have.
@@ -19,6 +21,9 @@ func (v Volume) Available() int64 { return v.Free + v.Temporary + v.Log + v.Snap
 // Shares divides the volume for a log whose own limit is logMax.
 func (v Volume) Shares(logMax int64) DiskShares {
 	s := DivideDisk(v.Available())
+	if v.Lean {
+		s = DivideLeanDisk(v.Available())
+	}
 	s.Log = min(s.Log, logMax)
 	return s
 }

@@ -68,9 +68,13 @@ func (l logFS) Rename(from, to string) error {
 }
 
 func (l logFS) Remove(name string) error {
+	var freed int64
+	if l.reserve.Lean {
+		freed = sizeOf(name)
+	}
 	err := l.FS.Remove(name)
 	if err == nil {
-		l.reserve.Refill()
+		l.reserve.refill(freed)
 	}
 	return err
 }
@@ -91,7 +95,8 @@ func isSnapshot(name string) bool {
 
 func (f logFile) WriteAt(p []byte, off int64) (n int, err error) {
 	// A snapshot may fail, but the log and the engine must not, so the last of the reserve is theirs.
-	if n, err = f.File.WriteAt(p, off); err != nil && (!f.snapshot || f.reserve.Size() >= lastBytes+int64(len(p))) {
+	n, err = f.File.WriteAt(p, off)
+	if err != nil && (!f.snapshot || f.reserve.Size() >= f.reserve.scaled(lastBytes)+int64(len(p))) {
 		err = f.reserve.Retry(err, len(p), func() (err error) { n, err = f.File.WriteAt(p, off); return err })
 	}
 	return n, err

@@ -22,6 +22,8 @@ const (
 	leftFree = 2 * piece
 	// lastBytes are not for snapshots.
 	lastBytes = 4 << 20
+	// These three are divided by leanParts for a lean reserve below leanMax, which would not last long otherwise.
+	leanParts, leanMax = 4, 16 << 20
 	// writtenMax limits the file where space can only be taken by writing.
 	writtenMax = 16 << 20
 )
@@ -29,6 +31,9 @@ const (
 // A File is the reserve of a data directory. It does nothing unless the directory is locked through FS.
 // Any goroutine may call its methods.
 type File struct {
+	// Lean is capacity.Volume.Lean. It must be set before the first call.
+	Lean bool
+
 	path string
 	free func() int64
 	size atomic.Int64 // changes under mu
@@ -46,8 +51,10 @@ func New(dir string, free func() int64) *File {
 }
 
 // SizeIn returns the bytes that the reserve of a directory holds, whichever process has it.
-func SizeIn(dir string) int64 {
-	info, err := os.Lstat(filepath.Join(dir, Name))
+func SizeIn(dir string) int64 { return sizeOf(filepath.Join(dir, Name)) }
+
+func sizeOf(path string) int64 {
+	info, err := os.Lstat(path)
 	if err != nil {
 		return 0
 	}
@@ -65,6 +72,14 @@ func Replace(dir string, bytes int64, free func() int64) {
 // Size returns the bytes that the reserve holds.
 func (f *File) Size() int64 { return f.size.Load() }
 
+// scaled returns piece, leftFree or lastBytes for this reserve.
+func (f *File) scaled(bytes int64) int64 {
+	if f.Lean && f.Size() < leanMax {
+		return bytes / leanParts
+	}
+	return bytes
+}
+
 // Keep grows or shrinks the reserve towards a size, as far as the free space allows. It makes no system call
 // if the reserve has that size.
 func (f *File) Keep(bytes int64) {
@@ -74,14 +89,17 @@ func (f *File) Keep(bytes int64) {
 	if f.Size() > f.goal {
 		f.shrink(f.goal)
 	}
-	f.grow()
+	f.grow(0)
 }
 
 // Refill takes space that the caller has just freed, before another program does.
-func (f *File) Refill() {
+func (f *File) Refill() { f.refill(0) }
+
+// refill takes some freed bytes even if they do not show as free, as those that ext4 keeps for root.
+func (f *File) refill(freed int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.grow()
+	f.grow(freed)
 }
 
 // WhenUsed sets a function that is called after each Retry that has found the disk full.
@@ -99,7 +117,7 @@ func (f *File) Retry(err error, bytes int, again func() error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	// The call is repeated even if nothing is released, since another one may have released enough.
-	for step, released := int64(bytes)+piece, true; released && isFull(err); step *= 2 {
+	for step, released := int64(bytes)+f.scaled(piece), true; released && isFull(err); step *= 2 {
 		released = f.shrink(max(f.Size()-step, 0))
 		err = again()
 	}
@@ -120,12 +138,13 @@ func (f *File) shrink(size int64) bool {
 }
 
 // grow extends the file towards the goal. After an error the reserve stays smaller, which Size shows.
-func (f *File) grow() {
+func (f *File) grow(freed int64) {
 	size := f.Size()
 	if !f.locked || size >= f.goal {
 		return
 	}
-	more := min(f.goal-size, (f.free()-leftFree)/piece*piece)
+	step := f.scaled(piece)
+	more := min(f.goal-size, max((f.free()-f.scaled(leftFree))/step*step, freed))
 	if more <= 0 {
 		return
 	}

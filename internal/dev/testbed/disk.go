@@ -55,6 +55,9 @@ func (m *Member) FillDisk(left int64) {
 	m.disk.change(func() { m.disk.foreign = max(m.disk.bytes-sizeOf(m.root)-left, 0) })
 }
 
+// DiskUsed returns the space that the member's files take.
+func (m *Member) DiskUsed() int64 { return sizeOf(m.root) }
+
 // HealDisk ends all faults of the disk.
 func (m *Member) HealDisk() {
 	m.c.Helper()

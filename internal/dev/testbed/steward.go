@@ -137,9 +137,9 @@ func (a *Application) Expect(want string) {
 func (a *Application) Member() *Member { return a.m }
 
 // Win campaigns, waits until it is elected, and returns its token. It does not ask for a promise afterwards.
-func (a *Application) Win(election string) int64 {
+func (a *Application) Win(election string, value ...string) int64 {
 	a.m.c.Helper()
-	a.Say("campaign %s", election)
+	a.Say("campaign %s", strings.Join(append([]string{election}, value...), " "))
 	elected := make(chan struct{})
 	defer close(elected)
 	a.m.c.tasks.Go(func() { // a silent application is no candidate

@@ -2,7 +2,12 @@ package ephemeral
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
+	"slices"
+
+	"veche/internal/consensus/reserve"
+	"veche/internal/daemon/cli"
 )
 
 // testDisk syncs a file in the candidate's directory, unless it is still doing so.
@@ -29,9 +34,17 @@ func (c *clerk) testDisk() <-chan struct{} {
 			_, err = f.WriteAt([]byte{0}, 0)
 			err = errors.Join(err, f.Sync(), f.Close())
 		}
-		if err = errors.Join(err, fs.Remove(name)); err == nil {
+		if err = errors.Join(err, fs.Remove(name)); err == nil || cli.IsFull(err) && c.seat.home.hasReserve() {
 			h.tested.Store(int64(c.now()))
 		}
 	}()
 	return done
+}
+
+// hasReserve reports whether a voter in the home can go on writing although the disk is full.
+func (h *home) hasReserve() bool {
+	seats, _ := os.ReadDir(h.Name()) // then it has none
+	return slices.ContainsFunc(seats, func(seat os.DirEntry) bool {
+		return reserve.SizeIn(filepath.Join(h.Name(), seat.Name())) > 0
+	})
 }

@@ -30,17 +30,17 @@ func makeHome(c *config.Config) (*home, error) {
 	if c.Given["data-dir"] {
 		parent = c.DataDir
 	}
-	h, err := newHome(parent)
-	if err != nil {
-		return nil, cli.Usagef("a voter needs a directory that it may write to, even if that is lost at a restart; name one with --data-dir: %v", err)
-	}
-	files, _ := os.ReadDir(parent) // they only take room
+	files, _ := os.ReadDir(parent) // first, since a full disk has no other room
 	for _, f := range files {
 		if strings.HasPrefix(f.Name(), homePrefix) && f.IsDir() {
 			removeAbandoned(filepath.Join(parent, f.Name()))
 		}
 	}
-	if err := daemon.CheckVolume(&c.Platform, h.Name()); err != nil {
+	h, err := newHome(parent)
+	if err != nil {
+		return nil, cli.Usagef("a voter needs a directory that it may write to, even if that is lost at a restart; name one with --data-dir: %v", err)
+	}
+	if err := daemon.CheckVolume(c, h.Name()); err != nil {
 		h.remove()
 		return nil, err
 	}

@@ -13,8 +13,9 @@ const (
 	// Package further waits for the peer port before that, and so outlasts a last voter.
 	predecessorMax = 8 * time.Second
 
-	// roomMin is the free disk space below which a candidate takes no seat.
-	roomMin = 64 << 20
+	// roomMin is the free disk space below which a candidate takes no seat. A voter that has ended on a full
+	// disk leaves that much. If its reserve was too small for the store, the next seat needs roomAgain.
+	roomMin, roomAgain = 12 << 20, 48 << 20
 
 	// askMax limits an exchange of Statuses, beyond diskless.Hold.
 	// A Muster has more, since it asks all candidates at once, and one timeout undoes its wait.

@@ -21,6 +21,7 @@ type seat struct {
 	taken    *diskless.Seat // whose data are in home; may be nil
 	server   *daemon.Seated
 	changing bool       // a change of members is under way
+	cramped  bool       // the latest server has lacked disk space
 	stopped  chan error // of a server that has outlasted stopMax; else nil
 }
 
@@ -47,17 +48,25 @@ func (n *Node) observe() {
 
 // ailment returns why the candidate would be a poor voter, or "".
 func (n *Node) ailment() string {
+	if server := n.seat.server; server != nil {
+		n.seat.cramped = server.FillsDisk()
+	}
 	if server := n.seat.server; server != nil && server.LacksRoom() {
 		return "the voter of this candidate lacks memory or disk space, and has paused"
-	} else if server != nil && n.cfg.Ephemeral.Lease.Timeout != 0 && server.FillsDisk() {
+	} else if server != nil && n.cfg.Ephemeral.Lease.Timeout != 0 && n.seat.cramped {
 		return "the disk of this candidate's voter is full, so the cluster can store nothing"
 	} else if server != nil {
 		return server.Lag("the voter of this candidate")
 	} else if n.seat.hangs() {
 		return "the former voter of this candidate is stuck, and has not ended"
 	}
-	if free, total := n.cfg.Platform.Space(n.seat.home.Name()); total != 0 && free < roomMin {
-		return fmt.Sprintf("the file system of %s has %d MiB free, and a voter needs %d MiB", n.seat.home.Name(), free>>20, roomMin>>20)
+	least := int64(roomMin)
+	if n.seat.cramped {
+		least = roomAgain
+	}
+	if free, total := n.cfg.Platform.Space(n.seat.home.Name()); total != 0 && free < least {
+		return fmt.Sprintf("the file system of %s has %d MiB free, and a voter needs %d MiB",
+			n.seat.home.Name(), free>>20, least>>20)
 	}
 	return ""
 }

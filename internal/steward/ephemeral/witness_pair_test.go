@@ -2,6 +2,7 @@ package ephemeral_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -119,14 +120,19 @@ func TestPair_HungVoterDoesNotSwap(t *testing.T) {
 	})
 }
 
-// Goal: one of two replicas whose disk is full leaves, so that the other one can store the keys of candidates again.
+// Goal: one of two replicas whose disk is full leaves, once the store needs more than its reserve.
 func TestPair_OutlivesAFullDisk(t *testing.T) {
 	for full := range 2 {
 		withWitness(t, 2, func(w *workload, pods []*testbed.Member) {
 			pods[full].FillDisk(0)
+			w.Pass(3 * time.Second)
+			for i := range 4 {
+				pods[1-full].Put(fmt.Sprint("large", i), strings.Repeat("x", 1<<20), 0)
+			}
 			w.awaitRoster(func(r roster.Roster) bool { return len(r.All()) == 1 })
 			w.electsWithin(pods[1-full], 0, 10*time.Second)
 			pods[1-full].MustHave("kept", "yes")
+			pods[full].App().AwaitUnready("a voter needs 48 MiB")
 		})
 	}
 }
