@@ -40,7 +40,8 @@ func (s *stdio) ready(n string) {
 				return
 			}
 		}
-		answer(true, "")
+		why := s.client.LacksRoom(ctx, s.cfg.leaseTTL())
+		answer(why == "", why)
 	}()
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -38,6 +39,8 @@ type Client struct {
 	lone      bool // its endpoints have one address; see loneConns
 	roams     bool // see AmongVoters
 	vouched   bool // see Through
+
+	barred atomic.Int32 // the requests to enter a queue that wait for room
 
 	mu       sync.Mutex // guards: the rest
 	identity election.Identity

@@ -17,9 +17,12 @@ import (
 // Enter carries out requests of the kind election.Enter that have one lease, by one transaction.
 // If the server refuses as much at once, it carries out only the first ones, and has fewer answers.
 func (c *Client) Enter(ctx context.Context, all []election.Request, now func() election.Time) ([]election.Answer, error) {
+	note, end := c.watchRoom()
+	defer end()
 	a, err := callInBulk(ctx, c, func(ctx context.Context, conn Conn) ([]election.Answer, error) {
 		sent := now()
 		keys, err := enterTogether(ctx, conn, all)
+		note(err)
 		gone := errors.Is(err, rpctypes.ErrGRPCLeaseNotFound)
 		if gone {
 			keys, err = make([]*mvccpb.KeyValue, len(all)), nil
