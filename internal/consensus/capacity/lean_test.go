@@ -34,3 +34,17 @@ func TestLean_FetchesBesideALargeSnapshot(t *testing.T) {
 		t.Errorf("it has %d bytes to spare", m.Spare(false))
 	}
 }
+
+// Goal: large files go after a compaction, even if the log is too short to make a snapshot due.
+func TestLean_TidiesLargeFiles(t *testing.T) {
+	for v, want := range map[Volume]bool{
+		{Lean: true, Snapshot: 9 << 20}: true, {Lean: true, Log: 16 << 20}: true,
+		{Lean: true, Log: 3 << 20}: false, {Snapshot: 9 << 20, Log: 16 << 20}: false,
+	} {
+		m := Member{LogMax: 2 << 30, Usage: Usage{Size: 1000, Compacted: 7}}
+		v.Free = 100 << 30
+		if m.Measure(v, 0); m.Tidies() != want || m.Tidies() {
+			t.Errorf("%+v: want %v, and at most once", v, want)
+		}
+	}
+}
