@@ -32,8 +32,7 @@ func (c *setup) againCommand() string {
 // joinCommand is the command line that this server has, but to join a cluster.
 func (c *setup) joinCommand(endpoints string) string {
 	if c.Embedded {
-		return "the same command, with " + cli.FlagText("listen-peer", c.ListenPeer) + " " + cli.FlagText("advertise-peer", c.peerAddr("")) + " " +
-			cli.FlagText("join", endpoints) + " instead of --peers; all members need --listen-client for that"
+		return "the same command, with " + cli.FlagText("join", endpoints)
 	}
 	parts := []string{"veche", "serve"}
 	for _, flag := range c.shownFlags() {

@@ -92,6 +92,7 @@ func (e *Embedded) run(ctx context.Context, cfg *setup, log *slog.Logger) error 
 		case !errors.Is(err, host.ErrSpoiled):
 			return err
 		}
+		cfg = new(*cfg)              // the steward may still be asking the last member
 		cfg.Found = cfg.Config.Found // the last start has replaced it by its decision
 		if m, err = startMember(ctx, cfg, log); err != nil {
 			return err

@@ -105,6 +105,8 @@ func (m *member) valuesError(err error, known *raft.Configuration) error {
 		return cli.Failf("%s Otherwise keep that directory, and restore a backup into a new one; see veche restore --help", text)
 	case 2*others <= len(known.Voters):
 		return cli.Failf("%s Otherwise the other voter has the only copy, and no majority; see veche recover --help", text)
+	case c.isListed():
+		return cli.Failf("%s %s To do so, move the directory aside, and start again", text, replaceOnlyIf)
 	case c.AdvisesEtcdctl:
 		return cli.Failf("%s %s %s", text, replaceOnlyIf, c.etcdRejoin())
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/datadir"
@@ -52,10 +53,10 @@ func (m *member) makeWay(cluster string, hadSeat bool) error {
 	case cluster != own.Cluster:
 		m.log.Warn("this voter's directory belongs to another cluster than the one that runs, so it joins that as a new "+
 			"member; the old files are in "+kept+", with the keys that the other cluster had", "dir", dir)
-	case hadSeat:
-		m.log.Warn(fmt.Sprintf("this voter's directory was outdated, so it takes its seat again as a new member; "+
+	case hadSeat, slices.Contains(m.host.Status().Config.Voters, m.self):
+		m.log.Warn(fmt.Sprintf("this voter's directory was outdated, so it joins again as a new member; "+
 			"the old files are in %s, and may be removed", kept), "dir", dir)
-	default: // each slow restart of a learner would leave a copy
+	default: // it has had no vote, and each slow restart would leave a copy
 		c.spent = kept
 		m.log.Info("the cluster has dropped this node while it was away, so it joins as a new member", "dir", dir)
 	}

@@ -200,7 +200,7 @@ func (m *member) unready() string {
 	case enters || s.Brief().Joining:
 		return "the voter of this candidate is joining, and does not vote yet"
 	case !m.cfg.isListed():
-	case m.listed.raising.Load():
+	case m.listed.raising.Load() && (plan == nil || !plan.Due):
 		return "this cluster's tokens are about to be raised, since this voter knows a larger one"
 	case len(c.Outgoing) > 0, plan != nil && plan.Due && s.ConfigIndex > s.Commit:
 		return "the voters are changing"

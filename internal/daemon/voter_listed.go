@@ -30,6 +30,7 @@ import (
 type listedProcess struct {
 	began  time.Time
 	tokens knownTokens
+	seeker voterlist.Seeker               // only for the present search
 	left   atomic.Pointer[raft.ClusterID] // the cluster whose directory it has set aside last; may be nil
 
 	mu      sync.Mutex           // guards: dialers

@@ -26,7 +26,7 @@ func (c *setup) verdictText(v *voterlist.Verdict) string {
 		return fmt.Sprintf("a cluster is founded once all in %[1]s run with the same list, and %[1]s differs on %s",
 			list, names)
 	case voterlist.OtherToken:
-		return fmt.Sprintf("this voter takes %s for another application, since its --cluster-token differs", names)
+		return fmt.Sprintf("this voter takes %s for another application, since its cluster token differs", names)
 	case voterlist.Dialed:
 		text := "this voter's directory is empty, and a cluster has dialed it, so it founds no other. " +
 			"It joins that cluster once a majority of it answers"
@@ -44,6 +44,9 @@ func (c *setup) verdictText(v *voterlist.Verdict) string {
 			"Only directories that outlast deploys prevent this", names)
 	case voterlist.Outwaiting:
 		return "half of the voters have lost their directories; a new cluster is founded once the longest TTL has passed"
+	case voterlist.NoNameShared:
+		return fmt.Sprintf("%s names no member of this node's cluster, so the node does not vote, and waits for a cluster "+
+			"of the listed nodes. To keep the present cluster and its keys, first deploy a list of both sets", list)
 	case voterlist.NoLists:
 		return fmt.Sprintf("%s names %s, but no voter of that cluster runs with a list, so this one does not add itself. "+
 			"Correct the list, or give one of its voters the same", list, names)
@@ -80,6 +83,9 @@ func (c *setup) planText(p *voterlist.Plan) string {
 		return fmt.Sprintf("%s names %s, but a second cluster runs there, which has masters of its own. Stop the nodes "+
 			"of one cluster, move their data directories away, and start them again", c.PeersFlag(), names)
 	case voterlist.Deployed:
+		if behind := cli.Printable(strings.Join(p.Behind, ", ")); behind != "" {
+			return "the voters are changing to " + names + ", which waits for " + behind + " to catch up"
+		}
 		return "the voters are changing to " + names + ", since all of them run with that list"
 	case voterlist.Replaces:
 		return cli.Printable(p.Names[0] + " is taking the seat of " + p.Names[1] + ", which is silent")

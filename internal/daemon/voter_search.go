@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"veche/internal/rules/founding"
@@ -19,7 +18,7 @@ import (
 // A search is the attempt of one directory to find its place in a cluster.
 type search struct {
 	m      *member
-	seeker voterlist.Seeker
+	first  bool // the member takes writes only after this survey, in which it may hear of larger tokens
 	seat   comeback.Voter
 	others []voterlist.Node // the latest answers
 
@@ -39,28 +38,29 @@ func (s *search) watch(ctx context.Context, tell func(outdated bool)) bool {
 	if own := m.ownNode(); own.Stray() {
 		return true
 	}
-	surveyed := sync.OnceFunc(func() { close(m.listed.surveyed) })
-	defer time.AfterFunc(othersAskMax, surveyed).Stop()
-	for pause, first := comebackPause, true; ; pause, first = min(2*pause, comebackPauseMax), false {
-		changed, brief := m.host.Changed(), m.host.Brief()
-		if brief.Leader != 0 {
+	s.first = true
+	for pause := comebackPause; ; pause = min(2*pause, comebackPauseMax) {
+		changed, met, serves := m.host.Changed(), m.listed.met, m.serves()
+		if serves {
 			tell(false)
-			s.seeker, s.told = voterlist.Seeker{}, ""
+			m.cfg.listed.seeker, s.told = voterlist.Seeker{}, ""
+			m.listed.obstacle.Store("")
 		}
-		met := m.listed.met
 		// A voter that its list omits keeps asking, since that list may belong to another cluster.
-		if first || brief.Leader == 0 || m.cfg.Omitted != "" && !brief.Learner {
+		if s.first || !serves || m.cfg.Omitted != "" && !m.host.Brief().Learner {
+			first := s.first
 			if s.look(ctx, tell) {
 				return ctx.Err() == nil
+			} else if first {
+				close(m.listed.surveyed)
 			}
-			surveyed()
 		} else {
-			m.listed.obstacle.Store("")
 			select {
 			case <-changed:
-				pause, met = comebackPauseMax, nil // an election needs no questions
+			case <-met:
 			case <-ctx.Done():
 			}
+			pause, met = comebackPauseMax, nil // an election needs no questions
 		}
 		if left := s.restLeft(); left > 0 {
 			pause = min(pause, left)
@@ -74,6 +74,9 @@ func (s *search) watch(ctx context.Context, tell func(outdated bool)) bool {
 		}
 	}
 }
+
+// serves reports whether the member has a leader, and no reason to take its cluster for one that was replaced.
+func (m *member) serves() bool { return m.host.Brief().Leader != 0 && !m.listed.raising.Load() }
 
 // look asks the others once, and reports whether the running member is to make way.
 func (s *search) look(ctx context.Context, tell func(outdated bool)) bool {
@@ -95,7 +98,9 @@ func (s *search) look(ctx context.Context, tell func(outdated bool)) bool {
 		return true
 	case verdict.Action == voterlist.Found && m.cfg.decision.Action == founding.AwaitCluster:
 		return true // this member was not started to found a cluster alone
-	case !own.Led:
+	case own.Led:
+		tell(false)
+	default:
 		tell(s.isOutdated(&own))
 		s.explain(verdict, &own)
 	}
@@ -118,7 +123,8 @@ func (s *search) ask(ctx context.Context) (verdict voterlist.Verdict, step comeb
 		}
 	}
 	v.Own, v.Others = m.ownNode(), s.others
-	verdict = s.seeker.Next(c.listed.now(), v)
+	v.Own.Led = v.Own.Led && m.serves()
+	verdict = c.listed.seeker.Next(c.listed.now(), v)
 	if m.listed.verdict.Store(&verdict); verdict.Action != voterlist.Found {
 		s.hindered = time.Now()
 	} else if time.Since(s.hindered) > restFar+comebackWarnAfter {
@@ -139,11 +145,15 @@ func (s *search) survey(ctx context.Context, addrs []string) {
 	led := func(nodes []voterlist.Node) bool {
 		return slices.ContainsFunc(nodes, func(n voterlist.Node) bool { return n.Leads })
 	}
+	enough := led
+	if s.first {
+		s.first, enough = false, nil
+	}
 	asked := []string{s.m.cfg.peerAddr("")}
 	for s.others = nil; len(addrs) > 0 && len(asked) < askedMax && !led(s.others); {
 		slices.Sort(addrs)
 		addrs = slices.DeleteFunc(slices.Compact(addrs), func(addr string) bool { return slices.Contains(asked, addr) })
-		answers := s.m.askNodes(ctx, addrs, min(max(comebackAskMax, s.m.cfg.VoterTTL), membersAskMax), led)
+		answers := s.m.askNodes(ctx, addrs, min(max(comebackAskMax, s.m.cfg.VoterTTL), membersAskMax), enough)
 		asked, addrs, s.others = append(asked, addrs...), addrsIn(answers...), append(s.others, answers...)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"veche/internal/rules/sharing"
 	"veche/internal/service"
 	"veche/internal/service/api"
+	"veche/internal/sys/network"
 	"veche/raft"
 	"veche/server"
 	"veche/store"
@@ -24,7 +26,7 @@ import (
 // Listed voters ask each other for the status at their peer ports, and turn it into a voterlist.Node.
 
 // askNodes asks the nodes at some peer addresses at once, and returns the answers. Once those are enough,
-// the other nodes have only a moment.
+// the other nodes have only a moment. If enough is nil, each has a moment to accept the connection, and is then awaited.
 func (m *member) askNodes(
 	ctx context.Context, addrs []string, most time.Duration, enough func([]voterlist.Node) bool,
 ) []voterlist.Node {
@@ -32,12 +34,17 @@ func (m *member) askNodes(
 	defer cancel()
 	limit := time.AfterFunc(most, cancel)
 	defer limit.Stop()
+	if outer := ctx; enough == nil {
+		ctx = network.WithDial(ctx, func(_ context.Context, kind, addr string) (net.Conn, error) {
+			return network.DialWithin(outer, othersAskMax, kind, addr)
+		})
+	}
 	answers := make(chan *voterlist.Node, len(addrs))
 	for _, addr := range addrs {
 		go func() { answers <- m.askNode(ctx, addr) }()
 	}
 	var nodes []voterlist.Node
-	hurried := false
+	hurried := enough == nil
 	for range addrs {
 		if !hurried && enough(nodes) {
 			hurried = true
@@ -124,9 +131,10 @@ func nodeOf(addr string, r *api.StatusReport) voterlist.Node {
 	}
 	for _, x := range r.Members {
 		voted := r.Changing != nil && slices.ContainsFunc(r.Changing.Old, func(o api.Named) bool { return o.ID == x.ID })
+		behind := slices.ContainsFunc(r.Peers, func(p api.PeerReport) bool { return p.ID == x.ID && !p.CaughtUp })
 		n.Members = append(n.Members, voterlist.Member{
 			ID: raft.NodeID(x.ID), Name: x.Name, Addr: x.Peer, Started: x.Started,
-			Votes: !x.Learner && !x.Leaving, Voted: voted, Silence: silenceIn(r, x.ID),
+			Votes: !x.Learner && !x.Leaving, Voted: voted, Behind: x.Learner && behind, Silence: silenceIn(r, x.ID),
 		})
 	}
 	return n
@@ -171,7 +179,7 @@ func (m *member) ownReport() *api.StatusReport {
 		if p.LastContact != 0 {
 			silence = millis(time.Duration(max(s.At-p.LastContact, 0)))
 		}
-		r.Peers = append(r.Peers, api.PeerReport{ID: api.ID(p.ID), LastContactMS: int64(silence)})
+		r.Peers = append(r.Peers, api.PeerReport{ID: api.ID(p.ID), LastContactMS: int64(silence), CaughtUp: p.CaughtUp})
 	}
 	return r
 }

@@ -8,6 +8,7 @@ import (
 	"veche/host"
 	"veche/internal/daemon/datadir"
 	"veche/internal/rules/founding/successor"
+	"veche/internal/rules/founding/voterlist"
 	"veche/internal/service"
 	"veche/store"
 )
@@ -63,6 +64,7 @@ func (n *node) passKnownTokens(ctx context.Context) bool {
 		return false
 	}
 	defer m.listed.raising.Store(false)
+	wait := m.cfg.VoterTTL / 4 * 5
 	var claimAt time.Time
 	var awaited successor.Revival
 	for ctx.Err() == nil {
@@ -72,6 +74,7 @@ func (n *node) passKnownTokens(ctx context.Context) bool {
 		err := n.LiveNode.Read(ctx, func(sm host.StateMachine) {
 			revision, last = service.StoreOf(sm).Revision(), successor.RevivalOf(service.StoreOf(sm))
 		})
+		plan := m.listed.plan.Load()
 		switch later, _ := m.cfg.listed.tokens.read(); {
 		case err != nil:
 		case revision >= later:
@@ -79,12 +82,14 @@ func (n *node) passKnownTokens(ctx context.Context) bool {
 		case revision >= known:
 			continue
 		case !m.listed.raising.Swap(true):
-			wait := m.cfg.VoterTTL / 4 * 5
+			wake(m.listed.met)
 			claimAt = time.Now().Add(wait)
 			m.log.Warn("another cluster has given out larger tokens than this one, as after a rollback; "+
 				"they are raised once its terms have ended", "known", int64(known), "revision", int64(revision), "wait", wait)
+		case plan == nil || plan.Reason == voterlist.Rival: // that cluster may still give out terms
+			claimAt = time.Now().Add(wait)
 		case last.Target > revision && last != awaited: // another voter is at it, unless it has failed
-			awaited, claimAt = last, time.Now().Add(2*raiseMax)
+			awaited, claimAt = last, time.Now().Add(max(time.Until(claimAt), 2*raiseMax))
 		case time.Now().After(claimAt):
 			if own <= revision {
 				own = 0 // no candidate has to queue again for the sake of another application

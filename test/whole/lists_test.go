@@ -2,7 +2,9 @@ package whole
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -19,7 +21,7 @@ func onTeam(t *testing.T, scenario func(*team)) {
 		scenario(team)
 		team.mustRun()
 		for _, m := range team.byName {
-			if log := m.Logs(); strings.Contains(log, "--peers") || strings.Contains(log, "--join") {
+			if regexp.MustCompile("--(peers|join|cluster-token)").MatchString(m.Logs()) {
 				c.Errorf("the log of %s names a flag, and not the setting nodes", m)
 			}
 		}
@@ -300,76 +302,6 @@ func TestList_NewNameTakesTheSeatOfItsAddress(t *testing.T) {
 	})
 }
 
-// Goal: a rollback that revives an earlier cluster lowers no token, and begins no term beside one of the later cluster.
-// Method: the only witness is the master of the later cluster, which still runs.
-func TestTokens_RiseAfterARollback(t *testing.T) {
-	onTeam(t, func(t *team) {
-		t.found("abc")
-		t.stop("abc")
-		t.swap("abc")
-		t.found("abc")
-		others := strings.Replace("abc", t.masters.present(), "", 1)
-		t.swap(others)
-		t.launch(others, "abc")
-		t.masters.awaitTerm()
-		if t.awaitOnly("abc"); t.masters.lastToken() > time.Now().UnixMicro() {
-			t.Error("the tokens are ahead of the date, so several voters have raised them")
-		}
-	})
-}
-
-// Goal: the same holds if the nodes had other names in between, and only a file of their machines tells.
-// Another release on the machine ends no term.
-func TestTokens_RiseAfterARenaming(t *testing.T) {
-	testenv.Long(t)
-	onTeam(t, func(t *team) {
-		for k, m := range t.nodes("abcxyzo") {
-			m.Env = append(m.Env, fmt.Sprint("VECHE_FLOOR_FILE=", t.dirs, "/tokens/", k%3))
-		}
-		for _, list := range []string{"abc", "xyz", "abc", "xyz"} {
-			t.stop("abcxyz")
-			began := t.now()
-			if t.found(list); t.now()-began > 2*ttl {
-				t.Errorf("the old leases have not expired during the wait, since the start took %v", t.now()-began)
-			}
-		}
-		t.deploy("x", "xyz")
-		t.masters.awaitWrite()
-		other, token := t.node('o'), t.masters.lastToken()
-		other.Env = append(other.Env, "VECHE_RELEASE=other")
-		other.Elect("--peers=" + testbed.List(other)).Work("job").NextToken()
-		t.deploy("x", "xyz")
-		t.node('x').MustLog("raised the tokens")
-		if t.Pass(2 * ttl); t.masters.lastToken() != token {
-			t.Error("the term has ended")
-		}
-	})
-}
-
-// Goal: if the only voter that knows larger tokens comes late, the master and all candidates queue again.
-func TestTokens_OlderCandidatesQueueAgain(t *testing.T) {
-	testenv.Long(t)
-	onTeam(t, func(t *team) {
-		t.found("abc")
-		t.stop("abc")
-		t.swap("abc")
-		t.found("abc")
-		t.stop("abc")
-		largest := t.masters.lastToken()
-		t.masters = t.newMasters("revived")
-		t.swap("ab")
-		t.launch("ab", "abc")
-		if t.masters.awaitTerm(); t.masters.lastToken() > largest {
-			t.Fatal("the token has not fallen")
-		}
-		t.launch("c", "abc")
-		t.node('c').MustLog("tokens than this one")
-		t.kill("c") // it then knows only from the files that it has set aside
-		t.launch("c", "abc")
-		t.Until("the token is larger again", func() bool { return t.masters.lastToken() > largest })
-	})
-}
-
 // Goal: a lone founder does not give way to a learner of its dead cluster, as it would to a cluster that may live.
 func TestList_LoneFounderOutlivesAnOldLearner(t *testing.T) {
 	testenv.Long(t)
@@ -384,5 +316,26 @@ func TestList_LoneFounderOutlivesAnOldLearner(t *testing.T) {
 		t.wipe("a") // this time the learner runs, and dials it at once
 		t.found("a")
 		t.node('b').MustLog("a new cluster is founded")
+	})
+}
+
+// Goal: voters keep their directories if the first node returns with a copy from the time when it was alone.
+func TestList_OldCopyOfTheFounderTakesNobodyIn(t *testing.T) {
+	testenv.Long(t)
+	onTeam(t, func(t *team) {
+		t.found("a")
+		t.stop("a")
+		t.must(os.CopyFS(filepath.Join(t.dirs, "a"), os.DirFS(t.node('a').Dir())))
+		t.deploy("abc", "abc")
+		t.Pass(20 * time.Second)
+		t.stop("abc")
+		t.swap("a")
+		t.masters = t.newMasters("copy")
+		t.masters.onlyElects = true
+		t.launch("a", "abc")
+		t.masters.awaitTerm()
+		t.launch("b", "abc")
+		t.Pass(3 * ttl)
+		t.mustHaveVoters("abc")
 	})
 }

@@ -23,6 +23,7 @@ type Plan struct {
 	Due    bool
 	Reason Reason
 	Names  []string
+	Behind []string // the learners that have to catch up first
 }
 
 // Changes reports whether the plan has a change to propose.
@@ -48,7 +49,8 @@ func (c *Cluster) Follow() Plan {
 		return p
 	}
 	rivals := namesOf(c.Nodes, func(n Node) bool {
-		return n.Led && n.Cluster != c.ID && slices.Contains(own.List, n.Name)
+		return n.Led && n.Cluster != c.ID && (n.Kind == Fixed || n.Token == own.Token) &&
+			slices.Contains(own.List, n.Name)
 	})
 	if len(rivals) > 0 {
 		return Plan{Due: true, Reason: Rival, Names: rivals}
@@ -77,6 +79,9 @@ func (c *Cluster) adopt(list []string) Plan {
 		}
 		if !m.Votes {
 			differs, p.Promote = true, append(p.Promote, m.ID)
+		}
+		if m.Behind {
+			p.Behind = append(p.Behind, name)
 		}
 		switch n := c.running(m); {
 		case !known || n == nil:

@@ -60,6 +60,7 @@ type Member struct {
 	Started    bool
 	Votes      bool   // in the new half, if the configuration is joint
 	Voted      bool   // in the old half
+	Behind     bool   // it is a learner that a leader would not promote yet
 	Silence    Millis // as a leader tells; may be comeback.Never
 }
 
@@ -91,15 +92,16 @@ type Reason uint8
 const (
 	Agreed Reason = iota // nothing is in the way
 
-	Absent     // these listed nodes do not answer, or have not joined
-	OtherList  // these run with another list
-	OtherToken // these run with another cluster token
-	Listening  // an earlier cluster may still dial
-	Dialed     // one has done so, and does not answer
-	MayLive    // these know a cluster that has no leader, but may get one
-	HoldsKeys  // these have the stored keys of a cluster that has no majority
-	Outwaiting // the terms of a dead cluster may still last
-	NoLists    // these belong to a cluster in which no voter follows a list
+	Absent       // these listed nodes do not answer, or have not joined
+	OtherList    // these run with another list
+	OtherToken   // these run with another cluster token
+	Listening    // an earlier cluster may still dial
+	Dialed       // one has done so, and does not answer
+	MayLive      // these know a cluster that has no leader, but may get one
+	HoldsKeys    // these have the stored keys of a cluster that has no majority
+	Outwaiting   // the terms of a dead cluster may still last
+	NoLists      // these belong to a cluster in which no voter follows a list
+	NoNameShared // the node is Stray
 
 	NeedsUpgrade // these are of an earlier release
 	TooFewVoters // these voters run with another list or not at all, and are more than half

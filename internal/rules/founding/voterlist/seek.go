@@ -38,44 +38,57 @@ type Survey struct {
 // A Seeker is a node that knows no leader. The zero value has just lost it, or has just started.
 type Seeker struct {
 	since Millis // its first survey
-	dead  Millis // since when each survey has found its cluster dead, or 0
+	dead  Millis // since when each survey that has found a cluster has found it dead, or 0
+	quiet Millis // when the terms of that cluster are over, also if its survivors vanish before
 }
 
 // Next returns what to do after a Survey.
 func (s *Seeker) Next(now Millis, v Survey) Verdict {
 	s.since = cmp.Or(s.since, now)
-	dead := cmp.Or(s.dead, now)
-	s.dead = 0
 	strangers := v.dropStrangers()
-	if verdict, found := v.join(now - s.since); found {
-		return verdict
-	}
 	all := append([]Node{v.Own}, v.Others...)
-	if why, names := obstacle(all); why != Agreed {
+	survivors := namesOf(all, func(n Node) bool { return n.Cluster != "" })
+	why, names := obstacle(all)
+	if len(survivors) > 0 {
+		s.noteCluster(now, all, why != MayLive)
+	}
+	switch verdict, found := v.join(now - s.since); {
+	case found:
+		return verdict
+	case why == MayLive && v.Own.Stray():
+		return Verdict{Reason: NoNameShared}
+	case why != Agreed:
 		return Verdict{Reason: why, Names: names}
 	}
 	// A survivor keeps its directory until a founding can follow, with whichever list.
 	complete := func(n Node) bool { why, _ := lacking(n.List, all, nil); return n.List != nil && why == Agreed }
 	if v.Own.Cluster != "" && slices.ContainsFunc(all, complete) {
-		longest := slices.MaxFunc(all, func(a, b Node) int { return cmp.Compare(a.TTL, b.TTL) }).TTL
-		if s.dead = dead; now-dead < longest/4*5 {
+		if now < s.quiet {
 			return Verdict{Reason: Outwaiting}
 		}
 		return Verdict{Action: Abandon}
 	}
-	why, names := lacking(v.Own.List, all, strangers)
-	survivors := namesOf(all, func(n Node) bool { return n.Cluster != "" })
-	switch {
+	switch why, names := lacking(v.Own.List, all, strangers); {
 	case why != Agreed:
 		return Verdict{Reason: why, Names: names}
-	case len(survivors) > 0:
+	case len(survivors) > 0, now < s.quiet:
 		return Verdict{Reason: Outwaiting, Names: survivors}
-	case v.Dialed, v.Claimed && len(v.Others) == 0:
+	case v.Dialed, v.Claimed && s.dead == 0 && len(v.Others) == 0:
 		return Verdict{Reason: Dialed}
 	case !v.Rested, v.Own.Omitted():
 		return Verdict{Reason: Listening}
 	}
 	return Verdict{Action: Found}
+}
+
+// noteCluster records that some nodes know a cluster. Its terms end within a TTL of its death.
+// A quarter more is a margin for the drift between the clocks.
+func (s *Seeker) noteCluster(now Millis, all []Node, dead bool) {
+	if s.dead = cmp.Or(s.dead, now); !dead {
+		s.dead = 0
+	}
+	longest := slices.MaxFunc(all, func(a, b Node) int { return cmp.Compare(a.TTL, b.TTL) }).TTL
+	s.quiet = max(s.quiet, cmp.Or(s.dead, now)+longest/4*5)
 }
 
 // dropStrangers takes the nodes of other applications out of the survey, and returns their names.
@@ -107,10 +120,12 @@ func (v *Survey) join(leaderless Millis) (verdict Verdict, found bool) {
 		seated := slices.ContainsFunc(leader.Members, func(m Member) bool { return m.Name == own.Name })
 		switch joins := (Verdict{Action: Join, Leader: leader}); {
 		case !leader.Leads:
-		case leader.Cluster == own.Cluster && (!own.Omitted() || onList(own.Cluster)):
+		case leader.Cluster == own.Cluster && leader.Commit < own.Commit: // the leader's directory may be an old copy
+		case onList(leader.Cluster) && v.listHasLeftFor(leader.Cluster):
 			return joins, true
-		case own.Omitted() && onList(leader.Cluster) && (own.Cluster == "" || !onList(own.Cluster)):
-			return joins, true // it goes where its list points
+		case own.Stray(): // only a cluster on its list counts
+		case leader.Cluster == own.Cluster:
+			verdict, found = joins, true
 		case own.Led, verdict.Action == Join:
 		case seated:
 			verdict, found = joins, true
@@ -125,6 +140,14 @@ func (v *Survey) join(leaderless Millis) (verdict Verdict, found bool) {
 		}
 	}
 	return verdict, found
+}
+
+// listHasLeftFor reports whether the node's list omits it, and all its fellow members on that list answer from a cluster.
+func (v *Survey) listHasLeftFor(cluster string) bool {
+	return v.Own.Omitted() && !slices.ContainsFunc(v.Own.Members, func(m Member) bool {
+		there := func(n Node) bool { return n.Name == m.Name && n.Cluster == cluster }
+		return slices.Contains(v.Own.List, m.Name) && !slices.ContainsFunc(v.Others, there)
+	})
 }
 
 // related reports whether one cluster was restored or recovered from another; see successor.Inherit.
