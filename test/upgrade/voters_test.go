@@ -91,8 +91,8 @@ func (e *election) withdraw(candidates ...*testbed.Member) {
 	}
 }
 
-// rotate restarts one master after the other, until every voter has begun a new term.
-func (e *election) rotate() {
+// rotate restarts one master after the other, until every voter but the lost ones has begun a new term.
+func (e *election) rotate(lost ...*testbed.Member) {
 	all, seen := e.awaitTerm(0), map[*testbed.Member]bool{}
 	e.Until("every voter has been the master", func() bool {
 		master := all[len(all)-1]
@@ -100,7 +100,7 @@ func (e *election) rotate() {
 		master.Start()
 		all = e.awaitTerm(len(all))
 		seen[all[len(all)-1]] = true
-		return len(seen) == len(e.Members)
+		return len(seen) == len(e.Members)-len(lost)
 	})
 }
 
