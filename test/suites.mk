@@ -108,7 +108,7 @@ lab:
 	$(LAZY_GC) $(TEST) $(LAB) -tags lab,system ./web/model/... ./sim
 	$(LAZY_GC) $(TEST) $(LAB) ./raft
 	$(LAZY_GC) $(TEST) $(LAB) $(FEWER_SEEDS) -v -run Lab ./sim/lab
-## run servers under network and disk faults; needs root
+## run servers under network and disk faults; needs root and Elixir
 test-faults: bin/test/veche bin/test/veche-race bin/test/etcdctl
 	$(PREBUILT) $(TEST) -parallel 2 -tags faults -v -short ./test/faults ./test/volumes
 ## test the model and the dashboard in Chromium

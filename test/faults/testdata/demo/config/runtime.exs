@@ -1,0 +1,3 @@
+import Config
+config :veche, nodes: System.fetch_env!("NODES")
+config :logger, :console, format: "$time [$level] $message\n"
