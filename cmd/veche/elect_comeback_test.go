@@ -168,6 +168,11 @@ func TestComeback_OnAFullDisk(t *testing.T) {
 		}
 		b.MustLog("was outdated")
 		app.MustHear("deploy 0")
+		b.FillDisk(0)
+		g.Until("the status tells of the disk", func() bool {
+			_, out := g.try(b, "status")
+			return strings.Contains(out, "warning from b: the disk is full")
+		})
 		b.HealDisk()
 		g.mustBeWhole()
 	})

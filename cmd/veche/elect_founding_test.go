@@ -172,7 +172,7 @@ func TestFounding_TokensBeginFromTheDate(t *testing.T) {
 		b.MustLog("can vote now")
 		b.Stop()
 		startVoter(b, two)
-		b.MustLog("the change of the voters to a, b waits for a to get that list")
+		b.MustLog("the list a, b is not in effect; it waits for a to get that list")
 
 		b.Stop()
 		c.Stop()

@@ -29,8 +29,37 @@ func (s *statusSurvey) listFacts() (out []string) {
 		}
 		out = append(out, "the list on "+on+" is: "+list)
 	}
+	if len(holders) > 0 && s.leader >= 0 {
+		out = append(out, votesFact(s.members[s.leader].Members))
+	}
 	slices.Sort(changes)
 	return append(out, slices.Compact(changes)...)
+}
+
+// votesFact says who votes, or is "" if all members do.
+func votesFact(members []view.Ref) string {
+	var voters, learners []string
+	for _, m := range members {
+		if m.Learner {
+			learners = append(learners, m.Name)
+		} else {
+			voters = append(voters, m.Name)
+		}
+	}
+	if len(learners) == 0 {
+		return ""
+	}
+	slices.Sort(voters)
+	slices.Sort(learners)
+	return "the voters are " + strings.Join(voters, ", ") + "; no majority needs " + strings.Join(learners, ", ")
+}
+
+// joinAdvice returns how the empty members of a second cluster join the first.
+func (s *statusSurvey) joinAdvice() string {
+	if slices.ContainsFunc(s.members, func(v view.Member) bool { return v.Report != nil && v.Report.List != nil }) {
+		return "start them with a list that names its voters"
+	}
+	return "veche serve --join ADDRESS"
 }
 
 // awaitsChange reports whether a deploy has to wait for a voter with --peers.

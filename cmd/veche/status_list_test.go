@@ -18,6 +18,7 @@ func TestStatus_FollowsAChangeOfTheList(t *testing.T) {
 		bed.AwaitReady(b)
 		awaitHealthy(bed, b)
 		awaitSaying(bed, b, "status", "the list on a is: a\n", "the list on b is: a, b\n", "waits for a to get that list")
+		awaitSaying(bed, a, "status", "the voters are a; no majority needs b")
 
 		a.Stop()
 		b.SlowDisk(300 * time.Millisecond) // so that the change takes a while

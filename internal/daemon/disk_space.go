@@ -101,14 +101,15 @@ func (m *member) fitFiles() {
 	}
 }
 
+const fullDiskText = "the disk is full; this voter goes on while its reserve lasts, so free some space"
+
 // warnOfFullDisk tells the operator of a voter, who would not notice otherwise, since no write is refused.
 func (m *member) warnOfFullDisk(free int64) {
 	switch v := m.volume; {
 	case free >= roomFactor*fullBytes:
 		v.warned.Store(false)
 	case v.reserve.Lean && free < fullBytes && !v.warned.Swap(true):
-		m.log.Warn("the disk is full; this voter goes on while its reserve lasts, so free some space",
-			"data", v.dir, "reserve", v.reserve.Size())
+		m.log.Warn(fullDiskText, "data", v.dir, "reserve", v.reserve.Size())
 	}
 }
 

@@ -147,18 +147,15 @@ func wake(c chan<- struct{}) {
 // filter returns a function that passes on the messages that the member hears.
 func (l *listedMember) filter(receive func([]raft.Message)) func([]raft.Message) {
 	ofACluster := func(m raft.Message) bool {
-		return !(m.Kind == raft.KindGreet && isFounder(m.Greet.Standing, m.Cluster) ||
-			m.Kind == raft.KindGreetReply && isFounder(m.GreetReply.Standing, m.Cluster))
+		pledged := m.Kind == raft.KindGreet && m.Greet.Standing == raft.Pledged ||
+			m.Kind == raft.KindGreetReply && m.GreetReply.Standing == raft.Pledged
+		return m.Cluster != raft.ClusterID{} && !pledged // that one names a list of founders
 	}
 	return func(all []raft.Message) {
 		if hears := l.hears.Load(); hears == hearsAll || hears == hearsFounders && !slices.ContainsFunc(all, ofACluster) {
 			receive(all)
 		}
 	}
-}
-
-func isFounder(standing raft.Standing, cluster raft.ClusterID) bool {
-	return standing == raft.Pledged || cluster == raft.ClusterID{}
 }
 
 // readHolding looks at the store. The status has the result, since it must not wait for the store.

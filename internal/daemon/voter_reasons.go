@@ -65,10 +65,16 @@ func (m *member) obstacle() string {
 // planText returns which change is due, or what this voter's list waits for. It is "" if the voters agree with it.
 func (c *setup) planText(p *voterlist.Plan) string {
 	names := cli.Printable(strings.Join(p.Names, ", "))
-	waits := fmt.Sprintf("the change of the voters to %s waits for ", strings.Join(c.list(), ", "))
+	waits := fmt.Sprintf("the list %s is not in effect; it waits for ", strings.Join(c.list(), ", "))
 	switch p.Reason {
 	case voterlist.Absent:
-		return waits + names + " to run and join"
+		var addrs []string
+		for _, peer := range c.Peers {
+			if slices.Contains(p.Names, peer.Name) {
+				addrs = append(addrs, peer.Addr)
+			}
+		}
+		return waits + names + " to run and join, at " + strings.Join(addrs, ", ")
 	case voterlist.OtherList:
 		return waits + names + " to get that list in " + c.PeersFlag()
 	case voterlist.NeedsUpgrade:
@@ -125,6 +131,9 @@ func (n *node) Warnings() []string {
 	unadopted, _ := n.unadopted.Get()
 	fixed, _ := n.m.listed.warning.Load().(string)
 	all := []string{n.m.missingFounders(), fixed, unadopted}
+	if n.m.volume.warned.Load() {
+		all = append(all, fullDiskText)
+	}
 	return append(slices.DeleteFunc(all, func(text string) bool { return text == "" }), n.m.guard.Warnings()...)
 }
 

@@ -26,7 +26,8 @@ import (
 // Listed voters ask each other for the status at their peer ports, and turn it into a voterlist.Node.
 
 // askNodes asks the nodes at some peer addresses at once, and returns the answers. Once those are enough,
-// the other nodes have only a moment. If enough is nil, each has a moment to accept the connection, and is then awaited.
+// the other nodes have only a moment.
+// If enough is nil, each has a moment to accept the connection, and is then awaited.
 func (m *member) askNodes(
 	ctx context.Context, addrs []string, most time.Duration, enough func([]voterlist.Node) bool,
 ) []voterlist.Node {

@@ -28,8 +28,8 @@ func membersOf(voters, learners string) (all []Member) {
 func clusterOf(voters, learners, running string, silence Millis) *Cluster {
 	c := &Cluster{ID: "x", Members: membersOf(voters, learners), FounderID: founderID}
 	for word := range strings.FieldsSeq(running) {
-		kind := Kind(strings.IndexByte(":!#", word[1]))
-		c.Nodes = append(c.Nodes, Node{Name: word[:1], ID: founderID(word), Cluster: "x", Kind: kind, List: letters(word[2:])})
+		name, kind := word[:1], Kind(strings.IndexByte(":!#", word[1]))
+		c.Nodes = append(c.Nodes, Node{Name: name, ID: founderID(name), Cluster: "x", Kind: kind, List: letters(word[2:])})
 	}
 	for k, m := range c.Members {
 		if c.running(m) == nil {

@@ -95,7 +95,7 @@ const (
 	Absent       // these listed nodes do not answer, or have not joined
 	OtherList    // these run with another list
 	OtherToken   // these run with another cluster token
-	Listening    // an earlier cluster may still dial
+	Listening    // an earlier cluster may still dial, or a leader is about to settle
 	Dialed       // one has done so, and does not answer
 	MayLive      // these know a cluster that has no leader, but may get one
 	HoldsKeys    // these have the stored keys of a cluster that has no majority

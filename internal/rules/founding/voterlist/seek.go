@@ -133,6 +133,7 @@ func (v *Survey) join(leaderless Millis) (verdict Verdict, found bool) {
 		case !slices.ContainsFunc(v.Others, func(n Node) bool { return inIt(n) && n.Kind != Fixed }):
 			verdict, found = Verdict{Reason: NoLists, Names: namesOf(v.Others, inIt)}, true
 		case own.Cluster != "" && leaderless < SilentAfter: // its own cluster may only be electing
+			verdict, found = Verdict{Reason: Listening}, true
 		case own.Keys && !related(own.Cluster, leader.Cluster):
 			verdict, found = Verdict{Reason: HoldsKeys, Names: []string{own.Name}}, true
 		default:
@@ -142,7 +143,8 @@ func (v *Survey) join(leaderless Millis) (verdict Verdict, found bool) {
 	return verdict, found
 }
 
-// listHasLeftFor reports whether the node's list omits it, and all its fellow members on that list answer from a cluster.
+// listHasLeftFor reports whether the node's list omits it, and all its fellow members on that list answer from
+// a cluster.
 func (v *Survey) listHasLeftFor(cluster string) bool {
 	return v.Own.Omitted() && !slices.ContainsFunc(v.Own.Members, func(m Member) bool {
 		there := func(n Node) bool { return n.Name == m.Name && n.Cluster == cluster }

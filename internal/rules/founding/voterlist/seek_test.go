@@ -38,6 +38,7 @@ func TestSeeker_FoundsNoSecondCluster(t *testing.T) {
 	a, b, c := empty("a", "abc"), empty("b", "abc"), empty("c", "abc")
 	survivor := func(changes ...func(*Node)) Node { return member("c", "abc", "abc", changes...) }
 	with := func(v Survey, change func(*Survey)) Survey { change(&v); return v }
+	rival := member("a", "a", "a", leads, foreign)
 	for name, x := range map[string]struct {
 		survey Survey
 		action Action
@@ -52,19 +53,19 @@ func TestSeeker_FoundsNoSecondCluster(t *testing.T) {
 		"since the last start": {with(surveyOf(empty("a", "a")), func(v *Survey) { v.Claimed = true }), Wait, Dialed},
 		"it is not listed":     {surveyOf(empty("d", "abc"), a, b, c), Wait, Listening},
 
-		"a cluster on its list":       {surveyOf(b, member("a", "a", "a", leads)), Join, Agreed},
-		"of another application":      {surveyOf(b, member("a", "a", "a", leads, stranger)), Wait, OtherToken},
-		"of servers":                  {surveyOf(b, member("a", "a", "a", leads, fixed)), Wait, NoLists},
-		"one dials its name":          {surveyOf(a, member("d", "ade", "ade", leads)), Join, Agreed},
-		"or only its address":         {surveyOf(a, b, c, member("d", "def", "def", leads)), Wait, MayLive},
-		"its own has no majority":     {surveyOf(survivor(), member("a", "a", "a", leads, foreign)), Join, Agreed},
-		"but has keys":                {surveyOf(survivor(keys), member("a", "a", "a", leads, foreign)), Wait, HoldsKeys},
-		"which were recovered":        {surveyOf(survivor(keys), member("a", "a", "a", leads, restored)), Join, Agreed},
-		"its own works":               {surveyOf(survivor(led), member("a", "abc", "abc", leads, foreign)), Wait, MayLive},
-		"it is leaving":               {surveyOf(member("e", "ad", "def", led), member("a", "a", "a", leads, foreign)), Wait, MayLive},
-		"its leader is an old copy":   {surveyOf(survivor(newer), member("a", "abc", "a", leads)), Wait, MayLive},
-		"its list has only strangers": {surveyOf(member("c", "d", "abc"), member("a", "abc", "abc", leads)), Wait, NoNameShared},
-		"its list has left":           {surveyOf(member("d", "a", "ade", led), member("a", "a", "a", leads, foreign)), Join, Agreed},
+		"a cluster on its list":     {surveyOf(b, member("a", "a", "a", leads)), Join, Agreed},
+		"of another application":    {surveyOf(b, member("a", "a", "a", leads, stranger)), Wait, OtherToken},
+		"of servers":                {surveyOf(b, member("a", "a", "a", leads, fixed)), Wait, NoLists},
+		"one dials its name":        {surveyOf(a, member("d", "ade", "ade", leads)), Join, Agreed},
+		"or only its address":       {surveyOf(a, b, c, member("d", "def", "def", leads)), Wait, MayLive},
+		"its own has no majority":   {surveyOf(survivor(), rival), Join, Agreed},
+		"but has keys":              {surveyOf(survivor(keys), rival), Wait, HoldsKeys},
+		"which were recovered":      {surveyOf(survivor(keys), member("a", "a", "a", leads, restored)), Join, Agreed},
+		"its own works":             {surveyOf(survivor(led), member("a", "abc", "abc", leads, foreign)), Wait, MayLive},
+		"it is leaving":             {surveyOf(member("e", "ad", "def", led), rival), Wait, MayLive},
+		"its leader is an old copy": {surveyOf(survivor(newer), member("a", "abc", "a", leads)), Wait, MayLive},
+		"it is stray":               {surveyOf(member("c", "d", "abc"), member("a", "abc", "abc", leads)), Wait, NoNameShared},
+		"its list has left":         {surveyOf(member("d", "a", "ade", led), rival), Join, Agreed},
 
 		"one has lost its directory": {surveyOf(survivor(), a, member("b", "abc", "abc")), Wait, MayLive},
 		"two have":                   {surveyOf(survivor(), a, b), Abandon, Agreed},
@@ -101,7 +102,8 @@ func TestSeeker_OutwaitsTheLongestTTL(t *testing.T) {
 	}
 }
 
-// Goal: the founders outwait a dead cluster also if its survivor is recreated meanwhile. A claim of it no longer counts.
+// Goal: the founders outwait a dead cluster also if its survivor is recreated meanwhile.
+// A claim of it no longer counts.
 func TestSeeker_RemembersADeadCluster(t *testing.T) {
 	alone := surveyOf(empty("a", "a"))
 	alone.Claimed = true
