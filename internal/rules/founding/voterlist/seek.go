@@ -166,10 +166,11 @@ func obstacle(all []Node) (Reason, []string) {
 	return Agreed, nil
 }
 
-// Contests reports whether a node that has dialed a lone founder belongs to another cluster that may live.
-// The founder's own cluster is then a second one.
+// Contests reports whether a node that has dialed a lone founder belongs to another cluster that may live, or is
+// a voter with stored keys. The founder's own cluster is then a second one.
 func (n *Node) Contests(founder Node) bool {
-	return n.Cluster != "" && n.Cluster != founder.Cluster && mayLive(n.Cluster, []Node{*n, founder})
+	votes := slices.ContainsFunc(n.Members, func(m Member) bool { return m.ID == n.ID && m.Votes })
+	return n.Cluster != "" && n.Cluster != founder.Cluster && (votes && n.Keys || mayLive(n.Cluster, []Node{*n, founder}))
 }
 
 // mayLive reports whether a cluster may get a majority. It cannot once half of its voters answer without their

@@ -133,3 +133,20 @@ func TestStray_NeedsAListOfStrangers(t *testing.T) {
 		}
 	}
 }
+
+// Goal: a lone founder gives way unless the dialer's cluster is dead, and no voter of it has keys.
+func TestContests_NeedsSomethingToLose(t *testing.T) {
+	for name, c := range map[string]struct {
+		dialer Node
+		want   bool
+	}{
+		"one of three voters": {member("b", "abc", "abc"), true},
+		"one of two":          {member("b", "ab", "ab"), false},
+		"with keys":           {member("b", "ab", "ab", keys), true},
+		"a learner with keys": {member("b", "ab", "a", keys), false},
+	} {
+		if got := c.dialer.Contests(member("a", "a", "a", foreign)); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
