@@ -30,8 +30,8 @@ func TestErlang_NodesNeedNoFurtherSetUp(t *testing.T) {
 	for _, n := range nodes {
 		n.is(`veche:call(job, hello, infinity)`, guest.name)
 	}
-	a.is(`filelib:wildcard("*", os:getenv("HOME") ++ "/.local/state/veche") =:= `+
-		`["a@localhost", "b@localhost", "c@localhost"]`, "true")
+	a.until(`filelib:wildcard("*", os:getenv("HOME") ++ "/.local/state/veche") =:= ` +
+		`["a@localhost", "b@localhost", "c@localhost", "tokens-" ++ veche_cookie:tag(erlang:get_cookie())]`)
 
 	// The supervisor tolerates no restart, so the second start proves a pause.
 	a.is(`Shell = self(), Crashes = fun() -> Shell ! started, {ok, spawn_link(fun() -> exit(boom) end)} end,

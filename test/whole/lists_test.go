@@ -130,7 +130,8 @@ func TestList_MovesAndLeapsBack(t *testing.T) {
 func TestList_JoinsTheClusterThatDials(t *testing.T) {
 	testenv.Long(t)
 	onTeam(t, func(t *team) {
-		t.found("abcde")
+		t.found("cde")
+		t.deploy("abcde", "abcde") // so that Raft knows a and b by other ids than they have as founders
 		t.wipe("ab")
 		t.launch("ab", "ab")
 		t.recovers()

@@ -11,15 +11,24 @@ import (
 )
 
 // Goal: a rollback that revives an earlier cluster lowers no token, and begins no term beside one of the later cluster.
-// Method: the only witness is the master of the later cluster, which still runs, and is far away.
+// Method: the only witness is the master of the later cluster, which still runs, and may be far away.
 func TestTokens_RiseAfterARollback(t *testing.T) {
+	for _, delay := range testenv.Rows([]time.Duration{time.Millisecond, 60 * time.Millisecond}) {
+		t.Run(fmt.Sprint(delay), func(t *testing.T) { rollBackBesideAMaster(t, delay) })
+	}
+}
+
+func rollBackBesideAMaster(t *testing.T, delay time.Duration) {
 	onTeam(t, func(t *team) {
-		t.found("abc")
-		t.stop("abc")
+		for _, m := range t.nodes("abc") { // no candidates, whose leases would delay the first term after the rollback
+			m.Elect("--peers=" + testbed.List(t.nodes("abc")...))
+		}
+		t.Pass(2 * ttl)
+		t.StopAll()
 		t.swap("abc")
 		t.found("abc")
 		others := strings.Replace("abc", t.masters.present(), "", 1)
-		t.nodes(t.masters.present())[0].Delay(60*time.Millisecond, t.nodes(others)...)
+		t.nodes(t.masters.present())[0].Delay(delay, t.nodes(others)...)
 		t.swap(others)
 		t.launch(others, "abc")
 		t.masters.awaitTerm()
