@@ -54,7 +54,7 @@ func (m *member) makeWay(cluster string, hadSeat bool) error {
 		m.log.Warn("this voter's directory belongs to another cluster than the one that runs, so it joins that as a new "+
 			"member; the old files are in "+kept+", with the keys that the other cluster had", "dir", dir)
 	case hadSeat, slices.Contains(m.host.Status().Config.Voters, m.self):
-		m.log.Warn(fmt.Sprintf("this voter's directory was outdated, so it joins again as a new member; "+
+		m.log.Warn(fmt.Sprintf("this voter's directory was outdated, so it takes its seat again as a new member; "+
 			"the old files are in %s, and may be removed", kept), "dir", dir)
 	default: // it has had no vote, and each slow restart would leave a copy
 		c.spent = kept

@@ -170,7 +170,8 @@ func obstacle(all []Node) (Reason, []string) {
 // a voter with stored keys. The founder's own cluster is then a second one.
 func (n *Node) Contests(founder Node) bool {
 	votes := slices.ContainsFunc(n.Members, func(m Member) bool { return m.ID == n.ID && m.Votes })
-	return n.Cluster != "" && n.Cluster != founder.Cluster && (votes && n.Keys || mayLive(n.Cluster, []Node{*n, founder}))
+	return n.Cluster != "" && n.Cluster != founder.Cluster &&
+		(votes && n.Keys || mayLive(n.Cluster, []Node{*n, founder}))
 }
 
 // mayLive reports whether a cluster may get a majority. It cannot once half of its voters answer without their
