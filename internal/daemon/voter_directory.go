@@ -79,8 +79,9 @@ func (m *member) stayOut() error {
 }
 
 func (c *setup) outError() error {
-	return &cli.Error{Code: ExitRemoved, Text: fmt.Sprintf("%s was removed from the cluster by an operator, and stays out. "+
-		"Take it off the list in %s. If it is to come back, move its data directory %s away, and start it again",
+	return &cli.Error{Code: ExitRemoved, Text: fmt.Sprintf(
+		"%s was removed from the cluster by an operator, and stays out. "+
+			"Take it off the list in %s. If it is to come back, move its data directory %s away, and start it again",
 		c.Name, c.PeersFlag(), c.DataDir)}
 }
 

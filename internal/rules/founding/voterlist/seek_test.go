@@ -64,8 +64,10 @@ func TestSeeker_FoundsNoSecondCluster(t *testing.T) {
 		"its own works":             {surveyOf(survivor(led), member("a", "abc", "abc", leads, foreign)), Wait, MayLive},
 		"it is leaving":             {surveyOf(member("e", "ad", "def", led), rival), Wait, MayLive},
 		"its leader is an old copy": {surveyOf(survivor(newer), member("a", "abc", "a", leads)), Wait, MayLive},
-		"it is stray":               {surveyOf(member("c", "d", "abc"), member("a", "abc", "abc", leads)), Wait, NoNameShared},
-		"its list has left":         {surveyOf(member("d", "a", "ade", led), rival), Join, Agreed},
+		"it is stray": {
+			surveyOf(member("c", "d", "abc"), member("a", "abc", "abc", leads)), Wait, NoNameShared,
+		},
+		"its list has left": {surveyOf(member("d", "a", "ade", led), rival), Join, Agreed},
 
 		"one has lost its directory": {surveyOf(survivor(), a, member("b", "abc", "abc")), Wait, MayLive},
 		"two have":                   {surveyOf(survivor(), a, b), Abandon, Agreed},
