@@ -36,7 +36,7 @@ const (
 
 // Of a listed voter that follows its list.
 const (
-	membersAskMax = 4 * time.Second        // for members that the leader hears: ten round trips across the world
+	membersAskMax = 4 * time.Second        // for a node that is in reach: ten round trips across the world
 	othersAskMax  = 300 * time.Millisecond // for further answers, once those are in that matter
 	askedMax      = 128                    // addresses in one survey: twice the members of a cluster
 	dialerLasts   = 10 * time.Second       // for how long a silent dialer forbids a founding; it would have dialed again

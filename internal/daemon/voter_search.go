@@ -145,15 +145,15 @@ func (s *search) survey(ctx context.Context, addrs []string) {
 	led := func(nodes []voterlist.Node) bool {
 		return slices.ContainsFunc(nodes, func(n voterlist.Node) bool { return n.Leads })
 	}
-	enough := led
+	most, enough := membersAskMax, led
 	if s.first {
-		s.first, enough = false, nil
+		s.first, most, enough = false, min(max(comebackAskMax, s.m.cfg.VoterTTL), most), nil
 	}
 	asked := []string{s.m.cfg.peerAddr("")}
 	for s.others = nil; len(addrs) > 0 && len(asked) < askedMax && !led(s.others); {
 		slices.Sort(addrs)
 		addrs = slices.DeleteFunc(slices.Compact(addrs), func(addr string) bool { return slices.Contains(asked, addr) })
-		answers := s.m.askNodes(ctx, addrs, min(max(comebackAskMax, s.m.cfg.VoterTTL), membersAskMax), enough)
+		answers := s.m.askNodes(ctx, addrs, most, enough)
 		asked, addrs, s.others = append(asked, addrs...), addrsIn(answers...), append(s.others, answers...)
 	}
 }

@@ -35,11 +35,13 @@ func (m *member) askNodes(
 	defer cancel()
 	limit := time.AfterFunc(most, cancel)
 	defer limit.Stop()
-	if outer := ctx; enough == nil {
-		ctx = network.WithDial(ctx, func(_ context.Context, kind, addr string) (net.Conn, error) {
-			return network.DialWithin(outer, othersAskMax, kind, addr)
-		})
+	outer, dialMax := ctx, comebackAskMax
+	if enough == nil {
+		dialMax = othersAskMax
 	}
+	ctx = network.WithDial(ctx, func(_ context.Context, kind, addr string) (net.Conn, error) {
+		return network.DialWithin(outer, dialMax, kind, addr)
+	})
 	answers := make(chan *voterlist.Node, len(addrs))
 	for _, addr := range addrs {
 		go func() { answers <- m.askNode(ctx, addr) }()
