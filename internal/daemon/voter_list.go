@@ -74,8 +74,13 @@ func (m *member) confirmContact(ctx context.Context) bool {
 		return false
 	}
 	s := m.host.Status()
+	for applied := s.Applied; s.Commit < applied; s = m.host.Status() { // it may lack a removal that the read has seen
+		if time.Sleep(readyPause); ctx.Err() != nil {
+			return false
+		}
+	}
 	_, member := s.Config.Member(m.self)
-	if member && s.Commit >= s.Applied { // otherwise the status may lack a removal that the read has seen
+	if member {
 		m.listed.mu.Lock()
 		defer m.listed.mu.Unlock()
 		m.listed.contact.Confirmed(began, slices.Contains(s.Config.Voters, m.self))
@@ -119,7 +124,7 @@ func (m *member) surveyCluster(ctx context.Context) (c *voterlist.Cluster, propo
 	}, at == 0 || nodes[at].Kind != voterlist.Listed
 }
 
-// timeSilences gives the members that the leader has never heard the time since this member has noticed that.
+// timeSilences replaces each Silence that is comeback.Never by the time since this member first saw that value.
 func (m *member) timeSilences(members []voterlist.Member) []voterlist.Member {
 	m.listed.mu.Lock()
 	defer m.listed.mu.Unlock()

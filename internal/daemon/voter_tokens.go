@@ -94,7 +94,10 @@ func (n *node) passKnownTokens(ctx context.Context) bool {
 			if own <= revision {
 				own = 0 // no candidate has to queue again for the sake of another application
 			}
-			n.raise(ctx, last, known, own)
+			if err := n.raise(ctx, last, known, own); err != nil && ctx.Err() == nil {
+				claimAt = time.Now().Add(raiseMax)
+				m.log.Warn("the tokens cannot be raised; trying again", "err", err)
+			}
 		}
 		select {
 		case <-time.After(comebackPause):
@@ -105,23 +108,24 @@ func (n *node) passKnownTokens(ctx context.Context) bool {
 }
 
 // raise raises the revision beyond a token, unless another voter has claimed that since the last Revival.
-func (n *node) raise(ctx context.Context, last successor.Revival, known, floor store.Revision) {
+func (n *node) raise(ctx context.Context, last successor.Revival, known, floor store.Revision) error {
 	ctx, cancel := context.WithTimeout(ctx, raiseMax)
 	defer cancel()
 	next, claim := last.Next(known, floor, datadir.DateOf(time.Now()))
 	res, err := n.execute(ctx, claim)
 	if err != nil {
-		return // the caller looks again
+		return err
 	}
 	for _, command := range next.Raises(&res.Txn) {
 		if ctx.Err() != nil {
-			return
+			return ctx.Err()
 		}
 		if _, err := n.execute(ctx, command); err != nil {
-			return
+			return err
 		}
 		n.m.log.Info("raised the tokens", "to", int64(next.Target))
 	}
+	return nil
 }
 
 // Outdated reports whether a lease is no longer to be renewed, so that its candidates queue again.
