@@ -60,7 +60,7 @@ func awaitReadyLine(c *testbed.Cluster, members ...*testbed.Member) {
 	}
 }
 
-// holdTerms gives the members a term in turn. With its value, each takes as much room as 100 usual ones.
+// holdTerms makes each member in turn win a term. Its value takes as much room as 100 usual terms.
 func holdTerms(c *testbed.Cluster, terms int) {
 	c.Helper()
 	for i := range terms {

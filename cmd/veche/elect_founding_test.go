@@ -148,7 +148,7 @@ func TestFounding_GoesOnWithoutAForeignOpener(t *testing.T) {
 	})
 }
 
-// Goal: tokens rise when all voters have lost their disks, and a voter says what its list waits for.
+// Goal: tokens rise when all voters have lost their disks, and a voter logs why its list is not in effect.
 func TestFounding_TokensBeginFromTheDate(t *testing.T) {
 	t.Parallel()
 	testbed.Virtual(t, 0, func(bed *testbed.Cluster) {

@@ -36,7 +36,7 @@ func (s *statusSurvey) listFacts() (out []string) {
 	return append(out, slices.Compact(changes)...)
 }
 
-// votesFact says who votes, or is "" if all members do.
+// votesFact returns a sentence that names the voters and the learners, or "" if there are no learners.
 func votesFact(members []view.Ref) string {
 	var voters, learners []string
 	for _, m := range members {

@@ -85,8 +85,8 @@ func (m *member) foreignDial(addr string) {
 	}
 }
 
-// judgeDialers gives way to the cluster of a foreign dialer unless that is dead, until ctx ends. It also does so if a
-// dialer keeps failing to answer. A single failure may be that of a node which is about to join.
+// judgeDialers asks each member of another cluster that dials, until ctx ends. It stops this server if the dialer
+// contests its cluster, or keeps failing to answer. A single failure may be that of a node which is about to join.
 func (m *member) judgeDialers(ctx context.Context) {
 	var failedAt time.Time
 	for {
