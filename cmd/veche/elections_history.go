@@ -91,6 +91,9 @@ func (e *electionsCall) showHistory(ctx context.Context, names []string) error {
 		})
 	}
 	_, err = fmt.Fprint(e.out, table.String())
+	if len(reports) == 0 && len(names) == 1 {
+		fmt.Fprintf(e.progress, "No term of %q is recorded. Leave out the name to see all elections.\n", names[0])
+	}
 	return err
 }
 

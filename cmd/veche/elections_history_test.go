@@ -69,6 +69,9 @@ func TestElections_History(t *testing.T) {
 		if text := g.run(b, "elections"); !strings.Contains(text, dateText(terms[0].Since)) {
 			g.Errorf("the master's date is missing:\n%s", text)
 		}
+		if text := g.run(b, "elections", "nighty", "--history"); !strings.Contains(text, `No term of "nighty"`) {
+			g.Errorf("a mistyped name gives:\n%s", text)
+		}
 
 		a.Kill()
 		b.Kill()
