@@ -72,6 +72,9 @@ func TestReference_Commands(t *testing.T) {
 				links = append(links, fmt.Sprintf("the [%s](#%s)", strings.ToLower(group.heading), manual.Anchor(group.heading)))
 			}
 		}
+		if n := len(links); n > 2 {
+			links = []string{strings.Join(links[:n-1], ", "), links[n-1]}
+		}
 		switch shared := strings.Join(links, " and "); {
 		case shared == "" || cmd.Parent().HasParent(): // the parent's section has said it
 		case cmd.HasSubCommands():
