@@ -258,6 +258,25 @@ func TestSickMember_SlowFollowerRestarts(t *testing.T) {
 	}
 }
 
+// Goal: behind a round trip of 0.6 s, the first dial succeeds. A peer with several addresses gets no longer one.
+func TestSickMember_FirstDialReachesFar(t *testing.T) {
+	testbed.Options{TLS: true}.Virtual(t, 3, func(c *testbed.Cluster) {
+		leader, m := c.Leader(), c.Follower()
+		m.Kill()
+		leader.Put("k", "missed", 0)
+		m.Delay(300*time.Millisecond, c.Others(m)...)
+		before := len(m.Logs())
+		m.Start()
+		c.Pass(10 * time.Second)
+		if logs := m.Logs()[before:]; strings.Contains(logs, "peer not reached") {
+			c.Errorf("a dial has failed:\n%s", logs)
+		}
+		if r, err := pb.NewKVClient(m.Conn()).Range(c.Context(), &pb.RangeRequest{Key: []byte("k")}); r.GetCount() != 1 {
+			c.Errorf("a read at the follower gives %v, %v", r, err)
+		}
+	})
+}
+
 // Goal: a lease ends although the leader applies entries ever later.
 func TestSickMember_LeaderThatIsBehindGivesWay(t *testing.T) {
 	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
