@@ -2,7 +2,8 @@
 //
 // A run has a service with stewards, two ephemeral deployments, or both. It may also have stewards that vote.
 // Every fourth seed has pods with a roster instead, most often with a witness in Kubernetes or in PostgreSQL.
-// Every eighth has a team that edits its list of voters, with canaries, rollbacks and interrupted returns.
+// Every eighth has a team that edits its list of voters, with canaries, rollbacks, interrupted returns and
+// lost machines.
 // Clients and applications work while faults overlap, and
 // record what they were promised. Afterwards everything must work again, and the records are checked.
 // One server of a service then falls ill for long, and the clients of the others must be served meanwhile.

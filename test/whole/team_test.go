@@ -215,6 +215,19 @@ func (t *team) interruptReturn(list string) {
 	t.saw("an interrupted return")
 }
 
+// replaceLost kills a minority of a list, and deploys new names in their place. It returns the new list.
+func (t *team) replaceLost(list string) string {
+	order, lost := t.shuffled(list), 1+t.draws.IntN((len(list)-1)/2)
+	unused := slices.DeleteFunc([]rune("abcdefg"), func(name rune) bool { return strings.ContainsRune(list, name) })
+	staying, fresh := order[lost:], t.shuffled(string(unused))[:lost]
+	next := union(staying, fresh)
+	pick(t.draws, t.kill, t.wipe)(order[:lost])
+	t.deploy(fresh+staying, next)
+	t.mustHaveVoters(next)
+	t.saw(fmt.Sprint("a replacement of ", lost))
+	return next
+}
+
 func (t *team) shuffled(names string) string {
 	all := []byte(names)
 	t.draws.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
@@ -237,6 +250,9 @@ func (r *run) playTeam() {
 		}
 		t.suffer(round[:min(len(round), len(list))], []*group{&t.group})
 		t.recovers()
+		if len(list) >= 3 && oneIn(r.draws, 2) {
+			list = t.replaceLost(list)
+		}
 	}
 	t.awaitOnly(list)
 	t.awaitMore(sawKept)
