@@ -57,8 +57,9 @@ SHORTENED_FILES = $(filter $(addsuffix /%,$(filter-out .,$(call packages_of,$(ca
 # shortened FILES is the flag that selects those of their tests which -short changes. make test runs the others whole.
 shortened = -run "^($$(awk -F '[ $(OPEN)]' '/^func / { name = $$2 } \
 	name ~ /^Test/ && /testenv\.(Long|Rows|NamedRows|Size)|testing\.Short/ { print name }' $(1) | paste -sd '|' -))$$"
-# These rows are left to make test-sizes.
-COSTLY_ROWS = -skip '^TestHalfAlive_Matrix$$/./^(two_of_five|far_follower)$$|$(COSTLY_ILLNESSES)'
+# These tests and rows are left to make test-sizes.
+COSTLY_ROWS = -skip '^Test(Postgres|Aside)_|$(COSTLY_AILMENTS)|$(COSTLY_ILLNESSES)'
+COSTLY_AILMENTS = ^TestHalfAlive_Matrix$$/./^(all|leader_and_follower|two_of_five|far_leader|far_follower)$$
 COSTLY_ILLNESSES = ^TestIllness_SoundMajorityServes$$/(disk|machine|unheard|deaf|pauses)
 ## run the long tests of whole servers in virtual time
 test-servers:
