@@ -28,6 +28,11 @@ func (c *Cluster) Split(minority []int) {
 				c.net.heal(l)
 			}
 		}
+		if l := (Link{anonymous, a.Name}); len(minority) > 0 {
+			c.net.Cut(l)
+		} else {
+			c.net.heal(l)
+		}
 	}
 }
 
@@ -56,12 +61,19 @@ func (c *Cluster) Slow(i int, by time.Duration) {
 	}
 }
 
+// anonymous stands for the sender of a hello without an id, as when a listed voter asks another for its status.
+// It may be on either side of a split, so a split cuts it off from all nodes.
+const anonymous = ""
+
 // identify reads a peer's hello and returns the name of its sender. Servers of other clusters
 // are refused, since no link to them could be cut.
 func (c *Cluster) identify(r io.Reader) (string, []byte, error) {
 	hello, raw, err := transport.PeekHello(r)
 	if err != nil {
 		return "", raw, err
+	}
+	if hello.From == 0 {
+		return anonymous, raw, nil
 	}
 	name, known := c.byID[hello.From]
 	if !known {
