@@ -10,7 +10,8 @@ bin/test/etcdctl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdctl/v3
 bin/test/etcdutl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdutl/v3
 
 ##@ Test suites
-.PHONY: compile suites test-smoke test-system test-sizes test-servers stress race race-all mutants mutants-search lab
+.PHONY: compile suites test-smoke test-system test-sizes test-servers stress race race-all race-long
+.PHONY: mutants mutants-search lab
 .PHONY: test-faults test-browser test-etcdctl test-kubernetes try-kubernetes test-clients test-runtimes test-zookeeper
 .PHONY: test-postgres test-arm64 test-api test-upgrade record-release
 ## compile what the gate runs
@@ -86,7 +87,6 @@ race:
 CONCURRENT = $(shell go list -tags system -f '{{.ImportPath}} {{.Imports}} {{.TestImports}} {{.XTestImports}}' ./... | \
 	grep -E '[[ ](sync|sync/atomic|context|time|net)[] ]' | cut -d ' ' -f 1)
 # The examples use synctest as users do, so they get their one processor from -cpu; see testenv.Bubble.
-# The long tests of host send large snapshots through the transport.
 # test/elect runs alone. Its dozens of processes all have the detector, and their handshakes and hand-overs have deadlines.
 ## run the virtual and the system tests with the race detector
 race-all: bin/test/veche bin/test/veche-race
@@ -94,6 +94,9 @@ race-all: bin/test/veche bin/test/veche-race
 	$(PREBUILT) $(RACE) -short -cpu 1 ./examples/...
 	$(PREBUILT) $(RACE) -short ./test/elect
 	$(PREBUILT) $(RACE) -short -p 3 $(filter-out veche/examples/% veche/test/elect,$(CONCURRENT))
+# The long tests of host send large snapshots through the transport.
+## run the long tests of whole servers with the race detector
+race-long:
 	$(RACE) -tags= ./host
 	@$(RACE) $(call only,$(SHORTENED_FILES)) $(call packages_of,$(SHORTENED_FILES))
 # A regular expression for the names of the mutants to run. With ARGS=-short, make mutants counts what make test catches.
