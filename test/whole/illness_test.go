@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
@@ -20,6 +22,9 @@ type illness struct {
 // lateReturn is the only illness that ends the process.
 const lateReturn = "late return"
 
+// manyWrites outrun the short logs, so that a former leader with a slow link loads one snapshot after another.
+const manyWrites = "slowing link and many writes"
+
 // illFor is how long an illness lasts once it is at its worst.
 const illFor = 3 * lodgerTTL / 2
 
@@ -31,6 +36,13 @@ func lasting(name string, strike func(m *testbed.Member, others ...*testbed.Memb
 		strike(m, others...)
 		s.Pass(illFor)
 	}}
+}
+
+func (s *service) slowLinks(m *testbed.Member, others []*testbed.Member) {
+	for _, ms := range worsening {
+		m.Delay(ms*time.Millisecond, others...)
+		s.Pass(3 * time.Second)
+	}
 }
 
 var illnesses = []illness{
@@ -47,11 +59,18 @@ var illnesses = []illness{
 	lasting("full disk", func(m *testbed.Member, _ ...*testbed.Member) { m.FillDisk(0) }),
 	lasting("hung state machine", func(m *testbed.Member, _ ...*testbed.Member) { m.HangMachine() }),
 	{"slowing link", func(s *service, m *testbed.Member, others []*testbed.Member) {
-		for _, ms := range worsening {
-			m.Delay(ms*time.Millisecond, others...)
-			s.Pass(3 * time.Second)
-		}
+		s.slowLinks(m, others)
 		s.Pass(illFor)
+	}},
+	{manyWrites, func(s *service, m *testbed.Member, others []*testbed.Member) {
+		s.slowLinks(m, others)
+		kv := pb.NewKVClient(s.nodes[slices.Index(s.members(), others[0])].conn)
+		put := &pb.PutRequest{Key: []byte("app/bulk"), Value: make([]byte, 16<<10)}
+		for end := time.Now().Add(illFor); time.Now().Before(end); s.Pass(100 * time.Millisecond) {
+			ctx, cancel := s.request()
+			_, _ = kv.Put(ctx, put) // it may fail while the leader changes
+			cancel()
+		}
 	}},
 	{"slowing disk", func(s *service, m *testbed.Member, _ []*testbed.Member) {
 		for _, ms := range worsening {
@@ -127,7 +146,9 @@ func TestIllness_SoundMajorityServes(t *testing.T) {
 					if leads {
 						m = s.Leader(s.members()...)
 					}
-					s.sicken(m, ill)
+					if s.sicken(m, ill); leads && ill.name == manyWrites {
+						m.MustLog("loads the snapshot")
+					}
 				})
 			})
 		}

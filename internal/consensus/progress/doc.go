@@ -22,7 +22,8 @@
 //  7. A voter that has restarted is behind and relieved until it is level, once it has known a leader for a quarter of
 //     the patience.
 //  8. A member is slow if it needs half a second to reach a majority, and a majority without it is four times as
-//     quick. It is relieved, but keeps its clients. If it leads, it transfers leadership once their disks have passed.
+//     quick. It is relieved, but keeps its clients until a committed entry has waited for two seconds. If it leads,
+//     it transfers leadership once their disks have passed.
 //  9. A leader that is behind ends no client lease in time. It transfers leadership to a voter that works four times
 //     as fast, once the disks of a majority have passed.
 //

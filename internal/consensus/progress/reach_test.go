@@ -70,6 +70,24 @@ func TestReach_SlowLeaderGivesWay(t *testing.T) {
 	}
 }
 
+// Goal: a slow member sends its clients away while it applies entries late, however long its patience has grown.
+func TestReach_SlowMemberThatLagsKeepsNoClients(t *testing.T) {
+	p := newPanel(t, 3)
+	m := p.m[1]
+	m.Patience = 10 * raft.Second
+	p.elect(1)
+	m.slowDown(400)
+	p.pass(7)
+	p.elect(0)
+	p.after(2, "", "slow+relieved", "")
+	p.commit(0, 2)
+	m.Commit = p.m[0].Commit
+	p.after(1.5, "", "slow+relieved", "")
+	p.after(1, "", "slow+relieved+away", "")
+	p.commit(0, 1, 2)
+	p.after(0.5, "", "slow+relieved", "")
+}
+
 // Goal: a leader stays unless it is slow, and a majority without it is much quicker.
 func TestReach_LeaderStaysIfNoneDoesMuchBetter(t *testing.T) {
 	for _, ms := range [][]raft.Duration{
