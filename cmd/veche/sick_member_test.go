@@ -289,7 +289,9 @@ func TestSickMember_LeaderThatIsBehindGivesWay(t *testing.T) {
 		leader.SlowMachine(200 * time.Millisecond)
 		load(5 * time.Second)
 		other.Put("lock", "v", other.Grant(3*time.Second))
-		load(10 * time.Second)
+		// One entry at a time is measured, and it must wait 6 s. The one that is sent after 2 s may just miss that.
+		// The leader then gives way after 14 s in all, and its successor lets the lease last for another 3 s.
+		load(14 * time.Second)
 		leader.MustLog(leader.Name + " is behind")
 		other.MustLack("lock")
 		leader.HealMachine()
