@@ -258,7 +258,8 @@ func TestSickMember_SlowFollowerRestarts(t *testing.T) {
 	}
 }
 
-// Goal: behind a round trip of 0.6 s, the first dial succeeds. A peer with several addresses gets no longer one.
+// Goal: behind a round trip of 0.6 s, the first dial succeeds.
+// This matters for a peer with several addresses, since its later dials have the same timeout.
 func TestSickMember_FirstDialReachesFar(t *testing.T) {
 	testbed.Options{TLS: true}.Virtual(t, 3, func(c *testbed.Cluster) {
 		leader, m := c.Leader(), c.Follower()
@@ -278,6 +279,9 @@ func TestSickMember_FirstDialReachesFar(t *testing.T) {
 }
 
 // Goal: a lease ends although the leader applies entries ever later.
+// Method: the load outlasts the worst case. The leader times one entry at a time, and transfers leadership when that
+// entry has waited 6 s. If an entry is applied just before that limit, the transfer takes up to 14 s.
+// The new leader then restarts the lease's TTL of 3 s.
 func TestSickMember_LeaderThatIsBehindGivesWay(t *testing.T) {
 	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
 		leader, other := c.Leader(), c.Follower()
@@ -289,8 +293,6 @@ func TestSickMember_LeaderThatIsBehindGivesWay(t *testing.T) {
 		leader.SlowMachine(200 * time.Millisecond)
 		load(5 * time.Second)
 		other.Put("lock", "v", other.Grant(3*time.Second))
-		// One entry at a time is measured, and it must wait 6 s. The one that is sent after 2 s may just miss that.
-		// The leader then gives way after 14 s in all, and its successor lets the lease last for another 3 s.
 		load(14 * time.Second)
 		leader.MustLog(leader.Name + " is behind")
 		other.MustLack("lock")

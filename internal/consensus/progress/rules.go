@@ -24,7 +24,7 @@ func (j *Judge) decide(f *Facts, passed raft.Duration) Verdict {
 		v.Relieved = f.Config.Majority(better) || v.Own.Cause == Machine && slices.ContainsFunc(f.Config.Voters, better)
 	}
 	v.Relieved = v.Relieved || v.Own.Cause == Slow || j.lags(f) // these have compared it with the others
-	// The patience of a slow member may have grown with its delay, but its clients' has not.
+	// A slow member's patience grows with its delay, but its clients' leases do not. So its limit is fixed.
 	serves := v.Own.Cause == Slow && j.behind.waited() < patienceMin ||
 		v.Own.Cause == Disk && !j.verdict.Away && j.behind.waited() < j.patience/4
 	v.Away, v.Returning = v.Relieved && !serves || j.lags(f), j.comeback.pending
