@@ -21,7 +21,10 @@ import (
 	"veche/internal/sys/network"
 )
 
-const tenantTTL = 10 * time.Second
+const (
+	tenantTTL        = 10 * time.Second
+	tenantPutTimeout = 2 * time.Second
+)
 
 // A tenant knows all members, and begins at one. It keeps a lease, a ZooKeeper session and a watch, and writes.
 type tenant struct {
@@ -129,7 +132,7 @@ func (x *tenant) watch() {
 // A member that is cut off cannot know of a majority, and holds a write for longer.
 func (x *tenant) write() {
 	for at := x.home; x.rests(100 * time.Millisecond); {
-		ctx, cancel := context.WithTimeout(x.ctx, 2*time.Second)
+		ctx, cancel := context.WithTimeout(x.ctx, tenantPutTimeout)
 		_, err := pb.NewKVClient(x.conns[at%len(x.conns)]).Put(ctx, &pb.PutRequest{Key: []byte("k"), Value: []byte(strings.Repeat("v", 3000))})
 		if cancel(); err != nil {
 			at++

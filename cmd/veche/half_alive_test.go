@@ -94,7 +94,7 @@ func (a ailment) try(c *testbed.Cluster, victims []*testbed.Member) {
 	a.mustBeTold(c, victims, sound)
 	steady := !sound && a.steady || len(victims) == len(c.Members) && a.name == "hung state machine"
 	for k, x := range tenants {
-		if gap := x.longestGap(); sound && (gap > 5*time.Second || x.watched.Load() <= revision) {
+		if gap := x.longestGap(); sound && (gap > a.allowedGap(x, victims) || x.watched.Load() <= revision) {
 			c.Errorf("%s could not write for %v, and has watched up to revision %d, want more than %d", x, gap, x.watched.Load(), revision)
 		} else if sound {
 			c.Logf("%s could not write for %v", x, gap)
@@ -115,6 +115,17 @@ func (a ailment) try(c *testbed.Cluster, victims []*testbed.Member) {
 			c.Errorf("%s has lost %s", x, *lost)
 		}
 	}
+}
+
+// allowedGap returns for how long a tenant may be unable to write. A member does not end a write that it has taken,
+// since the write may still commit. So a tenant that tries two victims after its own member loses one more timeout.
+func (a ailment) allowedGap(x *tenant, victims []*testbed.Member) time.Duration {
+	all := x.c.Members
+	meets := func(step int) bool { return slices.Contains(victims, all[(x.home+step)%len(all)]) }
+	if a.link && a.steady && meets(1) && meets(2) {
+		return 5*time.Second + tenantPutTimeout
+	}
+	return 5 * time.Second
 }
 
 // mustBeTold checks that veche status names the victims, and calls no other member stuck.
