@@ -42,6 +42,7 @@ func (e *Engine) locate(db *pebble.DB, ids []store.ValueID, found [][]byte, plac
 		return nil
 	}
 	defer r.add(&r.gets, -getsPerBatch)
+	renumbered := e.files.lent.renumbered.Load()
 	it, err := db.NewIter(nil)
 	if err != nil {
 		return err
@@ -59,6 +60,10 @@ func (e *Engine) locate(db *pebble.DB, ids []store.ValueID, found [][]byte, plac
 				places[i] = location{file, blob.DecodeHandleSuffix(v.ValueOrHandle)}
 			}
 		}
+	}
+	// A file that was rewritten meanwhile lacks the dropped values, which the iterator may still have seen.
+	if e.files.lent.renumbered.Load() != renumbered {
+		clear(places)
 	}
 	return it.Close()
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -137,4 +138,43 @@ func TestGetMany_RunsBesideShrinkAndClose(t *testing.T) {
 	mustFind(count / 2)
 	check(e.Close())
 	mustFind(0)
+}
+
+// Goal: a batch does not look for a dropped value in the file that has replaced its own. Method: hold the batch in its
+// first read of a table, while values are dropped and their file is rewritten.
+func TestGetMany_OutlastsARewrite(t *testing.T) {
+	const count = 100
+	var holds atomic.Bool
+	held, release := make(chan struct{}), make(chan struct{})
+	cfg := batchConfig()
+	cfg.Memory = 1 << 20
+	cfg.FS = errorfs.Wrap(cfg.FS, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileReadAt && strings.HasSuffix(op.Path, ".sst") && holds.CompareAndSwap(true, false) {
+			close(held)
+			<-release
+		}
+		return nil
+	}))
+	e := open(t, cfg)
+	check(fill(e, 0, count))
+	mustHave(t, e, count, odd)
+	e.cache.Reserve(int(cfg.Memory))()
+	var batch sync.WaitGroup
+	defer batch.Wait()
+	defer close(release)
+	holds.Store(true)
+	batch.Go(func() {
+		if _, wrong := tally(e, count); wrong > 0 {
+			t.Errorf("%d values are wrong", wrong)
+		}
+	})
+	<-held
+	for n := 1; n < count; n += 2 { // a scan would wait for the batch's read
+		check(e.Drop(idOf(n)))
+	}
+	check(e.Shrink(t.Context()))
+	if awaitRewrites(e); e.db.Load().Metrics().Compact.BlobFileRewriteCount == 0 {
+		t.Fatal("no file was rewritten")
+	}
+	mustHave(t, e, count, odd) // opens the new file
 }

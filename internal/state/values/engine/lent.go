@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 )
 
 // lentBlobs are the blob files that Pebble has open. Batches borrow them, and so need no descriptors of their own.
@@ -16,6 +17,8 @@ type lentBlobs struct {
 	mu      sync.RWMutex            // guards: files, numbers
 	files   map[uint64]*checkedBlob // by number
 	numbers map[uint64]uint64       // by id, where that may differ
+
+	renumbered atomic.Uint64 // counts the changes of numbers
 }
 
 // blobNumber returns the number in the base name of a blob file, or 0.
@@ -57,6 +60,7 @@ func (l *lentBlobs) renumber(id, number uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.numbers[id] = number
+	l.renumbered.Add(1)
 }
 
 // forget is called when a file is removed.
