@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -145,11 +146,12 @@ func TestGetMany_RunsBesideShrinkAndClose(t *testing.T) {
 func TestGetMany_OutlastsARewrite(t *testing.T) {
 	const count = 100
 	var holds atomic.Bool
-	held, release := make(chan struct{}), make(chan struct{})
+	held, release, ended := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	cfg := batchConfig()
 	cfg.Memory = 1 << 20
 	cfg.FS = errorfs.Wrap(cfg.FS, errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if op.Kind == errorfs.OpFileReadAt && strings.HasSuffix(op.Path, ".sst") && holds.CompareAndSwap(true, false) {
+		readsTable := op.Kind == errorfs.OpFileReadAt && strings.HasSuffix(op.Path, ".sst")
+		if readsTable && bytes.Contains(debug.Stack(), []byte(".GetMany(")) && holds.CompareAndSwap(true, false) {
 			close(held)
 			<-release
 		}
@@ -159,16 +161,20 @@ func TestGetMany_OutlastsARewrite(t *testing.T) {
 	check(fill(e, 0, count))
 	mustHave(t, e, count, odd)
 	e.cache.Reserve(int(cfg.Memory))()
-	var batch sync.WaitGroup
-	defer batch.Wait()
+	defer func() { <-ended }()
 	defer close(release)
 	holds.Store(true)
-	batch.Go(func() {
+	go func() {
+		defer close(ended)
 		if _, wrong := tally(e, count); wrong > 0 {
 			t.Errorf("%d values are wrong", wrong)
 		}
-	})
-	<-held
+	}()
+	select {
+	case <-held:
+	case <-ended:
+		t.Fatal("the batch has read no table")
+	}
 	for n := 1; n < count; n += 2 { // a scan would wait for the batch's read
 		check(e.Drop(idOf(n)))
 	}
