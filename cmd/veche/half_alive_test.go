@@ -117,8 +117,8 @@ func (a ailment) try(c *testbed.Cluster, victims []*testbed.Member) {
 	}
 }
 
-// allowedGap returns for how long a tenant may be unable to write. A member does not end a write that it has taken,
-// since the write may still commit. So a tenant that tries two victims after its own member loses one more timeout.
+// allowedGap returns for how long a tenant may be unable to write. A victim holds a write that it has taken for
+// longer than a tenant waits. So a tenant that tries two victims after its own member loses one more timeout.
 func (a ailment) allowedGap(x *tenant, victims []*testbed.Member) time.Duration {
 	all := x.c.Members
 	meets := func(step int) bool { return slices.Contains(victims, all[(x.home+step)%len(all)]) }
