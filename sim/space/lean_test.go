@@ -10,24 +10,26 @@ import (
 // Goal: the small reserve of a steward's voter is enough for a server's load and faults. Method: in every
 // other seed, some volumes are filled just before the load begins, when the reserve is smallest.
 func TestSpace_HoldsOnLeanMembers(t *testing.T) {
-	runSeeds(t, func(seed uint64, count map[string]int) {
-		w := emptyWorld(seed, count)
-		for i := range pick(w, []int{1, 2, 3, 3, 3, 5}) {
-			w.add(&machine{id: raft.NodeID(i + 1), files: wal.NewMemFS(), lean: true,
-				volume: pick(w, []int64{64, 64, 200}) << 20, memory: pick(w, []int64{40, 400}) << 20})
+	runSeeds(t, stormOnLeanMembers, "race for the last room", "pause", "crash", "full volume")
+}
+
+func stormOnLeanMembers(seed uint64, count map[string]int) {
+	w := emptyWorld(seed, count)
+	for i := range pick(w, []int{1, 2, 3, 3, 3, 5}) {
+		w.add(&machine{id: raft.NodeID(i + 1), files: wal.NewMemFS(), lean: true,
+			volume: pick(w, []int64{64, 64, 200}) << 20, memory: pick(w, []int64{40, 400}) << 20})
+	}
+	for _, m := range w.machines {
+		w.start(m)
+	}
+	w.run(raft.Second, nil)
+	for _, m := range w.machines {
+		if seed%2 == 0 && w.rand.IntN(3) > 0 {
+			m.foreign = m.volume - m.used() - m.reserve
+			w.after(5*raft.Second, func() { m.foreign = 0 })
 		}
-		for _, m := range w.machines {
-			w.start(m)
-		}
-		w.run(raft.Second, nil)
-		for _, m := range w.machines {
-			if seed%2 == 0 && w.rand.IntN(3) > 0 {
-				m.foreign = m.volume - m.used() - m.reserve
-				w.after(5*raft.Second, func() { m.foreign = 0 })
-			}
-		}
-		w.storm()
-		w.empty()
-		w.comeBack()
-	}, "race for the last room", "pause", "crash", "full volume")
+	}
+	w.storm()
+	w.empty()
+	w.comeBack()
 }

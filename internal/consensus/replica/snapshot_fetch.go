@@ -130,6 +130,10 @@ func (g *Group) fetchDone(w *SnapshotWork, now raft.Time, out *Effects) (done *r
 		f.state, f.annex = fetchIdle, nil
 		return &w.base
 	}
+	// A write of the Annex that finds the disk full stops the member. So the rest must fit after each step.
+	if f.annex != nil {
+		g.room.lookAt = now
+	}
 	return nil
 }
 
