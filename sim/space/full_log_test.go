@@ -48,3 +48,12 @@ func fillBesideAFailure(w *world) {
 	w.run(10*raft.Second, nil)
 	w.comeBack()
 }
+
+// Goal: a member whose store has outgrown its disk comes back when the store has shrunk. Method: in this seed, its log
+// fills while the majority needs it, and the leader still has the entries that it lacks.
+func TestSpace_OvergrownMemberGetsASnapshot(t *testing.T) {
+	const seed = 93040382
+	if text := runSeed(seed, func() { stormOnLeanMembers(seed, map[string]int{}) }); text != "" {
+		t.Fatal(text)
+	}
+}

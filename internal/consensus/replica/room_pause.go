@@ -123,6 +123,7 @@ func (l *Loop) refeed(g *Group, was map[raft.NodeID]bool, now raft.Time, out *Ef
 			r.heard[p.ID] = h
 		}
 		outdated := p.Snapshot != 0 && p.Snapshot < s.Snapshot && (was[p.ID] || p.Snapshot == h.oversized && !tooLarge)
+		stuck = stuck || fits && !tooLarge && r.overgrown(p)
 		switch {
 		case fits && r.lacking[p.ID], stuck && s.Snapshot <= p.Match:
 			g.snapshotIfNew()
@@ -130,6 +131,14 @@ func (l *Loop) refeed(g *Group, was map[raft.NodeID]bool, now raft.Time, out *Ef
 			l.step(g, now, raft.Input{Kind: raft.InputOffer, Peer: p.ID}, out)
 		}
 	}
+}
+
+// overgrown reports whether a member takes no entries while its state is too large for it, and the leader's is not.
+// It cannot save a snapshot to cut its full log. So it gets no entry before which it could pause.
+func (r *room) overgrown(p raft.PeerStatus) bool {
+	report := r.rooms[p.ID]
+	stalls := p.Probing && p.Match < r.status.Commit && p.Snapshot == 0 && report.Paused == 0
+	return stalls && capacity.Exceeds(report, report.Size, 0) && !capacity.Exceeds(report, r.present.Size, 0)
 }
 
 // snapshotIfNew makes a snapshot due, unless there is one of the present state, or one is on its way.
