@@ -93,6 +93,17 @@ func (m *machine) measure() (v capacity.Volume) {
 	return v
 }
 
+// fetched returns what has arrived of a snapshot.
+func (m *machine) fetched() (bytes int64) {
+	names, _ := m.files.List(dir)
+	for _, name := range names {
+		if size, _ := m.files.Length(dir + "/" + name); strings.HasSuffix(name, ".part") {
+			bytes += size * scale
+		}
+	}
+	return bytes
+}
+
 func (m *machine) divide(available int64) capacity.DiskShares {
 	return capacity.Volume{Free: available, Lean: m.lean}.Shares(logMax)
 }
@@ -269,8 +280,8 @@ func (m *member) applyBatch(b *replica.ApplyBatch) bool {
 // before they take the last of the reserve.
 func (m *member) writeSnapshot(write func()) {
 	last := m.divide(m.volume-m.foreign).Reserve / 2
-	if m.lean {
-		last = 1 << 20
+	if m.lean { // the file leaves as much as it takes
+		last = min(max((m.measure().Free+m.fetched())/2, 1<<20), 4<<20)
 	}
 	m.files.SetSpace(max((m.volume-m.foreign-last)/scale-m.engine.bytes, 1))
 	write()

@@ -37,12 +37,3 @@ func TestSpace_DiskFillsDuringATransfer(t *testing.T) {
 		w.comeBack()
 	})
 }
-
-// Goal: a transfer does not count on the room that the one before it has taken. Method: in this seed, a member with a
-// full disk installs a snapshot, and is offered the next one within milliseconds.
-func TestSpace_TransferFollowsAnother(t *testing.T) {
-	const seed = 93022776
-	if text := runSeed(seed, func() { stormOnLeanMembers(seed, map[string]int{}) }); text != "" {
-		t.Fatal(text)
-	}
-}

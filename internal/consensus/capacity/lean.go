@@ -45,12 +45,12 @@ func (v Volume) leanReserve(u Usage) int64 {
 }
 
 // leanLast returns the least that a lean member keeps for its log. Only a small store makes do with less than a
-// server, since a larger one may have large entries under way.
+// server, since a larger one may have large entries under way. A snapshot that arrives counts as its store.
 func (v Volume) leanLast(u Usage) int64 {
 	if !v.Lean {
 		return 0
 	}
-	return min(u.Size, DivideDisk(0).Reserve/2)
+	return min(max(u.Size, v.Temporary), DivideDisk(0).Reserve/2)
 }
 
 // LongLog reports whether the log of a lean member takes more space than a store of that size explains.

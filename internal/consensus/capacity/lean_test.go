@@ -24,6 +24,11 @@ func TestLean_KeepsRoomForLargeEntries(t *testing.T) {
 		if m.Measure(Volume{Free: 4 << 20, Log: 6 << 20, Lean: true}, 0); m.Spare(true) <= 0 != pauses {
 			t.Errorf("a store of %d bytes has %d to spare", size, m.Spare(true))
 		}
+		m = Member{LogMax: 2 << 30}
+		m.Measure(Volume{Free: 4 << 20, Log: 1 << 20, Temporary: size, Lean: true}, 0)
+		if m.Spare(true) <= 0 != pauses {
+			t.Errorf("a member that has fetched %d bytes has %d to spare", size, m.Spare(true))
+		}
 	}
 }
 

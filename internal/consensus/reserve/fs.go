@@ -96,7 +96,7 @@ func isSnapshot(name string) bool {
 func (f logFile) WriteAt(p []byte, off int64) (n int, err error) {
 	// A snapshot may fail, but the log and the engine must not, so the last of the reserve is theirs.
 	n, err = f.File.WriteAt(p, off)
-	if err != nil && (!f.snapshot || f.reserve.Size() >= f.reserve.scaled(lastBytes)+int64(len(p))) {
+	if err != nil && (!f.snapshot || f.reserve.Size() >= f.reserve.last(off+int64(len(p)))+int64(len(p))) {
 		err = f.reserve.Retry(err, len(p), func() (err error) { n, err = f.File.WriteAt(p, off); return err })
 	}
 	return n, err

@@ -80,6 +80,9 @@ func (f *File) scaled(bytes int64) int64 {
 	return bytes
 }
 
+// last returns what a snapshot of some size must leave. Even a lean member has large entries if its store is large.
+func (f *File) last(snapshot int64) int64 { return max(f.scaled(lastBytes), min(snapshot, lastBytes)) }
+
 // Keep grows or shrinks the reserve towards a size, as far as the free space allows. It makes no system call
 // if the reserve has that size.
 func (f *File) Keep(bytes int64) {
