@@ -39,6 +39,20 @@ application = lambda environ, start_response: []
 say(f"threads {threading.active_count()}")
 """
 
+VOTER = """
+import logging, veche
+
+logging.basicConfig(level=logging.INFO)
+steward = veche.Steward(name="a", peers="a=%s", data_dir="data")
+application = print
+"""
+
+
+def signals(task: pathlib.Path, field: str) -> set[int]:
+    """Return the signals in a field of a thread's status."""
+    bits = int(re.findall(field + r":\s*(\w+)", (task / "status").read_text())[0], 16)
+    return {number for number in range(1, 32) if bits >> (number - 1) & 1}
+
 
 class Server:
     def __init__(self, process: subprocess.Popen[bytes], log: pathlib.Path) -> None:
@@ -51,13 +65,17 @@ class Server:
             time.sleep(0.02)
         return found
 
+    def workers(self) -> list[pathlib.Path]:
+        """Return the directories of the two latest workers in /proc."""
+        pids = self.expect(r"spawned uWSGI worker \d.* \(pid: (\d+)", 2)
+        return [pathlib.Path("/proc", pid) for pid in pids[-2:]]
+
     def await_handlers(self) -> None:
         """Wait until both workers handle signals. The master signals only once, and waits a minute."""
-        deadline, sigterm = time.monotonic() + HANG, 1 << (signal.SIGTERM - 1)
-        for pid in self.expect(r"spawned uWSGI worker \d.* \(pid: (\d+)", 2)[-2:]:
-            status = pathlib.Path("/proc", pid, "status")
-            while not int(re.findall(r"SigCgt:\s*(\w+)", status.read_text())[0], 16) & sigterm:
-                assert time.monotonic() < deadline, f"worker {pid} does not start:\n{self.log.read_text()}"
+        deadline = time.monotonic() + HANG
+        for worker in self.workers():
+            while signal.SIGTERM not in signals(worker, "SigCgt"):
+                assert time.monotonic() < deadline, f"{worker} does not start:\n{self.log.read_text()}"
                 time.sleep(0.02)
 
 
@@ -102,10 +120,26 @@ class Uwsgi(unittest.TestCase):
 
     def test_voter_needs_no_call(self) -> None:
         """Goal: a machine votes although no worker uses its steward. Method: nothing calls it."""
-        app = "import logging, veche\nlogging.basicConfig(level=logging.INFO)\napplication = print\n"
-        app += f"steward = veche.Steward(name='a', peers='a={os.environ['PEER']}', data_dir='data')"
-        with serving(app, "--master", "--enable-threads") as server:
+        with serving(VOTER % os.environ["PEER"], "--master", "--enable-threads") as server:
             server.expect("serving candidate=a", 1)
+
+    def test_only_the_main_thread_takes_a_stop(self) -> None:
+        """Goal: uWSGI's handler, which would hang on a thread of the package, cannot run there."""
+        stops = {signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM}
+        for flags in [], ["--lazy-apps"]:
+            app = VOTER % os.environ["PEER"]
+            with self.subTest(flags), serving(app, "--master", "--enable-threads", *flags) as server:
+                server.expect("serving candidate=a", 1)
+                server.expect("holds the peer port", 1)
+                server.await_handlers()
+                for worker in server.workers():
+                    blocked = {}
+                    for task in (worker / "task").iterdir():
+                        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has ended
+                            blocked[task.name] = signals(task, "SigBlk") & stops
+                    self.assertEqual(blocked.pop(worker.name), set())
+                    self.assertGreaterEqual(len(blocked), 4)
+                    self.assertEqual(blocked, dict.fromkeys(blocked, stops))
 
     def test_warns_without_threads(self) -> None:
         """Goal: the flag that the package's threads need is named."""

@@ -8,7 +8,7 @@ import threading
 import time
 from collections.abc import Mapping, Sequence
 
-from . import _exit, _fork, _overdue
+from . import _exit, _fork, _overdue, _uwsgi
 from ._errors import Error, Refused
 from ._fork import stay_in
 from ._link import Link
@@ -97,7 +97,8 @@ class Supervisor:
         )
 
     def _spawn(self) -> None:
-        threading.Thread(target=self._serve, name="veche steward", daemon=True).start()
+        """Start the thread from which all others of the package descend."""
+        _uwsgi.start_thread(threading.Thread(target=self._serve, name="veche steward", daemon=True))
 
     def _serve(self) -> None:
         if not self._claim.acquire(blocking=False):

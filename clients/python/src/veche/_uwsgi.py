@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import logging
 import os
+import signal
 import sys
 import threading
 import time
@@ -47,6 +48,24 @@ def in_each_worker(call: Callable[[], object]) -> None:
             earlier()
 
     vars(uwsgi)["post_fork_hook"] = hook
+
+
+def start_thread(thread: threading.Thread) -> None:
+    """Start a thread. Under uWSGI, neither it nor the threads that it starts take a signal to stop.
+
+    uWSGI's handler ends the interpreter. On any thread but the main one, it waits for that one forever.
+    A new thread inherits the blocked signals. So does a steward, but Go's runtime unblocks these four.
+    """
+    if not hasattr(sys.modules.get("uwsgi"), "masterpid"):
+        thread.start()
+        return
+    stops = {signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM}
+    unblocked = stops.difference(signal.pthread_sigmask(signal.SIG_BLOCK, ()))
+    try:
+        signal.pthread_sigmask(signal.SIG_BLOCK, unblocked)
+        thread.start()
+    finally:
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, unblocked)
 
 
 def await_threads() -> None:
