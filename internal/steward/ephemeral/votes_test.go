@@ -95,7 +95,7 @@ func TestLeave_KeepsTheClusterForNewcomers(t *testing.T) {
 // Goal: a last voter that has waited long for its successors stays until they have taken its vote.
 // Method: its links are slow, so that each change of members is uncommitted for a while.
 func TestLeave_FinishesALateHandover(t *testing.T) {
-	delays := []time.Duration{60 * time.Millisecond, 20 * time.Millisecond, 150 * time.Millisecond}
+	delays := []time.Duration{60 * time.Millisecond, 20 * time.Millisecond, 150 * time.Millisecond, 200 * time.Millisecond}
 	for _, delay := range testenv.Rows(delays) {
 		t.Run(delay.String(), func(t *testing.T) {
 			withFleet(t, "4s", "a", func(f *fleet, old []*testbed.Member) {

@@ -97,9 +97,10 @@ func (n *Node) maySucceed(addr string) bool {
 }
 
 // dispensable reports whether the other voters that run and want to stay are a majority.
-// During a change they may still have the earlier members, and right after one the leader's removal is next.
+// During a change they may still have the earlier members. After one, the leader's removal is next, and gets its
+// usual time.
 func (n *Node) dispensable(now Time) bool {
-	changing := n.Member.ConfigIndex > n.Member.Commit || now-n.Office.viewed < GatherTime
+	changing := n.Member.ConfigIndex > n.Member.Commit || now-n.Office.viewed < HandoverMax
 	return !changing && n.Member.Config.Majority(func(id raft.NodeID) bool {
 		return n.sees(now, func(s Sighting) bool { return s.ID == CandidateID(id) && s.Wish == Stay })
 	})

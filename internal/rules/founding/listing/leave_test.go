@@ -91,6 +91,10 @@ func TestAwaits(t *testing.T) {
 			func(n *Node) { bothStay(n); n.Member.ConfigIndex = n.Member.Commit + 1 }, late, diskless.ForRemoval},
 		"they were just promoted": {"ab", "abc", func(n *Node) { bothStay(n); n.View().Index--; presides(n, present, "abc", 0) }, late, diskless.ForRemoval},
 		"one of two":              {"ab", "ab", hears(0, statusAt("b", diskless.Stay)), late, diskless.ForRemoval},
+		"its removal is slow to begin": {"ab", "abc", func(n *Node) {
+			n.View().Index--
+			bothStay(presides(presides(n, present-diskless.HandoverMax+1, "abc", 0), present, "abc", 0))
+		}, late, diskless.ForRemoval},
 		"all voters leave": {"abc", "abcd", hears(0, statusAt("b", diskless.Leave), statusAt("c", diskless.Leave), stays),
 			late,
 			diskless.ForRemoval},
@@ -99,7 +103,7 @@ func TestAwaits(t *testing.T) {
 		"there is no leader": {"ab", "ab", func(n *Node) { hears(0, statusAt("b", diskless.Stay))(n); n.Heard = 1 },
 			late, ""},
 	} {
-		n := president(c.voters, 0, c.listing)
+		n := presides(presides(veteran(c.listing), present-diskless.HandoverMax, c.voters, 0), present, c.voters, 0)
 		n.Wants(diskless.Leave)
 		if c.before(n); n.Awaits(present, c.at) != c.want {
 			t.Errorf("%s: it waits for %q, want %q", name, n.Awaits(present, c.at), c.want)
