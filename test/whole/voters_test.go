@@ -43,7 +43,24 @@ func (g *group) redeployVoter() {
 		g.Pass(upTo(g.draws, ttl))
 		g.start(m)
 		g.Pass(upTo(g.draws, time.Second/2))
-		g.suffer([]fault{pick(g.draws, machineFaults...)}, []*group{g})
+		g.suffer([]fault{restartingIfFull(m, pick(g.draws, machineFaults...))}, []*group{g})
 		g.Until(m.Name+" is a new member", func() bool { return g.machines[0].AwaitVoters(g.machines[:3]...)[m.Name] != id })
+	}
+}
+
+// restartingIfFull starts a voter again after a fault, as its package would, if it has found its disk full. A voter
+// has no reserve until it has its seat.
+func restartingIfFull(voter *testbed.Member, strike fault) fault {
+	return func(g *group, m *testbed.Member) func() {
+		end := strike(g, m)
+		return func() {
+			end()
+			g.Pass(time.Second) // it may be on its way out
+			if !voter.Runs() {
+				voter.MustExit("the disk is full")
+				g.saw("a start on a full disk")
+				g.start(voter)
+			}
+		}
 	}
 }
