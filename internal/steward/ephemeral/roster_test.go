@@ -13,6 +13,7 @@ import (
 
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/internal/rules/founding/diskless"
 	"veche/internal/rules/founding/roster"
 	"veche/internal/sys/secret"
 )
@@ -32,6 +33,8 @@ func TestRoster_StartsDeploysAndWakes(t *testing.T) {
 				w.settle(pods...)
 				pods[0].MustHave("kept", "yes")
 				w.electsWithin(pods[0], 0, time.Second)
+				// A new leader may have missed the farewell of an old pod, and would take that for a spare until then.
+				w.Pass(time.Duration(diskless.ContactMax) * time.Millisecond)
 				began := time.Now()
 				for _, m := range pods {
 					w.k.TerminatePod(m)
