@@ -33,7 +33,7 @@ func TestRoster_StartsDeploysAndWakes(t *testing.T) {
 				w.settle(pods...)
 				pods[0].MustHave("kept", "yes")
 				w.electsWithin(pods[0], 0, time.Second)
-				// A new leader may have missed the farewell of an old pod, and would take that for a spare until then.
+				// If a new leader has missed an old pod's farewell, it takes that pod for a spare for ContactMax.
 				w.Pass(time.Duration(diskless.ContactMax) * time.Millisecond)
 				began := time.Now()
 				for _, m := range pods {

@@ -24,7 +24,8 @@ const (
 // Awaits returns what a candidate that wants to Leave waits for, or "" if it is to end now.
 //
 // Any member waits HandoverMax for its removal. It waits up to LingerMax if its end would be that of a
-// cluster which has a leader, and which another candidate needs.
+// cluster which has a leader, and which another candidate needs. A leader assumes that for HandoverMax after each
+// change of members.
 func (n *Node) Awaits(now Time, d Departure) string {
 	if _, runs := n.Duty(now); !runs {
 		return ""
