@@ -45,15 +45,15 @@ func (n *Node) Leave(told time.Time, hasty func() bool) {
 	n.seat.home.remove()
 }
 
-// sayFarewell sends the Status to some voters.
+// sayFarewell sends the Status to some members.
 // One of a crowd tells only the leader, to spare the others the handshakes.
-func (n *Node) sayFarewell(voters []string) {
+func (n *Node) sayFarewell(members []string) {
 	if n.crowd.Load() != 0 {
-		voters = voters[:min(1, len(voters))]
+		members = members[:min(1, len(members))]
 	}
 	ctx, cancel := context.WithTimeout(n.ctx, farewellMax)
 	defer cancel()
-	n.askAll(ctx, voters, request{})
+	n.askAll(ctx, members, request{})
 }
 
 // handOver returns when the rules let the candidate end. It logs what it waits for, and any harm that its end does.

@@ -7,7 +7,7 @@ const (
 	tendEvery = 200 * time.Millisecond
 	// changeMax limits a change of members, and changePause follows one that Raft has refused.
 	changeMax, changePause = 2 * time.Second, 20 * time.Millisecond
-	// farewellMax is how long a candidate that ends tries to tell the voters.
+	// farewellMax is how long a candidate that ends tries to tell the members.
 	farewellMax = 200 * time.Millisecond
 	// predecessorMax is how long a port may remain with an earlier process, which a restart has overtaken.
 	// Package further waits for the peer port before that, and so outlasts a last voter.

@@ -13,7 +13,6 @@ import (
 
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/internal/rules/founding/diskless"
 	"veche/internal/rules/founding/roster"
 	"veche/internal/sys/secret"
 )
@@ -33,8 +32,6 @@ func TestRoster_StartsDeploysAndWakes(t *testing.T) {
 				w.settle(pods...)
 				pods[0].MustHave("kept", "yes")
 				w.electsWithin(pods[0], 0, time.Second)
-				// If a new leader has missed an old pod's farewell, it takes that pod for a spare for ContactMax.
-				w.Pass(time.Duration(diskless.ContactMax) * time.Millisecond)
 				began := time.Now()
 				for _, m := range pods {
 					w.k.TerminatePod(m)

@@ -60,9 +60,13 @@ func (n *Node) Strands(now Time) bool {
 }
 
 // Farewell returns whom a candidate tells that it leaves, so that they neither choose it nor wait for it.
-// The leader is first. The other voters follow, since any of them may become the last one.
+// The leader is first. The other members follow, since any of them may lead by now, or become the last voter.
 func (n *Node) Farewell() (to []string) {
-	for _, addr := range append([]string{n.leader}, n.view.Voters()...) {
+	addrs := append([]string{n.leader}, n.view.Voters()...)
+	for _, id := range n.view.Config.Learners {
+		addrs = append(addrs, AddressOf(&n.view.Config, id))
+	}
+	for _, addr := range addrs {
 		if addr != "" && addr != n.Addr && !slices.Contains(to, addr) {
 			to = append(to, addr)
 		}

@@ -261,7 +261,8 @@ func (n *Node) spares() (spares []raft.Member) {
 		_, member := n.Member.Config.Member(raft.NodeID(r.ID))
 		used := member || slices.Contains(n.Member.Config.Removed, raft.NodeID(r.ID))
 		fit := r.Able && !r.Ails && n.source.Admission(r) == Admitted && n.Office.Unreached[r.Addr] == ""
-		if fit && r.Guest && r.Wish == Stay && !used && !taken[r.Addr] {
+		stays := max(r.Wish, n.Sightings[r.Addr].Wish) == Stay // its farewell may be older than this Office
+		if fit && r.Guest && stays && !used && !taken[r.Addr] {
 			spares, taken[r.Addr] = append(spares, r.Member()), true
 		}
 	}
