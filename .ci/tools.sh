@@ -52,6 +52,7 @@ release_tools() {
   imports 'psycopg2' || missing+=(python3-psycopg2)
   imports 'gunicorn, gevent' && command -v gunicorn >/dev/null || missing+=(gunicorn python3-gevent)
   command -v uwsgi_python3 >/dev/null || missing+=(uwsgi-plugin-python3) # without a service
+  [ -f /usr/lib/python3/dist-packages/uwsgidecorators.py ] || missing+=(python3-uwsgidecorators)
   [ -x /usr/sbin/pgbouncer ] || missing+=(pgbouncer)
   [ -f /usr/share/java/curator-recipes.jar ] && [ -f /usr/share/java/zookeeper.jar ] ||
     missing+=(lib{zookeeper,curator-recipes}-java) # without a service

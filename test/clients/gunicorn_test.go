@@ -71,7 +71,8 @@ type site struct {
 
 func (s *site) start(t *testing.T, p project) {
 	s.dir = t.TempDir()
-	b, voters := p.blocks(t, pythonPackage+"/gunicorn.md", 4), []string{testenv.FreeAddr(t), testenv.FreeAddr(t), testenv.FreeAddr(t)}
+	b := p.blocks(t, pythonPackage+"/gunicorn.md", 5)
+	voters := []string{testenv.FreeAddr(t), testenv.FreeAddr(t), testenv.FreeAddr(t)}
 	recorder, err := os.ReadFile("testdata/recorder.py")
 	must(t, err)
 	secret := p.run(t, "veche secret")
@@ -150,7 +151,9 @@ func (s *site) find(t *testing.T, pattern string) (groups []string) {
 	return groups
 }
 
-func (s *site) booted(t *testing.T) []string { return s.find(t, `Booting worker with pid: (\d+)\n`) }
+func (s *site) booted(t *testing.T) []string {
+	return s.find(t, `(?:Booting worker with |spawned uWSGI worker \d+ \()pid: (\d+)[\n,]`)
+}
 
 func (s *site) await(t *testing.T, what string, done func() bool) {
 	t.Helper()
