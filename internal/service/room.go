@@ -161,7 +161,7 @@ func (r *room) Takes(l *capacity.Limits, command []byte) bool {
 func (r *room) Disk(needed bool) (logLimit, spare int64, tidies bool) {
 	m := r.lock()
 	defer r.mu.Unlock()
-	return m.LogLimit(), m.Spare(needed), m.Tidies()
+	return m.LogLimit(), m.SpareToFetch(needed), m.Tidies()
 }
 
 // spare returns what a checkpoint may write. Like a snapshot, it may use all but the last of the reserve.

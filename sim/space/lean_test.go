@@ -35,9 +35,9 @@ func stormOnLeanMembers(seed uint64, count map[string]int) {
 }
 
 // Goal: a large snapshot leaves room for the entries and values after it. Method: a member with a full disk fetches
-// one in the first two seeds, and saves one in the third.
+// one in the first three seeds, and saves one in the last.
 func TestSpace_SnapshotLeavesRoomForTheLog(t *testing.T) {
-	for _, seed := range []uint64{93022776, 93041520, 93041852} {
+	for _, seed := range []uint64{93022776, 93041520, 96012080, 93041852} {
 		if text := runSeed(seed, func() { stormOnLeanMembers(seed, map[string]int{}) }); text != "" {
 			t.Errorf("seed %d: %s", seed, text)
 		}

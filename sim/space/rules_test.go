@@ -42,7 +42,7 @@ func (m *member) Takes(l *capacity.Limits, command []byte) bool {
 }
 
 func (m *member) Disk(needed bool) (logLimit, spare int64, tidies bool) {
-	return m.rules.LogLimit() / scale, m.rules.Spare(needed) / scale, m.rules.Tidies()
+	return m.rules.LogLimit() / scale, m.rules.SpareToFetch(needed) / scale, m.rules.Tidies()
 }
 
 func (m *member) spare() int64 {

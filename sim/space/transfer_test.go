@@ -37,3 +37,43 @@ func TestSpace_DiskFillsDuringATransfer(t *testing.T) {
 		w.comeBack()
 	})
 }
+
+// Goal: a store that arrives leaves room for the leader's entries, which follow it at once. Method: a voter returns to
+// a full disk and a store of about the size of its reserve. In the fixed seed, the leader's log is long.
+func TestSpace_TransferLeavesRoomForTheLog(t *testing.T) {
+	const seed = 374
+	if text := runSeed(seed, func() { returnToAFullDisk(seed, map[string]int{}) }); text != "" {
+		t.Fatal(text)
+	}
+	runSeeds(t, returnToAFullDisk, "installed", "left out")
+}
+
+// returnToAFullDisk fills a second disk too, so that the member is needed. In every other seed, the leader has more
+// memory, and so keeps the values inside its snapshots.
+func returnToAFullDisk(seed uint64, count map[string]int) {
+	w := emptyWorld(seed, count)
+	for i, memory := range [][]int64{{40, 40, 40}, {20, 400, 400}}[seed%2] {
+		w.add(&machine{id: raft.NodeID(i + 1), files: wal.NewMemFS(), lean: true, volume: 200 << 20, memory: memory << 20})
+	}
+	for _, m := range w.machines {
+		w.start(m)
+	}
+	w.run(raft.Second, nil)
+	late := w.machines[0]
+	late.foreign = late.volume - late.used() - late.reserve
+	late.member.kill()
+	l, size := w.leader(), 6<<20+w.rand.Int64N(12<<20)
+	w.putUntil(pick(w, []int{50, 100}), func() bool { return l.rules.Usage.Size >= size })
+	other := w.machines[5-l.id-1]
+	other.foreign = other.volume - other.used() - 4<<20
+	w.run(5*raft.Second, nil)
+	w.start(late)
+	if w.run(5*raft.Second, nil); late.member.rules.Usage.Size > 0 {
+		count["installed"]++
+	} else {
+		count["left out"]++
+	}
+	late.foreign, other.foreign = 0, 0
+	w.run(10*raft.Second, nil)
+	w.comeBack()
+}

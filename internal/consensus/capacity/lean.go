@@ -53,6 +53,15 @@ func (v Volume) leanLast(u Usage) int64 {
 	return min(max(u.Size, v.Temporary), DivideDisk(0).Reserve/2)
 }
 
+// SpareToFetch is Spare for a snapshot and its values. The leader's entries follow those at once, and fill the log
+// before the member can pause. So a lean member leaves its log leanLogFiles, or else half of the free space.
+func (m *Member) SpareToFetch(needed bool) int64 {
+	if v := m.volume; v.Lean && m.disk != 0 {
+		return min(m.Spare(needed), v.Free-min(leanLogFiles, v.Free/2)-m.written)
+	}
+	return m.Spare(needed)
+}
+
 // LongLog reports whether the log of a lean member takes more space than a store of that size explains.
 func (v Volume) LongLog(size int64) bool { return v.Lean && v.Log > leanLogFiles+2*size }
 

@@ -32,11 +32,26 @@ func TestLean_KeepsRoomForLargeEntries(t *testing.T) {
 	}
 }
 
+// Goal: a fetch leaves a lean member's log its usual files, or half of a small room. A server's is as Spare says.
+func TestLean_FetchLeavesRoomForTheLog(t *testing.T) {
+	for free, want := range map[int64]int64{13 << 20: 7 << 20, 8 << 20: 4 << 20} {
+		m := Member{LogMax: 2 << 30}
+		m.Measure(Volume{Free: free, Log: 1 << 20, Lean: true}, 0)
+		if needed, other := m.SpareToFetch(true), m.SpareToFetch(false); needed != want || other > want {
+			t.Errorf("with %d bytes free, it fetches %d, or %d if others suffice", free, needed, other)
+		}
+		if m.Measure(Volume{Free: free, Log: 1 << 20}, 0); m.SpareToFetch(true) != m.Spare(true) {
+			t.Errorf("with %d bytes free, a server fetches %d", free, m.SpareToFetch(true))
+		}
+	}
+}
+
 // Goal: a member that has filled a small volume while the majority needed it can fetch a smaller store.
 func TestLean_FetchesBesideALargeSnapshot(t *testing.T) {
 	m := Member{LogMax: 2 << 30, Usage: Usage{Size: 52 << 20, Copy: 52 << 20}}
-	if m.Measure(Volume{Free: 4 << 20, Log: 8 << 20, Snapshot: 52 << 20, Lean: true}, 0); m.Spare(false) < 1<<20 {
-		t.Errorf("it has %d bytes to spare", m.Spare(false))
+	m.Measure(Volume{Free: 4 << 20, Log: 8 << 20, Snapshot: 52 << 20, Lean: true}, 0)
+	if spare := m.SpareToFetch(false); spare < 1<<20 {
+		t.Errorf("it has %d bytes to spare", spare)
 	}
 }
 

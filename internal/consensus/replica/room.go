@@ -17,7 +17,7 @@ type Quarters interface {
 	Room() raft.Room
 	// Takes is capacity.Member.Takes.
 	Takes(l *capacity.Limits, command []byte) bool
-	// Disk returns the LogLimit, Spare and Tidies of a capacity.Member.
+	// Disk returns the LogLimit, SpareToFetch and Tidies of a capacity.Member.
 	Disk(needed bool) (logLimit, spare int64, tidies bool)
 }
 
