@@ -164,11 +164,15 @@ func (r *room) Disk(needed bool) (logLimit, spare int64, tidies bool) {
 	return m.LogLimit(), m.SpareToFetch(needed), m.Tidies()
 }
 
-// spare returns what a checkpoint may write. Like a snapshot, it may use all but the last of the reserve.
-func (r *room) spare() int64 {
+// spare returns what a checkpoint may write, or the restore of a fetched snapshot. Both may use most of the reserve.
+func (r *room) spare(fetched bool) int64 {
 	r.measure(0)
+	m := r.lock()
 	defer r.mu.Unlock()
-	return r.lock().Spare(true)
+	if fetched {
+		return m.SpareToFetch(true)
+	}
+	return m.Spare(true)
 }
 
 // reportedCapacity returns the report for a leader below raft.LevelRoom.

@@ -45,8 +45,10 @@ func (m *member) Disk(needed bool) (logLimit, spare int64, tidies bool) {
 	return m.rules.LogLimit() / scale, m.rules.SpareToFetch(needed) / scale, m.rules.Tidies()
 }
 
-func (m *member) spare() int64 {
-	m.rules.Measure(m.measure(), m.w.now)
+func (m *member) spare(fetched bool) int64 {
+	if m.rules.Measure(m.measure(), m.w.now); fetched {
+		return m.rules.SpareToFetch(true) / scale
+	}
 	return m.rules.Spare(true) / scale
 }
 

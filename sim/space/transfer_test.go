@@ -39,11 +39,12 @@ func TestSpace_DiskFillsDuringATransfer(t *testing.T) {
 }
 
 // Goal: a store that arrives leaves room for the leader's entries, which follow it at once. Method: a voter returns to
-// a full disk and a store of about the size of its reserve. In the fixed seed, the leader's log is long.
+// a full disk and a store of about the size of its reserve. In the fixed seeds, the leader's log is long.
 func TestSpace_TransferLeavesRoomForTheLog(t *testing.T) {
-	const seed = 374
-	if text := runSeed(seed, func() { returnToAFullDisk(seed, map[string]int{}) }); text != "" {
-		t.Fatal(text)
+	for _, seed := range []uint64{374, 97010305} {
+		if text := runSeed(seed, func() { returnToAFullDisk(seed, map[string]int{}) }); text != "" {
+			t.Errorf("seed %d: %s", seed, text)
+		}
 	}
 	runSeeds(t, returnToAFullDisk, "installed", "left out")
 }

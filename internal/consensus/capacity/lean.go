@@ -54,10 +54,10 @@ func (v Volume) leanLast(u Usage) int64 {
 }
 
 // SpareToFetch is Spare for a snapshot and its values. The leader's entries follow those at once, and fill the log
-// before the member can pause. So a lean member leaves its log leanLogFiles, or else half of the free space.
+// before the member can pause. So a lean member leaves its log leanLogFiles, or else half of the room that it had.
 func (m *Member) SpareToFetch(needed bool) int64 {
 	if v := m.volume; v.Lean && m.disk != 0 {
-		return min(m.Spare(needed), v.Free-min(leanLogFiles, v.Free/2)-m.written)
+		return min(m.Spare(needed), v.Free-min(leanLogFiles, (v.Free+v.Temporary)/2)-m.written)
 	}
 	return m.Spare(needed)
 }

@@ -40,6 +40,10 @@ func TestLean_FetchLeavesRoomForTheLog(t *testing.T) {
 		if needed, other := m.SpareToFetch(true), m.SpareToFetch(false); needed != want || other > want {
 			t.Errorf("with %d bytes free, it fetches %d, or %d if others suffice", free, needed, other)
 		}
+		m.Measure(Volume{Free: free - 3<<20, Temporary: 3 << 20, Log: 1 << 20, Lean: true}, 0)
+		if rest := m.SpareToFetch(true); rest != want-3<<20 {
+			t.Errorf("with %d bytes free, it fetches %d after the first 3 MiB", free, rest)
+		}
 		if m.Measure(Volume{Free: free, Log: 1 << 20}, 0); m.SpareToFetch(true) != m.Spare(true) {
 			t.Errorf("with %d bytes free, a server fetches %d", free, m.SpareToFetch(true))
 		}

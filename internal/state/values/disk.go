@@ -21,7 +21,7 @@ type Disk struct {
 	engine  Engine
 	budget  int64
 	failed  func(error)
-	spare   func() int64 // nil if the disk has no limit
+	spare   func(fetched bool) int64 // nil if the disk has no limit
 	failure atomic.Pointer[error]
 	size    atomic.Int64 // large, for other goroutines
 
@@ -120,15 +120,16 @@ func (d *Disk) read(id store.ValueID) ([]byte, error) {
 	}
 }
 
-// SpareFrom tells the Disk how many more bytes a checkpoint may put. Call it before the Disk is used.
-func (d *Disk) SpareFrom(spare func() int64) { d.spare = spare }
+// SpareFrom tells the Disk how many more bytes it may put for a checkpoint, or for a snapshot that was fetched.
+// Call it before the Disk is used.
+func (d *Disk) SpareFrom(spare func(fetched bool) int64) { d.spare = spare }
 
 var errNoRoom = errors.New("the disk has no room")
 
 // RoomFor returns an error unless a checkpoint may put some bytes. A checkpoint that is refused is tried again
 // later, whereas a put that finds the disk full would stop the member.
 func (d *Disk) RoomFor(bytes int64) error {
-	if d.spare != nil && bytes > max(d.spare(), 0) {
+	if d.spare != nil && bytes > max(d.spare(false), 0) {
 		return fmt.Errorf("%w for the %d bytes of values that are in memory", errNoRoom, bytes)
 	}
 	return nil

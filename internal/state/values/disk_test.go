@@ -145,7 +145,7 @@ func TestCheckpoint_NeedsRoomForItsValues(t *testing.T) {
 	m.Disk = New(m.engine, 2500, func(err error) { m.stopped = err })
 	m.NewStore()
 	spare := int64(1999)
-	m.SpareFrom(func() int64 { return spare })
+	m.SpareFrom(func(bool) int64 { return spare })
 	m.put("a", "a", "b")
 	if err := m.Checkpoint(raft.LevelFloor)(io.Discard); err == nil || m.stopped != nil || m.engine.Len() != 1 {
 		t.Fatalf("without room: %v, stopped by %v, %d values on disk", err, m.stopped, m.engine.Len())
@@ -164,7 +164,7 @@ func TestCheckpoint_RefersToFewValuesOnAFullDisk(t *testing.T) {
 	m.Disk = New(m.engine, 2500, func(err error) { m.stopped = err })
 	m.NewStore()
 	spare := int64(1 << 20)
-	m.SpareFrom(func() int64 { return spare })
+	m.SpareFrom(func(bool) int64 { return spare })
 	m.put("a", "a", "a", "a")
 	m.checkpoint()
 	if m.compact(); string(m.checkpoint()) != m.state() {

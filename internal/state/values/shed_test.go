@@ -37,7 +37,10 @@ func TestApplied_ShedsOnlySavedValues(t *testing.T) {
 	for name, event := range map[string]func(*member){
 		"saved":    func(m *member) { m.checkpoint() },
 		"captured": func(m *member) { m.Checkpoint(raft.LevelFloor) },
-		"refused":  func(m *member) { m.SpareFrom(func() int64 { return 0 }); _ = m.Checkpoint(raft.LevelFloor)(io.Discard) },
+		"refused": func(m *member) {
+			m.SpareFrom(func(bool) int64 { return 0 })
+			_ = m.Checkpoint(raft.LevelFloor)(io.Discard)
+		},
 		"damaged":  func(m *member) { m.checkpoint(); m.damage.doubt() },
 		"paused":   func(m *member) { m.checkpoint(); m.damage.doubt(); m.sheds(); m.damage.suspect = false },
 		"replaced": func(m *member) { write := m.Checkpoint(raft.LevelFloor); m.NewStore(); m.put("a"); m.save(write) },

@@ -79,7 +79,7 @@ func (d *Disk) overflow(scan func(func(store.ValueID)) error, have *idSet) error
 			puts += int64(len(id) + id.Size())
 		}
 	})
-	if puts > 0 && d.RoomFor(puts) != nil {
+	if puts > 0 && puts > d.spare(true) {
 		return replica.Overflow(puts)
 	}
 	return nil
