@@ -54,7 +54,8 @@ func TestSpace_TransferLeavesRoomForTheLog(t *testing.T) {
 func returnToAFullDisk(seed uint64, count map[string]int) {
 	w := emptyWorld(seed, count)
 	for i, memory := range [][]int64{{40, 40, 40}, {20, 400, 400}}[seed%2] {
-		w.add(&machine{id: raft.NodeID(i + 1), files: wal.NewMemFS(), lean: true, volume: 200 << 20, memory: memory << 20})
+		id := raft.NodeID(i + 1)
+		w.add(&machine{id: id, files: wal.NewMemFS(), lean: true, volume: 200 << 20, memory: memory << 20})
 	}
 	for _, m := range w.machines {
 		w.start(m)
