@@ -88,6 +88,7 @@ func TestErlang_BlueAndGreenHaveOneMaster(t *testing.T) {
 	blue.printed("begins no term of job while green@localhost")
 
 	blue.is(`disconnect_node(green@localhost)`, "true")
+	green.until(`nodes(connected) =:= []`) // an earlier ping would fail with the old connection
 	blue.until(`element(1, veche:term(job)) =:= ok`)
 	green.is(`{ok, Term} = veche:term(job), net_adm:ping(blue@localhost)`, "pong")
 	blue.printed("ends its term of job, since green@localhost")
