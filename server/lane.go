@@ -36,12 +36,12 @@ func (s *Server) serveLane(w http.ResponseWriter, r *http.Request) {
 		log.Debug("a steward's life lane has ended, and proves nothing")
 		return
 	}
-	switch _, err := s.service.Revoke(service.WithActor(s.running, who), store.Lease(lease)); {
+	why := chronicle.Note{
+		Reason: chronicle.Died, Detail: "the application died together with its steward, as in a killed container",
+	}
+	switch _, err := s.service.RevokeFor(service.WithActor(s.running, who), store.Lease(lease), why); {
 	case err == nil:
 		log.Info("revoked the lease of a steward that has died together with its application")
-		s.service.Explain(store.Lease(lease), chronicle.Note{
-			Reason: chronicle.Died, Detail: "the application died together with its steward, as in a killed container",
-		})
 	case !errors.Is(err, store.ErrLeaseNotFound): // the steward has a lane to another server too
 		log.Warn("a steward has died together with its application, but its lease could not be revoked, and lasts its TTL", "err", err)
 	}

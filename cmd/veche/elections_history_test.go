@@ -117,3 +117,30 @@ func TestElections_HistoryCostsNothing(t *testing.T) {
 		g.elects(a)
 	})
 }
+
+// Goal: the history blames no other client if a steward's own revocation is committed after its request has timed out.
+// Method: the master loses its lease without a majority. A member returns and votes, but cannot catch up for a while.
+func TestElections_HistoryOfALateRevocation(t *testing.T) {
+	for _, late := range []time.Duration{3 * time.Second, 9 * time.Second, 90 * time.Second} {
+		t.Run(late.String(), func(t *testing.T) {
+			withTeam(t, func(g *team) {
+				a, b, c := g.all[0], g.all[1], g.all[2]
+				a.App().Win("nightly")
+				c.Kill()
+				g.passAsking(2)
+				g.run(a, "put", "large", strings.Repeat("x", 100_000))
+				b.Kill()
+				g.passAsking(4)
+				a.MustLog("lost the lease")
+				a.LoseLarge(10_000, c)
+				g.start(c, 1)
+				g.Pass(late)
+				g.Heal()
+				g.Pass(5 * time.Second)
+				if _, line := g.history(a, "nightly"); !strings.HasSuffix(line, "a:stalled ") {
+					g.Errorf("the history is %s", line)
+				}
+			})
+		})
+	}
+}

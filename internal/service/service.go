@@ -79,6 +79,7 @@ type Service struct {
 	warden     *warden
 	visits     *Visits
 	termsDue   chan struct{}
+	reasons    sync.Map // see explainLate
 	watches    *watch.Hub
 	pages      pageCounts
 	valueTurns *semaphore.Weighted // see inTurn

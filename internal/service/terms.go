@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -22,6 +23,9 @@ const (
 	briefPause = 500 * time.Millisecond
 	// termsRetry is the pause after a write has failed, as it does in a full store.
 	termsRetry = 30 * time.Second
+	// After a revocation has failed, a member looks for the end of its lease every lateReasonEvery, for lateReasonMax.
+	// The reason must follow that end within termsDelay.
+	lateReasonEvery, lateReasonMax = termsDelay / 10, time.Minute
 )
 
 // noteTerms passes a command that the store has applied to the ledger.
@@ -64,25 +68,66 @@ func (s *Service) Terms(ctx context.Context, q chronicle.Query, local bool) (ter
 	return terms, nil
 }
 
-// Explain tells all members why the caller has revoked a lease, if that has ended a term.
-func (s *Service) Explain(id store.Lease, why chronicle.Note) {
+// RevokeFor is Revoke with a reason for the terms that it ends. A revocation whose request has failed may still be
+// committed, and then gets that reason too.
+func (s *Service) RevokeFor(ctx context.Context, id store.Lease, why chronicle.Note) (Header, error) {
+	h, err := s.Revoke(ctx, id)
+	refusals := []error{store.ErrLeaseNotFound, store.ErrPermissionDenied, store.ErrUserEmpty, store.ErrInvalidToken}
+	if err == nil {
+		s.explain(ctx, id, why)
+	} else if !slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) }) {
+		s.reasons.Store(id, &why)
+		go s.explainLate(context.WithoutCancel(ctx), id, &why)
+	}
+	return h, err
+}
+
+// explainLate waits for the end of a lease. The next failed attempt to revoke it takes over.
+func (s *Service) explainLate(ctx context.Context, id store.Lease, why *chronicle.Note) {
+	defer s.reasons.CompareAndDelete(id, why)
+	for until := time.Now().Add(lateReasonMax); time.Now().Before(until); {
+		if latest, _ := s.reasons.Load(id); latest != why {
+			return
+		}
+		exists := false
+		s.View(func(st *store.Store) { _, exists = st.LeaseStatus(id) })
+		if !exists {
+			s.explain(ctx, id, *why)
+			return
+		}
+		if !s.sleep(lateReasonEvery) {
+			return
+		}
+	}
+}
+
+// explain tells all members why a lease was revoked, if that has ended a term whose key the caller may write.
+func (s *Service) explain(ctx context.Context, id store.Lease, why chronicle.Note) {
 	ended := false
-	s.cfg.Node.View(func(sm host.StateMachine) { ended = len(sm.(*Machine).ledger.Unexplained(id)) > 0 })
+	s.cfg.Node.View(func(sm host.StateMachine) {
+		m := sm.(*Machine)
+		ended = slices.ContainsFunc(m.ledger.Unexplained(id), func(t chronicle.Term) bool {
+			start, end := election.KeysOf(t.Election, t.Lease)
+			return rightsIn(ctx, m.store).Write([]byte(start), []byte(end)) == nil
+		})
+	})
 	if why.Date = unixMillis(); ended {
 		_, _, _ = s.proposeOwn(store.EncodeTxn(nil, why.OfLease(id))) // a failure costs only the reason
 	}
 }
 
+// sleep reports false if Config.Running ends within a time.
+func (s *Service) sleep(d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-s.cfg.Running.Done():
+		return false
+	}
+}
+
 // runTerms writes the history while this member leads, until Config.Running ends.
 func (s *Service) runTerms() {
-	sleep := func(d time.Duration) bool {
-		select {
-		case <-time.After(d):
-			return true
-		case <-s.cfg.Running.Done():
-			return false
-		}
-	}
 	var briefAt time.Time
 	for {
 		changed, due := s.Changed(), s.termsDue
@@ -91,7 +136,7 @@ func (s *Service) runTerms() {
 		}
 		select {
 		case <-due:
-			if !sleep(termsDelay) || !sleep(s.writeTerms(&briefAt)) {
+			if !s.sleep(termsDelay) || !s.sleep(s.writeTerms(&briefAt)) {
 				return
 			}
 		case <-changed:

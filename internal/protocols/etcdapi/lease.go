@@ -80,12 +80,9 @@ func ttlMillis(ctx context.Context, seconds int64) (store.Time, error) {
 
 // LeaseRevoke ends a lease and deletes its keys.
 func (l *leaseService) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
-	h, err := l.s.cfg.Service.Revoke(ctx, store.Lease(r.GetID()))
+	h, err := l.revoke(ctx, store.Lease(r.GetID()))
 	if err != nil {
 		return nil, clientError(err)
-	}
-	if why, ok := termEnding(ctx); ok {
-		l.s.cfg.Service.Explain(store.Lease(r.GetID()), why)
 	}
 	return &pb.LeaseRevokeResponse{Header: fromHeader(h)}, nil
 }

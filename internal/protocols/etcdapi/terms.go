@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"veche/internal/rules/chronicle"
+	"veche/internal/service"
 	"veche/store"
 )
 
@@ -49,4 +50,12 @@ func (s *Front) addTerms(ctx context.Context, res *pb.LeaseTimeToLiveResponse) e
 	}
 	_ = grpc.SetHeader(ctx, metadata.Pairs(chronicle.QueryHeader, "1")) // if this fails, the client has gone
 	return err
+}
+
+// revoke ends a lease, with the reason that a steward has sent.
+func (l *leaseService) revoke(ctx context.Context, id store.Lease) (service.Header, error) {
+	if why, ok := termEnding(ctx); ok {
+		return l.s.cfg.Service.RevokeFor(ctx, id, why)
+	}
+	return l.s.cfg.Service.Revoke(ctx, id)
 }
