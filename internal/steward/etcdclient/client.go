@@ -13,6 +13,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -235,6 +236,9 @@ func (c *Client) noteSilence(since time.Time, errs []error) {
 	text, warned := "the service does not answer", &c.warned
 	if c.answered.After(since) && time.Since(c.answered) < max(warnAfter, 4*c.patience) {
 		text, warned = "a request keeps failing", &c.failed
+	}
+	if slices.ContainsFunc(errs, func(err error) bool { return errors.Is(err, rpctypes.ErrGRPCNoSpace) }) {
+		text = "the service has no room for this candidate"
 	}
 	if time.Since(since) < warnAfter || time.Since(*warned) < warnEvery || c.vacant() { // then the candidate says why
 		return
