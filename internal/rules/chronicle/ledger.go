@@ -81,8 +81,7 @@ func (l *Ledger) readNotes(s *store.Store, e Event, ending Note) Note {
 			}
 		case string(c.Key) == Prefix:
 			for _, t := range l.Unexplained(store.Lease(c.Number)) {
-				t.Reason, t.Detail, t.Until = n.Reason, n.Detail, cmp.Or(t.Until, n.Date)
-				l.set(t)
+				l.explain(t, n)
 			}
 		default:
 			return n
@@ -173,6 +172,17 @@ func (l *Ledger) end(s *store.Store, kv *store.KeyValue, n Note) {
 	}
 	l.set(t)
 	l.begin(s, name, 0, t.Until)
+}
+
+// explain gives a reason to a term that a revocation has ended. A member that catches up has dated that too late.
+func (l *Ledger) explain(t Term, n Note) {
+	late := t.Until
+	t.Reason, t.Detail, t.Until = n.Reason, n.Detail, min(cmp.Or(late, n.Date), max(n.Date, t.Since))
+	l.set(t)
+	at, _ := l.place(t.Election, t.Token)
+	if later := l.unwritten[t.Election][at+1:]; late != 0 && len(later) > 0 && later[0].Since == late {
+		later[0].Since = t.Until
+	}
 }
 
 // Unexplained returns the terms that the revocation of a lease has ended, and that Note.OfLease would explain.

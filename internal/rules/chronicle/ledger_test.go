@@ -205,6 +205,19 @@ func TestLedger_KnowsWhoWasSilentBeforeItsTurn(t *testing.T) {
 	}
 }
 
+// Goal: a member that catches up dates a revocation by its note, and not by its own clock.
+func TestLedger_DatesARevocationThatItAppliesLate(t *testing.T) {
+	m := newMember(t)
+	a, _ := m.enter("job", "a", "1"), m.enter("job", "b", "1")
+	note := Note{Date: m.date + 5000, Reason: Stalled}
+	m.date += 60_000
+	m.apply(store.EncodeLeaseRevoke(nil, &store.LeaseRevoke{ID: store.Lease(a.Lease)}))
+	m.apply(store.EncodeTxn(nil, note.OfLease(store.Lease(a.Lease))))
+	if got := m.read(Query{}); len(got) != 2 || got[0].Since != note.Date || got[1].Until != note.Date {
+		t.Errorf("after a revocation at %d, the history is %v", note.Date, got)
+	}
+}
+
 // Goal: the longest record is never moved to disk, where the ledger could not read it.
 func TestRecord_IsSmall(t *testing.T) {
 	long := strings.Repeat("x", 999)
