@@ -144,3 +144,35 @@ func TestElections_HistoryOfALateRevocation(t *testing.T) {
 		})
 	}
 }
+
+// Goal: after a time without a majority, a candidate that only waited is neither listed as a master nor blamed.
+// Method: it revokes its lapsed lease after the master, and so heads the queue for a moment. It has had a term before.
+func TestElections_HistoryListsNoCandidateThatOnlyWaited(t *testing.T) {
+	withTeam(t, func(g *team) {
+		a, b, c := g.all[0], g.all[1], g.all[2]
+		token := b.App().Win("nightly")
+		a.App().Say("campaign nightly")
+		g.passAsking(1)
+		b.App().Say("withdraw nightly\ndone nightly %d stopped\ncampaign nightly", token)
+		a.App().MustHear("elected nightly")
+		g.passAsking(1)
+		a.Cut(b, c)
+		b.Cut(c)
+		g.passAsking(4)
+		b.MustLog("lost the lease")
+		a.App().Say("withdraw nightly")
+		c.App().Say("campaign nightly")
+		b.Pause()
+		g.Heal()
+		g.passAsking(1)
+		if _, line := g.history(c, "nightly"); line != "b: a:stalled b:stopped " {
+			g.Fatalf("the old key of b does not head the queue: %s", line)
+		}
+		b.Resume()
+		g.passAsking(2)
+		if _, line := g.history(c, "nightly"); line != "c: a:stalled b:stopped " {
+			g.Errorf("the history is %s", line)
+		}
+		c.MustLog("WARN", "took over", "from=a", "reason=stalled")
+	})
+}

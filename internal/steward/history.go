@@ -23,11 +23,11 @@ type history struct {
 
 	asked election.Time // when the application asked last
 
-	death       chronicle.Note           // how the application has ended; zero while it lives
-	revocations map[int64]chronicle.Note // by lease, why its terms end if it is revoked
-	terms       int                      // how many this steward has begun
-	warnings    int                      // of take-overs, since warningsAt
-	warningsAt  election.Time
+	death      chronicle.Note     // how the application has ended; zero while it lives
+	released   map[string]release // by election, until the term's key is removed or its lease revoked
+	terms      int                // how many this steward has begun
+	warnings   int                // of take-overs, since warningsAt
+	warningsAt election.Time
 
 	cpu cpulimit.Limit // as it was a while ago
 
@@ -161,7 +161,6 @@ func (h *history) notice(n election.Notice) {
 		log.Info("giving way to a preferred candidate; the term stays valid while the job ends", "election", n.Election, "token", n.Token)
 	case election.LeaseLost:
 		h.leaseLost(n.Why)
-		h.revocations[n.Lease] = endings[n.Why]
 	case election.Postponed:
 		log.Info("beginning no term yet", "why", h.postponed(), "for", span(h.rules.Opens()-h.now()))
 	case election.Unwatch:
@@ -249,6 +248,9 @@ func (h *history) standing(name string) string {
 
 // removed logs that the key of a released term is deleted, which elects the successor.
 func (h *history) removed(name string, token int64) {
+	if r := h.released[name]; r.token == token && r.why.Reason != chronicle.Deleted {
+		delete(h.released, name)
+	}
 	if s := h.queues[name]; s != nil && s.token == token && s.successor != "" {
 		h.handedOver = h.now()
 		var gap any = span(h.now() - s.ended)

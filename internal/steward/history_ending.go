@@ -25,6 +25,12 @@ var endings = map[election.Reason]chronicle.Note{
 	election.Deleted:   {Reason: chronicle.Deleted},
 }
 
+// A release is a term that is over, but whose key may still head its queue.
+type release struct {
+	token, lease int64
+	why          chronicle.Note
+}
+
 // tell records why the job of a term ends. The first cause counts, so a job that is told to stop cannot fail.
 func (h *history) tell(name string, token int64, reason chronicle.Reason, detail string) {
 	if s := h.queues[name]; s != nil && s.token == token && s.ending.Reason == "" {
@@ -42,7 +48,7 @@ func (h *history) settle(n election.Notice, s *story) (why string) {
 	} else {
 		s.ending, why = endings[ruled], h.explain(ruled)
 	}
-	h.revocations[n.Lease] = s.ending
+	h.released[n.Election] = release{token: n.Token, lease: n.Lease, why: s.ending}
 	return why
 }
 
@@ -51,8 +57,7 @@ func (h *history) annotate(r election.Request) election.Request {
 	s, why := cmp.Or(h.queues[r.Election], &story{}), chronicle.Note{Reason: chronicle.Declined}
 	switch {
 	case r.Kind == election.Revoke:
-		why = cmp.Or(h.revocations[r.Lease], why)
-		delete(h.revocations, r.Lease)
+		why = cmp.Or(h.revoked(r.Lease), why)
 	case r.Kind != election.Remove:
 		r.Member = s.member || r.Election == h.cfg.Board
 		return r
@@ -61,6 +66,21 @@ func (h *history) annotate(r election.Request) election.Request {
 	}
 	r.Reason, r.Detail = string(why.Reason), why.Detail
 	return r
+}
+
+// revoked forgets the releases of a lease, and returns why the newest of those terms has ended. It is zero if the
+// keys of that lease have only waited.
+func (h *history) revoked(lease int64) chronicle.Note {
+	var newest release
+	for name, r := range h.released {
+		if r.lease == lease {
+			delete(h.released, name)
+			if r.token > newest.token {
+				newest = r
+			}
+		}
+	}
+	return newest.why
 }
 
 // commandEnding returns why a command has ended that the steward has not told to.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"veche/internal/daemon/cli"
-	"veche/internal/rules/chronicle"
 	"veche/internal/rules/election"
 	"veche/internal/service/lifelane"
 	"veche/internal/steward/backend"
@@ -75,7 +74,7 @@ func newLoop(cfg Config, cmd *Command) *loop {
 		pace: election.Pace{TTL: election.Time(cfg.TTL)}, removes: make(slots, 4*requestsMax), lookups: make(slots, requestsMax),
 		knocks: make(slots, requestsMax), watches: map[backend.Subject]*watch{},
 	}
-	l.history = &history{loop: l, queues: map[string]*story{}, revocations: map[int64]chronicle.Note{}}
+	l.history = &history{loop: l, queues: map[string]*story{}, released: map[string]release{}}
 	l.setFit(cfg.Check == "")
 	return l
 }
