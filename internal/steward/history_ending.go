@@ -28,6 +28,7 @@ var endings = map[election.Reason]chronicle.Note{
 // A release is a term that is over, but whose key may still head its queue.
 type release struct {
 	token, lease int64
+	at           election.Time
 	why          chronicle.Note
 }
 
@@ -48,7 +49,7 @@ func (h *history) settle(n election.Notice, s *story) (why string) {
 	} else {
 		s.ending, why = endings[ruled], h.explain(ruled)
 	}
-	h.released[n.Election] = release{token: n.Token, lease: n.Lease, why: s.ending}
+	h.released[n.Election] = release{token: n.Token, lease: n.Lease, at: h.now(), why: s.ending}
 	return why
 }
 
@@ -68,19 +69,19 @@ func (h *history) annotate(r election.Request) election.Request {
 	return r
 }
 
-// revoked forgets the releases of a lease, and returns why the newest of those terms has ended. It is zero if the
+// revoked forgets the releases of a lease, and returns why the last of those terms has ended. It is zero if the
 // keys of that lease have only waited.
 func (h *history) revoked(lease int64) chronicle.Note {
-	var newest release
+	var last release
 	for name, r := range h.released {
 		if r.lease == lease {
 			delete(h.released, name)
-			if r.token > newest.token {
-				newest = r
+			if last.token == 0 || r.at > last.at {
+				last = r
 			}
 		}
 	}
-	return newest.why
+	return last.why
 }
 
 // commandEnding returns why a command has ended that the steward has not told to.
