@@ -174,7 +174,8 @@ func (l *Ledger) end(s *store.Store, kv *store.KeyValue, n Note) {
 	l.begin(s, name, 0, t.Until)
 }
 
-// explain gives a reason to a term that a revocation has ended. A member that catches up has dated that too late.
+// explain records why a revocation ended t. If the note is dated earlier than that end, as on a member that is
+// catching up, it moves the end of t and the start of the next term back to that date.
 func (l *Ledger) explain(t Term, n Note) {
 	late := t.Until
 	t.Reason, t.Detail, t.Until = n.Reason, n.Detail, min(cmp.Or(late, n.Date), max(n.Date, t.Since))
