@@ -123,7 +123,9 @@ test-etcdctl: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $
 ## test with Kubernetes' control plane; needs root
 test-kubernetes: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(PREBUILT) $(TEST) -tags kubernetes -v ./test/kubernetes
 ## test with PostgreSQL and PgBouncer as the witness; needs root
-test-postgres: bin/test/veche ; $(PREBUILT) $(TEST) -p 1 -tags postgres -v ./internal/steward/postgres ./internal/steward/pgstore ./test/postgres
+test-postgres: bin/test/veche
+	$(PREBUILT) $(TEST) -tags postgres -v -run '^TestTable_' ./test/compat
+	$(PREBUILT) $(TEST) -p 1 -tags postgres -v ./internal/steward/postgres ./internal/steward/pgstore ./test/postgres
 ## keep a small Kubernetes running, to try manifests; needs root
 try-kubernetes: have-erlang bin/test/veche ; @$(PREBUILT) $(TEST) -timeout 0 -tags kubernetes,playground -v -run Playground_ ./test/kubernetes
 ## test the packages for Erlang, Python and Go
@@ -144,4 +146,5 @@ test-api: ; $(TEST) -tags api -run TestAPI ./test/compat
 test-upgrade: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 4 -tags upgrade -v ./test/upgrade
 # Records the releases that have no fixtures. RELEASE names one to record again.
 ## record a release's data as fixtures
-record-release: ; $(TEST) -tags record -v -run TestRecord ./test/compat -args -release=$(RELEASE)
+record-release:
+	$(TEST) -tags record -v -run TestRecord ./test/compat -args -release=$(if $(filter file,$(origin RELEASE)),,$(RELEASE))

@@ -3,18 +3,20 @@
 //
 // The directory of a release in testdata has:
 //
-//	service-*.zip   data directories and backups of its servers, their command lines, and what they answered
-//	voters.zip      the same of three voters of veche elect
-//	library.zip     the same of program/, which uses its library
-//	roster.json     the Lease of Kubernetes in each state, as its stewards have sent it in program/roster
-//	witness.json    the same with --witness
-//	row.json        the row of PostgreSQL in each state
-//	stdio.txt       a dialogue that its veche elect --stdio has passed
-//	surface.txt     its commands, flags and routes
-//	api.txt         how today's Go API may differ from it, and why
+//	service-*.zip      data directories and backups of its servers, their command lines, and what they answered
+//	voters.zip         the same of three voters of veche elect
+//	voters-edited.zip  voters after an edit of their list, with their history and its keys
+//	table.sql          a dump of the table of --store, whose history is in table.json
+//	library.zip        the same of program/, which uses its library
+//	roster.json        the Lease of Kubernetes in each state, as its stewards have sent it in program/roster
+//	witness.json       the same with --witness
+//	row.json           the row of PostgreSQL in each state
+//	stdio.txt          a dialogue that its veche elect --stdio has passed
+//	surface.txt        its commands, flags and routes
+//	api.txt            how today's Go API may differ from it, and why
 //
-// The tests need only these files. Those that start programs have the tag system, and make test-api
-// checks the last (api_test.go).
+// The tests need only these files. Those that start programs have the tag system, and that of the table
+// has the tag postgres. make test-api checks the last file (api_test.go).
 // make record-release builds from git each release that has no directory, copies testdata/next for
 // it, and records the rest (record_test.go). Package clients tests the released Erlang and Python packages.
 package compat

@@ -81,6 +81,10 @@ func TestRecord(t *testing.T) {
 				t.Run("lost", r.lost)
 				t.Run("roster", r.roster)
 			}
+			if r.Has("ff59c225") {
+				t.Run("edited", r.edited)
+				t.Run("table", r.table)
+			}
 		})
 	}
 }
@@ -286,26 +290,6 @@ func (r recorder) lost(t *testing.T) {
 	s.do("backup backup --endpoints " + s.a.ClientAddr())
 	s.a.Kill()
 	r.save(s, "service-lost")
-}
-
-// roster records the Lease and the row as the release's stewards send them to the servers of its test bed.
-func (r recorder) roster(t *testing.T) {
-	out, err := filepath.Abs(filepath.Join("testdata", r.Commit, "roster.json"))
-	check(t, err)
-	_, err = run(r.sources, "go", "test", "-vet=off", "-trimpath", "./program/roster", "-args", "-out", out)
-	check(t, err)
-}
-
-// voters records three voters of veche elect after several terms.
-func (r recorder) voters(t *testing.T) {
-	s := newSite(t, r.server)
-	for _, m := range s.Others(s.d) {
-		s.write(m.Name+".flags", fmt.Sprintf("--name %s --ttl 1500ms --peers a=%s,b=%s,c=%s", m, s.a.PeerAddr(), s.b.PeerAddr(), s.c.PeerAddr()))
-	}
-	for range 3 {
-		s.holdTerm(s.a, s.b, s.c)
-	}
-	r.save(s, "voters")
 }
 
 // three records a cluster in which d has replaced c. a has no snapshot, b and d have theirs at

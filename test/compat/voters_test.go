@@ -24,20 +24,66 @@ func TestVoters_ContinueTheTokens(t *testing.T) {
 			before := len(s.tokens())
 			s.holdTerm(s.a, s.c)
 			s.holdTerm(s.a, s.b, s.c)
-			if all := s.tokens(); before == 0 || !slices.IsSorted(all) || len(slices.Compact(s.tokens())) != len(all) {
-				t.Errorf("the tokens are %v, and the first %d are the release's", all, before)
-			}
+			s.mustContinueTokens(before)
 		})
 	}
 }
 
+// Goal: voters whose list was edited under a release keep their votes, their keys and their history.
+// Method: a and d are a majority only of the edited list. c must find its address, which that list omits.
+func TestVoters_KeepAnEditedList(t *testing.T) {
+	for _, r := range releases.Since("ff59c225") {
+		t.Run(r.Commit, func(t *testing.T) {
+			s := storedSite(t, r.Commit+"/voters-edited")
+			before := len(s.tokens())
+			s.stand(s.a, s.d)
+			equal(t, "the voters", s.voters(s.d), "a b d")
+			for _, m := range []*testbed.Member{s.b, s.c} {
+				s.exec(m, "elect job", "--", "sleep", "600")
+				m.MustHave("cursor", "kept")
+			}
+			mustKeepTerms(t, s.read("history.json"), s.do("elections --history -ojson --endpoints "+s.c.ClientAddr()))
+			s.withdraw(s.Members...)
+			s.mustContinueTokens(before)
+		})
+	}
+}
+
+// mustContinueTokens checks that all tokens rise. The first ones are those of the release.
+func (s *site) mustContinueTokens(released int) {
+	if all := s.tokens(); released == 0 || !slices.IsSorted(all) || len(slices.Compact(s.tokens())) != len(all) {
+		s.Errorf("the tokens are %v, and the first %d are the release's", all, released)
+	}
+}
+
+// voters returns the sorted names of the voters that a member knows.
+func (s *site) voters(m *testbed.Member) string {
+	var names []string
+	for _, x := range m.Status().Members {
+		if !x.Learner {
+			names = append(names, x.Name)
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(names, " ")
+}
+
 // holdTerm runs voters with their stored flags until one has begun a term, and stops them.
 func (s *site) holdTerm(voters ...*testbed.Member) {
+	s.stand(voters...)
+	s.withdraw(voters...)
+}
+
+// stand starts voters with their stored flags, and waits until one has begun a term.
+func (s *site) stand(voters ...*testbed.Member) {
 	before := len(s.tokens())
 	for _, m := range voters {
 		s.exec(m, "elect job", "--", "sh", "-c", "echo $VECHE_TOKEN >>tokens.txt; exec sleep 600")
 	}
 	s.Until("a term begins", func() bool { return len(s.tokens()) > before })
+}
+
+func (s *site) withdraw(voters ...*testbed.Member) {
 	for _, m := range voters {
 		m.Process().Signal(syscall.SIGTERM)
 	}

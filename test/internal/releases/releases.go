@@ -29,6 +29,7 @@ var All = []Release{
 	{"70d586e7", 5},
 	{"a33fcf9c", 6},
 	{"958ec32f", 6},
+	{"ff59c225", 6},
 }
 
 // Since returns a release and all later ones.
