@@ -160,3 +160,54 @@ func TestAway_LeaderDoesItsDuties(t *testing.T) {
 		testenv.Check(t, errorOf(pb.NewMaintenanceClient(r.conn).MoveLeader(r.context(), &pb.MoveLeaderRequest{TargetID: 0xa2})))
 	})
 }
+
+// Goal: what outlasts a stall ends at a member that has paused, but only once the others have gone on for 4 s.
+func TestAway_LastingPauseEndsAll(t *testing.T) {
+	const deadline, second, third = 20, 0xa2, 0xa3
+	pause := func(leader raft.NodeID, own, ofThird raft.Room) func(*fakeNode) {
+		return func(n *fakeNode) {
+			n.status.NoRoom, n.status.Leader = true, leader
+			n.status.Rooms = map[raft.NodeID]raft.Room{testMember: own, third: ofThird}
+			n.status.Config = raft.Configuration{Voters: []raft.NodeID{testMember, second, third}}
+		}
+	}
+	var sound raft.Room
+	full, silent := raft.Room{Paused: 9}, raft.Room{Silent: true}
+	alone, both := pause(second, full, sound), pause(second, full, full)
+	resume := func(n *fakeNode) { n.status.NoRoom, n.status.Verdict = false, progress.Verdict{} }
+	type changes map[time.Duration]func(*fakeNode) // by the second at which they happen
+	for name, x := range map[string]struct {
+		changes
+		seconds time.Duration
+	}{
+		"pause":               {changes{1: alone}, 5},
+		"after a stall":       {changes{1: away(progress.Link), 2: resume, 3: alone}, 7},
+		"with a new leader":   {changes{1: alone, 3: pause(0, full, sound), 4: pause(third, full, sound)}, 6},
+		"damaged and needed":  {changes{1: pause(second, raft.Room{Paused: 9, Damaged: true}, silent)}, 5},
+		"brief":               {changes{1: alone, 4: resume, 5: alone, 8: resume}, deadline},
+		"brief, ends a stall": {changes{1: away(progress.Link), 7: alone, 9: resume}, deadline},
+		"no leader":           {changes{1: pause(0, full, sound)}, deadline},
+		"still the leader":    {changes{1: pause(testMember, full, sound)}, deadline},
+		"two are full":        {changes{1: both}, deadline},
+		"one is silent":       {changes{1: pause(second, full, silent)}, deadline},
+		"freed in turn":       {changes{1: both, 10: alone, 12: resume}, deadline},
+	} {
+		for _, kind := range []string{"lock", "observer", "watch"} {
+			withRig(t, nil, func(t *testing.T, r *rig) {
+				r.put("k", "v")
+				r.node.stuck.Lock()
+				defer r.node.stuck.Unlock()
+				began := time.Now()
+				ctx, cancel := context.WithTimeout(t.Context(), deadline*time.Second)
+				defer cancel()
+				for at, change := range x.changes {
+					time.AfterFunc(at*time.Second, func() { r.node.change(change) })
+				}
+				err := everyKind(asGoClient(ctx), r)[kind]()
+				if took := time.Since(began); took.Round(time.Second) != x.seconds*time.Second {
+					t.Errorf("%s: %s ends after %v with %v", name, kind, took, err)
+				}
+			})
+		}
+	}
+}

@@ -32,6 +32,11 @@ func rootClient(c *testbed.Cluster, addrs ...string) *clientv3.Client {
 	_, err2 := admin.UserGrantRole(c.Context(), "root", "root")
 	_, err3 := admin.AuthEnable(c.Context())
 	testenv.Check(c, errors.Join(err1, err2, err3))
+	return loggedIn(c, addrs...)
+}
+
+// loggedIn returns a further client of the user that rootClient has added.
+func loggedIn(c *testbed.Cluster, addrs ...string) *clientv3.Client {
 	cfg := clientv3.Config{Endpoints: addrs, Username: "root", Password: "secret"}
 	return etcdtest.Client(c, network.DialOf(c.Context()), cfg)
 }

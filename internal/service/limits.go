@@ -66,6 +66,9 @@ const (
 	// leaderLossElections is the number of election timeouts to which briefOutage and
 	// leastPatience are extended.
 	leaderLossElections = 3
+	// pauseMax is for how long the others may go on before a member without room ends its watches. A member that only
+	// frees garbage is back sooner. A watch that is resumed may be lost to a compaction.
+	pauseMax = 4 * time.Second
 )
 
 // Limits of leases, locks and elections.

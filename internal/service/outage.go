@@ -88,6 +88,7 @@ func (o *outage) ring(brief, long time.Duration) {
 // several times a second while there is none, so that requests and streams learn for how long.
 func (s *Service) CheckLeader() bool {
 	s.WhileServing()
+	s.checkPause()
 	if !s.leaderless() {
 		s.outage.end()
 		return true

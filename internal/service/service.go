@@ -72,6 +72,7 @@ type Service struct {
 	operations *operations // of the state machine
 	outage     *outage
 	serving    serving
+	leftBehind leftBehind
 	memory     *machineMemory
 	timers     lazytimer.Queue
 	renewals   renewals

@@ -99,7 +99,7 @@ func TestLimit_SmallDiskCostsOneMember(t *testing.T) {
 	w.Found(w.Members...)
 	w.statusSays()
 	w.prints(w.n3.Name, "transfer", "--to", w.n3.Name)
-	watch, err := pb.NewWatchClient(w.conns[w.n3]).Watch(clientv3.WithRequireLeader(t.Context()))
+	watch, err := pb.NewWatchClient(w.conns[w.n3]).Watch(t.Context())
 	w.check(err)
 	if bytes := w.putUntilRefused("a/", 100_000); bytes < 110<<20 {
 		t.Fatalf("puts are refused after %d bytes", bytes)

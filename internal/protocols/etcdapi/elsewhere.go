@@ -85,6 +85,14 @@ func stays(ctx context.Context, method string) bool {
 	return waits && !requiresLeader(ctx) && !hasAgent(ctx, api.StewardAgent)
 }
 
+// kept returns a context whose end ends a request that has begun, unless that outlasts the cause.
+func (s *Front) kept(ctx context.Context, method string) context.Context {
+	if !isWrite(method) && stays(ctx, method) {
+		return s.cfg.Service.UntilLeftBehind()
+	}
+	return s.cfg.Service.WhileServing()
+}
+
 // isWrite reports whether a method may change keys.
 func isWrite(method string) bool {
 	return isKV(method) && method != pb.KV_Range_FullMethodName && method != pb.KV_RangeStream_FullMethodName
@@ -163,13 +171,9 @@ func elsewhere(ctx context.Context, method string, err error) error {
 	return errElsewhere
 }
 
-// whileServing calls serve, which serves a stream until cancel is called. The stream ends if clients are sent away,
-// unless it stays.
+// whileServing calls serve, which serves a stream until cancel is called. The stream ends once it is no longer kept.
 func (s *Front) whileServing(ctx context.Context, method string, cancel func(), serve func() error) error {
-	if stays(ctx, method) {
-		return serve()
-	}
-	serves := s.cfg.Service.WhileServing()
+	serves := s.kept(ctx, method)
 	stop := context.AfterFunc(serves, func() {
 		if why := context.Cause(serves); !outlasts(method, why) {
 			cancel()

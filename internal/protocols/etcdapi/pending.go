@@ -31,8 +31,9 @@ func (p *pending) watch(ctx context.Context, timers *lazytimer.Queue) {
 
 // Begin implements lazytimer.Work.
 func (p *pending) Begin() (stop func() bool) {
-	serves := usageOf(p.ctx).s.cfg.Service.WhileServing()
-	unwatch := context.AfterFunc(serves, func() { p.dismiss(context.Cause(serves)) })
+	method, _ := grpc.Method(p.ctx)
+	serves := usageOf(p.ctx).s.kept(p.ctx, method)
+	unwatch := context.AfterFunc(serves, func() { p.dismiss(method, context.Cause(serves)) })
 	deadline, ok := p.ctx.Deadline()
 	if !ok {
 		return unwatch
@@ -46,14 +47,13 @@ func (p *pending) Begin() (stop func() bool) {
 
 func (p *pending) answerBusy() { answerBlocked(p.ctx, clientError(service.ErrBusy)) }
 
-// dismiss ends the request unless it stays. Its error is no referral, since the others may have committed a write.
-func (p *pending) dismiss(why error) {
-	method, _ := grpc.Method(p.ctx)
-	grace := handlerGrace
-	switch patient := stays(p.ctx, method); {
-	case outlasts(method, why), patient && !isWrite(method):
+// dismiss ends the request. Its error is no referral, since the others may have committed a write.
+func (p *pending) dismiss(method string, why error) {
+	if outlasts(method, why) {
 		return
-	case patient:
+	}
+	grace := handlerGrace
+	if isWrite(method) && stays(p.ctx, method) {
 		grace = writeGrace
 	}
 	err := status.Errorf(codes.Unavailable, "veche: the outcome of the request is unknown: %v", why)
