@@ -13,7 +13,7 @@ bin/test/etcdutl: ; go build -C test/etcd -o ../../$@ go.etcd.io/etcd/etcdutl/v3
 .PHONY: compile suites test-smoke test-system test-sizes test-servers stress race race-all race-long
 .PHONY: mutants mutants-search lab
 .PHONY: test-faults test-browser test-etcdctl test-kubernetes try-kubernetes test-clients test-runtimes test-zookeeper
-.PHONY: test-postgres test-arm64 test-api test-upgrade record-release
+.PHONY: test-postgres test-arm64 test-api test-upgrade test-previous record-release
 ## compile what the gate runs
 compile: bin/test/veche
 	@$(COMPILE) ./... >/dev/null
@@ -144,6 +144,11 @@ test-arm64: bin/test/veche bin/test/veche-arm64 ; $(PREBUILT) $(TEST) -tags qemu
 test-api: ; $(TEST) -tags api -run TestAPI ./test/compat
 ## roll clusters over from the latest releases
 test-upgrade: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 4 -tags upgrade -v ./test/upgrade
+# PROGRAMS may name another directory with the four programs, and RELEASE an earlier release.
+PROGRAMS = bin/test
+##! run the last release's tests against today's program; SUITE and RUN select some; needs root
+test-previous: $(if $(filter bin/test,$(PROGRAMS)),bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl)
+	@VECHE_PROGRAMS="$$(cd '$(PROGRAMS)' && pwd)" go run ./test/previous -release '$(RELEASE)' -suite '$(SUITE)' -run '$(value RUN)' $(ARGS)
 # Records the releases that have no fixtures. RELEASE names one to record again.
 ## record a release's data as fixtures
 record-release:

@@ -47,6 +47,7 @@ func TestRecord(t *testing.T) {
 		fixtures := "testdata/" + release.Commit
 		if _, err := os.Stat(fixtures); err != nil {
 			check(t, os.CopyFS(fixtures, os.DirFS("testdata/next")))
+			emptyCorrections(t)
 		} else if release.Commit != *again {
 			continue
 		}
@@ -87,6 +88,13 @@ func TestRecord(t *testing.T) {
 			}
 		})
 	}
+}
+
+// emptyCorrections leaves only the comments in the list of tests that may fail. It was about the release before.
+func emptyCorrections(t *testing.T) {
+	const dir, name = "../previous", "corrections.tsv"
+	comments := regexp.MustCompile(`(?m)^#.*\n`).FindAllString(text(t, os.DirFS(dir), name), -1)
+	check(t, os.WriteFile(filepath.Join(dir, name), []byte(strings.Join(comments, "")), 0o644))
 }
 
 // first reports whether the release is the one without veche found, leases and backups.

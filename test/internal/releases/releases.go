@@ -32,6 +32,9 @@ var All = []Release{
 	{"ff59c225", 6},
 }
 
+// Last returns the newest release.
+func Last() Release { return All[len(All)-1] }
+
 // Since returns a release and all later ones.
 func Since(commit string) []Release {
 	return All[slices.IndexFunc(All, func(r Release) bool { return r.Commit == commit }):]

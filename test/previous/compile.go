@@ -1,0 +1,69 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// A test is one top-level test of the release.
+type test struct {
+	pkg, name    string
+	dir, program string // of its package
+	flags        []string
+}
+
+var testFunc = regexp.MustCompile(`(?m)^func (Test\w+)\(\w+ \*testing\.T\)`)
+
+// compile compiles the tests of a package in a tree, and returns those that belong to the suite.
+func (s suite) compile(ctx context.Context, tree, pkg string) (tests []test, _ error) {
+	dir := filepath.Join(tree, pkg)
+	program := filepath.Join(dir, filepath.Base(pkg)+".test")
+	if _, err := goIn(ctx, dir, "test", "-c", "-vet=off", "-tags="+s.tags, "-o", program); err != nil {
+		return nil, err
+	}
+	files, err := s.files(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, file := range files {
+		source, err := os.ReadFile(filepath.Join(dir, file))
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range testFunc.FindAllSubmatch(source, -1) {
+			tests = append(tests, test{pkg, string(m[1]), dir, program, s.flags})
+		}
+	}
+	if len(tests) == 0 {
+		return nil, fmt.Errorf("%s has no tests with the tags %q", pkg, s.tags)
+	}
+	return tests, nil
+}
+
+// files returns the test files of a package that belong to the suite.
+func (s suite) files(ctx context.Context, dir string) ([]string, error) {
+	const format = `{{join .TestGoFiles " "}} {{join .XTestGoFiles " "}}`
+	all, err := goIn(ctx, dir, "list", "-f", format, "-tags="+s.tags)
+	if err != nil || s.tags == "" {
+		return all, err
+	}
+	untagged, err := goIn(ctx, dir, "list", "-f", format, "-e")
+	return slices.DeleteFunc(all, func(file string) bool { return slices.Contains(untagged, file) }), err
+}
+
+// goIn runs the go command in a directory, and returns the words that it prints.
+func goIn(ctx context.Context, dir string, args ...string) ([]string, error) {
+	cmd := exec.CommandContext(ctx, "go", args...)
+	cmd.Dir, cmd.Stderr = dir, os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("go %s in %s: %w", args[0], dir, err)
+	}
+	return strings.Fields(string(out)), nil
+}

@@ -1,0 +1,195 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"veche/test/internal/releases"
+)
+
+// These paths begin at the top of the tree. The checkout lies within that, since some tests need git.
+const (
+	correctionsFile = "test/previous/corrections.tsv"
+	checkoutsDir    = ".cache"
+	logsDir         = "bin/previous"
+)
+
+// A check is one run of this program.
+type check struct {
+	release releases.Release
+	suites  []suite
+	only    *regexp.Regexp
+	limit   time.Duration
+	listed  []correction
+
+	counts     map[string]int // of the tests, by their verdict
+	complaints []string
+}
+
+func main() {
+	commit := flag.String("release", releases.Last().Commit, "the release whose tests run")
+	names := flag.String("suite", "", "only these suites, between commas")
+	only := flag.String("run", "", "only the tests whose name matches this pattern")
+	limit := flag.Duration("limit", 8*time.Minute, "the time after which a test counts as hung")
+	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	c, err := newCheck(*commit, *names, *only, *limit)
+	if err == nil {
+		err = c.run(ctx)
+	}
+	if stop(); err != nil {
+		fmt.Fprintln(os.Stderr, "previous:", err)
+		os.Exit(1)
+	}
+}
+
+func newCheck(commit, names, only string, limit time.Duration) (c *check, err error) {
+	if os.Getenv("VECHE_PROGRAMS") == "" { // the tests would build the release's program
+		return nil, errors.New("VECHE_PROGRAMS is not set; run make test-previous")
+	}
+	at := slices.IndexFunc(releases.All, func(r releases.Release) bool { return r.Commit == commit })
+	if at < 0 {
+		return nil, fmt.Errorf("%q is no recorded release; the last one is %s", commit, releases.Last().Commit)
+	}
+	c = &check{release: releases.All[at], limit: limit, counts: map[string]int{}}
+	if c.suites, err = suitesNamed(names); err != nil {
+		return nil, err
+	}
+	if c.only, err = regexp.Compile(only); err != nil {
+		return nil, fmt.Errorf("-run: %w", err)
+	}
+	if c.release != releases.Last() {
+		return c, nil // the corrections are not about its tests
+	}
+	text, err := os.ReadFile(correctionsFile)
+	if err == nil {
+		c.listed, err = parseCorrections(string(text))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", correctionsFile, err)
+	}
+	return c, nil
+}
+
+func (c *check) run(ctx context.Context) error {
+	began := time.Now()
+	if err := errors.Join(os.MkdirAll(checkoutsDir, 0o755), os.MkdirAll(logsDir, 0o755)); err != nil {
+		return err
+	}
+	tree, err := c.checkout()
+	defer os.RemoveAll(tree)
+	if err != nil {
+		return err
+	}
+	for _, s := range c.suites {
+		for _, pkg := range s.packages {
+			if err := c.runPackage(ctx, s, tree, pkg); err != nil {
+				c.complaints = append(c.complaints, err.Error())
+			}
+			if ctx.Err() != nil {
+				return errors.New("interrupted")
+			}
+		}
+	}
+	return c.summarize(time.Since(began))
+}
+
+// checkout returns a new directory with the sources of the release.
+func (c *check) checkout() (string, error) {
+	top, err := filepath.Abs(checkoutsDir)
+	if err != nil {
+		return "", err
+	}
+	tree, err := os.MkdirTemp(top, "previous-")
+	if err != nil {
+		return "", err
+	}
+	return tree, errors.Join(os.Chmod(tree, 0o755), c.release.Checkout(tree)) // some tests become another user
+}
+
+func (c *check) runPackage(ctx context.Context, s suite, tree, pkg string) error {
+	fmt.Printf("%s: compiling %s of %s\n", s.name, pkg, c.release.Commit)
+	tests, err := s.compile(ctx, tree, pkg)
+	if err != nil {
+		return err
+	}
+	tests = slices.DeleteFunc(tests, func(t test) bool {
+		why := whyLeftOut(t.name)
+		if why != "" && c.only.MatchString(t.name) {
+			c.counts[verdictLeftOut]++
+			fmt.Printf("%s: %s is left out, since %s\n", s.name, t.name, why)
+		}
+		return why != ""
+	})
+	c.complaints = append(c.complaints, strays(pkg, tests, c.listed)...)
+	tests = slices.DeleteFunc(tests, func(t test) bool { return !c.only.MatchString(t.name) })
+	ended := 0
+	runAll(ctx, tests, s.wide, c.limit, func(o outcome) {
+		if ended++; ctx.Err() == nil {
+			fmt.Printf("%s: %d/%d %s %s (%.0f s)\n", s.name, ended, len(tests), c.note(o), o.name, o.took.Seconds())
+		}
+	})
+	return nil
+}
+
+// The verdicts on a test.
+const (
+	verdictPassed  = "passed"
+	verdictListed  = "failed as listed"
+	verdictWrong   = "WRONG"
+	verdictSkipped = "skipped"
+	verdictLeftOut = "left out"
+)
+
+// note records an outcome, and returns its verdict.
+func (c *check) note(o outcome) (verdict string) {
+	complaints := judge(o, c.listed)
+	switch {
+	case len(complaints) > 0:
+		verdict = verdictWrong
+	case len(o.failed) > 0:
+		verdict = verdictListed
+	case o.skipped:
+		verdict = verdictSkipped
+	default:
+		verdict = verdictPassed
+	}
+	log := filepath.Join(logsDir, filepath.Base(o.pkg)+"."+o.name+".log")
+	if len(o.failed) == 0 {
+		_ = os.Remove(log) // of an earlier run, if any
+	} else if err := os.WriteFile(log, o.output, 0o644); err != nil {
+		complaints = append(complaints, err.Error())
+	} else if len(complaints) > 0 {
+		complaints[len(complaints)-1] += "; see " + log
+	}
+	c.counts[verdict]++
+	c.complaints = append(c.complaints, complaints...)
+	return verdict
+}
+
+func (c *check) summarize(took time.Duration) error {
+	var counts []string
+	for _, verdict := range []string{verdictPassed, verdictListed, verdictWrong, verdictSkipped, verdictLeftOut} {
+		counts = append(counts, fmt.Sprint(c.counts[verdict], " ", strings.ToLower(verdict)))
+	}
+	fmt.Printf("\n%s\nThe tests of %s took %.0f s: %s.\n",
+		otherSuites, c.release.Commit, took.Seconds(), strings.Join(counts, ", "))
+	switch {
+	case len(c.complaints) > 0:
+		return fmt.Errorf("mend the program, or explain the correction in %s:\n  %s",
+			correctionsFile, strings.Join(c.complaints, "\n  "))
+	case c.counts[verdictPassed]+c.counts[verdictListed] == 0:
+		return errors.New("no test has run; check SUITE and RUN")
+	}
+	return nil
+}

@@ -1,0 +1,12 @@
+package main
+
+import (
+	"testing"
+
+	"veche/internal/dev/testenv"
+)
+
+func TestMain(m *testing.M) {
+	testenv.Isolate()
+	m.Run()
+}

@@ -1,0 +1,103 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os/exec"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+)
+
+// An outcome is what a test has done.
+type outcome struct {
+	test
+	failed  []string // the innermost subtests that have failed, or the test itself
+	skipped bool
+	took    time.Duration
+	output  []byte
+}
+
+// stacksTime is the time in which a test that has reached its limit prints its stacks. It is killed after that.
+const stacksTime = 10 * time.Second
+
+// runAll runs tests, each within a limit, and reports their outcomes one at a time. A test that calls t.Parallel
+// shares the machine with others. Any other test ends before the next one begins.
+func runAll(ctx context.Context, tests []test, wide int, limit time.Duration, report func(outcome)) {
+	var running sync.WaitGroup
+	var reporting sync.Mutex
+	slots := make(chan struct{}, wide)
+	for _, t := range tests {
+		if slots <- struct{}{}; ctx.Err() != nil {
+			break
+		}
+		shares := make(chan struct{})
+		next := sync.OnceFunc(func() { close(shares) })
+		running.Go(func() {
+			defer func() { <-slots; next() }()
+			o := t.run(ctx, limit, next)
+			reporting.Lock()
+			defer reporting.Unlock()
+			report(o)
+		})
+		<-shares
+	}
+	running.Wait()
+}
+
+// run runs a test in a process of its own. It calls parallel if the test says that it may run beside others.
+func (t test) run(ctx context.Context, limit time.Duration, parallel func()) outcome {
+	ctx, cancel := context.WithTimeout(ctx, limit+stacksTime)
+	defer cancel()
+	args := []string{"-test.v", "-test.run=^" + t.name + "$", fmt.Sprint("-test.timeout=", limit)}
+	cmd := exec.CommandContext(ctx, t.program, append(args, t.flags...)...)
+	out := &watched{line: []byte("=== PAUSE " + t.name + "\n"), seen: parallel}
+	cmd.Dir, cmd.Stdout, cmd.Stderr = t.dir, out, out
+	cmd.WaitDelay = stacksTime // a process that it has left behind may keep the output open
+	began := time.Now()
+	if err := cmd.Run(); err != nil {
+		_, _ = fmt.Fprintln(out, err)
+	}
+	o := outcome{test: t, took: time.Since(began), output: out.all}
+	o.failed, o.skipped = verdicts(t.name, out.all, cmd.ProcessState != nil && cmd.ProcessState.Success())
+	return o
+}
+
+var verdictLine = regexp.MustCompile(`(?m)^ *--- (PASS|FAIL|SKIP): (\S+) \(`)
+
+// verdicts reads the output of a test. A test that has hung or panicked fails as a whole.
+func verdicts(name string, output []byte, succeeded bool) (failed []string, skipped bool) {
+	own := ""
+	for _, m := range verdictLine.FindAllSubmatch(output, -1) {
+		verdict, of := string(m[1]), string(m[2])
+		if of == name {
+			own = verdict
+		}
+		if verdict == "FAIL" && within(of, name) { // a subtest follows its parent
+			failed = append(slices.DeleteFunc(failed, func(parent string) bool { return within(of, parent) }), of)
+		}
+	}
+	switch {
+	case succeeded && own != "":
+		return nil, own == "SKIP"
+	case own == "FAIL" && bytes.Contains(output, []byte("\nFAIL\n")): // all its subtests have run
+		return failed, false
+	}
+	return []string{name}, false
+}
+
+// watched keeps the output of a process, and calls seen once that has a line.
+type watched struct {
+	all, line []byte
+	seen      func()
+}
+
+func (w *watched) Write(p []byte) (int, error) {
+	from := max(0, len(w.all)-len(w.line))
+	if w.all = append(w.all, p...); bytes.Contains(w.all[from:], w.line) {
+		w.seen()
+	}
+	return len(p), nil
+}

@@ -1,0 +1,5 @@
+package sample
+
+import "testing"
+
+func TestNeedsNoTag(t *testing.T) {}
