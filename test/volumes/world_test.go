@@ -8,16 +8,12 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
-	"syscall"
 	"testing"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
@@ -25,6 +21,7 @@ import (
 	"veche/cluster"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/internal/dev/volume"
 )
 
 const (
@@ -32,23 +29,13 @@ const (
 	patience = 2 * time.Minute
 	// requestMax is the timeout of one request.
 	requestMax = 10 * time.Second
-	ownMounts  = "VOLUMES_TEST_HAS_OWN_MOUNTS"
 )
 
 // TestMain runs the tests in a mount namespace of their own, so that no volume outlives them.
 func TestMain(m *testing.M) {
 	testenv.Isolate()
-	if os.Getenv(ownMounts) != "" {
-		os.Exit(m.Run())
-	}
-	runtime.LockOSThread() // the child dies with this thread
-	cmd := exec.Command("/proc/self/exe", os.Args[1:]...)
-	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), ownMounts+"=1"), os.Stdout, os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: unix.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Run(); err != nil {
-		fmt.Println("the tests in a mount namespace, which needs root:", err)
-		os.Exit(1)
-	}
+	volume.Isolate()
+	m.Run()
 }
 
 // A disk describes a volume.
@@ -80,30 +67,14 @@ func newWorld(t *testing.T, opts testbed.Options, disks ...disk) *world {
 // addVolume adds a member whose data directory is on a new volume.
 func (w *world) addVolume(d disk) *testbed.Member {
 	m := w.Add(fmt.Sprint("n", len(w.Members)+1))
-	w.check(mount(volumeOf(m), d))
+	volume.Mount(w, volumeOf(m), d.kind, d.mib)
 	w.asked, w.conns[m] = append(w.asked, m), dial(m)
-	w.Cleanup(func() { w.check(errors.Join(w.conns[m].Close(), unix.Unmount(volumeOf(m), unix.MNT_DETACH))) })
+	w.Cleanup(func() { w.check(w.conns[m].Close()) })
 	return m
 }
 
 // volumeOf returns where a member's volume is mounted.
 func volumeOf(m *testbed.Member) string { return filepath.Dir(m.Dir()) }
-
-func mount(dir string, d disk) error {
-	if d.kind == "tmpfs" {
-		return unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%dm", d.mib))
-	}
-	image := dir + ".image"
-	for _, line := range [][]string{ // large blocks leave the least space
-		{"mkfs.ext4", "-q", "-F", "-b", "4096", image, fmt.Sprintf("%dm", d.mib)},
-		{"mount", "-o", "loop", image, dir},
-	} {
-		if said, err := exec.Command(line[0], line[1:]...).CombinedOutput(); err != nil {
-			return fmt.Errorf("%s: %w: %s", line, err, said)
-		}
-	}
-	return nil
-}
 
 // dial returns a connection with small windows, so that a client that stops reading holds up the server.
 func dial(m *testbed.Member) *grpc.ClientConn {
@@ -166,28 +137,4 @@ func (w *world) files(m *testbed.Member, pattern string) (paths []string, bytes 
 func (w *world) otherFile(m *testbed.Member) string { return filepath.Join(volumeOf(m), "other") }
 
 // fillVolume lets another file take all free space of a member's volume.
-func (w *world) fillVolume(m *testbed.Member) error {
-	f, err := os.OpenFile(w.otherFile(m), os.O_CREATE|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return err
-	}
-	for size, part := info.Size(), int64(16<<20); part >= 4096; {
-		if size > 1<<30 {
-			return errors.Join(errors.New("the file is not on a small volume"), f.Truncate(0))
-		}
-		switch err := unix.Fallocate(int(f.Fd()), 0, size, part); {
-		case errors.Is(err, unix.ENOSPC):
-			part /= 16
-		case err == nil:
-			size += part
-		case !errors.Is(err, unix.EINTR):
-			return fmt.Errorf("fill a volume: %w", err)
-		}
-	}
-	return nil
-}
+func (w *world) fillVolume(m *testbed.Member) error { return volume.Fill(w.otherFile(m)) }
