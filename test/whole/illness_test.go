@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,6 +22,9 @@ type illness struct {
 
 // lateReturn is the only illness that ends the process.
 const lateReturn = "late return"
+
+// fullDisk is the only other one that may end a plain watch.
+const fullDisk = "full disk"
 
 // manyWrites outrun the short logs, so that a former leader with a slow link loads one snapshot after another.
 const manyWrites = "slowing link and many writes"
@@ -56,7 +60,7 @@ var illnesses = []illness{
 	}),
 	lasting("hung disk", func(m *testbed.Member, _ ...*testbed.Member) { m.HangDisk() }),
 	lasting("slow disk", func(m *testbed.Member, _ ...*testbed.Member) { m.SlowDisk(3 * time.Second) }),
-	lasting("full disk", func(m *testbed.Member, _ ...*testbed.Member) { m.FillDisk(0) }),
+	lasting(fullDisk, func(m *testbed.Member, _ ...*testbed.Member) { m.FillDisk(0) }),
 	lasting("hung state machine", func(m *testbed.Member, _ ...*testbed.Member) { m.HangMachine() }),
 	{"slowing link", func(s *service, m *testbed.Member, others []*testbed.Member) {
 		s.slowLinks(m, others)
@@ -120,7 +124,9 @@ func (s *service) sicken(m *testbed.Member, ill illness) {
 	s.Pass(upTo(s.draws, lodgerTTL/3)) // to any time between two renewals
 	ill.strike(s, m, others)
 	for _, l := range lodgers {
-		l.mustWatch(strict, 5*time.Second)
+		if l.mustWatch(strict, 5*time.Second); ill.name == fullDisk {
+			l.mustWatch(plain, 6*time.Second)
+		}
 	}
 	s.Heal()
 	m.HealDisk()
@@ -130,7 +136,11 @@ func (s *service) sicken(m *testbed.Member, ill illness) {
 		l.mustWatch(plain, time.Second) // it may have stayed at the member
 		l.leave()
 	}
-	if err := stayed(); err != nil && ill.name != lateReturn {
+	err := stayed()
+	if ill.name == fullDisk && strings.Contains(fmt.Sprint(err), "lacks room") {
+		err = nil
+	}
+	if err != nil && ill.name != lateReturn {
 		s.violated("a plain watch at %s has not stayed quiet: %v", m, err)
 	}
 }
@@ -148,6 +158,8 @@ func TestIllness_SoundMajorityServes(t *testing.T) {
 					}
 					if s.sicken(m, ill); leads && ill.name == manyWrites {
 						m.MustLog("loads the snapshot")
+					} else if ill.name == fullDisk {
+						m.MustLog("has paused")
 					}
 				})
 			})
