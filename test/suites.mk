@@ -118,7 +118,7 @@ test-faults: bin/test/veche bin/test/veche-race bin/test/etcdctl
 ## test the model and the dashboard in Chromium
 test-browser: bin/test/veche ; $(PREBUILT) $(TEST) -p 1 -parallel 2 -tags browser -v ./test/browser ./web/figures
 ETCD_TEST = cd test/etcd && $(PREBUILT) $(TEST) -v . -diffseed $(SEED)
-## test with etcd's own clients and tools
+## test with etcd's own clients and tools; needs root
 test-etcdctl: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(ETCD_TEST) -parallel 3
 ## test with Kubernetes' control plane; needs root
 test-kubernetes: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(PREBUILT) $(TEST) -tags kubernetes -v ./test/kubernetes

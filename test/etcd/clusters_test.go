@@ -19,6 +19,7 @@ import (
 
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/internal/dev/volume"
 )
 
 const (
@@ -77,6 +78,7 @@ var cases atomic.Int64
 
 // TestMain removes what was built.
 func TestMain(m *testing.M) {
+	volume.Isolate()
 	code := m.Run()
 	fmt.Println(cases.Load(), "cases of clients have passed")
 	os.RemoveAll(builtIn)

@@ -11,6 +11,7 @@
 // leader on both, and prints how long it takes until a write is acknowledged
 // again. Another, in virtual time, shows that a lease read of etcd's raft is
 // stale where Veche's is not. faults_diff_test.go sends the same clients through the same faults at both.
+// Its full disk needs Linux and root.
 //
 // Clients run here as they come from their registries: the packages of etcd's clientv3, also the
 // one for Kubernetes, Node's etcd3, Debian's python3-etcd3, Patroni and tooz, and the programs of

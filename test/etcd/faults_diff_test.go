@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -42,7 +43,8 @@ type ordeal struct {
 	outcomes map[string]error
 }
 
-// A fault ends when the links are healed and all members run. Its proof is in the log of Veche's follower.
+// A fault ends when the links are healed, the disks have room and all members run.
+// Its proof is in the log of Veche's follower.
 var ordealFaults = []struct {
 	name, proof string
 	begin       func(*ordeal)
@@ -75,6 +77,7 @@ var ordealFaults = []struct {
 		}
 		o.own.Start()
 	}},
+	{fullDisk, "has paused", (*ordeal).passLockBesideFullDisk},
 }
 
 // Goal: no client that etcd serves through a fault fails with Veche, and no watch gets what etcd would not send.
@@ -90,7 +93,7 @@ func TestFaults_ServeWhomEtcdServes(t *testing.T) {
 				for kind, outcomes := range map[string]*map[string]error{"veche": &veche, "etcd": &etcd} {
 					both.Go(func() {
 						t.Run(kind, func(t *testing.T) {
-							*outcomes = newOrdeal(t, kind, users).run(fault.begin, fault.proof)
+							*outcomes = newOrdeal(t, kind, users, fault.name == fullDisk).run(fault.begin, fault.proof)
 						})
 					})
 				}
@@ -119,7 +122,7 @@ func compareOutcomes(t *testing.T, veche, etcd map[string]error) {
 	}
 }
 
-func newOrdeal(t *testing.T, kind string, users bool) *ordeal {
+func newOrdeal(t *testing.T, kind string, users, volumes bool) *ordeal {
 	options := testbed.Options{Proxied: true, Program: built(t).veche, Flags: []string{"--bcrypt-cost=4"}}
 	if kind == "etcd" {
 		options.Program, options.Flags = built(t).etcd, append(options.Flags, "--log-level=error")
@@ -128,6 +131,9 @@ func newOrdeal(t *testing.T, kind string, users bool) *ordeal {
 	}
 	c := &cluster{Cluster: options.Processes(t, 0), programs: built(t), kind: kind}
 	c.endpoints = testbed.ClientAddrs(c.Add("n1"), c.Add("n2"), c.Add("n3"))
+	if volumes {
+		c.mountVolumes()
+	}
 	if kind == "etcd" {
 		c.foundAsEtcd()
 	} else {
@@ -184,7 +190,7 @@ func (o *ordeal) run(fault func(*ordeal), proof string) map[string]error {
 	o.Pass(halfFault)
 	o.Heal()
 	for _, m := range o.Members {
-		if !m.Runs() {
+		if testenv.Check(o, os.RemoveAll(fillerOf(m))); !m.Runs() {
 			m.Start()
 		}
 	}
