@@ -28,6 +28,9 @@ func parseCorrections(text string) (all []correction, _ error) {
 		if len(f) != 5 || slices.Contains(f, "") {
 			return nil, fmt.Errorf("line %d needs five columns between tabs; the file's first lines name them", k+1)
 		}
+		if !slices.ContainsFunc(suites, func(s suite) bool { return slices.Contains(s.packages, f[0]) }) {
+			return nil, fmt.Errorf("line %d begins with %q, which is no package of a suite, such as test/elect", k+1, f[0])
+		}
 		all = append(all, correction{f[0], f[1], f[2], f[3], f[4]})
 	}
 	return all, nil
@@ -61,7 +64,7 @@ func judge(o outcome, listed []correction) (complaints []string) {
 func strays(pkg string, tests []test, listed []correction) (complaints []string) {
 	for _, c := range listed {
 		if c.pkg == pkg && !slices.ContainsFunc(tests, func(t test) bool { return within(c.test, t.name) }) {
-			complaints = append(complaints, fmt.Sprintf("%s %s is listed, and is no test that runs", c.pkg, c.test))
+			complaints = append(complaints, c.pkg+" "+c.test+" is listed, but the release lacks it, or it is left out")
 		}
 	}
 	return complaints

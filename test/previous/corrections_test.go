@@ -10,7 +10,7 @@ import (
 	"veche/test/internal/releases"
 )
 
-// Goal: each listed test belongs to a suite, and the upgrading notes tell of it unless no user can notice it.
+// Goal: the upgrading notes tell of each listed test, unless no user can notice it.
 func TestCorrections_AreInTheUpgradingNotes(t *testing.T) {
 	text, err := os.ReadFile("corrections.tsv")
 	testenv.Check(t, err)
@@ -23,24 +23,24 @@ func TestCorrections_AreInTheUpgradingNotes(t *testing.T) {
 		t.Fatal("upgrading.md has no notes for the last release")
 	}
 	for _, c := range listed {
-		if !slices.ContainsFunc(suites, func(s suite) bool { return slices.Contains(s.packages, c.pkg) }) {
-			t.Errorf("%s is listed with the package %s, which no suite has", c.test, c.pkg)
-		}
 		if c.note != unnoticeable && !strings.Contains(notes, c.note) {
 			t.Errorf("%s is listed, and the upgrading notes for the last release lack %q", c.test, c.note)
 		}
 	}
 }
 
-// Goal: a line that lacks a reason is refused with its number.
+// Goal: a line that lacks a reason, or names a suite for its package, is refused with its number.
 func TestParseCorrections_NeedsEachColumn(t *testing.T) {
-	const whole = "p\tTestA\tsees\twhy\t-"
+	const whole = "test/elect\tTestA\tsees\twhy\t-"
 	for _, text := range []string{whole, "# a\r\n\r\n" + whole + "\r\n", "\uFEFF# a\n" + whole} {
-		if got, err := parseCorrections(text); !slices.Equal(got, []correction{{"p", "TestA", "sees", "why", "-"}}) {
+		got, err := parseCorrections(text)
+		if !slices.Equal(got, []correction{{"test/elect", "TestA", "sees", "why", "-"}}) {
 			t.Errorf("%q gives %v, %v", text, got, err)
 		}
 	}
-	for _, line := range []string{"p\tTestA", "p\tTestA\tsees\t\t-", "p\tTestA\tsees\t \t-", "p TestA sees why -"} {
+	for _, line := range []string{
+		"test/elect\tTestA", strings.Replace(whole, "why", " ", 1), strings.ReplaceAll(whole, "\t", " "), whole[len("test/"):],
+	} {
 		if _, err := parseCorrections(whole + "\n" + line); err == nil || !strings.Contains(err.Error(), "line 2") {
 			t.Errorf("%q gives %v", line, err)
 		}

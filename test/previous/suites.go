@@ -58,16 +58,17 @@ func whyLeftOut(test string) string {
 	return ""
 }
 
-// suitesNamed returns the suites in a list between commas, or all if that is empty.
+// suitesNamed returns the suites in a list between commas or spaces, or all if that is empty.
 func suitesNamed(list string) (chosen []suite, _ error) {
-	if list == "" {
+	wanted := strings.Fields(strings.ReplaceAll(list, ",", " "))
+	if len(wanted) == 0 {
 		return suites, nil
 	}
 	var names []string
 	for _, s := range suites {
 		names = append(names, s.name)
 	}
-	for name := range strings.SplitSeq(list, ",") {
+	for _, name := range wanted {
 		at := slices.Index(names, name)
 		if at < 0 {
 			return nil, fmt.Errorf("there is no suite %q; the suites are %s", name, strings.Join(names, ", "))
