@@ -80,10 +80,10 @@ func rewritesRow(c *testbed.Cluster, released struct{ Record, Secret, Means stri
 	equal(c, "the secret", server.Secret(), released.Secret)
 }
 
-// renewTime matches the only part of a Lease that depends on the clock.
-var renewTime = regexp.MustCompile(`"renewTime":"[-\d]{10}T[:\d]{8}\.\d{6}Z"`)
+// date matches the parts of a Lease that depend on the clock.
+var date = regexp.MustCompile(`[-\d]{10}T[:\d]{8}\.\d{6}Z`)
 
-// added matches the fields that today's stewards write besides, and that the releases ignore.
+// added matches the fields that today's stewards write besides, and that the releases before ff59c225 ignore.
 var added = regexp.MustCompile(`"acquireTime":"[^"]+",|"leaseTransitions":\d+,|,\\"renewed\\":\\"[^"]+"`)
 
 func rewritesRoster(c *testbed.Cluster, released rosterWrite, witness bool) {
@@ -111,8 +111,11 @@ func rewritesRoster(c *testbed.Cluster, released rosterWrite, witness bool) {
 	check(c, json.Compact(&want, released.Lease))
 	today := <-sent
 	equal(c, "the URL", today.URL, released.URL)
-	timeless := func(lease []byte) string { return renewTime.ReplaceAllString(string(lease), "renewTime") }
-	equal(c, "the Lease", timeless(added.ReplaceAll(today.Lease, nil)), timeless(want.Bytes()))
+	timeless := func(lease []byte) string { return date.ReplaceAllString(string(lease), "date") }
+	if !added.Match(want.Bytes()) {
+		today.Lease = added.ReplaceAll(today.Lease, nil)
+	}
+	equal(c, "the Lease", timeless(today.Lease), timeless(want.Bytes()))
 }
 
 // meaning returns all fields of a roster, whatever their names in JSON. It has a twin in testdata/next/program/roster.
