@@ -31,7 +31,7 @@ func (r recorder) roster(t *testing.T) {
 func (r recorder) voters(t *testing.T) {
 	s := newSite(t, r.server)
 	for _, m := range s.Others(s.d) {
-		s.write(m.Name+".flags", fmt.Sprintf("--name %s --ttl 1500ms --peers a=%s,b=%s,c=%s", m, s.a.PeerAddr(), s.b.PeerAddr(), s.c.PeerAddr()))
+		s.write(m.Name+".flags", fmt.Sprintf("--name %s --ttl 1500ms --peers %s", m, testbed.List(s.a, s.b, s.c)))
 	}
 	for range 3 {
 		s.holdTerm(s.a, s.b, s.c)

@@ -5,8 +5,8 @@
 //	make test-previous SUITE=volumes RUN=TestLimit_
 //
 // It checks the release out of git, and compiles its tests unchanged. They get today's program by VECHE_PROGRAMS, and
-// keep the release's packages for Erlang, Python and Go, its manual and its test bed. Each test runs in a process of its
-// own, so one that hangs or panics hides no other. The output of a test that fails is kept in bin/previous.
+// keep the release's packages for Erlang, Python and Go, its manual and its test bed. Each test runs in a process of
+// its own, so one that hangs or panics hides no other. The output of a test that fails is kept in bin/previous.
 //
 // It must never edit a test of the release, or repeat one.
 //
