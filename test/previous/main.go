@@ -186,7 +186,7 @@ func (c *check) summarize(took time.Duration) error {
 		otherSuites, c.release.Commit, took.Seconds(), strings.Join(counts, ", "))
 	switch {
 	case len(c.complaints) > 0:
-		return fmt.Errorf("a test may fail only if %s explains why that is a correction:\n  %s",
+		return fmt.Errorf("exactly the tests in %s must fail, each for a correction:\n  %s",
 			correctionsFile, strings.Join(c.complaints, "\n  "))
 	case c.counts[verdictPassed]+c.counts[verdictListed] == 0:
 		return errors.New("no test has run; check SUITE and RUN")
