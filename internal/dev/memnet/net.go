@@ -1,6 +1,7 @@
 package memnet
 
 import (
+	"net"
 	"net/netip"
 	"sync"
 	"time"
@@ -21,6 +22,7 @@ const (
 type Net struct {
 	mu        sync.Mutex // guards: the rest, and all of each Process, listener and conn
 	links     map[[2]netip.Addr]Link
+	names     map[string]netip.Addr
 	listeners map[port]*listener
 	conns     map[*conn]struct{} // those that are open, or have something to send
 	chosen    uint16             // how many ports
@@ -46,7 +48,23 @@ type port struct {
 
 // New returns a network whose links are healthy.
 func New() *Net {
-	return &Net{links: map[[2]netip.Addr]Link{}, listeners: map[port]*listener{}, conns: map[*conn]struct{}{}}
+	return &Net{
+		links: map[[2]netip.Addr]Link{}, names: map[string]netip.Addr{},
+		listeners: map[port]*listener{}, conns: map[*conn]struct{}{},
+	}
+}
+
+// Name makes a host name lead to a machine in later dials. Open connections stay as they are.
+func (n *Net) Name(host string, ip netip.Addr) { n.update(func() { n.names[host] = ip }) }
+
+// resolve parses an address, which may have a host name.
+func (n *Net) resolve(addr string) (netip.AddrPort, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if host, number, err := net.SplitHostPort(addr); err == nil && n.names[host].IsValid() {
+		addr = net.JoinHostPort(n.names[host].String(), number)
+	}
+	return netip.ParseAddrPort(addr)
 }
 
 // Change changes one direction of a link.

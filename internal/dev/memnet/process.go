@@ -65,7 +65,7 @@ func (p *Process) Pipe(other *Process) (near, far net.Conn) {
 // Dialer implements network.Network.
 func (p *Process) Dialer(silence time.Duration) network.DialFunc {
 	return func(ctx context.Context, kind, addr string) (net.Conn, error) {
-		at, err := netip.ParseAddrPort(addr)
+		at, err := p.net.resolve(addr)
 		if err != nil {
 			return nil, &net.OpError{Op: "dial", Net: kind, Err: err}
 		}

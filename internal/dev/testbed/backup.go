@@ -48,3 +48,11 @@ func (m *Member) Restore(backup string, members ...*Member) {
 	testenv.Check(m.c, err)
 	testenv.Check(m.c, r.Run(m.c.Context()))
 }
+
+// Recover makes the data directory that of a cluster of one, as veche recover --yes does.
+func (m *Member) Recover() {
+	m.c.Helper()
+	m.must(false, "recover")
+	r := &repair.Recovery{Dir: m.Dir(), Yes: true, Rename: os.Rename, Out: m.c.history.Lines(m.Name)}
+	testenv.Check(m.c, r.Run(m.c.Context()))
+}

@@ -93,6 +93,15 @@ func (d *DNS) fill(r *dnstest.Reply) {
 	time.Sleep(delay)
 }
 
+// TakeHostName makes a host name lead to the member, even if another one has had it, and returns the peer address with
+// that name. No name server is asked for it. Beyond loopback, a member needs keys or --insecure-i-understand.
+func (m *Member) TakeHostName(host string) (peerAddr string) {
+	m.c.Helper()
+	m.c.virtualFault("lead the host name %s to %s at %s", host, m, m.IP)
+	m.c.net.Name(host, m.IP)
+	return fmt.Sprintf("%s:%d", host, m.ports.front)
+}
+
 // writeNames writes the resolv.conf and the hosts file of all members, so that those of the real machine do not count.
 func (c *Cluster) writeNames() {
 	dir := c.TempDir()

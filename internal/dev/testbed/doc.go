@@ -48,7 +48,7 @@
 //   - The limit of memory sizes quotas and buffers. The heap is not measured, since all members share it.
 //   - A steward serves --stdio. It runs no command and no health check, and cannot see its application die.
 //   - A test closes the listeners of Member.Sockets itself.
-//   - There are no signals, life lanes, unix sockets or host names; see package memnet.
+//   - There are no signals, life lanes or unix sockets, and only the host names of Member.TakeHostName.
 //   - Only ephemeral candidates ask a DNS of the bed. Go's resolver is not replaced, so the bed refuses
 //     --discovery-srv, and a test must give no certificate with host names to --peer-cert-file.
 //
