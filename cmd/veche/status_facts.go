@@ -62,8 +62,7 @@ func (s *statusSurvey) facts() []string {
 		say("%s has %s; its log ends with entry %d of term %d", view.ClusterName(g[0].Report.Cluster), view.ServersText(g), last.Report.LastIndex, last.Report.Term)
 	}
 	if len(s.clusters) > 1 {
-		say("keep the cluster that has what is needed, after veche recover if it has no majority; "+
-			"stop the servers of the others, move their data directories away, and let them join it: %s", s.joinAdvice())
+		out = append(out, s.mergeAdvice())
 	}
 	out = append(out, s.zooKeeperFacts()...)
 	out = append(out, s.upgradeFacts(time.Now())...)

@@ -20,7 +20,9 @@ func (s *statusSurvey) listFacts() (out []string) {
 		}
 		list := cli.Printable(strings.Join(v.Report.List.Names, ", "))
 		holders[list] = append(holders[list], v.Label())
-		changes = append(changes, cli.Printable(cmp.Or(v.Report.List.Unready, v.Report.List.Change)))
+		if !advises(v) { // that text is among its warnings
+			changes = append(changes, cli.Printable(cmp.Or(v.Report.List.Unready, v.Report.List.Change)))
+		}
 	}
 	for _, list := range slices.Sorted(maps.Keys(holders)) {
 		on := strings.Join(holders[list], ", ")
@@ -58,12 +60,23 @@ func votesFacts(members []view.Ref, lists map[string][]string) (out []string) {
 	return out
 }
 
-// joinAdvice returns how the empty members of a second cluster join the first.
-func (s *statusSurvey) joinAdvice() string {
-	if slices.ContainsFunc(s.members, func(v view.Member) bool { return v.Report != nil && v.Report.List != nil }) {
-		return "start them with a list that names its voters"
+// mergeAdvice returns how several clusters become one. It is "" if a voter with --peers says that in a warning.
+func (s *statusSurvey) mergeAdvice() string {
+	const others = "stop the servers of the others, move their data directories away, and let them join it: "
+	listed := func(v view.Member) bool { return v.Report != nil && v.Report.List != nil }
+	switch {
+	case slices.ContainsFunc(s.members, advises):
+		return ""
+	case slices.ContainsFunc(s.members, listed): // a recovery beside a leader would give a second master
+		return "keep the cluster that has what is needed; " + others + "start them with a list that names its voters"
 	}
-	return "veche serve --join ADDRESS"
+	return "keep the cluster that has what is needed, after veche recover if it has no majority; " + others +
+		"veche serve --join ADDRESS"
+}
+
+// advises reports whether a voter with --peers has no leader, and tells a person what to do.
+func advises(v view.Member) bool {
+	return awaitsChange(v) && slices.Contains(v.Report.Warnings, v.Report.List.Unready)
 }
 
 // awaitsChange reports whether a deploy has to wait for a voter with --peers.

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"io"
 	"net"
@@ -70,7 +71,8 @@ func (m *member) clientsAtPeerPort() func(context.Context, net.Conn, []byte) {
 
 // report is the argument of sharedport.Report.
 func (m *member) report(settings []sharing.Setting) (sharing.Report, <-chan struct{}) {
-	r := sharing.Report{Settings: settings, Unready: "the voter of this candidate knows no leader", Deployed: m.cfg.Deployed != nil && m.cfg.Deployed()}
+	r := sharing.Report{Settings: settings, Deployed: m.cfg.Deployed != nil && m.cfg.Deployed()}
+	r.Unready = cmp.Or(m.obstacle(), "the voter of this candidate knows no leader")
 	select {
 	case <-m.opened:
 	default:

@@ -36,7 +36,7 @@ func (n *node) followList(ctx context.Context) {
 		if m.host.Brief().Leader != 0 && m.confirmContact(ctx) && !settled {
 			if cluster, proposes := m.surveyCluster(ctx); cluster != nil {
 				plan := cluster.Follow()
-				m.listed.plan.Store(&plan)
+				m.notePlan(&plan)
 				log.note(&plan, cluster)
 				settled = isSettled(cluster)
 				if proposes {
@@ -56,6 +56,26 @@ func (n *node) followList(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// notePlan makes a plan the latest.
+func (m *member) notePlan(p *voterlist.Plan) {
+	m.listed.mu.Lock()
+	defer m.listed.mu.Unlock()
+	m.listed.plan.Store(p)
+	if p.Reason != voterlist.TooFewVoters || len(p.Newcomers) < len(m.cfg.list()) {
+		m.listed.unshared = time.Time{}
+	} else if m.listed.unshared.IsZero() {
+		m.listed.unshared = time.Now()
+	}
+}
+
+// mayBeMerged reports whether all nodes on the list have long run with it, and none of them votes. Either they have
+// joined another environment, or a move has skipped the list of both sets and has stalled.
+func (m *member) mayBeMerged() bool {
+	m.listed.mu.Lock()
+	defer m.listed.mu.Unlock()
+	return !m.listed.unshared.IsZero() && time.Since(m.listed.unshared) > mergedAfter
 }
 
 // isSettled reports whether all members vote and answer, and all that is to be stored of them is.
@@ -213,6 +233,8 @@ func (m *member) unready() string {
 		return "this voter has not compared its list with those of the others yet"
 	case plan != nil && plan.Due:
 		return m.cfg.planText(plan)
+	case plan != nil && m.mayBeMerged():
+		return m.cfg.planText(plan)
 	}
 	return ""
 }
@@ -232,7 +254,7 @@ func (m *member) unreadyNow(ctx context.Context) string {
 		if cluster == nil {
 			return cmp.Or(m.unready(), "the voters are changing, or their leader does not answer")
 		}
-		m.listed.plan.Store(new(cluster.Follow()))
+		m.notePlan(new(cluster.Follow()))
 	}
 	return m.unready()
 }

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -24,7 +25,8 @@ import (
 //	comeback.go       joins that cluster as a new member
 //	voter_list.go     changes the members while there is one
 //	voter_tokens.go   keeps the tokens from falling
-//	voter_reasons.go  puts the reasons into words
+//	voter_advice.go   says what to do while there is no leader
+//	voter_reasons.go  says what a change of the members waits for
 
 // A listedProcess is what such a voter keeps from one of its members to the next.
 type listedProcess struct {
@@ -52,9 +54,10 @@ type listedMember struct {
 	verdict atomic.Pointer[voterlist.Verdict] // the latest while there was no leader; may be nil
 	plan    atomic.Pointer[voterlist.Plan]    // the latest while there was one; may be nil
 
-	mu      sync.Mutex // guards: the rest
-	contact voterlist.Contact
-	unheard map[raft.NodeID]voterlist.Millis // since when the leader has never heard a member
+	mu       sync.Mutex // guards: the rest
+	contact  voterlist.Contact
+	unshared time.Time                        // since when each plan has shown a complete list without a voter; otherwise zero
+	unheard  map[raft.NodeID]voterlist.Millis // since when the leader has never heard a member
 }
 
 // Which of Raft's messages a member takes. Raft would found a cluster with any empty founders, and would stop at the
@@ -193,7 +196,7 @@ func (m *member) listReport() *api.ListReport {
 	if p := m.listed.plan.Load(); p != nil && m.host.Brief().Leader != 0 {
 		r.Change = c.planText(p)
 	}
-	r.Highest, r.Unready = int64(highest), m.unready()
+	r.Highest, r.Unready = int64(highest), cmp.Or(m.obstacle(), m.unready())
 	return r
 }
 
