@@ -19,12 +19,18 @@ type team struct {
 	byName map[rune]*testbed.Member
 	lists  map[*testbed.Member]string // with which each has started last
 	dirs   string                     // has the directories that were put away
+
+	domain string                     // if not empty, further machines are listed by host names in it
+	hosts  map[*testbed.Member]string // the host names of those
 }
 
 // newTeam returns a team whose nodes have yet to start.
-func (r *run) newTeam() *team {
+func (r *run) newTeam() *team { return r.newEnvironment("team") }
+
+// newEnvironment is newTeam with a name. All teams of a run have the same keys and cluster token.
+func (r *run) newEnvironment(name string) *team {
 	t := &team{
-		group:  group{run: r, masters: r.newMasters("team")},
+		group: group{run: r, masters: r.newMasters(name)}, hosts: map[*testbed.Member]string{},
 		byName: map[rune]*testbed.Member{}, lists: map[*testbed.Member]string{}, dirs: r.TempDir(),
 	}
 	t.masters.stores = true
@@ -36,6 +42,9 @@ func (t *team) node(name rune) *testbed.Member {
 	if t.byName[name] == nil {
 		t.byName[name] = t.Add(string(name))
 		t.byName[name].Env = []string{"VECHE_LIST=nodes"}
+		if t.domain != "" {
+			t.hosts[t.byName[name]] = string(name) + "." + t.domain
+		}
 	}
 	return t.byName[name]
 }
@@ -47,11 +56,27 @@ func (t *team) nodes(names string) (all []*testbed.Member) {
 	return all
 }
 
+// peers returns the flag for a list. Each host name in it leads to the team's present machine from now on.
+func (t *team) peers(list string) string {
+	var entries []string
+	for _, m := range t.nodes(list) {
+		if host := t.hosts[m]; host != "" {
+			entries = append(entries, m.Name+"="+m.TakeHostName(host))
+		} else {
+			entries = append(entries, testbed.List(m))
+		}
+	}
+	return "--peers=" + strings.Join(entries, ",")
+}
+
 // launch starts some nodes with a list, after it has stopped those that run. It does not wait for them.
 func (t *team) launch(names, list string, flags ...string) {
 	t.stop(names)
+	peers := t.peers(list)
+	if len(t.hosts) > 0 && t.Keys == nil {
+		flags = append(slices.Clip(flags), "--insecure-i-understand")
+	}
 	for _, m := range t.nodes(names) {
-		peers := "--peers=" + testbed.List(t.nodes(list)...)
 		m.Elect(append([]string{peers, "--listen-client=" + m.ClientAddr(), fmt.Sprint("--ttl=", ttl)}, flags...)...)
 		t.masters.campaign(m)
 		t.machines, t.lists[m] = append(t.machines, m), list
@@ -239,8 +264,12 @@ func union(a, b string) string {
 }
 
 // playTeam lets a team edit its list between and amid the faults. It must keep its one cluster.
-func (r *run) playTeam() {
+// After that it has mishaps.
+func (r *run) playTeam(f features) {
 	t, list := r.newTeam(), pick(r.draws, "a", "abc", "abc", "abcde")
+	if f.hostNames {
+		t.domain = "test"
+	}
 	t.found(list)
 	t.masters.tenure.Store(int64(3 * time.Second))
 	for _, round := range r.deal(machineFaults)[:3] {
@@ -259,4 +288,5 @@ func (r *run) playTeam() {
 	if r.count(sawLost) > 0 {
 		r.violated("the team has got another cluster")
 	}
+	t.haveMishaps(list, f.keyless)
 }

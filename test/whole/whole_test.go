@@ -41,6 +41,8 @@ type features struct {
 	pods        int  // of a workload with a roster, which has the run to itself; 0 for none
 	tls, secret bool // only stewards can have a secret
 
+	hostNames, keyless bool // the team lists host names; it stores no keys during its mishaps
+
 	witness, visits      bool // the pods begin with --witness; they roll over to the other flag and back
 	postgres             bool // it is a row of PostgreSQL, and there is no Kubernetes
 	brief                bool // their witness has the shortest timeout at first
@@ -67,7 +69,7 @@ func drawFeatures(seed uint64) features {
 	}
 	if seed%8 == 6 {
 		keys := d.IntN(6)
-		return features{team: true, secret: keys == 0, tls: keys == 1}
+		return features{team: true, secret: keys == 0, tls: keys == 1, hostNames: !oneIn(d, 3), keyless: oneIn(d, 2)}
 	}
 	f := features{servers: pick(d, 0, 0, 1, 3, 3, 3, 3, 5), tls: oneIn(d, 2)}
 	if f.servers > 0 {
@@ -137,7 +139,7 @@ func (r *run) play(f features) {
 		return
 	}
 	if f.team {
-		r.playTeam()
+		r.playTeam(f)
 		return
 	}
 	var s *service
