@@ -8,6 +8,8 @@ import (
 
 	"veche/internal/daemon/cli/view"
 	"veche/internal/dev/testbed"
+	"veche/internal/service/api"
+	"veche/secure"
 )
 
 // adviceAfter is for how long a team may have no master and no advice, while a majority of its list runs.
@@ -42,14 +44,29 @@ var remedies = []remedy{
 func (t *team) advice(m *testbed.Member) string {
 	t.Helper()
 	why := t.unready(m)
-	r, err := view.FetchReport(t.Context(), m.PeerAddr()) // as veche status --peers does
-	if t.must(err); !slices.Contains(r.Warnings, why) && r.List.Unready != why {
+	if r := t.statusAtPeerPort(m); !slices.Contains(r.Warnings, why) && r.List.Unready != why {
 		t.violated("%s is unready because of %q, but its status has %q", m, why, r.Warnings)
 	}
 	if !strings.Contains(m.Log(), why) {
 		t.violated("%s is unready because of %q, and has not logged that", m, why)
 	}
 	return why
+}
+
+// statusAtPeerPort asks as veche status --peers does. With certificates, that needs the keys of a member.
+func (t *team) statusAtPeerPort(m *testbed.Member) *api.StatusReport {
+	t.Helper()
+	ctx := t.Context()
+	for _, flag := range m.Flags {
+		if dir, ok := strings.CutPrefix(flag, "--tls="); ok {
+			keys, err := secure.Open(dir, nil)
+			t.must(err)
+			ctx = secure.NewContext(ctx, keys)
+		}
+	}
+	r, err := view.FetchReport(ctx, m.PeerAddr())
+	t.must(err)
+	return r
 }
 
 // mustAdvise waits until advice has had the time to appear, and returns that of a node, which must have all parts.

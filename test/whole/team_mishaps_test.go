@@ -19,15 +19,15 @@ var mishaps = []mishap{
 	(*team).drawRenaming, (*team).drawSwitchOff, (*team).drawReplacementInTurn,
 }
 
-// haveMishaps lets each mishap happen once, to a list of two to five nodes.
-func (t *team) haveMishaps(list string, keyless bool) {
-	if keyless {
+// haveMishaps lets different mishaps happen, each to a list of two to five nodes.
+func (t *team) haveMishaps(list string, f features) {
+	if f.keyless {
 		t.stop(list)
 		t.wipe(list)
 		t.masters.onlyElects, t.masters.stores = true, false
 		t.found(list)
 	}
-	for _, k := range t.draws.Perm(len(mishaps)) {
+	for _, k := range t.draws.Perm(len(mishaps))[:f.mishaps] {
 		if size := pick(t.draws, 2, 3, 3, 3, 3, 4, 5); len(list) < size {
 			list = union(list, t.unusedNames(size-len(list)))
 			t.deploy(t.shuffled(list), list)

@@ -288,5 +288,5 @@ func (r *run) playTeam(f features) {
 	if r.count(sawLost) > 0 {
 		r.violated("the team has got another cluster")
 	}
-	t.haveMishaps(list, f.keyless)
+	t.haveMishaps(list, f)
 }

@@ -41,6 +41,7 @@ type features struct {
 	pods        int  // of a workload with a roster, which has the run to itself; 0 for none
 	tls, secret bool // only stewards can have a secret
 
+	mishaps            int  // how many kinds of them the team has
 	hostNames, keyless bool // the team lists host names; it stores no keys during its mishaps
 
 	witness, visits      bool // the pods begin with --witness; they roll over to the other flag and back
@@ -69,7 +70,11 @@ func drawFeatures(seed uint64) features {
 	}
 	if seed%8 == 6 {
 		keys := d.IntN(6)
-		return features{team: true, secret: keys == 0, tls: keys == 1, hostNames: !oneIn(d, 3), keyless: oneIn(d, 2)}
+		f := features{team: true, secret: keys == 0, tls: keys == 1, hostNames: !oneIn(d, 3), keyless: oneIn(d, 2)}
+		if f.mishaps = len(mishaps); f.secret || f.tls {
+			f.mishaps = 1 // voters that wait ask each other all the time, and each question costs a handshake
+		}
+		return f
 	}
 	f := features{servers: pick(d, 0, 0, 1, 3, 3, 3, 3, 5), tls: oneIn(d, 2)}
 	if f.servers > 0 {
