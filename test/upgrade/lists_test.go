@@ -19,6 +19,9 @@ import (
 // beforeLists is the last release in which --peers counts only at the first start.
 const beforeLists = "958ec32f"
 
+// firstLists is the next one. In it, a replacement waits until all voters that leave are silent.
+const firstLists = "ff59c225"
+
 // Goal: a voter that has joined by --join keeps its vote through an upgrade and back, although no list names it.
 // Method: all keep their settings and directories, and must keep their ids. Before and after its own upgrade,
 // that voter is down for so long that a listed one would be dropped.
@@ -167,10 +170,44 @@ func TestLists_ChangedClusterRollsBack(t *testing.T) {
 	e.finish()
 }
 
-// foundBeforeLists returns a cluster that has a master and a stored key, and the program of its release.
+// Goal: voters roll over and back in the middle of an edit, which either program then goes on with.
+// Method: d and x replace b and c with one list. Only this tree gives d the seat of b while c still runs.
+func TestLists_EditOutlastsARollback(t *testing.T) {
+	e, released := foundUnder(t, firstLists, "a", "b", "c")
+	a, b, c, d, x := e.Members[0], e.Members[1], e.Members[2], e.Add("d"), e.Add("x")
+	roll := func(program string, voters []*testbed.Member, learners ...*testbed.Member) {
+		all := slices.Concat(learners, voters)
+		for _, m := range all {
+			e.restart(program, m)
+			e.Settle(voters...)
+			e.AwaitReady(all...)
+			m.MustHave("cursor", "kept")
+		}
+	}
+	setList(a, d, x)
+	e.restart(released, a, d)
+	d.MustLog("is not in effect")
+	roll(current, []*testbed.Member{a, b, c}, d)
+	e.withdraw(b)
+	e.awaitVoters(a, c, d)
+	roll(released, []*testbed.Member{a, c, d})
+	e.stand(x, released)
+	e.Settle(a, d, x)
+	e.AwaitReady(a, d, x)
+	e.withdraw(c)
+	e.awaitVoters(a, d, x)
+	roll(current, []*testbed.Member{a, d, x})
+	e.finish(b, c)
+}
+
 func foundBeforeLists(t *testing.T, names ...string) (e *election, released string) {
+	return foundUnder(t, beforeLists, names...)
+}
+
+// foundUnder returns a cluster of a release that has a master and a stored key, and the program of that release.
+func foundUnder(t *testing.T, release string, names ...string) (e *election, released string) {
 	t.Parallel()
-	released = programs[beforeLists]
+	released = programs[release]
 	e = newElection(t, released, 0)
 	for _, name := range names {
 		e.Add(name)
