@@ -54,3 +54,30 @@ func TestStatus_ReadyBesideALostVoter(t *testing.T) {
 		awaitSaying(bed, a, "status", "the list a, b, c is in effect", "no majority needs")
 	})
 }
+
+// Goal: the status has the advice of a voter once, also if its member cannot run, and advises no recovery beside
+// a leader.
+func TestStatus_HasTheAdviceOfAVoter(t *testing.T) {
+	t.Parallel()
+	testbed.Virtual(t, 0, func(bed *testbed.Cluster) {
+		production, staging := bed.Add("p"), bed.Add("s")
+		for _, m := range bed.Members {
+			startVoter(m, peersFlag(m))
+			bed.AwaitReady(m)
+		}
+		status := func() string {
+			var out strings.Builder
+			run(bed.Context(), []string{"status", "--endpoints", production.PeerAddr() + "," + staging.PeerAddr()}, &out, &out)
+			return out.String()
+		}
+		if out := status(); !strings.Contains(out, "keep the cluster that") || strings.Contains(out, "recover") {
+			bed.Errorf("beside two leaders, the status is:\n%s", out)
+		}
+		staging.Stop()
+		startVoter(staging, peersFlag(production))
+		staging.MustLog("Correct the list")
+		if out := status(); strings.Count(out, "Correct the list") != 1 || strings.Contains(out, "keep the cluster that") {
+			bed.Errorf("with a wrong list, the status is:\n%s", out)
+		}
+	})
+}

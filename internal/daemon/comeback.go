@@ -99,7 +99,9 @@ func (s *search) takeSeat(ctx context.Context, leader *voterlist.Node, step come
 	switch step.Action {
 	case comeback.Taken:
 		return nil, cli.Failf("another server is the voter %s, and answers the leader; this one has an empty or outdated "+
-			"data directory %s. Give each machine a name of its own, or stop the other one", c.Name, c.DataDir)
+			"data directory %s. Give each machine a name of its own, or stop the other one. "+
+			"If that one is in another environment, leave it running. Then either the list in %s is wrong, or an earlier one "+
+			"has merged the two, which the other nodes of this environment report", c.Name, c.DataDir, c.PeersFlag())
 	case comeback.Clear:
 		change = server.MemberChange{Kind: "remove", ID: api.ID(step.Learner)}
 	case comeback.Adopt:

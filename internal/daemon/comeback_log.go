@@ -5,13 +5,18 @@ import (
 	"log/slog"
 	"regexp"
 	"strings"
+	"sync/atomic"
 
 	"veche/host"
 )
 
 // comebackLog is the log of a listed voter. It lowers the lines that each return of a voter causes.
 // The voter says by itself what it does then, and ends with an error if it cannot return.
-type comebackLog struct{ slog.Handler }
+// It also lowers the host's general advice for an outage, while the voter has better.
+type comebackLog struct {
+	slog.Handler
+	advised *atomic.Bool
+}
 
 // comebackErrors matches the errors in those lines. A member that was replaced is known only by its id.
 var comebackErrors = regexp.MustCompile(strings.Join([]string{
@@ -28,6 +33,9 @@ func (h comebackLog) Handle(ctx context.Context, r slog.Record) error {
 		}
 		return true
 	})
+	if h.advised.Load() && strings.HasPrefix(r.Message, "this server knows no leader") {
+		r.Level = slog.LevelDebug
+	}
 	if !h.Enabled(ctx, r.Level) {
 		return nil
 	}
@@ -36,5 +44,5 @@ func (h comebackLog) Handle(ctx context.Context, r slog.Record) error {
 
 // WithAttrs implements slog.Handler.
 func (h comebackLog) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return comebackLog{h.Handler.WithAttrs(attrs)}
+	return comebackLog{h.Handler.WithAttrs(attrs), h.advised}
 }

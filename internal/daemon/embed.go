@@ -39,7 +39,7 @@ func Embed(ctx context.Context, settings *config.Config, log *slog.Logger) (*Emb
 	settings.LogNotes(log)
 	cfg := newSetup(settings)
 	if cfg.isListed() {
-		log = slog.New(comebackLog{log.Handler()})
+		log = slog.New(comebackLog{log.Handler(), &cfg.listed.advised})
 	}
 	m, err := startMember(ctx, cfg, log)
 	if err != nil {

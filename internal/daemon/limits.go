@@ -41,7 +41,7 @@ const (
 	askedMax      = 128                    // addresses in one survey: twice the members of a cluster
 	dialerLasts   = 10 * time.Second       // for how long a silent dialer forbids a founding; it would have dialed again
 	planWarnAfter = 5 * time.Minute        // a deploy has usually reached the next node by then
-	mergedAfter   = 30 * time.Second       // the last node of a hasty move has passed its gate by then
+	mergedAfter   = 30 * time.Second       // for a list without a voter; a hasty move has usually gone on by then
 	raiseMax      = 5 * time.Second        // for a raise of the tokens; another voter takes over after twice that
 	floorStep     = 100_000                // revisions between two writes of the floor: a tenth of a second of the date
 )

@@ -54,21 +54,23 @@ func (c *setup) verdictText(v *voterlist.Verdict, outdated bool) string {
 			"lost. Start its voters with the directories that they had last%s. To give the keys up instead, %s. "+
 			"Only directories that outlast deploys prevent this", names, c.lostText(v.Outage), c.moveText(v.Names))
 	case voterlist.OtherCluster:
-		return fmt.Sprintf("this voter's directory has stored keys, and another cluster without them runs on %[1]s. "+
-			"To return to these keys, go on: restart %[1]s with the directories that have them, and do not wait until this "+
-			"voter is ready. To give them up instead, %[2]s. If that cluster is another environment, correct %[3]s",
-			names, c.moveText([]string{c.Name}), list)
+		return fmt.Sprintf("this voter's directory has stored keys, and another cluster runs on %[1]s. If that is another "+
+			"environment, correct the list in %[2]s. Otherwise only the keys of one of the two can stay. If this directory "+
+			"is the right one, go on: restart %[1]s with their directories of its time, and do not wait until this voter "+
+			"is ready. If theirs are the right ones, start this voter with its directory of their time, or %[3]s",
+			names, list, c.moveText([]string{c.Name}))
 	case voterlist.Outwaiting:
 		return "half of the voters have lost their directories; a new cluster is founded once the longest TTL has passed"
 	case voterlist.NoNameShared:
-		return fmt.Sprintf("%s names neither this node nor a member of its cluster, so the node does not vote, and "+
-			"joins no other cluster. Correct the list, and restart the node; a move needs a list of both sets first. If the node "+
-			"is to join the listed nodes without its keys, move %s away, and start it with a list that names it",
+		return fmt.Sprintf("the list in %s names neither this node nor a member of its cluster, so the node does not "+
+			"vote, and joins no other cluster. Correct the list, and restart the node; a move needs a list of both sets "+
+			"first. If the node is to join the listed nodes without its keys, stop it, move %s away, and start it with a "+
+			"list that names it",
 			list, c.dirText())
 	case voterlist.Renamed:
-		return fmt.Sprintf("%s has the addresses of %s, but no name of that cluster, so this voter does not join it. "+
-			"To rename all nodes, go on with the deploy, and do not wait until this voter is ready; the new cluster has no "+
-			"stored keys. To keep the keys, rename one node in each deploy. If an address is wrong, correct the list",
+		return fmt.Sprintf("the list in %s leads to %s, but has no name of that cluster, so this voter does not join "+
+			"it. To rename all nodes, go on with the deploy, and do not wait until this voter is ready; the new cluster has "+
+			"no stored keys. To keep the keys, rename one node in each deploy. If an address is wrong, correct the list",
 			list, names)
 	case voterlist.NoLists:
 		return fmt.Sprintf("%s names %s, but no voter of that cluster runs with a list, so this one does not add itself. "+
@@ -85,17 +87,17 @@ func (c *setup) mayLiveText(v *voterlist.Verdict, outdated bool) string {
 		return ""
 	case v.Led:
 		return fmt.Sprintf("this voter's directory is empty or outdated, and it cannot join the leader that %s can see. "+
-			"Check that %s has the addresses of that cluster's voters, and stop any earlier voter of this name that "+
-			"still runs", namesText(v.Names), c.PeersFlag())
+			"Check that the list in %s has the addresses of that cluster's voters, and stop any earlier voter of this "+
+			"name that still runs", namesText(v.Names), c.PeersFlag())
 	case o == nil:
 		return fmt.Sprintf("this voter's directory is empty or outdated, and the cluster of %s has no leader to take it "+
 			"in yet. If that lasts, check that its voters reach each other", namesText(v.Names))
 	case o.Moved:
 		return c.movedText(o)
 	case o.Unlisted && !outdated:
-		return fmt.Sprintf("the cluster has no majority without %[1]s. Voters that %[2]s omits keep their votes until "+
-			"that list takes effect. Start %[1]s again with this list, and wait until veche status says that no majority "+
-			"needs them%[3]s", namesText(o.Missing), c.PeersFlag(), c.lostText(o))
+		return fmt.Sprintf("the cluster has no majority without %[1]s. A voter that the list in %[2]s omits keeps "+
+			"its vote until that takes effect. Start %[1]s again with this list, and wait until veche status says that no "+
+			"majority needs them%[3]s", namesText(o.Missing), c.PeersFlag(), c.lostText(o))
 	case !outdated:
 		return fmt.Sprintf("the cluster has no majority without %s. Start those voters with the directories that they "+
 			"had last%s", namesText(o.Missing), c.lostText(o))
@@ -113,6 +115,12 @@ func (c *setup) movedText(o *voterlist.Outage) string {
 		return text + c.lostText(o) + ". To give the stored keys up instead, " + c.moveText(o.Survivors)
 	}
 	return text + ". " + makeSureText(o) + ". Then " + c.moveText(o.Survivors)
+}
+
+// unreachedText is the advice to a voter that reaches its leader, but is not reached by that.
+func (c *setup) unreachedText(leader *voterlist.Node) string {
+	return fmt.Sprintf("the leader %s answers this voter, but does not reach it at %s. Check that this entry in %s is an "+
+		"address of this machine, and that its port is open", cli.Printable(leader.Name), c.peerAddr(""), c.PeersFlag())
 }
 
 // lostText returns the sentences that follow the advice to start the missing voters, or "" without an Outage.

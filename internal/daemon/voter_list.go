@@ -58,24 +58,19 @@ func (n *node) followList(ctx context.Context) {
 	}
 }
 
-// notePlan makes a plan the latest.
+// notePlan makes a plan the latest. It keeps the Strangers only once they have lasted, so that a hasty move goes on.
 func (m *member) notePlan(p *voterlist.Plan) {
 	m.listed.mu.Lock()
 	defer m.listed.mu.Unlock()
-	m.listed.plan.Store(p)
-	if p.Reason != voterlist.TooFewVoters || len(p.Newcomers) < len(m.cfg.list()) {
-		m.listed.unshared = time.Time{}
-	} else if m.listed.unshared.IsZero() {
-		m.listed.unshared = time.Now()
+	if len(p.Strangers) == 0 {
+		m.listed.estranged = time.Time{}
+	} else if m.listed.estranged.IsZero() {
+		m.listed.estranged = time.Now()
 	}
-}
-
-// mayBeMerged reports whether all nodes on the list have long run with it, and none of them votes. Either they have
-// joined another environment, or a move has skipped the list of both sets and has stalled.
-func (m *member) mayBeMerged() bool {
-	m.listed.mu.Lock()
-	defer m.listed.mu.Unlock()
-	return !m.listed.unshared.IsZero() && time.Since(m.listed.unshared) > mergedAfter
+	if time.Since(m.listed.estranged) < mergedAfter {
+		p.Strangers = nil
+	}
+	m.listed.plan.Store(p)
 }
 
 // isSettled reports whether all members vote and answer, and all that is to be stored of them is.
@@ -140,7 +135,7 @@ func (m *member) surveyCluster(ctx context.Context) (c *voterlist.Cluster, propo
 	}
 	return &voterlist.Cluster{
 		ID: own.Cluster, Members: m.timeSilences(nodes[at].Members), Nodes: nodes,
-		Fixed: m.storedFixed(), FounderID: server.FounderID,
+		Fixed: m.storedFixed(), Listed: m.cfg.listedAddrs(), FounderID: server.FounderID,
 	}, at == 0 || nodes[at].Kind != voterlist.Listed
 }
 
@@ -233,7 +228,7 @@ func (m *member) unready() string {
 		return "this voter has not compared its list with those of the others yet"
 	case plan != nil && plan.Due:
 		return m.cfg.planText(plan)
-	case plan != nil && m.mayBeMerged():
+	case plan != nil && len(plan.Strangers) > 0:
 		return m.cfg.planText(plan)
 	}
 	return ""

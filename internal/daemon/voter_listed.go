@@ -35,6 +35,8 @@ type listedProcess struct {
 	seeker voterlist.Seeker               // only for the present search
 	left   atomic.Pointer[raft.ClusterID] // the cluster whose directory it has set aside last; may be nil
 
+	advised atomic.Bool // it has logged advice that still holds
+
 	mu      sync.Mutex           // guards: dialers
 	dialers map[string]time.Time // when a member of a cluster has last dialed the empty voter, by its address
 }
@@ -54,10 +56,10 @@ type listedMember struct {
 	verdict atomic.Pointer[voterlist.Verdict] // the latest while there was no leader; may be nil
 	plan    atomic.Pointer[voterlist.Plan]    // the latest while there was one; may be nil
 
-	mu       sync.Mutex // guards: the rest
-	contact  voterlist.Contact
-	unshared time.Time                        // since when each plan has shown a complete list without a voter; otherwise zero
-	unheard  map[raft.NodeID]voterlist.Millis // since when the leader has never heard a member
+	mu        sync.Mutex // guards: the rest
+	contact   voterlist.Contact
+	estranged time.Time                        // since when each plan has had Strangers; otherwise zero
+	unheard   map[raft.NodeID]voterlist.Millis // since when the leader has never heard a member
 }
 
 // Which of Raft's messages a member takes. Raft would found a cluster with any empty founders, and would stop at the
@@ -88,6 +90,14 @@ func (c *setup) list() (names []string) {
 	}
 	slices.Sort(names)
 	return names
+}
+
+// listedAddrs returns the addresses in --peers.
+func (c *setup) listedAddrs() (addrs []string) {
+	for _, p := range c.Config.Peers {
+		addrs = append(addrs, p.Addr)
+	}
+	return addrs
 }
 
 func millis(d time.Duration) voterlist.Millis { return voterlist.Millis(d.Milliseconds()) }

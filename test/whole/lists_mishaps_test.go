@@ -66,7 +66,7 @@ func TestList_RollingReturnKeepsTheKeys(t *testing.T) {
 		t.startWithoutVolumes("abc")
 		t.swap("a")
 		t.launch("a", "abc")
-		t.mustAdvise('a', "another cluster without them runs on b, c", "do not wait until this voter is ready")
+		t.mustAdvise('a', "another cluster runs on b, c", "do not wait until this voter is ready")
 		t.returnToVolumes("bc", "abc")
 	})
 }
@@ -127,6 +127,57 @@ func TestList_MergedEnvironmentsCanPart(t *testing.T) {
 	})
 }
 
+// Goal: the nodes say so too if the two environments have a name in common.
+func TestList_MergeIsNoticedDespiteANamesake(t *testing.T) {
+	testenv.Long(t)
+	onTeam(t, func(t *team) {
+		staging := t.addStaging()
+		t.found("abc")
+		staging.launch("de", "de", staging.peers("de")+","+testbed.List(t.node('c')))
+		staging.recovers()
+		staging.deploy("de", "cde")
+		staging.launch("c", "cde")
+		staging.node('c').MustExit("in another environment, leave it running", "has merged the two")
+		staging.end("c", func(*testbed.Member) {})
+		staging.separate("dec")
+		staging.awaitOnly("cde")
+		t.awaitOnly("abc")
+	})
+}
+
+// Goal: a voter whose list has its own name beside another environment is told to correct that first.
+func TestList_WrongAddressesCanBeCorrected(t *testing.T) {
+	testenv.Long(t)
+	onTeam(t, func(t *team) {
+		staging := t.addStaging()
+		t.found("abc")
+		staging.found("abc")
+		cluster := staging.cluster()
+		staging.launch("a", "abc", staging.peers("a")+","+testbed.List(t.nodes("bc")...))
+		staging.mustAdvise('a', "a second cluster runs there", "If that is another environment, correct the list")
+		staging.deploy("a", "abc")
+		staging.mustHaveCluster(cluster)
+	})
+}
+
+// Goal: a voter whose own entry leads elsewhere says so, and no general advice follows that in its log.
+func TestList_NamesAnAddressThatLeadsElsewhere(t *testing.T) {
+	testenv.Long(t)
+	onTeam(t, func(t *team) {
+		t.domain = "test"
+		t.found("abc")
+		list := t.peers("abc")
+		t.stop("abc")
+		t.hosts[t.node('d')] = t.hosts[t.node('c')]
+		t.launch("abc", "abd", list)
+		why := t.mustAdvise('c', "does not reach it at c.test")
+		t.Pass(time.Minute)
+		if _, later, _ := strings.Cut(t.node('c').Log(), why); strings.Contains(later, "this server knows no leader") {
+			t.Error("the log goes on with advice for an ordinary outage")
+		}
+	})
+}
+
 // Goal: a rolling deploy that renames all nodes at other addresses ends with a master.
 func TestList_RenamingAllMakesANewCluster(t *testing.T) {
 	for _, before := range testenv.Rows([]string{"", "short"}) {
@@ -153,6 +204,11 @@ func TestList_ReplacesLivingMachinesInTurn(t *testing.T) {
 		t.replaceInTurn("abc", "bc", "de")
 		t.mustHaveVoters("ade")
 		t.mustHaveKeptItsCluster()
+		for _, m := range t.Members {
+			if strings.Contains(m.Logs(), "environment") {
+				t.Errorf("%s suspects another environment", m)
+			}
+		}
 	})
 }
 
