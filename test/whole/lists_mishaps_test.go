@@ -235,6 +235,21 @@ func TestList_AdvisesARecoveryAfterASwitchOff(t *testing.T) {
 	}
 }
 
+// Goal: that advice also works if the only survivor has never had a vote.
+func TestList_AdvisesALearnerToRecover(t *testing.T) {
+	testenv.Long(t)
+	onTeam(t, func(t *team) {
+		t.found("a")
+		t.deploy("b", "ab")
+		t.masters.awaitWrite()
+		t.stop("a")
+		t.launch("b", "b")
+		t.followAdvice("b")
+		t.mustHaveSeen("the advice to recover")
+		t.mustHaveKeptItsCluster()
+	})
+}
+
 // Goal: a rolling deploy of another secret, as a new cookie gives it, keeps the cluster.
 func TestList_OutlivesAChangeOfTheSecret(t *testing.T) {
 	testenv.Long(t)
