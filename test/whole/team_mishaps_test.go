@@ -10,8 +10,8 @@ import (
 	"veche/internal/dev/testbed"
 )
 
-// A mishap is a step of a team or of its orchestrator that the manual does not foresee, or that has a price. It may cost
-// the cluster, but gives no second master and no falling token. It returns the list that then holds.
+// A mishap is a step of a team or of its orchestrator that the manual does not foresee, or that has a price.
+// It may cost the cluster, but gives no second master and no falling token. It returns the list that then holds.
 type mishap func(t *team, list string) (next string)
 
 var mishaps = []mishap{
@@ -78,8 +78,8 @@ func (t *team) drawRecreation(list string) string {
 	return list
 }
 
-// recreateBehindACut cuts some nodes off, and gives their names and host names to new machines. It returns the old ones,
-// which still run.
+// recreateBehindACut cuts some nodes off, and gives their names and host names to new machines.
+// It returns the old ones, which still run.
 func (t *team) recreateBehindACut(names, list string) (old []*testbed.Member) {
 	old = t.nodes(names)
 	t.machines = slices.DeleteFunc(t.machines, func(m *testbed.Member) bool { return slices.Contains(old, m) })

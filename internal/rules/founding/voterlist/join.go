@@ -96,13 +96,13 @@ func (v *Survey) wouldLoseKeys(leader *Node) bool {
 	mustRaiseTokens := v.hasSeat(leader) && leader.Kind == Listed && v.Revision > leader.Highest
 	// The node's own cluster would keep a second master.
 	mustEndCluster := v.Own.Led && v.isLeavingFor(leader)
-	return v.Own.Keys && v.isUnrelated(leader) && !mustRaiseTokens && !mustEndCluster
+	return v.hasOtherKeys(leader) && !mustRaiseTokens && !mustEndCluster
 }
 
 // mayBeElecting reports whether the node's own cluster has had too little time to elect a leader. A node need not wait
 // if it is leaving that cluster, or if it has a seat in the other one and loses no keys.
 func (v *Survey) mayBeElecting(leader *Node, leaderless Millis) bool {
-	returns := v.hasSeat(leader) && !(v.Own.Keys && v.isUnrelated(leader))
+	returns := v.hasSeat(leader) && !v.hasOtherKeys(leader)
 	return v.Own.Cluster != "" && leaderless < SilentAfter && !returns && !v.isLeavingFor(leader)
 }
 
@@ -124,6 +124,9 @@ func (v *Survey) isUnrelated(leader *Node) bool {
 	a, b := v.Own.Cluster, leader.Cluster
 	return a != "" && a != b && (len(a) < 16 || len(b) < 16 || a[8:16] != b[8:16])
 }
+
+// hasOtherKeys reports whether the node holds stored keys that the leader's cluster never had.
+func (v *Survey) hasOtherKeys(leader *Node) bool { return v.Own.Keys && v.isUnrelated(leader) }
 
 // isLeavingFor reports whether the node's list omits it, and all its fellow members on that list have gone over to the
 // leader's cluster. One that also answers from the node's cluster has only a namesake there.
