@@ -56,8 +56,8 @@ func (c *setup) verdictText(v *voterlist.Verdict, outdated bool) string {
 	case voterlist.OtherCluster:
 		return fmt.Sprintf("this voter's directory has stored keys, and another cluster runs on %[1]s. If that is another "+
 			"environment, correct the list in %[2]s. Otherwise only the keys of one of the two can stay. If this directory "+
-			"is the right one, go on: restart %[1]s with their directories of its time, and do not wait until this voter "+
-			"is ready. If theirs are the right ones, start this voter with its directory of their time, or %[3]s",
+			"is the right one, go on: restart %[1]s with the directories that belong to it, and do not wait until this voter "+
+			"is ready. If theirs are the right ones, restart this voter with the directory that belongs to them, or %[3]s",
 			names, list, c.moveText([]string{c.Name}))
 	case voterlist.Outwaiting:
 		return "half of the voters have lost their directories; a new cluster is founded once the longest TTL has passed"

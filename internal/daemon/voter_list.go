@@ -59,6 +59,7 @@ func (n *node) followList(ctx context.Context) {
 }
 
 // notePlan makes a plan the latest. It keeps the Strangers only once they have lasted, so that a hasty move goes on.
+// A member that has had a vote has only been left behind by later lists.
 func (m *member) notePlan(p *voterlist.Plan) {
 	m.listed.mu.Lock()
 	defer m.listed.mu.Unlock()
@@ -67,7 +68,7 @@ func (m *member) notePlan(p *voterlist.Plan) {
 	} else if m.listed.estranged.IsZero() {
 		m.listed.estranged = time.Now()
 	}
-	if time.Since(m.listed.estranged) < mergedAfter {
+	if m.listed.hasVoted || time.Since(m.listed.estranged) < mergedAfter {
 		p.Strangers = nil
 	}
 	m.listed.plan.Store(p)
@@ -98,7 +99,9 @@ func (m *member) confirmContact(ctx context.Context) bool {
 	if member {
 		m.listed.mu.Lock()
 		defer m.listed.mu.Unlock()
-		m.listed.contact.Confirmed(began, slices.Contains(s.Config.Voters, m.self))
+		votes := slices.Contains(s.Config.Voters, m.self)
+		m.listed.contact.Confirmed(began, votes)
+		m.listed.hasVoted = m.listed.hasVoted || votes
 	}
 	return member
 }

@@ -58,6 +58,7 @@ type listedMember struct {
 
 	mu        sync.Mutex // guards: the rest
 	contact   voterlist.Contact
+	hasVoted  bool                             // since its start
 	estranged time.Time                        // since when each plan has had Strangers; otherwise zero
 	unheard   map[raft.NodeID]voterlist.Millis // since when the leader has never heard a member
 }

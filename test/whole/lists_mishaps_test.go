@@ -145,6 +145,20 @@ func TestList_MergeIsNoticedDespiteANamesake(t *testing.T) {
 	})
 }
 
+// Goal: a node that runs on after it has left suspects no merge, even if its list has no voter any more.
+func TestList_FormerVoterSuspectsNoMerge(t *testing.T) {
+	testenv.Long(t)
+	onTeam(t, func(t *team) {
+		t.found("a")
+		t.deploy("ba", "ab")
+		t.deploy("cb", "bc")
+		t.deploy("c", "c")
+		t.mustHaveVoters("c")
+		t.Pass(40 * time.Second)
+		t.awaitReady(t.node('a'))
+	})
+}
+
 // Goal: a voter whose list has its own name beside another environment is told to correct that first.
 func TestList_WrongAddressesCanBeCorrected(t *testing.T) {
 	testenv.Long(t)
