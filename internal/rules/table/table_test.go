@@ -7,7 +7,7 @@ import (
 	"veche/internal/rules/founding/roster"
 )
 
-const ms, second = election.Millisecond, 1000 * election.Millisecond
+const ms = election.Millisecond
 
 func date(seconds int) Micros { return Micros(1_800_000_000+seconds) * 1e6 }
 

@@ -1,0 +1,52 @@
+package table
+
+import "veche/internal/rules/election"
+
+const (
+	second = 1000 * election.Millisecond
+
+	// A new connection may take a fifth of the TTL, from patienceMin to loginMax.
+	// An open one may be silent for two fifths of the TTL, from patienceMin to silenceMax.
+	patienceMin, loginMax, silenceMax = second, 3 * second, 20 * second
+	// The database may only be slow. So after timeoutsMax attempts that ran out of time, one may take a TTL, up to
+	// patienceLong.
+	timeoutsMax, patienceLong = 3, 10 * second
+)
+
+// A Patience decides when a connection counts as dead.
+//
+// A term needs two answers within three quarters of the TTL, and waits for any that comes in time. Behind a busy pooler,
+// a new connection would only go to the end of the queue. But a connection may also be dropped without notice, so the
+// wait leaves time for a renewal over another one.
+type Patience struct {
+	ttl      Time
+	took     Time         // the slowest recent answer
+	timeouts map[Kind]int // attempts in a row that have run out of time
+}
+
+// A Kind is a class of requests. One kind may hang while the others are answered.
+type Kind uint8
+
+// NewPatience returns the patience of a client.
+func NewPatience(ttl Time) *Patience { return &Patience{ttl: ttl, timeouts: map[Kind]int{}} }
+
+// Limits returns how long a new connection may take, and for how long the server may then be silent.
+func (p *Patience) Limits(k Kind) (login, silence Time) {
+	login = max(min(p.ttl/5, loginMax), patienceMin, min(2*p.took, patienceLong))
+	silence = max(min(p.ttl/5*2, silenceMax), patienceMin)
+	if p.timeouts[k] == timeoutsMax {
+		login = max(login, loginMax, min(p.ttl, patienceLong))
+	} else if p.took <= silence {
+		return login, silence
+	}
+	return login, max(login, silence) // no term outlasts such answers, but other requests are still of use
+}
+
+// Ended records an attempt.
+func (p *Patience) Ended(k Kind, took Time, answered bool) {
+	if answered {
+		p.took, p.timeouts[k] = max(took, p.took/4*3), 0
+	} else if login, silence := p.Limits(k); took >= min(login, silence) {
+		p.timeouts[k] = (p.timeouts[k] + 1) % (timeoutsMax + 1)
+	}
+}
