@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 const (
 	uniqueViolation        = "23505"
 	protocolViolation      = "08P01"
+	invalidText            = "22P02"
 	readOnlyTransaction    = "25006"
 	invalidAuthorization   = "28000"
 	invalidPassword        = "28P01"
@@ -36,6 +38,12 @@ var (
 	errReadOnly     = errors.New("the server is a replica or is read-only; the URL must lead to the primary")
 	errUnreplicated = errors.New("the synchronous standby has not confirmed a commit")
 )
+
+// NewerFormat begins a text that a Script casts to a number, in order to fail on the table of a later release.
+const NewerFormat = "format "
+
+// newerFormat matches that text in the server's message, which may be translated.
+var newerFormat = regexp.MustCompile(NewerFormat + `\d+`)
 
 // A Refusal is an error that lasts until an operator acts.
 type Refusal struct{ error }
@@ -61,6 +69,11 @@ var poolerCodes = map[string]string{
 // isRace reports whether another candidate has just done the same.
 func isRace(err error) bool {
 	return hasCode(err, uniqueViolation, duplicateObject, duplicateTable, serializationFailure)
+}
+
+// isNewer reports whether a Script has failed with NewerFormat.
+func isNewer(err error) bool {
+	return hasCode(err, invalidText) && newerFormat.MatchString(err.Error())
 }
 
 func isReadOnly(err error) bool {
@@ -93,6 +106,9 @@ func (c *Client) explain(err error) error {
 		}
 		return Refusal{fmt.Errorf("%w. In that database%s, have an administrator run: %s",
 			as("the user may not use the table"), how, sql)}
+	case isNewer(err):
+		return Refusal{fmt.Errorf("%s: a later release of Veche has changed the table %s to %s, which this one "+
+			"cannot use; upgrade this program", c.db, table.Name, newerFormat.FindString(text))}
 	case hasCode(err, undefinedColumn):
 		return Refusal{as("the table " + table.Name + " must have the columns " + table.Columns)}
 	case hasCode(err, tooManyConnections):
