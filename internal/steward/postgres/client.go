@@ -85,7 +85,7 @@ func (c *Client) run(ctx context.Context, conn *pgconn.PgConn, statements ...sta
 		for _, p := range s.params {
 			params = append(params, []byte(p))
 		}
-		batch.ExecParams(s.sql, params, nil, nil, nil)
+		batch.ExecParams(sqlOnPrimary+s.sql, params, nil, nil, nil)
 	}
 	results, err := conn.ExecBatch(ctx, &batch).ReadAll()
 	switch begun := len(results) > 0 && len(results[0].Rows) == 1 && len(results[0].Rows[0]) > 0; {
@@ -112,6 +112,9 @@ func (c *Client) connect(ctx context.Context) (*connection, error) {
 	config.ConnectTimeout = 0 // each request has a deadline
 	config.DialFunc = c.dialForScripts(ctx, config.DialFunc)
 	config.ValidateConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
+		if ctx.Value(forScripts{}) != nil {
+			return checkForScripts(ctx, conn)
+		}
 		_, err := c.run(ctx, conn)
 		return err
 	}

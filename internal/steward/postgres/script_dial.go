@@ -33,6 +33,20 @@ func (c *Client) dialForScripts(ctx context.Context, dial pgconn.DialFunc) pgcon
 	}
 }
 
+// checkForScripts refuses a connection to a replica. Like a script, its message has several statements, since pgpool
+// sends those to the primary whatever its settings are.
+func checkForScripts(ctx context.Context, conn *pgconn.PgConn) error {
+	switch results, err := conn.Exec(ctx, "select; show transaction_read_only").ReadAll(); {
+	case err != nil:
+		return err
+	case len(results) != 2 || len(results[1].Rows) != 1 || len(results[1].Rows[0]) != 1:
+		return errNoPostgres
+	case string(results[1].Rows[0][0]) != "off":
+		return errReadOnly
+	}
+	return nil
+}
+
 // A heardConn notes when bytes have last arrived.
 type heardConn struct {
 	net.Conn

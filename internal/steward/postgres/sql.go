@@ -2,6 +2,9 @@ package postgres
 
 // The statements. They contain no text of a user.
 const (
+	// sqlOnPrimary begins each of the others. Otherwise pgpool may send a select to a standby.
+	sqlOnPrimary = `/*NO LOAD BALANCE*/ `
+
 	// sqlBegin precedes each other statement, in the same transaction. $1 is the schema. Its settings end with the
 	// transaction. Its first result is false on a replica, which may lag.
 	//
