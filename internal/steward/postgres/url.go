@@ -54,13 +54,22 @@ type settings map[string]string
 
 // IsURL reports whether a text is meant to say where a database is.
 func IsURL(text string) bool {
-	text = strings.TrimSpace(text)
+	text = unquoted(text)
 	return scheme.MatchString(text) || jdbcScheme.MatchString(text) || keywordsBegin.MatchString(text)
+}
+
+// unquoted returns a setting without the space around it, and without the quotes that docker run --env-file leaves.
+func unquoted(text string) string {
+	text = strings.TrimSpace(text)
+	if n := len(text); n >= 2 && text[0] == text[n-1] && (text[0] == '"' || text[0] == '\'') {
+		return strings.TrimSpace(text[1 : n-1])
+	}
+	return text
 }
 
 // parseURL returns the settings, and the names of the other parameters. An error repeats no value.
 func parseURL(text string) (s settings, ignored []string, err error) {
-	text = strings.TrimSpace(text)
+	text = unquoted(text)
 	jdbc := jdbcScheme.MatchString(text)
 	switch {
 	case jdbc:
