@@ -34,7 +34,7 @@ const (
 	checkTimeoutMin = 2 * time.Second
 	// checkSteps is in how many steps that time is counted. A pause of the machine uses up only one.
 	checkSteps = 10
-	// attemptTime is the least time that --wait 0 gives the service to answer.
+	// attemptTime is the least time that --wait 0 and --once-per give the service to answer.
 	attemptTime = 5 * time.Second
 	// leaveMax is how long a steward whose jobs have ended tries to delete its keys.
 	leaveMax = 2 * time.Second
