@@ -65,6 +65,7 @@ func rootCommand() *cobra.Command {
 		Version:       versionLine(),
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cli.ExplainFlag(err) })
 	elect := electcmd.New(root.Version)
 	groupFlags(elect, electGroups)
 	addGroup(root, "Elect a master", elect, withStore(electionsCommand()), secretCommand())

@@ -92,7 +92,7 @@ func statusCommand() *cobra.Command {
 		},
 	}
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
-		return &cli.Error{Code: statusNoAnswer, Text: err.Error()}
+		return &cli.Error{Code: statusNoAnswer, Text: cli.ExplainFlag(err).Error()}
 	})
 	cmd.Flags().StringVar(&endpoints, "endpoints", "", "client addresses of members, comma-separated (default: the servers on this machine)")
 	setting.Declare(cmd.Flags())

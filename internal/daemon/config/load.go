@@ -169,7 +169,7 @@ func (a *assignment) set() error {
 	if _, ok := errors.AsType[*strconv.NumError](err); ok {
 		return errors.New("it must be a whole number, and not a negative one")
 	}
-	return err
+	return cli.ExplainDuration(err)
 }
 
 // resolve returns an assignment without a value for a name, and whether there is such a setting.

@@ -54,11 +54,11 @@ Exit codes: the command's own, or 128 + its signal; 2: a setting is wrong; 69: t
 refuses, or the voter has failed; 75: the term was lost under --once, or the steward was
 killed; 124: --wait is over; 126, 127: the command cannot be run, or was not found.`
 
-const electExample = `  VECHE_STORE=postgres://app@db/app veche elect job -- ./scheduler
+const electExample = `  VECHE_STORE=postgres://app@db/app veche elect job --crash-pause=0s -- ./scheduler
   veche elect job --name a --peers a=h1:7000,b=h2:7000,c=h3:7000 --data-dir ~/job.veche --tls certs/a -- ./scheduler
-  veche elect job --witness kubernetes:scheduler --secret-file veche.secret -- ./scheduler
+  veche elect job --witness kubernetes:scheduler --secret-file veche.secret --crash-pause=0s -- ./scheduler
   veche elect backup --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once --wait 1m -- ./backup
-  veche elect report --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once-per 24h -- ./report`
+  veche elect report --endpoints h1:2379,h2:2379,h3:2379 --tls certs/app --once-per 1d --ttl 10m -- ./report`
 
 // VoterFlags are the settings of veche serve that veche elect offers to a candidate that is a member.
 var VoterFlags = []string{
@@ -105,7 +105,8 @@ func (e *electCall) declare() *cobra.Command {
 		},
 	}
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return reportFailure(cmd, e.stdio || (slices.Contains(os.Args, "--stdio") && !slices.Contains(os.Args, "--")), err)
+		stdio := e.stdio || (slices.Contains(os.Args, "--stdio") && !slices.Contains(os.Args, "--"))
+		return reportFailure(cmd, stdio, cli.ExplainFlag(err))
 	})
 	fs := cmd.Flags()
 	fs.StringVar(&e.name, "name", "", "name of this candidate, as in --peers (default: the one in a voter's certificate, or the host name)")
@@ -124,7 +125,8 @@ func (e *electCall) declare() *cobra.Command {
 		"and at most 10s with --witness; with --store, the default is 15s")
 	fs.DurationVar(&e.Grace, "grace", 0, "time for a job to end when its term is lost; at most a quarter of --ttl (default: a tenth)")
 	fs.BoolVar(&e.command.Once, "once", false, "exit when the term is lost, instead of campaigning again")
-	fs.DurationVar(&e.wait, "wait", 0, "exit unless elected within this time; with 0s, unless the queue is empty (default: no limit)")
+	fs.DurationVar(&e.wait, "wait", 0, "exit unless elected within this time; with 0s, unless the queue is empty "+
+		"(default: no limit; with --once-per, one period and at least 5s)")
 	fs.StringVar(&e.command.Contain, "contain", steward.Containments[0], "how the command's processes are found when its term ends: cgroup, mark (needs no privileges), or auto for the first that works")
 	fs.StringVar(&e.Check, "check", "", "shell command that is run every --ttl; be a candidate only while it succeeds")
 	fs.DurationVar(&e.CheckTimeout, "check-timeout", 0, "how long --check may take (default: --ttl, and at least 2s)")

@@ -19,8 +19,8 @@ func (e *electCall) declareTurns(fs *pflag.FlagSet) {
 	fs.DurationVar(&e.YieldGrace, "yield-grace", 30*time.Second, "time for a job to end when it gives way to a preferred candidate; its term stays valid meanwhile")
 	fs.DurationVar(&e.command.CrashPause, "crash-pause", 0, "if the command fails, leave the queue for this time "+
 		"instead of exiting (default: 1s with --store or --witness and without --once, and otherwise 0s, which exits)")
-	fs.DurationVar(&e.command.OncePer, "once-per", 0, "like --once, but exit with 0 if any machine has claimed the "+
-		"present period of this length, such as 24h; for cron, and needs --store or --endpoints")
+	fs.Var((*period)(&e.command.OncePer), "once-per", "like --once, but exit with 0 if any machine has claimed the "+
+		"present period of this length, such as 1h, 1d or 1w; for cron, and needs --store or --endpoints")
 }
 
 func (e *electCall) checkTurns(fs *pflag.FlagSet) error {
@@ -37,7 +37,7 @@ func (e *electCall) checkTurns(fs *pflag.FlagSet) error {
 	case e.YieldGrace <= 0:
 		return cli.Usagef("--yield-grace must be a positive time, like 30s")
 	case fs.Changed("once-per") && (c.OncePer < time.Second || c.OncePer%time.Second != 0):
-		return cli.Usagef("--once-per is %v; it must be whole seconds, like 1m or 24h", c.OncePer)
+		return cli.Usagef("--once-per is %v; it must be whole seconds, like 1m or 1d", c.OncePer)
 	case c.OncePer != 0 && (fs.Changed("peers") || fs.Changed("join")):
 		return cli.Usagef("--once-per needs --endpoints: candidates that find the period claimed exit, and as voters they would take the majority along")
 	case c.Once && c.CrashPause != 0:
