@@ -3,6 +3,7 @@
 package pgserver
 
 import (
+	"errors"
 	"fmt"
 	"time"
 )
@@ -17,6 +18,27 @@ func (s *Server) ShiftDate(by time.Duration) error {
 			as $$ select true_timestamp() + interval '%d milliseconds' $$;
 		commit`, by.Milliseconds()))
 	return err
+}
+
+// onlyFIPS makes OpenSSL 3 refuse every hash, since it has no provider for FIPS. Random numbers still work.
+const onlyFIPS = `openssl_conf = main
+[main]
+alg_section = algorithms
+random = random
+[algorithms]
+default_properties = fips=yes
+[random]
+properties = -fips
+`
+
+// RestartInFIPSMode restarts the server with or without that mode, in which PostgreSQL 14 and later refuse MD5.
+// From then on it asks for no password, since a check of one needs a hash too.
+func (s *Server) RestartInFIPSMode(on bool) error {
+	if s.env = nil; on {
+		s.env = []string{"OPENSSL_CONF=" + s.Dir + "/openssl.cnf"}
+	}
+	return errors.Join(s.WriteFile("openssl.cnf", onlyFIPS),
+		s.WriteFile("data/pg_hba.conf", "local all all trust\nhost all all all trust\n"), s.Restart())
 }
 
 // Archive writes a dump of Database for Restore.

@@ -30,6 +30,8 @@ type Link struct {
 	target atomic.Pointer[string]
 	cut    atomic.Bool
 	trap   atomic.Pointer[Trap]
+	tap    atomic.Pointer[func(query string)]
+	drops  atomic.Int64
 }
 
 // A Trap takes one query away from a client, whose connection then ends.
@@ -64,6 +66,12 @@ func (l *Link) Aim(addr string) { l.target.Store(&addr) }
 
 // Cut says whether the link holds everything back. What it has held arrives late.
 func (l *Link) Cut(cut bool) { l.cut.Store(cut) }
+
+// Drop makes the open connections lose everything from now on, and tells neither end. New ones work.
+func (l *Link) Drop() { l.drops.Add(1) }
+
+// Tap has f called with each query, which passes on when f returns. Several connections may call it at once.
+func (l *Link) Tap(f func(query string)) { l.tap.Store(&f) }
 
 // Catch sets a trap for the next query that contains a text.
 func (l *Link) Catch(part string) *Trap {
@@ -108,6 +116,9 @@ func (l *Link) serve(client net.Conn) {
 			return true
 		}
 		l.Queries.Add(1)
+		if tap := l.tap.Load(); tap != nil {
+			(*tap)(string(b))
+		}
 		if most := l.Largest.Load(); most > 0 && int64(len(b)) > most {
 			return false
 		}
@@ -131,10 +142,13 @@ func (l *Link) serve(client net.Conn) {
 
 // pass copies one direction until either side ends, or allows refuses a part.
 func (l *Link) pass(from, to net.Conn, allows func([]byte) bool) {
-	for buffer := make([]byte, 64<<10); ; {
+	for buffer, drops := make([]byte, 64<<10), l.drops.Load(); ; {
 		n, err := from.Read(buffer)
 		for l.cut.Load() && l.ctx.Err() == nil {
 			time.Sleep(10 * time.Millisecond)
+		}
+		if err == nil && l.drops.Load() != drops {
+			continue
 		}
 		if err != nil || !allows(buffer[:n]) {
 			return

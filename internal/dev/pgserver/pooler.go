@@ -3,11 +3,15 @@
 package pgserver
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"syscall"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // A Pooler is PgBouncer in transaction mode. It knows User and Database.
@@ -46,3 +50,22 @@ func (p *Pooler) Start() error {
 
 // Kill ends the pooler at once.
 func (p *Pooler) Kill() error { return p.end(syscall.SIGKILL) }
+
+// Occupy keeps one connection of the pool busy until ctx ends, with transactions of some length. If the pool has no
+// other, each request waits for up to that long. It returns how many have ended, and outlasts outages.
+func (p *Pooler) Occupy(ctx context.Context, each time.Duration) (ended int) {
+	for ; ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
+		conn, err := pgconn.Connect(ctx, p.URL())
+		if err != nil {
+			continue
+		}
+		// A context that ends would cancel the statement, which can crash PgBouncer 1.18.
+		stop := context.AfterFunc(ctx, func() { conn.Conn().Close() })
+		for conn.Exec(context.Background(), fmt.Sprint("select pg_sleep(", each.Seconds(), ")")).Close() == nil {
+			ended++
+		}
+		stop()
+		conn.Conn().Close()
+	}
+	return ended
+}

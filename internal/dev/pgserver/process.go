@@ -169,7 +169,7 @@ func command(dir, program string, args ...string) *exec.Cmd {
 	found, _ := filepath.Glob(cmp.Or(programs, "/usr/lib/postgresql/*/bin") + "/" + program) // none if it is malformed
 	cmd := exec.Command(cmp.Or(append(found, "/usr/sbin/"+program)...), args...)
 	if _, err := os.Stat(cmd.Path); err != nil {
-		cmd.Err = fmt.Errorf("%s is missing; install Debian's packages postgresql and pgbouncer", program)
+		cmd.Err = fmt.Errorf("%s is missing; install Debian's packages postgresql, pgbouncer and pgpool2", program)
 	}
 	cmd.Dir, cmd.Env, cmd.SysProcAttr = dir, []string{"LC_ALL=C", "PGCLIENTENCODING=UTF8"}, &syscall.SysProcAttr{}
 	if os.Geteuid() == 0 {

@@ -40,6 +40,7 @@ type Config struct {
 // A Server is a PostgreSQL server. Only one goroutine at a time may start or end it.
 type Server struct {
 	process
+	env []string // further variables
 }
 
 // New starts a server. The caller must close it.
@@ -84,7 +85,7 @@ func newServer(c Config, fill func(*Server) error) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{p}
+	s := &Server{process: p}
 	settings := slices.Concat([]string{
 		"listen_addresses='" + s.Host + "'", "port=" + s.Port, "unix_socket_directories='" + s.Dir + "'", "fsync=off",
 		"shared_buffers=8MB", "dynamic_shared_memory_type=mmap", keepLog(), "log_checkpoints=off",
@@ -114,7 +115,9 @@ var keepLog = sync.OnceValue(func() string {
 
 // Start starts the server again, and waits until it accepts connections.
 func (s *Server) Start() error {
-	return s.start(command(s.Dir, "postgres", "-D", "data"), "database system is ready to accept")
+	cmd := command(s.Dir, "postgres", "-D", "data")
+	cmd.Env = append(cmd.Env, s.env...)
+	return s.start(cmd, "database system is ready to accept")
 }
 
 // Stop shuts the server down as Debian's service does: it ends the sessions and writes a checkpoint.
