@@ -144,6 +144,29 @@ func TestOncePer_RunsOncePerPeriod(t *testing.T) {
 	expect(2)
 }
 
+// Goal: the processes of later periods do not pile up behind a run that hangs, or behind a health check that fails.
+// Each exits, and says why. One with a long --wait stays, and runs in the end.
+func TestOncePer_WaitsForOnePeriod(t *testing.T) {
+	s := newShell(t, 1, testbed.Options{})
+	start := func(flags ...string) *child.Process {
+		return s.elect(append(flags, "job", "--ttl=1m", "--once-per=1s", "--", "sh", "-c", "echo runs; read -r _")...)
+	}
+	nextPeriod := func() { <-time.After(time.Until(time.Now().Truncate(time.Second).Add(time.Second))) }
+	hung := start("--name=hung", "--wait=1h")
+	hung.Out.Expect("runs")
+	nextPeriod()
+	patient := start("--wait=1h")
+	patient.Log.Await("waiting")
+	nextPeriod()
+	for p, cause := range map[*child.Process]string{start(): `the master is "hung"`, start("--check=false"): "health check"} {
+		p.MustExit(124)
+		p.Log.Await("veche: not elected within 5s", cause)
+	}
+	hung.Say("")
+	hung.MustExit(0)
+	patient.Out.Expect("runs")
+}
+
 // Goal: in local mode, a pause neither ends the command nor fails a health check that is under way.
 // Method: the check says that it runs, and never ends. The pause is longer than its timeout.
 func TestLocal_CommandOutlastsAPause(t *testing.T) {

@@ -48,6 +48,9 @@ func TestParse_TakesWhatTeamsHave(t *testing.T) {
 	for _, c := range [][2]string{
 		{"postgres://u:p@db/app", "db:5432/app u:p prefer []"},
 		{" PostgreSQL://u@db:6432/app/\n", "db:6432/app u: prefer []"},
+		{`"postgres://u:p@db/app?sslmode=disable"`, "db:5432/app u:p plain []"},
+		{"'postgres://u:p@db/app'\r", "db:5432/app u:p prefer []"},
+		{`"host=db user=u password='a b'"`, "db:5432/u u:a b prefer []"},
 		{"postgres://u@db", "db:5432/u u: prefer []"},
 		{"ecto://u:p@db/app?ssl=true&pool_size=10&timeout=15", "db:5432/app u:p require [pool_size timeout]"},
 		{"ecto://u:p@db/app?ssl=false", "db:5432/app u:p plain []"},
