@@ -3,7 +3,10 @@
 package postgres
 
 import (
+	"context"
 	"errors"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"veche/internal/dev/pgserver"
@@ -17,6 +20,7 @@ func (s *storm) faults() []func() {
 		s.kill, s.pause, s.cut, s.restart, s.failOver(false), s.failOver(true), s.restore, s.shiftDate, s.shiftDate,
 		s.delay("select 'value'"), s.delay("select 'key'"), s.delay("delete from veche where kind = 'key'"),
 		s.delay("update veche set dated"), s.delay("insert into veche as h"),
+		s.slowLink(stormTTL/8, stormTTL/3), s.slowLink(stormTTL/3, stormTTL), s.busyPool,
 	}
 }
 
@@ -81,6 +85,72 @@ func (s *storm) delay(part string) func() {
 	}
 }
 
+// slowLink delays each request of a member by a time between two limits. If a lease outlasts the longer one, that
+// goes on until a renewal has shared a transaction.
+func (s *storm) slowLink(least, most time.Duration) func() {
+	return func() {
+		outlasted := most < stormTTL/2
+		if outlasted {
+			s.mendAll() // a busy pool would add its own delay
+		}
+		m, by := s.victim(), least+time.Duration(s.Int64N(int64(most-least)))
+		s.Notef("each request of %s takes %v", m, by)
+		var shared atomic.Int64
+		s.links[m].Tap(func(query string) {
+			if isShared(query) {
+				shared.Add(1)
+			}
+			<-time.After(by)
+		})
+		s.ailing[m] = func() {
+			s.links[m].Tap(func(string) {})
+			s.occurred["shared renewals"] += int(shared.Load())
+		}
+		s.Until("a renewal shares a transaction", func() bool {
+			s.work(time.Millisecond)
+			return shared.Load() > 0 || !outlasted
+		})
+	}
+}
+
+func isRenewal(query string) bool { return strings.Contains(query, "returning lease") }
+
+// isShared reports whether a query has a renewal, and begins like a read or like another write.
+func isShared(query string) bool {
+	return isRenewal(query) && (strings.Contains(query, "lock table") || strings.Contains(query, "into veche as h"))
+}
+
+// busyPool leads all members through a pool of one connection, which the application keeps busy.
+func (s *storm) busyPool() {
+	m, each := s.victim(), pick(s, stormTTL/8, stormTTL/4, stormTTL/3, stormTTL/2)
+	s.Notef("a busy pool delays all requests by up to %v", each)
+	pooler, err := s.db.Pooler(pgserver.Config{Settings: []string{"default_pool_size=1", "server_login_retry=1"}})
+	testenv.Check(s, err)
+	pgserver.Keep(s, pooler)
+	ctx, stop := context.WithCancel(s.TB.Context())
+	ended := make(chan int, 1)
+	go func() { ended <- pooler.Occupy(ctx, each) }()
+	s.aim(pooler.Addr())
+	s.sql("select pg_terminate_backend(pid) from pg_stat_activity where application_name = 'veche'")
+	s.ailing[m] = func() {
+		stop()
+		s.aim(s.db.Addr())
+		testenv.Check(s, pooler.Kill())
+		s.occurred["transactions of the application"] += <-ended
+	}
+	s.Until("a member uses the pool", func() bool {
+		s.work(stormTTL)
+		return strings.Count(pooler.Log(), "login attempt") > 1
+	})
+}
+
+// aim sends the further connections of all members to an address.
+func (s *storm) aim(addr string) {
+	for _, link := range s.links {
+		link.Aim(addr)
+	}
+}
+
 func (s *storm) restart() {
 	s.Notef("the database restarts")
 	testenv.Check(s, pick(s, s.db.Kill, s.db.Stop)())
@@ -120,9 +190,7 @@ func (s *storm) failOver(lags bool) func() {
 		testenv.Check(s, err)
 		pgserver.Keep(s, standby)
 		promote := func() error {
-			for _, link := range s.links {
-				link.Aim(standby.Addr())
-			}
+			s.aim(standby.Addr())
 			s.db, s.servers = standby, append(s.servers, standby)
 			return standby.Promote()
 		}

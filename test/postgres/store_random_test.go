@@ -162,7 +162,11 @@ func (s *storm) audit() {
 		s.occurred["losses"] += len(regexp.MustCompile("may have lost commits").FindAllString(m.Logs(), -1))
 	}
 	s.Logf("%d terms, %v", len(jobs), s.occurred)
-	if s.occurred["puts"] == 0 || s.occurred["losses"] == 0 || s.occurred["late requests"] == 0 {
-		s.Error("a situation has not occurred")
+	for _, what := range []string{
+		"puts", "losses", "late requests", "shared renewals", "transactions of the application",
+	} {
+		if s.occurred[what] == 0 {
+			s.Errorf("there were no %s", what)
+		}
 	}
 }

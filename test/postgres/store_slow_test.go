@@ -1,0 +1,124 @@
+//go:build postgres
+
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"veche/internal/dev/pgserver"
+	"veche/internal/dev/testenv"
+)
+
+// A lone is the only candidate of an election, with the default TTL and a link of its own.
+type lone struct {
+	name     string
+	link     *pgserver.Link
+	lasts    func() bool  // its first term
+	renewals atomic.Int64 // that have passed the link since the event
+}
+
+// startLone returns a master that is a command or an application.
+func (g *team) startLone(name, addr string, command bool) *lone {
+	l, m := &lone{name: name, link: pgserver.LinkTo(g.TB, addr)}, g.add(name)
+	if command {
+		p := m.Exec(m.Program, "elect", name, "--store", l.link.URL(), "--once", "--", "sh", "-c", "echo runs; read -r _")
+		g.Cleanup(func() { p.Kill(); p.Log.AwaitEnd() })
+		p.Out.Expect("runs")
+		l.lasts = p.Runs
+		return l
+	}
+	w := m.Elect("--store", l.link.URL()).Work(name)
+	w.NextToken()
+	l.lasts = func() bool { return w.Jobs()[0].Ended.IsZero() }
+	return l
+}
+
+// strike has event called with each query, from the nth one after the next renewal on. It numbers them from 0.
+func (l *lone) strike(nth int64, event func(query int64)) {
+	var queries atomic.Int64 // from that renewal on
+	l.link.Tap(func(query string) {
+		if queries.Load() == 0 && !isRenewal(query) {
+			return
+		}
+		if n := queries.Add(1) - 1 - nth; n >= 0 {
+			if event(n); isRenewal(query) {
+				l.renewals.Add(1)
+			}
+		}
+	})
+}
+
+// mustOutlast waits until each master has sent some renewals since its event, and checks that no term has ended.
+func (g *team) mustOutlast(all []*lone, renewals int64) {
+	g.Helper()
+	g.Until("the leases are renewed", func() bool {
+		return !slices.ContainsFunc(all, func(l *lone) bool { return l.lasts() && l.renewals.Load() < renewals })
+	})
+	for _, l := range all {
+		if !l.lasts() {
+			g.Errorf("the term of %s has ended", l.name)
+		}
+	}
+}
+
+// Goal: at the default TTL, a term outlasts a sudden delay of 4.5 s in every request, and then a steady one of 5 s.
+// It also outlasts a connection that is silently dropped, and a silence of 7 s.
+// Method: each event begins at a renewal, and at the last poll before one.
+func TestStore_OutlastsASlowDatabase(t *testing.T) {
+	for name, event := range map[string]func(l *lone, query int64){
+		"slow": func(_ *lone, query int64) {
+			if <-time.After(4500 * time.Millisecond); query > 1 {
+				<-time.After(500 * time.Millisecond)
+			}
+		},
+		"dropped": func(l *lone, query int64) {
+			if query == 0 {
+				l.link.Drop()
+			}
+		},
+		"silent": func(l *lone, query int64) {
+			if query == 0 {
+				l.link.Cut(true)
+				time.AfterFunc(7*time.Second, func() { l.link.Cut(false) })
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newStoreTeam(t)
+			var all []*lone
+			for i := range 4 {
+				all = append(all, g.startLone(fmt.Sprint("m", i), g.db.Addr(), i < 2))
+			}
+			for i, l := range all {
+				l.strike(int64(i%2*3), func(query int64) { event(l, query) })
+			}
+			g.mustOutlast(all, 6)
+		})
+	}
+}
+
+// Goal: a term outlasts a pool in which each request waits for longer than a fifth of the TTL, although none fails.
+func TestStore_OutlastsABusyPool(t *testing.T) {
+	g := newStoreTeam(t)
+	pooler, err := g.db.Pooler(pgserver.Config{Settings: []string{"default_pool_size=1"}})
+	testenv.Check(t, err)
+	pgserver.Keep(t, pooler)
+	all := []*lone{g.startLone("command", pooler.Addr(), true), g.startLone("application", pooler.Addr(), false)}
+	ctx, stop := context.WithCancel(t.Context())
+	ended := make(chan int, 1)
+	go func() { ended <- pooler.Occupy(ctx, 3500*time.Millisecond) }()
+	testenv.Check(t, g.db.AwaitSQL("select count(*) from pg_stat_activity where wait_event = 'PgSleep'", "1"))
+	for _, l := range all {
+		l.strike(0, func(int64) {})
+	}
+	g.mustOutlast(all, 6)
+	if stop(); <-ended < 3 || strings.Count(pooler.Log(), "login attempt") != len(all)+1 {
+		t.Error("the pool was not busy, or a client has connected again")
+	}
+}
