@@ -3,11 +3,13 @@
 package kubernetes
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"veche/internal/dev/journal"
+	"veche/internal/dev/testenv"
 	"veche/internal/rules/founding/roster"
 )
 
@@ -27,6 +29,17 @@ func (a *trial) killAll() time.Duration {
 
 func (a *trial) killMaster() time.Duration {
 	return a.unbroken(func() { a.restart(a.podOf(a.master())) })
+}
+
+// crashJob kills the job of the manifest's own command. Kubernetes must see that, and restart the container.
+func (a *trial) crashJob() time.Duration {
+	a.apply()
+	master, began := a.settle(), time.Now()
+	pod := a.podOf(master)
+	testenv.Check(a, a.kubelet.Command(pod, "sh", "-c", fmt.Sprint("kill -KILL ", master.PID)).Run())
+	a.await("1", "get", "-n", a.namespace, "pod", pod, "-o=jsonpath={.status.containerStatuses[0].restartCount}")
+	a.settle()
+	return a.vacancy(began)
 }
 
 // killStandby kills it three times, each time once it votes again.

@@ -73,6 +73,7 @@ func shortRun() []row {
 		newRow("under Argo CD", founding, (*trial).underArgoCD).with(2),
 		newRow("introducing Veche", founding, (*trial).introduce).with(2),
 		newRow("deploy with the least rights", handOver, (*trial).deploy, longestTTL, noPodRights, noLabel).with(1),
+		newRow("job of the command crashes", handOver, (*trial).crashJob, longestTTL).from(command).with(2),
 		newRow("all killed", founding, (*trial).killAll).with(3),
 		newRow("all killed, with --peers", founding, (*trial).killAll).from(withPeers).with(3),
 		newRow("Lease deleted", none, eraseLease(deleteLease), longestTTL).with(1),

@@ -23,6 +23,8 @@ setting(["--peers", Peers]) -> {peers, Peers};
 setting(["--secret-file", File]) -> {secret_file, File};
 setting(["--witness", Witness]) -> {witness, Witness};
 setting(["--witness-timeout", Time]) -> {witness_timeout, milliseconds(Time)};
+%% A package keeps its default pause.
+setting(["--crash-pause", "0s"]) -> {crash_pause, 1000};
 setting(["--crash-pause", Time]) -> {crash_pause, milliseconds(Time)};
 setting(Other) -> {args, lists:append(lists:join("=", Other))}.
 
