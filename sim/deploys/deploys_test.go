@@ -20,8 +20,8 @@ var (
 	witnessed = flag.Bool("witness", false, "run only the seeds with a witness")
 )
 
-// shortParts is by how much -short divides the number of terms.
-const shortParts = 25
+// shortParts is by how much -short divides the number of terms. It runs only the third of the seeds that has a witness.
+const shortParts = 3 * 25
 
 // situations are what the runs must contain.
 var situations = []string{
@@ -67,7 +67,7 @@ func TestDeploys_NeverTwo(t *testing.T) {
 		if total["term"] > 5*wanted {
 			t.Fatalf("%q occurred too rarely: %v", missing(), total)
 		}
-		if *witnessed && !hasWitness(seed) {
+		if (*witnessed || testing.Short()) && !hasWitness(seed) {
 			continue
 		}
 		r, err := Run(seed, nil)
@@ -98,7 +98,7 @@ func TestCheckView_FollowsEachCluster(t *testing.T) {
 
 // Goal: a seed determines its run. Method: run one with a witness twice, and one without.
 func TestDeploys_ASeedRepeats(t *testing.T) {
-	for _, seed := range []uint64{6, 7} {
+	for _, seed := range testenv.Rows([]uint64{6, 7}) {
 		first, _ := Run(seed, nil)
 		if second, _ := Run(seed, nil); first["term"] == 0 || !maps.Equal(first, second) {
 			t.Errorf("got %v, then %v", first, second)
