@@ -38,6 +38,8 @@ const (
 	attemptTime = 5 * time.Second
 	// leaveMax is how long a steward whose jobs have ended tries to delete its keys.
 	leaveMax = 2 * time.Second
+	// leaveTurns is how many round trips that may take in a slow store: one under way, two polls, and its own.
+	leaveTurns = 4
 	// echoMax is for how long a further signal counts as a copy of the first. A wrapper may forward one that its whole group has got.
 	echoMax = time.Second
 	// lingerTime is how long a lease outlives a released term that has a successor, which can thus

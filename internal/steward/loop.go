@@ -99,7 +99,7 @@ func (l *loop) run(ctx context.Context, j job, start func()) error {
 		wake := l.step()
 		if l.closed && !l.rules.Leading() {
 			if l.leaveBy == 0 {
-				l.leaveBy = l.now() + election.Time(leaveMax)
+				l.leaveBy = l.now() + l.leaveTime()
 			}
 			if l.rules.Finished() || l.now() >= l.leaveBy {
 				return l.err
@@ -116,6 +116,15 @@ func (l *loop) run(ctx context.Context, j job, start func()) error {
 		case <-timer.C:
 		}
 	}
+}
+
+// leaveTime returns for how long a steward whose jobs have ended tries to delete its keys. With a store, that request
+// waits for its turn on the one connection. If it is not sent, the next master waits for a TTL.
+func (l *loop) leaveTime() election.Time {
+	if l.cfg.Store == nil {
+		return election.Time(leaveMax)
+	}
+	return max(election.Time(leaveMax), min(leaveTurns*l.history.roundTrip, election.Time(l.cfg.TTL)))
 }
 
 // step does what the rules decide, and returns when they are due again.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -120,5 +121,22 @@ func TestStore_OutlastsABusyPool(t *testing.T) {
 	g.mustOutlast(all, 6)
 	if stop(); <-ended < 3 || strings.Count(pooler.Log(), "login attempt") != len(all)+1 {
 		t.Error("the pool was not busy, or a client has connected again")
+	}
+}
+
+// Goal: a master that is stopped while each request takes longer than its usual time for leaving still resigns.
+func TestStore_ResignsOverASlowLink(t *testing.T) {
+	g := newStoreTeam(t)
+	link, m := pgserver.LinkTo(t, g.db.Addr()), g.add("slow")
+	g.elect(m, "--store", link.URL())
+	master := g.masterAfter(term{})
+	g.elect(g.add("next"))
+	g.awaitKeys(2)
+	l := &lone{link: link, lasts: master.runs}
+	l.strike(0, func(int64) { <-time.After(3 * time.Second) })
+	g.mustOutlast([]*lone{l}, 2)
+	g.signalAll(m, syscall.SIGTERM)
+	if line := g.masterAfter(master).member.MustLog("took over"); !strings.Contains(line, "stopped by SIGTERM") {
+		t.Errorf("the next master logs %s", line)
 	}
 }
