@@ -347,7 +347,9 @@ func TestLoss_EndsTheLease(t *testing.T) {
 func TestRights_AreMendedByTheAdvice(t *testing.T) {
 	s := newServer(t)
 	s.sql("alter database app owner to postgres; revoke create on schema public from public")
-	for _, fault := range []string{"", "revoke delete on veche from app"} {
+	for _, fault := range []string{
+		"", "revoke delete on veche from app", "revoke execute on function md5(text) from public",
+	} {
 		s.sql(fault)
 		u := s.open()
 		var work sync.WaitGroup

@@ -2,6 +2,9 @@ package pgstore
 
 import (
 	"errors"
+	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"veche/internal/steward/postgres"
 )
@@ -12,8 +15,11 @@ const Variable, InVariable = "VECHE_STORE", "$VECHE_STORE"
 
 // Parse reads the setting. An error repeats no password.
 func Parse(setting string) (*postgres.Database, error) {
-	if !postgres.IsURL(setting) {
-		return nil, errors.New("it must be the URL of PostgreSQL, such as postgres://app:password@db/app")
+	switch first, _ := utf8.DecodeRuneInString(strings.TrimSpace(setting)); {
+	case postgres.IsURL(setting):
+		return postgres.Parse(setting)
+	case unicode.Is(unicode.Quotation_Mark, first):
+		return nil, errors.New("it must be the URL of PostgreSQL, but begins with a quote; remove the quotes")
 	}
-	return postgres.Parse(setting)
+	return nil, errors.New("it must be the URL of PostgreSQL, such as postgres://app:password@db/app")
 }

@@ -99,6 +99,9 @@ func (c *Client) explain(err error) error {
 		return Refusal{as("the server refuses the user or the password")}
 	case hasCode(err, invalidCatalogName):
 		return Refusal{as("the database does not exist")}
+	case hasCode(err, insufficientPrivilege) && strings.Contains(text, "function md5"):
+		return Refusal{fmt.Errorf("%w. In that database, have an administrator run: "+
+			"grant execute on function md5(text) to %s;", as("the user may not use the table"), quoted(c.db.user))}
 	case hasCode(err, insufficientPrivilege, invalidSchemaName) && !connecting:
 		sql, how := c.grants(table, err), ""
 		if strings.Contains(sql, `"`) {
