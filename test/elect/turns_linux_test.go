@@ -155,7 +155,7 @@ func TestOncePer_WaitsForOnePeriod(t *testing.T) {
 	hung := start("--name=hung", "--wait=1h")
 	hung.Out.Expect("runs")
 	nextPeriod()
-	patient := start("--wait=1h")
+	patient := start("--wait=1w")
 	patient.Log.Await("waiting")
 	nextPeriod()
 	for p, cause := range map[*child.Process]string{start(): `the master is "hung"`, start("--check=false"): "health check"} {

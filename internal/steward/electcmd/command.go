@@ -125,7 +125,7 @@ func (e *electCall) declare() *cobra.Command {
 		"and at most 10s with --witness; with --store, the default is 15s")
 	fs.DurationVar(&e.Grace, "grace", 0, "time for a job to end when its term is lost; at most a quarter of --ttl (default: a tenth)")
 	fs.BoolVar(&e.command.Once, "once", false, "exit when the term is lost, instead of campaigning again")
-	fs.DurationVar(&e.wait, "wait", 0, "exit unless elected within this time; with 0s, unless the queue is empty "+
+	fs.Var((*longDuration)(&e.wait), "wait", "exit unless elected within this time; with 0s, unless the queue is empty "+
 		"(default: no limit; with --once-per, one period and at least 5s)")
 	fs.StringVar(&e.command.Contain, "contain", steward.Containments[0], "how the command's processes are found when its term ends: cgroup, mark (needs no privileges), or auto for the first that works")
 	fs.StringVar(&e.Check, "check", "", "shell command that is run every --ttl; be a candidate only while it succeeds")
