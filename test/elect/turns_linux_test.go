@@ -158,7 +158,8 @@ func TestOncePer_WaitsForOnePeriod(t *testing.T) {
 	patient := start("--wait=1w")
 	patient.Log.Await("waiting")
 	nextPeriod()
-	for p, cause := range map[*child.Process]string{start(): `the master is "hung"`, start("--check=false"): "health check"} {
+	causes := map[*child.Process]string{start(): `the master is "hung"`, start("--check=false"): "health check"}
+	for p, cause := range causes {
 		p.MustExit(124)
 		p.Log.Await("veche: not elected within 5s", cause)
 	}

@@ -12,6 +12,6 @@
 //	15 s    a poll of b finds the lease overdue; b deletes it with its keys, and is the oldest candidate
 //
 // A Calendar decides when a lease is overdue, and a History notices lost commits. A Pace times the polls, an Absence
-// the creation of the table, and a Move the end of a cluster with a witness. A Patience and a Precedence deal with a slow
-// database. docs/design/store.md has all rules.
+// the creation of the table, and a Move the end of a cluster with a witness. A Patience and a Precedence deal with a
+// slow database. docs/design/store.md has all rules.
 package table

@@ -15,27 +15,24 @@ const (
 
 // A Patience decides when a connection counts as dead.
 //
-// A term needs two answers within three quarters of the TTL, and waits for any that comes in time. Behind a busy pooler,
-// a new connection would only go to the end of the queue. But a connection may also be dropped without notice, so the
-// wait leaves time for a renewal over another one.
+// A term needs two answers within three quarters of the TTL. Behind a busy pooler, a new connection would only go to
+// the end of the queue. But one may be dropped without notice, so the wait leaves time for a renewal over another.
 type Patience struct {
-	ttl      Time
-	took     Time         // the slowest recent answer
-	timeouts map[Kind]int // attempts in a row that have run out of time
+	TTL Time
+
+	took     Time   // the slowest recent answer
+	timeouts [3]int // for each Kind, the attempts in a row that have run out of time
 }
 
-// A Kind is a class of requests. One kind may hang while the others are answered.
+// A Kind is one of three classes of requests. One kind may hang while the others are answered.
 type Kind uint8
-
-// NewPatience returns the patience of a client.
-func NewPatience(ttl Time) *Patience { return &Patience{ttl: ttl, timeouts: map[Kind]int{}} }
 
 // Limits returns how long a new connection may take, and for how long the server may then be silent.
 func (p *Patience) Limits(k Kind) (login, silence Time) {
-	login = max(min(p.ttl/5, loginMax), patienceMin, min(2*p.took, patienceLong))
-	silence = max(min(p.ttl/5*2, silenceMax), patienceMin)
+	login = max(min(p.TTL/5, loginMax), patienceMin, min(2*p.took, patienceLong))
+	silence = max(min(p.TTL/5*2, silenceMax), patienceMin)
 	if p.timeouts[k] == timeoutsMax {
-		login = max(login, loginMax, min(p.ttl, patienceLong))
+		login = max(login, loginMax, min(p.TTL, patienceLong))
 	} else if p.took <= silence {
 		return login, silence
 	}

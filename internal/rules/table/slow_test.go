@@ -24,7 +24,7 @@ func TestPatience_FitsTheTTL(t *testing.T) {
 		"after quick failures":            {15 * s, []ending{-ms, -ms, -ms}, 3 * s, 6 * s},
 		"after an answer beyond any term": {15 * s, []ending{-6 * s, -6 * s, -6 * s, 7 * s}, 10 * s, 10 * s},
 	} {
-		p := NewPatience(c.ttl)
+		p := Patience{TTL: c.ttl}
 		for _, e := range c.before {
 			p.Ended(0, max(e, -e), e > 0)
 		}
@@ -36,7 +36,7 @@ func TestPatience_FitsTheTTL(t *testing.T) {
 
 // Goal: writes that hang get their long attempt, although reads are answered between them.
 func TestPatience_CountsEachKind(t *testing.T) {
-	p := NewPatience(15 * second)
+	p := Patience{TTL: 15 * second}
 	for range timeoutsMax {
 		p.Ended(1, 6*second, false)
 		p.Ended(0, ms, true)

@@ -75,7 +75,7 @@ func TestTable_OfALaterReleaseIsRefused(t *testing.T) {
 	before := s.sql(all)
 	_, renewal := u.Do(u.ctx, election.Request{Kind: election.Renew, Lease: u.id}, time.Hour, u.now)
 	for _, err := range []error{renewal, u.Put(u.ctx, "k", "w"), u.Confirm(u.ctx)} {
-		if !isRefusal(err) || !strings.Contains(err.Error(), "a later release of Veche has changed the table veche to format 2") {
+		if !isRefusal(err) || !strings.Contains(err.Error(), "a later release of Veche has changed the format") {
 			t.Errorf("a request returns %v", err)
 		}
 	}

@@ -112,8 +112,9 @@ func (c *Client) connect(ctx context.Context) (*connection, error) {
 	config.ConnectTimeout = 0 // each request has a deadline
 	config.DialFunc = c.dialForScripts(ctx, config.DialFunc)
 	config.ValidateConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
-		if ctx.Value(forScripts{}) != nil {
-			return checkForScripts(ctx, conn)
+		if login, ok := ctx.Value(forScripts{}).(time.Duration); ok { // pgpool sends a script to the primary
+			_, err := c.runScript(ctx, &connection{PgConn: conn}, Script{Silence: login})
+			return err
 		}
 		_, err := c.run(ctx, conn)
 		return err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -40,10 +39,7 @@ var (
 )
 
 // NewerFormat begins a text that a Script casts to a number, in order to fail on the table of a later release.
-const NewerFormat = "format "
-
-// newerFormat matches that text in the server's message, which may be translated.
-var newerFormat = regexp.MustCompile(NewerFormat + `\d+`)
+const NewerFormat = "newer format "
 
 // A Refusal is an error that lasts until an operator acts.
 type Refusal struct{ error }
@@ -69,11 +65,6 @@ var poolerCodes = map[string]string{
 // isRace reports whether another candidate has just done the same.
 func isRace(err error) bool {
 	return hasCode(err, uniqueViolation, duplicateObject, duplicateTable, serializationFailure)
-}
-
-// isNewer reports whether a Script has failed with NewerFormat.
-func isNewer(err error) bool {
-	return hasCode(err, invalidText) && newerFormat.MatchString(err.Error())
 }
 
 func isReadOnly(err error) bool {
@@ -109,9 +100,9 @@ func (c *Client) explain(err error) error {
 		}
 		return Refusal{fmt.Errorf("%w. In that database%s, have an administrator run: %s",
 			as("the user may not use the table"), how, sql)}
-	case isNewer(err):
-		return Refusal{fmt.Errorf("%s: a later release of Veche has changed the table %s to %s, which this one "+
-			"cannot use; upgrade this program", c.db, table.Name, newerFormat.FindString(text))}
+	case hasCode(err, invalidText) && strings.Contains(text, NewerFormat):
+		return Refusal{fmt.Errorf("%s: a later release of Veche has changed the format of the table %s; "+
+			"upgrade this program", c.db, table.Name)}
 	case hasCode(err, undefinedColumn):
 		return Refusal{as("the table " + table.Name + " must have the columns " + table.Columns)}
 	case hasCode(err, tooManyConnections):

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// forScripts marks the context in which a connection for scripts is made.
+// forScripts marks the context in which a connection for scripts is made. Its value is Script.Login.
 type forScripts struct{}
 
 // dialForScripts wraps the dialing of such a connection, and of no other.
@@ -31,20 +31,6 @@ func (c *Client) dialForScripts(ctx context.Context, dial pgconn.DialFunc) pgcon
 		}
 		return heardConn{conn, &c.heard}, nil
 	}
-}
-
-// checkForScripts refuses a connection to a replica. Like a script, its message has several statements, since pgpool
-// sends those to the primary whatever its settings are.
-func checkForScripts(ctx context.Context, conn *pgconn.PgConn) error {
-	switch results, err := conn.Exec(ctx, "select; show transaction_read_only").ReadAll(); {
-	case err != nil:
-		return err
-	case len(results) != 2 || len(results[1].Rows) != 1 || len(results[1].Rows[0]) != 1:
-		return errNoPostgres
-	case string(results[1].Rows[0][0]) != "off":
-		return errReadOnly
-	}
-	return nil
 }
 
 // A heardConn notes when bytes have last arrived.
