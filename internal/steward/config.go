@@ -38,8 +38,9 @@ const (
 	attemptTime = 5 * time.Second
 	// leaveMax is how long a steward whose jobs have ended tries to delete its keys.
 	leaveMax = 2 * time.Second
-	// leaveTurns is how many round trips that may take in a slow store: one under way, two polls, and its own.
-	leaveTurns = 4
+	// In a slow store, that may take leaveTurns round trips: one under way, two polls, and its own.
+	// leaveSlowMax limits them, and is less than the 30 s that Kubernetes allows.
+	leaveTurns, leaveSlowMax = 4, 20 * time.Second
 	// echoMax is for how long a further signal counts as a copy of the first. A wrapper may forward one that its whole group has got.
 	echoMax = time.Second
 	// lingerTime is how long a lease outlives a released term that has a successor, which can thus

@@ -37,7 +37,7 @@ type loop struct {
 
 	cleanups sync.WaitGroup            // goroutines that have something to undo when ctx ends
 	ending   atomic.Pointer[time.Time] // see noteEnd
-	hasty    atomic.Bool               // a last voter is to wait for no successor
+	hasty    atomic.Bool               // a last voter is to wait for no successor, and none for a slow store
 	returner Returner                  // the voter that this process has started first, or nil; set before client
 
 	client    backend.Client        // nil until the job is connected
@@ -59,7 +59,7 @@ type loop struct {
 	excused election.Time // health checks that begin before it cannot fail
 	retired bool
 	closed  bool
-	leaveBy election.Time // once closed without terms; 0 before
+	left    election.Time // when it was first closed without terms; 0 before
 	err     error         // the first failure
 }
 
@@ -98,13 +98,11 @@ func (l *loop) run(ctx context.Context, j job, start func()) error {
 	for {
 		wake := l.step()
 		if l.closed && !l.rules.Leading() {
-			if l.leaveBy == 0 {
-				l.leaveBy = l.now() + l.leaveTime()
-			}
-			if l.rules.Finished() || l.now() >= l.leaveBy {
+			by := l.leaveDeadline()
+			if l.rules.Finished() || l.now() >= by {
 				return l.err
 			}
-			wake = min(wake, l.leaveBy)
+			wake = min(wake, by)
 		}
 		timer.Reset(time.Duration(wake - l.now()))
 		select {
@@ -118,13 +116,19 @@ func (l *loop) run(ctx context.Context, j job, start func()) error {
 	}
 }
 
-// leaveTime returns for how long a steward whose jobs have ended tries to delete its keys. With a store, that request
-// waits for its turn on the one connection. If it is not sent, the next master waits for a TTL.
-func (l *loop) leaveTime() election.Time {
-	if l.cfg.Store == nil {
-		return election.Time(leaveMax)
+// leaveDeadline returns until when a steward whose jobs have ended tries to delete its keys.
+//
+// With a store, that request waits for its turn on the one connection, and without it the next master waits for a TTL.
+// So a slow store gets more time. That ends with the lease, which the rules give up once the keys are deleted.
+func (l *loop) leaveDeadline() election.Time {
+	if l.left == 0 {
+		l.left = l.now()
 	}
-	return max(election.Time(leaveMax), min(leaveTurns*l.history.roundTrip, election.Time(l.cfg.TTL)))
+	by := l.left + election.Time(leaveMax)
+	if l.cfg.Store == nil || l.hasty.Load() {
+		return by
+	}
+	return max(by, min(l.left+leaveTurns*l.history.roundTrip, l.left+election.Time(leaveSlowMax), l.rules.Sure()))
 }
 
 // step does what the rules decide, and returns when they are due again.

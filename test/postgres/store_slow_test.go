@@ -124,19 +124,40 @@ func TestStore_OutlastsABusyPool(t *testing.T) {
 	}
 }
 
-// Goal: a master that is stopped while each request takes longer than its usual time for leaving still resigns.
-func TestStore_ResignsOverASlowLink(t *testing.T) {
-	g := newStoreTeam(t)
-	link, m := pgserver.LinkTo(t, g.db.Addr()), g.add("slow")
-	g.elect(m, "--store", link.URL())
+// startSlowMaster returns a master whose requests have taken 3 s for a while, and its link.
+func (g *team) startSlowMaster() (term, *pgserver.Link) {
+	link := pgserver.LinkTo(g.TB, g.db.Addr())
+	g.elect(g.add("slow"), "--store", link.URL())
 	master := g.masterAfter(term{})
-	g.elect(g.add("next"))
-	g.awaitKeys(2)
 	l := &lone{link: link, lasts: master.runs}
 	l.strike(0, func(int64) { <-time.After(3 * time.Second) })
 	g.mustOutlast([]*lone{l}, 2)
-	g.signalAll(m, syscall.SIGTERM)
+	return master, link
+}
+
+// Goal: a master that is stopped while each request takes longer than its usual time for leaving still resigns.
+func TestStore_ResignsOverASlowLink(t *testing.T) {
+	g := newStoreTeam(t)
+	master, _ := g.startSlowMaster()
+	g.elect(g.add("next"))
+	g.awaitKeys(2)
+	g.signalAll(master.member, syscall.SIGTERM)
 	if line := g.masterAfter(master).member.MustLog("took over"); !strings.Contains(line, "stopped by SIGTERM") {
 		t.Errorf("the next master logs %s", line)
+	}
+}
+
+// Goal: a further signal ends the wait to resign. Method: the link is cut, so the wait would last until the lease ends.
+func TestStore_StopsResigningAtASecondSignal(t *testing.T) {
+	g := newStoreTeam(t)
+	master, link := g.startSlowMaster()
+	link.Cut(true)
+	p := master.member.Process()
+	g.Until("the steward exits", func() bool {
+		g.Pass(250 * time.Millisecond)
+		return p.Process.Signal(syscall.SIGTERM) != nil
+	})
+	if p.Log.AwaitEnd(); strings.Contains(master.member.Log(), "lost the lease") {
+		t.Error("the steward has waited until its lease has ended")
 	}
 }
