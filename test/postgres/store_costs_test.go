@@ -43,13 +43,14 @@ func TestStore_CostsLittleAtRest(t *testing.T) {
 		testenv.Check(t, err)
 		before, _ := master.Stat()
 		began, sent := time.Now(), link.Queries.Load()
-		var traffic atomic.Int64
-		traffic.Add(-link.Received.Load())
-		link.Tap(func(query string) { traffic.Add(int64(len(query))) })
+		var queries atomic.Int64 // their bytes
+		link.Tap(func(query string) { queries.Add(int64(len(query))) })
+		answers := link.Received.Load()
 		g.Pass(testenv.Pick(6*time.Second, 90*time.Second))
 		rate := float64(link.Queries.Load()-sent) / time.Since(began).Seconds()
-		t.Logf("%d candidates: %.1f GB in 30 days, without the headers of TCP and TLS", c[0],
-			float64(traffic.Add(link.Received.Load()))/time.Since(began).Hours()*30*24/1e9)
+		monthly := 30 * 24 / time.Since(began).Hours() / 1e9
+		t.Logf("%d candidates: in 30 days %.1f GB from the database and %.1f GB to it, without the headers of TCP and TLS",
+			c[0], float64(link.Received.Load()-answers)*monthly, float64(queries.Load())*monthly)
 		after, _ := master.Stat()
 		memory, _ := master.ProcSMapsRollup()
 		t.Logf("%d candidates: %.1f requests a second; the master has %.1f MiB of private memory, and %.2f %% of a core",
