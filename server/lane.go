@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"time"
 
 	"veche/internal/rules/chronicle"
 	"veche/internal/service"
@@ -38,6 +39,7 @@ func (s *Server) serveLane(w http.ResponseWriter, r *http.Request) {
 	}
 	why := chronicle.Note{
 		Reason: chronicle.Died, Detail: "the application died together with its steward, as in a killed container",
+		Ended: time.Now().UnixMilli(),
 	}
 	switch _, err := s.service.RevokeFor(service.WithActor(s.running, who), store.Lease(lease), why); {
 	case err == nil:

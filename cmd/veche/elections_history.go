@@ -21,6 +21,10 @@ type termReport struct {
 	Until    time.Time `json:"until,omitzero"`
 	Reason   string    `json:"reason,omitempty"` // absent while the term lasts
 	Detail   string    `json:"detail,omitempty"`
+	// Before means that the job has ended at an unknown time before Until.
+	Before bool `json:"before,omitempty"`
+	// GapMS is the time from Until to the next term of the election. It is absent if it is 0 or not known.
+	GapMS int64 `json:"gap_ms,omitempty"`
 }
 
 // terms returns the history of the named election, or of all.
@@ -67,27 +71,25 @@ func (e *electionsCall) showHistory(ctx context.Context, names []string) error {
 	if err != nil {
 		return err
 	}
-	reports := []termReport{}
-	for _, t := range terms {
+	reports, gaps := []termReport{}, chronicle.Gaps(terms)
+	for i, t := range terms {
 		reports = append(reports, termReport{
 			t.Election, t.Master, t.Token, dateOf(t.Since), dateOf(t.Until), string(t.Reason), t.Why(),
+			t.EndedEarlier(), max(0, gaps[i]),
 		})
 	}
 	if e.output == "json" {
 		return json.NewEncoder(e.out).Encode(reports)
 	}
 	table := cli.Table{
-		Header: []string{"ELECTION", "MASTER", "TOKEN", "SINCE", "UNTIL", "REASON", "DETAIL"}, Colour: cli.WantsColour(e.out),
+		Header: []string{"ELECTION", "MASTER", "TOKEN", "SINCE", "UNTIL", "GAP", "REASON", "DETAIL"},
+		Colour: cli.WantsColour(e.out),
 	}
-	for _, r := range reports {
-		until := "now"
-		if r.Reason != "" {
-			until = dateText(r.Until)
-		}
+	for i, r := range reports {
 		table.Rows = append(table.Rows, []cli.Cell{
 			{Text: cli.Printable(r.Election)}, {Text: cli.Printable(r.Master)},
-			{Text: strconv.FormatInt(r.Token, 10), Right: true}, {Text: dateText(r.Since)}, {Text: until},
-			{Text: cli.Printable(r.Reason)}, {Text: cli.Printable(r.Detail)},
+			{Text: strconv.FormatInt(r.Token, 10), Right: true}, {Text: dateText(r.Since)}, {Text: r.untilText()},
+			{Text: r.gapText(gaps[i] >= 0), Right: true}, {Text: cli.Printable(r.Reason)}, {Text: cli.Printable(r.Detail)},
 		})
 	}
 	_, err = fmt.Fprint(e.out, table.String())
@@ -95,6 +97,32 @@ func (e *electionsCall) showHistory(ctx context.Context, names []string) error {
 		fmt.Fprintf(e.progress, "No term of %q is recorded. Leave out the name to see all elections.\n", names[0])
 	}
 	return err
+}
+
+func (r termReport) untilText() string {
+	switch {
+	case r.Reason == "":
+		return "now"
+	case r.Before:
+		return "before " + dateText(r.Until)
+	}
+	return dateText(r.Until)
+}
+
+// gapText returns for how long the election had no master after the term.
+func (r termReport) gapText(known bool) string {
+	gap := (time.Duration(r.GapMS) * time.Millisecond).Round(time.Second)
+	switch {
+	case r.Reason == "":
+		return ""
+	case !known:
+		return "-"
+	case r.Before && gap == 0:
+		return "unknown"
+	case r.Before:
+		return ">" + gap.String()
+	}
+	return gap.String()
 }
 
 func dateOf(unixMillis int64) time.Time {

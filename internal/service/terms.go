@@ -69,12 +69,12 @@ func (s *Service) Terms(ctx context.Context, q chronicle.Query, local bool) (ter
 }
 
 // RevokeFor is Revoke with a reason for the terms that it ends. A revocation whose request has failed may still be
-// committed, and then gets that reason too.
+// committed, and then gets that reason too. If the lease has expired, its terms get only the date.
 func (s *Service) RevokeFor(ctx context.Context, id store.Lease, why chronicle.Note) (Header, error) {
 	h, err := s.Revoke(ctx, id)
-	refusals := []error{store.ErrLeaseNotFound, store.ErrPermissionDenied, store.ErrUserEmpty, store.ErrInvalidToken}
-	if err == nil {
-		s.explain(ctx, id, why)
+	refusals := []error{store.ErrPermissionDenied, store.ErrUserEmpty, store.ErrInvalidToken}
+	if err == nil || errors.Is(err, store.ErrLeaseNotFound) {
+		s.explain(ctx, id, why, err == nil)
 	} else if !slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) }) {
 		s.reasons.Store(id, &why)
 		go s.explainLate(context.WithoutCancel(ctx), id, &why)
@@ -92,7 +92,7 @@ func (s *Service) explainLate(ctx context.Context, id store.Lease, why *chronicl
 		exists := false
 		s.View(func(st *store.Store) { _, exists = st.LeaseStatus(id) })
 		if !exists {
-			s.explain(ctx, id, *why)
+			s.explain(ctx, id, *why, true)
 			return
 		}
 		if !s.sleep(lateReasonEvery) {
@@ -101,12 +101,17 @@ func (s *Service) explainLate(ctx context.Context, id store.Lease, why *chronicl
 	}
 }
 
-// explain tells all members why a lease was revoked, if that has ended a term whose key the caller may write.
-func (s *Service) explain(ctx context.Context, id store.Lease, why chronicle.Note) {
+// explain passes a note to all members, if it concerns a term whose key the caller may write. revoked means that the
+// caller may have ended the lease.
+func (s *Service) explain(ctx context.Context, id store.Lease, why chronicle.Note, revoked bool) {
 	ended := false
 	s.cfg.Node.View(func(sm host.StateMachine) {
 		m := sm.(*Machine)
-		ended = slices.ContainsFunc(m.ledger.Unexplained(id), func(t chronicle.Term) bool {
+		terms := m.ledger.Unexplained(id)
+		if !revoked || len(terms) == 0 {
+			terms = m.ledger.Undated(m.store, id, why)
+		}
+		ended = slices.ContainsFunc(terms, func(t chronicle.Term) bool {
 			start, end := election.KeysOf(t.Election, t.Lease)
 			return rightsIn(ctx, m.store).Write([]byte(start), []byte(end)) == nil
 		})

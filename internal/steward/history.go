@@ -37,6 +37,7 @@ type history struct {
 	entered   bool          // the steward has had a key in some queue
 	lapsed    bool          // the lease before the present one could not be renewed
 	grantedAt election.Time // of the present one
+	sure      election.Time // until when the latest lease was certain to exist
 
 	// The TTL of the lease that was last seen next before this steward's.
 	aheadLease int64

@@ -28,7 +28,7 @@ var endings = map[election.Reason]chronicle.Note{
 // A release is a term that is over, but whose key may still head its queue.
 type release struct {
 	token, lease int64
-	at           election.Time
+	at, ended    election.Time // of the release, and of its job
 	why          chronicle.Note
 }
 
@@ -49,7 +49,9 @@ func (h *history) settle(n election.Notice, s *story) (why string) {
 	} else {
 		s.ending, why = endings[ruled], h.explain(ruled)
 	}
-	h.released[n.Election] = release{token: n.Token, lease: n.Lease, at: h.now(), why: s.ending}
+	// A steward that was frozen releases its term late. The job had no right to run beyond the lease.
+	ended := max(s.began, min(s.ended, h.sure))
+	h.released[n.Election] = release{token: n.Token, lease: n.Lease, at: h.now(), ended: ended, why: s.ending}
 	return why
 }
 
@@ -58,21 +60,21 @@ func (h *history) annotate(r election.Request) election.Request {
 	s, why := cmp.Or(h.queues[r.Election], &story{}), chronicle.Note{Reason: chronicle.Declined}
 	switch {
 	case r.Kind == election.Revoke:
-		why = cmp.Or(h.revoked(r.Lease), why)
+		last := h.revoked(r.Lease)
+		why, r.Ended = cmp.Or(last.why, why), last.ended
 	case r.Kind != election.Remove:
 		r.Member = s.member || r.Election == h.cfg.Board
 		return r
 	case r.Token == s.token:
-		why = s.ending
+		why, r.Ended = s.ending, h.released[r.Election].ended
 	}
 	r.Reason, r.Detail = string(why.Reason), why.Detail
 	return r
 }
 
-// revoked forgets the releases of a lease, and returns why the last of those terms has ended. It is zero if the
-// keys of that lease have only waited.
-func (h *history) revoked(lease int64) chronicle.Note {
-	var last release
+// revoked forgets the releases of a lease, and returns the last one. It is zero if the keys of that lease have
+// only waited.
+func (h *history) revoked(lease int64) (last release) {
 	for name, r := range h.released {
 		if r.lease == lease {
 			delete(h.released, name)
@@ -81,7 +83,7 @@ func (h *history) revoked(lease int64) chronicle.Note {
 			}
 		}
 	}
-	return last.why
+	return last
 }
 
 // commandEnding returns why a command has ended that the steward has not told to.

@@ -13,7 +13,7 @@ func TestRevoked_TakesTheLastRelease(t *testing.T) {
 		"job":   {token: 5, lease: 1, at: 20, why: chronicle.Note{Reason: chronicle.Stalled}},
 		"other": {token: 12, lease: 2, at: 30, why: chronicle.Note{Reason: chronicle.Failed}},
 	}}
-	if why := h.revoked(1); why.Reason != chronicle.Stalled || len(h.released) != 1 {
+	if why := h.revoked(1).why; why.Reason != chronicle.Stalled || len(h.released) != 1 {
 		t.Errorf("the reason is %q, and %v is left", why.Reason, h.released)
 	}
 }

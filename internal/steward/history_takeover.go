@@ -108,13 +108,15 @@ func (h *history) tookOver(t takeOver, before chronicle.Term) {
 		h.warnings++
 	}
 	h.cfg.Log.Log(h.ctx, level, "took over", "election", t.election, "from", before.Master,
-		"reason", string(before.Reason), "why", before.Why(), "without_master", h.vacancy(t, before.Reason))
+		"reason", string(before.Reason), "why", before.Why(), "without_master", h.vacancy(t, before))
 }
 
 // vacancy returns for how long the job may not have run. Nobody knows when in its last TTL a silent master has failed.
-func (h *history) vacancy(t takeOver, why chronicle.Reason) string {
+func (h *history) vacancy(t takeOver, before chronicle.Term) string {
 	switch limit := "up to " + (t.ttl + t.gap).Round(time.Millisecond).String(); {
-	case why != chronicle.Lost && why != chronicle.Stalled:
+	case before.Reason == chronicle.Lost && before.Dated: // by its last renewal
+		return "up to " + t.gap.Round(time.Millisecond).String()
+	case before.Dated, before.Reason != chronicle.Lost && before.Reason != chronicle.Stalled:
 		return "at least " + inASCII(t.gap)
 	case t.outage:
 		return "unknown, since this candidate has lost its lease too"

@@ -89,4 +89,5 @@ func (l *loop) answered(a election.Answer) {
 	l.history.roundTrip = l.now() - a.Sent
 	l.pace.RoundTrip(l.now() - a.Sent)
 	l.rules.Answered(l.now(), a)
+	l.history.sure = max(l.history.sure, l.rules.Sure())
 }

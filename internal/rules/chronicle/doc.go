@@ -13,5 +13,5 @@
 //	a tick ends the lease of b                  b's term is lost
 //	the leader writes both records              forgets both
 //
-// Start reading with term.go and ledger.go.
+// Start reading with term.go and ledger.go. bound.go decides which terms are kept.
 package chronicle

@@ -80,9 +80,7 @@ func (l *Ledger) readNotes(s *store.Store, e Event, ending Note) Note {
 				l.begin(s, name, e.Before, n.Date)
 			}
 		case string(c.Key) == Prefix:
-			for _, t := range l.Unexplained(store.Lease(c.Number)) {
-				l.explain(t, n)
-			}
+			l.noteOfLease(s, store.Lease(c.Number), n)
 		default:
 			return n
 		}
@@ -164,25 +162,39 @@ func (l *Ledger) end(s *store.Store, kv *store.KeyValue, n Note) {
 		return
 	}
 	t.Reason, t.Detail, t.Ended = n.Reason, n.Detail, int64(s.Revision())
-	if n.Date != 0 {
-		t.Until = max(n.Date, t.Since) // another member's clock may have dated its beginning
-	}
+	t.Until, t.Dated = n.ending(t, n.Date)
 	if t.Reason == Lost && n.Date != 0 && n.Date >= t.Since && n.Date < t.Since+t.TTL/SilentParts {
 		t.Reason = Declined
 	}
 	l.set(t)
-	l.begin(s, name, 0, t.Until)
+	l.begin(s, name, 0, max(n.Date, t.Until))
 }
 
-// explain records why a revocation ended t. If the note is dated earlier than that end, as on a member that is
-// catching up, it moves the end of t and the start of the next term back to that date.
+// noteOfLease records what a steward has said of a lease that is gone. A lost term takes only the date from that.
+func (l *Ledger) noteOfLease(s *store.Store, id store.Lease, n Note) {
+	revoked := l.Unexplained(id)
+	for _, t := range revoked {
+		l.explain(t, n)
+	}
+	if len(revoked) == 0 {
+		for _, t := range l.Undated(s, id, n) {
+			t.Until, t.Dated = n.ending(t, t.Until)
+			l.set(t)
+		}
+	}
+}
+
+// explain records why a revocation ended t, and when its job had ended. If the note is dated earlier than the
+// revocation, as on a member that is catching up, it moves the start of the next term back to that date.
 func (l *Ledger) explain(t Term, n Note) {
 	late := t.Until
-	t.Reason, t.Detail, t.Until = n.Reason, n.Detail, min(cmp.Or(late, n.Date), max(n.Date, t.Since))
+	revoked := min(cmp.Or(late, n.Date), max(n.Date, t.Since))
+	t.Reason, t.Detail = n.Reason, n.Detail
+	t.Until, t.Dated = n.ending(t, revoked)
 	l.set(t)
 	at, _ := l.place(t.Election, t.Token)
 	if later := l.unwritten[t.Election][at+1:]; late != 0 && len(later) > 0 && later[0].Since == late {
-		later[0].Since = t.Until
+		later[0].Since = revoked
 	}
 }
 
@@ -198,7 +210,18 @@ func (l *Ledger) Unexplained(id store.Lease) (terms []Term) {
 	return terms
 }
 
-// written forgets a term whose record has changed, unless that lacks the term's end.
+// Undated returns the lost terms of a lease that Note.OfLease would date. At the end of an outage, a lease may expire
+// before its steward can revoke it.
+func (l *Ledger) Undated(s *store.Store, id store.Lease, n Note) []Term {
+	if n.Ended == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(merge(s, l.Unwritten(Query{}), Query{}), func(t Term) bool {
+		return t.Lease != int64(id) || t.Reason != Lost || !t.EndedEarlier() || n.Ended > t.Until+handOverMillis
+	})
+}
+
+// written forgets a term whose record has changed, unless that lacks the term's end or its date.
 func (l *Ledger) written(name string, token int64, c store.Change) {
 	at, found := l.place(name, token)
 	if !found {
@@ -207,7 +230,7 @@ func (l *Ledger) written(name string, token int64, c store.Change) {
 	own := &l.unwritten[name][at]
 	if t, ok := ParseRecord(c.KV.Key, c.KV.Value); ok && own.Reason != "" && t.Reason == "" {
 		own.Since = t.Since
-	} else {
+	} else if !ok || t.Dated || !own.Dated || own.Reason != Lost {
 		l.forget(name, at)
 	}
 }

@@ -221,7 +221,7 @@ func TestLedger_DatesARevocationThatItAppliesLate(t *testing.T) {
 // Goal: the longest record is never moved to disk, where the ledger could not read it.
 func TestRecord_IsSmall(t *testing.T) {
 	long := strings.Repeat("x", 999)
-	term := Term{"job", Cut(long), 1 << 62, -1 << 63, 9e12, 9e12, Finished, OneLine(long), 1 << 62, 9e12}
+	term := Term{"job", Cut(long), 1 << 62, -1 << 63, 9e12, 9e12, Finished, OneLine(long), 1 << 62, 9e12, true}
 	key, value := term.Record()
 	if got, _ := ParseRecord(key, value); got != term || len(value) > store.SmallValueMax {
 		t.Errorf("%d bytes have become %v", len(value), got)

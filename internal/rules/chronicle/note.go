@@ -24,11 +24,45 @@ type Note struct {
 	Date   int64  // when a server has received it, in Unix milliseconds
 	Reason Reason // empty if a candidate enters
 	Detail string
+	Ended  int64 // when the job has ended, by the same clock; 0 if that is not known
 }
+
+// Received returns a steward's note by the clock of a server, which is now. The steward has dated it by its own clock,
+// so the note only says how long ago the job has ended.
+//
+// But a steward revokes its lease after an outage, and that request may have waited in the socket of a frozen server.
+// So in a revocation the steward's date counts if it is earlier.
+func (n Note) Received(now int64, revokes bool) Note {
+	if n.Ended != 0 && !(revokes && n.Date < now) {
+		n.Ended += now - n.Date
+	}
+	n.Date = now
+	return n
+}
+
+// ending returns the Until and the Dated of a term whose key is deleted at a date, which may be 0.
+func (n Note) ending(t Term, deleted int64) (until int64, dated bool) {
+	until = deleted
+	if n.Ended != 0 && n.Ended < deleted-handOverMillis {
+		until = n.Ended
+	}
+	if until == 0 {
+		return 0, false
+	}
+	return max(until, t.Since), n.Ended != 0 // another member's clock may have dated its beginning
+}
+
+// handOverMillis is the time from the end of a job to the deletion of its key that counts as none. It hides the
+// differences between the members' clocks, and is half of the shortest TTL.
+const handOverMillis = 250
 
 // String returns a note in ASCII.
 func (n Note) String() string {
-	return line(Prefix, strconv.FormatInt(n.Date, 10), string(n.Reason), OneLine(n.Detail))
+	words := []string{Prefix, strconv.FormatInt(n.Date, 10), string(n.Reason), OneLine(n.Detail)}
+	if n.Ended != 0 { // earlier releases ignore a further word
+		words = append(words, strconv.FormatInt(max(0, n.Date-n.Ended), 10))
+	}
+	return line(words...)
 }
 
 // ParseNote is the reverse of Note.String. The reason of a later release becomes Unknown.
@@ -42,6 +76,11 @@ func ParseNote(text []byte) (Note, bool) {
 		n.Reason = Unknown
 	}
 	n.Date, err = strconv.ParseInt(words[1], 10, 64)
+	if len(words) > 4 {
+		if ago, err := strconv.ParseInt(words[4], 10, 64); err == nil && ago >= 0 && ago < n.Date {
+			n.Ended = n.Date - ago
+		}
+	}
 	return n, err == nil
 }
 

@@ -9,6 +9,7 @@ import (
 
 // Prefix begins the key of each record, which goes on with the election, a slash and the token.
 // The value has these fields between tabs: Since, Until, Ended, TTL, Lease, Reason, Detail and Master.
+// Until has a plus sign if the term is Dated. All releases read such a number.
 const Prefix = "/veche/terms/"
 
 const (
@@ -32,7 +33,11 @@ func parseKey(key []byte) (election string, token int64, ok bool) {
 
 // Record returns the key and the value that hold a term.
 func (t Term) Record() (key, value []byte) {
-	for _, n := range []int64{t.Since, t.Until, t.Ended, t.TTL} {
+	value = append(strconv.AppendInt(value, t.Since, 10), '\t')
+	if t.Dated {
+		value = append(value, '+')
+	}
+	for _, n := range []int64{t.Until, t.Ended, t.TTL} {
 		value = append(strconv.AppendInt(value, n, 10), '\t')
 	}
 	value = strconv.AppendInt(value, t.Lease, 16)
@@ -52,6 +57,7 @@ func ParseRecord(key, value []byte) (t Term, ok bool) {
 	}
 	t.Since, t.Until, t.Ended, t.TTL = number(0, 10), number(1, 10), number(2, 10), number(3, 10)
 	t.Lease, t.Reason, t.Detail, t.Master = number(4, 16), Reason(fields[5]), fields[6], fields[7]
+	t.Dated = strings.HasPrefix(fields[1], "+")
 	return t, ok
 }
 

@@ -32,6 +32,7 @@ type Request struct {
 	// The caller of Steward.Step sets these for the history of terms.
 	Member         bool   // of Enter: the queue is a group
 	Reason, Detail string // of Remove and Revoke
+	Ended          Time   // of those: when the job has ended; 0 if none has run
 }
 
 // Key returns the key that a request is about.

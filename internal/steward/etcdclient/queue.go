@@ -26,9 +26,9 @@ const ageHeader = "veche-restored-ms"
 
 // Do carries out a request of a steward, whose leases have a TTL and whose clock is now. See Enter for the requests of that kind.
 func (c *Client) Do(ctx context.Context, r election.Request, ttl time.Duration, now func() election.Time) (Result, error) {
-	ctx = withEnding(ctx, r)
 	send := func(ctx context.Context, conn Conn) (res Result, err error) {
 		res.Request, res.Sent = r, now()
+		ctx = withEnding(ctx, r, res.Sent)
 		switch r.Kind {
 		case election.Grant:
 			err = grant(ctx, conn, ttl, &res)

@@ -13,12 +13,16 @@ import (
 	"veche/internal/steward/backend"
 )
 
-// withEnding tells the server why a request ends a term.
-func withEnding(ctx context.Context, r election.Request) context.Context {
+// withEnding tells the server why a request ends a term, and how long ago its job has ended.
+func withEnding(ctx context.Context, r election.Request, now election.Time) context.Context {
 	if r.Reason == "" {
 		return ctx
 	}
 	why := chronicle.Note{Reason: chronicle.Reason(r.Reason), Detail: r.Detail}
+	if r.Ended != 0 {
+		why.Date = time.Now().UnixMilli()
+		why.Ended = why.Date - int64((now-r.Ended)/election.Millisecond)
+	}
 	return metadata.AppendToOutgoingContext(ctx, chronicle.EndsHeader, why.String())
 }
 

@@ -19,28 +19,38 @@ const (
 	inOrder       = ` order by name, token on conflict do nothing`
 	sqlBeginTerms = beginTerms + `name = any($1)` + inOrder
 
-	// endTerms follows a query "changed" that deletes keys of the lease $1. It takes the reason $4, the detail $5, and
-	// the date $6, or 0 for now. $7 is the date after which a lost candidate could begin no term.
-	endTerms = `, closed as (update veche set ended = coalesce(nullif($6, 0), ` + date + `), rest = $5,
+	// endTerms follows a query "changed" that deletes keys of the lease $1. It takes the reason $4 and the detail $5.
+	// The job has ended $8 ago, and not after the date $6; each may be 0 for unknown. $7 is the date after which a lost
+	// candidate could begin no term.
+	endTerms = `, closed as (update veche set rest = $5, version = coalesce(version, least($8, 1)),
+			ended = greatest(dated, least(ended, ` + date + ` - $8, nullif($6, 0))),
 			reason = case when $7 between 1 and dated then 'declined' else $4 end, revision = ` + revision + `
 			where kind = 'term' and name = any(array(select name from changed))
 			and (name, lease) in (select name, token from changed) returning name),
 		begun as (` + beginTerms + `name = any(array(select name from closed)) and lease <> $1` + inOrder + `)`
 
-	// sqlBoundTerms is chronicle.Bound.
-	sqlBoundTerms = `with classed as (select ctid as id, name, revision,
-			convert_to(reason, 'UTF8') = any($1) and ended - dated < $2 as brief
-			from veche where kind = 'term' and reason is not null),
-		own as (select *, row_number() over (partition by brief, name order by revision desc) > $3 as excess from classed),
-		ranked as (select *, row_number() over (partition by brief, excess order by revision desc, name) as rank from own)
-		delete from veche
-		where ctid = any(array(select id from ranked where excess or rank > case when brief then $4 else $5 end))`
+	// ownRenewal is when a lease's steward has last renewed it. It is null if an earlier release has overwritten that.
+	ownRenewal = `case when place is null then ended else dated end`
+	// dateLostTerms follows a query "gone" that deletes the lease $1. endTerms must follow.
+	dateLostTerms = ` update veche set ended = renewed, version = 1 from gone where renewed is not null
+		and kind = 'term' and (name, lease) in (select name, token from veche where kind = 'key' and lease = $1)`
 
-	// sqlTerms takes a chronicle.Query. For a term without an end, the last column says when its lease expires.
+	// sqlBoundTerms is chronicle.Bound.
+	sqlBoundTerms = `with classed as (select ctid as id, name, revision, case when ended - dated >= $2 then 'long'
+			when convert_to(reason, 'UTF8') = any($1) then 'brief' else 'short' end as class
+			from veche where kind = 'term' and reason is not null),
+		own as (select *, row_number() over (partition by class, name order by revision desc) > $3 as excess from classed),
+		ranked as (select *, row_number() over (partition by class, excess order by revision desc, name) as rank from own)
+		delete from veche
+		where ctid = any(array(select id from ranked where excess or rank > case class when 'brief' then $4 else $5 end))`
+
+	// sqlTerms takes a chronicle.Query. For a term without an end, the last two columns are about its lease.
 	sqlTerms = `select encode(name, 'hex'), encode(value, 'hex'), lease, dated, ended, reason, encode(rest, 'hex'),
-		revision, case when reason is null then (select dated + ttl from veche where kind = 'lease' and name = '' and lease =
-			(select lease from veche where kind = 'key' and name = t.name and token = t.lease)) end
-		from veche t where kind = 'term' and ($1 = '' or name = $1) and ($2 = 0 or lease < $2)
+		revision, version, expires, renewed
+		from veche t left join lateral (select dated + ttl as expires, ` + ownRenewal + ` as renewed from veche
+			where t.reason is null and kind = 'lease' and name = '' and lease =
+			(select lease from veche where kind = 'key' and name = t.name and token = t.lease)) l on true
+		where kind = 'term' and ($1 = '' or name = $1) and ($2 = 0 or lease < $2)
 		order by lease desc limit case when $2 > 0 then $3 end`
 )
 
@@ -51,12 +61,26 @@ const (
 	inheritedDetail = "its lease expired after a restart, a fail-over or a restore of the database"
 )
 
-// bindKey binds a statement on the key or the lease of a request, which may have endTerms. expired may be zero.
-func bindKey(sql string, r election.Request, expired table.Lease) string {
+// An ending has the parameters $6 to $8 of endTerms.
+type ending struct{ latest, silent, ago table.Micros }
+
+// endingOf returns when the job of a request has ended. As in chronicle.Note.Received, a revocation may be held up,
+// and so has a date of this machine's clock too.
+func endingOf(r election.Request, now election.Time) (e ending) {
+	if r.Ended == 0 {
+		return e
+	}
+	e.ago = table.Micros(max(1, time.Duration(now-r.Ended).Microseconds()))
+	if r.Kind == election.Revoke {
+		e.latest = table.Micros(time.Now().UnixMicro()) - e.ago
+	}
+	return e
+}
+
+// bindKey binds a statement on the key or the lease of a request, which may have endTerms.
+func bindKey(sql string, r election.Request, e ending) string {
 	reason := text(cmp.Or(r.Reason, string(chronicle.Unknown)))
-	ended := expired.Renewed + expired.TTL
-	silent := ended - expired.TTL/chronicle.SilentParts
-	return bind(sql, r.Lease, r.Election, r.Token, reason, chronicle.OneLine(r.Detail), ended, silent)
+	return bind(sql, r.Lease, r.Election, r.Token, reason, chronicle.OneLine(r.Detail), e.latest, e.silent, e.ago)
 }
 
 // dropLost returns the statement that deletes the keys of an expired lease. Hours may have passed without a candidate.
@@ -67,7 +91,8 @@ func dropLost(l table.Lease, place string) string {
 	} else if l.Place != place {
 		r.Detail = inheritedDetail
 	}
-	return bindKey(sqlDropKeys, r, l)
+	expired := l.Renewed + l.TTL
+	return bindKey(sqlDropKeys, r, ending{latest: expired, silent: expired - l.TTL/chronicle.SilentParts})
 }
 
 func boundTerms() string {
@@ -104,13 +129,15 @@ func parseTerm(r row, now table.Header) chronicle.Term {
 	t := chronicle.Term{
 		Election: r.bytes(0), Master: chronicle.Cut(r.bytes(1)), Token: r.number(2), Ended: r.number(7),
 		Since: r.number(3) / 1000, Until: r.number(4) / 1000, Reason: chronicle.Reason(r[5]), Detail: r.bytes(6),
+		Dated: r.number(8) == 1,
 	}
-	switch expires := r.number(8); {
+	switch expires, renewed := r.number(9), r.number(10); {
 	case t.Reason != "":
 	case expires == 0: // somebody has deleted rows
 		t.Reason, t.Ended = chronicle.Deleted, t.Token
 	case table.Micros(expires) < now.Date: // no candidate is left to end it
-		t.Reason, t.Detail, t.Until, t.Ended = chronicle.Lost, lostDetail, expires/1000, now.Revision+1
+		t.Reason, t.Detail, t.Ended = chronicle.Lost, lostDetail, now.Revision+1
+		t.Until, t.Dated = max(t.Since, cmp.Or(renewed, expires)/1000), renewed != 0
 	}
 	return t
 }

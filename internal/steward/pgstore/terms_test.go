@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"veche/internal/dev/testenv"
 	"veche/internal/rules/chronicle"
@@ -25,7 +26,7 @@ func (u *user) mustHaveTerms(want string) []chronicle.Term {
 	return terms
 }
 
-// Goal: each way to leave a queue ends a term and begins the next. A lost master's term ends with its lease, even if
+// Goal: each way to leave a queue ends a term and begins the next. A lost master's term ends with its last renewal, even if
 // nobody is there to notice. Groups and waiting candidates have no terms.
 func TestTerms_FollowTheQueue(t *testing.T) {
 	s := newServer(t)
@@ -48,8 +49,59 @@ func TestTerms_FollowTheQueue(t *testing.T) {
 	unnoticed := a.mustHaveTerms("job:lost job:stopped job:failed ")[0]
 	s.leased().watch("job", true)
 	testenv.Check(t, s.AwaitSQL("select count(*) from veche where kind = 'key'", "0"))
-	if noticed := a.mustHaveTerms("job:lost job:stopped job:failed ")[0]; noticed.Until != unnoticed.Until {
+	if noticed := a.mustHaveTerms("job:lost job:stopped job:failed ")[0]; noticed.Until != unnoticed.Until ||
+		!noticed.Dated || !unnoticed.Dated {
 		t.Errorf("%v has become %v", unnoticed, noticed)
+	}
+}
+
+// Goal: a term ends with its job, however late the key goes, and the next begins only then. Method: the master says
+// how long ago that was, or it is lost. Then another client has renewed its lease meanwhile, as after a restart.
+func TestTerms_EndWithTheirJobs(t *testing.T) {
+	const ago = 20 * time.Second
+	tells := func(kind election.RequestKind) func(server, *user, election.Request) {
+		return func(_ server, u *user, r election.Request) {
+			r.Kind, r.Reason, r.Ended = kind, "stalled", u.now()-election.Time(ago)
+			u.do(r)
+		}
+	}
+	isLost := func(redate string) func(server, *user, election.Request) {
+		return func(s server, u *user, _ election.Request) {
+			renewed := time.Now().Add(-ago).UnixMicro()
+			s.sql(fmt.Sprintf("update veche set dated = %d, ttl = 1 where kind = 'lease' and lease = %d", renewed, u.id))
+			s.sql(bind(redate, u.id, renewed))
+			s.leased().watch("job", true)
+			testenv.Check(s.t, s.AwaitSQL("select count(*) from veche where kind = 'key'", "1"))
+		}
+	}
+	const releasedRedate = `update veche set dated = ` + date + `, place = null where ` + isLease + ` and dated = $2`
+	for name, x := range map[string]struct {
+		end   func(server, *user, election.Request)
+		dated bool
+	}{
+		"removed": {tells(election.Remove), true}, "revoked": {tells(election.Revoke), true},
+		"lost": {isLost("select 1"), true}, "lost in a restart": {isLost(sqlRedate), true},
+		"lost in a restart, beside ff59c225": {isLost(releasedRedate), false},
+		"revoked by ff59c225": {func(_ server, u *user, _ election.Request) {
+			u.do(election.Request{Kind: election.Revoke, Reason: "stalled"})
+		}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newServer(t)
+			a, b := s.leased(), s.leased()
+			key := a.enter("job")
+			b.enter("job")
+			s.sql("update veche set dated = dated - 3600000000 where kind = 'term'")
+			before := time.Now().Add(-ago).UnixMilli()
+			x.end(s, a, key.Request)
+			terms, err := b.Terms(b.ctx, chronicle.Query{})
+			testenv.Check(t, err)
+			old, gap := terms[1], chronicle.Gaps(terms)[1]
+			if old.Dated != x.dated || old.EndedEarlier() == x.dated || old.Until < before-1 ||
+				(gap >= ago.Milliseconds()-1) != x.dated {
+				t.Errorf("the job has ended at %d, and the terms are %+v", before, terms)
+			}
+		})
 	}
 }
 
@@ -59,11 +111,11 @@ func TestTerms_AreBounded(t *testing.T) {
 	u := s.leased()
 	s.sql(`insert into veche (kind, name, lease, revision, dated, ended, reason)
 		select 'term', convert_to((n * (n % 3))::text, 'UTF8'), n, n, 1000, n % 7 * 15000000 + 1000,
-		case n % 2 when 0 then 'finished' else 'failed' end from generate_series(1, 3000) n`)
+		case n % 2 when 0 then 'finished' else 'failed' end from generate_series(1, 6000) n`)
 	want, err := u.Terms(u.ctx, chronicle.Query{})
 	testenv.Check(t, err)
 	s.leased()
-	s.expect("select count(*) from veche where kind = 'term'", fmt.Sprint(chronicle.EndedMax+chronicle.BriefMax))
+	s.expect("select count(*) from veche where kind = 'term'", fmt.Sprint(2*chronicle.EndedMax+chronicle.BriefMax))
 	if got, _ := u.Terms(u.ctx, chronicle.Query{}); !slices.Equal(got, want) {
 		t.Error("the table has kept other terms")
 	}
