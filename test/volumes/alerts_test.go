@@ -3,22 +3,17 @@
 package volumes
 
 import (
-	"context"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
-	"veche/cluster"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/testpki"
@@ -41,7 +36,8 @@ func TestPrometheus_FiresTheShippedAlerts(t *testing.T) {
 		m.Serve(append(ca.Flags("peer-", last), "--listen-peer=https://"+m.PeerAddr(), "--initial-cluster="+strings.ReplaceAll(testbed.List(w.Members...), "=", "=https://"))...)
 	}
 	w.Settle().Put("k", "v", 0)
-	holds := w.startPrometheus()
+	holds := w.Prometheus("../../deploy/prometheus/alerts.yaml",
+		map[string][]string{"veche": {w.n1.HTTPAddr(), w.n2.HTTPAddr(), w.n3.HTTPAddr()}})
 	holds(`count(count_over_time(veche_certificate_expiry_timestamp_seconds{kind="own"}[1h]) > 10) == 3`)
 	holds(`absent(ALERTS)`) // none is pending either
 	holds(`absent_over_time(ALERTS{alertstate="firing"}[1h])`)
@@ -60,36 +56,6 @@ func TestPrometheus_FiresTheShippedAlerts(t *testing.T) {
 	holds(`ALERTS{alertname="VecheWritesBlocked",alertstate="firing"}`)
 	holds(`ALERTS{alertname="VecheCertificateExpires",alertstate="firing",subject="CN=n3"}`)
 	holds(`count(ALERTS{alertname="VecheCertificateExpires"}) == 1 and sum(up) == 3`)
-}
-
-// startPrometheus lets Prometheus scrape all members. It returns a function that waits until a query has a result.
-func (w *world) startPrometheus() (holds func(query string)) {
-	rules, err := filepath.Abs("../../deploy/prometheus/alerts.yaml")
-	w.check(err)
-	dir, addr := w.TempDir(), testenv.FreeAddr(w)
-	config := filepath.Join(dir, "prometheus.yaml")
-	w.check(os.WriteFile(config, fmt.Appendf(nil, `
-global: {scrape_interval: 2s, evaluation_interval: 2s}
-rule_files: [%q]
-scrape_configs: [{job_name: veche, static_configs: [{targets: [%q, %q, %q]}]}]
-`, rules, w.n1.HTTPAddr(), w.n2.HTTPAddr(), w.n3.HTTPAddr()), 0o600))
-	w.Spawn(exec.Command("prometheus", "--config.file="+config, "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+addr))
-	return func(query string) {
-		w.Helper()
-		w.check(insist(w.Context(), query, func(ctx context.Context) error {
-			cluster.Pause(ctx, time.Second)
-			res, err := (&http.Client{Timeout: requestMax}).Get("http://" + addr + "/api/v1/query?query=" + url.QueryEscape(query))
-			if err != nil {
-				return err
-			}
-			defer res.Body.Close()
-			var answer struct{ Data struct{ Result []any } }
-			if err := json.NewDecoder(res.Body).Decode(&answer); err != nil || len(answer.Data.Result) > 0 {
-				return err
-			}
-			return fmt.Errorf("%s without a result", res.Status)
-		}))
-	}
 }
 
 // freeze makes all writes to a member's volume wait. A process that waits so cannot be killed. Therefore a shell
