@@ -62,7 +62,7 @@ func TestPausedDisks_VotingStewardThatLeads(t *testing.T) {
 	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
 		all := []*testbed.Member{c.Add("a"), c.Add("b"), c.Add("c")}
 		for _, m := range all {
-			m.Elect("--peers=" + testbed.List(all...))
+			m.Elect("--peers="+testbed.List(all...), "--log-level=debug")
 		}
 		all[0].App().Win("first")
 		all[0].App().Say("withdraw first") // or its voter might step aside

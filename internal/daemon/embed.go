@@ -38,8 +38,8 @@ type Embedded struct {
 func Embed(ctx context.Context, settings *config.Config, log *slog.Logger) (*Embedded, error) {
 	settings.LogNotes(log)
 	cfg := newSetup(settings)
-	if cfg.isListed() {
-		log = slog.New(comebackLog{log.Handler(), &cfg.listed.advised})
+	if log = Lower(log, isRoutine); cfg.isListed() {
+		log = Lower(log, func(r slog.Record) bool { return ofComeback(r) || cfg.isOutdone(r) })
 	}
 	m, err := startMember(ctx, cfg, log)
 	if err != nil {

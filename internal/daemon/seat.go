@@ -91,7 +91,7 @@ func TakeSeat(ctx context.Context, settings *config.Config, seat Seat, log *slog
 	cfg := newSetup(&own)
 	seat.fenced = new(atomic.Bool)
 	cfg.seat, seat.opens = &seat, time.Now().Add(time.Duration(seat.Wait)*time.Millisecond)
-	m, err := startMember(ctx, cfg, log)
+	m, err := startMember(ctx, cfg, Lower(log, isRoutine))
 	if err != nil {
 		return nil, err
 	}

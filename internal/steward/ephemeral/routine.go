@@ -1,7 +1,6 @@
 package ephemeral
 
 import (
-	"context"
 	"log/slog"
 	"slices"
 	"strings"
@@ -10,34 +9,24 @@ import (
 	"veche/transport"
 )
 
-// routine is the log of a seat's server. It lowers the lines about what each deploy does: a member starts, is removed, or
-// takes another one's address. It also lowers advice that suits only lasting servers, since the candidate has its own.
-type routine struct{ slog.Handler }
-
-// routineTexts are parts of those messages.
+// routineTexts are parts of the lines for isRoutine.
 var routineTexts = []string{
-	"knows that the configuration in entry", "memory budget", "disk budget", "peer connected", "peer not reached",
-	"renewed outside the log from now on", "this server knows no leader", "stopped without transferring leadership",
+	"peer connected", "peer not reached", "this server knows no leader", "stopped without transferring leadership",
 }
 
-// Handle implements slog.Handler.
-func (h routine) Handle(ctx context.Context, r slog.Record) error {
-	if slices.ContainsFunc(routineTexts, func(text string) bool { return strings.Contains(r.Message, text) }) {
-		r.Level = slog.LevelDebug
-	}
+// isRoutine reports whether a line of a seat's server is about what each deploy does: a member is removed, or takes
+// another one's address. It also covers advice that suits only lasting servers, since the candidate has its own.
+func isRoutine(r slog.Record) bool {
+	has := func(text string) bool { return strings.Contains(r.Message, text) }
+	is := slices.ContainsFunc(routineTexts, has) || r.Level == slog.LevelInfo && has(" hears ")
 	r.Attrs(func(a slog.Attr) bool {
-		if text := a.Value.String(); a.Key == "err" && strings.HasPrefix(text, host.ErrRemoved.Error()) || a.Key == "reason" && (text == transport.RefusedReceiver.String() || text == transport.RefusedCluster.String()) {
-			r.Level = slog.LevelDebug
+		switch text := a.Value.String(); a.Key {
+		case "err":
+			is = is || strings.HasPrefix(text, host.ErrRemoved.Error())
+		case "reason":
+			is = is || text == transport.RefusedReceiver.String() || text == transport.RefusedCluster.String()
 		}
-		return true
+		return !is
 	})
-	if !h.Enabled(ctx, r.Level) {
-		return nil
-	}
-	return h.Handler.Handle(ctx, r)
-}
-
-// WithAttrs implements slog.Handler.
-func (h routine) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return routine{h.Handler.WithAttrs(attrs)}
+	return is
 }

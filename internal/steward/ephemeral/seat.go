@@ -3,7 +3,6 @@ package ephemeral
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -115,7 +114,7 @@ func (n *Node) startServer() bool {
 		given.RecordTTL, given.Witness = n.clerk.recordTTL, n.clerk.newCover()
 	}
 	n.ports.openOutlets(&given)
-	server, err := daemon.TakeSeat(n.ctx, n.cfg, given, slog.New(routine{n.log.Handler()}))
+	server, err := daemon.TakeSeat(n.ctx, n.cfg, given, daemon.Lower(n.log, isRoutine))
 	if err != nil {
 		n.ports.closeOutlets()
 		n.log.Error("this candidate cannot run a voter", "err", err)

@@ -191,7 +191,7 @@ func (c *Client) noteAnswer(at int, began time.Time) {
 	defer c.mu.Unlock()
 	text := "the service answers again"
 	if c.answered.IsZero() {
-		text = "the service answers"
+		text, c.resumed = "the service answers", time.Now() // other requests have waited for the same start
 	}
 	c.answered = time.Now()
 	c.pace.RoundTrip(election.Time(c.answered.Sub(began)))
