@@ -101,7 +101,9 @@ crowd: bin/test/veche bin/test/etcdctl ; $(ETCD_TEST) -run Crowd_ -crowd 15000 -
 ## replace a member that has 1 GiB
 large-replacement: bin/test/veche bin/test/etcdctl ; $(ETCD_TEST) -run Replacement_ -replaced-mib 1024
 ## let Prometheus fire the shipped alerts; needs root
-alerts: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run Prometheus_ ./test/volumes
+alerts: bin/test/veche
+	$(PREBUILT) $(TEST) -tags faults -v -run Prometheus_ ./test/volumes
+	$(PREBUILT) $(TEST) -tags postgres,prometheus -v -run Prometheus_ ./test/postgres
 ## check that busy servers are not taken for stuck
 full-load: bin/test/veche ; $(PREBUILT) $(TEST) -timeout 0 -tags faults -v -run FullLoad_ ./test/faults -args -load-for $(or $(LOAD),20m)
 ## run servers under faults for a long time

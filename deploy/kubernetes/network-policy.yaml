@@ -9,7 +9,7 @@ spec:
   podSelector:
     matchLabels: {app: scheduler}
   policyTypes: [Ingress, Egress] # if your namespace denies only ingress, delete Egress and its rules
-  ingress:
+  ingress: # add a rule that lets your Prometheus reach port 9100
     - from:
         - podSelector:
             matchLabels: {app: scheduler}

@@ -150,3 +150,40 @@ groups:
         annotations:
           summary: "An invariant of Raft is broken, and {{ $labels.instance }} has halted."
           description: "Report its log as a bug."
+
+  # These are for the candidates of an application, which show their metrics at --listen-metrics.
+  # Each application needs a job or a namespace of its own.
+  - name: veche-masters
+    rules:
+      # A queue that has a candidate also has a master. Candidates that are all gone are remembered for a day.
+      - alert: VecheNoMaster
+        expr: |
+          count by (job, namespace) (last_over_time(veche_elect_terms[1d]))
+            unless sum by (job, namespace) (veche_elect_terms) > 0
+            unless sum by (job, namespace) (veche_elect_queued) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No candidate of {{ $labels.job }} is the master, so its job does not run."
+          description: "The candidates' logs say why. See docs/operate/masters.md#there-is-no-master."
+
+      # If each failure restarts the only candidate, its counter never rises, and only the timestamp changes.
+      - alert: VecheMasterChanges
+        expr: |
+          sum by (job, namespace) (increase(veche_elect_takeovers_total{reason=~"failed|died|lost|stalled|unfit|deleted"}[15m])) >= 3
+            or sum by (job, namespace) (changes(veche_elect_unplanned_takeover_timestamp_seconds[15m])) >= 2
+        labels: {severity: warning}
+        annotations:
+          summary: "The master of {{ $labels.job }} has failed several times within 15 minutes."
+          description: "veche elections --history says why. See docs/operate/troubleshooting.md#the-master-changes-too-often."
+
+      - alert: VecheNoStandby
+        expr: |
+          sum by (job, namespace) (veche_elect_queued - veche_elect_terms) <= 0
+            and sum by (job, namespace) (veche_elect_terms) > 0
+            and count by (job, namespace) (veche_elect_queued) > 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Further candidates of {{ $labels.job }} run, but none is in the queue, so none could take over."
+          description: "Their logs say why. See docs/operate/masters.md#there-is-no-standby."

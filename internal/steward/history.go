@@ -25,6 +25,7 @@ type history struct {
 
 	death      chronicle.Note     // how the application has ended; zero while it lives
 	released   map[string]release // by election, until the term's key is removed or its lease revoked
+	failure    failure            // the latest of this steward, until it sees a further term of that election
 	terms      int                // how many this steward has begun
 	warnings   int                // of take-overs, since warningsAt
 	warningsAt election.Time
@@ -128,6 +129,9 @@ func (h *history) seen(name string, queue []election.Candidate) {
 	}
 	if place < 1 || s.member {
 		return
+	}
+	if h.failure.election == name {
+		h.failure = failure{}
 	}
 	if s.awaited != queue[0].Token {
 		s.awaited = queue[0].Token

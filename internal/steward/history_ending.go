@@ -49,6 +49,9 @@ func (h *history) settle(n election.Notice, s *story) (why string) {
 	} else {
 		s.ending, why = endings[ruled], h.explain(ruled)
 	}
+	if s.ending.Reason.Unplanned() {
+		h.failure = failure{n.Election, s.ending.Reason}
+	}
 	// A steward that was frozen releases its term late. The job had no right to run beyond the lease.
 	ended := max(s.began, min(s.ended, h.sure))
 	h.released[n.Election] = release{token: n.Token, lease: n.Lease, at: h.now(), ended: ended, why: s.ending}

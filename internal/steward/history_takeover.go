@@ -29,11 +29,18 @@ type takeOver struct {
 	gap      time.Duration      // since that key was deleted
 	ttl      time.Duration      // of its lease
 	outage   bool               // this steward has just lost its lease too
+	counted  bool               // in the metrics
+}
+
+// A failure is the end of a term that was not planned.
+type failure struct {
+	election string
+	why      chronicle.Reason
 }
 
 // elected logs a new term, and then how the one before has ended.
 func (h *history) elected(n election.Notice, s *story) {
-	own, ended := s.token, s.ended
+	own, ended, ending := s.token, s.ended, s.ending
 	s.token, s.began, s.member, s.ending = n.Token, h.now(), false, chronicle.Note{}
 	h.cfg.Log.Info("elected", "election", n.Election, "token", n.Token)
 	t := takeOver{election: n.Election, token: n.Token, previous: s.previous, ttl: h.lease.granted}
@@ -43,6 +50,10 @@ func (h *history) elected(n election.Notice, s *story) {
 	t.outage = h.lapsed && s.began < h.grantedAt+2*election.Time(t.ttl) // leases do not expire during an outage
 	switch h.terms++; t.previous.Token {
 	case 0:
+		// A job that pauses after each crash finds the queue empty, and may fail again before it is looked up.
+		if t.counted = h.failure.election == n.Election; t.counted {
+			h.cfg.Metrics.tookOver(h.failure.why)
+		}
 		if h.terms <= warningsMax {
 			h.after(settledAfter, func() {
 				if _, lasts := h.rules.KeyOf(t.election, t.token); lasts {
@@ -51,10 +62,14 @@ func (h *history) elected(n election.Notice, s *story) {
 			})
 		}
 	case own:
+		h.cfg.Metrics.tookOver(ending.Reason)
 		h.cfg.Log.Info("took over from its own earlier term", "election", n.Election, "without_master", span(s.began-ended))
 	default:
 		t.gap = span(s.began - s.vacant + h.roundTrip)
 		go h.inquire(t)
+	}
+	if h.failure.election == n.Election {
+		h.failure = failure{}
 	}
 }
 
@@ -97,8 +112,11 @@ func (h *history) predecessor(t takeOver) (before chronicle.Term, vacant time.Du
 	return before, 0
 }
 
-// tookOver logs a take-over. One that was not planned is a warning, which every logger shows by default.
+// tookOver counts and logs a take-over. One that was not planned is a warning, which every logger shows by default.
 func (h *history) tookOver(t takeOver, before chronicle.Term) {
+	if !t.counted {
+		h.cfg.Metrics.tookOver(before.Reason)
+	}
 	level := slog.LevelInfo
 	if h.now() >= h.warningsAt+election.Time(h.cfg.TTL) {
 		h.warnings, h.warningsAt = 0, h.now()

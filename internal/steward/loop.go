@@ -163,6 +163,7 @@ func (l *loop) step() (wake election.Time) {
 		l.stepAside(now)
 		wake = out.Wake
 	}
+	l.cfg.Metrics.queued.Set(float64(l.rules.Queued()))
 	if l.candidate != nil {
 		l.candidate.SetMaster(l.rules.Leading() && l.now() < l.rules.Sure())
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
+	"slices"
 	"syscall"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"golang.org/x/net/netutil"
 
 	"veche/internal/daemon/cli"
+	"veche/internal/rules/chronicle"
 	"veche/internal/rules/election"
 )
 
@@ -25,6 +27,10 @@ type Metrics struct {
 	ended   *prometheus.CounterVec
 	margins prometheus.Histogram
 	witness witnessMetrics
+
+	queued    prometheus.Gauge
+	takeOvers *prometheus.CounterVec
+	unplanned *prometheus.GaugeVec // has no series before the first such take-over
 }
 
 // NewMetrics returns the metrics for a steward with a TTL.
@@ -43,13 +49,27 @@ func NewMetrics(ttl time.Duration) *Metrics {
 			Name: "veche_elect_margin_seconds", Buckets: buckets,
 			Help: "By how much a pause could have been longer without ending a term. A master records the least margin of each TTL, and 0 for a term that runs out.",
 		}),
+		queued: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "veche_elect_queued", Help: "Elections in whose queues this candidate is, as the master or behind it.",
+		}),
+		takeOvers: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "veche_elect_takeovers_total",
+			Help: "Terms that this candidate has taken over, by the reason that the history has for their end.",
+		}, []string{"reason"}),
+		unplanned: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "veche_elect_unplanned_takeover_timestamp_seconds",
+			Help: "When this candidate has last taken over after a failure. It shows a change even if each failure restarts the process.",
+		}, nil),
 	}
 	setting := prometheus.NewGauge(prometheus.GaugeOpts{Name: "veche_elect_ttl_seconds", Help: "The TTL of this candidate."})
 	setting.Set(ttl.Seconds())
 	for why := range explanations { // or Prometheus would miss the first increase
 		m.ended.WithLabelValues(string(why))
 	}
-	m.MustRegister(m.terms, m.ended, m.margins, setting, &m.witness)
+	for _, why := range chronicle.Reasons() {
+		m.takeOvers.WithLabelValues(string(why))
+	}
+	m.MustRegister(m.terms, m.ended, m.margins, setting, &m.witness, m.queued, m.takeOvers, m.unplanned)
 	return m
 }
 
@@ -65,6 +85,16 @@ func (m *Metrics) notice(n election.Notice) {
 		}
 	case election.Measured:
 		m.margins.Observe(time.Duration(n.Margin).Seconds())
+	}
+}
+
+// tookOver counts a take-over. The old master may not live to count its own end.
+func (m *Metrics) tookOver(why chronicle.Reason) {
+	if !slices.Contains(chronicle.Reasons(), why) { // any client can write a record
+		why = chronicle.Unknown
+	}
+	if m.takeOvers.WithLabelValues(string(why)).Inc(); why.Unplanned() {
+		m.unplanned.WithLabelValues().SetToCurrentTime()
 	}
 }
 

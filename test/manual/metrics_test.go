@@ -51,8 +51,8 @@ func TestReference_Metrics(t *testing.T) {
 		metricsTable(service), namesTable(listed), metricsTable(steward), metricsTable(library), namesTable(shared))
 }
 
-// Goal: the shipped alerts can fire, and lead to help. Method: each metric and label in a rule must be a server's,
-// and each section that it names must exist.
+// Goal: the shipped alerts can fire, and lead to help. Method: each metric and label in a rule must be that of
+// a server or a steward, and each section that it names must exist.
 func TestAlerts_UseRealMetrics(t *testing.T) {
 	service := declaredMetrics(t, inService)
 	rules := strings.Split(Read(t, "deploy/prometheus/alerts.yaml"), "- alert: ")[1:]
@@ -62,7 +62,7 @@ func TestAlerts_UseRealMetrics(t *testing.T) {
 	usedLabel, section := regexp.MustCompile(`\$labels\.(\w+)|(\w+)!?="`), regexp.MustCompile(`(docs/\S+)#([a-z-]+)`)
 	for _, rule := range rules {
 		alert, _, _ := strings.Cut(rule, "\n")
-		names, labels := metricName.FindAllString(rule, -1), []string{"instance"}
+		names, labels := metricName.FindAllString(rule, -1), []string{"instance", "job"}
 		if len(names) == 0 {
 			t.Errorf("%s uses no metric", alert)
 		}

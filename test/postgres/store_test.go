@@ -3,8 +3,10 @@
 package postgres
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -140,6 +142,43 @@ func TestStore_Commands(t *testing.T) {
 	g.run("elect job --wait=0 -- echo ran", 0, "ran\n")
 	testenv.Check(t, g.db.Stop())
 	g.run("elect report --once-per=1s -- true", 124, "connection refused")
+}
+
+// Goal: after an outage of the database, the history has the hole, whether the master lives to tell of it or not.
+func TestStore_HistoryShowsAnOutage(t *testing.T) {
+	const ttl = 4 * time.Second
+	for _, reason := range []string{"stalled", "lost"} {
+		t.Run(reason, func(t *testing.T) {
+			g := newStoreTeam(t)
+			old := g.startTwo(shortTTL)
+			g.awaitLeasesRenewed()
+			stopped := time.Now()
+			testenv.Check(t, g.db.Kill())
+			g.awaitNoMaster()
+			ended := time.Now()
+			if reason == "lost" {
+				g.signalAll(old.member, syscall.SIGKILL)
+			}
+			g.Pass(2 * ttl)
+			back := time.Now()
+			testenv.Check(t, g.db.Start())
+			g.masterAfter(old)
+			type shown struct {
+				Token  int64
+				Until  time.Time
+				Gap    int64 `json:"gap_ms"`
+				Before bool
+			}
+			var terms []shown
+			_, text := g.Veche("elections", "--store", g.url, "--history", "-ojson")
+			testenv.Check(t, json.Unmarshal([]byte(text), &terms))
+			at := slices.IndexFunc(terms, func(s shown) bool { return s.Token == old.token })
+			if s := terms[max(at, 0)]; at < 0 || s.Before || s.Until.Before(stopped.Add(-ttl)) ||
+				s.Until.After(ended.Add(ttl)) || s.Until.Add(time.Duration(s.Gap)*time.Millisecond).Before(back) {
+				t.Errorf("the job has not run from %v to %v, and the history is %s", ended, back, text)
+			}
+		})
+	}
 }
 
 // Goal: a steward that does not campaign blocks nobody, each election gets its master, and a hung one is replaced.

@@ -39,6 +39,11 @@ var phrases = map[Reason]string{
 	Unknown:  "it released the term without giving a reason; see its log",
 }
 
+// Reasons returns those with which a master's term can end.
+func Reasons() []Reason {
+	return []Reason{Stopped, Finished, Yielded, Failed, Unfit, Stalled, Died, Lost, Deleted, Unknown}
+}
+
 // Unplanned reports whether an operator should hear of a term that has ended so.
 func (r Reason) Unplanned() bool {
 	return slices.Contains([]Reason{Failed, Unfit, Stalled, Died, Lost, Deleted}, r)

@@ -197,6 +197,16 @@ func (s *Steward) Leading() bool {
 	return slices.ContainsFunc(s.seats, func(e *seat) bool { return e.term != nil && !e.term.released })
 }
 
+// Queued returns in how many queues the steward has a key as a candidate.
+func (s *Steward) Queued() (n int) {
+	for _, e := range s.seats {
+		if e.role == candidate && e.key.token() != 0 {
+			n++
+		}
+	}
+	return n
+}
+
 // Finished reports whether a closed steward has left nothing behind.
 func (s *Steward) Finished() bool {
 	return s.closed && s.lease.id == 0 && len(s.former) == 0 && s.leaves == 0
