@@ -141,7 +141,8 @@ func (e *electionsCall) showQueues(ctx context.Context, names []string) error {
 	if err != nil {
 		return err
 	}
-	if e.show(reports); e.watch {
+	e.show(reports)
+	if e.explainVacancy(ctx, reports); e.watch {
 		return e.follow(ctx, names)
 	}
 	return nil

@@ -88,6 +88,7 @@ func statusCommand() *cobra.Command {
 			if code := s.exitCode(); code != statusHealthy {
 				return setting.statusError(cmd.Context(), code)
 			}
+			noteStore(cmd)
 			return nil
 		},
 	}

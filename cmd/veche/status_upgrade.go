@@ -47,7 +47,7 @@ func (s *statusSurvey) upgradeFacts(now time.Time) []string {
 		}
 		return append(out, wayBack(old, silent, now)...)
 	}
-	out := []string{fmt.Sprintf("data format %d: going back to a release below feature level %d is no longer possible", format, format)}
+	out := []string{fmt.Sprintf("data format %d: features of level %d are in use", format, format)}
 	if s.leader < 0 || s.members[s.leader].Report == nil {
 		return out
 	}

@@ -27,7 +27,7 @@ func TestStatus_NamesOnlyAReleaseThatCanComeBack(t *testing.T) {
 		"mixed, at the wrap":  {[3]int{3, 3, old}, wrap, late},
 		"mixed, a year later": {[3]int{3, 3, old}, wrap.AddDate(1, 0, 0), late},
 		"one is silent":       {[3]int{3, silent, old}, before, unused + " on the members that answer; unknown for b"},
-		"raised":              {[3]int{3, 4, old}, before, "data format 4: going back to a release below feature level 4 is no longer possible"},
+		"raised":              {[3]int{3, 4, old}, before, "data format 4: features of level 4 are in use"},
 	} {
 		s := statusSurvey{leader: -1}
 		for i, format := range c.formats {

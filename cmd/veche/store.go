@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"os"
 	"slices"
@@ -57,6 +58,14 @@ func meantForStore(cmd *cobra.Command, err error) bool {
 		return false
 	}
 	return os.Getenv(pgstore.Variable) != "" || err.Error() == "unknown flag: --store"
+}
+
+// noteStore warns a user of a store, who could take the servers that have answered for that.
+func noteStore(cmd *cobra.Command) {
+	if os.Getenv(pgstore.Variable) != "" && !reach.NamesCluster(cmd.Flags()) {
+		fmt.Fprintf(cmd.ErrOrStderr(), "These are the servers on this machine. The masters in the store of %s are "+
+			"another matter, which veche elections shows.\n", pgstore.Variable)
+	}
 }
 
 // storeKV carries out the requests of veche get, put and del on the values of a store.

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
@@ -14,13 +15,20 @@ import (
 )
 
 const transferLong = `Hand leadership over to the voter of --to, or to the best one. The leader first
-brings that voter up to date; writes wait meanwhile. Ask any member.`
+brings that voter up to date; writes wait meanwhile. Ask any member.
+
+This moves Raft's leader, which orders the writes. The master of an election stays
+where it is. To move that, restart it, or give the candidates a --priority.`
+
+// mastersStay follows a transfer in a cluster that has masters.
+const mastersStay = "That has moved Raft's leader, and the masters stay. To move a master, restart it; " +
+	"see docs/operate/masters.md#moving-a-master."
 
 func transferCommand() *cobra.Command {
 	var m memberCall
 	var to string
 	cmd := &cobra.Command{
-		Use: "transfer", Short: "Hand leadership over to another member", Long: transferLong, Args: cobra.NoArgs,
+		Use: "transfer", Short: "Make another member Raft's leader", Long: transferLong, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			r, err := m.look(cmd.Context())
 			if err != nil {
@@ -47,6 +55,9 @@ func transferCommand() *cobra.Command {
 				fmt.Fprintf(m.out, "%s leads already\n", view.NameOrID(moved.To.Name, moved.To.ID))
 			default:
 				fmt.Fprintf(m.out, "%s handed over to %s, which leads in term %d\n", view.NameOrID(moved.From.Name, moved.From.ID), view.NameOrID(moved.To.Name, moved.To.ID), moved.Term)
+				if hasMasters(ctx, view.Member{Endpoint: m.answered, Report: r}) {
+					fmt.Fprintln(cmd.ErrOrStderr(), mastersStay)
+				}
 			}
 			return nil
 		},
@@ -54,6 +65,14 @@ func transferCommand() *cobra.Command {
 	m.flags(cmd)
 	cmd.Flags().StringVar(&to, "to", "", "the new leader, by name, id or address (default: the voter with the longest log)")
 	return cmd
+}
+
+// hasMasters reports whether a member soon tells of any. The answer decides only on a hint.
+func hasMasters(ctx context.Context, v view.Member) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	masters := view.FetchMasters(ctx, v)
+	return masters != nil && masters.Count > 0
 }
 
 // transferFailure describes the error of a transfer. Only a refusal shows that nothing has happened.

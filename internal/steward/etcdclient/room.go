@@ -26,6 +26,11 @@ func (c *Client) Barred(ctx context.Context, ttl time.Duration) string {
 		status.Convert(err).Message() + "); veche status says which"
 }
 
+// LacksRoom reports whether the cluster refuses candidates for lack of room. It writes as Barred does.
+func (c *Client) LacksRoom(ctx context.Context, ttl time.Duration) bool {
+	return errors.Is(tryRoom(ctx, c.Conn(), ttl), rpctypes.ErrGRPCNoSpace)
+}
+
 // tryRoom asks for a lease if there is an alarm, since that may be early, or concern only a member that has paused.
 func tryRoom(ctx context.Context, conn Conn, ttl time.Duration) error {
 	list, _ := pb.NewMaintenanceClient(conn).Alarm(ctx, &pb.AlarmRequest{}) // a user may lack the right
