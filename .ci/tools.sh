@@ -54,6 +54,7 @@ release_tools() {
   command -v uwsgi_python3 >/dev/null || missing+=(uwsgi-plugin-python3) # without a service
   [ -f /usr/lib/python3/dist-packages/uwsgidecorators.py ] || missing+=(python3-uwsgidecorators)
   [ -x /usr/sbin/pgbouncer ] || missing+=(pgbouncer)
+  [ -x /usr/sbin/pgpool ] || missing+=(pgpool2)
   [ -f /usr/share/java/curator-recipes.jar ] && [ -f /usr/share/java/zookeeper.jar ] ||
     missing+=(lib{zookeeper,curator-recipes}-java) # without a service
   command -v javac >/dev/null || missing+=(default-jdk-headless)

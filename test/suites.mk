@@ -20,7 +20,7 @@ compile: bin/test/veche
 	@$(COMPILE) -tags $(TAGS) ./... >/dev/null
 	@$(COMPILE) -tags system $(SMOKE_PACKAGES) ./test/products >/dev/null
 	@$(COMPILE) -tags clients ./test/clients >/dev/null
-	@$(COMPILE) -tags postgres ./test/postgres >/dev/null
+	@$(COMPILE) -tags postgres ./test/postgres ./internal/steward/pgstore >/dev/null
 	@CGO_ENABLED=1 $(COMPILE) -race $(RACE_SLICE) ./test/whole >/dev/null
 ## compile all suites and their programs
 suites: bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/test/etcdutl
@@ -49,6 +49,7 @@ test-smoke: bin/test/veche
 	$(PREBUILT) $(TEST) ./test/products
 	$(PREBUILT) $(TEST) -tags clients -run '^TestKilledMaster_' ./test/clients
 	$(PREBUILT) $(TEST) -tags postgres -run '^TestSmoke_' ./test/postgres
+	$(TEST) -tags postgres -parallel 4 ./internal/steward/pgstore
 ## run the tests of make test at full size, and the long ones; PKG selects packages
 test-sizes: ; $(LAZY_GC) $(TEST) -tags= $(or $(PKG),./...)
 # These files of the virtual tier have tests on whole servers that -short leaves out, or rows of them.
