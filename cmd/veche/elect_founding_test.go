@@ -221,7 +221,7 @@ func TestPeers_ReplaceALostDisk(t *testing.T) {
 		startVoter(b, list, longTTL)
 		startVoter(c, list, longTTL)
 		master.NextToken()
-		c.MustLog("knows that the configuration")
+		c.AwaitVoters(a, b, c)
 		c.Stop()
 		c.Wipe()
 

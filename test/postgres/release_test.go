@@ -76,6 +76,11 @@ func TestRelease_SharesTheTable(t *testing.T) {
 	g.run("elect report --once-per=3650d -- echo ran", 0, "ran\n")
 	late := g.add("late").Exec(released, "elect", "report", "--once-per=87600h", "--", "false")
 	late.MustExit(0)
+	history := g.add("operator").Exec(released, "elections", "job", "--history")
+	if history.MustExit(0); strings.Count(history.Out.String(), "stopped by SIGTERM") != 5 ||
+		strings.Contains(history.Out.String(), "unknown") {
+		t.Errorf("the release shows the history:\n%s", history.Out)
+	}
 	if got := g.sql(head); got != era {
 		t.Errorf("the era has changed from %s to %s", era, got)
 	}

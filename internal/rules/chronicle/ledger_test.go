@@ -54,6 +54,9 @@ func (m *member) enter(name, value, mark string) Term {
 
 func (m *member) leave(t Term, why Reason) {
 	key, note := []byte(election.Key(t.Election, t.Lease)), Note{Date: m.date, Reason: why}
+	if t.Dated {
+		note.Ended = t.Until
+	}
 	if why != Died && why != Deleted {
 		txn := &store.Txn{
 			Compares: []store.Compare{{Key: key, Target: store.CompareCreate, Number: t.Token}},
@@ -108,6 +111,9 @@ func TestLedger_TellsTheTruth(t *testing.T) {
 				q = append(q, m.enter(name, strings.Repeat("é\t", step), "1"))
 			} else {
 				q[at].Until, q[at].Reason, q[at].Ended = m.date, why, int64(m.store.Revision())+1
+				if q[at].Dated = at == 0 && why != Deleted && why != Unknown && draw.IntN(2) == 0; q[at].Dated {
+					q[at].Until -= draw.Int64N(m.date-q[at].Since+1) / 1000 * 1000
+				}
 				if m.leave(q[at], why); at == 0 {
 					ended = append(ended, q[0])
 				}
