@@ -59,7 +59,7 @@ func TestSecret_StandsForCertificates(t *testing.T) {
 		}
 		startVoter(c, list, longTTL, right)
 		master.NextToken()
-		c.MustLog("knows that the configuration")
+		c.MustLog("can vote now")
 
 		shown := says(bed, cli.Failed, "has another secret", "get", "x", at, wrong)
 		awaitSaying(bed, a, "get x", "speaks TLS", "VECHE_SECRET")

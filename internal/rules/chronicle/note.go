@@ -33,7 +33,7 @@ type Note struct {
 // But a steward revokes its lease after an outage, and that request may have waited in the socket of a frozen server.
 // So in a revocation the steward's date counts if it is earlier.
 func (n Note) Received(now int64, revokes bool) Note {
-	if n.Ended != 0 && !(revokes && n.Date < now) {
+	if held := revokes && n.Date < now; n.Ended != 0 && !held {
 		n.Ended += now - n.Date
 	}
 	n.Date = now

@@ -26,8 +26,8 @@ func (u *user) mustHaveTerms(want string) []chronicle.Term {
 	return terms
 }
 
-// Goal: each way to leave a queue ends a term and begins the next. A lost master's term ends with its last renewal, even if
-// nobody is there to notice. Groups and waiting candidates have no terms.
+// Goal: each way to leave a queue ends a term and begins the next. A lost master's term ends with its last renewal,
+// even if nobody is there to notice. Groups and waiting candidates have no terms.
 func TestTerms_FollowTheQueue(t *testing.T) {
 	s := newServer(t)
 	a, b, c, d := s.leased(), s.leased(), s.leased(), s.leased()
