@@ -19,6 +19,7 @@ import (
 func TestOnCall_FirstStartIsAboutMasters(t *testing.T) {
 	t.Parallel()
 	misleads := regexp.MustCompile(`.*(WARN|ERROR| group=1|budget|founds no other|hand over|downgrade).*`)
+	harmless := regexp.MustCompile(`can vote now|may open few files`) // the test's own limit may be low
 	for _, apart := range testenv.Rows([]time.Duration{700 * time.Millisecond, 0, 40 * time.Millisecond}) {
 		for _, kind := range testenv.Rows([]string{"listed", "witness"}) {
 			testbed.Options{Secret: true}.Virtual(t, 0, func(c *testbed.Cluster) {
@@ -40,8 +41,7 @@ func TestOnCall_FirstStartIsAboutMasters(t *testing.T) {
 				for _, m := range c.Members {
 					logs += m.Logs()
 				}
-				votes := func(line string) bool { return strings.Contains(line, "can vote now") }
-				lines := slices.DeleteFunc(misleads.FindAllString(logs, -1), votes)
+				lines := slices.DeleteFunc(misleads.FindAllString(logs, -1), harmless.MatchString)
 				if len(lines) > 0 || strings.Count(logs, "msg=elected") != 1 {
 					c.Errorf("%s, %v apart: these lines mislead:\n%s", kind, apart, strings.Join(lines, "\n"))
 				}
