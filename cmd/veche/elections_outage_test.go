@@ -70,7 +70,7 @@ var outages = map[string]func(*testbed.Cluster) outage{
 }
 
 // Goal: after an outage, the history has the hole that the jobs have had, within the TTL. If the master was lost
-// meanwhile, it claims no date for its end.
+// meanwhile, it has only a bound, unless a frozen server has kept the master's last request.
 func TestElections_HistoryShowsAnOutage(t *testing.T) {
 	t.Parallel()
 	for name, setUp := range testenv.NamedRows("the master returns last", outages) {
@@ -136,9 +136,9 @@ func (o outage) try(c *testbed.Cluster, survives bool) {
 	}
 	term, gap := terms[at], time.Duration(terms[at].GapMS)*time.Millisecond
 	switch {
-	case !survives:
-		if !term.Before || term.Until.Before(ended) || !strings.Contains(table, " before "+dateText(term.Until)) {
-			c.Errorf("the job has ended at %v, and the history claims to know: %+v", ended, term)
+	case !survives && term.Before:
+		if term.Until.Before(ended) || !strings.Contains(table, " before "+dateText(term.Until)) {
+			c.Errorf("the job has ended at %v, and its term is %+v", ended, term)
 		}
 	case term.Before || term.Until.Sub(ended).Abs() > steward.DefaultTTL || (gap-hole).Abs() > steward.DefaultTTL:
 		c.Errorf("the job has ended at %v, and its term is %+v", ended, term)

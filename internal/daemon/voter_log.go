@@ -14,7 +14,7 @@ import (
 var routineTexts = []string{
 	" stands for election in term ", " LEADS term ", " is a follower in term ", " follows ",
 	" begins to hand over to ", " knows that the configuration in entry ",
-	" records the list of all founders", " lists it as a member: it founds no other",
+	" lists it as a member: it founds no other",
 	"memory budget", "disk budget", "this leader has limited the size", "renewed outside the log from now on",
 }
 

@@ -18,16 +18,16 @@ import (
 func attachNotes(ctx context.Context, t *store.Txn) {
 	if marks := metadata.ValueFromIncomingContext(ctx, chronicle.EntersHeader); len(marks) > 0 {
 		chronicle.Note{Date: time.Now().UnixMilli()}.Attach(t, marks[0])
-	} else if why, ok := termEnding(ctx, false); ok {
+	} else if why, ok := termEnding(ctx); ok {
 		why.Attach(t, "1")
 	}
 }
 
 // termEnding returns why a request ends a term, if it says so.
-func termEnding(ctx context.Context, revokes bool) (why chronicle.Note, ok bool) {
+func termEnding(ctx context.Context) (why chronicle.Note, ok bool) {
 	if texts := metadata.ValueFromIncomingContext(ctx, chronicle.EndsHeader); len(texts) > 0 {
 		why, ok = chronicle.ParseNote([]byte(texts[0]))
-		why = why.Received(time.Now().UnixMilli(), revokes)
+		why = why.Received(time.Now().UnixMilli())
 	}
 	return why, ok && why.Reason != ""
 }
@@ -54,7 +54,7 @@ func (s *Front) addTerms(ctx context.Context, res *pb.LeaseTimeToLiveResponse) e
 
 // revoke ends a lease, with the reason that a steward has sent.
 func (l *leaseService) revoke(ctx context.Context, id store.Lease) (service.Header, error) {
-	if why, ok := termEnding(ctx, true); ok {
+	if why, ok := termEnding(ctx); ok {
 		return l.s.cfg.Service.RevokeFor(ctx, id, why)
 	}
 	return l.s.cfg.Service.Revoke(ctx, id)

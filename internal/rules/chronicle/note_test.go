@@ -7,27 +7,24 @@ import (
 	"veche/store"
 )
 
-// Goal: a server dates the end of a job by its own clock, unless a revocation may have been held up.
+// Goal: a server dates the end of a job by its own clock, unless the request was held up.
 func TestNote_SaysHowLongAgoTheJobHasEnded(t *testing.T) {
 	const now = 1e12
-	for name, x := range map[string]struct {
-		sent, ago, want int64
-		revokes         bool
-	}{
-		"equal clocks":                     {now, 23_000, now - 23_000, true},
-		"the steward's is ahead":           {now + 60_000, 23_000, now - 23_000, true},
-		"it is behind, in a hand-over":     {now - 60_000, 2, now - 2, false},
-		"a revocation has waited for long": {now - 23_000, 200, now - 23_200, true},
+	for name, x := range map[string]struct{ sent, ago, want int64 }{
+		"equal clocks":                    {now, 23_000, now - 23_000},
+		"the steward's is ahead":          {now + 60_000, 23_000, now - 23_000},
+		"it is a little behind":           {now - 900, 2, now - 2},
+		"the request has waited for long": {now - 23_000, 200, now - 23_200},
 	} {
 		sent, _ := ParseNote([]byte(Note{Date: x.sent, Reason: Stalled, Ended: x.sent - x.ago}.String()))
-		logged, ok := ParseNote([]byte(sent.Received(now, x.revokes).String()))
+		logged, ok := ParseNote([]byte(sent.Received(now).String()))
 		if want := (Note{Date: now, Reason: Stalled, Ended: x.want}); !ok || logged != want {
 			t.Errorf("%s: the log has %+v, want %+v", name, logged, want)
 		}
 	}
 	for _, more := range []string{"", " soon", " -5", " 9223372036854775807"} {
 		n, ok := ParseNote([]byte(Prefix + " 5000 stalled %" + more))
-		if n = n.Received(now, true); !ok || n.Ended != 0 {
+		if n = n.Received(now); !ok || n.Ended != 0 {
 			t.Errorf("with %q, the note is %+v", more, n)
 		}
 	}

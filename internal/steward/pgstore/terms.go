@@ -20,10 +20,11 @@ const (
 	sqlBeginTerms = beginTerms + `name = any($1)` + inOrder
 
 	// endTerms follows a query "changed" that deletes keys of the lease $1. It takes the reason $4 and the detail $5.
-	// The job has ended $8 ago, and not after the date $6; each may be 0 for unknown. $7 is the date after which a lost
-	// candidate could begin no term.
+	// The job has ended $8 ago, or at the date $6 if that is more than $9 earlier; see chronicle.Note.Received. Each may
+	// be 0 for unknown. $7 is the date after which a lost candidate could begin no term.
 	endTerms = `, closed as (update veche set rest = $5, version = coalesce(version, least($8, 1)),
-			ended = greatest(dated, least(ended, ` + date + ` - $8, nullif($6, 0))),
+			ended = greatest(dated, least(ended,
+				case when $6 between 1 and ` + date + ` - $8 - $9 then $6 else ` + date + ` - $8 end)),
 			reason = case when $7 between 1 and dated then 'declined' else $4 end, revision = ` + revision + `
 			where kind = 'term' and name = any(array(select name from changed))
 			and (name, lease) in (select name, token from changed) returning name),
@@ -62,25 +63,23 @@ const (
 )
 
 // An ending has the parameters $6 to $8 of endTerms.
-type ending struct{ latest, silent, ago table.Micros }
+type ending struct{ date, silent, ago table.Micros }
 
-// endingOf returns when the job of a request has ended. As in chronicle.Note.Received, a revocation may be held up,
-// and so has a date of this machine's clock too.
+// endingOf returns when the job of a request has ended.
 func endingOf(r election.Request, now election.Time) (e ending) {
 	if r.Ended == 0 {
 		return e
 	}
 	e.ago = table.Micros(max(1, time.Duration(now-r.Ended).Microseconds()))
-	if r.Kind == election.Revoke {
-		e.latest = table.Micros(time.Now().UnixMicro()) - e.ago
-	}
+	e.date = table.Micros(time.Now().UnixMicro()) - e.ago
 	return e
 }
 
 // bindKey binds a statement on the key or the lease of a request, which may have endTerms.
 func bindKey(sql string, r election.Request, e ending) string {
 	reason := text(cmp.Or(r.Reason, string(chronicle.Unknown)))
-	return bind(sql, r.Lease, r.Election, r.Token, reason, chronicle.OneLine(r.Detail), e.latest, e.silent, e.ago)
+	return bind(sql, r.Lease, r.Election, r.Token, reason, chronicle.OneLine(r.Detail),
+		e.date, e.silent, e.ago, 1000*chronicle.HeldMillis)
 }
 
 // dropLost returns the statement that deletes the keys of an expired lease. Hours may have passed without a candidate.
@@ -92,7 +91,7 @@ func dropLost(l table.Lease, place string) string {
 		r.Detail = inheritedDetail
 	}
 	expired := l.Renewed + l.TTL
-	return bindKey(sqlDropKeys, r, ending{latest: expired, silent: expired - l.TTL/chronicle.SilentParts})
+	return bindKey(sqlDropKeys, r, ending{date: expired, silent: expired - l.TTL/chronicle.SilentParts})
 }
 
 func boundTerms() string {

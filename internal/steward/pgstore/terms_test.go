@@ -11,6 +11,7 @@ import (
 	"veche/internal/dev/testenv"
 	"veche/internal/rules/chronicle"
 	"veche/internal/rules/election"
+	"veche/internal/rules/table"
 )
 
 func (u *user) mustHaveTerms(want string) []chronicle.Term {
@@ -74,12 +75,16 @@ func TestTerms_EndWithTheirJobs(t *testing.T) {
 			testenv.Check(s.t, s.AwaitSQL("select count(*) from veche where kind = 'key'", "1"))
 		}
 	}
+	isHeld := func(s server, u *user, r election.Request) {
+		r.Lease, r.Reason = u.id, "failed"
+		s.sql(bindKey(sqlRemove, r, ending{date: table.Micros(time.Now().Add(-ago).UnixMicro()), ago: 1}))
+	}
 	const releasedRedate = `update veche set dated = ` + date + `, place = null where ` + isLease + ` and dated = $2`
 	for name, x := range map[string]struct {
 		end   func(server, *user, election.Request)
 		dated bool
 	}{
-		"removed": {tells(election.Remove), true}, "revoked": {tells(election.Revoke), true},
+		"removed": {tells(election.Remove), true}, "revoked": {tells(election.Revoke), true}, "held up": {isHeld, true},
 		"lost": {isLost("select 1"), true}, "lost in a restart": {isLost(sqlRedate), true},
 		"lost in a restart, beside ff59c225": {isLost(releasedRedate), false},
 		"revoked by ff59c225": {func(_ server, u *user, _ election.Request) {
