@@ -39,7 +39,8 @@ func TestParseCorrections_NeedsEachColumn(t *testing.T) {
 		}
 	}
 	for _, line := range []string{
-		"test/elect\tTestA", strings.Replace(whole, "why", " ", 1), strings.ReplaceAll(whole, "\t", " "), whole[len("test/"):],
+		"test/elect\tTestA", strings.Replace(whole, "why", " ", 1), strings.ReplaceAll(whole, "\t", " "),
+		whole[len("test/"):],
 	} {
 		if _, err := parseCorrections(whole + "\n" + line); err == nil || !strings.Contains(err.Error(), "line 2") {
 			t.Errorf("%q gives %v", line, err)
