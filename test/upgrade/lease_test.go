@@ -45,7 +45,7 @@ func TestLeaseInMilliseconds_FromRolloutToRestore(t *testing.T) {
 	if !exact {
 		t.Fatal("all members are upgraded, and the lease is in seconds")
 	}
-	s.statusSays("below feature level 4 is no longer possible")
+	s.statusSays("features of level 4 are in use")
 	held, err := s.client(s.Members...).Put(s.ctx, "held", "", clientv3.WithLease(lease))
 	s.must(err)
 	s.has(s.n2, "held")

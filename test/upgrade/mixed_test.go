@@ -88,5 +88,5 @@ func TestMixed_LargeTransactionsUsersAndQuota(t *testing.T) {
 	upgrade(s.n3)
 	s.must(errors.Join(try()))
 	agree(3 + len(long) + 1)
-	s.statusSays("below feature level 4 is no longer possible")
+	s.statusSays("features of level 4 are in use")
 }

@@ -10,8 +10,8 @@ import (
 	"veche/internal/dev/testbed"
 )
 
-// rank matches what releases after a98f0ad print behind a name.
-var rank = regexp.MustCompile(` \(priority \d+\)`)
+// rank matches what later releases than a98f0ad add to a row: a priority behind a name, and the master's date.
+var rank = regexp.MustCompile(` \(priority \d+\)| \d{4}-\d\d-\d\dT\S+`)
 
 // Goal: priorities work on the server of a release, and beside its stewards. Those read the queue
 // rightly, keep their place, and get no term from a master that gives way.

@@ -139,7 +139,7 @@ func waitsForAll(t *testing.T, released string) {
 			t.Fatalf("%s has %v", m, keys)
 		}
 	}
-	s.statusSays(fmt.Sprintf("below feature level %d is no longer possible", nextLevel))
+	s.statusSays(fmt.Sprintf("features of level %d are in use", nextLevel))
 	backup := filepath.Join(t.TempDir(), "backup")
 	s.says("all keys", next, "backup", backup, "--endpoints", s.n1.ClientAddr())
 	s.StopAll()

@@ -142,7 +142,7 @@ func TestRolling_ValuesMoveToDisk(t *testing.T) {
 	}
 	s.roll(current, s.n3)
 	s.Until("no snapshot has values", func() bool { return migrated(s.n1) && migrated(s.n2) })
-	s.statusSays("below feature level 4 is no longer possible")
+	s.statusSays("features of level 4 are in use")
 	s.allHaveLarge(second)
 
 	s.n1.Stop()
