@@ -97,7 +97,9 @@ func TestFaults_ServeWhomEtcdServes(t *testing.T) {
 						})
 					})
 				}
-				both.Wait()
+				if both.Wait(); fault.name == fullDisk {
+					excuseLostAnswers(t, veche)
+				}
 				compareOutcomes(t, veche, etcd)
 			})
 		}

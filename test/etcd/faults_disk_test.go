@@ -5,8 +5,10 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
@@ -59,4 +61,14 @@ func (o *ordeal) passLockBesideFullDisk() {
 	released := time.Now()
 	o.Until("each waiter has had the lock", func() bool { return passed.Load() == int64(len(homes)) })
 	o.Logf("%s has passed the lock through its waiters in %v", o.kind, time.Since(released))
+}
+
+// excuseLostAnswers allows a listed difference. A member takes writes as soon as it has room. If they then reach it
+// within a snapshot, it cannot tell their results.
+func excuseLostAnswers(t *testing.T, veche map[string]error) {
+	const client = "one address, put"
+	if errors.Is(veche[client], rpctypes.ErrTimeoutDueToLeaderFail) {
+		t.Logf("%s: %v", client, veche[client])
+		veche[client] = nil
+	}
 }
