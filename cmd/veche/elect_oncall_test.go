@@ -19,7 +19,7 @@ import (
 func TestOnCall_FirstStartIsAboutMasters(t *testing.T) {
 	t.Parallel()
 	misleads := regexp.MustCompile(`.*(WARN|ERROR| group=1|budget|founds no other|hand over|downgrade).*`)
-	harmless := regexp.MustCompile(`can vote now|list of all founders|may open few files`) // the test's own limit may be low
+	harmless := regexp.MustCompile(`can vote now|list of all founders|may open few files`) // the test's limit may be low
 	for _, apart := range testenv.Rows([]time.Duration{700 * time.Millisecond, 0, 40 * time.Millisecond}) {
 		for _, kind := range testenv.Rows([]string{"listed", "witness"}) {
 			testbed.Options{Secret: true}.Virtual(t, 0, func(c *testbed.Cluster) {
