@@ -11,7 +11,7 @@ import (
 	"veche/internal/rules/founding/voterlist"
 )
 
-// A listed voter that can join or found no cluster says what a person has to do. The log, the status and the reason
+// This file has the advice of a listed voter that can join or found no cluster. The log, the status and the reason
 // of ready all have the same text. Only recoveryText names veche recover, and it needs a voterlist.Outage.
 
 // obstacle returns what keeps a listed voter from a cluster, unless that is an ordinary outage or an absent founder.

@@ -25,8 +25,8 @@ import (
 //	comeback.go       joins that cluster as a new member
 //	voter_list.go     changes the members while there is one
 //	voter_tokens.go   keeps the tokens from falling
-//	voter_advice.go   says what to do while there is no leader
-//	voter_reasons.go  says what a change of the members waits for
+//	voter_advice.go   has the advice for a time without a leader
+//	voter_reasons.go  describes what a change of the members waits for
 
 // A listedProcess is what such a voter keeps from one of its members to the next.
 type listedProcess struct {

@@ -23,7 +23,7 @@ func isRoutine(r slog.Record) bool {
 	return r.Level == slog.LevelInfo && slices.ContainsFunc(routineTexts, has)
 }
 
-// Lower returns a logger that gives some lines the level debug.
+// Lower returns a logger that logs the chosen lines at the level debug.
 func Lower(log *slog.Logger, chosen func(slog.Record) bool) *slog.Logger {
 	return slog.New(lowering{log.Handler(), chosen})
 }
