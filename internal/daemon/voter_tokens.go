@@ -7,6 +7,7 @@ import (
 
 	"veche/host"
 	"veche/internal/daemon/datadir"
+	"veche/internal/rules/drift"
 	"veche/internal/rules/founding/successor"
 	"veche/internal/rules/founding/voterlist"
 	"veche/internal/service"
@@ -64,7 +65,7 @@ func (n *node) passKnownTokens(ctx context.Context) bool {
 		return false
 	}
 	defer m.listed.raising.Store(false)
-	wait := m.cfg.VoterTTL / 4 * 5
+	wait := drift.Wait(m.cfg.VoterTTL)
 	var claimAt time.Time
 	var awaited successor.Revival
 	for ctx.Err() == nil {

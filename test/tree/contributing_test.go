@@ -9,9 +9,9 @@ import (
 func TestContributing_QuotesTheTree(t *testing.T) {
 	page := read(t, "CONTRIBUTING.md")
 	for file, quote := range map[string]string{
-		"internal/rules/election/succession.go":               "opens := now + s.cfg.TTL/4*5 - age",
+		"internal/rules/election/succession.go":               "opens := now + drift.Wait(s.cfg.TTL) - age",
 		"internal/rules/election/succession_test.go":          "2500 * ms",
-		"sim/mutants/rules/succession_without_a_margin.patch": "TTL/4*5",
+		"sim/mutants/rules/succession_without_a_margin.patch": "drift.Wait(s.cfg.TTL) - age",
 		"docs/reference/replaced-clusters.md":                 "1.25 times",
 		"test/elect/succession_linux_test.go":                 "beginning no term yet",
 	} {

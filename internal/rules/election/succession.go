@@ -1,12 +1,14 @@
 package election
 
+import "veche/internal/rules/drift"
+
 // A restored or recovered cluster may lack the key of a master whose term is still valid. That term ends
 // within a TTL of the old cluster's end. So a candidate enters no queue until the new cluster has served
-// for a TTL, and for a quarter more as a margin for the drift between the clocks.
+// for a TTL on every clock.
 
 // outwait records that the cluster has replaced another one, and has served for at least age.
 func (s *Steward) outwait(now, age Time) {
-	opens := now + s.cfg.TTL/4*5 - age
+	opens := now + drift.Wait(s.cfg.TTL) - age
 	if opens > now && s.opens <= now {
 		s.notify(Notice{Kind: Postponed})
 	}

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"veche/internal/rules/drift"
 	"veche/internal/rules/election"
 	"veche/internal/rules/founding/roster"
 )
@@ -29,6 +30,6 @@ func (m *Move) Wait(now Time, version string, r *roster.Roster) Time {
 	case r.Closed:
 		cover = 0
 	}
-	const secondWithDrift = 1250 * election.Millisecond
-	return max(0, m.since+Time(cover)*election.Millisecond+Time(term)*secondWithDrift-now)
+	wait := Time(cover)*election.Millisecond + drift.Wait(Time(term)*1000*election.Millisecond)
+	return max(0, m.since+wait-now)
 }

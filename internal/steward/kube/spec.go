@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"veche/internal/rules/drift"
 	"veche/internal/rules/founding/roster"
 )
 
@@ -26,7 +27,7 @@ func holderOf(r *roster.Roster) (holder string, seconds int64) {
 	if !r.Timed() || r.Closed && max(r.TTL, r.Wait) == 0 {
 		return "", 0
 	}
-	return r.Holder, (int64(r.Timeout) + 1250*int64(max(r.TTL, r.Wait)) + 999) / 1000
+	return r.Holder, (int64(r.Timeout) + drift.Wait(1000*int64(max(r.TTL, r.Wait))) + 999) / 1000
 }
 
 // nextSpec returns the spec to write with a roster. Each new holder but the first counts as a transition.

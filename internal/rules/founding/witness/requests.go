@@ -3,6 +3,7 @@ package witness
 import (
 	"cmp"
 
+	"veche/internal/rules/drift"
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/rules/founding/roster"
 	"veche/raft"
@@ -160,7 +161,7 @@ func (n *Node) know(now Time, r roster.Roster) {
 		n.known = r
 	}
 	if founded {
-		status, wait := n.Status(now), diskless.Stretch(1000*Time(r.Wait))
+		status, wait := n.Status(now), drift.Wait(1000*Time(r.Wait))
 		config := raft.Configuration{Members: []raft.Member{status.Member()}, Voters: []raft.NodeID{r.Epoch}}
 		n.Found(&diskless.Seat{ID: r.Epoch, Config: config, Floor: r.Floor, Wait: wait}, now+wait)
 		n.grants = r.TTL
