@@ -143,7 +143,7 @@ func (r Reign) successor(tripMax Time) uint64 {
 // otherMasters returns how many other stewards are first in the queues in which this one is a candidate.
 func (s *Steward) otherMasters() int {
 	var leases []int64
-	for _, e := range s.seats {
+	for _, e := range s.entries {
 		if e.role == candidate && len(e.queue) > 0 && !e.key.oldest && !slices.Contains(leases, e.queue[0].Lease) {
 			leases = append(leases, e.queue[0].Lease)
 		}

@@ -38,7 +38,7 @@ func readBoard(board []Candidate) tickets {
 }
 
 // needsTicket knocks if it is this steward's turn, and reports whether it must be on the board.
-func (s *Steward) needsTicket(now Time, e *seat) bool {
+func (s *Steward) needsTicket(now Time, e *entry) bool {
 	t := readBoard(s.board.queue)
 	holder, held := t.holders[e.name]
 	if e.leads() || (holder.Lease == s.lease.id && e.key.place == 1 && e.waits() && e.queue[0].Token == s.claim.from) {

@@ -38,7 +38,7 @@ func groundAt(queue []Candidate, at int) ground {
 	return noGround
 }
 
-// standing is where the key of a ranked seat is, and what it has knocked.
+// standing is where the key of a ranked entry is, and what it has knocked.
 type standing struct {
 	place  int    // in the queue that was seen last; 0 also if the key is not in it
 	ground ground // of the own key
@@ -50,7 +50,7 @@ type standing struct {
 }
 
 // hear records a queue in which the own key is at a place, or -1, and makes way for those that have knocked.
-func (e *seat) hear(queue []Candidate, at int) {
+func (e *entry) hear(queue []Candidate, at int) {
 	k, before := &e.key, e.queue
 	if len(before) < 2 || len(queue) < 2 || before[1].Token != queue[1].Token {
 		k.asked = noGround
@@ -88,7 +88,7 @@ type yield struct {
 
 // givesWay reports whether a master stops its term for the second candidate. It does so only a few times,
 // so that a candidate that keeps crashing cannot keep ending its terms. Its mended version, with a higher priority, still takes over.
-func (s *Steward) givesWay(now Time, e *seat) bool {
+func (s *Steward) givesWay(now Time, e *entry) bool {
 	if e.key.asked == noGround || !e.leads() || s.cfg.Firm {
 		return false
 	}
@@ -116,8 +116,8 @@ func (s *Steward) givesWay(now Time, e *seat) bool {
 	return true
 }
 
-// waits reports whether a seat's key is known to be in its queue, and is meant to stay there.
-func (e *seat) waits() bool {
+// waits reports whether an entry's key is known to be in its queue, and is meant to stay there.
+func (e *entry) waits() bool {
 	token := e.key.token()
 	return e.role == candidate && e.term == nil && token == e.key.seen.Token && token > e.key.spent
 }
@@ -125,7 +125,7 @@ func (e *seat) waits() bool {
 // stepKnocks knocks wherever this steward is preferred.
 func (s *Steward) stepKnocks(now Time) {
 	spreads := false
-	for _, e := range s.seats {
+	for _, e := range s.entries {
 		switch k := &e.key; {
 		case k.ground == byLoad:
 			spreads = true
@@ -141,7 +141,7 @@ func (s *Steward) stepKnocks(now Time) {
 }
 
 // knock sends a knock if one is due. It vouches for the application too, so that must have just asked.
-func (s *Steward) knock(now Time, e *seat) {
+func (s *Steward) knock(now Time, e *entry) {
 	k := &e.key
 	switch {
 	case k.knocking || !e.waits() || s.ending(now) || (!s.cfg.Command && now > s.asked+2*s.cfg.AskEvery()):

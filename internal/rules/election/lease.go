@@ -46,7 +46,7 @@ func (s *Steward) checkLease(now Time) {
 	}
 	s.lapsed = why == Lapsed
 	s.notify(Notice{Kind: LeaseLost, Lease: s.lease.id, Why: why})
-	for _, e := range s.seats {
+	for _, e := range s.entries {
 		if e.term.holds(s.lease.id) {
 			e.term.stop(why)
 		}
@@ -56,7 +56,7 @@ func (s *Steward) checkLease(now Time) {
 
 func (s *Steward) abandonLease() {
 	s.former, s.lease = append(s.former, s.lease.id), lease{}
-	for _, e := range s.seats {
+	for _, e := range s.entries {
 		e.key = key{}
 	}
 }
@@ -64,7 +64,7 @@ func (s *Steward) abandonLease() {
 // mayRevoke reports whether a closed steward has no term, and no key that it waits to see deleted.
 func (s *Steward) mayRevoke() bool {
 	keys := 0
-	for _, e := range s.seats {
+	for _, e := range s.entries {
 		if e.key.token() != 0 || e.key.leaving {
 			keys++
 		}
@@ -96,7 +96,7 @@ func (s *Steward) stepLease(now Time, needed bool) {
 		s.request(Request{Kind: Renew, Lease: l.id})
 	}
 	s.former = slices.DeleteFunc(s.former, func(id int64) bool {
-		if slices.ContainsFunc(s.seats, func(e *seat) bool { return e.term.holds(id) }) {
+		if slices.ContainsFunc(s.entries, func(e *entry) bool { return e.term.holds(id) }) {
 			return false
 		}
 		s.leaves++

@@ -64,7 +64,7 @@ func (s *Steward) postponeCommands(now Time) {
 	if !s.cfg.Command {
 		return
 	}
-	for _, e := range s.seats {
+	for _, e := range s.entries {
 		if e.leads() {
 			s.postpone(now, e.term, s.KillAt()-s.cfg.Grace)
 		}

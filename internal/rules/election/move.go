@@ -6,7 +6,7 @@ package election
 // So the master of a spread election signals a slow move by writing its key again, every half TTL. A signal
 // counts for one TTL only, since a late knock of a candidate that has since been elected looks the same.
 
-// move is what a seat knows of a slow move in its queue.
+// move is what an entry knows of a slow move in its queue.
 type move struct {
 	signalAt   Time // when its own term signals next
 	signalled  bool // the master has, since the last step
@@ -25,7 +25,7 @@ func (m *move) hearMove(before, queue []Candidate) {
 }
 
 // stepMove sends a signal if one is due, and forgets an old one.
-func (s *Steward) stepMove(now Time, e *seat) {
+func (s *Steward) stepMove(now Time, e *entry) {
 	k := &e.key
 	if k.signalled {
 		k.signalled, k.movesUntil = false, now+s.cfg.TTL

@@ -10,7 +10,7 @@ func (l loads) uneven(from, to int64) bool { return l[from] >= l[to]+2 }
 // loads counts a term that is being given up for its successor.
 func (s *Steward) loads() loads {
 	l := loads{}
-	for _, e := range s.seats {
+	for _, e := range s.entries {
 		if !e.rank.Spread || len(e.queue) == 0 {
 			continue
 		}
@@ -23,13 +23,13 @@ func (s *Steward) loads() loads {
 	return l
 }
 
-// leads reports whether a seat has a term that is not to end.
-func (e *seat) leads() bool { return e.term != nil && e.term.why == "" && !e.term.yielding() }
+// leads reports whether an entry has a term that is not to end.
+func (e *entry) leads() bool { return e.term != nil && e.term.why == "" && !e.term.yielding() }
 
 // claim is a steward's attempt to take over a term of a busier one. It makes one at a time.
 type claim struct {
 	since Time // when the loads became uneven; 0 while they are not
-	seat  *seat
+	entry *entry
 	from  int64 // the token of the master
 	until Time  // when it gives up
 }
@@ -45,18 +45,19 @@ func (s *Steward) lasting(now Time, uneven bool) bool {
 	return uneven && s.due(now, s.claim.since+s.cfg.TTL/2)
 }
 
-func (s *Steward) beginClaim(now Time, e *seat) {
-	s.claim.seat, s.claim.from, s.claim.until = e, e.queue[0].Token, now+s.cfg.TTL/2
+func (s *Steward) beginClaim(now Time, e *entry) {
+	s.claim.entry, s.claim.from, s.claim.until = e, e.queue[0].Token, now+s.cfg.TTL/2
 }
 
 // pursueClaim knocks for the claim, and reports whether that is still open.
 func (s *Steward) pursueClaim(now Time) bool {
 	c := &s.claim
-	if e := c.seat; e == nil || e.key.ground != byLoad || !e.waits() || e.queue[0].Token != c.from || e.key.moving() || s.due(now, c.until) {
-		c.seat = nil
+	if e := c.entry; e == nil || e.key.ground != byLoad || !e.waits() || e.queue[0].Token != c.from ||
+		e.key.moving() || s.due(now, c.until) {
+		c.entry = nil
 		return false
 	}
-	s.knock(now, c.seat)
+	s.knock(now, c.entry)
 	return true
 }
 
@@ -70,10 +71,10 @@ func (s *Steward) stepSpread(now Time, spreads bool) {
 	if s.pursueClaim(now) {
 		return
 	}
-	var best *seat
+	var best *entry
 	l, uneven := s.loads(), false
-	for i := range s.seats { // stewards begin at different seats, so that they seldom claim the same one
-		switch e := s.seats[(uint64(i)+uint64(s.lease.id))%uint64(len(s.seats))]; {
+	for i := range s.entries { // stewards begin at different entries, so that they seldom claim the same one
+		switch e := s.entries[(uint64(i)+uint64(s.lease.id))%uint64(len(s.entries))]; {
 		case e.key.ground != byLoad || !e.waits() || e.key.moving():
 		case !l.uneven(e.queue[0].Lease, s.lease.id):
 			e.key.pause, e.key.next = 0, 0

@@ -42,13 +42,13 @@ type Steward struct {
 	leaves   int     // revocations under way
 	lapsed   bool    // the latest lease that was lost could not be renewed
 
-	seats   []*seat
-	byName  map[string]*seat
-	removed int64 // the highest token of a seat that was given up; its key may still be in a view
+	entries []*entry
+	byName  map[string]*entry
+	removed int64 // the highest token of an entry that was given up; its key may still be in a view
 
 	yields   []yield
 	claim    claim
-	board    *seat  // nil without one
+	board    *entry // nil without one
 	boardFor string // the election
 
 	asked         Time // the latest ask
@@ -60,7 +60,7 @@ type Steward struct {
 
 // NewSteward returns a steward whose application has just said hello.
 func NewSteward(now Time, cfg Config) *Steward {
-	return &Steward{cfg: cfg, byName: map[string]*seat{}, asked: now, opens: now}
+	return &Steward{cfg: cfg, byName: map[string]*entry{}, asked: now, opens: now}
 }
 
 // Campaign enters a queue as a candidate.
@@ -89,8 +89,8 @@ func (s *Steward) want(name, value string, as role) error {
 	}
 	e := s.byName[name]
 	if e == nil {
-		e = &seat{name: name, key: key{removed: s.removed}}
-		s.seats, s.byName[name] = append(s.seats, e), e
+		e = &entry{name: name, key: key{removed: s.removed}}
+		s.entries, s.byName[name] = append(s.entries, e), e
 		s.notify(Notice{Kind: Watch, Election: name})
 	}
 	if e.role != absent {
@@ -114,7 +114,7 @@ func (s *Steward) Ask(now Time) (ms int64) {
 	s.asked = now
 	promise := s.promise(now)
 	valid := promise / 10 * 9
-	for _, e := range s.seats {
+	for _, e := range s.entries {
 		if t := e.term; t != nil && !t.stopped {
 			t.bound = max(t.bound, now+promise)
 			s.postpone(now, t, now+valid-s.cfg.Grace)
@@ -187,19 +187,19 @@ func (s *Steward) Close() {
 // Died is Close with proof that the application has died.
 func (s *Steward) Died() {
 	s.closed = true
-	for _, e := range s.seats {
+	for _, e := range s.entries {
 		e.term.finish(Died)
 	}
 }
 
 // Leading reports whether a term is not released.
 func (s *Steward) Leading() bool {
-	return slices.ContainsFunc(s.seats, func(e *seat) bool { return e.term != nil && !e.term.released })
+	return slices.ContainsFunc(s.entries, func(e *entry) bool { return e.term != nil && !e.term.released })
 }
 
 // Queued returns in how many queues the steward has a key as a candidate.
 func (s *Steward) Queued() (n int) {
-	for _, e := range s.seats {
+	for _, e := range s.entries {
 		if e.role == candidate && e.key.token() != 0 {
 			n++
 		}
@@ -265,7 +265,7 @@ func (s *Steward) Step(now Time) Output {
 	}
 	away := s.away(now)
 	needed := false
-	s.seats = slices.DeleteFunc(s.seats, func(e *seat) bool {
+	s.entries = slices.DeleteFunc(s.entries, func(e *entry) bool {
 		s.stepTerm(now, e, away)
 		s.stepMove(now, e)
 		e.key.asked = noGround

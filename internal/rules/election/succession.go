@@ -18,5 +18,7 @@ func (s *Steward) outwait(now, age Time) {
 // Opens returns when candidates may enter their queues in a cluster that has replaced another one.
 func (s *Steward) Opens() Time { return s.opens }
 
-// mayEnter reports whether a seat need not wait for the terms of an earlier cluster.
-func (s *Steward) mayEnter(now Time, e *seat) bool { return e.role != candidate || s.due(now, s.opens) }
+// mayEnter reports whether an entry need not wait for the terms of an earlier cluster.
+func (s *Steward) mayEnter(now Time, e *entry) bool {
+	return e.role != candidate || s.due(now, s.opens)
+}

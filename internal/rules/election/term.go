@@ -59,7 +59,7 @@ func (t *term) yielding() bool { return t != nil && t.yieldBy != 0 && t.why == "
 func (t *term) holds(lease int64) bool { return t != nil && !t.released && t.lease == lease }
 
 // stepTerm stops a term, and releases it when its job has ended or the last promise has run out.
-func (s *Steward) stepTerm(now Time, e *seat, away Reason) {
+func (s *Steward) stepTerm(now Time, e *entry, away Reason) {
 	t := e.term
 	if t == nil {
 		return

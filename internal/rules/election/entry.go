@@ -10,8 +10,8 @@ const (
 	ticket // on a board
 )
 
-// seat is the place of a steward in one queue.
-type seat struct {
+// An entry is the place of a steward in one queue.
+type entry struct {
 	name, value string
 	role        role
 	rank        Rank
@@ -53,7 +53,7 @@ func (k *key) token() int64 {
 // settled reports whether there is no key, and none can appear.
 func (k *key) settled() bool { return k.token() == 0 && !k.busy && !k.doubt }
 
-func (e *seat) answered(a Answer) {
+func (e *entry) answered(a Answer) {
 	e.key.busy, e.key.leaving = false, false
 	if a.Kind == Enter {
 		e.key.entered, e.key.doubt = a.Token, e.key.doubt || a.Repeated
@@ -64,7 +64,7 @@ func (e *seat) answered(a Answer) {
 }
 
 // stepKey creates or deletes the key as the application wants, and elects it.
-func (s *Steward) stepKey(now Time, e *seat, wanted bool) {
+func (s *Steward) stepKey(now Time, e *entry, wanted bool) {
 	k, token, rank := &e.key, e.key.token(), e.key.rank
 	if token == k.seen.Token {
 		rank = RankOf(k.seen.Key)

@@ -35,14 +35,14 @@ func withdraw(t *testing.T, s *Steward) {
 }
 
 // Goal: a candidate enters again if its key is deleted before it has seen that key, even if no other key is ahead.
-func TestSeat_IsNotElectedWithoutItsKey(t *testing.T) {
+func TestEntry_IsNotElectedWithoutItsKey(t *testing.T) {
 	s := entered(t, false)
 	s.Seen("job", 7, nil)
 	expect(t, s.Step(3*ms), nil, Enter)
 }
 
 // Goal: a candidate waits for an older key with its own value, since its predecessor's job may still run.
-func TestSeat_WaitsForItsPredecessor(t *testing.T) {
+func TestEntry_WaitsForItsPredecessor(t *testing.T) {
 	s, predecessor := entered(t, false), otherKey
 	predecessor.Value = ownKey.Value
 	s.Seen("job", 6, []Candidate{predecessor, ownKey})
@@ -52,7 +52,7 @@ func TestSeat_WaitsForItsPredecessor(t *testing.T) {
 }
 
 // Goal: a key whose deletion is under way is not elected. Method: the steward is unfit for a moment.
-func TestSeat_IsNotElectedDuringItsDeletion(t *testing.T) {
+func TestEntry_IsNotElectedDuringItsDeletion(t *testing.T) {
 	s := entered(t, false)
 	s.Seen("job", 6, []Candidate{otherKey, ownKey})
 	s.SetFit(false)
@@ -66,7 +66,7 @@ func TestSeat_IsNotElectedDuringItsDeletion(t *testing.T) {
 }
 
 // Goal: a new campaign is not elected by an old view, which still has the key of the campaign before.
-func TestSeat_IsNotElectedByAnOldView(t *testing.T) {
+func TestEntry_IsNotElectedByAnOldView(t *testing.T) {
 	s := entered(t, false)
 	withdraw(t, s)
 	expect(t, s.Step(4*ms), []NoticeKind{Unwatch})
@@ -78,7 +78,7 @@ func TestSeat_IsNotElectedByAnOldView(t *testing.T) {
 }
 
 // Goal: a steward that has left a queue deletes a key that a late copy of its request creates there.
-func TestSeat_DeletesAKeyThatAppearsLate(t *testing.T) {
+func TestEntry_DeletesAKeyThatAppearsLate(t *testing.T) {
 	s, late := entered(t, true), ownKey
 	withdraw(t, s)
 	expect(t, s.Step(4*ms), nil)
