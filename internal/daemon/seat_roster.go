@@ -20,7 +20,7 @@ func (c *setup) pairPatience() raft.Duration {
 	if !c.seat.recorded() {
 		return 0
 	}
-	return raft.Duration(c.Ephemeral.Lease.TTL)
+	return raft.Duration(c.Ephemeral.Witness.TTL)
 }
 
 // Change is the change of members that a client asks for.

@@ -27,12 +27,13 @@ const (
 	failureDomainMax = 63
 )
 
-// Ephemeral has the settings of a candidate that comes and goes. It finds the others by a Lease, by DNS, by Config.Peers or by Config.Seeds.
+// Ephemeral has the settings of a candidate that comes and goes. It finds the others by a Witness,
+// by DNS, by Config.Peers or by Config.Seeds.
 type Ephemeral struct {
-	Lease  Lease         // zero without Kubernetes
-	DNS    DNSName       // zero without DNS
-	Delay  time.Duration // by which DNS may lag; 0 without DNS
-	Expect int           // how many candidates a new cluster needs; 0 for the default
+	Witness Witness       // zero without a Lease or a row
+	DNS     DNSName       // zero without DNS
+	Delay   time.Duration // by which DNS may lag; 0 without DNS
+	Expect  int           // how many candidates a new cluster needs; 0 for the default
 
 	FailureDomain string // the zone of this candidate; may be empty
 }
@@ -88,9 +89,9 @@ func (c *Config) checkEphemeral() (err error) {
 		return cli.Usagef("--expect is %d; it must be from 1 to %d", e.Expect, expectMax)
 	case len(e.FailureDomain) > failureDomainMax || strings.ContainsFunc(e.FailureDomain, outsideDomainName):
 		return cli.Usagef("--failure-domain is %q; it must have at most %d letters, digits and characters of -_./: as in eu-west-1a", e.FailureDomain, failureDomainMax)
-	case c.Join != "" && (e.DNS.Name != "" || e.Lease.Name != "" || c.InitialCluster != ""):
+	case c.Join != "" && (e.DNS.Name != "" || e.Witness.Name != "" || c.InitialCluster != ""):
 		return cli.Usagef("--join and --peers exclude each other; with --ephemeral, --peers also enters a cluster that runs")
-	case e.Lease.Name != "":
+	case e.Witness.Name != "":
 		err = c.checkByLease()
 	case e.DNS.Name != "":
 		err = c.checkByDNS()

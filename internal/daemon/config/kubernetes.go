@@ -12,8 +12,8 @@ import (
 	"veche/internal/sys/endpoint"
 )
 
-// A Lease is where candidates record their voters. It is an object of Kubernetes, or a row of PostgreSQL.
-type Lease struct {
+// A Witness is where candidates record their voters. It is a Lease of Kubernetes, or a row of PostgreSQL.
+type Witness struct {
 	Name  string
 	Port  uint16
 	TTL   time.Duration // of this candidate's steward
@@ -31,13 +31,13 @@ func IsLease(peers string) bool {
 }
 
 // ParseLease reads kubernetes:LEASE:PORT. Package kube checks the name.
-func ParseLease(text string) (Lease, error) {
+func ParseLease(text string) (Witness, error) {
 	parts := strings.Split(strings.TrimSpace(text), ":")
 	if len(parts) != 3 || parts[1] == "" {
-		return Lease{}, errors.New("it must have the form kubernetes:LEASE:PORT")
+		return Witness{}, errors.New("it must have the form kubernetes:LEASE:PORT")
 	}
 	port, err := parsePort(parts[2])
-	return Lease{Name: parts[1], Port: port}, err
+	return Witness{Name: parts[1], Port: port}, err
 }
 
 func parsePort(text string) (uint16, error) {
@@ -48,20 +48,20 @@ func parsePort(text string) (uint16, error) {
 	return uint16(number), nil
 }
 
-// String returns the value of --peers, or else the Witness.
-func (l Lease) String() string {
-	if l.Database != nil {
-		return l.Witness()
+// String returns the value of --peers, or else the Label.
+func (w Witness) String() string {
+	if w.Database != nil {
+		return w.Label()
 	}
-	return fmt.Sprintf("kubernetes:%s:%d", l.Name, l.Port)
+	return fmt.Sprintf("kubernetes:%s:%d", w.Name, w.Port)
 }
 
 // checkByLease makes sure that only one process of a pod can answer at the recorded port.
 func (c *Config) checkByLease() error {
-	if c.Ephemeral.Lease.Timeout != 0 {
+	if c.Ephemeral.Witness.Timeout != 0 {
 		return c.checkByWitness()
 	}
-	want := c.Ephemeral.Lease.Port
+	want := c.Ephemeral.Witness.Port
 	if a, err := netip.ParseAddrPort(c.AdvertisePeer); c.AdvertisePeer != "" && (err != nil || a.Port() != want) {
 		return cli.Usagef("--advertise-peer is %q; it must be an IP address of this pod, with the port %d", c.AdvertisePeer, want)
 	}

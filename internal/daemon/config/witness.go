@@ -23,24 +23,24 @@ const (
 
 // ParseWitness reads kubernetes:LEASE. Package kube checks the name.
 // The error never repeats the text, which may be secret.
-func ParseWitness(text string) (Lease, error) {
+func ParseWitness(text string) (Witness, error) {
 	parts := strings.Split(strings.TrimSpace(text), ":")
 	switch {
 	case IsLease(text) && len(parts) == 3:
-		return Lease{}, errors.New("it must have the form kubernetes:LEASE, without a port; " +
+		return Witness{}, errors.New("it must have the form kubernetes:LEASE, without a port; " +
 			"the peer port is 7000, unless --listen-peer names another")
 	case !IsLease(text) || len(parts) != 2 || parts[1] == "":
-		return Lease{}, errors.New(WitnessForms)
+		return Witness{}, errors.New(WitnessForms)
 	}
-	return Lease{Name: parts[1], Port: WitnessPort}, nil
+	return Witness{Name: parts[1], Port: WitnessPort}, nil
 }
 
-// Witness names the witness, without a password.
-func (l Lease) Witness() string {
-	if l.Database != nil {
-		return l.Name + " in " + l.Database.String()
+// Label names the witness, without a password.
+func (w Witness) Label() string {
+	if w.Database != nil {
+		return w.Name + " in " + w.Database.String()
 	}
-	return "kubernetes:" + l.Name
+	return "kubernetes:" + w.Name
 }
 
 // CheckWitnessTimeout refuses a value of --witness-timeout that cannot work.
@@ -53,24 +53,24 @@ func CheckWitnessTimeout(d time.Duration) error {
 
 // checkByWitness finds the peer port.
 func (c *Config) checkByWitness() (err error) {
-	lease := &c.Ephemeral.Lease
+	w := &c.Ephemeral.Witness
 	if c.AdvertisePeer != "" {
 		host, port, _ := net.SplitHostPort(c.AdvertisePeer) // they are empty after an error
-		if lease.Port, err = parsePort(port); err != nil || host == "" || net.ParseIP(host).IsUnspecified() {
+		if w.Port, err = parsePort(port); err != nil || host == "" || net.ParseIP(host).IsUnspecified() {
 			return cli.Usagef("--advertise-peer is %q; it must be a host:port at which the others reach this candidate",
 				c.AdvertisePeer)
 		}
 	}
-	c.listenUnlessGiven("", int(lease.Port))
+	c.listenUnlessGiven("", int(w.Port))
 	if urls, err := endpoint.Parse(c.ListenPeer); err == nil && !urls[0].IsSocket() {
 		host, port := urls[0].HostPort()
 		if cli.Loopback(host) && c.AdvertisePeer == "" {
 			c.warn("--listen-peer is on loopback, so no other machine or pod can reach this candidate", "address", c.ListenPeer)
 		}
-		if port == 0 && (lease.Database == nil || c.AdvertisePeer != "") {
+		if port == 0 && (w.Database == nil || c.AdvertisePeer != "") {
 			return cli.Usagef("--listen-peer needs a fixed port with --witness, by which a restarted voter is recognized")
 		}
-		lease.Port = uint16(port)
+		w.Port = uint16(port)
 	}
 	return nil
 }

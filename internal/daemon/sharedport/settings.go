@@ -24,10 +24,10 @@ func Settings(c *config.Config) (all []sharing.Setting) {
 	e := c.Ephemeral
 	if e != nil && e.DNS.Name != "" {
 		peers = []string{"dns://" + e.DNS.Server + "/" + strings.TrimSuffix(e.DNS.Name, ".") + ":" + strconv.Itoa(int(e.DNS.Port))}
-	} else if e != nil && e.Lease.Database != nil {
-		add("witness", e.Lease.String())
-	} else if e != nil && e.Lease.Name != "" {
-		peers = []string{e.Lease.String()}
+	} else if e != nil && e.Witness.Database != nil {
+		add("witness", e.Witness.String())
+	} else if e != nil && e.Witness.Name != "" {
+		peers = []string{e.Witness.String()}
 	}
 	add("ephemeral", strconv.FormatBool(e != nil))
 	add("cluster-token", c.ClusterToken)
@@ -43,8 +43,8 @@ func Settings(c *config.Config) (all []sharing.Setting) {
 		add("expect", strconv.Itoa(e.Expect))
 		add("dns-delay", e.Delay.String())
 	}
-	if e != nil && e.Lease.Timeout != 0 {
-		add("witness-timeout", e.Lease.Timeout.String())
+	if e != nil && e.Witness.Timeout != 0 {
+		add("witness-timeout", e.Witness.Timeout.String())
 	}
 	add("listen-peer", c.ListenPeer)
 	add("life-lanes", strconv.FormatBool(c.LifeLanes))

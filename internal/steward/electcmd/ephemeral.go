@@ -54,10 +54,10 @@ func (e *electCall) checkEphemeral(fs *pflag.FlagSet) (err error) {
 	case e.TTL > ttlMax:
 		return cli.Usagef("--ttl is %v, and with --ephemeral it is at most %v, since a new cluster waits that long for an earlier master", e.TTL, ttlMax)
 	case byLease:
-		if f.Lease, err = config.ParseLease(e.peers); err != nil {
+		if f.Witness, err = config.ParseLease(e.peers); err != nil {
 			return cli.Usagef("--peers is %q: %v", e.peers, err)
 		}
-		f.Lease.TTL, f.Delay, e.peers = e.TTL, 0, ""
+		f.Witness.TTL, f.Delay, e.peers = e.TTL, 0, ""
 	case !byDNS:
 		f.Delay = 0
 	default:

@@ -73,15 +73,15 @@ func (e *electCall) checkWitness(fs *pflag.FlagSet) (err error) {
 		return cli.Usagef("--once-per needs --endpoints: with %s, the cluster ends with its last candidate, "+
 			"and forgets that the period was claimed. With PostgreSQL, use --store", source)
 	}
-	lease := &e.ephemeral.Lease
+	w := &e.ephemeral.Witness
 	if postgres.IsURL(f.text) {
-		if *lease, err = e.checkRow(fs, source); err != nil {
+		if *w, err = e.checkRow(fs, source); err != nil {
 			return err
 		}
-	} else if *lease, err = config.ParseWitness(f.text); err != nil {
+	} else if *w, err = config.ParseWitness(f.text); err != nil {
 		return cli.Usagef("%s is not valid: %v", source, err)
 	}
-	e.ephemeral.on, lease.TTL, lease.Timeout = true, e.TTL, f.timeout
+	e.ephemeral.on, w.TTL, w.Timeout = true, e.TTL, f.timeout
 	if !fs.Changed("crash-pause") && !e.command.Once {
 		e.command.CrashPause = witnessCrashPause
 	}
@@ -89,26 +89,26 @@ func (e *electCall) checkWitness(fs *pflag.FlagSet) (err error) {
 }
 
 // checkRow returns a witness in PostgreSQL. Candidates without keys of their own get a secret from there.
-func (e *electCall) checkRow(fs *pflag.FlagSet, source string) (config.Lease, error) {
+func (e *electCall) checkRow(fs *pflag.FlagSet, source string) (config.Witness, error) {
 	f := &e.witness
 	db, err := postgres.Parse(f.text)
 	if err != nil {
-		return config.Lease{}, cli.Usagef("%s is not valid: %v", source, err)
+		return config.Witness{}, cli.Usagef("%s is not valid: %v", source, err)
 	}
 	if f.ignored = db.Ignored; !fs.Changed("witness-name") {
 		f.name = cmp.Or(e.getenv(witnessNameVariable), e.command.Election)
 	}
 	if f.name == "" {
-		return config.Lease{}, cli.Usagef("a witness in PostgreSQL needs the name of the application, which keeps it "+
+		return config.Witness{}, cli.Usagef("a witness in PostgreSQL needs the name of the application, which keeps it "+
 			"apart from others in that database; set witness_name in a package, or --witness-name or %s",
 			witnessNameVariable)
 	} else if err := postgres.CheckName(f.name); err != nil {
-		return config.Lease{}, cli.Usagef("%.80q cannot name a row of the witness: %v; set --witness-name", f.name, err)
+		return config.Witness{}, cli.Usagef("%.80q cannot name a row of the witness: %v; set --witness-name", f.name, err)
 	}
 	if !e.keys.Secret.IsSet() && e.keys.Dir == "" && !e.voter.Insecure {
 		e.keys.Secret = secret.NewShared("the secret in the witness")
 	}
-	return config.Lease{Name: f.name, Port: config.WitnessPort, Database: db}, nil
+	return config.Witness{Name: f.name, Port: config.WitnessPort, Database: db}, nil
 }
 
 // take hides the witness from all children, and returns the variable for a second process of the same command.

@@ -85,7 +85,7 @@ func Start(ctx context.Context, settings *config.Config, voters func(cluster uin
 		n.ports.close()
 		return nil, err
 	}
-	if settings.Ephemeral.Lease.Timeout != 0 {
+	if settings.Ephemeral.Witness.Timeout != 0 {
 		n.local = n.localAddress()
 	}
 	if err := n.chooseSource(); err != nil {
@@ -108,7 +108,7 @@ func (n *Node) chooseSource() error {
 	e, random := n.cfg.Ephemeral, 1+rand.Uint64N(1<<63)
 	s := diskless.Settings{Name: n.cfg.Name, Zone: e.FailureDomain}
 	s.Delay, s.TTLMax, s.Expect = diskless.Time(e.Delay.Milliseconds()), diskless.TTLMax, max(e.Expect, 1)
-	if e.Lease.Name == "" {
+	if e.Witness.Name == "" {
 		n.listing = listing.NewNode(s, n.cfg.Seeds, random, n.now())
 		n.rules = n.listing.Rules()
 		return nil
@@ -160,8 +160,8 @@ func (n *Node) wakeUp() {
 // tend lets time pass for the rules, and has a leader change the members.
 func (n *Node) tend() {
 	every := tendEvery
-	if lease := n.cfg.Ephemeral.Lease; lease.Timeout != 0 {
-		every = min(every, lease.TTL/10) // one of a pair must notice the other's silence within a term
+	if w := n.cfg.Ephemeral.Witness; w.Timeout != 0 {
+		every = min(every, w.TTL/10) // one of a pair must notice the other's silence within a term
 	}
 	for {
 		n.step(func(now diskless.Time) {

@@ -43,28 +43,28 @@ type clerk struct {
 
 // newClerk returns the clerk of a candidate that has its home, and the settings for its rules.
 func newClerk(n *Node) (*clerk, *witness.Settings, error) {
-	lease := n.cfg.Ephemeral.Lease
+	w := n.cfg.Ephemeral.Witness
 	c := &clerk{Node: n, abort: func() {}, due: make(chan struct{}, 1)}
-	settings := &witness.Settings{TTL: secondsOf(lease.TTL)}
-	settings.Timeout, settings.Term = diskless.Time(lease.Timeout.Milliseconds()), diskless.Time(lease.TTL.Milliseconds())
-	if lease.Database != nil {
+	settings := &witness.Settings{TTL: secondsOf(w.TTL)}
+	settings.Timeout, settings.Term = diskless.Time(w.Timeout.Milliseconds()), diskless.Time(w.TTL.Milliseconds())
+	if w.Database != nil {
 		c.store, c.self.Name = openRow(n.cfg), n.cfg.Name
 		c.self.UID, c.uid = n.holdUID()
 		settings.Pod, settings.First = c.self, true // only a list of pods makes that matter
 		settings.Moves = n.cfg.Secret.Shared == nil
 		return c, settings, nil
 	}
-	api, err := kube.Open(&n.cfg.Platform, lease.Name, lease.Port)
+	api, err := kube.Open(&n.cfg.Platform, w.Name, w.Port)
 	if err != nil {
 		return nil, nil, cli.Usagef("%v", err)
 	}
 	c.store, c.api, c.self = leaseStore{api}, api, api.Pod
 	// An application may hold a term from an earlier steward. The file lasts at least as long as the container.
 	mark, err := os.OpenFile(filepath.Join(filepath.Dir(n.seat.home.Name()), "veche-pod-"+filepath.Base(api.Pod.UID)), os.O_CREATE|os.O_EXCL, 0o600)
-	settings.Pod, settings.First = api.Pod, err == nil && mark.Close() == nil && !lease.Later
-	if api.Creates = lease.Timeout != 0; !api.Creates {
+	settings.Pod, settings.First = api.Pod, err == nil && mark.Close() == nil && !w.Later
+	if api.Creates = w.Timeout != 0; !api.Creates {
 		n.log.Info("with --peers kubernetes: a lost machine can leave no master until an operator acts; " +
-			"--witness " + lease.Witness() + " recovers by itself")
+			"--witness " + w.Label() + " recovers by itself")
 	}
 	return c, settings, nil
 }

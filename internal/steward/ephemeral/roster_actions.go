@@ -40,21 +40,21 @@ func (c *clerk) work() (ok bool) {
 	if c.step(func(now diskless.Time) { skips = c.witness.SkipsRead(now) }); skips && c.written != nil {
 		return c.record(c.written)
 	}
-	lease, err := c.read()
+	read, err := c.read()
 	if err != nil {
 		if !c.witness.Timed() {
 			defer c.passLeadership()
 		}
 		return c.failed(err, true)
 	}
-	c.adoptSecret(lease)
+	c.adoptSecret(read)
 	if store, ok := c.store.(rowStore); ok {
 		c.place(store)
 	}
 	var action witness.Action
 	var joined bool
 	c.step(func(now diskless.Time) {
-		c.witness.Read(now, lease.Reading)
+		c.witness.Read(now, read.Reading)
 		action, joined = c.witness.Action(now), c.stamp.Leader != "" || c.seat.server != nil
 		if c.witness.Timed() {
 			joined = !c.witness.WritesFail()
@@ -62,11 +62,11 @@ func (c *clerk) work() (ok bool) {
 	})
 	switch action {
 	case witness.Record:
-		ok = c.record(lease)
+		ok = c.record(read)
 	case witness.Survey:
-		ok = c.survey(lease)
+		ok = c.survey(read)
 	case witness.Secede:
-		ok = c.secede(lease)
+		ok = c.secede(read)
 	default:
 		ok = true
 	}
@@ -77,7 +77,7 @@ func (c *clerk) work() (ok bool) {
 }
 
 // record brings the Roster up to date, and then changes the members.
-func (c *clerk) record(lease *reading) bool {
+func (c *clerk) record(read *reading) bool {
 	server := c.serving.Load()
 	if server == nil {
 		return false
@@ -92,20 +92,21 @@ func (c *clerk) record(lease *reading) bool {
 	var before raft.Configuration
 	c.step(func(now diskless.Time) { entry, before = c.witness.Entry(now, term), c.witness.View().Config })
 	writing := c.ctx
-	if lease == c.written {
+	if read == c.written {
 		writing = led // no read has tried the connection, and a dead one must not hold up a secession
 	}
-	if entry.Roster != nil && !c.write(writing, lease, entry.Roster, c.cfg.Secret.Shared.Text()) {
+	if entry.Roster != nil && !c.write(writing, read, entry.Roster, c.cfg.Secret.Shared.Text()) {
 		return false
 	}
-	if entry.Roster != nil && lease.Roster.Blank() {
-		c.log.Warn("something has reset the roster; this leader has written it again", "in", c.cfg.Ephemeral.Lease.Witness())
+	if entry.Roster != nil && read.Roster.Blank() {
+		c.log.Warn("something has reset the roster; this leader has written it again",
+			"in", c.cfg.Ephemeral.Witness.Label())
 	}
 	return term != 0 && (entry.Changes == nil || c.change(led, server, term, &before, entry.Changes))
 }
 
 // survey lists the pods, asks their candidates, and founds a cluster if the rules say so.
-func (c *clerk) survey(lease *reading) bool {
+func (c *clerk) survey(read *reading) bool {
 	var voters []roster.PodID
 	var lists bool
 	c.step(func(now diskless.Time) { voters, lists = c.witness.Voters(), c.witness.Lists(now) })
@@ -135,8 +136,8 @@ func (c *clerk) survey(lease *reading) bool {
 		c.log.Debug("this candidate founds no cluster", "why", refusal)
 		return true
 	}
-	written := c.write(c.ctx, lease, claim, c.newSecret())
-	if first := c.api == nil && lease.Revision == 0; written && claim.Wait != 0 && !first {
+	written := c.write(c.ctx, read, claim, c.newSecret())
+	if first := c.api == nil && read.Revision == 0; written && claim.Wait != 0 && !first {
 		c.log.Warn("an earlier cluster may have ended without a successor; the new one begins without stored values")
 	}
 	return written
@@ -164,19 +165,19 @@ func (c *clerk) listPods(lists bool, voters []roster.PodID) ([]roster.Pod, error
 }
 
 // write replaces the Roster that was read. After a failure, the next read shows the outcome.
-func (c *clerk) write(ctx context.Context, lease *reading, r *roster.Roster, secret string) bool {
+func (c *clerk) write(ctx context.Context, read *reading, r *roster.Roster, secret string) bool {
 	ctx, cancel := context.WithTimeout(ctx, c.writeMax())
 	defer cancel()
 	defer measure(&c.writeTook, time.Now())
 	c.step(func(now diskless.Time) { c.witness.Sends(now, false) })
-	if replaced, err := lease.replace(ctx, *r, secret); err != nil {
+	if replaced, err := read.replace(ctx, *r, secret); err != nil {
 		return c.failed(err, false)
 	} else if !replaced {
 		return false
 	}
 	c.adoptSecret(&reading{Reading: witness.Reading{Roster: *r}, secret: secret})
-	if lease.repeats {
-		c.written = &reading{Reading: witness.Reading{Roster: *r}, repeats: true, replace: lease.replace}
+	if read.repeats {
+		c.written = &reading{Reading: witness.Reading{Roster: *r}, repeats: true, replace: read.replace}
 	}
 	c.step(func(now diskless.Time) { c.witness.Wrote(now, *r) })
 	return true
@@ -186,7 +187,7 @@ func (c *clerk) write(ctx context.Context, lease *reading, r *roster.Roster, sec
 func (c *clerk) passLeadership() {
 	var heir raft.NodeID
 	if c.step(func(now diskless.Time) { heir = c.witness.Heir(now) }); heir != 0 &&
-		c.StepAside(c.ctx, uint64(heir), c.cfg.Ephemeral.Lease.TTL) == nil {
+		c.StepAside(c.ctx, uint64(heir), c.cfg.Ephemeral.Witness.TTL) == nil {
 		c.log.Info("moved Raft's leadership to a voter that can read the roster")
 	}
 }
@@ -200,13 +201,13 @@ func (c *clerk) close(last raft.NodeID, server *daemon.Seated) {
 		return
 	}
 	c.log.Info("the last voter has ended without a successor; any values that were stored in the cluster are lost")
-	limit := min(max(c.cfg.Ephemeral.Lease.Timeout/6, closeMin), closeMax) // a failure costs the whole timeout
+	limit := min(max(c.cfg.Ephemeral.Witness.Timeout/6, closeMin), closeMax) // a failure costs the whole timeout
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), limit)
 	defer cancel()
-	lease, err := c.store.read(ctx)
+	read, err := c.store.read(ctx)
 	if err == nil {
-		if r, ok := lease.Roster.Close(last, server.Idle(), server.State().Revision); ok {
-			_, err = lease.replace(ctx, r, c.cfg.Secret.Shared.Text())
+		if r, ok := read.Roster.Close(last, server.Idle(), server.State().Revision); ok {
+			_, err = read.replace(ctx, r, c.cfg.Secret.Shared.Text())
 		}
 	}
 	if err != nil {

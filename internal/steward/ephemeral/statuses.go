@@ -42,10 +42,10 @@ func (n *Node) scope() string {
 	listing := "a list"
 	if name := n.cfg.Ephemeral.DNS.Name; name != "" {
 		listing = "the name " + strings.TrimSuffix(name, ".")
-	} else if lease := n.cfg.Ephemeral.Lease; lease.Database != nil { // its hosts may differ, as with a pooler
-		return fmt.Sprintf("the --witness-name %q and the --cluster-token %q", lease.Name, n.cfg.ClusterToken)
+	} else if w := n.cfg.Ephemeral.Witness; w.Database != nil { // its hosts may differ, as with a pooler
+		return fmt.Sprintf("the --witness-name %q and the --cluster-token %q", w.Name, n.cfg.ClusterToken)
 	} else if n.clerk != nil {
-		listing = fmt.Sprintf("%v of the namespace %s", n.cfg.Ephemeral.Lease, n.clerk.api.Namespace)
+		listing = fmt.Sprintf("%v of the namespace %s", n.cfg.Ephemeral.Witness, n.clerk.api.Namespace)
 	}
 	return fmt.Sprintf("%s in --peers and the --cluster-token %q", listing, n.cfg.ClusterToken)
 }
@@ -56,14 +56,14 @@ var leasePort = regexp.MustCompile(`^(kubernetes:[^: ]+):\d+ `)
 // accepts reports whether another candidate's scope is this one's. With a witness, each may have its own peer port.
 func (n *Node) accepts(scope string) bool {
 	own := n.scope()
-	return scope == own || n.cfg.Ephemeral.Lease.Timeout != 0 &&
+	return scope == own || n.cfg.Ephemeral.Witness.Timeout != 0 &&
 		leasePort.ReplaceAllString(scope, "$1 ") == leasePort.ReplaceAllString(own, "$1 ")
 }
 
 // sharesWitness reports whether a scope names this candidate's witness.
 func (n *Node) sharesWitness(scope string) bool {
-	lease := n.cfg.Ephemeral.Lease
-	return lease.Timeout != 0 && strings.HasPrefix(scope, lease.Witness()+":")
+	w := n.cfg.Ephemeral.Witness
+	return w.Timeout != 0 && strings.HasPrefix(scope, w.Label()+":")
 }
 
 // Dialer returns a function that connects to what a candidate serves to other candidates and to its further processes.

@@ -17,8 +17,8 @@ type rowStore struct {
 }
 
 func openRow(c *config.Config) rowStore {
-	lease := c.Ephemeral.Lease
-	return rowStore{postgres.Open(lease.Database.(*postgres.Database), lease.Name, &c.Platform), c.Secret.Shared}
+	w := c.Ephemeral.Witness
+	return rowStore{postgres.Open(w.Database.(*postgres.Database), w.Name, &c.Platform), c.Secret.Shared}
 }
 
 func (s rowStore) read(ctx context.Context) (*reading, error) {

@@ -20,7 +20,7 @@ func (n *Node) holdUID() (uid string, held *os.File) {
 		sum := sha256.Sum256(fmt.Appendln(nil, parts...))
 		return hex.EncodeToString(sum[:12])
 	}
-	name := "veche-witness-" + digest(os.Getuid(), n.cfg.Ephemeral.Lease, n.cfg.Ephemeral.Lease.Port)
+	name := "veche-witness-" + digest(os.Getuid(), n.cfg.Ephemeral.Witness, n.cfg.Ephemeral.Witness.Port)
 	path := filepath.Join(filepath.Dir(n.seat.home.Name()), name)
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
 	if err != nil {

@@ -65,8 +65,8 @@ func (n *Node) Witness() *api.WitnessReport {
 	if n.clerk == nil || !n.clerk.witness.Timed() {
 		return nil
 	}
-	lease, now := n.cfg.Ephemeral.Lease, n.now()
-	r := &api.WitnessReport{Name: lease.Witness(), Timeout: lease.Timeout.Milliseconds()}
+	w, now := n.cfg.Ephemeral.Witness, n.now()
+	r := &api.WitnessReport{Name: w.Label(), Timeout: w.Timeout.Milliseconds()}
 	if s := n.clerk.hold.state.Load(); s != nil {
 		r.Cover, r.Founds = int64(max(s.Covered-now, 0)), int64(max(s.Founds-now, 0))
 		r.Holder, r.Held, r.Failure = s.Holder, s.Held && r.Cover > 0, s.Failure
@@ -100,12 +100,12 @@ func (c *clerk) applyWitness() {
 func (c *clerk) tendWitness(now diskless.Time) {
 	h, s := &c.hold, c.witness.Summary(now)
 	uncovered := c.seat.server != nil && s.Covered != 0 && now >= s.Covered
-	switch lease := c.cfg.Ephemeral.Lease; {
+	switch w := c.cfg.Ephemeral.Witness; {
 	case uncovered && !h.logged.uncovered:
 		c.log.Warn("the cluster has no cover, so this voter serves nothing until the witness is renewed", "holder", s.Holder)
 		h.logged.held = false
 	case s.Held && !h.logged.held && s.Holder == c.self.Name:
-		c.log.Info("holding the witness", "witness", lease.Witness(), "timeout", lease.Timeout,
+		c.log.Info("holding the witness", "witness", w.Label(), "timeout", w.Timeout,
 			"cover", time.Duration(s.Covered-now)*time.Millisecond)
 		h.logged.held = true
 	case !uncovered && h.logged.uncovered && c.seat.server != nil:

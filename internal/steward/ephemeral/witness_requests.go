@@ -32,14 +32,14 @@ func (c *clerk) read() (*reading, error) {
 		return c.store.read(ctx)
 	}
 	type result struct {
-		lease *reading
-		err   error
+		read *reading
+		err  error
 	}
 	first := make(chan result, 1)
 	send := func() {
-		lease, err := c.store.read(ctx)
+		read, err := c.store.read(ctx)
 		select {
-		case first <- result{lease, err}:
+		case first <- result{read, err}:
 		default:
 		}
 	}
@@ -51,7 +51,7 @@ func (c *clerk) read() (*reading, error) {
 		}
 		select {
 		case r := <-first:
-			return r.lease, r.err
+			return r.read, r.err
 		case <-time.After(pause):
 		}
 		if c.api == nil || c.api.Pause() == 0 {
@@ -61,14 +61,14 @@ func (c *clerk) read() (*reading, error) {
 }
 
 // secede asks the witness to stand in for the other voter of a pair.
-func (c *clerk) secede(lease *reading) bool {
+func (c *clerk) secede(read *reading) bool {
 	c.pause(testEvery, c.testDisk())
 	var claim *roster.Roster
 	c.step(func(now diskless.Time) {
 		c.witness.Tested(diskless.Time(c.hold.tested.Load()))
 		claim = c.witness.Secession(now)
 	})
-	return claim != nil && c.write(c.ctx, lease, claim, c.cfg.Secret.Shared.Text())
+	return claim != nil && c.write(c.ctx, read, claim, c.cfg.Secret.Shared.Text())
 }
 
 // findAddress is findSelf outside Kubernetes. The candidate has an address once the witness answers.

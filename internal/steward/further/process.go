@@ -146,7 +146,7 @@ func (p *Process) succeed(hold func() error) error {
 		return fmt.Errorf("the process that ran the voter has ended, and its data directory %s is gone or empty; a voter without it might found a second cluster", p.cfg.DataDir)
 	}
 	if p.trust.Ephemeral {
-		p.cfg.Ephemeral.Lease.Later = true
+		p.cfg.Ephemeral.Witness.Later = true
 	}
 	p.holds.Store(true)
 	p.log.Info("taking over the peer port, since the process that held it has ended", "peer", p.addr)

@@ -17,7 +17,7 @@ import (
 
 // mayMove reports whether the process may be a candidate at any port. The others learn that port from the witness.
 func (p *Process) mayMove() bool {
-	return p.trust.Ephemeral && p.cfg.Ephemeral.Lease.Database != nil && !p.holds.Load()
+	return p.trust.Ephemeral && p.cfg.Ephemeral.Witness.Database != nil && !p.holds.Load()
 }
 
 // givesUp reports whether the process is to move, since it has had no report for strangerMax.
@@ -30,7 +30,7 @@ func (p *Process) givesUp(heard time.Time) bool {
 // of this candidate find it, and so does this one after a restart. If that is taken too, any free one will do.
 func (p *Process) move(why error) error {
 	host, _ := p.port.HostPort()
-	port := strconv.Itoa(sparePortsFrom + int(crc32.ChecksumIEEE([]byte(p.cfg.Ephemeral.Lease.String()))%sparePorts))
+	port := strconv.Itoa(sparePortsFrom + int(crc32.ChecksumIEEE([]byte(p.cfg.Ephemeral.Witness.String()))%sparePorts))
 	if p.moved {
 		l, err := p.cfg.Platform.Listen(net.JoinHostPort(host, "0"), transport.Listen)
 		if err != nil {

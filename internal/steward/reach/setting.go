@@ -120,11 +120,11 @@ func (s *Setting) given(names ...string) []string {
 func (s *Setting) findPeers(ctx context.Context, t *Target) error {
 	switch {
 	case config.IsLease(s.peers):
-		lease, err := config.ParseLease(s.peers)
+		w, err := config.ParseLease(s.peers)
 		if err != nil {
 			return cli.Usagef("--peers: %v", err)
 		}
-		return s.consult(ctx, t, lease)
+		return s.consult(ctx, t, w)
 	case config.IsDNSName(s.peers):
 		name, err := config.ParseDNSName(s.peers)
 		if err != nil {

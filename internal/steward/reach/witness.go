@@ -33,27 +33,27 @@ func (s *Setting) AwaitMove(ctx context.Context, t *Target) *Target {
 }
 
 func (s *Setting) findWitness(ctx context.Context, t *Target, source string) (err error) {
-	lease := config.Lease{Name: cmp.Or(s.witnessName, os.Getenv(WitnessNameVariable)), Port: config.WitnessPort}
+	w := config.Witness{Name: cmp.Or(s.witnessName, os.Getenv(WitnessNameVariable)), Port: config.WitnessPort}
 	if postgres.IsURL(s.witness) {
-		lease.Database, err = postgres.Parse(s.witness)
+		w.Database, err = postgres.Parse(s.witness)
 	} else {
-		lease, err = config.ParseWitness(s.witness)
+		w, err = config.ParseWitness(s.witness)
 	}
 	if err != nil {
 		return cli.Usagef("%s is not valid: %v", source, err)
 	}
-	return s.consult(ctx, t, lease)
+	return s.consult(ctx, t, w)
 }
 
 // consult fills in a target from a witness. If that names no cluster, a candidate on this machine may know why.
-func (s *Setting) consult(ctx context.Context, t *Target, lease config.Lease) error {
+func (s *Setting) consult(ctx context.Context, t *Target, w config.Witness) error {
 	read := s.readLease
-	if lease.Database != nil {
+	if w.Database != nil {
 		read = s.readRow
 	}
 	limited, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
-	r, err := read(limited, t, lease)
+	r, err := read(limited, t, w)
 	if err != nil {
 		return cli.Failf("%v", err)
 	}
@@ -64,7 +64,7 @@ func (s *Setting) consult(ctx context.Context, t *Target, lease config.Lease) er
 	if t.epoch = uint64(r.Epoch); s.flags.Changed("endpoints") {
 		return nil
 	}
-	t.Endpoints, t.local = nil, address("127.0.0.1", lease.Port)
+	t.Endpoints, t.local = nil, address("127.0.0.1", w.Port)
 	if r.Vacant() {
 		if ctx, err = t.WithKeys(ctx); err != nil {
 			return err
@@ -80,11 +80,11 @@ func (s *Setting) consult(ctx context.Context, t *Target, lease config.Lease) er
 	return nil
 }
 
-func (s *Setting) readLease(ctx context.Context, t *Target, lease config.Lease) (*roster.Roster, error) {
+func (s *Setting) readLease(ctx context.Context, t *Target, w config.Witness) (*roster.Roster, error) {
 	if s.Platform.Kubernetes().Host == "" {
 		return nil, errors.New("a Lease can be read only in a pod; run this command with kubectl exec")
 	}
-	client, err := kube.Open(&s.Platform, lease.Name, lease.Port)
+	client, err := kube.Open(&s.Platform, w.Name, w.Port)
 	if err != nil {
 		return nil, err
 	}
@@ -94,14 +94,14 @@ func (s *Setting) readLease(ctx context.Context, t *Target, lease config.Lease) 
 	if err != nil {
 		return nil, err
 	}
-	t.Witness = lease.Witness()
+	t.Witness = w.Label()
 	return &l.Roster, nil
 }
 
-func (s *Setting) readRow(ctx context.Context, t *Target, lease config.Lease) (*roster.Roster, error) {
-	named := lease.Name != ""
-	lease.Name = cmp.Or(lease.Name, s.Election)
-	client := postgres.Open(lease.Database.(*postgres.Database), lease.Name, &s.Platform)
+func (s *Setting) readRow(ctx context.Context, t *Target, w config.Witness) (*roster.Roster, error) {
+	named := w.Name != ""
+	w.Name = cmp.Or(w.Name, s.Election)
+	client := postgres.Open(w.Database.(*postgres.Database), w.Name, &s.Platform)
 	defer client.Close()
 	row, err := client.Peek(ctx)
 	if err != nil {
@@ -113,16 +113,16 @@ func (s *Setting) readRow(ctx context.Context, t *Target, lease config.Lease) (*
 			return nil, err
 		case len(names) == 0:
 			return nil, fmt.Errorf("the witness in %s is empty: no candidate has used it. "+
-				"Check the URL, or use --store if the candidates do", lease.Database)
+				"Check the URL, or use --store if the candidates do", w.Database)
 		case named || len(names) > 1 || names[0] == "":
 			return nil, fmt.Errorf("set --witness-name to one of the applications in %s: %s",
-				lease.Database, cli.Printable(strings.Join(names, ", ")))
+				w.Database, cli.Printable(strings.Join(names, ", ")))
 		default:
-			lease.Name = names[0]
-			return s.readRow(ctx, t, lease)
+			w.Name = names[0]
+			return s.readRow(ctx, t, w)
 		}
 	}
-	t.Witness, s.witnessName = cli.Printable(lease.Witness()), lease.Name
+	t.Witness, s.witnessName = cli.Printable(w.Label()), w.Name
 	if len(s.given("tls", "secret-file", "cert")) == 0 {
 		t.secret, t.origin = row.Secret, "the witness"
 	}
