@@ -22,7 +22,7 @@ type clerk struct {
 func startClerk(c *candidate, s diskless.Settings) *clerk {
 	w := c.w
 	own := witness.Settings{
-		Pod: c.pod.PodID, First: !c.pod.Restarted, Timeout: oneOf(w, w.timeouts...),
+		Instance: c.pod.InstanceID, First: !c.pod.Restarted, Timeout: oneOf(w, w.timeouts...),
 		Term: diskless.Time(w.ttl / millisecond), TTL: roster.Seconds(w.ttl / second),
 	}
 	k := &clerk{candidate: c, rests: true, backoff: changePause}

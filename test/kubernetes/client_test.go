@@ -204,14 +204,14 @@ func (c *clientTrial) restoreCopies(manifest string) {
 // followAPod leads the pod of a voter, which has no label, through its life.
 func (c *clientTrial) followAPod() {
 	const manifest = "kind: Pod\napiVersion: v1\nmetadata: {name: voter}\nspec: {nodeName: machine, containers: [{name: app, image: app}]}"
-	id := roster.PodID{Name: "voter", UID: c.give("create -o=jsonpath={.metadata.uid}", manifest)}
+	id := roster.InstanceID{Name: "voter", UID: c.give("create -o=jsonpath={.metadata.uid}", manifest)}
 	mustSee := func(want ...roster.Pod) {
 		c.Helper()
 		if got := slices.DeleteFunc(c.list(id), func(p roster.Pod) bool { return p.Name != id.Name }); !slices.Equal(got, want) {
 			c.Errorf("the voter's pod is %+v, want %+v", got, want)
 		}
 	}
-	want := roster.Pod{PodID: id, Machine: "machine", Marked: true}
+	want := roster.Pod{InstanceID: id, Machine: "machine", Marked: true}
 	mustSee(want)
 	c.do("patch", "pod/voter", "--subresource=status", "-p", "status: {phase: Running, podIP: '2001:db8::7', podIPs: [{ip: '2001:db8::7'}, {ip: 192.0.2.7}]}")
 	c.do("delete", "pod/voter", "--wait=false")
@@ -265,7 +265,7 @@ func (c *clientTrial) listOtherWorkloads() {
 		c.do("label", "pod", c.client.Pod.Name, "veche/lease=123")
 		own := c.self()
 		c.do("label", "pod", own.Name, "veche/lease-")
-		if pods := c.list(); len(pods) != 2 || pods[0].PodID != own.PodID || own.Template == "" {
+		if pods := c.list(); len(pods) != 2 || pods[0].InstanceID != own.InstanceID || own.Template == "" {
 			c.Errorf("the pod %+v sees %+v, want itself and the one with the label", own, pods)
 		}
 	}
@@ -343,7 +343,7 @@ func (c *clientTrial) self() roster.Pod {
 	return own
 }
 
-func (c *clientTrial) list(voters ...roster.PodID) []roster.Pod {
+func (c *clientTrial) list(voters ...roster.InstanceID) []roster.Pod {
 	c.Helper()
 	pods, err := c.client.Pods(c.Context(), voters)
 	testenv.Check(c, err)
@@ -359,7 +359,8 @@ func (c *clientTrial) read() *kube.Lease {
 
 func (c *clientTrial) roster() roster.Roster {
 	c.serial++
-	return roster.Roster{Epoch: 7, Serial: c.serial, Voters: []roster.Voter{{ID: 7, Pod: c.client.Pod}}, TTL: 2, Revision: 50}
+	voters := []roster.Voter{{ID: 7, Instance: c.client.Pod}}
+	return roster.Roster{Epoch: 7, Serial: c.serial, Voters: voters, TTL: 2, Revision: 50}
 }
 
 // write writes a new roster, and reads it back.

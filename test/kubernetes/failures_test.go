@@ -58,7 +58,7 @@ func (a *trial) restart(pod string) {
 	voters, began := a.roster().Voters, time.Now()
 	a.kubelet.Kill(pod)
 	a.started(began, 1)
-	a.awaitNoVoter(func(v roster.Voter) bool { return v.Pod.Name == pod && slices.Contains(voters, v) })
+	a.awaitNoVoter(func(v roster.Voter) bool { return v.Instance.Name == pod && slices.Contains(voters, v) })
 }
 
 // evict evicts the master, whose object remains.
@@ -107,7 +107,7 @@ func (a *trial) lose(pod string) {
 	pods := a.spread(min(a.replicas, len(machines)))
 	a.kubelet.PowerOff(pods[pod])
 	a.outlast()
-	a.awaitNoVoter(func(v roster.Voter) bool { return pods[v.Pod.Name] == pods[pod] })
+	a.awaitNoVoter(func(v roster.Voter) bool { return pods[v.Instance.Name] == pods[pod] })
 	a.kubelet.PowerOn(pods[pod])
 }
 

@@ -261,7 +261,7 @@ func (a *trial) settle() journal.Term {
 func (a *trial) checkVoters(r roster.Roster, pods map[string]string) error {
 	used, want, held := map[string]bool{}, min(a.replicas, 3), a.version.manifest != peersManifest
 	for _, v := range r.Voters {
-		used[pods[v.Pod.Name]] = true
+		used[pods[v.Instance.Name]] = true
 	}
 	if held && machinesOf(pods) == 2 {
 		want = 2

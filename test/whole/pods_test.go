@@ -305,7 +305,7 @@ func (w *workload) votes() int {
 
 // podOf returns the pod of a voter, or nil if that has ended.
 func (w *workload) podOf(v roster.Voter) *testbed.Member {
-	if k := slices.IndexFunc(w.machines, func(m *testbed.Member) bool { return m.Name == v.Pod.Name }); k >= 0 {
+	if k := slices.IndexFunc(w.machines, func(m *testbed.Member) bool { return m.Name == v.Instance.Name }); k >= 0 {
 		return w.machines[k]
 	}
 	return nil

@@ -29,7 +29,7 @@ type Pod struct {
 
 type pod struct {
 	Pod
-	id             roster.PodID
+	id             roster.InstanceID
 	ip             netip.Addr
 	dir, token     string
 	ended, leaving bool
@@ -37,10 +37,10 @@ type pod struct {
 
 // AddPod creates a pod with the member's name and address, and gives its account to the later processes there.
 // It replaces an earlier pod of that name, but leaves the member's files.
-func (k *Kubernetes) AddPod(m *Member, spec Pod) roster.PodID {
+func (k *Kubernetes) AddPod(m *Member, spec Pod) roster.InstanceID {
 	p := &pod{Pod: spec, ip: m.IP, dir: k.c.TempDir()}
 	k.change(fmt.Sprintf("adds the pod %s: %+v", m, spec), func() {
-		p.id = roster.PodID{Name: m.Name, UID: "pod-" + k.next()}
+		p.id = roster.InstanceID{Name: m.Name, UID: "pod-" + k.next()}
 		k.pods = append(slices.DeleteFunc(k.pods, func(old *pod) bool { return old.id.Name == m.Name }), p)
 		k.mount(p)
 	})

@@ -96,7 +96,7 @@ func (w *workload) awaitRoster(holds func(roster.Roster) bool) {
 // voters returns those of some pods that the roster names.
 func (w *workload) voters(pods []*testbed.Member) []*testbed.Member {
 	return slices.DeleteFunc(slices.Clone(pods), func(m *testbed.Member) bool {
-		return !slices.ContainsFunc(w.k.Roster().Voters, func(v roster.Voter) bool { return v.Pod.Name == m.Name })
+		return !slices.ContainsFunc(w.k.Roster().Voters, func(v roster.Voter) bool { return v.Instance.Name == m.Name })
 	})
 }
 

@@ -112,7 +112,7 @@ func (c *crew) awaitRoster(holds func(roster.Roster) bool) {
 // voters returns those of some candidates that the row names.
 func (c *crew) voters(all []*testbed.Member) []*testbed.Member {
 	return slices.DeleteFunc(slices.Clone(all), func(m *testbed.Member) bool {
-		return !slices.ContainsFunc(c.db.Roster().Voters, func(v roster.Voter) bool { return v.Pod.Name == m.Name })
+		return !slices.ContainsFunc(c.db.Roster().Voters, func(v roster.Voter) bool { return v.Instance.Name == m.Name })
 	})
 }
 

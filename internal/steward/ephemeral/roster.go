@@ -26,7 +26,7 @@ type clerk struct {
 	witness *witness.Node // the source of the rules; Node.mu guards all but its settings
 	store   rosterStore
 	api     *kube.Client // nil with PostgreSQL
-	self    roster.PodID
+	self    roster.InstanceID
 	uid     *os.File // see holdUID; may be nil
 	due     chan struct{}
 	abort   context.CancelFunc // ends a wait for a majority; Node.mu guards it
@@ -50,7 +50,7 @@ func newClerk(n *Node) (*clerk, *witness.Settings, error) {
 	if w.Database != nil {
 		c.store, c.self.Name = openRow(n.cfg), n.cfg.Name
 		c.self.UID, c.uid = n.holdUID()
-		settings.Pod, settings.First = c.self, true // only a list of pods makes that matter
+		settings.Instance, settings.First = c.self, true // only a list of pods makes that matter
 		settings.Moves = n.cfg.Secret.Shared == nil
 		return c, settings, nil
 	}
@@ -61,7 +61,7 @@ func newClerk(n *Node) (*clerk, *witness.Settings, error) {
 	c.store, c.api, c.self = leaseStore{api}, api, api.Pod
 	// An application may hold a term from an earlier steward. The file lasts at least as long as the container.
 	mark, err := os.OpenFile(filepath.Join(filepath.Dir(n.seat.home.Name()), "veche-pod-"+filepath.Base(api.Pod.UID)), os.O_CREATE|os.O_EXCL, 0o600)
-	settings.Pod, settings.First = api.Pod, err == nil && mark.Close() == nil && !w.Later
+	settings.Instance, settings.First = api.Pod, err == nil && mark.Close() == nil && !w.Later
 	if api.Creates = w.Timeout != 0; !api.Creates {
 		n.log.Info("with --peers kubernetes: a lost machine can leave no master until an operator acts; " +
 			"--witness " + w.Label() + " recovers by itself")

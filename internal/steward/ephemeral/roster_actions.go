@@ -107,7 +107,7 @@ func (c *clerk) record(read *reading) bool {
 
 // survey lists the pods, asks their candidates, and founds a cluster if the rules say so.
 func (c *clerk) survey(read *reading) bool {
-	var voters []roster.PodID
+	var voters []roster.InstanceID
 	var lists bool
 	c.step(func(now diskless.Time) { voters, lists = c.witness.Voters(), c.witness.Lists(now) })
 	tested := c.testDisk()
@@ -144,7 +144,7 @@ func (c *clerk) survey(read *reading) bool {
 }
 
 // listPods returns nil if the pods are not to be listed. So it does if that fails, and the candidate can do without.
-func (c *clerk) listPods(lists bool, voters []roster.PodID) ([]roster.Pod, error) {
+func (c *clerk) listPods(lists bool, voters []roster.InstanceID) ([]roster.Pod, error) {
 	if !lists {
 		return nil, nil
 	}

@@ -24,7 +24,7 @@ import (
 // A Client asks the API server with the service account of its pod. Any goroutine may use it.
 type Client struct {
 	Namespace string
-	Pod       roster.PodID
+	Pod       roster.InstanceID
 	Server    string // host:port
 	// Creates makes Read create a Lease that is missing. It must be set before the first request.
 	Creates bool
@@ -80,7 +80,7 @@ func (c *Client) identify() error {
 	var claims struct {
 		Bound struct {
 			Namespace      string
-			Pod            roster.PodID
+			Pod            roster.InstanceID
 			ServiceAccount struct{ Name string }
 		} `json:"kubernetes.io"`
 	}

@@ -14,7 +14,7 @@ import (
 type pod struct {
 	Kind     string // empty in a list
 	Metadata struct {
-		roster.PodID
+		roster.InstanceID
 		Labels            map[string]string
 		OwnerReferences   []owner
 		DeletionTimestamp string
@@ -80,7 +80,7 @@ func (p *pod) application() string {
 
 func (c *Client) describe(p *pod) roster.Pod {
 	d := roster.Pod{
-		PodID: p.Metadata.PodID, Machine: p.Spec.NodeName, Leaving: p.Metadata.DeletionTimestamp != "",
+		InstanceID: p.Metadata.InstanceID, Machine: p.Spec.NodeName, Leaving: p.Metadata.DeletionTimestamp != "",
 		Ended:  p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed",
 		Marked: p.Metadata.Labels[label] != "",
 	}

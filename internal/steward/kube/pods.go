@@ -31,20 +31,20 @@ func (c *Client) Self(ctx context.Context) (roster.Pod, error) {
 
 // Pods returns the pods of the own workload, those with the label, and those of some voters as far as they exist.
 // Self must have succeeded before.
-func (c *Client) Pods(ctx context.Context, voters []roster.PodID) ([]roster.Pod, error) {
+func (c *Client) Pods(ctx context.Context, voters []roster.InstanceID) ([]roster.Pod, error) {
 	own := c.own.Load()
 	if own == nil {
 		return nil, errors.New("the own pod is not known yet")
 	}
 	var pods []roster.Pod
-	places := map[roster.PodID]int{}
+	places := map[roster.InstanceID]int{}
 	add := func(p *pod) {
 		d := c.describe(p)
-		d.Marked = d.Marked || slices.Contains(voters, d.PodID)
-		if k, listed := places[d.PodID]; listed {
+		d.Marked = d.Marked || slices.Contains(voters, d.InstanceID)
+		if k, listed := places[d.InstanceID]; listed {
 			pods[k] = d
 		} else {
-			places[d.PodID], pods = len(pods), append(pods, d)
+			places[d.InstanceID], pods = len(pods), append(pods, d)
 		}
 	}
 	// In this order, a pod that gets the label meanwhile is in at least one list.
@@ -92,7 +92,7 @@ func (c *Client) listUnlabelled(ctx context.Context, own *pod, visit func(*pod))
 }
 
 // get returns a pod, or nil if Kubernetes surely does not have it.
-func (c *Client) get(ctx context.Context, id roster.PodID) (*pod, error) {
+func (c *Client) get(ctx context.Context, id roster.InstanceID) (*pod, error) {
 	var p pod
 	switch err := c.call(ctx, request{verb: "get", object: "the pod " + id.Name, path: c.podsPath() + "/" + url.PathEscape(id.Name)}, &p); {
 	case isAbsent(err, "pods", id.Name):

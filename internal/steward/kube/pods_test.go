@@ -13,7 +13,7 @@ import (
 // Goal: a founder sees each pod that matters, and no other. Method: one pod of each kind.
 func TestPods_AreThoseThatMatter(t *testing.T) {
 	inPod(t, func(s *scene) {
-		add := func(name string, p testbed.Pod, then ...func(*testbed.Member)) roster.PodID {
+		add := func(name string, p testbed.Pod, then ...func(*testbed.Member)) roster.InstanceID {
 			m := s.Add(name)
 			id := s.k.AddPod(m, p)
 			for _, f := range then {
@@ -28,7 +28,7 @@ func TestPods_AreThoseThatMatter(t *testing.T) {
 		add("evicted", testbed.Pod{Machine: "m"}, s.k.EndPod)
 		add("leaving", testbed.Pod{Deployment: "other"}, s.k.TerminatePod)
 		add("pending", testbed.Pod{Unscheduled: true})
-		voters := []roster.PodID{
+		voters := []roster.InstanceID{
 			{}, s.client.Pod, add("relabelled", stranger), add("deleted", testbed.Pod{}, s.k.DeletePod),
 			add("replaced", testbed.Pod{}, func(m *testbed.Member) { s.k.AddPod(m, stranger) }),
 		}
@@ -73,7 +73,7 @@ func TestPods_FailOnAnyDoubt(t *testing.T) {
 			{"pods/b", 404, `{"kind": "Status", "reason": "NotFound", "details": {}}`, "404"},
 		} {
 			s.answer(c.request, c.code, c.body)
-			s.mustFail(errorOf(s.client.Pods(s.ctx(), []roster.PodID{{Name: "b", UID: "u"}})), c.want)
+			s.mustFail(errorOf(s.client.Pods(s.ctx(), []roster.InstanceID{{Name: "b", UID: "u"}})), c.want)
 		}
 	})
 }

@@ -88,10 +88,10 @@ func (e *explorer) ask(p, q int) {
 // survey returns what a founder has gathered. It is valid until the next call.
 func (e *explorer) survey(p int) *Survey {
 	at, s := &e.places[p], &e.scratch
-	*s = Survey{Roster: e.texts[at.text], Self: at.id.voter().Pod, Pods: s.Pods[:0], Answers: s.Answers[:0]}
+	*s = Survey{Roster: e.texts[at.text], Self: at.id.voter().Instance, Pods: s.Pods[:0], Answers: s.Answers[:0]}
 	for q, is := range at.list {
 		v, r := firstID(q).voter(), at.replies[q]
-		pod := Pod{PodID: v.Pod, Template: "roster", Marked: true, Ended: is == finished}
+		pod := Pod{InstanceID: v.Instance, Template: "roster", Marked: true, Ended: is == finished}
 		if e.usesDNS(q) {
 			pod.Template = "dns"
 		}

@@ -23,17 +23,18 @@ const (
 // StoreEpoch marks a Roster that candidates with the store hold together. The epochs of clusters are random.
 const StoreEpoch = 1
 
-// A PodID names a pod. Kubernetes may use a name again, but not a UID.
-type PodID struct {
+// An InstanceID names where a candidate runs. In Kubernetes that is a pod, whose name may be used again, but not its
+// UID. Elsewhere the UID is that of a file which only one process can lock.
+type InstanceID struct {
 	Name string `json:"name"`
 	UID  string `json:"uid"`
 }
 
 // A Voter is a member that votes, or is about to.
 type Voter struct {
-	ID   raft.NodeID `json:"id,string"`
-	Addr string      `json:"address"`
-	Pod  PodID       `json:"pod"` // zero if the leader has not learnt it; such a voter is never gone
+	ID       raft.NodeID `json:"id,string"`
+	Addr     string      `json:"address"`
+	Instance InstanceID  `json:"pod"` // zero if the leader has not learnt it; such a voter is never gone
 }
 
 // A Roster is the record of the latest cluster. The zero value is blank. Later releases must be able to read its JSON.

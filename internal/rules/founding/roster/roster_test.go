@@ -15,7 +15,7 @@ func TestRoster_KeepsItsJSON(t *testing.T) {
 		`"next":[{"id":"8","address":"10.0.0.2:7000","pod":{"name":"","uid":""}}],"closed":true,"ttl":4,"wait":5,"floor":6,"revision":9}`
 	want := Roster{
 		Epoch: 1<<64 - 1, Term: 2, Serial: 3, Closed: true, TTL: 4, Wait: 5, Floor: 6, Revision: 9,
-		Voters: []Voter{{7, "[fd00::1]:7000", PodID{"app-0", "u"}}}, Next: []Voter{{ID: 8, Addr: "10.0.0.2:7000"}},
+		Voters: []Voter{{7, "[fd00::1]:7000", InstanceID{"app-0", "u"}}}, Next: []Voter{{ID: 8, Addr: "10.0.0.2:7000"}},
 	}
 	if got, err := json.Marshal(want); err != nil || string(got) != stored {
 		t.Errorf("wrote %s, %v", got, err)
@@ -50,7 +50,7 @@ func TestRecords_SeesEachDifference(t *testing.T) {
 		{"a shorter TTL and a few writes", func(_ *Roster, c *Cluster) { c.TTL, c.Revision = 1, 1000 }, true},
 		{"empty lists", func(r *Roster, c *Cluster) { r.Next, c.Next = []Voter{}, []Voter{} }, true},
 		{"a new term", func(_ *Roster, c *Cluster) { c.Term++ }, false},
-		{"a pod was learnt", func(r *Roster, _ *Cluster) { r.Voters[0].Pod = PodID{} }, false},
+		{"a pod was learnt", func(r *Roster, _ *Cluster) { r.Voters[0].Instance = InstanceID{} }, false},
 		{"a change was dropped", func(r *Roster, _ *Cluster) { r.Next = []Voter{b} }, false},
 		{"a change is tried again", func(r *Roster, c *Cluster) { r.Next, c.Next = []Voter{b}, []Voter{b} }, false},
 		{"a longer TTL", func(_ *Roster, c *Cluster) { c.TTL++ }, false},

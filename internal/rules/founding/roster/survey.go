@@ -9,7 +9,7 @@ import (
 
 // A Pod is what Kubernetes says of one.
 type Pod struct {
-	PodID
+	InstanceID
 	Addr      string // of its peer port; empty while it has no address
 	Machine   string // empty while it is not scheduled, and so has never run
 	Template  string // equal for pods that were made from the same template; may be empty
@@ -38,7 +38,7 @@ type Survey struct {
 	Pods    []Pod    // those with the label, the others of the founder's workload, and those of the voters
 	Answers []Answer // with the founder's own; voters may have been asked before the list, unless the Roster is blank
 	Foreign []string // the addresses of candidates that have other settings
-	Self    PodID
+	Self    InstanceID
 
 	// The rest is zero unless the founder has a timeout.
 	Timeout  Millis
@@ -85,26 +85,27 @@ type Obstacle struct {
 func (s *Survey) Obstacle() Obstacle {
 	r := &s.Roster
 	var pods [Seated + 1][]string
-	note := func(c Cause, pod PodID, applies bool) {
+	note := func(c Cause, pod InstanceID, applies bool) {
 		if applies && !slices.Contains(pods[c], pod.Name) {
 			pods[c] = append(pods[c], pod.Name)
 		}
 	}
 	for _, a := range s.Answers {
 		mayServe := !s.Expired || r.Blank() && a.Timeout == NoTimeout
-		note(Live, a.Pod, a.Live && mayServe)
-		note(Seated, a.Pod, a.Seated && r.Blank() && mayServe)
+		note(Live, a.Instance, a.Live && mayServe)
+		note(Seated, a.Instance, a.Seated && r.Blank() && mayServe)
 	}
 	for _, voters := range [][]Voter{r.Voters, r.Next} {
 		left := slices.DeleteFunc(slices.Clone(voters), s.gone)
 		enough := 2*len(left) > len(voters) || s.timed() && len(voters) == 2 // one of a pair may Secede
 		for _, v := range left {
-			note(Majority, v.Pod, enough && !r.Closed && !s.Expired)
+			note(Majority, v.Instance, enough && !r.Closed && !s.Expired)
 		}
 	}
 	for _, p := range s.Pods {
-		note(Foreign, p.PodID, !p.Ended && slices.Contains(s.Foreign, p.Addr))
-		note(Silent, p.PodID, s.Needs(p) && !slices.ContainsFunc(s.Answers, func(a Answer) bool { return a.Pod == p.PodID }))
+		note(Foreign, p.InstanceID, !p.Ended && slices.Contains(s.Foreign, p.Addr))
+		answers := func(a Answer) bool { return a.Instance == p.InstanceID }
+		note(Silent, p.InstanceID, s.Needs(p) && !slices.ContainsFunc(s.Answers, answers))
 	}
 	for c, names := range pods {
 		if names != nil {
@@ -129,27 +130,28 @@ func (s *Survey) Needs(p Pod) bool {
 		return false
 	case s.Roster.Blank():
 		return true
-	case slices.ContainsFunc(s.Roster.All(), func(v Voter) bool { return s.Exists(v.Pod) }):
+	case slices.ContainsFunc(s.Roster.All(), func(v Voter) bool { return s.Exists(v.Instance) }):
 		return false
 	}
-	return p.Template == "" || !slices.ContainsFunc(s.Pods, func(own Pod) bool { return own.PodID == s.Self && own.Template == p.Template })
+	alike := func(own Pod) bool { return own.InstanceID == s.Self && own.Template == p.Template }
+	return p.Template == "" || !slices.ContainsFunc(s.Pods, alike)
 }
 
 // Exists reports whether Kubernetes has a pod that has not ended.
-func (s *Survey) Exists(id PodID) bool {
-	return slices.ContainsFunc(s.Pods, func(p Pod) bool { return p.PodID == id && !p.Ended })
+func (s *Survey) Exists(id InstanceID) bool {
+	return slices.ContainsFunc(s.Pods, func(p Pod) bool { return p.InstanceID == id && !p.Ended })
 }
 
 // gone reports whether a voter is shown never to act again. A pod may get another address, but only one process there has the port.
 func (s *Survey) gone(v Voter) bool {
-	if v.Pod.UID == "" || slices.ContainsFunc(s.Answers, func(a Answer) bool { return a.ID == v.ID }) {
+	if v.Instance.UID == "" || slices.ContainsFunc(s.Answers, func(a Answer) bool { return a.ID == v.ID }) {
 		return false
 	}
 	if s.timed() && s.Roster.Term == 0 && s.Roster.Wait != 0 && !s.Abandoned {
 		return false // a founder that keeps crashing before it serves would found again at each start, and block the others
 	}
-	restarted := func(a Answer) bool { return a.Pod == v.Pod && port(a.Addr) == port(v.Addr) }
-	deleted := !s.Exists(v.Pod) && !s.Unlisted && !s.timed() // a deleted pod may run on
+	restarted := func(a Answer) bool { return a.Instance == v.Instance && port(a.Addr) == port(v.Addr) }
+	deleted := !s.Exists(v.Instance) && !s.Unlisted && !s.timed() // a deleted pod may run on
 	return deleted || slices.ContainsFunc(s.Answers, restarted)
 }
 
@@ -192,7 +194,7 @@ func (s *Survey) Found(founder Voter, ttl Seconds, revision, date int64) (Roster
 		Floor: floor, Revision: floor,
 	}
 	if founded.Timeout = s.Timeout; s.Timeout != NoTimeout {
-		founded.Holder = founder.Pod.Name
+		founded.Holder = founder.Instance.Name
 	}
 	return founded, true
 }

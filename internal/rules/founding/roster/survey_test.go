@@ -9,9 +9,9 @@ import (
 
 // silence returns the Survey of a, in which the only voter b and the spare c have not answered.
 func silence() *Survey {
-	s := &Survey{Roster: Roster{Epoch: b.ID, Voters: []Voter{b}}, Self: a.Pod, Answers: []Answer{{Voter: a}}}
+	s := &Survey{Roster: Roster{Epoch: b.ID, Voters: []Voter{b}}, Self: a.Instance, Answers: []Answer{{Voter: a}}}
 	for _, v := range []Voter{a, b, c} {
-		s.Pods = append(s.Pods, Pod{PodID: v.Pod, Addr: v.Addr, Machine: "m", Template: "t", Marked: true})
+		s.Pods = append(s.Pods, Pod{InstanceID: v.Instance, Addr: v.Addr, Machine: "m", Template: "t", Marked: true})
 	}
 	return s
 }
@@ -23,7 +23,7 @@ func TestObstacle_NamesItsPods(t *testing.T) {
 	blank := func(s *Survey) { s.Roster = Roster{} }
 	ended := func(s *Survey) { s.Pods[1].Ended = true }
 	rolled := func(s *Survey) { s.Pods[2].Template = "other" }
-	restarted := says(Answer{Voter: Voter{99, "[fd00::2]:1", b.Pod}})
+	restarted := says(Answer{Voter: Voter{99, "[fd00::2]:1", b.Instance}})
 	for name, row := range map[string]struct {
 		facts facts
 		cause Cause
@@ -35,9 +35,9 @@ func TestObstacle_NamesItsPods(t *testing.T) {
 		"ended, but answers":        {facts{ended, says(Answer{Voter: b})}, Majority, "b"},
 		"its name is used again":    {facts{func(s *Survey) { s.Pods[1].UID = "new" }}, None, ""},
 		"restarted at a new IP":     {facts{restarted}, None, ""},
-		"another port of its pod":   {facts{says(Answer{Voter: Voter{99, "b:2", b.Pod}})}, Majority, "b"},
-		"another pod at its IP":     {facts{says(Answer{Voter: Voter{99, b.Addr, c.Pod}})}, Majority, "b"},
-		"its pod is unknown":        {facts{func(s *Survey) { s.Roster.Voters[0].Pod = PodID{} }}, Majority, ""},
+		"another port of its pod":   {facts{says(Answer{Voter: Voter{99, "b:2", b.Instance}})}, Majority, "b"},
+		"another pod at its IP":     {facts{says(Answer{Voter: Voter{99, b.Addr, c.Instance}})}, Majority, "b"},
+		"its pod is unknown":        {facts{func(s *Survey) { s.Roster.Voters[0].Instance = InstanceID{} }}, Majority, ""},
 		"closed":                    {facts{func(s *Survey) { s.Roster.Closed = true }}, None, ""},
 		"in both sets":              {facts{func(s *Survey) { s.Roster.Next = []Voter{b, c} }}, Majority, "b c"},
 		"a live cluster":            {facts{ended, says(Answer{Voter: c, Live: true})}, Live, "c"},

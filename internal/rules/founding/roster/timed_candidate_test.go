@@ -98,7 +98,7 @@ func (e *timedExplorer) claim(p int, v view) bool {
 	e.unseat(p)
 	known := &e.texts[at.known]
 	deadline := at.watch.Deadline(r, known, e.timeout(p))
-	s := Survey{Roster: *r, Self: at.id.voter().Pod, Pods: e.pooled.Pods[:0], Answers: e.pooled.Answers[:0]}
+	s := Survey{Roster: *r, Self: at.id.voter().Instance, Pods: e.pooled.Pods[:0], Answers: e.pooled.Answers[:0]}
 	if s.Timeout = e.timeout(p); s.Timeout != 0 {
 		s.Expired, s.Unlisted, s.TTL = deadline != 0 && present >= deadline, !v.listed, max(known.TTL, known.Wait)
 	}
@@ -106,7 +106,7 @@ func (e *timedExplorer) claim(p int, v view) bool {
 	for q := range e.pods {
 		other := &e.pods[q]
 		if other.phase == running && v.listed {
-			s.Pods = append(s.Pods, Pod{PodID: other.id.voter().Pod, Machine: "m", Template: "t", Marked: true})
+			s.Pods = append(s.Pods, Pod{InstanceID: other.id.voter().Instance, Machine: "m", Template: "t", Marked: true})
 		}
 		if other.runs() && (q == p || v.answers&(1<<q) != 0) {
 			s.Answers = append(s.Answers, Answer{

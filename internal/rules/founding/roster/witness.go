@@ -137,7 +137,7 @@ func (r *Roster) Secede(self Voter, epoch raft.NodeID) (Roster, bool) {
 		return Roster{}, false
 	}
 	next := *r
-	next.Epoch, next.Serial, next.Holder = epoch, r.Serial+1, self.Pod.Name
+	next.Epoch, next.Serial, next.Holder = epoch, r.Serial+1, self.Instance.Name
 	next.Voters, next.Next = []Voter{self}, nil
 	next.Floor, next.Revision = r.Floor+1, max(r.Revision, r.Floor+1) // for Before
 	return next, true

@@ -145,7 +145,7 @@ func TestSecede_NeedsEveryMajority(t *testing.T) {
 func TestObstacle_WithATimeout(t *testing.T) {
 	type facts []func(*Survey)
 	says := func(x Answer) func(*Survey) { return func(s *Survey) { s.Answers = append(s.Answers, x) } }
-	restarted := func(v Voter) func(*Survey) { return says(Answer{Voter: Voter{99, v.Addr, v.Pod}}) }
+	restarted := func(v Voter) func(*Survey) { return says(Answer{Voter: Voter{99, v.Addr, v.Instance}}) }
 	seated := func(timeout Millis) func(*Survey) { return says(Answer{Voter: b, Seated: true, Timeout: timeout}) }
 	expired := func(s *Survey) { s.Expired = true }
 	blank := func(s *Survey) { s.Roster = Roster{} }
@@ -196,7 +196,7 @@ func TestFound_AfterTheTimeout(t *testing.T) {
 	} {
 		s := Survey{Roster: row.read, Answers: []Answer{{Fresh: true}}, Timeout: 12, Expired: true, TTL: row.known}
 		r, ok := s.Found(a, 2, 70, 0)
-		if !ok || r.Wait != row.wait || r.Floor != 71+revisionMargin || r.Timeout != 12 || r.Holder != a.Pod.Name {
+		if !ok || r.Wait != row.wait || r.Floor != 71+revisionMargin || r.Timeout != 12 || r.Holder != a.Instance.Name {
 			t.Errorf("%s: %+v, %v", name, r, ok)
 		}
 	}

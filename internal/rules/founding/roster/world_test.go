@@ -136,7 +136,7 @@ func (i id) pod() int { return int(i >> 4) }
 
 func (i id) voter() Voter {
 	addr := [podsMax]string{"a:1", "b:1", "c:1", "d:1", "e:1"}[i.pod()]
-	return Voter{ID: raft.NodeID(i), Addr: addr, Pod: PodID{addr[:1], addr[:1]}}
+	return Voter{ID: raft.NodeID(i), Addr: addr, Instance: InstanceID{addr[:1], addr[:1]}}
 }
 
 func firstID(pod int) id { return id(pod<<4 + 1) }

@@ -11,10 +11,10 @@ import (
 
 // cluster is what a candidate knows of the cluster that the Roster names.
 type cluster struct {
-	wants, grants roster.Seconds               // see diskless.PodStatus
-	pods          map[raft.NodeID]roster.PodID // of the members
-	readers       map[raft.NodeID]Time         // when each member last said that it reads the Roster
-	masterAt      string                       // the address of another member whose steward holds a term
+	wants, grants roster.Seconds                    // see diskless.PodStatus
+	pods          map[raft.NodeID]roster.InstanceID // of the members
+	readers       map[raft.NodeID]Time              // when each member last said that it reads the Roster
+	masterAt      string                            // the address of another member whose steward holds a term
 
 	ledAt  Time // when it last had a sign of a leader
 	served Time // when a leader has last said that it renews
@@ -57,7 +57,7 @@ func (n *Node) Note(now Time, e diskless.Event) {
 		n.survey.rest()
 	}
 	n.pair.observe(m)
-	maps.DeleteFunc(n.pods, func(id raft.NodeID, _ roster.PodID) bool { return !n.inView(id) })
+	maps.DeleteFunc(n.pods, func(id raft.NodeID, _ roster.InstanceID) bool { return !n.inView(id) })
 	maps.DeleteFunc(n.readers, func(_ raft.NodeID, at Time) bool { return now-at > diskless.ContactMax+lookEvery })
 }
 

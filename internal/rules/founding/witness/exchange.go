@@ -107,7 +107,7 @@ func (n *Node) hearRoster(now Time, c *Status) bool {
 	}
 	n.wants, n.grants = max(n.wants, min(p.Wants, roster.TTLMax)), max(n.grants, p.Grants)
 	if n.inView(p.ID) {
-		if n.pods[p.ID], n.readers[p.ID] = p.Pod, 0; p.Reads {
+		if n.pods[p.ID], n.readers[p.ID] = p.Instance, 0; p.Reads {
 			n.readers[p.ID] = now - p.ReadAge
 		}
 	}

@@ -125,7 +125,7 @@ func (n *Node) diskWorks(now Time) bool {
 
 // evidence returns what a survey has shown. pods is nil if they were not listed.
 func (n *Node) evidence(now Time, pods []roster.Pod, replies []Reply) *roster.Survey {
-	s := &roster.Survey{Roster: n.read, Pods: markHinted(pods, replies), Self: n.own.Pod}
+	s := &roster.Survey{Roster: n.read, Pods: markHinted(pods, replies), Self: n.own.Instance}
 	if n.Timed() {
 		s.Timeout, s.Expired, s.Unlisted = n.own.Timeout, n.outwaited(now), pods == nil
 		s.Abandoned = n.abandoned()
@@ -149,7 +149,7 @@ func (n *Node) evidence(now Time, pods []roster.Pod, replies []Reply) *roster.Su
 // belongs reports whether an answer is from this deployment. An address may have passed to another one.
 func (n *Node) belongs(p *diskless.PodStatus, s *roster.Survey) bool {
 	sameCluster := p.Epoch != 0 && p.Epoch == n.known.Epoch
-	return sameCluster || s.Exists(p.Pod) || slices.Contains(n.Voters(), p.Pod)
+	return sameCluster || s.Exists(p.Instance) || slices.Contains(n.Voters(), p.Instance)
 }
 
 // knowsHolder reports whether the candidate knows who has held a witness that is blank.

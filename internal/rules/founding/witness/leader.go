@@ -57,7 +57,7 @@ func (n *Node) toRecord(now Time) (c roster.Cluster, changes []raft.Change, ok b
 	c = roster.Cluster{Term: m.Term, Voters: n.votersOf(&m.Config), TTL: n.wants, Revision: m.Revision}
 	changes = n.Upkeep(now)
 	if n.Timed() {
-		c.Timeout, c.Holder, c.Uncovered = n.timeoutOf(&m.Config), n.own.Pod.Name, now >= n.CoveredUntil()
+		c.Timeout, c.Holder, c.Uncovered = n.timeoutOf(&m.Config), n.own.Instance.Name, now >= n.CoveredUntil()
 	}
 	if changes == nil {
 		return c, nil, true
@@ -69,7 +69,7 @@ func (n *Node) toRecord(now Time) (c roster.Cluster, changes []raft.Change, ok b
 	if c.Timeout = n.timeoutOf(&m.Config, &next); !slices.Equal(next.Voters, m.Config.Voters) {
 		c.Next = n.votersOf(&next)
 	}
-	unplaced := func(v roster.Voter) bool { return v.Pod.UID == "" && !slices.Contains(m.Config.Voters, v.ID) }
+	unplaced := func(v roster.Voter) bool { return v.Instance.UID == "" && !slices.Contains(m.Config.Voters, v.ID) }
 	if slices.ContainsFunc(c.Next, unplaced) {
 		c.Next, changes = nil, nil // the learner is about to report
 	}
@@ -80,11 +80,11 @@ func (n *Node) toRecord(now Time) (c roster.Cluster, changes []raft.Change, ok b
 func (n *Node) votersOf(c *raft.Configuration) (voters []roster.Voter) {
 	recorded := n.known.All()
 	for _, id := range c.Voters {
-		v := roster.Voter{ID: id, Addr: diskless.AddressOf(c, id), Pod: n.pods[id]}
+		v := roster.Voter{ID: id, Addr: diskless.AddressOf(c, id), Instance: n.pods[id]}
 		if at := slices.IndexFunc(recorded, func(r roster.Voter) bool { return r.ID == id }); id == n.Member.Self {
-			v.Pod = n.own.Pod
-		} else if at >= 0 && v.Pod.UID == "" {
-			v.Pod = recorded[at].Pod
+			v.Instance = n.own.Instance
+		} else if at >= 0 && v.Instance.UID == "" {
+			v.Instance = recorded[at].Instance
 		}
 		voters = append(voters, v)
 	}

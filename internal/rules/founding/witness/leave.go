@@ -37,7 +37,7 @@ func (n *Node) noteSuccessors(now Time, s *roster.Survey, replies []Reply) {
 	if s.Unlisted {
 		return
 	}
-	own.stays = slices.ContainsFunc(s.Pods, func(p roster.Pod) bool { return p.PodID == s.Self && !p.Leaving })
+	own.stays = slices.ContainsFunc(s.Pods, func(p roster.Pod) bool { return p.InstanceID == s.Self && !p.Leaving })
 	own.successors = !own.stays && slices.ContainsFunc(s.Pods, func(p roster.Pod) bool {
 		switch r := replyAt(replies, p.Addr); {
 		case !p.Marked, p.Ended, p.Leaving, n.Office.Unreached[p.Addr] != "":

@@ -17,9 +17,9 @@ type (
 
 // Settings describe a candidate with a witness.
 type Settings struct {
-	Pod   roster.PodID // outside Kubernetes, its UID is that of a file which only one process can hold
-	First bool         // no steward has run in its pod before
-	Moves bool         // a cluster without a witness may have its secret, and no list of pods would show that
+	Instance roster.InstanceID
+	First    bool // no steward has run in its pod before
+	Moves    bool // a cluster without a witness may have its secret, and no list of pods would show that
 
 	Timeout Time           // of the witness, or roster.NoTimeout
 	Term    Time           // its steward's TTL
@@ -62,7 +62,7 @@ func NewNode(s diskless.Settings, own Settings, random uint64, now Time) *Node {
 	n := &Node{
 		own:     own,
 		rosters: rosters{seatless: diskless.CandidateID(random)},
-		cluster: cluster{ledAt: now, pods: map[raft.NodeID]roster.PodID{}, readers: map[raft.NodeID]Time{}},
+		cluster: cluster{ledAt: now, pods: map[raft.NodeID]roster.InstanceID{}, readers: map[raft.NodeID]Time{}},
 		pair:    pair{epoch: raft.NodeID(random ^ 1<<62)}, // far from its ids
 	}
 	n.Node = diskless.NewNode(s, n, diskless.CandidateID(random), now)
@@ -117,7 +117,7 @@ func (n *Node) crowd() int { return cmp.Or(n.Followers, n.podCount) }
 
 // voter returns the candidate as a Roster would name it.
 func (n *Node) voter() roster.Voter {
-	return roster.Voter{ID: raft.NodeID(n.ID), Addr: n.Addr, Pod: n.own.Pod}
+	return roster.Voter{ID: raft.NodeID(n.ID), Addr: n.Addr, Instance: n.own.Instance}
 }
 
 // seatID returns the id of the candidate's member, or 0.

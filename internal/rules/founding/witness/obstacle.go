@@ -32,7 +32,7 @@ func explainObstacle(o roster.Obstacle, s *roster.Survey, replies []Reply, waite
 	}
 	var silent []string
 	for _, name := range o.Pods {
-		if !slices.ContainsFunc(s.Answers, func(a roster.Answer) bool { return a.Pod.Name == name }) {
+		if !slices.ContainsFunc(s.Answers, func(a roster.Answer) bool { return a.Instance.Name == name }) {
 			silent = append(silent, cmp.Or(name, "an unknown pod")+" ("+whySilent(name, s, replies)+")")
 		}
 	}

@@ -69,7 +69,7 @@ func (n *Node) Readiness(now Time) (diskless.State, string) {
 		return diskless.Stuck, n.survey.finding
 	case n.known.Term == 0 && !n.known.Blank() && now-n.ledAt < diskless.ContactMax:
 		return diskless.Starting, cmp.Or(n.survey.finding,
-			"the pod "+n.known.Voters[0].Pod.Name+" has founded a cluster, and waits until any earlier master has ended")
+			"the pod "+n.known.Voters[0].Instance.Name+" has founded a cluster, and waits until any earlier master has ended")
 	case n.Heard != 0 || now-n.ledAt >= diskless.Patience:
 		return diskless.Stuck, strings.TrimSuffix("this candidate reaches no leader; "+n.Trouble, "; ")
 	}
@@ -117,7 +117,7 @@ func (n *Node) waitsForWitness(now Time) string {
 	case n.read.Epoch == roster.StoreEpoch:
 		return "candidates with --store hold the witness" + n.untilFounding(now)
 	}
-	why := "the candidate " + cmp.Or(n.read.Holder, n.read.Voters[0].Pod.Name) + " holds the witness"
+	why := "the candidate " + cmp.Or(n.read.Holder, n.read.Voters[0].Instance.Name) + " holds the witness"
 	if n.read.Term == 0 && now-n.ledAt < diskless.ContactMax {
 		return why + ", and waits until any earlier master has ended"
 	}

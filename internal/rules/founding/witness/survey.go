@@ -15,10 +15,10 @@ type survey struct {
 	deferred Time        // since when it does so, or 0
 
 	// These are the signs of a cluster that no Roster records.
-	foreign    []roster.PodID // pods whose latest answer has shown other settings
-	silent     []roster.PodID // pods that had to answer on a blank Roster, and did not
-	incomplete bool           // the list of pods may lack a member of an erased cluster
-	unknownTTL bool           // such a cluster may have a master, with any TTL
+	foreign    []roster.InstanceID // pods whose latest answer has shown other settings
+	silent     []roster.InstanceID // pods that had to answer on a blank Roster, and did not
+	incomplete bool                // the list of pods may lack a member of an erased cluster
+	unknownTTL bool                // such a cluster may have a master, with any TTL
 
 	// These only explain the wait.
 	vacant  bool // no cluster that this candidate could join can be running
@@ -47,17 +47,17 @@ func (n *Node) Lists(now Time) bool {
 }
 
 // Voters returns the pods that the list for a survey must have, if they exist.
-func (n *Node) Voters() (pods []roster.PodID) {
+func (n *Node) Voters() (pods []roster.InstanceID) {
 	for _, v := range n.read.All() {
-		if v.Pod.UID != "" && !slices.Contains(pods, v.Pod) {
-			pods = append(pods, v.Pod)
+		if v.Instance.UID != "" && !slices.Contains(pods, v.Instance) {
+			pods = append(pods, v.Instance)
 		}
 	}
 	return pods
 }
 
 // inVotersPod reports whether the Roster has a voter in this candidate's pod.
-func (n *Node) inVotersPod() bool { return slices.Contains(n.Voters(), n.own.Pod) }
+func (n *Node) inVotersPod() bool { return slices.Contains(n.Voters(), n.own.Instance) }
 
 // Respondents returns whom to ask in a survey, and for how long. It reports false if a leader has appeared meanwhile.
 // pods is nil if they were not listed.
@@ -74,7 +74,7 @@ func (n *Node) Respondents(now Time, pods []roster.Pod) (addrs []string, limit T
 	}
 	for _, p := range pods {
 		switch {
-		case p.Addr == "", p.Ended, p.PodID == n.own.Pod:
+		case p.Addr == "", p.Ended, p.InstanceID == n.own.Instance:
 		case all, n.asksAfterDeadline(p):
 			addrs = append(addrs, p.Addr)
 		}
@@ -98,7 +98,7 @@ func (n *Node) answerLimit(now Time) Time {
 // asksAfterDeadline reports whether a pod must be asked once a Roster with a timeout has expired. Only the answer of a
 // candidate with other settings could matter then, and a silent pod would delay the founding.
 func (n *Node) asksAfterDeadline(p roster.Pod) bool {
-	return !slices.Contains(n.Voters(), p.PodID) && (p.Template == "" || p.Template != n.template)
+	return !slices.Contains(n.Voters(), p.InstanceID) && (p.Template == "" || p.Template != n.template)
 }
 
 // recorded returns the addresses of the voters in the latest Roster, unless they have stopped or are strangers.
@@ -127,22 +127,22 @@ func markHinted(pods []roster.Pod, replies []Reply) []roster.Pod {
 // noteUnrecorded remembers the signs of a cluster that no Roster records, and fills in Survey.Foreign.
 func (n *Node) noteUnrecorded(s *roster.Survey, replies []Reply) {
 	own := &n.survey
-	vanished := slices.ContainsFunc(own.silent, func(id roster.PodID) bool { return !s.Exists(id) })
+	vanished := slices.ContainsFunc(own.silent, func(id roster.InstanceID) bool { return !s.Exists(id) })
 	if vanished || wasErased(s) {
 		own.incomplete = true
 	}
-	var foreign, silent []roster.PodID
+	var foreign, silent []roster.InstanceID
 	if s.Pods == nil {
 		foreign = own.foreign // for the next list
 	}
 	for _, p := range s.Pods {
-		answered := slices.ContainsFunc(s.Answers, func(a roster.Answer) bool { return a.Pod == p.PodID })
+		answered := slices.ContainsFunc(s.Answers, func(a roster.Answer) bool { return a.Instance == p.InstanceID })
 		switch {
-		case p.Ended, p.PodID == s.Self, answered:
-		case slices.Contains(own.foreign, p.PodID), replyAt(replies, p.Addr).Foreign:
-			foreign, s.Foreign = append(foreign, p.PodID), append(s.Foreign, p.Addr)
+		case p.Ended, p.InstanceID == s.Self, answered:
+		case slices.Contains(own.foreign, p.InstanceID), replyAt(replies, p.Addr).Foreign:
+			foreign, s.Foreign = append(foreign, p.InstanceID), append(s.Foreign, p.Addr)
 		case s.Roster.Blank() && s.Needs(p):
-			silent = append(silent, p.PodID)
+			silent = append(silent, p.InstanceID)
 		}
 	}
 	own.foreign, own.silent = foreign, silent

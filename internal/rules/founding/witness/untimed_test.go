@@ -8,11 +8,11 @@ import (
 	"veche/raft"
 )
 
-var ownPod = roster.Pod{PodID: roster.PodID{Name: "a", UID: "1"}, Addr: "a:7", Machine: "m", Marked: true}
+var ownPod = roster.Pod{InstanceID: roster.InstanceID{Name: "a", UID: "1"}, Addr: "a:7", Machine: "m", Marked: true}
 
 // inPod returns a candidate that has read a Roster.
 func inPod(r roster.Roster) *Node {
-	n := NewNode(diskless.Settings{}, Settings{Pod: ownPod.PodID, TTL: 2, First: true}, 100, 1)
+	n := NewNode(diskless.Settings{}, Settings{Instance: ownPod.InstanceID, TTL: 2, First: true}, 100, 1)
 	n.Placed(ownPod, ownPod.Addr)
 	n.Read(1, Reading{Roster: r, Version: "1"})
 	return n
@@ -106,9 +106,9 @@ func TestRoster_NamesTheCluster(t *testing.T) {
 
 // Goal: a restarted voter counts as gone although it cannot reach the API server, and so knows no address.
 func TestRoster_RestartWithoutKubernetes(t *testing.T) {
-	pod := roster.Pod{PodID: roster.PodID{Name: "b", UID: "2"}, Addr: "b:7", Machine: "m", Marked: true}
-	n := inPod(roster.Roster{Epoch: 9, TTL: 2, Voters: []roster.Voter{{ID: 9, Addr: pod.Addr, Pod: pod.PodID}}})
-	status := NewNode(diskless.Settings{}, Settings{Pod: pod.PodID}, 200, 1).Status(2)
+	pod := roster.Pod{InstanceID: roster.InstanceID{Name: "b", UID: "2"}, Addr: "b:7", Machine: "m", Marked: true}
+	n := inPod(roster.Roster{Epoch: 9, TTL: 2, Voters: []roster.Voter{{ID: 9, Addr: pod.Addr, Instance: pod.InstanceID}}})
+	status := NewNode(diskless.Settings{}, Settings{Instance: pod.InstanceID}, 200, 1).Status(2)
 	if r, _ := n.Surveyed(2, 5000, []roster.Pod{ownPod, pod}, []Reply{{Addr: pod.Addr, Status: status}}); r == nil {
 		t.Error(n.survey.finding)
 	}
@@ -117,7 +117,7 @@ func TestRoster_RestartWithoutKubernetes(t *testing.T) {
 // Goal: an older pod that only declares the peer port delays a first start while it is silent, but not if
 // nothing listens there.
 func TestRoster_DeclaredPort(t *testing.T) {
-	old := roster.Pod{PodID: roster.PodID{Name: "b", UID: "2"}, Addr: "b:7", Machine: "m", Hinted: true}
+	old := roster.Pod{InstanceID: roster.InstanceID{Name: "b", UID: "2"}, Addr: "b:7", Machine: "m", Hinted: true}
 	for _, refused := range []bool{true, false} {
 		r, _ := inPod(roster.Roster{}).Surveyed(2, 5000, []roster.Pod{ownPod, old},
 			[]Reply{{Addr: old.Addr, Refused: refused}})

@@ -18,7 +18,8 @@ const (
 // voterIn returns the voter in the pod with a name. The one at a is the candidate of witnessedMember.
 func voterIn(name string) roster.Voter {
 	id := raft.NodeID(name[0]-'a')*100 + 101
-	return roster.Voter{ID: id, Addr: name + ":7", Pod: roster.PodID{Name: name, UID: fmt.Sprint(name[0] - 'a' + 1)}}
+	instance := roster.InstanceID{Name: name, UID: fmt.Sprint(name[0] - 'a' + 1)}
+	return roster.Voter{ID: id, Addr: name + ":7", Instance: instance}
 }
 
 // heldBy returns a Roster with a timeout, of some voters.
@@ -32,7 +33,7 @@ func heldBy(names string) roster.Roster {
 
 // witnessedCandidate returns a candidate with a timeout that has read a Roster.
 func witnessedCandidate(r roster.Roster) *Node {
-	n := NewNode(diskless.Settings{}, Settings{Pod: ownPod.PodID, TTL: 2, Timeout: timeout, Term: 2000}, 100, 1)
+	n := NewNode(diskless.Settings{}, Settings{Instance: ownPod.InstanceID, TTL: 2, Timeout: timeout, Term: 2000}, 100, 1)
 	n.Placed(ownPod, ownPod.Addr)
 	reads(n, 1, r, "first")
 	return n
@@ -364,7 +365,7 @@ func TestWitness_KnowsAPodByItsUID(t *testing.T) {
 	const now = 5000
 	for uid, want := range map[string]Refusal{ownPod.UID: "", "earlier": Refusal(roster.Majority.String())} {
 		r := heldBy("a")
-		r.Voters[0].ID, r.Voters[0].Pod.UID = 7, uid
+		r.Voters[0].ID, r.Voters[0].Instance.UID = 7, uid
 		n := witnessedCandidate(r)
 		n.Tested(now)
 		if _, why := n.Surveyed(now, 5000, []roster.Pod{ownPod}, nil); why != want {

@@ -52,7 +52,8 @@ func meaning(r roster.Roster) string {
 		text += fmt.Sprintf(", timeout %d, holder %s", r.Timeout, r.Holder)
 	}
 	for i, v := range r.All() {
-		text += fmt.Sprintf(", next %v: %d at %s in %s (%s)", i >= len(r.Voters), v.ID, v.Addr, v.Pod.Name, v.Pod.UID)
+		text += fmt.Sprintf(", next %v: %d at %s in %s (%s)",
+			i >= len(r.Voters), v.ID, v.Addr, v.Instance.Name, v.Instance.UID)
 	}
 	return text
 }
