@@ -59,7 +59,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "veche",
-		Short:         "Veche elects a leader among your servers and loses nothing that it acknowledged",
+		Short:         "Veche elects a master among your servers and loses nothing that it acknowledged",
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Version:       versionLine(),
