@@ -26,12 +26,12 @@ RUNS = 300
 SIZES = 1,2,3,4,5,6,7
 
 ##@ Long searches
-.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms whole store-faults space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long zookeeper-newest patroni elect-faults memory-limits large-tools older-upgrades crowd large-replacement full-load alerts soak tight deploys elect-scale
+.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms whole store-faults space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long zookeeper-newest patroni elect-faults memory-limits large-tools older-upgrades crowd large-replacement full-load alerts soak tight elect-scale
 # Draws a seed, unless SEED is given on the command line.
 ## run all but the last of these, with a new seed
 test-long:
 	env -u RAPID_SEED -u VECHE_TEST_SEED -u VECHE_FAULTS_SEED $(MAKE) -k search SEED=$(if $(filter file,$(origin SEED)),$(shell date +%s),$(SEED))
-search: power-cuts fixed-seeds seeds terms deploy-terms whole store-faults space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long zookeeper-newest patroni elect-faults memory-limits large-tools older-upgrades crowd large-replacement full-load alerts soak tight deploys bench-kubernetes
+search: power-cuts fixed-seeds seeds terms deploy-terms whole store-faults space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long zookeeper-newest patroni elect-faults memory-limits large-tools older-upgrades crowd large-replacement full-load alerts soak tight bench-kubernetes
 ## interrupt Pebble at random moments
 power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/state/values/engine -args -power-cuts $(or $(CUTS),1000)
 ## run 1,000 fixed seeds of the simulator
@@ -108,10 +108,6 @@ alerts: bin/test/veche
 full-load: bin/test/veche ; $(PREBUILT) $(TEST) -timeout 0 -tags faults -v -run FullLoad_ ./test/faults -args -load-for $(or $(LOAD),20m)
 ## run servers under faults for a long time
 soak: bin/test/veche ; $(PREBUILT) $(TEST) -tags faults -v -run LongRun ./test/faults -args -for $(FOR)
-## replace containers that are found by DNS; needs root
-deploys: have-erlang bin/test/veche
-	go run ./test/takeover deploys $(ARGS)
-	$(if $(ARGS),,go run ./test/takeover deploys -nodes 5 -ipv6)
 ## run servers with little memory and disk for a long time
 tight: bin/test/veche ; $(PREBUILT) $(TEST) -timeout 0 -tags faults -v -run LongRun ./test/volumes -args -for $(TIGHT)
 ## run 10,000 elections

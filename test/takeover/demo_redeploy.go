@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"syscall"
 
 	"veche/internal/dev/journal"
 )
@@ -26,7 +25,7 @@ func (d *demo) redeploy(ctx context.Context, t tools) ([]journal.Term, error) {
 		}
 		say("Master: %v.", first.Job)
 		gap, err := f.unbroken(ctx, func() error {
-			return f.roll(ctx, syscall.SIGTERM, true, func(old, fresh *vessel) {
+			return f.roll(ctx, func(old, fresh *vessel) {
 				say("%s has started with an empty disk and a new address. kill -TERM %s", nodeName(fresh.node), nodeName(old.node))
 			})
 		})

@@ -2,8 +2,7 @@
 // runs, and fails if two terms were valid at once. Run it in the root of the repository:
 //
 //	make demo-erlang ARGS=-step                      five Erlang nodes; Enter plays the next scene
-//	make bench-elect ARGS='-rows killed -samples 5'  the table of targets; -h lists the flags
-//	make deploys                                     replaces containers that are found by DNS; needs root
+//	make bench-elect ARGS='-rows killed -samples 5'  the table of figures; -h lists the flags
 //	make bench-postgres                              PostgreSQL as the witness, beside a lock; needs root
 //
 // Every job prints a step each few milliseconds. An Erlang job reads the system's clock and then

@@ -186,15 +186,10 @@ func (f *fleet) stop(ctx context.Context, sig syscall.Signal, vessels ...*vessel
 	return err
 }
 
-// roll replaces all nodes, one at a time. With surge, the new one is ready before the old one is stopped.
-func (f *fleet) roll(ctx context.Context, sig syscall.Signal, surge bool, each func(old, fresh *vessel)) (err error) {
+// roll replaces all nodes, one at a time. The new one is ready before the old one gets SIGTERM.
+func (f *fleet) roll(ctx context.Context, each func(old, fresh *vessel)) error {
 	for _, old := range slices.Clone(f.running) {
-		if surge {
-			err = errors.Join(f.add(ctx, 1), f.stop(ctx, sig, old))
-		} else {
-			err = errors.Join(f.stop(ctx, sig, old), f.add(ctx, 1))
-		}
-		if err != nil {
+		if err := errors.Join(f.add(ctx, 1), f.stop(ctx, syscall.SIGTERM, old)); err != nil {
 			return err
 		}
 		each(old, f.running[len(f.running)-1])

@@ -48,7 +48,7 @@ func main() {
 }
 
 func execute(ctx context.Context, args []string) error {
-	usage := errors.New("usage: takeover demo|bench|deploys|postgres [flags]")
+	usage := errors.New("usage: takeover demo|bench|postgres [flags]")
 	if len(args) == 0 {
 		return usage
 	}
@@ -60,10 +60,6 @@ func execute(ctx context.Context, args []string) error {
 		play = newDemo(flags).run
 	case "bench":
 		play = newBench(flags).run
-	case "deploys":
-		if play = newDeploys(flags).run; os.Getenv(insideVariable) == "" {
-			return isolate(ctx, "dnsmasq")
-		}
 	case "postgres":
 		if play = newPostgresBench(flags).run; os.Getenv(insideVariable) == "" {
 			return isolate(ctx)

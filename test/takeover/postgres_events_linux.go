@@ -87,7 +87,7 @@ func (a *trial) startAll(ctx context.Context) (time.Duration, error) {
 
 // deployAndRollBack replaces all nodes twice, with a surge of one.
 func (a *trial) deployAndRollBack(ctx context.Context) (time.Duration, error) {
-	roll := func() error { return a.roll(ctx, syscall.SIGTERM, true, func(_, _ *vessel) {}) }
+	roll := func() error { return a.roll(ctx, func(_, _ *vessel) {}) }
 	return a.unbroken(ctx, func() error { return errors.Join(roll(), roll()) })
 }
 

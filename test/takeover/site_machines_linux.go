@@ -15,8 +15,12 @@ import (
 	"veche/internal/dev/beam"
 )
 
-// nowhere is a hardware address that no device has.
-const nowhere = "02:00:00:00:00:99"
+const (
+	// nowhere is a hardware address that no device has.
+	nowhere = "02:00:00:00:00:99"
+	// peerPort is the default of a candidate with a witness. It also serves the probes.
+	peerPort = 7000
+)
 
 // machineSite gives each node a machine of its own, with a new name, address, boot id and temporary directory.
 // The machines share a bridge, whose address is that of the database. Several sites may exist at once. This process
