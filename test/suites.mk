@@ -39,7 +39,7 @@ test-system: bin/test/veche
 	@$(COMPILE) -tags system $(call packages_of,$(SYSTEM_FILES)) >/dev/null
 	@$(PREBUILT) $(TEST) -p 4 $(call only,$(SYSTEM_FILES)) $(call packages_of,$(SYSTEM_FILES))
 # The gate runs those system tests that a claim on the platform or a guarantee names.
-CLAIMED = $(shell grep -ohE 'Test[A-Za-z]+_[A-Za-z0-9]+' docs/design/platform.md test/guarantees.tsv)
+CLAIMED = $(shell grep -ohE 'Test[A-Za-z]+_[A-Za-z0-9]+' test/platform.tsv test/guarantees.tsv)
 SMOKE_FILES = $(filter-out ./test/products/%,$(call files_with,^//go:build.*[^!]system))
 SMOKE = $(subst $() ,|,$(sort $(filter $(CLAIMED),$(shell grep -ohE '^func Test\w+' $(SMOKE_FILES)))))
 SMOKE_PACKAGES = $(call packages_of,$(filter $(SMOKE_FILES),$(call files_with,^func ($(SMOKE))\b)))
