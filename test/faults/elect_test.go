@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"veche/internal/dev/journal"
 	"veche/internal/dev/testenv"
 )
 
@@ -56,7 +57,7 @@ func TestElect_NeverTwoMasters(t *testing.T) {
 				if c.priorities || c.spread {
 					w.judgeRanks()
 				}
-				t.Logf("%d faults, %d terms, no overlap", len(faults), len(w.reigns))
+				t.Logf("%d faults, %d terms, no overlap", len(faults), len(w.terms.History()))
 			})
 		})
 	}
@@ -82,12 +83,12 @@ func (w *world) judgeRanks() {
 	for _, name := range sideElections {
 		samples, err := os.ReadFile(filepath.Join(w.dir, name))
 		w.must(err)
-		var j judge
+		j := newJudge()
 		for line := range strings.Lines(string(samples[:bytes.LastIndexByte(samples, '\n')+1])) {
 			w.must(j.add(line))
 		}
 		w.must(j.verdict())
-		w.t.Logf("%s: %d terms, no overlap", name, len(j.reigns))
+		w.t.Logf("%s: %d terms, no overlap", name, len(j.terms.History()))
 	}
 }
 
@@ -129,7 +130,9 @@ func (w *world) suffer(fault string) (hit bool) {
 		w.master(old.token)
 	}
 	next := w.latest.token
-	after := time.Duration(w.reigns[next].first - begun)
+	terms := w.terms.History()
+	at := slices.IndexFunc(terms, func(t journal.Term) bool { return t.Token == int64(next) })
+	after := terms[at].First.Sub(instant(begun))
 	if next == old.token {
 		w.t.Logf("%s: the term %d continues", fault, old.token)
 	} else {

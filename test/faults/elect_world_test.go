@@ -60,7 +60,7 @@ type site struct {
 }
 
 func newWorld(t *testing.T, s setting, veche string) *world {
-	w := &world{setting: s, t: t, veche: veche, dir: t.TempDir(), wire: &wire{}}
+	w := &world{setting: s, t: t, veche: veche, dir: t.TempDir(), wire: &wire{}, judge: newJudge()}
 	w.operator = newMachine(t, w.wire, clientMachine)
 	journal, err := os.Create(filepath.Join(w.dir, "journal"))
 	w.must(err)

@@ -25,11 +25,11 @@ func TestTeam_RecreatedContainers(t *testing.T) {
 	for _, patient := range []bool{false, true} {
 		m.await("the third has been as late as intended", func() bool { return m.recreate(patient) == patient })
 		m.awaitOK("lock", unlisted)
-		founded := monotonic()
+		founded := instant(monotonic())
 		m.stopEach() // which makes the unlisted node the oldest candidate
 		m.await("the unlisted node has been the master", func() bool {
-			for _, r := range m.reigns {
-				if r.candidate == int(unlisted.num) && r.last > founded {
+			for _, r := range m.terms.History() {
+				if r.Node == int(unlisted.num) && r.Last.After(founded) {
 					return true
 				}
 			}

@@ -50,7 +50,7 @@ type team struct {
 }
 
 func newTeam(t *testing.T, machines byte) *team {
-	w := &world{t: t, dir: t.TempDir(), wire: &wire{}}
+	w := &world{t: t, dir: t.TempDir(), wire: &wire{}, judge: newJudge()}
 	m := &team{world: w, name: "app"}
 	m.build()
 	w.operator = newMachine(t, w.wire, clientMachine)

@@ -3,7 +3,6 @@
 package faults
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"veche/internal/dev/journal"
 	"veche/internal/dev/testenv"
 )
 
@@ -60,7 +60,7 @@ func TestTeam_FirstYear(t *testing.T) {
 		t.Fatal("the rollback has not revived the first cluster")
 	}
 	t.Logf("%d terms, no overlap\n"+yearRow+"%s",
-		len(y.reigns), "step", "no master", "of it by rule", "change", "each stopped", &y.table)
+		len(y.terms.History()), "step", "no master", "of it by rule", "change", "each stopped", &y.table)
 }
 
 const yearRow = "%-26s %10v %14v %8v %13v\n"
@@ -71,8 +71,8 @@ type year struct {
 	random *rand.Rand
 	mails  string // the file with a line for each run of the work of once
 
-	outages []reign       // from each stop that has left no majority, until a majority answers again
-	change  time.Duration // that the latest change has taken
+	outages []journal.Term // from each stop that has left no majority, until a majority answers again
+	change  time.Duration  // that the latest change has taken
 	table   strings.Builder
 }
 
@@ -103,14 +103,14 @@ func (y *year) deploy(list []*site) {
 	old := y.list
 	y.list, y.change = list, 0
 	for _, s := range list {
-		stopped := monotonic()
+		stopped := instant(monotonic())
 		if s.runs > 0 {
 			y.stop(s)
 		}
 		began := time.Now()
 		if y.boot(s); len(old) == 1 && s == old[0] {
 			y.status(s)
-			y.outages = append(y.outages, reign{first: stopped, last: monotonic()})
+			y.outages = append(y.outages, journal.Term{First: stopped, Last: instant(monotonic())})
 		}
 		y.awaitOK("ready", s)
 		switch took, follows := time.Since(began).Round(time.Millisecond), y.follows(s); {
@@ -142,16 +142,16 @@ func (y *year) loseMaster() *site {
 // it needs: all for a founding, and otherwise a majority.
 func (y *year) rename(name string, needed int) {
 	y.name = name
-	var outage reign
+	var outage journal.Term
 	for k, s := range y.shuffled(y.list) {
 		if k == 1 {
-			outage.first = monotonic()
+			outage.First = instant(monotonic())
 		}
 		y.stop(s)
 		began := time.Now()
 		if y.boot(s); k+1 == needed {
 			y.status(s)
-			outage.last = monotonic()
+			outage.Last = instant(monotonic())
 			y.awaitOK("ready", y.list[:needed]...)
 			y.change, y.outages = time.Since(began).Round(time.Millisecond), append(y.outages, outage)
 		}
@@ -164,19 +164,12 @@ func (y *year) rename(name string, needed int) {
 
 // vacancy returns the longest time between two terms during an action, apart from the outages.
 func (y *year) vacancy(action func()) time.Duration {
-	covered := y.master(0).before
+	from := instant(y.master(0).before)
 	action()
 	y.master(0)
-	spans := slices.Clone(y.outages)
-	for _, r := range y.reigns {
-		spans = append(spans, *r)
-	}
-	slices.SortFunc(spans, func(a, b reign) int { return cmp.Compare(a.first, b.first) })
-	var longest int64
-	for _, r := range spans {
-		longest, covered = max(longest, r.first-covered), max(covered, r.last)
-	}
-	return time.Duration(longest).Round(time.Millisecond)
+	spans := slices.Concat(y.outages, y.terms.History())
+	slices.SortFunc(spans, func(a, b journal.Term) int { return a.First.Compare(b.First) })
+	return journal.Vacancy(spans, from, instant(monotonic())).Round(time.Millisecond)
 }
 
 // mustHaveMailed waits until each node has had its turn at the work of once, and checks how often that has run.

@@ -43,12 +43,7 @@ func (j *Journal) Record(node int, line string) bool {
 	id := Job{Node: node}
 	var micros int64
 	if _, err := fmt.Sscanf(line, "step %d %d %d", &id.PID, &id.Token, &micros); err == nil {
-		at := time.UnixMicro(micros)
-		if i := slices.IndexFunc(j.terms, func(t Term) bool { return t.Job == id }); i >= 0 {
-			j.terms[i].Last = at
-		} else {
-			j.terms = append(j.terms, Term{Job: id, First: at, Last: at})
-		}
+		j.extend(id, time.UnixMicro(micros), time.UnixMicro(micros))
 	} else if _, err := fmt.Sscanf(line, "ended %d", &id.Token); err == nil {
 		if i := slices.IndexFunc(j.terms, func(t Term) bool { return t.Token == id.Token }); i >= 0 {
 			j.terms[i].Ended = true
@@ -58,9 +53,30 @@ func (j *Journal) Record(node int, line string) bool {
 	} else {
 		return false
 	}
+	j.announce()
+	return true
+}
+
+// Sample records that a job was valid at some instant between two readings of the clock.
+// Its term then counts from the end of its first sample to the beginning of its last, so First may be after Last.
+func (j *Journal) Sample(id Job, before, after time.Time) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.extend(id, before, after)
+	j.announce()
+}
+
+func (j *Journal) extend(id Job, before, after time.Time) {
+	if i := slices.IndexFunc(j.terms, func(t Term) bool { return t.Job == id }); i >= 0 {
+		j.terms[i].Last = before
+	} else {
+		j.terms = append(j.terms, Term{Job: id, First: after, Last: before})
+	}
+}
+
+func (j *Journal) announce() {
 	close(j.changed)
 	j.changed = make(chan struct{})
-	return true
 }
 
 // AwaitReady waits until that many nodes have started.
@@ -134,6 +150,9 @@ func Vacancy(history []Term, from, to time.Time) (longest time.Duration) {
 func Violations(history []Term) (found []string) {
 	for i, t := range history {
 		for _, earlier := range history[:i] {
+			if t.Token < earlier.Token && t.Last.Before(earlier.First) {
+				continue // the job was paused within its only Sample, which began in time
+			}
 			if t.First.Before(earlier.Last) {
 				found = append(found, fmt.Sprintf("%v began %v before %v ended", t.Job, earlier.Last.Sub(t.First), earlier.Job))
 			} else if t.Token != 0 && t.Token <= earlier.Token {
