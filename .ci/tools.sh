@@ -43,7 +43,6 @@ release_tools() {
   command -v mkfs.ext4 >/dev/null || missing+=(e2fsprogs) # a disk that stalls
   command -v rebar3 >/dev/null || missing+=(rebar3)
   command -v mix >/dev/null || missing+=(elixir)
-  command -v dnsmasq >/dev/null || missing+=(dnsmasq-base) # without a service
   command -v ip >/dev/null || missing+=(iproute2)
   imports 'etcd3' || missing+=(python3-etcd3)
   imports 'patroni.dcs.etcd3' || missing+=(patroni python3-etcd)
