@@ -24,11 +24,18 @@ defmodule Mix.Tasks.Compile.VecheProgram do
 
   @impl true
   def run(_args) do
-    args = ["src/build_program.escript", Path.join(Mix.Project.app_path(), "priv")]
+    app = Mix.Project.app_path()
+    chunk = Path.join(app, "doc/chunks/veche.chunk")
 
-    case System.cmd("escript", args, cd: __DIR__, into: IO.stream(:stdio, :line)) do
+    if Mix.Utils.stale?([Path.join(__DIR__, "src/veche.erl")], [chunk]) do
+      escript(["src/build_docs.escript", Path.join(app, "doc")])
+    end
+
+    case escript(["src/build_program.escript", Path.join(app, "priv")]) do
       {_, 0} -> {:noop, []}
       _ -> Mix.raise("Could not provide the program veche")
     end
   end
+
+  defp escript(args), do: System.cmd("escript", args, cd: __DIR__, into: IO.stream(:stdio, :line))
 end
