@@ -196,6 +196,7 @@ func TestUnknownVariables_AreNoticed(t *testing.T) {
 	// A mistyped variable is told, with what was perhaps meant; others are left alone.
 	environ := []string{"PATH=x", "VECHE_DATADIR=/x", "VECHE_DATA_DIR=/x", "VECHE_CONFIG=y", "VECHE=", "ETCD_DATADIR=/x", "ETCD_MAX_WALS=1", "ETCD_VERSION=3.5.0"}
 	environ = append(environ, "VECHE_PROGRAM=veche", "VECHE_ELECTION=job", "VECHE_TOKEN=2")
+	environ = append(environ, "VECHE_PLATFORM=none", "VECHE_MIRROR=https://mirror.test")
 	environ = append(environ, "ETCD_SERVICE_HOST=10.0.0.1", "ETCD_SERVICE_PORT_CLIENT=2379", "ETCD_PORT=tcp://10.0.0.1:2379", "ETCD_METRICS_PORT_2381_TCP_ADDR=10.0.0.1", "VECHE_PORT=x")
 	got := unknownVariables(environ)
 	if strings.Count(got, "\n") != 2 || !strings.Contains(got, "variable=VECHE_DATADIR nearest=VECHE_DATA_DIR") || !strings.Contains(got, "variable=ETCD_DATADIR nearest=ETCD_DATA_DIR") {

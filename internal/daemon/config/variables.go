@@ -67,8 +67,9 @@ func variableOf(prefix, setting string) string {
 }
 
 // otherVariable matches the variables that only look like settings: those that Kubernetes sets for
-// each service, those of veche's other commands, and the version that images of etcd state.
-var otherVariable = regexp.MustCompile(`_SERVICE_(HOST|PORT(_.+)?)$|_PORT(_\d+_(TCP|UDP|SCTP)(_.+)?)?$|^VECHE_(PROGRAM|ELECTION|TOKEN|USER|PASSWORD)$|^ETCD_VERSION$`)
+// each service, those of veche's other commands and of the packages' builds, and the version that images of etcd state.
+var otherVariable = regexp.MustCompile(`_SERVICE_(HOST|PORT(_.+)?)$|_PORT(_\d+_(TCP|UDP|SCTP)(_.+)?)?$|` +
+	`^VECHE_(PROGRAM|PLATFORM|MIRROR|ELECTION|TOKEN|USER|PASSWORD)$|^ETCD_VERSION$`)
 
 // NoteVariables notes the variables in environ (os.Environ's) that look like settings of fs and are none.
 func (c *Config) NoteVariables(fs *pflag.FlagSet, environ []string) {

@@ -2,10 +2,14 @@
 %% Usage: escript src/build_program.escript PRIV
 %%
 %% Puts the program into the directory PRIV, as OS/ARCH/veche. rebar3 and mix run this script in the
-%% application's directory. A package from Hex unpacks the program, and one from git builds it with Go.
+%% application's directory. The program comes from the first of these that the package has:
 %%
-%% If that is impossible, the script only warns, since the user may have a program elsewhere. It fails
-%% only for a platform that VECHE_PLATFORM names.
+%%   programs.config   A package of make dist unpacks the program.
+%%   release.config    A published release downloads it. From git, it goes on if the download cannot be reached.
+%%   Veche's source    A package from git builds it with Go.
+%%
+%% If the package has no program for this machine, the script only warns, since the user may have one elsewhere.
+%% It fails for a platform that VECHE_PLATFORM names, and for a download that is damaged or has no substitute.
 -mode(compile).
 
 %% The top of Veche's source. In a sparse checkout only git has its files.
@@ -13,9 +17,15 @@
 
 -define(ADVICE,
     "To include it, install Go 1.26 or later (https://go.dev/dl/), remove _build and compile again.\n"
+    "The tag of a published release needs no Go, since it downloads the program.\n"
     "Or put veche on the path, or name it in VECHE_PROGRAM or the setting program, where your\n"
     "application runs. VECHE_PLATFORM=none turns this warning off.\n"
     "For an image without Go, see Veche's docs/elect/containers.md."
+).
+
+-define(DOWNLOAD_ADVICE,
+    "Compile again, or name a copy of the release's files in VECHE_MIRROR. With VECHE_PLATFORM=none, the package\n"
+    "downloads nothing; then put veche on the path where your application runs."
 ).
 
 -spec main([string()]) -> ok.
@@ -30,6 +40,10 @@ main([Directory]) ->
             _ -> provide(Priv, Wanted)
         end
     catch
+        throw:{fatal, Why} ->
+            clear(Priv),
+            say("veche: ~ts~n~s", [Why, ?DOWNLOAD_ADVICE]),
+            halt(1);
         throw:Why when Wanted =:= "" ->
             clear(Priv),
             say("warning: the application veche lacks its program, because ~ts~n~s", [Why, ?ADVICE]);
@@ -40,9 +54,12 @@ main([Directory]) ->
     end.
 
 host() ->
-    {ok, Module, Code} = compile:file("src/veche_program.erl", [binary]),
+    (load("src/veche_program.erl")):platform().
+
+load(File) ->
+    {ok, Module, Code} = compile:file(File, [binary]),
     {module, Module} = code:load_binary(Module, "", Code),
-    Module:platform().
+    Module.
 
 %% The file VERSION is written last, and tells whether the program is up to date.
 provide(Priv, Platform) ->
@@ -50,9 +67,10 @@ provide(Priv, Platform) ->
     Program = filename:join([Priv, Platform, "veche"]),
     Stamp = filename:join([Priv, Platform, "VERSION"]),
     {Version, Make} =
-        case file:consult("programs.config") of
-            {ok, [{Packaged, Parts}]} -> {Packaged, fun() -> unpack(Parts, Platform, Priv, Program) end};
-            {error, enoent} -> from_source(Platform, Priv, Program)
+        case {file:consult("programs.config"), release()} of
+            {{ok, [{Packaged, Parts}]}, _} -> {Packaged, fun() -> unpack(Parts, Platform, Priv, Program) end};
+            {{error, enoent}, {Tag, Files}} -> {Tag, fun() -> download(Tag, Files, Platform, Priv, Program) end};
+            {{error, enoent}, none} -> from_source(version(), Platform, Priv, Program)
         end,
     case is_fixed(Version) andalso file:read_file(Stamp) =:= {ok, list_to_binary(Version)} of
         true ->
@@ -78,8 +96,14 @@ clear(Priv) ->
 unpack(Parts, Platform, Priv, Program) ->
     case lists:keyfind(Platform, 1, Parts) of
         {_, Packages} -> ok = file:write_file(Program, zlib:gunzip([part(P) || P <- Packages]));
-        false -> throw(["this package has it only for ", lists:join(", ", [P || {P, _} <- Parts]), "."])
+        false -> throw(only_for(Parts))
     end,
+    copy_licences(Priv).
+
+only_for(Programs) ->
+    ["this package has it only for ", lists:join(", ", [element(1, P) || P <- Programs]), "."].
+
+copy_licences(Priv) ->
     [{ok, _} = file:copy(Name, filename:join(Priv, Name)) || Name <- ["LICENSE", "THIRD-PARTY.txt"]].
 
 part(Package) ->
@@ -88,13 +112,65 @@ part(Package) ->
         {error, _} -> throw(["the package ", Package, " is not beside this one."])
     end.
 
-from_source(Platform, Priv, Program) ->
-    Version = version(),
+%% A checkout that has changed the program since the tag is no longer that release.
+release() ->
+    case file:consult("release.config") of
+        {ok, [{Tag, Files}]} ->
+            case git(["diff", "--raw", "refs/tags/" ++ Tag, "--", ".", ":!clients"]) of
+                {ok, ":" ++ _Change} -> none;
+                _ -> {Tag, Files}
+            end;
+        {error, enoent} ->
+            none
+    end.
+
+download(Tag, Files, Platform, Priv, Program) ->
+    case {fetch(Tag, Files, Platform), source()} of
+        {{ok, Bytes}, _} ->
+            ok = file:write_file(Program, Bytes),
+            copy_licences(Priv);
+        {{absent, Why}, none} ->
+            throw(Why);
+        {{Failure, Why}, Source} when Failure =:= damaged; Source =:= none ->
+            throw({fatal, Why});
+        {{_, Why}, _} ->
+            say("veche: ~ts~nVECHE_MIRROR can name a copy of the release's files. Trying to build with Go.", [Why]),
+            {Tag, Build} = from_source(Tag, Platform, Priv, Program),
+            Build()
+    end.
+
+fetch(Tag, Files, Platform) ->
+    case lists:keyfind(Platform, 1, Files) of
+        false ->
+            {absent, only_for(Files)};
+        {_, Original, Sha256} ->
+            Url =
+                case string:trim(os:getenv("VECHE_MIRROR", ""), trailing, "/") of
+                    "" -> Original;
+                    Mirror -> lists:append([Mirror, "/", Tag, "/", filename:basename(Original)])
+                end,
+            Shown = re:replace(Url, "(^|//)[^/]*@", "\\1", [unicode, {return, list}]), % without a password
+            say("Downloading the program veche from ~ts", [Shown]),
+            case (load("build/veche_download.erl")):program(Url, Sha256) of
+                {ok, Bytes} -> {ok, Bytes};
+                {damaged, Why} -> {damaged, [Shown, " is refused, because ", Why, "."]};
+                {unreachable, Why} -> {unreachable, [Shown, " cannot be reached, because ", Why, "."]}
+            end
+    end.
+
+from_source(Version, Platform, Priv, Program) ->
     Build = fun(Source) -> build(Source, Platform, Version, Program) end,
+    case source() of
+        whole -> {Version, fun() -> Build(?TOP) end};
+        sparse -> {Version, fun() -> with_export(filename:join(Priv, "source"), Build) end};
+        none -> throw("this copy of the package is not inside a checkout of Veche.")
+    end.
+
+source() ->
     case {filelib:is_dir(?TOP ++ "/cmd/veche"), git(["cat-file", "-e", "HEAD:cmd/veche"])} of
-        {true, _} -> {Version, fun() -> Build(?TOP) end};
-        {false, {ok, _}} -> {Version, fun() -> with_export(filename:join(Priv, "source"), Build) end};
-        {false, {error, _}} -> throw("this copy of the package is not inside a checkout of Veche.")
+        {true, _} -> whole;
+        {false, {ok, _}} -> sparse;
+        {false, {error, _}} -> none
     end.
 
 %% The version that make would give the program.
