@@ -1,7 +1,8 @@
 """The build backend (PEP 517), which pip runs to install from a git URL or a checkout.
 
 It builds the program with Go. If it cannot, it warns and leaves the program out, since the user may
-have one elsewhere. Only a platform that VECHE_PLATFORM names is required.
+have one elsewhere. It fails instead for a platform that VECHE_PLATFORM names, and for a published
+release that has a wheel for this machine. It downloads nothing.
 """
 
 from __future__ import annotations
@@ -23,10 +24,13 @@ from veche_wheel import PROGRAM, PROJECT, TAGS
 # The version of a source without a release's tag.
 _VERSION = "0.1.0"
 _TOP = PROJECT.parent.parent
+# Only the tag of a published release has this file. Each line has a platform, and the URL of its wheel.
+_WHEELS = PROJECT / "backend/wheels.txt"
 
 _ADVICE = """To include it, install Go 1.26 or later (https://go.dev/dl/), and repeat pip install with
---force-reinstall --no-cache-dir. Or put veche on the path, or name it in VECHE_PROGRAM, where your
-application runs. VECHE_PLATFORM=none turns this warning off.
+--force-reinstall --no-cache-dir. The wheel of a published release needs no Go.
+Or put veche on the path, or name it in VECHE_PROGRAM, where your application runs.
+VECHE_PLATFORM=none turns this warning off.
 For an image without Go, see Veche's docs/elect/containers.md."""
 
 
@@ -44,6 +48,12 @@ def build_wheel(
         try:
             files[PROGRAM] = _build(target, release)
         except _NoProgram as error:
+            if url := _published_wheels().get(target):
+                sys.exit(
+                    f"veche: the program cannot be built, because {error}\n"
+                    f"Install the release's wheel, which needs no Go:\n  pip install {url}\n"
+                    "Or set VECHE_PLATFORM=none, and put veche on the path where your application runs."
+                )
             if wanted:
                 sys.exit(f"veche: VECHE_PLATFORM is {wanted}, but {error}")
             _warn(f"warning: the package veche lacks its program, because {error}\n{_ADVICE}")
@@ -78,6 +88,11 @@ def _versions() -> tuple[str, str]:
     if commit := _describe("--always", "--exclude", "*", "--dirty=.changed"):
         return f"{_VERSION}+g{commit}", f"v0.0.0-dev+{commit}"
     return _VERSION, "v0.0.0-dev+source"
+
+
+def _published_wheels() -> dict[str, str]:
+    lines = _WHEELS.read_text("utf-8").splitlines() if _WHEELS.exists() else []
+    return {target: url for target, url in map(str.split, lines)}
 
 
 def _describe(*flags: str) -> str:

@@ -66,6 +66,11 @@ def modules() -> dict[str, bytes]:
     return {path.relative_to(source).as_posix(): path.read_bytes() for path in paths}
 
 
+def file_name(version: str, platform: str | None) -> str:
+    """Return the name of a wheel."""
+    return f"veche-{version}-py3-none-{'.'.join(sorted(TAGS[platform] if platform else ['any']))}.whl"
+
+
 def write(
     directory: str,
     version: str,
@@ -86,7 +91,7 @@ def write(
         files[f"{info}/entry_points.txt"] = b"[console_scripts]\nveche = veche._executable:main\n"
     record = "".join(f"{name},sha256={_digest(data)},{len(data)}\n" for name, data in files.items())
     files[f"{info}/RECORD"] = f"{record}{info}/RECORD,,\n".encode()
-    wheel = f"veche-{version}-py3-none-{'.'.join(sorted(tags))}.whl"
+    wheel = file_name(version, platform)
     with zipfile.ZipFile(Path(directory, wheel), "w") as archive:
         for name, data in files.items():
             entry = zipfile.ZipInfo(name)
