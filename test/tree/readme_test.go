@@ -30,6 +30,20 @@ func TestReadme_ElixirIsTheTestedExample(t *testing.T) {
 	}
 }
 
+// Goal: each setting has a command line beside its line for Elixir, and the two name the same setting.
+func TestReadme_EachSettingIsAlsoACommand(t *testing.T) {
+	pairs := regexp.MustCompile("```sh\n(veche elect .*)\n```\n\n```elixir\nconfig :veche, (\\w+):").
+		FindAllStringSubmatch(read(t, "README.md"), -1)
+	if len(pairs) != 4 {
+		t.Errorf("README.md has %d settings with a command line, want 4", len(pairs))
+	}
+	for _, pair := range pairs {
+		if flag := " --" + strings.Replace(pair[2], "nodes", "peers", 1) + " "; !strings.Contains(pair[1], flag) {
+			t.Errorf("%s lacks%s", pair[1], flag)
+		}
+	}
+}
+
 // Goal: the Russian README shows the same commands, programs and figures as the English one.
 func TestReadme_RussianMatches(t *testing.T) {
 	english, russian := read(t, "README.md"), read(t, "README.ru.md")

@@ -27,7 +27,7 @@ func TestPage_ExamplesRun(t *testing.T) {
 	testenv.Check(t, os.WriteFile(filepath.Join(dir, "workers.py"), []byte(blocks("python", 1)[0]), 0o600))
 	out, log := must(os.Create(filepath.Join(dir, "out"))), must(os.Create(filepath.Join(dir, "log"))) // the servers would hold a pipe open
 	defer func() { _, _ = out.Close(), log.Close() }()
-	found := strings.TrimSpace(testenv.CodeBlocks(t, "../../README.md", "sh", 6)[5])
+	found := strings.TrimSpace(testenv.CodeBlocks(t, "../../README.md", "sh", 10)[9])
 	commands, shown := blocks("sh", 3), blocks("text", 2)
 	script := strings.Join(commands, "") + found + " >&2 &\nmembers=127.0.0.1:2181\n" + commands[2] + "kill -KILL $(jobs -p)"
 	cmd := exec.Command("timeout", "--foreground", "3m", "bash", "-ec", script)
