@@ -4,7 +4,8 @@ VECHE = go run ./cmd/veche
 export CGO_ENABLED = 0
 # A release has no data for debuggers. Without those, and with one thread for each package, the compiler has less work.
 # Package pgconn imports pgtype for one constant, and inlining makes that nearly twice as slow to compile.
-LEAN ?= '-gcflags=all=-dwarf=false -c=1' '-gcflags=github.com/jackc/pgx/v5/pgtype=-dwarf=false -c=1 -l'
+RELEASE_FLAGS = '-gcflags=all=-dwarf=false -c=1' '-gcflags=github.com/jackc/pgx/v5/pgtype=-dwarf=false -c=1 -l'
+LEAN ?= $(RELEASE_FLAGS)
 export GOFLAGS := $(filter-out -trimpath $(LEAN),$(shell go env GOFLAGS)) -trimpath $(LEAN)
 # Go's own limit is 10 minutes for each package, which a slow or busy machine reaches.
 GOTEST ?= go test -timeout 60m
@@ -73,8 +74,9 @@ vet:
 	for m in $(MODULES); do go vet -C $$m ./... || exit; done
 # Only the lines that have changed since this commit must fit into 120 columns.
 LINE_LENGTHS = golangci-lint run --build-tags $(TAGS) --enable-only lll --new-from-rev a33fcf9c
-##! run the linters of Go, Python and Erlang
+##! run the linters of Go, Python, Erlang and the workflows
 lint: lint-erlang
+	actionlint .github/workflows/*.yml
 	golangci-lint run --build-tags $(TAGS) ./...
 	for m in $(MODULES); do (cd $$m && golangci-lint run ./...) || exit; done
 	for m in . $(MODULES); do (cd $$m && $(LINE_LENGTHS) ./...) || exit; done
@@ -89,19 +91,22 @@ fix: ; gofmt -w . && go mod tidy && npm exec --yes --package=prettier@3.10.2 -- 
 have-erlang: ; @command -v erlc >/dev/null || { echo 'This needs Erlang/OTP 25 or later: apt install erlang-base, or brew install erlang.' >&2; exit 1; }
 ERLC = erlc -Werror +debug_info +warn_export_vars +warn_unused_import
 lint-erlang: have-erlang
-	rm -rf bin/erlang && mkdir -p bin/erlang
+	rm -rf bin/erlang && mkdir -p bin/erlang/build
 	$(ERLC) +warn_missing_spec +warn_untyped_record -o bin/erlang clients/erlang/veche/src/*.erl test/takeover/*.erl test/kubernetes/testdata/*.erl
+	$(ERLC) +warn_missing_spec -o bin/erlang/build clients/erlang/veche/build/*.erl
 	$(ERLC) -o bin/erlang clients/erlang/veche/test/*.erl
 	erl -noshell -eval 'case [P || {_, [_ | _]} = P <- xref:d("bin/erlang")] of [] -> halt(); Ps -> io:format("xref: ~p~n", [Ps]), halt(1) end'
 	erl -noshell -eval 'halt(try edoc:application(veche, "clients/erlang/veche", [{dir, "bin/erlang/doc"}]) of ok -> 0 catch _:_ -> 1 end)'
 # Dialyzer's table of OTP takes a minute to build, and is kept with the tools of .ci/run.
+# It lacks the applications that the download calls, which the package itself must not use.
 types-erlang: have-erlang
 	plt=$${XDG_CACHE_HOME:-$$HOME/.cache}/veche-ci/dialyzer-$$(erl -noshell -eval 'io:put_chars(erlang:system_info(version)), halt()').plt; \
 	[ -f "$$plt" ] || { mkdir -p "$${plt%/*}" && dialyzer --quiet --build_plt --apps erts kernel stdlib --output_plt "$$plt.$$$$" && mv "$$plt.$$$$" "$$plt"; } && \
-	dialyzer --plt "$$plt" -Wunknown -Wunmatched_returns -Werror_handling --src clients/erlang/veche/src
+	dialyzer --plt "$$plt" -Wunknown -Wunmatched_returns -Werror_handling --src clients/erlang/veche/src && \
+	dialyzer --plt "$$plt" --no_check_plt --quiet -Wno_unknown -Wunmatched_returns --src clients/erlang/veche/build
 
 ##@ Generate
-.PHONY: reference picture model figures figure16 links image
+.PHONY: reference picture model figures figure16 links
 ##! write docs/reference from the code
 reference: bin/test/veche
 	$(PREBUILT) $(TEST) -run '^TestReference_' ./cmd/veche ./internal/daemon/config ./test/manual -args -write-reference
@@ -117,14 +122,10 @@ figures: model ; go run ./web/figures -dir bin/figures
 figure16: ; mkdir -p bin && go run $(LAB) ./cmd/veche sim figure16 --svg bin/figure16.svg $(ARGS)
 ## plot what faulty links cost
 links: ; mkdir -p bin && go run $(LAB) ./cmd/veche sim links --svg bin/links.svg $(ARGS)
-BUILD = podman build --timestamp 0
-## build the container image
-image: build bin/THIRD-PARTY.txt
-	rm -rf bin/image && mkdir -p bin/image/data bin/image/links && cp bin/veche LICENSE bin/THIRD-PARTY.txt bin/image && ln -s /veche bin/image/links/etcd
-	$(BUILD) -f deploy/container/Containerfile -t veche bin/image
 
 include web/site/site.mk
 include deploy/package.mk
+include deploy/publish.mk
 include test/suites.mk
 include test/searches.mk
 include bench/bench.mk

@@ -3,11 +3,11 @@
 # Tools are kept outside the checkout, so that a fresh clone finds them.
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/veche-ci
 export kubernetes=$cache/kubernetes-1.34 linter=$cache/golangci-lint-2.12.2 gotestsum=$cache/gotestsum-1.13.0
-export ruff=$cache/ruff-0.16.9
+export ruff=$cache/ruff-0.16.9 actionlint=$cache/actionlint-1.7.12
 # For make test-runtimes. Each name lists packages and their versions. Debian has the oldest Erlang and Elixir.
 export OLDEST_PYTHON=$cache/python-3.9.23-gevent-25.5.1 NEWEST_PYTHON=$cache/python-3.15.1
 export NEWEST_BEAM=$cache/erlang-29.0.1-elixir-1.19.5
-export PATH="$linter/bin:$gotestsum/bin:$PATH:$kubernetes/bin:$ruff/bin"
+export PATH="$linter/bin:$gotestsum/bin:$PATH:$kubernetes/bin:$ruff/bin:$actionlint/bin"
 
 # gate_tools installs what the gate uses.
 gate_tools() {
@@ -32,6 +32,7 @@ gate_tools() {
   fi
   from_conda "$linter/bin/golangci-lint" golangci-lint="${linter##*-}"
   from_conda "$ruff/bin/ruff" ruff="${ruff##*-}"
+  from_conda "$actionlint/bin/actionlint" actionlint="${actionlint##*-}"
   [ -x "$gotestsum/bin/gotestsum" ] || GOBIN="$gotestsum/bin" go install "gotest.tools/gotestsum@v${gotestsum##*-}"
   go version
 }
@@ -60,6 +61,7 @@ release_tools() {
   imports 'kazoo, pytest, mock, eventlet, objgraph, puresasl' ||
     missing+=(python3-{kazoo,pytest,mock,eventlet,objgraph,pure-sasl})
   command -v qemu-aarch64 >/dev/null || missing+=(qemu-user) # registers nothing with binfmt_misc
+  for program in gh buildah skopeo; do command -v $program >/dev/null || missing+=($program); done # a release
   command -v curl >/dev/null || missing+=(curl)
   command -v openssl >/dev/null || missing+=(openssl)
   from_debian "${missing[@]}"

@@ -1,5 +1,5 @@
 # Installing, releasing and packaging: see docs/start/install.md. The Makefile includes this file.
-.PHONY: install release image-files dist cross test-install
+.PHONY: install release image image-files programs have-python dist cross test-install
 
 # The tag of a release, or else the commit.
 VERSION = $(shell git describe --exact-match --match 'v[0-9]*' --dirty 2>/dev/null || \
@@ -42,6 +42,15 @@ bin/THIRD-PARTY.txt:
 			{ echo "$$name has no licence file" >&2; exit 1; }; \
 	done >$@
 
+# image_context PROGRAM fills bin/image with what deploy/container/Containerfile copies.
+image_context = rm -rf bin/image; mkdir -p bin/image/data bin/image/links; \
+	cp $(1) LICENSE bin/THIRD-PARTY.txt bin/image; ln -s /veche bin/image/links/etcd; chmod -R u=rwX,go=rX bin/image
+BUILD = podman build --timestamp 0
+## build the container image
+image: build bin/THIRD-PARTY.txt
+	set -e; $(call image_context,bin/veche)
+	$(BUILD) -f deploy/container/Containerfile -t veche bin/image
+
 # The files are laid out for /usr/local: see docs/elect/containers.md. Without ARCH, they are for this processor.
 ## build the program for an application's image; ARCH selects the processor
 image-files: bin/THIRD-PARTY.txt
@@ -49,13 +58,30 @@ image-files: bin/THIRD-PARTY.txt
 	$(LAZY_GC) GOOS=linux GOARCH=$(ARCH) $(GOBUILD) -o bin/image-files/bin/veche ./cmd/veche
 	cp LICENSE bin/THIRD-PARTY.txt bin/image-files/share/doc/veche
 
-# bin/package holds the files of one platform at a time, and bin/programs the programs of all.
-## build archives and packages into dist
-dist: build bin/THIRD-PARTY.txt
+# The tag of a published release names the Go that has built its programs. With that Go and none of this machine's
+# settings, they come out the same byte for byte, and so have the checksums of the tag.
+ifneq ($(wildcard deploy/go-version),)
+programs dist: export GOTOOLCHAIN = $(shell cat deploy/go-version)
+programs dist: export GOFLAGS = -trimpath -buildvcs=false $(RELEASE_FLAGS)
+programs dist: export GOAMD64 = v1
+programs dist: export GOARM64 = v8.0
+programs dist: export GOFIPS140 = off
+programs dist: export GOEXPERIMENT =
+endif
+## build the program for all PLATFORMS into bin/programs
+programs: model bin/THIRD-PARTY.txt
 	@echo '$(VERSION)' | grep -qE '^v?[0-9]+\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?$$' || { echo 'VERSION must be like v0.1.0' >&2; exit 2; }
-	@command -v python3 >/dev/null || { echo 'The wheels need Python 3.9 or later: apt install python3.' >&2; exit 2; }
-	rm -rf dist bin/package bin/programs && mkdir -p dist/hex bin/package/completions bin/package/doc bin/programs
-	cp LICENSE bin/THIRD-PARTY.txt bin/programs
+	rm -rf bin/programs && mkdir -p bin/programs && cp LICENSE bin/THIRD-PARTY.txt bin/programs
+	@set -e; for p in $(PLATFORMS); do \
+		echo "building the program for $$p"; \
+		$(LAZY_GC) GOOS=$${p%/*} GOARCH=$${p#*/} $(GOBUILD) -o bin/programs/$$p/veche ./cmd/veche; \
+	done
+
+have-python: ; @command -v python3 >/dev/null || { echo 'The wheels need Python 3.9 or later: apt install python3.' >&2; exit 2; }
+# bin/package holds the files of one platform at a time.
+## build archives and packages into dist
+dist: have-python programs build
+	rm -rf dist bin/package && mkdir -p dist/hex bin/package/completions bin/package/doc
 	for shell in bash zsh fish; do bin/veche completion $$shell >bin/package/completions/veche.$$shell || exit; done
 	tar -cf - $(addprefix --exclude=,$(LEFTOVERS)) $(MANUAL) | tar -C bin/package/doc -xf -
 	cp bin/THIRD-PARTY.txt bin/package/doc
@@ -63,15 +89,14 @@ dist: build bin/THIRD-PARTY.txt
 	cp -R LICENSE deploy/systemd bin/package
 	sed 's|/usr/local/bin/|/usr/bin/|' deploy/systemd/veche.service >bin/veche.service
 	@set -e; for p in $(PLATFORMS); do \
-		os=$${p%/*} arch=$${p#*/}; name=veche_$(VERSION:v%=%)_$${os}_$$arch; echo "building $$name"; \
-		GOOS=$$os GOARCH=$$arch $(GOBUILD) -o bin/package/veche ./cmd/veche; \
+		os=$${p%/*} arch=$${p#*/}; name=veche_$(VERSION:v%=%)_$${os}_$$arch; echo "packing $$name"; \
+		cp bin/programs/$$p/veche bin/package; \
 		cp -R bin/package dist/$$name; tar -C dist -czf dist/$$name.tar.gz $$name; rm -r dist/$$name; \
 		[ $$os != linux ] || ARCH=$$arch VERSION=$(VERSION) $(NFPM) package --config deploy/deb/nfpm.yaml --target dist/$$name.deb; \
 		python3 clients/python/backend/veche_wheel.py dist $(VERSION) $$p bin/package/veche LICENSE bin/THIRD-PARTY.txt; \
-		mkdir -p bin/programs/$$p; mv bin/package/veche bin/programs/$$p; \
 	done
 	CGO_ENABLED=0 go run -trimpath ./internal/dev/release -hex dist/hex -version $(VERSION) -programs bin/programs
-	rm -r bin/package bin/programs
+	rm -r bin/package
 	cd dist && $$(command -v sha256sum || echo shasum -a 256) veche* hex/* >SHA256SUMS && cat SHA256SUMS
 
 # With several packages go build compiles and does not link.

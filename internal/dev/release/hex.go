@@ -5,9 +5,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"path"
@@ -22,8 +20,10 @@ import (
 // above 16 MiB, and older ones such as rebar3 3.19 above 8 MiB. One program takes about 16 MiB.
 const partMax = 8_000_000
 
-// files are contents by path.
-type files map[string][]byte
+const (
+	erlangPackage = "clients/erlang/veche"
+	resourceFile  = "src/veche.app.src"
+)
 
 // hexPackage is a package in the format of https://github.com/hexpm/specifications.
 type hexPackage struct {
@@ -43,17 +43,13 @@ func writeHex(dir, version, programs string) error {
 	if err != nil {
 		return err
 	}
-	found, err := fs.Glob(os.DirFS(programs), "*/*/veche")
-	if err != nil || len(found) == 0 {
-		return errors.Join(fmt.Errorf("%s has no program", programs), err)
+	built, err := readPrograms(programs)
+	if err != nil {
+		return err
 	}
 	var index []string
-	for _, name := range found {
-		program, err := os.ReadFile(filepath.Join(programs, name))
-		if err != nil {
-			return err
-		}
-		platform, first := path.Dir(name), len(app.needs)
+	for _, platform := range slices.Sorted(maps.Keys(built)) {
+		program, first := built[platform], len(app.needs)
 		for data := range slices.Chunk(compress(program), partMax) {
 			part := hexPart(platform, version, len(app.needs)-first+1, data)
 			if err := part.write(dir); err != nil {
@@ -81,7 +77,7 @@ func hexVersion(version string) (string, error) {
 
 // hexApplication returns the package veche, as yet without programs.
 func hexApplication(version, programs string) (hexPackage, error) {
-	const source = "clients/erlang/veche"
+	const source = erlangPackage
 	app := hexPackage{name: "veche", version: version, description: "Runs a child on one node of a cluster at a time", files: files{}}
 	paths := map[string]string{
 		"README.md": source + "/../README.md", "mix.exs": source + "/mix.exs", "rebar.config": source + "/rebar.config",
@@ -101,9 +97,13 @@ func hexApplication(version, programs string) (hexPackage, error) {
 			return app, err
 		}
 	}
-	const resource = "src/veche.app.src"
-	app.files[resource] = regexp.MustCompile(`\{vsn, ".*?"\}`).ReplaceAll(app.files[resource], fmt.Appendf(nil, "{vsn, %q}", version))
+	app.files[resourceFile] = withVersion(app.files[resourceFile], version)
 	return app, nil
+}
+
+// withVersion returns the resource file of an application with another version.
+func withVersion(resource []byte, version string) []byte {
+	return regexp.MustCompile(`\{vsn, ".*?"\}`).ReplaceAll(resource, fmt.Appendf(nil, "{vsn, %q}", version))
 }
 
 // hexPart returns the package with part n of a program. It is an empty application that no other

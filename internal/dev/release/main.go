@@ -1,140 +1,35 @@
 package main
 
 import (
-	"bytes"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
-	"strings"
-)
-
-var (
-	modulePath  = regexp.MustCompile(`^[a-z0-9][a-z0-9-]*(\.[a-z0-9-]+)+(/[\w~-]+(\.[\w~-]+)*)*$`)
-	majorSuffix = regexp.MustCompile(`/v\d+$`)
-	semver      = regexp.MustCompile(`^(v` + number + `)\.` + number + `\.` + number + `(-` + label + `(\.` + label + `)*)?$`)
-)
-
-const (
-	number = `(0|[1-9]\d*)`
-	label  = `(` + number + `|\d*[A-Za-z-][0-9A-Za-z-]*)`
 )
 
 func main() {
-	module := flag.String("module", "", "the path under which the repository is published")
-	version := flag.String("version", "", "the tag to make")
-	hex := flag.String("hex", "", "make no tag, but write the packages for Hex into this directory")
-	programs := flag.String("programs", "", "with -hex, the directory with the programs and their licences")
+	var r release
+	flag.StringVar(&r.Module, "module", "", "the path under which the repository is published")
+	flag.StringVar(&r.Version, "version", "", "the tag to make")
+	flag.StringVar(&r.project, "project", "", "the repository's page on GitHub; the tag then names programs there")
+	flag.StringVar(&r.Image, "image", "", "with -project, the name of the image, without a version")
+	flag.StringVar(&r.toolchain, "go", "", "with -project, the version of Go that builds the programs")
+	flag.BoolVar(&r.PyPI, "pypi", false, "with -project, the tag's pages say that PyPI has the release")
+	flag.BoolVar(&r.Hex, "on-hex", false, "with -project, the tag's pages say that Hex has the release")
+	hex := flag.String("hex", "", "make no tag, but write the packages for a team's Hex repository into this directory")
+	out := flag.String("collect", "", "make no tag, but write what a tag's packages download into this directory")
+	programs := flag.String("programs", "", "with -hex or -collect, the directory with the programs and their licences")
 	flag.Parse()
-	if *hex != "" {
-		if err := writeHex(*hex, *version, *programs); err != nil {
-			fmt.Fprintln(os.Stderr, "release:", err)
-			os.Exit(1)
-		}
-		return
+	var err error
+	switch {
+	case *hex != "":
+		err = writeHex(*hex, r.Version, *programs)
+	case *out != "":
+		err = collect(*out, r.Version, *programs)
+	default:
+		err = r.tag()
 	}
-	if err := release(*module, *version); err != nil {
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "release:", err)
 		os.Exit(1)
 	}
-	fmt.Printf("Tagged %[2]s. After git push origin %[2]s, these work:\n  go install %[1]s/cmd/veche@%[2]s\n  go get %[1]s@%[2]s\n", *module, *version)
-}
-
-// checkNames returns an error if the go command would refuse a module with that version.
-func checkNames(module, version string) error {
-	if !modulePath.MatchString(module) {
-		return fmt.Errorf("MODULE is %q; give a host with a dot and a path, without scheme or port: make release MODULE=example.com/team/veche VERSION=v0.1.0", module)
-	}
-	m := semver.FindStringSubmatch(version)
-	if m == nil {
-		return fmt.Errorf("VERSION is %q; give one like VERSION=v0.1.0 or VERSION=v0.1.0-rc.1", version)
-	}
-	want := majorSuffix.ReplaceAllString(module, "")
-	if m[1] != "v0" && m[1] != "v1" {
-		want += "/" + m[1]
-	}
-	if module != want {
-		return fmt.Errorf("for %s the go command requires MODULE=%s", version, want)
-	}
-	return nil
-}
-
-func release(module, version string) error {
-	if err := checkNames(module, version); err != nil {
-		return err
-	}
-	var s shell
-	gitDir, head := s.run("git", "rev-parse", "--absolute-git-dir"), s.run("git", "rev-parse", "HEAD")
-	switch {
-	case s.err != nil:
-		return fmt.Errorf("a release needs a git checkout: %w", s.err)
-	case s.run("git", "tag", "--list", version) != "":
-		return fmt.Errorf("the tag %s exists, and a published version must never change; choose another VERSION", version)
-	case s.run("git", "status", "--porcelain", "--untracked-files=no") != "":
-		return errors.New("there are uncommitted changes, which the release would lack; commit them first")
-	case s.run("go", "list", "-m") != mainModule && s.err == nil:
-		return errors.New("this commit is a release itself; check out the main branch")
-	}
-	if exec.Command("git", "var", "GIT_COMMITTER_IDENT").Run() != nil { // a build machine without user.name
-		name, mail, _ := strings.Cut(s.run("git", "log", "-1", "--format=%cn%n%ce"), "\n")
-		s.env = []string{"GIT_AUTHOR_NAME=" + name, "GIT_AUTHOR_EMAIL=" + mail, "GIT_COMMITTER_NAME=" + name, "GIT_COMMITTER_EMAIL=" + mail}
-	}
-	tmp, err := os.MkdirTemp("", "veche-release-")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.RemoveAll(tmp) }()
-	s.dir = tmp
-	s.env = append(s.env, "GOWORK=off", "CGO_ENABLED=0")
-	git := func(args ...string) string { // with an index and a working tree of its own
-		g := s
-		g.env = append([]string{"GIT_DIR=" + gitDir, "GIT_WORK_TREE=" + tmp, "GIT_INDEX_FILE=" + filepath.Join(tmp, ".index")}, s.env...)
-		out := g.run("git", args...)
-		s.err = g.err
-		return out
-	}
-	git("read-tree", head)
-	git("checkout-index", "--all")
-	if s.err != nil {
-		return s.err
-	}
-	fmt.Println("Renaming the module to", module)
-	if err := renameTree(tmp, module); err != nil {
-		return err
-	}
-	s.run("go", "list", "-deps", "-test", "./...") // fails if an import does not resolve
-	fmt.Println("Building the model; the first time, this takes a minute.")
-	s.run("go", "run", "-trimpath", "./web/model/build")
-	git("add", "--update")
-	git("add", "--force", "web/page/built/*.gz", "web/page/built/*.json")
-	message := "release: " + module + " " + version
-	git("tag", "--annotate", "-m", message, version, git("commit-tree", "-p", head, "-m", message, git("write-tree")))
-	return s.err
-}
-
-// shell runs commands until one fails.
-type shell struct {
-	dir string
-	env []string // in addition to this process's
-	err error    // of the command that failed
-}
-
-// run returns the output of a command, or "" if it or an earlier one has failed.
-func (s *shell) run(name string, args ...string) string {
-	if s.err != nil {
-		return ""
-	}
-	var errs bytes.Buffer
-	cmd := exec.Command(name, args...)
-	cmd.Dir, cmd.Stderr = s.dir, &errs
-	cmd.Env = append(cmd.Environ(), s.env...)
-	out, err := cmd.Output()
-	if err != nil {
-		s.err = fmt.Errorf("%s %s: %w\n%s", name, strings.Join(args, " "), err, bytes.TrimSpace(errs.Bytes()))
-		return ""
-	}
-	return string(bytes.TrimSpace(out))
 }

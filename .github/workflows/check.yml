@@ -1,0 +1,48 @@
+# Runs the gate for each push and pull request, and the release check every night. It uses no secret.
+name: check
+
+on:
+  push:
+    branches: ["**"]
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch: # the release check
+
+permissions:
+  contents: read
+
+concurrency:
+  group: check-${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 60 || 360 }}
+    # The stages need Debian 12 and root, and make namespaces and loop devices. Some need a process 1 that reaps orphans.
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init --shm-size 2g --volume /dev:/dev
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # the tests build earlier releases
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+          post-cleanup: none
+      - name: The gate
+        if: github.event_name == 'push' || github.event_name == 'pull_request'
+        run: make ci
+      - name: The release check
+        if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        run: make ci STAGES=all
+      - uses: actions/upload-artifact@v7
+        if: failure()
+        with:
+          name: logs
+          path: bin/ci/*.log
+          overwrite: true

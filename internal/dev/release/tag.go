@@ -1,0 +1,121 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+var (
+	modulePath  = regexp.MustCompile(`^[a-z0-9][a-z0-9-]*(\.[a-z0-9-]+)+(/[\w~-]+(\.[\w~-]+)*)*$`)
+	majorSuffix = regexp.MustCompile(`/v\d+$`)
+	semver      = regexp.MustCompile(`^(v` + number + `)\.` + number + `\.` + number + `(-` + label + `(\.` + label + `)*)?$`)
+)
+
+const (
+	number = `(0|[1-9]\d*)`
+	label  = `(` + number + `|\d*[A-Za-z-][0-9A-Za-z-]*)`
+)
+
+// release describes a tag. The edits of the pages can use the exported fields and methods.
+type release struct {
+	Module, Version string
+	// The rest is set only for a release whose programs are published.
+	project, toolchain string
+	Image              string
+	PyPI, Hex          bool
+	Wheel              string // the URL of the wheel for Linux on amd64, or else of another one
+	PythonVersion      string
+}
+
+// checkNames returns an error if the go command would refuse a module with that version.
+func checkNames(module, version string) error {
+	if !modulePath.MatchString(module) {
+		return fmt.Errorf("MODULE is %q; give a host with a dot and a path, without scheme or port: make release MODULE=example.com/team/veche VERSION=v0.1.0", module)
+	}
+	m := semver.FindStringSubmatch(version)
+	if m == nil {
+		return fmt.Errorf("VERSION is %q; give one like VERSION=v0.1.0 or VERSION=v0.1.0-rc.1", version)
+	}
+	want := majorSuffix.ReplaceAllString(module, "")
+	if m[1] != "v0" && m[1] != "v1" {
+		want += "/" + m[1]
+	}
+	if module != want {
+		return fmt.Errorf("for %s the go command requires MODULE=%s", version, want)
+	}
+	return nil
+}
+
+// tag makes the tag, as a child of HEAD.
+func (r release) tag() error {
+	module, version := r.Module, r.Version
+	if err := checkNames(module, version); err != nil {
+		return err
+	}
+	var s shell
+	gitDir, head := s.run("git", "rev-parse", "--absolute-git-dir"), s.run("git", "rev-parse", "HEAD")
+	switch {
+	case s.err != nil:
+		return fmt.Errorf("a release needs a git checkout: %w", s.err)
+	case s.run("git", "tag", "--list", version) != "":
+		return fmt.Errorf("the tag %s exists, and a published version must never change; choose another VERSION", version)
+	case s.run("git", "status", "--porcelain", "--untracked-files=no") != "":
+		return errors.New("there are uncommitted changes, which the release would lack; commit them first")
+	case s.run("go", "list", "-m") != mainModule && s.err == nil:
+		return errors.New("this commit is a release itself; check out the main branch")
+	}
+	if exec.Command("git", "var", "GIT_COMMITTER_IDENT").Run() != nil { // a build machine without user.name
+		name, mail, _ := strings.Cut(s.run("git", "log", "-1", "--format=%cn%n%ce"), "\n")
+		s.env = []string{"GIT_AUTHOR_NAME=" + name, "GIT_AUTHOR_EMAIL=" + mail, "GIT_COMMITTER_NAME=" + name, "GIT_COMMITTER_EMAIL=" + mail}
+	}
+	tmp, err := os.MkdirTemp("", "veche-release-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(tmp) }()
+	if err := os.Mkdir(filepath.Join(tmp, ".cache"), 0o700); err != nil { // which git ignores
+		return err
+	}
+	s.dir = tmp
+	s.env = append(s.env, "GOWORK=off", "CGO_ENABLED=0")
+	git := func(args ...string) string { // with an index and a working tree of its own
+		g := s
+		g.env = append([]string{"GIT_DIR=" + gitDir, "GIT_WORK_TREE=" + tmp, "GIT_INDEX_FILE=" + filepath.Join(tmp, ".cache", "index")}, s.env...)
+		out := g.run("git", args...)
+		s.err = g.err
+		return out
+	}
+	git("read-tree", head)
+	git("checkout-index", "--all")
+	if s.err != nil {
+		return s.err
+	}
+	fmt.Println("Renaming the module to", module)
+	if err := renameTree(tmp, module); err != nil {
+		return err
+	}
+	s.run("go", "list", "-deps", "-test", "./...") // fails if an import does not resolve
+	if r.project == "" {
+		fmt.Println("Building the model; the first time, this takes a minute.")
+		s.run("go", "run", "-trimpath", "./web/model/build")
+	} else if err := r.addPrograms(&s); err != nil {
+		return err
+	}
+	if err := r.editPages(tmp); err != nil {
+		return err
+	}
+	git("add", "--all")
+	git("add", "--force", "web/page/built/*.gz", "web/page/built/*.json")
+	message := "release: " + module + " " + version
+	git("tag", "--annotate", "-m", message, version, git("commit-tree", "-p", head, "-m", message, git("write-tree")))
+	if s.err == nil && r.project == "" {
+		fmt.Printf("Tagged %[2]s. After git push origin %[2]s, these work:\n"+
+			"  go install %[1]s/cmd/veche@%[2]s\n  go get %[1]s@%[2]s\n", module, version)
+	}
+	return s.err
+}
