@@ -25,15 +25,8 @@ const (
 func testBuiltPackages(t *testing.T, user builder, dist string) {
 	t.Run("rebar3", func(t *testing.T) {
 		t.Parallel()
-		repository := user.hexRepository(t, filepath.Join(dist, "hex"))
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			w.Header().Set("ETag", `"1"`) // rebar3 requires one
-			http.FileServer(http.Dir(repository)).ServeHTTP(w, r)
-		}))
-		defer server.Close()
-		p := user.project(t, "rebar3", fmt.Sprintf(`{deps, [{veche, "0.1.0"}]}.
-			{hex, [{repos, replace, [#{name => <<"local">>, repo_url => <<%q>>, repo_public_key => <<%q>>}]}]}.`,
-			server.URL, read(t, repository, "public_key")))
+		dependency, repository := user.serveHex(t, filepath.Join(dist, "hex"))
+		p := user.project(t, "rebar3", dependency)
 		app := p.rebarRelease(t).without(t, p.dir, repository)
 		app.elects(t)
 		app.hasOneProgram(t, version)
@@ -152,6 +145,20 @@ func (b builder) hexRepository(t *testing.T, tarballs string) string {
 	dir := t.TempDir()
 	place{env: b.env}.run(t, "escript", "testdata/hex.escript", rebar, tarballs, dir)
 	return dir
+}
+
+// serveHex serves packages as a Hex repository. It returns the lines of rebar.config that take veche from it,
+// and its directory.
+func (b builder) serveHex(t *testing.T, tarballs string) (config, dir string) {
+	dir = b.hexRepository(t, tarballs)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("ETag", `"1"`) // rebar3 requires one
+		http.FileServer(http.Dir(dir)).ServeHTTP(w, r)
+	}))
+	t.Cleanup(server.Close)
+	return fmt.Sprintf(`{deps, [{veche, "0.1.0"}]}.
+		{hex, [{repos, replace, [#{name => <<"local">>, repo_url => <<%q>>, repo_public_key => <<%q>>}]}]}.`,
+		server.URL, read(t, dir, "public_key")), dir
 }
 
 func clone(t *testing.T, repo place) place {

@@ -168,7 +168,7 @@ func (a application) hasLicences(t *testing.T, pattern string) {
 func (p place) try(t *testing.T, name string, args ...string) (string, error) {
 	t.Helper()
 	t.Log(filepath.Base(name), strings.Join(args, " "))
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir, cmd.WaitDelay = p.dir, time.Minute

@@ -1,0 +1,133 @@
+//go:build install
+
+package install
+
+import (
+	"bytes"
+	"maps"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Goal: the release workflow publishes what a user without Go can install, and a second run completes one that has
+// failed. Method: run its targets of make against stand-ins, and then the lines of the tag's pages.
+func TestPublish(t *testing.T) {
+	s, source := newStandIn(t), copyCheckout(t)
+	origin := place{filepath.Join(s.dir, repository+".git"), source.env}
+	source.run(t, "git", "clone", "--quiet", "--bare", ".", origin.dir)
+
+	first := newRun(t, s, source)
+	contains(t, first.refused(t, "publish-files", "VERSION=0.1.0"), "VERSION must be like")
+	has(t, first.make(t, "publish-files"), "PyPI is skipped", "Hex is skipped")
+	s.fail("POST /upload?label=&name=veche_0.1.0_linux_arm64.gz")
+	contains(t, first.refused(t, "publish-release"), "HTTP 403")
+	equal(t, "the tags while a file is missing", origin.run(t, "git", "tag"), "")
+	s.fail("PATCH /api/v3")
+	contains(t, first.refused(t, "publish-release"), "HTTP 403")
+	tag := origin.run(t, "git", "rev-parse", version)
+	s.fail("")
+
+	// The second run has a later commit, another directory, and settings that would change the programs.
+	source.run(t, "git", "-c", "user.name=Test", "-c", "user.email=test@"+host, "commit", "--allow-empty", "-m", "later")
+	source.run(t, "git", "push", "--quiet", origin.dir, "main")
+	second := newRun(t, s, source.with("GOFLAGS=-tags=netgo", "LEAN=", "GOAMD64=v3", "GOARM64=v9.0", "TZ=Asia/Tokyo"))
+	contains(t, second.make(t, "publish-files"), "This run completes that release")
+	for _, name := range []string{"release/veche_0.1.0_linux_amd64.gz", "release/veche_0.1.0_linux_arm64.gz", "hex/veche-0.1.0.tar"} {
+		if read(t, first.out(), name) != read(t, second.out(), name) {
+			t.Errorf("two builds of the tag differ in %s", name)
+		}
+	}
+	second.make(t, "publish-release", "publish-image", "publish-hex")
+	has(t, second.make(t, "publish-release", "publish-image", "publish-hex"), "is published already", "Hex has v0.1.0 already")
+	equal(t, "the tag after the second run", origin.run(t, "git", "rev-parse", version), tag)
+	equal(t, "changes in the checkout", second.run(t, "git", "status", "--porcelain"), "")
+	s.hasTheRelease(t, second)
+
+	tagged := place{t.TempDir(), source.env}
+	tagged.run(t, "git", "-c", "advice.detachedHead=false", "clone", "--quiet", "--branch", version, origin.dir, ".")
+	if out, _ := tagged.try(t, "grep", "-rl", "HOST/veche", ".", second.out()+"/site", "--exclude-dir=release"); out != "" {
+		t.Errorf("these files have a placeholder for the repository:\n%s", out)
+	}
+	contains(t, read(t, second.out(), "site/docs/start/install.html"), s.URL+"/"+repository+".git")
+	contains(t, read(t, second.out(), "site/model/index.html"), "<script")
+
+	t.Run("without Go", func(t *testing.T) { testWithoutGo(t, s, tagged, second.out()) })
+	t.Run("download", func(t *testing.T) { testDownload(t, s, tagged, second.out()) })
+	t.Run("image", func(t *testing.T) { testPublishedImage(t, s, tagged, second.out()) })
+}
+
+// run is a run of the release workflow, in a checkout of its own.
+type run struct {
+	place
+	settings []string
+}
+
+func newRun(t *testing.T, s *standIn, source place) run {
+	r := run{place: place{t.TempDir(), source.env}.with(
+		"GITHUB_SERVER_URL="+s.URL, "GITHUB_REPOSITORY="+repository, "GITHUB_ACTOR=owner", "PYPI=", "HEX=",
+		"GH_HOST="+s.host(), "GH_CONFIG_DIR="+t.TempDir(), "GH_NO_UPDATE_NOTIFIER=1", "GH_ENTERPRISE_TOKEN="+token,
+		"REGISTRY_TOKEN="+token, "HEX_API_KEY="+token, "GIT_SSL_CAINFO="+s.authority,
+		// The buffer keeps a push in one piece, as CGI requires.
+		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=http.postBuffer", "GIT_CONFIG_VALUE_0=100000000")}
+	// A module's path has no port. The programs for macOS would take minutes, and make cross compiles them.
+	r.settings = []string{"VERSION=" + version, "PUBLIC_MODULE=" + module, "PLATFORMS=linux/amd64 linux/arm64",
+		"RELEASE_GO=" + runtime.Version(), "REGISTRY=" + s.host(), "HEX_API=" + s.URL + "/hex"}
+	r.run(t, "git", "clone", "--quiet", s.URL+"/"+repository+".git", ".")
+	r.env = append(r.env, "AUTHORITY="+s.authority)
+	return r
+}
+
+func (r run) out() string { return filepath.Join(r.dir, "bin/publish") }
+
+// attempt runs make. Only the targets that send something trust the stand-in, since the build may download its tools.
+func (r run) attempt(t *testing.T, args ...string) (string, error) {
+	trust := `[ "$1" = publish-files ] || export SSL_CERT_FILE="$AUTHORITY" CURL_CA_BUNDLE="$AUTHORITY"; `
+	return r.try(t, "sh", slices.Concat([]string{"-c", trust + `exec make "$@"`, "sh", args[0]}, r.settings, args[1:])...)
+}
+
+func (r run) make(t *testing.T, args ...string) string {
+	t.Helper()
+	out, err := r.attempt(t, args...)
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return out
+}
+
+func (r run) refused(t *testing.T, args ...string) string {
+	t.Helper()
+	out, err := r.attempt(t, args...)
+	if err == nil {
+		t.Fatalf("make %s has succeeded:\n%s", args, out)
+	}
+	return out
+}
+
+// hasTheRelease checks that GitHub and Hex have one release each, with the files of a run.
+func (s *standIn) hasTheRelease(t *testing.T, r run) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.releases != 1 || !s.published || len(s.hex) != 1 || string(s.hex[0]) != read(t, r.out(), "hex/veche-0.1.0.tar") {
+		t.Fatalf("GitHub has %d releases, and Hex %d; published: %t", s.releases, len(s.hex), s.published)
+	}
+	const want = "SHA256SUMS " +
+		"veche-0.1.0-py3-none-manylinux2014_aarch64.manylinux_2_17_aarch64.musllinux_1_1_aarch64.whl " +
+		"veche-0.1.0-py3-none-manylinux2014_x86_64.manylinux_2_17_x86_64.musllinux_1_1_x86_64.whl " +
+		"veche_0.1.0_linux_amd64.deb veche_0.1.0_linux_amd64.gz veche_0.1.0_linux_amd64.tar.gz " +
+		"veche_0.1.0_linux_arm64.deb veche_0.1.0_linux_arm64.gz veche_0.1.0_linux_arm64.tar.gz"
+	equal(t, "the release's files", strings.Join(slices.Sorted(maps.Keys(s.assets)), " "), want)
+	files := place{dir: t.TempDir()}
+	for name, data := range s.assets {
+		must(t, os.WriteFile(filepath.Join(files.dir, name), data, 0o600))
+		if strings.HasSuffix(name, ".whl") && !bytes.Equal(data, []byte(read(t, r.out(), "wheels/"+name))) {
+			t.Errorf("PyPI would get another %s", name)
+		}
+	}
+	if got := strings.Count(files.run(t, "sha256sum", "--check", "SHA256SUMS"), ": OK"); got != len(s.assets)-1 {
+		t.Errorf("SHA256SUMS covers %d of %d files", got, len(s.assets)-1)
+	}
+}
