@@ -103,7 +103,8 @@ types-erlang: have-erlang
 	plt=$${XDG_CACHE_HOME:-$$HOME/.cache}/veche-ci/dialyzer-$$(erl -noshell -eval 'io:put_chars(erlang:system_info(version)), halt()').plt; \
 	[ -f "$$plt" ] || { mkdir -p "$${plt%/*}" && dialyzer --quiet --build_plt --apps erts kernel stdlib --output_plt "$$plt.$$$$" && mv "$$plt.$$$$" "$$plt"; } && \
 	dialyzer --plt "$$plt" -Wunknown -Wunmatched_returns -Werror_handling --src clients/erlang/veche/src && \
-	dialyzer --plt "$$plt" --no_check_plt --quiet -Wno_unknown -Wunmatched_returns --src clients/erlang/veche/build
+	dialyzer --plt "$$plt" --no_check_plt --quiet $$(dialyzer -Whelp 2>&1 | grep -xe -Wno_unknown) -Wunmatched_returns \
+		--src clients/erlang/veche/build
 
 ##@ Generate
 .PHONY: reference picture model figures figure16 links

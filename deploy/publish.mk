@@ -21,7 +21,7 @@ NEWEST = git -c versionsort.suffix=- tag --list --sort=-version:refname 'v[0-9]*
 ## run .ci/run in a workflow; STAGES=all selects the release check
 ci:
 	chown -R "$$(id -u):$$(id -g)" .
-	.ci/run $(STAGES)
+	env -u MAKELEVEL -u GOFLAGS .ci/run $(STAGES)
 
 # PyPI has names for only these kinds of pre-release.
 have-version:
@@ -52,7 +52,7 @@ publish-files: have-version
 
 # publish-files runs this target in the tagged tree. The image has no step that runs a program, so it needs no emulator.
 tagged-files: dist site
-	go run ./internal/dev/release -collect '$(OUT)' -version $(VERSION) -programs bin/programs
+	go run ./internal/dev/release -collect '$(OUT)' -project '$(PROJECT)' -version $(VERSION) -programs bin/programs
 	mkdir '$(OUT)/wheels' && cp dist/*.whl '$(OUT)/wheels' && cp dist/veche* '$(OUT)/release' && mv bin/site '$(OUT)'
 	cd '$(OUT)/release' && sha256sum veche* >SHA256SUMS
 	@set -e; store=$$(mktemp -d); buildah="buildah --root $$store/root --runroot $$store/run --storage-driver vfs"; \

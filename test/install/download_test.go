@@ -62,10 +62,10 @@ func testDownload(t *testing.T, s *standIn, tagged place, out string) {
 		"no platform":            {hex, append(from("other"), "VECHE_PLATFORM=none"), false, false, ""},
 		"a platform that lacks":  {hex, with("VECHE_PLATFORM=plan9/386"), false, true, "has it only for linux/amd64"},
 		"a proxy":                {hex, with("https_proxy=http://user:s3cret%40@" + proxy), true, false, s.URL},
-		"a proxy that refuses":   {hex, with("HTTPS_PROXY=" + proxy), false, true, "with the proxy in HTTPS_PROXY"},
-		"a proxy for a mirror":   {hex, append(from("good"), "http_proxy="+dead), false, true, "with the proxy in http_proxy"},
+		"a proxy that refuses":   {hex, with("HTTPS_PROXY=" + proxy), false, true, "the proxy in HTTPS_PROXY"},
+		"a proxy for a mirror":   {hex, append(from("good"), "http_proxy="+dead), false, true, "the proxy in http_proxy"},
 		"an exempt host":         {hex, with("https_proxy="+dead, "no_proxy=a.test, localhost"), true, false, s.URL},
-		"a host that ends alike": {hex, with("ALL_PROXY="+dead, "NO_PROXY=host"), false, true, "with the proxy in ALL_PROXY"},
+		"a host that ends alike": {hex, with("ALL_PROXY="+dead, "NO_PROXY=host"), false, true, "the proxy in ALL_PROXY"},
 		"a changed program":      {changed + "/clients/erlang/veche", nil, false, false, "because Go is not on the path"},
 	} {
 		t.Run(title, func(t *testing.T) {
@@ -86,7 +86,7 @@ func testDownload(t *testing.T, s *standIn, tagged place, out string) {
 	t.Run("no server, but Go", func(t *testing.T) {
 		t.Parallel()
 		priv, b := t.TempDir(), user.withGo()
-		b.dir = git
+		b.place = place{git, b.env}.with("GOFLAGS=" + os.Getenv("GOFLAGS")) // shares the compilation with make
 		has(t, b.with("VECHE_MIRROR=http://"+dead).say(t, "escript", "src/build_program.escript", priv), unreached, "Building")
 		application{place: place{dir: priv}}.hasOneProgram(t, version)
 	})

@@ -36,24 +36,32 @@ func TestPublish(t *testing.T) {
 	source.run(t, "git", "push", "--quiet", origin.dir, "main")
 	second := newRun(t, s, source.with("GOFLAGS=-tags=netgo", "LEAN=", "GOAMD64=v3", "GOARM64=v9.0", "TZ=Asia/Tokyo"))
 	contains(t, second.make(t, "publish-files"), "This run completes that release")
-	for _, name := range []string{"release/veche_0.1.0_linux_amd64.gz", "release/veche_0.1.0_linux_arm64.gz", "hex/veche-0.1.0.tar"} {
+	const programs = "release/veche_0.1.0_linux_"
+	for _, name := range []string{programs + "amd64.gz", programs + "arm64.gz", "hex/veche-0.1.0.tar"} {
 		if read(t, first.out(), name) != read(t, second.out(), name) {
 			t.Errorf("two builds of the tag differ in %s", name)
 		}
 	}
-	second.make(t, "publish-release", "publish-image", "publish-hex")
-	has(t, second.make(t, "publish-release", "publish-image", "publish-hex"), "is published already", "Hex has v0.1.0 already")
+	jobs := []string{"publish-release", "publish-image", "publish-hex"}
+	second.make(t, jobs...)
+	has(t, second.make(t, jobs...), "is published already", "Hex has v0.1.0 already")
 	equal(t, "the tag after the second run", origin.run(t, "git", "rev-parse", version), tag)
 	equal(t, "changes in the checkout", second.run(t, "git", "status", "--porcelain"), "")
 	s.hasTheRelease(t, second)
 
 	tagged := place{t.TempDir(), source.env}
 	tagged.run(t, "git", "-c", "advice.detachedHead=false", "clone", "--quiet", "--branch", version, origin.dir, ".")
-	if out, _ := tagged.try(t, "grep", "-rl", "HOST/veche", ".", second.out()+"/site", "--exclude-dir=release"); out != "" {
-		t.Errorf("these files have a placeholder for the repository:\n%s", out)
-	}
+	// The tool that replaces the placeholder keeps it.
+	found, _ := tagged.try(t, "grep", "-rl", "HOST/[v]eche", "--exclude-dir=release", ".", second.out()+"/site")
+	equal(t, "the files with a placeholder for the repository", found, "")
 	contains(t, read(t, second.out(), "site/docs/start/install.html"), s.URL+"/"+repository+".git")
 	contains(t, read(t, second.out(), "site/model/index.html"), "<script")
+
+	blob := s.URL + "/" + repository + "/blob/v0.1.0/"
+	has(t, second.run(t, "sh", "-c", `tar -xOf "$0"/hex/* contents.tar.gz | tar -xzO README.md; tar -xOf "$0"/hex/* metadata.config
+		python3 -m zipfile -e "$0"/wheels/*x86_64.whl "$1"; cat "$1"/*/METADATA`, second.out(), t.TempDir()),
+		"]("+blob+"clients/erlang/elixir.md)", "]("+blob+"clients/python/jobs.md", "]("+blob+"docs/elect/postgres.md",
+		`{<<"Source">>, <<"`+s.URL, "Project-URL: Source, "+s.URL)
 
 	t.Run("without Go", func(t *testing.T) { testWithoutGo(t, s, tagged, second.out()) })
 	t.Run("download", func(t *testing.T) { testDownload(t, s, tagged, second.out()) })

@@ -155,7 +155,8 @@ func (s *standIn) serveReleases() {
 		}
 		answer(w, map[string]any{})
 	})
-	s.mux.HandleFunc("GET /"+repository+"/releases/download/"+version+"/{name}", func(w http.ResponseWriter, r *http.Request) {
+	const downloads = "/" + repository + "/releases/download/" + version
+	s.mux.HandleFunc("GET "+downloads+"/{name}", func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, s.URL+"/objects/"+r.PathValue("name")+"?signed=a%2Fb", http.StatusFound)
 	})
 	s.mux.HandleFunc("GET /objects/{name}", func(w http.ResponseWriter, r *http.Request) {

@@ -96,7 +96,8 @@ func testWithoutGo(t *testing.T, s *standIn, tagged place, out string) {
 	}
 	t.Run("pip from the tag", func(t *testing.T) {
 		u := newStranger(t, s, "pip", "")
-		install := fmt.Sprintf("%s install --no-index '%s'", pip, quoted(t, read(t, tagged.dir, "docs/elect/containers.md"), "veche @"))
+		requirement := quoted(t, read(t, tagged.dir, "docs/elect/containers.md"), "veche @")
+		install := fmt.Sprintf("%s install --no-index '%s'", pip, requirement)
 		if out, err := u.attempt(t, venv+"; "+install); err == nil || !strings.Contains(out, "pip install "+s.URL) {
 			t.Errorf("without Go, pip must fail and name the wheel: %v\n%s", err, out)
 		}

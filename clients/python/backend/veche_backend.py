@@ -24,8 +24,6 @@ from veche_wheel import PROGRAM, PROJECT, TAGS
 # The version of a source without a release's tag.
 _VERSION = "0.1.0"
 _TOP = PROJECT.parent.parent
-# Only the tag of a published release has this file. Each line has a platform, and the URL of its wheel.
-_WHEELS = PROJECT / "backend/wheels.txt"
 
 _ADVICE = """To include it, install Go 1.26 or later (https://go.dev/dl/), and repeat pip install with
 --force-reinstall --no-cache-dir. The wheel of a published release needs no Go.
@@ -48,7 +46,7 @@ def build_wheel(
         try:
             files[PROGRAM] = _build(target, release)
         except _NoProgram as error:
-            if url := _published_wheels().get(target):
+            if url := veche_wheel.published().get(target):
                 sys.exit(
                     f"veche: the program cannot be built, because {error}\n"
                     f"Install the release's wheel, which needs no Go:\n  pip install {url}\n"
@@ -88,11 +86,6 @@ def _versions() -> tuple[str, str]:
     if commit := _describe("--always", "--exclude", "*", "--dirty=.changed"):
         return f"{_VERSION}+g{commit}", f"v0.0.0-dev+{commit}"
     return _VERSION, "v0.0.0-dev+source"
-
-
-def _published_wheels() -> dict[str, str]:
-    lines = _WHEELS.read_text("utf-8").splitlines() if _WHEELS.exists() else []
-    return {target: url for target, url in map(str.split, lines)}
 
 
 def _describe(*flags: str) -> str:

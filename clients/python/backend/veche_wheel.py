@@ -14,6 +14,7 @@ import sys
 import zipfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
+from urllib.parse import urljoin
 
 PROJECT = Path(__file__).resolve().parent.parent
 PROGRAM = "veche/bin/veche"
@@ -41,10 +42,22 @@ def pep440(version: str) -> str:
     return public + "+" + ".".join(words) if words else public
 
 
+def published() -> dict[str, str]:
+    """Return the URLs of this release's wheels by their platforms. Only a published tag has them."""
+    path = PROJECT / "backend/wheels.txt"
+    lines = path.read_text("utf-8").splitlines() if path.exists() else []
+    return {platform: url for platform, url in map(str.split, lines)}
+
+
 def metadata(version: str) -> bytes:
     """Return the core metadata. Python 3.9 cannot read TOML, so each field must be on one line."""
     table = (PROJECT / "pyproject.toml").read_text("utf-8").split("\n[project]\n")[1].split("\n[")[0]
     fields = {key: ast.literal_eval(text) for key, text in re.findall(r"(?m)^([\w-]+) = (.*)", table)}
+    readme, links = (PROJECT / fields["readme"]).read_text("utf-8"), []
+    if found := re.match(r"(.*)/releases/download/([^/]*)/", min(published().values(), default="")):
+        base = f"{found[1]}/blob/{found[2]}/clients/python/"  # an index shows the page alone
+        readme = re.sub(r"(?<=\]\()[^):#\s]+(?=[)#])", lambda link: urljoin(base, link[0]), readme)
+        links = [f"Project-URL: Source, {found[1]}"]
     lines = [
         "Metadata-Version: 2.1",
         f"Name: {fields['name']}",
@@ -52,9 +65,10 @@ def metadata(version: str) -> bytes:
         f"Summary: {fields['description']}",
         f"Requires-Python: {fields['requires-python']}",
         *(f"Classifier: {classifier}" for classifier in fields["classifiers"]),
+        *links,
         "Description-Content-Type: text/markdown",
         "",
-        (PROJECT / fields["readme"]).read_text("utf-8"),
+        readme,
     ]
     return "\n".join(lines).encode()
 

@@ -28,6 +28,7 @@ const (
 // hexPackage is a package in the format of https://github.com/hexpm/specifications.
 type hexPackage struct {
 	name, version, description string
+	source                     string   // the repository's page, if it has one
 	needs                      []string // packages of the same version
 	files                      files
 }
@@ -131,6 +132,9 @@ func (p hexPackage) write(dir string) error {
 {<<"files">>, [%s]}.
 {<<"requirements">>, [%s]}.
 `, p.name, p.version, p.description, list("<<%q>>", slices.Sorted(maps.Keys(p.files))), list(need, p.needs))
+	if p.source != "" {
+		metadata = fmt.Appendf(metadata, `{<<"links">>, [{<<"Source">>, <<%q>>}]}.`+"\n", p.source)
+	}
 	contents, err := p.files.archive()
 	if err != nil {
 		return err

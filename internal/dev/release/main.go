@@ -24,7 +24,7 @@ func main() {
 	case *hex != "":
 		err = writeHex(*hex, r.Version, *programs)
 	case *out != "":
-		err = collect(*out, r.Version, *programs)
+		err = r.collect(*out, *programs)
 	default:
 		err = r.tag()
 	}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"regexp"
 	"strings"
 	"text/template"
 )
@@ -66,6 +67,17 @@ func (r release) pages(tree fs.FS) (files, error) {
 func hasAddresses(name string) bool {
 	kind := path.Ext(name)
 	return kind == ".md" || kind == ".yaml" || kind == ".go" && strings.HasPrefix(name, "test/")
+}
+
+// relativeLink matches a link up to the end of its path.
+var relativeLink = regexp.MustCompile(`\]\([^):#\s]+[)#]`)
+
+// withFullLinks returns a page of a directory with links into the tag, for an index that shows the page alone.
+func (r release) withFullLinks(page []byte, dir string) []byte {
+	return relativeLink.ReplaceAllFunc(page, func(link []byte) []byte {
+		target, end := string(link[2:len(link)-1]), link[len(link)-1]
+		return fmt.Appendf(nil, "](%s/blob/%s/%s%c", r.project, r.Version, path.Join(dir, target), end)
+	})
 }
 
 // applyEdits applies a text in the form of pages.txt, whose beginning describes that form.

@@ -83,12 +83,13 @@ func (r *release) addPrograms(s *shell) error {
 
 // collect runs in a tagged tree. It writes the compressed programs into out/release, and the package for the public
 // Hex repository into out/hex. It fails unless the programs are those that the tag names.
-func collect(out, version, built string) error {
+func (r release) collect(out, built string) error {
+	version := r.Version
 	programs, err := readPrograms(built)
 	if err != nil {
 		return err
 	}
-	app, err := hexApplication(strings.TrimPrefix(version, "v"), built)
+	app, err := hexApplication(r.Number(), built)
 	if err != nil {
 		return err
 	}
@@ -98,6 +99,8 @@ func collect(out, version, built string) error {
 	if err := checkPrograms(app.files[checksumsFile], version, programs); err != nil {
 		return err
 	}
+	app.source = r.project
+	app.files["README.md"] = r.withFullLinks(app.files["README.md"], path.Dir(erlangPackage))
 	downloads := files{}
 	for platform, program := range programs {
 		downloads["release/"+downloadName(version, platform)] = compress(program)

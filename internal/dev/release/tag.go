@@ -13,12 +13,13 @@ import (
 var (
 	modulePath  = regexp.MustCompile(`^[a-z0-9][a-z0-9-]*(\.[a-z0-9-]+)+(/[\w~-]+(\.[\w~-]+)*)*$`)
 	majorSuffix = regexp.MustCompile(`/v\d+$`)
-	semver      = regexp.MustCompile(`^(v` + number + `)\.` + number + `\.` + number + `(-` + label + `(\.` + label + `)*)?$`)
+	semver      = regexp.MustCompile(`^(v` + number + `)\.` + number + `\.` + number + preRelease + `$`)
 )
 
 const (
-	number = `(0|[1-9]\d*)`
-	label  = `(` + number + `|\d*[A-Za-z-][0-9A-Za-z-]*)`
+	number     = `(0|[1-9]\d*)`
+	label      = `(` + number + `|\d*[A-Za-z-][0-9A-Za-z-]*)`
+	preRelease = `(-` + label + `(\.` + label + `)*)?`
 )
 
 // release describes a tag. The edits of the pages can use the exported fields and methods.
@@ -71,21 +72,23 @@ func (r release) tag() error {
 	}
 	if exec.Command("git", "var", "GIT_COMMITTER_IDENT").Run() != nil { // a build machine without user.name
 		name, mail, _ := strings.Cut(s.run("git", "log", "-1", "--format=%cn%n%ce"), "\n")
-		s.env = []string{"GIT_AUTHOR_NAME=" + name, "GIT_AUTHOR_EMAIL=" + mail, "GIT_COMMITTER_NAME=" + name, "GIT_COMMITTER_EMAIL=" + mail}
+		s.env = []string{"GIT_AUTHOR_NAME=" + name, "GIT_AUTHOR_EMAIL=" + mail,
+			"GIT_COMMITTER_NAME=" + name, "GIT_COMMITTER_EMAIL=" + mail}
 	}
 	tmp, err := os.MkdirTemp("", "veche-release-")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(tmp) }()
-	if err := os.Mkdir(filepath.Join(tmp, ".cache"), 0o700); err != nil { // which git ignores
+	index := filepath.Join(tmp, ".cache", "index") // in a directory that git ignores
+	if err := os.Mkdir(filepath.Dir(index), 0o700); err != nil {
 		return err
 	}
 	s.dir = tmp
 	s.env = append(s.env, "GOWORK=off", "CGO_ENABLED=0")
 	git := func(args ...string) string { // with an index and a working tree of its own
 		g := s
-		g.env = append([]string{"GIT_DIR=" + gitDir, "GIT_WORK_TREE=" + tmp, "GIT_INDEX_FILE=" + filepath.Join(tmp, ".cache", "index")}, s.env...)
+		g.env = append([]string{"GIT_DIR=" + gitDir, "GIT_WORK_TREE=" + tmp, "GIT_INDEX_FILE=" + index}, s.env...)
 		out := g.run("git", args...)
 		s.err = g.err
 		return out
