@@ -24,7 +24,7 @@ import (
 func testDownload(t *testing.T, s *standIn, tagged place, out string) {
 	const (
 		name                      = "veche_0.1.0_linux_" + runtime.GOARCH + ".gz"
-		refused, unreached, warns = "is refused, because ", "cannot be reached, because ", "lacks its program"
+		refused, unreached, warns = "is refused, because ", "cannot be reached, because ", "To try the download again"
 	)
 	user := newBuilder(t, tagged)
 	user.place = user.with("SSL_CERT_FILE="+s.authority, "HEX_CACERTS_PATH=")

@@ -49,7 +49,6 @@ type standIn struct {
 	assets    map[string][]byte
 	blobs     map[string][]byte // of the registry, by digest; manifests also by tag
 	hex       [][]byte
-	downloads []string
 }
 
 func newStandIn(t *testing.T) *standIn {
@@ -168,10 +167,10 @@ func (s *standIn) serveReleases() {
 	})
 }
 
-// download returns a file of the published release, and notes the request.
+// download returns a file of the release, once that is published.
 func (s *standIn) download(name string) (file []byte) {
 	s.locked(func() {
-		if s.downloads = append(s.downloads, name); s.published {
+		if s.published {
 			file = s.assets[name]
 		}
 	})

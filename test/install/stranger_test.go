@@ -111,6 +111,14 @@ func testWithoutGo(t *testing.T, s *standIn, tagged place, out string) {
 		}
 		u.elects(t, "release", "release/bin/demo start")
 		application{place: u.place}.hasLicences(t, "release/lib/veche-0.1.0/priv")
+		// After a failure, the same command must try again. It must not succeed without the program.
+		broken := "VECHE_MIRROR=" + newMirror(t, []byte("no program")) + "/good"
+		for _, script := range []string{
+			"rm -r _build/prod/lib/veche/priv; ! " + broken + " mix deps.compile veche; mix compile",
+			"rm -r _build; ! " + broken + " mix compile; mix compile",
+		} {
+			has(t, u.sh(t, script), "is refused", "Downloading the program veche from "+s.URL)
+		}
 		contains(t, u.sh(t, "echo 'h :veche.call' | iex -S mix run --no-start"), "The request is never delivered twice.")
 	})
 	t.Run("rebar3 from the tag", func(t *testing.T) {

@@ -11,7 +11,8 @@ defmodule Veche.MixProject do
       version: to_string(@resource[:vsn]),
       description: to_string(@resource[:description]),
       language: :erlang,
-      compilers: Mix.compilers() ++ [:veche_program]
+      # mix takes a dependency for compiled once it has a resource file, so the program must come before that.
+      compilers: [:veche_program | Mix.compilers()]
     ]
   end
 
@@ -33,8 +34,14 @@ defmodule Mix.Tasks.Compile.VecheProgram do
 
     case escript(["src/build_program.escript", Path.join(app, "priv")]) do
       {_, 0} -> {:noop, []}
-      _ -> Mix.raise("Could not provide the program veche")
+      _ -> fail(app)
     end
+  end
+
+  # Without the resource file of an earlier compilation, the next one tries again.
+  defp fail(app) do
+    File.rm(Path.join(app, "ebin/veche.app"))
+    Mix.raise("Could not provide the program veche")
   end
 
   defp escript(args), do: System.cmd("escript", args, cd: __DIR__, into: IO.stream(:stdio, :line))

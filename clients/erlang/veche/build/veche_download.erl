@@ -173,8 +173,10 @@ parse(What, Url, Schemes) ->
 -spec explain(term()) -> unicode:chardata().
 explain({failed_connect, Details}) ->
     explain(element(tuple_size(lists:last(Details)), lists:last(Details)));
-explain({tls_alert, {Alert, _Text}}) ->
-    ["TLS has failed with ", atom_to_list(Alert), "; HEX_CACERTS_PATH can name a file with other authorities"];
+explain({tls_alert, {unknown_ca, _Text}}) ->
+    "TLS has failed with unknown_ca; HEX_CACERTS_PATH can name a file with other authorities";
+explain({tls_alert, {_Alert, Text}}) ->
+    ["TLS has failed: ", lists:join(" ", string:lexemes(Text, " \n"))];
 explain({could_not_establish_ssl_tunnel, {_, Status, Phrase}}) ->
     ["the answer is ", integer_to_list(Status), " ", Phrase];
 explain(Reason) when Reason =:= socket_closed_remotely; Reason =:= {shutdown, server_closed} ->

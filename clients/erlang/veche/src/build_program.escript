@@ -17,10 +17,13 @@
 
 -define(ADVICE,
     "To include it, install Go 1.26 or later (https://go.dev/dl/), remove _build and compile again.\n"
-    "The tag of a published release needs no Go, since it downloads the program.\n"
     "Or put veche on the path, or name it in VECHE_PROGRAM or the setting program, where your\n"
     "application runs. VECHE_PLATFORM=none turns this warning off.\n"
     "For an image without Go, see Veche's docs/elect/containers.md."
+).
+
+-define(RETRY_ADVICE,
+    "\nTo try the download again, remove _build and compile. VECHE_MIRROR can name a copy of the release's files."
 ).
 
 -define(DOWNLOAD_ADVICE,
@@ -46,7 +49,9 @@ main([Directory]) ->
             halt(1);
         throw:Why when Wanted =:= "" ->
             clear(Priv),
-            say("warning: the application veche lacks its program, because ~ts~n~s", [Why, ?ADVICE]);
+            say("warning: the application veche lacks its program, because ~ts~n~s", [Why, ?ADVICE]),
+            filelib:is_file("release.config") orelse say("The tag of a published release needs no Go.", []),
+            ok;
         throw:Why ->
             clear(Priv),
             say("veche: VECHE_PLATFORM is ~ts, but ~ts", [Wanted, Why]),
@@ -133,10 +138,14 @@ download(Tag, Files, Platform, Priv, Program) ->
             throw(Why);
         {{Failure, Why}, Source} when Failure =:= damaged; Source =:= none ->
             throw({fatal, Why});
-        {{_, Why}, _} ->
-            say("veche: ~ts~nVECHE_MIRROR can name a copy of the release's files. Trying to build with Go.", [Why]),
+        {{Failure, Why}, _} ->
+            say("veche: ~ts Trying to build it with Go.", [Why]),
             {Tag, Build} = from_source(Tag, Platform, Priv, Program),
-            Build()
+            try
+                Build()
+            catch
+                throw:Also when Failure =:= unreachable -> throw(["its download has failed. ", Also, ?RETRY_ADVICE])
+            end
     end.
 
 fetch(Tag, Files, Platform) ->

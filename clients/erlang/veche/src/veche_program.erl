@@ -7,6 +7,7 @@
 -define(ADVICE,
     "veche is neither in this application nor on the path. Install Go 1.26 or later, remove _build and "
     "compile again; or give the program's path in the setting program or in VECHE_PROGRAM. "
+    "A published release needs no Go: if its download has failed, remove _build and compile again. "
     "For an image without Go, see Veche's docs/elect/containers.md"
 ).
 
