@@ -21,7 +21,7 @@ NEWEST = git -c versionsort.suffix=- tag --list --sort=-version:refname 'v[0-9]*
 ## run .ci/run in a workflow; STAGES=all selects the release check
 ci:
 	chown -R "$$(id -u):$$(id -g)" .
-	env -u MAKELEVEL -u GOFLAGS .ci/run $(STAGES)
+	env -u MAKELEVEL -u MFLAGS -u GOFLAGS .ci/run $(STAGES)
 
 # PyPI has names for only these kinds of pre-release.
 have-version:

@@ -29,9 +29,8 @@ jobs:
         with:
           fetch-depth: 0 # the tests build earlier releases
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v3
+      - uses: mamba-org/setup-micromamba@f457c30a868e4760d3a6fcea5f25dc655b8edf39 # v3
         with:
-          micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
           post-cleanup: none
       - name: The gate

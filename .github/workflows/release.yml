@@ -24,7 +24,8 @@ jobs:
     permissions:
       contents: read
     outputs:
-      site: ${{ steps.site.outcome }}
+      # A repeated job needs another name, since the site's artifact cannot be replaced.
+      site: ${{ steps.site.outcome == 'success' && format('site-{0}', github.run_attempt) || '' }}
     steps:
       - uses: actions/checkout@v6
         with:
@@ -34,12 +35,11 @@ jobs:
         with:
           go-version: "1.26"
           cache: false
-      - uses: mamba-org/setup-micromamba@v3 # for mdBook
+      - uses: mamba-org/setup-micromamba@f457c30a868e4760d3a6fcea5f25dc655b8edf39 # v3, for mdBook
         with:
-          micromamba-binary-path: ${{ runner.temp }}/tools/micromamba
           init-shell: none
           post-cleanup: none
-      - run: PATH="$RUNNER_TEMP/tools:$PATH" make publish-files VERSION="$VERSION"
+      - run: make publish-files VERSION="$VERSION"
         env:
           PYPI: ${{ vars.PYPI }}
           HEX: ${{ vars.HEX }}
@@ -53,10 +53,11 @@ jobs:
           retention-days: 7
           if-no-files-found: error
           overwrite: true
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         id: site
         if: hashFiles('bin/publish/site/index.html') != ''
         with:
+          name: site-${{ github.run_attempt }}
           path: bin/publish/site
           retention-days: 7
 
@@ -95,7 +96,7 @@ jobs:
 
   site:
     needs: [build, release]
-    if: needs.build.outputs.site == 'success'
+    if: needs.build.outputs.site != ''
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
@@ -107,6 +108,8 @@ jobs:
     steps:
       - uses: actions/deploy-pages@v5
         id: deploy
+        with:
+          artifact_name: ${{ needs.build.outputs.site }}
 
   pypi:
     needs: release
