@@ -55,7 +55,7 @@ func (r release) pages(tree fs.FS) (files, error) {
 		"https://HOST/veche.git#", r.Repository()+"@"+r.Version+"#",
 		"https://HOST/veche.git@COMMIT", r.Repository()+"@"+r.Version,
 		"https://HOST/veche.git", r.Repository(),
-		"HOST/veche.git", strings.TrimPrefix(r.Repository(), "https://"),
+		"HOST/veche.git", majorSuffix.ReplaceAllString(r.Module, ""), // for Go, which refuses .git on GitHub
 	)
 	for name, text := range pages {
 		pages[name] = []byte(addresses.Replace(string(text)))

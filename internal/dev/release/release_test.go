@@ -86,7 +86,9 @@ func TestPages_HaveRealAddresses(t *testing.T) {
 			}
 		}
 		page := string(pages["docs/start/install.md"])
-		for _, want := range []string{c.has, `"https://git.test/team/veche.git", {tag, "v2.1.0"}`, `tag: "v2.1.0", sparse:`} {
+		for _, want := range []string{
+			c.has, `"https://git.test/team/veche.git", {tag, "v2.1.0"}`, `tag: "v2.1.0", sparse:`, "=> git.test/team/veche COMMIT",
+		} {
 			if !strings.Contains(page, want) || strings.Contains(page, c.lacks) {
 				t.Errorf("the page must have %s, and lack %s:\n%s", want, c.lacks, page)
 			}

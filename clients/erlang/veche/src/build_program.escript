@@ -23,7 +23,8 @@
 ).
 
 -define(RETRY_ADVICE,
-    "\nTo try the download again, remove _build and compile. VECHE_MIRROR can name a copy of the release's files."
+    "\nTo try the download again, remove _build and compile. VECHE_MIRROR can name a copy of the release's files.\n"
+    "The program can also be built instead."
 ).
 
 -define(DOWNLOAD_ADVICE,
@@ -144,7 +145,7 @@ download(Tag, Files, Platform, Priv, Program) ->
             try
                 Build()
             catch
-                throw:Also when Failure =:= unreachable -> throw(["its download has failed. ", Also, ?RETRY_ADVICE])
+                throw:Also when Failure =:= unreachable -> throw(["its download has failed, and ", Also, ?RETRY_ADVICE])
             end
     end.
 
