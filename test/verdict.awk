@@ -2,7 +2,7 @@
 # The variable all is the number of packages, and the last line of the input is "exit CODE SECONDS".
 /^exit [0-9]+ [0-9]+$/ { code = $2; seconds = $3; next }
 /^--- FAIL: / { tests = tests (tests == "" ? "" : "|") $3 }
-/^(ok|FAIL) *\tveche/ {
+/^(ok|FAIL) *\t/ {
 	printf "[%2d/%d] ", ++done, all
 	cached += /\(cached\)/
 	if ($1 == "FAIL") {

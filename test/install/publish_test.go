@@ -54,6 +54,7 @@ func TestPublish(t *testing.T) {
 	// The tool that replaces the placeholder keeps it.
 	found, _ := tagged.try(t, "grep", "-rl", "HOST/[v]eche", "--exclude-dir=release", ".", second.out()+"/site")
 	equal(t, "the files with a placeholder for the repository", found, "")
+	tagged.run(t, "go", "test", "-vet=off", "-short", "./test/manual", "./test/tree", "./internal/dev/release")
 	contains(t, read(t, second.out(), "site/docs/start/install.html"), s.URL+"/"+repository+".git")
 	contains(t, read(t, second.out(), "site/model/index.html"), "<script")
 

@@ -26,15 +26,17 @@ func TestPage_Calls(t *testing.T) {
 
 // Goal: each kind of broken reference is reported, and none that holds.
 func TestPage_FindsWhatIsBroken(t *testing.T) {
+	const imported = "veche/" + "none" // a release renames the module in this form
 	p := Parse("docs/page.md", "# Ошибки, and `more`\n\n"+
 		"[a](../README.md) [b](#ошибки-and-more) [c](https://example.com/x) `[d](code)` ![e](../LICENSE)\n"+
 		"[f](SECURITY.md) [g](#less) [h](../README.md#nowhere) <img src=\"none.png\">\n\n"+
 		"`raft/core.go` `veche/raft` `sim/*.go` `internal/daemon/cli.Error` `./raft/...` `certs/n1` `/metrics` `bin/veche` `lead_test.go`\n"+
-		"`raft/none.go` `cmd/core.go` `none/core.go` `veche/none` `none.go`\n\n"+
+		"`raft/none.go` `cmd/core.go` `none/core.go` `"+imported+"` `none.go`\n\n"+
 		"    make -k test SEED=1 none\n")
 	for _, c := range []struct{ got, want []string }{
 		{brokenLinks(t, &p), []string{"4: SECURITY.md", "4: #less", "4: ../README.md#nowhere", "4: none.png"}},
-		{brokenPaths(&p, Files(t, "")), []string{"7: raft/none.go", "7: cmd/core.go", "7: none/core.go", "7: veche/none", "7: none.go"}},
+		{brokenPaths(&p, Files(t, "")),
+			[]string{"7: raft/none.go", "7: cmd/core.go", "7: none/core.go", "7: " + imported, "7: none.go"}},
 		{brokenTargets(&p, makeTargets(t, "Makefile")), []string{"9: none"}},
 	} {
 		if !slices.Equal(c.got, c.want) {

@@ -19,7 +19,9 @@ import (
 // processes leads, and when it is killed, another one. Method: build them as main, with
 // other ports.
 func TestReadme_FirstProgramWorks(t *testing.T) {
-	const head = `package main; import ("context"; "log"; "os"; "veche"); func main() { name, ctx := os.Args[1], context.Background();`
+	module := strings.TrimSuffix("veche/", "/") // a release renames the module in this form
+	head := `package main; import ("context"; "log"; "os"; "` + module + `")
+		func main() { name, ctx := os.Args[1], context.Background();`
 	text := head + testenv.CodeBlocks(t, "../../README.md", "go", 1)[0] + "}"
 	text = withFreePorts(t, text, "127.0.0.1:7001", "127.0.0.1:7002", "127.0.0.1:7003")
 	awaitFailover(t, newModule(t, map[string]string{"main.go": text}))

@@ -192,7 +192,8 @@ func TestTidy_ElectLinksNoOtherModule(t *testing.T) {
 		cmd := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", "./elect")
 		cmd.Env = append(os.Environ(), "GOOS="+system, "GOARCH=amd64")
 		out, err := cmd.Output()
-		if modules := slices.Compact(strings.Fields(string(out))); err != nil || !slices.Equal(modules, []string{"veche"}) {
+		own := []string{strings.TrimSuffix("veche/", "/")} // a release renames the module in this form
+		if modules := slices.Compact(strings.Fields(string(out))); err != nil || !slices.Equal(modules, own) {
 			t.Errorf("on %s, elect links the modules %v: %v", system, modules, err)
 		}
 	}

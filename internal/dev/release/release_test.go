@@ -27,6 +27,14 @@ func TestRename_OnlyImportPaths(t *testing.T) {
 	}
 }
 
+// A module with a major version in its path is required with that version.
+func TestRename_KeepsTheMajorVersion(t *testing.T) {
+	got, err := newRenamer("example.com/a/v2", nil).rename("go.mod", "require "+mainModule+" v0.0.0\n")
+	if want := "require example.com/a/v2 v2.0.0\n"; err != nil || got != want {
+		t.Errorf("got %q, want %q: %v", got, want, err)
+	}
+}
+
 // No tag is made that the go command would refuse.
 func TestCheckNames(t *testing.T) {
 	for _, c := range []struct {

@@ -77,6 +77,9 @@ func (r renamer) rename(name, text string) (string, error) {
 		return strings.ReplaceAll(text, "\t"+strconv.Quote(mainModule)+"\n", "\t"+strconv.Quote(r.module)+"\n"), nil
 	}
 	text = directive.ReplaceAllString(text, "${1}"+r.module+"${2}")
+	if major := majorSuffix.FindString(r.module); major != "" { // go.mod refuses another major version
+		text = strings.ReplaceAll(text, r.module+" v0.0.0", r.module+" "+major[1:]+".0.0")
+	}
 	if kind != ".go" {
 		return text, nil
 	}
