@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"text/tabwriter"
@@ -160,7 +161,8 @@ func (p *pair) unstarted(m int) {
 		"member add n8 --peer-urls=nonsense",
 		"member add n8", "member remove", "member remove xyz", "member update", "member promote",
 	} {
-		p.both(fixed(m), line)
+		// etcd derives an id from the URL and the second, and refuses one that was removed. So each round has its URLs.
+		p.both(fixed(m), strings.ReplaceAll(line, "127.0.0.1", "127.0.0."+strconv.Itoa(m+1)))
 	}
 }
 
