@@ -19,7 +19,7 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: the package for Erlang keeps only the program that its tag names, and says what to do otherwise.
+// Goal: the package for Erlang keeps only the program that its tag names. Otherwise it fails or warns, with advice.
 // Method: run its script in the tag and in the package from Hex, with faulty mirrors and through a proxy.
 func testDownload(t *testing.T, s *standIn, tagged place, out string) {
 	const (

@@ -3,20 +3,13 @@
 package install
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/json"
-	"encoding/pem"
 	"fmt"
 	"io"
 	"log"
 	"maps"
-	"net"
 	"net/http"
 	"net/http/cgi"
 	"net/http/httptest"
@@ -27,7 +20,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
+
+	"veche/internal/dev/testpki"
 )
 
 const (
@@ -60,8 +54,10 @@ func newStandIn(t *testing.T) *standIn {
 		}
 		s.mux.ServeHTTP(w, r)
 	}))
-	s.authority = filepath.Join(s.dir, "authority.pem")
-	s.TLS = &tls.Config{Certificates: []tls.Certificate{certificate(t, s.authority)}}
+	authority := testpki.New(t, testpki.Cfssl)
+	s.authority = filepath.Join(s.dir, "authority.pem") // where every user can read it
+	must(t, os.WriteFile(s.authority, []byte(read(t, authority.File, "")), 0o644))
+	s.TLS = &tls.Config{Certificates: []tls.Certificate{authority.Issue("localhost", testpki.Server, "localhost").TLS}}
 	s.Config.ErrorLog = log.New(io.Discard, "", 0) // some clients must refuse the certificate
 	s.StartTLS()
 	t.Cleanup(s.Close)
@@ -219,23 +215,6 @@ func (s *standIn) serveIndexes() {
 			}
 		}
 	})
-}
-
-// certificate returns one for localhost, and writes that of its authority into a file.
-func certificate(t *testing.T, file string) tls.Certificate {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(t, err)
-	from, until := time.Now().Add(-time.Hour), time.Now().Add(24*time.Hour)
-	authority := &x509.Certificate{Subject: pkix.Name{CommonName: "authority"}, NotBefore: from, NotAfter: until,
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
-	own, err := x509.CreateCertificate(rand.Reader, authority, authority, key.Public(), key)
-	must(t, err)
-	must(t, os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: own}), 0o644))
-	server := &x509.Certificate{Subject: pkix.Name{CommonName: "localhost"}, NotBefore: from, NotAfter: until,
-		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}
-	issued, err := x509.CreateCertificate(rand.Reader, server, authority, key.Public(), key)
-	must(t, err)
-	return tls.Certificate{Certificate: [][]byte{issued}, PrivateKey: key}
 }
 
 // openDir returns a temporary directory that every user can read.

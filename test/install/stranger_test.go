@@ -17,7 +17,7 @@ import (
 // stranger is an ordinary user with an empty home, who has neither Go nor veche.
 type stranger struct {
 	place
-	as []string // the command that gives up root
+	as []string // the command prefix that drops root and resets the environment
 }
 
 // newStranger returns such a user in a project from testdata, with a dependency filled in.
