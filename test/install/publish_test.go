@@ -22,6 +22,9 @@ func TestPublish(t *testing.T) {
 
 	first := newRun(t, s, source)
 	contains(t, first.refused(t, "publish-files", "VERSION=0.1.0"), "VERSION must be like")
+	first.run(t, "git", "tag", "v0.0.9")
+	contains(t, first.refused(t, "publish-files", "VERSION=v0.0.9"), "exists, but has no checksums")
+	contains(t, first.refused(t, "publish-hex", "HEX_API_KEY="), "The secret HEX_API_KEY is missing")
 	has(t, first.make(t, "publish-files"), "PyPI is skipped", "Hex is skipped")
 	s.fail("POST /upload?label=&name=veche_0.1.0_linux_arm64.gz")
 	contains(t, first.refused(t, "publish-release"), "HTTP 403")
@@ -42,6 +45,7 @@ func TestPublish(t *testing.T) {
 			t.Errorf("two builds of the tag differ in %s", name)
 		}
 	}
+	contains(t, second.refused(t, "publish-hex", "HEX_API_KEY=wrong"), "401")
 	jobs := []string{"publish-release", "publish-image", "publish-hex"}
 	second.make(t, jobs...)
 	has(t, second.make(t, jobs...), "is published already", "Hex has v0.1.0 already")
