@@ -30,6 +30,7 @@ var All = []Release{
 	{"a33fcf9c", 6},
 	{"958ec32f", 6},
 	{"ff59c225", 6},
+	{"e475cb19", 6},
 }
 
 // Last returns the newest release.

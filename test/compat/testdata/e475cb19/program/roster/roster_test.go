@@ -1,0 +1,184 @@
+// Package roster writes roster.json, witness.json and row.json with the stewards and the test bed of a release.
+package roster
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"reflect"
+	"sync"
+	"testing"
+	"time"
+
+	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
+	"veche/internal/rules/founding/roster"
+)
+
+var out = flag.String("out", "roster.json", "the first file to write; the others go beside it")
+
+// A write is a request that updates the Lease.
+type write struct {
+	URL   string          `json:"url"`
+	Lease json.RawMessage `json:"lease"`
+	Means string          `json:"means"` // the roster in it, as the release reads it
+}
+
+// stateOf names the state of a cluster.
+func stateOf(r roster.Roster) string {
+	switch {
+	case r.Closed:
+		return "closed"
+	case r.Wait > 0:
+		return "begun again"
+	case r.Term == 0:
+		return "founded"
+	case len(r.Next) > 0:
+		return "changing"
+	}
+	return fmt.Sprintf("serving with %d", len(r.Voters))
+}
+
+// meaning has a twin in test/compat/roster_test.go.
+func meaning(r roster.Roster) string {
+	text := fmt.Sprintf("epoch %d, term %d, serial %d, closed %v, TTL %d, wait %d, floor %d, revision %d",
+		r.Epoch, r.Term, r.Serial, r.Closed, r.TTL, r.Wait, r.Floor, r.Revision)
+	if r.Timeout != 0 || r.Holder != "" {
+		text += fmt.Sprintf(", timeout %d, holder %s", r.Timeout, r.Holder)
+	}
+	for i, v := range r.All() {
+		text += fmt.Sprintf(", next %v: %d at %s in %s (%s)",
+			i >= len(r.Voters), v.ID, v.Addr, v.Instance.Name, v.Instance.UID)
+	}
+	return text
+}
+
+func TestRecord(t *testing.T) {
+	testenv.Isolate()
+	for name, states := range map[string]any{
+		filepath.Base(*out): leases(t, false), "witness.json": leases(t, true), "row.json": rows(t),
+	} {
+		text, err := json.MarshalIndent(states, "", "\t")
+		testenv.Check(t, err)
+		testenv.Check(t, os.WriteFile(filepath.Join(filepath.Dir(*out), name), append(text, '\n'), 0o644))
+	}
+}
+
+// leases returns the first write in each state, with --witness or with --peers.
+func leases(t *testing.T, witness bool) map[string]write {
+	var mu sync.Mutex // guards: writes
+	writes := map[string]write{}
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+		k := c.AddKubernetes()
+		k.Intercept(func(_ http.ResponseWriter, q *http.Request) bool {
+			body, _ := io.ReadAll(q.Body) // a part of one is no JSON
+			q.Body = io.NopCloser(bytes.NewReader(body))
+			var lease struct {
+				Metadata struct{ Annotations map[string]string }
+			}
+			var r roster.Roster
+			if json.Unmarshal(body, &lease) != nil || lease.Metadata.Annotations == nil {
+				return false
+			}
+			if err := json.Unmarshal([]byte(lease.Metadata.Annotations["veche/roster"]), &r); err != nil {
+				c.Error(err)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if _, seen := writes[stateOf(r)]; !seen {
+				writes[stateOf(r)] = write{q.RequestURI, body, meaning(r)}
+			}
+			return false
+		})
+		flags := []string{"--ephemeral", k.Peers()}
+		if witness {
+			k.DeleteLease()
+			flags = []string{k.Witness()}
+		}
+		for i := range 3 {
+			m := c.Add(fmt.Sprint("app-", i))
+			k.AddPod(m, testbed.Pod{})
+			m.Elect(append(flags, "--insecure-i-understand")...).MustHear("hello 1")
+		}
+		beginTwice(c, k.Roster)
+		for _, m := range c.Members {
+			k.TerminatePod(m)
+		}
+		for _, m := range c.Members {
+			m.Stop()
+			k.DeletePod(m)
+		}
+	})
+	return writes
+}
+
+// A row has the columns that a steward fills in.
+type row struct {
+	Record string `json:"record"`
+	Secret string `json:"secret"`
+	Means  string `json:"means"`
+}
+
+// rows returns the first row in each state. Writes are slow, so that polling misses none.
+func rows(t *testing.T) map[string]row {
+	rows := map[string]row{}
+	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
+		db, stop := c.AddPostgres(), make(chan bool)
+		db.DelayWrites(5 * time.Millisecond)
+		defer func() { stop <- true }()
+		go func() {
+			for {
+				noteRow(rows, db.Dump())
+				select {
+				case <-stop:
+					return
+				case <-time.After(2 * time.Millisecond):
+				}
+			}
+		}()
+		for i := range 3 {
+			c.Add(fmt.Sprint("app-", i)).Elect(db.Witness()...).MustHear("hello 1")
+		}
+		beginTwice(c, db.Roster)
+		for _, m := range c.Members {
+			m.Stop()
+		}
+		c.Pass(time.Second)
+	})
+	return rows
+}
+
+// noteRow uses reflection, since the bed of 958ec32f does not export the text of the row.
+func noteRow(rows map[string]row, d testbed.Dump) {
+	for _, columns := range reflect.ValueOf(d).FieldByName("table").Seq2() {
+		var r roster.Roster
+		record := columns.FieldByName("record").String()
+		if json.Unmarshal([]byte(record), &r) == nil && rows[stateOf(r)] == (row{}) {
+			rows[stateOf(r)] = row{record, columns.FieldByName("secret").String(), meaning(r)}
+		}
+	}
+}
+
+// beginTwice lets three candidates found a cluster, kills them, and lets them begin again.
+func beginTwice(c *testbed.Cluster, read func() roster.Roster) {
+	allVote := func() {
+		c.AwaitReady(c.Members...)
+		c.Until("three candidates vote", func() bool { return stateOf(read()) == "serving with 3" })
+	}
+	allVote()
+	c.Members[0].App().Win("job")
+	first := read().Epoch
+	for _, m := range c.Members {
+		m.Kill()
+	}
+	for _, m := range c.Members {
+		m.Start()
+	}
+	c.Until("the cluster begins again", func() bool { return read().Epoch != first })
+	allVote()
+}
