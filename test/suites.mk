@@ -141,7 +141,7 @@ ZOOKEEPER_TEST = $(PREBUILT) $(TEST) -tags zookeeper -v ./test/zookeeper $(call 
 test-zookeeper: bin/test/veche ; $(ZOOKEEPER_TEST) -short -compared 2000
 ## test the program for arm64 beside that for amd64; needs qemu-user
 test-arm64: bin/test/veche bin/test/veche-arm64 ; $(PREBUILT) $(TEST) -tags qemu -v ./test/arm64
-## check that the exported names of the releases remain
+## check that the exported names of the last release remain
 test-api: ; $(TEST) -tags api -run TestAPI ./test/compat
 ## roll clusters over from the latest releases
 test-upgrade: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 4 -tags upgrade -v ./test/upgrade
@@ -150,7 +150,6 @@ PROGRAMS = bin/test
 ##! run the last release's tests against today's program; SUITE and RUN select some; needs root
 test-previous: $(if $(filter bin/test,$(PROGRAMS)),bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl)
 	@VECHE_PROGRAMS="$$(cd '$(PROGRAMS)' && pwd)" go run ./test/previous -release '$(RELEASE)' -suite '$(SUITE)' -run '$(value RUN)' $(ARGS)
-# Records the releases that have no fixtures. RELEASE names one to record again.
-## record a release's data as fixtures
+## record the last release's data as fixtures
 record-release:
-	$(TEST) -tags record -v -run TestRecord ./test/compat -args -release=$(if $(filter file,$(origin RELEASE)),,$(RELEASE))
+	$(TEST) -tags record -v -run TestRecord ./test/compat

@@ -1,5 +1,5 @@
-// Package compat tests today's code against every release in package releases: what a release
-// stored opens and is equal, and its commands, flags, routes, protocol and Go names still exist.
+// Package compat tests today's code against the releases in package releases. What any of them has
+// stored opens and is equal. The commands, flags, routes, protocol and Go names of the last one still exist.
 //
 // The directory of a release in testdata has:
 //
@@ -7,16 +7,19 @@
 //	voters.zip         the same of three voters of veche elect
 //	voters-edited.zip  voters after an edit of their list, with their history and its keys
 //	table.sql          a dump of the table of --store, whose history is in table.json
-//	library.zip        the same of program/, which uses its library
-//	roster.json        the Lease of Kubernetes in each state, as its stewards have sent it in program/roster
+//	library.zip        the same of next/program, which uses its library
+//	roster.json        the Lease of Kubernetes in each state, as its stewards have sent it in next/program/roster
 //	witness.json       the same with --witness
 //	row.json           the row of PostgreSQL in each state
+//
+// That of the last release also has:
+//
 //	stdio.txt          a dialogue that its veche elect --stdio has passed
 //	surface.txt        its commands, flags and routes
 //	api.txt            how today's Go API may differ from it, and why
 //
 // The tests need only these files. Those that start programs have the tag system, and that of the table
 // has the tag postgres. make test-api checks the last file (api_test.go).
-// make record-release builds from git each release that has no directory, copies testdata/next for
+// make record-release builds from git the last release, copies testdata/next for
 // it, and records the rest (record_test.go). Package clients tests the released Erlang and Python packages.
 package compat

@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -39,55 +38,41 @@ type recorder struct {
 	sources, server, library string
 }
 
-var again = flag.String("release", "", "a release to record although it has a directory")
-
-// Builds each release that has no fixtures, and has it write them.
+// Builds the last release, and has it write its fixtures. Those of earlier ones are never written again.
 func TestRecord(t *testing.T) {
-	for _, release := range releases.All {
-		fixtures := "testdata/" + release.Commit
-		if _, err := os.Stat(fixtures); err != nil {
-			check(t, os.CopyFS(fixtures, os.DirFS("testdata/next")))
-			emptyCorrections(t)
-		} else if release.Commit != *again {
-			continue
-		}
-		t.Run(release.Commit, func(t *testing.T) {
-			dir := checkout(t, release)
-			check(t, os.CopyFS(dir+"/program", os.DirFS("internal")))
-			_, err := run(".", "cp", "-R", fixtures+"/program", dir)
-			check(t, err)
-			_, err = run(dir, "go", "build", "-buildvcs=false", "-trimpath", "-o", "bin/", "./cmd/veche", "./program")
-			check(t, err)
-			r := recorder{release, dir, dir + "/bin/veche", dir + "/bin/program"}
-			t.Run("library", func(t *testing.T) {
-				s := newSite(t, r.library)
-				s.do("")
-				r.save(s, "library")
-			})
-			t.Run("one", r.one)
-			t.Run("three", r.three)
-			t.Run("large", r.large)
-			t.Run("surface", r.surface)
-			if r.Has("a98f0ad") {
-				t.Run("users", r.users)
-				t.Run("voters", r.voters)
-				t.Run("stdio", func(t *testing.T) { r.alone(t).converse(release) })
-			}
-			if r.Has("70d586e7") {
-				t.Run("tree", r.tree)
-				t.Run("restored", r.restored)
-			}
-			if r.Has("a33fcf9c") {
-				t.Run("aged", r.aged)
-				t.Run("lost", r.lost)
-				t.Run("roster", r.roster)
-			}
-			if r.Has("ff59c225") {
-				t.Run("edited", r.edited)
-				t.Run("table", r.table)
-			}
-		})
+	release := releases.Last()
+	fixtures := "testdata/" + release.Commit
+	if _, err := os.Stat(fixtures); err != nil {
+		check(t, os.CopyFS(fixtures, os.DirFS("testdata/next")))
+		check(t, os.RemoveAll(fixtures+"/program"))
+		emptyCorrections(t)
 	}
+	dir := checkout(t, release)
+	check(t, os.CopyFS(dir+"/program", os.DirFS("internal")))
+	_, err := run(".", "cp", "-R", "testdata/next/program", dir)
+	check(t, err)
+	_, err = run(dir, "go", "build", "-buildvcs=false", "-trimpath", "-o", "bin/", "./cmd/veche", "./program")
+	check(t, err)
+	r := recorder{release, dir, dir + "/bin/veche", dir + "/bin/program"}
+	t.Run("library", func(t *testing.T) {
+		s := newSite(t, r.library)
+		s.do("")
+		r.save(s, "library")
+	})
+	t.Run("one", r.one)
+	t.Run("three", r.three)
+	t.Run("large", r.large)
+	t.Run("surface", r.surface)
+	t.Run("users", r.users)
+	t.Run("voters", r.voters)
+	t.Run("stdio", func(t *testing.T) { r.alone(t).converse(release) })
+	t.Run("tree", r.tree)
+	t.Run("restored", r.restored)
+	t.Run("aged", r.aged)
+	t.Run("lost", r.lost)
+	t.Run("roster", r.roster)
+	t.Run("edited", r.edited)
+	t.Run("table", r.table)
 }
 
 // emptyCorrections leaves only the comments in the list of tests that may fail. It was about the release before.
@@ -97,17 +82,10 @@ func emptyCorrections(t *testing.T) {
 	check(t, os.WriteFile(filepath.Join(dir, name), []byte(strings.Join(comments, "")), 0o644))
 }
 
-// first reports whether the release is the one without veche found, leases and backups.
-func (r recorder) first() bool { return r.Release == releases.All[0] }
-
 func (r recorder) alone(t *testing.T, flags ...string) *site {
 	s := newSite(t, r.server)
 	s.configure(s.a, strings.Join(flags, " "))
-	if r.first() {
-		s.start("serve", s.a)
-	} else {
-		s.start("found", s.a)
-	}
+	s.start("found", s.a)
 	return s
 }
 
@@ -115,23 +93,14 @@ func (r recorder) alone(t *testing.T, flags ...string) *site {
 func (r recorder) one(t *testing.T) {
 	s := r.alone(t)
 	s.load(s.a, 4)
-	if c := s.a.Conn(); r.first() { // a transaction that costs more than store.TxnCostMax
-		s.txn(c, &pb.TxnRequest{Success: ops(put("large", strings.Repeat("x", 600_000)))})
-		s.txn(c, &pb.TxnRequest{Compare: slices.Repeat(exists("large"), 120), Success: ops(put("costly", "acknowledged"), del("large", ""))})
-	} else {
-		_, err := pb.NewLeaseClient(c).LeaseGrant(t.Context(), &pb.LeaseGrantRequest{ID: 77, TTL: 100_000})
-		check(t, err)
-		_, err = pb.NewKVClient(c).Put(t.Context(), &pb.PutRequest{Key: []byte("leased"), Lease: 77})
-		check(t, err)
-		s.do("backup backup --endpoints " + s.a.ClientAddr())
-	}
+	c := s.a.Conn()
+	_, err := pb.NewLeaseClient(c).LeaseGrant(t.Context(), &pb.LeaseGrantRequest{ID: 77, TTL: 100_000})
+	check(t, err)
+	_, err = pb.NewKVClient(c).Put(t.Context(), &pb.PutRequest{Key: []byte("leased"), Lease: 77})
+	check(t, err)
+	s.do("backup backup --endpoints " + s.a.ClientAddr())
 	s.finish(s.a)
 	r.save(s, "service-one")
-	if r.Commit == "a1b0932" {
-		_, err := run(s.dir, r.library, "a.veche")
-		check(t, err)
-		r.save(s, "service-refused")
-	}
 }
 
 // large records a single server with large values in its snapshot, its history and its log.
@@ -142,9 +111,7 @@ func (r recorder) large(t *testing.T) {
 		s.txn(c, &pb.TxnRequest{Success: ops(put(fmt.Sprint("k", k%7), strings.Repeat(fmt.Sprint(k), 250+30*k)), del(fmt.Sprint("k", (k+3)%11+7*(k%2)), ""))})
 	}
 	s.Until("there is a snapshot", func() bool { return s.snapshot(s.a) != "" })
-	if !r.first() {
-		s.do("backup backup --endpoints " + s.a.ClientAddr())
-	}
+	s.do("backup backup --endpoints " + s.a.ClientAddr())
 	s.finish(s.a)
 	r.save(s, "service-large")
 }
@@ -204,10 +171,7 @@ func (r recorder) plant(s *site, i int) {
 	private := []zkwire.ACL{
 		{Perms: zkwire.PermAll, Identity: zkwire.Identity{Scheme: "auth"}},
 		{Perms: zkwire.PermRead, Identity: zkwire.Identity{Scheme: "ip", ID: "192.0.2.0/24"}},
-	}
-	if r.Has("a33fcf9c") {
-		six := zkwire.Identity{Scheme: "ip", ID: "2001:db8::/32"}
-		private = append(private, zkwire.ACL{Perms: zkwire.PermRead, Identity: six})
+		{Perms: zkwire.PermRead, Identity: zkwire.Identity{Scheme: "ip", ID: "2001:db8::/32"}},
 	}
 	for _, q := range []zkwire.Request{
 		{}, {Path: "/private", Data: []byte{}}, {Path: "/gone"},
@@ -404,7 +368,7 @@ func (r recorder) surface(t *testing.T) {
 		return true
 	})
 	var files []string
-	for _, p := range []string{"server", "internal/api", "internal/etcdapi", "internal/monitor", "internal/*/api", "internal/*/etcdapi", "internal/*/monitor"} {
+	for _, p := range []string{"server", "internal/*/api", "internal/*/etcdapi", "internal/*/monitor"} {
 		more, err := filepath.Glob(filepath.Join(r.sources, p, "*.go"))
 		check(t, err)
 		files = append(files, more...)

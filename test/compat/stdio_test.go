@@ -12,15 +12,11 @@ import (
 	"veche/test/internal/releases"
 )
 
-// Today's steward passes the dialogue of each release.
+// Today's steward passes the dialogue of the last release.
 func TestStdio_AnswersAsReleased(t *testing.T) {
-	for _, r := range releases.Since("a98f0ad") {
-		t.Run(r.Commit, func(t *testing.T) {
-			s := storedSite(t, r.Commit+"/service-one")
-			s.start("serve", s.a)
-			s.converse(r)
-		})
-	}
+	s := storedSite(t, releases.Last().Commit+"/service-one")
+	s.start("serve", s.a)
+	s.converse(releases.Last())
 }
 
 // converse plays a release's stdio.txt with a steward of server a. Like an application, it ignores

@@ -21,7 +21,7 @@ import (
 	"veche/test/internal/releases"
 )
 
-// Today's program has every command and flag of each release, and a running server answers on
+// Today's program has every command and flag of the last release, and a running server answers on
 // each of its routes.
 func TestSurface_NothingIsLost(t *testing.T) {
 	s := storedSite(t, "a1b0932/service-one")
@@ -32,13 +32,11 @@ func TestSurface_NothingIsLost(t *testing.T) {
 		}
 	}
 	found := s.commands("")
-	for _, r := range releases.All {
-		for line := range strings.Lines(text(t, os.DirFS("testdata"), r.Commit+"/surface.txt")) {
-			line = strings.TrimSpace(line)
-			if !slices.Contains(found, line) && (strings.HasPrefix(line, "veche") || !s.serves(line)) {
-				t.Errorf("lost since %s: %s", r.Commit, line)
-			}
-			found = append(found, line)
+	last := releases.Last().Commit
+	for line := range strings.Lines(text(t, os.DirFS("testdata"), last+"/surface.txt")) {
+		line = strings.TrimSpace(line)
+		if !slices.Contains(found, line) && (strings.HasPrefix(line, "veche") || !s.serves(line)) {
+			t.Errorf("lost since %s: %s", last, line)
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-// Release is a commit whose data and interfaces every later one must support.
+// Release is a commit whose stored data every later one must open.
 type Release struct {
 	Commit string
 	Level  int // its feature level, which is also the highest data format that it reads
