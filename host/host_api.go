@@ -33,14 +33,9 @@ type Result struct {
 	Value any        // returned by StateMachine.Apply on this member
 	Index raft.Index // of the command's entry
 	Term  raft.Term  // of that entry
-
-	// Deprecated: Expiry belongs to a LoopResult.
-	Expiry raft.Time
-	// Deprecated: Use the error that is returned with the Result.
-	Err error
 }
 
-func resultOf(r replica.Result) Result { return Result(r) }
+func resultOf(r replica.Result) Result { return Result{Value: r.Value, Index: r.Index, Term: r.Term} }
 
 // Submit is Propose without waiting. It calls done once with the result, from any goroutine,
 // possibly before Submit returns. done must return without blocking, and command must not

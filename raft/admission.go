@@ -315,7 +315,7 @@ func (c *Core) onGreetReply(m *Message) {
 			c.setInitialConfig(r.Members.Clone())
 		}
 		c.admit(m.Cluster, ReasonEntryCommitted)
-	case c.unfounded() && r.Unknown && !c.cfg.Joining:
+	case c.unfounded() && r.Unknown:
 		c.noteRefused(m, ReasonNotMember)
 		return
 	case c.unfounded() && r.Standing != Pledged && m.Cluster != ClusterID{}:

@@ -22,11 +22,6 @@ type Config struct {
 	// founds a new cluster with all members of Initial. It is ignored once the disk
 	// names a cluster.
 	Cluster ClusterID
-	// Joining keeps a server with an empty disk from founding a cluster: it waits until the
-	// cluster of the members in Initial admits it.
-	//
-	// Deprecated: Set Cluster.
-	Joining bool
 	// Found allows a server with an empty disk to found a cluster of one. An operator
 	// sets it for the first start; later it has no effect.
 	Found bool

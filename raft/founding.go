@@ -142,7 +142,6 @@ func (c *Core) initFounding() {
 	if c.baseLost {
 		f.Held = ClusterID{} // only the digest is left, so the list is written again
 	}
-	c.claimed = c.cfg.Joining
 	c.listFounders()
 }
 

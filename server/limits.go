@@ -15,8 +15,6 @@ const (
 	// work and one election, as in etcd.
 	DefaultRequestTimeout = 7 * time.Second
 	requestWork           = 5 * time.Second
-	// Deprecated: DefaultLeaderWait is shorter than the default of Config.LeaderWait.
-	DefaultLeaderWait = time.Second
 	// DefaultWatchProgress is how often idle watches learn the progress, as in etcd.
 	DefaultWatchProgress = 10 * time.Minute
 	// DefaultQuota is the quota of the store, as in etcd.

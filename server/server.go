@@ -129,9 +129,6 @@ type Config struct {
 	Version string
 	// Log receives messages for the operator; nil disables it.
 	Log *slog.Logger
-
-	// Deprecated: ClusterID is ignored, since Node knows its cluster.
-	ClusterID raft.ClusterID
 }
 
 // check returns an error if a required field is missing or a value is invalid.
