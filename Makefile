@@ -22,7 +22,7 @@ LAZY_GC = GOGC=400
 COMPILE = $(LAZY_GC) go list -export -test -f '{{""}}'
 PREBUILT = VECHE_PROGRAMS="$(CURDIR)/bin/test"
 # The build tags of the test suites, and the nested modules.
-TAGS = system,postgres,prometheus,faults,browser,kubernetes,playground,mutants,api,record,install,upgrade,older,clients,runtimes,zookeeper,matrix,qemu
+TAGS = system,postgres,prometheus,faults,browser,kubernetes,playground,mutants,api,record,install,upgrade,clients,runtimes,zookeeper,matrix,qemu
 MODULES = $(dir $(wildcard test/*/go.mod))
 LAB = -tags lab -overlay "$$(go run ./sim/lab/core)"
 PYTHON_CODE = --config clients/python/pyproject.toml clients/python examples/fencing test/zookeeper/testdata

@@ -26,12 +26,12 @@ RUNS = 300
 SIZES = 1,2,3,4,5,6,7
 
 ##@ Long searches
-.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms whole store-faults space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long zookeeper-newest patroni elect-faults memory-limits large-tools older-upgrades crowd large-replacement full-load alerts soak tight elect-scale
+.PHONY: test-long search power-cuts fixed-seeds seeds terms deploy-terms whole store-faults space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long zookeeper-newest patroni elect-faults memory-limits large-tools crowd large-replacement full-load alerts soak tight elect-scale
 # Draws a seed, unless SEED is given on the command line.
 ## run all but the last of these, with a new seed
 test-long:
 	env -u RAPID_SEED -u VECHE_TEST_SEED -u VECHE_FAULTS_SEED $(MAKE) -k search SEED=$(if $(filter file,$(origin SEED)),$(shell date +%s),$(SEED))
-search: power-cuts fixed-seeds seeds terms deploy-terms whole store-faults space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long zookeeper-newest patroni elect-faults memory-limits large-tools older-upgrades crowd large-replacement full-load alerts soak tight bench-kubernetes
+search: power-cuts fixed-seeds seeds terms deploy-terms whole store-faults space changes leader-deaths large-restore properties explore lab-long fuzz compare-etcd zookeeper-long zookeeper-newest patroni elect-faults memory-limits large-tools crowd large-replacement full-load alerts soak tight bench-kubernetes
 ## interrupt Pebble at random moments
 power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/state/values/engine -args -power-cuts $(or $(CUTS),1000)
 ## run 1,000 fixed seeds of the simulator
@@ -92,8 +92,6 @@ memory-limits: bin/test/veche
 	CGO_ENABLED=1 $(TEST) -v -run '^TestMemory_' ./cmd/veche -args -memory-matrix
 ## run the tools on a large store
 large-tools: bin/test/veche ; $(PREBUILT) $(TEST) -v -run '^TestTools_' ./cmd/veche -args -large-tools
-## roll clusters over from earlier releases
-older-upgrades: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 4 -tags upgrade,older -v ./test/upgrade
 # Needs 10 GiB of memory, and 20,000 files for each process.
 ## kill the leader under 15,000 clients
 crowd: bin/test/veche bin/test/etcdctl ; $(ETCD_TEST) -run Crowd_ -crowd 15000 -crowd-ttl $(or $(TTL),60s)

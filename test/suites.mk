@@ -143,7 +143,7 @@ test-zookeeper: bin/test/veche ; $(ZOOKEEPER_TEST) -short -compared 2000
 test-arm64: bin/test/veche bin/test/veche-arm64 ; $(PREBUILT) $(TEST) -tags qemu -v ./test/arm64
 ## check that the exported names of the last release remain
 test-api: ; $(TEST) -tags api -run TestAPI ./test/compat
-## roll clusters over from the latest releases
+## roll clusters over from the last release
 test-upgrade: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 4 -tags upgrade -v ./test/upgrade
 # PROGRAMS may name another directory with the four programs, and RELEASE an earlier release.
 PROGRAMS = bin/test

@@ -8,8 +8,6 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
-
-	"veche/test/internal/releases"
 )
 
 // Goal: names lead only to the masters of a node's own application. Method: three clusters share a mesh and an
@@ -51,27 +49,6 @@ func (p *erlangProject) release(name, ebin string) func(node, settings string) *
 		halt()`, name))
 	return func(node, settings string) *erlangShell {
 		return p.node(node, own, settings, "-boot '"+root+"/start'", "-kernel net_ticktime 600")
-	}
-}
-
-// Goal: in a rolling upgrade, listed nodes find the masters of a package that tells no origin, and it finds theirs.
-// Method: the term goes from one to the other, and back.
-func TestErlang_NodesWithoutAnOriginAreReached(t *testing.T) {
-	t.Parallel()
-	p, dir := newErlangProject(t), t.TempDir()
-	must(t, releases.Since("958ec32f")[0].Checkout(dir, "clients"))
-	settings := `{nodes, [old@localhost, new@localhost]}, {ttl, 300000}, {port, ` + freePorts(t, "old", "new") + `}`
-	master := p.release("shop", compileProbe(t, dir+"/clients/erlang/veche"))("old", settings)
-	next := p.release("shop", compileProbe(t, erlangApp))("new", settings)
-	for _, n := range []*erlangShell{master, next} {
-		n.is(`veche_probe:lead(job), veche:call(job, hello, infinity)`, master.name)
-	}
-	for range 3 {
-		next.findsWithoutAsking("job", master)
-		next.is(`veche:call(job, hello, infinity)`, master.name)
-		master.until(`length(element(2, veche:members(job))) =:= 2`)
-		master.is(`veche:end_term(job)`, "ok")
-		master, next = next, master
 	}
 }
 

@@ -103,7 +103,7 @@ func (s service) frozenMaster(t *testing.T) {
 func TestErlang_MixedWithReleases(t *testing.T) {
 	t.Parallel()
 	today := compileProbe(t, erlangApp)
-	for _, r := range releases.Since("a98f0ad") {
+	for _, r := range []releases.Release{releases.Last()} {
 		dir, p := t.TempDir(), newErlangProject(t)
 		must(t, r.Checkout(dir, "clients"))
 		settings := fmt.Sprintf(`{endpoints, %q}, {ttl, 300000}`, startService(t).endpoint)

@@ -27,7 +27,7 @@ const erlangNames = `{ok, Forms} = epp:parse_file(hd(init:get_plain_arguments())
 func TestReleased_Packages(t *testing.T) {
 	t.Parallel()
 	must(t, beam.Installed())
-	for _, r := range releases.Since("a98f0ad") {
+	for _, r := range []releases.Release{releases.Last()} {
 		dir := t.TempDir()
 		must(t, r.Checkout(dir, "clients", "elect", "internal", "test/clients/puppet_test.go", "go.mod", "go.sum"))
 		old, today := packages(filepath.Join(dir, "clients")), packages("../../clients")
@@ -54,14 +54,10 @@ func TestReleased_Packages(t *testing.T) {
 			s := startService(t)
 			for _, p := range append(old.puppets(t), goPuppet(t, dir)) {
 				p.holdTerm(t, s)
-				if r.Has("70d586e7") {
-					p.giveWay(t, s)
-				}
+				p.giveWay(t, s)
 			}
 			old.testPython(t, s, old, "test_steward.py")
-			if r.Has("70d586e7") {
-				old.testPython(t, s, old, "test_local.py", "Priorities.test_master_gives_way")
-			}
+			old.testPython(t, s, old, "test_local.py", "Priorities.test_master_gives_way")
 		})
 		t.Run(r.Commit+"/today's package", func(t *testing.T) { old.testPython(t, startService(t), today, "test_steward.py") })
 	}

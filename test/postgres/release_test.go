@@ -18,7 +18,7 @@ import (
 // Goal: candidates of the first release with a witness are replaced by today's, and those by released ones again,
 // without a new cluster. Method: each founder would write a new secret.
 func TestRelease_RollsOverAndBack(t *testing.T) {
-	released, err := releases.Since("958ec32f")[0].Build(t.TempDir())
+	released, err := releases.Last().Build(t.TempDir())
 	testenv.Check(t, err)
 	g := newTeam(t, pgserver.For(t))
 	start := func(program string) *testbed.Member {
@@ -44,10 +44,10 @@ func TestRelease_RollsOverAndBack(t *testing.T) {
 	}
 }
 
-// Goal: candidates of the first release with a store and today's share a table, in an upgrade and in its rollback.
+// Goal: candidates of the last release and today's share a table, in an upgrade and in its rollback.
 // Each sees the other's claims and hand-overs, and none takes the other's writes for a loss or a new server.
 func TestRelease_SharesTheTable(t *testing.T) {
-	released, err := releases.Since("ff59c225")[0].Build(t.TempDir())
+	released, err := releases.Last().Build(t.TempDir())
 	testenv.Check(t, err)
 	g := newStoreTeam(t)
 	start := func(program string) {

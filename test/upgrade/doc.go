@@ -2,5 +2,5 @@
 // a release, built from the git history; this tree; and this tree with a new kind of
 // put at the next feature level, as a later release would have it.
 //
-// make test-upgrade begins with each release since a98f0ad, and make older-upgrades with each one that can roll.
+// make test-upgrade begins with the last release.
 package upgrade

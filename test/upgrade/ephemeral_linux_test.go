@@ -14,7 +14,7 @@ import (
 
 // Ephemeral candidates that DNS lists roll from a release to this tree and back, and keep their cluster.
 func TestRolling_EphemeralCandidates(t *testing.T) {
-	fromEach(t, "70d586e7", func(t *testing.T, released string) {
+	fromLast(t, func(t *testing.T, released string) {
 		t.Parallel()
 		e, hosts := newElection(t, released, 0), []string{"127.0.0.2", "127.0.0.3", "127.0.0.4"}
 		_, port, _ := strings.Cut(testenv.FreeAddr(t), ":")

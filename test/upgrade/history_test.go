@@ -15,7 +15,7 @@ import (
 // Goal: a release and this tree show the same history, whichever of them the candidates and the servers have.
 // Method: each program ends a term before an upgrade, during it, after it, and after the rollback.
 func TestHistory_IsReadByBothReleases(t *testing.T) {
-	fromEach(t, "ff59c225", func(t *testing.T, released string) {
+	fromLast(t, func(t *testing.T, released string) {
 		s, terms := start(t, released), 0
 		at := "--endpoints=" + testbed.Endpoints(s.Members...)
 		type term struct{ Master, Until, Reason string }

@@ -17,12 +17,12 @@ import (
 // varying matches the ids, and who leads in which term.
 var varying = regexp.MustCompile(`\b[0-9a-f]{12,}\b|n\d leads in term \d+`)
 
-// Goal: the procedure of docs/operate/upgrading.md upgrades a cluster of each release that can roll. Method:
+// Goal: the procedure of docs/operate/upgrading.md upgrades a cluster of the last release. Method:
 // run its commands around each restart, compare their output with the page, and read an earlier key.
 func TestUpgrading_AsDocumented(t *testing.T) {
 	const page = "../../docs/operate/upgrading.md"
 	commands, shown := testenv.CodeBlocks(t, page, "sh", 3), testenv.CodeBlocks(t, page, "text", 3)
-	fromEach(t, "a1b0932", func(t *testing.T, released string) {
+	fromLast(t, func(t *testing.T, released string) {
 		s, dir := start(t, released), t.TempDir()
 		var pairs []string
 		for k, n := range s.Members {

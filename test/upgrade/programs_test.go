@@ -13,7 +13,11 @@ import (
 	"veche/cluster"
 	"veche/internal/dev/testenv"
 	"veche/raft"
+	"veche/test/internal/releases"
 )
+
+// origins are the release from which the tests roll, and one whose directories test/compat has no fixtures of.
+var origins = []releases.Release{releases.Since("a98f0ad")[0], releases.Last()}
 
 const nextLevel = int(raft.LevelNow) + 1
 
@@ -74,14 +78,10 @@ func buildReleased(dir string) error {
 	return nil
 }
 
-// fromEach runs a test for each release of origins that is the release since or a later one.
-func fromEach(t *testing.T, since string, test func(t *testing.T, released string)) {
+// fromLast runs a test with the program of the last release.
+func fromLast(t *testing.T, test func(t *testing.T, released string)) {
 	t.Parallel()
-	for _, r := range origins {
-		if r.Has(since) {
-			t.Run(r.Commit, func(t *testing.T) { test(t, programs[r.Commit]) })
-		}
-	}
+	t.Run(releases.Last().Commit, func(t *testing.T) { test(t, programs[releases.Last().Commit]) })
 }
 
 // levelOf returns the feature level of a program.

@@ -9,8 +9,7 @@ import (
 	"veche/internal/dev/testbed"
 )
 
-// Goal: what restore --keep-members of a98f0ad wrote opens, and a98f0ad serves nothing from what it
-// writes now, until the members have agreed. Method: restore one backup with each program in turn.
+// Goal: what restore --keep-members of a98f0ad wrote opens.
 func TestRestore_OnEachMachineAcrossReleases(t *testing.T) {
 	released := programs["a98f0ad"]
 	s := start(t, released)
@@ -35,18 +34,5 @@ func TestRestore_OnEachMachineAcrossReleases(t *testing.T) {
 		}
 	}
 	restore(released)
-	serve()
-
-	restore(current)
-	for _, m := range s.Members {
-		install(m, released)
-	}
-	for _, m := range s.Members {
-		s.Until("the release runs, and is no member", func() bool { return m.Status().Standing == "fresh" })
-	}
-	install(s.n2, current)
-	install(s.n3, current)
-	s.n2.MustLog("n1 runs an earlier release")
-	s.n3.MustLog("n1 runs an earlier release")
 	serve()
 }

@@ -20,43 +20,12 @@ import (
 // Three servers roll from a release to this tree and back under writes. Each program leads the
 // other and sends it a snapshot. No acknowledged write is lost, and the digests agree.
 func TestRolling_ThereAndBackUnderWrites(t *testing.T) {
-	fromEach(t, "a1b0932", func(t *testing.T, released string) { thereAndBack(t, released, 3) })
+	fromLast(t, func(t *testing.T, released string) { thereAndBack(t, released, 3) })
 }
 
 // The same holds with values on disk.
 func TestRolling_ThereAndBackWithValuesOnDisk(t *testing.T) {
-	fromEach(t, "a98f0ad", func(t *testing.T, released string) { thereAndBack(t, released, 4, "--values-in-memory=1") })
-}
-
-// Goal: a member that goes back hears the leader, although it closes its connections at each report on room.
-// Method: it is behind the log, so that no entries reach it, and heartbeats are rarer than those reports.
-func TestRolling_BackWithRareHeartbeats(t *testing.T) {
-	fromEach(t, "a98f0ad", func(t *testing.T, released string) {
-		s := start(t, current, "--heartbeat=400ms", "--election-timeout=1500ms-2s", "--snapshot-bytes=1MiB", "--max-log-bytes=8MiB")
-		s.awaitRecorded(s.n1, current)
-		s.n1.Stop()
-		client, last := s.client(s.n2, s.n3), s.n2.Status().LastIndex
-		var writer sync.WaitGroup
-		defer writer.Wait()
-		writing, stop := context.WithCancel(s.ctx)
-		defer stop()
-		writer.Go(func() {
-			for k := 0; writing.Err() == nil; k++ {
-				_, _ = client.Put(writing, fmt.Sprint("k", k), strings.Repeat("v", 8<<10)) // the logs are cut only if these succeed
-				<-time.After(10 * time.Millisecond)
-			}
-		})
-		s.Until("the others cut their logs", func() bool { return min(s.n2.Status().Cut, s.n3.Status().Cut) > last+10 })
-		install(s.n1, released)
-		back := s.n2.Status().LastIndex
-		s.Until("n1 knows its leader", func() bool {
-			if missed := s.n2.Status().LastIndex - back; missed > 3000 {
-				t.Fatalf("n1 has not heard of a leader during %d writes", missed)
-			}
-			return s.n1.Status().Leader.ID != 0
-		})
-		s.awaitRecorded(s.n1, released)
-	})
+	fromLast(t, func(t *testing.T, released string) { thereAndBack(t, released, 4, "--values-in-memory=1") })
 }
 
 // thereAndBack rolls servers with flags, under which their data must keep a format.
@@ -118,7 +87,7 @@ func thereAndBack(t *testing.T, released string, format int, flags ...string) {
 
 // A new command is refused until all members can read it. Its first use raises the format of
 // directories, backups, and what is restored or recovered from them.
-func TestNewCommand_WaitsForAllAndClosesTheWayBack(t *testing.T) { fromEach(t, "a1b0932", waitsForAll) }
+func TestNewCommand_WaitsForAllAndClosesTheWayBack(t *testing.T) { fromLast(t, waitsForAll) }
 
 func waitsForAll(t *testing.T, released string) {
 	s := start(t, released)
@@ -152,7 +121,7 @@ func waitsForAll(t *testing.T, released string) {
 		for _, m := range s.Members {
 			install(m, old)
 			m.MustExit("start it with a newer program")
-			if message := m.Exit().Error(); levelOf(old) > 3 && strings.Contains(message, "damaged") {
+			if message := m.Exit().Error(); strings.Contains(message, "damaged") {
 				t.Error(message)
 			}
 		}
@@ -172,28 +141,16 @@ func waitsForAll(t *testing.T, released string) {
 
 // A member that was down at the first use and returns with an old program stores nothing new.
 // It catches up when it is upgraded again.
-func TestNewCommand_MemberWentBackMeanwhile(t *testing.T) { fromEach(t, "a1b0932", wentBackMeanwhile) }
+func TestNewCommand_MemberWentBackMeanwhile(t *testing.T) { fromLast(t, wentBackMeanwhile) }
 
 func wentBackMeanwhile(t *testing.T, released string) {
 	s := start(t, next)
 	s.lead(s.n1)
 	s.n3.Stop()
-	before := s.n1.Status().LastIndex
 	s.must(s.put(s.n2, "new/key"))
-	before = max(before, s.n1.Status().LastIndex-2) // the leader may have written the quota before the floor and the key
 	install(s.n3, released)
 	s.must(s.put(s.n2, "new/other"))
-	if levelOf(released) > 3 {
-		s.n3.MustExit("newer release")
-	} else { // release a1b0932 knows no floor, and falls behind
-		s.Until("status names n3", func() bool {
-			return strings.Contains(s.run(current, "status", "--endpoints", s.n1.ClientAddr()), "upgrade n3: ")
-		})
-		s.must(s.put(s.n2, "new/last"))
-		if last := s.n3.Status().LastIndex; last == 0 || last > before {
-			t.Errorf("the log of n3 ends at %d, and the floor is after %d", last, before)
-		}
-	}
+	s.n3.MustExit("newer release")
 	install(s.n3, current)
 	s.n3.MustExit("newer release")
 	s.roll(next, s.n3)

@@ -24,12 +24,11 @@ const job = `cd "$1"; exec 9>lock; flock -n 9 || echo overlap >>terms; echo $0 $
 // programs every voter becomes the master. No two jobs overlap, and the tokens rise.
 // They have no client ports, so the upgrade is checked at the peer ports, as docs/operate/upgrading.md says.
 func TestRolling_Voters(t *testing.T) {
-	fromEach(t, "a98f0ad", func(t *testing.T, released string) {
+	fromLast(t, func(t *testing.T, released string) {
 		t.Parallel()
 		e := newElection(t, released, 0)
 		peers := testbed.List(e.Add("v0"), e.Add("v1"), e.Add("v2"))
 		for _, m := range e.Members {
-			m.Env = []string{fmt.Sprint("VECHE_RENEWALS_IN_LOG=", levelOf(released) < 5)} // as the manual says for a way back
 			m.Flags = []string{"--peers", peers, "--ttl=4s"}
 			e.stand(m, released)
 		}

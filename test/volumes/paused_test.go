@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,7 +16,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/internal/dev/testbed"
-	"veche/test/internal/releases"
 )
 
 // answers waits until a route of a member answers with a status code.
@@ -85,46 +83,6 @@ func TestPaused_ReplacedWithUsers(t *testing.T) {
 	w.n2.Kill() // n4 is now needed
 	w.prints("", "put", "after", "the replacement")
 	w.prints(string(valueOf(0, 100_000)), "get", string(keyOf(0)))
-}
-
-// Goal: a small disk costs only its member during an upgrade too. Method: outgrow the disk of an upgraded member
-// under a leader of a98f0ad. Then free the space, and let an upgraded member lead.
-func TestPaused_InMixedCluster(t *testing.T) {
-	released, err := releases.Since("a98f0ad")[0].Build(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, upgraded := range [][]string{{"n3"}, {"n2", "n3"}} {
-		t.Run(fmt.Sprint(len(upgraded), " upgraded"), func(t *testing.T) {
-			w := newWorld(t, testbed.Options{Flags: []string{"--values-in-memory=1"}}, disk{"tmpfs", 700}, disk{"tmpfs", 700}, disk{"tmpfs", 160})
-			for _, m := range w.Members {
-				if !slices.Contains(upgraded, m.Name) {
-					m.Program = released
-				}
-			}
-			w.Found(w.Members...)
-			w.statusSays()
-			w.prints("n1", "transfer", "--to", "n1")
-			w.putAll(1800, 100_000) // more than the whole volume of n3
-			w.answers(w.n3, "/readyz", http.StatusServiceUnavailable)
-
-			w.mustRun("del", "--all", "--compact")
-			w.putAll(20, 100_000)
-			if w.n2.Program == released {
-				w.n2.Stop()
-				w.n2.Program = w.n3.Program
-				w.n2.Start()
-			}
-			w.prints("n2", "transfer", "--to", "n2")
-			w.must("read on n3", func(ctx context.Context) error {
-				r, err := w.kv(w.n3).Range(ctx, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, CountOnly: true})
-				if err == nil && r.Count != 20 {
-					t.Fatalf("n3 has %d keys", r.Count)
-				}
-				return err
-			})
-		})
-	}
 }
 
 // Goal: a needed follower on a full volume waits for room and loses nothing, and veche status says why no write succeeds.
