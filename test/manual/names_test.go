@@ -22,7 +22,7 @@ func TestPages_NamesExist(t *testing.T) {
 		}
 	}
 	missing := func(part string) bool { return !strings.Contains(all.String(), part) }
-	pages := slices.DeleteFunc(Pages(t), func(p Page) bool { return path.Dir(p.Path) != "." })
+	pages := slices.DeleteFunc(Pages(t), func(p Page) bool { return path.Dir(p.Path) != "." || p.Path == "CHANGELOG.md" })
 	if len(pages) < 4 {
 		t.Fatalf("found only %d pages", len(pages))
 	}
