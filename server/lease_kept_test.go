@@ -2,7 +2,6 @@ package server_test
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -45,25 +44,22 @@ func renewOnce(c *testbed.Cluster, client *clientv3.Client, id clientv3.LeaseID)
 	}
 }
 
-// Goal: renewals at any member add no entries, unless they are to be in the log, which then keeps
-// its floor. Method: count the entries that 100 renewals add.
+// Goal: renewals at any member add no entries. Method: count the entries that 100 renewals add.
 func TestLease_RenewalsStayOutOfTheLog(t *testing.T) {
-	for _, inLog := range []bool{false, true} {
-		testbed.Options{Flags: []string{fmt.Sprint("--renewals-in-log=", inLog)}}.Virtual(t, 3, func(c *testbed.Cluster) {
-			awaitLevel(c, raft.LevelRoom)
-			for _, m := range c.Members {
-				client, id := leaseAt(c, m)
-				before := m.Status()
-				for range 100 {
-					renewOnce(c, client, id)
-				}
-				after := m.Status()
-				if added := after.LastIndex - before.LastIndex; (added >= 100) != inLog || !inLog && added > 10 || (after.Floor >= int(raft.LevelRoom)) == inLog {
-					c.Errorf("in the log: %v; %s has added %d entries, and the floor is %d", inLog, m, added, after.Floor)
-				}
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		awaitLevel(c, raft.LevelRoom)
+		for _, m := range c.Members {
+			client, id := leaseAt(c, m)
+			before := m.Status()
+			for range 100 {
+				renewOnce(c, client, id)
 			}
-		})
-	}
+			after := m.Status()
+			if added := after.LastIndex - before.LastIndex; added > 10 || after.Floor < int(raft.LevelRoom) {
+				c.Errorf("%s has added %d entries, and the floor is %d", m, added, after.Floor)
+			}
+		}
+	})
 }
 
 // Goal: the only voter renews without an entry, and the lease lasts for a TTL from the last renewal.

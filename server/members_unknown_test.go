@@ -94,22 +94,6 @@ func TestMembers_OldLeaderHidesAnUnknownOutcome(t *testing.T) {
 	})
 }
 
-// The same, but no other leader follows in time.
-func TestMembers_NoLeaderAfterAnOldLeader(t *testing.T) {
-	withRig(t, func(c *Config) { c.Self, c.RequestTimeout = 0xa2, 200*time.Millisecond }, func(t *testing.T, r *rig) {
-		old := memnet.StartHTTP(t, r.net, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			r.node.change(leaderless)
-			http.Error(w, `{"code": 9, "message": "etcdserver: not leader"}`, http.StatusBadRequest)
-		}))
-		follows(r, old.Listener.Addr().String())
-		r.node.change(func(n *fakeNode) { n.status.Config.Members[0].Level = raft.LevelHeir })
-		err := memberChanges["add"](r.context(), pb.NewClusterClient(r.conn))
-		if !errors.Is(err, rpctypes.ErrGRPCTimeoutDueToLeaderFail) && !errors.Is(err, rpctypes.ErrGRPCTimeout) { // if it was never reached
-			t.Errorf("it ends in %v", err)
-		}
-	})
-}
-
 // "No leader" tells a client that nothing was done.
 func TestMembers_NoLeaderAfterAnUnknownOutcome(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {

@@ -108,9 +108,6 @@ type Config struct {
 	// is longer. With a negative value requests do not wait.
 	LeaderWait time.Duration
 
-	// RenewalsInLog makes every renewal of a lease at this member a write. Otherwise the first renewal raises
-	// the cluster's floor to feature level 5, once all members have that level, and later ones write nothing.
-	RenewalsInLog bool
 	// NoLifeLanes refuses the connections whose end proves that a steward of veche elect has died with its
 	// application. Set it if others can forge packets. They work only at listeners from transport.Listen.
 	NoLifeLanes bool
@@ -268,7 +265,7 @@ func (s *Server) connect() (err error) {
 	s.service = service.New(service.Config{
 		Node: cfg.Node, Self: cfg.Self, Running: s.running, Log: cfg.Log, Panics: panics,
 		RequestBytes: cfg.RequestBytes, RequestTimeout: cfg.RequestTimeout, LeaderWait: cfg.LeaderWait,
-		WatchProgress: cfg.WatchProgress, ElectionMax: cfg.ElectionMax, FixedNames: cfg.Keys.HasRoles(), RenewalsInLog: cfg.RenewalsInLog,
+		WatchProgress: cfg.WatchProgress, ElectionMax: cfg.ElectionMax, FixedNames: cfg.Keys.HasRoles(),
 		Watchers: &s.memory.Watchers, EventBytes: s.memory.Events, Protocol: etcdapi.Protocol{Keys: cfg.Keys, Peers: cfg.DialPeer, Dial: dial},
 	})
 	s.memory.Refusals.Scarcest = func() listen.Limit { return listen.Limit(s.service.Scarcest()) }

@@ -188,13 +188,6 @@ func (l *lane) dialFailed(addr string, err error) (refused bool) {
 		return refused
 	}
 	l.sent.refused.Add(1)
-	if l.id.isLife() && r.Refusal == RefusedLane {
-		if times > 0 {
-			l.t.log.Info("a peer has an older release without life lanes: if this process is killed, it notices that later",
-				"peer", l.t.peerName(l.peer.id), "addr", addr)
-		}
-		return true
-	}
 	if times > 0 {
 		l.t.log.Warn("refused by a peer", "peer", l.t.peerName(l.peer.id), "addr", addr, "reason", r.Refusal.String(), "err", err, "times", times)
 	}

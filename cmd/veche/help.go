@@ -48,7 +48,7 @@ var serveGroups = []flagGroup{
 	{"Founding and joining", "initial-cluster* discovery-srv* join learner cluster-token force-new-cluster"},
 	{"Addresses", "listen-* advertise-* http-hosts cors insecure-i-understand"},
 	{"Electing the leader", "election-timeout heartbeat fast-detection life-lanes auto-timing priority lease-reads clock-drift"},
-	{"Storage", "quota-backend-bytes auto-compaction-* snapshot-bytes max-log-bytes values-in-memory scrub-every renewals-in-log"},
+	{"Storage", "quota-backend-bytes auto-compaction-* snapshot-bytes max-log-bytes values-in-memory scrub-every"},
 	{"Requests of clients", "max-request-bytes max-txn-ops max-concurrent-streams grpc-keepalive-* watch-progress-notify-interval"},
 	{"TLS", "tls tls-* cipher-suites self-signed-cert-validity"},
 	{"TLS for clients, with etcd's flags", "cert-file key-file client-* trusted-ca-file auto-tls"},

@@ -65,7 +65,7 @@ func (s *statusSurvey) facts() []string {
 		out = append(out, s.mergeAdvice())
 	}
 	out = append(out, s.zooKeeperFacts()...)
-	out = append(out, s.upgradeFacts(time.Now())...)
+	out = append(out, s.upgradeFacts()...)
 	if s.leader < 0 || s.members[s.leader].Report == nil {
 		return out
 	}

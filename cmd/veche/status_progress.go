@@ -12,9 +12,6 @@ import (
 )
 
 const (
-	// olderLagMax is how many committed entries a member may have left to apply if no verdict covers it: what is
-	// under way at 50,000 writes a second over 20 ms.
-	olderLagMax = 1000
 	// A leader may give way because of the test of its disk. The members are then asked again, up to handoverLooks times.
 	handoverLooks = 4
 	handoverPause = 200 * time.Millisecond
@@ -35,12 +32,8 @@ func (s *statusSurvey) examine(ctx context.Context, timeout time.Duration) {
 	}
 }
 
-// late reports whether a member is stuck or behind. Its verdict needs the reports of its leader, so its lag decides if
-// either is of an earlier release.
-func (s *statusSurvey) late(v view.Member) bool {
-	judged := v.Judges() && (s.leader < 0 || s.members[s.leader].Judges())
-	return v.Finding(s.members) != nil || !judged && s.lag(v) > olderLagMax
-}
+// late reports whether a member is stuck or behind.
+func (s *statusSurvey) late(v view.Member) bool { return v.Finding(s.members) != nil }
 
 // blocked reports whether writes wait although there is a leader. A member that is cut off cannot tell.
 func (s *statusSurvey) blocked() bool { return s.leader >= 0 && s.members[s.leader].Blocked() }

@@ -76,13 +76,9 @@ func TestStatus_ExitCodesTellHowTheClusterIs(t *testing.T) {
 	}{
 		{"healthy", func([]*server.StatusReport) {}, statusHealthy, "n1 leads in term 4; 3 of 3 members answer"},
 		{"one down", func(r []*server.StatusReport) { r[2].Role = "" }, statusDegraded, "not all is well; 2 of 3"},
-		{"one lags", func(r []*server.StatusReport) { r[0].Commit, r[0].Applied = 5000, 5000 }, statusDegraded, "not all is well"},
 		{"a lag that does not last", func(r []*server.StatusReport) {
 			r[0].Commit, r[0].Progress, r[1].Progress, r[2].Progress = 5000, &api.ProgressReport{}, &api.ProgressReport{}, &api.ProgressReport{}
 		}, statusHealthy, "n1 leads in term 4; 3 of 3"},
-		{"a lag behind an older leader", func(r []*server.StatusReport) {
-			r[0].Commit, r[0].Applied, r[1].Progress, r[2].Progress = 5000, 5000, &api.ProgressReport{}, &api.ProgressReport{}
-		}, statusDegraded, "not all is well"},
 		{"one is cut off", func(r []*server.StatusReport) { r[2].Leader = server.Named{} }, statusDegraded,
 			"in term 4, but n3 knows no leader; 3 of 3"},
 		{"one is stuck and cut off", func(r []*server.StatusReport) {

@@ -23,10 +23,6 @@ func (c *setup) raft(o *origin, disk *raft.Restored) raft.Config {
 	if _, listed := initial.Member(o.id.Member); member && !listed && disk.Hard.Cluster == (raft.ClusterID{}) {
 		initial = known // founders of format 2 have other ids
 	}
-	members := known.Members
-	if members == nil {
-		members = initial.Members
-	}
 	return raft.Config{
 		Self:            o.id.Member,
 		Initial:         initial,
@@ -35,8 +31,8 @@ func (c *setup) raft(o *origin, disk *raft.Restored) raft.Config {
 		QuickAlone:      !c.Embedded,
 		FoundingRest:    raft.Duration(c.foundingRest()),
 		Token:           server.TokenID(o.id.Token),
-		PeerAddr:        c.readableBy(members, o.id.Member, c.peerAddr(recorded.PeerAddr)),
-		ClientAddr:      c.readableBy(members, o.id.Member, c.AdvertiseClient),
+		PeerAddr:        c.peerAddr(recorded.PeerAddr),
+		ClientAddr:      c.AdvertiseClient,
 		MaxCommandBytes: server.RequestBytesMax + 4<<10, // with a stamp; members may have different settings
 		ElectionMin:     raft.Duration(c.ElectionTimeout.Min),
 		ElectionMax:     raft.Duration(c.ElectionTimeout.Max),
@@ -131,22 +127,6 @@ func (m *member) noteEvent(e raft.Event) {
 	case raft.EventPledged, raft.EventAdmitted:
 		m.listed.hears.Store(hearsAll)
 	}
-}
-
-// readableBy returns an address of this server that all members can read. Releases before level 4
-// know only host:port, so they get one URL of a list, if one has the cluster's usual scheme.
-func (c *setup) readableBy(members []raft.Member, self raft.NodeID, address string) string {
-	older := func(m raft.Member) bool { return m.ID != self && m.Level != 0 && m.Level < raft.LevelFloor }
-	if !slices.ContainsFunc(members, older) {
-		return address
-	}
-	urls, _ := endpoint.Parse(address) // an empty one stays empty
-	for _, u := range urls {
-		if short := endpoint.Record([]endpoint.URL{u}, c.OwnKeys()); short == u.Addr {
-			return short
-		}
-	}
-	return address
 }
 
 // timeoutLimit returns up to where the election timeout may grow: not at all if it was set.

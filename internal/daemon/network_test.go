@@ -3,7 +3,6 @@ package daemon_test
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -23,10 +22,8 @@ import (
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/testpki"
-	"veche/internal/service/api"
 	"veche/internal/sys/endpoint"
 	"veche/internal/sys/network"
-	"veche/raft"
 	"veche/secure"
 	"veche/secure/securetest"
 )
@@ -111,33 +108,6 @@ func TestJoin_ByAPeerAddress(t *testing.T) {
 		n1.MustLog("msg=serving")
 		n2.Serve(append(keys, "--join="+n1.PeerAddr())...)
 		put(c, grpcClient(c, "https://"+n2.ClientAddr(), clients.Config(clients.Issue("app", testpki.Client)), "h2"), "a")
-	})
-}
-
-// Goal: a member of an older level is asked at its client port, and gets addresses that it can read.
-func TestMembers_OlderOnesGetHostAndPort(t *testing.T) {
-	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
-		old, n2 := c.Add("n1"), c.Add("n2")
-		old.Found("--level=3")
-		old.Put("a", "", 0)
-		second := n2.IP.String() + ":9"
-		n2.Serve(flags("--listen-client=http://%s,http://%s --join=%s", n2.ClientAddr(), second, old.ClientAddr())...)
-		conn := grpcClient(c, second, nil)
-		peers := func(context.Context, string) (net.Conn, error) { return nil, errors.ErrUnsupported } // every server has such a function
-		put(c, conn, "b")
-		c.Await(func(context.Context) error {
-			var asked []string
-			for _, m := range old.Status().Members {
-				asked = append(asked, m.Client, api.AddressOf(&raft.Member{PeerAddr: m.Peer, ClientAddr: m.Client, Level: raft.Level(m.Level)}, peers))
-			}
-			if want := sorted([]string{old.ClientAddr(), old.ClientAddr(), min(n2.ClientAddr(), second), api.AtPeerPort(n2.PeerAddr())}); !slices.Equal(sorted(asked), want) {
-				return fmt.Errorf("the members advertise and are asked at %q, want %q", asked, want)
-			}
-			return nil
-		})
-		if _, err := pb.NewClusterClient(conn).MemberAdd(c.Context(), &pb.MemberAddRequest{PeerURLs: []string{"unix://n3"}, IsLearner: true}); status.Code(err) != codes.InvalidArgument {
-			c.Errorf("a member at a socket: %v", err)
-		}
 	})
 }
 

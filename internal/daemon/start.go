@@ -284,7 +284,7 @@ func (s *start) startServer() (err error) {
 		Journal:     s.journal,
 		ElectionMin: s.raftConfig.ElectionMin, ElectionMax: s.raftConfig.ElectionMax, Heartbeat: s.raftConfig.Heartbeat,
 		FastDetection: s.cfg.FastDetection, LeaseReads: s.cfg.LeaseReads, AutoTiming: s.cfg.AutoTiming, Realtime: s.cfg.realtime,
-		WatchProgress: s.cfg.WatchProgress, RenewalsInLog: s.cfg.RenewalsInLog, TxnOps: int(min(s.cfg.TxnOps, math.MaxInt32)),
+		WatchProgress: s.cfg.WatchProgress, TxnOps: int(min(s.cfg.TxnOps, math.MaxInt32)),
 		Quota: s.quota, Compaction: s.compaction(), EtcdSnapshots: s.cfg.EtcdSnapshots,
 		Logins: s.cfg.Users.Logins(), ZooKeeper: s.cfg.ZooKeeper.For(s.listeners.zooKeeper, s.listeners.shown),
 		ConnStreams: s.cfg.Streams.PerConn, PingMin: s.cfg.Streams.PingMin, PingEvery: s.cfg.Streams.PingEvery, PingWait: s.cfg.Streams.PingWait,

@@ -122,13 +122,13 @@ func (m volumeMetrics) Collect(out chan<- prometheus.Metric) {
 // limitDisk has a machine watch the file system, and returns the quota: the setting, or its default.
 func (c *setup) limitDisk(m *server.Machine, v volume, log *slog.Logger) int64 {
 	free, total := v.on.Space(v.dir)
-	quota, older := int64(c.Space.Quota), int64(0)
+	quota := int64(c.Space.Quota)
 	if c.Space.Quota == config.DefaultQuota {
-		if quota, older = 0, server.DefaultQuota; c.FixedQuota || total == 0 {
+		if quota = 0; c.FixedQuota || total == 0 {
 			quota = server.DefaultQuota
 		}
 	}
-	service.WatchVolume(m, v, int64(c.MaxLogBytes), c.LargestRequest(), older)
+	service.WatchVolume(m, v, int64(c.MaxLogBytes), c.LargestRequest())
 	store, _ := v.Measure().Capacity(capacity.Usage{}, int64(c.MaxLogBytes))
 	log.Info("disk budget", "bytes", total, "free", free, "store", store, "quota", quota)
 	return quota

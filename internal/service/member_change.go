@@ -31,7 +31,7 @@ var (
 // Change changes the configuration, through any member, and returns the new one.
 func (s *Service) Change(caller context.Context, q *api.ChangeRequest) (*api.ChangeReport, error) {
 	var r *api.ChangeReport
-	request, unknown, hidden := *q, false, false
+	request, unknown := *q, false
 	err := s.runRequest(caller, false, func(ctx context.Context) error {
 		if err := s.permitOperation(ctx); err != nil {
 			return err
@@ -52,9 +52,6 @@ func (s *Service) Change(caller context.Context, q *api.ChangeRequest) (*api.Cha
 				err = s.forward(ctx, &st, api.ChangePath, &forwarded, r)
 			}
 			unknown = unknown || outcomeUnknown(err)
-			// A deposed leader of release a1b0932 answers as a follower even if it has made the change.
-			leader, _ := st.Config.Member(st.KnownLeader())
-			hidden = hidden || err == errDeposed && leader.Level < raft.LevelFloor
 			request.Again = request.Again || unknown || errors.Is(err, errDeposed)
 			return err
 		})
@@ -62,7 +59,7 @@ func (s *Service) Change(caller context.Context, q *api.ChangeRequest) (*api.Cha
 	switch {
 	case err == nil:
 		return r, nil
-	case unknown && err != ErrCanceled && err != ErrTimeout, hidden && errors.Is(err, host.ErrNoLeader):
+	case unknown && err != ErrCanceled && err != ErrTimeout:
 		return nil, host.ErrUnknown
 	}
 	return nil, err

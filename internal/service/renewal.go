@@ -196,7 +196,7 @@ func (s *Service) renewAtOnce(id store.Lease) (r *Renewal) {
 	n, ok := s.cfg.Node.(interface {
 		TryRead(func(host.StateMachine)) bool
 	})
-	if !ok || s.cfg.RenewalsInLog {
+	if !ok {
 		return nil
 	}
 	n.TryRead(func(sm host.StateMachine) {
@@ -213,7 +213,7 @@ func (s *Service) renewAtOnce(id store.Lease) (r *Renewal) {
 
 // carryOut executes a renewal by a read, and passes on the leases that need a command.
 func (s *Service) carryOut(r *Renewal) {
-	if s.live == nil || s.cfg.RenewalsInLog || s.State().Config.Floor < raft.LevelRoom { // older members cannot read notes
+	if s.live == nil || s.State().Config.Floor < raft.LevelRoom { // until the first command has raised it
 		s.carryOutInLog(r)
 		return
 	}

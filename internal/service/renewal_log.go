@@ -107,7 +107,7 @@ func (s *Service) renewInLog(r *Renewal) error {
 
 // mayKeep reports whether this member is to keep leases, and every member seems able to.
 func (s *Service) mayKeep() bool {
-	if s.live == nil || s.cfg.RenewalsInLog || !s.roomToKeep() {
+	if s.live == nil || !s.roomToKeep() {
 		return false
 	}
 	c := s.State().Config

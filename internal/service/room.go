@@ -26,14 +26,13 @@ type Volume interface {
 // room feeds the rules of package capacity with this member's memory, disk and store. It implements
 // replica.Quarters.
 type room struct {
-	machine    *Machine
-	loan       *memory.Loan // the store's memory, of which clients may borrow
-	shares     capacity.Shares
-	disk       *values.Disk // may be nil
-	budget     int64        // of disk, or 0
-	volume     Volume       // may be nil
-	olderQuota int64        // see WatchVolume
-	began      time.Time
+	machine *Machine
+	loan    *memory.Loan // the store's memory, of which clients may borrow
+	shares  capacity.Shares
+	disk    *values.Disk // may be nil
+	budget  int64        // of disk, or 0
+	volume  Volume       // may be nil
+	began   time.Time
 
 	compacted int64 // as note has last seen it
 	deleted   int64 // the store's DeletedSize then
@@ -51,10 +50,10 @@ type room struct {
 	figures  StoreFigures
 }
 
-// WatchVolume makes a Machine keep room on a Volume, for a log of up to logMax bytes. olderQuota, unless
-// it is 0, replaces the quota while a member is too old to report its memory. It must be called before the host starts.
-func WatchVolume(m *Machine, v Volume, logMax, requestMax, olderQuota int64) {
-	m.room.volume, m.room.olderQuota = v, olderQuota
+// WatchVolume makes a Machine keep room on a Volume, for a log of up to logMax bytes.
+// It must be called before the host starts.
+func WatchVolume(m *Machine, v Volume, logMax, requestMax int64) {
+	m.room.volume = v
 	m.room.member.LogMax, m.room.member.RequestMax = logMax, requestMax
 	v.WhenFull(func() { m.room.measure(time.Millisecond) }) // the log could take the reserve before the next measurement
 	if m.room.measure(0); m.disk != nil {
@@ -175,7 +174,7 @@ func (r *room) spare(fetched bool) int64 {
 	return m.Spare(true)
 }
 
-// reportedCapacity returns the report for a leader below raft.LevelRoom.
+// reportedCapacity returns the value of veche_member_capacity_bytes.
 func (r *room) reportedCapacity() int64 {
 	m := r.lock()
 	defer r.mu.Unlock()
@@ -189,7 +188,7 @@ func (r *room) reportedCapacity() int64 {
 func (s *Service) cluster(st *State) capacity.Cluster {
 	own := s.room.Room()
 	own.Paused, own.Damaged = st.Rooms[s.cfg.Self].Paused, st.Rooms[s.cfg.Self].Damaged
-	return capacity.Cluster{Config: &st.Config, Self: s.cfg.Self, Leader: s.cfg.Node.Brief().Leader, Own: own, Rooms: st.Rooms, Capacities: st.Capacities}
+	return capacity.Cluster{Config: &st.Config, Self: s.cfg.Self, Leader: s.cfg.Node.Brief().Leader, Own: own, Rooms: st.Rooms}
 }
 
 // learn updates the limits from the members' reports, and returns a copy of the member.

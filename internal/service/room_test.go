@@ -42,13 +42,13 @@ type spaceRig struct {
 
 const rigVolume = 4 << 30
 
-func newSpaceRig(t *testing.T, setting, olderQuota int64) *spaceRig {
+func newSpaceRig(t *testing.T, setting int64) *spaceRig {
 	r := &spaceRig{t: t, began: time.Now(), other: raft.Member{ID: 2, Name: "b", Level: raft.LevelNow}, volume: capacity.Volume{Free: rigVolume}}
 	r.fakeNode = &fakeNode{machine: NewLimitedMachine(memory.Limit{Bytes: 64 << 20}, 0), wait: func() {}}
 	r.machine.memory.limit = memory.Limit{} // this process has more
 	r.machine.room.shares.Engine = 0
 	KeepOnDisk(r.machine, values.New(new(values.Memory), 1, func(err error) { t.Error(err) }))
-	WatchVolume(r.machine, r, 64<<20, 2<<20, olderQuota)
+	WatchVolume(r.machine, r, 64<<20, 2<<20)
 	r.leader.Store(1)
 	r.s = New(Config{Node: r, Self: 1, Running: context.Background(), Log: slog.New(slog.NewTextHandler(&r.log, nil)),
 		RequestBytes: 2 << 20, RequestTimeout: time.Minute, Protocol: textProtocol{}})
@@ -115,7 +115,7 @@ func (r *spaceRig) compact() {
 // Large values count against the setting only. Keys count against the least memory too.
 func TestRoom_CountsOnlyWhatIsInMemory(t *testing.T) {
 	const setting, memory = 64 << 20, 2 << 20
-	r := newSpaceRig(t, setting, 0)
+	r := newSpaceRig(t, setting)
 	r.limitMemory(memory)
 	for range 20 {
 		r.must(1, 8, 1<<20)
@@ -138,7 +138,7 @@ func TestRoom_CountsOnlyWhatIsInMemory(t *testing.T) {
 
 // Goal: a pause is not logged as room in a store that is still full.
 func TestRoom_PauseFreesNothing(t *testing.T) {
-	r := newSpaceRig(t, 64<<20, 0)
+	r := newSpaceRig(t, 64<<20)
 	r.limitMemory(1 << 20)
 	for r.putOf(4<<10, 0) == nil {
 		r.keep()
@@ -156,7 +156,7 @@ func TestRoom_PauseFreesNothing(t *testing.T) {
 func TestRoom_LaggingQuotaRefusesNothing(t *testing.T) {
 	const memory = 1 << 20
 	testenv.Bubble(t, func(t *testing.T) {
-		r := newSpaceRig(t, 1<<30, 0)
+		r := newSpaceRig(t, 1<<30)
 		r.limitMemory(memory)
 		r.must(6, 100<<10, 0)
 		r.wait = func() { <-time.After(time.Millisecond) }
@@ -189,7 +189,7 @@ func TestRoom_LaggingQuotaRefusesNothing(t *testing.T) {
 func TestRoom_EndsAtTheLeadersSetting(t *testing.T) {
 	for level, waits := range map[raft.Level]bool{raft.LevelRoom: false, raft.LevelFloor: true} {
 		testenv.Bubble(t, func(t *testing.T) {
-			r := newSpaceRig(t, 1<<30, 0)
+			r := newSpaceRig(t, 1<<30)
 			r.leader.Store(2)
 			r.must(1, 8, 1<<20)
 			r.other.Level, r.report.Quota = level, r.usage().Size
@@ -206,7 +206,7 @@ func TestRoom_EndsAtTheLeadersSetting(t *testing.T) {
 
 // The alarm is on while a put of an allowed size is refused, although smaller ones fit. All members list it.
 func TestRoom_AlarmFollowsARefusal(t *testing.T) {
-	r := newSpaceRig(t, 3<<20, 0)
+	r := newSpaceRig(t, 3<<20)
 	r.must(1, 8, 1600<<10)
 	if r.s.SpaceShort() {
 		t.Fatal("the alarm is on before a refusal")
@@ -214,7 +214,7 @@ func TestRoom_AlarmFollowsARefusal(t *testing.T) {
 	if err := r.putOf(8, 1600<<10); !errors.Is(err, store.ErrNoSpace) || !r.s.SpaceShort() {
 		t.Fatalf("%v, without an alarm", err)
 	}
-	other := newSpaceRig(t, 3<<20, 0)
+	other := newSpaceRig(t, 3<<20)
 	other.must(1, 8, 1600<<10)
 	if other.report.Refused = r.s.room.Room().Refused; !slices.Equal(other.s.Alarms(), []raft.NodeID{1}) {
 		t.Errorf("another member lists %v", other.s.Alarms())
@@ -227,7 +227,7 @@ func TestRoom_AlarmFollowsARefusal(t *testing.T) {
 
 // A small transaction that would copy more values than there is room for does not reach the log.
 func TestRoom_CountsValuesThatPutsKeep(t *testing.T) {
-	r := newSpaceRig(t, 5<<20, 0)
+	r := newSpaceRig(t, 5<<20)
 	r.must(3, 8, 1<<20)
 	var txn store.Txn
 	for i, want := range []error{nil, store.ErrNoSpace} {
@@ -240,7 +240,7 @@ func TestRoom_CountsValuesThatPutsKeep(t *testing.T) {
 
 // Values that puts keep go to disk, so the memory does not limit them.
 func TestRoom_KeptValuesNeedNoMemory(t *testing.T) {
-	r := newSpaceRig(t, 1<<30, 0)
+	r := newSpaceRig(t, 1<<30)
 	r.limitMemory(2 << 20)
 	var txn store.Txn
 	for i := range 5 {
@@ -256,7 +256,7 @@ func TestRoom_KeptValuesNeedNoMemory(t *testing.T) {
 // Puts that are under way together do not exceed the capacity, although the quota would allow it.
 func TestRoom_CountsPutsUnderWay(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		r := newSpaceRig(t, 1<<30, 0)
+		r := newSpaceRig(t, 1<<30)
 		r.wait = func() { <-time.After(time.Second) }
 		var clients sync.WaitGroup
 		for c := range 40 {
@@ -275,7 +275,7 @@ func TestRoom_CountsPutsUnderWay(t *testing.T) {
 
 // History goes early if it fills the memory, although it is little beside the large values.
 func TestSpace_CompactsForMemory(t *testing.T) {
-	r := newSpaceRig(t, 1<<30, 0)
+	r := newSpaceRig(t, 1<<30)
 	r.limitMemory(2 << 20)
 	for range 32 {
 		r.must(1, 8, 1<<20)
@@ -296,7 +296,7 @@ func TestVolume_RefusesPutsUntilSpaceReturns(t *testing.T) {
 }
 
 func refusesUntilSpaceReturns(t *testing.T) {
-	r := newSpaceRig(t, 1<<30, 0)
+	r := newSpaceRig(t, 1<<30)
 	r.space.compactor.Compaction = Compaction{}
 	for _, value := range []int{0, 1 << 10} {
 		r.must(20, 8, value)
@@ -328,22 +328,10 @@ func refusesUntilSpaceReturns(t *testing.T) {
 	}
 }
 
-// Without a setting, the quota is lower while a member keeps all in memory and does not tell how much it has.
-func TestSpace_DefaultQuota(t *testing.T) {
-	const older = 2 << 20
-	r := newSpaceRig(t, 0, older)
-	for level, limited := range map[raft.Level]bool{0: false, raft.LevelHeir: true, raft.LevelFloor: false, raft.LevelNow: false} {
-		r.other.Level = level
-		if r.keep(); (r.usage().Quota == older) != limited || r.usage().Quota == 0 {
-			t.Errorf("with a member of level %d: %d", level, r.usage().Quota)
-		}
-	}
-}
-
 // Goal: a member learns of a full disk from the first write that meets it, and then saves no values from memory.
 // Method: the volume fills, and only its callback runs.
 func TestRoom_FullDiskIsMeasuredAtOnce(t *testing.T) {
-	r := newSpaceRig(t, 0, 0)
+	r := newSpaceRig(t, 0)
 	room := &r.machine.room
 	if limit, _, _ := room.Disk(true); limit != 0 || r.machine.disk.RoomFor(1<<20) != nil {
 		t.Fatalf("a large disk limits the log to %d bytes, or refuses a checkpoint", limit)
@@ -358,7 +346,7 @@ func TestRoom_FullDiskIsMeasuredAtOnce(t *testing.T) {
 // Goal: the leader's records of kept leases stay within their part of the smallest member's memory.
 func TestRoom_LimitsKeptLeases(t *testing.T) {
 	const most = 100
-	r := newSpaceRig(t, 0, 0)
+	r := newSpaceRig(t, 0)
 	r.limitMemory(most * leases.RecordBytes * recordParts)
 	for id := range store.Lease(most + 1) {
 		r.apply(store.EncodeLeaseGrant(nil, &store.LeaseGrant{ID: id + 1, TTL: 60}))

@@ -35,8 +35,6 @@ type Config struct {
 	ElectionMax                raft.Duration
 	// FixedNames is set if members are known by the names in their certificates.
 	FixedNames bool
-	// RenewalsInLog makes every renewal at this member a command that release a98f0ad can read.
-	RenewalsInLog bool
 
 	// Watchers is the memory for watchers. EventBytes limits the events in the queues of all.
 	Watchers   watch.Budget

@@ -68,7 +68,7 @@ func (sp *Space) Keep(now time.Duration) {
 	st := s.State()
 	r.measure(0)
 	exhausted := sp.exhausted(now)
-	r.with(func(m *capacity.Member) { m.Setting, m.Exhausted = sp.setting(&st), exhausted })
+	r.with(func(m *capacity.Member) { m.Setting, m.Exhausted = sp.quota, exhausted })
 	m := s.learn()
 	if r.volume != nil {
 		if r.volume.Reserve(m.Reserve()); m.Tight() {
@@ -107,15 +107,6 @@ func (sp *Space) Keep(now time.Duration) {
 	if due > 0 {
 		sp.compact(due, now)
 	}
-}
-
-// setting returns the quota that this member wants if memory and disks allow it.
-func (sp *Space) setting(st *State) int64 {
-	older := func(m raft.Member) bool { return m.Level != 0 && m.Level < raft.LevelFloor }
-	if fallback := sp.s.room.olderQuota; fallback != 0 && !st.Config.Allows(raft.LevelFloor) && slices.ContainsFunc(st.Config.Members, older) {
-		return fallback // they keep all in memory, and do not tell how much they have
-	}
-	return sp.quota
 }
 
 // exhausted reports whether the process exceeds its memory. The limits prevent that, unless sparse

@@ -13,7 +13,7 @@ const (
 	slackParts = 8
 	// The quota is renewed when the room that it leaves is wrong by one of renewalParts.
 	renewalParts = 8
-	// FullDisk is the raft.Digest.Capacity with which a member below raft.LevelRoom reports a full disk.
+	// FullDisk is the raft.Digest.Capacity with which a member reports a full disk.
 	FullDisk = 1
 )
 
@@ -55,8 +55,6 @@ type Cluster struct {
 	// Own is the report of this member, and Rooms has those of others.
 	Own   raft.Room
 	Rooms map[raft.NodeID]raft.Room
-	// Capacities are all that members below raft.LevelRoom report, and only to the leader.
-	Capacities map[raft.NodeID]int64
 }
 
 // Room returns the report of a member, and whether it pauses when it lacks room.
@@ -64,13 +62,8 @@ func (c *Cluster) Room(id raft.NodeID) (r raft.Room, pauses bool) {
 	if id == c.Self {
 		return c.Own, true
 	}
-	if r, known := c.Rooms[id]; known {
-		return r, true
-	}
-	if bytes := c.Capacities[id]; bytes != FullDisk {
-		return raft.Room{Memory: bytes, MemoryNow: bytes}, false
-	}
-	return raft.Room{Disk: 1, DiskNow: 1}, false
+	r, pauses = c.Rooms[id]
+	return r, pauses
 }
 
 // Limits returns the limits of the cluster. quota is the replicated quota that is in force.

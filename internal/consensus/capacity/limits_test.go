@@ -26,21 +26,17 @@ func TestLimits_OfDisksFollowTheMajority(t *testing.T) {
 	joint.Config.Voters, joint.Config.Outgoing = []raft.NodeID{1, 3, 4}, []raft.NodeID{1, 2, 3}
 	learner := clusterOf(disk(900), disk(100))
 	learner.Config.Voters, learner.Config.Learners = []raft.NodeID{1}, []raft.NodeID{2}
-	older := clusterOf(disk(900), disk(100), disk(0))
-	delete(older.Rooms, 3)
-	older.Capacities = map[raft.NodeID]int64{3: FullDisk}
 	for name, c := range map[string]struct {
 		*Cluster
 		want Limit
 	}{
-		"alone":            {clusterOf(disk(100)), Limit{100, 1}},
-		"two":              {clusterOf(disk(900), disk(100)), Limit{100, 2}},
-		"three":            {clusterOf(disk(100), disk(900), disk(400)), Limit{400, 3}},
-		"one is down":      {clusterOf(disk(400), silent, disk(100)), Limit{100, 3}},
-		"no majority":      {clusterOf(disk(400), silent, silent), Limit{400, 1}},
-		"joint":            {joint, Limit{200, 4}},
-		"a learner":        {learner, Limit{900, 1}},
-		"an older program": {older, Limit{100, 2}},
+		"alone":       {clusterOf(disk(100)), Limit{100, 1}},
+		"two":         {clusterOf(disk(900), disk(100)), Limit{100, 2}},
+		"three":       {clusterOf(disk(100), disk(900), disk(400)), Limit{400, 3}},
+		"one is down": {clusterOf(disk(400), silent, disk(100)), Limit{100, 3}},
+		"no majority": {clusterOf(disk(400), silent, silent), Limit{400, 1}},
+		"joint":       {joint, Limit{200, 4}},
+		"a learner":   {learner, Limit{900, 1}},
 	} {
 		if got := c.Limits(0).Disk; got != c.want {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)

@@ -137,7 +137,7 @@ func (l *Loop) lookAtRoom(g *Group, now raft.Time, out *Effects) {
 	g.noteSilence(config, now)
 	own.Damaged, own.Snapshot = r.damaged, r.status.Snapshot
 
-	c := capacity.Cluster{Config: config, Self: g.self, Leader: g.leader, Own: own, Rooms: r.rooms, Capacities: g.capacities}
+	c := capacity.Cluster{Config: config, Self: g.self, Leader: g.leader, Own: own, Rooms: r.rooms}
 	if limits := c.Limits(0); r.limits == nil || limits != *r.limits {
 		r.limits = new(limits)
 	}

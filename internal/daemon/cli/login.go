@@ -109,7 +109,7 @@ func (l *login) authenticate(ctx context.Context, conn *grpc.ClientConn) (*strin
 		return token, nil
 	}
 	r, err := pb.NewAuthClient(conn).Authenticate(ctx, &pb.AuthenticateRequest{Name: l.user.Name, Password: l.user.Password})
-	if err != nil && !errors.Is(err, rpctypes.ErrGRPCAuthNotEnabled) && status.Code(err) != codes.Unimplemented { // by an older member
+	if err != nil && !errors.Is(err, rpctypes.ErrGRPCAuthNotEnabled) {
 		return nil, err
 	}
 	token := r.GetToken()

@@ -41,7 +41,6 @@ type Config struct {
 	LifeLanes       bool
 	AutoTiming      bool
 	LeaseReads      bool
-	RenewalsInLog   bool
 	ClockDrift      drift
 	Priority        Priority
 	ValuesInMemory  cli.ByteSize // if not 0, replaces the budget that follows from the memory
@@ -218,7 +217,6 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	fs.BoolVar(&c.AutoTiming, "auto-timing", false, "shorten heartbeat and election timeout below the settings above as far as measured round trips allow")
 	fs.BoolVar(&c.LeaseReads, "lease-reads", false, "let the leader answer reads by itself while a majority has pledged to elect no other leader")
 	fs.Var(&c.ClockDrift, "clock-drift", "with --lease-reads: how far any member's clock may drift")
-	fs.BoolVar(&c.RenewalsInLog, "renewals-in-log", false, "write every renewal of a client lease to the log; set it on all servers to keep a way back to a release that reads only data format 4")
 	fs.Var(&c.Priority, "priority", "0 to 254, and 255 counts as 254: a server with a higher one is preferred as the leader; it decides no election")
 	fs.Var(&c.SnapshotBytes, "snapshot-bytes", "size of the log after which a snapshot is written, if the last one was not larger")
 	fs.Var(&c.MaxLogBytes, "max-log-bytes", "size of the log at which writes are refused until a snapshot can "+

@@ -117,12 +117,10 @@ func (s *Front) peerAddr(list []string) (string, error) {
 		}
 		all = append(all, urls[0])
 	}
-	addr, st := endpoint.Record(all, s.cfg.TLS), s.cfg.Service.State()
-	older := func(m raft.Member) bool { return m.Level != 0 && m.Level < raft.LevelFloor } // it reads only host:port
-	if len(all) == 0 || addr != all[0].Addr && slices.ContainsFunc(st.Config.Members, older) {
+	if len(all) == 0 {
 		return "", rpctypes.ErrGRPCMemberBadURLs
 	}
-	return addr, nil
+	return endpoint.Record(all, s.cfg.TLS), nil
 }
 
 // dialable reports whether a URL has a scheme, and names a socket or one host and one port.
