@@ -7,10 +7,10 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: a steward that does not know the line deploy holds a deploy up for a minute, and one that does for as long as it says.
-func TestDeployed_WithAnOlderSteward(t *testing.T) {
+// Goal: a steward holds a deploy up for as long as it says.
+func TestDeployed_AsTheStewardSays(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		for first, want := range map[string]time.Duration{"other": time.Minute, "deploy": 90 * time.Second} {
+		for first, want := range map[string]time.Duration{"deploy": 90 * time.Second} {
 			l := &link{steward: &Steward{}, ticker: time.NewTimer(time.Hour)}
 			l.handle(first, []string{"90000"})
 			l.handle("hello", []string{"1", "100", "200"})

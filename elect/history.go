@@ -88,9 +88,6 @@ func (l *link) answerInquiry(n string, words []string, err error) {
 	for w := words; len(w) >= wordsPerTerm; w = w[wordsPerTerm:] {
 		q.terms = append(q.terms, TermRecord{w[0], w[1], uint64(number(w[2])), date(w[3]), date(w[4]), w[5], w[6]})
 	}
-	if err == StewardError("unknown line") {
-		err = StewardError("the program veche is too old to tell the history")
-	}
 	q.answer <- err
 	delete(l.inquiries, n)
 }

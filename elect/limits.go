@@ -16,8 +16,6 @@ const (
 	// the terms, 25 s for a successor to appear, 4 s to hand its vote over, and 2 s for a busy machine.
 	// A voter with a disk waits less long for one that returns.
 	handOverMax = 33 * time.Second
-	// deployUntold is how long a deploy waits for a steward that does not know the line deploy.
-	deployUntold = time.Minute
 	// patience bounds the wait for a steward's hello, and for its exit. A voter may use its disk first.
 	patience = time.Minute
 	// A steward that fails again and again is restarted after a pause that doubles between these bounds.

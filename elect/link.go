@@ -82,13 +82,11 @@ func (l *link) handle(verb string, args []string) {
 	case verb == "busy" && n >= 1:
 		l.refuseTry(args[0], ErrBusy)
 	case verb == "error" && n >= 3 && args[1] == "try":
-		l.refuseTry(args[2], StewardError("the program veche is too old for TryLead"))
+		l.refuseTry(args[2], StewardError(args[0]))
 	case verb == "got" && n == 1:
 		l.answer(args[0], errAbsent)
 	case verb == "got" && n >= 2:
 		l.answer(args[0], nil)
-	case verb == "error" && n >= 3 && args[0] == "unknown line" && args[1] == "get":
-		l.answer(args[2], StewardError("the program veche is too old for Once"))
 	case verb == "joined" && n >= 2:
 		if e := s.entries[args[0]]; e != nil && e.verb == "join" {
 			wake(e.ready)
@@ -123,9 +121,7 @@ func (l *link) handle(verb string, args []string) {
 	case verb == "unready" && n >= 2:
 		l.answerProbe(args[0], UnreadyError(args[1]))
 	case verb == "error" && n >= 3 && args[1] == "ready":
-		l.refuseProbe(args[2], args[0])
-	case verb == "error" && n >= 3 && args[0] == "unknown line" && args[1] == "compete":
-		l.refused(args[1], args[2], StewardError("the program veche is too old for priorities and spreading"))
+		l.answerProbe(args[2], UnreadyError(args[0]))
 	case verb == "error" && n >= 3:
 		l.refused(args[1], args[2], StewardError(args[0]))
 	case verb == "fatal" && n >= 1:
@@ -140,9 +136,6 @@ func (l *link) hello(version string, askMs, graceMs int64) {
 	}
 	l.period, l.holder.Grace = time.Duration(askMs)*time.Millisecond, election.Time(graceMs)*election.Millisecond
 	l.ticker.Reset(l.period)
-	if l.steward.deployBy.Load() == nil {
-		l.steward.deployWithin(deployUntold)
-	}
 }
 
 // tick sends a periodic ask. It also looks at the deadlines, since timers stand still in a suspend.

@@ -15,9 +15,8 @@ type UnreadyError string
 func (e UnreadyError) Error() string { return string(e) }
 
 const (
-	errEnded  UnreadyError = "the steward has ended"
-	errLate   UnreadyError = "the steward has not answered in time"
-	errTooOld UnreadyError = "the program veche is too old to tell whether it is ready"
+	errEnded UnreadyError = "the steward has ended"
+	errLate  UnreadyError = "the steward has not answered in time"
 )
 
 // Ready returns nil if this process can take part in elections at present; for a readiness probe there is
@@ -71,14 +70,6 @@ func (l *link) answerProbe(n string, outcome error) {
 		c <- outcome
 		delete(l.probes, n)
 	}
-}
-
-// refuseProbe handles the line error for a probe.
-func (l *link) refuseProbe(n, text string) {
-	if text == "unknown line" {
-		text = string(errTooOld)
-	}
-	l.answerProbe(n, UnreadyError(text))
 }
 
 // loseProbes answers all probes with the reason for which the process has ended.

@@ -214,7 +214,7 @@ func oldProgram(t *testing.T) {
 	ctx := bounded(t)
 	wantText(t, s.Lead(ctx, "job", nil), "unknown line")
 	for _, options := range [][]elect.Option{{elect.WithPriority(0)}, {elect.WithSpread(), elect.WithValue("v"), elect.WithPriority(7)}} {
-		wantText(t, s.Lead(ctx, "job", nil, options...), "too old for priorities")
+		wantText(t, s.Lead(ctx, "job", nil, options...), "unknown line")
 	}
 	must(t, s.Close(ctx))
 	if want := "elect --stdio\ncampaign job\ncompete job 0 0\ncompete job 7 1 v\n"; log.String() != want {

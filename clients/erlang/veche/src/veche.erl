@@ -320,7 +320,6 @@ unfollow(Key) ->
 %% It becomes true when this node can take a vote, or there is no cluster to protect. That takes at most 31 seconds,
 %% plus 1.25 times `dns_delay' with DNS. With `store', `endpoints' or `local' it is true once the application
 %% has started.
-%% With a program veche that is too old to tell, it is true after a minute.
 -spec deployed() -> boolean().
 deployed() ->
     veche_deploy:passed().

@@ -22,8 +22,6 @@ look_up(Term) ->
             due;
         {ok, _Record} ->
             completed;
-        {error, {refused, <<"unknown line">>}} ->
-            {refused, <<"the program veche is too old for the option once">>};
         {error, {refused, Text}} ->
             {refused, <<"the key ", (key(Term))/binary, " cannot be read: ", Text/binary>>};
         {error, _} ->
@@ -49,7 +47,6 @@ record(Term) ->
 forget(Name) ->
     case veche_service:delete(key_of(Name)) of
         {error, deposed} -> {error, unknown};
-        {error, {refused, <<"unknown line">>}} -> {error, {refused, <<"the program veche is too old for this">>}};
         Result -> Result
     end.
 

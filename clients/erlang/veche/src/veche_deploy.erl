@@ -5,25 +5,15 @@
 %% garbage collection. Only `veche_steward' writes it.
 -module(veche_deploy).
 
--export([within/1, greeted/0, passed/0, word/0, await_seat/0]).
+-export([within/1, passed/0, word/0, await_seat/0]).
 
-%% How long a deploy waits for a steward that does not know the line deploy.
--define(UNTOLD_MS, 60000).
-%% How long a steward may take to say whether its voter is returning. One of an earlier release says nothing.
+%% How long a steward may take to say whether its voter is returning.
 -define(UNDECIDED_MS, 2500).
 -define(LOOK_MS, 10).
 
 -spec within(Ms :: non_neg_integer()) -> ok.
 within(Ms) ->
     persistent_term:put(?MODULE, min(due(), erlang:monotonic_time(millisecond) + Ms)).
-
-%% @doc Records a steward's hello, which follows its first line deploy.
--spec greeted() -> ok.
-greeted() ->
-    case due() of
-        infinity -> within(?UNTOLD_MS);
-        _ -> ok
-    end.
 
 -spec passed() -> boolean().
 passed() ->

@@ -104,8 +104,6 @@ words([<<"ready">>, N | _], S) ->
     reply(N, ok, S);
 words([<<"unready">>, N, Why | _], S) ->
     reply(N, {error, Why}, S);
-words([<<"error">>, <<"unknown line">>, <<"ready">>, N | _], S) ->
-    reply(N, {error, <<"the program veche is too old to tell whether it is ready">>}, S);
 words([<<"error">>, Text, <<"ready">>, N | _], S) ->
     reply(N, {error, Text}, S);
 words(_Incomplete, S) ->

@@ -12,8 +12,6 @@ terms(Election) ->
     case veche_service:history(Election, ?WAIT_MS) of
         {ok, Words} ->
             {ok, records(Words)};
-        {error, {refused, <<"unknown line">>}} ->
-            {error, {refused, <<"the program veche is too old to tell the history">>}};
         {error, {refused, _}} = Refusal ->
             Refusal;
         {error, _} ->

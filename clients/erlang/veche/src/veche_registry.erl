@@ -49,7 +49,7 @@ holder(Key) ->
             end
     end.
 
-%% @doc Returns the process of this node's master. Nodes of earlier releases call it too.
+%% @doc Returns the process of this node's master.
 -spec local(binary()) -> pid() | undefined.
 local(Key) ->
     case master(Key) of

@@ -2,7 +2,7 @@
 %% @doc Finds a master's process, waits for one, and calls it.
 %%
 %% If the directory has no master, the connected nodes are asked. That finds a master whose announcement is
-%% still under way, and one of an earlier release, which announces nothing.
+%% still under way.
 -module(veche_search).
 
 -export([find/1, await/2, call/3]).
@@ -86,15 +86,9 @@ ask(Nodes, Function, Key, Deadline) ->
     Found.
 
 remote(Node, Function, Key) ->
-    remote(Node, [{answer, [Function, Key, veche_origin:own()]} | lists:uniq([{Function, [Key]}, {local, [Key]}])]).
-
--spec remote(node(), [{atom(), [term()]}, ...]) -> pid() | undefined.
-remote(Node, [{Function, Args} | Older]) ->
     try
-        erpc:call(Node, veche_registry, Function, Args, ?SEARCH_MS)
+        erpc:call(Node, veche_registry, answer, [Function, Key, veche_origin:own()], ?SEARCH_MS)
     catch
-        %% The node has an earlier release.
-        error:{exception, undef, _} when Older =/= [] -> remote(Node, Older);
         %% The node is gone, silent, or without this module.
         _:_ -> undefined
     end.

@@ -364,7 +364,6 @@ words([<<"hello">>, <<"1">>, Ask, Grace | More], #state{hello = undefined} = Gre
     AskMs = max(1, ms(Ask)),
     S = Greeted#state{local = lists:prefix([<<"local">>], More)},
     Ready = each(fun veche_election:campaign/2, S#state{hello = {AskMs, ms(Grace)}, opener = undefined}),
-    veche_deploy:greeted(),
     veche_health:connected(S#state.port),
     veche_service:connected(S#state.port),
     _ = S#state.opener =:= undefined orelse gen_server:reply(S#state.opener, ok),
@@ -404,8 +403,6 @@ words([Verb | _] = Words, S) when Verb =:= <<"ready">>; Verb =:= <<"unready">> -
 words([<<"error">>, _Text, <<"ready">> | _] = Words, S) ->
     veche_health:answered(Words),
     S;
-words([<<"error">>, <<"unknown line">>, <<"compete">>, Name | _], S) ->
-    update(Name, fun(E) -> veche_election:refused(<<"the program veche is too old for priority and spread">>, E) end, S);
 words([<<"error">>, Text, Verb, Name | _], S) when Verb =:= <<"campaign">>; Verb =:= <<"compete">> ->
     update(Name, fun(E) -> veche_election:refused(Text, E) end, S);
 words([<<"error">>, Text, <<"history">>, N | _], S) ->
@@ -418,9 +415,6 @@ words([<<"error">>, Text, Verb, Arg | _], S) when
     Verb =:= <<"join">>; Verb =:= <<"observe">>; Verb =:= <<"follow">>; Verb =:= <<"put">>; Verb =:= <<"get">>
 ->
     veche_service:refused(binary_to_atom(Verb), Arg, Text),
-    S;
-words([<<"error">>, <<"unknown line">>, <<"program">> | _], S) ->
-    %% The steward is of an earlier release.
     S;
 words([<<"error">> | Words], S) ->
     veche_events:emit(line_refused, #{words => Words}),

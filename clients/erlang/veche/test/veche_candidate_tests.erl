@@ -14,7 +14,6 @@ all_test_() ->
     veche_trees:suite([
         fun any_term_is_a_name/0,
         fun rank_selects_the_line/0,
-        fun old_steward_refuses_a_rank/0,
         fun crash_pause_replaces_the_restart/0,
         fun pausing_candidate_keeps_its_name/0,
         fun failed_start_pauses_after_a_loss/0,
@@ -71,14 +70,6 @@ rank_selects_the_line() ->
             {#{priority => 3}, #{priority => nil}, [campaign, job]}
         ]
     ).
-
-%% Goal: a program without priorities is named as the cause. Method: answer as such a steward does.
-old_steward_refuses_a_rank() ->
-    {ok, Candidate} = veche:start_child(#{name => job, child => child(a, fun veche_trees:obey/0), priority => 1}),
-    veche_trees:watch(Candidate),
-    expect([compete, job, 1, 0]),
-    send([error, <<"unknown line">>, compete, job]),
-    ?assertEqual({refused, <<"the program veche is too old for priority and spread">>}, reason(Candidate)).
 
 %% Goal: the supervisor sees only the exits that need no restart. Method: it tolerates no restart.
 crash_pause_replaces_the_restart() ->
@@ -161,8 +152,8 @@ record_of_once_is_deleted() ->
     end,
     quiet(),
     ?assertEqual(ok, Forget([ok])),
-    Refusal = Forget([error, <<"unknown line">>, delete]),
-    ?assertMatch({error, {refused, <<"the program veche is too old", _/binary>>}}, Refusal).
+    Refusal = Forget([error, denied, delete]),
+    ?assertMatch({error, {refused, <<"denied">>}}, Refusal).
 
 %% Goal: end_term returns after the last process. Method: the child lingers, and has spawned another.
 end_term_waits_for_the_job() ->

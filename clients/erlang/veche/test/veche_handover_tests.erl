@@ -128,12 +128,12 @@ lost_record_is_written_in_the_next_term() ->
     send([ok, written()]),
     left(job, 2).
 
-%% Goal: a refusal is named, and starts no work. Method: refuse the read as an old steward does, and then a write.
+%% Goal: a refusal is named, and starts no work. Method: refuse the read, and then a write.
 refusal_ends_the_candidacy() ->
     Reader = once(#{}),
-    send([error, <<"unknown line">>, get, read(1)]),
+    send([error, denied, get, read(1)]),
     left(job, 1),
-    ?assertEqual({shutdown, {refused, <<"the program veche is too old for the option once">>}}, reason(Reader)),
+    ?assertEqual({shutdown, {refused, <<"the key job.done cannot be read: denied">>}}, reason(Reader)),
     Writer = once(#{}),
     work(2) ! {exit, normal},
     send([error, denied, put, written()]),

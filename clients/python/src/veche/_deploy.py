@@ -5,9 +5,6 @@ from __future__ import annotations
 import math
 import time
 
-# For how many seconds a deploy waits for a steward that does not know the line deploy.
-_UNTOLD = 60.0
-
 
 class Deploy:
     """A moment that can only come nearer. One thread changes it, and any may read it."""
@@ -17,11 +14,6 @@ class Deploy:
 
     def within(self, seconds: float) -> None:
         self._due = min(self._due, time.monotonic() + seconds)
-
-    def greeted(self) -> None:
-        """Record a steward's hello, which follows its first line deploy."""
-        if self._due == math.inf:
-            self.within(_UNTOLD)
 
     def passed(self) -> bool:
         return time.monotonic() >= self._due

@@ -31,7 +31,6 @@ class Readiness:
 
 CLOSED = Readiness(False, "the steward is closed")
 LATE = Readiness(False, "the steward has not answered in time")
-_TOO_OLD = "the program veche is too old to tell whether it is ready"
 
 
 @dataclass(eq=False)
@@ -76,9 +75,6 @@ class Probes:
         if probe := self._waiting.pop(number, None):
             probe.answer = answer
             probe.changed.notify()
-
-    def refuse(self, number: str, text: str) -> None:
-        self.answer(number, Readiness(False, _TOO_OLD if text == "unknown line" else text))
 
 
 class Failures:
