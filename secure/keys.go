@@ -167,7 +167,7 @@ func (k *Keys) reread() {
 		if err := c.recheck(set); err != nil {
 			if !errors.Is(err, errOtherSecret) {
 				k.say("closes a connection", err, c.RemoteAddr().String(), "to", c.Identity().String())
-			} else if k.shared.source.Shared == nil && k.due("removed secret", "", sayEvery) {
+			} else if k.due("removed secret", "", sayEvery) {
 				// The other side may have got the new secret since.
 				k.log.Info("closes the connections that were made with a removed secret; programs that have the new one connect again")
 			}

@@ -43,19 +43,7 @@ func OpenSecret(source secret.Source, self Identity, log *slog.Logger) (*Keys, e
 	}
 	k.current.Store(set)
 	k.warn(set)
-	source.Shared.Follow(k.replaceSecret)
 	return k, nil
-}
-
-// replaceSecret uses a shared secret that has changed, and closes the connections of the previous one.
-func (k *Keys) replaceSecret() {
-	set, err := k.shared.parse([fileCount][]byte{})
-	if err != nil {
-		k.say("cannot use a newer secret; the previous one remains in use", err, "")
-		return
-	}
-	k.current.Store(set)
-	k.reread()
 }
 
 // parse returns a set with a new certificate. The secret's file is in the place of the key's.

@@ -60,7 +60,7 @@ SHORTENED_FILES = $(filter $(addsuffix /%,$(filter-out .,$(call packages_of,$(ca
 shortened = -run "^($$(awk -F '[ $(OPEN)]' '/^func / { name = $$2 } \
 	name ~ /^Test/ && /testenv\.(Long|Rows|NamedRows|Size)|testing\.Short/ { print name }' $(1) | paste -sd '|' -))$$"
 # These tests and rows are left to make test-sizes.
-COSTLY_ROWS = -skip '^Test(Postgres|Aside)_|$(COSTLY_AILMENTS)|$(COSTLY_ILLNESSES)'
+COSTLY_ROWS = -skip '^TestAside_|$(COSTLY_AILMENTS)|$(COSTLY_ILLNESSES)'
 COSTLY_AILMENTS = ^TestHalfAlive_Matrix$$/./^(all|leader_and_follower|two_of_five|far_leader|far_follower)$$
 COSTLY_ILLNESSES = ^TestIllness_SoundMajorityServes$$/(disk|machine|unheard|deaf|pauses)
 ## run the long tests of whole servers in virtual time
@@ -123,7 +123,7 @@ ETCD_TEST = cd test/etcd && $(PREBUILT) $(TEST) -v . -diffseed $(SEED)
 test-etcdctl: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(ETCD_TEST) -parallel 3
 ## test with Kubernetes' control plane; needs root
 test-kubernetes: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(PREBUILT) $(TEST) -tags kubernetes -v ./test/kubernetes
-## test with PostgreSQL and PgBouncer as the witness; needs root
+## test with PostgreSQL and PgBouncer; needs root
 test-postgres: bin/test/veche
 	$(PREBUILT) $(TEST) -tags postgres -v -run '^TestTable_' ./test/compat
 	$(PREBUILT) $(TEST) -p 1 -tags postgres -v ./internal/steward/postgres ./internal/steward/pgstore ./test/postgres

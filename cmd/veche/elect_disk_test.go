@@ -28,11 +28,14 @@ var voterKinds = map[string]func(*testbed.Cluster){
 		}
 	},
 	"witness": func(c *testbed.Cluster) {
-		db := c.AddPostgres()
+		k := c.AddKubernetes()
 		for _, m := range c.Members {
-			m.Elect(db.Witness()...)
+			k.AddPod(m, testbed.Pod{})
 		}
-		c.Until("all vote", func() bool { return len(db.Roster().Voters) == len(c.Members) })
+		for _, m := range c.Members {
+			m.Elect(k.Witness())
+		}
+		c.Until("all vote", func() bool { return len(k.Roster().Voters) == len(c.Members) })
 	},
 }
 

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -46,7 +45,6 @@ func (f *finder) statusError(ctx context.Context, code int) error {
 // findAndRun is run at the cluster that the flags or the variables name.
 func (e *electionsCall) findAndRun(cmd *cobra.Command, names []string) (err error) {
 	f, own := &e.finder, cmd.Context()
-	f.Election = strings.Join(names, "")
 	if e.asked, err = f.find(cmd, e.asked, e.timeout); err != nil {
 		return err
 	}

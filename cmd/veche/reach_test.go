@@ -39,45 +39,6 @@ func (o onCall) gets(line string, code int, limit time.Duration, parts ...string
 // These are limits in virtual time: for an answer, for one that waits for a lost machine, and for --timeout.
 const atOnce, afterLoss, afterTimeout = time.Second / 2, 5 * time.Second, 13 * time.Second
 
-// Goal: the URL of a witness is enough, from an empty database to a cluster that replaces the one that is watched.
-func TestReach_WitnessInPostgres(t *testing.T) {
-	t.Parallel()
-	testbed.Virtual(t, 0, func(bed *testbed.Cluster) {
-		db, a, b := bed.AddPostgres(), bed.AddAt("a", "127.0.0.1:6999"), bed.Add("b")
-		o, url := onCallAt(bed, bed.Add("operator")), db.Witness()[0]
-		o.gets("elections "+url, cli.Failed, atOnce, "is empty")
-		o.gets("status "+url, statusNoAnswer, atOnce, "is empty")
-		if n := db.Requests("create", "insert", "write"); n != 0 {
-			bed.Errorf("the commands have written %d times", n)
-		}
-
-		job := a.Elect(db.Witness()...).Work("job")
-		bed.Pass(2 * time.Second)
-		o.gets("elections "+url, cli.Failed, atOnce, "names no running cluster", "knows no leader")
-		o.gets("status "+url, statusNoAnswer, atOnce, "names no running cluster", "knows no leader")
-		o.gets("elections "+url+" --endpoints="+a.PeerAddr(), cli.Failed, atOnce, "no cluster yet", "knows no leader")
-
-		token := fmt.Sprint(job.NextToken())
-		o.gets("elections job "+url, cli.OK, atOnce, token)
-		o.gets("elections --history "+url, cli.OK, atOnce, token)
-		o.gets("status "+url, statusHealthy, atOnce, "holds the witness")
-		o.gets("elections --witness-name=other "+url, cli.Failed, atOnce, "one of the applications", testbed.WitnessName)
-		staging := bed.AddPostgres()
-		staging.CopyFrom(db)
-		o.gets("elections "+staging.Witness()[0], cli.Failed, atOnce, "copied")
-
-		watcher := startCommand(bed, "watcher", "elections", "--watch", url)
-		watcher.MustLog(token)
-		a.Kill()
-		o.gets("elections "+url, cli.Failed, atOnce, "no voter of the witness")
-		watcher.MustLog(fmt.Sprint(b.Elect(db.Witness()...).Work("job").NextToken()))
-		watcher.Stop()
-		db.Delay(time.Minute)
-		o.gets("elections "+url, cli.Failed, afterTimeout, "no answer in time")
-		db.Heal()
-	})
-}
-
 // Goal: in a pod with the variables of the example manifest, the commands need no flag, and create no Lease.
 func TestReach_WitnessInKubernetes(t *testing.T) {
 	secret := secretFlag(t, newSecret(t))
@@ -143,11 +104,12 @@ func TestReach_CandidateSaysWhatItWaitsFor(t *testing.T) {
 	t.Parallel()
 	testbed.Options{Secret: true}.Virtual(t, 0, func(bed *testbed.Cluster) {
 		voter, ephemeral, witnessed := addABC(bed)
-		db, absent := bed.AddPostgres(), bed.Add("absent")
-		db.Down()
+		k, absent := bed.AddKubernetes(), bed.Add("absent")
+		k.AddPod(witnessed, testbed.Pod{})
+		k.Down()
 		voter.Elect(peersFlag(voter, absent))
 		startEphemeral(ephemeral, peersFlag(ephemeral, absent))
-		witnessed.Elect(db.Witness()...)
+		witnessed.Elect(k.Witness())
 		bed.Pass(2 * time.Second)
 		o := onCallAt(bed, absent)
 		for _, c := range []struct {
@@ -173,7 +135,6 @@ func TestReach_RefusesWrongSettings(t *testing.T) {
 		o := onCallAt(bed, bed.Add("operator"))
 		for flags, want := range map[string]string{
 			"--witness=":                     "--witness is not valid",
-			"--witness-name=x":               "needs --witness",
 			"--peers=h:1":                    "name=host:port",
 			"--peers=a=h:1 --nodes=a@h":      "exclude each other",
 			"--cookie=x":                     "needs --nodes",

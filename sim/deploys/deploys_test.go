@@ -38,7 +38,7 @@ var situations = []string{
 // witnessSituations are those of the runs with a witness.
 var witnessSituations = []string{
 	"deploy with a witness", "partner lost", "stranded", "restart in place", "name of a running pod reused",
-	"witness cut off", "write refused", "witness slow", "answers lost", "unfit", "database restarted", "record erased",
+	"witness cut off", "write refused", "witness slow", "answers lost", "unfit", "record erased",
 	"rival leads", "founded after the timeout", "founded on evidence", "seceded", "leadership passed", "read skipped",
 	"roster closed",
 }

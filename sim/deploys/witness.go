@@ -129,12 +129,6 @@ func (w *world) witnessFault(c *candidate, until Time) {
 	case 4:
 		w.note("unfit", c, until)
 		c.unfit = until
-	case 5:
-		if !w.labelled && w.hazard != rivals {
-			w.note("database restarted", "all", w.now)
-			w.record.Copied = true
-			w.setRecord(w.record.Reading)
-		}
 	default:
 		w.tamper(until)
 	}

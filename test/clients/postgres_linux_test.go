@@ -16,14 +16,14 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: with a store or a witness, and no secret, each package starts although the database is down, says why it
+// Goal: with a store, and no secret, each package starts although the database is down, says why it
 // is not ready, shows no password, and leads once it can. Method: start the database with another password, and
 // then set the right one. A first start mostly waits, so all languages run at once.
 func TestPostgres_PackagesOutlastTheDatabase(t *testing.T) {
 	t.Parallel()
 	var all sync.WaitGroup
 	for language, configured := range configuredPuppets(t) {
-		for _, setting := range []string{"store", "witness"} {
+		for _, setting := range []string{"store"} {
 			all.Go(func() {
 				t.Run(language+" "+setting, func(t *testing.T) { outlastTheDatabase(t, setting, configured) })
 			})
@@ -43,9 +43,6 @@ func outlastTheDatabase(t *testing.T, setting string, configured func(map[string
 	must(t, db.Stop())
 	m := c.Add("a")
 	settings := map[string]any{setting: strings.Replace(db.URL(), "postgres:", "ecto:", 1) + "?pool_size=10"}
-	if setting == "witness" {
-		settings["witness_name"], settings["listen_peer"], settings["advertise_peer"] = "shop", m.PeerAddr(), m.PeerAddr()
-	}
 	n := newEphemeralNode(t, m, configured(settings))
 	if setting == "store" && !n.deployed() {
 		t.Error("the deploy waits for the database")
@@ -67,11 +64,6 @@ func outlastTheDatabase(t *testing.T, setting string, configured func(map[string
 	n.puppet.Out.Await("started job ")
 	c.Until("the node is ready", n.ready)
 
-	if setting == "witness" {
-		if rows := sql("SELECT name, secret IS NOT NULL FROM veche_witness"); rows != "shop|t" {
-			t.Errorf("the table has %q, want the row shop with a secret", rows)
-		}
-	}
 	pids := strings.Fields(n.file("pids"))
 	command, err := os.ReadFile("/proc/" + pids[0] + "/cmdline")
 	if must(t, err); len(pids) != 1 {
@@ -80,27 +72,6 @@ func outlastTheDatabase(t *testing.T, setting string, configured func(map[string
 	seen := fmt.Sprint(said.String(), string(command), n.file("log"), n.puppet.Log.String())
 	if strings.Contains(seen, pgserver.Password) || strings.Contains(seen, "VECHE_SECRET") {
 		t.Errorf("the password is shown, or a secret is asked for:\n%s", seen)
-	}
-}
-
-// Goal: with a database as the witness, the workers of a gunicorn share one candidate. Method: as with peers, on
-// two machines. The TTL is shorter, since the first term waits for it.
-func TestPostgres_GunicornSharesACandidate(t *testing.T) {
-	t.Parallel()
-	testenv.Long(t)
-	p, db := newProject(t), pgserver.For(t)
-	p.ttl = "10s"
-	s := site{machines: 2, witness: db.URL()}
-	s.start(t, p)
-	s.awaitMaster(t)
-	must(t, db.AwaitSQL("SELECT jsonb_array_length(record->'voters') FROM veche_witness", "2"))
-	s.lockInEachWorker(t)
-	s.killMaster(t)
-	s.lockInEachWorker(t)
-	s.reload(t)
-	s.check(t)
-	if ports := s.find(t, `(free port)`); len(ports) > 0 {
-		t.Error("a worker has become a candidate of its own")
 	}
 }
 

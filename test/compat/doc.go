@@ -10,7 +10,6 @@
 //	library.zip        the same of next/program, which uses its library
 //	roster.json        the Lease of Kubernetes in each state, as its stewards have sent it in next/program/roster
 //	witness.json       the same with --witness
-//	row.json           the row of PostgreSQL in each state
 //
 // That of the last release also has:
 //

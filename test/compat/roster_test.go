@@ -8,15 +8,11 @@ import (
 	"net/http"
 	"os"
 	"regexp"
-	"strings"
 	"testing"
 
-	"veche/internal/daemon/platform"
 	"veche/internal/dev/testbed"
 	"veche/internal/rules/founding/roster"
 	"veche/internal/steward/kube"
-	"veche/internal/steward/postgres"
-	"veche/internal/sys/secret"
 	"veche/test/internal/releases"
 )
 
@@ -38,20 +34,12 @@ func TestRoster_IsReadAndWrittenAsReleased(t *testing.T) {
 	}
 }
 
-// Goal: the same holds for the row in PostgreSQL. Package postgres tests the released table on a real server.
-func TestRow_IsReadAndWrittenAsReleased(t *testing.T) {
-	for _, r := range releases.Since("958ec32f") {
-		inEachState(t, r.Commit+"/row.json", rewritesRow)
-	}
-}
-
 // inEachState runs a test with what a fixture has for each state of a cluster.
 func inEachState[T any](t *testing.T, file string, test func(*testbed.Cluster, T)) {
 	var states map[string]T
 	check(t, json.Unmarshal([]byte(text(t, os.DirFS("testdata"), file)), &states))
 	for _, state := range []string{"founded", "changing", "serving with 3", "begun again", "closed"} {
-		// The first founder of a row waits too, so its state is "begun again".
-		if _, ok := states[state]; !ok && (state != "founded" || !strings.HasSuffix(file, "row.json")) {
+		if _, ok := states[state]; !ok {
 			t.Errorf("%s has no roster in the state %q", file, state)
 		}
 	}
@@ -60,24 +48,6 @@ func inEachState[T any](t *testing.T, file string, test func(*testbed.Cluster, T
 			testbed.Virtual(t, 0, func(c *testbed.Cluster) { test(c, released) })
 		})
 	}
-}
-
-func rewritesRow(c *testbed.Cluster, released struct{ Record, Secret, Means string }) {
-	server := c.AddPostgres()
-	server.SetRow(released.Record, released.Secret)
-	db, err := postgres.Parse(strings.TrimPrefix(server.Witness()[0], "--witness="))
-	check(c, err)
-	client := postgres.Open(db, testbed.WitnessName, &platform.Platform{Network: c.Add("app").Sockets()})
-	defer client.Close()
-	read, err := client.Read(c.T.Context(), "")
-	check(c, err)
-	equal(c, "the roster", meaning(read.Roster), released.Means)
-	shared := secret.NewShared("the secret in the witness").Shared
-	shared.Replace(read.Secret)
-
-	check(c, client.Write(c.T.Context(), read, read.Roster, shared.Text()))
-	equal(c, "the record", server.Record(), released.Record)
-	equal(c, "the secret", server.Secret(), released.Secret)
 }
 
 // date matches the parts of a Lease that depend on the clock.

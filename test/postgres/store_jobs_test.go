@@ -79,9 +79,6 @@ func TestStore_IsBehindPgpool(t *testing.T) {
 			g.run("get k", 0, "v\n")
 			g.run("elect job --once -- echo ran", 0, "ran\n")
 			g.run("elections --history", 0, "job")
-			if _, text := g.Veche("status", "--witness", g.url); comments == "off" && !strings.Contains(text, "is empty") {
-				t.Errorf("veche status has not read the witness:\n%s", text)
-			}
 		})
 	}
 }

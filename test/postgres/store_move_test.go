@@ -3,7 +3,6 @@
 package postgres
 
 import (
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -50,9 +49,6 @@ func TestStore_MovesFromTheWitnessAndBack(t *testing.T) {
 			back := g.add("back")
 			g.start(back)
 			back.MustLog("candidates with --store hold the witness")
-			if code, text := g.Veche("elections", "--witness", g.url); code != 1 || !strings.Contains(text, "with --store") {
-				t.Errorf("veche elections --witness exits with %d:\n%s", code, text)
-			}
 			g.signalAll(master.member, syscall.SIGTERM)
 			if master = g.masterAfter(master); master.member == back {
 				t.Fatal("the witness's candidate has not waited for the last one of the store")

@@ -7,7 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -20,6 +19,7 @@ import (
 	"veche/internal/dev/pgserver"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/test/internal/releases"
 )
 
 // job notes its term in the directory $1, and whether an earlier job still has the lock. $0 is the member.
@@ -59,23 +59,6 @@ func newTeam(t *testing.T, db *pgserver.Server) *team {
 	return g
 }
 
-// startTeam begins a parallel test, and returns three candidates that vote, and the term of their master.
-func startTeam(t *testing.T, flags ...string) (*team, term) {
-	t.Helper()
-	t.Parallel()
-	g := newTeam(t, pgserver.For(t))
-	return g, g.startThree(flags...)
-}
-
-func (g *team) startThree(flags ...string) term {
-	g.Helper()
-	for _, name := range []string{"a", "b", "c"} {
-		g.start(g.add(name), flags...)
-	}
-	g.awaitVoters(3)
-	return g.masterAfter(term{})
-}
-
 // add adds a machine with a temporary directory of its own.
 func (g *team) add(name string) *testbed.Member {
 	m := g.Add(name)
@@ -86,9 +69,12 @@ func (g *team) add(name string) *testbed.Member {
 	return m
 }
 
-// start starts a candidate on loopback, with the shortest timeout.
+// start starts a candidate of the last release that had the witness, on loopback and with the shortest timeout.
 func (g *team) start(m *testbed.Member, flags ...string) {
 	g.Helper()
+	var err error
+	m.Program, err = releases.Last().Build(g.TempDir())
+	testenv.Check(g, err)
 	usual := []string{"--name=" + m.Name, "--listen-peer=" + m.PeerAddr(), "--witness-timeout=5s"}
 	g.elect(m, append(usual, flags...)...)
 }
@@ -182,27 +168,12 @@ func (g *team) awaitRow(condition string) {
 	testenv.Check(g, g.db.AwaitSQL("select "+condition+" from veche_witness where name = 'job'", "t"))
 }
 
-// awaitVoters waits until the row has a number of voters, and no change is under way.
-func (g *team) awaitVoters(n int) {
-	g.Helper()
-	g.awaitRow(fmt.Sprint("not record ? 'next' and jsonb_array_length(record->'voters') = ", n))
-}
-
 // awaitRenewals waits until the row has been written n times more. It must exist.
 func (g *team) awaitRenewals(n int) {
 	g.Helper()
 	for range n {
 		g.awaitRow("xmin::text <> '" + g.row("xmin") + "'")
 	}
-}
-
-// ask runs a command at a member with a secret, and returns its exit code and all that it has written.
-func (g *team) ask(m *testbed.Member, secret string, args ...string) (code int, text string) {
-	g.Helper()
-	cmd := exec.Command(m.Program, append(args, "--endpoints="+m.PeerAddr())...)
-	cmd.Env = append(cmd.Environ(), "VECHE_SECRET="+secret)
-	p := g.Spawn(cmd)
-	return p.Exit(), p.Out.String() + p.Log.String()
 }
 
 // family returns the process of a member, followed by its descendants.
@@ -245,4 +216,33 @@ func (g *team) signalAll(m *testbed.Member, signal syscall.Signal) {
 func procFile(pid int, name string) string {
 	text, _ := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), name))
 	return string(text)
+}
+
+// killAll kills all processes of all members. No further term begins meanwhile, since the master is the last.
+func (g *team) killAll() {
+	g.Helper()
+	master := g.masterAfter(term{}).member
+	for _, m := range append(g.Others(master), master) {
+		if m.Runs() {
+			g.signalAll(m, syscall.SIGKILL)
+		}
+	}
+}
+
+// mustHidePassword checks the command lines of all descendants of the master's process, and the job's variables.
+func (g *team) mustHidePassword(master term) {
+	g.Helper()
+	descendants := g.family(master.member)[1:]
+	if len(descendants) < 2 && master.runs() {
+		g.Errorf("%s has only the descendants %v", master.member, descendants)
+	}
+	for _, pid := range descendants {
+		if line := procFile(pid, "cmdline"); strings.Contains(line, pgserver.Password) {
+			g.Errorf("a process has the command line %q", line)
+		}
+	}
+	env := procFile(master.pid, "environ")
+	if strings.Contains(env, pgserver.Password) || !strings.Contains(env, "VECHE_TOKEN=") && master.runs() {
+		g.Error("the job has the password among its variables, or has no token")
+	}
 }

@@ -1,7 +1,7 @@
 // Package whole tests the whole product on the test bed, with features and faults that are drawn together.
 //
 // A run has a service with stewards, two ephemeral deployments, or both. It may also have stewards that vote.
-// Every fourth seed has pods with a roster instead, most often with a witness in Kubernetes or in PostgreSQL.
+// Every fourth seed has pods with a roster instead, most often with a witness in Kubernetes.
 // Every eighth has a team that edits its list of voters, with canaries, rollbacks, interrupted returns and
 // lost machines. It then has mishaps, and follows the voters' advice whenever it has no master.
 // Clients and applications work while faults overlap, and

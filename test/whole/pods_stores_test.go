@@ -56,27 +56,3 @@ func (l *lease) erasures() []func() {
 	}
 	return ways
 }
-
-// A row is a store in PostgreSQL.
-type row struct {
-	*testbed.Postgres
-	w     *workload
-	dumps []testbed.Dump
-}
-
-func (r *row) witness() []string { return r.Witness() }
-
-func (r *row) outages() []func() {
-	return []func(){r.Down, r.Restart, r.FailOver, r.Sever, r.Lock, func() { r.Fill(); r.Restart() }}
-}
-
-func (r *row) heal() { r.Heal() }
-
-func (r *row) writes() int { return r.Requests("write") }
-
-func (r *row) note() { r.dumps = append(r.dumps, r.Dump()) }
-
-func (r *row) erasures() []func() {
-	old := pick(r.w.draws, r.dumps...)
-	return []func(){r.DeleteRows, r.DropTable, func() { r.Restore(old) }, func() { r.Restore(r.Dump()) }}
-}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"veche/internal/dev/testbed"
@@ -12,13 +11,13 @@ import (
 )
 
 // A workload is ephemeral candidates in the pods of Kubernetes, which keep a roster. The test is their kubelet.
-// Its DNS lists all pods, for the templates that use it. With PostgreSQL, a pod is a container without an object.
+// Its DNS lists all pods, for the templates that use it.
 type workload struct {
 	group
 	features features
 	store    rosterStore
-	api      *testbed.Store      // its server
-	k        *testbed.Kubernetes // nil with PostgreSQL
+	api      *testbed.Store // its server
+	k        *testbed.Kubernetes
 	replicas int
 	template template // of new pods
 	pods     map[*testbed.Member]*pod
@@ -41,21 +40,14 @@ type pod struct {
 // The default and the least value of --witness-timeout.
 const timeout, timeoutMin = 12 * time.Second, 5 * time.Second
 
-// movedLine is in the log of a process that has given up a silent holder, and is a candidate of its own.
-const movedLine = "takes another port"
-
 var deletePod = (*testbed.Kubernetes).DeletePod
 
 // startWorkload starts pods, and does not wait for them.
 func (r *run) startWorkload(f features) *workload {
 	w := &workload{features: f, replicas: f.pods, pods: map[*testbed.Member]*pod{}}
-	if w.group = (group{run: r, masters: r.newMasters("pods"), dns: r.AddDNS()}); f.postgres {
-		db := r.AddPostgres()
-		w.store, w.api = &row{Postgres: db, w: w}, db.Store
-	} else {
-		w.k = r.AddKubernetes()
-		w.store, w.api = &lease{Kubernetes: w.k, w: w}, w.k.Store
-	}
+	w.group = group{run: r, masters: r.newMasters("pods"), dns: r.AddDNS()}
+	w.k = r.AddKubernetes()
+	w.store, w.api = &lease{Kubernetes: w.k, w: w}, w.k.Store
 	r.Add("idle") // so that a single pod has a link to lose
 	w.recovers, w.masters.stores = w.awaitRecovery, true
 	if w.template = w.withRoster(ttl, 0); f.brief {
@@ -291,11 +283,6 @@ func (w *workload) votes() int {
 	machines, candidates := map[string]bool{}, len(w.machines)
 	for _, m := range w.machines {
 		machines[m.Host] = true
-		for _, process := range w.pods[m].processes {
-			if w.features.postgres && strings.Contains(process.Log(), movedLine) {
-				candidates++
-			}
-		}
 	}
 	if len(machines) == 2 && w.allHaveWitness() {
 		return 2

@@ -17,7 +17,6 @@ var (
 	runs   = flag.Uint64("runs", 0, "run that many seeds instead of the fixed ones")
 	first  = flag.Uint64("first", 1, "the first seed of -runs")
 	pods   = flag.Bool("pods", false, "let -runs take only seeds with pods")
-	rows   = flag.Bool("postgres", false, "let -runs take only seeds with PostgreSQL")
 	voters = flag.Bool("voters", false, "let -runs take only seeds with listed voters")
 	teams  = flag.Bool("teams", false, "let -runs take only seeds in which a team edits its list")
 )
@@ -45,7 +44,6 @@ type features struct {
 	hostNames, keyless bool // the team lists host names; it stores no keys during its mishaps
 
 	witness, visits      bool // the pods begin with --witness; they roll over to the other flag and back
-	postgres             bool // it is a row of PostgreSQL, and there is no Kubernetes
 	brief                bool // their witness has the shortest timeout at first
 	unlabelled, noRights bool // they lack the label, or the rights for pods; only with a witness
 	hosts                int  // the machines on which they run
@@ -63,9 +61,7 @@ func drawFeatures(seed uint64) features {
 		if f.witness && !f.visits {
 			f.unlabelled, f.noRights = oneIn(d, 3), oneIn(d, 3)
 		}
-		if f.brief = f.witness && oneIn(d, 2); f.witness && seed%3 == 1 {
-			f.postgres, f.visits, f.unlabelled, f.noRights = true, false, false, false
-		}
+		f.brief = f.witness && oneIn(d, 2)
 		return f
 	}
 	if seed%8 == 6 {
@@ -93,13 +89,12 @@ func TestFixedSeeds_HaveEveryFeature(t *testing.T) {
 	if f := drawFeatures(fixedSeeds[0]); f != all {
 		t.Errorf("the first seed has only %+v", f)
 	}
-	onLease := func(f features) bool { return f.witness && !f.postgres }
+	onLease := func(f features) bool { return f.witness }
 	for what, has := range map[string]func(features) bool{
 		"a secret":                     func(f features) bool { return f.secret },
 		"pods without a witness":       func(f features) bool { return f.pods > 0 && !f.witness },
 		"a pair with a witness":        func(f features) bool { return f.pods == 2 && onLease(f) },
 		"three voters with a witness":  func(f features) bool { return f.pods >= 3 && onLease(f) && f.hosts != 2 },
-		"PostgreSQL and its secret":    func(f features) bool { return f.postgres && f.pods >= 3 && !f.secret },
 		"a team":                       func(f features) bool { return f.team },
 		"voters":                       func(f features) bool { return f.voters },
 		"deployments beside a service": func(f features) bool { return f.deployments && f.servers > 0 },
@@ -117,7 +112,7 @@ func TestWhole_KeepsItsPromises(t *testing.T) {
 		seeds = nil
 		for seed := *first; uint64(len(seeds)) < *runs; seed++ {
 			f := drawFeatures(seed)
-			if (!*pods || f.pods > 0) && (!*rows || f.postgres) && (!*voters || f.voters) && (!*teams || f.team) {
+			if (!*pods || f.pods > 0) && (!*voters || f.voters) && (!*teams || f.team) {
 				seeds = append(seeds, seed)
 			}
 		}

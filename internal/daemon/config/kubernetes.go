@@ -12,7 +12,7 @@ import (
 	"veche/internal/sys/endpoint"
 )
 
-// A Witness is where candidates record their voters. It is a Lease of Kubernetes, or a row of PostgreSQL.
+// A Witness is where candidates record their voters. It is a Lease of Kubernetes.
 type Witness struct {
 	Name  string
 	Port  uint16
@@ -20,9 +20,6 @@ type Witness struct {
 	Later bool          // this process has been a client of another one in its pod
 
 	Timeout time.Duration // of --witness; 0 with --peers
-
-	// Database is a *postgres.Database, or nil with Kubernetes. Servers and the library must not import that package.
-	Database fmt.Stringer
 }
 
 // IsLease reports whether a value of --peers is meant as a Lease.
@@ -48,11 +45,8 @@ func parsePort(text string) (uint16, error) {
 	return uint16(number), nil
 }
 
-// String returns the value of --peers, or else the Label.
+// String returns the value of --peers.
 func (w Witness) String() string {
-	if w.Database != nil {
-		return w.Label()
-	}
 	return fmt.Sprintf("kubernetes:%s:%d", w.Name, w.Port)
 }
 

@@ -18,7 +18,7 @@ const (
 	// WitnessPort is the peer port, unless a flag names another.
 	WitnessPort = 7000
 	// WitnessForms names the values of --witness, for errors.
-	WitnessForms = "it must have the form kubernetes:LEASE, or be a URL such as postgres://user@host/database"
+	WitnessForms = "it must have the form kubernetes:LEASE"
 )
 
 // ParseWitness reads kubernetes:LEASE. Package kube checks the name.
@@ -37,9 +37,6 @@ func ParseWitness(text string) (Witness, error) {
 
 // Label names the witness, without a password.
 func (w Witness) Label() string {
-	if w.Database != nil {
-		return w.Name + " in " + w.Database.String()
-	}
 	return "kubernetes:" + w.Name
 }
 
@@ -67,7 +64,7 @@ func (c *Config) checkByWitness() (err error) {
 		if cli.Loopback(host) && c.AdvertisePeer == "" {
 			c.warn("--listen-peer is on loopback, so no other machine or pod can reach this candidate", "address", c.ListenPeer)
 		}
-		if port == 0 && (w.Database == nil || c.AdvertisePeer != "") {
+		if port == 0 {
 			return cli.Usagef("--listen-peer needs a fixed port with --witness, by which a restarted voter is recognized")
 		}
 		w.Port = uint16(port)

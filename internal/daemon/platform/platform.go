@@ -39,8 +39,6 @@ type Platform struct {
 	Memory int64
 	// Machine is the same for all processes that fail with one machine.
 	Machine string
-	// Locked is told of a file whose lock must end with the process.
-	Locked func(*os.File)
 	// Applied is host.Config.Reached. The state machine takes as long as it does.
 	Applied func(raft.Index, raft.Term, bool)
 }

@@ -24,8 +24,6 @@ func Settings(c *config.Config) (all []sharing.Setting) {
 	e := c.Ephemeral
 	if e != nil && e.DNS.Name != "" {
 		peers = []string{"dns://" + e.DNS.Server + "/" + strings.TrimSuffix(e.DNS.Name, ".") + ":" + strconv.Itoa(int(e.DNS.Port))}
-	} else if e != nil && e.Witness.Database != nil {
-		add("witness", e.Witness.String())
 	} else if e != nil && e.Witness.Name != "" {
 		peers = []string{e.Witness.String()}
 	}

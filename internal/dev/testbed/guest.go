@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -35,8 +34,7 @@ type guest struct {
 	rate     float64                   // of its clock
 	pausedAt atomic.Pointer[time.Time] // nil unless it is paused
 
-	hasLocked atomic.Bool             // it has opened a log
-	flocked   atomic.Pointer[os.File] // the file that identifies its candidate; may be nil
+	hasLocked atomic.Bool // it has opened a log
 
 	alive  context.Context // ends when it exits or is killed
 	die    func()
@@ -56,7 +54,6 @@ func (m *Member) newGuest(args []string) *guest {
 		Network: p.sockets, Names: m.c.names, Clock: p.clock, Memory: cmp.Or(m.Memory, memoryBytes),
 		Log: logFS{wal.OS(), p}, Values: valuesFS{vfs.Default, p}, Applied: p.applied, Machine: cmp.Or(m.Host, m.IP.String()), Account: new(m.c.accounts[m.IP]),
 	}
-	p.platform.Locked = p.locked
 	m.c.history.Add(m.Name, "flags: "+strings.Join(args, " "))
 	m.begin(p, p.log)
 	return p
@@ -148,20 +145,5 @@ func (p *guest) cutOff() {
 	p.log.End()
 	p.sockets.End() // before it could hand anything over
 	p.die()
-	p.unlock()
 	p.pause(false)
-}
-
-// locked is platform.Platform.Locked.
-func (p *guest) locked(f *os.File) {
-	if p.flocked.Store(f); !p.runs() {
-		p.unlock()
-	}
-}
-
-// unlock ends the lock of a process, as the kernel does when that dies.
-func (p *guest) unlock() {
-	if raw, err := p.flocked.Load().SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { _ = syscall.Flock(int(fd), syscall.LOCK_UN) }) // the file may be closed
-	}
 }

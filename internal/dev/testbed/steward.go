@@ -40,9 +40,7 @@ func (m *Member) Elect(flags ...string) *Application {
 	if has("--peers") || has("--join") || has("--witness=") {
 		args = append(args, "--data-dir="+m.Dir())
 	}
-	if has("--witness=postgres") { // it would not guess an address of loopback
-		args = slices.Insert(args, 0, "--listen-peer="+m.PeerAddr())
-	} else if has("--witness=") {
+	if has("--witness=") {
 		args = slices.Insert(args, 0, fmt.Sprint("--listen-peer=:", peerPort))
 	}
 	args, lines := append(args, flags...), make(chan string, linesMax)

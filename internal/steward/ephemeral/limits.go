@@ -75,8 +75,6 @@ const (
 	renewPauseMax, hedgeAfter, watchPauseMax = 200 * time.Millisecond, time.Second, 4 * time.Second
 	// A read that has had no answer for hedgeLate is repeated by any candidate, and less and less often.
 	hedgeLate = 5 * time.Second
-	// rowPauseMax replaces watchPauseMax with PostgreSQL, where a founder's whole timeout follows a restart.
-	rowPauseMax = 2 * time.Second
 	// dialersEvery is how often a candidate without a cluster asks one of the members that dial it.
 	dialersEvery = 250 * time.Millisecond
 	// testEvery is how often a candidate that may found a cluster tests its disk.

@@ -118,9 +118,7 @@ func (n *Node) chooseSource() error {
 		return err
 	}
 	c.witness = witness.NewNode(s, *own, random, n.now())
-	if c.api != nil {
-		c.api.Patience = c.requestMax()
-	}
+	c.api.Patience = c.requestMax()
 	n.clerk, n.rules = c, c.witness.Rules()
 	return nil
 }

@@ -14,9 +14,8 @@ import (
 )
 
 // heedsDialers reports whether the candidate is to find out whose member dials it now, since it may found a cluster.
-// A secret from the witness is known only to the witness's own clusters.
 func (n *Node) heedsDialers() bool {
-	if n.clerk == nil || n.cfg.Secret.Shared != nil {
+	if n.clerk == nil {
 		return false
 	}
 	h := &n.clerk.hold

@@ -122,3 +122,9 @@ func (w *workload) foundsNothing(d time.Duration) {
 		w.Fatalf("the roster %+v has replaced %+v", w.k.Roster(), before)
 	}
 }
+
+func killAll(all []*testbed.Member) {
+	for _, m := range all {
+		m.Kill()
+	}
+}

@@ -14,7 +14,6 @@ import (
 	"veche/internal/rules/founding/roster"
 	"veche/internal/rules/founding/witness"
 	"veche/internal/steward/kube"
-	"veche/internal/steward/postgres"
 	"veche/raft"
 	"veche/store"
 )
@@ -24,10 +23,8 @@ import (
 type clerk struct {
 	*Node
 	witness *witness.Node // the source of the rules; Node.mu guards all but its settings
-	store   rosterStore
-	api     *kube.Client // nil with PostgreSQL
+	api     *kube.Client
 	self    roster.InstanceID
-	uid     *os.File // see holdUID; may be nil
 	due     chan struct{}
 	abort   context.CancelFunc // ends a wait for a majority; Node.mu guards it
 	warned  time.Time          // when a failure was last logged; zero after a success
@@ -47,18 +44,11 @@ func newClerk(n *Node) (*clerk, *witness.Settings, error) {
 	c := &clerk{Node: n, abort: func() {}, due: make(chan struct{}, 1)}
 	settings := &witness.Settings{TTL: secondsOf(w.TTL)}
 	settings.Timeout, settings.Term = diskless.Time(w.Timeout.Milliseconds()), diskless.Time(w.TTL.Milliseconds())
-	if w.Database != nil {
-		c.store, c.self.Name = openRow(n.cfg), n.cfg.Name
-		c.self.UID, c.uid = n.holdUID()
-		settings.Instance, settings.First = c.self, true // only a list of pods makes that matter
-		settings.Moves = n.cfg.Secret.Shared == nil
-		return c, settings, nil
-	}
 	api, err := kube.Open(&n.cfg.Platform, w.Name, w.Port)
 	if err != nil {
 		return nil, nil, cli.Usagef("%v", err)
 	}
-	c.store, c.api, c.self = leaseStore{api}, api, api.Pod
+	c.api, c.self = api, api.Pod
 	// An application may hold a term from an earlier steward. The file lasts at least as long as the container.
 	mark, err := os.OpenFile(filepath.Join(filepath.Dir(n.seat.home.Name()), "veche-pod-"+filepath.Base(api.Pod.UID)), os.O_CREATE|os.O_EXCL, 0o600)
 	settings.Instance, settings.First = api.Pod, err == nil && mark.Close() == nil && !w.Later
@@ -123,14 +113,10 @@ func (c *clerk) run() {
 	for c.ctx.Err() == nil {
 		var action witness.Action
 		var state diskless.State
-		var watching bool
 		c.step(func(now diskless.Time) {
-			action, watching = c.witness.Action(now), c.witness.Watching(now)
+			action = c.witness.Action(now)
 			state, _ = c.witness.State(now)
 		})
-		if c.api == nil && !watching {
-			c.store.Close() // a database has few connections, and the application needs them
-		}
 		switch {
 		case action == witness.Rest && state == diskless.Ready:
 			c.pause(time.Hour, c.due)
@@ -155,8 +141,6 @@ func (c *clerk) pauseAfterFailure(pause time.Duration) time.Duration {
 		longest = renewPauseMax
 	} else if server != nil {
 		longest = actionPauseMax
-	} else if c.api == nil {
-		longest = rowPauseMax
 	}
 	c.pause(min(pause, longest), nil)
 	return min(2*pause, watchPauseMax)
@@ -166,8 +150,7 @@ func (c *clerk) pauseAfterFailure(pause time.Duration) time.Duration {
 func (c *clerk) failed(err error, read bool) bool {
 	c.step(func(diskless.Time) { c.witness.Failed(err.Error(), read) })
 	level := slog.LevelWarn
-	_, lacks := errors.AsType[*kube.Lack](err)
-	if _, refused := errors.AsType[postgres.Refusal](err); lacks || refused {
+	if _, lacks := errors.AsType[*kube.Lack](err); lacks {
 		level = slog.LevelError
 	}
 	if c.ctx.Err() == nil && (time.Since(c.warned) >= apiReportEvery || level > c.level) {
@@ -178,7 +161,7 @@ func (c *clerk) failed(err error, read bool) bool {
 		} else if c.witness.Timed() {
 			effect = "this candidate keeps trying"
 		}
-		c.log.Log(c.ctx, level, "a request to "+c.storeName()+" has failed; "+effect, "err", err)
+		c.log.Log(c.ctx, level, "a request to Kubernetes has failed; "+effect, "err", err)
 	}
 	return false
 }
@@ -187,13 +170,6 @@ func (c *clerk) succeeded() {
 	if !c.warned.IsZero() {
 		c.warned = time.Time{}
 		c.step(func(diskless.Time) { c.witness.Succeeded() })
-		c.log.Info("the requests to " + c.storeName() + " succeed again")
+		c.log.Info("the requests to Kubernetes succeed again")
 	}
-}
-
-func (c *clerk) storeName() string {
-	if c.api == nil {
-		return "PostgreSQL"
-	}
-	return "Kubernetes"
 }

@@ -14,9 +14,6 @@ import (
 // findSelf tells the rules where the candidate runs.
 // Until then it takes no part, since founders may overlook a pod without the label.
 func (c *clerk) findSelf() bool {
-	if store, ok := c.store.(rowStore); ok {
-		return c.findAddress(store)
-	}
 	ctx, cancel := context.WithTimeout(c.ctx, c.requestMax())
 	defer cancel()
 	pod, err := c.api.Self(ctx)
@@ -46,10 +43,6 @@ func (c *clerk) work() (ok bool) {
 			defer c.passLeadership()
 		}
 		return c.failed(err, true)
-	}
-	c.adoptSecret(read)
-	if store, ok := c.store.(rowStore); ok {
-		c.place(store)
 	}
 	var action witness.Action
 	var joined bool
@@ -95,7 +88,7 @@ func (c *clerk) record(read *reading) bool {
 	if read == c.written {
 		writing = led // no read has tried the connection, and a dead one must not hold up a secession
 	}
-	if entry.Roster != nil && !c.write(writing, read, entry.Roster, c.cfg.Secret.Shared.Text()) {
+	if entry.Roster != nil && !c.write(writing, read, entry.Roster) {
 		return false
 	}
 	if entry.Roster != nil && read.Roster.Blank() {
@@ -136,8 +129,8 @@ func (c *clerk) survey(read *reading) bool {
 		c.log.Debug("this candidate founds no cluster", "why", refusal)
 		return true
 	}
-	written := c.write(c.ctx, read, claim, c.newSecret())
-	if first := c.api == nil && read.Revision == 0; written && claim.Wait != 0 && !first {
+	written := c.write(c.ctx, read, claim)
+	if written && claim.Wait != 0 {
 		c.log.Warn("an earlier cluster may have ended without a successor; the new one begins without stored values")
 	}
 	return written
@@ -165,20 +158,17 @@ func (c *clerk) listPods(lists bool, voters []roster.InstanceID) ([]roster.Pod, 
 }
 
 // write replaces the Roster that was read. After a failure, the next read shows the outcome.
-func (c *clerk) write(ctx context.Context, read *reading, r *roster.Roster, secret string) bool {
+func (c *clerk) write(ctx context.Context, read *reading, r *roster.Roster) bool {
 	ctx, cancel := context.WithTimeout(ctx, c.writeMax())
 	defer cancel()
 	defer measure(&c.writeTook, time.Now())
 	c.step(func(now diskless.Time) { c.witness.Sends(now, false) })
-	if replaced, err := read.replace(ctx, *r, secret); err != nil {
+	if replaced, err := read.replace(ctx, *r); err != nil {
 		return c.failed(err, false)
 	} else if !replaced {
 		return false
 	}
-	c.adoptSecret(&reading{Reading: witness.Reading{Roster: *r}, secret: secret})
-	if read.repeats {
-		c.written = &reading{Reading: witness.Reading{Roster: *r}, repeats: true, replace: read.replace}
-	}
+	c.written = &reading{Reading: witness.Reading{Roster: *r}, replace: read.replace}
 	c.step(func(now diskless.Time) { c.witness.Wrote(now, *r) })
 	return true
 }
@@ -195,8 +185,7 @@ func (c *clerk) passLeadership() {
 // close ends the clerk after run has returned. It records that the last voter has stopped, if that was
 // this one, so that the next founder need not wait.
 func (c *clerk) close(last raft.NodeID, server *daemon.Seated) {
-	defer c.uid.Close()
-	defer c.store.Close()
+	defer c.api.Close()
 	if last == 0 || server == nil {
 		return
 	}
@@ -204,10 +193,10 @@ func (c *clerk) close(last raft.NodeID, server *daemon.Seated) {
 	limit := min(max(c.cfg.Ephemeral.Witness.Timeout/6, closeMin), closeMax) // a failure costs the whole timeout
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), limit)
 	defer cancel()
-	read, err := c.store.read(ctx)
+	read, err := c.readLease(ctx)
 	if err == nil {
 		if r, ok := read.Roster.Close(last, server.Idle(), server.State().Revision); ok {
-			_, err = read.replace(ctx, r, c.cfg.Secret.Shared.Text())
+			_, err = read.replace(ctx, r)
 		}
 	}
 	if err != nil {

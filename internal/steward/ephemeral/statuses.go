@@ -42,8 +42,6 @@ func (n *Node) scope() string {
 	listing := "a list"
 	if name := n.cfg.Ephemeral.DNS.Name; name != "" {
 		listing = "the name " + strings.TrimSuffix(name, ".")
-	} else if w := n.cfg.Ephemeral.Witness; w.Database != nil { // its hosts may differ, as with a pooler
-		return fmt.Sprintf("the --witness-name %q and the --cluster-token %q", w.Name, n.cfg.ClusterToken)
 	} else if n.clerk != nil {
 		listing = fmt.Sprintf("%v of the namespace %s", n.cfg.Ephemeral.Witness, n.clerk.api.Namespace)
 	}

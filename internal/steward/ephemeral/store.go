@@ -9,30 +9,16 @@ import (
 	"veche/internal/steward/kube"
 )
 
-// A rosterStore keeps the Roster. Any goroutine may use it.
-type rosterStore interface {
-	// read returns the latest version.
-	read(ctx context.Context) (*reading, error)
-	// Close closes the connections that are idle.
-	Close()
-}
-
 // A reading is one version of the Roster.
 type reading struct {
 	witness.Reading
-	secret string // that candidates share through the store; may be empty
 
-	repeats bool // after a success, replace works on the version that it has written
-
-	// replace writes a Roster and a secret, if the store still has this version. After an error, the outcome is unknown.
-	replace func(ctx context.Context, r roster.Roster, secret string) (replaced bool, err error)
+	// replace writes a Roster, if the store still has this version. After an error, the outcome is unknown.
+	replace func(ctx context.Context, r roster.Roster) (replaced bool, err error)
 }
 
-// leaseStore keeps the Roster in a Lease of Kubernetes. It keeps no secret.
-type leaseStore struct{ *kube.Client }
-
-func (s leaseStore) read(ctx context.Context) (*reading, error) {
-	l, err := s.Read(ctx)
+func (c *clerk) readLease(ctx context.Context) (*reading, error) {
+	l, err := c.api.Read(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -41,9 +27,8 @@ func (s leaseStore) read(ctx context.Context) (*reading, error) {
 			Roster: l.Roster, Version: l.Version(), Revision: l.Revision,
 			Rival: l.Rival, RivalFor: l.RivalFor, Taken: l.Taken,
 		},
-		repeats: true,
-		replace: func(ctx context.Context, r roster.Roster, _ string) (bool, error) {
-			return outcome(s.Write(ctx, l, r), kube.ErrConflict)
+		replace: func(ctx context.Context, r roster.Roster) (bool, error) {
+			return outcome(c.api.Write(ctx, l, r), kube.ErrConflict)
 		},
 	}, nil
 }

@@ -19,11 +19,8 @@ type hold struct {
 	passing atomic.Bool                     // a transfer of the leadership is under way
 	askedAt atomic.Int64                    // when it has last asked a member that has dialed it
 
-	testing  chan struct{} // closed when the latest test of the disk has ended; only the clerk uses it
-	podless  bool          // it has logged that it does without pods; likewise
-	addr     string        // that it has told the rules; likewise
-	warnedOf string        // another one that it has logged; likewise
-	keyed    bool          // it has had the secret of a cluster; likewise
+	testing chan struct{} // closed when the latest test of the disk has ended; only the clerk uses it
+	podless bool          // it has logged that it does without pods; likewise
 
 	// Node.mu guards the rest.
 	cover   *cover // of the latest server
@@ -128,9 +125,6 @@ func (c *clerk) adviseOnHolder(now diskless.Time) string {
 	for _, addr := range c.witness.Summary(now).Unreached {
 		if _, port, err := net.SplitHostPort(addr); err == nil {
 			advice := ", since it cannot reach the holder of the witness; let the candidates reach each other at port " + port
-			if c.api == nil {
-				return advice + ", or use the setting store (--store), which needs no port"
-			}
 			return advice + ", as with a NetworkPolicy"
 		}
 	}

@@ -29,7 +29,7 @@ func (c *clerk) read() (*reading, error) {
 	defer measure(&c.readTook, time.Now())
 	c.step(func(now diskless.Time) { c.witness.Sends(now, true) })
 	if !c.witness.Timed() {
-		return c.store.read(ctx)
+		return c.readLease(ctx)
 	}
 	type result struct {
 		read *reading
@@ -37,7 +37,7 @@ func (c *clerk) read() (*reading, error) {
 	}
 	first := make(chan result, 1)
 	send := func() {
-		read, err := c.store.read(ctx)
+		read, err := c.readLease(ctx)
 		select {
 		case first <- result{read, err}:
 		default:
@@ -54,7 +54,7 @@ func (c *clerk) read() (*reading, error) {
 			return r.read, r.err
 		case <-time.After(pause):
 		}
-		if c.api == nil || c.api.Pause() == 0 {
+		if c.api.Pause() == 0 {
 			c.tasks.Go(send)
 		}
 	}
@@ -68,16 +68,7 @@ func (c *clerk) secede(read *reading) bool {
 		c.witness.Tested(diskless.Time(c.hold.tested.Load()))
 		claim = c.witness.Secession(now)
 	})
-	return claim != nil && c.write(c.ctx, read, claim, c.cfg.Secret.Shared.Text())
-}
-
-// findAddress is findSelf outside Kubernetes. The candidate has an address once the witness answers.
-func (c *clerk) findAddress(store rowStore) bool {
-	if _, err := c.read(); err != nil {
-		return c.failed(err, false)
-	}
-	c.place(store)
-	return true
+	return claim != nil && c.write(c.ctx, read, claim)
 }
 
 // findPod returns the candidate's pod once the witness answers. The pod is zero if a right or the label is missing.

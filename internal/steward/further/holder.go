@@ -25,7 +25,6 @@ import (
 
 var (
 	errSilent   = errors.New("it does not answer")
-	errOtherRow = errors.New("it does not have the secret of this application's witness")
 	errLeaving  = errors.New("it is ending")
 	errRestored = errors.New("its voter waits for the other restored voters, and its log says why")
 	errReplaced = errors.New("the process that holds the peer port cannot be followed")
@@ -35,11 +34,6 @@ var (
 // Only the first one has a time limit, since a holder that is paused keeps the port.
 func (p *Process) hear(ctx context.Context, more func() bool) (err error) {
 	defer func() {
-		if p.fetchErr != nil && secure.IsRefusal(err) {
-			err = fmt.Errorf("the secret cannot be read from the witness: %w", p.fetchErr)
-		} else if p.cfg.Secret.Shared != nil && secure.IsRefusal(err) {
-			err = errOtherRow
-		}
 		if err != nil {
 			p.record(&sharing.Report{Unready: "this candidate does not run at its peer port " + p.addr + ": " + err.Error()}, sharing.Keep)
 		}

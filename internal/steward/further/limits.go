@@ -10,12 +10,6 @@ const (
 	// strangerMax is how long the port may stay with another candidate. That may be a predecessor with other
 	// settings or of an earlier release, which releases its terms and then drains.
 	strangerMax = 10 * time.Second
-	// moveAfter replaces strangerMax at the start of a process that can take another port.
-	moveAfter = 2 * time.Second
-	// It then takes one of sparePorts, which lie below those that kernels choose for connections.
-	sparePortsFrom, sparePorts = 20000, 10000
-	// fetchMax limits a read of the secret in the witness.
-	fetchMax = 2 * time.Second
 	// startMax is how long a holder may take for its first answer. A voter has 30 s to join, and then reads its log.
 	// With askMax it is below the minute for which packages wait for hello, so that they get the cause.
 	startMax = 50 * time.Second

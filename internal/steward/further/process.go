@@ -31,9 +31,7 @@ type Process struct {
 	trust sharing.Trust
 	holds atomic.Bool // it has taken the port from another process
 
-	fetched, unfetched time.Time // when it has last tried to read the secret from the witness, and last failed to
-	fetchErr           error     // of the latest attempt
-	met, moved         bool      // it has verified a holder; it has given up a port
+	met bool // it has verified a holder
 
 	mu       sync.Mutex         // guards: the rest
 	client   *etcdclient.Client // nil before Client
@@ -49,7 +47,6 @@ func New(cfg *config.Config, deploy *gate.Gate, log *slog.Logger) *Process {
 }
 
 // Meet returns once this process has the port, and is then the first, or has verified the holder.
-// With PostgreSQL as the witness, it may also take another port, or leave the holder to Follow.
 func (p *Process) Meet(ctx context.Context) (first bool, err error) {
 	if p.port.take() {
 		return true, nil
@@ -61,7 +58,6 @@ func (p *Process) Meet(ctx context.Context) (first bool, err error) {
 	}
 	began := time.Now()
 	for starting, silent, warned := began, began, false; ; {
-		p.fetchSecret(ctx, began)
 		err := p.hear(ctx, func() bool { return false })
 		if err == nil {
 			return false, nil
@@ -77,14 +73,6 @@ func (p *Process) Meet(ctx context.Context) (first bool, err error) {
 		switch {
 		case p.port.take():
 			return true, nil
-		case p.mayMove() && time.Since(began) > moveAfter && !errors.Is(err, errLeaving):
-			if !p.unfetched.IsZero() || errors.Is(err, errSilent) {
-				return false, nil // the application is to start, and Follow finds out
-			}
-			if err := p.move(err); err != nil {
-				return false, err
-			}
-			return p.Meet(ctx)
 		case time.Since(starting) > startMax, time.Since(silent) > strangerMax:
 			return false, cli.Usagef("%s is in use by a process that this one cannot share it with: %v. Give both the same settings, stop the other one, or choose another port", p.port.Text, err)
 		case time.Since(began) > warnAfter && !warned:
@@ -112,12 +100,6 @@ func (p *Process) Follow(ctx context.Context, hold func() error) error {
 		if errors.Is(err, errReplaced) {
 			return err
 		}
-		if p.givesUp(heard) && ctx.Err() == nil {
-			if err := p.move(err); err != nil {
-				return err
-			}
-			heard = time.Now()
-		}
 		if !p.holds.Load() && ctx.Err() == nil && p.port.take() {
 			if err := p.succeed(hold); err != nil {
 				return err
@@ -127,7 +109,7 @@ func (p *Process) Follow(ctx context.Context, hold func() error) error {
 			warned = true
 			p.log.Warn("the peer port is with a process that this one cannot share it with; it goes on with the voters that it knows", "peer", p.addr, "why", err)
 		}
-		if p.fetchSecret(ctx, heard); !pause(ctx, heard) {
+		if !pause(ctx, heard) {
 			return ctx.Err()
 		}
 	}

@@ -32,7 +32,6 @@ const (
 )
 
 var (
-	errStale        = errors.New("the connection has ended")
 	errNoPostgres   = errors.New("the server does not answer as PostgreSQL does")
 	errReadOnly     = errors.New("the server is a replica or is read-only; the URL must lead to the primary")
 	errUnreplicated = errors.New("the synchronous standby has not confirmed a commit")
@@ -109,8 +108,6 @@ func (c *Client) explain(err error) error {
 		return as("the server is full")
 	case hasCode(err, lockNotAvailable):
 		return as("another client holds a lock on the table " + table.Name + " or on its row")
-	case errors.Is(err, context.DeadlineExceeded) && c.doubted.Load() != nil && !connecting:
-		return as("no answer in time, perhaps since a synchronous standby is down")
 	case errors.Is(err, context.DeadlineExceeded):
 		return as("no answer in time")
 	}

@@ -21,7 +21,7 @@ func at(hosts string) string { return "postgres://app:" + pgserver.Password + "@
 // Goal: each form of a URL leads to the row on the primary.
 func TestConnect_TakesWhatTeamsHave(t *testing.T) {
 	s := newServer(t, "listen_addresses='127.0.0.1,::1'")
-	open(t, s.URL()).write(1)
+	open(t, s.URL()).mustConnect()
 	const odd = `p@ss/w:r?d#%&+ '\é`
 	s.sql("create role odd login in role app password '" + strings.ReplaceAll(odd, "'", "''") + "'")
 	silent := testenv.Listen(t).Addr().String() // it accepts, and never answers
@@ -57,8 +57,7 @@ func TestConnect_TakesWhatTeamsHave(t *testing.T) {
 				t.Setenv(name, value)
 			}
 			c := open(t, fields[len(fields)-1])
-			c.mustHave(1)
-			c.write(1)
+			c.mustConnect()
 		})
 	}
 }
@@ -97,7 +96,7 @@ func TestConnect_WithTLS(t *testing.T) {
 				c.mustRefuse("certificate", x.refusal)
 				return
 			}
-			c.write(1)
+			c.mustConnect()
 			s.in(t).await("select ssl from pg_stat_ssl where pid in (select pid"+backends+")", x.encrypted)
 		})
 	}

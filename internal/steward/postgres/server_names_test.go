@@ -32,7 +32,7 @@ func withNames(t *testing.T, url string, first, second func(*dnstest.Reply)) cli
 	testenv.Check(t, os.WriteFile(names.Conf, []byte("nameserver 127.0.0.1\nnameserver 127.0.0.2\n"), 0o600))
 	db, err := postgres.Parse(url)
 	testenv.Check(t, err)
-	c := client{postgres.Open(db, "job", &platform.Platform{Names: names}), t}
+	c := client{postgres.OpenTable(db, postgres.Table{}, &platform.Platform{Names: names}), t}
 	t.Cleanup(c.Close)
 	return c
 }
@@ -62,8 +62,7 @@ func TestConnect_PassesWhatIsSilent(t *testing.T) {
 			until(t, "a read is in time", func() bool {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
-				_, err := c.Read(ctx, "")
-				return err == nil
+				return c.try(ctx) == nil
 			})
 			s.in(t).await("select count(*)"+backends, "1")
 		})
@@ -80,7 +79,7 @@ func TestConnect_LooksTheNameUpAgain(t *testing.T) {
 		}
 	}
 	c := withNames(t, at(testenv.FreeAddr(t)+",db.test:"+s.Port), answer, answer)
-	c.write(1)
+	c.mustConnect()
 	c.Close()
 	gone.Store(true)
 	c.mustRefuse("connection refused", "lookup db.test", "no such host")

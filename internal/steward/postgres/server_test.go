@@ -4,8 +4,8 @@ package postgres_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"strings"
 	"testing"
@@ -17,14 +17,11 @@ import (
 	"veche/internal/dev/child"
 	"veche/internal/dev/pgserver"
 	"veche/internal/dev/testenv"
-	"veche/internal/rules/founding/roster"
 	"veche/internal/steward/postgres"
 )
 
 // backends ends a query about the server's processes for the clients under test.
 const backends = " from pg_stat_activity where application_name = 'veche'"
-
-var isolationLevels = []string{"read committed", "repeatable read", "serializable"}
 
 func TestMain(m *testing.M) {
 	testenv.Isolate()
@@ -46,15 +43,6 @@ func newServer(t *testing.T, settings ...string) server {
 // in returns the server for a subtest.
 func (s server) in(t *testing.T) server { return server{s.Server, t} }
 
-// further starts another server with Copy or Standby.
-func (s server) further(start func(pgserver.Config) (*pgserver.Server, error)) server {
-	s.t.Helper()
-	other, err := start(pgserver.Config{})
-	testenv.Check(s.t, err)
-	pgserver.Keep(s.t, other)
-	return server{other, s.t}
-}
-
 func (s server) pooler(settings ...string) *pgserver.Pooler {
 	s.t.Helper()
 	p, err := s.Pooler(pgserver.Config{Settings: settings})
@@ -69,13 +57,6 @@ func (s server) sql(script string) string {
 	out, err := s.SQL(script)
 	testenv.Check(s.t, err)
 	return out
-}
-
-func (s server) expect(query, want string) {
-	s.t.Helper()
-	if got := s.sql(query); got != want {
-		s.t.Fatalf("%s returns %q, want %q", query, got, want)
-	}
 }
 
 func (s server) await(query, want string) {
@@ -98,17 +79,6 @@ func connect(t *testing.T, url string) session {
 	return s
 }
 
-// do runs some statements, and returns the first value of the last one.
-func (s session) do(sql string) string {
-	s.t.Helper()
-	results, err := s.conn.Exec(s.t.Context(), sql).ReadAll()
-	testenv.Check(s.t, err)
-	if rows := results[len(results)-1].Rows; len(rows) > 0 && len(rows[0]) > 0 {
-		return string(rows[0][0])
-	}
-	return ""
-}
-
 func (s session) close() { _ = s.conn.Close(context.Background()) } // the server may have ended
 
 // A client is the one under test.
@@ -119,54 +89,31 @@ type client struct {
 
 func open(t *testing.T, url string) client {
 	t.Helper()
-	return openRow(t, url, "job")
-}
-
-func openRow(t *testing.T, url, name string) client {
-	t.Helper()
 	db, err := postgres.Parse(url)
 	testenv.Check(t, err)
-	c := client{postgres.Open(db, name, &platform.Platform{}), t}
+	c := client{postgres.OpenTable(db, postgres.Table{}, &platform.Platform{}), t}
 	t.Cleanup(c.Close)
 	return c
 }
 
-// record returns a valid roster.
-func record(serial uint64) roster.Roster {
-	return roster.Roster{Epoch: 1, Serial: serial, Revision: 1000 + int64(serial), Voters: []roster.Voter{{ID: 1}}}
-}
-
-func (c client) read() *postgres.Row {
-	c.t.Helper()
-	row, err := c.Read(c.t.Context(), "first secret")
-	testenv.Check(c.t, err)
-	return row
-}
-
-func (c client) swap(read *postgres.Row, serial uint64) error {
-	return c.Write(c.t.Context(), read, record(serial), "secret")
-}
-
-// write reads the row, writes a serial, and returns the row as it reads it afterwards.
-func (c client) write(serial uint64) *postgres.Row {
-	c.t.Helper()
-	testenv.Check(c.t, c.swap(c.read(), serial))
-	return c.mustHave(serial)
-}
-
-func (c client) mustHave(serial uint64) *postgres.Row {
-	c.t.Helper()
-	row := c.read()
-	if row.Roster.Blank() || row.Roster.Serial != serial {
-		c.t.Fatalf("the row is %+v, want the serial %d", row, serial)
+// try runs a script that needs no table.
+func (c client) try(ctx context.Context) error {
+	const limit = 10 * time.Second
+	if _, failure := c.Run(ctx, postgres.Script{Statements: []string{"select 1"}, Login: limit, Silence: limit}); failure != nil {
+		return failure
 	}
-	return row
+	return nil
+}
+
+func (c client) mustConnect() {
+	c.t.Helper()
+	testenv.Check(c.t, c.try(c.t.Context()))
 }
 
 // refusal returns the error of a read, which must have all parts.
 func (c client) refusal(parts ...string) error {
 	c.t.Helper()
-	_, err := c.Read(c.t.Context(), "first secret")
+	err := c.try(c.t.Context())
 	mustBeUnknown(c.t, err, parts...)
 	return err
 }
@@ -180,19 +127,12 @@ func (c client) mustRefuse(parts ...string) {
 func mustBeUnknown(t *testing.T, err error, parts ...string) {
 	t.Helper()
 	text := fmt.Sprint(err)
-	if err == nil || errors.Is(err, postgres.ErrConflict) || !child.HasAll(text, parts...) {
+	if err == nil || !child.HasAll(text, parts...) {
 		t.Fatalf("the error is %q, want one with %q that is no conflict", text, parts)
 	}
 	if strings.Contains(text, pgserver.Password) || strings.Contains(text, "\n") {
 		t.Fatalf("the error has the password, or several lines: %s", text)
 	}
-}
-
-// begin runs a request beside the test.
-func begin(request func() error) <-chan error {
-	result := make(chan error, 1)
-	go func() { result <- request() }()
-	return result
 }
 
 // until repeats an attempt until it reports that its situation has occurred, which a busy machine can prevent.
@@ -202,3 +142,21 @@ func until(t *testing.T, situation string, attempt func() bool) {
 		t.Fatalf("it has not happened that %s", situation)
 	}
 }
+
+// further starts another server with Copy or Standby.
+func (s server) further(start func(pgserver.Config) (*pgserver.Server, error)) server {
+	s.t.Helper()
+	other, err := start(pgserver.Config{})
+	testenv.Check(s.t, err)
+	pgserver.Keep(s.t, other)
+	return server{other, s.t}
+}
+
+// addUser adds a user without rights, and returns its URL for a schema.
+func (s server) addUser(user, schema string) string {
+	s.t.Helper()
+	s.sql("create role " + identifier(user) + " login password '" + pgserver.Password + "'")
+	return s.URLOf(user, pgserver.Password, pgserver.Database) + "?schema=" + url.PathEscape(schema)
+}
+
+func identifier(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

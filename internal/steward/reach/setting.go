@@ -14,7 +14,6 @@ import (
 	"veche/internal/daemon/config"
 	"veche/internal/daemon/platform"
 	"veche/internal/steward/pgstore"
-	"veche/internal/steward/postgres"
 	"veche/internal/sys/endpoint"
 	"veche/internal/sys/secret"
 	"veche/secure"
@@ -29,11 +28,10 @@ var clusterFlags = []string{"witness", "peers", "nodes", "endpoints"}
 // A Setting is the flags by which a command names candidates.
 type Setting struct {
 	Platform platform.Platform
-	Election string        // that the command asks about; may be empty
 	Timeout  time.Duration // of each request
 
 	flags                           *pflag.FlagSet
-	witness, witnessName, peers     string
+	witness, peers                  string
 	nodes, port, cookie, cookieFile string
 }
 
@@ -55,10 +53,8 @@ type Target struct {
 // Declare adds the flags to those of a command that has --endpoints.
 func (s *Setting) Declare(fs *pflag.FlagSet) {
 	s.flags = fs
-	fs.StringVar(&s.witness, "witness", "", "postgres://… or, in a pod, kubernetes:LEASE: ask the voters that this "+
-		"witness names, or those in --endpoints, with its secret if it has one (default: "+WitnessVariable+")")
-	fs.StringVar(&s.witnessName, "witness-name", "", "with --witness postgres://…: the name of the application "+
-		"(default: "+WitnessNameVariable+", the election, or the only one)")
+	fs.StringVar(&s.witness, "witness", "", "in a pod, kubernetes:LEASE: ask the voters that this "+
+		"witness names, or those in --endpoints (default: "+WitnessVariable+")")
 	fs.StringVar(&s.peers, "peers", "", "ask these voters, as veche elect lists them")
 	fs.StringVar(&s.nodes, "nodes", "", "ask these Erlang nodes, as app@host,…")
 	fs.StringVar(&s.port, "port", "", "with --nodes: their setting port, as a number or as app@host=port,…")
@@ -106,9 +102,6 @@ func (s *Setting) check() error {
 	if given := s.given("port", "cookie", "cookie-file"); len(given) > 0 && !s.flags.Changed("nodes") {
 		return cli.Usagef("--%s needs --nodes", given[0])
 	}
-	if s.flags.Changed("witness-name") && !postgres.IsURL(s.witness) {
-		return cli.Usagef("--witness-name needs --witness with the URL of PostgreSQL")
-	}
 	return nil
 }
 
@@ -151,8 +144,7 @@ func (t *Target) WithKeys(ctx context.Context) (context.Context, error) {
 	if t.secret == "" {
 		return ctx, nil
 	}
-	source := secret.NewShared(t.origin)
-	source.Shared.Replace(t.secret)
+	source := secret.FromText(t.origin, t.secret)
 	keys, err := (&cli.Keys{Secret: source}).Open(nil)
 	return secure.NewContext(ctx, keys), err
 }

@@ -18,7 +18,6 @@ const (
 type Source struct {
 	Setting string  // the flag or variable, for errors
 	File    string  // empty for Variable
-	Shared  *Shared // nil if the secrets are from a variable or a file
 	text    *string // a pointer, so that printing a Source shows no secret
 }
 
@@ -37,14 +36,14 @@ func FromVariables() (Source, error) {
 	return Source{}, nil
 }
 
+// FromText returns a source with one secret.
+func FromText(setting, text string) Source { return Source{Setting: setting, text: &text} }
+
 // IsSet reports whether there is a source.
 func (s Source) IsSet() bool { return s.Setting != "" }
 
 // Secrets returns the secrets of the source, given what its file holds if it has one.
 func (s Source) Secrets(file []byte) ([]string, error) {
-	if s.Shared != nil {
-		return []string{s.Shared.Text()}, nil
-	}
 	if s.text == nil {
 		return Parse(file)
 	}
@@ -57,7 +56,7 @@ func (s Source) Secrets(file []byte) ([]string, error) {
 // CheckFile returns an error if the source has a file that cannot be read again and again. The error does not
 // repeat a name that is a secret, since the two settings are easily confused.
 func (s Source) CheckFile() error {
-	if s.text != nil || s.Shared != nil {
+	if s.text != nil {
 		return nil
 	}
 	if s.File == "" {

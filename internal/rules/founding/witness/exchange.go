@@ -61,9 +61,6 @@ func (n *Node) Describe(now Time, own, _ *Status) {
 		Epoch:  n.known.Epoch, Wants: n.wants, Grants: n.grants, Template: n.template, Restarted: n.restarted,
 		Reads: n.reads(now), Willing: n.willing(now), Defers: n.survey.defersTo,
 	}
-	if n.copied {
-		p.Epoch = 0
-	}
 	if n.Timed() {
 		p.RenewalAge, p.ReadAge, p.Renews, p.Master = n.renewalAge(now, 0), now-n.readSent, n.renews(now), n.master
 	}
@@ -93,9 +90,6 @@ func (n *Node) Hear(now Time, c *Status) {
 // The Roster alone says which cluster is this deployment's, so the View of any other is ignored.
 func (n *Node) hearRoster(now Time, c *Status) bool {
 	p := c.Pod
-	if n.copied {
-		return false
-	}
 	if p.Defers == raft.NodeID(n.ID) {
 		n.pace.quiet = min(n.pace.quiet, max(now, n.survey.asked+surveyEveryMin))
 	}

@@ -83,7 +83,7 @@ func (n *Node) refusal(now Time, s *roster.Survey) Refusal {
 		return podUnlisted // the next founder would take it for gone
 	case now < n.watch.Since()+n.rivalFor:
 		return rivalHolds
-	case n.outsiderServes(now), n.awaitsOutsiders(now):
+	case n.outsiderServes(now):
 		return outsiderDials
 	}
 	return Refusal(s.Obstacle().Cause.String())

@@ -49,8 +49,6 @@ const (
 	watchRenewed, watchStanding, watchSpread Time = 1500, 3200, 1000
 	// rereadMin is the least time between two reads that the news of another cluster cause.
 	rereadMin Time = 250
-	// redialMax outlasts the longest pause between two dials of a member, and leaves a second to ask that one.
-	redialMax Time = 1500
 	// testedFor is how long a test of the disk counts.
 	testedFor Time = 5000
 )

@@ -19,7 +19,6 @@ type (
 type Settings struct {
 	Instance roster.InstanceID
 	First    bool // no steward has run in its pod before
-	Moves    bool // a cluster without a witness may have its secret, and no list of pods would show that
 
 	Timeout Time           // of the witness, or roster.NoTimeout
 	Term    Time           // its steward's TTL

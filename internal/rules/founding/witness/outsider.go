@@ -25,9 +25,3 @@ func (n *Node) outsiderServes(now Time) bool {
 	}
 	return n.outsiderLed != 0 && now-n.outsiderLed < n.own.Timeout
 }
-
-// awaitsOutsiders reports whether an Outsider may not have had the time to dial.
-// After a rollback the Roster is closed, so nothing else would make a founder wait.
-func (n *Node) awaitsOutsiders(now Time) bool {
-	return n.own.Moves && n.read.Closed && now-n.Started < redialMax
-}

@@ -14,7 +14,7 @@ func (n *Node) renewalDue(now Time) bool {
 
 // renewalPause returns the time between two renewals. The candidate with the shortest timeout needs them most.
 func (n *Node) renewalPause() Time {
-	if n.read.Blank() || n.readCopy {
+	if n.read.Blank() {
 		return renewEvery // no newcomer can join before the next one
 	}
 	shortest := n.own.Timeout

@@ -21,9 +21,6 @@ type Reading struct {
 	RivalFor Time
 	// Taken says that the Rival surely is another leader election, and no remnant of a Roster.
 	Taken bool
-	// Copied says that the Roster may have been written to another witness, such as that of production before it was
-	// copied for staging. The candidate keeps away from that cluster until it renews this witness.
-	Copied bool
 }
 
 // rosters are what a candidate knows of the contents of the witness.
@@ -36,8 +33,6 @@ type rosters struct {
 
 	changed  bool   // the latest read has shown a new version
 	stale    bool   // a Status has shown that the Roster has changed since
-	copied   bool   // known has only been read in a copy, so its cluster may be another deployment's
-	readCopy bool   // the present version was read in a copy
 	rival    string // of the latest Reading
 	rivalFor Time   // likewise
 	taken    bool   // likewise
@@ -71,15 +66,11 @@ func (n *Node) Sends(now Time, read bool) {
 func (n *Node) Read(now Time, got Reading) {
 	n.readSent, n.readAt, n.unanswered, n.stale = n.sent, now, 0, false
 	n.rival, n.rivalFor, n.taken = got.Rival, got.RivalFor, got.Taken
-	n.readCopy = got.Copied
 	n.changed = n.watch.Saw(now, got.Version)
 	r := got.Roster
 	n.Revision = max(n.Revision, got.Revision, r.Revision)
 	if r.Before(&n.known) && !n.livesOn(&r) {
 		n.outdated, r = r, roster.Roster{}
-	}
-	if !r.Blank() {
-		n.copied = got.Copied && (n.copied || r.Epoch != n.known.Epoch)
 	}
 	n.know(now, r)
 	n.cover.Read(n.sent, &r)
@@ -102,9 +93,7 @@ func (n *Node) livesOn(r *roster.Roster) bool {
 
 // Wrote records that the latest request was a write, and has succeeded.
 func (n *Node) Wrote(now Time, r roster.Roster) {
-	n.copied = false
 	n.rival, n.rivalFor, n.taken = "", 0, false
-	n.readCopy = false
 	n.know(now, r)
 	n.grants = r.TTL
 	if !n.Timed() {

@@ -110,8 +110,6 @@ func (n *Node) waitsForWitness(now Time) string {
 			n.untilFounding(now)
 	case n.read.Blank():
 		return "the witness is empty, so an earlier cluster may still run" + n.untilFounding(now)
-	case n.copied && !n.read.Closed:
-		return "the witness has not been renewed since its database was started or copied" + n.untilFounding(now)
 	case n.read.Closed:
 		return "the last cluster has ended, but a pod of another version does not answer" + n.untilFounding(now)
 	case n.read.Epoch == roster.StoreEpoch:

@@ -103,7 +103,7 @@ func (n *Node) asksAfterDeadline(p roster.Pod) bool {
 
 // recorded returns the addresses of the voters in the latest Roster, unless they have stopped or are strangers.
 func (n *Node) recorded() (addrs []string) {
-	if n.known.Closed || n.copied {
+	if n.known.Closed {
 		return nil
 	}
 	for _, v := range n.known.All() {

@@ -323,8 +323,6 @@ func TestWitness_OutwaitsAnOutsider(t *testing.T) {
 		now  Time
 		want Refusal
 	}{
-		"before any dial":         {ended, false, redialMax, outsiderDials},
-		"there is none":           {ended, false, redialMax + 1, ""},
 		"it has a leader":         {ended, true, last + timeout - 1, outsiderDials},
 		"it has had one":          {ended, true, last + timeout, ""},
 		"it may have had one":     {ended, false, first + timeout - 1, outsiderDials},
@@ -332,7 +330,6 @@ func TestWitness_OutwaitsAnOutsider(t *testing.T) {
 		"it is recorded":          {untimed, false, last, Refusal(roster.Majority.String())},
 	} {
 		n := witnessedCandidate(row.read)
-		n.own.Moves = true
 		for at := first; at <= min(last, row.now); at += 1000 {
 			n.Dialed(at, Outsider{Addr: voterIn("b").Addr, Led: row.led})
 		}
@@ -347,14 +344,14 @@ func TestWitness_OutwaitsAnOutsider(t *testing.T) {
 func TestWitness_RenewsForTheShortestTimeout(t *testing.T) {
 	const now, long = renewedAt + renewEvery, 600_000
 	for name, row := range map[string]struct {
-		other       Time
-		copied, due bool
-	}{"all have time": {long, false, false}, "a short one": {timeout, false, true}, "a copy": {long, true, true}} {
+		other Time
+		due   bool
+	}{"all have time": {long, false}, "a short one": {timeout, true}} {
 		n, m := witnessedLeader("ab", "")
 		n.own.Timeout = long
 		heads(n, now, m)
 		n.Hear(now, reportOf("b", row.other))
-		if n.Read(now, Reading{Roster: heldBy("ab"), Version: "third", Copied: row.copied}); n.renewalDue(now) != row.due {
+		if n.Read(now, Reading{Roster: heldBy("ab"), Version: "third"}); n.renewalDue(now) != row.due {
 			t.Errorf("%s: a renewal is due: %v", name, !row.due)
 		}
 	}

@@ -10,10 +10,8 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"reflect"
 	"sync"
 	"testing"
-	"time"
 
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
@@ -61,7 +59,7 @@ func meaning(r roster.Roster) string {
 func TestRecord(t *testing.T) {
 	testenv.Isolate()
 	for name, states := range map[string]any{
-		filepath.Base(*out): leases(t, false), "witness.json": leases(t, true), "row.json": rows(t),
+		filepath.Base(*out): leases(t, false), "witness.json": leases(t, true),
 	} {
 		text, err := json.MarshalIndent(states, "", "\t")
 		testenv.Check(t, err)
@@ -115,53 +113,6 @@ func leases(t *testing.T, witness bool) map[string]write {
 		}
 	})
 	return writes
-}
-
-// A row has the columns that a steward fills in.
-type row struct {
-	Record string `json:"record"`
-	Secret string `json:"secret"`
-	Means  string `json:"means"`
-}
-
-// rows returns the first row in each state. Writes are slow, so that polling misses none.
-func rows(t *testing.T) map[string]row {
-	rows := map[string]row{}
-	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
-		db, stop := c.AddPostgres(), make(chan bool)
-		db.DelayWrites(5 * time.Millisecond)
-		defer func() { stop <- true }()
-		go func() {
-			for {
-				noteRow(rows, db.Dump())
-				select {
-				case <-stop:
-					return
-				case <-time.After(2 * time.Millisecond):
-				}
-			}
-		}()
-		for i := range 3 {
-			c.Add(fmt.Sprint("app-", i)).Elect(db.Witness()...).MustHear("hello 1")
-		}
-		beginTwice(c, db.Roster)
-		for _, m := range c.Members {
-			m.Stop()
-		}
-		c.Pass(time.Second)
-	})
-	return rows
-}
-
-// noteRow uses reflection, since the bed of 958ec32f does not export the text of the row.
-func noteRow(rows map[string]row, d testbed.Dump) {
-	for _, columns := range reflect.ValueOf(d).FieldByName("table").Seq2() {
-		var r roster.Roster
-		record := columns.FieldByName("record").String()
-		if json.Unmarshal([]byte(record), &r) == nil && rows[stateOf(r)] == (row{}) {
-			rows[stateOf(r)] = row{record, columns.FieldByName("secret").String(), meaning(r)}
-		}
-	}
 }
 
 // beginTwice lets three candidates found a cluster, kills them, and lets them begin again.
