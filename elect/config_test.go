@@ -15,31 +15,15 @@ func TestConfig_Args(t *testing.T) {
 			TTL: 500 * time.Millisecond, StopGrace: time.Millisecond, Args: []string{"--check", "true"},
 		},
 		"elect|--stdio|--peers=a=h1:1,b=h2:2|--data-dir=d": {Peers: map[string]string{"b": "h2:2", "a": "h1:1"}, DataDir: "d"},
-		"elect|--stdio|--ephemeral|--peers=dns://[::1]:53/app.internal.:7000|--expect=5|--dns-delay=40s": {
-			Ephemeral: true, PeersDNS: "dns://[::1]:53/app.internal.:7000", Expect: 5, DNSDelay: 40 * time.Second,
-		},
 		"elect|--stdio|--ephemeral|--peers=kubernetes:app:7000|--failure-domain=z1": {
 			Ephemeral: true, PeersKubernetes: "kubernetes:app:7000", FailureDomain: "z1",
 		},
 		"elect|--stdio|--listen-peer=:1|--advertise-peer=h:2": {ListenPeer: ":1", AdvertisePeer: "h:2"},
 		"elect|--stdio|--ephemeral|--witness-timeout=1m0s":    {Witness: "kubernetes:app", WitnessTimeout: time.Minute},
-		"elect|--stdio|--ephemeral|--join=h1:1,h2:2":          {Ephemeral: true, Join: []string{"h1:1", "h2:2"}},
 	} {
 		if got := strings.Join(cfg.args(), "|"); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
-	}
-}
-
-// Goal: neither source of peers is dropped silently. Method: give both.
-func TestStart_RefusesAListBesideDNS(t *testing.T) {
-	_, err := Start(Config{Program: "no-such-program", Peers: map[string]string{"a": "h1:1"}, PeersDNS: "dns:app:1"})
-	if err == nil || !strings.Contains(err.Error(), "either Peers or PeersDNS") {
-		t.Errorf("got %v", err)
-	}
-	_, err = Start(Config{Program: "no-such-program", PeersKubernetes: "kubernetes:app:1", PeersDNS: "dns:app:1"})
-	if err == nil || !strings.Contains(err.Error(), "beside PeersKubernetes") {
-		t.Errorf("got %v", err)
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 // for a readiness probe, and does not wait. Once true it stays so, also without a cluster or a steward, and after Close.
 //
 // It becomes true when this candidate can take a vote, or there is no cluster to protect. That takes at most
-// 31 seconds, plus 1.25 times DNSDelay with PeersDNS. With Store, Endpoints or Local it is true at once.
+// 31 seconds. With Store, Endpoints or Local it is true at once.
 func (s *Steward) Deployed() bool {
 	due := s.deployBy.Load()
 	return due != nil && !time.Now().Before(*due)

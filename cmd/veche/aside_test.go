@@ -65,7 +65,7 @@ func mustRest(c *testbed.Cluster) {
 func TestAside_LeadershipLeavesTheMaster(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	for _, flags := range [][]string{nil, {"--ephemeral"}} {
+	for _, flags := range [][]string{nil} {
 		testbed.Virtual(t, 0, func(c *testbed.Cluster) {
 			master := votingStewards(c, flags...)
 			check := winAndHold(c, master, "job", 2*time.Second)

@@ -1,6 +1,9 @@
 package main
 
 import (
+	"fmt"
+	"io"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,6 +15,7 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/internal/sys/network"
 )
 
 // Goal: at a healthy first start, no voter logs a warning, or anything about Raft that could be taken for a master.
@@ -154,4 +158,18 @@ func TestOnCall_Metrics(t *testing.T) {
 		}
 		mustShow(b, `takeovers_total{reason="failed"} 3`, `takeovers_total{reason="lost"} 1`)
 	})
+}
+
+// plainPage returns the status and the text of a page, or the error. It asks without TLS, as a probe does.
+func plainPage(bed *testbed.Cluster, addr, path string) string {
+	req, err := http.NewRequestWithContext(bed.Context(), http.MethodGet, "http://"+addr+path, nil)
+	testenv.Check(bed, err)
+	res, err := (&http.Transport{DialContext: network.Dial, DisableKeepAlives: true}).RoundTrip(req)
+	if err != nil {
+		return err.Error()
+	}
+	defer res.Body.Close()
+	body, err := io.ReadAll(res.Body)
+	testenv.Check(bed, err)
+	return fmt.Sprint(res.StatusCode, " ", strings.TrimSpace(string(body)))
 }

@@ -38,7 +38,7 @@ var electGroups = []flagGroup{
 	{"With a witness", "witness-name witness-timeout failure-domain"},
 	{"Using a running cluster", "cluster-id"},
 	{"Without a cluster", "local"},
-	{"Without a witness", "ephemeral expect dns-delay"},
+	{"Without a witness", "ephemeral"},
 	{"TLS and users", "secret-file tls cacert cert key insecure-skip-tls-verify user password"},
 	{"Logging and metrics", "log-* listen-metrics"},
 }

@@ -103,12 +103,11 @@ func TestReach_NodesAndPeers(t *testing.T) {
 func TestReach_CandidateSaysWhatItWaitsFor(t *testing.T) {
 	t.Parallel()
 	testbed.Options{Secret: true}.Virtual(t, 0, func(bed *testbed.Cluster) {
-		voter, ephemeral, witnessed := addABC(bed)
+		voter, _, witnessed := addABC(bed)
 		k, absent := bed.AddKubernetes(), bed.Add("absent")
 		k.AddPod(witnessed, testbed.Pod{})
 		k.Down()
 		voter.Elect(peersFlag(voter, absent))
-		startEphemeral(ephemeral, peersFlag(ephemeral, absent))
 		witnessed.Elect(k.Witness())
 		bed.Pass(2 * time.Second)
 		o := onCallAt(bed, absent)
@@ -118,7 +117,6 @@ func TestReach_CandidateSaysWhatItWaitsFor(t *testing.T) {
 			why    string
 		}{
 			{voter, statusNoLeader, "waits for absent"},
-			{ephemeral, statusNoAnswer, absent.PeerAddr()},
 			{witnessed, statusNoAnswer, "connection refused"},
 		} {
 			o.gets("elections --timeout=1s --endpoints="+c.at.PeerAddr(), cli.Failed, afterLoss, "no cluster yet", c.why)

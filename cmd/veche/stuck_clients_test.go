@@ -114,39 +114,3 @@ func TestStuckMember_StewardWithoutDirectory(t *testing.T) {
 		all[1].App().Win("job")
 	})
 }
-
-// Goal: an ephemeral candidate whose voter is stuck keeps its term, is not ready, and passes its vote on.
-func TestStuckMember_EphemeralSteward(t *testing.T) {
-	testenv.Long(t)
-	for cause, fault := range map[string][2]func(*testbed.Member){
-		"its state machine": {(*testbed.Member).HangMachine, (*testbed.Member).HealMachine},
-		"for its disk":      {(*testbed.Member).HangDisk, (*testbed.Member).HealDisk},
-	} {
-		testbed.Options{Secret: true}.Virtual(t, 0, func(c *testbed.Cluster) {
-			all := []*testbed.Member{c.Add("a"), c.Add("b"), c.Add("c"), c.Add("d")}
-			dns := c.AddDNS(all[:3]...)
-			flags := []string{"--ephemeral", dns.Peers("app.test"), "--dns-delay=2s", "--expect=3", "--ttl=10s"}
-			for _, m := range all[:3] {
-				m.Elect(flags...)
-			}
-			c.AwaitReady(all[:3]...)
-			master, app := all[0], all[0].App()
-			master.AwaitVoters(all[:3]...)
-			app.Win("job")
-			fault[0](master)
-			defer fault[1](master)
-			all[1].App().Win("other")
-			kept := keepsTerm(c, app, 12*time.Second)
-			app.AwaitUnready("the voter of this candidate is stuck", cause)
-			dns.List(all...)
-			all[3].Elect(flags...)
-			if !kept || !keepsTerm(c, app, 25*time.Second) {
-				c.Fatal("the term has ended")
-			}
-			all[1].AwaitVoters(all[1:]...)
-			app.AwaitUnready("stuck")
-			fault[1](master)
-			c.AwaitReady(master)
-		})
-	}
-}

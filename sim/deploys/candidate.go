@@ -5,10 +5,8 @@ import (
 	"slices"
 
 	"veche/internal/rules/founding/diskless"
-	"veche/internal/rules/founding/listing"
 	"veche/internal/rules/founding/roster"
 	"veche/internal/rules/founding/successor"
-	"veche/raft"
 )
 
 // The times of package ephemeral.
@@ -28,14 +26,12 @@ type candidate struct {
 	process
 	machine
 	rules   diskless.Rules
-	listing *listing.Node // nil with a witness
-	clerk   *clerk        // nil without one
+	clerk   *clerk // nil without one
 	steward *steward
 
-	disk     *disk   // nil unless it has a Seat
-	member   *member // nil unless that runs
-	changing bool
-	tending  bool // tend is planned
+	disk    *disk   // nil unless it has a Seat
+	member  *member // nil unless that runs
+	tending bool    // tend is planned
 
 	stamp   diskless.Stamp
 	query   *query // nil between two
@@ -48,15 +44,11 @@ type candidate struct {
 
 // machine is the surroundings of a candidate.
 type machine struct {
-	addr     string
-	place    diskless.Place
-	unlisted Time // since when DNS omits it, or 0
-	skew     successor.Date
-	side     side
-	lag      Time // of its resolver, at most
-	blind    Time // until when its resolver fails
-	broken   Time // until when its member cannot start
-	linger   Time // for how long its address is listed after its end
+	addr   string
+	place  diskless.Place
+	skew   successor.Date
+	side   side
+	broken Time // until when its member cannot start
 
 	pod    *roster.Pod // nil without a witness
 	access access
@@ -65,10 +57,7 @@ type machine struct {
 
 // start starts a candidate at an address. It is a joiner if there is a list without that address.
 func (w *world) start(addr string) *candidate {
-	if w.discovery == byWitness {
-		return w.startIn(w.newPod(), addr)
-	}
-	return w.startIn(nil, addr)
+	return w.startIn(w.newPod(), addr)
 }
 
 // startIn is start for a pod, which is nil without a witness.
@@ -77,43 +66,23 @@ func (w *world) startIn(pod *roster.Pod, addr string) *candidate {
 		process: process{w: w, zero: 1 + w.upTo(100*second), rate: oneOf[Time](w, 951, 1000, 1050), started: w.now},
 		pause:   queryPauseMin,
 	}
-	delay := fromMillis(w.cfg.Delay)
-	c.machine = machine{addr: addr, side: oneOf(w, w.newcomers...), lag: oneOf(w, 0, w.upTo(delay), delay), linger: oneOf(w, 0, 0, 0, w.upTo(15*second))}
+	c.machine = machine{addr: addr, side: oneOf(w, w.newcomers...)}
 	if w.wrongDates && w.oneIn(2) {
 		c.skew = successor.Date(w.upTo(7200*second)-3600*second) / 1000
 	}
 	c.place = w.newPlace()
-	settings := diskless.Settings{Config: w.cfg, Zone: c.place.Zone, Name: fmt.Sprint("c", len(w.all))}
-	var seeds []string
-	if w.joins(addr) {
-		settings.Config, seeds = diskless.Config{TTLMax: diskless.TTLMax, Expect: 1}, w.list[:1+w.rand.IntN(len(w.list))]
-	} else if w.discovery == byJoin {
-		w.letReach()
-	}
-	if w.discovery == byDNS && slices.ContainsFunc(w.all, func(old *candidate) bool { return old.addr == addr }) {
-		w.count("address reused")
-	}
-	if pod != nil {
-		c.pod, c.place.Machine, pod.Addr = pod, pod.Machine, addr
-		c.clerk = startClerk(c, settings)
-		c.rules = c.clerk.witness.Rules()
-	} else {
-		c.listing = listing.NewNode(settings, seeds, 1+w.rand.Uint64N(1<<63), c.millis())
-		c.rules = c.listing.Rules()
-	}
+	settings := diskless.Settings{Zone: c.place.Zone, Name: fmt.Sprint("c", len(w.all))}
+	c.pod, c.place.Machine, pod.Addr = pod, pod.Machine, addr
+	c.clerk = startClerk(c, settings)
+	c.rules = c.clerk.witness.Rules()
 	c.rules.RunsOn(c.place.Machine)
 	w.all, w.running, w.wanted = append(w.all, c), append(w.running, c), append(w.wanted, c)
 	w.logf("%s starts, %+v", c, c.machine)
 	c.steward = newSteward(c)
-	if c.listing != nil {
-		c.list()
-	}
 	c.runQuery()
 	c.tick()
 	return c
 }
-
-func (w *world) joins(addr string) bool { return w.list != nil && !slices.Contains(w.list, addr) }
 
 // at returns the candidate that runs at an address, or nil.
 func (w *world) at(addr string) *candidate {
@@ -156,7 +125,6 @@ func (c *candidate) step(f func(now diskless.Time)) {
 		c.w.logf("%s follows %q; view %.2x/%d/%d with %v, id %x, member %v",
 			c, stamp.Leader, v.Cluster[:], v.Term, v.Index, v.Voters(), c.status(now).ID, c.member != nil)
 	}
-	c.checkOwner(c.rules.View())
 	c.w.checkView(c.rules.View())
 	c.steward.follow(c.rules.View())
 	c.checkQuery()
@@ -212,24 +180,7 @@ func (c *candidate) wakeUp() {
 
 // tend lets time pass for the rules, and has a leader change the members.
 func (c *candidate) tend() {
-	c.step(func(now diskless.Time) {
-		if c.clerk != nil {
-			c.clerk.remind(now)
-		} else if changes := c.rules.Upkeep(now); changes != nil && !c.changing && c.member != nil {
-			c.change(changes)
-		}
-	})
-}
-
-func (c *candidate) change(changes []raft.Change) {
-	c.changing = true
-	c.member.change(0, changes, func(err error) {
-		var pause Time
-		if c.w.logf("%s changes %v: %v", c, changes, err); err != nil {
-			pause = changePause
-		}
-		c.after(pause, func() { c.changing = false; c.wakeUp() })
-	})
+	c.step(c.clerk.remind)
 }
 
 // state returns what the candidate tells the orchestrator.
@@ -268,7 +219,7 @@ func (c *candidate) leave(told diskless.Time) {
 	began, unanswered := c.millis(), 0
 	for _, addr := range c.rules.Farewell() {
 		unanswered++
-		c.ask(addr, 0, false, func(*diskless.Status) { unanswered-- })
+		c.ask(addr, false, func(*diskless.Status) { unanswered-- })
 	}
 	c.after(farewellMax, func() { unanswered = 0 })
 	var look func()

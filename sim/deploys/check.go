@@ -3,7 +3,6 @@ package deploys
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/rules/founding/roster"
@@ -58,19 +57,6 @@ func (w *world) checkTerm(c *candidate, token int64) {
 	w.token, w.cluster = token, cluster
 }
 
-// notePlan records that a Roll has ended with some replies.
-func (w *world) notePlan(f *diskless.Founding, replies []diskless.Reply) {
-	w.count("plan")
-	w.logf("plan %+v", f.Config.Members)
-	w.plans++
-	knows := func(r diskless.Reply) bool { return successor.Number(r.Status.View.Cluster) == w.cluster }
-	if w.cluster != 0 && !slices.ContainsFunc(replies, knows) {
-		w.amnesia = true
-	} else if w.cluster != 0 && f.Floor > int64(epoch)+int64(w.now/1000)+1_000_000 {
-		w.count("floor above the date")
-	}
-}
-
 // checkClaim checks the Roster of a founder, which is about to replace the record.
 // If that founder has needed no evidence, no leader may have cover.
 func (w *world) checkClaim(r *roster.Roster, outwaited bool) {
@@ -117,9 +103,6 @@ func (w *world) checkView(v *diskless.View) {
 	for _, m := range v.Config.Members {
 		if v.Cluster == old.Cluster && slices.Contains(v.Config.Voters, m.ID) && !slices.Contains(old.Config.Voters, m.ID) {
 			w.count("promoted")
-			if w.joins(m.PeerAddr) {
-				w.count("joiner promoted")
-			}
 		}
 	}
 	if v.Cluster == old.Cluster && len(v.Config.Voters) < len(old.Config.Voters) {
@@ -140,18 +123,7 @@ func (c *candidate) checkPace() {
 
 // recoveryMax bounds a recovery. DNS must forget the dead, and a founding that a fault has spoilt must be given up and repeated.
 func (w *world) recoveryMax() Time {
-	if w.discovery == byWitness {
-		return killAfter + 2*(w.timeoutMax()+w.ttl) + probation
-	}
-	return killAfter + 30*second + fromMillis(2*w.cfg.Delay+2*w.cfg.Wait())
-}
-
-// checkReady waits until a candidate is ready, as a careful orchestrator does. Election timeouts may have grown to half the TTL.
-func (w *world) checkReady(c *candidate) {
-	if !w.await(fromMillis(2*w.cfg.Delay)+5*second+2*w.ttl, c.ready) {
-		_, why := c.state()
-		w.failf("%s does not become ready: %s", c, why)
-	}
+	return killAfter + 2*(w.timeoutMax()+w.ttl) + probation
 }
 
 // checkLasts checks that the cluster outlasts something, and that no vote is lost.
@@ -175,12 +147,6 @@ func (w *world) checkRecovery() {
 	if w.await(w.recoveryMax(), w.recovered) {
 		return
 	}
-	if w.discovery == byJoin && strings.Contains(w.states(), "stop all candidates") && !w.majorityRuns() {
-		w.count("operator")
-		if w.replace(w.shuffled(), false); w.await(w.recoveryMax(), w.recovered) {
-			return
-		}
-	}
 	w.failf("the candidates do not recover:%s", w.states())
 }
 
@@ -201,24 +167,13 @@ func (w *world) recovered() bool {
 		size = min(size, k.witness.Policy().Size)
 	}
 	return len(s.Config.Voters) == size && len(s.Config.Members) == size && s.ConfigIndex <= s.Commit &&
-		!slices.ContainsFunc(s.Config.Members, func(m raft.Member) bool { return w.members[m.ID] == nil || w.joins(m.PeerAddr) }) &&
+		!slices.ContainsFunc(s.Config.Members, func(m raft.Member) bool { return w.members[m.ID] == nil }) &&
 		slices.ContainsFunc(w.running, func(c *candidate) bool { return c.steward.masters() })
 }
 
 func (c *candidate) knows(v *diskless.View) bool {
 	own := c.rules.View()
 	return own.Cluster == v.Cluster && own.Term == v.Term && own.Index == v.Index
-}
-
-// majorityRuns reports whether the member with the longest log has a majority.
-func (w *world) majorityRuns() bool {
-	var best raft.Status
-	for _, c := range w.running {
-		if m := c.member; m != nil && (m.status.LastTerm > best.LastTerm || m.status.LastTerm == best.LastTerm && m.status.LastIndex > best.LastIndex) {
-			best = m.status
-		}
-	}
-	return best.LastIndex > 0 && best.Config.Majority(func(id raft.NodeID) bool { return w.members[id] != nil && w.members[id].opened })
 }
 
 // states describes all candidates.

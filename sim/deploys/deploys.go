@@ -11,119 +11,13 @@ const killAfter = 30 * second
 // firstStart starts the application, at once or slowly, and perhaps in a storm.
 func (w *world) firstStart() {
 	w.setClimate(oneOf(w, calm, storm))
-	addrs, gap := slices.Clone(w.list), oneOf(w, 0, second, 15*second)
-	for range map[discovery]int{byDNS: w.size + oneOf(w, 0, 0, 0, 1), byJoin: 1 + w.rand.IntN(3),
-		byWitness: w.size}[w.discovery] {
-		addrs = append(addrs, "")
-	}
-	for _, k := range w.rand.Perm(len(addrs)) {
-		w.start(w.free(addrs[k]))
+	gap := oneOf(w, 0, second, 15*second)
+	for range w.size {
+		w.start(w.free(""))
 		w.wait(w.upTo(gap))
 	}
 	w.wait(w.faultTime())
 	w.checkRecovery()
-}
-
-// episode is a careful deploy, an outage, a trade of addresses, or some deploys in a storm.
-func (w *world) episode() {
-	if w.discovery == byWitness {
-		w.witnessEpisode()
-		return
-	}
-	if w.neighbour != nil && w.oneIn(2) {
-		oneOf(w, w.trade, w.trade, w.tradeInTurns)()
-		return
-	}
-	switch w.rand.IntN(8) {
-	case 0, 1, 2:
-		w.carefulDeploy()
-	case 3, 4:
-		if w.discovery == byJoin && w.oneIn(2) || w.discovery == byDNS && w.oneIn(8) {
-			w.displace()
-		} else {
-			w.checkLasts("outage", w.outage)
-		}
-	default:
-		w.setClimate(oneOf(w, calm, storm, storm))
-		for range 1 + w.rand.IntN(3) {
-			w.rashDeploy()
-			w.wait(w.faultTime())
-		}
-		w.checkRecovery()
-	}
-}
-
-// carefulDeploy replaces candidates without faults. It waits until each new one is ready, or leaves one old one running.
-func (w *world) carefulDeploy() {
-	if w.discovery == byDNS && w.oneIn(3) {
-		w.note("ghost", "DNS", w.now)
-		w.ghost = true
-	}
-	kill, surge := w.oneIn(2), w.oneIn(2)
-	switch kind := w.rand.IntN(12); {
-	case kind == 0 && w.discovery != byList:
-		w.checkLasts("careful scaling", func() { w.scale(false, w.checkReady) })
-	case kind < 3 && w.discovery == byDNS:
-		w.checkLasts("careful switch", func() { w.switchSets(false, w.checkReady) })
-	case kind == 3 || kind == 4:
-		w.checkLasts("drain", func() { w.replace(w.shuffled()[1:], false) })
-	case kind == 5:
-		w.slowStart = second + w.upTo(second)
-		w.checkLasts("slow disks", func() { w.roll(kill, surge, w.checkReady) })
-		w.slowStart = 0
-	default:
-		w.checkLasts(fmt.Sprintf("careful deploy (kill %v, surge %v)", kill, surge), func() { w.roll(kill, surge, w.checkReady) })
-	}
-}
-
-// outage lets faults occur, and may kill a minority at their beginning.
-func (w *world) outage() {
-	dead := w.shuffled()[:oneOf(w, 0, w.size/2)]
-	for _, c := range dead {
-		w.stop(c, true)
-	}
-	if len(dead) > 0 && w.oneIn(3) {
-		w.count("only newcomers reach all")
-		w.split(w.now+90*second, []side{west, east}, []side{bridge})
-	} else {
-		w.setClimate(outage)
-	}
-	w.wait(10*millisecond + w.upTo(30*second))
-	for _, c := range dead {
-		w.start(w.free(c.addr))
-	}
-	w.wait(w.upTo(60 * second))
-}
-
-// displace has further candidates take over all votes, while the old ones are cut off or stopped one by one. Then those are
-// among themselves, or start again, and may take the cluster for lost. It ends with the old number of candidates.
-func (w *world) displace() {
-	old := slices.DeleteFunc(w.shuffled(), func(c *candidate) bool { return w.joins(c.addr) })
-	var further []*candidate
-	w.checkLasts("displaced", func() {
-		further = w.add(w.size, w.checkReady)
-		stop := w.oneIn(2)
-		w.split(w.now+10*killAfter, []side{west}, []side{west})
-		for _, c := range old {
-			if w.logf("%s is displaced", c); stop {
-				w.stop(c, false)
-			} else {
-				c.side = east
-			}
-			w.wait(3*second + w.ttl)
-		}
-		for _, c := range old {
-			if stop {
-				w.start(w.free(c.addr))
-			}
-		}
-		w.wait(15*second + fromMillis(w.cfg.Wait()))
-	})
-	w.checkLasts("scaling down", func() {
-		for _, c := range further {
-			w.stop(c, false)
-		}
-	})
 }
 
 // rashDeploy replaces candidates, without waiting long for any of them.
@@ -135,12 +29,9 @@ func (w *world) rashDeploy() {
 		w.split(w.now+w.upTo(60*second), []side{west}, []side{east})
 	}
 	switch kind := w.rand.IntN(12); {
-	case kind == 0 && w.discovery != byList:
+	case kind == 0:
 		w.count("rash scaling")
 		w.scale(kill, hurry)
-	case kind < 4 && w.discovery == byDNS:
-		w.count("rash switch")
-		w.switchSets(kill, hurry)
 	case kind < 6 || len(w.wanted) == 1:
 		w.count("all replaced")
 		w.replace(w.shuffled(), kill)
@@ -156,7 +47,7 @@ func (w *world) rashDeploy() {
 // roll replaces the candidates one by one, and calls gate with each new one. A listed address cannot surge.
 func (w *world) roll(kill, surge bool, gate func(*candidate)) {
 	for _, old := range w.shuffled() {
-		if surge && !slices.Contains(w.list, old.addr) {
+		if surge {
 			gate(w.start(w.free("")))
 			w.stop(old, kill)
 		} else {
@@ -183,19 +74,9 @@ func (w *world) scale(kill bool, gate func(*candidate)) {
 	before := len(w.wanted)
 	w.add(20-before, gate)
 	for _, c := range w.shuffled() {
-		if len(w.wanted) > before && !slices.Contains(w.list, c.addr) {
+		if len(w.wanted) > before {
 			w.stop(c, kill)
 		}
-	}
-}
-
-// switchSets starts a green set beside the blue one, and stops one of them later.
-func (w *world) switchSets(kill bool, gate func(*candidate)) {
-	blue := slices.Clone(w.wanted)
-	green := w.add(len(blue), gate)
-	w.wait(w.upTo(oneOf(w, 0, 5*second, 40*second)))
-	for _, c := range oneOf(w, blue, blue, blue, green) {
-		w.stop(c, kill)
 	}
 }
 
@@ -223,18 +104,13 @@ func (w *world) stop(c *candidate, kill bool) {
 
 // free returns the address for the successor of a candidate, or for a further one.
 func (w *world) free(old string) string {
-	if slices.Contains(w.list, old) {
-		return old
-	}
 	taken := 0
 	for _, d := range w.deployments {
 		taken += len(d.running)
 	}
 	for {
 		addr := fmt.Sprint("a", w.rand.IntN(max(w.addresses, taken+2)))
-		if w.discovery == byWitness {
-			addr += ":7000"
-		}
+		addr += ":7000"
 		if w.at(addr) == nil {
 			return addr
 		}

@@ -15,25 +15,12 @@ import (
 )
 
 var (
-	terms     = flag.Int("terms", 5000, "how many terms to simulate")
-	only      = flag.Uint64("seed", 0, "run only this seed, and print what happens")
-	witnessed = flag.Bool("witness", false, "run only the seeds with a witness")
+	terms = flag.Int("terms", 5000, "how many terms to simulate")
+	only  = flag.Uint64("seed", 0, "run only this seed, and print what happens")
 )
 
 // shortParts is by how much -short divides the number of terms. It runs only the third of the seeds that has a witness.
 const shortParts = 3 * 25
-
-// situations are what the runs must contain.
-var situations = []string{
-	"careful deploy (kill false, surge false)", "careful deploy (kill false, surge true)", "careful deploy (kill true, surge false)",
-	"careful deploy (kill true, surge true)", "careful scaling", "careful switch", "drain", "slow disks", "outage", "displaced",
-	"rash deploy", "rash scaling", "rash switch", "some replaced", "all replaced", "address reused", "address traded", "traded in turns", "lone neighbour",
-	"partition", "one-way partition", "newcomers cut off", "only newcomers reach all", "noise", "status repeated",
-	"process paused",
-	"resolver failed", "DNS failed", "partial answers", "ghost", "member failed", "opener failed", "disk broken",
-	"quick deploy", "successor awaited", "unlisted switch", "spreading", "vote moved", "all stopped",
-	"plan", "begun again", "floor above the date", "voter terminated", "promoted", "joiner promoted", "shrunk", "voter paused", "voter resumed",
-}
 
 // witnessSituations are those of the runs with a witness.
 var witnessSituations = []string{
@@ -53,10 +40,7 @@ func TestDeploys_NeverTwo(t *testing.T) {
 		return
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // the heap is tiny
-	total, wanted, required := Result{}, *terms, slices.Concat(situations, witnessSituations)
-	if *witnessed {
-		required = witnessSituations
-	}
+	total, wanted, required := Result{}, *terms, witnessSituations
 	if testing.Short() { // the rare situations need the full size
 		wanted, required = wanted/shortParts, nil
 	}
@@ -66,9 +50,6 @@ func TestDeploys_NeverTwo(t *testing.T) {
 	for seed := testenv.Seed(t) << 20; total["term"] < wanted || len(missing()) > 0; seed++ {
 		if total["term"] > 5*wanted {
 			t.Fatalf("%q occurred too rarely: %v", missing(), total)
-		}
-		if (*witnessed || testing.Short()) && !hasWitness(seed) {
-			continue
 		}
 		r, err := Run(seed, nil)
 		if err != nil {

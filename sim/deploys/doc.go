@@ -1,11 +1,9 @@
 // Package deploys simulates veche elect --ephemeral in virtual time. Each candidate runs the real rules of package diskless,
 // driven as package ephemeral drives them, and a real steward. Voters run the real loop, store, leases and opening.
 //
-// Candidates find each other by DNS, by a list, or by a list and --join. An orchestrator replaces them one by one, in sets or
-// all at once (deploys.go), while the network, DNS and the processes fail within the assumptions (faults.go).
-// DNS also gives partial answers for moments, and a second deployment may trade addresses with the first (neighbour.go).
+// An orchestrator replaces the candidates (deploys.go), while the network and the processes fail (faults.go).
 //
-// In every third seed they have a witness instead (clerk.go). It is slow, refuses writes, loses answers, is
+// They have a witness (clerk.go). It is slow, refuses writes, loses answers, is
 // erased or is taken by another election (witness.go), while pods restart in place or pass their names on (pods.go).
 //
 // It checks that at most one term is valid, that tokens rise, and that the candidates recover once the faults end. A

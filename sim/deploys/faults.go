@@ -22,17 +22,15 @@ const (
 
 // weather is the state of the faults.
 type weather struct {
-	climate      climate
-	splitUntil   Time
-	oneWay       bool   // what the east sends still arrives
-	newcomers    []side // where new candidates may be
-	noisyUntil   Time   // messages are lost, delayed and repeated
-	lateUntil    Time   // faults, or the messages that they have delayed, have ended by then
-	partialUntil Time   // answers of DNS lack most other candidates
-	ghost        bool   // DNS lists a dead address, before all others
-	clearUntil   Time   // no fault begins before
-	slowStart    Time   // for how long a new member hears nothing, since its disk is slow
-	spell        int    // counts the changes of climate
+	climate    climate
+	splitUntil Time
+	oneWay     bool   // what the east sends still arrives
+	newcomers  []side // where new candidates may be
+	noisyUntil Time   // messages are lost, delayed and repeated
+	lateUntil  Time   // faults, or the messages that they have delayed, have ended by then
+	clearUntil Time   // no fault begins before
+	slowStart  Time   // for how long a new member hears nothing, since its disk is slow
+	spell      int    // counts the changes of climate
 }
 
 // faultTime returns how long a fault lasts. Some outlast the wait of a founder.
@@ -58,9 +56,9 @@ func (w *world) heal() {
 	if w.climate != calm || w.splitUntil != 0 {
 		w.lateUntil = max(w.lateUntil, w.now)
 	}
-	w.splitUntil, w.noisyUntil, w.ghost, w.record.rivalRuns = 0, 0, false, 0
+	w.splitUntil, w.noisyUntil, w.record.rivalRuns = 0, 0, 0
 	for _, c := range w.running {
-		c.blind, c.broken, c.unfit, c.access = 0, 0, 0, access{}
+		c.broken, c.unfit, c.access = 0, 0, access{}
 		c.resume()
 	}
 }
@@ -82,12 +80,6 @@ func (c *candidate) resume() {
 	c.pausedUntil = 0
 }
 
-// letReach keeps the assumption of --join: a listed candidate that starts can reach the running voters.
-func (w *world) letReach() {
-	w.heal()
-	w.clearUntil = w.now + 5*second
-}
-
 // fault begins one fault.
 func (w *world) fault() {
 	if len(w.running) == 0 || w.now < w.clearUntil {
@@ -95,7 +87,7 @@ func (w *world) fault() {
 	}
 	c, until := oneOf(w, w.running...), w.now+w.faultTime()
 	switch kind := w.rand.IntN(10); {
-	case w.discovery == byWitness && w.oneIn(2):
+	case w.oneIn(2):
 		w.witnessFault(c, until)
 	case kind < 3:
 		w.split(until, anywhere, anywhere)
@@ -105,23 +97,12 @@ func (w *world) fault() {
 	case kind == 4 && c.pausedUntil <= w.now:
 		w.note("process paused", c, until)
 		c.pausedUntil = until
-	case kind == 5 && w.discovery == byDNS:
-		w.note("resolver failed", c, until)
-		c.blind = until
-	case kind == 6 && w.discovery == byDNS:
-		w.note("DNS failed", "all", until)
-		for _, c := range w.running {
-			c.blind = until
-		}
 	case kind == 7 && w.climate == storm && c.member != nil:
 		w.note("member failed", c, w.now)
 		c.member.quit(true)
 	case kind == 8 && w.climate == storm:
 		w.note("disk broken", c, until)
 		c.broken = until
-	case kind == 9 && w.discovery == byDNS && w.now > w.partialUntil+2*fromMillis(w.cfg.Delay):
-		w.partialUntil = w.now + min(fromMillis(w.cfg.Delay)/2, 2*second)
-		w.note("partial answers", "all", w.partialUntil)
 	}
 }
 

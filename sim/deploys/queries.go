@@ -11,7 +11,6 @@ type query struct {
 	diskless.Query
 	stamp    diskless.Stamp
 	began    Time
-	pledge   diskless.RollID
 	answered bool
 	surveys  bool // it is that of a clerk, and so is never outdated
 }
@@ -19,58 +18,10 @@ type query struct {
 // question is a Status that has reached a candidate.
 type question struct {
 	status   diskless.Status
-	pledge   diskless.RollID
 	holds    bool
 	arrived  diskless.Time
 	answered bool
 	reply    func(*diskless.Status) // with nil if the connection is closed
-}
-
-// list tells the rules who the candidates are, again and again if that can change.
-func (c *candidate) list() {
-	if c.lookUp(func(diskless.Time, []string) {}); c.w.discovery == byDNS {
-		c.after(min(fromMillis(c.w.cfg.Delay)/8, second), c.list)
-	}
-}
-
-// lookUp gives the present listing to the rules, and then to done. That gets no time if the query has failed.
-func (c *candidate) lookUp(done func(asked diskless.Time, addrs []string)) {
-	w, asked := c.w, c.millis()
-	addrs, own, takes := w.list, c.addr, w.latency()
-	switch {
-	case w.joins(c.addr):
-		addrs = nil
-	case w.discovery != byDNS:
-	case w.now < c.blind || takes > queryMax || w.noise(30):
-		c.after(w.upTo(queryMax), func() { done(0, nil) })
-		return
-	default:
-		if addrs = w.resolve(oneOf(w, c.lag, c.lag, w.upTo(c.lag))); w.now < w.partialUntil {
-			addrs = slices.DeleteFunc(addrs, func(addr string) bool { return addr != c.addr && !w.oneIn(4) })
-		}
-		if !slices.Contains(addrs, own) {
-			own = ""
-		}
-	}
-	c.after(takes, func() {
-		c.step(func(diskless.Time) { c.listing.Listed(asked, addrs, own) })
-		done(asked, addrs)
-	})
-}
-
-// resolve returns what DNS has listed a while ago.
-func (w *world) resolve(lag Time) (addrs []string) {
-	addrs = make([]string, 0, len(w.running)+1)
-	if w.ghost {
-		addrs = append(addrs, "a")
-	}
-	for _, c := range w.all {
-		if then := w.now - lag; c.started <= then && (c.ended == 0 || then < c.ended+c.linger) && (c.unlisted == 0 || then < c.unlisted) {
-			addrs = append(addrs, c.addr)
-		}
-	}
-	slices.Sort(addrs)
-	return slices.Compact(addrs)
 }
 
 // runQuery asks whom the rules name.
@@ -80,8 +31,6 @@ func (c *candidate) runQuery() {
 	c.query = e
 	c.checkPace()
 	switch c.checkQuery(); e.Purpose {
-	case diskless.Muster:
-		c.lookUp(func(asked diskless.Time, addrs []string) { c.muster(e, asked, addrs) })
 	case diskless.Follow:
 		c.askAll(e, e.To, askMax+fromMillis(diskless.Hold), func(replies []diskless.Reply) {
 			c.step(func(diskless.Time) { c.rules.Done(e.Query, replies) })
@@ -93,29 +42,6 @@ func (c *candidate) runQuery() {
 			c.rest(e, false)
 		})
 	}
-}
-
-// muster makes one round of a Roll.
-func (c *candidate) muster(e *query, asked diskless.Time, addrs []string) {
-	if asked == 0 {
-		c.rest(e, false)
-		return
-	}
-	e.pledge = c.listing.Pledge(addrs)
-	c.askAll(e, addrs, musterMax, func(replies []diskless.Reply) {
-		c.step(func(now diskless.Time) {
-			before := c.status(now)
-			c.listing.Round(asked, now, replies)
-			after := c.status(now)
-			if after.Finding != before.Finding {
-				c.w.logf("%s finds: %s", c, after.Finding)
-			}
-			if after.Founding != nil && after.Founding != before.Founding {
-				c.w.notePlan(after.Founding, replies)
-			}
-		})
-		c.rest(e, false)
-	})
 }
 
 // rest pauses after a query, and begins the next one.
@@ -163,7 +89,7 @@ func (c *candidate) askAll(e *query, addrs []string, limit Time, done func([]dis
 		if replies[k] = (diskless.Reply{Addr: addr, Error: "no answer"}); !wanted() {
 			return
 		}
-		c.ask(addr, e.pledge, e.Purpose == diskless.Follow, func(status *diskless.Status) {
+		c.ask(addr, e.Purpose == diskless.Follow, func(status *diskless.Status) {
 			if !wanted() || e.answered {
 				return
 			}
@@ -187,7 +113,7 @@ func (c *candidate) askAll(e *query, addrs []string, limit Time, done func([]dis
 }
 
 // ask exchanges Statuses with the candidate at an address. done gets nil if that fails, or is never called.
-func (c *candidate) ask(addr string, pledge diskless.RollID, holds bool, done func(*diskless.Status)) {
+func (c *candidate) ask(addr string, holds bool, done func(*diskless.Status)) {
 	w, to := c.w, c.w.at(addr)
 	if to == nil {
 		if w.refuses {
@@ -195,14 +121,14 @@ func (c *candidate) ask(addr string, pledge diskless.RollID, holds bool, done fu
 		}
 		return
 	}
-	q := &question{pledge: pledge, holds: holds, reply: func(status *diskless.Status) {
+	q := &question{holds: holds, reply: func(status *diskless.Status) {
 		w.carry(to, c, func() { done(status) })
 	}}
 	c.step(func(now diskless.Time) { q.status = c.status(now) })
 	w.carry(c, to, func() { to.asked(q) })
 	if w.noise(20) {
 		w.count("status repeated")
-		again := &question{status: q.status, pledge: pledge, reply: func(*diskless.Status) {}}
+		again := &question{status: q.status, reply: func(*diskless.Status) {}}
 		to.after(w.upTo(oneOf(w, second, 30*second)), func() { to.asked(again) })
 	}
 }
@@ -220,7 +146,7 @@ func (c *candidate) asked(q *question) {
 	var holds bool
 	c.step(func(now diskless.Time) {
 		q.arrived = now
-		c.rules.Asked(now, &q.status, q.pledge)
+		c.rules.Asked(now, &q.status)
 		if holds = q.holds && c.rules.Holds(now, &q.status); holds {
 			c.waiting = append(c.waiting, q)
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"veche/internal/rules/drift"
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/rules/founding/roster"
 	"veche/internal/rules/founding/witness"
@@ -47,7 +48,6 @@ type access struct {
 
 func (w *world) newWitnessSetup() setup {
 	s := w.newSetup()
-	s.discovery, s.list, s.cfg = byWitness, nil, diskless.Config{}
 	s.size, s.machines, s.zones = oneOf(w, 1, 2, 2, 3, 3, 4), oneOf(w, 1, 2, 6), 0
 	s.hazard = oneOf(w, forcedDeletions, forcedDeletions, erasures, rivals, untimedPods)
 	s.labelled = s.hazard == untimedPods || !w.oneIn(3)
@@ -150,7 +150,7 @@ func (w *world) tamper(until Time) {
 func (w *world) runRival() {
 	w.after(rivalRetry, w.runRival)
 	r := &w.record
-	asked := fromMillis(r.Roster.Timeout + diskless.Stretch(1000*diskless.Time(max(r.Roster.TTL, r.Roster.Wait))))
+	asked := fromMillis(r.Roster.Timeout + drift.Wait(1000*diskless.Time(max(r.Roster.TTL, r.Roster.Wait))))
 	if w.now >= r.rivalRuns || w.now-r.changed <= asked {
 		return
 	}

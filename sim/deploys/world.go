@@ -23,16 +23,6 @@ const (
 // Result counts what has occurred in a run: "term" for each job that started, among others.
 type Result map[string]int
 
-// discovery is how the candidates find each other.
-type discovery uint8
-
-const (
-	byDNS discovery = iota
-	byList
-	byJoin // a list, and further candidates with --join
-	byWitness
-)
-
 // site is what the deployments of one run share.
 type site struct {
 	rand   *rand.Rand
@@ -41,7 +31,6 @@ type site struct {
 	trace  func(format string, args ...any) // may be nil
 
 	deployments []*world
-	owners      map[raft.ClusterID]*world
 	members     map[raft.NodeID]*member
 	envelopes   [][]raft.Message // that are not in use
 
@@ -56,10 +45,9 @@ type world struct {
 	weather
 	ledger
 
-	all       []*candidate // that have ever run
-	running   []*candidate
-	wanted    []*candidate // those that the orchestrator has not told to end
-	neighbour *world       // may be nil
+	all     []*candidate // that have ever run
+	running []*candidate
+	wanted  []*candidate // those that the orchestrator has not told to end
 
 	record record // of the witness
 	pods   []*roster.Pod
@@ -67,14 +55,11 @@ type world struct {
 
 // setup is how the application is deployed.
 type setup struct {
-	discovery  discovery
-	cfg        diskless.Config
 	ttl        Time
 	heartbeat  raft.Duration
-	size       int      // how many voters there are to be; with a witness, how many candidates
-	list       []string // nil with DNS
-	addresses  int      // how many there are to choose from; with few, they are reused
-	refuses    bool     // an address without a candidate refuses connections, instead of being silent
+	size       int  // how many voters there are to be; with a witness, how many candidates
+	addresses  int  // how many there are to choose from; with few, they are reused
+	refuses    bool // an address without a candidate refuses connections, instead of being silent
 	wrongDates bool
 	machines   int // how many there are to run on
 	zones      int // that they are in; 0 if the candidates name none
@@ -83,33 +68,18 @@ type setup struct {
 
 // Run simulates one seed, and returns the first broken promise. trace, if not nil, is told what happens.
 func Run(seed uint64, trace func(format string, args ...any)) (Result, error) {
-	w := newWorld(&site{rand: rand.New(rand.NewPCG(seed, 0)), trace: trace, owners: map[raft.ClusterID]*world{}, members: map[raft.NodeID]*member{}, result: Result{}})
-	if hasWitness(seed) {
-		w.setup = w.newWitnessSetup()
-		w.runRival()
-	} else {
-		w.setup = w.newSetup()
-	}
+	w := newWorld(&site{rand: rand.New(rand.NewPCG(seed, 0)), trace: trace, members: map[raft.NodeID]*member{}, result: Result{}})
+	w.setup = w.newWitnessSetup()
+	w.runRival()
 	w.logf("%+v", w.setup)
-	shared := w.discovery == byDNS && w.oneIn(3)
-	if shared && w.oneIn(2) {
-		w.addNeighbour()
-	}
-	if w.firstStart(); shared && w.neighbour == nil {
-		w.addNeighbour()
-	}
+	w.firstStart()
 	for k := 0; k < episodes && w.err == nil; k++ {
-		w.episode()
+		w.witnessEpisode()
 	}
-	if w.neighbour == nil {
-		w.finale()
-	}
+	w.stopAll()
 	w.result["second"] = int(w.now / second)
 	return w.result, w.err
 }
-
-// hasWitness reports whether the candidates of a seed have a witness.
-func hasWitness(seed uint64) bool { return seed%3 == 0 }
 
 func newWorld(s *site) *world {
 	w := &world{site: s, weather: weather{newcomers: anywhere}, ledger: ledger{views: map[uint64]diskless.View{}, seated: map[raft.NodeID]bool{}}}
@@ -119,22 +89,10 @@ func newWorld(s *site) *world {
 
 func (w *world) newSetup() setup {
 	s := setup{
-		discovery: oneOf(w, byDNS, byDNS, byDNS, byList, byJoin), size: oneOf(w, 3, 3, 5), ttl: oneOf(w, 2*second, 2*second, 10*second),
+		size: oneOf(w, 3, 3, 5), ttl: oneOf(w, 2*second, 2*second, 10*second),
 		addresses: oneOf(w, 8, 1000), refuses: w.oneIn(2), wrongDates: w.oneIn(3), heartbeat: oneOf(w, 1, 3, 3, raft.Duration(3)) * raft.DefaultHeartbeat,
 	}
 	s.machines, s.zones = oneOf(w, 1, 3, 6), oneOf(w, 0, 0, 3)
-	s.cfg = diskless.Config{TTLMax: diskless.TTLMax, Expect: s.size}
-	if s.size == 3 {
-		s.cfg.Expect = oneOf(w, 1, 2, 3, 3, 3, 3)
-	}
-	if s.discovery == byDNS {
-		s.cfg.Delay = oneOf[diskless.Time](w, 1000, 3000, 10_000)
-		return s
-	}
-	for k := range s.size + w.rand.IntN(2) {
-		s.list = append(s.list, fmt.Sprint("l", k))
-	}
-	s.cfg.Expect = oneOf(w, s.cfg.Expect, len(s.list))
 	return s
 }
 

@@ -55,13 +55,8 @@ func (d *demo) run(ctx context.Context, t tools) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("\n%d. All nodes are redeployed.\n", len(scenes)+1)
-	d.pause(ctx)
-	more, err := d.redeploy(ctx, t)
-	if err == nil {
-		fmt.Printf("\n%d terms with increasing tokens. No two were valid at once.\n", len(history)+len(more))
-	}
-	return err
+	fmt.Printf("\n%d terms with increasing tokens. No two were valid at once.\n", len(history))
+	return nil
 }
 
 func (d *demo) pause(ctx context.Context) {

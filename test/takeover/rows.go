@@ -99,10 +99,6 @@ func rows(frozenGlobal bool) (all []row) {
 	} {
 		r.by, r.setup.peers, r.cpu = "--peers", true, 3
 		all = append(all, r)
-		if e := r; r.event == bothKilled || r.event == machineLost {
-			e.by, e.setup.ephemeral = "--ephemeral", true
-			all = append(all, e)
-		}
 		if r.event != leaderLost && !r.pauses { // the servers have machines of their own
 			r.by, r.setup.peers, r.setup.leader, r.cpu = "--endpoints", false, anywhere, 1
 			all = append(all, r)

@@ -8,12 +8,8 @@ import (
 	"testing"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/internal/service/api"
 )
 
 // onService runs a scenario on a service without clients, and checks its history.
@@ -201,68 +197,5 @@ func TestMaster_HasNoRivalAtACopy(t *testing.T) {
 		s.masters.awaitWrite()
 		candidate.MustLog(twin.ClientAddr(), "cluster")
 		twin.MustLack(ownerKey)
-	})
-}
-
-// Goal: a cluster that begins again without survivors waits for the longest term that it grants, and has larger tokens.
-func TestDeployment_BeginsAgainAfterTheLongestTerm(t *testing.T) {
-	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
-		d := newRun(c, 1).deploy("blue", 1, "--ttl=10s")
-		d.awaitRecovery()
-		if _, err := pb.NewLeaseClient(d.machines[0].Conn()).LeaseGrant(c.Context(), &pb.LeaseGrantRequest{TTL: 11}); !errors.Is(err, rpctypes.ErrGRPCLeaseTTLTooLarge) {
-			c.Errorf("the grant of a longer lease has returned %v", err)
-		}
-		killed := d.now()
-		blackout(&d.group, nil)()
-		if d.masters.awaitTerm(); d.now() < killed+10*time.Second {
-			c.Errorf("a term has begun after only %v", d.now()-killed)
-		}
-	})
-}
-
-// Goal: a founder that dies before the first election is replaced, although no leader has learned its feature level.
-func TestDeployment_ReplacesAFounderThatNoLeaderHasHeard(t *testing.T) {
-	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
-		d := newRun(c, 1).deploy("blue", 3)
-		lost, other := d.machines[0], d.machines[1]
-		lost.Delay(20*time.Millisecond, c.Others(lost)...) // so that it dies before it can answer a leader
-		other.MustLog("can vote now")
-		d.dropOldest((*testbed.Member).Kill)
-		d.masters.awaitWrite()
-		if all := other.Status().Members; !slices.ContainsFunc(all, func(m api.MemberReport) bool { return m.Name == lost.Name && m.Level == 0 }) {
-			c.Fatalf("the members are %+v", all)
-		}
-		d.add(d.newMachine())
-		d.awaitRecovery()
-	})
-}
-
-// Goal: the master at a voter that DNS omits has ended before another candidate founds a cluster.
-func TestDeployment_UnlistedVoterStops(t *testing.T) {
-	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
-		d := newRun(c, 1).deploy("blue", 1)
-		d.awaitRecovery()
-		next := d.newMachine()
-		next.Cut(d.machines...)
-		d.machines = nil
-		d.add(next)
-		d.masters.awaitTerm()
-	})
-}
-
-// Goal: deployments with different tokens stay apart even if DNS lists both for each, and one grows afterwards.
-func TestDeployment_KeepsToItsToken(t *testing.T) {
-	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
-		r := newRun(c, 1)
-		blue, green := r.deploy("blue", 1, "--cluster-token=blue"), r.deploy("green", 1, "--cluster-token=green")
-		blue.awaitRecovery()
-		green.awaitRecovery()
-		blue.dns.List(c.Members...)
-		green.dns.List(c.Members...)
-		c.Pass(10 * time.Second)
-		green.awaitRecovery()
-		blue.add(blue.newMachine())
-		blue.add(blue.newMachine())
-		blue.awaitRecovery()
 	})
 }

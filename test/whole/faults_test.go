@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/net/dns/dnsmessage"
-
 	"veche/internal/dev/testbed"
 )
 
@@ -15,8 +13,7 @@ type group struct {
 	*run
 	machines []*testbed.Member
 	masters  *masters
-	dns      *testbed.DNS // nil unless it is a deployment or a workload
-	recovers func()       // waits until all of it works
+	recovers func() // waits until all of it works
 }
 
 // A fault strikes a running machine of a group, and returns what ends it.
@@ -71,19 +68,6 @@ func delayLinks(g *group, m *testbed.Member) func() {
 func slowDisk(g *group, m *testbed.Member) func() {
 	m.SlowDisk(upTo(g.draws, pick(g.draws, 400*time.Millisecond, 3*time.Second)))
 	return m.HealDisk
-}
-
-// failDNS makes the answers late, halves them or drops them. It omits no candidate, since the guarantees assume that.
-func failDNS(g *group, _ *testbed.Member) func() {
-	if g.dns == nil {
-		return func() {}
-	}
-	pick(g.draws,
-		func() { g.dns.Delay(upTo(g.draws, 2*dnsDelay)) },
-		func() { g.dns.Drop(dnsmessage.TypeAAAA) },
-		func() { g.dns.Drop(dnsmessage.TypeA, dnsmessage.TypeAAAA) },
-	)()
-	return func() { g.dns.Delay(0); g.dns.Drop() }
 }
 
 // blackout kills all machines of a group, and so needs a round of its own.

@@ -25,14 +25,6 @@ func withDisks(_ *testbed.Cluster, machines []*testbed.Member) []string {
 	return []string{"--peers=" + testbed.List(machines...)}
 }
 
-func byList(c *testbed.Cluster, machines []*testbed.Member) []string {
-	return append(withDisks(c, machines), "--ephemeral")
-}
-
-func byDNS(c *testbed.Cluster, machines []*testbed.Member) []string {
-	return []string{"--ephemeral", c.AddDNS(machines...).Peers("app.test"), fmt.Sprint("--dns-delay=", dnsDelay), fmt.Sprint("--expect=", len(machines))}
-}
-
 // addWorkers adds a machine with several processes.
 func addWorkers(c *testbed.Cluster, name string, n int) []*testbed.Member {
 	all := []*testbed.Member{c.Add(name)}
@@ -84,8 +76,6 @@ func TestFurther_OutlastsTheHolders(t *testing.T) {
 		"disks":             {testbed.Options{TLS: true}, withDisks, false},
 		"disks, one, plain": {testbed.Options{}, withDisks, true},
 		"disks, one":        {testbed.Options{Secret: true}, withDisks, true},
-		"list":              {testbed.Options{}, byList, false},
-		"DNS":               {testbed.Options{Secret: true}, byDNS, false},
 	}) {
 		t.Run(name, func(t *testing.T) {
 			k.Virtual(t, 0, func(c *testbed.Cluster) {
@@ -165,52 +155,6 @@ func TestFurther_WaitsWithARestoredVoter(t *testing.T) {
 	})
 }
 
-// Goal: a further process keeps its term while all voters are replaced, although its holder is paused. The newcomers
-// are joiners, of which one has a further process too.
-func TestFurther_FollowsTheVotersWithoutItsHolder(t *testing.T) {
-	testenv.Long(t)
-	testbed.Options{TLS: true}.Virtual(t, 0, func(c *testbed.Cluster) {
-		a := addWorkers(c, "a", 2)
-		listed := []*testbed.Member{a[0], c.Add("b"), c.Add("c")}
-		for _, m := range c.Members {
-			m.Elect(append(byList(c, listed), fmt.Sprint("--ttl=", ttl))...)
-		}
-		lasts := newRun(c, 1).lead(a[1])
-		a[0].Pause()
-		for _, m := range append(addWorkers(c, "d", 2), c.Add("e"), c.Add("f")) {
-			m.Elect("--ephemeral", "--join="+listed[1].PeerAddr(), "--listen-peer="+m.PeerAddr())
-			awaitReady(c, m)
-		}
-		for _, m := range listed[1:] {
-			lasts()
-			m.Stop()
-		}
-		lasts()
-	})
-}
-
-// Goal: the founders wait for the term of a further process, and all processes then use the new cluster.
-// Method: the only voter is killed while such a master has the longest TTL.
-func TestFurther_BeginsAgainAfterItsTerm(t *testing.T) {
-	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
-		a, masters := addWorkers(c, "a", 3), newRun(c, 1).newMasters("app")
-		for k, ttl := range []string{"2s", "10s", "2s"} {
-			a[k].Elect(append(byList(c, a[:1]), "--ttl="+ttl)...)
-		}
-		masters.campaign(a[1])
-		masters.awaitWrite()
-		masters.campaign(a[2])
-		a[1].Pause()
-		a[0].Kill()
-		a[2].MustLog(takesOver)
-		masters.awaitTerm()
-		a[1].Resume()
-		a[1].MustLog("the cluster has begun again")
-		masters.tenure.Store(int64(time.Second))
-		a[1].MustLog("msg=elected")
-	})
-}
-
 // Goal: a voter that has joined servers is shared, each process has the rights of its own user, and the servers
 // stand in for a paused holder.
 func TestFurther_JoinsAsItsOwnUser(t *testing.T) {
@@ -236,7 +180,7 @@ func TestFurther_JoinsAsItsOwnUser(t *testing.T) {
 // Goal: a process that differs from the holder says how, and takes the port if the holder was only its predecessor.
 func TestFurther_RefusesAnotherCandidate(t *testing.T) {
 	testenv.Long(t)
-	for _, k := range []kind{withDisks, byList} {
+	for _, k := range []kind{withDisks} {
 		testbed.Options{Secret: true}.Virtual(t, 0, func(c *testbed.Cluster) {
 			a := addWorkers(c, "a", 2)
 			flags, file := k(c, a[:1]), c.TempDir()+"/secret"
@@ -247,12 +191,8 @@ func TestFurther_RefusesAnotherCandidate(t *testing.T) {
 				"--cluster-token=other":            "other",
 				flags[0] + ",b=127.77.9.9:7000":    "it has --peers=",
 				"--listen-http=" + a[0].HTTPAddr(): "it has no --listen-http",
-				"--ephemeral=false":                "--ephemeral",
 			}
-			if len(flags) == 1 {
-				delete(causes, "--ephemeral=false")
-				causes["--ephemeral"], causes["--data-dir="+c.TempDir()] = "--ephemeral", "it has --data-dir="
-			}
+			causes["--data-dir="+c.TempDir()] = "it has --data-dir="
 			others := map[*testbed.Member]string{}
 			for flag, cause := range causes {
 				m := a[0].Beside(flag)
@@ -280,7 +220,7 @@ func TestFurther_RefusesAnotherProgram(t *testing.T) {
 			testenv.Check(c, err)
 			defer l.Close()
 			go answerAll(l, answer)
-			m.Elect(byList(c, []*testbed.Member{m})...)
+			m.Elect(withDisks(c, []*testbed.Member{m})...)
 		}
 		beside.Elect("--peers=" + testbed.List(beside))
 		beside.MustExitWith(cli.Usage, "a server")

@@ -17,7 +17,6 @@ func TestMaster_OutlastsALossOfPackets(t *testing.T) {
 	endpoints := func(f features) func(*run) *group {
 		return func(r *run) *group { s := r.serve(f); s.addSteward(); return &s.group }
 	}
-	ephemeral := func(r *run) *group { d := r.deploy("blue", 3); d.awaitRecovery(); return &d.group }
 	further := func(r *run) *group {
 		a, g := addWorkers(r.Cluster, "a", 2), &group{run: r, masters: r.newMasters("app")}
 		electAll(r.Cluster, withDisks, a[0]) // the only voter, so that no idle connection stands in
@@ -34,7 +33,6 @@ func TestMaster_OutlastsALossOfPackets(t *testing.T) {
 		"three endpoints":  {testbed.Options{ZooKeeper: true}, endpoints(features{servers: 3}), false},
 		"voter":            {testbed.Options{TLS: true}, (*run).startVoters, false},
 		"voter that leads": {testbed.Options{}, (*run).startVoters, true},
-		"ephemeral":        {testbed.Options{Secret: true}, ephemeral, false},
 		"further process":  {testbed.Options{Secret: true}, further, false},
 	}) {
 		t.Run(name, func(t *testing.T) {

@@ -34,9 +34,6 @@ func (w *workload) steps() []func() {
 		func() { w.foundDespite(w.api.LoseAnswers) },
 		func() { w.foundDespite(w.delayWrites) },
 	}
-	if !w.features.witness { // a witness would outwait a cluster of DNS
-		steps = append(steps, w.visitDNS)
-	}
 	var rounds []func()
 	for _, round := range w.deal(machineFaults) {
 		for part := range slices.Chunk(round, w.replicas) {

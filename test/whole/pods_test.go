@@ -11,7 +11,6 @@ import (
 )
 
 // A workload is ephemeral candidates in the pods of Kubernetes, which keep a roster. The test is their kubelet.
-// Its DNS lists all pods, for the templates that use it.
 type workload struct {
 	group
 	features features
@@ -45,7 +44,7 @@ var deletePod = (*testbed.Kubernetes).DeletePod
 // startWorkload starts pods, and does not wait for them.
 func (r *run) startWorkload(f features) *workload {
 	w := &workload{features: f, replicas: f.pods, pods: map[*testbed.Member]*pod{}}
-	w.group = group{run: r, masters: r.newMasters("pods"), dns: r.AddDNS()}
+	w.group = group{run: r, masters: r.newMasters("pods")}
 	w.k = r.AddKubernetes()
 	w.store, w.api = &lease{Kubernetes: w.k, w: w}, w.k.Store
 	r.Add("idle") // so that a single pod has a link to lose
@@ -110,7 +109,6 @@ func (w *workload) addPod(m *testbed.Member) {
 		w.k.AddPod(m, p.Pod)
 	}
 	w.machines, w.pods[m] = append(w.machines, m), p
-	w.dns.List(w.machines...)
 	if w.Keys == nil {
 		m.Flags = []string{"--listen-peer=" + m.PeerAddr()} // without keys, only loopback is allowed
 	}
@@ -161,7 +159,6 @@ func (w *workload) forget(m *testbed.Member) {
 		w.masters.endApplications(process)
 	}
 	w.machines = slices.DeleteFunc(w.machines, func(other *testbed.Member) bool { return other == m })
-	w.dns.List(w.machines...)
 }
 
 func (w *workload) scaleTo(replicas int) {
@@ -236,21 +233,6 @@ func (w *workload) visitOtherFlag() {
 	w.rollTo(w.withRoster(home.ttl, other))
 	w.weatherStorm()
 	w.rollTo(home)
-}
-
-// visitDNS rolls over to DNS, and back once that has a master.
-// The first pod of the way back cannot reach the others for a while.
-func (w *workload) visitDNS() {
-	home := w.template
-	flags := []string{fmt.Sprint("--dns-delay=", dnsDelay), fmt.Sprint("--expect=", w.replicas)}
-	w.template = w.withFlags(ttl, append(flags, w.dns.Peers("app.test"), "--ephemeral")...)
-	w.template.Unlabelled = oneIn(w.draws, 2)
-	w.troubled(w.roll)()
-	w.masters.awaitWrite()
-	w.template = home
-	w.addOutsider(4 * ttl)
-	w.troubled(w.roll)()
-	w.scaleTo(w.replicas)
 }
 
 // addOutsider adds a pod that reaches no other for some time.

@@ -21,9 +21,9 @@ var (
 	teams  = flag.Bool("teams", false, "let -runs take only seeds in which a team edits its list")
 )
 
-// fixedSeeds have a service with all features, simpler ones, deployments, pods, and a team.
+// fixedSeeds have a service with all features, simpler ones, pods, and a team.
 // With -short, only the first one runs.
-var fixedSeeds = []uint64{1, 9, 10, 27, 4, 120, 284, 40, 6}
+var fixedSeeds = []uint64{1, 49, 10, 27, 4, 120, 284, 40, 6}
 
 func TestMain(m *testing.M) {
 	testenv.Isolate()
@@ -34,7 +34,6 @@ func TestMain(m *testing.M) {
 // features are what a run consists of.
 type features struct {
 	servers     int  // of the service; 0 for none
-	deployments bool // two ephemeral ones run side by side
 	voters      bool // three stewards with disks are a cluster of their own
 	team        bool // listed voters change their list, and have the run to themselves
 	pods        int  // of a workload with a roster, which has the run to itself; 0 for none
@@ -77,7 +76,7 @@ func drawFeatures(seed uint64) features {
 		f.users, f.valuesOnDisk, f.leaseReads = oneIn(d, 2), oneIn(d, 2), oneIn(d, 2)
 		f.wipe, f.restore = f.servers > 1 && oneIn(d, 2), oneIn(d, 2)
 	}
-	f.deployments, f.voters = f.servers == 0 || oneIn(d, 6), oneIn(d, 3)
+	f.voters = f.servers == 0 || oneIn(d, 6) || oneIn(d, 3)
 	f.secret = f.servers == 0 && !f.tls && oneIn(d, 2)
 	f.zooLimits = f.servers > 0 && oneIn(d, 2)
 	return f
@@ -91,13 +90,12 @@ func TestFixedSeeds_HaveEveryFeature(t *testing.T) {
 	}
 	onLease := func(f features) bool { return f.witness }
 	for what, has := range map[string]func(features) bool{
-		"a secret":                     func(f features) bool { return f.secret },
-		"pods without a witness":       func(f features) bool { return f.pods > 0 && !f.witness },
-		"a pair with a witness":        func(f features) bool { return f.pods == 2 && onLease(f) },
-		"three voters with a witness":  func(f features) bool { return f.pods >= 3 && onLease(f) && f.hosts != 2 },
-		"a team":                       func(f features) bool { return f.team },
-		"voters":                       func(f features) bool { return f.voters },
-		"deployments beside a service": func(f features) bool { return f.deployments && f.servers > 0 },
+		"a secret":                    func(f features) bool { return f.secret },
+		"pods without a witness":      func(f features) bool { return f.pods > 0 && !f.witness },
+		"a pair with a witness":       func(f features) bool { return f.pods == 2 && onLease(f) },
+		"three voters with a witness": func(f features) bool { return f.pods >= 3 && onLease(f) && f.hosts != 2 },
+		"a team":                      func(f features) bool { return f.team },
+		"voters":                      func(f features) bool { return f.voters },
 	} {
 		if !slices.ContainsFunc(fixedSeeds, func(seed uint64) bool { return has(drawFeatures(seed)) }) {
 			t.Error("no seed has", what)
@@ -146,12 +144,6 @@ func (r *run) play(f features) {
 	var groups []*group
 	var operations []func()
 	faults := machineFaults
-	if f.deployments {
-		blue, green := r.deploy("blue", 3), r.deploy("green", 3)
-		green.addFurther()
-		groups, faults = append(groups, &blue.group, &green.group), append([]fault{failDNS}, faults...)
-		operations = append(operations, func() { blue.giveAddressTo(green) })
-	}
 	if f.voters {
 		voters := r.startVoters()
 		groups, operations = append(groups, voters), append(operations, voters.redeployVoter)

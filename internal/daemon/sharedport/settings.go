@@ -22,9 +22,7 @@ func Settings(c *config.Config) (all []sharing.Setting) {
 		peers = append(peers, p.Name+"="+p.Addr)
 	}
 	e := c.Ephemeral
-	if e != nil && e.DNS.Name != "" {
-		peers = []string{"dns://" + e.DNS.Server + "/" + strings.TrimSuffix(e.DNS.Name, ".") + ":" + strconv.Itoa(int(e.DNS.Port))}
-	} else if e != nil && e.Witness.Name != "" {
+	if e != nil {
 		peers = []string{e.Witness.String()}
 	}
 	add("ephemeral", strconv.FormatBool(e != nil))
@@ -38,8 +36,8 @@ func Settings(c *config.Config) (all []sharing.Setting) {
 		dir, _ := filepath.Abs(c.DataDir) // without a working directory, no voter starts
 		add(DirFlag, dir)
 	} else {
-		add("expect", strconv.Itoa(e.Expect))
-		add("dns-delay", e.Delay.String())
+		add("expect", "0") // the last release compares these two
+		add("dns-delay", "0s")
 	}
 	if e != nil && e.Witness.Timeout != 0 {
 		add("witness-timeout", e.Witness.Timeout.String())

@@ -3,8 +3,6 @@ package testbed
 import (
 	"testing"
 	"time"
-
-	"golang.org/x/net/dns/dnsmessage"
 )
 
 // Goal: stewards work with servers and as voters, on the bed's clock. Method: a paused master is replaced after
@@ -35,31 +33,4 @@ func TestElect_ReplacesAMasterAfterItsTTL(t *testing.T) {
 			succeeds(all[2])
 		})
 	}
-}
-
-// Goal: each fault of DNS reaches a candidate. Method: its voter stops serving, names the cause, and serves again afterwards.
-func TestDNS_FaultsReachACandidate(t *testing.T) {
-	Options{Secret: true}.Virtual(t, 0, func(c *Cluster) {
-		m, other := c.Add("a"), c.Add("other")
-		dns := c.AddDNS(m)
-		app := m.Elect("--ephemeral", dns.Peers("app.test"), "--dns-delay=2s", "--expect=1")
-		c.AwaitReady(m)
-		for _, f := range []struct {
-			begin func()
-			cause string
-		}{
-			{func() { dns.Delay(time.Minute) }, "timeout"},
-			{func() { dns.Drop(dnsmessage.TypeA, dnsmessage.TypeAAAA) }, " A records"},
-			{func() { dns.Drop(dnsmessage.TypeAAAA) }, "AAAA records"},
-			{func() { dns.List(other) }, "DNS has not listed"},
-		} {
-			f.begin()
-			m.MustLog("stops serving until DNS lists it again")
-			app.AwaitUnready(f.cause)
-			dns.Delay(0)
-			dns.Drop()
-			dns.List(m)
-			c.AwaitReady(m)
-		}
-	})
 }

@@ -13,11 +13,11 @@ const deployMargin = time.Second
 
 // prepareDeploy makes the gate at which a deploy waits for this steward.
 func (e *electCall) prepareDeploy() {
-	rules, log := diskless.Config{}, slog.New(slog.DiscardHandler)
+	log := slog.New(slog.DiscardHandler)
 	if e.Ephemeral != nil {
-		rules.Delay, log = diskless.Time(e.ephemeral.Delay.Milliseconds()), e.Log
+		log = e.Log
 	}
-	e.Deploy = gate.New(time.Duration(rules.DeployMax())*time.Millisecond+deployMargin, log)
+	e.Deploy = gate.New(time.Duration(diskless.DeployMax)*time.Millisecond+deployMargin, log)
 	e.voter.Deployed = e.Deploy.IsOpen
 	switch {
 	case e.deployed:

@@ -1,8 +1,14 @@
 package ephemeral
 
 import (
+	"context"
+	"net"
 	"net/netip"
 	"slices"
+	"strconv"
+
+	"veche/internal/sys/endpoint"
+	"veche/internal/sys/network"
 )
 
 // localAddress returns where the processes of this machine reach the peer port.
@@ -32,4 +38,31 @@ func (n *Node) nearVoters() []string {
 		addrs[i] = n.near(addr, n.rules.Address())
 	}
 	return addrs
+}
+
+// ownAddresses returns the addresses of this machine.
+func (n *Node) ownAddresses() (own []netip.Addr, err error) {
+	all, err := n.cfg.Platform.InterfaceAddrs()
+	for _, a := range all {
+		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
+			own = append(own, prefix.Addr())
+		}
+	}
+	return own, err
+}
+
+// ownTowards returns the address at which some seeds can dial this candidate.
+func (n *Node) ownTowards(ctx context.Context, seeds []string) (own string, err error) {
+	port := n.ports.address()
+	if !port.Addr().IsUnspecified() {
+		return port.String(), nil
+	}
+	for _, seed := range seeds {
+		urls, _ := endpoint.Parse(seed) // checked
+		var route net.Conn
+		if route, err = network.Dial(ctx, "udp", urls[0].Addr); err == nil { // it sends nothing
+			return net.JoinHostPort(route.LocalAddr().(*net.UDPAddr).IP.String(), strconv.Itoa(int(port.Port()))), route.Close()
+		}
+	}
+	return "", err
 }

@@ -1,5 +1,5 @@
-// Package ephemeral runs a candidate of veche elect --ephemeral on a machine. Packages diskless, witness and listing
-// decide everything; this one provides DNS or Kubernetes, a port, a clock and a server.
+// Package ephemeral runs a candidate of veche elect --witness on a machine. Packages diskless and witness
+// decide everything; this one provides Kubernetes, a port, a clock and a server.
 //
 // A candidate has one port for its whole life. Other candidates exchange Statuses with it there, an orchestrator asks
 // for /deployz or /readyz, and while it has a seat, its server's peers and clients connect there too.

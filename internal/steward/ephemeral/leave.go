@@ -31,16 +31,12 @@ func (n *Node) Leave(told time.Time, hasty func() bool) {
 	var sole raft.NodeID
 	var server *daemon.Seated
 	n.step(func(diskless.Time) { // it ends the server, which must not outlast the port
-		if n.clerk != nil {
-			sole, server = n.clerk.witness.Sole(), n.seat.server
-		}
+		sole, server = n.clerk.witness.Sole(), n.seat.server
 		n.stop()
 	})
 	n.ports.close()
 	n.tasks.Wait()
-	if n.clerk != nil {
-		n.clerk.close(sole, server)
-	}
+	n.clerk.close(sole, server)
 	n.client.CloseIdleConnections()
 	n.seat.home.remove()
 }
@@ -59,7 +55,7 @@ func (n *Node) sayFarewell(members []string) {
 // handOver returns when the rules let the candidate end. It logs what it waits for, and any harm that its end does.
 func (n *Node) handOver(told time.Time, hasty func() bool) {
 	since := func(t time.Time) diskless.Time { return diskless.Time(time.Since(t).Milliseconds()) }
-	for began, logged, waited := time.Now(), "", false; ; waited = true {
+	for began, logged := time.Now(), ""; ; {
 		var what string
 		var changed <-chan struct{}
 		n.step(func(now diskless.Time) {
@@ -67,9 +63,6 @@ func (n *Node) handOver(told time.Time, hasty func() bool) {
 			switch seat, runs := n.rules.Duty(now); {
 			case what != "", seat == nil, n.rules.Removed():
 			case !runs:
-				if waited {
-					n.log.Warn("DNS no longer lists this voter, so it cannot wait for a successor; if the cluster needs its vote, the cluster ends with its stored values", "dns_delay", n.cfg.Ephemeral.Delay)
-				}
 			case n.rules.Strands(now):
 				n.log.Warn("this is the last voter, and no other candidate is ready to vote; the cluster ends with its stored values, and the others must found a new one")
 			case !n.rules.Last(now):

@@ -33,11 +33,6 @@ const (
 	// idleMax is how long a connection for Statuses stays open without use.
 	idleMax = 10 * time.Second
 
-	// A voter sends queriesPerDelay queries within the delay, and another candidate at least spareQueriesPerDelay.
-	queriesPerDelay, spareQueriesPerDelay = 8, 3
-	// queryEveryMax and queryMax limit the time between two queries, and that of one.
-	queryEveryMax, queryMax = time.Second, 5 * time.Second
-
 	// greetingMax is how long a new connection may take to show its kind, and greetingBytes how much it may send for that.
 	greetingMax, greetingBytes = 5 * time.Second, 32 << 10
 	// strangersMax limits the connections that have not shown who they are. A further one closes the oldest.
@@ -49,8 +44,6 @@ const (
 	reportEvery, alarmAfter = 5 * time.Second, 15 * time.Second
 	// standbyEvery replaces reportEvery after that time, if the candidate only waits for another one's witness.
 	standbyEvery = time.Hour
-	// omissionEvery is how often a candidate warns of incomplete answers of DNS.
-	omissionEvery = time.Minute
 	// reportAfter hides a Raft election.
 	reportAfter = time.Second
 )

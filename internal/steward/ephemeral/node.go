@@ -1,7 +1,6 @@
 package ephemeral
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"log/slog"
@@ -14,12 +13,10 @@ import (
 	"veche/internal/daemon"
 	"veche/internal/daemon/config"
 	"veche/internal/rules/founding/diskless"
-	"veche/internal/rules/founding/listing"
 	"veche/internal/rules/founding/witness"
 	"veche/internal/steward/gate"
 	"veche/internal/sys/lazytimer"
 	"veche/internal/sys/longlock"
-	"veche/internal/sys/lookup"
 	"veche/internal/sys/process"
 	"veche/secure"
 )
@@ -33,8 +30,7 @@ type Node struct {
 	deploy *gate.Gate
 	ports  *ports
 	client *http.Client // for Statuses
-	names  *lookup.Resolver
-	clerk  *clerk // nil without a roster
+	clerk  *clerk
 	local  string // localAddress; empty without a witness
 
 	ctx   context.Context // ends with Leave
@@ -48,19 +44,14 @@ type Node struct {
 
 	serving atomic.Pointer[daemon.Seated] // seat.server, for the steward, which must not wait for mu
 
-	// Queries go on while mu is held. Otherwise a server that takes longer than the delay to start would be stopped at once.
-	listed  atomic.Pointer[listAnswer] // the latest, until a step has recorded it
-	byHosts atomic.Bool                // the latest one has come from the hosts file
-	crowd   atomic.Int64               // countCrowd, as of the latest step
+	crowd atomic.Int64 // countCrowd, as of the latest step
 
-	mu       longlock.Mutex // guards: the rest; it is held while a server starts or stops
-	rules    diskless.Rules
-	listing  *listing.Node // the source of the rules; nil with a roster
-	seat     seat
-	stamp    diskless.Stamp
-	changed  chan struct{} // closed when stamp changes, or the seat
-	dnsError error         // of the latest query
-	report   report
+	mu      longlock.Mutex // guards: the rest; it is held while a server starts or stops
+	rules   diskless.Rules
+	seat    seat
+	stamp   diskless.Stamp
+	changed chan struct{} // closed when stamp changes, or the seat
+	report  report
 
 	huddleLogged bool
 }
@@ -94,25 +85,19 @@ func Start(ctx context.Context, settings *config.Config, voters func(cluster uin
 		return nil, err
 	}
 	n.rules.RunsOn(n.machine())
-	n.client, n.names = newStatusClient(n.keys), n.newResolver(cmp.Or(settings.Platform.Names, lookup.System()))
+	n.client = newStatusClient(n.keys)
 	n.ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
 	log.Info("listening for the other candidates", "peer", n.ports.peer.Addr().String(), "data", n.seat.home.Name())
-	for _, task := range []func(){n.list, n.serve, n.runQueries, n.tend} {
+	for _, task := range []func(){n.clerk.run, n.serve, n.runQueries, n.tend} {
 		n.tasks.Go(task)
 	}
 	return n, nil
 }
 
-// chooseSource makes the rules, with a witness or a listing as their evidence.
+// chooseSource makes the rules.
 func (n *Node) chooseSource() error {
 	e, random := n.cfg.Ephemeral, 1+rand.Uint64N(1<<63)
 	s := diskless.Settings{Name: n.cfg.Name, Zone: e.FailureDomain}
-	s.Delay, s.TTLMax, s.Expect = diskless.Time(e.Delay.Milliseconds()), diskless.TTLMax, max(e.Expect, 1)
-	if e.Witness.Name == "" {
-		n.listing = listing.NewNode(s, n.cfg.Seeds, random, n.now())
-		n.rules = n.listing.Rules()
-		return nil
-	}
 	c, own, err := newClerk(n)
 	if err != nil {
 		return err
@@ -128,14 +113,8 @@ func (n *Node) step(f func(now diskless.Time)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.observe()
-	if l := n.listed.Swap(nil); l != nil {
-		n.listing.Listed(l.asked, l.addrs, l.own)
-		n.listing.Owns(l.local)
-	}
 	f(n.now())
-	if n.clerk != nil {
-		n.clerk.stepped()
-	}
+	n.clerk.stepped()
 	reseated := n.reconcile()
 	n.crowd.Store(int64(n.countCrowd()))
 	if stamp := n.rules.Stamp(n.now()); stamp != n.stamp || reseated {
@@ -164,10 +143,9 @@ func (n *Node) tend() {
 	for {
 		n.step(func(now diskless.Time) {
 			n.rules.Ails(n.ailment())
-			n.keepVoters(now)
+			n.clerk.remind(now)
 			n.logState(now)
 			n.logHuddle(now)
-			n.logOmission(now)
 			n.noteDeployed(now)
 		})
 		select {

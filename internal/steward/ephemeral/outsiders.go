@@ -15,9 +15,6 @@ import (
 
 // heedsDialers reports whether the candidate is to find out whose member dials it now, since it may found a cluster.
 func (n *Node) heedsDialers() bool {
-	if n.clerk == nil {
-		return false
-	}
 	h := &n.clerk.hold
 	s := h.state.Load()
 	return s != nil && !s.Led && int64(n.now()) >= h.askedAt.Load()+dialersEvery.Milliseconds()

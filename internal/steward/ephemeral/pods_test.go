@@ -128,3 +128,5 @@ func killAll(all []*testbed.Member) {
 		m.Kill()
 	}
 }
+
+var withSecret = testbed.Options{Secret: true}

@@ -22,9 +22,7 @@ func (n *Node) runQueries() {
 			n.pause(n.stagger(), ctx.Done())
 		}
 		asked = query.To
-		if query.Purpose == diskless.Muster {
-			n.muster(ctx)
-		} else if replies := n.askAll(ctx, query.To, request{Holds: query.Purpose == diskless.Follow}); ctx.Err() == nil {
+		if replies := n.askAll(ctx, query.To, request{Holds: query.Purpose == diskless.Follow}); ctx.Err() == nil {
 			n.step(func(diskless.Time) { n.rules.Done(query, replies) })
 			led = query.Purpose == diskless.Follow && replies[0].Status.Leads
 		}
@@ -68,19 +66,6 @@ func (n *Node) watchStamp() (diskless.Stamp, <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.stamp, n.changed
-}
-
-// muster makes one round of a Roll.
-func (n *Node) muster(ctx context.Context) {
-	asked, addrs, ok := n.lookUp(ctx, n.byHosts.Load())
-	if !ok {
-		return
-	}
-	var pledge diskless.RollID
-	n.step(func(diskless.Time) { pledge = n.listing.Pledge(addrs) })
-	if replies := n.askAll(ctx, addrs, request{Pledge: pledge, limit: musterMax}); ctx.Err() == nil {
-		n.step(func(now diskless.Time) { n.listing.Round(asked, now, replies) })
-	}
 }
 
 // askAll asks some candidates at once.

@@ -35,9 +35,6 @@ func (n *Node) present() (state diskless.State, why string) {
 
 func (n *Node) state(now diskless.Time) (diskless.State, string) {
 	state, why := n.rules.State(now)
-	if state != diskless.Ready && state != diskless.Ending && n.dnsError != nil {
-		why += "; " + n.dnsError.Error()
-	}
 	if state == diskless.Ready && n.unfit.Load() {
 		return diskless.Starting, unchecked
 	}
@@ -84,18 +81,6 @@ type report struct {
 	since  time.Time // when that state began
 	logged time.Time // when it was logged last; zero if it was not
 	ready  bool      // the latest line said so
-	warned time.Time // of incomplete answers
-}
-
-// logOmission warns of incomplete answers, also while they do no harm.
-func (n *Node) logOmission(now diskless.Time) {
-	if n.listing == nil {
-		return
-	}
-	if why := n.listing.Omission(now); why != "" && time.Since(n.report.warned) >= omissionEvery {
-		n.report.warned = time.Now()
-		n.log.Warn("the answers of DNS are incomplete", "why", why)
-	}
 }
 
 // logState logs when the candidate becomes ready, and repeats why it is not.
@@ -113,7 +98,7 @@ func (n *Node) logState(now diskless.Time) {
 		return
 	case state == diskless.Ready, state == diskless.Ending, time.Since(r.since) < reportAfter, time.Since(r.logged) < reportEvery:
 		return
-	case state == diskless.Stuck && n.clerk != nil && n.clerk.witness.Summary(now).StandsBy:
+	case state == diskless.Stuck && n.clerk.witness.Summary(now).StandsBy:
 		if r.logged.Sub(r.since) > alarmAfter && time.Since(r.logged) < standbyEvery {
 			return // on some platforms this lasts
 		}

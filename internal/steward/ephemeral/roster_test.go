@@ -271,26 +271,3 @@ func TestRoster_LastVoterWaitsForAPod(t *testing.T) {
 		}
 	})
 }
-
-// Goal: a candidate waits for the pods of a cluster by DNS and then for the longest TTL, even if they lack the label and the roster is closed.
-func TestRoster_BesideDNS(t *testing.T) {
-	onKubernetes(t, 1, func(w *workload, pods []*testbed.Member) {
-		w.remove(pods[0])
-		old := w.create(testbed.Pod{Unlabelled: true, Template: "dns"})
-		dns := w.AddDNS(old)
-		w.AwaitReady(candidate(old, dns.Peers("app.test"), "--expect=1", "--dns-delay=1s"))
-		next := w.create(testbed.Pod{})
-		dns.List(old, next)
-		w.start(next).App().AwaitUnready("other settings", old.Name)
-		next.MustLog("no cluster to protect")
-		w.lose(old)
-		w.foundsNothing(5 * time.Second)
-		w.Heal()
-		w.Pass(3 * time.Second)
-		began := time.Now()
-		if w.remove(old); time.Since(began) > 2*time.Second {
-			w.Errorf("the last voter has waited for %v, though no candidate could join it", time.Since(began))
-		}
-		w.electsWithin(next, longestWait, longestWait+3*time.Second)
-	})
-}

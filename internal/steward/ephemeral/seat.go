@@ -16,12 +16,11 @@ import (
 
 // seat is the server of a candidate, and its data.
 type seat struct {
-	home     *home
-	taken    *diskless.Seat // whose data are in home; may be nil
-	server   *daemon.Seated
-	changing bool       // a change of members is under way
-	cramped  bool       // the latest server has lacked disk space
-	stopped  chan error // of a server that has outlasted stopMax; else nil
+	home    *home
+	taken   *diskless.Seat // whose data are in home; may be nil
+	server  *daemon.Seated
+	cramped bool       // the latest server has lacked disk space
+	stopped chan error // of a server that has outlasted stopMax; else nil
 }
 
 // hangs reports whether a server that serves no more still waits for its disk or its state machine.
@@ -78,9 +77,7 @@ func (n *Node) reconcile() bool {
 		duty, runs = nil, false
 	}
 	if s.server != nil && (duty != s.taken || !runs) {
-		if n.stopServer(); duty == s.taken {
-			n.log.Warn("this voter stops serving until DNS lists it again", "dns_delay", n.cfg.Ephemeral.Delay)
-		}
+		n.stopServer()
 	}
 	if s.hangs() { // so might any use of the disk
 		if runs {
@@ -110,9 +107,7 @@ func (n *Node) startServer() bool {
 	s := &n.seat
 	self, _ := s.taken.Config.Member(s.taken.ID)
 	given := daemon.Seat{Seat: *s.taken, Dir: s.dir(), Addr: self.PeerAddr, Keys: n.keys, Changed: n.wake}
-	if n.clerk != nil {
-		given.RecordTTL, given.Witness = n.clerk.recordTTL, n.clerk.newCover()
-	}
+	given.RecordTTL, given.Witness = n.clerk.recordTTL, n.clerk.newCover()
 	n.ports.openOutlets(&given)
 	server, err := daemon.TakeSeat(n.ctx, n.cfg, given, daemon.Lower(n.log, isRoutine))
 	if err != nil {
@@ -142,27 +137,6 @@ func (n *Node) stopServer() (failed bool) {
 		n.log.Error("the voter of this candidate has failed; another one takes its place", "err", err)
 	}
 	return err != nil
-}
-
-// keepVoters begins the change of members that the rules ask for, unless one is under way.
-func (n *Node) keepVoters(now diskless.Time) {
-	if n.clerk != nil {
-		n.clerk.remind(now)
-		return
-	}
-	server, changes := n.seat.server, n.rules.Upkeep(now)
-	if changes == nil || n.seat.changing || server == nil {
-		return
-	}
-	n.seat.changing = true
-	before := n.rules.View().Config
-	n.tasks.Go(func() {
-		if !n.change(n.ctx, server, 0, &before, changes) {
-			time.Sleep(changePause)
-		}
-		n.step(func(diskless.Time) { n.seat.changing = false })
-		n.wakeUp()
-	})
 }
 
 // change changes the members in a term, or with 0 in any, and reports whether that has succeeded.

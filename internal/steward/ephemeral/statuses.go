@@ -31,21 +31,15 @@ const statusPreface = "MUSTER1\n"
 type request struct {
 	Scope  string          // of the candidate that asks
 	Status diskless.Status `json:"Card"`
-	Pledge diskless.RollID
-	Holds  bool // a leader may wait with its answer
+	Holds  bool            // a leader may wait with its answer
 
 	limit time.Duration // 0 for askMax
 }
 
 // scope returns what candidates must have in common. Addresses are reused, so one that was dialed may belong to another application.
 func (n *Node) scope() string {
-	listing := "a list"
-	if name := n.cfg.Ephemeral.DNS.Name; name != "" {
-		listing = "the name " + strings.TrimSuffix(name, ".")
-	} else if n.clerk != nil {
-		listing = fmt.Sprintf("%v of the namespace %s", n.cfg.Ephemeral.Witness, n.clerk.api.Namespace)
-	}
-	return fmt.Sprintf("%s in --peers and the --cluster-token %q", listing, n.cfg.ClusterToken)
+	const form = "%v of the namespace %s in --peers and the --cluster-token %q" // the last release compares the text
+	return fmt.Sprintf(form, n.cfg.Ephemeral.Witness, n.clerk.api.Namespace, n.cfg.ClusterToken)
 }
 
 // leasePort matches the peer port in the scope of a Lease.
@@ -104,9 +98,7 @@ func (n *Node) ask(ctx context.Context, addr string, q request) diskless.Reply {
 		return diskless.Reply{Addr: addr, Error: n.explain(err), Refused: errors.Is(err, syscall.ECONNREFUSED), Foreign: foreign, Distrusted: secure.IsRefusal(err)}
 	}
 	n.step(func(now diskless.Time) {
-		if n.clerk != nil {
-			n.clerk.witness.Inherit(asked, &r.Status)
-		}
+		n.clerk.witness.Inherit(asked, &r.Status)
 		r = n.rules.Replied(now, addr, &r.Status)
 	})
 	return r
@@ -174,7 +166,7 @@ func (n *Node) serveStatuses(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !n.accepts(q.Scope) {
-		if c := &q.Status; n.clerk != nil && c.Pod == nil && c.Live { // of an ephemeral list, or of DNS
+		if c := &q.Status; c.Pod == nil && c.Live { // of an ephemeral list, or of DNS
 			n.noteOutsider(c.Name, c.Addr, true)
 		}
 		http.Error(w, n.scope(), http.StatusConflict)
@@ -189,7 +181,7 @@ func (n *Node) answer(ctx context.Context, q *request) (status diskless.Status) 
 	arrived := n.now()
 	var changed <-chan struct{}
 	n.step(func(now diskless.Time) {
-		n.rules.Asked(now, &q.Status, q.Pledge)
+		n.rules.Asked(now, &q.Status)
 		holds, changed = q.Holds && n.rules.Holds(now, &q.Status), n.changed
 		if n.rules.Upkeep(now) != nil {
 			n.wakeUp()
@@ -204,9 +196,7 @@ func (n *Node) answer(ctx context.Context, q *request) (status diskless.Status) 
 	}
 	n.step(func(now diskless.Time) {
 		status = n.rules.Answer(now, &q.Status)
-		if n.clerk != nil {
-			n.clerk.witness.Held(now, now-arrived, &status)
-		}
+		n.clerk.witness.Held(now, now-arrived, &status)
 	})
 	return status
 }

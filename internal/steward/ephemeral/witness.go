@@ -52,14 +52,14 @@ func (c *clerk) newCover() daemon.Witness {
 
 // SetMaster records whether the steward holds a term.
 func (n *Node) SetMaster(holds bool) {
-	if n.clerk != nil && n.clerk.hold.master.Swap(holds) != holds {
+	if n.clerk.hold.master.Swap(holds) != holds {
 		n.wakeUp()
 	}
 }
 
 // Witness returns the state of the witness, or nil if there is none. It does not wait.
 func (n *Node) Witness() *api.WitnessReport {
-	if n.clerk == nil || !n.clerk.witness.Timed() {
+	if !n.clerk.witness.Timed() {
 		return nil
 	}
 	w, now := n.cfg.Ephemeral.Witness, n.now()

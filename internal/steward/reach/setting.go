@@ -118,15 +118,6 @@ func (s *Setting) findPeers(ctx context.Context, t *Target) error {
 			return cli.Usagef("--peers: %v", err)
 		}
 		return s.consult(ctx, t, w)
-	case config.IsDNSName(s.peers):
-		name, err := config.ParseDNSName(s.peers)
-		if err != nil {
-			return cli.Usagef("--peers: %v", err)
-		} else if name.Server != "" {
-			return cli.Usagef("this command asks only the machine's DNS server; name a candidate in --endpoints")
-		}
-		t.Endpoints = []string{address(name.Name, name.Port)} // each candidate leads to the cluster
-		return nil
 	}
 	peers, err := config.ParsePeers(s.peers, secure.FromContext(ctx) != nil)
 	if err != nil {

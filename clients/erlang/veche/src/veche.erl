@@ -317,8 +317,8 @@ unfollow(Key) ->
 %% @doc Returns whether an orchestrator may give this node traffic and replace the next one. It is meant for a
 %% readiness probe, and does not wait. Once true it stays so, also without a cluster, a steward or the application.
 %%
-%% It becomes true when this node can take a vote, or there is no cluster to protect. That takes at most 31 seconds,
-%% plus 1.25 times `dns_delay' with DNS. With `store', `endpoints' or `local' it is true once the application
+%% It becomes true when this node can take a vote, or there is no cluster to protect. That takes at most 31 seconds.
+%% With `store', `endpoints' or `local' it is true once the application
 %% has started.
 -spec deployed() -> boolean().
 deployed() ->

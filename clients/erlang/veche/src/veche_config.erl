@@ -223,7 +223,7 @@ setting(Key, Value) ->
             throw({bad_setting, Key, Value})
     end.
 
-convert(Key, Ms) when is_integer(Ms), Key =:= ttl orelse Key =:= dns_delay orelse Key =:= witness_timeout ->
+convert(Key, Ms) when is_integer(Ms), Key =:= ttl orelse Key =:= witness_timeout ->
     <<(integer_to_binary(Ms))/binary, "ms">>;
 convert(Key, Value) when Key =:= priority; Key =:= spread; Key =:= crash_pause ->
     true = veche_options:is_valid(Key, Value),
@@ -231,9 +231,7 @@ convert(Key, Value) when Key =:= priority; Key =:= spread; Key =:= crash_pause -
 convert(Key, Value) when Key =:= ephemeral; Key =:= local ->
     true = is_boolean(Value),
     Value;
-convert(expect, Number) when is_integer(Number) ->
-    integer_to_binary(Number);
-convert(Key, Value) when Key =:= expect; Key =:= dns_delay; Key =:= witness; Key =:= witness_timeout ->
+convert(Key, Value) when Key =:= witness; Key =:= witness_timeout ->
     argument(Value);
 convert(Key, Value) when Key =:= store; Key =:= witness_name; Key =:= listen_peer; Key =:= advertise_peer ->
     argument(Value);
@@ -278,7 +276,6 @@ variable(Key, Text) ->
 
 flag(ephemeral, true) -> <<"--ephemeral">>;
 flag(local, true) -> <<"--local">>;
-flag(dns_delay, Value) -> <<"--dns-delay=", Value/binary>>;
 flag(witness_timeout, Value) -> <<"--witness-timeout=", Value/binary>>;
 flag(listen_peer, Value) -> <<"--listen-peer=", Value/binary>>;
 flag(advertise_peer, Value) -> <<"--advertise-peer=", Value/binary>>;

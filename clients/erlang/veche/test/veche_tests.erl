@@ -32,9 +32,6 @@ settings_take_every_kind_of_text_test() ->
             {{failure_domain, "z1"}, <<"--failure-domain=z1">>},
             {{listen_peer, ":0"}, <<"--listen-peer=:0">>},
             {{advertise_peer, <<"[::1]:1">>}, <<"--advertise-peer=[::1]:1">>},
-            {{expect, 5}, <<"--expect=5">>},
-            {{dns_delay, 500}, <<"--dns-delay=500ms">>},
-            {{dns_delay, "40s"}, <<"--dns-delay=40s">>},
             {{witness_timeout, 9000}, <<"--witness-timeout=9000ms">>},
             {{witness_timeout, "10m"}, <<"--witness-timeout=10m">>},
             {{args, ['--kill-overdue']}, <<"--kill-overdue">>}

@@ -3,8 +3,8 @@ package diskless
 import "cmp"
 
 const (
-	// doubtMax is how long a candidate that is old enough to vote may hold a deploy up.
-	doubtMax Time = 30_000
+	// DeployMax is how long a candidate may hold a deploy up.
+	DeployMax Time = 30_000
 	// vacancyMin is how long no cluster must be found. It outlasts a partial answer of DNS, a firewall that
 	// has yet to learn of a new container, and the time until a leader outside the list calls.
 	vacancyMin Time = 3000
@@ -15,9 +15,6 @@ type deploy struct {
 	passed string // why; empty before
 	empty  Time   // since when the Source has found no cluster; 0 otherwise
 }
-
-// DeployMax returns the age at which a candidate lets its deploy go on in any case.
-func (c Config) DeployMax() Time { return Stretch(c.Delay) + doubtMax }
 
 // Deployed returns why an orchestrator may give this candidate traffic and replace the next one, or "". Unlike State,
 // it never changes its mind. sure is false if only the time has run out. The caller asks several times a second.
@@ -36,8 +33,8 @@ func (n *Node) Deployed(now Time) (why string, sure bool) {
 		d.passed = votes
 	case n.vacant(now):
 		d.passed = vacant
-	case now-n.Started >= n.DeployMax():
-		d.passed = "after " + Seconds(n.DeployMax()) + ", " + trouble
+	case now-n.Started >= DeployMax:
+		d.passed = "after " + Seconds(DeployMax) + ", " + trouble
 	}
 	return d.passed, d.passed == votes || d.passed == vacant
 }

@@ -16,7 +16,7 @@
 //	a ends, and d lets the deploy go on                                      leave.go, deploy.go
 //
 // The package never decides when a cluster may be founded, or which one is this deployment's. That takes evidence
-// from outside, a Source. Package witness has the one that is recommended, and package listing has DNS and fixed lists.
+// from outside, a Source. Package witness has one.
 //
 // Start reading with node.go and source.go. Package sim/deploys runs Nodes on real Raft, and package ephemeral runs
 // one on a machine.

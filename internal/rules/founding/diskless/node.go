@@ -8,10 +8,8 @@ import (
 
 // Settings describe one candidate.
 type Settings struct {
-	Config
-	Name   string
-	Zone   string // its failure domain; may be empty
-	Joiner bool   // it never founds a cluster, and so is the last to get a vote
+	Name string
+	Zone string // its failure domain; may be empty
 }
 
 // A Seat is a candidate's place in a cluster, for which it runs a member. The member begins with an empty disk.
@@ -85,7 +83,7 @@ func (n *Node) Ails(why string) { n.Ailment = why }
 func (n *Node) Duty(now Time) (seat *Seat, runs bool) { return n.Seat, n.Seat != nil && n.able(now) }
 
 func (n *Node) able(now Time) bool {
-	return n.Addr != "" && n.source.Traits(now).MayVote && now >= n.restUntil
+	return n.Addr != "" && now >= n.restUntil
 }
 
 // Ended records that the member has stopped by itself: because it was removed, or has failed.
@@ -121,13 +119,12 @@ func (n *Node) View() *View { return &n.view }
 func (n *Node) Status(now Time) Status { return n.status(now, nil) }
 
 func (n *Node) status(now Time, asker *Status) Status {
-	traits := n.source.Traits(now)
 	c := Status{
 		Answer: Answer{ID: n.ID, Live: n.Live(now)}, Name: n.Name, Addr: n.Addr, Age: now - n.Started,
-		Joiner: n.Joiner, Able: n.able(now), Guest: n.guest, Settled: n.settled, Wish: n.Wish,
-		Ails: n.Ailment != "" || traits.Unlisted, Unlisted: traits.Unlisted,
-		Place: n.place(), Shy: n.voteBackoff.lasts(now), Compares: true, Revision: n.Revision,
-		View: n.view, Leads: n.Leads(now), Crowd: len(n.Office.Reports), Vacant: traits.Founds && n.deploy.empty != 0,
+		Able: n.able(now), Guest: n.guest, Settled: n.settled, Wish: n.Wish,
+		Ails:  n.Ailment != "",
+		Place: n.place(), Shy: n.voteBackoff.lasts(now), Revision: n.Revision,
+		View: n.view, Leads: n.Leads(now), Crowd: len(n.Office.Reports),
 	}
 	if n.Seat != nil {
 		if c.Voters, c.Outgoing = n.Member.Config.Voters, n.Member.Config.Outgoing; c.Voters == nil {
@@ -182,7 +179,7 @@ func (n *Node) Accept(now Time, c *Status, trust Trust) {
 	if trust.Ignored {
 		return
 	}
-	if trust.Kin && c.View.After(&n.view) {
+	if c.View.After(&n.view) {
 		n.adopt(now, &c.View)
 	}
 	if c.Leads && !n.view.After(&c.View) && c.View.Cluster == n.view.Cluster {
@@ -194,7 +191,7 @@ func (n *Node) Accept(now Time, c *Status, trust Trust) {
 			n.Unseat()
 		}
 	}
-	if n.Shares(&c.View) || c.View.Term == 0 && !trust.Foreign {
+	if n.Shares(&c.View) || c.View.Term == 0 {
 		n.Office.note(now, c)
 	}
 	n.meet(now, c, trust)

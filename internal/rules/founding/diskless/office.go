@@ -53,10 +53,10 @@ func (o *Office) note(now Time, c *Status) {
 		r.leaving = cmp.Or(r.leaving, now)
 	}
 	r.Status, r.Last = Status{
-		Answer: c.Answer, Name: c.Name, Addr: c.Addr, Age: c.Age, Joiner: c.Joiner, Able: c.Able, Guest: c.Guest,
+		Answer: c.Answer, Name: c.Name, Addr: c.Addr, Age: c.Age, Able: c.Able, Guest: c.Guest,
 		Ails: c.Ails, Settled: c.Settled, Wish: wish,
 	}, now
-	r.Place, r.Shy, r.Unlisted, r.Pod = c.Place, c.Shy, c.Unlisted, c.Pod
+	r.Place, r.Shy, r.Pod = c.Place, c.Shy, c.Pod
 }
 
 // Knows reports whether the candidate at an address has reported recently.
@@ -144,7 +144,7 @@ func (n *Node) Observe(now Time, m Local) {
 		policy := n.source.Policy()
 		v := View{
 			Cluster: m.Cluster, Term: m.Term, Index: m.ConfigIndex, Leader: m.Self, Config: m.Config.Clone(),
-			Revision: m.Revision, Size: policy.Size, List: policy.List, Epoch: policy.Epoch,
+			Revision: m.Revision, Size: policy.Size, Epoch: policy.Epoch,
 		}
 		if v.After(old) {
 			n.Office.viewed = now
@@ -189,9 +189,7 @@ func (n *Node) Upkeep(now Time) []raft.Change {
 
 // sitters returns the members, with the leader last.
 func (n *Node) sitters(now Time) (all []sitter) {
-	m, policy, unlisted := &n.Member, n.source.Policy(), n.source.Traits(now).Unlisted
-	listedWaits := slices.ContainsFunc(n.spares(), func(x raft.Member) bool { return !n.joiner(x.ID) }) ||
-		slices.ContainsFunc(m.Config.Learners, func(id raft.NodeID) bool { return !n.joiner(id) })
+	m, policy := &n.Member, n.source.Policy()
 	for _, p := range m.Peers {
 		if x, member := m.Config.Member(p.ID); member {
 			s := sitter{id: p.ID, votes: slices.Contains(m.Config.Voters, p.ID), caughtUp: p.CaughtUp}
@@ -200,7 +198,7 @@ func (n *Node) sitters(now Time) (all []sitter) {
 			s.overdue = !s.votes && (silence > Patience || n.Office.succeeded(x))
 			if r := n.Office.Reports[CandidateID(p.ID)]; r != nil {
 				s.wish, s.overdue = wishOf(r.Wish, r.Ails), s.overdue || mustGo(now, r.leaving)
-				s.unlisted, s.place, s.placed = r.Unlisted, r.Place, true
+				s.place, s.placed = r.Place, true
 			}
 			if policy.DropsSilent && s.votes && s.silent && silence > Patience {
 				s.wish = Leave // two voters outlast a pause, and either can begin again alone
@@ -209,15 +207,11 @@ func (n *Node) sitters(now Time) (all []sitter) {
 		}
 	}
 	all = append(all, sitter{
-		id: m.Self, votes: true, wish: wishOf(n.Wish, n.Ailment != "" || unlisted), overdue: mustGo(now, n.Office.Leaving),
-		unlisted: unlisted, place: n.place(), placed: true,
+		id: m.Self, votes: true, wish: wishOf(n.Wish, n.Ailment != ""), overdue: mustGo(now, n.Office.Leaving),
+		place: n.place(), placed: true,
 	})
-	dismissUnlisted(all)
 	if policy.DropsAiling {
 		n.dismissAiling(all)
-	}
-	if at := slices.IndexFunc(all, func(s sitter) bool { return s.votes && n.joiner(s.id) }); at >= 0 && listedWaits {
-		all[at].wish = max(all[at].wish, Retire) // only listed voters can begin again
 	}
 	return all
 }
@@ -231,14 +225,6 @@ func wishOf(w Wish, ails bool) Wish {
 	return w
 }
 
-func (n *Node) joiner(id raft.NodeID) bool {
-	if id == n.Member.Self {
-		return n.Joiner
-	}
-	r := n.Office.Reports[CandidateID(id)]
-	return r != nil && r.Joiner
-}
-
 // Answered returns when a member last answered its leader, or 0.
 func (n *Node) Answered(now Time, p raft.PeerStatus) Time {
 	if p.LastContact == 0 {
@@ -250,10 +236,10 @@ func (n *Node) Answered(now Time, p raft.PeerStatus) Time {
 // Millis converts a duration of Raft.
 func Millis(d raft.Duration) Time { return Time(d / raft.Millisecond) }
 
-// spares returns the candidates that could become members. The youngest is first, since a deploy replaces it last. Joiners come last.
+// spares returns the candidates that could become members. The youngest is first, since a deploy replaces it last.
 func (n *Node) spares() (spares []raft.Member) {
 	order := func(a, b *Report) int {
-		return cmp.Or(cmp.Compare(rank(a.Joiner), rank(b.Joiner)), cmp.Compare(a.Age-a.Last, b.Age-b.Last),
+		return cmp.Or(cmp.Compare(a.Age-a.Last, b.Age-b.Last),
 			cmp.Compare(a.ID, b.ID))
 	}
 	taken := map[string]bool{n.Addr: true}

@@ -12,15 +12,14 @@ type Purpose uint8
 // The purposes.
 const (
 	Follow Purpose = iota // ask the leader, which may wait for Hold
-	Call                  // as the leader, ask new candidates, and listed ones that have not reported
+	Call                  // as the leader, ask new candidates
 	Search                // ask a few candidates for a leader
-	Muster                // resolve the name, ask every listed address for Pledge, and call Round
 )
 
-// A Query is whom a candidate asks next. It passes each answer to Replied as it arrives, and then all to Done or Round.
+// A Query is whom a candidate asks next. It passes each answer to Replied as it arrives, and then all to Done.
 type Query struct {
 	Purpose Purpose
-	To      []string // nil for Muster
+	To      []string
 }
 
 // A Stamp changes when a Query is outdated, and when answers that wait must be sent.
@@ -33,16 +32,11 @@ type Stamp struct {
 	id      CandidateID
 	wish    Wish
 	able    bool
-	founds  bool
-	dropped bool
 	news    News
 }
 
 // Outdated reports whether a Query that began at s is to be given up at a later Stamp.
 func (s Stamp) Outdated(p Purpose, later Stamp) bool {
-	if p == Muster { // which changes the founder's own CandidateID
-		return later.Leader != ""
-	}
 	if p == Call { // a candidate that it cannot reach makes the leader change the members, before the Call has failed
 		return !later.leads
 	}
@@ -54,7 +48,7 @@ func (n *Node) Stamp(now Time) Stamp {
 	traits := n.source.Traits(now)
 	return Stamp{
 		n.leader, n.Leads(now), n.view.Cluster, n.view.Term, n.view.Index, n.ID, n.Wish,
-		n.able(now), traits.Founds, traits.Unlisted, traits.News,
+		n.able(now), traits.News,
 	}
 }
 
@@ -86,7 +80,7 @@ func (n *Node) Others(lists ...[]string) []string {
 	return slices.DeleteFunc(slices.Compact(all), func(addr string) bool { return addr == n.Addr })
 }
 
-// Finish records the replies to a Query other than Muster, unless it was outdated.
+// Finish records the replies to a Query, unless it was outdated.
 func (n *Node) Finish(e Query, replies []Reply) {
 	switch e.Purpose {
 	case Follow:
@@ -106,7 +100,6 @@ func (n *Node) Finish(e Query, replies []Reply) {
 				n.record(r.Addr, Sighting{Wish: Leave, At: n.Heard}) // it has no use for this cluster
 			}
 		}
-	case Muster:
 	}
 	n.followed = false // a member that has stopped is not observed
 }

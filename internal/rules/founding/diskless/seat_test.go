@@ -33,22 +33,3 @@ func TestOffice_BeginsOnceTheClusterIsOpened(t *testing.T) {
 		}
 	}
 }
-
-// Goal: a joiner gives its vote to a listed candidate, since only those can begin again, and to no other joiner.
-func TestOffice_PrefersListedVoters(t *testing.T) {
-	for name, c := range map[string]struct{ voterJoins, spareJoins, moves bool }{
-		"both are listed":      {false, false, false},
-		"the voter has joined": {true, false, true},
-		"both have joined":     {true, true, false},
-	} {
-		leader, spare := leading(nil, 500, 400, 400), nodeAt("d", 100)
-		spare.Ended(1, false)
-		ofVoter, ofSpare := voterAt("a", 11).Status(500), spare.Status(500)
-		ofVoter.Joiner, ofSpare.Joiner = c.voterJoins, c.spareJoins
-		leader.hear(500, &ofVoter)
-		leader.hear(500, &ofSpare)
-		if changes := leader.Upkeep(500); (changes != nil) != c.moves {
-			t.Errorf("%s: the leader does %v", name, changes)
-		}
-	}
-}

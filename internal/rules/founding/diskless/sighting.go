@@ -3,7 +3,6 @@ package diskless
 import (
 	"cmp"
 	"maps"
-	"slices"
 )
 
 // A Sighting is the latest that is known of the candidate at an address. Unlike a report, it outlasts that candidate
@@ -11,21 +10,20 @@ import (
 type Sighting struct {
 	ID     CandidateID `json:"Badge"`
 	Wish   Wish
-	Client bool     `json:",omitempty"` // a fixed list lacks it, so it never votes
-	Also   []string `json:",omitempty"` // its other listed addresses
-	At     Time     // in a Status, it counts from when that was made
+	Client bool `json:",omitempty"` // a fixed list lacks it, so it never votes
+	At     Time // in a Status, it counts from when that was made
 }
 
 // meet records the sender of a Status, and those that the sender has seen. A newcomer counts although its
 // listing differs, as it may for the delay. A mistake costs only a wait.
 func (n *Node) meet(now Time, c *Status, trust Trust) {
-	s := Sighting{ID: c.ID, Wish: c.Wish, Client: trust.Client, Also: c.Also, At: now}
+	s := Sighting{ID: c.ID, Wish: c.Wish, Client: trust.Client, At: now}
 	if n.Shares(&c.View) {
 		for addr, other := range c.Sightings {
 			other.At += now
 			n.record(addr, other)
 		}
-	} else if c.Live || c.Age > Stretch(n.Delay) && trust.Foreign {
+	} else if c.Live {
 		s.Wish, s.ID = Leave, 0 // it has no use for this cluster
 	}
 	if c.Addr != "" {
@@ -54,11 +52,10 @@ func (n *Node) record(addr string, s Sighting) bool {
 	return !known
 }
 
-// Forget drops the Sightings of silent candidates that are not listed, once DNS cannot be late with them.
+// Forget drops the Sightings of silent candidates.
 func (n *Node) Forget(now Time) {
-	listed := n.source.Traits(now).Listing
 	maps.DeleteFunc(n.Sightings, func(addr string, s Sighting) bool {
-		return now-s.At > n.Delay+ContactMax && !slices.Contains(listed, addr)
+		return now-s.At > ContactMax
 	})
 }
 

@@ -6,7 +6,7 @@ import (
 )
 
 // A Source is the evidence by which candidates find their cluster, or may found one.
-// Packages witness and listing each have one. It reads the Facts of its Node.
+// Package witness has one. It reads the Facts of its Node.
 type Source interface {
 	// Traits returns what the evidence says of this candidate. It must call no method of the Node.
 	Traits(now Time) Traits
@@ -37,10 +37,10 @@ type Exchange interface {
 	Query(now Time) Query
 	// Replied records the Status with which an address has answered, and returns the Reply for Done.
 	Replied(now Time, addr string, c *Status) Reply
-	// Done records the replies to a Query other than Muster, unless it was outdated.
+	// Done records the replies to a Query, unless it was outdated.
 	Done(q Query, replies []Reply)
-	// Asked records the Status of a candidate that asks. pledge is 0 unless that calls a Roll.
-	Asked(now Time, c *Status, pledge RollID)
+	// Asked records the Status of a candidate that asks.
+	Asked(now Time, c *Status)
 	// Holds reports whether the answer to that Status may wait, since it has no news.
 	Holds(now Time, c *Status) bool
 }
@@ -53,13 +53,8 @@ type Rules struct {
 
 // Traits are what a Source says of its own candidate.
 type Traits struct {
-	MayVote  bool // it may run a member now
-	Unlisted bool // see Status
-	Founds   bool // the others leave each founding to it
-
-	Listing []string // the addresses that are listed at present
-	Crowd   int      // about how many candidates there are
-	News    News
+	Crowd int // about how many candidates there are
+	News  News
 }
 
 // News is the part of a Stamp that comes from a roster.
@@ -88,8 +83,7 @@ type Policy struct {
 	DropsSilent bool // a voter that has long been silent leaves even without a successor
 	DropsAiling bool // so does one of two voters that ails
 
-	List  []string    // for the View
-	Epoch raft.NodeID // likewise
+	Epoch raft.NodeID // for the View
 }
 
 // An Admission says whether a candidate may get a vote.
@@ -102,10 +96,8 @@ const (
 	Barred             // no, and the cluster counts as whole without it
 )
 
-// Trust is how far a Status counts. It may be neither Kin nor Foreign.
+// Trust is how far a Status counts.
 type Trust struct {
 	Ignored bool // only its revision counts
-	Kin     bool // it is shown to come from this deployment, so it may change the candidate's cluster
-	Foreign bool // it seems to come from another deployment
 	Client  bool // its sender can never vote
 }

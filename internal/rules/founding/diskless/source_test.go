@@ -16,7 +16,7 @@ var (
 // trusting is a Source that has nothing against any candidate.
 type trusting struct{ *Node }
 
-func (trusting) Traits(Time) Traits              { return Traits{MayVote: true} }
+func (trusting) Traits(Time) Traits              { return Traits{} }
 func (trusting) Describe(Time, *Status, *Status) {}
 func (trusting) Note(Time, Event)                {}
 func (s trusting) NextID() CandidateID           { return s.ID + 1 }
@@ -26,7 +26,7 @@ func (trusting) Expects(Time) bool               { return false }
 func (trusting) Readiness(Time) (State, string)  { return Ready, "" }
 func (trusting) FindsNoCluster(Time) bool        { return false }
 
-func (n *Node) hear(now Time, c *Status) { n.Accept(now, c, Trust{Kin: true}) }
+func (n *Node) hear(now Time, c *Status) { n.Accept(now, c, Trust{}) }
 
 // nodeAt returns a candidate with that Source. Its CandidateID is 1 more than id once it is a guest.
 func nodeAt(addr string, id uint64) *Node {

@@ -21,7 +21,7 @@ func places(members []sitter, except raft.NodeID) (all []Place) {
 func (n *Node) successors(members []sitter, spares []raft.Member) []raft.Member {
 	return Apart(spares, places(members, 0), func(m raft.Member) (int, Place) {
 		r := n.Office.Reports[CandidateID(m.ID)]
-		return rank(r.Joiner), r.Place
+		return 0, r.Place
 	})
 }
 
@@ -64,7 +64,7 @@ func (n *Node) bestMove(voters []sitter, candidates []raft.Member) (from raft.No
 		others := places(voters, v.id)
 		for _, m := range candidates {
 			r := n.Office.Reports[CandidateID(m.ID)]
-			if r.Shy || r.Joiner && !n.joiner(v.id) {
+			if r.Shy {
 				continue // it might lose the vote again
 			}
 			if g := gain(v.place, r.Place, others); g.compare(best) > 0 {
@@ -119,7 +119,7 @@ func (n *Node) Huddled(now Time) []raft.NodeID {
 		n.Office.huddled = 0
 		return nil
 	}
-	if n.Office.huddled = cmp.Or(n.Office.huddled, now); now-n.Office.huddled < huddleMax+Stretch(n.Delay) {
+	if n.Office.huddled = cmp.Or(n.Office.huddled, now); now-n.Office.huddled < huddleMax {
 		return nil
 	}
 	return voters

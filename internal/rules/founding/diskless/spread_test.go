@@ -28,7 +28,7 @@ func placed(members string, learners int, words string) *Node {
 	n := presides(presides(voterAt("a", 11), present-GatherTime, members, learners), present, members, learners)
 	for k, word := range strings.Fields(words) {
 		c := statusAt(string(rune('a'+k)), map[bool]Wish{true: Leave}[strings.Contains(word, "x")])
-		c.Able, c.Place, c.Shy, c.Joiner = true, placeIn(word), strings.Contains(word, "s"), strings.Contains(word, "j")
+		c.Able, c.Place, c.Shy = true, placeIn(word), strings.Contains(word, "s")
 		if k == 0 {
 			n.Zone = c.Place.Zone
 			n.RunsOn(c.Place.Machine)
@@ -61,7 +61,6 @@ func TestSpread(t *testing.T) {
 		{"beside such a voter", "abc", 0, "1 - 1 3", "add d"},
 		{"a voter has not reported", "abc", 0, "1 ? 1 3", ""},
 		{"a shy spare", "abc", 0, "1 1 2 3s", ""},
-		{"a joiner", "abc", 0, "1 1 2 3j", ""},
 		{"a successor", "abc", 0, "1 2 3x 1 2 3s", "add f"},
 		{"two successors", "a", 0, "1 1 2 2 3", "add c add e"},
 		{"too many founders", "abcd", 0, "1 2 3 3", "remove c"},

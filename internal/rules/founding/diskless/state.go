@@ -24,8 +24,6 @@ func (n *Node) State(now Time) (s State, why string) {
 	switch {
 	case n.Wish != Stay:
 		return Ending, "this candidate is shutting down"
-	case !n.source.Traits(now).MayVote && !n.Young(now):
-		return s, why
 	case now < n.restUntil:
 		return Stuck, "the voter of this candidate has failed"
 	case n.Ailment != "":
@@ -39,9 +37,6 @@ func (n *Node) State(now Time) (s State, why string) {
 	}
 	return s, why
 }
-
-// Young reports whether the candidate has run for less than the delay.
-func (n *Node) Young(now Time) bool { return now-n.Started < Stretch(n.Delay) }
 
 // Silence returns who has not answered and why, or "".
 func Silence(replies []Reply) string {

@@ -13,18 +13,8 @@ type CandidateID uint64
 
 // An Answer is what a candidate tells a founder.
 type Answer struct {
-	ID      CandidateID `json:"Badge"` // 0 stands for an address that has not answered
-	Pledged RollID
-	Live    bool // its cluster has a leader, or a majority that can elect one
-}
-
-// A RollID names one attempt to found a cluster. It must be random, and not 0.
-type RollID uint64
-
-// A Plan is a new cluster. It may reach its voters at any later time.
-type Plan struct {
-	Roll   RollID
-	Voters []CandidateID
+	ID   CandidateID `json:"Badge"` // 0 stands for an address that has not answered
+	Live bool        // its cluster has a leader, or a majority that can elect one
 }
 
 // A Wish says whether a candidate wants to be a voter.
@@ -43,7 +33,6 @@ type Status struct {
 	Name    string
 	Addr    string // of its peer port; empty while it has none that is listed
 	Age     Time
-	Joiner  bool // it knows no listing, only some candidates
 	Able    bool // it may run a member now
 	Guest   bool // its CandidateID may become a member's id
 	Ails    bool // it lacks room, is stuck or is Unlisted, and so votes only if no other candidate can
@@ -52,17 +41,10 @@ type Status struct {
 
 	Place     Place
 	Shy       bool                // it has lately lost a Seat, and so gets none merely for its Place
-	Unlisted  bool                // DNS has dropped it, so its member is about to stop
-	Also      []string            // its listed addresses besides Addr
 	Sightings map[string]Sighting // from a leader to a member
-
-	Listing    []string // its recent one; nil if it has none, and between a leader and those that follow it
-	ListingAge Time     // how long ago the query for Listing was sent
-	Compares   bool     // false in release 70d586e7, which never sends a Listing
 
 	Voters   []raft.NodeID // of its member's latest configuration; nil if it has no member
 	Outgoing []raft.NodeID // the same, while that configuration is joint
-	Outgrown bool          // its cluster has members that its list does not name
 	Revision int64         // the highest that it knows of
 
 	View      View
@@ -70,10 +52,6 @@ type Status struct {
 	Crowd     int    // from a leader: how many candidates report to it
 	Spare     bool   // from a leader: the cluster has all its voters without the candidate that has asked
 	Unreached string // from a leader: why it could not connect to that candidate
-
-	Finding  string    // from a founder: what it waits for
-	Vacant   bool      // from a founder: no listed address can have a living cluster
-	Founding *Founding // from a founder: the result of its Roll
 
 	Pod *PodStatus `json:",omitempty"` // nil without a roster
 }
@@ -106,7 +84,6 @@ type View struct {
 	Config   raft.Configuration
 	Revision int64       // of the store, when the View was made
 	Size     int         // how many voters the cluster wants
-	List     []string    // of the founders, if it is fixed
 	Epoch    raft.NodeID `json:",omitempty"` // of the cluster's Roster
 }
 
@@ -126,13 +103,6 @@ func (v *View) Voters() (addrs []string) {
 		}
 	}
 	return addrs
-}
-
-// A Founding is a Plan, with what its voters need to start.
-type Founding struct {
-	Plan
-	Config raft.Configuration
-	Floor  int64 // the least revision at which the cluster may begin
 }
 
 // A Reply is the result of asking one address.

@@ -15,7 +15,6 @@ type sitter struct {
 	silent   bool
 	overdue  bool // a learner that cannot be starting any more, or a voter that has wanted to leave for successorMax
 	wish     Wish
-	unlisted bool
 	place    Place
 	placed   bool // it has told this leader its Place
 }

@@ -44,7 +44,7 @@ func (n *Node) Done(q diskless.Query, replies []Reply) {
 }
 
 // Asked implements diskless.Exchange. A candidate with a witness pledges itself unasked.
-func (n *Node) Asked(now Time, c *Status, _ diskless.RollID) { n.Hear(now, c) }
+func (n *Node) Asked(now Time, c *Status) { n.Hear(now, c) }
 
 // Holds implements diskless.Exchange.
 func (n *Node) Holds(now Time, c *Status) bool {
@@ -83,7 +83,7 @@ func (n *Node) answer(now Time) roster.Answer {
 // Hear records the Status of another candidate, whether it has asked or answered.
 func (n *Node) Hear(now Time, c *Status) {
 	counts := c.Pod != nil && n.hearRoster(now, c)
-	n.Accept(now, c, diskless.Trust{Ignored: !counts, Kin: true, Client: c.Addr == ""})
+	n.Accept(now, c, diskless.Trust{Ignored: !counts, Client: c.Addr == ""})
 }
 
 // hearRoster records the PodStatus of another candidate. It reports whether the rest of the Status counts.

@@ -99,7 +99,7 @@ func (n *Node) Tested(at Time) { n.tested = at }
 func (n *Node) Traits(Time) diskless.Traits {
 	news := diskless.News{Epoch: n.known.Epoch, Wants: n.wants, Grants: n.grants, Revivals: n.revivals}
 	news.Master = n.master && n.Seat != nil
-	return diskless.Traits{MayVote: true, Crowd: n.crowd(), News: news}
+	return diskless.Traits{Crowd: n.crowd(), News: news}
 }
 
 // NextID implements diskless.Source.
