@@ -41,7 +41,6 @@ func TestStart_RefusesAWitnessBesideAnotherCluster(t *testing.T) {
 		{"--endpoints", Config{Endpoints: []string{address}}},
 		{"--join", Config{Join: []string{address}}},
 		{"--peers", Config{Peers: map[string]string{"a": address}}},
-		{"--peers", Config{PeersKubernetes: "kubernetes:app:1"}},
 		{"--peers", Config{Args: []string{"--peers", "a=" + address}}},
 		{"--witness", Config{Args: []string{"--witness=kubernetes:other"}}},
 	} {

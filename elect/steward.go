@@ -62,9 +62,6 @@ type Steward struct {
 // Start starts a steward and waits until it has accepted its settings. If it refuses them, the
 // error is a StewardError. The service, store or witness need not be reachable yet.
 func Start(cfg Config) (*Steward, error) {
-	if cfg.PeersKubernetes != "" && len(cfg.Peers) > 0 {
-		return nil, errors.New("elect: set either Peers or PeersKubernetes")
-	}
 	if err := cfg.checkSource(); err != nil {
 		return nil, err
 	}

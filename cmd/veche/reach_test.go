@@ -55,7 +55,6 @@ func TestReach_WitnessInKubernetes(t *testing.T) {
 		token := a.Elect(k.Witness(), secret).Work("job").NextToken()
 		o.gets("elections", cli.OK, atOnce, fmt.Sprint(token))
 		o.gets("status", statusHealthy, atOnce, "holds the witness")
-		o.gets("elections --peers=kubernetes:job:7000", cli.OK, atOnce, fmt.Sprint(token))
 		o.on.Account = &platform.Account{}
 		o.gets("elections", cli.Failed, atOnce, "kubectl exec")
 	})

@@ -19,10 +19,8 @@ func TestEphemeral_WrongSettings(t *testing.T) {
 		list, file := "--peers="+testbed.List(a, b, c), filepath.Join(bed.TempDir(), "file")
 		testenv.Check(bed, os.WriteFile(file, nil, 0o600))
 		for cause, flags := range map[string]string{
-			"--ephemeral needs --witness":           "--ephemeral --endpoints=" + a.PeerAddr(),
-			"at most 10s":                           "--witness=kubernetes:app --ttl=11s",
-			"kubernetes:app:7000 needs --ephemeral": "--peers=kubernetes:app:7000",
-			"form kubernetes:LEASE:PORT":            "--ephemeral --peers=kubernetes:app",
+			"--ephemeral needs --witness": "--ephemeral --endpoints=" + a.PeerAddr(),
+			"at most 10s":                 "--witness=kubernetes:app --ttl=11s",
 
 			"form kubernetes:LEASE":             "--witness=app",
 			"without a port":                    "--witness=kubernetes:app:7000",
@@ -35,8 +33,6 @@ func TestEphemeral_WrongSettings(t *testing.T) {
 			"needs a fixed port":                "--witness=kubernetes:app --listen-peer=127.0.0.1:0",
 			"one secret in VECHE_SECRET":        "--witness=kubernetes:app",
 			"a Lease can be used only in a pod": "--witness=kubernetes:app --listen-peer=" + a.PeerAddr(),
-
-			"an IP address of this pod": "--ephemeral --peers=kubernetes:app:7000 --advertise-peer=127.0.0.1:7001",
 		} {
 			words := strings.Fields(flags)
 			for k, word := range words {

@@ -130,9 +130,8 @@ func (a *trial) drain() time.Duration {
 }
 
 var (
-	viaNewProgram = through(withPeers, shipped, withPeers, released)
-	overAndBack   = through(shipped, witnessed)
-	directly      = through(shipped, released)
+	overAndBack = through(shipped, witnessed)
+	directly    = through(shipped, released)
 )
 
 // through deploys some versions in turn.

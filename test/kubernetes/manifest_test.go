@@ -29,7 +29,6 @@ type version struct{ manifest, program string }
 var (
 	shipped   = version{}
 	command   = version{program: "/veche"}
-	withPeers = version{manifest: peersManifest}
 	released  = version{manifest: peersManifest, program: "/released/node"}
 	witnessed = version{program: "/witnessed/node"}
 	clientGo  = version{program: "/client-go"}

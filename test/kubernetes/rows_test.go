@@ -66,7 +66,6 @@ func shortRun() []row {
 		founding = time.Minute
 	)
 	rows := slices.Concat(
-		newRow("from the release in two deploys, and back", handOver, viaNewProgram, longestTTL).from(released).with(3),
 		newRow("from the release in one deploy, and back", handOver, directly, longestTTL).from(released).with(1),
 		newRow("from the first witness, and back", handOver, overAndBack, longestTTL).from(witnessed).with(2),
 		newRow("four ends in the history", founding, (*trial).endInFourWays, longestTTL).with(3),
@@ -75,7 +74,6 @@ func shortRun() []row {
 		newRow("deploy with the least rights", handOver, (*trial).deploy, longestTTL, noPodRights, noLabel).with(1),
 		newRow("job of the command crashes", handOver, (*trial).crashJob, longestTTL).from(command).with(2),
 		newRow("all killed", founding, (*trial).killAll).with(3),
-		newRow("all killed, with --peers", founding, (*trial).killAll).from(withPeers).with(3),
 		newRow("Lease deleted", none, eraseLease(deleteLease), longestTTL).with(1),
 		newRow("standby killed again and again", none, (*trial).killStandby, longestTTL).with(2),
 		newRow("machine of the master lost", founding, (*trial).loseMaster, longestTTL).with(2),
@@ -127,12 +125,10 @@ func deployRows() []row {
 		newRow("deploy and rollback", quick, (*trial).deployAndRollBack).compared(1, 2, 3, 6),
 		newRow("deploy and rollback with full surge", quick, (*trial).deployAndRollBack, fullSurge).with(2, 3, 6),
 		newRow("deploy with the least rights", quick, (*trial).deploy, noPodRights, noLabel).with(1, 2, 3),
-		newRow("deploy with --peers", quick, (*trial).deploy).from(withPeers).with(1, 3),
 		unprobed.with(1, 2, 3),
 		newRow("rollback midway", quick, (*trial).rollBackMidway).with(1, 2, 3),
 		newRow("drain", quick, (*trial).drain).compared(1, 2, 3),
 		newRow("drain with preStop", quick, (*trial).drain, lateStop).with(1),
-		newRow("from the release in two deploys, and back", quick, viaNewProgram).from(released).with(1, 2, 3),
 		newRow("from the release in one deploy, and back", quick, directly).from(released).with(1, 2, 3),
 		newRow("from the release with its Lease pruned", quick, (*trial).upgradeAndPrune).from(released).with(1, 2, 3),
 	)

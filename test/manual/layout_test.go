@@ -11,8 +11,7 @@ import (
 )
 
 const (
-	indexPage     = "docs/README.md"
-	upgradingPage = "docs/operate/upgrading.md"
+	indexPage = "docs/README.md"
 )
 
 // wordsMax is the most hand-written English that all pages together may have.
@@ -75,21 +74,6 @@ func TestPages_OnlyTheChangelogNamesReleases(t *testing.T) {
 		for _, r := range releases.All {
 			if p.Path != "CHANGELOG.md" && strings.Contains(p.Text, r.Commit[:7]) {
 				t.Errorf("%s names the release %s; move that to the changelog", p.Path, r.Commit)
-			}
-		}
-	}
-}
-
-// Goal: no guide needs the page of the ways without a witness.
-func TestGuides_NeedNoClosedPage(t *testing.T) {
-	mayLink := []string{indexPage, upgradingPage, "docs/start/guarantees.md"}
-	for _, p := range Pages(t) {
-		if path.Dir(p.Path) == ReferenceDir || slices.Contains(mayLink, p.Path) {
-			continue
-		}
-		for _, closed := range []string{"ephemeral.md"} {
-			if strings.Contains(p.Text, closed) {
-				t.Errorf("%s links to %s, which is only for existing deployments", p.Path, closed)
 			}
 		}
 	}

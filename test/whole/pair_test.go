@@ -21,7 +21,7 @@ func TestMaster_OfTwoReplicasOutlastsAPause(t *testing.T) {
 				api, masters, pods := c.AddKubernetes(), newRun(c, 1).newMasters("app"), []*testbed.Member{c.Add("a"), c.Add("b")}
 				for _, m := range pods {
 					api.AddPod(m, testbed.Pod{})
-					m.Elect("--ephemeral", api.Peers(), fmt.Sprint("--ttl=", ttl))
+					m.Elect(api.Witness(), fmt.Sprint("--ttl=", ttl))
 					masters.campaign(m)
 				}
 				pods[0].AwaitVoters(pods...)

@@ -21,9 +21,7 @@ func (r *run) playPods(f features) {
 	w.recovers()
 	w.masters.awaitTerm()
 	w.countLogs()
-	if r.mustHaveSeen(sawKept); f.witness {
-		r.mustHaveSeen(sawBound, sawPair)
-	}
+	r.mustHaveSeen(sawKept, sawBound, sawPair)
 }
 
 // steps returns what happens to the workload. A witness gets storms, and so only a few of the common steps.
@@ -40,13 +38,8 @@ func (w *workload) steps() []func() {
 			rounds = append(rounds, w.troubled(func() { w.sufferTampered(part) }))
 		}
 	}
-	if w.features.witness {
-		steps, rounds = w.someOf(append(steps, w.changeTimeout), 3), w.someOf(rounds, 2)
-		steps = append(steps, w.losePartner, w.stormAfterRecovery, w.stormAfterRecovery)
-	}
-	if w.features.visits {
-		steps = append(steps, w.visitOtherFlag)
-	}
+	steps, rounds = w.someOf(append(steps, w.changeTimeout), 3), w.someOf(rounds, 2)
+	steps = append(steps, w.losePartner, w.stormAfterRecovery, w.stormAfterRecovery)
 	return append(steps, rounds...)
 }
 

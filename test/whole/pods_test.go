@@ -49,26 +49,20 @@ func (r *run) startWorkload(f features) *workload {
 	w.store, w.api = &lease{Kubernetes: w.k, w: w}, w.k.Store
 	r.Add("idle") // so that a single pod has a link to lose
 	w.recovers, w.masters.stores = w.awaitRecovery, true
-	if w.template = w.withRoster(ttl, 0); f.brief {
+	if w.template = w.withRoster(ttl, timeout); f.brief {
 		w.template = w.withRoster(ttl, timeoutMin)
-	} else if f.witness {
-		w.template = w.withRoster(ttl, timeout)
 	}
-	if w.store.heal(); w.k != nil && f.witness && oneIn(r.draws, 2) {
+	if w.store.heal(); w.k != nil && oneIn(r.draws, 2) {
 		w.k.DeleteLease()
 	}
 	w.scaleTo(w.replicas)
 	return w
 }
 
-// withRoster returns a template with --witness, or with --peers kubernetes: if the timeout is 0.
+// withRoster returns a template with --witness.
 func (w *workload) withRoster(ttl, witnessTimeout time.Duration) template {
 	flags := w.store.witness()
-	switch witnessTimeout {
-	case 0:
-		flags = []string{w.k.Peers(), "--ephemeral"}
-	case timeout:
-	default:
+	if witnessTimeout != timeout {
 		flags = append(flags, fmt.Sprint("--witness-timeout=", witnessTimeout))
 	}
 	t := w.withFlags(ttl, flags...)
@@ -222,17 +216,6 @@ func (w *workload) changeTTL() {
 
 func (w *workload) changeTimeout() {
 	w.rollTo(w.withRoster(w.template.ttl, pick(w.draws, timeoutMin, 8*time.Second, 20*time.Second)))
-}
-
-// visitOtherFlag rolls over from --witness to --peers kubernetes: and back, or the other way round.
-func (w *workload) visitOtherFlag() {
-	home, other := w.template, timeout
-	if home.timeout != 0 {
-		other = 0
-	}
-	w.rollTo(w.withRoster(home.ttl, other))
-	w.weatherStorm()
-	w.rollTo(home)
 }
 
 // addOutsider adds a pod that reaches no other for some time.

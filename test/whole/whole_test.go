@@ -42,7 +42,6 @@ type features struct {
 	mishaps            int  // how many kinds of them the team has
 	hostNames, keyless bool // the team lists host names; it stores no keys during its mishaps
 
-	witness, visits      bool // the pods begin with --witness; they roll over to the other flag and back
 	brief                bool // their witness has the shortest timeout at first
 	unlabelled, noRights bool // they lack the label, or the rights for pods; only with a witness
 	hosts                int  // the machines on which they run
@@ -55,12 +54,8 @@ type features struct {
 func drawFeatures(seed uint64) features {
 	d := rand.New(rand.NewPCG(seed, 0))
 	if seed%4 == 0 {
-		f := features{pods: pick(d, 1, 2, 2, 3, 3, 5, 6), secret: oneIn(d, 4), witness: !oneIn(d, 5)}
-		f.hosts, f.visits = pick(d, 1, 2, 3, 3), oneIn(d, 3)
-		if f.witness && !f.visits {
-			f.unlabelled, f.noRights = oneIn(d, 3), oneIn(d, 3)
-		}
-		f.brief = f.witness && oneIn(d, 2)
+		f := features{pods: pick(d, 1, 2, 2, 3, 3, 5, 6), secret: oneIn(d, 4)}
+		f.hosts, f.unlabelled, f.noRights, f.brief = pick(d, 1, 2, 3, 3), oneIn(d, 3), oneIn(d, 3), oneIn(d, 2)
 		return f
 	}
 	if seed%8 == 6 {
@@ -88,12 +83,10 @@ func TestFixedSeeds_HaveEveryFeature(t *testing.T) {
 	if f := drawFeatures(fixedSeeds[0]); f != all {
 		t.Errorf("the first seed has only %+v", f)
 	}
-	onLease := func(f features) bool { return f.witness }
 	for what, has := range map[string]func(features) bool{
 		"a secret":                    func(f features) bool { return f.secret },
-		"pods without a witness":      func(f features) bool { return f.pods > 0 && !f.witness },
-		"a pair with a witness":       func(f features) bool { return f.pods == 2 && onLease(f) },
-		"three voters with a witness": func(f features) bool { return f.pods >= 3 && onLease(f) && f.hosts != 2 },
+		"a pair with a witness":       func(f features) bool { return f.pods == 2 },
+		"three voters with a witness": func(f features) bool { return f.pods >= 3 && f.hosts != 2 },
 		"a team":                      func(f features) bool { return f.team },
 		"voters":                      func(f features) bool { return f.voters },
 	} {

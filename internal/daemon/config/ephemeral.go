@@ -30,7 +30,7 @@ func (c *Config) checkEphemeral() (err error) {
 	case len(e.FailureDomain) > failureDomainMax || strings.ContainsFunc(e.FailureDomain, outsideDomainName):
 		return cli.Usagef("--failure-domain is %q; it must have at most %d letters, digits and characters of -_./: as in eu-west-1a", e.FailureDomain, failureDomainMax)
 	}
-	if err := c.checkByLease(); err != nil {
+	if err := c.checkByWitness(); err != nil {
 		return err
 	}
 	ports, _ := c.Ports() // checkListen reports the error

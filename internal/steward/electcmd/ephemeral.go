@@ -27,26 +27,19 @@ func (f *ephemeralFlags) declare(fs *pflag.FlagSet) {
 
 // checkEphemeral checks the flags of ephemeral candidates, and copies them into the voter's settings.
 func (e *electCall) checkEphemeral() (err error) {
-	f, byLease := &e.ephemeral, config.IsLease(e.peers)
+	f := &e.ephemeral
 	ttlMax := time.Duration(diskless.TTLMax) * time.Millisecond
 	switch {
-	case !f.on && byLease:
-		return cli.Usagef("--peers %s needs --ephemeral; candidates that keep their disks need a list, as name=host:port,…", e.peers)
+	case config.IsLease(e.peers):
+		return cli.Usagef("--peers takes a list; name a Lease in --witness kubernetes:LEASE")
 	case !f.on && f.FailureDomain != "":
 		return cli.Usagef("--failure-domain needs --ephemeral")
 	case !f.on:
 		return nil
-	case !byLease && e.witness.text == "":
+	case e.witness.text == "":
 		return cli.Usagef("--ephemeral needs --witness. With PostgreSQL, use --store; at fixed addresses, list them in --peers")
-	case e.voter.Join != "":
-		return cli.Usagef("--join and --peers exclude each other")
 	case e.TTL > ttlMax:
 		return cli.Usagef("--ttl is %v, and with --ephemeral it is at most %v, since a new cluster waits that long for an earlier master", e.TTL, ttlMax)
-	case byLease:
-		if f.Witness, err = config.ParseLease(e.peers); err != nil {
-			return cli.Usagef("--peers is %q: %v", e.peers, err)
-		}
-		f.Witness.TTL, e.peers = e.TTL, ""
 	}
 	e.voter.Ephemeral = &f.Ephemeral
 	return nil

@@ -22,7 +22,7 @@ func (c *clerk) testDisk() <-chan struct{} {
 		}
 	}
 	done := make(chan struct{})
-	if h.testing = done; !c.witness.Timed() || h.tested.Load() > max(int64(c.now())-testEvery.Milliseconds(), 0) {
+	if h.testing = done; h.tested.Load() > max(int64(c.now())-testEvery.Milliseconds(), 0) {
 		close(done)
 		return done
 	}

@@ -76,9 +76,7 @@ func Start(ctx context.Context, settings *config.Config, voters func(cluster uin
 		n.ports.close()
 		return nil, err
 	}
-	if settings.Ephemeral.Witness.Timeout != 0 {
-		n.local = n.localAddress()
-	}
+	n.local = n.localAddress()
 	if err := n.chooseSource(); err != nil {
 		n.ports.close()
 		n.seat.home.remove()
@@ -136,10 +134,7 @@ func (n *Node) wakeUp() {
 
 // tend lets time pass for the rules, and has a leader change the members.
 func (n *Node) tend() {
-	every := tendEvery
-	if w := n.cfg.Ephemeral.Witness; w.Timeout != 0 {
-		every = min(every, w.TTL/10) // one of a pair must notice the other's silence within a term
-	}
+	every := min(tendEvery, n.cfg.Ephemeral.Witness.TTL/10) // one of a pair must notice the other's silence within a term
 	for {
 		n.step(func(now diskless.Time) {
 			n.rules.Ails(n.ailment())

@@ -20,12 +20,7 @@ type workload struct {
 	flags  []string // by which the candidates find their cluster
 }
 
-// onKubernetes runs a test once some pods have a cluster with a stored value.
-func onKubernetes(t *testing.T, replicas int, test func(w *workload, pods []*testbed.Member)) {
-	runWorkload(t, replicas, func(w *workload) { w.flags = []string{"--ephemeral", w.k.Peers()} }, test)
-}
-
-// withWitness is onKubernetes with --witness, and without a Lease at first.
+// withWitness runs a test once some pods have a cluster with a stored value. They have no Lease at first.
 func withWitness(t *testing.T, replicas int, test func(w *workload, pods []*testbed.Member), flags ...string) {
 	runWorkload(t, replicas, func(w *workload) {
 		w.k.DeleteLease()

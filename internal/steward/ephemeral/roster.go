@@ -52,10 +52,7 @@ func newClerk(n *Node) (*clerk, *witness.Settings, error) {
 	// An application may hold a term from an earlier steward. The file lasts at least as long as the container.
 	mark, err := os.OpenFile(filepath.Join(filepath.Dir(n.seat.home.Name()), "veche-pod-"+filepath.Base(api.Pod.UID)), os.O_CREATE|os.O_EXCL, 0o600)
 	settings.Instance, settings.First = api.Pod, err == nil && mark.Close() == nil && !w.Later
-	if api.Creates = w.Timeout != 0; !api.Creates {
-		n.log.Info("with --peers kubernetes: a lost machine can leave no master until an operator acts; " +
-			"--witness " + w.Label() + " recovers by itself")
-	}
+	api.Creates = true
 	return c, settings, nil
 }
 
@@ -67,9 +64,7 @@ func secondsOf(ttl time.Duration) roster.Seconds {
 // stepped is called in each step, before a server is started.
 func (c *clerk) stepped() {
 	c.granted.Store(int64(c.witness.Grants(roster.Seconds(c.wanted.Swap(0)))))
-	if c.witness.Timed() {
-		c.applyWitness()
-	}
+	c.applyWitness()
 }
 
 // recordTTL waits until the Roster records a TTL.
@@ -92,9 +87,7 @@ func (c *clerk) remind(now diskless.Time) {
 	if action == witness.Survey && !c.witness.Last(now) || action == witness.Secede {
 		c.abort()
 	}
-	if c.witness.Timed() {
-		c.tendWitness(now)
-	}
+	c.tendWitness(now)
 	if action != witness.Rest {
 		select {
 		case c.due <- struct{}{}:
@@ -132,10 +125,6 @@ func (c *clerk) run() {
 
 // pauseAfterFailure waits for about some time, and returns the next one.
 func (c *clerk) pauseAfterFailure(pause time.Duration) time.Duration {
-	if !c.witness.Timed() {
-		c.pause(c.spread(pause), nil)
-		return min(2*pause, actionPauseMax)
-	}
 	longest := watchPauseMax
 	if server := c.serving.Load(); server != nil && server.State().Role == raft.Leader {
 		longest = renewPauseMax
@@ -155,11 +144,9 @@ func (c *clerk) failed(err error, read bool) bool {
 	}
 	if c.ctx.Err() == nil && (time.Since(c.warned) >= apiReportEvery || level > c.level) {
 		c.warned, c.level = time.Now(), level
-		effect := "terms go on, but no voter is replaced and no cluster is founded"
-		if c.witness.Timed() && c.serving.Load() != nil {
+		effect := "this candidate keeps trying"
+		if c.serving.Load() != nil {
 			effect = "terms go on while the cluster has cover"
-		} else if c.witness.Timed() {
-			effect = "this candidate keeps trying"
 		}
 		c.log.Log(c.ctx, level, "a request to Kubernetes has failed; "+effect, "err", err)
 	}

@@ -17,7 +17,7 @@ func (c *clerk) findSelf() bool {
 	ctx, cancel := context.WithTimeout(c.ctx, c.requestMax())
 	defer cancel()
 	pod, err := c.api.Self(ctx)
-	if err != nil && c.witness.Timed() {
+	if err != nil {
 		pod, err = c.findPod()
 	}
 	addr := c.cfg.AdvertisePeer
@@ -39,19 +39,13 @@ func (c *clerk) work() (ok bool) {
 	}
 	read, err := c.read()
 	if err != nil {
-		if !c.witness.Timed() {
-			defer c.passLeadership()
-		}
 		return c.failed(err, true)
 	}
 	var action witness.Action
 	var joined bool
 	c.step(func(now diskless.Time) {
 		c.witness.Read(now, read.Reading)
-		action, joined = c.witness.Action(now), c.stamp.Leader != "" || c.seat.server != nil
-		if c.witness.Timed() {
-			joined = !c.witness.WritesFail()
-		}
+		action, joined = c.witness.Action(now), !c.witness.WritesFail()
 	})
 	switch action {
 	case witness.Record:
@@ -144,13 +138,13 @@ func (c *clerk) listPods(lists bool, voters []roster.InstanceID) ([]roster.Pod, 
 	limit := listMax
 	if s := c.hold.state.Load(); s != nil && s.Founds != 0 { // a founding needs no list after that
 		limit = min(max(time.Duration(s.Founds-c.now())*time.Millisecond, optionalMax), listMax)
-	} else if c.serving.Load() != nil && c.witness.Timed() {
+	} else if c.serving.Load() != nil {
 		limit = optionalMax // it may have to renew
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, limit)
 	defer cancel()
 	pods, err := c.api.Pods(ctx, voters)
-	if err != nil && c.witness.Timed() {
+	if err != nil {
 		c.noteNoPods(err)
 		return nil, nil
 	}

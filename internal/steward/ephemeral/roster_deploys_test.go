@@ -12,7 +12,7 @@ import (
 func TestRoster_FailedDeploy(t *testing.T) {
 	testenv.Long(t)
 	for _, replicas := range []int{1, 2} {
-		onKubernetes(t, replicas, func(w *workload, pods []*testbed.Member) {
+		withWitness(t, replicas, func(w *workload, pods []*testbed.Member) {
 			bad := w.create(testbed.Pod{Template: "bad"})
 			for range 2 {
 				w.AwaitReady(w.start(bad))
@@ -27,7 +27,7 @@ func TestRoster_FailedDeploy(t *testing.T) {
 
 // Goal: a pod that crashes again soon after its restart has not made itself the only voter.
 func TestRoster_OlderPodFounds(t *testing.T) {
-	onKubernetes(t, 2, func(w *workload, pods []*testbed.Member) {
+	withWitness(t, 2, func(w *workload, pods []*testbed.Member) {
 		w.Pass(5 * time.Second)
 		pods[1].Kill()
 		pods[1].Start()
@@ -39,7 +39,7 @@ func TestRoster_OlderPodFounds(t *testing.T) {
 
 // Goal: a slow API server only delays a founding.
 func TestRoster_SlowKubernetes(t *testing.T) {
-	onKubernetes(t, 2, func(w *workload, pods []*testbed.Member) {
+	withWitness(t, 2, func(w *workload, pods []*testbed.Member) {
 		w.k.Delay(3 * time.Second)
 		w.lose(pods[1])
 		w.electsWithin(pods[0], usualWait, 25*time.Second)
@@ -49,7 +49,7 @@ func TestRoster_SlowKubernetes(t *testing.T) {
 // Goal: a Raft election makes no candidate list the pods, and pods that have not started do not delay a waking one.
 func TestRoster_ManyPods(t *testing.T) {
 	testenv.Long(t)
-	onKubernetes(t, 8, func(w *workload, pods []*testbed.Member) {
+	withWitness(t, 8, func(w *workload, pods []*testbed.Member) {
 		w.Pass(1700 * time.Millisecond)
 		lists, leader := w.k.Requests("list pods"), w.Leader()
 		leader.Kill()
@@ -71,7 +71,7 @@ func TestRoster_ManyPods(t *testing.T) {
 // Goal: a restarted pod of another version gets no vote beside healthy ones, and the last vote only if no other pod comes.
 func TestRoster_RestartedVersionIsTheLastResort(t *testing.T) {
 	testenv.Long(t)
-	onKubernetes(t, 1, func(w *workload, pods []*testbed.Member) {
+	withWitness(t, 1, func(w *workload, pods []*testbed.Member) {
 		bad := w.start(w.create(testbed.Pod{Template: "bad"}))
 		bad.Kill()
 		w.AwaitReady(w.start(bad))

@@ -51,7 +51,7 @@ func (n *Node) ailment() string {
 	}
 	if server := n.seat.server; server != nil && server.LacksRoom() {
 		return "the voter of this candidate lacks memory or disk space, and has paused"
-	} else if server != nil && n.cfg.Ephemeral.Witness.Timeout != 0 && n.seat.cramped {
+	} else if server != nil && n.seat.cramped {
 		return "the disk of this candidate's voter is full, so the cluster can store nothing"
 	} else if server != nil {
 		return server.Lag("the voter of this candidate")

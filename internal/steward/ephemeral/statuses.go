@@ -48,14 +48,13 @@ var leasePort = regexp.MustCompile(`^(kubernetes:[^: ]+):\d+ `)
 // accepts reports whether another candidate's scope is this one's. With a witness, each may have its own peer port.
 func (n *Node) accepts(scope string) bool {
 	own := n.scope()
-	return scope == own || n.cfg.Ephemeral.Witness.Timeout != 0 &&
-		leasePort.ReplaceAllString(scope, "$1 ") == leasePort.ReplaceAllString(own, "$1 ")
+	return leasePort.ReplaceAllString(scope, "$1 ") == leasePort.ReplaceAllString(own, "$1 ")
 }
 
 // sharesWitness reports whether a scope names this candidate's witness.
 func (n *Node) sharesWitness(scope string) bool {
 	w := n.cfg.Ephemeral.Witness
-	return w.Timeout != 0 && strings.HasPrefix(scope, w.Label()+":")
+	return strings.HasPrefix(scope, w.Label()+":")
 }
 
 // Dialer returns a function that connects to what a candidate serves to other candidates and to its further processes.

@@ -42,9 +42,6 @@ func (v *cover) Report() *api.WitnessReport { return v.c.Witness() }
 
 // newCover returns the cover of a server that is about to start, or nil if that needs none. The caller holds mu.
 func (c *clerk) newCover() daemon.Witness {
-	if !c.witness.Timed() {
-		return nil
-	}
 	c.hold.cover = &cover{c: c}
 	c.hold.cover.until.Store(int64(c.witness.CoveredUntil()))
 	return c.hold.cover
@@ -59,9 +56,6 @@ func (n *Node) SetMaster(holds bool) {
 
 // Witness returns the state of the witness, or nil if there is none. It does not wait.
 func (n *Node) Witness() *api.WitnessReport {
-	if !n.clerk.witness.Timed() {
-		return nil
-	}
 	w, now := n.cfg.Ephemeral.Witness, n.now()
 	r := &api.WitnessReport{Name: w.Label(), Timeout: w.Timeout.Milliseconds()}
 	if s := n.clerk.hold.state.Load(); s != nil {

@@ -28,9 +28,6 @@ func (c *clerk) read() (*reading, error) {
 	defer cancel()
 	defer measure(&c.readTook, time.Now())
 	c.step(func(now diskless.Time) { c.witness.Sends(now, true) })
-	if !c.witness.Timed() {
-		return c.readLease(ctx)
-	}
 	type result struct {
 		read *reading
 		err  error

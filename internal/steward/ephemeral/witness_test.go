@@ -259,34 +259,6 @@ func TestWitness_ErasedRecord(t *testing.T) {
 	})
 }
 
-// Goal: pods move from --peers kubernetes: to --witness and back with their values. The roster has a timeout only
-// while all members stop by themselves, and then the longest one.
-func TestWitness_RollsOverAndBack(t *testing.T) {
-	onKubernetes(t, 2, func(w *workload, pods []*testbed.Member) {
-		before := w.k.Roster().Timeout
-		for _, deploy := range []struct {
-			flags   []string
-			timeout roster.Millis
-		}{
-			{[]string{w.k.Witness(), "--witness-timeout=30s"}, 30_000}, {[]string{w.k.Witness()}, 12_000}, {w.flags, 0},
-		} {
-			w.flags = deploy.flags
-			for i, old := range pods {
-				pods[i] = w.start(w.create(testbed.Pod{Template: fmt.Sprint(deploy.timeout)}))
-				w.settle(append(slices.Clone(pods), old)...)
-				if got, want := w.k.Roster().Timeout, roster.Longest(before, deploy.timeout); got != want {
-					w.Fatalf("the timeout of a mixed cluster is %d, want %d", got, want)
-				}
-				w.electsWithin(pods[i], 0, time.Second)
-				w.remove(old)
-			}
-			w.awaitRoster(func(r roster.Roster) bool { return r.Timeout == deploy.timeout })
-			before = deploy.timeout
-			pods[0].MustHave("kept", "yes")
-		}
-	})
-}
-
 // Goal: candidates that are served send no requests, and those that wait send no more than client-go's, which read
 // every 3.2 s on average.
 func TestWitness_WaitingCandidatesSpareTheServer(t *testing.T) {

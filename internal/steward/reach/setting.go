@@ -111,14 +111,6 @@ func (s *Setting) given(names ...string) []string {
 }
 
 func (s *Setting) findPeers(ctx context.Context, t *Target) error {
-	switch {
-	case config.IsLease(s.peers):
-		w, err := config.ParseLease(s.peers)
-		if err != nil {
-			return cli.Usagef("--peers: %v", err)
-		}
-		return s.consult(ctx, t, w)
-	}
 	peers, err := config.ParsePeers(s.peers, secure.FromContext(ctx) != nil)
 	if err != nil {
 		return cli.Usagef("--peers: %v", err)
