@@ -30,15 +30,14 @@ type flagGroup struct {
 }
 
 var electGroups = []flagGroup{
-	{"Where the elections are held", "store peers witness endpoints"},
+	{"Where the elections are held", "store peers witness endpoints witness-name"},
 	{"The candidate", "name value ttl wait once once-per"},
 	{"Choosing the master", "priority spread spread-group yield-grace"},
 	{"The job", "grace crash-pause contain check check-* stdio kill-overdue"},
 	{"Being the cluster", strings.Join(electcmd.VoterFlags, " ")},
-	{"With a witness", "witness-name witness-timeout failure-domain"},
+	{"With a witness", "witness-timeout failure-domain"},
 	{"Using a running cluster", "cluster-id"},
 	{"Without a cluster", "local"},
-	{"Without a witness", "ephemeral"},
 	{"TLS and users", "secret-file tls cacert cert key insecure-skip-tls-verify user password"},
 	{"Logging and metrics", "log-* listen-metrics"},
 }

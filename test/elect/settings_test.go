@@ -2,26 +2,24 @@ package elect
 
 import (
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"veche/internal/daemon/cli"
 	"veche/internal/dev/testbed"
-	"veche/internal/dev/testenv"
 )
 
 // Goal: a wrong setting is named before anything starts.
-func TestEphemeral_WrongSettings(t *testing.T) {
+func TestWitness_WrongSettings(t *testing.T) {
 	t.Parallel()
 	testbed.Virtual(t, 0, func(bed *testbed.Cluster) {
 		a, b, c := bed.Add("a"), bed.Add("b"), bed.Add("c")
-		list, file := "--peers="+testbed.List(a, b, c), filepath.Join(bed.TempDir(), "file")
-		testenv.Check(bed, os.WriteFile(file, nil, 0o600))
+		list := "--peers=" + testbed.List(a, b, c)
 		for cause, flags := range map[string]string{
-			"--ephemeral needs --witness": "--ephemeral --endpoints=" + a.PeerAddr(),
-			"at most 10s":                 "--witness=kubernetes:app --ttl=11s",
-
+			"at most 10s":                       "--witness=kubernetes:app --ttl=11s",
+			"--failure-domain needs":            "LIST --failure-domain=z1",
+			"--witness-name needs":              "--witness=kubernetes:app --witness-name=shop",
+			"--advertise-client has no use":     "--witness=kubernetes:app --advertise-client=" + b.PeerAddr(),
 			"form kubernetes:LEASE":             "--witness=app",
 			"without a port":                    "--witness=kubernetes:app:7000",
 			"--witness is empty":                "--witness=",
@@ -34,12 +32,38 @@ func TestEphemeral_WrongSettings(t *testing.T) {
 			"one secret in VECHE_SECRET":        "--witness=kubernetes:app",
 			"a Lease can be used only in a pod": "--witness=kubernetes:app --listen-peer=" + a.PeerAddr(),
 		} {
-			words := strings.Fields(flags)
-			for k, word := range words {
-				words[k] = strings.NewReplacer("LIST", list, "FILE", file).Replace(word)
-			}
-			a.Elect(words...)
+			a.Elect(strings.Fields(strings.ReplaceAll(flags, "LIST", list))...)
 			a.MustExitWith(cli.Usage, cause)
+		}
+	})
+}
+
+// Goal: a setting that was removed ends the steward before it has made a directory, and the message names what to use.
+func TestRemoved_SettingsNameTheirReplacement(t *testing.T) {
+	t.Parallel()
+	testbed.Virtual(t, 0, func(bed *testbed.Cluster) {
+		a := bed.Add("a")
+		const url, anyWay = "postgres://app:hunter2@db/app", "--store with PostgreSQL"
+		list := "--peers=" + testbed.List(a)
+		for _, c := range []struct{ variable, flags, want string }{
+			{"", "--ephemeral --peers=dns:app:7000 --expect=3 --dns-delay=5s", anyWay},
+			{"", "--peers=DNS://10.0.0.1:53/app:7000", anyWay},
+			{"", "--ephemeral --peers=kubernetes:app:7000", "Use --witness kubernetes:LEASE"},
+			{"", "--ephemeral " + list, "a list in --peers"},
+			{"", "--ephemeral --join=" + a.PeerAddr(), "a list in --peers"},
+			{"", "--expect=1 " + list, "a list in --peers"},
+			{"VECHE_STORE=" + url, "--dns-delay=5s", anyWay},
+			{"VECHE_STORE=" + url, "--ephemeral", anyWay},
+			{"", "--witness=" + url + " --witness-name=shop", "the same URL to --store"},
+			{"VECHE_WITNESS=" + url, "--ephemeral --witness-timeout=24s", "the same URL to --store"},
+			{"VECHE_WITNESS=ecto://db/app", "", "VECHE_WITNESS names PostgreSQL"},
+		} {
+			a.Env = strings.Fields(c.variable)
+			a.Elect(strings.Fields(c.flags)...)
+			a.MustExitWith(cli.Usage, c.want, "CHANGELOG.md")
+			if _, err := os.Stat(a.Dir()); !os.IsNotExist(err) {
+				bed.Fatalf("%s has left a directory: %v", c.flags, err)
+			}
 		}
 	})
 }

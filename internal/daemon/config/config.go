@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -217,6 +218,10 @@ func (c *Config) Flags(fs *pflag.FlagSet) {
 	fs.BoolVar(&c.AutoTiming, "auto-timing", false, "shorten heartbeat and election timeout below the settings above as far as measured round trips allow")
 	fs.BoolVar(&c.LeaseReads, "lease-reads", false, "let the leader answer reads by itself while a majority has pledged to elect no other leader")
 	fs.Var(&c.ClockDrift, "clock-drift", "with --lease-reads: how far any member's clock may drift")
+	fs.BoolFunc("renewals-in-log", "", func(string) error {
+		return errors.New("this setting was removed, and nothing replaces it; take it out")
+	})
+	fs.Lookup("renewals-in-log").Hidden = true
 	fs.Var(&c.Priority, "priority", "0 to 254, and 255 counts as 254: a server with a higher one is preferred as the leader; it decides no election")
 	fs.Var(&c.SnapshotBytes, "snapshot-bytes", "size of the log after which a snapshot is written, if the last one was not larger")
 	fs.Var(&c.MaxLogBytes, "max-log-bytes", "size of the log at which writes are refused until a snapshot can "+

@@ -9,10 +9,8 @@ import (
 	"veche/internal/daemon/cli"
 )
 
-const (
-	// failureDomainMax is the length of a label's value in Kubernetes.
-	failureDomainMax = 63
-)
+// failureDomainMax is the length of a label's value in Kubernetes.
+const failureDomainMax = 63
 
 // Ephemeral has the settings of a candidate that comes and goes.
 type Ephemeral struct {
@@ -26,7 +24,7 @@ func (c *Config) checkEphemeral() (err error) {
 	e := c.Ephemeral
 	switch {
 	case c.Given["advertise-client"]:
-		return cli.Usagef("--advertise-client has no use with --ephemeral, since clients reach a voter at its peer port")
+		return cli.Usagef("--advertise-client has no use with --witness, since clients reach a voter at its peer port")
 	case len(e.FailureDomain) > failureDomainMax || strings.ContainsFunc(e.FailureDomain, outsideDomainName):
 		return cli.Usagef("--failure-domain is %q; it must have at most %d letters, digits and characters of -_./: as in eu-west-1a", e.FailureDomain, failureDomainMax)
 	}
@@ -36,7 +34,7 @@ func (c *Config) checkEphemeral() (err error) {
 	ports, _ := c.Ports() // checkListen reports the error
 	for _, p := range ports {
 		if p.IsSocket() || p.IsTLS() != c.OwnKeys() && p.Flag != "listen-http" {
-			return cli.Usagef("%s cannot be used with --ephemeral; give an address of the form host:port", p.Text)
+			return cli.Usagef("%s cannot be used with --witness; give an address of the form host:port", p.Text)
 		}
 	}
 	if !c.OwnKeys() && !c.Insecure && !IsLocal(c.ListenPeer) {

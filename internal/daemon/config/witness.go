@@ -2,7 +2,9 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"net"
+	"strconv"
 	"strings"
 	"time"
 
@@ -21,6 +23,20 @@ const (
 	WitnessForms = "it must have the form kubernetes:LEASE"
 )
 
+// A Witness is the Lease object of Kubernetes in which candidates record their voters.
+type Witness struct {
+	Name    string
+	Port    uint16
+	Timeout time.Duration
+	TTL     time.Duration // of this candidate's steward
+	Later   bool          // this process has been a client of another one in its pod
+}
+
+// IsLease reports whether a text is meant as the name of a Lease.
+func IsLease(text string) bool {
+	return strings.HasPrefix(strings.ToLower(strings.TrimSpace(text)), "kubernetes:")
+}
+
 // ParseWitness reads kubernetes:LEASE. Package kube checks the name.
 // The error never repeats the text, which may be secret.
 func ParseWitness(text string) (Witness, error) {
@@ -35,7 +51,12 @@ func ParseWitness(text string) (Witness, error) {
 	return Witness{Name: parts[1], Port: WitnessPort}, nil
 }
 
-// Label names the witness, without a password.
+// String returns the name with the port. The candidates of a pod compare this text, also across releases.
+func (w Witness) String() string {
+	return fmt.Sprintf("kubernetes:%s:%d", w.Name, w.Port)
+}
+
+// Label returns the value of --witness.
 func (w Witness) Label() string {
 	return "kubernetes:" + w.Name
 }
@@ -49,11 +70,12 @@ func CheckWitnessTimeout(d time.Duration) error {
 }
 
 // checkByWitness finds the peer port.
-func (c *Config) checkByWitness() (err error) {
+func (c *Config) checkByWitness() error {
 	w := &c.Ephemeral.Witness
 	if c.AdvertisePeer != "" {
 		host, port, _ := net.SplitHostPort(c.AdvertisePeer) // they are empty after an error
-		if w.Port, err = parsePort(port); err != nil || host == "" || net.ParseIP(host).IsUnspecified() {
+		number, err := strconv.ParseUint(port, 10, 16)
+		if w.Port = uint16(number); err != nil || number == 0 || host == "" || net.ParseIP(host).IsUnspecified() {
 			return cli.Usagef("--advertise-peer is %q; it must be a host:port at which the others reach this candidate",
 				c.AdvertisePeer)
 		}
@@ -62,7 +84,7 @@ func (c *Config) checkByWitness() (err error) {
 	if urls, err := endpoint.Parse(c.ListenPeer); err == nil && !urls[0].IsSocket() {
 		host, port := urls[0].HostPort()
 		if cli.Loopback(host) && c.AdvertisePeer == "" {
-			c.warn("--listen-peer is on loopback, so no other machine or pod can reach this candidate", "address", c.ListenPeer)
+			c.warn("--listen-peer is on loopback, so no other pod can reach this candidate", "address", c.ListenPeer)
 		}
 		if port == 0 {
 			return cli.Usagef("--listen-peer needs a fixed port with --witness, by which a restarted voter is recognized")

@@ -29,6 +29,8 @@ type Platform struct {
 	Names lookup.Files
 	// Account replaces the variables and files that Kubernetes provides to a pod.
 	Account *Account
+	// AccountDir replaces only the directory of the real pod's account.
+	AccountDir string
 	// Clock returns the time since some moment. Elections, leases and sessions are measured on it. Timers stay Go's.
 	Clock func() time.Duration
 	// Log and Values are the file systems of the log and of the large values. Values also tells the free space.
@@ -54,7 +56,8 @@ func (p *Platform) Kubernetes() Account {
 	if p.Account != nil {
 		return *p.Account
 	}
-	return Account{os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT"), "/var/run/secrets/kubernetes.io/serviceaccount"}
+	dir := cmp.Or(p.AccountDir, "/var/run/secrets/kubernetes.io/serviceaccount")
+	return Account{os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT"), dir}
 }
 
 // Dial returns the function that connects, or nil for the kernel's network.

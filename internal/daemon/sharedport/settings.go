@@ -29,17 +29,13 @@ func Settings(c *config.Config) (all []sharing.Setting) {
 	add("cluster-token", c.ClusterToken)
 	add("peers", sorted(peers))
 	add("join", sorted(c.Seeds))
-	if e == nil || c.Peers != nil { // otherwise the address alone is the candidate
+	if e == nil { // otherwise the address alone is the candidate
 		add("name", c.Name)
-	}
-	if e == nil {
 		dir, _ := filepath.Abs(c.DataDir) // without a working directory, no voter starts
 		add(DirFlag, dir)
 	} else {
 		add("expect", "0") // the last release compares these two
 		add("dns-delay", "0s")
-	}
-	if e != nil && e.Witness.Timeout != 0 {
 		add("witness-timeout", e.Witness.Timeout.String())
 	}
 	add("listen-peer", c.ListenPeer)

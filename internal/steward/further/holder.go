@@ -124,5 +124,5 @@ func explain(err error) error {
 	case errors.Is(err, errRestored), errors.Is(err, sharedport.ErrUnknown), errors.Is(err, syscall.ECONNREFUSED), secure.IsRefusal(err):
 		return err
 	}
-	return fmt.Errorf("it is ending, or is another program, or only one of the two has --ephemeral, a secret or --tls (%w)", err)
+	return fmt.Errorf("it is ending, or is another program, or only one of the two has --witness, a secret or --tls (%w)", err)
 }
