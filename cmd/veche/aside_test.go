@@ -23,6 +23,18 @@ func votingStewards(c *testbed.Cluster, flags ...string) *testbed.Member {
 	return c.Settle()
 }
 
+// votingPods is votingStewards with a witness.
+func votingPods(c *testbed.Cluster, flags ...string) *testbed.Member {
+	k := c.AddKubernetes()
+	for _, m := range []*testbed.Member{c.Add("a"), c.Add("b"), c.Add("c")} {
+		k.AddPod(m, testbed.Pod{})
+		m.Elect(append(flags, k.Witness(), "--insecure-i-understand")...)
+	}
+	c.AwaitReady(c.Members...)
+	c.Members[0].AwaitVoters(c.Members...)
+	return c.Settle()
+}
+
 // winAndHold makes a member the master of an election for the rest of the test. It returns a function that fails if
 // the term has ended, or if a promise was too short for a package to go on.
 func winAndHold(c *testbed.Cluster, m *testbed.Member, name string, ttl time.Duration) (check func()) {
@@ -65,9 +77,9 @@ func mustRest(c *testbed.Cluster) {
 func TestAside_LeadershipLeavesTheMaster(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	for _, flags := range [][]string{nil} {
+	for _, start := range []func(*testbed.Cluster, ...string) *testbed.Member{votingStewards, votingPods} {
 		testbed.Virtual(t, 0, func(c *testbed.Cluster) {
-			master := votingStewards(c, flags...)
+			master := start(c)
 			check := winAndHold(c, master, "job", 2*time.Second)
 			master.MustLog(movedAside)
 			giver := c.Settle()

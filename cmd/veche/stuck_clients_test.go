@@ -114,3 +114,42 @@ func TestStuckMember_StewardWithoutDirectory(t *testing.T) {
 		all[1].App().Win("job")
 	})
 }
+
+// Goal: an ephemeral candidate whose voter is stuck keeps its term, is not ready, and passes its vote on.
+func TestStuckMember_EphemeralSteward(t *testing.T) {
+	testenv.Long(t)
+	for cause, fault := range map[string][2]func(*testbed.Member){
+		"its state machine": {(*testbed.Member).HangMachine, (*testbed.Member).HealMachine},
+		"for its disk":      {(*testbed.Member).HangDisk, (*testbed.Member).HealDisk},
+	} {
+		testbed.Options{Secret: true}.Virtual(t, 0, func(c *testbed.Cluster) {
+			all := []*testbed.Member{c.Add("a"), c.Add("b"), c.Add("c"), c.Add("d")}
+			k := c.AddKubernetes()
+			start := func(m *testbed.Member) {
+				k.AddPod(m, testbed.Pod{})
+				m.Elect(k.Witness(), "--ttl=10s")
+			}
+			for _, m := range all[:3] {
+				start(m)
+			}
+			c.AwaitReady(all[:3]...)
+			master, app := all[0], all[0].App()
+			master.AwaitVoters(all[:3]...)
+			app.Win("job")
+			fault[0](master)
+			defer fault[1](master)
+			all[1].App().Win("other")
+			kept := keepsTerm(c, app, 12*time.Second)
+			all[1].MustLog("a is stuck", cause)
+			app.AwaitUnready("voter of this candidate is stuck")
+			start(all[3])
+			if !kept || !keepsTerm(c, app, 25*time.Second) {
+				c.Fatal("the term has ended")
+			}
+			all[1].AwaitVoters(all[1:]...)
+			app.AwaitUnready("stuck")
+			fault[1](master)
+			c.AwaitReady(master)
+		})
+	}
+}

@@ -33,13 +33,14 @@ type Kubernetes struct {
 	faults apiFaults
 }
 
-// AddKubernetes starts an API server with a blank Lease and no pods.
+// AddKubernetes starts an API server with a blank Lease and no pods. With Processes it needs Linux, and its
+// links have no faults.
 func (c *Cluster) AddKubernetes() *Kubernetes {
 	c.Helper()
 	k := &Kubernetes{Store: c.newStore("Kubernetes", apiPort)}
 	k.Recreate()
 	k.RotateAuthority()
-	c.Cleanup(func() { k.stop(); k.sockets.End() })
+	c.Cleanup(k.stop)
 	return k
 }
 
@@ -67,7 +68,7 @@ func (k *Kubernetes) RotateAuthority() {
 }
 
 func (k *Kubernetes) start() {
-	l, err := k.sockets.Listen(k.addr.String())
+	l, err := k.listen(k.addr.String())
 	testenv.Check(k.c, err)
 	config := &tls.Config{Certificates: []tls.Certificate{k.identity}, CurvePreferences: []tls.CurveID{tls.X25519}} // the cheapest
 	server := &http.Server{Handler: k.routes(), ErrorLog: log.New(io.Discard, "", 0)}

@@ -39,13 +39,29 @@ type pod struct {
 // It replaces an earlier pod of that name, but leaves the member's files.
 func (k *Kubernetes) AddPod(m *Member, spec Pod) roster.InstanceID {
 	p := &pod{Pod: spec, ip: m.IP, dir: k.c.TempDir()}
+	if !k.c.isVirtual() {
+		k.placeOnLoopback(m, p)
+	}
 	k.change(fmt.Sprintf("adds the pod %s: %+v", m, spec), func() {
 		p.id = roster.InstanceID{Name: m.Name, UID: "pod-" + k.next()}
 		k.pods = append(slices.DeleteFunc(k.pods, func(old *pod) bool { return old.id.Name == m.Name }), p)
 		k.mount(p)
 	})
-	k.c.accounts[m.IP] = platform.Account{Host: k.addr.Addr().String(), Port: fmt.Sprint(apiPort), Dir: p.dir}
+	if k.c.isVirtual() {
+		k.c.accounts[m.IP] = platform.Account{Host: k.addr.Addr().String(), Port: fmt.Sprint(apiPort), Dir: p.dir}
+	}
 	return p.id
+}
+
+// placeOnLoopback gives the pod of a real process an address of its own, since all pods have the same peer port.
+// The member's Env and Flags get the rest.
+func (k *Kubernetes) placeOnLoopback(m *Member, p *pod) {
+	m.IP = netip.AddrFrom4([4]byte{127, 0, 1, byte(1 + slices.Index(k.c.Members, m))})
+	m.ports.peer = k.c.Members[0].ports.peer
+	m.ports.front, p.ip = m.ports.peer, m.IP
+	m.Env = append(slices.Clip(m.Env), "KUBERNETES_SERVICE_HOST="+k.addr.Addr().String(),
+		fmt.Sprint("KUBERNETES_SERVICE_PORT=", k.addr.Port()))
+	m.Flags = append(slices.Clip(m.Flags), "--service-account="+p.dir, "--listen-peer="+m.PeerAddr())
 }
 
 // ChangePod changes how an existing pod is shown.

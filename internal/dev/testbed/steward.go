@@ -40,7 +40,7 @@ func (m *Member) Elect(flags ...string) *Application {
 	if has("--peers") || has("--join") || has("--witness=") {
 		args = append(args, "--data-dir="+m.Dir())
 	}
-	if has("--witness=") {
+	if has("--witness=") && m.c.isVirtual() {
 		args = slices.Insert(args, 0, fmt.Sprint("--listen-peer=:", peerPort))
 	}
 	args, lines := append(args, flags...), make(chan string, linesMax)

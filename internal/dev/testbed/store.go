@@ -3,6 +3,7 @@ package testbed
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 	"sync"
@@ -10,14 +11,15 @@ import (
 	"time"
 
 	"veche/internal/dev/memnet"
+	"veche/internal/dev/testenv"
 )
 
 // A Store is what Kubernetes and Postgres have in common: a machine of its own, whose requests can be late.
 type Store struct {
-	c       *Cluster
-	name    string // on the time line
-	addr    netip.AddrPort
-	sockets *memnet.Process
+	c      *Cluster
+	name   string // on the time line
+	addr   netip.AddrPort
+	listen func(addr string) (net.Listener, error)
 
 	mu       sync.Mutex // guards: the rest, and the state of the server
 	delays   delays
@@ -53,12 +55,17 @@ type passage struct {
 
 func (c *Cluster) newStore(name string, port uint16) *Store {
 	c.Helper()
-	c.virtualFault("add %s", name)
-	ip := c.newIP()
-	return &Store{
-		c: c, name: name, addr: netip.AddrPortFrom(ip, port), sockets: c.net.Start(ip),
-		lags: map[lagKey]lag{}, requests: map[string]int{},
+	s := &Store{c: c, name: name, lags: map[lagKey]lag{}, requests: map[string]int{}}
+	if !c.isVirtual() {
+		s.addr = netip.MustParseAddrPort(testenv.FreeAddr(c))
+		s.listen = func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
+		return s
 	}
+	s.addr = netip.AddrPortFrom(c.newIP(), port)
+	sockets := c.net.Start(s.addr.Addr())
+	c.Cleanup(sockets.End)
+	s.listen = sockets.Listen
+	return s
 }
 
 // Requests returns how many requests of some kinds have arrived, or else of all.
