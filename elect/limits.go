@@ -20,7 +20,7 @@ const (
 	patience = time.Minute
 	// A steward that fails again and again is restarted after a pause that doubles between these bounds.
 	restartMin, restartMax = 20 * time.Millisecond, 2 * time.Second
-	// readyMax bounds the wait in Ready. An answer may take one TTL, which is at most 10 s if ephemeral.
+	// readyMax bounds the wait in Ready. An answer may take one TTL, which is at most 10 s with a witness.
 	readyMax = 15 * time.Second
 	// historyMax bounds the wait in History.
 	historyMax = 10 * time.Second

@@ -12,9 +12,9 @@ import (
 const (
 	// storeVariable passes Config.Store, which may contain a password, to the steward.
 	storeVariable = "VECHE_STORE"
-	// witnessVariable passes Config.Witness, which may contain a password, to the steward.
+	// witnessVariable passes Config.Witness to the steward.
 	witnessVariable = "VECHE_WITNESS"
-	// witnessNameVariable passes Config.WitnessName. Unlike the flag, it is ignored without a database.
+	// witnessNameVariable passes Config.WitnessName. Unlike the flag, it is ignored without a store.
 	witnessNameVariable = "VECHE_WITNESS_NAME"
 )
 
@@ -52,7 +52,7 @@ func (c Config) hasWitness() bool {
 	return c.Witness != "" || os.Getenv(witnessVariable) != "" && !c.storeInVariable()
 }
 
-// checkSource returns an error if the steward would ignore Store or Witness, or lacks the name for a witness.
+// checkSource returns an error if the steward would ignore Store or Witness.
 func (c Config) checkSource() error {
 	switch flag := sourceFlag(c.flags()); {
 	case c.Store != "" && c.Witness != "":
@@ -62,15 +62,6 @@ func (c Config) checkSource() error {
 	case c.storeInVariable():
 	case flag != "" && c.Witness != "":
 		return fmt.Errorf("elect: Witness cannot be combined with %s, or with a setting that stands for it", flag)
-	case flag == "" && strings.Contains(cmp.Or(c.Witness, os.Getenv(witnessVariable)), "://") && !c.hasWitnessName():
-		return errors.New("elect: a database as the witness needs WitnessName: " +
-			"set it to the name of the application, the same in all of its processes")
 	}
 	return nil
-}
-
-// hasWitnessName reports whether the steward gets a name, from WitnessName, from Args or from the environment.
-func (c Config) hasWitnessName() bool {
-	return c.WitnessName != "" || os.Getenv(witnessNameVariable) != "" ||
-		slices.ContainsFunc(c.Args, func(arg string) bool { return strings.HasPrefix(arg+"=", "--witness-name=") })
 }

@@ -52,32 +52,6 @@ func TestStart_RefusesAWitnessBesideAnotherCluster(t *testing.T) {
 	}
 }
 
-// Goal: a database needs a name, and the error names the setting and no password. Method: give the name in
-// each way, and not at all.
-func TestConfig_DatabaseNeedsAName(t *testing.T) {
-	const url = "postgres://app:hunter2@db/app"
-	for name, c := range map[string]struct {
-		cfg           Config
-		witness, name string // the variables
-		refused       bool
-	}{
-		"none":                {cfg: Config{Witness: url}, refused: true},
-		"none, inherited URL": {witness: url, refused: true},
-		"setting":             {cfg: Config{Witness: url, WitnessName: "shop"}},
-		"flag":                {cfg: Config{Witness: url, Args: []string{"--witness-name", "shop"}}},
-		"variable":            {cfg: Config{Witness: url}, name: "shop"},
-		"ignored URL":         {cfg: Config{Local: true}, witness: url},
-		"Kubernetes":          {cfg: Config{Witness: "kubernetes:app"}, witness: url},
-	} {
-		t.Setenv(witnessVariable, c.witness)
-		t.Setenv(witnessNameVariable, c.name)
-		text := fmt.Sprint(c.cfg.checkSource())
-		if strings.Contains(text, "needs WitnessName") != c.refused || strings.Contains(text, "hunter2") {
-			t.Errorf("%s: the error is %s", name, text)
-		}
-	}
-}
-
 // Goal: a setting wins over both variables, and the store's variable over the witness's. Store is never dropped
 // silently. Method: set both variables.
 func TestConfig_ChoosesTheStore(t *testing.T) {

@@ -98,29 +98,27 @@ func (s service) frozenMaster(t *testing.T) {
 	}
 }
 
-// Goal: nodes of a release and of today meet in one election, and find each other's child at the first
+// Goal: nodes of the last release and of today meet in one election, and find each other's child at the first
 // attempt. Method: the master's term goes from one to the other, and back.
 func TestErlang_MixedWithReleases(t *testing.T) {
 	t.Parallel()
 	today := compileProbe(t, erlangApp)
-	for _, r := range []releases.Release{releases.Last()} {
-		dir, p := t.TempDir(), newErlangProject(t)
-		must(t, r.Checkout(dir, "clients"))
-		settings := fmt.Sprintf(`{endpoints, %q}, {ttl, 300000}`, startService(t).endpoint)
-		master, next := p.node("old", compileProbe(t, dir+"/clients/erlang/veche"), settings), p.node("new", today, settings)
-		next.is(`net_adm:ping(old@localhost), veche_probe:call_through("job", hello)`, "ok")
-		master.is(`veche_probe:lead(<<"job"/utf8>>)`, "ok")
-		if got := next.printed("called hello: "); got != master.name {
-			t.Fatalf("the call returned %s", got)
-		}
-		next.is(`veche_probe:lead('job')`, "ok")
-		for range 3 {
-			next.until(`length(element(2, veche:members("job"))) =:= 2`)
-			master.until(`is_pid(veche_registry:local(<<"job"/utf8>>))`)
-			next.until(`gen_server:call({via, veche, "job"}, hello) =:= ` + master.name)
-			master.is(`veche:resign("job")`, "ok")
-			master, next = next, master
-		}
+	dir, p := t.TempDir(), newErlangProject(t)
+	must(t, releases.Last().Checkout(dir, "clients"))
+	settings := fmt.Sprintf(`{endpoints, %q}, {ttl, 300000}`, startService(t).endpoint)
+	master, next := p.node("old", compileProbe(t, dir+"/clients/erlang/veche"), settings), p.node("new", today, settings)
+	next.is(`net_adm:ping(old@localhost), veche_probe:call_through("job", hello)`, "ok")
+	master.is(`veche_probe:lead(<<"job"/utf8>>)`, "ok")
+	if got := next.printed("called hello: "); got != master.name {
+		t.Fatalf("the call returned %s", got)
+	}
+	next.is(`veche_probe:lead('job')`, "ok")
+	for range 3 {
+		next.until(`length(element(2, veche:members("job"))) =:= 2`)
+		master.until(`is_pid(veche_registry:local(<<"job"/utf8>>))`)
+		next.until(`gen_server:call({via, veche, "job"}, hello) =:= ` + master.name)
+		master.is(`veche:resign("job")`, "ok")
+		master, next = next, master
 	}
 }
 

@@ -15,10 +15,10 @@ import (
 // in a row end with a fatal line, after the first one has let the application start.
 func TestFailingSteward_IsLoggedAsAnError(t *testing.T) {
 	t.Parallel()
-	for language, program := range ephemeralPuppets(t) {
+	for language, program := range configuredPuppets(t) {
 		t.Run(language, func(t *testing.T) {
 			t.Parallel()
-			puppet := program("", nil)
+			puppet := program(map[string]any{"witness": "kubernetes:app"})
 			p := newPlayer(t, puppet.env, puppet.command)
 			p.step("begin $hour 100")
 			for _, text := range []string{"first", "second", "third"} {

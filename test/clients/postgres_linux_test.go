@@ -23,16 +23,12 @@ func TestPostgres_PackagesOutlastTheDatabase(t *testing.T) {
 	t.Parallel()
 	var all sync.WaitGroup
 	for language, configured := range configuredPuppets(t) {
-		for _, setting := range []string{"store"} {
-			all.Go(func() {
-				t.Run(language+" "+setting, func(t *testing.T) { outlastTheDatabase(t, setting, configured) })
-			})
-		}
+		all.Go(func() { t.Run(language, func(t *testing.T) { outlastTheDatabase(t, configured) }) })
 	}
 	all.Wait()
 }
 
-func outlastTheDatabase(t *testing.T, setting string, configured func(map[string]any) puppetProgram) {
+func outlastTheDatabase(t *testing.T, configured func(map[string]any) puppetProgram) {
 	db, c := pgserver.For(t), testbed.Processes(t, 0)
 	sql := func(script string) string {
 		out, err := db.SQL(script)
@@ -42,9 +38,9 @@ func outlastTheDatabase(t *testing.T, setting string, configured func(map[string
 	sql("ALTER ROLE app PASSWORD 'another'")
 	must(t, db.Stop())
 	m := c.Add("a")
-	settings := map[string]any{setting: strings.Replace(db.URL(), "postgres:", "ecto:", 1) + "?pool_size=10"}
-	n := newEphemeralNode(t, m, configured(settings))
-	if setting == "store" && !n.deployed() {
+	settings := map[string]any{"store": strings.Replace(db.URL(), "postgres:", "ecto:", 1) + "?pool_size=10"}
+	n := newRealNode(t, m, configured(settings))
+	if !n.deployed() {
 		t.Error("the deploy waits for the database")
 	}
 	n.puppet.Say("lead job")

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -22,45 +23,58 @@ const erlangNames = `{ok, Forms} = epp:parse_file(hd(init:get_plain_arguments())
 	[io:format("~s ~s/~b~n", [Kind, Name, Arity]) || {attribute, _, Kind, Names} <- Forms,
 		Kind =:= export orelse Kind =:= export_type, {Name, Arity} <- Names], halt()`
 
-// Goal: programs that were written with the packages of a release keep working, whether they get
+// Goal: programs that were written with the packages of the last release keep working, whether they get
 // today's packages, today's veche, or both. Method: take the released packages from git.
 func TestReleased_Packages(t *testing.T) {
 	t.Parallel()
 	must(t, beam.Installed())
-	for _, r := range []releases.Release{releases.Last()} {
-		dir := t.TempDir()
-		must(t, r.Checkout(dir, "clients", "elect", "internal", "test/clients/puppet_test.go", "go.mod", "go.sum"))
-		old, today := packages(filepath.Join(dir, "clients")), packages("../../clients")
-		t.Run(r.Commit+"/names", func(t *testing.T) {
-			want, have := old.names(t), today.names(t)
-			if !slices.Contains(want, "export child_spec/1") || !slices.Contains(want, "Steward(endpoints=)") {
-				t.Fatalf("the release has only %q", want)
+	r := releases.Last()
+	dir := t.TempDir()
+	must(t, r.Checkout(dir, "clients", "elect", "internal", "test/clients/puppet_test.go", "go.mod", "go.sum"))
+	old, today := packages(filepath.Join(dir, "clients")), packages("../../clients")
+	released, err := r.Build(t.TempDir())
+	must(t, err)
+	before := func(s service) service { s.program = released; return s }
+	t.Run("released veche", func(t *testing.T) {
+		self, err := os.Executable()
+		must(t, err)
+		s := before(startService(t))
+		for _, p := range append(today.puppets(t), puppetProgram{nil, []string{self, "puppet"}}) {
+			p.holdTerm(t, s)
+		}
+	})
+	t.Run("names", func(t *testing.T) {
+		want, have := old.names(t), today.names(t)
+		if !slices.Contains(want, "export child_spec/1") || !slices.Contains(want, "Steward(endpoints=)") {
+			t.Fatalf("the release has only %q", want)
+		}
+		// CHANGELOG.md has their upgrade steps.
+		have = append(have, "Steward(ephemeral=)", "Steward(expect=)", "Steward(dns_delay=)")
+		if lost := slices.DeleteFunc(want, func(name string) bool { return slices.Contains(have, name) }); len(lost) > 0 {
+			t.Errorf("today's packages lack %q", lost)
+		}
+	})
+	t.Run("transcripts", func(t *testing.T) {
+		if changed := old.transcriptsNotIn(t, today); len(changed) > 0 { // other tests play the rest
+			self, err := os.Executable()
+			must(t, err)
+			playFiles(t, changed, nil, self, "puppet")
+			for _, p := range today.puppets(t) {
+				playFiles(t, changed, p.env, p.command...)
 			}
-			if lost := slices.DeleteFunc(want, func(name string) bool { return slices.Contains(have, name) }); len(lost) > 0 {
-				t.Errorf("today's packages lack %q", lost)
-			}
-		})
-		t.Run(r.Commit+"/transcripts", func(t *testing.T) {
-			if changed := old.transcriptsNotIn(t, today); len(changed) > 0 { // other tests play the rest
-				self, err := os.Executable()
-				must(t, err)
-				playFiles(t, changed, nil, self, "puppet")
-				for _, p := range today.puppets(t) {
-					playFiles(t, changed, p.env, p.command...)
-				}
-			}
-		})
-		t.Run(r.Commit+"/today's veche", func(t *testing.T) {
-			s := startService(t)
-			for _, p := range append(old.puppets(t), goPuppet(t, dir)) {
-				p.holdTerm(t, s)
-				p.giveWay(t, s)
-			}
-			old.testPython(t, s, old, "test_steward.py")
-			old.testPython(t, s, old, "test_local.py", "Priorities.test_master_gives_way")
-		})
-		t.Run(r.Commit+"/today's package", func(t *testing.T) { old.testPython(t, startService(t), today, "test_steward.py") })
-	}
+		}
+	})
+	t.Run("today's veche", func(t *testing.T) {
+		s := startService(t)
+		for _, p := range append(old.puppets(t), goPuppet(t, dir)) {
+			p.holdTerm(t, s)
+			p.giveWay(t, before(s), s)
+			p.giveWay(t, s, before(s))
+		}
+		old.testPython(t, s, old, "test_steward.py")
+		old.testPython(t, s, old, "test_local.py", "Priorities.test_master_gives_way")
+	})
+	t.Run("today's package", func(t *testing.T) { old.testPython(t, startService(t), today, "test_steward.py") })
 }
 
 // packages is the directory clients of a tree.
@@ -90,6 +104,9 @@ func (p packages) transcriptsNotIn(t *testing.T, other packages) []string {
 	return slices.DeleteFunc(files, func(file string) bool {
 		text, err := os.ReadFile(file)
 		must(t, err)
+		if bytes.Contains(text, []byte("send error unknown%20line")) {
+			return true // it plays a steward from before the last release
+		}
 		same, _ := os.ReadFile(string(other) + "/transcripts/" + filepath.Base(file))
 		return bytes.Equal(text, same)
 	})
@@ -127,14 +144,17 @@ func (p puppetProgram) withSteward(t *testing.T, s service, flags string) *playe
 	return &player{t: t, puppet: startPeer(t, cmd), vars: map[string]string{}}
 }
 
-// giveWay has a puppet hand over to one with a higher priority. A steward that waited for it to
-// understand the line yield would outlast the test's patience.
-func (p puppetProgram) giveWay(t *testing.T, s service) {
-	low, high := p.withSteward(t, s, "--priority=1 --yield-grace=1h"), p.withSteward(t, s, "--priority=2")
+// giveWay has a puppet hand over to one with a higher priority, whose steward is another program.
+func (p puppetProgram) giveWay(t *testing.T, from, to service) {
+	low, high := p.withSteward(t, from, "--priority=1 --yield-grace=1h"), p.withSteward(t, to, "--priority=2")
 	low.steps("event ready", "call lead ranked", "event started ranked $first")
 	high.steps("event ready", "call lead ranked")
 	low.steps("event ended ranked $first", "call finish ranked")
 	high.step("event started ranked $second")
+	first, _ := strconv.ParseInt(low.vars["$first"], 10, 64)
+	if second, _ := strconv.ParseInt(high.vars["$second"], 10, 64); first == 0 || second <= first {
+		t.Errorf("the token %d follows %d", second, first)
+	}
 	low.steps("call valid ranked", "event valid ranked false", "call withdraw ranked", "call close", "event closed")
 	high.steps("call withdraw ranked", "event ended ranked $second", "call finish ranked", "call close", "event closed")
 }

@@ -66,22 +66,6 @@ func erlangTerm(value any) string {
 	return string(text)
 }
 
-// ephemeralPuppets returns, for each language, a function that gives its puppet the setting ephemeral. If a
-// name is given, the puppet is that candidate among peers.
-func ephemeralPuppets(t *testing.T) map[string]func(name string, peers map[string]string) puppetProgram {
-	puppets := map[string]func(string, map[string]string) puppetProgram{}
-	for language, program := range configuredPuppets(t) {
-		puppets[language] = func(name string, peers map[string]string) puppetProgram {
-			settings := map[string]any{"ephemeral": true}
-			if name != "" {
-				settings["name"], settings["peers"] = name, peers
-			}
-			return program(settings)
-		}
-	}
-	return puppets
-}
-
 // Goal: the setting witness of every package reaches the program, but not on its command line. Method: name
 // a kind that does not exist. A script records the call of the real program, which must refuse the witness.
 func TestWitness_ReachesTheSteward(t *testing.T) {

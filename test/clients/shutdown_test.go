@@ -19,15 +19,15 @@ const slowestExit = 30 * time.Second
 func TestShutdown_WaitsForTheHandOver(t *testing.T) {
 	t.Parallel()
 	puppets := configuredPuppets(t)
-	ephemeral := map[string]any{"ephemeral": true}
+	witness := map[string]any{"witness": "kubernetes:app"}
 	voter := map[string]any{"name": "a", "peers": map[string]string{"a": "127.0.0.1:1"}}
 	var all sync.WaitGroup
 	for _, c := range []struct {
 		language, end string
 		settings      map[string]any
 	}{
-		{"Go", "close 0", ephemeral}, {"Python", "close 0", ephemeral}, {"Python", "quit", ephemeral},
-		{"Erlang", "close", ephemeral}, {"Erlang", "SIGTERM", ephemeral},
+		{"Go", "close 0", witness}, {"Python", "close 0", witness}, {"Python", "quit", witness},
+		{"Erlang", "close", witness}, {"Erlang", "SIGTERM", witness},
 		{"Go", "close 0", voter}, {"Python", "close 0", voter}, {"Python", "quit", voter},
 	} {
 		all.Go(func() {

@@ -5,7 +5,6 @@ package clients
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,31 +17,29 @@ import (
 )
 
 // Goal: with the real program, each package goes from unready to ready, and its orderly shutdown hands the
-// vote over. Method: four puppets found a cluster of three voters. One voter shuts down, and what is left of
+// vote over. Method: four puppets are a cluster of three voters. One voter shuts down, and what is left of
 // it is killed at once, as in a container. So is a second voter. The other two are a majority only if the
 // fourth has got the vote. A first start mostly waits, so all languages run at once.
-func TestEphemeral_ReadinessAndHandOver(t *testing.T) {
+func TestWitness_ReadinessAndHandOver(t *testing.T) {
 	t.Parallel()
 	var all sync.WaitGroup
-	for language, program := range ephemeralPuppets(t) {
+	for language, program := range configuredPuppets(t) {
 		all.Go(func() {
 			t.Run(language, func(t *testing.T) {
-				c, peers, nodes := testbed.Processes(t, 0), map[string]string{}, map[string]*ephemeralNode{}
+				c, nodes := testbed.Processes(t, 0), map[string]*realNode{}
+				k := c.AddKubernetes()
 				for _, name := range []string{"a", "b", "c", "d"} {
-					peers[name] = c.Add(name).PeerAddr()
+					m := c.Add(name)
+					k.AddPod(m, testbed.Pod{})
+					nodes[m.PeerAddr()] = newRealNode(t, m, program(map[string]any{"witness": "kubernetes:" + testbed.LeaseName}))
 				}
-				for _, m := range c.Members {
-					nodes[m.Name] = newEphemeralNode(t, m, program(m.Name, peers))
-					if m.Name == "a" && nodes[m.Name].ready() {
-						t.Fatal("the first node is ready alone")
-					}
-				}
-				voters := awaitThreeVoters(c, nodes)
+				c.Until("three vote", func() bool { r := k.Roster(); return len(r.Voters) == 3 && r.Next == nil })
 				for name, n := range nodes {
 					c.Until(name+" is ready", n.ready)
 					c.Until(name+" lets its deploy go on", n.deployed)
 				}
-				leaver, victim := nodes[voters[0]], nodes[voters[1]]
+				voters, epoch := k.Roster().Voters, k.Roster().Epoch
+				leaver, victim := nodes[voters[0].Addr], nodes[voters[1].Addr]
 				leaver.end(language)
 				leaver.kill()
 				victim.kill()
@@ -51,37 +48,29 @@ func TestEphemeral_ReadinessAndHandOver(t *testing.T) {
 						c.Until(name+" is ready", n.ready)
 					}
 				}
+				if now := k.Roster().Epoch; now != epoch {
+					t.Errorf("the cluster %d has replaced %d", now, epoch)
+				}
 			})
 		})
 	}
 	all.Wait()
 }
 
-// awaitThreeVoters returns the names of the voters, once the four founders have dropped one.
-func awaitThreeVoters(c *testbed.Cluster, nodes map[string]*ephemeralNode) []string {
-	change := regexp.MustCompile(`changed the voters.* to=(\w,\w,\w)\s`)
-	var match []string
-	c.Until("a log names three voters", func() bool {
-		return slices.ContainsFunc(c.Members, func(m *testbed.Member) bool {
-			match = change.FindStringSubmatch(nodes[m.Name].file("log"))
-			return match != nil
-		})
-	})
-	return strings.Split(match[1], ",")
-}
-
-// ephemeralNode is a puppet with a real steward.
-type ephemeralNode struct {
+// realNode is a puppet with a real steward.
+type realNode struct {
 	t      *testing.T
 	puppet *child.Process
 	dir    string // has the log, and the process ids of the stewards
 }
 
-// newEphemeralNode makes a puppet the process of a member.
-func newEphemeralNode(t *testing.T, m *testbed.Member, puppet puppetProgram) *ephemeralNode {
-	dir, script := t.TempDir(), writeScript(t, `echo $$ >>"$TMPDIR/pids"; exec "$REAL_PROGRAM" "$@" --log-format=text 2>>"$TMPDIR/log"`)
-	m.Env = slices.Concat(puppet.env, []string{"TMPDIR=" + dir, "VECHE_PROGRAM=" + script, "REAL_PROGRAM=" + m.Program})
-	n := &ephemeralNode{t, m.Exec(puppet.command...), dir}
+// newRealNode makes a puppet the process of a member.
+func newRealNode(t *testing.T, m *testbed.Member, puppet puppetProgram) *realNode {
+	dir, script := t.TempDir(), writeScript(t, `echo $$ >>"$TMPDIR/pids"; exec "$REAL_PROGRAM" "$@" $FLAGS --log-format=text 2>>"$TMPDIR/log"`)
+	m.Env = slices.Concat(m.Env, puppet.env, []string{
+		"TMPDIR=" + dir, "VECHE_PROGRAM=" + script, "REAL_PROGRAM=" + m.Program, "FLAGS=" + strings.Join(m.Flags, " "),
+	})
+	n := &realNode{t, m.Exec(puppet.command...), dir}
 	t.Cleanup(func() {
 		if n.kill(); strings.Contains(m.Log(), "DATA RACE") {
 			t.Errorf("%s has reported a data race", m)
@@ -94,23 +83,23 @@ func newEphemeralNode(t *testing.T, m *testbed.Member, puppet puppetProgram) *ep
 	return n
 }
 
-func (n *ephemeralNode) file(name string) string {
+func (n *realNode) file(name string) string {
 	text, _ := os.ReadFile(filepath.Join(n.dir, name)) // it is missing before the first steward
 	return string(text)
 }
 
-func (n *ephemeralNode) ready() bool {
+func (n *realNode) ready() bool {
 	n.puppet.Say("ready now")
 	return strings.Fields(n.puppet.Out.Await("readiness now "))[2] == "yes"
 }
 
-func (n *ephemeralNode) deployed() bool {
+func (n *realNode) deployed() bool {
 	n.puppet.Say("deployed now")
 	return strings.Fields(n.puppet.Out.Await("deployed now "))[2] == "true"
 }
 
 // end shuts the node down as a program in its language would at SIGTERM.
-func (n *ephemeralNode) end(language string) {
+func (n *realNode) end(language string) {
 	switch language {
 	case "Go":
 		n.puppet.Say("close 0")
@@ -125,7 +114,7 @@ func (n *ephemeralNode) end(language string) {
 }
 
 // kill kills the puppet and its latest steward, as the end of a container does.
-func (n *ephemeralNode) kill() {
+func (n *realNode) kill() {
 	pids := strings.Fields(n.file("pids"))
 	_ = os.Remove(filepath.Join(n.dir, "pids"))  // the ids may be reused after this call
 	_ = n.puppet.Process.Signal(syscall.SIGSTOP) // so that neither reacts to the other's death

@@ -142,17 +142,21 @@ class Fork(unittest.TestCase):
         self.assertEqual(child_command([*words, "--ttl=1s"]), ["--ttl=1s", "--endpoints=x"])
 
     def test_child_needs_no_client_port(self) -> None:
-        """Goal: a child shares either kind of candidate at its peer port. Method: it sees a key."""
+        """Goal: a child shares the voter at its peer port. Method: it sees a key."""
 
         def child() -> None:
             with steward:
                 self.assertEqual(next(iter(steward.follow("shared"))), "yes")
 
-        for ephemeral in (False, True):
-            with self.subTest(ephemeral=ephemeral), self.voter(ephemeral=ephemeral, ttl=10) as steward:
-                with steward.lead("job") as term:
-                    term.put("shared", "yes")
-                self.in_child(child)
+        with self.voter(ttl=10) as steward:
+            with steward.lead("job") as term:
+                term.put("shared", "yes")
+            self.in_child(child)
+
+    def test_child_shares_a_witness(self) -> None:
+        """Goal: a child of a candidate with a witness keeps all settings, even beside a client port."""
+        command = ["veche", "elect", "--stdio", "--ephemeral", "--listen-client=x"]
+        self.assertEqual(child_command(command), command)
 
 
 if __name__ == "__main__":

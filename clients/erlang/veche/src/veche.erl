@@ -51,6 +51,7 @@
 %% See {@link status/1}.
 -type mode() :: local | store | peers | ephemeral | join | endpoints | unset.
 %% The setting that says where the elections are held. With `nodes' it is `peers', or `endpoints' without a vote.
+%% With `witness' it is `ephemeral'.
 -type election() :: #{
     name := name(), state := master | waiting | pausing, token := token() | undefined, pid := pid() | undefined
 }.

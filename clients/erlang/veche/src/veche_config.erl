@@ -67,10 +67,10 @@ command(Env, Node) ->
         Given = given(Env),
         check_local(Given),
         Settings =
-            %% With the flags, a program that does not know VECHE_STORE or VECHE_WITNESS refuses to start.
+            %% A flag shows if a store or a witness is in a variable.
             case source(Given) of
                 store -> maps:merge(defaults(Given, Node), with_release(with_store_flag(Given)));
-                witness -> maps:merge(maps:remove(name, defaults(Given, Node)), with_row(Given#{ephemeral => true}));
+                witness -> maps:merge(maps:remove(name, defaults(Given, Node)), Given#{ephemeral => true});
                 other -> maps:merge(defaults(Given, Node), Given)
             end,
         NoFlags = [program, args, password, secret, store, witness, witness_name | veche_options:keys()],
@@ -140,7 +140,7 @@ values(_Flag, []) -> [].
 
 %% Every node would be a master, although its settings name a cluster.
 check_local(#{local := true} = Given) ->
-    case [Key || Key <- [store, witness, peers, endpoints, join, ephemeral], maps:get(Key, Given, false) =/= false] of
+    case [Key || Key <- [store, witness, peers, endpoints, join], maps:get(Key, Given, false) =/= false] of
         [] -> ok;
         [Key | _] -> throw({conflicting_settings, [local, Key]})
     end;
@@ -166,8 +166,8 @@ source(Given) ->
 with_store_flag(Given) ->
     Given#{args => [<<"--store=$VECHE_STORE">> || sources(Given) =:= []] ++ maps:get(args, Given, [])}.
 
-%% A witness in a database has a row for each application. Unless a setting, a flag or the variable names it, the
-%% release does. A store gets the same name, which guards a move from the witness.
+%% In a move from PostgreSQL as the witness, the store needs the name of the old nodes' row. Unless a setting, a flag or
+%% the variable named it, the release did.
 -spec with_release(#{atom() => term()}) -> #{atom() => term()}.
 with_release(Given) ->
     case {names_row(Given), veche_home:release_name()} of
@@ -178,33 +178,6 @@ with_release(Given) ->
 -spec names_row(#{atom() => term()}) -> boolean().
 names_row(Given) ->
     lists:member(<<"witness-name">>, named(Given)) orelse os:getenv("VECHE_WITNESS_NAME", "") =/= "".
-
--spec with_row(#{atom() => term()}) -> #{atom() => term()}.
-with_row(Given) ->
-    Named = with_release(Given),
-    case {is_database(Given), names_row(Named)} of
-        {false, _} ->
-            Given;
-        {true, true} ->
-            Named;
-        {true, false} ->
-            refuse(
-                no_witness_name,
-                "a database as the witness needs the setting witness_name, since this node is no release whose name "
-                "it could take. Set it to the name of the application, the same on all nodes",
-                []
-            )
-    end.
-
--spec is_database(#{atom() => term()}) -> boolean().
-is_database(Given) ->
-    Witnesses =
-        case {Given, values(<<"--witness">>, maps:get(args, Given, []))} of
-            {#{witness := Witness}, _} -> [Witness];
-            {#{}, []} -> [unicode:characters_to_binary(os:getenv("VECHE_WITNESS", ""))];
-            {#{}, Flags} -> Flags
-        end,
-    binary:match(lists:last(Witnesses), [<<"://">>, <<"=">>, <<"jdbc:postgresql:">>]) =/= nomatch.
 
 %% Returns the flags that will say where the elections are held.
 sources(Given) ->
@@ -228,7 +201,14 @@ convert(Key, Ms) when is_integer(Ms), Key =:= ttl orelse Key =:= witness_timeout
 convert(Key, Value) when Key =:= priority; Key =:= spread; Key =:= crash_pause ->
     true = veche_options:is_valid(Key, Value),
     Value;
-convert(Key, Value) when Key =:= ephemeral; Key =:= local ->
+convert(Key, _Value) when Key =:= ephemeral; Key =:= expect; Key =:= dns_delay ->
+    refuse(
+        removed_setting,
+        "the setting ~s was removed. Use store with PostgreSQL, witness on Kubernetes, or nodes on fixed machines. "
+        "CHANGELOG.md has the steps, and says when all nodes must stop first",
+        [Key]
+    );
+convert(local, Value) ->
     true = is_boolean(Value),
     Value;
 convert(Key, Value) when Key =:= witness; Key =:= witness_timeout ->
@@ -288,11 +268,12 @@ defaults(_Given, nonode@nohost) ->
     #{};
 defaults(#{name := _}, Node) ->
     #{value => atom_to_binary(Node)};
-%% Without a list to choose from, the steward names its voter.
+%% The steward refuses these two, and names what replaces them.
 defaults(#{peers := <<"dns:", _/binary>>}, Node) ->
     #{value => atom_to_binary(Node)};
 defaults(#{peers := <<"kubernetes:", _/binary>>}, Node) ->
     #{value => atom_to_binary(Node)};
+%% Without a list to choose from, the steward names its voter.
 defaults(#{join := _} = Given, Node) when not is_map_key(peers, Given) ->
     #{value => atom_to_binary(Node)};
 defaults(#{peers := _} = Given, Node) ->

@@ -42,7 +42,7 @@ variables(Derived) ->
 
 -spec check_alone([binary()]) -> ok.
 check_alone(Named) ->
-    Rivals = [local, store, witness, peers, endpoints, join, ephemeral, name],
+    Rivals = [local, store, witness, peers, endpoints, join, name],
     case [Key || Key <- Rivals, lists:member(atom_to_binary(Key), Named)] of
         [] ->
             ok;

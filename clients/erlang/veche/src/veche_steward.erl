@@ -33,7 +33,7 @@
 -define(PAUSE_MAX_MS, 2000).
 -define(STABLE_MS, 10000).
 %% How long the application's stop waits for the steward's exit: 2 s to release the terms, 4 s to hand its
-%% vote over, and 2 s for a busy machine. An ephemeral last voter first waits for a successor, and a voter
+%% vote over, and 2 s for a busy machine. With a witness, a last voter first waits for a successor, and a voter
 %% with a disk for one that is returning. Each sum must be less than this process's `shutdown' value.
 -define(EXIT_MS, 8000).
 -define(SUCCESSOR_MS, 25000).

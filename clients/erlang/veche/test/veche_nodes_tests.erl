@@ -122,7 +122,7 @@ mistakes_are_named_test() ->
     [
         ?assertEqual({conflicting_settings, [nodes, Key]}, setup([{nodes, [a@h]}, Setting], a@h))
      || {Setting, Key} <- [{{args, ["--peers", "a=h:1"]}, peers}] ++
-            [{{Key, true}, Key} || Key <- [local, ephemeral]] ++
+            [{{local, true}, local}] ++
             [{{Key, "x"}, Key} || Key <- [store, witness, peers, endpoints, join, name]]
     ].
 

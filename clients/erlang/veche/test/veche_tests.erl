@@ -25,8 +25,6 @@ settings_take_every_kind_of_text_test() ->
             {{endpoints, ["h1:1", <<"h2:1">>]}, <<"--endpoints=h1:1,h2:1">>},
             {{peers, [{a, "h1:1"}, "b=h2:1"]}, <<"--peers=a=h1:1,b=h2:1">>},
             {{peers, #{a => "h1:1", b => <<"h2:1">>}}, <<"--peers=a=h1:1,b=h2:1">>},
-            {{peers, <<"dns://[::1]:53/app.:7000">>}, <<"--peers=dns://[::1]:53/app.:7000">>},
-            {{ephemeral, true}, <<"--ephemeral">>},
             {{local, true}, <<"--local">>},
             {{join, ["h1:1", <<"h2:1">>]}, <<"--join=h1:1,h2:1">>},
             {{failure_domain, "z1"}, <<"--failure-domain=z1">>},
@@ -60,9 +58,9 @@ witness_is_no_flag_test() ->
     ?assertEqual({bad_setting, witness, empty}, flags([{witness, ""}], a@h)),
     ?assertEqual({bad_setting, witness, hidden}, flags([{witness, <<0>>}], a@h)).
 
-%% Goal: outside a release, a database needs a name from a setting, a flag or the variable. Method: give each, and none.
-database_needs_a_name_test() ->
-    Database = {witness, "ecto://app:hunter2@db/app"},
+%% Goal: a store gets the former witness from a setting, a flag or the variable. Method: give each.
+store_gets_the_former_witness_test() ->
+    Database = {store, "ecto://app:hunter2@db/app"},
     Variables = fun(Settings) ->
         {ok, {_, _, Get}} = veche_config:command([{program, "sh"}, Database | Settings], a@h),
         proplists:lookup_all("VECHE_WITNESS_NAME", Get())
@@ -70,10 +68,6 @@ database_needs_a_name_test() ->
     ?assertEqual([{"VECHE_WITNESS_NAME", "shop"}], Variables([{witness_name, shop}])),
     ?assertEqual([], Variables([{args, ["--witness-name", "shop"]}])),
     ?assertEqual({bad_setting, witness_name, empty}, flags([Database, {witness_name, ""}], a@h)),
-    ?assertMatch({no_witness_name, _}, flags([{args, ["--witness=postgres://db"]}], a@h)),
-    {no_witness_name, Sentence} = flags([Database], a@h),
-    ?assertNotEqual(nomatch, string:find(Sentence, "setting witness_name")),
-    ?assertEqual(nomatch, string:find(Sentence, "hunter2")),
     true = os:putenv("VECHE_WITNESS_NAME", "inherited"),
     try
         ?assertEqual([], Variables([])),
@@ -155,20 +149,28 @@ name_follows_the_node_test() ->
     ],
     ?assertMatch({node_not_among_peers, b@h1, _}, flags([Peers], b@h1)).
 
-%% Goal: no default gets in the way of an ephemeral steward. Method: a node with a name, and no list.
-steward_names_a_voter_without_a_list_test() ->
+%% Goal: no default gets in the way of the steward. Method: a node with a name, and no list.
+steward_judges_a_voter_without_a_list_test() ->
     [
-        ?assertEqual([<<"--ephemeral">>, Flag, <<"--value=a@h">>], lists:sort(flags([{ephemeral, true}, Setting], a@h)))
+        ?assertEqual([Flag, <<"--value=a@h">>], lists:sort(flags([Setting], a@h)))
      || {Setting, Flag} <- [
             {{peers, "dns:app:1"}, <<"--peers=dns:app:1">>},
             {{peers, "kubernetes:app:1"}, <<"--peers=kubernetes:app:1">>},
             {{join, "h:1"}, <<"--join=h:1">>}
         ]
-    ],
-    ?assertEqual([], flags([{ephemeral, false}], nonode@nohost)).
+    ].
+
+removed_settings_name_their_replacement_test() ->
+    [
+        begin
+            {removed_setting, Sentence} = flags([Setting, {peers, "a=h:1"}], a@h),
+            ?assertNotEqual(nomatch, string:find(Sentence, "Use store"))
+        end
+     || Setting <- [{ephemeral, true}, {expect, 3}, {dns_delay, 500}]
+    ].
 
 wrong_settings_are_named_test() ->
-    ?assertEqual({bad_setting, ephemeral, "no"}, flags([{ephemeral, "no"}], a@h)),
+    ?assertEqual({bad_setting, local, "no"}, flags([{local, "no"}], a@h)),
     ?assertEqual({unknown_setting, endpoint}, flags([{endpoint, "h:1"}], a@h)),
     [?assertEqual({bad_setting, K, V}, flags([{K, V}], a@h)) || {K, V} <- [{ttl, 1.5}, {args, "-v"}, {name, [0]}]],
     ?assertEqual({program_not_found, "no/veche"}, flags([{program, <<"no/veche">>}], a@h)).
@@ -177,9 +179,9 @@ wrong_settings_are_named_test() ->
 local_is_refused_beside_a_cluster_test() ->
     [
         ?assertEqual({conflicting_settings, [local, Key]}, flags([{local, true}, {Key, Value}], a@h))
-     || {Key, Value} <- [{peers, "b=h:1"}, {endpoints, "h:1"}, {join, "h:1"}, {ephemeral, true}]
+     || {Key, Value} <- [{peers, "b=h:1"}, {endpoints, "h:1"}, {join, "h:1"}]
     ],
-    ?assertEqual([<<"--local">>], flags([{local, true}, {ephemeral, false}, {peers, nil}], nonode@nohost)),
+    ?assertEqual([<<"--local">>], flags([{local, true}, {peers, nil}], nonode@nohost)),
     ?assertEqual([<<"--endpoints=h:1">>], flags([{local, false}, {endpoints, "h:1"}], nonode@nohost)).
 
 %% Goal: the mode is what the steward is told. Method: give it as a setting and among args.
@@ -196,8 +198,7 @@ mode_follows_the_flags_test() ->
             {[{store, "postgres://db"}], store},
             {[{witness, "kubernetes:a"}], ephemeral},
             {[{witness, "kubernetes:a"}, {args, ["--local=false"]}], ephemeral},
-            {[{args, ["--witness=kubernetes:a"]}], ephemeral},
-            {[{peers, "dns:a:1"}, {ephemeral, true}], ephemeral}
+            {[{args, ["--witness=kubernetes:a"]}], ephemeral}
         ]
     ].
 

@@ -41,7 +41,7 @@ def child_command(command: Sequence[str]) -> list[str]:
             voter[flag] = value
         else:
             kept.append(word)
-    # With --endpoints, a steward would refuse an ephemeral cluster once that has begun again.
+    # With --endpoints, a steward would refuse the cluster of a witness once that has begun again.
     if "--ephemeral" in voter or not voter.get("--listen-client"):
         return list(command)
     return [*kept, "--endpoints=" + voter["--listen-client"]]

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from ._log import Log
 from ._signal import Signal
 
-# The default seconds to wait for an answer. It may take one TTL, which is at most 10 s if ephemeral.
+# The default seconds to wait for an answer. It may take one TTL, which is at most 10 s with a witness.
 READY_MAX = 15.0
 # This many stewards in a row, none of which has lived for _FAILING_LIFE seconds, are logged as an error.
 _FAILING_MIN, _FAILING_LIFE = 3, 300.0

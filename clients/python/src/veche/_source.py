@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from ._errors import Refused
 
@@ -31,19 +31,24 @@ def variables(
     if not source:
         given[_STORE] = "" if witness else store or os.environ.get(_STORE) or ""
         given[_WITNESS] = "" if given[_STORE] else witness or os.environ.get(_WITNESS) or ""
-    named = given[_NAME] or any(flag.partition("=")[0] == "--witness-name" for flag in flags)
-    if "://" in given.get(_WITNESS, "") and not named:
-        raise Refused(
-            "a database as the witness needs witness_name: "
-            "pass the name of the application, the same in all of its processes"
-        )
     return given
 
 
-def implied(flags: Sequence[str], given: dict[str, str], ephemeral: bool) -> list[str]:
-    """Return further flags. With them, a program that does not know the given variables refuses to start."""
+def refuse_unknown(settings: Collection[str]) -> None:
+    """Raise if there is any such setting. For one that was removed, name what replaces it."""
+    for name in settings:
+        if name in ("ephemeral", "expect", "dns_delay"):
+            raise Refused(
+                f"{name} was removed. Use store with PostgreSQL, witness on Kubernetes, or fixed addresses "
+                "in peers. CHANGELOG.md has the steps, and says when all candidates must stop first"
+            )
+        raise TypeError(f"Steward has no setting {name!r}")
+
+
+def implied(flags: Sequence[str], given: dict[str, str]) -> list[str]:
+    """Return the flag that shows a store or a witness in the given variables."""
     words = [f"--store=${_STORE}"] if given.get(_STORE) else []
-    if ephemeral or _source(flags) == "--witness" or given.get(_WITNESS):
+    if _source(flags) == "--witness" or given.get(_WITNESS):
         words.append("--ephemeral")
     return words
 
