@@ -46,7 +46,7 @@ bench-elect: have-erlang bin/test/veche bin/test/etcd bin/test/etcdctl ; @go run
 # ARGS="-rows 'killed|down' -outage 30s" selects trials, and shortens the long outage of the API server.
 ## measure the time without a master on Kubernetes, beside client-go; needs root
 bench-kubernetes: have-erlang bin/test/veche ; @$(PREBUILT) $(TEST) -tags kubernetes -v -run Application_ ./test/kubernetes -args -rows . $(value ARGS)
-# Needs Debian's postgresql. ARGS="-rows 'killed, 3' -samples 1" selects trials.
+# Needs Debian's postgresql. ARGS="-rows killed -samples 1" selects trials.
 ## measure the time without a master with PostgreSQL, beside an advisory lock; needs root
 bench-postgres: have-erlang bin/test/veche ; @go run ./test/takeover postgres $(value ARGS)
 ## measure the library beside hashicorp/raft

@@ -25,15 +25,15 @@ const (
 	keepalives = "&tcp_keepalives_idle=1&tcp_keepalives_interval=1&tcp_keepalives_count=2&tcp_user_timeout=3000"
 )
 
-// holdLock is a node whose job runs while it holds an advisory lock of PostgreSQL. The URL is in VECHE_WITNESS, and
+// holdLock is a node whose job runs while it holds an advisory lock of PostgreSQL. The URL is in VECHE_STORE, and
 // takes further parameters. The node passes every probe while it has a connection.
 func holdLock(ctx context.Context, parameters string) error {
-	config, err := pgconn.ParseConfig(os.Getenv("VECHE_WITNESS") + "?target_session_attrs=read-write" + parameters)
+	config, err := pgconn.ParseConfig(os.Getenv("VECHE_STORE") + "?target_session_attrs=read-write" + parameters)
 	if err != nil {
 		return err
 	}
 	var connected atomic.Bool
-	probe := &http.Server{Addr: fmt.Sprint(":", peerPort), ReadHeaderTimeout: hang}
+	probe := &http.Server{Addr: fmt.Sprint(":", probePort), ReadHeaderTimeout: hang}
 	probe.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if !connected.Load() {
 			w.WriteHeader(http.StatusServiceUnavailable)

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -49,14 +50,27 @@ func (d *demo) run(ctx context.Context, t tools) error {
 		}
 		return nil
 	})
+	if err = judge(history, err); err != nil {
+		return err
+	}
+	fmt.Printf("\n%d. All nodes are redeployed.\n", len(scenes)+1)
+	d.pause(ctx)
+	more, err := run(ctx, t, setup{kind: erlang, nodes: 3, peers: true, listed: true}, func(f *field) error {
+		d.field = f
+		return d.redeploy(ctx)
+	})
+	if err = judge(more, err); err == nil {
+		fmt.Printf("\n%d terms with increasing tokens. No two were valid at once.\n", len(history)+len(more))
+	}
+	return err
+}
+
+// judge returns an error if the history has two masters, or else err.
+func judge(history []journal.Term, err error) error {
 	if found := journal.Violations(history); len(found) > 0 {
 		return fmt.Errorf("two masters: %s", strings.Join(found, "; "))
 	}
-	if err != nil {
-		return err
-	}
-	fmt.Printf("\n%d terms with increasing tokens. No two were valid at once.\n", len(history))
-	return nil
+	return err
 }
 
 func (d *demo) pause(ctx context.Context) {
@@ -197,6 +211,38 @@ func (d *demo) frozen(ctx context.Context) error {
 	}
 	say("%s finds its term invalid and ends the job, whose last step was %s before.", nodeName(old.Node), rounded(thawed.Sub(old.Last)))
 	return d.rejoin(ctx, nodeName(old.Node)+" is a replica again.")
+}
+
+// redeploy replaces each node in turn by one with an empty disk. A stored key shows that the cluster is still the same.
+func (d *demo) redeploy(ctx context.Context) error {
+	const key = `{"key": "a2VwdA=="}`
+	say("Three other nodes start, with the setting nodes.")
+	first, err := d.fill(ctx)
+	if err == nil {
+		err = post(ctx, d.cluster.Nodes[0].Client, "/v3/kv/put", key, new(any))
+	}
+	if err != nil {
+		return err
+	}
+	say("Master: %v. It stores a key.", first.Job)
+	began, last := time.Now(), first
+	for node, n := range d.cluster.Nodes {
+		say("kill -TERM %s. It starts again with an empty disk.", n.Name)
+		err := errors.Join(d.candidates[node].First.Signal(syscall.SIGTERM), d.end(node, release), os.RemoveAll(n.Dir))
+		if err == nil {
+			last, err = d.fill(ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	var stored struct{ Kvs []any }
+	if err := post(ctx, d.cluster.Nodes[0].Client, "/v3/kv/range", key, &stored); err != nil || len(stored.Kvs) == 0 {
+		return errors.Join(errors.New("the stored key is gone"), err)
+	}
+	say("No first disk is left, and the key is still there. Master: %v. No master for at most %s.",
+		last.Job, rounded(journal.Vacancy(d.History(), began, last.Last)))
+	return nil
 }
 
 func (d *demo) ended(ctx context.Context, old journal.Term) (journal.Term, error) {

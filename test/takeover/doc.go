@@ -3,7 +3,7 @@
 //
 //	make demo-erlang ARGS=-step                      five Erlang nodes; Enter plays the next scene
 //	make bench-elect ARGS='-rows killed -samples 5'  the table of figures; -h lists the flags
-//	make bench-postgres                              PostgreSQL as the witness, beside a lock; needs root
+//	make bench-postgres                              the store, beside an advisory lock; needs root
 //
 // Every job prints a step each few milliseconds. An Erlang job reads the system's clock and then
 // checks its term, so the term was valid from the job's first step to its last.

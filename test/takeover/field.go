@@ -37,14 +37,14 @@ step; exec 9<> <(:); while step; do read -t 0.002 -u 9; done`
 
 // setup describes the candidates of an election.
 type setup struct {
-	kind      kind
-	nodes     int
-	peers     bool // the candidates are the voters; otherwise they use a service of as many servers
-	ephemeral bool // with peers: they keep nothing across a restart
-	proxied   bool // with peers: the voters talk through proxies
-	leader    place
-	ttl       time.Duration
-	mib       int // memory that each Erlang node fills
+	kind    kind
+	nodes   int
+	peers   bool // the candidates are the voters; otherwise they use a service of as many servers
+	listed  bool // with peers: Erlang has the setting nodes instead
+	proxied bool // with peers: the voters talk through proxies
+	leader  place
+	ttl     time.Duration
+	mib     int // memory that each Erlang node fills
 }
 
 // field is the running candidates of one election.
@@ -153,9 +153,6 @@ func (f *field) fill(ctx context.Context) (journal.Term, error) {
 	if err == nil && f.kind != global {
 		err = f.awaitQueue(ctx, f.nodes)
 	}
-	if err == nil && f.ephemeral {
-		err = f.awaitVotes(ctx)
-	}
 	if err != nil {
 		return journal.Term{}, err
 	}
@@ -191,14 +188,15 @@ func (f *field) command(node int) (*exec.Cmd, error) {
 		flags = append(flags[:1], "--peers="+strings.Join(peers, ","), "--data-dir="+n.Dir,
 			"--listen-peer="+n.Peer, "--listen-client="+n.Client)
 	}
-	if f.ephemeral {
-		flags = append(flags, "--ephemeral")
-	}
 	erl := []string{"-noinput", "-sname", names[node], "-pa", f.ebin}
 	switch f.kind {
 	case erlang:
 		config := filepath.Join(f.cluster.Dir, n.Name+".config")
-		text := fmt.Sprintf("[{veche, [{name, %s}, {program, %q}, {args, [%s]}]}].\n", n.Name, veche, quoted(flags))
+		settings := fmt.Sprintf("{name, %s}, {args, [%s]}", n.Name, quoted(flags))
+		if f.listed {
+			settings, erl = f.listedSettings(node), append(erl, "-env", "XDG_STATE_HOME", n.Dir)
+		}
+		text := fmt.Sprintf("[{veche, [{program, %q}, %s]}].\n", veche, settings)
 		erl = append(erl, "-config", config, "-run", "contender", "veche", strconv.Itoa(f.mib))
 		return exec.Command("erl", erl...), os.WriteFile(config, []byte(text), 0o600)
 	case global:
@@ -213,6 +211,18 @@ func (f *field) command(node int) (*exec.Cmd, error) {
 		}
 		return exec.Command(lock[0], lock[1:]...), nil
 	}
+}
+
+// listedSettings returns the settings of an Erlang node with the setting nodes. The client port is for awaitQueue,
+// which has no secret.
+func (f *field) listedSettings(node int) string {
+	var names, ports []string
+	for _, n := range f.cluster.Nodes {
+		_, port, _ := strings.Cut(n.Peer, ":")
+		names, ports = append(names, n.Name+"@localhost"), append(ports, n.Name+"@localhost => "+port)
+	}
+	return fmt.Sprintf(`{nodes, [%s]}, {port, #{%s}}, {args, ["--listen-client=%s", "--insecure-i-understand"]}`,
+		strings.Join(names, ", "), strings.Join(ports, ", "), f.cluster.Nodes[node].Client)
 }
 
 func quoted(words []string) string {
@@ -239,29 +249,6 @@ func (f *field) awaitQueue(ctx context.Context, want int) error {
 		}
 	}
 	return nil
-}
-
-// awaitVotes waits until all ephemeral candidates say that they are ready.
-func (f *field) awaitVotes(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, hang)
-	defer cancel()
-	for _, n := range f.cluster.Nodes {
-		for !answersOK(ctx, "http://"+n.Peer+"/readyz") {
-			if cluster.Pause(ctx, 20*time.Millisecond); ctx.Err() != nil {
-				return fmt.Errorf("wait until %s is ready: %w", n.Name, ctx.Err())
-			}
-		}
-	}
-	return nil
-}
-
-func answersOK(ctx context.Context, url string) bool {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return false
-	}
-	response, err := http.DefaultClient.Do(request)
-	return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
 }
 
 func queueLength(ctx context.Context, server string) (int, error) {

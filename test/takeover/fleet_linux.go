@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,30 +17,17 @@ import (
 	"veche/internal/dev/journal"
 )
 
-// A site gives each node of a fleet a name and an address that no earlier one had.
-type site interface {
-	// launch starts the command that erl returns for the steward's flags, and returns the node's peer address.
-	launch(node int, erl func(flags []string) *exec.Cmd, line func(string)) (f *beam.Family, addr string, err error)
-	// ended is called when a node has ended.
-	ended(node int)
-}
-
-// A fleet is Erlang nodes with --ephemeral or a store, which an orchestrator replaces.
+// A fleet is Erlang nodes with a store, or holders of an advisory lock, which an orchestrator replaces.
 type fleet struct {
 	tools
 	*journal.Journal
-	site    site
-	dir     string
-	secret  string
-	probe   string    // the route that tells whether a node is ready; empty if nodes have no port
-	store   bool      // the nodes have no cluster
+	site    *machineSite
 	running []*vessel // oldest first
 	started int
 
-	logMu    sync.Mutex  // guards: log, founders, starts
-	log      []string    // the latest lines that were not for the journal
-	founders int         // nodes that have founded a cluster
-	starts   []time.Time // of the nodes' applications
+	logMu  sync.Mutex  // guards: log, starts
+	log    []string    // the latest lines that were not for the journal
+	starts []time.Time // of the nodes' applications
 }
 
 // A vessel is one node of a fleet.
@@ -52,18 +37,10 @@ type vessel struct {
 	addr string
 }
 
-// sail calls play with a fleet that has no nodes yet. It returns the history once all processes have ended.
-func sail(ctx context.Context, t tools, s site, play func(*fleet) error) ([]journal.Term, error) {
-	secret, err := exec.Command(filepath.Join(t.programs, "veche"), "secret").Output()
-	if err != nil {
-		return nil, err
-	}
-	f := &fleet{tools: t, Journal: journal.New(), site: s, probe: "/readyz", secret: strings.TrimSpace(string(secret))}
-	if f.dir, err = os.MkdirTemp("", "veche-fleet-"); err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(f.dir)
-	if err = play(f); err != nil && ctx.Err() == nil {
+// sail calls play while the fleet has no nodes yet. It returns the history once all processes have ended.
+func (f *fleet) sail(ctx context.Context, play func() error) ([]journal.Term, error) {
+	err := play()
+	if err != nil && ctx.Err() == nil {
 		f.logMu.Lock()
 		err = fmt.Errorf("%w\nThe nodes' latest output:\n%s", err, strings.Join(f.log, "\n"))
 		f.logMu.Unlock()
@@ -77,20 +54,13 @@ func sail(ctx context.Context, t tools, s site, play func(*fleet) error) ([]jour
 
 // start starts some nodes, and does not wait for them.
 func (f *fleet) start(count int) (all []*vessel, err error) {
+	// Schedulers that spin keep yielding the CPU, so on a busy machine a node would need a minute to start.
+	erl := append(strings.Fields("erl +S 1 +SDcpu 1 +SDio 1 +sbwt none +sbwtdcpu none +sbwtdio none -noinput -pa"), f.ebin,
+		"-veche", "program", fmt.Sprintf("%q", filepath.Join(f.programs, "veche")),
+		"-veche", "args", `["--log-format=text"]`, "-run", "contender", "veche", "0")
 	for range count {
 		v := &vessel{node: f.started}
 		f.started++
-		erl := func(flags []string) *exec.Cmd {
-			if !f.store {
-				flags = append(flags, "--ephemeral")
-			}
-			cmd := exec.Command("erl", "-noinput", "+S", "1", "+sbwt", "none", "-pa", f.ebin, "-veche", "program", fmt.Sprintf("%q", filepath.Join(f.programs, "veche")),
-				"-veche", "args", "["+quoted(append(flags, "--log-format=text"))+"]", "-run", "contender", "veche", "0")
-			// Schedulers that spin keep yielding the CPU, so on a busy machine a node would need a minute to start.
-			cmd.Args = slices.Insert(cmd.Args, 1, "+SDcpu", "1", "+SDio", "1", "+sbwtdcpu", "none", "+sbwtdio", "none")
-			cmd.Env, cmd.Dir = append(os.Environ(), "VECHE_SECRET="+f.secret, "TMPDIR="+f.dir, "ERL_CRASH_DUMP_SECONDS=0"), f.dir
-			return cmd
-		}
 		if v.Family, v.addr, err = f.site.launch(v.node, erl, func(line string) { f.note(v.node, line) }); err != nil {
 			return nil, err
 		}
@@ -108,16 +78,7 @@ func (f *fleet) note(node int, line string) {
 	if f.Record(node, line) {
 		return
 	}
-	f.log = append(f.log[max(0, len(f.log)+1-fleetLogLines):], nodeName(node)+": "+line)
-	if strings.Contains(line, `msg="founding a cluster"`) {
-		f.founders++
-	}
-}
-
-func (f *fleet) foundersSoFar() int {
-	f.logMu.Lock()
-	defer f.logMu.Unlock()
-	return f.founders
+	f.log = append(f.log[max(0, len(f.log)+1-logLines):], nodeName(node)+": "+line)
 }
 
 // add starts some nodes, and waits until all nodes are ready.
@@ -130,10 +91,9 @@ func (f *fleet) add(ctx context.Context, count int) error {
 
 var probes = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Second}
 
-func (v *vessel) ready() bool { return v.passes("/readyz") }
-
-func (v *vessel) passes(route string) bool {
-	res, err := probes.Get("http://" + v.addr + route)
+// isConnected reports whether a holder of the lock has a connection.
+func (v *vessel) isConnected() bool {
+	res, err := probes.Get("http://" + v.addr)
 	if err != nil {
 		return false
 	}
@@ -144,11 +104,11 @@ func (v *vessel) passes(route string) bool {
 func (f *fleet) awaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, hang)
 	defer cancel()
-	if f.probe == "" {
+	if f.site.command == nil {
 		return f.AwaitReady(ctx, f.started)
 	}
 	for _, v := range f.running {
-		for !v.passes(f.probe) {
+		for !v.isConnected() {
 			if cluster.Pause(ctx, 50*time.Millisecond); ctx.Err() != nil {
 				return fmt.Errorf("wait until %s is ready: %w", nodeName(v.node), ctx.Err())
 			}
@@ -187,28 +147,24 @@ func (f *fleet) stop(ctx context.Context, sig syscall.Signal, vessels ...*vessel
 }
 
 // roll replaces all nodes, one at a time. The new one is ready before the old one gets SIGTERM.
-func (f *fleet) roll(ctx context.Context, each func(old, fresh *vessel)) error {
+func (f *fleet) roll(ctx context.Context) error {
 	for _, old := range slices.Clone(f.running) {
 		if err := errors.Join(f.add(ctx, 1), f.stop(ctx, syscall.SIGTERM, old)); err != nil {
 			return err
 		}
-		each(old, f.running[len(f.running)-1])
 	}
 	return nil
 }
 
-// unbroken calls play, and returns the longest time without a master meanwhile. The cluster must not begin again.
+// unbroken calls play, and returns the longest time without a master meanwhile.
 func (f *fleet) unbroken(ctx context.Context, play func() error) (time.Duration, error) {
 	if _, err := f.Master(ctx); err != nil {
 		return 0, err
 	}
-	began, founders := time.Now(), f.foundersSoFar()
+	began := time.Now()
 	if err := play(); err != nil {
 		return 0, err
 	}
 	last, err := f.Master(ctx)
-	if f.foundersSoFar() != founders {
-		err = errors.New("the cluster has begun again")
-	}
 	return journal.Vacancy(f.History(), began, last.Last), err
 }

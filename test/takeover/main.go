@@ -21,7 +21,7 @@ const (
 	// hang is how long anything is awaited. The slowest is global, with up to 75 s for a frozen node.
 	hang = 2 * time.Minute
 	// logLines is how much of the candidates' output an error shows.
-	logLines, fleetLogLines = 60, 300
+	logLines = 60
 	// release is how long the steward of a killed node may take to exit.
 	release = 10 * time.Second
 	// defaultTTL is that of veche elect.

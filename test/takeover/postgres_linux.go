@@ -17,7 +17,6 @@ import (
 
 // The contestants of the benchmark of PostgreSQL.
 const (
-	byVeche       = "Veche"
 	byStore       = "store"
 	byPooledStore = "store through PgBouncer"
 	byLock        = "lock"
@@ -27,19 +26,16 @@ const (
 // stagger lies between the starts of two trials, so that their nodes do not all start together.
 const stagger = 2 * time.Second
 
-// postgresBench measures the time without a master with PostgreSQL as the witness or the store, and with an advisory
-// lock.
+// postgresBench measures the time without a master with the store, and with an advisory lock.
 type postgresBench struct {
 	rows              string
 	samples, parallel int
-	store             bool
 }
 
-// An outcome is what one contestant has achieved in one event, with one number of replicas.
+// An outcome is what one contestant has achieved in one event.
 type outcome struct {
 	event
-	replicas int
-	by       string
+	by string
 
 	gaps    []time.Duration
 	endless bool // no master came within patience
@@ -50,10 +46,9 @@ type outcome struct {
 
 func newPostgresBench(flags *flag.FlagSet) *postgresBench {
 	b := &postgresBench{}
-	flags.StringVar(&b.rows, "rows", "", "play only the trials that match this `regexp`, such as 'killed, 3, Veche'")
+	flags.StringVar(&b.rows, "rows", "", "play only the trials that match this `regexp`, such as 'killed, store'")
 	flags.IntVar(&b.samples, "samples", 3, "how often each trial plays its event")
 	flags.IntVar(&b.parallel, "parallel", 3, "how many trials of Veche run at once, and how many of the lock")
-	flags.BoolVar(&b.store, "store", false, "measure the store instead of the witness")
 	return b
 }
 
@@ -98,57 +93,39 @@ func (b *postgresBench) selected() (all []*outcome, err error) {
 	if b.samples < 1 || b.parallel < 1 {
 		return nil, fmt.Errorf("-samples is %d and -parallel is %d; they must be positive", b.samples, b.parallel)
 	}
-	list := events()
-	if b.store {
-		list = storeEvents()
-	}
-	for _, e := range list {
-		for replicas := 1; replicas <= len(e.targets); replicas++ {
-			for _, by := range e.contestants {
-				o := &outcome{event: e, replicas: replicas, by: by}
-				if o.target() != impossible && pattern.MatchString(o.name()) {
-					all = append(all, o)
-				}
+	for _, e := range events() {
+		for _, by := range e.contestants {
+			if o := (&outcome{event: e, by: by}); pattern.MatchString(o.name()) {
+				all = append(all, o)
 			}
 		}
 	}
 	if len(all) == 0 {
-		return nil, errors.New(`-rows matches no trial; their names are like "master killed, 3, Veche"`)
+		return nil, errors.New(`-rows matches no trial; their names are like "first start, store"`)
 	}
 	return all, nil
 }
 
-func (o *outcome) name() string { return fmt.Sprintf("%s, %d, %s", o.title, o.replicas, o.by) }
+func (o *outcome) name() string { return o.title + ", " + o.by }
 
-func (o *outcome) isOurs() bool { return o.by == byVeche || o.hasStore() }
-
-func (o *outcome) hasStore() bool { return o.by == byStore || o.by == byPooledStore }
-
-func (o *outcome) target() time.Duration { return o.targets[o.replicas-1] }
+func (o *outcome) isOurs() bool { return o.by == byStore || o.by == byPooledStore }
 
 // postgresReport returns the outcomes as a table in Markdown.
 func postgresReport(all []*outcome) string {
 	var text strings.Builder
-	columns := []string{byVeche, byLock, byTunedLock}
-	if slices.ContainsFunc(all, (*outcome).hasStore) {
-		columns = []string{byStore, byPooledStore, byLock, byTunedLock}
-	}
+	columns := []string{byStore, byPooledStore, byLock, byTunedLock}
 	text.WriteString("\nThe longest time without a master in an event: the median, and the worst in parentheses.\n\n" +
-		"| Event | Replicas | Target | " + strings.Join(columns, " | ") + " |\n|---|" +
-		strings.Repeat("--:|", 2+len(columns)) + "\n")
+		"| Event | Target | " + strings.Join(columns, " | ") + " |\n|---|" +
+		strings.Repeat("--:|", 1+len(columns)) + "\n")
 	terms := 0
 	for len(all) > 0 {
 		first, cells := all[0], map[string]string{}
-		for ; len(all) > 0 && all[0].title == first.title && all[0].replicas == first.replicas; all = all[1:] {
+		for ; len(all) > 0 && all[0].title == first.title; all = all[1:] {
 			if cells[all[0].by] = all[0].cell(); all[0].isOurs() {
 				terms += all[0].terms
 			}
 		}
-		target := ""
-		if first.target() != noTarget {
-			target = gapText(first.target())
-		}
-		fmt.Fprintf(&text, "| %s | %d | %s |", first.title, first.replicas, target)
+		fmt.Fprintf(&text, "| %s | %s |", first.title, gapText(first.target))
 		for _, by := range columns {
 			fmt.Fprintf(&text, " %s |", cells[by])
 		}
@@ -167,7 +144,7 @@ func (o *outcome) cell() string {
 	}
 	worst := slices.Max(o.gaps)
 	cell := fmt.Sprintf("%s (%s)", gapText(median(o.gaps)), gapText(worst))
-	if o.isOurs() && o.target() != noTarget && worst > o.target() {
+	if o.isOurs() && worst > o.target {
 		cell += " **missed**"
 	}
 	if o.overlap > 0 {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -12,18 +11,15 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"veche/cluster"
 	"veche/internal/dev/journal"
 	"veche/internal/dev/pgserver"
-	"veche/internal/rules/founding/roster"
 )
 
 const (
 	// patience is how long a master is awaited. By default, PostgreSQL keeps a silent client's lock for hours.
 	patience = time.Minute
-	// aftermath is longer than any term lasts without a majority or without the database.
+	// aftermath is longer than any term lasts without the database.
 	aftermath = 15 * time.Second
 )
 
@@ -36,7 +32,6 @@ var (
 type trial struct {
 	*fleet
 	*outcome
-	site     *machineSite
 	database *pgserver.Server
 }
 
@@ -48,9 +43,11 @@ func (o *outcome) try(ctx context.Context, t tools, number, samples int) (err er
 	}
 	a := &trial{outcome: o}
 	commands := map[string][]string{byLock: {self, "lock", ""}, byTunedLock: {self, "lock", keepalives}}
-	if a.site, err = newMachineSite(number, commands[o.by]); err != nil {
+	site, err := newMachineSite(number, commands[o.by])
+	if err != nil {
 		return err
 	}
+	a.fleet = &fleet{tools: t, Journal: journal.New(), site: site}
 	defer a.site.close()
 	if a.database, err = pgserver.New(a.serverAt("5432")); err != nil {
 		return err
@@ -60,7 +57,7 @@ func (o *outcome) try(ctx context.Context, t tools, number, samples int) (err er
 	if o.standby {
 		a.site.url = strings.Replace(a.site.url, ":5432", ":5432,"+a.serverAt("5433").Addr, 1)
 	}
-	if a.site.store = o.hasStore(); o.by == byPooledStore {
+	if o.by == byPooledStore {
 		pooler, err := a.database.Pooler(pgserver.Config{Addr: a.serverAt("6432").Addr, Settings: poolerSettings})
 		if err != nil {
 			return err
@@ -69,10 +66,7 @@ func (o *outcome) try(ctx context.Context, t tools, number, samples int) (err er
 		a.site.url = pooler.URL()
 	}
 	played := false
-	history, err := sail(ctx, t, a.site, func(f *fleet) error {
-		if a.fleet, f.probe = f, "/deployz"; o.hasStore() {
-			f.probe, f.store = "", true
-		}
+	history, err := a.sail(ctx, func() error {
 		err := a.repeat(ctx, samples)
 		played = err == nil
 		return err
@@ -114,46 +108,15 @@ func (a *trial) repeat(ctx context.Context, samples int) error {
 	return nil
 }
 
-// settle restores the number of replicas, and waits until all of them vote and Raft's leadership is at rest.
-// It returns at a random moment between two renewals.
+// settle restores the number of replicas. It returns at a random moment between two renewals.
 func (a *trial) settle(ctx context.Context) error {
-	surplus := a.running[:max(0, len(a.running)-a.replicas)]
-	if err := errors.Join(a.stop(ctx, syscall.SIGTERM, surplus...), a.add(ctx, a.replicas-len(a.running))); err != nil {
+	surplus := a.running[:max(0, len(a.running)-replicas)]
+	if err := errors.Join(a.stop(ctx, syscall.SIGTERM, surplus...), a.add(ctx, replicas-len(a.running))); err != nil {
 		return err
-	}
-	for began := time.Now(); a.by == byVeche; cluster.Pause(ctx, 250*time.Millisecond) {
-		err := a.checkVoters(ctx)
-		if err == nil {
-			break
-		}
-		if time.Since(began) > hang || ctx.Err() != nil {
-			return err
-		}
 	}
 	_, err := a.Master(ctx)
 	cluster.Pause(ctx, 2*rest+rand.N(renewalsApart))
 	return err
-}
-
-// checkVoters returns an error unless the nodes that run are the voters in the database.
-func (a *trial) checkVoters(ctx context.Context) error {
-	conn, err := pgconn.Connect(ctx, a.database.URL())
-	if err != nil {
-		return err
-	}
-	defer conn.Close(ctx)
-	result := conn.ExecParams(ctx, "SELECT record FROM veche_witness", nil, nil, nil, nil).Read()
-	var r roster.Roster
-	for _, row := range result.Rows {
-		err = json.Unmarshal(row[0], &r)
-	}
-	lacksVote := func(v *vessel) bool {
-		return !slices.ContainsFunc(r.Voters, func(o roster.Voter) bool { return o.Addr == v.addr }) || !v.ready()
-	}
-	if len(r.Voters) != len(a.running) || r.Next != nil || slices.ContainsFunc(a.running, lacksVote) {
-		err = errors.Join(err, fmt.Errorf("%d nodes run, and the record is %+v", len(a.running), r))
-	}
-	return errors.Join(err, result.Err)
 }
 
 // masterFirst returns the nodes that run, beginning with the master.

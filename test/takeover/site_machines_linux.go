@@ -16,10 +16,8 @@ import (
 )
 
 const (
-	// nowhere is a hardware address that no device has.
-	nowhere = "02:00:00:00:00:99"
-	// peerPort is the default of a candidate with a witness. It also serves the probes.
-	peerPort = 7000
+	// probePort is where a holder of the lock answers probes.
+	probePort = 7000
 )
 
 // machineSite gives each node a machine of its own, with a new name, address, boot id and temporary directory.
@@ -29,7 +27,6 @@ type machineSite struct {
 	number   int      // below 256; it tells the site from the others
 	command  []string // replaces Erlang unless it is nil
 	url      string   // of the database
-	store    bool     // the database is the store, and not the witness
 	dir      string
 	machines map[int]*machine // of the nodes that run
 	lasting  bool             // machines outlive their nodes, and run the next ones
@@ -56,28 +53,24 @@ func (s *machineSite) bridge() string { return fmt.Sprint("site", s.number) }
 // address returns that of a node's machine, or for -1 that of the bridge.
 func (s *machineSite) address(node int) string { return fmt.Sprintf("10.77.%d.%d", s.number, node+2) }
 
-// launch starts a node as process 1 of a container. Its only settings are the database and a name for its row.
-func (s *machineSite) launch(node int, erl func([]string) *exec.Cmd, line func(string)) (*beam.Family, string, error) {
+// launch starts a node as process 1 of a container. Its only setting is the database.
+func (s *machineSite) launch(node int, erl []string, line func(string)) (*beam.Family, string, error) {
 	m, err := s.take(node)
 	if err != nil {
 		return nil, "", err
 	}
-	cmd := erl(nil)
 	if s.command != nil {
-		cmd.Args = s.command
+		erl = s.command
 	}
 	const script = `mount -t proc proc /proc; mount --bind "$TMPDIR/boot_id" /proc/sys/kernel/random/boot_id
-		echo "$0" > /proc/sys/kernel/hostname; unset VECHE_SECRET; exec "$@"`
+		echo "$0" > /proc/sys/kernel/hostname; exec "$@"`
 	enter := []string{"--target", strconv.Itoa(m.holder.Process.Pid), "--net", "sh", "-ec", script, m.name}
-	container := exec.Command("nsenter", slices.Concat(enter, cmd.Args)...)
-	container.Env = append(cmd.Env, "TMPDIR="+m.dir, "VECHE_WITNESS="+s.url, "VECHE_WITNESS_NAME=app")
-	if s.store {
-		container.Env = append(container.Env, "VECHE_STORE="+s.url)
-	}
+	container := exec.Command("nsenter", slices.Concat(enter, erl)...)
+	container.Env = append(os.Environ(), "TMPDIR="+m.dir, "VECHE_STORE="+s.url, "ERL_CRASH_DUMP_SECONDS=0")
 	container.Dir, container.SysProcAttr = m.dir, newNamespaces()
 	container.SysProcAttr.Cloneflags &^= syscall.CLONE_NEWNET
 	f, err := beam.Launch(container, line)
-	return f, fmt.Sprint(m.addr, ":", peerPort), err
+	return f, fmt.Sprint(m.addr, ":", probePort), err
 }
 
 // take gives a node an idle machine, or a new one.
@@ -110,21 +103,10 @@ func (s *machineSite) ended(node int) {
 	delete(s.machines, node)
 }
 
-// unplug silently drops all packets from and to a node. The result undoes that.
-func (s *machineSite) unplug(node int) (undo func() error, err error) {
+// unplug silently drops all packets from and to a node.
+func (s *machineSite) unplug(node int) error {
 	// Without the bridge, this process's own namespace would answer ARP on the link.
-	set := "link set " + s.machines[node].link
-	return func() error { return ip(set + " arp on master " + s.bridge()) }, ip(set + " arp off nomaster")
-}
-
-// hideDatabase silently drops the packets between a node and the database. The result undoes that.
-func (s *machineSite) hideDatabase(node int) (undo func() error, err error) {
-	m := s.machines[node]
-	neighbours := func(verb, rest string) error {
-		return errors.Join(m.ip("neighbour "+verb+" "+s.address(-1)+" dev eth0"+rest),
-			ip("neighbour "+verb+" "+m.addr+" dev "+s.bridge()+rest))
-	}
-	return func() error { return neighbours("delete", "") }, neighbours("replace", " lladdr "+nowhere)
+	return ip("link set " + s.machines[node].link + " arp off nomaster")
 }
 
 func (s *machineSite) close() {
