@@ -11,7 +11,6 @@ import (
 	"veche/internal/service/api"
 	"veche/internal/service/listen"
 	"veche/internal/service/monitor"
-	"veche/raft"
 )
 
 // The JSON types of the API.
@@ -116,10 +115,6 @@ func NewJournal() *Journal { return monitor.NewJournal() }
 
 // NewDashboard returns a Dashboard, which does nothing until it has a reader. Close it after use.
 func NewDashboard(cfg DashboardConfig) *Dashboard { return monitor.NewDashboard(cfg) }
-
-// Describe returns an event as an English sentence without a full stop. A member that
-// names lacks is shown by its id in hex, and id 0 as "an unknown member".
-func Describe(e raft.Event, names map[raft.NodeID]string) string { return monitor.Describe(e, names) }
 
 // ErrLevel refuses a joint change while a member's program is too old for it.
 var ErrLevel = etcdapi.ErrLevel

@@ -28,11 +28,9 @@ type Loader struct {
 	last      Revision // that was added
 }
 
-// NewLoader returns a Loader for a history that is compacted at a revision, or at -1 if it is
-// whole. Before that revision, changes that are invisible since may be present or absent.
-func NewLoader(compacted Revision) *Loader { return &Loader{s: New(), compacted: compacted} }
-
-// NewLoaderOnDisk is NewLoader for a store like that of NewOnDisk. Add returns the errors of values unchanged.
+// NewLoaderOnDisk returns a Loader for a store like that of NewOnDisk. Its history is compacted at a revision, or at -1
+// if it is whole. Before that revision, changes that are invisible since may be present or absent.
+// Add returns the errors of values unchanged.
 func NewLoaderOnDisk(compacted Revision, values Values, budget int64) *Loader {
 	return &Loader{s: NewOnDisk(values, budget), compacted: compacted}
 }
