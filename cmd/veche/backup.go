@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"veche/internal/consensus/progress"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
 	"veche/internal/daemon/repair"
@@ -213,6 +214,15 @@ func (b *backupCall) receiveFile(ctx context.Context, to *os.File) (*server.Back
 	return b.receive(ctx, to, func(error) error { return errors.Join(to.Truncate(0), seekStart(to)) })
 }
 
+// stranded reports whether a member has neither a data directory nor a leader. Its backup is stale, which servers
+// of ff59c225 do not record. They have today's feature level, so nothing else tells them apart.
+func (b *backupCall) stranded(ctx context.Context, endpoint string) bool {
+	ctx, cancel := context.WithTimeout(ctx, b.timeout)
+	defer cancel()
+	v := view.Fetch(ctx, endpoint)
+	return v.Judges() && v.LeaderID == "" && v.Report.Progress.Cause == progress.Deleted.String()
+}
+
 // noLeaderText returns why a member without a leader has sent no backup, and what to do.
 func (b *backupCall) noLeaderText() string {
 	advice := "or pass --allow-stale to save what one member has"
@@ -237,7 +247,7 @@ func (b *backupCall) receive(ctx context.Context, to io.Writer, undo func(cause 
 		r.line.end()
 		switch {
 		case err == nil && r.disk == nil:
-			b.stale = k.Stale
+			b.stale = k.Stale || b.stranded(ctx, endpoint)
 			return k, r.size, nil
 		case ctx.Err() != nil, r.disk != nil:
 			return nil, 0, b.unwritten(cmp.Or(r.disk, err))
