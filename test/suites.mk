@@ -145,11 +145,11 @@ test-arm64: bin/test/veche bin/test/veche-arm64 ; $(PREBUILT) $(TEST) -tags qemu
 test-api: ; $(TEST) -tags api -run TestAPI ./test/compat
 ## roll clusters over from the last release
 test-upgrade: bin/test/veche ; $(PREBUILT) $(TEST) -parallel 4 -tags upgrade -v ./test/upgrade
-# PROGRAMS may name another directory with the four programs, and RELEASE an earlier release.
+# PROGRAMS may name another directory with the four programs.
 PROGRAMS = bin/test
 ##! run the last release's tests against today's program; SUITE and RUN select some; needs root
 test-previous: $(if $(filter bin/test,$(PROGRAMS)),bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl)
-	@VECHE_PROGRAMS="$$(cd '$(PROGRAMS)' && pwd)" go run ./test/previous -release '$(RELEASE)' -suite '$(SUITE)' -run '$(value RUN)' $(ARGS)
+	@VECHE_PROGRAMS="$$(cd '$(PROGRAMS)' && pwd)" go run ./test/previous -suite '$(SUITE)' -run '$(value RUN)' $(ARGS)
 ## record the last release's data as fixtures
 record-release:
 	$(TEST) -tags record -v -run TestRecord ./test/compat

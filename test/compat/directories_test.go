@@ -18,7 +18,7 @@ import (
 // Servers start with the directories and command lines of a release, answer what that release
 // answered, take writes, and have those after another start.
 func TestService_OpensWhole(t *testing.T) {
-	fixtures := []string{"a1b0932/service-refused"}
+	fixtures := []string{"a1b0932/service-refused", "a98f0ad/service-priority"} // their own releases cannot open these
 	for _, r := range releases.All {
 		fixtures = append(fixtures, r.Commit+"/service-one", r.Commit+"/service-three")
 	}

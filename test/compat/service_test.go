@@ -116,6 +116,18 @@ func TestRestore_MembersOfAReleaseMeet(t *testing.T) {
 	}
 }
 
+// Release a98f0ad gave the restored data to one member, and made the others learners that wait for it.
+func TestRestore_KeptMembersGetTheData(t *testing.T) {
+	s := storedSite(t, "a98f0ad/service-kept")
+	s.exec(s.c, "serve")
+	s.exec(s.b, "serve")
+	s.start("serve", s.a)
+	for _, m := range s.Others(s.d) {
+		s.awaitVoter(m)
+		equal(t, m.Name, s.present(m), s.read("present.txt"))
+	}
+}
+
 func (s *site) refuses(args, words string) {
 	s.Helper()
 	if _, err := s.try(args); err == nil || !strings.Contains(err.Error(), words) {

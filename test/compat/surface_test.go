@@ -22,7 +22,7 @@ import (
 )
 
 // Today's program has every command and flag of the last release, and a running server answers on
-// each of its routes.
+// each of its routes. The exceptions are marked as removed, and CHANGELOG.md has their steps.
 func TestSurface_NothingIsLost(t *testing.T) {
 	s := storedSite(t, "a1b0932/service-one")
 	s.start("serve", s.a)
@@ -35,8 +35,10 @@ func TestSurface_NothingIsLost(t *testing.T) {
 	last := releases.Last().Commit
 	for line := range strings.Lines(text(t, os.DirFS("testdata"), last+"/surface.txt")) {
 		line = strings.TrimSpace(line)
-		if !slices.Contains(found, line) && (strings.HasPrefix(line, "veche") || !s.serves(line)) {
-			t.Errorf("lost since %s: %s", last, line)
+		line, removed := strings.CutPrefix(line, "removed: ")
+		lost := !slices.Contains(found, line) && (strings.HasPrefix(line, "veche") || !s.serves(line))
+		if lost != removed {
+			t.Errorf("%s of %s is lost: %v, and marked as removed: %v", line, last, lost, removed)
 		}
 	}
 }

@@ -29,6 +29,30 @@ func TestVoters_ContinueTheTokens(t *testing.T) {
 	}
 }
 
+// Goal: the large directories that voters had until 958ec32f shrink.
+func TestVoters_DirectoriesShrink(t *testing.T) {
+	s := storedSite(t, "958ec32f/voters")
+	logIsSmall := func(m *testbed.Member) bool {
+		segments, err := filepath.Glob(filepath.Join(s.dir, m.Name+".veche", "*.wal"))
+		check(t, err)
+		var size int64
+		for _, name := range segments {
+			if info, err := os.Stat(name); err == nil { // the voter may have deleted it
+				size += info.Size()
+			}
+		}
+		return size < 16<<20
+	}
+	if logIsSmall(s.a) {
+		t.Fatal("the stored log is small")
+	}
+	s.stand(s.a, s.b, s.c)
+	for _, m := range s.Others(s.d) {
+		s.Until("the log of "+m.Name+" is small", func() bool { return logIsSmall(m) })
+	}
+	s.withdraw(s.a, s.b, s.c)
+}
+
 // Goal: voters whose list was edited under a release keep their votes, their keys and their history.
 // Method: a and d are a majority only of the edited list. c must find its address, which that list omits.
 func TestVoters_KeepAnEditedList(t *testing.T) {

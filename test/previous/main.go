@@ -37,13 +37,12 @@ type check struct {
 }
 
 func main() {
-	commit := flag.String("release", releases.Last().Commit, "the release whose tests run")
 	names := flag.String("suite", "", "only these suites, between commas")
 	only := flag.String("run", "", "only the tests whose name matches this pattern")
 	limit := flag.Duration("limit", 8*time.Minute, "the time after which a test counts as hung")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	c, err := newCheck(*commit, *names, *only, *limit)
+	c, err := newCheck(*names, *only, *limit)
 	if err == nil {
 		err = c.run(ctx)
 	}
@@ -53,23 +52,16 @@ func main() {
 	}
 }
 
-func newCheck(commit, names, only string, limit time.Duration) (c *check, err error) {
+func newCheck(names, only string, limit time.Duration) (c *check, err error) {
 	if os.Getenv("VECHE_PROGRAMS") == "" { // the tests would build the release's program
 		return nil, errors.New("VECHE_PROGRAMS is not set; run make test-previous")
 	}
-	at := slices.IndexFunc(releases.All, func(r releases.Release) bool { return r.Commit == commit })
-	if at < 0 {
-		return nil, fmt.Errorf("%q is no recorded release; the last one is %s", commit, releases.Last().Commit)
-	}
-	c = &check{release: releases.All[at], limit: limit, counts: map[string]int{}}
+	c = &check{release: releases.Last(), limit: limit, counts: map[string]int{}}
 	if c.suites, err = suitesNamed(names); err != nil {
 		return nil, err
 	}
 	if c.only, err = regexp.Compile(only); err != nil {
 		return nil, fmt.Errorf("-run: %w", err)
-	}
-	if c.release != releases.Last() {
-		return c, nil // the corrections are not about its tests
 	}
 	text, err := os.ReadFile(correctionsFile)
 	if err == nil {

@@ -3,12 +3,10 @@
 package volumes
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
 	"veche/internal/dev/testbed"
-	"veche/test/internal/releases"
 )
 
 // electAll starts a listed voter of veche elect on each volume.
@@ -52,31 +50,5 @@ func TestVoters_ElectOnFullVolumes(t *testing.T) {
 				holdTerms(m, 50)
 			}
 		})
-	}
-}
-
-// Goal: the large directory of a released voter shrinks after an upgrade, and the release can use it again.
-func TestVoters_ShrinkAndGoBack(t *testing.T) {
-	d := disk{"tmpfs", 4000}
-	w := newWorld(t, testbed.Options{}, d, d, d)
-	released, err := releases.Since("958ec32f")[0].Build(t.TempDir())
-	w.check(err)
-	today := w.n1.Program
-	for _, m := range w.Members {
-		m.Program = released
-	}
-	w.electAll()
-	w.n1.Put("kept", "yes", 0)
-	for _, program := range []string{released, today, released} {
-		for _, m := range w.Members {
-			m.Stop()
-			m.Program = program
-			m.Start()
-			holdTerms(m, 5)
-			m.MustHave("kept", "yes")
-			small := program == today
-			w.Until(fmt.Sprint("its directory is small: ", small), func() bool { return m.DiskUsed() <= 16<<20 == small })
-			t.Logf("%s takes %d KiB", m, m.DiskUsed()>>10)
-		}
 	}
 }
