@@ -67,7 +67,7 @@ tagged-files: dist site
 
 # The tag is pushed only when a draft has all files that it names. A release that is no draft never changes.
 RELEASE_NOTES = [Installing]($(PROJECT)/blob/$(VERSION)/docs/start/install.md) needs no Go. \
-	Read [the upgrading notes]($(PROJECT)/blob/$(VERSION)/docs/operate/upgrading.md) before you replace an earlier release.
+	Read [the changelog]($(PROJECT)/blob/$(VERSION)/CHANGELOG.md) before you replace an earlier release.
 # Without --repo, gh refuses a tag that is only in the checkout.
 GH_RELEASE = gh release --repo $(GITHUB_REPOSITORY)
 ## push the tag, and publish its files as a release; needs gh

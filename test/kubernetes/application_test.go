@@ -31,10 +31,8 @@ var (
 func TestApplication_HasOneMaster(t *testing.T) {
 	rows := selectRows(t)
 	s := newSite(t)
-	for commit, v := range map[string]version{lastWithPeers: released, firstWithWitness: witnessed} {
-		if slices.ContainsFunc(rows, func(r row) bool { return r.version == v }) {
-			s.addRelease(commit, v)
-		}
+	if slices.ContainsFunc(rows, func(r row) bool { return r.version.program == released.program }) {
+		s.addRelease()
 	}
 	results := make([]string, len(rows))
 	play := func(i int) {

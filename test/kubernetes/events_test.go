@@ -130,8 +130,8 @@ func (a *trial) drain() time.Duration {
 }
 
 var (
-	overAndBack = through(shipped, witnessed)
-	directly    = through(shipped, released)
+	overAndBack  = through(shipped, released)
+	toTheWitness = through(shipped, withPeers)
 )
 
 // through deploys some versions in turn.

@@ -14,23 +14,19 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-const (
-	applicationManifest = "../../deploy/kubernetes/application.yaml"
-	// lastWithPeers is the last release whose manifest has --peers.
-	lastWithPeers = "a33fcf9c"
-	peersManifest = "testdata/" + lastWithPeers + ".yaml"
-	// firstWithWitness is the first release that has --witness.
-	firstWithWitness = "958ec32f"
-)
+const applicationManifest = "../../deploy/kubernetes/application.yaml"
 
 // A version is what the pods run. The zero value is the shipped manifest with the Erlang node of this tree.
-type version struct{ manifest, program string }
+type version struct {
+	program string
+	peers   bool // it has --peers kubernetes: in place of the witness, which only the last release takes
+}
 
 var (
 	shipped   = version{}
 	command   = version{program: "/veche"}
-	released  = version{manifest: peersManifest, program: "/released/node"}
-	witnessed = version{program: "/witnessed/node"}
+	released  = version{program: "/released/node"}
+	withPeers = version{program: released.program, peers: true}
 	clientGo  = version{program: "/client-go"}
 )
 
@@ -50,6 +46,14 @@ var (
 	// beforeVeche makes the application as it was without a steward.
 	beforeVeche = []edit{withoutProbe, noLabel, {` +serviceAccountName:.*\n`, ""}, {` +ports:\n.*\n`, ""},
 		{`command: .*\n +args:\n( {12}.*\n)+`, "command: [sh, -c, 'trap exit TERM; sleep infinity & wait']\n"}}
+	// forPeers undoes the steps of CHANGELOG.md for --peers kubernetes:.
+	forPeers = []edit{
+		{`get, create, update`, "get, update"},
+		{`( +)- --witness=.*\n`, "$1- --ephemeral\n$1- --peers=kubernetes:scheduler:7000\n"},
+		{`.*name: VECHE_WITNESS.*\n`, ""},
+		{`(?m)^apiVersion: v1\nkind: ServiceAccount\n`,
+			"apiVersion: coordination.k8s.io/v1\nkind: Lease\nmetadata:\n  name: scheduler\n  namespace: scheduler\n---\n$0"},
+	}
 	// forClientGo lets it create its Lease by a POST, which names no object.
 	forClientGo = []edit{withoutProbe, {` +resourceNames:.*\n`, ""}}
 )
@@ -57,7 +61,7 @@ var (
 // write puts the manifest into the trial's directory.
 func (a *trial) write(edits ...edit) {
 	a.Helper()
-	text, err := os.ReadFile(cmp.Or(a.version.manifest, applicationManifest))
+	text, err := os.ReadFile(applicationManifest)
 	testenv.Check(a, err)
 	for _, e := range edits {
 		pattern := regexp.MustCompile(e.pattern)
@@ -84,8 +88,12 @@ func (a *trial) apply(edits ...edit) {
 	if a.version == clientGo {
 		own = forClientGo
 	}
+	placed := a.placed()
+	if a.version.peers {
+		placed = slices.Concat(forPeers, placed)
+	}
 	program := edit{`command: \[/?veche\]`, "command: [" + cmp.Or(a.version.program, "/node") + "]"}
-	a.write(slices.Concat(a.placed(), []edit{program}, own, edits)...)
+	a.write(slices.Concat(placed, []edit{program}, own, edits)...)
 	a.must("apply", "--validate=false", "--openapi-patch=false", "-f", "application.yaml") // the schema costs much CPU
 }
 

@@ -66,8 +66,8 @@ func shortRun() []row {
 		founding = time.Minute
 	)
 	rows := slices.Concat(
-		newRow("from the release in one deploy, and back", handOver, directly, longestTTL).from(released).with(1),
-		newRow("from the first witness, and back", handOver, overAndBack, longestTTL).from(witnessed).with(2),
+		newRow("from --peers, and back", handOver, toTheWitness, longestTTL).from(withPeers).with(1, 3),
+		newRow("from the last release, and back", handOver, overAndBack, longestTTL).from(released).with(3),
 		newRow("four ends in the history", founding, (*trial).endInFourWays, longestTTL).with(3),
 		newRow("under Argo CD", founding, (*trial).underArgoCD).with(2),
 		newRow("introducing Veche", founding, (*trial).introduce).with(2),
@@ -129,8 +129,9 @@ func deployRows() []row {
 		newRow("rollback midway", quick, (*trial).rollBackMidway).with(1, 2, 3),
 		newRow("drain", quick, (*trial).drain).compared(1, 2, 3),
 		newRow("drain with preStop", quick, (*trial).drain, lateStop).with(1),
-		newRow("from the release in one deploy, and back", quick, directly).from(released).with(1, 2, 3),
-		newRow("from the release with its Lease pruned", quick, (*trial).upgradeAndPrune).from(released).with(1, 2, 3),
+		newRow("from the last release, and back", quick, overAndBack).from(released).with(1, 2, 3),
+		newRow("from --peers, and back", quick, toTheWitness).from(withPeers).with(1, 2, 3),
+		newRow("from --peers with its Lease pruned", quick, (*trial).upgradeAndPrune).from(withPeers).with(1, 2, 3),
 	)
 }
 

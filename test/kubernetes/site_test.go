@@ -57,13 +57,13 @@ func (s *site) install(dir, sources, program string) {
 	s.run("chmod", "-R", "a+rx", dir)
 }
 
-// addRelease builds a release, and installs it where a version expects it.
-func (s *site) addRelease(commit string, v version) {
+// addRelease builds the last release, and installs it where its versions expect it.
+func (s *site) addRelease() {
 	s.Helper()
 	sources := s.TempDir()
-	program, err := releases.Since(commit)[0].Build(sources)
+	program, err := releases.Last().Build(sources)
 	testenv.Check(s, err)
-	s.install(filepath.Join(s.image, filepath.Dir(v.program)), sources, program)
+	s.install(filepath.Join(s.image, filepath.Dir(released.program)), sources, program)
 }
 
 func (s *site) serveAPI() {

@@ -259,7 +259,7 @@ func (a *trial) settle() journal.Term {
 // checkVoters returns an error unless up to three pods vote, on as many machines as there can be.
 // With a witness, only two vote on two machines.
 func (a *trial) checkVoters(r roster.Roster, pods map[string]string) error {
-	used, want, held := map[string]bool{}, min(a.replicas, 3), a.version.manifest != peersManifest
+	used, want, held := map[string]bool{}, min(a.replicas, 3), !a.version.peers
 	for _, v := range r.Voters {
 		used[pods[v.Instance.Name]] = true
 	}

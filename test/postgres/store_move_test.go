@@ -3,6 +3,10 @@
 package postgres
 
 import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -28,7 +32,7 @@ func TestStore_MovesFromTheWitnessAndBack(t *testing.T) {
 			}
 			a, b, named, nameless := g.add("a"), g.add("b"), g.add("named"), g.add("nameless")
 			g.store = false
-			g.start(g.add("old"))
+			g.startWithWitness(g.add("old"))
 			master := g.masterAfter(term{})
 
 			g.elect(a, shortTTL)
@@ -47,7 +51,7 @@ func TestStore_MovesFromTheWitnessAndBack(t *testing.T) {
 			g.awaitKeys(3)
 
 			back := g.add("back")
-			g.start(back)
+			g.startWithWitness(back)
 			back.MustLog("candidates with --store hold the witness")
 			g.signalAll(master.member, syscall.SIGTERM)
 			if master = g.masterAfter(master); master.member == back {
@@ -59,13 +63,41 @@ func TestStore_MovesFromTheWitnessAndBack(t *testing.T) {
 	}
 }
 
+// Goal: the commands of CHANGELOG.md carry the records of once from the witness to the store, and no other keys.
+func TestStore_TakesTheKeysOfOnce(t *testing.T) {
+	g := newStoreTeam(t)
+	g.store = false
+	old, steps := g.add("old"), testenv.CodeBlocks(t, "../../CHANGELOG.md", "sh", 4)
+	g.startWithWitness(old)
+	master := g.masterAfter(term{})
+	shell := func(script string) {
+		t.Helper()
+		cmd := exec.Command("sh", "-ec", strings.ReplaceAll(script, "10.0.0.1:7000", old.PeerAddr()))
+		cmd.Dir = g.dir
+		cmd.Env = append(cmd.Environ(), "DATABASE_URL="+g.url, "PATH="+filepath.Dir(testenv.Veche(t))+":"+os.Getenv("PATH"))
+		g.Spawn(cmd).MustExit(0)
+	}
+	shell(steps[1] + `for key in migrate.done '-a b\.done' cursor; do veche put --endpoints 10.0.0.1:7000 -- "$key" 7; done
+		` + steps[0] + steps[2])
+
+	g.store = true
+	next := g.add("new")
+	g.elect(next)
+	next.MustLog("candidates with the witness")
+	g.signalAll(old, syscall.SIGTERM)
+	g.masterAfter(master)
+	g.run("get migrate.done", 0, "done")
+	g.run("get --prefix --keys-only -- -a", 0, `-a b\.done`)
+	g.run("get --prefix --count-only cursor", 0, "0")
+}
+
 // Goal: a team may drop the witness's table after the move. If candidates with a witness come later, they wait.
 func TestStore_HoldsARowThatComesAndGoes(t *testing.T) {
 	g := newStoreTeam(t)
 	master := g.startTwo()
 	g.store = false
 	late := g.add("late")
-	g.start(late)
+	g.startWithWitness(late)
 	g.awaitRow("record->>'epoch' = '1'")
 	g.signalAll(late, syscall.SIGKILL)
 	g.sql("drop table veche_witness")

@@ -1,6 +1,5 @@
 // Package upgrade tests rolling upgrades and rollbacks with real servers and voters of three programs:
-// a release, built from the git history; this tree; and this tree with a new kind of
+// the last release, built from the git history; this tree; and this tree with a new kind of
 // put at the next feature level, as a later release would have it.
-//
-// make test-upgrade begins with the last release.
+// It also follows the upgrade steps of CHANGELOG.md.
 package upgrade

@@ -8,13 +8,12 @@ import (
 
 	"veche/internal/dev/testbed"
 	"veche/internal/service/api"
-	"veche/test/internal/releases"
 )
 
 // Goal: voters roll over and back in the middle of an edit, which either program then goes on with.
-// Method: d and x replace b and c with one list. Only this tree gives d the seat of b while c still runs.
+// Method: d and x replace b and c with one list.
 func TestLists_EditOutlastsARollback(t *testing.T) {
-	e, released := foundUnder(t, releases.Last().Commit, "a", "b", "c")
+	e := foundReleased(t, "a", "b", "c")
 	a, b, c, d, x := e.Members[0], e.Members[1], e.Members[2], e.Add("d"), e.Add("x")
 	roll := func(program string, voters []*testbed.Member, learners ...*testbed.Member) {
 		all := slices.Concat(learners, voters)
@@ -41,11 +40,10 @@ func TestLists_EditOutlastsARollback(t *testing.T) {
 	e.finish(b, c)
 }
 
-// foundUnder returns a cluster of a release that has a master and a stored key, and the program of that release.
-func foundUnder(t *testing.T, release string, names ...string) (e *election, released string) {
+// foundReleased returns a cluster of the last release that has a master and a stored key.
+func foundReleased(t *testing.T, names ...string) *election {
 	t.Parallel()
-	released = programs[release]
-	e = newElection(t, released, 0)
+	e := newElection(t, released, 0)
 	for _, name := range names {
 		e.Add(name)
 	}
@@ -53,7 +51,7 @@ func foundUnder(t *testing.T, release string, names ...string) (e *election, rel
 	e.restart(released, e.Members...)
 	e.Settle().Put("cursor", "kept", 0)
 	e.awaitTerm(0)
-	return e, released
+	return e
 }
 
 // setList gives members the list of themselves, from their next restart on.

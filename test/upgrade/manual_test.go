@@ -22,39 +22,37 @@ var varying = regexp.MustCompile(`\b[0-9a-f]{12,}\b|n\d leads in term \d+`)
 func TestUpgrading_AsDocumented(t *testing.T) {
 	const page = "../../docs/operate/upgrading.md"
 	commands, shown := testenv.CodeBlocks(t, page, "sh", 3), testenv.CodeBlocks(t, page, "text", 3)
-	fromLast(t, func(t *testing.T, released string) {
-		s, dir := start(t, released), t.TempDir()
-		var pairs []string
-		for k, n := range s.Members {
-			pairs = append(pairs, fmt.Sprintf("10.0.0.%d:2379", k+1), n.ClientAddr(), fmt.Sprintf("10.0.0.%d:2380", k+1), n.PeerAddr())
-		}
-		addresses := strings.NewReplacer(pairs...)
-		shape := func(text string) string {
-			return strings.Join(strings.Fields(varying.ReplaceAllString(strings.ReplaceAll(addresses.Replace(text), "...", ""), "#")), " ")
-		}
-		step := func(command, want string) {
-			t.Helper()
-			var last string
-			defer func() { t.Logf("%s%s", command, last) }()
-			s.Until("the command succeeds and prints\n"+want, func() bool {
-				cmd := exec.CommandContext(s.ctx, "sh", "-ec", addresses.Replace(command))
-				cmd.Dir, cmd.Env = dir, append(os.Environ(), "PATH="+filepath.Dir(current)+":"+os.Getenv("PATH"))
-				out, err := cmd.CombinedOutput()
-				if len(out) > 0 {
-					last = string(out)
-				}
-				return err == nil && strings.Contains(shape(string(out)), shape(want))
-			})
-		}
-		s.Until("a key is written", func() bool { return s.put(s.n1, "kept") == nil })
-		step(commands[0], "before-upgrade.backup")
-		for _, m := range s.Members {
-			install(m, current)
-			step(commands[1], shown[0])
-		}
-		step(commands[2], shown[1])
-		for _, m := range s.Members {
-			s.has(m, "kept")
-		}
-	})
+	s, dir := start(t, released), t.TempDir()
+	var pairs []string
+	for k, n := range s.Members {
+		pairs = append(pairs, fmt.Sprintf("10.0.0.%d:2379", k+1), n.ClientAddr(), fmt.Sprintf("10.0.0.%d:2380", k+1), n.PeerAddr())
+	}
+	addresses := strings.NewReplacer(pairs...)
+	shape := func(text string) string {
+		return strings.Join(strings.Fields(varying.ReplaceAllString(strings.ReplaceAll(addresses.Replace(text), "...", ""), "#")), " ")
+	}
+	step := func(command, want string) {
+		t.Helper()
+		var last string
+		defer func() { t.Logf("%s%s", command, last) }()
+		s.Until("the command succeeds and prints\n"+want, func() bool {
+			cmd := exec.CommandContext(s.ctx, "sh", "-ec", addresses.Replace(command))
+			cmd.Dir, cmd.Env = dir, append(os.Environ(), "PATH="+filepath.Dir(current)+":"+os.Getenv("PATH"))
+			out, err := cmd.CombinedOutput()
+			if len(out) > 0 {
+				last = string(out)
+			}
+			return err == nil && strings.Contains(shape(string(out)), shape(want))
+		})
+	}
+	s.Until("a key is written", func() bool { return s.put(s.n1, "kept") == nil })
+	step(commands[0], "before-upgrade.backup")
+	for _, m := range s.Members {
+		install(m, current)
+		step(commands[1], shown[0])
+	}
+	step(commands[2], shown[1])
+	for _, m := range s.Members {
+		s.has(m, "kept")
+	}
 }

@@ -16,15 +16,10 @@ import (
 	"veche/test/internal/releases"
 )
 
-// origins are the release from which the tests roll, and one whose directories test/compat has no fixtures of.
-var origins = []releases.Release{releases.Since("a98f0ad")[0], releases.Last()}
-
 const nextLevel = int(raft.LevelNow) + 1
 
-var (
-	current, next string                // the programs of this tree and of a later release
-	programs      = map[string]string{} // those of origins, by commit
-)
+// These are the programs of the last release, of this tree, and of a later release.
+var released, current, next string
 
 // nextEdits make the later release. A put of a key below new/ is a new kind of command. So is
 // one below careless/, but its level is wrong.
@@ -66,31 +61,15 @@ func buildCurrent(dir string) (err error) {
 	return err
 }
 
-func buildReleased(dir string) error {
-	for _, r := range origins {
-		fmt.Println("building release", r.Commit)
-		program, err := r.Build(filepath.Join(dir, r.Commit))
-		if err != nil {
-			return err
-		}
-		programs[r.Commit] = program
-	}
-	return nil
-}
-
-// fromLast runs a test with the program of the last release.
-func fromLast(t *testing.T, test func(t *testing.T, released string)) {
-	t.Parallel()
-	t.Run(releases.Last().Commit, func(t *testing.T) { test(t, programs[releases.Last().Commit]) })
+func buildReleased(dir string) (err error) {
+	fmt.Println("building the last release")
+	released, err = releases.Last().Build(filepath.Join(dir, "released"))
+	return err
 }
 
 // levelOf returns the feature level of a program.
 func levelOf(program string) int {
-	levels := map[string]int{current: int(raft.LevelNow), next: nextLevel}
-	for _, r := range origins {
-		levels[programs[r.Commit]] = r.Level
-	}
-	return levels[program]
+	return map[string]int{released: releases.Last().Level, current: int(raft.LevelNow), next: nextLevel}[program]
 }
 
 func buildNext(dir string) error {

@@ -20,16 +20,16 @@ import (
 // Three servers roll from a release to this tree and back under writes. Each program leads the
 // other and sends it a snapshot. No acknowledged write is lost, and the digests agree.
 func TestRolling_ThereAndBackUnderWrites(t *testing.T) {
-	fromLast(t, func(t *testing.T, released string) { thereAndBack(t, released, 3) })
+	thereAndBack(t, 3)
 }
 
 // The same holds with values on disk.
 func TestRolling_ThereAndBackWithValuesOnDisk(t *testing.T) {
-	fromLast(t, func(t *testing.T, released string) { thereAndBack(t, released, 4, "--values-in-memory=1") })
+	thereAndBack(t, 4, "--values-in-memory=1")
 }
 
 // thereAndBack rolls servers with flags, under which their data must keep a format.
-func thereAndBack(t *testing.T, released string, format int, flags ...string) {
+func thereAndBack(t *testing.T, format int, flags ...string) {
 	s := start(t, released, append(flags, "--snapshot-bytes", "1MiB", "--max-log-bytes", "8MiB")...)
 	client := s.client(s.Members...)
 	lease, err := client.Grant(s.ctx, 3600)
@@ -87,9 +87,7 @@ func thereAndBack(t *testing.T, released string, format int, flags ...string) {
 
 // A new command is refused until all members can read it. Its first use raises the format of
 // directories, backups, and what is restored or recovered from them.
-func TestNewCommand_WaitsForAllAndClosesTheWayBack(t *testing.T) { fromLast(t, waitsForAll) }
-
-func waitsForAll(t *testing.T, released string) {
+func TestNewCommand_WaitsForAllAndClosesTheWayBack(t *testing.T) {
 	s := start(t, released)
 	s.roll(next, s.n1)
 	s.roll(current, s.n2)
@@ -141,9 +139,7 @@ func waitsForAll(t *testing.T, released string) {
 
 // A member that was down at the first use and returns with an old program stores nothing new.
 // It catches up when it is upgraded again.
-func TestNewCommand_MemberWentBackMeanwhile(t *testing.T) { fromLast(t, wentBackMeanwhile) }
-
-func wentBackMeanwhile(t *testing.T, released string) {
+func TestNewCommand_MemberWentBackMeanwhile(t *testing.T) {
 	s := start(t, next)
 	s.lead(s.n1)
 	s.n3.Stop()

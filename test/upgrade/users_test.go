@@ -18,9 +18,7 @@ import (
 // Goal: a cluster with users and one authority for clients and members is upgraded and taken back,
 // whatever its certificates are called. Method: one member has kubeadm's certificate, one has that
 // of a user without a role, and one has no common name. Each takes a write after each step.
-func TestRolling_UsersAndOneAuthority(t *testing.T) { fromLast(t, usersAndOneAuthority) }
-
-func usersAndOneAuthority(t *testing.T, released string) {
+func TestRolling_UsersAndOneAuthority(t *testing.T) {
 	s := newServers(t, released)
 	ca := testpki.New(t, testpki.KubeadmShape)
 	var root []*clientv3.Client

@@ -24,30 +24,24 @@ const job = `cd "$1"; exec 9>lock; flock -n 9 || echo overlap >>terms; echo $0 $
 // programs every voter becomes the master. No two jobs overlap, and the tokens rise.
 // They have no client ports, so the upgrade is checked at the peer ports, as docs/operate/upgrading.md says.
 func TestRolling_Voters(t *testing.T) {
-	fromLast(t, func(t *testing.T, released string) {
-		t.Parallel()
-		e := newElection(t, released, 0)
-		peers := testbed.List(e.Add("v0"), e.Add("v1"), e.Add("v2"))
+	t.Parallel()
+	e := newElection(t, released, 0)
+	peers := testbed.List(e.Add("v0"), e.Add("v1"), e.Add("v2"))
+	for _, m := range e.Members {
+		m.Flags = []string{"--peers", peers, "--ttl=4s"}
+		e.stand(m, released)
+	}
+	e.rotate()
+	for _, program := range []string{current, released} {
 		for _, m := range e.Members {
-			m.Flags = []string{"--peers", peers, "--ttl=4s"}
-			e.stand(m, released)
+			e.withdraw(m)
+			e.stand(m, program)
+			e.awaitOutput(m, "3 of 3 members answer", "status")
+			e.rotate()
 		}
-		e.rotate()
-		for _, program := range []string{current, released} {
-			for _, m := range e.Members {
-				e.withdraw(m)
-				if e.stand(m, program); program == current {
-					e.awaitOutput(m, "job", "elections")
-				}
-				e.rotate()
-			}
-			if program == current {
-				e.awaitOutput(e.Members[0], "3 of 3 members answer", "status")
-			}
-		}
-		t.Logf("%d terms", len(e.masters()))
-		e.withdraw(e.Members...)
-	})
+	}
+	t.Logf("%d terms", len(e.masters()))
+	e.withdraw(e.Members...)
 }
 
 // An election has candidates that run job.
