@@ -96,15 +96,13 @@ func TestWitness_BadJobHoldsTheDeploy(t *testing.T) {
 }
 
 // Goal: a last voter outlasts its command while a newcomer is starting, until it gets a second signal.
-// Method: the test holds the newcomer's port.
 func TestWitness_ASecondSignalEndsTheWait(t *testing.T) {
 	s := newShell(t, 0, testbed.Options{})
-	k := s.AddKubernetes()
-	p := s.inPod(k, s.Add("a"), "--", "sh", "-c", "echo runs; read line")
+	k, a := s.AddKubernetes(), s.Add("a")
+	p := s.inPod(k, a, "--", "sh", "-c", "echo runs; read line")
 	p.Out.Expect("runs")
-	b := s.Add("b")
-	k.AddPod(b, testbed.Pod{})
-	defer must(net.Listen("tcp", b.PeerAddr())).Close()
+	k.AddPod(s.Add("b"), testbed.Pod{})
+	k.TerminatePod(a)
 
 	p.Signal(syscall.SIGTERM)
 	p.Log.Await("this voter waits before it ends")

@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -77,7 +76,13 @@ func (e *election) shell(m *testbed.Member, script string) {
 // leases. With the flag or the variable, a server or a voter is refused.
 func TestChangelog_WithoutRenewalsInLog(t *testing.T) {
 	const flag, variable, advice = "--renewals-in-log", "VECHE_RENEWALS_IN_LOG=true", "nothing replaces it; take it out"
-	s := start(t, released, flag)
+	t.Parallel()
+	s := newServers(t, released)
+	for _, m := range s.Members {
+		m.Flags = []string{flag}
+		m.Serve(s.founding()...)
+	}
+	s.Settle()
 	client := s.client(s.Members...)
 	lease, err := client.Grant(s.ctx, 3600)
 	s.must(err)
@@ -88,7 +93,7 @@ func TestChangelog_WithoutRenewalsInLog(t *testing.T) {
 		renew()
 		install(m, current)
 		m.MustExitWith(cli.Usage, flag, advice)
-		m.Flags, m.Env = slices.DeleteFunc(slices.Clone(m.Flags), func(f string) bool { return f == flag }), []string{variable}
+		m.Flags, m.Env = nil, []string{variable}
 		install(m, current)
 		m.MustExitWith(cli.Usage, "VECHE_RENEWALS_IN_LOG", advice)
 		m.Env = nil
@@ -97,7 +102,7 @@ func TestChangelog_WithoutRenewalsInLog(t *testing.T) {
 	renew()
 
 	voter := s.Add("voter")
-	voter.Program, voter.Flags, voter.Env = current, nil, []string{variable}
+	voter.Program, voter.Env = current, []string{variable}
 	voter.Elect("--peers=" + testbed.List(voter))
 	voter.MustExitWith(cli.Usage, "VECHE_RENEWALS_IN_LOG", advice)
 }
