@@ -10,17 +10,14 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// forScripts marks the context in which a connection for scripts is made. Its value is Script.Login.
+// forScripts marks the context in which Run connects. Its value is Script.Login.
 type forScripts struct{}
 
-// dialForScripts wraps the dialing of such a connection, and of no other.
+// dialForScripts wraps the dialing of such a connection.
 //
 // After a timeout, pgconn dials again with a context of its own, to cancel the statement. That is refused here. It
 // would show a commit that a synchronous standby lacks, and can crash PgBouncer 1.18.
-func (c *Client) dialForScripts(ctx context.Context, dial pgconn.DialFunc) pgconn.DialFunc {
-	if ctx.Value(forScripts{}) == nil {
-		return dial
-	}
+func (c *Client) dialForScripts(dial pgconn.DialFunc) pgconn.DialFunc {
 	return func(ctx context.Context, kind, addr string) (net.Conn, error) {
 		if ctx.Value(forScripts{}) == nil {
 			return nil, errors.New("a script is never cancelled")

@@ -18,7 +18,7 @@ import (
 // at returns the application's URL with some hosts.
 func at(hosts string) string { return "postgres://app:" + pgserver.Password + "@" + hosts + "/app" }
 
-// Goal: each form of a URL leads to the row on the primary.
+// Goal: each form of a URL leads to the primary.
 func TestConnect_TakesWhatTeamsHave(t *testing.T) {
 	s := newServer(t, "listen_addresses='127.0.0.1,::1'")
 	open(t, s.URL()).mustConnect()
@@ -56,8 +56,7 @@ func TestConnect_TakesWhatTeamsHave(t *testing.T) {
 				name, value, _ := strings.Cut(variable, "=")
 				t.Setenv(name, value)
 			}
-			c := open(t, fields[len(fields)-1])
-			c.mustConnect()
+			open(t, fields[len(fields)-1]).mustConnect()
 		})
 	}
 }

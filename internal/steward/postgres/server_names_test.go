@@ -32,7 +32,7 @@ func withNames(t *testing.T, url string, first, second func(*dnstest.Reply)) cli
 	testenv.Check(t, os.WriteFile(names.Conf, []byte("nameserver 127.0.0.1\nnameserver 127.0.0.2\n"), 0o600))
 	db, err := postgres.Parse(url)
 	testenv.Check(t, err)
-	c := client{postgres.OpenTable(db, postgres.Table{}, &platform.Platform{Names: names}), t}
+	c := client{Client: postgres.OpenTable(db, notes, &platform.Platform{Names: names}), t: t}
 	t.Cleanup(c.Close)
 	return c
 }
@@ -59,7 +59,7 @@ func TestConnect_PassesWhatIsSilent(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := withNames(t, at(x.hosts)+"?port="+s.Port, x.first, x.second)
-			until(t, "a read is in time", func() bool {
+			until(t, "a script is in time", func() bool {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
 				return c.try(ctx) == nil

@@ -4,6 +4,7 @@ package postgres_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -59,6 +60,13 @@ func (s server) sql(script string) string {
 	return out
 }
 
+func (s server) expect(query, want string) {
+	s.t.Helper()
+	if got := s.sql(query); got != want {
+		s.t.Fatalf("%s returns %q, want %q", query, got, want)
+	}
+}
+
 func (s server) await(query, want string) {
 	s.t.Helper()
 	testenv.Check(s.t, s.AwaitSQL(query, want))
@@ -79,42 +87,80 @@ func connect(t *testing.T, url string) session {
 	return s
 }
 
+// do returns the first value of the last statement, if there is one.
+func (s session) do(script string) string {
+	s.t.Helper()
+	all, err := s.conn.Exec(s.t.Context(), script).ReadAll()
+	testenv.Check(s.t, err)
+	if rows := all[len(all)-1].Rows; len(rows) > 0 {
+		return string(rows[0][0])
+	}
+	return ""
+}
+
 func (s session) close() { _ = s.conn.Close(context.Background()) } // the server may have ended
 
 // A client is the one under test.
 type client struct {
 	*postgres.Client
-	t *testing.T
+	t        *testing.T
+	lockWait time.Duration // 0 for no limit
 }
+
+var notes = postgres.Table{Name: "notes", Columns: "(n int)", Rights: "select, insert"}
+
+const addNote, countNotes = "insert into notes values (1)", "select count(*) from notes"
 
 func open(t *testing.T, url string) client {
 	t.Helper()
 	db, err := postgres.Parse(url)
 	testenv.Check(t, err)
-	c := client{postgres.OpenTable(db, postgres.Table{}, &platform.Platform{}), t}
+	c := client{Client: postgres.OpenTable(db, notes, &platform.Platform{}), t: t}
 	t.Cleanup(c.Close)
 	return c
 }
 
-// try runs a script that needs no table.
-func (c client) try(ctx context.Context) error {
-	const limit = 10 * time.Second
-	if _, failure := c.Run(ctx, postgres.Script{Statements: []string{"select 1"}, Login: limit, Silence: limit}); failure != nil {
-		return failure
+// run runs a script, and returns the first value of its last statement, if there is one.
+func (c client) run(ctx context.Context, statements ...string) (value string, err error) {
+	script := postgres.Script{Statements: statements, LockWait: c.lockWait, Login: child.Patience, Silence: child.Patience}
+	all, failure := c.Run(ctx, script)
+	if failure != nil {
+		return "", failure
 	}
-	return nil
+	if rows := all[len(all)-1]; len(rows) > 0 {
+		value = string(rows[0][0])
+	}
+	return value, nil
 }
+
+// do is run for a script that must succeed.
+func (c client) do(statements ...string) string {
+	c.t.Helper()
+	value, err := c.run(c.t.Context(), statements...)
+	testenv.Check(c.t, err)
+	return value
+}
+
+// begin runs a script in the background.
+func (c client) begin(ctx context.Context, statements ...string) <-chan error {
+	result := make(chan error, 1)
+	go func() { _, err := c.run(ctx, statements...); result <- err }()
+	return result
+}
+
+// try runs a script that needs no table.
+func (c client) try(ctx context.Context) error { return <-c.begin(ctx, "select 1") }
 
 func (c client) mustConnect() {
 	c.t.Helper()
 	testenv.Check(c.t, c.try(c.t.Context()))
 }
 
-// refusal returns the error of a read, which must have all parts.
+// refusal returns the error of a script, which must have all parts.
 func (c client) refusal(parts ...string) error {
 	c.t.Helper()
 	err := c.try(c.t.Context())
-	mustBeUnknown(c.t, err, parts...)
+	mustFail(c.t, err, parts...)
 	return err
 }
 
@@ -123,15 +169,23 @@ func (c client) mustRefuse(parts ...string) {
 	_ = c.refusal(parts...) // it has been checked
 }
 
-// mustBeUnknown ends the test unless an error is no conflict, and is one line with all parts and no password.
-func mustBeUnknown(t *testing.T, err error, parts ...string) {
+// mustFail ends the test unless an error is one line with all parts and no password.
+func mustFail(t *testing.T, err error, parts ...string) {
 	t.Helper()
 	text := fmt.Sprint(err)
 	if err == nil || !child.HasAll(text, parts...) {
-		t.Fatalf("the error is %q, want one with %q that is no conflict", text, parts)
+		t.Fatalf("the error is %q, want one with %q", text, parts)
 	}
 	if strings.Contains(text, pgserver.Password) || strings.Contains(text, "\n") {
 		t.Fatalf("the error has the password, or several lines: %s", text)
+	}
+}
+
+// mustHaveCause ends the test unless an error is a Failure with a cause.
+func mustHaveCause(t *testing.T, err error, want postgres.Cause) {
+	t.Helper()
+	if f, is := errors.AsType[*postgres.Failure](err); !is || f.Cause != want {
+		t.Fatalf("the error is %v, want one with the cause %d", err, want)
 	}
 }
 
