@@ -24,7 +24,7 @@
 // itself, so check it with Runs or MustExit.
 //
 // Cluster.Found returns once the cluster works. To strike earlier, give "--initial-cluster="+List(...) to each
-// member's Serve. steward_test.go has examples of stewards and DNS, and test/whole has a replacement and a restore.
+// member's Serve. steward_test.go has examples of stewards, and test/whole has a replacement and a restore.
 //
 // # Processes
 //
@@ -35,7 +35,7 @@
 //	c.Leader().Put("k", "v", 0)
 //
 // All members are on 127.0.0.1. Member.Exec makes any program a member, and Cluster.Spawn starts a client.
-// Cut and Delay need Options.Proxied. Lose, LoseLarge, ResetAt, HangMachine, SlowMachine, DNS, Kubernetes, Postgres
+// Cut and Delay need Options.Proxied. Lose, LoseLarge, ResetAt, HangMachine, SlowMachine, Kubernetes
 // and the faults of disks exist only in virtual time; test/faults and test/volumes have the kernel's own.
 //
 // # How a virtual member differs from a real machine
@@ -49,8 +49,8 @@
 //   - A steward serves --stdio. It runs no command and no health check, and cannot see its application die.
 //   - A test closes the listeners of Member.Sockets itself.
 //   - There are no signals, life lanes or unix sockets, and only the host names of Member.TakeHostName.
-//   - Only ephemeral candidates ask a DNS of the bed. Go's resolver is not replaced, so the bed refuses
-//     --discovery-srv, and a test must give no certificate with host names to --peer-cert-file.
+//   - Go's resolver is not replaced, so the bed refuses --discovery-srv, and a test must give no
+//     certificate with host names to --peer-cert-file.
 //
 // # If a test hangs
 //

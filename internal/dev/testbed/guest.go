@@ -51,7 +51,7 @@ func (m *Member) newGuest(args []string) *guest {
 	p.rate = cmp.Or(m.ClockRate, 1)
 	p.alive, p.die = context.WithCancel(context.Background())
 	p.platform = platform.Platform{
-		Network: p.sockets, Names: m.c.names, Clock: p.clock, Memory: cmp.Or(m.Memory, memoryBytes),
+		Network: p.sockets, Clock: p.clock, Memory: cmp.Or(m.Memory, memoryBytes),
 		Log: logFS{wal.OS(), p}, Values: valuesFS{vfs.Default, p}, Applied: p.applied, Machine: cmp.Or(m.Host, m.IP.String()), Account: new(m.c.accounts[m.IP]),
 	}
 	m.c.history.Add(m.Name, "flags: "+strings.Join(args, " "))

@@ -29,7 +29,5 @@ const (
 	peerPort
 	httpPort
 	zooKeeperPort
-	dnsPort
 	apiPort
-	postgresPort
 )

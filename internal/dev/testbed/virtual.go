@@ -13,14 +13,12 @@ import (
 	"veche/internal/dev/child"
 	"veche/internal/dev/memnet"
 	"veche/internal/dev/testenv"
-	"veche/internal/sys/lookup"
 )
 
 // virtual is the network of a cluster in virtual time.
 type virtual struct {
 	net      *memnet.Net
-	client   *memnet.Process // the test's own, whose links are always healthy
-	names    lookup.Files
+	client   *memnet.Process                 // the test's own, whose links are always healthy
 	accounts map[netip.Addr]platform.Account // of the machines that are pods
 	machines int                             // how many have an address
 }
@@ -48,7 +46,6 @@ func (o Options) Virtual(t *testing.T, servers int, test func(*Cluster)) {
 		t.TempDir() // the first call arranges the removal of all, which must follow the end
 		t.Cleanup(c.endGuests)
 		defer c.history.Report() // a goroutine that does not end would prevent it later
-		c.writeNames()
 		c.begin(servers)
 		test(c)
 	})

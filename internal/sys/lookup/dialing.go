@@ -21,12 +21,12 @@ func (f Files) ForDialing(ctx context.Context, host string) ([]string, error) {
 	if _, err := netip.ParseAddr(host); err == nil {
 		return []string{host}, nil
 	}
-	c, _ := f.readConf() // the defaults will do
-	count := len(c.servers)
+	servers := f.servers()
+	count := len(servers)
 	ips, err := network.Race[[]netip.Addr]{
 		Count: count * len(families), Lead: serverLead,
 		Try: func(ctx context.Context, i int) ([]netip.Addr, error) {
-			resolver := resolverAt(c.servers[i%count])
+			resolver := resolverAt(servers[i%count])
 			if i == 0 && f == System() {
 				resolver = net.DefaultResolver // it may know further sources of names
 			}
