@@ -25,6 +25,18 @@ func withDisks(_ *testbed.Cluster, machines []*testbed.Member) []string {
 	return []string{"--peers=" + testbed.List(machines...)}
 }
 
+func withWitness(c *testbed.Cluster, machines []*testbed.Member) []string {
+	return inPods(c.AddKubernetes(), machines...)
+}
+
+// inPods makes a pod of each machine, and returns the flags of its candidates.
+func inPods(k *testbed.Kubernetes, machines ...*testbed.Member) []string {
+	for _, m := range machines {
+		k.AddPod(m, testbed.Pod{})
+	}
+	return []string{k.Witness()}
+}
+
 // addWorkers adds a machine with several processes.
 func addWorkers(c *testbed.Cluster, name string, n int) []*testbed.Member {
 	all := []*testbed.Member{c.Add(name)}
@@ -76,6 +88,7 @@ func TestFurther_OutlastsTheHolders(t *testing.T) {
 		"disks":             {testbed.Options{TLS: true}, withDisks, false},
 		"disks, one, plain": {testbed.Options{}, withDisks, true},
 		"disks, one":        {testbed.Options{Secret: true}, withDisks, true},
+		"witness":           {testbed.Options{Secret: true}, withWitness, false},
 	}) {
 		t.Run(name, func(t *testing.T) {
 			k.Virtual(t, 0, func(c *testbed.Cluster) {
@@ -155,6 +168,58 @@ func TestFurther_WaitsWithARestoredVoter(t *testing.T) {
 	})
 }
 
+// Goal: a further process keeps its term while all voters are replaced, although its holder is paused.
+// One of the newcomers has a further process too.
+func TestFurther_FollowsTheVotersWithoutItsHolder(t *testing.T) {
+	testenv.Long(t)
+	testbed.Options{TLS: true}.Virtual(t, 0, func(c *testbed.Cluster) {
+		k, a := c.AddKubernetes(), addWorkers(c, "a", 2)
+		old := []*testbed.Member{a[0], c.Add("b"), c.Add("c")}
+		flags := append(inPods(k, old...), fmt.Sprint("--ttl=", ttl))
+		for _, m := range c.Members {
+			m.Elect(flags...)
+		}
+		a[0].AwaitVoters(old...)
+		lasts := newRun(c, 1).lead(a[1])
+		a[0].Pause()
+		d, e, f := addWorkers(c, "d", 2), c.Add("e"), c.Add("f")
+		inPods(k, d[0], e, f)
+		for _, m := range append(d, e, f) {
+			m.Elect(flags...)
+			awaitReady(c, m)
+		}
+		for _, m := range old[1:] {
+			lasts()
+			m.Stop()
+		}
+		lasts()
+		e.AwaitVoters(d[0], e, f)
+	})
+}
+
+// Goal: a founder waits for the term of a further process, and all processes then use the new cluster.
+// Method: the only voter is killed while such a master has the longest TTL.
+func TestFurther_BeginsAgainAfterItsTerm(t *testing.T) {
+	testbed.Options{Secret: true}.Virtual(t, 0, func(c *testbed.Cluster) {
+		a, masters := addWorkers(c, "a", 3), newRun(c, 1).newMasters("app")
+		flags := withWitness(c, a[:1])
+		for k, ttl := range []string{"2s", "10s", "2s"} {
+			a[k].Elect(append(flags, "--ttl="+ttl)...)
+		}
+		masters.campaign(a[1])
+		masters.awaitWrite()
+		masters.campaign(a[2])
+		a[1].Pause()
+		a[0].Kill()
+		a[2].MustLog(takesOver)
+		masters.awaitTerm()
+		a[1].Resume()
+		a[1].MustLog("the cluster has begun again")
+		masters.tenure.Store(int64(time.Second))
+		a[1].MustLog("msg=elected")
+	})
+}
+
 // Goal: a voter that has joined servers is shared, each process has the rights of its own user, and the servers
 // stand in for a paused holder.
 func TestFurther_JoinsAsItsOwnUser(t *testing.T) {
@@ -180,19 +245,27 @@ func TestFurther_JoinsAsItsOwnUser(t *testing.T) {
 // Goal: a process that differs from the holder says how, and takes the port if the holder was only its predecessor.
 func TestFurther_RefusesAnotherCandidate(t *testing.T) {
 	testenv.Long(t)
-	for _, k := range []kind{withDisks} {
+	for _, row := range []struct {
+		kind
+		suffix, cause string // of another value for its first flag
+	}{
+		{withDisks, ",b=127.77.9.9:7000", "it has --peers="},
+		{withWitness, "-other", "kubernetes:job-other"},
+	} {
 		testbed.Options{Secret: true}.Virtual(t, 0, func(c *testbed.Cluster) {
 			a := addWorkers(c, "a", 2)
-			flags, file := k(c, a[:1]), c.TempDir()+"/secret"
+			flags, file := row.kind(c, a[:1]), c.TempDir()+"/secret"
 			testenv.Check(c, os.WriteFile(file, []byte(secret.New()), 0o600))
 			a[0].Elect(flags...)
 			causes := map[string]string{
 				"--secret-file=" + file:            "secret",
 				"--cluster-token=other":            "other",
-				flags[0] + ",b=127.77.9.9:7000":    "it has --peers=",
+				flags[0] + row.suffix:              row.cause,
 				"--listen-http=" + a[0].HTTPAddr(): "it has no --listen-http",
 			}
-			causes["--data-dir="+c.TempDir()] = "it has --data-dir="
+			if strings.HasPrefix(flags[0], "--peers") {
+				causes["--data-dir="+c.TempDir()] = "it has --data-dir="
+			}
 			others := map[*testbed.Member]string{}
 			for flag, cause := range causes {
 				m := a[0].Beside(flag)

@@ -17,6 +17,11 @@ func TestMaster_OutlastsALossOfPackets(t *testing.T) {
 	endpoints := func(f features) func(*run) *group {
 		return func(r *run) *group { s := r.serve(f); s.addSteward(); return &s.group }
 	}
+	pods := func(r *run) *group {
+		w := r.startWorkload(features{pods: 3, hosts: 1})
+		w.recovers()
+		return &w.group
+	}
 	further := func(r *run) *group {
 		a, g := addWorkers(r.Cluster, "a", 2), &group{run: r, masters: r.newMasters("app")}
 		electAll(r.Cluster, withDisks, a[0]) // the only voter, so that no idle connection stands in
@@ -33,6 +38,7 @@ func TestMaster_OutlastsALossOfPackets(t *testing.T) {
 		"three endpoints":  {testbed.Options{ZooKeeper: true}, endpoints(features{servers: 3}), false},
 		"voter":            {testbed.Options{TLS: true}, (*run).startVoters, false},
 		"voter that leads": {testbed.Options{}, (*run).startVoters, true},
+		"witness":          {testbed.Options{Secret: true}, pods, false},
 		"further process":  {testbed.Options{Secret: true}, further, false},
 	}) {
 		t.Run(name, func(t *testing.T) {

@@ -24,12 +24,12 @@ func (r *run) playPods(f features) {
 	r.mustHaveSeen(sawKept, sawBound, sawPair)
 }
 
-// steps returns what happens to the workload. A witness gets storms, and so only a few of the common steps.
+// steps returns what happens to the workload. It gets storms, and so only a few of the other steps.
 func (w *workload) steps() []func() {
 	steps := []func(){
 		w.changeTTL, w.split, w.tamperBehindTheCluster, w.troubled(w.evict), w.troubled(w.sleepAndWake),
 		func() { w.restartAll(w.tamper) },
-		func() { w.foundDespite(w.api.LoseAnswers) },
+		func() { w.foundDespite(w.k.LoseAnswers) },
 		func() { w.foundDespite(w.delayWrites) },
 	}
 	var rounds []func()
@@ -49,15 +49,16 @@ func (w *workload) someOf(steps []func(), n int) []func() {
 }
 
 func (w *workload) listsPods() bool {
-	return w.k != nil && !w.features.unlabelled && !w.features.noRights
+	return !w.features.unlabelled && !w.features.noRights
 }
 
-// mayErase reports whether the guarantees cover the loss of the record now. With a witness they do not if the pods
+// mayErase reports whether the guarantees cover the loss of the record now. They do not if the pods
 // differ in their times, or if a founder trusts a list of pods that lacks one.
 func (w *workload) mayErase() bool {
-	witnessed := w.some(func(t template) bool { return t.timeout != 0 })
-	differ := w.some(func(t template) bool { return t.timeout != w.template.timeout || t.ttl != w.template.ttl })
-	excepted := witnessed && differ || w.forces && w.listsPods()
+	differs := func(m *testbed.Member) bool {
+		return w.pods[m].timeout != w.template.timeout || w.pods[m].ttl != w.template.ttl
+	}
+	excepted := slices.ContainsFunc(w.machines, differs) || w.forces && w.listsPods()
 	return !excepted
 }
 
@@ -68,43 +69,53 @@ func (w *workload) troubled(step func()) func() {
 
 // withoutAPI takes a step during a fault of the API server.
 func (w *workload) withoutAPI(step func()) {
-	end := w.store.heal
-	pick(w.draws, append(w.store.outages(),
-		w.api.LoseAnswers, w.delayWrites,
-		func() { w.api.Cut(pick(w.draws, w.machines...)) },
-		func() { w.api.Cut(w.machines...) },
-		func() { w.api.Delay(upTo(w.draws, ttl)) },
+	pick(w.draws, append(w.outages(),
+		w.k.LoseAnswers, w.delayWrites,
+		func() { w.k.Cut(pick(w.draws, w.machines...)) },
+		func() { w.k.Cut(w.machines...) },
+		func() { w.k.Delay(upTo(w.draws, ttl)) },
 		func() { w.lag(pick(w.draws, w.machines...)) },
 		func() {
-			if w.k == nil || !w.mayErase() {
-				return
-			}
-			if w.k.DeleteLease(); !w.allHaveWitness() {
-				end = w.k.Recreate
+			if w.mayErase() {
+				w.k.DeleteLease()
 			}
 		},
 	)...)()
 	step()
 	w.Pass(upTo(w.draws, ttl))
-	end()
+	w.healAPI()
 }
 
-func (w *workload) delayWrites() { w.api.DelayWrites(upTo(w.draws, 6*ttl)) }
+// outages returns the faults in which the API server refuses requests.
+func (w *workload) outages() []func() {
+	k := w.k
+	return []func(){k.Down, k.RotateAuthority, func() { k.Forbid("list", "pods") }, func() { k.ForbidWrites(w.machines...) }}
+}
+
+// healAPI gives no rights that the pods are to lack.
+func (w *workload) healAPI() {
+	if w.k.Heal(); w.features.noRights {
+		w.k.Forbid("list", "pods")
+		w.k.Forbid("get", "pods")
+	}
+}
+
+func (w *workload) delayWrites() { w.k.DelayWrites(upTo(w.draws, 6*ttl)) }
 
 // lag makes some of one pod's requests or answers late, or loses them.
 func (w *workload) lag(m *testbed.Member) {
 	w.saw("late requests of one pod")
 	d := pick(w.draws, upTo(w.draws, ttl), upTo(w.draws, 5*time.Second), upTo(w.draws, 15*time.Second), testbed.Lost)
 	pick(w.draws,
-		func() { w.api.DelayFor(m, d, 0) },
-		func() { w.api.DelayFor(m, 0, d) },
-		func() { w.api.DelayFor(m, d/2, d/2) },
-		func() { w.api.DelayReadsFor(m, d) },
-		func() { w.api.DelayReadAnswersFor(m, d) },
+		func() { w.k.DelayFor(m, d, 0) },
+		func() { w.k.DelayFor(m, 0, d) },
+		func() { w.k.DelayFor(m, d/2, d/2) },
+		func() { w.k.DelayReadsFor(m, d) },
+		func() { w.k.DelayReadAnswersFor(m, d) },
 	)()
 }
 
-// sufferTampered is suffer for a round during which the store may lose its roster.
+// sufferTampered is suffer for a round during which the Lease may lose its roster.
 func (w *workload) sufferTampered(round []fault) {
 	var tampering []fault
 	for _, strike := range round {
@@ -116,8 +127,11 @@ func (w *workload) sufferTampered(round []fault) {
 	w.suffer(tampering, []*group{&w.group})
 }
 
+// copyLease keeps the present Lease, so that tamper can restore it.
+func (w *workload) copyLease() { w.copies = append(w.copies, w.k.Copy()) }
+
 func (w *workload) mayTamper() {
-	if w.store.note(); oneIn(w.draws, 4) {
+	if w.copyLease(); oneIn(w.draws, 4) {
 		w.tamper()
 	}
 }
@@ -128,16 +142,17 @@ func (w *workload) tamper() {
 		return
 	}
 	w.saw("an erased or restored record")
-	pick(w.draws, w.store.erasures()...)()
+	k, old := w.k, pick(w.draws, w.copies...)
+	pick(w.draws, k.Reset, k.Recreate, k.DeleteLease, func() { k.Restore(old) }, func() { k.Recreate(); k.Restore(old) })()
 }
 
 // tamperBehindTheCluster shows a wrong roster to a new pod, while a cluster serves that reaches neither that pod nor the API server.
 func (w *workload) tamperBehindTheCluster() {
 	w.recovers()
-	w.api.Cut(w.machines...)
+	w.k.Cut(w.machines...)
 	w.tamper()
-	lists := w.api.Requests("list pods")
-	if w.addOutsider(4*ttl + w.template.timeout); w.listsPods() && w.api.Requests("list pods") == lists {
+	lists := w.k.Requests("list pods")
+	if w.addOutsider(4*ttl + w.template.timeout); w.listsPods() && w.k.Requests("list pods") == lists {
 		w.violated("the new pod has not considered a founding")
 	}
 	w.scaleTo(w.replicas)
@@ -150,7 +165,7 @@ func (w *workload) split() {
 	m := w.newMachine()
 	far := pick(w.draws, w.someBut(m), w.machines)
 	if !oneIn(w.draws, 3) {
-		w.api.Cut(far...)
+		w.k.Cut(far...)
 	}
 	for _, near := range append(slices.Clone(w.machines), m) {
 		if !slices.Contains(far, near) {
@@ -180,11 +195,11 @@ func (w *workload) foundDespite(fault func()) {
 	restart := blackout(&w.group, nil)
 	w.mayTamper()
 	fault()
-	writes := w.store.writes()
+	writes := w.k.Requests("update leases")
 	restart()
-	w.Until("a founder writes", func() bool { return w.store.writes() > writes })
+	w.Until("a founder writes", func() bool { return w.k.Requests("update leases") > writes })
 	w.Pass(upTo(w.draws, 2*ttl))
-	if w.store.heal(); oneIn(w.draws, 2) {
+	if w.healAPI(); oneIn(w.draws, 2) {
 		blackout(&w.group, nil)()
 	}
 }

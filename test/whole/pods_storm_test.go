@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"veche/internal/dev/testbed"
-	"veche/internal/rules/founding/roster"
 )
 
 // A storm is faults of a workload that pile up, and then stop changing without being healed.
@@ -34,31 +33,26 @@ func (w *workload) stormAfterRecovery() {
 	w.weatherStorm()
 }
 
-// weatherStorm lets a storm pass. If all pods have a witness, a master must follow while it lasts.
-// That does not hold while the roster still names a voter from before the move to a witness.
+// weatherStorm lets a storm pass. A master must follow while it lasts.
 func (w *workload) weatherStorm() {
 	s := &storm{workload: w, ailments: map[*testbed.Member]func(){}, loops: map[*testbed.Member]*loop{}}
-	before := w.store.Roster()
+	before := w.k.Roster()
 	longest := template{ttl: time.Duration(before.TTL) * time.Second, timeout: timeoutOf(before)}
 	longest.ttl, longest.timeout = max(longest.ttl, w.template.ttl), max(longest.timeout, w.template.timeout)
-	moves := func(r roster.Roster) bool { return !r.Blank() && r.Timeout == 0 }
-	w.forces = w.allHaveWitness() && !before.Blank() && !moves(before) && oneIn(w.draws, 2)
+	w.forces = !before.Blank() && oneIn(w.draws, 2)
 	for range 1 + w.draws.IntN(8) {
 		s.strike(s.victim())
 		s.pass(upTo(w.draws, pick(w.draws, ttl/10, ttl/2, ttl, 2*ttl, longest.timeout+ttl)))
 	}
-	if s.spareOne(); w.allHaveWitness() && (!moves(before) || !moves(w.store.Roster())) {
-		s.awaitMaster(longest)
-	} else {
-		s.pass(longest.timeout + 2*longest.ttl)
-	}
+	s.spareOne()
+	s.awaitMaster(longest)
 	s.end()
 }
 
 // victim draws a pod. It prefers those of the master and of the voters.
 func (s *storm) victim() *testbed.Member {
 	likely := slices.Clone(s.machines)
-	for _, v := range s.store.Roster().Voters {
+	for _, v := range s.k.Roster().Voters {
 		likely = append(likely, s.podOf(v))
 	}
 	likely = append(likely, s.mastersPod(), s.mastersPod())
@@ -85,8 +79,8 @@ func (s *storm) strike(m *testbed.Member) {
 		func() { m.Cut(s.Others(m)...); s.cutFromAPI(s.someBut(m)...) },
 		func() { s.lag(m) },
 		func() { s.lag(m); m.Cut(s.someBut(m)...) },
-		func() { pick(s.draws, append(s.store.outages(), s.api.LoseAnswers, s.delayWrites)...)() },
-		func() { s.store.heal(); s.blind = nil },
+		func() { pick(s.draws, append(s.outages(), s.k.LoseAnswers, s.delayWrites)...)() },
+		func() { s.healAPI(); s.blind = nil },
 		func() { s.force(m); s.tamper() },
 		func() { s.force(m); s.tamper() },
 		func() { pick(s.draws, s.addUnborn, func() { s.addNewcomer() })() },
@@ -185,7 +179,7 @@ func (s *storm) loseMachine(host string) {
 }
 
 func (s *storm) cutFromAPI(pods ...*testbed.Member) {
-	s.api.Cut(pods...)
+	s.k.Cut(pods...)
 	s.blind = append(s.blind, pods...)
 }
 
@@ -194,7 +188,7 @@ func (s *storm) force(m *testbed.Member) {
 	if p := s.pods[m]; s.forces && !p.deleted {
 		s.saw("a forced deletion")
 		p.deleted = true
-		s.report(deletePod, m)
+		s.k.DeletePod(m)
 		s.addNewcomer()
 	}
 }
@@ -212,9 +206,6 @@ func (s *storm) addNewcomer() *testbed.Member {
 }
 
 func (s *storm) addUnborn() {
-	if s.k == nil {
-		return // nothing would know of it
-	}
 	s.saw("a pod without its image")
 	m := s.newMachine()
 	s.k.AddPod(m, s.template.Pod)
@@ -231,10 +222,10 @@ func (s *storm) spareOne() {
 		end()
 	}
 	s.cure(m)
-	s.store.heal()
+	s.healAPI()
 	s.blind = slices.DeleteFunc(s.blind, func(other *testbed.Member) bool { return other.IP == m.IP })
 	if len(s.blind) > 0 {
-		s.api.Cut(s.blind...)
+		s.k.Cut(s.blind...)
 	}
 	ailing := slices.Collect(maps.Keys(s.ailments))
 	s.Notef("the faults stop changing; %s is healthy, %v ail and %v are blind", m, ailing, s.blind)
@@ -250,7 +241,7 @@ func (s *storm) end() {
 		}
 	}
 	for _, m := range s.unborn {
-		s.report(deletePod, m)
+		s.k.DeletePod(m)
 	}
 	s.forces = false
 	s.mustRun()

@@ -14,9 +14,8 @@ import (
 type workload struct {
 	group
 	features features
-	store    rosterStore
-	api      *testbed.Store // its server
 	k        *testbed.Kubernetes
+	copies   []testbed.LeaseCopy // of earlier moments
 	replicas int
 	template template // of new pods
 	pods     map[*testbed.Member]*pod
@@ -26,7 +25,7 @@ type workload struct {
 // A template is the settings of pods. Its Args are their flags.
 type template struct {
 	testbed.Pod
-	ttl, timeout time.Duration // the timeout is 0 without --witness
+	ttl, timeout time.Duration
 }
 
 // A pod is what runs at the address of one of the group's machines.
@@ -39,57 +38,31 @@ type pod struct {
 // The default and the least value of --witness-timeout.
 const timeout, timeoutMin = 12 * time.Second, 5 * time.Second
 
-var deletePod = (*testbed.Kubernetes).DeletePod
-
 // startWorkload starts pods, and does not wait for them.
 func (r *run) startWorkload(f features) *workload {
 	w := &workload{features: f, replicas: f.pods, pods: map[*testbed.Member]*pod{}}
 	w.group = group{run: r, masters: r.newMasters("pods")}
 	w.k = r.AddKubernetes()
-	w.store, w.api = &lease{Kubernetes: w.k, w: w}, w.k.Store
 	r.Add("idle") // so that a single pod has a link to lose
 	w.recovers, w.masters.stores = w.awaitRecovery, true
-	if w.template = w.withRoster(ttl, timeout); f.brief {
-		w.template = w.withRoster(ttl, timeoutMin)
+	if w.template = w.withTimes(ttl, timeout); f.brief {
+		w.template = w.withTimes(ttl, timeoutMin)
 	}
-	if w.store.heal(); w.k != nil && oneIn(r.draws, 2) {
+	if w.healAPI(); oneIn(r.draws, 2) {
 		w.k.DeleteLease()
 	}
 	w.scaleTo(w.replicas)
 	return w
 }
 
-// withRoster returns a template with --witness.
-func (w *workload) withRoster(ttl, witnessTimeout time.Duration) template {
-	flags := w.store.witness()
+// withTimes returns a new template.
+func (w *workload) withTimes(ttl, witnessTimeout time.Duration) template {
+	args := []string{w.k.Witness(), fmt.Sprint("--ttl=", ttl)}
 	if witnessTimeout != timeout {
-		flags = append(flags, fmt.Sprint("--witness-timeout=", witnessTimeout))
+		args = append(args, fmt.Sprint("--witness-timeout=", witnessTimeout))
 	}
-	t := w.withFlags(ttl, flags...)
-	t.timeout, t.Unlabelled = witnessTimeout, w.features.unlabelled
-	return t
-}
-
-func (w *workload) withFlags(ttl time.Duration, flags ...string) template {
-	args := append(flags, fmt.Sprint("--ttl=", ttl))
-	return template{Pod: testbed.Pod{Template: fmt.Sprint("t", len(w.Members)), Args: args}, ttl: ttl}
-}
-
-// report changes the object of a pod, if there is one.
-func (w *workload) report(change func(*testbed.Kubernetes, *testbed.Member), m *testbed.Member) {
-	if w.k != nil {
-		change(w.k, m)
-	}
-}
-
-// some reports whether the template of a present or of a new pod meets a condition.
-func (w *workload) some(meets func(template) bool) bool {
-	present := func(m *testbed.Member) bool { return meets(w.pods[m].template) }
-	return meets(w.template) || slices.ContainsFunc(w.machines, present)
-}
-
-func (w *workload) allHaveWitness() bool {
-	return !w.some(func(t template) bool { return t.timeout == 0 })
+	pod := testbed.Pod{Template: fmt.Sprint("t", len(w.Members)), Args: args, Unlabelled: w.features.unlabelled}
+	return template{Pod: pod, ttl: ttl, timeout: witnessTimeout}
 }
 
 func (w *workload) newMachine() *testbed.Member { return w.Add(fmt.Sprint("p", len(w.Members)+1)) }
@@ -97,16 +70,14 @@ func (w *workload) newMachine() *testbed.Member { return w.Add(fmt.Sprint("p", l
 // addPod starts a pod on one of the machines. Kubernetes may learn its address only afterwards.
 func (w *workload) addPod(m *testbed.Member) {
 	p := &pod{template: w.template, processes: []*testbed.Member{m}}
-	p.Machine, p.Unaddressed = fmt.Sprint("m", w.draws.IntN(w.features.hosts)), oneIn(w.draws, 4) && w.k != nil
+	p.Machine, p.Unaddressed = fmt.Sprint("m", w.draws.IntN(w.features.hosts)), oneIn(w.draws, 4)
 	m.Host, m.ClockRate = p.Machine, pick(w.draws, 1, 1.1)
-	if w.k != nil {
-		w.k.AddPod(m, p.Pod)
-	}
+	w.k.AddPod(m, p.Pod)
 	w.machines, w.pods[m] = append(w.machines, m), p
 	if w.Keys == nil {
 		m.Flags = []string{"--listen-peer=" + m.PeerAddr()} // without keys, only loopback is allowed
 	}
-	if p.timeout != 0 && oneIn(w.draws, 6) {
+	if oneIn(w.draws, 6) {
 		w.saw("a further process in a pod")
 		p.processes = append(p.processes, m.Beside(m.Name+"+"))
 	}
@@ -132,13 +103,13 @@ func (w *workload) endPod(m *testbed.Member) {
 		w.Pass(upTo(w.draws, 2*ttl))
 		w.Heal()
 	default:
-		w.report((*testbed.Kubernetes).TerminatePod, m)
+		w.k.TerminatePod(m)
 		for _, process := range slices.Backward(w.pods[m].processes) {
 			process.Stop()
 		}
 	}
 	w.forget(m)
-	w.report(pick(w.draws, (*testbed.Kubernetes).EndPod, deletePod, deletePod), m)
+	pick(w.draws, w.k.EndPod, w.k.DeletePod, w.k.DeletePod)(m)
 }
 
 func (w *workload) killPod(m *testbed.Member) {
@@ -193,13 +164,10 @@ func (w *workload) roll() {
 	}
 }
 
-// rollTo deploys another template. With a witness, a storm may come while old and new pods run.
+// rollTo deploys another template. A storm may come while old and new pods run.
 func (w *workload) rollTo(t template) {
-	witnessed := t.timeout != 0 || w.template.timeout != 0
-	if witnessed {
-		w.recovers() // a blank record would not tell the new pods of the old settings
-	}
-	if w.template = t; witnessed && oneIn(w.draws, 2) {
+	w.recovers() // a blank record would not tell the new pods of the old settings
+	if w.template = t; oneIn(w.draws, 2) {
 		w.saw("a storm during a deploy")
 		w.addPod(w.newMachine())
 		w.Pass(upTo(w.draws, ttl))
@@ -210,12 +178,12 @@ func (w *workload) rollTo(t template) {
 
 // changeTTL deploys another TTL, which the next founder has to wait for.
 func (w *workload) changeTTL() {
-	w.rollTo(w.withRoster(pick(w.draws, ttl/2, 2*ttl, 3*ttl), w.template.timeout))
+	w.rollTo(w.withTimes(pick(w.draws, ttl/2, 2*ttl, 3*ttl), w.template.timeout))
 	w.restartAll(func() {})
 }
 
 func (w *workload) changeTimeout() {
-	w.rollTo(w.withRoster(w.template.ttl, pick(w.draws, timeoutMin, 8*time.Second, 20*time.Second)))
+	w.rollTo(w.withTimes(w.template.ttl, pick(w.draws, timeoutMin, 8*time.Second, 20*time.Second)))
 }
 
 // addOutsider adds a pod that reaches no other for some time.
@@ -233,26 +201,26 @@ func (w *workload) awaitRecovery() {
 	w.masters.awaitWrite()
 	w.AwaitReady(w.machines...)
 	w.Await(func(context.Context) error {
-		r := w.store.Roster()
+		r := w.k.Roster()
 		stale := slices.ContainsFunc(r.Voters, func(v roster.Voter) bool { return w.podOf(v) == nil })
 		if stale || len(r.Voters) != w.votes() || r.Next != nil || r.Closed || timeoutOf(r) != w.template.timeout {
 			return fmt.Errorf("the pods %v have the roster %+v", w.machines, r)
 		}
 		return nil
 	})
-	w.store.note()
+	w.copyLease()
 }
 
 // votes returns how many pods are to vote.
 func (w *workload) votes() int {
-	machines, candidates := map[string]bool{}, len(w.machines)
+	machines := map[string]bool{}
 	for _, m := range w.machines {
 		machines[m.Host] = true
 	}
-	if len(machines) == 2 && w.allHaveWitness() {
+	if len(machines) == 2 {
 		return 2
 	}
-	return min(candidates, 3)
+	return min(len(w.machines), 3)
 }
 
 // podOf returns the pod of a voter, or nil if that has ended.

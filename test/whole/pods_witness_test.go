@@ -26,7 +26,7 @@ func (s *storm) awaitMaster(longest template) {
 		changed = max(changed, s.now()+l.down+l.up)
 	}
 	for from := changed; ; s.pass(stormStep) {
-		changed = max(changed, s.api.LastLate().Sub(s.began))
+		changed = max(changed, s.k.LastLate().Sub(s.began))
 		present := s.masters.present() != ""
 		if from = max(from, changed); present && len(s.loops) > 0 {
 			from = s.now()
@@ -57,7 +57,7 @@ func (w *workload) losePartner() {
 	w.recovers()
 	w.Pass(w.template.ttl + upTo(w.draws, ttl))
 	w.masters.awaitWrite()
-	voters, k := w.store.Roster().Voters, w.draws.IntN(2)
+	voters, k := w.k.Roster().Voters, w.draws.IntN(2)
 	m, stays := w.podOf(voters[k]), w.podOf(voters[1-k]) == w.mastersPod()
 	token, lost := w.masters.lastToken(), w.count(sawLost)
 	restore := w.lose(m)
@@ -79,7 +79,7 @@ func (w *workload) lose(m *testbed.Member) (restore func()) {
 	ends, strike := []func(){w.Heal}, pick(w.draws, kill, kill, pause, hangDisk, fillDisk, nil)
 	if strike == nil || oneIn(w.draws, 2) {
 		m.Cut(w.Others(m)...)
-		w.api.Cut(m)
+		w.k.Cut(m)
 	}
 	for _, process := range w.pods[m].processes {
 		if strike != nil {

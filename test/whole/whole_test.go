@@ -36,14 +36,14 @@ type features struct {
 	servers     int  // of the service; 0 for none
 	voters      bool // three stewards with disks are a cluster of their own
 	team        bool // listed voters change their list, and have the run to themselves
-	pods        int  // of a workload with a roster, which has the run to itself; 0 for none
+	pods        int  // of a workload with a witness, which has the run to itself; 0 for none
 	tls, secret bool // only stewards can have a secret
 
 	mishaps            int  // how many kinds of them the team has
 	hostNames, keyless bool // the team lists host names; it stores no keys during its mishaps
 
 	brief                bool // their witness has the shortest timeout at first
-	unlabelled, noRights bool // they lack the label, or the rights for pods; only with a witness
+	unlabelled, noRights bool // they lack the label, or the rights for pods
 	hosts                int  // the machines on which they run
 
 	users, valuesOnDisk, leaseReads bool // settings of the service
@@ -84,11 +84,11 @@ func TestFixedSeeds_HaveEveryFeature(t *testing.T) {
 		t.Errorf("the first seed has only %+v", f)
 	}
 	for what, has := range map[string]func(features) bool{
-		"a secret":                    func(f features) bool { return f.secret },
-		"a pair with a witness":       func(f features) bool { return f.pods == 2 },
-		"three voters with a witness": func(f features) bool { return f.pods >= 3 && f.hosts != 2 },
-		"a team":                      func(f features) bool { return f.team },
-		"voters":                      func(f features) bool { return f.voters },
+		"a secret":             func(f features) bool { return f.secret },
+		"a pair of pods":       func(f features) bool { return f.pods == 2 },
+		"three pods that vote": func(f features) bool { return f.pods >= 3 && f.hosts != 2 },
+		"a team":               func(f features) bool { return f.team },
+		"voters":               func(f features) bool { return f.voters },
 	} {
 		if !slices.ContainsFunc(fixedSeeds, func(seed uint64) bool { return has(drawFeatures(seed)) }) {
 			t.Error("no seed has", what)
@@ -136,7 +136,6 @@ func (r *run) play(f features) {
 	var s *service
 	var groups []*group
 	var operations []func()
-	faults := machineFaults
 	if f.voters {
 		voters := r.startVoters()
 		groups, operations = append(groups, voters), append(operations, voters.redeployVoter)
@@ -151,7 +150,7 @@ func (r *run) play(f features) {
 	for _, g := range groups {
 		g.recovers()
 	}
-	r.endure(r.deal(faults), operations, groups...)
+	r.endure(r.deal(machineFaults), operations, groups...)
 	for _, g := range groups {
 		g.recovers()
 		g.masters.awaitTerm()
