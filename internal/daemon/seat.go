@@ -35,9 +35,9 @@ type Seat struct {
 	Peer, Client, HTTP net.Listener
 	// Changed gets a value, if it has room, after Raft has decided something.
 	Changed chan<- struct{}
-	// RecordTTL waits until the roster allows a lease with a TTL. It is nil without a roster.
+	// RecordTTL waits until the roster allows a lease with a TTL.
 	RecordTTL func(context.Context, time.Duration) error
-	// Witness is nil unless the server needs cover.
+	// Witness gives the server its cover.
 	Witness Witness
 
 	opens  time.Time    // when Wait has passed

@@ -12,12 +12,9 @@ import (
 // errRecorded refuses an operator's change of members. A founder would not know of such a voter.
 var errRecorded = service.RefusedError("the candidates choose their voters themselves; start or stop candidates instead")
 
-// recorded reports whether a roster records the cluster. s may be nil.
-func (s *Seat) recorded() bool { return s != nil && s.RecordTTL != nil }
-
 // pairPatience lets the leader of two replicas outlast any pause that a term can. An election after it would take too long.
 func (c *setup) pairPatience() raft.Duration {
-	if !c.seat.recorded() {
+	if c.seat == nil {
 		return 0
 	}
 	return raft.Duration(c.Ephemeral.Witness.TTL)
@@ -25,7 +22,7 @@ func (c *setup) pairPatience() raft.Duration {
 
 // Change is the change of members that a client asks for.
 func (n *node) Change(ctx context.Context, changes []raft.Change) (raft.Index, error) {
-	if n.m.cfg.seat.recorded() {
+	if n.m.cfg.seat != nil {
 		return 0, errRecorded
 	}
 	return n.LiveNode.Change(ctx, changes)
@@ -33,7 +30,7 @@ func (n *node) Change(ctx context.Context, changes []raft.Change) (raft.Index, e
 
 // RecordTTL returns nil, or the function that must succeed before a lease is granted.
 func (n *node) RecordTTL() func(context.Context, time.Duration) error {
-	if !n.m.cfg.seat.recorded() {
+	if n.m.cfg.seat == nil {
 		return nil
 	}
 	return n.m.cfg.seat.RecordTTL

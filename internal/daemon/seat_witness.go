@@ -26,7 +26,7 @@ type Witness interface {
 }
 
 // covered reports whether the server may serve now. s may be nil.
-func (s *Seat) covered() bool { return s == nil || s.Witness == nil || s.Witness.Covers() }
+func (s *Seat) covered() bool { return s == nil || s.Witness.Covers() }
 
 // awaitCover returns once the server may serve. Every write, renewal and linearizable read passes here.
 // A client counts a promise from before its request, so the cover may end while that is under way.
@@ -61,7 +61,7 @@ func (n *node) ReadNoted(ctx context.Context, note string, f func(host.StateMach
 
 // Witness returns the state of the witness for the status, or nil.
 func (n *node) Witness() *api.WitnessReport {
-	if s := n.m.cfg.seat; s != nil && s.Witness != nil {
+	if s := n.m.cfg.seat; s != nil {
 		return s.Witness.Report()
 	}
 	return nil
@@ -72,7 +72,7 @@ func (n *node) Witness() *api.WitnessReport {
 // A leader without cover also drops the requests that others forward. Their sender may have been removed, and may have
 // a longer timeout than the roster has now.
 func (s *Seat) fence(receive func([]raft.Message)) func([]raft.Message) {
-	if s == nil || s.Witness == nil {
+	if s == nil {
 		return receive
 	}
 	return func(messages []raft.Message) {

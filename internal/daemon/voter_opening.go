@@ -76,7 +76,7 @@ func (n *node) TryRead(f func(host.StateMachine)) bool {
 // open raises the revision of a new cluster to the date, or waits for the voter that does. It ends
 // when that is done, or with ctx.
 func (n *node) open(ctx context.Context) {
-	if seat := n.m.cfg.seat; seat.recorded() {
+	if seat := n.m.cfg.seat; seat != nil {
 		select {
 		case <-time.After(time.Until(seat.opens)):
 		case <-ctx.Done():
@@ -123,10 +123,8 @@ func (n *node) claim(ctx context.Context, opener string) error {
 		return err
 	}
 	first := datadir.DateOf(time.Now())
-	if seat := n.m.cfg.seat; seat.recorded() {
+	if seat := n.m.cfg.seat; seat != nil {
 		first = successor.Date(seat.Floor) // the next founder begins just above that
-	} else if seat != nil {
-		first = max(first, successor.Date(seat.Floor))
 	}
 	for _, command := range successor.Opening(n.m.self, &res.Txn, first) {
 		if _, err := n.execute(ctx, command); err != nil {

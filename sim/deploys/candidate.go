@@ -7,26 +7,26 @@ import (
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/rules/founding/roster"
 	"veche/internal/rules/founding/successor"
+	"veche/internal/rules/founding/witness"
 )
 
 // The times of package ephemeral.
 const (
 	tendEvery, changePause       = 200 * millisecond, 20 * millisecond
 	farewellMax                  = 200 * millisecond
-	askMax, musterMax            = 1500 * millisecond, 5 * second
+	askMax, callEvery            = 1500 * millisecond, second
 	queryPauseMin, queryPauseMax = 10 * millisecond, 300 * millisecond
-	callEvery, queryMax          = second, 5 * second
 )
 
 // epoch is the date at which a run begins.
 const epoch successor.Date = 1_800_000_000_000_000
 
-// candidate is a process of veche elect --ephemeral. Its methods follow those of ephemeral.Node.
+// candidate is a process of veche elect --witness. Its methods follow those of ephemeral.Node.
 type candidate struct {
 	process
 	machine
-	rules   diskless.Rules
-	clerk   *clerk // nil without one
+	rules   *witness.Node
+	clerk   *clerk
 	steward *steward
 
 	disk    *disk   // nil unless it has a Seat
@@ -50,17 +50,17 @@ type machine struct {
 	side   side
 	broken Time // until when its member cannot start
 
-	pod    *roster.Pod // nil without a witness
+	pod    *roster.Pod
 	access access
 	unfit  Time // until when the health check of its job fails
 }
 
-// start starts a candidate at an address. It is a joiner if there is a list without that address.
+// start starts a candidate in a new pod at an address.
 func (w *world) start(addr string) *candidate {
 	return w.startIn(w.newPod(), addr)
 }
 
-// startIn is start for a pod, which is nil without a witness.
+// startIn is start for a pod that exists.
 func (w *world) startIn(pod *roster.Pod, addr string) *candidate {
 	c := &candidate{
 		process: process{w: w, zero: 1 + w.upTo(100*second), rate: oneOf[Time](w, 951, 1000, 1050), started: w.now},
@@ -70,12 +70,9 @@ func (w *world) startIn(pod *roster.Pod, addr string) *candidate {
 	if w.wrongDates && w.oneIn(2) {
 		c.skew = successor.Date(w.upTo(7200*second)-3600*second) / 1000
 	}
-	c.place = w.newPlace()
+	c.pod, c.place, pod.Addr = pod, w.placeOf(pod), addr
 	settings := diskless.Settings{Zone: c.place.Zone, Name: fmt.Sprint("c", len(w.all))}
-	c.pod, c.place.Machine, pod.Addr = pod, pod.Machine, addr
 	c.clerk = startClerk(c, settings)
-	c.rules = c.clerk.witness.Rules()
-	c.rules.RunsOn(c.place.Machine)
 	w.all, w.running, w.wanted = append(w.all, c), append(w.running, c), append(w.wanted, c)
 	w.logf("%s starts, %+v", c, c.machine)
 	c.steward = newSteward(c)
@@ -86,11 +83,9 @@ func (w *world) startIn(pod *roster.Pod, addr string) *candidate {
 
 // at returns the candidate that runs at an address, or nil.
 func (w *world) at(addr string) *candidate {
-	for _, d := range w.deployments {
-		for _, c := range d.running {
-			if c.addr == addr {
-				return c
-			}
+	for _, c := range w.running {
+		if c.addr == addr {
+			return c
 		}
 	}
 	return nil
@@ -113,9 +108,7 @@ func (c *candidate) step(f func(now diskless.Time)) {
 	}
 	f(now)
 	reseated := c.reconcile(now)
-	if c.clerk != nil {
-		c.clerk.stepped(now)
-	}
+	c.clerk.stepped(now)
 	stamp := c.rules.Stamp(now)
 	if stamp == c.stamp && !reseated {
 		return
@@ -138,11 +131,8 @@ func (c *candidate) step(f func(now diskless.Time)) {
 // reconcile starts and stops the member as the rules say, and reports whether it has done either.
 func (c *candidate) reconcile(now diskless.Time) bool {
 	disk, running := c.disk, c.member
-	seat, runs := c.rules.Duty(now)
-	if c.member != nil && (seat != c.disk.seat || !runs) {
-		if seat == c.disk.seat {
-			c.w.count("voter paused")
-		}
+	seat := c.rules.Seat
+	if c.member != nil && seat != c.disk.seat {
 		c.member.stop(false)
 		c.member = nil
 	}
@@ -150,14 +140,13 @@ func (c *candidate) reconcile(now diskless.Time) bool {
 		c.disk = nil
 	}
 	switch {
-	case !runs || c.member != nil:
+	case seat == nil || c.member != nil:
 	case c.w.now < c.broken:
 		c.w.count("member failed")
 		c.disk = nil
 		c.rules.Ended(now, true)
-	case c.disk != nil:
-		c.w.count("voter resumed")
-		c.member = startMember(c)
+	case !c.rules.Status(now).Able:
+		c.w.failf("%s has got a Seat, although it may not run a member", c)
 	default:
 		c.w.checkSeat(seat)
 		c.disk = newDisk(c.w, seat)
@@ -200,9 +189,7 @@ func (c *candidate) ready() bool {
 // terminate is SIGTERM. The vote is handed over while the job ends.
 func (c *candidate) terminate() {
 	c.w.logf("%s is terminated", c)
-	if c.pod != nil {
-		c.pod.Leaving = true
-	}
+	c.pod.Leaving = true
 	c.after(0, func() {
 		if c.member != nil {
 			c.w.count("voter terminated")
@@ -232,14 +219,12 @@ func (c *candidate) leave(told diskless.Time) {
 			c.after(changePause, look)
 			return
 		}
-		if c.member != nil && !c.rules.Last(c.millis()) {
+		if c.member != nil && !c.rules.Last() {
 			c.w.count("vote not taken over")
 		} else if c.member == nil && c.millis()-began > diskless.HandoverMax {
 			c.w.count("successor awaited")
 		}
-		if c.clerk != nil {
-			c.clerk.close()
-		}
+		c.clerk.close()
 		c.end(false)
 	}
 	look()

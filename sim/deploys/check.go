@@ -24,10 +24,8 @@ type ledger struct {
 	token   int64                    // of the latest term
 	cluster uint64                   // that gave it out
 	views   map[uint64]diskless.View // the latest of each cluster; with wrong dates, revisions do not order clusters
-	plans   int
-	seated  map[raft.NodeID]bool // the ids that members have had
-	// amnesia means that a Plan was made without any candidate that knew of the latest cluster. Then only the dates keep tokens from falling.
-	amnesia bool
+	claims  int                      // how many clusters were founded
+	seated  map[raft.NodeID]bool     // the ids that members have had
 }
 
 // checkTerm checks a term that begins. No other moment can make two valid, since an invalid one stays so.
@@ -46,14 +44,9 @@ func (w *world) checkTerm(c *candidate, token int64) {
 	if cluster != w.cluster && w.cluster != 0 {
 		w.count("begun again")
 	}
-	switch {
-	case token > w.token:
-	case cluster != w.cluster && w.amnesia && w.wrongDates:
-		w.count("token fell with the date")
-	default:
+	if token <= w.token {
 		w.failf("term %d of %s begins after term %d", token, c, w.token)
 	}
-	w.amnesia = w.amnesia && cluster == w.cluster
 	w.token, w.cluster = token, cluster
 }
 
@@ -61,7 +54,7 @@ func (w *world) checkTerm(c *candidate, token int64) {
 // If that founder has needed no evidence, no leader may have cover.
 func (w *world) checkClaim(r *roster.Roster, outwaited bool) {
 	w.note(map[bool]string{true: "founded after the timeout", false: "founded on evidence"}[outwaited], *r, w.now)
-	w.plans++
+	w.claims++
 	for _, c := range w.running {
 		if m := c.member; outwaited && m != nil && m.state().Confirmed && m.covered() {
 			w.failf("%s has outwaited %s, which still has cover", r.Holder, c)
@@ -121,26 +114,26 @@ func (c *candidate) checkPace() {
 	}
 }
 
-// recoveryMax bounds a recovery. DNS must forget the dead, and a founding that a fault has spoilt must be given up and repeated.
+// recoveryMax bounds a recovery. A founding that a fault has spoilt must be given up and repeated.
 func (w *world) recoveryMax() Time {
 	return killAfter + 2*(w.timeoutMax()+w.ttl) + probation
 }
 
 // checkLasts checks that the cluster outlasts something, and that no vote is lost.
 func (w *world) checkLasts(what string, do func()) {
-	plans, abandoned := w.plans, w.result["vote not taken over"]
+	claims, abandoned := w.claims, w.result["vote not taken over"]
 	w.wait(max(0, w.lateUntil+aftermath-w.now))
 	w.count(what)
 	w.logf("%s begins", what)
 	do()
-	if w.checkRecovery(); w.plans != plans {
+	if w.checkRecovery(); w.claims != claims {
 		w.failf("the cluster has begun again in a %s", what)
 	} else if w.result["vote not taken over"] != abandoned {
 		w.failf("a voter has ended with its vote in a %s", what)
 	}
 }
 
-// checkRecovery ends the faults, and checks that all becomes well. The only step of an operator is one that a candidate asks for.
+// checkRecovery ends the faults, and checks that all becomes well.
 func (w *world) checkRecovery() {
 	w.logf("the faults end")
 	w.setClimate(calm)
@@ -150,7 +143,8 @@ func (w *world) checkRecovery() {
 	w.failf("the candidates do not recover:%s", w.states())
 }
 
-// recovered reports whether there is a master, all are ready and know the leader, and the cluster has exactly its voters. With a list, those are listed.
+// recovered reports whether there is a master, all are ready and know the leader, and the cluster has exactly
+// its voters.
 func (w *world) recovered() bool {
 	var leader *member
 	for _, c := range w.running {
@@ -162,10 +156,7 @@ func (w *world) recovered() bool {
 		slices.ContainsFunc(w.running, func(c *candidate) bool { return !c.ready() || !c.knows(leader.c.rules.View()) }) {
 		return false
 	}
-	s, size := &leader.status, w.size
-	if k := leader.c.clerk; k != nil {
-		size = min(size, k.witness.Policy().Size)
-	}
+	s, size := &leader.status, min(w.size, leader.c.rules.Policy().Size)
 	return len(s.Config.Voters) == size && len(s.Config.Members) == size && s.ConfigIndex <= s.Commit &&
 		!slices.ContainsFunc(s.Config.Members, func(m raft.Member) bool { return w.members[m.ID] == nil }) &&
 		slices.ContainsFunc(w.running, func(c *candidate) bool { return c.steward.masters() })

@@ -9,16 +9,15 @@ import (
 // The times of ephemeral.clerk.
 const actionCheckEvery, actionPauseMax, changeMax = 50 * millisecond, second, 2 * second
 
-// clerk does the actions of a candidate with a witness. Its methods follow those of ephemeral.clerk.
+// clerk does what a candidate has to do with its witness. Its methods follow those of ephemeral.clerk.
 type clerk struct {
 	*candidate
-	witness *witness.Node
 	version string // of its latest read or write
 	rests   bool
 	backoff Time // the pause after the next action that fails
 }
 
-// startClerk gives a candidate the rules of a witness.
+// startClerk gives a candidate its rules.
 func startClerk(c *candidate, s diskless.Settings) *clerk {
 	w := c.w
 	own := witness.Settings{
@@ -26,21 +25,21 @@ func startClerk(c *candidate, s diskless.Settings) *clerk {
 		Term: diskless.Time(w.ttl / millisecond), TTL: roster.Seconds(w.ttl / second),
 	}
 	k := &clerk{candidate: c, rests: true, backoff: changePause}
-	k.witness = witness.NewNode(s, own, 1+w.rand.Uint64N(1<<63), c.millis())
-	k.witness.Placed(*c.pod, c.addr)
+	k.rules = witness.NewNode(s, own, 1+w.rand.Uint64N(1<<63), c.millis())
+	k.rules.Placed(*c.pod, c.addr)
 	w.logf("%s has %+v", s.Name, own)
 	return k
 }
 
 // stepped makes the member agree with the rules.
 func (k *clerk) stepped(now diskless.Time) {
-	k.witness.Steward(k.steward.masters(), k.w.now < k.unfit)
+	k.rules.Steward(k.steward.masters(), k.w.now < k.unfit)
 	m := k.member
-	if m == nil || !k.witness.Timed() {
+	if m == nil || !k.rules.Timed() {
 		return
 	}
-	m.cover = k.witness.Summary(now).Covered
-	fenced, alone := k.witness.Fence()
+	m.cover = k.rules.Summary(now).Covered
+	fenced, alone := k.rules.Fence()
 	if alone && !m.alone {
 		k.w.note("seceded", k, k.w.now)
 		m.secession = nil
@@ -54,12 +53,12 @@ func (k *clerk) stepped(now diskless.Time) {
 
 // remind wakes the clerk if it has an action, and lets another voter lead if only that one reaches the witness.
 func (k *clerk) remind(now diskless.Time) {
-	if heir := k.witness.Heir(now); heir != 0 && k.member != nil {
+	if heir := k.rules.Heir(now); heir != 0 && k.member != nil {
 		k.w.count("leadership passed")
 		k.member.loop.Transfer(group, heir)
 		k.member.after(actionCheckEvery, k.member.turn)
 	}
-	if k.rests && k.witness.Action(now) != witness.Rest {
+	if k.rests && k.rules.Action(now) != witness.Rest {
 		k.rests = false
 		k.after(0, k.work)
 	}
@@ -70,30 +69,30 @@ func (k *clerk) finish(ok bool) {
 	pause := k.backoff
 	if k.backoff = min(2*k.backoff, actionPauseMax); ok {
 		pause, k.backoff = millisecond, changePause
-		if !k.witness.WritesFail() {
-			k.witness.Succeeded()
+		if !k.rules.WritesFail() {
+			k.rules.Succeeded()
 		}
 	}
 	k.after(pause, func() { k.rests = true; k.wakeUp() })
 }
 
 func (k *clerk) fail(read bool) {
-	k.step(func(diskless.Time) { k.witness.Failed("no answer", read) })
+	k.step(func(diskless.Time) { k.rules.Failed("no answer", read) })
 	k.finish(false)
 }
 
-func (k *clerk) requestMax() Time { return fromMillis(k.witness.RequestMax()) }
+func (k *clerk) requestMax() Time { return fromMillis(k.rules.RequestMax()) }
 
 // work reads the Roster, and does what is due then.
 func (k *clerk) work() {
 	var skips bool
-	if k.step(func(now diskless.Time) { skips = k.w.labelled && k.witness.SkipsRead(now) }); skips {
+	if k.step(func(now diskless.Time) { skips = k.rules.SkipsRead(now) }); skips {
 		k.w.count("read skipped")
 		k.record()
 		return
 	}
 	var got witness.Reading
-	k.step(func(now diskless.Time) { k.witness.Sends(now, true) })
+	k.step(func(now diskless.Time) { k.rules.Sends(now, true) })
 	k.request(false, k.requestMax(), func() { got = k.w.record.Reading }, func(ok bool) {
 		if !ok {
 			k.fail(true)
@@ -101,8 +100,8 @@ func (k *clerk) work() {
 		}
 		var action witness.Action
 		k.step(func(now diskless.Time) {
-			k.witness.Read(now, got)
-			k.version, action = got.Version, k.witness.Action(now)
+			k.rules.Read(now, got)
+			k.version, action = got.Version, k.rules.Action(now)
 		})
 		switch action {
 		case witness.Record:
@@ -120,7 +119,7 @@ func (k *clerk) work() {
 // write replaces the version that was read. applied is called just before that happens, and then after the answer.
 func (k *clerk) write(r *roster.Roster, applied, then func()) {
 	w, read, written := k.w, k.version, ""
-	k.step(func(now diskless.Time) { k.witness.Sends(now, false) })
+	k.step(func(now diskless.Time) { k.rules.Sends(now, false) })
 	k.request(true, k.requestMax(), func() {
 		if w.record.Version == read {
 			applied()
@@ -135,7 +134,7 @@ func (k *clerk) write(r *roster.Roster, applied, then func()) {
 			k.finish(false)
 		default:
 			k.version = written
-			k.step(func(now diskless.Time) { k.witness.Wrote(now, *r) })
+			k.step(func(now diskless.Time) { k.rules.Wrote(now, *r) })
 			then()
 		}
 	})
@@ -155,7 +154,7 @@ func (k *clerk) record() {
 			return
 		}
 		var entry witness.Entry
-		k.step(func(now diskless.Time) { entry = k.witness.Entry(now, term) })
+		k.step(func(now diskless.Time) { entry = k.rules.Entry(now, term) })
 		change := func() {
 			if entry.Changes == nil {
 				k.finish(entry.Roster != nil)
@@ -190,7 +189,7 @@ func (k *clerk) inTime(done func(ok bool)) func(ok bool) {
 
 // listPods begins a survey.
 func (k *clerk) listPods() {
-	if !k.witness.Lists(k.millis()) {
+	if !k.rules.Lists(k.millis()) {
 		k.survey(nil)
 		return
 	}
@@ -203,7 +202,7 @@ func (k *clerk) listPods() {
 		switch {
 		case ok:
 			k.survey(pods)
-		case k.witness.Timed():
+		case k.rules.Timed():
 			k.survey(nil)
 		default:
 			k.fail(false)
@@ -216,7 +215,7 @@ func (k *clerk) survey(pods []roster.Pod) {
 	var addrs []string
 	var limit diskless.Time
 	var asks bool
-	if k.step(func(now diskless.Time) { addrs, limit, asks = k.witness.Respondents(now, pods) }); !asks {
+	if k.step(func(now diskless.Time) { addrs, limit, asks = k.rules.Respondents(now, pods) }); !asks {
 		k.finish(true)
 		return
 	}
@@ -227,9 +226,9 @@ func (k *clerk) survey(pods []roster.Pod) {
 		var outwaited bool
 		k.step(func(now diskless.Time) {
 			k.testDisk(now)
-			deadline := k.witness.Deadline()
+			deadline := k.rules.Deadline()
 			outwaited = deadline != 0 && now >= deadline
-			claim, why = k.witness.Surveyed(now, int64(k.date()), pods, replies)
+			claim, why = k.rules.Surveyed(now, int64(k.date()), pods, replies)
 		})
 		if claim == nil {
 			k.w.logf("%s founds nothing: %s", k, why)
@@ -245,7 +244,7 @@ func (k *clerk) secede() {
 	var claim *roster.Roster
 	k.step(func(now diskless.Time) {
 		k.testDisk(now)
-		claim = k.witness.Secession(now)
+		claim = k.rules.Secession(now)
 	})
 	if claim == nil {
 		k.finish(false)
@@ -257,7 +256,7 @@ func (k *clerk) secede() {
 
 func (k *clerk) testDisk(now diskless.Time) {
 	if k.w.now >= k.broken {
-		k.witness.Tested(now)
+		k.rules.Tested(now)
 	}
 }
 
@@ -268,7 +267,7 @@ func (k *clerk) close() {
 		return
 	}
 	idle := m.store.LeaseCount() == 0 && m.group.Applier().Index() >= m.status.LastIndex
-	if r, ok := w.record.Roster.Close(k.witness.Sole(), idle, int64(m.store.Revision())); ok {
+	if r, ok := w.record.Roster.Close(k.rules.Sole(), idle, int64(m.store.Revision())); ok {
 		w.note("roster closed", k, w.now)
 		w.setRecord(witness.Reading{Roster: r, Revision: r.Revision})
 	}

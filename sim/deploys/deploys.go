@@ -13,7 +13,7 @@ func (w *world) firstStart() {
 	w.setClimate(oneOf(w, calm, storm))
 	gap := oneOf(w, 0, second, 15*second)
 	for range w.size {
-		w.start(w.free(""))
+		w.start(w.free())
 		w.wait(w.upTo(gap))
 	}
 	w.wait(w.faultTime())
@@ -44,11 +44,11 @@ func (w *world) rashDeploy() {
 	}
 }
 
-// roll replaces the candidates one by one, and calls gate with each new one. A listed address cannot surge.
+// roll replaces the candidates one by one, and calls gate with each new one.
 func (w *world) roll(kill, surge bool, gate func(*candidate)) {
 	for _, old := range w.shuffled() {
 		if surge {
-			gate(w.start(w.free("")))
+			gate(w.start(w.free()))
 			w.stop(old, kill)
 		} else {
 			gate(w.replace([]*candidate{old}, kill))
@@ -63,13 +63,13 @@ func (w *world) replace(old []*candidate, kill bool) (last *candidate) {
 	}
 	w.await(2*killAfter, func() bool { return !slices.ContainsFunc(old, func(c *candidate) bool { return c.ended == 0 }) })
 	w.wait(10*millisecond + w.upTo(oneOf(w, 0, second, 5*second)))
-	for _, c := range old {
-		last = w.start(w.free(c.addr))
+	for range old {
+		last = w.start(w.free())
 	}
 	return last
 }
 
-// scale goes up to 20 candidates, and stops any of them to get back. Listed ones stay.
+// scale goes up to 20 candidates, and stops any of them to get back.
 func (w *world) scale(kill bool, gate func(*candidate)) {
 	before := len(w.wanted)
 	w.add(20-before, gate)
@@ -83,7 +83,7 @@ func (w *world) scale(kill bool, gate func(*candidate)) {
 // add starts further candidates at once, and then calls gate with each.
 func (w *world) add(n int, gate func(*candidate)) (added []*candidate) {
 	for range n {
-		added = append(added, w.start(w.free("")))
+		added = append(added, w.start(w.free()))
 	}
 	for _, c := range added {
 		gate(c)
@@ -102,15 +102,10 @@ func (w *world) stop(c *candidate, kill bool) {
 	w.after(killAfter, func() { c.end(false) })
 }
 
-// free returns the address for the successor of a candidate, or for a further one.
-func (w *world) free(old string) string {
-	taken := 0
-	for _, d := range w.deployments {
-		taken += len(d.running)
-	}
+// free returns an address at which no candidate runs.
+func (w *world) free() string {
 	for {
-		addr := fmt.Sprint("a", w.rand.IntN(max(w.addresses, taken+2)))
-		addr += ":7000"
+		addr := fmt.Sprint("a", w.rand.IntN(max(w.addresses, len(w.running)+2)), ":7000")
 		if w.at(addr) == nil {
 			return addr
 		}

@@ -19,12 +19,15 @@ var (
 	only  = flag.Uint64("seed", 0, "run only this seed, and print what happens")
 )
 
-// shortParts is by how much -short divides the number of terms. It runs only the third of the seeds that has a witness.
-const shortParts = 3 * 25
+// shortParts is by how much -short divides the number of terms.
+const shortParts = 75
 
-// witnessSituations are those of the runs with a witness.
-var witnessSituations = []string{
-	"deploy with a witness", "partner lost", "stranded", "restart in place", "name of a running pod reused",
+// situations are what the runs must contain.
+var situations = []string{
+	"rash deploy", "rash scaling", "some replaced", "all replaced", "partition", "one-way partition", "newcomers cut off",
+	"noise", "status repeated", "process paused", "member failed", "opener failed", "disk broken",
+	"quick deploy", "spreading", "vote moved", "all stopped", "begun again", "voter terminated", "promoted", "shrunk",
+	"careful deploy", "deploy on slow disks", "partner lost", "stranded", "restart in place", "name of a running pod reused",
 	"witness cut off", "write refused", "witness slow", "answers lost", "unfit", "record erased",
 	"rival leads", "founded after the timeout", "founded on evidence", "seceded", "leadership passed", "read skipped",
 	"roster closed",
@@ -40,7 +43,7 @@ func TestDeploys_NeverTwo(t *testing.T) {
 		return
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // the heap is tiny
-	total, wanted, required := Result{}, *terms, witnessSituations
+	total, wanted, required := Result{}, *terms, situations
 	if testing.Short() { // the rare situations need the full size
 		wanted, required = wanted/shortParts, nil
 	}
@@ -77,7 +80,7 @@ func TestCheckView_FollowsEachCluster(t *testing.T) {
 	}
 }
 
-// Goal: a seed determines its run. Method: run one with a witness twice, and one without.
+// Goal: a seed determines its run. Method: run some twice.
 func TestDeploys_ASeedRepeats(t *testing.T) {
 	for _, seed := range testenv.Rows([]uint64{6, 7}) {
 		first, _ := Run(seed, nil)

@@ -11,13 +11,12 @@ const (
 
 var anywhere = []side{west, west, west, east, east, east, bridge}
 
-// A climate is which faults may occur.
+// A climate says whether faults occur.
 type climate uint8
 
 const (
-	calm   climate = iota
-	outage         // of the network, of DNS and of the scheduler; no member is lost
-	storm          // members fail as well
+	calm climate = iota
+	storm
 )
 
 // weather is the state of the faults.
@@ -86,7 +85,7 @@ func (w *world) fault() {
 		return
 	}
 	c, until := oneOf(w, w.running...), w.now+w.faultTime()
-	switch kind := w.rand.IntN(10); {
+	switch kind := w.rand.IntN(8); {
 	case w.oneIn(2):
 		w.witnessFault(c, until)
 	case kind < 3:
@@ -97,10 +96,10 @@ func (w *world) fault() {
 	case kind == 4 && c.pausedUntil <= w.now:
 		w.note("process paused", c, until)
 		c.pausedUntil = until
-	case kind == 7 && w.climate == storm && c.member != nil:
+	case kind == 5 && c.member != nil:
 		w.note("member failed", c, w.now)
 		c.member.quit(true)
-	case kind == 8 && w.climate == storm:
+	case kind == 6:
 		w.note("disk broken", c, until)
 		c.broken = until
 	}

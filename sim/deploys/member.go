@@ -81,7 +81,7 @@ type secession struct {
 
 // covered reports whether the member may serve.
 func (m *member) covered() bool {
-	return m.c.clerk == nil || !m.c.clerk.witness.Timed() || m.c.millis() < m.cover
+	return !m.c.rules.Timed() || m.c.millis() < m.cover
 }
 
 // hears reports whether the member takes a message.
@@ -100,9 +100,7 @@ func startMember(c *candidate) *member {
 		Heartbeat: c.w.heartbeat, ElectionMin: 3 * c.w.heartbeat, ElectionMax: 6 * c.w.heartbeat, TimeoutLimit: raft.Duration(c.w.ttl / 4),
 		QuickStart: true, Seed: c.w.rand.Uint64(), Hear: func(note string) string { return m.warden.Hear(note, store.Time(c.millis())) },
 	}
-	if c.clerk != nil {
-		cfg.PairPatience = raft.Duration(c.w.ttl)
-	}
+	cfg.PairPatience = raft.Duration(c.w.ttl)
 	restored := d.Restored
 	restored.Entries = append([]raft.Entry(nil), d.Entries...)
 	var err error
@@ -322,21 +320,13 @@ func (m *member) open() {
 				if res == nil {
 					again()
 				} else {
-					raise(successor.Opening(self, &res.Txn, m.firstRevision()))
+					raise(successor.Opening(self, &res.Txn, successor.Date(m.seat.Floor)))
 				}
 			})
 		default:
 			again()
 		}
 	})
-}
-
-// firstRevision returns where a new cluster begins. A Roster has the date in its floor already.
-func (m *member) firstRevision() successor.Date {
-	if m.c.clerk != nil {
-		return successor.Date(m.seat.Floor)
-	}
-	return max(m.c.date(), successor.Date(m.seat.Floor))
 }
 
 // ward proposes the commands that end leases, one at a time.

@@ -26,11 +26,16 @@ func (w *world) deletePod(p *roster.Pod) {
 	w.pods = slices.DeleteFunc(w.pods, func(other *roster.Pod) bool { return other == p })
 }
 
-// witnessEpisode is a careful deploy, or a loss that only a witness can mend, or some deploys and restarts in a storm.
-func (w *world) witnessEpisode() {
+// episode is a careful deploy, or a loss that only a witness can mend, or some deploys and restarts in a storm.
+func (w *world) episode() {
 	switch kind, timed := w.rand.IntN(8), w.hazard != untimedPods; {
 	case kind == 0:
-		w.checkLasts("deploy with a witness", func() { w.roll(false, true, w.checkDeployed) })
+		what := "careful deploy"
+		if w.oneIn(3) {
+			what, w.slowStart = "deploy on slow disks", second+w.upTo(second)
+		}
+		w.checkLasts(what, func() { w.roll(false, true, w.checkDeployed) })
+		w.slowStart = 0
 	case kind == 1 && timed:
 		w.losePartner()
 	case kind < 4 && timed:
@@ -71,7 +76,7 @@ func (w *world) restart(old []*candidate) {
 		w.wait(10*millisecond + w.upTo(oneOf(w, 0, 3*second)))
 		addr := c.addr
 		if reboots {
-			addr = w.free("")
+			addr = w.free()
 		}
 		w.startIn(c.pod, addr)
 	}
@@ -90,7 +95,7 @@ func (w *world) losePartner() {
 		w.at(r.Voters[1-k].Addr).access.lost = w.now + oneOf(w, 0, 3*second)
 		w.stop(w.at(r.Voters[k].Addr), true)
 		w.wait(15 * second)
-		w.start(w.free(""))
+		w.start(w.free())
 	})
 }
 

@@ -95,9 +95,7 @@ func (c *candidate) askAll(e *query, addrs []string, limit Time, done func([]dis
 			}
 			if replies[k].Refused = status == nil; status != nil {
 				c.step(func(now diskless.Time) {
-					if c.clerk != nil {
-						c.clerk.witness.Inherit(asked, status)
-					}
+					c.rules.Inherit(asked, status)
 					replies[k] = c.rules.Replied(now, addr, status)
 				})
 			}
@@ -146,7 +144,7 @@ func (c *candidate) asked(q *question) {
 	var holds bool
 	c.step(func(now diskless.Time) {
 		q.arrived = now
-		c.rules.Asked(now, &q.status)
+		c.rules.Hear(now, &q.status)
 		if holds = q.holds && c.rules.Holds(now, &q.status); holds {
 			c.waiting = append(c.waiting, q)
 		}
@@ -168,9 +166,8 @@ func (c *candidate) answer(q *question) {
 	q.answered, c.waiting = true, slices.DeleteFunc(c.waiting, func(other *question) bool { return other == q })
 	var status diskless.Status
 	c.step(func(now diskless.Time) {
-		if status = detached(c.rules.Answer(now, &q.status)); c.clerk != nil {
-			c.clerk.witness.Held(now, now-q.arrived, &status)
-		}
+		status = detached(c.rules.Answer(now, &q.status))
+		c.rules.Held(now, now-q.arrived, &status)
 	})
 	q.reply(&status)
 }

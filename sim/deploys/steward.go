@@ -231,7 +231,7 @@ func (s *steward) send(r election.Request) {
 func (m *member) serve(r election.Request, answer func(any)) {
 	a := election.Answer{Request: r}
 	if r.Kind == election.Grant {
-		if k, ttl := m.c.clerk, roster.Seconds(m.c.w.ttl/second); k != nil && k.witness.Grants(ttl) < ttl {
+		if ttl := roster.Seconds(m.c.w.ttl / second); m.c.rules.Grants(ttl) < ttl {
 			return
 		}
 		a.Lease = 1 + m.c.w.rand.Int64N(1<<62)

@@ -18,16 +18,16 @@ type hazard uint8
 
 const (
 	forcedDeletions hazard = iota // a pod runs on after its deletion, and a new one gets its name
-	erasures                      // the record is deleted, or a dump is restored
+	erasures                      // the record is deleted, or a copy is restored
 	rivals                        // another leader election uses the same Lease
-	untimedPods                   // some or all candidates have --peers kubernetes:
+	untimedPods                   // some or all candidates are of the last release, with --peers kubernetes:
 )
 
-// witnessSetup is how an application with a witness is deployed.
+// witnessSetup is how the application uses its witness.
 type witnessSetup struct {
 	hazard   hazard
 	timeouts []diskless.Time // of which each candidate gets one
-	labelled bool            // the candidates may list the pods; otherwise the witness may as well be a database
+	labelled bool            // the candidates may list the pods
 }
 
 // record is the state of the witness.
@@ -46,15 +46,13 @@ type access struct {
 	late, lost   Time // its requests and their answers are slow; the answers to its writes are lost
 }
 
-func (w *world) newWitnessSetup() setup {
-	s := w.newSetup()
-	s.size, s.machines, s.zones = oneOf(w, 1, 2, 2, 3, 3, 4), oneOf(w, 1, 2, 6), 0
+func (w *world) newWitnessSetup() (s witnessSetup) {
 	s.hazard = oneOf(w, forcedDeletions, forcedDeletions, erasures, rivals, untimedPods)
 	s.labelled = s.hazard == untimedPods || !w.oneIn(3)
 	s.timeouts = oneOf(w, []diskless.Time{12_000}, []diskless.Time{5000, 12_000}, []diskless.Time{40_000, 12_000})
 	switch s.hazard {
 	case erasures:
-		s.timeouts, s.wrongDates = s.timeouts[:1], false // after an erasure, only the date orders the clusters
+		s.timeouts = s.timeouts[:1]
 	case untimedPods:
 		s.timeouts = []diskless.Time{roster.NoTimeout, oneOf(w, roster.NoTimeout, 12_000)}
 	}
@@ -63,7 +61,7 @@ func (w *world) newWitnessSetup() setup {
 
 // timeoutMax returns the longest timeout of a witness, or 0.
 func (w *world) timeoutMax() Time {
-	return fromMillis(slices.Max(append([]diskless.Time{0}, w.timeouts...)))
+	return fromMillis(slices.Max(w.timeouts))
 }
 
 // setRecord gives the witness a new version.

@@ -23,16 +23,15 @@ const (
 // Result counts what has occurred in a run: "term" for each job that started, among others.
 type Result map[string]int
 
-// site is what the deployments of one run share.
+// site is the time, the chance and the network of a run.
 type site struct {
 	rand   *rand.Rand
 	now    Time
 	events events
 	trace  func(format string, args ...any) // may be nil
 
-	deployments []*world
-	members     map[raft.NodeID]*member
-	envelopes   [][]raft.Message // that are not in use
+	members   map[raft.NodeID]*member
+	envelopes [][]raft.Message // that are not in use
 
 	result Result
 	err    error
@@ -40,7 +39,7 @@ type site struct {
 
 // world is one deployment.
 type world struct {
-	*site
+	site
 	setup
 	weather
 	ledger
@@ -57,7 +56,7 @@ type world struct {
 type setup struct {
 	ttl        Time
 	heartbeat  raft.Duration
-	size       int  // how many voters there are to be; with a witness, how many candidates
+	size       int  // how many candidates there are to be
 	addresses  int  // how many there are to choose from; with few, they are reused
 	refuses    bool // an address without a candidate refuses connections, instead of being silent
 	wrongDates bool
@@ -68,31 +67,31 @@ type setup struct {
 
 // Run simulates one seed, and returns the first broken promise. trace, if not nil, is told what happens.
 func Run(seed uint64, trace func(format string, args ...any)) (Result, error) {
-	w := newWorld(&site{rand: rand.New(rand.NewPCG(seed, 0)), trace: trace, members: map[raft.NodeID]*member{}, result: Result{}})
-	w.setup = w.newWitnessSetup()
+	w := &world{
+		site:    site{rand: rand.New(rand.NewPCG(seed, 0)), trace: trace, members: map[raft.NodeID]*member{}, result: Result{}},
+		weather: weather{newcomers: anywhere},
+		ledger:  ledger{views: map[uint64]diskless.View{}, seated: map[raft.NodeID]bool{}},
+	}
+	w.setup = w.newSetup()
 	w.runRival()
 	w.logf("%+v", w.setup)
 	w.firstStart()
 	for k := 0; k < episodes && w.err == nil; k++ {
-		w.witnessEpisode()
+		w.episode()
 	}
-	w.stopAll()
+	w.finale()
 	w.result["second"] = int(w.now / second)
 	return w.result, w.err
 }
 
-func newWorld(s *site) *world {
-	w := &world{site: s, weather: weather{newcomers: anywhere}, ledger: ledger{views: map[uint64]diskless.View{}, seated: map[raft.NodeID]bool{}}}
-	s.deployments = append(s.deployments, w)
-	return w
-}
-
 func (w *world) newSetup() setup {
 	s := setup{
-		size: oneOf(w, 3, 3, 5), ttl: oneOf(w, 2*second, 2*second, 10*second),
-		addresses: oneOf(w, 8, 1000), refuses: w.oneIn(2), wrongDates: w.oneIn(3), heartbeat: oneOf(w, 1, 3, 3, raft.Duration(3)) * raft.DefaultHeartbeat,
+		size: oneOf(w, 1, 2, 2, 3, 3, 4), ttl: oneOf(w, 2*second, 2*second, 10*second),
+		heartbeat: oneOf[raft.Duration](w, 1, 3, 3, 3) * raft.DefaultHeartbeat,
+		addresses: oneOf(w, 8, 1000), refuses: w.oneIn(2), machines: oneOf(w, 1, 2, 6), zones: oneOf(w, 0, 0, 3),
+		witnessSetup: w.newWitnessSetup(),
 	}
-	s.machines, s.zones = oneOf(w, 1, 3, 6), oneOf(w, 0, 0, 3)
+	s.wrongDates = s.hazard != erasures && w.oneIn(3) // after an erasure, only the date orders the clusters
 	return s
 }
 

@@ -25,7 +25,7 @@ func (n *Node) localAddress() string {
 // near returns the address at which this machine dials a candidate. own is the one that this candidate advertises.
 // If that is wrong, or is that of a NAT, its cluster would hold the witness and yet serve no steward.
 func (n *Node) near(addr, own string) string {
-	if addr == own && addr != "" && n.local != "" {
+	if addr == own && addr != "" {
 		return n.local
 	}
 	return addr
@@ -51,18 +51,16 @@ func (n *Node) ownAddresses() (own []netip.Addr, err error) {
 	return own, err
 }
 
-// ownTowards returns the address at which some seeds can dial this candidate.
-func (n *Node) ownTowards(ctx context.Context, seeds []string) (own string, err error) {
+// ownTowards returns the address of the peer port, as seen from a server.
+func (n *Node) ownTowards(ctx context.Context, server string) (string, error) {
 	port := n.ports.address()
 	if !port.Addr().IsUnspecified() {
 		return port.String(), nil
 	}
-	for _, seed := range seeds {
-		urls, _ := endpoint.Parse(seed) // checked
-		var route net.Conn
-		if route, err = network.Dial(ctx, "udp", urls[0].Addr); err == nil { // it sends nothing
-			return net.JoinHostPort(route.LocalAddr().(*net.UDPAddr).IP.String(), strconv.Itoa(int(port.Port()))), route.Close()
-		}
+	urls, _ := endpoint.Parse(server)                    // checked
+	route, err := network.Dial(ctx, "udp", urls[0].Addr) // it sends nothing
+	if err != nil {
+		return "", err
 	}
-	return "", err
+	return net.JoinHostPort(route.LocalAddr().(*net.UDPAddr).IP.String(), strconv.Itoa(int(port.Port()))), route.Close()
 }

@@ -10,10 +10,10 @@ import (
 
 // countCrowd returns how many candidates there are, or 0 if they are few or this one has a seat. The caller holds mu.
 func (n *Node) countCrowd() int {
-	if n.seat.taken != nil || n.rules.Crowd(n.now()) <= crowdSize {
+	if n.seat.taken != nil || n.rules.Crowd() <= crowdSize {
 		return 0
 	}
-	return n.rules.Crowd(n.now())
+	return n.rules.Crowd()
 }
 
 // spread lengthens a pause, so that a crowd repeats something about as often as crowdSize candidates would.

@@ -28,7 +28,7 @@ func (c *clerk) testDisk() <-chan struct{} {
 	}
 	go func() { // a disk that hangs must not keep the candidate from ending
 		defer close(done)
-		fs, name := c.cfg.Platform.LogFS(), filepath.Join(c.seat.home.Name(), "test")
+		fs, name := c.cfg.Platform.LogFS(), filepath.Join(c.seat.home.dir, "test")
 		f, err := fs.Create(name)
 		if err == nil {
 			_, err = f.WriteAt([]byte{0}, 0)
@@ -43,8 +43,8 @@ func (c *clerk) testDisk() <-chan struct{} {
 
 // hasReserve reports whether a voter in the home can go on writing although the disk is full.
 func (h *home) hasReserve() bool {
-	seats, _ := os.ReadDir(h.Name()) // then it has none
+	seats, _ := os.ReadDir(h.dir) // then it has none
 	return slices.ContainsFunc(seats, func(seat os.DirEntry) bool {
-		return reserve.SizeIn(filepath.Join(h.Name(), seat.Name())) > 0
+		return reserve.SizeIn(filepath.Join(h.dir, seat.Name())) > 0
 	})
 }

@@ -14,14 +14,15 @@ import (
 
 const (
 	homePrefix = "veche-ephemeral-"
-	// A directory is a home only if it has this note, which is written once the locks are held.
+	// A directory is a home only if it has this note, which is written once its lock is held.
 	noteName, noteText = "README", "A candidate of veche elect --ephemeral keeps its data here while it runs.\n"
 )
 
-// A home is the directory of one process. It is locked while that process lives, so a later one can remove it after a kill.
+// A home is the directory of one process. Its note is locked while that process lives, so a later one can remove it
+// after a kill.
 type home struct {
-	*os.File          // release 70d586e7 knows only this lock
-	note     *os.File // NFS shows other machines only the locks of regular files
+	dir  string
+	note *os.File // NFS shows other machines only the locks of regular files
 }
 
 // makeHome makes a home in --data-dir, or else among the temporary files. It removes the abandoned homes there, and touches nothing else.
@@ -40,7 +41,7 @@ func makeHome(c *config.Config) (*home, error) {
 	if err != nil {
 		return nil, cli.Usagef("a voter needs a directory that it may write to, even if that is lost at a restart; name one with --data-dir: %v", err)
 	}
-	if err := daemon.CheckVolume(c, h.Name()); err != nil {
+	if err := daemon.CheckVolume(c, h.dir); err != nil {
 		h.remove()
 		return nil, err
 	}
@@ -55,12 +56,8 @@ func newHome(parent string) (*home, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &home{}
-	if h.File, err = os.Open(name); err != nil {
-		return nil, err
-	}
-	locked := lock(h.File)
-	if h.note, err = os.OpenFile(filepath.Join(name, noteName), os.O_RDWR|os.O_CREATE, 0o600); err == nil && locked && lock(h.note) {
+	h := &home{dir: name}
+	if h.note, err = os.OpenFile(filepath.Join(name, noteName), os.O_RDWR|os.O_CREATE, 0o600); err == nil && lock(h.note) {
 		_, err = h.note.WriteString(noteText)
 	}
 	if err != nil {
@@ -72,17 +69,16 @@ func newHome(parent string) (*home, error) {
 
 func lock(f *os.File) bool { return syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil }
 
-// removeAbandoned removes a directory if it has the note, and neither is locked.
+// removeAbandoned removes a directory if it has the note, and that is not locked.
 func removeAbandoned(name string) {
 	path := filepath.Join(name, noteName)
 	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() || info.Size() != int64(len(noteText)) {
 		return
 	}
-	h := &home{}
+	h := &home{dir: name}
 	defer h.close()
-	h.File, _ = os.Open(name) // a nil file can be neither read nor locked
-	h.note, _ = os.OpenFile(path, os.O_RDWR, 0)
-	if text, _ := io.ReadAll(h.note); string(text) == noteText && lock(h.File) && lock(h.note) {
+	h.note, _ = os.OpenFile(path, os.O_RDWR, 0) // a nil file can be neither read nor locked
+	if text, _ := io.ReadAll(h.note); string(text) == noteText && lock(h.note) {
 		h.remove()
 	}
 }
@@ -90,14 +86,14 @@ func removeAbandoned(name string) {
 // remove removes the note last, so that the next start can finish what fails here.
 func (h *home) remove() {
 	defer h.close()
-	files, _ := os.ReadDir(h.Name())
+	files, _ := os.ReadDir(h.dir)
 	for _, f := range files {
-		if f.Name() != noteName && os.RemoveAll(filepath.Join(h.Name(), f.Name())) != nil {
+		if f.Name() != noteName && os.RemoveAll(filepath.Join(h.dir, f.Name())) != nil {
 			return
 		}
 	}
-	_ = h.note.Close() // NFS keeps a file that is open
-	_ = os.RemoveAll(h.Name())
+	h.close() // NFS keeps a file that is open
+	_ = os.RemoveAll(h.dir)
 }
 
-func (h *home) close() { _, _ = h.note.Close(), h.Close() }
+func (h *home) close() { _ = h.note.Close() }

@@ -31,7 +31,7 @@ func (n *Node) Leave(told time.Time, hasty func() bool) {
 	var sole raft.NodeID
 	var server *daemon.Seated
 	n.step(func(diskless.Time) { // it ends the server, which must not outlast the port
-		sole, server = n.clerk.witness.Sole(), n.seat.server
+		sole, server = n.rules.Sole(), n.seat.server
 		n.stop()
 	})
 	n.ports.close()
@@ -60,12 +60,11 @@ func (n *Node) handOver(told time.Time, hasty func() bool) {
 		var changed <-chan struct{}
 		n.step(func(now diskless.Time) {
 			what, changed = n.rules.Awaits(now, diskless.Departure{Told: since(told), Idle: since(began), Hasty: hasty()}), n.changed
-			switch seat, runs := n.rules.Duty(now); {
-			case what != "", seat == nil, n.rules.Removed():
-			case !runs:
+			switch {
+			case what != "", n.rules.Seat == nil, n.rules.Removed():
 			case n.rules.Strands(now):
 				n.log.Warn("this is the last voter, and no other candidate is ready to vote; the cluster ends with its stored values, and the others must found a new one")
-			case !n.rules.Last(now):
+			case !n.rules.Last():
 				n.log.Warn("no other candidate has taken over the vote; the cluster takes this voter for failed", "waited", time.Since(began).Round(time.Second))
 			case logged != "" && hasty():
 				n.log.Info("the wait was interrupted", "for", logged)

@@ -18,15 +18,16 @@ const (
 	roomMin, roomAgain = 12 << 20, 48 << 20
 
 	// askMax limits an exchange of Statuses, beyond diskless.Hold.
-	// A Muster has more, since it asks all candidates at once, and one timeout undoes its wait.
-	askMax, musterMax = 1500 * time.Millisecond, 5 * time.Second
+	askMax = 1500 * time.Millisecond
+	// dialMax limits a new connection, which may outlast the exchange that has begun it.
+	dialMax = 5 * time.Second
 	// The pause between two queries that find no leader doubles from queryPauseMin to queryPauseMax.
 	queryPauseMin, queryPauseMax = 10 * time.Millisecond, 300 * time.Millisecond
-	// crowdSize is how many listed candidates ask at that pace. More of them ask less often, so that together they ask no more.
+	// crowdSize is how many candidates ask at that pace. More of them ask less often, so that together they ask no more.
 	crowdSize = 20
 	// staggerEach is the time between two candidates of a crowd that connect to the same voter.
 	staggerEach = 4 * time.Millisecond
-	// callEvery is how often a leader asks listed candidates that have not reported.
+	// callEvery is how often a leader asks the candidates that it has yet to reach.
 	callEvery = time.Second
 	// statusMax limits the bytes of a request or answer.
 	statusMax = 256 << 10
@@ -63,7 +64,7 @@ const (
 	actionPauseMax = time.Second
 	// actionCheckEvery is how often a candidate that is not ready looks for an action.
 	actionCheckEvery = 50 * time.Millisecond
-	// A leader with a witness repeats a renewal after renewPauseMax, and sends a further read after each hedgeAfter.
+	// A leader repeats a renewal after renewPauseMax, and sends a further read after each hedgeAfter.
 	// A candidate without a seat waits up to watchPauseMax, since there may be hundreds.
 	renewPauseMax, hedgeAfter, watchPauseMax = 200 * time.Millisecond, time.Second, 4 * time.Second
 	// A read that has had no answer for hedgeLate is repeated by any candidate, and less and less often.

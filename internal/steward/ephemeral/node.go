@@ -31,7 +31,7 @@ type Node struct {
 	ports  *ports
 	client *http.Client // for Statuses
 	clerk  *clerk
-	local  string // localAddress; empty without a witness
+	local  string // localAddress
 
 	ctx   context.Context // ends with Leave
 	stop  context.CancelFunc
@@ -47,7 +47,7 @@ type Node struct {
 	crowd atomic.Int64 // countCrowd, as of the latest step
 
 	mu      longlock.Mutex // guards: the rest; it is held while a server starts or stops
-	rules   diskless.Rules
+	rules   *witness.Node
 	seat    seat
 	stamp   diskless.Stamp
 	changed chan struct{} // closed when stamp changes, or the seat
@@ -77,7 +77,7 @@ func Start(ctx context.Context, settings *config.Config, voters func(cluster uin
 		return nil, err
 	}
 	n.local = n.localAddress()
-	if err := n.chooseSource(); err != nil {
+	if err := n.makeRules(); err != nil {
 		n.ports.close()
 		n.seat.home.remove()
 		return nil, err
@@ -85,24 +85,23 @@ func Start(ctx context.Context, settings *config.Config, voters func(cluster uin
 	n.rules.RunsOn(n.machine())
 	n.client = newStatusClient(n.keys)
 	n.ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
-	log.Info("listening for the other candidates", "peer", n.ports.peer.Addr().String(), "data", n.seat.home.Name())
+	log.Info("listening for the other candidates", "peer", n.ports.peer.Addr().String(), "data", n.seat.home.dir)
 	for _, task := range []func(){n.clerk.run, n.serve, n.runQueries, n.tend} {
 		n.tasks.Go(task)
 	}
 	return n, nil
 }
 
-// chooseSource makes the rules.
-func (n *Node) chooseSource() error {
+// makeRules makes the rules and their clerk.
+func (n *Node) makeRules() error {
 	e, random := n.cfg.Ephemeral, 1+rand.Uint64N(1<<63)
 	s := diskless.Settings{Name: n.cfg.Name, Zone: e.FailureDomain}
 	c, own, err := newClerk(n)
 	if err != nil {
 		return err
 	}
-	c.witness = witness.NewNode(s, *own, random, n.now())
+	n.clerk, n.rules = c, witness.NewNode(s, *own, random, n.now())
 	c.api.Patience = c.requestMax()
-	n.clerk, n.rules = c, c.witness.Rules()
 	return nil
 }
 

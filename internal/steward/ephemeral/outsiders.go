@@ -48,5 +48,5 @@ func (n *Node) askDialer(conn net.Conn) {
 
 func (n *Node) noteOutsider(name, addr string, led bool) {
 	o := witness.Outsider{Name: cli.Printable(name), Addr: cli.Printable(addr), Led: led}
-	n.step(func(now diskless.Time) { n.clerk.witness.Dialed(now, o) })
+	n.step(func(now diskless.Time) { n.rules.Dialed(now, o) })
 }

@@ -22,16 +22,10 @@ type workload struct {
 
 // withWitness runs a test once some pods have a cluster with a stored value. They have no Lease at first.
 func withWitness(t *testing.T, replicas int, test func(w *workload, pods []*testbed.Member), flags ...string) {
-	runWorkload(t, replicas, func(w *workload) {
-		w.k.DeleteLease()
-		w.flags = append([]string{w.k.Witness()}, flags...)
-	}, test)
-}
-
-func runWorkload(t *testing.T, replicas int, setUp func(*workload), test func(*workload, []*testbed.Member)) {
 	withSecret.Virtual(t, 0, func(bed *testbed.Cluster) {
 		w := &workload{Cluster: bed, k: bed.AddKubernetes()}
-		setUp(w)
+		w.k.DeleteLease()
+		w.flags = append([]string{w.k.Witness()}, flags...)
 		var pods []*testbed.Member
 		for range replicas {
 			pods = append(pods, w.start(w.create(testbed.Pod{})))

@@ -98,7 +98,7 @@ func (n *Node) logState(now diskless.Time) {
 		return
 	case state == diskless.Ready, state == diskless.Ending, time.Since(r.since) < reportAfter, time.Since(r.logged) < reportEvery:
 		return
-	case state == diskless.Stuck && n.clerk.witness.Summary(now).StandsBy:
+	case state == diskless.Stuck && n.rules.Summary(now).StandsBy:
 		if r.logged.Sub(r.since) > alarmAfter && time.Since(r.logged) < standbyEvery {
 			return // on some platforms this lasts
 		}

@@ -18,11 +18,10 @@ import (
 	"veche/store"
 )
 
-// A clerk does the actions of a candidate with a roster.
-// One goroutine sends all requests to the store, and makes all changes of members.
+// A clerk does what a candidate has to do with its witness.
+// One goroutine sends all requests to Kubernetes, and makes all changes of members.
 type clerk struct {
 	*Node
-	witness *witness.Node // the source of the rules; Node.mu guards all but its settings
 	api     *kube.Client
 	self    roster.InstanceID
 	due     chan struct{}
@@ -30,7 +29,7 @@ type clerk struct {
 	warned  time.Time          // when a failure was last logged; zero after a success
 	level   slog.Level         // of that line
 	hold    hold
-	written *reading // the result of its latest write, if the store tells that
+	written *kube.Lease // as its latest write has left it
 
 	readTook, writeTook time.Duration // the latest requests, whatever their outcomes
 
@@ -50,7 +49,7 @@ func newClerk(n *Node) (*clerk, *witness.Settings, error) {
 	}
 	c.api, c.self = api, api.Pod
 	// An application may hold a term from an earlier steward. The file lasts at least as long as the container.
-	mark, err := os.OpenFile(filepath.Join(filepath.Dir(n.seat.home.Name()), "veche-pod-"+filepath.Base(api.Pod.UID)), os.O_CREATE|os.O_EXCL, 0o600)
+	mark, err := os.OpenFile(filepath.Join(filepath.Dir(n.seat.home.dir), "veche-pod-"+filepath.Base(api.Pod.UID)), os.O_CREATE|os.O_EXCL, 0o600)
 	settings.Instance, settings.First = api.Pod, err == nil && mark.Close() == nil && !w.Later
 	api.Creates = true
 	return c, settings, nil
@@ -63,7 +62,7 @@ func secondsOf(ttl time.Duration) roster.Seconds {
 
 // stepped is called in each step, before a server is started.
 func (c *clerk) stepped() {
-	c.granted.Store(int64(c.witness.Grants(roster.Seconds(c.wanted.Swap(0)))))
+	c.granted.Store(int64(c.rules.Grants(roster.Seconds(c.wanted.Swap(0)))))
 	c.applyWitness()
 }
 
@@ -83,8 +82,8 @@ func (c *clerk) recordTTL(ctx context.Context, ttl time.Duration) error {
 
 // remind wakes the clerk if it has an action. The caller holds mu.
 func (c *clerk) remind(now diskless.Time) {
-	action := c.witness.Action(now)
-	if action == witness.Survey && !c.witness.Last(now) || action == witness.Secede {
+	action := c.rules.Action(now)
+	if action == witness.Survey && !c.rules.Last() || action == witness.Secede {
 		c.abort()
 	}
 	c.tendWitness(now)
@@ -107,8 +106,8 @@ func (c *clerk) run() {
 		var action witness.Action
 		var state diskless.State
 		c.step(func(now diskless.Time) {
-			action = c.witness.Action(now)
-			state, _ = c.witness.State(now)
+			action = c.rules.Action(now)
+			state, _ = c.rules.State(now)
 		})
 		switch {
 		case action == witness.Rest && state == diskless.Ready:
@@ -137,7 +136,7 @@ func (c *clerk) pauseAfterFailure(pause time.Duration) time.Duration {
 
 // failed records and logs the error of a request, and returns false.
 func (c *clerk) failed(err error, read bool) bool {
-	c.step(func(diskless.Time) { c.witness.Failed(err.Error(), read) })
+	c.step(func(diskless.Time) { c.rules.Failed(err.Error(), read) })
 	level := slog.LevelWarn
 	if _, lacks := errors.AsType[*kube.Lack](err); lacks {
 		level = slog.LevelError
@@ -156,7 +155,7 @@ func (c *clerk) failed(err error, read bool) bool {
 func (c *clerk) succeeded() {
 	if !c.warned.IsZero() {
 		c.warned = time.Time{}
-		c.step(func(diskless.Time) { c.witness.Succeeded() })
+		c.step(func(diskless.Time) { c.rules.Succeeded() })
 		c.log.Info("the requests to Kubernetes succeed again")
 	}
 }

@@ -2,12 +2,14 @@ package ephemeral
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"veche/internal/daemon"
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/rules/founding/roster"
 	"veche/internal/rules/founding/witness"
+	"veche/internal/steward/kube"
 	"veche/raft"
 )
 
@@ -22,19 +24,19 @@ func (c *clerk) findSelf() bool {
 	}
 	addr := c.cfg.AdvertisePeer
 	if err == nil && addr == "" { // the pod's status may lack its address for a second
-		addr, err = c.ownTowards(ctx, []string{c.api.Server})
+		addr, err = c.ownTowards(ctx, c.api.Server)
 	}
 	if err != nil {
 		return c.failed(err, false)
 	}
-	c.step(func(diskless.Time) { c.witness.Placed(pod, addr) })
+	c.step(func(diskless.Time) { c.rules.Placed(pod, addr) })
 	return true
 }
 
 // work reads the Roster, and does what is due then. It reports whether that has succeeded.
 func (c *clerk) work() (ok bool) {
 	var skips bool
-	if c.step(func(now diskless.Time) { skips = c.witness.SkipsRead(now) }); skips && c.written != nil {
+	if c.step(func(now diskless.Time) { skips = c.rules.SkipsRead(now) }); skips && c.written != nil {
 		return c.record(c.written)
 	}
 	read, err := c.read()
@@ -44,8 +46,8 @@ func (c *clerk) work() (ok bool) {
 	var action witness.Action
 	var joined bool
 	c.step(func(now diskless.Time) {
-		c.witness.Read(now, read.Reading)
-		action, joined = c.witness.Action(now), !c.witness.WritesFail()
+		c.rules.Read(now, readingOf(read))
+		action, joined = c.rules.Action(now), !c.rules.WritesFail()
 	})
 	switch action {
 	case witness.Record:
@@ -64,7 +66,7 @@ func (c *clerk) work() (ok bool) {
 }
 
 // record brings the Roster up to date, and then changes the members.
-func (c *clerk) record(read *reading) bool {
+func (c *clerk) record(read *kube.Lease) bool {
 	server := c.serving.Load()
 	if server == nil {
 		return false
@@ -77,15 +79,15 @@ func (c *clerk) record(read *reading) bool {
 	term := server.Confirm(ctx)
 	var entry witness.Entry
 	var before raft.Configuration
-	c.step(func(now diskless.Time) { entry, before = c.witness.Entry(now, term), c.witness.View().Config })
-	writing := c.ctx
+	c.step(func(now diskless.Time) { entry, before = c.rules.Entry(now, term), c.rules.View().Config })
+	writing, reset := c.ctx, read.Roster.Blank()
 	if read == c.written {
 		writing = led // no read has tried the connection, and a dead one must not hold up a secession
 	}
 	if entry.Roster != nil && !c.write(writing, read, entry.Roster) {
 		return false
 	}
-	if entry.Roster != nil && read.Roster.Blank() {
+	if entry.Roster != nil && reset {
 		c.log.Warn("something has reset the roster; this leader has written it again",
 			"in", c.cfg.Ephemeral.Witness.Label())
 	}
@@ -93,19 +95,19 @@ func (c *clerk) record(read *reading) bool {
 }
 
 // survey lists the pods, asks their candidates, and founds a cluster if the rules say so.
-func (c *clerk) survey(read *reading) bool {
+func (c *clerk) survey(read *kube.Lease) bool {
 	var voters []roster.InstanceID
 	var lists bool
-	c.step(func(now diskless.Time) { voters, lists = c.witness.Voters(), c.witness.Lists(now) })
+	c.step(func(now diskless.Time) { voters, lists = c.rules.Voters(), c.rules.Lists(now) })
 	tested := c.testDisk()
-	pods, err := c.listPods(lists, voters)
-	if err != nil {
-		return c.failed(err, false)
+	var pods []roster.Pod
+	if lists {
+		pods = c.listPods(voters)
 	}
 	var addrs []string
 	var limit diskless.Time
 	var asks bool
-	if c.step(func(now diskless.Time) { addrs, limit, asks = c.witness.Respondents(now, pods) }); !asks {
+	if c.step(func(now diskless.Time) { addrs, limit, asks = c.rules.Respondents(now, pods) }); !asks {
 		return true
 	}
 	replies := c.askAll(c.ctx, addrs, request{limit: time.Duration(limit) * time.Millisecond})
@@ -116,8 +118,8 @@ func (c *clerk) survey(read *reading) bool {
 	var claim *roster.Roster
 	var refusal witness.Refusal
 	c.step(func(now diskless.Time) {
-		c.witness.Tested(diskless.Time(c.hold.tested.Load()))
-		claim, refusal = c.witness.Surveyed(now, time.Now().UnixMicro(), pods, replies)
+		c.rules.Tested(diskless.Time(c.hold.tested.Load()))
+		claim, refusal = c.rules.Surveyed(now, time.Now().UnixMicro(), pods, replies)
 	})
 	if claim == nil {
 		c.log.Debug("this candidate founds no cluster", "why", refusal)
@@ -130,11 +132,8 @@ func (c *clerk) survey(read *reading) bool {
 	return written
 }
 
-// listPods returns nil if the pods are not to be listed. So it does if that fails, and the candidate can do without.
-func (c *clerk) listPods(lists bool, voters []roster.InstanceID) ([]roster.Pod, error) {
-	if !lists {
-		return nil, nil
-	}
+// listPods returns nil if the pods cannot be listed, since the candidate can do without.
+func (c *clerk) listPods(voters []roster.InstanceID) []roster.Pod {
 	limit := listMax
 	if s := c.hold.state.Load(); s != nil && s.Founds != 0 { // a founding needs no list after that
 		limit = min(max(time.Duration(s.Founds-c.now())*time.Millisecond, optionalMax), listMax)
@@ -146,31 +145,32 @@ func (c *clerk) listPods(lists bool, voters []roster.InstanceID) ([]roster.Pod, 
 	pods, err := c.api.Pods(ctx, voters)
 	if err != nil {
 		c.noteNoPods(err)
-		return nil, nil
+		return nil
 	}
-	return pods, err
+	return pods
 }
 
-// write replaces the Roster that was read. After a failure, the next read shows the outcome.
-func (c *clerk) write(ctx context.Context, read *reading, r *roster.Roster) bool {
+// write replaces the Roster that was read, and makes read the new version.
+// After a failure, the next read shows the outcome.
+func (c *clerk) write(ctx context.Context, read *kube.Lease, r *roster.Roster) bool {
 	ctx, cancel := context.WithTimeout(ctx, c.writeMax())
 	defer cancel()
 	defer measure(&c.writeTook, time.Now())
-	c.step(func(now diskless.Time) { c.witness.Sends(now, false) })
-	if replaced, err := read.replace(ctx, *r); err != nil {
-		return c.failed(err, false)
-	} else if !replaced {
+	c.step(func(now diskless.Time) { c.rules.Sends(now, false) })
+	if err := c.api.Write(ctx, read, *r); errors.Is(err, kube.ErrConflict) {
 		return false
+	} else if err != nil {
+		return c.failed(err, false)
 	}
-	c.written = &reading{Reading: witness.Reading{Roster: *r}, replace: read.replace}
-	c.step(func(now diskless.Time) { c.witness.Wrote(now, *r) })
+	c.written = read
+	c.step(func(now diskless.Time) { c.rules.Wrote(now, *r) })
 	return true
 }
 
-// passLeadership lets another voter lead if only that one reaches the store.
+// passLeadership lets another voter lead if only that one reaches the witness.
 func (c *clerk) passLeadership() {
 	var heir raft.NodeID
-	if c.step(func(now diskless.Time) { heir = c.witness.Heir(now) }); heir != 0 &&
+	if c.step(func(now diskless.Time) { heir = c.rules.Heir(now) }); heir != 0 &&
 		c.StepAside(c.ctx, uint64(heir), c.cfg.Ephemeral.Witness.TTL) == nil {
 		c.log.Info("moved Raft's leadership to a voter that can read the roster")
 	}
@@ -187,10 +187,12 @@ func (c *clerk) close(last raft.NodeID, server *daemon.Seated) {
 	limit := min(max(c.cfg.Ephemeral.Witness.Timeout/6, closeMin), closeMax) // a failure costs the whole timeout
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), limit)
 	defer cancel()
-	read, err := c.readLease(ctx)
+	read, err := c.api.Read(ctx)
 	if err == nil {
 		if r, ok := read.Roster.Close(last, server.Idle(), server.State().Revision); ok {
-			_, err = read.replace(ctx, r)
+			if err = c.api.Write(ctx, read, r); errors.Is(err, kube.ErrConflict) {
+				return // another cluster has the witness
+			}
 		}
 	}
 	if err != nil {

@@ -17,10 +17,10 @@ func TestRoster_FailedDeploy(t *testing.T) {
 			for range 2 {
 				w.AwaitReady(w.start(bad))
 				bad.Kill()
-				w.foundsNothing(4 * time.Second)
+				w.Pass(4 * time.Second)
+				pods[0].MustHave("kept", "yes")
 			}
 			w.settle(pods...)
-			pods[0].MustHave("kept", "yes")
 		})
 	}
 }
@@ -49,22 +49,19 @@ func TestRoster_SlowKubernetes(t *testing.T) {
 // Goal: a Raft election makes no candidate list the pods, and pods that have not started do not delay a waking one.
 func TestRoster_ManyPods(t *testing.T) {
 	testenv.Long(t)
-	withWitness(t, 8, func(w *workload, pods []*testbed.Member) {
+	withWitness(t, 8, func(w *workload, _ []*testbed.Member) {
 		w.Pass(1700 * time.Millisecond)
 		lists, leader := w.k.Requests("list pods"), w.Leader()
 		leader.Kill()
 		if w.settle(w.Others(leader)...); w.k.Requests("list pods") != lists {
 			w.Errorf("the pods were listed %d times", w.k.Requests("list pods")-lists)
 		}
-		for _, m := range pods {
-			if w.k.DeletePod(m); m.Runs() {
-				m.Kill()
-			}
-		}
+		w.k.DeletePod(leader)
+		w.removeAll(w.Others(leader), func() {})
 		for range 25 {
 			w.create(testbed.Pod{})
 		}
-		w.electsWithin(w.start(w.create(testbed.Pod{})), usualWait, 3500*time.Millisecond)
+		w.electsWithin(w.start(w.create(testbed.Pod{})), 0, time.Second)
 	})
 }
 

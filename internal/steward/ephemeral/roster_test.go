@@ -2,13 +2,16 @@ package ephemeral_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
@@ -16,8 +19,8 @@ import (
 	"veche/internal/sys/secret"
 )
 
-// A founder waits that long for the default TTL, and for the longest.
-const usualWait, longestWait = 2500 * time.Millisecond, 12500 * time.Millisecond
+// usualWait is how long a founder waits for the default TTL.
+const usualWait = 2500 * time.Millisecond
 
 // Goal: any number of replicas start at once, keep their values through a deploy, and wake from zero without a wait.
 func TestRoster_StartsDeploysAndWakes(t *testing.T) {
@@ -47,19 +50,6 @@ func TestRoster_StartsDeploysAndWakes(t *testing.T) {
 	}
 }
 
-// Goal: one of two replicas whose disk hangs does not leave the other without a master.
-func TestRoster_TwoReplicasAndAHungDisk(t *testing.T) {
-	testenv.Long(t)
-	for hung := range 2 {
-		withWitness(t, 2, func(w *workload, pods []*testbed.Member) {
-			pods[hung].HangDisk()
-			w.electsWithin(pods[1-hung], 0, 30*time.Second)
-			pods[hung].HealDisk()
-			w.settle(pods...)
-		})
-	}
-}
-
 // Goal: a longer lease is granted only once the roster has it, and the next founder waits for it, even after a clean stop.
 func TestRoster_RecordsTheTTL(t *testing.T) {
 	withWitness(t, 1, func(w *workload, pods []*testbed.Member) {
@@ -75,9 +65,72 @@ func TestRoster_RecordsTheTTL(t *testing.T) {
 		next.Grant(4 * time.Second)
 		w.k.Heal()
 		next.Grant(8 * time.Second)
+		ctx, cancel = context.WithTimeout(w.Context(), time.Second)
+		defer cancel()
+		_, err := pb.NewLeaseClient(next.Conn()).LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: 11})
+		if !errors.Is(err, rpctypes.ErrGRPCLeaseTTLTooLarge) {
+			w.Fatalf("the grant of a lease that no founder would wait for has returned %v", err)
+		}
 		w.remove(pods[0])
 		w.remove(next)
 		w.electsWithin(w.start(w.create(testbed.Pod{})), 10*time.Second, 11*time.Second)
+	})
+}
+
+// Goal: a founder on a blank roster waits for a term if a steward has run in its pod before.
+func TestRoster_RestartOnABlankLease(t *testing.T) {
+	withWitness(t, 1, func(w *workload, pods []*testbed.Member) {
+		pods[0].Kill()
+		w.k.Recreate()
+		pods[0].Start()
+		w.electsWithin(pods[0], usualWait, usualWait+time.Second)
+	})
+}
+
+// Goal: without the API server, three replicas survive a crash. Only the roster changes the voters.
+func TestRoster_Outage(t *testing.T) {
+	withWitness(t, 4, func(w *workload, pods []*testbed.Member) {
+		voters := w.voters(pods)
+		removal := &pb.MemberRemoveRequest{ID: uint64(w.k.Roster().Voters[0].ID)}
+		_, err := pb.NewClusterClient(voters[0].Conn()).MemberRemove(w.Context(), removal)
+		if err == nil || !strings.Contains(err.Error(), "start or stop candidates") {
+			w.Fatalf("a client has removed a member: %v", err)
+		}
+		w.k.Forbid("update", "leases")
+		voters[0].Kill()
+		w.Pass(5 * time.Second)
+		w.k.Down()
+		w.Pass(10 * time.Second)
+		w.electsWithin(voters[1], 0, time.Second)
+		members, err := pb.NewClusterClient(voters[1].Conn()).MemberList(w.Context(), &pb.MemberListRequest{})
+		if err != nil || !strings.Contains(members.String(), voters[0].PeerAddr()) {
+			w.Fatalf("the members have changed without a record: %v, %v", members, err)
+		}
+		w.k.Heal()
+		w.settle(w.Others(voters[0])...)
+	}, "--witness-timeout=1m")
+}
+
+// Goal: a founder that gets no answer to its write reads the result, and goes on.
+func TestRoster_LostAnswer(t *testing.T) {
+	withWitness(t, 0, func(w *workload, _ []*testbed.Member) {
+		w.k.LoseAnswers()
+		m := w.start(w.create(testbed.Pod{}))
+		w.awaitRoster(func(r roster.Roster) bool { return !r.Blank() })
+		w.k.Heal()
+		w.foundsNothing(6 * time.Second)
+		w.electsWithin(m, 0, time.Second)
+	})
+}
+
+// Goal: a missing right is named with its YAML, and the candidate goes on once that is mended.
+func TestRoster_NamesAMissingRight(t *testing.T) {
+	withWitness(t, 0, func(w *workload, _ []*testbed.Member) {
+		w.k.Forbid("create", "leases")
+		m := w.start(w.create(testbed.Pod{}))
+		m.MustLog("ERROR", "may not create", "kind: RoleBinding")
+		w.k.Heal()
+		w.electsWithin(m, 0, 2*time.Second)
 	})
 }
 

@@ -27,7 +27,7 @@ type seat struct {
 func (s *seat) hangs() bool { return s.stopped != nil && len(s.stopped) == 0 }
 
 func (s *seat) dir() string {
-	return filepath.Join(s.home.Name(), fmt.Sprintf("%x", uint64(s.taken.ID)))
+	return filepath.Join(s.home.dir, fmt.Sprintf("%x", uint64(s.taken.ID)))
 }
 
 // observe gives the rules the state of the server.
@@ -62,9 +62,9 @@ func (n *Node) ailment() string {
 	if n.seat.cramped {
 		least = roomAgain
 	}
-	if free, total := n.cfg.Platform.Space(n.seat.home.Name()); total != 0 && free < least {
+	if free, total := n.cfg.Platform.Space(n.seat.home.dir); total != 0 && free < least {
 		return fmt.Sprintf("the file system of %s has %d MiB free, and a voter needs %d MiB",
-			n.seat.home.Name(), free>>20, least>>20)
+			n.seat.home.dir, free>>20, least>>20)
 	}
 	return ""
 }
@@ -72,15 +72,15 @@ func (n *Node) ailment() string {
 // reconcile starts and stops the server as the rules say, and reports whether it has done either.
 func (n *Node) reconcile() bool {
 	s, before := &n.seat, n.seat
-	duty, runs := n.rules.Duty(n.now())
+	duty := n.rules.Seat
 	if n.ctx.Err() != nil {
-		duty, runs = nil, false
+		duty = nil
 	}
-	if s.server != nil && (duty != s.taken || !runs) {
+	if s.server != nil && duty != s.taken {
 		n.stopServer()
 	}
 	if s.hangs() { // so might any use of the disk
-		if runs {
+		if duty != nil {
 			n.rules.Ended(n.now(), true)
 		}
 		return s.server != before.server
@@ -92,7 +92,7 @@ func (n *Node) reconcile() bool {
 		}
 		s.taken = nil
 	}
-	if runs && s.server == nil {
+	if duty != nil && s.server == nil {
 		if s.taken == nil && duty.Cluster == (raft.ClusterID{}) {
 			n.log.Info("founding a cluster", "voters", names(&duty.Config, duty.Config.Voters), "replaces_another", n.rules.View().Term != 0)
 		}
@@ -139,7 +139,7 @@ func (n *Node) stopServer() (failed bool) {
 	return err != nil
 }
 
-// change changes the members in a term, or with 0 in any, and reports whether that has succeeded.
+// change changes the members in a term, and reports whether that has succeeded.
 func (n *Node) change(ctx context.Context, server *daemon.Seated, term raft.Term, before *raft.Configuration, changes []raft.Change) bool {
 	ctx, cancel := context.WithTimeout(ctx, changeMax)
 	defer cancel()

@@ -45,7 +45,7 @@ func (n *Node) scope() string {
 // leasePort matches the peer port in the scope of a Lease.
 var leasePort = regexp.MustCompile(`^(kubernetes:[^: ]+):\d+ `)
 
-// accepts reports whether another candidate's scope is this one's. With a witness, each may have its own peer port.
+// accepts reports whether another candidate's scope is this one's. Each may have its own peer port.
 func (n *Node) accepts(scope string) bool {
 	own := n.scope()
 	return leasePort.ReplaceAllString(scope, "$1 ") == leasePort.ReplaceAllString(own, "$1 ")
@@ -60,7 +60,7 @@ func (n *Node) sharesWitness(scope string) bool {
 // Dialer returns a function that connects to what a candidate serves to other candidates and to its further processes.
 func Dialer(keys *secure.Keys) network.DialFunc {
 	return keys.Dialer(func(ctx context.Context, kind, addr string) (net.Conn, error) {
-		conn, err := network.DialWithin(ctx, musterMax, kind, addr)
+		conn, err := network.DialWithin(ctx, dialMax, kind, addr)
 		if err != nil {
 			return nil, err
 		}
@@ -97,7 +97,7 @@ func (n *Node) ask(ctx context.Context, addr string, q request) diskless.Reply {
 		return diskless.Reply{Addr: addr, Error: n.explain(err), Refused: errors.Is(err, syscall.ECONNREFUSED), Foreign: foreign, Distrusted: secure.IsRefusal(err)}
 	}
 	n.step(func(now diskless.Time) {
-		n.clerk.witness.Inherit(asked, &r.Status)
+		n.rules.Inherit(asked, &r.Status)
 		r = n.rules.Replied(now, addr, &r.Status)
 	})
 	return r
@@ -141,7 +141,7 @@ type otherScope struct {
 	scope string
 }
 
-var errNoCandidate = errors.New("it does not answer as a candidate with --ephemeral")
+var errNoCandidate = errors.New("it does not answer as a candidate with --witness")
 
 // explain returns why an address has not answered, for a person.
 func (n *Node) explain(err error) string {
@@ -150,7 +150,7 @@ func (n *Node) explain(err error) string {
 	case errors.Is(err, context.DeadlineExceeded) || os.IsTimeout(err):
 		return "no answer in time"
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), strings.Contains(err.Error(), "malformed HTTP"):
-		return "it closes the connection: it is ending, or has no --ephemeral, or only one of the two has a secret"
+		return "it closes the connection: it is ending, or has no --witness, or only one of the two has a secret"
 	case isSystem:
 		return failed.Err.Error()
 	}
@@ -165,7 +165,7 @@ func (n *Node) serveStatuses(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !n.accepts(q.Scope) {
-		if c := &q.Status; c.Pod == nil && c.Live { // of an ephemeral list, or of DNS
+		if c := &q.Status; c.Pod == nil && c.Live { // of the last release, with an ephemeral list or DNS
 			n.noteOutsider(c.Name, c.Addr, true)
 		}
 		http.Error(w, n.scope(), http.StatusConflict)
@@ -174,13 +174,13 @@ func (n *Node) serveStatuses(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(n.answer(r.Context(), &q)) // the other side asks again
 }
 
-// answer returns this candidate's Status. A pledge has ended its server before that.
+// answer returns this candidate's Status.
 func (n *Node) answer(ctx context.Context, q *request) (status diskless.Status) {
 	var holds bool
 	arrived := n.now()
 	var changed <-chan struct{}
 	n.step(func(now diskless.Time) {
-		n.rules.Asked(now, &q.Status)
+		n.rules.Hear(now, &q.Status)
 		holds, changed = q.Holds && n.rules.Holds(now, &q.Status), n.changed
 		if n.rules.Upkeep(now) != nil {
 			n.wakeUp()
@@ -195,7 +195,7 @@ func (n *Node) answer(ctx context.Context, q *request) (status diskless.Status) 
 	}
 	n.step(func(now diskless.Time) {
 		status = n.rules.Answer(now, &q.Status)
-		n.clerk.witness.Held(now, now-arrived, &status)
+		n.rules.Held(now, now-arrived, &status)
 	})
 	return status
 }

@@ -11,7 +11,7 @@ import (
 	"veche/internal/service/api"
 )
 
-// hold is what the clerk of a candidate with a witness keeps beside the rules.
+// hold is what a clerk keeps beside the rules.
 type hold struct {
 	master  atomic.Bool                     // the steward holds a term
 	state   atomic.Pointer[witness.Summary] // as of the latest step
@@ -40,10 +40,10 @@ func (v *cover) Covers() bool { return int64(v.c.now()) < v.until.Load() }
 // Report implements daemon.Witness.
 func (v *cover) Report() *api.WitnessReport { return v.c.Witness() }
 
-// newCover returns the cover of a server that is about to start, or nil if that needs none. The caller holds mu.
+// newCover returns the cover of a server that is about to start. The caller holds mu.
 func (c *clerk) newCover() daemon.Witness {
 	c.hold.cover = &cover{c: c}
-	c.hold.cover.until.Store(int64(c.witness.CoveredUntil()))
+	c.hold.cover.until.Store(int64(c.rules.CoveredUntil()))
 	return c.hold.cover
 }
 
@@ -54,7 +54,7 @@ func (n *Node) SetMaster(holds bool) {
 	}
 }
 
-// Witness returns the state of the witness, or nil if there is none. It does not wait.
+// Witness returns the state of the witness. It does not wait.
 func (n *Node) Witness() *api.WitnessReport {
 	w, now := n.cfg.Ephemeral.Witness, n.now()
 	r := &api.WitnessReport{Name: w.Label(), Timeout: w.Timeout.Milliseconds()}
@@ -68,17 +68,17 @@ func (n *Node) Witness() *api.WitnessReport {
 // applyWitness makes the server agree with the rules. The caller holds mu.
 func (c *clerk) applyWitness() {
 	h, server, now := &c.hold, c.seat.server, c.now()
-	c.witness.Steward(h.master.Load(), c.unfit.Load())
-	h.state.Store(new(c.witness.Summary(now)))
+	c.rules.Steward(h.master.Load(), c.unfit.Load())
+	h.state.Store(new(c.rules.Summary(now)))
 	if server == nil {
 		return
 	}
-	if duty, _ := c.witness.Duty(now); duty != c.seat.taken {
+	if c.rules.Seat != c.seat.taken {
 		h.cover.until.Store(0) // the rules have the cover of another cluster, and a fence must stay
 		return
 	}
-	h.cover.until.Store(int64(c.witness.CoveredUntil()))
-	fenced, alone := c.witness.Fence()
+	h.cover.until.Store(int64(c.rules.CoveredUntil()))
+	fenced, alone := c.rules.Fence()
 	if server.Fence(fenced); alone && !h.seceded {
 		server.Secede()
 		c.log.Warn("the other voter does not answer, so this voter goes on alone; terms and stored values are kept")
@@ -89,7 +89,7 @@ func (c *clerk) applyWitness() {
 // tendWitness logs what has changed, and lets another voter lead if only that one reaches the witness.
 // The caller holds mu.
 func (c *clerk) tendWitness(now diskless.Time) {
-	h, s := &c.hold, c.witness.Summary(now)
+	h, s := &c.hold, c.rules.Summary(now)
 	uncovered := c.seat.server != nil && s.Covered != 0 && now >= s.Covered
 	switch w := c.cfg.Ephemeral.Witness; {
 	case uncovered && !h.logged.uncovered:
@@ -105,7 +105,7 @@ func (c *clerk) tendWitness(now diskless.Time) {
 		h.logged.held = false
 	}
 	h.logged.uncovered = uncovered
-	if c.witness.Heir(now) != 0 && h.passing.CompareAndSwap(false, true) {
+	if c.rules.Heir(now) != 0 && h.passing.CompareAndSwap(false, true) {
 		c.tasks.Go(func() {
 			c.passLeadership()
 			c.pause(hedgeAfter, nil)
@@ -116,10 +116,10 @@ func (c *clerk) tendWitness(now diskless.Time) {
 
 // adviseOnHolder returns the end of a sentence about a holder of the witness that cannot be reached, or "".
 func (c *clerk) adviseOnHolder(now diskless.Time) string {
-	for _, addr := range c.witness.Summary(now).Unreached {
+	for _, addr := range c.rules.Summary(now).Unreached {
 		if _, port, err := net.SplitHostPort(addr); err == nil {
-			advice := ", since it cannot reach the holder of the witness; let the candidates reach each other at port " + port
-			return advice + ", as with a NetworkPolicy"
+			return ", since it cannot reach the holder of the witness; let the candidates reach each other at port " +
+				port + ", as with a NetworkPolicy"
 		}
 	}
 	return ""

@@ -6,10 +6,12 @@ import (
 
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/rules/founding/roster"
+	"veche/internal/rules/founding/witness"
+	"veche/internal/steward/kube"
 )
 
 func (c *clerk) requestMax() time.Duration {
-	return time.Duration(c.witness.RequestMax()) * time.Millisecond
+	return time.Duration(c.rules.RequestMax()) * time.Millisecond
 }
 
 // writeMax returns how long the next write may take. It is not repeated meanwhile, and no member can change.
@@ -21,20 +23,20 @@ func (c *clerk) writeMax() time.Duration {
 // measure sets took to the time since began.
 func measure(took *time.Duration, began time.Time) { *took = time.Since(began) }
 
-// read reads the Roster. A candidate with a witness sends further reads while that has no answer, since a lost
-// packet or a dead connection would use up its cover.
-func (c *clerk) read() (*reading, error) {
+// read reads the Roster. It sends further reads while that has no answer, since a lost packet or a dead connection
+// would use up the cover.
+func (c *clerk) read() (*kube.Lease, error) {
 	ctx, cancel := context.WithTimeout(c.ctx, c.requestMax())
 	defer cancel()
 	defer measure(&c.readTook, time.Now())
-	c.step(func(now diskless.Time) { c.witness.Sends(now, true) })
+	c.step(func(now diskless.Time) { c.rules.Sends(now, true) })
 	type result struct {
-		read *reading
+		read *kube.Lease
 		err  error
 	}
 	first := make(chan result, 1)
 	send := func() {
-		read, err := c.readLease(ctx)
+		read, err := c.api.Read(ctx)
 		select {
 		case first <- result{read, err}:
 		default:
@@ -57,13 +59,20 @@ func (c *clerk) read() (*reading, error) {
 	}
 }
 
+// readingOf returns what the rules need of a Lease.
+func readingOf(l *kube.Lease) witness.Reading {
+	return witness.Reading{
+		Roster: l.Roster, Version: l.Version(), Revision: l.Revision, Rival: l.Rival, RivalFor: l.RivalFor, Taken: l.Taken,
+	}
+}
+
 // secede asks the witness to stand in for the other voter of a pair.
-func (c *clerk) secede(read *reading) bool {
+func (c *clerk) secede(read *kube.Lease) bool {
 	c.pause(testEvery, c.testDisk())
 	var claim *roster.Roster
 	c.step(func(now diskless.Time) {
-		c.witness.Tested(diskless.Time(c.hold.tested.Load()))
-		claim = c.witness.Secession(now)
+		c.rules.Tested(diskless.Time(c.hold.tested.Load()))
+		claim = c.rules.Secession(now)
 	})
 	return claim != nil && c.write(c.ctx, read, claim)
 }

@@ -5,8 +5,7 @@ import "cmp"
 const (
 	// DeployMax is how long a candidate may hold a deploy up.
 	DeployMax Time = 30_000
-	// vacancyMin is how long no cluster must be found. It outlasts a partial answer of DNS, a firewall that
-	// has yet to learn of a new container, and the time until a leader outside the list calls.
+	// vacancyMin is how long no cluster must be found. It outlasts a firewall that has yet to learn of a new pod.
 	vacancyMin Time = 3000
 )
 

@@ -18,7 +18,7 @@ const (
 	ForRemoval   = "the cluster to take its vote"
 	ForSuccessor = "another candidate to be able to vote"
 	ForJobs      = "the jobs of other candidates to end"
-	ForNewcomer  = "a listed candidate to start"
+	ForNewcomer  = "another candidate to start"
 )
 
 // Awaits returns what a candidate that wants to Leave waits for, or "" if it is to end now.
@@ -27,11 +27,11 @@ const (
 // cluster which has a leader, and which another candidate needs. A leader assumes that for HandoverMax after each
 // change of members.
 func (n *Node) Awaits(now Time, d Departure) string {
-	if _, runs := n.Duty(now); !runs {
+	if n.Seat == nil {
 		return ""
 	}
 	recent := now-n.Office.viewed < GatherTime // spares have yet to report, and removed voters to learn of it
-	removable := !n.Last(now) || recent || len(n.spares()) > 0
+	removable := !n.Last() || recent || len(n.spares()) > 0
 	need := n.neededFor(now)
 	lingers := need != "" && !d.Hasty && n.Led(now) && !n.dispensable(now)
 	switch {
@@ -46,7 +46,7 @@ func (n *Node) Awaits(now Time, d Departure) string {
 }
 
 // Last reports whether the candidate is the only member of a cluster that serves.
-func (n *Node) Last(now Time) bool { return n.Leads(now) && len(n.Member.Config.Members) == 1 }
+func (n *Node) Last() bool { return n.Leads() && len(n.Member.Config.Members) == 1 }
 
 // Removed reports whether the member's removal is committed. It stops by itself a moment later.
 func (n *Node) Removed() bool {
@@ -55,7 +55,7 @@ func (n *Node) Removed() bool {
 
 // Strands reports whether the candidate is the last voter, while others want to stay. Its end is then that of their cluster.
 func (n *Node) Strands(now Time) bool {
-	return n.Leads(now) && slices.Equal(n.Member.Config.Voters, []raft.NodeID{n.Member.Self}) &&
+	return n.Leads() && slices.Equal(n.Member.Config.Voters, []raft.NodeID{n.Member.Self}) &&
 		n.sees(now, func(s Sighting) bool { return s.Wish == Stay })
 }
 

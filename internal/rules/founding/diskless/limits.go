@@ -1,5 +1,10 @@
 package diskless
 
+import "veche/internal/rules/founding/roster"
+
+// A Time is a number of milliseconds. As a moment it is above 0, on a clock of the caller.
+type Time = roster.Millis
+
 const (
 	// TTLMax is the longest TTL of a master's term. Founders wait it out, so it cannot be a setting.
 	TTLMax Time = 10_000
@@ -29,4 +34,6 @@ const (
 
 	// newcomersMax is how many new candidates a leader calls at once, to learn whether it can connect to them.
 	newcomersMax = 20
+	// NamedMax is how many candidates a message names.
+	NamedMax = 5
 )

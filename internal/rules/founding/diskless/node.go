@@ -18,7 +18,7 @@ type Seat struct {
 	Cluster raft.ClusterID     // zero for a founder
 	Config  raft.Configuration // that the member begins with
 	Floor   int64              // the cluster gives out no token below this revision
-	Wait    Time               // for how long the member of a founder with a roster does not serve
+	Wait    Time               // for how long the member of a founder does not serve
 }
 
 // Facts are the part of a Node that its Source works with.
@@ -46,8 +46,9 @@ type Facts struct {
 	Sightings map[string]Sighting // of the others, by address
 }
 
-// A Node is what one candidate decides with any Source. Its methods record what has happened. After each of them
-// the caller must make its member agree with Duty, before it sends a Status.
+// A Node is what one candidate decides beside its Source. Its methods record what has happened. After each of them
+// the caller must make its member agree with the Seat, before it sends a Status. A member whose Seat is gone must end,
+// and its data be discarded.
 type Node struct {
 	Settings
 	Facts
@@ -78,10 +79,7 @@ func (n *Node) Wants(w Wish) { n.Wish = max(n.Wish, w) }
 // Ails records why the candidate would be a poor voter at present, or "".
 func (n *Node) Ails(why string) { n.Ailment = why }
 
-// Duty returns the candidate's Seat, or nil, and whether its member is to run now. A member whose Seat is
-// gone must end, and its data be discarded. One that is not to run keeps its data.
-func (n *Node) Duty(now Time) (seat *Seat, runs bool) { return n.Seat, n.Seat != nil && n.able(now) }
-
+// able reports whether the candidate may get a Seat. It stays so for as long as it keeps its CandidateID.
 func (n *Node) able(now Time) bool {
 	return n.Addr != "" && now >= n.restUntil
 }
@@ -93,7 +91,7 @@ func (n *Node) Ended(now Time, failed bool) {
 	}
 }
 
-// Unseat drops the Seat or the pledge, and takes a CandidateID that a leader may add.
+// Unseat drops the Seat, and takes a CandidateID that a leader may add.
 func (n *Node) Unseat() {
 	n.voteBackoff.lost = n.voteBackoff.lost || n.Seat != nil || n.guest
 	n.Reserve(n.source.NextID())
@@ -116,29 +114,27 @@ func (n *Node) Address() string { return n.Addr }
 func (n *Node) View() *View { return &n.view }
 
 // Status returns what the candidate tells others when it asks them.
-func (n *Node) Status(now Time) Status { return n.status(now, nil) }
-
-func (n *Node) status(now Time, asker *Status) Status {
+func (n *Node) Status(now Time) Status {
 	c := Status{
 		Answer: Answer{ID: n.ID, Live: n.Live(now)}, Name: n.Name, Addr: n.Addr, Age: now - n.Started,
 		Able: n.able(now), Guest: n.guest, Settled: n.settled, Wish: n.Wish,
 		Ails:  n.Ailment != "",
 		Place: n.place(), Shy: n.voteBackoff.lasts(now), Revision: n.Revision,
-		View: n.view, Leads: n.Leads(now), Crowd: len(n.Office.Reports),
+		View: n.view, Leads: n.Leads(), Crowd: len(n.Office.Reports),
 	}
 	if n.Seat != nil {
 		if c.Voters, c.Outgoing = n.Member.Config.Voters, n.Member.Config.Outgoing; c.Voters == nil {
 			c.Voters = n.Seat.Config.Voters
 		}
 	}
-	n.source.Describe(now, &c, asker)
+	n.source.Describe(now, &c)
 	return c
 }
 
 // Live reports whether the candidate's cluster serves, or has just been founded.
 func (n *Node) Live(now Time) bool {
-	_, runs := n.Duty(now)
-	return runs && (n.Member.Leader != 0 && n.Member.Opened || !n.Member.Opened && n.Begun != 0 && now < n.Begun+Patience)
+	m := &n.Member
+	return n.Seat != nil && (m.Leader != 0 && m.Opened || !m.Opened && n.Begun != 0 && now < n.Begun+Patience)
 }
 
 // Led reports whether the candidate has recently heard from its leader, or leads.
@@ -159,13 +155,13 @@ func (n *Node) Shares(v *View) bool {
 
 // Current reports whether this candidate leads, and has no news for the sender of a Status.
 // A candidate becomes a guest only by an answer.
-func (n *Node) Current(now Time, c *Status) bool {
-	return n.Leads(now) && n.Shares(&c.View) && !n.view.After(&c.View) && (c.Guest || c.Voters != nil)
+func (n *Node) Current(c *Status) bool {
+	return n.Leads() && n.Shares(&c.View) && !n.view.After(&c.View) && (c.Guest || c.Voters != nil)
 }
 
-// Answer returns the answer to a Status that Asked has recorded.
+// Answer returns the answer to a Status that Accept has recorded.
 func (n *Node) Answer(now Time, c *Status) Status {
-	a := n.status(now, c)
+	a := n.Status(now)
 	a.Spare, a.Unreached = a.Leads && n.wholeWithout(now, c.ID), n.Office.Unreached[c.Addr]
 	if _, member := n.Member.Config.Member(raft.NodeID(c.ID)); member && a.Leads {
 		a.Sightings = n.told(now)
@@ -174,13 +170,14 @@ func (n *Node) Answer(now Time, c *Status) Status {
 }
 
 // Accept records the Status of another candidate, whether it has asked or answered.
-func (n *Node) Accept(now Time, c *Status, trust Trust) {
+// Unless it is trusted, only its revision counts.
+func (n *Node) Accept(now Time, c *Status, trusted bool) {
 	n.Revision = max(n.Revision, c.Revision)
-	if trust.Ignored {
+	if !trusted {
 		return
 	}
 	if c.View.After(&n.view) {
-		n.adopt(now, &c.View)
+		n.adopt(&c.View)
 	}
 	if c.Leads && !n.view.After(&c.View) && c.View.Cluster == n.view.Cluster {
 		n.leader, n.Followers = c.Addr, c.Crowd
@@ -194,23 +191,19 @@ func (n *Node) Accept(now Time, c *Status, trust Trust) {
 	if n.Shares(&c.View) || c.View.Term == 0 {
 		n.Office.note(now, c)
 	}
-	n.meet(now, c, trust)
+	n.meet(now, c)
 }
 
 // findLeader ends a search, since there is a leader at an address.
 func (n *Node) findLeader(now Time, addr string) {
 	n.Heard, n.LeaderAt, n.Trouble, n.left = now, addr, "", ""
-	n.source.Note(now, LeaderFound)
 }
 
 // ForgetLeader begins a new search, since the cluster was replaced.
 func (n *Node) ForgetLeader() { n.Heard, n.leader, n.left = 0, "", "" }
 
 // adopt takes a later View, and the Seat that it gives or takes.
-func (n *Node) adopt(now Time, v *View) {
-	if v.Cluster != n.view.Cluster {
-		n.source.Note(now, ClusterChanges)
-	}
+func (n *Node) adopt(v *View) {
 	n.view, n.leader = *v, AddressOf(&v.Config, v.Leader)
 
 	id := raft.NodeID(n.ID)
@@ -227,5 +220,4 @@ func (n *Node) adopt(now Time, v *View) {
 	case n.guest && slices.Contains(v.Config.Removed, id):
 		n.Unseat()
 	}
-	n.source.Note(now, ViewAdopted)
 }

@@ -33,7 +33,7 @@ func TestNode_ShowsOnlyWhatIsCommitted(t *testing.T) {
 func TestNode_KeepsToTheLeaderOfItsMember(t *testing.T) {
 	n := voterAt("b", 21)
 	for _, want := range []string{"c", ""} {
-		if n.Finish(n.NextQuery(2), []Reply{{Addr: "c", Error: "refused"}}); n.Stamp(2).Leader != want {
+		if n.Finish(n.NextQuery(), []Reply{{Addr: "c", Error: "refused"}}); n.Stamp(2).Leader != want {
 			t.Errorf("its leader is %q, want %q", n.Stamp(2).Leader, want)
 		}
 	}
@@ -44,8 +44,8 @@ func TestNode_SearchesWithoutALeaderThatHasLeft(t *testing.T) {
 	for id, want := range map[CandidateID][]string{32: {"a"}, 0: {"a", "c"}} {
 		n := nodeAt("b", 100)
 		n.hear(1, leaderOf(5, configOf(abc...)))
-		n.Finish(n.NextQuery(2), []Reply{{Addr: "c", Status: Status{Answer: Answer{ID: id}}}})
-		if got := n.NextQuery(3).To; !slices.Equal(got, want) {
+		n.Finish(n.NextQuery(), []Reply{{Addr: "c", Status: Status{Answer: Answer{ID: id}}}})
+		if got := n.NextQuery().To; !slices.Equal(got, want) {
 			t.Errorf("after an answer with the CandidateID %d it asks %v, want %v", id, got, want)
 		}
 	}
@@ -57,7 +57,7 @@ func TestNode_HoldsNoNewcomer(t *testing.T) {
 	n.hear(1, &Status{View: *leader.View()})
 	for _, want := range []bool{false, true} {
 		status := n.Status(1)
-		if leader.Current(1, &status) != want {
+		if leader.Current(&status) != want {
 			t.Errorf("the answer to %+v waits: %v", status, !want)
 		}
 		n.hear(1, new(leader.Answer(1, &status)))
@@ -99,7 +99,7 @@ func TestNode_ChoosesOnlyAFitSpare(t *testing.T) {
 			spare.Finish(Query{Purpose: Follow}, []Reply{{Addr: "c", Status: answer}})
 		}
 		exchange()
-		if e := leader.NextQuery(2000); !slices.Contains(e.To, "d") {
+		if e := leader.NextQuery(); !slices.Contains(e.To, "d") {
 			t.Errorf("the leader calls %v", e.To)
 		}
 		for _, harmed := range []bool{true, false} {
@@ -204,5 +204,36 @@ func TestNode_StaysUnreadyWhileUnreached(t *testing.T) {
 	}
 	if leads := (Stamp{leads: true}); leads.Outdated(Call, Stamp{leads: true, index: 1}) || !leads.Outdated(Call, Stamp{}) {
 		t.Error("a Call must outlast a change of members, and not the leader")
+	}
+}
+
+// Goal: a candidate knows the highest revision that any other has told it, since a founder must begin above that.
+func TestNode_KnowsTheHighestRevision(t *testing.T) {
+	n := nodeAt("a", 100)
+	n.Accept(1, &Status{Revision: 700}, false)
+	if n.hear(2, &Status{Revision: 600}); n.Status(2).Revision != 700 {
+		t.Errorf("it knows the revision %d", n.Status(2).Revision)
+	}
+}
+
+// Goal: a leader adds no spare that uses another cluster. Method: a voter is silent, so that one is needed.
+func TestNode_AddsOnlyItsOwnSpares(t *testing.T) {
+	for _, used := range []raft.ClusterID{cluster, {2}} {
+		leader, spare := leading(leading(nil, 500, 400, 400), 2000, 400, 2000), statusAt("d", Stay)
+		spare.Able, spare.View.Cluster = true, used
+		if leader.hear(2000, spare); (leader.Upkeep(2000) != nil) != (used == cluster) {
+			t.Errorf("for a spare of the cluster %v, the leader does %v", used, leader.Upkeep(2000))
+		}
+	}
+}
+
+// Goal: a voter is replaced although no leader has learnt its feature level, without which Raft refuses a joint change.
+func TestNode_ReplacesAVoterWithoutALevel(t *testing.T) {
+	for level, want := range map[raft.Level]string{raft.LevelJoint: "promote d remove b", 0: "promote d"} {
+		n := placed("abcd", 1, "1 2x 3 4")
+		n.Member.Config.Members[1].Level = level
+		if got := spell(n.Upkeep(present)); got != want {
+			t.Errorf("at the level %d it does %q, want %q", level, got, want)
+		}
 	}
 }

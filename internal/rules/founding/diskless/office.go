@@ -110,7 +110,7 @@ func (o *Office) called(reply Reply) {
 // Observe records the state of the member. The caller does so before each other call, and whenever that state has changed.
 func (n *Node) Observe(now Time, m Local) {
 	n.Member, n.Revision = m, max(n.Revision, m.Revision)
-	n.source.Note(now, MemberObserved)
+	n.source.Observed(now)
 	committed := m.ConfigIndex <= m.Commit && len(m.Config.Outgoing) == 0
 	leader, known := m.Config.Member(m.Leader)
 	if n.followed = known && m.Opened && m.Leader != m.Self; n.followed {
@@ -148,18 +148,17 @@ func (n *Node) Observe(now Time, m Local) {
 		}
 		if v.After(old) {
 			n.Office.viewed = now
-			n.adopt(now, &v)
+			n.adopt(&v)
 		}
 	}
-	if n.Leads(now) {
+	if n.Leads() {
 		n.findLeader(now, n.Addr)
 	}
 }
 
 // Leads reports whether the candidate is the leader of its View, and a majority follows it.
-func (n *Node) Leads(now Time) bool {
-	_, runs := n.Duty(now)
-	return runs && n.Office.term != 0 && n.Member.Confirmed && n.view.Cluster == n.Member.Cluster &&
+func (n *Node) Leads() bool {
+	return n.Seat != nil && n.Office.term != 0 && n.Member.Confirmed && n.view.Cluster == n.Member.Cluster &&
 		n.view.Term == n.Office.term
 }
 
@@ -168,7 +167,7 @@ func (n *Node) gathered(now Time) bool { return now-n.Office.Since >= GatherTime
 
 // Upkeep returns the change of members that a leader is to make next, or nil. Raft may refuse it.
 func (n *Node) Upkeep(now Time) []raft.Change {
-	if m := &n.Member; !n.Leads(now) || m.ConfigIndex > m.Commit || len(m.Config.Outgoing) > 0 {
+	if m := &n.Member; !n.Leads() || m.ConfigIndex > m.Commit || len(m.Config.Outgoing) > 0 {
 		return nil
 	}
 	members, spares, policy := n.sitters(now), n.spares(), n.source.Policy()
@@ -180,7 +179,7 @@ func (n *Node) Upkeep(now Time) []raft.Change {
 		next = upkeep(members, n.successors(members, spares), policy.sizeAmong(len(members)+len(spares)), n.gathered(now))
 	}
 	// Raft changes only one voter at a time while it does not know the feature level of each.
-	// It never learns that of a founder which has died before the first election.
+	// It never learns that of a member which has died before it could report it.
 	if len(next) > 1 && next[0].Kind != raft.ChangeAddLearner && n.Member.Config.Level() < raft.LevelJoint {
 		return next[:1]
 	}
@@ -200,7 +199,7 @@ func (n *Node) sitters(now Time) (all []sitter) {
 				s.wish, s.overdue = wishOf(r.Wish, r.Ails), s.overdue || mustGo(now, r.leaving)
 				s.place, s.placed = r.Place, true
 			}
-			if policy.DropsSilent && s.votes && s.silent && silence > Patience {
+			if s.votes && s.silent && silence > Patience {
 				s.wish = Leave // two voters outlast a pause, and either can begin again alone
 			}
 			all = append(all, s)
@@ -239,14 +238,13 @@ func Millis(d raft.Duration) Time { return Time(d / raft.Millisecond) }
 // spares returns the candidates that could become members. The youngest is first, since a deploy replaces it last.
 func (n *Node) spares() (spares []raft.Member) {
 	order := func(a, b *Report) int {
-		return cmp.Or(cmp.Compare(a.Age-a.Last, b.Age-b.Last),
-			cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(a.Age-a.Last, b.Age-b.Last), cmp.Compare(a.ID, b.ID))
 	}
 	taken := map[string]bool{n.Addr: true}
 	for _, r := range slices.SortedFunc(maps.Values(n.Office.Reports), order) {
 		_, member := n.Member.Config.Member(raft.NodeID(r.ID))
 		used := member || slices.Contains(n.Member.Config.Removed, raft.NodeID(r.ID))
-		fit := r.Able && !r.Ails && n.source.Admission(r) == Admitted && n.Office.Unreached[r.Addr] == ""
+		fit := r.Able && !r.Ails && n.source.Admits(r) && n.Office.Unreached[r.Addr] == ""
 		stays := max(r.Wish, n.Sightings[r.Addr].Wish) == Stay // its farewell may be older than this Office
 		if fit && r.Guest && stays && !used && !taken[r.Addr] {
 			spares, taken[r.Addr] = append(spares, r.Member()), true
@@ -270,7 +268,7 @@ func (n *Node) wholeWithout(now Time, spare CandidateID) bool {
 		return false
 	}
 	full := len(m.Config.Voters) >= policy.Size || len(m.Config.Voters) == 1 && len(n.spares()) < 2 && !policy.Pairs ||
-		n.source.Admission(r) == Barred
+		!n.source.Admits(r)
 	return (r.reached || r.Settled) && len(m.Config.Members) == len(m.Config.Voters) && full &&
 		!slices.ContainsFunc(n.sitters(now), func(s sitter) bool { return s.silent || s.wish == Leave }) &&
 		!slices.ContainsFunc(m.Peers, func(p raft.PeerStatus) bool { return !p.Removed && n.Answered(now, p) <= r.first })

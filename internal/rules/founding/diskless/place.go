@@ -1,14 +1,11 @@
 package diskless
 
-import (
-	"cmp"
-	"slices"
-)
+import "cmp"
 
-// A Place is where a candidate runs. Candidates of release 70d586e7 name neither part.
+// A Place is where a candidate runs.
 type Place struct {
 	Zone    string // empty unless an operator has named it
-	Machine string
+	Machine string // empty if it is unknown
 }
 
 // RunsOn records the candidate's machine. Candidates that name the same one may fail together.
@@ -41,22 +38,4 @@ func gain(from, to Place, others []Place) overlap {
 		return overlap{}
 	}
 	return overlap{before.zone - after.zone, before.machine - after.machine}
-}
-
-// Apart chooses up to VotersMax candidates. Each is the first of the lowest class that has the least
-// overlap with some voters, and with those chosen before it.
-func Apart[T any](candidates []T, voters []Place, describe func(T) (class int, p Place)) (chosen []T) {
-	candidates, voters = slices.Clone(candidates), slices.Clone(voters)
-	for len(candidates) > 0 && len(chosen) < VotersMax {
-		best := 0
-		class, place := describe(candidates[0])
-		for k, c := range candidates {
-			if its, p := describe(c); cmp.Or(cmp.Compare(its, class), p.among(voters).compare(place.among(voters))) < 0 {
-				best, class, place = k, its, p
-			}
-		}
-		chosen, voters = append(chosen, candidates[best]), append(voters, place)
-		candidates = slices.Delete(candidates, best, best+1)
-	}
-	return chosen
 }

@@ -16,7 +16,7 @@ const (
 	Search                // ask a few candidates for a leader
 )
 
-// A Query is whom a candidate asks next. It passes each answer to Replied as it arrives, and then all to Done.
+// A Query is whom a candidate asks next. It passes each answer to its Source as it arrives, and then all together.
 type Query struct {
 	Purpose Purpose
 	To      []string
@@ -45,20 +45,16 @@ func (s Stamp) Outdated(p Purpose, later Stamp) bool {
 
 // Stamp returns the present Stamp.
 func (n *Node) Stamp(now Time) Stamp {
-	traits := n.source.Traits(now)
 	return Stamp{
-		n.leader, n.Leads(now), n.view.Cluster, n.view.Term, n.view.Index, n.ID, n.Wish,
-		n.able(now), traits.News,
+		n.leader, n.Leads(), n.view.Cluster, n.view.Term, n.view.Index, n.ID, n.Wish,
+		n.able(now), n.source.News(),
 	}
 }
 
-// Crowd returns about how many candidates there are.
-func (n *Node) Crowd(now Time) int { return n.source.Traits(now).Crowd }
-
-// NextQuery returns whom the candidate's own View suggests to ask. The Exchange adds what its evidence suggests.
-func (n *Node) NextQuery(now Time) Query {
+// NextQuery returns whom the candidate's own View suggests to ask. The Source adds what its evidence suggests.
+func (n *Node) NextQuery() Query {
 	switch {
-	case n.Leads(now):
+	case n.Leads():
 		return Query{Purpose: Call, To: n.Office.newcomers()}
 	case n.leader != "" && n.leader != n.Addr:
 		return Query{Purpose: Follow, To: []string{n.leader}}

@@ -5,19 +5,18 @@ import (
 	"maps"
 )
 
-// A Sighting is the latest that is known of the candidate at an address. Unlike a report, it outlasts that candidate
-// while the address is listed, and a leader passes it on to the members. So the last voter knows who has left.
+// A Sighting is the latest that is known of the candidate at an address. Unlike a report, it outlasts the leader's
+// term, and a leader passes it on to the members. So the last voter knows who has left.
 type Sighting struct {
 	ID     CandidateID `json:"Badge"`
 	Wish   Wish
-	Client bool `json:",omitempty"` // a fixed list lacks it, so it never votes
+	Client bool `json:",omitempty"` // it has no address, so it cannot vote
 	At     Time // in a Status, it counts from when that was made
 }
 
-// meet records the sender of a Status, and those that the sender has seen. A newcomer counts although its
-// listing differs, as it may for the delay. A mistake costs only a wait.
-func (n *Node) meet(now Time, c *Status, trust Trust) {
-	s := Sighting{ID: c.ID, Wish: c.Wish, Client: trust.Client, At: now}
+// meet records the sender of a Status, and those that the sender has seen. A mistake costs only a wait.
+func (n *Node) meet(now Time, c *Status) {
+	s := Sighting{ID: c.ID, Wish: c.Wish, Client: c.Addr == "", At: now}
 	if n.Shares(&c.View) {
 		for addr, other := range c.Sightings {
 			other.At += now
@@ -30,7 +29,7 @@ func (n *Node) meet(now Time, c *Status, trust Trust) {
 		delete(n.Sightings, unaddressed+c.Name)
 	}
 	if c.ID != n.ID && n.record(cmp.Or(c.Addr, unaddressed+c.Name), s) {
-		n.Forget(now)
+		n.forget(now)
 	}
 }
 
@@ -52,11 +51,9 @@ func (n *Node) record(addr string, s Sighting) bool {
 	return !known
 }
 
-// Forget drops the Sightings of silent candidates.
-func (n *Node) Forget(now Time) {
-	maps.DeleteFunc(n.Sightings, func(addr string, s Sighting) bool {
-		return now-s.At > ContactMax
-	})
+// forget drops the Sightings of silent candidates.
+func (n *Node) forget(now Time) {
+	maps.DeleteFunc(n.Sightings, func(_ string, s Sighting) bool { return now-s.At > ContactMax })
 }
 
 // told returns the Sightings for a Status.

@@ -14,19 +14,30 @@ var (
 )
 
 // trusting is a Source that has nothing against any candidate.
-type trusting struct{ *Node }
+type trusting struct {
+	*Node
+	expects, findsNoCluster bool
+}
 
-func (trusting) Traits(Time) Traits              { return Traits{} }
-func (trusting) Describe(Time, *Status, *Status) {}
-func (trusting) Note(Time, Event)                {}
-func (s trusting) NextID() CandidateID           { return s.ID + 1 }
-func (trusting) Policy() Policy                  { return Policy{Size: 3} }
-func (trusting) Admission(*Report) Admission     { return Admitted }
-func (trusting) Expects(Time) bool               { return false }
-func (trusting) Readiness(Time) (State, string)  { return Ready, "" }
-func (trusting) FindsNoCluster(Time) bool        { return false }
+func (trusting) News() News                 { return News{} }
+func (trusting) Describe(Time, *Status)     {}
+func (trusting) Observed(Time)              {}
+func (s trusting) NextID() CandidateID      { return s.ID + 1 }
+func (trusting) Policy() Policy             { return Policy{Size: 3} }
+func (trusting) Admits(*Report) bool        { return true }
+func (s trusting) Expects(Time) bool        { return s.expects }
+func (s trusting) FindsNoCluster(Time) bool { return s.findsNoCluster }
 
-func (n *Node) hear(now Time, c *Status) { n.Accept(now, c, Trust{}) }
+func (s trusting) Readiness(now Time) (State, string) {
+	if !s.Led(now) {
+		return Starting, "there is no leader"
+	}
+	return Ready, ""
+}
+
+func (n *Node) evidence() *trusting { return n.source.(*trusting) }
+
+func (n *Node) hear(now Time, c *Status) { n.Accept(now, c, true) }
 
 // nodeAt returns a candidate with that Source. Its CandidateID is 1 more than id once it is a guest.
 func nodeAt(addr string, id uint64) *Node {

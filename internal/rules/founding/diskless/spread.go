@@ -18,11 +18,18 @@ func places(members []sitter, except raft.NodeID) (all []Place) {
 }
 
 // successors returns the spares that are to fill free seats, in order.
-func (n *Node) successors(members []sitter, spares []raft.Member) []raft.Member {
-	return Apart(spares, places(members, 0), func(m raft.Member) (int, Place) {
-		r := n.Office.Reports[CandidateID(m.ID)]
-		return 0, r.Place
-	})
+// Each is the first that has the least overlap with the members that stay, and with those before it.
+func (n *Node) successors(members []sitter, spares []raft.Member) (chosen []raft.Member) {
+	spares, taken := slices.Clone(spares), places(members, 0)
+	placeOf := func(m raft.Member) Place { return n.Office.Reports[CandidateID(m.ID)].Place }
+	for len(spares) > 0 && len(chosen) < n.source.Policy().Size {
+		best := slices.MinFunc(spares, func(a, b raft.Member) int {
+			return placeOf(a).among(taken).compare(placeOf(b).among(taken))
+		})
+		chosen, taken = append(chosen, best), append(taken, placeOf(best))
+		spares = slices.DeleteFunc(spares, func(m raft.Member) bool { return m.ID == best.ID })
+	}
+	return chosen
 }
 
 // spread returns the next change that moves a vote to a better Place, and whether there is such a move.
@@ -115,7 +122,7 @@ func (s *voteBackoff) lasts(now Time) bool { return s.lost || now < s.until }
 // other machines too. Only a leader knows that. The caller asks again and again.
 func (n *Node) Huddled(now Time) []raft.NodeID {
 	voters := n.majorityOnOneMachine()
-	if voters == nil || !n.Leads(now) {
+	if voters == nil || !n.Leads() {
 		n.Office.huddled = 0
 		return nil
 	}

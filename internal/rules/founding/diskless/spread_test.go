@@ -19,11 +19,11 @@ func spell(all []raft.Change) string {
 
 // placeIn reads a word whose capital is the zone, and whose digit is the machine.
 func placeIn(word string) Place {
-	return Place{strings.Trim(word, "12345-sjx"), strings.Trim(word, "ABC-sjx")}
+	return Place{strings.Trim(word, "12345-sx"), strings.Trim(word, "ABC-sx")}
 }
 
 // placed returns a leader that has heard of one candidate for each word, from a on. A word is a Place, and
-// s is shy, j a joiner, x leaves, and ? has not reported.
+// s is shy, x leaves, and ? has not reported.
 func placed(members string, learners int, words string) *Node {
 	n := presides(presides(voterAt("a", 11), present-GatherTime, members, learners), present, members, learners)
 	for k, word := range strings.Fields(words) {
@@ -56,14 +56,14 @@ func TestSpread(t *testing.T) {
 		{"zones come first", "abc", 0, "A1 A1 B2 A3 C2", "add e"},
 		{"machines within a zone", "abc", 0, "A1 A1 B2 A3", "add d"},
 		{"a voter names no zone", "abc", 0, "1 A2 B3 A2", ""},
-		{"a spare of the release", "abc", 0, "1 1 2 -", ""},
-		{"a voter of the release", "abc", 0, "1 - 2 3", ""},
+		{"a spare names no place", "abc", 0, "1 1 2 -", ""},
+		{"a voter names no place", "abc", 0, "1 - 2 3", ""},
 		{"beside such a voter", "abc", 0, "1 - 1 3", "add d"},
 		{"a voter has not reported", "abc", 0, "1 ? 1 3", ""},
 		{"a shy spare", "abc", 0, "1 1 2 3s", ""},
 		{"a successor", "abc", 0, "1 2 3x 1 2 3s", "add f"},
 		{"two successors", "a", 0, "1 1 2 2 3", "add c add e"},
-		{"too many founders", "abcd", 0, "1 2 3 3", "remove c"},
+		{"too many voters", "abcd", 0, "1 2 3 3", "remove c"},
 	} {
 		if got := spell(placed(c.members, c.learners, c.places).Upkeep(present)); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)

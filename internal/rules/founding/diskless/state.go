@@ -46,8 +46,8 @@ func Silence(replies []Reply) string {
 			parts = append(parts, r.Addr+": "+r.Error)
 		}
 	}
-	if slices.Sort(parts); len(parts) > VotersMax {
-		parts = append(parts[:VotersMax], "and "+strconv.Itoa(len(parts)-VotersMax)+" more")
+	if slices.Sort(parts); len(parts) > NamedMax {
+		parts = append(parts[:NamedMax], "and "+strconv.Itoa(len(parts)-NamedMax)+" more")
 	}
 	if len(parts) == 0 {
 		return ""

@@ -7,8 +7,8 @@ import (
 	"veche/raft"
 )
 
-// A CandidateID names a candidate for as long as it keeps its allegiance: to one Roll and the cluster that comes of
-// it, to a cluster that it has joined, or to nothing. No CandidateID is used twice, so it can be a member's id.
+// A CandidateID names a candidate for as long as it keeps its allegiance: to a cluster that it founds or has joined,
+// or to nothing. No CandidateID is used twice, so it can be a member's id.
 type CandidateID uint64
 
 // An Answer is what a candidate tells a founder.
@@ -31,11 +31,11 @@ const (
 type Status struct {
 	Answer
 	Name    string
-	Addr    string // of its peer port; empty while it has none that is listed
+	Addr    string // of its peer port; empty until it knows that
 	Age     Time
 	Able    bool // it may run a member now
 	Guest   bool // its CandidateID may become a member's id
-	Ails    bool // it lacks room, is stuck or is Unlisted, and so votes only if no other candidate can
+	Ails    bool // it lacks room or is stuck, and so votes only if no other candidate can
 	Settled bool // it has been ready
 	Wish    Wish
 
@@ -53,10 +53,10 @@ type Status struct {
 	Spare     bool   // from a leader: the cluster has all its voters without the candidate that has asked
 	Unreached string // from a leader: why it could not connect to that candidate
 
-	Pod *PodStatus `json:",omitempty"` // nil without a roster
+	Pod *PodStatus `json:",omitempty"` // nil from a candidate of the last release that has no roster
 }
 
-// A PodStatus is what a candidate with a roster adds to its Status.
+// A PodStatus is what a candidate says of its pod and of the Roster.
 type PodStatus struct {
 	roster.Answer
 	Epoch         raft.NodeID    // of the latest Roster that it knows

@@ -36,7 +36,7 @@ func TestUpkeep(t *testing.T) {
 		{"a learner that stays silent", "v? v v l?!", 1, 3, true, "remove 4"},
 		{"a learner that ends", "v v cr", 0, 3, true, "remove 3"},
 		{"a learner that is not needed", "v v v c", 0, 3, true, "remove 4"},
-		{"too many founders", "v v v v", 0, 3, false, "remove 1"},
+		{"too many voters", "v v v v", 0, 3, false, "remove 1"},
 		{"retiring without a successor", "vr v v", 0, 3, true, ""},
 		{"leaving without a successor", "v vx v", 0, 3, true, "remove 2"},
 		{"leaving under a new leader", "v vx v", 0, 3, false, ""},

@@ -65,7 +65,7 @@ func (n *Node) looks(now Time) bool {
 // watches reports whether a candidate without a Seat, which may have to outwait the Roster, is to read it now.
 func (n *Node) watches(now Time) bool {
 	pause := watchStanding + Time(n.ID%diskless.CandidateID(watchSpread))
-	if n.changed && n.crowd() <= fewWatchers {
+	if n.changed && n.Crowd() <= fewWatchers {
 		pause = watchRenewed
 	}
 	return n.Watching(now) && now-n.readAt >= pause
@@ -81,8 +81,8 @@ func (n *Node) surveys(now Time) bool {
 	switch {
 	case now < n.pace.quiet:
 		return false
-	case n.Leads(now):
-		return n.Wish != diskless.Stay && n.Last(now) // it looks for a successor
+	case n.Leads():
+		return n.Wish != diskless.Stay && n.Last() // it looks for a successor
 	case n.allTimed() && !n.seeksEvidence(now):
 		return false
 	case n.Seat != nil:
@@ -108,7 +108,7 @@ func (n *Node) seeksEvidence(now Time) bool {
 
 // counts reports whether the candidate lists the pods to learn how many wait, since it reaches no leader that tells it.
 func (n *Node) counts(now Time) bool {
-	return n.crowd() == 0 && n.listedAt == 0 && n.labelled && now-n.Started > diskless.ContactMax
+	return n.Crowd() == 0 && n.listedAt == 0 && n.labelled && now-n.Started > diskless.ContactMax
 }
 
 // turn returns how long this one of some candidates waits, so that they do not all act at once.

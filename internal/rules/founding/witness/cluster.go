@@ -30,11 +30,8 @@ func (n *Node) Grants(wanted roster.Seconds) roster.Seconds {
 	return n.grants
 }
 
-// Note implements diskless.Source.
-func (n *Node) Note(now Time, e diskless.Event) {
-	if e != diskless.MemberObserved {
-		return
-	}
+// Observed implements diskless.Source.
+func (n *Node) Observed(now Time) {
 	m := &n.Member
 	switch {
 	case !m.Opened && n.Live(now):
@@ -53,7 +50,7 @@ func (n *Node) Note(now Time, e diskless.Event) {
 	if n.renews(now) {
 		n.served = now
 	}
-	if n.Leads(now) {
+	if n.Leads() {
 		n.survey.rest()
 	}
 	n.pair.observe(m)

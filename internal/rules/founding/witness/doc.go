@@ -1,5 +1,5 @@
 // Package witness decides what a candidate without a lasting disk does with its witness, which is a Lease object of
-// Kubernetes or a row of PostgreSQL. It is a Source of package diskless, and is pure.
+// Kubernetes. It is a Source of package diskless, and is pure.
 //
 // To candidates that have just started, a cluster that is cut off looks like one that has died. They must replace
 // the dead one, and must not serve beside the other.
@@ -15,9 +15,10 @@
 //	13.0 s  b still reads the same version, and writes a roster of its own   founder.go
 //	15.5 s  b has waited for the TTL, and serves
 //
-// A candidate with --peers kubernetes: is not Timed. It needs no cover, so nothing but evidence ends its cluster.
+// A candidate of the last release with --peers kubernetes: is not Timed. It needs no cover, so nothing but evidence
+// ends its cluster. Such pods must be able to roll to --witness, so sim/deploys runs them beside the others.
 //
-// A pod is the place of one candidate, which outlasts its restarts. Outside Kubernetes that is a locked file.
+// A pod is the place of one candidate, which outlasts its restarts.
 //
 // Start reading with action.go, which says what is due, and founder.go, which says when a cluster may be founded.
 package witness

@@ -8,9 +8,9 @@ import (
 	"veche/raft"
 )
 
-// Query implements diskless.Exchange.
+// Query returns whom to ask next.
 func (n *Node) Query(now Time) diskless.Query {
-	q := n.NextQuery(now)
+	q := n.NextQuery()
 	if q.Purpose != diskless.Search {
 		return q
 	}
@@ -27,7 +27,8 @@ func (n *Node) Query(now Time) diskless.Query {
 	return q
 }
 
-// Replied implements diskless.Exchange. A survey needs the answer of any cluster.
+// Replied records the Status with which an address has answered, and returns the Reply for Done.
+// A survey needs the answer of any cluster.
 func (n *Node) Replied(now Time, addr string, c *Status) Reply {
 	n.Hear(now, c)
 	other := *c
@@ -35,7 +36,7 @@ func (n *Node) Replied(now Time, addr string, c *Status) Reply {
 	return Reply{Addr: addr, Status: other}
 }
 
-// Done implements diskless.Exchange.
+// Done records the replies to a Query, unless it was outdated.
 func (n *Node) Done(q diskless.Query, replies []Reply) {
 	if replyAt(replies, n.masterAt).Refused {
 		n.masterAt = "" // no master is there to be waited for
@@ -43,19 +44,16 @@ func (n *Node) Done(q diskless.Query, replies []Reply) {
 	n.Finish(q, replies)
 }
 
-// Asked implements diskless.Exchange. A candidate with a witness pledges itself unasked.
-func (n *Node) Asked(now Time, c *Status) { n.Hear(now, c) }
-
-// Holds implements diskless.Exchange.
+// Holds reports whether the answer to a Status may wait, since it has no news.
 func (n *Node) Holds(now Time, c *Status) bool {
 	if c.Pod != nil && (c.Pod.Grants < n.grants || n.lags(now, c.Pod)) {
 		return false
 	}
-	return n.Current(now, c)
+	return n.Current(c)
 }
 
 // Describe implements diskless.Source.
-func (n *Node) Describe(now Time, own, _ *Status) {
+func (n *Node) Describe(now Time, own *Status) {
 	p := &diskless.PodStatus{
 		Answer: n.answer(now),
 		Epoch:  n.known.Epoch, Wants: n.wants, Grants: n.grants, Template: n.template, Restarted: n.restarted,
@@ -82,8 +80,7 @@ func (n *Node) answer(now Time) roster.Answer {
 
 // Hear records the Status of another candidate, whether it has asked or answered.
 func (n *Node) Hear(now Time, c *Status) {
-	counts := c.Pod != nil && n.hearRoster(now, c)
-	n.Accept(now, c, diskless.Trust{Ignored: !counts, Client: c.Addr == ""})
+	n.Accept(now, c, c.Pod != nil && n.hearRoster(now, c))
 }
 
 // hearRoster records the PodStatus of another candidate. It reports whether the rest of the Status counts.
@@ -121,7 +118,7 @@ func (n *Node) hearRenewals(now Time, c *Status) {
 	p := c.Pod
 	switch {
 	case p.Epoch != n.known.Epoch:
-		n.stale = n.stale || p.Epoch != 0 && !n.Leads(now)
+		n.stale = n.stale || p.Epoch != 0 && !n.Leads()
 		return
 	case p.Renews:
 		if n.stale = n.stale || !n.known.Timed(); n.believesRenewal(p) {

@@ -29,12 +29,12 @@ const (
 	diskSilent    Refusal = "the disk of this candidate does not answer"
 	podUnlisted   Refusal = "Kubernetes no longer has the pod of this candidate"
 	rivalHolds    Refusal = "another leader election renews the witness"
-	outsiderDials Refusal = "a cluster without a witness dials this candidate, or may be about to"
+	outsiderDials Refusal = "a cluster without a witness dials this candidate"
 	olderFirst    Refusal = "this candidate has restarted, and an older one can found the cluster"
 )
 
 // Surveyed records the pods that were listed after the latest Read, and the replies of the Respondents.
-// date is in microseconds. Unless there is a Refusal, the caller sees to Duty, and then writes the result in the
+// date is in microseconds. Unless there is a Refusal, the caller sees to the Seat, and then writes the result in the
 // place of what it has read.
 func (n *Node) Surveyed(now Time, date int64, pods []roster.Pod, replies []Reply) (*roster.Roster, Refusal) {
 	expired := n.outwaited(now)
@@ -43,7 +43,7 @@ func (n *Node) Surveyed(now Time, date int64, pods []roster.Pod, replies []Reply
 	}
 	n.pauseSurveys(now, len(replies))
 	s := n.evidence(now, pods, replies)
-	if !expired && n.Leads(now) {
+	if !expired && n.Leads() {
 		n.noteSuccessors(now, s, replies)
 		return nil, stillVotes
 	}
@@ -99,7 +99,7 @@ func (n *Node) Deadline() Time {
 		return 0
 	}
 	if n.Seat == nil {
-		at += n.turn(n.crowd()) // the others find the first one's cluster
+		at += n.turn(n.Crowd()) // the others find the first one's cluster
 	}
 	if n.unfit {
 		at += watchStanding + watchSpread // so that a healthy candidate is first

@@ -51,7 +51,7 @@ func (n *Node) unrecorded(now Time) bool {
 // toRecord returns what a leader has to record for its next change of members, or false while a change is under way.
 func (n *Node) toRecord(now Time) (c roster.Cluster, changes []raft.Change, ok bool) {
 	m := &n.Member
-	if !n.Leads(now) || m.ConfigIndex > m.Commit || len(m.Config.Outgoing) > 0 {
+	if !n.Leads() || m.ConfigIndex > m.Commit || len(m.Config.Outgoing) > 0 {
 		return c, nil, false
 	}
 	c = roster.Cluster{Term: m.Term, Voters: n.votersOf(&m.Config), TTL: n.wants, Revision: m.Revision}

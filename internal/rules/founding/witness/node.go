@@ -68,10 +68,7 @@ func NewNode(s diskless.Settings, own Settings, random uint64, now Time) *Node {
 	return n
 }
 
-// Rules returns the part of the Node that does not depend on its evidence.
-func (n *Node) Rules() diskless.Rules { return diskless.Rules{Node: n.Node, Exchange: n} }
-
-// Timed reports whether the candidate's member stops without cover. It is false with --peers kubernetes:.
+// Timed reports whether the candidate's member stops without cover. See the package's comment.
 func (n *Node) Timed() bool { return n.own.Timeout != roster.NoTimeout }
 
 // allTimed reports whether the candidate is Timed, and knows of no member that is not.
@@ -95,11 +92,11 @@ func (n *Node) Steward(master, unfit bool) { n.master, n.unfit = master, unfit }
 // Tested records that a file was synced to the candidate's disk at some time.
 func (n *Node) Tested(at Time) { n.tested = at }
 
-// Traits implements diskless.Source.
-func (n *Node) Traits(Time) diskless.Traits {
+// News implements diskless.Source.
+func (n *Node) News() diskless.News {
 	news := diskless.News{Epoch: n.known.Epoch, Wants: n.wants, Grants: n.grants, Revivals: n.revivals}
 	news.Master = n.master && n.Seat != nil
-	return diskless.Traits{Crowd: n.crowd(), News: news}
+	return news
 }
 
 // NextID implements diskless.Source.
@@ -111,8 +108,8 @@ func (n *Node) NextID() diskless.CandidateID {
 	return n.ID + 1
 }
 
-// crowd returns about how many candidates there are, or 0 if that is unknown.
-func (n *Node) crowd() int { return cmp.Or(n.Followers, n.podCount) }
+// Crowd returns about how many candidates there are, or 0 if that is unknown.
+func (n *Node) Crowd() int { return cmp.Or(n.Followers, n.podCount) }
 
 // voter returns the candidate as a Roster would name it.
 func (n *Node) voter() roster.Voter {

@@ -68,8 +68,8 @@ func whySilent(name string, s *roster.Survey, replies []Reply) string {
 
 // few joins the first of some names.
 func few(names []string) string {
-	if len(names) > diskless.VotersMax {
-		return strings.Join(names[:diskless.VotersMax], ", ") + ", and " + strconv.Itoa(len(names)-diskless.VotersMax) +
+	if len(names) > diskless.NamedMax {
+		return strings.Join(names[:diskless.NamedMax], ", ") + ", and " + strconv.Itoa(len(names)-diskless.NamedMax) +
 			" more"
 	}
 	return strings.Join(names, ", ")

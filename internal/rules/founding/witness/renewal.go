@@ -52,8 +52,8 @@ func (n *Node) mayRenew(now Time) bool {
 // serves reports whether the candidate leads a cluster that works. Any other must make way for a successor.
 func (n *Node) serves(now Time) bool {
 	m := &n.Member
-	switch _, runs := n.Duty(now); {
-	case !runs, m.Role != raft.Leader, !m.Confirmed:
+	switch {
+	case n.Seat == nil, m.Role != raft.Leader, !m.Confirmed:
 		return false
 	case !m.Opened:
 		return now < n.Begun+openMax
@@ -99,7 +99,7 @@ func (n *Node) Heir(now Time) raft.NodeID {
 	voters := n.Member.Config.Voters
 	next := slices.Index(voters, n.Member.Self) + 1 // each gets its turn, since one that reads may be unable to write
 	for _, id := range slices.Concat(voters[next:], voters[:next]) {
-		if n.Leads(now) && id != n.Member.Self && n.readers[id] > failed {
+		if n.Leads() && id != n.Member.Self && n.readers[id] > failed {
 			return id
 		}
 	}

@@ -43,7 +43,7 @@ func (n *Node) Lists(now Time) bool {
 	case n.expired(now):
 		return true // a pod may have other settings
 	}
-	return n.Leads(now) || n.counts(now)
+	return n.Leads() || n.counts(now)
 }
 
 // Voters returns the pods that the list for a survey must have, if they exist.
@@ -101,7 +101,7 @@ func (n *Node) asksAfterDeadline(p roster.Pod) bool {
 	return !slices.Contains(n.Voters(), p.InstanceID) && (p.Template == "" || p.Template != n.template)
 }
 
-// recorded returns the addresses of the voters in the latest Roster, unless they have stopped or are strangers.
+// recorded returns the addresses of the voters in the latest Roster, unless they have stopped.
 func (n *Node) recorded() (addrs []string) {
 	if n.known.Closed {
 		return nil

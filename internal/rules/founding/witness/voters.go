@@ -7,23 +7,22 @@ import (
 
 // Policy implements diskless.Source.
 func (n *Node) Policy() diskless.Policy {
-	p := diskless.Policy{Size: 3, Pairs: n.pairs(), Epoch: n.known.Epoch}
-	p.DropsSilent, p.DropsAiling = true, n.read.Pairs(n.seatID())
+	p := diskless.Policy{Size: 3, Pairs: n.pairs(), DropsAiling: n.read.Pairs(n.seatID()), Epoch: n.known.Epoch}
 	if n.onTwoMachines() {
 		p.Size = 2
 	}
 	return p
 }
 
-// Admission implements diskless.Source. A candidate gets no vote if its version seems to keep crashing.
-func (n *Node) Admission(r *diskless.Report) diskless.Admission {
+// Admits implements diskless.Source. A candidate gets no vote if its version seems to keep crashing.
+func (n *Node) Admits(r *diskless.Report) bool {
 	switch leaving := n.Office.Leaving; {
 	case r.Pod == nil, !r.Pod.Restarted, n.proven(r):
-		return diskless.Admitted
+		return true
 	case leaving != 0 && r.Last-leaving >= resortAfter:
-		return diskless.Admitted // it is the last resort of a leader that leaves
+		return true // it is the last resort of a leader that leaves
 	}
-	return diskless.Barred
+	return false
 }
 
 // proven reports whether a candidate has the leader's version, or has run for long.
@@ -31,7 +30,7 @@ func (n *Node) proven(r *diskless.Report) bool {
 	return r.Pod.Template == n.template || r.Age >= probation
 }
 
-// pairs reports whether a lone voter takes a second one. With a roster, either of two can go on alone.
+// pairs reports whether a lone voter takes a second one. Either of two can go on alone.
 // Without a timeout that ends their cluster, so a version that is being deployed must not get that vote at once.
 func (n *Node) pairs() bool {
 	crashes := n.restarted && n.Heard-n.Started < probation

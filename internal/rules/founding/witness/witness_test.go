@@ -60,7 +60,7 @@ func witnessedMember(voters, learners string) (*Node, diskless.Local) {
 	n.ID = diskless.CandidateID(voterIn("a").ID) - 1
 	n.Unseat()
 	view := diskless.View{Cluster: raft.ClusterID{1}, Term: 2, Config: c, Revision: 50, Epoch: 9}
-	n.Accept(1, &Status{Addr: n.Addr, View: view}, diskless.Trust{})
+	n.Accept(1, &Status{Addr: n.Addr, View: view}, true)
 	status := raft.Status{Self: n.Seat.ID, Cluster: raft.ClusterID{1}, Term: 3, Config: c}
 	return n, diskless.Local{Status: status, Opened: true, Revision: 50}
 }
