@@ -68,7 +68,9 @@ type setup struct {
 // Run simulates one seed, and returns the first broken promise. trace, if not nil, is told what happens.
 func Run(seed uint64, trace func(format string, args ...any)) (Result, error) {
 	w := &world{
-		site:    site{rand: rand.New(rand.NewPCG(seed, 0)), trace: trace, members: map[raft.NodeID]*member{}, result: Result{}},
+		site: site{
+			rand: rand.New(rand.NewPCG(seed, 0)), trace: trace, members: map[raft.NodeID]*member{}, result: Result{},
+		},
 		weather: weather{newcomers: anywhere},
 		ledger:  ledger{views: map[uint64]diskless.View{}, seated: map[raft.NodeID]bool{}},
 	}

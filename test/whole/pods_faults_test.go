@@ -89,7 +89,9 @@ func (w *workload) withoutAPI(step func()) {
 // outages returns the faults in which the API server refuses requests.
 func (w *workload) outages() []func() {
 	k := w.k
-	return []func(){k.Down, k.RotateAuthority, func() { k.Forbid("list", "pods") }, func() { k.ForbidWrites(w.machines...) }}
+	return []func(){
+		k.Down, k.RotateAuthority, func() { k.Forbid("list", "pods") }, func() { k.ForbidWrites(w.machines...) },
+	}
 }
 
 // healAPI gives no rights that the pods are to lack.

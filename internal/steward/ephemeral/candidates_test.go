@@ -16,6 +16,7 @@ import (
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/service/api"
+	"veche/internal/steward/ephemeral"
 	"veche/internal/sys/network"
 	"veche/internal/sys/secret"
 )
@@ -157,7 +158,8 @@ func TestCandidates_OutwaitListedVoters(t *testing.T) {
 	})
 }
 
-// Goal: a candidate with another token does not enter the cluster. Method: there is no secret, which would bind the token.
+// Goal: a candidate with another token does not enter the cluster.
+// Method: there is no secret, which would bind the token.
 func TestCandidates_KeepToTheirToken(t *testing.T) {
 	testbed.Virtual(t, 0, func(bed *testbed.Cluster) {
 		w := &workload{Cluster: bed, k: bed.AddKubernetes()}
@@ -168,5 +170,31 @@ func TestCandidates_KeepToTheirToken(t *testing.T) {
 		w.Pass(5 * time.Second)
 		green.App().AwaitUnready(`--cluster-token "blue"`, `--cluster-token "green"`)
 		w.settle(blue)
+	})
+}
+
+// Goal: a candidate founds no cluster while one of the last release's ephemeral lists serves and asks it.
+// Method: the test sends what a member of such a list does.
+func TestCandidates_OutwaitAnEphemeralList(t *testing.T) {
+	withWitness(t, 0, func(w *workload, _ []*testbed.Member) {
+		m := w.start(w.create(testbed.Pod{Unlabelled: true}))
+		client := &http.Client{Transport: &http.Transport{DialContext: ephemeral.Dialer(w.Keys), DisableKeepAlives: true}}
+		tell := func(text string, want int) {
+			body := strings.NewReader(text)
+			req, err := http.NewRequestWithContext(w.Context(), http.MethodPost, "http://"+m.PeerAddr(), body)
+			testenv.Check(w, err)
+			res, err := client.Do(req)
+			testenv.Check(w, err)
+			if testenv.Check(w, res.Body.Close()); res.StatusCode != want {
+				w.Fatalf("the answer to %s is %s", text, res.Status)
+			}
+		}
+		tell(`{"Card": {}}`, http.StatusBadRequest)
+		for range 20 {
+			tell(`{"Scope": "a list", "Card": {"Badge": 7, "Live": true, "Name": "old"}}`, http.StatusConflict)
+			w.foundsNothing(time.Second)
+		}
+		m.MustLog("the member old", "dials this candidate")
+		w.electsWithin(m, 11*time.Second, 20*time.Second)
 	})
 }

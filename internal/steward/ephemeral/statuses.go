@@ -87,9 +87,7 @@ func (n *Node) ask(ctx context.Context, addr string, q request) diskless.Reply {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	r := diskless.Reply{Addr: addr}
-	if addr == q.Status.Addr { // a NAT may not lead back
-		r.Status = n.answer(ctx, &q)
-	} else if err := n.post(ctx, addr, &q, &r.Status); err != nil {
+	if err := n.post(ctx, addr, &q, &r.Status); err != nil {
 		other, foreign := errors.AsType[otherScope](err)
 		if foreign && n.sharesWitness(other.scope) { // the witness keeps the two clusters apart
 			return diskless.Reply{Addr: addr, Error: n.explain(err), Distrusted: true}

@@ -165,7 +165,9 @@ func TestSpread_OverMachines(t *testing.T) {
 			w.Errorf("there were %d warnings", w.logged(warning))
 		}
 		others := w.startAll(w.createOn("cd"))
-		w.awaitRoster(func(r roster.Roster) bool { return r.Next == nil && len(r.Voters) == 3 && len(w.voters(others)) == 2 })
+		w.awaitRoster(func(r roster.Roster) bool {
+			return r.Next == nil && len(r.Voters) == 3 && len(w.voters(others)) == 2
+		})
 		killAll(first)
 		w.electsWithin(others[0], 0, 5*time.Second)
 		others[0].MustHave("kept", "yes")

@@ -49,6 +49,7 @@ func TestAwaits(t *testing.T) {
 	b, c, d := hears("b", Stay), hears("c", Stay), hears("d", Stay)
 	bLeaves, cLeaves, dLeaves := hears("b", Leave), hears("c", Leave), hears("d", Leave)
 	unreached := func(n *Node) { n.Finish(Query{Purpose: Call}, []Reply{{Addr: "d", Error: "no answer in time"}}) }
+	foreign := func(n *Node) { n.Finish(Query{Purpose: Call}, []Reply{{Addr: "d", Foreign: true}}) }
 	uncommitted := func(n *Node) { n.Member.ConfigIndex = n.Member.Commit + 1 }
 	unaddressed := &Status{Answer: Answer{ID: 41}, Name: "d"}
 	stranger := &Status{Answer: Answer{ID: 41, Live: true}, Addr: "d", View: View{Cluster: raft.ClusterID{2}, Term: 1}}
@@ -74,6 +75,7 @@ func TestAwaits(t *testing.T) {
 		"one that has left":        {"a", events{dLeaves, d}, early, ""},
 		"one that was killed":      {"a", events{hearsAgo(ContactMax+1, statusAt("d", Stay))}, early, ""},
 		"another deployment":       {"a", events{hearsAgo(0, stranger)}, early, ""},
+		"one with other settings":  {"a", events{hearsAgo(1, statusAt("d", Retire)), foreign}, early, ""},
 		"one of three":             {"abc", events{b, c}, early, ForRemoval},
 		"the two others suffice":   {"abc", events{b, c}, late, ""},
 		"they may not know that":   {"abc", events{b, c, uncommitted}, late, ForRemoval},

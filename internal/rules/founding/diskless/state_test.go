@@ -91,3 +91,14 @@ func TestNode_Deployed(t *testing.T) {
 		}
 	}
 }
+
+// Goal: a message names only the first few addresses that have not answered.
+func TestSilence(t *testing.T) {
+	replies := []Reply{{Addr: "a", Status: *statusAt("a", Stay)}}
+	for _, addr := range letters("hgfedcb") {
+		replies = append(replies, Reply{Addr: addr, Error: "no"})
+	}
+	if got := Silence(replies); got != "waiting for b: no; c: no; d: no; e: no; f: no; and 2 more" {
+		t.Errorf("it says %q", got)
+	}
+}

@@ -51,10 +51,8 @@ func (n *Node) Readiness(now Time) (diskless.State, string) {
 	case n.Seat != nil && now < n.Begun:
 		return diskless.Starting, "this candidate has founded a cluster, and waits " + diskless.Seconds(n.Begun-now) +
 			" more, until any earlier master has ended"
-	case n.failure != "" && n.Timed():
-		return diskless.Stuck, "this candidate knows no leader, and cannot use the witness: " + n.failure
 	case n.failure != "":
-		return diskless.Stuck, "this candidate knows no leader, and cannot use Kubernetes: " + n.failure
+		return diskless.Stuck, "this candidate knows no leader, and cannot use the witness: " + n.failure
 	case n.outsiderServes(now):
 		return diskless.Stuck, "the member " + n.outsider.Name + " at " + n.outsider.Addr +
 			" dials this candidate, and its cluster has no witness; " +

@@ -91,3 +91,23 @@ func TestSurvey_NeedsEvidenceWithoutATimeout(t *testing.T) {
 		t.Errorf("with one pod left it writes %+v, since %q", r, why)
 	}
 }
+
+// Goal: beside a Roster without a timeout, a lone voter gives the second vote to another version only if that is
+// the better one. The loss of either of such a pair would end its cluster.
+func TestPolicy_PairsWithoutATimeout(t *testing.T) {
+	for name, row := range map[string]struct {
+		template         string
+		restarted, pairs bool // the leader has restarted
+	}{
+		"its own version": {ownPod.Template, false, true},
+		"another version": {"v2", false, false},
+		"its own crashes": {"v2", true, true},
+	} {
+		n, _ := witnessedLeader("a", "")
+		other := reportOf("b", roster.NoTimeout)
+		n.restarted, other.Age, other.Pod.Template = row.restarted, 0, row.template
+		if n.Hear(renewedAt, other); n.Policy().Pairs != row.pairs {
+			t.Errorf("%s: both vote: %v", name, !row.pairs)
+		}
+	}
+}
