@@ -42,7 +42,6 @@ type Facts struct {
 
 	Heard     Time                // when the leader's latest Status arrived
 	Followers int                 // Crowd in that Status
-	LeaderAt  string              // Addr in that Status
 	Sightings map[string]Sighting // of the others, by address
 }
 
@@ -183,7 +182,7 @@ func (n *Node) Accept(now Time, c *Status, trusted bool) {
 		n.leader, n.Followers = c.Addr, c.Crowd
 		n.settled = n.settled || c.Spare && n.able(now)
 		n.voteBackoff.begin(now)
-		n.findLeader(now, c.Addr)
+		n.findLeader(now)
 		if n.Seat == nil && !n.guest {
 			n.Unseat()
 		}
@@ -194,9 +193,9 @@ func (n *Node) Accept(now Time, c *Status, trusted bool) {
 	n.meet(now, c)
 }
 
-// findLeader ends a search, since there is a leader at an address.
-func (n *Node) findLeader(now Time, addr string) {
-	n.Heard, n.LeaderAt, n.Trouble, n.left = now, addr, "", ""
+// findLeader ends a search, since there is a leader.
+func (n *Node) findLeader(now Time) {
+	n.Heard, n.Trouble, n.left = now, "", ""
 }
 
 // ForgetLeader begins a new search, since the cluster was replaced.

@@ -59,8 +59,8 @@ func (o *Office) note(now Time, c *Status) {
 	r.Place, r.Shy, r.Pod = c.Place, c.Shy, c.Pod
 }
 
-// Knows reports whether the candidate at an address has reported recently.
-func (o *Office) Knows(now Time, addr string) bool {
+// knows reports whether the candidate at an address has reported recently.
+func (o *Office) knows(now Time, addr string) bool {
 	for _, r := range o.Reports {
 		if r.Addr == addr && now-r.Last <= ContactMax {
 			return true
@@ -133,7 +133,7 @@ func (n *Node) Observe(now Time, m Local) {
 	n.Office.Informed = n.Office.Informed || now-n.Office.Since > ContactMax ||
 		n.gathered(now) && !slices.ContainsFunc(m.Config.Voters, unheard)
 	maps.DeleteFunc(n.Office.Reports, func(_ CandidateID, r *Report) bool { return now-r.Last > ContactMax })
-	maps.DeleteFunc(n.Office.Unreached, func(addr, _ string) bool { return !n.Office.Knows(now, addr) })
+	maps.DeleteFunc(n.Office.Unreached, func(addr, _ string) bool { return !n.Office.knows(now, addr) })
 	maps.DeleteFunc(n.Office.added, func(id raft.NodeID, _ Time) bool { _, member := m.Config.Member(id); return !member })
 	for _, x := range m.Config.Members {
 		n.Office.added[x.ID] = cmp.Or(n.Office.added[x.ID], now)
@@ -152,7 +152,7 @@ func (n *Node) Observe(now Time, m Local) {
 		}
 	}
 	if n.Leads() {
-		n.findLeader(now, n.Addr)
+		n.findLeader(now)
 	}
 }
 

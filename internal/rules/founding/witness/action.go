@@ -68,11 +68,11 @@ func (n *Node) watches(now Time) bool {
 	if n.changed && n.Crowd() <= fewWatchers {
 		pause = watchRenewed
 	}
-	return n.Watching(now) && now-n.readAt >= pause
+	return n.watching(now) && now-n.readAt >= pause
 }
 
-// Watching reports whether the candidate reads the Roster every few seconds.
-func (n *Node) Watching(now Time) bool {
+// watching reports whether the candidate reads the Roster every few seconds.
+func (n *Node) watching(now Time) bool {
 	return n.Seat != nil || n.unserved(now) || n.failure != ""
 }
 
