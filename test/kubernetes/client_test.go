@@ -71,7 +71,6 @@ func TestClient_CreatesItsLease(t *testing.T) {
 	c.do("create", "serviceaccount", "default")
 	c.do("run", "voter", "--image=app")
 	c.enter("voter")
-	c.client.Creates = true
 	c.give("apply", c.mend(c.client.Read(c.Context())))
 	c.Await(func(ctx context.Context) error {
 		_, err := c.client.Read(ctx)
@@ -135,7 +134,7 @@ func (c *clientTrial) mendLacks() string {
 	if len(pods) != 2 || pods[1] != own || pods[0].Name != old || pods[0].Marked || pods[0].Template == own.Template {
 		c.Fatalf("the pod %+v sees %+v, want itself and %s", own, pods, old)
 	}
-	manifest := c.mend(c.client.Read(c.Context()))
+	const manifest = `&lease {apiVersion: coordination.k8s.io/v1, kind: Lease, metadata: {name: '123', labels: {veche/lease: '123'}}}`
 	c.give("apply", manifest)
 	return manifest
 }
@@ -156,7 +155,6 @@ func (c *clientTrial) compareVersions(manifest string) {
 	stale = c.read()
 	c.do("delete", "lease/123")
 	mustConflict(stale)
-	c.mend(c.client.Read(c.Context()))
 	c.give("apply", manifest)
 	mustConflict(stale)
 }

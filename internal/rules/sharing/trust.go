@@ -3,6 +3,7 @@ package sharing
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"veche/raft"
 )
@@ -97,6 +98,9 @@ func (t *Trust) difference(holder []Setting) string {
 func (s Setting) text() string {
 	if s.Value == "" {
 		return "no --" + s.Flag
+	}
+	if s.Flag == "peers" && strings.HasPrefix(s.Value, "kubernetes:") { // a witness with its port is compared under that name
+		return "the witness " + strconv.Quote(s.Value)
 	}
 	return "--" + s.Flag + "=" + strconv.Quote(s.Value)
 }

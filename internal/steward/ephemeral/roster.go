@@ -51,7 +51,6 @@ func newClerk(n *Node) (*clerk, *witness.Settings, error) {
 	// An application may hold a term from an earlier steward. The file lasts at least as long as the container.
 	mark, err := os.OpenFile(filepath.Join(filepath.Dir(n.seat.home.dir), "veche-pod-"+filepath.Base(api.Pod.UID)), os.O_CREATE|os.O_EXCL, 0o600)
 	settings.Instance, settings.First = api.Pod, err == nil && mark.Close() == nil && !w.Later
-	api.Creates = true
 	return c, settings, nil
 }
 

@@ -26,8 +26,6 @@ type Client struct {
 	Namespace string
 	Pod       roster.InstanceID
 	Server    string // host:port
-	// Creates makes Read create a Lease that is missing. It must be set before the first request.
-	Creates bool
 	// Patience raises the limits of a request, and of a pause that the server asks for. The same holds for it.
 	Patience time.Duration
 

@@ -124,7 +124,7 @@ func TestOpen_NamesTheServer(t *testing.T) {
 	})
 }
 
-// Goal: each missing right or object is named. Method: take them away in turn.
+// Goal: each missing right or label is named. Method: take them away in turn.
 func TestClient_NamesEachLack(t *testing.T) {
 	inPod(t, func(s *scene) {
 		s.k.ChangePod(s.a, testbed.Pod{Unlabelled: true})
@@ -137,8 +137,6 @@ func TestClient_NamesEachLack(t *testing.T) {
 		s.mustLack(s.write(1), "may not update the Lease job", "RoleBinding")
 		s.answer("PUT", 403, `{"kind": "Status", "reason": "Forbidden", "message": "a policy denies it"}`)
 		s.mustFail(s.write(1), "a policy denies it")
-		s.k.DeleteLease()
-		s.mustLack(errorOf(s.client.Read(s.ctx())), "has no Lease job", "kind: Lease")
 	})
 }
 

@@ -31,24 +31,13 @@ func (c *Client) lackOfLabel(own *pod) *Lack {
 	return &Lack{what + byPatching, "spec: {template: {" + patch + "}}"}
 }
 
-func (c *Client) lackOfLease() *Lack {
-	return &Lack{
-		c.fill("the namespace NAMESPACE has no Lease LEASE") + byApplying,
-		c.fill("&veche {apiVersion: coordination.k8s.io/v1, kind: Lease, metadata: {name: 'LEASE', namespace: 'NAMESPACE', labels: {LABEL: 'LEASE'}}}"),
-	}
-}
-
 // lackOfRight grants all rights at once, so that the operator does not meet one lack after another.
 func (c *Client) lackOfRight(q request) *Lack {
 	const head = "apiVersion: rbac.authorization.k8s.io/v1, metadata: {name: 'veche:LEASE:ACCOUNT', namespace: 'NAMESPACE'}"
-	verbs := "get, update"
-	if c.Creates {
-		verbs = "get, create, update"
-	}
 	return &Lack{
 		fmt.Sprintf("the service account %s may not %s %s", c.account, q.verb, q.object) + byApplying,
 		c.fill("&veche {apiVersion: v1, kind: List, items: [{kind: Role, " + head + ", rules: [" +
-			"{apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: ['LEASE'], verbs: [" + verbs + "]}, " +
+			"{apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: ['LEASE'], verbs: [get, create, update]}, " +
 			"{apiGroups: [''], resources: [pods], verbs: [get, list]}]}, {kind: RoleBinding, " + head + ", " +
 			"roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: 'veche:LEASE:ACCOUNT'}, " +
 			"subjects: [{kind: ServiceAccount, name: 'ACCOUNT', namespace: 'NAMESPACE'}]}]}"),

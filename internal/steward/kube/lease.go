@@ -29,7 +29,6 @@ type Lease struct {
 	// Revision is that of the roster in the object, even if that counts as blank. It is 0 if there is no credible one.
 	Revision int64
 	// Rival is the holder that the object names, unless it was written with the roster.
-	// It is empty unless the Client Creates.
 	Rival string
 	// RivalFor is the duration that a Rival has written into the object, and otherwise 0.
 	RivalFor roster.Millis
@@ -71,10 +70,10 @@ func (l *Lease) Version() string { return l.meta.UID + "/" + l.meta.ResourceVers
 // errAbsent says that the Lease does not exist.
 var errAbsent = errors.New("the Lease does not exist")
 
-// Read returns the latest version of the Lease.
+// Read returns the latest version of the Lease, and creates one that is missing.
 func (c *Client) Read(ctx context.Context) (*Lease, error) {
 	l, err := c.callLease(ctx, request{verb: "get"})
-	if errors.Is(err, errAbsent) && c.Creates {
+	if errors.Is(err, errAbsent) {
 		return c.create(ctx)
 	}
 	return l, err
@@ -138,10 +137,8 @@ func (c *Client) callLease(ctx context.Context, q request) (*Lease, error) {
 		Spec     *spec
 	}{Metadata: &l.meta, Spec: &l.spec}
 	switch err := c.call(ctx, q, &answer, &l.object); {
-	case isAbsent(err, "leases", c.lease) && c.Creates:
-		return nil, errAbsent
 	case isAbsent(err, "leases", c.lease):
-		return nil, c.lackOfLease()
+		return nil, errAbsent
 	case err != nil:
 		return nil, err
 	case answer.Kind != "Lease" || l.meta.UID == "" || l.meta.ResourceVersion == "":
@@ -154,9 +151,7 @@ func (c *Client) callLease(ctx context.Context, q request) (*Lease, error) {
 	} else {
 		l.Revision = r.StrayRevision()
 	}
-	if c.Creates {
-		l.findRival(&r)
-	}
+	l.findRival(&r)
 	return l, nil
 }
 

@@ -96,10 +96,9 @@ func TestRead_DistrustsARoster(t *testing.T) {
 	})
 }
 
-// Goal: a client that Creates makes a missing Lease, never replaces one, and names the right that it lacks for that.
+// Goal: a client makes a missing Lease, never replaces one, and names the right that it lacks for that.
 func TestRead_CreatesAMissingLease(t *testing.T) {
 	inPod(t, func(s *scene) {
-		s.client.Creates = true
 		before := s.read().Version()
 		s.k.DeleteLease()
 		if l := s.read(); !l.Roster.Blank() || l.Version() == before {

@@ -25,7 +25,6 @@ func closed(r *roster.Roster) { r.Closed, r.TTL = true, 0 }
 // Goal: another election shows as a Rival although it has the holder and the duration of the last roster.
 func TestRead_KnowsARivalOfAnyName(t *testing.T) {
 	inPod(t, func(s *scene) {
-		s.client.Creates = true
 		released := func() {
 			s.holds("app-0")
 			old := s.k.Copy()
@@ -69,7 +68,6 @@ func TestRead_KnowsARivalOfAnyName(t *testing.T) {
 // Goal: acquireTime and leaseTransitions change with the holder, and the count outlasts a time without one.
 func TestWrite_CountsTheHolders(t *testing.T) {
 	inPod(t, func(s *scene) {
-		s.client.Creates = true
 		expect := func(holder string, transitions int, acquires bool) {
 			s.Helper()
 			s.holds(holder)

@@ -72,7 +72,6 @@ func (s *Setting) readLease(ctx context.Context, t *Target, w config.Witness) (*
 		return nil, err
 	}
 	defer client.Close()
-	client.Creates = true // as the candidates do, so no error advises creating the Lease by hand
 	l, err := client.Peek(ctx)
 	if err != nil {
 		return nil, err
