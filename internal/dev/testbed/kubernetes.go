@@ -44,11 +44,6 @@ func (c *Cluster) AddKubernetes() *Kubernetes {
 	return k
 }
 
-// Peers returns the flag by which ephemeral candidates use the Lease.
-func (k *Kubernetes) Peers() string {
-	return fmt.Sprintf("--peers=kubernetes:%s:%d", LeaseName, peerPort)
-}
-
 // RotateTokens gives each pod a new token, and refuses the old ones.
 func (k *Kubernetes) RotateTokens() {
 	k.change("issues new tokens", func() {

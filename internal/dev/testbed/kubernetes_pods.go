@@ -22,7 +22,7 @@ type Pod struct {
 	Machine, Template string
 	Deployment, App   string   // if not the common ones; App is a label
 	Unlabelled        bool     // it lacks the label of the Lease
-	Args              []string // of its container; the flag of DNS.Peers shows a steward without the label
+	Args              []string // of its container; a flag with the peer port shows a steward without the label
 	Unscheduled       bool     // it has neither a machine nor an address
 	Unaddressed       bool     // the kubelet has not reported its address yet
 }

@@ -14,7 +14,7 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// A Store is what Kubernetes and Postgres have in common: a machine of its own, whose requests can be late.
+// A Store is the machine of the API server, whose requests can be late.
 type Store struct {
 	c      *Cluster
 	name   string // on the time line
