@@ -38,7 +38,7 @@ func TestVoters_DirectoriesShrink(t *testing.T) {
 		var size int64
 		for _, name := range segments {
 			if info, err := os.Stat(name); err == nil { // the voter may have deleted it
-				size += info.Size()
+				size += info.Sys().(*syscall.Stat_t).Blocks * 512 // it punches holes
 			}
 		}
 		return size < 16<<20
