@@ -8,8 +8,8 @@
 //	voters-edited.zip  voters after an edit of their list, with their history and its keys
 //	table.sql          a dump of the table of --store, whose history is in table.json
 //	library.zip        the same of next/program, which uses its library
-//	roster.json        the Lease of Kubernetes in each state, as its stewards have sent it in next/program/roster
-//	witness.json       the same with --witness
+//	witness.json       the Lease of Kubernetes in each state, as its stewards have sent it in next/program/roster
+//	roster.json        the same of pods without a witness, up to e475cb19
 //
 // That of the last release also has:
 //

@@ -19,9 +19,9 @@ import (
 
 // This file records what veche elect stores.
 
-// roster records the Lease and the row as the release's stewards send them to the servers of its test bed.
+// roster records the Lease as the release's stewards send it to the API server of its test bed.
 func (r recorder) roster(t *testing.T) {
-	out, err := filepath.Abs(filepath.Join("testdata", r.Commit, "roster.json"))
+	out, err := filepath.Abs(filepath.Join("testdata", r.Commit, "witness.json"))
 	check(t, err)
 	_, err = run(r.sources, "go", "test", "-vet=off", "-trimpath", "./program/roster", "-args", "-out", out)
 	check(t, err)

@@ -26,11 +26,12 @@ type rosterWrite struct {
 // Goal: today's stewards read the roster of a release whole, and write one that the release reads. Method: the
 // API server answers with what the release has sent, and writing that roster again must give the same request.
 func TestRoster_IsReadAndWrittenAsReleased(t *testing.T) {
-	for _, r := range releases.Since("a33fcf9c") {
-		inEachState(t, r.Commit+"/roster.json", func(c *testbed.Cluster, w rosterWrite) { rewritesRoster(c, w, false) })
+	// These are of pods with --peers kubernetes:, from which a deploy to the witness takes over.
+	for _, commit := range []string{"a33fcf9c", "958ec32f", "ff59c225", "e475cb19"} {
+		inEachState(t, commit+"/roster.json", rewritesRoster)
 	}
 	for _, r := range releases.Since("958ec32f") {
-		inEachState(t, r.Commit+"/witness.json", func(c *testbed.Cluster, w rosterWrite) { rewritesRoster(c, w, true) })
+		inEachState(t, r.Commit+"/witness.json", rewritesRoster)
 	}
 }
 
@@ -56,7 +57,7 @@ var date = regexp.MustCompile(`[-\d]{10}T[:\d]{8}\.\d{6}Z`)
 // added matches the fields that today's stewards write besides, and that the releases before ff59c225 ignore.
 var added = regexp.MustCompile(`"acquireTime":"[^"]+",|"leaseTransitions":\d+,|,\\"renewed\\":\\"[^"]+"`)
 
-func rewritesRoster(c *testbed.Cluster, released rosterWrite, witness bool) {
+func rewritesRoster(c *testbed.Cluster, released rosterWrite) {
 	k, pod, sent := c.AddKubernetes(), c.Add("pod"), make(chan rosterWrite, 1)
 	k.AddPod(pod, testbed.Pod{})
 	k.Intercept(func(w http.ResponseWriter, q *http.Request) bool {
@@ -71,7 +72,6 @@ func rewritesRoster(c *testbed.Cluster, released rosterWrite, witness bool) {
 	client, err := kube.Open(k.Platform(pod), testbed.LeaseName, 7000)
 	check(c, err)
 	defer client.Close()
-	client.Creates = witness
 	read, err := client.Read(c.T.Context())
 	check(c, err)
 	equal(c, "the roster", meaning(read.Roster), released.Means)

@@ -1,4 +1,4 @@
-// Package roster writes roster.json, witness.json and row.json with the stewards and the test bed of a release.
+// Package roster writes witness.json with the stewards and the test bed of a release.
 package roster
 
 import (
@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"sync"
 	"testing"
 
@@ -18,7 +17,7 @@ import (
 	"veche/internal/rules/founding/roster"
 )
 
-var out = flag.String("out", "roster.json", "the first file to write; the others go beside it")
+var out = flag.String("out", "witness.json", "the file to write")
 
 // A write is a request that updates the Lease.
 type write struct {
@@ -58,17 +57,13 @@ func meaning(r roster.Roster) string {
 
 func TestRecord(t *testing.T) {
 	testenv.Isolate()
-	for name, states := range map[string]any{
-		filepath.Base(*out): leases(t, false), "witness.json": leases(t, true),
-	} {
-		text, err := json.MarshalIndent(states, "", "\t")
-		testenv.Check(t, err)
-		testenv.Check(t, os.WriteFile(filepath.Join(filepath.Dir(*out), name), append(text, '\n'), 0o644))
-	}
+	text, err := json.MarshalIndent(leases(t), "", "\t")
+	testenv.Check(t, err)
+	testenv.Check(t, os.WriteFile(*out, append(text, '\n'), 0o644))
 }
 
-// leases returns the first write in each state, with --witness or with --peers.
-func leases(t *testing.T, witness bool) map[string]write {
+// leases returns the first write in each state.
+func leases(t *testing.T) map[string]write {
 	var mu sync.Mutex // guards: writes
 	writes := map[string]write{}
 	testbed.Virtual(t, 0, func(c *testbed.Cluster) {
@@ -93,15 +88,11 @@ func leases(t *testing.T, witness bool) map[string]write {
 			}
 			return false
 		})
-		flags := []string{"--ephemeral", k.Peers()}
-		if witness {
-			k.DeleteLease()
-			flags = []string{k.Witness()}
-		}
+		k.DeleteLease()
 		for i := range 3 {
 			m := c.Add(fmt.Sprint("app-", i))
 			k.AddPod(m, testbed.Pod{})
-			m.Elect(append(flags, "--insecure-i-understand")...).MustHear("hello 1")
+			m.Elect(k.Witness(), "--insecure-i-understand").MustHear("hello 1")
 		}
 		beginTwice(c, k.Roster)
 		for _, m := range c.Members {
