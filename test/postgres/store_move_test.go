@@ -64,6 +64,7 @@ func TestStore_MovesFromTheWitnessAndBack(t *testing.T) {
 }
 
 // Goal: the commands of CHANGELOG.md carry the records of once from the witness to the store, and no other keys.
+// They also carry them back.
 func TestStore_TakesTheKeysOfOnce(t *testing.T) {
 	g := newStoreTeam(t)
 	g.store = false
@@ -85,10 +86,19 @@ func TestStore_TakesTheKeysOfOnce(t *testing.T) {
 	g.elect(next)
 	next.MustLog("candidates with the witness")
 	g.signalAll(old, syscall.SIGTERM)
-	g.masterAfter(master)
+	master = g.masterAfter(master)
 	g.run("get migrate.done", 0, "done")
 	g.run("get --prefix --keys-only -- -a", 0, `-a b\.done`)
 	g.run("get --prefix --count-only cursor", 0, "0")
+
+	g.signalAll(next, syscall.SIGTERM)
+	g.store = false
+	old = g.add("back")
+	g.startWithWitness(old)
+	g.masterAfter(master)
+	shell(steps[1] + `while IFS= read -r key; do veche put --endpoints 10.0.0.1:7000 -- "$key" done; done <once.keys
+		cp once.keys before.keys
+		` + steps[0] + "test -s once.keys; cmp before.keys once.keys")
 }
 
 // Goal: a team may drop the witness's table after the move. If candidates with a witness come later, they wait.

@@ -29,7 +29,8 @@ func CheckPeers(text string) error {
 func CheckWitness(source, text string) error {
 	if postgres.IsURL(text) {
 		return cli.Usagef("%s names PostgreSQL, which can no longer be the witness. Give the same URL to --store or "+
-			"VECHE_STORE, and keep the candidates' --witness-name. %s", source, Changelog)
+			"VECHE_STORE, and keep the candidates' --witness-name. In a package, replace the setting witness by store, "+
+			"and keep witness_name. %s", source, Changelog)
 	}
 	return nil
 }

@@ -204,8 +204,8 @@ convert(Key, Value) when Key =:= priority; Key =:= spread; Key =:= crash_pause -
 convert(Key, _Value) when Key =:= ephemeral; Key =:= expect; Key =:= dns_delay ->
     refuse(
         removed_setting,
-        "the setting ~s was removed. Use store with PostgreSQL, witness on Kubernetes, or nodes on fixed machines. "
-        "CHANGELOG.md has the steps, and says when all nodes must stop first",
+        "the setting ~s was removed, so take it out. Use store with PostgreSQL, witness on Kubernetes, or nodes on "
+        "fixed machines. CHANGELOG.md has the steps, and says when all nodes must stop first",
         [Key]
     );
 convert(local, Value) ->
