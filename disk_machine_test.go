@@ -8,11 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -561,13 +563,15 @@ func TestDisk_ReplacesAMachineInMemory(t *testing.T) {
 }
 
 // Goal: a failing disk stops its member, is no result, and is no reason to skip a command.
+// The error of a full disk needs no ErrDisk for that.
 func TestDisk_ErrorStopsTheMember(t *testing.T) {
-	for _, failing := range []string{"apply x", "set"} {
+	marked, plain := fmt.Errorf("%w: %w", ErrDisk, errNoRoom), errors.Join(errNoRoom, &fs.PathError{Err: syscall.ENOSPC})
+	for failure, failing := range map[error]string{marked: "apply x", errNoRoom: "set", plain: "apply x"} {
 		withLedgers(t, "a", func(t *testing.T, w *ledgers) {
 			w.Close("a")
 			w.l["a"].step = func(step string) error {
 				if step == failing {
-					return fmt.Errorf("%w: %w", ErrDisk, errNoRoom)
+					return failure
 				}
 				return nil
 			}
