@@ -75,7 +75,7 @@ func (c *jobContext) end(cause error) {
 
 // run runs job while the lease lasts, and reports whether it ended because of the lease.
 func (n *Node) run(t Term, job func(context.Context, Term) error) (deposed bool, err error) {
-	t.job.programs.prepare(n)
+	t.job.programs.prepare(n, t.Token())
 	ended, watched := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(watched)

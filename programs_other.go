@@ -10,7 +10,7 @@ import (
 
 type termPrograms struct{}
 
-func (*termPrograms) prepare(*Node) {}
+func (*termPrograms) prepare(*Node, uint64) {}
 
 func (*termPrograms) start(*exec.Cmd) error { return errors.ErrUnsupported }
 

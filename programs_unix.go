@@ -16,6 +16,7 @@ import (
 // termPrograms are those that Term.Start has started.
 type termPrograms struct {
 	node   *Node
+	token  uint64
 	groups pgroup.Groups
 	warned sync.Once
 
@@ -24,8 +25,8 @@ type termPrograms struct {
 }
 
 // prepare must precede the first start.
-func (p *termPrograms) prepare(n *Node) {
-	p.node = n
+func (p *termPrograms) prepare(n *Node, token uint64) {
+	p.node, p.token = n, token
 	if n.transport == nil || !process.Guarded {
 		return
 	}
@@ -79,7 +80,9 @@ func (p *termPrograms) review() {
 
 // kill kills the programs and their descendants, and reports whether they have ended within a time.
 func (p *termPrograms) kill(within time.Duration) bool {
-	p.groups.Kill()
+	if p.groups.Kill() {
+		p.node.cfg.Logger.Warn(pgroup.KilledText, "token", p.token, "to_prevent", pgroup.KilledRemedy)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.marked != nil && p.marked.Kill(within) {

@@ -49,6 +49,7 @@ release_tools() {
   imports 'patroni.dcs.etcd3' || missing+=(patroni python3-etcd)
   imports 'tooz, fixtures, testtools' || missing+=(python3-tooz python3-fixtures python3-testtools)
   imports 'setuptools, pip, ensurepip, wheel' || missing+=(python3-{pip,venv,setuptools,wheel})
+  imports 'pytest' || missing+=(python3-pytest)
   imports 'psycopg2' || missing+=(python3-psycopg2)
   imports 'gunicorn, gevent' && command -v gunicorn >/dev/null || missing+=(gunicorn python3-gevent)
   command -v uwsgi_python3 >/dev/null || missing+=(uwsgi-plugin-python3) # without a service

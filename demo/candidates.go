@@ -71,7 +71,8 @@ func (c *candidates) start() (err error) {
 	}
 	for i, name := range candidateNames {
 		cmd := c.command(context.Background(), "elect", "job", "--name", name, "--peers", strings.Join(peers, ","),
-			"--listen-client", c.clients[i], "--cluster-token", cluster.Token, "--ttl", sceneTTL.String(), "--", "sh", "-c", jobScript, name)
+			"--listen-client", c.clients[i], "--cluster-token", cluster.Token, "--ttl", sceneTTL.String(),
+			"--data-dir", name+".veche", "--", "sh", "-c", jobScript, name)
 		if err := c.launch(name, cmd); err != nil {
 			return fmt.Errorf("start the candidate %s: %w", name, err)
 		}

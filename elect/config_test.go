@@ -18,8 +18,28 @@ func TestConfig_Args(t *testing.T) {
 		"elect|--stdio|--listen-peer=:1|--advertise-peer=h:2": {ListenPeer: ":1", AdvertisePeer: "h:2"},
 		"elect|--stdio|--ephemeral|--witness-timeout=1m0s":    {Witness: "kubernetes:app", WitnessTimeout: time.Minute},
 	} {
+		cfg.Overdue = func() {}
 		if got := strings.Join(cfg.args(), "|"); got != want {
 			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+// Goal: an overdue job ends its process, unless no other master can exist, or the application says otherwise.
+func TestConfig_KillsOverdue(t *testing.T) {
+	for name, c := range map[string]struct {
+		cfg  Config
+		want bool
+	}{
+		"default":           {Config{}, true},
+		"local":             {Config{Local: true}, false},
+		"local by flag":     {Config{Args: []string{"--local"}}, false},
+		"callback":          {Config{Overdue: func() {}}, false},
+		"turned off":        {Config{Args: []string{"--kill-overdue=false"}}, false},
+		"callback and flag": {Config{Overdue: func() {}, Args: []string{"--kill-overdue"}}, true},
+	} {
+		if got := c.cfg.killsOverdue(); got != c.want {
+			t.Errorf("%s: got %v", name, got)
 		}
 	}
 }

@@ -31,7 +31,9 @@ const (
 	attemptMin = 5 * time.Second
 	// repeatPause is how long Once waits before it repeats a request whose outcome is unknown.
 	repeatPause = 50 * time.Millisecond
-	// logWait bounds the wait for the line that tells why Config.Overdue is called, since the logger may be blocked.
+	// flushMax bounds the wait until a release has reached the steward. Only one that does not read delays that.
+	flushMax = time.Second
+	// logWait bounds the wait for a line that tells of an overdue job, since the logger may be blocked.
 	logWait = 5 * time.Millisecond
 	// stderrWait bounds the wait for descendants of a steward that keep its standard error open.
 	stderrWait = time.Second

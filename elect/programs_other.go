@@ -9,7 +9,8 @@ import (
 
 type programs struct{}
 
-// Kill does nothing on this system.
-func (*programs) Kill() {}
+func (*programs) kill(*term) {}
+
+func killOffspring() {}
 
 func (*term) startProgram(*exec.Cmd, string) error { return errors.ErrUnsupported }

@@ -20,6 +20,19 @@ import (
 // programs are those that Term.Start has started. They have a lock of their own.
 type programs struct{ pgroup.Groups }
 
+// kill kills the programs of t, and logs that if any still ran. The logger may be blocked.
+func (p *programs) kill(t *term) {
+	if p.Kill() {
+		briefly(func() {
+			t.link.steward.cfg.Logger.Warn(pgroup.KilledText,
+				"election", t.held.Election, "token", t.held.Token, "to_prevent", pgroup.KilledRemedy)
+		})
+	}
+}
+
+// killOffspring kills what this process has started in the ordinary way since it last held no term.
+func killOffspring() { pgroup.KillOffspring() }
+
 // startProgram starts a command. binder is the address in the line bind, if the steward has sent that.
 func (t *term) startProgram(cmd *exec.Cmd, binder string) error {
 	var unheld error

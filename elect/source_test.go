@@ -66,6 +66,7 @@ func TestConfig_ChoosesTheStore(t *testing.T) {
 		"Store cannot be combined with --local":                         {Store: "url", Local: true},
 		"either Store or Witness":                                       {Store: "url", Witness: "kind:a"},
 	} {
+		cfg.Overdue = func() {}
 		if got := fmt.Sprint(cfg.args()[2:], cfg.sourceVariables(), cfg.checkSource()); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %s", got, want)
 		}

@@ -137,7 +137,7 @@ func (t *term) release() {
 // killPrograms needs no lock.
 func (t *term) killPrograms() {
 	t.endStarts()
-	t.programs.Kill()
+	t.programs.kill(t)
 }
 
 // jobKey marks the contexts that derive from that of a term's job.

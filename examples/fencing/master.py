@@ -24,7 +24,8 @@ def append(database: psycopg2.extensions.connection, token: int, entry: str) -> 
 def main(endpoints: str, dsn: str) -> None:
     database = psycopg2.connect(dsn)
     database.autocommit = True
-    with veche.Steward(endpoints=endpoints) as steward:
+    # A paused process is usually killed. This one stands for a paused machine, or a delayed request.
+    with veche.Steward(endpoints=endpoints, kill_overdue=False) as steward:
         while True:
             with steward.lead("ledger") as term:
                 while term.valid():

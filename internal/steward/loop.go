@@ -12,6 +12,7 @@ import (
 	"veche/internal/service/lifelane"
 	"veche/internal/steward/backend"
 	"veche/internal/sys/process"
+	"veche/internal/sys/relay"
 )
 
 // job is what a steward serves. Its methods are called by the loop.
@@ -58,6 +59,7 @@ type loop struct {
 	broken  bool          // the command has failed at every start so far
 	excused election.Time // health checks that begin before it cannot fail
 	retired bool
+	writes  bool // a last request of the job is under way, and has its own time limit
 	closed  bool
 	left    election.Time // when it was first closed without terms; 0 before
 	err     error         // the first failure
@@ -97,7 +99,7 @@ func (l *loop) run(ctx context.Context, j job, start func()) error {
 	defer timer.Stop()
 	for {
 		wake := l.step()
-		if l.closed && !l.rules.Leading() {
+		if l.closed && !l.rules.Leading() && !l.writes {
 			by := l.leaveDeadline()
 			if l.rules.Finished() || l.now() >= by {
 				return l.err
@@ -180,6 +182,12 @@ func (l *loop) post(f func()) {
 
 // after has the loop call f after a time.
 func (l *loop) after(d time.Duration, f func()) { time.AfterFunc(d, func() { l.post(f) }) }
+
+// announce tells on standard error why the job of a term is killed. It waits for that only briefly.
+func (l *loop) announce(text string, t termID, facts ...any) {
+	l.cfg.Stderr.Error(text, append([]any{"election", t.election, "token", t.token}, facts...)...)
+	relay.Flush(l.cfg.Stderr, l.cfg.TTL/killDelays)
+}
 
 // close makes the steward leave all queues, and end once its terms are released.
 func (l *loop) close() {

@@ -140,6 +140,9 @@ func (p *programs) kill(name string) {
 		if p.pursue(name, t, p.cfg.Grace); p.terms[name] == t {
 			p.cfg.Log.Warn("programs of the term have not ended, so its release waits for up to a TTL", "election", name)
 		}
+		if t.Struck {
+			p.cfg.Log.Warn(pgroup.KilledText, "election", name, "token", t.token, "to_prevent", pgroup.KilledRemedy)
+		}
 	}
 }
 

@@ -1,13 +1,30 @@
 package steward
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"syscall"
 
 	"veche/internal/rules/chronicle"
 	"veche/internal/rules/election"
+	"veche/internal/sys/process"
 )
+
+const (
+	killedApplication = "the application was killed, since its job has outlasted its term"
+	keepApplication   = "kill_overdue=False in Python, Config.Overdue in Go, or else --kill-overdue=false turns the kill off"
+)
+
+// application is the process that a steward serves.
+type application struct {
+	app         *process.Ancestor // nil without proof of its death
+	killOverdue bool
+	overdue     map[termID]bool    // terms for whose jobs it is being ended
+	explained   termID             // the latest of those that has been announced
+	started     *process.Offspring // since it last held no term; may be nil
+	unmarkable  bool               // that has failed, and the log says so
+}
 
 // endsItself reports whether the application ends its own process when a job is overdue.
 func endsItself() bool { return os.Getenv(election.EndsItselfVariable) != "" }
@@ -20,19 +37,49 @@ func (s *stdio) checkKillOverdue() {
 	}
 }
 
-// endApplication carries out --kill-overdue, and records the term if the application's death is to be expected.
-func (s *stdio) endApplication(n election.Notice) {
-	switch err := s.app.Kill(); {
-	case err == nil:
-		s.cfg.LogLines.abandon()
-	case endsItself():
-		_ = s.app.Continue() // otherwise it ends when something else continues it
-		s.cfg.Log.Error("waiting for the application to end itself, since its job has not ended in time", "election", n.Election)
-	default:
-		s.cfg.Log.Error("the application cannot be killed, and its job may run beside the next master", "election", n.Election, "why", err)
+// noteOverdue carries out --kill-overdue. The term is not released meanwhile.
+func (s *stdio) noteOverdue(t termID) {
+	if !s.killOverdue {
 		return
 	}
-	s.overdue[termID{n.Election, n.Token}] = true
+	s.overdue[t] = true
+	s.catchUp(s.cfg.TTL/killDelays, func() { // this process may have been paused while the job ended in time
+		if s.overdue[t] {
+			s.endApplication(t)
+		}
+	})
+}
+
+// endApplication kills the application, or leaves that to the application itself.
+func (s *stdio) endApplication(t termID) {
+	err := errors.ErrUnsupported
+	if s.app != nil {
+		err = s.app.Killable()
+	}
+	switch {
+	case err == nil || errors.Is(err, syscall.ESRCH): // it may have ended itself
+		s.cfg.LogLines.abandon()
+		s.explainEnd(killedApplication, t) // first, since its container may end with it
+		_ = s.app.Kill()                   // only AwaitDeath tells that it has worked
+	case endsItself():
+		s.explainEnd("waiting for the application to end itself, since its job has outlasted its term", t)
+		if s.app != nil {
+			_ = s.app.Continue() // otherwise it ends when something else continues it
+		}
+	default:
+		s.cfg.Log.Error("the application cannot be killed, and its job may run beside the next master",
+			"election", t.election, "why", err)
+		delete(s.overdue, t)
+	}
+}
+
+// explainEnd tells why the application ends, unless it has. Its other terms are usually overdue too.
+func (s *stdio) explainEnd(text string, t termID) {
+	if s.overdue[s.explained] {
+		return
+	}
+	s.explained = t
+	s.announce(text, t, "to_prevent", "end the job when it is told to, or raise the TTL; "+keepApplication)
 }
 
 // deathOf returns why the terms of an application end that has not released them. In most languages, that is what
@@ -56,13 +103,25 @@ func deathOf(status syscall.WaitStatus, known bool) chronicle.Note {
 	return how
 }
 
-// applicationDied ends all terms.
+// noteDeath ends all terms, once it is known which of them the application has released itself.
+func (s *stdio) noteDeath(how chronicle.Note) {
+	s.cfg.LogLines.abandon()
+	if s.started == nil {
+		s.applicationDied(how)
+		return
+	}
+	s.catchUp(s.cfg.Grace, func() { s.applicationDied(how) })
+}
+
 func (s *stdio) applicationDied(how chronicle.Note) {
 	s.history.death = how
-	s.cfg.LogLines.abandon()
-	for t := range s.overdue {
-		s.cfg.Log.Error("the application was killed, since its job has not ended in time", "election", t.election)
+	for job := range s.rules.Jobs(s.now()) {
+		if t := (termID{job.Election, job.Token}); job.Overdue && s.killOverdue { // it may have ended itself
+			s.overdue[t] = true
+			s.explainEnd(killedApplication, t)
+		}
 	}
+	s.endOffspring()
 	clear(s.overdue)
 	s.rules.Died()
 	s.close()

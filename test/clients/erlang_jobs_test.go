@@ -96,7 +96,7 @@ func (e erlangNodes) logToATerminal() {
 	const onTerminal = `import os, pty, sys; os.dup2(os.pipe()[0], 0); sys.exit(pty.spawn(sys.argv[1:]) != 0)`
 	out := runIn(e.t, e.dir, append(e.env, "TERM=xterm"), python, "-c", onTerminal, "erl", "+sbwt", "none", "-pa", e.ebin, "-eval", fmt.Sprintf(`
 		application:load(veche), logger:set_application_level(veche, info),
-		application:set_env([{veche, [{peers, "a=%s"}, {name, a}, {ttl, nonsense}]}]),
+		application:set_env([{veche, [{peers, "a=%s"}, {name, a}, {data_dir, "a.veche"}, {ttl, nonsense}]}]),
 		{error, {{fatal, _}, _}} = application:start(veche),
 		application:set_env(veche, ttl, 300000), ok = application:start(veche),
 		{ok, ok} = veche:trans(job, fun() -> ok end, infinity),

@@ -51,7 +51,7 @@ func TestErlang_LostMachineStopsNoHealthyNode(t *testing.T) {
 	settings := listedPeers(t) + `, {ttl, 6000}`
 	var nodes []*erlangShell
 	for _, name := range []string{"a", "b", "c"} {
-		nodes = append(nodes, p.node(name, ebin, settings, "-kernel net_ticktime 600"))
+		nodes = append(nodes, p.node(name, ebin, settings+dataDir(name), "-kernel net_ticktime 600"))
 	}
 	master, others := nodes[0], nodes[1:]
 	for _, n := range nodes {
@@ -107,7 +107,7 @@ func TestErlang_DeployIntoNewDirectories(t *testing.T) {
 				own := filepath.Join(p.dir, "lib/veche-0.1.0/ebin")
 				must(t, os.CopyFS(own, os.DirFS(ebin)))
 				must(t, os.Mkdir(filepath.Join(p.dir, "releases"), 0o700))
-				n := p.node(name, own, settings)
+				n := p.node(name, own, settings+map[string]string{"peers": dataDir(name)}[kind])
 				n.is(fmt.Sprintf(`Mail = fun() -> {ok, spawn_link(file, write_file, [%q, "x", [append]])} end,
 					Once = #{id => mail, start => {erlang, apply, [Mail, []]}},
 					{ok, Mailer} = veche:start_child(#{name => mailing, child => Once, once => true}),
@@ -190,6 +190,9 @@ func TestErlang_ForgetRunsTheWorkAgain(t *testing.T) {
 func listedNodes(t *testing.T) string {
 	return `{nodes, [a@localhost, b@localhost, c@localhost]}, {port, ` + freePorts(t, "a", "b", "c") + `}`
 }
+
+// dataDir returns a further setting, for a directory below the working one.
+func dataDir(name string) string { return `, {data_dir, "` + name + `.veche"}` }
 
 func listedPeers(t *testing.T) string {
 	return fmt.Sprintf(`{peers, "a=%s,b=%s,c=%s"}`, testenv.FreeAddr(t), testenv.FreeAddr(t), testenv.FreeAddr(t))

@@ -130,7 +130,7 @@ func TestErlang_CrashPauseKeepsTheMajority(t *testing.T) {
 	settings := fmt.Sprintf(`{peers, "a=%s,b=%s,c=%s"}, {crash_pause, 50}, {ttl, 300000}`, testenv.FreeAddr(t), testenv.FreeAddr(t), testenv.FreeAddr(t))
 	var nodes []*erlangShell
 	for _, name := range []string{"a", "b", "c"} {
-		n := p.node(name, ebin, settings, "-kernel logger_level critical")
+		n := p.node(name, ebin, settings+dataDir(name), "-kernel logger_level critical")
 		n.is(`Starts = counters:new(1, []),
 			Start = fun() -> counters:add(Starts, 1, 1), persistent_term:get(repaired), veche_probe:start_link() end,
 			Job = veche:child_spec(job, #{id => job, start => {erlang, apply, [Start, []]}}),

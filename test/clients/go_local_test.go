@@ -217,7 +217,7 @@ func oldProgram(t *testing.T) {
 		wantText(t, s.Lead(ctx, "job", nil, options...), "unknown line")
 	}
 	must(t, s.Close(ctx))
-	if want := "elect --stdio\ncampaign job\ncompete job 0 0\ncompete job 7 1 v\n"; log.String() != want {
+	if want := "elect --stdio --kill-overdue\ncampaign job\ncompete job 0 0\ncompete job 7 1 v\n"; log.String() != want {
 		t.Errorf("the log is %q, want %q", &log, want)
 	}
 }

@@ -31,14 +31,14 @@ func runMaster(endpoint string) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	input := bufio.NewReader(os.Stdin)
+	input, line := bufio.NewReader(os.Stdin), ""
 	err = s.Lead(context.Background(), "job", func(ctx context.Context, t elect.Term) error {
 		orphan := exec.Command("sh", "-c", "setsid sh workers orphan &")
 		outsider := exec.Command("sh", "-c", "while echo outsider >>steps; do sleep 0.05; done")
 		if err := errors.Join(t.Start(exec.CommandContext(ctx, "sh", "workers")), t.Start(orphan), orphan.Wait(), outsider.Start()); err != nil {
 			return err
 		}
-		if line, _ := input.ReadString('\n'); line == "crash\n" {
+		if line, _ = input.ReadString('\n'); line == "crash\n" {
 			panic("the job crashes")
 		}
 		return nil
@@ -46,5 +46,7 @@ func runMaster(endpoint string) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	_, _ = io.Copy(io.Discard, input) // until the test ends
+	if line != "exit\n" {
+		_, _ = io.Copy(io.Discard, input) // until the test ends
+	}
 }

@@ -3,8 +3,10 @@
 package clients
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +16,8 @@ import (
 
 	"veche/internal/dev/beam"
 	"veche/internal/dev/child"
+	"veche/internal/dev/pgserver"
+	"veche/internal/dev/testenv"
 )
 
 // asProcess1 runs a command as process 1, without privileges outside its namespaces.
@@ -64,6 +68,9 @@ func TestOverdue_APackageEndsItsOwnProcess(t *testing.T) {
 				way.fault(c)
 				started()
 				c.await("the application's end", func() bool { return !runs(strconv.Itoa(c.pid)) })
+				if !strings.Contains(name, "frozen") {
+					c.process.Log.Await("veche: ending this", "has outlasted the term 2 of the election", "job", "verdue")
+				}
 				if log := c.stewardLog(); strings.Contains(log, "beside the next master") {
 					t.Errorf("the steward has not waited for that:\n%s", log)
 				}
@@ -108,4 +115,88 @@ with veche.Steward(program=sys.argv[1], endpoints=sys.argv[2], ttl=4, kill_overd
 			application.MustExit(75)
 		})
 	}
+}
+
+// Goal: by default, the long step of a master that is cut off ends before the next master starts, and standard error
+// says why. That includes a program of the step. Method: the server is stopped until the master has died.
+func TestOverdue_EndsALongStepByDefault(t *testing.T) {
+	t.Parallel()
+	var all overlapping
+	defer all.Wait()
+	self, err := os.Executable()
+	must(t, err)
+	env := []string{"PYTHONPATH=" + absolute(t, pythonPackage+"/src"), "PYTHONDONTWRITEBYTECODE=1"}
+	for language, command := range map[string][]string{
+		"Go": {self, "master"}, "Python": {python, absolute(t, "testdata/master.py")},
+	} {
+		all.run(t, language, func(t *testing.T, started func()) {
+			s, w := startService(t), testenv.NewWorkers(t, t.TempDir())
+			m := s.startMaster(t, w, env, command, []string{"outsider"})
+			started()
+			s.server.Pause()
+			m.log.Await("the application was killed", "election=job token=2", "kill_overdue=False", "Config.Overdue")
+			m.log.Await("programs were killed, since their application has ended")
+			s.server.Resume()
+			runIn(t, w.Dir, nil, s.program, "elect", "job", "--endpoints", s.endpoint, "--", "sh", "-c", testenv.Successor)
+			if w.Overlap(); runs(strconv.Itoa(m.pid)) {
+				t.Error("the application runs beside the next master")
+			}
+		})
+	}
+}
+
+// Goal: the line that explains a kill reaches the user of pytest, which has redirected standard error twice.
+func TestOverdue_IsExplainedUnderPytest(t *testing.T) {
+	t.Parallel()
+	var all overlapping
+	defer all.Wait()
+	for name, c := range map[string]struct{ fault, line string }{
+		"by the steward": {`steward.depose("job")`, "the application was killed"},
+		"by the package": {`steward._state.link.process.kill()`, "veche: ending this process"},
+	} {
+		all.run(t, name, func(t *testing.T, started func()) {
+			s, file := startService(t), filepath.Join(t.TempDir(), "test_job.py")
+			must(t, os.WriteFile(file, fmt.Appendf(nil, `import time, veche
+def test_job(capfd):
+	with veche.Steward(program=%q, endpoints=%q, ttl=4) as steward, steward.lead("job"):
+		%s
+		time.sleep(600)
+`, s.program, s.endpoint, c.fault), 0o600))
+			cmd := exec.Command(python, "-m", "pytest", "-p", "no:cacheprovider", file)
+			cmd.Env = append(os.Environ(), pythonEnv...)
+			pytest := child.Start(t, cmd)
+			started()
+			pytest.Log.Await(c.line, "job", "kill_overdue=False")
+			pytest.MustExit(-1)
+		})
+	}
+}
+
+// Goal: a write that gets no answer does not make its job overdue. Method: the store is down.
+// A write that meets the broken connection fails at once, and is repeated.
+func TestOverdue_PythonGivesUpAWriteInTime(t *testing.T) {
+	t.Parallel()
+	db, program := pgserver.For(t), testenv.Veche(t)
+	cmd := exec.Command(python, "-uc", `
+import sys, veche
+with veche.Steward(program=sys.argv[1], store=sys.argv[2], ttl=8) as steward:
+	with steward.lead("job") as term:
+		input("started\n")
+		while term.valid():
+			try:
+				term.put("key", "value")
+			except veche.OutcomeUnknown as error:
+				print(error)
+	input()
+`, program, db.URL())
+	cmd.Env = append(os.Environ(), pythonEnv...)
+	application := child.Start(t, cmd)
+	application.Out.Expect("started")
+	must(t, db.Stop())
+	application.Say("")
+	application.Out.Await("the term has ended before")
+	must(t, db.Start())
+	runIn(t, ".", nil, program, "elect", "job", "--store", db.URL(), "--", "true") // so the promise has run out
+	application.Say("")
+	application.MustExit(0)
 }

@@ -26,19 +26,29 @@ import (
 type master struct {
 	input        io.Writer
 	pid, steward int
+	log          *child.Lines // its standard error
 }
 
 // masterFaults are the ways in which a term ends.
 var masterFaults = map[string]func(master){
 	"resign":             func(m master) { _, _ = io.WriteString(m.input, "resign\n") },
 	"crash":              func(m master) { _, _ = io.WriteString(m.input, "crash\n") },
+	"exit at once":       func(m master) { _, _ = io.WriteString(m.input, "exit\n") },
 	"application killed": func(m master) { signalAll(syscall.SIGKILL, m.pid) },
 	"application frozen": func(m master) { signalAll(syscall.SIGSTOP, m.pid) },
+	"steward killed":     func(m master) { signalAll(syscall.SIGKILL, m.steward) },
 	"both frozen":        func(m master) { signalAll(syscall.SIGSTOP, m.pid, m.steward) },
 	"both killed": func(m master) {
 		signalAll(syscall.SIGSTOP, m.pid, m.steward)
 		signalAll(syscall.SIGKILL, m.pid, m.steward)
 	},
+}
+
+// killedByDefault has the faults at which the outsider of a master in Python or Go ends too, and the line that says so.
+var killedByDefault = map[string]string{
+	"application killed": "programs were killed, since their application has ended",
+	"application frozen": "the application was killed",
+	"steward killed":     "ending this process and its programs",
 }
 
 func signalAll(sig syscall.Signal, pids ...int) {
@@ -72,7 +82,8 @@ func descendant(pid int, text string) int {
 
 // endPrograms ends the term of a master in each way, and expects that only the outsider runs beside the
 // successor. The master gets the endpoint as its last argument, and has further workers of the given names.
-func endPrograms(t *testing.T, faults map[string]func(master), env, workers []string, command ...string) {
+// At the faults in kills, the outsider must have ended too.
+func endPrograms(t *testing.T, faults map[string]func(master), kills map[string]string, env, workers []string, command ...string) {
 	var all overlapping
 	defer all.Wait()
 	for name, fault := range faults {
@@ -87,7 +98,12 @@ func endPrograms(t *testing.T, faults map[string]func(master), env, workers []st
 			next()
 			fault(m)
 			successor.MustExit(0)
-			w.Overlap("outsider")
+			if line, killed := kills[name]; killed {
+				w.Overlap()
+				m.log.Await(line, "election", "job", "verdue")
+			} else {
+				w.Overlap("outsider")
+			}
 		})
 	}
 }
@@ -105,7 +121,7 @@ func (s service) startMaster(t *testing.T, w testenv.Workers, env, command, work
 		awaitGone(t, id)
 	})
 	w.Await(workers...)
-	m := master{p.In, pid, descendant(pid, "--stdio")}
+	m := master{p.In, pid, descendant(pid, "--stdio"), p.Log}
 	if m.steward == 0 {
 		t.Fatal("the master has no steward")
 	}
@@ -122,7 +138,7 @@ func TestGo_ProgramsEndWithTheTerm(t *testing.T) {
 	t.Parallel()
 	self, err := os.Executable()
 	must(t, err)
-	endPrograms(t, masterFaults, nil, []string{"orphan"}, self, "master")
+	endPrograms(t, masterFaults, killedByDefault, nil, []string{"orphan"}, self, "master")
 }
 
 // holdPrograms stops the steward before a job starts a program. That program writes down its limits first.

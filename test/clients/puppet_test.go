@@ -38,7 +38,7 @@ type job struct {
 
 func runPuppet() {
 	p := &puppet{stops: map[string]func(){}, jobs: map[string]job{}}
-	var cfg elect.Config
+	cfg := elect.Config{Overdue: func() {}} // transcripts let jobs outlast their terms
 	err := json.Unmarshal([]byte(cmp.Or(os.Getenv(settingsVariable), "{}")), &cfg)
 	if err == nil {
 		p.steward, err = elect.Start(cfg)

@@ -13,6 +13,7 @@ import (
 
 	"veche/internal/dev/beam"
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 // configuredPuppets returns, for each language, a function that gives its puppet settings. They must have
@@ -87,5 +88,20 @@ func TestWitness_ReachesTheSteward(t *testing.T) {
 				t.Errorf("the variable and the arguments are %q, want %q", call, want)
 			}
 		})
+	}
+}
+
+// Goal: every package refuses to start without a setting, and names the settings. An empty variable is none.
+func TestSettings_OneIsNeeded(t *testing.T) {
+	t.Parallel()
+	program := testenv.Veche(t)
+	for language, configured := range configuredPuppets(t) {
+		puppet := configured(map[string]any{})
+		cmd := exec.CommandContext(t.Context(), puppet.command[0], puppet.command[1:]...)
+		cmd.Env = slices.Concat(os.Environ(), puppet.env, []string{"VECHE_PROGRAM=" + program, "VECHE_STORE=", "VECHE_WITNESS="})
+		out, err := cmd.Output()
+		if !strings.HasPrefix(string(out), "fatal ") || !strings.Contains(string(out), "store,%20peers,%20witness") {
+			t.Errorf("%s: the puppet has printed %q, and ended with %v", language, out, err)
+		}
 	}
 }

@@ -317,3 +317,31 @@ func TestCommand_LeavesNoCheckBehind(t *testing.T) {
 	a.MustExit(143)
 	s.awaitGone(check)
 }
+
+// Goal: the process list shows no password that was given on the command line, for a command or an application.
+func TestPasswords_LeaveTheProcessList(t *testing.T) {
+	s := newShell(t, 0, testbed.Options{})
+	const password, url, nowhere = "tr0ub4dor", "postgres://app:tr0ub4dor@127.0.0.1:1/app", "--endpoints=127.0.0.1:1"
+	for _, args := range [][]string{
+		{"job", "--store", url, "--", "true"},
+		{"--stdio", "--store=" + url},
+		{"job", nowhere, "--user", "app:" + password, "--", "true"},
+		{"--stdio", nowhere, "--user=app", "--password=" + password},
+	} {
+		p := s.start(s.veche, append([]string{"elect"}, args...)...)
+		p.Say("hello 1 0\ncampaign job")
+		p.Log.Await("level=")
+		pids := []string{strconv.Itoa(p.Process.Pid)}
+		for _, list := range must(filepath.Glob("/proc/" + pids[0] + "/task/*/children")) {
+			pids = append(pids, strings.Fields(string(must(os.ReadFile(list))))...)
+		}
+		if (args[0] == "job") != (len(pids) == 2) {
+			t.Errorf("%q has the processes %v", args, pids)
+		}
+		for _, pid := range pids {
+			if line := string(must(os.ReadFile("/proc/" + pid + "/cmdline"))); strings.Contains(line, password) {
+				t.Errorf("the process list has %q", line)
+			}
+		}
+	}
+}

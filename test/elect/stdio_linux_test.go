@@ -5,6 +5,8 @@ package elect
 import (
 	"fmt"
 	"io"
+	"os"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -50,9 +52,47 @@ func TestStdio_KillsAnOverdueApplication(t *testing.T) {
 	a.Out.Await("elected job")
 	a.Say("ask 1")
 	a.MustExit(-1)
-	a.Log.Await("the application was killed")
+	a.Log.Await("the application was killed", "election=job token=2", "kill_overdue=False")
 	a.Log.Await("term ended")
 	s.elect("job", "--", "true").MustExit(0)
+}
+
+// Goal: a steward that wakes from a pause first reads what the application has written. If that has released its term,
+// it is not killed, and what it has started outlives it.
+func TestStdio_SparesWhatWasReleasedInAPause(t *testing.T) {
+	t.Parallel()
+	for _, exits := range []bool{false, true} {
+		t.Run(fmt.Sprint("exits=", exits), func(t *testing.T) {
+			s := newShell(t, 1, testbed.Options{})
+			const script = `exec 3<&0; "$@" <&3 & echo $!; trap 'sleep 600 >&- 2>&- & echo daemon $!' USR1; wait; wait`
+			a := s.start("sh", "-c", script, "sh", s.veche, "elect", "--stdio", "--endpoints", s.endpoints, short, "--kill-overdue")
+			steward := must(strconv.Atoi(a.Out.Await()))
+			a.Say(fmt.Sprint("hello 1 ", a.Process.Pid, "\ncampaign job"))
+			a.Out.Await("elected job 2")
+			a.Signal(syscall.SIGUSR1)
+			daemon := must(strconv.Atoi(strings.Fields(a.Out.Await("daemon"))[1]))
+			defer signalAll(syscall.SIGKILL, daemon)
+			a.Say("ask 1")
+			a.Out.Await("valid 1")
+
+			signalAll(syscall.SIGSTOP, steward)
+			s.elect("job", "--", "true").MustExit(0) // so the promise has run out
+			if a.Say("withdraw job\ndone job 2"); exits {
+				a.Signal(syscall.SIGKILL)
+				s.Until("the application has died", func() bool { return !alive(a.Process.Pid) })
+			}
+			signalAll(syscall.SIGCONT, steward)
+			a.Log.Await("term ended")
+			if alive(a.Process.Pid) == exits || !alive(daemon) || strings.Contains(a.Log.String(), "killed, since") {
+				t.Error("the steward has killed")
+			}
+		})
+	}
+}
+
+func alive(pid int) bool {
+	line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)) // it is empty or missing after the end
+	return len(line) > 0
 }
 
 func TestElections_WatchEndsAtAnInterrupt(t *testing.T) {

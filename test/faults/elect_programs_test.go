@@ -45,7 +45,7 @@ func playCommand(journal, candidate string) {
 
 // playApplication runs jobs that ignore their context, and so use their terms to the last moment.
 func playApplication(journal, candidate string, flags []string) {
-	s, err := elect.Start(elect.Config{Args: flags})
+	s, err := elect.Start(elect.Config{Args: flags, Overdue: func() {}}) // only Valid is to guard them
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -81,7 +81,7 @@ func newWorld(t *testing.T, s setting, veche string) *world {
 	for i, v := range w.voters {
 		flags := append(w.keys(v.name, "--insecure-i-understand"), "--name", v.name, "--listen-client", v.at(2379))
 		if s.peers {
-			flags = append(flags, "--peers", strings.Join(peers, ","))
+			flags = append(flags, "--peers", strings.Join(peers, ","), "--data-dir", v.name+".veche")
 		} else {
 			v.command = append([]string{veche, "serve", "--listen-peer", v.at(2380), "--initial-cluster", strings.Join(peers, ",")}, flags...)
 			flags = append(w.keys("app"), "--endpoints", w.endpoints())

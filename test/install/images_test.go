@@ -31,12 +31,13 @@ func testImages(t *testing.T, repo place) {
 		context, want, without string
 		args                   []string
 	}{
-		"mix":         {context: mix, want: master, without: advice},
-		"Alpine":      {context: mix, want: master, without: advice},
-		"rebar3":      {context: rebar, want: master, without: advice},
-		"pip":         {context: pip, want: master, without: advice},
-		"Go":          {context: module, want: "a has written 42", without: "VECHE_PROGRAM", args: []string{peer}},
-		"The command": {context: "testdata/command", want: master, without: "veche: No such file", args: []string{"--name=a", "--peers=a=" + peer, "--", "/app/demo"}},
+		"mix":    {context: mix, want: master, without: advice},
+		"Alpine": {context: mix, want: master, without: advice},
+		"rebar3": {context: rebar, want: master, without: advice},
+		"pip":    {context: pip, want: master, without: advice},
+		"Go":     {context: module, want: "a has written 42", without: "VECHE_PROGRAM", args: []string{peer}},
+		"The command": {context: "testdata/command", want: master, without: "veche: No such file",
+			args: []string{"--name=a", "--peers=a=" + peer, "--data-dir=a.veche", "--", "/app/demo"}},
 	}
 	if n := strings.Count(page, "```dockerfile"); n != len(cases)+1 {
 		t.Fatalf("the page has %d Containerfiles, and the test knows %d", n, len(cases)+1)

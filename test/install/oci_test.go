@@ -66,9 +66,9 @@ func testPublishedImage(t *testing.T, s *standIn, tagged place, out string) {
 	}
 
 	const peers = "a=127.0.0.1:7000"
-	image, flags := images[runtime.GOARCH], []string{"--name=a", "--peers=" + peers, "--"}
+	image, flags := images[runtime.GOARCH], []string{"--name=a", "--peers=" + peers, "--data-dir=/data/a", "--"}
 	said, err := image.try(t, []string{"PATH=" + os.Getenv("PATH")},
-		slices.Concat(image.command, []string{"elect", "job", "--data-dir=/data/a"}, flags, []string{"/veche", "version"})...)
+		slices.Concat(image.command, []string{"elect", "job"}, flags, []string{"/veche", "version"})...)
 	if err != nil || !strings.Contains(said, "veche "+version) {
 		t.Fatalf("the image's program has not run its job: %v\n%s", err, said)
 	}

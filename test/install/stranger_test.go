@@ -81,7 +81,7 @@ func testWithoutGo(t *testing.T, s *standIn, tagged place, out string) {
 	t.Run("the program", func(t *testing.T) {
 		u := newStranger(t, s, "command", "")
 		u.installs(t, testenv.CodeBlocks(t, tagged.dir+"/docs/start/install.md", "sh", strings.Count(page, "```sh\n"))[0])
-		u.elects(t, ".", `./veche elect job --name=a --peers="$PEERS" -- sh demo`)
+		u.elects(t, ".", `./veche elect job --name=a --peers="$PEERS" --data-dir=a.veche -- sh demo`)
 	})
 	for name, line := range map[string]string{
 		"pip from the index":         "pip install --index-url " + s.URL + "/simple veche==0.1.0",

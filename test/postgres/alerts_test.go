@@ -35,7 +35,7 @@ func newWatchedTeam(t *testing.T, store bool) watchedTeam {
 }
 
 func (g watchedTeam) start(m *testbed.Member, flags ...string) {
-	flags = append(flags, "--name="+m.Name, "--listen-metrics="+m.HTTPAddr(), "--ttl=6s", "--crash-pause=0s")
+	flags = append(flags, "--name="+m.Name, "--listen-metrics="+m.HTTPAddr(), "--ttl=6s")
 	if !g.store {
 		flags = append(flags, "--peers="+testbed.List(g.Members...), "--data-dir="+m.Dir())
 	}

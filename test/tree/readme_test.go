@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -32,14 +33,15 @@ func TestReadme_ElixirIsTheTestedExample(t *testing.T) {
 
 // Goal: each setting has a command line beside its line for Elixir, and the two name the same setting.
 func TestReadme_EachSettingIsAlsoACommand(t *testing.T) {
-	pairs := regexp.MustCompile("```sh\n(veche elect .*)\n```\n\n```elixir\nconfig :veche, (\\w+):").
+	pairs := regexp.MustCompile("```sh\n(.*veche elect .*)\n```\n\n```elixir\nconfig :veche, (\\w+):").
 		FindAllStringSubmatch(read(t, "README.md"), -1)
 	if len(pairs) != 4 {
 		t.Errorf("README.md has %d settings with a command line, want 4", len(pairs))
 	}
 	for _, pair := range pairs {
-		if flag := " --" + strings.Replace(pair[2], "nodes", "peers", 1) + " "; !strings.Contains(pair[1], flag) {
-			t.Errorf("%s lacks%s", pair[1], flag)
+		flag := cmp.Or(map[string]string{"nodes": " --peers ", "store": "VECHE_STORE="}[pair[2]], " --"+pair[2]+" ")
+		if !strings.Contains(pair[1], flag) {
+			t.Errorf("%s lacks %s", pair[1], flag)
 		}
 	}
 }

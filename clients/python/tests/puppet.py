@@ -203,7 +203,8 @@ class Tasks(Threads):
 def main():
     logging.basicConfig()
     try:
-        steward = veche.Steward(**json.loads(os.environ.get("PUPPET_SETTINGS", "{}")))
+        settings = json.loads(os.environ.get("PUPPET_SETTINGS", "{}"))
+        steward = veche.Steward(kill_overdue=False, **settings)  # transcripts let jobs outlast their terms
     except veche.Refused as error:
         say("fatal", error)
         return

@@ -32,6 +32,10 @@ const DeployVariable, DeployWaiting, DeployPassed = "VECHE_DEPLOY", "waiting", "
 // EndsItselfVariable is set in the environment of a steward whose application ends its own process if a job is overdue.
 const EndsItselfVariable = "VECHE_ENDS_ITSELF"
 
+// StderrVariable is the number of an inherited descriptor, if a steward's standard error is read only while its
+// application lives. The line that explains the application's end goes there.
+const StderrVariable = "VECHE_STDERR"
+
 // YieldVariable is set in the environment of a steward whose application knows the line yield. With the
 // value YieldOwn, the application itself limits how long a job may take to end.
 const YieldVariable, YieldOwn = "VECHE_YIELD", "own"

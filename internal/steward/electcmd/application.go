@@ -3,6 +3,9 @@ package electcmd
 import (
 	"io"
 	"log/slog"
+	"os"
+	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -49,4 +52,15 @@ func (e *electCall) newLogger(asLines bool, stdout, stderr io.Writer) (*slog.Log
 	}
 	e.LogLines = steward.NewLogLines(stdout)
 	return e.LogLines.Logger(config.NewLogger(&e.voter, steward.AtLeftMargin(stderr))), e.LogLines
+}
+
+// lastingStderr returns the standard error that is read even after the application's end.
+func lastingStderr(own io.Writer) io.Writer {
+	fd, err := strconv.Atoi(os.Getenv(election.StderrVariable))
+	if err != nil || fd <= 2 {
+		return steward.AtLeftMargin(own)
+	}
+	_ = os.Unsetenv(election.StderrVariable) // the name is valid
+	syscall.CloseOnExec(fd)
+	return steward.AtLeftMargin(os.NewFile(uintptr(fd), "stderr"))
 }

@@ -14,6 +14,12 @@ import (
 // TagVariable is in the environment of a program that a package starts for a term. Its value is unique.
 const TagVariable = "VECHE_PROGRAM_TAG"
 
+// KilledText is what the log says of programs that still ran at the end of their term, and KilledRemedy what it advises.
+const (
+	KilledText   = "programs of the job were killed, since they have outlasted its term"
+	KilledRemedy = "wait for them in the job, or start them without the term"
+)
+
 // Program is a process that an application has just started, and that leads a process group.
 type Program struct {
 	PID int
@@ -112,13 +118,15 @@ func (g group) releaseIfEmpty() bool {
 	return empty
 }
 
-// Kill sends SIGKILL to all groups.
-func (g *Groups) Kill() {
+// Kill sends SIGKILL to all groups, and reports whether any of them had a process.
+func (g *Groups) Kill() (struck bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, group := range g.groups {
+		struck = struck || syscall.Kill(-group.id, 0) == nil
 		group.kill()
 	}
 	g.starter.close()
 	g.groups, g.killed = nil, true
+	return struck
 }

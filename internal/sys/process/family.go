@@ -4,6 +4,7 @@ import (
 	"math"
 	"os"
 	"os/signal"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -172,6 +173,15 @@ func (f *Family) SweepFor(limit time.Duration) (foreign []int, stuck bool) {
 		case <-time.After(sweepEvery):
 		}
 	}
+}
+
+// Orphans returns the children that run, and whose own parents have ended.
+func (f *Family) Orphans() []int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.DeleteFunc(childLister()(os.Getpid()), func(pid int) bool {
+		return f.children[pid] != nil || f.spared[pid] || !lives(pid)
+	})
 }
 
 // HasChildren reports whether a child is still to be reaped.

@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"veche/internal/sys/pgroup"
 )
 
 const (
@@ -48,11 +49,7 @@ func markOf(pid int) Mark {
 		return Mark(limit.Cur)
 	}
 	// The process runs a setuid program, or has changed its user, and signals still reach it.
-	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/limits", pid)) // it may have ended
-	_, row, _ := strings.Cut(string(text), "Max file locks")
-	soft, _, _ := strings.Cut(strings.TrimSpace(row), " ")
-	mark, _ := strconv.ParseUint(soft, 10, 64) // 0 for "unlimited"
-	return Mark(mark)
+	return Mark(pgroup.MarkOf(pid))
 }
 
 // killMarked kills the processes with a mark from first to last, and their descendants. It waits

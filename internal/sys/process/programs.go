@@ -8,8 +8,9 @@ import (
 
 // Programs are the programs of one term, with their descendants. They need not be children of this process.
 type Programs struct {
-	Mark  Mark          // of this term alone
-	Since time.Duration // a reading of Now; no process that was started before it is taken for a program's
+	Mark   Mark          // of this term alone
+	Since  time.Duration // a reading of Now; no process that was started before it is taken for a program's
+	Struck bool          // Kill has found a process that nothing else had killed
 
 	pending []pgroup.Program // those that need another Review
 	// unmarked has the start of each program with a process that cannot be marked, since it is another

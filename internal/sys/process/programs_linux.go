@@ -44,7 +44,11 @@ func (p *Programs) Kill(within time.Duration) bool {
 		s, err := readStat(pid, pid)
 		return err == nil && s.started > started // the id was reused
 	})
-	return killAll(func(pid int) bool { return markOf(pid) == p.Mark || p.ofUnmarked(pid) }, Now()+within)
+	return killAll(func(pid int) bool {
+		chosen := markOf(pid) == p.Mark || p.ofUnmarked(pid)
+		p.Struck = p.Struck || (chosen && lives(pid))
+		return chosen
+	}, Now()+within)
 }
 
 func (p *Programs) ofUnmarked(pid int) bool {

@@ -26,7 +26,7 @@ func (p *Programs) Review() bool {
 // Kill sends SIGKILL to the groups, and reports true.
 func (p *Programs) Kill(time.Duration) bool {
 	for _, program := range p.pending {
-		_ = syscall.Kill(-program.PID, syscall.SIGKILL) // the group may be empty
+		p.Struck = syscall.Kill(-program.PID, syscall.SIGKILL) == nil || p.Struck
 	}
 	p.pending = nil
 	return true

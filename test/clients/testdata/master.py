@@ -17,6 +17,8 @@ with veche.Steward(endpoints=sys.argv[1], ttl=4) as steward:
             shell=True,
         ).wait()
         subprocess.Popen(OUTSIDER, shell=True)
-        if sys.stdin.readline() == "crash\n":
+        if (line := sys.stdin.readline()) == "crash\n":
             raise RuntimeError("the job crashes")
+    if line == "exit\n":
+        os._exit(0)
     sys.stdin.read()

@@ -68,7 +68,7 @@ enforce(ok, _Tasks, _Term, _Facts) ->
     ok;
 enforce({overdue, Since}, Tasks, Term, Facts) ->
     _ = veche_overdue:is_on() andalso veche_events:emit(overdue, Facts),
-    _ = await(Tasks, Since + veche_term:grace(Term)) orelse veche_overdue:enforce(),
+    _ = await(Tasks, Since + veche_term:grace(Term)) orelse veche_overdue:enforce(Term),
     ok.
 
 -spec most_tasks(non_neg_integer()) -> non_neg_integer().

@@ -274,6 +274,8 @@ lost(epipe, #state{opener = {_, _} = Opener, retried = false} = S) ->
     %% The next one gets time to say why.
     timeout({start, ?FATAL_MS}, (fresh(S))#state{opener = Opener, retried = true});
 lost(Reason, #state{opener = {_, _} = Opener} = S) ->
+    %% The report of a failed boot cuts the text short.
+    _ = [logger:error("veche: ~ts", [Text]) || {fatal, Text} <- [Reason]],
     gen_server:reply(Opener, {error, Reason}),
     fresh(S);
 lost(Reason, S) ->

@@ -5,30 +5,65 @@ The steward may be dead or stopped, or lack the permission. And process 1 ignore
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import logging
 import os
+import resource
 import signal
 import sys
 import time
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from . import _stderr
+
 _log = logging.getLogger("veche")
 
 # The exit code of process 1. It is that of veche elect for a lost term.
 _EXIT_LOST = 75
 _SIGEV_SIGNAL, _SIGEV_THREAD, _TIMER_ABSTIME = 0, 2, 1
+# The limit that holds a mark, and the highest bit of an application's mark.
+_RLIMIT_LOCKS, _OFFSPRING_BASE = 10, 1 << 61
+
+
+def is_on(words: Sequence[str], switch: str) -> bool:
+    """Report whether the last mention of a switch turns it on."""
+    return [word for word in words if word.partition("=")[0] == switch][-1:] in ([switch], [switch + "=true"])
 
 
 def wanted(command: Sequence[str]) -> bool:
     """Report whether a steward's command has --kill-overdue, and this process can end itself."""
-    flags = [word for word in command if word.partition("=")[0] == "--kill-overdue"]
-    if sys.platform != "linux" or flags[-1:] not in (["--kill-overdue"], ["--kill-overdue=true"]):
+    if sys.platform != "linux" or not is_on(command, "--kill-overdue"):
         return False
     if timer := new_timer(_log.warning):
         timer.close()
     return timer is not None
+
+
+def end_process(election: str, token: int) -> None:
+    """Say why, and end this process. If standard error is blocked, the term's timer ends it."""
+    line = (
+        f"veche: ending this process and its programs, since its job has outlasted the term {token} "
+        f"of the election {election!r}; leave the block when term.ended is set, or raise ttl; "
+        "kill_overdue=False turns this off\n"
+    )
+    with contextlib.suppress(OSError):
+        os.write(_stderr.lasting(), line.encode(errors="backslashreplace"))
+    with contextlib.suppress(OSError):  # /proc may be missing
+        _kill_offspring()
+    os.kill(os.getpid(), signal.SIGKILL)
+    os._exit(_EXIT_LOST)
+
+
+def _kill_offspring() -> None:
+    """Kill the processes that have inherited the mark which a steward has given to this one."""
+    if sys.platform != "linux" or (mark := resource.getrlimit(_RLIMIT_LOCKS)[0]) // _OFFSPRING_BASE != 1:
+        return
+    for pid in {int(name) for name in os.listdir("/proc") if name.isdigit()} - {os.getpid()}:
+        with contextlib.suppress(OSError):  # it has ended, or is another user's
+            if resource.prlimit(pid, _RLIMIT_LOCKS)[0] == mark:
+                os.kill(pid, signal.SIGKILL)
 
 
 def new_timer(warn: Callable[[str], None]) -> Timer | None:
@@ -53,13 +88,19 @@ class Timer:
         else:
             event = sigevent(0, signal.SIGKILL, _SIGEV_SIGNAL)
         self._id = ctypes.c_void_p()
+        self.give_up_at = self.end_at = 0.0
         if library.timer_create(time.CLOCK_BOOTTIME, ctypes.byref(event), ctypes.byref(self._id)):
             raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
 
-    def set(self, at: float) -> None:
-        """Set the timer to a reading of CLOCK_BOOTTIME."""
+    def set(self, deadline: float, promise: float) -> None:
+        """Set the timer after a promise of some seconds, which ends at a reading of CLOCK_BOOTTIME.
+
+        The steward kills a ninth of the promise later. Before that, the package's calls give up. After
+        it, a thread of the package ends the process, and says why. The timer comes last.
+        """
+        self.give_up_at, self.end_at = deadline + promise / 30, deadline + promise / 8
         ctypes, library, _ = _native()
-        times = (ctypes.c_long * 4)(0, 0, *divmod(int(at * 1e9), 10**9))
+        times = (ctypes.c_long * 4)(0, 0, *divmod(int((deadline + promise / 7) * 1e9), 10**9))
         library.timer_settime(self._id, _TIMER_ABSTIME, times, None)  # it fails only for bad arguments
 
     def close(self) -> None:

@@ -12,6 +12,10 @@ from collections.abc import Mapping, Sequence
 
 from . import _line
 from ._fork import catch_up, resets, stay_in
+from ._signal import Flag
+
+# For how many seconds flush waits. Only a steward that does not read delays it.
+_FLUSH_MAX = 1.0
 
 # These variables ask for the optional lines of the protocol.
 _FEATURES = {
@@ -67,7 +71,8 @@ resets.append(_forget)
 class Process:
     """A steward's process and its pipes. Sending never blocks."""
 
-    def __init__(self, command: Sequence[str], variables: Mapping[str, str]) -> None:
+    def __init__(self, command: Sequence[str], variables: Mapping[str, str], stderr: int = 2) -> None:
+        """stderr is the descriptor that is still read once this process has been killed."""
         self._pid = os.getpid()
         with _pipes_lock, contextlib.ExitStack() as theirs, contextlib.ExitStack() as ours:
             stdin, self._input = os.pipe()
@@ -76,10 +81,15 @@ class Process:
             self._output, stdout = os.pipe()
             theirs.callback(os.close, stdout)
             ours.callback(os.close, self._output)
-            environment = {**os.environ, **variables, **_FEATURES}
+            environment = {**os.environ, **variables, **_FEATURES, "VECHE_STDERR": str(stderr)}
             # A session of its own keeps a terminal's signals from the steward.
             self._child = subprocess.Popen(
-                command, stdin=stdin, stdout=stdout, env=environment, start_new_session=True
+                command,
+                stdin=stdin,
+                stdout=stdout,
+                env=environment,
+                start_new_session=True,
+                pass_fds=[stderr] if stderr > 2 else [],
             )
             ours.pop_all()
             _pipes.update((self._input, self._output))
@@ -87,12 +97,19 @@ class Process:
         self.closable = False  # the steward takes the line close
         self._partial = bytearray()
         # Bounded in time, since a steward that does not read is killed. An empty item closes the input.
-        self._queue: queue.SimpleQueue[bytes] = queue.SimpleQueue()
+        self._queue: queue.SimpleQueue[bytes | Flag] = queue.SimpleQueue()
+        self._mute = False  # the writer has ended
         self._writer = threading.Thread(target=self._write, name="veche writer", daemon=True)
         self._writer.start()
 
     def send(self, *words: str) -> None:
         self._queue.put(_line.encode(*words))
+
+    def flush(self) -> None:
+        """Wait until the lines that were sent have reached the steward's input, or cannot."""
+        self._queue.put(written := Flag())
+        if not self._mute:
+            written.wait(_FLUSH_MAX)
 
     def close_input(self) -> None:
         """Close the steward's input after the lines that are queued."""
@@ -103,6 +120,9 @@ class Process:
     def _write(self) -> None:
         with contextlib.suppress(BrokenPipeError):
             for line in iter(self._queue.get, b""):
+                if isinstance(line, Flag):
+                    line.set()
+                    continue
                 rest = memoryview(line)
                 while rest:
                     stay_in(self._pid)
@@ -112,6 +132,10 @@ class Process:
                         self._await(self._input, None)
         stay_in(self._pid)
         _close(self._input)
+        self._mute = True
+        while not self._queue.empty():
+            if isinstance(waiter := self._queue.get(), Flag):
+                waiter.set()
 
     def _await(self, fd: int, milliseconds: int | None) -> bool:
         """Wait until the steward's input takes more, or its output has more. Report whether it does."""

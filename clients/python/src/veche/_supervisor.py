@@ -8,7 +8,7 @@ import threading
 import time
 from collections.abc import Mapping, Sequence
 
-from . import _exit, _fork, _overdue, _uwsgi
+from . import _exit, _fork, _overdue, _stderr, _uwsgi
 from ._errors import Error, Refused
 from ._fork import stay_in
 from ._link import Link
@@ -31,6 +31,7 @@ class Supervisor:
         _fork.catch_up()
         self.state = State()
         self._command, self._ends_itself = command, _overdue.wanted(command)
+        self._stderr = _stderr.lasting() if self._ends_itself else 2
         self.votes = any(word.partition("=")[0] in _VOTING_FLAGS for word in command)
         self._variables = {**variables, "VECHE_ENDS_ITSELF": "1" if self._ends_itself else ""}
         self._claim = threading.Lock()  # held for good by the thread that serves
@@ -145,7 +146,7 @@ class Supervisor:
         stay_in(self.state.pid)
         handed = {"VECHE_KNOWN": self.state.known, "VECHE_DEPLOY": self.state.deploy.word()}
         try:
-            process = Process(self._command, {**self._variables, **handed})
+            process = Process(self._command, {**self._variables, **handed}, self._stderr)
         except (OSError, ValueError, TypeError) as error:
             return Error(f"cannot start the steward (set program or VECHE_PROGRAM): {error}")
         link = Link(self.state, process, self._ends_itself)

@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
+import functools
 import subprocess
 import sys
 import threading
 from collections.abc import Callable
-from typing import Any
+from typing import Any, TypeVar
 
 from . import _line
-from ._errors import Deposed
+from ._errors import Deposed, OutcomeUnknown
 from ._link import Held, Request, now
 from ._programs import Args
+
+T = TypeVar("T")
 
 
 class Term:
@@ -80,18 +85,41 @@ class Term:
             self._held.programs.kill()
         return child
 
+    async def to_thread(self, function: Callable[..., T], /, *args: Any, **kwargs: Any) -> T:
+        """Call a function like asyncio.to_thread, and keep the term until it has returned.
+
+        A cancellation does not stop the thread. So the exit of the block sets ended, and waits for it.
+        That does not extend a lost term. Raises Deposed if the block is left before the thread begins.
+        """
+        return await asyncio.to_thread(self._held.threads.run, functools.partial(function, *args, **kwargs))
+
     def put(self, key: str, value: str) -> None:
         """Write a key before any later term begins, or raise Deposed and never write it.
 
-        Raises OutcomeUnknown if the steward ends, or the service does not answer.
+        Raises OutcomeUnknown if the steward ends, or the service does not answer. It does so in time
+        for the job to leave its block before kill_overdue would end this process.
         """
         put = self._send(key, value)
-        put.changed.wait(_outcome(put))
+        while not put.changed.wait_for(_outcome(put), self._patience()):
+            self._give_up_if_late()
 
     async def aput(self, key: str, value: str) -> None:
         """Like put, without blocking the event loop."""
         put = self._send(key, value)
-        await put.changed.wait_async(_outcome(put))
+        while True:
+            with contextlib.suppress(TimeoutError):
+                await put.changed.wait_async(_outcome(put), self._patience())
+                return
+            self._give_up_if_late()
+
+    def _patience(self) -> float | None:
+        """Return for how many seconds a write may keep the job waiting, unless the term is extended."""
+        timer = self._held.timer
+        return timer.give_up_at - now() if timer else None
+
+    def _give_up_if_late(self) -> None:
+        if (left := self._patience()) is not None and left <= 0:
+            raise OutcomeUnknown("the term has ended before the service has answered")
 
     def _send(self, key: str, value: str) -> Request:
         _line.check("the value", value, 0, _line.PUT_MAX - _line.check("the key", key, 1, _line.PUT_MAX))

@@ -1,3 +1,3 @@
 import Config
 
-config :veche, name: "a", peers: System.get_env("PEERS"), program: System.get_env("SETTING")
+config :veche, name: "a", data_dir: "a.veche", peers: System.get_env("PEERS"), program: System.get_env("SETTING")
