@@ -1,6 +1,7 @@
 package steward
 
 import (
+	"fmt"
 	"syscall"
 
 	"veche/internal/rules/election"
@@ -40,7 +41,8 @@ func (c *command) commandEnded(token int64) {
 func (c *command) killOrphans() {
 	orphans, remedy := c.family.Orphans(), "have the command wait for them"
 	if c.drain != nil {
-		remedy += ", or start the worker with exec"
+		remedy = fmt.Sprintf("start the worker with exec; behind a wrapper, it has %v after the signal, "+
+			"and only in the command's process group", drainMax)
 	}
 	if c.kill(); len(orphans) > 0 {
 		c.cfg.Log.Warn("programs were killed, since they have outlasted the command",

@@ -79,7 +79,8 @@ func (s *stdio) explainEnd(text string, t termID) {
 		return
 	}
 	s.explained = t
-	s.announce(text, t, "to_prevent", "end the job when it is told to, or raise the TTL; "+keepApplication)
+	const remedy = "end the job when it is told to, or raise the TTL; in a debugger, use local mode; "
+	s.announce(text, t, "to_prevent", remedy+keepApplication)
 }
 
 // deathOf returns why the terms of an application end that has not released them. In most languages, that is what
